@@ -38,7 +38,7 @@ kith --version
 man kith | grep -q 'kith apply\|apply FILE'
 
 # Both kinds of programs, both ways.
-cat >look.c <<'C'
+cat >read_routes.c <<'C'
 #include <kith/kith.h>
 #include <stdio.h>
 int main(void)
@@ -51,17 +51,17 @@ int main(void)
     return n == KITH_NO_FILE ? 0 : 1;
 }
 C
-cp look.c look.cc
-gcc -Wall -Werror look.c -o look-c $(pkg-config --cflags --libs kith) && ./look-c
+cp read_routes.c look.cc
+gcc -Wall -Werror read_routes.c -o look-c $(pkg-config --cflags --libs kith) && ./look-c
 g++ -Wall -Werror look.cc -o look-cc $(pkg-config --cflags --libs kith) && ./look-cc
 apt-get remove -y -q libkith-dev >/dev/null
 mkdir -p project/subprojects
-cp look.c look.cc project/
+cp read_routes.c look.cc project/
 printf '[wrap-git]\nurl = file:///newcomer/kith.git\nrevision = HEAD\n[provide]\ndependency_names = kith\n' >project/subprojects/kith.wrap
 cat >project/meson.build <<'M'
 project('newcomer', 'c', 'cpp')
 kith = dependency('kith', default_options: ['programs=false'])
-test('c', executable('look-c', 'look.c', dependencies: kith))
+test('c', executable('look-c', 'read_routes.c', dependencies: kith))
 test('c++', executable('look-cc', 'look.cc', dependencies: kith))
 M
 meson setup project/build project >meson.log 2>&1 && meson test -C project/build >>meson.log 2>&1 || { tail -40 meson.log; exit 1; }

@@ -96,8 +96,8 @@ def include_of_an_add_on(root):
 
 @case
 def include_of_the_command_line(root):
-    plant(root, "src/cmd/kith/ask.h", "")
-    plant(root, "src/addons/bus/queues/a.c", '#include "cmd/kith/ask.h"\n')
+    plant(root, "src/cmd/kith/cli_request.h", "")
+    plant(root, "src/addons/bus/queues/a.c", '#include "cmd/kith/cli_request.h"\n')
     only(includes.check(root), "src/addons/bus/queues/a.c:1", "layer 11")
 
 

@@ -45,7 +45,7 @@ kith_files = files(
     'kith/access/secrets.c',
     'kith/aliases.c',
     'kith/args.c',
-    'kith/ask.c',
+    'kith/cli_request.c',
     'kith/data/backup.c',
     'kith/data/copy.c',
     'kith/data/volume_snapshots.c',

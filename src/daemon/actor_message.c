@@ -9,7 +9,7 @@ struct job *job_new(const struct effect *e)
     return j;
 }
 
-struct job *job_of_step(struct effects *all, const struct effect *e)
+struct job *job_take_or_copy(struct effects *all, const struct effect *e)
 {
     for (const struct effect *later = e + 1; later < all->items + all->count; later++) {
         if (later->kind != EFFECT_STORE)
@@ -45,7 +45,7 @@ void report_free(struct report *r)
     mem_free(r);
 }
 
-void mail_send(zsock_t *to, void *object)
+void actor_msg_send(zsock_t *to, void *object)
 {
     int rc;
     do
@@ -54,7 +54,7 @@ void mail_send(zsock_t *to, void *object)
     assert(rc == (int)sizeof object);
 }
 
-void *mail_receive(zsock_t *from, bool *ret_end)
+void *actor_msg_receive(zsock_t *from, bool *ret_end)
 {
     /* A message that is not a pointer is czmq's "$TERM" command. */
     void *object = NULL;
@@ -69,12 +69,12 @@ void *mail_receive(zsock_t *from, bool *ret_end)
     return NULL;
 }
 
-void mail_end(zsock_t *to)
+void actor_msg_send_exit(zsock_t *to)
 {
-    mail_send(to, NULL);
+    actor_msg_send(to, NULL);
 }
 
-void mail_stop(zactor_t **actor)
+void actor_msg_stop(zactor_t **actor)
 {
     if (*actor == NULL)
         return;

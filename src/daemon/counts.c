@@ -6,7 +6,8 @@
 #define SHELL_COUNTERS 7
 #define STORE_COUNTERS 6
 
-static void add(struct event_counted *s, struct counter *list, const char *name, uint64_t value)
+static void add_counter(struct event_counted *s, struct counter *list, const char *name,
+                        uint64_t value)
 {
     list[s->counters_n++] = (struct counter){.name = bytes_str(name), .value = (int64_t)value};
 }
@@ -17,29 +18,30 @@ static void add_lane(struct event_counted *s, struct counter *list, const char *
     const struct {
         const char *name;
         uint64_t value;
-    } of[LANE_COUNTERS] = {
+    } counters[LANE_COUNTERS] = {
         {"connections", d->connections},     {"queued", d->frames},
         {"queued_bytes", d->bytes},          {"dropped_full", d->dropped_full},
         {"dropped_stale", d->dropped_stale},
     };
     for (size_t i = 0; i < LANE_COUNTERS; i++)
-        add(s, list, arena_printf(mem, "lane.%s.%s", lane, of[i].name), of[i].value);
+        add_counter(s, list, arena_printf(mem, "lane.%s.%s", lane, counters[i].name),
+                    counters[i].value);
 }
 
 static void add_store(struct event_counted *s, struct counter *list, const struct store *store)
 {
     struct store_stats stats;
     store_stats(store, &stats);
-    add(s, list, "store.syncs", stats.syncs);
-    add(s, list, "store.folds", stats.folds);
-    add(s, list, "store.log_bytes", stats.redo_bytes);
-    add(s, list, "store.file_bytes", stats.file_bytes);
-    add(s, list, "store.map_bytes", stats.map_bytes);
-    add(s, list, "store.free_pages", stats.free_pages);
+    add_counter(s, list, "store.syncs", stats.syncs);
+    add_counter(s, list, "store.folds", stats.checkpoints);
+    add_counter(s, list, "store.log_bytes", stats.redo_bytes);
+    add_counter(s, list, "store.file_bytes", stats.file_bytes);
+    add_counter(s, list, "store.map_bytes", stats.map_bytes);
+    add_counter(s, list, "store.free_pages", stats.free_pages);
 }
 
-void counts_take(struct event_counted *ret, const struct transport *t, const struct store *store,
-                 struct arena *mem)
+void counts_collect(struct event_counted *ret, const struct transport *t, const struct store *store,
+                    struct arena *mem)
 {
     const struct wire_enum *lanes = &wire_lane_enum;
     const struct transport_counters c = transport_counters(t);
@@ -50,39 +52,39 @@ void counts_take(struct event_counted *ret, const struct transport *t, const str
     transport_depths(t, depth);
     for (size_t i = 0; i < lanes->values_n; i++)
         add_lane(ret, list, lanes->values[i].name, &depth[lanes->values[i].id], mem);
-    add(ret, list, "shell.frames_in", c.frames_in);
-    add(ret, list, "shell.frames_out", c.frames_out);
-    add(ret, list, "shell.bytes_in", c.bytes_in);
-    add(ret, list, "shell.bytes_out", c.bytes_out);
-    add(ret, list, "shell.replies_dropped", c.dropped_replies);
-    add(ret, list, "shell.connections_refused", c.refused);
-    add(ret, list, "shell.messages_malformed", c.malformed);
+    add_counter(ret, list, "shell.frames_in", c.frames_in);
+    add_counter(ret, list, "shell.frames_out", c.frames_out);
+    add_counter(ret, list, "shell.bytes_in", c.bytes_in);
+    add_counter(ret, list, "shell.bytes_out", c.bytes_out);
+    add_counter(ret, list, "shell.replies_dropped", c.dropped_replies);
+    add_counter(ret, list, "shell.connections_refused", c.refused);
+    add_counter(ret, list, "shell.messages_malformed", c.malformed);
     if (store != NULL)
         add_store(ret, list, store);
 }
 
 /* ---- rates for the metrics history ---- */
 
-static struct metric_value rate(const char *series, uint64_t *last, uint64_t now,
-                                kith_time since_us)
+static struct metric_value update_rate(const char *series, uint64_t *last, uint64_t now,
+                                       kith_time elapsed_us)
 {
-    uint64_t grown = now - *last;
+    uint64_t delta = now - *last;
     *last = now;
     return (struct metric_value){.series = bytes_str(series),
                                  .unit = FIGURE_UNIT_BYTES_PER_SECOND,
-                                 .value = since_us > 0 ? grown * 1000000 / (uint64_t)since_us
-                                                       : UINT64_MAX};
+                                 .value = elapsed_us > 0 ? delta * 1000000 / (uint64_t)elapsed_us
+                                                         : UINT64_MAX};
 }
 
 struct effect gossip_metrics_add(struct gossip_metrics *g, const struct effect *e,
                                  const struct transport *t, kith_time now_us, struct arena *mem)
 {
     const struct transport_counters c = transport_counters(t);
-    kith_time since_us = g->at_us > 0 ? now_us - g->at_us : 0;
+    kith_time elapsed_us = g->at_us > 0 ? now_us - g->at_us : 0;
     struct metric_value *list = arena_array(mem, e->figures.figures_n + 2, sizeof *list);
     struct effect all = *e;
-    list[0] = rate("kith/gossip_in", &g->in, c.bytes_in, since_us);
-    list[1] = rate("kith/gossip_out", &g->out, c.bytes_out, since_us);
+    list[0] = update_rate("kith/gossip_in", &g->in, c.bytes_in, elapsed_us);
+    list[1] = update_rate("kith/gossip_out", &g->out, c.bytes_out, elapsed_us);
     if (e->figures.figures_n > 0)
         memcpy(list + 2, e->figures.figures, e->figures.figures_n * sizeof *list);
     all.figures.figures = list;

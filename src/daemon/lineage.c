@@ -13,23 +13,23 @@
 #define PATH_SIZE 4200 /* a data directory's path plus a suffix */
 
 /* Derives the parent directory of `dir`, and the name of the lineage file in it. */
-static bool split(const char *dir, char above[PATH_SIZE], char name[PATH_SIZE])
+static bool split_path(const char *dir, char parent[PATH_SIZE], char name[PATH_SIZE])
 {
     const char *slash = strrchr(dir, '/');
 
-    snprintf(above, PATH_SIZE, "%.*s", (int)(slash - dir), dir);
+    snprintf(parent, PATH_SIZE, "%.*s", (int)(slash - dir), dir);
     return snprintf(name, PATH_SIZE, ".%s.lineage", slash + 1) < PATH_SIZE;
 }
 
 /* Returns zero if the lineage file is missing or invalid. */
-static struct ulid read_mark(const char *dir)
+static struct ulid read_lineage_file(const char *dir)
 {
-    char above[PATH_SIZE], name[PATH_SIZE];
+    char parent[PATH_SIZE], name[PATH_SIZE];
     struct arena mem = {0};
     struct ulid ret = {0};
 
-    if (split(dir, above, name)) {
-        struct bytes text = rundir_read(above, name, &mem);
+    if (split_path(dir, parent, name)) {
+        struct bytes text = rundir_read(parent, name, &mem);
 
         if (text.len < ULID_TEXT_LEN || ulid_parse(&ret, bytes_of(text.data, ULID_TEXT_LEN)) != 0)
             ret = (struct ulid){0};
@@ -38,20 +38,20 @@ static struct ulid read_mark(const char *dir)
     return ret;
 }
 
-static int write_mark(const char *dir, const struct ulid *data, struct buf *why)
+static int write_lineage_file(const char *dir, const struct ulid *data, struct buf *why)
 {
-    char above[PATH_SIZE], name[PATH_SIZE], line[ULID_TEXT_LEN + 2];
+    char parent[PATH_SIZE], name[PATH_SIZE], line[ULID_TEXT_LEN + 2];
 
-    (void)split(dir, above, name);
+    (void)split_path(dir, parent, name);
     snprintf(line, sizeof line, "%s\n", ulid_text(data).s);
-    if (rundir_write(above, name, bytes_str(line), /* sync= */ true) == 0)
+    if (rundir_write(parent, name, bytes_str(line), /* sync= */ true) == 0)
         return 0;
-    buf_printf(why, "cannot write %s/%s: %s", above, name, strerror(errno));
-    return LINEAGE_HOST;
+    buf_printf(why, "cannot write %s/%s: %s", parent, name, strerror(errno));
+    return LINEAGE_IO_ERROR;
 }
 
 /* An empty directory does not need to be retained. */
-static bool has_any(const char *dir)
+static bool has_entries(const char *dir)
 {
     DIR *d = opendir(dir);
     const struct dirent *e;
@@ -64,25 +64,25 @@ static bool has_any(const char *dir)
     return any;
 }
 
-static void print_aside(struct buf *out, const char *dir, const struct ulid *data)
+static void print_retained_path(struct buf *out, const char *dir, const struct ulid *data)
 {
     buf_printf(out, "%s.old-%s", dir, ulid_text(data).s);
 }
 
 void lineage_forget(const char *dir)
 {
-    char above[PATH_SIZE], name[PATH_SIZE], path[2 * PATH_SIZE];
+    char parent[PATH_SIZE], name[PATH_SIZE], path[2 * PATH_SIZE];
 
-    (void)split(dir, above, name);
-    snprintf(path, sizeof path, "%s/%s", above, name);
+    (void)split_path(dir, parent, name);
+    snprintf(path, sizeof path, "%s/%s", parent, name);
     (void)unlink(path);
 }
 
 void lineage_retire(struct buf *out, const char *dir, const struct ulid *data)
 {
-    struct ulid mark = read_mark(dir);
+    struct ulid mark = read_lineage_file(dir);
 
-    print_aside(out, dir, data);
+    print_retained_path(out, dir, data);
     if (!ulid_equal(&mark, data))
         return;
     if (rename(dir, buf_cstr(out)) != 0 && errno != ENOENT) {
@@ -94,7 +94,7 @@ void lineage_retire(struct buf *out, const char *dir, const struct ulid *data)
 }
 
 /* Returns `mark` or, for a directory without a lineage file, an id made from its mtime and inode. */
-static struct ulid name_of(const char *dir, const struct ulid *mark)
+static struct ulid lineage_or_fallback(const char *dir, const struct ulid *mark)
 {
     struct ulid ret = *mark;
     struct stat st;
@@ -109,103 +109,106 @@ static struct ulid name_of(const char *dir, const struct ulid *mark)
     return ret;
 }
 
-static int put_aside(const char *dir, const struct ulid *mark, struct ulid *ret, struct buf *why)
+static int retain_old_data(const char *dir, const struct ulid *mark, struct ulid *ret,
+                           struct buf *why)
 {
-    struct ulid name = name_of(dir, mark);
+    struct ulid name = lineage_or_fallback(dir, mark);
     struct buf path = {0};
-    int bad = 0;
+    int error = 0;
 
-    if (!has_any(dir)) {
+    if (!has_entries(dir)) {
         (void)unlink(dir); /* it may be a dangling link into the storage pool */
         return 0;
     }
-    print_aside(&path, dir, &name);
+    print_retained_path(&path, dir, &name);
     if (rename(dir, buf_cstr(&path)) == 0) {
         *ret = name;
     } else {
         buf_printf(why, "cannot set %s aside: %s", dir, strerror(errno));
-        bad = LINEAGE_HOST;
+        error = LINEAGE_IO_ERROR;
     }
     buf_deinit(&path);
-    return bad;
+    return error;
 }
 
-void lineage_make_above(const char *dir)
+void lineage_make_parents(const char *dir)
 {
     char service[PATH_SIZE], all[PATH_SIZE], name[PATH_SIZE];
 
-    (void)split(dir, service, name);
-    (void)split(service, all, name);
+    (void)split_path(dir, service, name);
+    (void)split_path(service, all, name);
     if (mkdir(all, 0711) == 0)
         chmod(all, 0711);
     if (mkdir(service, 0711) == 0)
         chmod(service, 0711);
 }
 
-static int begin_other(const char *dir, const struct lineage_want *want, const struct ulid *mark,
-                       struct lineage_found *ret, struct buf *why)
+static int handle_mismatch(const char *dir, const struct lineage_want *want,
+                           const struct ulid *mark, struct lineage_found *ret, struct buf *why)
 {
-    bool anew = want->anew || (ulid_equal(&want->data, &want->instance) && !want->began);
-    bool any = has_any(dir);
+    bool start_empty =
+        want->start_empty || (ulid_equal(&want->data, &want->instance) && !want->already_created);
+    bool any = has_entries(dir);
 
-    if (!anew && ulid_is_zero(mark) && any)
+    if (!start_empty && ulid_is_zero(mark) && any)
         return 0; /* adopt data that predates lineage files */
-    if (!anew && want->state) {
+    if (!start_empty && want->stateful) {
         buf_printf(why, "its data (lineage %s) is not on this host", ulid_text(&want->data).s);
         if (any)
             buf_printf(why, ", which has lineage %s", ulid_text(mark).s);
         return LINEAGE_ABSENT;
     }
-    ret->data = want->anew ? want->data : want->instance;
-    return put_aside(dir, mark, &ret->aside, why);
+    ret->data = want->start_empty ? want->data : want->instance;
+    return retain_old_data(dir, mark, &ret->retained, why);
 }
 
-int lineage_begin(const char *dir, const struct lineage_want *want, struct lineage_found *ret,
-                  struct buf *why)
+int lineage_prepare(const char *dir, const struct lineage_want *want, struct lineage_found *ret,
+                    struct buf *why)
 {
-    struct ulid mark = read_mark(dir);
+    struct ulid mark = read_lineage_file(dir);
 
-    int bad = 0;
+    int error = 0;
 
     *ret = (struct lineage_found){.data = want->data};
     /* With an empty directory, the lineage file is a leftover of moved data. */
     if (ulid_is_zero(&want->data))
-        ret->data = ulid_is_zero(&mark) || !has_any(dir) ? want->instance : mark;
+        ret->data = ulid_is_zero(&mark) || !has_entries(dir) ? want->instance : mark;
     else if (!ulid_equal(&want->data, &mark))
-        bad = begin_other(dir, want, &mark, ret, why);
-    if (bad)
-        return bad;
+        error = handle_mismatch(dir, want, &mark, ret, why);
+    if (error)
+        return error;
     if (ulid_equal(&ret->data, &mark))
         return 0;
-    lineage_make_above(dir);
-    return write_mark(dir, &ret->data, why);
+    lineage_make_parents(dir);
+    return write_lineage_file(dir, &ret->data, why);
 }
 
 int lineage_adopt(const char *dir, const struct ulid *data, struct buf *why)
 {
-    lineage_make_above(dir);
-    return write_mark(dir, data, why);
+    lineage_make_parents(dir);
+    return write_lineage_file(dir, data, why);
 }
 
 void lineage_reuse(const char *dir, const char *to, const struct ulid *data)
 {
-    struct ulid mark = read_mark(dir);
+    struct ulid mark = read_lineage_file(dir);
 
     if (ulid_equal(&mark, data) && access(to, F_OK) != 0 && rename(dir, to) == 0)
         lineage_forget(dir); /* or an instance would mistake an empty directory for this data */
 }
 
-int lineage_settle(const char *from, const char *dir, const struct ulid *data,
-                   struct lineage_found *ret, struct buf *why)
+int lineage_install(const char *from, const char *dir, const struct ulid *data,
+                    struct lineage_found *ret, struct buf *why)
 {
-    struct ulid mark = read_mark(dir);
-    char above[PATH_SIZE], name[PATH_SIZE];
+    struct ulid mark = read_lineage_file(dir);
+    char parent[PATH_SIZE], name[PATH_SIZE];
 
     *ret = (struct lineage_found){.data = *data};
-    (void)split(dir, above, name);
-    if (put_aside(dir, &mark, &ret->aside, why) != 0 || write_mark(dir, data, why) != 0)
+    (void)split_path(dir, parent, name);
+    if (retain_old_data(dir, &mark, &ret->retained, why) != 0 ||
+        write_lineage_file(dir, data, why) != 0)
         return 1;
-    if ((rmdir(dir) == 0 || errno == ENOENT) && rename(from, dir) == 0 && rundir_sync(above) == 0)
+    if ((rmdir(dir) == 0 || errno == ENOENT) && rename(from, dir) == 0 && rundir_sync(parent) == 0)
         return 0;
     buf_printf(why, "cannot move %s into place: %s", dir, strerror(errno));
     return 1;

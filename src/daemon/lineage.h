@@ -12,25 +12,26 @@
 struct lineage_want {
     struct ulid instance; /* the instance that is about to start */
     struct ulid data;     /* the required lineage; zero: any; the instance's own id: start empty */
-    bool state;           /* if the lineage is missing, fail instead of starting empty */
-    bool began; /* the instance has already created its lineage, so the data must be here */
-    bool anew;  /* start empty, with `data` as the new lineage */
+    bool stateful;        /* if the lineage is missing, fail instead of starting empty */
+    bool
+        already_created; /* the instance has already created its lineage, so the data must be here */
+    bool start_empty;    /* start empty, with `data` as the new lineage */
 };
 
 struct lineage_found {
-    struct ulid data;  /* the directory's lineage from now on */
-    struct ulid aside; /* the lineage that was renamed to SLOT.old-LINEAGE, or zero */
+    struct ulid data;     /* the directory's lineage from now on */
+    struct ulid retained; /* the lineage that was renamed to SLOT.old-LINEAGE, or zero */
 };
 
-enum { LINEAGE_ABSENT = 1, LINEAGE_HOST };
+enum { LINEAGE_ABSENT = 1, LINEAGE_IO_ERROR };
 
 /* Prepares `dir` before an instance starts. Returns 0, LINEAGE_ABSENT if the required data is not on this host, or
  * LINEAGE_IO_ERROR if a write failed. The reason is appended to *why. */
-int lineage_begin(const char *dir, const struct lineage_want *want, struct lineage_found *ret,
-                  struct buf *why);
+int lineage_prepare(const char *dir, const struct lineage_want *want, struct lineage_found *ret,
+                    struct buf *why);
 
 /* Creates DATA/data and DATA/data/SERVICE as kith-run does, whatever the umask is. */
-void lineage_make_above(const char *dir);
+void lineage_make_parents(const char *dir);
 
 /* Removes the lineage file after the data has left `dir`. Otherwise an instance would mistake an empty directory for
  * that data. */
@@ -41,8 +42,8 @@ int lineage_adopt(const char *dir, const struct ulid *data, struct buf *why);
 
 /* Renames the directory `from`, which has the lineage `data`, to `dir`, and retains the previous contents. Returns
  * 0, or nonzero with the reason in *why. */
-int lineage_settle(const char *from, const char *dir, const struct ulid *data,
-                   struct lineage_found *ret, struct buf *why);
+int lineage_install(const char *from, const char *dir, const struct ulid *data,
+                    struct lineage_found *ret, struct buf *why);
 
 /* If `dir` holds an older copy of the lineage `data`, renames it to `to`, the target of an upcoming transfer. Only
  * the differences then have to be transferred. */

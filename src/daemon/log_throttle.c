@@ -5,10 +5,10 @@
 #include <string.h>
 
 struct entry {
-    char address[HOURLY_NAME_BYTES];
-    char reason[HOURLY_NAME_BYTES];
-    kith_time said_us;
-    uint64_t unsaid;
+    char address[LOG_THROTTLE_NAME_BYTES];
+    char reason[LOG_THROTTLE_NAME_BYTES];
+    kith_time logged_us;
+    uint64_t suppressed;
     TREE_ENTRY(entry) by_name;
 };
 
@@ -20,51 +20,51 @@ static int compare_entry(const struct entry *a, const struct entry *b)
 
 TREE_DEFINE(entry_tree, entry, by_name, compare_entry)
 
-struct hourly {
+struct log_throttle {
     struct entry_tree entries;
     size_t count;
 };
 
-struct hourly *hourly_new(void)
+struct log_throttle *log_throttle_new(void)
 {
-    return mem_alloc(sizeof(struct hourly));
+    return mem_alloc(sizeof(struct log_throttle));
 }
 
-static void forget(struct hourly *h, struct entry *e)
+static void remove_entry(struct log_throttle *h, struct entry *e)
 {
     TREE_REMOVE(entry_tree, &h->entries, e);
     mem_free(e);
     h->count--;
 }
 
-void hourly_free(struct hourly *h)
+void log_throttle_free(struct log_throttle *h)
 {
     if (h == NULL)
         return;
     struct entry *e, *next;
     TREE_FOREACH_SAFE(e, entry_tree, &h->entries, next)
-    forget(h, e);
+    remove_entry(h, e);
     mem_free(h);
 }
 
-static void forget_old(struct hourly *h, kith_time now_us)
+static void remove_expired(struct log_throttle *h, kith_time now_us)
 {
     struct entry *e, *next;
     TREE_FOREACH_SAFE(e, entry_tree, &h->entries, next)
-    if (now_us - e->said_us >= HOURLY_PERIOD_US && e->unsaid == 0)
-        forget(h, e);
+    if (now_us - e->logged_us >= LOG_THROTTLE_PERIOD_US && e->suppressed == 0)
+        remove_entry(h, e);
 }
 
-static struct entry *add(struct hourly *h, const struct entry *key, kith_time now_us)
+static struct entry *add_entry(struct log_throttle *h, const struct entry *key, kith_time now_us)
 {
     struct entry *e = mem_copy(key, sizeof *key);
-    e->said_us = now_us - HOURLY_PERIOD_US;
+    e->logged_us = now_us - LOG_THROTTLE_PERIOD_US;
     TREE_INSERT(entry_tree, &h->entries, e);
     h->count++;
     return e;
 }
 
-static struct entry *find_or_add(struct hourly *h, const char *address, const char *reason,
+static struct entry *find_or_add(struct log_throttle *h, const char *address, const char *reason,
                                  kith_time now_us)
 {
     struct entry key = {0};
@@ -73,25 +73,25 @@ static struct entry *find_or_add(struct hourly *h, const char *address, const ch
     struct entry *e = TREE_FIND(entry_tree, &h->entries, &key);
     if (e != NULL)
         return e;
-    if (h->count >= HOURLY_MAX)
-        forget_old(h, now_us);
-    if (h->count < HOURLY_MAX)
-        return add(h, &key, now_us);
+    if (h->count >= LOG_THROTTLE_MAX)
+        remove_expired(h, now_us);
+    if (h->count < LOG_THROTTLE_MAX)
+        return add_entry(h, &key, now_us);
     struct entry others = {.address = "other addresses", .reason = "various"};
     e = TREE_FIND(entry_tree, &h->entries, &others);
-    return e != NULL ? e : add(h, &others, now_us);
+    return e != NULL ? e : add_entry(h, &others, now_us);
 }
 
-bool hourly_say(struct hourly *h, const char *address, const char *reason, kith_time now_us,
-                uint64_t *ret_before)
+bool log_throttle_allow(struct log_throttle *h, const char *address, const char *reason,
+                        kith_time now_us, uint64_t *ret_suppressed)
 {
     struct entry *e = find_or_add(h, address, reason, now_us);
-    if (now_us - e->said_us < HOURLY_PERIOD_US) {
-        e->unsaid++;
+    if (now_us - e->logged_us < LOG_THROTTLE_PERIOD_US) {
+        e->suppressed++;
         return false;
     }
-    *ret_before = e->unsaid;
-    e->unsaid = 0;
-    e->said_us = now_us;
+    *ret_suppressed = e->suppressed;
+    e->suppressed = 0;
+    e->logged_us = now_us;
     return true;
 }

@@ -1,5 +1,5 @@
-#ifndef KITH_SHELL_HOURLY_H
-#define KITH_SHELL_HOURLY_H
+#ifndef KITH_DAEMON_LOG_THROTTLE_H
+#define KITH_DAEMON_LOG_THROTTLE_H
 /*
  * Throttles log lines, so that one broken or hostile address cannot fill the log. Each pair of address and reason is
  * logged once an hour. Occurrences in between are counted, and reported with the next line.
@@ -10,18 +10,18 @@
 #include "lib/base/bytes.h"
 #include "lib/base/time.h"
 
-#define HOURLY_MAX        512 /* pairs tracked; more than anyone would read */
-#define HOURLY_PERIOD_US  KITH_HOUR
-#define HOURLY_NAME_BYTES 64 /* longer addresses and reasons are truncated */
+#define LOG_THROTTLE_MAX        512 /* pairs tracked; more than anyone would read */
+#define LOG_THROTTLE_PERIOD_US  KITH_HOUR
+#define LOG_THROTTLE_NAME_BYTES 64 /* longer addresses and reasons are truncated */
 
-struct hourly;
+struct log_throttle;
 
-struct hourly *hourly_new(void);
-void hourly_free(struct hourly *h);
+struct log_throttle *log_throttle_new(void);
+void log_throttle_free(struct log_throttle *h);
 
 /* Counts one occurrence. Returns true if it should be logged now; *ret_suppressed is then the number suppressed
  * since the previous line. */
-bool hourly_say(struct hourly *h, const char *address, const char *reason, kith_time now_us,
-                uint64_t *ret_before);
+bool log_throttle_allow(struct log_throttle *h, const char *address, const char *reason,
+                        kith_time now_us, uint64_t *ret_suppressed);
 
 #endif

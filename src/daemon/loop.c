@@ -4,7 +4,7 @@
 #include "daemon/acme/acme_actor.h"
 #include "daemon/actor_message.h"
 #include "daemon/alerts/alert_sender.h"
-#include "daemon/archivist.h"
+#include "daemon/audit_actor.h"
 #include "daemon/counts.h"
 #include "daemon/logs/log_actor.h"
 #include "daemon/net/process_id.h"
@@ -35,104 +35,105 @@ struct loop {
     struct host_sampler sampler;
     kith_time sample_us; /* time of the next sample */
     struct pollset_item signal, writer, procs, checks, lookups, recorder, streams_item, alerts_item,
-        mesh_item, network_item, acme_item, archivist_item, logs_item;
+        mesh_item, network_item, acme_item, audit_item, logs_item;
     struct gossip_metrics gossip;
     zactor_t *streams, *alerts, *mesh, *network, *acme, *logs,
-        *archivist; /* each is NULL until its first use */
+        *audit; /* each is NULL until its first use */
     struct telemetry *telemetry;
     struct ulid self, boot;
-    kith_time due_us;          /* since when a backlog has delayed EVENT_TIME, or KITH_NEVER */
-    kith_time beat_us;         /* the next heartbeat in the lookup file */
-    bool interrupted;          /* a first SIGINT was received */
-    bool stays;                /* services keep running after the daemon exits */
-    bool more;                 /* the last event was a frame with `more` set */
-    uint64_t given;            /* of the last batch sent to the writer */
-    uint64_t written;          /* of the last batch that the writer finished */
-    uint64_t rows;             /* stored since the heap was last trimmed */
-    uint64_t quiet;            /* `submitted_token` at the previous sample */
-    unsigned still;            /* consecutive samples without a write */
-    kith_time text_pages_us;   /* code pages are not released again before this */
-    uint64_t most_connections; /* since the heap was trimmed */
-    bool counts_wanted;        /* an EFFECT_COUNT awaits its response */
+    kith_time overdue_since_us; /* since when a backlog has delayed EVENT_TIME, or KITH_NEVER */
+    kith_time heartbeat_us;     /* the next heartbeat in the lookup file */
+    bool interrupted;           /* a first SIGINT was received */
+    bool keep_services;         /* services keep running after the daemon exits */
+    bool needs_flush;           /* the last event was a frame with `more` set */
+    uint64_t submitted_token;   /* of the last batch sent to the writer */
+    uint64_t written_token;     /* of the last batch that the writer finished */
+    uint64_t rows;              /* stored since the heap was last trimmed */
+    uint64_t sampled_token;     /* `submitted_token` at the previous sample */
+    unsigned idle_samples;      /* consecutive samples without a write */
+    kith_time text_pages_us;    /* code pages are not released again before this */
+    uint64_t peak_connections;  /* since the heap was trimmed */
+    bool counts_wanted;         /* an EFFECT_COUNT awaits its response */
     bool ended;
     int exit_code;
 };
 
 /* ---- effects ---- */
 
-static void give(zactor_t *actor, struct pollset_item *item, const struct effect *e)
+static void send_job(zactor_t *actor, struct pollset_item *item, const struct effect *e)
 {
-    mail_send(zactor_sock(actor), job_new(e));
+    actor_msg_send(zactor_sock(actor), job_new(e));
     pollset_touch(item);
 }
 
-static void fail(struct loop *l)
+static void exit_with_error(struct loop *l)
 {
     l->ended = true;
     l->exit_code = 1;
 }
 
 /* Adds a newly started actor to the poll set, and returns it. */
-static zactor_t *wait_for(struct loop *l, struct pollset_item *item, zactor_t *actor)
+static zactor_t *watch_actor(struct loop *l, struct pollset_item *item, zactor_t *actor)
 {
-    pollset_add(transport_set(l->transport), item, zsock_resolve(actor), /* tell= */ NULL,
+    pollset_add(transport_pollset(l->transport), item, zsock_resolve(actor), /* on_ready= */ NULL,
                 /* arg= */ NULL);
     return actor;
 }
 
 /* Starts the actor on first use, as the functions for the other optional actors do. */
-static void give_stream_actor(struct loop *l, const struct effect *e)
+static void send_to_stream_actor(struct loop *l, const struct effect *e)
 {
     const struct loop_parts *parts = l->parts;
     if (l->streams == NULL)
-        l->streams = wait_for(l, &l->streams_item,
-                              stream_actor_new(parts->streams, transport_context(l->transport),
-                                               transport_keys(l->transport), &l->self, &l->boot));
-    give(l->streams, &l->streams_item, e);
+        l->streams =
+            watch_actor(l, &l->streams_item,
+                        stream_actor_new(parts->streams, transport_context(l->transport),
+                                         transport_keys(l->transport), &l->self, &l->boot));
+    send_job(l->streams, &l->streams_item, e);
 }
 
-static void stream(struct loop *l, const struct effect *e)
+static void execute_stream(struct loop *l, const struct effect *e)
 {
-    if (e->stream.on ? transport_let_past(l->transport, &e->stream) : l->streams != NULL)
-        give_stream_actor(l, e);
+    if (e->stream.on ? transport_add_bypass(l->transport, &e->stream) : l->streams != NULL)
+        send_to_stream_actor(l, e);
 }
 
-static void notify(struct loop *l, const struct effect *e)
+static void send_to_alert_sender(struct loop *l, const struct effect *e)
 {
     if (l->alerts == NULL)
-        l->alerts = wait_for(l, &l->alerts_item, alert_sender_new(l->parts->mender));
-    give(l->alerts, &l->alerts_item, e);
+        l->alerts = watch_actor(l, &l->alerts_item, alert_sender_new(l->parts->remediator));
+    send_job(l->alerts, &l->alerts_item, e);
 }
 
-static void give_archivist(struct loop *l, const struct effect *e)
+static void send_to_audit_actor(struct loop *l, const struct effect *e)
 {
-    if (l->archivist == NULL)
-        l->archivist = wait_for(l, &l->archivist_item, archivist_new(l->parts->data));
-    give(l->archivist, &l->archivist_item, e);
+    if (l->audit == NULL)
+        l->audit = watch_actor(l, &l->audit_item, audit_actor_new(l->parts->data));
+    send_job(l->audit, &l->audit_item, e);
 }
 
-static void give_logs(struct loop *l, const struct effect *e)
+static void send_to_log_actor(struct loop *l, const struct effect *e)
 {
     if (l->logs == NULL)
-        l->logs = wait_for(l, &l->logs_item, log_actor_new(l->parts->data));
-    give(l->logs, &l->logs_item, e);
+        l->logs = watch_actor(l, &l->logs_item, log_actor_new(l->parts->data));
+    send_job(l->logs, &l->logs_item, e);
 }
 
-static void give_network(struct loop *l, const struct effect *e)
+static void send_to_network_actor(struct loop *l, const struct effect *e)
 {
     if (l->network == NULL)
-        l->network = wait_for(l, &l->network_item, network_actor_new(l->parts->network));
-    give(l->network, &l->network_item, e);
+        l->network = watch_actor(l, &l->network_item, network_actor_new(l->parts->network));
+    send_job(l->network, &l->network_item, e);
 }
 
 static void start_acme(struct loop *l)
 {
     if (l->acme == NULL)
-        l->acme = wait_for(l, &l->acme_item, acme_actor_new(l->parts->data));
+        l->acme = watch_actor(l, &l->acme_item, acme_actor_new(l->parts->data));
 }
 
 /* EFFECT_EXPORT: saves the rows in DATA/unsent-TIME.txt for the operator. If that fails, they are lost. */
-static void unsent_write(const char *data, struct bytes text)
+static void save_unsent_rows(const char *data, struct bytes text)
 {
     struct buf path = {0};
 
@@ -146,92 +147,93 @@ static void unsent_write(const char *data, struct bytes text)
     buf_deinit(&path);
 }
 
-static void give_on_demand(struct loop *l, const struct effect *e)
+static void send_to_lazy_actor(struct loop *l, const struct effect *e)
 {
     if (e->kind == EFFECT_TELEMETRY || e->kind == EFFECT_PUSH_METRICS) {
-        telemetry_give(l->telemetry, e);
+        telemetry_handle_effect(l->telemetry, e);
     } else if (e->kind == EFFECT_ACME) {
         start_acme(l);
-        give(l->acme, &l->acme_item, e);
+        send_job(l->acme, &l->acme_item, e);
     } else if (e->kind == EFFECT_AUDIT) {
-        give_archivist(l, e);
+        send_to_audit_actor(l, e);
     } else if (e->kind == EFFECT_READ_LOG) {
-        give_logs(l, e);
+        send_to_log_actor(l, e);
     } else if (e->kind == EFFECT_NETWORK) {
-        give_network(l, e);
+        send_to_network_actor(l, e);
     } else {
-        notify(l, e);
+        send_to_alert_sender(l, e);
     }
 }
 
 static void start_mesh(struct loop *l)
 {
     if (l->mesh == NULL)
-        l->mesh = wait_for(l, &l->mesh_item, mesh_actor_new(l->parts->mesh, l->telemetry));
+        l->mesh = watch_actor(l, &l->mesh_item, mesh_actor_new(l->parts->mesh, l->telemetry));
 }
 
 /* Once it runs, the mesh actor gets every lookup update. The first use of the mesh triggers a full update
  * (mesh_use.h). */
-static void tell_lookup(struct loop *l, const struct effect *e)
+static void send_to_lookups_and_mesh(struct loop *l, const struct effect *e)
 {
     if (e->kind == EFFECT_LOOKUP) {
-        bool alone = l->mesh == NULL && !e->lookup.mesh_used;
-        shell_lookups_give(l->parts->lookups, alone ? job_of_step(&l->effects, e) : job_new(e));
+        bool lookups_only = l->mesh == NULL && !e->lookup.mesh_used;
+        shell_lookups_submit(l->parts->lookups,
+                             lookups_only ? job_take_or_copy(&l->effects, e) : job_new(e));
         pollset_touch(&l->lookups);
-        if (alone)
+        if (lookups_only)
             return;
     }
     start_mesh(l);
-    give(l->mesh, &l->mesh_item, e);
+    send_job(l->mesh, &l->mesh_item, e);
 }
 
-static void give_figures(struct loop *l, const struct effect *e, kith_time now_us)
+static void send_metrics(struct loop *l, const struct effect *e, kith_time now_us)
 {
     struct arena mem = {0};
     struct effect all = gossip_metrics_add(&l->gossip, e, l->transport, now_us, &mem);
-    give(l->parts->recorder, &l->recorder, &all);
+    send_job(l->parts->recorder, &l->recorder, &all);
     arena_deinit(&mem);
 }
 
-static void ring(struct loop *l, const struct effect *e)
+static void execute_ring(struct loop *l, const struct effect *e)
 {
-    if (transport_ring(l->transport, &e->ring) != 0)
-        fail(l);
+    if (transport_set_ring(l->transport, &e->ring) != 0)
+        exit_with_error(l);
     if (l->streams != NULL)
-        give_stream_actor(l, e);
+        send_to_stream_actor(l, e);
 }
 
-static void store(struct loop *l, const struct effect *e)
+static void submit_batch(struct loop *l, const struct effect *e)
 {
-    l->given = e->store.token;
+    l->submitted_token = e->store.token;
     l->rows += e->store.writes_n;
-    give(l->parts->writer, &l->writer, e);
+    send_job(l->parts->writer, &l->writer, e);
 }
 
-static void give_keys(struct loop *l, const struct effect *e)
+static void send_keys(struct loop *l, const struct effect *e)
 {
     if (l->parts->keys != NULL)
-        mail_send(l->parts->keys, job_new(e));
+        actor_msg_send(l->parts->keys, job_new(e));
 }
 
-static void finish(struct loop *l, bool again)
+static void request_exit(struct loop *l, bool restart)
 {
     l->ended = true;
-    l->exit_code = again ? LOOP_AGAIN : l->exit_code;
+    l->exit_code = restart ? LOOP_RESTART : l->exit_code;
 }
 
-static void transfer(struct loop *l, const struct effect *e)
+static void execute_transfer(struct loop *l, const struct effect *e)
 {
     if (e->kind == EFFECT_STREAM)
-        stream(l, e);
+        execute_stream(l, e);
     else
-        give_stream_actor(l, e);
+        send_to_stream_actor(l, e);
 }
 
-static void give_writer(struct loop *l, const struct effect *e)
+static void send_to_writer(struct loop *l, const struct effect *e)
 {
     if (e->kind == EFFECT_STORE) {
-        store(l, e);
+        submit_batch(l, e);
         return;
     }
     struct arena mem = {0};
@@ -240,27 +242,27 @@ static void give_writer(struct loop *l, const struct effect *e)
     if (e->backup.path.data[0] != '/')
         backup.backup.path = bytes_str(
             arena_printf(&mem, "%s/" BYTES_FMT, l->parts->data, BYTES_ARG(e->backup.path)));
-    give(l->parts->writer, &l->writer, &backup);
+    send_job(l->parts->writer, &l->writer, &backup);
     arena_deinit(&mem);
 }
 
-static void give_recorder(struct loop *l, const struct effect *e, kith_time now_us)
+static void send_to_recorder(struct loop *l, const struct effect *e, kith_time now_us)
 {
     if (e->kind == EFFECT_METRICS)
-        give_figures(l, e, now_us);
+        send_metrics(l, e, now_us);
     else
-        give(l->parts->recorder, &l->recorder, e);
+        send_job(l->parts->recorder, &l->recorder, e);
 }
 
-static void give_transport(struct loop *l, const struct effect *e, kith_time now_us)
+static void send_to_transport(struct loop *l, const struct effect *e, kith_time now_us)
 {
     if (e->kind == EFFECT_ADMIT)
         transport_admit(l->transport, &e->admit, now_us);
     else
-        transport_carry(l->transport, e, now_us);
+        transport_execute(l->transport, e, now_us);
 }
 
-static void execute(struct loop *l, const struct effect *e, kith_time now_us)
+static void execute_effect(struct loop *l, const struct effect *e, kith_time now_us)
 {
     switch (e->kind) {
     case EFFECT_SEND:
@@ -269,17 +271,17 @@ static void execute(struct loop *l, const struct effect *e, kith_time now_us)
     case EFFECT_SUBSCRIBE:
     case EFFECT_GATEWAY:
     case EFFECT_ADMIT:
-        give_transport(l, e, now_us);
+        send_to_transport(l, e, now_us);
         break;
     case EFFECT_RING:
-        ring(l, e);
+        execute_ring(l, e);
         break;
     case EFFECT_STORE:
     case EFFECT_BACKUP:
-        give_writer(l, e);
+        send_to_writer(l, e);
         break;
     case EFFECT_CHECK:
-        give(l->parts->checks, &l->checks, e);
+        send_job(l->parts->checks, &l->checks, e);
         break;
     case EFFECT_CLAIM:
     case EFFECT_START:
@@ -292,11 +294,11 @@ static void execute(struct loop *l, const struct effect *e, kith_time now_us)
     case EFFECT_LOG_SOURCE:
     case EFFECT_READ_ZONE:
     case EFFECT_EXEC:
-        give(l->parts->procs, &l->procs, e);
+        send_job(l->parts->procs, &l->procs, e);
         break;
     case EFFECT_METRICS:
     case EFFECT_READ_HISTORY:
-        give_recorder(l, e, now_us);
+        send_to_recorder(l, e, now_us);
         break;
     case EFFECT_ACME:
     case EFFECT_AUDIT:
@@ -306,24 +308,24 @@ static void execute(struct loop *l, const struct effect *e, kith_time now_us)
     case EFFECT_REMEDIATE:
     case EFFECT_TELEMETRY:
     case EFFECT_PUSH_METRICS:
-        give_on_demand(l, e);
+        send_to_lazy_actor(l, e);
         break;
     case EFFECT_LOOKUP:
     case EFFECT_MESH_TRUST:
     case EFFECT_MESH_RELAY:
     case EFFECT_INGRESS:
     case EFFECT_CERTIFICATES:
-        tell_lookup(l, e);
+        send_to_lookups_and_mesh(l, e);
         break;
     case EFFECT_KEYS:
-        give_keys(l, e);
+        send_keys(l, e);
         break;
     case EFFECT_STREAM:
     case EFFECT_MOVE_DATA:
     case EFFECT_BLOB:
     case EFFECT_IMAGES:
     case EFFECT_DATA_BACKUP:
-        transfer(l, e);
+        execute_transfer(l, e);
         break;
     case EFFECT_LOG:
         log_bytes(e->log.level, e->log.text);
@@ -332,10 +334,10 @@ static void execute(struct loop *l, const struct effect *e, kith_time now_us)
         l->counts_wanted = true;
         break;
     case EFFECT_EXPORT:
-        unsent_write(l->parts->data, e->export_text);
+        save_unsent_rows(l->parts->data, e->export_text);
         break;
     case EFFECT_EXIT:
-        finish(l, e->again);
+        request_exit(l, e->again);
         break;
     }
 }
@@ -347,19 +349,19 @@ static void execute_all(struct loop *l, kith_time now_us)
     const struct effects *e = &l->effects;
     for (size_t i = 0; i < e->count; i++)
         if (e->items[i].kind == EFFECT_STORE)
-            execute(l, &e->items[i], now_us);
+            execute_effect(l, &e->items[i], now_us);
     for (size_t i = 0; i < e->count; i++)
         if (e->items[i].kind != EFFECT_STORE)
-            execute(l, &e->items[i], now_us);
+            execute_effect(l, &e->items[i], now_us);
 }
 
 /* Whether the writer has a batch that it has not reported yet. */
 static bool is_writing(const struct loop *l)
 {
-    return l->written < l->given;
+    return l->written_token < l->submitted_token;
 }
 
-static void step(struct loop *l, struct event *event)
+static void step_machine(struct loop *l, struct event *event)
 {
     /* Read first, so that a lease never starts after its request. */
     event->boot_us = clock_boot_us();
@@ -368,16 +370,16 @@ static void step(struct loop *l, struct event *event)
     effects_reset(&l->effects);
     if (peer_step(l->peer, event, &l->effects) < 0) {
         log_line(LOG_ERROR_, "kithd failed unexpectedly");
-        fail(l);
+        exit_with_error(l);
     }
     if (event->kind == EVENT_STORED)
-        l->written = event->token;
+        l->written_token = event->token;
     if (event->kind == EVENT_STORE_FAILED) {
-        l->written = l->given; /* the writer drops its remaining batches */
+        l->written_token = l->submitted_token; /* the writer drops its remaining batches */
         writer_resume(l->parts->writer);
         pollset_touch(&l->writer);
     }
-    l->more = event->kind == EVENT_FRAME && event->frame.more;
+    l->needs_flush = event->kind == EVENT_FRAME && event->frame.more;
     execute_all(l, event->now_us);
 }
 
@@ -385,7 +387,7 @@ static void step(struct loop *l, struct event *event)
 
 /* Returns true if more frames of the class may be waiting. There is also a time budget, because a single snapshot
  * frame can take longer than many other frames. */
-static bool take_frames(struct loop *l, enum transport_class class, int max)
+static bool receive_frames(struct loop *l, enum transport_class class, int max)
 {
     struct event event = {.kind = EVENT_FRAME};
     kith_time now_us = clock_now_us(), until_us = now_us + LOOP_CLASS_US;
@@ -393,7 +395,7 @@ static bool take_frames(struct loop *l, enum transport_class class, int max)
         if (!transport_receive(l->transport, class, now_us, &event.frame))
             return false;
         event.frame.more = class == TRANSPORT_REST;
-        step(l, &event);
+        step_machine(l, &event);
         now_us = clock_now_us();
     }
     return true;
@@ -401,99 +403,99 @@ static bool take_frames(struct loop *l, enum transport_class class, int max)
 
 /* Handles client requests and registry frames. Their writes accumulate while the disk is busy, and are then stored
  * and pushed as one batch. Any other event flushes them, including the writer's report. */
-static void take_rest(struct loop *l)
+static void receive_batched_frames(struct loop *l)
 {
     struct event event = {.kind = EVENT_FLUSH};
-    take_frames(l, TRANSPORT_REST, LOOP_REST_MAX);
-    if (l->more && !is_writing(l))
-        step(l, &event);
+    receive_frames(l, TRANSPORT_REST, LOOP_REST_MAX);
+    if (l->needs_flush && !is_writing(l))
+        step_machine(l, &event);
 }
 
-static void take_links(struct loop *l)
+static void receive_link_events(struct loop *l)
 {
     struct event event = {.kind = EVENT_LINK};
-    while (transport_link(l->transport, &event.link))
-        step(l, &event);
+    while (transport_next_link_event(l->transport, &event.link))
+        step_machine(l, &event);
 }
 
-static void take_reports(struct loop *l, zactor_t *actor, const struct pollset_item *item)
+static void receive_reports(struct loop *l, zactor_t *actor, const struct pollset_item *item)
 {
     if (pollset_ready(item) == 0)
         return;
     bool end = false;
     kith_time until_us = clock_now_us() + LOOP_CLASS_US;
     for (int i = 0; i < LOOP_REPORTS_MAX; i++) {
-        struct report *r = mail_receive(zactor_sock(actor), &end);
+        struct report *r = actor_msg_receive(zactor_sock(actor), &end);
         if (r == NULL)
             return;
-        step(l, &r->event);
+        step_machine(l, &r->event);
         report_free(r);
         if (clock_now_us() >= until_us) /* do not delay probes any longer */
             return;
     }
 }
 
-static void take_signals(struct loop *l)
+static void handle_signals(struct loop *l)
 {
     struct signalfd_siginfo s;
     while (read(l->parts->signal_fd, &s, sizeof s) == (ssize_t)sizeof s) {
         bool interrupt = s.ssi_signo == SIGINT;
         struct event event = {.kind = EVENT_STOP,
                               .leave = interrupt || pid1_is_ours() || system_is_going_down(),
-                              .back_us = l->parts->back_us};
+                              .back_us = l->parts->downtime_us};
         if (interrupt && l->interrupted) {
             log_line(LOG_WARN_, "interrupted again: exiting immediately");
-            fail(l);
+            exit_with_error(l);
             return;
         }
         l->interrupted = l->interrupted || interrupt;
-        l->stays = !event.leave;
-        notify_ends(l->parts->notify);
+        l->keep_services = !event.leave;
+        notify_stopping(l->parts->notify);
         log_line(LOG_INFO_, event.leave
                                 ? "leaving the cluster (send SIGINT again to exit immediately)"
                                 : "stopping; services stay up for the next start");
-        step(l, &event);
+        step_machine(l, &event);
     }
 }
 
-static void tell_counts(struct loop *l)
+static void deliver_counters(struct loop *l)
 {
     struct arena mem = {0};
     struct event event = {.kind = EVENT_COUNTED};
     if (!l->counts_wanted)
         return;
     l->counts_wanted = false;
-    counts_take(&event.counted, l->transport, l->parts->store, &mem);
-    step(l, &event);
+    counts_collect(&event.counted, l->transport, l->parts->store, &mem);
+    step_machine(l, &event);
     arena_deinit(&mem);
 }
 
-static void tell_time(struct loop *l, bool backlog)
+static void deliver_time(struct loop *l, bool backlog)
 {
     kith_time now_us = clock_now_us();
     if (now_us < peer_deadline(l->peer)) {
-        l->due_us = KITH_NEVER;
+        l->overdue_since_us = KITH_NEVER;
         return;
     }
-    if (l->due_us == KITH_NEVER)
-        l->due_us = now_us;
-    if (backlog && now_us - l->due_us < LOOP_DRAIN_US)
+    if (l->overdue_since_us == KITH_NEVER)
+        l->overdue_since_us = now_us;
+    if (backlog && now_us - l->overdue_since_us < LOOP_DRAIN_US)
         return;
     struct event event = {.kind = EVENT_TIME};
-    step(l, &event);
-    l->due_us = KITH_NEVER;
+    step_machine(l, &event);
+    l->overdue_since_us = KITH_NEVER;
 }
 
 /* Updates the watchdog and the lookup file's heartbeat. Call after all pending lookup updates have been sent. */
-static void beat(struct loop *l)
+static void send_heartbeat(struct loop *l)
 {
     kith_time now_us = clock_now_us();
-    if (now_us < l->beat_us - LOOKUPS_BEAT_EARLY)
+    if (now_us < l->heartbeat_us - LOOKUPS_BEAT_EARLY)
         return;
-    notify_turns(l->parts->notify, now_us);
-    shell_lookups_beat(l->parts->lookups);
+    notify_keepalive(l->parts->notify, now_us);
+    shell_lookups_heartbeat(l->parts->lookups);
     pollset_touch(&l->lookups);
-    l->beat_us = now_us + LOOKUPS_BEAT_US;
+    l->heartbeat_us = now_us + LOOKUPS_BEAT_US;
 }
 
 static uint64_t count_connections(const struct loop *l)
@@ -508,24 +510,24 @@ static uint64_t count_connections(const struct loop *l)
 
 /* A burst of rows or of connections leaves free memory in all heaps. It is returned once nothing has been stored from
  * one sample to the next. That takes milliseconds, so it is not done for a few rows. */
-static void give_back(struct loop *l)
+static void release_idle_memory(struct loop *l)
 {
-    bool quiet = l->quiet == l->given && !is_writing(l);
-    l->quiet = l->given;
-    l->still = quiet ? l->still + 1 : 0;
-    if (l->still == LOOP_STILL && clock_now_us() >= l->text_pages_us) {
-        text_pages_give_up();
+    bool quiet = l->sampled_token == l->submitted_token && !is_writing(l);
+    l->sampled_token = l->submitted_token;
+    l->idle_samples = quiet ? l->idle_samples + 1 : 0;
+    if (l->idle_samples == LOOP_IDLE_SAMPLES && clock_now_us() >= l->text_pages_us) {
+        text_pages_release();
         l->text_pages_us = clock_now_us() + LOOP_TEXT_PAGES_US;
     }
     uint64_t connections = count_connections(l);
-    if (connections > l->most_connections)
-        l->most_connections = connections;
+    if (connections > l->peak_connections)
+        l->peak_connections = connections;
     if (!quiet ||
-        (l->rows < LOOP_TRIM_ROWS && l->most_connections - connections < LOOP_TRIM_CLOSED))
+        (l->rows < LOOP_TRIM_ROWS && l->peak_connections - connections < LOOP_TRIM_CLOSED))
         return;
     malloc_trim(/* pad= */ 0);
     l->rows = 0;
-    l->most_connections = connections;
+    l->peak_connections = connections;
 }
 
 /* Polls for host changes that cause no notification. */
@@ -534,15 +536,15 @@ static void watch_host(struct loop *l)
     struct event event = {.kind = EVENT_LISTENERS};
     (void)resolv_conf_follow(l->parts->data, /* create= */ false);
     if (l->parts->listeners != NULL && listener_watch_poll(l->parts->listeners, &event.listeners))
-        step(l, &event);
+        step_machine(l, &event);
 }
 
 static void watch_exports(struct loop *l)
 {
     struct arena mem = {0};
     struct event event = {.kind = EVENT_TELEMETRY};
-    if (telemetry_look(l->telemetry, &event.telemetry, &mem))
-        step(l, &event);
+    if (telemetry_poll(l->telemetry, &event.telemetry, &mem))
+        step_machine(l, &event);
     arena_deinit(&mem);
 }
 
@@ -554,73 +556,73 @@ static kith_time next_sample_us(const struct loop *l, kith_time now_us)
     return now_us + LOOP_SAMPLE_US - (now_us + phase_us) % LOOP_SAMPLE_US;
 }
 
-static void tell_sample(struct loop *l)
+static void deliver_sample(struct loop *l)
 {
     if (clock_now_us() < l->sample_us)
         return;
-    give_back(l);
+    release_idle_memory(l);
     watch_host(l);
     watch_exports(l);
     struct event event = {.kind = EVENT_SAMPLE, .sample = shell_host_sample(&l->sampler)};
-    step(l, &event);
+    step_machine(l, &event);
     /* CPU usage cannot be measured over a very short time. */
     l->sample_us = next_sample_us(l, event.now_us + LOOP_SAMPLE_US / 2);
 }
 
 /* ---- the thread ---- */
 
-static kith_time deadline(const struct loop *l)
+static kith_time next_deadline(const struct loop *l)
 {
     kith_time at_us = kith_time_min(peer_deadline(l->peer), transport_deadline(l->transport));
-    at_us = kith_time_min(at_us, l->beat_us);
+    at_us = kith_time_min(at_us, l->heartbeat_us);
     return kith_time_min(at_us, l->sample_us);
 }
 
-static void turn(struct loop *l)
+static void run_turn(struct loop *l)
 {
-    pollset_wait(transport_set(l->transport), deadline(l));
+    pollset_wait(transport_pollset(l->transport), next_deadline(l));
     transport_turn(l->transport, clock_now_us());
 
-    bool backlog = take_frames(l, TRANSPORT_MEMBER, LOOP_MEMBER_MAX);
-    take_frames(l, TRANSPORT_TOPIC, LOOP_TOPIC_MAX);
-    take_rest(l);
-    take_links(l);
-    take_reports(l, l->parts->writer, &l->writer);
-    take_reports(l, l->parts->procs, &l->procs);
-    take_reports(l, l->parts->checks, &l->checks);
-    take_reports(l, l->parts->lookups->actor, &l->lookups);
-    take_reports(l, l->streams, &l->streams_item);
-    take_reports(l, l->parts->recorder, &l->recorder);
-    take_reports(l, l->alerts, &l->alerts_item);
-    take_reports(l, l->mesh, &l->mesh_item);
-    take_reports(l, l->network, &l->network_item);
-    take_reports(l, l->acme, &l->acme_item);
-    take_reports(l, l->logs, &l->logs_item);
-    take_reports(l, l->archivist, &l->archivist_item);
+    bool backlog = receive_frames(l, TRANSPORT_MEMBER, LOOP_MEMBER_MAX);
+    receive_frames(l, TRANSPORT_TOPIC, LOOP_TOPIC_MAX);
+    receive_batched_frames(l);
+    receive_link_events(l);
+    receive_reports(l, l->parts->writer, &l->writer);
+    receive_reports(l, l->parts->procs, &l->procs);
+    receive_reports(l, l->parts->checks, &l->checks);
+    receive_reports(l, l->parts->lookups->actor, &l->lookups);
+    receive_reports(l, l->streams, &l->streams_item);
+    receive_reports(l, l->parts->recorder, &l->recorder);
+    receive_reports(l, l->alerts, &l->alerts_item);
+    receive_reports(l, l->mesh, &l->mesh_item);
+    receive_reports(l, l->network, &l->network_item);
+    receive_reports(l, l->acme, &l->acme_item);
+    receive_reports(l, l->logs, &l->logs_item);
+    receive_reports(l, l->audit, &l->audit_item);
     if (pollset_ready(&l->signal) != 0)
-        take_signals(l);
-    tell_sample(l);
-    tell_time(l, backlog);
-    beat(l);
-    tell_counts(l);
+        handle_signals(l);
+    deliver_sample(l);
+    deliver_time(l, backlog);
+    send_heartbeat(l);
+    deliver_counters(l);
 }
 
-static void wait_for_all(struct loop *l)
+static void add_poll_items(struct loop *l)
 {
     const struct loop_parts *parts = l->parts;
-    struct pollset *p = transport_set(l->transport);
-    pollset_add_fd(p, &l->signal, parts->signal_fd, /* tell= */ NULL, /* arg= */ NULL);
-    pollset_add(p, &l->writer, zsock_resolve(parts->writer), /* tell= */ NULL, /* arg= */ NULL);
-    pollset_add(p, &l->procs, zsock_resolve(parts->procs), /* tell= */ NULL, /* arg= */ NULL);
-    pollset_add(p, &l->checks, zsock_resolve(parts->checks), /* tell= */ NULL, /* arg= */ NULL);
-    pollset_add(p, &l->lookups, zsock_resolve(parts->lookups->actor), /* tell= */ NULL,
+    struct pollset *p = transport_pollset(l->transport);
+    pollset_add_fd(p, &l->signal, parts->signal_fd, /* on_ready= */ NULL, /* arg= */ NULL);
+    pollset_add(p, &l->writer, zsock_resolve(parts->writer), /* on_ready= */ NULL, /* arg= */ NULL);
+    pollset_add(p, &l->procs, zsock_resolve(parts->procs), /* on_ready= */ NULL, /* arg= */ NULL);
+    pollset_add(p, &l->checks, zsock_resolve(parts->checks), /* on_ready= */ NULL, /* arg= */ NULL);
+    pollset_add(p, &l->lookups, zsock_resolve(parts->lookups->actor), /* on_ready= */ NULL,
                 /* arg= */ NULL);
     if (parts->recorder != NULL)
-        pollset_add(p, &l->recorder, zsock_resolve(parts->recorder), /* tell= */ NULL,
+        pollset_add(p, &l->recorder, zsock_resolve(parts->recorder), /* on_ready= */ NULL,
                     /* arg= */ NULL);
 }
 
-static void wait_for_none(struct loop *l)
+static void remove_poll_items(struct loop *l)
 {
     pollset_remove(&l->signal);
     pollset_remove(&l->writer);
@@ -633,7 +635,7 @@ static void wait_for_none(struct loop *l)
     pollset_remove(&l->mesh_item);
     pollset_remove(&l->network_item);
     pollset_remove(&l->acme_item);
-    pollset_remove(&l->archivist_item);
+    pollset_remove(&l->audit_item);
     pollset_remove(&l->logs_item);
 }
 
@@ -647,31 +649,31 @@ int loop_run(const struct loop_parts *parts, const struct event_start *start)
                      .boot = start->boot,
                      .rows = LOOP_TRIM_ROWS};
     struct event event = {.kind = EVENT_START, .start = *start};
-    l.due_us = KITH_NEVER;
+    l.overdue_since_us = KITH_NEVER;
     process_id_cache();
-    wait_for_all(&l);
-    if (mesh_actor_was_here(parts->mesh->data))
+    add_poll_items(&l);
+    if (mesh_actor_has_files(parts->mesh->data))
         start_mesh(&l);
     if (acme_actor_has_files(parts->data))
         start_acme(&l);
-    step(&l, &event);
+    step_machine(&l, &event);
     notify_ready(parts->notify);
     arena_deinit(parts->loaded);
     malloc_trim(/* pad= */ 0); /* loading took a third of all memory */
     while (!l.ended)
-        turn(&l);
-    wait_for_none(&l);
-    mail_stop(&l.streams);
-    mail_stop(&l.alerts);
-    mail_stop(&l.acme);
-    mail_stop(&l.archivist);
-    mail_stop(&l.logs);
-    if (!l.stays && l.exit_code != LOOP_AGAIN) {
+        run_turn(&l);
+    remove_poll_items(&l);
+    actor_msg_stop(&l.streams);
+    actor_msg_stop(&l.alerts);
+    actor_msg_stop(&l.acme);
+    actor_msg_stop(&l.audit);
+    actor_msg_stop(&l.logs);
+    if (!l.keep_services && l.exit_code != LOOP_RESTART) {
         mesh_actor_leave(l.mesh);
         network_actor_leave(l.network);
     }
-    mail_stop(&l.network);
-    mail_stop(&l.mesh);
+    actor_msg_stop(&l.network);
+    actor_msg_stop(&l.mesh);
     transport_flush(l.transport, LOOP_FLUSH_US);
     telemetry_free(l.telemetry);
     shell_host_sampler_deinit(&l.sampler);

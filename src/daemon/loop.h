@@ -25,8 +25,8 @@
 #define LOOP_TOPIC_MAX  128
 #define LOOP_REST_MAX   16
 /* Time budget per turn for one class, or one actor's reports. */
-#define LOOP_CLASS_US (20 * KITH_MS)
-#define LOOP_STILL    3 /* samples without a write before code pages are released */
+#define LOOP_CLASS_US     (20 * KITH_MS)
+#define LOOP_IDLE_SAMPLES 3 /* samples without a write before code pages are released */
 /* Released code pages have to be faulted in again, so they are released at most this often. */
 #define LOOP_TEXT_PAGES_US KITH_MIN
 #define LOOP_TRIM_ROWS     1024            /* the heap is trimmed after this many stored rows */
@@ -43,7 +43,7 @@ struct loop_parts { /* all borrowed */
     /* The configurations of four actors that are started on first use. */
     const struct stream_actor_config *streams;
     const struct mesh_actor_config *mesh;
-    const struct remediator_config *mender;
+    const struct remediator_config *remediator;
     const struct network_actor_config *network;
     struct listener_watch *listeners; /* NULL: this host publishes no ports */
     zactor_t *recorder;               /* NULL: no history is kept */
@@ -51,14 +51,14 @@ struct loop_parts { /* all borrowed */
     const struct store *store; /* the writer's store; used here only for statistics */
     const char *data;          /* the data directory */
     struct arena *loaded;      /* the stored rows of `start`; freed once they are loaded */
-    kith_time back_us;         /* the expected downtime that is announced after SIGTERM */
+    kith_time downtime_us;     /* the expected downtime that is announced after SIGTERM */
     struct notify *notify;
     int signal_fd; /* a signalfd of SIGTERM and SIGINT, non-blocking */
 };
 
 /* loop_run() runs the state machine from `start` until it exits. It returns the program's exit code, or LOOP_RESTART
  * if the daemon must start again from its stored state. */
-#define LOOP_AGAIN (-1)
+#define LOOP_RESTART (-1)
 int loop_run(const struct loop_parts *parts, const struct event_start *start);
 
 #endif

@@ -1,7 +1,7 @@
 # The actors around the state machine: transport, supervision, probes, storage.
 kith_daemon_sources = files(
     'actor_message.c',
-    'archivist.c',
+    'audit_actor.c',
     'counts.c',
     'lineage.c',
     'log_throttle.c',
@@ -94,7 +94,7 @@ kith_daemon_sources = files(
     'transfer/image_relay.c',
     'transfer/image_tasks.c',
     'transfer/layer_uploads.c',
-    'transfer/lend.c',
+    'transfer/data_sender.c',
     'transfer/pool_relay.c',
     'transfer/pool_watch.c',
     'transfer/move.c',

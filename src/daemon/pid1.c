@@ -7,14 +7,14 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-static bool ours;
+static bool started_as_pid1;
 
 /* Exits with the daemon's status, which stops the container, or re-executes kithd for PID1_RESTART. */
-static _Noreturn void end_as(int status, const sigset_t *signals, char **argv)
+static _Noreturn void exit_or_restart(int status, const sigset_t *signals, char **argv)
 {
     if (WIFSIGNALED(status))
         exit(128 + WTERMSIG(status));
-    if (WEXITSTATUS(status) != PID1_AGAIN)
+    if (WEXITSTATUS(status) != PID1_RESTART)
         exit(WEXITSTATUS(status));
     sigprocmask(SIG_SETMASK, signals, NULL);
     execv("/proc/self/exe", argv);
@@ -23,7 +23,7 @@ static _Noreturn void end_as(int status, const sigset_t *signals, char **argv)
 }
 
 /* Reaps all exited children. Returns true if the daemon was among them. */
-static bool reap(pid_t daemon, int *ret_status)
+static bool reap_children(pid_t daemon, int *ret_status)
 {
     bool ended = false;
     int status;
@@ -36,35 +36,35 @@ static bool reap(pid_t daemon, int *ret_status)
     return ended;
 }
 
-void pid1_divide(char **argv)
+void pid1_fork_daemon(char **argv)
 {
-    sigset_t all, former;
+    sigset_t all, old_mask;
     int status = 0;
     if (getpid() != 1)
         return;
-    ours = true;
+    started_as_pid1 = true;
     sigfillset(&all);
-    sigprocmask(SIG_BLOCK, &all, &former);
+    sigprocmask(SIG_BLOCK, &all, &old_mask);
     pid_t daemon = fork();
     if (daemon == 0) {
-        sigprocmask(SIG_SETMASK, &former, NULL);
+        sigprocmask(SIG_SETMASK, &old_mask, NULL);
         return;
     }
     if (daemon < 0) {
         fprintf(stderr, "kithd: cannot fork: %s\n", strerror(errno));
         exit(1);
     }
-    while (!reap(daemon, &status)) {
+    while (!reap_children(daemon, &status)) {
         siginfo_t info;
         int signal = sigwaitinfo(&all, &info);
         /* Signals from a terminal already reach the daemon directly. */
         if (signal > 0 && signal != SIGCHLD && info.si_code != SI_KERNEL)
             kill(daemon, signal);
     }
-    end_as(status, &former, argv);
+    exit_or_restart(status, &old_mask, argv);
 }
 
 bool pid1_is_ours(void)
 {
-    return ours;
+    return started_as_pid1;
 }

@@ -7,11 +7,11 @@
  */
 #include <stdbool.h>
 
-#define PID1_AGAIN 255 /* the daemon's exit status that requests a restart */
+#define PID1_RESTART 255 /* the daemon's exit status that requests a restart */
 
 /* Call before any thread exists. Does nothing unless this is process 1. Otherwise forks, and returns only in the
  * child; process 1 later exits with the child's status. */
-void pid1_divide(char **argv);
+void pid1_fork_daemon(char **argv);
 
 /* Whether kithd was started as process 1, so that all services exit with it. */
 bool pid1_is_ours(void);

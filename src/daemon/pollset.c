@@ -17,7 +17,7 @@ void pollset_init(struct pollset *p)
 {
     p->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
     assert(p->epoll_fd >= 0);
-    TAILQ_INIT(&p->restless);
+    TAILQ_INIT(&p->recheck);
     TAILQ_INIT(&p->ready);
     p->next = NULL;
     p->coarse = false;
@@ -25,13 +25,13 @@ void pollset_init(struct pollset *p)
 
 void pollset_deinit(struct pollset *p)
 {
-    assert(TAILQ_EMPTY(&p->restless) && TAILQ_EMPTY(&p->ready));
+    assert(TAILQ_EMPTY(&p->recheck) && TAILQ_EMPTY(&p->ready));
     close(p->epoll_fd);
 }
 
 /* ---- items ---- */
 
-static void control(struct pollset *p, struct pollset_item *i, int operation)
+static void update_epoll(struct pollset *p, struct pollset_item *i, int operation)
 {
     struct epoll_event event = {.data.ptr = i};
     if (i->events & ZMQ_POLLIN)
@@ -42,37 +42,38 @@ static void control(struct pollset *p, struct pollset_item *i, int operation)
     assert(rc == 0);
 }
 
-static void enlist(struct pollset *p, struct pollset_item *i)
+static void add_to_epoll(struct pollset *p, struct pollset_item *i)
 {
-    control(p, i, EPOLL_CTL_ADD);
+    update_epoll(p, i, EPOLL_CTL_ADD);
 }
 
-void pollset_add(struct pollset *p, struct pollset_item *i, void *socket, pollset_told *tell,
-                 void *arg)
+void pollset_add(struct pollset *p, struct pollset_item *i, void *socket,
+                 pollset_callback *on_ready, void *arg)
 {
     size_t size = sizeof i->fd;
 
     assert(!i->set);
     *i = (struct pollset_item){
-        .set = p, .socket = socket, .events = ZMQ_POLLIN, .tell = tell, .arg = arg};
+        .set = p, .socket = socket, .events = ZMQ_POLLIN, .on_ready = on_ready, .arg = arg};
     int rc = zmq_getsockopt(socket, ZMQ_FD, &i->fd, &size);
     assert(rc == 0);
-    enlist(p, i);
+    add_to_epoll(p, i);
     pollset_touch(i);
 }
 
 void pollset_add_pipe(struct pollset *p, struct pollset_item *i, void *socket)
 {
-    pollset_add(p, i, socket, /* tell= */ NULL, /* arg= */ NULL);
+    pollset_add(p, i, socket, /* on_ready= */ NULL, /* arg= */ NULL);
     i->is_pipe = true;
 }
 
-void pollset_add_fd(struct pollset *p, struct pollset_item *i, int fd, pollset_told *tell,
+void pollset_add_fd(struct pollset *p, struct pollset_item *i, int fd, pollset_callback *on_ready,
                     void *arg)
 {
     assert(!i->set);
-    *i = (struct pollset_item){.set = p, .fd = fd, .events = ZMQ_POLLIN, .tell = tell, .arg = arg};
-    enlist(p, i);
+    *i = (struct pollset_item){
+        .set = p, .fd = fd, .events = ZMQ_POLLIN, .on_ready = on_ready, .arg = arg};
+    add_to_epoll(p, i);
 }
 
 void pollset_want(struct pollset_item *i, short events)
@@ -83,16 +84,16 @@ void pollset_want(struct pollset_item *i, short events)
         return;
     assert(!i->socket);
     i->events = events;
-    control(i->set, i, !before ? EPOLL_CTL_ADD : events ? EPOLL_CTL_MOD : EPOLL_CTL_DEL);
+    update_epoll(i->set, i, !before ? EPOLL_CTL_ADD : events ? EPOLL_CTL_MOD : EPOLL_CTL_DEL);
 }
 
-static void unready(struct pollset_item *i)
+static void clear_ready(struct pollset_item *i)
 {
     if (!i->state)
         return;
     if (i->set->next == i)
-        i->set->next = TAILQ_NEXT(i, by_turn);
-    TAILQ_REMOVE(&i->set->ready, i, by_turn);
+        i->set->next = TAILQ_NEXT(i, by_ready);
+    TAILQ_REMOVE(&i->set->ready, i, by_ready);
     i->state = 0;
 }
 
@@ -100,8 +101,8 @@ void pollset_remove(struct pollset_item *i)
 {
     if (!i->set)
         return;
-    pollset_rest(i);
-    unready(i);
+    pollset_mark_idle(i);
+    clear_ready(i);
     if (i->events)
         epoll_ctl(i->set->epoll_fd, EPOLL_CTL_DEL, i->fd, NULL);
     *i = (struct pollset_item){0};
@@ -119,17 +120,17 @@ void pollset_want_out(struct pollset_item *i, bool out)
 
 void pollset_touch(struct pollset_item *i)
 {
-    if (!i->set || !i->socket || i->restless)
+    if (!i->set || !i->socket || i->recheck)
         return;
-    TAILQ_INSERT_TAIL(&i->set->restless, i, by_rest);
-    i->restless = true;
+    TAILQ_INSERT_TAIL(&i->set->recheck, i, by_recheck);
+    i->recheck = true;
 }
 
-void pollset_rest(struct pollset_item *i)
+void pollset_mark_idle(struct pollset_item *i)
 {
-    if (i->restless)
-        TAILQ_REMOVE(&i->set->restless, i, by_rest);
-    i->restless = false;
+    if (i->recheck)
+        TAILQ_REMOVE(&i->set->recheck, i, by_recheck);
+    i->recheck = false;
 }
 
 /* ---- a turn ---- */
@@ -137,11 +138,11 @@ void pollset_rest(struct pollset_item *i)
 static void set_ready(struct pollset_item *i, short state)
 {
     i->state = state;
-    TAILQ_INSERT_TAIL(&i->set->ready, i, by_turn);
+    TAILQ_INSERT_TAIL(&i->set->ready, i, by_ready);
 }
 
 /* Queries ZMQ_EVENTS, which also consumes the notification on the socket's descriptor. */
-static void ask(struct pollset_item *i)
+static void query_socket(struct pollset_item *i)
 {
     int state = 0;
     size_t size = sizeof state;
@@ -152,19 +153,19 @@ static void ask(struct pollset_item *i)
         set_ready(i, (short)state);
         pollset_touch(i);
     } else if (!i->is_pipe) {
-        pollset_rest(i);
+        pollset_mark_idle(i);
     }
 }
 
-static void ask_restless(struct pollset *p)
+static void recheck_sockets(struct pollset *p)
 {
     struct pollset_item *i, *next;
 
-    TAILQ_FOREACH_SAFE(i, &p->restless, by_rest, next)
-    ask(i);
+    TAILQ_FOREACH_SAFE(i, &p->recheck, by_recheck, next)
+    query_socket(i);
 }
 
-static kith_time wait_us(kith_time until_us)
+static kith_time timeout_until(kith_time until_us)
 {
     if (until_us == KITH_NEVER)
         return WAIT_MAX_US;
@@ -174,24 +175,25 @@ static kith_time wait_us(kith_time until_us)
 }
 
 /* Waits with microsecond resolution where possible (Linux 5.11 and later). */
-static int wait(struct pollset *p, struct epoll_event *events, kith_time for_us)
+static int wait_for_epoll(struct pollset *p, struct epoll_event *events, kith_time timeout_us)
 {
-    struct timespec most = {.tv_sec = for_us / KITH_SEC, .tv_nsec = for_us % KITH_SEC * 1000};
+    struct timespec timeout = {.tv_sec = timeout_us / KITH_SEC,
+                               .tv_nsec = timeout_us % KITH_SEC * 1000};
 
     if (!p->coarse) {
-        int count = epoll_pwait2(p->epoll_fd, events, READY_MAX, &most, /* sigmask= */ NULL);
+        int count = epoll_pwait2(p->epoll_fd, events, READY_MAX, &timeout, /* sigmask= */ NULL);
 
         if (count >= 0 || errno == EINTR)
             return count;
         p->coarse = true;
     }
     /* Rounded up: waking a little early would only mean waking again. */
-    return epoll_wait(p->epoll_fd, events, READY_MAX, (int)((for_us + KITH_MS - 1) / KITH_MS));
+    return epoll_wait(p->epoll_fd, events, READY_MAX, (int)((timeout_us + KITH_MS - 1) / KITH_MS));
 }
 
 /* Converts a descriptor's epoll events. A hangup or error is reported as the requested events, so that the owner's
  * next read or write detects it. */
-static short state_of(const struct pollset_item *i, uint32_t events)
+static short to_zmq_events(const struct pollset_item *i, uint32_t events)
 {
     int state = events & (EPOLLHUP | EPOLLERR) ? i->events : 0;
 
@@ -200,31 +202,31 @@ static short state_of(const struct pollset_item *i, uint32_t events)
     return (short)state;
 }
 
-static void ask_told(struct pollset *p, kith_time for_us)
+static void collect_epoll_events(struct pollset *p, kith_time timeout_us)
 {
     struct epoll_event events[READY_MAX];
-    int count = wait(p, events, for_us);
+    int count = wait_for_epoll(p, events, timeout_us);
 
     for (int n = 0; n < count; n++) {
         struct pollset_item *i = events[n].data.ptr;
 
         if (!i->socket)
-            set_ready(i, state_of(i, events[n].events));
+            set_ready(i, to_zmq_events(i, events[n].events));
         else if (!i->state)
-            ask(i);
+            query_socket(i);
     }
 }
 
 /* A callback may remove any item, so the cursor is kept in the set. */
-static void tell_all(struct pollset *p)
+static void run_callbacks(struct pollset *p)
 {
     struct pollset_item *i;
 
     p->next = TAILQ_FIRST(&p->ready);
     while ((i = p->next)) {
-        p->next = TAILQ_NEXT(i, by_turn);
-        if (i->tell)
-            i->tell(i->arg);
+        p->next = TAILQ_NEXT(i, by_ready);
+        if (i->on_ready)
+            i->on_ready(i->arg);
     }
 }
 
@@ -233,8 +235,8 @@ void pollset_wait(struct pollset *p, kith_time until_us)
     struct pollset_item *i;
 
     while ((i = TAILQ_FIRST(&p->ready)))
-        unready(i);
-    ask_restless(p);
-    ask_told(p, TAILQ_EMPTY(&p->ready) ? wait_us(until_us) : 0);
-    tell_all(p);
+        clear_ready(i);
+    recheck_sockets(p);
+    collect_epoll_events(p, TAILQ_EMPTY(&p->ready) ? timeout_until(until_us) : 0);
+    run_callbacks(p);
 }

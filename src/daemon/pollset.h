@@ -18,7 +18,7 @@
 struct pollset;
 
 /* Called by pollset_wait() for a ready item. It may add and remove any items. */
-typedef void pollset_told(void *arg);
+typedef void pollset_callback(void *arg);
 
 /* Owned by the caller. It must not move while in a set, and must be removed before its socket or descriptor is
  * closed. A zeroed item is in no set. */
@@ -28,34 +28,34 @@ struct pollset_item {
     int fd;
     short events; /* ZMQ_POLLIN, ZMQ_POLLOUT */
     short state;  /* the events that are ready in this turn */
-    bool restless;
-    bool is_pipe;       /* see pollset_add_pipe() */
-    pollset_told *tell; /* NULL if the owner uses pollset_ready() instead */
+    bool recheck;
+    bool is_pipe;               /* see pollset_add_pipe() */
+    pollset_callback *on_ready; /* NULL if the owner uses pollset_ready() instead */
     void *arg;
-    TAILQ_ENTRY(pollset_item) by_rest, by_turn;
+    TAILQ_ENTRY(pollset_item) by_recheck, by_ready;
 };
 
 TAILQ_HEAD(pollset_items, pollset_item);
 
 struct pollset {
     int epoll_fd;
-    struct pollset_items restless; /* sockets to query even without an epoll event */
-    struct pollset_items ready;    /* items that are ready in this turn */
-    struct pollset_item *next;     /* the ready item whose callback runs next */
-    bool coarse;                   /* epoll_pwait2() is unavailable, so timeouts are in ms */
+    struct pollset_items recheck; /* sockets to query even without an epoll event */
+    struct pollset_items ready;   /* items that are ready in this turn */
+    struct pollset_item *next;    /* the ready item whose callback runs next */
+    bool coarse;                  /* epoll_pwait2() is unavailable, so timeouts are in ms */
 };
 
 void pollset_init(struct pollset *p);
 void pollset_deinit(struct pollset *p); /* the set must be empty */
 
 /* Adds a ZeroMQ socket, initially for ZMQ_POLLIN, from the next wait on. `on_ready` may be NULL. */
-void pollset_add(struct pollset *p, struct pollset_item *i, void *socket, pollset_told *tell,
-                 void *arg);
+void pollset_add(struct pollset *p, struct pollset_item *i, void *socket,
+                 pollset_callback *on_ready, void *arg);
 /* An actor's pipe, on which it receives jobs and sends reports. It is queried before every wait, so a send needs no
  * pollset_touch(). */
 void pollset_add_pipe(struct pollset *p, struct pollset_item *i, void *socket);
 /* Initially for ZMQ_POLLIN. */
-void pollset_add_fd(struct pollset *p, struct pollset_item *i, int fd, pollset_told *tell,
+void pollset_add_fd(struct pollset *p, struct pollset_item *i, int fd, pollset_callback *on_ready,
                     void *arg);
 void pollset_remove(struct pollset_item *i); /* does nothing if the item is in no set */
 
@@ -70,7 +70,7 @@ void pollset_want_out(struct pollset_item *i, bool out);
  * Does nothing if the item is in no set. */
 void pollset_touch(struct pollset_item *i);
 /* Call when the socket was just found empty. It is then not queried until its descriptor signals. */
-void pollset_rest(struct pollset_item *i);
+void pollset_mark_idle(struct pollset_item *i);
 
 /* Waits until an item is ready or until `until_us`. It may return early with no item ready. */
 void pollset_wait(struct pollset *p, kith_time until_us);

@@ -17,7 +17,7 @@ static uint64_t online_cpus(void)
     return online > 0 ? (uint64_t)online : 1;
 }
 
-static uint64_t processors(void)
+static uint64_t usable_cpus(void)
 {
     cpu_set_t set;
     if (sched_getaffinity(0, sizeof set, &set) == 0)
@@ -39,7 +39,7 @@ static uint64_t memory_bytes(void)
     return kib * 1024;
 }
 
-static uint64_t disk_bytes(const char *dir)
+static uint64_t free_disk_bytes(const char *dir)
 {
     struct statvfs s;
     return statvfs(dir, &s) == 0 ? (uint64_t)s.f_bavail * s.f_frsize : 0;
@@ -70,7 +70,7 @@ const char *shell_host_remote_filesystem(const char *dir)
     return NULL;
 }
 
-static uint64_t lower(uint64_t a, uint64_t b)
+static uint64_t min_u64(uint64_t a, uint64_t b)
 {
     return a < b ? a : b;
 }
@@ -79,9 +79,9 @@ struct resources shell_host_capacity(const char *data_dir)
 {
     struct cgroup_limits limits = cgroup_limits("");
     return (struct resources){
-        .cpu_millis = lower(1000 * processors(), limits.cpu_millis),
-        .memory_bytes = lower(memory_bytes(), limits.memory_bytes),
-        .disk_bytes = disk_bytes(data_dir),
+        .cpu_millis = min_u64(1000 * usable_cpus(), limits.cpu_millis),
+        .memory_bytes = min_u64(memory_bytes(), limits.memory_bytes),
+        .disk_bytes = free_disk_bytes(data_dir),
     };
 }
 
@@ -116,15 +116,15 @@ uint32_t shell_host_addresses(const struct bytes **ret, struct arena *mem)
 
 /* Reads the start of a file in /proc; `text` is empty on error. The file stays open in *fd, which saves a path
  * lookup in each sample. */
-static void read_start(int *fd, const char *path, char *text, size_t room)
+static void read_proc_file(int *fd, const char *path, char *text, size_t size)
 {
     if (*fd <= 0)
         *fd = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t n = *fd >= 0 ? pread(*fd, text, room - 1, 0) : 0;
+    ssize_t n = *fd >= 0 ? pread(*fd, text, size - 1, 0) : 0;
     text[n > 0 ? n : 0] = '\0';
 }
 
-static uint16_t permille(uint64_t part, uint64_t all)
+static uint16_t to_permille(uint64_t part, uint64_t all)
 {
     return (uint16_t)(all == 0 || part > all ? 0 : part * 1000 / all);
 }
@@ -134,19 +134,19 @@ static uint16_t sample_cpu(struct host_sampler *s)
 {
     char text[512];
     unsigned long long v[8] = {0}, total = 0;
-    read_start(&s->stat_fd, "/proc/stat", text, sizeof text);
+    read_proc_file(&s->stat_fd, "/proc/stat", text, sizeof text);
     sscanf(text, "cpu %llu %llu %llu %llu %llu %llu %llu %llu", &v[0], &v[1], &v[2], &v[3], &v[4],
            &v[5], &v[6], &v[7]);
     for (size_t i = 0; i < 8; i++)
         total += v[i];
     uint64_t busy = total - v[3] - v[4];
-    uint16_t cpu = permille(busy - s->busy, total - s->total);
+    uint16_t cpu = to_permille(busy - s->busy, total - s->total);
     s->busy = busy;
     s->total = total;
     return cpu;
 }
 
-static uint64_t meminfo(const char *text, const char *name)
+static uint64_t parse_meminfo(const char *text, const char *name)
 {
     unsigned long long kib = 0;
     const char *at = strstr(text, name);
@@ -162,13 +162,13 @@ static uint64_t sample_competitors(struct host_sampler *s)
 {
     enum { WAIT_PER_TASK_NS = 250000 };
     char text[128], *next;
-    read_start(&s->schedstat_fd, "/proc/thread-self/schedstat", text, sizeof text);
+    read_proc_file(&s->schedstat_fd, "/proc/thread-self/schedstat", text, sizeof text);
     uint64_t waited_ns = strtoull(text + strcspn(text, " "), &next, 10);
     uint64_t slices = strtoull(next, /* end= */ NULL, 10);
     uint64_t most = UINT16_MAX;
 
     if (slices > s->slices)
-        most = lower(most, (waited_ns - s->waited_ns) / (slices - s->slices) / WAIT_PER_TASK_NS);
+        most = min_u64(most, (waited_ns - s->waited_ns) / (slices - s->slices) / WAIT_PER_TASK_NS);
     s->waited_ns = waited_ns;
     s->slices = slices;
     return most;
@@ -182,23 +182,24 @@ static uint16_t sample_run_queue(struct host_sampler *s, uint16_t cpu_permille)
     uint64_t competitors = sample_competitors(s);
     if (competitors == 0)
         return 0;
-    read_start(&s->loadavg_fd, "/proc/loadavg", text, sizeof text);
+    read_proc_file(&s->loadavg_fd, "/proc/loadavg", text, sizeof text);
     text[strcspn(text, "/")] = '\0';
     const char *space = strrchr(text, ' ');
-    uint64_t runnable = space != NULL ? lower(strtoul(space, /* end= */ NULL, 10), UINT32_MAX) : 0;
+    uint64_t runnable =
+        space != NULL ? min_u64(strtoul(space, /* end= */ NULL, 10), UINT32_MAX) : 0;
 
     if (s->cpus == 0)
         s->cpus = online_cpus();
-    return (uint16_t)lower(runnable * cpu_permille / 1000 / s->cpus, competitors);
+    return (uint16_t)min_u64(runnable * cpu_permille / 1000 / s->cpus, competitors);
 }
 
 struct event_sample shell_host_sample(struct host_sampler *s)
 {
     char text[512];
     struct event_sample sample = {.cpu_permille = sample_cpu(s)};
-    read_start(&s->meminfo_fd, "/proc/meminfo", text, sizeof text);
-    uint64_t total = meminfo(text, "MemTotal");
-    sample.memory_permille = permille(total - meminfo(text, "MemAvailable"), total);
+    read_proc_file(&s->meminfo_fd, "/proc/meminfo", text, sizeof text);
+    uint64_t total = parse_meminfo(text, "MemTotal");
+    sample.memory_permille = to_permille(total - parse_meminfo(text, "MemAvailable"), total);
     sample.run_queue = sample_run_queue(s, sample.cpu_permille);
     return sample;
 }

@@ -5,32 +5,32 @@
 #include <string.h>
 
 struct lookups {
-    struct shell_lookups *of;
+    struct shell_lookups *shared;
     zsock_t *pipe, *onward;
     struct lookup_file *file;
-    uint64_t taken;
-    bool behind; /* a write failed: drop updates until the next full update */
-    bool said;   /* the failure was logged; reset on recovery */
+    uint64_t handled;
+    bool out_of_date;  /* a write failed: drop updates until the next full update */
+    bool error_logged; /* the failure was logged; reset on recovery */
 };
 
-static void fail(struct lookups *l, int error)
+static void report_failure(struct lookups *l, int error)
 {
-    l->behind = true;
-    if (!l->said)
+    l->out_of_date = true;
+    if (!l->error_logged)
         log_line(LOG_ERROR_, "lookups on this host are out of date: cannot write: %s",
                  strerror(error));
-    l->said = true;
-    mail_send(l->pipe, report_new(EVENT_LOOKUP_FAILED));
+    l->error_logged = true;
+    actor_msg_send(l->pipe, report_new(EVENT_LOOKUP_FAILED));
 }
 
 /* Also warns if the previous file was unusable. If it was from another version of kithd, its readers need the new
  * libkith. */
-static int begin(struct lookups *l)
+static int begin_full_update(struct lookups *l)
 {
     int r = lookup_file_begin(l->file);
 
-    switch (lookup_file_former_problem(l->file)) {
-    case LOOKUP_VERSION_:
+    switch (lookup_file_previous_problem(l->file)) {
+    case LOOKUP_WRONG_VERSION:
         log_line(LOG_WARN_, "the lookup file is from another version of kithd: it will be "
                             "replaced, and its readers need this version's libkith");
         break;
@@ -44,9 +44,9 @@ static int begin(struct lookups *l)
     return r;
 }
 
-static int apply(struct lookups *l, const struct effect_lookup *e)
+static int apply_update(struct lookups *l, const struct effect_lookup *e)
 {
-    int r = e->anew ? begin(l) : 0;
+    int r = e->anew ? begin_full_update(l) : 0;
     for (uint32_t i = 0; r == 0 && i < e->members_n; i++) {
         if (!e->members[i].foreign)
             r = lookup_file_put_member(l->file, &e->members[i]);
@@ -59,78 +59,79 @@ static int apply(struct lookups *l, const struct effect_lookup *e)
 }
 
 /* Returns true if an update was written. A job without effects is a heartbeat. */
-static bool take(struct lookups *l, const struct job *j)
+static bool handle_job(struct lookups *l, const struct job *j)
 {
     if (j->effects.count == 0) {
-        if (!l->behind)
-            lookup_file_beat(l->file);
+        if (!l->out_of_date)
+            lookup_file_heartbeat(l->file);
         return false;
     }
     const struct effect_lookup *e = &j->effects.items[0].lookup;
-    l->behind = l->behind && !e->anew;
-    if (l->behind)
+    l->out_of_date = l->out_of_date && !e->anew;
+    if (l->out_of_date)
         return false;
-    int r = apply(l, e);
+    int r = apply_update(l, e);
     if (r != 0)
-        fail(l, -r);
-    else if (e->whole && l->said) {
+        report_failure(l, -r);
+    else if (e->whole && l->error_logged) {
         log_line(LOG_INFO_, "lookups on this host are up to date again");
-        l->said = false;
+        l->error_logged = false;
     }
     return r == 0;
 }
 
 /* Once all jobs are done, shell_lookups_heartbeat() can bypass this thread. */
-static void tell_done(struct lookups *l)
+static void mark_job_done(struct lookups *l)
 {
-    l->taken++;
-    if (!l->behind)
-        atomic_store_explicit(&l->of->done, l->taken, memory_order_release);
+    l->handled++;
+    if (!l->out_of_date)
+        atomic_store_explicit(&l->shared->done, l->handled, memory_order_release);
 }
 
 /* Heartbeats are not forwarded, because the receiver reads the file's age itself. */
-static void pass_on(struct lookups *l, struct job *j, bool written)
+static void forward_job(struct lookups *l, struct job *j, bool written)
 {
     if (l->onward != NULL && written)
-        mail_send(l->onward, j);
+        actor_msg_send(l->onward, j);
     else
         job_free(j);
 }
 
-static void actor(zsock_t *pipe, void *arg)
+static void run_actor(zsock_t *pipe, void *arg)
 {
-    struct shell_lookups *of = arg;
-    struct lookups l = {.of = of, .pipe = pipe, .file = of->file, .onward = of->onward};
+    struct shell_lookups *shared = arg;
+    struct lookups l = {
+        .shared = shared, .pipe = pipe, .file = shared->file, .onward = shared->onward};
     bool end = false;
     zsock_signal(pipe, 0);
     while (!end) {
         zmq_pollitem_t item = {.socket = zsock_resolve(pipe), .events = ZMQ_POLLIN};
         zmq_poll(&item, 1, -1);
-        for (struct job *j; (j = mail_receive(pipe, &end)) != NULL;) {
-            bool written = take(&l, j);
+        for (struct job *j; (j = actor_msg_receive(pipe, &end)) != NULL;) {
+            bool written = handle_job(&l, j);
 
-            tell_done(&l);
-            pass_on(&l, j, written);
+            mark_job_done(&l);
+            forward_job(&l, j, written);
         }
     }
-    mail_end(pipe);
+    actor_msg_send_exit(pipe);
 }
 
-void shell_lookups_begin(struct shell_lookups *l)
+void shell_lookups_start(struct shell_lookups *l)
 {
-    l->actor = zactor_new(actor, l);
+    l->actor = zactor_new(run_actor, l);
 }
 
-void shell_lookups_give(struct shell_lookups *l, struct job *j)
+void shell_lookups_submit(struct shell_lookups *l, struct job *j)
 {
-    l->given++;
-    mail_send(zactor_sock(l->actor), j);
+    l->submitted++;
+    actor_msg_send(zactor_sock(l->actor), j);
 }
 
-void shell_lookups_beat(struct shell_lookups *l)
+void shell_lookups_heartbeat(struct shell_lookups *l)
 {
-    if (atomic_load_explicit(&l->done, memory_order_acquire) == l->given)
-        lookup_file_beat(l->file);
+    if (atomic_load_explicit(&l->done, memory_order_acquire) == l->submitted)
+        lookup_file_heartbeat(l->file);
     else
-        shell_lookups_give(l, mem_alloc(sizeof(struct job)));
+        shell_lookups_submit(l, mem_alloc(sizeof(struct job)));
 }

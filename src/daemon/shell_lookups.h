@@ -23,18 +23,18 @@ struct shell_lookups { /* must outlive the actor */
     struct lookup_file *file;
     zsock_t *onward; /* receives written jobs and their ownership; may be NULL */
     zactor_t *actor;
-    uint64_t given;            /* number of jobs sent to the actor */
+    uint64_t submitted;        /* number of jobs sent to the actor */
     atomic_uint_fast64_t done; /* number of jobs applied; stops while the file is out of date */
 };
 
 /* Starts the actor. The caller sets `file` and `onward`, and zeroes the other fields. */
-void shell_lookups_begin(struct shell_lookups *l);
+void shell_lookups_start(struct shell_lookups *l);
 
 struct job;
 /* Takes ownership of an EFFECT_LOOKUP job. */
-void shell_lookups_give(struct shell_lookups *l, struct job *j);
+void shell_lookups_submit(struct shell_lookups *l, struct job *j);
 /* Records that the peer's thread is alive and has sent all updates so far. If the actor is idle, this writes the
  * heartbeat directly instead of waking it. */
-void shell_lookups_beat(struct shell_lookups *l);
+void shell_lookups_heartbeat(struct shell_lookups *l);
 
 #endif

@@ -61,7 +61,7 @@ void notify_close(struct notify *n)
 }
 
 /* Never blocks, so that a stalled systemd cannot stall the daemon. */
-static void tell(const struct notify *n, const char *state)
+static void send_state(const struct notify *n, const char *state)
 {
     if (n->fd >= 0)
         (void)!send(n->fd, state, strlen(state), MSG_DONTWAIT | MSG_NOSIGNAL);
@@ -69,22 +69,22 @@ static void tell(const struct notify *n, const char *state)
 
 void notify_ready(const struct notify *n)
 {
-    tell(n, "READY=1");
+    send_state(n, "READY=1");
 }
 
-void notify_ends(struct notify *n)
+void notify_stopping(struct notify *n)
 {
     n->stopping = true;
-    tell(n, "STOPPING=1");
+    send_state(n, "STOPPING=1");
 }
 
-void notify_turns(struct notify *n, kith_time now_us)
+void notify_keepalive(struct notify *n, kith_time now_us)
 {
     if (n->stopping)
-        tell(n, "EXTEND_TIMEOUT_USEC=60000000");
+        send_state(n, "EXTEND_TIMEOUT_USEC=60000000");
     if (n->every_us <= 0 || now_us < n->next_us)
         return;
-    tell(n, "WATCHDOG=1");
+    send_state(n, "WATCHDOG=1");
     n->next_us = now_us + n->every_us;
 }
 
@@ -92,7 +92,7 @@ void notify_turns(struct notify *n, kith_time now_us)
 
 #define BOOTED_BY_SYSTEMD "/run/systemd/system" /* sd_booted(3) */
 
-bool system_says_stopping(const char *program)
+bool system_reports_stopping(const char *program)
 {
     static const char stopping[] = "stopping\n";
     struct spawn_plan plan = {.argv = (const char *const[]){program, "is-system-running", NULL},
@@ -107,11 +107,11 @@ bool system_says_stopping(const char *program)
 }
 
 /* Whether init(8) has recorded run level 0 or 6. */
-static bool runlevel_says_so(void)
+static bool is_shutdown_runlevel(void)
 {
-    struct utmpx asked = {.ut_type = RUN_LVL};
+    struct utmpx query = {.ut_type = RUN_LVL};
     setutxent();
-    const struct utmpx *found = getutxid(&asked);
+    const struct utmpx *found = getutxid(&query);
     int level = found != NULL ? found->ut_pid % 256 : 0;
     endutxent();
     return level == '0' || level == '6';
@@ -119,6 +119,6 @@ static bool runlevel_says_so(void)
 
 bool system_is_going_down(void)
 {
-    return access(BOOTED_BY_SYSTEMD, F_OK) == 0 ? system_says_stopping("systemctl")
-                                                : runlevel_says_so();
+    return access(BOOTED_BY_SYSTEMD, F_OK) == 0 ? system_reports_stopping("systemctl")
+                                                : is_shutdown_runlevel();
 }

@@ -25,9 +25,9 @@ void notify_close(struct notify *n);
 
 void notify_ready(const struct notify *n);
 /* From now on notify_keepalive() extends systemd's stop timeout, because grace periods may be longer. */
-void notify_ends(struct notify *n);
+void notify_stopping(struct notify *n);
 /* Called at least twice a second by the thread that is watched. */
-void notify_turns(struct notify *n, kith_time now_us);
+void notify_keepalive(struct notify *n, kith_time now_us);
 
 /* ---- shutdown of the host ---- */
 
@@ -41,6 +41,6 @@ void notify_turns(struct notify *n, kith_time now_us);
 bool system_is_going_down(void);
 
 /* Whether `PROGRAM is-system-running` prints "stopping". The program is searched for in PATH. */
-bool system_says_stopping(const char *program);
+bool system_reports_stopping(const char *program);
 
 #endif

@@ -7,6 +7,6 @@
  */
 
 /* Releases all code pages that this process has mapped. Takes a few tenths of a millisecond. */
-void text_pages_give_up(void);
+void text_pages_release(void);
 
 #endif

@@ -3,13 +3,13 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#define FOLDER "/usr/share/zoneinfo"
+#define ZONEINFO_DIR "/usr/share/zoneinfo"
 
 struct report *zoneinfo_read(struct bytes name)
 {
     struct report *r = report_new(EVENT_ZONE_READ);
     r->event.zone_read.name = arena_bytes(&r->mem, name);
-    const char *path = arena_printf(&r->mem, FOLDER "/" BYTES_FMT, BYTES_ARG(name));
+    const char *path = arena_printf(&r->mem, ZONEINFO_DIR "/" BYTES_FMT, BYTES_ARG(name));
     int fd = tz_is_name(name) ? open(path, O_RDONLY | O_CLOEXEC) : -1;
     if (fd < 0)
         return r;

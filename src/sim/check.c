@@ -16,7 +16,7 @@
 #include <string.h>
 
 /* Rows that a host sent before dropping its data may still arrive for this long. */
-#define UNDER_WAY (5 * KITH_SEC)
+#define IN_FLIGHT_GRACE (5 * KITH_SEC)
 
 /* One version of one row, as its origin first wrote it. */
 struct seen {
@@ -27,10 +27,10 @@ struct seen {
     struct bytes record; /* owned */
     uint64_t token;      /* the origin's batch; 0 once that is on disk */
     bool undecided;      /* only a Paxos proposal so far; it may never become a row */
-    bool early;          /* stamped so far in the future that other hosts reject it */
+    bool future;         /* stamped so far in the future that other hosts reject it */
     /* When its origin dropped its data, so that it may be lost; otherwise 0. */
     kith_time dropped_us;
-    bool spread;       /* has reached another host */
+    bool replicated;   /* has reached another host */
     struct seen *next; /* in the origin's list of writes that are not on disk yet */
 };
 
@@ -40,12 +40,12 @@ struct seen {
 
 /* Allows for the claim and the disk write between the decision to start an instance and its start. A full or slow
  * disk can delay the start indefinitely, so the time is then measured at the beginning of that wait. */
-#define HEALTHY_LATELY (10 * KITH_SEC)
+#define HEALTHY_WINDOW (10 * KITH_SEC)
 
 struct healthy {
     struct ulid service;
     kith_time at_us; /* when it was last seen healthy */
-    bool still;
+    bool current;
 };
 
 struct healthy_log { /* zero-initialize before use */
@@ -72,24 +72,25 @@ static void healthy_note(struct healthy_log *w, const struct ulid *node, const s
     struct ulid *list;
     size_t n = sim_view_healthy(state, members, node, &list, &mem);
     for (size_t i = 0; i < w->count; i++) {
-        if (w->items[i].still)
+        if (w->items[i].current)
             w->items[i].at_us = now_us;
-        w->items[i].still = false;
+        w->items[i].current = false;
     }
     for (size_t i = 0; i < n; i++) {
         struct healthy *h = healthy_of(w, &list[i]);
         h->at_us = now_us;
-        h->still = true;
+        h->current = true;
     }
     arena_deinit(&mem);
 }
 
 /* Returns whether the service was healthy within HEALTHY_WINDOW before `at_us`. */
-static bool healthy_lately(const struct healthy_log *w, const struct ulid *service, kith_time at_us)
+static bool was_recently_healthy(const struct healthy_log *w, const struct ulid *service,
+                                 kith_time at_us)
 {
     for (size_t i = 0; i < w->count; i++) {
         if (ulid_equal(&w->items[i].service, service))
-            return at_us - w->items[i].at_us <= HEALTHY_LATELY;
+            return at_us - w->items[i].at_us <= HEALTHY_WINDOW;
     }
     return false;
 }
@@ -116,17 +117,17 @@ static int seen_compare(const struct seen *a, const struct seen *b)
 }
 TREE_DEFINE(seen_tree, seen, by_version, seen_compare)
 
-struct watch {
+struct host_record {
     struct ulid node;
     struct healthy_log healthy;
-    struct seen *under_way, **end; /* writes that are not on disk yet, oldest first */
-    kith_time under_way_us;        /* since when that list has been non-empty */
+    struct seen *pending, **end; /* writes that are not on disk yet, oldest first */
+    kith_time pending_us;        /* since when that list has been non-empty */
 };
 
 struct check {
     bool off;
     uint32_t hosts_n;
-    struct watch *hosts;
+    struct host_record *hosts;
     struct seen_tree seen;
     struct ulid *acknowledged;
     size_t acknowledged_n;
@@ -141,7 +142,7 @@ struct check *check_new(uint32_t hosts, bool off)
     c->hosts_n = hosts;
     c->hosts = mem_alloc(hosts * sizeof(*c->hosts));
     for (uint32_t i = 0; i < hosts; i++)
-        c->hosts[i].end = &c->hosts[i].under_way;
+        c->hosts[i].end = &c->hosts[i].pending;
     return c;
 }
 
@@ -178,27 +179,27 @@ void check_boot(struct check *c, uint32_t host)
 }
 
 /* Batches up to `token` are on disk. */
-static void settle_stored(struct watch *w, uint64_t token)
+static void mark_stored(struct host_record *w, uint64_t token)
 {
-    while (w->under_way && w->under_way->token <= token) {
-        struct seen *s = w->under_way;
-        w->under_way = s->next;
+    while (w->pending && w->pending->token <= token) {
+        struct seen *s = w->pending;
+        w->pending = s->next;
         s->token = 0;
     }
-    if (!w->under_way)
-        w->end = &w->under_way;
+    if (!w->pending)
+        w->end = &w->pending;
 }
 
 void check_crash(struct check *c, uint32_t host, uint64_t kept)
 {
-    struct watch *w = &c->hosts[host];
-    settle_stored(w, kept);
-    while (w->under_way) {
-        struct seen *s = w->under_way;
-        w->under_way = s->next;
+    struct host_record *w = &c->hosts[host];
+    mark_stored(w, kept);
+    while (w->pending) {
+        struct seen *s = w->pending;
+        w->pending = s->next;
         seen_free(c, s);
     }
-    w->end = &w->under_way;
+    w->end = &w->pending;
 }
 
 void check_violation(struct check *c, uint32_t host, kith_time now_us, const char *format, ...)
@@ -228,14 +229,14 @@ size_t check_acknowledged_count(const struct check *c)
     return c->acknowledged_n;
 }
 
-static bool own_table(enum table_id table)
+static bool is_owned_table(enum table_id table)
 {
     return table_rule(table) == RULE_OWN;
 }
 
 /* Records are formatted only for violations, because there are thousands of writes. */
-static void accuse(struct check *c, uint32_t host, kith_time now_us, const char *what,
-                   const struct record *r)
+static void report_record(struct check *c, uint32_t host, kith_time now_us, const char *what,
+                          const struct record *r)
 {
     struct buf text = {0};
     record_print(&text, r);
@@ -259,7 +260,7 @@ static bool is_outdated(struct check *c, struct seen *key)
 static void add_seen(struct check *c, uint32_t host, const struct seen *key, struct bytes record,
                      uint64_t token)
 {
-    struct watch *w = &c->hosts[host];
+    struct host_record *w = &c->hosts[host];
     struct seen *s = mem_alloc(sizeof(*s));
     *s = *key;
     s->key.data = mem_copy(key->key.data, key->key.len);
@@ -275,15 +276,15 @@ static void add_seen(struct check *c, uint32_t host, const struct seen *key, str
 /* Returns whether an LWW row has a timestamp that other hosts reject as too far ahead. Its writer has a wrong clock,
  * and rewrites the row with an earlier timestamp once the clock is corrected. Correct clocks differ by less than a
  * second. */
-static bool is_early(const struct record *r, kith_time now_us)
+static bool has_future_stamp(const struct record *r, kith_time now_us)
 {
     return table_rule(r->table) == RULE_STAMP &&
            hlc_wall_us(r->version.minor) - HLC_MAX_AHEAD + KITH_SEC > SITE_WALL_START + now_us;
 }
 
 /* Records a row that a host has stored as a Paxos proposal. Its origin stores it first. */
-static void add_held(struct check *c, uint32_t host, kith_time now_us, struct bytes record,
-                     uint64_t token)
+static void add_proposed(struct check *c, uint32_t host, kith_time now_us, struct bytes record,
+                         uint64_t token)
 {
     struct record r;
     struct wire_error err;
@@ -295,9 +296,9 @@ static void add_held(struct check *c, uint32_t host, kith_time now_us, struct by
         struct seen *s = TREE_FIND(seen_tree, &c->seen, &key);
         bool own = ulid_equal(&r.origin, &c->hosts[host].node);
         if (s && !own) {
-            s->spread = true; /* a later proposer may complete it from this copy */
+            s->replicated = true; /* a later proposer may complete it from this copy */
         } else if (!s && own) {
-            key.early = is_early(&r, now_us);
+            key.future = has_future_stamp(&r, now_us);
             key.undecided = true;
             add_seen(c, host, &key, record, token);
         }
@@ -308,7 +309,7 @@ static void add_held(struct check *c, uint32_t host, kith_time now_us, struct by
 
 /* A row is rewritten with an earlier timestamp when most clocks, rightly or not, consider its timestamp to be in the
  * future. If the content is unchanged, the original no longer counts as the newest version. */
-static void excuse_stamped_anew(struct check *c, struct bytes storage_key, const struct record *r)
+static void exempt_restamped(struct check *c, struct bytes storage_key, const struct record *r)
 {
     struct seen key = {.key = storage_key, .version = r->based_on, .origin = r->based_on_origin};
     struct seen *before =
@@ -320,7 +321,7 @@ static void excuse_stamped_anew(struct check *c, struct bytes storage_key, const
     struct arena mem = {0};
     if (before && record_decode(&old, before->record, &mem, &err) == 0 && old.flags == r->flags &&
         bytes_equal(old.value, r->value))
-        before->early = true;
+        before->future = true;
     arena_deinit(&mem);
 }
 
@@ -335,28 +336,29 @@ static void check_write(struct check *c, uint32_t host, kith_time now_us,
         arena_deinit(&mem);
         return;
     }
-    excuse_stamped_anew(c, w->key, &r);
-    if (own_table(r.table) && (r.key.len < 16 || memcmp(r.key.data, r.origin.b, 16) != 0))
-        accuse(c, host, now_us, "holds a row that its origin does not own", &r);
+    exempt_restamped(c, w->key, &r);
+    if (is_owned_table(r.table) && (r.key.len < 16 || memcmp(r.key.data, r.origin.b, 16) != 0))
+        report_record(c, host, now_us, "holds a row that its origin does not own", &r);
     struct seen key = {.key = w->key, .version = r.version, .origin = r.origin};
     struct seen *s = TREE_FIND(seen_tree, &c->seen, &key);
     bool own = ulid_equal(&r.origin, &c->hosts[host].node);
     if (!s && !own && !is_outdated(c, &key))
-        accuse(c, host, now_us, "a row appears that its origin never stored", &r);
+        report_record(c, host, now_us, "a row appears that its origin never stored", &r);
     if (!s) {
-        key.early = is_early(&r, now_us);
+        key.future = has_future_stamp(&r, now_us);
         add_seen(c, host, &key, w->value, own ? token : 0);
     }
     if (s)
         s->undecided = false;
     if (s && !bytes_equal(s->record, w->value))
-        accuse(c, host, now_us, "two contents under one version", &r);
+        report_record(c, host, now_us, "two contents under one version", &r);
     if (s && !own && s->token > 0)
-        accuse(c, host, now_us, "a row is heard of before its origin's disk has it", &r);
-    if (s && !own && s->dropped_us > 0 && now_us - s->dropped_us > UNDER_WAY && !s->spread)
-        accuse(c, host, now_us, "a row comes from a host that has dropped it", &r);
+        report_record(c, host, now_us, "a row is heard of before its origin's disk has it", &r);
+    if (s && !own && s->dropped_us > 0 && now_us - s->dropped_us > IN_FLIGHT_GRACE &&
+        !s->replicated)
+        report_record(c, host, now_us, "a row comes from a host that has dropped it", &r);
     if (s && !own)
-        s->spread = true;
+        s->replicated = true;
     arena_deinit(&mem);
 }
 
@@ -379,7 +381,7 @@ void check_dropped(struct check *c, uint32_t host, kith_time now_us, bool gone)
     TREE_FOREACH (s, seen_tree, &c->seen)
         if (s->dropped_us == 0 && ulid_equal(&s->origin, &c->hosts[host].node)) {
             s->dropped_us = now_us;
-            s->spread = s->spread || gone;
+            s->replicated = s->replicated || gone;
         }
 }
 
@@ -412,14 +414,14 @@ static void check_removed(struct check *c, uint32_t host, kith_time now_us, cons
      * row. A disk that refused the tombstone may see only its removal. */
     if (held.len > 0 && record_decode(&r, held, &mem, &err) == 0 && r.expires_ms == 0 &&
         !(r.flags & ROW_TOMBSTONE) &&
-        !(own_table(r.table) && sim_view_forgotten(state, r.key, r.version.major)) &&
+        !(is_owned_table(r.table) && sim_view_forgotten(state, r.key, r.version.major)) &&
         !is_deleted(c, storage_key, &r))
-        accuse(c, host, now_us, "a row is removed without a tombstone", &r);
+        report_record(c, host, now_us, "a row is removed without a tombstone", &r);
     arena_deinit(&mem);
 }
 
 /* Returns whether this write can change which services are healthy. */
-static bool tells_of_health(const struct store_write *w)
+static bool affects_health(const struct store_write *w)
 {
     return w->key.data[0] == TABLE_ID_INSTANCE || w->key.data[0] == TABLE_ID_MEMBER ||
            w->key.data[0] == TABLE_ID_VERDICT;
@@ -431,7 +433,7 @@ static void check_start(struct check *c, uint32_t host, kith_time now_us, kith_t
     struct ulid needs[64];
     size_t n = sim_view_needs(state, &c->hosts[host].node, &start->instance, needs, 64);
     for (size_t i = 0; i < n; i++) {
-        if (!healthy_lately(&c->hosts[host].healthy, &needs[i], decided_us))
+        if (!was_recently_healthy(&c->hosts[host].healthy, &needs[i], decided_us))
             check_violation(c, host, now_us, "%.*s starts before what it needs is healthy",
                             (int)start->service.len, (const char *)start->service.data);
     }
@@ -439,8 +441,8 @@ static void check_start(struct check *c, uint32_t host, kith_time now_us, kith_t
 
 /* Records a stored Paxos proposal. A later proposer may complete it, and other hosts then hold its records as rows
  * of the first proposer (src/core/control/kv/paxos/acceptor.h). */
-static void check_held(struct check *c, uint32_t host, kith_time now_us,
-                       const struct store_write *w, uint64_t token)
+static void check_proposal(struct check *c, uint32_t host, kith_time now_us,
+                           const struct store_write *w, uint64_t token)
 {
     struct held_row held;
     struct arena mem = {0};
@@ -449,24 +451,24 @@ static void check_held(struct check *c, uint32_t host, kith_time now_us,
         check_violation(c, host, now_us, "keeps what is no held_row: %s %s", err.field, err.why);
     else
         for (uint32_t i = 0; i < held.records_n; i++)
-            add_held(c, host, now_us, held.records[i], token);
+            add_proposed(c, host, now_us, held.records[i], token);
     arena_deinit(&mem);
 }
 
 void check_step(struct check *c, uint32_t host, kith_time now_us, const struct effects *effects,
                 const struct state *state, const struct members *members, const struct disk *disk)
 {
-    bool moved = false, starts = false;
+    bool health_changed = false, starts = false;
     if (c->off)
         return;
-    bool anew = check_starts_empty(effects);
-    if (anew)
+    bool starts_empty = check_starts_empty(effects);
+    if (starts_empty)
         check_dropped(c, host, now_us, /* gone= */ false);
-    struct watch *watch = &c->hosts[host];
+    struct host_record *record = &c->hosts[host];
     /* This step's effects may have been waiting for a full disk since this time. */
-    kith_time decided_us = watch->under_way ? watch->under_way_us : now_us;
-    settle_stored(watch, disk_durable(disk));
-    bool idle = !watch->under_way;
+    kith_time decided_us = record->pending ? record->pending_us : now_us;
+    mark_stored(record, disk_durable(disk));
+    bool idle = !record->pending;
     for (size_t i = 0; i < effects->count; i++) {
         const struct effect *e = &effects->items[i];
         starts = starts || e->kind == EFFECT_START;
@@ -478,20 +480,20 @@ void check_step(struct check *c, uint32_t host, kith_time now_us, const struct e
             const struct store_write *w = &e->store.writes[k];
             if (w->local) {
                 if (w->value.len > 0 && bytes_equal_str(w->key, ACCEPTOR_LOCAL))
-                    check_held(c, host, now_us, w, e->store.token);
+                    check_proposal(c, host, now_us, w, e->store.token);
                 continue;
             }
-            moved = moved || tells_of_health(w);
+            health_changed = health_changed || affects_health(w);
             if (w->value.len > 0)
                 check_write(c, host, now_us, w, e->store.token);
-            else if (!anew)
+            else if (!starts_empty)
                 check_removed(c, host, now_us, disk, state, w->key);
         }
     }
     if (idle)
-        watch->under_way_us = now_us;
-    if (moved || starts)
-        healthy_note(&watch->healthy, &watch->node, state, members, now_us);
+        record->pending_us = now_us;
+    if (health_changed || starts)
+        healthy_note(&record->healthy, &record->node, state, members, now_us);
     for (size_t i = 0; starts && i < effects->count; i++) {
         if (effects->items[i].kind == EFFECT_START)
             check_start(c, host, now_us, decided_us, &effects->items[i].start, state);
@@ -521,11 +523,11 @@ static void check_newest(struct check *c, uint32_t host, kith_time now_us,
         r.expires_ms == 0) {
         const struct row *row = state_get(state, r.table, r.key);
         if ((r.flags & ROW_TOMBSTONE) && row)
-            accuse(c, host, now_us, "a deleted row is back", &r);
+            report_record(c, host, now_us, "a deleted row is back", &r);
         else if (!(r.flags & ROW_TOMBSTONE) && !row)
-            accuse(c, host, now_us, "a row is lost", &r);
+            report_record(c, host, now_us, "a row is lost", &r);
         else if (row && version_compare(&row->version, &r.version) < 0)
-            accuse(c, host, now_us, "a row is older than one that was on disk", &r);
+            report_record(c, host, now_us, "a row is older than one that was on disk", &r);
     }
     arena_deinit(&mem);
 }
@@ -545,7 +547,7 @@ void check_final(struct check *c, uint32_t host, kith_time now_us, const struct 
             check_newest(c, host, now_us, state, last);
             last = NULL;
         }
-        last = s->early || s->dropped_us > 0 || s->undecided ? last : s;
+        last = s->future || s->dropped_us > 0 || s->undecided ? last : s;
     }
     if (last)
         check_newest(c, host, now_us, state, last);

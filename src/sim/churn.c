@@ -9,7 +9,7 @@
 #include <stdio.h>
 
 #define CLUSTER_IS_UP (3 * KITH_SEC)
-#define NOBODY        UINT32_MAX
+#define NO_HOST       UINT32_MAX
 
 enum action {                     /* field `a` of a SIM_CHURN item */
               ACTION_APPLY,       /* the service and the periodic job */
@@ -38,7 +38,8 @@ struct churn {
     bool moves, healed;
 };
 
-static void later(struct churn *c, enum action action, uint32_t host, uint64_t b, kith_time at_us)
+static void schedule_action(struct churn *c, enum action action, uint32_t host, uint64_t b,
+                            kith_time at_us)
 {
     struct sim_item item = {.at_us = at_us, .kind = SIM_CHURN, .host = host, .a = action, .b = b};
 
@@ -54,11 +55,11 @@ struct churn *churn_new(struct site_world *w, struct plan *plan, bool moves)
                         .check = churn_check_new(w),
                         .clients = churn_clients_new(w, CLUSTER_IS_UP),
                         .moves = moves,
-                        .forgetting = NOBODY};
+                        .forgetting = NO_HOST};
     if (moves)
-        later(c, ACTION_APPLY_STATE, 0, 0, CLUSTER_IS_UP);
-    later(c, ACTION_APPLY, 0, 0, CLUSTER_IS_UP);
-    later(c, ACTION_APPLY_ONCE, 0, 0, CLUSTER_IS_UP);
+        schedule_action(c, ACTION_APPLY_STATE, 0, 0, CLUSTER_IS_UP);
+    schedule_action(c, ACTION_APPLY, 0, 0, CLUSTER_IS_UP);
+    schedule_action(c, ACTION_APPLY_ONCE, 0, 0, CLUSTER_IS_UP);
     return c;
 }
 
@@ -73,7 +74,7 @@ void churn_free(struct churn *c)
 
 /* ---- the operator ---- */
 
-static uint32_t any_host(const struct churn *c)
+static uint32_t random_host(const struct churn *c)
 {
     return (uint32_t)rng_below(c->w->rng, c->w->sites_n);
 }
@@ -88,7 +89,7 @@ static struct ulid command_id(struct churn *c, uint32_t host, kith_time now_us)
 
 static struct service_spec job_spec(const char *name, struct job_spec job)
 {
-    static const struct bytes program = {(const uint8_t *)PROCS_ENDS, sizeof(PROCS_ENDS) - 1};
+    static const struct bytes program = {(const uint8_t *)PROCS_EXITS, sizeof(PROCS_EXITS) - 1};
 
     return (struct service_spec){.name = bytes_str(name),
                                  .argv = &program,
@@ -98,8 +99,8 @@ static struct service_spec job_spec(const char *name, struct job_spec job)
                                  .stop = {.signal = 15, .grace_ms = 500}};
 }
 
-static void apply(struct churn *c, uint32_t host, const struct service_spec *specs, uint32_t n,
-                  kith_time now_us)
+static void apply_specs(struct churn *c, uint32_t host, const struct service_spec *specs,
+                        uint32_t n, kith_time now_us)
 {
     struct apply request = {.id = command_id(c, host, now_us), .specs = specs, .specs_n = n};
 
@@ -119,7 +120,7 @@ static void apply_services(struct churn *c, uint32_t host, kith_time now_us)
         job_spec(CHURN_JOB, (struct job_spec){.kind = JOB_KIND_EVERY, .every_ms = 9000})};
 
     specs[0].partition = specs[1].partition = PARTITION_QUORUM;
-    apply(c, host, specs, now_us == CLUSTER_IS_UP ? 2 : 1, now_us);
+    apply_specs(c, host, specs, now_us == CLUSTER_IS_UP ? 2 : 1, now_us);
 }
 
 static void apply_once(struct churn *c, kith_time now_us)
@@ -129,8 +130,9 @@ static void apply_once(struct churn *c, kith_time now_us)
     snprintf(name, sizeof(name), "once%u", c->once_n++);
     struct service_spec spec = job_spec(name, (struct job_spec){.kind = JOB_KIND_ONCE});
 
-    apply(c, any_host(c), &spec, 1, now_us);
-    later(c, ACTION_APPLY_ONCE, 0, 0, now_us + rng_between(c->w->rng, 2 * KITH_SEC, 10 * KITH_SEC));
+    apply_specs(c, random_host(c), &spec, 1, now_us);
+    schedule_action(c, ACTION_APPLY_ONCE, 0, 0,
+                    now_us + rng_between(c->w->rng, 2 * KITH_SEC, 10 * KITH_SEC));
 }
 
 static void remove_service(struct churn *c, uint32_t host, kith_time now_us)
@@ -154,14 +156,14 @@ static void apply_state(struct churn *c, kith_time now_us)
                                 .stop = {.signal = 15, .grace_ms = 500}};
 
     spec.partition = rng_below(c->w->rng, 2) ? PARTITION_QUORUM : PARTITION_AVAILABLE;
-    apply(c, 0, &spec, 1, now_us);
-    later(c, ACTION_MOVE, 0, 0, now_us + KITH_SEC);
+    apply_specs(c, 0, &spec, 1, now_us);
+    schedule_action(c, ACTION_MOVE, 0, 0, now_us + KITH_SEC);
 }
 
-static void change_at(struct churn *c, uint32_t host, enum command_kind kind, uint32_t about,
+static void change_at(struct churn *c, uint32_t host, enum command_kind kind, uint32_t target,
                       kith_time now_us)
 {
-    struct ulid_text node = ulid_text(site_node(c->w->sites[about]));
+    struct ulid_text node = ulid_text(site_node(c->w->sites[target]));
     struct change request = {
         .id = command_id(c, host, now_us), .kind = kind, .node = bytes_str(node.s)};
 
@@ -172,23 +174,24 @@ static void change_at(struct churn *c, uint32_t host, enum command_kind kind, ui
 
 static void move_state(struct churn *c, kith_time now_us)
 {
-    uint32_t host = any_host(c), about = any_host(c);
+    uint32_t host = random_host(c), target = random_host(c);
     bool drains = rng_below(c->w->rng, 8) == 0;
 
-    change_at(c, host, drains ? COMMAND_KIND_DRAIN : COMMAND_KIND_MOVE, about, now_us);
+    change_at(c, host, drains ? COMMAND_KIND_DRAIN : COMMAND_KIND_MOVE, target, now_us);
     if (drains)
-        later(c, ACTION_UNDRAIN, host, about,
-              now_us + rng_between(c->w->rng, KITH_SEC, 5 * KITH_SEC));
-    later(c, ACTION_MOVE, 0, 0, now_us + rng_between(c->w->rng, 300 * KITH_MS, 2500 * KITH_MS));
+        schedule_action(c, ACTION_UNDRAIN, host, target,
+                        now_us + rng_between(c->w->rng, KITH_SEC, 5 * KITH_SEC));
+    schedule_action(c, ACTION_MOVE, 0, 0,
+                    now_us + rng_between(c->w->rng, 300 * KITH_MS, 2500 * KITH_MS));
 }
 
 /* Retries until the host that gets the command is up. */
-static void undrain(struct churn *c, const struct sim_item *item)
+static void undrain_host(struct churn *c, const struct sim_item *item)
 {
-    if (site_works(c->w->sites[item->host]))
+    if (site_is_working(c->w->sites[item->host]))
         change_at(c, item->host, COMMAND_KIND_UNDRAIN, (uint32_t)item->b, item->at_us);
     else
-        later(c, ACTION_UNDRAIN, item->host, item->b, item->at_us + KITH_SEC);
+        schedule_action(c, ACTION_UNDRAIN, item->host, item->b, item->at_us + KITH_SEC);
 }
 
 static void forget_gone(struct churn *c, kith_time now_us)
@@ -196,37 +199,37 @@ static void forget_gone(struct churn *c, kith_time now_us)
     for (uint32_t i = 0; i < c->w->gone_n; i++)
         (void)sim_load_forget(c->w->operator, & c->w->gone[i], now_us);
     if (c->healed)
-        later(c, ACTION_FORGET_GONE, 0, 0, now_us + 2 * KITH_SEC);
+        schedule_action(c, ACTION_FORGET_GONE, 0, 0, now_us + 2 * KITH_SEC);
 }
 
 /* ---- faults ---- */
 
-static void partition(struct churn *c, uint32_t first, uint32_t n, kith_time now_us)
+static void start_partition(struct churn *c, uint32_t first, uint32_t n, kith_time now_us)
 {
-    struct plan_fault cut = {.kind = FAULT_CUT,
-                             .who = first,
-                             .to = first + n,
-                             .lasts_us = rng_between(c->w->rng, 3 * KITH_SEC, 16 * KITH_SEC)};
+    struct plan_fault fault = {.kind = FAULT_PARTITION,
+                               .host = first,
+                               .to = first + n,
+                               .duration_us = rng_between(c->w->rng, 3 * KITH_SEC, 16 * KITH_SEC)};
 
-    plan_begin(c->plan, &cut, now_us);
+    plan_begin(c->plan, &fault, now_us);
 }
 
 static bool may_lose_a_voter(const struct churn *c)
 {
-    return c->forgetting == NOBODY && churn_check_all_vote(c->check) && c->leaving == 0;
+    return c->forgetting == NO_HOST && churn_check_all_vote(c->check) && c->leaving == 0;
 }
 
 static bool shut_down(struct churn *c, uint32_t host, bool resigns, kith_time back_us,
                       kith_time now_us)
 {
-    if (!site_works(c->w->sites[host]))
+    if (!site_is_working(c->w->sites[host]))
         return false;
     if (resigns)
         churn_clients_command(c->clients, host, WIRE_LEAVE, &(struct leave){0}, now_us);
     else
         site_event(c->w->sites[host], &(struct event){.kind = EVENT_STOP, .leave = true}, now_us);
     c->leaving++;
-    later(c, ACTION_RETURN, host, site_run(c->w->sites[host]), back_us);
+    schedule_action(c, ACTION_RETURN, host, site_run(c->w->sites[host]), back_us);
     return true;
 }
 
@@ -235,19 +238,19 @@ static bool shut_down_several(struct churn *c, const struct plan_fault *f, kith_
     uint32_t hosts = c->w->sites_n, n = (uint32_t)rng_between(c->w->rng, 2, hosts), down = 0;
 
     for (uint32_t i = 0; i < n; i++)
-        down +=
-            shut_down(c, (f->who + i) % hosts, /* resigns= */ false, now_us + f->lasts_us, now_us);
+        down += shut_down(c, (f->host + i) % hosts, /* resigns= */ false, now_us + f->duration_us,
+                          now_us);
     if (rng_below(c->w->rng, 3) > 0)
-        later(c, ACTION_PARTITION, f->who, n, now_us + f->lasts_us - 1);
+        schedule_action(c, ACTION_PARTITION, f->host, n, now_us + f->duration_us - 1);
     return down > 1;
 }
 
-static void come_back(struct churn *c, const struct sim_item *item)
+static void restart_when_exited(struct churn *c, const struct sim_item *item)
 {
     struct site *s = c->w->sites[item->host];
 
     if (site_run(s) == item->b) {
-        later(c, ACTION_RETURN, item->host, item->b, item->at_us + 500 * KITH_MS);
+        schedule_action(c, ACTION_RETURN, item->host, item->b, item->at_us + 500 * KITH_MS);
         return;
     }
     c->leaving--;
@@ -255,32 +258,33 @@ static void come_back(struct churn *c, const struct sim_item *item)
                   &(struct sim_item){.at_us = item->at_us, .kind = SIM_BOOT, .host = item->host});
 }
 
-static void wipe(struct churn *c, const struct plan_fault *f, kith_time now_us)
+static void wipe_host(struct churn *c, const struct plan_fault *f, kith_time now_us)
 {
-    struct site *s = c->w->sites[f->who];
+    struct site *s = c->w->sites[f->host];
     struct rng *rng = c->w->rng;
 
     site_kill(s, /* power= */ true, now_us);
-    churn_check_lost_data(c->check, f->who);
-    churn_clients_lost_data(c->clients, f->who);
+    churn_check_lost_data(c->check, f->host);
+    churn_clients_lost_data(c->clients, f->host);
     site_set_founder(s, rng_below(rng, 2) == 0);
     site_replace(s, now_us);
     if (rng_below(rng, 2) == 0)
-        partition(c, f->who, 1, now_us);
-    sim_queue_add(
-        c->w->queue,
-        &(struct sim_item){.at_us = now_us + f->lasts_us / 8, .kind = SIM_BOOT, .host = f->who});
-    later(c, ACTION_FORGET_GONE, 0, 0, now_us + f->lasts_us);
+        start_partition(c, f->host, 1, now_us);
+    sim_queue_add(c->w->queue, &(struct sim_item){.at_us = now_us + f->duration_us / 8,
+                                                  .kind = SIM_BOOT,
+                                                  .host = f->host});
+    schedule_action(c, ACTION_FORGET_GONE, 0, 0, now_us + f->duration_us);
 }
 
-static void recreate(struct churn *c, const struct plan_fault *f, kith_time now_us)
+static void recreate_service(struct churn *c, const struct plan_fault *f, kith_time now_us)
 {
-    uint32_t host = any_host(c);
+    uint32_t host = random_host(c);
     kith_time at_us = now_us + rng_between(c->w->rng, 0, 3 * KITH_SEC);
 
-    partition(c, f->who, (uint32_t)rng_between(c->w->rng, 1, c->w->sites_n / 2), now_us);
-    later(c, ACTION_REMOVE, host, 0, at_us);
-    later(c, ACTION_APPLY, host, 0, at_us + rng_between(c->w->rng, KITH_MS, 2 * KITH_SEC));
+    start_partition(c, f->host, (uint32_t)rng_between(c->w->rng, 1, c->w->sites_n / 2), now_us);
+    schedule_action(c, ACTION_REMOVE, host, 0, at_us);
+    schedule_action(c, ACTION_APPLY, host, 0,
+                    at_us + rng_between(c->w->rng, KITH_MS, 2 * KITH_SEC));
 }
 
 bool churn_begin(struct churn *c, const struct plan_fault *f, kith_time now_us)
@@ -289,8 +293,8 @@ bool churn_begin(struct churn *c, const struct plan_fault *f, kith_time now_us)
 
     switch (f->kind) {
     case FAULT_LEAVE:
-        happens = shut_down(c, f->who, may_lose_a_voter(c) && rng_below(c->w->rng, 2) == 0,
-                            now_us + f->lasts_us, now_us);
+        happens = shut_down(c, f->host, may_lose_a_voter(c) && rng_below(c->w->rng, 2) == 0,
+                            now_us + f->duration_us, now_us);
         break;
     case FAULT_SHUTDOWN:
         happens = shut_down_several(c, f, now_us);
@@ -298,19 +302,19 @@ bool churn_begin(struct churn *c, const struct plan_fault *f, kith_time now_us)
     case FAULT_WIPE:
         happens = !c->moves && may_lose_a_voter(c);
         if (happens)
-            wipe(c, f, now_us);
+            wipe_host(c, f, now_us);
         break;
     case FAULT_FORGET:
         if (!c->moves && may_lose_a_voter(c)) {
-            c->forgetting = f->who;
-            c->forgotten |= UINT64_C(1) << f->who % 64;
-            partition(c, f->who, 1, now_us);
-            later(c, ACTION_FORGET, f->who, 0, now_us + 2500 * KITH_MS);
-            later(c, ACTION_FORGET_REST, f->who, 0, now_us + 5 * KITH_SEC);
+            c->forgetting = f->host;
+            c->forgotten |= UINT64_C(1) << f->host % 64;
+            start_partition(c, f->host, 1, now_us);
+            schedule_action(c, ACTION_FORGET, f->host, 0, now_us + 2500 * KITH_MS);
+            schedule_action(c, ACTION_FORGET_REST, f->host, 0, now_us + 5 * KITH_SEC);
         }
         return true; /* counted in forget_host() */
     case FAULT_RECREATE:
-        recreate(c, f, now_us);
+        recreate_service(c, f, now_us);
         break;
     default:
         return false;
@@ -319,12 +323,12 @@ bool churn_begin(struct churn *c, const struct plan_fault *f, kith_time now_us)
     return true;
 }
 
-static void forget(struct churn *c, uint32_t host, kith_time now_us)
+static void forget_host(struct churn *c, uint32_t host, kith_time now_us)
 {
     if (!c->healed && sim_load_forget(c->w->operator, site_node(c->w->sites[host]), now_us))
         c->w->counts->n[FAULT_FORGET]++;
     else
-        c->forgetting = NOBODY;
+        c->forgetting = NO_HOST;
 }
 
 /* An operator on the minority side of a partition tries to forget all other hosts. That is refused only with three
@@ -333,7 +337,7 @@ static void forget_rest(struct churn *c, uint32_t host, kith_time now_us)
 {
     struct site *at = c->w->sites[host];
 
-    if (!site_works(at) || members_alive(peer_members(site_peer(at))) > 1 ||
+    if (!site_is_working(at) || members_alive(peer_members(site_peer(at))) > 1 ||
         votes_count(peer_state(site_peer(at))) < c->w->sites_n)
         return;
     for (uint32_t i = 0; i < c->w->sites_n; i++) {
@@ -361,7 +365,7 @@ static void act_until_healed(struct churn *c, const struct sim_item *item)
     else if (item->a == ACTION_FORGET_REST)
         forget_rest(c, item->host, item->at_us);
     else
-        partition(c, item->host, (uint32_t)item->b, item->at_us);
+        start_partition(c, item->host, (uint32_t)item->b, item->at_us);
 }
 
 void churn_item(struct churn *c, const struct sim_item *item)
@@ -369,11 +373,11 @@ void churn_item(struct churn *c, const struct sim_item *item)
     if (item->kind == SIM_CLIENT)
         churn_clients_act(c->clients, item->host, item->at_us);
     else if (item->a == ACTION_RETURN)
-        come_back(c, item);
+        restart_when_exited(c, item);
     else if (item->a == ACTION_FORGET)
-        forget(c, item->host, item->at_us);
+        forget_host(c, item->host, item->at_us);
     else if (item->a == ACTION_UNDRAIN)
-        undrain(c, item);
+        undrain_host(c, item);
     else if (item->a == ACTION_FORGET_GONE)
         forget_gone(c, item->at_us);
     else if (!c->healed)
@@ -390,7 +394,7 @@ void churn_step(struct churn *c, uint32_t host, const struct effects *effects, k
     if (check_starts_empty(effects)) {
         if (!(c->forgotten & UINT64_C(1) << host % 64))
             check_violation(c->w->check, host, now_us, "drops its registry for a minority");
-        c->forgetting = host == c->forgetting ? NOBODY : c->forgetting;
+        c->forgetting = host == c->forgetting ? NO_HOST : c->forgetting;
         churn_check_lost_data(c->check, host);
         churn_clients_lost_data(c->clients, host);
     }
@@ -404,16 +408,16 @@ void churn_heal(struct churn *c, kith_time now_us)
 {
     c->healed = true;
     churn_clients_heal(c->clients);
-    later(c, ACTION_FORGET_GONE, 0, 0, now_us + KITH_SEC);
+    schedule_action(c, ACTION_FORGET_GONE, 0, 0, now_us + KITH_SEC);
 }
 
-bool churn_is_over(const struct churn *c, struct buf *why)
+bool churn_has_recovered(const struct churn *c, struct buf *why)
 {
     if (c->leaving || !churn_check_all_vote(c->check)) {
         buf_str(why, "not every host is a voter");
         return false;
     }
-    return churn_clients_succeeded(c->clients, why) && churn_check_runs_are_over(c->check, why);
+    return churn_clients_succeeded(c->clients, why) && churn_check_runs_accounted(c->check, why);
 }
 
 void churn_final(struct churn *c, kith_time now_us)

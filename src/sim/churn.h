@@ -36,7 +36,7 @@ void churn_step(struct churn *c, uint32_t host, const struct effects *effects, k
 
 void churn_heal(struct churn *c, kith_time now_us);
 /* Returns whether the cluster has recovered. If not, appends the reason to *why. */
-bool churn_is_over(const struct churn *c, struct buf *why);
+bool churn_has_recovered(const struct churn *c, struct buf *why);
 /* Runs the final checks. Call after convergence. */
 void churn_final(struct churn *c, kith_time now_us);
 

@@ -157,7 +157,7 @@ static void check_decided(struct churn_check *c, uint32_t host, uint32_t voters,
 }
 
 /* Updates the host's view. Returns the `voters` argument for check_decided(). */
-static uint32_t follow_set(struct churn_check *c, uint32_t host, struct arena *mem)
+static uint32_t update_voter_view(struct churn_check *c, uint32_t host, struct arena *mem)
 {
     struct host_view *h = &c->hosts[host];
     uint32_t before = h->voters;
@@ -165,8 +165,8 @@ static uint32_t follow_set(struct churn_check *c, uint32_t host, struct arena *m
     struct wire_error err;
     struct row row;
 
-    if (state_look(peer_state(site_peer(c->w->sites[host])), TABLE_ID_VOTERS, bytes_str(VOTERS_KEY),
-                   &row) &&
+    if (state_get_into(peer_state(site_peer(c->w->sites[host])), TABLE_ID_VOTERS,
+                       bytes_str(VOTERS_KEY), &row) &&
         row.version.major != h->set && voters_row_decode(&set, row.value, mem, &err) == 0) {
         h->set = row.version.major;
         h->voters = set.voters_n;
@@ -276,7 +276,7 @@ static void check_start(struct churn_check *c, uint32_t host, const struct effec
     sim_procs_name(&slot, e);
     for (uint32_t i = 0; (service || bytes_equal_str(e->service, CHURN_JOB)) && i < c->w->sites_n;
          i++) {
-        if (sim_procs_of(site_procs(c->w->sites[i]), buf_cstr(&slot), now_us))
+        if (sim_procs_find_live(site_procs(c->w->sites[i]), buf_cstr(&slot), now_us))
             check_violation(c->w->check, host, now_us,
                             "two holders: %s starts while it runs on host %u", buf_cstr(&slot),
                             i + 1);
@@ -299,7 +299,7 @@ static void check_move(struct churn_check *c, uint32_t host, const struct effect
         e->pass == DATA_PASS_LIVE || e->pass == DATA_PASS_LAST || e->pass == DATA_PASS_REMOVE;
 
     if (replaces && bytes_equal_str(e->service, CHURN_STATE) &&
-        sim_procs_of(site_procs(c->w->sites[host]), CHURN_STATE "/0", now_us))
+        sim_procs_find_live(site_procs(c->w->sites[host]), CHURN_STATE "/0", now_us))
         check_violation(c->w->check, host, now_us,
                         "the data of a running process are replaced or removed");
 }
@@ -321,7 +321,7 @@ static bool once_jobs_are_granted(const struct state *state, struct buf *why)
     return !why->len;
 }
 
-bool churn_check_runs_are_over(const struct churn_check *c, struct buf *why)
+bool churn_check_runs_accounted(const struct churn_check *c, struct buf *why)
 {
     for (const struct run *run = c->runs; run; run = run->next) {
         if (run->granted && !run->started && !run->reported) {
@@ -330,7 +330,7 @@ bool churn_check_runs_are_over(const struct churn_check *c, struct buf *why)
             return false;
         }
     }
-    return !site_runs(c->w->sites[0]) ||
+    return !site_is_running(c->w->sites[0]) ||
            once_jobs_are_granted(peer_state(site_peer(c->w->sites[0])), why);
 }
 
@@ -359,7 +359,7 @@ static void trace_row(const struct churn_check *c, const struct record *r, struc
 static void check_store(struct churn_check *c, uint32_t host, const struct effect_store *batch,
                         kith_time now_us, struct arena *mem)
 {
-    uint32_t voters = follow_set(c, host, mem);
+    uint32_t voters = update_voter_view(c, host, mem);
     struct wire_error err;
     struct record r;
 

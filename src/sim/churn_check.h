@@ -28,6 +28,6 @@ void churn_check_lost_data(struct churn_check *c, uint32_t host);
 /* Returns whether all hosts have the newest voter set, and it lists exactly their current identities. */
 bool churn_check_all_vote(const struct churn_check *c);
 /* Returns whether every run is accounted for. If not, *why names one. */
-bool churn_check_runs_are_over(const struct churn_check *c, struct buf *why);
+bool churn_check_runs_accounted(const struct churn_check *c, struct buf *why);
 
 #endif

@@ -7,10 +7,10 @@
 
 #include <string.h>
 
-#define TIMEOUT      (3 * KITH_SEC)
-#define TTL          (4 * KITH_SEC)
-#define CLOCKS_APART (700 * KITH_MS) /* exceeds the skew between any two wall clocks */
-#define PLAIN_KEYS   3u
+#define TIMEOUT    (3 * KITH_SEC)
+#define TTL        (4 * KITH_SEC)
+#define CLOCK_SKEW (700 * KITH_MS) /* exceeds the skew between any two wall clocks */
+#define PLAIN_KEYS 3u
 
 static const char *const plain_keys[PLAIN_KEYS] = {"plain/0", "plain/1", "plain/2"};
 
@@ -100,7 +100,7 @@ void churn_clients_command(struct churn_clients *all, uint32_t host, enum wire_k
                                 .seq = ++all->seq};
     struct buf payload = {0}, frame = {0};
 
-    if (!site_works(all->w->sites[host]))
+    if (!site_is_working(all->w->sites[host]))
         return;
     envelope.correlation = envelope.seq;
     wire_encode(&payload, frame_kind(kind)->type, request);
@@ -110,18 +110,18 @@ void churn_clients_command(struct churn_clients *all, uint32_t host, enum wire_k
     buf_deinit(&frame);
 }
 
-static void expect_answer(const struct churn_clients *all, struct client *c, enum request request,
-                          kith_time now_us)
+static void expect_response(const struct churn_clients *all, struct client *c, enum request request,
+                            kith_time now_us)
 {
     c->request = request;
     c->seq = all->seq + 1;
     c->sent_us = now_us;
 }
 
-static void change(struct churn_clients *all, uint32_t host, enum request request,
-                   const struct key_op *op, kith_time now_us)
+static void send_key_op(struct churn_clients *all, uint32_t host, enum request request,
+                        const struct key_op *op, kith_time now_us)
 {
-    expect_answer(all, &all->clients[host], request, now_us);
+    expect_response(all, &all->clients[host], request, now_us);
     churn_clients_command(all, host, WIRE_CHANGE_KEYS, &(struct change_keys){.ops = op, .ops_n = 1},
                           now_us);
 }
@@ -135,22 +135,22 @@ static uint64_t read_key(const struct churn_clients *all, uint32_t host, const c
     struct row row;
 
     *ret_index = 0;
-    if (!state_look(peer_state(site_peer(all->w->sites[host])), TABLE_ID_KEY, bytes_str(key),
-                    &row) ||
+    if (!state_get_into(peer_state(site_peer(all->w->sites[host])), TABLE_ID_KEY, bytes_str(key),
+                        &row) ||
         key_row_decode(&value, row.value, /* mem= */ NULL, &err))
         return 0;
     *ret_index = row.version.minor;
     return value.flags;
 }
 
-static void count_up(struct churn_clients *all, uint32_t host, kith_time now_us)
+static void increment_counter(struct churn_clients *all, uint32_t host, kith_time now_us)
 {
     struct key_op op = {.kind = KEY_OP_KIND_CAS, .key = bytes_str(CHURN_DECIDED_KEY)};
     struct client *c = &all->clients[host];
 
     op.flags = c->number = read_key(all, host, CHURN_DECIDED_KEY, &op.index) + 1;
     c->highest = all->highest;
-    change(all, host, REQUEST_COUNT, &op, now_us);
+    send_key_op(all, host, REQUEST_COUNT, &op, now_us);
 }
 
 static void write_plain(struct churn_clients *all, uint32_t host, kith_time now_us)
@@ -159,18 +159,18 @@ static void write_plain(struct churn_clients *all, uint32_t host, kith_time now_
     uint32_t key = (uint32_t)rng_below(all->w->rng, PLAIN_KEYS);
     bool deletes = rng_below(all->w->rng, 2) == 0;
 
-    if (now_us < all->written_us[key] + CLOCKS_APART)
+    if (now_us < all->written_us[key] + CLOCK_SKEW)
         return;
     all->written_us[key] = now_us;
     c->key = key;
     c->number = ++all->writes;
     if (deletes)
         all->deleted[key] = c->number;
-    change(all, host, REQUEST_PLAIN,
-           &(struct key_op){.kind = deletes ? KEY_OP_KIND_DELETE : KEY_OP_KIND_SET,
-                            .key = bytes_str(plain_keys[key]),
-                            .flags = c->number},
-           now_us);
+    send_key_op(all, host, REQUEST_PLAIN,
+                &(struct key_op){.kind = deletes ? KEY_OP_KIND_DELETE : KEY_OP_KIND_SET,
+                                 .key = bytes_str(plain_keys[key]),
+                                 .flags = c->number},
+                now_us);
 }
 
 static void open_session(struct churn_clients *all, uint32_t host, kith_time now_us)
@@ -181,19 +181,19 @@ static void open_session(struct churn_clients *all, uint32_t host, kith_time now
     c->watched = rng_below(all->w->rng, 3) == 0;
     request.session.unwatched = !c->watched;
     request.session.delay_ms = c->watched ? TTL / KITH_MS : 0;
-    expect_answer(all, c, REQUEST_OPEN, now_us);
+    expect_response(all, c, REQUEST_OPEN, now_us);
     churn_clients_command(all, host, WIRE_OPEN_SESSION, &request, now_us);
 }
 
 /* Usually renews at the client's own host, and sometimes at another. */
-static void renew(struct churn_clients *all, uint32_t host, kith_time now_us)
+static void send_renewal(struct churn_clients *all, uint32_t host, kith_time now_us)
 {
     struct client *c = &all->clients[host];
     uint32_t at = (uint32_t)rng_below(all->w->rng, 4 * (uint64_t)all->w->sites_n);
 
-    if (at >= all->w->sites_n || !site_works(all->w->sites[at]))
+    if (at >= all->w->sites_n || !site_is_working(all->w->sites[at]))
         at = host;
-    expect_answer(all, c, REQUEST_RENEW, now_us);
+    expect_response(all, c, REQUEST_RENEW, now_us);
     churn_clients_command(all, at, WIRE_RENEW_SESSION, &(struct renew_session){.id = c->session},
                           now_us);
 }
@@ -208,16 +208,17 @@ static void use_lock(struct churn_clients *all, uint32_t host, kith_time now_us)
     if (ulid_is_zero(&c->session)) {
         open_session(all, host, now_us);
     } else if (c->holds ? rng_below(all->w->rng, 12) > 0 : now_us > c->renewed_us + TTL / 2) {
-        renew(all, host, now_us);
+        send_renewal(all, host, now_us);
     } else {
         c->holds = false;
-        change(all, host, op.kind == KEY_OP_KIND_LOCK ? REQUEST_LOCK : REQUEST_UNLOCK, &op, now_us);
+        send_key_op(all, host, op.kind == KEY_OP_KIND_LOCK ? REQUEST_LOCK : REQUEST_UNLOCK, &op,
+                    now_us);
     }
 }
 
 /* Call after a timeout or an error. After a lock or unlock the state of the session is unknown, so it is left to
  * expire. */
-static void give_up(struct client *c)
+static void abandon_request(struct client *c)
 {
     if (c->request == REQUEST_LOCK || c->request == REQUEST_UNLOCK)
         c->session = (struct ulid){0};
@@ -233,11 +234,11 @@ void churn_clients_act(struct churn_clients *all, uint32_t host, kith_time now_u
         return;
     act_later(all, host, now_us);
     if (now_us >= c->sent_us + TIMEOUT)
-        give_up(c);
-    if (c->request != REQUEST_NONE || !site_works(all->w->sites[host]))
+        abandon_request(c);
+    if (c->request != REQUEST_NONE || !site_is_working(all->w->sites[host]))
         return;
     if (all->healed || choice == 0)
-        count_up(all, host, now_us);
+        increment_counter(all, host, now_us);
     else if (choice == 1)
         write_plain(all, host, now_us);
     else
@@ -266,7 +267,7 @@ static void check_counted(struct churn_clients *all, uint32_t host, kith_time no
 
 static kith_time relies_until(const struct client *c)
 {
-    return c->renewed_us + (c->watched ? TTL - CLOCKS_APART : TTL - TTL / 50); /* clocks drift */
+    return c->renewed_us + (c->watched ? TTL - CLOCK_SKEW : TTL - TTL / 50); /* clocks drift */
 }
 
 /* The response may be late, so this client may already have lost the lock. */
@@ -301,37 +302,37 @@ static void check_renewed(struct churn_clients *all, uint32_t host, kith_time no
                         (long long)((now_us - c->lost_us) / KITH_MS));
 }
 
-static void take_changed(struct churn_clients *all, uint32_t host,
-                         const struct keys_changed *answer, kith_time now_us)
+static void handle_keys_changed(struct churn_clients *all, uint32_t host,
+                                const struct keys_changed *response, kith_time now_us)
 {
     struct client *c = &all->clients[host];
 
-    if (answer->done && c->request == REQUEST_COUNT)
+    if (response->done && c->request == REQUEST_COUNT)
         check_counted(all, host, now_us);
-    else if (answer->done && c->request == REQUEST_LOCK)
+    else if (response->done && c->request == REQUEST_LOCK)
         check_locked(all, host, now_us);
-    else if (answer->done && c->request == REQUEST_PLAIN)
+    else if (response->done && c->request == REQUEST_PLAIN)
         c->acknowledged[c->key] = c->number;
-    else if (answer->errors_n && answer->errors[0].no_session)
+    else if (response->errors_n && response->errors[0].no_session)
         c->session = (struct ulid){0};
 }
 
-static void take_answer(struct churn_clients *all, uint32_t host, const struct frame *f,
-                        kith_time now_us)
+static void handle_response(struct churn_clients *all, uint32_t host, const struct frame *f,
+                            kith_time now_us)
 {
     struct client *c = &all->clients[host];
     struct keys_changed changed;
-    struct session_told told;
+    struct session_told session;
     struct failed failed;
     struct wire_error err;
     struct arena mem = {0};
 
     if (f->envelope.kind == WIRE_KEYS_CHANGED &&
         keys_changed_decode(&changed, f->payload, &mem, &err) == 0) {
-        take_changed(all, host, &changed, now_us);
+        handle_keys_changed(all, host, &changed, now_us);
     } else if (f->envelope.kind == WIRE_SESSION_TOLD &&
-               session_told_decode(&told, f->payload, &mem, &err) == 0) {
-        c->session = told.id;
+               session_told_decode(&session, f->payload, &mem, &err) == 0) {
+        c->session = session.id;
         check_renewed(all, host, now_us);
     } else {
         if (failed_decode(&failed, f->payload, &mem, &err) == 0 &&
@@ -339,7 +340,7 @@ static void take_answer(struct churn_clients *all, uint32_t host, const struct f
             c->session = (struct ulid){0};
             c->holds = false;
         }
-        give_up(c);
+        abandon_request(c);
     }
     c->request = REQUEST_NONE;
     arena_deinit(&mem);
@@ -356,7 +357,7 @@ void churn_clients_reply(struct churn_clients *all, uint64_t route, struct bytes
 
         if (c->request != REQUEST_NONE && c->seq == (route & (CHURN_ROUTE - 1)) &&
             frame_unpack(&f, frame, &all->w->cluster, &err) == 0)
-            take_answer(all, i, &f, now_us);
+            handle_response(all, i, &f, now_us);
     }
 }
 

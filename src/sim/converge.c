@@ -6,7 +6,7 @@ static bool members_agree(struct site_world *w, struct buf *why)
 {
     for (uint32_t i = 0; i < w->sites_n; i++) {
         const struct site *s = w->sites[i];
-        if (!site_runs(s)) {
+        if (!site_is_running(s)) {
             buf_printf(why, "host %u does not run", i + 1);
             return false;
         }
@@ -68,7 +68,7 @@ static bool services_are_up(struct site_world *w, struct buf *why)
     return ok;
 }
 
-bool converge_look(struct site_world *w, struct buf *ret_why)
+bool converge_check(struct site_world *w, struct buf *ret_why)
 {
     buf_reset(ret_why);
     return members_agree(w, ret_why) && rows_agree(w, ret_why) && services_are_up(w, ret_why);

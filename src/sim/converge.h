@@ -7,6 +7,6 @@
 #include "sim/site.h"
 
 /* If the cluster has not converged, returns false with a one-line reason in *ret_why. */
-bool converge_look(struct site_world *w, struct buf *ret_why);
+bool converge_check(struct site_world *w, struct buf *ret_why);
 
 #endif

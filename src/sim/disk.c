@@ -82,7 +82,7 @@ static struct bytes copy_to(uint8_t *at, struct bytes b)
     return bytes_of(at, b.len);
 }
 
-static const struct store_write *pool_take(struct disk_pool *pool, const struct store_write *w)
+static const struct store_write *pool_acquire(struct disk_pool *pool, const struct store_write *w)
 {
     struct stored wanted = {.write = *w};
     struct stored *s = TREE_FIND(stored_tree, &pool->tree, &wanted);
@@ -177,7 +177,7 @@ static struct bytes base_get(const struct disk *d, struct bytes key)
     return (struct bytes){0};
 }
 
-void disk_set(struct disk *d, bool slow, bool full)
+void disk_set_faults(struct disk *d, bool slow, bool full)
 {
     d->slow = slow;
     d->full = full;
@@ -213,7 +213,7 @@ static void write_one(struct disk *d, const struct store_write *w)
             entry_remove(d, e);
         return;
     }
-    const struct store_write *shared = pool_take(d->pool, w);
+    const struct store_write *shared = pool_acquire(d->pool, w);
     if (e) {
         pool_release(d->pool, e->write);
         e->write = shared;

@@ -29,7 +29,7 @@ struct disk *disk_new(uint32_t host, struct disk_pool *pool, struct rng *rng,
 void disk_free(struct disk *d);
 void disk_set_base(struct disk *d, const struct disk_base *base); /* borrowed until disk_free() */
 
-void disk_set(struct disk *d, bool slow, bool full);
+void disk_set_faults(struct disk *d, bool slow, bool full);
 
 /* Queues one batch, and schedules SIM_DISK for its completion. */
 void disk_store(struct disk *d, const struct effect_store *batch, uint32_t run, kith_time now_us);

@@ -17,16 +17,17 @@ static uint32_t host_of(const struct site_world *w, const struct ulid *node)
 
 /* Returns whether `other` can replace the stopping instance: it is in the same slot, healthy, reachable, and not
  * younger. It may be younger if it was restarted in place while its host's report was in flight. */
-static bool is_successor(const struct site_world *w, uint32_t host, const struct sim_view_end *end,
-                         const struct sim_view_peer *other, kith_time now_us)
+static bool is_successor(const struct site_world *w, uint32_t host,
+                         const struct sim_view_stop *stop, const struct sim_view_sibling *other,
+                         kith_time now_us)
 {
     uint32_t at = host_of(w, &other->node);
-    bool moved = now_us < net_changed_us(w->net) + DISTURB_LATELY;
+    bool net_changed = now_us < net_changed_us(w->net) + DISTURB_GRACE;
 
-    return other->same_slot && at < w->sites_n && (moved || reach_hosts(w, host, at)) &&
-           (other->started_ms <= end->started_ms || other->restarted) &&
-           sim_procs_was_healthy(site_procs(w->sites[at]), &other->instance,
-                                 now_us - DISTURB_LATELY, now_us);
+    return other->same_slot && at < w->sites_n && (net_changed || site_can_reach(w, host, at)) &&
+           (other->started_ms <= stop->started_ms || other->restarted) &&
+           sim_procs_was_healthy(site_procs(w->sites[at]), &other->instance, now_us - DISTURB_GRACE,
+                                 now_us);
 }
 
 static bool all_live(const struct members *members)
@@ -39,18 +40,18 @@ static bool all_live(const struct members *members)
 }
 
 /* Checks an instance that is stopped for a new version. */
-static void check_change(struct site_world *w, uint32_t host, const struct sim_view_end *end,
-                         kith_time now_us)
+static void check_update_stop(struct site_world *w, uint32_t host, const struct sim_view_stop *stop,
+                              kith_time now_us)
 {
-    uint32_t before = end->before < end->count ? end->before : end->count;
+    uint32_t before = stop->healthy_before < stop->count ? stop->healthy_before : stop->count;
     uint32_t healthy = 1; /* includes this instance */
 
-    for (size_t i = 0; i < end->others_n; i++)
-        healthy += end->others[i].healthy;
+    for (size_t i = 0; i < stop->others_n; i++)
+        healthy += stop->others[i].healthy;
     if (healthy < before && all_live(peer_members(site_peer(w->sites[host]))))
         check_violation(w->check, host, now_us,
                         "%s slot %u is ended for a new version, though %u are healthy of %u before",
-                        end->service, end->slot, healthy, before);
+                        stop->service, stop->slot, healthy, before);
 }
 
 void disturb_check(struct site_world *w, uint32_t host, const struct effect_signal *signal,
@@ -58,35 +59,37 @@ void disturb_check(struct site_world *w, uint32_t host, const struct effect_sign
 {
     const struct peer *peer = site_peer(w->sites[host]);
     struct arena mem = {0};
-    struct sim_view_end end;
+    struct sim_view_stop stop;
     uint32_t healthy = 1; /* includes this instance */
     bool replaced = false;
 
     if (signal->signal == HANGUP ||
-        !sim_procs_is_healthy(site_procs(w->sites[host]), &signal->instance,
-                              now_us - DISTURB_LATELY, now_us) ||
-        !sim_view_end(peer_state(peer), peer_members(peer), site_node(w->sites[host]),
-                      &signal->instance, &end, &mem)) {
+        !sim_procs_is_healthy(site_procs(w->sites[host]), &signal->instance, now_us - DISTURB_GRACE,
+                              now_us) ||
+        !sim_view_describe_stop(peer_state(peer), peer_members(peer), site_node(w->sites[host]),
+                                &signal->instance, &stop, &mem)) {
         arena_deinit(&mem);
         return;
     }
-    if (sim_procs_lapses(site_procs(w->sites[host]), &signal->instance, now_us + DISTURB_LATELY)) {
+    if (sim_procs_lease_expires(site_procs(w->sites[host]), &signal->instance,
+                                now_us + DISTURB_GRACE)) {
         sim_leases_lapsed(w, host, &signal->instance, now_us);
-        end.concerned = true;
+        stop.expected = true;
     }
-    if (end.changes)
-        check_change(w, host, &end, now_us);
-    if (end.concerned) {
+    if (stop.for_update)
+        check_update_stop(w, host, &stop, now_us);
+    if (stop.expected) {
         arena_deinit(&mem);
         return;
     }
-    for (size_t i = 0; i < end.others_n; i++) {
-        healthy += end.others[i].healthy;
-        replaced = replaced || is_successor(w, host, &end, &end.others[i], now_us);
+    for (size_t i = 0; i < stop.others_n; i++) {
+        healthy += stop.others[i].healthy;
+        replaced = replaced || is_successor(w, host, &stop, &stop.others[i], now_us);
     }
-    if (!replaced || healthy <= end.count)
+    if (!replaced || healthy <= stop.count)
         check_violation(w->check, host, now_us,
-                        "%s slot %u is ended though it was well: %u healthy of %u%s", end.service,
-                        end.slot, healthy, end.count, replaced ? "" : ", no older one in its slot");
+                        "%s slot %u is ended though it was well: %u healthy of %u%s", stop.service,
+                        stop.slot, healthy, stop.count,
+                        replaced ? "" : ", no older one in its slot");
     arena_deinit(&mem);
 }

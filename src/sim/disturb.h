@@ -11,11 +11,11 @@
  * update, and no host is away: the new version did not become healthy where it was tried.
  *
  * The other instances of the slot are evaluated by their real state, not by the registry. An instance that was healthy
- * or reachable DISTURB_LATELY ago still counts as such, because the deciding host could not know better yet.
+ * or reachable DISTURB_GRACE ago still counts as such, because the deciding host could not know better yet.
  */
 #include "sim/site.h"
 
-#define DISTURB_LATELY (2 * KITH_SEC)
+#define DISTURB_GRACE (2 * KITH_SEC)
 
 /* Call before a host executes a signal effect. */
 void disturb_check(struct site_world *w, uint32_t host, const struct effect_signal *signal,

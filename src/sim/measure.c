@@ -23,7 +23,7 @@ struct measure *measure_new(uint32_t hosts, const struct net *net, kith_time fro
     m->net = net;
     m->from_us = from_us;
     m->hosts = mem_alloc(hosts * sizeof(*m->hosts));
-    m->held = mem_alloc(pairs * sizeof(*m->held));
+    m->views = mem_alloc(pairs * sizeof(*m->views));
     m->flaps = mem_alloc(pairs);
     return m;
 }
@@ -62,7 +62,7 @@ void measure_free(struct measure *m)
     spread_free(m->placed);
     spread_free(m->healthy);
     mem_free(m->hosts);
-    mem_free(m->held);
+    mem_free(m->views);
     mem_free(m->flaps);
     mem_free(m);
 }
@@ -80,30 +80,30 @@ void measure_host(struct measure *m, uint32_t host, const struct ulid *node)
 
 /* ---- membership views ---- */
 
-static uint32_t since(kith_time at_us, kith_time now_us)
+static uint32_t elapsed_plus_one(kith_time at_us, kith_time now_us)
 {
     return (uint32_t)(now_us - at_us) + 1;
 }
 
-static uint16_t *held(const struct measure *m, uint32_t observer, uint32_t subject)
+static uint16_t *view_of(const struct measure *m, uint32_t observer, uint32_t subject)
 {
-    return &m->held[(size_t)observer * m->hosts_n + subject];
+    return &m->views[(size_t)observer * m->hosts_n + subject];
 }
 
-static bool believes(const struct measure *m, uint32_t observer, uint32_t subject)
+static bool considers_alive(const struct measure *m, uint32_t observer, uint32_t subject)
 {
-    return *held(m, observer, subject) != 0;
+    return *view_of(m, observer, subject) != 0;
 }
 
-static bool is_right(const struct measure *m, uint32_t observer, uint32_t subject)
+static bool is_view_correct(const struct measure *m, uint32_t observer, uint32_t subject)
 {
     const struct measured_host *s = &m->hosts[subject];
-    uint16_t incarnation = *held(m, observer, subject);
-    return s->runs ? incarnation >= s->incarnation : incarnation == 0;
+    uint16_t incarnation = *view_of(m, observer, subject);
+    return s->running ? incarnation >= s->incarnation : incarnation == 0;
 }
 
 /* Clamps a live member's incarnation to the non-zero 16-bit value that `views` stores. */
-static uint16_t kept(uint64_t incarnation)
+static uint16_t clamp_incarnation(uint64_t incarnation)
 {
     return (uint16_t)(incarnation < 1 ? 1 : incarnation < UINT16_MAX ? incarnation : UINT16_MAX);
 }
@@ -112,17 +112,17 @@ static bool all_restarted(const struct measure *m)
 {
     for (uint32_t i = 0; i < m->hosts_n; i++) {
         const struct measured_host *h = &m->hosts[i];
-        if (h->restart_after_us >= 0 && (!h->runs || h->runs_since_us <= h->restart_after_us))
+        if (h->restart_after_us >= 0 && (!h->running || h->running_since_us <= h->restart_after_us))
             return false;
     }
     return true;
 }
 
 /* Completes the pending marks if the cluster has one view. */
-static void settle(struct measure *m, kith_time now_us)
+static void complete_marks(struct measure *m, kith_time now_us)
 {
     bool waits = false;
-    for (const struct mark *k = m->marks; m->wrong == 0 && k; k = k->next)
+    for (const struct mark *k = m->marks; m->wrong_views == 0 && k; k = k->next)
         waits = waits || k->after_us < 0;
     if (!waits || !all_restarted(m))
         return;
@@ -134,37 +134,37 @@ static void settle(struct measure *m, kith_time now_us)
 
 static void count_wrong(struct measure *m, uint32_t observer, bool before, bool now)
 {
-    m->hosts[observer].wrong += (uint32_t)now - (uint32_t)before;
-    m->wrong += (uint64_t)now - (uint64_t)before;
+    m->hosts[observer].wrong_views += (uint32_t)now - (uint32_t)before;
+    m->wrong_views += (uint64_t)now - (uint64_t)before;
 }
 
 /* `incarnation` is 0 if the observer does not consider the subject alive. */
-static void set_belief(struct measure *m, uint32_t observer, uint32_t subject, uint16_t incarnation)
+static void set_view(struct measure *m, uint32_t observer, uint32_t subject, uint16_t incarnation)
 {
-    bool before = !is_right(m, observer, subject);
-    *held(m, observer, subject) = incarnation;
-    count_wrong(m, observer, before, !is_right(m, observer, subject));
+    bool before = !is_view_correct(m, observer, subject);
+    *view_of(m, observer, subject) = incarnation;
+    count_wrong(m, observer, before, !is_view_correct(m, observer, subject));
 }
 
 /* Updates a host's real state and incarnation, and recounts which observers have a wrong view of it. */
 static void set_subject(struct measure *m, struct measured_host *s, bool runs, uint16_t incarnation)
 {
-    struct measured_host former = *s;
+    struct measured_host previous = *s;
     for (uint32_t i = 0; i < m->hosts_n; i++) {
-        if (!m->hosts[i].runs || i == s->index)
+        if (!m->hosts[i].running || i == s->index)
             continue;
-        s->runs = former.runs;
-        s->incarnation = former.incarnation;
-        bool before = !is_right(m, i, s->index);
-        s->runs = runs;
+        s->running = previous.running;
+        s->incarnation = previous.incarnation;
+        bool before = !is_view_correct(m, i, s->index);
+        s->running = runs;
         s->incarnation = incarnation;
-        count_wrong(m, i, before, !is_right(m, i, s->index));
+        count_wrong(m, i, before, !is_view_correct(m, i, s->index));
     }
-    s->runs = runs;
+    s->running = runs;
     s->incarnation = incarnation;
 }
 
-static void die(struct measure *m, struct measured_host *h, kith_time now_us)
+static void record_death(struct measure *m, struct measured_host *h, kith_time now_us)
 {
     struct death *d = mem_alloc(sizeof(*d) + m->hosts_n * sizeof(d->known[0]));
     d->host = h->index;
@@ -173,27 +173,27 @@ static void die(struct measure *m, struct measured_host *h, kith_time now_us)
     m->deaths = h->death = d;
 }
 
-void measure_runs(struct measure *m, uint32_t host, bool runs, kith_time now_us)
+void measure_set_running(struct measure *m, uint32_t host, bool runs, kith_time now_us)
 {
     struct measured_host *h = &m->hosts[host];
-    if (h->runs == runs)
+    if (h->running == runs)
         return;
     if (!runs) {
-        m->wrong -= h->wrong;
-        h->wrong = 0;
-        die(m, h, now_us);
+        m->wrong_views -= h->wrong_views;
+        h->wrong_views = 0;
+        record_death(m, h, now_us);
     } else if (h->death) {
-        h->death->over = true;
+        h->death->restarted = true;
         h->death = NULL;
     }
     h->paused = false;
-    h->runs_since_us = now_us;
+    h->running_since_us = now_us;
     set_subject(m, h, runs, /* incarnation= */ 1);
     for (uint32_t i = 0; runs && i < m->hosts_n; i++) { /* it knows no members yet */
-        *held(m, host, i) = 0;
-        h->wrong += m->hosts[i].runs && i != host;
+        *view_of(m, host, i) = 0;
+        h->wrong_views += m->hosts[i].running && i != host;
     }
-    m->wrong += h->wrong;
+    m->wrong_views += h->wrong_views;
 }
 
 void measure_view(struct measure *m, uint32_t host, const struct members *members, kith_time now_us)
@@ -202,19 +202,20 @@ void measure_view(struct measure *m, uint32_t host, const struct members *member
         const struct member *other = members_get(members, &m->hosts[i].node);
         bool alive = other && other->state == MEMBER_STATE_ALIVE;
         if (i != host)
-            set_belief(m, host, i, alive ? kept(other->incarnation) : 0);
+            set_view(m, host, i, alive ? clamp_incarnation(other->incarnation) : 0);
         else if (other)
-            set_subject(m, &m->hosts[i], m->hosts[i].runs, kept(other->incarnation));
+            set_subject(m, &m->hosts[i], m->hosts[i].running,
+                        clamp_incarnation(other->incarnation));
     }
-    settle(m, now_us);
+    complete_marks(m, now_us);
 }
 
-void measure_bounces(struct measure *m, uint32_t host, kith_time now_us)
+void measure_expect_restart(struct measure *m, uint32_t host, kith_time now_us)
 {
     m->hosts[host].restart_after_us = now_us;
 }
 
-void measure_pauses(struct measure *m, uint32_t host, bool paused, kith_time now_us)
+void measure_set_paused(struct measure *m, uint32_t host, bool paused, kith_time now_us)
 {
     struct measured_host *h = &m->hosts[host];
     if (h->paused && !paused)
@@ -227,15 +228,15 @@ void measure_mark(struct measure *m, const char *what, kith_time now_us)
     struct mark *k = mem_alloc(sizeof(*k));
     *k = (struct mark){.next = m->marks, .what = what, .at_us = now_us, .after_us = -1};
     m->marks = k;
-    settle(m, now_us);
+    complete_marks(m, now_us);
 }
 
 /* ---- deaths and verdicts ---- */
 
-static bool is_odd(const struct measure *m, uint32_t host)
+static bool is_impaired(const struct measure *m, uint32_t host)
 {
     const struct net_host *h = net_host((struct net *)(uintptr_t)m->net, host);
-    return h->deaf || h->dumb || h->loss_ppm >= MEASURE_LOSSY_PPM;
+    return h->rx_blocked || h->tx_blocked || h->loss_ppm >= MEASURE_LOSSY_PPM;
 }
 
 static struct verdict *verdict_of(struct measured_host *subject, uint64_t incarnation)
@@ -247,56 +248,59 @@ static struct verdict *verdict_of(struct measured_host *subject, uint64_t incarn
 }
 
 /* Records and classifies a verdict when the first host writes it. */
-static struct verdict *judge(struct measure *m, uint32_t writer, struct measured_host *subject,
-                             uint64_t incarnation, kith_time now_us)
+static struct verdict *add_verdict(struct measure *m, uint32_t writer,
+                                   struct measured_host *subject, uint64_t incarnation,
+                                   kith_time now_us)
 {
     struct verdict *v = mem_alloc(sizeof(*v));
     kith_time resumed = subject->resumed_us < 0 ? -1 : now_us - subject->resumed_us;
     *v = (struct verdict){.next = subject->verdicts, .incarnation = incarnation};
-    v->about = (struct measure_false){
+    v->about = (struct measure_false_verdict){
         .subject = subject->index, .writer = writer, .at_us = now_us, .resumed_us = resumed};
-    v->false_ = subject->runs && !subject->paused && !is_odd(m, subject->index) &&
-                (is_odd(m, writer) || !net_is_cut(m->net, writer, subject->index));
+    v->is_false = subject->running && !subject->paused && !is_impaired(m, subject->index) &&
+                  (is_impaired(m, writer) || !net_is_partitioned(m->net, writer, subject->index));
     subject->verdicts = v;
     m->verdicts++;
-    m->late_n += v->false_ && (resumed < 0 || resumed >= KITH_SEC);
-    m->false_n += v->false_;
+    m->late_n += v->is_false && (resumed < 0 || resumed >= KITH_SEC);
+    m->false_n += v->is_false;
     return v;
 }
 
-void measure_cut(struct measure *m, kith_time now_us)
+void measure_partition(struct measure *m, kith_time now_us)
 {
-    m->cut = true;
-    m->cut_us = now_us;
+    m->partitioned = true;
+    m->partition_us = now_us;
     m->split_us = 0;
 }
 
-void measure_heals(struct measure *m)
+void measure_heal(struct measure *m)
 {
-    for (uint32_t i = 0; m->cut && i < m->hosts_n; i++) {
+    for (uint32_t i = 0; m->partitioned && i < m->hosts_n; i++) {
         for (uint32_t k = 0; k < m->hosts_n; k++) {
-            if (i == k || !m->hosts[i].runs || !m->hosts[k].runs || !net_is_cut(m->net, i, k))
+            if (i == k || !m->hosts[i].running || !m->hosts[k].running ||
+                !net_is_partitioned(m->net, i, k))
                 continue;
             m->split_pairs++;
-            m->split_unseen += believes(m, i, k);
+            m->split_unseen += considers_alive(m, i, k);
         }
     }
 }
 
-static void hold_for_dead(struct measure *m, uint32_t observer, struct measured_host *subject,
-                          uint64_t incarnation, kith_time now_us)
+static void record_declared_dead(struct measure *m, uint32_t observer,
+                                 struct measured_host *subject, uint64_t incarnation,
+                                 kith_time now_us)
 {
     uint8_t *flaps = &m->flaps[(size_t)observer * m->hosts_n + subject->index];
-    if (subject->runs && !is_odd(m, observer) && *flaps < UINT8_MAX)
+    if (subject->running && !is_impaired(m, observer) && *flaps < UINT8_MAX)
         (*flaps)++;
-    if (m->cut && net_is_cut(m->net, observer, subject->index))
-        m->split_us = now_us - m->cut_us;
+    if (m->partitioned && net_is_partitioned(m->net, observer, subject->index))
+        m->split_us = now_us - m->partition_us;
     if (subject->death && !subject->death->known[observer])
-        subject->death->known[observer] = since(subject->death->at_us, now_us);
+        subject->death->known[observer] = elapsed_plus_one(subject->death->at_us, now_us);
     struct verdict *v = verdict_of(subject, incarnation);
     if (!v) {
-        judge(m, observer, subject, incarnation, now_us);
-    } else if (v->false_ && observer != v->about.writer && !is_odd(m, observer)) {
+        add_verdict(m, observer, subject, incarnation, now_us);
+    } else if (v->is_false && observer != v->about.writer && !is_impaired(m, observer)) {
         v->about.holders++;
         m->false_held++;
     }
@@ -322,29 +326,29 @@ static uint64_t incarnation_of(struct bytes record)
     return ret;
 }
 
-static void look_at_member(struct measure *m, uint32_t host, const struct store_write *w,
-                           const struct members *members, kith_time now_us)
+static void observe_member_row(struct measure *m, uint32_t host, const struct store_write *w,
+                               const struct members *members, kith_time now_us)
 {
     struct measured_host *subject = subject_of(m, w->key);
     if (!subject || subject->index == host)
         return;
     const struct member *other = members_get(members, &subject->node);
     bool alive = other && other->state == MEMBER_STATE_ALIVE,
-         before = believes(m, host, subject->index);
-    set_belief(m, host, subject->index, alive ? kept(other->incarnation) : 0);
+         before = considers_alive(m, host, subject->index);
+    set_view(m, host, subject->index, alive ? clamp_incarnation(other->incarnation) : 0);
     if (before && !alive && w->key.data[0] == TABLE_ID_VERDICT)
-        hold_for_dead(m, host, subject, incarnation_of(w->value), now_us);
+        record_declared_dead(m, host, subject, incarnation_of(w->value), now_us);
 }
 
-void measure_belief(struct measure *m, uint32_t host, uint32_t subject, bool alive,
-                    uint64_t incarnation, kith_time now_us)
+void measure_member_state(struct measure *m, uint32_t host, uint32_t subject, bool alive,
+                          uint64_t incarnation, kith_time now_us)
 {
-    if (alive == believes(m, host, subject))
+    if (alive == considers_alive(m, host, subject))
         return;
-    set_belief(m, host, subject, alive ? kept(incarnation) : 0);
+    set_view(m, host, subject, alive ? clamp_incarnation(incarnation) : 0);
     if (!alive)
-        hold_for_dead(m, host, &m->hosts[subject], incarnation, now_us);
-    settle(m, now_us);
+        record_declared_dead(m, host, &m->hosts[subject], incarnation, now_us);
+    complete_marks(m, now_us);
 }
 
 /* ---- placements ---- */
@@ -358,7 +362,8 @@ void measure_applied(struct measure *m, kith_time now_us)
     m->applied_us = now_us;
 }
 
-static void look_at_instance(struct measure *m, uint32_t host, struct bytes stored, uint64_t token)
+static void observe_instance_row(struct measure *m, uint32_t host, struct bytes stored,
+                                 uint64_t token)
 {
     struct record r;
     struct instance_row row;
@@ -378,7 +383,7 @@ static void look_at_instance(struct measure *m, uint32_t host, struct bytes stor
 }
 
 /* Call when the batch is handed to the host's disk. */
-static void look_at_slots(struct measure *m, uint32_t host, const struct effect_store *batch)
+static void observe_slots(struct measure *m, uint32_t host, const struct effect_store *batch)
 {
     for (uint32_t k = 0; m->placed && k < batch->writes_n; k++) {
         const struct store_write *w = &batch->writes[k];
@@ -388,7 +393,7 @@ static void look_at_slots(struct measure *m, uint32_t host, const struct effect_
         if (w->key.data[0] == TABLE_ID_PLACEMENT)
             spread_write(m->placed, host, w->key, batch->token);
         else if (w->key.data[0] == TABLE_ID_INSTANCE)
-            look_at_instance(m, host, w->value, batch->token);
+            observe_instance_row(m, host, w->value, batch->token);
     }
 }
 
@@ -404,7 +409,7 @@ void measure_stored(struct measure *m, uint32_t host, uint64_t token, kith_time 
 
 void measure_write(struct measure *m, uint32_t host, struct bytes storage_key, kith_time now_us)
 {
-    struct write *w = mem_alloc(sizeof(*w) + m->hosts_n * sizeof(w->held[0]));
+    struct write *w = mem_alloc(sizeof(*w) + m->hosts_n * sizeof(w->arrived[0]));
     w->host = host;
     w->at_us = now_us;
     w->key = bytes_of(mem_copy(storage_key.data, storage_key.len), storage_key.len);
@@ -413,13 +418,13 @@ void measure_write(struct measure *m, uint32_t host, struct bytes storage_key, k
     m->writes = w;
 }
 
-static void look_at_row(struct measure *m, uint32_t host, const struct store_write *stored,
-                        kith_time now_us)
+static void observe_tracked_write(struct measure *m, uint32_t host,
+                                  const struct store_write *stored, kith_time now_us)
 {
     for (struct write *w = m->writes; w; w = w->next) {
-        if (w->held[host] || !bytes_equal(w->key, stored->key))
+        if (w->arrived[host] || !bytes_equal(w->key, stored->key))
             continue;
-        w->held[host] = since(w->at_us, now_us);
+        w->arrived[host] = elapsed_plus_one(w->at_us, now_us);
         if (w->record.len == 0)
             w->record =
                 bytes_of(mem_copy(stored->value.data, stored->value.len), stored->value.len);
@@ -432,22 +437,22 @@ void measure_step(struct measure *m, uint32_t host, const struct effects *effect
     for (size_t i = 0; i < effects->count; i++) {
         const struct effect *e = &effects->items[i];
         if (e->kind == EFFECT_STORE)
-            look_at_slots(m, host, &e->store);
+            observe_slots(m, host, &e->store);
         for (uint32_t k = 0; e->kind == EFFECT_STORE && k < e->store.writes_n; k++) {
             const struct store_write *w = &e->store.writes[k];
             if (w->local)
                 continue;
             if (w->key.data[0] == TABLE_ID_MEMBER || w->key.data[0] == TABLE_ID_VERDICT)
-                look_at_member(m, host, w, members, now_us);
+                observe_member_row(m, host, w, members, now_us);
             if (m->writes)
-                look_at_row(m, host, w, now_us);
+                observe_tracked_write(m, host, w, now_us);
         }
     }
-    if (m->wrong == 0)
-        settle(m, now_us);
+    if (m->wrong_views == 0)
+        complete_marks(m, now_us);
 }
 
-static bool contains(struct bytes all, struct bytes part)
+static bool contains_bytes(struct bytes all, struct bytes part)
 {
     const uint8_t *at = all.data;
     while ((size_t)(all.data + all.len - at) >= part.len) {
@@ -466,7 +471,7 @@ void measure_received(struct measure *m, uint32_t host, struct bytes frame, kith
 {
     for (struct write *w = m->writes; w; w = w->next) {
         if (w->record.len > 0 && now_us - w->at_us < MEASURE_COPIES_FOR &&
-            contains(frame, w->record))
+            contains_bytes(frame, w->record))
             w->copies[host]++;
     }
 }
@@ -488,22 +493,22 @@ static bool skim_envelope(struct bytes frame, unsigned *lane, unsigned *kind)
 }
 
 /* Records the time of the first failure report after a death. */
-static void look_at_miss(struct measure *m, struct bytes frame, kith_time now_us)
+static void observe_failure_report(struct measure *m, struct bytes frame, kith_time now_us)
 {
     struct measured_host key;
     struct frame f;
     struct miss miss;
     struct arena mem = {0};
     struct wire_error err;
-    bool told = frame_unpack(&f, frame, &(struct ulid){{0}}, &err) == 0 &&
-                miss_decode(&miss, f.payload, &mem, &err) == 0 && miss.missing;
+    bool reported = frame_unpack(&f, frame, &(struct ulid){{0}}, &err) == 0 &&
+                    miss_decode(&miss, f.payload, &mem, &err) == 0 && miss.missing;
     arena_deinit(&mem);
-    if (!told)
+    if (!reported)
         return;
     key.node = miss.about;
     const struct measured_host *subject = TREE_FIND(host_tree, &m->nodes, &key);
     if (subject && subject->death && subject->death->suspected == 0)
-        subject->death->suspected = since(subject->death->at_us, now_us);
+        subject->death->suspected = elapsed_plus_one(subject->death->at_us, now_us);
 }
 
 static void note_connections(struct measured_host *h)
@@ -515,7 +520,7 @@ static void note_connections(struct measured_host *h)
 /* Starts counting. Connections that were closed earlier do not count towards the maximum. */
 static void begin_count(struct measure *m)
 {
-    m->counts = true;
+    m->counting = true;
     for (uint32_t i = 0; i < m->hosts_n; i++)
         note_connections(&m->hosts[i]);
 }
@@ -528,12 +533,12 @@ void measure_sent(struct measure *m, uint32_t from, uint32_t to, struct bytes fr
     (void)to;
     if (now_us < m->from_us)
         return;
-    if (!m->counts)
+    if (!m->counting)
         begin_count(m);
     if (!skim_envelope(frame, &lane, &kind))
         lane = kind = 0;
     if (kind == WIRE_MISS && m->deaths)
-        look_at_miss(m, frame, now_us);
+        observe_failure_report(m, frame, now_us);
     h->bytes += frame.len;
     h->frames++;
     h->lane_bytes[lane] += frame.len;
@@ -542,25 +547,25 @@ void measure_sent(struct measure *m, uint32_t from, uint32_t to, struct bytes fr
     m->kind_frames[kind]++;
 }
 
-static void count_connection(struct measured_host *h, enum net_role role, bool by_others, bool up)
+static void count_connection(struct measured_host *h, enum net_role role, bool incoming, bool up)
 {
     h->connections += up ? 1 : (uint32_t)-1;
-    h->open[role][by_others] = (uint16_t)(h->open[role][by_others] + (up ? 1 : -1));
+    h->open[role][incoming] = (uint16_t)(h->open[role][incoming] + (up ? 1 : -1));
     if (h->connections > h->connections_max)
         note_connections(h);
 }
 
 void measure_connection(struct measure *m, uint32_t from, uint32_t to, enum net_role role, bool up)
 {
-    count_connection(&m->hosts[from], role, /* by_others= */ false, up);
-    count_connection(&m->hosts[to], role, /* by_others= */ true, up);
+    count_connection(&m->hosts[from], role, /* incoming= */ false, up);
+    count_connection(&m->hosts[to], role, /* incoming= */ true, up);
 }
 
 /* ---- load reports of the endpoints that are needed here ---- */
 
-static void count(struct ages *a, const struct load_value *v, kith_time own_us)
+static void count_age(struct ages *a, const struct load_value *v, kith_time own_us)
 {
-    kith_time tenths = (own_us - v->taken_us) / LOADS_TENTH;
+    kith_time tenths = (own_us - v->measured_us) / LOADS_TENTH;
     a->counts[tenths < MEASURE_AGES - 1 ? tenths : MEASURE_AGES - 1]++;
 }
 
@@ -574,9 +579,9 @@ static bool is_named(const struct state *state, const struct ulid *id, struct by
            bytes_equal(service.name, name);
 }
 
-static void look_at_endpoints(struct measure *m, const struct loads *loads,
-                              const struct state *state, struct bytes service, kith_time own_us,
-                              struct arena *mem)
+static void sample_endpoints(struct measure *m, const struct loads *loads,
+                             const struct state *state, struct bytes service, kith_time own_us,
+                             struct arena *mem)
 {
     const struct row *row = state_first(state, TABLE_ID_INSTANCE, (struct bytes){0});
     for (; row; row = state_next(state, row, (struct bytes){0})) {
@@ -590,17 +595,18 @@ static void look_at_endpoints(struct measure *m, const struct loads *loads,
         memcpy(node.b, row->key.data, sizeof(node.b));
         memcpy(id.b, row->key.data + sizeof(node.b), sizeof(id.b));
         if (loads_endpoint(loads, &node, &id, own_us, &v))
-            count(&m->needed_ages, &v, own_us);
+            count_age(&m->needed_ages, &v, own_us);
         else
             m->needed_ages.missing++;
     }
 }
 
-static void look_at_needed(struct measure *m, const struct measured_host *h,
-                           const struct loads *loads, const struct state *state, kith_time own_us)
+static void sample_dependencies(struct measure *m, const struct measured_host *h,
+                                const struct loads *loads, const struct state *state,
+                                kith_time own_us)
 {
-    static const char before[] = "load/";
-    const size_t len = sizeof(before) - 1;
+    static const char prefix[] = "load/";
+    const size_t len = sizeof(prefix) - 1;
     struct arena mem = {0};
     struct interest_row wants;
     struct wire_error err;
@@ -608,9 +614,9 @@ static void look_at_needed(struct measure *m, const struct measured_host *h,
     if (row && interest_row_decode(&wants, row->value, &mem, &err) == 0) {
         for (uint32_t i = 0; i < wants.patterns_n; i++) {
             struct bytes p = wants.patterns[i];
-            if (p.len > len && memcmp(p.data, before, len) == 0)
-                look_at_endpoints(m, loads, state, bytes_of(p.data + len, p.len - len), own_us,
-                                  &mem);
+            if (p.len > len && memcmp(p.data, prefix, len) == 0)
+                sample_endpoints(m, loads, state, bytes_of(p.data + len, p.len - len), own_us,
+                                 &mem);
         }
     }
     arena_deinit(&mem);
@@ -628,12 +634,12 @@ void measure_loads(struct measure *m, uint32_t host, const struct loads *loads,
     uint32_t stride = 1 + (m->hosts_n - 1) / MEASURE_LOADS_MAX;
     for (uint32_t i = host % stride; i < m->hosts_n; i += stride) {
         struct load_value v;
-        if (i == host || !m->hosts[i].runs || m->hosts[i].runs_since_us > m->from_us)
+        if (i == host || !m->hosts[i].running || m->hosts[i].running_since_us > m->from_us)
             continue;
         if (loads_host(loads, &m->hosts[i].node, own_us, &v))
-            count(&m->load_ages, &v, own_us);
+            count_age(&m->load_ages, &v, own_us);
         else
             m->load_ages.missing++;
     }
-    look_at_needed(m, h, loads, state, own_us);
+    sample_dependencies(m, h, loads, state, own_us);
 }

@@ -59,18 +59,18 @@ void measure_free(struct measure *m);
 
 void measure_host(struct measure *m, uint32_t host, const struct ulid *node);
 /* Records that a daemon starts or exits. After a start, call measure_view() with its members. */
-void measure_runs(struct measure *m, uint32_t host, bool runs, kith_time now_us);
+void measure_set_running(struct measure *m, uint32_t host, bool runs, kith_time now_us);
 void measure_view(struct measure *m, uint32_t host, const struct members *members,
                   kith_time now_us);
 /* For state machines without a struct members: records a change in the host's view of `subject`. */
-void measure_belief(struct measure *m, uint32_t host, uint32_t subject, bool alive,
-                    uint64_t incarnation, kith_time now_us);
-void measure_pauses(struct measure *m, uint32_t host, bool paused, kith_time now_us);
+void measure_member_state(struct measure *m, uint32_t host, uint32_t subject, bool alive,
+                          uint64_t incarnation, kith_time now_us);
+void measure_set_paused(struct measure *m, uint32_t host, bool paused, kith_time now_us);
 /* Call when a partition begins, and just before all partitions are healed. */
-void measure_cut(struct measure *m, kith_time now_us);
-void measure_heals(struct measure *m);
+void measure_partition(struct measure *m, kith_time now_us);
+void measure_heal(struct measure *m);
 /* The host is about to be killed and restarted. Until then the cluster does not count as having one view. */
-void measure_bounces(struct measure *m, uint32_t host, kith_time now_us);
+void measure_expect_restart(struct measure *m, uint32_t host, kith_time now_us);
 /* Starts measuring the time until the cluster has one view. */
 void measure_mark(struct measure *m, const char *what, kith_time now_us);
 /* Starts tracking a row that a client's request to this host will write. */
@@ -100,7 +100,7 @@ struct measure_row {
     double mean, p50, p99, p999, max;
 };
 
-struct measure_false {
+struct measure_false_verdict {
     uint32_t subject, writer;
     kith_time at_us;
     kith_time resumed_us; /* time since the subject resumed; -1 if it never paused */
@@ -111,8 +111,9 @@ struct measure_false {
 struct measure_result {
     struct measure_row rows[128];
     size_t rows_n;
-    struct measure_false wrong[MEASURE_FALSE_KEPT]; /* the first MEASURE_FALSE_KEPT */
-    size_t wrong_n;
+    struct measure_false_verdict
+        false_verdicts[MEASURE_FALSE_KEPT]; /* the first MEASURE_FALSE_KEPT */
+    size_t false_verdicts_n;
     char *names[128]; /* generated row names; owned */
     size_t names_n;
 };

@@ -24,12 +24,12 @@ struct measured_host {
     TREE_ENTRY(measured_host) by_node;
     struct ulid node;
     uint32_t index;
-    bool runs, paused;
-    kith_time runs_since_us;
+    bool running, paused;
+    kith_time running_since_us;
     kith_time restart_after_us; /* it must restart after this time; -1 if not */
     uint16_t incarnation;       /* at its start; 1 until known */
     kith_time resumed_us;       /* -1: never paused */
-    uint32_t wrong;             /* number of hosts of which it has a wrong view */
+    uint32_t wrong_views;       /* number of hosts of which it has a wrong view */
     uint32_t connections, connections_max;
     uint16_t open[MEASURE_SOCKETS][2],
         open_max[MEASURE_SOCKETS][2]; /* by role; outgoing and incoming */
@@ -48,7 +48,7 @@ TREE_HEAD(host_tree, measured_host);
 struct death {
     struct death *next;
     uint32_t host;
-    bool over;
+    bool restarted;
     kith_time at_us;
     uint32_t suspected; /* time of the first failure report */
     uint32_t known[];
@@ -57,8 +57,8 @@ struct death {
 struct verdict {
     struct verdict *next;
     uint64_t incarnation;
-    bool false_;
-    struct measure_false about;
+    bool is_false;
+    struct measure_false_verdict about;
 };
 
 struct write {
@@ -67,7 +67,7 @@ struct write {
     kith_time at_us;
     struct bytes key, record; /* `record` is empty until it is written */
     uint16_t *copies;
-    uint32_t held[]; /* per host: when it wrote the row, encoded as in struct death */
+    uint32_t arrived[]; /* per host: when it wrote the row, encoded as in struct death */
 };
 
 struct mark {
@@ -83,15 +83,15 @@ struct measure {
     struct host_tree nodes;
     const struct net *net;
     kith_time from_us;
-    bool counts;    /* traffic counting has started */
-    uint16_t *held; /* [observer * hosts_n + subject]: the incarnation considered alive, or 0 */
-    uint8_t *flaps; /* [observer * hosts_n + subject] */
-    uint64_t wrong; /* wrong views over all running hosts */
+    bool counting;   /* traffic counting has started */
+    uint16_t *views; /* [observer * hosts_n + subject]: the incarnation considered alive, or 0 */
+    uint8_t *flaps;  /* [observer * hosts_n + subject] */
+    uint64_t wrong_views; /* wrong views over all running hosts */
     struct death *deaths;
     struct write *writes;
     struct mark *marks;
-    bool cut;
-    kith_time cut_us;   /* start of the latest partition */
+    bool partitioned;
+    kith_time partition_us; /* start of the latest partition */
     kith_time split_us; /* time from then until the last host declared an unreachable host dead */
     /* At healing: partitioned pairs, and those still considered alive. */
     uint64_t split_pairs, split_unseen;
@@ -99,7 +99,7 @@ struct measure {
     uint64_t verdicts, false_n, late_n, false_held;
     kith_time applied_us;            /* time of the last apply; 0 if none */
     struct spread *placed, *healthy; /* of slots; NULL before the first apply */
-    struct measure_false first[MEASURE_FALSE_KEPT];
+    struct measure_false_verdict first[MEASURE_FALSE_KEPT];
     uint64_t kind_frames[MEASURE_KINDS];
 };
 

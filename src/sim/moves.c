@@ -5,13 +5,13 @@
 
 #include <string.h>
 
-#define LEAST_BYTES (UINT64_C(1) << 20)
-#define DOUBLINGS   15 /* number of size classes, each twice the previous one */
+#define SIZE_MIN_BYTES (UINT64_C(1) << 20)
+#define DOUBLINGS      15 /* number of size classes, each twice the previous one */
 
 static uint64_t size_of(const struct effect_move_data *e)
 {
-    uint64_t draw = hash64_pair(e->service, e->slot);
-    uint64_t all = (LEAST_BYTES << draw % DOUBLINGS) + (draw >> 8) % LEAST_BYTES;
+    uint64_t hash = hash64_pair(e->service, e->slot);
+    uint64_t all = (SIZE_MIN_BYTES << hash % DOUBLINGS) + (hash >> 8) % SIZE_MIN_BYTES;
 
     if (e->pass == DATA_PASS_PROBE)
         return 0;
@@ -22,15 +22,15 @@ void moves_begin(struct sim_queue *queue, const struct effect_move_data *e, uint
                  uint32_t to, uint32_t run, kith_time now_us)
 {
     uint64_t bytes = size_of(e);
-    struct buf which = {0}; /* decoded by complete_pass() */
+    struct buf encoded = {0}; /* decoded by complete_pass() */
 
     if (e->pass == DATA_PASS_GIVE_UP)
         return;
-    buf_byte(&which, e->pass == DATA_PASS_LAST);
-    buf_append(&which, e->data.b, sizeof(e->data.b));
-    buf_byte(&which, (uint8_t)e->service.len);
-    buf_append(&which, e->service.data, e->service.len);
-    buf_append(&which, e->slot.data, e->slot.len);
+    buf_byte(&encoded, e->pass == DATA_PASS_LAST);
+    buf_append(&encoded, e->data.b, sizeof(e->data.b));
+    buf_byte(&encoded, (uint8_t)e->service.len);
+    buf_append(&encoded, e->service.data, e->service.len);
+    buf_append(&encoded, e->slot.data, e->slot.len);
     sim_queue_add(queue, &(struct sim_item){.at_us = now_us + KITH_SEC / 10 +
                                                      (kith_time)(bytes * KITH_SEC / MOVES_RATE),
                                             .kind = SIM_MOVED,
@@ -39,35 +39,36 @@ void moves_begin(struct sim_queue *queue, const struct effect_move_data *e, uint
                                             .a = e->number,
                                             .b = from,
                                             .c = bytes,
-                                            .data = buf_bytes(&which)});
-    buf_deinit(&which);
+                                            .data = buf_bytes(&encoded)});
+    buf_deinit(&encoded);
 }
 
 /* Moves the directory if this is the last pass. Returns false if the source has no data. */
-static bool arrive(struct sim_folders *folders, uint32_t from, const struct sim_item *item,
-                   struct ulid *ret_aside)
+static bool complete_pass(struct sim_data_dirs *dirs, uint32_t from, const struct sim_item *item,
+                          struct ulid *ret_retained)
 {
-    const uint8_t *which = item->data.data;
+    const uint8_t *encoded = item->data.data;
     struct effect_move_data e = {0};
-    size_t service = which[1 + sizeof(e.data.b)], head = 2 + sizeof(e.data.b);
+    size_t service = encoded[1 + sizeof(e.data.b)], head = 2 + sizeof(e.data.b);
 
-    memcpy(e.data.b, which + 1, sizeof(e.data.b));
-    e.service = bytes_of(which + head, service);
-    e.slot = bytes_of(which + head + service, item->data.len - head - service);
-    return !which[0] || sim_data_dirs_move(folders, from, item->host, &e, ret_aside);
+    memcpy(e.data.b, encoded + 1, sizeof(e.data.b));
+    e.service = bytes_of(encoded + head, service);
+    e.slot = bytes_of(encoded + head + service, item->data.len - head - service);
+    return !encoded[0] || sim_data_dirs_move(dirs, from, item->host, &e, ret_retained);
 }
 
-struct event_data_moved moves_end(struct net *net, struct sim_folders *folders, struct rng *rng,
+struct event_data_moved moves_end(struct net *net, struct sim_data_dirs *dirs, struct rng *rng,
                                   const struct sim_item *item)
 {
     struct event_data_moved e = {.number = item->a, .bytes = item->c};
     uint32_t from = (uint32_t)item->b;
 
-    if (from == NET_NOBODY || !net_host(net, from)->listens || net_is_cut(net, from, item->host))
+    if (from == NET_NO_HOST || !net_host(net, from)->listens ||
+        net_is_partitioned(net, from, item->host))
         e.why = bytes_str("the other host is unreachable");
     else if (rng_below(rng, MOVES_FAIL) == 0)
         e.why = bytes_str("rsync: No space left on device");
-    else if (!arrive(folders, from, item, &e.aside))
+    else if (!complete_pass(dirs, from, item, &e.aside))
         e.why = bytes_str("that host has no data of it");
     return e;
 }

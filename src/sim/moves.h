@@ -21,7 +21,7 @@ void moves_begin(struct sim_queue *queue, const struct effect_move_data *e, uint
                  uint32_t to, uint32_t run, kith_time now_us);
 
 /* Handles SIM_MOVED, and returns the event for the daemon. */
-struct event_data_moved moves_end(struct net *net, struct sim_folders *folders, struct rng *rng,
+struct event_data_moved moves_end(struct net *net, struct sim_data_dirs *dirs, struct rng *rng,
                                   const struct sim_item *item);
 
 #endif

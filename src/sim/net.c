@@ -10,7 +10,7 @@
 
 struct held {
     struct held *next;
-    bool answer;
+    bool is_reply;
     struct bytes frame;
 };
 
@@ -20,8 +20,8 @@ struct conn {
     uint32_t from;
     uint32_t to; /* NET_NO_HOST if no host has this address */
     enum net_role role;
-    uint32_t way;     /* enum net_transport */
-    struct bytes uri; /* owned */
+    uint32_t transport; /* enum net_transport */
+    struct bytes uri;   /* owned */
     uint64_t index;
     bool up, wanted, connecting;
     bool refused;         /* the opener has been notified that the connection is down */
@@ -42,26 +42,26 @@ struct conns { /* in order of creation */
 };
 
 /* The network's internal state for one host. */
-struct end {
-    TREE_ENTRY(end) by_name;
+struct net_node {
+    TREE_ENTRY(net_node) by_name;
     uint32_t host;
     struct bytes name;
     struct conn_tree out; /* outgoing connections, by URI */
-    struct conns made;    /* the same, in order of creation */
+    struct conns opened;  /* the same, in order of creation */
     struct conns pub;     /* connections to its PUB socket */
     struct conns in;      /* connections to its ROUTER sockets */
-    uint32_t place;
+    uint32_t location;
     uint32_t last_mile_us;
 };
 
-TREE_HEAD(end_tree, end);
+TREE_HEAD(end_tree, net_node);
 
 struct net {
     uint32_t hosts_n;
     struct net_host *hosts;
-    struct end *ends;
+    struct net_node *nodes;
     struct end_tree names;
-    uint64_t *cuts; /* a bit for [from * hosts_n + to] */
+    uint64_t *partitions; /* a bit for [from * hosts_n + to] */
     const struct net_map *map;
     uint32_t *latency_us; /* one way, symmetric, [i * hosts_n + j]; NULL with a map */
     struct conns conns;
@@ -79,14 +79,14 @@ static void net_release_held(struct net *n, struct conn *c, kith_time at);
 
 /* ---- locations and addresses ---- */
 
-static int end_compare(const struct end *a, const struct end *b)
+static int end_compare(const struct net_node *a, const struct net_node *b)
 {
     return bytes_compare(a->name, b->name);
 }
-TREE_FUNCTIONS(end_tree, end, by_name, end_compare)
+TREE_FUNCTIONS(end_tree, net_node, by_name, end_compare)
 
 /* Each seed picks a scale: one rack, a campus, or several cities. */
-static void draw_latency(struct net *n)
+static void generate_latencies(struct net *n)
 {
     static const kith_time far_us[] = {300, 3000, 40000};
     kith_time far = far_us[rng_below(n->rng, 3)];
@@ -100,19 +100,19 @@ static void draw_latency(struct net *n)
     }
 }
 
-static void draw_places(struct net *n)
+static void assign_locations(struct net *n)
 {
-    uint32_t places = n->map->places, *order = mem_alloc(places * sizeof(*order));
-    for (uint32_t i = 0; i < places; i++)
+    uint32_t locations = n->map->locations, *order = mem_alloc(locations * sizeof(*order));
+    for (uint32_t i = 0; i < locations; i++)
         order[i] = i;
-    for (uint32_t i = places - 1; i > 0; i--) {
-        uint32_t j = (uint32_t)rng_below(n->rng, i + 1), former = order[i];
+    for (uint32_t i = locations - 1; i > 0; i--) {
+        uint32_t j = (uint32_t)rng_below(n->rng, i + 1), swapped = order[i];
         order[i] = order[j];
-        order[j] = former;
+        order[j] = swapped;
     }
     for (uint32_t i = 0; i < n->hosts_n; i++) {
-        n->ends[i].place = order[i % places];
-        n->ends[i].last_mile_us = (uint32_t)rng_between(n->rng, 50, 1000);
+        n->nodes[i].location = order[i % locations];
+        n->nodes[i].last_mile_us = (uint32_t)rng_between(n->rng, 50, 1000);
     }
     mem_free(order);
 }
@@ -120,48 +120,48 @@ static void draw_places(struct net *n)
 static void net_place_hosts(struct net *n)
 {
     if (n->map)
-        draw_places(n);
+        assign_locations(n);
     else
-        draw_latency(n);
+        generate_latencies(n);
 }
 
-kith_time net_one_way(const struct net *n, uint32_t a, uint32_t b)
+kith_time net_one_way_us(const struct net *n, uint32_t a, uint32_t b)
 {
     if (!n->map)
         return n->latency_us[(size_t)a * n->hosts_n + b];
-    const struct end *from = &n->ends[a], *to = &n->ends[b];
-    return n->map->rtt_us[(size_t)from->place * n->map->places + to->place] / 2 +
+    const struct net_node *from = &n->nodes[a], *to = &n->nodes[b];
+    return n->map->rtt_us[(size_t)from->location * n->map->locations + to->location] / 2 +
            from->last_mile_us + to->last_mile_us;
 }
 
 static kith_time net_rtt(const struct net *n, const struct conn *c)
 {
-    return 2 * net_one_way(n, c->from, c->to) + n->hosts[c->from].extra_us +
+    return 2 * net_one_way_us(n, c->from, c->to) + n->hosts[c->from].extra_us +
            n->hosts[c->to].extra_us;
 }
 
-void net_name(struct net *n, uint32_t host, struct bytes addr)
+void net_set_address(struct net *n, uint32_t host, struct bytes addr)
 {
-    struct end *e = &n->ends[host];
+    struct net_node *e = &n->nodes[host];
     e->name = bytes_of(mem_copy(addr.data, addr.len), addr.len);
     TREE_INSERT(end_tree, &n->names, e);
 }
 
-static const char *const schemes[NET_WAYS] = {"tcp://", "ws://", "ipc://"};
+static const char *const schemes[NET_TRANSPORTS] = {"tcp://", "ws://", "ipc://"};
 
 /* Resolves SCHEME://HOST:PORT to a host, or NET_NO_HOST. The scheme gives the transport, and the port's last digit
  * the socket. */
 static uint32_t net_resolve(struct net *n, struct bytes uri, enum net_role *ret_role,
-                            uint32_t *ret_way)
+                            uint32_t *ret_transport)
 {
     size_t skip = 0;
-    for (*ret_way = 0; *ret_way < NET_WAYS; ++*ret_way) {
-        skip = strlen(schemes[*ret_way]);
-        if (uri.len >= skip + 6 && memcmp(uri.data, schemes[*ret_way], skip) == 0)
+    for (*ret_transport = 0; *ret_transport < NET_TRANSPORTS; ++*ret_transport) {
+        skip = strlen(schemes[*ret_transport]);
+        if (uri.len >= skip + 6 && memcmp(uri.data, schemes[*ret_transport], skip) == 0)
             break;
     }
-    if (*ret_way == NET_WAYS)
-        return NET_NOBODY;
+    if (*ret_transport == NET_TRANSPORTS)
+        return NET_NO_HOST;
     switch (uri.data[uri.len - 1]) {
     case '4':
         *ret_role = NET_PROBE;
@@ -173,33 +173,34 @@ static uint32_t net_resolve(struct net *n, struct bytes uri, enum net_role *ret_
         *ret_role = NET_BULK;
         break;
     }
-    struct end key = {.name = bytes_of(uri.data + skip, uri.len - skip - 5)};
-    const struct end *e = TREE_FIND(end_tree, &n->names, &key);
-    return e ? e->host : NET_NOBODY;
+    struct net_node key = {.name = bytes_of(uri.data + skip, uri.len - skip - 5)};
+    const struct net_node *e = TREE_FIND(end_tree, &n->names, &key);
+    return e ? e->host : NET_NO_HOST;
 }
 
-static bool is_cut_to(const struct net *n, uint32_t from, uint32_t to)
+static bool is_blocked(const struct net *n, uint32_t from, uint32_t to)
 {
     size_t bit = (size_t)from * n->hosts_n + to;
-    return n->cuts[bit / 64] >> (bit % 64) & 1 || n->hosts[from].dumb || n->hosts[to].deaf;
+    return n->partitions[bit / 64] >> (bit % 64) & 1 || n->hosts[from].tx_blocked ||
+           n->hosts[to].rx_blocked;
 }
 
-static bool passes(const struct net *n, uint32_t from, uint32_t to)
+static bool can_reach(const struct net *n, uint32_t from, uint32_t to)
 {
-    return !is_cut_to(n, from, to) && n->hosts[from].power && n->hosts[to].power;
+    return !is_blocked(n, from, to) && n->hosts[from].power && n->hosts[to].power;
 }
 
 /* Like can_reach(), and also requires that the connection's transport is not blocked. */
-static bool net_goes(const struct net *n, const struct conn *c, uint32_t from, uint32_t to)
+static bool can_deliver(const struct net *n, const struct conn *c, uint32_t from, uint32_t to)
 {
-    return passes(n, from, to) && !(n->hosts[c->to].closed_ways >> c->way & 1);
+    return can_reach(n, from, to) && !(n->hosts[c->to].blocked_transports >> c->transport & 1);
 }
 
-static void net_count_cut(struct net *n, const struct conn *c, uint32_t from, uint32_t to)
+static void count_blocked_frame(struct net *n, const struct conn *c, uint32_t from, uint32_t to)
 {
-    n->counts->n[FAULT_CLOSE_WAY] += n->hosts[c->to].closed_ways >> c->way & 1;
-    if (is_cut_to(n, from, to))
-        n->counts->n[is_cut_to(n, to, from) ? FAULT_CUT : FAULT_CUT_ONE_WAY]++;
+    n->counts->n[FAULT_BLOCK_TRANSPORT] += n->hosts[c->to].blocked_transports >> c->transport & 1;
+    if (is_blocked(n, from, to))
+        n->counts->n[is_blocked(n, to, from) ? FAULT_PARTITION : FAULT_PARTITION_ONE_WAY]++;
 }
 
 /* ---- connections ---- */
@@ -222,34 +223,34 @@ static void conns_add(struct conns *list, struct conn *c)
 }
 
 static void net_schedule(struct net *n, enum sim_kind kind, const struct conn *c, kith_time at,
-                         bool answer, struct bytes data)
+                         bool is_reply, struct bytes data)
 {
     struct sim_item item = {.at_us = at,
                             .kind = kind,
-                            .host = answer ? c->from : c->to,
+                            .host = is_reply ? c->from : c->to,
                             .a = c->index,
                             .b = c->epoch,
-                            .c = answer,
+                            .c = is_reply,
                             .data = data};
     sim_queue_add(n->queue, &item);
 }
 
-static void link_event(struct net *n, const struct conn *c, bool up, kith_time at)
+static void schedule_link_event(struct net *n, const struct conn *c, bool up, kith_time at)
 {
     struct sim_item item = {.at_us = at, .kind = SIM_LINK, .host = c->from, .a = c->index, .b = up};
     sim_queue_add(n->queue, &item);
 }
 
-static void set_up(struct net *n, struct conn *c, bool up)
+static void set_link_state(struct net *n, struct conn *c, bool up)
 {
     if (c->up != up && n->measure)
         measure_connection(n->measure, c->from, c->to, c->role, up);
     c->up = up;
 }
 
-static void attempt(struct net *n, struct conn *c, kith_time now)
+static void start_connecting(struct net *n, struct conn *c, kith_time now)
 {
-    if (c->connecting || c->up || c->to == NET_NOBODY)
+    if (c->connecting || c->up || c->to == NET_NO_HOST)
         return;
     c->connecting = true;
     net_schedule(n, SIM_CONNECT, c, now + NET_HANDSHAKE_TRIPS * net_rtt(n, c) + 200, false,
@@ -260,42 +261,42 @@ static void attempt(struct net *n, struct conn *c, kith_time now)
 static struct conn *net_connection(struct net *n, uint32_t from, struct bytes uri, kith_time now)
 {
     struct conn key = {.uri = uri, .uri_hash = hash64(uri)};
-    struct conn *c = TREE_FIND(conn_tree, &n->ends[from].out, &key);
+    struct conn *c = TREE_FIND(conn_tree, &n->nodes[from].out, &key);
     if (!c) {
         c = mem_alloc(sizeof(*c));
         c->from = from;
         c->uri = bytes_of(mem_copy(uri.data, uri.len), uri.len);
         c->uri_hash = key.uri_hash;
-        c->to = net_resolve(n, uri, &c->role, &c->way);
+        c->to = net_resolve(n, uri, &c->role, &c->transport);
         c->index = n->conns.n;
         c->epoch = 1;
         c->held_end = &c->held;
         c->retry_us = NET_RETRY_MIN;
         conns_add(&n->conns, c);
-        conns_add(&n->ends[from].made, c);
-        if (c->to != NET_NOBODY)
-            conns_add(c->role == NET_PUB ? &n->ends[c->to].pub : &n->ends[c->to].in, c);
-        TREE_INSERT(conn_tree, &n->ends[from].out, c);
+        conns_add(&n->nodes[from].opened, c);
+        if (c->to != NET_NO_HOST)
+            conns_add(c->role == NET_PUB ? &n->nodes[c->to].pub : &n->nodes[c->to].in, c);
+        TREE_INSERT(conn_tree, &n->nodes[from].out, c);
     }
     c->wanted = true;
-    attempt(n, c, now);
+    start_connecting(n, c, now);
     return c;
 }
 
 /* Breaks a connection, losing its frames in flight, and reconnects if it is wanted. With `notify`, the opener gets a
  * link event. */
-static void net_break(struct net *n, struct conn *c, bool tell, kith_time now)
+static void net_break(struct net *n, struct conn *c, bool notify, kith_time now)
 {
     bool was_up = c->up;
-    set_up(n, c, false);
+    set_link_state(n, c, false);
     c->connecting = false;
     c->epoch++;
     net_set_stalled(n, c, 0);
     c->last_us[0] = c->last_us[1] = 0;
     net_drop_held(c);
-    c->refused = c->refused || (was_up && tell);
-    if (was_up && tell)
-        link_event(n, c, false, now + net_rtt(n, c) / 2);
+    c->refused = c->refused || (was_up && notify);
+    if (was_up && notify)
+        schedule_link_event(n, c, false, now + net_rtt(n, c) / 2);
     if (c->wanted) {
         c->connecting = true;
         net_schedule(n, SIM_CONNECT, c, now + c->retry_us, false, (struct bytes){0});
@@ -306,12 +307,12 @@ void net_subscribe(struct net *n, uint32_t from, struct bytes uri, bool on, kith
 {
     struct conn *c = net_connection(n, from, uri, now_us);
     c->wanted = on;
-    if (!on && c->to != NET_NOBODY) {
+    if (!on && c->to != NET_NO_HOST) {
         net_break(n, c, false, now_us);
     }
 }
 
-static int by_index(const void *a, const void *b)
+static int compare_by_index(const void *a, const void *b)
 {
     const struct conn *x = *(struct conn *const *)a, *y = *(struct conn *const *)b;
     return x->index < y->index ? -1 : x->index > y->index;
@@ -320,10 +321,10 @@ static int by_index(const void *a, const void *b)
 /*
  * Lists a host's incoming and outgoing connections, in order of creation. The caller frees the list.
  */
-static struct conns net_all_of(const struct net *n, uint32_t host)
+static struct conns list_connections(const struct net *n, uint32_t host)
 {
-    const struct end *e = &n->ends[host];
-    const struct conns *parts[] = {&e->made, &e->pub, &e->in};
+    const struct net_node *e = &n->nodes[host];
+    const struct conns *parts[] = {&e->opened, &e->pub, &e->in};
     struct conns all = {0};
     for (size_t p = 0; p < sizeof(parts) / sizeof(parts[0]); p++) {
         for (size_t i = 0; i < parts[p]->n; i++) {
@@ -332,42 +333,42 @@ static struct conns net_all_of(const struct net *n, uint32_t host)
         }
     }
     if (all.n > 0)
-        qsort(all.list, all.n, sizeof(struct conn *), by_index);
+        qsort(all.list, all.n, sizeof(struct conn *), compare_by_index);
     return all;
 }
 
 /* Completes a connection attempt, or schedules a retry with backoff. */
-static void net_connected(struct net *n, struct conn *c, kith_time now)
+static void finish_connecting(struct net *n, struct conn *c, kith_time now)
 {
     c->connecting = false;
     if (!c->wanted || c->up)
         return;
     const struct net_host *to = &n->hosts[c->to];
-    bool reached = net_goes(n, c, c->from, c->to) && net_goes(n, c, c->to, c->from) &&
+    bool reached = can_deliver(n, c, c->from, c->to) && can_deliver(n, c, c->to, c->from) &&
                    !to->paused && to->listens;
     if (!reached) {
         bool refused =
-            !to->listens && net_goes(n, c, c->from, c->to) && net_goes(n, c, c->to, c->from);
+            !to->listens && can_deliver(n, c, c->from, c->to) && can_deliver(n, c, c->to, c->from);
         if (refused && !c->refused)
-            link_event(n, c, false, now);
+            schedule_link_event(n, c, false, now);
         c->refused = c->refused || refused;
-        net_count_cut(n, c, c->from, c->to);
+        count_blocked_frame(n, c, c->from, c->to);
         c->connecting = true;
         kith_time wait = c->retry_us;
         c->retry_us = kith_time_min(c->retry_us * 2, NET_RETRY_MAX);
         net_schedule(n, SIM_CONNECT, c, now + wait, false, (struct bytes){0});
         return;
     }
-    set_up(n, c, true);
+    set_link_state(n, c, true);
     c->refused = false;
     c->retry_us = NET_RETRY_MIN;
-    link_event(n, c, true, now);
+    schedule_link_event(n, c, true, now);
     if (c->role != NET_PUB)
         net_schedule(n, SIM_IDLE, c, now + NET_IDLE, false, (struct bytes){0});
     net_release_held(n, c, now);
 }
 
-static void net_maybe_idle(struct net *n, struct conn *c, kith_time now)
+static void close_if_idle(struct net *n, struct conn *c, kith_time now)
 {
     if (!c->up)
         return;
@@ -394,12 +395,12 @@ static void net_drop_held(struct conn *c)
 }
 
 /* Queues a frame until the connection can deliver it. */
-static void hold(struct conn *c, bool answer, struct bytes frame)
+static void hold_frame(struct conn *c, bool is_reply, struct bytes frame)
 {
     if (c->held_count >= NET_QUEUE_MAX)
         return;
     struct held *h = mem_alloc(sizeof(*h));
-    h->answer = answer;
+    h->is_reply = is_reply;
     h->frame = bytes_of(mem_copy(frame.data, frame.len), frame.len);
     *c->held_end = h;
     c->held_end = &h->next;
@@ -416,20 +417,21 @@ static void net_set_stalled(struct net *n, struct conn *c, kith_time at_us)
         n->stalled_n++;
 }
 
-static void stall(struct net *n, struct conn *c, bool answer, struct bytes frame, kith_time now)
+static void stall_frame(struct net *n, struct conn *c, bool is_reply, struct bytes frame,
+                        kith_time now)
 {
-    hold(c, answer, frame);
+    hold_frame(c, is_reply, frame);
     if (c->stalled_us == 0) {
         net_set_stalled(n, c, now);
-        net_schedule(n, SIM_STALLED, c, now + NET_STALL, answer, (struct bytes){0});
+        net_schedule(n, SIM_STALLED, c, now + NET_STALL, is_reply, (struct bytes){0});
     }
 }
 
 /* Returns the arrival time of a frame sent now, including retransmissions. */
-static kith_time arrival(struct net *n, struct conn *c, bool answer, kith_time now)
+static kith_time arrival_time(struct net *n, struct conn *c, bool is_reply, kith_time now)
 {
-    uint32_t from = answer ? c->to : c->from, to = answer ? c->from : c->to;
-    kith_time base = net_one_way(n, from, to);
+    uint32_t from = is_reply ? c->to : c->from, to = is_reply ? c->from : c->to;
+    kith_time base = net_one_way_us(n, from, to);
     kith_time at = now + base + n->hosts[from].extra_us +
                    (kith_time)rng_below(n->rng, (uint64_t)base / 4 + 20);
     if (n->hosts[from].extra_us > 0)
@@ -441,23 +443,24 @@ static kith_time arrival(struct net *n, struct conn *c, bool answer, kith_time n
         rto *= 2;
         n->counts->n[FAULT_LOSS]++;
     }
-    if (at <= c->last_us[answer])
-        at = c->last_us[answer] + 1;
-    c->last_us[answer] = at;
+    if (at <= c->last_us[is_reply])
+        at = c->last_us[is_reply] + 1;
+    c->last_us[is_reply] = at;
     return at;
 }
 
-static void transmit(struct net *n, struct conn *c, bool answer, struct bytes frame, kith_time now)
+static void transmit_frame(struct net *n, struct conn *c, bool is_reply, struct bytes frame,
+                           kith_time now)
 {
-    uint32_t from = answer ? c->to : c->from, to = answer ? c->from : c->to;
-    if (c->stalled_us != 0 || !net_goes(n, c, from, to)) {
-        net_count_cut(n, c, from, to);
-        stall(n, c, answer, frame, now);
+    uint32_t from = is_reply ? c->to : c->from, to = is_reply ? c->from : c->to;
+    if (c->stalled_us != 0 || !can_deliver(n, c, from, to)) {
+        count_blocked_frame(n, c, from, to);
+        stall_frame(n, c, is_reply, frame, now);
         return;
     }
     if (n->measure)
         measure_sent(n->measure, from, to, frame, now);
-    net_schedule(n, SIM_DELIVER, c, arrival(n, c, answer, now), answer, frame);
+    net_schedule(n, SIM_DELIVER, c, arrival_time(n, c, is_reply, now), is_reply, frame);
 }
 
 /*
@@ -472,7 +475,7 @@ static void net_release_held(struct net *n, struct conn *c, kith_time at)
     while (list) {
         struct held *h = list;
         list = h->next;
-        transmit(n, c, h->answer, h->frame, at);
+        transmit_frame(n, c, h->is_reply, h->frame, at);
         mem_free((void *)(uintptr_t)h->frame.data);
         mem_free(h);
     }
@@ -482,12 +485,12 @@ void net_send(struct net *n, uint32_t from, struct bytes uri, struct bytes frame
 {
     struct conn *c = net_connection(n, from, uri, now_us);
     c->used_us = now_us;
-    if (c->to == NET_NOBODY)
+    if (c->to == NET_NO_HOST)
         return;
     if (c->up)
-        transmit(n, c, false, frame, now_us);
+        transmit_frame(n, c, false, frame, now_us);
     else
-        hold(c, false, frame);
+        hold_frame(c, false, frame);
 }
 
 void net_reply(struct net *n, uint32_t from, uint64_t route, struct bytes frame, kith_time now_us)
@@ -497,34 +500,34 @@ void net_reply(struct net *n, uint32_t from, uint64_t route, struct bytes frame,
         return;
     struct conn *c = n->conns.list[index];
     if (c->up && c->to == from && c->epoch == (uint32_t)(route >> 32))
-        transmit(n, c, true, frame, now_us);
+        transmit_frame(n, c, true, frame, now_us);
 }
 
 void net_publish(struct net *n, uint32_t from, struct bytes frame, kith_time now_us)
 {
-    const struct conns *subscribers = &n->ends[from].pub;
+    const struct conns *subscribers = &n->nodes[from].pub;
     for (size_t i = 0; i < subscribers->n; i++) {
         struct conn *c = subscribers->list[i];
         if (c->up && c->wanted)
-            transmit(n, c, true, frame, now_us);
+            transmit_frame(n, c, true, frame, now_us);
     }
 }
 
 static bool net_deliver(struct net *n, struct conn *c, const struct sim_item *item,
                         struct net_arrival *ret)
 {
-    bool answer = item->c != 0;
-    uint32_t from = answer ? c->to : c->from, to = answer ? c->from : c->to;
-    if (c->stalled_us != 0 || !net_goes(n, c, from, to)) {
-        net_count_cut(n, c, from, to);
-        stall(n, c, answer, item->data, item->at_us);
+    bool is_reply = item->c != 0;
+    uint32_t from = is_reply ? c->to : c->from, to = is_reply ? c->from : c->to;
+    if (c->stalled_us != 0 || !can_deliver(n, c, from, to)) {
+        count_blocked_frame(n, c, from, to);
+        stall_frame(n, c, is_reply, item->data, item->at_us);
         return false;
     }
     *ret = (struct net_arrival){.sender = from,
                                 .host = to,
                                 .role = c->role,
-                                .answer = answer,
-                                .route = answer ? 0 : ((uint64_t)c->epoch << 32) | (c->index + 1),
+                                .is_reply = is_reply,
+                                .route = is_reply ? 0 : ((uint64_t)c->epoch << 32) | (c->index + 1),
                                 .uri = c->uri};
     return true;
 }
@@ -537,14 +540,14 @@ struct net *net_new(uint32_t hosts, const struct net_map *map, struct rng *rng,
     struct net *n = mem_alloc(sizeof(*n));
     n->hosts_n = hosts;
     n->hosts = mem_alloc(hosts * sizeof(*n->hosts));
-    n->ends = mem_alloc(hosts * sizeof(*n->ends));
-    n->cuts = mem_alloc(((size_t)hosts * hosts / 64 + 1) * sizeof(*n->cuts));
+    n->nodes = mem_alloc(hosts * sizeof(*n->nodes));
+    n->partitions = mem_alloc(((size_t)hosts * hosts / 64 + 1) * sizeof(*n->partitions));
     n->map = map;
     n->rng = rng;
     n->queue = queue;
     n->counts = counts;
     for (uint32_t i = 0; i < hosts; i++)
-        n->ends[i].host = i;
+        n->nodes[i].host = i;
     net_place_hosts(n);
     return n;
 }
@@ -554,9 +557,9 @@ void net_measure(struct net *n, struct measure *m)
     n->measure = m;
 }
 
-bool net_is_cut(const struct net *n, uint32_t a, uint32_t b)
+bool net_is_partitioned(const struct net *n, uint32_t a, uint32_t b)
 {
-    return is_cut_to(n, a, b) || is_cut_to(n, b, a);
+    return is_blocked(n, a, b) || is_blocked(n, b, a);
 }
 
 void net_free(struct net *n)
@@ -567,15 +570,15 @@ void net_free(struct net *n)
         mem_free(n->conns.list[i]);
     }
     for (uint32_t i = 0; i < n->hosts_n; i++) {
-        mem_free((void *)(uintptr_t)n->ends[i].name.data);
-        mem_free(n->ends[i].made.list);
-        mem_free(n->ends[i].pub.list);
-        mem_free(n->ends[i].in.list);
+        mem_free((void *)(uintptr_t)n->nodes[i].name.data);
+        mem_free(n->nodes[i].opened.list);
+        mem_free(n->nodes[i].pub.list);
+        mem_free(n->nodes[i].in.list);
     }
     mem_free(n->conns.list);
-    mem_free(n->ends);
+    mem_free(n->nodes);
     mem_free(n->hosts);
-    mem_free(n->cuts);
+    mem_free(n->partitions);
     mem_free(n->latency_us);
     mem_free(n);
 }
@@ -590,11 +593,11 @@ struct bytes net_uri(const struct net *n, uint64_t conn)
     return n->conns.list[conn]->uri;
 }
 
-void net_cut(struct net *n, uint32_t from, uint32_t to, bool on)
+void net_set_partition(struct net *n, uint32_t from, uint32_t to, bool on)
 {
     size_t bit = (size_t)from * n->hosts_n + to;
     uint64_t mask = UINT64_C(1) << (bit % 64);
-    n->cuts[bit / 64] = on ? n->cuts[bit / 64] | mask : n->cuts[bit / 64] & ~mask;
+    n->partitions[bit / 64] = on ? n->partitions[bit / 64] | mask : n->partitions[bit / 64] & ~mask;
 }
 
 kith_time net_changed_us(const struct net *n)
@@ -607,8 +610,8 @@ void net_changed(struct net *n, kith_time now_us)
     n->changed_us = now_us;
     for (size_t i = 0; n->stalled_n > 0 && i < n->conns.n; i++) {
         struct conn *c = n->conns.list[i];
-        if (!c->up || c->stalled_us == 0 || !net_goes(n, c, c->from, c->to) ||
-            !net_goes(n, c, c->to, c->from))
+        if (!c->up || c->stalled_us == 0 || !can_deliver(n, c, c->from, c->to) ||
+            !can_deliver(n, c, c->to, c->from))
             continue;
         /* Resume at the next retransmission. The timeout has doubled with each one since the stall began. */
         kith_time rto = NET_RTO_MIN, at = c->stalled_us + rto;
@@ -624,24 +627,24 @@ void net_changed(struct net *n, kith_time now_us)
 
 void net_heal(struct net *n, kith_time now_us)
 {
-    memset(n->cuts, 0, ((size_t)n->hosts_n * n->hosts_n / 64 + 1) * sizeof(*n->cuts));
+    memset(n->partitions, 0, ((size_t)n->hosts_n * n->hosts_n / 64 + 1) * sizeof(*n->partitions));
     for (uint32_t i = 0; i < n->hosts_n; i++) {
         n->hosts[i].extra_us = 0;
         n->hosts[i].loss_ppm = 0;
-        n->hosts[i].deaf = n->hosts[i].dumb = false;
-        n->hosts[i].closed_ways = 0;
+        n->hosts[i].rx_blocked = n->hosts[i].tx_blocked = false;
+        n->hosts[i].blocked_transports = 0;
     }
     net_changed(n, now_us);
 }
 
 void net_drop_host(struct net *n, uint32_t host, bool silent, kith_time now_us)
 {
-    struct conns all = net_all_of(n, host);
+    struct conns all = list_connections(n, host);
     for (size_t i = 0; i < all.n; i++) {
         struct conn *c = all.list[i];
         if (c->from == host) {
             c->wanted = false;
-            if (c->to != NET_NOBODY)
+            if (c->to != NET_NO_HOST)
                 net_break(n, c, false, now_us);
         } else if (c->up && !silent) {
             net_break(n, c, true, now_us);
@@ -650,13 +653,13 @@ void net_drop_host(struct net *n, uint32_t host, bool silent, kith_time now_us)
     mem_free(all.list);
 }
 
-void net_break_some(struct net *n, uint32_t host, kith_time now_us)
+void net_reset_connections(struct net *n, uint32_t host, kith_time now_us)
 {
-    struct conns all = net_all_of(n, host);
+    struct conns all = list_connections(n, host);
     for (size_t i = 0; i < all.n; i++) {
         struct conn *c = all.list[i];
         if (c->up && rng_below(n->rng, 2) == 0) {
-            n->counts->n[FAULT_BREAK]++;
+            n->counts->n[FAULT_RESET]++;
             net_break(n, c, true, now_us);
         }
     }
@@ -670,14 +673,14 @@ bool net_item(struct net *n, const struct sim_item *item, struct net_arrival *re
         return false;
     switch (item->kind) {
     case SIM_CONNECT:
-        net_connected(n, c, item->at_us);
+        finish_connecting(n, c, item->at_us);
         return false;
     case SIM_STALLED:
         if (c->up && c->stalled_us != 0 && item->at_us - c->stalled_us >= NET_STALL)
             net_break(n, c, true, item->at_us);
         return false;
     case SIM_IDLE:
-        net_maybe_idle(n, c, item->at_us);
+        close_if_idle(n, c, item->at_us);
         return false;
     default:
         return net_deliver(n, c, item, ret);

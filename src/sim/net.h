@@ -32,32 +32,32 @@
 #define NET_IDLE            (20 * KITH_SEC)
 /* Frames queued while a connection is down or stalled; more are dropped. */
 #define NET_QUEUE_MAX 256
-#define NET_NOBODY    UINT32_MAX
+#define NET_NO_HOST   UINT32_MAX
 
 enum net_role { NET_PROBE, NET_BULK, NET_PUB };
 
 /* Selected by a URI's scheme. All transports behave the same, but each can be blocked separately. */
-enum net_way { NET_TCP, NET_WS, NET_IPC, NET_WAYS };
+enum net_transport { NET_TCP, NET_WS, NET_IPC, NET_TRANSPORTS };
 
 struct net;
 
 /* The network state of a host, set by the simulation. */
 struct net_host {
-    bool deaf;    /* all incoming traffic is blocked */
-    bool dumb;    /* all outgoing traffic is blocked */
-    bool listens; /* a daemon runs and has bound its sockets */
-    bool power;   /* the kernel is up, and refuses connections to closed ports */
+    bool rx_blocked; /* all incoming traffic is blocked */
+    bool tx_blocked; /* all outgoing traffic is blocked */
+    bool listens;    /* a daemon runs and has bound its sockets */
+    bool power;      /* the kernel is up, and refuses connections to closed ports */
     bool paused;
     kith_time extra_us; /* latency added to everything it sends */
     uint32_t loss_ppm;  /* packet loss, in both directions */
     /* A bit per enum net_transport: connections to this host over it are blocked. */
-    unsigned closed_ways;
+    unsigned blocked_transports;
 };
 
 /* Round-trip times between locations, in us: [a * locations + b]. */
 struct net_map {
     const uint32_t *rtt_us;
-    uint32_t places;
+    uint32_t locations;
 };
 
 struct measure;
@@ -71,10 +71,10 @@ void net_free(struct net *n);
 
 /* The caller may modify the result, and then calls net_changed(). */
 struct net_host *net_host(struct net *n, uint32_t host);
-void net_name(struct net *n, uint32_t host, struct bytes addr); /* host part of its URIs */
-void net_cut(struct net *n, uint32_t from, uint32_t to, bool on);
-bool net_is_cut(const struct net *n, uint32_t a, uint32_t b); /* in either direction */
-kith_time net_one_way(const struct net *n, uint32_t a, uint32_t b);
+void net_set_address(struct net *n, uint32_t host, struct bytes addr); /* host part of its URIs */
+void net_set_partition(struct net *n, uint32_t from, uint32_t to, bool on);
+bool net_is_partitioned(const struct net *n, uint32_t a, uint32_t b); /* in either direction */
+kith_time net_one_way_us(const struct net *n, uint32_t a, uint32_t b);
 /* Clears all partitions, packet loss and added latency. */
 void net_heal(struct net *n, kith_time now_us);
 /* Call after changing partitions or hosts. Resumes the stalled connections that can now deliver. */
@@ -82,7 +82,8 @@ void net_changed(struct net *n, kith_time now_us);
 kith_time net_changed_us(const struct net *n); /* time of the last net_changed() */
 /* Closes the host's sockets. With `silent`, hosts that are connected to it get no reset. */
 void net_drop_host(struct net *n, uint32_t host, bool silent, kith_time now_us);
-void net_break_some(struct net *n, uint32_t host, kith_time now_us); /* each with probability 1/2 */
+void net_reset_connections(struct net *n, uint32_t host,
+                           kith_time now_us); /* each with probability 1/2 */
 
 void net_send(struct net *n, uint32_t from, struct bytes uri, struct bytes frame, kith_time now_us);
 void net_reply(struct net *n, uint32_t from, uint64_t route, struct bytes frame, kith_time now_us);
@@ -94,7 +95,7 @@ struct net_arrival {
     uint32_t sender;
     uint32_t host;
     enum net_role role;
-    bool answer;      /* arrived on a connection that the receiver opened */
+    bool is_reply;    /* arrived on a connection that the receiver opened */
     uint64_t route;   /* 0 for replies and published frames */
     struct bytes uri; /* of the connection's listening side */
 };

@@ -7,7 +7,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#define SERVICES_THERE (20 * KITH_SEC)
+#define SERVICES_UP_BY (20 * KITH_SEC)
 
 struct plan {
     struct site_world *w;
@@ -36,8 +36,8 @@ enum shape {
 
 /* Returns whether the shape blocks traffic from host i to host j, among `n` hosts. `from` positions the shape, and
  * `to` is the second position for the shapes that need one. */
-static bool shape_cuts(enum shape shape, uint32_t n, uint32_t from, uint32_t to, uint32_t i,
-                       uint32_t j)
+static bool shape_blocks(enum shape shape, uint32_t n, uint32_t from, uint32_t to, uint32_t i,
+                         uint32_t j)
 {
     uint32_t a = (i + n - from % n) % n,
              b = (j + n - from % n) % n; /* rotated so that `from` is 0 */
@@ -71,7 +71,7 @@ static bool shape_cuts(enum shape shape, uint32_t n, uint32_t from, uint32_t to,
 static void weigh_all(struct plan *p)
 {
     for (int i = 0; i < FAULT_KINDS; i++)
-        p->weights[i] = i == FAULT_LOST_WRITES || i == FAULT_CLOSE_WAY || i == FAULT_REJOIN ||
+        p->weights[i] = i == FAULT_LOST_WRITES || i == FAULT_BLOCK_TRANSPORT || i == FAULT_REJOIN ||
                                 i == FAULT_REPLACE || i >= FAULT_LEAVE || rng_below(p->w->rng, 2)
                             ? 0
                             : 1 + (uint32_t)rng_below(p->w->rng, 5);
@@ -85,10 +85,10 @@ static void weigh_crashes(struct plan *p)
     p->weights[FAULT_DISK_FULL] = 1;
 }
 
-static void weigh_cuts(struct plan *p)
+static void weigh_partitions(struct plan *p)
 {
-    p->weights[FAULT_CUT] = 4;
-    p->weights[FAULT_CUT_ONE_WAY] = 2;
+    p->weights[FAULT_PARTITION] = 4;
+    p->weights[FAULT_PARTITION_ONE_WAY] = 2;
     p->weights[FAULT_PAUSE] = 1;
     p->weights[FAULT_KILL] = 2;
     p->weights[FAULT_RESTART] = 2;
@@ -98,9 +98,12 @@ static void weigh_cuts(struct plan *p)
 
 static void weigh_churn(struct plan *p)
 {
-    static const enum fault kinds[] = {
-        FAULT_CUT,   FAULT_CUT_ONE_WAY, FAULT_PAUSE, FAULT_KILL,   FAULT_POWER,   FAULT_RESTART,
-        FAULT_LEAVE, FAULT_SHUTDOWN,    FAULT_WIPE,  FAULT_FORGET, FAULT_RECREATE};
+    static const enum fault kinds[] = {FAULT_PARTITION, FAULT_PARTITION_ONE_WAY,
+                                       FAULT_PAUSE,     FAULT_KILL,
+                                       FAULT_POWER,     FAULT_RESTART,
+                                       FAULT_LEAVE,     FAULT_SHUTDOWN,
+                                       FAULT_WIPE,      FAULT_FORGET,
+                                       FAULT_RECREATE};
 
     for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++)
         p->weights[kinds[i]] = (uint32_t)rng_below(p->w->rng, kinds[i] >= FAULT_LEAVE ? 5 : 3);
@@ -110,11 +113,11 @@ struct plan *plan_new(struct site_world *w, enum plan_kind kind)
 {
     static void (*const weigh[])(struct plan *) = {[PLAN_ALL] = weigh_all,
                                                    [PLAN_CRASHES] = weigh_crashes,
-                                                   [PLAN_CUTS] = weigh_cuts,
+                                                   [PLAN_PARTITIONS] = weigh_partitions,
                                                    [PLAN_CHURN] = weigh_churn};
     static const kith_time longest_gap_us[] = {[PLAN_ALL] = 8 * KITH_SEC,
                                                [PLAN_CRASHES] = 3 * KITH_SEC,
-                                               [PLAN_CUTS] = 20 * KITH_SEC,
+                                               [PLAN_PARTITIONS] = 20 * KITH_SEC,
                                                [PLAN_CHURN] = 6 * KITH_SEC};
     struct plan *p = mem_alloc(sizeof(*p));
     p->w = w;
@@ -138,7 +141,7 @@ kith_time plan_gap(struct plan *p)
     return rng_between(p->w->rng, p->gap_us / 4, p->gap_us * 2);
 }
 
-void plan_draw(struct plan *p, struct plan_fault *ret)
+void plan_pick_fault(struct plan *p, struct plan_fault *ret)
 {
     struct rng *rng = p->w->rng;
     uint64_t pick = rng_below(rng, p->weights_sum);
@@ -147,9 +150,10 @@ void plan_draw(struct plan *p, struct plan_fault *ret)
         pick -= p->weights[kind++];
     *ret = (struct plan_fault){
         .kind = (enum fault)kind,
-        .who = (uint32_t)rng_below(rng, p->w->sites_n),
-        .lasts_us = rng_between(rng, 500 * KITH_MS, (p->kind == PLAN_CUTS ? 60 : 15) * KITH_SEC)};
-    ret->to = ret->who + 1 + (uint32_t)rng_below(rng, p->w->sites_n);
+        .host = (uint32_t)rng_below(rng, p->w->sites_n),
+        .duration_us =
+            rng_between(rng, 500 * KITH_MS, (p->kind == PLAN_PARTITIONS ? 60 : 15) * KITH_SEC)};
+    ret->to = ret->host + 1 + (uint32_t)rng_below(rng, p->w->sites_n);
     switch (ret->kind) {
     case FAULT_LOSS:
         ret->value = rng_between(rng, 50000, 300000);
@@ -162,7 +166,7 @@ void plan_draw(struct plan *p, struct plan_fault *ret)
         ret->value = rng_below(rng, 4) ? rng_between(rng, -25 * KITH_SEC, 25 * KITH_SEC)
                                        : rng_between(rng, -KITH_HOUR, KITH_HOUR);
         break;
-    case FAULT_CUT:
+    case FAULT_PARTITION:
         if (p->w->leases)
             ret->value = (int64_t)rng_below(rng, SHAPES);
         break;
@@ -171,111 +175,112 @@ void plan_draw(struct plan *p, struct plan_fault *ret)
     }
 }
 
-static void cut_shape(struct plan *p, const struct plan_fault *f, bool on)
+static void set_shaped_partition(struct plan *p, const struct plan_fault *f, bool on)
 {
     for (uint32_t i = 0; i < p->w->sites_n; i++) {
         for (uint32_t j = 0; j < p->w->sites_n; j++) {
-            if (shape_cuts((enum shape)f->value, p->w->sites_n, f->who, f->to, i, j))
-                net_cut(p->w->net, i, j, on);
+            if (shape_blocks((enum shape)f->value, p->w->sites_n, f->host, f->to, i, j))
+                net_set_partition(p->w->net, i, j, on);
         }
     }
 }
 
-static void cut(struct plan *p, const struct plan_fault *f, bool on)
+static void set_partition(struct plan *p, const struct plan_fault *f, bool on)
 {
     uint32_t n = p->w->sites_n;
     if (f->value != SHAPE_TWO) {
-        cut_shape(p, f, on);
+        set_shaped_partition(p, f, on);
         return;
     }
     for (uint32_t i = 0; i < n; i++) {
         for (uint32_t j = 0; j < n; j++) {
-            bool i_in = (i + n - f->who) % n < f->to - f->who,
-                 j_in = (j + n - f->who) % n < f->to - f->who;
+            bool i_in = (i + n - f->host) % n < f->to - f->host,
+                 j_in = (j + n - f->host) % n < f->to - f->host;
             if (i_in && !j_in) {
-                net_cut(p->w->net, i, j, on);
-                if (f->kind == FAULT_CUT)
-                    net_cut(p->w->net, j, i, on);
+                net_set_partition(p->w->net, i, j, on);
+                if (f->kind == FAULT_PARTITION)
+                    net_set_partition(p->w->net, j, i, on);
             }
         }
     }
 }
 
-static void later(struct plan *p, enum sim_kind kind, const struct plan_fault *f, kith_time at_us)
+static void schedule_end(struct plan *p, enum sim_kind kind, const struct plan_fault *f,
+                         kith_time at_us)
 {
     struct sim_item item = {
-        .at_us = at_us, .kind = kind, .host = f->who, .data = bytes_of(f, sizeof(*f))};
+        .at_us = at_us, .kind = kind, .host = f->host, .data = bytes_of(f, sizeof(*f))};
     sim_queue_add(p->w->queue, &item);
 }
 
-static void take_down(struct plan *p, const struct plan_fault *f, kith_time now_us)
+static void kill_host(struct plan *p, const struct plan_fault *f, kith_time now_us)
 {
-    struct site *s = p->w->sites[f->who];
-    if (!site_runs(s))
+    struct site *s = p->w->sites[f->host];
+    if (!site_is_running(s))
         return;
     p->w->counts->n[f->kind]++;
     site_kill(s, f->kind == FAULT_POWER, now_us);
-    later(p, SIM_BOOT, f, now_us + f->lasts_us);
+    schedule_end(p, SIM_BOOT, f, now_us + f->duration_us);
 }
 
 /* Never replaces the first host, which admits new ones, or any host before the services are up. */
-static void replace(struct plan *p, const struct plan_fault *f, kith_time now_us)
+static void replace_host(struct plan *p, const struct plan_fault *f, kith_time now_us)
 {
-    struct site *s = p->w->sites[f->who];
-    if (f->who == 0 || now_us < SERVICES_THERE || !sim_leases_can_spare(p->w, f->who))
+    struct site *s = p->w->sites[f->host];
+    if (f->host == 0 || now_us < SERVICES_UP_BY || !sim_leases_can_spare(p->w, f->host))
         return;
     p->w->counts->n[FAULT_REPLACE]++;
     site_kill(s, /* power= */ true, now_us);
     site_replace(s, now_us);
-    later(p, SIM_BOOT, f, now_us + f->lasts_us);
+    schedule_end(p, SIM_BOOT, f, now_us + f->duration_us);
 }
 
-#define BACK_WITHIN (60 * KITH_SEC) /* kithd's default */
+#define RESTART_GRACE (60 * KITH_SEC) /* kithd's default */
 
-static void restart(struct plan *p, const struct plan_fault *f, kith_time now_us)
+static void restart_daemon(struct plan *p, const struct plan_fault *f, kith_time now_us)
 {
-    struct site *s = p->w->sites[f->who];
-    struct event event = {.kind = EVENT_STOP, .back_us = BACK_WITHIN};
+    struct site *s = p->w->sites[f->host];
+    struct event event = {.kind = EVENT_STOP, .back_us = RESTART_GRACE};
     kith_time until;
-    if (!site_runs(s) || site_paused(s, &until))
+    if (!site_is_running(s) || site_paused(s, &until))
         return;
     p->w->counts->n[FAULT_RESTART]++;
     site_event(s, &event, now_us);
-    later(p, SIM_BOOT, f, now_us + f->lasts_us);
+    schedule_end(p, SIM_BOOT, f, now_us + f->duration_us);
 }
 
-static void hold_up(struct plan *p, const struct plan_fault *f, kith_time now_us)
+static void pause_daemon(struct plan *p, const struct plan_fault *f, kith_time now_us)
 {
-    struct site *s = p->w->sites[f->who];
+    struct site *s = p->w->sites[f->host];
     kith_time until;
-    if (!site_runs(s) || site_paused(s, &until))
+    if (!site_is_running(s) || site_paused(s, &until))
         return;
     p->w->counts->n[FAULT_PAUSE]++;
-    site_pause(s, true, now_us, now_us + f->lasts_us);
-    later(p, SIM_RESUME, f, now_us + f->lasts_us);
+    site_pause(s, true, now_us, now_us + f->duration_us);
+    schedule_end(p, SIM_RESUME, f, now_us + f->duration_us);
 }
 
 void plan_begin(struct plan *p, const struct plan_fault *f, kith_time now_us)
 {
-    struct site *s = p->w->sites[f->who];
-    struct net_host *h = net_host(p->w->net, f->who);
+    struct site *s = p->w->sites[f->host];
+    struct net_host *h = net_host(p->w->net, f->host);
     switch (f->kind) {
     case FAULT_KILL:
     case FAULT_POWER:
-        take_down(p, f, now_us);
+        kill_host(p, f, now_us);
         return;
     case FAULT_RESTART:
-        restart(p, f, now_us);
+        restart_daemon(p, f, now_us);
         return;
     case FAULT_REPLACE:
-        replace(p, f, now_us);
+        replace_host(p, f, now_us);
         return;
     case FAULT_PAUSE:
-        hold_up(p, f, now_us);
+        pause_daemon(p, f, now_us);
         return;
-    case FAULT_CUT:
-    case FAULT_CUT_ONE_WAY:
-        cut(p, f, true);
+    case FAULT_PARTITION:
+    case FAULT_PARTITION_ONE_WAY:
+        set_partition(p, f, true);
         net_changed(p->w->net, now_us); /* records the time of the change */
         break;
     case FAULT_LOSS:
@@ -284,8 +289,8 @@ void plan_begin(struct plan *p, const struct plan_fault *f, kith_time now_us)
     case FAULT_LATENCY:
         h->extra_us = f->value;
         break;
-    case FAULT_BREAK:
-        net_break_some(p->w->net, f->who, now_us);
+    case FAULT_RESET:
+        net_reset_connections(p->w->net, f->host, now_us);
         return;
     case FAULT_CLOCK:
         p->w->counts->n[FAULT_CLOCK]++;
@@ -293,11 +298,11 @@ void plan_begin(struct plan *p, const struct plan_fault *f, kith_time now_us)
         break;
     case FAULT_DISK_SLOW:
     case FAULT_DISK_FULL:
-        disk_set(site_disk(s), f->kind == FAULT_DISK_SLOW, f->kind == FAULT_DISK_FULL);
+        disk_set_faults(site_disk(s), f->kind == FAULT_DISK_SLOW, f->kind == FAULT_DISK_FULL);
         break;
     case FAULT_EXIT:
-    case FAULT_SICK:
-        sim_procs_fail_one(site_procs(s), f->kind == FAULT_SICK, now_us);
+    case FAULT_UNHEALTHY:
+        sim_procs_fail_one(site_procs(s), f->kind == FAULT_UNHEALTHY, now_us);
         return;
     case FAULT_PORT_TAKEN:
         sim_procs_take_port(site_procs(s));
@@ -305,32 +310,32 @@ void plan_begin(struct plan *p, const struct plan_fault *f, kith_time now_us)
     default: /* never picked, or handled by churn.c */
         return;
     }
-    later(p, SIM_FAULT_END, f, now_us + f->lasts_us);
+    schedule_end(p, SIM_FAULT_END, f, now_us + f->duration_us);
 }
 
 void plan_end(struct plan *p, const struct sim_item *item)
 {
     struct plan_fault f;
     memcpy(&f, item->data.data, sizeof(f));
-    struct site *s = p->w->sites[f.who];
+    struct site *s = p->w->sites[f.host];
     switch (f.kind) {
-    case FAULT_CUT:
-    case FAULT_CUT_ONE_WAY:
-        cut(p, &f, false);
+    case FAULT_PARTITION:
+    case FAULT_PARTITION_ONE_WAY:
+        set_partition(p, &f, false);
         net_changed(p->w->net, item->at_us);
         break;
     case FAULT_LOSS:
-        net_host(p->w->net, f.who)->loss_ppm = 0;
+        net_host(p->w->net, f.host)->loss_ppm = 0;
         break;
     case FAULT_LATENCY:
-        net_host(p->w->net, f.who)->extra_us = 0;
+        net_host(p->w->net, f.host)->extra_us = 0;
         break;
     case FAULT_CLOCK:
         site_step_clock(s, -f.value);
         break;
     case FAULT_DISK_SLOW:
     case FAULT_DISK_FULL:
-        disk_set(site_disk(s), false, false);
+        disk_set_faults(site_disk(s), false, false);
         break;
     default:
         break;
@@ -345,7 +350,7 @@ void plan_heal(struct plan *p, kith_time now_us)
         site_repair(s);
         site_pause(s, false, now_us, 0);
         site_power(s, true);
-        if (!site_runs(s)) {
+        if (!site_is_running(s)) {
             struct sim_item item = {.at_us = now_us, .kind = SIM_BOOT, .host = i};
             sim_queue_add(p->w->queue, &item);
         }

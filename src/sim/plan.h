@@ -9,8 +9,8 @@
 
 struct plan_fault {
     enum fault kind;
-    kith_time lasts_us;
-    uint32_t who;  /* 0-based host index */
+    kith_time duration_us;
+    uint32_t host; /* 0-based host index */
     uint32_t to;   /* for partitions: separates hosts `who` to `to` - 1 from the rest */
     int64_t value; /* loss in ppm, latency or clock step in us, or a partition's enum shape */
 };
@@ -22,7 +22,7 @@ enum plan_kind {
     /* only frequent daemon kills, power losses, and slow or full disks */
     PLAN_CRASHES,
     /* partitions, pauses, daemon kills and restarts, and clock steps, up to a minute long */
-    PLAN_CUTS,
+    PLAN_PARTITIONS,
     /* partitions, pauses and crashes, and the faults of churn.h */
     PLAN_CHURN,
 };
@@ -32,7 +32,7 @@ void plan_free(struct plan *p);
 
 /* Time until the next random fault. */
 kith_time plan_gap(struct plan *p);
-void plan_draw(struct plan *p, struct plan_fault *ret);
+void plan_pick_fault(struct plan *p, struct plan_fault *ret);
 /* Starts the fault. If it has a duration, schedules SIM_FAULT_END, SIM_BOOT or SIM_RESUME. */
 void plan_begin(struct plan *p, const struct plan_fault *f, kith_time now_us);
 void plan_end(struct plan *p, const struct sim_item *item);

@@ -29,15 +29,15 @@ void race_reply(struct race *r, uint32_t host, uint64_t route, struct bytes fram
 /* Call when the faults have healed. */
 void race_heal(struct race *r);
 /* Returns whether every client has succeeded since healing. If not, *why names one. */
-bool race_is_over(const struct race *r, struct buf *why);
+bool race_has_recovered(const struct race *r, struct buf *why);
 /* Checks the key's final value on this host. */
 void race_final(struct race *r, uint32_t host, kith_time now_us);
 
 struct race_counts {
-    uint64_t counted, locked;     /* successful increments and lock acquisitions */
-    uint64_t told_false, refused; /* failed conditions; errors that changed nothing */
-    uint64_t unknown;             /* increments with an unknown outcome */
-    kith_time p50_us, p99_us;     /* latency of increments, including failed conditions */
+    uint64_t counted, locked;    /* successful increments and lock acquisitions */
+    uint64_t conflicts, refused; /* failed conditions; errors that changed nothing */
+    uint64_t unknown;            /* increments with an unknown outcome */
+    kith_time p50_us, p99_us;    /* latency of increments, including failed conditions */
 };
 
 struct race_counts race_counts(const struct race *r);

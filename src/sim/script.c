@@ -23,21 +23,21 @@ bool *script_pick(struct rng *rng, uint32_t hosts, const struct scenario_peers *
     return ret;
 }
 
-static bool *pick(struct site_world *w, const struct scenario_peers *peers)
+static bool *pick_hosts(struct site_world *w, const struct scenario_peers *peers)
 {
     return script_pick(w->rng, w->sites_n, peers);
 }
 
-static void cut(struct site_world *w, const struct scenario_fault *f)
+static void start_partition(struct site_world *w, const struct scenario_fault *f)
 {
-    bool *who = pick(w, &f->who), *to = pick(w, &f->to);
+    bool *who = pick_hosts(w, &f->who), *to = pick_hosts(w, &f->to);
     for (uint32_t i = 0; i < w->sites_n; i++) {
         for (uint32_t j = 0; j < w->sites_n; j++) {
             if (i == j || !who[i] || !to[j])
                 continue;
-            net_cut(w->net, i, j, true);
-            if (f->kind == SCENARIO_CUT)
-                net_cut(w->net, j, i, true);
+            net_set_partition(w->net, i, j, true);
+            if (f->kind == SCENARIO_PARTITION)
+                net_set_partition(w->net, j, i, true);
         }
     }
     mem_free(who);
@@ -45,8 +45,8 @@ static void cut(struct site_world *w, const struct scenario_fault *f)
 }
 
 /* Schedules the first of a series of random pauses, which repeat until healing. */
-static void pause_now_and_then(struct site_world *w, const struct scenario_fault *f, uint32_t host,
-                               kith_time now_us)
+static void start_random_pauses(struct site_world *w, const struct scenario_fault *f, uint32_t host,
+                                kith_time now_us)
 {
     struct sim_item item = {.at_us = now_us + rng_between(w->rng, f->min_us, f->max_us),
                             .kind = SIM_PAUSE,
@@ -63,23 +63,23 @@ void script_pause(struct site_world *w, const struct sim_item *item)
     kith_time low = (kith_time)item->a, high = (kith_time)item->b, until;
     if (item->c != w->pauses)
         return;
-    kith_time goes_on = item->at_us + rng_between(w->rng, low, high);
-    if (site_runs(s) && !site_paused(s, &until)) {
+    kith_time resume_us = item->at_us + rng_between(w->rng, low, high);
+    if (site_is_running(s) && !site_paused(s, &until)) {
         w->counts->n[FAULT_PAUSE]++;
-        site_pause(s, true, item->at_us, goes_on);
-        struct sim_item resume = {.at_us = goes_on, .kind = SIM_RESUME, .host = item->host};
+        site_pause(s, true, item->at_us, resume_us);
+        struct sim_item resume = {.at_us = resume_us, .kind = SIM_RESUME, .host = item->host};
         sim_queue_add(w->queue, &resume);
     }
     struct sim_item again = *item;
-    again.at_us = goes_on + rng_between(w->rng, low, high);
+    again.at_us = resume_us + rng_between(w->rng, low, high);
     sim_queue_add(w->queue, &again);
 }
 
 /* Time between killing a daemon and restarting it. */
 #define BOUNCE_DOWN (200 * KITH_MS)
 
-static void bounce(struct site_world *w, const struct scenario_fault *f, uint32_t host,
-                   kith_time now_us)
+static void schedule_bounce(struct site_world *w, const struct scenario_fault *f, uint32_t host,
+                            kith_time now_us)
 {
     kith_time within = f->value > BOUNCE_DOWN ? f->value - BOUNCE_DOWN : 1;
     kith_time at_us = now_us + (kith_time)rng_below(w->rng, (uint64_t)within);
@@ -87,47 +87,47 @@ static void bounce(struct site_world *w, const struct scenario_fault *f, uint32_
     struct sim_item up = {.at_us = at_us + BOUNCE_DOWN, .kind = SIM_BOOT, .host = host};
     sim_queue_add(w->queue, &down);
     sim_queue_add(w->queue, &up);
-    measure_bounces(w->measure, host, now_us);
+    measure_expect_restart(w->measure, host, now_us);
 }
 
 void script_bounce(struct site_world *w, const struct sim_item *item)
 {
     struct site *s = w->sites[item->host];
-    w->counts->n[FAULT_KILL] += site_runs(s);
+    w->counts->n[FAULT_KILL] += site_is_running(s);
     site_kill(s, false, item->at_us);
 }
 
-static void leave(struct site *s, kith_time now_us)
+static void leave_cluster(struct site *s, kith_time now_us)
 {
     struct event event = {.kind = EVENT_STOP, .leave = true};
     site_event(s, &event, now_us);
 }
 
 /* Applies a fault to one host's daemon or power. */
-static void act_on(struct site_world *w, const struct scenario_fault *f, uint32_t host,
-                   kith_time now_us)
+static void apply_daemon_fault(struct site_world *w, const struct scenario_fault *f, uint32_t host,
+                               kith_time now_us)
 {
     struct site *s = w->sites[host];
     switch (f->kind) {
     case SCENARIO_KILL:
     case SCENARIO_POWER:
-        w->counts->n[f->kind == SCENARIO_KILL ? FAULT_KILL : FAULT_POWER] += site_runs(s);
+        w->counts->n[f->kind == SCENARIO_KILL ? FAULT_KILL : FAULT_POWER] += site_is_running(s);
         site_kill(s, f->kind == SCENARIO_POWER, now_us);
         break;
     case SCENARIO_RESTART:
         site_power(s, true);
-        if (!site_runs(s))
+        if (!site_is_running(s))
             site_boot(s, now_us);
         break;
     case SCENARIO_PAUSE:
-        w->counts->n[FAULT_PAUSE] += site_runs(s);
-        site_pause(s, site_runs(s), now_us, KITH_NEVER);
+        w->counts->n[FAULT_PAUSE] += site_is_running(s);
+        site_pause(s, site_is_running(s), now_us, KITH_NEVER);
         break;
     case SCENARIO_RESUME:
         site_pause(s, false, now_us, now_us);
         break;
     case SCENARIO_LEAVE:
-        leave(s, now_us);
+        leave_cluster(s, now_us);
         break;
     default:
         break;
@@ -135,8 +135,8 @@ static void act_on(struct site_world *w, const struct scenario_fault *f, uint32_
 }
 
 /* Applies the other per-host actions: network, clock, disk, processes and operator commands. */
-static void act_around(struct site_world *w, const struct scenario_fault *f, uint32_t host,
-                       kith_time now_us)
+static void apply_other_fault(struct site_world *w, const struct scenario_fault *f, uint32_t host,
+                              kith_time now_us)
 {
     struct site *s = w->sites[host];
     struct net_host *h = net_host(w->net, host);
@@ -147,20 +147,20 @@ static void act_around(struct site_world *w, const struct scenario_fault *f, uin
     case SCENARIO_LATENCY:
         h->extra_us = f->value;
         break;
-    case SCENARIO_DEAF:
-        h->deaf = true;
+    case SCENARIO_DROP_INBOUND:
+        h->rx_blocked = true;
         break;
-    case SCENARIO_DUMB:
-        h->dumb = true;
+    case SCENARIO_DROP_OUTBOUND:
+        h->tx_blocked = true;
         break;
-    case SCENARIO_CLOSE_WAY:
-        h->closed_ways |= 1u << f->way;
+    case SCENARIO_CLOSE_TRANSPORT:
+        h->blocked_transports |= 1u << f->transport;
         break;
     case SCENARIO_PAUSES:
-        pause_now_and_then(w, f, host, now_us);
+        start_random_pauses(w, f, host, now_us);
         break;
     case SCENARIO_BOUNCE:
-        bounce(w, f, host, now_us);
+        schedule_bounce(w, f, host, now_us);
         break;
     case SCENARIO_WRITE:
         sim_load_write(w->operator, host, now_us);
@@ -173,7 +173,7 @@ static void act_around(struct site_world *w, const struct scenario_fault *f, uin
         (void)sim_load_forget(w->operator, site_node(w->sites[host]), now_us);
         break;
     case SCENARIO_BREAK:
-        net_break_some(w->net, host, now_us);
+        net_reset_connections(w->net, host, now_us);
         break;
     case SCENARIO_CLOCK:
         w->counts->n[FAULT_CLOCK]++;
@@ -181,33 +181,33 @@ static void act_around(struct site_world *w, const struct scenario_fault *f, uin
         break;
     case SCENARIO_DISK_SLOW:
     case SCENARIO_DISK_FULL:
-        disk_set(site_disk(s), f->kind == SCENARIO_DISK_SLOW, f->kind == SCENARIO_DISK_FULL);
+        disk_set_faults(site_disk(s), f->kind == SCENARIO_DISK_SLOW, f->kind == SCENARIO_DISK_FULL);
         break;
     case SCENARIO_EXIT:
-    case SCENARIO_SICK:
-        sim_procs_fail_one(site_procs(s), f->kind == SCENARIO_SICK, now_us);
+    case SCENARIO_UNHEALTHY:
+        sim_procs_fail_one(site_procs(s), f->kind == SCENARIO_UNHEALTHY, now_us);
         break;
     case SCENARIO_PORT_TAKEN:
         sim_procs_take_port(site_procs(s));
         break;
     case SCENARIO_HEAL:
-        disk_set(site_disk(s), false, false);
+        disk_set_faults(site_disk(s), false, false);
         break;
     default:
         break;
     }
 }
 
-void script_play(struct site_world *w, const struct scenario_fault *f, kith_time now_us)
+void script_run_fault(struct site_world *w, const struct scenario_fault *f, kith_time now_us)
 {
-    if (f->kind == SCENARIO_CUT || f->kind == SCENARIO_CUT_ONE_WAY) {
-        measure_cut(w->measure, now_us);
-        cut(w, f);
+    if (f->kind == SCENARIO_PARTITION || f->kind == SCENARIO_PARTITION_ONE_WAY) {
+        measure_partition(w->measure, now_us);
+        start_partition(w, f);
         net_changed(w->net, now_us);
         return;
     }
     if (f->kind == SCENARIO_HEAL) {
-        measure_heals(w->measure);
+        measure_heal(w->measure);
         net_heal(w->net, now_us);
         w->pauses++;
         measure_mark(w->measure, "heal", now_us);
@@ -216,12 +216,12 @@ void script_play(struct site_world *w, const struct scenario_fault *f, kith_time
         struct sim_item mark = {.at_us = now_us + f->value, .kind = SIM_MARK, .a = SIM_MARK_BOUNCE};
         sim_queue_add(w->queue, &mark);
     }
-    bool *who = f->kind == SCENARIO_HEAL ? NULL : pick(w, &f->who);
+    bool *who = f->kind == SCENARIO_HEAL ? NULL : pick_hosts(w, &f->who);
     for (uint32_t host = 0; host < w->sites_n; host++) {
         if (who && !who[host])
             continue;
-        act_on(w, f, host, now_us);
-        act_around(w, f, host, now_us);
+        apply_daemon_fault(w, f, host, now_us);
+        apply_other_fault(w, f, host, now_us);
     }
     mem_free(who);
     net_changed(w->net, now_us);

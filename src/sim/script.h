@@ -10,6 +10,6 @@ bool *script_pick(struct rng *rng, uint32_t hosts, const struct scenario_peers *
 
 void script_pause(struct site_world *w, const struct sim_item *item);  /* SIM_PAUSE */
 void script_bounce(struct site_world *w, const struct sim_item *item); /* SIM_BOUNCE */
-void script_play(struct site_world *w, const struct scenario_fault *f, kith_time now_us);
+void script_run_fault(struct site_world *w, const struct scenario_fault *f, kith_time now_us);
 
 #endif

@@ -9,20 +9,20 @@
 
 #define STEP (10 * KITH_SEC)
 
-struct told { /* the last notification of an alert */
+struct received_alert { /* the last notification of an alert */
     uint64_t id;
     uint32_t host;
-    bool lasts;
+    bool firing;
 };
 
 struct sim_alerts {
     struct arena mem;
-    struct metric_value *figures; /* shared by all hosts */
+    struct metric_value *metrics; /* shared by all hosts */
     bool *floods;
     kith_time *next_us;
     uint32_t flooded, hosts;
-    struct told *told;
-    size_t told_n, told_cap;
+    struct received_alert *received;
+    size_t received_n, received_cap;
 };
 
 struct sim_alerts *sim_alerts_new(uint32_t hosts)
@@ -38,7 +38,7 @@ void sim_alerts_free(struct sim_alerts *a)
 {
     mem_free(a->floods);
     mem_free(a->next_us);
-    mem_free(a->told);
+    mem_free(a->received);
     arena_deinit(&a->mem);
     mem_free(a);
 }
@@ -60,11 +60,11 @@ void sim_alerts_flood(struct sim_alerts *a, uint32_t host)
 {
     a->flooded += !a->floods[host];
     a->floods[host] = true;
-    if (a->figures)
+    if (a->metrics)
         return;
-    a->figures = arena_array(&a->mem, SIM_ALERTS_EACH, sizeof(*a->figures));
+    a->metrics = arena_array(&a->mem, SIM_ALERTS_EACH, sizeof(*a->metrics));
     for (uint32_t i = 0; i < SIM_ALERTS_EACH; i++)
-        a->figures[i] = (struct metric_value){
+        a->metrics[i] = (struct metric_value){
             .series = bytes_str(arena_printf(&a->mem, "instance/flood/%" PRIu32 "/cpu", i)),
             .value = 1000,
             .unit = FIGURE_UNIT_PERCENT};
@@ -76,19 +76,19 @@ bool sim_alerts_measure(struct sim_alerts *a, uint32_t host, kith_time now_us, s
         return false;
     a->next_us[host] = now_us + STEP;
     *ret = (struct event){.kind = EVENT_MEASURE};
-    ret->measure = (struct event_measure){.figures = a->figures, .figures_n = SIM_ALERTS_EACH};
+    ret->measure = (struct event_measure){.figures = a->metrics, .figures_n = SIM_ALERTS_EACH};
     return true;
 }
 
 /* ---- the receiver ---- */
 
 /* Returns the alert's position or insertion point in `received`. */
-static size_t find(const struct sim_alerts *a, uint64_t id)
+static size_t find_position(const struct sim_alerts *a, uint64_t id)
 {
-    size_t low = 0, high = a->told_n;
+    size_t low = 0, high = a->received_n;
     while (low < high) {
         size_t middle = (low + high) / 2;
-        if (a->told[middle].id < id)
+        if (a->received[middle].id < id)
             low = middle + 1;
         else
             high = middle;
@@ -96,32 +96,33 @@ static size_t find(const struct sim_alerts *a, uint64_t id)
     return low;
 }
 
-static void hear(struct site_world *w, uint32_t host, const struct alert_info *info,
-                 kith_time now_us)
+static void receive_alert(struct site_world *w, uint32_t host, const struct alert_info *info,
+                          kith_time now_us)
 {
     struct sim_alerts *a = w->alerts;
     uint64_t id = 0;
     if (!alert_id_read(info->id, &id))
         return;
-    size_t at = find(a, id);
-    bool known = at < a->told_n && a->told[at].id == id;
-    if (known && a->told[at].lasts && !info->over_ms &&
-        (a->told[at].host == host || !net_is_cut(w->net, a->told[at].host, host)))
+    size_t at = find_position(a, id);
+    bool known = at < a->received_n && a->received[at].id == id;
+    if (known && a->received[at].firing && !info->over_ms &&
+        (a->received[at].host == host || !net_is_partitioned(w->net, a->received[at].host, host)))
         check_violation(w->check, host, now_us,
-                        "tells of an alert again that host %" PRIu32 " told of", a->told[at].host);
+                        "tells of an alert again that host %" PRIu32 " told of",
+                        a->received[at].host);
     if (!known) {
-        if (a->told_n == a->told_cap) {
-            a->told_cap = a->told_cap * 2 + 1024;
-            a->told = mem_grow(a->told, a->told_cap, sizeof(*a->told));
+        if (a->received_n == a->received_cap) {
+            a->received_cap = a->received_cap * 2 + 1024;
+            a->received = mem_grow(a->received, a->received_cap, sizeof(*a->received));
         }
-        for (size_t i = a->told_n++; i > at; i--)
-            a->told[i] = a->told[i - 1];
+        for (size_t i = a->received_n++; i > at; i--)
+            a->received[i] = a->received[i - 1];
     }
-    a->told[at] = (struct told){.id = id, .host = host, .lasts = !info->over_ms};
+    a->received[at] = (struct received_alert){.id = id, .host = host, .firing = !info->over_ms};
 }
 
-void sim_alerts_told(struct site_world *w, uint32_t host, uint32_t run,
-                     const struct effect_notify *e, kith_time now_us)
+void sim_alerts_notify(struct site_world *w, uint32_t host, uint32_t run,
+                       const struct effect_notify *e, kith_time now_us)
 {
     struct sim_item item = {.at_us = now_us + 5 * KITH_MS,
                             .kind = SIM_NOTIFIED,
@@ -135,7 +136,7 @@ void sim_alerts_told(struct site_world *w, uint32_t host, uint32_t run,
         check_violation(w->check, host, now_us, "tells of alerts with garbage: %s", err.why);
     else
         for (uint32_t i = 0; i < list.alerts_n; i++)
-            hear(w, host, &list.alerts[i], now_us);
+            receive_alert(w, host, &list.alerts[i], now_us);
     sim_queue_add(w->queue, &item);
     arena_deinit(&mem);
 }
@@ -146,23 +147,23 @@ void sim_alerts_final(struct site_world *w, kith_time now_us)
 {
     const struct sim_alerts *a = w->alerts;
     uint32_t all = a->flooded * SIM_ALERTS_EACH;
-    if (a->told_n < (all < ALERTS_MAX ? all : ALERTS_MAX))
-        check_violation(w->check, 0, now_us, "people heard of %zu alerts only", a->told_n);
+    if (a->received_n < (all < ALERTS_MAX ? all : ALERTS_MAX))
+        check_violation(w->check, 0, now_us, "people heard of %zu alerts only", a->received_n);
     for (uint32_t host = 0; a->flooded && host < w->sites_n; host++) {
         struct arena mem = {0};
-        uint32_t n = 0, lasting = 0;
+        uint32_t n = 0, firing = 0;
         if (!site_peer(w->sites[host]))
             continue;
         const struct state *state = peer_state(site_peer(w->sites[host]));
         const struct alert *rows = alert_rows(state, &mem, &n);
         for (uint32_t i = 0; i < n; i++)
-            lasting += !rows[i].row.over_ms;
-        uint32_t more = alert_rows_more(state, &mem);
-        if (lasting > ALERTS_MAX || lasting < (all < ALERTS_MAX ? all : ALERTS_MAX) ||
-            lasting + more != all)
+            firing += !rows[i].row.over_ms;
+        uint32_t overflow = alert_rows_overflow(state, &mem);
+        if (firing > ALERTS_MAX || firing < (all < ALERTS_MAX ? all : ALERTS_MAX) ||
+            firing + overflow != all)
             check_violation(w->check, host, now_us,
-                            "keeps %" PRIu32 " alerts and counts %" PRIu32 ", of %" PRIu32, lasting,
-                            more, all);
+                            "keeps %" PRIu32 " alerts and counts %" PRIu32 ", of %" PRIu32, firing,
+                            overflow, all);
         arena_deinit(&mem);
     }
 }

@@ -20,8 +20,8 @@ void sim_alerts_flood(struct sim_alerts *a, uint32_t host);
 /* Returns true, with an EVENT_MEASURE in *ret, if the host's next measurement is due. */
 bool sim_alerts_measure(struct sim_alerts *a, uint32_t host, kith_time now_us, struct event *ret);
 /* Checks a host's notification to the receiver, and schedules the response (SIM_NOTIFIED). */
-void sim_alerts_told(struct site_world *w, uint32_t host, uint32_t run,
-                     const struct effect_notify *e, kith_time now_us);
+void sim_alerts_notify(struct site_world *w, uint32_t host, uint32_t run,
+                       const struct effect_notify *e, kith_time now_us);
 /* Runs the final checks. Call after convergence. */
 void sim_alerts_final(struct site_world *w, kith_time now_us);
 

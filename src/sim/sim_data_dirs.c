@@ -4,10 +4,10 @@
 
 #include <string.h>
 
-struct operator_dir {
+struct sim_dir {
     uint32_t host;
     char slot[160]; /* SERVICE/SLOT */
-    bool aside;
+    bool retained;
     struct ulid data;
     uint64_t writes; /* the number of its lineage's writes that it contains */
 };
@@ -17,23 +17,23 @@ struct lineage {
     uint64_t writes;
 };
 
-struct sim_folders {
-    struct operator_dir *items;
+struct sim_data_dirs {
+    struct sim_dir *items;
     size_t count;
     struct lineage *lineages;
     size_t lineages_n;
 };
 
-struct sim_folders *sim_data_dirs_new(void)
+struct sim_data_dirs *sim_data_dirs_new(void)
 {
-    return mem_alloc(sizeof(struct sim_folders));
+    return mem_alloc(sizeof(struct sim_data_dirs));
 }
 
-void sim_data_dirs_free(struct sim_folders *f)
+void sim_data_dirs_free(struct sim_data_dirs *dirs)
 {
-    mem_free(f->items);
-    mem_free(f->lineages);
-    mem_free(f);
+    mem_free(dirs->items);
+    mem_free(dirs->lineages);
+    mem_free(dirs);
 }
 
 static void name_slot(char ret[160], struct bytes service, struct bytes slot)
@@ -47,115 +47,117 @@ static void name_slot(char ret[160], struct bytes service, struct bytes slot)
 }
 
 /* Returns the slot's current directory on a host, ignoring retained ones. */
-static struct operator_dir *find(const struct sim_folders *f, uint32_t host, const char *slot)
+static struct sim_dir *find_dir(const struct sim_data_dirs *dirs, uint32_t host, const char *slot)
 {
-    for (size_t i = 0; i < f->count; i++) {
-        if (f->items[i].host == host && !f->items[i].aside && !strcmp(f->items[i].slot, slot))
-            return &f->items[i];
+    for (size_t i = 0; i < dirs->count; i++) {
+        if (dirs->items[i].host == host && !dirs->items[i].retained &&
+            !strcmp(dirs->items[i].slot, slot))
+            return &dirs->items[i];
     }
     return NULL;
 }
 
-static struct operator_dir *add(struct sim_folders *f, uint32_t host, const char *slot,
-                                const struct ulid *data)
+static struct sim_dir *add_dir(struct sim_data_dirs *dirs, uint32_t host, const char *slot,
+                               const struct ulid *data)
 {
-    f->items = mem_grow(f->items, f->count + 1, sizeof(*f->items));
-    struct operator_dir *ret = &f->items[f->count++];
+    dirs->items = mem_grow(dirs->items, dirs->count + 1, sizeof(*dirs->items));
+    struct sim_dir *ret = &dirs->items[dirs->count++];
 
-    *ret = (struct operator_dir){.host = host, .data = *data};
+    *ret = (struct sim_dir){.host = host, .data = *data};
     memcpy(ret->slot, slot, sizeof(ret->slot));
     return ret;
 }
 
-static struct lineage *lineage_of(struct sim_folders *f, const struct ulid *data)
+static struct lineage *lineage_of(struct sim_data_dirs *dirs, const struct ulid *data)
 {
-    for (size_t i = 0; i < f->lineages_n; i++) {
-        if (ulid_equal(&f->lineages[i].data, data))
-            return &f->lineages[i];
+    for (size_t i = 0; i < dirs->lineages_n; i++) {
+        if (ulid_equal(&dirs->lineages[i].data, data))
+            return &dirs->lineages[i];
     }
-    f->lineages = mem_grow(f->lineages, f->lineages_n + 1, sizeof(*f->lineages));
-    f->lineages[f->lineages_n] = (struct lineage){.data = *data};
-    return &f->lineages[f->lineages_n++];
+    dirs->lineages = mem_grow(dirs->lineages, dirs->lineages_n + 1, sizeof(*dirs->lineages));
+    dirs->lineages[dirs->lineages_n] = (struct lineage){.data = *data};
+    return &dirs->lineages[dirs->lineages_n++];
 }
 
-const char *sim_data_dirs_start(struct sim_folders *f, uint32_t host, const struct effect_start *e,
-                                struct event_started *ret)
+const char *sim_data_dirs_start(struct sim_data_dirs *dirs, uint32_t host,
+                                const struct effect_start *e, struct event_started *ret)
 {
     char slot[160];
-    const char *wrong = NULL;
+    const char *violation = NULL;
 
     if (!e->data_counts)
         return NULL;
     name_slot(slot, e->service, e->slot);
-    struct operator_dir *is = find(f, host, slot);
-    bool anew = e->anew || (ulid_equal(&e->data, &e->instance) && !e->began);
+    struct sim_dir *dir = find_dir(dirs, host, slot);
+    bool starts_empty = e->anew || (ulid_equal(&e->data, &e->instance) && !e->began);
 
-    if (is && !ulid_is_zero(&e->data) && !ulid_equal(&e->data, &is->data)) {
-        if (e->state && !anew) {
+    if (dir && !ulid_is_zero(&e->data) && !ulid_equal(&e->data, &dir->data)) {
+        if (e->state && !starts_empty) {
             ret->why = bytes_str("its data are not here, but others");
             return "state is looked for where it is not";
         }
-        is->aside = true;
-        ret->aside = is->data;
-        is = NULL;
+        dir->retained = true;
+        ret->aside = dir->data;
+        dir = NULL;
     }
-    if (!is) {
-        if (e->state && !ulid_is_zero(&e->data) && lineage_of(f, &e->data)->writes > 0)
-            wrong = "state is looked for where it is not";
-        else if (e->state && anew)
-            wrong = "a slot starts without the state that it had";
-        is = add(f, host, slot, e->anew ? &e->data : &e->instance);
+    if (!dir) {
+        if (e->state && !ulid_is_zero(&e->data) && lineage_of(dirs, &e->data)->writes > 0)
+            violation = "state is looked for where it is not";
+        else if (e->state && starts_empty)
+            violation = "a slot starts without the state that it had";
+        dir = add_dir(dirs, host, slot, e->anew ? &e->data : &e->instance);
     }
-    struct lineage *l = lineage_of(f, &is->data);
+    struct lineage *l = lineage_of(dirs, &dir->data);
 
-    if (is->writes < l->writes)
-        wrong = "an older copy of data takes the place of a newer one";
-    is->writes = ++l->writes;
-    ret->data = is->data;
-    return wrong;
+    if (dir->writes < l->writes)
+        violation = "an older copy of data takes the place of a newer one";
+    dir->writes = ++l->writes;
+    ret->data = dir->data;
+    return violation;
 }
 
-bool sim_data_dirs_move(struct sim_folders *f, uint32_t from, uint32_t to,
-                        const struct effect_move_data *e, struct ulid *ret_aside)
+bool sim_data_dirs_move(struct sim_data_dirs *dirs, uint32_t from, uint32_t to,
+                        const struct effect_move_data *e, struct ulid *ret_retained)
 {
     char slot[160];
 
     name_slot(slot, e->service, e->slot);
-    struct operator_dir *there = find(f, from, slot), *here = find(f, to, slot);
+    struct sim_dir *source = find_dir(dirs, from, slot), *target = find_dir(dirs, to, slot);
 
-    if (!there)
+    if (!source)
         return false;
-    uint64_t writes = there->writes;
+    uint64_t writes = source->writes;
 
-    if (here && ulid_equal(&here->data, &e->data)) {
-        here->writes = writes;
+    if (target && ulid_equal(&target->data, &e->data)) {
+        target->writes = writes;
         return true;
     }
-    if (here) {
-        here->aside = true;
-        *ret_aside = here->data;
+    if (target) {
+        target->retained = true;
+        *ret_retained = target->data;
     }
-    add(f, to, slot, &e->data)->writes = writes;
+    add_dir(dirs, to, slot, &e->data)->writes = writes;
     return true;
 }
 
-void sim_data_dirs_remove(struct sim_folders *f, uint32_t host, const struct effect_move_data *e)
+void sim_data_dirs_remove(struct sim_data_dirs *dirs, uint32_t host,
+                          const struct effect_move_data *e)
 {
     char slot[160];
 
     name_slot(slot, e->service, e->slot);
-    for (size_t i = f->count; i-- > 0;) {
-        if (f->items[i].host == host && ulid_equal(&f->items[i].data, &e->data) &&
-            !strcmp(f->items[i].slot, slot))
-            f->items[i] = f->items[--f->count];
+    for (size_t i = dirs->count; i-- > 0;) {
+        if (dirs->items[i].host == host && ulid_equal(&dirs->items[i].data, &e->data) &&
+            !strcmp(dirs->items[i].slot, slot))
+            dirs->items[i] = dirs->items[--dirs->count];
     }
 }
 
-uint32_t sim_data_dirs_count(const struct sim_folders *f, uint32_t host)
+uint32_t sim_data_dirs_count(const struct sim_data_dirs *dirs, uint32_t host)
 {
     uint32_t count = 0;
 
-    for (size_t i = 0; i < f->count; i++)
-        count += f->items[i].host == host;
+    for (size_t i = 0; i < dirs->count; i++)
+        count += dirs->items[i].host == host;
     return count;
 }

@@ -7,24 +7,25 @@
 #include "core/wire/effect.h"
 #include "core/wire/event.h"
 
-struct sim_folders;
+struct sim_data_dirs;
 
-struct sim_folders *sim_data_dirs_new(void);
-void sim_data_dirs_free(struct sim_folders *f);
+struct sim_data_dirs *sim_data_dirs_new(void);
+void sim_data_dirs_free(struct sim_data_dirs *dirs);
 
 /* Call when an instance starts on a host. Fills in the data fields of *ret, and `why` if it cannot start. Returns
  * NULL, or the data invariant that the start violates. */
-const char *sim_data_dirs_start(struct sim_folders *f, uint32_t host, const struct effect_start *e,
-                                struct event_started *ret);
+const char *sim_data_dirs_start(struct sim_data_dirs *dirs, uint32_t host,
+                                const struct effect_start *e, struct event_started *ret);
 
 /* Copies a slot's data from `from` to `to`, as the last pass of EFFECT_MOVE_DATA does. Returns false if `from` has
  * no data. */
-bool sim_data_dirs_move(struct sim_folders *f, uint32_t from, uint32_t to,
-                        const struct effect_move_data *e, struct ulid *ret_aside);
+bool sim_data_dirs_move(struct sim_data_dirs *dirs, uint32_t from, uint32_t to,
+                        const struct effect_move_data *e, struct ulid *ret_retained);
 /* Removes a host's copies of a slot's lineage, as DATA_PASS_REMOVE does. */
-void sim_data_dirs_remove(struct sim_folders *f, uint32_t host, const struct effect_move_data *e);
+void sim_data_dirs_remove(struct sim_data_dirs *dirs, uint32_t host,
+                          const struct effect_move_data *e);
 
 /* Counts a host's directories, including retained ones. */
-uint32_t sim_data_dirs_count(const struct sim_folders *f, uint32_t host);
+uint32_t sim_data_dirs_count(const struct sim_data_dirs *dirs, uint32_t host);
 
 #endif

@@ -39,7 +39,7 @@ void sim_jobs_free(struct sim_jobs *j)
 
 const struct service_spec *sim_jobs_specs(struct sim_jobs *j, struct rng *rng)
 {
-    static const struct bytes program = {(const uint8_t *)PROCS_ENDS, sizeof(PROCS_ENDS) - 1};
+    static const struct bytes program = {(const uint8_t *)PROCS_EXITS, sizeof(PROCS_EXITS) - 1};
     for (uint32_t i = 0; i < SIM_JOBS_N; i++) {
         j->specs[i] = (struct service_spec){
             .name = bytes_str(names[i]),
@@ -83,7 +83,7 @@ void sim_jobs_start(struct site_world *w, uint32_t host, const struct effect_sta
     }
 }
 
-bool sim_jobs_go_on(const struct sim_jobs *j, kith_time since_us, struct buf *ret_why)
+bool sim_jobs_ran_since(const struct sim_jobs *j, kith_time since_us, struct buf *ret_why)
 {
     for (uint32_t i = 0; j && i < SIM_JOBS_N; i++) {
         if (j->last_us[i] < since_us) {

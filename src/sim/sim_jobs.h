@@ -21,7 +21,7 @@ void sim_jobs_start(struct site_world *w, uint32_t host, const struct effect_sta
                     kith_time now_us);
 
 /* Returns whether each job has started a run since `since_us`. If not, *ret_why names one. */
-bool sim_jobs_go_on(const struct sim_jobs *j, kith_time since_us, struct buf *ret_why);
+bool sim_jobs_ran_since(const struct sim_jobs *j, kith_time since_us, struct buf *ret_why);
 uint64_t sim_jobs_runs(const struct sim_jobs *j);
 
 #endif

@@ -92,7 +92,8 @@ static void check_fence(struct site_world *w, uint32_t host, const char *slot, u
 static uint32_t other_host(struct site_world *w, uint32_t host, const char *slot, kith_time now_us)
 {
     uint32_t i = 0;
-    while (i < w->sites_n && (i == host || !sim_procs_of(site_procs(w->sites[i]), slot, now_us)))
+    while (i < w->sites_n &&
+           (i == host || !sim_procs_find_live(site_procs(w->sites[i]), slot, now_us)))
         i++;
     return i;
 }
@@ -106,7 +107,7 @@ void sim_leases_start(struct site_world *w, uint32_t host, const struct effect_s
         return;
     sim_procs_name(&slot, e);
     uint32_t other = other_host(w, host, buf_cstr(&slot), now_us);
-    if (other < w->sites_n && (policy == PARTITION_QUORUM || !reach_hosts(w, host, other)))
+    if (other < w->sites_n && (policy == PARTITION_QUORUM || !site_can_reach(w, host, other)))
         check_violation(w->check, host, now_us, "%s starts while it lives on host %u",
                         buf_cstr(&slot), other + 1);
     if (policy == PARTITION_QUORUM)
@@ -118,14 +119,14 @@ void sim_leases_start(struct site_world *w, uint32_t host, const struct effect_s
 
 /* ---- lease expiry ---- */
 
-static bool works(const struct site_world *w, uint32_t host)
+static bool is_working(const struct site_world *w, uint32_t host)
 {
-    return site_works(w->sites[host]);
+    return site_is_working(w->sites[host]);
 }
 
 /* A host that knows it was declared dead cannot vote until it has refuted that. It delays the refutation if that
  * happened twice within minutes (core/gossip/membership/self.h). */
-static bool is_held_for_dead(const struct site_world *w, uint32_t host)
+static bool is_declared_dead(const struct site_world *w, uint32_t host)
 {
     const struct member *m =
         members_get(peer_members(site_peer(w->sites[host])), site_node(w->sites[host]));
@@ -138,7 +139,7 @@ static struct voters newest_set(const struct site_world *w)
     struct voters newest = {0};
     uint64_t major = 0;
     for (uint32_t i = 0; i < w->sites_n; i++) {
-        const struct row *row = site_runs(w->sites[i])
+        const struct row *row = site_is_running(w->sites[i])
                                     ? state_get(peer_state(site_peer(w->sites[i])), TABLE_ID_VOTERS,
                                                 bytes_str(VOTERS_KEY))
                                     : NULL;
@@ -165,12 +166,12 @@ static bool has_majority(const struct site_world *w, uint32_t host)
     struct voters set = newest_set(w);
     uint32_t count = 0;
     for (uint32_t i = 0; i < w->sites_n; i++) {
-        if (!works(w, i) || !reach_hosts(w, host, i))
+        if (!is_working(w, i) || !site_can_reach(w, host, i))
             continue;
-        if (!is_held_for_dead(w, i))
+        if (!is_declared_dead(w, i))
             count += !set.n || voters_find(&set, site_node(w->sites[i])) < set.n;
         for (uint32_t j = 0; j < i; j++) {
-            if (works(w, j) && reach_hosts(w, host, j) && !reach_hosts(w, i, j))
+            if (is_working(w, j) && site_can_reach(w, host, j) && !site_can_reach(w, i, j))
                 return false;
         }
     }
@@ -180,7 +181,7 @@ static bool has_majority(const struct site_world *w, uint32_t host)
 void sim_leases_lapsed(struct site_world *w, uint32_t host, const struct ulid *instance,
                        kith_time now_us)
 {
-    if (w->leases && now_us >= w->leases->disturbed_us + LEASES_CALM && works(w, host) &&
+    if (w->leases && now_us >= w->leases->disturbed_us + LEASES_CALM && is_working(w, host) &&
         has_majority(w, host))
         check_violation(w->check, host, now_us,
                         "%s loses its lease, though its host could have renewed it",

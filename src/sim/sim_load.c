@@ -133,20 +133,20 @@ uint64_t sim_load_failed(const struct sim_load *l)
     return l->failed;
 }
 
-static struct site *any_site(struct sim_load *l)
+static struct site *pick_working_site(struct sim_load *l)
 {
     uint32_t start = (uint32_t)rng_below(l->w->rng, l->w->sites_n);
     for (uint32_t i = 0; i < l->w->sites_n; i++) {
         struct site *s = l->w->sites[(start + i) % l->w->sites_n];
         kith_time until;
-        if (site_runs(s) && !site_paused(s, &until))
+        if (site_is_running(s) && !site_paused(s, &until))
             return s;
     }
     return NULL;
 }
 
-static void send(struct sim_load *l, struct site *to, enum wire_kind kind, struct bytes payload,
-                 kith_time now_us)
+static void send_request(struct sim_load *l, struct site *to, enum wire_kind kind,
+                         struct bytes payload, kith_time now_us)
 {
     struct envelope envelope = {.format = FRAME_FORMAT,
                                 .cluster = l->w->cluster,
@@ -165,17 +165,17 @@ static void send(struct sim_load *l, struct site *to, enum wire_kind kind, struc
     buf_deinit(&frame);
 }
 
-static void apply(struct sim_load *l, struct site *to, size_t from, size_t n, kith_time now_us)
+static void send_apply(struct sim_load *l, struct site *to, size_t from, size_t n, kith_time now_us)
 {
     struct buf payload = {0};
     struct apply apply = {.specs = &l->specs[from], .specs_n = (uint32_t)n};
     ulid_next(&l->ulids, &apply.id, site_wall(to, now_us), l->w->rng);
     apply_encode(&payload, &apply);
-    send(l, to, WIRE_APPLY, buf_bytes(&payload), now_us);
+    send_request(l, to, WIRE_APPLY, buf_bytes(&payload), now_us);
     buf_deinit(&payload);
 }
 
-static void change(struct sim_load *l, struct site *to, kith_time now_us)
+static void send_random_change(struct sim_load *l, struct site *to, kith_time now_us)
 {
     static const enum command_kind kinds[] = {
         COMMAND_KIND_SCALE,   COMMAND_KIND_SCALE, COMMAND_KIND_SCALE, COMMAND_KIND_RESTART,
@@ -196,26 +196,26 @@ static void change(struct sim_load *l, struct site *to, kith_time now_us)
     change.cascade = change.kind == COMMAND_KIND_STOP && rng_below(rng, 2) == 0;
     ulid_next(&l->ulids, &change.id, site_wall(to, now_us), rng);
     change_encode(&payload, &change);
-    send(l, to, WIRE_CHANGE, buf_bytes(&payload), now_us);
+    send_request(l, to, WIRE_CHANGE, buf_bytes(&payload), now_us);
     buf_deinit(&payload);
 }
 
 void sim_load_act(struct sim_load *l, bool first, kith_time now_us)
 {
-    struct site *to = any_site(l);
+    struct site *to = pick_working_site(l);
     if (!to)
         return;
     if (first || !l->applied) {
-        apply(l, to, 0, l->specs_n, now_us);
+        send_apply(l, to, 0, l->specs_n, now_us);
     } else if (rng_below(l->w->rng, 4) == 0) {
         size_t i = rng_below(l->w->rng, l->specs_n);
         l->specs[i].count = 1 + (uint32_t)rng_below(l->w->rng, 4);
         l->specs[i].stop.grace_ms = 1000 + (uint32_t)rng_below(l->w->rng, 2000);
         if (l->versions && !(l->removed & 1u << i))
             use_program(l, &l->specs[i], programs[rng_below(l->w->rng, 3)]);
-        apply(l, to, i, 1, now_us);
+        send_apply(l, to, i, 1, now_us);
     } else {
-        change(l, to, now_us);
+        send_random_change(l, to, now_us);
     }
 }
 
@@ -224,23 +224,23 @@ void sim_load_write(struct sim_load *l, uint32_t host, kith_time now_us)
     struct site *to = l->w->sites[host];
     struct buf payload = {0}, key = {0};
     struct apply apply = {.specs_n = 0};
-    if (!site_runs(to))
+    if (!site_is_running(to))
         return;
     ulid_next(&l->ulids, &apply.id, site_wall(to, now_us), l->w->rng);
     state_storage_key(&key, TABLE_ID_COMMAND, bytes_str(STATE_NAMESPACE), ulid_bytes(&apply.id));
     measure_write(l->w->measure, host, buf_bytes(&key), now_us);
     apply_encode(&payload, &apply);
-    send(l, to, WIRE_APPLY, buf_bytes(&payload), now_us);
+    send_request(l, to, WIRE_APPLY, buf_bytes(&payload), now_us);
     buf_deinit(&payload);
     buf_deinit(&key);
 }
 
-static struct site *who_misses(const struct sim_load *l, const struct ulid *node)
+static struct site *find_host_missing(const struct sim_load *l, const struct ulid *node)
 {
     for (uint32_t i = 0; i < l->w->sites_n; i++) {
         struct site *s = l->w->sites[i];
         const struct member *m =
-            site_works(s) ? members_get(peer_members(site_peer(s)), node) : NULL;
+            site_is_working(s) ? members_get(peer_members(site_peer(s)), node) : NULL;
         if (m && m->row && m->state != MEMBER_STATE_ALIVE && !m->forgotten &&
             !ulid_equal(site_node(s), node))
             return s;
@@ -250,14 +250,14 @@ static struct site *who_misses(const struct sim_load *l, const struct ulid *node
 
 bool sim_load_forget(struct sim_load *l, const struct ulid *node, kith_time now_us)
 {
-    struct site *to = who_misses(l, node);
+    struct site *to = find_host_missing(l, node);
     struct buf payload = {0};
     struct forget forget = {.node = bytes_str(ulid_text(node).s)};
     if (!to)
         return false;
     ulid_next(&l->ulids, &forget.id, site_wall(to, now_us), l->w->rng);
     forget_encode(&payload, &forget);
-    send(l, to, WIRE_FORGET, buf_bytes(&payload), now_us);
+    send_request(l, to, WIRE_FORGET, buf_bytes(&payload), now_us);
     buf_deinit(&payload);
     return true;
 }
@@ -267,9 +267,9 @@ void sim_load_rules(struct sim_load *l, uint32_t host, kith_time now_us)
     struct buf payload = {0};
     struct arena mem = {0};
     struct put_alert_rules rules = sim_alerts_rules(&mem);
-    if (site_runs(l->w->sites[host])) {
+    if (site_is_running(l->w->sites[host])) {
         put_alert_rules_encode(&payload, &rules);
-        send(l, l->w->sites[host], WIRE_PUT_ALERT_RULES, buf_bytes(&payload), now_us);
+        send_request(l, l->w->sites[host], WIRE_PUT_ALERT_RULES, buf_bytes(&payload), now_us);
     }
     buf_deinit(&payload);
     arena_deinit(&mem);

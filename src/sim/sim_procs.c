@@ -13,16 +13,16 @@ struct proc {
     int64_t exit_status;
     int64_t started_ms;
     kith_time ready_us; /* passes checks from this time on */
-    kith_time sick_from_us, sick_until_us;
+    kith_time unhealthy_from_us, unhealthy_until_us;
     kith_time ended_us; /* when it was signalled to stop, or exited; 0 if neither */
-    bool ending;        /* will exit in response to a signal */
-    kith_time gone_us;  /* the real exit time, regardless of when the daemon learns of it */
+    bool exiting;       /* will exit in response to a signal */
+    kith_time exit_us;  /* the real exit time, regardless of when the daemon learns of it */
     kith_time lease_us; /* lease expiry; 0 if it needs no lease */
     kith_time grace_us;
     bool lapsed;
-    char *of;                 /* SERVICE/SLOT */
-    struct ulid data, aside;  /* reported in EVENT_STARTED */
-    struct bound_port *ports; /* names are borrowed from `names` */
+    char *slot_name;            /* SERVICE/SLOT */
+    struct ulid data, retained; /* reported in EVENT_STARTED */
+    struct bound_port *ports;   /* names are borrowed from `names` */
     uint32_t ports_n;
     struct arena names;
 };
@@ -34,12 +34,12 @@ static int proc_compare(const struct proc *a, const struct proc *b)
 TREE_DEFINE(proc_tree, proc, by_id, proc_compare)
 
 /* The record of a removed process. */
-struct former {
+struct past_proc {
     struct ulid instance;
     kith_time until_us; /* it was healthy until this time */
 };
 
-#define FORMER_MAX 64
+#define PAST_MAX 64
 
 struct sim_procs {
     uint32_t host;
@@ -50,8 +50,8 @@ struct sim_procs {
     size_t count;
     uint32_t next_pid;
     bool port_taken;
-    struct former former[FORMER_MAX]; /* a ring of the latest ones */
-    uint32_t former_n;
+    struct past_proc past[PAST_MAX]; /* a ring of the latest ones */
+    uint32_t past_n;
 };
 
 struct sim_procs *sim_procs_new(uint32_t host, struct rng *rng, struct sim_queue *queue,
@@ -67,22 +67,23 @@ struct sim_procs *sim_procs_new(uint32_t host, struct rng *rng, struct sim_queue
 }
 
 /* Returns when the process stopped being healthy, or KITH_NEVER if it still is. */
-static kith_time well_until(const struct proc *proc, kith_time now_us)
+static kith_time healthy_until(const struct proc *proc, kith_time now_us)
 {
     if (proc->ended_us)
         return proc->ended_us;
-    return now_us >= proc->sick_from_us && now_us < proc->sick_until_us ? proc->sick_from_us
-                                                                        : KITH_NEVER;
+    return now_us >= proc->unhealthy_from_us && now_us < proc->unhealthy_until_us
+               ? proc->unhealthy_from_us
+               : KITH_NEVER;
 }
 
 static void remove_proc(struct sim_procs *p, struct proc *proc)
 {
-    struct former *f = &p->former[p->former_n++ % FORMER_MAX];
-    *f = (struct former){.instance = proc->instance, .until_us = proc->ended_us};
+    struct past_proc *f = &p->past[p->past_n++ % PAST_MAX];
+    *f = (struct past_proc){.instance = proc->instance, .until_us = proc->ended_us};
     TREE_REMOVE(proc_tree, &p->tree, proc);
     p->count--;
     arena_deinit(&proc->names);
-    mem_free(proc->of);
+    mem_free(proc->slot_name);
     mem_free(proc);
 }
 
@@ -103,14 +104,14 @@ void sim_procs_free(struct sim_procs *p)
     mem_free(p);
 }
 
-static struct proc *find(struct sim_procs *p, const struct ulid *instance)
+static struct proc *find_proc(struct sim_procs *p, const struct ulid *instance)
 {
     struct proc key = {.instance = *instance};
     return TREE_FIND(proc_tree, &p->tree, &key);
 }
 
-static void schedule(struct sim_procs *p, enum sim_kind kind, kith_time at, uint32_t run,
-                     const struct ulid *instance, uint64_t a, uint64_t b)
+static void schedule_item(struct sim_procs *p, enum sim_kind kind, kith_time at, uint32_t run,
+                          const struct ulid *instance, uint64_t a, uint64_t b)
 {
     struct sim_item item = {.at_us = at,
                             .kind = kind,
@@ -124,10 +125,10 @@ static void schedule(struct sim_procs *p, enum sim_kind kind, kith_time at, uint
 
 /* Schedules the process's exit, unless it exits earlier. The exit status is kept, so the item is valid for any run
  * of the daemon. */
-static void end_at(struct sim_procs *p, struct proc *proc, kith_time at_us, uint64_t status)
+static void schedule_exit(struct sim_procs *p, struct proc *proc, kith_time at_us, uint64_t status)
 {
-    proc->gone_us = kith_time_min(proc->gone_us, at_us);
-    schedule(p, SIM_EXITED, at_us, 0, &proc->instance, proc->pid, status);
+    proc->exit_us = kith_time_min(proc->exit_us, at_us);
+    schedule_item(p, SIM_EXITED, at_us, 0, &proc->instance, proc->pid, status);
 }
 
 static bool port_used(struct sim_procs *p, uint16_t port)
@@ -150,7 +151,7 @@ const char *sim_procs_start(struct sim_procs *p, const struct effect_start *star
         if (port_used(p, start->ports[i].port))
             return "a port is given twice on a host";
     }
-    struct proc *proc = find(p, &start->instance);
+    struct proc *proc = find_proc(p, &start->instance);
     if (proc && proc->alive)
         return "an instance is started while it runs";
     if (proc)
@@ -158,19 +159,19 @@ const char *sim_procs_start(struct sim_procs *p, const struct effect_start *star
     proc = mem_alloc(sizeof(*proc));
     proc->instance = start->instance;
     proc->data = data->data;
-    proc->aside = data->aside;
+    proc->retained = data->aside;
     proc->alive = true;
-    proc->gone_us = KITH_NEVER;
+    proc->exit_us = KITH_NEVER;
     proc->grace_us = start->stop.grace_ms * KITH_MS;
-    struct buf of = {0};
-    sim_procs_name(&of, start);
-    proc->of = mem_str(buf_cstr(&of));
-    buf_deinit(&of);
+    struct buf slot_name = {0};
+    sim_procs_name(&slot_name, start);
+    proc->slot_name = mem_str(buf_cstr(&slot_name));
+    buf_deinit(&slot_name);
     proc->pid = p->next_pid++;
     proc->started_ms = wall_us / KITH_MS;
     proc->ready_us = now_us + rng_between(p->rng, 10 * KITH_MS, 300 * KITH_MS);
     if (start->argv_n && bytes_equal_str(start->argv[0], PROCS_NEVER_HEALTHY))
-        proc->sick_until_us = KITH_NEVER;
+        proc->unhealthy_until_us = KITH_NEVER;
     proc->ports_n = start->ports_n;
     proc->ports = arena_array(&proc->names, start->ports_n + 1, sizeof(*proc->ports));
     for (uint32_t i = 0; i < start->ports_n; i++) {
@@ -179,11 +180,11 @@ const char *sim_procs_start(struct sim_procs *p, const struct effect_start *star
     }
     TREE_INSERT(proc_tree, &p->tree, proc);
     p->count++;
-    if (start->argv_n && bytes_equal_str(start->argv[0], PROCS_ENDS))
-        end_at(p, proc, now_us + rng_between(p->rng, 10 * KITH_MS, 3 * KITH_SEC),
-               rng_below(p->rng, 3));
-    schedule(p, SIM_STARTED, now_us + rng_between(p->rng, 500, 5000), run, &start->instance,
-             proc->pid, 0);
+    if (start->argv_n && bytes_equal_str(start->argv[0], PROCS_EXITS))
+        schedule_exit(p, proc, now_us + rng_between(p->rng, 10 * KITH_MS, 3 * KITH_SEC),
+                      rng_below(p->rng, 3));
+    schedule_item(p, SIM_STARTED, now_us + rng_between(p->rng, 500, 5000), run, &start->instance,
+                  proc->pid, 0);
     return NULL;
 }
 
@@ -213,20 +214,20 @@ void sim_procs_claim(struct sim_procs *p, const struct effect_claim *claim, uint
 
 void sim_procs_signal(struct sim_procs *p, const struct effect_signal *signal, kith_time now_us)
 {
-    struct proc *proc = find(p, &signal->instance);
+    struct proc *proc = find_proc(p, &signal->instance);
     if (!proc || !proc->alive)
         return;
     bool kill = signal->signal == 9;
-    if (signal->signal == 1 || (proc->ending && !kill))
+    if (signal->signal == 1 || (proc->exiting && !kill))
         return;
     if (!proc->ended_us)
         proc->ended_us = now_us;
     /* One time in ten, a signal other than SIGKILL is ignored. */
     if (!kill && rng_below(p->rng, 10) == 0)
         return;
-    proc->ending = true;
+    proc->exiting = true;
     kith_time wait = kill ? 1000 : rng_between(p->rng, 1000, 400 * KITH_MS);
-    end_at(p, proc, now_us + wait, (uint64_t) - (int64_t)signal->signal);
+    schedule_exit(p, proc, now_us + wait, (uint64_t) - (int64_t)signal->signal);
 }
 
 /* ---- leases ---- */
@@ -236,11 +237,11 @@ void sim_procs_name(struct buf *out, const struct effect_start *start)
     buf_printf(out, BYTES_FMT "/" BYTES_FMT, BYTES_ARG(start->service), BYTES_ARG(start->slot));
 }
 
-const struct ulid *sim_procs_of(struct sim_procs *p, const char *name, kith_time now_us)
+const struct ulid *sim_procs_find_live(struct sim_procs *p, const char *name, kith_time now_us)
 {
     struct proc *proc;
     TREE_FOREACH (proc, proc_tree, &p->tree) {
-        if (proc->alive && now_us < proc->gone_us && strcmp(proc->of, name) == 0)
+        if (proc->alive && now_us < proc->exit_us && strcmp(proc->slot_name, name) == 0)
             return &proc->instance;
     }
     return NULL;
@@ -248,35 +249,36 @@ const struct ulid *sim_procs_of(struct sim_procs *p, const char *name, kith_time
 
 void sim_procs_lease(struct sim_procs *p, const struct ulid *instance, kith_time until_us)
 {
-    struct proc *proc = find(p, instance);
+    struct proc *proc = find_proc(p, instance);
     if (!proc || !proc->alive || proc->lapsed)
         return;
     if (!proc->lease_us)
-        schedule(p, SIM_LAPSE, until_us, 0, instance, proc->pid, 0);
+        schedule_item(p, SIM_LEASE_EXPIRY, until_us, 0, instance, proc->pid, 0);
     proc->lease_us = until_us;
 }
 
-bool sim_procs_lapses(struct sim_procs *p, const struct ulid *instance, kith_time by_us)
+bool sim_procs_lease_expires(struct sim_procs *p, const struct ulid *instance, kith_time by_us)
 {
-    const struct proc *proc = find(p, instance);
+    const struct proc *proc = find_proc(p, instance);
     return proc && proc->lease_us && by_us >= proc->lease_us;
 }
 
-bool sim_procs_lapse(struct sim_procs *p, const struct sim_item *item)
+bool sim_procs_expire_lease(struct sim_procs *p, const struct sim_item *item)
 {
     struct effect_signal signal = {.signal = 15};
     memcpy(&signal.instance, item->data.data, sizeof(signal.instance));
-    struct proc *proc = find(p, &signal.instance);
-    if (!proc || !proc->alive || proc->pid != item->a || item->at_us >= proc->gone_us)
+    struct proc *proc = find_proc(p, &signal.instance);
+    if (!proc || !proc->alive || proc->pid != item->a || item->at_us >= proc->exit_us)
         return false;
     if (item->at_us < proc->lease_us) {
-        schedule(p, SIM_LAPSE, proc->lease_us, 0, &signal.instance, proc->pid, 0);
+        schedule_item(p, SIM_LEASE_EXPIRY, proc->lease_us, 0, &signal.instance, proc->pid, 0);
         return false;
     }
     bool first = !proc->lapsed;
     proc->lapsed = true;
     if (first)
-        schedule(p, SIM_LAPSE, item->at_us + proc->grace_us, 0, &signal.instance, proc->pid, 0);
+        schedule_item(p, SIM_LEASE_EXPIRY, item->at_us + proc->grace_us, 0, &signal.instance,
+                      proc->pid, 0);
     else
         signal.signal = 9;
     sim_procs_signal(p, &signal, item->at_us);
@@ -286,30 +288,30 @@ bool sim_procs_lapse(struct sim_procs *p, const struct sim_item *item)
 void sim_procs_check(struct sim_procs *p, const struct effect_check *check, uint32_t run,
                      kith_time now_us)
 {
-    const struct proc *proc = find(p, &check->instance);
-    bool ok = proc && proc->alive && now_us >= proc->ready_us && now_us >= proc->sick_until_us;
-    if (proc && proc->alive && now_us < proc->sick_until_us)
-        p->counts->n[FAULT_SICK]++;
-    schedule(p, SIM_CHECKED, now_us + rng_between(p->rng, 200, 20000), run, &check->instance,
-             check->number, ok ? PROCS_GOOD : PROCS_BAD);
+    const struct proc *proc = find_proc(p, &check->instance);
+    bool ok = proc && proc->alive && now_us >= proc->ready_us && now_us >= proc->unhealthy_until_us;
+    if (proc && proc->alive && now_us < proc->unhealthy_until_us)
+        p->counts->n[FAULT_UNHEALTHY]++;
+    schedule_item(p, SIM_CHECKED, now_us + rng_between(p->rng, 200, 20000), run, &check->instance,
+                  check->number, ok ? PROCS_GOOD : PROCS_BAD);
 }
 
 bool sim_procs_is_healthy(struct sim_procs *p, const struct ulid *instance, kith_time from_us,
                           kith_time now_us)
 {
-    const struct proc *proc = find(p, instance);
-    return proc && from_us >= proc->ready_us && from_us >= proc->sick_until_us &&
-           well_until(proc, now_us) == KITH_NEVER;
+    const struct proc *proc = find_proc(p, instance);
+    return proc && from_us >= proc->ready_us && from_us >= proc->unhealthy_until_us &&
+           healthy_until(proc, now_us) == KITH_NEVER;
 }
 
 bool sim_procs_was_healthy(struct sim_procs *p, const struct ulid *instance, kith_time from_us,
                            kith_time now_us)
 {
-    const struct proc *proc = find(p, instance);
+    const struct proc *proc = find_proc(p, instance);
     if (proc)
-        return well_until(proc, now_us) >= from_us;
-    for (uint32_t i = 0; i < FORMER_MAX; i++) {
-        if (ulid_equal(&p->former[i].instance, instance) && p->former[i].until_us >= from_us)
+        return healthy_until(proc, now_us) >= from_us;
+    for (uint32_t i = 0; i < PAST_MAX; i++) {
+        if (ulid_equal(&p->past[i].instance, instance) && p->past[i].until_us >= from_us)
             return true; /* an instance may have several records */
     }
     return false;
@@ -329,7 +331,7 @@ bool sim_procs_listens(struct sim_procs *p, uint16_t port, kith_time now_us)
 
 void sim_procs_clean(struct sim_procs *p, const struct ulid *instance)
 {
-    struct proc *proc = find(p, instance);
+    struct proc *proc = find_proc(p, instance);
     if (proc && !proc->alive)
         remove_proc(p, proc);
 }
@@ -366,7 +368,7 @@ bool sim_procs_item(struct sim_procs *p, const struct sim_item *item, struct eve
 {
     struct ulid instance;
     memcpy(&instance, item->data.data, sizeof(instance));
-    struct proc *proc = find(p, &instance);
+    struct proc *proc = find_proc(p, &instance);
     switch (item->kind) {
     case SIM_CLAIMED:
         fill_claimed(item, ret, mem);
@@ -378,7 +380,7 @@ bool sim_procs_item(struct sim_procs *p, const struct sim_item *item, struct eve
                                               .started_ms = proc ? proc->started_ms : 0};
         if (proc) {
             ret->started.data = proc->data;
-            ret->started.aside = proc->aside;
+            ret->started.aside = proc->retained;
         }
         return true;
     case SIM_EXITED:
@@ -396,7 +398,7 @@ bool sim_procs_item(struct sim_procs *p, const struct sim_item *item, struct eve
     }
 }
 
-bool sim_procs_fail_one(struct sim_procs *p, bool sick, kith_time now_us)
+bool sim_procs_fail_one(struct sim_procs *p, bool unhealthy, kith_time now_us)
 {
     size_t alive = sim_procs_running(p);
     if (alive == 0)
@@ -406,16 +408,16 @@ bool sim_procs_fail_one(struct sim_procs *p, bool sick, kith_time now_us)
     TREE_FOREACH (proc, proc_tree, &p->tree) {
         if (!proc->alive || pick-- > 0)
             continue;
-        if (sick) {
+        if (unhealthy) {
             kith_time until_us = now_us + rng_between(p->rng, 2 * KITH_SEC, 10 * KITH_SEC);
 
-            proc->sick_from_us = now_us;
+            proc->unhealthy_from_us = now_us;
             /* Never shortens it, so PROCS_NEVER_HEALTHY stays unhealthy. */
-            if (until_us > proc->sick_until_us)
-                proc->sick_until_us = until_us;
+            if (until_us > proc->unhealthy_until_us)
+                proc->unhealthy_until_us = until_us;
         } else {
             p->counts->n[FAULT_EXIT]++;
-            end_at(p, proc, now_us + 1, rng_below(p->rng, 3));
+            schedule_exit(p, proc, now_us + 1, rng_below(p->rng, 3));
         }
         return true;
     }
@@ -442,7 +444,7 @@ void sim_procs_found(struct sim_procs *p, struct event_start *ret, struct arena 
     uint32_t n = 0;
     struct proc *proc;
     TREE_FOREACH (proc, proc_tree, &p->tree) {
-        if (proc->alive && !proc->ending)
+        if (proc->alive && !proc->exiting)
             proc->ended_us = 0;
         found[n++] = (struct found_instance){.instance = proc->instance,
                                              .running = proc->alive,
@@ -450,7 +452,7 @@ void sim_procs_found(struct sim_procs *p, struct event_start *ret, struct arena 
                                              .exit_status = proc->exit_status,
                                              .lapsed = proc->lapsed,
                                              .started_ms = proc->started_ms,
-                                             .told = proc->alive && proc->ending,
+                                             .told = proc->alive && proc->exiting,
                                              .ports = proc->ports,
                                              .ports_n = proc->ports_n};
     }

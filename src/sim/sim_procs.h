@@ -13,7 +13,7 @@
 /* This program never passes its health checks. */
 #define PROCS_NEVER_HEALTHY "/usr/bin/bad"
 /* This program exits on its own after a random time. */
-#define PROCS_ENDS "/usr/bin/job"
+#define PROCS_EXITS "/usr/bin/job"
 
 struct sim_procs;
 
@@ -52,19 +52,19 @@ bool sim_procs_item(struct sim_procs *p, const struct sim_item *item, struct eve
 void sim_procs_name(struct buf *out, const struct effect_start *start);
 /* Returns the instance of a live process of this slot, or NULL. Uses the real exit time, even if the daemon learns
  * of it later. */
-const struct ulid *sim_procs_of(struct sim_procs *p, const char *name, kith_time now_us);
+const struct ulid *sim_procs_find_live(struct sim_procs *p, const char *name, kith_time now_us);
 
 /* Sets the time at which the process is stopped, whether or not its daemon is running. */
 void sim_procs_lease(struct sim_procs *p, const struct ulid *instance, kith_time until_us);
 /* Handles SIM_LEASE_EXPIRY. Returns true when the process is first signalled because its lease expired. */
-bool sim_procs_lapse(struct sim_procs *p, const struct sim_item *item);
+bool sim_procs_expire_lease(struct sim_procs *p, const struct sim_item *item);
 /* Returns whether the process's lease expires by `by_us`. */
-bool sim_procs_lapses(struct sim_procs *p, const struct ulid *instance, kith_time by_us);
+bool sim_procs_lease_expires(struct sim_procs *p, const struct ulid *instance, kith_time by_us);
 
 /* Removes all processes, without leaving an exit status. */
 void sim_procs_power_off(struct sim_procs *p, kith_time now_us);
 /* Makes a random process exit or, with `unhealthy`, fail its checks for a while. Returns false if none runs. */
-bool sim_procs_fail_one(struct sim_procs *p, bool sick, kith_time now_us);
+bool sim_procs_fail_one(struct sim_procs *p, bool unhealthy, kith_time now_us);
 /* Simulates another program binding a port: the next claim fails once. */
 void sim_procs_take_port(struct sim_procs *p);
 size_t sim_procs_running(const struct sim_procs *p);

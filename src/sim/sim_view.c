@@ -49,9 +49,9 @@ static void add_once(struct ulid *list, size_t *n, const struct ulid *id)
 
 /* Returns whether the instance stays in use while its daemon is down: the daemon announced a restart, or a
  * coordinator found that the instance still responds. */
-static bool is_answering(const struct state *state, const struct members *members,
-                         const struct ulid *node, const struct ulid *instance,
-                         const struct instance_row *i)
+static bool is_responding(const struct state *state, const struct members *members,
+                          const struct ulid *node, const struct ulid *instance,
+                          const struct instance_row *i)
 {
     const struct member *m = members_get(members, node);
     struct arena mem = {0};
@@ -61,11 +61,11 @@ static bool is_answering(const struct state *state, const struct members *member
     memcpy(key, i->service.b, 16);
     memcpy(key + 16, i->slot.data, i->slot.len);
     const struct row *row = state_get(state, TABLE_ID_PLACEMENT, bytes_of(key, 16 + i->slot.len));
-    bool answers = m && row && placement_row_decode(&p, row->value, &mem, &err) == 0 &&
-                   ulid_equal(&p.instance, instance) &&
-                   (m->restarting || p.answers == m->incarnation);
+    bool responds = m && row && placement_row_decode(&p, row->value, &mem, &err) == 0 &&
+                    ulid_equal(&p.instance, instance) &&
+                    (m->restarting || p.answers == m->incarnation);
     arena_deinit(&mem);
-    return answers;
+    return responds;
 }
 
 size_t sim_view_healthy(const struct state *state, const struct members *members,
@@ -82,10 +82,10 @@ size_t sim_view_healthy(const struct state *state, const struct members *members
         struct ulid node = key_ulid(row, 0);
         struct ulid id = key_ulid(row, 16);
         /* The peer has already validated the row. */
-        wire_decode_again(&i, &instance_row_struct, row->value, mem);
+        wire_decode_trusted(&i, &instance_row_struct, row->value, mem);
         if (i.state == INSTANCE_STATE_RUNNING &&
             (is_alive(members, &node) || ulid_equal(&node, self) ||
-             is_answering(state, members, &node, &id, &i)))
+             is_responding(state, members, &node, &id, &i)))
             add_once(*ret, &n, &i.service);
     }
     return n;
@@ -142,7 +142,8 @@ size_t sim_view_needs(const struct state *state, const struct ulid *node,
     return n;
 }
 
-static struct sim_view_service *find(struct sim_view_service *list, size_t n, const struct ulid *id)
+static struct sim_view_service *find_service(struct sim_view_service *list, size_t n,
+                                             const struct ulid *id)
 {
     for (size_t i = 0; i < n; i++) {
         if (ulid_equal(&list[i].id, id))
@@ -163,7 +164,7 @@ static void mark_can_run(const struct state *state, struct sim_view_service *lis
             size_t count = needs_of(state, &list[i].id, &specs[i], needs, 64, &missing);
             bool can = list[i].desired == DESIRED_RUNNING && list[i].count > 0 && !missing;
             for (size_t k = 0; can && k < count; k++) {
-                const struct sim_view_service *need = find(list, n, &needs[k]);
+                const struct sim_view_service *need = find_service(list, n, &needs[k]);
                 can = need && need->can_run;
             }
             more = more || (can && !list[i].can_run);
@@ -172,8 +173,8 @@ static void mark_can_run(const struct state *state, struct sim_view_service *lis
     }
 }
 
-static uint32_t wanted(const struct state *state, const struct members *members,
-                       const struct ulid *service)
+static uint32_t desired_count(const struct state *state, const struct members *members,
+                              const struct ulid *service)
 {
     struct arena mem = {0};
     struct wire_error err;
@@ -210,7 +211,7 @@ size_t sim_view_services(const struct state *state, const struct members *member
         list[n] = (struct sim_view_service){.id = id,
                                             .name = arena_bytes(mem, s.name),
                                             .desired = s.desired,
-                                            .count = wanted(state, members, &id)};
+                                            .count = desired_count(state, members, &id)};
         count_instances(state, members, &list[n]);
         specs[n++] = s.spec;
     }
@@ -236,8 +237,8 @@ static bool uses_endpoints(const struct state *state, const struct instance_row 
 }
 
 /* Returns whether the instance's slot is being moved to another host. */
-static bool moves_away(const struct state *state, const struct ulid *node,
-                       const struct instance_row *i)
+static bool is_moving_away(const struct state *state, const struct ulid *node,
+                           const struct instance_row *i)
 {
     struct placement_row placement;
     struct buf key = {0};
@@ -269,8 +270,8 @@ static bool is_bad(const struct state *state, const struct ulid *service, const 
 }
 
 /* Returns whether the desired state has changed in a way that justifies stopping the instance. */
-static bool is_concerned(const struct state *state, const struct ulid *node,
-                         const struct instance_row *i, const struct service_row *s)
+static bool is_stop_expected(const struct state *state, const struct ulid *node,
+                             const struct instance_row *i, const struct service_row *s)
 {
     const struct row *row = state_get(state, TABLE_ID_NAME, s->name);
     struct arena mem = {0};
@@ -286,7 +287,7 @@ static bool is_concerned(const struct state *state, const struct ulid *node,
     arena_deinit(&mem);
     /* The service is being removed: its specification's deletion has already arrived. */
     bool removed = spec_of(state, &i->service, &s->spec) == NULL;
-    return alias || left || values || removed || i->given_up || moves_away(state, node, i) ||
+    return alias || left || values || removed || i->given_up || is_moving_away(state, node, i) ||
            s->desired != DESIRED_RUNNING || !ulid_equal(&i->spec, &s->spec) ||
            is_bad(state, &i->service, &s->spec) || i->restart_stamp != s->restart_stamp ||
            state_get(state, TABLE_ID_CLUSTER, bytes_str("halt")) != NULL;
@@ -294,7 +295,8 @@ static bool is_concerned(const struct state *state, const struct ulid *node,
 
 static void list_others(const struct state *state, const struct members *members,
                         const struct ulid *self, const struct ulid *instance,
-                        const struct instance_row *of, struct sim_view_end *ret, struct arena *mem)
+                        const struct instance_row *own, struct sim_view_stop *ret,
+                        struct arena *mem)
 {
     const struct bytes all = {0};
     const struct row *row;
@@ -304,46 +306,47 @@ static void list_others(const struct state *state, const struct members *members
         max++;
     ret->others = arena_array(mem, max + 1, sizeof(*ret->others));
     for (row = state_first(state, TABLE_ID_INSTANCE, all); row; row = state_next(state, row, all)) {
-        struct sim_view_peer *o = &ret->others[ret->others_n];
+        struct sim_view_sibling *o = &ret->others[ret->others_n];
         struct instance_row i;
-        *o = (struct sim_view_peer){.node = key_ulid(row, 0), .instance = key_ulid(row, 16)};
+        *o = (struct sim_view_sibling){.node = key_ulid(row, 0), .instance = key_ulid(row, 16)};
         if (instance_row_decode(&i, row->value, mem, &err) != 0 ||
-            !ulid_equal(&i.service, &of->service) || ulid_equal(&o->instance, instance))
+            !ulid_equal(&i.service, &own->service) || ulid_equal(&o->instance, instance))
             continue;
         o->started_ms = i.started_ms;
         o->restarted = i.restarts > 0;
-        o->same_slot = bytes_equal(i.slot, of->slot);
+        o->same_slot = bytes_equal(i.slot, own->slot);
         o->healthy = i.state == INSTANCE_STATE_RUNNING && !i.yields &&
                      (is_alive(members, &o->node) || ulid_equal(&o->node, self) ||
-                      is_answering(state, members, &o->node, &o->instance, &i));
+                      is_responding(state, members, &o->node, &o->instance, &i));
         ret->others_n++;
     }
 }
 
-bool sim_view_end(const struct state *state, const struct members *members, const struct ulid *node,
-                  const struct ulid *instance, struct sim_view_end *ret, struct arena *mem)
+bool sim_view_describe_stop(const struct state *state, const struct members *members,
+                            const struct ulid *node, const struct ulid *instance,
+                            struct sim_view_stop *ret, struct arena *mem)
 {
     struct ulid key[2] = {*node, *instance};
     const struct row *row = state_get(state, TABLE_ID_INSTANCE, bytes_of(key, sizeof(key)));
     struct wire_error err;
     struct instance_row i;
     struct service_row s;
-    *ret = (struct sim_view_end){0};
+    *ret = (struct sim_view_stop){0};
     if (!row || instance_row_decode(&i, row->value, mem, &err) != 0)
         return false;
     row = state_get(state, TABLE_ID_SERVICE, ulid_bytes(&i.service));
-    ret->concerned = !row || service_row_decode(&s, row->value, mem, &err) != 0 ||
-                     is_concerned(state, node, &i, &s);
+    ret->expected = !row || service_row_decode(&s, row->value, mem, &err) != 0 ||
+                    is_stop_expected(state, node, &i, &s);
     if (row)
         snprintf(ret->service, sizeof(ret->service), BYTES_FMT, BYTES_ARG(s.name));
-    ret->count = wanted(state, members, &i.service);
+    ret->count = desired_count(state, members, &i.service);
     /* An instance that is already draining keeps this reason when its service is stopped. */
-    ret->changes = bytes_equal_str(i.reason, "restarts with a new specification") &&
-                   (!row || s.desired == DESIRED_RUNNING);
-    ret->before = row && s.served ? s.served - 1 : 0;
+    ret->for_update = bytes_equal_str(i.reason, "restarts with a new specification") &&
+                      (!row || s.desired == DESIRED_RUNNING);
+    ret->healthy_before = row && s.served ? s.served - 1 : 0;
     ret->slot = i.slot.len == 4 ? i.slot.data[3] : 0; /* simulated services are small */
     ret->started_ms = i.started_ms;
-    ret->concerned = ret->concerned || i.slot.len != 4 || ret->slot >= ret->count;
+    ret->expected = ret->expected || i.slot.len != 4 || ret->slot >= ret->count;
     list_others(state, members, node, instance, &i, ret, mem);
     return true;
 }

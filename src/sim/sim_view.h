@@ -35,7 +35,7 @@ size_t sim_view_needs(const struct state *state, const struct ulid *node,
 bool sim_view_forgotten(const struct state *state, struct bytes key, uint64_t incarnation);
 
 /* Another instance of the same service. */
-struct sim_view_peer {
+struct sim_view_sibling {
     struct ulid node, instance;
     int64_t started_ms;
     bool same_slot, restarted;
@@ -43,21 +43,22 @@ struct sim_view_peer {
 };
 
 /* An instance that is about to be stopped. */
-struct sim_view_end {
+struct sim_view_stop {
     char service[65];
     uint32_t slot, count;
     int64_t started_ms;
     /* The stop has a legitimate cause: its service was changed, stopped or removed, a variable that it started with
      * has changed, its slot is beyond the count or is moving, or its host is leaving. */
-    bool concerned;
-    bool changes;                 /* it stops for a new version */
-    uint32_t before;              /* healthy instances before that update; 0 if unknown */
-    struct sim_view_peer *others; /* in mem */
+    bool expected;
+    bool for_update;                 /* it stops for a new version */
+    uint32_t healthy_before;         /* healthy instances before that update; 0 if unknown */
+    struct sim_view_sibling *others; /* in mem */
     size_t others_n;
 };
 
 /* Describes an instance that is about to be stopped. Returns false if it has no row. */
-bool sim_view_end(const struct state *state, const struct members *members, const struct ulid *node,
-                  const struct ulid *instance, struct sim_view_end *ret, struct arena *mem);
+bool sim_view_describe_stop(const struct state *state, const struct members *members,
+                            const struct ulid *node, const struct ulid *instance,
+                            struct sim_view_stop *ret, struct arena *mem);
 
 #endif

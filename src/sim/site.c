@@ -22,7 +22,7 @@ struct site {
     uint32_t index;
     char name[16];
     char host[24];
-    char uris[3 * NET_WAYS][48]; /* by transport, then role */
+    char uris[3 * NET_TRANSPORTS][48]; /* by transport, then role */
     struct ulid node;
     struct sign_pair sign;
     struct curve_pair curve;
@@ -46,7 +46,7 @@ struct site {
 
 /* The addresses and seeds of a start event. */
 struct start_lists {
-    struct member_addr addrs[3 * NET_WAYS];
+    struct member_addr addrs[3 * NET_TRANSPORTS];
     struct bytes seeds[3];
 };
 
@@ -65,37 +65,37 @@ void site_step_clock(struct site *s, kith_time by_us)
 }
 
 /* Converts a simulated duration to the duration on this host's drifting clock. */
-static kith_time counted(const struct site *s, kith_time us)
+static kith_time apply_drift(const struct site *s, kith_time us)
 {
     return us + us * s->drift_ppm / MILLION;
 }
 
 /* The inverse of apply_drift(), rounded up slightly. */
-static kith_time until_counted(const struct site *s, kith_time us)
+static kith_time remove_drift(const struct site *s, kith_time us)
 {
     return s->drift_ppm ? us - us * s->drift_ppm / (MILLION + s->drift_ppm) + 2 : us;
 }
 
 /* Convert between simulated time and the daemon's monotonic clock. */
-static kith_time site_now(const struct site *s, kith_time now_us)
+static kith_time to_monotonic(const struct site *s, kith_time now_us)
 {
-    return counted(s, now_us) + s->mono_offset_us;
+    return apply_drift(s, now_us) + s->mono_offset_us;
 }
 
-static kith_time site_when(const struct site *s, kith_time at_us)
+static kith_time from_monotonic(const struct site *s, kith_time at_us)
 {
-    return until_counted(s, at_us - s->mono_offset_us);
+    return remove_drift(s, at_us - s->mono_offset_us);
 }
 
 /* The same for the host's boot-time clock. It starts at one second, because 0 means no time in an event. */
-static kith_time site_since_boot(const struct site *s, kith_time now_us)
+static kith_time to_boot_time(const struct site *s, kith_time now_us)
 {
-    return counted(s, now_us - s->booted_us) + KITH_SEC;
+    return apply_drift(s, now_us - s->booted_us) + KITH_SEC;
 }
 
-static kith_time site_when_since_boot(const struct site *s, kith_time boot_us)
+static kith_time from_boot_time(const struct site *s, kith_time boot_us)
 {
-    return s->booted_us + until_counted(s, boot_us - KITH_SEC);
+    return s->booted_us + remove_drift(s, boot_us - KITH_SEC);
 }
 
 /* ---- daemon start ---- */
@@ -130,7 +130,7 @@ static void site_make_start(struct site *s, struct event *ret, struct start_list
     static const enum addr_role roles[] = {ADDR_ROLE_PROBE, ADDR_ROLE_PUB, ADDR_ROLE_BULK};
     struct site_world *w = s->w;
     uint32_t seeds_n = 0;
-    for (size_t i = 0; i < 3 * (size_t)w->ways; i++)
+    for (size_t i = 0; i < 3 * (size_t)w->transports; i++)
         lists->addrs[i] = (struct member_addr){.role = roles[i % 3], .uri = bytes_str(s->uris[i])};
     for (uint32_t i = 0; i < w->sites_n && i < 3; i++)
         lists->seeds[seeds_n++] = bytes_str(w->sites[i]->uris[0]);
@@ -141,7 +141,7 @@ static void site_make_start(struct site *s, struct event *ret, struct start_list
         .name = bytes_str(s->name),
         .host = bytes_str(s->host),
         .addrs = lists->addrs,
-        .addrs_n = 3 * w->ways,
+        .addrs_n = 3 * w->transports,
         .seeds = lists->seeds,
         .seeds_n = seeds_n,
         .capacity = {.cpu_millis = 64000, .memory_bytes = 64ull << 30, .disk_bytes = 1ull << 40},
@@ -174,7 +174,7 @@ static void site_load_base(struct site *s, struct event_start *ret, struct arena
     ret->records = records;
 }
 
-void site_foresee(struct site *s, struct buf *ret_key, struct buf *ret_value)
+void site_initial_member_row(struct site *s, struct buf *ret_key, struct buf *ret_value)
 {
     struct event event;
     struct start_lists lists;
@@ -208,12 +208,13 @@ static const char *site_addr(const struct site *s)
     return s->host;
 }
 
-bool reach_hosts(const struct site_world *w, uint32_t a, uint32_t b)
+bool site_can_reach(const struct site_world *w, uint32_t a, uint32_t b)
 {
     const struct net_host *x = net_host(w->net, a), *y = net_host(w->net, b);
 
     return x->power && y->power &&
-           (a == b || (!net_is_cut(w->net, a, b) && !x->deaf && !x->dumb && !y->deaf && !y->dumb));
+           (a == b || (!net_is_partitioned(w->net, a, b) && !x->rx_blocked && !x->tx_blocked &&
+                       !y->rx_blocked && !y->tx_blocked));
 }
 
 static uint32_t host_at(const struct site_world *w, struct bytes addr)
@@ -226,7 +227,7 @@ static uint32_t host_at(const struct site_world *w, struct bytes addr)
 }
 
 /* Simulates a TCP probe of a port on another host. EVENT_CHECKED follows after a round trip, or at the timeout. */
-static void reach_port(struct site_world *w, uint32_t from, const struct effect_check *check,
+static void probe_port(struct site_world *w, uint32_t from, const struct effect_check *check,
                        uint32_t run, kith_time now_us)
 {
     static const struct ulid no_instance;
@@ -239,12 +240,12 @@ static void reach_port(struct site_world *w, uint32_t from, const struct effect_
                             .b = PROCS_SILENT,
                             .data = ulid_bytes(&no_instance)};
 
-    if (to < w->sites_n && reach_hosts(w, from, to)) {
+    if (to < w->sites_n && site_can_reach(w, from, to)) {
         bool listens = check->port == PORT_CLIENT
                            ? net_host(w->net, to)->listens
                            : sim_procs_listens(site_procs(w->sites[to]), check->port, now_us);
 
-        item.at_us = now_us + 2 * net_one_way(w->net, from, to);
+        item.at_us = now_us + 2 * net_one_way_us(w->net, from, to);
         item.b = listens ? PROCS_GOOD : PROCS_REFUSED;
     }
     sim_queue_add(w->queue, &item);
@@ -253,7 +254,7 @@ static void reach_port(struct site_world *w, uint32_t from, const struct effect_
 /* ---- lifecycle, events and effects ---- */
 
 /* Gives a new host its identity, disk, process table, clocks and join token. */
-static void furnish(struct site *s)
+static void provision_host(struct site *s)
 {
     struct site_world *w = s->w;
     struct key32 seed;
@@ -277,7 +278,7 @@ void site_replace(struct site *s, kith_time now_us)
     disk_free(s->disk);
     sim_procs_free(s->procs);
     check_dropped(w->check, s->index, now_us, /* gone= */ true);
-    furnish(s);
+    provision_host(s);
     check_host(w->check, s->index, &s->node);
     measure_host(w->measure, s->index, &s->node);
 }
@@ -290,18 +291,18 @@ void site_set_founder(struct site *s, bool founder)
 struct site *site_new(struct site_world *w, uint32_t index)
 {
     static const char ports[] = {'4', '5', '8'};
-    static const char *const schemes[NET_WAYS] = {"tcp", "ws", "ipc"};
+    static const char *const schemes[NET_TRANSPORTS] = {"tcp", "ws", "ipc"};
     struct site *s = mem_alloc(sizeof(*s));
     s->w = w;
     s->index = index;
     s->founder = index == 0 || w->all_founders;
     snprintf(s->name, sizeof(s->name), "h%u", index + 1);
     snprintf(s->host, sizeof(s->host), "10.0.%u.%u", index / 250, index % 250 + 1);
-    for (size_t i = 0; i < 3 * (size_t)w->ways; i++)
+    for (size_t i = 0; i < 3 * (size_t)w->transports; i++)
         snprintf(s->uris[i], sizeof(s->uris[i]), "%s://%s:548%c", schemes[i / 3], s->host,
                  ports[i % 3]);
-    net_name(w->net, index, bytes_str(s->host));
-    furnish(s);
+    net_set_address(w->net, index, bytes_str(s->host));
+    provision_host(s);
     check_host(w->check, index, &s->node);
     measure_host(w->measure, index, &s->node);
     return s;
@@ -317,12 +318,12 @@ void site_free(struct site *s)
     mem_free(s);
 }
 
-bool site_runs(const struct site *s)
+bool site_is_running(const struct site *s)
 {
     return s->peer != NULL;
 }
 
-bool site_works(const struct site *s)
+bool site_is_working(const struct site *s)
 {
     return s->peer && !s->paused;
 }
@@ -361,13 +362,13 @@ const struct ulid *site_node(const struct site *s)
 void site_repair(struct site *s)
 {
     s->wall_offset_us = rng_between(s->w->rng, -300 * KITH_MS, 300 * KITH_MS);
-    disk_set(s->disk, false, false);
+    disk_set_faults(s->disk, false, false);
 }
 
 void site_pause(struct site *s, bool on, kith_time now_us, kith_time until_us)
 {
     if (on != s->paused)
-        measure_pauses(s->w->measure, s->index, on, now_us);
+        measure_set_paused(s->w->measure, s->index, on, now_us);
     s->paused = on;
     s->paused_until_us = until_us;
     net_host(s->w->net, s->index)->paused = on;
@@ -416,7 +417,7 @@ static void execute_ring(struct site *s, kith_time now_us)
     net_changed(s->w->net, now_us);
 }
 
-static void end_daemon(struct site *s, kith_time now_us)
+static void stop_daemon(struct site *s, kith_time now_us)
 {
     check_crash(s->w->check, s->index, disk_crash(s->disk, false));
     net_host(s->w->net, s->index)->listens = false;
@@ -424,13 +425,13 @@ static void end_daemon(struct site *s, kith_time now_us)
     peer_free(s->peer);
     s->peer = NULL;
     s->run++;
-    measure_runs(s->w->measure, s->index, false, now_us);
+    measure_set_running(s->w->measure, s->index, false, now_us);
 }
 
 static void execute_reply(struct site *s, const struct effect_reply *reply, kith_time now_us)
 {
     if (reply->route & SITE_OPERATOR)
-        s->w->on_reply(s->w->replied, s->index, reply->route, reply->frame, now_us);
+        s->w->on_reply(s->w->reply_arg, s->index, reply->route, reply->frame, now_us);
     else
         net_reply(s->w->net, s->index, reply->route, reply->frame, now_us);
 }
@@ -448,17 +449,17 @@ static void execute_log_read(struct site *s, const struct effect_read_log *read,
 static void execute_start(struct site *s, const struct effect_start *e, kith_time now_us)
 {
     struct event_started data = {0};
-    const char *wrong = sim_data_dirs_start(s->w->folders, s->index, e, &data);
-    if (wrong)
-        check_violation(s->w->check, s->index, now_us, "%s: " BYTES_FMT "/" BYTES_FMT, wrong,
+    const char *violation = sim_data_dirs_start(s->w->data_dirs, s->index, e, &data);
+    if (violation)
+        check_violation(s->w->check, s->index, now_us, "%s: " BYTES_FMT "/" BYTES_FMT, violation,
                         BYTES_ARG(e->service), BYTES_ARG(e->slot));
-    wrong = sim_procs_start(s->procs, e, &data, s->run, now_us, site_wall(s, now_us));
-    if (wrong)
-        check_violation(s->w->check, s->index, now_us, "%s", wrong);
+    violation = sim_procs_start(s->procs, e, &data, s->run, now_us, site_wall(s, now_us));
+    if (violation)
+        check_violation(s->w->check, s->index, now_us, "%s", violation);
     sim_jobs_start(s->w, s->index, e, now_us);
     sim_leases_start(s->w, s->index, e, now_us);
     if (e->lease_us)
-        sim_procs_lease(s->procs, &e->instance, site_when_since_boot(s, e->lease_us));
+        sim_procs_lease(s->procs, &e->instance, from_boot_time(s, e->lease_us));
 }
 
 static void execute_move(struct site *s, const struct effect_move_data *e, kith_time now_us)
@@ -466,23 +467,24 @@ static void execute_move(struct site *s, const struct effect_move_data *e, kith_
     uint32_t from = 0;
     /* A pass first removes an earlier copy from the slot's directory, as lineage_reuse() does. */
     if (e->pass != DATA_PASS_PROBE && e->pass != DATA_PASS_GIVE_UP)
-        sim_data_dirs_remove(s->w->folders, s->index, e);
+        sim_data_dirs_remove(s->w->data_dirs, s->index, e);
     if (e->pass == DATA_PASS_REMOVE)
         return;
     const struct ulid *source = e->pass == DATA_PASS_PROBE ? &s->node : &e->from;
 
     while (from < s->w->sites_n && !ulid_equal(&s->w->sites[from]->node, source))
         from++;
-    moves_begin(s->w->queue, e, from < s->w->sites_n ? from : NET_NOBODY, s->index, s->run, now_us);
+    moves_begin(s->w->queue, e, from < s->w->sites_n ? from : NET_NO_HOST, s->index, s->run,
+                now_us);
 }
 
-static void answer_now(struct site *s, enum sim_kind kind, kith_time now_us)
+static void respond_now(struct site *s, enum sim_kind kind, kith_time now_us)
 {
     struct sim_item item = {.at_us = now_us, .kind = kind, .host = s->index, .run = s->run};
     sim_queue_add(s->w->queue, &item);
 }
 
-static void start_again(struct site *s, kith_time now_us)
+static void schedule_restart(struct site *s, kith_time now_us)
 {
     struct sim_item item = {.at_us = now_us + KITH_SEC, .kind = SIM_BOOT, .host = s->index};
     sim_queue_add(s->w->queue, &item);
@@ -490,16 +492,16 @@ static void start_again(struct site *s, kith_time now_us)
 
 static bool exit_daemon(struct site *s, bool again, kith_time now_us)
 {
-    end_daemon(s, now_us);
+    stop_daemon(s, now_us);
     if (again)
-        start_again(s, now_us);
+        schedule_restart(s, now_us);
     return true;
 }
 
 static void execute_check(struct site *s, const struct effect_check *e, kith_time now_us)
 {
     if (ulid_is_zero(&e->instance))
-        reach_port(s->w, s->index, e, s->run, now_us);
+        probe_port(s->w, s->index, e, s->run, now_us);
     else
         sim_procs_check(s->procs, e, s->run, now_us);
 }
@@ -528,13 +530,13 @@ static void execute_on_process(struct site *s, const struct effect *e, kith_time
     else if (e->kind == EFFECT_SIGNAL)
         execute_signal(s, &e->signal, now_us);
     else if (e->kind == EFFECT_LEASE)
-        sim_procs_lease(s->procs, &e->lease.instance, site_when_since_boot(s, e->lease.until_us));
+        sim_procs_lease(s->procs, &e->lease.instance, from_boot_time(s, e->lease.until_us));
     else
         sim_procs_clean(s->procs, &e->clean);
 }
 
 /* Returns true if the daemon has exited. */
-static bool execute(struct site *s, const struct effect *e, kith_time now_us)
+static bool execute_effect(struct site *s, const struct effect *e, kith_time now_us)
 {
     switch (e->kind) {
     case EFFECT_SEND:
@@ -572,7 +574,7 @@ static bool execute(struct site *s, const struct effect *e, kith_time now_us)
     case EFFECT_READ_ZONE: /* simulated jobs use UTC */
     case EFFECT_BACKUP:
     case EFFECT_COUNT:
-        answer_now(s, e->kind == EFFECT_BACKUP ? SIM_BACKED_UP : SIM_COUNTED, now_us);
+        respond_now(s, e->kind == EFFECT_BACKUP ? SIM_BACKED_UP : SIM_COUNTED, now_us);
         break;
     case EFFECT_EXIT:
         return exit_daemon(s, e->again, now_us);
@@ -580,7 +582,7 @@ static bool execute(struct site *s, const struct effect *e, kith_time now_us)
         s->w->counts->n[FAULT_REJOIN]++;
         break;
     case EFFECT_NOTIFY:
-        sim_alerts_told(s->w, s->index, s->run, &e->notify, now_us);
+        sim_alerts_notify(s->w, s->index, s->run, &e->notify, now_us);
         break;
     case EFFECT_REMEDIATE: /* no hooks or logs */
     case EFFECT_ADMIT:     /* the virtual PUB socket admits every peer */
@@ -613,12 +615,12 @@ static bool execute(struct site *s, const struct effect *e, kith_time now_us)
     return false;
 }
 
-static void wake_later(struct site *s, kith_time now_us)
+static void schedule_wake(struct site *s, kith_time now_us)
 {
     kith_time at = peer_deadline(s->peer);
     if (at == KITH_NEVER)
         return;
-    at = site_when(s, at);
+    at = from_monotonic(s, at);
     if (at <= now_us)
         at = now_us + 1;
     if (s->wake_us > now_us && s->wake_us <= at)
@@ -628,11 +630,11 @@ static void wake_later(struct site *s, kith_time now_us)
     sim_queue_add(s->w->queue, &item);
 }
 
-bool site_wakes(struct site *s, kith_time now_us)
+bool site_wake_is_due(struct site *s, kith_time now_us)
 {
-    if (!s->peer || peer_deadline(s->peer) <= site_now(s, now_us))
+    if (!s->peer || peer_deadline(s->peer) <= to_monotonic(s, now_us))
         return true;
-    wake_later(s, now_us);
+    schedule_wake(s, now_us);
     return false;
 }
 
@@ -651,7 +653,7 @@ static void trace_step(struct site *s, const struct event *event, kith_time now_
 }
 
 /* Samples the host about once a second. Like kithd, it does so only when the daemon is awake anyway. */
-static void sample(struct site *s, kith_time now_us)
+static void sample_host(struct site *s, kith_time now_us)
 {
     struct event event = {.kind = EVENT_SAMPLE};
     uint32_t busy = (uint32_t)(now_us / KITH_SEC) * 7 + s->index * 13;
@@ -663,18 +665,18 @@ static void sample(struct site *s, kith_time now_us)
         site_event(s, &event, now_us);
     if (s->peer)
         measure_loads(s->w->measure, s->index, peer_loads(s->peer), peer_state(s->peer), now_us,
-                      site_now(s, now_us));
+                      to_monotonic(s, now_us));
 }
 
 void site_event(struct site *s, struct event *event, kith_time now_us)
 {
     struct site_world *w = s->w;
     if (s->peer && event->kind == EVENT_TIME && now_us - s->sampled_us >= KITH_SEC)
-        sample(s, now_us);
+        sample_host(s, now_us);
     if (!s->peer)
         return;
-    event->now_us = site_now(s, now_us);
-    event->boot_us = site_since_boot(s, now_us);
+    event->now_us = to_monotonic(s, now_us);
+    event->boot_us = to_boot_time(s, now_us);
     event->wall_us = site_wall(s, now_us);
     effects_reset(&w->effects);
     trace_step(s, event, now_us);
@@ -689,10 +691,10 @@ void site_event(struct site *s, struct event *event, kith_time now_us)
     measure_step(w->measure, s->index, &w->effects, peer_members(s->peer), now_us);
     for (size_t i = 0; i < w->effects.count; i++) {
         trace_effect(w, &w->effects.items[i]);
-        if (execute(s, &w->effects.items[i], now_us))
+        if (execute_effect(s, &w->effects.items[i], now_us))
             return;
     }
-    wake_later(s, now_us);
+    schedule_wake(s, now_us);
 }
 
 void site_frame(struct site *s, const struct net_arrival *a, struct bytes frame, kith_time now_us)
@@ -701,7 +703,7 @@ void site_frame(struct site *s, const struct net_arrival *a, struct bytes frame,
     struct event event = {.kind = EVENT_FRAME};
     event.frame = (struct event_frame){
         .socket = sockets[a->role], .route = a->route, .from = a->uri, .frame = frame};
-    if (!a->answer) {
+    if (!a->is_reply) {
         event.frame.key = s->w->sites[a->sender]->curve.public_key;
         event.frame.from = bytes_str(s->w->sites[a->sender]->host);
     }
@@ -747,7 +749,7 @@ void site_boot(struct site *s, kith_time now_us)
         execute_ring(s, now_us);
     }
     sim_procs_found(s->procs, &event.start, &w->mem);
-    measure_runs(w->measure, s->index, true, now_us);
+    measure_set_running(w->measure, s->index, true, now_us);
     site_event(s, &event, now_us);
     measure_view(w->measure, s->index, peer_members(s->peer), now_us);
 }
@@ -759,7 +761,7 @@ void site_kill(struct site *s, bool power, kith_time now_us)
         peer_free(s->peer);
         s->peer = NULL;
         s->run++;
-        measure_runs(s->w->measure, s->index, false, now_us);
+        measure_set_running(s->w->measure, s->index, false, now_us);
     }
     check_crash(s->w->check, s->index, disk_crash(s->disk, power));
     h->listens = false;

@@ -32,10 +32,10 @@ struct site_world {
     struct net *net;
     struct check *check;
     struct measure *measure;
-    struct sim_folders *folders;
+    struct sim_data_dirs *data_dirs;
     struct contents *contents; /* stores each record once, however many hosts hold it */
     struct disk_pool *disks;   /* the same for their disks */
-    uint32_t ways;             /* how many each host listens on, in the order tcp, ws, ipc */
+    uint32_t transports;       /* how many each host listens on, in the order tcp, ws, ipc */
     bool warm;                 /* no keys, and every host starts with all member rows */
     const struct disk_base *base;
     struct sim_alerts *alerts;
@@ -61,8 +61,8 @@ struct site_world {
     struct effects effects;
     /* on_reply() gets the replies whose route has the SITE_OPERATOR bit. */
     void *operator; /* a struct sim_load */
-    void *replied;
-    void (*on_reply)(void *replied, uint32_t host, uint64_t route, struct bytes frame,
+    void *reply_arg;
+    void (*on_reply)(void *reply_arg, uint32_t host, uint64_t route, struct bytes frame,
                      kith_time now_us);
 };
 
@@ -73,7 +73,7 @@ void site_free(struct site *s);
 
 /* For a warm start: appends the storage key and the record of the member row that this host will write at its first
  * start. */
-void site_foresee(struct site *s, struct buf *ret_key, struct buf *ret_value);
+void site_initial_member_row(struct site *s, struct buf *ret_key, struct buf *ret_value);
 void site_boot(struct site *s, kith_time now_us); /* starts the daemon */
 /* Kills the daemon or, with `power`, the whole host. */
 void site_kill(struct site *s, bool power, kith_time now_us);
@@ -86,8 +86,8 @@ void site_pause(struct site *s, bool on, kith_time now_us, kith_time until_us);
 void site_step_clock(struct site *s, kith_time by_us);
 void site_repair(struct site *s); /* clears clock and disk faults */
 
-bool site_runs(const struct site *s);
-bool site_works(const struct site *s); /* running and not paused */
+bool site_is_running(const struct site *s);
+bool site_is_working(const struct site *s); /* running and not paused */
 bool site_paused(const struct site *s, kith_time *ret_until_us);
 uint32_t site_run(const struct site *s);
 kith_time site_wall(const struct site *s, kith_time now_us);
@@ -97,7 +97,7 @@ const struct peer *site_peer(const struct site *s); /* NULL: no daemon */
 const struct ulid *site_node(const struct site *s);
 
 /* Handles SIM_WAKE. Returns false, and reschedules, if the daemon's deadline has not arrived. */
-bool site_wakes(struct site *s, kith_time now_us);
+bool site_wake_is_due(struct site *s, kith_time now_us);
 
 /* Fills in the event's times, hands it to the daemon, and executes the resulting effects. */
 void site_event(struct site *s, struct event *event, kith_time now_us);
@@ -106,6 +106,6 @@ void site_frame(struct site *s, const struct net_arrival *a, struct bytes frame,
 void site_request(struct site *s, uint64_t route, struct bytes frame, kith_time now_us);
 
 /* Returns whether both hosts have power, and no partition blocks frames between them in either direction. */
-bool reach_hosts(const struct site_world *w, uint32_t a, uint32_t b);
+bool site_can_reach(const struct site_world *w, uint32_t a, uint32_t b);
 
 #endif

@@ -17,7 +17,7 @@
 /* A correct run takes far fewer steps. More indicates a message loop between hosts. */
 #define STEPS_PER_PEER_SECOND_MAX 20000
 #define FORGET_AFTER              (10 * KITH_SEC)
-#define LOOK_EVERY                (250 * KITH_MS)
+#define CONVERGE_POLL             (250 * KITH_MS)
 
 struct world {
     struct site_world common;
@@ -36,14 +36,14 @@ struct world {
     struct buf why;
 };
 
-static void at(struct world *w, enum sim_kind kind, uint32_t host, kith_time at_us)
+static void schedule_at(struct world *w, enum sim_kind kind, uint32_t host, kith_time at_us)
 {
     struct sim_item item = {.at_us = at_us, .kind = kind, .host = host};
     sim_queue_add(&w->queue, &item);
 }
 
 /* item.a is the 1-based index of a scenario entry. 0 means a random action. */
-static void at_number(struct world *w, enum sim_kind kind, uint64_t number, kith_time at_us)
+static void schedule_entry(struct world *w, enum sim_kind kind, uint64_t number, kith_time at_us)
 {
     struct sim_item item = {.at_us = at_us, .kind = kind, .a = number};
     sim_queue_add(&w->queue, &item);
@@ -53,9 +53,9 @@ static void schedule_load(struct world *w, const struct world_options *o)
 {
     if (o->applies_n == 0 && o->faults != PLAN_CHURN &&
         !(o->scenario && o->scenario->services == SCENARIO_OFF))
-        at(w, SIM_LOAD, 0, 3 * KITH_SEC);
+        schedule_at(w, SIM_LOAD, 0, 3 * KITH_SEC);
     for (size_t i = 0; i < o->applies_n; i++)
-        at_number(w, SIM_LOAD, i + 1, o->applies[i].at_us);
+        schedule_entry(w, SIM_LOAD, i + 1, o->applies[i].at_us);
 }
 
 /* The clients begin when all hosts have started. */
@@ -65,11 +65,11 @@ static void schedule_race(struct world *w, const struct world_options *o)
         return;
     w->race = race_new(&w->common, o->counters);
     for (uint32_t i = 0; i < o->peers; i++)
-        at(w, SIM_RACE, i, 3 * KITH_SEC + rng_between(&w->rng, 0, KITH_SEC));
+        schedule_at(w, SIM_RACE, i, 3 * KITH_SEC + rng_between(&w->rng, 0, KITH_SEC));
 }
 
-static void reply(void *operator, uint32_t host, uint64_t route, struct bytes frame,
-                  kith_time now_us)
+static void route_reply(void *operator, uint32_t host, uint64_t route, struct bytes frame,
+                        kith_time now_us)
 {
     struct world *w = operator;
     if (route & RACE_ROUTE)
@@ -83,19 +83,19 @@ static void reply(void *operator, uint32_t host, uint64_t route, struct bytes fr
 static void schedule_faults(struct world *w, const struct world_options *o)
 {
     if (!o->scenario && !o->calm)
-        at(w, SIM_FAULT, 0, 5 * KITH_SEC + plan_gap(w->plan));
+        schedule_at(w, SIM_FAULT, 0, 5 * KITH_SEC + plan_gap(w->plan));
     for (uint32_t i = 0; o->scenario && i < o->scenario->faults_n; i++)
-        at_number(w, SIM_FAULT, i + 1, o->scenario->faults[i].at_us);
+        schedule_entry(w, SIM_FAULT, i + 1, o->scenario->faults[i].at_us);
 }
 
-static int by_key(const void *a, const void *b)
+static int compare_keys(const void *a, const void *b)
 {
     return bytes_compare(((const struct disk_record *)a)->key,
                          ((const struct disk_record *)b)->key);
 }
 
 /* Builds the member rows of all hosts, with which every host of a warm world starts. */
-static void foresee(struct world *w)
+static void build_warm_base(struct world *w)
 {
     struct site_world *c = &w->common;
     struct buf key = {0}, value = {0};
@@ -103,12 +103,12 @@ static void foresee(struct world *w)
     for (uint32_t i = 0; i < c->sites_n; i++) {
         buf_reset(&key);
         buf_reset(&value);
-        site_foresee(c->sites[i], &key, &value);
+        site_initial_member_row(c->sites[i], &key, &value);
         w->base.records[w->base.count++] =
             (struct disk_record){.key = bytes_of(mem_copy(key.data, key.len), key.len),
                                  .value = bytes_of(mem_copy(value.data, value.len), value.len)};
     }
-    qsort(w->base.records, w->base.count, sizeof(*w->base.records), by_key);
+    qsort(w->base.records, w->base.count, sizeof(*w->base.records), compare_keys);
     c->base = &w->base;
     buf_deinit(&key);
     buf_deinit(&value);
@@ -132,7 +132,7 @@ static void make_sites(struct world *w, const struct world_options *o)
     const struct scenario *s = o->scenario;
     c->contents = contents_new();
     c->disks = disk_pool_new();
-    c->folders = sim_data_dirs_new();
+    c->data_dirs = sim_data_dirs_new();
     c->alerts = sim_alerts_new(o->peers);
     c->net = net_new(o->peers, o->map, &w->rng, &w->queue, &w->counts);
     /* check.h expects every acknowledged row to survive, but with churn hosts lose their data. */
@@ -140,17 +140,17 @@ static void make_sites(struct world *w, const struct world_options *o)
     c->measure = measure_new(o->peers, c->net, s ? s->measure_us : 0);
     net_measure(c->net, c->measure);
     c->warm = s && s->warm;
-    c->ways = s && s->ways > 0 ? s->ways : 1;
+    c->transports = s && s->transports > 0 ? s->transports : 1;
     c->sites_n = o->peers;
     c->sites = mem_alloc(o->peers * sizeof(struct site *));
     for (uint32_t i = 0; i < o->peers; i++) {
         c->sites[i] = site_new(c, i);
         net_host(c->net, i)->power = true;
-        at(w, SIM_BOOT, i, c->warm ? 0 : rng_between(&w->rng, 0, KITH_SEC));
+        schedule_at(w, SIM_BOOT, i, c->warm ? 0 : rng_between(&w->rng, 0, KITH_SEC));
     }
 }
 
-static void setup(struct world *w, const struct world_options *o)
+static void set_up_world(struct world *w, const struct world_options *o)
 {
     struct site_world *c = &w->common;
     struct sim_item mark = {.at_us = KITH_SEC, .kind = SIM_MARK, .a = SIM_MARK_START};
@@ -165,7 +165,7 @@ static void setup(struct world *w, const struct world_options *o)
         c->leases = sim_leases_new();
     make_sites(w, o);
     if (c->warm)
-        foresee(w);
+        build_warm_base(w);
     sim_queue_add(&w->queue, &mark); /* by then, all hosts of a cold start have booted */
     w->load = sim_load_new(c, o->faults == PLAN_ALL && !o->scenario && !o->race);
     if (o->jobs) {
@@ -173,18 +173,18 @@ static void setup(struct world *w, const struct world_options *o)
         sim_load_use(w->load, sim_jobs_specs(c->jobs, &w->rng), SIM_JOBS_N);
     }
     c->operator= w->load;
-    c->replied = w;
-    c->on_reply = reply;
+    c->reply_arg = w;
+    c->on_reply = route_reply;
     w->plan = plan_new(c, o->faults);
     if (o->faults == PLAN_CHURN)
         c->churn = churn_new(c, w->plan, o->moves);
-    at(w, SIM_HEAL, 0, o->until_us);
+    schedule_at(w, SIM_HEAL, 0, o->until_us);
     schedule_load(w, o);
     schedule_faults(w, o);
     schedule_race(w, o);
 }
 
-static void teardown(struct world *w)
+static void tear_down_world(struct world *w)
 {
     sim_load_free(w->load);
     race_free(w->race);
@@ -197,7 +197,7 @@ static void teardown(struct world *w)
     mem_free(w->common.sites);
     contents_free(w->common.contents);
     disk_pool_free(w->common.disks);
-    sim_data_dirs_free(w->common.folders);
+    sim_data_dirs_free(w->common.data_dirs);
     sim_alerts_free(w->common.alerts);
     for (size_t i = 0; i < w->base.count; i++) {
         mem_free((void *)(uintptr_t)w->base.records[i].key.data);
@@ -214,22 +214,22 @@ static void teardown(struct world *w)
     buf_deinit(&w->why);
 }
 
-static void fault(struct world *w, const struct sim_item *item)
+static void start_fault(struct world *w, const struct sim_item *item)
 {
     struct plan_fault f;
     if (w->healed)
         return;
     if (item->a > 0) {
-        script_play(&w->common, &w->options->scenario->faults[item->a - 1], item->at_us);
+        script_run_fault(&w->common, &w->options->scenario->faults[item->a - 1], item->at_us);
         return;
     }
-    plan_draw(w->plan, &f);
+    plan_pick_fault(w->plan, &f);
     if (!w->common.churn || !churn_begin(w->common.churn, &f, item->at_us))
         plan_begin(w->plan, &f, item->at_us);
-    at(w, SIM_FAULT, 0, item->at_us + plan_gap(w->plan));
+    schedule_at(w, SIM_FAULT, 0, item->at_us + plan_gap(w->plan));
 }
 
-static void load_now(struct world *w, const struct sim_item *item)
+static void run_operator(struct world *w, const struct sim_item *item)
 {
     kith_time now_us = item->at_us;
     if (w->healed)
@@ -241,13 +241,13 @@ static void load_now(struct world *w, const struct sim_item *item)
         sim_load_act(w->load, true, now_us);
         return;
     }
-    if ((w->options->faults == PLAN_CUTS || w->options->jobs) && sim_load_is_applied(w->load))
+    if ((w->options->faults == PLAN_PARTITIONS || w->options->jobs) && sim_load_is_applied(w->load))
         return;
     sim_load_act(w->load, false, now_us);
-    at(w, SIM_LOAD, 0, now_us + rng_between(&w->rng, 500 * KITH_MS, 6 * KITH_SEC));
+    schedule_at(w, SIM_LOAD, 0, now_us + rng_between(&w->rng, 500 * KITH_MS, 6 * KITH_SEC));
 }
 
-static void heal(struct world *w, kith_time now_us)
+static void heal_faults(struct world *w, kith_time now_us)
 {
     w->healed = true;
     w->healed_us = now_us;
@@ -263,18 +263,18 @@ static void heal(struct world *w, kith_time now_us)
     }
     w->common.pauses++;
     plan_heal(w->plan, now_us);
-    at(w, SIM_LOOK, 0, now_us + LOOK_EVERY);
+    schedule_at(w, SIM_CHECK_CONVERGED, 0, now_us + CONVERGE_POLL);
 }
 
-static void look(struct world *w, kith_time now_us)
+static void check_convergence(struct world *w, kith_time now_us)
 {
     buf_reset(&w->why);
     for (uint32_t i = 0; now_us - w->healed_us >= FORGET_AFTER && i < w->common.gone_n; i++)
         (void)sim_load_forget(w->load, &w->common.gone[i], now_us);
-    if ((!w->race || race_is_over(w->race, &w->why)) &&
-        (!w->common.churn || churn_is_over(w->common.churn, &w->why)) &&
-        sim_jobs_go_on(w->common.jobs, w->healed_us, &w->why) &&
-        converge_look(&w->common, &w->why)) {
+    if ((!w->race || race_has_recovered(w->race, &w->why)) &&
+        (!w->common.churn || churn_has_recovered(w->common.churn, &w->why)) &&
+        sim_jobs_ran_since(w->common.jobs, w->healed_us, &w->why) &&
+        converge_check(&w->common, &w->why)) {
         w->done = true;
         if (w->race)
             race_final(w->race, 0, now_us);
@@ -284,14 +284,14 @@ static void look(struct world *w, kith_time now_us)
             check_final(w->common.check, i, now_us, peer_state(site_peer(w->common.sites[i])));
         sim_alerts_final(&w->common, now_us);
     } else if (now_us - w->healed_us < WORLD_CONVERGE_LIMIT) {
-        at(w, SIM_LOOK, 0, now_us + LOOK_EVERY);
+        schedule_at(w, SIM_CHECK_CONVERGED, 0, now_us + CONVERGE_POLL);
     } else {
         w->done = true;
     }
 }
 
 /* Turns an item into an event for a daemon. Items of an earlier run are dropped. */
-static void for_site(struct world *w, const struct sim_item *item)
+static void dispatch_to_site(struct world *w, const struct sim_item *item)
 {
     struct site *s = w->common.sites[item->host];
     struct event event = {.kind = EVENT_TIME};
@@ -299,7 +299,7 @@ static void for_site(struct world *w, const struct sim_item *item)
         return;
     switch (item->kind) {
     case SIM_WAKE:
-        if (!site_wakes(s, item->at_us))
+        if (!site_wake_is_due(s, item->at_us))
             return;
         break;
     case SIM_DISK:
@@ -318,7 +318,7 @@ static void for_site(struct world *w, const struct sim_item *item)
         break;
     case SIM_MOVED:
         event.kind = EVENT_DATA_MOVED;
-        event.data_moved = moves_end(w->common.net, w->common.folders, w->common.rng, item);
+        event.data_moved = moves_end(w->common.net, w->common.data_dirs, w->common.rng, item);
         break;
     case SIM_NOTIFIED:
         event.kind = EVENT_NOTIFIED;
@@ -341,7 +341,7 @@ static void for_site(struct world *w, const struct sim_item *item)
     site_event(s, &event, item->at_us);
 }
 
-static void network(struct world *w, const struct sim_item *item)
+static void dispatch_network(struct world *w, const struct sim_item *item)
 {
     struct net_arrival arrival;
     if (net_item(w->common.net, item, &arrival))
@@ -349,12 +349,13 @@ static void network(struct world *w, const struct sim_item *item)
 }
 
 /* Requeues an item for a paused daemon until it resumes. Returns true if it did. */
-static bool put_off(struct world *w, const struct sim_item *item)
+static bool defer_if_paused(struct world *w, const struct sim_item *item)
 {
     kith_time until;
-    bool concerns = item->kind == SIM_DELIVER ||
-                    (item->kind >= SIM_LINK && item->kind <= SIM_COUNTED) || item->kind == SIM_WAKE;
-    if (!concerns || !site_paused(w->common.sites[item->host], &until) || until <= item->at_us)
+    bool for_daemon = item->kind == SIM_DELIVER ||
+                      (item->kind >= SIM_LINK && item->kind <= SIM_COUNTED) ||
+                      item->kind == SIM_WAKE;
+    if (!for_daemon || !site_paused(w->common.sites[item->host], &until) || until <= item->at_us)
         return false;
     struct sim_item again = *item;
     again.at_us = until;
@@ -362,23 +363,23 @@ static bool put_off(struct world *w, const struct sim_item *item)
     return true;
 }
 
-static void race_now(struct world *w, const struct sim_item *item)
+static void run_race_client(struct world *w, const struct sim_item *item)
 {
     kith_time next_us = race_act(w->race, item->host, item->at_us);
     if (next_us == KITH_NEVER && !w->healed)
         return;
-    at(w, SIM_RACE, item->host, next_us == KITH_NEVER ? item->at_us + KITH_SEC : next_us);
+    schedule_at(w, SIM_RACE, item->host, next_us == KITH_NEVER ? item->at_us + KITH_SEC : next_us);
 }
 
-static void lapse(struct world *w, const struct sim_item *item)
+static void expire_lease(struct world *w, const struct sim_item *item)
 {
     struct ulid instance;
     memcpy(&instance, item->data.data, sizeof(instance));
-    if (sim_procs_lapse(site_procs(w->common.sites[item->host]), item))
+    if (sim_procs_expire_lease(site_procs(w->common.sites[item->host]), item))
         sim_leases_lapsed(&w->common, item->host, &instance, item->at_us);
 }
 
-static void dispatch(struct world *w, const struct sim_item *item)
+static void dispatch_item(struct world *w, const struct sim_item *item)
 {
     struct site *s = w->common.sites[item->host];
     if (item->kind >= SIM_BOOT && item->kind <= SIM_FAULT_END)
@@ -388,14 +389,14 @@ static void dispatch(struct world *w, const struct sim_item *item)
     case SIM_CONNECT:
     case SIM_STALLED:
     case SIM_IDLE:
-        network(w, item);
+        dispatch_network(w, item);
         break;
-    case SIM_LAPSE:
-        lapse(w, item);
+    case SIM_LEASE_EXPIRY:
+        expire_lease(w, item);
         break;
     case SIM_BOOT:
         site_power(s, true);
-        if (!site_runs(s))
+        if (!site_is_running(s))
             site_boot(s, item->at_us);
         break;
     case SIM_RESUME:
@@ -412,35 +413,35 @@ static void dispatch(struct world *w, const struct sim_item *item)
                      item->at_us);
         break;
     case SIM_FAULT:
-        fault(w, item);
+        start_fault(w, item);
         break;
     case SIM_FAULT_END:
         if (!w->healed)
             plan_end(w->plan, item);
         break;
     case SIM_LOAD:
-        load_now(w, item);
+        run_operator(w, item);
         break;
     case SIM_RACE:
-        race_now(w, item);
+        run_race_client(w, item);
         break;
     case SIM_CHURN:
     case SIM_CLIENT:
         churn_item(w->common.churn, item);
         break;
     case SIM_HEAL:
-        heal(w, item->at_us);
+        heal_faults(w, item->at_us);
         break;
-    case SIM_LOOK:
-        look(w, item->at_us);
+    case SIM_CHECK_CONVERGED:
+        check_convergence(w, item->at_us);
         break;
     default:
-        for_site(w, item);
+        dispatch_to_site(w, item);
         break;
     }
 }
 
-static void report(struct world *w, kith_time now_us, struct world_result *ret)
+static void fill_result(struct world *w, kith_time now_us, struct world_result *ret)
 {
     const char *const *violations;
     size_t n = check_violations(w->common.check, &violations);
@@ -458,7 +459,7 @@ static void report(struct world *w, kith_time now_us, struct world_result *ret)
                                  .measured = w->measured};
     if (w->race)
         ret->race = race_counts(w->race);
-    ret->not_asked = w->options->scenario && w->options->scenario->converge == SCENARIO_OFF;
+    ret->converge_skipped = w->options->scenario && w->options->scenario->converge == SCENARIO_OFF;
     if (!ret->converged)
         ret->why = mem_str(w->why.len > 0 ? buf_cstr(&w->why)
                                           : "the hosts never come to rest: too many steps");
@@ -475,17 +476,17 @@ void world_run(const struct world_options *options, struct world_result *ret)
         rival_run(options, ret);
         return;
     }
-    setup(&w, options);
+    set_up_world(&w, options);
     uint64_t limit = (uint64_t)((options->until_us + WORLD_CONVERGE_LIMIT) / KITH_SEC) *
                      options->peers * STEPS_PER_PEER_SECOND_MAX;
     while (!w.done && w.common.steps < limit && sim_queue_pop(&w.queue, &item)) {
         now_us = item.at_us;
-        if (!put_off(&w, &item))
-            dispatch(&w, &item);
+        if (!defer_if_paused(&w, &item))
+            dispatch_item(&w, &item);
         mem_free((void *)(uintptr_t)item.data.data);
     }
-    report(&w, now_us, ret);
-    teardown(&w);
+    fill_result(&w, now_us, ret);
+    tear_down_world(&w);
 }
 
 void world_result_deinit(struct world_result *r)

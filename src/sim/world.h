@@ -59,7 +59,7 @@ struct world_options {
 
 struct world_result {
     bool converged;
-    bool not_asked;         /* the scenario has `converge: off` */
+    bool converge_skipped;  /* the scenario has `converge: off` */
     char *why;              /* the reason if not converged; owned */
     kith_time converged_us; /* time from healing to convergence */
     kith_time virtual_us;

@@ -1,6 +1,6 @@
 /*
- * What a check of rights costs, for test/bench/bench_access.py: lines `NAME VALUE`. 1,000 roles of ten rules and
- * 10,000 tokens of three roles. A check is all that a door does for a request: from the token's text to the verdict.
+ * Measures a permission check, from the token's text to the decision, with 1,000 roles of ten rules and 10,000 tokens
+ * of three roles. Prints `NAME VALUE` lines for test/bench/bench_access.py.
  */
 #include "core/auth/rolebook.h"
 #include "lib/base/rng.h"
@@ -13,7 +13,7 @@
 #define TOKENS 10000u
 #define CHECKS 1000000u
 
-static const struct bearer_place place = {.cluster = {{1}}};
+static const struct bearer_origin place = {.cluster = {{1}}};
 static struct bytes texts[TOKENS], keys[TOKENS];
 static struct rolebook book;
 static struct arena mem;
@@ -31,7 +31,7 @@ static struct bytes role_name(uint64_t number)
     return bytes_str(arena_printf(&mem, "team-%u", (unsigned)number));
 }
 
-static struct bytes folder(uint64_t role, uint64_t rule)
+static struct bytes dir(uint64_t role, uint64_t rule)
 {
     return bytes_str(arena_printf(&mem, "teams/%u/part-%u/", (unsigned)role, (unsigned)rule));
 }
@@ -44,9 +44,9 @@ static void add_role(unsigned number)
 
     for (unsigned i = 0; i < RULES; i++)
         rules[i] = (struct access_rule){i % 2 ? ACCESS_RIGHT_WRITE : ACCESS_RIGHT_DENY,
-                                        {OBJECT_KIND_KEY, folder(number, i), .prefix = true}};
+                                        {OBJECT_KIND_KEY, dir(number, i), .prefix = true}};
     role_row_encode(&value, &role);
-    rolebook_take(&book, TABLE_ID_ROLE, role.name, buf_bytes(&value));
+    rolebook_apply_row(&book, TABLE_ID_ROLE, role.name, buf_bytes(&value));
     buf_deinit(&value);
 }
 
@@ -62,11 +62,11 @@ static void add_token(unsigned number, struct rng *rng)
     struct key32 hash = bearer_hash(&secret);
 
     token_row_encode(&out, &(struct token_row){.roles = roles, .roles_n = 3});
-    rolebook_take(&book, TABLE_ID_TOKEN, bytes_of(hash.b, sizeof(hash.b)), buf_bytes(&out));
+    rolebook_apply_row(&book, TABLE_ID_TOKEN, bytes_of(hash.b, sizeof(hash.b)), buf_bytes(&out));
     buf_reset(&out);
     bearer_print(&out, &place, &secret);
     texts[number] = arena_bytes(&mem, buf_bytes(&out));
-    keys[number] = folder(last, rng_below(rng, RULES));
+    keys[number] = dir(last, rng_below(rng, RULES));
     buf_deinit(&out);
 }
 
@@ -77,9 +77,9 @@ static bool check(struct bytes token, struct bytes key)
     struct key32 hash;
 
     return !bearer_hash_text(&hash, token, &place.cluster) &&
-           !rolebook_holder(&book, &hash, 1, &who) &&
+           !rolebook_token_subject(&book, &hash, 1, &who) &&
            (authority_is_admin(&who) ||
-            may(&who, ACCESS_RIGHT_WRITE, authority_one(OBJECT_KIND_KEY, key), &why));
+            authority_allows(&who, ACCESS_RIGHT_WRITE, authority_one(OBJECT_KIND_KEY, key), &why));
 }
 
 int main(void)

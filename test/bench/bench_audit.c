@@ -1,6 +1,8 @@
 /*
- * bench-audit FOLDER LINES [CHANGED]: writes an audit log as a host does, and prints the heads that others would hold.
- * With CHANGED that line says something else, as when whoever has the host's key has written and signed the log anew.
+ * bench-audit DIR LINES [CHANGED]
+ *
+ * Writes an audit log as a host does, and prints the heads that other hosts would hold. Line number CHANGED gets
+ * different content, as if someone with the host's key had rewritten and re-signed the log.
  */
 #include "core/audit/audit_head.h"
 #include "daemon/store/audit_files.h"
@@ -31,7 +33,7 @@ static void write_change(struct buf *lines, struct audit_chain *chain, int64_t a
                               .from = bytes_str("192.0.2.7"),
                               .objects = &object,
                               .objects_n = 1,
-                              .right = bytes_str("run"),
+                              .permission = bytes_str("run"),
                               .rule = bytes_str("shop: run on service:shop-*"),
                               .result = bytes_str("allowed"),
                               .detail = bytes_str("to 3"),
@@ -55,7 +57,7 @@ int main(int argc, char **argv)
     int problem = 0;
 
     if (!count) {
-        fputs("usage: bench-audit FOLDER LINES [CHANGED]\n", stderr);
+        fputs("usage: bench-audit DIRECTORY LINES [CHANGED]\n", stderr);
         return 2;
     }
     keys_init();

@@ -1,11 +1,11 @@
 /*
- * What libkith's cache does (include/kith/cache.h), one figure a line:
+ * Measures libkith's cache (include/kith/cache.h). Prints one result per line.
  *
- *     bench-cache zipf KEYS REQUESTS        misses in %, of a first tier with room for a tenth of the keys
- *     bench-cache get FOLDER SERVICE        p50 in us: of answers from this process, from redis; until
- *                                           another's change is seen
+ *   bench-cache zipf KEYS REQUESTS  miss rate in % of a first tier that fits 10 % of the keys
+ *   bench-cache get DIR SERVICE     p50 in us of a local hit, of a redis hit, and until another
+ *                                   client's change is visible
  *
- * A miss is put in, as applications do. The first half of the requests fills the cache and does not count.
+ * A missed key is inserted, as applications do. The first half of the requests warms the cache and is not counted.
  */
 #include "client/libkith/cache_tier.h"
 #include "kith/cache.h"
@@ -98,10 +98,10 @@ static double seen_us(struct kith_cache *c, struct kith_cache *other, unsigned r
     return now_us() - began;
 }
 
-static int get(const char *folder, const char *service)
+static int get(const char *dir, const char *service)
 {
     static double took[ROUNDS];
-    struct kith_reader *k = kith_open(folder);
+    struct kith_reader *k = kith_open(dir);
     struct kith_cache *c = kith_cache_open(k, service, NULL),
                       *other = kith_cache_open(k, service, NULL);
     char value[200] = "value", out[200];

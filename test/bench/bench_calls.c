@@ -1,11 +1,11 @@
 /*
- * What calls of functions are measured against: a client of the message bus that is no more than that. As kith-bus does
- * with requests it reads lines, and answers each with one, so that both sides have the same way to the benchmark.
+ * The baseline for the RPC benchmark: a minimal client of the message bus. Like kith-bus, it reads one request per line
+ * and prints one response per line, so the benchmark drives both in the same way.
  *
- *     bench-calls answer SUBJECT     gives back what it is asked, until it is ended
- *     bench-calls ask SUBJECT        a request for each line, one after the other
+ *   bench-calls answer SUBJECT  echoes requests until it is killed
+ *   bench-calls ask SUBJECT     sends one request per line, sequentially
  *
- * $KITH_MESSAGES is a folder as `kith messages` writes it.
+ * $KITH_MESSAGES is a directory written by `kith messages`.
  */
 #include "addons/bus/nats/nats.h"
 #include "lib/os/clock.h"
@@ -43,9 +43,9 @@ static int answer(struct nats *n, const char *subject)
 
             buf_append(&copy, f.reply.data, f.reply.len);
             buf_append(&copy, f.payload.data, f.payload.len);
-            nats_say(n, (struct nats_message){
-                            .subject = bytes_of(copy.data, f.reply.len),
-                            .payload = bytes_of(copy.data + f.reply.len, f.payload.len)});
+            nats_publish(n, (struct nats_message){
+                                .subject = bytes_of(copy.data, f.reply.len),
+                                .payload = bytes_of(copy.data + f.reply.len, f.payload.len)});
             buf_deinit(&copy);
         }
     }

@@ -41,9 +41,8 @@ static void send_all(int fd, const void *data, size_t len)
     }
 }
 
-/* Until at least so many bytes are there; borrowed until the next call. Whoever sleeps in read() on a unix socket is
- * woken for nothing when the other side takes in what was sent; whoever sleeps in poll() is not, as no client by libzmq
- * is. */
+/* Blocks until `len` bytes are buffered. The result is valid until the next call. Waits in poll(), as libzmq does:
+ * read() on a unix socket wakes up spuriously when the other side consumes sent data. */
 static const uint8_t *need(struct dealer *d, size_t len)
 {
     struct pollfd wait = {.fd = d->fd, .events = POLLIN};

@@ -1,9 +1,9 @@
 #ifndef KITH_BENCH_DEALER_H
 #define KITH_BENCH_DEALER_H
 /*
- * The leanest client of a daemon's ipc socket that there can be: ZMTP 3.0 (NULL mechanism, DEALER) on a bare blocking
- * socket, one registration at a time. As a store of bench_stores.h; for one thread. A failure, and the end of the
- * daemon, ends the program with status 1.
+ * A minimal client of a daemon's ipc socket: ZMTP 3.0 (NULL mechanism, DEALER) on a plain blocking socket, one
+ * registration at a time. It implements a store of bench_stores.h, and is not thread-safe. The program exits with
+ * status 1 on a failure or when the daemon exits.
  */
 #include <stdbool.h>
 #include <stddef.h>

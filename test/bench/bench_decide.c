@@ -1,9 +1,9 @@
 /*
- * bench-decide HOSTS INSTANCES DECISIONS: what the coordinator of a service does, by the code that a daemon runs,
- * without disk or network. It gives INSTANCES their hosts; then hosts refuse one after the other, DECISIONS times, and
- * each has to go elsewhere at once.
+ * bench-decide HOSTS INSTANCES DECISIONS
  *
- * Prints instances a second, and how long one such decision takes: median and 99th percentile, in us.
+ * Runs the placement code of a service's coordinator without disk or network. It places INSTANCES instances. Then hosts
+ * refuse an instance DECISIONS times, and each must be placed elsewhere immediately. Prints instances per second, and
+ * the p50 and p99 of one such decision in us.
  */
 #include "core/control/control_internal.h"
 #include "core/state/journal.h"

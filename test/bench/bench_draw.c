@@ -1,11 +1,11 @@
 /*
- * 20 unequal servers, each with one thing to do at a time, and 8 callers that know only their own calls: how long 99 of
- * 100 calls take at most, by src/core/balance as libkith uses it, and with the cheaper of two in place of what it
- * draws. For 10 s of each minute one server is five times as slow.
+ * Compares the p99 latency of src/core/balance, as libkith uses it, with the power of two choices. The model has 20
+ * servers of different speeds that each serve one call at a time, and 8 callers that know only their own calls. For 10
+ * s of each minute, one server is five times slower.
  *
- *   bench-draw LOAD    percent of what the servers can do; prints `kith MS` and `two MS`
+ *   bench-draw LOAD  LOAD in percent of the servers' capacity; prints `kith MS` and `two MS`
  */
-#include "core/balance/draw.h"
+#include "core/balance/balancer.h"
 #include "core/balance/ledger.h"
 #include "lib/base/mem.h"
 
@@ -33,12 +33,12 @@ struct play {
     uint64_t took_us[CALLS];
 };
 
-static struct draw_offer ask(void *ctx, uint32_t i)
+static struct balancer_cost ask(void *ctx, uint32_t i)
 {
     const struct play *p = ctx;
-    struct ledger_view v = ledger_look(p->ledgers[p->caller], 1 + i, p->now_ms, 100);
+    struct ledger_view v = ledger_get(p->ledgers[p->caller], 1 + i, p->now_ms, 100);
 
-    return (struct draw_offer){.cost = v.cost, .out = v.out};
+    return (struct balancer_cost){.cost = v.cost, .ejected = v.ejected};
 }
 
 static uint32_t cheaper_of_two(struct play *p)
@@ -84,7 +84,7 @@ static void call(struct play *p, uint32_t n, uint64_t now_us, bool two)
     }
     p->caller = n % CALLERS;
     p->now_ms = (uint32_t)(now_us / 1000);
-    uint32_t i = two ? cheaper_of_two(p) : draw_cheapest(SERVERS, ask, p, &p->rng);
+    uint32_t i = two ? cheaper_of_two(p) : balancer_pick(SERVERS, ask, p, &p->rng);
     bool slow = i == 3 && now_us / 1000000 % 60 < 10;
     uint64_t takes_us = p->takes_us[i] * (50 + rng_below(&p->rng, 101)) / 100 * (slow ? 5 : 1);
 

@@ -1,8 +1,8 @@
 /*
  * For scripts/bench flags.
  *
- *   bench-flags read FOLDER FLAG...    microseconds for one read of each, by 4,096 users in turn
- *   bench-flags wait FOLDER FLAG N     prints the monotonic time, in seconds, at which the flag is 1, 2, ... N
+ *   bench-flags read DIR FLAG...  microseconds per read of each flag, over 4,096 users
+ *   bench-flags wait DIR FLAG N   monotonic time in seconds at which the flag becomes 1, 2, ... N
  */
 #include <kith/flag.h>
 

@@ -1,11 +1,15 @@
 /*
- * What src/metrics/forecast reaches on public series, for test/bench/bench_foresight.py: a line `NAME VALUE` for each
- * figure.
+ * Measures the accuracy of src/metrics/forecast on public time series. Prints `NAME VALUE` lines for
+ * test/bench/bench_foresight.py.
  *
- *   bench-foresight hours FILE             M4's hourly series: error beside Naive2, as the competition had it (OWA)
- *   bench-foresight minutes FILE STEP_S    a value a line: error beside the value of the day before
- *   bench-foresight odd STEP_S             lines `TIME VALUE` on standard input; of each, the score of its alarm or 0
- *   bench-foresight quiet                  alarms a week in made-up series of which nothing is odd
+ *   bench-foresight hours FILE
+ *       M4's hourly series: error relative to Naive2, as in the competition (OWA)
+ *   bench-foresight minutes FILE STEP_S
+ *       one value per line: error relative to repeating the previous day's value
+ *   bench-foresight odd STEP_S
+ *       reads `TIME VALUE` lines from standard input; prints the alarm score of each, or 0
+ *   bench-foresight quiet
+ *       alarms per week in synthetic series without anomalies
  */
 #include "lib/base/mem.h"
 #include "lib/base/rng.h"

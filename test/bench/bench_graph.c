@@ -1,10 +1,10 @@
 /*
- * A dependency graph whose edges come one by one, for test/bench/bench_graph.py:
+ * Builds a dependency graph edge by edge, for test/bench/bench_graph.py.
  *
- *   bench-graph FILE NODES    edges, a line each: A<TAB>B, two numbers below NODES; A depends on B
+ *   bench-graph FILE NODES  one edge per line: A<TAB>B, both below NODES; A depends on B
  *
- * Then edges that close a cycle: the reverse of some that there are. Prints seconds for all edges, the longest one that
- * closed a cycle and the median of them in milliseconds, and MiB of memory.
+ * Then it adds the reverse of some edges to create cycles. Prints the seconds for all edges, the maximum and median
+ * milliseconds for an edge that created a cycle, and the memory in MiB.
  */
 #include "lib/base/mem.h"
 #include "lib/graph/graph.h"
@@ -20,7 +20,7 @@ struct pair_of_nodes {
     uint32_t from, to;
 };
 
-/* Of the processor: others may use the machine meanwhile. */
+/* CPU time, because other processes may be using the machine. */
 static double now_ms(void)
 {
     struct timespec t;

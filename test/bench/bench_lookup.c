@@ -1,14 +1,15 @@
 /*
- * What scripts/bench lookup runs (scripts/lib/bench_lookup.py): one lookup after another by one of several ways, each
- * timed, from as many threads as wanted.
+ * Times individual lookups in one of several stores, from any number of threads. Run by scripts/bench lookup.
  *
- *     bench-lookup serve DIR SERVICES ROWS_PER_S             fills DIR as kithd does, says "ready", and writes on
- *     bench-lookup fill STORE WHERE SERVICES                 a store of bench_stores.h
- *     bench-lookup write STORE WHERE SERVICES ROWS_PER_S
- *     bench-lookup read kith|STORE WHERE SERVICES THREADS SECONDS
+ *   bench-lookup serve DIR SERVICES ROWS_PER_S
+ *       fills DIR as kithd does, prints "ready", and keeps writing
+ *   bench-lookup fill STORE WHERE SERVICES
+ *       fills a store of bench_stores.h
+ *   bench-lookup write STORE WHERE SERVICES ROWS_PER_S
+ *   bench-lookup read kith|STORE WHERE SERVICES THREADS SECONDS
  *
- * serve and write go on until their standard input ends, and then print {"rows", "seconds"}. read prints
- * {"n", "p50_us", "p99_us", "per_s", "failed"}; a lookup that found no row, or not all of it, is a failed one.
+ * serve and write run until EOF on standard input, and then print {"rows", "seconds"}. read prints {"n", "p50_us",
+ * "p99_us", "per_s", "failed"}. A lookup fails if its row is missing or incomplete.
  */
 #include "bench_services.h"
 #include "bench_stores.h"
@@ -51,7 +52,7 @@ static void write_row(struct writer *w, unsigned service, uint32_t round)
 static void settle(struct writer *w)
 {
     if (w->file && now_ns() - w->beat_ns >= BEAT_NS) {
-        lookup_file_beat(w->file);
+        lookup_file_heartbeat(w->file);
         w->beat_ns = now_ns();
     }
     if (w->kind && w->kind->commit)
@@ -79,9 +80,9 @@ static int write_on(struct writer *w, unsigned services, unsigned per_s)
     return 0;
 }
 
-static int serve(const char *folder, unsigned services, unsigned per_s)
+static int serve(const char *dir, unsigned services, unsigned per_s)
 {
-    struct lookup_file_config config = {.folder = folder};
+    struct lookup_file_config config = {.dir = dir};
     struct writer w = {.file = NULL};
     struct buf why = {0};
 

@@ -1,17 +1,17 @@
 /*
- * bench-pace ADDR PORT PATH RATE SECONDS CONNECTIONS [refused]: so many requests a second over raw keep-alive
- * connections, each at its own time, whatever became of those before: gaps are drawn from an exponential distribution,
- * the same in each run. How long one took counts from the time at which it was due, so one that had to wait for a
- * connection, or for this program, has waited: nothing is left out ("coordinated omission").
+ * An open-loop HTTP load generator. Prints one JSON object.
  *
- * `refused`: answers with a status from 500 on are counted apart, each with a new connection after it; else they are
- * an error.
+ *   bench-pace ADDR PORT PATH RATE SECONDS CONNECTIONS [refused]
+ *   bench-pace stalls SECONDS  only measures how long each CPU stalls
  *
- * bench-pace stalls SECONDS: only how long each processor of the machine stands still.
+ * Sends RATE requests per second over raw keep-alive connections. The gaps are exponentially distributed, and the same
+ * in each run. To avoid coordinated omission, latency counts from the time a request was due, so it includes waiting
+ * for a connection or for this program. With `refused`, responses with status 500 or above are counted separately and
+ * followed by a reconnect. Otherwise they are an error.
  *
- * It waits busily, on the last processor, and looks at the clock all the time: so a gap between two looks is a time in
- * which this processor did not run it, which is no doing of whom it asks. Such gaps of more than STALL_NS are told, and
- * what requests took that met none (calm). One JSON object.
+ * The program busy-polls the clock on the last CPU. A gap between two readings means that it was not running, which is
+ * not the server's fault. It reports gaps longer than STALL_NS, and the latency of the requests that overlapped no gap
+ * ("calm").
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -33,7 +33,7 @@
 #define CONNECTIONS_MAX 1024
 #define HEAD_MAX        4096
 #define AT_ONCE         16 /* answers between two looks at the schedule */
-#define PROCESSORS_MAX  64
+#define CPUS_MAX        64
 
 /* ---- how long things took ---- */
 
@@ -125,12 +125,12 @@ static double percent_still(const struct clock *c)
     return 100.0 * (double)c->still_ns / (double)(c->now_ns - c->begin_ns);
 }
 
-static void stay_on(int processor)
+static void stay_on(int cpu)
 {
     cpu_set_t set;
 
     CPU_ZERO(&set);
-    CPU_SET((unsigned)processor, &set);
+    CPU_SET((unsigned)cpu, &set);
     if (sched_setaffinity(0, sizeof(set), &set) != 0)
         perror("sched_setaffinity");
 }
@@ -292,7 +292,7 @@ static void tell(const struct pace *p)
 
 struct spinner {
     pthread_t thread;
-    int processor;
+    int cpu;
     int64_t for_ns;
     struct clock clock;
 };
@@ -301,7 +301,7 @@ static void *spin(void *arg)
 {
     struct spinner *s = arg;
 
-    stay_on(s->processor);
+    stay_on(s->cpu);
     clock_begin(&s->clock);
     while (look(&s->clock) - s->clock.begin_ns < s->for_ns)
         ;
@@ -310,13 +310,13 @@ static void *spin(void *arg)
 
 static void stalls(double seconds)
 {
-    static struct spinner spinners[PROCESSORS_MAX];
+    static struct spinner spinners[CPUS_MAX];
     long n = sysconf(_SC_NPROCESSORS_ONLN);
     double longest_ns = 0, worst = 0;
 
-    n = n < PROCESSORS_MAX ? n : PROCESSORS_MAX;
+    n = n < CPUS_MAX ? n : CPUS_MAX;
     for (int i = 0; i < n; i++) {
-        spinners[i] = (struct spinner){.processor = i, .for_ns = (int64_t)(seconds * 1e9)};
+        spinners[i] = (struct spinner){.cpu = i, .for_ns = (int64_t)(seconds * 1e9)};
         pthread_create(&spinners[i].thread, NULL, spin, &spinners[i]);
     }
     for (int i = 0; i < n; i++) {

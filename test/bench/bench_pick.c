@@ -1,11 +1,11 @@
 /*
- * What scripts/bench mesh runs (test/bench/bench_mesh.py): what a choice of libkith costs, beside a lookup of ten
- * endpoints.
+ * Compares the cost of picking an endpoint in libkith with a lookup of ten endpoints. Run by scripts/bench mesh
+ * (test/bench/bench_mesh.py).
  *
- *     bench-pick FOLDER ENDPOINTS THREADS SECONDS
+ *   bench-pick DIR ENDPOINTS THREADS SECONDS
  *
- * Each thread looks one service up, then chooses an endpoint of another, and ends the request, in turns, each timed.
- * Prints {"lookup_p50_us", "lookup_p99_us", the same of "pick" and "done", "failed"}.
+ * Each thread repeatedly looks up one service, picks an endpoint of another, and completes the request. Each step is
+ * timed. Prints {"lookup_p50_us", "lookup_p99_us", the same for "pick" and "done", "failed"}.
  */
 #include "bench_services.h"
 #include "kith/kith.h"
@@ -139,7 +139,7 @@ int main(int argc, char **argv)
         fprintf(stderr, "bench-pick: see the top of test/bench/bench_pick.c\n");
         return 2;
     }
-    struct lookup_file_config config = {.folder = argv[1]};
+    struct lookup_file_config config = {.dir = argv[1]};
     struct lookup_file *file;
     struct buf why = {0};
     unsigned count = (unsigned)atoi(argv[3]);

@@ -1,10 +1,10 @@
 /*
- * bench-place HOSTS.csv TASKS.csv SEED LATE: one published run of a cluster that fills up. The tasks come in random
- * order, again and again until they ask for 130 % of its GPUs; one that fits nowhere fails, and none ends. LATE: each
- * decision misses up to so many of the last placements, and a host that has too little left refuses.
+ * bench-place HOSTS.csv TASKS.csv SEED LATE
  *
- * Prints the share of GPUs that is given away, how long decisions took (median and 99th
- * percentile, in us), and how often a host refused.
+ * Fills a cluster from a published trace. Tasks arrive in random order, and repeat until they request 130 % of its
+ * GPUs. A task that fits nowhere fails, and no task exits. Each decision is unaware of up to LATE recent placements,
+ * and a host without enough capacity refuses. Prints the fraction of GPUs allocated, the p50 and p99 of a decision in
+ * us, and the number of refusals.
  */
 #include "core/control/placement/fragment.h"
 #include "lib/base/rng.h"
@@ -29,7 +29,7 @@ struct given {
 static struct leftover hosts[HOSTS_MAX], empty[HOSTS_MAX];
 static uint64_t lost[HOSTS_MAX]; /* fragment_of() each host now */
 static int64_t cost[HOSTS_MAX];  /* of the task that is being placed, there */
-static uint64_t left[HOSTS_MAX]; /* processors, as they were seen then */
+static uint64_t left[HOSTS_MAX]; /* free CPU of each host when it was last evaluated */
 static struct device_demand tasks[TASKS_MAX];
 static struct given given[TASKS_MAX];
 static uint32_t hosts_n, tasks_n, given_n, refusals, took_us[TASKS_MAX];
@@ -146,12 +146,12 @@ static void rate(const struct device_demand *want, const struct demand_mix *mix)
 
         left[k] = hosts[k].cpu_millis;
         cost[k] = leftover_fits(&after, want)
-                      ? fragment_cost(lost[k], fragment_take(&after, want, mix, &units))
+                      ? fragment_cost(lost[k], fragment_reserve(&after, want, mix, &units))
                       : INT64_MAX;
     }
 }
 
-/* Among equals the one with the least processors left. HOSTS_MAX: none. */
+/* Ties go to the host with the least free CPU. Returns HOSTS_MAX if no host fits. */
 static uint32_t cheapest(void)
 {
     uint32_t best = HOSTS_MAX;
@@ -172,7 +172,7 @@ static void forget(uint32_t n, const struct demand_mix *mix, bool on)
         uint32_t each = g->want.devices < DEVICE_WHOLE ? g->want.devices : DEVICE_WHOLE;
 
         if (on) {
-            fragment_give_back(&hosts[g->host], &g->want, g->units);
+            fragment_release(&hosts[g->host], &g->want, g->units);
         } else {
             hosts[g->host].cpu_millis -= g->want.cpu_millis;
             hosts[g->host].memory_bytes -= g->want.memory_bytes;
@@ -201,7 +201,7 @@ static uint64_t place(const struct device_demand *want, const struct demand_mix 
     struct given *g = &given[given_n++];
 
     *g = (struct given){.want = *want, .host = host};
-    lost[host] = fragment_take(&hosts[host], want, mix, &g->units);
+    lost[host] = fragment_reserve(&hosts[host], want, mix, &g->units);
     return want->devices;
 }
 

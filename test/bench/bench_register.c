@@ -1,12 +1,11 @@
 /*
- * What scripts/bench register runs (scripts/lib/bench_register.py): many clients, each with a connection of its own,
- * each making one durable registration after another, and waiting for its answer.
+ * Many clients, each on its own connection, make durable registrations one at a time. Run by scripts/bench register.
  *
- *     bench-register kith SOCKET CLIENTS SECONDS     register_endpoint at a daemon's ipc socket
- *     bench-register etcd ADDRESS CLIENTS SECONDS    put of the same words, under a key of its own
+ *   bench-register kith SOCKET CLIENTS SECONDS   register_endpoint at a daemon's ipc socket
+ *   bench-register etcd ADDRESS CLIENTS SECONDS  put of the same content, under its own key
  *
- * Both sides get the leanest client there can be, blocking on a bare socket: to kithd by ZMTP (bench_dealer.c), to etcd
- * by gRPC (bench_sockets.c). Prints {"n", "p50_us", "p99_us", "max_us", "per_s"}; a failure ends it with status 1.
+ * Both use a minimal client on a blocking socket: ZMTP for kithd (bench_dealer.c), gRPC for etcd (bench_sockets.c).
+ * Prints {"n", "p50_us", "p99_us", "max_us", "per_s"}. Exits with status 1 on a failure.
  */
 #include "bench_dealer.h"
 #include "bench_stores.h"

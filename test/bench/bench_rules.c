@@ -1,6 +1,6 @@
 /*
- * What a message costs a rule, for test/bench/bench_rules.py: lines `NAME VALUE`. Messages of 200 bytes and more,
- * as a shop has them; one in ten passes the filter.
+ * Measures a stream rule's cost per message. Prints `NAME VALUE` lines for test/bench/bench_rules.py. The messages
+ * resemble those of an online shop and have at least 200 bytes. One in ten passes the filter.
  */
 #include "addons/bus/rules/rule_run.h"
 
@@ -69,7 +69,7 @@ static void run(const char *name, const struct rule_text *text)
         double begin_s = spent_s();
 
         for (uint64_t j = 0; j < BLOCK; j++)
-            rule_run_take(r, &messages[j], messages[j].at_ms);
+            rule_run_feed(r, &messages[j], messages[j].at_ms);
         used_s += spent_s() - begin_s;
         size_t now = mallinfo2().uordblks - before;
 

@@ -1,12 +1,15 @@
 /*
- * A web site's requests replayed against instances that a policy asks for, for test/bench/bench_foresight.py:
+ * Replays a web site's requests against an autoscaling policy, for test/bench/bench_foresight.py.
  *
- *   bench-scale FILE SERVICE_S START_S POLICY    requests a minute, a line each; POLICY: kith, kith-turns or hpa
+ *   bench-scale FILE SERVICE_S START_S POLICY
  *
- * Requests come at any time within their minute, wait in one queue for the first free instance, and take SERVICE_S on
- * average (exponentially); an instance serves START_S after it was asked for. From the 14th day on it is judged: a
- * minute is bad when more than 5 % of its requests took longer than 10 times SERVICE_S. Prints bad minutes a day,
- * instances' hours a day, turns from growing to shrinking a day, and the time of a decision.
+ * Each line of FILE has one minute's request count. POLICY is kith, kith-turns or hpa. Requests arrive at random times
+ * within their minute and wait in one queue for the first free instance. Service times are exponential with mean
+ * SERVICE_S. An instance takes START_S to start.
+ *
+ * Scoring starts on day 14. A minute is bad if more than 5 % of its requests took longer than 10 times SERVICE_S.
+ * Prints bad minutes, instance hours and reversals from scaling up to scaling down, each per day, and the time per
+ * decision.
  */
 #include "core/control/scaling/scale_policy.h"
 #include "lib/base/mem.h"
@@ -58,7 +61,7 @@ static void sink(struct world *w, uint32_t at)
 static void resize(struct world *w, uint32_t count, double now_s)
 {
     count = count < 1 ? 1 : count > MOST ? MOST : count;
-    while (w->n > count) { /* whoever is free first goes */
+    while (w->n > count) { /* remove the instance that becomes idle first */
         w->free_at[0] = w->free_at[--w->n];
         sink(w, 0);
     }
@@ -96,7 +99,7 @@ static double serve(struct world *w, double at_s)
 struct policy {
     bool hpa;
     struct scale_spec spec;
-    struct scale_past past;
+    struct scale_history past;
     struct minutes *minutes;
     double expected[AHEAD + 1];
     uint32_t recommended[HPA_DOWN], looks;
@@ -215,7 +218,7 @@ int main(int argc, char **argv)
     minutes_init(p.minutes, 60, AHEAD);
     for (uint32_t at = 0; fscanf(f, "%u", &requests) == 1 && at < 40 * DAY_MINUTES; at++) {
         if (strcmp(argv[4], "kith") == 0) /* as many turns as it wants */
-            p.past.turns = 2000000;
+            p.past.tokens = 2000000;
         if (at == FIRST_DAY * DAY_MINUTES)
             j = (struct judged){0};
         minute(w, &p, at, requests, &j);

@@ -1,8 +1,8 @@
 #ifndef KITH_BENCH_SERVICES_H
 #define KITH_BENCH_SERVICES_H
 /*
- * The registry that scripts/bench lookup measures: so many services of ten instances each, as a cluster has them (IPv4
- * addresses, one port, two tags), and the same rows for whoever else holds them.
+ * The data set of scripts/bench lookup: realistic services of ten instances each (IPv4 addresses, one port, two tags).
+ * The compared stores get the same rows.
  */
 #include "daemon/store/lookup_file.h"
 

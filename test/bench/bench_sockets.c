@@ -1,7 +1,7 @@
 /*
- * The leanest clients that there can be: one request at a time and no library in between, so that what is measured is
- * the server's. redis by its own protocol on a unix socket; etcd by gRPC (HTTP/2, RFC 9113, with literal HPACK fields).
- * etcd's reads are serializable ones, which ask no quorum: its fastest.
+ * Minimal clients that send one request at a time and use no library, so that the benchmark measures the server. redis
+ * uses its own protocol on a unix socket. etcd uses gRPC (HTTP/2, RFC 9113, with literal HPACK fields) and serializable
+ * reads, which need no quorum and are its fastest.
  */
 #include "bench_stores.h"
 

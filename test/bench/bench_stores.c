@@ -11,7 +11,7 @@
 #define LMDB_BYTES   ((size_t)1 << 30)
 #define LMDB_ROW_MAX 8192
 
-struct lmdb { /* what one thread has of it */
+struct lmdb { /* per-thread handle */
     MDB_txn *txn;
     bool to_write;
     uint8_t copy[LMDB_ROW_MAX];
@@ -32,14 +32,14 @@ static void check(int rc, const char *what)
     exit(1);
 }
 
-static void open_shared(const char *folder, bool to_write)
+static void open_shared(const char *dir, bool to_write)
 {
     MDB_txn *txn;
     unsigned flags = to_write ? MDB_NOSYNC : MDB_RDONLY;
 
     check(mdb_env_create(&shared.env), "lmdb");
     check(mdb_env_set_mapsize(shared.env, LMDB_BYTES), "lmdb");
-    check(mdb_env_open(shared.env, folder, flags | MDB_NOTLS, 0600), folder);
+    check(mdb_env_open(shared.env, dir, flags | MDB_NOTLS, 0600), dir);
     check(mdb_txn_begin(shared.env, NULL, flags & MDB_RDONLY, &txn), "lmdb");
     check(mdb_dbi_open(txn, NULL, 0, &shared.dbi), "lmdb");
     check(mdb_txn_commit(txn), "lmdb");
@@ -114,7 +114,7 @@ static void lmdb_close(void *store)
     free(db);
 }
 
-/* ---- nothing: what the timing of a lookup costs by itself ---- */
+/* ---- no store: measures the overhead of timing a lookup ---- */
 
 static void *nothing_open(const char *where, bool to_write)
 {

@@ -1,17 +1,16 @@
 #ifndef KITH_BENCH_STORES_H
 #define KITH_BENCH_STORES_H
 /*
- * What a lookup is compared with: LMDB in the same process, redis and etcd over a socket. All hold the same rows under
- * the names of the services. For one thread; each thread opens its own.
- *
- * A failure ends the program, with a word on stderr: a benchmark of something that does not work says nothing.
+ * The baselines for lookups: LMDB in the same process, and redis and etcd over a socket. All hold the same rows, keyed
+ * by service name. Each thread must open its own handle. A failure prints a message and exits, because the results
+ * would be meaningless.
  */
 #include <stdbool.h>
 #include <stddef.h>
 
 struct store_kind {
     const char *name;
-    /* `where` is a folder (lmdb), the path of a socket (redis) or an IPv4 address (etcd). */
+    /* `where` is a directory (lmdb), the path of a socket (redis) or an IPv4 address (etcd). */
     void *(*open)(const char *where, bool to_write);
     void (*put)(void *store, const char *key, const void *row, size_t len);
     void (*commit)(void *store);               /* NULL: each put is one already */

@@ -1,13 +1,16 @@
 /*
- * Fills the store of a kithd that does not run, for scripts/bench sync.
+ * Fills the store of a stopped kithd, for scripts/bench sync.
  *
- *     bench-sync fill DIR INSTANCES         services of ten instances each: per service its row, its specification,
- *                                           its name and its count, per instance one row; prints how many rows
- *     bench-sync register DIR INSTANCES     the same instances as registrations, as of `kith register`: one row each
- *     bench-sync age DIR INSTANCES N        N of these instances, spread over all of them, as they were one version ago
+ *   bench-sync fill DIR INSTANCES
+ *       services of ten instances. Each service has a service, specification, name and count
+ *       row, and each instance one row. Prints the number of rows
+ *   bench-sync register DIR INSTANCES
+ *       the same instances as registrations (`kith register`), one row each
+ *   bench-sync age DIR INSTANCES N
+ *       reverts N of these instances, evenly spread, to their previous version
  *
- * The instances are of 3,000 hosts that this cluster never had, so nobody acts on them; the services are stopped, so
- * nobody starts others. Rows are of the size that kithd's own have.
+ * The instances belong to 3,000 hosts that were never members, so no host acts on them. The services are stopped, so no
+ * replacements start. The rows are as large as real ones.
  */
 #include "core/state/state.h"
 #include "daemon/store/store.h"
@@ -30,7 +33,7 @@ struct filler {
     uint64_t rows;
 };
 
-/* Ids that are told apart, and the same in every run. */
+/* Returns distinct ids that are the same in every run. */
 static struct ulid id_of(uint8_t kind, uint32_t number)
 {
     struct ulid id;
@@ -51,14 +54,14 @@ static void fold(struct store *s)
 {
     struct buf why = {0};
 
-    if (!store_wants_fold(s))
+    if (!store_needs_checkpoint(s))
         return;
-    store_fold_begin(s);
-    if (store_fold(s, &why)) {
+    store_checkpoint_begin(s);
+    if (store_checkpoint(s, &why)) {
         fprintf(stderr, "bench-sync: %s\n", buf_cstr(&why));
         exit(1);
     }
-    store_fold_end(s, 0);
+    store_checkpoint_end(s, 0);
     buf_deinit(&why);
 }
 
@@ -79,7 +82,7 @@ static void flush(struct filler *f)
         at = value;
     }
     if (f->n > 0 && store_write(f->store, &one, 1) != 0) {
-        fprintf(stderr, "bench-sync: %s\n", store_why(f->store));
+        fprintf(stderr, "bench-sync: %s\n", store_last_error(f->store));
         exit(1);
     }
     fold(f->store);

@@ -1,6 +1,6 @@
 /*
- * What it costs a daemon to look for odd values in all series that its history holds, for
- * test/bench/bench_foresight.py: lines `NAME VALUE`. They have four weeks behind them, and then go on for a day.
+ * Measures anomaly detection over all series in a daemon's history. The series start with four weeks of data and
+ * continue for a day. Prints `NAME VALUE` lines for test/bench/bench_foresight.py.
  */
 #include "daemon/metrics/anomaly_watch.h"
 #include "lib/base/mem.h"
@@ -56,7 +56,7 @@ int main(void)
     double begin_s = spent_s();
 
     while (known < SERIES) { /* some at each look */
-        known = anomaly_watch_look(&watch, h, &all, 1, at_s, figures, &mem);
+        known = anomaly_watch_update(&watch, h, &all, 1, at_s, figures, &mem);
         arena_reset(&mem);
     }
     double began_s = spent_s() - begin_s, used_s = 0;
@@ -65,7 +65,7 @@ int main(void)
         if (at_s % STEP_S == 0)
             add(h, at_s, points);
         begin_s = spent_s();
-        anomaly_watch_look(&watch, h, &all, 1, at_s, figures, &mem);
+        anomaly_watch_update(&watch, h, &all, 1, at_s, figures, &mem);
         used_s += spent_s() - begin_s;
         arena_reset(&mem);
     }

@@ -93,7 +93,7 @@ static void write_container(json_t *result, const struct service_spec *spec, str
                          .devices = list_devices(c, mem),
                          .devices_n = c->devices_n,
                          .grantable = UINT64_MAX,
-                         .open_files_most = UINT64_MAX});
+                         .open_files_max = UINT64_MAX});
     resolv_conf_write(&resolver, &network, (struct bytes){0});
     for (uint32_t i = 0; i < c->hosts_n; i++)
         hosts_text_add(&hosts, FILE_SPEC_TEXT_MAX, c->hosts[i].key, c->hosts[i].value);

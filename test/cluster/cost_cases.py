@@ -182,7 +182,7 @@ PARSERS = {
                            ("names", 100, lambda n: "{%s}" % items(n, '"\\ud800@": 1')),
                            ("escapes", 100, lambda n: '"%s"' % ("\\u0000" * n)),
                            ("nesting", 20, lambda n: "[" * n + "0.5" + "]" * n)]},
-    "rule_run": {"rule_run_take": [("messages", 30, lambda n: "Asum(v)\n" + each(n, '{"k": 1, "n": "@", "v": 2, "t": 5}\n'))]},
+    "rule_run": {"rule_run_feed": [("messages", 30, lambda n: "Asum(v)\n" + each(n, '{"k": 1, "n": "@", "v": 2, "t": 5}\n'))]},
     "rules": {WHOLE: [("terms", 20, lambda n: each(n, "a", " + ") + '\n{"a": 1}'), ("nesting", 2, lambda n: "(1 + " * n + "1" + ")" * n)]
               + prefixed("k\n", JSON[:3])},
     "schema": {WHOLE: [("properties", 30, lambda n: '{"properties": {%s}}\0[]' % items(n, '"p@": {"type": "string"}')),

@@ -1,6 +1,6 @@
 /*
- * The wall clock of whoever preloads this is wrong by as many seconds as the file $FALSE_CLOCK says; the file is read
- * again four times a second. What goes by other clocks is left alone.
+ * An LD_PRELOAD library that offsets the wall clock by the number of seconds in the file $FALSE_CLOCK. The file is
+ * reread four times per second. Other clocks are not affected.
  */
 #define _GNU_SOURCE
 #include <dlfcn.h>

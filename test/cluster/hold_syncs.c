@@ -1,6 +1,6 @@
 /*
- * Preloaded into a program, makes its disk stand still: a sync does not come back while there is a file
- * KITH_HOLD_SYNCS. Of test/cluster/test_still_disk.py.
+ * An LD_PRELOAD library that simulates a stalled disk: syncs block while the file $KITH_HOLD_SYNCS exists. For
+ * test_still_disk.py.
  */
 #define _GNU_SOURCE
 #include <dlfcn.h>

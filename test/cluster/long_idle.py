@@ -25,7 +25,7 @@ DAEMON_INSTRUCTIONS, DAEMON_WAKE_UPS = 85_000, 18
 SIMULATED_HOSTS, SIMULATED_S = 30, 60
 SCENARIO = "{peers: %d, until: %ds, warm: true, check: off, services: none, converge: off}"
 SETTLE_S, WATCHED_S = 10, 20  # two periods of the metrics history
-QUIET_S, RELEASED_KIB = 6, 512  # LOOP_STILL samples have passed by then
+QUIET_S, RELEASED_KIB = 6, 512  # LOOP_IDLE_SAMPLES samples have passed by then
 
 
 def at_most(what, count, limit):

@@ -1,14 +1,16 @@
 /*
- * An application for test/cluster/test_lookup.py: looks one service up again and again until its standard input
- * ends, with a nap after some dozen lookups so that others have a processor as well; NAP_US 0: without a pause.
+ * An application for test_lookup.py that looks up one service in a loop until EOF on standard input.
  *
- *     lookup-reader FOLDER SERVICE THREADS NAP_US
+ *   lookup-reader DIR SERVICE THREADS NAP_US
  *
- * Says "ready" after the first lookup that found something; its endpoints are then what it compares all others
- * with. At the end it prints {"looked", "failed", "strange", "fewer", "samples"}: how many lookups there were;
- * how many found nothing; how many showed an endpoint that is none of the first ones, word for word (a mixture of
- * two rows, or another service's); how many showed not all of them; and [monotonic time, age] every few
- * milliseconds, in us.
+ * It sleeps for NAP_US (0: never) every few dozen lookups, to leave CPU time for other processes. It prints "ready"
+ * after the first successful lookup, whose endpoints become the reference. On exit it prints a JSON object:
+ *
+ *   looked   the number of lookups
+ *   failed   lookups that found nothing
+ *   strange  lookups with an endpoint outside the reference (a torn read, or another service's)
+ *   fewer    lookups that lacked an endpoint of the reference
+ *   samples  [monotonic time, age] in us, every few milliseconds
  */
 #include <kith/kith.h>
 
@@ -151,7 +153,7 @@ int main(int argc, char **argv)
     unsigned count = argc == 5 ? (unsigned)atoi(argv[3]) : 0;
 
     if (count < 1 || count > THREADS_MAX) {
-        fprintf(stderr, "usage: lookup-reader FOLDER SERVICE THREADS NAP_US\n");
+        fprintf(stderr, "usage: lookup-reader DIRECTORY SERVICE THREADS NAP_US\n");
         return 2;
     }
     shared.kith = kith_open(argv[1]);

@@ -1,14 +1,15 @@
 /*
- * The store under test/cluster/test_power_loss.py.
+ * Writes and verifies the store for test_power_loss.py.
  *
- *     power-writer write DIR BATCHES FOLD_BYTES    writes batches through kithd's own writer thread, and says each
- *                                                  number in DIR/acknowledged once it was reported to be on disk
- *     power-writer check DIR [DIR...]              opens each, and says what it holds: a line "DIR N", when that is
- *                                                  what the first N batches left, no more and no less; else "DIR bad:
- *                                                  why"
+ *   power-writer write DIR BATCHES FOLD_BYTES
+ *       writes batches through kithd's writer thread, and records each number in
+ *       DIR/acknowledged once the batch is reported durable
+ *   power-writer check DIR [DIR...]
+ *       prints "DIR N" if the store holds exactly the result of the first N batches, and
+ *       otherwise "DIR bad: why"
  *
- * Batch n writes n to the local row `last` and changes, by a stream of numbers that starts at n, some of ROWS rows:
- * adds them, makes them longer or shorter, deletes them. So what N batches leave is known without having seen them.
+ * Batch n writes n to the local row `last`, and adds, resizes or deletes some of ROWS rows, using random numbers seeded
+ * with n. The checker can therefore compute the result of N batches.
  */
 #include "daemon/actor_message.h"
 #include "daemon/writer.h"
@@ -71,7 +72,7 @@ static void send_batch(zactor_t *writer, uint32_t n)
     writes[CHANGES] = (struct store_write){
         .local = true, .key = bytes_str("last"), .value = bytes_of(&n, sizeof(n))};
     e.store = (struct effect_store){.token = n, .writes = writes, .writes_n = CHANGES + 1};
-    mail_send(zactor_sock(writer), job_new(&e));
+    actor_msg_send(zactor_sock(writer), job_new(&e));
 }
 
 /* The number of the newest batch that is on disk. */
@@ -81,7 +82,7 @@ static uint32_t await(zactor_t *writer)
     bool end = false;
 
     zmq_poll(&item, 1, -1);
-    struct report *r = mail_receive(zactor_sock(writer), &end);
+    struct report *r = actor_msg_receive(zactor_sock(writer), &end);
 
     if (r == NULL || r->event.kind != EVENT_STORED)
         exit(3);
@@ -102,7 +103,7 @@ static int write_batches(const char *dir, uint32_t batches, uint64_t fold_bytes)
         fprintf(stderr, "%s\n", buf_cstr(&why));
         return 1;
     }
-    store_fold_at(store, fold_bytes);
+    store_set_checkpoint_size(store, fold_bytes);
     buf_printf(&path, "%s/acknowledged", dir);
     int acknowledged = open(buf_cstr(&path), O_WRONLY | O_CREAT | O_APPEND, 0600);
     zactor_t *writer = writer_new(store);
@@ -116,7 +117,7 @@ static int write_batches(const char *dir, uint32_t batches, uint64_t fold_bytes)
                 return 1;
         }
     }
-    mail_stop(&writer);
+    actor_msg_stop(&writer);
     store_close(store);
     close(acknowledged);
     buf_deinit(&path);
@@ -186,7 +187,7 @@ static void check(const char *dir)
     if (store_open(&store, dir, &why)) {
         printf("%s bad: %s\n", dir, buf_cstr(&why));
     } else if (store_load(store, &content)) {
-        printf("%s bad: %s\n", dir, store_why(store));
+        printf("%s bad: %s\n", dir, store_last_error(store));
     } else {
         uint32_t n = last_of(&content);
 

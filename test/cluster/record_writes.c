@@ -1,13 +1,13 @@
 /*
- * Preloaded into a program, writes down what it does to the files of one folder: each write with its bytes, each change
- * of a length, each sync. test/cluster/test_power_loss.py makes out of that what a power cut could have left.
+ * An LD_PRELOAD library that records every write (with its bytes), length change and sync of the files in one
+ * directory. test_power_loss.py derives from this the states that a power loss could leave.
  *
- *     KITH_RECORD=FILE KITH_RECORD_DIR=DIR LD_PRELOAD=... PROGRAM
+ *   KITH_RECORD=FILE KITH_RECORD_DIR=DIR LD_PRELOAD=... PROGRAM
  *
- * FILE: for each call a head of five 64-bit words (what, file by the order of first use, offset or length, bytes, 1 if
- * the descriptor syncs by itself (O_DSYNC)), then the bytes. A file's first use is preceded by its name (what 0, bytes:
- * the name). A write is written down before it is made, a sync after it has come back: what is between is not sure to
- * be there.
+ * Each record in FILE has five 64-bit words, followed by the bytes: operation, file number in order of first use,
+ * offset or length, byte count, and 1 if the descriptor has O_DSYNC. A record with operation 0 and the file's name
+ * precedes its first use. A write is recorded before it is made and a sync after it returns, so writes since the last
+ * recorded sync may not be durable.
  */
 #undef _FILE_OFFSET_BITS /* both names of each call are to be caught */
 #define _GNU_SOURCE
@@ -68,7 +68,7 @@ static int is_on(void)
     return record.fd > 0;
 }
 
-/* The number of a file by its name below the folder; -1: it is elsewhere. */
+/* Returns the file's number, or -1 if the file is outside the recorded directory. */
 static int number_of_path(const char *path)
 {
     const char *dir = getenv("KITH_RECORD_DIR");
@@ -194,8 +194,7 @@ FTRUNCATE(ftruncate64, off64_t)
 TRUNCATE(truncate, off_t)
 TRUNCATE(truncate64, off64_t)
 
-/* Nothing of ours is changed through a mapping that may be written: whoever begins to do so has to be written down
- * here. */
+/* Kith changes none of these files through a writable mapping. If it ever does, those writes must be recorded here. */
 int msync(void *at, size_t len, int flags)
 {
     static const char words[] = "record-writes: msync() is not recorded\n";

@@ -1,5 +1,5 @@
-/* What says who may do what: files of roles and issuers, Consul's policies, tokens, ID tokens and keys. What was
- * taken fits into a record, and a role that is written out reads the same again. */
+/* Inputs of access control: role and issuer files, Consul policies, tokens, ID tokens and keys. Accepted input must
+ * fit into a record, and a role must survive a write and read round trip. */
 #include "api/consul/policy.h"
 #include "api/http/jwt.h"
 #include "api/oidc/issuer.h"

@@ -1,4 +1,4 @@
-/* Lines and heads as somebody may have left them in a file; and any bytes as the names in a line. */
+/* Arbitrary audit lines and heads from a file, and arbitrary bytes as the names in a line. */
 #include "core/audit/audit_check.h"
 #include "core/pki/signed_note.h"
 
@@ -14,11 +14,11 @@ static void read_as_log(struct bytes text)
 
     for (struct bytes rest = text, note; signed_note_next(&rest, &note);) {
         if (audit_head_read(&head, note))
-            audit_check_hold(&check, &head);
+            audit_check_add_head(&check, &head);
     }
     audit_filter_init(&filter, &(struct get_audit){.object = bytes_str("key:a*")});
     for (struct bytes line; audit_line_next(&text, &line);) {
-        (void)audit_filter_takes(&filter, line);
+        (void)audit_filter_matches(&filter, line);
         audit_check_line(&check, line);
     }
     audit_check_end(&check);

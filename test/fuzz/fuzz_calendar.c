@@ -1,4 +1,4 @@
-/* A zone's file and a line of a crontab, both hostile: times go forward, and nothing is read beyond them. */
+/* Arbitrary time zone files and crontab lines: scheduled times must increase, and no read may be out of bounds. */
 #include "lib/calendar/cron.h"
 
 #include <stdlib.h>

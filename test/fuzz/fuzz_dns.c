@@ -1,5 +1,4 @@
-/* What anybody can send to DNS: whole messages, against a lookup file that a real writer has written, and names on
- * their own. */
+/* Arbitrary DNS input: whole messages, resolved against a real lookup file, and single names. */
 #include "api/dns/respond.h"
 
 #include "daemon/store/lookup_file.h"
@@ -20,18 +19,18 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static struct respond_config config;
 static struct responder *responder;
-static char folder[] = "/tmp/kith-fuzz-dns-XXXXXX";
+static char dir[] = "/tmp/kith-fuzz-dns-XXXXXX";
 
-static void remove_folder(void)
+static void remove_lookup_dir(void)
 {
     static const char *const files[] = {"services", "writer.pid"};
-    char path[sizeof(folder) + 16];
+    char path[sizeof(dir) + 16];
 
     for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
-        snprintf(path, sizeof(path), "%s/%s", folder, files[i]);
+        snprintf(path, sizeof(path), "%s/%s", dir, files[i]);
         unlink(path);
     }
-    rmdir(folder);
+    rmdir(dir);
 }
 
 static void tell(struct lookup_file *file)
@@ -69,15 +68,15 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
     struct lookup_file *file;
     struct buf why = {0};
 
-    if (!mkdtemp(folder) ||
-        lookup_file_open(&file, &(struct lookup_file_config){.folder = folder}, &why) != 0 ||
+    if (!mkdtemp(dir) ||
+        lookup_file_open(&file, &(struct lookup_file_config){.dir = dir}, &why) != 0 ||
         lookup_file_begin(file) != 0)
         abort();
-    atexit(remove_folder);
+    atexit(remove_lookup_dir);
     tell(file);
     lookup_file_close(file); /* readers have it */
     config = (struct respond_config){.zone = {.domains_n = 1, .ttl_s = 1, .negative_ttl_s = 1},
-                                     .lookups = folder};
+                                     .lookups = dir};
     if (domain_read(&config.zone.domains[0], "kith") != 0)
         abort();
     responder = responder_new(&config);

@@ -1,5 +1,6 @@
-/* Hostile answers of nodes, and hostile keys: whatever is read can be computed with, and stored again. The first byte
- * chooses a protocol; then come the answers, or a desk, a book and rates, with a NUL between each two. */
+/* Arbitrary node responses and KV values: everything that parses must be safe to compute with and to store again.
+ * The first byte selects a protocol. The rest is separated by NULs: either the responses, or the stored decision
+ * state, cashbook and rates. */
 #include "addons/earn/month_forecast.h"
 #include "addons/earn/notices.h"
 
@@ -27,7 +28,7 @@ static void poll_node(struct cashbook *b, const struct account *a, struct bytes 
     enum poll_result result;
 
     poll_begin(&p, a, NOW_S);
-    while ((result = poll_take(&p, 200, next_piece(&rest))) == POLL_GOES_ON)
+    while ((result = poll_on_response(&p, 200, next_piece(&rest))) == POLL_CONTINUE)
         continue;
     if (result == POLL_DONE)
         cashbook_enter(b, a, &p.reading, NOW_S);
@@ -43,7 +44,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         .currency = "USD", .measure_s = 60, .horizon_s = HOUR_S, .accounts_n = 1};
     static struct desk d;
     static struct cashbook b;
-    struct scene s = {.terms = &t, .books = &b, .now_s = NOW_S};
+    struct earn_snapshot s = {.terms = &t, .books = &b, .now_s = NOW_S};
     struct proposal p;
     money rates[PROTOCOLS];
 
@@ -55,13 +56,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         (struct account){.id = 1, .protocol = data[0] % PROTOCOLS, .slot = -1, .every_s = 60};
     for (size_t i = 0; i < PROTOCOLS; i++) {
         t.pools[i] = (struct pool_terms){.service = "s", .most = 20, .size = 1};
-        s.sights[i] = (struct pool_sight){.there = true, .whole = true, .units = 3};
+        s.statuses[i] = (struct earn_pool_status){.exists = true, .healthy = true, .units = 3};
     }
     stored_read(&d, sizeof(d), desk_fields, next_piece(&rest));
     stored_read(&b, sizeof(b), cashbook_fields, next_piece(&rest));
     rates_read(rates, "USD", next_piece(&rest));
     month_forecast(&b, adapters[t.accounts[0].protocol]->currency.scale, NOW_S);
-    desk_look(&d, &s, rates);
+    desk_update(&d, &s, rates);
     proposal_make(&p, &d, &s, rates);
     if (p.best.gain < p.best.cost)
         abort();

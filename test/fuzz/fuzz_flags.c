@@ -1,4 +1,5 @@
-/* A file of flags: what is taken can be sent, gives every user a value, and is read again as it is written. */
+/* Feature flag files: an accepted flag must be encodable, give every user a value, and survive a write and read
+ * round trip. */
 #include "core/flags/flag_pack.h"
 #include "formats/spec/flag_file.h"
 
@@ -25,7 +26,7 @@ static void try_flag(const struct flag_spec *spec, struct arena *mem)
 
     flag_file_write(&text, &(struct flag_list){.flags = &info, .flags_n = 1});
     if (wire_check(&flag_spec_struct, spec, &err) ||
-        !flag_choose(words, &(struct flag_asker){"u1", "web", 2, 3, 1}, &choice) ||
+        !flag_choose(words, &(struct flag_context){"u1", "web", 2, 3, 1}, &choice) ||
         !read_text(&again, buf_bytes(&text), mem))
         abort();
     buf_deinit(&text);

@@ -1,4 +1,4 @@
-/* What comes in by a socket: the envelope, then the payload by its kind, and the line for a trace. */
+/* Frames from a socket: decodes the envelope and the payload, and formats the trace line. */
 #include "core/wire/frame.h"
 
 #include <assert.h>

@@ -1,5 +1,4 @@
-/* The file of the history, as it may lie on a disk: one that is all the input's, and a right one with damage from the
- * input. */
+/* The metrics history file: the input is used both as a whole file and to corrupt a valid one. */
 #include "lib/base/mem.h"
 #include "metrics/store/window.h"
 

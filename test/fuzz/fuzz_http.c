@@ -1,4 +1,4 @@
-/* What clients of HTTP send, beyond what libmicrohttpd reads: the first byte says which. */
+/* The parts of HTTP requests that libmicrohttpd does not parse. The first byte selects the parser. */
 #include "api/consul/body.h"
 #include "api/consul/consul_routes.h"
 #include "api/consul/filter.h"
@@ -81,7 +81,7 @@ static void read_service(struct bytes in)
     else
         assert(why != NULL);
     why = NULL;
-    assert(consul_read_ending(&entry, in, &mem, &why) == 0 || why != NULL);
+    assert(consul_read_deregister(&entry, in, &mem, &why) == 0 || why != NULL);
     arena_deinit(&mem);
 }
 

@@ -1,4 +1,5 @@
-/* What HAProxy tells of requests and refusals, with names in it that strangers sent; and a former daemon's file. */
+/* HAProxy's log lines about requests and refusals, which contain untrusted names, and the file left by a previous
+ * daemon. */
 #include "core/mesh/haproxy_ingress.h"
 #include "core/mesh/refusals.h"
 #include "core/mesh/requests.h"

@@ -1,4 +1,4 @@
-/* What a server of the message bus says to `kith-bus`: frame after frame, with all that is read out of each. */
+/* The frames that a NATS server sends to `kith-bus`, and every field that is parsed from them. */
 #include "addons/bus/wire/nats_frame.h"
 
 #include <assert.h>

@@ -1,5 +1,5 @@
-/* A rule of each kind, with an expression and messages that are hostile: each is counted, and another process can go
- * on with what it remembers. */
+/* Each kind of stream rule with an arbitrary expression and messages: every message must be counted, and another
+ * process must be able to resume from the rule's state. */
 #include "addons/bus/rules/rule_run.h"
 
 #include <assert.h>
@@ -80,12 +80,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
             end = end ? end : data + size;
             m.payload = bytes_of(at, (size_t)(end - at));
             m.at_ms = (int64_t)++m.seq * 7;
-            rule_run_take(run, &m, m.at_ms);
+            rule_run_feed(run, &m, m.at_ms);
             if (m.seq % 3 == 0)
                 run = hand_over(run, &rule, m.at_ms, &results);
         }
         rule_run_tick(run, m.at_ms + 100000);
-        assert(rule_run_counts(run).taken == m.seq);
+        assert(rule_run_counts(run).received == m.seq);
         rule_run_free(run);
     }
     arena_deinit(&mem);

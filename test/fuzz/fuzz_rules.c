@@ -1,4 +1,4 @@
-/* An expression and a message behind it, both hostile: what is read has a value, and the value is JSON again. */
+/* An arbitrary expression followed by a message: an expression that parses must evaluate to valid JSON. */
 #include "addons/bus/rules/expr.h"
 
 #include <assert.h>
@@ -13,7 +13,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct bytes message = end ? bytes_of(end + 1, size - len - 1) : bytes_str("{}");
     struct arena mem = {0};
     struct expr_scope messages = {.mem = &mem}, scope = {.mem = &mem, .each = &messages};
-    struct value fields[JSON_FIELDS_MAX], tallies[EXPR_TALLIES_MAX] = {0};
+    struct value fields[JSON_FIELDS_MAX], tallies[EXPR_AGGS_MAX] = {0};
     struct expr_error error;
     const struct expr *e;
     struct buf out = {0};

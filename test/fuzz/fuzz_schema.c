@@ -1,5 +1,5 @@
-/* JSON Schema: a schema and a value, as anybody may send them, with a 0 between them. A value that is a schema, too, is
- * taken for its next version: what is called compatible stands up to examples. */
+/* An arbitrary JSON Schema and a value, separated by a NUL. If the value is also a schema, it is treated as the next
+ * version: no example may refute a verdict of "compatible". */
 #include "lib/jsonschema/schema_change.h"
 #include "lib/jsonschema/schema_example.h"
 
@@ -14,7 +14,7 @@ static void compare(const struct json_schema *old, const struct json_schema *nex
 {
     struct buf why = {0};
     struct rng rng;
-    bool takes = schema_change(old, next, &why) == SCHEMA_TAKES;
+    bool takes = schema_change(old, next, &why) == SCHEMA_COMPATIBLE;
 
     assert(takes == (why.len == 0));
     rng_seed(&rng, 1);
@@ -22,7 +22,7 @@ static void compare(const struct json_schema *old, const struct json_schema *nex
         json_t *value = schema_example(old, next, &rng);
 
         buf_reset(&why);
-        assert(!json_schema_takes(old, value, NULL) || json_schema_takes(next, value, &why) ||
+        assert(!json_schema_accepts(old, value, NULL) || json_schema_accepts(next, value, &why) ||
                strstr(buf_cstr(&why), "takes too long"));
         json_decref(value);
     }
@@ -36,7 +36,7 @@ static void look(const json_t *schema, const json_t *value, enum json_schema_dra
 
     assert((s == NULL) == (why.len > 0));
     if (s)
-        assert(json_schema_takes(s, value, &why) == (why.len == 0));
+        assert(json_schema_accepts(s, value, &why) == (why.len == 0));
     struct json_schema *next = s ? json_schema_new(value, draft, &why) : NULL;
 
     if (next)

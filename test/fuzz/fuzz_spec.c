@@ -1,5 +1,5 @@
-/* Everything that people write, as its readers see it. None may crash, leak, or hang; each says
- * either "fine" or what is wrong, and what was fine fits into a record. */
+/* The parsers of user-written files. None may crash, leak or hang. Each must either succeed or report an error, and
+ * accepted input must fit into a record. */
 #include "addons/bus/rule_file/rule_file.h"
 #include "formats/spec/alert_file.h"
 #include "formats/spec/batch_file.h"
@@ -109,7 +109,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct buf plain = {0};
 
     buf_append(&plain, data, size);
-    encoding_make_plain(&plain);
+    encoding_to_utf8(&plain);
     read_services(buf_bytes(&plain));
     buf_deinit(&plain);
     read_alerts(bytes_of(data, size));

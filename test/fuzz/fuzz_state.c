@@ -1,7 +1,6 @@
 /*
- * What other peers may send to the tables: records of all kinds, whole, damaged or made up, and the frames
- * of anti-entropy. Afterwards the digest is that of the rows that are held. And a signed record of which anything was
- * changed never passes.
+ * Input from other peers: valid, corrupt or invented records of all kinds, and anti-entropy frames. Afterwards the
+ * digest must match the stored rows. A modified signed record must never verify.
  */
 #include "core/pki/keys.h"
 #include "core/state/rows_internal.h"
@@ -93,7 +92,7 @@ static void check_digest(const struct state *s)
         struct table_walk walk;
         struct content *c = table_walk(&walk, state_table(s), (enum table_id)i);
 
-        for (; c; c = table_walk_on(&walk), count++)
+        for (; c; c = table_walk_next(&walk), count++)
             digest ^= c->digest.hash;
     }
     assert(digest == state_digest(s) && count == state_count(s));
@@ -102,7 +101,7 @@ static void check_digest(const struct state *s)
 /* The input is laid over a signed record from some place on, and may go beyond its end. */
 static void check_signature(struct input in)
 {
-    static struct signature_memo memo;
+    static struct signature_cache memo;
     static struct sign_pair pair;
     static struct arena kept;
     static struct bytes good[3];

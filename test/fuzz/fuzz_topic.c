@@ -1,4 +1,4 @@
-/* What peers and clients send about topics, beyond its decoding: the first byte says which. */
+/* The handling of pub/sub input from peers and clients after decoding. The first byte selects the kind of input. */
 #include "core/gossip/load/load_batch.h"
 #include "core/gossip/topics/topic_batching.h"
 #include "core/state/loads.h"
@@ -21,7 +21,7 @@ static void match(struct bytes in)
         text = bytes_of(text.data + 1, text.len - 1);
     int bad = pattern_parse(&pattern, bytes_of(in.data, at));
     if (bad != 0)
-        assert(pattern_problem(bad) != NULL);
+        assert(pattern_strerror(bad) != NULL);
     if (topic_split(&topic, text) != 0)
         return;
     if (bad == 0)
@@ -35,7 +35,7 @@ static void open_batch(struct bytes in)
     struct arena mem = {0};
     struct topic_batch batch;
     struct wire_error err = {0};
-    if (topic_batching_open(&batch, in, &mem, &err) != 0)
+    if (topic_batching_decode(&batch, in, &mem, &err) != 0)
         assert(err.field != NULL && err.why != NULL);
     else
         assert(batch.packed.len == 0);
@@ -47,7 +47,7 @@ static void read_loads(struct bytes in)
 {
     static uint32_t keys[] = {1, 5, 0x01020304, 0x61626364, 0x80000000, UINT32_MAX};
     const struct roster roster = {.now = {keys, sizeof(keys) / sizeof(*keys), 7}};
-    const struct load_target target = {.not_from = 2, .roster = &roster, .theirs = 7};
+    const struct load_target target = {.not_from = 2, .roster = &roster, .remote_digest = 7};
     struct loads *here = loads_new(), *there = loads_new();
     struct load_read read;
     struct buf out = {0};

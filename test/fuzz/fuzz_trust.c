@@ -1,6 +1,6 @@
 /*
- * What people hand over as files (tokens, keys) and what strangers send with a hello (certificates). The first
- * byte says which; a certificate is checked against the issuer it names itself, so that the chain is followed.
+ * Token files, key files, and the certificates in a hello. The first byte selects the parser. A certificate is verified
+ * against the issuer that it names, so that chain validation is reached.
  */
 #include "core/pki/armor.h"
 #include "core/pki/certificate.h"

@@ -1,10 +1,10 @@
 /*
- * Every generated decoder: the first two bytes choose the struct, the rest is its input. They share
- * one engine (core/wire/codec.h), so what is learnt about one serves all. KITH_FUZZ=probe in the
- * environment keeps to one struct.
+ * Every generated decoder: the first two bytes select the struct, and the rest is its input. The decoders share one
+ * engine (core/wire/codec.h), so coverage found for one helps all. Set KITH_FUZZ=probe, for example, to fuzz only one
+ * struct.
  *
- * What a decoder accepts must be within its bounds, print, copy, and come back the same after it was
- * written. Inputs start from random values of the struct, so none need be kept as seeds.
+ * An accepted value must be within its bounds, be printable and copyable, and survive a round trip. Inputs start from
+ * random values of the struct, so no seed corpus is needed.
  */
 #include "core/wire/codec.h"
 

@@ -1,6 +1,6 @@
 #ifndef KITH_TEST_DOCUMENTED_H
 #define KITH_TEST_DOCUMENTED_H
-/* Counters of `kith info` stand in docs/reference/metrics.md. */
+/* Checks that the counters of `kith info` are documented in docs/reference/metrics.md. */
 #include "test.h"
 
 #include "core/wire/gen/client.h"

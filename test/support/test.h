@@ -1,6 +1,6 @@
 #ifndef KITH_TEST_TEST_H
 #define KITH_TEST_TEST_H
-/* cmocka with the headers that it wants to see first. */
+/* cmocka, and the headers that must be included before it. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

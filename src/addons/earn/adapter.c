@@ -5,7 +5,7 @@
 
 #include <inttypes.h>
 
-#define READING_MOST (MONEY_MOST / 1000) /* a billion tokens */
+#define READING_AMOUNT_MAX (MONEY_MAX / 1000) /* a billion tokens */
 
 const struct adapter *const adapters[PROTOCOLS] = {&adapter_golem, &adapter_grass, &adapter_storj,
                                                    &adapter_streamr};
@@ -25,8 +25,8 @@ const struct adapter_step *poll_request(const struct poll *p, struct buf *path, 
     const struct adapter_step *step = step_of(p);
 
     buf_str(path, step->path);
-    if (step->more)
-        step->more(path, body, p);
+    if (step->build)
+        step->build(path, body, p);
     return step;
 }
 
@@ -40,36 +40,37 @@ static const char *meaning_of(long status)
 }
 
 /* Returns false with the reason in p->error. */
-static bool take(struct poll *p, const struct adapter_step *step, long status, struct bytes body)
+static bool parse_response(struct poll *p, const struct adapter_step *step, long status,
+                           struct bytes body)
 {
-    const char *what = step->of_chain ? "the chain's RPC" : step->path;
+    const char *what = step->to_chain ? "the chain's RPC" : step->path;
 
     if (status != 200) {
         if (step->optional && status != 401 && status != 403 && status != 429)
             return true;
-        text_keep_printf(p->trouble, sizeof(p->trouble), "%s answered %ld%s", what, status,
-                         meaning_of(status));
+        text_sanitize_printf(p->error, sizeof(p->error), "%s answered %ld%s", what, status,
+                             meaning_of(status));
         return false;
     }
-    struct bytes json = raw_whole(body, &p->mem);
+    struct bytes json = raw_validate(body, &p->mem);
 
-    if ((json.len && step->take(p, json)) || step->optional)
+    if ((json.len && step->parse(p, json)) || step->optional)
         return true;
-    if (!p->trouble[0])
-        text_keep_printf(p->trouble, sizeof(p->trouble), "the answer of %s is %s", what,
-                         json.len ? "not in the documented format" : "not JSON");
+    if (!p->error[0])
+        text_sanitize_printf(p->error, sizeof(p->error), "the answer of %s is %s", what,
+                             json.len ? "not in the documented format" : "not JSON");
     return false;
 }
 
-enum poll_result poll_take(struct poll *p, long status, struct bytes body)
+enum poll_result poll_on_response(struct poll *p, long status, struct bytes body)
 {
-    bool taken = take(p, step_of(p), status, body);
+    bool parsed = parse_response(p, step_of(p), status, body);
 
     arena_deinit(&p->mem);
-    if (!taken)
+    if (!parsed)
         return POLL_FAILED;
     p->step++;
-    return step_of(p)->path ? POLL_GOES_ON : POLL_DONE;
+    return step_of(p)->path ? POLL_CONTINUE : POLL_DONE;
 }
 
 /* ---- for the adapters ---- */
@@ -82,7 +83,7 @@ struct bytes poll_member(struct poll *p, struct bytes object, const char *name)
 bool poll_add_money(money *sum, money m)
 {
     *sum += m;
-    return *sum <= READING_MOST && *sum >= -READING_MOST;
+    return *sum <= READING_AMOUNT_MAX && *sum >= -READING_AMOUNT_MAX;
 }
 
 bool poll_add(struct poll *p, money *sum, struct bytes object, const char *name, unsigned scale)
@@ -96,7 +97,7 @@ int64_t poll_count(struct poll *p, struct bytes object, const char *name)
 {
     money n = 0;
 
-    return poll_add(p, &n, object, name, 0) && n > 0 && n <= COUNT_MOST ? (int64_t)n : 0;
+    return poll_add(p, &n, object, name, 0) && n > 0 && n <= EARN_COUNT_MAX ? (int64_t)n : 0;
 }
 
 void poll_remark(struct poll *p, enum health_level level, const char *text)
@@ -104,7 +105,7 @@ void poll_remark(struct poll *p, enum health_level level, const char *text)
     if (p->reading.remark[0] && p->reading.health >= level)
         return;
     p->reading.health = level;
-    text_keep(p->reading.remark, sizeof(p->reading.remark), bytes_str(text));
+    text_sanitize(p->reading.remark, sizeof(p->reading.remark), bytes_str(text));
 }
 
 int64_t month_of(int64_t at_s)

@@ -44,11 +44,11 @@ struct poll;
 struct adapter_step {
     const char *path;
     /* Extends the path or writes a body; may be NULL. */
-    void (*more)(struct buf *path, struct buf *body, const struct poll *p);
+    void (*build)(struct buf *path, struct buf *body, const struct poll *p);
     /* Returns false if the format is unexpected. */
-    bool (*take)(struct poll *p, struct bytes json);
+    bool (*parse)(struct poll *p, struct bytes json);
     bool optional; /* Reports no earnings, and not every node supports it. */
-    bool of_chain; /* Sent to the account's `rpc` URL. */
+    bool to_chain; /* Sent to the account's `rpc` URL. */
 };
 
 struct adapter {
@@ -71,21 +71,21 @@ struct poll {
     size_t step;
     struct reading reading;
     money unsettled; /* Storj: last month's payout, until it appears in a pay stub. */
-    char trouble[REMARK_SIZE];
+    char error[REMARK_SIZE];
     struct arena mem; /* Freed after each response. */
 };
 
-enum poll_result { POLL_GOES_ON, POLL_DONE, POLL_FAILED };
+enum poll_result { POLL_CONTINUE, POLL_DONE, POLL_FAILED };
 
 void poll_begin(struct poll *p, const struct account *a, int64_t now_s);
 /* Builds the next request. If it has a body, it is a JSON POST. */
 const struct adapter_step *poll_request(const struct poll *p, struct buf *path, struct buf *body);
 /* Handles the response. For POLL_FAILED, p->error has the reason. */
-enum poll_result poll_take(struct poll *p, long status, struct bytes body);
+enum poll_result poll_on_response(struct poll *p, long status, struct bytes body);
 
 /* ---- for the adapters ---- */
 
-#define COUNT_MOST (INT64_C(1) << 53)
+#define EARN_COUNT_MAX (INT64_C(1) << 53)
 
 extern const struct adapter adapter_golem, adapter_grass, adapter_storj, adapter_streamr;
 

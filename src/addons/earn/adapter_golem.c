@@ -6,15 +6,15 @@
 #define SCALE        18
 #define INVOICES_MAX 40000
 
-static bool take_identity(struct poll *p, struct bytes json)
+static bool parse_identity(struct poll *p, struct bytes json)
 {
     struct bytes id = raw_text(poll_member(p, json, "identity"), &p->mem);
 
-    text_keep(p->reading.node, sizeof(p->reading.node), id);
+    text_sanitize(p->reading.node, sizeof(p->reading.node), id);
     return id.len > 0;
 }
 
-static void of_two_months(struct buf *path, struct buf *body, const struct poll *p)
+static void add_two_month_query(struct buf *path, struct buf *body, const struct poll *p)
 {
     (void)body;
     buf_str(path, "?afterTimestamp=");
@@ -34,17 +34,17 @@ static bool is_in_glm(struct bytes platform)
            bytes_equal_str(bytes_of(platform.data + platform.len - 4, 4), "-glm");
 }
 
-static bool take_invoice(struct poll *p, struct bytes one, const struct buf months[2])
+static bool parse_invoice(struct poll *p, struct bytes item, const struct buf months[2])
 {
     struct reading *r = &p->reading;
-    struct bytes status = text_of(p, one, "status"), when = text_of(p, one, "timestamp");
+    struct bytes status = text_of(p, item, "status"), when = text_of(p, item, "timestamp");
     bool settled = bytes_equal_str(status, "SETTLED");
     money m = 0;
 
-    if (!status.len || !when.len || !poll_add(p, &m, one, "amount", SCALE))
+    if (!status.len || !when.len || !poll_add(p, &m, item, "amount", SCALE))
         return false;
-    if (!bytes_equal_str(text_of(p, one, "issuerId"), r->node) ||
-        !is_in_glm(text_of(p, one, "paymentPlatform")) ||
+    if (!bytes_equal_str(text_of(p, item, "issuerId"), r->node) ||
+        !is_in_glm(text_of(p, item, "paymentPlatform")) ||
         !(settled || bytes_equal_str(status, "ACCEPTED")))
         return true;
     money *month = bytes_starts(when, buf_bytes(&months[0]))   ? &r->counted
@@ -54,60 +54,60 @@ static bool take_invoice(struct poll *p, struct bytes one, const struct buf mont
     return !month || (poll_add_money(month, m) && poll_add_money(settled ? &r->paid : &r->owed, m));
 }
 
-static bool take_invoices(struct poll *p, struct bytes json)
+static bool parse_invoices(struct poll *p, struct bytes json)
 {
     struct buf months[2] = {{0}};
-    struct bytes one;
+    struct bytes item;
     bool read = raw_is_list(json);
     size_t at = 0, n = 0;
 
     month_write(&months[0], month_of(p->now_s));
     month_write(&months[1], month_of(p->now_s) - 1);
-    for (; read && raw_item(json, &at, &one, &p->mem); n++)
-        read = take_invoice(p, one, months);
+    for (; read && raw_item(json, &at, &item, &p->mem); n++)
+        read = parse_invoice(p, item, months);
     buf_deinit(&months[0]);
     buf_deinit(&months[1]);
     if (n >= INVOICES_MAX)
-        text_keep_printf(p->trouble, sizeof(p->trouble),
-                         "it has %d or more invoices in two months, which exceeds the limit",
-                         INVOICES_MAX);
+        text_sanitize_printf(p->error, sizeof(p->error),
+                             "it has %d or more invoices in two months, which exceeds the limit",
+                             INVOICES_MAX);
     return read && n < INVOICES_MAX;
 }
 
-static bool take_activities(struct poll *p, struct bytes json)
+static bool parse_activities(struct poll *p, struct bytes json)
 {
-    struct bytes one;
+    struct bytes item;
     size_t at = 0;
 
-    while (raw_item(json, &at, &one, &p->mem))
+    while (raw_item(json, &at, &item, &p->mem))
         p->reading.tasks++;
     return true;
 }
 
-static bool take_net(struct poll *p, struct bytes json)
+static bool parse_net_status(struct poll *p, struct bytes json)
 {
     p->reading.peers = poll_count(p, json, "sessions");
     return true;
 }
 
-static bool take_payment_status(struct poll *p, struct bytes json)
+static bool parse_payment_status(struct poll *p, struct bytes json)
 {
-    struct bytes one;
+    struct bytes item;
     size_t at = 0;
 
-    if (raw_item(json, &at, &one, &p->mem))
+    if (raw_item(json, &at, &item, &p->mem))
         poll_remark(p, NODE_HEALTHY,
                     arena_printf(&p->mem, "its payment driver reports " BYTES_FMT,
-                                 BYTES_ARG(text_of(p, one, "kind"))));
+                                 BYTES_ARG(text_of(p, item, "kind"))));
     return true;
 }
 
 static const struct adapter_step steps[] = {
-    {"/me", .take = take_identity},
-    {"/payment-api/v1/invoices", of_two_months, .take = take_invoices},
-    {"/payment-api/v1/payments/status?timeout=0", .take = take_payment_status, .optional = true},
-    {"/activity-api/v1/activity", .take = take_activities, .optional = true},
-    {"/net-api/v2/net/status", .take = take_net, .optional = true},
+    {"/me", .parse = parse_identity},
+    {"/payment-api/v1/invoices", add_two_month_query, .parse = parse_invoices},
+    {"/payment-api/v1/payments/status?timeout=0", .parse = parse_payment_status, .optional = true},
+    {"/activity-api/v1/activity", .parse = parse_activities, .optional = true},
+    {"/net-api/v2/net/status", .parse = parse_net_status, .optional = true},
     {0},
 };
 

@@ -10,23 +10,23 @@ static struct bytes data_of(struct poll *p, struct bytes json)
     return poll_member(p, poll_member(p, json, "result"), "data");
 }
 
-static bool take_user(struct poll *p, struct bytes json)
+static bool parse_user(struct poll *p, struct bytes json)
 {
     struct bytes user = data_of(p, json), id = raw_text(poll_member(p, user, "userId"), &p->mem);
 
-    text_keep(p->reading.node, sizeof(p->reading.node), id);
+    text_sanitize(p->reading.node, sizeof(p->reading.node), id);
     return id.len > 0 && poll_add(p, &p->reading.counted, user, "totalPoints", SCALE);
 }
 
-static bool take_devices(struct poll *p, struct bytes json)
+static bool parse_devices(struct poll *p, struct bytes json)
 {
     struct reading *r = &p->reading;
-    struct bytes devices = data_of(p, json), one;
+    struct bytes devices = data_of(p, json), device;
     size_t at = 0;
 
-    for (; raw_item(devices, &at, &one, &p->mem); r->peers++) {
-        r->uptime_s += poll_count(p, one, "aggUptime");
-        r->uptime_s = r->uptime_s < COUNT_MOST ? r->uptime_s : COUNT_MOST;
+    for (; raw_item(devices, &at, &device, &p->mem); r->peers++) {
+        r->uptime_s += poll_count(p, device, "aggUptime");
+        r->uptime_s = r->uptime_s < EARN_COUNT_MAX ? r->uptime_s : EARN_COUNT_MAX;
     }
     if (!r->peers)
         poll_remark(p, NODE_HEALTHY, "no device is connected");
@@ -34,8 +34,8 @@ static bool take_devices(struct poll *p, struct bytes json)
 }
 
 static const struct adapter_step steps[] = {
-    {"/retrieveUser", .take = take_user},
-    {"/activeDevices", .take = take_devices},
+    {"/retrieveUser", .parse = parse_user},
+    {"/activeDevices", .parse = parse_devices},
     {0},
 };
 

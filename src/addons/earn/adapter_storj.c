@@ -6,28 +6,28 @@
 #define MICRO_OF_CENTS 4
 #define FIRST_MONTH    "2019-01" /* The network made no earlier payments. */
 
-static bool take_node(struct poll *p, struct bytes json)
+static bool parse_node(struct poll *p, struct bytes json)
 {
-    struct bytes id = raw_text(poll_member(p, json, "nodeID"), &p->mem), one;
+    struct bytes id = raw_text(poll_member(p, json, "nodeID"), &p->mem), item;
     struct bytes satellites = poll_member(p, json, "satellites");
     size_t at = 0;
 
-    text_keep(p->reading.node, sizeof(p->reading.node), id);
+    text_sanitize(p->reading.node, sizeof(p->reading.node), id);
     p->reading.disk_bytes = poll_count(p, poll_member(p, json, "diskSpace"), "used");
-    for (; raw_item(satellites, &at, &one, &p->mem); p->reading.peers++) {
-        struct bytes url = raw_text(poll_member(p, one, "url"), &p->mem);
+    for (; raw_item(satellites, &at, &item, &p->mem); p->reading.peers++) {
+        struct bytes url = raw_text(poll_member(p, item, "url"), &p->mem);
 
-        if (!raw_is_null(poll_member(p, one, "disqualified")))
+        if (!raw_is_null(poll_member(p, item, "disqualified")))
             poll_remark(p, NODE_BARRED,
                         arena_printf(&p->mem, BYTES_FMT " has disqualified it", BYTES_ARG(url)));
-        else if (!raw_is_null(poll_member(p, one, "suspended")))
+        else if (!raw_is_null(poll_member(p, item, "suspended")))
             poll_remark(p, NODE_AT_RISK,
                         arena_printf(&p->mem, BYTES_FMT " has suspended it", BYTES_ARG(url)));
     }
     return id.len > 0;
 }
 
-static void look_at_scores(struct poll *p, struct bytes audit)
+static void check_scores(struct poll *p, struct bytes audit)
 {
     static const struct {
         const char *field, *name;
@@ -56,19 +56,19 @@ static void look_at_scores(struct poll *p, struct bytes audit)
     }
 }
 
-static bool take_satellites(struct poll *p, struct bytes json)
+static bool parse_satellites(struct poll *p, struct bytes json)
 {
-    struct bytes audits = poll_member(p, json, "audits"), one;
+    struct bytes audits = poll_member(p, json, "audits"), item;
     size_t at = 0;
 
     p->reading.egress_bytes = poll_count(p, json, "egressSummary");
-    while (raw_item(audits, &at, &one, &p->mem))
-        look_at_scores(p, one);
+    while (raw_item(audits, &at, &item, &p->mem))
+        check_scores(p, item);
     return raw_is_list(audits);
 }
 
 /* Earnings are the payout plus the held amount. */
-static bool take_estimate(struct poll *p, struct bytes json)
+static bool parse_estimate(struct poll *p, struct bytes json)
 {
     struct bytes now = poll_member(p, json, "currentMonth");
     struct bytes before = poll_member(p, json, "previousMonth");
@@ -82,21 +82,21 @@ static bool take_estimate(struct poll *p, struct bytes json)
            poll_add_money(&r->before, p->unsettled);
 }
 
-static bool take_held(struct poll *p, struct bytes json)
+static bool parse_held(struct poll *p, struct bytes json)
 {
-    struct bytes one;
+    struct bytes item;
     money returned = 0;
     size_t at = 0;
 
-    while (raw_item(json, &at, &one, &p->mem)) {
-        if (!poll_add(p, &p->reading.held, one, "totalHeld", 0) ||
-            !poll_add(p, &returned, one, "totalDisposed", 0))
+    while (raw_item(json, &at, &item, &p->mem)) {
+        if (!poll_add(p, &p->reading.held, item, "totalHeld", 0) ||
+            !poll_add(p, &returned, item, "totalDisposed", 0))
             return false;
     }
     return raw_is_list(json) && poll_add_money(&p->reading.held, -returned);
 }
 
-static void until_this_month(struct buf *path, struct buf *body, const struct poll *p)
+static void add_month_range(struct buf *path, struct buf *body, const struct poll *p)
 {
     (void)body;
     buf_str(path, "/" FIRST_MONTH "/");
@@ -104,20 +104,20 @@ static void until_this_month(struct buf *path, struct buf *body, const struct po
 }
 
 /* In a pay stub, `paid` is the amount that became due, and `distributed` the amount sent to the wallet. */
-static bool take_stubs(struct poll *p, struct bytes json)
+static bool parse_pay_stubs(struct poll *p, struct bytes json)
 {
     struct reading *r = &p->reading;
     struct buf before = {0};
-    struct bytes one;
+    struct bytes item;
     bool read = raw_is_list(json), settled = false;
     size_t at = 0;
 
     month_write(&before, month_of(p->now_s) - 1);
-    while (read && raw_item(json, &at, &one, &p->mem)) {
+    while (read && raw_item(json, &at, &item, &p->mem)) {
         read =
-            poll_add(p, &r->owed, one, "paid", 0) && poll_add(p, &r->paid, one, "distributed", 0);
-        settled = settled ||
-                  bytes_equal(raw_text(poll_member(p, one, "period"), &p->mem), buf_bytes(&before));
+            poll_add(p, &r->owed, item, "paid", 0) && poll_add(p, &r->paid, item, "distributed", 0);
+        settled = settled || bytes_equal(raw_text(poll_member(p, item, "period"), &p->mem),
+                                         buf_bytes(&before));
     }
     buf_deinit(&before);
     if (read && !settled)
@@ -127,11 +127,11 @@ static bool take_stubs(struct poll *p, struct bytes json)
 }
 
 static const struct adapter_step steps[] = {
-    {"/api/sno/", .take = take_node},
-    {"/api/sno/satellites", .take = take_satellites},
-    {"/api/sno/estimated-payout", .take = take_estimate},
-    {"/api/heldamount/held-history", .take = take_held},
-    {"/api/heldamount/paystubs", until_this_month, .take = take_stubs},
+    {"/api/sno/", .parse = parse_node},
+    {"/api/sno/satellites", .parse = parse_satellites},
+    {"/api/sno/estimated-payout", .parse = parse_estimate},
+    {"/api/heldamount/held-history", .parse = parse_held},
+    {"/api/heldamount/paystubs", add_month_range, .parse = parse_pay_stubs},
     {0},
 };
 

@@ -11,13 +11,13 @@
 #define LOW_DIGITS  28u /* Hex digits; enough for any amount. */
 #define ID_DIGITS   13u /* Hex digits of an address, enough to identify it. */
 
-static bool take_info(struct poll *p, struct bytes json)
+static bool parse_info(struct poll *p, struct bytes json)
 {
     p->reading.peers = poll_count(p, poll_member(p, json, "controlLayer"), "neighborCount");
     return true;
 }
 
-static void call(struct buf *path, struct buf *body, const struct poll *p)
+static void build_eth_call(struct buf *path, struct buf *body, const struct poll *p)
 {
     (void)path;
     buf_printf(body,
@@ -27,7 +27,7 @@ static void call(struct buf *path, struct buf *body, const struct poll *p)
 }
 
 /* Parses the last `digits` hex digits of a word. Negative if the word is missing or invalid. */
-static money word_end(struct bytes words, money number, size_t digits)
+static money read_word_tail(struct bytes words, money number, size_t digits)
 {
     money ret = 0;
 
@@ -46,9 +46,9 @@ static money word_end(struct bytes words, money number, size_t digits)
 }
 
 /* Parses a whole word. Also negative if the value is too large. */
-static money word(struct bytes words, money number)
+static money read_word(struct bytes words, money number)
 {
-    money ret = word_end(words, number, LOW_DIGITS);
+    money ret = read_word_tail(words, number, LOW_DIGITS);
 
     for (size_t i = 0; ret >= 0 && i < WORD_DIGITS - LOW_DIGITS; i++) {
         if (words.data[(size_t)number * WORD_DIGITS + i] != '0')
@@ -57,25 +57,26 @@ static money word(struct bytes words, money number)
     return ret;
 }
 
-static bool take_stakes(struct poll *p, struct bytes words)
+static bool parse_stakes(struct poll *p, struct bytes words)
 {
     struct reading *r = &p->reading;
-    money ids = word(words, 0), sums = word(words, 1);
+    money ids = read_word(words, 0), sums = read_word(words, 1);
 
     if (ids % WORD_BYTES || sums % WORD_BYTES)
         return false;
     ids /= WORD_BYTES;
     sums /= WORD_BYTES;
-    money n = word(words, ids);
+    money n = read_word(words, ids);
 
     if (n > STAKES_MAX)
-        text_keep_printf(p->trouble, sizeof(p->trouble),
-                         "the operator has more than %d sponsorships, which exceeds the limit",
-                         STAKES_MAX);
-    if (n < 0 || n > STAKES_MAX || word(words, sums) != n)
+        text_sanitize_printf(p->error, sizeof(p->error),
+                             "the operator has more than %d sponsorships, which exceeds the limit",
+                             STAKES_MAX);
+    if (n < 0 || n > STAKES_MAX || read_word(words, sums) != n)
         return false;
     for (int i = 1; i <= n; i++) {
-        struct stake s = {(int64_t)word_end(words, ids + i, ID_DIGITS), word(words, sums + i)};
+        struct stake s = {(int64_t)read_word_tail(words, ids + i, ID_DIGITS),
+                          read_word(words, sums + i)};
 
         if (s.id < 0 || s.owed < 0 || !poll_add_money(&r->owed, s.owed))
             return false;
@@ -84,24 +85,25 @@ static bool take_stakes(struct poll *p, struct bytes words)
     return true;
 }
 
-static bool take_earnings(struct poll *p, struct bytes json)
+static bool parse_earnings(struct poll *p, struct bytes json)
 {
     struct bytes result = raw_text(poll_member(p, json, "result"), &p->mem);
 
-    text_keep(p->reading.node, sizeof(p->reading.node), bytes_str(p->account->contract));
+    text_sanitize(p->reading.node, sizeof(p->reading.node), bytes_str(p->account->contract));
     if (!raw_is_null(poll_member(p, json, "error")) || bytes_equal_str(result, "0x")) {
-        text_keep_printf(p->trouble, sizeof(p->trouble),
-                         "the chain's RPC did not answer the call: is %s an operator's contract?",
-                         p->account->contract);
+        text_sanitize_printf(
+            p->error, sizeof(p->error),
+            "the chain's RPC did not answer the call: is %s an operator's contract?",
+            p->account->contract);
         return false;
     }
     return bytes_starts(result, bytes_str("0x")) &&
-           take_stakes(p, bytes_of(result.data + 2, result.len - 2));
+           parse_stakes(p, bytes_of(result.data + 2, result.len - 2));
 }
 
 static const struct adapter_step steps[] = {
-    {"/info", .take = take_info, .optional = true},
-    {"", call, take_earnings, .of_chain = true},
+    {"/info", .parse = parse_info, .optional = true},
+    {"", build_eth_call, parse_earnings, .to_chain = true},
     {0},
 };
 

@@ -47,7 +47,8 @@ struct cell {
     int64_t units;   /* of this pool */
 };
 
-static void fill(struct cell *row, const struct cell *behind, const struct pool *p, int64_t spare)
+static void fill_row(struct cell *row, const struct cell *next_row, const struct pool *p,
+                     int64_t spare)
 {
     for (int64_t units = p->least; units <= p->most; units++) {
         int64_t takes = (units - p->least) * p->size;
@@ -55,7 +56,7 @@ static void fill(struct cell *row, const struct cell *behind, const struct pool 
         worth net = gain_of(p, units) - cost_of(p, units);
 
         for (int64_t points = takes; points <= spare; points++) {
-            const struct cell *rest = &behind[points - takes];
+            const struct cell *rest = &next_row[points - takes];
             struct cell c = {net + rest->net, changed + rest->changed, units};
 
             if (units == p->least || c.net > row[points].net ||
@@ -71,12 +72,12 @@ struct allocation allocation_best(const struct pool pools[PROTOCOLS], int64_t ca
 
     for (size_t i = 0; i < PROTOCOLS; i++)
         spare -= pools[i].least * pools[i].size;
-    assert(spare >= 0 && capacity <= POINTS_MOST);
+    assert(spare >= 0 && capacity <= CAPACITY_POINTS_MAX);
     size_t width = (size_t)spare + 1;
     struct cell *table = mem_alloc((PROTOCOLS + 1) * width * sizeof(*table));
 
     for (size_t i = PROTOCOLS; i-- > 0;)
-        fill(table + i * width, table + (i + 1) * width, &pools[i], spare);
+        fill_row(table + i * width, table + (i + 1) * width, &pools[i], spare);
     for (size_t i = 0; i < PROTOCOLS; i++) {
         units[i] = table[i * width + (size_t)spare].units;
         spare -= (units[i] - pools[i].least) * pools[i].size;
@@ -89,8 +90,8 @@ struct allocation allocation_best(const struct pool pools[PROTOCOLS], int64_t ca
 
 /* Removes `taken` units from one pool, and gives the other as many as fit into the freed points. Changes nothing if
  * none fits. */
-static struct allocation shifted(const struct pool pools[PROTOCOLS], size_t from, size_t to,
-                                 int64_t taken)
+static struct allocation shift_units(const struct pool pools[PROTOCOLS], size_t from, size_t to,
+                                     int64_t taken)
 {
     int64_t given = taken * pools[from].size / pools[to].size, units[PROTOCOLS];
 
@@ -104,10 +105,10 @@ static struct allocation shifted(const struct pool pools[PROTOCOLS], size_t from
 
 struct allocation allocation_between(const struct pool pools[PROTOCOLS], size_t from, size_t to)
 {
-    struct allocation best = shifted(pools, from, to, 0);
+    struct allocation best = shift_units(pools, from, to, 0);
 
     for (int64_t taken = 1; taken <= pools[from].now - pools[from].least; taken++) {
-        struct allocation a = shifted(pools, from, to, taken);
+        struct allocation a = shift_units(pools, from, to, taken);
 
         if (!best.moved || a.gain - a.cost > best.gain - best.cost)
             best = a;
@@ -124,7 +125,7 @@ static bool earns_more(const struct pool *a, const struct pool *b)
 struct allocation allocation_greedy(const struct pool pools[PROTOCOLS])
 {
     const struct pool *worst = NULL, *best = NULL;
-    struct allocation stay = shifted(pools, 0, 1, 0);
+    struct allocation stay = shift_units(pools, 0, 1, 0);
 
     for (const struct pool *p = pools; p < pools + PROTOCOLS; p++) {
         if (p->now > p->least && (!worst || earns_more(worst, p)))
@@ -135,32 +136,33 @@ struct allocation allocation_greedy(const struct pool pools[PROTOCOLS])
     if (!worst || !best || worst == best)
         return stay;
     int64_t tenth = (worst->now + 9) / 10, spare = worst->now - worst->least;
-    struct allocation a = shifted(pools, (size_t)(worst - pools), (size_t)(best - pools),
-                                  tenth < spare ? tenth : spare);
+    struct allocation a = shift_units(pools, (size_t)(worst - pools), (size_t)(best - pools),
+                                      tenth < spare ? tenth : spare);
 
     return a.gain > a.cost ? a : stay;
 }
 
 /* Counted from 1: number 0 is the origin. */
-static struct curve_point point(const struct curve *c, size_t number)
+static struct curve_point point_at(const struct curve *c, size_t number)
 {
     return number ? c->points[number - 1] : (struct curve_point){0};
 }
 
-static worth on_line(struct curve_point a, struct curve_point b, int64_t units)
+static worth interpolate_at(struct curve_point a, struct curve_point b, int64_t units)
 {
     money at = a.hourly + (money)(b.hourly - a.hourly) * (units - a.units) / (b.units - a.units);
 
-    return at > WORTH_MOST ? WORTH_MOST : at < -WORTH_MOST ? -WORTH_MOST : (worth)at;
+    return at > WORTH_MAX ? WORTH_MAX : at < -WORTH_MAX ? -WORTH_MAX : (worth)at;
 }
 
 void curve_add(struct curve *c, int64_t units, worth hourly)
 {
     struct curve_point added = {units, hourly};
 
-    if (units <= point(c, c->n).units || c->n == CURVE_POINTS_MAX)
+    if (units <= point_at(c, c->n).units || c->n == CURVE_POINTS_MAX)
         return;
-    while (c->n && point(c, c->n).hourly < on_line(point(c, c->n - 1), added, point(c, c->n).units))
+    while (c->n && point_at(c, c->n).hourly <
+                       interpolate_at(point_at(c, c->n - 1), added, point_at(c, c->n).units))
         c->n--;
     c->points[c->n++] = added;
 }
@@ -171,7 +173,7 @@ worth curve_at(const struct curve *c, int64_t units)
 
     if (!c->n)
         return 0;
-    while (number < c->n && point(c, number).units < units)
+    while (number < c->n && point_at(c, number).units < units)
         number++;
-    return on_line(point(c, number - 1), point(c, number), units);
+    return interpolate_at(point_at(c, number - 1), point_at(c, number), units);
 }

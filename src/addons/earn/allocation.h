@@ -6,8 +6,8 @@
  * chooses the one that moves least, and then the one that gives most to the first pools. So nothing changes unless
  * there is a gain.
  *
- * Preconditions: each pool has least <= now <= most <= UNITS_MOST and size >= 1. The current total is within the
- * capacity, and the capacity is at most POINTS_MOST.
+ * Preconditions: each pool has least <= now <= most <= UNITS_MAX and size >= 1. The current total is within the
+ * capacity, and the capacity is at most CAPACITY_POINTS_MAX.
  */
 #include "addons/earn/terms.h"
 
@@ -30,7 +30,7 @@ struct curve { /* A zeroed curve earns nothing. */
 
 /* Add points by increasing units, from 1. A point out of order is ignored. */
 void curve_add(struct curve *c, int64_t units, worth hourly);
-worth curve_at(const struct curve *c, int64_t units); /* up to UNITS_MOST */
+worth curve_at(const struct curve *c, int64_t units); /* up to UNITS_MAX */
 
 struct pool {
     struct curve curve;

@@ -11,7 +11,7 @@ const struct stored_field desk_fields[] = {
     STORED_LIST_OF(desk, moves, DESK_MOVES, reallocation_fields),
     STORED_ONE_OF(desk, loan, reallocation_fields),
     STORED_LIST_OF(desk, tracks, SIZE_CLASSES, track_fields),
-    STORED_NUMBER_OF(desk, wish, COUNT_MOST),
+    STORED_NUMBER_OF(desk, wish, EARN_COUNT_MAX),
     STORED_TEXT_OF(desk, refusal),
     {0},
 };
@@ -29,58 +29,58 @@ int64_t desk_confidence_ppm(const struct desk *d, int64_t size_class)
 
     for (const char *c = d->tracks[size_class].outcomes; *c; c++, n++)
         came_true += *c == '1';
-    return n < DESK_TRIALS_LEAST ? 0 : came_true * MILLION / n;
+    return n < DESK_OUTCOMES_MIN ? 0 : came_true * MILLION / n;
 }
 
-static void conclude(struct desk *d, struct reallocation *r, bool came_true)
+static void record_outcome(struct desk *d, struct reallocation *r, bool came_true)
 {
     char *outcomes = d->tracks[r->size_class].outcomes;
     size_t n = bytes_str(outcomes).len;
 
-    if (n == DESK_TRIALS)
+    if (n == DESK_OUTCOMES_MAX)
         memmove(outcomes, outcomes + 1, --n);
     outcomes[n] = came_true ? '1' : '0';
     outcomes[n + 1] = 0;
-    r->trial = came_true ? TRIAL_TRUE : TRIAL_FALSE;
+    r->trial = came_true ? PREDICTION_MET : PREDICTION_MISSED;
 }
 
-static void judge(struct desk *d, struct reallocation *r, const money rates[PROTOCOLS])
+static void evaluate_outcome(struct desk *d, struct reallocation *r, const money rates[PROTOCOLS])
 {
     bool known = true;
     worth gained = 0;
 
     for (struct pool_step *s = r->steps; s < r->steps + r->steps_n; s++) {
         const struct gauge *g = &d->gauges[s->protocol];
-        worth one = 0;
+        worth step_worth = 0;
 
         if (!s->measured && g->units != s->units) {
-            r->trial = TRIAL_NONE; /* The pool was changed again, so the outcome is unknown. */
+            r->trial = PREDICTION_NONE; /* The pool was changed again, so the outcome is unknown. */
             return;
         }
         if (!s->measured && g->measured_s) {
             s->gained = money_clamp(s->gained + g->latest);
             s->measured = 1;
         }
-        known =
-            known && s->measured &&
-            money_worth(&one, s->gained, adapters[s->protocol]->currency.scale, rates[s->protocol]);
-        gained += one;
+        known = known && s->measured &&
+                money_worth(&step_worth, s->gained, adapters[s->protocol]->currency.scale,
+                            rates[s->protocol]);
+        gained += step_worth;
     }
     if (known)
-        conclude(d, r, 2 * gained >= r->promised);
+        record_outcome(d, r, 2 * gained >= r->promised);
 }
 
-void desk_look(struct desk *d, const struct scene *s, const money rates[PROTOCOLS])
+void desk_update(struct desk *d, const struct earn_snapshot *s, const money rates[PROTOCOLS])
 {
     d->gauges_n = PROTOCOLS;
     d->tracks_n = SIZE_CLASSES;
     for (int i = 0; i < PROTOCOLS; i++)
-        gauge_look(&d->gauges[i], (enum protocol)i, s);
+        gauge_update(&d->gauges[i], (enum protocol)i, s);
     for (struct reallocation *r = d->moves; r < d->moves + d->moves_n; r++) {
-        if (r->trial == TRIAL_OPEN && r->state == MOVE_DONE)
-            judge(d, r, rates);
-        else if (r->trial == TRIAL_OPEN && r->state == MOVE_UNDONE)
-            conclude(d, r, /* came_true= */ false);
+        if (r->trial == PREDICTION_OPEN && r->state == MOVE_DONE)
+            evaluate_outcome(d, r, rates);
+        else if (r->trial == PREDICTION_OPEN && r->state == MOVE_UNDONE)
+            record_outcome(d, r, /* came_true= */ false);
     }
 }
 
@@ -94,7 +94,7 @@ struct reallocation *desk_add(struct desk *d)
     return &d->moves[d->moves_n++];
 }
 
-struct reallocation *desk_open(struct desk *d)
+struct reallocation *desk_find_open(struct desk *d)
 {
     if (reallocation_is_open(&d->loan))
         return &d->loan;
@@ -107,7 +107,7 @@ struct reallocation *desk_open(struct desk *d)
 bool rates_read(money ret[PROTOCOLS], const char *currency, struct bytes text)
 {
     struct arena mem = {0};
-    struct bytes object = raw_whole(text, &mem);
+    struct bytes object = raw_validate(text, &mem);
 
     for (size_t i = 0; i < PROTOCOLS; i++) {
         const char *code = adapters[i]->currency.code;

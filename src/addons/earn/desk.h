@@ -11,11 +11,11 @@
 #include "addons/earn/reallocation.h"
 
 #define DESK_MOVES        32
-#define DESK_TRIALS       200
-#define DESK_TRIALS_LEAST 5
+#define DESK_OUTCOMES_MAX 200
+#define DESK_OUTCOMES_MIN 5
 
 struct track_record {
-    char outcomes[DESK_TRIALS + 1]; /* '1' for success and '0' for failure, oldest first. */
+    char outcomes[DESK_OUTCOMES_MAX + 1]; /* '1' for success and '0' for failure, oldest first. */
 };
 
 struct desk { /* A zeroed struct is empty. */
@@ -31,10 +31,10 @@ struct desk { /* A zeroed struct is empty. */
 extern const struct stored_field desk_fields[];
 
 /* Updates the measurements, and evaluates the proposals whose outcome is now known. */
-void desk_look(struct desk *d, const struct scene *s, const money rates[PROTOCOLS]);
+void desk_update(struct desk *d, const struct earn_snapshot *s, const money rates[PROTOCOLS]);
 
-struct reallocation *desk_add(struct desk *d);  /* Appends an empty move. */
-struct reallocation *desk_open(struct desk *d); /* The unfinished reallocation, or NULL. */
+struct reallocation *desk_add(struct desk *d);       /* Appends an empty move. */
+struct reallocation *desk_find_open(struct desk *d); /* The unfinished reallocation, or NULL. */
 
 /* Returns 0 for up to a tenth of the capacity, 1 for up to a quarter, and otherwise 2. */
 int64_t desk_size_class(int64_t moved, int64_t capacity);

@@ -4,35 +4,35 @@
 
 #include <string.h>
 
-#define MEASURES_MOST   12 /* Window of a level's moving average. */
-#define MEASURES_STEADY 4  /* With fewer samples, a change of the mean is noise, not demand. */
-#define STRAYS_USUAL    4  /* A deviation above this multiple of the typical one is a jump. */
-#define DRIFT_MOST_PPM  (10 * MILLION)
-#define LEVEL_LASTS_S   (90 * DAY_S)
+#define SAMPLES_MAX    12 /* Window of a level's moving average. */
+#define SAMPLES_STEADY 4  /* With fewer samples, a change of the mean is noise, not demand. */
+#define JUMP_FACTOR    4  /* A deviation above this multiple of the typical one is a jump. */
+#define DRIFT_MAX_PPM  (10 * MILLION)
+#define LEVEL_TTL_S    (90 * DAY_S)
 
 static const struct stored_field mark_fields[] = {
-    STORED_NUMBER_OF(gauge_mark, account, COUNT_MOST),
-    STORED_NUMBER_OF(gauge_mark, at_s, MOMENT_MOST),
+    STORED_NUMBER_OF(gauge_mark, account, EARN_COUNT_MAX),
+    STORED_NUMBER_OF(gauge_mark, at_s, TIMESTAMP_MAX_S),
     STORED_MONEY_OF(gauge_mark, earned),
     {0},
 };
 
 static const struct stored_field level_fields[] = {
-    STORED_NUMBER_OF(level, units, UNITS_MOST),
-    STORED_NUMBER_OF(level, measures, MEASURES_MOST),
-    STORED_NUMBER_OF(level, at_s, MOMENT_MOST),
+    STORED_NUMBER_OF(level, units, UNITS_MAX),
+    STORED_NUMBER_OF(level, measures, SAMPLES_MAX),
+    STORED_NUMBER_OF(level, at_s, TIMESTAMP_MAX_S),
     STORED_MONEY_OF(level, hourly),
     {0},
 };
 
 const struct stored_field gauge_fields[] = {
     STORED_TEXT_OF(gauge, service),
-    STORED_NUMBER_OF(gauge, step_millis, COUNT_MOST),
+    STORED_NUMBER_OF(gauge, step_millis, EARN_COUNT_MAX),
     STORED_NUMBER_OF(gauge, seen, 1),
-    STORED_NUMBER_OF(gauge, units, UNITS_MOST),
-    STORED_NUMBER_OF(gauge, changed_s, MOMENT_MOST),
-    STORED_NUMBER_OF(gauge, from_s, MOMENT_MOST),
-    STORED_NUMBER_OF(gauge, measured_s, MOMENT_MOST),
+    STORED_NUMBER_OF(gauge, units, UNITS_MAX),
+    STORED_NUMBER_OF(gauge, changed_s, TIMESTAMP_MAX_S),
+    STORED_NUMBER_OF(gauge, from_s, TIMESTAMP_MAX_S),
+    STORED_NUMBER_OF(gauge, measured_s, TIMESTAMP_MAX_S),
     STORED_MONEY_OF(gauge, latest),
     STORED_NUMBER_OF(gauge, stray_ppm, MILLION),
     STORED_LIST_OF(gauge, marks, ACCOUNTS_MAX, mark_fields),
@@ -40,30 +40,30 @@ const struct stored_field gauge_fields[] = {
     {0},
 };
 
-bool scene_rests(const struct scene *s, size_t account)
+bool snapshot_account_is_idle(const struct earn_snapshot *s, size_t account)
 {
     const struct account *a = &s->terms->accounts[account];
 
-    return account_rests(a, &s->terms->pools[a->protocol], &s->sights[a->protocol]);
+    return account_is_idle(a, &s->terms->pools[a->protocol], &s->statuses[a->protocol]);
 }
 
 /* ---- levels ---- */
 
-static void forget_oldest(struct gauge *g, int64_t now_s, size_t most)
+static void evict_levels(struct gauge *g, int64_t now_s, size_t max)
 {
     while (g->levels_n) {
         struct level *oldest = g->levels, *end = g->levels + g->levels_n;
 
         for (struct level *l = g->levels; l < end; l++)
             oldest = l->at_s < oldest->at_s ? l : oldest;
-        if (g->levels_n <= most && now_s - oldest->at_s < LEVEL_LASTS_S)
+        if (g->levels_n <= max && now_s - oldest->at_s < LEVEL_TTL_S)
             return;
         memmove(oldest, oldest + 1, (size_t)(end - oldest - 1) * sizeof(*oldest));
         g->levels_n--;
     }
 }
 
-static size_t place_of(const struct gauge *g)
+static size_t level_index(const struct gauge *g)
 {
     size_t at = 0;
 
@@ -74,8 +74,8 @@ static size_t place_of(const struct gauge *g)
 
 static struct level *level_now(struct gauge *g, int64_t now_s)
 {
-    forget_oldest(g, now_s, CURVE_POINTS_MAX - 1);
-    size_t at = place_of(g);
+    evict_levels(g, now_s, CURVE_POINTS_MAX - 1);
+    size_t at = level_index(g);
 
     if (at == g->levels_n || g->levels[at].units != g->units) {
         memmove(g->levels + at + 1, g->levels + at, (g->levels_n++ - at) * sizeof(*g->levels));
@@ -85,49 +85,49 @@ static struct level *level_now(struct gauge *g, int64_t now_s)
 }
 
 /* Returns the difference relative to the larger value. */
-static int64_t apart_ppm(money a, money b)
+static int64_t relative_diff_ppm(money a, money b)
 {
     money larger = a > b ? a : b, smaller = a > b ? b : a;
 
     return a == b ? 0 : smaller <= 0 ? MILLION : (int64_t)((larger - smaller) * MILLION / larger);
 }
 
-static void drift(struct gauge *g, money from, money to)
+static void scale_levels(struct gauge *g, money from, money to)
 {
     if (from <= 0 || to <= 0)
         return;
     money ppm = to * MILLION / from;
 
-    ppm = ppm < DRIFT_MOST_PPM ? ppm : DRIFT_MOST_PPM;
+    ppm = ppm < DRIFT_MAX_PPM ? ppm : DRIFT_MAX_PPM;
     for (size_t i = 0; i < g->levels_n; i++)
         g->levels[i].hourly = money_clamp(g->levels[i].hourly * ppm / MILLION);
 }
 
-static void record(struct gauge *g, money hourly, int64_t now_s)
+static void record_sample(struct gauge *g, money hourly, int64_t now_s)
 {
     struct level *l = level_now(g, now_s);
-    int64_t off_ppm = apart_ppm(hourly, l->hourly), usual_ppm = STRAYS_USUAL * g->stray_ppm;
+    int64_t off_ppm = relative_diff_ppm(hourly, l->hourly), usual_ppm = JUMP_FACTOR * g->stray_ppm;
     bool stayed = g->measured_s && l->measures, jumped = off_ppm > usual_ppm;
     /* The mean from an earlier stay at this level counts as one sample. After a jump it is discarded. */
     int64_t weight = jumped ? 0 : stayed || !l->measures ? l->measures : 1;
     money mean = (l->hourly * weight + hourly) / (weight + 1);
 
-    if (stayed && (jumped || weight >= MEASURES_STEADY))
-        drift(g, l->hourly, mean);
+    if (stayed && (jumped || weight >= SAMPLES_STEADY))
+        scale_levels(g, l->hourly, mean);
     if (stayed) { /* Capped, so that one jump barely raises the noise estimate, but many do. */
         int64_t counts_ppm = g->stray_ppm && jumped ? usual_ppm : off_ppm;
 
-        g->stray_ppm += (counts_ppm - g->stray_ppm) / (g->stray_ppm ? MEASURES_MOST : 1);
+        g->stray_ppm += (counts_ppm - g->stray_ppm) / (g->stray_ppm ? SAMPLES_MAX : 1);
     }
     l->hourly = mean;
-    l->measures = weight + (weight < MEASURES_MOST);
+    l->measures = weight + (weight < SAMPLES_MAX);
     l->at_s = g->measured_s = now_s;
     g->latest = hourly;
 }
 
 bool gauge_hourly(money *ret, const struct gauge *g)
 {
-    size_t at = place_of(g);
+    size_t at = level_index(g);
     bool has = at < g->levels_n && g->levels[at].units == g->units;
 
     *ret = has ? g->levels[at].hourly : 0;
@@ -158,21 +158,22 @@ static const struct gauge_mark *mark_of(const struct gauge *g, int64_t account)
     return NULL;
 }
 
-static void measure(struct gauge *g, enum protocol protocol, const struct scene *s)
+static void advance_measurement(struct gauge *g, enum protocol protocol,
+                                const struct earn_snapshot *s)
 {
     struct gauge_mark begun[ACCOUNTS_MAX], ended[ACCOUNTS_MAX];
     size_t n = 0;
-    bool over = true;
+    bool complete = true;
     money hourly = 0;
 
     for (size_t i = 0; i < s->terms->accounts_n; i++) {
         const struct account *a = &s->terms->accounts[i];
         const struct cashbook *b = &s->books[i];
 
-        if (a->protocol != protocol || scene_rests(s, i))
+        if (a->protocol != protocol || snapshot_account_is_idle(s, i))
             continue;
         if (!b->at_s || b->at_s < g->from_s) {
-            over = false;
+            complete = false;
             continue;
         }
         const struct gauge_mark *m = mark_of(g, a->id);
@@ -184,16 +185,17 @@ static void measure(struct gauge *g, enum protocol protocol, const struct scene 
         if (span_s > 0 && span_s >= s->terms->measure_s)
             hourly += (b->earned - begun[n].earned) * HOUR_S / span_s;
         else
-            over = false;
+            complete = false;
         n++;
     }
-    if (over && n)
-        record(g, money_clamp(hourly), s->now_s);
-    memcpy(g->marks, over ? ended : begun, n * sizeof(*begun));
+    if (complete && n)
+        record_sample(g, money_clamp(hourly), s->now_s);
+    memcpy(g->marks, complete ? ended : begun, n * sizeof(*begun));
     g->marks_n = n;
 }
 
-static void change(struct gauge *g, const struct pool_terms *t, int64_t units, int64_t now_s)
+static void on_units_changed(struct gauge *g, const struct pool_terms *t, int64_t units,
+                             int64_t now_s)
 {
     bool new_nodes = units > g->units && !t->step_millis;
 
@@ -208,20 +210,20 @@ static void change(struct gauge *g, const struct pool_terms *t, int64_t units, i
     g->measured_s = units ? 0 : now_s;
 }
 
-void gauge_look(struct gauge *g, enum protocol protocol, const struct scene *s)
+void gauge_update(struct gauge *g, enum protocol protocol, const struct earn_snapshot *s)
 {
     const struct pool_terms *t = &s->terms->pools[protocol];
-    const struct pool_sight *sight = &s->sights[protocol];
-    int64_t units = t->service[0] ? sight->units : 1;
+    const struct earn_pool_status *status = &s->statuses[protocol];
+    int64_t units = t->service[0] ? status->units : 1;
 
     if (!bytes_equal_str(bytes_str(g->service), t->service) || g->step_millis != t->step_millis) {
         *g = (struct gauge){.step_millis = t->step_millis};
-        text_keep(g->service, sizeof(g->service), bytes_str(t->service));
+        text_sanitize(g->service, sizeof(g->service), bytes_str(t->service));
     }
-    if ((sight->there || !t->service[0]) && (!g->seen || units != g->units))
-        change(g, t, units, s->now_s);
-    if (!t->service[0] || (sight->there && sight->whole)) {
-        measure(g, protocol, s);
+    if ((status->exists || !t->service[0]) && (!g->seen || units != g->units))
+        on_units_changed(g, t, units, s->now_s);
+    if (!t->service[0] || (status->exists && status->healthy)) {
+        advance_measurement(g, protocol, s);
         return;
     }
     /* Rounded up to a minute, so that the stored state does not change with every update. */

@@ -39,17 +39,17 @@ struct gauge { /* A zeroed struct has no data. */
 extern const struct stored_field gauge_fields[];
 
 /* A snapshot of the inputs for a decision. */
-struct scene {
+struct earn_snapshot {
     const struct terms *terms;
     const struct cashbook *books; /* one for each account */
-    struct pool_sight sights[PROTOCOLS];
+    struct earn_pool_status statuses[PROTOCOLS];
     int64_t now_s;
 };
 
-bool scene_rests(const struct scene *s, size_t account);
+bool snapshot_account_is_idle(const struct earn_snapshot *s, size_t account);
 
 /* A protocol without a service is measured as a pool of one unit. */
-void gauge_look(struct gauge *g, enum protocol protocol, const struct scene *s);
+void gauge_update(struct gauge *g, enum protocol protocol, const struct earn_snapshot *s);
 /* Gets the hourly earnings at the current level. Returns false if they were not measured since the last change. */
 bool gauge_hourly(money *ret, const struct gauge *g);
 /* Builds the earnings curve. Returns false if the levels cannot be converted at this rate. */

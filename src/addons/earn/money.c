@@ -1,7 +1,7 @@
 #include "addons/earn/money.h"
 
-#define DIGITS_MOST 400 /* Longest accepted input. */
-#define POWER_MOST  1000
+#define DIGITS_MAX   400 /* Longest accepted input. */
+#define EXPONENT_MAX 1000
 
 money money_whole(unsigned scale)
 {
@@ -14,7 +14,7 @@ money money_whole(unsigned scale)
 
 money money_clamp(money m)
 {
-    return m > MONEY_MOST ? MONEY_MOST : m < -MONEY_MOST ? -MONEY_MOST : m;
+    return m > MONEY_MAX ? MONEY_MAX : m < -MONEY_MAX ? -MONEY_MAX : m;
 }
 
 static size_t digits_end(struct bytes t, size_t at)
@@ -25,7 +25,7 @@ static size_t digits_end(struct bytes t, size_t at)
 }
 
 /* Parses an optional exponent such as "e-7". */
-static bool read_power(int *ret, struct bytes t, size_t at)
+static bool read_exponent(int *ret, struct bytes t, size_t at)
 {
     *ret = 0;
     if (at == t.len)
@@ -37,7 +37,7 @@ static bool read_power(int *ret, struct bytes t, size_t at)
     at += t.data[at] == '-' || t.data[at] == '+';
     if (at == t.len || digits_end(t, at) != t.len)
         return false;
-    for (; at < t.len && *ret < POWER_MOST; at++)
+    for (; at < t.len && *ret < EXPONENT_MAX; at++)
         *ret = *ret * 10 + (t.data[at] - '0');
     *ret *= sign;
     return true;
@@ -51,19 +51,19 @@ bool money_read(money *ret, struct bytes text, unsigned scale)
 
     if (point < text.len && text.data[point] == '.')
         end = digits_end(text, point + 1);
-    if (point == from || end == point + 1 || text.len > DIGITS_MOST ||
-        !read_power(&power, text, end))
+    if (point == from || end == point + 1 || text.len > DIGITS_MAX ||
+        !read_exponent(&power, text, end))
         return false;
     /* The number of digits down to the minor unit. The next digit rounds. */
     int left = (int)(point - from) + power + (int)scale;
 
-    for (size_t at = from; left >= 0 && m <= MONEY_MOST; at++, left--) {
+    for (size_t at = from; left >= 0 && m <= MONEY_MAX; at++, left--) {
         at += at == point;
         int digit = at < end ? text.data[at] - '0' : 0;
 
         m = left ? m * 10 + digit : m + (digit >= 5);
     }
-    if (m > MONEY_MOST)
+    if (m > MONEY_MAX)
         return false;
     *ret = from ? -m : m;
     return true;
@@ -104,9 +104,9 @@ bool money_worth(worth *ret, money m, unsigned scale, money rate)
 
     if (rate <= 0 || __builtin_mul_overflow(money_rescale(m, scale, fine), rate, &product))
         return false;
-    money most = money_rescale(WORTH_MOST, WORTH_SCALE, fine + RATE_SCALE);
+    money limit = money_rescale(WORTH_MAX, WORTH_SCALE, fine + RATE_SCALE);
 
-    if (product > most || product < -most)
+    if (product > limit || product < -limit)
         return false;
     *ret = (worth)money_rescale(product, fine + RATE_SCALE, WORTH_SCALE);
     return true;

@@ -18,10 +18,10 @@ struct currency {
 
 #define MILLION     INT64_C(1000000)
 #define WORTH_SCALE 6
-#define WORTH_MOST  (1000 * MILLION * MILLION)
+#define WORTH_MAX   (1000 * MILLION * MILLION)
 #define RATE_SCALE  12 /* Decimals of an exchange rate. */
 /* Far enough below 2^127 to be multiplied by the seconds of a year. */
-#define MONEY_MOST ((money)WORTH_MOST * WORTH_MOST)
+#define MONEY_MAX ((money)WORTH_MAX * WORTH_MAX)
 
 money money_whole(unsigned scale); /* 10^scale */
 money money_clamp(money m);        /* To the range of plus or minus MONEY_MAX. */

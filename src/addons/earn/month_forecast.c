@@ -1,9 +1,9 @@
 #include "addons/earn/month_forecast.h"
 
-#define DAYS_MOST   28
-#define DAYS_BANDED 3
-#define WATCHED_S   600
-#define STRAY_MOST  (WORTH_MOST / 10) /* keeps the squares within 128 bits */
+#define DAYS_MAX       28
+#define DAYS_BANDED    3
+#define OBSERVED_MIN_S 600
+#define DEVIATION_MAX  (WORTH_MAX / 10) /* keeps the squares within 128 bits */
 
 /* The 95th percentile of Student's t in thousandths, for 2, 3, ... degrees of freedom. The last entry also serves
  * for higher ones. */
@@ -28,10 +28,11 @@ static money half_band(const struct cashbook *b, unsigned scale, int64_t first, 
     money squares = 0, days = (money)left_s * 1000 / DAY_S; /* in thousandths */
 
     for (int64_t day = first; day < first + n; day++) {
-        money stray = money_rescale(cashbook_day(b, day) - mean, scale, WORTH_SCALE);
+        money deviation = money_rescale(cashbook_day(b, day) - mean, scale, WORTH_SCALE);
 
-        stray = stray > STRAY_MOST || stray < -STRAY_MOST ? STRAY_MOST : stray;
-        squares += stray * stray;
+        deviation =
+            deviation > DEVIATION_MAX || deviation < -DEVIATION_MAX ? DEVIATION_MAX : deviation;
+        squares += deviation * deviation;
     }
     money spread = square_root(squares / (n - 1)) * square_root(days * 1000 + days * days / n);
 
@@ -43,12 +44,12 @@ struct month_forecast month_forecast(const struct cashbook *b, unsigned scale, i
     int64_t month = month_of(now_s), begin_s = month_begin_s(month);
     int64_t left_s = month_begin_s(month + 1) - (b->at_s > begin_s ? b->at_s : begin_s);
     int64_t today = b->at_s / DAY_S, n = today - b->since_s / DAY_S - 1;
-    money has = cashbook_month(b, month), mean = 0, half = 0;
+    money so_far = cashbook_month(b, month), mean = 0, half = 0;
 
     left_s = left_s > 0 ? left_s : 0;
-    n = n < DAYS_MOST ? n : DAYS_MOST;
-    if (b->at_s - b->since_s < WATCHED_S)
-        return (struct month_forecast){.expected = has, .low = has, .high = has};
+    n = n < DAYS_MAX ? n : DAYS_MAX;
+    if (b->at_s - b->since_s < OBSERVED_MIN_S)
+        return (struct month_forecast){.expected = so_far, .low = so_far, .high = so_far};
     for (int64_t day = today - n; day < today; day++)
         mean += cashbook_day(b, day);
     mean = n > 0 ? mean / n : money_clamp(b->earned * DAY_S / (b->at_s - b->since_s));
@@ -58,7 +59,7 @@ struct month_forecast month_forecast(const struct cashbook *b, unsigned scale, i
 
     return (struct month_forecast){.known = true,
                                    .banded = n >= DAYS_BANDED,
-                                   .expected = money_clamp(has + more),
-                                   .low = money_clamp(has + (more > half ? more - half : 0)),
-                                   .high = money_clamp(has + more + half)};
+                                   .expected = money_clamp(so_far + more),
+                                   .low = money_clamp(so_far + (more > half ? more - half : 0)),
+                                   .high = money_clamp(so_far + more + half)};
 }

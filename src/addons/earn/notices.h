@@ -13,7 +13,7 @@ struct notice {
     char about[NAME_SIZE];
     char text[REMARK_SIZE];
     int64_t raised_s, cleared_s;
-    bool holds, reworded, news; /* From the last update. `toggled` means raised or cleared. */
+    bool active, reworded, toggled; /* From the last update. `toggled` means raised or cleared. */
 };
 
 struct notices {
@@ -24,10 +24,10 @@ struct notices {
 extern const struct stored_field notices_fields[];
 
 /* Raises and clears alerts. Returns true if any changed. */
-bool notices_look(struct notices *n, const struct desk *d, const struct scene *s,
-                  const struct proposal *p, const money rates[PROTOCOLS]);
+bool notices_update(struct notices *n, const struct desk *d, const struct earn_snapshot *s,
+                    const struct proposal *p, const money rates[PROTOCOLS]);
 
 /* Returns why an account delivers no readings; NULL if it does, or if its node should not be running. */
-const char *account_silence(const struct scene *s, size_t account);
+const char *account_problem(const struct earn_snapshot *s, size_t account);
 
 #endif

@@ -4,14 +4,14 @@
 
 #include <inttypes.h>
 
-#define SAY(to, ...) text_keep_printf(to, REMARK_SIZE, __VA_ARGS__)
+#define SET_REASON(to, ...) text_sanitize_printf(to, REMARK_SIZE, __VA_ARGS__)
 
-static int64_t least_of(int64_t a, int64_t b)
+static int64_t min_of(int64_t a, int64_t b)
 {
     return a < b ? a : b;
 }
 
-static int64_t most_of(int64_t a, int64_t b)
+static int64_t max_of(int64_t a, int64_t b)
 {
     return a > b ? a : b;
 }
@@ -24,7 +24,7 @@ struct holdings {
     int64_t slots; /* Instances beyond this number have no account to measure them. */
 };
 
-static struct holdings holdings_of(const struct scene *s, enum protocol protocol)
+static struct holdings holdings_of(const struct earn_snapshot *s, enum protocol protocol)
 {
     struct holdings ret = {0};
 
@@ -33,8 +33,8 @@ static struct holdings holdings_of(const struct scene *s, enum protocol protocol
 
         if (a->protocol != protocol)
             continue;
-        ret.held += scene_rests(s, i) ? 0 : s->books[i].last.held;
-        ret.slots = most_of(ret.slots, a->slot < 0 ? UNITS_MOST : a->slot + 1);
+        ret.held += snapshot_account_is_idle(s, i) ? 0 : s->books[i].last.held;
+        ret.slots = max_of(ret.slots, a->slot < 0 ? UNITS_MAX : a->slot + 1);
     }
     return ret;
 }
@@ -42,44 +42,43 @@ static struct holdings holdings_of(const struct scene *s, enum protocol protocol
 static void set_costs(struct pool *p, const struct pool_terms *t, worth held, int64_t horizon_s)
 {
     if (t->step_millis) { /* A new CPU limit restarts all nodes, but removes none. */
-        p->restart = (worth)((money)most_of(curve_at(&p->curve, p->now), 0) *
-                             least_of(t->restart_s, horizon_s) / horizon_s);
+        p->restart = (worth)((money)max_of(curve_at(&p->curve, p->now), 0) *
+                             min_of(t->restart_s, horizon_s) / horizon_s);
         return;
     }
-    p->late_ppm = least_of(t->vetting_s + t->restart_s, horizon_s) * MILLION / horizon_s;
+    p->late_ppm = min_of(t->vetting_s + t->restart_s, horizon_s) * MILLION / horizon_s;
     if (p->now && held > 0)
         p->forfeit = (worth)((money)held * HOUR_S / horizon_s / p->now);
 }
 
 /* Fills in *p as far as possible. Returns why the pool is excluded, or NULL. */
 static const char *make_pool(struct pool *p, enum protocol protocol, const struct gauge *g,
-                             const struct scene *s, money rate)
+                             const struct earn_snapshot *s, money rate)
 {
     const struct pool_terms *t = &s->terms->pools[protocol];
-    const struct pool_sight *sight = &s->sights[protocol];
+    const struct earn_pool_status *status = &s->statuses[protocol];
     unsigned scale = adapters[protocol]->currency.scale;
-    struct holdings has = holdings_of(s, protocol);
+    struct holdings totals = holdings_of(s, protocol);
     worth held = 0;
 
     *p = (struct pool){.size = t->size};
-    if (!sight->there)
+    if (!status->exists)
         return t->service[0] ? "its service is not running, or has no count or limit to change"
                              : "it has no service";
-    p->now = p->least = p->most = sight->units;
-    if (!gauge_curve(&p->curve, g, scale, rate) || !money_worth(&held, has.held, scale, rate))
+    p->now = p->least = p->most = status->units;
+    if (!gauge_curve(&p->curve, g, scale, rate) || !money_worth(&held, totals.held, scale, rate))
         return "its rate is missing";
-    if (!sight->whole)
+    if (!status->healthy)
         return "not all of its instances are healthy";
     if (!g->measured_s || !g->levels_n)
         return "it is still being measured";
     if (g->changed_s && s->now_s - g->changed_s < s->terms->hold_s)
         return "it was changed a short while ago";
     int64_t tried = g->levels[g->levels_n - 1].units;
-    int64_t reach =
-        least_of(tried + most_of(tried / 4, 1), t->step_millis ? UNITS_MOST : has.slots);
+    int64_t reach = min_of(tried + max_of(tried / 4, 1), t->step_millis ? UNITS_MAX : totals.slots);
 
-    p->least = least_of(p->now, most_of(t->least, t->step_millis ? 1 : 0));
-    p->most = most_of(p->now, least_of(t->most, reach));
+    p->least = min_of(p->now, max_of(t->least, t->step_millis ? 1 : 0));
+    p->most = max_of(p->now, min_of(t->most, reach));
     set_costs(p, t, held, s->terms->horizon_s);
     return NULL;
 }
@@ -95,40 +94,41 @@ static size_t moves_this_hour(const struct desk *d, int64_t now_s)
     return n;
 }
 
-static bool failed_lately(const struct desk *d, const struct scene *s)
+static bool failed_lately(const struct desk *d, const struct earn_snapshot *s)
 {
     const struct reallocation *last = d->moves_n ? &d->moves[d->moves_n - 1] : NULL;
 
     return last && last->state != MOVE_DONE && s->now_s - last->at_s < s->terms->hold_s;
 }
 
-static enum verdict judge(struct proposal *p, const struct desk *d, const struct scene *s)
+static enum verdict decide_verdict(struct proposal *p, const struct desk *d,
+                                   const struct earn_snapshot *s)
 {
     const struct terms *t = s->terms;
     worth net = p->best.gain - p->best.cost;
 
     if (!p->best.moved)
-        SAY(p->why, "no other allocation is known to earn more");
+        SET_REASON(p->why, "no other allocation is known to earn more");
     else if (net <= t->threshold)
-        SAY(p->why, "the net gain is not above the threshold");
+        SET_REASON(p->why, "the net gain is not above the threshold");
     else if ((money)net * MILLION <= (money)p->hourly * t->gain_ppm)
-        SAY(p->why, "the net gain is too small relative to current earnings");
+        SET_REASON(p->why, "the net gain is too small relative to current earnings");
     else if (moves_this_hour(d, s->now_s) >= MOVES_AN_HOUR)
-        SAY(p->why, "there were %d reallocations in the last hour already", MOVES_AN_HOUR);
+        SET_REASON(p->why, "there were %d reallocations in the last hour already", MOVES_AN_HOUR);
     if (p->why[0])
         return VERDICT_REFUSED;
     if (!t->automatic)
-        SAY(p->why, "auto is off");
+        SET_REASON(p->why, "auto is off");
     else if (p->confidence_ppm < t->confidence_ppm || !p->confidence_ppm)
-        SAY(p->why,
-            "too few proposals of this size have proved accurate to apply it automatically");
+        SET_REASON(p->why,
+                   "too few proposals of this size have proved accurate to apply it automatically");
     else if (failed_lately(d, s))
-        SAY(p->why,
-            "the last reallocation failed, so automatic reallocation is paused for a while");
+        SET_REASON(p->why,
+                   "the last reallocation failed, so automatic reallocation is paused for a while");
     return p->why[0] ? VERDICT_OFFERED : VERDICT_TAKEN;
 }
 
-void proposal_make(struct proposal *ret, const struct desk *d, const struct scene *s,
+void proposal_make(struct proposal *ret, const struct desk *d, const struct earn_snapshot *s,
                    const money rates[PROTOCOLS])
 {
     int64_t now[PROTOCOLS];
@@ -144,9 +144,9 @@ void proposal_make(struct proposal *ret, const struct desk *d, const struct scen
     }
     ret->capacity = s->terms->capacity ? s->terms->capacity : ret->used;
     ret->best = ret->greedy = allocation_of(ret->pools, now);
-    if (ret->used > least_of(ret->capacity, POINTS_MOST)) {
-        SAY(ret->why, "the pools have %" PRId64 " points, and the capacity is %" PRId64, ret->used,
-            least_of(ret->capacity, POINTS_MOST));
+    if (ret->used > min_of(ret->capacity, CAPACITY_POINTS_MAX)) {
+        SET_REASON(ret->why, "the pools have %" PRId64 " points, and the capacity is %" PRId64,
+                   ret->used, min_of(ret->capacity, CAPACITY_POINTS_MAX));
         return;
     }
     ret->best = allocation_best(ret->pools, ret->capacity);
@@ -154,10 +154,10 @@ void proposal_make(struct proposal *ret, const struct desk *d, const struct scen
     if (ret->best.moved)
         ret->confidence_ppm =
             desk_confidence_ppm(d, desk_size_class(ret->best.moved, ret->capacity));
-    ret->verdict = judge(ret, d, s);
+    ret->verdict = decide_verdict(ret, d, s);
 }
 
-bool proposal_allows(const struct proposal *p, const struct scene *s,
+bool proposal_allows(const struct proposal *p, const struct earn_snapshot *s,
                      const int64_t units[PROTOCOLS], char why[REMARK_SIZE])
 {
     int64_t used = 0;
@@ -166,46 +166,46 @@ bool proposal_allows(const struct proposal *p, const struct scene *s,
     why[0] = 0;
     for (size_t i = 0; i < PROTOCOLS && !why[0]; i++) {
         const struct pool_terms *t = &s->terms->pools[i];
-        int64_t least = most_of(t->least, t->step_millis ? 1 : 0);
+        int64_t least = max_of(t->least, t->step_millis ? 1 : 0);
 
         used += units[i] * t->size;
         if (units[i] == p->pools[i].now)
             continue;
         changes = true;
-        if (!s->sights[i].there)
-            SAY(why, "%s cannot be changed: %s", adapters[i]->name, p->fixed[i]);
+        if (!s->statuses[i].exists)
+            SET_REASON(why, "%s cannot be changed: %s", adapters[i]->name, p->fixed[i]);
         else if (units[i] < least || units[i] > t->most)
-            SAY(why, "%s may have from %" PRId64 " to %" PRId64 " units", adapters[i]->name, least,
-                t->most);
+            SET_REASON(why, "%s may have from %" PRId64 " to %" PRId64 " units", adapters[i]->name,
+                       least, t->most);
     }
     if (!why[0] && !changes)
-        SAY(why, "that is already the current allocation");
+        SET_REASON(why, "that is already the current allocation");
     if (!why[0] && used > p->capacity)
-        SAY(why, "that would be %" PRId64 " points, and the capacity is %" PRId64, used,
-            p->capacity);
+        SET_REASON(why, "that would be %" PRId64 " points, and the capacity is %" PRId64, used,
+                   p->capacity);
     return !why[0];
 }
 
 /* ---- applying ---- */
 
 static void add_step(struct reallocation *r, size_t protocol, int64_t units, const struct desk *d,
-                     const struct scene *s)
+                     const struct earn_snapshot *s)
 {
     const struct pool_terms *t = &s->terms->pools[protocol];
-    const struct pool_sight *sight = &s->sights[protocol];
+    const struct earn_pool_status *status = &s->statuses[protocol];
     struct pool_step step = {.protocol = (int64_t)protocol,
                              .by_limit = t->step_millis != 0,
-                             .from = t->step_millis ? sight->limit_millis : sight->units,
+                             .from = t->step_millis ? status->limit_millis : status->units,
                              .to = t->step_millis ? units * t->step_millis : units,
                              .units = units};
 
-    text_keep(step.service, sizeof(step.service), bytes_str(t->service));
+    text_sanitize(step.service, sizeof(step.service), bytes_str(t->service));
     step.gained = -d->gauges[protocol].latest;
     reallocation_add(r, &step);
 }
 
-struct reallocation *proposal_begin(const struct proposal *p, struct desk *d, const struct scene *s,
-                                    const int64_t *units)
+struct reallocation *proposal_begin(const struct proposal *p, struct desk *d,
+                                    const struct earn_snapshot *s, const int64_t *units)
 {
     struct reallocation *r = desk_add(d);
     struct buf cause = {0};
@@ -214,7 +214,7 @@ struct reallocation *proposal_begin(const struct proposal *p, struct desk *d, co
         buf_str(&cause, "requested with `kith earn move`");
     } else {
         units = p->best.units;
-        r->trial = TRIAL_OPEN;
+        r->trial = PREDICTION_OPEN;
         r->promised = p->best.gain;
         r->size_class = desk_size_class(p->best.moved, p->capacity);
         buf_str(&cause, "to earn ");

@@ -27,16 +27,16 @@ struct proposal {
     char why[REMARK_SIZE]; /* The reason for the verdict. */
 };
 
-void proposal_make(struct proposal *ret, const struct desk *d, const struct scene *s,
+void proposal_make(struct proposal *ret, const struct desk *d, const struct earn_snapshot *s,
                    const money rates[PROTOCOLS]);
 
 /* Whether a user may set these units, regardless of earnings. Otherwise `why` has the reason. */
-bool proposal_allows(const struct proposal *p, const struct scene *s,
+bool proposal_allows(const struct proposal *p, const struct earn_snapshot *s,
                      const int64_t units[PROTOCOLS], char why[REMARK_SIZE]);
 
 /* Starts a reallocation to `units`, which must differ from the current ones. NULL selects the best allocation, whose
  * outcome is evaluated later. */
-struct reallocation *proposal_begin(const struct proposal *p, struct desk *d, const struct scene *s,
-                                    const int64_t *units);
+struct reallocation *proposal_begin(const struct proposal *p, struct desk *d,
+                                    const struct earn_snapshot *s, const int64_t *units);
 
 #endif

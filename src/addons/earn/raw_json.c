@@ -2,12 +2,12 @@
 
 #include "addons/bus/rules/rule_json.h"
 
-static bool begins(struct bytes value, char c)
+static bool starts_with(struct bytes value, char c)
 {
     return value.len && value.data[0] == (uint8_t)c;
 }
 
-struct bytes raw_whole(struct bytes text, struct arena *mem)
+struct bytes raw_validate(struct bytes text, struct arena *mem)
 {
     struct value v;
 
@@ -25,7 +25,7 @@ struct bytes raw_member(struct bytes object, const char *name, struct arena *mem
     struct bytes found, value;
     size_t at = 0;
 
-    while (begins(object, '{') && json_next_raw(object, &at, &found, &value, mem)) {
+    while (starts_with(object, '{') && json_next_raw(object, &at, &found, &value, mem)) {
         if (bytes_equal_str(found, name))
             return value;
     }
@@ -36,34 +36,34 @@ bool raw_item(struct bytes list, size_t *at, struct bytes *ret, struct arena *me
 {
     struct bytes name;
 
-    return begins(list, '[') && json_next_raw(list, at, &name, ret, mem);
+    return starts_with(list, '[') && json_next_raw(list, at, &name, ret, mem);
 }
 
 bool raw_is_null(struct bytes value)
 {
-    return !value.len || begins(value, 'n');
+    return !value.len || starts_with(value, 'n');
 }
 
 bool raw_is_list(struct bytes value)
 {
-    return begins(value, '[') || begins(value, 'n');
+    return starts_with(value, '[') || starts_with(value, 'n');
 }
 
 struct bytes raw_text(struct bytes value, struct arena *mem)
 {
     struct value v = {0};
 
-    if (begins(value, '"'))
+    if (starts_with(value, '"'))
         json_value(&v, value, mem);
     return v.text;
 }
 
 bool raw_money(money *ret, struct bytes value, unsigned scale, struct arena *mem)
 {
-    return money_read(ret, begins(value, '"') ? raw_text(value, mem) : value, scale);
+    return money_read(ret, starts_with(value, '"') ? raw_text(value, mem) : value, scale);
 }
 
-void text_keep(char *to, size_t size, struct bytes text)
+void text_sanitize(char *to, size_t size, struct bytes text)
 {
     size_t n = text.len < size ? text.len : size - 1;
 
@@ -72,7 +72,7 @@ void text_keep(char *to, size_t size, struct bytes text)
     to[n] = 0;
 }
 
-void text_keep_printf(char *to, size_t size, const char *format, ...)
+void text_sanitize_printf(char *to, size_t size, const char *format, ...)
 {
     struct buf text = {0};
     va_list args;
@@ -80,6 +80,6 @@ void text_keep_printf(char *to, size_t size, const char *format, ...)
     va_start(args, format);
     buf_vprintf(&text, format, args);
     va_end(args);
-    text_keep(to, size, buf_bytes(&text));
+    text_sanitize(to, size, buf_bytes(&text));
     buf_deinit(&text);
 }

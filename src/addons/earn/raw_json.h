@@ -2,14 +2,14 @@
 #define KITH_EARN_RAW_JSON_H
 /*
  * JSON whose values remain their original text (addons/bus/rules/rule_json.h finds them), so that no digit of an amount
- * is lost. A value is a slice of a text that raw_whole() accepted. An empty slice is an absent value, which every
+ * is lost. A value is a slice of a text that raw_validate() accepted. An empty slice is an absent value, which every
  * function accepts.
  */
 #include "addons/earn/money.h"
 #include "lib/base/arena.h"
 
 /* Validates and trims; empty if it is not JSON. */
-struct bytes raw_whole(struct bytes text, struct arena *mem);
+struct bytes raw_validate(struct bytes text, struct arena *mem);
 struct bytes raw_member(struct bytes object, const char *name, struct arena *mem);
 /* Iterates over a list. Start with *at = 0. Returns false at the end. */
 bool raw_item(struct bytes list, size_t *at, struct bytes *ret, struct arena *mem);
@@ -21,8 +21,8 @@ struct bytes raw_text(struct bytes value, struct arena *mem); /* Empty unless it
 bool raw_money(money *ret, struct bytes value, unsigned scale, struct arena *mem);
 
 /* Copies to a C string of at most `size` bytes, replacing everything but printable ASCII with '?'. */
-void text_keep(char *to, size_t size, struct bytes text);
-void text_keep_printf(char *to, size_t size, const char *format, ...)
+void text_sanitize(char *to, size_t size, struct bytes text);
+void text_sanitize_printf(char *to, size_t size, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
 #endif

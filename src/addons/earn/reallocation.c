@@ -4,28 +4,28 @@
 
 #include <assert.h>
 
-#define VALUE_MOST (1000 * MILLION)
+#define STEP_VALUE_MAX (1000 * MILLION)
 
 static const struct stored_field step_fields[] = {
     STORED_NUMBER_OF(pool_step, protocol, PROTOCOLS - 1),
     STORED_TEXT_OF(pool_step, service),
     STORED_NUMBER_OF(pool_step, by_limit, 1),
-    STORED_NUMBER_OF(pool_step, from, VALUE_MOST),
-    STORED_NUMBER_OF(pool_step, to, VALUE_MOST),
-    STORED_NUMBER_OF(pool_step, units, UNITS_MOST),
+    STORED_NUMBER_OF(pool_step, from, STEP_VALUE_MAX),
+    STORED_NUMBER_OF(pool_step, to, STEP_VALUE_MAX),
+    STORED_NUMBER_OF(pool_step, units, UNITS_MAX),
     STORED_MONEY_OF(pool_step, gained),
     STORED_NUMBER_OF(pool_step, measured, 1),
     {0},
 };
 
 const struct stored_field reallocation_fields[] = {
-    STORED_NUMBER_OF(reallocation, at_s, MOMENT_MOST),
+    STORED_NUMBER_OF(reallocation, at_s, TIMESTAMP_MAX_S),
     STORED_NUMBER_OF(reallocation, state, MOVE_UNDONE),
     STORED_NUMBER_OF(reallocation, begun, PROTOCOLS),
     STORED_NUMBER_OF(reallocation, wish, INT64_MAX),
     STORED_TEXT_OF(reallocation, cause),
     STORED_TEXT_OF(reallocation, failure),
-    STORED_NUMBER_OF(reallocation, trial, TRIAL_FALSE),
+    STORED_NUMBER_OF(reallocation, trial, PREDICTION_MISSED),
     STORED_NUMBER_OF(reallocation, size_class, SIZE_CLASSES - 1),
     STORED_NUMBER_OF(reallocation, promised, INT64_MAX),
     STORED_LIST_OF(reallocation, steps, PROTOCOLS, step_fields),
@@ -48,13 +48,13 @@ void reallocation_begin(struct reallocation *r, const char *cause, int64_t now_s
     r->at_s = now_s;
     r->state = MOVE_GOING;
     r->begun = 1;
-    text_keep(r->cause, sizeof(r->cause), bytes_str(cause));
+    text_sanitize(r->cause, sizeof(r->cause), bytes_str(cause));
 }
 
-static void turn_back(struct reallocation *r, const char *failure)
+static void start_rollback(struct reallocation *r, const char *failure)
 {
     if (!r->failure[0])
-        text_keep(r->failure, sizeof(r->failure), bytes_str(failure));
+        text_sanitize(r->failure, sizeof(r->failure), bytes_str(failure));
     r->state = MOVE_UNDOING;
     r->stored = r->stuck = r->given_up = false;
     r->undone = 0;
@@ -64,7 +64,7 @@ void reallocation_recover(struct reallocation *r)
 {
     if (r->begun > (int64_t)r->steps_n)
         r->begun = (int64_t)r->steps_n;
-    turn_back(r, "the move was interrupted");
+    start_rollback(r, "the move was interrupted");
 }
 
 bool reallocation_is_open(const struct reallocation *r)
@@ -72,31 +72,31 @@ bool reallocation_is_open(const struct reallocation *r)
     return r->state == MOVE_GOING || r->state == MOVE_UNDOING;
 }
 
-struct chore reallocation_next(const struct reallocation *r)
+struct move_task reallocation_next(const struct reallocation *r)
 {
     if (r->given_up)
-        return (struct chore){.kind = CHORE_NONE};
+        return (struct move_task){.kind = MOVE_TASK_NONE};
     if (!r->stored)
-        return (struct chore){.kind = CHORE_STORE};
+        return (struct move_task){.kind = MOVE_TASK_STORE};
     if (r->state == MOVE_GOING)
-        return (struct chore){CHORE_DO, &r->steps[r->begun - 1]};
+        return (struct move_task){MOVE_TASK_DO, &r->steps[r->begun - 1]};
     if (r->state == MOVE_UNDOING && r->undone < r->begun)
-        return (struct chore){CHORE_UNDO, &r->steps[r->begun - 1 - r->undone]};
-    return (struct chore){.kind = CHORE_NONE};
+        return (struct move_task){MOVE_TASK_UNDO, &r->steps[r->begun - 1 - r->undone]};
+    return (struct move_task){.kind = MOVE_TASK_NONE};
 }
 
-void reallocation_took(struct reallocation *r, const char *failure)
+void reallocation_report(struct reallocation *r, const char *failure)
 {
-    enum chore_kind kind = reallocation_next(r).kind;
+    enum move_task_kind kind = reallocation_next(r).kind;
 
-    if (kind == CHORE_STORE) {
+    if (kind == MOVE_TASK_STORE) {
         r->stored = !failure;
         r->given_up = failure != NULL;
-    } else if (kind == CHORE_UNDO) {
+    } else if (kind == MOVE_TASK_UNDO) {
         r->stuck = r->stuck || failure; /* The other steps are still rolled back. */
         r->undone++;
     } else if (failure) {
-        turn_back(r, failure);
+        start_rollback(r, failure);
     } else {
         r->stored = false;
         if (r->begun < (int64_t)r->steps_n)

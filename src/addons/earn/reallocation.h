@@ -18,7 +18,7 @@
 enum reallocation_state { MOVE_NONE, MOVE_GOING, MOVE_UNDOING, MOVE_DONE, MOVE_UNDONE };
 
 /* Whether the predicted gain was achieved. */
-enum trial { TRIAL_NONE, TRIAL_OPEN, TRIAL_TRUE, TRIAL_FALSE };
+enum prediction { PREDICTION_NONE, PREDICTION_OPEN, PREDICTION_MET, PREDICTION_MISSED };
 
 #define SIZE_CLASSES 3
 
@@ -49,15 +49,15 @@ struct reallocation {
 
 extern const struct stored_field reallocation_fields[];
 
-enum chore_kind {
-    CHORE_NONE,
-    CHORE_STORE, /* Store the struct, by compare-and-swap. */
-    CHORE_DO,    /* Set the step's `to`, and verify that it takes effect. */
-    CHORE_UNDO,  /* Set the step's `from`. */
+enum move_task_kind {
+    MOVE_TASK_NONE,
+    MOVE_TASK_STORE, /* Store the struct, by compare-and-swap. */
+    MOVE_TASK_DO,    /* Set the step's `to`, and verify that it takes effect. */
+    MOVE_TASK_UNDO,  /* Set the step's `from`. */
 };
 
-struct chore {
-    enum chore_kind kind;
+struct move_task {
+    enum move_task_kind kind;
     const struct pool_step *step;
 };
 
@@ -70,8 +70,8 @@ bool reallocation_is_open(const struct reallocation *r);
 
 /* Returns the next task. After MOVE_TASK_NONE the reallocation is still open if it could not be stored or rolled
  * back. The caller then reloads and recovers it. */
-struct chore reallocation_next(const struct reallocation *r);
+struct move_task reallocation_next(const struct reallocation *r);
 /* `failure` is NULL if the task succeeded. */
-void reallocation_took(struct reallocation *r, const char *failure);
+void reallocation_report(struct reallocation *r, const char *failure);
 
 #endif

@@ -84,7 +84,7 @@ static bool read_field(char *ret, const struct stored_field *f, struct bytes val
     case STORED_MONEY:
         return raw_money(at, value, 0, mem);
     case STORED_TEXT:
-        text_keep(at, f->size, raw_text(value, mem));
+        text_sanitize(at, f->size, raw_text(value, mem));
         return true;
     case STORED_ONE:
         return read_object(at, f->fields, value, mem);
@@ -112,7 +112,7 @@ bool stored_read(void *ret, size_t size, const struct stored_field *fields, stru
     struct arena mem = {0};
 
     memset(ret, 0, size);
-    bool read = read_object(ret, fields, raw_whole(text, &mem), &mem);
+    bool read = read_object(ret, fields, raw_validate(text, &mem), &mem);
 
     if (!read)
         memset(ret, 0, size);

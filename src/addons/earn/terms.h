@@ -13,16 +13,16 @@
 /* In alphabetical order, which breaks ties. */
 enum protocol { PROTOCOL_GOLEM, PROTOCOL_GRASS, PROTOCOL_STORJ, PROTOCOL_STREAMR, PROTOCOLS };
 
-#define ACCOUNTS_MAX 64
-#define UNITS_MOST   1000
-#define POINTS_MOST  10000
-#define NAME_SIZE    65
-#define URL_SIZE     256
-#define REMARK_SIZE  240
+#define ACCOUNTS_MAX        64
+#define UNITS_MAX           1000
+#define CAPACITY_POINTS_MAX 10000
+#define NAME_SIZE           65
+#define URL_SIZE            256
+#define REMARK_SIZE         240
 
-#define HOUR_S      INT64_C(3600)
-#define DAY_S       (24 * HOUR_S)
-#define MOMENT_MOST INT64_C(10000000000)
+#define HOUR_S          INT64_C(3600)
+#define DAY_S           (24 * HOUR_S)
+#define TIMESTAMP_MAX_S INT64_C(10000000000)
 
 struct account {
     char name[NAME_SIZE];
@@ -49,25 +49,25 @@ struct terms {
     worth threshold;  /* A move must gain more than this per hour. */
     int64_t gain_ppm, confidence_ppm;
     bool automatic;
-    int64_t hold_s, measure_s, horizon_s, patience_s;
+    int64_t hold_s, measure_s, horizon_s, step_timeout_s;
     struct pool_terms pools[PROTOCOLS];
     struct account accounts[ACCOUNTS_MAX]; /* Sorted by name. */
     size_t accounts_n;
 };
 
 /* The observed state of a pool's service. */
-struct pool_sight {
-    bool there; /* The service exists, and has a count or limit to change. */
-    bool whole; /* all of its instances are healthy */
+struct earn_pool_status {
+    bool exists;  /* The service exists, and has a count or limit to change. */
+    bool healthy; /* all of its instances are healthy */
     int64_t units;
     int64_t limit_millis; /* CPU limit of each instance. */
 };
 
 /* Whether the account's node should not be running now. */
-static inline bool account_rests(const struct account *a, const struct pool_terms *t,
-                                 const struct pool_sight *s)
+static inline bool account_is_idle(const struct account *a, const struct pool_terms *t,
+                                   const struct earn_pool_status *s)
 {
-    return s->there && (s->units == 0 || (!t->step_millis && a->slot >= s->units));
+    return s->exists && (s->units == 0 || (!t->step_millis && a->slot >= s->units));
 }
 
 #endif

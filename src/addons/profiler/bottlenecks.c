@@ -5,118 +5,121 @@
 
 #include <string.h>
 
-#define MIB         1048576.0
-#define NOTABLE     0.1 /* fraction of one thread's time, or of the initial memory */
-#define SATURATED   0.9
-#define GROWTH_MIB  8
-#define FAULTS_A_MS 0.02
+#define MIB           1048576.0
+#define NOTABLE       0.1 /* fraction of one thread's time, or of the initial memory */
+#define SATURATED     0.9
+#define GROWTH_MIB    8
+#define FAULTS_PER_MS 0.02
 
-struct look {
-    const json_t *profile, *figures;
+struct analysis {
+    const json_t *profile, *metrics;
     double ms, cpu_ms;
-    json_t *said;
+    json_t *findings;
 };
 
-static json_t *top_of(const struct look *l, const char *kind)
+static json_t *top_functions(const struct analysis *a, const char *kind)
 {
-    return profile_sum_top(json_object_get(l->profile, kind), kind);
+    return profile_sum_top(json_object_get(a->profile, kind), kind);
 }
 
-static void processor(struct look *l)
+static void check_cpu(struct analysis *a)
 {
-    double queued_ms = profile_number(l->figures, "queued_ms");
-    double system_ms = profile_number(l->figures, "system_ms");
+    double queued_ms = profile_number(a->metrics, "queued_ms");
+    double system_ms = profile_number(a->metrics, "system_ms");
 
-    if (l->cpu_ms >= NOTABLE * l->ms) {
-        json_t *top = top_of(l, "cpu");
+    if (a->cpu_ms >= NOTABLE * a->ms) {
+        json_t *top = top_functions(a, "cpu");
         const json_t *first = json_array_get(top, 0);
 
         if (first)
-            json_array_append_new(l->said, json_sprintf("CPU: %.0f %% of its time is in %s.",
-                                                        profile_number(first, "percent"),
-                                                        profile_string(first, "name")));
+            json_array_append_new(a->findings, json_sprintf("CPU: %.0f %% of its time is in %s.",
+                                                            profile_number(first, "percent"),
+                                                            profile_string(first, "name")));
         json_decref(top);
     }
-    if (profile_number(l->figures, "busiest_ms") >= SATURATED * l->ms)
+    if (profile_number(a->metrics, "busiest_ms") >= SATURATED * a->ms)
         json_array_append_new(
-            l->said,
+            a->findings,
             json_string("One thread is busy all the time, so more cores will not make it faster."));
-    if (l->cpu_ms >= NOTABLE * l->ms && system_ms >= l->cpu_ms / 2)
+    if (a->cpu_ms >= NOTABLE * a->ms && system_ms >= a->cpu_ms / 2)
         json_array_append_new(
-            l->said,
+            a->findings,
             json_sprintf(
                 "Kernel: %.0f %% of its CPU time is spent in system calls and page faults.",
-                100 * system_ms / l->cpu_ms));
-    if (queued_ms >= NOTABLE * l->ms && queued_ms >= l->cpu_ms / 4)
-        json_array_append_new(l->said,
+                100 * system_ms / a->cpu_ms));
+    if (queued_ms >= NOTABLE * a->ms && queued_ms >= a->cpu_ms / 4)
+        json_array_append_new(a->findings,
                               json_sprintf("Too few cores: it waited %.1f s for one, and ran %.1f "
                                            "s. The host is busy, or its limit is too low.",
-                                           queued_ms / 1000, l->cpu_ms / 1000));
+                                           queued_ms / 1000, a->cpu_ms / 1000));
 }
 
-static void waits(struct look *l, const char *what, const char *title, const char *verb)
+static void check_waits(struct analysis *a, const char *wait_kind, const char *title,
+                        const char *verb)
 {
     json_t *stacks = json_object(), *weight;
     const char *stack;
     double ms = 0;
 
-    json_object_foreach(json_object_get(l->profile, "waits"), stack, weight)
+    json_object_foreach(json_object_get(a->profile, "waits"), stack, weight)
     {
         const char *last = strrchr(stack, ';');
 
-        if (last && strcmp(last + 1, what) == 0) {
+        if (last && strcmp(last + 1, wait_kind) == 0) {
             json_object_set(stacks, stack, weight);
             ms += json_number_value(weight) / 1000;
         }
     }
     json_t *top = profile_sum_top(stacks, "waits");
 
-    if (ms >= NOTABLE * l->ms)
+    if (ms >= NOTABLE * a->ms)
         json_array_append_new(
-            l->said, json_sprintf("%s: its threads %s for %.1f s, mostly in %s.", title, verb,
-                                  ms / 1000, profile_string(json_array_get(top, 0), "name")));
+            a->findings, json_sprintf("%s: its threads %s for %.1f s, mostly in %s.", title, verb,
+                                      ms / 1000, profile_string(json_array_get(top, 0), "name")));
     json_decref(top);
     json_decref(stacks);
 }
 
-static void memory(struct look *l)
+static void check_memory(struct analysis *a)
 {
-    double first = profile_number(l->figures, "memory_first") / MIB;
-    double last = profile_number(l->figures, "memory_last") / MIB;
-    double faults = profile_number(l->figures, "major_faults");
+    double first = profile_number(a->metrics, "memory_first") / MIB;
+    double last = profile_number(a->metrics, "memory_last") / MIB;
+    double faults = profile_number(a->metrics, "major_faults");
 
     if (last - first >= GROWTH_MIB && last - first >= NOTABLE * first) {
-        json_t *top = top_of(l, "memory");
+        json_t *top = top_functions(a, "memory");
         const char *where = profile_string(json_array_get(top, 0), "name");
 
         json_array_append_new(
-            l->said, json_sprintf("Memory: it grew from %.0f to %.0f MiB%s%s.", first, last,
-                                  *where ? "; new pages were mostly first used in " : "", where));
+            a->findings,
+            json_sprintf("Memory: it grew from %.0f to %.0f MiB%s%s.", first, last,
+                         *where ? "; new pages were mostly first used in " : "", where));
         json_decref(top);
     }
-    if (faults >= FAULTS_A_MS * l->ms)
+    if (faults >= FAULTS_PER_MS * a->ms)
         json_array_append_new(
-            l->said, json_sprintf("Paging: %.0f pages had to be read from disk. It may have "
-                                  "too little memory.",
-                                  faults));
+            a->findings, json_sprintf("Paging: %.0f pages had to be read from disk. It may have "
+                                      "too little memory.",
+                                      faults));
 }
 
 json_t *bottlenecks_of(const json_t *profile)
 {
-    struct look l = {
-        .profile = profile, .figures = json_object_get(profile, "figures"), .said = json_array()};
+    struct analysis a = {.profile = profile,
+                         .metrics = json_object_get(profile, "figures"),
+                         .findings = json_array()};
 
-    l.ms = profile_number(l.figures, "ms");
-    l.cpu_ms = profile_number(l.figures, "user_ms") + profile_number(l.figures, "system_ms");
-    if (l.ms > 0) {
-        processor(&l);
-        waits(&l, WAITS_DISK, "Disk", "waited for it");
-        waits(&l, WAITS_OUTPUT, "Output", "waited for the other side to read");
-        waits(&l, WAITS_STOP, "Stopped", "were held by a signal or a debugger");
-        memory(&l);
+    a.ms = profile_number(a.metrics, "ms");
+    a.cpu_ms = profile_number(a.metrics, "user_ms") + profile_number(a.metrics, "system_ms");
+    if (a.ms > 0) {
+        check_cpu(&a);
+        check_waits(&a, WAITS_DISK, "Disk", "waited for it");
+        check_waits(&a, WAITS_OUTPUT, "Output", "waited for the other side to read");
+        check_waits(&a, WAITS_STOP, "Stopped", "were held by a signal or a debugger");
+        check_memory(&a);
     }
-    if (!json_array_size(l.said))
+    if (!json_array_size(a.findings))
         json_array_append_new(
-            l.said, json_string("No bottleneck was found. The waits show where it sleeps."));
-    return l.said;
+            a.findings, json_string("No bottleneck was found. The waits show where it sleeps."));
+    return a.findings;
 }

@@ -30,8 +30,8 @@ struct frames {
 };
 
 /* Adds the weight to the named callee, creating it if needed, and returns the callee. */
-static struct frame *descend(struct frames *all, struct frame *caller, struct bytes name,
-                             double weight)
+static struct frame *add_callee(struct frames *all, struct frame *caller, struct bytes name,
+                                double weight)
 {
     struct frame key = {
         .flame.name = name, .caller = &caller->flame, .caller_number = caller->number};
@@ -66,12 +66,12 @@ static void link_callees(struct frames *all)
         sorted[n++] = frame;
     qsort(sorted, n, sizeof(struct frame *), lightest_first);
     for (size_t i = 0; i < n; i++) {
-        sorted[i]->flame.next = sorted[i]->caller->first;
-        sorted[i]->caller->first = &sorted[i]->flame;
+        sorted[i]->flame.next = sorted[i]->caller->first_callee;
+        sorted[i]->caller->first_callee = &sorted[i]->flame;
     }
 }
 
-const struct flame *flame_of(json_t *stacks, struct arena *mem)
+const struct flame *flame_build(json_t *stacks, struct arena *mem)
 {
     struct frame *root = arena_alloc(mem, sizeof(*root));
     struct frames all = {.mem = mem};
@@ -87,7 +87,7 @@ const struct flame *flame_of(json_t *stacks, struct arena *mem)
         for (unsigned depth = 0; *rest && depth < FLAME_DEPTH; depth++) {
             size_t len = strcspn(rest, ";");
 
-            at = descend(&all, at, bytes_of(rest, len), json_number_value(weight));
+            at = add_callee(&all, at, bytes_of(rest, len), json_number_value(weight));
             rest += len + (rest[len] == ';');
         }
     }

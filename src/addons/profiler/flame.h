@@ -11,10 +11,10 @@
 struct flame {
     struct bytes name; /* borrowed from the keys of `stacks` */
     double weight;
-    struct flame *first, *next; /* sorted by descending weight */
+    struct flame *first_callee, *next; /* sorted by descending weight */
 };
 
 /* Returns the unnamed root. The tree is allocated in `mem`. */
-const struct flame *flame_of(json_t *stacks, struct arena *mem);
+const struct flame *flame_build(json_t *stacks, struct arena *mem);
 
 #endif

@@ -78,7 +78,7 @@ void perf_ring_close(struct perf_ring *r)
 }
 
 /* A record may wrap around the end of the ring. */
-static void copy(const struct perf_ring *r, uint64_t *at, void *ret, size_t len)
+static void read_bytes(const struct perf_ring *r, uint64_t *at, void *ret, size_t len)
 {
     const uint8_t *data = r->map + page_bytes();
     size_t from = *at % RING_BYTES, first = len < RING_BYTES - from ? len : RING_BYTES - from;
@@ -88,11 +88,11 @@ static void copy(const struct perf_ring *r, uint64_t *at, void *ret, size_t len)
     *at += len;
 }
 
-static uint64_t word(const struct perf_ring *r, uint64_t *at)
+static uint64_t read_word(const struct perf_ring *r, uint64_t *at)
 {
     uint64_t ret;
 
-    copy(r, at, &ret, WORD);
+    read_bytes(r, at, &ret, WORD);
     return ret;
 }
 
@@ -101,20 +101,20 @@ static void read_sample(const struct perf_ring *r, uint64_t at, struct perf_samp
 {
     uint64_t regs[SNAPSHOT_REGS + 1], mask = snapshot_perf_mask();
 
-    ret->fault = word(r, &at) != r->clock_id;
-    snapshot->pc = word(r, &at);
+    ret->fault = read_word(r, &at) != r->clock_id;
+    snapshot->pc = read_word(r, &at);
     snapshot->known = 0;
     snapshot->stack_len = 0;
-    ret->weight = word(r, &at) / (ret->fault ? 1 : 1000);
-    if (!mask || word(r, &at) != PERF_SAMPLE_REGS_ABI_64)
+    ret->weight = read_word(r, &at) / (ret->fault ? 1 : 1000);
+    if (!mask || read_word(r, &at) != PERF_SAMPLE_REGS_ABI_64)
         return;
-    copy(r, &at, regs, WORD * (size_t)__builtin_popcountll(mask));
+    read_bytes(r, &at, regs, WORD * (size_t)__builtin_popcountll(mask));
     snapshot_of_perf(snapshot, regs);
-    uint64_t room = word(r, &at), behind = at + room;
-    uint64_t len = room ? word(r, &behind) : 0;
+    uint64_t reserved = read_word(r, &at), stack_end = at + reserved;
+    uint64_t len = reserved ? read_word(r, &stack_end) : 0;
 
     snapshot->stack_len = len < SNAPSHOT_STACK ? len : SNAPSHOT_STACK;
-    copy(r, &at, snapshot->stack, snapshot->stack_len);
+    read_bytes(r, &at, snapshot->stack, snapshot->stack_len);
 }
 
 bool perf_ring_next(struct perf_ring *r, struct perf_sample *ret, struct snapshot *ret_snapshot,
@@ -127,12 +127,12 @@ bool perf_ring_next(struct perf_ring *r, struct perf_sample *ret, struct snapsho
            page->data_tail != __atomic_load_n(&page->data_head, __ATOMIC_ACQUIRE)) {
         uint64_t at = page->data_tail;
 
-        copy(r, &at, &header, sizeof(header));
+        read_bytes(r, &at, &header, sizeof(header));
         if (header.type == PERF_RECORD_SAMPLE) {
             read_sample(r, at, ret, ret_snapshot);
         } else if (header.type == PERF_RECORD_LOST) {
             at += WORD; /* skip the event id */
-            *lost += word(r, &at);
+            *lost += read_word(r, &at);
         }
         __atomic_store_n(&page->data_tail, page->data_tail + header.size, __ATOMIC_RELEASE);
     }

@@ -5,7 +5,7 @@
 #include "addons/profiler/profile_text.h"
 #include "formats/view/safe.h"
 
-#define LEAST 0.001 /* frames with a smaller fraction of the total are not drawn */
+#define MIN_FRACTION 0.001 /* frames with a smaller fraction of the total are not drawn */
 
 static const char head[] =
     "<!doctype html>\n<html lang=\"en\"><meta charset=\"utf-8\">\n"
@@ -32,7 +32,7 @@ static const char head[] =
     "});\n</script>\n<h1>Profile</h1>\n";
 
 static const struct part {
-    const char *key, *title, *about, *titles;
+    const char *key, *title, *description, *columns;
     unsigned hue;
 } parts[] = {
     {"cpu", "CPU",
@@ -46,7 +46,7 @@ static const struct part {
      "<th class=n>itself<th class=n>in all<th>function", 90},
 };
 
-static void escape(struct buf *out, struct bytes text)
+static void escape_html(struct buf *out, struct bytes text)
 {
     struct buf safe = {0};
 
@@ -62,10 +62,10 @@ static void escape(struct buf *out, struct bytes text)
     buf_deinit(&safe);
 }
 
-static void element(struct buf *out, const char *tag, const char *text)
+static void write_element(struct buf *out, const char *tag, const char *text)
 {
     buf_printf(out, "<%s>", tag);
-    escape(out, bytes_str(text ? text : ""));
+    escape_html(out, bytes_str(text ? text : ""));
     buf_printf(out, "</%s>\n", tag);
 }
 
@@ -77,21 +77,22 @@ static void show_instance(struct buf *out, const json_t *instance)
     size_t i;
 
     buf_printf(&text, "%s%s%s", profile_string(instance, "name"), *host ? " on " : "", host);
-    element(out, "h2", buf_cstr(&text));
+    write_element(out, "h2", buf_cstr(&text));
     buf_reset(&text);
     profile_text_metrics(&text, instance);
-    element(out, "pre", buf_cstr(&text));
+    write_element(out, "pre", buf_cstr(&text));
     buf_deinit(&text);
     buf_str(out, "<ul>\n");
     json_array_foreach(json_object_get(instance, "bottlenecks"), i, sentence)
-        element(out, "li", json_string_value(sentence));
+        write_element(out, "li", json_string_value(sentence));
     buf_str(out, "</ul>\n");
     json_array_foreach(json_object_get(instance, "notes"), i, sentence)
-        element(out, "p", json_string_value(sentence));
+        write_element(out, "p", json_string_value(sentence));
 }
 
 /* NOLINTNEXTLINE(misc-no-recursion): FLAME_DEPTH at most */
-static void draw(struct buf *out, const struct flame *f, double of, double all, unsigned hue)
+static void render_frame(struct buf *out, const struct flame *f, double parent_weight, double total,
+                         unsigned hue)
 {
     struct bytes name = f->name.data ? f->name : bytes_str("all");
     unsigned shade = 0;
@@ -100,37 +101,38 @@ static void draw(struct buf *out, const struct flame *f, double of, double all, 
     for (size_t i = 0; i < name.len; i++)
         shade = (31 * shade + name.data[i]) % 47;
     buf_printf(out, "<div class=frame style=\"--share:%.3f%%;--hue:%u\"><button title=\"",
-               100 * f->weight / of, hue + shade);
-    escape(out, name);
-    buf_printf(out, ": %.1f %%\">", 100 * f->weight / all);
-    escape(out, name);
+               100 * f->weight / parent_weight, hue + shade);
+    escape_html(out, name);
+    buf_printf(out, ": %.1f %%\">", 100 * f->weight / total);
+    escape_html(out, name);
     buf_str(out, "</button><div class=callees>");
-    for (const struct flame *c = f->first; c && c->weight >= LEAST * all; c = c->next)
-        draw(out, c, f->weight, all, hue);
+    for (const struct flame *c = f->first_callee; c && c->weight >= MIN_FRACTION * total;
+         c = c->next)
+        render_frame(out, c, f->weight, total, hue);
     buf_str(out, "</div></div>\n");
 }
 
-static void show_part(struct buf *out, const struct part *part, const json_t *of)
+static void show_part(struct buf *out, const struct part *part, const json_t *data)
 {
     struct arena mem = {0};
-    const struct flame *root = flame_of(json_object_get(of, "stacks"), &mem);
+    const struct flame *root = flame_build(json_object_get(data, "stacks"), &mem);
     json_t *row;
     size_t i;
 
-    element(out, "h2", part->title);
-    element(out, "p", root->weight > 0 ? part->about : "There are no samples.");
+    write_element(out, "h2", part->title);
+    write_element(out, "p", root->weight > 0 ? part->description : "There are no samples.");
     if (root->weight > 0) {
         buf_str(out, "<div class=flame>");
-        draw(out, root, root->weight, root->weight, part->hue);
-        buf_printf(out, "</div>\n<table><tr>%s\n", part->titles);
-        json_array_foreach(json_object_get(of, "top"), i, row)
+        render_frame(out, root, root->weight, root->weight, part->hue);
+        buf_printf(out, "</div>\n<table><tr>%s\n", part->columns);
+        json_array_foreach(json_object_get(data, "top"), i, row)
         {
             buf_printf(out, "<tr><td class=n>%.1f %%", profile_number(row, "percent"));
             if (json_object_get(row, "for"))
-                element(out, "td", profile_string(row, "for"));
+                write_element(out, "td", profile_string(row, "for"));
             else
                 buf_printf(out, "<td class=n>%.1f %%", profile_number(row, "total_percent"));
-            element(out, "td", profile_string(row, "name"));
+            write_element(out, "td", profile_string(row, "name"));
         }
         buf_str(out, "</table>\n");
     }

@@ -24,7 +24,7 @@ const char *profile_string(const json_t *object, const char *key)
     return text ? text : "";
 }
 
-static void add(json_t *sums, const char *key, size_t len, double weight)
+static void add_weight(json_t *sums, const char *key, size_t len, double weight)
 {
     if (weight > 0 && weight < 1e15)
         json_object_setn_new(sums, key, len,
@@ -33,7 +33,7 @@ static void add(json_t *sums, const char *key, size_t len, double weight)
 }
 
 /* Returns the start of the frame that precedes the frame at `at`. */
-static const char *before(const char *stack, const char *at)
+static const char *previous_frame(const char *stack, const char *at)
 {
     const char *mark = at > stack ? memrchr(stack, ';', (size_t)(at - 1 - stack)) : NULL;
 
@@ -41,9 +41,9 @@ static const char *before(const char *stack, const char *at)
 }
 
 /* Searches outwards from `frame` for the first named frame outside libc. Falls back to `frame`. */
-static const char *own_function(const char *stack, const char *frame)
+static const char *find_app_frame(const char *stack, const char *frame)
 {
-    for (const char *at = frame; at > stack; at = before(stack, at)) {
+    for (const char *at = frame; at > stack; at = previous_frame(stack, at)) {
         if (*at != '?' && !memmem(at, strcspn(at, ";"), " (libc.", 7))
             return at;
     }
@@ -53,16 +53,17 @@ static const char *own_function(const char *stack, const char *frame)
 /* Sleeps always happen in libc, and page faults mostly do, so both are attributed to libc's caller. */
 static void add_self(json_t *sums, const char *stack, double weight, const char *kind)
 {
-    const char *last = before(stack, stack + strlen(stack) + 1);
+    const char *last = previous_frame(stack, stack + strlen(stack) + 1);
     bool waits = strcmp(kind, "waits") == 0;
-    const char *at =
-        strcmp(kind, "cpu") == 0 ? last : own_function(stack, waits ? before(stack, last) : last);
+    const char *at = strcmp(kind, "cpu") == 0
+                         ? last
+                         : find_app_frame(stack, waits ? previous_frame(stack, last) : last);
     struct buf key = {0};
 
     buf_printf(&key, "%.*s", (int)strcspn(at, ";"), at);
     if (waits)
         buf_printf(&key, ";%s", last);
-    add(sums, buf_cstr(&key), key.len, weight);
+    add_weight(sums, buf_cstr(&key), key.len, weight);
     buf_deinit(&key);
 }
 
@@ -74,7 +75,7 @@ static void add_total(json_t *sums, const char *stack, double weight)
     for (size_t len; *stack; stack += len + (stack[len] == ';')) {
         len = strcspn(stack, ";");
         if (!json_object_getn(seen, stack, len))
-            add(sums, stack, len, weight);
+            add_weight(sums, stack, len, weight);
         json_object_setn_new(seen, stack, len, json_true());
     }
     json_decref(seen);
@@ -89,49 +90,49 @@ static int by_weight(const void *a, const void *b)
     return strcmp(x->key, y->key);
 }
 
-static json_t *row_of(const struct row *row, const json_t *totals, double all)
+static json_t *row_to_json(const struct row *row, const json_t *totals, double total)
 {
     size_t len = strcspn(row->key, ";");
     json_t *ret =
-        json_pack("{s:s%, s:f}", "name", row->key, len, "percent", 100 * row->weight / all);
+        json_pack("{s:s%, s:f}", "name", row->key, len, "percent", 100 * row->weight / total);
 
     if (row->key[len])
         json_object_set_new(ret, "for", json_string(row->key + len + 1));
     else
         json_object_set_new(ret, "total_percent",
-                            json_real(100 * profile_number(totals, row->key) / all));
+                            json_real(100 * profile_number(totals, row->key) / total));
     return ret;
 }
 
 json_t *profile_sum_top(json_t *stacks, const char *kind)
 {
-    json_t *selves = json_object(), *totals = json_object(), *ret = json_array(), *weight;
+    json_t *self_weights = json_object(), *totals = json_object(), *ret = json_array(), *weight;
     const char *key;
-    double all = 0;
+    double total = 0;
     size_t n = 0;
 
     json_object_foreach(stacks, key, weight)
     {
-        add_self(selves, key, json_number_value(weight), kind);
+        add_self(self_weights, key, json_number_value(weight), kind);
         add_total(totals, key, json_number_value(weight));
     }
-    struct row *rows = mem_alloc((json_object_size(selves) + 1) * sizeof(*rows));
+    struct row *rows = mem_alloc((json_object_size(self_weights) + 1) * sizeof(*rows));
 
-    json_object_foreach(selves, key, weight)
+    json_object_foreach(self_weights, key, weight)
     {
         rows[n] = (struct row){key, json_number_value(weight)};
-        all += rows[n++].weight;
+        total += rows[n++].weight;
     }
     qsort(rows, n, sizeof(*rows), by_weight);
     for (size_t i = 0; i < n && i < PROFILE_SUM_ROWS; i++)
-        json_array_append_new(ret, row_of(&rows[i], totals, all));
+        json_array_append_new(ret, row_to_json(&rows[i], totals, total));
     mem_free(rows);
-    json_decref(selves);
+    json_decref(self_weights);
     json_decref(totals);
     return ret;
 }
 
-static json_t *sum_of(const json_t *profiles, const char *kind)
+static json_t *merge_stacks(const json_t *profiles, const char *kind)
 {
     json_t *stacks = json_object(), *profile, *weight;
     const char *stack;
@@ -140,7 +141,7 @@ static json_t *sum_of(const json_t *profiles, const char *kind)
     json_array_foreach(profiles, i, profile)
     {
         json_object_foreach(json_object_get(profile, kind), stack, weight)
-            add(stacks, stack, strlen(stack), json_number_value(weight));
+            add_weight(stacks, stack, strlen(stack), json_number_value(weight));
     }
     return json_pack("{s:o, s:o}", "top", profile_sum_top(stacks, kind), "stacks", stacks);
 }
@@ -156,6 +157,7 @@ json_t *profile_sum(const json_t *profiles)
                   profile_string(p, "host"), "method", profile_string(p, "method"), "figures",
                   json_object_get(p, "figures"), "bottlenecks", bottlenecks_of(p), "notes",
                   json_object_get(p, "notes")));
-    return json_pack("{s:o, s:o, s:o, s:o}", "instances", instances, "cpu", sum_of(profiles, "cpu"),
-                     "waits", sum_of(profiles, "waits"), "memory", sum_of(profiles, "memory"));
+    return json_pack("{s:o, s:o, s:o, s:o}", "instances", instances, "cpu",
+                     merge_stacks(profiles, "cpu"), "waits", merge_stacks(profiles, "waits"),
+                     "memory", merge_stacks(profiles, "memory"));
 }

@@ -51,14 +51,14 @@ const char *profile_targets_add(struct profile_targets *all, const char *word,
     const char *error = NULL;
 
     for (uint32_t i = 0; !daemon && !error && i < instances->instances_n; i++) {
-        const struct instance_info *one = &instances->instances[i];
-        const char *id = arena_str(&all->mem, bytes_str(ulid_text(&one->id).s));
-        const char *name = arena_printf(&all->mem, BYTES_FMT "/" BYTES_FMT, BYTES_ARG(one->service),
-                                        BYTES_ARG(one->slot));
+        const struct instance_info *instance = &instances->instances[i];
+        const char *id = arena_str(&all->mem, bytes_str(ulid_text(&instance->id).s));
+        const char *name = arena_printf(&all->mem, BYTES_FMT "/" BYTES_FMT,
+                                        BYTES_ARG(instance->service), BYTES_ARG(instance->slot));
 
-        if (one->pid && (bytes_equal_str(one->service, word) || strcmp(name, word) == 0 ||
-                         strcmp(id, word) == 0)) {
-            error = add_target(all, id, name, one->node_name, /* daemon= */ false);
+        if (instance->pid && (bytes_equal_str(instance->service, word) || strcmp(name, word) == 0 ||
+                              strcmp(id, word) == 0)) {
+            error = add_target(all, id, name, instance->node_name, /* daemon= */ false);
             found = true;
         }
     }

@@ -9,18 +9,18 @@
 
 struct style {
     size_t rows;
-    double least; /* frames with a smaller fraction of the total are hidden */
+    double min_fraction; /* frames with a smaller fraction of the total are hidden */
 };
 
-static void say_bytes(struct buf *out, const char *before, const json_t *figures, const char *key)
+static void write_size(struct buf *out, const char *prefix, const json_t *metrics, const char *key)
 {
     static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB"};
-    double bytes = profile_number(figures, key);
+    double bytes = profile_number(metrics, key);
     unsigned unit = 0;
 
     for (; bytes >= 1000 && unit + 1 < sizeof(units) / sizeof(units[0]); unit++)
         bytes /= 1024;
-    buf_printf(out, "%s%.*f %s", before, unit && bytes < 10, bytes, units[unit]);
+    buf_printf(out, "%s%.*f %s", prefix, unit && bytes < 10, bytes, units[unit]);
 }
 
 void profile_text_metrics(struct buf *out, const json_t *instance)
@@ -34,20 +34,20 @@ void profile_text_metrics(struct buf *out, const json_t *instance)
                "%.0f, threads: %.0f\n",
                100 * (profile_number(f, "user_ms") + system_ms) / ms, 100 * system_ms / ms,
                ms / 1000, profile_number(f, "processes"), profile_number(f, "threads"));
-    say_bytes(out, "memory     ", f, "memory_first");
-    say_bytes(out, " at first, ", f, "memory_last");
-    say_bytes(out, " at the end, at most ", f, "memory_most");
-    say_bytes(out, "\nI/O        read ", f, "read");
-    say_bytes(out, " and wrote ", f, "written");
+    write_size(out, "memory     ", f, "memory_first");
+    write_size(out, " at first, ", f, "memory_last");
+    write_size(out, " at the end, at most ", f, "memory_most");
+    write_size(out, "\nI/O        read ", f, "read");
+    write_size(out, " and wrote ", f, "written");
     buf_printf(out, " in %.0f calls", profile_number(f, "io_calls"));
-    say_bytes(out, "; from disk ", f, "disk_read");
-    say_bytes(out, ", to disk ", f, "disk_written");
+    write_size(out, "; from disk ", f, "disk_read");
+    write_size(out, ", to disk ", f, "disk_written");
     buf_byte(out, '\n');
 }
 
-static void line(struct buf *out, const char *before, const char *text)
+static void write_line(struct buf *out, const char *prefix, const char *text)
 {
-    buf_str(out, before);
+    buf_str(out, prefix);
     safe_line(out, bytes_str(text ? text : ""));
     buf_byte(out, '\n');
 }
@@ -58,12 +58,13 @@ static void show_instance(struct buf *out, const json_t *instance)
     size_t i;
 
     safe_line(out, bytes_str(profile_string(instance, "name")));
-    line(out, *profile_string(instance, "host") ? " on " : "", profile_string(instance, "host"));
+    write_line(out, *profile_string(instance, "host") ? " on " : "",
+               profile_string(instance, "host"));
     profile_text_metrics(out, instance);
     json_array_foreach(json_object_get(instance, "bottlenecks"), i, text)
-        line(out, i ? "           " : "found      ", json_string_value(text));
+        write_line(out, i ? "           " : "found      ", json_string_value(text));
     json_array_foreach(json_object_get(instance, "notes"), i, text)
-        line(out, i ? "           " : "note       ", json_string_value(text));
+        write_line(out, i ? "           " : "note       ", json_string_value(text));
 }
 
 static void show_table(struct buf *out, const json_t *part, const char *titles, size_t rows)
@@ -74,42 +75,43 @@ static void show_table(struct buf *out, const json_t *part, const char *titles, 
         buf_printf(out, "\n%s\n", titles);
     for (size_t i = 0; i < json_array_size(top) && i < rows; i++) {
         const json_t *row = json_array_get(top, i);
-        struct buf what = {0};
+        struct buf wait_kind = {0};
 
-        safe_line(&what, bytes_str(profile_string(row, "for")));
+        safe_line(&wait_kind, bytes_str(profile_string(row, "for")));
         buf_printf(out, "%5.1f %%  ", profile_number(row, "percent"));
-        if (what.len)
-            buf_printf(out, "%-19s  ", buf_cstr(&what));
+        if (wait_kind.len)
+            buf_printf(out, "%-19s  ", buf_cstr(&wait_kind));
         else
             buf_printf(out, "%5.1f %%  ", profile_number(row, "total_percent"));
-        line(out, "", profile_string(row, "name"));
-        buf_deinit(&what);
+        write_line(out, "", profile_string(row, "name"));
+        buf_deinit(&wait_kind);
     }
 }
 
 /* NOLINTNEXTLINE(misc-no-recursion): FLAME_DEPTH at most */
-static void show_callees(struct buf *out, const struct flame *caller, double all, double least,
-                         unsigned depth)
+static void show_callees(struct buf *out, const struct flame *caller, double total,
+                         double min_fraction, unsigned depth)
 {
-    for (const struct flame *f = caller->first; f && f->weight >= least * all; f = f->next) {
-        int bar = (int)(BAR * f->weight / all + 0.5);
+    for (const struct flame *f = caller->first_callee; f && f->weight >= min_fraction * total;
+         f = f->next) {
+        int bar = (int)(BAR * f->weight / total + 0.5);
 
-        buf_printf(out, "%5.1f %%  %-*.*s  %*s", 100 * f->weight / all, BAR, bar,
+        buf_printf(out, "%5.1f %%  %-*.*s  %*s", 100 * f->weight / total, BAR, bar,
                    "####################", (int)(depth < INDENT_MAX ? depth : INDENT_MAX), "");
         safe_line(out, f->name);
         buf_byte(out, '\n');
-        show_callees(out, f, all, least, depth + 1);
+        show_callees(out, f, total, min_fraction, depth + 1);
     }
 }
 
-static void show_flame(struct buf *out, const json_t *part, const char *title, double least)
+static void show_flame(struct buf *out, const json_t *part, const char *title, double min_fraction)
 {
     struct arena mem = {0};
-    const struct flame *root = flame_of(json_object_get(part, "stacks"), &mem);
+    const struct flame *root = flame_build(json_object_get(part, "stacks"), &mem);
 
     if (root->weight > 0) {
         buf_printf(out, "\n%s, by thread and caller\n", title);
-        show_callees(out, root, root->weight, least, /* depth= */ 0);
+        show_callees(out, root, root->weight, min_fraction, /* depth= */ 0);
     }
     arena_deinit(&mem);
 }
@@ -128,13 +130,13 @@ void profile_text(struct buf *out, const json_t *report, bool wide)
         show_instance(out, instance);
     }
     show_table(out, cpu, " ITSELF   IN ALL  PROCESSOR TIME IN", style.rows);
-    show_flame(out, cpu, "CPU time", style.least);
+    show_flame(out, cpu, "CPU time", style.min_fraction);
     show_table(out, waits, " ASLEEP  WAITING FOR          IN", style.rows);
     if (wide)
-        show_flame(out, waits, "Sleep", style.least);
+        show_flame(out, waits, "Sleep", style.min_fraction);
     show_table(out, memory, " ITSELF   IN ALL  NEW MEMORY FIRST USED IN", style.rows / 2);
     if (wide)
-        show_flame(out, memory, "New memory", style.least);
+        show_flame(out, memory, "New memory", style.min_fraction);
 }
 
 void profile_text_folded(struct buf *out, const json_t *report)

@@ -37,14 +37,14 @@ static const struct python_layout layouts[] = {
     {0x030d, 0, 0, 160, 72, -1, 0, 8, 70, 40, 56},
 };
 
-static uint64_t word_at(const struct python *p, uint64_t address)
+static uint64_t peek_word(const struct python *p, uint64_t address)
 {
     uint64_t word;
 
     return task_peek(p->pid, address, &word, sizeof(word)) == sizeof(word) ? word : 0;
 }
 
-static uint64_t word_in(const uint8_t *copy, unsigned at)
+static uint64_t load_word(const uint8_t *copy, unsigned at)
 {
     uint64_t word;
 
@@ -52,7 +52,7 @@ static uint64_t word_in(const uint8_t *copy, unsigned at)
     return word;
 }
 
-static void take_layout(struct python *p, const struct python_layout *layout)
+static void set_layout(struct python *p, const struct python_layout *layout)
 {
     uint64_t debug[DEBUG_WORDS] = {
         [DEBUG_INTERPRETERS] = layout->interpreters, [DEBUG_THREADS] = layout->threads};
@@ -62,8 +62,8 @@ static void take_layout(struct python *p, const struct python_layout *layout)
          memcmp(debug, "xdebugpy", sizeof(debug[0])) != 0 || debug[DEBUG_FREE_THREADED]))
         return;
     p->layout = layout;
-    p->interpreters_at = debug[DEBUG_INTERPRETERS];
-    p->threads_at = debug[DEBUG_THREADS];
+    p->interpreters_offset = debug[DEBUG_INTERPRETERS];
+    p->threads_offset = debug[DEBUG_THREADS];
 }
 
 struct python python_find(struct unwinder *u, pid_t pid)
@@ -72,13 +72,13 @@ struct python python_find(struct unwinder *u, pid_t pid)
 
     if (!p.runtime || sizeof(void *) != sizeof(uint64_t))
         return p;
-    uint64_t version = word_at(&p, unwinder_symbol(u, "python", "Py_Version")) >> 16;
+    uint64_t version = peek_word(&p, unwinder_symbol(u, "python", "Py_Version")) >> 16;
 
     p.code_type = unwinder_symbol(u, "python", "PyCode_Type");
     p.file = unwinder_file_of(u, unwinder_symbol(u, "python", "_PyEval_EvalFrameDefault"));
     for (size_t i = 0; i < sizeof(layouts) / sizeof(layouts[0]); i++) {
         if (layouts[i].version == version)
-            take_layout(&p, &layouts[i]);
+            set_layout(&p, &layouts[i]);
     }
     return p;
 }
@@ -93,13 +93,13 @@ static void put_utf8(struct buf *out, uint32_t c)
 }
 
 /* Reads a str object, keeping its last TEXT_MAX characters. Characters have 1, 2 or 4 bytes (PEP 393). */
-static const char *text_at(const struct python *p, uint64_t address, struct arena *mem)
+static const char *peek_string(const struct python *p, uint64_t address, struct arena *mem)
 {
     uint8_t head[TEXT_STATE + 1] = {0}, data[4 * TEXT_MAX];
     struct buf text = {0};
 
     task_peek(p->pid, address, head, sizeof(head));
-    uint64_t length = word_in(head, TEXT_LENGTH), taken = length < TEXT_MAX ? length : TEXT_MAX;
+    uint64_t length = load_word(head, TEXT_LENGTH), taken = length < TEXT_MAX ? length : TEXT_MAX;
     unsigned width = head[TEXT_STATE] >> 2 & 7, ascii = head[TEXT_STATE] >> 6 & 1;
 
     if (width == 0 || width > 4)
@@ -120,39 +120,41 @@ static const char *text_at(const struct python *p, uint64_t address, struct aren
 }
 
 /* Returns NULL if `address` is not a code object. */
-static const char *name_of(const struct python *p, uint64_t address, struct arena *mem)
+static const char *peek_function_name(const struct python *p, uint64_t address, struct arena *mem)
 {
     uint8_t code[CODE_QUALNAME + sizeof(uint64_t)];
 
     if (task_peek(p->pid, address, code, sizeof(code)) != sizeof(code) ||
-        word_in(code, OBJECT_TYPE) != p->code_type)
+        load_word(code, OBJECT_TYPE) != p->code_type)
         return NULL;
-    const char *path = text_at(p, word_in(code, CODE_FILENAME), mem), *slash = strrchr(path, '/');
+    const char *path = peek_string(p, load_word(code, CODE_FILENAME), mem),
+               *slash = strrchr(path, '/');
 
-    return arena_printf(mem, "%s (%s)", text_at(p, word_in(code, CODE_QUALNAME), mem),
+    return arena_printf(mem, "%s (%s)", peek_string(p, load_word(code, CODE_QUALNAME), mem),
                         slash ? slash + 1 : path);
 }
 
-static uint64_t top_frame(const struct python *p, pid_t own_id)
+static uint64_t top_frame(const struct python *p, pid_t ns_tid)
 {
     const struct python_layout *l = p->layout;
-    uint64_t thread = word_at(p, word_at(p, p->runtime + p->interpreters_at) + p->threads_at);
+    uint64_t thread =
+        peek_word(p, peek_word(p, p->runtime + p->interpreters_offset) + p->threads_offset);
 
     for (unsigned n = 0; thread && n < THREADS_MAX; n++) {
-        if (word_at(p, thread + l->thread_id) == (uint64_t)own_id) {
-            uint64_t frame = word_at(p, thread + l->thread_frame);
+        if (peek_word(p, thread + l->thread_id) == (uint64_t)ns_tid) {
+            uint64_t frame = peek_word(p, thread + l->thread_frame);
 
-            return l->cframe_frame < 0 ? frame : word_at(p, frame + (unsigned)l->cframe_frame);
+            return l->cframe_frame < 0 ? frame : peek_word(p, frame + (unsigned)l->cframe_frame);
         }
-        thread = word_at(p, thread + THREAD_NEXT);
+        thread = peek_word(p, thread + THREAD_NEXT);
     }
     return 0;
 }
 
-unsigned python_frames(const struct python *p, pid_t own_id, const char *ret[UNWINDER_DEPTH],
+unsigned python_frames(const struct python *p, pid_t ns_tid, const char *ret[UNWINDER_DEPTH],
                        struct arena *mem)
 {
-    uint64_t at = p->layout ? top_frame(p, own_id) : 0;
+    uint64_t at = p->layout ? top_frame(p, ns_tid) : 0;
     uint8_t frame[FRAME_BYTES];
     unsigned n = 0;
 
@@ -160,10 +162,10 @@ unsigned python_frames(const struct python *p, pid_t own_id, const char *ret[UNW
         if (task_peek(p->pid, at, frame, sizeof(frame)) != sizeof(frame))
             break;
         if (frame[p->layout->frame_owner] != OWNED_BY_C) {
-            ret[n] = name_of(p, word_in(frame, p->layout->frame_code), mem);
+            ret[n] = peek_function_name(p, load_word(frame, p->layout->frame_code), mem);
             n += ret[n] != NULL;
         }
-        at = word_in(frame, p->layout->frame_previous);
+        at = load_word(frame, p->layout->frame_previous);
     }
     return n;
 }

@@ -15,14 +15,14 @@ struct python {
     const struct python_layout *layout; /* NULL if this Python is unsupported */
     uint64_t code_type;
     uint64_t file; /* unwinder_file_of() for the interpreter's code */
-    uint64_t interpreters_at, threads_at;
+    uint64_t interpreters_offset, threads_offset;
 };
 
 struct python python_find(struct unwinder *u, pid_t pid);
 
 /* Fills `ret` with "FUNCTION (FILE)" strings in `mem`, innermost first, and returns their count. `ns_tid` comes from
  * task_ns_tid(). */
-unsigned python_frames(const struct python *p, pid_t own_id, const char *ret[UNWINDER_DEPTH],
+unsigned python_frames(const struct python *p, pid_t ns_tid, const char *ret[UNWINDER_DEPTH],
                        struct arena *mem);
 
 #endif

@@ -13,20 +13,20 @@
 #include <time.h>
 #include <uthash.h>
 
-#define FEW_SAMPLES 30
-#define TICK_US     (KITH_SEC / PROFILE_HZ)
-#define LOOK_SHARE  20
-#define EAGER_RINGS 16u /* up to this many threads get a ring before they have run */
+#define FEW_SAMPLES          30
+#define TICK_US              (KITH_SEC / PROFILE_HZ)
+#define SCAN_INTERVAL_FACTOR 20
+#define EAGER_RINGS          16u /* up to this many threads get a ring before they have run */
 
 struct process {
     struct stacks stacks;
     struct task_usage usage; /* at the last scan */
-    uint64_t look;           /* number of the last scan that found the process */
+    uint64_t scan;           /* number of the last scan that found the process */
     UT_hash_handle hh;       /* by stacks.pid */
 };
 
 struct thread {
-    pid_t tid, own_id;
+    pid_t tid, ns_tid;
     struct process *process;
     struct task_state state;
     struct task_times first, last;
@@ -35,7 +35,7 @@ struct thread {
     bool active;         /* was running at the last scan, or had run since the scan before */
     uint64_t sampled_us; /* without a ring: CPU time at the last sample */
     struct buf wait;     /* stack in which it slept at the last scan; empty if it was running */
-    uint64_t look;
+    uint64_t scan;
     UT_hash_handle hh;
 };
 
@@ -43,46 +43,47 @@ struct sampler {
     const struct sampler_config *config;
     struct process *processes;
     struct thread *threads;
-    uint64_t look;
-    kith_time now_us, looked_us;
+    uint64_t scan;
+    kith_time now_us, scanned_us;
     unsigned rings;
     int ring_error; /* errno of the last failed perf_ring_open() */
-    bool any_ring, unreadable, unstoppable, other_python, too_many;
+    bool any_ring, unreadable, unstoppable, unsupported_python, too_many;
     json_t *cpu, *waits, *memory;
     uint64_t counts[TASK_COUNTS], queued_us, busiest_us, lost;
-    uint64_t resident, memory_first, memory_last, memory_most;
-    unsigned processes_most, threads_most;
+    uint64_t resident, memory_first, memory_last, memory_peak;
+    unsigned processes_peak, threads_peak;
     struct buf stack;
     struct snapshot snapshot;
 };
 
-static void fold(struct sampler *s, struct thread *t, const struct snapshot *snapshot,
-                 struct buf *ret)
+static void fold_stack(struct sampler *s, struct thread *t, const struct snapshot *snapshot,
+                       struct buf *ret)
 {
     struct stacks *stacks = &t->process->stacks;
 
     stacks_refresh(stacks, s->now_us);
-    stacks_fold(stacks, t->state.name, t->own_id, snapshot, ret);
-    s->other_python = s->other_python || (stacks->python.runtime && !stacks->python.layout);
+    stacks_fold(stacks, t->state.name, t->ns_tid, snapshot, ret);
+    s->unsupported_python =
+        s->unsupported_python || (stacks->python.runtime && !stacks->python.layout);
     if (!stacks->unwinder && !s->unreadable)
-        s->unreadable = task_state(stacks->pid, t->tid).letter && s->look == 1;
+        s->unreadable = task_state(stacks->pid, t->tid).letter && s->scan == 1;
 }
 
 /* ---- running threads ---- */
 
-static void drain(struct sampler *s, struct thread *t)
+static void drain_ring(struct sampler *s, struct thread *t)
 {
     struct perf_sample sample;
 
     while (perf_ring_next(&t->ring, &sample, &s->snapshot, &s->lost)) {
-        fold(s, t, &s->snapshot, &s->stack);
+        fold_stack(s, t, &s->snapshot, &s->stack);
         stacks_count(sample.fault ? s->memory : s->cpu, buf_cstr(&s->stack), sample.weight);
     }
 }
 
 static void close_ring(struct sampler *s, struct thread *t)
 {
-    drain(s, t);
+    drain_ring(s, t);
     s->rings -= t->ring.fd >= 0;
     perf_ring_close(&t->ring);
 }
@@ -113,17 +114,17 @@ static void sample_by_proc(struct sampler *s, struct thread *t)
     if (ran_us <= t->sampled_us)
         return;
     stacks_refresh(stacks, s->now_us);
-    bool stopped = !stacks->python.layout && snapshot_by_stop(&s->snapshot, t->tid);
+    bool stopped = !stacks->python.layout && snapshot_by_ptrace(&s->snapshot, t->tid);
 
     if (!stacks->python.layout && !stopped && task_state(stacks->pid, t->tid).letter)
         s->unstoppable = true;
-    fold(s, t, stopped ? &s->snapshot : NULL, &s->stack);
+    fold_stack(s, t, stopped ? &s->snapshot : NULL, &s->stack);
     stacks_count(s->cpu, buf_cstr(&s->stack), ran_us - t->sampled_us);
     t->sampled_us = ran_us;
 }
 
 /* Returns false if no thread needs sampling through /proc. */
-static bool tick(struct sampler *s)
+static bool sample_ringless_threads(struct sampler *s)
 {
     bool needed = false;
 
@@ -139,7 +140,7 @@ static bool tick(struct sampler *s)
 static void wait_for_samples(struct sampler *s, kith_time until_us)
 {
     struct pollfd fds[SAMPLER_RINGS_MAX];
-    struct thread *of[SAMPLER_RINGS_MAX];
+    struct thread *owners[SAMPLER_RINGS_MAX];
     kith_time us = until_us - clock_now_us();
     struct timespec time = {0};
     nfds_t n = 0;
@@ -148,7 +149,7 @@ static void wait_for_samples(struct sampler *s, kith_time until_us)
         time = (struct timespec){us / KITH_SEC, us % KITH_SEC * 1000};
     for (struct thread *t = s->threads; t; t = t->hh.next) {
         if (t->ring.fd >= 0) {
-            of[n] = t;
+            owners[n] = t;
             fds[n++] = (struct pollfd){.fd = t->ring.fd, .events = POLLIN};
         }
     }
@@ -156,15 +157,15 @@ static void wait_for_samples(struct sampler *s, kith_time until_us)
         return;
     for (nfds_t i = 0; i < n; i++) {
         if (fds[i].revents & (POLLHUP | POLLERR))
-            close_ring(s, of[i]);
+            close_ring(s, owners[i]);
         else if (fds[i].revents)
-            drain(s, of[i]);
+            drain_ring(s, owners[i]);
     }
 }
 
 /* ---- periodic scan ---- */
 
-static void look_at_sleep(struct sampler *s, struct thread *t)
+static void record_wait_stack(struct sampler *s, struct thread *t)
 {
     pid_t pid = t->process->stacks.pid;
 
@@ -175,8 +176,8 @@ static void look_at_sleep(struct sampler *s, struct thread *t)
     struct task_wait wait = task_wait(pid, t->tid, t->state.letter);
 
     snapshot_of_sleeper(&s->snapshot, pid, wait.sp, wait.pc);
-    fold(s, t, wait.pc ? &s->snapshot : NULL, &t->wait);
-    buf_printf(&t->wait, ";%s", wait.what);
+    fold_stack(s, t, wait.pc ? &s->snapshot : NULL, &t->wait);
+    buf_printf(&t->wait, ";%s", wait.reason);
 }
 
 static struct thread *find_thread(struct sampler *s, struct process *p, pid_t tid)
@@ -191,7 +192,7 @@ static struct thread *find_thread(struct sampler *s, struct process *p, pid_t ti
         return NULL;
     t = mem_alloc(sizeof(*t));
     *t = (struct thread){.tid = tid,
-                         .own_id = task_own_id(p->stacks.pid, tid),
+                         .ns_tid = task_ns_tid(p->stacks.pid, tid),
                          .process = p,
                          .ring = {.fd = -1, .faults_fd = -1},
                          .first = task_times(p->stacks.pid, tid)};
@@ -202,37 +203,37 @@ static struct thread *find_thread(struct sampler *s, struct process *p, pid_t ti
 }
 
 /* A thread that has not run since the last scan has the same stack, so an idle thread costs only one file read. */
-static void look_at_thread(struct sampler *s, struct thread *t)
+static void scan_thread(struct sampler *s, struct thread *t)
 {
     struct task_times now = task_times(t->process->stacks.pid, t->tid);
-    bool ran = now.ran_us != t->last.ran_us || now.turns != t->last.turns;
+    bool ran = now.ran_us != t->last.ran_us || now.timeslices != t->last.timeslices;
 
-    if (ran || !t->wait.len || !now.turns)
-        look_at_sleep(s, t);
-    if (now.turns)
+    if (ran || !t->wait.len || !now.timeslices)
+        record_wait_stack(s, t);
+    if (now.timeslices)
         t->last = now;
     t->active = ran || !t->wait.len;
     if (t->active || s->rings < EAGER_RINGS)
         open_ring(s, t);
-    if (t->wait.len && t->look)
-        stacks_count(s->waits, buf_cstr(&t->wait), (uint64_t)(s->now_us - s->looked_us));
-    t->look = s->look;
+    if (t->wait.len && t->scan)
+        stacks_count(s->waits, buf_cstr(&t->wait), (uint64_t)(s->now_us - s->scanned_us));
+    t->scan = s->scan;
 }
 
 /* Returns NULL if the process has exited, or this scan has already visited it. For a process found after the first
  * scan, all usage since its start counts. */
-static struct process *look_at_usage(struct sampler *s, pid_t pid)
+static struct process *update_usage(struct sampler *s, pid_t pid)
 {
     struct task_usage now;
     struct process *p;
 
     HASH_FIND_INT(s->processes, &pid, p);
-    if ((p && p->look == s->look) || !task_usage(pid, &now) || !now.resident_bytes)
+    if ((p && p->scan == s->scan) || !task_usage(pid, &now) || !now.resident_bytes)
         return NULL;
     if (!p) {
         p = mem_alloc(sizeof(*p));
         p->stacks.pid = pid;
-        if (s->look == 1)
+        if (s->scan == 1)
             p->usage = now;
         HASH_ADD_INT(s->processes, stacks.pid, p);
     }
@@ -241,7 +242,7 @@ static struct process *look_at_usage(struct sampler *s, pid_t pid)
             s->counts[i] += now.counts[i] - p->usage.counts[i];
     }
     p->usage = now;
-    p->look = s->look;
+    p->scan = s->scan;
     s->resident += now.resident_bytes;
     return p;
 }
@@ -255,9 +256,9 @@ static pid_t pid_at(const struct buf *list, size_t at)
 }
 
 /* When profiling descendants, appends the process's children to the work list `pids`. */
-static void look_at_process(struct sampler *s, pid_t pid, struct buf *pids)
+static void scan_process(struct sampler *s, pid_t pid, struct buf *pids)
 {
-    struct process *p = look_at_usage(s, pid);
+    struct process *p = update_usage(s, pid);
     struct buf tids = {0};
 
     if (p)
@@ -266,8 +267,8 @@ static void look_at_process(struct sampler *s, pid_t pid, struct buf *pids)
         struct thread *t = find_thread(s, p, pid_at(&tids, at));
 
         if (t)
-            look_at_thread(s, t);
-        if (t && s->config->family)
+            scan_thread(s, t);
+        if (t && s->config->ancestor)
             task_children(pid, t->tid, pids);
     }
     buf_deinit(&tids);
@@ -293,12 +294,12 @@ static void drop_unseen(struct sampler *s)
 
     HASH_ITER (hh, s->threads, t, next_thread) {
         /* cppcheck-suppress uninitvar ; it does not see that the table sets it */
-        if (t->look != s->look)
+        if (t->scan != s->scan)
             drop_thread(s, t);
     }
     HASH_ITER (hh, s->processes, p, next_process) {
         /* cppcheck-suppress uninitvar ; it does not see that the table sets it */
-        if (p->look == s->look)
+        if (p->scan == s->scan)
             continue;
         HASH_DEL(s->processes, p);
         stacks_deinit(&p->stacks);
@@ -306,82 +307,83 @@ static void drop_unseen(struct sampler *s)
     }
 }
 
-static void note_sizes(struct sampler *s)
+static void record_sizes(struct sampler *s)
 {
-    if (s->look == 1)
+    if (s->scan == 1)
         s->memory_first = s->resident;
     if (s->resident)
         s->memory_last = s->resident;
-    if (s->resident > s->memory_most)
-        s->memory_most = s->resident;
-    if (HASH_COUNT(s->processes) > s->processes_most)
-        s->processes_most = HASH_COUNT(s->processes);
-    if (HASH_COUNT(s->threads) > s->threads_most)
-        s->threads_most = HASH_COUNT(s->threads);
+    if (s->resident > s->memory_peak)
+        s->memory_peak = s->resident;
+    if (HASH_COUNT(s->processes) > s->processes_peak)
+        s->processes_peak = HASH_COUNT(s->processes);
+    if (HASH_COUNT(s->threads) > s->threads_peak)
+        s->threads_peak = HASH_COUNT(s->threads);
 }
 
 /* Returns when the next scan is due. */
-static kith_time look(struct sampler *s)
+static kith_time scan_processes(struct sampler *s)
 {
     kith_time began_us = clock_thread_cpu_us();
-    pid_t family = s->config->family, first = s->config->pid;
+    pid_t ancestor = s->config->ancestor, first = s->config->pid;
     struct buf pids = {0};
     struct process *known;
 
-    s->look++;
+    s->scan++;
     s->resident = 0;
     HASH_FIND_INT(s->processes, &first, known);
-    if (s->look == 1 || known) /* once the process has exited, its pid may be reused */
+    if (s->scan == 1 || known) /* once the process has exited, its pid may be reused */
         buf_append(&pids, &first, sizeof(first));
-    if (family && family != first && pids.len)
-        task_children(family, family, &pids);
+    if (ancestor && ancestor != first && pids.len)
+        task_children(ancestor, ancestor, &pids);
     for (size_t at = 0; at < pids.len; at += sizeof(pid_t))
-        look_at_process(s, pid_at(&pids, at), &pids);
+        scan_process(s, pid_at(&pids, at), &pids);
     buf_deinit(&pids);
     drop_unseen(s);
-    note_sizes(s);
-    s->looked_us = s->now_us;
-    kith_time apart_us = s->look > 1 ? LOOK_SHARE * (clock_thread_cpu_us() - began_us) : 0;
+    record_sizes(s);
+    s->scanned_us = s->now_us;
+    kith_time interval_us =
+        s->scan > 1 ? SCAN_INTERVAL_FACTOR * (clock_thread_cpu_us() - began_us) : 0;
 
     return s->now_us +
-           (apart_us > SAMPLER_LOOK_US ? kith_time_min(apart_us, KITH_SEC) : SAMPLER_LOOK_US);
+           (interval_us > SAMPLER_SCAN_US ? kith_time_min(interval_us, KITH_SEC) : SAMPLER_SCAN_US);
 }
 
 /* ---- the profile ---- */
 
-static json_t *figures_of(const struct sampler *s, kith_time took_us)
+static json_t *build_metrics(const struct sampler *s, kith_time took_us)
 {
     const struct {
         const char *name;
         uint64_t value;
-    } figures[] = {
+    } metrics[] = {
         {"ms", (uint64_t)took_us / 1000},         {"user_ms", s->counts[TASK_USER_MS]},
         {"system_ms", s->counts[TASK_SYSTEM_MS]}, {"queued_ms", s->queued_us / 1000},
         {"busiest_ms", s->busiest_us / 1000},     {"major_faults", s->counts[TASK_MAJOR_FAULTS]},
         {"disk_read", s->counts[TASK_DISK_READ]}, {"disk_written", s->counts[TASK_DISK_WRITTEN]},
         {"read", s->counts[TASK_READ]},           {"written", s->counts[TASK_WRITTEN]},
         {"io_calls", s->counts[TASK_IO_CALLS]},   {"memory_first", s->memory_first},
-        {"memory_last", s->memory_last},          {"memory_most", s->memory_most},
-        {"processes", s->processes_most},         {"threads", s->threads_most}};
+        {"memory_last", s->memory_last},          {"memory_most", s->memory_peak},
+        {"processes", s->processes_peak},         {"threads", s->threads_peak}};
     json_t *ret = json_object();
 
-    for (size_t i = 0; i < sizeof(figures) / sizeof(figures[0]); i++)
-        json_object_set_new(ret, figures[i].name, json_integer((json_int_t)figures[i].value));
+    for (size_t i = 0; i < sizeof(metrics) / sizeof(metrics[0]); i++)
+        json_object_set_new(ret, metrics[i].name, json_integer((json_int_t)metrics[i].value));
     return ret;
 }
 
-static json_t *notes_of(const struct sampler *s, bool ended)
+static json_t *build_notes(const struct sampler *s, bool exited)
 {
     const struct {
-        bool is;
+        bool applies;
         const char *text;
     } notes[] = {
-        {ended, "The process exited before the profile was complete."},
+        {exited, "The process exited before the profile was complete."},
         {s->unreadable, "Its memory may not be read, so functions have no names. kithd needs to be "
                         "root, or to have CAP_SYS_PTRACE."},
         {s->unstoppable && !s->unreadable,
          "Neither perf events nor ptrace are allowed, so CPU time is shown by thread only."},
-        {s->other_python, "Python functions are named for CPython 3.11 to 3.13 only."},
+        {s->unsupported_python, "Python functions are named for CPython 3.11 to 3.13 only."},
         {s->too_many, "It has more than 4096 threads, and the rest are omitted."}};
     uint64_t samples = (s->counts[TASK_USER_MS] + s->counts[TASK_SYSTEM_MS]) * PROFILE_HZ / 1000;
     json_t *ret = json_array();
@@ -395,7 +397,7 @@ static json_t *notes_of(const struct sampler *s, bool ended)
                               json_sprintf("%llu samples were lost, because the host is too busy.",
                                            (unsigned long long)s->lost));
     for (size_t i = 0; i < sizeof(notes) / sizeof(notes[0]); i++) {
-        if (notes[i].is)
+        if (notes[i].applies)
             json_array_append_new(ret, json_string(notes[i].text));
     }
     if (samples && samples < FEW_SAMPLES)
@@ -406,20 +408,20 @@ static json_t *notes_of(const struct sampler *s, bool ended)
 }
 
 /* Returns the elapsed time. */
-static kith_time sample(struct sampler *s)
+static kith_time run_sampling_loop(struct sampler *s)
 {
-    kith_time began_us = s->now_us = clock_now_us(), end_us = began_us + s->config->for_us;
-    kith_time look_us = look(s), tick_us = began_us;
+    kith_time began_us = s->now_us = clock_now_us(), end_us = began_us + s->config->duration_us;
+    kith_time scan_us = scan_processes(s), tick_us = began_us;
 
     while (s->processes && s->now_us < end_us) {
-        wait_for_samples(s, kith_time_min(end_us, kith_time_min(look_us, tick_us)));
+        wait_for_samples(s, kith_time_min(end_us, kith_time_min(scan_us, tick_us)));
         s->now_us = clock_now_us();
-        if (s->now_us >= look_us || s->now_us >= end_us) {
-            look_us = look(s);
+        if (s->now_us >= scan_us || s->now_us >= end_us) {
+            scan_us = scan_processes(s);
             tick_us = kith_time_min(tick_us, s->now_us + TICK_US);
         }
         if (s->now_us >= tick_us)
-            tick_us = tick(s) ? s->now_us + TICK_US : KITH_NEVER;
+            tick_us = sample_ringless_threads(s) ? s->now_us + TICK_US : KITH_NEVER;
     }
     return s->now_us - began_us;
 }
@@ -432,17 +434,17 @@ json_t *sampler_run(const struct sampler_config *config)
     s->cpu = json_object();
     s->waits = json_object();
     s->memory = json_object();
-    kith_time took_us = sample(s);
-    bool ended = !s->processes;
+    kith_time took_us = run_sampling_loop(s);
+    bool exited = !s->processes;
 
-    s->look++;
+    s->scan++;
     drop_unseen(s);
     json_t *profile =
         json_pack("{s:s, s:o, s:o, s:o, s:o, s:o}", "method", s->any_ring ? "perf" : "proc",
-                  "figures", figures_of(s, took_us), "cpu", s->cpu, "waits", s->waits, "memory",
-                  s->memory, "notes", notes_of(s, ended));
+                  "figures", build_metrics(s, took_us), "cpu", s->cpu, "waits", s->waits, "memory",
+                  s->memory, "notes", build_notes(s, exited));
 
-    if (!s->processes_most) {
+    if (!s->processes_peak) {
         json_decref(profile);
         profile = NULL;
     }

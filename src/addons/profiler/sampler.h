@@ -16,14 +16,14 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
-#define SAMPLER_LOOK_US     (53 * KITH_MS)
+#define SAMPLER_SCAN_US     (53 * KITH_MS)
 #define SAMPLER_THREADS_MAX 4096u /* further threads are omitted */
 #define SAMPLER_RINGS_MAX   256u  /* further active threads are sampled through /proc */
 
 struct sampler_config {
     pid_t pid;
-    pid_t family; /* also profile all descendants of this process; 0: none */
-    kith_time for_us;
+    pid_t ancestor; /* also profile all descendants of this process; 0: none */
+    kith_time duration_us;
     bool no_perf;
 };
 

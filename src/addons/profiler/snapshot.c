@@ -62,7 +62,7 @@ void snapshot_of_sleeper(struct snapshot *ret, pid_t pid, uint64_t sp, uint64_t 
     ret->stack_len = task_peek(pid, sp, ret->stack, sizeof(ret->stack));
 }
 
-bool snapshot_by_stop(struct snapshot *ret, pid_t tid)
+bool snapshot_by_ptrace(struct snapshot *ret, pid_t tid)
 {
     struct user_regs_struct regs;
     struct iovec to = {&regs, sizeof(regs)};

@@ -30,6 +30,6 @@ void snapshot_of_sleeper(struct snapshot *ret, pid_t pid, uint64_t sp, uint64_t 
 
 /* Captures a running thread by stopping it briefly with ptrace(2). Returns false if ptrace is not permitted, or the
  * thread has exited. */
-bool snapshot_by_stop(struct snapshot *ret, pid_t tid);
+bool snapshot_by_ptrace(struct snapshot *ret, pid_t tid);
 
 #endif

@@ -13,16 +13,16 @@ void stacks_deinit(struct stacks *s)
 
 void stacks_refresh(struct stacks *s, kith_time now_us)
 {
-    if (s->looked_us && now_us < s->looked_us + REFRESH_US)
+    if (s->checked_us && now_us < s->checked_us + REFRESH_US)
         return;
     if (!s->unwinder || unwinder_is_stale(s->unwinder)) {
         stacks_deinit(s);
         s->unwinder = unwinder_new(s->pid);
     }
     /* The version of a newly started interpreter may not be readable yet, so retry. */
-    if (s->unwinder && !s->python.layout && (!s->looked_us || s->python.runtime))
+    if (s->unwinder && !s->python.layout && (!s->checked_us || s->python.runtime))
         s->python = python_find(s->unwinder, s->pid);
-    s->looked_us = now_us;
+    s->checked_us = now_us;
 }
 
 /* Names come from the profiled program, and may contain any bytes. */
@@ -48,14 +48,14 @@ static void add_native(struct buf *out, struct unwinder *u, const uint64_t *addr
     }
 }
 
-void stacks_fold(struct stacks *s, const char *thread, pid_t own_id,
+void stacks_fold(struct stacks *s, const char *thread, pid_t ns_tid,
                  const struct snapshot *snapshot, struct buf *ret)
 {
     const char *functions[UNWINDER_DEPTH];
     uint64_t addresses[UNWINDER_DEPTH];
     struct arena mem = {0};
     /* Read the Python stack first, because the thread keeps running. */
-    unsigned python = python_frames(&s->python, own_id, functions, &mem);
+    unsigned python = python_frames(&s->python, ns_tid, functions, &mem);
     unsigned all = s->unwinder && snapshot ? unwinder_walk(s->unwinder, snapshot, addresses) : 0;
     unsigned native = python ? 0 : all;
 

@@ -16,7 +16,7 @@ struct stacks { /* set `pid`, and zero the rest */
     pid_t pid;
     struct unwinder *unwinder;
     struct python python;
-    kith_time looked_us; /* when the mappings were last checked */
+    kith_time checked_us; /* when the mappings were last checked */
 };
 
 void stacks_deinit(struct stacks *s);
@@ -25,7 +25,7 @@ void stacks_deinit(struct stacks *s);
 void stacks_refresh(struct stacks *s, kith_time now_us);
 
 /* Replaces the contents of `ret` with the thread's stack in folded format. `snapshot` may be NULL. */
-void stacks_fold(struct stacks *s, const char *thread, pid_t own_id,
+void stacks_fold(struct stacks *s, const char *thread, pid_t ns_tid,
                  const struct snapshot *snapshot, struct buf *ret);
 
 /* Adds to the weight of a stack in one of a profile's objects. */

@@ -11,14 +11,14 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-#define PATH_ROOM 80
+#define PROC_PATH_SIZE 80
 
 enum { STAT_MAJOR_FAULTS = 12, STAT_USER = 14, STAT_SYSTEM = 15, STAT_RESIDENT = 24 };
 
 /* With tid 0, reads the file of the whole process. */
 bool task_file(pid_t pid, pid_t tid, const char *name, struct buf *ret)
 {
-    char path[PATH_ROOM], chunk[4096];
+    char path[PROC_PATH_SIZE], chunk[4096];
 
     if (tid)
         snprintf(path, sizeof(path), "/proc/%d/task/%d/%s", pid, tid, name);
@@ -45,7 +45,7 @@ static uint64_t stat_field(const char *stat, unsigned number)
     return at ? strtoull(at, NULL, 10) : 0;
 }
 
-static uint64_t after(const char *text, const char *key)
+static uint64_t number_after(const char *text, const char *key)
 {
     const char *at = strstr(text, key);
 
@@ -56,7 +56,7 @@ bool task_usage(pid_t pid, struct task_usage *ret)
 {
     uint64_t ticks = (uint64_t)sysconf(_SC_CLK_TCK);
     struct buf file = {0};
-    bool there = task_file(pid, /* tid= */ 0, "stat", &file);
+    bool exists = task_file(pid, /* tid= */ 0, "stat", &file);
     const char *text = buf_cstr(&file);
 
     ret->counts[TASK_USER_MS] = stat_field(text, STAT_USER) * 1000 / ticks;
@@ -65,13 +65,13 @@ bool task_usage(pid_t pid, struct task_usage *ret)
     ret->resident_bytes = stat_field(text, STAT_RESIDENT) * (uint64_t)sysconf(_SC_PAGESIZE);
     task_file(pid, /* tid= */ 0, "io", &file);
     text = buf_cstr(&file);
-    ret->counts[TASK_READ] = after(text, "rchar:");
-    ret->counts[TASK_WRITTEN] = after(text, "wchar:");
-    ret->counts[TASK_IO_CALLS] = after(text, "syscr:") + after(text, "syscw:");
-    ret->counts[TASK_DISK_READ] = after(text, "\nread_bytes:");
-    ret->counts[TASK_DISK_WRITTEN] = after(text, "\nwrite_bytes:");
+    ret->counts[TASK_READ] = number_after(text, "rchar:");
+    ret->counts[TASK_WRITTEN] = number_after(text, "wchar:");
+    ret->counts[TASK_IO_CALLS] = number_after(text, "syscr:") + number_after(text, "syscw:");
+    ret->counts[TASK_DISK_READ] = number_after(text, "\nread_bytes:");
+    ret->counts[TASK_DISK_WRITTEN] = number_after(text, "\nwrite_bytes:");
     buf_deinit(&file);
-    return there;
+    return exists;
 }
 
 struct task_times task_times(pid_t pid, pid_t tid)
@@ -83,7 +83,7 @@ struct task_times task_times(pid_t pid, pid_t tid)
     task_file(pid, tid, "schedstat", &file);
     ret.ran_us = strtoull(buf_cstr(&file), &at, 10) / 1000;
     ret.queued_us = strtoull(at, &at, 10) / 1000;
-    ret.turns = strtoull(at, NULL, 10);
+    ret.timeslices = strtoull(at, NULL, 10);
     buf_deinit(&file);
     return ret;
 }
@@ -133,18 +133,18 @@ static const struct {
 #endif
 };
 
-static const char *waits_for(long call, char letter)
+static const char *classify_wait(long call, char letter)
 {
-    const char *what = WAITS_OTHER;
+    const char *reason = WAITS_OTHER;
 
     for (size_t i = 0; i < sizeof(calls) / sizeof(calls[0]); i++) {
         if (calls[i].number == call)
-            what = calls[i].what;
+            reason = calls[i].what;
     }
     if (letter == 'T' || letter == 't')
         return WAITS_STOP;
     /* The parent of a vfork() is also in state D. */
-    return letter == 'D' && strcmp(what, WAITS_CHILD) != 0 ? WAITS_DISK : what;
+    return letter == 'D' && strcmp(reason, WAITS_CHILD) != 0 ? WAITS_DISK : reason;
 }
 
 struct task_wait task_wait(pid_t pid, pid_t tid, char letter)
@@ -156,7 +156,7 @@ struct task_wait task_wait(pid_t pid, pid_t tid, char letter)
     task_file(pid, tid, "syscall", &file); /* syscall number, arguments, sp, pc */
     long call = strtol(buf_cstr(&file), &at, 10);
 
-    ret.what = waits_for(at == (char *)file.data || !file.len ? -1 : call, letter);
+    ret.reason = classify_wait(at == (char *)file.data || !file.len ? -1 : call, letter);
     while (*at == ' ') {
         char *from = at;
 
@@ -169,7 +169,7 @@ struct task_wait task_wait(pid_t pid, pid_t tid, char letter)
     return ret;
 }
 
-pid_t task_own_id(pid_t pid, pid_t tid)
+pid_t task_ns_tid(pid_t pid, pid_t tid)
 {
     struct buf file = {0};
 
@@ -186,7 +186,7 @@ pid_t task_own_id(pid_t pid, pid_t tid)
 
 void task_threads(pid_t pid, struct buf *ret)
 {
-    char path[PATH_ROOM];
+    char path[PROC_PATH_SIZE];
 
     snprintf(path, sizeof(path), "/proc/%d/task", pid);
     DIR *dir = opendir(path);
@@ -216,10 +216,10 @@ void task_children(pid_t pid, pid_t tid, struct buf *ret)
 
 size_t task_peek(pid_t pid, uint64_t address, void *ret, size_t size)
 {
-    struct iovec here = {ret, size};
+    struct iovec local = {ret, size};
     /* NOLINTNEXTLINE(performance-no-int-to-ptr): it is an address of the other process */
-    struct iovec there = {(void *)(uintptr_t)address, size};
-    ssize_t got = process_vm_readv(pid, &here, 1, &there, 1, 0);
+    struct iovec remote = {(void *)(uintptr_t)address, size};
+    ssize_t got = process_vm_readv(pid, &local, 1, &remote, 1, 0);
 
     return got > 0 ? (size_t)got : 0;
 }

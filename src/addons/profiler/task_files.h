@@ -24,7 +24,7 @@ struct task_usage {
 
 struct task_times {
     uint64_t ran_us, queued_us; /* time on a CPU, and on the run queue */
-    uint64_t turns;             /* how often the thread was scheduled */
+    uint64_t timeslices;        /* how often the thread was scheduled */
 };
 
 /* `letter` is R if runnable, S if sleeping, D in uninterruptible sleep, and 0 after exit. */
@@ -34,7 +34,7 @@ struct task_state {
 };
 
 struct task_wait {
-    const char *what; /* a WAITS_* constant of profile_names.h */
+    const char *reason; /* a WAITS_* constant of profile_names.h */
     uint64_t sp, pc;
 };
 
@@ -48,7 +48,7 @@ struct task_state task_state(pid_t pid, pid_t tid);
 /* Finds what a thread waits for. `letter` is its state, and must not be R. */
 struct task_wait task_wait(pid_t pid, pid_t tid, char letter);
 /* Returns the thread's id in its own PID namespace, which differs from `tid` in a container. */
-pid_t task_own_id(pid_t pid, pid_t tid);
+pid_t task_ns_tid(pid_t pid, pid_t tid);
 
 /* These append pid_t's. */
 void task_threads(pid_t pid, struct buf *ret);

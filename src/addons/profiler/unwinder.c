@@ -18,7 +18,7 @@
 
 #define DELETED " (deleted)"
 
-struct named { /* cached because libdw scans all symbols for each lookup */
+struct cached_name { /* cached because libdw scans all symbols for each lookup */
     uint64_t address;
     const char *name;
     UT_hash_handle hh;
@@ -35,7 +35,7 @@ struct unwinder {
     struct buf code;          /* the lines of /proc/PID/maps for executable file mappings */
     struct mapping *mappings; /* the same lines parsed, sorted by address */
     size_t mappings_n;
-    struct named *names;
+    struct cached_name *names;
     struct arena mem;
     const struct snapshot *snapshot; /* this and the next two fields belong to the current walk */
     uint64_t *found;
@@ -58,7 +58,7 @@ static Elf *own_vdso(struct unwinder *u)
 }
 
 /* A program that was replaced on disk can still be read by its link in /proc; a library cannot. */
-static const char *path_of(struct unwinder *u, const char *name)
+static const char *resolve_module_path(struct unwinder *u, const char *name)
 {
     const char *exe = arena_printf(&u->mem, "/proc/%d/exe", u->pid);
     char target[PATH_MAX];
@@ -80,21 +80,22 @@ static int find_elf(Dwfl_Module *module, void **user, const char *name, Dwarf_Ad
         *ret_elf = own_vdso(u);
         return -1;
     }
-    const char *path = path_of(u, name);
+    const char *path = resolve_module_path(u, name);
 
     if (stat(path, &st) != 0 || !S_ISREG(st.st_mode)) /* devices are mapped, too */
         return -1;
     return open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
 }
 
-static int adopt(Dwfl_Module *module, void **user, const char *name, Dwarf_Addr base, void *u)
+static int set_module_userdata(Dwfl_Module *module, void **user, const char *name, Dwarf_Addr base,
+                               void *u)
 {
     (void)module, (void)name, (void)base;
     *user = u;
     return DWARF_CB_OK;
 }
 
-static void read_code(pid_t pid, struct buf *ret)
+static void read_code_maps(pid_t pid, struct buf *ret)
 {
     struct buf maps = {0};
     char *rest = NULL;
@@ -201,7 +202,7 @@ struct unwinder *unwinder_new(pid_t pid)
     struct unwinder *u = mem_alloc(sizeof(*u));
 
     u->pid = pid;
-    read_code(pid, &u->code);
+    read_code_maps(pid, &u->code);
     list_mappings(u);
     u->dwfl = dwfl_begin(&files);
     if (!u->code.len || !u->dwfl || dwfl_linux_proc_report(u->dwfl, pid) != 0 ||
@@ -209,7 +210,7 @@ struct unwinder *unwinder_new(pid_t pid)
         unwinder_free(u);
         return NULL;
     }
-    dwfl_getmodules(u->dwfl, adopt, u, 0);
+    dwfl_getmodules(u->dwfl, set_module_userdata, u, 0);
     u->attached = dwfl_attach_state(u->dwfl, NULL, pid, &threads, u);
     return u;
 }
@@ -229,14 +230,14 @@ bool unwinder_is_stale(const struct unwinder *u)
 {
     struct buf code = {0};
 
-    read_code(u->pid, &code);
+    read_code_maps(u->pid, &code);
     bool stale = code.len && !bytes_equal(buf_bytes(&code), buf_bytes(&u->code));
 
     buf_deinit(&code);
     return stale;
 }
 
-static int take_frame(Dwfl_Frame *frame, void *arg)
+static int collect_frame(Dwfl_Frame *frame, void *arg)
 {
     struct unwinder *u = arg;
     bool interrupted;
@@ -255,7 +256,7 @@ unsigned unwinder_walk(struct unwinder *u, const struct snapshot *s, uint64_t re
     u->found = ret;
     u->found_n = 0;
     if (u->attached && s->known) /* most walks end with an error, at the outermost frame */
-        (void)dwfl_getthread_frames(u->dwfl, u->pid, take_frame, u);
+        (void)dwfl_getthread_frames(u->dwfl, u->pid, collect_frame, u);
     ret[0] = s->pc;
     return u->found_n ? u->found_n : 1;
 }
@@ -277,7 +278,7 @@ static size_t plain_len(const char *function)
     return len;
 }
 
-static const char *look_up(struct unwinder *u, uint64_t address)
+static const char *resolve_name(struct unwinder *u, uint64_t address)
 {
     if (!unwinder_file_of(u, address))
         return "? (no file)";
@@ -295,13 +296,13 @@ static const char *look_up(struct unwinder *u, uint64_t address)
 
 const char *unwinder_name(struct unwinder *u, uint64_t address)
 {
-    struct named *known;
+    struct cached_name *known;
 
     HASH_FIND(hh, u->names, &address, sizeof(address), known);
     if (!known) {
         known = arena_alloc(&u->mem, sizeof(*known));
         known->address = address;
-        known->name = look_up(u, address);
+        known->name = resolve_name(u, address);
         HASH_ADD(hh, u->names, address, sizeof(address), known);
     }
     return known->name;
@@ -321,7 +322,8 @@ struct search {
     uint64_t address;
 };
 
-static int search_in(Dwfl_Module *module, void **user, const char *path, Dwarf_Addr base, void *arg)
+static int search_module(Dwfl_Module *module, void **user, const char *path, Dwarf_Addr base,
+                         void *arg)
 {
     struct search *s = arg;
     const char *file = strrchr(path, '/');
@@ -345,6 +347,6 @@ uint64_t unwinder_symbol(struct unwinder *u, const char *file, const char *symbo
 {
     struct search s = {.file = file, .symbol = symbol};
 
-    dwfl_getmodules(u->dwfl, search_in, &s, 0);
+    dwfl_getmodules(u->dwfl, search_module, &s, 0);
     return s.address;
 }

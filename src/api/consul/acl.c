@@ -1,6 +1,6 @@
 #include "api/consul/acl.h"
 
-#include "api/consul/wanted.h"
+#include "api/consul/consul_params.h"
 #include "api/http/http_auth.h"
 #include "core/wire/frame.h"
 #include "daemon/store/identity.h"
@@ -14,10 +14,10 @@
 
 bool acl_begin_read(struct exchange *x)
 {
-    if (!http_auth_need(x, ACCESS_RIGHT_READ, authority_all(OBJECT_KIND_ACCESS)) ||
-        consul_check_place(x) || exchange_blocks(x, &x->hub->roles))
+    if (!http_auth_require(x, ACCESS_RIGHT_READ, authority_all(OBJECT_KIND_ACCESS)) ||
+        consul_check_scope(x) || exchange_blocks(x, &x->hub->roles))
         return false;
-    x->answer.fleeting = true; /* the response cache is shared by all callers */
+    x->response.no_cache = true; /* the response cache is shared by all callers */
     return true;
 }
 
@@ -25,51 +25,52 @@ json_t *acl_begin_write(struct exchange *x)
 {
     const char *why = "the body is not a JSON object";
 
-    if (!http_auth_need(x, ACCESS_RIGHT_GRANT, authority_all(OBJECT_KIND_ACCESS)) ||
-        consul_check_place(x))
+    if (!http_auth_require(x, ACCESS_RIGHT_GRANT, authority_all(OBJECT_KIND_ACCESS)) ||
+        consul_check_scope(x))
         return NULL;
     json_t *body = x->body.len ? consul_parse(buf_bytes(&x->body), &why) : json_object();
 
     if (json_is_object(body))
         return body;
     json_decref(body);
-    answer_error(x, 400, "bad_request", "%s", why);
+    response_error(x, 400, "bad_request", "%s", why);
     return NULL;
 }
 
-void acl_ask(struct exchange *x, enum wire_kind kind, const void *request, exchange_answered *then)
+void acl_send_request(struct exchange *x, enum wire_kind kind, const void *request,
+                      exchange_reply_fn *on_reply)
 {
     const struct wire_struct *type = frame_kind(kind)->type;
-    struct buf question = {0};
+    struct buf payload = {0};
     struct wire_error err;
 
     if (wire_check(type, request, &err)) {
-        answer_error(x, 400, "bad_request", "%s: %s", err.field, err.why);
+        response_error(x, 400, "bad_request", "%s: %s", err.field, err.why);
         return;
     }
-    wire_encode(&question, type, request);
-    exchange_ask(x, kind, question, then);
+    wire_encode(&payload, type, request);
+    exchange_call(x, kind, payload, on_reply);
 }
 
-void acl_answer_true(struct exchange *x, enum wire_kind kind, struct bytes payload)
+void acl_respond_true(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     (void)kind;
     (void)payload;
-    buf_str(answer_json(x), "true");
+    buf_str(response_json(x), "true");
 }
 
 /* ---- names and IDs ---- */
 
-struct bytes acl_fresh_uuid(struct arena *mem)
+struct bytes acl_random_uuid(struct arena *mem)
 {
-    struct bearer_secret drawn;
+    struct bearer_secret entropy;
 
-    identity_random(&drawn, sizeof(drawn));
-    return arena_bytes(mem, bytes_str(bearer_uuid(bytes_of(&drawn, sizeof(drawn))).s));
+    identity_random(&entropy, sizeof(entropy));
+    return arena_bytes(mem, bytes_str(bearer_uuid(bytes_of(&entropy, sizeof(entropy))).s));
 }
 
 /* Returns false if `name` does not start with `prefix`. */
-static bool behind(struct bytes name, const char *prefix, struct bytes *ret)
+static bool strip_prefix(struct bytes name, const char *prefix, struct bytes *ret)
 {
     size_t len = strlen(prefix);
 
@@ -92,7 +93,7 @@ static bool is_kind(const struct role_row *role, const char *kind)
     return policy == (strcmp(kind, ACL_POLICY) == 0);
 }
 
-static struct bytes name_of(const struct role_row *role)
+static struct bytes consul_role_name(const struct role_row *role)
 {
     return is_management(role) ? bytes_str(ACL_MANAGEMENT_NAME)
            : role->label.len   ? role->label
@@ -100,62 +101,64 @@ static struct bytes name_of(const struct role_row *role)
 }
 
 /* The result may point into the role or into *storage. */
-static struct bytes id_of(const struct role_row *role, struct bearer_uuid *room)
+static struct bytes consul_role_id(const struct role_row *role, struct bearer_uuid *storage)
 {
     struct bytes id;
 
     if (is_management(role))
         return bytes_str(ACL_MANAGEMENT_ID);
-    if (behind(role->name, ACL_POLICY, &id) || behind(role->name, ACL_ROLE, &id))
+    if (strip_prefix(role->name, ACL_POLICY, &id) || strip_prefix(role->name, ACL_ROLE, &id))
         return id;
-    *room = bearer_uuid(role->name);
-    return bytes_str(room->s);
+    *storage = bearer_uuid(role->name);
+    return bytes_str(storage->s);
 }
 
-static bool is_meant(const struct role_row *role, const char *kind, struct bytes wanted, bool by_id)
+static bool role_matches(const struct role_row *role, const char *kind, struct bytes wanted,
+                         bool by_id)
 {
-    struct bearer_uuid room;
+    struct bearer_uuid storage;
 
-    return is_kind(role, kind) && bytes_equal(by_id ? id_of(role, &room) : name_of(role), wanted);
+    return is_kind(role, kind) &&
+           bytes_equal(by_id ? consul_role_id(role, &storage) : consul_role_name(role), wanted);
 }
 
-static const struct role_row *find(const struct rolebook *book, const char *kind,
-                                   struct bytes wanted, bool by_id)
+static const struct role_row *find_role(const struct rolebook *book, const char *kind,
+                                        struct bytes wanted, bool by_id)
 {
-    for (uint32_t i = 0; rolebook_ready_made(i); i++) {
-        if (is_meant(rolebook_ready_made(i), kind, wanted, by_id))
-            return rolebook_ready_made(i);
+    for (uint32_t i = 0; rolebook_builtin(i); i++) {
+        if (role_matches(rolebook_builtin(i), kind, wanted, by_id))
+            return rolebook_builtin(i);
     }
     const struct rolebook_entry *e = rolebook_first(book, TABLE_ID_ROLE);
 
-    while (e && !is_meant(&e->role, kind, wanted, by_id))
+    while (e && !role_matches(&e->role, kind, wanted, by_id))
         e = rolebook_next(e);
     return e ? &e->role : NULL;
 }
 
 const struct role_row *acl_find(const struct rolebook *book, const char *kind, struct bytes id)
 {
-    return find(book, kind, id, /* by_id= */ true);
+    return find_role(book, kind, id, /* by_id= */ true);
 }
 
 const struct role_row *acl_find_named(const struct rolebook *book, const char *kind,
                                       struct bytes name)
 {
-    return find(book, kind, name, /* by_id= */ false);
+    return find_role(book, kind, name, /* by_id= */ false);
 }
 
 void acl_write_names(struct buf *out, const struct role_row *role)
 {
-    struct bearer_uuid room;
+    struct bearer_uuid storage;
 
-    json_text_of(out, "ID", id_of(role, &room));
-    json_text_of(out, "Name", name_of(role));
+    json_text_of(out, "ID", consul_role_id(role, &storage));
+    json_text_of(out, "Name", consul_role_name(role));
 }
 
-void acl_write_version(struct buf *out, int64_t made_ms, int64_t changed_ms)
+void acl_write_version(struct buf *out, int64_t created_ms, int64_t changed_ms)
 {
     json_base64_of(out, "Hash", bytes_of(&changed_ms, sizeof(changed_ms)));
-    json_unsigned_of(out, "CreateIndex", made_ms > 0 ? (uint64_t)made_ms : 1);
+    json_unsigned_of(out, "CreateIndex", created_ms > 0 ? (uint64_t)created_ms : 1);
     json_unsigned_of(out, "ModifyIndex", changed_ms > 0 ? (uint64_t)changed_ms : 1);
 }
 
@@ -165,8 +168,8 @@ void acl_write_version(struct buf *out, int64_t made_ms, int64_t changed_ms)
 static const struct link_kind {
     const char *list; /* JSON member of a token or role */
     const char *kind;
-    const char *name;  /* JSON member with an identity's name; NULL if not an identity */
-    const char *where; /* JSON member with an identity's datacenters */
+    const char *name;        /* JSON member with an identity's name; NULL if not an identity */
+    const char *datacenters; /* JSON member with an identity's datacenters */
 } link_kinds[] = {
     {"Policies", ACL_POLICY, NULL, NULL},
     {"Roles", ACL_ROLE, NULL, NULL},
@@ -176,19 +179,19 @@ static const struct link_kind {
 
 #define LINK_KINDS (sizeof(link_kinds) / sizeof(link_kinds[0]))
 
-bool acl_counts_here(const struct exchange *x, json_t *where)
+bool acl_applies_here(const struct exchange *x, json_t *datacenters)
 {
-    json_t *one;
+    json_t *item;
     size_t i;
 
-    if (json_is_string(where))
-        return strcmp(json_string_value(where), x->hub->datacenter) == 0;
-    json_array_foreach(where, i, one)
+    if (json_is_string(datacenters))
+        return strcmp(json_string_value(datacenters), x->hub->datacenter) == 0;
+    json_array_foreach(datacenters, i, item)
     {
-        if (json_is_string(one) && strcmp(json_string_value(one), x->hub->datacenter) == 0)
+        if (json_is_string(item) && strcmp(json_string_value(item), x->hub->datacenter) == 0)
             return true;
     }
-    return json_array_size(where) == 0;
+    return json_array_size(datacenters) == 0;
 }
 
 /* Returns the linked role's name. It is empty on error (r->why is set), and for an identity that applies only to
@@ -198,16 +201,17 @@ static struct bytes read_link(struct exchange *x, struct consul_reader *r,
 {
     struct bytes id = {0}, name = {0};
 
-    if (consul_take_member(r, link, k->name ? k->name : "Name", ROLE_ROW_LABEL_MAX, &name) ||
-        consul_take_member(r, link, "ID", ROLE_ROW_LABEL_MAX, &id))
+    if (consul_read_member(r, link, k->name ? k->name : "Name", ROLE_ROW_LABEL_MAX, &name) ||
+        consul_read_member(r, link, "ID", ROLE_ROW_LABEL_MAX, &id))
         return (struct bytes){0};
     if (k->name && !name.len)
         consul_refuse(r, "an identity needs its ServiceName or NodeName");
     if (k->name)
-        return name.len && acl_counts_here(x, consul_value(link, k->where))
+        return name.len && acl_applies_here(x, consul_value(link, k->datacenters))
                    ? bytes_str(arena_printf(r->mem, "%s" BYTES_FMT, k->kind, BYTES_ARG(name)))
                    : (struct bytes){0};
-    const struct role_row *role = find(&x->hub->rolebook, k->kind, id.len ? id : name, id.len > 0);
+    const struct role_row *role =
+        find_role(&x->hub->rolebook, k->kind, id.len ? id : name, id.len > 0);
 
     if (!role)
         consul_refuse(r,
@@ -250,19 +254,21 @@ static void write_link(struct buf *out, const struct exchange *x, const struct l
                        struct bytes name)
 {
     const struct rolebook_entry *e = rolebook_find(&x->hub->rolebook, TABLE_ID_ROLE, name);
-    const struct role_row *role = e ? &e->role : rolebook_ready_made_named(name);
-    struct bytes of;
-    bool identity = behind(name, ROLEBOOK_APP, &of) || behind(name, ROLEBOOK_HOST, &of);
+    const struct role_row *role = e ? &e->role : rolebook_find_builtin(name);
+    struct bytes identity_name;
+    bool identity = strip_prefix(name, ROLEBOOK_APP, &identity_name) ||
+                    strip_prefix(name, ROLEBOOK_HOST, &identity_name);
 
-    if (k->name ? !behind(name, k->kind, &of) : identity || !role || !is_kind(role, k->kind))
+    if (k->name ? !strip_prefix(name, k->kind, &identity_name)
+                : identity || !role || !is_kind(role, k->kind))
         return;
     json_open(out, '{');
     if (k->name)
-        json_text_of(out, k->name, of);
+        json_text_of(out, k->name, identity_name);
     else
         acl_write_names(out, role);
     if (strcmp(k->kind, ROLEBOOK_HOST) == 0)
-        json_string_of(out, k->where, x->hub->datacenter);
+        json_string_of(out, k->datacenters, x->hub->datacenter);
     json_close(out, '}');
 }
 

@@ -47,11 +47,12 @@ bool acl_begin_read(struct exchange *x);
 /* Checks the grant permission and parses the body, which defaults to an empty object. Returns a new reference, or
  * NULL after setting an error response. */
 json_t *acl_begin_write(struct exchange *x);
-void acl_ask(struct exchange *x, enum wire_kind kind, const void *request, exchange_answered *then);
+void acl_send_request(struct exchange *x, enum wire_kind kind, const void *request,
+                      exchange_reply_fn *on_reply);
 /* Responds with `true`, as Consul does after a deletion. */
-void acl_answer_true(struct exchange *x, enum wire_kind kind, struct bytes payload);
+void acl_respond_true(struct exchange *x, enum wire_kind kind, struct bytes payload);
 
-struct bytes acl_fresh_uuid(struct arena *mem);
+struct bytes acl_random_uuid(struct arena *mem);
 /* `kind` is ACL_POLICY or ACL_ROLE. These return NULL if not found. */
 const struct role_row *acl_find(const struct rolebook *book, const char *kind, struct bytes id);
 const struct role_row *acl_find_named(const struct rolebook *book, const char *kind,
@@ -60,7 +61,7 @@ const struct role_row *acl_find_named(const struct rolebook *book, const char *k
 void acl_write_names(struct buf *out, const struct role_row *role);
 /* True if `datacenters`, a list or a single name, includes this cluster. An absent or empty list includes all
  * clusters. */
-bool acl_counts_here(const struct exchange *x, json_t *where);
+bool acl_applies_here(const struct exchange *x, json_t *datacenters);
 
 /* Converts the Policies, Roles, ServiceIdentities and NodeIdentities of a token or role to role names. Returns 0, or
  * 1 with r->why set. */
@@ -69,6 +70,6 @@ int acl_read_links(struct exchange *x, struct consul_reader *r, json_t *body,
 void acl_write_links(struct buf *out, const struct exchange *x, const struct bytes *names,
                      uint32_t n);
 /* Writes Hash, CreateIndex and ModifyIndex, all derived from the timestamps. */
-void acl_write_version(struct buf *out, int64_t made_ms, int64_t changed_ms);
+void acl_write_version(struct buf *out, int64_t created_ms, int64_t changed_ms);
 
 #endif

@@ -36,7 +36,7 @@ static void write_token(struct buf *out, const struct exchange *x, const struct 
     json_close(out, '}');
 }
 
-static bool is_good(const struct rolebook_entry *e)
+static bool is_valid_token(const struct rolebook_entry *e)
 {
     return e && rolebook_token_state(&e->token, clock_wall_us()) == BEARER_GOOD;
 }
@@ -66,13 +66,13 @@ static const struct role_row *anonymous_role(const struct exchange *x)
 }
 
 /* Returns the token that the path names, or NULL after setting an error response. */
-static const struct rolebook_entry *find(struct exchange *x)
+static const struct rolebook_entry *find_token(struct exchange *x)
 {
-    const struct rolebook_entry *e = rolebook_accessor(&x->hub->rolebook, x->match.args[0]);
+    const struct rolebook_entry *e = rolebook_find_accessor(&x->hub->rolebook, x->match.args[0]);
 
-    if (is_good(e) && e->table == TABLE_ID_TOKEN)
+    if (is_valid_token(e) && e->table == TABLE_ID_TOKEN)
         return e;
-    answer_error(x, 403, "not_found", "ACL not found: no token has this AccessorID");
+    response_error(x, 403, "not_found", "ACL not found: no token has this AccessorID");
     return NULL;
 }
 
@@ -83,9 +83,9 @@ void acl_token_get(struct exchange *x)
     if (!acl_begin_read(x))
         return;
     if (is_anonymous(x))
-        write_anonymous(answer_json(x), x, anonymous_role(x));
-    else if ((e = find(x)) != NULL)
-        write_token(answer_json(x), x, &e->token, /* secret= */ (struct bytes){0});
+        write_anonymous(response_json(x), x, anonymous_role(x));
+    else if ((e = find_token(x)) != NULL)
+        write_token(response_json(x), x, &e->token, /* secret= */ (struct bytes){0});
 }
 
 /* True if the query parameter is absent, or is the ID of a policy or role that the token links. */
@@ -102,7 +102,7 @@ static bool has_link(const struct exchange *x, const struct token_row *token, co
     return !id.len;
 }
 
-static bool is_wanted(const struct exchange *x, const struct token_row *token)
+static bool matches_list_query(const struct exchange *x, const struct token_row *token)
 {
     struct bytes method = target_get(&x->target, "authmethod");
 
@@ -114,14 +114,14 @@ void acl_token_list(struct exchange *x)
 {
     if (!acl_begin_read(x))
         return;
-    struct buf *out = answer_json(x);
+    struct buf *out = response_json(x);
 
     json_open(out, '[');
-    if (is_wanted(x, &(struct token_row){0}))
+    if (matches_list_query(x, &(struct token_row){0}))
         write_anonymous(out, x, anonymous_role(x));
     for (const struct rolebook_entry *e = rolebook_first(&x->hub->rolebook, TABLE_ID_TOKEN); e;
          e = rolebook_next(e)) {
-        if (is_good(e) && is_wanted(x, &e->token))
+        if (is_valid_token(e) && matches_list_query(x, &e->token))
             write_token(out, x, &e->token, /* secret= */ (struct bytes){0});
     }
     json_close(out, ']');
@@ -137,46 +137,46 @@ void acl_token_self(struct exchange *x)
                             .roles_n = 1,
                             .local = true};
 
-    if (x->as == EXCHANGE_HOLDER)
-        write_token(answer_json(x), x, x->hub->subject.token, secret);
-    else if (x->as == EXCHANGE_OWNER)
-        write_token(answer_json(x), x, &own, secret);
+    if (x->identity == EXCHANGE_HOLDER)
+        write_token(response_json(x), x, x->hub->subject.token, secret);
+    else if (x->identity == EXCHANGE_OWNER)
+        write_token(response_json(x), x, &own, secret);
     else if (x->hub->rolebook.anonymous)
-        write_anonymous(answer_json(x), x, anonymous_role(x));
+        write_anonymous(response_json(x), x, anonymous_role(x));
     else
         consul_no_acl(x);
 }
 
 /* ---- creation ---- */
 
-static void written(struct exchange *x, enum wire_kind kind, struct bytes payload)
+static void on_token_written(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     const struct bytes *secret = x->work;
-    struct token_list says;
+    struct token_list reply;
     struct wire_error err;
 
-    if (kind != WIRE_TOKEN_LIST || token_list_decode(&says, payload, &x->mem, &err) ||
-        !says.tokens_n)
-        answer_error(x, 500, "internal", "cannot parse the daemon's response");
+    if (kind != WIRE_TOKEN_LIST || token_list_decode(&reply, payload, &x->mem, &err) ||
+        !reply.tokens_n)
+        response_error(x, 500, "internal", "cannot parse the daemon's response");
     else
-        write_token(answer_json(x), x, &says.tokens[0], secret ? *secret : (struct bytes){0});
+        write_token(response_json(x), x, &reply.tokens[0], secret ? *secret : (struct bytes){0});
 }
 
 /* Generates a random secret if `secret` is empty. */
-static void make(struct exchange *x, struct put_token *request, struct bytes secret)
+static void create_token(struct exchange *x, struct put_token *request, struct bytes secret)
 {
     struct bytes *kept = x->work = arena_alloc(&x->mem, sizeof(*kept));
 
-    *kept = secret.len ? secret : acl_fresh_uuid(&x->mem);
+    *kept = secret.len ? secret : acl_random_uuid(&x->mem);
     (void)bearer_hash_text(&request->hash, *kept, &x->hub->cluster);
-    acl_ask(x, WIRE_PUT_TOKEN, request, written);
+    acl_send_request(x, WIRE_PUT_TOKEN, request, on_token_written);
 }
 
 static int read_uuid(struct consul_reader *r, json_t *body, const char *name, struct bytes *ret)
 {
     struct ulid id;
 
-    if (consul_take_member(r, body, name, ROLE_ROW_LABEL_MAX, ret))
+    if (consul_read_member(r, body, name, ROLE_ROW_LABEL_MAX, ret))
         return 1;
     if (ret->len && (ret->len != UUID_LEN || consul_read_uuid(*ret, &id) != 0))
         return consul_refuse(r, "AccessorID and SecretID must be UUIDs");
@@ -188,9 +188,9 @@ static int read_uuid(struct consul_reader *r, json_t *body, const char *name, st
 /* Parses RFC 3339, ignoring fractions of a second. */
 static int read_time(struct consul_reader *r, json_t *value, int64_t *ret_ms)
 {
-    struct tm says = {0}, zone = {0};
+    struct tm parsed = {0}, zone = {0};
     const char *rest = json_is_string(value)
-                           ? strptime(json_string_value(value), "%Y-%m-%dT%H:%M:%S", &says)
+                           ? strptime(json_string_value(value), "%Y-%m-%dT%H:%M:%S", &parsed)
                            : NULL;
 
     if (rest && *rest == '.')
@@ -198,8 +198,8 @@ static int read_time(struct consul_reader *r, json_t *value, int64_t *ret_ms)
     rest = rest ? strptime(rest, "%z", &zone) : NULL;
     if (!rest || *rest)
         return consul_refuse(r, "ExpirationTime must be a time such as 2027-01-31T12:00:00Z");
-    *ret_ms = ((int64_t)timegm(&says) - zone.tm_gmtoff) * 1000;
-    if (says.tm_year == 1 - 1900) /* Go's zero time, which means unset */
+    *ret_ms = ((int64_t)timegm(&parsed) - zone.tm_gmtoff) * 1000;
+    if (parsed.tm_year == 1 - 1900) /* Go's zero time, which means unset */
         *ret_ms = 0;
     else if (*ret_ms <= 0)
         return consul_refuse(r, "ExpirationTime has passed");
@@ -210,26 +210,26 @@ static int read_time(struct consul_reader *r, json_t *value, int64_t *ret_ms)
 static int read_token(struct exchange *x, struct consul_reader *r, json_t *body,
                       struct token_row *ret)
 {
-    return consul_take_member(r, body, "Description", TOKEN_ROW_DESCRIPTION_MAX,
+    return consul_read_member(r, body, "Description", TOKEN_ROW_DESCRIPTION_MAX,
                               &ret->description) ||
            acl_read_links(x, r, body, &ret->roles, &ret->roles_n);
 }
 
-static int read_new(struct exchange *x, struct consul_reader *r, json_t *body,
-                    struct put_token *ret, struct bytes *ret_secret)
+static int read_new_token(struct exchange *x, struct consul_reader *r, json_t *body,
+                          struct put_token *ret, struct bytes *ret_secret)
 {
     json_t *until = consul_value(body, "ExpirationTime");
-    uint32_t lasts_ms = 0;
+    uint32_t ttl_ms = 0;
     int bad = read_token(x, r, body, &ret->token) ||
               read_uuid(r, body, "AccessorID", &ret->token.accessor) ||
               read_uuid(r, body, "SecretID", ret_secret) ||
               (until && read_time(r, until, &ret->token.expires_ms));
 
-    if (!bad && consul_take_duration(r, body, "ExpirationTTL", &lasts_ms))
+    if (!bad && consul_read_duration(r, body, "ExpirationTTL", &ttl_ms))
         r->why = "ExpirationTTL must be a duration such as 1h, at most 49 days";
     if (ret_secret->len && bytes_equal(*ret_secret, ret->token.accessor))
         consul_refuse(r, "the SecretID must differ from the AccessorID, which is not secret");
-    ret->lasts_ms = lasts_ms;
+    ret->lasts_ms = ttl_ms;
     ret->token.local = json_is_true(consul_value(body, "Local"));
     return r->why != NULL;
 }
@@ -241,10 +241,10 @@ void acl_token_create(struct exchange *x)
     struct bytes secret = {0};
     json_t *body = acl_begin_write(x);
 
-    if (body && read_new(x, &r, body, &request, &secret))
-        answer_error(x, 400, "bad_request", "%s", r.why);
+    if (body && read_new_token(x, &r, body, &request, &secret))
+        response_error(x, 400, "bad_request", "%s", r.why);
     else if (body)
-        make(x, &request, secret);
+        create_token(x, &request, secret);
     json_decref(body);
 }
 
@@ -252,19 +252,19 @@ void acl_token_clone(struct exchange *x)
 {
     struct consul_reader r = {.mem = &x->mem};
     json_t *body = acl_begin_write(x);
-    const struct rolebook_entry *e = body ? find(x) : NULL;
+    const struct rolebook_entry *e = body ? find_token(x) : NULL;
 
     if (e) {
         struct put_token request = {.token = e->token};
         struct bytes description = {0};
 
         request.token.accessor = (struct bytes){0};
-        (void)consul_take_member(&r, body, "Description", TOKEN_ROW_DESCRIPTION_MAX, &description);
+        (void)consul_read_member(&r, body, "Description", TOKEN_ROW_DESCRIPTION_MAX, &description);
         request.token.description = description.len ? description : e->token.description;
         if (r.why)
-            answer_error(x, 400, "bad_request", "%s", r.why);
+            response_error(x, 400, "bad_request", "%s", r.why);
         else
-            make(x, &request, /* secret= */ (struct bytes){0});
+            create_token(x, &request, /* secret= */ (struct bytes){0});
     }
     json_decref(body);
 }
@@ -273,7 +273,7 @@ static bool was_bootstrapped(const struct rolebook *book)
 {
     const struct rolebook_entry *e = rolebook_first(book, TABLE_ID_TOKEN);
 
-    while (e && !(bytes_equal_str(e->token.name, BOOTSTRAP) && is_good(e)))
+    while (e && !(bytes_equal_str(e->token.name, BOOTSTRAP) && is_valid_token(e)))
         e = rolebook_next(e);
     return e != NULL;
 }
@@ -292,42 +292,42 @@ void acl_bootstrap(struct exchange *x)
     json_t *body = acl_begin_write(x);
 
     if (body && was_bootstrapped(&x->hub->rolebook))
-        answer_error(
+        response_error(
             x, 403, "not_allowed",
             "Permission denied: ACL bootstrap no longer allowed: `kith token revoke " BOOTSTRAP
             "` revokes the bootstrap token, and allows it again");
     else if (body && read_uuid(&r, body, "BootstrapSecret", &secret))
-        answer_error(x, 400, "bad_request", "%s", r.why);
+        response_error(x, 400, "bad_request", "%s", r.why);
     else if (body)
-        make(x, &request, secret);
+        create_token(x, &request, secret);
     json_decref(body);
 }
 
 /* ---- update and deletion ---- */
 
-static void anonymous_written(struct exchange *x, enum wire_kind kind, struct bytes payload)
+static void on_anonymous_written(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     (void)kind;
     (void)payload;
-    write_anonymous(answer_json(x), x, x->work);
+    write_anonymous(response_json(x), x, x->work);
 }
 
 static void update_anonymous(struct exchange *x, json_t *body, const struct token_row *token)
 {
-    const struct role_row *held = anonymous_role(x);
+    const struct role_row *existing = anonymous_role(x);
     struct role_row *role = x->work = arena_alloc(&x->mem, sizeof(*role));
 
-    if (held)
-        wire_copy(&x->mem, &role_row_struct, role, held);
+    if (existing)
+        wire_copy(&x->mem, &role_row_struct, role, existing);
     role->name = bytes_str(ROLEBOOK_ANONYMOUS);
     role->includes = token->roles;
     role->includes_n = token->roles_n;
     if (json_array_size(consul_value(body, "Roles")))
-        answer_error(x, 400, "bad_request",
-                     "the anonymous token can have policies and identities, but not roles");
+        response_error(x, 400, "bad_request",
+                       "the anonymous token can have policies and identities, but not roles");
     else
-        acl_ask(x, WIRE_PUT_ROLES, &(struct put_roles){.roles = role, .roles_n = 1},
-                anonymous_written);
+        acl_send_request(x, WIRE_PUT_ROLES, &(struct put_roles){.roles = role, .roles_n = 1},
+                         on_anonymous_written);
 }
 
 void acl_token_update(struct exchange *x)
@@ -340,14 +340,14 @@ void acl_token_update(struct exchange *x)
     if (!body)
         return;
     if (read_token(x, &r, body, &request.token)) {
-        answer_error(x, 400, "bad_request", "%s", r.why);
+        response_error(x, 400, "bad_request", "%s", r.why);
     } else if (is_anonymous(x)) {
         update_anonymous(x, body, &request.token);
-    } else if ((e = find(x)) != NULL) {
+    } else if ((e = find_token(x)) != NULL) {
         memcpy(request.hash.b, e->key.data, sizeof(request.hash.b));
         request.token.name = e->token.name;
         request.token.accessor = e->token.accessor; /* for the audit log */
-        acl_ask(x, WIRE_PUT_TOKEN, &request, written);
+        acl_send_request(x, WIRE_PUT_TOKEN, &request, on_token_written);
     }
     json_decref(body);
 }
@@ -357,20 +357,20 @@ void acl_token_delete(struct exchange *x)
     json_t *body = acl_begin_write(x);
 
     if (body && is_anonymous(x))
-        answer_error(x, 400, "bad_request",
-                     "the anonymous token cannot be deleted: `kith role rm anonymous` removes "
-                     "its permissions");
-    else if (body && find(x))
-        acl_ask(x, WIRE_REVOKE_TOKEN, &(struct revoke_token){.token = x->match.args[0]},
-                acl_answer_true);
+        response_error(x, 400, "bad_request",
+                       "the anonymous token cannot be deleted: `kith role rm anonymous` removes "
+                       "its permissions");
+    else if (body && find_token(x))
+        acl_send_request(x, WIRE_REVOKE_TOKEN, &(struct revoke_token){.token = x->match.args[0]},
+                         acl_respond_true);
     json_decref(body);
 }
 
 /* ---- logins ---- */
 
-static void give_login_token(struct exchange *x, struct put_token *request)
+static void issue_login_token(struct exchange *x, struct put_token *request)
 {
-    make(x, request, /* secret= */ (struct bytes){0});
+    create_token(x, request, /* secret= */ (struct bytes){0});
 }
 
 void acl_login(struct exchange *x)
@@ -378,22 +378,22 @@ void acl_login(struct exchange *x)
     if (login_resume(x))
         return;
     struct consul_reader r = {.mem = &x->mem};
-    struct bytes method = {0}, proof = {0};
+    struct bytes method = {0}, id_token = {0};
     json_t *body = consul_parse(buf_bytes(&x->body), &r.why);
 
-    if (!body || consul_take_member(&r, body, "AuthMethod", ROLE_ROW_LABEL_MAX, &method) ||
-        consul_take_member(&r, body, "BearerToken", LOGIN_PROOF_MAX, &proof))
-        answer_error(x, 400, "bad_request", "%s", r.why);
+    if (!body || consul_read_member(&r, body, "AuthMethod", ROLE_ROW_LABEL_MAX, &method) ||
+        consul_read_member(&r, body, "BearerToken", LOGIN_PROOF_MAX, &id_token))
+        response_error(x, 400, "bad_request", "%s", r.why);
     else
-        login_with_token(x, method, proof, give_login_token);
+        login_with_token(x, method, id_token, issue_login_token);
     json_decref(body);
 }
 
 void acl_logout(struct exchange *x)
 {
-    if (x->as == EXCHANGE_HOLDER && x->hub->subject.token->login.len)
-        acl_ask(x, WIRE_REVOKE_TOKEN, &(struct revoke_token){0}, acl_answer_true);
+    if (x->identity == EXCHANGE_HOLDER && x->hub->subject.token->login.len)
+        acl_send_request(x, WIRE_REVOKE_TOKEN, &(struct revoke_token){0}, acl_respond_true);
     else
-        answer_error(x, 403, "not_allowed",
-                     "Permission denied: this token was not issued by a login");
+        response_error(x, 403, "not_allowed",
+                       "Permission denied: this token was not issued by a login");
 }

@@ -1,46 +1,47 @@
 /* Consul's agent API: the services and checks that are registered with this host. */
 #include "api/consul/body.h"
 #include "api/consul/consul.h"
-#include "api/consul/shape.h"
-#include "api/consul/wanted.h"
+#include "api/consul/consul_params.h"
+#include "api/consul/consul_render.h"
 #include "core/wire/shown.h"
 #include "lib/base/json_writer.h"
 
 /* ---- queries ---- */
 
 /* Writes an instance's service or checks as JSON members keyed by ID. */
-typedef void own_writer(struct buf *out, struct exchange *x, const struct consul_group *g,
-                        const struct filter *filter);
+typedef void instance_writer(struct buf *out, struct exchange *x, const struct consul_group *g,
+                             const struct filter *filter);
 
-struct own_list { /* state between the slices of a response */
-    own_writer *write;
+struct local_listing { /* state between the slices of a response */
+    instance_writer *write;
     const struct filter *filter;
 };
 
-static void write_own(struct exchange *x, const struct dir_service *s)
+static void write_local_instances(struct exchange *x, const struct dir_service *s)
 {
-    const struct own_list *list = x->work;
+    const struct local_listing *list = x->work;
     struct consul_group g;
     uint32_t at = 0;
 
-    while (consul_next(s, &at, &g)) {
-        if (ulid_equal(&g.ports->node, &x->hub->self) && !consul_is_foreign(&g))
-            list->write(&x->answer.body, x, &g, list->filter);
+    while (consul_next_instance(s, &at, &g)) {
+        if (ulid_equal(&g.ports->node, &x->hub->self) && !consul_is_external(&g))
+            list->write(&x->response.body, x, &g, list->filter);
     }
 }
 
 /* Calls `write` for each instance on this host, and closes the response. */
-static void each_own(struct exchange *x, own_writer *write, const struct filter *filter)
+static void list_local_instances(struct exchange *x, instance_writer *write,
+                                 const struct filter *filter)
 {
-    struct own_list *list = arena_alloc(&x->mem, sizeof(*list));
+    struct local_listing *list = arena_alloc(&x->mem, sizeof(*list));
 
-    *list = (struct own_list){.write = write, .filter = filter};
+    *list = (struct local_listing){.write = write, .filter = filter};
     x->work = list;
-    exchange_write(x, &x->hub->self, write_own, '}');
+    exchange_write(x, &x->hub->self, write_local_instances, '}');
 }
 
-static void write_own_service(struct buf *out, struct exchange *x, const struct consul_group *g,
-                              const struct filter *filter)
+static void write_local_service(struct buf *out, struct exchange *x, const struct consul_group *g,
+                                const struct filter *filter)
 {
     size_t from = out->len;
     struct ulid_text text;
@@ -49,12 +50,12 @@ static void write_own_service(struct buf *out, struct exchange *x, const struct 
     buf_byte(out, ':');
     size_t object = out->len;
 
-    consul_service(out, x->hub, g);
+    consul_write_service(out, x->hub, g);
     consul_apply_filter(out, from, object, filter);
 }
 
-static void write_own_checks(struct buf *out, struct exchange *x, const struct consul_group *g,
-                             const struct filter *filter)
+static void write_local_checks(struct buf *out, struct exchange *x, const struct consul_group *g,
+                               const struct filter *filter)
 {
     const struct endpoint_check *checks;
     uint32_t n = consul_checks(g, &checks, &x->mem);
@@ -68,7 +69,7 @@ static void write_own_checks(struct buf *out, struct exchange *x, const struct c
         buf_byte(out, ':');
         size_t object = out->len;
 
-        consul_service_check(out, g, &checks[i], &x->mem);
+        consul_write_service_check(out, g, &checks[i], &x->mem);
         consul_apply_filter(out, from, object, filter);
     }
 }
@@ -77,16 +78,16 @@ static void write_host_checks(struct buf *out, struct exchange *x, const struct 
 {
     const struct dir_member *m = directory_member(&x->hub->directory, &x->hub->self);
 
-    if (m && !directory_shows_node(&x->hub->directory, m->says.name))
+    if (m && !directory_permits_node(&x->hub->directory, m->info.name))
         return;
-    for (uint32_t i = 0; m && i < m->says.checks_n; i++) {
+    for (uint32_t i = 0; m && i < m->info.checks_n; i++) {
         size_t from = out->len;
 
-        json_text(out, m->says.checks[i].id);
+        json_text(out, m->info.checks[i].id);
         buf_byte(out, ':');
         size_t object = out->len;
 
-        consul_host_check(out, &m->says, &m->says.checks[i], m->own.index);
+        consul_write_node_check(out, &m->info, &m->info.checks[i], m->own.index);
         consul_apply_filter(out, from, object, filter);
     }
 }
@@ -97,8 +98,8 @@ void consul_agent_services(struct exchange *x)
 
     if (consul_check_filtered(x, consul_service_selectors, &filter))
         return;
-    json_open(answer_json(x), '{');
-    each_own(x, write_own_service, filter);
+    json_open(response_json(x), '{');
+    list_local_instances(x, write_local_service, filter);
 }
 
 void consul_agent_service(struct exchange *x)
@@ -113,16 +114,16 @@ void consul_agent_service(struct exchange *x)
         struct ulid_text text;
         uint32_t at = 0;
 
-        while (consul_next(s, &at, &g)) {
+        while (consul_next_instance(s, &at, &g)) {
             if (!ulid_equal(&g.ports->node, &x->hub->self) ||
                 !bytes_equal(consul_id(&g, &text), x->match.args[0]))
                 continue;
-            consul_service(answer_json(x), x->hub, &g);
+            consul_write_service(response_json(x), x->hub, &g);
             return;
         }
     }
-    answer_error(x, 404, "not_found", "this host has no service with the ID " BYTES_FMT,
-                 BYTES_ARG(x->match.args[0]));
+    response_error(x, 404, "not_found", "this host has no service with the ID " BYTES_FMT,
+                   BYTES_ARG(x->match.args[0]));
 }
 
 void consul_agent_checks(struct exchange *x)
@@ -131,46 +132,46 @@ void consul_agent_checks(struct exchange *x)
 
     if (consul_check_filtered(x, consul_check_selectors, &filter))
         return;
-    struct buf *out = answer_json(x);
+    struct buf *out = response_json(x);
 
     json_open(out, '{');
     write_host_checks(out, x, filter);
-    each_own(x, write_own_checks, filter);
+    list_local_instances(x, write_local_checks, filter);
 }
 
 /* ---- registration ---- */
 
-static void done(struct exchange *x, enum wire_kind kind, struct bytes payload)
+static void respond_empty(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     (void)kind;
     (void)payload;
-    answer_text(x, "text/plain; charset=utf-8", "");
+    response_text(x, "text/plain; charset=utf-8", "");
 }
 
 void consul_service_register(struct exchange *x)
 {
     struct register_endpoint request;
-    struct buf question = {0};
+    struct buf payload = {0};
     const char *why;
 
     if (consul_read_service(&request, buf_bytes(&x->body), &x->mem, &why)) {
-        answer_error(x, 400, "bad_request", "%s", why);
+        response_error(x, 400, "bad_request", "%s", why);
         return;
     }
     request.add = !target_flag(&x->target, "replace-existing-checks");
-    register_endpoint_encode(&question, &request);
-    exchange_ask(x, WIRE_REGISTER_ENDPOINT, question, done);
+    register_endpoint_encode(&payload, &request);
+    exchange_call(x, WIRE_REGISTER_ENDPOINT, payload, respond_empty);
 }
 
 void consul_service_deregister(struct exchange *x)
 {
     struct deregister_endpoint request = {.name = x->match.args[0]};
-    struct buf question = {0};
+    struct buf payload = {0};
 
     if (request.name.len > DEREGISTER_ENDPOINT_NAME_MAX) {
-        answer_error(x, 404, "not_found", "there is no service with this ID");
+        response_error(x, 404, "not_found", "there is no service with this ID");
         return;
     }
-    deregister_endpoint_encode(&question, &request);
-    exchange_ask(x, WIRE_DEREGISTER_ENDPOINT, question, done);
+    deregister_endpoint_encode(&payload, &request);
+    exchange_call(x, WIRE_DEREGISTER_ENDPOINT, payload, respond_empty);
 }

@@ -12,7 +12,7 @@
 /* ---- parts of a service ---- */
 
 /* Skips long tags, which are stored in the meta instead: see traits.h. */
-static int take_tags(struct consul_reader *r, json_t *list, struct register_endpoint *ret)
+static int parse_tags(struct consul_reader *r, json_t *list, struct register_endpoint *ret)
 {
     size_t n = json_array_size(list);
     struct bytes *tags = arena_array(r->mem, n, sizeof(*tags));
@@ -25,13 +25,13 @@ static int take_tags(struct consul_reader *r, json_t *list, struct register_endp
 
         if (json_string_length(tag) > REGISTER_ENDPOINT_TAGS_MAX)
             continue;
-        if (consul_take_text(r, tag, REGISTER_ENDPOINT_TAGS_MAX, &tags[ret->tags_n++]))
+        if (consul_read_text(r, tag, REGISTER_ENDPOINT_TAGS_MAX, &tags[ret->tags_n++]))
             return 1;
     }
     return 0;
 }
 
-static int take_meta(struct consul_reader *r, json_t *object, struct register_endpoint *ret)
+static int parse_meta(struct consul_reader *r, json_t *object, struct register_endpoint *ret)
 {
     struct pair *meta = arena_array(r->mem, json_object_size(object), sizeof(*meta));
     const char *key;
@@ -48,13 +48,13 @@ static int take_meta(struct consul_reader *r, json_t *object, struct register_en
         if (bytes_starts(p->key, bytes_str(RESERVED)))
             return consul_refuse(r, "names in Meta that begin with kith- are reserved");
         bad |= p->key.len == 0 || p->key.len > PAIR_KEY_MAX ||
-               consul_take_text(r, value, PAIR_VALUE_MAX, &p->value);
+               consul_read_text(r, value, PAIR_VALUE_MAX, &p->value);
     }
     ret->meta = meta;
     return bad ? consul_refuse(r, "a name or value in Meta is too long") : 0;
 }
 
-static int take_port(struct consul_reader *r, json_t *value, struct register_endpoint *ret)
+static int parse_port(struct consul_reader *r, json_t *value, struct register_endpoint *ret)
 {
     struct bound_port *port = arena_alloc(r->mem, sizeof(*port));
     json_int_t number = json_integer_value(value);
@@ -67,12 +67,12 @@ static int take_port(struct consul_reader *r, json_t *value, struct register_end
     return 0;
 }
 
-static int take_status(struct consul_reader *r, json_t *check, enum endpoint_health *ret)
+static int parse_status(struct consul_reader *r, json_t *check, enum endpoint_health *ret)
 {
     struct bytes status = {0};
 
     *ret = ENDPOINT_HEALTH_CRITICAL;
-    if (consul_take_member(r, check, "Status", 16, &status))
+    if (consul_read_member(r, check, "Status", 16, &status))
         return 1;
     for (uint32_t i = 0; i < endpoint_health_enum.values_n && status.len; i++) {
         if (!bytes_equal_str(status, endpoint_health_enum.values[i].name))
@@ -84,37 +84,37 @@ static int take_status(struct consul_reader *r, json_t *check, enum endpoint_hea
                       : 0;
 }
 
-static int take_notes(struct consul_reader *r, json_t *check, const char *name, size_t max,
-                      struct bytes *ret)
+static int parse_clipped_text(struct consul_reader *r, json_t *check, const char *name, size_t max,
+                              struct bytes *ret)
 {
     struct bytes text = {0};
 
-    if (consul_take_member(r, check, name, CONSUL_BODY_MAX, &text))
+    if (consul_read_member(r, check, name, CONSUL_BODY_MAX, &text))
         return 1;
     *ret = wire_text_clip(text, max);
     return 0;
 }
 
 /* Parses the fields common to all checks. The ID is optional. */
-static int take_names(struct consul_reader *r, json_t *check, struct endpoint_check *ret)
+static int parse_check_common(struct consul_reader *r, json_t *check, struct endpoint_check *ret)
 {
-    return consul_take_member(r, check, "ID", ENDPOINT_CHECK_ID_MAX, &ret->id) ||
-           consul_take_member(r, check, "CheckID", ENDPOINT_CHECK_ID_MAX, &ret->id) ||
-           consul_take_member(r, check, "Name", ENDPOINT_CHECK_NAME_MAX, &ret->name) ||
-           take_notes(r, check, "Notes", ENDPOINT_CHECK_NOTES_MAX, &ret->notes) ||
-           take_status(r, check, &ret->health);
+    return consul_read_member(r, check, "ID", ENDPOINT_CHECK_ID_MAX, &ret->id) ||
+           consul_read_member(r, check, "CheckID", ENDPOINT_CHECK_ID_MAX, &ret->id) ||
+           consul_read_member(r, check, "Name", ENDPOINT_CHECK_NAME_MAX, &ret->name) ||
+           parse_clipped_text(r, check, "Notes", ENDPOINT_CHECK_NOTES_MAX, &ret->notes) ||
+           parse_status(r, check, &ret->health);
 }
 
 /* Parses a TTL check, or a check that this host runs. */
-static int take_check(struct consul_reader *r, json_t *check, struct endpoint_check *ret)
+static int parse_check(struct consul_reader *r, json_t *check, struct endpoint_check *ret)
 {
     *ret = (struct endpoint_check){0};
     if (!json_is_object(check))
         return consul_refuse(r, "a check must be an object");
-    if (consul_take_plan(r, check, &ret->plan) ||
-        consul_take_duration(r, check, "TTL", &ret->ttl_ms) ||
-        consul_take_duration(r, check, "DeregisterCriticalServiceAfter", &ret->reap_ms) ||
-        take_names(r, check, ret))
+    if (consul_read_plan(r, check, &ret->plan) ||
+        consul_read_duration(r, check, "TTL", &ret->ttl_ms) ||
+        consul_read_duration(r, check, "DeregisterCriticalServiceAfter", &ret->reap_ms) ||
+        parse_check_common(r, check, ret))
         return 1;
     if (ret->plan && ret->ttl_ms)
         return consul_refuse(r, "a check cannot both have a TTL and be run by the host");
@@ -124,7 +124,8 @@ static int take_check(struct consul_reader *r, json_t *check, struct endpoint_ch
 }
 
 /* Consul's default ID: "service:ID", with a number appended if there are several checks. */
-static struct bytes check_id(struct consul_reader *r, struct bytes service, size_t i, size_t n)
+static struct bytes default_check_id(struct consul_reader *r, struct bytes service, size_t i,
+                                     size_t n)
 {
     const char *id =
         n > 1 ? arena_printf(r->mem, "service:" BYTES_FMT ":%zu", BYTES_ARG(service), i + 1)
@@ -151,7 +152,7 @@ static void put_checks(struct register_endpoint *ret, const struct endpoint_chec
 }
 
 /* Clients send {} for "no check". */
-static bool says_anything(const json_t *check)
+static bool is_nonempty_check(const json_t *check)
 {
     return !json_is_object(check) || json_object_size(check) > 0;
 }
@@ -170,10 +171,10 @@ static int list_checks(struct consul_reader *r, json_t *object, json_t ***ret, s
         return consul_refuse(r, "a service can have at most 16 checks");
     json_t **all = arena_array(r->mem, REGISTER_ENDPOINT_CHECKS_MAX_ITEMS, sizeof(json_t *));
 
-    if (one && says_anything(one))
+    if (one && is_nonempty_check(one))
         all[n++] = one;
     for (size_t i = 0; i < json_array_size(list); i++) {
-        if (says_anything(json_array_get(list, i)))
+        if (is_nonempty_check(json_array_get(list, i)))
             all[n++] = json_array_get(list, i);
     }
     *ret = all;
@@ -181,7 +182,7 @@ static int list_checks(struct consul_reader *r, json_t *object, json_t ***ret, s
     return 0;
 }
 
-static int take_checks(struct consul_reader *r, json_t *service, struct register_endpoint *ret)
+static int parse_checks(struct consul_reader *r, json_t *service, struct register_endpoint *ret)
 {
     json_t **all;
     size_t n;
@@ -191,19 +192,19 @@ static int take_checks(struct consul_reader *r, json_t *service, struct register
     struct endpoint_check *checks = arena_array(r->mem, n, sizeof(*checks));
 
     for (size_t i = 0; i < n; i++) {
-        if (take_check(r, all[i], &checks[i]))
+        if (parse_check(r, all[i], &checks[i]))
             return 1;
     }
     if (n)
         put_checks(ret, checks, n);
     for (size_t i = 0; i < ret->checks_n; i++) {
         if (!checks[i].id.len)
-            checks[i].id = check_id(r, ret->name, i, n);
+            checks[i].id = default_check_id(r, ret->name, i, n);
     }
     return 0;
 }
 
-static int refuse_others(struct consul_reader *r, json_t *service)
+static int refuse_unsupported(struct consul_reader *r, json_t *service)
 {
     static const char *const others[] = {"Proxy", "Connect", "Namespace", "Partition",
                                          "SocketPath"};
@@ -220,29 +221,29 @@ static int refuse_others(struct consul_reader *r, json_t *service)
     return 0;
 }
 
-static int take_lists(struct consul_reader *r, json_t *service, struct register_endpoint *ret)
+static int parse_attributes(struct consul_reader *r, json_t *service, struct register_endpoint *ret)
 {
     json_t *tags = consul_value(service, "Tags"), *meta = consul_value(service, "Meta");
     json_t *port = consul_value(service, "Port");
 
-    return (tags && take_tags(r, tags, ret)) || (meta && take_meta(r, meta, ret)) ||
-           (port && take_port(r, port, ret)) || consul_take_traits(r, service, ret);
+    return (tags && parse_tags(r, tags, ret)) || (meta && parse_meta(r, meta, ret)) ||
+           (port && parse_port(r, port, ret)) || consul_read_traits(r, service, ret);
 }
 
-static int take_service(struct consul_reader *r, json_t *service, struct register_endpoint *ret)
+static int parse_service(struct consul_reader *r, json_t *service, struct register_endpoint *ret)
 {
     if (!json_is_object(service))
         return consul_refuse(r, "the body is not a JSON object");
-    if (consul_take_member(r, service, "Name", REGISTER_ENDPOINT_SERVICE_MAX, &ret->service) ||
-        consul_take_member(r, service, "ID", REGISTER_ENDPOINT_NAME_MAX, &ret->name) ||
-        consul_take_member(r, service, "Address", REGISTER_ENDPOINT_ADDR_MAX, &ret->addr) ||
-        refuse_others(r, service))
+    if (consul_read_member(r, service, "Name", REGISTER_ENDPOINT_SERVICE_MAX, &ret->service) ||
+        consul_read_member(r, service, "ID", REGISTER_ENDPOINT_NAME_MAX, &ret->name) ||
+        consul_read_member(r, service, "Address", REGISTER_ENDPOINT_ADDR_MAX, &ret->addr) ||
+        refuse_unsupported(r, service))
         return 1;
     if (!ret->service.len)
         return consul_refuse(r, "a service needs a Name");
     if (!ret->name.len)
         ret->name = ret->service; /* as in Consul, the ID defaults to the name */
-    return take_lists(r, service, ret) || take_checks(r, service, ret);
+    return parse_attributes(r, service, ret) || parse_checks(r, service, ret);
 }
 
 int consul_read_service(struct register_endpoint *ret, struct bytes body, struct arena *mem,
@@ -254,14 +255,14 @@ int consul_read_service(struct register_endpoint *ret, struct bytes body, struct
     *ret = (struct register_endpoint){0};
     if (!json)
         return 1;
-    int bad = take_service(&r, json, ret);
+    int bad = parse_service(&r, json, ret);
 
     json_decref(json);
     *why = r.why;
     return bad;
 }
 
-static int take_report(struct consul_reader *r, json_t *report, struct report_endpoint *ret)
+static int parse_report(struct consul_reader *r, json_t *report, struct report_endpoint *ret)
 {
     struct bytes output = {0};
 
@@ -269,8 +270,8 @@ static int take_report(struct consul_reader *r, json_t *report, struct report_en
         return consul_refuse(r, "the body is not a JSON object");
     if (!consul_value(report, "Status"))
         return consul_refuse(r, "a Status is needed: passing, warning or critical");
-    if (take_status(r, report, &ret->health) ||
-        consul_take_member(r, report, "Output", CONSUL_BODY_MAX, &output))
+    if (parse_status(r, report, &ret->health) ||
+        consul_read_member(r, report, "Output", CONSUL_BODY_MAX, &output))
         return 1;
     ret->output = wire_text_clip(output, REPORT_ENDPOINT_OUTPUT_MAX);
     return 0;
@@ -285,7 +286,7 @@ int consul_read_report(struct report_endpoint *ret, struct bytes body, struct ar
     *ret = (struct report_endpoint){0};
     if (!json)
         return 1;
-    int bad = take_report(&r, json, ret);
+    int bad = parse_report(&r, json, ret);
 
     json_decref(json);
     *why = r.why;
@@ -294,44 +295,44 @@ int consul_read_report(struct report_endpoint *ret, struct bytes body, struct ar
 
 /* ---- the catalog ---- */
 
-static int take_entry_service(struct consul_reader *r, json_t *service,
-                              struct register_endpoint *ret)
+static int parse_entry_service(struct consul_reader *r, json_t *service,
+                               struct register_endpoint *ret)
 {
     if (!json_is_object(service))
         return consul_refuse(r, "Service must be an object");
-    if (consul_take_member(r, service, "Service", REGISTER_ENDPOINT_SERVICE_MAX, &ret->service) ||
-        consul_take_member(r, service, "ID", REGISTER_ENDPOINT_NAME_MAX, &ret->name) ||
-        consul_take_member(r, service, "Address", REGISTER_ENDPOINT_ADDR_MAX, &ret->addr) ||
-        refuse_others(r, service))
+    if (consul_read_member(r, service, "Service", REGISTER_ENDPOINT_SERVICE_MAX, &ret->service) ||
+        consul_read_member(r, service, "ID", REGISTER_ENDPOINT_NAME_MAX, &ret->name) ||
+        consul_read_member(r, service, "Address", REGISTER_ENDPOINT_ADDR_MAX, &ret->addr) ||
+        refuse_unsupported(r, service))
         return 1;
     if (!ret->service.len)
         return consul_refuse(r, "a service needs its name, as Service");
     if (!ret->name.len)
         ret->name = ret->service;
-    return take_lists(r, service, ret);
+    return parse_attributes(r, service, ret);
 }
 
 /* Parses a catalog check, whose status comes with the registration and is not reported later. Its ID defaults to its
  * name. */
-static int take_entry_check(struct consul_reader *r, json_t *check, struct bytes service,
-                            struct endpoint_check *ret)
+static int parse_entry_check(struct consul_reader *r, json_t *check, struct bytes service,
+                             struct endpoint_check *ret)
 {
-    struct bytes of = {0};
+    struct bytes service_id = {0};
 
     if (!json_is_object(check))
         return consul_refuse(r, "a check must be an object");
-    if (take_names(r, check, ret) ||
-        consul_take_member(r, check, "ServiceID", REGISTER_ENDPOINT_NAME_MAX, &of) ||
-        take_notes(r, check, "Output", ENDPOINT_CHECK_OUTPUT_MAX, &ret->output))
+    if (parse_check_common(r, check, ret) ||
+        consul_read_member(r, check, "ServiceID", REGISTER_ENDPOINT_NAME_MAX, &service_id) ||
+        parse_clipped_text(r, check, "Output", ENDPOINT_CHECK_OUTPUT_MAX, &ret->output))
         return 1;
-    if (of.len && !bytes_equal(of, service))
+    if (service_id.len && !bytes_equal(service_id, service))
         return consul_refuse(r, "a check must belong to the service that it is registered with");
     if (!ret->id.len)
         ret->id = ret->name;
     return 0;
 }
 
-static int take_entry_checks(struct consul_reader *r, json_t *json, struct register_endpoint *ret)
+static int parse_entry_checks(struct consul_reader *r, json_t *json, struct register_endpoint *ret)
 {
     json_t **all;
     size_t n;
@@ -341,10 +342,10 @@ static int take_entry_checks(struct consul_reader *r, json_t *json, struct regis
     struct endpoint_check *checks = arena_array(r->mem, n, sizeof(*checks));
 
     for (size_t i = 0; i < n; i++) {
-        if (take_entry_check(r, all[i], ret->name, &checks[i]))
+        if (parse_entry_check(r, all[i], ret->name, &checks[i]))
             return 1;
         if (!checks[i].id.len)
-            checks[i].id = check_id(r, ret->name, i, n);
+            checks[i].id = default_check_id(r, ret->name, i, n);
     }
     ret->checks = checks;
     ret->checks_n = (uint32_t)n;
@@ -352,57 +353,57 @@ static int take_entry_checks(struct consul_reader *r, json_t *json, struct regis
     return 0;
 }
 
-static int take_node(struct consul_reader *r, json_t *json, struct consul_entry *ret)
+static int parse_node(struct consul_reader *r, json_t *json, struct consul_entry *ret)
 {
     if (!json_is_object(json))
         return consul_refuse(r, "the body is not a JSON object");
-    if (consul_take_member(r, json, "Node", PAIR_VALUE_MAX, &ret->node) ||
-        consul_take_member(r, json, "Address", REGISTER_ENDPOINT_ADDR_MAX, &ret->address) ||
-        refuse_others(r, json))
+    if (consul_read_member(r, json, "Node", PAIR_VALUE_MAX, &ret->node) ||
+        consul_read_member(r, json, "Address", REGISTER_ENDPOINT_ADDR_MAX, &ret->address) ||
+        refuse_unsupported(r, json))
         return 1;
     return ret->node.len ? 0 : consul_refuse(r, "a Node is needed");
 }
 
-static int take_entry(struct consul_reader *r, json_t *json, struct consul_entry *ret)
+static int parse_entry(struct consul_reader *r, json_t *json, struct consul_entry *ret)
 {
     json_t *meta;
 
     json_t *service = consul_value(json, "Service");
 
-    if (take_node(r, json, ret) || (service && take_entry_service(r, service, &ret->service)))
+    if (parse_node(r, json, ret) || (service && parse_entry_service(r, service, &ret->service)))
         return 1;
     struct register_endpoint host = {0};
 
     meta = consul_value(json, "NodeMeta");
-    if (meta && take_meta(r, meta, &host))
+    if (meta && parse_meta(r, meta, &host))
         return 1;
     ret->meta = host.meta;
     ret->meta_n = host.meta_n;
     if (service)
-        return take_entry_checks(r, json, &ret->service);
+        return parse_entry_checks(r, json, &ret->service);
     if (consul_value(json, "Check") || json_array_size(consul_value(json, "Checks")))
         return consul_refuse(r, "node checks are not supported: include the check's Service");
     return 0;
 }
 
-static int take_ending(struct consul_reader *r, json_t *json, struct consul_entry *ret)
+static int parse_deregister(struct consul_reader *r, json_t *json, struct consul_entry *ret)
 {
     struct bytes check = {0};
 
-    if (take_node(r, json, ret) ||
-        consul_take_member(r, json, "ServiceID", REGISTER_ENDPOINT_NAME_MAX, &ret->service.name) ||
-        consul_take_member(r, json, "CheckID", REGISTER_ENDPOINT_NAME_MAX, &check))
+    if (parse_node(r, json, ret) ||
+        consul_read_member(r, json, "ServiceID", REGISTER_ENDPOINT_NAME_MAX, &ret->service.name) ||
+        consul_read_member(r, json, "CheckID", REGISTER_ENDPOINT_NAME_MAX, &check))
         return 1;
     return check.len ? consul_refuse(r, "a check is removed with its service: give its ServiceID")
                      : 0;
 }
 
-static int take_own_check(struct consul_reader *r, json_t *json, struct check_endpoint *ret)
+static int parse_agent_check(struct consul_reader *r, json_t *json, struct check_endpoint *ret)
 {
     struct endpoint_check check;
 
-    if (take_check(r, json, &check) ||
-        consul_take_member(r, json, "ServiceID", CHECK_ENDPOINT_NAME_MAX, &ret->name))
+    if (parse_check(r, json, &check) ||
+        consul_read_member(r, json, "ServiceID", CHECK_ENDPOINT_NAME_MAX, &ret->name))
         return 1;
     if (!check.name.len && !check.id.len)
         return consul_refuse(r, "a check needs a Name");
@@ -416,7 +417,7 @@ static int take_own_check(struct consul_reader *r, json_t *json, struct check_en
     return 0;
 }
 
-static int end(struct consul_reader *r, json_t *json, int bad, const char **why)
+static int finish_parsing(struct consul_reader *r, json_t *json, int bad, const char **why)
 {
     json_decref(json);
     *why = r->why;
@@ -430,17 +431,17 @@ int consul_read_entry(struct consul_entry *ret, struct bytes body, struct arena 
     json_t *json = consul_parse(body, why);
 
     *ret = (struct consul_entry){0};
-    return json ? end(&r, json, take_entry(&r, json, ret), why) : 1;
+    return json ? finish_parsing(&r, json, parse_entry(&r, json, ret), why) : 1;
 }
 
-int consul_read_ending(struct consul_entry *ret, struct bytes body, struct arena *mem,
-                       const char **why)
+int consul_read_deregister(struct consul_entry *ret, struct bytes body, struct arena *mem,
+                           const char **why)
 {
     struct consul_reader r = {.mem = mem};
     json_t *json = consul_parse(body, why);
 
     *ret = (struct consul_entry){0};
-    return json ? end(&r, json, take_ending(&r, json, ret), why) : 1;
+    return json ? finish_parsing(&r, json, parse_deregister(&r, json, ret), why) : 1;
 }
 
 int consul_read_check(struct check_endpoint *ret, struct bytes body, struct arena *mem,
@@ -450,5 +451,5 @@ int consul_read_check(struct check_endpoint *ret, struct bytes body, struct aren
     json_t *json = consul_parse(body, why);
 
     *ret = (struct check_endpoint){0};
-    return json ? end(&r, json, take_own_check(&r, json, ret), why) : 1;
+    return json ? finish_parsing(&r, json, parse_agent_check(&r, json, ret), why) : 1;
 }

@@ -36,8 +36,8 @@ struct consul_entry {
 /* These parse catalog/register and catalog/deregister. */
 int consul_read_entry(struct consul_entry *ret, struct bytes body, struct arena *mem,
                       const char **why);
-int consul_read_ending(struct consul_entry *ret, struct bytes body, struct arena *mem,
-                       const char **why);
+int consul_read_deregister(struct consul_entry *ret, struct bytes body, struct arena *mem,
+                           const char **why);
 /* Parses agent/check/register: a check of an already registered service or, without a ServiceID, of the host. */
 int consul_read_check(struct check_endpoint *ret, struct bytes body, struct arena *mem,
                       const char **why);

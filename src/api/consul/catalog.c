@@ -1,10 +1,10 @@
 /* Consul's cluster-wide reads: /v1/catalog and /v1/health. */
 #include "api/consul/consul.h"
 #include "api/consul/consul_local.h"
+#include "api/consul/consul_params.h"
 #include "api/consul/consul_peers.h"
-#include "api/consul/shape.h"
+#include "api/consul/consul_render.h"
 #include "api/consul/traits.h"
-#include "api/consul/wanted.h"
 #include "api/http/show.h"
 #include "lib/base/json_writer.h"
 
@@ -17,20 +17,20 @@ static bool begin_service(struct exchange *x, const struct dir_service **ret)
     struct directory *d = &x->hub->directory;
 
     /* The service "consul" consists of all members, unless a client registered that name. */
-    bool members =
-        bytes_equal_str(x->match.args[0], CONSUL_ITSELF) && !directory_service(d, x->match.args[0]);
+    bool members = bytes_equal_str(x->match.args[0], CONSUL_SERVICE_NAME) &&
+                   !directory_service(d, x->match.args[0]);
 
     if (exchange_blocks(x, members ? &d->nodes : directory_resource(d, x->match.args[0])))
         return false;
     *ret = directory_service(d, x->match.args[0]);
-    if (!*ret && bytes_equal_str(x->match.args[0], CONSUL_ITSELF))
-        *ret = consul_itself(x);
+    if (!*ret && bytes_equal_str(x->match.args[0], CONSUL_SERVICE_NAME))
+        *ret = consul_members_service(x);
     return true;
 }
 
 /* Appends the instance's checks that match the filter. */
-static void write_checks_of(struct buf *out, struct exchange *x, const struct consul_group *g,
-                            const struct filter *filter)
+static void write_instance_checks(struct buf *out, struct exchange *x, const struct consul_group *g,
+                                  const struct filter *filter)
 {
     const struct endpoint_check *checks;
     uint32_t n = consul_checks(g, &checks, &x->mem);
@@ -38,7 +38,7 @@ static void write_checks_of(struct buf *out, struct exchange *x, const struct co
     for (uint32_t i = 0; i < n; i++) {
         size_t from = out->len;
 
-        consul_service_check(out, g, &checks[i], &x->mem);
+        consul_write_service_check(out, g, &checks[i], &x->mem);
         consul_apply_filter(out, from, from, filter);
     }
 }
@@ -49,17 +49,17 @@ static void write_node_checks(struct buf *out, const struct lookup_member *m, ui
 {
     size_t from = out->len;
 
-    consul_node_check(out, m, index);
+    consul_write_serf_check(out, m, index);
     consul_apply_filter(out, from, from, filter);
     for (uint32_t i = 0; i < m->checks_n; i++) {
         from = out->len;
-        consul_host_check(out, m, &m->checks[i], index);
+        consul_write_node_check(out, m, &m->checks[i], index);
         consul_apply_filter(out, from, from, filter);
     }
 }
 
-void consul_health_entry(struct buf *out, struct exchange *x, const struct consul_group *g,
-                         const struct filter *filter)
+void consul_write_health_entry(struct buf *out, struct exchange *x, const struct consul_group *g,
+                               const struct filter *filter)
 {
     struct lookup_member m = consul_node_of(x->hub, g);
     size_t from = out->len;
@@ -69,15 +69,15 @@ void consul_health_entry(struct buf *out, struct exchange *x, const struct consu
         m.restarting = true;
     json_open(out, '{');
     json_name(out, "Node");
-    consul_node_in(out, consul_datacenter(x->hub, g->service), &m, g->index);
+    consul_write_node_in_dc(out, consul_datacenter(x->hub, g->service), &m, g->index);
     json_name(out, "Service");
-    consul_service(out, x->hub, g);
+    consul_write_service(out, x->hub, g);
     json_name(out, "Checks");
     json_open(out, '[');
     /* External and remote nodes are not monitored. */
-    if (!consul_is_foreign(g) && !consul_cluster(g->service).len)
+    if (!consul_is_external(g) && !consul_cluster(g->service).len)
         write_node_checks(out, &m, g->index, NULL);
-    write_checks_of(out, x, g, NULL);
+    write_instance_checks(out, x, g, NULL);
     json_close(out, ']');
     json_close(out, '}');
     consul_apply_filter(out, from, from, filter);
@@ -96,8 +96,8 @@ static void list_groups(struct exchange *x, group_writer *write,
 
     if (consul_check_filtered(x, selectors, &filter) || !begin_service(x, &s))
         return;
-    struct buf *out = answer_json(x);
-    uint32_t n = s ? consul_groups(x, s, &groups) : 0;
+    struct buf *out = response_json(x);
+    uint32_t n = s ? consul_select_instances(x, s, &groups) : 0;
 
     json_open(out, '[');
     for (uint32_t i = 0; i < n; i++)
@@ -142,37 +142,37 @@ static const struct filter_selector health_selectors[] = {
 
 void consul_health_service(struct exchange *x)
 {
-    list_groups(x, consul_health_entry, health_selectors);
+    list_groups(x, consul_write_health_entry, health_selectors);
 }
 
 void consul_health_checks(struct exchange *x)
 {
-    list_groups(x, write_checks_of, consul_check_selectors);
+    list_groups(x, write_instance_checks, consul_check_selectors);
 }
 
-static void write_catalog(struct buf *out, struct exchange *x, const struct consul_group *g,
-                          const struct filter *filter)
+static void write_catalog_entry(struct buf *out, struct exchange *x, const struct consul_group *g,
+                                const struct filter *filter)
 {
     struct lookup_member m = consul_node_of(x->hub, g);
     size_t from = out->len;
     struct ulid_text text;
 
     json_open(out, '{');
-    consul_node_id(out, "ID", &m.id);
+    consul_write_uuid(out, "ID", &m.id);
     json_text_of(out, "Node", m.name);
     json_text_of(out, "Address", m.host);
     json_text_of(out, "Datacenter", consul_datacenter(x->hub, g->service));
-    consul_node_addresses(out, m.host);
+    consul_write_addresses(out, m.host);
     show_pairs(out, "NodeMeta", m.tags, m.tags_n);
     json_text_of(out, "ServiceID", consul_id(g, &text));
-    json_text_of(out, "ServiceName", consul_own_name(g->service));
-    consul_tags(out, "ServiceTags", g);
+    json_text_of(out, "ServiceName", consul_base_name(g->service));
+    consul_write_tags(out, "ServiceTags", g);
     json_text_of(out, "ServiceAddress", g->ports->addr);
-    consul_meta(out, "ServiceMeta", g);
+    consul_write_meta(out, "ServiceMeta", g);
     json_unsigned_of(out, "ServicePort", g->ports->port);
-    consul_weights(out, "ServiceWeights", g);
-    consul_traits(out, "Service", g);
-    consul_indexes(out, g->index);
+    consul_write_weights(out, "ServiceWeights", g);
+    consul_write_traits(out, "Service", g);
+    consul_write_indexes(out, g->index);
     json_close(out, '}');
     consul_apply_filter(out, from, from, filter);
 }
@@ -204,11 +204,11 @@ static const struct filter_selector catalog_selectors[] = {
 
 void consul_catalog_service(struct exchange *x)
 {
-    list_groups(x, write_catalog, catalog_selectors);
+    list_groups(x, write_catalog_entry, catalog_selectors);
 }
 
 /* `tags` is in the directory's format: consecutive NUL-terminated strings. */
-static void write_listed(struct buf *out, struct bytes tags)
+static void write_tags(struct buf *out, struct bytes tags)
 {
     size_t from = 0;
 
@@ -230,34 +230,34 @@ static bool is_on_wanted_node(const struct exchange *x, const struct fingerprint
     for (uint32_t i = 0; i < p->parts_n; i++) {
         const struct dir_member *m = directory_member(&x->hub->directory, &p->parts[i].node);
 
-        if (m && consul_node_wanted(x, &m->says))
+        if (m && consul_node_matches(x, &m->info))
             return true;
     }
     return false;
 }
 
-static void write_name(struct buf *out, struct bytes name, struct bytes listed)
+static void write_name(struct buf *out, struct bytes name, struct bytes tags)
 {
     json_text(out, name);
     buf_byte(out, ':');
-    write_listed(out, listed);
+    write_tags(out, tags);
 }
 
 /* Writes the service's name and the tags of its matching instances, or nothing if none matches. */
-static void write_wanted(struct exchange *x, const struct dir_service *s)
+static void write_filtered_service(struct exchange *x, const struct dir_service *s)
 {
     const struct filter *filter = x->work;
     struct buf scratch = {0}, tags = {0};
     struct consul_group g;
     uint32_t at = 0;
-    bool some = false;
+    bool matched = false;
 
     if (!bytes_equal(consul_cluster(s), consul_wanted_cluster(x)))
         return;
-    while (consul_next(s, &at, &g)) {
+    while (consul_next_instance(s, &at, &g)) {
         buf_reset(&scratch);
-        write_catalog(&scratch, x, &g, filter);
-        some = some || scratch.len;
+        write_catalog_entry(&scratch, x, &g, filter);
+        matched = matched || scratch.len;
         for (uint32_t i = 0; i < consul_tags_n(&g) && scratch.len; i++) {
             struct bytes tag = consul_tag(&g, i), all = buf_bytes(&tags);
 
@@ -270,14 +270,14 @@ static void write_wanted(struct exchange *x, const struct dir_service *s)
                 buf_append(&tags, scratch.data + from, tag.len + 1);
         }
     }
-    if (some)
-        write_name(&x->answer.body, consul_own_name(s), buf_bytes(&tags));
+    if (matched)
+        write_name(&x->response.body, consul_base_name(s), buf_bytes(&tags));
     buf_deinit(&scratch);
     buf_deinit(&tags);
 }
 
 /* An @ alone is not enough, because a local service's name may contain one. */
-static bool is_abroad(struct directory *d, struct bytes name)
+static bool is_remote_service(struct directory *d, struct bytes name)
 {
     const struct dir_service *s =
         memchr(name.data, '@', name.len) ? directory_service(d, name) : NULL;
@@ -293,12 +293,12 @@ void consul_catalog_services(struct exchange *x)
     if (consul_check_filtered(x, catalog_selectors, &filter) ||
         exchange_blocks(x, filter ? &d->any : &d->list))
         return;
-    struct buf *out = answer_json(x);
+    struct buf *out = response_json(x);
 
     json_open(out, '{');
     if (filter) {
         x->work = (void *)(uintptr_t)filter;
-        exchange_write(x, /* node= */ NULL, write_wanted, '}');
+        exchange_write(x, /* node= */ NULL, write_filtered_service, '}');
         return;
     }
     struct bytes cluster = consul_wanted_cluster(x);
@@ -309,18 +309,18 @@ void consul_catalog_services(struct exchange *x)
         return;
     }
     /* Consul lists its servers as the service "consul". Add it unless it is registered. */
-    bool itself = false;
+    bool has_consul = false;
 
     for (const struct dir_name *n = directory_first_name(d); n; n = directory_next_name(n)) {
         const struct fingerprint *p = n->fingerprint;
 
-        itself = itself || bytes_equal_str(n->name, CONSUL_ITSELF);
-        if (is_on_wanted_node(x, p) && !is_abroad(d, n->name) &&
-            directory_shows(d, ACCESS_RIGHT_SEE, OBJECT_KIND_SERVICE, n->name))
+        has_consul = has_consul || bytes_equal_str(n->name, CONSUL_SERVICE_NAME);
+        if (is_on_wanted_node(x, p) && !is_remote_service(d, n->name) &&
+            directory_permits(d, ACCESS_RIGHT_SEE, OBJECT_KIND_SERVICE, n->name))
             write_name(out, n->name, bytes_of(p->listed.data + 1, p->listed.len - 1));
     }
-    if (!itself)
-        write_name(out, bytes_str(CONSUL_ITSELF), (struct bytes){0});
+    if (!has_consul)
+        write_name(out, bytes_str(CONSUL_SERVICE_NAME), (struct bytes){0});
     json_close(out, '}');
 }
 
@@ -343,12 +343,12 @@ static void write_nodes(struct exchange *x, struct buf *out, const struct dir_me
 
     for (const struct dir_member *m = first; m; m = directory_next_member(m)) {
         size_t from = out->len;
-        bool hidden = m->says.foreign && !directory_elsewhere(d, m->says.name);
+        bool hidden = m->info.foreign && !directory_external_host(d, m->info.name);
 
-        if (hidden || m->says.state == MEMBER_STATE_LEFT || !consul_node_wanted(x, &m->says) ||
-            !directory_shows_node(d, m->says.name))
+        if (hidden || m->info.state == MEMBER_STATE_LEFT || !consul_node_matches(x, &m->info) ||
+            !directory_permits_node(d, m->info.name))
             continue;
-        consul_node(out, x->hub, &m->says, d->nodes.index);
+        consul_write_node(out, x->hub, &m->info, d->nodes.index);
         consul_apply_filter(out, from, from, filter);
     }
 }
@@ -361,11 +361,11 @@ void consul_catalog_nodes(struct exchange *x)
 
     if (consul_check_filtered(x, node_selectors, &filter) || exchange_blocks(x, &d->nodes))
         return;
-    struct buf *out = answer_json(x);
+    struct buf *out = response_json(x);
 
     json_open(out, '[');
     write_nodes(x, out, directory_first_member(d), filter);
-    write_nodes(x, out, directory_first_elsewhere(d), filter);
+    write_nodes(x, out, directory_first_external(d), filter);
     json_close(out, ']');
 }
 
@@ -376,29 +376,29 @@ static bool begin_node(struct exchange *x, const struct dir_member **ret)
     struct dir_member *m = directory_named(d, x->match.args[0]);
 
     if (!m)
-        m = directory_elsewhere(d, x->match.args[0]);
-    if (m && !directory_shows_node(d, m->says.name))
+        m = directory_external_host(d, x->match.args[0]);
+    if (m && !directory_permits_node(d, m->info.name))
         m = NULL;
     *ret = m;
     return !exchange_blocks(x, m ? &m->resource : &d->nodes);
 }
 
 /* `m` may be an external node. */
-static bool is_on(const struct consul_group *g, const struct lookup_member *m)
+static bool is_on_node(const struct consul_group *g, const struct lookup_member *m)
 {
     if (m->foreign)
         return bytes_equal(consul_meta_of(g, CONSUL_META_HOST), m->name);
-    return ulid_equal(&g->ports->node, &m->id) && !consul_is_foreign(g);
+    return ulid_equal(&g->ports->node, &m->id) && !consul_is_external(g);
 }
 
 /* Iterates over the instances of all services on a node. Start with the node's first service in *s, and 0 in *at. */
-static bool next_on(const struct dir_member *m, const struct dir_service **s, uint32_t *at,
-                    struct consul_group *ret)
+static bool next_instance_on(const struct dir_member *m, const struct dir_service **s, uint32_t *at,
+                             struct consul_group *ret)
 {
-    for (; *s; *s = directory_next_on(*s, &m->says.id), *at = 0) {
-        while (consul_next(*s, at, ret)) {
-            consul_show_by(ret, &m->resource);
-            if (is_on(ret, &m->says))
+    for (; *s; *s = directory_next_on(*s, &m->info.id), *at = 0) {
+        while (consul_next_instance(*s, at, ret)) {
+            consul_cap_index(ret, &m->resource);
+            if (is_on_node(ret, &m->info))
                 return true;
         }
     }
@@ -414,14 +414,14 @@ void consul_health_node(struct exchange *x)
 
     if (consul_check_filtered(x, consul_check_selectors, &filter) || !begin_node(x, &m))
         return;
-    const struct dir_service *s = m ? directory_first_on(&x->hub->directory, &m->says.id) : NULL;
-    struct buf *out = answer_json(x);
+    const struct dir_service *s = m ? directory_first_on(&x->hub->directory, &m->info.id) : NULL;
+    struct buf *out = response_json(x);
 
     json_open(out, '[');
-    if (m && !m->says.foreign) /* external nodes are not monitored */
-        write_node_checks(out, &m->says, m->resource.index, filter);
-    while (m && next_on(m, &s, &at, &g))
-        write_checks_of(out, x, &g, filter);
+    if (m && !m->info.foreign) /* external nodes are not monitored */
+        write_node_checks(out, &m->info, m->resource.index, filter);
+    while (m && next_instance_on(m, &s, &at, &g))
+        write_instance_checks(out, x, &g, filter);
     json_close(out, ']');
 }
 
@@ -435,8 +435,8 @@ void consul_catalog_node(struct exchange *x)
 
     if (consul_check_filtered(x, consul_service_selectors, &filter) || !begin_node(x, &m))
         return;
-    const struct dir_service *s = m ? directory_first_on(&x->hub->directory, &m->says.id) : NULL;
-    struct buf *out = answer_json(x);
+    const struct dir_service *s = m ? directory_first_on(&x->hub->directory, &m->info.id) : NULL;
+    struct buf *out = response_json(x);
 
     if (!m) {
         buf_str(out, "null"); /* as in Consul */
@@ -444,17 +444,17 @@ void consul_catalog_node(struct exchange *x)
     }
     json_open(out, '{');
     json_name(out, "Node");
-    consul_node(out, x->hub, &m->says, m->resource.index);
+    consul_write_node(out, x->hub, &m->info, m->resource.index);
     json_name(out, "Services");
     json_open(out, '{');
-    while (next_on(m, &s, &at, &g)) {
+    while (next_instance_on(m, &s, &at, &g)) {
         size_t from = out->len;
 
         json_text(out, consul_id(&g, &text));
         buf_byte(out, ':');
         size_t object = out->len;
 
-        consul_service(out, x->hub, &g);
+        consul_write_service(out, x->hub, &g);
         consul_apply_filter(out, from, object, filter);
     }
     json_close(out, '}');
@@ -471,21 +471,21 @@ void consul_catalog_node_services(struct exchange *x)
 
     if (consul_check_filtered(x, consul_service_selectors, &filter) || !begin_node(x, &m))
         return;
-    const struct dir_service *s = m ? directory_first_on(&x->hub->directory, &m->says.id) : NULL;
-    struct buf *out = answer_json(x);
+    const struct dir_service *s = m ? directory_first_on(&x->hub->directory, &m->info.id) : NULL;
+    struct buf *out = response_json(x);
 
     json_open(out, '{');
     json_name(out, "Node");
     if (m)
-        consul_node(out, x->hub, &m->says, m->resource.index);
+        consul_write_node(out, x->hub, &m->info, m->resource.index);
     else
         buf_str(out, "null");
     json_name(out, "Services");
     json_open(out, '[');
-    while (m && next_on(m, &s, &at, &g)) {
+    while (m && next_instance_on(m, &s, &at, &g)) {
         size_t from = out->len;
 
-        consul_service(out, x->hub, &g);
+        consul_write_service(out, x->hub, &g);
         consul_apply_filter(out, from, from, filter);
     }
     json_close(out, ']');

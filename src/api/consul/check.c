@@ -3,56 +3,56 @@
 #include "api/consul/consul.h"
 #include "core/wire/text.h"
 
-static void done(struct exchange *x, enum wire_kind kind, struct bytes payload)
+static void respond_empty(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     (void)kind;
     (void)payload;
-    answer_text(x, "text/plain; charset=utf-8", "");
+    response_text(x, "text/plain; charset=utf-8", "");
 }
 
 /* ---- status updates ---- */
 
 /* Takes the check ID from the path. If it is too long, sets a 404 response and returns 1. */
-static int find_check(struct exchange *x, struct bytes *ret)
+static int read_check_id(struct exchange *x, struct bytes *ret)
 {
     *ret = x->match.args[0];
     if (ret->len <= REPORT_ENDPOINT_CHECK_MAX)
         return 0;
-    answer_error(x, 404, "not_found", "this host has no check with this ID");
+    response_error(x, 404, "not_found", "this host has no check with this ID");
     return 1;
 }
 
-static void ask(struct exchange *x, const struct report_endpoint *request)
+static void send_report(struct exchange *x, const struct report_endpoint *request)
 {
-    struct buf question = {0};
+    struct buf payload = {0};
 
-    report_endpoint_encode(&question, request);
-    exchange_ask(x, WIRE_REPORT_ENDPOINT, question, done);
+    report_endpoint_encode(&payload, request);
+    exchange_call(x, WIRE_REPORT_ENDPOINT, payload, respond_empty);
 }
 
-static void report(struct exchange *x, enum endpoint_health health)
+static void report_status(struct exchange *x, enum endpoint_health health)
 {
     struct report_endpoint request = {
         .health = health,
         .output = wire_text_clip(target_get(&x->target, "note"), REPORT_ENDPOINT_OUTPUT_MAX)};
 
-    if (find_check(x, &request.check) == 0)
-        ask(x, &request);
+    if (read_check_id(x, &request.check) == 0)
+        send_report(x, &request);
 }
 
 void consul_check_pass(struct exchange *x)
 {
-    report(x, ENDPOINT_HEALTH_PASSING);
+    report_status(x, ENDPOINT_HEALTH_PASSING);
 }
 
 void consul_check_warn(struct exchange *x)
 {
-    report(x, ENDPOINT_HEALTH_WARNING);
+    report_status(x, ENDPOINT_HEALTH_WARNING);
 }
 
 void consul_check_fail(struct exchange *x)
 {
-    report(x, ENDPOINT_HEALTH_CRITICAL);
+    report_status(x, ENDPOINT_HEALTH_CRITICAL);
 }
 
 void consul_check_update(struct exchange *x)
@@ -61,14 +61,14 @@ void consul_check_update(struct exchange *x)
     struct bytes check;
     const char *why;
 
-    if (find_check(x, &check))
+    if (read_check_id(x, &check))
         return;
     if (consul_read_report(&request, buf_bytes(&x->body), &x->mem, &why)) {
-        answer_error(x, 400, "bad_request", "%s", why);
+        response_error(x, 400, "bad_request", "%s", why);
         return;
     }
     request.check = check;
-    ask(x, &request);
+    send_report(x, &request);
 }
 
 /* ---- registration ---- */
@@ -76,32 +76,32 @@ void consul_check_update(struct exchange *x)
 void consul_check_register(struct exchange *x)
 {
     struct check_endpoint request;
-    struct buf question = {0};
+    struct buf payload = {0};
     const char *why;
 
     if (consul_read_check(&request, buf_bytes(&x->body), &x->mem, &why)) {
-        answer_error(x, 400, "bad_request", "%s", why);
+        response_error(x, 400, "bad_request", "%s", why);
         return;
     }
-    check_endpoint_encode(&question, &request);
-    exchange_ask(x, WIRE_CHECK_ENDPOINT, question, done);
+    check_endpoint_encode(&payload, &request);
+    exchange_call(x, WIRE_CHECK_ENDPOINT, payload, respond_empty);
 }
 
 void consul_check_deregister(struct exchange *x)
 {
     struct check_endpoint request = {0};
-    struct buf question = {0};
+    struct buf payload = {0};
 
-    if (find_check(x, &request.check))
+    if (read_check_id(x, &request.check))
         return;
-    check_endpoint_encode(&question, &request);
-    exchange_ask(x, WIRE_CHECK_ENDPOINT, question, done);
+    check_endpoint_encode(&payload, &request);
+    exchange_call(x, WIRE_CHECK_ENDPOINT, payload, respond_empty);
 }
 
 /* ---- maintenance ---- */
 
 /* Accepts the same strings as Go's strconv.ParseBool. Returns 1 for any other. */
-static int read_truth(struct bytes text, bool *ret)
+static int parse_go_bool(struct bytes text, bool *ret)
 {
     static const char *const words[] = {"0", "f", "F", "false", "FALSE", "False",
                                         "1", "t", "T", "true",  "TRUE",  "True"};
@@ -115,31 +115,31 @@ static int read_truth(struct bytes text, bool *ret)
     return 1;
 }
 
-static void maintain(struct exchange *x, struct bytes name)
+static void set_maintenance(struct exchange *x, struct bytes name)
 {
     struct maintain request = {
         .name = name,
         .reason = wire_text_clip(target_get(&x->target, "reason"), MAINTAIN_REASON_MAX)};
-    struct buf question = {0};
+    struct buf payload = {0};
 
-    if (read_truth(target_get(&x->target, "enable"), &request.on) != 0) {
-        answer_error(x, 400, "bad_request", "enable: expected true or false");
+    if (parse_go_bool(target_get(&x->target, "enable"), &request.on) != 0) {
+        response_error(x, 400, "bad_request", "enable: expected true or false");
         return;
     }
     if (name.len > MAINTAIN_NAME_MAX) {
-        answer_error(x, 404, "not_found", "there is no service with this ID");
+        response_error(x, 404, "not_found", "there is no service with this ID");
         return;
     }
-    maintain_encode(&question, &request);
-    exchange_ask(x, WIRE_MAINTAIN, question, done);
+    maintain_encode(&payload, &request);
+    exchange_call(x, WIRE_MAINTAIN, payload, respond_empty);
 }
 
 void consul_agent_maintenance(struct exchange *x)
 {
-    maintain(x, (struct bytes){0});
+    set_maintenance(x, (struct bytes){0});
 }
 
 void consul_service_maintenance(struct exchange *x)
 {
-    maintain(x, x->match.args[0]);
+    set_maintenance(x, x->match.args[0]);
 }

@@ -9,9 +9,9 @@
 #define CONSUL_EVENTS "consul/event"
 
 /* Handles a message received on CONSUL_EVENTS. */
-void consul_event_taken(struct hub *hub, struct bytes payload);
+void consul_event_receive(struct hub *hub, struct bytes payload);
 
 /* Adds the event to this host's list if its filters match this host. */
-void consul_event_seen(struct hub *hub, const struct user_event *e);
+void consul_event_record(struct hub *hub, const struct user_event *e);
 
 #endif

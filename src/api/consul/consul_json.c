@@ -51,7 +51,7 @@ json_t *consul_value(json_t *object, const char *name)
     return NULL;
 }
 
-int consul_take_text(struct consul_reader *r, json_t *value, size_t max, struct bytes *ret)
+int consul_read_text(struct consul_reader *r, json_t *value, size_t max, struct bytes *ret)
 {
     if (!json_is_string(value))
         return consul_refuse(
@@ -64,12 +64,12 @@ int consul_take_text(struct consul_reader *r, json_t *value, size_t max, struct 
     return 0;
 }
 
-int consul_take_member(struct consul_reader *r, json_t *object, const char *name, size_t max,
+int consul_read_member(struct consul_reader *r, json_t *object, const char *name, size_t max,
                        struct bytes *ret)
 {
     json_t *value = consul_value(object, name);
 
-    return value ? consul_take_text(r, value, max, ret) : 0;
+    return value ? consul_read_text(r, value, max, ret) : 0;
 }
 
 /* Go's durations are in nanoseconds, but Consul interprets very small numbers as seconds. */
@@ -78,7 +78,7 @@ static kith_time number_us(json_int_t number)
     return number < 1000 ? number * KITH_SEC : number / 1000;
 }
 
-int consul_take_duration(struct consul_reader *r, json_t *object, const char *name,
+int consul_read_duration(struct consul_reader *r, json_t *object, const char *name,
                          uint32_t *ret_ms)
 {
     json_t *value = consul_value(object, name);
@@ -100,7 +100,7 @@ int consul_take_duration(struct consul_reader *r, json_t *object, const char *na
     return 0;
 }
 
-int consul_take_unsigned(struct consul_reader *r, json_t *object, const char *name, uint64_t *ret)
+int consul_read_unsigned(struct consul_reader *r, json_t *object, const char *name, uint64_t *ret)
 {
     json_t *value = consul_value(object, name);
 

@@ -26,12 +26,12 @@ json_t *consul_parse(struct bytes body, const char **why);
 json_t *consul_value(json_t *object, const char *name);
 
 /* These return 0, or 1 with r->why set. An absent member leaves *ret unchanged. */
-int consul_take_text(struct consul_reader *r, json_t *value, size_t max, struct bytes *ret);
-int consul_take_member(struct consul_reader *r, json_t *object, const char *name, size_t max,
+int consul_read_text(struct consul_reader *r, json_t *value, size_t max, struct bytes *ret);
+int consul_read_member(struct consul_reader *r, json_t *object, const char *name, size_t max,
                        struct bytes *ret);
 /* Accepts a string such as "10s", or a number: nanoseconds, or seconds if below 1,000. */
-int consul_take_duration(struct consul_reader *r, json_t *object, const char *name,
+int consul_read_duration(struct consul_reader *r, json_t *object, const char *name,
                          uint32_t *ret_ms);
-int consul_take_unsigned(struct consul_reader *r, json_t *object, const char *name, uint64_t *ret);
+int consul_read_unsigned(struct consul_reader *r, json_t *object, const char *name, uint64_t *ret);
 
 #endif

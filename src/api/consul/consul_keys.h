@@ -14,13 +14,13 @@ int consul_check_keys(struct exchange *x);
 int consul_read_uuid(struct bytes text, struct ulid *ret);
 
 /* Writes a key as JSON. Value is base64, or null if it is empty or `with_value` is false. */
-void consul_key(struct buf *out, const struct key_info *k, bool value);
+void consul_write_key(struct buf *out, const struct key_info *k, bool with_value);
 
 /* Sends the operations to the peer. */
-void consul_keys_ask(struct exchange *x, const struct key_op *ops, uint32_t n,
-                     exchange_answered *answered);
+void consul_keys_send(struct exchange *x, const struct key_op *ops, uint32_t n,
+                      exchange_reply_fn *on_reply);
 /* Decodes the peer's reply into the exchange's arena. Returns 0, or 1 after setting an error response. */
-int consul_keys_answer(struct exchange *x, enum wire_kind kind, struct bytes payload,
-                       struct keys_changed *ret);
+int consul_keys_decode_reply(struct exchange *x, enum wire_kind kind, struct bytes payload,
+                             struct keys_changed *ret);
 
 #endif

@@ -1,5 +1,5 @@
 #include "api/consul/consul_local.h"
-#include "api/consul/wanted.h"
+#include "api/consul/consul_params.h"
 
 #include "api/consul/consul.h"
 #include "lib/base/json_writer.h"
@@ -13,7 +13,7 @@
 
 /* ---- the members as a service ---- */
 
-const struct dir_service *consul_itself(struct exchange *x)
+const struct dir_service *consul_members_service(struct exchange *x)
 {
     struct directory *d = &x->hub->directory;
     struct dir_service *s = arena_alloc(&x->mem, sizeof(*s));
@@ -27,56 +27,56 @@ const struct dir_service *consul_itself(struct exchange *x)
         n++;
     list = arena_array(&x->mem, n, sizeof(*list));
     *s = (struct dir_service){
-        .name = bytes_str(CONSUL_ITSELF), .index = d->nodes.index, .directory = d};
+        .name = bytes_str(CONSUL_SERVICE_NAME), .index = d->nodes.index, .directory = d};
     for (const struct dir_member *m = directory_first_member(d); m; m = directory_next_member(m)) {
-        if (m->says.state == MEMBER_STATE_LEFT)
+        if (m->info.state == MEMBER_STATE_LEFT)
             continue;
-        list[s->says.endpoints_n++] = (struct lookup_endpoint){
-            .instance = m->says.id,
-            .node = m->says.id,
-            .node_name = m->says.name,
-            .addr = m->says.host,
+        list[s->info.endpoints_n++] = (struct lookup_endpoint){
+            .instance = m->info.id,
+            .node = m->info.id,
+            .node_name = m->info.name,
+            .addr = m->info.host,
             .port = (uint16_t)port,
             .weight = 1,
             .own_tags = true,
-            .registration = bytes_str(CONSUL_ITSELF),
-            .health = m->says.state == MEMBER_STATE_DEAD ? ENDPOINT_HEALTH_CRITICAL
+            .registration = bytes_str(CONSUL_SERVICE_NAME),
+            .health = m->info.state == MEMBER_STATE_DEAD ? ENDPOINT_HEALTH_CRITICAL
                                                          : ENDPOINT_HEALTH_PASSING};
     }
-    s->says.endpoints = list;
+    s->info.endpoints = list;
     return s;
 }
 
 /* ---- health of local services ---- */
 
-struct sum { /* over the requested instances */
+struct health_summary { /* over the requested instances */
     uint32_t n;
     enum endpoint_health worst;
 };
 
-static void write_one(struct exchange *x, const struct consul_group *g)
+static void write_instance_health(struct exchange *x, const struct consul_group *g)
 {
-    struct buf *out = &x->answer.body;
+    struct buf *out = &x->response.body;
     const struct endpoint_check *checks;
     uint32_t n = consul_checks(g, &checks, &x->mem);
 
     json_open(out, '{');
     json_string_of(out, "AggregatedStatus", endpoint_health_name(g->ports->health));
     json_name(out, "Service");
-    consul_service(out, x->hub, g);
+    consul_write_service(out, x->hub, g);
     json_name(out, "Checks");
     json_open(out, '[');
     for (uint32_t i = 0; i < n; i++)
-        consul_service_check(out, g, &checks[i], &x->mem);
+        consul_write_service_check(out, g, &checks[i], &x->mem);
     json_close(out, ']');
     json_close(out, '}');
 }
 
 /* Writes the local instances with the requested name or ID. */
-static struct sum sum_up(struct exchange *x, bool by_id)
+static struct health_summary write_matching_instances(struct exchange *x, bool by_id)
 {
     struct directory *d = &x->hub->directory;
-    struct sum sum = {.worst = ENDPOINT_HEALTH_PASSING};
+    struct health_summary summary = {.worst = ENDPOINT_HEALTH_PASSING};
 
     for (const struct dir_service *s = directory_first_on(d, &x->hub->self); s;
          s = directory_next_on(s, &x->hub->self)) {
@@ -86,16 +86,16 @@ static struct sum sum_up(struct exchange *x, bool by_id)
 
         if (!by_id && !bytes_equal(s->name, x->match.args[0]))
             continue;
-        while (consul_next(s, &at, &g)) {
-            if (!ulid_equal(&g.ports->node, &x->hub->self) || consul_is_foreign(&g) ||
+        while (consul_next_instance(s, &at, &g)) {
+            if (!ulid_equal(&g.ports->node, &x->hub->self) || consul_is_external(&g) ||
                 (by_id && !bytes_equal(consul_id(&g, &text), x->match.args[0])))
                 continue;
-            write_one(x, &g);
-            sum.n++;
-            sum.worst = g.ports->health > sum.worst ? g.ports->health : sum.worst;
+            write_instance_health(x, &g);
+            summary.n++;
+            summary.worst = g.ports->health > summary.worst ? g.ports->health : summary.worst;
         }
     }
-    return sum;
+    return summary;
 }
 
 static void show_health(struct exchange *x, bool by_id)
@@ -104,23 +104,23 @@ static void show_health(struct exchange *x, bool by_id)
                                         [ENDPOINT_HEALTH_WARNING] = 429,
                                         [ENDPOINT_HEALTH_CRITICAL] = 503};
 
-    if (consul_check_place(x))
+    if (consul_check_scope(x))
         return;
-    struct buf *out = answer_json(x);
+    struct buf *out = response_json(x);
 
     if (!by_id)
         json_open(out, '[');
-    struct sum sum = sum_up(x, by_id);
+    struct health_summary summary = write_matching_instances(x, by_id);
 
     if (!by_id)
         json_close(out, ']');
-    if (!sum.n)
-        answer_error(x, 404, "not_found", "%s " BYTES_FMT " is not on this host",
-                     by_id ? "ServiceId" : "ServiceName", BYTES_ARG(x->match.args[0]));
+    if (!summary.n)
+        response_error(x, 404, "not_found", "%s " BYTES_FMT " is not on this host",
+                       by_id ? "ServiceId" : "ServiceName", BYTES_ARG(x->match.args[0]));
     else if (bytes_equal_str(target_get(&x->target, "format"), "text"))
-        answer_text(x, "text/plain; charset=utf-8", endpoint_health_name(sum.worst));
-    if (sum.n)
-        x->answer.status = statuses[sum.worst];
+        response_text(x, "text/plain; charset=utf-8", endpoint_health_name(summary.worst));
+    if (summary.n)
+        x->response.status = statuses[summary.worst];
 }
 
 void consul_health_by_name(struct exchange *x)
@@ -177,7 +177,7 @@ void consul_agent_host(struct exchange *x)
 
     (void)sysinfo(&s);
     (void)uname(&u);
-    struct buf *out = answer_json(x);
+    struct buf *out = response_json(x);
 
     json_open(out, '{');
     write_memory(out, &s);

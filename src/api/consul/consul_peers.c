@@ -8,14 +8,14 @@
 
 struct bytes consul_cluster(const struct dir_service *s)
 {
-    for (uint32_t i = 0; i < s->says.meta_n; i++) {
-        if (bytes_equal_str(s->says.meta[i].key, LOOKUP_META_CLUSTER))
-            return s->says.meta[i].value;
+    for (uint32_t i = 0; i < s->info.meta_n; i++) {
+        if (bytes_equal_str(s->info.meta[i].key, LOOKUP_META_CLUSTER))
+            return s->info.meta[i].value;
     }
     return (struct bytes){0};
 }
 
-struct bytes consul_own_name(const struct dir_service *s)
+struct bytes consul_base_name(const struct dir_service *s)
 {
     size_t cluster = consul_cluster(s).len;
 
@@ -41,7 +41,7 @@ struct bytes consul_wanted_cluster(const struct exchange *x)
     return dc;
 }
 
-static bool is_of(struct bytes name, struct bytes cluster)
+static bool has_cluster_suffix(struct bytes name, struct bytes cluster)
 {
     size_t at = name.len - cluster.len;
 
@@ -50,7 +50,7 @@ static bool is_of(struct bytes name, struct bytes cluster)
 }
 
 /* Returns SERVICE@CLUSTER. With an empty name, this is the cluster's own entry. */
-static struct bytes there(struct exchange *x, struct bytes name, struct bytes cluster)
+static struct bytes qualify_name(struct exchange *x, struct bytes name, struct bytes cluster)
 {
     char *text = arena_alloc(&x->mem, name.len + 1 + cluster.len);
 
@@ -63,23 +63,24 @@ static struct bytes there(struct exchange *x, struct bytes name, struct bytes cl
 
 bool consul_knows_cluster(struct exchange *x, struct bytes cluster)
 {
-    return directory_service(&x->hub->directory, there(x, (struct bytes){0}, cluster)) != NULL;
+    return directory_service(&x->hub->directory, qualify_name(x, (struct bytes){0}, cluster)) !=
+           NULL;
 }
 
 bool consul_targets_peer(struct exchange *x, struct bytes cluster)
 {
-    static const char *const answered[] = {"/v1/health/service/:", "/v1/health/checks/:",
-                                           "/v1/catalog/service/:", "/v1/catalog/services"};
+    static const char *const supported[] = {"/v1/health/service/:", "/v1/health/checks/:",
+                                            "/v1/catalog/service/:", "/v1/catalog/services"};
     const char *path = x->match.route ? x->match.route->path : "";
     size_t i = 0;
 
-    while (i < sizeof(answered) / sizeof(answered[0]) && strcmp(answered[i], path) != 0)
+    while (i < sizeof(supported) / sizeof(supported[0]) && strcmp(supported[i], path) != 0)
         i++;
-    if (i == sizeof(answered) / sizeof(answered[0]) || !consul_knows_cluster(x, cluster))
+    if (i == sizeof(supported) / sizeof(supported[0]) || !consul_knows_cluster(x, cluster))
         return false;
     /* A resumed blocking query has been rewritten already. */
-    if (x->match.args_n && !is_of(x->match.args[0], cluster))
-        x->match.args[0] = there(x, x->match.args[0], cluster);
+    if (x->match.args_n && !has_cluster_suffix(x->match.args[0], cluster))
+        x->match.args[0] = qualify_name(x, x->match.args[0], cluster);
     return true;
 }
 
@@ -91,16 +92,16 @@ void consul_peer_services(struct exchange *x, struct bytes cluster,
     for (const struct dir_name *n = directory_first_name(d); n; n = directory_next_name(n)) {
         const struct fingerprint *p = n->fingerprint;
 
-        if (is_of(n->name, cluster) && p->parts_n &&
-            directory_shows(d, ACCESS_RIGHT_SEE, OBJECT_KIND_SERVICE, n->name))
-            write(&x->answer.body, bytes_of(n->name.data, n->name.len - cluster.len - 1),
+        if (has_cluster_suffix(n->name, cluster) && p->parts_n &&
+            directory_permits(d, ACCESS_RIGHT_SEE, OBJECT_KIND_SERVICE, n->name))
+            write(&x->response.body, bytes_of(n->name.data, n->name.len - cluster.len - 1),
                   bytes_of(p->listed.data + 1, p->listed.len - 1));
     }
 }
 
 void consul_catalog_datacenters(struct exchange *x)
 {
-    struct buf *out = answer_json(x);
+    struct buf *out = response_json(x);
 
     json_open(out, '[');
     json_text(out, bytes_str(x->hub->datacenter));

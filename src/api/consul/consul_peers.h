@@ -10,7 +10,7 @@
 /* Returns the cluster of a remote service. Empty for a local service. */
 struct bytes consul_cluster(const struct dir_service *s);
 /* The service's name without @CLUSTER, and its datacenter. */
-struct bytes consul_own_name(const struct dir_service *s);
+struct bytes consul_base_name(const struct dir_service *s);
 struct bytes consul_datacenter(const struct hub *hub, const struct dir_service *s);
 
 /* Returns the cluster that ?dc or ?peer selects. Empty for the local cluster. */

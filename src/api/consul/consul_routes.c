@@ -9,9 +9,9 @@
 void consul_no_acl(struct exchange *x)
 {
     /* Mimics Consul with ACLs disabled, a response that its clients recognize. */
-    answer_error(x, 401, "not_allowed",
-                 "ACL support disabled for this: Kith has tokens, policies, roles and login, and "
-                 "`kith issuer apply` for auth methods");
+    response_error(x, 401, "not_allowed",
+                   "ACL support disabled for this: Kith has tokens, policies, roles and login, and "
+                   "`kith issuer apply` for auth methods");
 }
 
 static const struct {
@@ -27,7 +27,7 @@ static const struct {
     {"internal", "this path belongs to Consul's UI: Kith's dashboard is at /"},
 };
 
-static void consul_absent(struct exchange *x)
+static void consul_unsupported(struct exchange *x)
 {
     const char *why = "Kith does not implement Consul's service mesh API: no proxies, intentions "
                       "or configuration entries";
@@ -36,7 +36,7 @@ static void consul_absent(struct exchange *x)
         if (bytes_equal_str(x->target.segments[1], reasons[i].part))
             why = reasons[i].why;
     }
-    answer_error(x, 501, "absent", "%s", why);
+    response_error(x, 501, "absent", "%s", why);
 }
 
 /* Lists the instances that are in Consul's service mesh or behind its gateways: there are none. */
@@ -44,7 +44,7 @@ static void consul_no_mesh(struct exchange *x)
 {
     if (exchange_blocks(x, directory_resource(&x->hub->directory, x->match.args[0])))
         return;
-    struct buf *out = answer_json(x);
+    struct buf *out = response_json(x);
 
     json_open(out, '[');
     json_close(out, ']');
@@ -78,7 +78,7 @@ static const struct route routes[] = {
     {METHOD_PUT, ROUTE_CHANGES, "/v1/agent/reload", consul_agent_reload,
      ROUTE_ON_HOST(WRITE, AGENT)},
     {METHOD_PUT, ROUTE_CHANGES, "/v1/agent/token/:", consul_no_acl, ROUTE_ON_HOST(WRITE, AGENT)},
-    {METHODS_ALL, ROUTE_READS, "/v1/agent/connect/*", consul_absent, ROUTE_UNCHECKED},
+    {METHODS_ALL, ROUTE_READS, "/v1/agent/connect/*", consul_unsupported, ROUTE_UNCHECKED},
     {METHOD_GET, ROUTE_READS, "/v1/agent/members", consul_agent_members, ROUTE_UNCHECKED},
     {METHOD_GET, ROUTE_READS, "/v1/agent/services", consul_agent_services, ROUTE_UNCHECKED},
     {METHOD_GET, ROUTE_READS, "/v1/agent/checks", consul_agent_checks, ROUTE_UNCHECKED},
@@ -155,18 +155,18 @@ static const struct route routes[] = {
     {METHOD_DELETE, ROUTE_CHANGES, "/v1/query/:", consul_query_delete, ROUTE_UNCHECKED},
     {METHOD_GET, ROUTE_READS, "/v1/query/:/execute", consul_query_execute, ROUTE_UNCHECKED},
     {METHOD_GET, ROUTE_READS, "/v1/query/:/explain", consul_query_explain, ROUTE_UNCHECKED},
-    {METHODS_ALL, ROUTE_READS, "/v1/coordinate/*", consul_absent, ROUTE_ADMIN},
-    {METHODS_ALL, ROUTE_READS, "/v1/operator/*", consul_absent, ROUTE_ADMIN},
-    {METHODS_ALL, ROUTE_READS, "/v1/connect/*", consul_absent, ROUTE_ADMIN},
-    {METHODS_ALL, ROUTE_READS, "/v1/config", consul_absent, ROUTE_ADMIN},
-    {METHODS_ALL, ROUTE_READS, "/v1/config/*", consul_absent, ROUTE_ADMIN},
-    {METHODS_ALL, ROUTE_READS, "/v1/discovery-chain/:", consul_absent, ROUTE_ADMIN},
-    {METHODS_ALL, ROUTE_READS, "/v1/exported-services", consul_absent, ROUTE_ADMIN},
-    {METHODS_ALL, ROUTE_READS, "/v1/imported-services", consul_absent, ROUTE_ADMIN},
-    {METHODS_ALL, ROUTE_READS, "/v1/peerings", consul_absent, ROUTE_ADMIN},
-    {METHODS_ALL, ROUTE_READS, "/v1/peering/*", consul_absent, ROUTE_ADMIN},
-    {METHODS_ALL, ROUTE_READS, "/v1/internal/*", consul_absent, ROUTE_ADMIN},
-    {METHODS_ALL, ROUTE_READS, "/v1/snapshot", consul_absent, ROUTE_ADMIN},
+    {METHODS_ALL, ROUTE_READS, "/v1/coordinate/*", consul_unsupported, ROUTE_ADMIN},
+    {METHODS_ALL, ROUTE_READS, "/v1/operator/*", consul_unsupported, ROUTE_ADMIN},
+    {METHODS_ALL, ROUTE_READS, "/v1/connect/*", consul_unsupported, ROUTE_ADMIN},
+    {METHODS_ALL, ROUTE_READS, "/v1/config", consul_unsupported, ROUTE_ADMIN},
+    {METHODS_ALL, ROUTE_READS, "/v1/config/*", consul_unsupported, ROUTE_ADMIN},
+    {METHODS_ALL, ROUTE_READS, "/v1/discovery-chain/:", consul_unsupported, ROUTE_ADMIN},
+    {METHODS_ALL, ROUTE_READS, "/v1/exported-services", consul_unsupported, ROUTE_ADMIN},
+    {METHODS_ALL, ROUTE_READS, "/v1/imported-services", consul_unsupported, ROUTE_ADMIN},
+    {METHODS_ALL, ROUTE_READS, "/v1/peerings", consul_unsupported, ROUTE_ADMIN},
+    {METHODS_ALL, ROUTE_READS, "/v1/peering/*", consul_unsupported, ROUTE_ADMIN},
+    {METHODS_ALL, ROUTE_READS, "/v1/internal/*", consul_unsupported, ROUTE_ADMIN},
+    {METHODS_ALL, ROUTE_READS, "/v1/snapshot", consul_unsupported, ROUTE_ADMIN},
     {METHOD_GET, ROUTE_READS, "/v1/status/leader", consul_status_leader, ROUTE_UNCHECKED},
     {METHOD_GET, ROUTE_READS, "/v1/status/peers", consul_status_peers, ROUTE_UNCHECKED},
 };

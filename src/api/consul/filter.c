@@ -20,7 +20,7 @@ struct filter {
     unsigned names_n;
     struct bytes value;
     const struct regex *pattern;
-    bool *spoiled;
+    bool *too_costly;
 };
 
 /* ---- tokens ---- */
@@ -40,18 +40,18 @@ struct parser {
     const struct filter_selector *selectors;
     struct arena *mem;
     unsigned tests, depth;
-    bool *spoiled;
+    bool *too_costly;
     const char *why;
 };
 
-static int refuse(struct parser *p, const char *why)
+static int fail_parse(struct parser *p, const char *why)
 {
     if (!p->why)
         p->why = why;
     return 1;
 }
 
-static bool is_word(uint8_t c)
+static bool is_word_char(uint8_t c)
 {
     return isalnum(c) || (c && strchr("_-./:*@", c)) || c >= 0x80;
 }
@@ -76,19 +76,19 @@ static size_t word_end(const struct parser *p, size_t from)
 
     do {
         before = at;
-        while (at < p->text.len && is_word(p->text.data[at]))
+        while (at < p->text.len && is_word_char(p->text.data[at]))
             at++;
         at = bracket_end(p->text, at);
     } while (at != before);
     return at;
 }
 
-static struct bytes part(const struct parser *p, size_t from, size_t end)
+static struct bytes slice_text(const struct parser *p, size_t from, size_t end)
 {
     return bytes_of(p->text.data + from, end - from);
 }
 
-static struct bytes unescape(struct parser *p, struct bytes in)
+static struct bytes remove_escapes(struct parser *p, struct bytes in)
 {
     if (!in.len || !memchr(in.data, '\\', in.len))
         return in;
@@ -109,10 +109,10 @@ static void read_quoted(struct parser *p)
     p->token = (struct token){.kind = TOKEN_BAD};
     if (end == SIZE_MAX)
         return;
-    struct bytes inside = part(p, from + 1, end);
+    struct bytes inside = slice_text(p, from + 1, end);
 
-    p->token =
-        (struct token){TOKEN_QUOTED, p->text.data[from] == '"' ? unescape(p, inside) : inside};
+    p->token = (struct token){TOKEN_QUOTED,
+                              p->text.data[from] == '"' ? remove_escapes(p, inside) : inside};
     p->at = end + 1;
 }
 
@@ -125,11 +125,11 @@ static void read_sign(struct parser *p)
     if (!strchr("=!()", c) || p->at + len > p->text.len ||
         (len == 2 && p->text.data[p->at + 1] != '='))
         return;
-    p->token = (struct token){TOKEN_SIGN, part(p, p->at, p->at + len)};
+    p->token = (struct token){TOKEN_SIGN, slice_text(p, p->at, p->at + len)};
     p->at += len;
 }
 
-static void next(struct parser *p)
+static void next_token(struct parser *p)
 {
     while (p->at < p->text.len && isspace(p->text.data[p->at]))
         p->at++;
@@ -139,34 +139,34 @@ static void next(struct parser *p)
         p->token = (struct token){.kind = TOKEN_END};
     } else if (p->text.data[from] == '"' || p->text.data[from] == '`') {
         read_quoted(p);
-    } else if (is_word(p->text.data[from])) {
+    } else if (is_word_char(p->text.data[from])) {
         p->at = word_end(p, from);
-        p->token = (struct token){TOKEN_WORD, part(p, from, p->at)};
+        p->token = (struct token){TOKEN_WORD, slice_text(p, from, p->at)};
     } else {
         read_sign(p);
     }
 }
 
-static bool is(const struct parser *p, const char *text)
+static bool is_token(const struct parser *p, const char *text)
 {
-    bool either = p->token.kind == TOKEN_WORD || p->token.kind == TOKEN_SIGN;
+    bool unquoted = p->token.kind == TOKEN_WORD || p->token.kind == TOKEN_SIGN;
 
-    return either && bytes_equal_str(p->token.text, text);
+    return unquoted && bytes_equal_str(p->token.text, text);
 }
 
-static bool take(struct parser *p, const char *text)
+static bool accept_token(struct parser *p, const char *text)
 {
-    bool there = is(p, text);
+    bool found = is_token(p, text);
 
-    if (there)
-        next(p);
-    return there;
+    if (found)
+        next_token(p);
+    return found;
 }
 
 /* ---- selectors ---- */
 
 /* Splits a selector such as A.B["c.d"] into f->names. */
-static int split(struct parser *p, struct bytes word, struct filter *f)
+static int split_selector(struct parser *p, struct bytes word, struct filter *f)
 {
     size_t at = 0;
 
@@ -175,7 +175,7 @@ static int split(struct parser *p, struct bytes word, struct filter *f)
         bool bracket = word.data[at] == '[';
 
         if (f->names_n == FILTER_NAMES_MAX)
-            return refuse(p, "a selector has too many names");
+            return fail_parse(p, "a selector has too many names");
         if (bracket) {
             for (at += 2; word.data[at] != '"';)
                 at++;
@@ -191,7 +191,7 @@ static int split(struct parser *p, struct bytes word, struct filter *f)
     return 0;
 }
 
-static bool fits(const struct filter *f, const char *path)
+static bool matches_selector(const struct filter *f, const char *path)
 {
     for (unsigned i = 0; i < f->names_n; i++) {
         size_t len = strcspn(path, ".");
@@ -204,19 +204,20 @@ static bool fits(const struct filter *f, const char *path)
     return *path == '\0';
 }
 
-static int select_by(struct parser *p, const struct token *t, struct filter *f)
+static int resolve_selector(struct parser *p, const struct token *t, struct filter *f)
 {
     if (t->kind != TOKEN_WORD)
-        return refuse(p, "expected a comparison such as SELECTOR == VALUE or VALUE in SELECTOR");
-    if (split(p, t->text, f))
+        return fail_parse(p,
+                          "expected a comparison such as SELECTOR == VALUE or VALUE in SELECTOR");
+    if (split_selector(p, t->text, f))
         return 1;
     for (const struct filter_selector *s = p->selectors; s->path; s++) {
-        if (!fits(f, s->path))
+        if (!matches_selector(f, s->path))
             continue;
         f->kind = s->kind;
         return 0;
     }
-    return refuse(
+    return fail_parse(
         p, "unknown selector: use the field names of the response, such as Service.Meta.KEY");
 }
 
@@ -224,23 +225,23 @@ static int select_by(struct parser *p, const struct token *t, struct filter *f)
 
 static int check_kind(struct parser *p, const struct filter *f)
 {
-    bool many = f->kind == FILTER_LIST || f->kind == FILTER_MAP;
+    bool collection = f->kind == FILTER_LIST || f->kind == FILTER_MAP;
 
     if (f->test == TEST_MATCHES && f->kind != FILTER_TEXT)
-        return refuse(p, "only strings can be matched");
-    if (f->test == TEST_EQUAL && many)
-        return refuse(p, "lists and maps do not support == and !=: use VALUE in SELECTOR");
-    if (f->test != TEST_EQUAL && !many && f->kind != FILTER_TEXT)
-        return refuse(p, "numbers and booleans support only == and !=");
+        return fail_parse(p, "only strings can be matched");
+    if (f->test == TEST_EQUAL && collection)
+        return fail_parse(p, "lists and maps do not support == and !=: use VALUE in SELECTOR");
+    if (f->test != TEST_EQUAL && !collection && f->kind != FILTER_TEXT)
+        return fail_parse(p, "numbers and booleans support only == and !=");
     return 0;
 }
 
-static int take_value(struct parser *p, struct filter *f)
+static int parse_value(struct parser *p, struct filter *f)
 {
     if (p->token.kind != TOKEN_WORD && p->token.kind != TOKEN_QUOTED)
-        return refuse(p, "a value is missing");
+        return fail_parse(p, "a value is missing");
     f->value = p->token.text;
-    next(p);
+    next_token(p);
     return 0;
 }
 
@@ -251,47 +252,48 @@ static int parse_in(struct parser *p, const struct token *value, struct filter *
 
     f->test = TEST_IN;
     f->value = value->text;
-    next(p);
-    return select_by(p, &selector, f);
+    next_token(p);
+    return resolve_selector(p, &selector, f);
 }
 
 /* Parses the rest of SELECTOR is empty, after `is`. */
 static int parse_empty(struct parser *p, const struct token *selector, struct filter *f)
 {
     f->test = TEST_EMPTY;
-    f->negated = take(p, "not");
-    if (!take(p, "empty"))
-        return refuse(p, "expected `empty` or `not empty` after `is`");
-    return select_by(p, selector, f);
+    f->negated = accept_token(p, "not");
+    if (!accept_token(p, "empty"))
+        return fail_parse(p, "expected `empty` or `not empty` after `is`");
+    return resolve_selector(p, selector, f);
 }
 
 /* Parses the rest of SELECTOR matches VALUE, after `matches`. */
 static int parse_matches(struct parser *p, const struct token *selector, struct filter *f)
 {
     f->test = TEST_MATCHES;
-    f->spoiled = p->spoiled;
-    if (select_by(p, selector, f) || take_value(p, f))
+    f->too_costly = p->too_costly;
+    if (resolve_selector(p, selector, f) || parse_value(p, f))
         return 1;
     f->pattern = regex_compile(f->value, p->mem);
-    return f->pattern ? 0 : refuse(p, "the regular expression is invalid or too long");
+    return f->pattern ? 0 : fail_parse(p, "the regular expression is invalid or too long");
 }
 
 static int parse_operator(struct parser *p, const struct token *first, struct filter *f)
 {
-    if (take(p, "is"))
+    if (accept_token(p, "is"))
         return parse_empty(p, first, f);
-    bool not_equal = is(p, "!="), equal = take(p, "==") || take(p, "!=");
+    bool not_equal = is_token(p, "!="), equal = accept_token(p, "==") || accept_token(p, "!=");
 
-    f->negated = equal ? not_equal : take(p, "not");
-    if (!equal && take(p, "in"))
+    f->negated = equal ? not_equal : accept_token(p, "not");
+    if (!equal && accept_token(p, "in"))
         return parse_in(p, first, f);
-    if (!equal && take(p, "matches"))
+    if (!equal && accept_token(p, "matches"))
         return parse_matches(p, first, f);
-    if (!equal && !take(p, "contains"))
-        return refuse(p, "the operator must be ==, !=, in, contains, matches, is empty, or one of "
-                         "these with not");
+    if (!equal && !accept_token(p, "contains"))
+        return fail_parse(p,
+                          "the operator must be ==, !=, in, contains, matches, is empty, or one of "
+                          "these with not");
     f->test = equal ? TEST_EQUAL : TEST_IN;
-    return select_by(p, first, f) || take_value(p, f);
+    return resolve_selector(p, first, f) || parse_value(p, f);
 }
 
 static struct filter *new_filter(struct parser *p, enum join join, const struct filter *a,
@@ -311,10 +313,10 @@ static int parse_test(struct parser *p, const struct filter **ret)
     struct token first = p->token;
 
     if (++p->tests > FILTER_TESTS_MAX)
-        return refuse(p, "a filter is limited to 64 comparisons");
+        return fail_parse(p, "a filter is limited to 64 comparisons");
     if (first.kind != TOKEN_WORD && first.kind != TOKEN_QUOTED)
-        return refuse(p, "a comparison is expected");
-    next(p);
+        return fail_parse(p, "a comparison is expected");
+    next_token(p);
     *ret = f;
     return parse_operator(p, &first, f) || check_kind(p, f);
 }
@@ -327,7 +329,7 @@ static int parse_not(struct parser *p, const struct filter **ret);
 static int parse_nested(struct parser *p, const struct filter **ret)
 {
     const struct filter *inner = NULL;
-    bool negated = take(p, "not");
+    bool negated = accept_token(p, "not");
 
     if (negated) {
         if (parse_not(p, &inner))
@@ -335,17 +337,17 @@ static int parse_nested(struct parser *p, const struct filter **ret)
         *ret = new_filter(p, JOIN_NOT, inner, NULL);
         return 0;
     }
-    if (!take(p, "("))
+    if (!accept_token(p, "("))
         return parse_test(p, ret);
     if (parse_or(p, ret))
         return 1;
-    return take(p, ")") ? 0 : refuse(p, "a parenthesis is not closed");
+    return accept_token(p, ")") ? 0 : fail_parse(p, "a parenthesis is not closed");
 }
 
 static int parse_not(struct parser *p, const struct filter **ret)
 {
     if (++p->depth > FILTER_DEPTH_MAX)
-        return refuse(p, "a filter is limited to 16 levels of nesting");
+        return fail_parse(p, "a filter is limited to 16 levels of nesting");
     int bad = parse_nested(p, ret);
 
     p->depth--;
@@ -358,7 +360,7 @@ static int parse_and(struct parser *p, const struct filter **ret)
 
     if (parse_not(p, ret))
         return 1;
-    while (take(p, "and")) {
+    while (accept_token(p, "and")) {
         if (parse_not(p, &more))
             return 1;
         *ret = new_filter(p, JOIN_AND, *ret, more);
@@ -372,7 +374,7 @@ static int parse_or(struct parser *p, const struct filter **ret)
 
     if (parse_and(p, ret))
         return 1;
-    while (take(p, "or")) {
+    while (accept_token(p, "or")) {
         if (parse_and(p, &more))
             return 1;
         *ret = new_filter(p, JOIN_OR, *ret, more);
@@ -381,17 +383,17 @@ static int parse_or(struct parser *p, const struct filter **ret)
 }
 
 int filter_parse(const struct filter **ret, struct bytes text,
-                 const struct filter_selector *selectors, struct arena *mem, bool *spoiled,
+                 const struct filter_selector *selectors, struct arena *mem, bool *too_costly,
                  const char **why)
 {
-    struct parser p = {.text = text, .selectors = selectors, .mem = mem, .spoiled = spoiled};
+    struct parser p = {.text = text, .selectors = selectors, .mem = mem, .too_costly = too_costly};
 
     *ret = NULL;
-    next(&p);
+    next_token(&p);
     int bad = parse_or(&p, ret);
 
     if (!bad && p.token.kind != TOKEN_END)
-        bad = refuse(&p, "expected `and`, `or`, or the end after a comparison");
+        bad = fail_parse(&p, "expected `and`, `or`, or the end after a comparison");
     *why = p.why;
     return bad;
 }
@@ -414,7 +416,7 @@ static bool is_equal(const struct filter *f, const json_t *value)
     return json_is_string(value) && bytes_equal(text_of(value), f->value);
 }
 
-static bool has_part(struct bytes text, struct bytes wanted)
+static bool has_substring(struct bytes text, struct bytes wanted)
 {
     return wanted.len == 0 ||
            (text.len && memmem(text.data, text.len, wanted.data, wanted.len) != NULL);
@@ -423,7 +425,7 @@ static bool has_part(struct bytes text, struct bytes wanted)
 static bool is_in(const struct filter *f, const json_t *value)
 {
     if (json_is_string(value))
-        return has_part(text_of(value), f->value);
+        return has_substring(text_of(value), f->value);
     if (json_is_object(value))
         return json_object_getn(value, (const char *)f->value.data, f->value.len) != NULL;
     for (size_t i = 0; i < json_array_size(value); i++) {
@@ -440,39 +442,40 @@ static bool is_empty(const json_t *value)
 }
 
 /* After one match has exceeded the step limit, skip the rest: they would exceed it too. */
-static bool is_matched(const struct filter *f, const json_t *value)
+static bool matches_pattern(const struct filter *f, const json_t *value)
 {
-    int found = *f->spoiled || !json_is_string(value)
+    int found = *f->too_costly || !json_is_string(value)
                     ? 0
                     : regex_find(f->pattern, text_of(value), FILTER_MATCH_STEPS);
 
-    *f->spoiled = *f->spoiled || found < 0;
+    *f->too_costly = *f->too_costly || found < 0;
     return found > 0;
 }
 
-static bool holds(const struct filter *f, const json_t *value)
+static bool evaluate_test(const struct filter *f, const json_t *value)
 {
-    bool so = f->test == TEST_EQUAL     ? is_equal(f, value)
-              : f->test == TEST_IN      ? is_in(f, value)
-              : f->test == TEST_MATCHES ? is_matched(f, value)
-                                        : is_empty(value);
+    bool result = f->test == TEST_EQUAL     ? is_equal(f, value)
+                  : f->test == TEST_IN      ? is_in(f, value)
+                  : f->test == TEST_MATCHES ? matches_pattern(f, value)
+                                            : is_empty(value);
 
-    return so != f->negated;
+    return result != f->negated;
 }
 
 /* A missing field equals no value, contains nothing, and is empty. */
-static bool follow(const struct filter *f, const json_t *value, unsigned name)
+static bool evaluate_selector(const struct filter *f, const json_t *value, unsigned depth)
 {
-    if (name == f->names_n)
-        return holds(f, value);
+    if (depth == f->names_n)
+        return evaluate_test(f, value);
     if (!json_is_array(value)) {
-        struct bytes next_name = f->names[name];
+        struct bytes next_name = f->names[depth];
         const json_t *inner = json_object_getn(value, (const char *)next_name.data, next_name.len);
 
-        return inner ? follow(f, inner, name + 1) : (f->test == TEST_EMPTY) != f->negated;
+        return inner ? evaluate_selector(f, inner, depth + 1)
+                     : (f->test == TEST_EMPTY) != f->negated;
     }
     for (size_t i = 0; i < json_array_size(value); i++) {
-        if (follow(f, json_array_get(value, i), name))
+        if (evaluate_selector(f, json_array_get(value, i), depth))
             return true;
     }
     return false;
@@ -488,6 +491,6 @@ bool filter_matches(const struct filter *f, const json_t *object)
     case JOIN_NOT:
         return !filter_matches(f->a, object);
     default:
-        return follow(f, object, 0);
+        return evaluate_selector(f, object, 0);
     }
 }

@@ -45,7 +45,7 @@ struct filter;
 /* Returns 0, or 1 with an error message in *why. The filter is allocated in `mem`. `text` and `too_costly` must
  * outlive it. */
 int filter_parse(const struct filter **ret, struct bytes text,
-                 const struct filter_selector *selectors, struct arena *mem, bool *spoiled,
+                 const struct filter_selector *selectors, struct arena *mem, bool *too_costly,
                  const char **why);
 
 bool filter_matches(const struct filter *f, const json_t *object);

@@ -9,8 +9,8 @@
 /* ---- sessions ---- */
 
 /* Accepts serfHealth or an empty list. A Kith session cannot depend on any other check. */
-static int take_checks(struct consul_reader *r, json_t *session, const char *name,
-                       struct session_row *ret)
+static int parse_checks(struct consul_reader *r, json_t *session, const char *name,
+                        struct session_row *ret)
 {
     json_t *list = consul_value(session, name);
     size_t n = json_array_size(list);
@@ -30,11 +30,11 @@ static int take_checks(struct consul_reader *r, json_t *session, const char *nam
     return 0;
 }
 
-static int take_behavior(struct consul_reader *r, json_t *session, struct session_row *ret)
+static int parse_behavior(struct consul_reader *r, json_t *session, struct session_row *ret)
 {
     struct bytes behavior = bytes_str("release");
 
-    if (consul_take_member(r, session, "Behavior", 16, &behavior))
+    if (consul_read_member(r, session, "Behavior", 16, &behavior))
         return 1;
     ret->deletes = bytes_equal_str(behavior, "delete");
     if (!ret->deletes && behavior.len && !bytes_equal_str(behavior, "release"))
@@ -42,25 +42,25 @@ static int take_behavior(struct consul_reader *r, json_t *session, struct sessio
     return 0;
 }
 
-static int take_session(struct consul_reader *r, json_t *session, struct bytes node,
-                        struct session_row *ret)
+static int parse_session(struct consul_reader *r, json_t *session, struct bytes node,
+                         struct session_row *ret)
 {
-    struct bytes there = node;
+    struct bytes requested_node = node;
     json_t *services = consul_value(session, "ServiceChecks");
 
     if (!json_is_object(session))
         return consul_refuse(r, "the body is not a JSON object");
     ret->delay_ms = CONSUL_LOCK_DELAY_MS;
-    if (consul_take_member(r, session, "Name", SESSION_ROW_NAME_MAX, &ret->name) ||
-        consul_take_member(r, session, "Node", 256, &there) ||
-        consul_take_duration(r, session, "TTL", &ret->ttl_ms) ||
-        consul_take_duration(r, session, "LockDelay", &ret->delay_ms) ||
-        take_behavior(r, session, ret) || take_checks(r, session, "Checks", ret) ||
-        take_checks(r, session, "NodeChecks", ret))
+    if (consul_read_member(r, session, "Name", SESSION_ROW_NAME_MAX, &ret->name) ||
+        consul_read_member(r, session, "Node", 256, &requested_node) ||
+        consul_read_duration(r, session, "TTL", &ret->ttl_ms) ||
+        consul_read_duration(r, session, "LockDelay", &ret->delay_ms) ||
+        parse_behavior(r, session, ret) || parse_checks(r, session, "Checks", ret) ||
+        parse_checks(r, session, "NodeChecks", ret))
         return 1;
     if (json_array_size(services))
         return consul_refuse(r, "a session cannot depend on service checks");
-    if (there.len && !bytes_equal(there, node))
+    if (requested_node.len && !bytes_equal(requested_node, node))
         return consul_refuse(
             r, "a session belongs to the host that creates it: send the request to that host");
     return 0;
@@ -78,7 +78,7 @@ int consul_read_session(struct session_row *ret, struct bytes body, struct bytes
 
     if (!json)
         return 1;
-    int bad = take_session(&r, json, node, ret);
+    int bad = parse_session(&r, json, node, ret);
 
     json_decref(json);
     *why = r.why;
@@ -106,11 +106,11 @@ static const struct {
     {"delete-cas", KEY_OP_KIND_DELETE_CAS},
 };
 
-static int take_verb(struct consul_reader *r, json_t *kv, struct key_op *ret)
+static int parse_verb(struct consul_reader *r, json_t *kv, struct key_op *ret)
 {
     struct bytes verb = {0};
 
-    if (consul_take_member(r, kv, "Verb", 32, &verb))
+    if (consul_read_member(r, kv, "Verb", 32, &verb))
         return 1;
     for (size_t i = 0; i < sizeof(verbs) / sizeof(verbs[0]); i++) {
         if (!bytes_equal_str(verb, verbs[i].verb))
@@ -123,7 +123,7 @@ static int take_verb(struct consul_reader *r, json_t *kv, struct key_op *ret)
                             "delete-cas");
 }
 
-static int take_value(struct consul_reader *r, json_t *kv, struct key_op *ret)
+static int parse_value(struct consul_reader *r, json_t *kv, struct key_op *ret)
 {
     json_t *value = consul_value(kv, "Value");
 
@@ -138,24 +138,24 @@ static int take_value(struct consul_reader *r, json_t *kv, struct key_op *ret)
                                              : 0;
 }
 
-static int take_op(struct consul_reader *r, json_t *op, struct key_op *ret)
+static int parse_op(struct consul_reader *r, json_t *op, struct key_op *ret)
 {
     json_t *kv = consul_value(op, "KV");
     struct bytes session = {0};
 
     if (!json_is_object(kv))
         return consul_refuse(r, "transactions support only KV operations");
-    if (take_verb(r, kv, ret) || consul_take_member(r, kv, "Key", KEY_OP_KEY_MAX, &ret->key) ||
-        take_value(r, kv, ret) || consul_take_unsigned(r, kv, "Flags", &ret->flags) ||
-        consul_take_unsigned(r, kv, "Index", &ret->index) ||
-        consul_take_member(r, kv, "Session", 64, &session))
+    if (parse_verb(r, kv, ret) || consul_read_member(r, kv, "Key", KEY_OP_KEY_MAX, &ret->key) ||
+        parse_value(r, kv, ret) || consul_read_unsigned(r, kv, "Flags", &ret->flags) ||
+        consul_read_unsigned(r, kv, "Index", &ret->index) ||
+        consul_read_member(r, kv, "Session", 64, &session))
         return 1;
     if (session.len && consul_read_uuid(session, &ret->session))
         return consul_refuse(r, "Session must be a session ID");
     return 0;
 }
 
-static int take_ops(struct consul_reader *r, json_t *list, struct change_keys *ret)
+static int parse_ops(struct consul_reader *r, json_t *list, struct change_keys *ret)
 {
     size_t n = json_array_size(list);
 
@@ -164,7 +164,7 @@ static int take_ops(struct consul_reader *r, json_t *list, struct change_keys *r
     struct key_op *ops = arena_array(r->mem, n, sizeof(*ops));
 
     for (size_t i = 0; i < n; i++) {
-        if (take_op(r, json_array_get(list, i), &ops[i]))
+        if (parse_op(r, json_array_get(list, i), &ops[i]))
             return 1;
     }
     ret->ops = ops;
@@ -181,7 +181,7 @@ int consul_read_txn(struct change_keys *ret, struct bytes body, struct arena *me
     *ret = (struct change_keys){0};
     if (!json)
         return 1;
-    int bad = take_ops(&r, json, ret);
+    int bad = parse_ops(&r, json, ret);
 
     json_decref(json);
     *why = r.why;

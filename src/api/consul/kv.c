@@ -3,7 +3,7 @@
 #include "api/consul/consul.h"
 #include "api/consul/consul_keys.h"
 #include "api/consul/consul_peers.h"
-#include "api/consul/shape.h"
+#include "api/consul/consul_render.h"
 #include "api/http/http_auth.h"
 #include "core/wire/gen/bridge.h"
 #include "lib/base/json_writer.h"
@@ -13,31 +13,31 @@
 
 /* ---- reads from the key cache ---- */
 
-void consul_key(struct buf *out, const struct key_info *k, bool value)
+void consul_write_key(struct buf *out, const struct key_info *k, bool with_value)
 {
     json_open(out, '{');
     json_unsigned_of(out, "LockIndex", k->locks);
     json_text_of(out, "Key", k->key);
     json_unsigned_of(out, "Flags", k->flags);
-    json_base64_of(out, "Value", value ? k->value : (struct bytes){0});
+    json_base64_of(out, "Value", with_value ? k->value : (struct bytes){0});
     if (!ulid_is_zero(&k->session))
-        consul_node_id(out, "Session", &k->session);
+        consul_write_uuid(out, "Session", &k->session);
     json_unsigned_of(out, "CreateIndex", k->created);
     json_unsigned_of(out, "ModifyIndex", k->index);
     json_close(out, '}');
 }
 
 /* The 404 carries an index, so that the client can block until the key exists. */
-static void not_there(struct exchange *x, const struct resource *about)
+static void respond_no_key(struct exchange *x, const struct resource *resource)
 {
-    answer_error(x, 404, "not_found", "there is no such key");
-    x->answer.about = about;
+    response_error(x, 404, "not_found", "there is no such key");
+    x->response.resource = resource;
 }
 
-static void raw(struct exchange *x, const struct key_info *k)
+static void respond_raw(struct exchange *x, const struct key_info *k)
 {
-    answer_text(x, "application/octet-stream", "");
-    buf_append(&x->answer.body, k->value.data, k->value.len);
+    response_text(x, "application/octet-stream", "");
+    buf_append(&x->response.body, k->value.data, k->value.len);
 }
 
 static void get_one(struct exchange *x)
@@ -45,29 +45,29 @@ static void get_one(struct exchange *x)
     struct key_cache *s = &x->hub->key_cache;
     struct bytes name = x->match.args[0];
 
-    if (!http_auth_need(x, ACCESS_RIGHT_READ, authority_one(OBJECT_KIND_KEY, name)) ||
+    if (!http_auth_require(x, ACCESS_RIGHT_READ, authority_one(OBJECT_KIND_KEY, name)) ||
         exchange_blocks(x, key_cache_key_resource(s, name)))
         return;
     const struct key_info *k = key_cache_find(s, name);
 
     if (!k) {
-        not_there(x, key_cache_key_resource(s, name));
+        respond_no_key(x, key_cache_key_resource(s, name));
     } else if (target_flag(&x->target, "raw")) {
-        raw(x, k);
+        respond_raw(x, k);
     } else {
-        struct buf *out = answer_json(x);
+        struct buf *out = response_json(x);
 
         json_open(out, '[');
-        consul_key(out, k, /* value= */ true);
+        consul_write_key(out, k, /* with_value= */ true);
         json_close(out, ']');
     }
 }
 
 /* Returns the first key, starting at `k`, for which the client has the permission. */
-static const struct key_info *shown_from(struct exchange *x, const struct key_info *k,
-                                         enum access_right right)
+static const struct key_info *skip_hidden_keys(struct exchange *x, const struct key_info *k,
+                                               enum access_right permission)
 {
-    while (k && !http_auth_show(x, right, OBJECT_KIND_KEY, k->key))
+    while (k && !http_auth_is_visible(x, permission, OBJECT_KIND_KEY, k->key))
         k = key_cache_next(&x->hub->key_cache, k, x->match.args[0]);
     return k;
 }
@@ -76,21 +76,22 @@ static void get_tree(struct exchange *x)
 {
     struct key_cache *s = &x->hub->key_cache;
     struct bytes prefix = x->match.args[0];
-    struct resource *about = key_cache_view_resource(s, KEY_CACHE_TREE, prefix, (struct bytes){0});
+    struct resource *resource =
+        key_cache_view_resource(s, KEY_CACHE_TREE, prefix, (struct bytes){0});
 
-    if (exchange_blocks(x, about))
+    if (exchange_blocks(x, resource))
         return;
-    const struct key_info *k = shown_from(x, key_cache_first(s, prefix), ACCESS_RIGHT_READ);
+    const struct key_info *k = skip_hidden_keys(x, key_cache_first(s, prefix), ACCESS_RIGHT_READ);
 
     if (!k) {
-        not_there(x, about);
+        respond_no_key(x, resource);
         return;
     }
-    struct buf *out = answer_json(x);
+    struct buf *out = response_json(x);
 
     json_open(out, '[');
-    for (; k; k = shown_from(x, key_cache_next(s, k, prefix), ACCESS_RIGHT_READ))
-        consul_key(out, k, /* value= */ true);
+    for (; k; k = skip_hidden_keys(x, key_cache_next(s, k, prefix), ACCESS_RIGHT_READ))
+        consul_write_key(out, k, /* with_value= */ true);
     json_close(out, ']');
 }
 
@@ -98,21 +99,21 @@ static void get_names(struct exchange *x)
 {
     struct key_cache *s = &x->hub->key_cache;
     struct bytes prefix = x->match.args[0], separator = target_get(&x->target, "separator");
-    struct resource *about = key_cache_view_resource(s, KEY_CACHE_NAMES, prefix, separator);
+    struct resource *resource = key_cache_view_resource(s, KEY_CACHE_NAMES, prefix, separator);
 
-    if (exchange_blocks(x, about))
+    if (exchange_blocks(x, resource))
         return;
-    const struct key_info *k = shown_from(x, key_cache_first(s, prefix), ACCESS_RIGHT_SEE);
+    const struct key_info *k = skip_hidden_keys(x, key_cache_first(s, prefix), ACCESS_RIGHT_SEE);
     struct bytes last = {0};
 
     if (!k) {
-        not_there(x, about);
+        respond_no_key(x, resource);
         return;
     }
-    struct buf *out = answer_json(x);
+    struct buf *out = response_json(x);
 
     json_open(out, '[');
-    for (; k; k = shown_from(x, key_cache_next(s, k, prefix), ACCESS_RIGHT_SEE)) {
+    for (; k; k = skip_hidden_keys(x, key_cache_next(s, k, prefix), ACCESS_RIGHT_SEE)) {
         struct bytes name = key_cache_fold(k->key, prefix, separator);
 
         if (!bytes_equal(name, last))
@@ -131,11 +132,11 @@ static int compare_keys(const void *a, const void *b)
     return bytes_compare(x->key, y->key);
 }
 
-static void write_read(struct exchange *x, const struct key_info *keys, uint32_t n)
+static void respond_with_keys(struct exchange *x, const struct key_info *keys, uint32_t n)
 {
     struct bytes prefix = x->match.args[0], separator = target_get(&x->target, "separator");
     bool names = target_has(&x->target, "keys");
-    struct buf *out = answer_json(x);
+    struct buf *out = response_json(x);
     struct bytes last = {0};
 
     json_open(out, '[');
@@ -143,7 +144,7 @@ static void write_read(struct exchange *x, const struct key_info *keys, uint32_t
         struct bytes name = key_cache_fold(keys[i].key, prefix, separator);
 
         if (!names)
-            consul_key(out, &keys[i], /* value= */ true);
+            consul_write_key(out, &keys[i], /* with_value= */ true);
         else if (!bytes_equal(name, last))
             json_text(out, name);
         last = name;
@@ -151,30 +152,30 @@ static void write_read(struct exchange *x, const struct key_info *keys, uint32_t
     json_close(out, ']');
 }
 
-static void got(struct exchange *x, enum wire_kind kind, struct bytes payload)
+static void on_keys_read(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
-    struct keys_changed answer;
+    struct keys_changed reply;
     bool many = target_has(&x->target, "recurse") || target_has(&x->target, "keys");
 
-    if (consul_keys_answer(x, kind, payload, &answer))
+    if (consul_keys_decode_reply(x, kind, payload, &reply))
         return;
-    if (answer.errors_n) { /* more keys than fit in one reply */
-        answer_error(x, 500, "too_many", BYTES_FMT, BYTES_ARG(answer.errors[0].text));
+    if (reply.errors_n) { /* more keys than fit in one reply */
+        response_error(x, 500, "too_many", BYTES_FMT, BYTES_ARG(reply.errors[0].text));
         return;
     }
-    if (answer.results_n == 0) {
-        not_there(x, x->answer.about);
+    if (reply.results_n == 0) {
+        respond_no_key(x, x->response.resource);
         return;
     }
     if (!many && target_flag(&x->target, "raw")) {
-        raw(x, &answer.results[0]);
+        respond_raw(x, &reply.results[0]);
         return;
     }
-    struct key_info *keys = arena_array(&x->mem, answer.results_n, sizeof(*keys));
+    struct key_info *keys = arena_array(&x->mem, reply.results_n, sizeof(*keys));
 
-    memcpy(keys, answer.results, answer.results_n * sizeof(*keys));
-    qsort(keys, answer.results_n, sizeof(*keys), compare_keys);
-    write_read(x, keys, answer.results_n);
+    memcpy(keys, reply.results, reply.results_n * sizeof(*keys));
+    qsort(keys, reply.results_n, sizeof(*keys), compare_keys);
+    respond_with_keys(x, keys, reply.results_n);
 }
 
 /* Quorum read. The response has the key cache's index from before the read. Any later change gets another index, so
@@ -184,32 +185,32 @@ static void get_consistent(struct exchange *x)
     struct key_cache *s = &x->hub->key_cache;
     struct bytes name = x->match.args[0], separator = target_get(&x->target, "separator");
     struct key_op op = {.kind = KEY_OP_KIND_GET_TREE, .key = name};
-    struct resource *about;
+    struct resource *resource;
 
     if (target_has(&x->target, "keys")) {
-        about = key_cache_view_resource(s, KEY_CACHE_NAMES, name, separator);
+        resource = key_cache_view_resource(s, KEY_CACHE_NAMES, name, separator);
     } else if (target_has(&x->target, "recurse")) {
-        about = key_cache_view_resource(s, KEY_CACHE_TREE, name, (struct bytes){0});
+        resource = key_cache_view_resource(s, KEY_CACHE_TREE, name, (struct bytes){0});
     } else {
         op.kind = KEY_OP_KIND_GET_OR_EMPTY;
-        about = key_cache_key_resource(s, name);
+        resource = key_cache_key_resource(s, name);
     }
-    if (!exchange_blocks(x, about))
-        consul_keys_ask(x, &op, 1, got);
+    if (!exchange_blocks(x, resource))
+        consul_keys_send(x, &op, 1, on_keys_read);
 }
 
 /* Reads the current value from a remote cluster. Blocking queries are not supported. */
-static void get_abroad(struct exchange *x, struct bytes cluster, bool many)
+static void get_remote(struct exchange *x, struct bytes cluster, bool many)
 {
     struct read_abroad request = {.name = cluster, .key = x->match.args[0], .tree = many};
-    struct buf question = {0};
+    struct buf payload = {0};
 
     if (request.key.len > READ_ABROAD_KEY_MAX) {
-        not_there(x, /* about= */ NULL);
+        respond_no_key(x, /* resource= */ NULL);
         return;
     }
-    read_abroad_encode(&question, &request);
-    exchange_ask(x, WIRE_READ_ABROAD, question, got);
+    read_abroad_encode(&payload, &request);
+    exchange_call(x, WIRE_READ_ABROAD, payload, on_keys_read);
 }
 
 void consul_kv_get(struct exchange *x)
@@ -219,13 +220,13 @@ void consul_kv_get(struct exchange *x)
 
     if (cluster.len && cluster.len <= READ_ABROAD_NAME_MAX && (many || x->match.args[0].len) &&
         consul_knows_cluster(x, cluster)) {
-        get_abroad(x, cluster, many);
+        get_remote(x, cluster, many);
         return;
     }
     if (consul_check_keys(x))
         return;
     if (x->match.args[0].len == 0 && !many)
-        answer_error(x, 400, "bad_request", "Missing key name");
+        response_error(x, 400, "bad_request", "Missing key name");
     else if (target_flag(&x->target, "consistent"))
         get_consistent(x);
     else if (target_has(&x->target, "keys"))
@@ -238,18 +239,18 @@ void consul_kv_get(struct exchange *x)
 
 /* ---- changes ---- */
 
-static void changed(struct exchange *x, enum wire_kind kind, struct bytes payload)
+static void on_keys_changed(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
-    struct keys_changed answer;
+    struct keys_changed reply;
 
-    if (consul_keys_answer(x, kind, payload, &answer))
+    if (consul_keys_decode_reply(x, kind, payload, &reply))
         return;
-    if (answer.errors_n && answer.errors[0].no_session) {
-        answer_error(x, 500, "not_found", "invalid session: there is none with this ID");
+    if (reply.errors_n && reply.errors[0].no_session) {
+        response_error(x, 500, "not_found", "invalid session: there is none with this ID");
         return;
     }
-    buf_str(answer_json(x), answer.done ? "true" : "false");
-    exchange_catch_up(x, answer.told);
+    buf_str(response_json(x), reply.done ? "true" : "false");
+    exchange_catch_up(x, reply.told);
 }
 
 /* Returns 0, or 1 after setting an error response. */
@@ -257,7 +258,7 @@ static int read_session(struct exchange *x, const char *name, struct ulid *ret)
 {
     if (consul_read_uuid(target_get(&x->target, name), ret) == 0)
         return 0;
-    answer_error(x, 400, "bad_request", "%s: expected a session ID", name);
+    response_error(x, 400, "bad_request", "%s: expected a session ID", name);
     return 1;
 }
 
@@ -268,7 +269,7 @@ static int read_index(struct exchange *x, struct key_op *op, enum key_op_kind ki
     op->kind = kind;
     if (target_number(&x->target, "cas", &op->index) == 0)
         return 0;
-    answer_error(x, 400, "bad_request", "cas: expected the ModifyIndex of the key, or 0");
+    response_error(x, 400, "bad_request", "cas: expected the ModifyIndex of the key, or 0");
     return 1;
 }
 
@@ -278,11 +279,11 @@ static int read_put(struct exchange *x, struct key_op *op)
     int bad = read_index(x, op, KEY_OP_KIND_CAS);
 
     if (!bad && target_has(t, "flags") && target_number(t, "flags", &op->flags) != 0) {
-        answer_error(x, 400, "bad_request", "flags: expected a number");
+        response_error(x, 400, "bad_request", "flags: expected a number");
         bad = 1;
     }
     if (!bad && target_has(t, "cas") + target_has(t, "acquire") + target_has(t, "release") > 1) {
-        answer_error(x, 400, "bad_request", "only one of cas, acquire and release is allowed");
+        response_error(x, 400, "bad_request", "only one of cas, acquire and release is allowed");
         bad = 1;
     }
     if (!bad && target_has(t, "acquire")) {
@@ -297,14 +298,14 @@ static int read_put(struct exchange *x, struct key_op *op)
 }
 
 /* A remote cluster's keys cannot be changed from here. Returns true after setting an error response. */
-static bool is_abroad(struct exchange *x)
+static bool refuse_remote_write(struct exchange *x)
 {
     struct bytes cluster = consul_wanted_cluster(x);
 
     if (!cluster.len || !consul_knows_cluster(x, cluster))
         return false;
-    answer_error(x, 403, "not_allowed", "keys of " BYTES_FMT " can only be changed in that cluster",
-                 BYTES_ARG(cluster));
+    response_error(x, 403, "not_allowed",
+                   "keys of " BYTES_FMT " can only be changed in that cluster", BYTES_ARG(cluster));
     return true;
 }
 
@@ -313,29 +314,31 @@ void consul_kv_put(struct exchange *x)
     struct key_op op = {
         .kind = KEY_OP_KIND_SET, .key = x->match.args[0], .value = buf_bytes(&x->body)};
 
-    if (is_abroad(x) || consul_check_keys(x) || read_put(x, &op))
+    if (refuse_remote_write(x) || consul_check_keys(x) || read_put(x, &op))
         return;
     if (op.value.len > KEY_OP_VALUE_MAX)
-        answer_error(x, 413, "too_large", "a value is limited to %u KiB", KEY_OP_VALUE_MAX / 1024);
+        response_error(x, 413, "too_large", "a value is limited to %u KiB",
+                       KEY_OP_VALUE_MAX / 1024);
     else
-        consul_keys_ask(x, &op, 1, changed);
+        consul_keys_send(x, &op, 1, on_keys_changed);
 }
 
 void consul_kv_delete(struct exchange *x)
 {
     struct key_op op = {.kind = KEY_OP_KIND_DELETE, .key = x->match.args[0]};
 
-    if (is_abroad(x) || consul_check_keys(x) || read_index(x, &op, KEY_OP_KIND_DELETE_CAS))
+    if (refuse_remote_write(x) || consul_check_keys(x) ||
+        read_index(x, &op, KEY_OP_KIND_DELETE_CAS))
         return;
     if (!op.key.len && !target_has(&x->target, "recurse")) {
-        answer_error(x, 400, "bad_request", "Missing key name");
+        response_error(x, 400, "bad_request", "Missing key name");
         return;
     }
     if (target_has(&x->target, "recurse") && op.kind == KEY_OP_KIND_DELETE_CAS) {
-        answer_error(x, 400, "bad_request", "Conflicting flags: cas and recurse");
+        response_error(x, 400, "bad_request", "Conflicting flags: cas and recurse");
         return;
     }
     if (target_has(&x->target, "recurse"))
         op.kind = KEY_OP_KIND_DELETE_TREE;
-    consul_keys_ask(x, &op, 1, changed);
+    consul_keys_send(x, &op, 1, on_keys_changed);
 }

@@ -3,14 +3,14 @@
 
 #define JOIN_WAIT_US (5 * KITH_SEC)
 
-static void done(struct exchange *x, enum wire_kind kind, struct bytes payload)
+static void respond_empty(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     (void)kind;
     (void)payload;
-    answer_text(x, "text/plain; charset=utf-8", "");
+    response_text(x, "text/plain; charset=utf-8", "");
 }
 
-struct joining {
+struct join_wait {
     uint32_t alive; /* live members before the request */
     kith_time until_us;
 };
@@ -34,10 +34,10 @@ static uint32_t count_alive(const struct exchange *x, bool *ret_has_address)
     *ret_has_address = false;
     for (const struct dir_member *m = directory_first_member(&x->hub->directory); m;
          m = directory_next_member(m)) {
-        if (m->says.state != MEMBER_STATE_ALIVE)
+        if (m->info.state != MEMBER_STATE_ALIVE)
             continue;
         n++;
-        *ret_has_address = *ret_has_address || names_member(addr, &m->says);
+        *ret_has_address = *ret_has_address || names_member(addr, &m->info);
     }
     return n;
 }
@@ -45,10 +45,10 @@ static uint32_t count_alive(const struct exchange *x, bool *ret_has_address)
 /* The peer joins in the background, whereas Consul's clients expect the new member in the next response. */
 static void await_member(struct exchange *x)
 {
-    const struct joining *j = x->work;
+    const struct join_wait *j = x->work;
     bool has_address;
 
-    answer_text(x, "text/plain; charset=utf-8", "");
+    response_text(x, "text/plain; charset=utf-8", "");
     if (count_alive(x, &has_address) > j->alive || has_address || x->hub->now_us >= j->until_us)
         return;
     x->state = EXCHANGE_PARKED;
@@ -56,7 +56,7 @@ static void await_member(struct exchange *x)
     directory_watch(&x->hub->directory.nodes, &x->watcher);
 }
 
-static void join_begun(struct exchange *x, enum wire_kind kind, struct bytes payload)
+static void on_join_started(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     (void)kind;
     (void)payload;
@@ -66,7 +66,7 @@ static void join_begun(struct exchange *x, enum wire_kind kind, struct bytes pay
 void consul_agent_join(struct exchange *x)
 {
     struct join request = {.addr = x->match.args[0]};
-    struct buf question = {0};
+    struct buf payload = {0};
     bool has_address;
 
     if (x->work) {
@@ -74,34 +74,34 @@ void consul_agent_join(struct exchange *x)
         return;
     }
     if (request.addr.len > JOIN_ADDR_MAX) {
-        answer_error(x, 400, "bad_request", "an address is too long");
+        response_error(x, 400, "bad_request", "an address is too long");
         return;
     }
-    struct joining *j = x->work = arena_alloc(&x->mem, sizeof(*j));
+    struct join_wait *j = x->work = arena_alloc(&x->mem, sizeof(*j));
 
-    *j = (struct joining){count_alive(x, &has_address), x->hub->now_us + JOIN_WAIT_US};
-    join_encode(&question, &request);
-    exchange_ask(x, WIRE_JOIN, question, join_begun);
+    *j = (struct join_wait){count_alive(x, &has_address), x->hub->now_us + JOIN_WAIT_US};
+    join_encode(&payload, &request);
+    exchange_call(x, WIRE_JOIN, payload, on_join_started);
 }
 
 void consul_agent_leave(struct exchange *x)
 {
-    struct buf question = {0};
+    struct buf payload = {0};
 
-    leave_encode(&question, &(struct leave){0});
-    exchange_ask(x, WIRE_LEAVE, question, done);
+    leave_encode(&payload, &(struct leave){0});
+    exchange_call(x, WIRE_LEAVE, payload, respond_empty);
 }
 
 /* Forgets a dead member. Consul would only mark it as left; here it must rejoin as a new member. */
 void consul_agent_force_leave(struct exchange *x)
 {
     struct forget request = {.node = x->match.args[0]};
-    struct buf question = {0};
+    struct buf payload = {0};
 
     if (request.node.len > FORGET_NODE_MAX) {
-        answer_error(x, 404, "not_found", "there is no such member");
+        response_error(x, 404, "not_found", "there is no such member");
         return;
     }
-    forget_encode(&question, &request);
-    exchange_ask(x, WIRE_FORGET, question, done);
+    forget_encode(&payload, &request);
+    exchange_call(x, WIRE_FORGET, payload, respond_empty);
 }

@@ -14,7 +14,7 @@ kith_api_consul_sources = files(
     'consul_local.c',
     'consul_routes.c',
     'filter.c',
-    'foreign.c',
+    'external_nodes.c',
     'keys_body.c',
     'kv.c',
     'member.c',
@@ -25,11 +25,11 @@ kith_api_consul_sources = files(
     'query_body.c',
     'self.c',
     'session.c',
-    'shape.c',
+    'consul_render.c',
     'state.c',
     'traits.c',
     'txn.c',
-    'wanted.c',
+    'consul_params.c',
 )
 kith_api_consul_deps = [
     kith_base_dep, kith_api_http_dep, kith_os_dep, kith_api_query_dep, kith_store_dep, kith_view_dep, kith_wire_dep, jansson,

@@ -6,7 +6,7 @@
 #include <jansson.h>
 #include <string.h>
 
-static struct bytes member(const json_t *event, const char *name)
+static struct bytes event_field(const json_t *event, const char *name)
 {
     json_t *value = json_object_get(event, name);
 
@@ -15,10 +15,11 @@ static struct bytes member(const json_t *event, const char *name)
 
 static void write_line(struct buf *out, const json_t *event)
 {
-    buf_printf(out, BYTES_FMT " [INFO]  " BYTES_FMT ": " BYTES_FMT, BYTES_ARG(member(event, "at")),
-               BYTES_ARG(member(event, "what")), BYTES_ARG(member(event, "subject")));
-    if (member(event, "text").len)
-        buf_printf(out, " " BYTES_FMT, BYTES_ARG(member(event, "text")));
+    buf_printf(out, BYTES_FMT " [INFO]  " BYTES_FMT ": " BYTES_FMT,
+               BYTES_ARG(event_field(event, "at")), BYTES_ARG(event_field(event, "what")),
+               BYTES_ARG(event_field(event, "subject")));
+    if (event_field(event, "text").len)
+        buf_printf(out, " " BYTES_FMT, BYTES_ARG(event_field(event, "text")));
 }
 
 /* Uses the format of Consul's JSON logs. */
@@ -26,20 +27,20 @@ static void write_object(struct buf *out, const json_t *event)
 {
     struct buf text = {0}, object = {0};
 
-    buf_printf(&text, BYTES_FMT " " BYTES_FMT, BYTES_ARG(member(event, "subject")),
-               BYTES_ARG(member(event, "text")));
+    buf_printf(&text, BYTES_FMT " " BYTES_FMT, BYTES_ARG(event_field(event, "subject")),
+               BYTES_ARG(event_field(event, "text")));
     json_open(&object, '{');
     json_string_of(&object, "@level", "info");
     json_text_of(&object, "@message", buf_bytes(&text));
-    json_text_of(&object, "@module", member(event, "what"));
-    json_text_of(&object, "@timestamp", member(event, "at"));
+    json_text_of(&object, "@module", event_field(event, "what"));
+    json_text_of(&object, "@timestamp", event_field(event, "at"));
     json_close(&object, '}');
     buf_append(out, object.data, object.len);
     buf_deinit(&object);
     buf_deinit(&text);
 }
 
-static void tell(struct exchange *x, const struct http_stream_message *m, struct buf *out)
+static void format_event(struct exchange *x, const struct http_stream_message *m, struct buf *out)
 {
     if (strcmp(m->name, "happened") != 0)
         return;
@@ -61,11 +62,11 @@ void consul_agent_monitor(struct exchange *x)
     for (size_t i = 0; i < sizeof(levels) / sizeof(levels[0]); i++) {
         if (!bytes_equal_str(level, levels[i]))
             continue;
-        x->stream = http_stream_of_happenings(x->hub);
-        x->tells = tell;
+        x->stream = http_stream_of_events(x->hub);
+        x->format = format_event;
         x->state = EXCHANGE_STREAMING;
         return;
     }
-    answer_error(x, 400, "bad_request",
-                 "loglevel: expected info, debug or trace; all events have the level info");
+    response_error(x, 400, "bad_request",
+                   "loglevel: expected info, debug or trace; all events have the level info");
 }

@@ -12,7 +12,7 @@ static bool is_given(const json_t *value)
 
 /* ---- kind and target ---- */
 
-static int take_target(struct consul_reader *r, json_t *check, struct check_plan *plan)
+static int parse_target(struct consul_reader *r, json_t *check, struct check_plan *plan)
 {
     static const struct {
         const char *name;
@@ -31,13 +31,13 @@ static int take_target(struct consul_reader *r, json_t *check, struct check_plan
             return consul_refuse(
                 r, "a check must be one of HTTP, TCP, GRPC, Args, AliasService or TTL");
         plan->kind = kinds[i].kind;
-        if (consul_take_text(r, value, CHECK_PLAN_TARGET_MAX, &plan->target))
+        if (consul_read_text(r, value, CHECK_PLAN_TARGET_MAX, &plan->target))
             return 1;
     }
     return 0;
 }
 
-static int take_alias(struct consul_reader *r, json_t *check, struct check_plan *plan)
+static int parse_alias(struct consul_reader *r, json_t *check, struct check_plan *plan)
 {
     json_t *node = consul_value(check, "AliasNode");
 
@@ -46,10 +46,10 @@ static int take_alias(struct consul_reader *r, json_t *check, struct check_plan 
     if (plan->kind && plan->kind != RUN_KIND_ALIAS)
         return consul_refuse(r, "AliasNode requires AliasService");
     plan->kind = RUN_KIND_ALIAS;
-    return consul_take_text(r, node, CHECK_PLAN_NODE_MAX, &plan->node);
+    return consul_read_text(r, node, CHECK_PLAN_NODE_MAX, &plan->node);
 }
 
-static int take_argv(struct consul_reader *r, json_t *list, struct check_plan *plan)
+static int parse_argv(struct consul_reader *r, json_t *list, struct check_plan *plan)
 {
     size_t n = json_array_size(list);
     struct bytes *argv = arena_array(r->mem, n, sizeof(*argv));
@@ -57,7 +57,7 @@ static int take_argv(struct consul_reader *r, json_t *list, struct check_plan *p
     if (!json_is_array(list) || n > CHECK_PLAN_ARGV_MAX_ITEMS)
         return consul_refuse(r, "Args must be a list of up to 64 strings");
     for (size_t i = 0; i < n; i++) {
-        if (consul_take_text(r, json_array_get(list, i), CHECK_PLAN_ARGV_MAX, &argv[i]))
+        if (consul_read_text(r, json_array_get(list, i), CHECK_PLAN_ARGV_MAX, &argv[i]))
             return 1;
     }
     plan->argv = argv;
@@ -66,7 +66,7 @@ static int take_argv(struct consul_reader *r, json_t *list, struct check_plan *p
 }
 
 /* "Script" is a shell command line. */
-static int take_script(struct consul_reader *r, json_t *check, struct check_plan *plan)
+static int parse_script(struct consul_reader *r, json_t *check, struct check_plan *plan)
 {
     json_t *args = consul_value(check, "Args"), *script = consul_value(check, "Script");
     struct bytes *line;
@@ -80,13 +80,13 @@ static int take_script(struct consul_reader *r, json_t *check, struct check_plan
                              "a check must be one of HTTP, TCP, GRPC, Args, AliasService or TTL");
     plan->kind = RUN_KIND_SCRIPT;
     if (is_given(args))
-        return take_argv(r, args, plan);
+        return parse_argv(r, args, plan);
     line = arena_array(r->mem, 3, sizeof(*line));
     line[0] = bytes_str("/bin/sh");
     line[1] = bytes_str("-c");
     plan->argv = line;
     plan->argv_n = 3;
-    return consul_take_text(r, script, CHECK_PLAN_ARGV_MAX, &line[2]);
+    return consul_read_text(r, script, CHECK_PLAN_ARGV_MAX, &line[2]);
 }
 
 /* ---- options ---- */
@@ -97,7 +97,7 @@ static bool has_line_end(struct bytes text)
 }
 
 /* Adds one header per value: {"Accept": ["a", "b"]}. */
-static int take_headers(struct consul_reader *r, json_t *object, struct check_plan *plan)
+static int parse_headers(struct consul_reader *r, json_t *object, struct check_plan *plan)
 {
     struct pair *headers = arena_array(r->mem, CHECK_PLAN_HEADERS_MAX_ITEMS, sizeof(*headers));
     const char *name;
@@ -117,7 +117,7 @@ static int take_headers(struct consul_reader *r, json_t *object, struct check_pl
                 return consul_refuse(r, "a check can have at most 16 headers");
             h->key = arena_bytes(r->mem, bytes_str(name));
             if (h->key.len == 0 || h->key.len > PAIR_KEY_MAX || strpbrk(name, "\r\n: ") ||
-                consul_take_text(r, json_is_array(values) ? json_array_get(values, i) : values,
+                consul_read_text(r, json_is_array(values) ? json_array_get(values, i) : values,
                                  PAIR_VALUE_MAX, &h->value) ||
                 has_line_end(h->value))
                 return consul_refuse(
@@ -128,7 +128,7 @@ static int take_headers(struct consul_reader *r, json_t *object, struct check_pl
     return 0;
 }
 
-static int take_bool(struct consul_reader *r, json_t *check, const char *name, bool *ret)
+static int parse_bool(struct consul_reader *r, json_t *check, const char *name, bool *ret)
 {
     json_t *value = consul_value(check, name);
 
@@ -138,24 +138,24 @@ static int take_bool(struct consul_reader *r, json_t *check, const char *name, b
     return 0;
 }
 
-static int take_count(struct consul_reader *r, json_t *check, const char *name, uint32_t *ret)
+static int parse_count(struct consul_reader *r, json_t *check, const char *name, uint32_t *ret)
 {
     uint64_t n = 0;
 
-    if (consul_take_unsigned(r, check, name, &n))
+    if (consul_read_unsigned(r, check, name, &n))
         return 1;
     *ret = (uint32_t)(n < UINT32_MAX ? n : UINT32_MAX);
     return 0;
 }
 
-static int take_request(struct consul_reader *r, json_t *check, struct check_plan *plan)
+static int parse_http_options(struct consul_reader *r, json_t *check, struct check_plan *plan)
 {
     json_t *header = consul_value(check, "Header");
 
-    if (header && take_headers(r, header, plan))
+    if (header && parse_headers(r, header, plan))
         return 1;
-    if (consul_take_member(r, check, "Method", CHECK_PLAN_METHOD_MAX, &plan->method) ||
-        consul_take_member(r, check, "Body", CHECK_PLAN_BODY_MAX, &plan->body))
+    if (consul_read_member(r, check, "Method", CHECK_PLAN_METHOD_MAX, &plan->method) ||
+        consul_read_member(r, check, "Body", CHECK_PLAN_BODY_MAX, &plan->body))
         return 1;
     for (size_t i = 0; i < plan->method.len; i++) {
         if (plan->method.data[i] < 'A' || plan->method.data[i] > 'Z')
@@ -165,9 +165,9 @@ static int take_request(struct consul_reader *r, json_t *check, struct check_pla
 }
 
 /* The name is later inserted into a URL, so its characters are restricted. */
-static int take_server_name(struct consul_reader *r, json_t *check, struct check_plan *plan)
+static int parse_server_name(struct consul_reader *r, json_t *check, struct check_plan *plan)
 {
-    if (consul_take_member(r, check, "TLSServerName", CHECK_PLAN_SERVER_NAME_MAX,
+    if (consul_read_member(r, check, "TLSServerName", CHECK_PLAN_SERVER_NAME_MAX,
                            &plan->server_name))
         return 1;
     for (size_t i = 0; i < plan->server_name.len; i++) {
@@ -179,7 +179,7 @@ static int take_server_name(struct consul_reader *r, json_t *check, struct check
     return 0;
 }
 
-static int refuse_others(struct consul_reader *r, json_t *check)
+static int refuse_unsupported(struct consul_reader *r, json_t *check)
 {
     static const char *const others[] = {"UDP", "DockerContainerID", "H2PING", "OSService"};
 
@@ -191,22 +191,23 @@ static int refuse_others(struct consul_reader *r, json_t *check)
     return 0;
 }
 
-int consul_take_plan(struct consul_reader *r, json_t *check, const struct check_plan **ret)
+int consul_read_plan(struct consul_reader *r, json_t *check, const struct check_plan **ret)
 {
     struct check_plan *plan = arena_alloc(r->mem, sizeof(*plan));
 
     *ret = NULL;
-    if (refuse_others(r, check) || take_target(r, check, plan) || take_alias(r, check, plan) ||
-        take_script(r, check, plan))
+    if (refuse_unsupported(r, check) || parse_target(r, check, plan) ||
+        parse_alias(r, check, plan) || parse_script(r, check, plan))
         return 1;
     if (!plan->kind)
         return 0;
-    if (consul_take_duration(r, check, "Interval", &plan->every_ms) ||
-        consul_take_duration(r, check, "Timeout", &plan->timeout_ms) ||
-        take_bool(r, check, "TLSSkipVerify", &plan->unverified) ||
-        take_bool(r, check, "GRPCUseTLS", &plan->tls) || take_server_name(r, check, plan) ||
-        take_count(r, check, "SuccessBeforePassing", &plan->pass) ||
-        take_count(r, check, "FailuresBeforeCritical", &plan->fail) || take_request(r, check, plan))
+    if (consul_read_duration(r, check, "Interval", &plan->every_ms) ||
+        consul_read_duration(r, check, "Timeout", &plan->timeout_ms) ||
+        parse_bool(r, check, "TLSSkipVerify", &plan->unverified) ||
+        parse_bool(r, check, "GRPCUseTLS", &plan->tls) || parse_server_name(r, check, plan) ||
+        parse_count(r, check, "SuccessBeforePassing", &plan->pass) ||
+        parse_count(r, check, "FailuresBeforeCritical", &plan->fail) ||
+        parse_http_options(r, check, plan))
         return 1;
     if (!plan->every_ms && plan->kind != RUN_KIND_ALIAS)
         return consul_refuse(r, "a check that is run needs an Interval, such as 10s");

@@ -9,6 +9,6 @@
 
 /* Allocates the plan in the reader's arena. *ret is NULL if there is nothing to run, as for a TTL check. Returns 0,
  * or 1 with r->why set. */
-int consul_take_plan(struct consul_reader *r, json_t *check, const struct check_plan **ret);
+int consul_read_plan(struct consul_reader *r, json_t *check, const struct check_plan **ret);
 
 #endif

@@ -16,35 +16,35 @@ struct reader {
 
 /* ---- HCL to the equivalent JSON ---- */
 
-static json_t *refuse(struct reader *r, const char *what)
+static json_t *fail_syntax(struct reader *r, const char *message)
 {
     if (!r->why)
-        r->why = arena_printf(r->mem, "line %u: %s", r->line, what);
+        r->why = arena_printf(r->mem, "line %u: %s", r->line, message);
     return NULL;
 }
 
-static bool begins(const struct reader *r, const char *text)
+static bool is_at_text(const struct reader *r, const char *text)
 {
     return bytes_starts(bytes_of(r->at, (size_t)(r->end - r->at)), bytes_str(text));
 }
 
 static void skip_to(struct reader *r, const char *end)
 {
-    for (; r->at < r->end && !begins(r, end); r->at++)
+    for (; r->at < r->end && !is_at_text(r, end); r->at++)
         r->line += *r->at == '\n';
 }
 
 /* Skips whitespace and comments. Returns the next character, or 0 at the end. */
-static char peek(struct reader *r)
+static char peek_char(struct reader *r)
 {
     while (r->at < r->end) {
-        if (begins(r, "#") || begins(r, "//")) {
+        if (is_at_text(r, "#") || is_at_text(r, "//")) {
             skip_to(r, "\n");
-        } else if (begins(r, "/*")) {
+        } else if (is_at_text(r, "/*")) {
             r->at += 2;
             skip_to(r, "*/");
             if (r->at == r->end)
-                refuse(r, "unterminated comment");
+                fail_syntax(r, "unterminated comment");
             else
                 r->at += 2;
         } else if (isspace((unsigned char)*r->at)) {
@@ -56,18 +56,18 @@ static char peek(struct reader *r)
     return 0;
 }
 
-static bool take(struct reader *r, char c)
+static bool accept_char(struct reader *r, char c)
 {
-    bool there = peek(r) == c;
+    bool found = peek_char(r) == c;
 
-    r->at += there;
-    return there;
+    r->at += found;
+    return found;
 }
 
 /* Reads an identifier, or a quoted string with JSON escapes. */
 static json_t *read_word(struct reader *r)
 {
-    bool quoted = take(r, '"');
+    bool quoted = accept_char(r, '"');
     const char *from = r->at;
 
     while (quoted && r->at < r->end && *r->at != '"')
@@ -77,12 +77,13 @@ static json_t *read_word(struct reader *r)
         r->at++;
     if (!quoted)
         return r->at > from ? json_stringn(from, (size_t)(r->at - from))
-                            : refuse(r, "expected a name or a quoted string");
+                            : fail_syntax(r, "expected a name or a quoted string");
     json_t *text = r->at < r->end ? json_loadb(from - 1, (size_t)(++r->at - from) + 1,
                                                JSON_DECODE_ANY, /* error= */ NULL)
                                   : NULL;
 
-    return text ? text : refuse(r, "a quoted string is unterminated, or has an invalid escape");
+    return text ? text
+                : fail_syntax(r, "a quoted string is unterminated, or has an invalid escape");
 }
 
 static json_t *read_body(struct reader *r, char end, unsigned depth);
@@ -90,16 +91,16 @@ static json_t *read_body(struct reader *r, char end, unsigned depth);
 static json_t *read_value(struct reader *r, unsigned depth) /* NOLINT(misc-no-recursion): bounded */
 {
     if (depth > DEPTH_MAX)
-        return refuse(r, "this is nested too deeply");
-    if (take(r, '{'))
+        return fail_syntax(r, "this is nested too deeply");
+    if (accept_char(r, '{'))
         return read_body(r, '}', depth + 1);
-    if (!take(r, '['))
-        return peek(r) == '"' ? read_word(r) : refuse(r, "expected a quoted string");
+    if (!accept_char(r, '['))
+        return peek_char(r) == '"' ? read_word(r) : fail_syntax(r, "expected a quoted string");
     json_t *list = json_array();
 
-    while (!r->why && !take(r, ']')) {
+    while (!r->why && !accept_char(r, ']')) {
         json_array_append_new(list, read_value(r, depth + 1));
-        (void)take(r, ',');
+        (void)accept_char(r, ',');
     }
     return list;
 }
@@ -107,10 +108,10 @@ static json_t *read_value(struct reader *r, unsigned depth) /* NOLINT(misc-no-re
 /* `a "b" { ... }` is {"a": {"b": ...}}. */
 static json_t *read_item(struct reader *r, unsigned depth) /* NOLINT(misc-no-recursion): bounded */
 {
-    json_t *name = depth > DEPTH_MAX ? refuse(r, "this is nested too deeply") : read_word(r);
+    json_t *name = depth > DEPTH_MAX ? fail_syntax(r, "this is nested too deeply") : read_word(r);
     json_t *item = json_object();
 
-    if (name && (take(r, '=') || peek(r) == '{'))
+    if (name && (accept_char(r, '=') || peek_char(r) == '{'))
         json_object_set_new(item, json_string_value(name), read_value(r, depth));
     else if (name)
         json_object_set_new(item, json_string_value(name), read_item(r, depth + 1));
@@ -124,9 +125,10 @@ static json_t *read_body(struct reader *r, char end,
 {
     json_t *items = json_array();
 
-    while (!r->why && (end ? !take(r, end) : peek(r) || r->at < r->end)) {
-        json_array_append_new(items, peek(r) ? read_item(r, depth) : refuse(r, "a } is missing"));
-        (void)take(r, ',');
+    while (!r->why && (end ? !accept_char(r, end) : peek_char(r) || r->at < r->end)) {
+        json_array_append_new(items, peek_char(r) ? read_item(r, depth)
+                                                  : fail_syntax(r, "a } is missing"));
+        (void)accept_char(r, ',');
     }
     return items;
 }
@@ -158,20 +160,20 @@ static const struct resource resources[] = {
 struct scope {
     struct reader *reader;
     const struct resource *resource;
-    struct access_object on;
-    unsigned said; /* for the current label */
+    struct access_object object;
+    unsigned policies_n; /* for the current label */
 };
 
 typedef void member_reader(struct scope *s, const char *name, json_t *value);
 
-static void complain(struct scope *s, const char *what, const char *name)
+static void fail_rule(struct scope *s, const char *message, const char *name)
 {
     if (!s->reader->why)
-        s->reader->why = arena_printf(s->reader->mem, "%.80s: %s", name, what);
+        s->reader->why = arena_printf(s->reader->mem, "%.80s: %s", name, message);
 }
 
 /* Calls `read` for each member of an object, or of each object in a list. */
-static void each_member(struct scope *s, const char *of, json_t *value,
+static void each_member(struct scope *s, const char *block_name, json_t *value,
                         member_reader *read, /* NOLINT(misc-no-recursion): bounded */
                         unsigned depth)
 {
@@ -180,52 +182,53 @@ static void each_member(struct scope *s, const char *of, json_t *value,
     size_t i;
 
     if (json_is_array(value) && depth < DEPTH_MAX) {
-        json_array_foreach(value, i, member) each_member(s, of, member, read, depth + 1);
+        json_array_foreach(value, i, member) each_member(s, block_name, member, read, depth + 1);
     } else if (json_is_object(value)) {
         json_object_foreach(value, name, member) read(s, name, member);
     } else {
-        complain(s, "a block is expected, such as key_prefix \"shop/\" { policy = \"read\" }", of);
+        fail_rule(s, "a block is expected, such as key_prefix \"shop/\" { policy = \"read\" }",
+                  block_name);
     }
 }
 
 static void add_rule(struct scope *s, json_t *value)
 {
-    const char *says = json_is_string(value) ? json_string_value(value) : "";
+    const char *policy = json_is_string(value) ? json_string_value(value) : "";
     struct role_row *role = s->reader->role;
-    struct access_rule rule = {.on = s->on};
+    struct access_rule rule = {.on = s->object};
 
-    if (strcmp(says, "write") == 0)
+    if (strcmp(policy, "write") == 0)
         rule.may = s->resource->write;
-    else if (strcmp(says, "read") == 0 ||
-             (strcmp(says, "list") == 0 && s->on.kind == OBJECT_KIND_KEY))
+    else if (strcmp(policy, "read") == 0 ||
+             (strcmp(policy, "list") == 0 && s->object.kind == OBJECT_KIND_KEY))
         rule.may = s->resource->read;
-    else if (strcmp(says, "deny") != 0)
-        complain(s, "policy must be \"read\", \"write\" or \"deny\", or for keys \"list\"",
-                 s->resource->name);
+    else if (strcmp(policy, "deny") != 0)
+        fail_rule(s, "policy must be \"read\", \"write\" or \"deny\", or for keys \"list\"",
+                  s->resource->name);
     if (role->rules_n == ROLE_ROW_RULES_MAX_ITEMS)
-        complain(s, "a policy is limited to 256 rules", s->resource->name);
-    else if (s->on.kind != OBJECT_KIND_ANY)
+        fail_rule(s, "a policy is limited to 256 rules", s->resource->name);
+    else if (s->object.kind != OBJECT_KIND_ANY)
         ((struct access_rule *)(uintptr_t)role->rules)[role->rules_n++] = rule;
-    s->said++;
+    s->policies_n++;
 }
 
 static void read_attribute(struct scope *s, const char *name, json_t *value)
 {
     if (strcmp(name, "policy") == 0)
         add_rule(s, value);
-    else if (strcmp(name, "intentions") != 0 || s->on.kind != OBJECT_KIND_SERVICE)
-        complain(s, "unknown attribute in a rule: expected policy = \"read\"", name);
+    else if (strcmp(name, "intentions") != 0 || s->object.kind != OBJECT_KIND_SERVICE)
+        fail_rule(s, "unknown attribute in a rule: expected policy = \"read\"", name);
 }
 
 static void read_label(struct scope *s, const char *label, json_t *value)
 {
-    s->on.name = arena_bytes(s->reader->mem, bytes_str(label));
-    s->said = 0;
-    if (s->on.name.len > ACCESS_OBJECT_NAME_MAX)
-        complain(s, "a name is limited to 256 bytes", s->resource->name);
+    s->object.name = arena_bytes(s->reader->mem, bytes_str(label));
+    s->policies_n = 0;
+    if (s->object.name.len > ACCESS_OBJECT_NAME_MAX)
+        fail_rule(s, "a name is limited to 256 bytes", s->resource->name);
     each_member(s, s->resource->name, value, read_attribute, 0);
-    if (!s->said)
-        complain(s, "the rule has no policy", s->resource->name);
+    if (!s->policies_n)
+        fail_rule(s, "the rule has no policy", s->resource->name);
 }
 
 static void read_resource(struct scope *s, const char *name, json_t *value)
@@ -237,17 +240,17 @@ static void read_resource(struct scope *s, const char *name, json_t *value)
         if (strncmp(name, r->name, len) != 0 ||
             (name[len] && !(r->labels && strcmp(name + len, "_prefix") == 0)))
             continue;
-        s->on = (struct access_object){.kind = r->kind, .prefix = name[len] || !r->labels};
+        s->object = (struct access_object){.kind = r->kind, .prefix = name[len] || !r->labels};
         if (r->labels)
             each_member(s, name, value, read_label, 0);
         else
             add_rule(s, value);
         return;
     }
-    complain(s,
-             "there is no such resource: there are key, service, node, agent, session, query and "
-             "event, also with _prefix, and acl and operator",
-             name);
+    fail_rule(s,
+              "there is no such resource: there are key, service, node, agent, session, query and "
+              "event, also with _prefix, and acl and operator",
+              name);
 }
 
 const char *policy_read(struct role_row *ret, struct bytes text, struct arena *mem)
@@ -259,7 +262,7 @@ const char *policy_read(struct role_row *ret, struct bytes text, struct arena *m
 
     ret->rules = arena_array(mem, ROLE_ROW_RULES_MAX_ITEMS, sizeof(*ret->rules));
     ret->rules_n = 0;
-    if (peek(&r) != '{')
+    if (peek_char(&r) != '{')
         all = read_body(&r, /* end= */ 0, 0);
     else if (!(all = json_loadb(from, text.len, JSON_REJECT_DUPLICATES, &error)))
         r.why = arena_printf(mem, "line %d: %s", error.line, error.text);

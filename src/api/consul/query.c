@@ -2,9 +2,9 @@
 #include "api/query/query.h"
 #include "api/consul/consul.h"
 #include "api/consul/consul_keys.h"
+#include "api/consul/consul_params.h"
+#include "api/consul/consul_render.h"
 #include "api/consul/query_body.h"
-#include "api/consul/shape.h"
-#include "api/consul/wanted.h"
 #include "api/http/show.h"
 #include "lib/base/json_writer.h"
 
@@ -17,7 +17,7 @@ static void write_ttl(struct buf *out, const struct prepared_query *q)
     json_name(out, "DNS");
     json_open(out, '{');
     if (q->ttl_ms)
-        consul_span(out, "TTL", q->ttl_ms);
+        consul_write_duration(out, "TTL", q->ttl_ms);
     else
         json_string_of(out, "TTL", "");
     json_close(out, '}');
@@ -57,7 +57,7 @@ static void write_service(struct buf *out, const struct prepared_query *q)
 static void write_query(struct buf *out, const struct prepared_query *q)
 {
     json_open(out, '{');
-    consul_node_id(out, "ID", &q->id);
+    consul_write_uuid(out, "ID", &q->id);
     json_text_of(out, "Name", q->name);
     json_string_of(out, "Session", "");
     json_string_of(out, "Token", "");
@@ -82,29 +82,30 @@ static int read_list(struct exchange *x, enum wire_kind kind, struct bytes paylo
 
     if (kind == WIRE_QUERY_LIST && query_list_decode(ret, payload, &x->mem, &err) == 0)
         return 0;
-    answer_error(x, 500, "internal", "cannot parse the daemon's response");
+    response_error(x, 500, "internal", "cannot parse the daemon's response");
     return 1;
 }
 
-static void ask(struct exchange *x, const struct get_queries *request, exchange_answered *answered)
+static void request_queries(struct exchange *x, const struct get_queries *request,
+                            exchange_reply_fn *on_reply)
 {
-    struct buf question = {0};
+    struct buf payload = {0};
 
-    get_queries_encode(&question, request);
-    exchange_ask(x, WIRE_GET_QUERIES, question, answered);
+    get_queries_encode(&payload, request);
+    exchange_call(x, WIRE_GET_QUERIES, payload, on_reply);
 }
 
-static void list(struct exchange *x, enum wire_kind kind, struct bytes payload)
+static void on_query_list(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     struct query_list all;
 
     if (read_list(x, kind, payload, &all))
         return;
     if (x->match.args_n && !all.queries_n) {
-        answer_error(x, 404, "not_found", "Query not found");
+        response_error(x, 404, "not_found", "Query not found");
         return;
     }
-    struct buf *out = answer_json(x);
+    struct buf *out = response_json(x);
 
     json_open(out, '[');
     for (uint32_t i = 0; i < all.queries_n; i++)
@@ -114,18 +115,18 @@ static void list(struct exchange *x, enum wire_kind kind, struct bytes payload)
 
 void consul_query_list(struct exchange *x)
 {
-    if (!consul_check_place(x))
-        ask(x, &(struct get_queries){0}, list);
+    if (!consul_check_scope(x))
+        request_queries(x, &(struct get_queries){0}, on_query_list);
 }
 
 /* Returns 0, or 1 after setting an error response. */
 static int read_id(struct exchange *x, struct ulid *ret)
 {
-    if (consul_check_place(x))
+    if (consul_check_scope(x))
         return 1;
     if (consul_read_uuid(x->match.args[0], ret) == 0 && !ulid_is_zero(ret))
         return 0;
-    answer_error(x, 400, "bad_request", "the ID of a query must be a UUID");
+    response_error(x, 400, "bad_request", "the ID of a query must be a UUID");
     return 1;
 }
 
@@ -134,51 +135,51 @@ void consul_query_get(struct exchange *x)
     struct get_queries request = {0};
 
     if (!read_id(x, &request.id))
-        ask(x, &request, list);
+        request_queries(x, &request, on_query_list);
 }
 
 /* ---- changes ---- */
 
-static void put(struct exchange *x, const struct ulid *id, exchange_answered *answered)
+static void store_query(struct exchange *x, const struct ulid *id, exchange_reply_fn *on_reply)
 {
     struct put_query request;
-    struct buf question = {0};
+    struct buf payload = {0};
     const char *why;
 
     if (consul_read_query(&request.query, buf_bytes(&x->body), &x->mem, &why)) {
-        answer_error(x, 400, "bad_request", "%s", why);
+        response_error(x, 400, "bad_request", "%s", why);
         return;
     }
     request.query.id = *id;
-    put_query_encode(&question, &request);
-    exchange_ask(x, WIRE_PUT_QUERY, question, answered);
+    put_query_encode(&payload, &request);
+    exchange_call(x, WIRE_PUT_QUERY, payload, on_reply);
 }
 
-static void created(struct exchange *x, enum wire_kind kind, struct bytes payload)
+static void on_query_created(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
-    struct query_list one;
+    struct query_list reply;
 
-    if (read_list(x, kind, payload, &one) || !one.queries_n)
+    if (read_list(x, kind, payload, &reply) || !reply.queries_n)
         return;
-    struct buf *out = answer_json(x);
+    struct buf *out = response_json(x);
 
     json_open(out, '{');
-    consul_node_id(out, "ID", &one.queries[0].id);
+    consul_write_uuid(out, "ID", &reply.queries[0].id);
     json_close(out, '}');
 }
 
-static void done(struct exchange *x, enum wire_kind kind, struct bytes payload)
+static void on_query_changed(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
-    struct query_list none;
+    struct query_list reply;
 
-    if (!read_list(x, kind, payload, &none))
-        answer_text(x, "text/plain; charset=utf-8", "");
+    if (!read_list(x, kind, payload, &reply))
+        response_text(x, "text/plain; charset=utf-8", "");
 }
 
 void consul_query_create(struct exchange *x)
 {
-    if (!consul_check_place(x))
-        put(x, &(struct ulid){0}, created);
+    if (!consul_check_scope(x))
+        store_query(x, &(struct ulid){0}, on_query_created);
 }
 
 void consul_query_update(struct exchange *x)
@@ -186,18 +187,18 @@ void consul_query_update(struct exchange *x)
     struct ulid id;
 
     if (!read_id(x, &id))
-        put(x, &id, done);
+        store_query(x, &id, on_query_changed);
 }
 
 void consul_query_delete(struct exchange *x)
 {
     struct drop_query request;
-    struct buf question = {0};
+    struct buf payload = {0};
 
     if (read_id(x, &request.id))
         return;
-    drop_query_encode(&question, &request);
-    exchange_ask(x, WIRE_DROP_QUERY, question, done);
+    drop_query_encode(&payload, &request);
+    exchange_call(x, WIRE_DROP_QUERY, payload, on_query_changed);
 }
 
 /* ---- executing ---- */
@@ -205,29 +206,29 @@ void consul_query_delete(struct exchange *x)
 /* Clients expect an index header even if nothing is found. It cannot be used for blocking. */
 static void add_index(struct exchange *x)
 {
-    x->answer.about = &x->hub->directory.nodes;
-    x->answer.fleeting = true;
+    x->response.resource = &x->hub->directory.nodes;
+    x->response.no_cache = true;
 }
 
 /* Decodes the query and, if it is a template, expands it for the requested name. Returns 0, or 1 after setting an
  * error response. */
-static int read_wanted(struct exchange *x, enum wire_kind kind, struct bytes payload,
-                       struct prepared_query *ret)
+static int resolve_query(struct exchange *x, enum wire_kind kind, struct bytes payload,
+                         struct prepared_query *ret)
 {
     struct query_list found;
 
     if (read_list(x, kind, payload, &found))
         return 1;
     if (found.queries_n == 0) {
-        answer_error(x, 404, "not_found", "Query not found");
+        response_error(x, 404, "not_found", "Query not found");
         add_index(x);
         return 1;
     }
-    *ret = query_for(&found.queries[0], x->match.args[0], &x->mem);
+    *ret = query_expand(&found.queries[0], x->match.args[0], &x->mem);
     return 0;
 }
 
-static void ask_wanted(struct exchange *x, exchange_answered *answered)
+static void request_named_query(struct exchange *x, exchange_reply_fn *on_reply)
 {
     struct get_queries request = {0};
 
@@ -236,12 +237,12 @@ static void ask_wanted(struct exchange *x, exchange_answered *answered)
     if (consul_read_uuid(x->match.args[0], &request.id) != 0)
         request.name = x->match.args[0];
     if (request.name.len > GET_QUERIES_NAME_MAX)
-        answer_error(x, 404, "not_found", "Query not found");
+        response_error(x, 404, "not_found", "Query not found");
     else
-        ask(x, &request, answered);
+        request_queries(x, &request, on_reply);
 }
 
-static void shuffle(struct consul_group *groups, uint32_t n)
+static void shuffle_instances(struct consul_group *groups, uint32_t n)
 {
     for (uint32_t i = n; i > 1; i--) {
         uint32_t other = arc4random_uniform(i);
@@ -253,8 +254,8 @@ static void shuffle(struct consul_group *groups, uint32_t n)
 }
 
 /* Collects the service's instances that match the query, in the exchange's arena. Returns their count. */
-static uint32_t find(struct exchange *x, const struct prepared_query *q, struct bytes service,
-                     struct consul_group **ret)
+static uint32_t find_instances(struct exchange *x, const struct prepared_query *q,
+                               struct bytes service, struct consul_group **ret)
 {
     const struct dir_service *s = directory_service(&x->hub->directory, service);
     struct consul_group g;
@@ -262,39 +263,39 @@ static uint32_t find(struct exchange *x, const struct prepared_query *q, struct 
 
     if (!s)
         return 0;
-    *ret = arena_array(&x->mem, s->says.endpoints_n, sizeof(**ret));
-    while (consul_next(s, &at, &g)) {
+    *ret = arena_array(&x->mem, s->info.endpoints_n, sizeof(**ret));
+    while (consul_next_instance(s, &at, &g)) {
         struct lookup_member node = consul_node_of(x->hub, &g);
 
-        if (query_wants(q, &s->says, g.ports, &node))
+        if (query_selects(q, &s->info, g.ports, &node))
             (*ret)[n++] = g;
     }
     return n;
 }
 
-static void execute(struct exchange *x, enum wire_kind kind, struct bytes payload)
+static void execute_query(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     struct prepared_query q;
     struct consul_group *groups = NULL;
     uint32_t failovers = 0;
     uint64_t limit = 0;
 
-    if (read_wanted(x, kind, payload, &q))
+    if (resolve_query(x, kind, payload, &q))
         return;
     struct bytes service = q.service;
-    uint32_t n = find(x, &q, service, &groups);
+    uint32_t n = find_instances(x, &q, service, &groups);
 
     while (n == 0 && failovers < q.failover_n) {
         service = q.failover[failovers++];
-        n = find(x, &q, service, &groups);
+        n = find_instances(x, &q, service, &groups);
     }
     if (q.near || target_has(&x->target, "near"))
         consul_sort_near(groups, n);
     else
-        shuffle(groups, n);
+        shuffle_instances(groups, n);
     if (target_number(&x->target, "limit", &limit) == 0 && limit && limit < n)
         n = (uint32_t)limit;
-    struct buf *out = answer_json(x);
+    struct buf *out = response_json(x);
 
     add_index(x);
     json_open(out, '{');
@@ -302,7 +303,7 @@ static void execute(struct exchange *x, enum wire_kind kind, struct bytes payloa
     json_name(out, "Nodes");
     json_open(out, '[');
     for (uint32_t i = 0; i < n; i++)
-        consul_health_entry(out, x, &groups[i], /* filter= */ NULL);
+        consul_write_health_entry(out, x, &groups[i], /* filter= */ NULL);
     json_close(out, ']');
     write_ttl(out, &q);
     json_string_of(out, "Datacenter", x->hub->datacenter);
@@ -313,17 +314,17 @@ static void execute(struct exchange *x, enum wire_kind kind, struct bytes payloa
 void consul_query_execute(struct exchange *x)
 {
     /* As in Consul, executing a query needs only permission to see the service. */
-    x->unsifted = true;
-    ask_wanted(x, execute);
+    x->unfiltered = true;
+    request_named_query(x, execute_query);
 }
 
-static void explain(struct exchange *x, enum wire_kind kind, struct bytes payload)
+static void explain_query(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     struct prepared_query q;
 
-    if (read_wanted(x, kind, payload, &q))
+    if (resolve_query(x, kind, payload, &q))
         return;
-    struct buf *out = answer_json(x);
+    struct buf *out = response_json(x);
 
     json_open(out, '{');
     json_name(out, "Query");
@@ -333,5 +334,5 @@ static void explain(struct exchange *x, enum wire_kind kind, struct bytes payloa
 
 void consul_query_explain(struct exchange *x)
 {
-    ask_wanted(x, explain);
+    request_named_query(x, explain_query);
 }

@@ -12,8 +12,8 @@ static bool is_given(const json_t *value)
            !(json_is_array(value) && !json_array_size(value));
 }
 
-static int take_texts(struct consul_reader *r, json_t *object, const char *name, size_t max,
-                      const struct bytes **ret, uint32_t *ret_n)
+static int parse_strings(struct consul_reader *r, json_t *object, const char *name, size_t max,
+                         const struct bytes **ret, uint32_t *ret_n)
 {
     json_t *list = consul_value(object, name);
     size_t n = json_array_size(list);
@@ -25,7 +25,7 @@ static int take_texts(struct consul_reader *r, json_t *object, const char *name,
     struct bytes *texts = arena_array(r->mem, n, sizeof(*texts));
 
     for (size_t i = 0; i < n; i++) {
-        if (consul_take_text(r, json_array_get(list, i), max, &texts[i]))
+        if (consul_read_text(r, json_array_get(list, i), max, &texts[i]))
             return 1;
     }
     *ret = texts;
@@ -33,8 +33,8 @@ static int take_texts(struct consul_reader *r, json_t *object, const char *name,
     return 0;
 }
 
-static int take_pairs(struct consul_reader *r, json_t *object, const char *name,
-                      const struct pair **ret, uint32_t *ret_n)
+static int parse_pairs(struct consul_reader *r, json_t *object, const char *name,
+                       const struct pair **ret, uint32_t *ret_n)
 {
     json_t *from = consul_value(object, name), *value;
     const char *key;
@@ -51,7 +51,7 @@ static int take_pairs(struct consul_reader *r, json_t *object, const char *name,
 
         p->key = arena_bytes(r->mem, bytes_str(key));
         if (!p->key.len || p->key.len > PAIR_KEY_MAX ||
-            consul_take_text(r, value, PAIR_VALUE_MAX, &p->value))
+            consul_read_text(r, value, PAIR_VALUE_MAX, &p->value))
             return consul_refuse(r, "a name of NodeMeta or ServiceMeta is too long, or empty");
         ++*ret_n;
     }
@@ -61,7 +61,7 @@ static int take_pairs(struct consul_reader *r, json_t *object, const char *name,
 
 /* {"Targets": [{"Service": "other"}]} is a Kith extension: it fails over to other services, whereas Consul fails
  * over to other datacenters. */
-static int take_targets(struct consul_reader *r, json_t *failover, struct prepared_query *ret)
+static int parse_targets(struct consul_reader *r, json_t *failover, struct prepared_query *ret)
 {
     json_t *list = consul_value(failover, "Targets");
     size_t n = json_array_size(list);
@@ -74,7 +74,7 @@ static int take_targets(struct consul_reader *r, json_t *failover, struct prepar
 
         if (!consul_value(target, "Service"))
             return consul_refuse(r, "a Target of Failover must name a Service");
-        if (consul_take_member(r, target, "Service", PREPARED_QUERY_FAILOVER_MAX, &services[i]))
+        if (consul_read_member(r, target, "Service", PREPARED_QUERY_FAILOVER_MAX, &services[i]))
             return 1;
     }
     ret->failover = services;
@@ -82,27 +82,27 @@ static int take_targets(struct consul_reader *r, json_t *failover, struct prepar
     return 0;
 }
 
-static int take_failover(struct consul_reader *r, json_t *service, struct prepared_query *ret)
+static int parse_failover(struct consul_reader *r, json_t *service, struct prepared_query *ret)
 {
     json_t *failover = consul_value(service, "Failover");
     uint64_t nearest = 0;
 
     if (!failover)
         return 0;
-    if (consul_take_unsigned(r, failover, "NearestN", &nearest) ||
-        take_texts(r, failover, "Datacenters", PREPARED_QUERY_DATACENTERS_MAX, &ret->datacenters,
-                   &ret->datacenters_n) ||
-        take_targets(r, failover, ret))
+    if (consul_read_unsigned(r, failover, "NearestN", &nearest) ||
+        parse_strings(r, failover, "Datacenters", PREPARED_QUERY_DATACENTERS_MAX, &ret->datacenters,
+                      &ret->datacenters_n) ||
+        parse_targets(r, failover, ret))
         return 1;
     ret->nearest_n = (uint32_t)(nearest < UINT32_MAX ? nearest : UINT32_MAX);
     return 0;
 }
 
-static int take_near(struct consul_reader *r, json_t *service, struct prepared_query *ret)
+static int parse_near(struct consul_reader *r, json_t *service, struct prepared_query *ret)
 {
     struct bytes near = {0};
 
-    if (consul_take_member(r, service, "Near", 64, &near))
+    if (consul_read_member(r, service, "Near", 64, &near))
         return 1;
     if (near.len && !bytes_equal_str(near, "_agent") && !bytes_equal_str(near, "_ip"))
         return consul_refuse(r, "Near must be _agent: distances from other nodes are not known");
@@ -110,7 +110,7 @@ static int take_near(struct consul_reader *r, json_t *service, struct prepared_q
     return 0;
 }
 
-static int take_service(struct consul_reader *r, json_t *query, struct prepared_query *ret)
+static int parse_service(struct consul_reader *r, json_t *query, struct prepared_query *ret)
 {
     json_t *service = consul_value(query, "Service");
 
@@ -120,24 +120,24 @@ static int take_service(struct consul_reader *r, json_t *query, struct prepared_
         is_given(consul_value(service, "IgnoreCheckIDs")))
         return consul_refuse(r, "Connect and IgnoreCheckIDs are not supported in queries");
     ret->only_passing = json_is_true(consul_value(service, "OnlyPassing"));
-    if (consul_take_member(r, service, "Service", PREPARED_QUERY_SERVICE_MAX, &ret->service) ||
-        take_texts(r, service, "Tags", PREPARED_QUERY_TAGS_MAX, &ret->tags, &ret->tags_n) ||
-        take_pairs(r, service, "NodeMeta", &ret->node_meta, &ret->node_meta_n) ||
-        take_pairs(r, service, "ServiceMeta", &ret->service_meta, &ret->service_meta_n) ||
-        take_near(r, service, ret) || take_failover(r, service, ret))
+    if (consul_read_member(r, service, "Service", PREPARED_QUERY_SERVICE_MAX, &ret->service) ||
+        parse_strings(r, service, "Tags", PREPARED_QUERY_TAGS_MAX, &ret->tags, &ret->tags_n) ||
+        parse_pairs(r, service, "NodeMeta", &ret->node_meta, &ret->node_meta_n) ||
+        parse_pairs(r, service, "ServiceMeta", &ret->service_meta, &ret->service_meta_n) ||
+        parse_near(r, service, ret) || parse_failover(r, service, ret))
         return 1;
     return ret->service.len ? 0 : consul_refuse(r, "a query needs a Service with a name");
 }
 
-static int take_template(struct consul_reader *r, json_t *query, struct prepared_query *ret)
+static int parse_template(struct consul_reader *r, json_t *query, struct prepared_query *ret)
 {
     json_t *template = consul_value(query, "Template");
     struct bytes type = {0};
 
     if (!template)
         return 0;
-    if (consul_take_member(r, template, "Type", 64, &type) ||
-        consul_take_member(r, template, "Regexp", PREPARED_QUERY_REGEXP_MAX, &ret->regexp))
+    if (consul_read_member(r, template, "Type", 64, &type) ||
+        consul_read_member(r, template, "Regexp", PREPARED_QUERY_REGEXP_MAX, &ret->regexp))
         return 1;
     if (type.len && !bytes_equal_str(type, "name_prefix_match"))
         return consul_refuse(r, "the Type of a Template must be name_prefix_match");
@@ -146,19 +146,19 @@ static int take_template(struct consul_reader *r, json_t *query, struct prepared
     return 0;
 }
 
-static int take_query(struct consul_reader *r, json_t *query, struct prepared_query *ret)
+static int parse_query(struct consul_reader *r, json_t *query, struct prepared_query *ret)
 {
     json_t *dns = consul_value(query, "DNS");
 
     if (is_given(consul_value(query, "Session")))
         return consul_refuse(r, "a query stays until it is deleted: Session is not supported");
-    if (consul_take_member(r, query, "Name", PREPARED_QUERY_NAME_MAX, &ret->name) ||
-        take_service(r, query, ret) || take_template(r, query, ret) ||
-        (dns && consul_take_duration(r, dns, "TTL", &ret->ttl_ms)))
+    if (consul_read_member(r, query, "Name", PREPARED_QUERY_NAME_MAX, &ret->name) ||
+        parse_service(r, query, ret) || parse_template(r, query, ret) ||
+        (dns && consul_read_duration(r, dns, "TTL", &ret->ttl_ms)))
         return 1;
     if (ret->name.len && memchr(ret->name.data, '/', ret->name.len))
         return consul_refuse(r, "a Name must not contain /");
-    const char *fault = query_fault(ret, r->mem);
+    const char *fault = query_validate(ret, r->mem);
 
     return fault ? consul_refuse(r, fault) : 0;
 }
@@ -172,7 +172,7 @@ int consul_read_query(struct prepared_query *ret, struct bytes body, struct aren
     *ret = (struct prepared_query){0};
     if (!json)
         return 1;
-    int bad = take_query(&r, json, ret);
+    int bad = parse_query(&r, json, ret);
 
     json_decref(json);
     *why = r.why;

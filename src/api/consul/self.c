@@ -1,7 +1,7 @@
 /* Consul's agent and status endpoints that describe this host and the member list. */
 #include "api/consul/consul.h"
-#include "api/consul/shape.h"
-#include "api/consul/wanted.h"
+#include "api/consul/consul_params.h"
+#include "api/consul/consul_render.h"
 #include "api/http/show.h"
 #include "lib/base/json_writer.h"
 
@@ -28,7 +28,7 @@ static int serf_status(const struct lookup_member *m)
 }
 
 /* This host's HTTP port, which is reported for all members. */
-static uint64_t port_of(const struct hub *hub)
+static uint64_t local_http_port(const struct hub *hub)
 {
     const char *colon = strrchr(hub->address, ':');
     uint64_t port = 0;
@@ -70,7 +70,7 @@ static void write_tags(struct buf *out, const struct hub *hub, const struct look
     write_tag(out, m, "build", m->version);
     write_tag(out, m, "vsn", bytes_str("2"));
     if (!has_tag(m, "id"))
-        consul_node_id(out, "id", &m->id);
+        consul_write_uuid(out, "id", &m->id);
     json_close(out, '}');
 }
 
@@ -85,7 +85,7 @@ static void write_member(struct buf *out, const struct hub *hub, const struct lo
     json_open(out, '{');
     json_text_of(out, "Name", m->name);
     json_text_of(out, "Addr", m->host);
-    json_unsigned_of(out, "Port", port_of(hub));
+    json_unsigned_of(out, "Port", local_http_port(hub));
     write_tags(out, hub, m);
     json_name(out, "Status");
     json_number(out, serf_status(m));
@@ -100,12 +100,12 @@ void consul_agent_members(struct exchange *x)
 
     if (consul_check_query(x) || exchange_blocks(x, &d->nodes))
         return;
-    struct buf *out = answer_json(x);
+    struct buf *out = response_json(x);
 
     json_open(out, '[');
     for (const struct dir_member *m = directory_first_member(d); m; m = directory_next_member(m)) {
-        if (directory_shows_node(d, m->says.name))
-            write_member(out, x->hub, &m->says);
+        if (directory_permits_node(d, m->info.name))
+            write_member(out, x->hub, &m->info);
     }
     json_close(out, ']');
 }
@@ -119,7 +119,7 @@ static void write_config(struct buf *out, const struct hub *hub)
     json_string_of(out, "Datacenter", hub->datacenter);
     json_string_of(out, "PrimaryDatacenter", hub->datacenter);
     json_string_of(out, "NodeName", hub->name);
-    consul_node_id(out, "NodeID", &hub->self);
+    consul_write_uuid(out, "NodeID", &hub->self);
     json_bool_of(out, "Server", true);
     json_string_of(out, "Revision", "");
     json_string_of(out, "Version", hub->version);
@@ -141,8 +141,8 @@ static void write_stats(struct buf *out, struct exchange *x)
     (void)uname(&u);
     for (const struct dir_member *m = directory_first_member(d); m; m = directory_next_member(m)) {
         members++;
-        failed += serf_status(&m->says) == SERF_FAILED;
-        left += serf_status(&m->says) == SERF_LEFT;
+        failed += serf_status(&m->info) == SERF_FAILED;
+        left += serf_status(&m->info) == SERF_LEFT;
     }
     json_name(out, "Stats");
     json_open(out, '{');
@@ -176,22 +176,22 @@ void consul_agent_self(struct exchange *x)
 
     if (consul_check_query(x))
         return;
-    struct buf *out = answer_json(x);
+    struct buf *out = response_json(x);
 
     json_open(out, '{');
     write_config(out, hub);
     write_stats(out, x);
     if (me) {
         json_name(out, "Member");
-        write_member(out, hub, &me->says);
-        show_pairs(out, "Meta", me->says.tags, me->says.tags_n);
+        write_member(out, hub, &me->info);
+        show_pairs(out, "Meta", me->info.tags, me->info.tags_n);
     }
     json_close(out, '}');
 }
 
 void consul_agent_version(struct exchange *x)
 {
-    struct buf *out = answer_json(x);
+    struct buf *out = response_json(x);
 
     json_open(out, '{');
     json_string_of(out, "SHA", "");
@@ -206,9 +206,9 @@ void consul_agent_reload(struct exchange *x)
     struct buf why = {0};
 
     if (x->hub->reload(x->hub->arg, &why) == 0)
-        answer_text(x, "text/plain; charset=utf-8", "");
+        response_text(x, "text/plain; charset=utf-8", "");
     else
-        answer_error(x, 500, "failed", "%s", buf_cstr(&why));
+        response_error(x, 500, "failed", "%s", buf_cstr(&why));
     buf_deinit(&why);
 }
 
@@ -216,22 +216,22 @@ void consul_agent_reload(struct exchange *x)
 
 void consul_status_leader(struct exchange *x)
 {
-    json_text(answer_json(x), bytes_str(x->hub->address));
+    json_text(response_json(x), bytes_str(x->hub->address));
 }
 
 void consul_status_peers(struct exchange *x)
 {
     const struct directory *d = &x->hub->directory;
-    struct buf *out = answer_json(x);
+    struct buf *out = response_json(x);
 
     json_open(out, '[');
     for (const struct dir_member *m = directory_first_member(d); m; m = directory_next_member(m)) {
-        bool v6 = memchr(m->says.host.data, ':', m->says.host.len) != NULL;
+        bool v6 = memchr(m->info.host.data, ':', m->info.host.len) != NULL;
 
-        if (m->says.state == MEMBER_STATE_ALIVE)
+        if (m->info.state == MEMBER_STATE_ALIVE)
             json_text(out, bytes_str(arena_printf(&x->mem, "%s" BYTES_FMT "%s:%u", v6 ? "[" : "",
-                                                  BYTES_ARG(m->says.host), v6 ? "]" : "",
-                                                  (unsigned)port_of(x->hub))));
+                                                  BYTES_ARG(m->info.host), v6 ? "]" : "",
+                                                  (unsigned)local_http_port(x->hub))));
     }
     json_close(out, ']');
 }

@@ -1,8 +1,8 @@
 /* Consul's sessions: /v1/session. Lists are answered from the key cache, changes go to the peer. */
 #include "api/consul/consul.h"
 #include "api/consul/consul_keys.h"
+#include "api/consul/consul_render.h"
 #include "api/consul/keys_body.h"
-#include "api/consul/shape.h"
 #include "api/http/http_auth.h"
 #include "lib/base/hlc.h"
 #include "lib/base/json_writer.h"
@@ -14,24 +14,24 @@ static void write_session(struct buf *out, struct exchange *x, const struct told
     const struct dir_member *m = directory_member(&x->hub->directory, &t->node);
     struct bytes health = bytes_str("serfHealth");
 
-    if (!http_auth_show(x, ACCESS_RIGHT_SEE, OBJECT_KIND_SESSION,
-                        m ? m->says.name : (struct bytes){0}))
+    if (!http_auth_is_visible(x, ACCESS_RIGHT_SEE, OBJECT_KIND_SESSION,
+                              m ? m->info.name : (struct bytes){0}))
         return;
     json_open(out, '{');
-    consul_node_id(out, "ID", &t->id);
+    consul_write_uuid(out, "ID", &t->id);
     json_text_of(out, "Name", t->session.name);
-    json_text_of(out, "Node", m ? m->says.name : (struct bytes){0});
+    json_text_of(out, "Node", m ? m->info.name : (struct bytes){0});
     /* Consul reports this field in nanoseconds. */
     json_unsigned_of(out, "LockDelay", (uint64_t)t->session.delay_ms * 1000000u);
     json_string_of(out, "Behavior", t->session.deletes ? "delete" : "release");
     if (t->session.ttl_ms)
-        consul_span(out, "TTL", t->session.ttl_ms);
+        consul_write_duration(out, "TTL", t->session.ttl_ms);
     else
         json_string_of(out, "TTL", "");
     json_texts_of(out, "NodeChecks", &health, !t->session.unwatched);
     json_texts_of(out, "Checks", &health, !t->session.unwatched);
     json_texts_of(out, "ServiceChecks", NULL, 0);
-    consul_indexes(out, t->session.opened);
+    consul_write_indexes(out, t->session.opened);
     json_close(out, '}');
 }
 
@@ -41,7 +41,7 @@ void consul_session_list(struct exchange *x)
 
     if (consul_check_keys(x) || exchange_blocks(x, &s->all_sessions))
         return;
-    struct buf *out = answer_json(x);
+    struct buf *out = response_json(x);
 
     json_open(out, '[');
     for (const struct told_session *t = key_cache_first_session(s); t;
@@ -58,13 +58,13 @@ void consul_session_info(struct exchange *x)
     if (consul_check_keys(x))
         return;
     if (consul_read_uuid(x->match.args[0], &id)) {
-        answer_error(x, 400, "bad_request", "the ID of a session must be a UUID");
+        response_error(x, 400, "bad_request", "the ID of a session must be a UUID");
         return;
     }
     if (exchange_blocks(x, key_cache_session_resource(s, &id)))
         return;
     const struct told_session *t = key_cache_session(s, &id);
-    struct buf *out = answer_json(x);
+    struct buf *out = response_json(x);
 
     json_open(out, '[');
     if (t)
@@ -76,17 +76,17 @@ void consul_session_node(struct exchange *x)
 {
     struct key_cache *s = &x->hub->key_cache;
     const struct dir_member *m = directory_named(&x->hub->directory, x->match.args[0]);
-    struct bytes node = m ? ulid_bytes(&m->says.id) : bytes_str("-"); /* "-": unknown node */
+    struct bytes node = m ? ulid_bytes(&m->info.id) : bytes_str("-"); /* "-": unknown node */
 
     if (consul_check_keys(x) ||
         exchange_blocks(x, key_cache_view_resource(s, KEY_CACHE_NODE, node, (struct bytes){0})))
         return;
-    struct buf *out = answer_json(x);
+    struct buf *out = response_json(x);
 
     json_open(out, '[');
     for (const struct told_session *t = key_cache_first_session(s); t;
          t = key_cache_next_session(s, t)) {
-        if (m && ulid_equal(&t->node, &m->says.id))
+        if (m && ulid_equal(&t->node, &m->info.id))
             write_session(out, x, t);
     }
     json_close(out, ']');
@@ -95,8 +95,8 @@ void consul_session_node(struct exchange *x)
 /* ---- changes ---- */
 
 /* Returns 0, or 1 after setting an error response. */
-static int read_told(struct exchange *x, enum wire_kind kind, struct bytes payload,
-                     struct session_told *ret)
+static int decode_session_reply(struct exchange *x, enum wire_kind kind, struct bytes payload,
+                                struct session_told *ret)
 {
     struct wire_error err;
 
@@ -104,49 +104,49 @@ static int read_told(struct exchange *x, enum wire_kind kind, struct bytes paylo
         ret->session.opened = hlc_index(ret->session.opened);
         return 0;
     }
-    answer_error(x, 500, "internal", "cannot parse the daemon's response");
+    response_error(x, 500, "internal", "cannot parse the daemon's response");
     return 1;
 }
 
-static void opened(struct exchange *x, enum wire_kind kind, struct bytes payload)
+static void on_session_opened(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
-    struct session_told told;
+    struct session_told reply;
 
-    if (read_told(x, kind, payload, &told))
+    if (decode_session_reply(x, kind, payload, &reply))
         return;
-    struct buf *out = answer_json(x);
+    struct buf *out = response_json(x);
 
     json_open(out, '{');
-    consul_node_id(out, "ID", &told.id);
+    consul_write_uuid(out, "ID", &reply.id);
     json_close(out, '}');
-    exchange_catch_up(x, told.told);
+    exchange_catch_up(x, reply.told);
 }
 
 void consul_session_create(struct exchange *x)
 {
     struct open_session request = {0};
-    struct buf question = {0};
+    struct buf payload = {0};
     const char *why;
 
     if (consul_check_keys(x))
         return;
     if (consul_read_session(&request.session, buf_bytes(&x->body), bytes_str(x->hub->name), &x->mem,
                             &why)) {
-        answer_error(x, 400, "bad_request", "%s", why);
+        response_error(x, 400, "bad_request", "%s", why);
         return;
     }
-    open_session_encode(&question, &request);
-    exchange_ask(x, WIRE_OPEN_SESSION, question, opened);
+    open_session_encode(&payload, &request);
+    exchange_call(x, WIRE_OPEN_SESSION, payload, on_session_opened);
 }
 
-static void ended(struct exchange *x, enum wire_kind kind, struct bytes payload)
+static void on_session_ended(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
-    struct session_told told;
+    struct session_told reply;
 
-    if (read_told(x, kind, payload, &told))
+    if (decode_session_reply(x, kind, payload, &reply))
         return;
-    buf_str(answer_json(x), "true");
-    exchange_catch_up(x, told.told);
+    buf_str(response_json(x), "true");
+    exchange_catch_up(x, reply.told);
 }
 
 static int read_id(struct exchange *x, struct ulid *ret)
@@ -155,39 +155,39 @@ static int read_id(struct exchange *x, struct ulid *ret)
         return 1;
     if (consul_read_uuid(x->match.args[0], ret) == 0)
         return 0;
-    answer_error(x, 400, "bad_request", "the ID of a session must be a UUID");
+    response_error(x, 400, "bad_request", "the ID of a session must be a UUID");
     return 1;
 }
 
 /* As in Consul, destroying a session that does not exist succeeds. */
-static void end_failed(struct exchange *x)
+static void respond_already_gone(struct exchange *x)
 {
-    buf_str(answer_json(x), "true");
+    buf_str(response_json(x), "true");
 }
 
 void consul_session_destroy(struct exchange *x)
 {
     struct end_session request;
-    struct buf question = {0};
+    struct buf payload = {0};
 
     if (read_id(x, &request.id))
         return;
     if (!key_cache_session(&x->hub->key_cache, &request.id)) {
-        end_failed(x);
+        respond_already_gone(x);
         return;
     }
-    end_session_encode(&question, &request);
-    exchange_ask(x, WIRE_END_SESSION, question, ended);
+    end_session_encode(&payload, &request);
+    exchange_call(x, WIRE_END_SESSION, payload, on_session_ended);
 }
 
-static void renewed(struct exchange *x, enum wire_kind kind, struct bytes payload)
+static void on_session_renewed(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
-    struct session_told told;
+    struct session_told reply;
 
-    if (read_told(x, kind, payload, &told))
+    if (decode_session_reply(x, kind, payload, &reply))
         return;
-    struct told_session t = {.id = told.id, .node = told.node, .session = told.session};
-    struct buf *out = answer_json(x);
+    struct told_session t = {.id = reply.id, .node = reply.node, .session = reply.session};
+    struct buf *out = response_json(x);
 
     json_open(out, '[');
     write_session(out, x, &t);
@@ -197,10 +197,10 @@ static void renewed(struct exchange *x, enum wire_kind kind, struct bytes payloa
 void consul_session_renew(struct exchange *x)
 {
     struct renew_session request;
-    struct buf question = {0};
+    struct buf payload = {0};
 
     if (read_id(x, &request.id))
         return;
-    renew_session_encode(&question, &request);
-    exchange_ask(x, WIRE_RENEW_SESSION, question, renewed);
+    renew_session_encode(&payload, &request);
+    exchange_call(x, WIRE_RENEW_SESSION, payload, on_session_renewed);
 }

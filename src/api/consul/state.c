@@ -1,8 +1,8 @@
 /* Consul's health/state: all checks of the cluster, or those in the requested state. */
 #include "api/consul/consul.h"
+#include "api/consul/consul_params.h"
 #include "api/consul/consul_peers.h"
-#include "api/consul/shape.h"
-#include "api/consul/wanted.h"
+#include "api/consul/consul_render.h"
 #include "core/wire/shown.h"
 #include "lib/base/json_writer.h"
 
@@ -19,9 +19,9 @@ static const struct {
 };
 
 /* A NULL `state` matches any health. */
-static bool is_of(const enum endpoint_health *state, enum endpoint_health is)
+static bool matches_state(const enum endpoint_health *state, enum endpoint_health health)
 {
-    return !state || *state == is;
+    return !state || *state == health;
 }
 
 struct list { /* state between the slices of a response */
@@ -29,18 +29,18 @@ struct list { /* state between the slices of a response */
     const struct filter *filter;
 };
 
-static void write_host(struct exchange *x, const struct dir_member *m)
+static void write_node_checks(struct exchange *x, const struct dir_member *m)
 {
     const struct list *list = x->work;
-    struct buf *out = &x->answer.body;
-    const struct lookup_member *says = &m->says;
+    struct buf *out = &x->response.body;
+    const struct lookup_member *member = &m->info;
 
-    for (uint32_t i = 0; i < says->checks_n; i++) {
+    for (uint32_t i = 0; i < member->checks_n; i++) {
         size_t from = out->len;
 
-        if (!is_of(list->state, says->checks[i].health))
+        if (!matches_state(list->state, member->checks[i].health))
             continue;
-        consul_host_check(out, says, &says->checks[i], m->own.index);
+        consul_write_node_check(out, member, &member->checks[i], m->own.index);
         consul_apply_filter(out, from, from, list->filter);
     }
 }
@@ -48,37 +48,37 @@ static void write_host(struct exchange *x, const struct dir_member *m)
 static void write_members(struct exchange *x)
 {
     const struct list *list = x->work;
-    struct buf *out = &x->answer.body;
+    struct buf *out = &x->response.body;
     struct directory *d = &x->hub->directory;
 
     for (const struct dir_member *m = directory_first_member(d); m; m = directory_next_member(m)) {
-        bool alive = member_state_serves(m->says.state, m->says.restarting);
-        enum endpoint_health is = alive ? ENDPOINT_HEALTH_PASSING : ENDPOINT_HEALTH_CRITICAL;
+        bool alive = member_state_serves(m->info.state, m->info.restarting);
+        enum endpoint_health health = alive ? ENDPOINT_HEALTH_PASSING : ENDPOINT_HEALTH_CRITICAL;
         size_t from = out->len;
 
-        if (m->says.state == MEMBER_STATE_LEFT || !directory_shows_node(d, m->says.name))
+        if (m->info.state == MEMBER_STATE_LEFT || !directory_permits_node(d, m->info.name))
             continue;
-        if (is_of(list->state, is)) {
-            consul_node_check(out, &m->says, m->own.index);
+        if (matches_state(list->state, health)) {
+            consul_write_serf_check(out, &m->info, m->own.index);
             consul_apply_filter(out, from, from, list->filter);
         }
-        write_host(x, m);
+        write_node_checks(x, m);
     }
 }
 
 static void write_checks(struct exchange *x, const struct consul_group *g)
 {
     const struct list *list = x->work;
-    struct buf *out = &x->answer.body;
+    struct buf *out = &x->response.body;
     const struct endpoint_check *checks;
     uint32_t n = consul_checks(g, &checks, &x->mem);
 
     for (uint32_t i = 0; i < n; i++) {
         size_t from = out->len;
 
-        if (!is_of(list->state, checks[i].health))
+        if (!matches_state(list->state, checks[i].health))
             continue;
-        consul_service_check(out, g, &checks[i], &x->mem);
+        consul_write_service_check(out, g, &checks[i], &x->mem);
         consul_apply_filter(out, from, from, list->filter);
     }
 }
@@ -90,8 +90,8 @@ static void write_service(struct exchange *x, const struct dir_service *s)
 
     if (consul_cluster(s).len)
         return;
-    while (consul_next(s, &at, &g)) {
-        consul_show_by(&g, x->answer.about);
+    while (consul_next_instance(s, &at, &g)) {
+        consul_cap_index(&g, x->response.resource);
         write_checks(x, &g);
     }
 }
@@ -105,7 +105,8 @@ void consul_health_state(struct exchange *x)
     while (state < STATES && !bytes_equal_str(x->match.args[0], states[state].name))
         state++;
     if (state == STATES) {
-        answer_error(x, 400, "bad_request", "the state must be any, passing, warning or critical");
+        response_error(x, 400, "bad_request",
+                       "the state must be any, passing, warning or critical");
         return;
     }
     const enum endpoint_health *health = state == 0 ? NULL : &states[state].health;
@@ -117,7 +118,7 @@ void consul_health_state(struct exchange *x)
 
     *list = (struct list){.state = health, .filter = filter};
     x->work = list;
-    json_open(answer_json(x), '[');
+    json_open(response_json(x), '[');
     write_members(x);
     exchange_write(x, /* node= */ NULL, write_service, ']');
 }

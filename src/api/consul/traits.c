@@ -6,12 +6,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define OVERRIDE     "kith-tag-override"
-#define TAGGED       "kith-address-" /* followed by the address's tag */
-#define TAGGED_MAX   8u
-#define TAG_LONGEST  PAIR_VALUE_MAX
-#define WEIGHT_MAX   65535u /* as in SRV records */
-#define WEIGHT_WARNS 1u
+#define OVERRIDE               "kith-tag-override"
+#define TAGGED                 "kith-address-" /* followed by the address's tag */
+#define TAGGED_MAX             8u
+#define TAG_LONGEST            PAIR_VALUE_MAX
+#define WEIGHT_MAX             65535u /* as in SRV records */
+#define DEFAULT_WARNING_WEIGHT 1u
 
 /* ---- parsing ---- */
 
@@ -20,48 +20,48 @@ struct traits { /* the meta being built */
     uint32_t n;
 };
 
-static void add(struct consul_reader *r, struct traits *t, const char *key, const char *value)
+static void add_meta(struct consul_reader *r, struct traits *t, const char *key, const char *value)
 {
     t->meta[t->n++] =
         (struct pair){arena_bytes(r->mem, bytes_str(key)), arena_bytes(r->mem, bytes_str(value))};
 }
 
-static int take_weights(struct consul_reader *r, json_t *weights, struct traits *t)
+static int parse_weights(struct consul_reader *r, json_t *weights, struct traits *t)
 {
-    uint64_t passing = 1, warning = WEIGHT_WARNS;
+    uint64_t passing = 1, warning = DEFAULT_WARNING_WEIGHT;
 
     if (!json_is_object(weights))
         return consul_refuse(r, "Weights must be an object with Passing and Warning");
-    if (consul_take_unsigned(r, weights, "Passing", &passing) ||
-        consul_take_unsigned(r, weights, "Warning", &warning))
+    if (consul_read_unsigned(r, weights, "Passing", &passing) ||
+        consul_read_unsigned(r, weights, "Warning", &warning))
         return 1;
     if (passing == 0 || passing > WEIGHT_MAX || warning > WEIGHT_MAX)
         return consul_refuse(
             r, "Passing must be a number from 1 to 65535, and Warning from 0 to 65535");
-    add(r, t, LOOKUP_META_WEIGHTS,
-        arena_printf(r->mem, "%u %u", (unsigned)passing, (unsigned)warning));
+    add_meta(r, t, LOOKUP_META_WEIGHTS,
+             arena_printf(r->mem, "%u %u", (unsigned)passing, (unsigned)warning));
     return 0;
 }
 
 /* {"lan": {"Address": "10.0.0.1", "Port": 80}} */
-static int take_addresses(struct consul_reader *r, json_t *all, struct traits *t)
+static int parse_addresses(struct consul_reader *r, json_t *all, struct traits *t)
 {
     const char *name;
-    json_t *one;
+    json_t *entry;
 
     if (!json_is_object(all) || json_object_size(all) > TAGGED_MAX)
         return consul_refuse(r, "TaggedAddresses must be an object of up to 8 entries");
-    json_object_foreach(all, name, one)
+    json_object_foreach(all, name, entry)
     {
         struct bytes address = {0};
         uint64_t port = 0;
 
-        if (!json_is_object(one) || strlen(name) > 64 ||
-            consul_take_member(r, one, "Address", REGISTER_ENDPOINT_ADDR_MAX, &address) ||
-            consul_take_unsigned(r, one, "Port", &port) || port > UINT16_MAX)
+        if (!json_is_object(entry) || strlen(name) > 64 ||
+            consul_read_member(r, entry, "Address", REGISTER_ENDPOINT_ADDR_MAX, &address) ||
+            consul_read_unsigned(r, entry, "Port", &port) || port > UINT16_MAX)
             return consul_refuse(r, "each of TaggedAddresses needs an Address and a Port");
-        add(r, t, arena_printf(r->mem, TAGGED "%s", name),
-            arena_printf(r->mem, "%u " BYTES_FMT, (unsigned)port, BYTES_ARG(address)));
+        add_meta(r, t, arena_printf(r->mem, TAGGED "%s", name),
+                 arena_printf(r->mem, "%u " BYTES_FMT, (unsigned)port, BYTES_ARG(address)));
     }
     return 0;
 }
@@ -80,7 +80,7 @@ static uint32_t count_long(const json_t *tags)
     return n;
 }
 
-static int take_long_tags(struct consul_reader *r, json_t *tags, struct traits *t)
+static int parse_long_tags(struct consul_reader *r, json_t *tags, struct traits *t)
 {
     for (size_t i = 0; i < json_array_size(tags); i++) {
         json_t *tag = json_array_get(tags, i);
@@ -88,7 +88,7 @@ static int take_long_tags(struct consul_reader *r, json_t *tags, struct traits *
 
         if (!is_long(tag))
             continue;
-        if (consul_take_text(r, tag, TAG_LONGEST, &text))
+        if (consul_read_text(r, tag, TAG_LONGEST, &text))
             return 1;
         t->meta[t->n++] =
             (struct pair){bytes_str(arena_printf(r->mem, LOOKUP_META_TAG "%u", (unsigned)i)), text};
@@ -96,7 +96,7 @@ static int take_long_tags(struct consul_reader *r, json_t *tags, struct traits *
     return 0;
 }
 
-int consul_take_traits(struct consul_reader *r, json_t *service, struct register_endpoint *ret)
+int consul_read_traits(struct consul_reader *r, json_t *service, struct register_endpoint *ret)
 {
     json_t *weights = consul_value(service, "Weights");
     json_t *addresses = consul_value(service, "TaggedAddresses");
@@ -110,11 +110,11 @@ int consul_take_traits(struct consul_reader *r, json_t *service, struct register
     t.meta = arena_array(r->mem, ret->meta_n + TAGGED_MAX + 2 + long_n, sizeof(*t.meta));
     if (ret->meta_n)
         memcpy(t.meta, ret->meta, ret->meta_n * sizeof(*t.meta));
-    if ((weights && take_weights(r, weights, &t)) ||
-        (addresses && take_addresses(r, addresses, &t)) || take_long_tags(r, tags, &t))
+    if ((weights && parse_weights(r, weights, &t)) ||
+        (addresses && parse_addresses(r, addresses, &t)) || parse_long_tags(r, tags, &t))
         return 1;
     if (json_is_true(consul_value(service, "EnableTagOverride")))
-        add(r, &t, OVERRIDE, "true");
+        add_meta(r, &t, OVERRIDE, "true");
     ret->meta = t.meta;
     ret->meta_n = t.n;
     return t.n > REGISTER_ENDPOINT_META_MAX_ITEMS
@@ -124,14 +124,14 @@ int consul_take_traits(struct consul_reader *r, json_t *service, struct register
 
 /* ---- output ---- */
 
-void consul_weights(struct buf *out, const char *name, const struct consul_group *g)
+void consul_write_weights(struct buf *out, const char *name, const struct consul_group *g)
 {
-    struct bytes said = consul_meta_of(g, LOOKUP_META_WEIGHTS);
-    unsigned passing = g->ports->weight, warning = WEIGHT_WARNS;
+    struct bytes stored = consul_meta_of(g, LOOKUP_META_WEIGHTS);
+    unsigned passing = g->ports->weight, warning = DEFAULT_WARNING_WEIGHT;
     char text[32];
 
-    snprintf(text, sizeof(text), BYTES_FMT, BYTES_ARG(said));
-    if (said.len && sscanf(text, "%u %u", &passing, &warning) != 2)
+    snprintf(text, sizeof(text), BYTES_FMT, BYTES_ARG(stored));
+    if (stored.len && sscanf(text, "%u %u", &passing, &warning) != 2)
         passing = g->ports->weight;
     json_name(out, name);
     json_open(out, '{');
@@ -140,23 +140,23 @@ void consul_weights(struct buf *out, const char *name, const struct consul_group
     json_close(out, '}');
 }
 
-static void write_address(struct buf *out, struct bytes name, struct bytes said)
+static void write_address(struct buf *out, struct bytes name, struct bytes stored)
 {
-    const uint8_t *blank = memchr(said.data, ' ', said.len);
-    size_t len = blank ? (size_t)(blank - said.data) : said.len;
+    const uint8_t *space = memchr(stored.data, ' ', stored.len);
+    size_t len = space ? (size_t)(space - stored.data) : stored.len;
     uint64_t port = 0;
 
-    (void)read_number(bytes_of(said.data, len), &port);
+    (void)read_number(bytes_of(stored.data, len), &port);
     json_text(out, name);
     buf_byte(out, ':');
     json_open(out, '{');
     json_text_of(out, "Address",
-                 blank ? bytes_of(blank + 1, said.len - len - 1) : (struct bytes){0});
+                 space ? bytes_of(space + 1, stored.len - len - 1) : (struct bytes){0});
     json_unsigned_of(out, "Port", port);
     json_close(out, '}');
 }
 
-void consul_traits(struct buf *out, const char *prefix, const struct consul_group *g)
+void consul_write_traits(struct buf *out, const char *prefix, const struct consul_group *g)
 {
     const struct bytes tagged = bytes_str(TAGGED);
     char name[48];

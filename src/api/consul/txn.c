@@ -4,59 +4,59 @@
 #include "api/consul/keys_body.h"
 #include "lib/base/json_writer.h"
 
-static void write_errors(struct buf *out, const struct keys_changed *answer)
+static void write_errors(struct buf *out, const struct keys_changed *reply)
 {
     json_name(out, "Errors");
-    if (!answer->errors_n) {
+    if (!reply->errors_n) {
         buf_str(out, "null"); /* as in Consul */
         return;
     }
     json_open(out, '[');
-    for (uint32_t i = 0; i < answer->errors_n; i++) {
+    for (uint32_t i = 0; i < reply->errors_n; i++) {
         json_open(out, '{');
-        json_unsigned_of(out, "OpIndex", answer->errors[i].op);
-        json_text_of(out, "What", answer->errors[i].text);
+        json_unsigned_of(out, "OpIndex", reply->errors[i].op);
+        json_text_of(out, "What", reply->errors[i].text);
         json_close(out, '}');
     }
     json_close(out, ']');
 }
 
-static void done(struct exchange *x, enum wire_kind kind, struct bytes payload)
+static void on_txn_reply(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
-    struct keys_changed answer;
+    struct keys_changed reply;
 
-    if (consul_keys_answer(x, kind, payload, &answer))
+    if (consul_keys_decode_reply(x, kind, payload, &reply))
         return;
-    struct buf *out = answer_json(x);
+    struct buf *out = response_json(x);
 
     json_open(out, '{');
     json_name(out, "Results");
     json_open(out, '[');
-    for (uint32_t i = 0; i < answer.results_n; i++) {
+    for (uint32_t i = 0; i < reply.results_n; i++) {
         json_open(out, '{');
         json_name(out, "KV");
-        consul_key(out, &answer.results[i], /* value= */ answer.results[i].value.len > 0);
+        consul_write_key(out, &reply.results[i], /* with_value= */ reply.results[i].value.len > 0);
         json_close(out, '}');
     }
     json_close(out, ']');
-    write_errors(out, &answer);
+    write_errors(out, &reply);
     json_close(out, '}');
-    x->answer.status = answer.done ? 200 : 409;
-    exchange_catch_up(x, answer.told);
+    x->response.status = reply.done ? 200 : 409;
+    exchange_catch_up(x, reply.told);
 }
 
 void consul_txn(struct exchange *x)
 {
     struct change_keys request;
-    struct buf question = {0};
+    struct buf payload = {0};
     const char *why;
 
     if (consul_check_keys(x))
         return;
     if (consul_read_txn(&request, buf_bytes(&x->body), &x->mem, &why)) {
-        answer_error(x, 400, "bad_request", "%s", why);
+        response_error(x, 400, "bad_request", "%s", why);
         return;
     }
-    change_keys_encode(&question, &request);
-    exchange_ask(x, WIRE_CHANGE_KEYS, question, done);
+    change_keys_encode(&payload, &request);
+    exchange_call(x, WIRE_CHANGE_KEYS, payload, on_txn_reply);
 }

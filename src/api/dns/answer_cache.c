@@ -30,11 +30,11 @@ struct answer_cache *answer_cache_new(uint64_t seed)
     return c;
 }
 
-static void drop(struct answer_cache *c, struct entry **place)
+static void drop_entry(struct answer_cache *c, struct entry **slot)
 {
-    struct entry *e = *place;
+    struct entry *e = *slot;
 
-    *place = NULL;
+    *slot = NULL;
     if (!e)
         return;
     c->bytes -= e->size;
@@ -46,7 +46,7 @@ static void drop_all(struct answer_cache *c)
 {
     for (size_t i = 0; i < ANSWER_CACHE_SETS; i++) {
         for (size_t k = 0; k < ANSWER_CACHE_WAYS; k++)
-            drop(c, &c->entries[i][k]);
+            drop_entry(c, &c->entries[i][k]);
     }
 }
 
@@ -63,13 +63,13 @@ static uint64_t hash_of(const struct answer_cache *c, const struct question *q)
     return lookup_mix(lookup_hash_text(c->seed ^ q->type, (const char *)q->lower, q->name_len));
 }
 
-static bool is_of(const struct entry *e, const struct question *q, uint64_t hash)
+static bool entry_matches(const struct entry *e, const struct question *q, uint64_t hash)
 {
     return e && e->hash == hash && e->type == q->type && e->name_len == q->name_len &&
            memcmp(e->name, q->lower, q->name_len) == 0;
 }
 
-static bool holds(const struct entry *e, const struct lookup_map *map, kith_time now_us)
+static bool is_entry_valid(const struct entry *e, const struct lookup_map *map, kith_time now_us)
 {
     return e->generation == map->generation && lookup_get_acquire(e->word) == e->value &&
            now_us < e->until_us;
@@ -82,11 +82,11 @@ struct cached *answer_cache_find(struct answer_cache *c, const struct question *
     struct entry **set = c->entries[hash % ANSWER_CACHE_SETS];
 
     for (size_t k = 0; k < ANSWER_CACHE_WAYS; k++) {
-        if (!is_of(set[k], q, hash))
+        if (!entry_matches(set[k], q, hash))
             continue;
-        if (holds(set[k], map, now_us))
+        if (is_entry_valid(set[k], map, now_us))
             return &set[k]->cached;
-        drop(c, &set[k]);
+        drop_entry(c, &set[k]);
         return NULL;
     }
     return NULL;
@@ -94,7 +94,7 @@ struct cached *answer_cache_find(struct answer_cache *c, const struct question *
 
 struct cached *answer_cache_put(struct answer_cache *c, const struct question *q,
                                 const struct lookup_map *map, const struct zone_answer *answer,
-                                const struct query_name *asked, kith_time now_us)
+                                const struct query_name *qname, kith_time now_us)
 {
     size_t size = sizeof(struct entry) + q->name_len + answer->answers->size;
     uint64_t hash = hash_of(c, q);
@@ -106,16 +106,16 @@ struct cached *answer_cache_put(struct answer_cache *c, const struct question *q
         .word = answer->word,
         .value = answer->value,
         .generation = map->generation,
-        .until_us = answer->part ? now_us + ANSWER_CACHE_PART_US : KITH_NEVER,
+        .until_us = answer->partial ? now_us + ANSWER_CACHE_PARTIAL_US : KITH_NEVER,
         .size = size,
-        .cached = {answer->answers, (uint8_t)asked->domain, asked->domain_at},
+        .cached = {answer->answers, (uint8_t)qname->domain, qname->domain_at},
         .type = q->type,
         .name_len = q->name_len,
     };
     memcpy(e->name, q->lower, q->name_len);
     if (c->bytes + size > ANSWER_CACHE_BYTES_MAX)
         drop_all(c);
-    drop(c, &set[1]);
+    drop_entry(c, &set[1]);
     set[1] = set[0];
     set[0] = e;
     c->bytes += size;

@@ -15,7 +15,7 @@
 #define ANSWER_CACHE_SETS      8192u
 #define ANSWER_CACHE_WAYS      2u
 #define ANSWER_CACHE_BYTES_MAX ((size_t)64 << 20)
-#define ANSWER_CACHE_PART_US                                                                       \
+#define ANSWER_CACHE_PARTIAL_US                                                                    \
     KITH_SEC /* Partial answers expire, so that another subset of the endpoints gets served. */
 
 struct answer_cache;
@@ -37,6 +37,6 @@ struct cached *answer_cache_find(struct answer_cache *c, const struct question *
 /* Takes ownership of answer->answers, and returns the new entry. answer->word must point into `map`. */
 struct cached *answer_cache_put(struct answer_cache *c, const struct question *q,
                                 const struct lookup_map *map, const struct zone_answer *answer,
-                                const struct query_name *asked, kith_time now_us);
+                                const struct query_name *qname, kith_time now_us);
 
 #endif

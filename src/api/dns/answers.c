@@ -6,22 +6,22 @@
 #include <netinet/in.h>
 #include <string.h>
 
-#define OWNER_ASKED (0xc000 | DNS_HEADER)
-#define TYPE_AT     2
-#define CLASS_AT    4
-#define TTL_AT      6
-#define LENGTH_AT   10
-#define CLASS_IN    1
-#define FIXED       12 /* bytes of a record before its data */
-#define SRV_TARGET  (FIXED + 6)
-#define POINTER_MAX 0x3fff /* largest offset that a compression pointer can hold */
-#define OPT_BYTES   11
-#define EDNS_DO     0x80
-#define EDE_BYTES   6
-#define EDE_CODE    15
-#define STRING_MAX  255
-#define SEEN_MIN    16
-#define HASH_FACTOR UINT64_C(0x9e3779b97f4a7c15)
+#define POINTER_TO_QNAME (0xc000 | DNS_HEADER)
+#define TYPE_AT          2
+#define CLASS_AT         4
+#define TTL_AT           6
+#define LENGTH_AT        10
+#define CLASS_IN         1
+#define FIXED            12 /* bytes of a record before its data */
+#define SRV_TARGET       (FIXED + 6)
+#define POINTER_MAX      0x3fff /* largest offset that a compression pointer can hold */
+#define OPT_BYTES        11
+#define EDNS_DO          0x80
+#define EDE_BYTES        6
+#define EDE_CODE         15
+#define STRING_MAX       255
+#define SEEN_MIN         16
+#define HASH_FACTOR      UINT64_C(0x9e3779b97f4a7c15)
 
 static inline void put16(uint8_t *p, unsigned value)
 {
@@ -43,9 +43,9 @@ struct answers_draft {
     struct answer_address *addresses;
     uint32_t records_n, addresses_n, records_cap, addresses_cap;
     uint32_t ttl_s;
-    uint32_t whole;    /* size of all records in a message */
-    uint32_t *seen;    /* hash set of address records: offset + 1, or 0 if free */
-    uint32_t *seen_no; /* parallel to `seen`: the record's index */
+    uint32_t total_len; /* size of all records in a message */
+    uint32_t *seen;     /* hash set of address records: offset + 1, or 0 if free */
+    uint32_t *seen_no;  /* parallel to `seen`: the record's index */
     uint32_t seen_n, seen_cap;
 };
 
@@ -104,7 +104,7 @@ static size_t begin_record(struct answers_draft *d, uint16_t type)
     uint8_t fixed[FIXED] = {0};
     size_t at = d->bytes.len;
 
-    put16(fixed, OWNER_ASKED);
+    put16(fixed, POINTER_TO_QNAME);
     put16(fixed + TYPE_AT, type);
     put16(fixed + CLASS_AT, CLASS_IN);
     put32(fixed + TTL_AT, d->ttl_s);
@@ -117,12 +117,12 @@ static uint16_t end_record(struct answers_draft *d, size_t at)
 {
     size_t len = d->bytes.len - at;
 
-    if (d->whole + len > DNS_MESSAGE) {
+    if (d->total_len + len > DNS_MESSAGE) {
         d->bytes.len = at;
         return 0;
     }
     put16(d->bytes.data + at + LENGTH_AT, (unsigned)(len - FIXED));
-    d->whole += (uint32_t)len;
+    d->total_len += (uint32_t)len;
     return (uint16_t)len;
 }
 
@@ -169,7 +169,7 @@ static uint64_t hash_of(const uint8_t *data, size_t len)
 }
 
 /* Linear probing: returns the slot of an equal record, or else a free slot. */
-static uint32_t seen_place(const struct answers_draft *d, uint32_t at, uint16_t len)
+static uint32_t find_seen_slot(const struct answers_draft *d, uint32_t at, uint16_t len)
 {
     const uint8_t *bytes = d->bytes.data;
     uint32_t i = (uint32_t)hash_of(bytes + at, len) & (d->seen_cap - 1);
@@ -195,10 +195,10 @@ static void grow_seen(struct answers_draft *d)
             continue;
         const uint8_t *record = d->bytes.data + (old[i] - 1);
         uint16_t len = (uint16_t)(FIXED + (record[FIXED - 2] << 8 | record[FIXED - 1]));
-        uint32_t place = seen_place(d, old[i] - 1, len);
+        uint32_t slot = find_seen_slot(d, old[i] - 1, len);
 
-        d->seen[place] = old[i];
-        d->seen_no[place] = old_no[i];
+        d->seen[slot] = old[i];
+        d->seen_no[slot] = old_no[i];
     }
     mem_free(old);
     mem_free(old_no);
@@ -206,20 +206,20 @@ static void grow_seen(struct answers_draft *d)
 
 /* Deduplicates the address record just written. A new record gets the index `no`. A duplicate is removed, and false
  * is returned. In both cases *ret_no is the address's index. */
-static bool is_new(struct answers_draft *d, uint16_t len, uint32_t no, uint32_t *ret_no)
+static bool keep_if_new(struct answers_draft *d, uint16_t len, uint32_t no, uint32_t *ret_no)
 {
     if (2 * (d->seen_n + 1) > d->seen_cap)
         grow_seen(d);
-    uint32_t at = (uint32_t)d->bytes.len - len, place = seen_place(d, at, len);
+    uint32_t at = (uint32_t)d->bytes.len - len, slot = find_seen_slot(d, at, len);
 
-    *ret_no = d->seen[place] ? d->seen_no[place] : no;
-    if (d->seen[place]) {
+    *ret_no = d->seen[slot] ? d->seen_no[slot] : no;
+    if (d->seen[slot]) {
         d->bytes.len -= len;
-        d->whole -= len;
+        d->total_len -= len;
         return false;
     }
-    d->seen[place] = at + 1;
-    d->seen_no[place] = no;
+    d->seen[slot] = at + 1;
+    d->seen_no[slot] = no;
     d->seen_n++;
     return true;
 }
@@ -238,7 +238,8 @@ bool answers_add_address(struct answers_draft *d, int family, const void *addr)
     uint16_t len = write_address(d, family, addr);
     uint32_t no;
 
-    return len && is_new(d, len, d->records_n, &no) && add_record(d, len, 0, ANSWERS_NO_ADDRESS);
+    return len && keep_if_new(d, len, d->records_n, &no) &&
+           add_record(d, len, 0, ANSWERS_NO_ADDRESS);
 }
 
 static uint32_t target_address(struct answers_draft *d, int family, const void *addr)
@@ -248,7 +249,7 @@ static uint32_t target_address(struct answers_draft *d, int family, const void *
 
     if (len == 0)
         return ANSWERS_NO_ADDRESS;
-    if (!is_new(d, len, d->addresses_n, &no))
+    if (!keep_if_new(d, len, d->addresses_n, &no))
         return no;
     if (d->addresses_n == d->addresses_cap) {
         d->addresses_cap = d->addresses_cap ? d->addresses_cap * 2 : SEEN_MIN;
@@ -329,10 +330,10 @@ bool answers_add_hinfo(struct answers_draft *d)
 
 /* ---- messages ---- */
 
-struct writing {
+struct message_writer {
     uint8_t *out;
     size_t at, limit; /* space for OPT is reserved beyond the limit */
-    bool shorten;
+    bool cap_ttls;
     uint32_t ttl_max_s;
 };
 
@@ -342,12 +343,12 @@ static inline uint32_t get32(const uint8_t *p)
 }
 
 /* Returns false if the record does not fit. */
-static inline bool put_record(struct writing *w, const uint8_t *record, size_t len)
+static inline bool put_record(struct message_writer *w, const uint8_t *record, size_t len)
 {
     if (len > w->limit - w->at)
         return false;
     memcpy(w->out + w->at, record, len);
-    if (w->shorten && get32(w->out + w->at + TTL_AT) > w->ttl_max_s)
+    if (w->cap_ttls && get32(w->out + w->at + TTL_AT) > w->ttl_max_s)
         put32(w->out + w->at + TTL_AT, w->ttl_max_s);
     w->at += len;
     return true;
@@ -355,8 +356,8 @@ static inline bool put_record(struct writing *w, const uint8_t *record, size_t l
 
 /* Adds the target addresses of the `n` records from index `start`, which were written at offset `first`. Returns how
  * many fit. */
-static unsigned put_addresses(struct writing *w, struct answers *a, uint32_t start, uint32_t n,
-                              size_t first)
+static unsigned put_addresses(struct message_writer *w, struct answers *a, uint32_t start,
+                              uint32_t n, size_t first)
 {
     unsigned count = 0;
 
@@ -378,12 +379,12 @@ static unsigned put_addresses(struct writing *w, struct answers *a, uint32_t sta
 }
 
 /* Returns true if all answer records fit. */
-static bool put_answers(struct writing *w, struct answers *a)
+static bool put_answers(struct message_writer *w, struct answers *a)
 {
-    uint32_t n = a->records_n, start = a->ordered ? 0 : a->turn, i = 0;
+    uint32_t n = a->records_n, start = a->ordered ? 0 : a->rotation, i = 0;
     size_t first = w->at;
 
-    a->turn = a->turn + 1 >= n ? 0 : a->turn + 1;
+    a->rotation = a->rotation + 1 >= n ? 0 : a->rotation + 1;
     if (++a->messages == 0)
         a->messages = 1;
     for (uint32_t k = start; i < n; i++, k = k + 1 == n ? 0 : k + 1) {
@@ -396,7 +397,7 @@ static bool put_answers(struct writing *w, struct answers *a)
     return i == n;
 }
 
-static void put_opt(struct writing *w, unsigned rcode, int ede, bool secure)
+static void put_opt(struct message_writer *w, unsigned rcode, int ede, bool dnssec_ok)
 {
     uint8_t *p = w->out + w->at;
 
@@ -404,7 +405,7 @@ static void put_opt(struct writing *w, unsigned rcode, int ede, bool secure)
     put16(p + 1, DNS_OPT);
     put16(p + 3, DNS_UDP_MAX);
     p[5] = (uint8_t)(rcode >> 4);
-    p[7] = secure ? EDNS_DO : 0;
+    p[7] = dnssec_ok ? EDNS_DO : 0;
     w->at += OPT_BYTES;
     put16(w->out + 10, 1u + (unsigned)(w->out[10] << 8 | w->out[11]));
     if (ede < 0)
@@ -417,16 +418,16 @@ static void put_opt(struct writing *w, unsigned rcode, int ede, bool secure)
 }
 
 size_t answers_write(uint8_t *out, const struct question *q, struct answers *a,
-                     const struct answer_how *how)
+                     const struct answer_options *opts)
 {
-    size_t opt = !q->edns ? 0 : how->ede < 0 ? OPT_BYTES : OPT_BYTES + EDE_BYTES;
-    struct writing w = {.out = out,
-                        .at = q->end,
-                        .limit = how->room - opt,
-                        .shorten = how->ttl_max_s != UINT32_MAX,
-                        .ttl_max_s = how->ttl_max_s};
-    unsigned flags = DNS_QR | (q->flags & (DNS_OPCODE | DNS_RD | DNS_CD)) | how->flags |
-                     ((unsigned)how->rcode & 0xf);
+    size_t opt = !q->edns ? 0 : opts->ede < 0 ? OPT_BYTES : OPT_BYTES + EDE_BYTES;
+    struct message_writer w = {.out = out,
+                               .at = q->end,
+                               .limit = opts->max_len - opt,
+                               .cap_ttls = opts->ttl_max_s != UINT32_MAX,
+                               .ttl_max_s = opts->ttl_max_s};
+    unsigned flags = DNS_QR | (q->flags & (DNS_OPCODE | DNS_RD | DNS_CD)) | opts->flags |
+                     ((unsigned)opts->rcode & 0xf);
 
     memset(out + 4, 0, DNS_HEADER - 4);
     if (q->end > DNS_HEADER) {
@@ -435,16 +436,16 @@ size_t answers_write(uint8_t *out, const struct question *q, struct answers *a,
     }
     if (a && a->records_n && !put_answers(&w, a))
         flags |= DNS_TC;
-    const struct answers *soa = how->authority;
+    const struct answers *soa = opts->authority;
     size_t at = w.at;
 
     if (soa && soa->records_n &&
         put_record(&w, soa->bytes + soa->records[0].at, soa->records[0].len)) {
-        put16(out + at, 0xc000 | (DNS_HEADER + how->authority_at));
+        put16(out + at, 0xc000 | (DNS_HEADER + opts->authority_at));
         put16(out + 8, 1);
     }
     if (q->edns)
-        put_opt(&w, (unsigned)how->rcode, how->ede, q->secure);
+        put_opt(&w, (unsigned)opts->rcode, opts->ede, q->dnssec_ok);
     put16(out, q->id);
     put16(out + 2, flags);
     return w.at;

@@ -35,7 +35,7 @@ struct answers { /* a single allocation */
     struct answer_address *addresses;
     const uint8_t *bytes;
     uint32_t records_n, addresses_n, bytes_n;
-    uint32_t turn;     /* index of the first record of the next message */
+    uint32_t rotation; /* index of the first record of the next message */
     uint32_t messages; /* messages written so far */
     size_t size;       /* of the allocation */
     bool ordered;      /* keep the order instead of rotating */
@@ -66,10 +66,10 @@ bool answers_add_srv(struct answers_draft *d, uint16_t priority, uint16_t weight
 
 /* ---- messages ---- */
 
-struct answer_how {
+struct answer_options {
     enum dns_rcode rcode;
     uint16_t flags;     /* DNS_AA, DNS_TC, DNS_RA: added to the flags copied from the query */
-    size_t room;        /* at least DNS_UDP_PLAIN */
+    size_t max_len;     /* at least DNS_UDP_PLAIN */
     int ede;            /* extended error (RFC 8914), for clients with EDNS; -1: none */
     uint32_t ttl_max_s; /* cap for all records */
     const struct answers *authority; /* the zone's SOA for a negative answer, otherwise NULL */
@@ -84,6 +84,6 @@ struct answer_how {
 /* Writes the response and returns its length. `a` is NULL if there are no records. `out` must hold opts->max_len
  * bytes. */
 size_t answers_write(uint8_t *out, const struct question *q, struct answers *a,
-                     const struct answer_how *how);
+                     const struct answer_options *opts);
 
 #endif

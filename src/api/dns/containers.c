@@ -58,7 +58,7 @@ void dns_containers_update(struct dns_containers *c, const struct network_plan *
 
 static void add_server(struct forward_servers *servers, struct bytes address)
 {
-    struct forward_server *one = &servers->list[servers->n];
+    struct forward_server *server = &servers->list[servers->n];
     char text[INET6_ADDRSTRLEN + sizeof("[]:53")];
 
     if (servers->n == FORWARD_SERVERS_MAX || address.len >= INET6_ADDRSTRLEN)
@@ -66,7 +66,7 @@ static void add_server(struct forward_servers *servers, struct bytes address)
     snprintf(text, sizeof(text),
              memchr(address.data, ':', address.len) ? "[" BYTES_FMT "]:53" : BYTES_FMT ":53",
              BYTES_ARG(address));
-    servers->n += listen_parse(text, &one->addr, &one->len) == 0;
+    servers->n += listen_parse(text, &server->addr, &server->len) == 0;
 }
 
 static void read_host_servers(struct dns_containers *c, kith_time now_us)
@@ -88,23 +88,23 @@ static void read_host_servers(struct dns_containers *c, kith_time now_us)
 
 /* kithd queries on the container's behalf, so it must not reach servers that the container cannot: loopback means
  * the container itself, and a private address must be on one of its networks. Returns false if no server is usable. */
-static bool choose_servers(struct dns_containers *c, const struct plan_container *asker,
+static bool choose_servers(struct dns_containers *c, const struct plan_container *client,
                            struct dns_query *query)
 {
-    for (uint32_t i = 0; i < asker->dns_n; i++) {
+    for (uint32_t i = 0; i < client->dns_n; i++) {
         uint32_t address = 0;
-        bool four = ipv4_parse(&address, asker->dns[i]);
+        bool ipv4 = ipv4_parse(&address, client->dns[i]);
 
-        if (four && (ipv4_is_loopback(address) || !address))
-            add_server(&query->servers, bytes_str(ipv4_text(asker->address).s));
-        else if (four ? !range_has(c->plan.range, address) ||
-                            network_names_reverse(&c->plan, asker, address).len
-                      : asker->dns[i].len && asker->dns[i].data[0] != ':' &&
-                            asker->dns[i].data[0] != '0') /* not ::1 or ::ffff:a.b.c.d */
-            add_server(&query->servers, asker->dns[i]);
+        if (ipv4 && (ipv4_is_loopback(address) || !address))
+            add_server(&query->servers, bytes_str(ipv4_text(client->address).s));
+        else if (ipv4 ? !range_has(c->plan.range, address) ||
+                            network_names_reverse(&c->plan, client, address).len
+                      : client->dns[i].len && client->dns[i].data[0] != ':' &&
+                            client->dns[i].data[0] != '0') /* not ::1 or ::ffff:a.b.c.d */
+            add_server(&query->servers, client->dns[i]);
     }
-    if (asker->dns_n || !c->follow_host)
-        return !asker->dns_n || query->servers.n;
+    if (client->dns_n || !c->follow_host)
+        return !client->dns_n || query->servers.n;
     if (!c->read_us || query->now_us >= c->read_us + HOST_SERVERS_US)
         read_host_servers(c, query->now_us);
     query->servers = c->host_servers;
@@ -113,7 +113,7 @@ static bool choose_servers(struct dns_containers *c, const struct plan_container
 
 /* ---- names ---- */
 
-static struct bytes dotted(char text[DNS_NAME_MAX], const struct question *q)
+static struct bytes to_dotted_name(char text[DNS_NAME_MAX], const struct question *q)
 {
     size_t len = q->name_len > 1 ? q->name_len - 2u : 0;
 
@@ -123,7 +123,7 @@ static struct bytes dotted(char text[DNS_NAME_MAX], const struct question *q)
     return bytes_of(text, len);
 }
 
-static bool strip(struct bytes *name, const char *suffix)
+static bool strip_suffix(struct bytes *name, const char *suffix)
 {
     size_t len = strlen(suffix);
 
@@ -133,7 +133,7 @@ static bool strip(struct bytes *name, const char *suffix)
     return true;
 }
 
-static bool find_reverse(const struct network_plan *plan, const struct plan_container *asker,
+static bool find_reverse(const struct network_plan *plan, const struct plan_container *client,
                          const struct question *q, struct bytes name, struct answers_draft *draft,
                          enum dns_rcode *ret)
 {
@@ -142,7 +142,7 @@ static bool find_reverse(const struct network_plan *plan, const struct plan_cont
 
     if (!ipv4_parse(&reversed, name) || !range_has(plan->range, __builtin_bswap32(reversed)))
         return false;
-    struct bytes host = network_names_reverse(plan, asker, __builtin_bswap32(reversed));
+    struct bytes host = network_names_reverse(plan, client, __builtin_bswap32(reversed));
 
     *ret = host.len ? DNS_NOERROR : DNS_NXDOMAIN;
     if (host.len && host.len <= DNS_LABEL_MAX && q->type == DNS_PTR) {
@@ -155,83 +155,84 @@ static bool find_reverse(const struct network_plan *plan, const struct plan_cont
 
 /* Returns false if the name is not private. Types other than A get an empty answer, because NXDOMAIN would hide the
  * name from musl. */
-static bool find(const struct network_plan *plan, const struct plan_container *asker,
-                 const struct question *q, struct answers_draft *draft, enum dns_rcode *ret)
+static bool find_private_name(const struct network_plan *plan, const struct plan_container *client,
+                              const struct question *q, struct answers_draft *draft,
+                              enum dns_rcode *ret)
 {
     char text[DNS_NAME_MAX];
-    struct bytes name = dotted(text, q);
+    struct bytes name = to_dotted_name(text, q);
 
-    if (strip(&name, ".in-addr.arpa"))
-        return find_reverse(plan, asker, q, name, draft, ret);
-    bool ours = strip(&name, "." NAMES_DOMAIN);
-    struct name_span found = network_names_find(plan, asker, name);
+    if (strip_suffix(&name, ".in-addr.arpa"))
+        return find_reverse(plan, client, q, name, draft, ret);
+    bool in_domain = strip_suffix(&name, "." NAMES_DOMAIN);
+    struct name_span found = network_names_find(plan, client, name);
 
     for (uint32_t i = 0; i < found.n && (q->type == DNS_A || q->type == DNS_ANY); i++) {
-        uint32_t address = htonl(network_names_address(asker, &found.names[i]));
+        uint32_t address = htonl(network_names_address(client, &found.names[i]));
 
         (void)answers_add_address(draft, AF_INET, &address);
     }
     *ret = found.n ? DNS_NOERROR : DNS_NXDOMAIN;
-    return found.n || ours;
+    return found.n || in_domain;
 }
 
 /* Returns the response's length, or 0 if the query is not for a private name. */
-static size_t answer_private(const struct network_plan *plan, const struct plan_container *asker,
+static size_t answer_private(const struct network_plan *plan, const struct plan_container *client,
                              const struct dns_query *query, uint8_t *out)
 {
-    struct answer_how how = {.flags = DNS_AA | DNS_RA, .ede = -1, .ttl_max_s = UINT32_MAX};
+    struct answer_options opts = {.flags = DNS_AA | DNS_RA, .ede = -1, .ttl_max_s = UINT32_MAX};
     struct question q;
 
     if (question_read(&q, query->message.data, query->message.len) != 0 || q.version ||
         q.class != DNS_IN)
         return 0;
     struct answers_draft *draft = answers_begin(CONTAINERS_TTL_S);
-    bool found = find(plan, asker, &q, draft, &how.rcode);
+    bool found = find_private_name(plan, client, &q, draft, &opts.rcode);
     struct answers *answers = answers_end(draft, /* ordered= */ false);
 
-    how.room = query->tcp ? DNS_MESSAGE : q.room;
-    answers->turn = answers->records_n ? q.id % answers->records_n : 0;
-    size_t len = found ? answers_write(out, &q, answers, &how) : 0;
+    opts.max_len = query->tcp ? DNS_MESSAGE : q.udp_size;
+    answers->rotation = answers->records_n ? q.id % answers->records_n : 0;
+    size_t len = found ? answers_write(out, &q, answers, &opts) : 0;
 
     mem_free(answers);
     return len;
 }
 
-static enum respond_verdict answer(struct dns_containers *c, struct responder *others,
-                                   struct dns_query *query, uint8_t *out, size_t *ret_len)
+static enum respond_verdict answer_container(struct dns_containers *c, struct responder *fallback,
+                                             struct dns_query *query, uint8_t *out, size_t *ret_len)
 {
     struct bytes m = query->message;
     struct sockaddr_in from;
 
     memcpy(&from, query->from, sizeof(from));
-    const struct plan_container *asker =
+    const struct plan_container *client =
         network_names_container(&c->plan, ntohl(from.sin_addr.s_addr));
 
-    if (!asker)
+    if (!client)
         return RESPOND_NOTHING;
-    *ret_len = answer_private(&c->plan, asker, query, out);
+    *ret_len = answer_private(&c->plan, client, query, out);
     if (*ret_len)
         return RESPOND_ANSWER;
     enum respond_verdict verdict =
-        responder_answer(others, m.data, m.len, query->tcp, out, ret_len);
+        responder_answer(fallback, m.data, m.len, query->tcp, out, ret_len);
 
     if ((verdict != RESPOND_FORWARD && verdict != RESPOND_RESOLVE) ||
-        (!asker->internal && choose_servers(c, asker, query)))
+        (!client->internal && choose_servers(c, client, query)))
         return verdict;
     if (verdict == RESPOND_FORWARD)
-        *ret_len = responder_fail(others, m.data, m.len, out);
+        *ret_len = responder_fail(fallback, m.data, m.len, out);
     return RESPOND_ANSWER;
 }
 
-enum respond_verdict dns_containers_answer(struct dns_containers *c, struct responder *others,
+enum respond_verdict dns_containers_answer(struct dns_containers *c, struct responder *fallback,
                                            struct dns_query *query, uint8_t *out, size_t *ret_len)
 {
     query->servers.n = 0;
     if (!c)
-        return responder_answer(others, query->message.data, query->message.len, query->tcp, out,
+        return responder_answer(fallback, query->message.data, query->message.len, query->tcp, out,
                                 ret_len);
     pthread_mutex_lock(&c->lock);
-    enum respond_verdict verdict = answer(c, others, query, out, ret_len);
+    enum respond_verdict verdict = answer_container(c, fallback, query, out, ret_len);
 
     pthread_mutex_unlock(&c->lock);
     return verdict;

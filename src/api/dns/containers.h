@@ -31,7 +31,7 @@ struct dns_query {
 };
 
 /* Like responder_answer(), which it simply calls if `c` is NULL. */
-enum respond_verdict dns_containers_answer(struct dns_containers *c, struct responder *others,
+enum respond_verdict dns_containers_answer(struct dns_containers *c, struct responder *fallback,
                                            struct dns_query *query, uint8_t *out, size_t *ret_len);
 
 #endif

@@ -13,8 +13,8 @@
 #include <string.h>
 #include <sys/random.h>
 
-struct numbers { /* copy of the counters for other threads */
-    struct dns_context_counts desk;
+struct dns_stats { /* copy of the counters for other threads */
+    struct dns_context_counts io;
     struct respond_counts respond;
     struct times times;
 };
@@ -27,7 +27,7 @@ struct dns_listener {
 struct dns {
     const struct dns_config *config;
     struct respond_config respond;
-    struct dns_context desk;
+    struct dns_context ctx;
     struct dns_listener listeners[DNS_CONTEXT_ADDRESSES_MAX];
     size_t listeners_n;
     struct streams *streams;
@@ -35,7 +35,7 @@ struct dns {
     uint8_t *answer;
     zactor_t *actor;
     pthread_mutex_t lock; /* guards `stats` */
-    struct numbers numbers;
+    struct dns_stats stats;
 };
 
 /* ---- setup and teardown ---- */
@@ -45,7 +45,7 @@ static int listen_all(struct dns *d, struct buf *why)
     for (size_t i = 0; i < d->config->addresses_n; i++) {
         struct dns_listener *listener = &d->listeners[d->listeners_n++];
 
-        listener->udp = udp_open(d->config->addresses[i], &d->desk, why);
+        listener->udp = udp_open(d->config->addresses[i], &d->ctx, why);
         if (!listener->udp || streams_listen(d->streams, d->config->addresses[i], why) != 0)
             return 1;
     }
@@ -63,21 +63,20 @@ struct dns *dns_open(struct dns_config *config, struct buf *why)
     pthread_mutex_init(&d->lock, NULL);
     config->respond.forwards = config->forwards_n > 0 || config->for_containers;
     config->respond.seed = seeds[0];
-    d->desk.responder = responder_new(&config->respond);
-    d->desk.rate = config->rate ? rate_new(config->rate, seeds[1]) : NULL;
-    d->desk.rate_own = config->rate_own;
-    d->streams = streams_new(&d->desk);
+    d->ctx.responder = responder_new(&config->respond);
+    d->ctx.rate = config->rate ? rate_new(config->rate, seeds[1]) : NULL;
+    d->ctx.limit_local = config->limit_local;
+    d->streams = streams_new(&d->ctx);
     if (config->for_containers)
-        d->desk.containers = dns_containers_new(/* follow_host= */ config->forwards_n == 0);
+        d->ctx.containers = dns_containers_new(/* follow_host= */ config->forwards_n == 0);
     if (config->respond.forwards) {
         static const char *const local[] = {"127.0.0.1:53"}; /* the default of resolv.conf(5) */
 
         d->answer = mem_alloc(DNS_MESSAGE);
-        d->desk.forward = config->forwards_n
-                              ? forward_new(config->forwards, config->forwards_n, why)
-                              : forward_new(local, 1, why);
+        d->ctx.forward = config->forwards_n ? forward_new(config->forwards, config->forwards_n, why)
+                                            : forward_new(local, 1, why);
     }
-    if ((!config->respond.forwards || d->desk.forward) && listen_all(d, why) == 0)
+    if ((!config->respond.forwards || d->ctx.forward) && listen_all(d, why) == 0)
         return d;
     dns_stop(d);
     return NULL;
@@ -87,14 +86,14 @@ void dns_stop(struct dns *d)
 {
     if (!d)
         return;
-    mail_stop(&d->actor);
+    actor_msg_stop(&d->actor);
     for (size_t i = 0; i < d->listeners_n; i++)
         udp_close(d->listeners[i].udp);
     streams_free(d->streams);
-    forward_free(d->desk.forward);
-    dns_containers_free(d->desk.containers);
-    rate_free(d->desk.rate);
-    responder_free(d->desk.responder);
+    forward_free(d->ctx.forward);
+    dns_containers_free(d->ctx.containers);
+    rate_free(d->ctx.rate);
+    responder_free(d->ctx.responder);
     pthread_mutex_destroy(&d->lock);
     mem_free(d->answer);
     mem_free(d);
@@ -102,25 +101,25 @@ void dns_stop(struct dns *d)
 
 /* ---- the thread ---- */
 
-static void take_forwarded(struct dns *d)
+static void relay_forwarded(struct dns *d)
 {
     struct forward_done done;
     uint8_t out[DNS_UDP_PLAIN];
 
-    forward_run(d->desk.forward, d->desk.now_us);
-    while (forward_take(d->desk.forward, &done)) {
+    forward_run(d->ctx.forward, d->ctx.now_us);
+    while (forward_next_done(d->ctx.forward, &done)) {
         struct bytes message = done.answer;
 
-        if (done.other) {
-            size_t len = responder_resolved(d->desk.responder, done.query, done.answer,
+        if (done.substituted) {
+            size_t len = responder_resolved(d->ctx.responder, done.query, done.answer,
                                             done.client->stream != 0, d->answer);
 
             message = bytes_of(d->answer, len);
         } else if (message.len == 0) {
-            size_t len = responder_fail(d->desk.responder, done.query.data, done.query.len, out);
+            size_t len = responder_fail(d->ctx.responder, done.query.data, done.query.len, out);
 
             message = bytes_of(out, len);
-            d->desk.counts.unforwarded++;
+            d->ctx.counts.forward_failed++;
         }
         if (done.client->stream)
             streams_send(d->streams, done.client, message);
@@ -129,50 +128,51 @@ static void take_forwarded(struct dns *d)
     }
 }
 
-static void publish(struct dns *d)
+static void publish_stats(struct dns *d)
 {
     pthread_mutex_lock(&d->lock);
-    d->numbers.desk = d->desk.counts;
-    d->numbers.respond = *responder_counts(d->desk.responder);
-    d->numbers.times = d->desk.times;
+    d->stats.io = d->ctx.counts;
+    d->stats.respond = *responder_counts(d->ctx.responder);
+    d->stats.times = d->ctx.times;
     pthread_mutex_unlock(&d->lock);
 }
 
-static kith_time deadline(const struct dns *d)
+static kith_time next_deadline(const struct dns *d)
 {
     kith_time at_us = streams_deadline(d->streams);
 
-    return d->desk.forward ? kith_time_min(at_us, forward_deadline(d->desk.forward)) : at_us;
+    return d->ctx.forward ? kith_time_min(at_us, forward_deadline(d->ctx.forward)) : at_us;
 }
 
 /* One iteration of the event loop: serves ready sockets and checks all deadlines. */
-static void run(struct dns *d)
+static void run_iteration(struct dns *d)
 {
-    responder_begin(d->desk.responder, d->desk.now_us);
+    responder_begin(d->ctx.responder, d->ctx.now_us);
     for (size_t i = 0; i < d->listeners_n; i++) {
         if (pollset_ready(&d->listeners[i].item))
             udp_run(d->listeners[i].udp);
     }
-    if (d->desk.forward)
-        take_forwarded(d);
+    if (d->ctx.forward)
+        relay_forwarded(d);
     streams_run(d->streams);
-    responder_end(d->desk.responder);
-    publish(d);
+    responder_end(d->ctx.responder);
+    publish_stats(d);
 }
 
-static void join(struct dns *d, struct pollset *set, struct pollset_item *streams,
-                 struct pollset_item *forward)
+static void add_to_pollset(struct dns *d, struct pollset *set, struct pollset_item *streams,
+                           struct pollset_item *forward)
 {
     for (size_t i = 0; i < d->listeners_n; i++)
-        pollset_add_fd(set, &d->listeners[i].item, udp_fd(d->listeners[i].udp), /* tell= */ NULL,
+        pollset_add_fd(set, &d->listeners[i].item, udp_fd(d->listeners[i].udp),
+                       /* on_ready= */ NULL,
                        /* arg= */ NULL);
-    pollset_add_fd(set, streams, streams_fd(d->streams), /* tell= */ NULL, /* arg= */ NULL);
-    if (d->desk.forward)
-        pollset_add_fd(set, forward, forward_fd(d->desk.forward), /* tell= */ NULL,
+    pollset_add_fd(set, streams, streams_fd(d->streams), /* on_ready= */ NULL, /* arg= */ NULL);
+    if (d->ctx.forward)
+        pollset_add_fd(set, forward, forward_fd(d->ctx.forward), /* on_ready= */ NULL,
                        /* arg= */ NULL);
 }
 
-static void actor(zsock_t *pipe, void *arg)
+static void run_dns_actor(zsock_t *pipe, void *arg)
 {
     struct dns *d = arg;
     struct pollset set;
@@ -180,15 +180,15 @@ static void actor(zsock_t *pipe, void *arg)
     bool end = false;
 
     pollset_init(&set);
-    pollset_add(&set, &end_item, zsock_resolve(pipe), /* tell= */ NULL, /* arg= */ NULL);
-    join(d, &set, &streams, &forward);
+    pollset_add(&set, &end_item, zsock_resolve(pipe), /* on_ready= */ NULL, /* arg= */ NULL);
+    add_to_pollset(d, &set, &streams, &forward);
     zsock_signal(pipe, 0);
     while (!end) {
-        pollset_wait(&set, deadline(d));
-        d->desk.now_us = clock_now_us();
+        pollset_wait(&set, next_deadline(d));
+        d->ctx.now_us = clock_now_us();
         if (pollset_ready(&end_item))
-            (void)mail_receive(pipe, &end);
-        run(d);
+            (void)actor_msg_receive(pipe, &end);
+        run_iteration(d);
     }
     pollset_remove(&forward);
     pollset_remove(&streams);
@@ -196,17 +196,17 @@ static void actor(zsock_t *pipe, void *arg)
         pollset_remove(&d->listeners[i].item);
     pollset_remove(&end_item);
     pollset_deinit(&set);
-    mail_end(pipe);
+    actor_msg_send_exit(pipe);
 }
 
 void dns_start(struct dns *d)
 {
-    d->actor = zactor_new(actor, d);
+    d->actor = zactor_new(run_dns_actor, d);
 }
 
 void dns_set_plan(struct dns *d, const struct network_plan *plan)
 {
-    dns_containers_update(d->desk.containers, plan);
+    dns_containers_update(d->ctx.containers, plan);
 }
 
 /* ---- metrics ---- */
@@ -214,40 +214,43 @@ void dns_set_plan(struct dns *d, const struct network_plan *plan)
 static const char *const rcode_names[RESPOND_RCODES] = {
     "NOERROR", "FORMERR", "SERVFAIL", "NXDOMAIN", "NOTIMP", "REFUSED", "other"};
 
-static void write_one(struct buf *out, const char *name, const char *type, const char *help,
-                      uint64_t value)
+static void write_metric(struct buf *out, const char *name, const char *type, const char *help,
+                         uint64_t value)
 {
     buf_printf(out, "# HELP %s %s\n# TYPE %s %s\n%s %" PRIu64 "\n", name, help, name, type, name,
                value);
 }
 
-static void write_counts(struct buf *out, const struct numbers *n)
+static void write_counts(struct buf *out, const struct dns_stats *n)
 {
-    const struct dns_context_counts *d = &n->desk;
+    const struct dns_context_counts *d = &n->io;
     const struct respond_counts *r = &n->respond;
 
-    write_one(out, "kith_dns_truncated_total", "counter", "Truncated answers (TC).", r->truncated);
-    write_one(out, "kith_dns_stale_total", "counter", "Answers flagged as possibly stale.", r->old);
-    write_one(out, "kith_dns_cached_total", "counter", "Answers served from the cache.", r->cached);
-    write_one(out, "kith_dns_made_total", "counter", "Answers built on a cache miss.", r->made);
-    write_one(out, "kith_dns_ignored_total", "counter", "Messages that are not queries.",
-              r->ignored);
-    write_one(out, "kith_dns_limited_total", "counter", "Queries dropped by the rate limit.",
-              d->dropped);
-    write_one(out, "kith_dns_slipped_total", "counter", "Queries that the rate limit sent to TCP.",
-              d->slipped);
-    write_one(out, "kith_dns_connections", "gauge", "Open TCP connections.", d->streams);
-    write_one(out, "kith_dns_turned_away_total", "counter",
-              "Connections closed to make room for others.", d->turned_away);
-    write_one(out, "kith_dns_forwarded_total", "counter", "Forwarded queries.", d->forwarded);
-    write_one(out, "kith_dns_unforwarded_total", "counter",
-              "Queries that could not be forwarded, or got no answer.", d->unforwarded);
+    write_metric(out, "kith_dns_truncated_total", "counter", "Truncated answers (TC).",
+                 r->truncated);
+    write_metric(out, "kith_dns_stale_total", "counter", "Answers flagged as possibly stale.",
+                 r->stale);
+    write_metric(out, "kith_dns_cached_total", "counter", "Answers served from the cache.",
+                 r->cached);
+    write_metric(out, "kith_dns_made_total", "counter", "Answers built on a cache miss.", r->built);
+    write_metric(out, "kith_dns_ignored_total", "counter", "Messages that are not queries.",
+                 r->ignored);
+    write_metric(out, "kith_dns_limited_total", "counter", "Queries dropped by the rate limit.",
+                 d->dropped);
+    write_metric(out, "kith_dns_slipped_total", "counter",
+                 "Queries that the rate limit sent to TCP.", d->slipped);
+    write_metric(out, "kith_dns_connections", "gauge", "Open TCP connections.", d->streams);
+    write_metric(out, "kith_dns_turned_away_total", "counter",
+                 "Connections closed to make room for others.", d->evicted);
+    write_metric(out, "kith_dns_forwarded_total", "counter", "Forwarded queries.", d->forwarded);
+    write_metric(out, "kith_dns_unforwarded_total", "counter",
+                 "Queries that could not be forwarded, or got no answer.", d->forward_failed);
 }
 
-uint64_t dns_answered(struct dns *d)
+uint64_t dns_query_count(struct dns *d)
 {
     pthread_mutex_lock(&d->lock);
-    uint64_t n = d->numbers.desk.udp + d->numbers.desk.tcp;
+    uint64_t n = d->stats.io.udp + d->stats.io.tcp;
 
     pthread_mutex_unlock(&d->lock);
     return n;
@@ -258,7 +261,7 @@ void dns_metrics(void *arg, struct buf *out)
     struct dns *d = arg;
 
     pthread_mutex_lock(&d->lock);
-    struct numbers n = d->numbers;
+    struct dns_stats n = d->stats;
 
     pthread_mutex_unlock(&d->lock);
     buf_printf(out,
@@ -266,7 +269,7 @@ void dns_metrics(void *arg, struct buf *out)
                "# TYPE kith_dns_queries_total counter\n"
                "kith_dns_queries_total{transport=\"udp\"} %" PRIu64
                "\nkith_dns_queries_total{transport=\"tcp\"} %" PRIu64 "\n",
-               n.desk.udp, n.desk.tcp);
+               n.io.udp, n.io.tcp);
     buf_str(out, "# HELP kith_dns_answers_total Answers by response code.\n"
                  "# TYPE kith_dns_answers_total counter\n");
     for (size_t i = 0; i < RESPOND_RCODES; i++)

@@ -19,7 +19,7 @@ struct dns_config {               /* borrowed until dns_stop() */
     const char *const *forwards;  /* servers, ADDR:PORT */
     size_t forwards_n;            /* 0: recursion is refused; FORWARD_SERVERS_MAX at most */
     uint32_t rate;                /* responses per second to one network; 0: no limit */
-    bool rate_own;                /* apply the limit to local clients too */
+    bool limit_local;             /* apply the limit to local clients too */
     bool for_containers; /* see containers.h; without `forwards` it uses the host's resolvers */
     struct respond_config respond; /* `forwards` and `seed` are filled in here */
 };
@@ -35,7 +35,7 @@ void dns_stop(struct dns *d); /* accepts NULL */
 void dns_set_plan(struct dns *d, const struct network_plan *plan);
 
 /* Returns the number of queries received so far. Thread-safe. */
-uint64_t dns_answered(struct dns *d);
+uint64_t dns_query_count(struct dns *d);
 
 /* Appends the DNS part of /metrics. `arg` is the struct dns. Any thread may call it between dns_open() and
  * dns_stop(). */

@@ -12,17 +12,17 @@ struct forward;
 struct dns_containers;
 
 struct dns_context_counts {
-    uint64_t udp, tcp;               /* queries */
-    uint64_t dropped, slipped;       /* by the rate limit */
-    uint64_t streams;                /* open TCP connections */
-    uint64_t turned_away;            /* connections closed in favour of new ones */
-    uint64_t forwarded, unforwarded; /* failed: could not be sent, or got no response */
+    uint64_t udp, tcp;                  /* queries */
+    uint64_t dropped, slipped;          /* by the rate limit */
+    uint64_t streams;                   /* open TCP connections */
+    uint64_t evicted;                   /* connections closed in favour of new ones */
+    uint64_t forwarded, forward_failed; /* failed: could not be sent, or got no response */
 };
 
 struct dns_context {
     struct responder *responder;
     struct rate *rate;                 /* NULL: no limit */
-    bool rate_own;                     /* apply the limit to local clients too */
+    bool limit_local;                  /* apply the limit to local clients too */
     struct forward *forward;           /* NULL: no forwarding */
     struct dns_containers *containers; /* NULL unless this server is for containers */
     kith_time now_us;                  /* start of the current loop iteration */

@@ -12,7 +12,7 @@
 
 #define COST_FACTOR 10 /* rebuilding takes at most a tenth of the time */
 
-struct place {
+struct address_entry {
     int family;
     struct in6_addr addr;
     const struct lookup_member *member;
@@ -22,12 +22,12 @@ struct dns_nodes {
     struct arena mem;
     struct lookup_member *items; /* sorted by name, ignoring case */
     size_t n;
-    struct place *places; /* sorted by address */
-    size_t places_n;
+    struct address_entry *addrs; /* sorted by address */
+    size_t addrs_n;
     uint32_t alive, not_alive;
     uint64_t generation, index; /* version of the lookup file at the last rebuild */
     kith_time next_us;
-    bool gathered;
+    bool built;
     bool dotted; /* some name has a dot */
 };
 
@@ -42,7 +42,7 @@ void dns_nodes_free(struct dns_nodes *m)
         return;
     arena_deinit(&m->mem);
     mem_free(m->items);
-    mem_free(m->places);
+    mem_free(m->addrs);
     mem_free(m);
 }
 
@@ -67,14 +67,14 @@ static int by_name(const void *a, const void *b)
     return order ? order : ulid_compare(&x->id, &y->id);
 }
 
-static int compare_addresses(int family, const struct in6_addr *addr, const struct place *b)
+static int compare_addresses(int family, const struct in6_addr *addr, const struct address_entry *b)
 {
     return family != b->family ? family - b->family : memcmp(addr, &b->addr, sizeof(*addr));
 }
 
 static int by_address(const void *a, const void *b)
 {
-    const struct place *x = a, *y = b;
+    const struct address_entry *x = a, *y = b;
     int order = compare_addresses(x->family, &x->addr, y);
 
     return order ? order : ulid_compare(&x->member->id, &y->member->id);
@@ -82,12 +82,12 @@ static int by_address(const void *a, const void *b)
 
 /* ---- rebuilding ---- */
 
-static void add_place(struct dns_nodes *m, const struct lookup_member *member)
+static void index_address(struct dns_nodes *m, const struct lookup_member *member)
 {
-    struct place *p = &m->places[m->places_n];
+    struct address_entry *p = &m->addrs[m->addrs_n];
     char host[LOOKUP_ADDR_MAX + 1];
 
-    *p = (struct place){.member = member};
+    *p = (struct address_entry){.member = member};
     snprintf(host, sizeof(host), BYTES_FMT, BYTES_ARG(member->host));
     if (inet_pton(AF_INET, host, &p->addr) == 1)
         p->family = AF_INET;
@@ -95,7 +95,7 @@ static void add_place(struct dns_nodes *m, const struct lookup_member *member)
         p->family = AF_INET6;
     else
         return;
-    m->places_n++;
+    m->addrs_n++;
 }
 
 static bool is_dead(const struct lookup_member *m)
@@ -103,14 +103,14 @@ static bool is_dead(const struct lookup_member *m)
     return m->state == MEMBER_STATE_DEAD && !m->restarting;
 }
 
-static void gather(struct dns_nodes *m, const struct lookup_map *map)
+static void rebuild_index(struct dns_nodes *m, const struct lookup_map *map)
 {
     struct lookup_member member;
     uint64_t at = 0;
     size_t cap = 0;
 
     arena_deinit(&m->mem);
-    m->n = m->places_n = 0;
+    m->n = m->addrs_n = 0;
     m->alive = m->not_alive = 0;
     m->dotted = false;
     while (lookup_read_next_member(map, &at, &m->mem, &member) == 0) {
@@ -128,23 +128,23 @@ static void gather(struct dns_nodes *m, const struct lookup_map *map)
     if (m->n == 0)
         return;
     qsort(m->items, m->n, sizeof(*m->items), by_name);
-    m->places = mem_grow(m->places, m->n, sizeof(*m->places));
+    m->addrs = mem_grow(m->addrs, m->n, sizeof(*m->addrs));
     for (size_t i = 0; i < m->n; i++)
-        add_place(m, &m->items[i]);
-    qsort(m->places, m->places_n, sizeof(*m->places), by_address);
+        index_address(m, &m->items[i]);
+    qsort(m->addrs, m->addrs_n, sizeof(*m->addrs), by_address);
 }
 
 void dns_nodes_refresh(struct dns_nodes *m, const struct lookup_map *map, kith_time now_us)
 {
     uint64_t index = lookup_get(&map->words[LOOKUP_AT_INDEX]);
 
-    if (m->gathered &&
+    if (m->built &&
         (now_us < m->next_us || (m->generation == map->generation && m->index == index)))
         return;
     kith_time begun_us = clock_now_us();
 
-    gather(m, map);
-    m->gathered = true;
+    rebuild_index(m, map);
+    m->built = true;
     m->generation = map->generation;
     m->index = index; /* read before the rebuild, so a concurrent change causes another */
     kith_time took_us = COST_FACTOR * (clock_now_us() - begun_us);
@@ -154,7 +154,7 @@ void dns_nodes_refresh(struct dns_nodes *m, const struct lookup_map *map, kith_t
 
 /* ---- lookups ---- */
 
-static size_t living_first(const struct lookup_member **list, size_t n)
+static size_t prefer_alive(const struct lookup_member **list, size_t n)
 {
     size_t living = 0;
 
@@ -178,7 +178,7 @@ bool dns_nodes_below(const struct dns_nodes *m, struct bytes name)
     return false;
 }
 
-static bool begins(const struct in6_addr *a, const struct in6_addr *b, unsigned bits)
+static bool has_same_prefix(const struct in6_addr *a, const struct in6_addr *b, unsigned bits)
 {
     unsigned rest = bits % 8;
 
@@ -187,14 +187,15 @@ static bool begins(const struct in6_addr *a, const struct in6_addr *b, unsigned 
 }
 
 /* Returns the position of the first address that is not less than `addr`. */
-static size_t place_of(const struct dns_nodes *m, int family, const struct in6_addr *addr)
+static size_t address_lower_bound(const struct dns_nodes *m, int family,
+                                  const struct in6_addr *addr)
 {
-    size_t low = 0, high = m->places_n;
+    size_t low = 0, high = m->addrs_n;
 
     while (low < high) {
         size_t middle = (low + high) / 2;
 
-        if (compare_addresses(family, addr, &m->places[middle]) > 0)
+        if (compare_addresses(family, addr, &m->addrs[middle]) > 0)
             low = middle + 1;
         else
             high = middle;
@@ -205,10 +206,10 @@ static size_t place_of(const struct dns_nodes *m, int family, const struct in6_a
 bool dns_nodes_within(const struct dns_nodes *m, int family, const struct in6_addr *addr,
                       unsigned bits)
 {
-    size_t at = place_of(m, family, addr);
+    size_t at = address_lower_bound(m, family, addr);
 
-    return at < m->places_n && m->places[at].family == family &&
-           begins(&m->places[at].addr, addr, bits);
+    return at < m->addrs_n && m->addrs[at].family == family &&
+           has_same_prefix(&m->addrs[at].addr, addr, bits);
 }
 
 size_t dns_nodes_named(const struct dns_nodes *m, struct bytes name,
@@ -226,21 +227,21 @@ size_t dns_nodes_named(const struct dns_nodes *m, struct bytes name,
     }
     for (; low < m->n && n < max && compare_names(m->items[low].name, name) == 0; low++)
         ret[n++] = &m->items[low];
-    return living_first(ret, n);
+    return prefer_alive(ret, n);
 }
 
 size_t dns_nodes_at(const struct dns_nodes *m, int family, const struct in6_addr *addr,
                     const struct lookup_member **ret, size_t max)
 {
-    size_t low = place_of(m, family, addr), n = 0;
+    size_t low = address_lower_bound(m, family, addr), n = 0;
 
-    for (; low < m->places_n && n < max && compare_addresses(family, addr, &m->places[low]) == 0;
+    for (; low < m->addrs_n && n < max && compare_addresses(family, addr, &m->addrs[low]) == 0;
          low++)
-        ret[n++] = m->places[low].member;
-    return living_first(ret, n);
+        ret[n++] = m->addrs[low].member;
+    return prefer_alive(ret, n);
 }
 
-bool dns_nodes_cut_off(const struct dns_nodes *m)
+bool dns_nodes_is_partitioned(const struct dns_nodes *m)
 {
     return m->not_alive > 0 && m->not_alive >= m->alive;
 }

@@ -36,6 +36,6 @@ bool dns_nodes_within(const struct dns_nodes *m, int family, const struct in6_ad
                       unsigned bits);
 
 /* True if at least half of the members that have not left are dead, through a partition or a mass failure. */
-bool dns_nodes_cut_off(const struct dns_nodes *m);
+bool dns_nodes_is_partitioned(const struct dns_nodes *m);
 
 #endif

@@ -14,9 +14,9 @@
 #define EVENTS_MAX 64
 #define LENGTH     2 /* size of the length prefix of a TCP message */
 
-struct asking {
-    TAILQ_ENTRY(asking)
-    others; /* in `waiting`, which is ordered by deadline, or in `done` */
+struct pending_query {
+    TAILQ_ENTRY(pending_query)
+    link; /* in `waiting`, which is ordered by deadline, or in `done` */
     struct forward_client client;
     uint8_t query[LENGTH + FORWARD_QUERY_MAX]; /* length prefix and query, as sent upstream */
     size_t query_len, question_end;            /* excluding the prefix */
@@ -29,15 +29,15 @@ struct asking {
     struct buf client_query; /* empty unless a substitute query is sent */
 };
 
-TAILQ_HEAD(askings, asking);
+TAILQ_HEAD(pending_list, pending_query);
 
 struct forward {
     struct forward_server servers[FORWARD_SERVERS_MAX];
     size_t servers_n, first; /* `first`: the server that responded last is tried first */
     int epoll_fd;
-    struct askings waiting, done;
+    struct pending_list waiting, done;
     size_t waiting_n;
-    struct asking *shown;
+    struct pending_query *returned;
     uint8_t in[DNS_MESSAGE];
 };
 
@@ -63,14 +63,14 @@ struct forward *forward_new(const char *const *servers, size_t n, struct buf *wh
     return f;
 }
 
-static void close_socket(struct asking *a)
+static void close_socket(struct pending_query *a)
 {
     if (a->fd >= 0)
         close(a->fd);
     a->fd = -1;
 }
 
-static void free_asking(struct asking *a)
+static void free_pending(struct pending_query *a)
 {
     if (!a)
         return;
@@ -80,11 +80,11 @@ static void free_asking(struct asking *a)
     mem_free(a);
 }
 
-static void free_list(struct askings *list)
+static void free_list(struct pending_list *list)
 {
-    for (struct asking *a; (a = TAILQ_FIRST(list)) != NULL;) {
-        TAILQ_REMOVE(list, a, others);
-        free_asking(a);
+    for (struct pending_query *a; (a = TAILQ_FIRST(list)) != NULL;) {
+        TAILQ_REMOVE(list, a, link);
+        free_pending(a);
     }
 }
 
@@ -94,28 +94,29 @@ void forward_free(struct forward *f)
         return;
     free_list(&f->waiting);
     free_list(&f->done);
-    free_asking(f->shown);
+    free_pending(f->returned);
     close(f->epoll_fd);
     mem_free(f);
 }
 
 /* ---- sending ---- */
 
-static bool is_stream(const struct asking *a)
+static bool is_stream(const struct pending_query *a)
 {
     return a->client.stream != 0;
 }
 
-static const struct forward_server *server_of(const struct forward *f, const struct asking *a)
+static const struct forward_server *server_of(const struct forward *f,
+                                              const struct pending_query *a)
 {
     const struct forward_servers *own = &a->client.servers;
-    size_t turn = a->first + a->tries;
+    size_t attempt = a->first + a->tries;
 
-    return own->n ? &own->list[turn % own->n] : &f->servers[turn % f->servers_n];
+    return own->n ? &own->list[attempt % own->n] : &f->servers[attempt % f->servers_n];
 }
 
 /* Queries the next server on a new socket. Returns nonzero on failure. */
-static int ask(struct forward *f, struct asking *a)
+static int send_attempt(struct forward *f, struct pending_query *a)
 {
     a->first = a->tries ? a->first : f->first;
     const struct forward_server *s = server_of(f, a);
@@ -137,73 +138,73 @@ static int ask(struct forward *f, struct asking *a)
     return epoll_ctl(f->epoll_fd, EPOLL_CTL_ADD, a->fd, &event);
 }
 
-static void finish(struct forward *f, struct asking *a)
+static void finish_query(struct forward *f, struct pending_query *a)
 {
     close_socket(a);
-    TAILQ_REMOVE(&f->waiting, a, others);
+    TAILQ_REMOVE(&f->waiting, a, link);
     f->waiting_n--;
-    TAILQ_INSERT_TAIL(&f->done, a, others);
+    TAILQ_INSERT_TAIL(&f->done, a, link);
 }
 
 /* Tries the next server, or gives up after FORWARD_TRIES attempts. */
-static void go_on(struct forward *f, struct asking *a, kith_time now_us)
+static void try_next_server(struct forward *f, struct pending_query *a, kith_time now_us)
 {
     buf_reset(&a->in);
-    TAILQ_REMOVE(&f->waiting, a, others);
-    TAILQ_INSERT_TAIL(&f->waiting, a, others);
+    TAILQ_REMOVE(&f->waiting, a, link);
+    TAILQ_INSERT_TAIL(&f->waiting, a, link);
     a->until_us = now_us + FORWARD_TRY_US;
     while (a->tries < FORWARD_TRIES) {
-        if (ask(f, a) == 0)
+        if (send_attempt(f, a) == 0)
             return;
     }
-    finish(f, a);
+    finish_query(f, a);
 }
 
 int forward_send(struct forward *f, const struct forward_client *client, struct bytes query,
                  kith_time now_us)
 {
-    return forward_send_other(f, client, /* query= */ (struct bytes){0}, query, now_us);
+    return forward_resolve(f, client, /* query= */ (struct bytes){0}, query, now_us);
 }
 
-int forward_send_other(struct forward *f, const struct forward_client *client, struct bytes query,
-                       struct bytes other, kith_time now_us)
+int forward_resolve(struct forward *f, const struct forward_client *client, struct bytes query,
+                    struct bytes upstream, kith_time now_us)
 {
     struct question q;
 
-    if (f->waiting_n == FORWARD_MAX || other.len > FORWARD_QUERY_MAX ||
-        question_read(&q, other.data, other.len) != 0)
+    if (f->waiting_n == FORWARD_MAX || upstream.len > FORWARD_QUERY_MAX ||
+        question_read(&q, upstream.data, upstream.len) != 0)
         return 1;
-    struct asking *a = mem_alloc(sizeof(*a));
+    struct pending_query *a = mem_alloc(sizeof(*a));
 
     a->client = *client;
     a->fd = -1;
-    a->query[0] = (uint8_t)(other.len >> 8);
-    a->query[1] = (uint8_t)other.len;
-    memcpy(a->query + LENGTH, other.data, other.len);
-    memcpy(a->id, other.data, sizeof(a->id));
-    a->query_len = other.len;
+    a->query[0] = (uint8_t)(upstream.len >> 8);
+    a->query[1] = (uint8_t)upstream.len;
+    memcpy(a->query + LENGTH, upstream.data, upstream.len);
+    memcpy(a->id, upstream.data, sizeof(a->id));
+    a->query_len = upstream.len;
     a->question_end = q.end;
     buf_append(&a->client_query, query.data, query.len);
-    TAILQ_INSERT_TAIL(&f->waiting, a, others);
+    TAILQ_INSERT_TAIL(&f->waiting, a, link);
     f->waiting_n++;
-    go_on(f, a, now_us);
+    try_next_server(f, a, now_us);
     return 0;
 }
 
 /* ---- answers ---- */
 
 /* A server that cannot parse a query does not echo the question. */
-static bool is_error_alone(const uint8_t *message, size_t len)
+static bool is_bare_error(const uint8_t *message, size_t len)
 {
     return len >= DNS_HEADER && message[4] == 0 && message[5] == 0 && message[3] & 0xf;
 }
 
 /* True if the message has the query's id and echoes the question byte for byte, or is a bare error with that id. */
-static bool is_answer(const struct asking *a, const uint8_t *message, size_t len)
+static bool is_answer(const struct pending_query *a, const uint8_t *message, size_t len)
 {
     const uint8_t *query = a->query + LENGTH;
 
-    if (is_error_alone(message, len))
+    if (is_bare_error(message, len))
         return memcmp(message, query, sizeof(a->id)) == 0 && message[2] & 0x80;
 
     return len >= a->question_end && memcmp(message, query, sizeof(a->id)) == 0 &&
@@ -211,22 +212,22 @@ static bool is_answer(const struct asking *a, const uint8_t *message, size_t len
            memcmp(message + DNS_HEADER, query + DNS_HEADER, a->question_end - DNS_HEADER) == 0;
 }
 
-static void take_datagram(struct forward *f, struct asking *a, kith_time now_us)
+static void receive_datagram(struct forward *f, struct pending_query *a, kith_time now_us)
 {
     ssize_t len = recv(a->fd, f->in, sizeof(f->in), 0);
 
     if (len < 0 && (errno == EAGAIN || errno == EINTR))
         return;
     if (len < 0) { /* the server is unreachable */
-        go_on(f, a, now_us);
+        try_next_server(f, a, now_us);
     } else if (is_answer(a, f->in, (size_t)len)) {
         f->first = a->first + a->tries - 1;
         buf_append(&a->in, f->in, (size_t)len);
-        finish(f, a);
+        finish_query(f, a);
     }
 }
 
-static void take_stream(struct forward *f, struct asking *a, kith_time now_us)
+static void receive_stream(struct forward *f, struct pending_query *a, kith_time now_us)
 {
     ssize_t len = recv(a->fd, f->in, sizeof(f->in), 0);
 
@@ -234,21 +235,21 @@ static void take_stream(struct forward *f, struct asking *a, kith_time now_us)
         return;
     if (len > 0)
         buf_append(&a->in, f->in, (size_t)len);
-    size_t whole =
+    size_t total_len =
         a->in.len < LENGTH ? SIZE_MAX : LENGTH + (size_t)(a->in.data[0] << 8 | a->in.data[1]);
 
-    if (a->in.len >= whole && is_answer(a, a->in.data + LENGTH, whole - LENGTH)) {
-        memmove(a->in.data, a->in.data + LENGTH, whole - LENGTH);
-        a->in.len = whole - LENGTH;
+    if (a->in.len >= total_len && is_answer(a, a->in.data + LENGTH, total_len - LENGTH)) {
+        memmove(a->in.data, a->in.data + LENGTH, total_len - LENGTH);
+        a->in.len = total_len - LENGTH;
         f->first = a->first + a->tries - 1;
-        finish(f, a);
-    } else if (len <= 0 || a->in.len >= whole) {
-        go_on(f, a, now_us);
+        finish_query(f, a);
+    } else if (len <= 0 || a->in.len >= total_len) {
+        try_next_server(f, a, now_us);
     }
 }
 
 /* Called when connect() has succeeded or failed. The query is small enough for one send(). */
-static void send_stream(struct forward *f, struct asking *a, kith_time now_us)
+static void send_stream(struct forward *f, struct pending_query *a, kith_time now_us)
 {
     struct epoll_event event = {.events = EPOLLIN, .data.ptr = a};
     size_t len = LENGTH + a->query_len;
@@ -256,7 +257,7 @@ static void send_stream(struct forward *f, struct asking *a, kith_time now_us)
     if (send(a->fd, a->query, len, MSG_NOSIGNAL) == (ssize_t)len &&
         epoll_ctl(f->epoll_fd, EPOLL_CTL_MOD, a->fd, &event) == 0)
         return;
-    go_on(f, a, now_us);
+    try_next_server(f, a, now_us);
 }
 
 int forward_fd(const struct forward *f)
@@ -266,7 +267,7 @@ int forward_fd(const struct forward *f)
 
 kith_time forward_deadline(const struct forward *f)
 {
-    const struct asking *a = TAILQ_FIRST(&f->waiting);
+    const struct pending_query *a = TAILQ_FIRST(&f->waiting);
 
     return a ? a->until_us : KITH_NEVER;
 }
@@ -277,28 +278,28 @@ void forward_run(struct forward *f, kith_time now_us)
     int n = epoll_wait(f->epoll_fd, events, EVENTS_MAX, 0);
 
     for (int i = 0; i < n; i++) {
-        struct asking *a = events[i].data.ptr;
+        struct pending_query *a = events[i].data.ptr;
 
         if (!is_stream(a))
-            take_datagram(f, a, now_us);
+            receive_datagram(f, a, now_us);
         else if (events[i].events & EPOLLOUT)
             send_stream(f, a, now_us);
         else
-            take_stream(f, a, now_us);
+            receive_stream(f, a, now_us);
     }
-    for (struct asking *a; (a = TAILQ_FIRST(&f->waiting)) != NULL && a->until_us <= now_us;)
-        go_on(f, a, now_us);
+    for (struct pending_query *a; (a = TAILQ_FIRST(&f->waiting)) != NULL && a->until_us <= now_us;)
+        try_next_server(f, a, now_us);
 }
 
-bool forward_take(struct forward *f, struct forward_done *ret)
+bool forward_next_done(struct forward *f, struct forward_done *ret)
 {
-    struct asking *a = TAILQ_FIRST(&f->done);
+    struct pending_query *a = TAILQ_FIRST(&f->done);
 
-    free_asking(f->shown);
-    f->shown = a;
+    free_pending(f->returned);
+    f->returned = a;
     if (!a)
         return false;
-    TAILQ_REMOVE(&f->done, a, others);
+    TAILQ_REMOVE(&f->done, a, link);
     memcpy(a->query + LENGTH, a->id, sizeof(a->id));
     if (a->in.len) {
         memcpy(a->in.data, a->id, sizeof(a->id));
@@ -308,8 +309,8 @@ bool forward_take(struct forward *f, struct forward_done *ret)
     *ret = (struct forward_done){.client = &a->client,
                                  .query = bytes_of(a->query + LENGTH, a->query_len),
                                  .answer = buf_bytes(&a->in),
-                                 .other = a->client_query.len > 0};
-    if (ret->other)
+                                 .substituted = a->client_query.len > 0};
+    if (ret->substituted)
         ret->query = buf_bytes(&a->client_query);
     return true;
 }

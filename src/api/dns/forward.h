@@ -46,7 +46,7 @@ struct forward_client { /* recipient of the response */
 struct forward_done {
     const struct forward_client *client;
     struct bytes query, answer; /* `answer` is empty if no server responded */
-    bool other;                 /* the answer is to the substitute query of forward_resolve() */
+    bool substituted;           /* the answer is to the substitute query of forward_resolve() */
 };
 
 struct forward;
@@ -61,14 +61,14 @@ int forward_send(struct forward *f, const struct forward_client *client, struct 
 
 /* Like forward_send(), but sends `upstream` in place of the client's query. The caller builds the client's response
  * from the result. */
-int forward_send_other(struct forward *f, const struct forward_client *client, struct bytes query,
-                       struct bytes other, kith_time now_us);
+int forward_resolve(struct forward *f, const struct forward_client *client, struct bytes query,
+                    struct bytes upstream, kith_time now_us);
 
 int forward_fd(const struct forward *f); /* readable when forward_run() has work */
 kith_time forward_deadline(const struct forward *f);
 void forward_run(struct forward *f, kith_time now_us);
 
 /* Pops the next finished query, or returns false. *ret is borrowed until the next call. */
-bool forward_take(struct forward *f, struct forward_done *ret);
+bool forward_next_done(struct forward *f, struct forward_done *ret);
 
 #endif

@@ -39,17 +39,17 @@ static bool find_query(const struct lookup_map *map, struct bytes name, struct a
     return false;
 }
 
-struct finding {
+struct query_run {
     const struct zone_config *config;
     const struct domain *domain;
     const struct prepared_query *query;
     struct answers_draft *draft;
     uint16_t type;
-    bool addressed;
+    bool has_ip;
     struct records_name alias; /* the first endpoint address that is a host name; len 0: none */
 };
 
-static void add(struct finding *f, const struct lookup_endpoint *e, struct arena *mem)
+static void add_endpoint(struct query_run *run, const struct lookup_endpoint *e, struct arena *mem)
 {
     uint8_t literal[sizeof(struct in6_addr)];
     struct records_target target = {.addr = arena_str(mem, e->addr),
@@ -59,81 +59,81 @@ static void add(struct finding *f, const struct lookup_endpoint *e, struct arena
                                     .distance_us = e->distance_us};
 
     target.family = records_read_address(target.addr, literal);
-    f->addressed = f->addressed || target.family != AF_UNSPEC;
-    if (f->type == DNS_SRV)
-        records_add_srv(f->draft, f->domain, f->query->near || f->config->near, &target);
-    else if (target.family == AF_UNSPEC && !f->alias.len)
-        (void)records_text_name(&f->alias, target.addr);
-    else if (target.family == (f->type == DNS_AAAA ? AF_INET6 : AF_INET))
-        (void)answers_add_address(f->draft, target.family, literal);
+    run->has_ip = run->has_ip || target.family != AF_UNSPEC;
+    if (run->type == DNS_SRV)
+        records_add_srv(run->draft, run->domain, run->query->near || run->config->near, &target);
+    else if (target.family == AF_UNSPEC && !run->alias.len)
+        (void)records_text_name(&run->alias, target.addr);
+    else if (target.family == (run->type == DNS_AAAA ? AF_INET6 : AF_INET))
+        (void)answers_add_address(run->draft, target.family, literal);
 }
 
 /* Adds the records of the service's endpoints that match the query. Returns the number of matches. */
-static uint32_t look_at(struct finding *f, const struct lookup_map *map, struct bytes service,
-                        struct arena *mem)
+static uint32_t add_service_records(struct query_run *run, const struct lookup_map *map,
+                                    struct bytes service, struct arena *mem)
 {
     struct lookup_service s;
     uint32_t n = 0;
 
     if (lookup_read_service(map, bytes_str(SPACE), service, mem, &s) != 0)
         return 0;
-    for (uint32_t i = 0; i < s.endpoints_n && n < ZONE_LOOKED_AT; i++) {
+    for (uint32_t i = 0; i < s.endpoints_n && n < ZONE_ENDPOINTS_MAX; i++) {
         const struct lookup_endpoint *e = &s.endpoints[i];
         struct lookup_member node;
-        bool known = f->query->node_meta_n && lookup_read_member(map, &e->node, mem, &node) == 0;
+        bool known = run->query->node_meta_n && lookup_read_member(map, &e->node, mem, &node) == 0;
 
-        if (!query_wants(f->query, &s, e, known ? &node : NULL))
+        if (!query_selects(run->query, &s, e, known ? &node : NULL))
             continue;
-        add(f, e, mem);
+        add_endpoint(run, e, mem);
         n++;
     }
     return n;
 }
 
-static void look(struct zone_answer *ret, struct finding *f, const struct lookup_map *map,
-                 uint32_t turn, struct arena *mem)
+static void execute_query(struct zone_answer *ret, struct query_run *run,
+                          const struct lookup_map *map, uint32_t rotation, struct arena *mem)
 {
-    const struct prepared_query *q = f->query;
-    bool ordered = q->near || f->config->near;
+    const struct prepared_query *q = run->query;
+    bool ordered = q->near || run->config->near;
     uint32_t next = 0;
 
-    f->draft = answers_begin(q->ttl_ms ? q->ttl_ms / 1000 : f->config->ttl_s);
-    if (f->type == DNS_ANY)
-        answers_add_hinfo(f->draft);
-    if (f->type == DNS_A || f->type == DNS_AAAA || f->type == DNS_SRV) {
-        uint32_t n = look_at(f, map, q->service, mem);
+    run->draft = answers_begin(q->ttl_ms ? q->ttl_ms / 1000 : run->config->ttl_s);
+    if (run->type == DNS_ANY)
+        answers_add_hinfo(run->draft);
+    if (run->type == DNS_A || run->type == DNS_AAAA || run->type == DNS_SRV) {
+        uint32_t n = add_service_records(run, map, q->service, mem);
 
         while (n == 0 && next < q->failover_n)
-            n = look_at(f, map, q->failover[next++], mem);
+            n = add_service_records(run, map, q->failover[next++], mem);
     }
-    if (f->alias.len && !f->addressed) {
-        answers_set_ttl(f->draft, 0); /* a CNAME must not be cached: see add_alias() in zone.c */
-        answers_add_name(f->draft, DNS_CNAME, records_name_bytes(&f->alias));
-        memcpy(ret->alias, f->alias.bytes, f->alias.len);
-        ret->alias_len = f->alias.len;
+    if (run->alias.len && !run->has_ip) {
+        answers_set_ttl(run->draft, 0); /* a CNAME must not be cached: see add_alias() in zone.c */
+        answers_add_name(run->draft, DNS_CNAME, records_name_bytes(&run->alias));
+        memcpy(ret->alias, run->alias.bytes, run->alias.len);
+        ret->alias_len = run->alias.len;
     }
-    ret->answers = answers_end(f->draft, ordered);
+    ret->answers = answers_end(run->draft, ordered);
     if (ret->answers->records_n)
-        ret->answers->turn = turn % ret->answers->records_n;
+        ret->answers->rotation = rotation % ret->answers->records_n;
 }
 
-int prepared_look(struct zone_answer *ret, const struct zone_config *config,
-                  const struct lookup_map *map, uint16_t type, const struct query_name *asked,
-                  uint32_t turn)
+int prepared_lookup(struct zone_answer *ret, const struct zone_config *config,
+                    const struct lookup_map *map, uint16_t type, const struct query_name *qname,
+                    uint32_t rotation)
 {
     char dotted[DNS_NAME_MAX];
-    struct bytes name = bytes_of(dotted, query_name_dotted(dotted, sizeof(dotted), asked->name));
+    struct bytes name = bytes_of(dotted, query_name_dotted(dotted, sizeof(dotted), qname->name));
     struct prepared_query stored;
     struct arena mem = {0};
-    bool is = find_query(map, name, &mem, &stored);
+    bool found = find_query(map, name, &mem, &stored);
 
-    if (is) {
-        struct prepared_query q = query_for(&stored, name, &mem);
-        struct finding f = {
-            .config = config, .domain = &config->domains[asked->domain], .query = &q, .type = type};
+    if (found) {
+        struct prepared_query q = query_expand(&stored, name, &mem);
+        struct query_run run = {
+            .config = config, .domain = &config->domains[qname->domain], .query = &q, .type = type};
 
-        look(ret, &f, map, turn, &mem);
+        execute_query(ret, &run, map, rotation, &mem);
     }
     arena_deinit(&mem);
-    return is ? 0 : ZONE_ABSENT;
+    return found ? 0 : ZONE_ABSENT;
 }

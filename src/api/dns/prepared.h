@@ -7,8 +7,8 @@
 #include "api/dns/zone.h"
 
 /* Like zone_lookup(). `rotation` selects the first record, unless the records are sorted by distance. */
-int prepared_look(struct zone_answer *ret, const struct zone_config *config,
-                  const struct lookup_map *map, uint16_t type, const struct query_name *asked,
-                  uint32_t turn);
+int prepared_lookup(struct zone_answer *ret, const struct zone_config *config,
+                    const struct lookup_map *map, uint16_t type, const struct query_name *qname,
+                    uint32_t rotation);
 
 #endif

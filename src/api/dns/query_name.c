@@ -92,7 +92,7 @@ static int labels_before(const struct question *q, const uint8_t *name, size_t l
     return -1;
 }
 
-static struct query_name_text label(const struct question *q, unsigned i)
+static struct query_name_text get_label(const struct question *q, unsigned i)
 {
     struct query_name_text t;
 
@@ -100,7 +100,7 @@ static struct query_name_text label(const struct question *q, unsigned i)
     return t;
 }
 
-static bool is(struct query_name_text t, const char *what)
+static bool label_equals(struct query_name_text t, const char *what)
 {
     return t.len == strlen(what) && memcmp(t.text, what, t.len) == 0;
 }
@@ -111,13 +111,13 @@ static enum query_name_kind read_hex(struct query_name *a, struct query_name_tex
     size_t bytes = t.len / HEX_PER_BYTE;
 
     if (t.len % HEX_PER_BYTE || (bytes != sizeof(struct in_addr) && bytes != sizeof(a->addr)))
-        return QUERY_NAME_NOTHING;
+        return QUERY_NAME_INVALID;
     for (size_t i = 0; i < bytes; i++) {
         int high = ascii_lower_hex_value(t.text[2 * i]),
             low = ascii_lower_hex_value(t.text[2 * i + 1]);
 
         if (high < 0 || low < 0)
-            return QUERY_NAME_NOTHING;
+            return QUERY_NAME_INVALID;
         a->addr.s6_addr[i] = (uint8_t)(high << 4 | low);
     }
     a->family = bytes == sizeof(a->addr) ? AF_INET6 : AF_INET;
@@ -126,21 +126,21 @@ static enum query_name_kind read_hex(struct query_name *a, struct query_name_tex
 
 static enum query_name_kind read_service(struct query_name *a, const struct question *q, int before)
 {
-    struct query_name_text first = label(q, 0), second = label(q, 1);
+    struct query_name_text first = get_label(q, 0), second = get_label(q, 1);
 
     if (before == 2) {
         a->name = first;
         return QUERY_NAME_SERVICE;
     }
     if (before != 3)
-        return QUERY_NAME_NOTHING;
+        return QUERY_NAME_INVALID;
     a->name = second;
     a->tag = first;
     if (first.len > 1 && second.len > 1 && first.text[0] == '_' && second.text[0] == '_') {
         a->name = (struct query_name_text){first.text + 1, first.len - 1};
         a->tag = (struct query_name_text){second.text + 1, second.len - 1};
         a->tag_or_port = true;
-        if (is(a->tag, "tcp") || is(a->tag, "udp"))
+        if (label_equals(a->tag, "tcp") || label_equals(a->tag, "udp"))
             a->tag.len = 0;
     }
     return QUERY_NAME_SERVICE;
@@ -148,52 +148,54 @@ static enum query_name_kind read_service(struct query_name *a, const struct ques
 
 static bool is_directory(struct query_name_text t)
 {
-    return is(t, "service") || is(t, "node") || is(t, "addr") || is(t, "query") || is(t, "mesh");
+    return label_equals(t, "service") || label_equals(t, "node") || label_equals(t, "addr") ||
+           label_equals(t, "query") || label_equals(t, "mesh");
 }
 
 /* Parses a name whose first `before` labels end in CLUSTER, CLUSTER.dc or CLUSTER.peer. */
-static enum query_name_kind read_abroad(struct query_name *a, const struct question *q, int before)
+static enum query_name_kind read_remote(struct query_name *a, const struct question *q, int before)
 {
-    struct query_name_text last = label(q, (unsigned)before - 1);
+    struct query_name_text last = get_label(q, (unsigned)before - 1);
 
-    if (is(last, "dc") || is(last, "peer")) {
+    if (label_equals(last, "dc") || label_equals(last, "peer")) {
         if (--before == 0)
             return QUERY_NAME_DIRECTORY;
-        last = label(q, (unsigned)before - 1);
+        last = get_label(q, (unsigned)before - 1);
     }
     a->cluster = last;
     before--;
-    if (before > 0 && !is(label(q, (unsigned)before - 1), "service"))
-        return QUERY_NAME_NOTHING;
+    if (before > 0 && !label_equals(get_label(q, (unsigned)before - 1), "service"))
+        return QUERY_NAME_INVALID;
     return before <= 1 ? QUERY_NAME_CLUSTER : read_service(a, q, before);
 }
 
 /* `before` is the number of labels that precede the domain. */
-static enum query_name_kind read_inside(struct query_name *a, const struct question *q, int before,
-                                        const char *datacenter)
+static enum query_name_kind read_in_domain(struct query_name *a, const struct question *q,
+                                           int before, const char *datacenter)
 {
     if (before == 0)
         return QUERY_NAME_ZONE;
-    if (datacenter && !is_directory(label(q, (unsigned)before - 1)) &&
-        is(label(q, (unsigned)before - 1), datacenter) && --before == 0)
+    if (datacenter && !is_directory(get_label(q, (unsigned)before - 1)) &&
+        label_equals(get_label(q, (unsigned)before - 1), datacenter) && --before == 0)
         return QUERY_NAME_DIRECTORY;
-    struct query_name_text directory = label(q, (unsigned)before - 1);
-    bool node = is(directory, "node"), addr = is(directory, "addr"), query = is(directory, "query");
+    struct query_name_text directory = get_label(q, (unsigned)before - 1);
+    bool node = label_equals(directory, "node"), addr = label_equals(directory, "addr"),
+         query = label_equals(directory, "query");
 
-    if (!is_directory(directory) && !is(directory, "ns"))
-        return read_abroad(a, q, before);
+    if (!is_directory(directory) && !label_equals(directory, "ns"))
+        return read_remote(a, q, before);
 
     if (before == 1)
         return is_directory(directory) ? QUERY_NAME_DIRECTORY : QUERY_NAME_SERVER;
-    if (is(directory, "service"))
+    if (label_equals(directory, "service"))
         return read_service(a, q, before);
-    if (is(directory, "mesh") && before == 2) {
-        a->name = label(q, 0);
+    if (label_equals(directory, "mesh") && before == 2) {
+        a->name = get_label(q, 0);
         return QUERY_NAME_MESH;
     }
     if (!node && !query && (!addr || before != 2))
-        return QUERY_NAME_NOTHING;
-    a->name = label(q, 0);
+        return QUERY_NAME_INVALID;
+    a->name = get_label(q, 0);
     if (addr)
         return read_hex(a, a->name);
     /* All labels before "node" or "query". */
@@ -201,11 +203,11 @@ static enum query_name_kind read_inside(struct query_name *a, const struct quest
     return node ? QUERY_NAME_NODE : QUERY_NAME_QUERY;
 }
 
-size_t query_name_dotted(char *ret, size_t room, struct query_name_text name)
+size_t query_name_dotted(char *ret, size_t capacity, struct query_name_text name)
 {
     size_t dot = 0; /* the first label's length is the byte before name.text */
 
-    if (name.len > room)
+    if (name.len > capacity)
         return 0;
     memcpy(ret, name.text, name.len);
     for (dot = (uint8_t)name.text[-1]; dot < name.len; dot += 1 + (size_t)(uint8_t)name.text[dot])
@@ -230,7 +232,7 @@ static bool read_reverse_4(struct query_name *a, const struct question *q, unsig
     a->family = AF_INET;
     a->bits = 8 * n;
     for (unsigned i = 0; i < n; i++) {
-        if (!read_octet(label(q, n - 1 - i), &a->addr.s6_addr[i]))
+        if (!read_octet(get_label(q, n - 1 - i), &a->addr.s6_addr[i]))
             return false;
     }
     return true;
@@ -241,7 +243,7 @@ static bool read_reverse_6(struct query_name *a, const struct question *q, unsig
     a->family = AF_INET6;
     a->bits = 4 * n;
     for (unsigned i = 0; i < n; i++) {
-        struct query_name_text t = label(q, n - 1 - i);
+        struct query_name_text t = get_label(q, n - 1 - i);
         int digit = t.len == 1 ? ascii_lower_hex_value(t.text[0]) : -1;
 
         if (digit < 0)
@@ -252,17 +254,17 @@ static bool read_reverse_6(struct query_name *a, const struct question *q, unsig
 }
 
 /* The reverse zone's apex is unknown. Use the name itself or, for a complete address, its parent. */
-static enum query_name_kind found_reverse(struct query_name *a, const struct question *q,
-                                          bool whole)
+static enum query_name_kind classify_reverse(struct query_name *a, const struct question *q,
+                                             bool whole)
 {
     a->domain_at = whole ? q->at[1] : 0;
     return whole ? QUERY_NAME_REVERSE : QUERY_NAME_NETWORK;
 }
 
-struct query_name query_name_of(const struct question *q, const struct domain *domains,
-                                unsigned domains_n)
+struct query_name query_name_parse(const struct question *q, const struct domain *domains,
+                                   unsigned domains_n)
 {
-    struct query_name a = {.kind = QUERY_NAME_ELSEWHERE};
+    struct query_name a = {.kind = QUERY_NAME_EXTERNAL};
 
     for (unsigned i = 0; i < domains_n; i++) {
         int before = labels_before(q, domains[i].name, domains[i].len);
@@ -271,15 +273,15 @@ struct query_name query_name_of(const struct question *q, const struct domain *d
             continue;
         a.domain = i;
         a.domain_at = q->at[before];
-        a.kind = read_inside(&a, q, before, domains[i].datacenter);
+        a.kind = read_in_domain(&a, q, before, domains[i].datacenter);
         return a;
     }
     int four = labels_before(q, in_addr_arpa, sizeof(in_addr_arpa));
     int six = labels_before(q, ip6_arpa, sizeof(ip6_arpa));
 
     if (four > 0 && four <= REVERSE_4 && read_reverse_4(&a, q, (unsigned)four))
-        a.kind = found_reverse(&a, q, four == REVERSE_4);
+        a.kind = classify_reverse(&a, q, four == REVERSE_4);
     if (six > 0 && six <= REVERSE_6 && read_reverse_6(&a, q, (unsigned)six))
-        a.kind = found_reverse(&a, q, six == REVERSE_6);
+        a.kind = classify_reverse(&a, q, six == REVERSE_6);
     return a;
 }

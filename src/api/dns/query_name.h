@@ -45,8 +45,8 @@ size_t name_from_text(uint8_t out[DNS_NAME_MAX], const char *text);
 int domain_read(struct domain *ret, const char *text);
 
 enum query_name_kind {
-    QUERY_NAME_ELSEWHERE, /* in none of the domains */
-    QUERY_NAME_NOTHING,   /* in one of the domains, but matches no pattern */
+    QUERY_NAME_EXTERNAL, /* in none of the domains */
+    QUERY_NAME_INVALID,  /* in one of the domains, but matches no pattern */
     QUERY_NAME_ZONE,
     QUERY_NAME_DIRECTORY, /* an empty non-terminal, such as service.DOMAIN */
     QUERY_NAME_SERVER,
@@ -82,9 +82,9 @@ struct query_name {
 
 /* Copies a member's or query's name, replacing the label lengths by dots. Returns its length, or 0 if it exceeds
  * `capacity`. */
-size_t query_name_dotted(char *ret, size_t room, struct query_name_text name);
+size_t query_name_dotted(char *ret, size_t capacity, struct query_name_text name);
 
-struct query_name query_name_of(const struct question *q, const struct domain *domains,
-                                unsigned domains_n);
+struct query_name query_name_parse(const struct question *q, const struct domain *domains,
+                                   unsigned domains_n);
 
 #endif

@@ -9,7 +9,7 @@ static inline uint16_t get16(const uint8_t *p)
     return (uint16_t)(p[0] << 8 | p[1]);
 }
 
-static inline uint8_t lower(uint8_t c)
+static inline uint8_t lower_byte(uint8_t c)
 {
     return (uint8_t)(c + ((unsigned)(c - 'A') < 26 ? 'a' - 'A' : 0));
 }
@@ -32,19 +32,19 @@ static size_t read_name(struct question *q, const uint8_t *message, size_t size)
         if (label & LABEL_KIND || len + label >= DNS_NAME_MAX || from + len + label >= size)
             return 0;
         for (unsigned i = 0; i < label; i++, len++)
-            q->lower[len] = lower(message[from + len]);
+            q->lower[len] = lower_byte(message[from + len]);
         q->labels++; /* a label has at least two bytes, so this cannot exceed DNS_LABELS_MAX */
     }
     q->name_len = (uint8_t)len;
     return from + len;
 }
 
-static void take_opt(struct question *q, uint16_t size, uint8_t version, uint8_t flags)
+static void apply_opt(struct question *q, uint16_t size, uint8_t version, uint8_t flags)
 {
-    q->secure = flags & EDNS_DO;
+    q->dnssec_ok = flags & EDNS_DO;
     q->edns = true;
     q->version = version;
-    q->room = size < DNS_UDP_PLAIN ? DNS_UDP_PLAIN : size > DNS_UDP_MAX ? DNS_UDP_MAX : size;
+    q->udp_size = size < DNS_UDP_PLAIN ? DNS_UDP_PLAIN : size > DNS_UDP_MAX ? DNS_UDP_MAX : size;
 }
 
 /* Returns the offset after a record's name, or 0 if it is invalid. Pointers are not followed, so they cannot cause a
@@ -78,7 +78,7 @@ static bool read_records(struct question *q, const uint8_t *message, size_t size
         if (get16(message + fixed) == DNS_OPT) {
             if (q->edns || fixed != at + 1)
                 return false;
-            take_opt(q, get16(message + fixed + 2), message[fixed + 5], message[fixed + 6]);
+            apply_opt(q, get16(message + fixed + 2), message[fixed + 5], message[fixed + 6]);
         }
         at = fixed + RECORD_FIXED + get16(message + fixed + 8);
         if (at > size)
@@ -87,11 +87,11 @@ static bool read_records(struct question *q, const uint8_t *message, size_t size
     return at == size;
 }
 
-static bool read_more(struct question *q, const uint8_t *message, size_t size)
+static bool read_extra_records(struct question *q, const uint8_t *message, size_t size)
 {
     unsigned others = get16(message + 6) + get16(message + 8), additional = get16(message + 10);
 
-    return others + additional <= DNS_RECORDS_LOOKED_AT &&
+    return others + additional <= DNS_EXTRA_RECORDS_MAX &&
            read_records(q, message, size, others + additional);
 }
 
@@ -103,12 +103,12 @@ int question_read(struct question *ret, const uint8_t *message, size_t size)
     ret->end = DNS_HEADER;
     ret->id = get16(message);
     ret->flags = get16(message + 2);
-    ret->room = DNS_UDP_PLAIN;
+    ret->udp_size = DNS_UDP_PLAIN;
     ret->edns = false;
     ret->version = 0;
-    ret->secure = false;
+    ret->dnssec_ok = false;
     if (ret->flags & DNS_OPCODE)
-        return QUESTION_OTHER;
+        return QUESTION_UNSUPPORTED;
     if (get16(message + 4) != 1)
         return QUESTION_BROKEN;
     size_t at = read_name(ret, message, size);
@@ -118,7 +118,7 @@ int question_read(struct question *ret, const uint8_t *message, size_t size)
     ret->type = get16(message + at);
     ret->class = get16(message + at + 2);
     ret->end = at + 4;
-    if (read_more(ret, message, size))
+    if (read_extra_records(ret, message, size))
         return 0;
     ret->end = DNS_HEADER; /* do not echo a malformed query */
     ret->edns = false;

@@ -19,7 +19,7 @@
 #define DNS_UDP_PLAIN         512  /* UDP size that every client accepts */
 #define DNS_UDP_MAX           1232 /* Largest UDP response. Larger ones risk IP fragmentation. */
 #define DNS_MESSAGE           65535
-#define DNS_RECORDS_LOOKED_AT 16 /* after the question; a message with more is refused */
+#define DNS_EXTRA_RECORDS_MAX 16 /* after the question; a message with more is refused */
 
 enum dns_type {
     DNS_A = 1,
@@ -66,10 +66,10 @@ struct question {
     uint16_t id, flags;     /* as received */
     uint16_t type, class;
     uint8_t name_len, labels; /* 1 and 0 for the root */
-    uint16_t room; /* the client's UDP payload size, clamped to DNS_UDP_PLAIN..DNS_UDP_MAX */
+    uint16_t udp_size; /* the client's UDP payload size, clamped to DNS_UDP_PLAIN..DNS_UDP_MAX */
     bool edns;
     uint8_t version;                /* of EDNS */
-    bool secure;                    /* the DO bit, which is only echoed (RFC 3225) */
+    bool dnssec_ok;                 /* the DO bit, which is only echoed (RFC 3225) */
     uint8_t lower[DNS_NAME_MAX];    /* the name in wire format and lower case */
     uint8_t at[DNS_LABELS_MAX + 1]; /* offset of each label in `lower`, then of the root */
 };
@@ -77,8 +77,8 @@ struct question {
 enum question_problem {
     /* Too short for a header, or a response. Replying could make two servers loop forever. */
     QUESTION_IGNORED = 1,
-    QUESTION_BROKEN, /* FORMERR; `id` and `flags` are valid */
-    QUESTION_OTHER,  /* NOTIMP, the opcode is not QUERY; `id` and `flags` are valid */
+    QUESTION_BROKEN,      /* FORMERR; `id` and `flags` are valid */
+    QUESTION_UNSUPPORTED, /* NOTIMP, the opcode is not QUERY; `id` and `flags` are valid */
 };
 
 /* Returns 0, or an enum question_problem. Does not check whether the type, class and EDNS version are supported. */

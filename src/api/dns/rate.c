@@ -17,14 +17,14 @@ struct bucket {
 
 struct rate {
     uint64_t per_second, seed;
-    struct bucket buckets[RATE_PLACES];
+    struct bucket buckets[RATE_BUCKETS];
 };
 
 struct rate *rate_new(uint32_t per_second, uint64_t seed)
 {
     struct rate *r = mem_alloc(sizeof(*r));
 
-    r->per_second = per_second < RATE_MOST ? per_second : RATE_MOST;
+    r->per_second = per_second < RATE_PER_SECOND_MAX ? per_second : RATE_PER_SECOND_MAX;
     r->seed = seed;
     return r;
 }
@@ -48,7 +48,7 @@ static uint64_t network_of(const struct sockaddr *client)
     return network | UINT64_C(1) << 62;
 }
 
-static uint64_t mix(uint64_t h)
+static uint64_t mix_hash(uint64_t h)
 {
     h ^= h >> 33;
     h *= UINT64_C(0xff51afd7ed558ccd);
@@ -57,31 +57,32 @@ static uint64_t mix(uint64_t h)
     return h ^ h >> 33;
 }
 
-#define WHOLE 1000 /* in thousandths */
+#define ONE_TOKEN 1000 /* in thousandths */
 
-static void refill(struct rate *r, struct bucket *b, kith_time now_us)
+static void refill_bucket(struct rate *r, struct bucket *b, kith_time now_us)
 {
-    uint64_t most = r->per_second * WHOLE;
+    uint64_t capacity = r->per_second * ONE_TOKEN;
     uint64_t passed_us = now_us > b->at_us ? (uint64_t)(now_us - b->at_us) : 0;
-    uint64_t more = passed_us >= (uint64_t)KITH_SEC ? most : passed_us * r->per_second / WHOLE;
+    uint64_t more =
+        passed_us >= (uint64_t)KITH_SEC ? capacity : passed_us * r->per_second / ONE_TOKEN;
 
     if (more == 0)
         return; /* keep at_us, so that elapsed time accumulates */
-    b->left = (uint32_t)(b->left + more < most ? b->left + more : most);
+    b->left = (uint32_t)(b->left + more < capacity ? b->left + more : capacity);
     b->at_us = now_us;
 }
 
 enum rate_verdict rate_take(struct rate *r, const struct sockaddr *client, kith_time now_us)
 {
     uint64_t network = network_of(client);
-    struct bucket *b = &r->buckets[mix(network ^ r->seed) % RATE_PLACES];
+    struct bucket *b = &r->buckets[mix_hash(network ^ r->seed) % RATE_BUCKETS];
 
     if (b->network != network)
         *b = (struct bucket){
-            .network = network, .at_us = now_us, .left = (uint32_t)(r->per_second * WHOLE)};
-    refill(r, b, now_us);
-    if (b->left >= WHOLE) {
-        b->left -= WHOLE;
+            .network = network, .at_us = now_us, .left = (uint32_t)(r->per_second * ONE_TOKEN)};
+    refill_bucket(r, b, now_us);
+    if (b->left >= ONE_TOKEN) {
+        b->left -= ONE_TOKEN;
         b->over = 0;
         return RATE_PASS;
     }

@@ -13,9 +13,9 @@
 #include <stdbool.h>
 #include <sys/socket.h>
 
-#define RATE_PLACES 8192 /* 24 B each */
-#define RATE_SLIP   2
-#define RATE_MOST   4000000 /* more than one thread can serve */
+#define RATE_BUCKETS        8192 /* 24 B each */
+#define RATE_SLIP           2
+#define RATE_PER_SECOND_MAX 4000000 /* more than one thread can serve */
 
 enum rate_verdict { RATE_PASS, RATE_SLIPS, RATE_DROP };
 

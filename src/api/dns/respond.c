@@ -10,18 +10,18 @@
 
 struct responder {
     const struct respond_config *config;
-    struct held *held;
+    struct mapper *held;
     struct dns_nodes *nodes;
-    struct answer_cache *kept;
+    struct answer_cache *cache;
     struct answers *soas[QUERY_NAME_DOMAINS_MAX];
     uint32_t serials[QUERY_NAME_DOMAINS_MAX];
-    uint32_t turn;
+    uint32_t rotation;
     /* valid from responder_begin() to responder_end() */
-    struct held_use use;
-    bool readable, old;
+    struct mapper_ref use;
+    bool readable, stale;
     kith_time now_us;
-    uint8_t other[UPSTREAM_QUERY_MAX]; /* for RESPOND_RESOLVE */
-    size_t other_len;
+    uint8_t upstream_query[UPSTREAM_QUERY_MAX]; /* for RESPOND_RESOLVE */
+    size_t upstream_len;
     struct respond_counts counts;
 };
 
@@ -32,10 +32,10 @@ struct responder *responder_new(const struct respond_config *config)
 
     r->config = config;
     buf_printf(&path, "%s/" LOOKUP_FILE_NAME, config->lookups);
-    r->held = held_new(buf_cstr(&path));
+    r->held = mapper_new(buf_cstr(&path));
     buf_deinit(&path);
     r->nodes = dns_nodes_new();
-    r->kept = answer_cache_new(config->seed);
+    r->cache = answer_cache_new(config->seed);
     return r;
 }
 
@@ -43,9 +43,9 @@ void responder_free(struct responder *r)
 {
     if (!r)
         return;
-    answer_cache_free(r->kept);
+    answer_cache_free(r->cache);
     dns_nodes_free(r->nodes);
-    held_free(r->held);
+    mapper_free(r->held);
     for (size_t i = 0; i < QUERY_NAME_DOMAINS_MAX; i++)
         mem_free(r->soas[i]);
     mem_free(r);
@@ -54,43 +54,43 @@ void responder_free(struct responder *r)
 void responder_begin(struct responder *r, kith_time now_us)
 {
     r->now_us = now_us;
-    r->readable = held_enter(r->held, /* hash= */ 0, &r->use) == 0;
-    r->old = false;
+    r->readable = mapper_enter(r->held, /* hash= */ 0, &r->use) == 0;
+    r->stale = false;
     if (!r->readable)
         return;
     dns_nodes_refresh(r->nodes, r->use.map, now_us);
-    r->old = r->use.age_us > RESPOND_OLD_US || dns_nodes_cut_off(r->nodes);
+    r->stale = r->use.age_us > RESPOND_STALE_US || dns_nodes_is_partitioned(r->nodes);
 }
 
 void responder_end(struct responder *r)
 {
     if (r->readable)
-        held_leave(r->held, &r->use);
+        mapper_leave(r->held, &r->use);
     r->readable = false;
 }
 
 /* ---- answers ---- */
 
 static size_t write_answer(struct responder *r, const struct question *q, struct answers *a,
-                           struct answer_how *how, uint8_t *out)
+                           struct answer_options *opts, uint8_t *out)
 {
     if (r->config->forwards)
-        how->flags |= DNS_RA;
-    size_t len = answers_write(out, q, a, how);
+        opts->flags |= DNS_RA;
+    size_t len = answers_write(out, q, a, opts);
 
-    r->counts.rcodes[how->rcode < DNS_RCODES ? how->rcode : DNS_RCODES]++;
+    r->counts.rcodes[opts->rcode < DNS_RCODES ? opts->rcode : DNS_RCODES]++;
     if (out[2] & DNS_TC >> 8)
         r->counts.truncated++;
     return len;
 }
 
-static size_t refuse(struct responder *r, const struct question *q, enum dns_rcode rcode, int ede,
-                     uint8_t *out)
+static size_t write_error(struct responder *r, const struct question *q, enum dns_rcode rcode,
+                          int ede, uint8_t *out)
 {
-    struct answer_how how = {
-        .rcode = rcode, .room = DNS_UDP_PLAIN, .ede = ede, .ttl_max_s = UINT32_MAX};
+    struct answer_options opts = {
+        .rcode = rcode, .max_len = DNS_UDP_PLAIN, .ede = ede, .ttl_max_s = UINT32_MAX};
 
-    return write_answer(r, q, /* a= */ NULL, &how, out);
+    return write_answer(r, q, /* a= */ NULL, &opts, out);
 }
 
 static const struct answers *soa_of(struct responder *r, unsigned domain)
@@ -108,7 +108,7 @@ static const struct answers *soa_of(struct responder *r, unsigned domain)
 struct found {
     enum dns_rcode rcode;
     struct answers *answers; /* NULL or empty: a negative answer */
-    bool zoned;              /* the next two fields are valid */
+    bool in_zone;            /* the next two fields are valid */
     unsigned domain;
     uint8_t domain_at;
 };
@@ -116,20 +116,20 @@ struct found {
 static size_t write_found(struct responder *r, const struct question *q, const struct found *f,
                           bool tcp, uint8_t *out)
 {
-    bool some = f->answers && f->answers->records_n;
-    struct answer_how how = {
+    bool has_records = f->answers && f->answers->records_n;
+    struct answer_options opts = {
         .rcode = f->rcode,
         .flags = DNS_AA,
-        .room = tcp ? DNS_MESSAGE : q->room,
-        .ede = r->old ? ANSWER_EDE_STALE : NO_EDE,
-        .ttl_max_s = r->old ? RESPOND_OLD_TTL_S : UINT32_MAX,
-        .authority = some || !f->zoned ? NULL : soa_of(r, f->domain),
+        .max_len = tcp ? DNS_MESSAGE : q->udp_size,
+        .ede = r->stale ? ANSWER_EDE_STALE : NO_EDE,
+        .ttl_max_s = r->stale ? RESPOND_STALE_TTL_S : UINT32_MAX,
+        .authority = has_records || !f->in_zone ? NULL : soa_of(r, f->domain),
         .authority_at = f->domain_at,
     };
 
-    if (r->old)
-        r->counts.old++;
-    return write_answer(r, q, f->answers, &how, out);
+    if (r->stale)
+        r->counts.stale++;
+    return write_answer(r, q, f->answers, &opts, out);
 }
 
 static bool is_meta(uint16_t type)
@@ -138,77 +138,80 @@ static bool is_meta(uint16_t type)
 }
 
 /* Returns 0, or an enum zone_result. Fills in `f` in both cases. */
-static int look(struct responder *r, const struct question *q, const struct query_name *asked,
-                struct found *f, struct zone_answer *found)
+static int lookup_in_zone(struct responder *r, const struct question *q,
+                          const struct query_name *qname, struct found *f,
+                          struct zone_answer *found)
 {
-    int problem = zone_look(found, &r->config->zone, r->use.map, r->nodes, q, asked, r->turn++);
+    int problem =
+        zone_lookup(found, &r->config->zone, r->use.map, r->nodes, q, qname, r->rotation++);
 
     *f = (struct found){.rcode = problem == ZONE_ABSENT ? DNS_NXDOMAIN : DNS_NOERROR,
                         .answers = problem ? NULL : found->answers,
-                        .zoned = true,
-                        .domain = asked->domain,
-                        .domain_at = asked->domain_at};
-    r->counts.made++;
+                        .in_zone = true,
+                        .domain = qname->domain,
+                        .domain_at = qname->domain_at};
+    r->counts.built++;
     return problem;
 }
 
 /* For these kinds, a name that is not found gets NXDOMAIN. */
-static bool is_ours(enum query_name_kind kind)
+static bool is_authoritative(enum query_name_kind kind)
 {
-    return kind != QUERY_NAME_ELSEWHERE && kind != QUERY_NAME_REVERSE && kind != QUERY_NAME_NETWORK;
+    return kind != QUERY_NAME_EXTERNAL && kind != QUERY_NAME_REVERSE && kind != QUERY_NAME_NETWORK;
 }
 
-static enum respond_verdict answer_anew(struct responder *r, const struct question *q, bool tcp,
-                                        uint8_t *out, size_t *ret_len)
+static enum respond_verdict answer_uncached(struct responder *r, const struct question *q, bool tcp,
+                                            uint8_t *out, size_t *ret_len)
 {
     const struct zone_config *zone = &r->config->zone;
-    struct query_name asked = query_name_of(q, zone->domains, zone->domains_n);
+    struct query_name qname = query_name_parse(q, zone->domains, zone->domains_n);
     struct zone_answer found = {0};
     struct found f = {0};
-    bool wants = r->config->forwards && q->flags & DNS_RD;
+    bool may_forward = r->config->forwards && q->flags & DNS_RD;
     int problem = ZONE_ABSENT;
 
-    if (asked.kind != QUERY_NAME_ELSEWHERE && !r->readable) {
-        *ret_len = refuse(r, q, DNS_SERVFAIL, ANSWER_EDE_NOT_READY, out);
+    if (qname.kind != QUERY_NAME_EXTERNAL && !r->readable) {
+        *ret_len = write_error(r, q, DNS_SERVFAIL, ANSWER_EDE_NOT_READY, out);
         return RESPOND_ANSWER;
     }
-    if (asked.kind != QUERY_NAME_ELSEWHERE)
-        problem = look(r, q, &asked, &f, &found);
+    if (qname.kind != QUERY_NAME_EXTERNAL)
+        problem = lookup_in_zone(r, q, &qname, &f, &found);
     if (problem == ZONE_UNREADABLE) {
-        wants = false;
-        *ret_len = refuse(r, q, DNS_SERVFAIL, NO_EDE, out);
-    } else if (problem && !is_ours(asked.kind)) {
+        may_forward = false;
+        *ret_len = write_error(r, q, DNS_SERVFAIL, NO_EDE, out);
+    } else if (problem && !is_authoritative(qname.kind)) {
         /* This includes reverse lookups of addresses that belong to no member. */
-        if (!wants)
-            *ret_len = refuse(r, q, DNS_REFUSED, ANSWER_EDE_NOT_AUTHORITATIVE, out);
+        if (!may_forward)
+            *ret_len = write_error(r, q, DNS_REFUSED, ANSWER_EDE_NOT_AUTHORITATIVE, out);
     } else {
-        wants = false;
+        may_forward = false;
         *ret_len = write_found(r, q, &f, tcp, out);
     }
     bool resolves = !problem && found.alias_len && r->config->forwards;
 
     if (resolves)
-        r->other_len = upstream_ask(r->other, q, bytes_of(found.alias, found.alias_len));
+        r->upstream_len =
+            upstream_build_query(r->upstream_query, q, bytes_of(found.alias, found.alias_len));
     if (!problem && !resolves && found.word)
-        (void)answer_cache_put(r->kept, q, r->use.map, &found, &asked, r->now_us);
+        (void)answer_cache_put(r->cache, q, r->use.map, &found, &qname, r->now_us);
     else
         mem_free(found.answers);
     if (resolves)
         return RESPOND_RESOLVE;
-    return problem && wants ? RESPOND_FORWARD : RESPOND_ANSWER;
+    return problem && may_forward ? RESPOND_FORWARD : RESPOND_ANSWER;
 }
 
-static enum respond_verdict answer(struct responder *r, const struct question *q, bool tcp,
-                                   uint8_t *out, size_t *ret_len)
+static enum respond_verdict answer_question(struct responder *r, const struct question *q, bool tcp,
+                                            uint8_t *out, size_t *ret_len)
 {
     struct cached *known =
-        r->readable ? answer_cache_find(r->kept, q, r->use.map, r->now_us) : NULL;
+        r->readable ? answer_cache_find(r->cache, q, r->use.map, r->now_us) : NULL;
 
     if (!known)
-        return answer_anew(r, q, tcp, out, ret_len);
+        return answer_uncached(r, q, tcp, out, ret_len);
     r->counts.cached++;
     struct found f = {.answers = known->answers,
-                      .zoned = true,
+                      .in_zone = true,
                       .domain = known->domain,
                       .domain_at = known->domain_at};
 
@@ -226,31 +229,31 @@ enum respond_verdict responder_answer(struct responder *r, const uint8_t *query,
         r->counts.ignored++;
         return RESPOND_NOTHING;
     case QUESTION_BROKEN:
-        *ret_len = refuse(r, &q, DNS_FORMERR, NO_EDE, out);
+        *ret_len = write_error(r, &q, DNS_FORMERR, NO_EDE, out);
         return RESPOND_ANSWER;
-    case QUESTION_OTHER:
-        *ret_len = refuse(r, &q, DNS_NOTIMP, NO_EDE, out);
+    case QUESTION_UNSUPPORTED:
+        *ret_len = write_error(r, &q, DNS_NOTIMP, NO_EDE, out);
         return RESPOND_ANSWER;
     default:
         break;
     }
     if (q.version)
-        *ret_len = refuse(r, &q, DNS_BADVERS, NO_EDE, out);
+        *ret_len = write_error(r, &q, DNS_BADVERS, NO_EDE, out);
     else if (is_meta(q.type))
-        *ret_len = refuse(r, &q, DNS_NOTIMP, NO_EDE, out);
+        *ret_len = write_error(r, &q, DNS_NOTIMP, NO_EDE, out);
     else if (q.class != DNS_IN && q.class != DNS_CLASS_ANY)
-        *ret_len = refuse(r, &q, DNS_REFUSED, ANSWER_EDE_NOT_AUTHORITATIVE, out);
+        *ret_len = write_error(r, &q, DNS_REFUSED, ANSWER_EDE_NOT_AUTHORITATIVE, out);
     else
-        return answer(r, &q, tcp, out, ret_len);
+        return answer_question(r, &q, tcp, out, ret_len);
     return RESPOND_ANSWER;
 }
 
-struct bytes responder_other(const struct responder *r)
+struct bytes responder_upstream_query(const struct responder *r)
 {
-    return bytes_of(r->other, r->other_len);
+    return bytes_of(r->upstream_query, r->upstream_len);
 }
 
-size_t responder_resolved(struct responder *r, struct bytes query, struct bytes said, bool tcp,
+size_t responder_resolved(struct responder *r, struct bytes query, struct bytes upstream, bool tcp,
                           uint8_t *out)
 {
     const struct zone_config *zone = &r->config->zone;
@@ -260,18 +263,18 @@ size_t responder_resolved(struct responder *r, struct bytes query, struct bytes 
     if (question_read(&q, query.data, query.len) != 0)
         return 0;
     if (!r->readable)
-        return refuse(r, &q, DNS_SERVFAIL, ANSWER_EDE_NOT_READY, out);
-    struct query_name asked = query_name_of(&q, zone->domains, zone->domains_n);
+        return write_error(r, &q, DNS_SERVFAIL, ANSWER_EDE_NOT_READY, out);
+    struct query_name qname = query_name_parse(&q, zone->domains, zone->domains_n);
     struct answers_draft *draft = answers_begin(zone->ttl_s);
-    bool good = upstream_read(draft, &q, said, zone->ttl_s);
+    bool good = upstream_read(draft, &q, upstream, zone->ttl_s);
     struct answers *answers = answers_end(draft, /* ordered= */ false);
 
     if (good)
         len = write_found(r, &q,
                           &(struct found){.answers = answers,
-                                          .zoned = true,
-                                          .domain = asked.domain,
-                                          .domain_at = asked.domain_at},
+                                          .in_zone = true,
+                                          .domain = qname.domain,
+                                          .domain_at = qname.domain_at},
                           tcp, out);
     else /* fall back to the CNAME, which the client may be able to resolve */
         (void)responder_answer(r, query.data, query.len, tcp, out, &len);
@@ -284,15 +287,15 @@ static size_t answer_empty(struct responder *r, const uint8_t *query, size_t siz
                            enum dns_rcode rcode, uint16_t flags, uint8_t *out)
 {
     struct question q;
-    struct answer_how how = {.rcode = rcode,
-                             .flags = flags,
-                             .room = DNS_UDP_PLAIN,
-                             .ede = NO_EDE,
-                             .ttl_max_s = UINT32_MAX};
+    struct answer_options opts = {.rcode = rcode,
+                                  .flags = flags,
+                                  .max_len = DNS_UDP_PLAIN,
+                                  .ede = NO_EDE,
+                                  .ttl_max_s = UINT32_MAX};
 
     if (question_read(&q, query, size) != 0)
         return 0;
-    return write_answer(r, &q, /* a= */ NULL, &how, out);
+    return write_answer(r, &q, /* a= */ NULL, &opts, out);
 }
 
 size_t responder_slip(struct responder *r, const uint8_t *query, size_t size, uint8_t *out)

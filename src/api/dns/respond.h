@@ -14,18 +14,18 @@
  * DNSSEC, no zone transfer and no update. This module reads the lookup file, and uses no socket.
  */
 #include "api/dns/answer_cache.h"
-#include "client/libkith/held.h"
+#include "client/libkith/mapper.h"
 #include "lib/base/time.h"
 
-#define RESPOND_OLD_US    (2 * KITH_SEC)
-#define RESPOND_OLD_TTL_S 1u
+#define RESPOND_STALE_US    (2 * KITH_SEC)
+#define RESPOND_STALE_TTL_S 1u
 
 /* The last slot counts all other codes. */
 enum respond_rcode_slot { RESPOND_RCODES = DNS_RCODES + 1 };
 
 struct respond_counts {
     uint64_t rcodes[RESPOND_RCODES];
-    uint64_t truncated, old, cached, made, ignored;
+    uint64_t truncated, stale, cached, built, ignored;
 };
 
 struct responder;
@@ -58,9 +58,9 @@ enum respond_verdict responder_answer(struct responder *r, const uint8_t *query,
                                       bool tcp, uint8_t *out, size_t *ret_len);
 
 /* Returns the upstream query for the most recent RESPOND_RESOLVE. */
-struct bytes responder_other(const struct responder *r);
+struct bytes responder_upstream_query(const struct responder *r);
 /* Builds the response to `query` from the upstream response, which is empty if none arrived. Returns its length. */
-size_t responder_resolved(struct responder *r, struct bytes query, struct bytes said, bool tcp,
+size_t responder_resolved(struct responder *r, struct bytes query, struct bytes upstream, bool tcp,
                           uint8_t *out);
 
 /* Writes an empty response with TC, so that the client retries over TCP. Returns its length, or 0 for an invalid

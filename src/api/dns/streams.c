@@ -25,34 +25,34 @@ struct listener {
 struct stream {
     enum kind kind; /* must be first, as in struct listener: tags the pointer in an epoll event */
     int fd;
-    TAILQ_ENTRY(stream) others; /* in LRU order */
+    TAILQ_ENTRY(stream) link; /* in LRU order */
     uint64_t number;
     kith_time since_us; /* time of the last complete query, or of the accept */
     struct sockaddr_storage from;
     struct buf in, out; /* unanswered input, and pending output */
     size_t out_at;      /* bytes of `out` already sent */
-    bool waits;         /* waiting for an upstream response */
+    bool forwarding;    /* waiting for an upstream response */
     bool closed;        /* freed at the end of streams_run() */
 };
 
 TAILQ_HEAD(stream_list, stream);
 
 struct streams {
-    struct dns_context *desk;
+    struct dns_context *ctx;
     int epoll_fd;
     struct listener listeners[DNS_CONTEXT_ADDRESSES_MAX];
     size_t listeners_n;
     struct stream_list open, closed;
     uint64_t number;
-    struct dns_query asked; /* the query being handled */
+    struct dns_query current; /* the query being handled */
     uint8_t answer[LENGTH + DNS_MESSAGE];
 };
 
-struct streams *streams_new(struct dns_context *desk)
+struct streams *streams_new(struct dns_context *ctx)
 {
     struct streams *s = mem_alloc(sizeof(*s));
 
-    s->desk = desk;
+    s->ctx = ctx;
     s->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
     TAILQ_INIT(&s->open);
     TAILQ_INIT(&s->closed);
@@ -66,15 +66,15 @@ static void close_stream(struct streams *s, struct stream *c)
         return;
     c->closed = true;
     close(c->fd);
-    TAILQ_REMOVE(&s->open, c, others);
-    TAILQ_INSERT_TAIL(&s->closed, c, others);
-    s->desk->counts.streams--;
+    TAILQ_REMOVE(&s->open, c, link);
+    TAILQ_INSERT_TAIL(&s->closed, c, link);
+    s->ctx->counts.streams--;
 }
 
 static void free_closed(struct streams *s)
 {
     for (struct stream *c; (c = TAILQ_FIRST(&s->closed)) != NULL;) {
-        TAILQ_REMOVE(&s->closed, c, others);
+        TAILQ_REMOVE(&s->closed, c, link);
         buf_deinit(&c->in);
         buf_deinit(&c->out);
         mem_free(c);
@@ -123,18 +123,18 @@ kith_time streams_deadline(const struct streams *s)
 
 /* Polls for output or input, never both: no query is read while a response is unsent. Nor is input polled while
  * forwarding, so that a client that has half-closed still gets its response. */
-static void watch(struct streams *s, struct stream *c)
+static void update_epoll(struct streams *s, struct stream *c)
 {
-    struct epoll_event event = {.events = c->out.len ? EPOLLOUT
-                                          : c->waits ? 0
-                                                     : EPOLLIN,
+    struct epoll_event event = {.events = c->out.len      ? EPOLLOUT
+                                          : c->forwarding ? 0
+                                                          : EPOLLIN,
                                 .data.ptr = c};
 
     if (epoll_ctl(s->epoll_fd, EPOLL_CTL_MOD, c->fd, &event) != 0)
         close_stream(s, c);
 }
 
-static void flush(struct streams *s, struct stream *c)
+static void flush_output(struct streams *s, struct stream *c)
 {
     while (c->out_at < c->out.len) {
         ssize_t n = send(c->fd, c->out.data + c->out_at, c->out.len - c->out_at, MSG_NOSIGNAL);
@@ -151,63 +151,64 @@ static void flush(struct streams *s, struct stream *c)
     c->out_at = 0;
 }
 
-static void put(struct stream *c, const uint8_t *message, size_t len)
+static void queue_message(struct stream *c, const uint8_t *message, size_t len)
 {
     buf_byte(&c->out, (uint8_t)(len >> 8));
     buf_byte(&c->out, (uint8_t)len);
     buf_append(&c->out, message, len);
 }
 
-static void send_on(struct streams *s, struct stream *c, struct bytes query)
+static void forward_query(struct streams *s, struct stream *c, struct bytes query)
 {
-    struct forward_client client = {.fd = -1, .stream = c->number, .servers = s->asked.servers};
+    struct forward_client client = {.fd = -1, .stream = c->number, .servers = s->current.servers};
     size_t len;
 
-    if (forward_send(s->desk->forward, &client, query, s->desk->now_us) == 0) {
-        s->desk->counts.forwarded++;
-        c->waits = true;
+    if (forward_send(s->ctx->forward, &client, query, s->ctx->now_us) == 0) {
+        s->ctx->counts.forwarded++;
+        c->forwarding = true;
         return;
     }
-    s->desk->counts.unforwarded++;
-    len = responder_fail(s->desk->responder, query.data, query.len, s->answer);
-    put(c, s->answer, len);
+    s->ctx->counts.forward_failed++;
+    len = responder_fail(s->ctx->responder, query.data, query.len, s->answer);
+    queue_message(c, s->answer, len);
 }
 
 /* If the upstream query cannot be sent, responds with the fallback in s->answer. */
-static void resolve(struct streams *s, struct stream *c, struct bytes query, size_t len)
+static void resolve_upstream(struct streams *s, struct stream *c, struct bytes query, size_t len)
 {
-    struct forward_client client = {.fd = -1, .stream = c->number, .servers = s->asked.servers};
+    struct forward_client client = {.fd = -1, .stream = c->number, .servers = s->current.servers};
 
-    c->waits = forward_send_other(s->desk->forward, &client, query,
-                                  responder_other(s->desk->responder), s->desk->now_us) == 0;
-    s->desk->counts.forwarded += c->waits;
-    if (!c->waits)
-        put(c, s->answer, len);
+    c->forwarding =
+        forward_resolve(s->ctx->forward, &client, query,
+                        responder_upstream_query(s->ctx->responder), s->ctx->now_us) == 0;
+    s->ctx->counts.forwarded += c->forwarding;
+    if (!c->forwarding)
+        queue_message(c, s->answer, len);
 }
 
 /* A message that gets no response closes the connection. */
-static void answer(struct streams *s, struct stream *c, struct bytes query)
+static void answer_query(struct streams *s, struct stream *c, struct bytes query)
 {
     size_t len = 0;
 
-    s->desk->counts.tcp++;
-    c->since_us = s->desk->now_us;
-    TAILQ_REMOVE(&s->open, c, others);
-    TAILQ_INSERT_TAIL(&s->open, c, others);
-    s->asked = (struct dns_query){.from = (struct sockaddr *)&c->from,
-                                  .message = query,
-                                  .tcp = true,
-                                  .now_us = s->desk->now_us};
-    switch (dns_containers_answer(s->desk->containers, s->desk->responder, &s->asked, s->answer,
+    s->ctx->counts.tcp++;
+    c->since_us = s->ctx->now_us;
+    TAILQ_REMOVE(&s->open, c, link);
+    TAILQ_INSERT_TAIL(&s->open, c, link);
+    s->current = (struct dns_query){.from = (struct sockaddr *)&c->from,
+                                    .message = query,
+                                    .tcp = true,
+                                    .now_us = s->ctx->now_us};
+    switch (dns_containers_answer(s->ctx->containers, s->ctx->responder, &s->current, s->answer,
                                   &len)) {
     case RESPOND_ANSWER:
-        put(c, s->answer, len);
+        queue_message(c, s->answer, len);
         break;
     case RESPOND_FORWARD:
-        send_on(s, c, query);
+        forward_query(s, c, query);
         break;
     case RESPOND_RESOLVE:
-        resolve(s, c, query, len);
+        resolve_upstream(s, c, query, len);
         break;
     case RESPOND_NOTHING:
         close_stream(s, c);
@@ -222,7 +223,7 @@ static void answer_all(struct streams *s, struct stream *c)
     kith_time begun_us = clock_now_us();
     unsigned n = 0;
 
-    while (!c->closed && !c->waits && c->out.len == 0 && c->in.len - at >= LENGTH) {
+    while (!c->closed && !c->forwarding && c->out.len == 0 && c->in.len - at >= LENGTH) {
         size_t len = (size_t)(c->in.data[at] << 8 | c->in.data[at + 1]);
 
         if (len > STREAMS_QUERY_MAX) {
@@ -231,29 +232,29 @@ static void answer_all(struct streams *s, struct stream *c)
         }
         if (c->in.len - at - LENGTH < len)
             break;
-        answer(s, c, bytes_of(c->in.data + at + LENGTH, len));
+        answer_query(s, c, bytes_of(c->in.data + at + LENGTH, len));
         if (c->closed)
             return;
-        flush(s, c);
+        flush_output(s, c);
         at += LENGTH + len;
         n++;
     }
     if (c->closed)
         return;
     if (n)
-        times_add_n(&s->desk->times, clock_now_us() - begun_us, n);
+        times_add_n(&s->ctx->times, clock_now_us() - begun_us, n);
     if (at)
         memmove(c->in.data, c->in.data + at, c->in.len - at);
     c->in.len -= at;
     if (c->in.len == 0)
         buf_deinit(&c->in);
-    watch(s, c);
+    update_epoll(s, c);
 }
 
-static void take(struct streams *s, struct stream *c)
+static void read_queries(struct streams *s, struct stream *c)
 {
-    uint8_t some[LENGTH + STREAMS_QUERY_MAX];
-    ssize_t n = recv(c->fd, some, sizeof(some) > c->in.len ? sizeof(some) - c->in.len : 0, 0);
+    uint8_t chunk[LENGTH + STREAMS_QUERY_MAX];
+    ssize_t n = recv(c->fd, chunk, sizeof(chunk) > c->in.len ? sizeof(chunk) - c->in.len : 0, 0);
 
     if (n < 0 && (errno == EAGAIN || errno == EINTR))
         return;
@@ -261,48 +262,48 @@ static void take(struct streams *s, struct stream *c)
         close_stream(s, c);
         return;
     }
-    buf_append(&c->in, some, (size_t)n);
+    buf_append(&c->in, chunk, (size_t)n);
     answer_all(s, c);
 }
 
 /* ---- accepting and polling ---- */
 
-static void add(struct streams *s, int fd)
+static void add_stream(struct streams *s, int fd)
 {
     struct stream *c = mem_alloc(sizeof(*c));
     struct epoll_event event = {.events = EPOLLIN, .data.ptr = c};
 
     *c = (struct stream){
-        .kind = STREAM, .fd = fd, .number = ++s->number, .since_us = s->desk->now_us};
+        .kind = STREAM, .fd = fd, .number = ++s->number, .since_us = s->ctx->now_us};
     (void)getpeername(fd, (struct sockaddr *)&c->from, &(socklen_t){sizeof(c->from)});
-    TAILQ_INSERT_TAIL(&s->open, c, others);
-    s->desk->counts.streams++;
+    TAILQ_INSERT_TAIL(&s->open, c, link);
+    s->ctx->counts.streams++;
     if (epoll_ctl(s->epoll_fd, EPOLL_CTL_ADD, fd, &event) != 0)
         close_stream(s, c);
 }
 
-static void turn_away(struct streams *s)
+static void evict_oldest(struct streams *s)
 {
     struct stream *oldest = TAILQ_FIRST(&s->open);
 
     if (!oldest)
         return;
     close_stream(s, oldest);
-    s->desk->counts.turned_away++;
+    s->ctx->counts.evicted++;
 }
 
 static void accept_some(struct streams *s, const struct listener *l)
 {
-    for (unsigned i = 0; i < STREAMS_ACCEPTED; i++) {
+    for (unsigned i = 0; i < STREAMS_ACCEPT_MAX; i++) {
         int fd = accept4(l->fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
 
         if (fd < 0 && (errno == EMFILE || errno == ENFILE))
-            turn_away(s);
+            evict_oldest(s);
         if (fd < 0)
             return;
-        if (s->desk->counts.streams == STREAMS_MAX)
-            turn_away(s);
-        add(s, fd);
+        if (s->ctx->counts.streams == STREAMS_MAX)
+            evict_oldest(s);
+        add_stream(s, fd);
     }
 }
 
@@ -313,11 +314,11 @@ static void run_stream(struct streams *s, struct stream *c, uint32_t events)
     if (events & (EPOLLERR | EPOLLHUP)) {
         close_stream(s, c);
     } else if (events & EPOLLOUT) {
-        flush(s, c);
+        flush_output(s, c);
         if (!c->closed)
             answer_all(s, c);
     } else {
-        take(s, c);
+        read_queries(s, c);
     }
 }
 
@@ -333,7 +334,7 @@ void streams_run(struct streams *s)
             run_stream(s, events[i].data.ptr, events[i].events);
     }
     for (struct stream *c;
-         (c = TAILQ_FIRST(&s->open)) != NULL && c->since_us + STREAMS_IDLE_US <= s->desk->now_us;)
+         (c = TAILQ_FIRST(&s->open)) != NULL && c->since_us + STREAMS_IDLE_US <= s->ctx->now_us;)
         close_stream(s, c);
     free_closed(s);
 }
@@ -343,12 +344,12 @@ void streams_send(struct streams *s, const struct forward_client *client, struct
     struct stream *c = TAILQ_FIRST(&s->open);
 
     while (c && c->number != client->stream)
-        c = TAILQ_NEXT(c, others);
+        c = TAILQ_NEXT(c, link);
     if (!c)
         return;
-    c->waits = false;
-    put(c, message.data, message.len);
-    flush(s, c);
+    c->forwarding = false;
+    queue_message(c, message.data, message.len);
+    flush_output(s, c);
     if (!c->closed)
         answer_all(s, c);
 }

@@ -12,14 +12,14 @@
 #include "api/dns/forward.h"
 #include "lib/base/buf.h"
 
-#define STREAMS_MAX       512
-#define STREAMS_IDLE_US   (10 * KITH_SEC)
-#define STREAMS_QUERY_MAX 4096 /* a larger length prefix closes the connection */
-#define STREAMS_ACCEPTED  64   /* per listening socket and loop iteration */
+#define STREAMS_MAX        512
+#define STREAMS_IDLE_US    (10 * KITH_SEC)
+#define STREAMS_QUERY_MAX  4096 /* a larger length prefix closes the connection */
+#define STREAMS_ACCEPT_MAX 64   /* per listening socket and loop iteration */
 
 struct streams;
 
-struct streams *streams_new(struct dns_context *desk);
+struct streams *streams_new(struct dns_context *ctx);
 void streams_free(struct streams *s); /* accepts NULL */
 
 /* Adds a listener at ADDR:PORT. Returns 0, or 1 with the reason in *why. */

@@ -12,11 +12,11 @@
 #define SOCKET_BYTES (1 << 21) /* receive buffer, for a burst of a few thousand queries */
 
 struct udp {
-    struct dns_context *desk;
+    struct dns_context *ctx;
     int fd;
     struct sockaddr_storage own;
-    bool anywhere;          /* bound to the wildcard address, so PKTINFO is enabled */
-    struct dns_query asked; /* the query being handled */
+    bool wildcard;            /* bound to the wildcard address, so PKTINFO is enabled */
+    struct dns_query current; /* the query being handled */
     struct mmsghdr in[UDP_BATCH], out[UDP_BATCH];
     struct iovec in_iov[UDP_BATCH], out_iov[UDP_BATCH];
     struct sockaddr_storage from[UDP_BATCH];
@@ -37,18 +37,18 @@ static bool is_any(const struct sockaddr_storage *a)
     return four.sin_addr.s_addr == INADDR_ANY;
 }
 
-static void ask_where(struct udp *u, int family)
+static void enable_pktinfo(struct udp *u, int family)
 {
     int on = 1;
 
-    u->anywhere = true;
+    u->wildcard = true;
     if (family == AF_INET6)
         setsockopt(u->fd, IPPROTO_IPV6, IPV6_RECVPKTINFO, &on, sizeof(on));
     else
         setsockopt(u->fd, IPPROTO_IP, IP_PKTINFO, &on, sizeof(on));
 }
 
-struct udp *udp_open(const char *address, struct dns_context *desk, struct buf *why)
+struct udp *udp_open(const char *address, struct dns_context *ctx, struct buf *why)
 {
     socklen_t len = sizeof(struct sockaddr_storage);
     int bytes = SOCKET_BYTES, fd = listen_open(address, SOCK_DGRAM, why);
@@ -58,10 +58,10 @@ struct udp *udp_open(const char *address, struct dns_context *desk, struct buf *
     struct udp *u = mem_alloc(sizeof(*u));
 
     u->fd = fd;
-    u->desk = desk;
+    u->ctx = ctx;
     setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &bytes, sizeof(bytes));
     if (getsockname(fd, (struct sockaddr *)&u->own, &len) == 0 && is_any(&u->own))
-        ask_where(u, u->own.ss_family);
+        enable_pktinfo(u, u->own.ss_family);
     for (size_t i = 0; i < UDP_BATCH; i++) {
         u->in_iov[i] = (struct iovec){u->query[i], UDP_QUERY_MAX};
         u->in[i].msg_hdr =
@@ -104,18 +104,18 @@ static void forget_interface(struct msghdr *h)
     }
 }
 
-static int receive(struct udp *u)
+static int receive_batch(struct udp *u)
 {
     for (size_t i = 0; i < UDP_BATCH; i++) {
         struct msghdr *h = &u->in[i].msg_hdr;
 
         h->msg_namelen = sizeof(u->from[i]);
-        h->msg_control = u->anywhere ? u->control[i] : NULL;
-        h->msg_controllen = u->anywhere ? FORWARD_CONTROL : 0;
+        h->msg_control = u->wildcard ? u->control[i] : NULL;
+        h->msg_controllen = u->wildcard ? FORWARD_CONTROL : 0;
     }
     int n = recvmmsg(u->fd, u->in, UDP_BATCH, 0, /* timeout= */ NULL);
 
-    for (int i = 0; i < n && u->anywhere; i++)
+    for (int i = 0; i < n && u->wildcard; i++)
         forget_interface(&u->in[i].msg_hdr);
     return n;
 }
@@ -123,7 +123,7 @@ static int receive(struct udp *u)
 static struct forward_client client_of(const struct udp *u, const struct msghdr *from)
 {
     struct forward_client client = {
-        .fd = u->fd, .addr_len = from->msg_namelen, .servers = u->asked.servers};
+        .fd = u->fd, .addr_len = from->msg_namelen, .servers = u->current.servers};
 
     memcpy(&client.addr, from->msg_name, from->msg_namelen);
     client.control_len = from->msg_controllen;
@@ -132,52 +132,53 @@ static struct forward_client client_of(const struct udp *u, const struct msghdr 
     return client;
 }
 
-static void send_on(struct udp *u, const struct msghdr *from, struct bytes query)
+static void forward_query(struct udp *u, const struct msghdr *from, struct bytes query)
 {
     struct forward_client client = client_of(u, from);
 
-    if (forward_send(u->desk->forward, &client, query, u->desk->now_us) == 0) {
-        u->desk->counts.forwarded += 1;
+    if (forward_send(u->ctx->forward, &client, query, u->ctx->now_us) == 0) {
+        u->ctx->counts.forwarded += 1;
         return;
     }
     uint8_t out[DNS_UDP_MAX];
-    size_t len = responder_fail(u->desk->responder, query.data, query.len, out);
+    size_t len = responder_fail(u->ctx->responder, query.data, query.len, out);
 
-    u->desk->counts.unforwarded += 1;
+    u->ctx->counts.forward_failed += 1;
     if (len)
         udp_send(&client, bytes_of(out, len));
 }
 
 /* Returns nonzero if the upstream query cannot be sent now. */
-static int resolve(struct udp *u, const struct msghdr *from, struct bytes query)
+static int resolve_upstream(struct udp *u, const struct msghdr *from, struct bytes query)
 {
     struct forward_client client = client_of(u, from);
-    int r = forward_send_other(u->desk->forward, &client, query,
-                               responder_other(u->desk->responder), u->desk->now_us);
+    int r = forward_resolve(u->ctx->forward, &client, query,
+                            responder_upstream_query(u->ctx->responder), u->ctx->now_us);
 
-    u->desk->counts.forwarded += r == 0;
+    u->ctx->counts.forwarded += r == 0;
     return r;
 }
 
-static enum rate_verdict judge(struct udp *u, const struct sockaddr *from)
+static enum rate_verdict check_rate_limit(struct udp *u, const struct sockaddr *from)
 {
-    struct dns_context *d = u->desk;
+    struct dns_context *d = u->ctx;
 
-    if (!d->rate || (!d->rate_own && listen_is_same_host(from, (const struct sockaddr *)&u->own)))
+    if (!d->rate ||
+        (!d->limit_local && listen_is_same_host(from, (const struct sockaddr *)&u->own)))
         return RATE_PASS;
     return rate_take(d->rate, from, d->now_us);
 }
 
 /* Returns the response's length, or 0 if nothing is to be sent now. */
-static size_t answer(struct udp *u, size_t i, uint8_t *out)
+static size_t answer_datagram(struct udp *u, size_t i, uint8_t *out)
 {
-    struct dns_context *d = u->desk;
+    struct dns_context *d = u->ctx;
     const struct msghdr *from = &u->in[i].msg_hdr;
     size_t size = u->in[i].msg_len, len = 0;
 
     if (from->msg_namelen == 0)
         return 0;
-    switch (judge(u, from->msg_name)) {
+    switch (check_rate_limit(u, from->msg_name)) {
     case RATE_DROP:
         d->counts.dropped += 1;
         return 0;
@@ -187,17 +188,17 @@ static size_t answer(struct udp *u, size_t i, uint8_t *out)
     case RATE_PASS:
         break;
     }
-    u->asked.from = from->msg_name;
-    u->asked.message = bytes_of(u->query[i], size);
-    u->asked.now_us = d->now_us;
-    switch (dns_containers_answer(d->containers, d->responder, &u->asked, out, &len)) {
+    u->current.from = from->msg_name;
+    u->current.message = bytes_of(u->query[i], size);
+    u->current.now_us = d->now_us;
+    switch (dns_containers_answer(d->containers, d->responder, &u->current, out, &len)) {
     case RESPOND_ANSWER:
         return len;
     case RESPOND_FORWARD:
-        send_on(u, from, bytes_of(u->query[i], size));
+        forward_query(u, from, bytes_of(u->query[i], size));
         return 0;
     case RESPOND_RESOLVE:
-        return resolve(u, from, bytes_of(u->query[i], size)) == 0 ? 0 : len;
+        return resolve_upstream(u, from, bytes_of(u->query[i], size)) == 0 ? 0 : len;
     case RESPOND_NOTHING:
         break;
     }
@@ -222,7 +223,7 @@ static void run_batch(struct udp *u, int count)
 
     for (int i = 0; i < count; i++) {
         struct msghdr *from = &u->in[i].msg_hdr;
-        size_t len = answer(u, (size_t)i, u->answer[n]);
+        size_t len = answer_datagram(u, (size_t)i, u->answer[n]);
 
         if (len == 0)
             continue;
@@ -244,14 +245,14 @@ void udp_run(struct udp *u)
     int count = UDP_BATCH;
 
     for (unsigned round = 0; round < UDP_ROUNDS && count == UDP_BATCH; round++) {
-        count = receive(u);
+        count = receive_batch(u);
         if (count <= 0)
             return;
         kith_time begun_us = clock_now_us();
 
         run_batch(u, count);
-        u->desk->counts.udp += (uint64_t)count;
-        times_add_n(&u->desk->times, clock_now_us() - begun_us, (uint64_t)count);
+        u->ctx->counts.udp += (uint64_t)count;
+        times_add_n(&u->ctx->times, clock_now_us() - begun_us, (uint64_t)count);
     }
 }
 

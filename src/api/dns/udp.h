@@ -14,7 +14,7 @@
 
 struct udp;
 
-struct udp *udp_open(const char *address, struct dns_context *desk,
+struct udp *udp_open(const char *address, struct dns_context *ctx,
                      struct buf *why); /* NULL: see *why */
 void udp_close(struct udp *u);         /* accepts NULL */
 int udp_fd(const struct udp *u);

@@ -5,7 +5,8 @@
 
 #define RECORD_HEAD 10u /* type, class, TTL, length */
 
-size_t upstream_ask(uint8_t out[UPSTREAM_QUERY_MAX], const struct question *q, struct bytes name)
+size_t upstream_build_query(uint8_t out[UPSTREAM_QUERY_MAX], const struct question *q,
+                            struct bytes name)
 {
     const uint8_t end[] = {(uint8_t)(q->type >> 8), (uint8_t)q->type, 0, DNS_IN};
 

@@ -9,7 +9,8 @@
 #define UPSTREAM_QUERY_MAX (DNS_HEADER + DNS_NAME_MAX + 4)
 
 /* Builds a query of q's type for `name`, which is in wire format. Returns its length. The sender fills in the id. */
-size_t upstream_ask(uint8_t out[UPSTREAM_QUERY_MAX], const struct question *q, struct bytes name);
+size_t upstream_build_query(uint8_t out[UPSTREAM_QUERY_MAX], const struct question *q,
+                            struct bytes name);
 
 /* Adds the response's addresses of q's type, with TTLs capped at ttl_max_s. Returns false if the response is
  * malformed, truncated or an error other than NXDOMAIN. True with nothing added means that the name has no such

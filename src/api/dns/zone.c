@@ -18,21 +18,21 @@
 
 /* ---- services ---- */
 
-struct look { /* for one name and type */
+struct zone_query { /* for one name and type */
     const struct zone_config *config;
-    const struct query_name *asked;
+    const struct query_name *qname;
     uint16_t type;
     struct answers_draft *draft;
-    bool some;                 /* an endpoint matched, with any kind of address */
-    bool addressed;            /* a matching endpoint has an IP address */
+    bool matched;              /* an endpoint matched, with any kind of address */
+    bool has_ip;               /* a matching endpoint has an IP address */
     struct records_name alias; /* the first endpoint address that is a host name; len 0: none */
 };
 
-struct found {
+struct endpoint_copy {
     struct {
-        char addr[lookup_room(LOOKUP_ADDR_MAX)];
-        char port_name[lookup_room(LOOKUP_NAME_MAX)];
-        char node_name[lookup_room(LOOKUP_NAME_MAX)];
+        char addr[lookup_buffer_size(LOOKUP_ADDR_MAX)];
+        char port_name[lookup_buffer_size(LOOKUP_NAME_MAX)];
+        char node_name[lookup_buffer_size(LOOKUP_NAME_MAX)];
     } text;
     int family;
     uint8_t addr[sizeof(struct in6_addr)];
@@ -46,26 +46,26 @@ struct found {
 #define ZONE_NAME_MAX   (2 * DNS_LABEL_MAX + 1)
 
 /* The result points into the question or into `storage`. */
-static struct lookup_name zone_name(const struct query_name *asked, char room[ZONE_NAME_MAX])
+static struct lookup_name zone_name(const struct query_name *qname, char storage[ZONE_NAME_MAX])
 {
-    struct query_name_text name = asked->name;
+    struct query_name_text name = qname->name;
 
-    if (asked->cluster.len) {
-        memcpy(room, name.text, name.len);
-        room[name.len] = '@';
-        memcpy(room + name.len + 1, asked->cluster.text, asked->cluster.len);
-        name = (struct query_name_text){room, name.len + 1 + asked->cluster.len};
+    if (qname->cluster.len) {
+        memcpy(storage, name.text, name.len);
+        storage[name.len] = '@';
+        memcpy(storage + name.len + 1, qname->cluster.text, qname->cluster.len);
+        name = (struct query_name_text){storage, name.len + 1 + qname->cluster.len};
     }
     return lookup_name(ZONE_NAME_SPACE, strlen(ZONE_NAME_SPACE), name.text, name.len);
 }
 
 /* True if the queried remote cluster is known, which means that the row @CLUSTER exists
  * (core/control/endpoints/remotes.h). */
-static bool zone_name_has_cluster(const struct lookup_map *map, const struct query_name *asked)
+static bool zone_name_has_cluster(const struct lookup_map *map, const struct query_name *qname)
 {
-    struct query_name bare = {.name = {"", 0}, .cluster = asked->cluster};
-    char room[ZONE_NAME_MAX];
-    struct lookup_name name = zone_name(&bare, room);
+    struct query_name bare = {.name = {"", 0}, .cluster = qname->cluster};
+    char storage[ZONE_NAME_MAX];
+    struct lookup_name name = zone_name(&bare, storage);
     struct lookup_row_ref row;
 
     return lookup_find(map, &name, &row) == 0 && !row.gone;
@@ -73,16 +73,17 @@ static bool zone_name_has_cluster(const struct lookup_map *map, const struct que
 
 /* ---- service records ---- */
 
-static bool is_wanted(const struct query_name *asked, const struct lookup_row_ref *row,
-                      const struct lookup_endpoint_ref *e)
+static bool matches_tag(const struct query_name *qname, const struct lookup_row_ref *row,
+                        const struct lookup_endpoint_ref *e)
 {
-    struct query_name_text tag = asked->tag;
+    struct query_name_text tag = qname->tag;
 
     return tag.len == 0 || lookup_has_tag(row, e, tag.text, tag.len) ||
-           (asked->tag_or_port && lookup_text_is(row, e->port_name, tag.text, tag.len));
+           (qname->tag_or_port && lookup_text_equals(row, e->port_name, tag.text, tag.len));
 }
 
-static void add_srv(struct look *l, const struct lookup_endpoint_ref *e, const struct found *f)
+static void add_srv(struct zone_query *l, const struct lookup_endpoint_ref *e,
+                    const struct endpoint_copy *f)
 {
     const struct records_target target = {.addr = f->text.addr,
                                           .family = f->family,
@@ -91,19 +92,19 @@ static void add_srv(struct look *l, const struct lookup_endpoint_ref *e, const s
                                           .weight = e->weight,
                                           .distance_us = e->distance_us};
 
-    records_add_srv(l->draft, &l->config->domains[l->asked->domain], l->config->near, &target);
+    records_add_srv(l->draft, &l->config->domains[l->qname->domain], l->config->near, &target);
 }
 
 /* Appends up to `max` "tag=" strings to `out`, and their end offsets to `ends`. Returns their count. */
 static size_t add_tags(struct buf *out, uint16_t *ends, size_t max,
                        const struct lookup_row_ref *row, const struct lookup_endpoint_ref *e)
 {
-    char tag[lookup_room(UINT8_MAX)];
+    char tag[lookup_buffer_size(UINT8_MAX)];
     uint64_t at = e->tags_at;
     size_t n = 0;
 
     for (; n < e->tags_n && n < max; n++) {
-        if (!lookup_inside(row, at, 1))
+        if (!lookup_in_bounds(row, at, 1))
             break;
         uint8_t len = (uint8_t)lookup_get(&row->at[at]);
 
@@ -129,8 +130,8 @@ static void add_texts(struct answers_draft *draft, const struct buf *text, const
     answers_add_texts(draft, texts, n);
 }
 
-static void add_txt(struct look *l, const struct lookup_row_ref *row,
-                    const struct lookup_endpoint_ref *e, const struct found *f)
+static void add_txt(struct zone_query *l, const struct lookup_row_ref *row,
+                    const struct lookup_endpoint_ref *e, const struct endpoint_copy *f)
 {
     struct buf out = {0};
     uint16_t ends[TEXTS_MAX];
@@ -156,10 +157,10 @@ static void add_txt(struct look *l, const struct lookup_row_ref *row,
 }
 
 /* Returns false if the row is torn by a concurrent write, or damaged. */
-static bool add_endpoint(struct look *l, const struct lookup_row_ref *row,
+static bool add_endpoint(struct zone_query *l, const struct lookup_row_ref *row,
                          const struct lookup_endpoint_ref *e)
 {
-    struct found f = {.family = AF_UNSPEC};
+    struct endpoint_copy f = {.family = AF_UNSPEC};
 
     if (!lookup_text(row, e->addr, f.text.addr) ||
         !lookup_text(row, e->port_name, f.text.port_name) ||
@@ -174,42 +175,42 @@ static bool add_endpoint(struct look *l, const struct lookup_row_ref *row,
         (void)records_text_name(&l->alias, f.text.addr);
     else if (f.family == (l->type == DNS_AAAA ? AF_INET6 : AF_INET))
         (void)answers_add_address(l->draft, f.family, f.addr);
-    l->addressed = l->addressed || f.family != AF_UNSPEC;
+    l->has_ip = l->has_ip || f.family != AF_UNSPEC;
     return true;
 }
 
 /* Returns 0 or LOOKUP_TORN. */
-static int add_endpoints(struct look *l, const struct lookup_row_ref *row, uint32_t turn)
+static int add_endpoints(struct zone_query *l, const struct lookup_row_ref *row, uint32_t rotation)
 {
-    uint32_t n = row->endpoints < ZONE_LOOKED_AT ? row->endpoints : ZONE_LOOKED_AT;
+    uint32_t n = row->endpoints < ZONE_ENDPOINTS_MAX ? row->endpoints : ZONE_ENDPOINTS_MAX;
     /* Rotate through the endpoints of a very large service, unless the nearest are wanted. */
-    uint64_t from = n < row->endpoints && !l->config->near ? (uint64_t)turn * n : 0;
+    uint64_t from = n < row->endpoints && !l->config->near ? (uint64_t)rotation * n : 0;
 
     for (uint32_t i = 0; i < n; i++) {
         struct lookup_endpoint_ref e;
 
         if (!lookup_endpoint(row, (uint32_t)((from + i) % row->endpoints), &e))
             return LOOKUP_TORN;
-        if (!is_wanted(l->asked, row, &e))
+        if (!matches_tag(l->qname, row, &e))
             continue;
-        l->some = true;
+        l->matched = true;
         if (!add_endpoint(l, row, &e))
             return LOOKUP_TORN;
     }
     return 0;
 }
 
-static bool is_of_services(uint16_t type)
+static bool is_service_type(uint16_t type)
 {
     return type == DNS_A || type == DNS_AAAA || type == DNS_SRV || type == DNS_TXT;
 }
 
 /* Adds a CNAME if the service has a host name but no IP address. Its TTL is 0 because a CNAME applies to all types:
  * a resolver that cached it would miss the name's SRV records. */
-static void add_alias(struct look *l, struct zone_answer *ret)
+static void add_alias(struct zone_query *l, struct zone_answer *ret)
 {
     ret->alias_len = 0;
-    if (!l->alias.len || l->addressed || (l->type != DNS_A && l->type != DNS_AAAA))
+    if (!l->alias.len || l->has_ip || (l->type != DNS_A && l->type != DNS_AAAA))
         return;
     answers_set_ttl(l->draft, 0);
     answers_add_name(l->draft, DNS_CNAME, records_name_bytes(&l->alias));
@@ -218,27 +219,28 @@ static void add_alias(struct look *l, struct zone_answer *ret)
 }
 
 /* One attempt to read the row. Returns 0, or an enum lookup_problem. */
-static int read_row(struct zone_answer *ret, struct look *l, struct lookup_row_ref *row,
-                    uint32_t turn)
+static int read_row(struct zone_answer *ret, struct zone_query *l, struct lookup_row_ref *row,
+                    uint32_t rotation)
 {
     int problem = 0;
 
     l->draft = answers_begin(l->config->ttl_s);
-    l->some = l->addressed = false;
+    l->matched = l->has_ip = false;
     l->alias.len = 0;
     if (l->type == DNS_ANY)
         answers_add_hinfo(l->draft);
-    if (is_of_services(l->type) || l->asked->tag.len) {
-        problem = add_endpoints(l, row, turn);
+    if (is_service_type(l->type) || l->qname->tag.len) {
+        problem = add_endpoints(l, row, rotation);
         add_alias(l, ret);
     }
-    ret->part = row->endpoints > ZONE_LOOKED_AT;
+    ret->partial = row->endpoints > ZONE_ENDPOINTS_MAX;
     ret->answers = answers_end(l->draft, l->config->near);
     return problem;
 }
 
-static int look_at(struct zone_answer *ret, struct look *l, const struct lookup_map *map,
-                   const struct lookup_name *name, uint32_t turn)
+static int read_row_consistent(struct zone_answer *ret, struct zone_query *l,
+                               const struct lookup_map *map, const struct lookup_name *name,
+                               uint32_t rotation)
 {
     struct lookup_row_ref row;
     int problem;
@@ -250,49 +252,49 @@ static int look_at(struct zone_answer *ret, struct look *l, const struct lookup_
         if (problem)
             return problem == LOOKUP_NONE ? ZONE_ABSENT : ZONE_UNREADABLE;
         if (!row.gone)
-            problem = read_row(ret, l, &row, turn);
+            problem = read_row(ret, l, &row, rotation);
     } while (!lookup_unchanged(&row));
     if (problem)
         return ZONE_UNREADABLE;
-    return row.gone || (l->asked->tag.len && !l->some) ? ZONE_ABSENT : 0;
+    return row.gone || (l->qname->tag.len && !l->matched) ? ZONE_ABSENT : 0;
 }
 
 /* Points `text` at the label in its original case. Returns false if that equals the lower-case form. */
-static bool as_asked(struct query_name_text *text, const struct question *q)
+static bool restore_case(struct query_name_text *text, const struct question *q)
 {
     if (text->len == 0)
         return false;
     size_t from = (size_t)((const uint8_t *)text->text - q->lower);
-    const char *asked = (const char *)q->message + DNS_HEADER + from;
-    bool other = memcmp(asked, text->text, text->len) != 0;
+    const char *original = (const char *)q->message + DNS_HEADER + from;
+    bool differs = memcmp(original, text->text, text->len) != 0;
 
-    text->text = asked;
-    return other;
+    text->text = original;
+    return differs;
 }
 
-static int look_service(struct zone_answer *ret, struct look *l, const struct lookup_map *map,
-                        const struct question *q, uint32_t turn)
+static int answer_service(struct zone_answer *ret, struct zone_query *l,
+                          const struct lookup_map *map, const struct question *q, uint32_t rotation)
 {
-    char room[ZONE_NAME_MAX];
-    struct lookup_name name = zone_name(l->asked, room);
+    char storage[ZONE_NAME_MAX];
+    struct lookup_name name = zone_name(l->qname, storage);
     const uint64_t *word = lookup_watch_word(map, &name);
 
     /* Read the watch word before the row, so that any later change invalidates the answer. */
     ret->value = lookup_get_acquire(word);
-    int r = look_at(ret, l, map, &name, turn);
-    struct query_name other = *l->asked;
-    bool name_differs = as_asked(&other.name, q), tag_differs = as_asked(&other.tag, q);
+    int r = read_row_consistent(ret, l, map, &name, rotation);
+    struct query_name other = *l->qname;
+    bool name_differs = restore_case(&other.name, q), tag_differs = restore_case(&other.tag, q);
 
     /* Do not cache other types: there are too many, and services have no such records. */
-    ret->word = r == 0 && is_of_services(l->type) ? word : NULL;
+    ret->word = r == 0 && is_service_type(l->type) ? word : NULL;
     if (r != ZONE_ABSENT || (!name_differs && !tag_differs))
         return r;
     /* Names and tags are mostly lower case, but retry with the query's original case. */
-    struct look again = *l;
+    struct zone_query again = *l;
 
-    again.asked = &other;
-    name = zone_name(&other, room);
-    return look_at(ret, &again, map, &name, turn);
+    again.qname = &other;
+    name = zone_name(&other, storage);
+    return read_row_consistent(ret, &again, map, &name, rotation);
 }
 
 /* ---- members ---- */
@@ -318,11 +320,12 @@ static void add_member_txt(struct answers_draft *draft, const struct lookup_memb
     buf_deinit(&out);
 }
 
-static int look_node(struct zone_answer *ret, const struct look *l, const struct dns_nodes *nodes)
+static int answer_node(struct zone_answer *ret, const struct zone_query *l,
+                       const struct dns_nodes *nodes)
 {
     const struct lookup_member *found[MEMBERS_MAX];
     char dotted[MEMBER_ROW_NAME_MAX];
-    struct bytes name = bytes_of(dotted, query_name_dotted(dotted, sizeof(dotted), l->asked->name));
+    struct bytes name = bytes_of(dotted, query_name_dotted(dotted, sizeof(dotted), l->qname->name));
     size_t n = dns_nodes_named(nodes, name, found, MEMBERS_MAX);
     struct answers_draft *draft = answers_begin(l->config->ttl_s);
 
@@ -344,11 +347,11 @@ static int look_node(struct zone_answer *ret, const struct look *l, const struct
     return n || (name.len && dns_nodes_below(nodes, name)) ? 0 : ZONE_ABSENT;
 }
 
-static int look_reverse(struct zone_answer *ret, const struct look *l,
-                        const struct dns_nodes *nodes)
+static int answer_reverse(struct zone_answer *ret, const struct zone_query *l,
+                          const struct dns_nodes *nodes)
 {
     const struct lookup_member *found[MEMBERS_MAX];
-    size_t n = dns_nodes_at(nodes, l->asked->family, &l->asked->addr, found, MEMBERS_MAX);
+    size_t n = dns_nodes_at(nodes, l->qname->family, &l->qname->addr, found, MEMBERS_MAX);
     struct answers_draft *draft = answers_begin(l->config->ttl_s);
 
     for (size_t i = 0; i < n; i++) {
@@ -390,9 +393,10 @@ static bool read_mesh(const struct lookup_service *s, struct records_target *ret
     return false;
 }
 
-static int look_mesh(struct zone_answer *ret, const struct look *l, const struct lookup_map *map)
+static int answer_mesh(struct zone_answer *ret, const struct zone_query *l,
+                       const struct lookup_map *map)
 {
-    struct bytes name = bytes_of(l->asked->name.text, l->asked->name.len);
+    struct bytes name = bytes_of(l->qname->name.text, l->qname->name.len);
     uint8_t literal[sizeof(struct in6_addr)];
     char text[LOOKUP_ADDR_MAX];
     struct records_target target;
@@ -407,7 +411,7 @@ static int look_mesh(struct zone_answer *ret, const struct look *l, const struct
         if (l->type == DNS_A)
             answers_add_address(draft, target.family, target.literal);
         else if (l->type == DNS_SRV)
-            records_add_srv(draft, &l->config->domains[l->asked->domain], /* near= */ false,
+            records_add_srv(draft, &l->config->domains[l->qname->domain], /* near= */ false,
                             &target);
         else if (l->type == DNS_ANY)
             answers_add_hinfo(draft);
@@ -424,8 +428,8 @@ static void add_soa(struct answers_draft *draft, const struct zone_config *confi
 {
     struct records_name server, mail;
 
-    if (records_name_in(&server, &config->domains[domain], "ns", 2, /* folder= */ NULL) &&
-        records_name_in(&mail, &config->domains[domain], "hostmaster", 10, /* folder= */ NULL))
+    if (records_name_in(&server, &config->domains[domain], "ns", 2, /* parent= */ NULL) &&
+        records_name_in(&mail, &config->domains[domain], "hostmaster", 10, /* parent= */ NULL))
         answers_add_soa(draft, records_name_bytes(&server), records_name_bytes(&mail), serial,
                         config->negative_ttl_s);
 }
@@ -443,24 +447,25 @@ static uint32_t serial_of(const struct lookup_map *map)
     return (uint32_t)lookup_get(&map->words[LOOKUP_AT_INDEX]);
 }
 
-static void look_zone(struct zone_answer *ret, const struct look *l, const struct lookup_map *map)
+static void answer_apex(struct zone_answer *ret, const struct zone_query *l,
+                        const struct lookup_map *map)
 {
     const struct zone_config *config = l->config;
     struct answers_draft *draft = answers_begin(config->ttl_s);
     struct records_name server;
 
     if (l->type == DNS_SOA)
-        add_soa(draft, config, l->asked->domain, serial_of(map));
-    else if (l->type == DNS_NS && records_name_in(&server, &config->domains[l->asked->domain], "ns",
-                                                  2, /* folder= */ NULL))
+        add_soa(draft, config, l->qname->domain, serial_of(map));
+    else if (l->type == DNS_NS && records_name_in(&server, &config->domains[l->qname->domain], "ns",
+                                                  2, /* parent= */ NULL))
         answers_add_name(draft, DNS_NS, records_name_bytes(&server));
     else if (l->type == DNS_ANY)
         answers_add_hinfo(draft);
     ret->answers = answers_end(draft, /* ordered= */ true);
 }
 
-static void look_address(struct zone_answer *ret, const struct look *l, int family,
-                         const void *addr)
+static void answer_with_address(struct zone_answer *ret, const struct zone_query *l, int family,
+                                const void *addr)
 {
     struct answers_draft *draft = answers_begin(l->config->ttl_s);
 
@@ -471,50 +476,50 @@ static void look_address(struct zone_answer *ret, const struct look *l, int fami
     ret->answers = answers_end(draft, /* ordered= */ true);
 }
 
-int zone_look(struct zone_answer *ret, const struct zone_config *config,
-              const struct lookup_map *map, const struct dns_nodes *nodes, const struct question *q,
-              const struct query_name *asked, uint32_t turn)
+int zone_lookup(struct zone_answer *ret, const struct zone_config *config,
+                const struct lookup_map *map, const struct dns_nodes *nodes,
+                const struct question *q, const struct query_name *qname, uint32_t rotation)
 {
-    struct look l = {.config = config, .asked = asked, .type = q->type};
+    struct zone_query l = {.config = config, .qname = qname, .type = q->type};
     int problem;
 
     *ret = (struct zone_answer){0};
-    switch (asked->kind) {
+    switch (qname->kind) {
     case QUERY_NAME_ZONE:
-        look_zone(ret, &l, map);
+        answer_apex(ret, &l, map);
         return 0;
     case QUERY_NAME_DIRECTORY:
-        look_address(ret, &l, AF_UNSPEC, /* addr= */ NULL);
+        answer_with_address(ret, &l, AF_UNSPEC, /* addr= */ NULL);
         return 0;
     case QUERY_NAME_SERVER:
-        look_address(ret, &l, config->family, config->addr);
+        answer_with_address(ret, &l, config->family, config->addr);
         return 0;
     case QUERY_NAME_ADDRESS:
-        look_address(ret, &l, asked->family, &asked->addr);
+        answer_with_address(ret, &l, qname->family, &qname->addr);
         return 0;
     case QUERY_NAME_CLUSTER:
-        if (!zone_name_has_cluster(map, asked))
+        if (!zone_name_has_cluster(map, qname))
             return ZONE_ABSENT;
-        look_address(ret, &l, AF_UNSPEC, /* addr= */ NULL);
+        answer_with_address(ret, &l, AF_UNSPEC, /* addr= */ NULL);
         return 0;
     case QUERY_NAME_SERVICE:
-        problem = look_service(ret, &l, map, q, turn);
+        problem = answer_service(ret, &l, map, q, rotation);
         /* A name such as _tcp.service.DOMAIN may be an empty non-terminal. */
-        return problem == ZONE_ABSENT && asked->tag.len == 0 && asked->name.text[0] == '_'
+        return problem == ZONE_ABSENT && qname->tag.len == 0 && qname->name.text[0] == '_'
                    ? 0
                    : problem;
     case QUERY_NAME_QUERY:
-        return prepared_look(ret, config, map, q->type, asked, turn);
+        return prepared_lookup(ret, config, map, q->type, qname, rotation);
     case QUERY_NAME_MESH:
-        return look_mesh(ret, &l, map);
+        return answer_mesh(ret, &l, map);
     case QUERY_NAME_NODE:
-        return look_node(ret, &l, nodes);
+        return answer_node(ret, &l, nodes);
     case QUERY_NAME_NETWORK:
-        return dns_nodes_within(nodes, asked->family, &asked->addr, asked->bits) ? 0 : ZONE_ABSENT;
+        return dns_nodes_within(nodes, qname->family, &qname->addr, qname->bits) ? 0 : ZONE_ABSENT;
     case QUERY_NAME_REVERSE:
-        return look_reverse(ret, &l, nodes);
-    case QUERY_NAME_ELSEWHERE:
-    case QUERY_NAME_NOTHING:
+        return answer_reverse(ret, &l, nodes);
+    case QUERY_NAME_EXTERNAL:
+    case QUERY_NAME_INVALID:
         break;
     }
     return ZONE_ABSENT;

@@ -21,7 +21,7 @@
 #include "api/dns/dns_nodes.h"
 #include "api/dns/query_name.h"
 
-#define ZONE_LOOKED_AT                                                                             \
+#define ZONE_ENDPOINTS_MAX                                                                         \
     4096 /* Endpoints examined per lookup, since no message holds more. For larger services the subset rotates. */
 
 struct zone_config { /* borrowed */
@@ -40,7 +40,7 @@ enum zone_result {
 
 struct zone_answer {
     struct answers *answers; /* the caller frees it with mem_free(); may be NULL */
-    bool part;               /* covers only a subset of the endpoints */
+    bool partial;            /* covers only a subset of the endpoints */
     /* Watch word: the answer is valid while it equals `value`. NULL: not cacheable. */
     const uint64_t *word;
     uint64_t value;
@@ -50,9 +50,9 @@ struct zone_answer {
 
 /* Looks up the records of the question's type. Returns 0 or an enum zone_result, and always sets *ret. `rotation`
  * selects the subset of a very large service. `map` must be open. */
-int zone_look(struct zone_answer *ret, const struct zone_config *config,
-              const struct lookup_map *map, const struct dns_nodes *nodes, const struct question *q,
-              const struct query_name *asked, uint32_t turn);
+int zone_lookup(struct zone_answer *ret, const struct zone_config *config,
+                const struct lookup_map *map, const struct dns_nodes *nodes,
+                const struct question *q, const struct query_name *qname, uint32_t rotation);
 
 /* Builds the SOA for a domain's negative answers, with the negative TTL. The caller frees it. */
 struct answers *zone_soa(const struct zone_config *config, unsigned domain, uint32_t serial);

@@ -24,14 +24,14 @@ struct access_log {
 static int open_file(struct access_log *l)
 {
     int fd = open(l->path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0640);
-    struct stat is;
+    struct stat st;
 
     if (fd < 0)
         return errno;
     if (l->fd >= 0)
         close(l->fd);
     l->fd = fd;
-    l->bytes = fstat(fd, &is) == 0 ? (size_t)is.st_size : 0;
+    l->bytes = fstat(fd, &st) == 0 ? (size_t)st.st_size : 0;
     return 0;
 }
 
@@ -70,14 +70,14 @@ void access_log_reopen(struct access_log *l)
 }
 
 /* Overwrites an existing PATH.1. */
-static void begin_anew(struct access_log *l)
+static void rotate_file(struct access_log *l)
 {
-    struct buf other = {0};
+    struct buf rotated = {0};
 
-    buf_printf(&other, "%s.1", l->path);
-    if (rename(l->path, buf_cstr(&other)) == 0)
+    buf_printf(&rotated, "%s.1", l->path);
+    if (rename(l->path, buf_cstr(&rotated)) == 0)
         (void)open_file(l);
-    buf_deinit(&other);
+    buf_deinit(&rotated);
 }
 
 static bool is_secret(const char *parameter)
@@ -92,9 +92,9 @@ static bool is_secret(const char *parameter)
 static void add_target(struct buf *out, const char *target)
 {
     for (const char *at = target; *at; at++) {
-        bool named = at > target && (at[-1] == '?' || at[-1] == '&');
+        bool at_param = at > target && (at[-1] == '?' || at[-1] == '&');
 
-        if (named && is_secret(at)) {
+        if (at_param && is_secret(at)) {
             buf_printf(out, "%.*s=-", (int)strcspn(at, "="), at);
             at += strcspn(at, "&") - 1;
         } else if (*at <= ' ' || *at >= 0x7f || *at == '"' || *at == '\\') {
@@ -135,5 +135,5 @@ void access_log_flush(struct access_log *l)
     l->bytes += written > 0 ? (size_t)written : 0;
     buf_reset(&l->lines);
     if (l->bytes >= ACCESS_LOG_MAX)
-        begin_anew(l);
+        rotate_file(l);
 }

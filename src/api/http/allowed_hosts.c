@@ -28,13 +28,13 @@ static void add_own(struct allowed_hosts *a, const char *name)
     buf_append(&a->own, name, strlen(name) + 1);
 }
 
-static bool is_called(const struct hostent *e, const char *name)
+static bool entry_has_name(const struct hostent *e, const char *name)
 {
-    bool is = strcasecmp(e->h_name, name) == 0;
+    bool found = strcasecmp(e->h_name, name) == 0;
 
-    for (char **other = e->h_aliases; !is && *other; other++)
-        is = strcasecmp(*other, name) == 0;
-    return is;
+    for (char **alias = e->h_aliases; !found && *alias; alias++)
+        found = strcasecmp(*alias, name) == 0;
+    return found;
 }
 
 /* A line such as "127.0.1.1 web1.example.com web1" in /etc/hosts gives the host's FQDN. */
@@ -44,11 +44,11 @@ static void add_from_file(struct allowed_hosts *a, const char *name)
 
     sethostent(/* stay open= */ 0);
     while ((e = gethostent())) {
-        if (!is_called(e, name))
+        if (!entry_has_name(e, name))
             continue;
         add_own(a, e->h_name);
-        for (char **other = e->h_aliases; *other; other++)
-            add_own(a, *other);
+        for (char **alias = e->h_aliases; *alias; alias++)
+            add_own(a, *alias);
     }
     endhostent();
 }
@@ -56,13 +56,13 @@ static void add_from_file(struct allowed_hosts *a, const char *name)
 static void add_with_domains(struct allowed_hosts *a, const char *name)
 {
     struct __res_state resolver = {0};
-    char whole[2 * NAME_MAX_BYTES];
+    char fqdn[2 * NAME_MAX_BYTES];
 
     if (res_ninit(&resolver) != 0)
         return;
     for (char **domain = resolver.dnsrch; *domain; domain++) {
-        snprintf(whole, sizeof(whole), "%s.%s", name, *domain);
-        add_own(a, whole);
+        snprintf(fqdn, sizeof(fqdn), "%s.%s", name, *domain);
+        add_own(a, fqdn);
     }
     res_nclose(&resolver);
 }
@@ -118,14 +118,14 @@ static bool is_address(const char *name)
     return inet_pton(AF_INET, name, &any) == 1 || inet_pton(AF_INET6, name, &any) == 1;
 }
 
-static bool is_or_is_below(const char *name, const char *domain)
+static bool is_in_domain(const char *name, const char *domain)
 {
-    size_t len = strlen(name), of_domain = strlen(domain);
+    size_t len = strlen(name), domain_len = strlen(domain);
 
-    if (of_domain > 0 && domain[of_domain - 1] == '.')
-        of_domain--;
-    return len >= of_domain && strncasecmp(name + len - of_domain, domain, of_domain) == 0 &&
-           (len == of_domain || name[len - of_domain - 1] == '.');
+    if (domain_len > 0 && domain[domain_len - 1] == '.')
+        domain_len--;
+    return len >= domain_len && strncasecmp(name + len - domain_len, domain, domain_len) == 0 &&
+           (len == domain_len || name[len - domain_len - 1] == '.');
 }
 
 static bool is_own(const struct allowed_hosts *a, const char *name)
@@ -146,15 +146,15 @@ bool allowed_hosts_has(const struct allowed_hosts *a, const char *host)
 
     if (!bare_name(name, host))
         return false;
-    if (is_address(name) || is_or_is_below(name, "localhost") || is_own(a, name))
+    if (is_address(name) || is_in_domain(name, "localhost") || is_own(a, name))
         return true;
     for (size_t i = 0; i < c->names_n; i++) {
         if (strcasecmp(c->names[i], name) == 0)
             return true;
     }
     for (size_t i = 0; i < c->domains_n; i++) {
-        if (is_or_is_below(name, c->domains[i]))
+        if (is_in_domain(name, c->domains[i]))
             return true;
     }
-    return c->tls && tls_is_for(c->tls, name);
+    return c->tls && tls_matches_host(c->tls, name);
 }

@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-static int make(const char *path, struct buf *ret, struct buf *why)
+static int create_token(const char *path, struct buf *ret, struct buf *why)
 {
     uint8_t secret[API_TOKEN_BYTES];
     struct buf line = {0};
@@ -23,7 +23,7 @@ static int make(const char *path, struct buf *ret, struct buf *why)
     return r != 0;
 }
 
-static bool is_good(const struct buf *token)
+static bool is_valid_token(const struct buf *token)
 {
     bool good = token->len >= API_TOKEN_MIN && token->len <= API_TOKEN_MAX;
 
@@ -32,21 +32,21 @@ static bool is_good(const struct buf *token)
     return good;
 }
 
-int api_token_open(const char *folder, struct buf *ret, struct buf *why)
+int api_token_open(const char *dir, struct buf *ret, struct buf *why)
 {
     struct buf path = {0};
 
-    buf_printf(&path, "%s/" API_TOKEN_FILE, folder);
+    buf_printf(&path, "%s/" API_TOKEN_FILE, dir);
     int r = file_read(ret, buf_cstr(&path), API_TOKEN_MAX + 2);
 
     if (r == FILE_ABSENT) {
-        r = make(buf_cstr(&path), ret, why);
+        r = create_token(buf_cstr(&path), ret, why);
     } else if (r < 0) {
         buf_printf(why, "cannot read %s: %s", buf_cstr(&path), strerror(-r));
     } else {
         while (ret->len > 0 && ret->data[ret->len - 1] == '\n')
             ret->len--;
-        r = r != 0 || !is_good(ret);
+        r = r != 0 || !is_valid_token(ret);
         if (r)
             buf_printf(
                 why,

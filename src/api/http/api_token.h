@@ -13,6 +13,6 @@
 #define API_TOKEN_MAX   1024u
 
 /* Reads the token, creating it if the file is absent. Returns 0, or 1 with the reason in *why. */
-int api_token_open(const char *folder, struct buf *ret, struct buf *why);
+int api_token_open(const char *dir, struct buf *ret, struct buf *why);
 
 #endif

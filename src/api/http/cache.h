@@ -16,7 +16,7 @@
      << 20) /* Total size of the bodies. It fits a list of 14,000 endpoints, since large responses cost the most to rebuild. */
 
 struct cache_entry { /* unused if `target` is empty */
-    struct buf asked, body;
+    struct buf target, body;
     uint64_t index;
     const char *type;
 };
@@ -29,14 +29,14 @@ struct cache { /* zero-initialize */
 void cache_deinit(struct cache *c);
 
 /* Returns the slot of a request target, below CACHE_SLOTS. */
-unsigned cache_place(struct bytes asked);
+unsigned cache_slot_of(struct bytes target);
 
 /* Returns NULL on a miss. The entry is borrowed until the next put. */
-const struct cache_entry *cache_find(const struct cache *c, struct bytes asked, uint64_t index);
+const struct cache_entry *cache_find(const struct cache *c, struct bytes target, uint64_t index);
 
 /* Copies the body into its slot, replacing the previous entry. Ignores a body above CACHE_BYTES_MAX. `type` must be
  * static. */
-void cache_put(struct cache *c, struct bytes asked, uint64_t index, const char *type,
+void cache_put(struct cache *c, struct bytes target, uint64_t index, const char *type,
                struct bytes body);
 
 #endif

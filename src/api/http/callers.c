@@ -8,13 +8,13 @@
 #include <poll.h>
 #include <string.h>
 
-static inline int compare(const struct caller_host *a, const struct caller_host *b)
+static inline int compare_hosts(const struct caller_host *a, const struct caller_host *b)
 {
     return a->len != b->len ? (a->len > b->len) - (a->len < b->len)
                             : memcmp(a->address, b->address, a->len);
 }
 
-TREE_FUNCTIONS(callers_hosts, caller_host, by_address, compare)
+TREE_FUNCTIONS(callers_hosts, caller_host, by_address, compare_hosts)
 
 void callers_init(struct callers *c, uint32_t max)
 {
@@ -75,31 +75,31 @@ static void uncount_host(struct callers *c, struct caller_host *h)
 
 /* ---- connections ---- */
 
-void callers_busy(struct callers *c, struct caller *one)
+void callers_busy(struct callers *c, struct caller *conn)
 {
-    if (one->idle && c->unseen == one)
-        c->unseen = TAILQ_NEXT(one, by_age);
-    if (one->idle)
-        TAILQ_REMOVE(&c->idle, one, by_age);
-    one->idle = false;
+    if (conn->idle && c->unchecked == conn)
+        c->unchecked = TAILQ_NEXT(conn, by_age);
+    if (conn->idle)
+        TAILQ_REMOVE(&c->idle, conn, by_age);
+    conn->idle = false;
 }
 
-void callers_idle(struct callers *c, struct caller *one, kith_time now_us)
+void callers_idle(struct callers *c, struct caller *conn, kith_time now_us)
 {
-    if (one->idle)
+    if (conn->idle)
         return;
-    one->idle = true;
-    one->since_us = now_us;
-    TAILQ_INSERT_TAIL(&c->idle, one, by_age);
-    if (!c->unseen)
-        c->unseen = one;
+    conn->idle = true;
+    conn->since_us = now_us;
+    TAILQ_INSERT_TAIL(&c->idle, conn, by_age);
+    if (!c->unchecked)
+        c->unchecked = conn;
 }
 
-static void send_away(struct callers *c, struct caller *one)
+static void evict_caller(struct callers *c, struct caller *conn)
 {
-    shutdown(one->fd, SHUT_RDWR);
-    callers_busy(c, one); /* leave the idle list, so that it is evicted only once */
-    c->sent_away++;
+    shutdown(conn->fd, SHUT_RDWR);
+    callers_busy(c, conn); /* leave the idle list, so that it is evicted only once */
+    c->evicted++;
 }
 
 bool callers_admit(struct callers *c, const struct sockaddr *from)
@@ -109,57 +109,58 @@ bool callers_admit(struct callers *c, const struct sockaddr *from)
         key_of(&key, from) ? TREE_FIND(callers_hosts, &c->hosts, &key) : NULL;
     bool full = c->count >= c->max || (h && h->count >= CALLERS_ADDRESS_MAX);
 
-    c->turned_away += full;
+    c->rejected += full;
     return !full;
 }
 
 struct caller *callers_add(struct callers *c, int fd, const struct sockaddr *from,
                            const struct sockaddr *own, kith_time now_us)
 {
-    struct caller *one = mem_alloc(sizeof(*one));
+    struct caller *conn = mem_alloc(sizeof(*conn));
 
-    one->fd = fd;
-    one->host = count_host(c, from, own);
+    conn->fd = fd;
+    conn->host = count_host(c, from, own);
     if (++c->count + CALLERS_SPARE > c->max && !TAILQ_EMPTY(&c->idle))
-        send_away(c, TAILQ_FIRST(&c->idle));
-    callers_idle(c, one, now_us);
-    return one;
+        evict_caller(c, TAILQ_FIRST(&c->idle));
+    callers_idle(c, conn, now_us);
+    return conn;
 }
 
-void callers_remove(struct callers *c, struct caller *one)
+void callers_remove(struct callers *c, struct caller *conn)
 {
-    callers_busy(c, one);
-    uncount_host(c, one->host);
+    callers_busy(c, conn);
+    uncount_host(c, conn->host);
     c->count--;
-    mem_free(one);
+    mem_free(conn);
 }
 
 /* A half-closed client sends nothing more. Shutting down the read side makes epoll report the socket again. */
-static void look_at(const struct caller *one)
+static void check_half_closed(const struct caller *conn)
 {
-    struct pollfd side = {.fd = one->fd, .events = POLLRDHUP};
+    struct pollfd side = {.fd = conn->fd, .events = POLLRDHUP};
 
     if (poll(&side, 1, 0) > 0 && side.revents & POLLRDHUP)
-        shutdown(one->fd, SHUT_RD);
+        shutdown(conn->fd, SHUT_RD);
 }
 
-void callers_drop(struct callers *c, kith_time now_us)
+void callers_expire(struct callers *c, kith_time now_us)
 {
-    struct caller *one;
+    struct caller *conn;
 
-    while ((one = c->unseen) && one->since_us + CALLERS_LOOK_US <= now_us) {
-        look_at(one);
-        c->unseen = TAILQ_NEXT(one, by_age);
+    while ((conn = c->unchecked) && conn->since_us + CALLERS_EOF_CHECK_US <= now_us) {
+        check_half_closed(conn);
+        c->unchecked = TAILQ_NEXT(conn, by_age);
     }
-    while ((one = TAILQ_FIRST(&c->idle)) && one->since_us + CALLERS_IDLE_US <= now_us)
-        send_away(c, one);
+    while ((conn = TAILQ_FIRST(&c->idle)) && conn->since_us + CALLERS_IDLE_US <= now_us)
+        evict_caller(c, conn);
 }
 
 kith_time callers_deadline(const struct callers *c)
 {
-    const struct caller *one = TAILQ_FIRST(&c->idle);
+    const struct caller *conn = TAILQ_FIRST(&c->idle);
 
-    kith_time at_us = one ? one->since_us + CALLERS_IDLE_US : KITH_NEVER;
+    kith_time at_us = conn ? conn->since_us + CALLERS_IDLE_US : KITH_NEVER;
 
-    return c->unseen ? kith_time_min(at_us, c->unseen->since_us + CALLERS_LOOK_US) : at_us;
+    return c->unchecked ? kith_time_min(at_us, c->unchecked->since_us + CALLERS_EOF_CHECK_US)
+                        : at_us;
 }

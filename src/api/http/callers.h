@@ -21,7 +21,7 @@
 
 #define CALLERS_IDLE_US (30 * KITH_SEC)
 /* A client that sends requests more often is never checked. */
-#define CALLERS_LOOK_US (100 * KITH_MS)
+#define CALLERS_EOF_CHECK_US (100 * KITH_MS)
 #define CALLERS_SPARE                                                                              \
     64u /* More than one loop iteration accepts, yet small compared with the usual minimum of 512 slots. */
 #define CALLERS_ADDRESS_MAX                                                                        \
@@ -48,9 +48,9 @@ TREE_HEAD(callers_hosts, caller_host);
 struct callers {
     uint32_t max, count;
     struct callers_list idle; /* longest idle first */
-    struct caller *unseen;    /* first idle connection not yet checked for EOF, or NULL */
+    struct caller *unchecked; /* first idle connection not yet checked for EOF, or NULL */
     struct callers_hosts hosts;
-    uint64_t turned_away, sent_away; /* counters; `evicted` includes idle timeouts */
+    uint64_t rejected, evicted; /* counters; `evicted` includes idle timeouts */
 };
 
 void callers_init(struct callers *c, uint32_t max);
@@ -61,14 +61,14 @@ bool callers_admit(struct callers *c, const struct sockaddr *from);
 /* Adds an idle connection, and may evict another. `own` is the local address. callers_remove() frees the result. */
 struct caller *callers_add(struct callers *c, int fd, const struct sockaddr *from,
                            const struct sockaddr *own, kith_time now_us);
-void callers_remove(struct callers *c, struct caller *one);
+void callers_remove(struct callers *c, struct caller *conn);
 
-void callers_busy(struct callers *c, struct caller *one); /* a complete request has been read */
-void callers_idle(struct callers *c, struct caller *one, kith_time now_us);
+void callers_busy(struct callers *c, struct caller *conn); /* a complete request has been read */
+void callers_idle(struct callers *c, struct caller *conn, kith_time now_us);
 
 /* Calls shutdown() on connections that have been idle too long or are half-closed. libmicrohttpd then sees EOF and
  * closes them. */
-void callers_drop(struct callers *c, kith_time now_us);
+void callers_expire(struct callers *c, kith_time now_us);
 kith_time callers_deadline(const struct callers *c);
 
 #endif

@@ -28,12 +28,12 @@ void exchange_deinit(struct exchange *x)
 {
     end_writing(x);
     directory_unwatch(&x->watcher);
-    x->hub->again -= x->again;
+    x->hub->pollers -= x->polling;
     http_stream_free(x->stream);
     worker_release(x->worker);
     buf_deinit(&x->body);
-    buf_deinit(&x->question);
-    buf_deinit(&x->answer.body);
+    buf_deinit(&x->call);
+    buf_deinit(&x->response.body);
     arena_deinit(&x->mem);
 }
 
@@ -50,20 +50,21 @@ static uint64_t hash_of(struct bytes body)
 }
 
 /* True if If-None-Match lists the tag, weak or strong. */
-static bool is_known(struct bytes known, uint64_t tag)
+static bool matches_etag(struct bytes if_none_match, uint64_t tag)
 {
     char text[24];
     int len = snprintf(text, sizeof(text), "\"%" PRIu64 "\"", tag);
 
-    return known.len > 0 && memmem(known.data, known.len, text, (size_t)len) != NULL;
+    return if_none_match.len > 0 &&
+           memmem(if_none_match.data, if_none_match.len, text, (size_t)len) != NULL;
 }
 
 #define PRETTY_MAX (1u << 20) /* bytes; a larger response is not reformatted */
 
 /* Implements Consul's `pretty` parameter. */
-static void indent(struct exchange *x)
+static void pretty_print(struct exchange *x)
 {
-    struct buf *body = &x->answer.body;
+    struct buf *body = &x->response.body;
 
     if (!x->consul || x->state != EXCHANGE_READY || !target_flag(&x->target, "pretty") ||
         body->len > PRETTY_MAX)
@@ -79,21 +80,22 @@ static void indent(struct exchange *x)
     json_decref(json);
 }
 
-static void finish(struct exchange *x)
+static void finish_response(struct exchange *x)
 {
-    struct answer *a = &x->answer;
+    struct exchange_response *a = &x->response;
 
-    indent(x);
-    if (!x->tagged || x->state != EXCHANGE_READY || a->status != 200 ||
+    pretty_print(x);
+    if (!x->uses_etag || x->state != EXCHANGE_READY || a->status != 200 ||
         (x->method != METHOD_GET && x->match.route->effect != ROUTE_READS))
         return;
     /* Filtered responses use a hash, because a browser keeps its ETags after signing in with other permissions. */
-    if (!a->tag)
-        a->tag = a->about && !a->fleeting && !a->filtered ? a->index : hash_of(buf_bytes(&a->body));
-    if (!is_known(x->known, a->tag))
+    if (!a->etag)
+        a->etag =
+            a->resource && !a->no_cache && !a->filtered ? a->index : hash_of(buf_bytes(&a->body));
+    if (!matches_etag(x->if_none_match, a->etag))
         return;
     a->status = 304;
-    a->standing = (struct bytes){0};
+    a->static_body = (struct bytes){0};
     buf_reset(&a->body);
 }
 
@@ -101,33 +103,34 @@ static void finish(struct exchange *x)
 
 /* Replaces an invalid body by an error. Otherwise sets the response's index, and caches a finished body if the
  * resource is still at that index. */
-static void settle(struct exchange *x, uint64_t index)
+static void validate_and_cache(struct exchange *x, uint64_t index)
 {
-    if (x->hub->directory.torn) {
+    if (x->hub->directory.read_failed) {
         end_writing(x);
         x->state = EXCHANGE_READY;
-        answer_error(x, 503, "not_readable", "the lookup file of this host cannot be read");
+        response_error(x, 503, "not_readable", "the lookup file of this host cannot be read");
         return;
     }
-    if (x->spoiled) {
+    if (x->too_costly) {
         end_writing(x);
         x->state = EXCHANGE_READY;
-        answer_error(x, 400, "too_long", "filter: a regular expression takes too long");
+        response_error(x, 400, "too_long", "filter: a regular expression takes too long");
         return;
     }
-    if (!x->answer.about)
+    if (!x->response.resource)
         return;
-    x->answer.index = index;
-    if (x->state != EXCHANGE_READY || x->answer.about->index != index)
+    x->response.index = index;
+    if (x->state != EXCHANGE_READY || x->response.resource->index != index)
         return;
-    if (x->answer.status != 200 || x->answer.fleeting)
+    if (x->response.status != 200 || x->response.no_cache)
         return;
-    x->answer.lasting = true;
-    cache_put(&x->hub->cache, x->raw, x->answer.index, x->answer.type, buf_bytes(&x->answer.body));
+    x->response.cacheable = true;
+    cache_put(&x->hub->cache, x->raw, x->response.index, x->response.type,
+              buf_bytes(&x->response.body));
 }
 
 /* Returns false after setting an error response if the token is no longer valid. */
-static bool enter(struct exchange *x)
+static bool enter_auth(struct exchange *x)
 {
     enum bearer_problem problem = http_auth_enter(x);
 
@@ -139,20 +142,20 @@ static bool enter(struct exchange *x)
     return false;
 }
 
-static void handle(struct exchange *x)
+static void run_handler(struct exchange *x)
 {
     x->state = EXCHANGE_READY;
     if (!x->hub->directory.ready && x->match.route->effect != ROUTE_OPEN) {
-        answer_error(x, 503, "not_ready", "this host is starting: try again in a moment");
+        response_error(x, 503, "not_ready", "this host is starting: try again in a moment");
         return;
     }
-    x->hub->directory.torn = false;
-    if (!enter(x))
+    x->hub->directory.read_failed = false;
+    if (!enter_auth(x))
         return;
-    if (http_auth_pass_route(x))
+    if (http_auth_check_route(x))
         x->match.route->handle(x);
     http_auth_leave(x);
-    settle(x, x->answer.about ? x->answer.about->index : 0);
+    validate_and_cache(x, x->response.resource ? x->response.resource->index : 0);
 }
 
 static void refuse_method(struct exchange *x)
@@ -160,9 +163,9 @@ static void refuse_method(struct exchange *x)
     struct buf allow = {0};
 
     route_allow(&allow, x->match.methods);
-    x->answer.allow = arena_str(&x->mem, buf_bytes(&allow));
+    x->response.allow = arena_str(&x->mem, buf_bytes(&allow));
     buf_deinit(&allow);
-    answer_error(x, 405, "method", "this path accepts %s", x->answer.allow);
+    response_error(x, 405, "method", "this path accepts %s", x->response.allow);
 }
 
 void exchange_begin(struct exchange *x, const struct route_table *const *tables, struct bytes raw)
@@ -171,15 +174,15 @@ void exchange_begin(struct exchange *x, const struct route_table *const *tables,
 
     x->raw = raw;
     x->consul = x->target.segments_n > 0 && bytes_equal_str(x->target.segments[0], "v1");
-    x->tagged = x->target.segments_n > 0 && (bytes_equal_str(x->target.segments[0], "api") ||
-                                             bytes_equal_str(x->target.segments[0], "ui"));
+    x->uses_etag = x->target.segments_n > 0 && (bytes_equal_str(x->target.segments[0], "api") ||
+                                                bytes_equal_str(x->target.segments[0], "ui"));
     if (r == TARGET_LONG) {
-        answer_error(x, 414, "too_long",
-                     "a path with its query is limited to 8 KiB, 16 segments and 32 parameters");
+        response_error(x, 414, "too_long",
+                       "a path with its query is limited to 8 KiB, 16 segments and 32 parameters");
         return;
     }
     if (r != 0) {
-        answer_error(x, 400, "bad_request", "the path or its query cannot be read");
+        response_error(x, 400, "bad_request", "the path or its query cannot be read");
         return;
     }
     if (http_auth_identify(x) != 0)
@@ -188,13 +191,13 @@ void exchange_begin(struct exchange *x, const struct route_table *const *tables,
     if (r == ROUTE_METHOD)
         refuse_method(x);
     else if (r != 0 && x->consul)
-        answer_error(x, 404, "not_found", "there is nothing at this path");
+        response_error(x, 404, "not_found", "there is nothing at this path");
     else if (r != 0)
-        answer_error(x, 404, "not_found", "there is no route /" BYTES_FMT,
-                     BYTES_ARG(x->target.path));
+        response_error(x, 404, "not_found", "there is no route /" BYTES_FMT,
+                       BYTES_ARG(x->target.path));
     else if (http_auth_admit(x) == 0)
-        handle(x);
-    finish(x);
+        run_handler(x);
+    finish_response(x);
 }
 
 /* ---- long responses ---- */
@@ -203,16 +206,16 @@ void exchange_begin(struct exchange *x, const struct route_table *const *tables,
 static bool write_services(struct exchange *x)
 {
     struct directory *d = &x->hub->directory;
-    size_t end = x->answer.body.len + EXCHANGE_SLICE_BYTES;
-    const struct dir_service *s = directory_behind(d, x->at, x->on);
+    size_t end = x->response.body.len + EXCHANGE_SLICE_BYTES;
+    const struct dir_service *s = directory_service_after(d, x->last_service, x->only_node);
 
     for (unsigned n = 1; s; n++) {
         x->each(x, s);
-        if (n == EXCHANGE_SLICE_SERVICES || x->answer.body.len >= end) {
-            x->at = arena_bytes(&x->mem, s->name);
+        if (n == EXCHANGE_SLICE_SERVICES || x->response.body.len >= end) {
+            x->last_service = arena_bytes(&x->mem, s->name);
             return true;
         }
-        s = directory_next_on(s, x->on);
+        s = directory_next_on(s, x->only_node);
     }
     return false;
 }
@@ -226,20 +229,21 @@ static void write_slice(struct exchange *x)
     x->state = EXCHANGE_WRITING;
     x->until_us = hub->now_us;
     if (hub->writer != x) {
-        x->until_us += hub->writing * EXCHANGE_APART_US;
+        x->until_us += hub->writing * EXCHANGE_QUEUE_STEP_US;
     } else if (!write_services(x)) {
-        json_close(&x->answer.body, x->closes);
+        json_close(&x->response.body, x->bracket);
         end_writing(x);
         x->state = EXCHANGE_READY;
     }
 }
 
-void exchange_write(struct exchange *x, const struct ulid *node, exchange_each *each, char bracket)
+void exchange_write(struct exchange *x, const struct ulid *node, exchange_service_fn *each,
+                    char bracket)
 {
     x->each = each;
-    x->on = node;
-    x->at = (struct bytes){0};
-    x->closes = bracket;
+    x->only_node = node;
+    x->last_service = (struct bytes){0};
+    x->bracket = bracket;
     x->hub->writing++;
     write_slice(x);
 }
@@ -247,55 +251,55 @@ void exchange_write(struct exchange *x, const struct ulid *node, exchange_each *
 /* ---- resuming ---- */
 
 /* Read-your-writes: a client's next request must see the registration or check status that it just sent. */
-static void wait_until_told(struct exchange *x)
+static void wait_for_directory(struct exchange *x)
 {
     struct directory *d = &x->hub->directory;
-    bool wait = d->number < x->told && x->hub->now_us < x->until_us;
+    bool wait = d->number < x->directory_seq && x->hub->now_us < x->until_us;
 
     x->state = wait ? EXCHANGE_PARKED : EXCHANGE_READY;
     if (wait)
-        directory_watch(&d->caught, &x->watcher);
+        directory_watch(&d->progress, &x->watcher);
 }
 
 void exchange_resume(struct exchange *x)
 {
     directory_unwatch(&x->watcher);
-    if (x->catches_up) {
-        if (x->hub->key_cache.number < x->catches_up && x->hub->now_us < x->until_us)
-            directory_watch(&x->hub->key_cache.caught, &x->watcher);
+    if (x->key_cache_seq) {
+        if (x->hub->key_cache.number < x->key_cache_seq && x->hub->now_us < x->until_us)
+            directory_watch(&x->hub->key_cache.progress, &x->watcher);
         else
             x->state = EXCHANGE_READY;
         return;
     }
-    if (x->told) {
-        wait_until_told(x);
+    if (x->directory_seq) {
+        wait_for_directory(x);
         return;
     }
     if (x->each) {
-        x->hub->directory.torn = false;
-        if (!enter(x))
+        x->hub->directory.read_failed = false;
+        if (!enter_auth(x))
             return;
         write_slice(x);
         http_auth_leave(x);
-        settle(x, x->answer.index);
-        finish(x);
+        validate_and_cache(x, x->response.index);
+        finish_response(x);
         return;
     }
-    x->hub->again -= x->again;
-    x->again = false;
+    x->hub->pollers -= x->polling;
+    x->polling = false;
     x->waited = true;
-    handle(x);
-    finish(x);
+    run_handler(x);
+    finish_response(x);
 }
 
 /* ---- waiting for a change ---- */
 
-static bool wait_span(struct exchange *x, kith_time *ret)
+static bool parse_wait(struct exchange *x, kith_time *ret)
 {
     int r = target_duration(&x->target, "wait", ret);
 
     if (r == TARGET_BAD) {
-        answer_error(x, 400, "bad_request", "wait: expected a duration such as 30s or 5m");
+        response_error(x, 400, "bad_request", "wait: expected a duration such as 30s or 5m");
         return false;
     }
     if (r == TARGET_ABSENT || *ret == 0)
@@ -305,16 +309,16 @@ static bool wait_span(struct exchange *x, kith_time *ret)
 }
 
 /* Returns false on a cache miss, or if the client's view is filtered by permission. */
-static bool answer_kept(struct exchange *x, const struct resource *r)
+static bool respond_from_cache(struct exchange *x, const struct resource *r)
 {
     const struct cache_entry *e = cache_find(&x->hub->cache, x->raw, r->index);
 
     if (!e || x->hub->directory.who)
         return false;
-    answer_text(x, e->type, "");
-    buf_append(&x->answer.body, e->body.data, e->body.len);
-    x->answer.fleeting = x->answer.lasting = true;
-    x->answer.tag = e->index;
+    response_text(x, e->type, "");
+    buf_append(&x->response.body, e->body.data, e->body.len);
+    x->response.no_cache = x->response.cacheable = true;
+    x->response.etag = e->index;
     return true;
 }
 
@@ -323,18 +327,18 @@ bool exchange_blocks(struct exchange *x, struct resource *r)
     uint64_t index = 0;
     kith_time span_us;
 
-    x->answer.about = r;
-    x->answer.fleeting = x->answer.lasting = false;
+    x->response.resource = r;
+    x->response.no_cache = x->response.cacheable = false;
     if (x->waited)
-        return answer_kept(x, r);
+        return respond_from_cache(x, r);
     if (target_number(&x->target, "index", &index) == TARGET_BAD) {
-        answer_error(x, 400, "bad_request", "index: expected the index of the previous response");
+        response_error(x, 400, "bad_request", "index: expected the index of the previous response");
         return true;
     }
-    if (!wait_span(x, &span_us))
+    if (!parse_wait(x, &span_us))
         return true;
-    if (index == 0 || (index != r->index && index != r->also))
-        return answer_kept(x, r);
+    if (index == 0 || (index != r->index && index != r->alt_index))
+        return respond_from_cache(x, r);
     x->state = EXCHANGE_PARKED;
     x->until_us = x->hub->now_us + span_us;
     directory_watch(r, &x->watcher);
@@ -345,65 +349,65 @@ void exchange_catch_up(struct exchange *x, uint64_t number)
 {
     if (x->hub->key_cache.number >= number)
         return;
-    x->catches_up = number;
+    x->key_cache_seq = number;
     x->state = EXCHANGE_PARKED;
     x->until_us = x->hub->now_us + EXCHANGE_CATCH_UP_US;
-    directory_watch(&x->hub->key_cache.caught, &x->watcher);
+    directory_watch(&x->hub->key_cache.progress, &x->watcher);
 }
 
-int exchange_waits(struct exchange *x)
+int exchange_enable_polling(struct exchange *x)
 {
     kith_time span_us;
 
-    if (x->again_us || !target_has(&x->target, "wait"))
+    if (x->poll_until_us || !target_has(&x->target, "wait"))
         return 0;
-    if (!wait_span(x, &span_us))
+    if (!parse_wait(x, &span_us))
         return 1;
-    if (x->hub->again >= EXCHANGE_AGAIN_MAX) {
-        x->answer.retry = "5";
-        answer_error(x, 429, "busy", "too many requests of this kind are waiting: try again");
+    if (x->hub->pollers >= EXCHANGE_POLLERS_MAX) {
+        x->response.retry = "5";
+        response_error(x, 429, "busy", "too many requests of this kind are waiting: try again");
         return 1;
     }
-    x->again_us = x->hub->now_us + span_us;
+    x->poll_until_us = x->hub->now_us + span_us;
     return 0;
 }
 
 /* Schedules another poll if the response is unchanged or unsettled. */
-static void ask_again(struct exchange *x)
+static void schedule_poll(struct exchange *x)
 {
-    kith_time apart_us = EXCHANGE_AGAIN_US + x->hub->again * EXCHANGE_AGAIN_FOR_US;
+    kith_time interval_us = EXCHANGE_POLL_US + x->hub->pollers * EXCHANGE_POLL_STEP_US;
     uint64_t index;
 
-    if (x->state != EXCHANGE_READY || x->gone || x->hub->now_us >= x->again_us)
+    if (x->state != EXCHANGE_READY || x->gone || x->hub->now_us >= x->poll_until_us)
         return;
-    bool same = target_number(&x->target, "index", &index) == 0 && x->answer.status == 200 &&
-                index == hash_of(buf_bytes(&x->answer.body));
+    bool same = target_number(&x->target, "index", &index) == 0 && x->response.status == 200 &&
+                index == hash_of(buf_bytes(&x->response.body));
 
     if (!same && !x->unsettled)
         return;
-    x->again = true;
-    x->hub->again++;
+    x->polling = true;
+    x->hub->pollers++;
     x->state = EXCHANGE_PARKED;
-    x->until_us = kith_time_min(x->hub->now_us + apart_us, x->again_us);
+    x->until_us = kith_time_min(x->hub->now_us + interval_us, x->poll_until_us);
 }
 
 /* ---- calling the peer ---- */
 
-void exchange_ask(struct exchange *x, enum wire_kind kind, struct buf question,
-                  exchange_answered *answered)
+void exchange_call(struct exchange *x, enum wire_kind kind, struct buf payload,
+                   exchange_reply_fn *on_reply)
 {
-    buf_deinit(&x->question);
-    x->state = EXCHANGE_ASKING;
-    if (!x->within_us)
-        x->within_us = EXCHANGE_ASK_US;
-    x->until_us = x->hub->now_us + x->within_us;
-    x->ask = kind;
-    x->question = question;
-    x->answered = answered;
+    buf_deinit(&x->call);
+    x->state = EXCHANGE_CALLING;
+    if (!x->timeout_us)
+        x->timeout_us = EXCHANGE_CALL_US;
+    x->until_us = x->hub->now_us + x->timeout_us;
+    x->call_kind = kind;
+    x->call = payload;
+    x->on_reply = on_reply;
 }
 
 /* For a reply to a registration, returns the number of the directory update that makes it visible. Otherwise 0. */
-static uint64_t told_by(struct exchange *x, enum wire_kind kind, struct bytes payload)
+static uint64_t directory_seq_of(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     struct registered_endpoints many;
     struct registered one;
@@ -417,44 +421,44 @@ static uint64_t told_by(struct exchange *x, enum wire_kind kind, struct bytes pa
     return 0;
 }
 
-static void take(struct exchange *x, enum wire_kind kind, struct bytes payload)
+static void dispatch_reply(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
-    uint64_t told = told_by(x, kind, payload);
-    struct buf sifted = {0};
+    uint64_t seq = directory_seq_of(x, kind, payload);
+    struct buf filtered = {0};
 
-    x->told = told > x->told ? told : x->told;
+    x->directory_seq = seq > x->directory_seq ? seq : x->directory_seq;
     /* The change has already been applied, so report it even if the token has become invalid. */
     if (x->match.route->effect == ROUTE_CHANGES && kind == WIRE_DONE) {
-        x->answered(x, kind, payload);
-    } else if (enter(x)) {
+        x->on_reply(x, kind, payload);
+    } else if (enter_auth(x)) {
         const struct authority_subject *who = x->hub->directory.who;
 
-        if (who && !x->unsifted && response_filter_apply(who, kind, payload, &sifted)) {
-            payload = arena_bytes(&x->mem, buf_bytes(&sifted));
-            x->answer.filtered = true;
+        if (who && !x->unfiltered && response_filter_apply(who, kind, payload, &filtered)) {
+            payload = arena_bytes(&x->mem, buf_bytes(&filtered));
+            x->response.filtered = true;
         }
-        x->answered(x, kind, payload);
+        x->on_reply(x, kind, payload);
         http_auth_leave(x);
     }
-    buf_deinit(&sifted);
-    if (!x->told || x->state != EXCHANGE_READY)
+    buf_deinit(&filtered);
+    if (!x->directory_seq || x->state != EXCHANGE_READY)
         return;
     x->until_us = x->hub->now_us + EXCHANGE_CATCH_UP_US;
-    wait_until_told(x);
+    wait_for_directory(x);
 }
 
-void exchange_take(struct exchange *x, enum wire_kind kind, struct bytes payload)
+void exchange_handle_reply(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     x->state = EXCHANGE_READY;
     x->unsettled = false;
     if (!kind)
-        answer_error(x, 504, "timeout",
-                     "the daemon did not respond in time: the change may have been applied, so "
-                     "check before you retry");
+        response_error(x, 504, "timeout",
+                       "the daemon did not respond in time: the change may have been applied, so "
+                       "check before you retry");
     else if (kind == WIRE_FAILED)
-        answer_failed(x, payload);
+        response_from_failed(x, payload);
     else
-        take(x, kind, payload);
-    ask_again(x);
-    finish(x);
+        dispatch_reply(x, kind, payload);
+    schedule_poll(x);
+    finish_response(x);
 }

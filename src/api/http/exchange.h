@@ -30,25 +30,25 @@
 #define EXCHANGE_WAIT_MAX_US (10 * KITH_MIN)
 #define EXCHANGE_CATCH_UP_US KITH_SEC /* longest wait for a write to become readable on this host */
 /* Timeout for the peer's reply; a write waits for the disk. */
-#define EXCHANGE_ASK_US (10 * KITH_SEC)
+#define EXCHANGE_CALL_US (10 * KITH_SEC)
 
-#define EXCHANGE_AGAIN_US (250 * KITH_MS)
-#define EXCHANGE_AGAIN_FOR_US                                                                      \
+#define EXCHANGE_POLL_US (250 * KITH_MS)
+#define EXCHANGE_POLL_STEP_US                                                                      \
     (20 *                                                                                          \
      KITH_MS) /* Added to the interval for each polling exchange, which keeps the total near 50 requests per second. */
-#define EXCHANGE_AGAIN_MAX 64u
+#define EXCHANGE_POLLERS_MAX 64u
 
 /* Limits of one slice of a long response. A slice takes under a millisecond; then other clients are served. */
 #define EXCHANGE_SLICE_BYTES    (64u << 10)
 #define EXCHANGE_SLICE_SERVICES 128u
-#define EXCHANGE_APART_US       100 /* retry delay of a queued long response, times hub.writing */
+#define EXCHANGE_QUEUE_STEP_US  100 /* retry delay of a queued long response, times hub.writing */
 
-#define HUB_CLASSES 6
+#define HUB_STATUS_CLASSES 6
 
 struct messages;
 struct sockaddr;
-struct happenings;
-struct held;
+struct event_feed;
+struct mapper;
 struct issuer_cache;
 struct worker;
 
@@ -57,18 +57,18 @@ struct hub { /* state shared by all exchanges; owned by the HTTP thread */
     struct key_cache key_cache;
     struct event_list events;
     struct cache cache;
-    struct held *held;                /* the lookup file (client/libkith/held.h) */
-    struct messages *messages;        /* topic subscriptions of clients (messages.h) */
-    struct happenings *happenings;    /* cluster events (event_feed.h) */
-    struct rolebook rolebook;         /* copy of the roles and tokens, updated by the peer */
-    struct resource roles;            /* changes whenever the rolebook does */
-    struct token_bucket logins;       /* rate limit for logins */
-    struct issuer_cache *issuers;     /* signing keys of OIDC issuers (issuer_cache.h) */
-    bool rolebook_due;                /* the initial copy is still incomplete */
-    struct authority_subject subject; /* identity of the exchange being handled (http_auth.h) */
-    struct token_bucket told;         /* rate limit for reporting denials to the peer */
-    uint64_t untold;                  /* denials skipped since the last report */
-    void (*tell)(void *arg, enum wire_kind kind, struct bytes payload); /* one-way message */
+    struct mapper *lookup_file;         /* the lookup file (client/libkith/mapper.h) */
+    struct messages *messages;          /* topic subscriptions of clients (messages.h) */
+    struct event_feed *event_feed;      /* cluster events (event_feed.h) */
+    struct rolebook rolebook;           /* copy of the roles and tokens, updated by the peer */
+    struct resource roles;              /* changes whenever the rolebook does */
+    struct token_bucket logins;         /* rate limit for logins */
+    struct issuer_cache *issuers;       /* signing keys of OIDC issuers (issuer_cache.h) */
+    bool rolebook_loading;              /* the initial copy is still incomplete */
+    struct authority_subject subject;   /* identity of the exchange being handled (http_auth.h) */
+    struct token_bucket denial_reports; /* rate limit for reporting denials to the peer */
+    uint64_t unreported;                /* denials skipped since the last report */
+    void (*notify_peer)(void *arg, enum wire_kind kind, struct bytes payload); /* one-way message */
     struct ulid self, cluster;
     const char *name;    /* of this host */
     const char *address; /* ADDR:PORT of the first listener */
@@ -81,8 +81,9 @@ struct hub { /* state shared by all exchanges; owned by the HTTP thread */
      * with the reason in *why. */
     int (*reload)(void *arg, struct buf *why);
     void *arg;
-    uint64_t requests[HUB_CLASSES]; /* counters for /metrics, by the first digit of the status */
-    uint64_t answered;              /* all completed requests; read by other threads */
+    uint64_t
+        requests[HUB_STATUS_CLASSES]; /* counters for /metrics, by the first digit of the status */
+    uint64_t completed;               /* all completed requests; read by other threads */
     /* Blocking queries: parked, woken by a change, over the limit. */
     uint64_t blocked, woken, refused;
     struct times times; /* latency of requests that did not block */
@@ -90,8 +91,8 @@ struct hub { /* state shared by all exchanges; owned by the HTTP thread */
     void (*more_metrics)(void *arg, struct buf *out);
     void *more_arg;
     uint32_t connections, parked;
-    uint64_t sent_away;            /* connections rejected, evicted or timed out while idle */
-    uint32_t again;                /* exchanges parked until their next poll of the peer */
+    uint64_t evicted;              /* connections rejected, evicted or timed out while idle */
+    uint32_t pollers;              /* exchanges parked until their next poll of the peer */
     uint32_t writing;              /* exchanges with an unfinished long response */
     const struct exchange *writer; /* the one among them that may write now, or NULL */
 };
@@ -99,50 +100,50 @@ struct hub { /* state shared by all exchanges; owned by the HTTP thread */
 enum exchange_state {
     EXCHANGE_READY,     /* the response can be sent */
     EXCHANGE_PARKED,    /* waits for a resource to change, or for until_us */
-    EXCHANGE_ASKING,    /* waits for the peer */
+    EXCHANGE_CALLING,   /* waits for the peer */
     EXCHANGE_STREAMING, /* sends x->stream until it ends */
     EXCHANGE_WRITING,   /* yields between the slices of a long response */
 };
 
 /* The client has no valid token, the host token, or an API token: see http_auth.h. */
-enum exchange_as { EXCHANGE_GUEST, EXCHANGE_OWNER, EXCHANGE_HOLDER };
+enum exchange_identity { EXCHANGE_GUEST, EXCHANGE_OWNER, EXCHANGE_HOLDER };
 
 struct exchange;
 struct http_stream;
 /* Handles the peer's reply. Not called for WIRE_FAILED or a timeout, which become error responses. */
-typedef void exchange_answered(struct exchange *x, enum wire_kind kind, struct bytes payload);
+typedef void exchange_reply_fn(struct exchange *x, enum wire_kind kind, struct bytes payload);
 
 struct http_stream_message;
 /* Formats a stream message for the client. May append nothing. */
-typedef void exchange_tells(struct exchange *x, const struct http_stream_message *m,
-                            struct buf *out);
+typedef void exchange_format_fn(struct exchange *x, const struct http_stream_message *m,
+                                struct buf *out);
 
 /* Appends one service's part of a long response. */
-typedef void exchange_each(struct exchange *x, const struct dir_service *s);
+typedef void exchange_service_fn(struct exchange *x, const struct dir_service *s);
 
-struct answer_header {
+struct response_header {
     const char *name, *value;
 };
 
-struct answer {
+struct exchange_response {
     unsigned status;
     const char *type; /* Content-Type; static */
     /* Allow and Retry-After, or NULL; static or in the exchange's arena. */
     const char *allow, *retry;
-    const char *next;                    /* X-Kith-Cursor, the start of the next page; likewise */
-    const char *cookie;                  /* Set-Cookie; likewise */
-    const struct answer_header *headers; /* static extra headers, terminated by a NULL name */
-    struct bytes standing;               /* sent instead of `body` unless empty */
-    bool filtered;                       /* items were omitted for lack of permission */
-    bool last;                           /* send "Connection: close" */
-    uint64_t tag;                        /* ETag; 0: none */
+    const char *next;                      /* X-Kith-Cursor, the start of the next page; likewise */
+    const char *cookie;                    /* Set-Cookie; likewise */
+    const struct response_header *headers; /* static extra headers, terminated by a NULL name */
+    struct bytes static_body;              /* sent instead of `body` unless empty */
+    bool filtered;                         /* items were omitted for lack of permission */
+    bool close_connection;                 /* send "Connection: close" */
+    uint64_t etag;                         /* ETag; 0: none */
     struct buf body;
     /* The resource whose index is sent with the response, or NULL. It may be freed while the exchange waits for the
      * peer; the pointer then only indicates that `index` is valid. */
-    const struct resource *about;
+    const struct resource *resource;
     /* Do not cache the body: it can differ at the same index, or it came from the cache. */
-    bool fleeting;
-    bool lasting; /* constant until the index changes: read from or stored in the cache */
+    bool no_cache;
+    bool cacheable; /* constant until the index changes: read from or stored in the cache */
     uint64_t index;
 };
 
@@ -157,48 +158,48 @@ struct exchange {
     struct bytes token;            /* from the headers; empty: none */
     struct ulid trace;             /* trace id from the traceparent header; zero: none */
     const struct sockaddr *client; /* NULL if unknown */
-    enum exchange_as as;
+    enum exchange_identity identity;
     struct key32 holder;         /* hash of the API token */
     enum bearer_problem problem; /* why the token is invalid */
-    bool stray;                  /* the token is unknown and lacks Kith's prefix */
-    bool unsifted;  /* do not filter the peer's reply by permission: only the handler sees it */
-    bool from_here; /* the client is on this host */
-    bool secure;    /* over TLS */
-    bool upgrades;  /* requests a WebSocket upgrade */
-    bool from_page; /* the browser marked the request as cross-site */
-    bool consul;    /* below /v1: use Consul's error format */
-    bool tagged;    /* below /api and /ui */
-    struct bytes session;     /* session cookie (session.h); empty: none */
-    struct bytes session_key; /* from SESSION_KEY_HEADER; empty: none */
-    struct bytes stranger;    /* the Host header if allowed_hosts.h rejects it, otherwise empty */
-    struct bytes known;       /* empty: none */
-    struct bytes last_event;  /* Last-Event-ID; empty: none */
-    bool gone;                /* the client has disconnected */
-    struct answer answer;
+    bool alien_token;            /* the token is unknown and lacks Kith's prefix */
+    bool unfiltered; /* do not filter the peer's reply by permission: only the handler sees it */
+    bool is_local;   /* the client is on this host */
+    bool secure;     /* over TLS */
+    bool upgrades;   /* requests a WebSocket upgrade */
+    bool cross_site; /* the browser marked the request as cross-site */
+    bool consul;     /* below /v1: use Consul's error format */
+    bool uses_etag;  /* below /api and /ui */
+    struct bytes session;       /* session cookie (session.h); empty: none */
+    struct bytes session_key;   /* from SESSION_KEY_HEADER; empty: none */
+    struct bytes unknown_host;  /* the Host header if allowed_hosts.h rejects it, otherwise empty */
+    struct bytes if_none_match; /* empty: none */
+    struct bytes last_event;    /* Last-Event-ID; empty: none */
+    bool gone;                  /* the client has disconnected */
+    struct exchange_response response;
 
     enum exchange_state state;
     struct watcher watcher;
     bool waited; /* the handler was resumed after a change or a timeout */
     /* Hold the finished response until the key cache has applied this update number. 0: do not wait. */
-    uint64_t catches_up;
+    uint64_t key_cache_seq;
     kith_time until_us;         /* deadline of the current wait */
-    kith_time within_us;        /* for the peer's reply; 0: EXCHANGE_CALL_US */
-    kith_time again_us;         /* 0: call the peer only once */
-    bool again;                 /* parked until the next poll */
+    kith_time timeout_us;       /* for the peer's reply; 0: EXCHANGE_CALL_US */
+    kith_time poll_until_us;    /* 0: call the peer only once */
+    bool polling;               /* parked until the next poll */
     struct http_stream *stream; /* http_stream.h */
-    exchange_tells *tells;      /* for a plain-text stream; NULL: server-sent events */
-    bool spoiled;   /* the client's filter exceeded its step limit, so the body is invalid */
-    bool unsettled; /* the result is not final: keep polling even without an `index` parameter */
-    enum wire_kind ask; /* kind of the message in `call`, the encoded request to the peer */
-    struct buf question;
-    exchange_answered *answered;
-    uint64_t told;         /* like key_cache_seq, for the directory */
-    void *work;            /* the handler's state across replies or slices; in mem */
-    struct worker *worker; /* see worker.h; may be NULL */
-    exchange_each *each;   /* non-NULL while a long response is unfinished */
-    const struct ulid *on; /* list only services on this node; NULL: all */
-    struct bytes at;       /* last service written; in mem */
-    char closes;           /* closes the long response */
+    exchange_format_fn *format; /* for a plain-text stream; NULL: server-sent events */
+    bool too_costly; /* the client's filter exceeded its step limit, so the body is invalid */
+    bool unsettled;  /* the result is not final: keep polling even without an `index` parameter */
+    enum wire_kind call_kind; /* kind of the message in `call`, the encoded request to the peer */
+    struct buf call;
+    exchange_reply_fn *on_reply;
+    uint64_t directory_seq;       /* like key_cache_seq, for the directory */
+    void *work;                   /* the handler's state across replies or slices; in mem */
+    struct worker *worker;        /* see worker.h; may be NULL */
+    exchange_service_fn *each;    /* non-NULL while a long response is unfinished */
+    const struct ulid *only_node; /* list only services on this node; NULL: all */
+    struct bytes last_service;    /* last service written; in mem */
+    char bracket;                 /* closes the long response */
 };
 
 void exchange_deinit(struct exchange *x);
@@ -209,7 +210,7 @@ void exchange_begin(struct exchange *x, const struct route_table *const *tables,
 /* Continues a waiting exchange after a change or its deadline. */
 void exchange_resume(struct exchange *x);
 /* Delivers the peer's reply. Kind 0 with an empty payload means a timeout. */
-void exchange_take(struct exchange *x, enum wire_kind kind, struct bytes payload);
+void exchange_handle_reply(struct exchange *x, enum wire_kind kind, struct bytes payload);
 
 /* ---- for handlers ---- */
 
@@ -220,11 +221,11 @@ bool exchange_blocks(struct exchange *x, struct resource *r);
 
 /* If the request has `wait`, repeats the handler's call to the peer for that long, while the response's hash equals
  * `index` or the reply callback sets x->unsettled. Returns 0, or 1 after setting an error response. */
-int exchange_waits(struct exchange *x);
+int exchange_enable_polling(struct exchange *x);
 
 /* Sends a request to the peer, like a client of its socket. Takes ownership of the encoded `payload`. */
-void exchange_ask(struct exchange *x, enum wire_kind kind, struct buf question,
-                  exchange_answered *answered);
+void exchange_call(struct exchange *x, enum wire_kind kind, struct buf payload,
+                   exchange_reply_fn *on_reply);
 
 /* Read-your-writes: holds the response until the key cache has applied update `number` (keys_changed.told), for at
  * most EXCHANGE_CATCH_UP_US. */
@@ -238,14 +239,15 @@ void exchange_catch_up(struct exchange *x, uint64_t number);
  * response's index or later, and the body is cached only if nothing changed. Only one long response is written at a
  * time, so queued ones hold just their beginning. The response's resource and `node` must outlive the exchange.
  */
-void exchange_write(struct exchange *x, const struct ulid *node, exchange_each *each, char bracket);
+void exchange_write(struct exchange *x, const struct ulid *node, exchange_service_fn *each,
+                    char bracket);
 
 /* Starts a 200 JSON response, and returns its empty body. */
-struct buf *answer_json(struct exchange *x);
-void answer_text(struct exchange *x, const char *type, const char *text);
-void answer_error(struct exchange *x, unsigned status, const char *code, const char *format, ...)
+struct buf *response_json(struct exchange *x);
+void response_text(struct exchange *x, const char *type, const char *text);
+void response_error(struct exchange *x, unsigned status, const char *code, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
 /* Converts the peer's `failed` message to an error response. */
-void answer_failed(struct exchange *x, struct bytes payload);
+void response_from_failed(struct exchange *x, struct bytes payload);
 
 #endif

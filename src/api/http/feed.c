@@ -1,28 +1,28 @@
 #include "api/http/feed.h"
 
-#include "api/http/ask.h"
+#include "api/http/peer_rpc.h"
 
-#define FEED_LEASE_MS 60000u
-#define FEED_RENEW_US (20 * KITH_SEC)
-#define FEED_RETRY_US KITH_SEC
-#define FEED_WITHIN   (10 * KITH_SEC)
-#define FEED_TELL     64u /* messages per acknowledgement */
+#define FEED_LEASE_MS   60000u
+#define FEED_RENEW_US   (20 * KITH_SEC)
+#define FEED_RETRY_US   KITH_SEC
+#define FEED_TIMEOUT_US (10 * KITH_SEC)
+#define FEED_ACK_EVERY  64u /* messages per acknowledgement */
 
-static void tell_taken(struct feed *f)
+static void send_ack(struct feed *f)
 {
-    struct taken taken = {.subscription = FEED_NUMBER, .count = f->taken};
+    struct taken ack = {.subscription = FEED_NUMBER, .count = f->received};
     struct buf out = {0};
 
-    if (f->taken - f->told < FEED_TELL)
+    if (f->received - f->acked < FEED_ACK_EVERY)
         return;
-    taken_encode(&out, &taken);
-    if (ask_send(f->ask, WIRE_TAKEN, buf_bytes(&out), FEED_WITHIN))
-        f->told = f->taken;
+    taken_encode(&out, &ack);
+    if (peer_rpc_send(f->rpc, WIRE_TAKEN, buf_bytes(&out), FEED_TIMEOUT_US))
+        f->acked = f->received;
     buf_deinit(&out);
 }
 
 /* Returns false if the reply is for another subscription of this thread. */
-static bool take_renewal(struct feed *f, struct bytes payload)
+static bool handle_subscribed(struct feed *f, struct bytes payload)
 {
     struct subscribed s;
     struct wire_error err;
@@ -33,23 +33,23 @@ static bool take_renewal(struct feed *f, struct bytes payload)
     return true;
 }
 
-bool feed_take(struct feed *f, enum wire_kind kind, struct bytes payload)
+bool feed_handle_message(struct feed *f, enum wire_kind kind, struct bytes payload)
 {
     struct arena mem = {0};
     struct delivery d;
     struct wire_error err;
 
     if (kind == WIRE_SUBSCRIBED)
-        return take_renewal(f, payload);
+        return handle_subscribed(f, payload);
     if (kind != WIRE_DELIVERY)
         return false;
     bool ours = delivery_decode(&d, payload, &mem, &err) == 0 && d.subscription == FEED_NUMBER;
 
     if (ours) {
         for (uint32_t i = 0; i < d.messages_n; i++)
-            f->taken_by(f->hub, d.messages[i].payload);
-        f->taken += d.messages_n;
-        tell_taken(f);
+            f->on_message(f->hub, d.messages[i].payload);
+        f->received += d.messages_n;
+        send_ack(f);
     }
     arena_deinit(&mem);
     return ours;
@@ -68,6 +68,6 @@ void feed_run(struct feed *f)
         return;
     f->next_us = f->hub->now_us + FEED_RETRY_US;
     subscribe_encode(&out, &request);
-    (void)ask_send(f->ask, WIRE_SUBSCRIBE, buf_bytes(&out), FEED_WITHIN);
+    (void)peer_rpc_send(f->rpc, WIRE_SUBSCRIBE, buf_bytes(&out), FEED_TIMEOUT_US);
     buf_deinit(&out);
 }

@@ -8,22 +8,22 @@
 
 #define FEED_NUMBER 1u /* subscription number, below those of messages.c */
 
-struct ask;
+struct peer_rpc;
 
-typedef void feed_taken(struct hub *hub, struct bytes payload);
+typedef void feed_message_fn(struct hub *hub, struct bytes payload);
 
 struct feed { /* set the first four fields and zero the rest */
     struct hub *hub;
-    struct ask *ask;
+    struct peer_rpc *rpc;
     const char *topic;
-    feed_taken *taken_by;
-    uint64_t taken, told; /* message counts */
-    kith_time next_us;    /* when to subscribe or renew next */
+    feed_message_fn *on_message;
+    uint64_t received, acked; /* message counts */
+    kith_time next_us;        /* when to subscribe or renew next */
 };
 
 /* Subscribes, or renews the lease, when that is due. */
 void feed_run(struct feed *f);
 /* Handles a message from the peer. Returns false if it is not for this subscription. */
-bool feed_take(struct feed *f, enum wire_kind kind, struct bytes payload);
+bool feed_handle_message(struct feed *f, enum wire_kind kind, struct bytes payload);
 
 #endif

@@ -2,13 +2,13 @@
 
 #include "api/http/access_log.h"
 #include "api/http/allowed_hosts.h"
-#include "api/http/ask.h"
 #include "api/http/issuer_cache.h"
 #include "api/http/messages.h"
+#include "api/http/peer_rpc.h"
 #include "api/http/server.h"
 #include "api/http/tls.h"
 #include "api/model/event_feed.h"
-#include "client/libkith/held.h"
+#include "client/libkith/mapper.h"
 #include "daemon/actor_message.h"
 #include "daemon/store/lookup_read.h"
 #include "lib/base/hlc.h"
@@ -21,8 +21,8 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
-#define HTTP_SPACE    "default" /* the only namespace */
-#define NEVER_TOLD_US KITH_HOUR /* reported while the lookup file is unreadable */
+#define HTTP_SPACE     "default" /* the only namespace */
+#define UNKNOWN_AGE_US KITH_HOUR /* reported while the lookup file is unreadable */
 
 struct http {
     const struct http_config *config;
@@ -31,34 +31,34 @@ struct http {
     zactor_t *actor;
     void *context;
     struct hub hub;
-    struct held *held;
+    struct mapper *lookup_file;
     struct access_log *log;
     struct tls *tls;
     struct allowed_hosts_config hosts_config;
     struct allowed_hosts *hosts;
-    struct ask *ask;
+    struct peer_rpc *rpc;
     struct feed topic;
     struct messages messages;
-    struct happenings happenings;
+    struct event_feed event_feed;
     struct server_config server_config;
     struct server *server;
 };
 
 /* ---- setup and teardown ---- */
 
-static kith_time age_us(void *arg)
+static kith_time lookup_file_age_us(void *arg)
 {
     struct http *h = arg;
-    struct held_use use;
+    struct mapper_ref use;
 
-    if (held_enter(h->held, /* hash= */ 0, &use) != 0)
-        return NEVER_TOLD_US;
-    held_leave(h->held, &use);
+    if (mapper_enter(h->lookup_file, /* hash= */ 0, &use) != 0)
+        return UNKNOWN_AGE_US;
+    mapper_leave(h->lookup_file, &use);
     return use.age_us;
 }
 
 /* The log may have been rotated, or the certificate renewed. */
-static int reload(void *arg, struct buf *why)
+static int reload_files(void *arg, struct buf *why)
 {
     struct http *h = arg;
 
@@ -66,14 +66,14 @@ static int reload(void *arg, struct buf *why)
     return h->tls ? tls_reload(h->tls, why) : 0;
 }
 
-static void tell(void *arg, enum wire_kind kind, struct bytes payload)
+static void send_one_way(void *arg, enum wire_kind kind, struct bytes payload)
 {
     struct http *h = arg;
 
-    (void)ask_send(h->ask, kind, payload, /* within_us= */ 0);
+    (void)peer_rpc_send(h->rpc, kind, payload, /* timeout_us= */ 0);
 }
 
-static void woken(void *arg, struct watcher *w)
+static void on_watcher_woken(void *arg, struct watcher *w)
 {
     struct http *h = arg;
 
@@ -83,18 +83,18 @@ static void woken(void *arg, struct watcher *w)
 static int read_service(void *arg, struct bytes name, struct arena *mem, struct lookup_service *ret)
 {
     struct http *h = arg;
-    struct held_use use;
-    int problem = held_enter(h->held, /* hash= */ 0, &use);
+    struct mapper_ref use;
+    int problem = mapper_enter(h->lookup_file, /* hash= */ 0, &use);
 
     if (problem)
         return problem;
     problem = lookup_read_service(use.map, bytes_str(HTTP_SPACE), name, mem, ret);
-    held_leave(h->held, &use);
+    mapper_leave(h->lookup_file, &use);
     return problem;
 }
 
 /* No high-water mark, because a dropped update would have to be resent. */
-static zsock_t *feed_end(void)
+static zsock_t *new_feed_socket(void)
 {
     zsock_t *end = zsock_new(ZMQ_PAIR);
 
@@ -108,8 +108,8 @@ static void open_feed(const struct http *h, const char *what, zsock_t **ret_in, 
     char name[64];
 
     snprintf(name, sizeof(name), "inproc://http-%s-%p", what, (const void *)h);
-    *ret = feed_end();
-    *ret_in = feed_end();
+    *ret = new_feed_socket();
+    *ret_in = new_feed_socket();
     zsock_bind(*ret, "%s", name);
     zsock_connect(*ret_in, "%s", name);
 }
@@ -156,9 +156,9 @@ struct http *http_open(const struct http_config *config, struct buf *why)
 
     h->config = config;
     buf_printf(&path, "%s/" LOOKUP_FILE_NAME, config->lookups);
-    h->held = held_new(buf_cstr(&path));
+    h->lookup_file = mapper_new(buf_cstr(&path));
     buf_deinit(&path);
-    h->hub = (struct hub){.held = h->held,
+    h->hub = (struct hub){.lookup_file = h->lookup_file,
                           .self = config->self,
                           .name = config->name,
                           .address = server_address(config->addresses[0]),
@@ -166,21 +166,22 @@ struct http *http_open(const struct http_config *config, struct buf *why)
                           .datacenter = config->datacenter,
                           .token = config->token,
                           .now_us = clock_now_us(),
-                          .age_us = age_us,
-                          .reload = reload,
-                          .tell = tell,
-                          .rolebook_due = true,
+                          .age_us = lookup_file_age_us,
+                          .reload = reload_files,
+                          .notify_peer = send_one_way,
+                          .rolebook_loading = true,
                           .issuers = issuer_cache_new(config->data),
                           .arg = h,
                           .more_metrics = config->more_metrics,
                           .more_arg = config->more_arg};
-    directory_init(&h->hub.directory, hlc_index(hlc_from_wall(clock_wall_us())),
-                   &(struct directory_host){.woken = woken, .read = read_service, .arg = h});
+    directory_init(
+        &h->hub.directory, hlc_index(hlc_from_wall(clock_wall_us())),
+        &(struct directory_host){.woken = on_watcher_woken, .read = read_service, .arg = h});
     key_cache_init(&h->hub.key_cache, &h->hub.directory);
     h->messages.hub = &h->hub;
     h->hub.messages = &h->messages;
-    happenings_init(&h->happenings, &h->hub);
-    h->hub.happenings = &h->happenings;
+    event_feed_init(&h->event_feed, &h->hub);
+    h->hub.event_feed = &h->event_feed;
     event_list_init(&h->hub.events, &h->hub.directory);
     open_feed(h, "feed", &h->feed_in, &h->feed);
     open_feed(h, "keys", &h->keys_in, &h->keys);
@@ -200,34 +201,34 @@ zsock_t *http_keys(struct http *h)
     return h->keys_in;
 }
 
-static void drain(zsock_t *feed)
+static void discard_jobs(zsock_t *feed)
 {
     bool end = false;
 
-    for (struct job *j; (j = mail_receive(feed, &end)) != NULL;)
+    for (struct job *j; (j = actor_msg_receive(feed, &end)) != NULL;)
         job_free(j);
 }
 
-uint64_t http_answered(const struct http *h)
+uint64_t http_request_count(const struct http *h)
 {
-    return __atomic_load_n(&h->hub.answered, __ATOMIC_RELAXED);
+    return __atomic_load_n(&h->hub.completed, __ATOMIC_RELAXED);
 }
 
 void http_stop(struct http *h)
 {
     if (!h)
         return;
-    mail_stop(&h->actor);
+    actor_msg_stop(&h->actor);
     if (h->server)
         server_free(h->server);
-    ask_free(h->ask);
-    drain(h->feed);
-    drain(h->keys);
+    peer_rpc_free(h->rpc);
+    discard_jobs(h->feed);
+    discard_jobs(h->keys);
     zsock_destroy(&h->feed_in);
     zsock_destroy(&h->feed);
     zsock_destroy(&h->keys_in);
     zsock_destroy(&h->keys);
-    happenings_deinit(&h->happenings);
+    event_feed_deinit(&h->event_feed);
     event_list_deinit(&h->hub.events);
     key_cache_deinit(&h->hub.key_cache);
     directory_deinit(&h->hub.directory);
@@ -237,66 +238,66 @@ void http_stop(struct http *h)
     allowed_hosts_free(h->hosts);
     access_log_close(h->log);
     tls_close(h->tls);
-    held_free(h->held);
+    mapper_free(h->lookup_file);
     mem_free(h);
 }
 
 /* ---- the thread ---- */
 
-static void take_rolebook(struct hub *hub, const struct effect_keys *e)
+static void update_rolebook(struct hub *hub, const struct effect_keys *e)
 {
     hub->cluster = e->cluster;
     for (uint32_t i = 0; i < e->access_n; i++) {
-        rolebook_take(&hub->rolebook, (enum table_id)e->access[i].table, e->access[i].key,
-                      e->access[i].value);
+        rolebook_apply_row(&hub->rolebook, (enum table_id)e->access[i].table, e->access[i].key,
+                           e->access[i].value);
         if (e->access[i].table == TABLE_ID_LOGIN && !e->access[i].value.len)
             issuer_cache_forget(hub->issuers, e->access[i].key);
     }
     if (e->access_n || !hub->roles.index)
         directory_change(&hub->directory, &hub->roles);
     if (e->whole || e->keys_n || e->sessions_n)
-        hub->rolebook_due = false;
+        hub->rolebook_loading = false;
 }
 
-static void take(struct http *h, const struct effect *e)
+static void apply_effect(struct http *h, const struct effect *e)
 {
     if (e->kind == EFFECT_LOOKUP) {
-        held_look(h->held); /* the lookup file may have been replaced */
-        directory_tell(&h->hub.directory, &e->lookup);
+        mapper_force_check(h->lookup_file); /* the lookup file may have been replaced */
+        directory_apply(&h->hub.directory, &e->lookup);
     } else if (e->kind == EFFECT_KEYS) {
-        take_rolebook(&h->hub, &e->keys);
-        key_cache_tell(&h->hub.key_cache, &e->keys);
+        update_rolebook(&h->hub, &e->keys);
+        key_cache_apply(&h->hub.key_cache, &e->keys);
     }
 }
 
-static void take_feed(struct http *h, zsock_t *feed)
+static void receive_jobs(struct http *h, zsock_t *feed)
 {
     bool end = false;
 
-    for (int i = 0; i < HTTP_FEED_AT_ONCE; i++) {
-        struct job *j = mail_receive(feed, &end);
+    for (int i = 0; i < HTTP_FEED_BATCH; i++) {
+        struct job *j = actor_msg_receive(feed, &end);
 
         if (!j)
             return;
         for (size_t k = 0; k < j->effects.count; k++)
-            take(h, &j->effects.items[k]);
+            apply_effect(h, &j->effects.items[k]);
         job_free(j);
     }
 }
 
-static void take_answers(struct http *h)
+static void receive_replies(struct http *h)
 {
-    struct ask_answer answer;
+    struct peer_rpc_reply reply;
 
-    while (ask_receive(h->ask, &answer)) {
-        if (!feed_take(&h->topic, answer.kind, answer.payload) &&
-            !messages_take(&h->messages, answer.kind, answer.payload) &&
-            !happenings_take(&h->happenings, answer.number, answer.kind, answer.payload))
-            server_answered(h->server, answer.number, answer.kind, answer.payload);
+    while (peer_rpc_receive(h->rpc, &reply)) {
+        if (!feed_handle_message(&h->topic, reply.kind, reply.payload) &&
+            !messages_handle_delivery(&h->messages, reply.kind, reply.payload) &&
+            !event_feed_receive(&h->event_feed, reply.number, reply.kind, reply.payload))
+            server_handle_reply(h->server, reply.number, reply.kind, reply.payload);
     }
 }
 
-static int hangups(void)
+static int open_sighup_fd(void)
 {
     sigset_t set;
 
@@ -305,85 +306,85 @@ static int hangups(void)
     return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
-static void take_hangup(struct http *h, int hangup_fd)
+static void handle_sighup(struct http *h, int hangup_fd)
 {
-    struct signalfd_siginfo one;
+    struct signalfd_siginfo info;
     struct buf why = {0};
 
-    while (read(hangup_fd, &one, sizeof(one)) == (ssize_t)sizeof(one))
+    while (read(hangup_fd, &info, sizeof(info)) == (ssize_t)sizeof(info))
         ;
-    if (reload(h, &why) != 0)
+    if (reload_files(h, &why) != 0)
         log_line(LOG_ERROR_, "HTTP keeps its previous certificate: %s", buf_cstr(&why));
     else
         log_line(LOG_INFO_, "HTTP has reopened its files");
     buf_deinit(&why);
 }
 
-static kith_time deadline(const struct http *h)
+static kith_time next_deadline(const struct http *h)
 {
     kith_time at_us = kith_time_min(server_deadline(h->server), h->topic.next_us);
 
-    at_us = kith_time_min(at_us, happenings_deadline(&h->happenings));
+    at_us = kith_time_min(at_us, event_feed_deadline(&h->event_feed));
     return kith_time_min(at_us, messages_deadline(&h->messages));
 }
 
-static void actor(zsock_t *pipe, void *arg)
+static void run_http_actor(zsock_t *pipe, void *arg)
 {
     struct http *h = arg;
     struct pollset set;
-    struct pollset_item end_item = {0}, feed = {0}, keys = {0}, answers = {0}, hangup = {0};
-    int hangup_fd = hangups();
+    struct pollset_item end_item = {0}, feed = {0}, keys = {0}, replies = {0}, hangup = {0};
+    int hangup_fd = open_sighup_fd();
     bool end = false;
 
     pollset_init(&set);
-    pollset_add(&set, &end_item, zsock_resolve(pipe), /* tell= */ NULL, /* arg= */ NULL);
-    pollset_add(&set, &feed, zsock_resolve(h->feed), /* tell= */ NULL, /* arg= */ NULL);
-    pollset_add(&set, &keys, zsock_resolve(h->keys), /* tell= */ NULL, /* arg= */ NULL);
-    pollset_add(&set, &answers, ask_socket(h->ask), /* tell= */ NULL, /* arg= */ NULL);
-    pollset_add_fd(&set, &hangup, hangup_fd, /* tell= */ NULL, /* arg= */ NULL);
+    pollset_add(&set, &end_item, zsock_resolve(pipe), /* on_ready= */ NULL, /* arg= */ NULL);
+    pollset_add(&set, &feed, zsock_resolve(h->feed), /* on_ready= */ NULL, /* arg= */ NULL);
+    pollset_add(&set, &keys, zsock_resolve(h->keys), /* on_ready= */ NULL, /* arg= */ NULL);
+    pollset_add(&set, &replies, peer_rpc_socket(h->rpc), /* on_ready= */ NULL, /* arg= */ NULL);
+    pollset_add_fd(&set, &hangup, hangup_fd, /* on_ready= */ NULL, /* arg= */ NULL);
     server_join(h->server, &set);
     zsock_signal(pipe, 0);
     while (!end) {
-        pollset_wait(&set, deadline(h));
+        pollset_wait(&set, next_deadline(h));
         h->hub.now_us = clock_now_us();
         if (pollset_ready(&end_item))
-            (void)mail_receive(pipe, &end);
+            (void)actor_msg_receive(pipe, &end);
         if (pollset_ready(&feed))
-            take_feed(h, h->feed);
+            receive_jobs(h, h->feed);
         if (pollset_ready(&keys))
-            take_feed(h, h->keys);
-        if (pollset_ready(&answers))
-            take_answers(h);
+            receive_jobs(h, h->keys);
+        if (pollset_ready(&replies))
+            receive_replies(h);
         if (pollset_ready(&hangup))
-            take_hangup(h, hangup_fd);
+            handle_sighup(h, hangup_fd);
         server_run(h->server);
         feed_run(&h->topic);
         messages_run(&h->messages);
-        happenings_run(&h->happenings);
-        if (ask_sent(h->ask))
-            pollset_touch(&answers);
+        event_feed_poll(&h->event_feed);
+        if (peer_rpc_has_sent(h->rpc))
+            pollset_touch(&replies);
         access_log_flush(h->log);
     }
     server_leave(h->server);
     pollset_remove(&hangup);
     close(hangup_fd);
-    pollset_remove(&answers);
+    pollset_remove(&replies);
     pollset_remove(&keys);
     pollset_remove(&feed);
     pollset_remove(&end_item);
     pollset_deinit(&set);
-    mail_end(pipe);
+    actor_msg_send_exit(pipe);
 }
 
 void http_start(struct http *h, void *context)
 {
-    h->ask = ask_new(context);
-    h->server_config.ask = h->ask;
-    h->messages.ask = h->ask;
-    h->happenings.ask = h->ask;
+    h->rpc = peer_rpc_new(context);
+    h->server_config.rpc = h->rpc;
+    h->messages.rpc = h->rpc;
+    h->event_feed.ask = h->rpc;
     h->topic = (struct feed){.hub = &h->hub,
-                             .ask = h->ask,
+                             .rpc = h->rpc,
                              .topic = h->config->topic,
-                             .taken_by = h->config->topic_taken};
-    h->actor = zactor_new(actor, h);
+                             .on_message = h->config->on_topic_message};
+    h->actor = zactor_new(run_http_actor, h);
 }

@@ -15,12 +15,12 @@
 
 #include <czmq.h>
 
-#define HTTP_FEED_AT_ONCE 64 /* jobs processed before requests are served again */
+#define HTTP_FEED_BATCH 64 /* jobs processed before requests are served again */
 
 struct http_config {                         /* borrowed until http_stop() */
     const struct route_table *const *routes; /* NULL-terminated */
     const char *topic;                       /* to subscribe to (feed.h) */
-    feed_taken *topic_taken;
+    feed_message_fn *on_topic_message;
     const char *const *addresses; /* [https://]ADDR:PORT; the first is advertised to clients */
     size_t addresses_n;
     const char *access_log;        /* path; NULL: none */
@@ -55,7 +55,7 @@ zsock_t *http_keys(struct http *h);
 void http_start(struct http *h, void *context);
 
 /* Returns the number of completed requests. Thread-safe. */
-uint64_t http_answered(const struct http *h);
+uint64_t http_request_count(const struct http *h);
 
 /* Ends the waiting requests, stops the thread and frees `h`. Accepts NULL. */
 void http_stop(struct http *h);

@@ -15,50 +15,51 @@
 
 /* ---- authentication ---- */
 
-bool http_auth_is_own_token(const struct exchange *x, struct bytes is)
+bool http_auth_is_host_token(const struct exchange *x, struct bytes token)
 {
     struct bytes want = x->hub->token;
-    unsigned differ = is.len != want.len || !want.len;
+    unsigned differ = token.len != want.len || !want.len;
 
-    for (size_t i = 0; i < want.len && !(is.len != want.len); i++)
-        differ |= is.data[i] ^ want.data[i];
+    for (size_t i = 0; i < want.len && !(token.len != want.len); i++)
+        differ |= token.data[i] ^ want.data[i];
     return !differ;
 }
 
-static enum bearer_problem look_up(struct exchange *x)
+static enum bearer_problem resolve_holder(struct exchange *x)
 {
-    return rolebook_holder(&x->hub->rolebook, &x->holder, clock_wall_us(), &x->hub->subject);
+    return rolebook_token_subject(&x->hub->rolebook, &x->holder, clock_wall_us(), &x->hub->subject);
 }
 
-static void by_token(struct exchange *x, struct bytes token)
+static void identify_by_token(struct exchange *x, struct bytes token)
 {
-    if (http_auth_is_own_token(x, token)) {
-        x->as = EXCHANGE_OWNER;
+    if (http_auth_is_host_token(x, token)) {
+        x->identity = EXCHANGE_OWNER;
         return;
     }
     x->problem = bearer_hash_text(&x->holder, token, &x->hub->cluster);
     if (x->problem == BEARER_FOREIGN && ulid_is_zero(&x->hub->cluster))
         x->problem = BEARER_UNKNOWN; /* the cluster id has not reached this thread yet */
     if (!x->problem)
-        x->problem = look_up(x);
-    x->stray = x->problem == BEARER_UNKNOWN && !bytes_starts(token, bytes_str(BEARER_PREFIX));
-    x->as = x->problem ? EXCHANGE_GUEST : EXCHANGE_HOLDER;
+        x->problem = resolve_holder(x);
+    x->alien_token = x->problem == BEARER_UNKNOWN && !bytes_starts(token, bytes_str(BEARER_PREFIX));
+    x->identity = x->problem ? EXCHANGE_GUEST : EXCHANGE_HOLDER;
 }
 
 /* A browser also sends the cookie to other ports of this host, so the session key is required too. A session whose
  * token has become invalid is ignored. */
-static void by_session(struct exchange *x)
+static void identify_by_session(struct exchange *x)
 {
     struct bytes key =
         x->session_key.len ? x->session_key : target_get(&x->target, SESSION_KEY_PARAMETER);
 
-    if (x->from_page || x->stranger.len || !x->hub->token.len ||
+    if (x->cross_site || x->unknown_host.len || !x->hub->token.len ||
         !session_has_key(x->session, key, x->hub->token))
         return;
-    if (session_holds(x->session, x->hub->token, clock_wall_us()))
-        x->as = EXCHANGE_OWNER;
-    else if (session_holder(&x->holder, x->session, x->hub->token, clock_wall_us()) && !look_up(x))
-        x->as = EXCHANGE_HOLDER;
+    if (session_is_valid(x->session, x->hub->token, clock_wall_us()))
+        x->identity = EXCHANGE_OWNER;
+    else if (session_holder(&x->holder, x->session, x->hub->token, clock_wall_us()) &&
+             !resolve_holder(x))
+        x->identity = EXCHANGE_HOLDER;
 }
 
 struct bytes http_auth_token(const struct exchange *x)
@@ -71,40 +72,41 @@ int http_auth_identify(struct exchange *x)
     struct bytes token = http_auth_token(x);
 
     if (token.len)
-        by_token(x, token);
+        identify_by_token(x, token);
     else if (x->session.len)
-        by_session(x);
-    if (!x->stranger.len || x->as != EXCHANGE_GUEST)
+        identify_by_session(x);
+    if (!x->unknown_host.len || x->identity != EXCHANGE_GUEST)
         return 0;
-    answer_error(
+    response_error(
         x, 421, "unknown_host",
         "this server is not known as " BYTES_FMT
         ": use an address or the host's name, send a token, or start kithd with --http-name "
         "NAME",
-        BYTES_ARG(x->stranger));
+        BYTES_ARG(x->unknown_host));
     return 1;
 }
 
 enum bearer_problem http_auth_sign_in(struct exchange *x, struct bytes token)
 {
     x->problem = BEARER_GOOD;
-    by_token(x, token);
+    identify_by_token(x, token);
     return x->problem;
 }
 
-static bool goes_by_roles(const struct exchange *x)
+static bool uses_roles(const struct exchange *x)
 {
-    return x->as == EXCHANGE_HOLDER || (x->as == EXCHANGE_GUEST && x->hub->rolebook.anonymous);
+    return x->identity == EXCHANGE_HOLDER ||
+           (x->identity == EXCHANGE_GUEST && x->hub->rolebook.anonymous);
 }
 
 /* Returns the client's roles, or NULL if roles do not apply to it. The result is valid until another exchange is
  * handled. */
-static const struct authority_subject *rights_subject(struct exchange *x)
+static const struct authority_subject *resolve_subject(struct exchange *x)
 {
-    if (!goes_by_roles(x))
+    if (!uses_roles(x))
         return NULL;
-    if (x->as == EXCHANGE_HOLDER)
-        x->problem = look_up(x);
+    if (x->identity == EXCHANGE_HOLDER)
+        x->problem = resolve_holder(x);
     else
         rolebook_anonymous(&x->hub->rolebook, &x->hub->subject);
     return &x->hub->subject;
@@ -112,25 +114,25 @@ static const struct authority_subject *rights_subject(struct exchange *x)
 
 /* ---- refusals ---- */
 
-static struct bytes client_of(const struct exchange *x, char text[INET6_ADDRSTRLEN])
+static struct bytes client_address(const struct exchange *x, char text[INET6_ADDRSTRLEN])
 {
     listen_address(text, INET6_ADDRSTRLEN, x->client);
     return bytes_str(text);
 }
 
 /* Reports a denial to the peer's authorizer (core/control/access/authorize.h). */
-static void tell_peer(struct exchange *x, const struct authority_subject *who,
-                      struct access_decision says)
+static void report_denial(struct exchange *x, const struct authority_subject *who,
+                          struct access_decision decision)
 {
-    static const struct token_rate rate = {HTTP_AUTH_TOLD_PER_SECOND, HTTP_AUTH_TOLD_BURST};
+    static const struct token_rate rate = {HTTP_AUTH_REPORTS_PER_SECOND, HTTP_AUTH_REPORTS_BURST};
     struct hub *hub = x->hub;
     char client[INET6_ADDRSTRLEN];
     struct buf verb = {0}, out = {0};
     struct wire_error err;
 
-    if (!hub->tell ||
-        !token_bucket_take(&hub->told, rate, hub->now_us, 1, /* reserve_permille= */ 0)) {
-        hub->untold++;
+    if (!hub->notify_peer ||
+        !token_bucket_take(&hub->denial_reports, rate, hub->now_us, 1, /* reserve_permille= */ 0)) {
+        hub->unreported++;
         return;
     }
     if (x->method == METHOD_GET) /* route_allow() would print "GET, HEAD" */
@@ -138,25 +140,26 @@ static void tell_peer(struct exchange *x, const struct authority_subject *who,
     else
         route_allow(&verb, x->method);
     buf_printf(&verb, " %s", x->match.route->path);
-    says.verb = wire_text_clip(buf_bytes(&verb), ACCESS_DECISION_VERB_MAX);
-    says.from = client_of(x, client);
-    says.who = who ? who->name : (struct bytes){0};
-    says.accessor = who && who->token ? who->token->accessor : (struct bytes){0};
-    says.more = hub->untold;
-    says.trace = x->trace;
-    hub->untold = 0;
-    if (wire_check(&access_decision_struct, &says, &err) != 0) /* the object's name is too long */
-        says.needs_n = 0;
-    access_decision_encode(&out, &says);
-    hub->tell(hub->arg, WIRE_ACCESS_DECISION, buf_bytes(&out));
+    decision.verb = wire_text_clip(buf_bytes(&verb), ACCESS_DECISION_VERB_MAX);
+    decision.from = client_address(x, client);
+    decision.who = who ? who->name : (struct bytes){0};
+    decision.accessor = who && who->token ? who->token->accessor : (struct bytes){0};
+    decision.more = hub->unreported;
+    decision.trace = x->trace;
+    hub->unreported = 0;
+    if (wire_check(&access_decision_struct, &decision, &err) !=
+        0) /* the object's name is too long */
+        decision.needs_n = 0;
+    access_decision_encode(&out, &decision);
+    hub->notify_peer(hub->arg, WIRE_ACCESS_DECISION, buf_bytes(&out));
     buf_deinit(&out);
     buf_deinit(&verb);
 }
 
-static int refuse(struct exchange *x, const char *why)
+static int refuse_request(struct exchange *x, const char *why)
 {
-    tell_peer(x, rights_subject(x), (struct access_decision){.why = bytes_str(why)});
-    answer_error(x, 403, "not_allowed", "%s", why);
+    report_denial(x, resolve_subject(x), (struct access_decision){.why = bytes_str(why)});
+    response_error(x, 403, "not_allowed", "%s", why);
     return 1;
 }
 
@@ -167,32 +170,33 @@ void http_auth_refuse_token(struct exchange *x, enum bearer_problem problem)
     bool known = problem == BEARER_EXPIRED || problem == BEARER_REVOKED;
 
     if (known)
-        (void)look_up(x);
-    tell_peer(x, known ? &x->hub->subject : NULL,
-              (struct access_decision){.why = bytes_str(why), .bad_token = true});
-    answer_error(x, 403, "not_allowed", "%s%s", x->consul ? "ACL not found: " : "",
-                 x->stray ? NEEDS_TOKEN : why);
+        (void)resolve_holder(x);
+    report_denial(x, known ? &x->hub->subject : NULL,
+                  (struct access_decision){.why = bytes_str(why), .bad_token = true});
+    response_error(x, 403, "not_allowed", "%s%s", x->consul ? "ACL not found: " : "",
+                   x->alien_token ? NEEDS_TOKEN : why);
 }
 
 void http_auth_refuse_login(struct exchange *x, const char *why)
 {
-    tell_peer(
+    report_denial(
         x, /* who= */ NULL,
         (struct access_decision){.why = wire_text_clip(bytes_str(why), ACCESS_DECISION_WHY_MAX),
                                  .bad_token = true});
-    answer_error(x, 403, "not_allowed", "%s", why);
+    response_error(x, 403, "not_allowed", "%s", why);
 }
 
 /* ---- authorization ---- */
 
 bool http_auth_may_sign_in(struct exchange *x)
 {
-    if (x->from_page)
-        answer_error(x, 403, "not_allowed", "cross-site sign-in is not allowed");
-    else if (!x->from_here && !x->secure)
-        answer_error(x, 403, "not_allowed",
-                     "signing in from another host requires TLS: the token would cross the network "
-                     "unencrypted");
+    if (x->cross_site)
+        response_error(x, 403, "not_allowed", "cross-site sign-in is not allowed");
+    else if (!x->is_local && !x->secure)
+        response_error(
+            x, 403, "not_allowed",
+            "signing in from another host requires TLS: the token would cross the network "
+            "unencrypted");
     else
         return true;
     return false;
@@ -201,19 +205,19 @@ bool http_auth_may_sign_in(struct exchange *x)
 /* True if the request needs no token, leaving aside the role anonymous. */
 static bool is_for_guests(const struct exchange *x)
 {
-    return !x->hub->token.len || (x->from_here && x->match.route->effect == ROUTE_READS);
+    return !x->hub->token.len || (x->is_local && x->match.route->effect == ROUTE_READS);
 }
 
-static int keep_pace(struct exchange *x)
+static int enforce_rate_limit(struct exchange *x)
 {
     static const char why[] = "this token exceeds the request rate that its roles allow: slow down";
-    const struct authority_subject *who = rights_subject(x);
+    const struct authority_subject *who = resolve_subject(x);
 
-    if (authority_keeps_pace(who, x->hub->now_us))
+    if (authority_count_request(who, x->hub->now_us))
         return 0;
-    tell_peer(x, who, (struct access_decision){.why = bytes_str(why)});
-    x->answer.retry = "1";
-    answer_error(x, 429, "busy", "%s", why);
+    report_denial(x, who, (struct access_decision){.why = bytes_str(why)});
+    x->response.retry = "1";
+    response_error(x, 429, "busy", "%s", why);
     return 1;
 }
 
@@ -224,31 +228,31 @@ int http_auth_admit(struct exchange *x)
 
     if (effect == ROUTE_OPEN)
         return 0;
-    if (x->hub->rolebook_due && x->as != EXCHANGE_OWNER) {
-        answer_error(x, 503, "not_ready", "this host is starting: try again in a moment");
+    if (x->hub->rolebook_loading && x->identity != EXCHANGE_OWNER) {
+        response_error(x, 503, "not_ready", "this host is starting: try again in a moment");
         return 1;
     }
-    if ((change || x->upgrades) && x->from_page)
-        return refuse(x, "cross-site changes and streams are not allowed");
-    if (change && x->hub->token.len && !x->from_here && !x->secure)
-        return refuse(x, "changes from another host require TLS: the token would cross the "
-                         "network unencrypted");
-    if (x->problem && !(x->stray && is_for_guests(x) && !x->hub->rolebook.anonymous)) {
+    if ((change || x->upgrades) && x->cross_site)
+        return refuse_request(x, "cross-site changes and streams are not allowed");
+    if (change && x->hub->token.len && !x->is_local && !x->secure)
+        return refuse_request(x, "changes from another host require TLS: the token would cross the "
+                                 "network unencrypted");
+    if (x->problem && !(x->alien_token && is_for_guests(x) && !x->hub->rolebook.anonymous)) {
         http_auth_refuse_token(x, x->problem);
         return 1;
     }
-    if (x->as == EXCHANGE_GUEST && !is_for_guests(x) && !(x->from_here && goes_by_roles(x)))
-        return refuse(x, NEEDS_TOKEN);
-    return goes_by_roles(x) ? keep_pace(x) : 0;
+    if (x->identity == EXCHANGE_GUEST && !is_for_guests(x) && !(x->is_local && uses_roles(x)))
+        return refuse_request(x, NEEDS_TOKEN);
+    return uses_roles(x) ? enforce_rate_limit(x) : 0;
 }
 
 enum bearer_problem http_auth_enter(struct exchange *x)
 {
-    if (!goes_by_roles(x) || x->match.route->effect == ROUTE_OPEN)
+    if (!uses_roles(x) || x->match.route->effect == ROUTE_OPEN)
         return BEARER_GOOD;
-    const struct authority_subject *who = rights_subject(x);
+    const struct authority_subject *who = resolve_subject(x);
 
-    if (x->as == EXCHANGE_HOLDER && x->problem)
+    if (x->identity == EXCHANGE_HOLDER && x->problem)
         return x->problem;
     x->hub->directory.who = authority_is_admin(who) ? NULL : who;
     x->hub->directory.filtered = false;
@@ -260,66 +264,67 @@ void http_auth_leave(struct exchange *x)
     struct directory *d = &x->hub->directory;
 
     if (x->stream)
-        http_stream_for(x->stream, x);
+        http_stream_set_client(x->stream, x);
     if (!d->who)
         return;
-    x->answer.filtered = x->answer.filtered || d->filtered;
-    x->answer.fleeting = true; /* the response is specific to this client */
+    x->response.filtered = x->response.filtered || d->filtered;
+    x->response.no_cache = true; /* the response is specific to this client */
     d->who = NULL;
 }
 
-bool http_auth_need(struct exchange *x, enum access_right right, struct access_object object)
+bool http_auth_require(struct exchange *x, enum access_right permission,
+                       struct access_object object)
 {
     const struct authority_subject *who = x->hub->directory.who;
-    struct access_rule need = {right, object};
+    struct access_rule need = {permission, object};
     struct authority_verdict verdict;
     struct buf text = {0};
 
-    if (!who || may(who, right, object, &verdict))
+    if (!who || authority_allows(who, permission, object, &verdict))
         return true;
-    tell_peer(x, who,
-              (struct access_decision){
-                  .needs = &need, .needs_n = 1, .role = verdict.role, .rule = verdict.rule});
+    report_denial(x, who,
+                  (struct access_decision){
+                      .needs = &need, .needs_n = 1, .role = verdict.role, .rule = verdict.rule});
     access_explain(&text, who, &need, &verdict);
-    answer_error(x, 403, "not_allowed", "Permission denied: %s", buf_cstr(&text));
+    response_error(x, 403, "not_allowed", "Permission denied: %s", buf_cstr(&text));
     buf_deinit(&text);
     return false;
 }
 
-bool http_auth_show(struct exchange *x, enum access_right right, enum object_kind kind,
-                    struct bytes name)
+bool http_auth_is_visible(struct exchange *x, enum access_right permission, enum object_kind kind,
+                          struct bytes name)
 {
-    return directory_shows(&x->hub->directory, right, kind, name);
+    return directory_permits(&x->hub->directory, permission, kind, name);
 }
 
-bool http_auth_pass_route(struct exchange *x)
+bool http_auth_check_route(struct exchange *x)
 {
     struct access_rule need;
 
     return !x->hub->directory.who || !route_needs(&need, &x->match, bytes_str(x->hub->name)) ||
-           http_auth_need(x, need.may, need.on);
+           http_auth_require(x, need.may, need.on);
 }
 
 /* These responses include the output of checks if the client may read it. Without a token, a client is a viewer. */
-static bool asks_as_viewer(const struct exchange *x)
+static bool is_viewer_request(const struct exchange *x)
 {
-    return x->as == EXCHANGE_GUEST && x->hub->token.len &&
-           (x->ask == WIRE_GET_WHY || x->ask == WIRE_GET_HEALTH);
+    return x->identity == EXCHANGE_GUEST && x->hub->token.len &&
+           (x->call_kind == WIRE_GET_WHY || x->call_kind == WIRE_GET_HEALTH);
 }
 
 bool http_auth_wrap(const struct exchange *x, struct buf *out)
 {
-    bool by_roles = (goes_by_roles(x) || asks_as_viewer(x)) && x->match.route->effect != ROUTE_OPEN;
+    bool by_roles = (uses_roles(x) || is_viewer_request(x)) && x->match.route->effect != ROUTE_OPEN;
     char client[INET6_ADDRSTRLEN];
 
     if (!by_roles && x->match.route->effect == ROUTE_READS)
         return false;
-    struct bearing b = {.kind = (uint16_t)x->ask,
-                        .payload = buf_bytes(&x->question),
-                        .anonymous = by_roles && x->as == EXCHANGE_GUEST,
-                        .from = client_of(x, client)};
+    struct bearing b = {.kind = (uint16_t)x->call_kind,
+                        .payload = buf_bytes(&x->call),
+                        .anonymous = by_roles && x->identity == EXCHANGE_GUEST,
+                        .from = client_address(x, client)};
 
-    if (by_roles && x->as == EXCHANGE_HOLDER)
+    if (by_roles && x->identity == EXCHANGE_HOLDER)
         b.holder = x->holder;
     if (b.payload.len > BEARING_PAYLOAD_MAX) /* the peer rejects the empty payload */
         b.payload.len = 0;

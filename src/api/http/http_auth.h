@@ -20,11 +20,11 @@
 #include "api/http/exchange.h"
 
 /* Rate limit for reporting denials to the peer. Further denials are only counted. */
-#define HTTP_AUTH_TOLD_PER_SECOND 20u
-#define HTTP_AUTH_TOLD_BURST      100u
+#define HTTP_AUTH_REPORTS_PER_SECOND 20u
+#define HTTP_AUTH_REPORTS_BURST      100u
 
 /* Compares in constant time. */
-bool http_auth_is_own_token(const struct exchange *x, struct bytes is);
+bool http_auth_is_host_token(const struct exchange *x, struct bytes token);
 /* Identifies the client by its token or cookie. Returns 0, or 1 after refusing an unauthenticated request with an
  * unknown Host. */
 int http_auth_identify(struct exchange *x);
@@ -38,7 +38,7 @@ void http_auth_leave(struct exchange *x);
 /* Sets a 403 response for an invalid token, and reports the denial. */
 void http_auth_refuse_token(struct exchange *x, enum bearer_problem problem);
 /* Checks the route's permission, between enter and leave. Returns false after setting a 403 response. */
-bool http_auth_pass_route(struct exchange *x);
+bool http_auth_check_route(struct exchange *x);
 
 /* Wraps the request to the peer with the client's identity, in *out. Returns false if it is to be sent unwrapped. */
 bool http_auth_wrap(const struct exchange *x, struct buf *out);
@@ -46,10 +46,11 @@ bool http_auth_wrap(const struct exchange *x, struct buf *out);
 /* ---- for handlers ---- */
 
 /* Returns false after setting a 403 response. */
-bool http_auth_need(struct exchange *x, enum access_right right, struct access_object object);
+bool http_auth_require(struct exchange *x, enum access_right permission,
+                       struct access_object object);
 /* Checks one item of a list. If this returns false, omit the item; the response is marked as filtered. */
-bool http_auth_show(struct exchange *x, enum access_right right, enum object_kind kind,
-                    struct bytes name);
+bool http_auth_is_visible(struct exchange *x, enum access_right permission, enum object_kind kind,
+                          struct bytes name);
 /* Returns the token from the headers or the query. Cookies are not considered. */
 struct bytes http_auth_token(const struct exchange *x);
 /* Checks that credentials may be accepted on this request: same-site, and local or over TLS. Returns false after

@@ -34,13 +34,13 @@ struct mailbox;
 struct http_stream *http_stream_new(struct hub *hub, const struct bytes *names, unsigned names_n,
                                     bool members);
 /* Streams topic messages (messages.h). Takes ownership of the mailbox. */
-struct http_stream *http_stream_of_messages(struct hub *hub, struct mailbox *box);
+struct http_stream *http_stream_of_messages(struct hub *hub, struct mailbox *mailbox);
 /* Streams cluster events. `begin` carries the starting position, and is sent again if events were missed. */
-struct http_stream *http_stream_of_happenings(struct hub *hub);
+struct http_stream *http_stream_of_events(struct hub *hub);
 void http_stream_free(struct http_stream *s); /* accepts NULL */
 
 /* Limits the stream to what the exchange's client may see, and ends it when the client's token becomes invalid. */
-void http_stream_for(struct http_stream *s, struct exchange *x);
+void http_stream_set_client(struct http_stream *s, struct exchange *x);
 /* Sends only the changes after `position`, if it is usable, instead of starting with a snapshot. */
 void http_stream_resume(struct http_stream *s, uint64_t position);
 /* Makes `end` the next and last message. `why` is borrowed. */

@@ -24,14 +24,14 @@ struct entry {
 };
 
 struct issuer_cache {
-    struct buf folder;
+    struct buf dir;
     struct entry *entries;
 };
 
 struct fetch {
     struct arena mem;
     const char *url, *applied, *known;
-    const char *folder, *path; /* `path` is NULL if the keys cannot be saved */
+    const char *dir, *path; /* `path` is NULL if the keys cannot be saved */
     bool with_keys;
     json_t *metadata;
     struct buf keys, problem;
@@ -44,7 +44,7 @@ struct fetch {
 static const char *path_of(const struct issuer_cache *c, struct bytes name, struct arena *mem)
 {
     return label_ok(name) ? arena_printf(mem, "%s/" BYTES_FMT ".json",
-                                         arena_str(mem, buf_bytes(&c->folder)), BYTES_ARG(name))
+                                         arena_str(mem, buf_bytes(&c->dir)), BYTES_ARG(name))
                           : NULL;
 }
 
@@ -53,7 +53,7 @@ static void save_keys(struct fetch *f)
     json_t *saved =
         json_pack("{ss ss ss}", "url", f->url, "applied", f->applied, "keys", buf_cstr(&f->keys));
     char *text = json_dumps(saved, JSON_COMPACT);
-    int r = file_make_directory(f->folder, 0700);
+    int r = file_make_directory(f->dir, 0700);
 
     if (r == 0 && text)
         r = file_write(f->path, bytes_str(text), 0600);
@@ -104,7 +104,7 @@ static void destroy_fetch(void *data)
     arena_deinit(&f->mem);
 }
 
-static void replace(struct buf *text, struct bytes with)
+static void replace_text(struct buf *text, struct bytes with)
 {
     buf_reset(text);
     buf_append(text, with.data, with.len);
@@ -119,19 +119,19 @@ static void collect_fetch(struct entry *e)
     if (f->problem.len && !bytes_equal(buf_bytes(&f->problem), buf_bytes(&e->problem)))
         log_line(LOG_WARN_, "cannot refresh the issuer %s, so its known keys stay in use: %s",
                  buf_cstr(&e->name), buf_cstr(&f->problem));
-    replace(&e->problem, buf_bytes(&f->problem));
+    replace_text(&e->problem, buf_bytes(&f->problem));
     if (f->keys.len && !bytes_equal(buf_bytes(&f->keys), buf_bytes(&e->keys))) {
         log_line(LOG_INFO_, "the issuer %s has changed its keys", buf_cstr(&e->name));
-        replace(&e->keys, buf_bytes(&f->keys));
+        replace_text(&e->keys, buf_bytes(&f->keys));
     }
     if (f->metadata) {
         json_decref(e->metadata);
         e->metadata = json_incref(f->metadata);
     }
-    kith_time age_us = f->problem.len                                    ? ISSUER_RETRY_US
-                       : f->max_age_s >= ISSUER_MAX_AGE_US / KITH_SEC    ? ISSUER_MAX_AGE_US
-                       : f->max_age_s > ISSUER_FETCH_APART_US / KITH_SEC ? f->max_age_s * KITH_SEC
-                                                                         : ISSUER_FETCH_APART_US;
+    kith_time age_us = f->problem.len                                  ? ISSUER_RETRY_US
+                       : f->max_age_s >= ISSUER_MAX_AGE_US / KITH_SEC  ? ISSUER_MAX_AGE_US
+                       : f->max_age_s > ISSUER_FETCH_GAP_US / KITH_SEC ? f->max_age_s * KITH_SEC
+                                                                       : ISSUER_FETCH_GAP_US;
 
     e->fetched_us = e->started_us;
     e->expires_us = e->started_us + age_us;
@@ -180,9 +180,9 @@ static struct entry *entry_of(struct issuer_cache *c, const struct login_row *ro
     e->next = c->entries;
     c->entries = e;
     e->refresh = row->refresh;
-    replace(&e->name, row->name);
-    replace(&e->url, row->issuer);
-    replace(&e->applied, row->keys);
+    replace_text(&e->name, row->name);
+    replace_text(&e->url, row->issuer);
+    replace_text(&e->applied, row->keys);
     load_keys(c, e);
     return e;
 }
@@ -191,7 +191,7 @@ struct issuer_cache *issuer_cache_new(const char *data_directory)
 {
     struct issuer_cache *c = mem_alloc(sizeof(*c));
 
-    buf_printf(&c->folder, "%s/" ISSUER_CACHE_FOLDER, data_directory);
+    buf_printf(&c->dir, "%s/" ISSUER_CACHE_DIR, data_directory);
     return c;
 }
 
@@ -199,7 +199,7 @@ void issuer_cache_free(struct issuer_cache *c)
 {
     while (c->entries)
         remove_entry(&c->entries);
-    buf_deinit(&c->folder);
+    buf_deinit(&c->dir);
     mem_free(c);
 }
 
@@ -218,14 +218,14 @@ void issuer_cache_refresh(struct issuer_cache *c, const struct login_row *row, k
 {
     struct entry *e = entry_of(c, row);
 
-    if (e->fetch || (e->started_us && now_us < e->started_us + ISSUER_FETCH_APART_US))
+    if (e->fetch || (e->started_us && now_us < e->started_us + ISSUER_FETCH_GAP_US))
         return;
     struct fetch *f = mem_alloc(sizeof(*f));
 
     f->url = arena_str(&f->mem, row->issuer);
     f->applied = arena_str(&f->mem, row->keys);
     f->known = arena_str(&f->mem, buf_bytes(&e->keys));
-    f->folder = arena_str(&f->mem, buf_bytes(&c->folder));
+    f->dir = arena_str(&f->mem, buf_bytes(&c->dir));
     f->path = path_of(c, row->name, &f->mem);
     f->with_keys = row->refresh;
     f->max_age_s = ISSUER_MAX_AGE_US / KITH_SEC;

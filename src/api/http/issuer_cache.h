@@ -14,10 +14,10 @@
 
 #include <jansson.h>
 
-#define ISSUER_CACHE_FOLDER   "issuers"       /* in the data directory */
-#define ISSUER_FETCH_APART_US (2 * KITH_SEC)  /* minimum per issuer */
-#define ISSUER_MAX_AGE_US     (5 * KITH_MIN)  /* or the issuer's max-age, if that is less */
-#define ISSUER_RETRY_US       (30 * KITH_SEC) /* replaces the maximum age after a failed fetch */
+#define ISSUER_CACHE_DIR    "issuers"       /* in the data directory */
+#define ISSUER_FETCH_GAP_US (2 * KITH_SEC)  /* minimum per issuer */
+#define ISSUER_MAX_AGE_US   (5 * KITH_MIN)  /* or the issuer's max-age, if that is less */
+#define ISSUER_RETRY_US     (30 * KITH_SEC) /* replaces the maximum age after a failed fetch */
 
 struct issuer_cache;
 

@@ -33,12 +33,12 @@ static struct bytes text_of(const json_t *value)
     return bytes_of(json_string_value(value), json_string_length(value));
 }
 
-static struct bytes member(const json_t *object, const char *name)
+static struct bytes string_member(const json_t *object, const char *name)
 {
     return text_of(json_object_get(object, name));
 }
 
-static gnutls_datum_t datum(struct bytes b)
+static gnutls_datum_t to_datum(struct bytes b)
 {
     return (gnutls_datum_t){(unsigned char *)(uintptr_t)b.data, (unsigned)b.len};
 }
@@ -49,9 +49,9 @@ static bool import_key(gnutls_pubkey_t key, const json_t *jwk, const struct algo
 {
     struct buf first = {0}, second = {0};
     bool rsa = !a->curve_name;
-    bool good = base64_read(&first, member(jwk, rsa ? "n" : "x"), BASE64_URL) && first.len &&
-                base64_read(&second, member(jwk, rsa ? "e" : "y"), BASE64_URL);
-    gnutls_datum_t one = datum(buf_bytes(&first)), two = datum(buf_bytes(&second));
+    bool good = base64_read(&first, string_member(jwk, rsa ? "n" : "x"), BASE64_URL) && first.len &&
+                base64_read(&second, string_member(jwk, rsa ? "e" : "y"), BASE64_URL);
+    gnutls_datum_t one = to_datum(buf_bytes(&first)), two = to_datum(buf_bytes(&second));
     unsigned bits = 0;
 
     if (good && rsa)
@@ -69,7 +69,7 @@ static bool import_key(gnutls_pubkey_t key, const json_t *jwk, const struct algo
 static bool is_signed_by(const json_t *jwk, const struct algorithm *a, struct bytes body,
                          struct bytes signature)
 {
-    gnutls_datum_t data = datum(body), said = datum(signature), der = {0};
+    gnutls_datum_t data = to_datum(body), sig = to_datum(signature), der = {0};
     gnutls_pubkey_t key;
 
     if (strcmp(a->kind, "EC") == 0) {
@@ -77,18 +77,18 @@ static bool is_signed_by(const json_t *jwk, const struct algorithm *a, struct by
 
         if (signature.len != 2 * half)
             return false;
-        gnutls_datum_t r = datum(bytes_of(signature.data, half));
-        gnutls_datum_t s = datum(bytes_of(signature.data + half, half));
+        gnutls_datum_t r = to_datum(bytes_of(signature.data, half));
+        gnutls_datum_t s = to_datum(bytes_of(signature.data + half, half));
 
         if (gnutls_encode_rs_value(&der, &r, &s) != 0)
             return false;
-        said = der;
+        sig = der;
     }
-    bool made = gnutls_pubkey_init(&key) == 0;
-    bool good = made && import_key(key, jwk, a) &&
-                gnutls_pubkey_verify_data2(key, a->sign, /* flags= */ 0, &data, &said) >= 0;
+    bool initialized = gnutls_pubkey_init(&key) == 0;
+    bool good = initialized && import_key(key, jwk, a) &&
+                gnutls_pubkey_verify_data2(key, a->sign, /* flags= */ 0, &data, &sig) >= 0;
 
-    if (made)
+    if (initialized)
         gnutls_pubkey_deinit(key);
     gnutls_free(der.data);
     return good;
@@ -96,13 +96,13 @@ static bool is_signed_by(const json_t *jwk, const struct algorithm *a, struct by
 
 static bool is_absent_or(const json_t *jwk, const char *name, struct bytes wanted)
 {
-    return !json_object_get(jwk, name) || bytes_equal(member(jwk, name), wanted);
+    return !json_object_get(jwk, name) || bytes_equal(string_member(jwk, name), wanted);
 }
 
-static bool fits(const json_t *jwk, const struct algorithm *a, struct bytes id)
+static bool is_candidate_key(const json_t *jwk, const struct algorithm *a, struct bytes id)
 {
-    return bytes_equal_str(member(jwk, "kty"), a->kind) &&
-           (!a->curve_name || bytes_equal_str(member(jwk, "crv"), a->curve_name)) &&
+    return bytes_equal_str(string_member(jwk, "kty"), a->kind) &&
+           (!a->curve_name || bytes_equal_str(string_member(jwk, "crv"), a->curve_name)) &&
            is_absent_or(jwk, "use", bytes_str("sig")) &&
            is_absent_or(jwk, "alg", bytes_str(a->name)) &&
            (!id.len || is_absent_or(jwk, "kid", id));
@@ -117,7 +117,7 @@ static const char *check_signature(const json_t *header, struct bytes keys, stru
     json_t *jwk;
     size_t i;
 
-    while (a < end && !bytes_equal_str(member(header, "alg"), a->name))
+    while (a < end && !bytes_equal_str(string_member(header, "alg"), a->name))
         a++;
     if (a == end || json_object_get(header, "crit"))
         return "its signature algorithm is not supported: use RS256, RS384, RS512, PS256, ES256, "
@@ -127,7 +127,7 @@ static const char *check_signature(const json_t *header, struct bytes keys, stru
 
     json_array_foreach(json_object_get(set, "keys"), i, jwk)
     {
-        if (why && fits(jwk, a, member(header, "kid")))
+        if (why && is_candidate_key(jwk, a, string_member(header, "kid")))
             why = signature.len && is_signed_by(jwk, a, body, signature) ? NULL : wrong_signature;
     }
     json_decref(set);
@@ -136,7 +136,7 @@ static const char *check_signature(const json_t *header, struct bytes keys, stru
 
 /* ---- claims ---- */
 
-static bool is_for(const json_t *claims, struct bytes client)
+static bool has_audience(const json_t *claims, struct bytes client)
 {
     const json_t *audience = json_object_get(claims, "aud"), *one;
     size_t i;
@@ -155,9 +155,9 @@ static const char *check_claims(const json_t *claims, const struct login_row *is
     const json_t *until = json_object_get(claims, "exp");
     double now = (double)wall_us / KITH_SEC;
 
-    if (!issuer->issuer.len || !bytes_equal(member(claims, "iss"), issuer->issuer))
+    if (!issuer->issuer.len || !bytes_equal(string_member(claims, "iss"), issuer->issuer))
         return "it is from another issuer";
-    if (!issuer->client.len || !is_for(claims, issuer->client))
+    if (!issuer->client.len || !has_audience(claims, issuer->client))
         return "it is meant for another client";
     if (!json_is_number(until) || json_number_value(until) + JWT_LEEWAY_S <= now)
         return "it has expired, or has no expiry time";

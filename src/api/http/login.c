@@ -40,7 +40,7 @@ struct redemption {
 static atomic_uint redemptions; /* not in the hub, which a thread may outlive */
 
 /* `detail` may quote the issuer. */
-static const char *reason(struct exchange *x, const char *what, struct bytes detail)
+static const char *format_reason(struct exchange *x, const char *what, struct bytes detail)
 {
     return arena_printf(&x->mem, "%s%s", what,
                         arena_str(&x->mem, wire_text_make(&x->mem, detail, REASON_MAX)));
@@ -48,9 +48,9 @@ static const char *reason(struct exchange *x, const char *what, struct bytes det
 
 static void refuse_as_busy(struct exchange *x)
 {
-    x->answer.retry = "1";
-    answer_error(x, 429, "busy",
-                 "too many logins are in progress on this host: try again, or use another host");
+    x->response.retry = "1";
+    response_error(x, 429, "busy",
+                   "too many logins are in progress on this host: try again, or use another host");
 }
 
 static struct bytes fetch_problem(const struct login *l, const struct issuer_state *state)
@@ -73,11 +73,11 @@ static void poll_fetch(struct exchange *x, struct login *l, const struct login_r
 }
 
 static void await_fetch(struct exchange *x, struct login *l, const struct login_row *issuer,
-                        kith_time for_us, login_step *then)
+                        kith_time timeout_us, login_step *then)
 {
     l->step = poll_fetch;
     l->after_fetch = then;
-    l->until_us = x->hub->now_us + for_us;
+    l->until_us = x->hub->now_us + timeout_us;
     poll_fetch(x, l, issuer);
 }
 
@@ -97,7 +97,7 @@ static const char *try_known_keys(struct exchange *x, const struct login *l,
     if (!claims && jwt_needs_other_keys(why))
         return why;
     why = claims ? login_claims_map(x, issuer, claims, &token)
-                 : reason(x, "the ID token is invalid: ", bytes_str(why));
+                 : format_reason(x, "the ID token is invalid: ", bytes_str(why));
     json_decref(claims);
     if (why)
         http_auth_refuse_login(x, why);
@@ -106,7 +106,7 @@ static const char *try_known_keys(struct exchange *x, const struct login *l,
     return NULL;
 }
 
-static void verify_finally(struct exchange *x, struct login *l, const struct login_row *issuer)
+static void verify_or_refuse(struct exchange *x, struct login *l, const struct login_row *issuer)
 {
     const char *why = try_known_keys(x, l, issuer);
 
@@ -116,7 +116,7 @@ static void verify_finally(struct exchange *x, struct login *l, const struct log
     struct bytes problem = fetch_problem(l, &state);
     const char *advice =
         !issuer->refresh ? "; if the issuer has new keys, run `kith issuer apply` again"
-        : problem.len    ? reason(x, "; this host cannot fetch the issuer's keys: ", problem)
+        : problem.len    ? format_reason(x, "; this host cannot fetch the issuer's keys: ", problem)
                          : "";
 
     http_auth_refuse_login(x, arena_printf(&x->mem, "the ID token is invalid: %s%s", why, advice));
@@ -125,13 +125,13 @@ static void verify_finally(struct exchange *x, struct login *l, const struct log
 static void verify_or_fetch(struct exchange *x, struct login *l, const struct login_row *issuer)
 {
     if (try_known_keys(x, l, issuer))
-        await_fetch(x, l, issuer, LOGIN_ISSUER_WAIT_US, verify_finally);
+        await_fetch(x, l, issuer, LOGIN_ISSUER_WAIT_US, verify_or_refuse);
 }
 
-static void verify(struct exchange *x, struct login *l, const struct login_row *issuer)
+static void verify_id_token(struct exchange *x, struct login *l, const struct login_row *issuer)
 {
     if (!issuer->refresh)
-        verify_finally(x, l, issuer);
+        verify_or_refuse(x, l, issuer);
     else if (x->hub->now_us >= issuer_cache_get(x->hub->issuers, issuer).expires_us)
         await_fetch(x, l, issuer, LOGIN_EXPIRED_WAIT_US, verify_or_fetch);
     else
@@ -169,7 +169,7 @@ static void poll_redemption(struct exchange *x, struct login *l, const struct lo
         return;
     }
     const char *why =
-        r->why.len ? reason(x, "cannot redeem the authorization code: ", buf_bytes(&r->why))
+        r->why.len ? format_reason(x, "cannot redeem the authorization code: ", buf_bytes(&r->why))
         : r->id_token.len > LOGIN_PROOF_MAX ? "the issuer's ID token is larger than 16 KiB"
                                             : NULL;
 
@@ -180,7 +180,7 @@ static void poll_redemption(struct exchange *x, struct login *l, const struct lo
     if (why)
         http_auth_refuse_login(x, why);
     else
-        verify(x, l, issuer);
+        verify_id_token(x, l, issuer);
 }
 
 static struct oidc_grant copy_grant(const struct oidc_grant *grant, struct arena *mem)
@@ -229,7 +229,7 @@ static const struct login_row *find_issuer(struct exchange *x, struct bytes name
     return e ? &e->login : NULL;
 }
 
-static void take_client_secret(struct exchange *x, enum wire_kind kind, struct bytes payload)
+static void on_client_secret(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     struct login *l = x->work;
     const struct login_row *issuer = find_issuer(x, l->issuer);
@@ -239,7 +239,7 @@ static void take_client_secret(struct exchange *x, enum wire_kind kind, struct b
     if (!issuer)
         return;
     if (kind != WIRE_CLIENT_SECRET || client_secret_decode(&secret, payload, &x->mem, &err) != 0)
-        answer_error(x, 500, "internal", "cannot parse the daemon's response");
+        response_error(x, 500, "internal", "cannot parse the daemon's response");
     else
         start_redemption(x, l, issuer, secret.value);
 }
@@ -247,17 +247,18 @@ static void take_client_secret(struct exchange *x, enum wire_kind kind, struct b
 static void use_metadata(struct exchange *x, struct login *l, const struct login_row *issuer)
 {
     struct issuer_state state = issuer_cache_get(x->hub->issuers, issuer);
-    struct buf question = {0};
+    struct buf payload = {0};
 
     if (!state.metadata) {
-        answer_error(x, 503, "not_ready", "%s",
-                     reason(x, "this host cannot reach the issuer: ", fetch_problem(l, &state)));
+        response_error(
+            x, 503, "not_ready", "%s",
+            format_reason(x, "this host cannot reach the issuer: ", fetch_problem(l, &state)));
     } else if (l->discovered) {
         l->discovered(x, state.metadata);
     } else if (issuer->client_secret.len) {
-        get_client_secret_encode(&question, &(struct get_client_secret){.login = issuer->name});
-        x->unsifted = true;
-        exchange_ask(x, WIRE_GET_CLIENT_SECRET, question, take_client_secret);
+        get_client_secret_encode(&payload, &(struct get_client_secret){.login = issuer->name});
+        x->unfiltered = true;
+        exchange_call(x, WIRE_GET_CLIENT_SECRET, payload, on_client_secret);
     } else {
         start_redemption(x, l, issuer, /* secret= */ (struct bytes){0});
     }
@@ -276,7 +277,8 @@ static void await_metadata(struct exchange *x, struct login *l, const struct log
 
 /* ---- starting and resuming ---- */
 
-static void begin(struct exchange *x, struct bytes name, struct login login, login_step *first)
+static void begin_login(struct exchange *x, struct bytes name, struct login login,
+                        login_step *first)
 {
     static const struct token_rate rate = {LOGIN_PER_SECOND, LOGIN_PER_SECOND};
 
@@ -305,7 +307,7 @@ void login_with_token(struct exchange *x, struct bytes issuer, struct bytes id_t
 
     if (id_token.len <= LOGIN_PROOF_MAX)
         l.id_token = arena_bytes(&x->mem, id_token);
-    begin(x, issuer, l, verify);
+    begin_login(x, issuer, l, verify_id_token);
 }
 
 void login_with_code(struct exchange *x, struct bytes issuer, const struct oidc_grant *grant,
@@ -314,17 +316,18 @@ void login_with_code(struct exchange *x, struct bytes issuer, const struct oidc_
     if (!*grant->code || !*grant->verifier ||
         strlen(grant->code) + strlen(grant->verifier) + strlen(grant->redirect_uri) >
             LOGIN_PROOF_MAX)
-        answer_error(
+        response_error(
             x, 400, "bad_request",
             "code and code_verifier must not be empty, and are limited to 16 KiB with redirect_uri");
     else
-        begin(x, issuer, (struct login){.grant = copy_grant(grant, &x->mem), .accepted = accepted},
-              await_metadata);
+        begin_login(x, issuer,
+                    (struct login){.grant = copy_grant(grant, &x->mem), .accepted = accepted},
+                    await_metadata);
 }
 
 void login_discover(struct exchange *x, struct bytes issuer, login_discovered *discovered)
 {
-    begin(x, issuer, (struct login){.discovered = discovered}, await_metadata);
+    begin_login(x, issuer, (struct login){.discovered = discovered}, await_metadata);
 }
 
 bool login_resume(struct exchange *x)
@@ -336,7 +339,7 @@ bool login_resume(struct exchange *x)
     const struct login_row *issuer = x->gone ? NULL : find_issuer(x, l->issuer);
 
     if (x->gone)
-        answer_error(x, 400, "bad_request", "the client has closed the connection");
+        response_error(x, 400, "bad_request", "the client has closed the connection");
     else if (issuer)
         l->step(x, l, issuer);
     return true;

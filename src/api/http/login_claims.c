@@ -16,11 +16,11 @@ static const json_t *claim_of(const json_t *claims, struct bytes name)
         !(json_is_string(verified) && strcmp(json_string_value(verified), "true") == 0))
         return NULL;
     while (name.len) {
-        const json_t *whole = json_object_getn(claims, (const char *)name.data, name.len);
+        const json_t *exact = json_object_getn(claims, (const char *)name.data, name.len);
         const uint8_t *dot = memchr(name.data, '.', name.len);
 
-        if (whole || !dot)
-            return whole;
+        if (exact || !dot)
+            return exact;
         size_t len = (size_t)(dot - name.data);
 
         claims = json_object_getn(claims, (const char *)name.data, len);
@@ -29,7 +29,7 @@ static const json_t *claim_of(const json_t *claims, struct bytes name)
     return NULL;
 }
 
-static bool is_like(const json_t *value, struct bytes pattern)
+static bool matches_pattern(const json_t *value, struct bytes pattern)
 {
     struct bytes text = json_is_boolean(value)
                             ? bytes_str(json_is_true(value) ? "true" : "false")
@@ -46,17 +46,17 @@ static bool is_like(const json_t *value, struct bytes pattern)
                                      : bytes_equal(text, pattern);
 }
 
-static bool holds(const struct claim_rule *rule, const json_t *claims)
+static bool rule_matches(const struct claim_rule *rule, const json_t *claims)
 {
-    const json_t *value = claim_of(claims, rule->claim), *one;
+    const json_t *value = claim_of(claims, rule->claim), *item;
     size_t i;
 
-    json_array_foreach(value, i, one)
+    json_array_foreach(value, i, item)
     {
-        if (is_like(one, rule->is))
+        if (matches_pattern(item, rule->is))
             return true;
     }
-    return is_like(value, rule->is);
+    return matches_pattern(value, rule->is);
 }
 
 /* Collects the roles of all matching rules, skipping duplicates and deleted roles. */
@@ -69,12 +69,12 @@ static void list_roles(struct exchange *x, const struct login_row *issuer, const
     ret->roles = roles;
     for (const struct claim_rule *rule = issuer->claims; rule < issuer->claims + issuer->claims_n;
          rule++) {
-        for (uint32_t k = 0; k < rule->roles_n && holds(rule, claims); k++) {
+        for (uint32_t k = 0; k < rule->roles_n && rule_matches(rule, claims); k++) {
             uint32_t at = 0;
 
             while (at < ret->roles_n && !bytes_equal(roles[at], rule->roles[k]))
                 at++;
-            if (at == ret->roles_n && rolebook_knows_role(&x->hub->rolebook, rule->roles[k]))
+            if (at == ret->roles_n && rolebook_has_role(&x->hub->rolebook, rule->roles[k]))
                 roles[ret->roles_n++] = arena_bytes(&x->mem, rule->roles[k]);
         }
     }
@@ -82,7 +82,7 @@ static void list_roles(struct exchange *x, const struct login_row *issuer, const
 
 /* ---- tokens ---- */
 
-static uint32_t count_held(const struct rolebook *book, const struct token_row *like)
+static uint32_t count_user_tokens(const struct rolebook *book, const struct token_row *like)
 {
     kith_time wall_us = clock_wall_us();
     uint32_t n = 0;
@@ -111,7 +111,7 @@ const char *login_claims_map(struct exchange *x, const struct login_row *issuer,
     list_roles(x, issuer, claims, &ret->token);
     if (!ret->token.roles_n)
         return "the issuer authenticated you, but none of your claims maps to a role";
-    if (count_held(&x->hub->rolebook, &ret->token) >= LOGIN_TOKENS_MAX)
+    if (count_user_tokens(&x->hub->rolebook, &ret->token) >= LOGIN_TOKENS_MAX)
         return "you have 64 tokens already: revoke some, or wait until they expire";
     return NULL;
 }

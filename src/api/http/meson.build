@@ -2,9 +2,9 @@
 kith_http_sources = files(
     'access_log.c',
     'allowed_hosts.c',
-    'answer.c',
+    'response.c',
     'api_token.c',
-    'ask.c',
+    'peer_rpc.c',
     'cache.c',
     'callers.c',
     'exchange.c',

@@ -16,24 +16,24 @@
 
 #define MESSAGES_STREAMS_MAX 256u
 
-struct ask;
+struct peer_rpc;
 struct mailbox;
 
 LIST_HEAD(mailboxes, mailbox);
 
 struct messages { /* zero-initialize; owned by the HTTP thread */
     struct hub *hub;
-    struct ask *ask; /* NULL: nothing is sent to the peer */
+    struct peer_rpc *rpc; /* NULL: nothing is sent to the peer */
     struct mailboxes all;
     uint64_t last; /* last subscription number assigned */
     uint32_t n;
 };
 
 /* Returns a new subscription number, or 0 if MESSAGES_STREAMS_MAX is reached. */
-uint64_t messages_number(struct messages *m);
+uint64_t messages_next_number(struct messages *m);
 
 /* Handles a message from the peer. Returns false unless it is a delivery. */
-bool messages_take(struct messages *m, enum wire_kind kind, struct bytes payload);
+bool messages_handle_delivery(struct messages *m, enum wire_kind kind, struct bytes payload);
 
 /* Renews the leases that are due. */
 void messages_run(struct messages *m);
@@ -47,6 +47,6 @@ bool mailbox_is_allowed(const struct mailbox *b, const struct authority_subject 
 /* As http_stream_next(). */
 bool mailbox_next(struct mailbox *b, struct http_stream_message *ret);
 /* The resource to watch for new messages. */
-struct resource *mailbox_news(struct mailbox *b);
+struct resource *mailbox_resource(struct mailbox *b);
 
 #endif

@@ -6,8 +6,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-struct answer_cache { /* unused if `target` is empty */
-    struct buf asked;
+struct cached_reply { /* unused if `target` is empty */
+    struct buf target;
     struct reply reply;
     uint64_t index; /* the directory's index when the response was built */
     int64_t age_ms; /* as in its headers */
@@ -15,7 +15,7 @@ struct answer_cache { /* unused if `target` is empty */
 
 struct replies {
     struct hub *hub;
-    struct answer_cache kept[CACHE_SLOTS];
+    struct cached_reply slots[CACHE_SLOTS];
     struct MHD_Response *last; /* the latest response, if it is not cached */
 };
 
@@ -27,7 +27,7 @@ struct replies *replies_new(struct hub *hub)
     return r;
 }
 
-static void drop(struct MHD_Response **response)
+static void release_response(struct MHD_Response **response)
 {
     if (*response)
         /* Connections that are sending it hold their own reference. */
@@ -38,10 +38,10 @@ static void drop(struct MHD_Response **response)
 void replies_free(struct replies *r)
 {
     for (unsigned i = 0; i < CACHE_SLOTS; i++) {
-        drop(&r->kept[i].reply.response);
-        buf_deinit(&r->kept[i].asked);
+        release_response(&r->slots[i].reply.response);
+        buf_deinit(&r->slots[i].target);
     }
-    drop(&r->last);
+    release_response(&r->last);
     mem_free(r);
 }
 
@@ -72,10 +72,10 @@ static void add_tag(struct MHD_Response *r, uint64_t tag)
 
 static void add_headers(struct MHD_Response *r, const struct exchange *x, int64_t age)
 {
-    const struct answer *a = &x->answer;
+    const struct exchange_response *a = &x->response;
 
     MHD_add_response_header(r, MHD_HTTP_HEADER_CONTENT_TYPE, a->type);
-    for (const struct answer_header *h = a->headers; h && h->name; h++)
+    for (const struct response_header *h = a->headers; h && h->name; h++)
         MHD_add_response_header(r, h->name, h->value);
     if (a->cookie)
         MHD_add_response_header(r, MHD_HTTP_HEADER_SET_COOKIE, a->cookie);
@@ -83,19 +83,19 @@ static void add_headers(struct MHD_Response *r, const struct exchange *x, int64_
         MHD_add_response_header(r, MHD_HTTP_HEADER_ALLOW, a->allow);
     if (a->retry)
         MHD_add_response_header(r, MHD_HTTP_HEADER_RETRY_AFTER, a->retry);
-    if (a->last)
+    if (a->close_connection)
         MHD_add_response_header(r, MHD_HTTP_HEADER_CONNECTION, "close");
     if (a->filtered)
         MHD_add_response_header(
             r, x->consul ? "X-Consul-Results-Filtered-By-ACLs" : "X-Kith-Filtered", "true");
     if (a->next)
         MHD_add_response_header(r, "X-Kith-Cursor", a->next);
-    if (a->tag)
-        add_tag(r, a->tag);
+    if (a->etag)
+        add_tag(r, a->etag);
     add_number(r, "X-Kith-Age-Ms", (uint64_t)age);
-    if (!a->about) {
-        if (a->tag)
-            add_number(r, "X-Kith-Index", a->tag);
+    if (!a->resource) {
+        if (a->etag)
+            add_number(r, "X-Kith-Index", a->etag);
         return;
     }
     if (!x->consul) {
@@ -111,68 +111,70 @@ static void add_headers(struct MHD_Response *r, const struct exchange *x, int64_
 
 /* True if the client gets the same response as any local client. A token in the query needs no check, because
  * filtered responses are never cached. */
-static bool is_anybody(const struct hub *hub, const struct exchange *x)
+static bool has_unfiltered_view(const struct hub *hub, const struct exchange *x)
 {
     return !hub->rolebook.anonymous && !x->session.len &&
-           (!x->token.len || http_auth_is_own_token(x, x->token));
+           (!x->token.len || http_auth_is_host_token(x, x->token));
 }
 
 bool replies_find(struct replies *r, const struct exchange *x, struct bytes raw, struct reply *ret)
 {
-    const struct answer_cache *k = &r->kept[cache_place(raw)];
+    const struct cached_reply *k = &r->slots[cache_slot_of(raw)];
 
-    if (x->method != METHOD_GET || x->known.len || x->stranger.len || !is_anybody(r->hub, x) ||
-        (r->hub->token.len && !x->from_here) || k->index != r->hub->directory.index ||
-        !k->reply.response || !bytes_equal(buf_bytes(&k->asked), raw) || k->age_ms != age_ms(r))
+    if (x->method != METHOD_GET || x->if_none_match.len || x->unknown_host.len ||
+        !has_unfiltered_view(r->hub, x) || (r->hub->token.len && !x->is_local) ||
+        k->index != r->hub->directory.index || !k->reply.response ||
+        !bytes_equal(buf_bytes(&k->target), raw) || k->age_ms != age_ms(r))
         return false;
     *ret = k->reply;
     return true;
 }
 
-static void keep(struct replies *r, const struct exchange *x, const struct reply *made, int64_t age)
+static void cache_reply(struct replies *r, const struct exchange *x, const struct reply *built,
+                        int64_t age)
 {
-    struct answer_cache *k = &r->kept[cache_place(x->raw)];
+    struct cached_reply *k = &r->slots[cache_slot_of(x->raw)];
 
-    drop(&k->reply.response);
-    buf_reset(&k->asked);
-    buf_append(&k->asked, x->raw.data, x->raw.len);
-    k->reply = *made;
+    release_response(&k->reply.response);
+    buf_reset(&k->target);
+    buf_append(&k->target, x->raw.data, x->raw.len);
+    k->reply = *built;
     k->index = r->hub->directory.index;
     k->age_ms = age;
 }
 
 /* Takes ownership of the body, unless it is static. */
-static struct reply begin(struct answer *a)
+static struct reply create_response(struct exchange_response *a)
 {
-    struct reply made = {.bytes = a->standing.len ? a->standing.len : a->body.len};
+    struct reply built = {.bytes = a->static_body.len ? a->static_body.len : a->body.len};
 
-    if (a->standing.len) {
-        made.response = MHD_create_response_from_buffer(
-            a->standing.len, (void *)(uintptr_t)a->standing.data, MHD_RESPMEM_PERSISTENT);
-        return made;
+    if (a->static_body.len) {
+        built.response = MHD_create_response_from_buffer(
+            a->static_body.len, (void *)(uintptr_t)a->static_body.data, MHD_RESPMEM_PERSISTENT);
+        return built;
     }
-    made.response =
+    built.response =
         MHD_create_response_from_buffer_with_free_callback(a->body.len, a->body.data, mem_free);
-    if (made.response)
+    if (built.response)
         a->body = (struct buf){0};
-    return made;
+    return built;
 }
 
 struct reply replies_make(struct replies *r, struct exchange *x)
 {
-    struct answer *a = &x->answer;
+    struct exchange_response *a = &x->response;
     int64_t age = age_ms(r);
 
-    drop(&r->last);
-    struct reply made = begin(a);
+    release_response(&r->last);
+    struct reply built = create_response(a);
 
-    if (!made.response)
-        return made;
-    add_headers(made.response, x, age);
-    if (a->lasting && a->status == 200 && x->method == METHOD_GET && !x->waited &&
-        made.bytes <= REPLIES_BODY_MAX)
-        keep(r, x, &made, age);
+    if (!built.response)
+        return built;
+    add_headers(built.response, x, age);
+    if (a->cacheable && a->status == 200 && x->method == METHOD_GET && !x->waited &&
+        built.bytes <= REPLIES_BODY_MAX)
+        cache_reply(r, x, &built, age);
     else
-        r->last = made.response;
-    return made;
+        r->last = built.response;
+    return built;
 }

@@ -24,18 +24,18 @@ unsigned route_method(const char *name)
 
 void route_allow(struct buf *out, unsigned set)
 {
-    const char *between = "";
+    const char *separator = "";
 
     for (size_t i = 0; i < METHODS_COUNT; i++) {
         if (!(methods[i].method & set))
             continue;
-        buf_printf(out, "%s%s", between, methods[i].name);
-        between = ", ";
+        buf_printf(out, "%s%s", separator, methods[i].name);
+        separator = ", ";
     }
 }
 
 /* Stores the segments that match ":" and "*" in ret->args. */
-static bool fits(const char *pattern, const struct target *t, struct route_match *ret)
+static bool match_pattern(const char *pattern, const struct target *t, struct route_match *ret)
 {
     unsigned k = 0;
 
@@ -52,27 +52,27 @@ static bool fits(const char *pattern, const struct target *t, struct route_match
         }
         if (k == t->segments_n)
             return false;
-        struct bytes is = t->segments[k++];
+        struct bytes segment = t->segments[k++];
 
-        if (bytes_equal_str(want, ":") && is.len > 0) {
+        if (bytes_equal_str(want, ":") && segment.len > 0) {
             assert(ret->args_n < ROUTE_ARGS_MAX);
-            ret->args[ret->args_n++] = is;
-        } else if (!bytes_equal(want, is)) {
+            ret->args[ret->args_n++] = segment;
+        } else if (!bytes_equal(want, segment)) {
             return false;
         }
         pattern += len;
     }
-    return k == t->segments_n && !t->longer;
+    return k == t->segments_n && !t->more_segments;
 }
 
 /* Returns true if a route matches both path and method. */
-static bool find_in(struct route_match *ret, const struct route_table *table, unsigned method,
-                    const struct target *t)
+static bool find_in_table(struct route_match *ret, const struct route_table *table, unsigned method,
+                          const struct target *t)
 {
     for (size_t i = 0; i < table->n; i++) {
         const struct route *route = &table->routes[i];
 
-        if (!fits(route->path, t, ret))
+        if (!match_pattern(route->path, t, ret))
             continue;
         ret->methods |= route->methods;
         if (!(route->methods & method))
@@ -88,7 +88,7 @@ int route_find(struct route_match *ret, const struct route_table *const *tables,
 {
     *ret = (struct route_match){0};
     for (; *tables; tables++) {
-        if (find_in(ret, *tables, method, t))
+        if (find_in_table(ret, *tables, method, t))
             return 0;
     }
     return ret->methods ? ROUTE_METHOD : ROUTE_UNKNOWN;

@@ -1,7 +1,7 @@
 #include "api/http/server_internal.h"
 
-#include "api/http/ask.h"
 #include "api/http/http_auth.h"
+#include "api/http/peer_rpc.h"
 #include "api/http/replies.h"
 #include "api/http/tls.h"
 #include "lib/base/mem.h"
@@ -14,9 +14,9 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
-#define GONE_AT_ONCE 64 /* events per epoll_wait() */
-#define ENDING_RUNS  4  /* MHD_run() calls to flush a stream's pending data, last message and end */
-#define READ_ROOM    256 /* arena bytes for a token and for alignment */
+#define DISCONNECT_BATCH 64 /* events per epoll_wait() */
+#define SHUTDOWN_RUNS    4 /* MHD_run() calls to flush a stream's pending data, last message and end */
+#define ARENA_SLACK      256 /* arena bytes for a token and for alignment */
 
 /* ---- setup ---- */
 
@@ -30,7 +30,7 @@ struct server *server_new(const struct server_config *config)
     s->parked_max = s->callers.max - s->callers.max / 16;
     s->gone_fd = epoll_create1(EPOLL_CLOEXEC);
     s->replies = replies_new(s->hub);
-    sockets_init(&s->sockets, s->callers.max / 16);
+    websockets_init(&s->sockets, s->callers.max / 16);
     return s;
 }
 
@@ -39,151 +39,154 @@ static struct caller *caller_of(struct MHD_Connection *connection)
     return MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
 }
 
-const struct server_config *server_config_of(const struct visit *v)
+const struct server_config *server_config_of(const struct server_request *req)
 {
-    return v->server->config;
+    return req->server->config;
 }
 
 /* ---- suspended exchanges ---- */
 
-int server_descriptor(const struct visit *v)
+int server_descriptor(const struct server_request *req)
 {
     const union MHD_ConnectionInfo *info =
-        MHD_get_connection_info(v->connection, MHD_CONNECTION_INFO_CONNECTION_FD);
+        MHD_get_connection_info(req->connection, MHD_CONNECTION_INFO_CONNECTION_FD);
 
     return info ? info->connect_fd : -1;
 }
 
-static bool waits_for_change(const struct visit *v)
+static bool waits_for_change(const struct server_request *req)
 {
-    return v->x.state == EXCHANGE_PARKED || v->x.state == EXCHANGE_STREAMING;
+    return req->x.state == EXCHANGE_PARKED || req->x.state == EXCHANGE_STREAMING;
 }
 
-void server_suspend(struct visit *v)
+void server_suspend(struct server_request *req)
 {
-    struct server *s = v->server;
+    struct server *s = req->server;
     /* A half-closed client may still be waiting for the peer's reply, which comes soon. A change may take long, so
      * in other states a half-close counts as a disconnect. */
-    bool asks = v->x.state == EXCHANGE_ASKING;
-    struct epoll_event event = {.events = asks ? 0 : EPOLLRDHUP, .data.ptr = v};
+    bool calling = req->x.state == EXCHANGE_CALLING;
+    struct epoll_event event = {.events = calling ? 0 : EPOLLRDHUP, .data.ptr = req};
 
-    v->suspended = true;
-    s->hub->parked += waits_for_change(v);
-    TREE_INSERT(due_visits, &s->due, v);
-    if (v->x.state == EXCHANGE_ASKING)
-        TREE_INSERT(asking_visits, &s->asking, v);
+    req->suspended = true;
+    s->hub->parked += waits_for_change(req);
+    TREE_INSERT(due_visits, &s->due, req);
+    if (req->x.state == EXCHANGE_CALLING)
+        TREE_INSERT(asking_visits, &s->calling, req);
     /* If this fails, a disconnect is only noticed at the deadline. */
-    (void)epoll_ctl(s->gone_fd, EPOLL_CTL_ADD, server_descriptor(v), &event);
-    MHD_suspend_connection(v->connection);
+    (void)epoll_ctl(s->gone_fd, EPOLL_CTL_ADD, server_descriptor(req), &event);
+    MHD_suspend_connection(req->connection);
 }
 
 /* The request continues in the next MHD_run(). */
-static void resume(struct visit *v)
+static void resume_request(struct server_request *req)
 {
-    struct server *s = v->server;
+    struct server *s = req->server;
 
-    s->hub->parked -= waits_for_change(v);
-    TREE_REMOVE(due_visits, &s->due, v);
-    if (v->x.state == EXCHANGE_ASKING)
-        TREE_REMOVE(asking_visits, &s->asking, v);
-    (void)epoll_ctl(s->gone_fd, EPOLL_CTL_DEL, server_descriptor(v), NULL);
-    v->suspended = false;
-    MHD_resume_connection(v->connection);
+    s->hub->parked -= waits_for_change(req);
+    TREE_REMOVE(due_visits, &s->due, req);
+    if (req->x.state == EXCHANGE_CALLING)
+        TREE_REMOVE(asking_visits, &s->calling, req);
+    (void)epoll_ctl(s->gone_fd, EPOLL_CTL_DEL, server_descriptor(req), NULL);
+    req->suspended = false;
+    MHD_resume_connection(req->connection);
 }
 
-struct sockets *server_sockets(struct visit *v)
+struct websockets *server_sockets(struct server_request *req)
 {
-    return &v->server->sockets;
+    return &req->server->sockets;
 }
 
-bool server_is_ending(const struct visit *v)
+bool server_is_stopping(const struct server_request *req)
 {
-    return v->server->ending;
+    return req->server->stopping;
 }
 
 /* Ends the wait after its deadline, a disconnect or a shutdown. */
-static void give_up(struct visit *v)
+static void end_wait(struct server_request *req)
 {
-    resume(v);
-    if (v->x.state == EXCHANGE_PARKED || v->x.state == EXCHANGE_WRITING)
-        v->woken = true;
-    else if (v->x.state == EXCHANGE_STREAMING)
-        v->quiet = true;
+    resume_request(req);
+    if (req->x.state == EXCHANGE_PARKED || req->x.state == EXCHANGE_WRITING)
+        req->woken = true;
+    else if (req->x.state == EXCHANGE_STREAMING)
+        req->keepalive_due = true;
     else
-        exchange_take(&v->x, (enum wire_kind)0, (struct bytes){0});
+        exchange_handle_reply(&req->x, (enum wire_kind)0, (struct bytes){0});
 }
 
 void server_woken(struct server *s, struct watcher *w)
 {
-    struct visit *v =
-        w->owner ? w->owner : (struct visit *)((char *)w - offsetof(struct visit, x.watcher));
+    struct server_request *req =
+        w->owner
+            ? w->owner
+            : (struct server_request *)((char *)w - offsetof(struct server_request, x.watcher));
 
     s->hub->woken++;
-    if (v->socket)
-        socket_woken(&s->sockets, v->socket);
-    if (!v->suspended)
+    if (req->socket)
+        websocket_wake(&s->sockets, req->socket);
+    if (!req->suspended)
         return;
-    resume(v);
-    v->woken = true; /* the handler runs later, when the directory's update is complete */
+    resume_request(req);
+    req->woken = true; /* the handler runs later, when the directory's update is complete */
 }
 
-void server_answered(struct server *s, uint64_t number, enum wire_kind kind, struct bytes payload)
+void server_handle_reply(struct server *s, uint64_t number, enum wire_kind kind,
+                         struct bytes payload)
 {
-    struct visit key = {.number = number};
-    struct visit *v = TREE_FIND(asking_visits, &s->asking, &key);
+    struct server_request key = {.number = number};
+    struct server_request *req = TREE_FIND(asking_visits, &s->calling, &key);
 
-    if (!v)
+    if (!req)
         return; /* the request is no longer waiting */
-    resume(v);
-    exchange_take(&v->x, kind, payload);
+    resume_request(req);
+    exchange_handle_reply(&req->x, kind, payload);
 }
 
-static void take_gone(struct server *s)
+static void handle_disconnects(struct server *s)
 {
-    struct epoll_event events[GONE_AT_ONCE];
-    int n = epoll_wait(s->gone_fd, events, GONE_AT_ONCE, 0);
+    struct epoll_event events[DISCONNECT_BATCH];
+    int n = epoll_wait(s->gone_fd, events, DISCONNECT_BATCH, 0);
 
     for (int i = 0; i < n; i++) {
-        struct visit *v = events[i].data.ptr;
+        struct server_request *req = events[i].data.ptr;
 
-        v->x.gone = true;
-        give_up(v);
+        req->x.gone = true;
+        end_wait(req);
     }
 }
 
-static void take_due(struct server *s)
+static void expire_waits(struct server *s)
 {
-    struct visit *v;
+    struct server_request *req;
 
-    while ((v = TREE_FIRST(due_visits, &s->due)) && v->x.until_us <= s->hub->now_us)
-        give_up(v);
+    while ((req = TREE_FIRST(due_visits, &s->due)) && req->x.until_us <= s->hub->now_us)
+        end_wait(req);
 }
 
 /* ---- responses ---- */
 
-static enum MHD_Result send_reply(struct visit *v, unsigned status, struct reply reply)
+static enum MHD_Result send_reply(struct server_request *req, unsigned status, struct reply reply)
 {
-    v->sent = reply.bytes;
-    v->held = reply.bytes;
-    v->server->unsent += v->held;
-    return reply.response ? MHD_queue_response(v->connection, status, reply.response) : MHD_NO;
+    req->sent = reply.bytes;
+    req->unsent = reply.bytes;
+    req->server->unsent += req->unsent;
+    return reply.response ? MHD_queue_response(req->connection, status, reply.response) : MHD_NO;
 }
 
-static enum MHD_Result respond(struct visit *v)
+static enum MHD_Result send_response(struct server_request *req)
 {
-    if (v->server->unsent + v->x.answer.body.len > SERVER_UNSENT_MAX)
-        answer_error(&v->x, 503, "busy",
-                     "other clients are slow to read their responses: try again");
-    return send_reply(v, v->x.answer.status, replies_make(v->server->replies, &v->x));
+    if (req->server->unsent + req->x.response.body.len > SERVER_UNSENT_MAX)
+        response_error(&req->x, 503, "busy",
+                       "other clients are slow to read their responses: try again");
+    return send_reply(req, req->x.response.status, replies_make(req->server->replies, &req->x));
 }
 
-static uint64_t ask_for(const struct server *s, const struct exchange *x)
+static uint64_t call_peer(const struct server *s, const struct exchange *x)
 {
     struct buf wrapped = {0};
     bool wraps = http_auth_wrap(x, &wrapped);
     uint64_t number =
-        ask_send_traced(s->config->ask, wraps ? WIRE_BEARING : x->ask,
-                        buf_bytes(wraps ? &wrapped : &x->question), x->within_us, &x->trace);
+        peer_rpc_send_traced(s->config->rpc, wraps ? WIRE_BEARING : x->call_kind,
+                             buf_bytes(wraps ? &wrapped : &x->call), x->timeout_us, &x->trace);
 
     buf_deinit(&wrapped);
     return number;
@@ -191,40 +194,41 @@ static uint64_t ask_for(const struct server *s, const struct exchange *x)
 
 /* Acts on the exchange's state: responds, starts a stream, or suspends the connection after sending any request to
  * the peer. */
-static enum MHD_Result go_on(struct visit *v)
+static enum MHD_Result advance_request(struct server_request *req)
 {
-    struct server *s = v->server;
-    struct exchange *x = &v->x;
+    struct server *s = req->server;
+    struct exchange *x = &req->x;
 
-    if (x->state != EXCHANGE_READY && s->ending) {
+    if (x->state != EXCHANGE_READY && s->stopping) {
         directory_unwatch(&x->watcher);
         x->state = EXCHANGE_READY;
-        answer_error(x, 503, "not_ready", "this host is stopping: use another host");
-    } else if (waits_for_change(v) &&
-               (s->hub->parked >= s->parked_max || (x->upgrades && !socket_has_room(v)))) {
+        response_error(x, 503, "not_ready", "this host is stopping: use another host");
+    } else if (waits_for_change(req) &&
+               (s->hub->parked >= s->parked_max || (x->upgrades && !websocket_has_capacity(req)))) {
         directory_unwatch(&x->watcher);
         s->hub->refused++;
         x->state = EXCHANGE_READY;
-        x->answer.retry = "5";
-        answer_error(x, 429, "busy",
-                     "too many requests are waiting on this host: try again, or use another host");
-    } else if (x->state == EXCHANGE_ASKING) {
-        v->number = ask_for(s, x);
-        if (!v->number) {
+        x->response.retry = "5";
+        response_error(
+            x, 429, "busy",
+            "too many requests are waiting on this host: try again, or use another host");
+    } else if (x->state == EXCHANGE_CALLING) {
+        req->number = call_peer(s, x);
+        if (!req->number) {
             x->state = EXCHANGE_READY;
-            answer_error(x, 503, "busy", "this host is overloaded: try again");
+            response_error(x, 503, "busy", "this host is overloaded: try again");
         }
     }
-    if (x->state == EXCHANGE_STREAMING && x->upgrades && !socket_is_possible(v)) {
+    if (x->state == EXCHANGE_STREAMING && x->upgrades && !websocket_is_valid_request(req)) {
         x->state = EXCHANGE_READY;
-        answer_error(x, 400, "bad_request", "this is not a WebSocket version 13 request");
+        response_error(x, 400, "bad_request", "this is not a WebSocket version 13 request");
     }
     if (x->state == EXCHANGE_READY)
-        return respond(v);
+        return send_response(req);
     if (x->state == EXCHANGE_STREAMING)
-        return x->upgrades ? socket_begin(v) : server_stream(v);
+        return x->upgrades ? websocket_begin(req) : server_stream(req);
     s->hub->blocked += x->state == EXCHANGE_PARKED;
-    server_suspend(v);
+    server_suspend(req);
     return MHD_YES;
 }
 
@@ -233,35 +237,35 @@ static enum MHD_Result go_on(struct visit *v)
 static void *on_target(void *cls, const char *raw, struct MHD_Connection *connection)
 {
     struct server *s = cls;
-    struct visit *v = mem_alloc(sizeof(*v));
+    struct server_request *req = mem_alloc(sizeof(*req));
 
-    v->server = s;
-    v->connection = connection;
-    v->came_us = clock_now_us();
-    v->x.hub = s->hub;
+    req->server = s;
+    req->connection = connection;
+    req->arrived_us = clock_now_us();
+    req->x.hub = s->hub;
     /* Reserve only what parsing needs. Thousands of requests may wait, and a default arena block is ten times as
      * large. */
-    arena_reserve(&v->x.mem, strlen(raw) + target_room(bytes_str(raw)) + READ_ROOM);
-    v->raw = arena_str(&v->x.mem, bytes_str(raw));
-    server_read_target(v);
-    return v;
+    arena_reserve(&req->x.mem, strlen(raw) + target_arena_size(bytes_str(raw)) + ARENA_SLACK);
+    req->raw = arena_str(&req->x.mem, bytes_str(raw));
+    server_read_target(req);
+    return req;
 }
 
-static void read_body(struct visit *v, const char *data, size_t len)
+static void read_body(struct server_request *req, const char *data, size_t len)
 {
-    if (v->x.body.len + len > SERVER_BODY_MAX)
-        v->refused = &server_too_large;
-    if (!v->refused)
-        buf_append(&v->x.body, data, len);
+    if (req->x.body.len + len > SERVER_BODY_MAX)
+        req->refused = &server_body_too_large;
+    if (!req->refused)
+        buf_append(&req->x.body, data, len);
 }
 
 /* Closes the connection afterwards, so that no following bytes are parsed as a request. */
-static enum MHD_Result refuse(struct visit *v)
+static enum MHD_Result refuse_request(struct server_request *req)
 {
-    v->begun = true;
-    v->x.answer.last = true;
-    answer_error(&v->x, v->refused->status, v->refused->code, "%s", v->refused->text);
-    return respond(v);
+    req->begun = true;
+    req->x.response.close_connection = true;
+    response_error(&req->x, req->refused->status, req->refused->code, "%s", req->refused->text);
+    return send_response(req);
 }
 
 static enum MHD_Result on_request(void *cls, struct MHD_Connection *connection, const char *url,
@@ -269,52 +273,52 @@ static enum MHD_Result on_request(void *cls, struct MHD_Connection *connection, 
                                   size_t *data_len, void **context)
 {
     struct server *s = cls;
-    struct visit *v = *context;
+    struct server_request *req = *context;
 
     (void)url;
-    if (!v->read) {
-        server_read_head(v, method, version);
-        if (v->refused == &server_too_much)
+    if (!req->head_read) {
+        server_read_head(req, method, version);
+        if (req->refused == &server_head_too_large)
             return MHD_NO;
-        return v->refused ? refuse(v) : MHD_YES;
+        return req->refused ? refuse_request(req) : MHD_YES;
     }
     if (*data_len > 0) {
-        read_body(v, data, *data_len);
+        read_body(req, data, *data_len);
         *data_len = 0;
         return MHD_YES;
     }
-    if (v->refused)
-        return refuse(v);
-    if (!v->begun) {
-        v->begun = true;
+    if (req->refused)
+        return refuse_request(req);
+    if (!req->begun) {
+        req->begun = true;
         callers_busy(&s->callers, caller_of(connection));
         s->hub->now_us = clock_now_us();
-        struct reply kept;
+        struct reply cached;
 
-        if (replies_find(s->replies, &v->x, bytes_str(v->raw), &kept)) {
-            v->x.answer.status = 200;
-            return send_reply(v, 200, kept);
+        if (replies_find(s->replies, &req->x, bytes_str(req->raw), &cached)) {
+            req->x.response.status = 200;
+            return send_reply(req, 200, cached);
         }
-        exchange_begin(&v->x, s->config->routes, bytes_str(v->raw));
+        exchange_begin(&req->x, s->config->routes, bytes_str(req->raw));
     }
-    if (v->woken) {
-        v->woken = false;
-        exchange_resume(&v->x);
+    if (req->woken) {
+        req->woken = false;
+        exchange_resume(&req->x);
     }
-    return go_on(v);
+    return advance_request(req);
 }
 
-static void log_visit(const struct visit *v)
+static void log_request(const struct server_request *req)
 {
-    access_log_add(v->server->config->log,
+    access_log_add(req->server->config->log,
                    &(struct access){
-                       .client = v->client,
-                       .method = v->method,
-                       .target = v->raw,
-                       .status = v->x.answer.status,
-                       .bytes = strcmp(v->method, "HEAD") == 0 ? 0 : v->sent,
-                       .token = v->x.token.len > 0 || target_has(&v->x.target, "token"),
-                       .took_us = clock_now_us() - v->came_us,
+                       .client = req->client,
+                       .method = req->method,
+                       .target = req->raw,
+                       .status = req->x.response.status,
+                       .bytes = strcmp(req->method, "HEAD") == 0 ? 0 : req->sent,
+                       .token = req->x.token.len > 0 || target_has(&req->x.target, "token"),
+                       .took_us = clock_now_us() - req->arrived_us,
                    });
 }
 
@@ -322,26 +326,26 @@ static void on_completed(void *cls, struct MHD_Connection *connection, void **co
                          enum MHD_RequestTerminationCode code)
 {
     struct server *s = cls;
-    struct visit *v = *context;
+    struct server_request *req = *context;
 
     (void)code;
-    if (!v)
+    if (!req)
         return;
     *context = NULL;
     callers_idle(&s->callers, caller_of(connection), clock_now_us());
-    s->unsent -= v->held;
-    s->sockets.ending_n -= v->ending;
-    unsigned class = v->x.answer.status / 100;
+    s->unsent -= req->unsent;
+    s->sockets.closing_n -= req->closing;
+    unsigned class = req->x.response.status / 100;
 
-    s->hub->requests[class < HUB_CLASSES ? class : 0]++;
-    __atomic_add_fetch(&s->hub->answered, 1, __ATOMIC_RELAXED);
-    if (!v->x.waited)
-        times_add(&s->hub->times, clock_now_us() - v->came_us);
-    if (s->config->log && v->begun)
-        log_visit(v);
-    exchange_deinit(&v->x);
-    buf_deinit(&v->pending);
-    mem_free(v);
+    s->hub->requests[class < HUB_STATUS_CLASSES ? class : 0]++;
+    __atomic_add_fetch(&s->hub->completed, 1, __ATOMIC_RELAXED);
+    if (!req->x.waited)
+        times_add(&s->hub->times, clock_now_us() - req->arrived_us);
+    if (s->config->log && req->begun)
+        log_request(req);
+    exchange_deinit(&req->x);
+    buf_deinit(&req->pending);
+    mem_free(req);
 }
 
 static void on_connection(void *cls, struct MHD_Connection *connection, void **context,
@@ -363,7 +367,7 @@ static void on_connection(void *cls, struct MHD_Connection *connection, void **c
         callers_remove(&s->callers, *context);
     }
     s->hub->connections = s->callers.count;
-    s->hub->sent_away = s->callers.sent_away + s->callers.turned_away;
+    s->hub->evicted = s->callers.evicted + s->callers.rejected;
 }
 
 static enum MHD_Result on_accept(void *cls, const struct sockaddr *from, socklen_t len)
@@ -380,7 +384,7 @@ struct MHD_Daemon *server_start(struct server *s, int fd, bool tls)
 {
     unsigned flags = MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | MHD_ALLOW_UPGRADE;
     char priorities[] = TLS_PRIORITIES;
-    struct MHD_OptionItem more[] = {
+    struct MHD_OptionItem tls_options[] = {
         {MHD_OPTION_HTTPS_CERT_CALLBACK, 0, (void *)(intptr_t)tls_certificate},
         {MHD_OPTION_HTTPS_PRIORITIES, 0, priorities},
         {MHD_OPTION_END, 0, NULL}};
@@ -391,19 +395,19 @@ struct MHD_Daemon *server_start(struct server *s, int fd, bool tls)
                             (size_t)SERVER_MEMORY, MHD_OPTION_CONNECTION_TIMEOUT, SERVER_IDLE_S,
                             MHD_OPTION_URI_LOG_CALLBACK, on_target, s, MHD_OPTION_NOTIFY_COMPLETED,
                             on_completed, s, MHD_OPTION_NOTIFY_CONNECTION, on_connection, s,
-                            MHD_OPTION_ARRAY, tls ? more : more + 2, MHD_OPTION_END);
+                            MHD_OPTION_ARRAY, tls ? tls_options : tls_options + 2, MHD_OPTION_END);
 }
 
 void server_free(struct server *s)
 {
-    struct visit *v, *next;
+    struct server_request *req, *next;
 
-    s->ending = true;
-    sockets_deinit(&s->sockets);
-    TREE_FOREACH_SAFE(v, due_visits, &s->due, next)
-    give_up(v);
+    s->stopping = true;
+    websockets_deinit(&s->sockets);
+    TREE_FOREACH_SAFE(req, due_visits, &s->due, next)
+    end_wait(req);
     for (unsigned i = 0; i < s->listeners_n; i++) {
-        for (int k = 0; k < ENDING_RUNS; k++)
+        for (int k = 0; k < SHUTDOWN_RUNS; k++)
             MHD_run(s->listeners[i].daemon); /* flush the final responses */
         MHD_stop_daemon(s->listeners[i].daemon);
     }
@@ -417,13 +421,14 @@ void server_free(struct server *s)
 
 kith_time server_deadline(const struct server *s)
 {
-    const struct visit *v = TREE_FIRST(due_visits, (struct due_visits *)(uintptr_t)&s->due);
-    kith_time at_us = v ? v->x.until_us : KITH_NEVER;
+    const struct server_request *req =
+        TREE_FIRST(due_visits, (struct due_visits *)(uintptr_t)&s->due);
+    kith_time at_us = req ? req->x.until_us : KITH_NEVER;
 
-    if (s->sockets.ending_n > 0)
+    if (s->sockets.closing_n > 0)
         /* Libmicrohttpd needs several runs to close TLS WebSockets, but sets no timeout for them. */
         return 0;
-    at_us = kith_time_min(at_us, sockets_deadline(&s->sockets));
+    at_us = kith_time_min(at_us, websockets_deadline(&s->sockets));
     at_us = kith_time_min(at_us, callers_deadline(&s->callers));
     for (unsigned i = 0; i < s->listeners_n; i++) {
         MHD_UNSIGNED_LONG_LONG ms;
@@ -437,11 +442,11 @@ kith_time server_deadline(const struct server *s)
 void server_run(struct server *s)
 {
     if (pollset_ready(&s->gone_item))
-        take_gone(s);
-    take_due(s);
-    callers_drop(&s->callers, s->hub->now_us);
-    if (pollset_ready(&s->sockets.item) || sockets_deadline(&s->sockets) <= s->hub->now_us)
-        sockets_run(&s->sockets, s->hub->now_us);
+        handle_disconnects(s);
+    expire_waits(s);
+    callers_expire(&s->callers, s->hub->now_us);
+    if (pollset_ready(&s->sockets.item) || websockets_deadline(&s->sockets) <= s->hub->now_us)
+        websockets_run(&s->sockets, s->hub->now_us);
     for (unsigned i = 0; i < s->listeners_n; i++)
         MHD_run(s->listeners[i].daemon);
 }

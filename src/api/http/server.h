@@ -18,21 +18,21 @@
 #include "daemon/pollset.h"
 
 #define SERVER_CONNECTIONS_MAX 10000u
-#define SERVER_FILES_KEPT      8500u /* descriptors reserved for the peer's own connections */
+#define SERVER_FILES_RESERVED  8500u /* descriptors reserved for the peer's own connections */
 /* Memory per connection. It holds the request line, the headers with SERVER_HEADER_COST of overhead each, and the
  * response's headers. */
-#define SERVER_MEMORY        13312u
-#define SERVER_ANSWER_MEMORY 1024u
-#define SERVER_HEADER_COST   64u
-#define SERVER_BODY_MAX      (1u << 20)
-#define SERVER_IDLE_S        60u
-#define SERVER_SILENT_S      30u
-#define SERVER_HELD_BYTES    (256 << 10) /* kernel send buffer per connection */
+#define SERVER_MEMORY          13312u
+#define SERVER_RESPONSE_MEMORY 1024u
+#define SERVER_HEADER_COST     64u
+#define SERVER_BODY_MAX        (1u << 20)
+#define SERVER_IDLE_S          60u
+#define SERVER_SILENT_S        30u
+#define SERVER_SNDBUF_BYTES    (256 << 10) /* kernel send buffer per connection */
 /* One change may wake 9,000 clients that wait for the same service. */
 #define SERVER_UNSENT_MAX    (256u << 20)
 #define SERVER_ADDRESSES_MAX 4
 
-struct ask;
+struct peer_rpc;
 struct access_log;
 struct allowed_hosts;
 struct tls;
@@ -42,7 +42,7 @@ struct tls;
 struct server_config { /* borrowed until server_free() */
     struct hub *hub;
     const struct route_table *const *routes; /* NULL-terminated */
-    struct ask *ask;
+    struct peer_rpc *rpc;
     struct access_log *log; /* NULL: none */
     struct tls *tls;        /* NULL: none */
     const struct allowed_hosts *hosts;
@@ -70,6 +70,7 @@ void server_run(struct server *s);
 /* Callback from the directory: the watcher's resource has changed. */
 void server_woken(struct server *s, struct watcher *w);
 /* Delivers the peer's reply to the request with this number. */
-void server_answered(struct server *s, uint64_t number, enum wire_kind kind, struct bytes payload);
+void server_handle_reply(struct server *s, uint64_t number, enum wire_kind kind,
+                         struct bytes payload);
 
 #endif

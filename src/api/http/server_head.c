@@ -11,10 +11,10 @@
 #include <strings.h>
 #include <sys/socket.h>
 
-const struct refusal server_too_large = {413, "too_large", "the request body exceeds 1 MiB"};
+const struct refusal server_body_too_large = {413, "too_large", "the request body exceeds 1 MiB"};
 
-const struct refusal server_too_much = {431, "too_large",
-                                        "the request's path and headers exceed 12 KiB"};
+const struct refusal server_head_too_large = {431, "too_large",
+                                              "the request's path and headers exceed 12 KiB"};
 
 /* RFC 9112, sections 3.2 and 6.3. A proxy may parse such a request differently than this server, which allows
  * request smuggling. */
@@ -24,7 +24,7 @@ static const struct refusal two_lengths = {
     400, "bad_request", "a body must have one length: Content-Length or Transfer-Encoding"};
 
 /* The headers of interest. They are collected in one pass, because each lookup by name would scan all headers. */
-enum named {
+enum header_id {
     HOST,
     COOKIE,
     ORIGIN,
@@ -38,7 +38,7 @@ enum named {
     SESSION_KEY,
     TRACEPARENT,
     TRANSFER_ENCODING,
-    NAMED,
+    HEADER_IDS,
 };
 
 #define NAME(text)                                                                                 \
@@ -48,7 +48,7 @@ enum named {
 static const struct {
     size_t len;
     const char *text;
-} names[NAMED] = {
+} names[HEADER_IDS] = {
     [HOST] = NAME(MHD_HTTP_HEADER_HOST),
     [COOKIE] = NAME(MHD_HTTP_HEADER_COOKIE),
     [ORIGIN] = NAME("Origin"),
@@ -65,12 +65,13 @@ static const struct {
 };
 
 struct head {
-    const char *said[NAMED]; /* first occurrence, or NULL */
-    unsigned times[NAMED];
+    const char *values[HEADER_IDS]; /* first occurrence, or NULL */
+    unsigned counts[HEADER_IDS];
     size_t bytes; /* connection memory used by all headers */
 };
 
-static enum MHD_Result take(void *cls, enum MHD_ValueKind kind, const char *name, const char *value)
+static enum MHD_Result collect_header(void *cls, enum MHD_ValueKind kind, const char *name,
+                                      const char *value)
 {
     struct head *h = cls;
     size_t len = strlen(name);
@@ -78,24 +79,24 @@ static enum MHD_Result take(void *cls, enum MHD_ValueKind kind, const char *name
     (void)kind;
     value = value ? value : "";
     h->bytes += len + strlen(value) + SERVER_HEADER_COST;
-    for (unsigned i = 0; i < NAMED; i++) {
+    for (unsigned i = 0; i < HEADER_IDS; i++) {
         if (names[i].len != len || strcasecmp(names[i].text, name) != 0)
             continue;
-        if (h->times[i]++ == 0)
-            h->said[i] = value;
+        if (h->counts[i]++ == 0)
+            h->values[i] = value;
         break;
     }
     return MHD_YES;
 }
 
-static struct bytes kept(struct visit *v, const char *value)
+static struct bytes copy_value(struct server_request *req, const char *value)
 {
-    return value ? arena_bytes(&v->x.mem, bytes_str(value)) : (struct bytes){0};
+    return value ? arena_bytes(&req->x.mem, bytes_str(value)) : (struct bytes){0};
 }
 
 /* libmicrohttpd closes the connection silently if the request leaves no memory for a response. So write the 431 to
  * the socket directly. */
-static const struct refusal *refuse_unaided(struct visit *v)
+static const struct refusal *send_raw_431(struct server_request *req)
 {
     static const char text[] = "HTTP/1.1 431 Request Header Fields Too Large\r\n"
                                "Content-Type: text/plain\r\n"
@@ -104,35 +105,36 @@ static const struct refusal *refuse_unaided(struct visit *v)
                                "\r\n"
                                "the request's path and headers exceed 12 KiB\r\n";
     const union MHD_ConnectionInfo *tls =
-        MHD_get_connection_info(v->connection, MHD_CONNECTION_INFO_GNUTLS_SESSION);
+        MHD_get_connection_info(req->connection, MHD_CONNECTION_INFO_GNUTLS_SESSION);
 
-    v->x.answer.status = 431;
+    req->x.response.status = 431;
     if (tls)
         (void)gnutls_record_send(tls->tls_session, text, sizeof(text) - 1);
     else
-        (void)send(server_descriptor(v), text, sizeof(text) - 1, MSG_DONTWAIT | MSG_NOSIGNAL);
-    return &server_too_much;
+        (void)send(server_descriptor(req), text, sizeof(text) - 1, MSG_DONTWAIT | MSG_NOSIGNAL);
+    return &server_head_too_large;
 }
 
-void server_read_target(struct visit *v)
+void server_read_target(struct server_request *req)
 {
-    if (strlen(v->raw) > SERVER_MEMORY - SERVER_ANSWER_MEMORY)
-        v->refused = refuse_unaided(v);
+    if (strlen(req->raw) > SERVER_MEMORY - SERVER_RESPONSE_MEMORY)
+        req->refused = send_raw_431(req);
 }
 
-static const struct refusal *find_fault(struct visit *v, const struct head *h, const char *version)
+static const struct refusal *validate_head(struct server_request *req, const struct head *h,
+                                           const char *version)
 {
-    const char *length = h->said[CONTENT_LENGTH];
+    const char *length = h->values[CONTENT_LENGTH];
     uint64_t bytes = 0;
 
-    if (strlen(v->raw) + h->bytes > SERVER_MEMORY - SERVER_ANSWER_MEMORY)
-        return refuse_unaided(v);
-    if (h->times[HOST] > 1 || (!h->said[HOST] && strcmp(version, MHD_HTTP_VERSION_1_0) != 0))
+    if (strlen(req->raw) + h->bytes > SERVER_MEMORY - SERVER_RESPONSE_MEMORY)
+        return send_raw_431(req);
+    if (h->counts[HOST] > 1 || (!h->values[HOST] && strcmp(version, MHD_HTTP_VERSION_1_0) != 0))
         return &without_host;
-    if (h->times[CONTENT_LENGTH] + h->times[TRANSFER_ENCODING] > 1)
+    if (h->counts[CONTENT_LENGTH] + h->counts[TRANSFER_ENCODING] > 1)
         return &two_lengths;
     if (length && (read_number(bytes_str(length), &bytes) != 0 || bytes > SERVER_BODY_MAX))
-        return &server_too_large;
+        return &server_body_too_large;
     return NULL;
 }
 
@@ -146,65 +148,65 @@ static bool is_own_origin(const char *origin, const char *host)
 
 /* A page cannot forge these headers. Browsers send Sec-Fetch-Site only over TLS or to loopback, so Origin is checked
  * too. */
-static bool is_from_page(const struct head *h)
+static bool is_cross_site(const struct head *h)
 {
-    const char *site = h->said[FETCH_SITE], *origin = h->said[ORIGIN];
+    const char *site = h->values[FETCH_SITE], *origin = h->values[ORIGIN];
 
     if (site && strcmp(site, "none") != 0 && strcmp(site, "same-origin") != 0)
         return true;
-    return origin && !is_own_origin(origin, h->said[HOST]);
+    return origin && !is_own_origin(origin, h->values[HOST]);
 }
 
-static struct bytes session(struct visit *v, const struct head *h)
+static struct bytes read_session_cookie(struct server_request *req, const struct head *h)
 {
     char name[SESSION_NAME_SIZE];
 
-    if (!h->said[COOKIE]) /* fast path: most clients are not browsers */
+    if (!h->values[COOKIE]) /* fast path: most clients are not browsers */
         return (struct bytes){0};
-    session_name(name, &v->x.hub->self);
-    return kept(v, MHD_lookup_connection_value(v->connection, MHD_COOKIE_KIND, name));
+    session_name(name, &req->x.hub->self);
+    return copy_value(req, MHD_lookup_connection_value(req->connection, MHD_COOKIE_KIND, name));
 }
 
-static void read_client(struct visit *v, const char *method)
+static void read_client(struct server_request *req, const char *method)
 {
     const union MHD_ConnectionInfo *client =
-        MHD_get_connection_info(v->connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
+        MHD_get_connection_info(req->connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
 
-    v->x.client = client ? client->client_addr : NULL;
-    v->x.from_here = client && listen_is_own(client->client_addr, server_descriptor(v));
-    if (server_config_of(v)->log) {
-        snprintf(v->method, sizeof(v->method), "%s", method);
-        listen_address(v->client, sizeof(v->client), client ? client->client_addr : NULL);
+    req->x.client = client ? client->client_addr : NULL;
+    req->x.is_local = client && listen_is_local_client(client->client_addr, server_descriptor(req));
+    if (server_config_of(req)->log) {
+        snprintf(req->method, sizeof(req->method), "%s", method);
+        listen_address(req->client, sizeof(req->client), client ? client->client_addr : NULL);
     }
 }
 
-void server_read_head(struct visit *v, const char *method, const char *version)
+void server_read_head(struct server_request *req, const char *method, const char *version)
 {
     struct head h = {0};
 
-    MHD_get_connection_values(v->connection, MHD_HEADER_KIND, take, &h);
-    const char *token = h.said[CONSUL_TOKEN], *bearer = h.said[AUTHORIZATION];
-    const char *host = h.said[HOST], *upgrade = h.said[UPGRADE];
+    MHD_get_connection_values(req->connection, MHD_HEADER_KIND, collect_header, &h);
+    const char *token = h.values[CONSUL_TOKEN], *bearer = h.values[AUTHORIZATION];
+    const char *host = h.values[HOST], *upgrade = h.values[UPGRADE];
 
-    v->read = true;
-    v->x.method = route_method(method);
+    req->head_read = true;
+    req->x.method = route_method(method);
     if (!token && bearer && strncasecmp(bearer, "Bearer ", 7) == 0)
         token = bearer + 7;
-    v->x.known = kept(v, h.said[IF_NONE_MATCH]);
-    v->x.last_event = kept(v, h.said[LAST_EVENT_ID]);
-    v->x.token = kept(v, token);
-    if (h.times[TRACEPARENT] == 1)
-        v->x.trace = traceparent_id(bytes_str(h.said[TRACEPARENT]));
-    v->x.session = session(v, &h);
-    v->x.session_key = kept(v, h.said[SESSION_KEY]);
-    v->x.secure =
-        MHD_get_connection_info(v->connection, MHD_CONNECTION_INFO_GNUTLS_SESSION) != NULL;
-    v->x.from_page = is_from_page(&h);
-    v->x.upgrades = upgrade && strcasecmp(upgrade, "websocket") == 0;
+    req->x.if_none_match = copy_value(req, h.values[IF_NONE_MATCH]);
+    req->x.last_event = copy_value(req, h.values[LAST_EVENT_ID]);
+    req->x.token = copy_value(req, token);
+    if (h.counts[TRACEPARENT] == 1)
+        req->x.trace = traceparent_id(bytes_str(h.values[TRACEPARENT]));
+    req->x.session = read_session_cookie(req, &h);
+    req->x.session_key = copy_value(req, h.values[SESSION_KEY]);
+    req->x.secure =
+        MHD_get_connection_info(req->connection, MHD_CONNECTION_INFO_GNUTLS_SESSION) != NULL;
+    req->x.cross_site = is_cross_site(&h);
+    req->x.upgrades = upgrade && strcasecmp(upgrade, "websocket") == 0;
     /* Browsers always send Host. */
-    if (host && !allowed_hosts_has(server_config_of(v)->hosts, host))
-        v->x.stranger = kept(v, host);
-    read_client(v, method);
-    if (!v->refused)
-        v->refused = find_fault(v, &h, version);
+    if (host && !allowed_hosts_has(server_config_of(req)->hosts, host))
+        req->x.unknown_host = copy_value(req, host);
+    read_client(req, method);
+    if (!req->refused)
+        req->refused = validate_head(req, &h, version);
 }

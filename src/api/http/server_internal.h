@@ -9,17 +9,17 @@
 #include <bsd/sys/queue.h>
 #include <microhttpd.h>
 
-struct socket;
+struct websocket;
 
-TAILQ_HEAD(socket_list, socket);
+TAILQ_HEAD(socket_list, websocket);
 
-struct sockets {
+struct websockets {
     int epoll_fd;
     struct pollset_item item;
     struct socket_list list;   /* ordered by the time of the next liveness check */
     struct socket_list closed; /* to be freed at the end of websockets_run() */
     uint32_t tls_n, tls_max;   /* over TLS; each uses three descriptors */
-    uint32_t ending_n;         /* TLS WebSockets closed here, but not yet by libmicrohttpd */
+    uint32_t closing_n;        /* TLS WebSockets closed here, but not yet by libmicrohttpd */
 };
 
 struct refusal {
@@ -28,47 +28,47 @@ struct refusal {
 };
 
 /* Lives from the request line until the response is sent or the client disconnects. */
-struct visit {
+struct server_request {
     struct exchange x;
     struct server *server;
     struct MHD_Connection *connection;
     char *raw;                                  /* unparsed target */
     char method[8], client[ACCESS_CLIENT_SIZE]; /* for the log */
     size_t sent;                                /* bytes of the response body */
-    size_t held;                                /* this request's share of server.unsent */
-    kith_time came_us;
+    size_t unsent;                              /* this request's share of server.unsent */
+    kith_time arrived_us;
     uint64_t number; /* of its request to the peer */
-    bool read;
+    bool head_read;
     const struct refusal *refused; /* why the request is invalid, or NULL */
     bool begun;                    /* dispatched or refused */
     bool suspended;
     bool woken;         /* resumed: exchange_resume() is due */
     struct buf pending; /* unsent bytes of a stream */
     size_t pending_at;
-    bool quiet;            /* the stream has been idle */
-    struct socket *socket; /* NULL unless upgraded */
-    bool ending;           /* counted in closing_n */
-    TREE_ENTRY(visit) by_due, by_number;
+    bool keepalive_due;       /* the stream has been idle */
+    struct websocket *socket; /* NULL unless upgraded */
+    bool closing;             /* counted in closing_n */
+    TREE_ENTRY(server_request) by_due, by_number;
 };
 
-static inline int compare_due(const struct visit *a, const struct visit *b)
+static inline int compare_due(const struct server_request *a, const struct server_request *b)
 {
     if (a->x.until_us != b->x.until_us)
         return a->x.until_us < b->x.until_us ? -1 : 1;
     return a < b ? -1 : a > b;
 }
 
-static inline int compare_number(const struct visit *a, const struct visit *b)
+static inline int compare_number(const struct server_request *a, const struct server_request *b)
 {
     return a->number < b->number ? -1 : a->number > b->number;
 }
 
 /* All suspended requests, ordered by deadline. */
-TREE_HEAD(due_visits, visit);
-TREE_FUNCTIONS(due_visits, visit, by_due, compare_due)
+TREE_HEAD(due_visits, server_request);
+TREE_FUNCTIONS(due_visits, server_request, by_due, compare_due)
 /* Requests that wait for the peer, by request number. */
-TREE_HEAD(asking_visits, visit);
-TREE_FUNCTIONS(asking_visits, visit, by_number, compare_number)
+TREE_HEAD(asking_visits, server_request);
+TREE_FUNCTIONS(asking_visits, server_request, by_number, compare_number)
 
 struct listener {
     struct MHD_Daemon *daemon;
@@ -85,12 +85,12 @@ struct server {
     int gone_fd; /* epoll of suspended connections, to detect disconnects */
     struct pollset_item gone_item;
     struct due_visits due;
-    struct asking_visits asking;
+    struct asking_visits calling;
     struct replies *replies;
-    struct sockets sockets;
+    struct websockets sockets;
     struct callers callers;
     size_t unsent; /* bytes of responses in flight */
-    bool ending;
+    bool stopping;
 };
 
 /* server_listen.c: how many connections the process may have. */
@@ -100,32 +100,33 @@ struct MHD_Daemon *server_start(struct server *s, int fd, bool tls);
 
 /* Suspends the connection until a watched resource changes, the peer replies, the client disconnects, or x.until_us
  * is reached. */
-void server_suspend(struct visit *v);
-bool server_is_ending(const struct visit *v);
+void server_suspend(struct server_request *req);
+bool server_is_stopping(const struct server_request *req);
 
-struct sockets *server_sockets(struct visit *v);
-int server_descriptor(const struct visit *v);
-const struct server_config *server_config_of(const struct visit *v);
+struct websockets *server_sockets(struct server_request *req);
+int server_descriptor(const struct server_request *req);
+const struct server_config *server_config_of(const struct server_request *req);
 
 /* server_head.c: these read the request line, then the headers. */
-void server_read_target(struct visit *v);
-void server_read_head(struct visit *v, const char *method, const char *version);
-extern const struct refusal server_too_large;
+void server_read_target(struct server_request *req);
+void server_read_head(struct server_request *req, const char *method, const char *version);
+extern const struct refusal server_body_too_large;
 /* The response has been sent already; just close the connection. */
-extern const struct refusal server_too_much;
+extern const struct refusal server_head_too_large;
 
 /* server_stream.c: starts a streamed response, as server-sent events or plain text. */
-enum MHD_Result server_stream(struct visit *v);
+enum MHD_Result server_stream(struct server_request *req);
 
 /* server_socket.c: WebSockets. websocket_begin() responds with 101. */
-bool socket_has_room(struct visit *v);
-bool socket_is_possible(const struct visit *v);
-enum MHD_Result socket_begin(struct visit *v);
-void socket_woken(struct sockets *all, struct socket *k); /* the stream may have new messages */
+bool websocket_has_capacity(struct server_request *req);
+bool websocket_is_valid_request(const struct server_request *req);
+enum MHD_Result websocket_begin(struct server_request *req);
+void websocket_wake(struct websockets *all,
+                    struct websocket *ws); /* the stream may have new messages */
 
-void sockets_init(struct sockets *all, uint32_t tls_max);
-void sockets_deinit(struct sockets *all); /* sends each client an `end` message */
-kith_time sockets_deadline(const struct sockets *all);
-void sockets_run(struct sockets *all, kith_time now_us);
+void websockets_init(struct websockets *all, uint32_t tls_max);
+void websockets_deinit(struct websockets *all); /* sends each client an `end` message */
+kith_time websockets_deadline(const struct websockets *all);
+void websockets_run(struct websockets *all, kith_time now_us);
 
 #endif

@@ -15,24 +15,25 @@ unsigned server_connections_allowed(void)
     if (getrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_cur == RLIM_INFINITY)
         return SERVER_CONNECTIONS_MAX;
     rlim_t half = files.rlim_cur / 2;
-    rlim_t rest = files.rlim_cur > SERVER_FILES_KEPT ? files.rlim_cur - SERVER_FILES_KEPT : 0;
-    rlim_t most = half > rest ? half : rest;
+    rlim_t rest =
+        files.rlim_cur > SERVER_FILES_RESERVED ? files.rlim_cur - SERVER_FILES_RESERVED : 0;
+    rlim_t allowed = half > rest ? half : rest;
 
-    return most < SERVER_CONNECTIONS_MAX ? (unsigned)most : SERVER_CONNECTIONS_MAX;
+    return allowed < SERVER_CONNECTIONS_MAX ? (unsigned)allowed : SERVER_CONNECTIONS_MAX;
 }
 
 /* Accepted sockets inherit these options. TCP keepalive detects clients whose host has vanished. SO_SNDBUF bounds
  * the kernel memory of a client that does not read. */
 static void set_options(int fd)
 {
-    const int on = 1, held = SERVER_HELD_BYTES, after_s = SERVER_SILENT_S / 2,
-              every_s = SERVER_SILENT_S / 6, times = 3;
+    const int on = 1, sndbuf = SERVER_SNDBUF_BYTES, after_s = SERVER_SILENT_S / 2,
+              every_s = SERVER_SILENT_S / 6, probes = 3;
 
-    setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &held, sizeof(held));
+    setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &sndbuf, sizeof(sndbuf));
     setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
     setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &after_s, sizeof(after_s));
     setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &every_s, sizeof(every_s));
-    setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &times, sizeof(times));
+    setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &probes, sizeof(probes));
 }
 
 const char *server_address(const char *address)
@@ -70,10 +71,10 @@ int server_listen(struct server *s, const char *address, struct buf *why)
 void server_join(struct server *s, struct pollset *p)
 {
     for (unsigned i = 0; i < s->listeners_n; i++)
-        pollset_add_fd(p, &s->listeners[i].item, s->listeners[i].epoll_fd, /* tell= */ NULL,
+        pollset_add_fd(p, &s->listeners[i].item, s->listeners[i].epoll_fd, /* on_ready= */ NULL,
                        /* arg= */ NULL);
-    pollset_add_fd(p, &s->gone_item, s->gone_fd, /* tell= */ NULL, /* arg= */ NULL);
-    pollset_add_fd(p, &s->sockets.item, s->sockets.epoll_fd, /* tell= */ NULL, /* arg= */ NULL);
+    pollset_add_fd(p, &s->gone_item, s->gone_fd, /* on_ready= */ NULL, /* arg= */ NULL);
+    pollset_add_fd(p, &s->sockets.item, s->sockets.epoll_fd, /* on_ready= */ NULL, /* arg= */ NULL);
 }
 
 void server_leave(struct server *s)

@@ -29,35 +29,35 @@
 #include <unistd.h>
 #include <wslay/wslay.h>
 
-#define SOCKET_EVENTS    64
-#define SOCKET_HEARD_MAX 4096u           /* bytes per message from the client */
-#define SOCKET_PING_US   (30 * KITH_SEC) /* interval of pings and liveness checks */
-#define SOCKET_MAGIC     "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"
-#define SOCKET_KEY_MAX   64u
+#define SOCKET_EVENTS      64
+#define SOCKET_RECEIVE_MAX 4096u           /* bytes per message from the client */
+#define SOCKET_PING_US     (30 * KITH_SEC) /* interval of pings and liveness checks */
+#define SOCKET_MAGIC       "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"
+#define SOCKET_KEY_MAX     64u
 
 /* Header of a client frame with a payload of up to SOCKET_SHORT bytes: two bytes and the mask. */
 #define SOCKET_HEAD_BYTES 6u
 #define SOCKET_SHORT      125u
 
-struct socket {
-    struct visit *visit;
+struct websocket {
+    struct server_request *request;
     int fd;               /* for input */
     int out_fd;           /* the client's TCP connection; equals fd without TLS */
     gnutls_session_t tls; /* NULL: none */
     struct MHD_UpgradeResponseHandle *handle;
     wslay_event_context_ptr context; /* NULL while no frame is in transit */
     uint64_t read_bytes;             /* since the context was created */
-    uint64_t whole_bytes;            /* the part of read_bytes in complete frames */
+    uint64_t framed_bytes;           /* the part of read_bytes in complete frames */
     uint64_t frame_bytes;            /* size of the frame being read, including its header */
     bool fragments;                  /* a fragmented message is incomplete */
-    struct buf before;               /* bytes that libmicrohttpd read before the upgrade */
-    size_t before_at;
-    bool writes;
-    bool asked;  /* nothing has been received since the last ping */
-    bool moved;  /* bytes were sent or received since the last check */
-    bool closed; /* only waits to be freed */
-    kith_time look_us;
-    TAILQ_ENTRY(socket) others; /* in websockets.list or websockets.closed */
+    struct buf preread;              /* bytes that libmicrohttpd read before the upgrade */
+    size_t preread_at;
+    bool want_write;
+    bool ping_pending; /* nothing has been received since the last ping */
+    bool progressed;   /* bytes were sent or received since the last check */
+    bool closed;       /* only waits to be freed */
+    kith_time check_us;
+    TAILQ_ENTRY(websocket) link; /* in websockets.list or websockets.closed */
 };
 
 /* ---- libwslay callbacks ---- */
@@ -65,23 +65,23 @@ struct socket {
 static ssize_t on_read(wslay_event_context_ptr context, uint8_t *data, size_t len, int flags,
                        void *arg)
 {
-    struct socket *k = arg;
-    size_t left = k->before.len - k->before_at;
+    struct websocket *ws = arg;
+    size_t left = ws->preread.len - ws->preread_at;
 
     (void)flags;
     if (left > 0) {
         len = len < left ? len : left;
-        memcpy(data, k->before.data + k->before_at, len);
-        k->before_at += len;
-        k->read_bytes += len;
+        memcpy(data, ws->preread.data + ws->preread_at, len);
+        ws->preread_at += len;
+        ws->read_bytes += len;
         return (ssize_t)len;
     }
-    ssize_t n = recv(k->fd, data, len, MSG_DONTWAIT);
+    ssize_t n = recv(ws->fd, data, len, MSG_DONTWAIT);
 
     if (n > 0) {
-        k->moved = true;
-        k->asked = false;
-        k->read_bytes += (uint64_t)n;
+        ws->progressed = true;
+        ws->ping_pending = false;
+        ws->read_bytes += (uint64_t)n;
         return n;
     }
     wslay_event_set_error(context, n < 0 && (errno == EAGAIN || errno == EINTR)
@@ -91,58 +91,58 @@ static ssize_t on_read(wslay_event_context_ptr context, uint8_t *data, size_t le
 }
 
 /* After GNUTLS_E_AGAIN, GnuTLS must be called again with the same bytes, which libwslay does. */
-static ssize_t send_tls(struct socket *k, const uint8_t *data, size_t len, bool *ret_waits)
+static ssize_t send_tls(struct websocket *ws, const uint8_t *data, size_t len, bool *ret_blocked)
 {
-    ssize_t n = gnutls_record_send(k->tls, data, len);
+    ssize_t n = gnutls_record_send(ws->tls, data, len);
 
-    *ret_waits = n == GNUTLS_E_AGAIN || n == GNUTLS_E_INTERRUPTED;
+    *ret_blocked = n == GNUTLS_E_AGAIN || n == GNUTLS_E_INTERRUPTED;
     return n;
 }
 
-static ssize_t send_plain(struct socket *k, const uint8_t *data, size_t len, bool more,
-                          bool *ret_waits)
+static ssize_t send_plain(struct websocket *ws, const uint8_t *data, size_t len, bool more,
+                          bool *ret_blocked)
 {
-    ssize_t n = send(k->out_fd, data, len, MSG_DONTWAIT | MSG_NOSIGNAL | (more ? MSG_MORE : 0));
+    ssize_t n = send(ws->out_fd, data, len, MSG_DONTWAIT | MSG_NOSIGNAL | (more ? MSG_MORE : 0));
 
-    *ret_waits = n < 0 && (errno == EAGAIN || errno == EINTR);
+    *ret_blocked = n < 0 && (errno == EAGAIN || errno == EINTR);
     return n;
 }
 
 static ssize_t on_write(wslay_event_context_ptr context, const uint8_t *data, size_t len, int flags,
                         void *arg)
 {
-    struct socket *k = arg;
-    bool waits;
-    ssize_t n = k->tls ? send_tls(k, data, len, &waits)
-                       : send_plain(k, data, len, flags & WSLAY_MSG_MORE, &waits);
+    struct websocket *ws = arg;
+    bool blocked;
+    ssize_t n = ws->tls ? send_tls(ws, data, len, &blocked)
+                        : send_plain(ws, data, len, flags & WSLAY_MSG_MORE, &blocked);
 
     if (n >= 0) {
-        k->moved = k->moved || n > 0;
-        k->visit->sent += (size_t)n;
+        ws->progressed = ws->progressed || n > 0;
+        ws->request->sent += (size_t)n;
         return n;
     }
-    wslay_event_set_error(context, waits ? WSLAY_ERR_WOULDBLOCK : WSLAY_ERR_CALLBACK_FAILURE);
+    wslay_event_set_error(context, blocked ? WSLAY_ERR_WOULDBLOCK : WSLAY_ERR_CALLBACK_FAILURE);
     return -1;
 }
 
 static void on_frame(wslay_event_context_ptr context,
                      const struct wslay_event_on_frame_recv_start_arg *frame, void *arg)
 {
-    struct socket *k = arg;
+    struct websocket *ws = arg;
     uint64_t len = frame->payload_length;
 
     (void)context;
-    k->frame_bytes = SOCKET_HEAD_BYTES + (len > UINT16_MAX ? 8 : len > SOCKET_SHORT ? 2 : 0) + len;
+    ws->frame_bytes = SOCKET_HEAD_BYTES + (len > UINT16_MAX ? 8 : len > SOCKET_SHORT ? 2 : 0) + len;
     if (!wslay_is_ctrl_frame(frame->opcode))
-        k->fragments = !frame->fin;
+        ws->fragments = !frame->fin;
 }
 
 static void on_frame_end(wslay_event_context_ptr context, void *arg)
 {
-    struct socket *k = arg;
+    struct websocket *ws = arg;
 
     (void)context;
-    k->whole_bytes += k->frame_bytes;
+    ws->framed_bytes += ws->frame_bytes;
 }
 
 static const struct wslay_event_callbacks callbacks = {.recv_callback = on_read,
@@ -150,78 +150,78 @@ static const struct wslay_event_callbacks callbacks = {.recv_callback = on_read,
                                                        .on_frame_recv_start_callback = on_frame,
                                                        .on_frame_recv_end_callback = on_frame_end};
 
-static void open_context(struct socket *k)
+static void open_context(struct websocket *ws)
 {
-    if (k->context)
+    if (ws->context)
         return;
-    if (wslay_event_context_server_init(&k->context, &callbacks, k) != 0)
+    if (wslay_event_context_server_init(&ws->context, &callbacks, ws) != 0)
         abort(); /* out of memory, as in lib/base/mem.h */
-    wslay_event_config_set_max_recv_msg_length(k->context, SOCKET_HEARD_MAX);
-    k->read_bytes = k->whole_bytes = 0;
+    wslay_event_config_set_max_recv_msg_length(ws->context, SOCKET_RECEIVE_MAX);
+    ws->read_bytes = ws->framed_bytes = 0;
 }
 
-static void close_context(struct socket *k)
+static void close_context(struct websocket *ws)
 {
-    if (k->context)
-        wslay_event_context_free(k->context);
-    k->context = NULL;
+    if (ws->context)
+        wslay_event_context_free(ws->context);
+    ws->context = NULL;
 }
 
 /* True if the context can be freed: no frame is in transit, and no closing handshake has begun, whose state the
  * context holds. */
-static bool is_at_rest(const struct socket *k)
+static bool is_context_idle(const struct websocket *ws)
 {
-    return k->read_bytes == k->whole_bytes && !k->fragments &&
-           !wslay_event_want_write(k->context) && wslay_event_get_read_enabled(k->context) &&
-           wslay_event_get_write_enabled(k->context) && !wslay_event_get_close_sent(k->context);
+    return ws->read_bytes == ws->framed_bytes && !ws->fragments &&
+           !wslay_event_want_write(ws->context) && wslay_event_get_read_enabled(ws->context) &&
+           wslay_event_get_write_enabled(ws->context) && !wslay_event_get_close_sent(ws->context);
 }
 
 /* ---- sending and closing ---- */
 
 /* The socket is freed later, because pending epoll events may still point to it. */
-static void close_socket(struct sockets *all, struct socket *k)
+static void close_socket(struct websockets *all, struct websocket *ws)
 {
-    TAILQ_REMOVE(&all->list, k, others);
-    TAILQ_INSERT_TAIL(&all->closed, k, others);
-    k->closed = true;
-    all->tls_n -= k->tls != NULL;
-    all->ending_n += k->visit->ending = k->tls != NULL;
-    (void)epoll_ctl(all->epoll_fd, EPOLL_CTL_DEL, k->fd, NULL);
-    if (k->tls)
-        (void)epoll_ctl(all->epoll_fd, EPOLL_CTL_DEL, k->out_fd, NULL);
-    close_context(k);
-    buf_deinit(&k->before);
-    k->visit->socket = NULL;
-    k->visit->x.hub->parked--;
-    http_stream_free(k->visit->x.stream);
-    k->visit->x.stream = NULL;
-    MHD_upgrade_action(k->handle, MHD_UPGRADE_ACTION_CLOSE);
+    TAILQ_REMOVE(&all->list, ws, link);
+    TAILQ_INSERT_TAIL(&all->closed, ws, link);
+    ws->closed = true;
+    all->tls_n -= ws->tls != NULL;
+    all->closing_n += ws->request->closing = ws->tls != NULL;
+    (void)epoll_ctl(all->epoll_fd, EPOLL_CTL_DEL, ws->fd, NULL);
+    if (ws->tls)
+        (void)epoll_ctl(all->epoll_fd, EPOLL_CTL_DEL, ws->out_fd, NULL);
+    close_context(ws);
+    buf_deinit(&ws->preread);
+    ws->request->socket = NULL;
+    ws->request->x.hub->parked--;
+    http_stream_free(ws->request->x.stream);
+    ws->request->x.stream = NULL;
+    MHD_upgrade_action(ws->handle, MHD_UPGRADE_ACTION_CLOSE);
 }
 
-static void free_closed(struct sockets *all)
+static void free_closed(struct websockets *all)
 {
-    struct socket *k;
+    struct websocket *ws;
 
-    while ((k = TAILQ_FIRST(&all->closed)) != NULL) {
-        TAILQ_REMOVE(&all->closed, k, others);
-        mem_free(k);
+    while ((ws = TAILQ_FIRST(&all->closed)) != NULL) {
+        TAILQ_REMOVE(&all->closed, ws, link);
+        mem_free(ws);
     }
 }
 
 /* Returns false if a close frame is already queued. */
-static bool say_end(struct socket *k, uint16_t code, const char *why)
+static bool queue_close(struct websocket *ws, uint16_t code, const char *why)
 {
-    return wslay_event_queue_close(k->context, code, (const uint8_t *)why, strlen(why)) == 0;
+    return wslay_event_queue_close(ws->context, code, (const uint8_t *)why, strlen(why)) == 0;
 }
 
 /* Queues the stream's next message, or a close frame after the last. Returns false if there is nothing to queue. */
-static bool queue_next(struct socket *k)
+static bool queue_next(struct websocket *ws)
 {
     struct http_stream_message m = {0};
-    struct http_stream *stream = k->visit->x.stream;
-    bool some = http_stream_next(stream, &m);
+    struct http_stream *stream = ws->request->x.stream;
+    bool produced = http_stream_next(stream, &m);
 
-    if (some) {
+    if (produced) {
         struct buf out = {0};
 
         json_open(&out, '{');
@@ -231,72 +231,72 @@ static bool queue_next(struct socket *k)
         json_name(&out, "data");
         buf_append(&out, m.json.data, m.json.len);
         json_close(&out, '}');
-        wslay_event_queue_msg(k->context,
+        wslay_event_queue_msg(ws->context,
                               &(struct wslay_event_msg){WSLAY_TEXT_FRAME, out.data, out.len});
         buf_deinit(&out);
     }
     buf_deinit(&m.json);
-    if (some || !http_stream_has_ended(stream))
-        return some;
-    return say_end(k, WSLAY_CODE_GOING_AWAY,
-                   "the stream has closed: its last message has the reason");
+    if (produced || !http_stream_has_ended(stream))
+        return produced;
+    return queue_close(ws, WSLAY_CODE_GOING_AWAY,
+                       "the stream has closed: its last message has the reason");
 }
 
 /* Always polls for input, and for output if `want_write` is set. */
-static void wait_for(struct sockets *all, struct socket *k, bool writes)
+static void update_epoll(struct websockets *all, struct websocket *ws, bool want_write)
 {
-    uint32_t out = writes ? EPOLLOUT : 0;
-    struct epoll_event event = {.events = (k->tls ? EPOLLRDHUP : EPOLLIN) | out, .data.ptr = k};
+    uint32_t out = want_write ? EPOLLOUT : 0;
+    struct epoll_event event = {.events = (ws->tls ? EPOLLRDHUP : EPOLLIN) | out, .data.ptr = ws};
 
-    if (k->writes != writes)
-        (void)epoll_ctl(all->epoll_fd, EPOLL_CTL_MOD, k->out_fd, &event);
-    k->writes = writes;
+    if (ws->want_write != want_write)
+        (void)epoll_ctl(all->epoll_fd, EPOLL_CTL_MOD, ws->out_fd, &event);
+    ws->want_write = want_write;
 }
 
 /* Reads and writes as much as possible without blocking. */
-static void go_on(struct sockets *all, struct socket *k, bool read)
+static void pump_socket(struct websockets *all, struct websocket *ws, bool read)
 {
-    open_context(k);
-    bool bad = (read || k->before_at < k->before.len) && wslay_event_recv(k->context) != 0;
+    open_context(ws);
+    bool bad = (read || ws->preread_at < ws->preread.len) && wslay_event_recv(ws->context) != 0;
 
-    while (!bad && (wslay_event_want_write(k->context) || queue_next(k))) {
-        size_t left = wslay_event_get_queued_msg_count(k->context);
+    while (!bad && (wslay_event_want_write(ws->context) || queue_next(ws))) {
+        size_t left = wslay_event_get_queued_msg_count(ws->context);
 
-        bad = wslay_event_send(k->context) != 0;
-        if (left && wslay_event_want_write(k->context))
+        bad = wslay_event_send(ws->context) != 0;
+        if (left && wslay_event_want_write(ws->context))
             break; /* continue when the socket is writable */
     }
-    bool writes = wslay_event_want_write(k->context);
+    bool want_write = wslay_event_want_write(ws->context);
 
-    if (bad || (!writes && !wslay_event_want_read(k->context))) {
-        close_socket(all, k);
+    if (bad || (!want_write && !wslay_event_want_read(ws->context))) {
+        close_socket(all, ws);
         return;
     }
-    if (!writes)
-        http_stream_sleep(k->visit->x.stream, k->visit);
-    if (is_at_rest(k))
-        close_context(k);
-    wait_for(all, k, writes);
+    if (!want_write)
+        http_stream_sleep(ws->request->x.stream, ws->request);
+    if (is_context_idle(ws))
+        close_context(ws);
+    update_epoll(all, ws, want_write);
 }
 
 /* ---- opening handshake ---- */
 
-static const char *header(const struct visit *v, const char *name)
+static const char *get_header(const struct server_request *req, const char *name)
 {
-    return MHD_lookup_connection_value(v->connection, MHD_HEADER_KIND, name);
+    return MHD_lookup_connection_value(req->connection, MHD_HEADER_KIND, name);
 }
 
-bool socket_has_room(struct visit *v)
+bool websocket_has_capacity(struct server_request *req)
 {
-    const struct sockets *all = server_sockets(v);
+    const struct websockets *all = server_sockets(req);
 
-    return !v->x.secure || all->tls_n < all->tls_max;
+    return !req->x.secure || all->tls_n < all->tls_max;
 }
 
-bool socket_is_possible(const struct visit *v)
+bool websocket_is_valid_request(const struct server_request *req)
 {
-    const char *key = header(v, MHD_HTTP_HEADER_SEC_WEBSOCKET_KEY);
-    const char *version = header(v, MHD_HTTP_HEADER_SEC_WEBSOCKET_VERSION);
+    const char *key = get_header(req, MHD_HTTP_HEADER_SEC_WEBSOCKET_KEY);
+    const char *version = get_header(req, MHD_HTTP_HEADER_SEC_WEBSOCKET_VERSION);
 
     return key && *key && strlen(key) <= SOCKET_KEY_MAX && version && strcmp(version, "13") == 0;
 }
@@ -315,63 +315,63 @@ static void write_accept(struct buf *out, const char *key)
 }
 
 /* Messages are small. With Nagle's algorithm, a second message would wait 40 ms for the delayed ACK of the first. */
-static void send_at_once(const struct socket *k)
+static void disable_nagle(const struct websocket *ws)
 {
     const int on = 1;
 
-    (void)setsockopt(k->out_fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+    (void)setsockopt(ws->out_fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
 }
 
-static void watch(struct sockets *all, struct socket *k)
+static void add_to_epoll(struct websockets *all, struct websocket *ws)
 {
-    struct epoll_event event = {.events = EPOLLIN, .data.ptr = k};
+    struct epoll_event event = {.events = EPOLLIN, .data.ptr = ws};
 
-    if (k->tls)
-        (void)epoll_ctl(all->epoll_fd, EPOLL_CTL_ADD, k->fd, &event);
-    event.events = (k->tls ? EPOLLRDHUP : EPOLLIN) | EPOLLOUT;
-    k->writes = true;
-    (void)epoll_ctl(all->epoll_fd, EPOLL_CTL_ADD, k->out_fd, &event);
+    if (ws->tls)
+        (void)epoll_ctl(all->epoll_fd, EPOLL_CTL_ADD, ws->fd, &event);
+    event.events = (ws->tls ? EPOLLRDHUP : EPOLLIN) | EPOLLOUT;
+    ws->want_write = true;
+    (void)epoll_ctl(all->epoll_fd, EPOLL_CTL_ADD, ws->out_fd, &event);
 }
 
 static void on_upgraded(void *cls, struct MHD_Connection *connection, void *context,
-                        const char *before, size_t before_len, MHD_socket fd,
+                        const char *preread, size_t preread_len, MHD_socket fd,
                         struct MHD_UpgradeResponseHandle *handle)
 {
-    struct visit *v = cls;
-    struct sockets *all = server_sockets(v);
-    struct socket *k = mem_alloc(sizeof(*k));
+    struct server_request *req = cls;
+    struct websockets *all = server_sockets(req);
+    struct websocket *ws = mem_alloc(sizeof(*ws));
     const union MHD_ConnectionInfo *tls =
         MHD_get_connection_info(connection, MHD_CONNECTION_INFO_GNUTLS_SESSION);
 
     (void)context;
-    k->visit = v;
-    k->fd = fd;
-    k->out_fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
-    k->tls = tls ? tls->tls_session : NULL;
-    k->handle = handle;
-    k->look_us = clock_now_us() + SOCKET_PING_US;
-    buf_append(&k->before, before, before_len);
-    v->socket = k;
-    v->x.hub->parked++;
-    all->tls_n += k->tls != NULL;
-    TAILQ_INSERT_TAIL(&all->list, k, others);
-    send_at_once(k);
-    watch(all, k);
+    ws->request = req;
+    ws->fd = fd;
+    ws->out_fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+    ws->tls = tls ? tls->tls_session : NULL;
+    ws->handle = handle;
+    ws->check_us = clock_now_us() + SOCKET_PING_US;
+    buf_append(&ws->preread, preread, preread_len);
+    req->socket = ws;
+    req->x.hub->parked++;
+    all->tls_n += ws->tls != NULL;
+    TAILQ_INSERT_TAIL(&all->list, ws, link);
+    disable_nagle(ws);
+    add_to_epoll(all, ws);
 }
 
-enum MHD_Result socket_begin(struct visit *v)
+enum MHD_Result websocket_begin(struct server_request *req)
 {
-    struct MHD_Response *r = MHD_create_response_for_upgrade(on_upgraded, v);
+    struct MHD_Response *r = MHD_create_response_for_upgrade(on_upgraded, req);
     struct buf accept = {0};
 
     if (!r)
         return MHD_NO;
-    write_accept(&accept, header(v, MHD_HTTP_HEADER_SEC_WEBSOCKET_KEY));
+    write_accept(&accept, get_header(req, MHD_HTTP_HEADER_SEC_WEBSOCKET_KEY));
     MHD_add_response_header(r, MHD_HTTP_HEADER_UPGRADE, "websocket");
     MHD_add_response_header(r, MHD_HTTP_HEADER_SEC_WEBSOCKET_ACCEPT, buf_cstr(&accept));
     buf_deinit(&accept);
-    v->x.answer.status = MHD_HTTP_SWITCHING_PROTOCOLS;
-    enum MHD_Result result = MHD_queue_response(v->connection, MHD_HTTP_SWITCHING_PROTOCOLS, r);
+    req->x.response.status = MHD_HTTP_SWITCHING_PROTOCOLS;
+    enum MHD_Result result = MHD_queue_response(req->connection, MHD_HTTP_SWITCHING_PROTOCOLS, r);
 
     MHD_destroy_response(r);
     return result;
@@ -379,7 +379,7 @@ enum MHD_Result socket_begin(struct visit *v)
 
 /* ---- event loop ---- */
 
-void sockets_init(struct sockets *all, uint32_t tls_max)
+void websockets_init(struct websockets *all, uint32_t tls_max)
 {
     all->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
     all->tls_max = tls_max;
@@ -387,78 +387,78 @@ void sockets_init(struct sockets *all, uint32_t tls_max)
     TAILQ_INIT(&all->closed);
 }
 
-void sockets_deinit(struct sockets *all)
+void websockets_deinit(struct websockets *all)
 {
-    struct socket *k;
+    struct websocket *ws;
 
-    while ((k = TAILQ_FIRST(&all->list)) != NULL) {
-        http_stream_end(k->visit->x.stream, "this host is stopping: use another host");
-        go_on(all, k, /* read= */ false);
-        if (TAILQ_FIRST(&all->list) == k)
-            close_socket(all, k);
+    while ((ws = TAILQ_FIRST(&all->list)) != NULL) {
+        http_stream_end(ws->request->x.stream, "this host is stopping: use another host");
+        pump_socket(all, ws, /* read= */ false);
+        if (TAILQ_FIRST(&all->list) == ws)
+            close_socket(all, ws);
     }
     free_closed(all);
     close(all->epoll_fd);
 }
 
 /* Defers sending to the event loop, because the directory is in the middle of an update. */
-void socket_woken(struct sockets *all, struct socket *k)
+void websocket_wake(struct websockets *all, struct websocket *ws)
 {
-    wait_for(all, k, /* writes= */ true);
+    update_epoll(all, ws, /* want_write= */ true);
 }
 
 /* Closes the socket if no bytes moved since the last check although output or a ping is pending. Otherwise sends a
  * ping. */
-static void look_at(struct sockets *all, struct socket *k, kith_time now_us)
+static void check_liveness(struct websockets *all, struct websocket *ws, kith_time now_us)
 {
-    TAILQ_REMOVE(&all->list, k, others);
-    TAILQ_INSERT_TAIL(&all->list, k, others);
-    k->look_us = now_us + SOCKET_PING_US;
-    open_context(k);
-    bool stuck = !k->moved && wslay_event_want_write(k->context);
+    TAILQ_REMOVE(&all->list, ws, link);
+    TAILQ_INSERT_TAIL(&all->list, ws, link);
+    ws->check_us = now_us + SOCKET_PING_US;
+    open_context(ws);
+    bool stuck = !ws->progressed && wslay_event_want_write(ws->context);
 
-    if (stuck || (!k->moved && k->asked)) {
-        (void)say_end(k, WSLAY_CODE_POLICY_VIOLATION,
-                      "the client read nothing for too long: reconnect with your position");
-        (void)wslay_event_send(k->context);
-        close_socket(all, k);
+    if (stuck || (!ws->progressed && ws->ping_pending)) {
+        (void)queue_close(ws, WSLAY_CODE_POLICY_VIOLATION,
+                          "the client read nothing for too long: reconnect with your position");
+        (void)wslay_event_send(ws->context);
+        close_socket(all, ws);
         return;
     }
-    k->moved = false;
-    k->asked = true;
-    wslay_event_queue_msg(k->context, &(struct wslay_event_msg){WSLAY_PING, NULL, 0});
-    go_on(all, k, /* read= */ false);
+    ws->progressed = false;
+    ws->ping_pending = true;
+    wslay_event_queue_msg(ws->context, &(struct wslay_event_msg){WSLAY_PING, NULL, 0});
+    pump_socket(all, ws, /* read= */ false);
 }
 
-kith_time sockets_deadline(const struct sockets *all)
+kith_time websockets_deadline(const struct websockets *all)
 {
-    const struct socket *k = TAILQ_FIRST(&all->list);
+    const struct websocket *ws = TAILQ_FIRST(&all->list);
 
-    return k ? k->look_us : KITH_NEVER;
+    return ws ? ws->check_us : KITH_NEVER;
 }
 
-static void take_events(struct sockets *all, struct socket *k, uint32_t events)
+static void handle_events(struct websockets *all, struct websocket *ws, uint32_t events)
 {
     bool gone = events & (EPOLLHUP | EPOLLERR);
 
-    if (k->tls && (gone || events & EPOLLRDHUP))
-        close_socket(all, k); /* libmicrohttpd would not relay the disconnect */
+    if (ws->tls && (gone || events & EPOLLRDHUP))
+        close_socket(all, ws); /* libmicrohttpd would not relay the disconnect */
     else
-        go_on(all, k, gone || events & EPOLLIN);
+        pump_socket(all, ws, gone || events & EPOLLIN);
 }
 
-void sockets_run(struct sockets *all, kith_time now_us)
+void websockets_run(struct websockets *all, kith_time now_us)
 {
     struct epoll_event events[SOCKET_EVENTS];
     int n = epoll_wait(all->epoll_fd, events, SOCKET_EVENTS, 0);
-    struct socket *k;
+    struct websocket *ws;
 
     for (int i = 0; i < n; i++) {
-        k = events[i].data.ptr;
-        if (!k->closed)
-            take_events(all, k, events[i].events);
+        ws = events[i].data.ptr;
+        if (!ws->closed)
+            handle_events(all, ws, events[i].events);
     }
-    while ((k = TAILQ_FIRST(&all->list)) && k->look_us <= now_us)
-        look_at(all, k, now_us);
+    while ((ws = TAILQ_FIRST(&all->list)) && ws->check_us <= now_us)
+        check_liveness(all, ws, now_us);
     free_closed(all);
 }

@@ -9,7 +9,7 @@
 
 /* Libmicrohttpd allocates this per stream, but uses it only for HTTP/1.0. */
 #define STREAM_BLOCK 512u
-#define STREAM_QUIET_US                                                                            \
+#define STREAM_KEEPALIVE_US                                                                        \
     (15 * KITH_SEC) /* An idle stream sends a comment this often, so that proxies keep it open. */
 
 static void write_event(struct buf *out, const struct http_stream_message *m)
@@ -22,73 +22,73 @@ static void write_event(struct buf *out, const struct http_stream_message *m)
 }
 
 /* Returns false if the stream has no message. */
-static bool tell_next(struct visit *v)
+static bool format_next_message(struct server_request *req)
 {
     struct http_stream_message m = {0};
-    bool some = http_stream_next(v->x.stream, &m);
+    bool produced = http_stream_next(req->x.stream, &m);
 
-    if (some && v->x.tells)
-        v->x.tells(&v->x, &m, &v->pending);
-    else if (some)
-        write_event(&v->pending, &m);
+    if (produced && req->x.format)
+        req->x.format(&req->x, &m, &req->pending);
+    else if (produced)
+        write_event(&req->pending, &m);
     buf_deinit(&m.json);
-    return some;
+    return produced;
 }
 
 /* Returns false if there is nothing to send now. */
-static bool fill(struct visit *v)
+static bool refill_pending(struct server_request *req)
 {
     /* The buffer is freed each time, so that thousands of idle streams do not keep the memory of their largest
      * message. */
-    bool some = true;
+    bool produced = true;
 
-    buf_deinit(&v->pending);
-    v->pending_at = 0;
-    if (server_is_ending(v))
-        http_stream_end(v->x.stream, "this host is stopping: use another host");
-    while (some && !v->pending.len)
-        some = tell_next(v);
-    if (!some && v->quiet && !v->x.tells && !http_stream_has_ended(v->x.stream))
-        buf_str(&v->pending, ":\n\n");
-    v->quiet = false;
-    return v->pending.len > 0;
+    buf_deinit(&req->pending);
+    req->pending_at = 0;
+    if (server_is_stopping(req))
+        http_stream_end(req->x.stream, "this host is stopping: use another host");
+    while (produced && !req->pending.len)
+        produced = format_next_message(req);
+    if (!produced && req->keepalive_due && !req->x.format && !http_stream_has_ended(req->x.stream))
+        buf_str(&req->pending, ":\n\n");
+    req->keepalive_due = false;
+    return req->pending.len > 0;
 }
 
-static ssize_t more(void *cls, uint64_t position, char *room, size_t max)
+static ssize_t on_read_body(void *cls, uint64_t position, char *out, size_t max)
 {
-    struct visit *v = cls;
+    struct server_request *req = cls;
 
     (void)position;
-    if (v->x.gone)
+    if (req->x.gone)
         return MHD_CONTENT_READER_END_OF_STREAM;
-    if (v->pending_at == v->pending.len && !fill(v)) {
-        if (http_stream_has_ended(v->x.stream))
+    if (req->pending_at == req->pending.len && !refill_pending(req)) {
+        if (http_stream_has_ended(req->x.stream))
             return MHD_CONTENT_READER_END_OF_STREAM;
-        v->x.until_us = clock_now_us() + STREAM_QUIET_US;
-        http_stream_sleep(v->x.stream, v);
-        server_suspend(v);
+        req->x.until_us = clock_now_us() + STREAM_KEEPALIVE_US;
+        http_stream_sleep(req->x.stream, req);
+        server_suspend(req);
         return 0;
     }
-    size_t left = v->pending.len - v->pending_at, n = left < max ? left : max;
+    size_t left = req->pending.len - req->pending_at, n = left < max ? left : max;
 
-    memcpy(room, v->pending.data + v->pending_at, n);
-    v->pending_at += n;
-    v->sent += n;
+    memcpy(out, req->pending.data + req->pending_at, n);
+    req->pending_at += n;
+    req->sent += n;
     return (ssize_t)n;
 }
 
-enum MHD_Result server_stream(struct visit *v)
+enum MHD_Result server_stream(struct server_request *req)
 {
-    struct MHD_Response *r = MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, STREAM_BLOCK, more,
-                                                               v, /* free= */ NULL);
+    struct MHD_Response *r = MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, STREAM_BLOCK,
+                                                               on_read_body, req, /* free= */ NULL);
 
     if (!r)
         return MHD_NO;
-    v->x.answer.status = 200;
+    req->x.response.status = 200;
     MHD_add_response_header(r, MHD_HTTP_HEADER_CONTENT_TYPE,
-                            v->x.tells ? "text/plain; charset=utf-8" : "text/event-stream");
+                            req->x.format ? "text/plain; charset=utf-8" : "text/event-stream");
     MHD_add_response_header(r, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
-    enum MHD_Result result = MHD_queue_response(v->connection, 200, r);
+    enum MHD_Result result = MHD_queue_response(req->connection, 200, r);
 
     MHD_destroy_response(r);
     return result;

@@ -44,20 +44,20 @@ void session_value(struct buf *out, struct bytes token, kith_time until_us)
     print_hex(out, &mac);
 }
 
-bool session_holds(struct bytes value, struct bytes token, kith_time now_us)
+bool session_is_valid(struct bytes value, struct bytes token, kith_time now_us)
 {
     const uint8_t *dot = value.len ? memchr(value.data, '.', value.len) : NULL;
-    struct buf right = {0};
+    struct buf expected = {0};
     uint64_t until_s;
 
     if (!dot || !token.len ||
         read_number(bytes_of(value.data, (size_t)(dot - value.data)), &until_s) != 0 ||
         until_s > INT64_MAX / KITH_SEC || (kith_time)until_s * KITH_SEC <= now_us)
         return false;
-    session_value(&right, token, (kith_time)until_s * KITH_SEC);
-    bool same = is_same(buf_bytes(&right), value);
+    session_value(&expected, token, (kith_time)until_s * KITH_SEC);
+    bool same = is_same(buf_bytes(&expected), value);
 
-    buf_deinit(&right);
+    buf_deinit(&expected);
     return same;
 }
 
@@ -71,12 +71,12 @@ void session_key(struct buf *out, struct bytes value, struct bytes token)
 
 bool session_has_key(struct bytes value, struct bytes key, struct bytes token)
 {
-    struct buf right = {0};
+    struct buf expected = {0};
 
-    session_key(&right, value, token);
-    bool same = is_same(buf_bytes(&right), key);
+    session_key(&expected, value, token);
+    bool same = is_same(buf_bytes(&expected), key);
 
-    buf_deinit(&right);
+    buf_deinit(&expected);
     return same;
 }
 
@@ -84,7 +84,7 @@ bool session_has_key(struct bytes value, struct bytes key, struct bytes token)
 
 #define HOLDER_LEN (2 * sizeof(struct key32))
 
-static struct key32 key_of(struct bytes holder_text, struct bytes token)
+static struct key32 derive_mac_key(struct bytes holder_text, struct bytes token)
 {
     struct key32 key;
 
@@ -98,7 +98,7 @@ void session_holder_value(struct buf *out, const struct key32 *holder, struct by
     size_t at = out->len;
 
     print_hex(out, holder);
-    struct key32 key = key_of(bytes_of(out->data + at, HOLDER_LEN), token);
+    struct key32 key = derive_mac_key(bytes_of(out->data + at, HOLDER_LEN), token);
 
     buf_byte(out, '-');
     session_value(out, bytes_of(key.b, sizeof(key.b)), until_us);
@@ -108,10 +108,10 @@ bool session_holder(struct key32 *ret, struct bytes value, struct bytes token, k
 {
     if (value.len <= HOLDER_LEN || value.data[HOLDER_LEN] != '-')
         return false;
-    struct key32 key = key_of(bytes_of(value.data, HOLDER_LEN), token);
+    struct key32 key = derive_mac_key(bytes_of(value.data, HOLDER_LEN), token);
 
-    if (!session_holds(bytes_of(value.data + HOLDER_LEN + 1, value.len - HOLDER_LEN - 1),
-                       bytes_of(key.b, sizeof(key.b)), now_us))
+    if (!session_is_valid(bytes_of(value.data + HOLDER_LEN + 1, value.len - HOLDER_LEN - 1),
+                          bytes_of(key.b, sizeof(key.b)), now_us))
         return false;
     return ascii_read_hex(bytes_of(value.data, HOLDER_LEN), ret->b, sizeof(ret->b));
 }

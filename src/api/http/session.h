@@ -21,7 +21,7 @@ void session_name(char ret[SESSION_NAME_SIZE], const struct ulid *self);
 void session_value(struct buf *out, struct bytes token, kith_time until_us);
 
 /* True if the cookie was issued for this token, and has not expired. */
-bool session_holds(struct bytes value, struct bytes token, kith_time now_us);
+bool session_is_valid(struct bytes value, struct bytes token, kith_time now_us);
 
 /* Browsers send a cookie to every port of its host. So it is valid only with its key, which the page keeps in the
  * storage of its origin. The page sends the key as a header, or in the query where it cannot set headers. */

@@ -7,15 +7,15 @@ void show_members(struct buf *out, struct directory *d)
 {
     json_open(out, '[');
     for (const struct dir_member *m = directory_first_member(d); m; m = directory_next_member(m)) {
-        if (!directory_shows_node(d, m->says.name))
+        if (!directory_permits_node(d, m->info.name))
             continue;
         json_open(out, '{');
-        json_ulid_of(out, "id", &m->says.id);
-        json_text_of(out, "name", m->says.name);
-        json_text_of(out, "addr", m->says.host);
-        json_string_of(out, "state", member_state_shown(m->says.state, m->says.restarting));
-        json_unsigned_of(out, "incarnation", m->says.incarnation);
-        show_pairs(out, "tags", m->says.tags, m->says.tags_n);
+        json_ulid_of(out, "id", &m->info.id);
+        json_text_of(out, "name", m->info.name);
+        json_text_of(out, "addr", m->info.host);
+        json_string_of(out, "state", member_state_shown(m->info.state, m->info.restarting));
+        json_unsigned_of(out, "incarnation", m->info.incarnation);
+        show_pairs(out, "tags", m->info.tags, m->info.tags_n);
         json_close(out, '}');
     }
     json_close(out, ']');
@@ -45,7 +45,7 @@ static void show_checks(struct buf *out, const struct lookup_endpoint *e)
 
 void show_endpoint(struct buf *out, const struct dir_service *s, const struct lookup_endpoint *e)
 {
-    const struct lookup_service *says = &s->says;
+    const struct lookup_service *service = &s->info;
 
     json_open(out, '{');
     json_ulid_of(out, "instance", &e->instance);
@@ -61,8 +61,8 @@ void show_endpoint(struct buf *out, const struct dir_service *s, const struct lo
         json_texts_of(out, "tags", e->tags, e->tags_n);
         show_pairs(out, "meta", e->meta, e->meta_n);
     } else {
-        json_texts_of(out, "tags", says->tags, says->tags_n);
-        show_pairs(out, "meta", says->meta, says->meta_n);
+        json_texts_of(out, "tags", service->tags, service->tags_n);
+        show_pairs(out, "meta", service->meta, service->meta_n);
     }
     json_text_of(out, "registration", e->registration);
     if (e->by_host)
@@ -74,8 +74,8 @@ void show_endpoint(struct buf *out, const struct dir_service *s, const struct lo
 void show_endpoints(struct buf *out, const struct dir_service *s)
 {
     json_open(out, '[');
-    for (uint32_t i = 0; s && i < s->says.endpoints_n; i++)
-        show_endpoint(out, s, &s->says.endpoints[i]);
+    for (uint32_t i = 0; s && i < s->info.endpoints_n; i++)
+        show_endpoint(out, s, &s->info.endpoints[i]);
     json_close(out, ']');
 }
 

@@ -8,7 +8,7 @@
 /* ---- escapes ---- */
 
 /* Returns 0 or TARGET_BAD. */
-static int unescape(struct bytes in, bool plus_is_blank, struct bytes *ret, struct arena *mem)
+static int percent_decode(struct bytes in, bool plus_is_space, struct bytes *ret, struct arena *mem)
 {
     uint8_t *out = arena_alloc(mem, in.len);
     size_t len = 0;
@@ -24,7 +24,7 @@ static int unescape(struct bytes in, bool plus_is_blank, struct bytes *ret, stru
                 return TARGET_BAD;
             c = (uint8_t)(high * 16 + low);
             i += 2;
-        } else if (c == '+' && plus_is_blank) {
+        } else if (c == '+' && plus_is_space) {
             c = ' ';
         }
         out[len++] = c;
@@ -34,12 +34,12 @@ static int unescape(struct bytes in, bool plus_is_blank, struct bytes *ret, stru
 }
 
 /* Like strsep(): returns the text before the first separator, or all of it, and advances *rest past the separator. */
-static struct bytes cut(struct bytes *rest, uint8_t at)
+static struct bytes split_at(struct bytes *rest, uint8_t separator)
 {
     struct bytes head = *rest;
 
     for (size_t i = 0; i < rest->len; i++) {
-        if (rest->data[i] != at)
+        if (rest->data[i] != separator)
             continue;
         head.len = i;
         *rest = bytes_of(rest->data + i + 1, rest->len - i - 1);
@@ -61,30 +61,30 @@ static size_t unescaped_len(struct bytes raw)
     return len;
 }
 
-static unsigned count(struct bytes in, uint8_t what)
+static unsigned count_byte(struct bytes in, uint8_t byte)
 {
     unsigned n = 0;
 
     for (size_t i = 0; i < in.len; i++)
-        n += in.data[i] == what;
+        n += in.data[i] == byte;
     return n;
 }
 
 /* Returns the number of parts between the separators, capped at `max`. */
-static unsigned fewer(unsigned separators, unsigned max)
+static unsigned count_parts(unsigned separators, unsigned max)
 {
     return separators < max ? separators + 1 : max;
 }
 
-size_t target_room(struct bytes raw)
+size_t target_arena_size(struct bytes raw)
 {
-    unsigned segments = fewer(count(raw, '/'), TARGET_SEGMENTS_MAX);
-    unsigned params = fewer(count(raw, '&'), TARGET_PARAMS_MAX);
+    unsigned segments = count_parts(count_byte(raw, '/'), TARGET_SEGMENTS_MAX);
+    unsigned params = count_parts(count_byte(raw, '&'), TARGET_PARAMS_MAX);
 
     /* Allow alignment padding for the path, and for each parameter's name and value. */
-    return raw.len + (1 + 2 * params) * ARENA_ROOM(1) +
-           ARENA_ROOM(segments * sizeof(struct bytes)) +
-           ARENA_ROOM(params * sizeof(struct target_param));
+    return raw.len + (1 + 2 * params) * ARENA_ALIGNED_SIZE(1) +
+           ARENA_ALIGNED_SIZE(segments * sizeof(struct bytes)) +
+           ARENA_ALIGNED_SIZE(params * sizeof(struct target_param));
 }
 
 /* Segments point into the decoded path. An escaped slash does not end a segment. */
@@ -95,18 +95,18 @@ static int read_path(struct target *t, struct bytes path, struct arena *mem)
     if (path.len == 0 || path.data[0] != '/')
         return TARGET_BAD;
     path = bytes_of(path.data + 1, path.len - 1);
-    int r = unescape(path, /* plus_is_blank= */ false, &t->path, mem);
+    int r = percent_decode(path, /* plus_is_space= */ false, &t->path, mem);
 
-    t->segments =
-        arena_array(mem, fewer(count(path, '/'), TARGET_SEGMENTS_MAX), sizeof(*t->segments));
+    t->segments = arena_array(mem, count_parts(count_byte(path, '/'), TARGET_SEGMENTS_MAX),
+                              sizeof(*t->segments));
     while (r == 0 && path.len > 0 && t->segments_n < TARGET_SEGMENTS_MAX) {
-        size_t len = unescaped_len(cut(&path, '/'));
+        size_t len = unescaped_len(split_at(&path, '/'));
 
         t->segments[t->segments_n++] = bytes_of(t->path.data + at, len);
         at += len + 1;
     }
-    t->longer = path.len > 0;
-    while (!t->longer && t->segments_n > 0 && t->segments[t->segments_n - 1].len == 0)
+    t->more_segments = path.len > 0;
+    while (!t->more_segments && t->segments_n > 0 && t->segments[t->segments_n - 1].len == 0)
         t->segments_n--;
     return r;
 }
@@ -129,10 +129,10 @@ static int add_param(struct target *t, struct bytes raw, struct arena *mem)
     if (t->params_n == TARGET_PARAMS_MAX)
         return TARGET_LONG;
     t->params_n++;
-    struct bytes name = cut(&raw, '=');
-    int r = unescape(name, /* plus_is_blank= */ true, &p->name, mem);
+    struct bytes name = split_at(&raw, '=');
+    int r = percent_decode(name, /* plus_is_space= */ true, &p->name, mem);
 
-    return r ? r : unescape(raw, /* plus_is_blank= */ true, &p->value, mem);
+    return r ? r : percent_decode(raw, /* plus_is_space= */ true, &p->value, mem);
 }
 
 /* Strips "http://HOST" from a target in absolute form, as sent to proxies. */
@@ -160,16 +160,16 @@ int target_parse(struct target *ret, struct bytes raw, struct arena *mem)
     if (raw.len > TARGET_BYTES_MAX)
         return TARGET_LONG;
     raw = without_host(raw);
-    struct bytes rest = cut(&raw, '#'), query;
+    struct bytes rest = split_at(&raw, '#'), query;
 
-    raw = cut(&rest, '?');
+    raw = split_at(&rest, '?');
     query = rest;
     int r = read_path(ret, raw, mem);
 
-    ret->params =
-        arena_array(mem, fewer(count(query, '&'), TARGET_PARAMS_MAX), sizeof(*ret->params));
+    ret->params = arena_array(mem, count_parts(count_byte(query, '&'), TARGET_PARAMS_MAX),
+                              sizeof(*ret->params));
     while (r == 0 && query.len > 0)
-        r = add_param(ret, cut(&query, '&'), mem);
+        r = add_param(ret, split_at(&query, '&'), mem);
     return r;
 }
 
@@ -272,10 +272,10 @@ static int read_part(struct bytes *text, kith_time *ret)
 
     for (; is_digit(*text, at) && whole < WHOLE_MAX; at++)
         whole = whole * 10 + (text->data[at] - '0');
-    bool some = at > 0;
+    bool has_digits = at > 0;
 
     if (at < text->len && text->data[at] == '.') {
-        for (at++; is_digit(*text, at); at++, some = true) {
+        for (at++; is_digit(*text, at); at++, has_digits = true) {
             if (scale >= 1000000)
                 continue; /* ignore digits after the sixth */
             fraction = fraction * 10 + (text->data[at] - '0');
@@ -285,7 +285,7 @@ static int read_part(struct bytes *text, kith_time *ret)
     *text = bytes_of(text->data + at, text->len - at);
     const struct unit *unit = unit_at(*text);
 
-    if (!some || !unit || __builtin_mul_overflow(whole, unit->nanos, ret))
+    if (!has_digits || !unit || __builtin_mul_overflow(whole, unit->nanos, ret))
         return TARGET_BAD;
     *ret += fraction * (unit->nanos / scale);
     *text = bytes_of(text->data + strlen(unit->name), text->len - strlen(unit->name));

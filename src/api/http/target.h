@@ -23,7 +23,7 @@ struct target {
     struct bytes path; /* without the leading slash */
     struct bytes *segments;
     unsigned segments_n;
-    bool longer; /* the path has more than TARGET_SEGMENTS_MAX segments */
+    bool more_segments; /* the path has more than TARGET_SEGMENTS_MAX segments */
     struct target_param *params;
     unsigned params_n;
 };
@@ -37,7 +37,7 @@ struct bytes target_rest(const struct target *t, unsigned segments);
  * 0, TARGET_BAD or TARGET_LONG. */
 int target_parse(struct target *ret, struct bytes raw, struct arena *mem);
 /* Upper bound of the arena memory that target_parse() uses. */
-size_t target_room(struct bytes raw);
+size_t target_arena_size(struct bytes raw);
 
 bool target_has(const struct target *t, const char *name);
 /* Returns the first value of a parameter. Empty if it is absent. */

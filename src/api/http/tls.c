@@ -8,36 +8,36 @@
 #include <stdlib.h>
 #include <string.h>
 
-struct pair_read {            /* the result of one load of the files */
-    struct pair_read *before; /* kept until tls_close(), because handshakes may still use it */
+struct cert_pair {              /* the result of one load of the files */
+    struct cert_pair *previous; /* kept until tls_close(), because handshakes may still use it */
     gnutls_pcert_st chain[TLS_CHAIN_MAX];
     unsigned chain_n;
     gnutls_privkey_t key;
-    gnutls_x509_crt_t names; /* for checking host names and the expiry */
+    gnutls_x509_crt_t leaf; /* for checking host names and the expiry */
 };
 
 struct tls {
     const char *certificate, *key; /* paths */
-    struct pair_read *latest;
+    struct cert_pair *latest;
 };
 
 static struct tls *in_use; /* see tls.h */
-static _Atomic int64_t ends_s;
+static _Atomic int64_t expires_s;
 
 /* ---- reading ---- */
 
-static void pair_free(struct pair_read *p)
+static void pair_free(struct cert_pair *p)
 {
     for (unsigned i = 0; i < p->chain_n; i++)
         gnutls_pcert_deinit(&p->chain[i]);
     if (p->key)
         gnutls_privkey_deinit(p->key);
-    if (p->names)
-        gnutls_x509_crt_deinit(p->names);
+    if (p->leaf)
+        gnutls_x509_crt_deinit(p->leaf);
     mem_free(p);
 }
 
-static int read_one(struct buf *ret, const char *path, struct buf *why)
+static int read_pem_file(struct buf *ret, const char *path, struct buf *why)
 {
     int r = file_read(ret, path, TLS_FILE_MAX);
 
@@ -50,7 +50,7 @@ static int read_one(struct buf *ret, const char *path, struct buf *why)
 }
 
 /* Checks that the key matches the certificate. GnuTLS does so when both are loaded into credentials. */
-static int check_both(const gnutls_datum_t *certificate, const gnutls_datum_t *key)
+static int check_key_matches(const gnutls_datum_t *certificate, const gnutls_datum_t *key)
 {
     gnutls_certificate_credentials_t both;
     int r = gnutls_certificate_allocate_credentials(&both);
@@ -62,19 +62,19 @@ static int check_both(const gnutls_datum_t *certificate, const gnutls_datum_t *k
     return r < 0 ? r : 0;
 }
 
-static int take(struct pair_read *p, const struct buf *certificate, const struct buf *key)
+static int import_pair(struct cert_pair *p, const struct buf *certificate, const struct buf *key)
 {
     const gnutls_datum_t chain = {certificate->data, (unsigned)certificate->len};
     const gnutls_datum_t secret = {key->data, (unsigned)key->len};
     unsigned n = TLS_CHAIN_MAX;
-    int r = check_both(&chain, &secret);
+    int r = check_key_matches(&chain, &secret);
 
     if (r == 0)
         r = gnutls_pcert_list_import_x509_raw(p->chain, &n, &chain, GNUTLS_X509_FMT_PEM, 0);
     if (r < 0)
         return r;
     p->chain_n = n;
-    r = gnutls_pcert_export_x509(&p->chain[0], &p->names);
+    r = gnutls_pcert_export_x509(&p->chain[0], &p->leaf);
     if (r < 0)
         return r;
     r = gnutls_privkey_init(&p->key);
@@ -86,20 +86,20 @@ static int take(struct pair_read *p, const struct buf *certificate, const struct
 int tls_reload(struct tls *t, struct buf *why)
 {
     struct buf certificate = {0}, key = {0};
-    int bad = read_one(&certificate, t->certificate, why) || read_one(&key, t->key, why);
+    int bad = read_pem_file(&certificate, t->certificate, why) || read_pem_file(&key, t->key, why);
 
     if (!bad) {
-        struct pair_read *p = mem_alloc(sizeof(*p));
-        int r = take(p, &certificate, &key);
+        struct cert_pair *p = mem_alloc(sizeof(*p));
+        int r = import_pair(p, &certificate, &key);
 
         bad = r < 0;
         if (bad) {
             buf_printf(why, "%s, %s: %s", t->certificate, t->key, gnutls_strerror(r));
             pair_free(p);
         } else {
-            p->before = t->latest;
+            p->previous = t->latest;
             t->latest = p;
-            ends_s = gnutls_x509_crt_get_expiration_time(p->names);
+            expires_s = gnutls_x509_crt_get_expiration_time(p->leaf);
         }
     }
     gnutls_memset(key.data, 0, key.len);
@@ -111,11 +111,11 @@ int tls_reload(struct tls *t, struct buf *why)
 static int check_file(const char *path, struct buf *why)
 {
     struct buf text = {0};
-    int bad = read_one(&text, path, why);
+    int bad = read_pem_file(&text, path, why);
 
     if (!bad) {
         const gnutls_datum_t both = {text.data, (unsigned)text.len};
-        int r = check_both(&both, &both);
+        int r = check_key_matches(&both, &both);
 
         bad = r < 0;
         if (bad)
@@ -128,7 +128,7 @@ static int check_file(const char *path, struct buf *why)
 }
 
 /* scandir() filter for the files that HAProxy loads as certificates. */
-static int is_pair(const struct dirent *entry)
+static int is_cert_file(const struct dirent *entry)
 {
     static const char *const others[] = {".key", ".issuer", ".ocsp", ".sctl"};
     const char *end = strrchr(entry->d_name, '.');
@@ -143,18 +143,18 @@ static int is_pair(const struct dirent *entry)
 int tls_check(const char *path, struct buf *why)
 {
     struct dirent **names;
-    int bad = 0, count = scandir(path, &names, is_pair, alphasort);
+    int bad = 0, count = scandir(path, &names, is_cert_file, alphasort);
 
     if (count < 0)
         return check_file(path, why);
     if (count == 0)
         buf_printf(why, "%s has no file", path);
     for (int i = 0; i < count; i++) {
-        struct buf one = {0};
+        struct buf file = {0};
 
-        buf_printf(&one, "%s/%s", path, names[i]->d_name);
-        bad = bad || check_file(buf_cstr(&one), why);
-        buf_deinit(&one);
+        buf_printf(&file, "%s/%s", path, names[i]->d_name);
+        bad = bad || check_file(buf_cstr(&file), why);
+        buf_deinit(&file);
         free(names[i]);
     }
     free(names);
@@ -178,30 +178,30 @@ void tls_close(struct tls *t)
 {
     if (!t)
         return;
-    for (struct pair_read *p = t->latest, *before; p; p = before) {
-        before = p->before;
+    for (struct cert_pair *p = t->latest, *previous; p; p = previous) {
+        previous = p->previous;
         pair_free(p);
     }
     in_use = NULL;
-    ends_s = 0;
+    expires_s = 0;
     mem_free(t);
 }
 
-int64_t tls_ends_s(void)
+int64_t tls_expires_s(void)
 {
-    return ends_s;
+    return expires_s;
 }
 
-bool tls_is_for(const struct tls *t, const char *name)
+bool tls_matches_host(const struct tls *t, const char *name)
 {
-    return gnutls_x509_crt_check_hostname(t->latest->names, name) != 0;
+    return gnutls_x509_crt_check_hostname(t->latest->leaf, name) != 0;
 }
 
 int tls_certificate(gnutls_session_t session, const gnutls_datum_t *issuers, int issuers_n,
                     const gnutls_pk_algorithm_t *kinds, int kinds_n, gnutls_pcert_st **ret,
                     unsigned *ret_n, gnutls_privkey_t *ret_key)
 {
-    struct pair_read *p = in_use->latest;
+    struct cert_pair *p = in_use->latest;
 
     (void)session, (void)issuers, (void)issuers_n, (void)kinds, (void)kinds_n;
     *ret = p->chain;

@@ -30,10 +30,10 @@ int tls_reload(struct tls *t, struct buf *why);
 int tls_check(const char *path, struct buf *why);
 
 /* Whether the certificate is for this host name. */
-bool tls_is_for(const struct tls *t, const char *name);
+bool tls_matches_host(const struct tls *t, const char *name);
 
 /* Returns the current certificate's expiry in Unix time, or 0 without a certificate. Thread-safe. */
-int64_t tls_ends_s(void);
+int64_t tls_expires_s(void);
 
 /* The GnuTLS callback for MHD_OPTION_HTTPS_CERT_CALLBACK. */
 int tls_certificate(gnutls_session_t session, const gnutls_datum_t *issuers, int issuers_n,

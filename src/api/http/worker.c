@@ -36,10 +36,10 @@ void *worker_reserve(struct exchange *x, size_t size, worker_function *destroy)
 {
     if (atomic_fetch_add(&reserved, 1) >= WORKERS_MAX) {
         atomic_fetch_sub(&reserved, 1);
-        x->answer.retry = "2";
-        answer_error(x, 429, "busy",
-                     "this host is working on %d such requests: try again, or use another host",
-                     WORKERS_MAX);
+        x->response.retry = "2";
+        response_error(x, 429, "busy",
+                       "this host is working on %d such requests: try again, or use another host",
+                       WORKERS_MAX);
         return NULL;
     }
     x->worker = worker_new(mem_alloc(size), destroy);
@@ -57,7 +57,7 @@ void worker_release(struct worker *w)
     mem_free(w);
 }
 
-static void *work(void *arg)
+static void *run_worker(void *arg)
 {
     struct worker *w = arg;
 
@@ -85,7 +85,7 @@ static bool start_thread(struct worker *w, worker_function *run)
     pthread_attr_init(&attributes);
     pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
     pthread_attr_setstacksize(&attributes, STACK_BYTES);
-    bool started = pthread_create(&thread, &attributes, work, w) == 0;
+    bool started = pthread_create(&thread, &attributes, run_worker, w) == 0;
 
     if (!started)
         atomic_fetch_sub(&w->references, 1);
@@ -98,8 +98,8 @@ void worker_start(struct exchange *x, worker_function *run)
     if (start_thread(x->worker, run))
         worker_poll(x);
     else
-        answer_error(x, 503, "busy",
-                     "this host cannot start a thread: try again, or use another host");
+        response_error(x, 503, "busy",
+                       "this host cannot start a thread: try again, or use another host");
 }
 
 struct worker *worker_spawn(void *data, worker_function *run, worker_function *destroy)
@@ -120,8 +120,8 @@ void *worker_result(const struct worker *w)
 bool worker_has_ended(struct exchange *x)
 {
     if (x->gone)
-        answer_error(x, 400, "bad_request",
-                     "the client has closed the connection: nothing was changed");
+        response_error(x, 400, "bad_request",
+                       "the client has closed the connection: nothing was changed");
     else if (atomic_load(&x->worker->ended))
         return true;
     else

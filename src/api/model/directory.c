@@ -20,7 +20,7 @@ static inline int compare_names(const struct dir_name *a, const struct dir_name 
 
 static inline int compare_members(const struct dir_member *a, const struct dir_member *b)
 {
-    return ulid_compare(&a->says.id, &b->says.id);
+    return ulid_compare(&a->info.id, &b->info.id);
 }
 
 /* Unknown names share an index, so the name breaks ties. */
@@ -45,7 +45,7 @@ static inline struct dir_name *directory_find_name(const struct directory *d, st
 static inline struct dir_member *directory_find_member(const struct directory *d,
                                                        const struct ulid *id)
 {
-    struct dir_member key = {.says = {.id = *id}};
+    struct dir_member key = {.info = {.id = *id}};
 
     return TREE_FIND(dir_members, (struct dir_members *)(uintptr_t)&d->members, &key);
 }
@@ -54,7 +54,7 @@ static inline struct dir_member *directory_find_member(const struct directory *d
 static inline struct dir_member *directory_find_host(const struct directory *d,
                                                      const struct ulid *id)
 {
-    struct dir_member key = {.says = {.id = *id}};
+    struct dir_member key = {.info = {.id = *id}};
 
     return TREE_FIND(dir_members, (struct dir_members *)(uintptr_t)&d->hosts, &key);
 }
@@ -71,7 +71,7 @@ static bool same_pairs(const struct pair *a, uint32_t a_n, const struct pair *b,
 }
 
 /* Compares the fields that appear in responses about services. */
-static bool member_same_face(const struct lookup_member *a, const struct lookup_member *b)
+static bool member_same_details(const struct lookup_member *a, const struct lookup_member *b)
 {
     return bytes_equal(a->name, b->name) && bytes_equal(a->host, b->host) &&
            same_pairs(a->tags, a->tags_n, b->tags, b->tags_n);
@@ -146,14 +146,14 @@ void directory_watch(struct resource *r, struct watcher *w)
 {
     directory_unwatch(w);
     w->on = r;
-    LIST_INSERT_HEAD(&r->watchers, w, others);
+    LIST_INSERT_HEAD(&r->watchers, w, link);
 }
 
 void directory_unwatch(struct watcher *w)
 {
     if (!w->on)
         return;
-    LIST_REMOVE(w, others);
+    LIST_REMOVE(w, link);
     w->on = NULL;
 }
 
@@ -167,14 +167,15 @@ void directory_wake(struct directory *d, struct resource *r)
     }
 }
 
-void directory_pass(struct directory *d, uint64_t index)
+void directory_advance_index(struct directory *d, uint64_t index)
 {
     d->index = index > d->index ? index : d->index;
 }
 
 static struct dir_name *name_of(struct resource *r)
 {
-    return r->of_name ? (struct dir_name *)((char *)r - offsetof(struct dir_name, resource)) : NULL;
+    return r->is_service ? (struct dir_name *)((char *)r - offsetof(struct dir_name, resource))
+                         : NULL;
 }
 
 void directory_change(struct directory *d, struct resource *r)
@@ -194,9 +195,9 @@ void directory_change(struct directory *d, struct resource *r)
     directory_wake(d, &d->any);
 }
 
-static void change(struct directory *d, struct resource *r)
+static void mark_changed(struct directory *d, struct resource *r)
 {
-    if (d->anew)
+    if (d->rebuilding)
         r->changed = true;
     else
         directory_change(d, r);
@@ -205,7 +206,7 @@ static void change(struct directory *d, struct resource *r)
 /* ---- services ---- */
 
 /* Evicts the oldest unwatched absent names beyond DIRECTORY_GONE_MAX. */
-static void forget_some(struct directory *d)
+static void evict_absent_names(struct directory *d)
 {
     struct dir_name *n, *next;
 
@@ -220,7 +221,7 @@ static void forget_some(struct directory *d)
 }
 
 /* Adds an entry for an absent service. The name is stored after the struct. */
-static struct dir_name *add(struct directory *d, struct bytes name)
+static struct dir_name *add_absent_name(struct directory *d, struct bytes name)
 {
     struct dir_name *n = mem_alloc(sizeof(*n) + name.len);
 
@@ -228,7 +229,7 @@ static struct dir_name *add(struct directory *d, struct bytes name)
         memcpy(n + 1, name.data, name.len);
     n->name = bytes_of(n + 1, name.len);
     n->resource.index = d->floor;
-    n->resource.of_name = true;
+    n->resource.is_service = true;
     TREE_INSERT(dir_names, &d->names, n);
     TREE_INSERT(dir_changes, &d->changes, n);
     TAILQ_INSERT_TAIL(&d->gone, n, by_age);
@@ -241,8 +242,8 @@ struct resource *directory_resource(struct directory *d, struct bytes name)
     struct dir_name *n = directory_find_name(d, name);
 
     if (!n) {
-        forget_some(d);
-        n = add(d, name);
+        evict_absent_names(d);
+        n = add_absent_name(d, name);
     }
     return &n->resource;
 }
@@ -257,38 +258,38 @@ static void touch_node(void *arg, const struct ulid *node)
         m = directory_find_host(d, node);
 
     if (m)
-        change(d, &m->resource);
+        mark_changed(d, &m->resource);
 }
 
 /* Marks the check lists of the given health states as changed. */
-static void change_checks(struct directory *d, const bool of[FINGERPRINT_HEALTHS])
+static void change_checks(struct directory *d, const bool states[FINGERPRINT_HEALTHS])
 {
     bool any = false;
 
     for (unsigned i = 0; i < FINGERPRINT_HEALTHS; i++) {
-        if (of[i])
-            change(d, &d->checks[i]);
-        any = any || of[i];
+        if (states[i])
+            mark_changed(d, &d->checks[i]);
+        any = any || states[i];
     }
     if (any)
-        change(d, &d->all_checks);
+        mark_changed(d, &d->all_checks);
 }
 
 /* Responses about checks include their service's index. `a` and `b` may be NULL. */
 static void change_checks_of(struct directory *d, const struct fingerprint *a,
                              const struct fingerprint *b)
 {
-    bool of[FINGERPRINT_HEALTHS];
+    bool states[FINGERPRINT_HEALTHS];
 
     for (unsigned i = 0; i < FINGERPRINT_HEALTHS; i++)
-        of[i] = (a && a->checked[i]) || (b && b->checked[i]);
-    change_checks(d, of);
+        states[i] = (a && a->checked[i]) || (b && b->checked[i]);
+    change_checks(d, states);
 }
 
-static void count_healths(struct directory *d, const struct fingerprint *p, bool more)
+static void count_healths(struct directory *d, const struct fingerprint *p, bool add)
 {
     for (unsigned i = 0; p && i < FINGERPRINT_HEALTHS; i++)
-        d->healths[i] += more ? p->healths[i] : UINT64_MAX - p->healths[i] + 1;
+        d->healths[i] += add ? p->healths[i] : UINT64_MAX - p->healths[i] + 1;
 }
 
 /* Takes ownership of `p`, which is NULL if the service was removed. */
@@ -297,14 +298,14 @@ static void set_fingerprint(struct directory *d, struct dir_name *n, struct fing
     if (!n->fingerprint && p) {
         TAILQ_REMOVE(&d->gone, n, by_age);
         d->gone_n--;
-        d->there_n++;
+        d->present_n++;
     } else if (n->fingerprint && !p) {
         TAILQ_INSERT_TAIL(&d->gone, n, by_age);
         d->gone_n++;
-        d->there_n--;
+        d->present_n--;
     }
-    count_healths(d, n->fingerprint, /* more= */ false);
-    count_healths(d, p, /* more= */ true);
+    count_healths(d, n->fingerprint, /* add= */ false);
+    count_healths(d, p, /* add= */ true);
     fingerprint_free(n->fingerprint);
     n->fingerprint = p;
 }
@@ -316,45 +317,45 @@ static void remove_service(struct directory *d, struct dir_name *n)
     fingerprint_compare(n->fingerprint, NULL, touch_node, d);
     change_checks_of(d, n->fingerprint, NULL);
     set_fingerprint(d, n, NULL);
-    change(d, &n->resource);
-    change(d, &d->list);
+    mark_changed(d, &n->resource);
+    mark_changed(d, &d->list);
 }
 
-static struct fingerprint *portray(const struct lookup_service *said)
+static struct fingerprint *make_fingerprint(const struct lookup_service *update)
 {
     struct arena scratch = {0};
-    struct lookup_service all = fingerprint_in_order(said, &scratch);
+    struct lookup_service all = fingerprint_normalize(update, &scratch);
     struct fingerprint *p = fingerprint_new(&all);
 
     arena_deinit(&scratch);
     return p;
 }
 
-static void tell_service(struct directory *d, const struct lookup_service *said)
+static void apply_service(struct directory *d, const struct lookup_service *update)
 {
-    struct dir_name *n = directory_find_name(d, said->name);
+    struct dir_name *n = directory_find_name(d, update->name);
 
-    if (said->gone) {
+    if (update->gone) {
         if (n)
             remove_service(d, n);
         return;
     }
     if (!n)
-        n = add(d, said->name);
-    struct fingerprint *p = portray(said), *former = n->fingerprint;
-    bool same = former && fingerprint_equal(former, p);
-    bool same_listed = former && bytes_equal(former->listed, p->listed);
+        n = add_absent_name(d, update->name);
+    struct fingerprint *p = make_fingerprint(update), *previous = n->fingerprint;
+    bool same = previous && fingerprint_equal(previous, p);
+    bool same_listed = previous && bytes_equal(previous->listed, p->listed);
 
     if (!same) {
-        fingerprint_compare(former, p, touch_node, d);
-        change_checks_of(d, former, p);
+        fingerprint_compare(previous, p, touch_node, d);
+        change_checks_of(d, previous, p);
     }
     set_fingerprint(d, n, p);
-    n->told = d->round;
+    n->seen_round = d->round;
     if (!same)
-        change(d, &n->resource);
+        mark_changed(d, &n->resource);
     if (!same_listed)
-        change(d, &d->list);
+        mark_changed(d, &d->list);
 }
 
 /* ---- members ---- */
@@ -367,153 +368,153 @@ static void touch_services_on(struct directory *d, const struct ulid *node)
     TREE_FOREACH (n, dir_names, &d->names) {
         if (!n->fingerprint || !fingerprint_is_on(n->fingerprint, node))
             continue;
-        change(d, &n->resource);
+        mark_changed(d, &n->resource);
         change_checks_of(d, n->fingerprint, NULL);
     }
 }
 
 /* Marks the health states of a node's checks. A node that has left has none. */
-static void add_states(bool of[FINGERPRINT_HEALTHS], const struct lookup_member *m)
+static void add_states(bool states[FINGERPRINT_HEALTHS], const struct lookup_member *m)
 {
     if (m->state == MEMBER_STATE_LEFT || m->state == MEMBER_STATE_UNKNOWN)
         return;
     bool serves = member_state_serves(m->state, m->restarting);
 
-    of[serves ? ENDPOINT_HEALTH_PASSING : ENDPOINT_HEALTH_CRITICAL] = true;
+    states[serves ? ENDPOINT_HEALTH_PASSING : ENDPOINT_HEALTH_CRITICAL] = true;
     for (uint32_t i = 0; i < m->checks_n; i++) {
         if (m->checks[i].health < FINGERPRINT_HEALTHS)
-            of[m->checks[i].health] = true;
+            states[m->checks[i].health] = true;
     }
 }
 
 /* Wakes the watchers before the member is freed. Their repeated query will not find it. */
-static void lose_member(struct directory *d, struct dir_member *m)
+static void remove_member(struct directory *d, struct dir_member *m)
 {
-    bool of[FINGERPRINT_HEALTHS] = {false};
+    bool states[FINGERPRINT_HEALTHS] = {false};
 
-    add_states(of, &m->says);
-    change_checks(d, of);
+    add_states(states, &m->info);
+    change_checks(d, states);
     directory_change(d, &m->resource);
     free_member(&d->members, m);
-    change(d, &d->nodes);
+    mark_changed(d, &d->nodes);
 }
 
-static void lose_host(struct directory *d, struct dir_member *m)
+static void remove_external_host(struct directory *d, struct dir_member *m)
 {
     directory_change(d, &m->resource);
     free_member(&d->hosts, m);
-    change(d, &d->nodes);
+    mark_changed(d, &d->nodes);
 }
 
 /* A linear search, since external hosts are few. */
-static struct dir_member *host_by(const struct directory *d, const struct ulid *by)
+static struct dir_member *find_by_reported_id(const struct directory *d, const struct ulid *id)
 {
     struct dir_member *m;
 
     TREE_FOREACH (m, dir_members, (struct dir_members *)(uintptr_t)&d->hosts) {
-        if (ulid_equal(&m->by, by))
+        if (ulid_equal(&m->reported_id, id))
             return m;
     }
     return NULL;
 }
 
-static void tell_host(struct directory *d, const struct lookup_member *said)
+static void apply_external_host(struct directory *d, const struct lookup_member *update)
 {
-    struct ulid id = fingerprint_host(said->name);
+    struct ulid id = fingerprint_host(update->name);
     struct dir_member *m = directory_find_host(d, &id);
-    bool same = m && member_same_face(&m->says, said);
+    bool same = m && member_same_details(&m->info, update);
 
     if (!m) {
         m = mem_alloc(sizeof(*m));
-        m->says.id = id;
+        m->info.id = id;
         TREE_INSERT(dir_members, &d->hosts, m);
     }
-    m->told = d->round;
+    m->seen_round = d->round;
     if (same)
         return;
     arena_deinit(&m->mem);
     m->mem = (struct arena){0};
-    m->says = lookup_member_copy(&m->mem, said);
-    m->says.id = id;
-    m->by = said->id;
-    change(d, &m->resource);
-    change(d, &d->nodes);
+    m->info = lookup_member_copy(&m->mem, update);
+    m->info.id = id;
+    m->reported_id = update->id;
+    mark_changed(d, &m->resource);
+    mark_changed(d, &d->nodes);
     touch_services_on(d, &id);
 }
 
-static void tell_member(struct directory *d, const struct lookup_member *said)
+static void apply_member(struct directory *d, const struct lookup_member *update)
 {
-    struct dir_member *m = directory_find_member(d, &said->id);
+    struct dir_member *m = directory_find_member(d, &update->id);
     struct arena mem = {0};
 
-    if (said->state == MEMBER_STATE_UNKNOWN) {
-        struct dir_member *host = m ? NULL : host_by(d, &said->id);
+    if (update->state == MEMBER_STATE_UNKNOWN) {
+        struct dir_member *host = m ? NULL : find_by_reported_id(d, &update->id);
 
         if (m)
-            lose_member(d, m);
+            remove_member(d, m);
         if (host)
-            lose_host(d, host);
+            remove_external_host(d, host);
         return;
     }
-    struct lookup_member says = lookup_member_copy(&mem, said);
+    struct lookup_member info = lookup_member_copy(&mem, update);
     bool known = m != NULL;
-    bool same = known && member_same_face(&m->says, &says);
-    bool same_all = known && member_same_checks(&m->says, &says);
-    bool same_state = same && m->says.state == says.state &&
-                      m->says.restarting == says.restarting &&
-                      m->says.incarnation == says.incarnation;
+    bool same = known && member_same_details(&m->info, &info);
+    bool same_checks = known && member_same_checks(&m->info, &info);
+    bool same_state = same && m->info.state == info.state &&
+                      m->info.restarting == info.restarting &&
+                      m->info.incarnation == info.incarnation;
 
-    bool of[FINGERPRINT_HEALTHS] = {false};
+    bool states[FINGERPRINT_HEALTHS] = {false};
 
-    add_states(of, said);
+    add_states(states, update);
     if (known)
-        add_states(of, &m->says);
+        add_states(states, &m->info);
     if (!m) {
         m = mem_alloc(sizeof(*m));
-        m->says.id = said->id;
+        m->info.id = update->id;
         TREE_INSERT(dir_members, &d->members, m);
     }
     arena_deinit(&m->mem);
     m->mem = mem;
-    m->says = says;
-    m->told = d->round;
-    if (!same_state || !same_all) {
-        change(d, &m->own);
-        change(d, &m->resource);
-        change_checks(d, of);
+    m->info = info;
+    m->seen_round = d->round;
+    if (!same_state || !same_checks) {
+        mark_changed(d, &m->own);
+        mark_changed(d, &m->resource);
+        change_checks(d, states);
     }
     if (!same_state)
-        change(d, &d->nodes);
-    if (!same || !same_all)
-        touch_services_on(d, &says.id);
+        mark_changed(d, &d->nodes);
+    if (!same || !same_checks)
+        touch_services_on(d, &info.id);
 }
 
 /* ---- full rebuilds ---- */
 
 /* Removes everything that this round did not report. */
-static void drop_untold(struct directory *d)
+static void drop_unreported(struct directory *d)
 {
     struct dir_name *n, *next_name;
     struct dir_member *m, *next_member;
 
     TREE_FOREACH_SAFE(n, dir_names, &d->names, next_name)
     {
-        if (n->fingerprint && n->told != d->round)
+        if (n->fingerprint && n->seen_round != d->round)
             remove_service(d, n);
     }
     TREE_FOREACH_SAFE(m, dir_members, &d->members, next_member)
     {
-        if (m->told != d->round)
-            lose_member(d, m);
+        if (m->seen_round != d->round)
+            remove_member(d, m);
     }
     TREE_FOREACH_SAFE(m, dir_members, &d->hosts, next_member)
     {
-        if (m->told != d->round)
-            lose_host(d, m);
+        if (m->seen_round != d->round)
+            remove_external_host(d, m);
     }
 }
 
-static void change_late(struct directory *d, struct resource *r)
+static void flush_change(struct directory *d, struct resource *r)
 {
     if (r->changed)
         directory_change(d, r);
@@ -525,100 +526,100 @@ static void end_round(struct directory *d)
     struct dir_name *n;
     struct dir_member *m;
 
-    d->anew = false;
+    d->rebuilding = false;
     d->ready = true;
     TREE_FOREACH (n, dir_names, &d->names)
-        change_late(d, &n->resource);
+        flush_change(d, &n->resource);
     TREE_FOREACH (m, dir_members, &d->members) {
-        change_late(d, &m->own);
-        change_late(d, &m->resource);
+        flush_change(d, &m->own);
+        flush_change(d, &m->resource);
     }
     TREE_FOREACH (m, dir_members, &d->hosts)
-        change_late(d, &m->resource);
-    change_late(d, &d->list);
-    change_late(d, &d->nodes);
+        flush_change(d, &m->resource);
+    flush_change(d, &d->list);
+    flush_change(d, &d->nodes);
     for (unsigned i = 0; i < FINGERPRINT_HEALTHS; i++)
-        change_late(d, &d->checks[i]);
-    change_late(d, &d->all_checks);
+        flush_change(d, &d->checks[i]);
+    flush_change(d, &d->all_checks);
 }
 
-void directory_tell(struct directory *d, const struct effect_lookup *e)
+void directory_apply(struct directory *d, const struct effect_lookup *e)
 {
     if (e->anew) {
         d->round++;
-        d->anew = true;
+        d->rebuilding = true;
     }
     for (uint32_t i = 0; i < e->members_n; i++)
-        (e->members[i].foreign ? tell_host : tell_member)(d, &e->members[i]);
+        (e->members[i].foreign ? apply_external_host : apply_member)(d, &e->members[i]);
     for (uint32_t i = 0; i < e->services_n; i++)
         if (!bytes_equal_str(e->services[i].space, LOOKUP_QUERIES) &&
             !bytes_equal_str(e->services[i].space, FLAG_SPACE))
-            tell_service(d, &e->services[i]);
+            apply_service(d, &e->services[i]);
     if (e->whole) {
-        drop_untold(d);
+        drop_unreported(d);
         end_round(d);
     }
-    forget_some(d);
+    evict_absent_names(d);
     if (e->number > d->number) {
         d->number = e->number;
-        directory_wake(d, &d->caught);
+        directory_wake(d, &d->progress);
     }
 }
 
 /* ---- queries ---- */
 
-bool directory_shows(struct directory *d, enum access_right right, enum object_kind kind,
-                     struct bytes name)
+bool directory_permits(struct directory *d, enum access_right permission, enum object_kind kind,
+                       struct bytes name)
 {
-    if (!d->who || may(d->who, right, authority_one(kind, name), /* why= */ NULL))
+    if (!d->who || authority_allows(d->who, permission, authority_one(kind, name), /* why= */ NULL))
         return true;
     d->filtered = true;
     return false;
 }
 
-bool directory_shows_node(struct directory *d, struct bytes name)
+bool directory_permits_node(struct directory *d, struct bytes name)
 {
-    return directory_shows(d, ACCESS_RIGHT_SEE, OBJECT_KIND_NODE, name);
+    return directory_permits(d, ACCESS_RIGHT_SEE, OBJECT_KIND_NODE, name);
 }
 
 /* @NAME denotes a remote cluster rather than a service, and is never hidden. */
 static bool is_hidden(struct directory *d, struct bytes name)
 {
     return d->who && !(name.len && name.data[0] == '@') &&
-           !directory_shows(d, ACCESS_RIGHT_SEE, OBJECT_KIND_SERVICE, name);
+           !directory_permits(d, ACCESS_RIGHT_SEE, OBJECT_KIND_SERVICE, name);
 }
 
 /* Returns NULL if the service is hidden or unreadable, or was removed by an update that has not arrived yet. */
-static const struct dir_service *view(struct directory *d, struct dir_name *n)
+static const struct dir_service *read_service(struct directory *d, struct dir_name *n)
 {
     struct dir_view *v = d->view;
-    struct lookup_service says;
+    struct lookup_service info;
 
     if (is_hidden(d, n->name))
         return NULL;
     arena_reset(&v->mem);
-    int problem = d->host.read(d->host.arg, n->name, &v->mem, &says);
+    int problem = d->host.read(d->host.arg, n->name, &v->mem, &info);
 
-    d->torn = d->torn || (problem && problem != LOOKUP_NONE);
+    d->read_failed = d->read_failed || (problem && problem != LOOKUP_NONE);
     if (problem)
         return NULL;
     v->service = (struct dir_service){.name = n->name,
                                       .index = n->resource.index,
-                                      .says = fingerprint_in_order(&says, &v->mem),
+                                      .info = fingerprint_normalize(&info, &v->mem),
                                       .directory = d,
-                                      .at = n};
+                                      .entry = n};
     return &v->service;
 }
 
 /* Reads the first readable service at or after `n`. If `node` is not NULL, the service must have endpoints there. */
-static const struct dir_service *view_from(struct directory *d, struct dir_name *n,
-                                           const struct ulid *node)
+static const struct dir_service *read_first_from(struct directory *d, struct dir_name *n,
+                                                 const struct ulid *node)
 {
     const struct dir_service *s = NULL;
 
     for (; n && !s; n = TREE_NEXT(dir_names, &d->names, n)) {
         if (n->fingerprint && (!node || fingerprint_is_on(n->fingerprint, node)))
-            s = view(d, n);
+            s = read_service(d, n);
     }
     return s;
 }
@@ -627,10 +628,10 @@ const struct dir_service *directory_service(struct directory *d, struct bytes na
 {
     struct dir_name *n = directory_find_name(d, name);
 
-    return n && n->fingerprint ? view(d, n) : NULL;
+    return n && n->fingerprint ? read_service(d, n) : NULL;
 }
 
-static struct dir_name *name_behind(const struct directory *d, struct bytes name)
+static struct dir_name *find_name_after(const struct directory *d, struct bytes name)
 {
     struct dir_name key = {.name = name};
     struct dir_name *n = TREE_FROM(dir_names, (struct dir_names *)(uintptr_t)&d->names, &key);
@@ -640,10 +641,10 @@ static struct dir_name *name_behind(const struct directory *d, struct bytes name
     return n;
 }
 
-const struct dir_service *directory_behind(struct directory *d, struct bytes name,
-                                           const struct ulid *node)
+const struct dir_service *directory_service_after(struct directory *d, struct bytes name,
+                                                  const struct ulid *node)
 {
-    return view_from(d, name_behind(d, name), node);
+    return read_first_from(d, find_name_after(d, name), node);
 }
 
 const struct dir_service *directory_first(struct directory *d)
@@ -658,15 +659,16 @@ const struct dir_service *directory_next(const struct dir_service *s)
 
 const struct dir_service *directory_first_on(struct directory *d, const struct ulid *node)
 {
-    return view_from(d, TREE_FIRST(dir_names, &d->names), node);
+    return read_first_from(d, TREE_FIRST(dir_names, &d->names), node);
 }
 
 const struct dir_service *directory_next_on(const struct dir_service *s, const struct ulid *node)
 {
-    return view_from(s->directory, TREE_NEXT(dir_names, &s->directory->names, s->at), node);
+    return read_first_from(s->directory, TREE_NEXT(dir_names, &s->directory->names, s->entry),
+                           node);
 }
 
-static const struct dir_name *from(struct dir_name *n)
+static const struct dir_name *skip_absent(struct dir_name *n)
 {
     while (n && !n->fingerprint)
         n = TREE_NEXT(dir_names, /* tree= */ NULL, n);
@@ -675,7 +677,7 @@ static const struct dir_name *from(struct dir_name *n)
 
 const struct dir_name *directory_name_after(const struct directory *d, struct bytes name)
 {
-    return name_behind(d, name);
+    return find_name_after(d, name);
 }
 
 const struct dir_name *directory_changed_after(const struct directory *d, uint64_t index)
@@ -687,12 +689,12 @@ const struct dir_name *directory_changed_after(const struct directory *d, uint64
 
 const struct dir_name *directory_first_name(const struct directory *d)
 {
-    return from(TREE_FIRST(dir_names, (struct dir_names *)(uintptr_t)&d->names));
+    return skip_absent(TREE_FIRST(dir_names, (struct dir_names *)(uintptr_t)&d->names));
 }
 
 const struct dir_name *directory_next_name(const struct dir_name *n)
 {
-    return from(TREE_NEXT(dir_names, /* tree= */ NULL, (struct dir_name *)(uintptr_t)n));
+    return skip_absent(TREE_NEXT(dir_names, /* tree= */ NULL, (struct dir_name *)(uintptr_t)n));
 }
 
 const struct dir_member *directory_member(const struct directory *d, const struct ulid *id)
@@ -705,20 +707,20 @@ struct dir_member *directory_named(const struct directory *d, struct bytes name)
     struct dir_member *m;
 
     TREE_FOREACH (m, dir_members, (struct dir_members *)(uintptr_t)&d->members) {
-        if (bytes_equal(m->says.name, name))
+        if (bytes_equal(m->info.name, name))
             return m;
     }
     return NULL;
 }
 
-struct dir_member *directory_elsewhere(const struct directory *d, struct bytes name)
+struct dir_member *directory_external_host(const struct directory *d, struct bytes name)
 {
     struct ulid id = fingerprint_host(name);
 
     return directory_named(d, name) ? NULL : directory_find_host(d, &id);
 }
 
-const struct dir_member *directory_first_elsewhere(const struct directory *d)
+const struct dir_member *directory_first_external(const struct directory *d)
 {
     return TREE_FIRST(dir_members, (struct dir_members *)(uintptr_t)&d->hosts);
 }

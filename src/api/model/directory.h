@@ -36,16 +36,16 @@
 struct resource;
 
 struct watcher { /* embedded in the waiting object; inactive when zeroed */
-    LIST_ENTRY(watcher) others;
+    LIST_ENTRY(watcher) link;
     struct resource *on;
     void *owner; /* for the directory_host.woken callback */
 };
 
 struct resource {
     uint64_t index;
-    uint64_t also; /* a second index by which clients may know this state; 0 if none */
-    bool changed;  /* gets a new index when the rebuild completes */
-    bool of_name;  /* embedded in a struct dir_name */
+    uint64_t alt_index; /* a second index by which clients may know this state; 0 if none */
+    bool changed;       /* gets a new index when the rebuild completes */
+    bool is_service;    /* embedded in a struct dir_name */
     LIST_HEAD(watchers, watcher) watchers;
 };
 
@@ -55,7 +55,7 @@ struct dir_name { /* an existing service, or a name that was removed or only que
     struct bytes name;
     struct resource resource;
     struct fingerprint *fingerprint; /* NULL if the service does not exist */
-    uint64_t told;                   /* the last rebuild round that reported it */
+    uint64_t seen_round;             /* the last rebuild round that reported it */
 };
 
 /* A service as read from the lookup file. */
@@ -63,18 +63,18 @@ struct dir_service {
     struct bytes name;
     uint64_t index;
     /* All endpoints, including failing ones, sorted by node and instance. */
-    struct lookup_service says;
+    struct lookup_service info;
     struct directory *directory;
-    struct dir_name *at;
+    struct dir_name *entry;
 };
 
 struct dir_member {
     TREE_ENTRY(dir_member) by_id;
     struct resource resource;  /* the member and its endpoints */
     struct resource own;       /* the member alone; never watched */
-    struct lookup_member says; /* allocated in `mem` */
-    struct ulid by;            /* external hosts only: the id in the peer's report */
-    uint64_t told;
+    struct lookup_member info; /* allocated in `mem` */
+    struct ulid reported_id;   /* external hosts only: the id in the peer's report */
+    uint64_t seen_round;
     struct arena mem;
 };
 
@@ -97,21 +97,21 @@ struct directory {
     struct dir_members members;
     struct dir_members hosts; /* external hosts, keyed by fingerprint_host() of their name */
     struct dir_gone gone;
-    uint32_t gone_n, there_n;
+    uint32_t gone_n, present_n;
     uint64_t healths[FINGERPRINT_HEALTHS]; /* endpoint counts per health state, over all services */
     uint64_t index;                        /* the last index assigned */
     uint64_t floor; /* the index of unknown names; at least that of every evicted name */
     uint64_t round;
-    bool anew;  /* a full rebuild is in progress */
-    bool ready; /* the first rebuild has completed */
-    bool torn;  /* set when a read fails; the caller resets it */
+    bool rebuilding;  /* a full rebuild is in progress */
+    bool ready;       /* the first rebuild has completed */
+    bool read_failed; /* set when a read fails; the caller resets it */
     /* The principal whose permissions filter the results; NULL for no filter. */
     const struct authority_subject *who;
     bool filtered; /* set when the filter hides something */
     struct resource list, nodes;
-    uint64_t number;        /* sequence number of the last applied effect */
-    struct resource caught; /* woken when `number` advances; its index is unused */
-    struct resource any;    /* changes with each service and with the list of nodes */
+    uint64_t number;          /* sequence number of the last applied effect */
+    struct resource progress; /* woken when `number` advances; its index is unused */
+    struct resource any;      /* changes with each service and with the list of nodes */
     struct resource checks[FINGERPRINT_HEALTHS], all_checks;
     struct directory_host host;
     struct dir_view *view; /* the most recently read service */
@@ -122,13 +122,13 @@ struct directory {
 void directory_init(struct directory *d, uint64_t start, const struct directory_host *host);
 void directory_deinit(struct directory *d); /* no watchers may remain */
 
-void directory_tell(struct directory *d, const struct effect_lookup *e);
+void directory_apply(struct directory *d, const struct effect_lookup *e);
 
 /* Whether d->who has the permission; sets d->filtered if not. Functions that read services filter automatically.
  * Callers must check names and members themselves. */
-bool directory_shows(struct directory *d, enum access_right right, enum object_kind kind,
-                     struct bytes name);
-bool directory_shows_node(struct directory *d, struct bytes name);
+bool directory_permits(struct directory *d, enum access_right permission, enum object_kind kind,
+                       struct bytes name);
+bool directory_permits_node(struct directory *d, struct bytes name);
 
 /* ---- services, by name; these return NULL if there is none, or it cannot be read ---- */
 
@@ -137,8 +137,8 @@ const struct dir_service *directory_service(struct directory *d, struct bytes na
 const struct dir_service *directory_first(struct directory *d);
 const struct dir_service *directory_next(const struct dir_service *s);
 /* The first service after `name` with endpoints on `node`, or on any node if that is NULL. */
-const struct dir_service *directory_behind(struct directory *d, struct bytes name,
-                                           const struct ulid *node);
+const struct dir_service *directory_service_after(struct directory *d, struct bytes name,
+                                                  const struct ulid *node);
 /* Iterates over the services with endpoints on `node`, without reading the others. */
 const struct dir_service *directory_first_on(struct directory *d, const struct ulid *node);
 const struct dir_service *directory_next_on(const struct dir_service *s, const struct ulid *node);
@@ -162,8 +162,8 @@ const struct dir_member *directory_first_member(const struct directory *d);
 const struct dir_member *directory_next_member(const struct dir_member *m);
 
 /* Finds an external host by name. A member of the same name hides it. */
-struct dir_member *directory_elsewhere(const struct directory *d, struct bytes name);
-const struct dir_member *directory_first_elsewhere(const struct directory *d);
+struct dir_member *directory_external_host(const struct directory *d, struct bytes name);
+const struct dir_member *directory_first_external(const struct directory *d);
 
 /* Returns the resource of a service name, even if no such service exists. It is valid until the next call of this
  * function or of directory_apply(), or for as long as it has watchers. */
@@ -173,7 +173,7 @@ struct resource *directory_resource(struct directory *d, struct bytes name);
 void directory_change(struct directory *d, struct resource *r);
 
 /* Raises the counter to at least `index`. */
-void directory_pass(struct directory *d, uint64_t index);
+void directory_advance_index(struct directory *d, uint64_t index);
 
 /* Wakes the watchers without changing the index. */
 void directory_wake(struct directory *d, struct resource *r);

@@ -1,142 +1,142 @@
 #include "api/model/event_feed.h"
 
-#include "api/http/ask.h"
+#include "api/http/peer_rpc.h"
 #include "formats/view/reply_fields.h"
 #include "lib/base/mem.h"
 
-#define WITHIN_US (10 * KITH_SEC)
+#define POLL_TIMEOUT_US (10 * KITH_SEC)
 
-void happenings_init(struct happenings *n, struct hub *hub)
+void event_feed_init(struct event_feed *feed, struct hub *hub)
 {
-    *n = (struct happenings){.hub = hub, .base = hub->directory.index};
-    TAILQ_INIT(&n->items);
+    *feed = (struct event_feed){.hub = hub, .base = hub->directory.index};
+    TAILQ_INIT(&feed->items);
 }
 
-static void drop_oldest(struct happenings *n)
+static void drop_oldest(struct event_feed *feed)
 {
-    struct happening *item = TAILQ_FIRST(&n->items);
+    struct event_feed_item *item = TAILQ_FIRST(&feed->items);
 
-    TAILQ_REMOVE(&n->items, item, others);
-    n->kept--;
+    TAILQ_REMOVE(&feed->items, item, link);
+    feed->count--;
     buf_deinit(&item->json);
     mem_free(item);
 }
 
-void happenings_deinit(struct happenings *n)
+void event_feed_deinit(struct event_feed *feed)
 {
-    while (n->kept)
-        drop_oldest(n);
+    while (feed->count)
+        drop_oldest(feed);
 }
 
-void happenings_follow(struct happenings *n)
+void event_feed_follow(struct event_feed *feed)
 {
-    n->followers++;
-    n->next_us = n->hub->now_us;
+    feed->followers++;
+    feed->next_us = feed->hub->now_us;
 }
 
-void happenings_leave(struct happenings *n)
+void event_feed_unfollow(struct event_feed *feed)
 {
-    n->followers--;
+    feed->followers--;
 }
 
 /* ---- polling ---- */
 
-kith_time happenings_deadline(const struct happenings *n)
+kith_time event_feed_deadline(const struct event_feed *feed)
 {
-    return n->followers ? n->next_us : KITH_NEVER;
+    return feed->followers ? feed->next_us : KITH_NEVER;
 }
 
-void happenings_run(struct happenings *n)
+void event_feed_poll(struct event_feed *feed)
 {
-    struct get_events request = {.after = n->last};
+    struct get_events request = {.after = feed->last};
     struct buf out = {0};
 
-    if (!n->followers || !n->ask || n->hub->now_us < n->next_us)
+    if (!feed->followers || !feed->ask || feed->hub->now_us < feed->next_us)
         return;
-    if (!n->known) { /* fetch only the current position */
+    if (!feed->synced) { /* fetch only the current position */
         request.newest = true;
         request.limit = 1;
     }
     get_events_encode(&out, &request);
-    n->asked = ask_send(n->ask, WIRE_GET_EVENTS, buf_bytes(&out), WITHIN_US);
+    feed->pending = peer_rpc_send(feed->ask, WIRE_GET_EVENTS, buf_bytes(&out), POLL_TIMEOUT_US);
     /* A response reschedules the poll. If the request is lost, it is repeated after the timeout. */
-    n->next_us = n->hub->now_us + (n->asked ? WITHIN_US : HAPPENINGS_EVERY_US);
+    feed->next_us = feed->hub->now_us + (feed->pending ? POLL_TIMEOUT_US : EVENT_FEED_POLL_US);
     buf_deinit(&out);
 }
 
-static int append(const char *data, size_t len, void *out)
+static int append_json_chunk(const char *data, size_t len, void *out)
 {
     buf_append(out, data, len);
     return 0;
 }
 
-static void add(struct happenings *n, const struct event_info *e)
+static void add_event(struct event_feed *feed, const struct event_info *e)
 {
     json_t *json = columns_object(reply_fields_of(WIRE_EVENTS)->columns, e);
-    struct happening *item = mem_alloc(sizeof(*item));
+    struct event_feed_item *item = mem_alloc(sizeof(*item));
 
-    item->position = n->base + e->position;
-    json_dump_callback(json, append, &item->json, JSON_COMPACT);
+    item->position = feed->base + e->position;
+    json_dump_callback(json, append_json_chunk, &item->json, JSON_COMPACT);
     json_decref(json);
-    TAILQ_INSERT_TAIL(&n->items, item, others);
-    if (++n->kept > HAPPENINGS_KEPT)
-        drop_oldest(n);
+    TAILQ_INSERT_TAIL(&feed->items, item, link);
+    if (++feed->count > EVENT_FEED_MAX)
+        drop_oldest(feed);
 }
 
-static void take(struct happenings *n, const struct events *answer)
+static void apply_events(struct event_feed *feed, const struct events *response)
 {
     /* The peer dropped events before they were polled. Clear the buffer, so that it has no gap. */
-    while (n->kept && answer->events_n && answer->events[0].position > n->last + 1)
-        drop_oldest(n);
-    for (uint32_t i = 0; i < answer->events_n; i++) {
-        n->last = answer->events[i].position;
-        if (n->known)
-            add(n, &answer->events[i]);
+    while (feed->count && response->events_n && response->events[0].position > feed->last + 1)
+        drop_oldest(feed);
+    for (uint32_t i = 0; i < response->events_n; i++) {
+        feed->last = response->events[i].position;
+        if (feed->synced)
+            add_event(feed, &response->events[i]);
     }
-    if (answer->events_n || !n->known)
-        directory_wake(&n->hub->directory, &n->any);
-    n->known = true;
+    if (response->events_n || !feed->synced)
+        directory_wake(&feed->hub->directory, &feed->any);
+    feed->synced = true;
 }
 
-bool happenings_take(struct happenings *n, uint64_t number, enum wire_kind kind,
-                     struct bytes payload)
+bool event_feed_receive(struct event_feed *feed, uint64_t number, enum wire_kind kind,
+                        struct bytes payload)
 {
     struct arena mem = {0};
-    struct events answer;
+    struct events response;
     struct wire_error err;
 
-    if (!n->asked || number != n->asked)
+    if (!feed->pending || number != feed->pending)
         return false;
-    n->asked = 0;
-    n->next_us = n->hub->now_us + HAPPENINGS_EVERY_US;
-    if (kind == WIRE_EVENTS && events_decode(&answer, payload, &mem, &err) == 0)
-        take(n, &answer);
+    feed->pending = 0;
+    feed->next_us = feed->hub->now_us + EVENT_FEED_POLL_US;
+    if (kind == WIRE_EVENTS && events_decode(&response, payload, &mem, &err) == 0)
+        apply_events(feed, &response);
     arena_deinit(&mem);
     return true;
 }
 
 /* ---- reading ---- */
 
-uint64_t happenings_position(const struct happenings *n)
+uint64_t event_feed_position(const struct event_feed *feed)
 {
-    return n->base + n->last;
+    return feed->base + feed->last;
 }
 
-bool happenings_reaches(const struct happenings *n, uint64_t position)
+bool event_feed_covers(const struct event_feed *feed, uint64_t position)
 {
-    const struct happening *first = TAILQ_FIRST(&n->items);
-    uint64_t oldest = first ? first->position : happenings_position(n) + 1;
+    const struct event_feed_item *first = TAILQ_FIRST(&feed->items);
+    uint64_t oldest = first ? first->position : event_feed_position(feed) + 1;
 
-    return position + 1 >= oldest && position <= happenings_position(n);
+    return position + 1 >= oldest && position <= event_feed_position(feed);
 }
 
-const struct happening *happenings_after(const struct happenings *n, uint64_t position)
+const struct event_feed_item *event_feed_after(const struct event_feed *feed, uint64_t position)
 {
-    const struct happening *found = NULL, *item = TAILQ_LAST(&n->items, happening_list);
+    const struct event_feed_item *found = NULL, *item = TAILQ_LAST(&feed->items, event_feed_items);
 
     while (item && item->position > position) { /* followers are usually near the end */
         found = item;
-        item = TAILQ_PREV(item, happening_list, others);
+        item = TAILQ_PREV(item, event_feed_items, link);
     }
     return found;
 }

@@ -22,7 +22,7 @@ static void drop_oldest(struct event_list *e)
 {
     struct event_seen *s = TAILQ_FIRST(&e->seen);
 
-    TAILQ_REMOVE(&e->seen, s, others);
+    TAILQ_REMOVE(&e->seen, s, link);
     e->seen_n--;
     arena_deinit(&s->mem);
     mem_free(s);
@@ -45,7 +45,7 @@ void event_list_deinit(struct event_list *e)
 
 /* ---- names ---- */
 
-static struct event_name *find(const struct event_list *e, struct bytes name)
+static struct event_name *find_name(const struct event_list *e, struct bytes name)
 {
     struct event_name *n;
 
@@ -57,7 +57,7 @@ static struct event_name *find(const struct event_list *e, struct bytes name)
     return NULL;
 }
 
-static void forget_some(struct event_list *e)
+static void evict_names(struct event_list *e)
 {
     struct event_name *n, *next;
 
@@ -83,12 +83,12 @@ struct resource *event_list_resource(struct event_list *e, struct bytes name)
 {
     if (!name.len)
         return &e->all;
-    struct event_name *n = find(e, name);
+    struct event_name *n = find_name(e, name);
 
     if (n) {
         TAILQ_REMOVE(&e->names, n, by_use);
     } else {
-        forget_some(e);
+        evict_names(e);
         n = add_name(e, name);
     }
     TAILQ_INSERT_TAIL(&e->names, n, by_use);
@@ -99,32 +99,32 @@ struct resource *event_list_resource(struct event_list *e, struct bytes name)
 
 static void change_name(struct event_list *e, struct bytes name)
 {
-    struct event_name *n = find(e, name);
+    struct event_name *n = find_name(e, name);
 
     if (n)
         directory_change(e->directory, &n->resource);
 }
 
-void event_list_add(struct event_list *e, const struct user_event *says)
+void event_list_add(struct event_list *e, const struct user_event *event)
 {
     struct event_seen *s = mem_alloc(sizeof(*s));
 
-    s->says = (struct user_event){.id = says->id,
-                                  .name = arena_bytes(&s->mem, says->name),
-                                  .payload = arena_bytes(&s->mem, says->payload),
-                                  .node_filter = arena_bytes(&s->mem, says->node_filter),
-                                  .service_filter = arena_bytes(&s->mem, says->service_filter),
-                                  .tag_filter = arena_bytes(&s->mem, says->tag_filter)};
-    TAILQ_INSERT_TAIL(&e->seen, s, others);
+    s->event = (struct user_event){.id = event->id,
+                                   .name = arena_bytes(&s->mem, event->name),
+                                   .payload = arena_bytes(&s->mem, event->payload),
+                                   .node_filter = arena_bytes(&s->mem, event->node_filter),
+                                   .service_filter = arena_bytes(&s->mem, event->service_filter),
+                                   .tag_filter = arena_bytes(&s->mem, event->tag_filter)};
+    TAILQ_INSERT_TAIL(&e->seen, s, link);
     e->seen_n++;
     if (e->seen_n > EVENTS_MAX) {
         struct event_seen *oldest = TAILQ_FIRST(&e->seen);
 
-        if (!bytes_equal(oldest->says.name, says->name))
-            change_name(e, oldest->says.name);
+        if (!bytes_equal(oldest->event.name, event->name))
+            change_name(e, oldest->event.name);
         drop_oldest(e);
     }
-    change_name(e, says->name);
+    change_name(e, event->name);
     directory_change(e->directory, &e->all);
     s->index = e->all.index;
 }
@@ -136,7 +136,7 @@ static bool is_plain(uint8_t c)
     return isalnum(c) || c == '-' || c == '_' || c == ' ' || c == '/' || c == ':';
 }
 
-static struct bytes inner(struct bytes filter, bool *ret_begin, bool *ret_end)
+static struct bytes strip_anchors(struct bytes filter, bool *ret_begin, bool *ret_end)
 {
     *ret_begin = filter.len && filter.data[0] == '^';
     filter = bytes_of(filter.data + *ret_begin, filter.len - *ret_begin);
@@ -147,7 +147,7 @@ static struct bytes inner(struct bytes filter, bool *ret_begin, bool *ret_end)
 bool event_filter_ok(struct bytes filter)
 {
     bool begin, end;
-    struct bytes text = inner(filter, &begin, &end);
+    struct bytes text = strip_anchors(filter, &begin, &end);
 
     for (size_t i = 0; i < text.len; i++) {
         if (!is_plain(text.data[i]))
@@ -159,7 +159,7 @@ bool event_filter_ok(struct bytes filter)
 bool event_match(struct bytes filter, struct bytes text)
 {
     bool begin, end;
-    struct bytes want = inner(filter, &begin, &end);
+    struct bytes want = strip_anchors(filter, &begin, &end);
 
     if (want.len > text.len)
         return false;

@@ -15,9 +15,9 @@
 #define EVENTS_NAMES_MAX 256u
 
 struct event_seen {
-    TAILQ_ENTRY(event_seen) others;
-    struct user_event says; /* allocated in `mem` */
-    uint64_t index;         /* the list's index on arrival */
+    TAILQ_ENTRY(event_seen) link;
+    struct user_event event; /* allocated in `mem` */
+    uint64_t index;          /* the list's index on arrival */
     struct arena mem;
 };
 
@@ -38,7 +38,7 @@ void event_list_init(struct event_list *e, struct directory *directory);
 void event_list_deinit(struct event_list *e); /* no watchers may remain */
 
 /* Copies the event. */
-void event_list_add(struct event_list *e, const struct user_event *says);
+void event_list_add(struct event_list *e, const struct user_event *event);
 
 /* Returns the resource of one event name, or of all events if `name` is empty. It is valid until the next call, or
  * for as long as it has watchers. */

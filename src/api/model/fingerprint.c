@@ -23,7 +23,7 @@ struct ulid fingerprint_host(struct bytes name)
 }
 
 /* The endpoint's external host if it has one, otherwise its node. */
-static struct ulid place_of(const struct lookup_endpoint *e)
+static struct ulid effective_node(const struct lookup_endpoint *e)
 {
     for (uint32_t i = 0; i < e->meta_n; i++) {
         if (bytes_equal_str(e->meta[i].key, LOOKUP_META_HOST))
@@ -34,14 +34,14 @@ static struct ulid place_of(const struct lookup_endpoint *e)
 
 struct ranked { /* `number` makes the sort stable, so that an instance's ports keep their order */
     const struct lookup_endpoint *endpoint;
-    struct ulid place;
+    struct ulid node;
     uint32_t number;
 };
 
 static int compare_ranked(const void *a, const void *b)
 {
     const struct ranked *x = a, *y = b;
-    int order = ulid_compare(&x->place, &y->place);
+    int order = ulid_compare(&x->node, &y->node);
 
     if (order == 0)
         order = ulid_compare(&x->endpoint->node, &y->endpoint->node);
@@ -53,11 +53,11 @@ static int compare_ranked(const void *a, const void *b)
 }
 
 /* Finds the tag at this position that was moved to meta because of its length. */
-static const struct pair *long_tag(const struct lookup_endpoint *e, uint32_t place)
+static const struct pair *long_tag(const struct lookup_endpoint *e, uint32_t position)
 {
     char key[sizeof(LOOKUP_META_TAG) + 10];
 
-    snprintf(key, sizeof(key), LOOKUP_META_TAG "%" PRIu32, place);
+    snprintf(key, sizeof(key), LOOKUP_META_TAG "%" PRIu32, position);
     for (uint32_t i = 0; i < e->meta_n; i++) {
         if (bytes_equal_str(e->meta[i].key, key))
             return &e->meta[i];
@@ -88,7 +88,7 @@ static void put_long_tags(struct lookup_endpoint *e, struct arena *mem)
     e->tags_n = count;
 }
 
-struct lookup_service fingerprint_in_order(const struct lookup_service *s, struct arena *mem)
+struct lookup_service fingerprint_normalize(const struct lookup_service *s, struct arena *mem)
 {
     uint32_t count = s->endpoints_n + s->failing_n;
     struct lookup_endpoint *list = arena_array(mem, count, sizeof(*list));
@@ -99,7 +99,7 @@ struct lookup_service fingerprint_in_order(const struct lookup_service *s, struc
         const struct lookup_endpoint *e =
             i < s->endpoints_n ? &s->endpoints[i] : &s->failing[i - s->endpoints_n];
 
-        ranks[i] = (struct ranked){.endpoint = e, .place = place_of(e), .number = i};
+        ranks[i] = (struct ranked){.endpoint = e, .node = effective_node(e), .number = i};
     }
     if (count)
         qsort(ranks, count, sizeof(*ranks), compare_ranked);
@@ -164,7 +164,7 @@ static uint64_t add_endpoint(uint64_t h, const struct lookup_endpoint *e)
     return add_meta(add_tags(h, e->tags, e->tags_n), e->meta, e->meta_n);
 }
 
-static uint64_t face_of(const struct lookup_service *s)
+static uint64_t hash_labels(const struct lookup_service *s)
 {
     return add_meta(add_tags(/* h= */ 1, s->tags, s->tags_n), s->meta, s->meta_n);
 }
@@ -232,15 +232,15 @@ static uint32_t count_nodes(const struct lookup_service *s)
     uint32_t count = 0;
 
     for (uint32_t i = 0; i < s->endpoints_n; i++) {
-        struct ulid place = place_of(&s->endpoints[i]);
+        struct ulid node = effective_node(&s->endpoints[i]);
 
-        count += i == 0 || !ulid_equal(&place, &last);
-        last = place;
+        count += i == 0 || !ulid_equal(&node, &last);
+        last = node;
     }
     return count;
 }
 
-static void note_checks(struct fingerprint *p, const struct lookup_endpoint *e)
+static void mark_check_states(struct fingerprint *p, const struct lookup_endpoint *e)
 {
     for (uint32_t i = 0; i < e->checks_n; i++) {
         if (e->checks[i].health < FINGERPRINT_HEALTHS)
@@ -257,17 +257,17 @@ static void fill_parts(struct fingerprint *p, const struct lookup_service *s)
     for (uint32_t i = 0; i < s->endpoints_n; i++) {
         const struct lookup_endpoint *e = &s->endpoints[i];
 
-        struct ulid place = place_of(e);
+        struct ulid node = effective_node(e);
 
-        if (!part || !ulid_equal(&part->node, &place)) {
+        if (!part || !ulid_equal(&part->node, &node)) {
             part = &p->parts[p->parts_n++];
-            *part = (struct fingerprint_part){.node = place};
+            *part = (struct fingerprint_part){.node = node};
         }
         part->hash = add_endpoint(part->hash, e);
         if (e->health >= FINGERPRINT_HEALTHS)
             continue;
         p->healths[e->health]++;
-        note_checks(p, e);
+        mark_check_states(p, e);
     }
 }
 
@@ -278,12 +278,12 @@ struct fingerprint *fingerprint_new(const struct lookup_service *s)
 
     list_tags(s, &listed);
     struct fingerprint *p = mem_alloc(sizeof(*p) + parts_size + listed.len);
-    uint8_t *behind = (uint8_t *)p->parts + parts_size;
+    uint8_t *tail = (uint8_t *)p->parts + parts_size;
 
-    p->face = face_of(s);
+    p->labels_hash = hash_labels(s);
     fill_parts(p, s);
-    memcpy(behind, listed.data, listed.len);
-    p->listed = bytes_of(behind, listed.len);
+    memcpy(tail, listed.data, listed.len);
+    p->listed = bytes_of(tail, listed.len);
     buf_deinit(&listed);
     return p;
 }
@@ -302,7 +302,7 @@ static bool same_part(const struct fingerprint_part *a, const struct fingerprint
 
 bool fingerprint_equal(const struct fingerprint *a, const struct fingerprint *b)
 {
-    bool same = a->face == b->face && a->parts_n == b->parts_n;
+    bool same = a->labels_hash == b->labels_hash && a->parts_n == b->parts_n;
 
     for (uint32_t i = 0; same && i < a->parts_n; i++)
         same = same_part(&a->parts[i], &b->parts[i]);
@@ -322,14 +322,14 @@ void fingerprint_compare(const struct fingerprint *a, const struct fingerprint *
                          void (*differs)(void *arg, const struct ulid *node), void *arg)
 {
     uint32_t a_n = a ? a->parts_n : 0, b_n = b ? b->parts_n : 0, i = 0, k = 0;
-    bool whole = !a || !b || a->face != b->face;
+    bool all_differ = !a || !b || a->labels_hash != b->labels_hash;
 
     while (i < a_n || k < b_n) {
         int order = i == a_n   ? 1
                     : k == b_n ? -1
                                : ulid_compare(&a->parts[i].node, &b->parts[k].node);
 
-        if (order != 0 || whole || a->parts[i].hash != b->parts[k].hash)
+        if (order != 0 || all_differ || a->parts[i].hash != b->parts[k].hash)
             differs(arg, order <= 0 ? &a->parts[i].node : &b->parts[k].node);
         i += order <= 0;
         k += order >= 0;

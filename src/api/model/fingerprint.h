@@ -18,7 +18,7 @@ struct fingerprint_part {
 };
 
 struct fingerprint {
-    uint64_t face; /* hash of the service's own tags and meta */
+    uint64_t labels_hash; /* hash of the service's own tags and meta */
     /* The entry in the service list: "+" if there are endpoints, otherwise "-", followed by the NUL-terminated tags. */
     struct bytes listed;
     uint32_t healths[FINGERPRINT_HEALTHS]; /* endpoint counts per health state */
@@ -33,7 +33,7 @@ struct ulid fingerprint_host(struct bytes name);
 /* Merges `failing` into `endpoints`, and sorts by host and instance, so that the order is independent of distance.
  * Restores long tags (LOOKUP_META_TAG) to their positions. The list is in `mem`; everything else is borrowed from
  * `s`. */
-struct lookup_service fingerprint_in_order(const struct lookup_service *s, struct arena *mem);
+struct lookup_service fingerprint_normalize(const struct lookup_service *s, struct arena *mem);
 
 /* Whether Consul clients see a check for the endpoint: it has explicit checks or a TTL, Kith started it, or it is
  * unhealthy. */

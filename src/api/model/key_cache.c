@@ -4,7 +4,7 @@
 #include "lib/base/mem.h"
 
 struct key_cache_view {
-    TREE_ENTRY(key_cache_view) by_question;
+    TREE_ENTRY(key_cache_view) by_query;
     TAILQ_ENTRY(key_cache_view) by_use;
     enum key_cache_kind kind;
     struct bytes prefix, separator; /* owned */
@@ -19,7 +19,7 @@ static inline int compare_keys(const struct key_cache_key *a, const struct key_c
 static inline int compare_sessions(const struct key_cache_session *a,
                                    const struct key_cache_session *b)
 {
-    return ulid_compare(&a->says.id, &b->says.id);
+    return ulid_compare(&a->info.id, &b->info.id);
 }
 
 static inline int compare_views(const struct key_cache_view *a, const struct key_cache_view *b)
@@ -33,14 +33,14 @@ static inline int compare_views(const struct key_cache_view *a, const struct key
 
 TREE_FUNCTIONS(key_cache_keys, key_cache_key, by_name, compare_keys)
 TREE_FUNCTIONS(key_cache_sessions, key_cache_session, by_id, compare_sessions)
-TREE_FUNCTIONS(key_cache_views, key_cache_view, by_question, compare_views)
+TREE_FUNCTIONS(key_cache_views, key_cache_view, by_query, compare_views)
 
-static struct bytes own(struct bytes b)
+static struct bytes dup_bytes(struct bytes b)
 {
     return b.len ? bytes_of(mem_copy(b.data, b.len), b.len) : (struct bytes){0};
 }
 
-static void disown(struct bytes b)
+static void free_bytes(struct bytes b)
 {
     mem_free((void *)(uintptr_t)b.data);
 }
@@ -57,13 +57,13 @@ void key_cache_init(struct key_cache *s, struct directory *directory)
 
 static void free_key(struct key_cache *s, struct key_cache_key *k)
 {
-    TREE_REMOVE(key_cache_keys, k->there ? &s->keys : &s->lost, k);
-    if (!k->there) {
+    TREE_REMOVE(key_cache_keys, k->exists ? &s->keys : &s->absent, k);
+    if (!k->exists) {
         TAILQ_REMOVE(&s->gone, k, by_age);
         s->gone_n--;
     }
-    disown(k->name);
-    disown(k->info.value);
+    free_bytes(k->name);
+    free_bytes(k->info.value);
     mem_free(k);
 }
 
@@ -79,8 +79,8 @@ static void free_view(struct key_cache *s, struct key_cache_view *v)
     TREE_REMOVE(key_cache_views, &s->views, v);
     TAILQ_REMOVE(&s->used, v, by_use);
     s->views_n--;
-    disown(v->prefix);
-    disown(v->separator);
+    free_bytes(v->prefix);
+    free_bytes(v->separator);
     mem_free(v);
 }
 
@@ -92,7 +92,7 @@ void key_cache_deinit(struct key_cache *s)
 
     TREE_FOREACH_SAFE(k, key_cache_keys, &s->keys, next_key)
     free_key(s, k);
-    TREE_FOREACH_SAFE(k, key_cache_keys, &s->lost, next_key)
+    TREE_FOREACH_SAFE(k, key_cache_keys, &s->absent, next_key)
     free_key(s, k);
     TREE_FOREACH_SAFE(t, key_cache_sessions, &s->sessions, next_session)
     free_session(s, t);
@@ -102,7 +102,7 @@ void key_cache_deinit(struct key_cache *s)
 
 /* ---- resources ---- */
 
-static void wake(struct key_cache *s, struct resource *r)
+static void wake_watchers(struct key_cache *s, struct resource *r)
 {
     struct watcher *w;
 
@@ -112,23 +112,23 @@ static void wake(struct key_cache *s, struct resource *r)
     }
 }
 
-static void change(struct key_cache *s, struct resource *r)
+static void bump_index(struct key_cache *s, struct resource *r)
 {
     r->index = ++s->directory->index;
-    wake(s, r);
+    wake_watchers(s, r);
 }
 
-static struct key_cache_key *find(const struct key_cache *s, struct bytes name)
+static struct key_cache_key *find_key(const struct key_cache *s, struct bytes name)
 {
     struct key_cache_key key = {.name = name};
     struct key_cache *all = (struct key_cache *)(uintptr_t)s;
     struct key_cache_key *k = TREE_FIND(key_cache_keys, &all->keys, &key);
 
-    return k ? k : TREE_FIND(key_cache_keys, &all->lost, &key);
+    return k ? k : TREE_FIND(key_cache_keys, &all->absent, &key);
 }
 
 /* Evicts the oldest unwatched absent keys beyond KEY_CACHE_GONE_MAX. */
-static void forget_some(struct key_cache *s)
+static void evict_absent_keys(struct key_cache *s)
 {
     struct key_cache_key *k, *next;
 
@@ -147,44 +147,44 @@ static struct key_cache_key *add_key(struct key_cache *s, struct bytes name)
 {
     struct key_cache_key *k = mem_alloc(sizeof(*k));
 
-    k->name = own(name);
+    k->name = dup_bytes(name);
     k->resource.index = s->floor;
-    TREE_INSERT(key_cache_keys, &s->lost, k);
+    TREE_INSERT(key_cache_keys, &s->absent, k);
     TAILQ_INSERT_TAIL(&s->gone, k, by_age);
     s->gone_n++;
     return k;
 }
 
-static void come(struct key_cache *s, struct key_cache_key *k)
+static void mark_present(struct key_cache *s, struct key_cache_key *k)
 {
-    TREE_REMOVE(key_cache_keys, &s->lost, k);
+    TREE_REMOVE(key_cache_keys, &s->absent, k);
     TAILQ_REMOVE(&s->gone, k, by_age);
     s->gone_n--;
     TREE_INSERT(key_cache_keys, &s->keys, k);
-    k->there = true;
+    k->exists = true;
 }
 
-static void go(struct key_cache *s, struct key_cache_key *k)
+static void mark_absent(struct key_cache *s, struct key_cache_key *k)
 {
     TREE_REMOVE(key_cache_keys, &s->keys, k);
-    TREE_INSERT(key_cache_keys, &s->lost, k);
+    TREE_INSERT(key_cache_keys, &s->absent, k);
     TAILQ_INSERT_TAIL(&s->gone, k, by_age);
     s->gone_n++;
-    k->there = false;
+    k->exists = false;
 }
 
 struct resource *key_cache_key_resource(struct key_cache *s, struct bytes name)
 {
-    struct key_cache_key *k = find(s, name);
+    struct key_cache_key *k = find_key(s, name);
 
     if (!k) {
-        forget_some(s);
+        evict_absent_keys(s);
         k = add_key(s, name);
     }
     return &k->resource;
 }
 
-static void forget_views(struct key_cache *s)
+static void evict_views(struct key_cache *s)
 {
     struct key_cache_view *v, *next;
 
@@ -204,11 +204,11 @@ struct resource *key_cache_view_resource(struct key_cache *s, enum key_cache_kin
     if (v) {
         TAILQ_REMOVE(&s->used, v, by_use);
     } else {
-        forget_views(s);
+        evict_views(s);
         v = mem_alloc(sizeof(*v));
         v->kind = kind;
-        v->prefix = own(prefix);
-        v->separator = own(separator);
+        v->prefix = dup_bytes(prefix);
+        v->separator = dup_bytes(separator);
         v->resource.index = ++s->directory->index;
         TREE_INSERT(key_cache_views, &s->views, v);
         s->views_n++;
@@ -231,17 +231,18 @@ struct bytes key_cache_fold(struct bytes name, struct bytes prefix, struct bytes
 }
 
 /* Whether no other key produces the same entry in this listing. */
-static bool shows_it_alone(const struct key_cache *s, const struct key_cache_view *v,
+static bool is_sole_source(const struct key_cache *s, const struct key_cache_view *v,
                            struct bytes name)
 {
     struct bytes folded = key_cache_fold(name, v->prefix, v->separator);
     const struct key_info *k;
 
-    bool cut = v->separator.len && folded.len >= v->prefix.len + v->separator.len &&
-               bytes_equal(bytes_of(folded.data + folded.len - v->separator.len, v->separator.len),
-                           v->separator);
+    bool truncated =
+        v->separator.len && folded.len >= v->prefix.len + v->separator.len &&
+        bytes_equal(bytes_of(folded.data + folded.len - v->separator.len, v->separator.len),
+                    v->separator);
 
-    if (!cut)
+    if (!truncated)
         return true; /* the key has its own entry */
     for (k = key_cache_first(s, folded); k; k = key_cache_next(s, k, folded)) {
         if (!bytes_equal(k->key, name))
@@ -251,15 +252,15 @@ static bool shows_it_alone(const struct key_cache *s, const struct key_cache_vie
 }
 
 /* `names_changed` is set if the key was created or deleted. */
-static void touch_views(struct key_cache *s, struct bytes name, bool names)
+static void touch_views(struct key_cache *s, struct bytes name, bool names_changed)
 {
     struct key_cache_view *v;
 
     TREE_FOREACH (v, key_cache_views, &s->views) {
         if (v->kind == KEY_CACHE_NODE || !bytes_starts(name, v->prefix))
             continue;
-        if (v->kind == KEY_CACHE_TREE || (names && shows_it_alone(s, v, name)))
-            change(s, &v->resource);
+        if (v->kind == KEY_CACHE_TREE || (names_changed && is_sole_source(s, v, name)))
+            bump_index(s, &v->resource);
     }
 }
 
@@ -270,24 +271,24 @@ static bool same_key(const struct key_info *a, const struct key_info *b)
            bytes_equal(a->value, b->value);
 }
 
-static void lose_key(struct key_cache *s, struct key_cache_key *k)
+static void remove_key(struct key_cache *s, struct key_cache_key *k)
 {
-    if (!k->there)
+    if (!k->exists)
         return;
-    go(s, k);
-    disown(k->info.value);
+    mark_absent(s, k);
+    free_bytes(k->info.value);
     k->info = (struct key_info){0};
-    k->resource.also = 0;
-    change(s, &k->resource);
-    touch_views(s, k->name, /* names= */ true);
+    k->resource.alt_index = 0;
+    bump_index(s, &k->resource);
+    touch_views(s, k->name, /* names_changed= */ true);
 }
 
-struct key_info key_cache_key_shown(const struct key_info *told)
+struct key_info key_cache_client_info(const struct key_info *reported)
 {
-    struct key_info info = *told;
+    struct key_info info = *reported;
 
-    info.created = hlc_index(told->created);
-    info.index = hlc_index(told->index);
+    info.created = hlc_index(reported->created);
+    info.index = hlc_index(reported->index);
     return info;
 }
 
@@ -295,49 +296,49 @@ struct key_info key_cache_key_shown(const struct key_info *told)
  * state they know, so a new index is used. */
 static void change_key(struct key_cache *s, struct key_cache_key *k, bool unknown)
 {
-    uint64_t former = unknown ? 0 : k->resource.index;
+    uint64_t previous = unknown ? 0 : k->resource.index;
 
     k->resource.index = ++s->directory->index;
-    k->resource.also = k->info.index;
-    if (k->info.index > former)
+    k->resource.alt_index = k->info.index;
+    if (k->info.index > previous)
         k->resource.index = k->info.index;
-    wake(s, &k->resource);
+    wake_watchers(s, &k->resource);
 }
 
-static void tell_key(struct key_cache *s, const struct told_key *said)
+static void apply_key(struct key_cache *s, const struct told_key *update)
 {
-    struct key_cache_key *k = find(s, said->info.key);
-    struct key_info info = key_cache_key_shown(&said->info);
+    struct key_cache_key *k = find_key(s, update->info.key);
+    struct key_info info = key_cache_client_info(&update->info);
     bool unknown = !k;
 
-    if (said->gone) {
+    if (update->gone) {
         if (k)
-            lose_key(s, k);
+            remove_key(s, k);
         return;
     }
     if (!k)
-        k = add_key(s, said->info.key);
-    k->told = s->round;
-    if (k->there && same_key(&k->info, &info))
+        k = add_key(s, update->info.key);
+    k->seen_round = s->round;
+    if (k->exists && same_key(&k->info, &info))
         return;
-    bool came = !k->there;
+    bool created = !k->exists;
 
-    if (came)
-        come(s, k);
-    disown(k->info.value);
+    if (created)
+        mark_present(s, k);
+    free_bytes(k->info.value);
     k->info = info;
     k->info.key = k->name;
-    k->info.value = own(info.value);
-    directory_pass(s->directory, info.index);
+    k->info.value = dup_bytes(info.value);
+    directory_advance_index(s->directory, info.index);
     change_key(s, k, unknown);
-    touch_views(s, k->name, came);
+    touch_views(s, k->name, created);
 }
 
 /* ---- sessions ---- */
 
 static struct key_cache_session *find_session(const struct key_cache *s, const struct ulid *id)
 {
-    struct key_cache_session key = {.says = {.id = *id}};
+    struct key_cache_session key = {.info = {.id = *id}};
 
     return TREE_FIND(key_cache_sessions, (struct key_cache_sessions *)(uintptr_t)&s->sessions,
                      &key);
@@ -349,83 +350,83 @@ static void touch_node(struct key_cache *s, const struct ulid *node)
     struct key_cache_view *v = TREE_FIND(key_cache_views, &s->views, &key);
 
     if (v)
-        change(s, &v->resource);
-    change(s, &s->all_sessions);
+        bump_index(s, &v->resource);
+    bump_index(s, &s->all_sessions);
 }
 
-static void lose_session(struct key_cache *s, struct key_cache_session *t)
+static void remove_session(struct key_cache *s, struct key_cache_session *t)
 {
-    struct ulid node = t->says.node;
+    struct ulid node = t->info.node;
 
-    change(s, &t->resource);
+    bump_index(s, &t->resource);
     free_session(s, t);
     touch_node(s, &node);
 }
 
-static void tell_session(struct key_cache *s, const struct told_session *said)
+static void apply_session(struct key_cache *s, const struct told_session *update)
 {
-    struct key_cache_session *t = find_session(s, &said->id);
+    struct key_cache_session *t = find_session(s, &update->id);
 
-    if (said->gone) {
+    if (update->gone) {
         if (t)
-            lose_session(s, t);
+            remove_session(s, t);
         return;
     }
     if (t) { /* a session is immutable, except for the host responsible for it */
-        t->told = s->round;
-        if (!ulid_equal(&t->says.node, &said->node)) {
-            touch_node(s, &t->says.node);
-            t->says.node = said->node;
-            change(s, &t->resource);
-            touch_node(s, &said->node);
+        t->seen_round = s->round;
+        if (!ulid_equal(&t->info.node, &update->node)) {
+            touch_node(s, &t->info.node);
+            t->info.node = update->node;
+            bump_index(s, &t->resource);
+            touch_node(s, &update->node);
         }
         return;
     }
     t = mem_alloc(sizeof(*t));
-    t->says = *said;
-    t->says.session.name = arena_bytes(&t->mem, said->session.name);
-    t->says.session.opened = hlc_index(said->session.opened);
-    directory_pass(s->directory, t->says.session.opened);
-    t->told = s->round;
+    t->info = *update;
+    t->info.session.name = arena_bytes(&t->mem, update->session.name);
+    t->info.session.opened = hlc_index(update->session.opened);
+    directory_advance_index(s->directory, t->info.session.opened);
+    t->seen_round = s->round;
     TREE_INSERT(key_cache_sessions, &s->sessions, t);
-    change(s, &t->resource);
-    touch_node(s, &said->node);
+    bump_index(s, &t->resource);
+    touch_node(s, &update->node);
 }
 
 /* ---- applying effects ---- */
 
-static void drop_untold(struct key_cache *s)
+static void drop_unreported(struct key_cache *s)
 {
     struct key_cache_key *k, *next_key;
     struct key_cache_session *t, *next_session;
 
     TREE_FOREACH_SAFE(k, key_cache_keys, &s->keys, next_key)
     {
-        if (k->told != s->round)
-            lose_key(s, k);
+        if (k->seen_round != s->round)
+            remove_key(s, k);
     }
     TREE_FOREACH_SAFE(t, key_cache_sessions, &s->sessions, next_session)
     {
-        if (t->told != s->round)
-            lose_session(s, t);
+        if (t->seen_round != s->round)
+            remove_session(s, t);
     }
 }
 
-void key_cache_tell(struct key_cache *s, const struct effect_keys *e)
+void key_cache_apply(struct key_cache *s, const struct effect_keys *e)
 {
     if (e->anew)
         s->round++;
     for (uint32_t i = 0; i < e->keys_n; i++)
-        tell_key(s, &e->keys[i]);
+        apply_key(s, &e->keys[i]);
     for (uint32_t i = 0; i < e->sessions_n; i++)
-        tell_session(s, &e->sessions[i]);
+        apply_session(s, &e->sessions[i]);
     if (e->whole) {
-        drop_untold(s);
+        drop_unreported(s);
         s->ready = true;
     }
-    forget_some(s);
+    evict_absent_keys(s);
     s->number = e->number;
-    wake(s, &s->caught);
+    wake_watchers(s, &s->progress);
 }
 
 /* ---- reading ---- */
@@ -437,9 +438,9 @@ static const struct key_info *info_of(const struct key_cache_key *k, struct byte
 
 const struct key_info *key_cache_find(const struct key_cache *s, struct bytes name)
 {
-    const struct key_cache_key *k = find(s, name);
+    const struct key_cache_key *k = find_key(s, name);
 
-    return k && k->there ? &k->info : NULL;
+    return k && k->exists ? &k->info : NULL;
 }
 
 const struct key_info *key_cache_first(const struct key_cache *s, struct bytes prefix)
@@ -453,14 +454,14 @@ const struct key_info *key_cache_first(const struct key_cache *s, struct bytes p
 const struct key_info *key_cache_next(const struct key_cache *s, const struct key_info *k,
                                       struct bytes prefix)
 {
-    return info_of(TREE_NEXT(key_cache_keys, /* tree= */ NULL, find(s, k->key)), prefix);
+    return info_of(TREE_NEXT(key_cache_keys, /* tree= */ NULL, find_key(s, k->key)), prefix);
 }
 
 const struct told_session *key_cache_session(const struct key_cache *s, const struct ulid *id)
 {
     const struct key_cache_session *t = find_session(s, id);
 
-    return t ? &t->says : NULL;
+    return t ? &t->info : NULL;
 }
 
 const struct told_session *key_cache_first_session(const struct key_cache *s)
@@ -468,7 +469,7 @@ const struct told_session *key_cache_first_session(const struct key_cache *s)
     const struct key_cache_session *t =
         TREE_FIRST(key_cache_sessions, (struct key_cache_sessions *)(uintptr_t)&s->sessions);
 
-    return t ? &t->says : NULL;
+    return t ? &t->info : NULL;
 }
 
 const struct told_session *key_cache_next_session(const struct key_cache *s,
@@ -477,7 +478,7 @@ const struct told_session *key_cache_next_session(const struct key_cache *s,
     const struct key_cache_session *next =
         TREE_NEXT(key_cache_sessions, /* tree= */ NULL, find_session(s, &t->id));
 
-    return next ? &next->says : NULL;
+    return next ? &next->info : NULL;
 }
 
 /* An unknown session can only be watched through the list of all sessions. */

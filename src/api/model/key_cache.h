@@ -29,17 +29,17 @@ struct key_cache_key {
     TREE_ENTRY(key_cache_key) by_name;
     TAILQ_ENTRY(key_cache_key) by_age; /* links the absent keys */
     struct bytes name;                 /* owned */
-    bool there;
+    bool exists;
     struct key_info info; /* owns the value; indexes are in the clients' form */
     struct resource resource;
-    uint64_t told; /* the last rebuild round that reported it */
+    uint64_t seen_round; /* the last rebuild round that reported it */
 };
 
 struct key_cache_session {
     TREE_ENTRY(key_cache_session) by_id;
-    struct told_session says; /* the session as the peer reported it; allocated in `mem` */
+    struct told_session info; /* the session as the peer reported it; allocated in `mem` */
     struct resource resource;
-    uint64_t told;
+    uint64_t seen_round;
     struct arena mem;
 };
 
@@ -54,8 +54,8 @@ TAILQ_HEAD(key_cache_gone, key_cache_key);
 TAILQ_HEAD(key_cache_used, key_cache_view);
 
 struct key_cache {
-    struct directory *directory;      /* supplies indexes, and wakes watchers */
-    struct key_cache_keys keys, lost; /* existing and absent keys, both by name */
+    struct directory *directory;        /* supplies indexes, and wakes watchers */
+    struct key_cache_keys keys, absent; /* existing and absent keys, both by name */
     struct key_cache_sessions sessions;
     struct key_cache_views views;
     struct key_cache_gone gone;
@@ -63,19 +63,19 @@ struct key_cache {
     uint32_t gone_n, views_n;
     uint64_t floor; /* the index of unknown keys */
     uint64_t round;
-    uint64_t number;        /* sequence number of the last applied effect */
-    bool ready;             /* the first full report has arrived */
-    struct resource caught; /* woken after each effect */
+    uint64_t number;          /* sequence number of the last applied effect */
+    bool ready;               /* the first full report has arrived */
+    struct resource progress; /* woken after each effect */
     struct resource all_sessions;
 };
 
 void key_cache_init(struct key_cache *s, struct directory *directory);
 void key_cache_deinit(struct key_cache *s); /* no watchers may remain */
 
-void key_cache_tell(struct key_cache *s, const struct effect_keys *e);
+void key_cache_apply(struct key_cache *s, const struct effect_keys *e);
 
 /* Converts the HLC timestamps in a key from the peer to the indexes that clients see. */
-struct key_info key_cache_key_shown(const struct key_info *told);
+struct key_info key_cache_client_info(const struct key_info *reported);
 
 /* Returns NULL if there is no such key. */
 const struct key_info *key_cache_find(const struct key_cache *s, struct bytes name);

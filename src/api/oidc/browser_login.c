@@ -16,8 +16,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define REQUEST_MAX 16384
-#define REQUEST_S   2 /* browsers open connections on which they never send a request */
+#define REQUEST_MAX    16384
+#define READ_TIMEOUT_S 2 /* browsers open connections on which they never send a request */
 
 struct flow {
     const json_t *issuer;
@@ -110,7 +110,7 @@ static void read_request_head(int fd, char request[REQUEST_MAX])
     ssize_t n;
 
     request[0] = '\0';
-    while (!strstr(request, "\r\n\r\n") && poll(&p, 1, REQUEST_S * 1000) == 1 &&
+    while (!strstr(request, "\r\n\r\n") && poll(&p, 1, READ_TIMEOUT_S * 1000) == 1 &&
            (n = read(fd, request + len, REQUEST_MAX - 1 - len)) > 0)
         request[len += (size_t)n] = '\0';
 }

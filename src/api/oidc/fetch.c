@@ -48,9 +48,9 @@ bool oidc_is_loopback(const char *url)
 }
 
 /* Returns the status, or 0 with the reason in *why. */
-static long perform(const struct oidc_request *r, struct buf *body, struct buf *why)
+static long send_request(const struct oidc_request *r, struct buf *body, struct buf *why)
 {
-    const char *authority = getenv("SSL_CERT_FILE");
+    const char *ca_file = getenv("SSL_CERT_FILE");
     struct http_call call = {
         .url = r->url,
         .has_body = r->body != NULL,
@@ -59,7 +59,7 @@ static long perform(const struct oidc_request *r, struct buf *body, struct buf *
         .user = r->user,
         .password = r->password,
         .uses_proxy = !oidc_is_loopback(r->url),
-        .ca_file = authority && *authority ? authority : NULL,
+        .ca_file = ca_file && *ca_file ? ca_file : NULL,
         .timeout_us = (r->timeout_s ? r->timeout_s : OIDC_TIMEOUT_S) * KITH_SEC,
         .read_max_bytes = OIDC_RESPONSE_MAX,
     };
@@ -80,12 +80,12 @@ static long perform(const struct oidc_request *r, struct buf *body, struct buf *
 }
 
 /* Extracts the message from an error in Kith's or OAuth's format. */
-static const char *reason_of(const json_t *answer)
+static const char *error_message(const json_t *response)
 {
-    const char *own = oidc_text(json_object_get(answer, "error"), "text");
-    const char *long_one = oidc_text(answer, "error_description");
+    const char *kith_text = oidc_text(json_object_get(response, "error"), "text");
+    const char *description = oidc_text(response, "error_description");
 
-    return *own ? own : *long_one ? long_one : oidc_text(answer, "error");
+    return *kith_text ? kith_text : *description ? description : oidc_text(response, "error");
 }
 
 json_t *oidc_fetch(const struct oidc_request *request, struct buf *why)
@@ -99,7 +99,7 @@ json_t *oidc_fetch(const struct oidc_request *request, struct buf *why)
                    request->url);
         return NULL;
     }
-    long status = perform(request, &body, why);
+    long status = send_request(request, &body, why);
     json_t *json = json_loads(buf_cstr(&body), 0, /* error= */ NULL);
 
     buf_deinit(&body);
@@ -107,7 +107,7 @@ json_t *oidc_fetch(const struct oidc_request *request, struct buf *why)
         return json;
     if (status)
         buf_printf(why, "%s responded with status %ld: %s", request->url, status,
-                   json ? reason_of(json) : "the response is not JSON; check the address");
+                   json ? error_message(json) : "the response is not JSON; check the address");
     json_decref(json);
     return NULL;
 }

@@ -97,7 +97,7 @@ bool oidc_fetch_keys(struct buf *out, const json_t *metadata, long *ret_max_age_
 
 /* ---- authorization codes ---- */
 
-static bool supports(const json_t *metadata, const char *method)
+static bool supports_auth_method(const json_t *metadata, const char *method)
 {
     const json_t *one;
     size_t i;
@@ -127,8 +127,8 @@ bool oidc_redeem(struct buf *out, const json_t *metadata, const struct oidc_gran
     oidc_add_field(&form, "code", grant->code);
     oidc_add_field(&form, "redirect_uri", grant->redirect_uri);
     oidc_add_field(&form, "code_verifier", grant->verifier);
-    if (grant->secret &&
-        (supports(metadata, "client_secret_basic") || !supports(metadata, "client_secret_post"))) {
+    if (grant->secret && (supports_auth_method(metadata, "client_secret_basic") ||
+                          !supports_auth_method(metadata, "client_secret_post"))) {
         oidc_encode(&user, grant->client); /* RFC 6749, 2.3.1 */
         oidc_encode(&password, grant->secret);
         request.user = buf_cstr(&user);

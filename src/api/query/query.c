@@ -16,25 +16,25 @@ struct rendering {
 };
 
 /* Resolves a placeholder, given without "${" and "}". Returns false if it is unknown. */
-static bool value_of(const struct rendering *r, struct bytes what, struct bytes *ret)
+static bool resolve_variable(const struct rendering *r, struct bytes variable, struct bytes *ret)
 {
     *ret = (struct bytes){0};
-    if (bytes_equal_str(what, "name.full"))
+    if (bytes_equal_str(variable, "name.full"))
         *ret = r->name;
-    else if (bytes_equal_str(what, "name.prefix"))
+    else if (bytes_equal_str(variable, "name.prefix"))
         *ret = r->prefix;
-    else if (bytes_equal_str(what, "name.suffix"))
+    else if (bytes_equal_str(variable, "name.suffix"))
         *ret = bytes_of(r->name.data + r->prefix.len, r->name.len - r->prefix.len);
-    else if (what.len == strlen("match(0)") && bytes_starts(what, bytes_str("match(")) &&
-             ascii_is_digit(what.data[6]) && what.data[7] == ')')
-        *ret =
-            r->pattern ? regex_group(r->pattern, r->name, what.data[6] - '0') : (struct bytes){0};
+    else if (variable.len == strlen("match(0)") && bytes_starts(variable, bytes_str("match(")) &&
+             ascii_is_digit(variable.data[6]) && variable.data[7] == ')')
+        *ret = r->pattern ? regex_group(r->pattern, r->name, variable.data[6] - '0')
+                          : (struct bytes){0};
     else
         return false;
     return true;
 }
 
-static struct bytes render(const struct rendering *r, struct bytes text)
+static struct bytes render_template(const struct rendering *r, struct bytes text)
 {
     struct buf out = {0};
 
@@ -43,7 +43,8 @@ static struct bytes render(const struct rendering *r, struct bytes text)
         const uint8_t *end =
             bytes_starts(rest, bytes_str("${")) ? memchr(rest.data, '}', rest.len) : NULL;
 
-        if (end && value_of(r, bytes_of(rest.data + 2, (size_t)(end - rest.data) - 2), &value)) {
+        if (end &&
+            resolve_variable(r, bytes_of(rest.data + 2, (size_t)(end - rest.data) - 2), &value)) {
             buf_append(&out, value.data, value.len);
             i += (size_t)(end - rest.data) + 1;
         } else {
@@ -63,15 +64,15 @@ static uint32_t render_all(const struct rendering *r, const struct bytes **list,
     uint32_t count = 0;
 
     for (uint32_t i = 0; i < n; i++) {
-        texts[count] = render(r, (*list)[i]);
+        texts[count] = render_template(r, (*list)[i]);
         count += texts[count].len > 0 || !remove_empty;
     }
     *list = texts;
     return count;
 }
 
-struct prepared_query query_for(const struct prepared_query *q, struct bytes name,
-                                struct arena *mem)
+struct prepared_query query_expand(const struct prepared_query *q, struct bytes name,
+                                   struct arena *mem)
 {
     struct prepared_query ret = *q;
     const struct regex *pattern = q->regexp.len ? regex_compile(q->regexp, mem) : NULL;
@@ -82,13 +83,13 @@ struct prepared_query query_for(const struct prepared_query *q, struct bytes nam
         pattern = NULL;
     struct rendering r = {name, bytes_of(name.data, q->name.len), pattern, mem};
 
-    ret.service = render(&r, q->service);
+    ret.service = render_template(&r, q->service);
     ret.tags_n = render_all(&r, &ret.tags, q->tags_n, q->remove_empty);
     ret.failover_n = render_all(&r, &ret.failover, q->failover_n, /* remove_empty= */ true);
     return ret;
 }
 
-const char *query_fault(const struct prepared_query *q, struct arena *mem)
+const char *query_validate(const struct prepared_query *q, struct arena *mem)
 {
     if (q->regexp.len && !q->template)
         return "a Regexp requires a Template";
@@ -114,11 +115,11 @@ static bool has_tags(const struct prepared_query *q, const struct bytes *tags, u
 {
     for (uint32_t i = 0; i < q->tags_n; i++) {
         struct bytes tag = q->tags[i];
-        bool without = tag.len && tag.data[0] == '!';
+        bool negated = tag.len && tag.data[0] == '!';
 
-        if (without)
+        if (negated)
             tag = bytes_of(tag.data + 1, tag.len - 1);
-        if (is_among(tag, tags, n) == without)
+        if (is_among(tag, tags, n) == negated)
             return false;
     }
     return true;
@@ -141,8 +142,8 @@ static bool has_pairs(const struct pair *wanted, uint32_t wanted_n, const struct
     return found == wanted_n;
 }
 
-bool query_wants(const struct prepared_query *q, const struct lookup_service *s,
-                 const struct lookup_endpoint *e, const struct lookup_member *node)
+bool query_selects(const struct prepared_query *q, const struct lookup_service *s,
+                   const struct lookup_endpoint *e, const struct lookup_member *node)
 {
     if (e->health == ENDPOINT_HEALTH_CRITICAL ||
         (q->only_passing && e->health != ENDPOINT_HEALTH_PASSING))

@@ -20,13 +20,13 @@
 
 /* Expands a template for `name`. A regular expression that exceeds QUERY_STEPS counts as not matching. The result is
  * in `mem`, or borrowed from `q`. */
-struct prepared_query query_for(const struct prepared_query *q, struct bytes name,
-                                struct arena *mem);
+struct prepared_query query_expand(const struct prepared_query *q, struct bytes name,
+                                   struct arena *mem);
 /* Returns an error message, or NULL if the query is valid. */
-const char *query_fault(const struct prepared_query *q, struct arena *mem);
+const char *query_validate(const struct prepared_query *q, struct arena *mem);
 
 /* Whether the query selects the endpoint. `node` is the endpoint's member, or NULL if unknown. */
-bool query_wants(const struct prepared_query *q, const struct lookup_service *s,
-                 const struct lookup_endpoint *e, const struct lookup_member *node);
+bool query_selects(const struct prepared_query *q, const struct lookup_service *s,
+                   const struct lookup_endpoint *e, const struct lookup_member *node);
 
 #endif

@@ -13,7 +13,7 @@ struct web_file {
     const unsigned char *data; /* gzip-compressed */
     size_t len;
     uint64_t tag;
-    bool lasting; /* the path is content-addressed, and can be cached forever */
+    bool immutable; /* the path is content-addressed, and can be cached forever */
 };
 
 extern const struct web_file web_files[];

@@ -17,22 +17,23 @@
     "manifest-src 'self'; worker-src 'self'; base-uri 'none'; form-action 'none'; "                 \
     "frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types kith"
 
-#define GUARDS                                                                                     \
+#define COMMON_HEADERS                                                                             \
     {"Content-Encoding", "gzip"}, {"Content-Security-Policy", POLICY},                             \
         {"X-Content-Type-Options", "nosniff"}, {"Referrer-Policy", "no-referrer"},                 \
     {                                                                                              \
         "Cross-Origin-Opener-Policy", "same-origin"                                                \
     }
 
-static const struct answer_header lasting[] = {
-    GUARDS, {"Cache-Control", "public, max-age=31536000, immutable"}, {NULL, NULL}};
-static const struct answer_header asked_anew[] = {
-    GUARDS, {"Cache-Control", "no-cache"}, {NULL, NULL}};
-static const struct answer_header never_kept[] = {{"Cache-Control", "no-store"}, {NULL, NULL}};
+static const struct response_header immutable_headers[] = {
+    COMMON_HEADERS, {"Cache-Control", "public, max-age=31536000, immutable"}, {NULL, NULL}};
+static const struct response_header no_cache_headers[] = {
+    COMMON_HEADERS, {"Cache-Control", "no-cache"}, {NULL, NULL}};
+static const struct response_header no_store_headers[] = {{"Cache-Control", "no-store"},
+                                                          {NULL, NULL}};
 
 /* ---- files ---- */
 
-static const struct web_file *find(struct bytes path)
+static const struct web_file *find_file(struct bytes path)
 {
     for (size_t i = 0; i < web_files_n; i++) {
         if (bytes_equal_str(path, web_files[i].path))
@@ -41,37 +42,38 @@ static const struct web_file *find(struct bytes path)
     return NULL;
 }
 
-static bool is_of_files(struct bytes path)
+static bool is_hashed_path(struct bytes path)
 {
     return path.len >= strlen(WEB_FILES) && memcmp(path.data, WEB_FILES, strlen(WEB_FILES)) == 0;
 }
 
 static void show_file(struct exchange *x)
 {
-    const struct web_file *f = find(x->match.args[0]);
+    const struct web_file *f = find_file(x->match.args[0]);
 
-    if (!f && is_of_files(x->match.args[0])) { /* an asset of another Kith version */
-        answer_error(x, 404, "not_found", "this version of Kith has no such file: reload the page");
-        x->answer.headers = never_kept;
+    if (!f && is_hashed_path(x->match.args[0])) { /* an asset of another Kith version */
+        response_error(x, 404, "not_found",
+                       "this version of Kith has no such file: reload the page");
+        x->response.headers = no_store_headers;
         return;
     }
     if (!f)
-        f = find(bytes_str("index.html"));
-    x->answer.status = 200;
-    x->answer.type = f->type;
-    x->answer.tag = f->tag;
-    x->answer.standing = bytes_of(f->data, f->len);
-    x->answer.headers = f->lasting ? lasting : asked_anew;
+        f = find_file(bytes_str("index.html"));
+    x->response.status = 200;
+    x->response.type = f->type;
+    x->response.etag = f->tag;
+    x->response.static_body = bytes_of(f->data, f->len);
+    x->response.headers = f->immutable ? immutable_headers : no_cache_headers;
 }
 
-static void show_way(struct exchange *x)
+static void redirect_to_ui(struct exchange *x)
 {
-    static const struct answer_header to[] = {{"Location", "/ui/"}, {NULL, NULL}};
+    static const struct response_header to[] = {{"Location", "/ui/"}, {NULL, NULL}};
 
-    x->answer.status = 302;
-    x->answer.type = "text/plain; charset=utf-8";
-    x->answer.headers = to;
-    buf_str(&x->answer.body, "The dashboard is at /ui/\n");
+    x->response.status = 302;
+    x->response.type = "text/plain; charset=utf-8";
+    x->response.headers = to;
+    buf_str(&x->response.body, "The dashboard is at /ui/\n");
 }
 
 /* ---- signing in ---- */
@@ -79,20 +81,20 @@ static void show_way(struct exchange *x)
 /* `key` is empty except in the response to signing in. */
 static void write_session(struct exchange *x, struct bytes key)
 {
-    struct buf *out = answer_json(x);
-    bool trusted = x->as != EXCHANGE_GUEST || !x->hub->token.len;
+    struct buf *out = response_json(x);
+    bool trusted = x->identity != EXCHANGE_GUEST || !x->hub->token.len;
 
-    x->answer.headers = never_kept;
+    x->response.headers = no_store_headers;
     json_open(out, '{');
     json_bool_of(out, "needed", x->hub->token.len > 0);
     json_bool_of(out, "signed_in", trusted);
-    json_bool_of(out, "reads", trusted || x->from_here);
-    json_bool_of(out, "possible", x->from_here || x->secure);
+    json_bool_of(out, "reads", trusted || x->is_local);
+    json_bool_of(out, "possible", x->is_local || x->secure);
     json_string_of(out, "name", x->hub->name);
     json_string_of(out, "version", x->hub->version);
     json_bool_of(out, "by_roles",
-                 x->as == EXCHANGE_HOLDER ||
-                     (x->as == EXCHANGE_GUEST && x->from_here && x->hub->rolebook.anonymous));
+                 x->identity == EXCHANGE_HOLDER ||
+                     (x->identity == EXCHANGE_GUEST && x->is_local && x->hub->rolebook.anonymous));
     if (key.len)
         json_text_of(out, "key", key);
     json_close(out, '}');
@@ -111,7 +113,7 @@ static void set_cookie(struct exchange *x, const char *value, kith_time lasts_us
     session_name(name, &x->hub->self);
     buf_printf(&cookie, "%s=%s; Path=/; Max-Age=%lld; HttpOnly; SameSite=Strict%s", name, value,
                (long long)(lasts_us / KITH_SEC), x->secure ? "; Secure" : "");
-    x->answer.cookie = arena_str(&x->mem, buf_bytes(&cookie));
+    x->response.cookie = arena_str(&x->mem, buf_bytes(&cookie));
     buf_deinit(&cookie);
 }
 
@@ -135,15 +137,15 @@ static void sign_in(struct exchange *x)
         return;
     enum bearer_problem problem = http_auth_sign_in(x, token_of(x));
 
-    if (problem && (x->hub->token.len || !x->stray)) {
+    if (problem && (x->hub->token.len || !x->alien_token)) {
         http_auth_refuse_token(x, problem);
-        if (x->stray)
-            answer_error(x, 403, "not_allowed",
-                         "this is neither a token of this cluster nor the token of this host, "
-                         "which is in " TOKEN_FILE " in the data directory of kithd");
+        if (x->alien_token)
+            response_error(x, 403, "not_allowed",
+                           "this is neither a token of this cluster nor the token of this host, "
+                           "which is in " TOKEN_FILE " in the data directory of kithd");
         return;
     }
-    if (x->as == EXCHANGE_HOLDER)
+    if (x->identity == EXCHANGE_HOLDER)
         session_holder_value(&value, &x->holder, x->hub->token, clock_wall_us() + SESSION_US);
     else
         session_value(&value, x->hub->token, clock_wall_us() + SESSION_US);
@@ -159,13 +161,13 @@ static void sign_out(struct exchange *x)
 {
     if (!http_auth_may_sign_in(x))
         return;
-    answer_json(x);
-    buf_str(&x->answer.body, "{}");
+    response_json(x);
+    buf_str(&x->response.body, "{}");
     set_cookie(x, "", 0);
 }
 
 static const struct route routes[] = {
-    {METHOD_GET, ROUTE_OPEN, "/", show_way, ROUTE_ADMIN},
+    {METHOD_GET, ROUTE_OPEN, "/", redirect_to_ui, ROUTE_ADMIN},
     {METHOD_GET, ROUTE_OPEN, "/ui/session", show_session, ROUTE_ADMIN},
     {METHOD_POST, ROUTE_OPEN, "/ui/session", sign_in, ROUTE_ADMIN},
     {METHOD_DELETE, ROUTE_OPEN, "/ui/session", sign_out, ROUTE_ADMIN},

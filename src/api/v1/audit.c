@@ -1,7 +1,7 @@
 /* API routes for the audit log (docs/guides/secure/audit-log.md). A request reads the log of one host. */
 #include "core/wire/gen/audit.h"
 #include "api/v1/native.h"
-#include "api/v1/native_ask.h"
+#include "api/v1/native_request.h"
 #include "formats/view/audit_fields.h"
 
 static void show_page(struct exchange *x, enum wire_kind kind, struct bytes payload)
@@ -10,7 +10,7 @@ static void show_page(struct exchange *x, enum wire_kind kind, struct bytes payl
     struct wire_error err;
 
     if (kind != WIRE_AUDIT_PAGE || audit_page_decode(&page, payload, &x->mem, &err) != 0) {
-        answer_error(x, 500, "internal", "cannot parse the daemon's response");
+        response_error(x, 500, "internal", "cannot parse the daemon's response");
         return;
     }
     json_t *lines = json_array();
@@ -19,7 +19,7 @@ static void show_page(struct exchange *x, enum wire_kind kind, struct bytes payl
                              : json_null();
 
     (void)audit_lines_parse(lines, page.lines);
-    native_answer(x, 200, json_pack("{s:o, s:o}", "lines", lines, "next", next));
+    native_respond(x, 200, json_pack("{s:o, s:o}", "lines", lines, "next", next));
 }
 
 void native_audit(struct exchange *x)
@@ -27,7 +27,7 @@ void native_audit(struct exchange *x)
     struct get_audit request = {0};
 
     if (native_read(x, &get_audit_struct, &request))
-        native_ask(x, WIRE_GET_AUDIT, &request, show_page);
+        native_request(x, WIRE_GET_AUDIT, &request, show_page);
 }
 
 static void show_heads(struct exchange *x, enum wire_kind kind, struct bytes payload)
@@ -37,12 +37,12 @@ static void show_heads(struct exchange *x, enum wire_kind kind, struct bytes pay
     struct buf text = {0};
 
     if (kind != WIRE_AUDIT_HEADS || audit_heads_decode(&heads, payload, &x->mem, &err) != 0) {
-        answer_error(x, 500, "internal", "cannot parse the daemon's response");
+        response_error(x, 500, "internal", "cannot parse the daemon's response");
         return;
     }
     for (uint32_t i = 0; i < heads.notes_n; i++)
         buf_append(&text, heads.notes[i].data, heads.notes[i].len);
-    answer_text(x, "text/plain; charset=utf-8", buf_cstr(&text));
+    response_text(x, "text/plain; charset=utf-8", buf_cstr(&text));
     buf_deinit(&text);
 }
 
@@ -51,7 +51,7 @@ void native_audit_heads(struct exchange *x)
     struct get_audit_heads request = {0};
 
     if (native_read(x, &get_audit_heads_struct, &request))
-        native_ask(x, WIRE_GET_AUDIT_HEADS, &request, show_heads);
+        native_request(x, WIRE_GET_AUDIT_HEADS, &request, show_heads);
 }
 
 static void put_settings(struct exchange *x, bool on)
@@ -61,7 +61,7 @@ static void put_settings(struct exchange *x, bool on)
     if (!native_read(x, &put_audit_settings_struct, &request))
         return;
     request.on = on;
-    native_ask(x, WIRE_PUT_AUDIT_SETTINGS, &request, native_one);
+    native_request(x, WIRE_PUT_AUDIT_SETTINGS, &request, native_one);
 }
 
 void native_audit_on(struct exchange *x)

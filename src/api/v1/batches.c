@@ -1,11 +1,11 @@
 /* Kith's own API: batches, the undo of commands, references and the registry (docs/guides/operate/undo-changes.md). */
 #include "api/v1/native.h"
-#include "api/v1/native_ask.h"
+#include "api/v1/native_request.h"
 #include "formats/spec/batch_file.h"
 #include "formats/spec/service_file.h"
 
 /* Returns an error message if the batch refers to files on the client, otherwise NULL. */
-static const char *out_of_reach(const struct batch_file *file)
+static const char *check_local_files(const struct batch_file *file)
 {
     const char *why = NULL;
 
@@ -14,7 +14,7 @@ static const char *out_of_reach(const struct batch_file *file)
 
         why = file->paths[i].len
                   ? "the API cannot read service files: put the service itself after apply:"
-                  : native_beside(&(struct service_file){step->specs, step->specs_n});
+                  : native_check_paths(&(struct service_file){step->specs, step->specs_n});
     }
     return why;
 }
@@ -25,13 +25,13 @@ void native_batch(struct exchange *x)
 
     if (!native_file(x, batch_file_read, &file, sizeof(file)))
         return;
-    const char *why = out_of_reach(&file);
+    const char *why = check_local_files(&file);
     json_t *query = native_query(x);
 
     if (why)
-        answer_error(x, 400, "bad_request", "%s", why);
+        response_error(x, 400, "bad_request", "%s", why);
     else if (native_read_object(x, &submit_batch_struct, &file.batch, query))
-        native_ask(x, WIRE_SUBMIT_BATCH, &file.batch, native_accepted);
+        native_request(x, WIRE_SUBMIT_BATCH, &file.batch, native_accepted);
     json_decref(query);
 }
 
@@ -43,40 +43,41 @@ void native_undo_command(struct exchange *x)
         return;
     request.kind = COMMAND_KIND_UNDO;
     if (ulid_parse(&request.command, x->match.args[0]))
-        answer_error(x, 404, "not_found", "there is no command with this id");
+        response_error(x, 404, "not_found", "there is no command with this id");
     else
-        native_ask(x, WIRE_CHANGE, &request, native_accepted);
+        native_request(x, WIRE_CHANGE, &request, native_accepted);
 }
 
 /* Responds with the whole list in the peer's order. These lists have no ids to paginate by. */
-static void in_order(struct exchange *x, enum wire_kind kind, struct bytes payload)
+static void show_unpaged_list(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     json_t *items = native_items(x, kind, payload);
 
     if (items)
-        native_answer(x, 200, items);
+        native_respond(x, 200, items);
 }
 
 void native_blame(struct exchange *x)
 {
-    native_ask(x, WIRE_GET_BLAME,
-               &(struct get_blame){.service = x->match.args[0], .limit = BLAME_ENTRIES_MAX_ITEMS},
-               in_order);
+    native_request(
+        x, WIRE_GET_BLAME,
+        &(struct get_blame){.service = x->match.args[0], .limit = BLAME_ENTRIES_MAX_ITEMS},
+        show_unpaged_list);
 }
 
 void native_refs(struct exchange *x)
 {
     struct get_refs request = {x->match.args_n ? x->match.args[0] : (struct bytes){0}};
 
-    native_ask(x, WIRE_GET_REFS, &request, in_order);
+    native_request(x, WIRE_GET_REFS, &request, show_unpaged_list);
 }
 
 void native_registry(struct exchange *x)
 {
-    native_ask(x, WIRE_GET_REGISTRY, &(struct get_registry){0}, in_order);
+    native_request(x, WIRE_GET_REGISTRY, &(struct get_registry){0}, show_unpaged_list);
 }
 
 void native_stale(struct exchange *x)
 {
-    native_ask(x, WIRE_GET_REGISTRY, &(struct get_registry){.stale = true}, in_order);
+    native_request(x, WIRE_GET_REGISTRY, &(struct get_registry){.stale = true}, show_unpaged_list);
 }

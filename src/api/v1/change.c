@@ -1,6 +1,6 @@
 /* API routes that change state. Each sends the same message as `kith`, and the peer authorizes it. */
 #include "api/v1/native.h"
-#include "api/v1/native_ask.h"
+#include "api/v1/native_request.h"
 #include "core/wire/gen/bridge.h"
 #include "formats/spec/keys/function_keys.h"
 #include "formats/spec/service_file.h"
@@ -11,16 +11,16 @@
 /* ---- commands ---- */
 
 /* A count that is absent would be read as 0, and stop every instance. */
-static void ask_change(struct exchange *x, const struct change *request)
+static void send_change(struct exchange *x, const struct change *request)
 {
     json_t *body = native_body(x);
     const json_t *count = json_object_get(body, "count");
 
     if (request->kind == COMMAND_KIND_SCALE && (!count || json_is_null(count)) &&
         !target_has(&x->target, "count"))
-        answer_error(x, 400, "bad_request", "count: the number of instances is required");
+        response_error(x, 400, "bad_request", "count: the number of instances is required");
     else
-        native_ask(x, WIRE_CHANGE, request, native_accepted);
+        native_request(x, WIRE_CHANGE, request, native_accepted);
     json_decref(body);
 }
 
@@ -29,11 +29,11 @@ void native_submit(struct exchange *x)
     struct change request = {0};
 
     if (native_read(x, &change_struct, &request))
-        ask_change(x, &request);
+        send_change(x, &request);
 }
 
 /* Targets the service in the path, or all services if the path names none. */
-static void change(struct exchange *x, enum command_kind kind)
+static void change_service(struct exchange *x, enum command_kind kind)
 {
     struct change request = {0};
 
@@ -41,57 +41,57 @@ static void change(struct exchange *x, enum command_kind kind)
         return;
     request.kind = kind;
     request.service = x->match.args_n ? x->match.args[0] : (struct bytes){0};
-    ask_change(x, &request);
+    send_change(x, &request);
 }
 
 void native_scale(struct exchange *x)
 {
-    change(x, COMMAND_KIND_SCALE);
+    change_service(x, COMMAND_KIND_SCALE);
 }
 
 void native_stop(struct exchange *x)
 {
-    change(x, COMMAND_KIND_STOP);
+    change_service(x, COMMAND_KIND_STOP);
 }
 
 void native_stop_all(struct exchange *x)
 {
-    change(x, COMMAND_KIND_STOP_ALL);
+    change_service(x, COMMAND_KIND_STOP_ALL);
 }
 
 void native_start(struct exchange *x)
 {
-    change(x, COMMAND_KIND_START);
+    change_service(x, COMMAND_KIND_START);
 }
 
 void native_restart(struct exchange *x)
 {
-    change(x, COMMAND_KIND_RESTART);
+    change_service(x, COMMAND_KIND_RESTART);
 }
 
 void native_rollback(struct exchange *x)
 {
-    change(x, COMMAND_KIND_ROLLBACK);
+    change_service(x, COMMAND_KIND_ROLLBACK);
 }
 
 void native_remove(struct exchange *x)
 {
-    change(x, COMMAND_KIND_RM);
+    change_service(x, COMMAND_KIND_RM);
 }
 
 void native_rename(struct exchange *x)
 {
-    change(x, COMMAND_KIND_RENAME);
+    change_service(x, COMMAND_KIND_RENAME);
 }
 
 void native_collect(struct exchange *x)
 {
-    change(x, COMMAND_KIND_COLLECT);
+    change_service(x, COMMAND_KIND_COLLECT);
 }
 
 void native_migrate(struct exchange *x)
 {
-    change(x, COMMAND_KIND_MIGRATE);
+    change_service(x, COMMAND_KIND_MIGRATE);
 }
 
 void native_undo(struct exchange *x)
@@ -105,14 +105,15 @@ void native_undo(struct exchange *x)
     snprintf(digits, sizeof(digits), BYTES_FMT, BYTES_ARG(id));
     request.kind = COMMAND_KIND_UNDO;
     if (id.len != 16 || sscanf(digits, "%16" SCNx64 "%c", &request.conflict, &end) != 1)
-        answer_error(x, 404, "not_found", "there is no conflict with this id: an id has 16 digits");
+        response_error(x, 404, "not_found",
+                       "there is no conflict with this id: an id has 16 digits");
     else
-        native_ask(x, WIRE_CHANGE, &request, native_accepted);
+        native_request(x, WIRE_CHANGE, &request, native_accepted);
 }
 
 void native_move(struct exchange *x)
 {
-    change(x, COMMAND_KIND_MOVE);
+    change_service(x, COMMAND_KIND_MOVE);
 }
 
 /* The path names a host. */
@@ -124,7 +125,7 @@ static void change_host(struct exchange *x, enum command_kind kind)
         return;
     request.kind = kind;
     request.node = x->match.args[0];
-    native_ask(x, WIRE_CHANGE, &request, native_accepted);
+    native_request(x, WIRE_CHANGE, &request, native_accepted);
 }
 
 void native_drain(struct exchange *x)
@@ -144,7 +145,7 @@ void native_rebalance(struct exchange *x)
     if (!native_read(x, &change_struct, &request))
         return;
     request.kind = COMMAND_KIND_REBALANCE;
-    native_ask(x, WIRE_CHANGE, &request, native_accepted);
+    native_request(x, WIRE_CHANGE, &request, native_accepted);
 }
 
 void native_drop_data(struct exchange *x)
@@ -156,56 +157,57 @@ void native_drop_data(struct exchange *x)
     request.kind = COMMAND_KIND_DROP_DATA;
     request.service = x->match.args[0];
     if (ulid_parse(&request.data, x->match.args[1]))
-        answer_error(x, 404, "not_found",
-                     "there are no data with this lineage: a lineage has 26 characters");
+        response_error(x, 404, "not_found",
+                       "there are no data with this lineage: a lineage has 26 characters");
     else
-        native_ask(x, WIRE_CHANGE, &request, native_accepted);
+        native_request(x, WIRE_CHANGE, &request, native_accepted);
 }
 
 /* ---- health checks ---- */
 
 /* Uses the maximum timeout, since the peer bounds the wait by the check's own timeout. */
-static void check(struct exchange *x, exchange_answered *answered)
+static void run_checks(struct exchange *x, exchange_reply_fn *on_response)
 {
     struct check_now request = {0};
 
     if (!native_read(x, &check_now_struct, &request))
         return;
     request.what = x->match.args[0];
-    x->within_us = NATIVE_TIMEOUT_MAX_US;
-    native_ask(x, WIRE_CHECK_NOW, &request, answered);
+    x->timeout_us = NATIVE_TIMEOUT_MAX_US;
+    native_request(x, WIRE_CHECK_NOW, &request, on_response);
 }
 
 /* The path may name a service in place of its only instance. */
-static void one_check(struct exchange *x, enum wire_kind kind, struct bytes payload)
+static void show_single_check(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     json_t *items = native_items(x, kind, payload);
 
     if (items && json_array_size(items) == 1)
-        native_answer(x, 200, json_incref(json_array_get(items, 0)));
+        native_respond(x, 200, json_incref(json_array_get(items, 0)));
     else if (items)
-        answer_error(x, 409, "rejected", "this service has several instances: name one by its id");
+        response_error(x, 409, "rejected",
+                       "this service has several instances: name one by its id");
     json_decref(items);
 }
 
 void native_check_service(struct exchange *x)
 {
-    check(x, native_list);
+    run_checks(x, native_list);
 }
 
 void native_check_instance(struct exchange *x)
 {
-    check(x, one_check);
+    run_checks(x, show_single_check);
 }
 
 /* ---- service files ---- */
 
 /* A request body has no directory to resolve relative programs against. */
-const char *native_beside(const struct service_file *file)
+const char *native_check_paths(const struct service_file *file)
 {
     for (uint32_t i = 0; i < file->count; i++) {
         const struct service_spec *s = &file->specs[i];
-        const struct bytes *programs[] = {s->argv_n ? s->argv + functions_program(s) : NULL,
+        const struct bytes *programs[] = {s->argv_n ? s->argv + functions_program_index(s) : NULL,
                                           s->check.argv_n ? s->check.argv : NULL,
                                           s->before_start.argv_n ? s->before_start.argv : NULL,
                                           s->before_stop.argv_n ? s->before_stop.argv : NULL};
@@ -229,10 +231,10 @@ static int read_services(void *ret, struct bytes text, struct arena *mem,
 static bool read_file(struct exchange *x, struct service_file *ret)
 {
     bool read = native_file(x, read_services, ret, sizeof(*ret));
-    const char *why = read ? native_beside(ret) : NULL;
+    const char *why = read ? native_check_paths(ret) : NULL;
 
     if (why)
-        answer_error(x, 400, "bad_request", "%s", why);
+        response_error(x, 400, "bad_request", "%s", why);
     return read && !why;
 }
 
@@ -248,7 +250,7 @@ void native_validate(struct exchange *x)
     for (uint32_t i = 0; i < file.count; i++)
         json_array_append_new(
             names, json_stringn((const char *)file.specs[i].name.data, file.specs[i].name.len));
-    native_answer(x, 200, json_pack("{s:o}", "services", names));
+    native_respond(x, 200, json_pack("{s:o}", "services", names));
 }
 
 void native_what_if_applied(struct exchange *x)
@@ -256,8 +258,9 @@ void native_what_if_applied(struct exchange *x)
     struct service_file file = {0};
 
     if (read_file(x, &file))
-        native_ask(x, WIRE_GET_WHAT_IF,
-                   &(struct get_what_if){.specs = file.specs, .specs_n = file.count}, native_one);
+        native_request(x, WIRE_GET_WHAT_IF,
+                       &(struct get_what_if){.specs = file.specs, .specs_n = file.count},
+                       native_one);
 }
 
 void native_apply(struct exchange *x)
@@ -269,7 +272,7 @@ void native_apply(struct exchange *x)
     if (read_file(x, &file) && native_read_object(x, &apply_struct, &request, query)) {
         request.specs = file.specs;
         request.specs_n = file.count;
-        native_ask(x, WIRE_APPLY, &request, native_accepted);
+        native_request(x, WIRE_APPLY, &request, native_accepted);
     }
     json_decref(query);
 }
@@ -292,8 +295,8 @@ static bool read_many(struct exchange *x, const json_t *list, struct register_en
         if (!native_read_object(x, &register_endpoint_struct, &one, item))
             return false;
         if (!one.service.len || wire_check(&register_endpoint_struct, &one, &err)) {
-            answer_error(x, 400, "bad_request", "registration %zu: %s", i,
-                         one.service.len ? err.why : "it needs the name of its service");
+            response_error(x, 400, "bad_request", "registration %zu: %s", i,
+                           one.service.len ? err.why : "it needs the name of its service");
             return false;
         }
         register_endpoint_encode(&out, &one);
@@ -311,10 +314,10 @@ static void register_many(struct exchange *x, const json_t *list)
     json_t *query = native_query(x);
 
     if (json_array_size(list) == 0)
-        answer_error(x, 400, "bad_request", "there is nothing to register");
+        response_error(x, 400, "bad_request", "there is nothing to register");
     else if (native_read_object(x, &register_endpoints_struct, &request, query) &&
              read_many(x, list, &request))
-        native_ask(x, WIRE_REGISTER_ENDPOINTS, &request, native_list);
+        native_request(x, WIRE_REGISTER_ENDPOINTS, &request, native_list);
     json_decref(query);
 }
 
@@ -338,9 +341,9 @@ void native_register(struct exchange *x)
     if (x->match.args_n)
         request.name = x->match.args[0];
     if (!request.service.len)
-        answer_error(x, 400, "bad_request", "a registration needs the name of its service");
+        response_error(x, 400, "bad_request", "a registration needs the name of its service");
     else
-        native_ask(x, WIRE_REGISTER_ENDPOINT, &request, native_one);
+        native_request(x, WIRE_REGISTER_ENDPOINT, &request, native_one);
 }
 
 /* ---- sessions ---- */
@@ -351,9 +354,9 @@ void native_end_session(struct exchange *x)
     struct end_session request;
 
     if (ulid_parse(&request.id, id) != 0)
-        answer_error(x, 400, "bad_request", BYTES_FMT " is not a session ID", BYTES_ARG(id));
+        response_error(x, 400, "bad_request", BYTES_FMT " is not a session ID", BYTES_ARG(id));
     else
-        native_ask(x, WIRE_END_SESSION, &request, native_one);
+        native_request(x, WIRE_END_SESSION, &request, native_one);
 }
 
 /* ---- pub/sub ---- */
@@ -369,7 +372,7 @@ void native_publish(struct exchange *x)
         request.topic = x->match.args[0];
         request.payloads = &body;
         request.payloads_n = 1;
-        native_ask(x, WIRE_PUBLISH, &request, native_one);
+        native_request(x, WIRE_PUBLISH, &request, native_one);
     }
     json_decref(query);
 }

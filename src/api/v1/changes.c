@@ -1,10 +1,10 @@
 /* API routes that stream changes, events and pub/sub messages. */
 #include "api/http/messages.h"
 #include "api/v1/native.h"
-#include "api/v1/native_ask.h"
+#include "api/v1/native_request.h"
 
 /* Reads the position to resume from. Returns 0, TARGET_BAD, or TARGET_ABSENT to use the stream's default start. */
-static int read_position(const struct exchange *x, bool happenings, uint64_t *ret)
+static int read_position(const struct exchange *x, bool events, uint64_t *ret)
 {
     struct bytes after = target_get(&x->target, "after");
 
@@ -14,7 +14,7 @@ static int read_position(const struct exchange *x, bool happenings, uint64_t *re
         return TARGET_ABSENT;
     if (!bytes_equal_str(after, "now"))
         return read_number(after, ret);
-    if (happenings) /* event streams start now by default */
+    if (events) /* event streams start now by default */
         return TARGET_ABSENT;
     *ret = x->hub->directory.index;
     return 0;
@@ -22,33 +22,33 @@ static int read_position(const struct exchange *x, bool happenings, uint64_t *re
 
 void native_changes(struct exchange *x)
 {
-    bool happenings = target_flag(&x->target, "events");
+    bool events = target_flag(&x->target, "events");
     struct bytes names[STREAM_SERVICES_MAX], name;
     uint64_t position;
     unsigned n = 0, at = 0;
 
     while (target_each(&x->target, "service", &at, &name)) {
         if (n == STREAM_SERVICES_MAX) {
-            answer_error(x, 400, "bad_request",
-                         "a stream can follow at most %u services: name none to follow all",
-                         STREAM_SERVICES_MAX);
+            response_error(x, 400, "bad_request",
+                           "a stream can follow at most %u services: name none to follow all",
+                           STREAM_SERVICES_MAX);
             return;
         }
         names[n++] = name;
     }
-    int r = read_position(x, happenings, &position);
+    int r = read_position(x, events, &position);
 
     if (r == TARGET_BAD) {
-        answer_error(x, 400, "bad_request",
-                     "after: expected the position of the last event, or now");
+        response_error(x, 400, "bad_request",
+                       "after: expected the position of the last event, or now");
         return;
     }
-    if (happenings && (n || target_has(&x->target, "members"))) {
-        answer_error(x, 400, "bad_request", "an event stream cannot follow anything else");
+    if (events && (n || target_has(&x->target, "members"))) {
+        response_error(x, 400, "bad_request", "an event stream cannot follow anything else");
         return;
     }
-    x->stream = happenings ? http_stream_of_happenings(x->hub)
-                           : http_stream_new(x->hub, names, n, target_flag(&x->target, "members"));
+    x->stream = events ? http_stream_of_events(x->hub)
+                       : http_stream_new(x->hub, names, n, target_flag(&x->target, "members"));
     if (r == 0)
         http_stream_resume(x->stream, position);
     x->state = EXCHANGE_STREAMING;
@@ -56,15 +56,14 @@ void native_changes(struct exchange *x)
 
 /* ---- messages ---- */
 
-static void subscribed(struct exchange *x, enum wire_kind kind, struct bytes payload)
+static void on_subscribed(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     struct subscribe sent;
     struct wire_error err;
 
     (void)payload;
-    if (kind != WIRE_SUBSCRIBED ||
-        subscribe_decode(&sent, buf_bytes(&x->question), &x->mem, &err)) {
-        answer_error(x, 500, "internal", "cannot parse the daemon's response");
+    if (kind != WIRE_SUBSCRIBED || subscribe_decode(&sent, buf_bytes(&x->call), &x->mem, &err)) {
+        response_error(x, 500, "internal", "cannot parse the daemon's response");
         return;
     }
     x->stream = http_stream_of_messages(x->hub, mailbox_new(x->hub->messages, &sent));
@@ -74,25 +73,25 @@ static void subscribed(struct exchange *x, enum wire_kind kind, struct bytes pay
 void native_messages(struct exchange *x)
 {
     struct bytes patterns[SUBSCRIBE_PATTERNS_MAX_ITEMS], pattern;
-    struct subscribe request = {.subscription = messages_number(x->hub->messages),
+    struct subscribe request = {.subscription = messages_next_number(x->hub->messages),
                                 .patterns = patterns};
     unsigned at = 0;
 
     while (target_each(&x->target, "pattern", &at, &pattern)) {
         if (request.patterns_n == SUBSCRIBE_PATTERNS_MAX_ITEMS) {
-            answer_error(x, 400, "bad_request", "a stream can have at most %u patterns",
-                         SUBSCRIBE_PATTERNS_MAX_ITEMS);
+            response_error(x, 400, "bad_request", "a stream can have at most %u patterns",
+                           SUBSCRIBE_PATTERNS_MAX_ITEMS);
             return;
         }
         patterns[request.patterns_n++] = pattern;
     }
     if (request.patterns_n == 0) {
-        answer_error(x, 400, "bad_request",
-                     "pattern: expected the topics to subscribe to, such as deploy.*.web");
+        response_error(x, 400, "bad_request",
+                       "pattern: expected the topics to subscribe to, such as deploy.*.web");
     } else if (request.subscription == 0) {
-        x->answer.retry = "5";
-        answer_error(x, 429, "busy", "too many message streams: try again, or use another host");
+        x->response.retry = "5";
+        response_error(x, 429, "busy", "too many message streams: try again, or use another host");
     } else {
-        native_ask(x, WIRE_SUBSCRIBE, &request, subscribed);
+        native_request(x, WIRE_SUBSCRIBE, &request, on_subscribed);
     }
 }

@@ -8,7 +8,7 @@
 #include "api/http/worker.h"
 #include "api/v1/compose_request.h"
 #include "api/v1/native.h"
-#include "api/v1/native_ask.h"
+#include "api/v1/native_request.h"
 #include "core/wire/gen/push.h"
 #include "core/wire/text.h"
 #include "formats/compose/deployment.h"
@@ -33,44 +33,44 @@ struct compose_job {
     struct image_facts *pushed; /* NULL until the response to `lookup` arrives */
     struct get_plan plan;
     struct apply apply;
-    json_t *answer;
+    json_t *response;
 };
 
-static void destroy(void *data)
+static void destroy_job(void *data)
 {
     struct compose_job *job = data;
 
     compose_context_deinit(&job->c);
     free(job->model);
-    json_decref(job->answer);
+    json_decref(job->response);
     arena_deinit(&job->mem);
 }
 
 /* Returns NULL after responding with an error. */
-static struct compose_job *begin(struct exchange *x, bool deploys)
+static struct compose_job *create_job(struct exchange *x, bool is_deploy)
 {
-    struct compose_job *job = worker_reserve(x, sizeof(*job), destroy);
+    struct compose_job *job = worker_reserve(x, sizeof(*job), destroy_job);
 
     if (!job)
         return NULL;
     job->c.mem = &job->mem;
-    return compose_request_read(&job->request, x, deploys, &job->mem) ? job : NULL;
+    return compose_request_read(&job->request, x, is_deploy, &job->mem) ? job : NULL;
 }
 
 /* Returns NULL while the worker runs, or after responding with the job's errors. */
-static struct compose_job *finished(struct exchange *x)
+static struct compose_job *get_finished_job(struct exchange *x)
 {
     struct compose_job *job = worker_has_ended(x) ? worker_data(x) : NULL;
 
     if (!job || !job->c.errors_n)
         return job;
-    answer_error(x, 400, "bad_request", "%s", buf_cstr(&job->c.errors));
+    response_error(x, 400, "bad_request", "%s", buf_cstr(&job->c.errors));
     return NULL;
 }
 
 /* ---- compose config ---- */
 
-static void render(void *data)
+static void render_config(void *data)
 {
     struct compose_job *job = data;
 
@@ -85,22 +85,22 @@ static void render(void *data)
 void native_compose_config(struct exchange *x)
 {
     if (!x->worker) {
-        if (begin(x, /* deploys= */ false))
-            worker_start(x, render);
+        if (create_job(x, /* is_deploy= */ false))
+            worker_start(x, render_config);
         return;
     }
-    const struct compose_job *job = finished(x);
+    const struct compose_job *job = get_finished_job(x);
 
     if (job && job->model)
-        buf_str(answer_json(x), job->model);
+        buf_str(response_json(x), job->model);
     else if (job)
-        answer_error(x, 500, "internal", "the project cannot be written as JSON");
+        response_error(x, 500, "internal", "the project cannot be written as JSON");
 }
 
 /* ---- deploy ---- */
 
-static bool inspect(void *arg, struct image_facts *images, uint32_t count, struct arena *mem,
-                    struct buf *why)
+static bool inspect_images(void *arg, struct image_facts *images, uint32_t count, struct arena *mem,
+                           struct buf *why)
 {
     (void)arg;
     return image_inspect(images, count, COMPOSE_INSPECT_TIMEOUT_S, mem, why);
@@ -119,11 +119,11 @@ static void load_services(void *data)
 }
 
 /* The stack keeps its origin, so that commands in its directory still find it. */
-static void translate(void *data)
+static void build_deployment(void *data)
 {
     struct compose_job *job = data;
     struct translate_options *options = &job->request.options;
-    struct compose_resolver resolver = {.run = inspect,
+    struct compose_resolver resolver = {.run = inspect_images,
                                         .deployed =
                                             job->deployed.stacks_n ? job->deployed.stacks : NULL,
                                         .pushed = job->pushed,
@@ -146,7 +146,7 @@ static void on_stack(struct exchange *x, enum wire_kind kind, struct bytes paylo
 
     if (kind != WIRE_STACK_LIST ||
         stack_list_decode(&job->deployed, arena_bytes(&job->mem, payload), &job->mem, &err))
-        answer_error(x, 500, "internal", "cannot parse the daemon's response");
+        response_error(x, 500, "internal", "cannot parse the daemon's response");
     else
         worker_start(x, load_services);
 }
@@ -160,13 +160,13 @@ static void on_pushed(struct exchange *x, enum wire_kind kind, struct bytes payl
     if (kind != WIRE_PUSHED_IMAGES ||
         pushed_images_decode(&found, arena_bytes(&job->mem, payload), &job->mem, &err) ||
         found.images_n != job->services.count) {
-        answer_error(x, 500, "internal", "cannot parse the daemon's response");
+        response_error(x, 500, "internal", "cannot parse the daemon's response");
         return;
     }
     job->pushed = arena_array(&job->mem, found.images_n + 1, sizeof(*job->pushed));
     for (uint32_t i = 0; i < found.images_n; i++)
         job->pushed[i] = found.images[i].facts;
-    worker_start(x, translate);
+    worker_start(x, build_deployment);
 }
 
 static void add_note(json_t *notes, const char *line, struct arena *mem)
@@ -196,9 +196,9 @@ static void on_applied(struct exchange *x, enum wire_kind kind, struct bytes pay
 
     if (!items)
         return;
-    json_object_update(job->answer, json_array_get(items, 0));
+    json_object_update(job->response, json_array_get(items, 0));
     json_decref(items);
-    native_answer(x, 202, json_incref(job->answer));
+    native_respond(x, 202, json_incref(job->response));
 }
 
 static void on_plan(struct exchange *x, enum wire_kind kind, struct bytes payload)
@@ -208,16 +208,16 @@ static void on_plan(struct exchange *x, enum wire_kind kind, struct bytes payloa
 
     if (!steps)
         return;
-    job->answer = json_pack("{s:o, s:o}", "plan", steps, "notes", notes_of(job));
+    job->response = json_pack("{s:o, s:o}", "plan", steps, "notes", notes_of(job));
     job->apply = (struct apply){.id = job->apply.id,
                                 .ack = job->apply.ack,
                                 .specs = job->plan.specs,
                                 .specs_n = job->plan.specs_n,
                                 .deployment = &job->plan.deployment};
     if (job->request.dry_run)
-        native_answer(x, 200, json_incref(job->answer));
+        native_respond(x, 200, json_incref(job->response));
     else
-        native_ask(x, WIRE_APPLY, &job->apply, on_applied);
+        native_request(x, WIRE_APPLY, &job->apply, on_applied);
 }
 
 /* Rejects other parameters, so that an option such as dry_run is not silently ignored in the query. */
@@ -231,8 +231,8 @@ static bool read_query(struct exchange *x, struct apply *ret)
     if (good)
         good = native_read_object(x, &apply_struct, ret, query);
     else
-        answer_error(x, 400, "bad_request",
-                     "the query takes id, ack and timeout: put other options into the body");
+        response_error(x, 400, "bad_request",
+                       "the query takes id, ack and timeout: put other options into the body");
     json_decref(query);
     return good;
 }
@@ -244,17 +244,17 @@ static void begin_deploy(struct exchange *x)
     struct bytes stack = x->match.args[0];
 
     if (!stack_name_ok(stack)) {
-        answer_error(x, 400, "bad_request", STACK_NAME_RULE);
+        response_error(x, 400, "bad_request", STACK_NAME_RULE);
         return;
     }
-    if (!http_auth_need(x, ACCESS_RIGHT_RUN, authority_one(OBJECT_KIND_STACK, stack)))
+    if (!http_auth_require(x, ACCESS_RIGHT_RUN, authority_one(OBJECT_KIND_STACK, stack)))
         return;
-    struct compose_job *job = begin(x, /* deploys= */ true);
+    struct compose_job *job = create_job(x, /* is_deploy= */ true);
 
     if (!job || !read_query(x, &job->apply))
         return;
     job->request.file.name = arena_str(&job->mem, stack);
-    native_ask(x, WIRE_GET_STACKS, &(struct get_stacks){stack}, on_stack);
+    native_request(x, WIRE_GET_STACKS, &(struct get_stacks){stack}, on_stack);
 }
 
 void native_deploy(struct exchange *x)
@@ -263,10 +263,10 @@ void native_deploy(struct exchange *x)
         begin_deploy(x);
         return;
     }
-    const struct compose_job *job = finished(x);
+    const struct compose_job *job = get_finished_job(x);
 
     if (job && !job->pushed)
-        native_ask(x, WIRE_GET_PUSHED, &job->lookup, on_pushed);
+        native_request(x, WIRE_GET_PUSHED, &job->lookup, on_pushed);
     else if (job)
-        native_ask(x, WIRE_GET_PLAN, &job->plan, on_plan);
+        native_request(x, WIRE_GET_PLAN, &job->plan, on_plan);
 }

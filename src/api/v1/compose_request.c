@@ -1,6 +1,6 @@
 #include "api/v1/compose_request.h"
 
-#include "api/v1/native_ask.h"
+#include "api/v1/native_request.h"
 
 #include <string.h>
 
@@ -70,7 +70,7 @@ static const char *read_option(struct compose_request *r, const char *key, json_
            "remove_orphans and dry_run";
 }
 
-bool compose_request_read(struct compose_request *ret, struct exchange *x, bool deploys,
+bool compose_request_read(struct compose_request *ret, struct exchange *x, bool is_deploy,
                           struct arena *mem)
 {
     json_t *body = native_body(x), *value;
@@ -87,7 +87,7 @@ bool compose_request_read(struct compose_request *ret, struct exchange *x, bool 
             expected = read_variables(&ret->file.variables, value, mem);
         else if (strcmp(key, "profiles") == 0)
             expected = read_list(&ret->file.profiles, value, mem);
-        else if (deploys)
+        else if (is_deploy)
             expected = read_option(ret, key, value, mem);
         else if (strcmp(key, "name") == 0)
             expected = read_text(&ret->file.name, value, mem);
@@ -97,10 +97,11 @@ bool compose_request_read(struct compose_request *ret, struct exchange *x, bool 
             break;
     }
     if (expected)
-        answer_error(x, 400, "bad_request", "\"%s\" must be %s", key, expected);
+        response_error(x, 400, "bad_request", "\"%s\" must be %s", key, expected);
     else if (!text)
-        answer_error(x, 400, "bad_request",
-                     "the body must be a JSON object with the text of the file under \"compose\"");
+        response_error(
+            x, 400, "bad_request",
+            "the body must be a JSON object with the text of the file under \"compose\"");
     else
         ret->file.text = bytes_str(text);
     json_decref(body);

@@ -15,7 +15,7 @@ struct compose_request {
 
 /* With `is_deploy`, the body may have deploy options; otherwise it may have `name`. Allocates in `mem`. Returns
  * false after responding with an error. */
-bool compose_request_read(struct compose_request *ret, struct exchange *x, bool deploys,
+bool compose_request_read(struct compose_request *ret, struct exchange *x, bool is_deploy,
                           struct arena *mem);
 
 #endif

@@ -4,8 +4,8 @@
  * github.com/open-feature/protocol).
  */
 #include "api/v1/native.h"
-#include "api/v1/native_ask.h"
-#include "client/libkith/held.h"
+#include "api/v1/native_request.h"
+#include "client/libkith/mapper.h"
 #include "daemon/store/lookup_flag.h"
 #include "formats/view/flag_fields.h"
 #include "lib/jsonschema/json_exact.h"
@@ -15,16 +15,16 @@
 
 #define UNREADABLE "the lookup file of this host cannot be read"
 
-static struct flag_asker asker_of(struct bytes user, struct bytes service)
+static struct flag_context make_flag_context(struct bytes user, struct bytes service)
 {
-    return (struct flag_asker){.user = (const char *)user.data,
-                               .service = (const char *)service.data,
-                               .user_len = user.len,
-                               .service_len = service.len};
+    return (struct flag_context){.user = (const char *)user.data,
+                                 .service = (const char *)service.data,
+                                 .user_len = user.len,
+                                 .service_len = service.len};
 }
 
 /* Returns 0 and stores a new reference in *ret, or returns an enum lookup_problem. */
-static int evaluate_in(const struct lookup_map *map, struct bytes flag, struct flag_asker *who,
+static int evaluate_in(const struct lookup_map *map, struct bytes flag, struct flag_context *who,
                        json_t **ret)
 {
     struct lookup_name name = lookup_name(FLAG_SPACE, 1, (const char *)flag.data, flag.len);
@@ -38,42 +38,43 @@ static int evaluate_in(const struct lookup_map *map, struct bytes flag, struct f
     return *ret ? 0 : LOOKUP_TORN;
 }
 
-static int evaluate(struct exchange *x, struct flag_asker *who, json_t **ret)
+static int evaluate_flag(struct exchange *x, struct flag_context *who, json_t **ret)
 {
-    struct held_use use;
-    int problem = held_enter(x->hub->held, /* hash= */ 0, &use);
+    struct mapper_ref use;
+    int problem = mapper_enter(x->hub->lookup_file, /* hash= */ 0, &use);
 
     if (problem)
         return problem;
     problem = evaluate_in(use.map, x->match.args[0], who, ret);
-    held_leave(x->hub->held, &use);
+    mapper_leave(x->hub->lookup_file, &use);
     return problem;
 }
 
 void native_flag_value(struct exchange *x)
 {
-    struct flag_asker who =
-        asker_of(target_get(&x->target, "user"), target_get(&x->target, "service"));
+    struct flag_context who =
+        make_flag_context(target_get(&x->target, "user"), target_get(&x->target, "service"));
     json_t *value = NULL;
-    int problem = evaluate(x, &who, &value);
+    int problem = evaluate_flag(x, &who, &value);
 
     if (problem == LOOKUP_NONE)
-        answer_error(x, 404, "not_found", "there is no flag " BYTES_FMT,
-                     BYTES_ARG(x->match.args[0]));
+        response_error(x, 404, "not_found", "there is no flag " BYTES_FMT,
+                       BYTES_ARG(x->match.args[0]));
     else if (problem)
-        answer_error(x, 503, "not_readable", UNREADABLE);
+        response_error(x, 503, "not_readable", UNREADABLE);
     else
-        native_answer(x, 200, value);
+        native_respond(x, 200, value);
 }
 
 /* ---- OFREP ---- */
 
 /* `code` is NULL for server errors, which have no OFREP error code. */
-static void fail(struct exchange *x, unsigned status, const char *code, const char *details)
+static void respond_ofrep_error(struct exchange *x, unsigned status, const char *code,
+                                const char *details)
 {
     const char *key = x->match.args_n && code ? arena_str(&x->mem, x->match.args[0]) : NULL;
 
-    native_answer(
+    native_respond(
         x, status,
         json_pack("{s:s*, s:s*, s:s}", "key", key, "errorCode", code, "errorDetails", details));
 }
@@ -99,7 +100,7 @@ static bool read_name(const json_t *value, struct bytes *ret, struct arena *mem)
 }
 
 /* Returns false after responding with an error. */
-static bool read_context(struct exchange *x, struct flag_asker *ret)
+static bool read_context(struct exchange *x, struct flag_context *ret)
 {
     json_t *body = x->body.len ? json_exact_read(buf_bytes(&x->body), 0, NULL) : json_object();
     const json_t *context = json_object_get(body, "context");
@@ -110,12 +111,13 @@ static bool read_context(struct exchange *x, struct flag_asker *ret)
                 read_name(json_object_get(context, "service"), &service, &x->mem);
 
     json_decref(body);
-    *ret = asker_of(user, service);
+    *ret = make_flag_context(user, service);
     if (!parsed)
-        fail(x, 400, "PARSE_ERROR", "the body is not a JSON object");
+        respond_ofrep_error(x, 400, "PARSE_ERROR", "the body is not a JSON object");
     else if (!good)
-        fail(x, 400, "INVALID_CONTEXT",
-             "context must be an object, and its targetingKey and service must be strings");
+        respond_ofrep_error(
+            x, 400, "INVALID_CONTEXT",
+            "context must be an object, and its targetingKey and service must be strings");
     return good;
 }
 
@@ -129,37 +131,37 @@ static json_t *for_ofrep(json_t *value)
 
 void native_ofrep_flag(struct exchange *x)
 {
-    struct flag_asker who;
+    struct flag_context who;
     json_t *value = NULL;
 
     if (!read_context(x, &who))
         return;
-    int problem = evaluate(x, &who, &value);
+    int problem = evaluate_flag(x, &who, &value);
 
     if (problem == LOOKUP_NONE)
-        fail(x, 404, "FLAG_NOT_FOUND", "there is no flag of this name");
+        respond_ofrep_error(x, 404, "FLAG_NOT_FOUND", "there is no flag of this name");
     else if (problem)
-        fail(x, 500, /* code= */ NULL, UNREADABLE);
+        respond_ofrep_error(x, 500, /* code= */ NULL, UNREADABLE);
     else
-        native_answer(x, 200, for_ofrep(value));
+        native_respond(x, 200, for_ofrep(value));
 }
 
-static int by_name(const void *a, const void *b)
+static int compare_names(const void *a, const void *b)
 {
     return strcmp(a, b);
 }
 
 /* Sorts by name, so that the response and its ETag stay the same when the file is replaced. */
-static json_t *evaluate_all(const struct lookup_map *map, struct flag_asker *who)
+static json_t *evaluate_all(const struct lookup_map *map, struct flag_context *who)
 {
-    char name[lookup_room(LOOKUP_NAME_MAX)] = "";
+    char name[lookup_buffer_size(LOOKUP_NAME_MAX)] = "";
     json_t *list = json_array(), *value;
     struct buf names = {0};
 
     for (uint64_t at = 0; lookup_flag_next(map, &at, name);)
         buf_append(&names, name, sizeof(name));
     if (names.len)
-        qsort(names.data, names.len / sizeof(name), sizeof(name), by_name);
+        qsort(names.data, names.len / sizeof(name), sizeof(name), compare_names);
     for (size_t at = 0; at < names.len; at += sizeof(name)) {
         if (evaluate_in(map, bytes_str((const char *)names.data + at), who, &value) == 0)
             json_array_append_new(list, for_ofrep(value));
@@ -170,16 +172,16 @@ static json_t *evaluate_all(const struct lookup_map *map, struct flag_asker *who
 
 void native_ofrep_flags(struct exchange *x)
 {
-    struct flag_asker who;
-    struct held_use use;
+    struct flag_context who;
+    struct mapper_ref use;
 
     if (!read_context(x, &who))
         return;
-    if (held_enter(x->hub->held, /* hash= */ 0, &use)) {
-        fail(x, 500, /* code= */ NULL, UNREADABLE);
+    if (mapper_enter(x->hub->lookup_file, /* hash= */ 0, &use)) {
+        respond_ofrep_error(x, 500, /* code= */ NULL, UNREADABLE);
         return;
     }
-    native_answer(x, 200, json_pack("{s:o}", "flags", evaluate_all(use.map, &who)));
-    held_leave(x->hub->held, &use);
-    x->tagged = true;
+    native_respond(x, 200, json_pack("{s:o}", "flags", evaluate_all(use.map, &who)));
+    mapper_leave(x->hub->lookup_file, &use);
+    x->uses_etag = true;
 }

@@ -1,7 +1,7 @@
 /* API routes that define feature flags, and accept applications' reports about them
  * (docs/guides/deploy/feature-flags.md). */
 #include "api/v1/native.h"
-#include "api/v1/native_ask.h"
+#include "api/v1/native_request.h"
 #include "core/flags/flag_tally.h"
 #include "formats/spec/flag_file.h"
 
@@ -16,7 +16,7 @@ void native_put_flags(struct exchange *x)
     if (!native_file(x, flag_file_read, &request, sizeof(request)))
         return;
     request.anew = target_flag(&x->target, "anew");
-    native_ask(x, WIRE_PUT_FLAGS, &request, native_one);
+    native_request(x, WIRE_PUT_FLAGS, &request, native_one);
 }
 
 /* Returns an error message, or NULL. The report borrows its strings from `item`. */
@@ -52,18 +52,18 @@ void native_report_flag(struct exchange *x)
     size_t n = json_is_array(body) ? json_array_size(body) : 1;
     struct flag_report *reports = arena_array(&x->mem, n, sizeof(*reports));
     struct report_flag request = {.name = x->match.args[0], .reports = reports};
-    const char *wrong = NULL;
+    const char *problem = NULL;
     json_error_t error;
 
-    for (size_t i = 0; !wrong && i < n; i++)
-        wrong = read_report(json_is_array(body) ? json_array_get(body, i) : body,
-                            &reports[request.reports_n++], &error);
-    if (wrong)
-        answer_error(
+    for (size_t i = 0; !problem && i < n; i++)
+        problem = read_report(json_is_array(body) ? json_array_get(body, i) : body,
+                              &reports[request.reports_n++], &error);
+    if (problem)
+        response_error(
             x, 400, "bad_request",
             "report %u: %s (a report has user, and may have service, failed, took_ms and score)",
-            request.reports_n, wrong);
+            request.reports_n, problem);
     else
-        native_ask(x, WIRE_REPORT_FLAG, &request, native_one);
+        native_request(x, WIRE_REPORT_FLAG, &request, native_one);
     json_decref(body);
 }

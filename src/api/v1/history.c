@@ -1,7 +1,7 @@
 /* GET /api/v1/history: docs/guides/operate/monitoring.md. */
 #include "api/http/target.h"
 #include "api/v1/native.h"
-#include "api/v1/native_ask.h"
+#include "api/v1/native_request.h"
 #include "formats/spec/units.h"
 #include "formats/view/view_history.h"
 #include "lib/os/clock.h"
@@ -22,9 +22,9 @@ static bool read_time(struct exchange *x, const char *name, int64_t *ret)
     else if (units_duration_us(text, &ago_us) == 0)
         *ret = (clock_wall_us() - ago_us) / KITH_MS;
     else
-        answer_error(x, 400, "bad_request",
-                     "%s: expected an age such as 90m, 6h or 7d, or Unix milliseconds", name);
-    return x->answer.status < 400;
+        response_error(x, 400, "bad_request",
+                       "%s: expected an age such as 90m, 6h or 7d, or Unix milliseconds", name);
+    return x->response.status < 400;
 }
 
 static bool read_step(struct exchange *x, uint32_t *ret)
@@ -34,8 +34,8 @@ static bool read_step(struct exchange *x, uint32_t *ret)
 
     if (text.len && (units_duration_us(text, &step_us) || step_us < KITH_SEC ||
                      step_us > 60 * 24 * KITH_HOUR / 2)) {
-        answer_error(x, 400, "bad_request",
-                     "step: expected a duration such as 10s, 5m or 1h, up to 30d");
+        response_error(x, 400, "bad_request",
+                       "step: expected a duration such as 10s, 5m or 1h, up to 30d");
         return false;
     }
     *ret = (uint32_t)(step_us / KITH_MS);
@@ -53,19 +53,19 @@ static bool read_series(struct exchange *x, struct get_history *q)
     return true;
 }
 
-static void show(struct exchange *x, enum wire_kind kind, struct bytes payload)
+static void show_history(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     struct history_values values;
     struct wire_error err;
 
     (void)kind;
     if (history_values_decode(&values, payload, &x->mem, &err)) {
-        answer_error(x, 500, "internal", "cannot parse the daemon's response");
+        response_error(x, 500, "internal", "cannot parse the daemon's response");
     } else if (bytes_equal_str(target_get(&x->target, "format"), "csv")) {
-        answer_text(x, "text/csv; charset=utf-8", "");
-        view_history_csv(&x->answer.body, &values);
+        response_text(x, "text/csv; charset=utf-8", "");
+        view_history_csv(&x->response.body, &values);
     } else {
-        view_history_json(answer_json(x), &values);
+        view_history_json(response_json(x), &values);
     }
 }
 
@@ -77,8 +77,8 @@ void native_history(struct exchange *x)
     struct bytes format = target_get(&x->target, "format");
 
     if (format.len && !bytes_equal_str(format, "csv") && !bytes_equal_str(format, "json"))
-        answer_error(x, 400, "bad_request", "format: expected json or csv");
+        response_error(x, 400, "bad_request", "format: expected json or csv");
     else if (read_time(x, "from", &q.from_ms) && read_time(x, "to", &q.to_ms) &&
              read_step(x, &q.step_ms) && read_series(x, &q))
-        native_ask(x, WIRE_GET_HISTORY, &q, show);
+        native_request(x, WIRE_GET_HISTORY, &q, show_history);
 }

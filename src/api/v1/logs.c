@@ -1,6 +1,6 @@
 /* Kith's own API: the output of instances. */
 #include "api/v1/native.h"
-#include "api/v1/native_ask.h"
+#include "api/v1/native_request.h"
 #include "core/wire/text.h"
 #include "formats/spec/units.h"
 #include "formats/view/rfc3339.h"
@@ -16,19 +16,19 @@ static void show_log(struct exchange *x, enum wire_kind kind, struct bytes paylo
 
     (void)kind;
     if (logs_decode(&logs, payload, &x->mem, &err)) {
-        answer_error(x, 500, "internal", "cannot parse the daemon's response");
+        response_error(x, 500, "internal", "cannot parse the daemon's response");
         return;
     }
     x->unsettled = logs.data.len == 0; /* with `wait`, block until there is output */
     if (target_flag(&x->target, "raw")) {
-        answer_text(x, "application/octet-stream", "");
-        buf_append(&x->answer.body, logs.data.data, logs.data.len);
+        response_text(x, "application/octet-stream", "");
+        buf_append(&x->response.body, logs.data.data, logs.data.len);
         return;
     }
     /* Each invalid byte becomes a three-byte replacement character. */
     struct bytes text = wire_text_make(&x->mem, logs.data, 3 * logs.data.len);
 
-    native_answer(
+    native_respond(
         x, 200,
         json_pack("{s:s, s:I, s:I, s:o}", "instance", ulid_text(&logs.instance).s, "offset",
                   (json_int_t)logs.offset, "next", (json_int_t)logs.next, "text",
@@ -45,7 +45,7 @@ void native_logs(struct exchange *x)
         return;
     request.tail_bytes = (uint32_t)tail;
     request.timestamps = target_flag(&x->target, "timestamps");
-    native_ask(x, WIRE_GET_LOGS, &request, show_log);
+    native_request(x, WIRE_GET_LOGS, &request, show_log);
 }
 
 /* ---- stored logs of a service ---- */
@@ -72,7 +72,7 @@ static void show_stored(struct exchange *x, enum wire_kind kind, struct bytes pa
 
     (void)kind;
     if (log_list_decode(&list, payload, &x->mem, &err)) {
-        answer_error(x, 500, "internal", "cannot parse the daemon's response");
+        response_error(x, 500, "internal", "cannot parse the daemon's response");
         return;
     }
     json_t *logs = json_array(), *missing = json_array();
@@ -83,15 +83,15 @@ static void show_stored(struct exchange *x, enum wire_kind kind, struct bytes pa
         json_array_append_new(missing, json_pack("{s:o, s:o}", "node_name",
                                                  json_of_text(list.missing[i].key), "reason",
                                                  json_of_text(list.missing[i].value)));
-    native_answer(x, 200,
-                  json_pack("{s:o, s:I, s:o, s:I}", "logs", logs, "omitted",
-                            (json_int_t)list.omitted, "missing", missing, "missing_hosts",
-                            (json_int_t)list.missing_hosts));
+    native_respond(x, 200,
+                   json_pack("{s:o, s:I, s:o, s:I}", "logs", logs, "omitted",
+                             (json_int_t)list.omitted, "missing", missing, "missing_hosts",
+                             (json_int_t)list.missing_hosts));
 }
 
 void native_stored_logs(struct exchange *x)
 {
-    native_ask(x, WIRE_LIST_LOGS, &(struct list_logs){x->match.args[0]}, show_stored);
+    native_request(x, WIRE_LIST_LOGS, &(struct list_logs){x->match.args[0]}, show_stored);
 }
 
 /* ---- as lines ---- */
@@ -103,8 +103,8 @@ static void show_lines(struct exchange *x, enum wire_kind kind, struct bytes pay
 
     (void)kind;
     if (logs_decode(&logs, payload, &x->mem, &err) || !logs.page) {
-        answer_error(x, 501, "not_supported",
-                     "its host runs a release that cannot search output: upgrade it");
+        response_error(x, 501, "not_supported",
+                       "its host runs a release that cannot search output: upgrade it");
         return;
     }
     json_t *lines = json_array();
@@ -112,10 +112,10 @@ static void show_lines(struct exchange *x, enum wire_kind kind, struct bytes pay
     for (uint32_t i = 0; i < logs.page->records_n; i++)
         json_array_append_new(lines, view_log_json(&logs.page->records[i]));
     x->unsettled = logs.page->records_n == 0 && !logs.page->more;
-    native_answer(x, 200,
-                  json_pack("{s:s, s:I, s:I, s:b, s:o}", "instance", ulid_text(&logs.instance).s,
-                            "offset", (json_int_t)logs.offset, "next", (json_int_t)logs.next,
-                            "more", logs.page->more, "lines", lines));
+    native_respond(x, 200,
+                   json_pack("{s:s, s:I, s:I, s:b, s:o}", "instance", ulid_text(&logs.instance).s,
+                             "offset", (json_int_t)logs.offset, "next", (json_int_t)logs.next,
+                             "more", logs.page->more, "lines", lines));
 }
 
 static bool read_time(struct exchange *x, const char *name, int64_t *ret_ms)
@@ -130,14 +130,15 @@ static bool read_time(struct exchange *x, const char *name, int64_t *ret_ms)
     else if (!rfc3339_read(arena_str(&x->mem, text), ret_ms))
         *ret_ms = 0;
     if (*ret_ms <= 0)
-        answer_error(
+        response_error(
             x, 400, "bad_request",
             "%s: expected a time that exists, such as 2027-01-31T14:00:00Z, or an age such as 10m",
             name);
     return *ret_ms > 0;
 }
 
-static bool read_choices(struct exchange *x, struct get_logs *request, struct log_query *query)
+static bool read_stream_and_node(struct exchange *x, struct get_logs *request,
+                                 struct log_query *query)
 {
     struct bytes node = target_get(&x->target, "node"), stream = target_get(&x->target, "stream");
 
@@ -145,9 +146,9 @@ static bool read_choices(struct exchange *x, struct get_logs *request, struct lo
                     : bytes_equal_str(stream, "stderr") ? LOG_STREAM_STDERR
                                                         : LOG_STREAM_COMBINED;
     if (stream.len && !query->stream)
-        answer_error(x, 400, "bad_request", "stream: expected stdout or stderr");
+        response_error(x, 400, "bad_request", "stream: expected stdout or stderr");
     else if (node.len && ulid_parse(&request->node, node) != 0)
-        answer_error(x, 400, "bad_request", "node: expected the id of a host");
+        response_error(x, 400, "bad_request", "node: expected the id of a host");
     else
         return true;
     return false;
@@ -163,13 +164,13 @@ void native_log_lines(struct exchange *x)
 
     if (!native_number(x, "offset", UINT64_MAX, &request.offset) ||
         !native_number(x, "last", UINT32_MAX, &last) || !read_time(x, "since", &request.since_ms) ||
-        !read_time(x, "until", &query.until_ms) || !read_choices(x, &request, &query))
+        !read_time(x, "until", &query.until_ms) || !read_stream_and_node(x, &request, &query))
         return;
     if (query.until_ms && query.until_ms < request.since_ms) {
-        answer_error(x, 400, "bad_request", "until is earlier than since");
+        response_error(x, 400, "bad_request", "until is earlier than since");
         return;
     }
     query.last = (uint32_t)last;
     query.exact = !request.since_ms; /* an offset other than 0 is always exact */
-    native_ask(x, WIRE_GET_LOGS, &request, show_lines);
+    native_request(x, WIRE_GET_LOGS, &request, show_lines);
 }

@@ -11,10 +11,10 @@ struct reader {
     struct buf *why;
 };
 
-static int refuse(struct reader *r, const struct wire_field *f, const char *wanted)
+static int fail_field(struct reader *r, const struct wire_field *f, const char *message)
 {
     if (r->why->len == 0)
-        buf_printf(r->why, "%s: %s", f->path, wanted);
+        buf_printf(r->why, "%s: %s", f->path, message);
     return 1;
 }
 
@@ -36,7 +36,7 @@ static int read_bool(struct reader *r, const struct wire_field *f, void *p, cons
     else if (bytes_equal_str(text, "false") || bytes_equal_str(text, "0"))
         *(bool *)p = false;
     else
-        return refuse(r, f, "expected true or false");
+        return fail_field(r, f, "expected true or false");
     return 0;
 }
 
@@ -48,9 +48,9 @@ static int read_unsigned(struct reader *r, const struct wire_field *f, void *p, 
     if (json_is_integer(value) && json_integer_value(value) >= 0)
         number = (uint64_t)json_integer_value(value);
     else if (!json_is_string(value) || read_number(text_of(value), &number) != 0)
-        return refuse(r, f, "expected a whole number");
+        return fail_field(r, f, "expected a whole number");
     if (number > f->max_value)
-        return refuse(r, f, "the number is too large");
+        return fail_field(r, f, "the number is too large");
     if (f->type == WIRE_T_I64)
         *(int64_t *)p = (int64_t)number;
     else
@@ -59,18 +59,18 @@ static int read_unsigned(struct reader *r, const struct wire_field *f, void *p, 
 }
 
 /* Reports an error that lists the valid enum values. */
-static int refuse_name(struct reader *r, const struct wire_field *f)
+static int fail_enum(struct reader *r, const struct wire_field *f)
 {
     struct buf names = {0};
 
     for (uint32_t i = 0; i < f->names->values_n; i++)
         buf_printf(&names, "%s%s", i ? ", " : "expected one of ", f->names->values[i].name);
-    refuse(r, f, buf_cstr(&names));
+    fail_field(r, f, buf_cstr(&names));
     buf_deinit(&names);
     return 1;
 }
 
-static int read_name(struct reader *r, const struct wire_field *f, void *p, const json_t *value)
+static int read_enum(struct reader *r, const struct wire_field *f, void *p, const json_t *value)
 {
     for (uint32_t i = 0; i < f->names->values_n && json_is_string(value); i++) {
         if (!bytes_equal_str(text_of(value), f->names->values[i].name))
@@ -78,13 +78,13 @@ static int read_name(struct reader *r, const struct wire_field *f, void *p, cons
         wire_store(f, p, f->names->values[i].id);
         return 0;
     }
-    return refuse_name(r, f);
+    return fail_enum(r, f);
 }
 
 static int read_text(struct reader *r, const struct wire_field *f, void *p, const json_t *value)
 {
     if (!json_is_string(value) || !wire_text_ok(text_of(value)))
-        return refuse(r, f, "expected a string");
+        return fail_field(r, f, "expected a string");
     *(struct bytes *)p = arena_bytes(r->mem, text_of(value));
     return 0;
 }
@@ -105,27 +105,27 @@ static int read_ack(struct reader *r, const struct wire_field *f, struct ack *re
         return read_unsigned(r, count, &ret->count, value);
     }
     return json_is_object(value) ? read_struct(r, f->sub, ret, value)
-                                 : read_name(r, kind, &ret->kind, value);
+                                 : read_enum(r, kind, &ret->kind, value);
 }
 
-static int read_one(struct reader *r, const struct wire_field *f, void *p, const json_t *value)
+static int read_value(struct reader *r, const struct wire_field *f, void *p, const json_t *value)
 {
     switch (f->type) {
     case WIRE_T_BOOL:
         return read_bool(r, f, p, value);
     case WIRE_T_ENUM:
-        return read_name(r, f, p, value);
+        return read_enum(r, f, p, value);
     case WIRE_T_STR:
         return read_text(r, f, p, value);
     case WIRE_T_ULID:
         if (json_is_string(value) && ulid_parse(p, text_of(value)) == 0)
             return 0;
-        return refuse(r, f, "expected an id of 26 characters");
+        return fail_field(r, f, "expected an id of 26 characters");
     case WIRE_T_STRUCT:
         if (f->sub == &ack_struct)
             return read_ack(r, f, p, value);
         return json_is_object(value) ? read_struct(r, f->sub, p, value)
-                                     : refuse(r, f, "expected an object");
+                                     : fail_field(r, f, "expected an object");
     case WIRE_T_U8:
     case WIRE_T_U16:
     case WIRE_T_U32:
@@ -133,7 +133,7 @@ static int read_one(struct reader *r, const struct wire_field *f, void *p, const
     case WIRE_T_I64:
         return read_unsigned(r, f, p, value);
     default:
-        return refuse(r, f, "this field is not supported in JSON");
+        return fail_field(r, f, "this field is not supported in JSON");
     }
 }
 
@@ -160,7 +160,7 @@ static int read_pairs(struct reader *r, const struct wire_field *f, uint8_t *ite
     json_object_foreach((json_t *)(uintptr_t)object, key, value)
     {
         *(struct bytes *)(void *)(items + at + name->offset) = arena_bytes(r->mem, bytes_str(key));
-        bad |= read_one(r, rest, items + at + rest->offset, value);
+        bad |= read_value(r, rest, items + at + rest->offset, value);
         at += f->item_size;
     }
     return bad;
@@ -172,7 +172,7 @@ static int read_items(struct reader *r, const struct wire_field *f, uint8_t *ite
     int bad = 0;
 
     for (size_t i = 0; i < json_array_size(array); i++)
-        bad |= read_one(r, f, items + i * f->item_size, json_array_get(array, i));
+        bad |= read_value(r, f, items + i * f->item_size, json_array_get(array, i));
     return bad;
 }
 
@@ -182,9 +182,9 @@ static int read_list(struct reader *r, const struct wire_field *f, void *ret, co
     size_t size = pairs ? json_object_size(value) : json_array_size(value);
 
     if (!pairs && !json_is_array(value))
-        return refuse(r, f, is_pair(f) ? "expected an object" : "expected a list");
+        return fail_field(r, f, is_pair(f) ? "expected an object" : "expected a list");
     if (size > f->max_items)
-        return refuse(r, f, "too many items");
+        return fail_field(r, f, "too many items");
     uint32_t n = (uint32_t)size;
     uint8_t *items = arena_array(r->mem, n, f->item_size);
     int bad = pairs ? read_pairs(r, f, items, value) : read_items(r, f, items, value);
@@ -196,7 +196,7 @@ static int read_list(struct reader *r, const struct wire_field *f, void *ret, co
 
 /* ---- structs ---- */
 
-static int refuse_unknown(struct reader *r, const struct wire_struct *type, const char *key)
+static int fail_unknown_field(struct reader *r, const struct wire_struct *type, const char *key)
 {
     if (r->why->len)
         return 1;
@@ -222,11 +222,11 @@ static int read_field(struct reader *r, const struct wire_field *f, void *ret, c
     if (f->list)
         return read_list(r, f, ret, value);
     if (!f->optional)
-        return read_one(r, f, p, value);
+        return read_value(r, f, p, value);
     void *sub = arena_alloc(r->mem, f->sub->size);
 
     memcpy(p, &sub, sizeof(sub));
-    return read_one(r, f, sub, value);
+    return read_value(r, f, sub, value);
 }
 
 static int read_struct(struct reader *r, const struct wire_struct *type, void *ret,
@@ -241,7 +241,7 @@ static int read_struct(struct reader *r, const struct wire_struct *type, void *r
         const struct wire_field *f = field_named(type, key);
 
         if (!f)
-            bad = refuse_unknown(r, type, key);
+            bad = fail_unknown_field(r, type, key);
         else if (!json_is_null(value))
             bad |= read_field(r, f, ret, value);
     }

@@ -77,7 +77,7 @@ static bool is_among(struct bytes name, const char *const *list, size_t n)
 }
 
 /* Splits "lane.member.queued" into "member" and "queued". */
-static bool split_lane(struct bytes name, struct bytes *ret_lane, struct bytes *ret_what)
+static bool split_lane(struct bytes name, struct bytes *ret_lane, struct bytes *ret_counter)
 {
     struct bytes prefix = bytes_str(LANE);
 
@@ -89,7 +89,7 @@ static bool split_lane(struct bytes name, struct bytes *ret_lane, struct bytes *
     if (!dot)
         return false;
     *ret_lane = bytes_of(rest.data, (size_t)(dot - rest.data));
-    *ret_what = bytes_of(dot + 1, rest.len - ret_lane->len - 1);
+    *ret_counter = bytes_of(dot + 1, rest.len - ret_lane->len - 1);
     return true;
 }
 
@@ -108,17 +108,17 @@ static struct metric metric_of(const struct counter *c, uint32_t number, struct 
 {
     struct metric m = {.name = c->name, .value = c->value, .number = number};
     struct buf family = {0};
-    struct bytes what = c->name;
+    struct bytes base = c->name;
 
-    if (split_lane(c->name, &m.lane, &what))
-        m.gauge = is_among(what, lane_gauges, sizeof(lane_gauges) / sizeof(lane_gauges[0]));
+    if (split_lane(c->name, &m.lane, &base))
+        m.gauge = is_among(base, lane_gauges, sizeof(lane_gauges) / sizeof(lane_gauges[0]));
     else
-        m.gauge = is_among(what, gauges, sizeof(gauges) / sizeof(gauges[0]));
-    m.micros = what.len > 3 && memcmp(what.data + what.len - 3, "_us", 3) == 0;
+        m.gauge = is_among(base, gauges, sizeof(gauges) / sizeof(gauges[0]));
+    m.micros = base.len > 3 && memcmp(base.data + base.len - 3, "_us", 3) == 0;
     if (m.micros)
-        what.len -= 3;
+        base.len -= 3;
     buf_str(&family, m.lane.len ? "kith_lane_" : "kith_");
-    add_name(&family, what);
+    add_name(&family, base);
     buf_str(&family, m.micros ? "_seconds" : "");
     buf_str(&family, m.gauge ? "" : "_total");
     m.family = arena_bytes(mem, buf_bytes(&family));
@@ -189,8 +189,8 @@ void metrics_counters(struct buf *out, const struct counter *counters, uint32_t 
 
 /* ---- this server ---- */
 
-static void write_one(struct buf *out, const char *name, const char *type, const char *help,
-                      uint64_t value)
+static void write_metric(struct buf *out, const char *name, const char *type, const char *help,
+                         uint64_t value)
 {
     buf_printf(out, "# HELP %s %s\n# TYPE %s %s\n%s %" PRIu64 "\n", name, help, name, type, name,
                value);
@@ -200,20 +200,21 @@ static void write_server(struct buf *out, const struct hub *hub)
 {
     buf_str(out, "# HELP kith_http_requests_total Completed requests, by status class.\n"
                  "# TYPE kith_http_requests_total counter\n");
-    for (unsigned i = 1; i < HUB_CLASSES; i++)
+    for (unsigned i = 1; i < HUB_STATUS_CLASSES; i++)
         buf_printf(out, "kith_http_requests_total{class=\"%uxx\"} %" PRIu64 "\n", i,
                    hub->requests[i]);
-    write_one(out, "kith_http_connections", "gauge", "Open connections.", hub->connections);
-    write_one(out, "kith_http_waiting", "gauge", "Blocking queries that are waiting.", hub->parked);
-    write_one(out, "kith_http_waits_total", "counter", "Blocking queries that had to wait.",
-              hub->blocked);
-    write_one(out, "kith_http_wakes_total", "counter", "Blocking queries that a change completed.",
-              hub->woken);
-    write_one(out, "kith_http_waits_refused_total", "counter",
-              "Blocking queries rejected because too many were waiting.", hub->refused);
-    write_one(out, "kith_http_connections_closed_total", "counter",
-              "Connections closed because of the connection limit or the idle timeout.",
-              hub->sent_away);
+    write_metric(out, "kith_http_connections", "gauge", "Open connections.", hub->connections);
+    write_metric(out, "kith_http_waiting", "gauge", "Blocking queries that are waiting.",
+                 hub->parked);
+    write_metric(out, "kith_http_waits_total", "counter", "Blocking queries that had to wait.",
+                 hub->blocked);
+    write_metric(out, "kith_http_wakes_total", "counter",
+                 "Blocking queries that a change completed.", hub->woken);
+    write_metric(out, "kith_http_waits_refused_total", "counter",
+                 "Blocking queries rejected because too many were waiting.", hub->refused);
+    write_metric(out, "kith_http_connections_closed_total", "counter",
+                 "Connections closed because of the connection limit or the idle timeout.",
+                 hub->evicted);
     times_write(out, "kith_http_request_duration_seconds",
                 "Time from a request's first line to its response, excluding the wait of "
                 "blocking queries.",
@@ -227,10 +228,10 @@ static void write_members(struct buf *out, const struct directory *d)
     uint32_t counts[MEMBER_STATE_LEFT + 1] = {0}, restarting = 0;
 
     for (const struct dir_member *m = directory_first_member(d); m; m = directory_next_member(m)) {
-        if (m->says.restarting)
+        if (m->info.restarting)
             restarting++;
-        else if (m->says.state <= MEMBER_STATE_LEFT)
-            counts[m->says.state]++;
+        else if (m->info.state <= MEMBER_STATE_LEFT)
+            counts[m->info.state]++;
     }
     buf_str(out, "# HELP kith_members Members of the cluster as this host sees them.\n"
                  "# TYPE kith_members gauge\n");
@@ -275,7 +276,7 @@ static void write_peer(struct buf *out, const struct info *info)
     metrics_label(out, ",node", bytes_str(ulid_text(&info->id).s));
     metrics_label(out, ",version", info->version);
     buf_str(out, "} 1\n");
-    write_one(out, "kith_rows", "gauge", "Rows of the replicated cluster state.", info->rows);
+    write_metric(out, "kith_rows", "gauge", "Rows of the replicated cluster state.", info->rows);
     buf_str(out, "# HELP kith_uptime_seconds Time since the daemon started.\n"
                  "# TYPE kith_uptime_seconds gauge\n"
                  "kith_uptime_seconds ");
@@ -313,7 +314,7 @@ static uint64_t open_descriptors(void)
     return n > 3 ? n - 3 : 0; /* exclude ".", ".." and the descriptor of `dir` */
 }
 
-static int64_t micros(struct timeval t)
+static int64_t timeval_to_us(struct timeval t)
 {
     return (int64_t)t.tv_sec * KITH_SEC + t.tv_usec;
 }
@@ -325,18 +326,18 @@ static void write_process(struct buf *out)
     struct rusage used;
 
     if (read_memory(&all, &resident)) {
-        write_one(out, "process_virtual_memory_bytes", "gauge", "Address space.", all);
-        write_one(out, "process_resident_memory_bytes", "gauge", "Resident memory.", resident);
+        write_metric(out, "process_virtual_memory_bytes", "gauge", "Address space.", all);
+        write_metric(out, "process_resident_memory_bytes", "gauge", "Resident memory.", resident);
     }
-    write_one(out, "process_open_fds", "gauge", "Open file descriptors.", open_descriptors());
+    write_metric(out, "process_open_fds", "gauge", "Open file descriptors.", open_descriptors());
     if (getrlimit(RLIMIT_NOFILE, &limit) == 0)
-        write_one(out, "process_max_fds", "gauge", "Maximum number of open file descriptors.",
-                  limit.rlim_cur);
+        write_metric(out, "process_max_fds", "gauge", "Maximum number of open file descriptors.",
+                     limit.rlim_cur);
     if (getrusage(RUSAGE_SELF, &used) != 0)
         return;
     buf_str(out, "# HELP process_cpu_seconds_total User and system time.\n"
                  "# TYPE process_cpu_seconds_total counter\nprocess_cpu_seconds_total ");
-    write_seconds(out, micros(used.ru_utime) + micros(used.ru_stime));
+    write_seconds(out, timeval_to_us(used.ru_utime) + timeval_to_us(used.ru_stime));
 }
 
 /* ---- the response ---- */
@@ -350,8 +351,8 @@ struct scrape { /* the peer's responses so far, in x->mem */
 
 static void write_all(struct exchange *x, const struct scrape *s)
 {
-    answer_text(x, METRICS_TYPE, "");
-    struct buf *out = &x->answer.body;
+    response_text(x, METRICS_TYPE, "");
+    struct buf *out = &x->response.body;
 
     write_peer(out, &s->info);
     write_members(out, &x->hub->directory);
@@ -366,60 +367,60 @@ static void write_all(struct exchange *x, const struct scrape *s)
         return;
     struct bytes text = arena_bytes(&x->mem, buf_bytes(out));
 
-    metrics_json(answer_json(x), text, clock_wall_us());
+    metrics_json(response_json(x), text, clock_wall_us());
 }
 
-static bool decode_answer(struct exchange *x, enum wire_kind kind, struct bytes payload,
-                          enum wire_kind expected, void *ret)
+static bool decode_response(struct exchange *x, enum wire_kind kind, struct bytes payload,
+                            enum wire_kind expected, void *ret)
 {
     struct wire_error err;
 
     if (kind == expected &&
         wire_decode(ret, frame_kind(kind)->type, arena_bytes(&x->mem, payload), &x->mem, &err) == 0)
         return true;
-    answer_error(x, 500, "internal", "cannot parse the daemon's response");
+    response_error(x, 500, "internal", "cannot parse the daemon's response");
     return false;
 }
 
-static void take_report(struct exchange *x, enum wire_kind kind, struct bytes payload)
+static void on_report(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     struct scrape *s = x->work;
 
-    if (decode_answer(x, kind, payload, WIRE_METRICS_REPORT, &s->report))
+    if (decode_response(x, kind, payload, WIRE_METRICS_REPORT, &s->report))
         write_all(x, s);
 }
 
-static void take_info(struct exchange *x, enum wire_kind kind, struct bytes payload)
+static void on_info(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     struct scrape *s = x->work;
-    struct buf question = {0};
+    struct buf request = {0};
 
-    if (!decode_answer(x, kind, payload, WIRE_INFO, &s->info))
+    if (!decode_response(x, kind, payload, WIRE_INFO, &s->info))
         return;
-    get_metrics_report_encode(&question, &(struct get_metrics_report){.host_only = s->host_only});
-    exchange_ask(x, WIRE_GET_METRICS_REPORT, question, take_report);
+    get_metrics_report_encode(&request, &(struct get_metrics_report){.host_only = s->host_only});
+    exchange_call(x, WIRE_GET_METRICS_REPORT, request, on_report);
 }
 
-static void scrape(struct exchange *x, bool as_json)
+static void start_scrape(struct exchange *x, bool as_json)
 {
     struct scrape *s = arena_alloc(&x->mem, sizeof(*s));
     struct bytes scope = target_get(&x->target, "scope");
-    struct buf question = {0};
+    struct buf request = {0};
 
     s->as_json = as_json;
     s->host_only = bytes_equal_str(scope, "host");
     if (scope.len && !s->host_only) {
-        answer_error(x, 400, "bad_request", "scope: expected host, or omit it for all metrics");
+        response_error(x, 400, "bad_request", "scope: expected host, or omit it for all metrics");
         return;
     }
     x->work = s;
-    get_info_encode(&question, &(struct get_info){0});
-    exchange_ask(x, WIRE_GET_INFO, question, take_info);
+    get_info_encode(&request, &(struct get_info){0});
+    exchange_call(x, WIRE_GET_INFO, request, on_info);
 }
 
 void metrics_show(struct exchange *x)
 {
-    scrape(x, /* as_json= */ false);
+    start_scrape(x, /* as_json= */ false);
 }
 
 void metrics_show_consul(struct exchange *x)
@@ -427,7 +428,7 @@ void metrics_show_consul(struct exchange *x)
     struct bytes format = target_get(&x->target, "format");
 
     if (format.len && !bytes_equal_str(format, "prometheus"))
-        answer_error(x, 400, "bad_request", "format: expected prometheus, or omit it for JSON");
+        response_error(x, 400, "bad_request", "format: expected prometheus, or omit it for JSON");
     else
-        scrape(x, /* as_json= */ !format.len);
+        start_scrape(x, /* as_json= */ !format.len);
 }

@@ -24,15 +24,15 @@ struct line { /* a sample line: NAME{LABELS} VALUE */
 static struct bytes next_line(struct bytes *rest)
 {
     const uint8_t *end = memchr(rest->data, '\n', rest->len);
-    size_t len = end ? (size_t)(end - rest->data) : rest->len, with = len + (end != NULL);
+    size_t len = end ? (size_t)(end - rest->data) : rest->len, consumed = len + (end != NULL);
     struct bytes line = bytes_of(rest->data, len);
 
-    *rest = bytes_of(rest->data + with, rest->len - with);
+    *rest = bytes_of(rest->data + consumed, rest->len - consumed);
     return line;
 }
 
 /* Returns text.len if the byte does not occur. */
-static size_t find(struct bytes text, char c)
+static size_t find_byte(struct bytes text, char c)
 {
     const uint8_t *at = text.len ? memchr(text.data, c, text.len) : NULL;
 
@@ -41,7 +41,7 @@ static size_t find(struct bytes text, char c)
 
 static struct line read_line(struct bytes text)
 {
-    size_t space = text.len, name = find(text, '{');
+    size_t space = text.len, name = find_byte(text, '{');
 
     while (space > 0 && text.data[space - 1] != ' ')
         space--;
@@ -61,7 +61,7 @@ static void write_labels(struct buf *out, struct bytes labels)
     json_name(out, "Labels");
     json_open(out, '{');
     while (labels.len) {
-        size_t name = find(labels, '='), end = name + 2;
+        size_t name = find_byte(labels, '='), end = name + 2;
 
         while (end < labels.len && labels.data[end] != '"')
             end += labels.data[end] == '\\' ? 2 : 1;
@@ -80,12 +80,12 @@ static void write_value(struct buf *out, const char *name, struct bytes value)
     buf_append(out, value.data, value.len);
 }
 
-static void write_whole(struct buf *out, const char *name, struct bytes value)
+static void write_integer_part(struct buf *out, const char *name, struct bytes value)
 {
-    write_value(out, name, bytes_of(value.data, find(value, '.')));
+    write_value(out, name, bytes_of(value.data, find_byte(value, '.')));
 }
 
-static bool ends_with(struct bytes *name, const char *end)
+static bool strip_suffix(struct bytes *name, const char *end)
 {
     size_t len = strlen(end);
 
@@ -98,9 +98,9 @@ static bool ends_with(struct bytes *name, const char *end)
 /* Relies on a histogram's _sum preceding its _count. Buckets are omitted. */
 static void write_sample(struct buf *out, struct line l, struct bytes *sum)
 {
-    if (ends_with(&l.name, "_sum"))
+    if (strip_suffix(&l.name, "_sum"))
         *sum = l.value;
-    if (!ends_with(&l.name, "_count"))
+    if (!strip_suffix(&l.name, "_count"))
         return;
     double count = strtod((const char *)l.value.data, NULL);
     double all = sum->len ? strtod((const char *)sum->data, NULL) : 0;
@@ -116,14 +116,14 @@ static void write_sample(struct buf *out, struct line l, struct bytes *sum)
     json_close(out, '}');
 }
 
-static void write_one(struct buf *out, enum kind kind, struct line l)
+static void write_scalar(struct buf *out, enum kind kind, struct line l)
 {
     json_open(out, '{');
     json_text_of(out, "Name", l.name);
     if (kind == GAUGE) {
         write_value(out, "Value", l.value);
     } else {
-        write_whole(out, "Count", l.value);
+        write_integer_part(out, "Count", l.value);
         write_value(out, "Sum", l.value);
     }
     write_labels(out, l.labels);
@@ -132,7 +132,7 @@ static void write_one(struct buf *out, enum kind kind, struct line l)
 
 static void write_list(struct buf *out, enum kind kind, struct bytes text)
 {
-    bool is = false;
+    bool selected = false;
     struct bytes sum = {0};
 
     json_name(out, kinds[kind].list);
@@ -141,11 +141,11 @@ static void write_list(struct buf *out, enum kind kind, struct bytes text)
         struct bytes line = next_line(&text);
 
         if (bytes_starts(line, bytes_str("# TYPE ")))
-            is = ends_with(&line, kinds[kind].type) && line.data[line.len - 1] == ' ';
-        else if (is && line.len && line.data[0] != '#' && kind == SAMPLE)
+            selected = strip_suffix(&line, kinds[kind].type) && line.data[line.len - 1] == ' ';
+        else if (selected && line.len && line.data[0] != '#' && kind == SAMPLE)
             write_sample(out, read_line(line), &sum);
-        else if (is && line.len && line.data[0] != '#')
-            write_one(out, kind, read_line(line));
+        else if (selected && line.len && line.data[0] != '#')
+            write_scalar(out, kind, read_line(line));
     }
     json_close(out, ']');
 }

@@ -56,7 +56,7 @@ void native_revoke_token(struct exchange *x);
 void native_issuers(struct exchange *x);
 void native_drop_issuer(struct exchange *x);
 /* Lists the issuers that users can log in with. */
-void native_ways_in(struct exchange *x);
+void native_login_methods(struct exchange *x);
 void native_login_endpoint(struct exchange *x);
 void native_login(struct exchange *x);
 
@@ -84,7 +84,7 @@ void native_migrate(struct exchange *x);
 struct service_file;
 /* Returns an error message if a program's path is relative to the file, which HTTP cannot resolve. Otherwise returns
  * NULL. */
-const char *native_beside(const struct service_file *file);
+const char *native_check_paths(const struct service_file *file);
 
 void native_heal_on(struct exchange *x);
 void native_heal_off(struct exchange *x);

@@ -2,7 +2,7 @@
 
 #include "api/v1/metrics.h"
 #include "api/v1/native.h"
-#include "api/v1/native_ask.h"
+#include "api/v1/native_request.h"
 #include "core/wire/frame.h"
 
 #include <string.h>
@@ -20,7 +20,7 @@ struct bound_field {
 /* The data of a route that has no handler of its own. */
 struct plain_request {
     enum wire_kind kind;
-    exchange_answered *reply;
+    exchange_reply_fn *reply;
     const struct wire_struct *body; /* the struct that body and query fill in; NULL: none */
     size_t body_at;                 /* its offset in the request */
     unsigned fields_n;
@@ -52,7 +52,7 @@ static void send_plain_request(struct exchange *x)
     if (!plain->body || native_read(x, plain->body, request + plain->body_at)) {
         for (unsigned i = 0; i < plain->fields_n; i++)
             bind_field(x, &plain->fields[i], request);
-        native_ask(x, plain->kind, request, plain->reply);
+        native_request(x, plain->kind, request, plain->reply);
     }
     arena_deinit(&mem);
 }

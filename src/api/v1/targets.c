@@ -17,7 +17,7 @@ static const char *label_name(struct bytes key, struct arena *mem)
 }
 
 /* Produces ",v1,blue,", so that ".*,v1,.*" matches one tag, as in Prometheus' other discovery mechanisms. */
-static struct bytes joined(const struct bytes *texts, uint32_t n, struct arena *mem)
+static struct bytes join_tags(const struct bytes *texts, uint32_t n, struct arena *mem)
 {
     struct buf out = {0};
 
@@ -36,10 +36,10 @@ static struct bytes joined(const struct bytes *texts, uint32_t n, struct arena *
 static void write_labels(struct buf *out, const struct dir_service *s,
                          const struct lookup_endpoint *e, struct arena *mem)
 {
-    const struct bytes *tags = e->own_tags ? e->tags : s->says.tags;
-    uint32_t tags_n = e->own_tags ? e->tags_n : s->says.tags_n;
-    const struct pair *meta = e->own_tags ? e->meta : s->says.meta;
-    uint32_t meta_n = e->own_tags ? e->meta_n : s->says.meta_n;
+    const struct bytes *tags = e->own_tags ? e->tags : s->info.tags;
+    uint32_t tags_n = e->own_tags ? e->tags_n : s->info.tags_n;
+    const struct pair *meta = e->own_tags ? e->meta : s->info.meta;
+    uint32_t meta_n = e->own_tags ? e->meta_n : s->info.meta_n;
 
     json_name(out, "labels");
     json_open(out, '{');
@@ -49,7 +49,7 @@ static void write_labels(struct buf *out, const struct dir_service *s,
     json_text_of(out, "__meta_kith_registration", e->registration);
     json_text_of(out, "__meta_kith_port_name", e->port_name);
     json_string_of(out, "__meta_kith_health", endpoint_health_name(e->health));
-    json_text_of(out, "__meta_kith_tags", joined(tags, tags_n, mem));
+    json_text_of(out, "__meta_kith_tags", join_tags(tags, tags_n, mem));
     for (uint32_t i = 0; i < meta_n; i++)
         json_text_of(out, label_name(meta[i].key, mem), meta[i].value);
     json_close(out, '}');
@@ -89,14 +89,14 @@ static bool has_port(const struct exchange *x, const struct lookup_endpoint *e)
 
 static void write_service(struct exchange *x, const struct dir_service *s)
 {
-    for (uint32_t i = 0; is_wanted(x, s) && i < s->says.endpoints_n; i++) {
-        if (has_port(x, &s->says.endpoints[i]))
-            write_target(&x->answer.body, s, &s->says.endpoints[i], &x->mem);
+    for (uint32_t i = 0; is_wanted(x, s) && i < s->info.endpoints_n; i++) {
+        if (has_port(x, &s->info.endpoints[i]))
+            write_target(&x->response.body, s, &s->info.endpoints[i], &x->mem);
     }
 }
 
 void native_targets(struct exchange *x)
 {
-    json_open(answer_json(x), '[');
+    json_open(response_json(x), '[');
     exchange_write(x, /* node= */ NULL, write_service, ']');
 }

@@ -1,10 +1,10 @@
 /* API routes for named volumes and their snapshots. */
 #include "api/v1/native.h"
-#include "api/v1/native_ask.h"
+#include "api/v1/native_request.h"
 #include "core/wire/gen/snapshot.h"
 #include "core/wire/gen/volume.h"
 
-static void change(struct exchange *x, enum volume_action action)
+static void send_volume_change(struct exchange *x, enum volume_action action)
 {
     struct change_volume request = {0};
 
@@ -12,32 +12,32 @@ static void change(struct exchange *x, enum volume_action action)
         return;
     request.action = action;
     request.name = x->match.args[0];
-    native_ask(x, WIRE_CHANGE_VOLUME, &request, native_one);
+    native_request(x, WIRE_CHANGE_VOLUME, &request, native_one);
 }
 
 void native_create_volume(struct exchange *x)
 {
-    change(x, VOLUME_ACTION_CREATE);
+    send_volume_change(x, VOLUME_ACTION_CREATE);
 }
 
 void native_move_volume(struct exchange *x)
 {
-    change(x, VOLUME_ACTION_MOVE);
+    send_volume_change(x, VOLUME_ACTION_MOVE);
 }
 
 void native_replace_volume(struct exchange *x)
 {
-    change(x, VOLUME_ACTION_REPLACE);
+    send_volume_change(x, VOLUME_ACTION_REPLACE);
 }
 
 void native_promote_volume(struct exchange *x)
 {
-    change(x, VOLUME_ACTION_PROMOTE);
+    send_volume_change(x, VOLUME_ACTION_PROMOTE);
 }
 
 void native_remove_volume(struct exchange *x)
 {
-    change(x, VOLUME_ACTION_REMOVE);
+    send_volume_change(x, VOLUME_ACTION_REMOVE);
 }
 
 static void change_snapshot(struct exchange *x, enum snapshot_action action)
@@ -49,12 +49,12 @@ static void change_snapshot(struct exchange *x, enum snapshot_action action)
     request.action = action;
     request.volume = x->match.args[0];
     if (action != SNAPSHOT_ACTION_CREATE && ulid_parse(&request.snapshot, x->match.args[1]) != 0) {
-        answer_error(x, 404, "not_found", "that is not the id of a snapshot");
+        response_error(x, 404, "not_found", "that is not the id of a snapshot");
         return;
     }
-    if (!x->within_us) /* the services have to stop first */
-        x->within_us = NATIVE_TIMEOUT_MAX_US;
-    native_ask(x, WIRE_CHANGE_VOLUME_SNAPSHOT, &request, native_one);
+    if (!x->timeout_us) /* the services have to stop first */
+        x->timeout_us = NATIVE_TIMEOUT_MAX_US;
+    native_request(x, WIRE_CHANGE_VOLUME_SNAPSHOT, &request, native_one);
 }
 
 void native_create_snapshot(struct exchange *x)

@@ -19,15 +19,15 @@ static bool has_name_or_id(const struct member_info *m, const char *name)
            (ulid_parse(&id, bytes_str(name)) == 0 && ulid_equal(&id, &m->id));
 }
 
-static void warn_of_unseen(struct connection *conn)
+static void warn_of_hidden_hosts(struct connection *conn)
 {
     struct ask_may query = {.need = {ACCESS_RIGHT_SEE, authority_all(OBJECT_KIND_NODE)}};
-    struct ask a = connection_try(conn, WIRE_ASK_MAY, &query, ASK_TIMEOUT_MS);
+    struct conn_result a = connection_try(conn, WIRE_ASK_MAY, &query, CONN_TIMEOUT_MS);
 
     if (a.result == KITH_CLIENT_OK && a.kind == WIRE_MAY_TOLD &&
-        !((const struct may_told *)a.answer)->allowed)
-        kith_tell("your roles lack `see` on node:*, so hosts that you may not see are omitted, "
-                  "with their logs and the heads that they hold");
+        !((const struct may_told *)a.response)->allowed)
+        kith_progress("your roles lack `see` on node:*, so hosts that you may not see are omitted, "
+                      "with their logs and the heads that they hold");
 }
 
 int audit_logs_list_hosts(struct audit_hosts *ret, struct connection *conn, const char *only)
@@ -61,7 +61,7 @@ int audit_logs_list_hosts(struct audit_hosts *ret, struct connection *conn, cons
     if (!ret->count)
         return kith_failed("you may not see any host, so no log can be read: your roles need "
                            "`see` on node:* in addition to `read` on access");
-    warn_of_unseen(conn);
+    warn_of_hidden_hosts(conn);
     return found
                ? KITH_DONE
                : kith_failed("\"%s\" is neither a host nor a command: see `kith members` and `kith "
@@ -75,12 +75,12 @@ int audit_logs_list_hosts(struct audit_hosts *ret, struct connection *conn, cons
 static const void *request_forwarded(struct connection *conn, enum wire_kind kind,
                                      const void *query, enum wire_kind expected, struct buf *why)
 {
-    struct ask a =
+    struct conn_result a =
         connection_try(conn, kind, query, connection_timeout_ms(conn, FORWARD_TIMEOUT_MS));
-    const struct failed *failed = a.answer;
+    const struct failed *failed = a.response;
 
     if (a.result == KITH_CLIENT_OK && a.kind == expected)
-        return a.answer;
+        return a.response;
     if (a.result == KITH_CLIENT_OK && a.kind == WIRE_FAILED)
         buf_append(why, failed->text.data, failed->text.len);
     else
@@ -147,9 +147,9 @@ int audit_logs_read_all(struct connection *conn, const struct audit_hosts *hosts
 /* ---- heads ---- */
 
 static bool read_heads_at(struct buf *out, struct connection *conn, const struct audit_host *holder,
-                          const struct audit_host *of)
+                          const struct audit_host *subject)
 {
-    struct ulid_text node = ulid_text(&holder->id), log = ulid_text(&of->id);
+    struct ulid_text node = ulid_text(&holder->id), log = ulid_text(&subject->id);
     struct get_audit_heads query = {.node = bytes_str(node.s), .of = bytes_str(log.s)};
     struct buf why = {0};
     const struct audit_heads *heads =
@@ -162,23 +162,23 @@ static bool read_heads_at(struct buf *out, struct connection *conn, const struct
             buf_append(out, note.data, note.len);
     }
     if (!heads)
-        kith_tell("%s did not report which heads it holds for the log of %s: %s", holder->name,
-                  of->name, buf_cstr(&why));
+        kith_progress("%s did not report which heads it holds for the log of %s: %s", holder->name,
+                      subject->name, buf_cstr(&why));
     buf_deinit(&why);
     return heads != NULL;
 }
 
 uint32_t audit_logs_read_heads(struct buf *out, struct connection *conn,
-                               const struct audit_hosts *hosts, uint32_t of)
+                               const struct audit_hosts *hosts, uint32_t index)
 {
     uint32_t silent = 0, witnesses = 0;
 
     for (uint32_t i = 0; i < hosts->count && witnesses < AUDIT_WITNESSES; i++) {
-        const struct audit_host *holder = &hosts->items[(of + i) % hosts->count];
+        const struct audit_host *holder = &hosts->items[(index + i) % hosts->count];
 
         if (!holder->alive)
             continue;
-        silent += !read_heads_at(out, conn, holder, &hosts->items[of]);
+        silent += !read_heads_at(out, conn, holder, &hosts->items[index]);
         witnesses += i > 0;
     }
     return silent;

@@ -43,6 +43,6 @@ int audit_logs_read_all(struct connection *conn, const struct audit_hosts *hosts
 /* Appends the distinct signed heads of the log of hosts->items[index], as stored by that host and by the next
  * AUDIT_WITNESSES live hosts. Returns how many of them did not respond. */
 uint32_t audit_logs_read_heads(struct buf *out, struct connection *conn,
-                               const struct audit_hosts *hosts, uint32_t of);
+                               const struct audit_hosts *hosts, uint32_t index);
 
 #endif

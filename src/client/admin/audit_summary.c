@@ -18,12 +18,12 @@ static int compare_newest_first(const void *a, const void *b)
     return order ? order : (y->number > x->number) - (y->number < x->number);
 }
 
-static void keep_newest(struct audit_newest *n, size_t most)
+static void keep_newest(struct audit_newest *n, size_t limit)
 {
     if (n->count > 1)
         qsort(n->lines, n->count, sizeof(*n->lines), compare_newest_first);
-    n->more = n->more || n->count > most;
-    while (n->count > most)
+    n->more = n->more || n->count > limit;
+    while (n->count > limit)
         mem_free((void *)(uintptr_t)n->lines[--n->count].text.data);
 }
 

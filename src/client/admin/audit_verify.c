@@ -54,7 +54,7 @@ int audit_verify_cluster(struct audit_verifier *v, struct connection *conn, cons
             verify_host(v, conn, &hosts, i);
     }
     if (status == KITH_DONE && !hosts.on)
-        kith_tell("the audit log is off, so nothing is recorded: `kith audit on` turns it on");
+        kith_progress("the audit log is off, so nothing is recorded: `kith audit on` turns it on");
     mem_free(hosts.items);
     return status;
 }
@@ -122,7 +122,7 @@ static int verify_directory(struct audit_verifier *v, const char *path)
         return status;
     audit_check_end(&v->check);
     audit_verifier_end_log(
-        v, has_head && v->check.held_n
+        v, has_head && v->check.external_n
                ? NULL
                : "the directory has no head of this log, so the log may have been truncated");
     return KITH_DONE;
@@ -166,9 +166,9 @@ static int verify_export(struct audit_verifier *v, const char *path)
 
 static void warn_of_uncovered(struct bytes host)
 {
-    kith_tell("none of the given heads covers a line of " BYTES_FMT
-              ", so truncation or rewriting of that log cannot be detected",
-              BYTES_ARG(host));
+    kith_progress("none of the given heads covers a line of " BYTES_FMT
+                  ", so truncation or rewriting of that log cannot be detected",
+                  BYTES_ARG(host));
 }
 
 int audit_verify_path(struct audit_verifier *v, const char *path, const char *heads_path)
@@ -184,8 +184,9 @@ int audit_verify_path(struct audit_verifier *v, const char *path, const char *he
     if (status == KITH_DONE && v->mixed)
         audit_verifier_add_missing(v);
     if (status == KITH_DONE && !heads_path)
-        kith_tell("without the heads that other hosts hold (`kith audit heads`), a log that was "
-                  "%s cannot be detected",
-                  v->mixed ? "truncated or rewritten" : "rewritten and signed again");
+        kith_progress(
+            "without the heads that other hosts hold (`kith audit heads`), a log that was "
+            "%s cannot be detected",
+            v->mixed ? "truncated or rewritten" : "rewritten and signed again");
     return status;
 }

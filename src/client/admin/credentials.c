@@ -33,7 +33,7 @@ static struct bytes owner_name(struct key_options options)
 static int check_name(struct key_options options)
 {
     return owner_name(options).len > NAME_MAX_BYTES
-               ? kith_misused("--name: at most %d bytes", NAME_MAX_BYTES)
+               ? kith_usage_error("--name: at most %d bytes", NAME_MAX_BYTES)
                : 0;
 }
 
@@ -59,7 +59,7 @@ void credentials_issue_token(struct buf *out, const struct cluster_keys *keys,
     keys_curve_pair_from_secret(&ring,
                                 keys->rotations_n ? &keys->latest_ring_secret : &keys->ring_secret);
     request.issuer = &issuer;
-    request.id = ask_fresh_id();
+    request.id = connection_new_id();
     request.cluster = keys->cluster;
     request.seed = random_key();
     request.issued_ms = clock_wall_us() / KITH_MS;
@@ -110,7 +110,7 @@ void credentials_print_cluster(struct buf *out, const struct cluster_keys *keys)
 static void print_new_key(struct buf *out, const struct token *token, const struct grant *grant,
                           struct bytes name)
 {
-    struct identity who = {.id = ask_fresh_id(),
+    struct identity who = {.id = connection_new_id(),
                            .seed = random_key(),
                            .made_ms = clock_wall_us() / KITH_MS,
                            .name = name,
@@ -156,7 +156,7 @@ static int write_key(struct connection *conn, const struct token *token, const s
     int status = operator_dir_write(conn, buf_cstr(&path), buf_bytes(&text), options.replace);
 
     if (status == KITH_DONE)
-        kith_tell("wrote %s", buf_cstr(&path));
+        kith_progress("wrote %s", buf_cstr(&path));
     keys_wipe(text.data, text.len);
     buf_deinit(&text);
     buf_deinit(&path);
@@ -207,7 +207,7 @@ int credentials_create_cluster(struct cluster_keys *ret, struct connection *conn
 {
     int status = check_name(options);
 
-    *ret = (struct cluster_keys){.cluster = ask_fresh_id(),
+    *ret = (struct cluster_keys){.cluster = connection_new_id(),
                                  .issuer_seed = random_key(),
                                  .ring_secret = random_key(),
                                  .made_ms = clock_wall_us() / KITH_MS};

@@ -12,8 +12,11 @@
 static int change_service(struct drill_runner *d, struct bytes service, enum command_kind kind)
 {
     bool removes = kind == COMMAND_KIND_RM;
-    struct change request = {
-        .id = ask_fresh_id(), .kind = kind, .service = service, .force = removes, .purge = removes};
+    struct change request = {.id = connection_new_id(),
+                             .kind = kind,
+                             .service = service,
+                             .force = removes,
+                             .purge = removes};
     int status;
 
     (void)connection_request(d->conn, WIRE_CHANGE, &request, WIRE_CHANGED, &status);
@@ -32,7 +35,7 @@ static int remove_services(struct drill_runner *d)
     for (uint32_t i = 0; all && status == KITH_DONE && i < all->services_n; i++) {
         struct bytes name = all->services[i].name;
 
-        if (!restore_drill_may_be(name, &d->mem))
+        if (!restore_drill_name_matches(name, &d->mem))
             continue;
         const struct services *one =
             connection_request(d->conn, WIRE_GET_SERVICES, &(struct get_services){.service = name},
@@ -55,8 +58,9 @@ static int remove_scratch(struct drill_runner *d)
                                     WIRE_VOLUME_LIST, &status);
 
     for (uint32_t i = 0; all && status == KITH_DONE && i < all->volumes_n; i++) {
-        struct change_volume request = {
-            .id = ask_fresh_id(), .action = VOLUME_ACTION_REMOVE, .name = all->volumes[i].name};
+        struct change_volume request = {.id = connection_new_id(),
+                                        .action = VOLUME_ACTION_REMOVE,
+                                        .name = all->volumes[i].name};
 
         if (bytes_starts(request.name, prefix) && all->volumes[i].state != VOLUME_STATE_REMOVING)
             (void)connection_request_long(d->conn, WIRE_CHANGE_VOLUME, &request, WIRE_DONE,
@@ -136,7 +140,7 @@ static int await_condition(struct drill_runner *d, int (*condition)(struct drill
 {
     kith_time until_us = clock_now_us() + connection_timeout_ms(d->conn, STEP_MS) * KITH_MS;
 
-    for (; !*d->interrupted; ask_pause()) {
+    for (; !*d->interrupted; connection_pause()) {
         arena_reset(d->conn->mem);
         d->waits = "";
         int status = condition(d);
@@ -156,12 +160,12 @@ static int await_condition(struct drill_runner *d, int (*condition)(struct drill
  * attributed to the restored data. */
 static int restore_and_start(struct drill_runner *d)
 {
-    struct apply request = {.id = ask_fresh_id(), .specs = &d->scratch, .specs_n = 1};
+    struct apply request = {.id = connection_new_id(), .specs = &d->scratch, .specs_n = 1};
     int status;
 
     if (!connection_request(d->conn, WIRE_APPLY, &request, WIRE_CHANGED, &status))
         return status;
-    kith_tell("created the scratch service " BYTES_FMT, BYTES_ARG(d->scratch.name));
+    kith_progress("created the scratch service " BYTES_FMT, BYTES_ARG(d->scratch.name));
     if ((status = await_condition(d, has_storage, "the scratch instance has not started")) ||
         (status = change_service(d, d->scratch.name, COMMAND_KIND_STOP)) ||
         (status = await_condition(d, is_stopped, "the scratch instance has not stopped")))
@@ -170,7 +174,7 @@ static int restore_and_start(struct drill_runner *d)
     if (!connection_request(d->conn, WIRE_RESTORE_BACKUP, &d->restore, WIRE_DONE, &status) ||
         (status = await_condition(d, is_restored, /* failure= */ NULL)))
         return status;
-    kith_tell("%s; starting the scratch instance", d->restored);
+    kith_progress("%s; starting the scratch instance", d->restored);
     status = change_service(d, d->scratch.name, COMMAND_KIND_START);
     return status
                ? status
@@ -202,18 +206,18 @@ int drill_runner_prepare(struct drill_runner *d)
     const struct services *found = connection_request(
         d->conn, WIRE_GET_SERVICES, &(struct get_services){.service = d->restore.service},
         WIRE_SERVICES, &status);
-    struct service_spec *of = arena_alloc(&d->mem, sizeof(*of));
+    struct service_spec *original = arena_alloc(&d->mem, sizeof(*original));
 
     if (!found)
         return status;
     if (!found->services_n || !found->services[0].spec)
         return kith_failed(BYTES_FMT " is not a service that you may read",
                            BYTES_ARG(d->restore.service));
-    wire_copy(&d->mem, &service_spec_struct, of, found->services[0].spec);
-    of->name = d->origin = arena_bytes(&d->mem, found->services[0].name);
-    const char *why = !of->backup && !d->restore.from.len
+    wire_copy(&d->mem, &service_spec_struct, original, found->services[0].spec);
+    original->name = d->origin = arena_bytes(&d->mem, found->services[0].name);
+    const char *why = !original->backup && !d->restore.from.len
                           ? "it has no backups"
-                          : restore_drill_spec(&d->scratch, of, &d->restore.id, &d->mem);
+                          : restore_drill_spec(&d->scratch, original, &d->restore.id, &d->mem);
 
     if (why)
         return kith_failed("cannot drill " BYTES_FMT ": %s", BYTES_ARG(d->origin), why);

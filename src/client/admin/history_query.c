@@ -10,7 +10,7 @@
 
 struct search {
     struct connection *conn;
-    struct history_selector of;
+    struct history_selector selector;
     struct get_history query; /* without series and node */
     const struct history_values *responses[HOSTS_MAX];
     uint32_t responses_n;
@@ -88,7 +88,7 @@ static void search_current_hosts(struct search *s, const struct instances *list,
 /* The history of an instance stays on the host that it has moved from. */
 static void search_other_hosts(struct search *s, const struct instances *list, const char *series)
 {
-    int timeout_ms = connection_timeout_ms(s->conn, ASK_TIMEOUT_MS);
+    int timeout_ms = connection_timeout_ms(s->conn, CONN_TIMEOUT_MS);
     const struct member_list *all = connection_query(
         s->conn, WIRE_GET_MEMBERS, &(struct get_members){0}, WIRE_MEMBER_LIST, timeout_ms);
 
@@ -108,7 +108,7 @@ static const struct instances *list_instances(struct connection *conn, const cha
 {
     return connection_query(conn, WIRE_GET_INSTANCES,
                             &(struct get_instances){.service = bytes_str(service)}, WIRE_INSTANCES,
-                            connection_timeout_ms(conn, ASK_TIMEOUT_MS));
+                            connection_timeout_ms(conn, CONN_TIMEOUT_MS));
 }
 
 /* Tries a service-level metric first, then the per-slot series. */
@@ -116,12 +116,14 @@ static void search_service(struct search *s, const struct instances *list)
 {
     struct arena *mem = s->conn->mem;
 
-    if (!s->of.slot)
-        search_host(s, "", arena_printf(mem, "service/%s/%s", s->of.subject, s->of.metric));
+    if (!s->selector.slot)
+        search_host(s, "",
+                    arena_printf(mem, "service/%s/%s", s->selector.subject, s->selector.metric));
     if (s->responses_n)
         return;
-    const char *series = arena_printf(mem, "instance/%s/%s/%s", s->of.subject,
-                                      s->of.slot ? s->of.slot : "*", s->of.metric);
+    const char *series =
+        arena_printf(mem, "instance/%s/%s/%s", s->selector.subject,
+                     s->selector.slot ? s->selector.slot : "*", s->selector.metric);
 
     search_current_hosts(s, list, series);
     search_other_hosts(s, list, series);
@@ -133,8 +135,8 @@ static void search_service(struct search *s, const struct instances *list)
  * the connected host. */
 static void search_stream(struct search *s)
 {
-    const char *series =
-        arena_printf(s->conn->mem, "%s/%s/%s", s->of.subject, s->of.slot, s->of.metric);
+    const char *series = arena_printf(s->conn->mem, "%s/%s/%s", s->selector.subject,
+                                      s->selector.slot, s->selector.metric);
 
     s->status = KITH_DONE;
     search_current_hosts(s, list_instances(s->conn, BUS_SERVICE), series);
@@ -146,10 +148,10 @@ static void search_stream(struct search *s)
 
 static void search_subject(struct search *s)
 {
-    const char *subject = s->of.subject;
+    const char *subject = s->selector.subject;
     const struct instances *list = list_instances(s->conn, subject);
     bool is_stream =
-        s->of.slot && (strcmp(subject, "queue") == 0 || strcmp(subject, "stream") == 0);
+        s->selector.slot && (strcmp(subject, "queue") == 0 || strcmp(subject, "stream") == 0);
 
     if (list) /* a service may be named "queue" too */
         search_service(s, list);
@@ -157,15 +159,15 @@ static void search_subject(struct search *s)
         search_stream(s);
     if (list || is_stream)
         return;
-    search_host(s, subject, arena_printf(s->conn->mem, "host/%s", s->of.metric));
+    search_host(s, subject, arena_printf(s->conn->mem, "host/%s", s->selector.metric));
     if (!s->responses_n && s->status == KITH_DONE)
-        search_host(s, subject, arena_printf(s->conn->mem, "kith/%s", s->of.metric));
+        search_host(s, subject, arena_printf(s->conn->mem, "kith/%s", s->selector.metric));
 }
 
 int history_query_find(struct history_values *ret, struct connection *conn,
                        struct history_selector selector, struct get_history query)
 {
-    struct search s = {.conn = conn, .of = selector, .query = query};
+    struct search s = {.conn = conn, .selector = selector, .query = query};
 
     *ret = (struct history_values){0};
     if (selector.metric)
@@ -177,8 +179,8 @@ int history_query_find(struct history_values *ret, struct connection *conn,
     *ret = history_series_merge(s.responses, s.responses_n, conn->mem);
     for (uint32_t i = 0; i < s.responses_n; i++) {
         if (s.responses[i]->step_ms != ret->step_ms)
-            kith_tell("kith: omitted " BYTES_FMT ": its clock differs",
-                      BYTES_ARG(s.responses[i]->node_name));
+            kith_progress("kith: omitted " BYTES_FMT ": its clock differs",
+                          BYTES_ARG(s.responses[i]->node_name));
     }
     return KITH_DONE;
 }

@@ -187,14 +187,14 @@ static const struct info *wait_for_daemon(const struct host_setup *s, uint32_t m
     const struct info *info = NULL;
 
     do {
-        struct ask a = connection_try(s->conn, WIRE_GET_INFO, &request, 1000);
+        struct conn_result a = connection_try(s->conn, WIRE_GET_INFO, &request, 1000);
 
         if (a.result == KITH_CLIENT_OK && a.kind == WIRE_INFO)
-            info = a.answer;
+            info = a.response;
         if (info && !ulid_is_zero(&info->cluster) && info->members_alive >= members)
             break;
         connection_close(s->conn);
-        ask_pause();
+        connection_pause();
     } while (clock_now_us() < until_us);
     return info;
 }
@@ -269,8 +269,8 @@ static int write_own_token(const struct host_setup *s, const struct cluster_keys
 
 /* The founder's token is replaced after the first start. With it, a host that lost its data would create a second
  * cluster with the same id. */
-static int found_cluster(const struct host_setup *s, const struct cluster_keys *keys,
-                         const char *addr)
+static int bootstrap_cluster(const struct host_setup *s, const struct cluster_keys *keys,
+                             const char *addr)
 {
     int status = write_own_token(s, keys, addr, /* founder= */ true);
 
@@ -307,7 +307,7 @@ bool host_setup_is_done(void)
 static bool daemon_responds(const struct host_setup *s)
 {
     const struct get_info request = {0};
-    struct ask a = connection_try(s->conn, WIRE_GET_INFO, &request, 1000);
+    struct conn_result a = connection_try(s->conn, WIRE_GET_INFO, &request, 1000);
 
     connection_close(s->conn);
     return a.result == KITH_CLIENT_OK;
@@ -343,7 +343,7 @@ int host_setup_create(const struct host_setup *s)
                        : credentials_create_cluster(&keys, s->conn,
                                                     (struct key_options){.name = s->name});
     if (status == KITH_DONE && !host_setup_is_done())
-        status = found_cluster(s, &keys, addr);
+        status = bootstrap_cluster(s, &keys, addr);
     else if (status == KITH_DONE && !daemon_responds(s))
         status = start_daemon(s, /* joins= */ false);
     if (status == KITH_DONE)
@@ -362,7 +362,7 @@ int host_setup_join(const struct host_setup *s, const char *word)
     int status =
         host_setup_read_token(&encoded, word)
             ? KITH_DONE
-            : kith_misused(
+            : kith_usage_error(
                   "that is neither a token nor a file with one: copy the whole line that "
                   "`kith setup` printed on the first host. To set up a host over ssh, give "
                   "USER@HOST");

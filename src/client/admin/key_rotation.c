@@ -87,13 +87,13 @@ static int follow_rotations(struct own_key *own, struct rotations chain, const c
          !keys_equal(&had, &own->who.ring_public)))
         return kith_failed("%s is not signed by the cluster that %s is for", path, own->path);
     if (chain.n <= own->who.rotation) {
-        kith_tell("%s already has these keys, or newer ones", own->path);
+        kith_progress("%s already has these keys, or newer ones", own->path);
         return KITH_DONE;
     }
     int status = write_own_key(own, chain);
 
     if (status == KITH_DONE)
-        kith_tell("wrote %s", own->path);
+        kith_progress("wrote %s", own->path);
     return status;
 }
 
@@ -221,8 +221,8 @@ static int send_keys(struct connection *conn, const struct cluster_keys *keys,
     struct buf news = {0};
     int status = KITH_DONE;
 
-    if (!rotation_tell(&news, rotations_of(keys), /* revoked= */ (struct bytes){0},
-                       &keys->latest_ring_secret, to))
+    if (!rotation_encode_news(&news, rotations_of(keys), /* revoked= */ (struct bytes){0},
+                              &keys->latest_ring_secret, to))
         status = kith_failed("the host has no key to encrypt the new keys to");
     else if (connection_request(conn, WIRE_PUT_ROTATION, &(struct put_rotation){buf_bytes(&news)},
                                 WIRE_DONE, &status))
@@ -248,10 +248,11 @@ static int rotate_keys(struct connection *conn, struct cluster_keys *keys,
         return status;
     status = send_keys(conn, keys, &peer.seal_to);
     if (status != KITH_DONE) {
-        kith_tell("the new keys are in the operator's directory, but the cluster may not have "
-                  "them: run `kith cluster rotate` again. If the host then refuses your key, run "
-                  "`kith key renew %s` first",
-                  path_of(conn, NOTICE_FILE, mem));
+        kith_progress(
+            "the new keys are in the operator's directory, but the cluster may not have "
+            "them: run `kith cluster rotate` again. If the host then refuses your key, run "
+            "`kith key renew %s` first",
+            path_of(conn, NOTICE_FILE, mem));
         return status;
     }
     keys->unconfirmed = false;

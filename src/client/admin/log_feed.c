@@ -14,12 +14,12 @@ static const struct logs *request_from_host(struct connection *conn, struct log_
                                             const struct get_logs *request)
 {
     int status;
-    struct ask a =
-        connection_try(conn, WIRE_GET_LOGS, request, connection_timeout_ms(conn, ASK_TIMEOUT_MS));
-    const struct failed *refusal = !a.result && a.kind == WIRE_FAILED ? a.answer : NULL;
+    struct conn_result a =
+        connection_try(conn, WIRE_GET_LOGS, request, connection_timeout_ms(conn, CONN_TIMEOUT_MS));
+    const struct failed *refusal = !a.result && a.kind == WIRE_FAILED ? a.response : NULL;
 
     if (!a.result && a.kind == WIRE_LOGS)
-        return a.answer;
+        return a.response;
     f->bad_query = refusal && refusal->code == FAIL_CODE_BAD_REQUEST;
     if (f->failed || f->quiet)
         return NULL;
@@ -47,49 +47,50 @@ static const struct logs *request_page(struct connection *conn, struct log_feed 
         f->failed = f->bad_query = true;
         return NULL;
     }
-    const struct logs *answer = request_from_host(conn, f, &request);
+    const struct logs *response = request_from_host(conn, f, &request);
 
-    if (answer && !answer->page && (f->query.grep.len || f->query.until_ms || f->query.stream)) {
+    if (response && !response->page &&
+        (f->query.grep.len || f->query.until_ms || f->query.stream)) {
         if (!f->failed)
             (void)kith_failed(BYTES_FMT
                               " runs a release that cannot filter the output of %s: upgrade it",
                               BYTES_ARG(f->host.len ? f->host : bytes_str("its host")),
-                              ulid_text(&answer->instance).s);
-        answer = NULL;
+                              ulid_text(&response->instance).s);
+        response = NULL;
     }
-    f->failed = !answer;
-    if (answer) {
-        f->instance = answer->instance;
-        f->untimed = !answer->page;
+    f->failed = !response;
+    if (response) {
+        f->instance = response->instance;
+        f->untimed = !response->page;
     }
-    return answer;
+    return response;
 }
 
 /* Splits the raw bytes from an earlier release into records. Such a release skips expired output silently, so the
  * gap record is added here. */
-static struct log_page page_of_bytes(const struct log_feed *f, const struct logs *answer,
+static struct log_page page_of_bytes(const struct log_feed *f, const struct logs *response,
                                      struct arena *mem)
 {
     struct buf records = {0};
-    struct log_record r = {.offset = answer->offset};
+    struct log_record r = {.offset = response->offset};
 
-    if (f->query.exact && answer->offset > f->next) {
+    if (f->query.exact && response->offset > f->next) {
         struct log_record gap = {.offset = f->next,
                                  .stream = LOG_STREAM_KITH,
                                  .gap = LOG_GAP_EXPIRED,
-                                 .gap_bytes = answer->offset - f->next};
+                                 .gap_bytes = response->offset - f->next};
 
         buf_append(&records, &gap, sizeof(gap));
     }
-    for (size_t at = 0; at < answer->data.len; at += r.text.len, r.offset += r.text.len) {
-        const uint8_t *line = answer->data.data + at,
-                      *end = memchr(line, '\n', answer->data.len - at);
+    for (size_t at = 0; at < response->data.len; at += r.text.len, r.offset += r.text.len) {
+        const uint8_t *line = response->data.data + at,
+                      *end = memchr(line, '\n', response->data.len - at);
 
-        r.text = bytes_of(line, end ? (size_t)(end - line) + 1 : answer->data.len - at);
+        r.text = bytes_of(line, end ? (size_t)(end - line) + 1 : response->data.len - at);
         buf_append(&records, &r, sizeof(r));
     }
     struct log_page page = {.records_n = (uint32_t)(records.len / sizeof(r)),
-                            .more = answer->data.len == LOGS_DATA_MAX,
+                            .more = response->data.len == LOGS_DATA_MAX,
                             .end = UINT64_MAX};
     void *copy = arena_alloc(mem, records.len + 1);
 
@@ -109,21 +110,22 @@ void log_feed_rewind(struct connection *conn, struct log_feed *f, uint64_t lines
     for (bool more = true; more;) {
         query.last = lines < LOG_PAGE_RECORDS_MAX_ITEMS ? (uint32_t)lines + !lines
                                                         : LOG_PAGE_RECORDS_MAX_ITEMS;
-        const struct logs *answer = request_page(conn, f, request);
+        const struct logs *response = request_page(conn, f, request);
 
-        if (!answer)
+        if (!response)
             return;
-        struct log_page page = answer->page ? *answer->page : page_of_bytes(f, answer, conn->mem);
+        struct log_page page =
+            response->page ? *response->page : page_of_bytes(f, response, conn->mem);
 
-        f->next = answer->next;
+        f->next = response->next;
         for (uint32_t i = page.records_n; i-- > 0 && lines > 0; lines -= !page.records[i].gap)
             f->next = page.records[i].offset;
         if (lines > 0)
-            f->next = answer->offset;
-        request.offset = answer->offset;
-        more = lines > 0 && answer->page && page.more;
-        if (lines > 0 && !answer->page && answer->offset > 0 && !request.since_ms)
-            kith_tell(
+            f->next = response->offset;
+        request.offset = response->offset;
+        more = lines > 0 && response->page && page.more;
+        if (lines > 0 && !response->page && response->offset > 0 && !request.since_ms)
+            kith_progress(
                 "warning: the host of %s runs a release that counts only the lines of the last 256 KiB",
                 ulid_text(&f->instance).s);
     }
@@ -138,14 +140,14 @@ bool log_feed_fetch(struct connection *conn, struct log_feed *f)
     request.offset = f->next;
     if (f->query.exact && !f->next && !request.since_ms)
         request.since_ms = 1; /* how an earlier release is asked for offset 0 */
-    const struct logs *answer = request_page(conn, f, request);
+    const struct logs *response = request_page(conn, f, request);
 
     arena_reset(&f->mem);
     f->count = f->at = 0;
     f->more = false;
-    if (!answer)
+    if (!response)
         return false;
-    struct log_page page = answer->page ? *answer->page : page_of_bytes(f, answer, conn->mem);
+    struct log_page page = response->page ? *response->page : page_of_bytes(f, response, conn->mem);
     struct log_record *records = arena_array(&f->mem, page.records_n, sizeof(*records));
 
     for (; f->count < page.records_n; f->count++) {
@@ -155,7 +157,7 @@ bool log_feed_fetch(struct connection *conn, struct log_feed *f)
     f->records = records;
     f->end = f->end ? f->end : page.end;
     f->more = page.more;
-    f->next = answer->next;
+    f->next = response->next;
     f->query.exact = true;
     return true;
 }
@@ -164,7 +166,7 @@ void log_feed_report_last(struct connection *conn, const struct ulid *instance, 
                           uint32_t lines)
 {
     struct log_feed feed = {.instance = *instance, .quiet = true};
-    struct arena callers = *conn->mem;
+    struct arena saved_mem = *conn->mem;
     struct buf report = {0};
 
     *conn->mem = (struct arena){0};
@@ -179,9 +181,9 @@ void log_feed_report_last(struct connection *conn, const struct ulid *instance, 
         buf_byte(&report, '\n');
         lines--;
     }
-    kith_tell_report(&report);
+    kith_print_file_errors(&report);
     buf_deinit(&report);
     log_feed_deinit(&feed);
     arena_deinit(conn->mem);
-    *conn->mem = callers;
+    *conn->mem = saved_mem;
 }

@@ -8,10 +8,10 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define PAGES_BYTES    (32u << 20) /* budget for the pages of all instances */
-#define PAGE_BYTES_MIN (4u << 10)
-#define SEARCH_AGAIN   (3 * KITH_SEC) /* for new instances, while following */
-#define NO_SOURCE      SIZE_MAX
+#define PAGES_BYTES     (32u << 20) /* budget for the pages of all instances */
+#define PAGE_BYTES_MIN  (4u << 10)
+#define RESCAN_INTERVAL (3 * KITH_SEC) /* for new instances, while following */
+#define NO_SOURCE       SIZE_MAX
 
 struct printer {
     struct connection *conn;
@@ -38,7 +38,7 @@ static bool has_labels(const struct printer *p)
 
 static bool has_prefixes(const struct printer *p)
 {
-    return has_labels(p) || p->options.stamped;
+    return has_labels(p) || p->options.timestamps;
 }
 
 static void print_label(struct buf *out, const struct printer *p, const struct log_source *s)
@@ -50,7 +50,7 @@ static void print_label(struct buf *out, const struct printer *p, const struct l
                    BYTES_ARG(i->slot), BYTES_ARG(i->node_name));
     else
         buf_printf(out, BYTES_FMT " " BYTES_FMT, BYTES_ARG(i->node_name), BYTES_ARG(i->slot));
-    if (s->former)
+    if (s->exited)
         buf_printf(out, " %s", ulid_text(&i->instance).s);
 }
 
@@ -93,7 +93,7 @@ static void warn_of_gap(struct printer *p, const struct log_source *s, const str
         buf_str(&text, ": ");
     }
     view_log_gap(&text, gap);
-    kith_tell("warning: %s", buf_cstr(&text));
+    kith_progress("warning: %s", buf_cstr(&text));
     buf_deinit(&text);
 }
 
@@ -102,11 +102,11 @@ static void print_record(struct printer *p, size_t source, const struct log_reco
     struct log_source *s = &p->sources.items[source];
     struct buf *out = p->output.buf;
 
-    if (p->options.query.stream && r->stream == LOG_STREAM_COMBINED && !s->combined) {
-        kith_tell(
+    if (p->options.query.stream && r->stream == LOG_STREAM_COMBINED && !s->warned_combined) {
+        kith_progress(
             "warning: an earlier release has stored both streams of %s as one, so --stream shows both",
             ulid_text(&s->feed.instance).s);
-        s->combined = true;
+        s->warned_combined = true;
     }
     if (p->options.as_json) {
         print_json(p, s, r);
@@ -122,7 +122,7 @@ static void print_record(struct printer *p, size_t source, const struct log_reco
             print_label(out, p, s);
             buf_str(out, " | ");
         }
-        if (p->options.stamped && !s->feed.untimed)
+        if (p->options.timestamps && !s->feed.untimed)
             buf_printf(out, "%s ", rfc3339_text(r->time_ms).s);
     }
     view_log_put(out, STDOUT_FILENO, r->text);
@@ -143,26 +143,28 @@ static void fetch_page(struct printer *p, struct log_source *s)
         p->options.follows && (has_labels(p) || p->options.as_json || p->options.query.grep.len);
     if (p->status != KITH_DONE || !log_feed_fetch(p->conn, &s->feed))
         return;
-    if (s->cut && s->feed.count > 1 && s->feed.records[0].offset > 0 && !s->feed.records[0].gap)
+    if (s->starts_mid_line && s->feed.count > 1 && s->feed.records[0].offset > 0 &&
+        !s->feed.records[0].gap)
         s->feed.at++;
-    s->cut = false;
-    if (s->feed.untimed && !was_untimed && (p->options.stamped || p->options.as_json))
-        kith_tell("warning: the host of %s runs a release without timestamps: upgrade it",
-                  ulid_text(&s->feed.instance).s);
+    s->starts_mid_line = false;
+    if (s->feed.untimed && !was_untimed && (p->options.timestamps || p->options.as_json))
+        kith_progress("warning: the host of %s runs a release without timestamps: upgrade it",
+                      ulid_text(&s->feed.instance).s);
 }
 
 /* Returns a source's next record, or NULL. Fetches no page beyond the end that the log had at the first response. */
-static const struct log_record *peek_record(struct printer *p, struct log_source *s, bool fetches)
+static const struct log_record *peek_record(struct printer *p, struct log_source *s,
+                                            bool fetch_more)
 {
     struct log_feed *f = &s->feed;
 
-    while (fetches && f->at == f->count && f->more && f->next < f->end && p->status == KITH_DONE)
+    while (fetch_more && f->at == f->count && f->more && f->next < f->end && p->status == KITH_DONE)
         fetch_page(p, s);
     return f->at < f->count && p->status == KITH_DONE ? &f->records[f->at] : NULL;
 }
 
 /* Prints the current pages in time order. With `fetch_more`, continues with the following pages. */
-static void merge_pages(struct printer *p, bool fetches)
+static void merge_pages(struct printer *p, bool fetch_more)
 {
     for (;;) {
         int64_t earliest_ms = INT64_MAX, second_ms = INT64_MAX;
@@ -170,7 +172,7 @@ static void merge_pages(struct printer *p, bool fetches)
         const struct log_record *r;
 
         for (size_t i = 0; i < p->sources.count; i++) {
-            if ((r = peek_record(p, &p->sources.items[i], fetches)) == NULL ||
+            if ((r = peek_record(p, &p->sources.items[i], fetch_more)) == NULL ||
                 r->time_ms >= second_ms)
                 continue;
             second_ms = r->time_ms < earliest_ms ? earliest_ms : r->time_ms;
@@ -181,7 +183,7 @@ static void merge_pages(struct printer *p, bool fetches)
             break;
         struct log_source *s = &p->sources.items[earliest];
 
-        for (; (r = peek_record(p, s, fetches)) != NULL && r->time_ms <= second_ms; s->feed.at++)
+        for (; (r = peek_record(p, s, fetch_more)) != NULL && r->time_ms <= second_ms; s->feed.at++)
             print_record(p, earliest, r);
     }
     flush_output(p);
@@ -198,11 +200,11 @@ static void start_source(struct printer *p, struct log_source *s, bool from_star
     if (!from_start &&
         (o->has_lines || (o->has_tail && !f->request.tail_bytes && !f->request.since_ms)))
         log_feed_rewind(p->conn, f, o->lines);
-    else if (from_start || (p->sources.with_former && !o->has_tail))
+    else if (from_start || (p->sources.with_exited && !o->has_tail))
         f->query.exact = !f->request.since_ms;
     else
-        s->cut = !f->request.since_ms &&
-                 (has_prefixes(p) || p->options.as_json || p->options.query.grep.len);
+        s->starts_mid_line = !f->request.since_ms &&
+                             (has_prefixes(p) || p->options.as_json || p->options.query.grep.len);
     if (!f->failed)
         fetch_page(p, s);
 }
@@ -222,7 +224,7 @@ static void follow_sources(struct printer *p)
     kith_time searched_us = clock_now_us();
 
     while (p->status == KITH_DONE && (all->has_services || (all->count && !all_failed(all)))) {
-        bool searches = clock_now_us() - searched_us > SEARCH_AGAIN, more = false;
+        bool searches = clock_now_us() - searched_us > RESCAN_INTERVAL, more = false;
         size_t known = all->count;
 
         if (searches && all->has_services)
@@ -233,13 +235,13 @@ static void follow_sources(struct printer *p)
 
             if (i >= known)
                 start_source(p, s, /* from_start= */ true);
-            else if (searches || s->feed.more || !(s->feed.failed || s->former))
+            else if (searches || s->feed.more || !(s->feed.failed || s->exited))
                 fetch_page(p, s);
             more |= s->feed.more;
         }
-        merge_pages(p, /* fetches= */ false);
+        merge_pages(p, /* fetch_more= */ false);
         if (!more)
-            ask_pause();
+            connection_pause();
     }
 }
 
@@ -259,15 +261,15 @@ static int print_logs(struct printer *p)
         if (all->items[i].feed.bad_query)
             return KITH_FAILED; /* every host would refuse it */
     }
-    merge_pages(p, /* fetches= */ true);
+    merge_pages(p, /* fetch_more= */ true);
     for (size_t i = 0; i < all->count; i++) {
         const struct log_source *s = &all->items[i];
 
         unknown |= s->unresolved && s->feed.failed;
         all->incomplete |= s->feed.failed;
-        if (s->feed.next == 0 && !s->feed.failed && s->waits.len)
-            kith_tell("kith: %s has printed nothing: " BYTES_FMT, ulid_text(&s->info.instance).s,
-                      BYTES_ARG(s->waits));
+        if (s->feed.next == 0 && !s->feed.failed && s->pending_reason.len)
+            kith_progress("kith: %s has printed nothing: " BYTES_FMT,
+                          ulid_text(&s->info.instance).s, BYTES_ARG(s->pending_reason));
     }
     if (p->options.follows)
         follow_sources(p);
@@ -290,7 +292,7 @@ int log_printer_run(struct connection *conn, const struct log_options *options,
     p.sources =
         (struct log_sources){.words = options->words,
                              .words_n = options->words_n,
-                             .with_former = options->all || options->since_ms ||
+                             .with_exited = options->all || options->since_ms ||
                                             options->query.until_ms || options->query.grep.len,
                              .since_ms = options->since_ms,
                              .until_ms = options->query.until_ms};

@@ -16,7 +16,7 @@ struct log_options {
     uint64_t lines;
     bool has_tail; /* otherwise start `tail_bytes` before the end */
     uint32_t tail_bytes;
-    bool follows, as_json, stamped;
+    bool follows, as_json, timestamps;
 };
 
 struct log_output {

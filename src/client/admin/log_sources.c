@@ -24,7 +24,7 @@ static const void *try_request(struct connection *conn, enum wire_kind kind, con
     if (wire_check(frame_kind(kind)->type, request, &err))
         return NULL;
     return connection_query(conn, kind, request, expected,
-                            connection_timeout_ms(conn, ASK_TIMEOUT_MS));
+                            connection_timeout_ms(conn, CONN_TIMEOUT_MS));
 }
 
 static const struct instances *list_instances(struct connection *conn, const char *service,
@@ -46,27 +46,27 @@ static bool has_source(const struct log_sources *s, const struct ulid *id)
 static struct log_source *add_source(struct log_sources *s, struct log_info info)
 {
     s->items = mem_grow(s->items, s->count + 1, sizeof(*s->items));
-    struct log_source *one = &s->items[s->count++];
+    struct log_source *source = &s->items[s->count++];
 
     info.service = arena_bytes(&s->mem, info.service);
     info.slot = arena_bytes(&s->mem, info.slot);
     info.node_name = arena_bytes(&s->mem, info.node_name);
-    *one = (struct log_source){.info = info,
-                               .feed = {.host = info.node_name, .instance = info.instance}};
-    return one;
+    *source = (struct log_source){.info = info,
+                                  .feed = {.host = info.node_name, .instance = info.instance}};
+    return source;
 }
 
 static void add_instance(struct log_sources *s, const struct instance_info *i)
 {
     if (has_source(s, &i->id))
         return;
-    struct log_source *one = add_source(s, (struct log_info){.instance = i->id,
-                                                             .service = i->service,
-                                                             .slot = i->slot,
-                                                             .node_name = i->node_name});
+    struct log_source *source = add_source(s, (struct log_info){.instance = i->id,
+                                                                .service = i->service,
+                                                                .slot = i->slot,
+                                                                .node_name = i->node_name});
 
     if (i->state == INSTANCE_STATE_PENDING)
-        one->waits = arena_bytes(&s->mem, i->reason);
+        source->pending_reason = arena_bytes(&s->mem, i->reason);
 }
 
 static void add_instances(struct log_sources *s, const struct instances *list)
@@ -78,14 +78,14 @@ static void add_instances(struct log_sources *s, const struct instances *list)
 static void warn_of_unsearched(struct log_sources *s, const struct log_list *list, const char *word)
 {
     for (uint32_t i = 0; i < list->missing_n; i++)
-        kith_tell("warning: " BYTES_FMT " " BYTES_FMT ": output of %s may be missing",
-                  BYTES_ARG(list->missing[i].key), BYTES_ARG(list->missing[i].value), word);
+        kith_progress("warning: " BYTES_FMT " " BYTES_FMT ": output of %s may be missing",
+                      BYTES_ARG(list->missing[i].key), BYTES_ARG(list->missing[i].value), word);
     if (list->missing_hosts > list->missing_n)
-        kith_tell("warning: %u more hosts could not be searched",
-                  list->missing_hosts - list->missing_n);
+        kith_progress("warning: %u more hosts could not be searched",
+                      list->missing_hosts - list->missing_n);
     if (list->omitted)
-        kith_tell("warning: the %u oldest instances of %s are omitted: name a slot", list->omitted,
-                  word);
+        kith_progress("warning: the %u oldest instances of %s are omitted: name a slot",
+                      list->omitted, word);
     s->incomplete |= list->missing_hosts || list->omitted;
 }
 
@@ -94,7 +94,7 @@ static const struct log_list *add_stored(struct connection *conn, struct log_sou
                                          const char *word)
 {
     const struct log_list *list =
-        older_daemon_find(conn, connection_timeout_ms(conn, ASK_TIMEOUT_MS))
+        older_daemon_find(conn, connection_timeout_ms(conn, CONN_TIMEOUT_MS))
             ? NULL
             : try_request(conn, WIRE_LIST_LOGS, &(struct list_logs){bytes_str(word)},
                           WIRE_LOG_LIST);
@@ -105,10 +105,11 @@ static const struct log_list *add_stored(struct connection *conn, struct log_sou
         if (has_source(s, &log->instance) || (s->until_ms && log->first_ms > s->until_ms) ||
             (!log->running && log->last_ms < s->since_ms))
             continue;
-        struct log_source *one = add_source(s, *log);
+        struct log_source *source = add_source(s, *log);
 
-        one->former = !log->running;
-        one->feed.request = (struct get_logs){.node = log->node, .service = one->info.service};
+        source->exited = !log->running;
+        source->feed.request =
+            (struct get_logs){.node = log->node, .service = source->info.service};
     }
     if (list)
         warn_of_unsearched(s, list, word);
@@ -118,13 +119,13 @@ static const struct log_list *add_stored(struct connection *conn, struct log_sou
 /* Adds a placeholder, whose fetch gets the host's explanation of why nothing matched. */
 static void add_unresolved(struct log_sources *s, const char *word)
 {
-    struct log_source *one = add_source(s, (struct log_info){.service = bytes_str(word)});
+    struct log_source *source = add_source(s, (struct log_info){.service = bytes_str(word)});
 
-    one->unresolved = true;
-    one->feed.request.instance = one->info.service;
+    source->unresolved = true;
+    source->feed.request.instance = source->info.service;
 }
 
-static void find_of_service(struct connection *conn, struct log_sources *s, const char *word,
+static void resolve_service(struct connection *conn, struct log_sources *s, const char *word,
                             const struct instances *current)
 {
     const struct instances *all = list_instances(conn, word, /* all= */ true);
@@ -133,21 +134,21 @@ static void find_of_service(struct connection *conn, struct log_sources *s, cons
     for (uint32_t i = 0; all && i < all->instances_n; i++)
         buf_append(&s->seen, &all->instances[i].id, sizeof(struct ulid));
     add_instances(s, current);
-    bool stored = (s->with_former || !has_instances) && add_stored(conn, s, word);
+    bool stored = (s->with_exited || !has_instances) && add_stored(conn, s, word);
 
     if (!stored && !has_instances &&
-        !older_daemon_find(conn, connection_timeout_ms(conn, ASK_TIMEOUT_MS))) {
+        !older_daemon_find(conn, connection_timeout_ms(conn, CONN_TIMEOUT_MS))) {
         add_unresolved(s, word); /* lists omit the instances that the caller may not see */
         return;
     }
     s->has_services = true;
-    if (!stored && s->with_former) {
-        kith_tell(
+    if (!stored && s->with_exited) {
+        kith_progress(
             "warning: the host cannot list the former instances of %s: it may run an earlier release",
             word);
         s->incomplete = true;
     }
-    if (!stored && (s->with_former || !current->instances_n))
+    if (!stored && (s->with_exited || !current->instances_n))
         add_instances(s, all);
 }
 
@@ -168,17 +169,17 @@ static bool add_listed(struct connection *conn, struct log_sources *s, const cha
     return probe != NULL;
 }
 
-static void find_of_word(struct connection *conn, struct log_sources *s, const char *word)
+static void resolve_word(struct connection *conn, struct log_sources *s, const char *word)
 {
     const struct instances *current = list_instances(conn, word, /* all= */ false);
 
     if (current) {
-        find_of_service(conn, s, word, current);
+        resolve_service(conn, s, word, current);
         return;
     }
     bool listed = add_listed(conn, s, word);
     const struct log_list *stored =
-        !listed || (s->with_former && strchr(word, '/')) ? add_stored(conn, s, word) : NULL;
+        !listed || (s->with_exited && strchr(word, '/')) ? add_stored(conn, s, word) : NULL;
 
     if (!listed && !(stored && stored->logs_n))
         add_unresolved(s, word);
@@ -188,7 +189,7 @@ void log_sources_find(struct connection *conn, struct log_sources *s)
 {
     for (uint32_t i = 0; i < s->words_n; i++) {
         arena_reset(conn->mem);
-        find_of_word(conn, s, s->words[i]);
+        resolve_word(conn, s, s->words[i]);
     }
 }
 

@@ -7,18 +7,18 @@
 struct log_source {
     struct log_feed feed;
     struct log_info info; /* while the instance is unknown, only `service` is set, to the word */
-    struct bytes waits;   /* why the instance is pending; otherwise empty */
-    bool former;          /* the cluster no longer lists the instance as current */
-    bool unresolved;      /* the word matched nothing; fetching reports why */
-    bool combined;        /* the warning about merged stdout and stderr was printed */
-    bool cut;             /* the first record may be a partial line */
+    struct bytes pending_reason; /* why the instance is pending; otherwise empty */
+    bool exited;                 /* the cluster no longer lists the instance as current */
+    bool unresolved;             /* the word matched nothing; fetching reports why */
+    bool warned_combined;        /* the warning about merged stdout and stderr was printed */
+    bool starts_mid_line;        /* the first record may be a partial line */
 };
 
 struct log_sources {
     /* The caller sets these, and zeroes the rest. */
     const char *const *words;
     uint32_t words_n;
-    bool with_former;
+    bool with_exited;
     int64_t since_ms,
         until_ms; /* Exited instances outside this period are omitted. 0 means no limit. */
 

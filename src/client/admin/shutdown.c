@@ -9,7 +9,7 @@
 
 /* ---- waiting ---- */
 
-static bool has_exited(const struct ask *a)
+static bool has_exited(const struct conn_result *a)
 {
     return a->result == KITH_CLIENT_UNREACHABLE;
 }
@@ -59,19 +59,19 @@ int shutdown_await_services(struct connection *conn, kith_time deadline_us)
     int status = KITH_DONE;
 
     for (;;) {
-        struct ask a =
+        struct conn_result a =
             connection_try(conn, WIRE_GET_INSTANCES, &(struct get_instances){0}, QUERY_TIMEOUT_MS);
 
         if (has_exited(&a))
             break;
         buf_reset(&line);
         if (a.result == KITH_CLIENT_OK && a.kind == WIRE_INSTANCES &&
-            describe_remaining(&line, a.answer) == 0) {
-            kith_tell("%s", buf_cstr(&line));
+            describe_remaining(&line, a.response) == 0) {
+            kith_progress("%s", buf_cstr(&line));
             break;
         }
         if (line.len && !bytes_equal(buf_bytes(&line), buf_bytes(&last))) {
-            kith_tell("%s", buf_cstr(&line));
+            kith_progress("%s", buf_cstr(&line));
             buf_reset(&last);
             buf_append(&last, line.data, line.len);
         }
@@ -83,7 +83,7 @@ int shutdown_await_services(struct connection *conn, kith_time deadline_us)
             break;
         }
         arena_reset(conn->mem);
-        ask_pause();
+        connection_pause();
     }
     buf_deinit(&line);
     buf_deinit(&last);
@@ -93,7 +93,8 @@ int shutdown_await_services(struct connection *conn, kith_time deadline_us)
 int shutdown_await_daemon(struct connection *conn, kith_time deadline_us)
 {
     for (;;) {
-        struct ask a = connection_try(conn, WIRE_GET_INFO, &(struct get_info){0}, QUERY_TIMEOUT_MS);
+        struct conn_result a =
+            connection_try(conn, WIRE_GET_INFO, &(struct get_info){0}, QUERY_TIMEOUT_MS);
 
         if (has_exited(&a))
             return KITH_DONE;
@@ -102,7 +103,7 @@ int shutdown_await_daemon(struct connection *conn, kith_time deadline_us)
                 "the daemon did not exit in time; check `kith instances`, or wait longer with "
                 "--timeout");
         arena_reset(conn->mem);
-        ask_pause();
+        connection_pause();
     }
 }
 
@@ -142,10 +143,10 @@ int shutdown_await_daemons(struct connection *conn, const struct shutdown_daemon
     while (status == KITH_DONE && (n = count_listening(daemons)) > 0) {
         if (clock_now_us() >= deadline_us)
             return kith_failed("%zu daemons did not exit in time; check their hosts", n);
-        ask_pause();
+        connection_pause();
     }
     if (status == KITH_DONE)
-        kith_tell("every daemon has exited");
+        kith_progress("every daemon has exited");
     return status;
 }
 
@@ -164,10 +165,11 @@ static uint32_t warn_of_volumes(struct connection *conn, const char *host)
             (!bytes_equal_str(v->host, host) && strcmp(ulid_text(&v->home).s, host) != 0))
             continue;
         count++;
-        kith_tell("the volume " BYTES_FMT
-                  " is on that host, and services that mount it wait; `kith volume move " BYTES_FMT
-                  " --empty` continues without its data",
-                  BYTES_ARG(v->name), BYTES_ARG(v->name));
+        kith_progress(
+            "the volume " BYTES_FMT
+            " is on that host, and services that mount it wait; `kith volume move " BYTES_FMT
+            " --empty` continues without its data",
+            BYTES_ARG(v->name), BYTES_ARG(v->name));
     }
     return count;
 }
@@ -188,7 +190,7 @@ uint32_t shutdown_warn_of_data(struct connection *conn, const char *host)
                             (ulid_parse(&id, bytes_str(host)) != 0 || !ulid_equal(&id, &d->node))))
             continue;
         waiting++;
-        kith_tell(
+        kith_progress(
             "the data of " BYTES_FMT "/" BYTES_FMT " are on " BYTES_FMT
             ", and the slot waits for that host; to start it without them, run `kith move " BYTES_FMT
             "/" BYTES_FMT " --empty`",

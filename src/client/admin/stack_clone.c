@@ -19,7 +19,7 @@ struct cloning {
     struct arena mem; /* conn->mem is reset between requests */
 };
 
-static const struct volume_info *find(const struct cloning *c, struct bytes name)
+static const struct volume_info *find_volume(const struct cloning *c, struct bytes name)
 {
     for (uint32_t i = 0; i < c->all.volumes_n; i++) {
         if (c->all.volumes[i].state != VOLUME_STATE_REMOVING &&
@@ -29,7 +29,7 @@ static const struct volume_info *find(const struct cloning *c, struct bytes name
     return NULL;
 }
 
-static int add(struct cloning *c, struct bytes name, bool pooled)
+static int add_clone(struct cloning *c, struct bytes name, bool pooled)
 {
     struct bytes prefix = bytes_str(arena_printf(&c->mem, "%s_", c->stack));
 
@@ -38,18 +38,19 @@ static int add(struct cloning *c, struct bytes name, bool pooled)
                            " is external or has a fixed name, so both stacks "
                            "could write to it: nothing was deployed",
                            BYTES_ARG(name));
-    if (find(c, name))
+    if (find_volume(c, name))
         return kith_failed(
             "the volume " BYTES_FMT " exists, and a clone never overwrites one: "
             "choose another stack with -p. If %s is disposable, `kith down %s --volumes` deletes its data",
             BYTES_ARG(name), c->stack, c->stack);
-    struct bytes own = bytes_of(name.data + prefix.len, name.len - prefix.len);
-    const struct volume_info *source =
-        find(c, bytes_str(arena_printf(&c->mem, "%s_" BYTES_FMT, c->from, BYTES_ARG(own))));
+    struct bytes short_name = bytes_of(name.data + prefix.len, name.len - prefix.len);
+    const struct volume_info *source = find_volume(
+        c, bytes_str(arena_printf(&c->mem, "%s_" BYTES_FMT, c->from, BYTES_ARG(short_name))));
     struct clone *clone = c->items;
 
     if (!source || !bytes_equal_str(source->stack, c->from)) {
-        kith_tell("note: %s has no volume " BYTES_FMT " to clone", c->from, BYTES_ARG(own));
+        kith_progress("note: %s has no volume " BYTES_FMT " to clone", c->from,
+                      BYTES_ARG(short_name));
         return KITH_DONE;
     }
     if (ulid_is_zero(&source->set))
@@ -67,7 +68,7 @@ static int add(struct cloning *c, struct bytes name, bool pooled)
     return KITH_DONE;
 }
 
-static int plan(struct cloning *c, const struct service_spec *specs, uint32_t count)
+static int plan_clones(struct cloning *c, const struct service_spec *specs, uint32_t count)
 {
     int status = KITH_DONE;
     const struct volume_list *all = connection_request(
@@ -82,7 +83,7 @@ static int plan(struct cloning *c, const struct service_spec *specs, uint32_t co
             const struct mount_spec *m = &specs[i].container.mounts[j];
 
             if (m->kind == MOUNT_KIND_VOLUME && (!m->must_exist || !m->read_only))
-                status = add(c, m->volume, specs[i].copies != NULL);
+                status = add_clone(c, m->volume, specs[i].copies != NULL);
         }
     }
     return status != KITH_DONE || c->count
@@ -134,14 +135,14 @@ int stack_clone(struct connection *conn, const char *stack, const char *from, bo
     struct cloning c = {.conn = conn, .stack = stack, .from = from};
 
     if (strcmp(c.from, stack) == 0)
-        return kith_misused(
+        return kith_usage_error(
             "%s cannot be a clone of itself: name the new stack with -p, such as -p staging",
             stack);
-    int status = plan(&c, specs, count);
+    int status = plan_clones(&c, specs, count);
 
     for (uint32_t i = 0; status == KITH_DONE && i < c.count; i++) {
-        kith_tell(BYTES_FMT " starts as a copy of " BYTES_FMT, BYTES_ARG(c.items[i].request.name),
-                  BYTES_ARG(c.items[i].source->name));
+        kith_progress(BYTES_FMT " starts as a copy of " BYTES_FMT,
+                      BYTES_ARG(c.items[i].request.name), BYTES_ARG(c.items[i].source->name));
         if (!dry_run)
             status = take_snapshot(&c, &c.items[i]);
     }

@@ -13,12 +13,12 @@ static int request_change(struct connection *conn, struct change_volume request)
 {
     int status = KITH_DONE;
 
-    request.id = ask_fresh_id();
+    request.id = connection_new_id();
     const struct done *done = connection_request_long(conn, WIRE_CHANGE_VOLUME, &request, WIRE_DONE,
                                                       CHANGE_TIMEOUT_MS, &status);
 
     if (done)
-        kith_tell(BYTES_FMT, BYTES_ARG(done->text));
+        kith_progress(BYTES_FMT, BYTES_ARG(done->text));
     return status;
 }
 
@@ -35,7 +35,7 @@ static bool host_is_up(const struct volume_info *v)
     return v->host_state == MEMBER_STATE_ALIVE || v->host_state == MEMBER_STATE_SUSPECT;
 }
 
-static const char *activity(const struct volume_info *v)
+static const char *activity_text(const struct volume_info *v)
 {
     return v->syncing ? "being synced" : volume_state_name(v->state);
 }
@@ -45,7 +45,7 @@ static int await_ready(struct connection *conn, struct bytes name, struct buf *r
 {
     kith_time until_us = clock_now_us() + connection_timeout_ms(conn, INT_MAX) * KITH_MS;
     enum volume_state reported = VOLUME_STATE_CREATING;
-    struct arena callers = *conn->mem;
+    struct arena saved_mem = *conn->mem;
     int status = KITH_DONE;
 
     for (*conn->mem = (struct arena){0}; status == KITH_DONE;
@@ -62,19 +62,19 @@ static int await_ready(struct connection *conn, struct bytes name, struct buf *r
         } else if (!host_is_up(v)) {
             status = kith_failed(BYTES_FMT " is %s on " BYTES_FMT
                                            ", which is down; it continues when that host is back",
-                                 BYTES_ARG(name), activity(v), BYTES_ARG(v->host));
+                                 BYTES_ARG(name), activity_text(v), BYTES_ARG(v->host));
         } else if (clock_now_us() >= until_us) {
             status = kith_failed_with("wait_timeout",
                                       BYTES_FMT
                                       " is still %s; that continues, and `kith volumes` shows it",
-                                      BYTES_ARG(name), activity(v));
+                                      BYTES_ARG(name), activity_text(v));
         } else if (v->state != reported && !v->syncing) {
             reported = v->state;
-            kith_tell(BYTES_FMT ": %s", BYTES_ARG(name), volume_state_name(reported));
+            kith_progress(BYTES_FMT ": %s", BYTES_ARG(name), volume_state_name(reported));
         }
     }
     arena_deinit(conn->mem);
-    *conn->mem = callers;
+    *conn->mem = saved_mem;
     return status;
 }
 
@@ -136,22 +136,22 @@ static int change_by_force(struct connection *conn, struct change_volume request
 {
     int status = KITH_DONE;
 
-    request.id = ask_fresh_id();
-    struct ask a = connection_try(conn, WIRE_CHANGE_VOLUME, &request,
-                                  connection_timeout_ms(conn, CHANGE_TIMEOUT_MS));
+    request.id = connection_new_id();
+    struct conn_result a = connection_try(conn, WIRE_CHANGE_VOLUME, &request,
+                                          connection_timeout_ms(conn, CHANGE_TIMEOUT_MS));
 
     if (a.result == KITH_CLIENT_OK && a.kind == WIRE_DONE) {
-        kith_tell(BYTES_FMT, BYTES_ARG(((const struct done *)a.answer)->text));
+        kith_progress(BYTES_FMT, BYTES_ARG(((const struct done *)a.response)->text));
         return KITH_DONE;
     }
     if (a.result == KITH_CLIENT_OK && a.kind == WIRE_FAILED &&
-        ((const struct failed *)a.answer)->code == FAIL_CODE_NO_MAJORITY) {
+        ((const struct failed *)a.response)->code == FAIL_CODE_NO_MAJORITY) {
         const struct done *done = connection_request(
             conn, WIRE_RESET_VOTERS, &(struct reset_voters){.force = true}, WIRE_DONE, &status);
 
         if (!done)
             return status;
-        kith_tell(BYTES_FMT, BYTES_ARG(done->text));
+        kith_progress(BYTES_FMT, BYTES_ARG(done->text));
     }
     return request_change(conn, request);
 }
@@ -163,7 +163,7 @@ static int await_promotion(struct connection *conn, struct bytes name, struct ul
         clock_now_us() + connection_timeout_ms(conn, WAIT_MOVE_TIMEOUT_MS) * KITH_MS;
     int status = KITH_DONE;
 
-    for (;; ask_pause()) {
+    for (;; connection_pause()) {
         arena_reset(conn->mem);
         const struct volume_info *v = volume_find(conn, name, &status);
 
@@ -171,8 +171,8 @@ static int await_promotion(struct connection *conn, struct bytes name, struct ul
             return status ? status
                           : kith_failed(BYTES_FMT " was removed meanwhile", BYTES_ARG(name));
         if (!ulid_equal(&v->home, &previous)) {
-            kith_tell(BYTES_FMT " is on " BYTES_FMT "%s" BYTES_FMT, BYTES_ARG(name),
-                      BYTES_ARG(v->host), v->note.len ? ": " : "", BYTES_ARG(v->note));
+            kith_progress(BYTES_FMT " is on " BYTES_FMT "%s" BYTES_FMT, BYTES_ARG(name),
+                          BYTES_ARG(v->host), v->note.len ? ": " : "", BYTES_ARG(v->note));
             return KITH_DONE;
         }
         if (host_is_up(v))
@@ -206,14 +206,14 @@ int volume_await_services(struct connection *conn, struct bytes name)
 
     if (!v)
         return status;
-    struct arena callers = *conn->mem; /* waiting resets conn->mem */
+    struct arena saved_mem = *conn->mem; /* waiting resets conn->mem */
 
     *conn->mem = (struct arena){0};
     status = wait_for_services(conn, &(struct wait){.names = v->services, .names_n = v->services_n},
                                clock_now_us() +
                                    connection_timeout_ms(conn, WAIT_MOVE_TIMEOUT_MS) * KITH_MS);
     arena_deinit(conn->mem);
-    *conn->mem = callers;
+    *conn->mem = saved_mem;
     return status;
 }
 
@@ -223,11 +223,11 @@ int volume_snapshot_change(struct connection *conn, struct change_volume_snapsho
     bool removes = request.action == SNAPSHOT_ACTION_REMOVE;
     int status = KITH_DONE;
 
-    request.id = ask_fresh_id();
-    const void *answer = connection_request_long(conn, WIRE_CHANGE_VOLUME_SNAPSHOT, &request,
-                                                 removes ? WIRE_DONE : WIRE_VOLUME_SNAPSHOT_LIST,
-                                                 FINISH_TIMEOUT_MS, &status);
+    request.id = connection_new_id();
+    const void *response = connection_request_long(conn, WIRE_CHANGE_VOLUME_SNAPSHOT, &request,
+                                                   removes ? WIRE_DONE : WIRE_VOLUME_SNAPSHOT_LIST,
+                                                   FINISH_TIMEOUT_MS, &status);
 
-    *ret = removes ? NULL : answer;
+    *ret = removes ? NULL : response;
     return status;
 }

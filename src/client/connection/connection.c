@@ -1,7 +1,7 @@
 #include "client/connection/connection.h"
 
 #include "client/connection/operator_dir.h"
-#include "client/libkith/client_seen.h"
+#include "client/libkith/client_status.h"
 #include "client/remote/ssh_tunnel.h"
 
 static bool uses_context(const struct connection *conn)
@@ -80,8 +80,8 @@ static enum kith_client_result open_any(struct connection *conn, int timeout_ms)
     /* No request has been sent yet, so it is safe to try another host. */
     while (r = connection_open_address(conn, addresses[i], timeout_ms, /* any_version= */ false),
            i + 1 < n && (r == KITH_CLIENT_UNREACHABLE || r == KITH_CLIENT_TIMEOUT)) {
-        if (!say_is_json()) /* in JSON mode, every line on stderr must be JSON */
-            kith_tell("kith: %s; trying %s", kith_client_why(conn->client), addresses[i + 1]);
+        if (!diagnostics_is_json()) /* in JSON mode, every line on stderr must be JSON */
+            kith_progress("kith: %s; trying %s", kith_client_why(conn->client), addresses[i + 1]);
         connection_close(conn);
         i++;
     }
@@ -97,7 +97,7 @@ enum kith_client_result connection_open(struct connection *conn, int timeout_ms)
     if (conn->client)
         return KITH_CLIENT_OK;
     enum kith_client_result r = open_any(conn, timeout_ms);
-    struct ulid trace = traceparent_id(bytes_str(ask_trace().s));
+    struct ulid trace = traceparent_id(bytes_str(connection_trace().s));
 
     client_trace(conn->client, &trace);
     return r;

@@ -19,7 +19,7 @@
 #include "lib/base/traceparent.h"
 #include "lib/os/clock.h"
 
-#define ASK_TIMEOUT_MS 5000 /* the default timeout of a request */
+#define CONN_TIMEOUT_MS 5000 /* the default timeout of a request */
 
 struct ssh_target;
 struct ssh_tunnel;
@@ -54,10 +54,10 @@ struct connection {
 };
 
 /* The outcome of one attempt. */
-struct ask {
+struct conn_result {
     enum kith_client_result result; /* KITH_CLIENT_OK: there is a response */
     enum wire_kind kind;            /* of the response; WIRE_FAILED is a refusal */
-    const void *answer;             /* the decoded response, in `mem` */
+    const void *response;           /* the decoded response, in `mem` */
 };
 
 /* ---- opening and closing ---- */
@@ -91,8 +91,8 @@ void connection_deinit(struct connection *conn);
 int connection_timeout_ms(const struct connection *conn, int default_ms);
 
 /* One attempt. The request must be within the bounds of its type. */
-struct ask connection_try(struct connection *conn, enum wire_kind kind, const void *request,
-                          int timeout_ms);
+struct conn_result connection_try(struct connection *conn, enum wire_kind kind, const void *request,
+                                  int timeout_ms);
 
 /* Like connection_try(), but returns the response if it has the expected kind, and otherwise NULL. */
 const void *connection_query(struct connection *conn, enum wire_kind kind, const void *request,
@@ -116,18 +116,18 @@ const struct bus *connection_find_bus(struct connection *conn, const char *servi
 /* For streams on an open connection: send a message without waiting, and receive the next one. Receiving yields
  * KITH_CLIENT_TIMEOUT at `until_us`, by clock_now_us(). */
 void connection_send(struct connection *conn, enum wire_kind kind, const void *message);
-struct ask connection_receive(struct connection *conn, kith_time until_us);
+struct conn_result connection_receive(struct connection *conn, kith_time until_us);
 
 /* Whether the response is a temporary refusal, so that the request can be repeated. */
-bool ask_is_busy(const struct ask *a);
+bool conn_result_is_busy(const struct conn_result *a);
 
 /* Sleeps for the interval between two retries or polls: 300 ms. */
-void ask_pause(void);
+void connection_pause(void);
 
 /* A new id for a change. */
-struct ulid ask_fresh_id(void);
+struct ulid connection_new_id(void);
 
 /* The trace that this process belongs to, from $TRACEPARENT. */
-struct traceparent ask_trace(void);
+struct traceparent connection_trace(void);
 
 #endif

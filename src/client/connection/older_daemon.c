@@ -44,7 +44,7 @@ static const char *ignored_at(uint32_t feature, enum wire_kind kind, const void 
         feature == releases[0].feature)
         return "do not support --force and --purge";
     for (uint32_t i = 0; apply && !unknown && i < apply->specs_n; i++)
-        unknown = validate_unknown_at(&apply->specs[i], feature, &what);
+        unknown = validate_is_unsupported(&apply->specs[i], feature, &what);
     const char *ret = unknown ? arena_str(mem, buf_bytes(&what)) : NULL;
 
     buf_deinit(&what);

@@ -90,7 +90,7 @@ void operator_dir_trim_token(struct buf *text)
 {
     size_t from = 0;
 
-    encoding_make_plain(text);
+    encoding_to_utf8(text);
     while (text->len && text->data[text->len - 1] <= ' ')
         text->len--;
     while (from < text->len && text->data[from] <= ' ')

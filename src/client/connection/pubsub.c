@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 /* A batch is sent once it exceeds this size, far below the frame limit. */
-#define LINES_BYTES (1u << 20)
-#define LINES_READ  65536u
+#define BATCH_BYTES (1u << 20)
+#define READ_BYTES  65536u
 
 /* ---- publish ---- */
 
@@ -29,14 +29,14 @@ static int send_batch(struct connection *conn, struct batch *b)
                               .payloads_n = b->n,
                               .priority = b->source->priority};
     int status = KITH_DONE;
-    const struct published *answer =
+    const struct published *response =
         b->n > 0 ? connection_request(conn, WIRE_PUBLISH, &request, WIRE_PUBLISHED, &status) : NULL;
 
-    if (answer) {
-        b->totals.accepted += answer->accepted;
-        b->totals.dropped += answer->dropped;
-        b->totals.peers = answer->peers;
-        b->totals.local = answer->local;
+    if (response) {
+        b->totals.accepted += response->accepted;
+        b->totals.dropped += response->dropped;
+        b->totals.peers = response->peers;
+        b->totals.local = response->local;
     }
     for (uint32_t i = 0; i < b->n; i++)
         mem_free((void *)(uintptr_t)b->payloads[i].data);
@@ -47,7 +47,7 @@ static int send_batch(struct connection *conn, struct batch *b)
 }
 
 /* Takes ownership of `data`. */
-static int add(struct connection *conn, struct batch *b, void *data, size_t len)
+static int add_message(struct connection *conn, struct batch *b, void *data, size_t len)
 {
     if (len > PUBLISH_PAYLOADS_MAX) {
         mem_free(data);
@@ -56,23 +56,23 @@ static int add(struct connection *conn, struct batch *b, void *data, size_t len)
     }
     b->payloads[b->n++] = bytes_of(data, len);
     b->bytes += len;
-    if (b->n == PUBLISH_PAYLOADS_MAX_ITEMS || b->bytes > LINES_BYTES)
+    if (b->n == PUBLISH_PAYLOADS_MAX_ITEMS || b->bytes > BATCH_BYTES)
         return send_batch(conn, b);
     return KITH_DONE;
 }
 
 static int add_stdin(struct connection *conn, struct batch *b)
 {
-    size_t room = PUBLISH_PAYLOADS_MAX + 1, len = 0, got;
-    uint8_t *data = mem_alloc(room);
+    size_t capacity = PUBLISH_PAYLOADS_MAX + 1, len = 0, got;
+    uint8_t *data = mem_alloc(capacity);
 
-    while (len < room && (got = fread(data + len, 1, room - len, stdin)) > 0)
+    while (len < capacity && (got = fread(data + len, 1, capacity - len, stdin)) > 0)
         len += got;
     if (ferror(stdin)) {
         mem_free(data);
         return kith_failed("cannot read the message: %s", strerror(errno));
     }
-    return add(conn, b, data, len);
+    return add_message(conn, b, data, len);
 }
 
 /* Moves the complete lines from `text` to the batch. */
@@ -85,7 +85,7 @@ static int add_whole_lines(struct connection *conn, struct batch *b, struct buf 
     while (status == KITH_DONE && (end = memchr(text->data + at, '\n', text->len - at))) {
         size_t len = (size_t)(end - text->data) - at;
 
-        status = add(conn, b, mem_copy(text->data + at, len), len);
+        status = add_message(conn, b, mem_copy(text->data + at, len), len);
         at += len + 1;
     }
     memmove(text->data, text->data + at, text->len - at);
@@ -104,8 +104,8 @@ static int add_lines(struct connection *conn, struct batch *b)
     int status = KITH_DONE;
 
     while (status == KITH_DONE && got != 0) {
-        buf_reserve(&text, LINES_READ);
-        got = read(STDIN_FILENO, text.data + text.len, LINES_READ);
+        buf_reserve(&text, READ_BYTES);
+        got = read(STDIN_FILENO, text.data + text.len, READ_BYTES);
         if (got < 0 && errno != EINTR)
             status = kith_failed("cannot read standard input: %s", strerror(errno));
         if (got <= 0)
@@ -116,7 +116,7 @@ static int add_lines(struct connection *conn, struct batch *b)
             status = send_batch(conn, b);
     }
     if (status == KITH_DONE && text.len > 0) /* a final line without a newline */
-        status = add(conn, b, mem_copy(text.data, text.len), text.len);
+        status = add_message(conn, b, mem_copy(text.data, text.len), text.len);
     buf_deinit(&text);
     return status;
 }
@@ -128,7 +128,7 @@ int pubsub_publish(struct connection *conn, const struct pubsub_source *source,
     struct batch batch = {.source = source};
     int status = source->lines ? add_lines(conn, &batch)
                  : !text       ? add_stdin(conn, &batch)
-                               : add(conn, &batch, mem_copy(text, strlen(text)), strlen(text));
+                         : add_message(conn, &batch, mem_copy(text, strlen(text)), strlen(text));
 
     if (status == KITH_DONE)
         status = send_batch(conn, &batch);
@@ -140,21 +140,21 @@ int pubsub_publish(struct connection *conn, const struct pubsub_source *source,
 
 /* ---- subscribe ---- */
 
-#define LEASE_MS   10000
-#define RENEW_MS   3000
-#define TAKE_EVERY 256 /* messages; a quarter of the host's flow control window */
+#define LEASE_MS  10000
+#define RENEW_MS  3000
+#define ACK_EVERY 256 /* messages; a quarter of the host's flow control window */
 
 struct stream {
     const struct pubsub_subscriber *subscriber;
     struct subscribe request;
     struct bytes patterns[SUBSCRIBE_PATTERNS_MAX_ITEMS];
-    uint64_t taken, told; /* message counts */
+    uint64_t received, acked; /* message counts */
     uint64_t dropped;
     uint64_t left; /* messages still to deliver; 0 for no limit */
     bool ended;
 };
 
-static int deliver(struct stream *s, const struct delivery *d)
+static int deliver_messages(struct stream *s, const struct delivery *d)
 {
     struct delivery wanted = *d;
 
@@ -164,30 +164,30 @@ static int deliver(struct stream *s, const struct delivery *d)
     }
     if (s->left > 0)
         s->left -= wanted.messages_n;
-    s->taken += d->messages_n;
+    s->received += d->messages_n;
     if (d->dropped > s->dropped)
-        kith_tell("kith: %llu messages were dropped because they were not read in time",
-                  (unsigned long long)(d->dropped - s->dropped));
+        kith_progress("kith: %llu messages were dropped because they were not read in time",
+                      (unsigned long long)(d->dropped - s->dropped));
     s->dropped = d->dropped;
     return s->subscriber->deliver(s->subscriber->user, &wanted);
 }
 
-static int take(struct connection *conn, struct stream *s, const struct ask *a)
+static int handle_frame(struct connection *conn, struct stream *s, const struct conn_result *a)
 {
     if (a->kind == WIRE_FAILED)
-        return kith_failed(BYTES_FMT, BYTES_ARG(((const struct failed *)a->answer)->text));
+        return kith_failed(BYTES_FMT, BYTES_ARG(((const struct failed *)a->response)->text));
     if (a->kind != WIRE_DELIVERY)
         return KITH_DONE; /* the response to a renewal */
-    const struct delivery *d = a->answer;
+    const struct delivery *d = a->response;
 
     if (d->subscription != s->request.subscription)
         return KITH_DONE;
-    int status = deliver(s, d);
+    int status = deliver_messages(s, d);
 
-    if (s->taken - s->told >= TAKE_EVERY) {
+    if (s->received - s->acked >= ACK_EVERY) {
         connection_send(conn, WIRE_TAKEN,
-                        &(struct taken){.subscription = d->subscription, .count = s->taken});
-        s->told = s->taken;
+                        &(struct taken){.subscription = d->subscription, .count = s->received});
+        s->acked = s->received;
     }
     return status;
 }
@@ -195,17 +195,17 @@ static int take(struct connection *conn, struct stream *s, const struct ask *a)
 /* The subscription and its counters are lost with the connection. Retries until a host accepts it again. */
 static int subscribe_again(struct connection *conn, struct stream *s, kith_time end_us)
 {
-    struct ask a = {0};
+    struct conn_result a = {0};
 
-    kith_tell("kith: lost the connection to the host; reconnecting, and messages published "
-              "meanwhile are lost");
+    kith_progress("kith: lost the connection to the host; reconnecting, and messages published "
+                  "meanwhile are lost");
     while (clock_now_us() < end_us) {
         connection_close(conn);
-        ask_pause();
+        connection_pause();
         a = connection_try(conn, WIRE_SUBSCRIBE, &s->request, LEASE_MS);
         if (a.result == KITH_CLIENT_OK && a.kind == WIRE_SUBSCRIBED) {
-            kith_tell("kith: subscribed again");
-            s->taken = s->told = s->dropped = 0;
+            kith_progress("kith: subscribed again");
+            s->received = s->acked = s->dropped = 0;
             return KITH_DONE;
         }
         if (a.result != KITH_CLIENT_OK && a.result != KITH_CLIENT_UNREACHABLE &&
@@ -216,7 +216,7 @@ static int subscribe_again(struct connection *conn, struct stream *s, kith_time 
     return kith_failed("the host did not come back within the timeout");
 }
 
-static int ended_in_time(const struct stream *s)
+static int timeout_status(const struct stream *s)
 {
     return s->left > 0 ? kith_failed("%llu of the messages did not arrive within the timeout",
                                      (unsigned long long)s->left)
@@ -224,7 +224,7 @@ static int ended_in_time(const struct stream *s)
 }
 
 /* Runs until the count is reached, the timeout expires or an error occurs. */
-static int follow(struct connection *conn, struct stream *s)
+static int receive_loop(struct connection *conn, struct stream *s)
 {
     kith_time end_us = s->subscriber->timeout_ms >= 0
                            ? clock_now_us() + s->subscriber->timeout_ms * KITH_MS
@@ -233,17 +233,17 @@ static int follow(struct connection *conn, struct stream *s)
     int status = KITH_DONE;
 
     while (status == KITH_DONE && !s->ended) {
-        struct ask a = connection_receive(conn, kith_time_min(renew_us, end_us));
+        struct conn_result a = connection_receive(conn, kith_time_min(renew_us, end_us));
 
         if (a.result == KITH_CLIENT_OK)
-            status = take(conn, s, &a);
+            status = handle_frame(conn, s, &a);
         else if (a.result == KITH_CLIENT_UNREACHABLE)
             status = subscribe_again(conn, s, end_us);
         else if (a.result != KITH_CLIENT_TIMEOUT)
             return kith_failed("%s", kith_client_why(conn->client));
         arena_reset(conn->mem);
         if (status == KITH_DONE && clock_now_us() >= end_us && !s->ended)
-            return ended_in_time(s);
+            return timeout_status(s);
         if (clock_now_us() >= renew_us) {
             connection_send(conn, WIRE_SUBSCRIBE, &s->request);
             renew_us = clock_now_us() + RENEW_MS * KITH_MS;
@@ -267,8 +267,8 @@ int pubsub_subscribe(struct connection *conn, const struct pubsub_subscriber *su
     if (!connection_request(conn, WIRE_SUBSCRIBE, &s.request, WIRE_SUBSCRIBED, &status))
         return status;
     if (subscriber->greeting)
-        kith_tell("%s", subscriber->greeting);
-    status = follow(conn, &s);
+        kith_progress("%s", subscriber->greeting);
+    status = receive_loop(conn, &s);
     connection_send(conn, WIRE_UNSUBSCRIBE,
                     &(struct unsubscribe){.subscription = s.request.subscription});
     return status;

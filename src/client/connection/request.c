@@ -11,17 +11,17 @@
 #define PAUSE_MS   300
 #define VERSION_MS 300 /* timeout for querying the version after a request has timed out */
 
-void ask_pause(void)
+void connection_pause(void)
 {
     nanosleep(&(struct timespec){.tv_nsec = PAUSE_MS * 1000000L}, NULL);
 }
 
-struct ulid ask_fresh_id(void)
+struct ulid connection_new_id(void)
 {
     return identity_fresh_id(clock_wall_us() / KITH_MS);
 }
 
-struct traceparent ask_trace(void)
+struct traceparent connection_trace(void)
 {
     const char *value = getenv(TRACEPARENT_VARIABLE);
 
@@ -33,51 +33,53 @@ int connection_timeout_ms(const struct connection *conn, int default_ms)
     return conn->options.has_timeout ? conn->options.timeout_ms : default_ms;
 }
 
-static struct ask unanswered(struct connection *conn, enum kith_client_result r)
+static struct conn_result failed_attempt(struct connection *conn, enum kith_client_result r)
 {
     conn->is_broken = r == KITH_CLIENT_UNREACHABLE && connection_is_indirect(conn);
-    return (struct ask){.result = r};
+    return (struct conn_result){.result = r};
 }
 
-static struct ask decode(struct connection *conn, const struct kith_answer *answer)
+static struct conn_result decode_response(struct connection *conn,
+                                          const struct kith_answer *response)
 {
-    const struct wire_kind_info *info = frame_kind(answer->kind);
-    struct bytes payload = arena_bytes(conn->mem, bytes_of(answer->payload, answer->payload_len));
+    const struct wire_kind_info *info = frame_kind(response->kind);
+    struct bytes payload =
+        arena_bytes(conn->mem, bytes_of(response->payload, response->payload_len));
     struct wire_error err;
 
     if (!info)
-        return (struct ask){.result = KITH_CLIENT_GARBLED};
+        return (struct conn_result){.result = KITH_CLIENT_GARBLED};
     void *decoded = arena_alloc(conn->mem, info->type->size);
 
     if (wire_decode(decoded, info->type, payload, conn->mem, &err))
-        return (struct ask){.result = KITH_CLIENT_GARBLED};
-    return (struct ask){.kind = info->kind, .answer = decoded};
+        return (struct conn_result){.result = KITH_CLIENT_GARBLED};
+    return (struct conn_result){.kind = info->kind, .response = decoded};
 }
 
-struct ask connection_try(struct connection *conn, enum wire_kind kind, const void *request,
-                          int timeout_ms)
+struct conn_result connection_try(struct connection *conn, enum wire_kind kind, const void *request,
+                                  int timeout_ms)
 {
     struct buf payload = {0};
-    struct kith_answer answer;
+    struct kith_answer response;
     enum kith_client_result r = connection_open(conn, timeout_ms);
 
     if (r)
-        return unanswered(conn, r);
+        return failed_attempt(conn, r);
     wire_encode(&payload, frame_kind(kind)->type, request);
     r = kith_client_request(conn->client, (uint16_t)kind, payload.data, payload.len, timeout_ms,
-                            &answer);
+                            &response);
     buf_deinit(&payload);
     if (r)
-        return unanswered(conn, r);
-    return decode(conn, &answer);
+        return failed_attempt(conn, r);
+    return decode_response(conn, &response);
 }
 
 const void *connection_query(struct connection *conn, enum wire_kind kind, const void *request,
                              enum wire_kind expected, int timeout_ms)
 {
-    struct ask a = connection_try(conn, kind, request, timeout_ms);
+    struct conn_result a = connection_try(conn, kind, request, timeout_ms);
 
-    return a.result == KITH_CLIENT_OK && a.kind == expected ? a.answer : NULL;
+    return a.result == KITH_CLIENT_OK && a.kind == expected ? a.response : NULL;
 }
 
 void connection_send(struct connection *conn, enum wire_kind kind, const void *message)
@@ -90,29 +92,29 @@ void connection_send(struct connection *conn, enum wire_kind kind, const void *m
     buf_deinit(&payload);
 }
 
-struct ask connection_receive(struct connection *conn, kith_time until_us)
+struct conn_result connection_receive(struct connection *conn, kith_time until_us)
 {
-    struct kith_answer answer;
+    struct kith_answer response;
     kith_time left_us = until_us - clock_now_us();
     int timeout_ms = left_us > 0 ? (int)((left_us + KITH_MS - 1) / KITH_MS) : 0;
-    enum kith_client_result r = kith_client_next(conn->client, timeout_ms, &answer);
+    enum kith_client_result r = kith_client_next(conn->client, timeout_ms, &response);
 
     if (r)
-        return unanswered(conn, r);
-    return decode(conn, &answer);
+        return failed_attempt(conn, r);
+    return decode_response(conn, &response);
 }
 
-bool ask_is_busy(const struct ask *a)
+bool conn_result_is_busy(const struct conn_result *a)
 {
-    const struct failed *f = a->answer;
+    const struct failed *f = a->response;
 
     return a->result == KITH_CLIENT_OK && a->kind == WIRE_FAILED &&
            (f->code == FAIL_CODE_NOT_READY || f->code == FAIL_CODE_BUSY);
 }
 
-static int report_failure(struct connection *conn, const struct ask *a)
+static int report_failure(struct connection *conn, const struct conn_result *a)
 {
-    const struct failed *f = a->answer;
+    const struct failed *f = a->response;
     const char *why = arena_str(conn->mem, bytes_str(kith_client_why(conn->client)));
     const struct older_daemon *older =
         a->result == KITH_CLIENT_TIMEOUT ? older_daemon_find(conn, VERSION_MS) : NULL;
@@ -144,7 +146,7 @@ static int report_failure(struct connection *conn, const struct ask *a)
 const void *connection_request(struct connection *conn, enum wire_kind kind, const void *request,
                                enum wire_kind expected, int *ret_status)
 {
-    return connection_request_long(conn, kind, request, expected, ASK_TIMEOUT_MS, ret_status);
+    return connection_request_long(conn, kind, request, expected, CONN_TIMEOUT_MS, ret_status);
 }
 
 const void *connection_request_long(struct connection *conn, enum wire_kind kind,
@@ -152,29 +154,29 @@ const void *connection_request_long(struct connection *conn, enum wire_kind kind
                                     int *ret_status)
 {
     int timeout_ms = connection_timeout_ms(conn, response_ms);
-    kith_time deadline_us = clock_now_us() + connection_timeout_ms(conn, ASK_TIMEOUT_MS) * KITH_MS;
+    kith_time deadline_us = clock_now_us() + connection_timeout_ms(conn, CONN_TIMEOUT_MS) * KITH_MS;
     struct wire_error err;
-    struct ask a;
+    struct conn_result a;
 
     /* Only the user's input can exceed a bound. */
     if (wire_check(frame_kind(kind)->type, request, &err)) {
-        *ret_status = kith_misused("%s: %s", err.field, err.why);
+        *ret_status = kith_usage_error("%s: %s", err.field, err.why);
         return NULL;
     }
-    const char *wrong = older_daemon_ignores(conn, kind, request, timeout_ms);
+    const char *unsupported = older_daemon_ignores(conn, kind, request, timeout_ms);
 
-    if (wrong) {
-        *ret_status =
-            kith_failed("hosts with an earlier version of Kith %s: upgrade them first", wrong);
+    if (unsupported) {
+        *ret_status = kith_failed("hosts with an earlier version of Kith %s: upgrade them first",
+                                  unsupported);
         return NULL;
     }
     while (a = connection_try(conn, kind, request, timeout_ms),
-           ask_is_busy(&a) && clock_now_us() < deadline_us)
-        ask_pause();
+           conn_result_is_busy(&a) && clock_now_us() < deadline_us)
+        connection_pause();
     *ret_status = KITH_DONE;
     conn->has_changed |= a.result == KITH_CLIENT_OK && a.kind == WIRE_CHANGED;
     if (a.result == KITH_CLIENT_OK && a.kind == expected)
-        return a.answer;
+        return a.response;
     *ret_status = report_failure(conn, &a);
     return NULL;
 }

@@ -8,12 +8,13 @@
 
 static const char **service_names(struct connection *conn, size_t *ret_n)
 {
-    struct ask a = connection_try(conn, WIRE_GET_SERVICES, &(struct get_services){0}, TIMEOUT_MS);
-    const struct services *all = a.answer;
-    bool there = a.result == KITH_CLIENT_OK && a.kind == WIRE_SERVICES;
-    const char **names = arena_array(conn->mem, there ? all->services_n : 0, sizeof(*names));
+    struct conn_result a =
+        connection_try(conn, WIRE_GET_SERVICES, &(struct get_services){0}, TIMEOUT_MS);
+    const struct services *all = a.response;
+    bool ok = a.result == KITH_CLIENT_OK && a.kind == WIRE_SERVICES;
+    const char **names = arena_array(conn->mem, ok ? all->services_n : 0, sizeof(*names));
 
-    *ret_n = there ? all->services_n : 0;
+    *ret_n = ok ? all->services_n : 0;
     for (size_t i = 0; i < *ret_n; i++)
         names[i] = arena_str(conn->mem, all->services[i].name);
     return names;
@@ -21,32 +22,34 @@ static const char **service_names(struct connection *conn, size_t *ret_n)
 
 static const char **member_names(struct connection *conn, size_t *ret_n)
 {
-    struct ask a = connection_try(conn, WIRE_GET_MEMBERS, &(struct get_members){0}, TIMEOUT_MS);
-    const struct member_list *all = a.answer;
-    bool there = a.result == KITH_CLIENT_OK && a.kind == WIRE_MEMBER_LIST;
-    const char **names = arena_array(conn->mem, there ? all->members_n : 0, sizeof(*names));
+    struct conn_result a =
+        connection_try(conn, WIRE_GET_MEMBERS, &(struct get_members){0}, TIMEOUT_MS);
+    const struct member_list *all = a.response;
+    bool ok = a.result == KITH_CLIENT_OK && a.kind == WIRE_MEMBER_LIST;
+    const char **names = arena_array(conn->mem, ok ? all->members_n : 0, sizeof(*names));
 
-    *ret_n = there ? all->members_n : 0;
+    *ret_n = ok ? all->members_n : 0;
     for (size_t i = 0; i < *ret_n; i++)
         names[i] = arena_str(conn->mem, all->members[i].name);
     return names;
 }
 
 /* Returns true if a suggestion was printed, or the word is one of the names. */
-static bool compare(const char *word, const char **names, size_t n)
+static bool suggest_nearest(const char *word, const char **names, size_t n)
 {
     const char *near = nearest(bytes_str(word), names, n);
 
     if (near && strcmp(near, word) != 0)
-        kith_tell("did you mean %s?", near);
+        kith_progress("did you mean %s?", near);
     return near != NULL;
 }
 
 void suggest_volume(struct connection *conn, const char *word)
 {
-    struct ask a = connection_try(conn, WIRE_GET_VOLUMES, &(struct get_volumes){0}, TIMEOUT_MS);
+    struct conn_result a =
+        connection_try(conn, WIRE_GET_VOLUMES, &(struct get_volumes){0}, TIMEOUT_MS);
     const struct volume_list *all = a.result == KITH_CLIENT_OK && a.kind == WIRE_VOLUME_LIST
-                                        ? a.answer
+                                        ? a.response
                                         : &(struct volume_list){0};
     const char **names = arena_array(conn->mem, all->volumes_n, sizeof(*names));
 
@@ -54,24 +57,25 @@ void suggest_volume(struct connection *conn, const char *word)
         names[i] = arena_str(conn->mem, all->volumes[i].name);
         if (strcmp(names[i], arena_printf(conn->mem, BYTES_FMT "_%s",
                                           BYTES_ARG(all->volumes[i].stack), word)) == 0) {
-            kith_tell("did you mean %s?", names[i]);
+            kith_progress("did you mean %s?", names[i]);
             return;
         }
     }
-    (void)compare(word, names, all->volumes_n);
+    (void)suggest_nearest(word, names, all->volumes_n);
 }
 
 static const struct stack_list *all_stacks(struct connection *conn)
 {
     static const struct stack_list none;
-    struct ask a = connection_try(conn, WIRE_GET_STACKS, &(struct get_stacks){0}, TIMEOUT_MS);
+    struct conn_result a =
+        connection_try(conn, WIRE_GET_STACKS, &(struct get_stacks){0}, TIMEOUT_MS);
 
-    return a.result == KITH_CLIENT_OK && a.kind == WIRE_STACK_LIST ? a.answer : &none;
+    return a.result == KITH_CLIENT_OK && a.kind == WIRE_STACK_LIST ? a.response : &none;
 }
 
 /* Suggests the full name of each stack service whose short name is closest to `word`. Returns true if there is a
  * match. */
-static bool compare_short_names(struct connection *conn, const char *word, bool skip_exact)
+static bool suggest_full_names(struct connection *conn, const char *word, bool skip_exact)
 {
     const struct stack_list *all = all_stacks(conn);
     size_t count = 0;
@@ -93,8 +97,9 @@ static bool compare_short_names(struct connection *conn, const char *word, bool 
             const struct stack_service *s = &all->stacks[i].services[n];
 
             if (bytes_equal_str(s->name, near))
-                kith_tell("did you mean " BYTES_FMT ", the service %s of the stack " BYTES_FMT "?",
-                          BYTES_ARG(s->service), near, BYTES_ARG(all->stacks[i].name));
+                kith_progress("did you mean " BYTES_FMT ", the service %s of the stack " BYTES_FMT
+                              "?",
+                              BYTES_ARG(s->service), near, BYTES_ARG(all->stacks[i].name));
         }
     }
     return true;
@@ -113,8 +118,8 @@ void suggest_service(struct connection *conn, const char *instance)
     size_t services_n;
     const char **services = service_names(conn, &services_n);
 
-    if (!compare(word, services, services_n))
-        (void)compare_short_names(conn, word, /* skip_exact= */ false);
+    if (!suggest_nearest(word, services, services_n))
+        (void)suggest_full_names(conn, word, /* skip_exact= */ false);
 }
 
 void suggest_stack(struct connection *conn, const char *word)
@@ -128,12 +133,12 @@ void suggest_stack(struct connection *conn, const char *word)
             const struct stack_service *s = &all->stacks[i].services[n];
 
             if (bytes_equal_str(s->name, word) || bytes_equal_str(s->service, word)) {
-                kith_tell("%s is a service of the stack %s", word, names[i]);
+                kith_progress("%s is a service of the stack %s", word, names[i]);
                 return;
             }
         }
     }
-    (void)compare(word, names, all->stacks_n);
+    (void)suggest_nearest(word, names, all->stacks_n);
 }
 
 void suggest_names(struct connection *conn, const char *const *words, size_t words_n,
@@ -147,9 +152,10 @@ void suggest_names(struct connection *conn, const char *const *words, size_t wor
         const char *word = words[i];
         bool is_count = word[strspn(word, "0123456789")] == '\0';
 
-        if (is_count || compare(word, services, services_n) || is_among(word, members, members_n))
+        if (is_count || suggest_nearest(word, services, services_n) ||
+            is_among(word, members, members_n))
             continue;
-        if (!services_n || !compare_short_names(conn, word, skip_exact))
-            (void)compare(word, members, members_n);
+        if (!services_n || !suggest_full_names(conn, word, skip_exact))
+            (void)suggest_nearest(word, members, members_n);
     }
 }

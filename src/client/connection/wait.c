@@ -2,18 +2,18 @@
 
 #include <string.h>
 
-#define STEP_MS 2000
+#define POLL_TIMEOUT_MS 2000
 
 /* An earlier release ignores get_rollout, so fall back to the counts of get_services. */
-static bool look_as_before(struct connection *conn, const struct wait *w, struct bytes name,
-                           struct buf *line)
+static bool poll_service_legacy(struct connection *conn, const struct wait *w, struct bytes name,
+                                struct buf *line)
 {
-    struct ask a =
-        connection_try(conn, WIRE_GET_SERVICES, &(struct get_services){.service = name}, STEP_MS);
+    struct conn_result a = connection_try(conn, WIRE_GET_SERVICES,
+                                          &(struct get_services){.service = name}, POLL_TIMEOUT_MS);
 
     if (a.result != KITH_CLIENT_OK || (a.kind != WIRE_SERVICES && a.kind != WIRE_FAILED))
         return false;
-    const struct services *all = a.kind == WIRE_SERVICES ? a.answer : NULL;
+    const struct services *all = a.kind == WIRE_SERVICES ? a.response : NULL;
     const struct service_info *s = all && all->services_n ? &all->services[0] : NULL;
     uint32_t wanted = s && s->desired == DESIRED_RUNNING ? s->count : 0;
 
@@ -25,13 +25,15 @@ static bool look_as_before(struct connection *conn, const struct wait *w, struct
 
 /* Appends the service's progress to `line`, unless it has settled. Returns KITH_FAILED after reporting a permanent
  * failure. */
-static int look(struct connection *conn, const struct wait *w, struct bytes name, struct buf *line)
+static int poll_service(struct connection *conn, const struct wait *w, struct bytes name,
+                        struct buf *line)
 {
-    struct ask a = connection_try(conn, WIRE_GET_ROLLOUT, &(struct get_rollout){name}, STEP_MS);
+    struct conn_result a =
+        connection_try(conn, WIRE_GET_ROLLOUT, &(struct get_rollout){name}, POLL_TIMEOUT_MS);
     const char *comma = line->len ? ", " : "";
 
     if (a.result == KITH_CLIENT_OK && a.kind == WIRE_ROLLOUT) {
-        const struct rollout *r = a.answer;
+        const struct rollout *r = a.response;
 
         if (w->version && r->back.len)
             return kith_failed_with("rolled_back",
@@ -45,7 +47,7 @@ static int look(struct connection *conn, const struct wait *w, struct bytes name
                        r->changed, r->wanted, r->waits.len ? " (" : "", BYTES_ARG(r->waits),
                        r->waits.len ? ")" : "");
     } else if (a.result == KITH_CLIENT_OK && a.kind == WIRE_FAILED) {
-        const struct failed *f = a.answer;
+        const struct failed *f = a.response;
 
         /* A permission on a stack covers a service only while it exists. */
         if ((f->code == FAIL_CODE_NOT_FOUND || f->code == FAIL_CODE_NOT_ALLOWED) && w->removed)
@@ -53,7 +55,7 @@ static int look(struct connection *conn, const struct wait *w, struct bytes name
         if (f->code != FAIL_CODE_NOT_READY && f->code != FAIL_CODE_BUSY)
             return kith_failed(BYTES_FMT, BYTES_ARG(f->text));
         buf_printf(line, "%s" BYTES_FMT, comma, BYTES_ARG(f->text));
-    } else if (a.result != KITH_CLIENT_TIMEOUT || !look_as_before(conn, w, name, line)) {
+    } else if (a.result != KITH_CLIENT_TIMEOUT || !poll_service_legacy(conn, w, name, line)) {
         buf_printf(line, "%sthe host does not respond", comma);
     }
     if (a.result == KITH_CLIENT_UNREACHABLE)
@@ -61,12 +63,12 @@ static int look(struct connection *conn, const struct wait *w, struct bytes name
     return KITH_DONE;
 }
 
-static int look_at_all(struct connection *conn, const struct wait *w, struct buf *line)
+static int poll_services(struct connection *conn, const struct wait *w, struct buf *line)
 {
     int status = KITH_DONE;
 
     for (uint32_t i = 0; i < w->names_n && status == KITH_DONE; i++) {
-        status = look(conn, w, w->names[i], line);
+        status = poll_service(conn, w, w->names[i], line);
         arena_reset(conn->mem);
     }
     return status;
@@ -80,15 +82,15 @@ static size_t skip_digits(const struct buf *b, size_t at)
 }
 
 /* Ignores countdowns, as in "starts again in 3 s". */
-static bool says_the_same(const struct buf *a, const struct buf *b)
+static bool is_same_progress(const struct buf *a, const struct buf *b)
 {
     size_t i = 0, j = 0;
 
     while (i < a->len && j < b->len && a->data[i] == b->data[j]) {
-        bool counts = i >= 3 && memcmp(a->data + i - 3, " in ", 4) == 0;
+        bool countdown = i >= 3 && memcmp(a->data + i - 3, " in ", 4) == 0;
 
-        i = counts ? skip_digits(a, i + 1) : i + 1;
-        j = counts ? skip_digits(b, j + 1) : j + 1;
+        i = countdown ? skip_digits(a, i + 1) : i + 1;
+        j = countdown ? skip_digits(b, j + 1) : j + 1;
     }
     return i == a->len && j == b->len;
 }
@@ -96,11 +98,11 @@ static bool says_the_same(const struct buf *a, const struct buf *b)
 int wait_for_services(struct connection *conn, const struct wait *w, kith_time deadline_us)
 {
     struct buf line = {0}, last = {0};
-    int status = look_at_all(conn, w, &line);
+    int status = poll_services(conn, w, &line);
 
     while (status == KITH_DONE && line.len) {
-        if (!says_the_same(&line, &last))
-            kith_tell("waiting: %s", buf_cstr(&line));
+        if (!is_same_progress(&line, &last))
+            kith_progress("waiting: %s", buf_cstr(&line));
         if (clock_now_us() >= deadline_us) {
             status = kith_failed_with("wait_timeout",
                                       "timed out waiting for %s; see `kith rollout` and `kith why`",
@@ -110,8 +112,8 @@ int wait_for_services(struct connection *conn, const struct wait *w, kith_time d
         buf_reset(&last);
         buf_append(&last, line.data, line.len);
         buf_reset(&line);
-        ask_pause();
-        status = look_at_all(conn, w, &line);
+        connection_pause();
+        status = poll_services(conn, w, &line);
     }
     buf_deinit(&line);
     buf_deinit(&last);
@@ -119,20 +121,20 @@ int wait_for_services(struct connection *conn, const struct wait *w, kith_time d
 }
 
 /* Returns the command's state, or PROPOSED if it is unavailable. *why gets the text of the newest history entry. */
-static enum command_state command_stands(struct connection *conn, const struct ulid *id,
-                                         struct buf *why)
+static enum command_state poll_command(struct connection *conn, const struct ulid *id,
+                                       struct buf *why)
 {
-    struct ask a = connection_try(conn, WIRE_GET_COMMANDS,
-                                  &(struct get_commands){.id = *id, .limit = 1}, STEP_MS);
-    const struct commands *all = a.answer;
+    struct conn_result a = connection_try(
+        conn, WIRE_GET_COMMANDS, &(struct get_commands){.id = *id, .limit = 1}, POLL_TIMEOUT_MS);
+    const struct commands *all = a.response;
 
     buf_reset(why);
     if (a.result == KITH_CLIENT_UNREACHABLE)
         connection_close(conn);
     if (a.result == KITH_CLIENT_OK && a.kind == WIRE_FAILED &&
-        ((const struct failed *)a.answer)->code == FAIL_CODE_NOT_ALLOWED) {
+        ((const struct failed *)a.response)->code == FAIL_CODE_NOT_ALLOWED) {
         buf_printf(why, "the command %s was accepted, but --wait cannot follow it: " BYTES_FMT,
-                   ulid_text(id).s, BYTES_ARG(((const struct failed *)a.answer)->text));
+                   ulid_text(id).s, BYTES_ARG(((const struct failed *)a.response)->text));
         return COMMAND_STATE_FAILED;
     }
     if (a.result != KITH_CLIENT_OK || a.kind != WIRE_COMMANDS || !all->commands_n)
@@ -148,14 +150,14 @@ static enum command_state command_stands(struct connection *conn, const struct u
 int wait_for_command(struct connection *conn, const struct ulid *id, kith_time deadline_us)
 {
     struct buf why = {0};
-    enum command_state state = command_stands(conn, id, &why);
+    enum command_state state = poll_command(conn, id, &why);
 
     if (state < COMMAND_STATE_DONE)
-        kith_tell("waiting for the command to complete");
+        kith_progress("waiting for the command to complete");
     while (state < COMMAND_STATE_DONE && clock_now_us() < deadline_us) {
         arena_reset(conn->mem);
-        ask_pause();
-        state = command_stands(conn, id, &why);
+        connection_pause();
+        state = poll_command(conn, id, &why);
     }
     int status = KITH_DONE;
 
@@ -171,10 +173,11 @@ int wait_for_command(struct connection *conn, const struct ulid *id, kith_time d
     return status;
 }
 
-void wait_name_instances(struct connection *conn, struct bytes host)
+void wait_print_instances(struct connection *conn, struct bytes host)
 {
-    struct ask a = connection_try(conn, WIRE_GET_INSTANCES, &(struct get_instances){0}, STEP_MS);
-    const struct instances *all = a.answer;
+    struct conn_result a =
+        connection_try(conn, WIRE_GET_INSTANCES, &(struct get_instances){0}, POLL_TIMEOUT_MS);
+    const struct instances *all = a.response;
 
     if (a.result != KITH_CLIENT_OK || a.kind != WIRE_INSTANCES)
         return;
@@ -183,8 +186,8 @@ void wait_name_instances(struct connection *conn, struct bytes host)
 
         if (i->pid &&
             (bytes_equal(i->node_name, host) || bytes_equal_str(host, ulid_text(&i->node).s)))
-            kith_tell(BYTES_FMT " still runs on " BYTES_FMT ", as %s", BYTES_ARG(i->service),
-                      BYTES_ARG(i->node_name), ulid_text(&i->id).s);
+            kith_progress(BYTES_FMT " still runs on " BYTES_FMT ", as %s", BYTES_ARG(i->service),
+                          BYTES_ARG(i->node_name), ulid_text(&i->id).s);
     }
 }
 
@@ -192,11 +195,11 @@ void wait_name_instances(struct connection *conn, struct bytes host)
 static const struct command_info *poll_batch(struct connection *conn, const struct ulid *id,
                                              int *ret_status)
 {
-    struct ask a =
-        connection_try(conn, WIRE_GET_COMMANDS, &(struct get_commands){.id = *id}, STEP_MS);
-    const struct commands *all = a.answer;
+    struct conn_result a =
+        connection_try(conn, WIRE_GET_COMMANDS, &(struct get_commands){.id = *id}, POLL_TIMEOUT_MS);
+    const struct commands *all = a.response;
     const struct failed *failed =
-        a.result == KITH_CLIENT_OK && a.kind == WIRE_FAILED ? a.answer : NULL;
+        a.result == KITH_CLIENT_OK && a.kind == WIRE_FAILED ? a.response : NULL;
 
     if (failed && failed->code == FAIL_CODE_NOT_ALLOWED)
         *ret_status =
@@ -208,7 +211,7 @@ static const struct command_info *poll_batch(struct connection *conn, const stru
                                                                                     : NULL;
 }
 
-static int not_in_time(const struct ulid *id)
+static int report_timeout(const struct ulid *id)
 {
     return kith_failed_with(
         "wait_timeout", "timed out, but the command continues: `kith commands %s` shows its state",
@@ -216,39 +219,39 @@ static int not_in_time(const struct ulid *id)
 }
 
 /* Prints each step whose state has changed since the last poll. */
-static void tell_news(const struct command_info *batch, uint8_t *told)
+static void print_step_changes(const struct command_info *batch, uint8_t *printed)
 {
     for (uint32_t i = 0; i < batch->steps_n; i++) {
         const struct command_part *step = &batch->steps[i];
 
-        if (step->state != told[i])
-            kith_tell("%s: " BYTES_FMT "%s" BYTES_FMT, command_state_name(step->state),
-                      BYTES_ARG(step->name), step->name.len ? ": " : "", BYTES_ARG(step->why));
-        told[i] = (uint8_t)step->state;
+        if (step->state != printed[i])
+            kith_progress("%s: " BYTES_FMT "%s" BYTES_FMT, command_state_name(step->state),
+                          BYTES_ARG(step->name), step->name.len ? ": " : "", BYTES_ARG(step->why));
+        printed[i] = (uint8_t)step->state;
     }
 }
 
 int wait_for_batch(struct connection *conn, const struct ulid *id, kith_time deadline_us)
 {
-    uint8_t told[COMMAND_INFO_STEPS_MAX_ITEMS] = {0};
+    uint8_t printed[COMMAND_INFO_STEPS_MAX_ITEMS] = {0};
     int status = KITH_DONE;
 
-    for (; !status && clock_now_us() < deadline_us; ask_pause()) {
+    for (; !status && clock_now_us() < deadline_us; connection_pause()) {
         arena_reset(conn->mem);
         const struct command_info *batch = poll_batch(conn, id, &status);
 
         if (batch)
-            tell_news(batch, told);
+            print_step_changes(batch, printed);
         if (!batch || batch->state < COMMAND_STATE_DONE)
             continue;
         for (uint32_t i = 0; batch->state > COMMAND_STATE_DONE && i < batch->history_n; i++) {
             if (batch->history[i].state == batch->state)
                 return kith_failed(BYTES_FMT, BYTES_ARG(batch->history[i].why));
         }
-        kith_tell("all changes are in effect");
+        kith_progress("all changes are in effect");
         return KITH_DONE;
     }
-    return status ? status : not_in_time(id);
+    return status ? status : report_timeout(id);
 }
 
 int wait_for_first_step(struct connection *conn, const struct ulid *id, kith_time deadline_us,
@@ -256,7 +259,7 @@ int wait_for_first_step(struct connection *conn, const struct ulid *id, kith_tim
 {
     int status = KITH_DONE;
 
-    for (; !status && clock_now_us() < deadline_us; ask_pause()) {
+    for (; !status && clock_now_us() < deadline_us; connection_pause()) {
         const struct command_info *batch = poll_batch(conn, id, &status);
         const struct command_part *step = batch && batch->steps_n ? batch->steps : NULL;
 
@@ -267,5 +270,5 @@ int wait_for_first_step(struct connection *conn, const struct ulid *id, kith_tim
         *ret = (struct changed){.command = step->id, .text = step->why};
         return KITH_DONE;
     }
-    return status ? status : not_in_time(id);
+    return status ? status : report_timeout(id);
 }

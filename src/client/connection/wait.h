@@ -33,6 +33,6 @@ int wait_for_first_step(struct connection *conn, const struct ulid *id, kith_tim
                         struct changed *ret);
 
 /* Prints the instances that still run on a host, which is given by name or id. */
-void wait_name_instances(struct connection *conn, struct bytes host);
+void wait_print_instances(struct connection *conn, struct bytes host);
 
 #endif

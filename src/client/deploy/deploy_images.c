@@ -40,9 +40,9 @@ static void assume_last_build(struct deploy_images *d, const struct lookup *l,
 
     while (i < l->request.names_n && !bytes_equal(d->pushed[i].pushed, reference))
         i++;
-    kith_tell("note: %s: a dry run builds nothing, so the plan %s", build->service,
-              i < l->request.names_n ? "has the image of the last build"
-                                     : "lacks the settings of its image");
+    kith_progress("note: %s: a dry run builds nothing, so the plan %s", build->service,
+                  i < l->request.names_n ? "has the image of the last build"
+                                         : "lacks the settings of its image");
     if (i == l->request.names_n)
         use_image(d, l, build, (struct image_facts){.digest = bytes_str(COMPOSE_UNBUILT)});
 }
@@ -54,8 +54,8 @@ static bool build_one(struct deploy_images *d, const struct lookup *l,
     struct built_image *built = &d->built[d->built_n++];
     const char *platform = compose_build_platform(build, l->found.architecture, &w->mem);
 
-    kith_tell("building %s for %s with %s", build->service, platform,
-              image_builder_name(builder->kind));
+    kith_progress("building %s for %s with %s", build->service, platform,
+                  image_builder_name(builder->kind));
     if (!image_local_build(&built->image, w, builder, build, platform))
         return false;
     built->reference = reference_of(l, build, &w->mem);
@@ -83,7 +83,7 @@ static int build_all(struct deploy_images *d, const struct lookup *l,
         ok = build_one(d, l, &builder, b);
     if (ok)
         return KITH_DONE;
-    kith_tell_report(&d->work.why);
+    kith_print_file_errors(&d->work.why);
     return kith_failed("nothing was deployed");
 }
 

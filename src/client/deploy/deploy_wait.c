@@ -30,7 +30,7 @@ struct waiting {
 
 /* Prints each step once for each state and number of ready replicas. A step that differs only in its digits is a
  * countdown, or the next round of a crash loop. */
-static void report(struct watched *w, const struct stack_service *s)
+static void report_progress(struct watched *w, const struct stack_service *s)
 {
     struct buf stage = {0}, step = {0};
 
@@ -44,8 +44,8 @@ static void report(struct watched *w, const struct stack_service *s)
     }
     buf_byte(&step, '\n');
     if (!strstr(buf_cstr(&w->steps), buf_cstr(&step))) {
-        kith_tell(BYTES_FMT " %s%s" BYTES_FMT, BYTES_ARG(s->name), buf_cstr(&stage),
-                  s->waits.len ? ": " : "", BYTES_ARG(s->waits));
+        kith_progress(BYTES_FMT " %s%s" BYTES_FMT, BYTES_ARG(s->name), buf_cstr(&stage),
+                      s->waits.len ? ": " : "", BYTES_ARG(s->waits));
         buf_append(&w->steps, step.data, step.len);
     }
     buf_deinit(&w->stage);
@@ -64,11 +64,11 @@ static bool is_crash_looping(struct watched *w, const struct stack_service *s)
 
 /* Accumulates the blocked time, because a refused slot is placed again every few seconds. `removing` resets it,
  * since capacity may be about to be freed. */
-static bool stays_blocked(struct watched *w, const struct stack_service *s, bool excused)
+static bool stays_blocked(struct watched *w, const struct stack_service *s, bool removing)
 {
     kith_time now_us = clock_now_us();
 
-    if (s->ready > w->ready || excused)
+    if (s->ready > w->ready || removing)
         w->blocked_us = 0;
     else if (s->blocked.len && w->seen_us)
         w->blocked_us += kith_time_min(now_us - w->seen_us, KITH_SEC);
@@ -86,18 +86,18 @@ static bool is_removing(const struct stack_info *stack)
     return false;
 }
 
-static int fail(const struct waiting *w, const char *code, const struct stack_service *s,
-                const char *what, struct bytes why)
+static int fail_with_output(const struct waiting *w, const char *code,
+                            const struct stack_service *s, const char *what, struct bytes why)
 {
     if (!ulid_is_zero(&s->instance)) {
         w->watch->show_output(w->watch->user, &s->instance, s->name);
-        kith_tell("more output: kith logs %s", ulid_text(&s->instance).s);
+        kith_progress("more output: kith logs %s", ulid_text(&s->instance).s);
     }
     return kith_failed_with(code, BYTES_FMT " %s" BYTES_FMT "; see `kith why " BYTES_FMT "`",
                             BYTES_ARG(s->name), what, BYTES_ARG(why), BYTES_ARG(s->service));
 }
 
-static const struct stack_service *find(const struct stack_info *stack, struct bytes name)
+static const struct stack_service *find_service(const struct stack_info *stack, struct bytes name)
 {
     for (uint32_t i = 0; i < stack->services_n; i++) {
         if (bytes_equal(stack->services[i].service, name))
@@ -107,31 +107,31 @@ static const struct stack_service *find(const struct stack_info *stack, struct b
 }
 
 /* Sets *ret_pending to a service that has not settled, or NULL. */
-static int examine(const struct waiting *w, const struct stack_info *stack,
-                   const struct stack_service **ret_open)
+static int check_services(const struct waiting *w, const struct stack_info *stack,
+                          const struct stack_service **ret_pending)
 {
     bool removing = is_removing(stack);
 
-    *ret_open = NULL;
+    *ret_pending = NULL;
     for (uint32_t i = 0; i < w->watch->count; i++) {
-        const struct stack_service *s = find(stack, w->watch->specs[i].name);
+        const struct stack_service *s = find_service(stack, w->watch->specs[i].name);
 
         if (!s)
             return kith_failed(BYTES_FMT " was removed during the deploy",
                                BYTES_ARG(w->watch->specs[i].name));
         if (s->failure.len)
-            return fail(w, "service_failed", s, "", s->failure);
+            return fail_with_output(w, "service_failed", s, "", s->failure);
         if (is_crash_looping(&w->watched[i], s))
-            return fail(w, "service_failed", s, "keeps exiting: ", s->waits);
+            return fail_with_output(w, "service_failed", s, "keeps exiting: ", s->waits);
         if (stays_blocked(&w->watched[i], s, removing))
             return kith_failed_with(
                 "service_failed",
                 BYTES_FMT " cannot start: " BYTES_FMT "; see `kith why " BYTES_FMT "`",
                 BYTES_ARG(s->name), BYTES_ARG(s->blocked), BYTES_ARG(s->service));
-        report(&w->watched[i], s);
+        report_progress(&w->watched[i], s);
         /* Prefer a service without dependencies, which is more likely the cause. */
-        if (!s->settled && (!*ret_open || !w->watch->specs[i].depends_on_n))
-            *ret_open = s;
+        if (!s->settled && (!*ret_pending || !w->watch->specs[i].depends_on_n))
+            *ret_pending = s;
     }
     return KITH_DONE;
 }
@@ -142,10 +142,10 @@ static int poll_until_settled(struct connection *conn, struct waiting *w)
 
     for (;; usleep(POLL_US)) {
         arena_reset(conn->mem);
-        struct ask a = connection_try(conn, WIRE_GET_STACKS, &(struct get_stacks){w->watch->stack},
-                                      REQUEST_MS);
-        const struct stack_list *all = a.answer;
-        const struct stack_service *open;
+        struct conn_result a = connection_try(conn, WIRE_GET_STACKS,
+                                              &(struct get_stacks){w->watch->stack}, REQUEST_MS);
+        const struct stack_list *all = a.response;
+        const struct stack_service *pending;
 
         if (a.result == KITH_CLIENT_UNREACHABLE)
             connection_close(conn);
@@ -158,11 +158,12 @@ static int poll_until_settled(struct connection *conn, struct waiting *w)
         }
         if (!all->stacks_n)
             return kith_failed("the stack was removed during the deploy, or you may not see it");
-        if (examine(w, all->stacks, &open))
+        if (check_services(w, all->stacks, &pending))
             return KITH_FAILED;
-        if (open && clock_now_us() >= deadline_us)
-            return fail(w, "wait_timeout", open, "is not ready within the timeout: ", open->waits);
-        if (!open) {
+        if (pending && clock_now_us() >= deadline_us)
+            return fail_with_output(w, "wait_timeout", pending,
+                                    "is not ready within the timeout: ", pending->waits);
+        if (!pending) {
             w->settled = all->stacks;
             return KITH_DONE;
         }

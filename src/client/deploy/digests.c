@@ -6,8 +6,8 @@
 #include "formats/compose/deployment.h"
 #include "workload/image/image_inspect.h"
 
-#define APPLY_TIMEOUT_S 20
-#define ANSWER_MARGIN_S 10
+#define APPLY_TIMEOUT_S   20
+#define RESPONSE_MARGIN_S 10
 
 /* ---- resolving on the hosts ---- */
 
@@ -20,32 +20,33 @@ static bool has_digests(const struct image_facts *images, uint32_t count)
     return true;
 }
 
-static void take_answer(const struct resolved_images *answer, struct image_facts *images,
-                        uint32_t count, struct arena *mem)
+static void copy_resolved(const struct resolved_images *response, struct image_facts *images,
+                          uint32_t count, struct arena *mem)
 {
-    for (uint32_t i = 0, next = 0; i < count && next < answer->images_n; i++) {
+    for (uint32_t i = 0, next = 0; i < count && next < response->images_n; i++) {
         if (!images[i].digest.len)
-            wire_copy(mem, &image_facts_struct, &images[i], &answer->images[next++]);
+            wire_copy(mem, &image_facts_struct, &images[i], &response->images[next++]);
     }
 }
 
 /* An earlier release does not respond at all. An empty request detects that without the long registry timeout. */
-static struct ask ask_for_digests(struct connection *conn, const struct resolve_images *request)
+static struct conn_result request_digests(struct connection *conn,
+                                          const struct resolve_images *request)
 {
     struct resolve_images empty = {.service = request->service, .stack = request->stack};
-    struct ask a = connection_try(conn, WIRE_RESOLVE_IMAGES, &empty, ASK_TIMEOUT_MS);
+    struct conn_result a = connection_try(conn, WIRE_RESOLVE_IMAGES, &empty, CONN_TIMEOUT_MS);
 
     if (a.result != KITH_CLIENT_OK || a.kind != WIRE_RESOLVED_IMAGES)
         return a;
     return connection_try(conn, WIRE_RESOLVE_IMAGES, request,
-                          (int)(request->timeout_s + ANSWER_MARGIN_S) * 1000);
+                          (int)(request->timeout_s + RESPONSE_MARGIN_S) * 1000);
 }
 
 /* Resolves the images that lack a digest. The hosts' errors replace those in *why. Most refusals, such as an older
  * cluster's, leave *why unchanged: the caller's next request is then refused too, or works without digests. */
-static void ask_hosts(struct connection *conn, struct resolve_images request,
-                      struct image_facts *images, uint32_t count, struct arena *mem,
-                      struct buf *why)
+static void resolve_on_hosts(struct connection *conn, struct resolve_images request,
+                             struct image_facts *images, uint32_t count, struct arena *mem,
+                             struct buf *why)
 {
     struct bytes *references = arena_array(mem, count + 1, sizeof(*references));
     struct wire_error err;
@@ -57,18 +58,18 @@ static void ask_hosts(struct connection *conn, struct resolve_images request,
     }
     if (!request.references_n || wire_check(&resolve_images_struct, &request, &err))
         return;
-    struct ask a = ask_for_digests(conn, &request);
+    struct conn_result a = request_digests(conn, &request);
 
     if (a.result != KITH_CLIENT_OK) {
         buf_str(why, "the host did not resolve the images: it may run an earlier release\n");
     } else if (a.kind == WIRE_RESOLVED_IMAGES) {
-        const struct resolved_images *answer = a.answer;
+        const struct resolved_images *response = a.response;
 
-        take_answer(answer, images, count, mem);
+        copy_resolved(response, images, count, mem);
         buf_reset(why);
-        buf_append(why, answer->why.data, answer->why.len);
+        buf_append(why, response->why.data, response->why.len);
     } else if (a.kind == WIRE_FAILED) {
-        const struct failed *failed = a.answer;
+        const struct failed *failed = a.response;
 
         if (failed->code == FAIL_CODE_NOT_FOUND || failed->code == FAIL_CODE_BUSY)
             buf_printf(why, "the hosts cannot resolve images: " BYTES_FMT "\n",
@@ -79,12 +80,13 @@ static void ask_hosts(struct connection *conn, struct resolve_images request,
 bool digests_resolve(void *arg, struct image_facts *images, uint32_t count, struct arena *mem,
                      struct buf *why)
 {
-    const struct digests_for *of = arg;
-    struct resolve_images request = {.stack = of->stack, .timeout_s = COMPOSE_INSPECT_TIMEOUT_S};
+    const struct digests_context *context = arg;
+    struct resolve_images request = {.stack = context->stack,
+                                     .timeout_s = COMPOSE_INSPECT_TIMEOUT_S};
     struct buf errors = {0};
 
     if (!image_inspect(images, count, request.timeout_s, mem, &errors))
-        ask_hosts(of->conn, request, images, count, mem, &errors);
+        resolve_on_hosts(context->conn, request, images, count, mem, &errors);
     buf_append(why, errors.data, errors.len);
     buf_deinit(&errors);
     return has_digests(images, count);
@@ -93,14 +95,14 @@ bool digests_resolve(void *arg, struct image_facts *images, uint32_t count, stru
 /* ---- service files ---- */
 
 /* Returns the service's current container specification, in conn->mem, or NULL. */
-static const struct container_spec *present(struct connection *conn,
-                                            const struct service_spec *spec)
+static const struct container_spec *get_current_container(struct connection *conn,
+                                                          const struct service_spec *spec)
 {
-    struct ask a =
+    struct conn_result a =
         connection_try(conn, WIRE_GET_SERVICES, &(struct get_services){.service = spec->name},
-                       connection_timeout_ms(conn, ASK_TIMEOUT_MS));
+                       connection_timeout_ms(conn, CONN_TIMEOUT_MS));
     const struct services *all =
-        a.result == KITH_CLIENT_OK && a.kind == WIRE_SERVICES ? a.answer : NULL;
+        a.result == KITH_CLIENT_OK && a.kind == WIRE_SERVICES ? a.response : NULL;
 
     return all && all->services_n && all->services[0].spec ? &all->services[0].spec->container
                                                            : NULL;
@@ -111,19 +113,22 @@ static bool keep_digest(struct connection *conn, struct service_spec *spec, bool
                         struct arena *mem)
 {
     struct container_spec *next = &spec->container;
-    const struct container_spec *is = next->image.len ? present(conn, spec) : NULL;
-    bool same = is && bytes_equal(is->image, next->image), in_stack = spec->stack.name.len > 0;
+    const struct container_spec *current =
+        next->image.len ? get_current_container(conn, spec) : NULL;
+    bool same = current && bytes_equal(current->image, next->image),
+         in_stack = spec->stack.name.len > 0;
 
-    if (is && !same && next->digest.len && bytes_equal(is->digest, next->digest))
-        kith_tell("warning: " BYTES_FMT " names another image, but container.digest still pins the "
-                  "previous one; remove that key to run the new image",
-                  BYTES_ARG(spec->name));
+    if (current && !same && next->digest.len && bytes_equal(current->digest, next->digest))
+        kith_progress("warning: " BYTES_FMT
+                      " names another image, but container.digest still pins the "
+                      "previous one; remove that key to run the new image",
+                      BYTES_ARG(spec->name));
     if (!next->image.len || next->digest.len)
         return false;
     if (image_reference_is_layout(next->image))
         return in_stack;
-    if (same && !pull && (is->digest.len || !in_stack)) {
-        next->digest = arena_bytes(mem, is->digest);
+    if (same && !pull && (current->digest.len || !in_stack)) {
+        next->digest = arena_bytes(mem, current->digest);
         return false;
     }
     return in_stack || !image_reference_digest(next->image).len;
@@ -132,7 +137,7 @@ static bool keep_digest(struct connection *conn, struct service_spec *spec, bool
 /* Points `spec` at the pushed image that it names. Returns true if no registry should be queried. That includes a
  * host that did not respond (*host_responds): a registry may have a different image of that name, and the host
  * repeats the lookup itself. */
-static bool use_pushed(struct connection *conn, struct service_spec *spec, bool *may_ask,
+static bool use_pushed(struct connection *conn, struct service_spec *spec, bool *host_responds,
                        struct arena *mem)
 {
     struct container_spec *next = &spec->container;
@@ -142,15 +147,15 @@ static bool use_pushed(struct connection *conn, struct service_spec *spec, bool 
     if (!image_reference_pushed((struct image_owner){.kind = IMAGE_OWNER_CLUSTER}, next->image, mem)
              .len)
         return false;
-    if (!*may_ask)
+    if (!*host_responds)
         return true;
-    struct ask a = connection_try(conn, WIRE_GET_PUSHED, &request, ASK_TIMEOUT_MS);
+    struct conn_result a = connection_try(conn, WIRE_GET_PUSHED, &request, CONN_TIMEOUT_MS);
     const struct pushed_images *found =
-        a.result == KITH_CLIENT_OK && a.kind == WIRE_PUSHED_IMAGES ? a.answer : NULL;
+        a.result == KITH_CLIENT_OK && a.kind == WIRE_PUSHED_IMAGES ? a.response : NULL;
 
-    *may_ask = a.result == KITH_CLIENT_OK && !ask_is_busy(&a);
-    if (!*may_ask) {
-        kith_tell(
+    *host_responds = a.result == KITH_CLIENT_OK && !conn_result_is_busy(&a);
+    if (!*host_responds) {
+        kith_progress(
             "warning: the host did not resolve the images: it is busy, or runs an earlier release. Each host "
             "resolves a new tag of a registry, so replicas may run different images");
         return true;
@@ -164,8 +169,8 @@ static bool use_pushed(struct connection *conn, struct service_spec *spec, bool 
     return true;
 }
 
-static struct image_facts *entry_of(struct image_facts *images, uint32_t *count,
-                                    struct bytes reference)
+static struct image_facts *find_or_add_image(struct image_facts *images, uint32_t *count,
+                                             struct bytes reference)
 {
     uint32_t i = 0;
 
@@ -189,18 +194,19 @@ static void pin_all(struct connection *conn, struct service_spec **specs, uint32
     uint32_t count = 0;
 
     for (uint32_t i = 0; i < specs_n; i++)
-        (void)entry_of(images, &count, specs[i]->container.image);
+        (void)find_or_add_image(images, &count, specs[i]->container.image);
     if (request.stack.len)
         (void)image_inspect_digests(images, count, APPLY_TIMEOUT_S, mem, &why);
-    ask_hosts(conn, request, images, count, mem, &why);
+    resolve_on_hosts(conn, request, images, count, mem, &why);
     if (why.len && has_digests(images, count))
-        kith_tell("warning: %.*s", (int)why.len - 1, buf_cstr(&why));
+        kith_progress("warning: %.*s", (int)why.len - 1, buf_cstr(&why));
     else if (why.len)
-        kith_tell("warning: %seach host resolves the tag, so replicas may run different images",
-                  buf_cstr(&why));
+        kith_progress("warning: %seach host resolves the tag, so replicas may run different images",
+                      buf_cstr(&why));
     buf_deinit(&why);
     for (uint32_t i = 0; i < specs_n; i++) {
-        const struct image_facts *image = entry_of(images, &count, specs[i]->container.image);
+        const struct image_facts *image =
+            find_or_add_image(images, &count, specs[i]->container.image);
 
         specs[i]->container.digest = image->digest;
         image_reference_set_platforms(&specs[i]->container, image->platforms, image->platforms_n,
@@ -213,7 +219,7 @@ void digests_pin(struct connection *conn, struct service_file *file, bool pull, 
     struct service_spec *specs = arena_array(mem, file->count, sizeof(*specs));
     struct service_spec **groups[2]; /* indexed by in_stack */
     uint32_t counts[2] = {0, 0};
-    bool may_ask = true;
+    bool host_responds = true;
 
     for (int g = 0; g < 2; g++)
         groups[g] = arena_array(mem, file->count, sizeof(struct service_spec *));
@@ -224,7 +230,7 @@ void digests_pin(struct connection *conn, struct service_file *file, bool pull, 
         bool resolves = keep_digest(conn, &specs[i], pull, mem);
         bool kept = specs[i].container.digest.len && !file->specs[i].container.digest.len;
 
-        if ((resolves || kept) && use_pushed(conn, &specs[i], &may_ask, mem))
+        if ((resolves || kept) && use_pushed(conn, &specs[i], &host_responds, mem))
             continue;
         if (resolves && !image_reference_is_pushed(specs[i].container.image))
             groups[in_stack][counts[in_stack]++] = &specs[i];

@@ -5,7 +5,7 @@
 #include "core/wire/gen/stack.h"
 #include "formats/spec/service_file.h"
 
-struct digests_for {
+struct digests_context {
     struct connection *conn;
     struct bytes stack;
 };

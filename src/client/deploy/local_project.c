@@ -55,8 +55,8 @@ int local_project_report(struct compose_context *c, const char *consequence)
     char *rest = arena_str(c->mem, buf_bytes(&c->warnings));
 
     for (const char *line; (line = strsep(&rest, "\n")) != NULL && *line;)
-        kith_tell("warning: %s", line);
-    kith_tell_report(&c->errors);
+        kith_progress("warning: %s", line);
+    kith_print_file_errors(&c->errors);
     compose_context_deinit(c);
     return c->errors_n ? kith_failed("%s", consequence) : KITH_DONE;
 }

@@ -4,41 +4,43 @@
 #include "formats/spec/keys/service_keys.h"
 #include "lib/base/name_syntax.h"
 
-static void set_command(const char *const *command, size_t command_n, const struct service_spec *of,
-                        struct service_spec *spec, struct arena *mem)
+static void set_command(const char *const *command, size_t command_n,
+                        const struct service_spec *original, struct service_spec *spec,
+                        struct arena *mem)
 {
     struct bytes *argv = arena_array(mem, command_n + 1, sizeof(*argv));
 
     spec->argv = argv;
-    if (of->argv_n && bytes_equal_str(of->argv[0], SEALED_ENTRYPOINT))
-        argv[spec->argv_n++] = of->argv[0];
+    if (original->argv_n && bytes_equal_str(original->argv[0], SEALED_ENTRYPOINT))
+        argv[spec->argv_n++] = original->argv[0];
     for (size_t i = 0; i < command_n; i++)
         argv[spec->argv_n++] = compose_literal(mem, bytes_str(command[i]));
-    spec->container.arguments = of->container.arguments || !of->argv_n;
+    spec->container.arguments = original->container.arguments || !original->argv_n;
 }
 
-static struct service_spec job_like(const struct service_spec *of, struct arena *mem)
+static struct service_spec make_job_spec(const struct service_spec *original, struct arena *mem)
 {
-    struct network_use *networks = arena_array(mem, of->network.networks_n, sizeof(*networks));
+    struct network_use *networks =
+        arena_array(mem, original->network.networks_n, sizeof(*networks));
     struct service_spec spec = service_defaults;
-    struct ulid id = ask_fresh_id();
+    struct ulid id = connection_new_id();
 
     spec.count = 0;
     spec.job.kind = JOB_KIND_MANUAL;
     spec.on_exit = ON_EXIT_NEVER;
-    spec.stack = of->stack;
-    spec.stack.service =
-        bytes_str(arena_printf(mem, "%.100s-run-%02x%02x%02x", arena_str(mem, of->stack.service),
-                               id.b[13], id.b[14], id.b[15]));
+    spec.stack = original->stack;
+    spec.stack.service = bytes_str(arena_printf(mem, "%.100s-run-%02x%02x%02x",
+                                                arena_str(mem, original->stack.service), id.b[13],
+                                                id.b[14], id.b[15]));
     spec.name = stack_full_name(mem, spec.stack.name, spec.stack.service);
-    spec.container = of->container;
+    spec.container = original->container;
     spec.container.attached = true;
-    spec.sealed = of->sealed;
-    spec.user = of->user;
-    spec.own_user = of->own_user;
-    spec.stop = of->stop;
-    spec.limits = of->limits;
-#define SAME_LIST(field) (spec.field = of->field, spec.field##_n = of->field##_n)
+    spec.sealed = original->sealed;
+    spec.user = original->user;
+    spec.own_user = original->own_user;
+    spec.stop = original->stop;
+    spec.limits = original->limits;
+#define SAME_LIST(field) (spec.field = original->field, spec.field##_n = original->field##_n)
     SAME_LIST(env);
     SAME_LIST(secrets);
     SAME_LIST(files);
@@ -48,11 +50,11 @@ static struct service_spec job_like(const struct service_spec *of, struct arena 
     SAME_LIST(require);
     SAME_LIST(affinity);
 #undef SAME_LIST
-    spec.network = of->network;
+    spec.network = original->network;
     spec.network.publish_n = 0;
     spec.network.networks = networks;
-    for (uint32_t i = 0; i < of->network.networks_n; i++) {
-        networks[i] = of->network.networks[i];
+    for (uint32_t i = 0; i < original->network.networks_n; i++) {
+        networks[i] = original->network.networks[i];
         networks[i].aliases_n = 0;
     }
     return spec;
@@ -65,17 +67,18 @@ int one_off_create(struct connection *conn, const char *service, const char *con
     const struct services *found = connection_request(
         conn, WIRE_GET_SERVICES, &(struct get_services){.service = bytes_str(service)},
         WIRE_SERVICES, &status);
-    const struct service_spec *of = found && found->services_n ? found->services[0].spec : NULL;
+    const struct service_spec *original =
+        found && found->services_n ? found->services[0].spec : NULL;
 
     if (!found)
         return status;
-    if (!of || !of->stack.name.len || !of->container.image.len)
+    if (!original || !original->stack.name.len || !original->container.image.len)
         return kith_failed("%s is not a container of a stack that you may read: use `kith exec`",
                            service);
-    struct service_spec spec = job_like(of, mem);
-    struct apply request = {.id = ask_fresh_id(), .specs = &spec, .specs_n = 1};
+    struct service_spec spec = make_job_spec(original, mem);
+    struct apply request = {.id = connection_new_id(), .specs = &spec, .specs_n = 1};
 
-    set_command(command, command_n, of, &spec, mem);
+    set_command(command, command_n, original, &spec, mem);
     if (connection_request(conn, WIRE_APPLY, &request, WIRE_CHANGED, &status))
         *ret_name = spec.name;
     return status;
@@ -83,7 +86,7 @@ int one_off_create(struct connection *conn, const char *service, const char *con
 
 void one_off_remove(struct connection *conn, struct bytes name)
 {
-    struct change request = {.id = ask_fresh_id(),
+    struct change request = {.id = connection_new_id(),
                              .kind = COMMAND_KIND_RM,
                              .service = name,
                              .force = true,

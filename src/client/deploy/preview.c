@@ -6,14 +6,14 @@
 
 /* ---- differences ---- */
 
-struct lines_of {
+struct text_lines {
     struct bytes *items; /* in mem */
     uint32_t count;
 };
 
-static struct lines_of split(struct bytes text, struct arena *mem)
+static struct text_lines split_lines(struct bytes text, struct arena *mem)
 {
-    struct lines_of ret = {0};
+    struct text_lines ret = {0};
     size_t from = 0;
 
     for (size_t i = 0; i < text.len; i++)
@@ -29,16 +29,16 @@ static struct lines_of split(struct bytes text, struct arena *mem)
     return ret;
 }
 
-static void put(struct buf *out, char sign, struct bytes line)
+static void print_diff_line(struct buf *out, char sign, struct bytes line)
 {
     buf_printf(out, "%c " BYTES_FMT "\n", sign, BYTES_ARG(line));
 }
 
 /* By the longest common subsequence. Quadratic cost is acceptable, because service files are short. */
-void preview_diff(struct buf *out, struct bytes is, struct bytes becomes)
+void preview_diff(struct buf *out, struct bytes before, struct bytes after)
 {
     struct arena mem = {0};
-    struct lines_of a = split(is, &mem), b = split(becomes, &mem);
+    struct text_lines a = split_lines(before, &mem), b = split_lines(after, &mem);
     uint32_t width = b.count + 1, i = 0, j = 0;
     uint32_t *common = arena_array(&mem, (size_t)(a.count + 1) * width, sizeof(*common));
 
@@ -53,13 +53,13 @@ void preview_diff(struct buf *out, struct bytes is, struct bytes becomes)
     }
     while (i < a.count || j < b.count) {
         if (i < a.count && j < b.count && bytes_equal(a.items[i], b.items[j])) {
-            put(out, ' ', a.items[i++]);
+            print_diff_line(out, ' ', a.items[i++]);
             j++;
         } else if (j == b.count ||
                    (i < a.count && common[(i + 1) * width + j] >= common[i * width + j + 1])) {
-            put(out, '-', a.items[i++]);
+            print_diff_line(out, '-', a.items[i++]);
         } else {
-            put(out, '+', b.items[j++]);
+            print_diff_line(out, '+', b.items[j++]);
         }
     }
     arena_deinit(&mem);
@@ -69,7 +69,7 @@ int preview_write_file(struct buf *out, const struct services *all)
 {
     const struct service_info *s = all->services_n ? all->services : NULL;
 
-    if (service_write_told(out, all) || !s || ulid_is_zero(&s->spec_id))
+    if (service_write_current(out, all) || !s || ulid_is_zero(&s->spec_id))
         return KITH_DONE;
     return kith_failed("you may not read the file of " BYTES_FMT
                        ": that needs `read` on service:" BYTES_FMT,
@@ -79,9 +79,9 @@ int preview_write_file(struct buf *out, const struct services *all)
 int preview_current_file(struct connection *conn, struct bytes name, struct buf *ret)
 {
     struct get_services request = {.service = name};
-    struct ask a = connection_try(conn, WIRE_GET_SERVICES, &request,
-                                  connection_timeout_ms(conn, ASK_TIMEOUT_MS));
-    const struct failed *failed = a.answer;
+    struct conn_result a = connection_try(conn, WIRE_GET_SERVICES, &request,
+                                          connection_timeout_ms(conn, CONN_TIMEOUT_MS));
+    const struct failed *failed = a.response;
     int status = KITH_DONE;
 
     if (a.result == KITH_CLIENT_OK && a.kind == WIRE_FAILED && failed->code == FAIL_CODE_NOT_FOUND)
@@ -108,7 +108,7 @@ static bool is_small(const struct service_file *file)
 
 /* Extracts the reason from "NAME/SLOT: reason", the line of `kith what-if --apply` for an unschedulable instance.
  * Empty for any other line. */
-static struct bytes why_nowhere(struct bytes line, struct bytes name)
+static struct bytes parse_unschedulable(struct bytes line, struct bytes name)
 {
     const char *colon = memchr(line.data, ':', line.len);
     size_t head = colon ? (size_t)(colon - (const char *)line.data) : 0;
@@ -127,14 +127,14 @@ struct bytes *preview_unschedulable(struct connection *conn, const struct servic
 
     if (!is_small(file))
         return ret;
-    struct ask told = connection_try(conn, WIRE_GET_WHAT_IF, &request, WHAT_IF_MS);
-    const struct why *why = told.answer;
+    struct conn_result attempt = connection_try(conn, WIRE_GET_WHAT_IF, &request, WHAT_IF_MS);
+    const struct why *why = attempt.response;
 
-    if (told.result != KITH_CLIENT_OK || told.kind != WIRE_WHY)
+    if (attempt.result != KITH_CLIENT_OK || attempt.kind != WIRE_WHY)
         return ret; /* the apply reports the error */
     for (uint32_t i = 0; i < file->count; i++) {
         for (uint32_t n = 0; n < why->lines_n && !ret[i].len; n++)
-            ret[i] = arena_bytes(mem, why_nowhere(why->lines[n], file->specs[i].name));
+            ret[i] = arena_bytes(mem, parse_unschedulable(why->lines[n], file->specs[i].name));
     }
     return ret;
 }

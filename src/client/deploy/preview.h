@@ -13,7 +13,7 @@ int preview_write_file(struct buf *out, const struct services *all);
 int preview_current_file(struct connection *conn, struct bytes name, struct buf *ret);
 
 /* Appends all lines of both texts, each after "  ", "- " or "+ ", with as few changes as possible. */
-void preview_diff(struct buf *out, struct bytes is, struct bytes becomes);
+void preview_diff(struct buf *out, struct bytes before, struct bytes after);
 
 /* For each service of the file, why one of its instances cannot be scheduled now, in mem. A reason is empty if all can
  * be, if the host does not respond, or if the file has more than 64 instances. */

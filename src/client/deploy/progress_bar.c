@@ -40,12 +40,12 @@ void progress_show(struct progress *p, uint64_t bytes)
     p->shown_us = now_us;
     if (!columns) {
         if (!first || total >= ANNOUNCED_MB)
-            kith_tell("sending %s: %.1f of %.1f MB", p->what, megabytes, total);
+            kith_progress("sending %s: %.1f of %.1f MB", p->label, megabytes, total);
         return;
     }
     buf_printf(&line, "[%-*.*s] %.1f/%.1f MB %s", width,
                (int)(total > 0 ? width * megabytes / total : width), full, megabytes, total,
-               p->what);
+               p->label);
     fprintf(stderr, CLEAR_LINE "%.*s", columns - 1, buf_cstr(&line));
     p->drawn = true;
     buf_deinit(&line);

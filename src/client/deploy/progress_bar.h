@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 struct progress {
-    const char *what; /* must be safe to print on a terminal */
+    const char *label; /* must be safe to print on a terminal */
     uint64_t total_bytes;
     kith_time shown_us; /* time of the last update, or 0 */
     bool drawn;         /* the bar is on the screen */

@@ -13,7 +13,7 @@
 #define PART_TIMEOUT_MS  30000
 #define STORE_TIMEOUT_MS 1800000 /* the host unpacks the image */
 #define RECONNECT_MS     60000
-#define ROUNDS           3 /* uploaded layers may be damaged or garbage-collected */
+#define SEND_ROUNDS      3 /* uploaded layers may be damaged or garbage-collected */
 /* Timeout for the second copy, plus one second per COPY_RATE bytes. */
 #define COPY_US     (25 * KITH_SEC)
 #define COPY_RATE   (1u << 20)
@@ -37,7 +37,7 @@ int pushing_builder(const char *name, enum builder_kind *ret)
     name = name ? name : getenv("KITH_BUILDER");
     if (image_builder_parse(ret, name))
         return KITH_DONE;
-    return kith_misused("there is no builder %s: choose docker, podman or buildah", name);
+    return kith_usage_error("there is no builder %s: choose docker, podman or buildah", name);
 }
 
 int pushing_lookup(struct connection *conn, const struct get_pushed *request,
@@ -61,15 +61,15 @@ void pushing_note_architectures(const struct pushed_images *hosts, const char *n
 {
     for (uint32_t i = 0; i < hosts->other_architectures_n; i++) {
         if (!bytes_equal_str(hosts->other_architectures[i], architecture))
-            kith_tell("note: %s is for %s only, so the cluster's " BYTES_FMT
-                      " hosts cannot run it natively",
-                      name, architecture, BYTES_ARG(hosts->other_architectures[i]));
+            kith_progress("note: %s is for %s only, so the cluster's " BYTES_FMT
+                          " hosts cannot run it natively",
+                          name, architecture, BYTES_ARG(hosts->other_architectures[i]));
     }
 }
 
 /* ---- requests that survive a lost connection ---- */
 
-static bool is_lost(const struct ask *a)
+static bool is_lost(const struct conn_result *a)
 {
     return a->result == KITH_CLIENT_TIMEOUT || a->result == KITH_CLIENT_UNREACHABLE;
 }
@@ -81,36 +81,36 @@ static int at_most_ms(const struct connection *conn, int ms)
 }
 
 /* Reconnects and retries, which is safe for put_layer and push_image. Returns NULL after reporting an error. */
-static const void *ask_resuming(struct pushing *p, enum wire_kind kind, const void *request,
-                                enum wire_kind expected, int timeout_ms)
+static const void *request_with_retry(struct pushing *p, enum wire_kind kind, const void *request,
+                                      enum wire_kind expected, int timeout_ms)
 {
-    struct ask a = connection_try(p->conn, kind, request, timeout_ms);
+    struct conn_result a = connection_try(p->conn, kind, request, timeout_ms);
     kith_time until_us = clock_now_us() + at_most_ms(p->conn, RECONNECT_MS) * KITH_MS;
 
     if (is_lost(&a)) {
         progress_clear(&p->progress);
-        kith_tell("the connection to the host broke: reconnecting");
+        kith_progress("the connection to the host broke: reconnecting");
     }
-    while ((is_lost(&a) || ask_is_busy(&a)) && clock_now_us() < until_us) {
+    while ((is_lost(&a) || conn_result_is_busy(&a)) && clock_now_us() < until_us) {
         if (is_lost(&a)) {
             connection_close(p->conn);
-            ask_pause();
-            a = connection_try(p->conn, WIRE_PING, &(struct ping){0}, ASK_TIMEOUT_MS);
+            connection_pause();
+            a = connection_try(p->conn, WIRE_PING, &(struct ping){0}, CONN_TIMEOUT_MS);
         } else {
-            ask_pause();
+            connection_pause();
         }
         if (!is_lost(&a))
             a = connection_try(p->conn, kind, request, timeout_ms);
     }
     if (a.result == KITH_CLIENT_OK && a.kind == expected)
-        return a.answer;
+        return a.response;
     progress_clear(&p->progress);
     if (is_lost(&a))
         kith_failed("cannot push %s: the host does not respond. Run the command again to resume",
                     p->name);
     else if (a.result == KITH_CLIENT_OK && a.kind == WIRE_FAILED)
         kith_failed("cannot push %s: " BYTES_FMT, p->name,
-                    BYTES_ARG(((const struct failed *)a.answer)->text));
+                    BYTES_ARG(((const struct failed *)a.response)->text));
     else
         kith_failed("cannot push %s: %s", p->name, kith_client_why(p->conn->client));
     return NULL;
@@ -126,41 +126,41 @@ static int send_file(struct pushing *p, const struct packed_layer *layer, int fd
     uint64_t before = p->sent_bytes;
 
     for (;;) {
-        const struct layer_received *has = ask_resuming(
+        const struct layer_received *received = request_with_retry(
             p, WIRE_PUT_LAYER, &part, WIRE_LAYER_RECEIVED, at_most_ms(p->conn, PART_TIMEOUT_MS));
 
-        if (!has)
+        if (!received)
             return KITH_FAILED;
         p->sent_bytes += part.data.len;
-        if (has->bytes >= layer->bytes)
+        if (received->bytes >= layer->bytes)
             return KITH_DONE;
-        progress_show(&p->progress, p->done_bytes + has->bytes);
-        ssize_t got = pread(fd, p->part, PART_BYTES, (off_t)has->bytes);
+        progress_show(&p->progress, p->done_bytes + received->bytes);
+        ssize_t got = pread(fd, p->part, PART_BYTES, (off_t)received->bytes);
 
-        if (got <= 0 || p->sent_bytes - before > ROUNDS * layer->bytes) {
+        if (got <= 0 || p->sent_bytes - before > SEND_ROUNDS * layer->bytes) {
             const char *why =
                 got < 0 ? strerror(errno) : "its upload keeps being removed; is a disk full?";
 
             progress_clear(&p->progress);
             return kith_failed("cannot push a layer of %s: %s", p->name, why);
         }
-        part.offset = has->bytes;
+        part.offset = received->bytes;
         part.data = bytes_of(p->part, (size_t)got);
     }
 }
 
-static int send_layers(struct pushing *p, const struct push_result *lacks)
+static int send_layers(struct pushing *p, const struct push_result *result)
 {
     int status = KITH_DONE;
 
-    if (!image_local_pack(p->image, p->work, lacks->missing, lacks->missing_n, lacks->max_bytes))
+    if (!image_local_pack(p->image, p->work, result->missing, result->missing_n, result->max_bytes))
         return kith_failed("cannot push %s: %s", p->name, buf_cstr(&p->work->why));
-    p->progress = (struct progress){.what = p->name};
+    p->progress = (struct progress){.label = p->name};
     p->done_bytes = 0;
-    for (uint32_t i = 0; i < lacks->missing_n; i++)
-        p->progress.total_bytes += p->image->packed[lacks->missing[i]].bytes;
-    for (uint32_t i = 0; i < lacks->missing_n && status == KITH_DONE; i++) {
-        const struct packed_layer *layer = &p->image->packed[lacks->missing[i]];
+    for (uint32_t i = 0; i < result->missing_n; i++)
+        p->progress.total_bytes += p->image->packed[result->missing[i]].bytes;
+    for (uint32_t i = 0; i < result->missing_n && status == KITH_DONE; i++) {
+        const struct packed_layer *layer = &p->image->packed[result->missing[i]];
         int fd = open(layer->path, O_RDONLY | O_CLOEXEC);
 
         if (fd < 0)
@@ -175,7 +175,7 @@ static int send_layers(struct pushing *p, const struct push_result *lacks)
 
 /* ---- the image ---- */
 
-static const struct push_result *offer(struct pushing *p, uint32_t *ret_layers)
+static const struct push_result *offer_image(struct pushing *p, uint32_t *ret_layers)
 {
     const struct image_description *d = &p->image->files.description;
     struct uploaded_layer *layers = arena_array(&p->work->mem, d->layers_n + 1, sizeof(*layers));
@@ -187,62 +187,62 @@ static const struct push_result *offer(struct pushing *p, uint32_t *ret_layers)
                 bytes_str(d->diff_ids[i]), bytes_str(p->image->packed[i].blob)};
     }
     *ret_layers = request.layers_n;
-    return ask_resuming(p, WIRE_PUSH_IMAGE, &request, WIRE_PUSH_RESULT,
-                        connection_timeout_ms(p->conn, STORE_TIMEOUT_MS));
+    return request_with_retry(p, WIRE_PUSH_IMAGE, &request, WIRE_PUSH_RESULT,
+                              connection_timeout_ms(p->conn, STORE_TIMEOUT_MS));
 }
 
-static int store(struct pushing *p)
+static int store_image(struct pushing *p)
 {
     for (int round = 0;; round++) {
         uint32_t layers;
-        const struct push_result *result = offer(p, &layers);
+        const struct push_result *result = offer_image(p, &layers);
 
         if (!result)
             return KITH_FAILED;
         if (!result->missing_n) {
             bool small = p->sent_bytes < 1000000;
 
-            kith_tell("pushed %s: sent %u of %u layers, %.1f %s", p->name, layers,
-                      p->image->files.description.layers_n,
-                      (double)p->sent_bytes / (small ? 1e3 : 1e6), small ? "kB" : "MB");
+            kith_progress("pushed %s: sent %u of %u layers, %.1f %s", p->name, layers,
+                          p->image->files.description.layers_n,
+                          (double)p->sent_bytes / (small ? 1e3 : 1e6), small ? "kB" : "MB");
             return KITH_DONE;
         }
-        if (round == ROUNDS)
+        if (round == SEND_ROUNDS)
             return kith_failed(
                 "cannot push %s: its layers keep getting damaged or lost on the host. Check that host's disk, or use another with -a",
                 p->name);
         if (result->damaged)
-            kith_tell("a layer of %s was damaged on the host: sending it again", p->name);
+            kith_progress("a layer of %s was damaged on the host: sending it again", p->name);
         if (send_layers(p, result) != KITH_DONE)
             return KITH_FAILED;
     }
 }
 
-enum standing {
-    STANDING_REPLACED, /* the tag has another image */
-    STANDING_ABSENT,   /* there is no such tag, or no live host has its image */
-    STANDING_SINGLE,
-    STANDING_SAFE, /* enough hosts have it */
+enum replication_state {
+    PUSHED_REPLACED, /* the tag has another image */
+    PUSHED_ABSENT,   /* there is no such tag, or no live host has its image */
+    PUSHED_TOO_FEW_COPIES,
+    PUSHED_REPLICATED, /* enough hosts have it */
 };
 
-static int look_up(struct pushing *p, enum standing *ret)
+static int query_replication(struct pushing *p, enum replication_state *ret)
 {
     struct image_owner owner = image_reference_owner(p->reference);
     struct get_pushed request = {.names = &p->reference, .names_n = 1};
     struct arena mem = {0};
-    struct pushed_images is;
+    struct pushed_images found;
 
     *(owner.kind == IMAGE_OWNER_STACK ? &request.stack : &request.service) = owner.name;
-    int status = pushing_lookup(p->conn, &request, &is, &mem);
+    int status = pushing_lookup(p->conn, &request, &found, &mem);
 
-    if (!is.images_n || !is.images->facts.digest.len)
-        *ret = STANDING_ABSENT;
-    else if (!bytes_equal(is.images->facts.digest, p->image->files.description.facts.digest))
-        *ret = STANDING_REPLACED;
+    if (!found.images_n || !found.images->facts.digest.len)
+        *ret = PUSHED_ABSENT;
+    else if (!bytes_equal(found.images->facts.digest, p->image->files.description.facts.digest))
+        *ret = PUSHED_REPLACED;
     else
-        *ret = !is.images->copies              ? STANDING_ABSENT
-               : is.images->copies < is.wanted ? STANDING_SINGLE
-                                               : STANDING_SAFE;
+        *ret = !found.images->copies                 ? PUSHED_ABSENT
+               : found.images->copies < found.wanted ? PUSHED_TOO_FEW_COPIES
+                                                     : PUSHED_REPLICATED;
     arena_deinit(&mem);
     return status;
 }
@@ -253,26 +253,27 @@ static int await_copy(struct pushing *p)
     kith_time wait_us = COPY_US + (kith_time)(p->progress.total_bytes / COPY_RATE) * KITH_SEC;
     kith_time limit_us = connection_timeout_ms(p->conn, INT32_MAX) * KITH_MS;
     kith_time until_us = clock_now_us() + kith_time_min(wait_us, limit_us);
-    enum standing standing;
+    enum replication_state state;
 
     for (useconds_t pause_us = POLL_US;; pause_us += pause_us < POLL_MAX_US ? 1000 : 0) {
-        int status = look_up(p, &standing);
+        int status = query_replication(p, &state);
 
-        if (status != KITH_DONE || standing == STANDING_SAFE)
+        if (status != KITH_DONE || state == PUSHED_REPLICATED)
             return status;
-        if (standing == STANDING_REPLACED || clock_now_us() >= until_us)
+        if (state == PUSHED_REPLACED || clock_now_us() >= until_us)
             break;
         usleep(pause_us);
     }
-    if (standing == STANDING_ABSENT)
+    if (state == PUSHED_ABSENT)
         return kith_failed(
             "cannot push %s: no live host has it any more. Check `kith members`, and run the command again",
             p->name);
-    if (standing == STANDING_REPLACED)
-        kith_tell("warning: the tag %s has another image now: another push ran at the same time",
-                  p->name);
+    if (state == PUSHED_REPLACED)
+        kith_progress(
+            "warning: the tag %s has another image now: another push ran at the same time",
+            p->name);
     else
-        kith_tell(
+        kith_progress(
             "warning: only one host has %s so far, so its services cannot fail over yet. The logs of the other hosts say why; "
             "if a blob is corrupt, running this command again repairs it",
             p->name);
@@ -288,14 +289,14 @@ int pushing_send(struct connection *conn, struct image_work *w, struct image_loc
                         .reference = reference,
                         .name = arena_str(&w->mem, image_reference_without_owner(reference)),
                         .part = arena_alloc(&w->mem, PART_BYTES)};
-    enum standing standing;
-    int status = look_up(&p, &standing);
-    bool safe = standing == STANDING_SAFE;
+    enum replication_state state;
+    int status = query_replication(&p, &state);
+    bool safe = state == PUSHED_REPLICATED;
 
     if (safe)
-        kith_tell("%s is up to date", p.name);
+        kith_progress("%s is up to date", p.name);
     if (status == KITH_DONE && !safe)
-        status = store(&p);
+        status = store_image(&p);
     if (status == KITH_DONE && !safe)
         status = await_copy(&p);
     *ret_bytes = p.sent_bytes;

@@ -25,7 +25,7 @@ struct files {
 
 /* ---- collecting paths ---- */
 
-static void add(struct files *f, const char *path)
+static void add_path(struct files *f, const char *path)
 {
     const char **paths = arena_array(f->mem, f->count + 1, sizeof(*paths));
 
@@ -51,7 +51,7 @@ static int add_directory(struct files *f, const char *path)
     if (n < 0)
         return kith_failed("cannot read the directory %s", path);
     for (int i = 0; i < n; i++) {
-        add(f, arena_printf(f->mem, "%s/%s", path, entries[i]->d_name));
+        add_path(f, arena_printf(f->mem, "%s/%s", path, entries[i]->d_name));
         free(entries[i]);
     }
     free(entries);
@@ -68,12 +68,12 @@ static int read_text(struct buf *ret, const char *path)
         return kith_failed("there is no file %s", path);
     if (r == FILE_TOO_LONG)
         return kith_failed("%s is larger than 8 MiB: split it", path);
-    encoding_make_plain(ret);
+    encoding_to_utf8(ret);
     return r ? kith_failed("cannot read %s: %s", path, strerror(-r)) : KITH_DONE;
 }
 
 int service_files_read_one(struct service_file *ret, const char *path, struct arena *mem,
-                           const char *then)
+                           const char *consequence)
 {
     struct buf text = {0}, report = {0};
     struct spec_errors errors;
@@ -87,12 +87,12 @@ int service_files_read_one(struct service_file *ret, const char *path, struct ar
 
         if (r > 0) {
             spec_errors_print(&errors, &report);
-            kith_tell_report(&report);
-            status = kith_failed("%s has errors%s", path, then);
+            kith_print_file_errors(&report);
+            status = kith_failed("%s has errors%s", path, consequence);
         } else if (r < 0) {
             status = kith_failed("cannot read %s", path);
         } else {
-            beside_resolve(ret, path, mem);
+            relative_paths_resolve(ret, path, mem);
         }
     }
     buf_deinit(&text);
@@ -103,7 +103,7 @@ int service_files_read_one(struct service_file *ret, const char *path, struct ar
 /* ---- merging files ---- */
 
 /* Returns the index of the first file that defines the service, or `n`. */
-static uint32_t find(const struct service_file *all, uint32_t n, struct bytes name)
+static uint32_t find_defining_file(const struct service_file *all, uint32_t n, struct bytes name)
 {
     for (uint32_t i = 0; i < n; i++) {
         for (uint32_t j = 0; j < all[i].count; j++) {
@@ -114,26 +114,26 @@ static uint32_t find(const struct service_file *all, uint32_t n, struct bytes na
     return n;
 }
 
-static int join(const struct files *f, const struct service_file *all, struct service_file *ret,
-                const char *then)
+static int merge_files(const struct files *f, const struct service_file *all,
+                       struct service_file *ret, const char *consequence)
 {
     uint32_t total = 0;
 
     for (uint32_t i = 0; i < f->count; i++)
         total += all[i].count;
     if (total > SERVICE_FILE_MAX_SERVICES)
-        return kith_failed("more than %d services%s", SERVICE_FILE_MAX_SERVICES, then);
+        return kith_failed("more than %d services%s", SERVICE_FILE_MAX_SERVICES, consequence);
     struct service_spec *specs = arena_array(f->mem, total, sizeof(*specs));
 
     *ret = (struct service_file){.specs = specs};
     for (uint32_t i = 0; i < f->count; i++) {
         for (uint32_t j = 0; j < all[i].count; j++) {
-            uint32_t other = find(all, i, all[i].specs[j].name);
+            uint32_t other = find_defining_file(all, i, all[i].specs[j].name);
 
             if (other < i)
                 return kith_failed(BYTES_FMT " is in %s and in %s: remove one%s",
                                    BYTES_ARG(all[i].specs[j].name), f->paths[other], f->paths[i],
-                                   then);
+                                   consequence);
             specs[ret->count++] = all[i].specs[j];
         }
     }
@@ -141,21 +141,21 @@ static int join(const struct files *f, const struct service_file *all, struct se
 }
 
 /* Only warns, since the hosts may know other time zones than this machine. */
-static void look_at_zones(const struct service_file *file, struct arena *mem)
+static void warn_of_unknown_zones(const struct service_file *file, struct arena *mem)
 {
     for (uint32_t i = 0; i < file->count && access(ZONES, F_OK) == 0; i++) {
         struct bytes zone = file->specs[i].job.zone;
 
         if (zone.len && access(arena_printf(mem, ZONES "/" BYTES_FMT, BYTES_ARG(zone)), F_OK) != 0)
-            kith_tell(BYTES_FMT ": this machine does not know the time zone " BYTES_FMT
-                                ", and the job never runs if no host knows it; use a name such "
-                                "as Europe/Berlin",
-                      BYTES_ARG(file->specs[i].name), BYTES_ARG(zone));
+            kith_progress(BYTES_FMT ": this machine does not know the time zone " BYTES_FMT
+                                    ", and the job never runs if no host knows it; use a name such "
+                                    "as Europe/Berlin",
+                          BYTES_ARG(file->specs[i].name), BYTES_ARG(zone));
     }
 }
 
 int service_files_read(struct service_file *ret, const char *const *paths, size_t paths_n,
-                       struct arena *mem, const char *then)
+                       struct arena *mem, const char *consequence)
 {
     struct files f = {.mem = mem};
     int status = KITH_DONE;
@@ -167,23 +167,23 @@ int service_files_read(struct service_file *ret, const char *const *paths, size_
         if (strcmp(path, "-") != 0 && stat(path, &st) == 0 && S_ISDIR(st.st_mode))
             status = add_directory(&f, path);
         else
-            add(&f, path);
+            add_path(&f, path);
     }
     struct service_file *all = arena_array(mem, f.count, sizeof(*all));
 
     for (uint32_t i = 0; i < f.count && status == KITH_DONE; i++)
-        status = service_files_read_one(&all[i], f.paths[i], mem, then);
+        status = service_files_read_one(&all[i], f.paths[i], mem, consequence);
     if (status == KITH_DONE)
-        status = join(&f, all, ret, then);
+        status = merge_files(&f, all, ret, consequence);
     if (status == KITH_DONE)
-        look_at_zones(ret, mem);
+        warn_of_unknown_zones(ret, mem);
     return status;
 }
 
 /* ---- other files ---- */
 
 int files_read_other(const char *path, spec_reader *reader, void *ret, struct arena *mem,
-                     const char *then)
+                     const char *consequence)
 {
     struct buf text = {0}, report = {0};
     struct spec_errors errors;
@@ -195,8 +195,8 @@ int files_read_other(const char *path, spec_reader *reader, void *ret, struct ar
     }
     if (r)
         spec_errors_print(&errors, &report);
-    kith_tell_report(&report);
+    kith_print_file_errors(&report);
     buf_deinit(&text);
     buf_deinit(&report);
-    return r ? kith_failed("%s has errors: %s", path, then) : KITH_DONE;
+    return r ? kith_failed("%s has errors: %s", path, consequence) : KITH_DONE;
 }

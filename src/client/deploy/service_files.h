@@ -12,12 +12,12 @@
  * form one set: a service may be defined in only one of them. Paths that are relative to a file become absolute
  * (formats/spec/relative_paths.h). `consequence` is empty, or like ": nothing was applied". */
 int service_files_read(struct service_file *ret, const char *const *paths, size_t paths_n,
-                       struct arena *mem, const char *then);
+                       struct arena *mem, const char *consequence);
 int service_files_read_one(struct service_file *ret, const char *path, struct arena *mem,
-                           const char *then);
+                           const char *consequence);
 
 /* Reads a file of another kind with the given parser. `consequence` is like "the rules stay as they are". */
 int files_read_other(const char *path, spec_reader *reader, void *ret, struct arena *mem,
-                     const char *then);
+                     const char *consequence);
 
 #endif

@@ -25,11 +25,12 @@ struct upload {
     struct upload *next;
     const char *path;
     enum packing packing;
-    int archive_fd;           /* the ready-made archive, for PACKING_NONE */
-    struct put_blob blob;     /* without offset and data */
-    struct mount_spec *seeds; /* borrowed; NULL for a non-seed, and after upload_keep_seeds() */
-    bool needless, marked;
-    struct bytes syncs; /* the volume to copy the files into; may be empty */
+    int archive_fd;       /* the ready-made archive, for PACKING_NONE */
+    struct put_blob blob; /* without offset and data */
+    struct mount_spec
+        *seed_mount; /* borrowed; NULL for a non-seed, and after upload_keep_seeds() */
+    bool skip, sync_requested;
+    struct bytes sync_volume; /* the volume to copy the files into; may be empty */
     struct arena mem;
 };
 
@@ -78,9 +79,9 @@ static ssize_t read_part(int fd, uint8_t *part)
     return (ssize_t)len;
 }
 
-typedef int part_taker(void *arg, struct bytes part);
+typedef int part_consumer(void *arg, struct bytes part);
 
-static int read_all(int fd, const char *path, part_taker *take, void *arg)
+static int read_all(int fd, const char *path, part_consumer *consume, void *arg)
 {
     uint8_t *part = mem_alloc(PART_BYTES);
     int status = KITH_DONE;
@@ -88,22 +89,22 @@ static int read_all(int fd, const char *path, part_taker *take, void *arg)
 
     while (status == KITH_DONE && (n = read_part(fd, part)) != 0)
         status = n < 0 ? kith_failed("cannot read %s: %s", path, strerror(errno))
-                       : take(arg, bytes_of(part, (size_t)n));
+                       : consume(arg, bytes_of(part, (size_t)n));
     mem_free(part);
     return status;
 }
 
-static int read_archive(struct upload *u, part_taker *take, void *arg)
+static int read_archive(struct upload *u, part_consumer *consume, void *arg)
 {
     struct local_program tar;
 
     if (u->packing == PACKING_NONE)
         return lseek(u->archive_fd, 0, SEEK_SET) != 0
                    ? kith_failed("cannot read %s: %s", u->path, strerror(errno))
-                   : read_all(u->archive_fd, u->path, take, arg);
+                   : read_all(u->archive_fd, u->path, consume, arg);
     if (start_tar(&tar, u) != KITH_DONE)
         return KITH_FAILED;
-    return local_program_end(&tar, read_all(tar.fd, u->path, take, arg) != KITH_DONE);
+    return local_program_end(&tar, read_all(tar.fd, u->path, consume, arg) != KITH_DONE);
 }
 
 struct hashing {
@@ -125,7 +126,7 @@ static int hash_part(void *arg, struct bytes part)
     return KITH_DONE;
 }
 
-static int find_digest(struct upload *u)
+static int compute_digest(struct upload *u)
 {
     struct hashing h = {.upload = u};
     uint8_t sum[crypto_hash_sha256_BYTES];
@@ -141,7 +142,7 @@ static int find_digest(struct upload *u)
 
 /* ---- adding uploads ---- */
 
-static struct upload *add(struct upload_set *set, const char *path)
+static struct upload *add_upload(struct upload_set *set, const char *path)
 {
     struct upload *u = mem_alloc(sizeof(*u));
 
@@ -177,33 +178,33 @@ static const struct upload *find_packed(const struct upload *like)
 int upload_mount(struct upload_set *set, struct mount_spec *mount, const char *path,
                  const struct service_spec *owner)
 {
-    bool seeds = mount->kind == MOUNT_KIND_VOLUME;
+    bool is_seed = mount->kind == MOUNT_KIND_VOLUME;
     char real[PATH_MAX];
     struct stat st;
 
     if (!realpath(path, real) || stat(real, &st) != 0)
         return kith_failed("cannot read %s, which " BYTES_FMT " mounts at " BYTES_FMT ": %s", path,
                            BYTES_ARG(owner->name), BYTES_ARG(mount->at), strerror(errno));
-    if (!S_ISDIR(st.st_mode) && (seeds || !S_ISREG(st.st_mode)))
+    if (!S_ISDIR(st.st_mode) && (is_seed || !S_ISREG(st.st_mode)))
         return kith_failed(
             "%s, which " BYTES_FMT " mounts at " BYTES_FMT ", has to be a directory%s", path,
-            BYTES_ARG(owner->name), BYTES_ARG(mount->at), seeds ? "" : " or a regular file");
-    struct upload *u = add(set, real);
+            BYTES_ARG(owner->name), BYTES_ARG(mount->at), is_seed ? "" : " or a regular file");
+    struct upload *u = add_upload(set, real);
 
     u->packing = S_ISDIR(st.st_mode) ? PACKING_DIRECTORY : PACKING_FILE;
-    u->blob = (struct put_blob){.transient = seeds,
+    u->blob = (struct put_blob){.transient = is_seed,
                                 .service = arena_bytes(&u->mem, owner->name),
                                 .stack = arena_bytes(&u->mem, owner->stack.name)};
-    u->seeds = seeds ? mount : NULL;
+    u->seed_mount = is_seed ? mount : NULL;
     const struct upload *packed = find_packed(u);
 
     if (packed) {
         u->blob.digest = packed->blob.digest;
         u->blob.size = packed->blob.size;
-    } else if (find_digest(u) != KITH_DONE) {
+    } else if (compute_digest(u) != KITH_DONE) {
         return KITH_FAILED;
     }
-    *(seeds ? &mount->seed : &mount->content) = u->blob.digest;
+    *(is_seed ? &mount->seed : &mount->content) = u->blob.digest;
     if (u->packing == PACKING_FILE)
         mount->subpath = bytes_str(SINGLE_FILE);
     return KITH_DONE;
@@ -247,7 +248,7 @@ static int spool_part(void *arg, struct bytes part)
 }
 
 /* Copies a pipe to a temporary file, since the archive is read twice. */
-static int spool(struct upload *u, int fd)
+static int spool_to_temp_file(struct upload *u, int fd)
 {
     const char *dir = getenv("TMPDIR");
 
@@ -275,7 +276,7 @@ static int open_source(struct upload *u)
     else if (S_ISREG(st.st_mode))
         u->archive_fd = fcntl(fd, F_DUPFD_CLOEXEC, 0);
     else
-        status = spool(u, fd);
+        status = spool_to_temp_file(u, fd);
     if (fd >= 0)
         close(fd);
     return status;
@@ -284,10 +285,10 @@ static int open_source(struct upload *u)
 int upload_import(struct upload_set *set, const char *source, struct bytes stack,
                   struct bytes *ret_digest)
 {
-    struct upload *u = add(set, source);
+    struct upload *u = add_upload(set, source);
 
     u->blob = (struct put_blob){.transient = true, .stack = arena_bytes(&u->mem, stack)};
-    if (open_source(u) != KITH_DONE || find_digest(u) != KITH_DONE)
+    if (open_source(u) != KITH_DONE || compute_digest(u) != KITH_DONE)
         return KITH_FAILED;
     *ret_digest = u->blob.digest;
     return KITH_DONE;
@@ -299,10 +300,10 @@ struct sending {
     struct connection *conn;
     const struct upload *upload;
     struct put_blob blob;
-    kith_time told_us;
+    kith_time reported_us;
 };
 
-static int changed(const struct upload *u)
+static int fail_source_changed(const struct upload *u)
 {
     return kith_failed("%s changed while it was read: stop what writes to it, and try again",
                        u->path);
@@ -311,30 +312,30 @@ static int changed(const struct upload *u)
 static int send_part(void *arg, struct bytes part)
 {
     struct sending *s = arg;
-    struct arena *kept = s->conn->mem; /* millions of responses would pile up in it */
+    struct arena *saved_mem = s->conn->mem; /* millions of responses would pile up in it */
     struct arena responses = {0};
     int status = KITH_DONE;
 
     if (part.len > s->blob.size - s->blob.offset)
-        return changed(s->upload);
+        return fail_source_changed(s->upload);
     s->blob.data = part;
     s->conn->mem = &responses;
     (void)connection_request_long(s->conn, WIRE_PUT_BLOB, &s->blob, WIRE_DONE, PART_TIMEOUT_MS,
                                   &status);
     arena_deinit(&responses);
-    s->conn->mem = kept;
+    s->conn->mem = saved_mem;
     s->blob.offset += part.len;
-    if (status == KITH_DONE && clock_now_us() >= s->told_us + PROGRESS_US) {
-        s->told_us = clock_now_us();
-        kith_tell("uploading %s: %llu of %llu MiB", s->upload->path,
-                  (unsigned long long)(s->blob.offset >> 20),
-                  (unsigned long long)(s->blob.size >> 20));
+    if (status == KITH_DONE && clock_now_us() >= s->reported_us + PROGRESS_US) {
+        s->reported_us = clock_now_us();
+        kith_progress("uploading %s: %llu of %llu MiB", s->upload->path,
+                      (unsigned long long)(s->blob.offset >> 20),
+                      (unsigned long long)(s->blob.size >> 20));
     }
     return status;
 }
 
-static const struct blob_copies *ask_copies(struct connection *conn, const struct upload *u,
-                                            int *ret_status)
+static const struct blob_copies *query_copies(struct connection *conn, const struct upload *u,
+                                              int *ret_status)
 {
     return connection_request(conn, WIRE_GET_BLOB, &(struct get_blob){.digest = u->blob.digest},
                               WIRE_BLOB_COPIES, ret_status);
@@ -342,36 +343,37 @@ static const struct blob_copies *ask_copies(struct connection *conn, const struc
 
 static void keep_seed(struct connection *conn, struct upload *u, bool can_sync)
 {
-    struct ask a = connection_try(conn, WIRE_GET_VOLUMES,
-                                  &(struct get_volumes){.name = u->seeds->volume}, ASK_TIMEOUT_MS);
+    struct conn_result a =
+        connection_try(conn, WIRE_GET_VOLUMES, &(struct get_volumes){.name = u->seed_mount->volume},
+                       CONN_TIMEOUT_MS);
     const struct volume_list *list =
-        a.result == KITH_CLIENT_OK && a.kind == WIRE_VOLUME_LIST ? a.answer : NULL;
+        a.result == KITH_CLIENT_OK && a.kind == WIRE_VOLUME_LIST ? a.response : NULL;
 
     /* Its seed may have been lost. */
     if (!list || !list->volumes_n || list->volumes->state == VOLUME_STATE_CREATING)
         return;
-    if (u->marked) {
+    if (u->sync_requested) {
         if (find_packed(u))
             return;
-        u->syncs = arena_bytes(&u->mem, u->seeds->volume);
-        kith_tell("note: --sync copies %s into the volume " BYTES_FMT
-                  ", and replaces files with the same paths; that restarts no service",
-                  u->path, BYTES_ARG(u->syncs));
+        u->sync_volume = arena_bytes(&u->mem, u->seed_mount->volume);
+        kith_progress("note: --sync copies %s into the volume " BYTES_FMT
+                      ", and replaces files with the same paths; that restarts no service",
+                      u->path, BYTES_ARG(u->sync_volume));
         return;
     }
-    u->needless = true;
-    u->seeds->seed = arena_bytes(&u->mem, list->volumes->seed);
-    if (!bytes_equal(u->seeds->seed, u->blob.digest) && !find_packed(u))
-        kith_tell(
+    u->skip = true;
+    u->seed_mount->seed = arena_bytes(&u->mem, list->volumes->seed);
+    if (!bytes_equal(u->seed_mount->seed, u->blob.digest) && !find_packed(u))
+        kith_progress(
             "warning: changes in %s are NOT deployed, because it only fills the volume " BYTES_FMT
             " once. %s, or mount it read-only to ship it with each version",
-            u->path, BYTES_ARG(u->seeds->volume),
+            u->path, BYTES_ARG(u->seed_mount->volume),
             can_sync ? "Copy them with --sync PATH" : "Copy them with `kith cp`");
 }
 
 int upload_mark_sync(struct upload_set *set, const char *path)
 {
-    const char *around = NULL;
+    const char *parent = NULL;
     char real[PATH_MAX];
     bool found = false;
 
@@ -380,17 +382,17 @@ int upload_mark_sync(struct upload_set *set, const char *path)
     for (struct upload *u = set->first; u; u = u->next) {
         size_t len = strlen(u->path);
 
-        if (!u->seeds || strncmp(real, u->path, len) != 0)
+        if (!u->seed_mount || strncmp(real, u->path, len) != 0)
             continue;
         if (real[len] == '/')
-            around = u->path;
+            parent = u->path;
         else if (!real[len])
-            found = u->marked = true;
+            found = u->sync_requested = true;
     }
     if (found)
         return KITH_DONE;
-    if (around)
-        return kith_failed("--sync %s: a volume is synced as a whole: name %s", path, around);
+    if (parent)
+        return kith_failed("--sync %s: a volume is synced as a whole: name %s", path, parent);
     return kith_failed("--sync %s: no service mounts this directory writable, so it has no volume",
                        path);
 }
@@ -401,16 +403,16 @@ int upload_sync(const struct upload_set *set,
     int status = KITH_DONE;
 
     for (const struct upload *u = set->first; u && status == KITH_DONE; u = u->next)
-        status = u->syncs.len ? sync(user, u->syncs, u->blob.digest) : KITH_DONE;
+        status = u->sync_volume.len ? sync(user, u->sync_volume, u->blob.digest) : KITH_DONE;
     return status;
 }
 
 void upload_keep_seeds(struct upload_set *set, struct connection *conn)
 {
     for (struct upload *u = set->first; u; u = u->next) {
-        if (u->seeds)
+        if (u->seed_mount)
             keep_seed(conn, u, set->can_sync);
-        u->seeds = NULL;
+        u->seed_mount = NULL;
     }
 }
 
@@ -418,27 +420,27 @@ static int send_missing(struct connection *conn, struct upload *u)
 {
     struct sending s = {conn, u, u->blob, clock_now_us()};
     int status = KITH_DONE;
-    const struct blob_copies *is = ask_copies(conn, u, &status);
+    const struct blob_copies *stored = query_copies(conn, u, &status);
 
-    if (!is || (is->copies && (is->durable || u->blob.transient)) || u->needless)
+    if (!stored || (stored->copies && (stored->durable || u->blob.transient)) || u->skip)
         return status;
     status = read_archive(u, send_part, &s);
-    return status == KITH_DONE && s.blob.offset != s.blob.size ? changed(u) : status;
+    return status == KITH_DONE && s.blob.offset != s.blob.size ? fail_source_changed(u) : status;
 }
 
 /* Without copies, losing one host just after a deploy would lose the files. */
 static int await_copies(struct connection *conn, const struct upload *u, kith_time until_us)
 {
     int status = KITH_DONE;
-    const struct blob_copies *is;
+    const struct blob_copies *stored;
 
     for (useconds_t pause_us = 10000;
-         (is = ask_copies(conn, u, &status)) && is->copies < is->wanted;
+         (stored = query_copies(conn, u, &status)) && stored->copies < stored->wanted;
          pause_us += pause_us < 300000 ? 10000 : 0) {
         if (clock_now_us() >= until_us) {
-            kith_tell("warning: only one host has %s so far, so " BYTES_FMT
-                      " cannot fail over yet; is rsync installed on all hosts?",
-                      u->path, BYTES_ARG(u->blob.service));
+            kith_progress("warning: only one host has %s so far, so " BYTES_FMT
+                          " cannot fail over yet; is rsync installed on all hosts?",
+                          u->path, BYTES_ARG(u->blob.service));
             break;
         }
         usleep(pause_us);

@@ -30,8 +30,8 @@ void upload_set_deinit(struct upload_set *set);
 int upload_mount(struct upload_set *set, struct mount_spec *mount, const char *path,
                  const struct service_spec *owner);
 
-/* Calls upload_mount() for each mount whose local path beside_resolve() has made absolute. Allocates new lists in
- * `mem`. */
+/* Calls upload_mount() for each mount whose local path relative_paths_resolve() has made absolute. Allocates new
+ * lists in `mem`. */
 int upload_service_file(struct upload_set *set, struct service_file *file, struct arena *mem);
 
 /* For a new volume: a directory with owners, modes and times, a tar archive, or "-" for one on standard input. */

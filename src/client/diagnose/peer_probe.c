@@ -12,13 +12,13 @@
 
 /* ---- failures ---- */
 
-static enum probe_result classify_handshake(const struct client_seen *seen)
+static enum probe_result classify_handshake(const struct client_status *seen)
 {
-    if (seen->story.mechanism)
+    if (seen->history.mechanism_mismatch)
         return PROBE_KEYS;
-    if (seen->story.not_zeromq)
-        return PROBE_STRANGER;
-    return seen->state == LINK_TRYING ? PROBE_SILENT : PROBE_FOREIGN;
+    if (seen->history.not_zeromq)
+        return PROBE_NOT_ZEROMQ;
+    return seen->state == LINK_TRYING ? PROBE_HANDSHAKE_TIMEOUT : PROBE_FOREIGN;
 }
 
 /* libzmq mistakes most other protocols for a very old ZeroMQ with unknown keys. If only one side has keys and the
@@ -31,24 +31,25 @@ static void refine_by_greeting(struct probe_peer *p, bool insecure)
     if (p->result == PROBE_FOREIGN && address_uri(&uri, bytes_str(p->addr)) == 0)
         found = tcp_probe_read_greeting(buf_cstr(&uri));
     if (found == GREETING_NOT_ZEROMQ)
-        p->result = PROBE_STRANGER;
+        p->result = PROBE_NOT_ZEROMQ;
     else if (found == (insecure ? GREETING_CURVE : GREETING_PLAIN))
         p->result = PROBE_KEYS;
     buf_deinit(&uri);
 }
 
-static enum probe_result classify_failure(enum kith_client_result r, const struct client_seen *seen)
+static enum probe_result classify_failure(enum kith_client_result r,
+                                          const struct client_status *seen)
 {
     if (r == KITH_CLIENT_BAD_KEY)
         return PROBE_NO_KEY;
     switch (seen->stage) {
-    case CLIENT_NOWHERE:
+    case CLIENT_UNCONNECTED:
         return r == KITH_CLIENT_REFUSED ? PROBE_NOT_ADMITTED : PROBE_UNREACHABLE;
     case CLIENT_CONNECTED:
         return classify_handshake(seen);
-    case CLIENT_SHAKEN:
-        return PROBE_MUTE;
-    case CLIENT_ANSWERED:
+    case CLIENT_HANDSHAKE_DONE:
+        return PROBE_NO_RESPONSE;
+    case CLIENT_RESPONDED:
     case CLIENT_OPEN:
         break;
     }
@@ -58,7 +59,7 @@ static enum probe_result classify_failure(enum kith_client_result r, const struc
     case FRAME_PROTO:
         return PROBE_VERSION;
     default:
-        return r == KITH_CLIENT_REFUSED ? PROBE_NOT_ADMITTED : PROBE_MUTE;
+        return r == KITH_CLIENT_REFUSED ? PROBE_NOT_ADMITTED : PROBE_NO_RESPONSE;
     }
 }
 
@@ -67,8 +68,9 @@ void peer_probe_diagnose(struct probe_peer *p, enum kith_client_result result, c
 {
     p->result = classify_failure(result, &p->seen);
     refine_by_greeting(p, insecure);
-    p->why = p->result == PROBE_SILENT ? "it accepted the connection, but the handshake timed out"
-             : p->result == PROBE_STRANGER
+    p->why = p->result == PROBE_HANDSHAKE_TIMEOUT
+                 ? "it accepted the connection, but the handshake timed out"
+             : p->result == PROBE_NOT_ZEROMQ
                  ? "it accepted the connection, but sent no ZeroMQ greeting"
                  : why;
 }
@@ -103,7 +105,7 @@ static int compare_ids(const void *a, const void *b)
     return ulid_compare(a, b);
 }
 
-static void add_difference(struct probe_report *r, const char *what, const char **saw,
+static void add_difference(struct probe_report *r, const char *what, const char **views,
                            struct arena *mem)
 {
     /* The list doubles at each power of two. */
@@ -114,17 +116,17 @@ static void add_difference(struct probe_report *r, const char *what, const char 
             memcpy(list, r->differences, r->differences_n * sizeof(*list));
         r->differences = list;
     }
-    r->differences[r->differences_n++] = (struct probe_difference){.what = what, .saw = saw};
+    r->differences[r->differences_n++] = (struct probe_difference){.what = what, .views = views};
 }
 
-static bool views_differ(const struct probe_report *r, const char **saw)
+static bool views_differ(const struct probe_report *r, const char **views)
 {
     const char *first = NULL;
 
     for (uint32_t i = 0; i < r->peers_n; i++) {
-        if (saw[i] && first && strcmp(first, saw[i]) != 0)
+        if (views[i] && first && strcmp(first, views[i]) != 0)
             return true;
-        first = saw[i] ? saw[i] : first;
+        first = views[i] ? views[i] : first;
     }
     return false;
 }
@@ -144,7 +146,7 @@ static const struct member_info *find_member(const struct member_list *list, con
 
 static void compare_member(struct probe_report *r, const struct ulid *id, struct arena *mem)
 {
-    const char **saw = new_views(r, mem);
+    const char **views = new_views(r, mem);
     struct bytes name = {0};
 
     for (uint32_t i = 0; i < r->peers_n; i++) {
@@ -152,19 +154,19 @@ static void compare_member(struct probe_report *r, const struct ulid *id, struct
             continue;
         const struct member_info *m = find_member(r->peers[i].members, id);
 
-        saw[i] = m ? member_state_shown(m->state, m->back_ms > 0)
-                   : member_state_name(MEMBER_STATE_UNKNOWN);
+        views[i] = m ? member_state_shown(m->state, m->back_ms > 0)
+                     : member_state_name(MEMBER_STATE_UNKNOWN);
         if (m && m->name.len > 0)
             name = m->name;
     }
-    if (!views_differ(r, saw))
+    if (!views_differ(r, views))
         return;
     struct ulid_text text = ulid_text(id);
 
     add_difference(r,
                    name.len > 0 ? arena_printf(mem, "member " BYTES_FMT, BYTES_ARG(name))
                                 : arena_printf(mem, "member %s", text.s),
-                   saw, mem);
+                   views, mem);
 }
 
 static void compare_members(struct probe_report *r, struct arena *mem)
@@ -190,18 +192,18 @@ static void compare_members(struct probe_report *r, struct arena *mem)
 
 static void compare_clusters(struct probe_report *r, struct arena *mem)
 {
-    const char **saw = new_views(r, mem);
+    const char **views = new_views(r, mem);
 
     for (uint32_t i = 0; i < r->peers_n; i++)
         if (r->peers[i].info)
-            saw[i] = arena_str(mem, bytes_str(ulid_text(&r->peers[i].info->cluster).s));
-    if (views_differ(r, saw))
-        add_difference(r, "cluster", saw, mem);
+            views[i] = arena_str(mem, bytes_str(ulid_text(&r->peers[i].info->cluster).s));
+    if (views_differ(r, views))
+        add_difference(r, "cluster", views, mem);
 }
 
 static void compare_clocks(struct probe_report *r, struct arena *mem)
 {
-    const char **saw = new_views(r, mem);
+    const char **views = new_views(r, mem);
     int64_t first = INT64_MAX, last = INT64_MIN;
 
     for (uint32_t i = 0; i < r->peers_n; i++) {
@@ -211,10 +213,10 @@ static void compare_clocks(struct probe_report *r, struct arena *mem)
             continue;
         first = p->ahead_us < first ? p->ahead_us : first;
         last = p->ahead_us > last ? p->ahead_us : last;
-        saw[i] = arena_printf(mem, "%+.3f s", (double)p->ahead_us / (double)KITH_SEC);
+        views[i] = arena_printf(mem, "%+.3f s", (double)p->ahead_us / (double)KITH_SEC);
     }
     if (first != INT64_MAX && last - first > CLOCK_TOLERANCE_US)
-        add_difference(r, "clock", saw, mem);
+        add_difference(r, "clock", views, mem);
 }
 
 void peer_probe_compare(struct probe_report *r, struct arena *mem)

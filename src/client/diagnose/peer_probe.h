@@ -4,7 +4,7 @@
  * The diagnosis of `kith probe`: why a connection to a daemon fails, its round-trip time and clock offset, and the
  * differences between the views of several daemons. The caller connects and sends the requests.
  */
-#include "client/libkith/client_seen.h"
+#include "client/libkith/client_status.h"
 #include "core/wire/gen/client.h"
 #include "lib/base/arena.h"
 #include "lib/base/time.h"
@@ -18,15 +18,15 @@
 enum probe_result {
     PROBE_OK,
     PROBE_UNREACHABLE, /* nothing accepts a connection */
-    PROBE_SILENT,
-    PROBE_STRANGER,
+    PROBE_HANDSHAKE_TIMEOUT,
+    PROBE_NOT_ZEROMQ,
     PROBE_KEYS,         /* only one side uses keys */
     PROBE_FOREIGN,      /* the host has another cluster's ring key */
     PROBE_NO_KEY,       /* this client has no key */
     PROBE_NOT_ADMITTED, /* the ring key matches, but the host rejects this client's key */
     PROBE_CLUSTER,      /* the response names another cluster */
     PROBE_VERSION,      /* there is no common protocol version */
-    PROBE_MUTE,         /* the handshake succeeds, but requests get no response */
+    PROBE_NO_RESPONSE,  /* the handshake succeeds, but requests get no response */
 };
 
 struct probe_peer { /* zeroed at first, except for the address */
@@ -34,7 +34,7 @@ struct probe_peer { /* zeroed at first, except for the address */
     bool local; /* the daemon's socket, which needs no keys */
     enum probe_result result;
     const char *why; /* failure message */
-    struct client_seen seen;
+    struct client_status seen;
     kith_time rtts_us[PROBE_PINGS_MAX]; /* sorted */
     uint32_t rtts_n;
     int64_t ahead_us, ahead_error_us;  /* the peer's clock offset and its error bound */
@@ -43,8 +43,8 @@ struct probe_peer { /* zeroed at first, except for the address */
 };
 
 struct probe_difference {
-    const char *what; /* "member h3", "cluster", "clock" */
-    const char **saw; /* each peer's value; NULL if it has not responded */
+    const char *what;   /* "member h3", "cluster", "clock" */
+    const char **views; /* each peer's value; NULL if it has not responded */
 };
 
 struct probe_report {

@@ -11,15 +11,15 @@ static const char *probe_result_name(enum probe_result r)
     static const char *const names[] = {
         [PROBE_OK] = "ok",
         [PROBE_UNREACHABLE] = "unreachable",
-        [PROBE_SILENT] = "silent",
-        [PROBE_STRANGER] = "no-zeromq",
+        [PROBE_HANDSHAKE_TIMEOUT] = "silent",
+        [PROBE_NOT_ZEROMQ] = "no-zeromq",
         [PROBE_KEYS] = "keys-on-one-side",
         [PROBE_FOREIGN] = "foreign-ring",
         [PROBE_NO_KEY] = "no-key-here",
         [PROBE_NOT_ADMITTED] = "not-admitted",
         [PROBE_CLUSTER] = "other-cluster",
         [PROBE_VERSION] = "version",
-        [PROBE_MUTE] = "mute",
+        [PROBE_NO_RESPONSE] = "mute",
     };
 
     return names[r];
@@ -32,9 +32,9 @@ static const char *remedy_of(const struct probe_peer *p)
         break;
     case PROBE_UNREACHABLE:
         return "check the address, that kithd runs there, and that no firewall drops the traffic";
-    case PROBE_SILENT:
+    case PROBE_HANDSHAKE_TIMEOUT:
         return "kithd may be stopped or hung: check that host and its load";
-    case PROBE_STRANGER:
+    case PROBE_NOT_ZEROMQ:
         return "another program listens there: kithd uses port 5488 for this unless --port-base "
                "is set";
     case PROBE_KEYS:
@@ -53,7 +53,7 @@ static const char *remedy_of(const struct probe_peer *p)
                "cluster's key";
     case PROBE_VERSION:
         return "update the older of the two";
-    case PROBE_MUTE:
+    case PROBE_NO_RESPONSE:
         return "it is stopped, hung, or has not joined yet: see its log, and probe its local "
                "socket on that host";
     }
@@ -72,7 +72,7 @@ static kith_time rtt_percentile(const struct probe_peer *p, unsigned percent)
 
 static bool is_version_known(const struct probe_peer *p)
 {
-    return p->seen.stage >= CLIENT_ANSWERED && p->seen.peer.format != 0;
+    return p->seen.stage >= CLIENT_RESPONDED && p->seen.peer.format != 0;
 }
 
 static const char *key_text(const struct probe_peer *p, bool insecure)
@@ -167,7 +167,7 @@ static json_t *peer_json(const struct probe_peer *p, bool insecure)
     json_object_set_new(o, "why", text_or_null(p->why));
     json_object_set_new(o, "todo", text_or_null(remedy_of(p)));
     json_object_set_new(o, "reached", json_boolean(p->seen.stage >= CLIENT_CONNECTED));
-    json_object_set_new(o, "handshake", json_boolean(p->seen.stage >= CLIENT_SHAKEN));
+    json_object_set_new(o, "handshake", json_boolean(p->seen.stage >= CLIENT_HANDSHAKE_DONE));
     json_object_set_new(o, "admitted", json_boolean(p->result == PROBE_OK));
     json_object_set_new(o, "key",
                         p->result == PROBE_OK ? json_string(key_text(p, insecure)) : json_null());
@@ -192,8 +192,8 @@ static json_t *difference_json(const struct probe_report *r, const struct probe_
     json_t *o = json_object(), *saw = json_object();
 
     for (uint32_t i = 0; i < r->peers_n; i++)
-        if (d->saw[i])
-            json_object_set_new(saw, r->peers[i].addr, json_string(d->saw[i]));
+        if (d->views[i])
+            json_object_set_new(saw, r->peers[i].addr, json_string(d->views[i]));
     json_object_set_new(o, "what", json_string(d->what));
     json_object_set_new(o, "saw", saw);
     return o;
@@ -318,9 +318,9 @@ static void print_failure(struct buf *out, const struct probe_peer *p)
     buf_str(out, "  ");
     safe_line(out, bytes_str(p->why));
     buf_printf(out, "\n  to do: %s\n", remedy_of(p));
-    if (p->seen.stage >= CLIENT_CONNECTED && p->seen.stage < CLIENT_SHAKEN)
+    if (p->seen.stage >= CLIENT_CONNECTED && p->seen.stage < CLIENT_HANDSHAKE_DONE)
         buf_str(out, "  reached: yes, handshake: no\n");
-    else if (p->seen.stage >= CLIENT_SHAKEN)
+    else if (p->seen.stage >= CLIENT_HANDSHAKE_DONE)
         buf_str(out, "  reached: yes, handshake: yes\n");
 }
 
@@ -357,8 +357,8 @@ static void print_differences(struct buf *out, const struct probe_report *r)
         safe_line(out, bytes_str(d->what));
         buf_byte(out, ':');
         for (uint32_t j = 0; j < r->peers_n; j++)
-            if (d->saw[j])
-                buf_printf(out, " %s at %s;", d->saw[j], r->peers[j].addr);
+            if (d->views[j])
+                buf_printf(out, " %s at %s;", d->views[j], r->peers[j].addr);
         out->data[out->len - 1] = '\n';
     }
     if (states_differ(r))

@@ -7,14 +7,14 @@
 #include <string.h>
 #include <sys/socket.h>
 
-static bool starts(struct bytes text, const char *with)
+static bool has_prefix(struct bytes text, const char *prefix)
 {
-    size_t n = strlen(with);
+    size_t n = strlen(prefix);
 
-    return text.len >= n && memcmp(text.data, with, n) == 0;
+    return text.len >= n && memcmp(text.data, prefix, n) == 0;
 }
 
-static size_t count(struct bytes text, char c)
+static size_t count_char(struct bytes text, char c)
 {
     size_t n = 0;
 
@@ -40,7 +40,7 @@ static bool host_ok(struct bytes text)
 }
 
 /* Splits HOST[:PORT], and strips the brackets of an IPv6 host. *port is empty if there is none. */
-static bool split(struct bytes text, struct bytes *host, struct bytes *port)
+static bool split_host_port(struct bytes text, struct bytes *host, struct bytes *port)
 {
     const uint8_t *colon = memchr(text.data, ':', text.len);
 
@@ -60,7 +60,7 @@ static bool split(struct bytes text, struct bytes *host, struct bytes *port)
         *port = text.len ? bytes_of(text.data + 1, text.len - 1) : text;
         return text.len != 1;
     }
-    if (count(text, ':') != 1)
+    if (count_char(text, ':') != 1)
         return true;
     *host = bytes_of(text.data, (size_t)(colon - text.data));
     *port = bytes_of(colon + 1, text.len - host->len - 1);
@@ -71,17 +71,18 @@ int address_uri(struct buf *out, struct bytes text)
 {
     struct bytes host, port;
 
-    if (starts(text, "ipc://") || starts(text, "ws://")) {
+    if (has_prefix(text, "ipc://") || has_prefix(text, "ws://")) {
         buf_append(out, text.data, text.len);
         return text.len > 6 ? 0 : ADDRESS_BAD;
     }
-    if (starts(text, "tcp://"))
+    if (has_prefix(text, "tcp://"))
         text = bytes_of(text.data + 6, text.len - 6);
     else if (text.len && memchr(text.data, '/', text.len)) {
         buf_printf(out, "ipc://" BYTES_FMT, BYTES_ARG(text));
         return 0;
     }
-    if (!text.len || !split(text, &host, &port) || !host_ok(host) || (port.len && !port_ok(port)))
+    if (!text.len || !split_host_port(text, &host, &port) || !host_ok(host) ||
+        (port.len && !port_ok(port)))
         return ADDRESS_BAD;
     bool ipv6 = memchr(host.data, ':', host.len) != NULL;
 
@@ -98,14 +99,15 @@ const char *address_ipc_path(const char *uri)
     return strncmp(uri, "ipc://", 6) == 0 ? uri + 6 : NULL;
 }
 
-bool address_is_known(const char *uri)
+bool address_resolves(const char *uri)
 {
     struct bytes host, port, text = bytes_str(uri);
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found = NULL;
     struct buf name = {0};
     int problem = 0;
 
-    if (!starts(text, "tcp://") || !split(bytes_of(text.data + 6, text.len - 6), &host, &port))
+    if (!has_prefix(text, "tcp://") ||
+        !split_host_port(bytes_of(text.data + 6, text.len - 6), &host, &port))
         return true;
     buf_append(&name, host.data, host.len);
     problem = getaddrinfo(buf_cstr(&name), NULL, &hints, &found);

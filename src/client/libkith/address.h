@@ -16,6 +16,6 @@ int address_uri(struct buf *out, struct bytes text);
 const char *address_ipc_path(const char *uri);
 
 /* Returns false if the host name of a tcp:// endpoint does not resolve. Blocks in the system's resolver. */
-bool address_is_known(const char *uri);
+bool address_resolves(const char *uri);
 
 #endif

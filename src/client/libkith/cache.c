@@ -17,18 +17,18 @@
 #include <string.h>
 #include <time.h>
 
-#define ENTRIES    65536
-#define BYTES      (64u << 20)
-#define TIMEOUT_MS 500
-#define WARM       "kith:warm"
-#define WARM_KEYS  1024
-#define WARM_BYTES 65536 /* size limit of the hot key list */
-#define WARM_KEY   200   /* longer keys are omitted */
-#define LOOK_US    1000
-#define RETRY_US   1000000
-#define NOTE_US    60000000
+#define DEFAULT_ENTRIES      65536
+#define DEFAULT_BYTES        (64u << 20)
+#define TIMEOUT_MS           500
+#define DEFAULT_WARM_KEY     "kith:warm"
+#define WARM_KEYS            1024
+#define WARM_BYTES           65536 /* size limit of the hot key list */
+#define WARM_KEY_LEN_MAX     200   /* longer keys are omitted */
+#define INVALIDATION_POLL_US 1000
+#define RETRY_US             1000000
+#define SAVE_HOT_KEYS_US     60000000
 
-enum { ABSENT = -1, LOST = -2 };
+enum { ABSENT = -1, DISCONNECTED = -2 };
 
 struct kith_cache {
     struct kith_reader *reader;
@@ -36,9 +36,9 @@ struct kith_cache {
     struct tier *tier;
     pthread_mutex_t lock; /* protects the fields below, except the atomic ones */
     struct resp redis;
-    int64_t retry_us, note_us, heard_us;
-    int64_t looked_us; /* atomic, as are the fields below */
-    uint64_t here, there, absent;
+    int64_t retry_us, next_save_us, last_response_us;
+    int64_t polled_us; /* atomic, as are the fields below */
+    uint64_t local_hits, remote_hits, misses;
     int connected;
 };
 
@@ -52,7 +52,7 @@ static int64_t now_us(void)
 
 /* ---- the connection ---- */
 
-static void forget(void *arg, const char *key, size_t len)
+static void invalidate_key(void *arg, const char *key, size_t len)
 {
     struct kith_cache *c = arg;
 
@@ -62,7 +62,7 @@ static void forget(void *arg, const char *key, size_t len)
         tier_clear(c->tier);
 }
 
-static bool lost(struct kith_cache *c)
+static bool drop_connection(struct kith_cache *c)
 {
     resp_close(&c->redis);
     tier_clear(c->tier);
@@ -71,13 +71,13 @@ static bool lost(struct kith_cache *c)
 }
 
 /* Reads one complete response. The elements of a list are discarded. */
-static bool answer(struct kith_cache *c, struct resp_value *ret)
+static bool read_response(struct kith_cache *c, struct resp_value *ret)
 {
     struct resp_value part;
 
     if (!resp_next(&c->redis, ret))
         return false;
-    c->heard_us = now_us();
+    c->last_response_us = now_us();
     for (int64_t left = ret->kind == RESP_LIST ? ret->number : 0; left > 0; left--) {
         if (!resp_next(&c->redis, &part))
             return false;
@@ -86,7 +86,7 @@ static bool answer(struct kith_cache *c, struct resp_value *ret)
     return true;
 }
 
-static void say(struct kith_cache *c, size_t n, const char *const *words)
+static void queue_command(struct kith_cache *c, size_t n, const char *const *words)
 {
     const void *all[8];
     size_t lens[8];
@@ -98,33 +98,34 @@ static void say(struct kith_cache *c, size_t n, const char *const *words)
     resp_add(&c->redis, n, all, lens);
 }
 
-static bool greet(struct kith_cache *c)
+static bool start_tracking(struct kith_cache *c)
 {
     struct resp_value hello, tracking;
 
-    say(c, c->password ? 5 : 2, (const char *[]){"HELLO", "3", "AUTH", "default", c->password});
-    say(c, 3, (const char *[]){"CLIENT", "TRACKING", "ON"});
-    return resp_send(&c->redis) && answer(c, &hello) && hello.kind != RESP_ERROR &&
-           answer(c, &tracking) && tracking.kind != RESP_ERROR;
+    queue_command(c, c->password ? 5 : 2,
+                  (const char *[]){"HELLO", "3", "AUTH", "default", c->password});
+    queue_command(c, 3, (const char *[]){"CLIENT", "TRACKING", "ON"});
+    return resp_send(&c->redis) && read_response(c, &hello) && hello.kind != RESP_ERROR &&
+           read_response(c, &tracking) && tracking.kind != RESP_ERROR;
 }
 
 /* ---- values ---- */
 
 /* PTTL goes first. Otherwise an invalidation between the two responses would be handled before the value is cached,
  * and leave it stale. */
-static void ask(struct kith_cache *c, const void *key, size_t len)
+static void queue_get(struct kith_cache *c, const void *key, size_t len)
 {
     resp_add(&c->redis, 2, (const void *[]){"PTTL", key}, (size_t[]){4, len});
     resp_add(&c->redis, 2, (const void *[]){"GET", key}, (size_t[]){3, len});
 }
 
 /* Reads the responses to queue_get(), and caches the value. Returns its length, ABSENT or DISCONNECTED. */
-static long take(struct kith_cache *c, const void *key, size_t len, void *out, size_t size)
+static long receive_value(struct kith_cache *c, const void *key, size_t len, void *out, size_t size)
 {
     struct resp_value ttl, value;
 
-    if (!answer(c, &ttl) || !answer(c, &value))
-        return LOST;
+    if (!read_response(c, &ttl) || !read_response(c, &value))
+        return DISCONNECTED;
     if (value.kind != RESP_BYTES)
         return ABSENT;
     memcpy(out, value.bytes, value.len < size ? value.len : size);
@@ -137,37 +138,37 @@ static long take(struct kith_cache *c, const void *key, size_t len, void *out, s
 
 /* ---- hot keys, for warming up ---- */
 
-struct notes {
+struct hot_keys {
     char text[WARM_BYTES]; /* keys, each prefixed by a length byte */
     size_t len;
 };
 
-static void note(void *arg, const void *key, size_t len)
+static void append_hot_key(void *arg, const void *key, size_t len)
 {
-    struct notes *n = arg;
+    struct hot_keys *n = arg;
 
-    if (len > WARM_KEY || n->len + len + 1 > sizeof(n->text))
+    if (len > WARM_KEY_LEN_MAX || n->len + len + 1 > sizeof(n->text))
         return;
     n->text[n->len++] = (char)len;
     memcpy(n->text + n->len, key, len);
     n->len += len;
 }
 
-static bool leave_notes(struct kith_cache *c)
+static bool save_hot_keys(struct kith_cache *c)
 {
-    struct notes *n = c->warm ? malloc(sizeof(*n)) : NULL;
+    struct hot_keys *n = c->warm ? malloc(sizeof(*n)) : NULL;
     struct resp_value done;
     bool ok = true;
 
-    c->note_us = now_us() + NOTE_US;
+    c->next_save_us = now_us() + SAVE_HOT_KEYS_US;
     if (!n)
         return true;
     n->len = 0;
-    tier_hottest(c->tier, WARM_KEYS, note, n);
+    tier_hottest(c->tier, WARM_KEYS, append_hot_key, n);
     if (n->len) {
         resp_add(&c->redis, 3, (const void *[]){"SET", c->warm, n->text},
                  (size_t[]){3, strlen(c->warm), n->len});
-        ok = resp_send(&c->redis) && answer(c, &done);
+        ok = resp_send(&c->redis) && read_response(c, &done);
     }
     free(n);
     return ok;
@@ -181,8 +182,8 @@ static bool warm_up(struct kith_cache *c)
 
     if (!c->warm)
         return true;
-    say(c, 2, (const char *[]){"GET", c->warm});
-    if (!resp_send(&c->redis) || !answer(c, &found))
+    queue_command(c, 2, (const char *[]){"GET", c->warm});
+    if (!resp_send(&c->redis) || !read_response(c, &found))
         return false;
     size_t len = found.kind == RESP_BYTES ? found.len : 0;
     char *text = malloc(len + 1);
@@ -193,17 +194,17 @@ static bool warm_up(struct kith_cache *c)
     if (len)
         memcpy(text, found.bytes, len);
     for (size_t at = 0; at < len && at + 1 + (uint8_t)text[at] <= len; at += 1 + (uint8_t)text[at])
-        ask(c, text + at + 1, (uint8_t)text[at]);
+        queue_get(c, text + at + 1, (uint8_t)text[at]);
     ok = resp_send(&c->redis);
     for (size_t at = 0; ok && at < len && at + 1 + (uint8_t)text[at] <= len;
          at += 1 + (uint8_t)text[at])
-        ok = take(c, text + at + 1, (uint8_t)text[at], none, 0) != LOST;
+        ok = receive_value(c, text + at + 1, (uint8_t)text[at], none, 0) != DISCONNECTED;
     free(text);
     return ok;
 }
 
 /* Connects if necessary, at most once per RETRY_US. */
-static bool connected(struct kith_cache *c)
+static bool ensure_connected(struct kith_cache *c)
 {
     struct kith_endpoint e;
 
@@ -213,33 +214,33 @@ static bool connected(struct kith_cache *c)
         return false;
     c->retry_us = now_us() + RETRY_US;
     if (kith_lookup(c->reader, c->service, NULL, &e, 1, NULL) < 1 ||
-        !resp_open(&c->redis, e.addr, e.port) || !greet(c) || !warm_up(c))
-        return lost(c);
-    c->note_us = now_us() + NOTE_US;
+        !resp_open(&c->redis, e.addr, e.port) || !start_tracking(c) || !warm_up(c))
+        return drop_connection(c);
+    c->next_save_us = now_us() + SAVE_HOT_KEYS_US;
     __atomic_store_n(&c->connected, 1, __ATOMIC_RELAXED);
     return true;
 }
 
 /* Pings after a silence, since a partition would also suppress invalidations. */
-static bool still_answers(struct kith_cache *c, int64_t now)
+static bool check_liveness(struct kith_cache *c, int64_t now)
 {
     struct resp_value pong;
 
-    if (now - c->heard_us < c->redis.timeout_ms * INT64_C(1000))
+    if (now - c->last_response_us < c->redis.timeout_ms * INT64_C(1000))
         return true;
-    say(c, 1, (const char *[]){"PING"});
-    return resp_send(&c->redis) && answer(c, &pong);
+    queue_command(c, 1, (const char *[]){"PING"});
+    return resp_send(&c->redis) && read_response(c, &pong);
 }
 
 /* Skips the poll if the lock is taken, since its holder processes invalidations. */
-static void look(struct kith_cache *c, int64_t now)
+static void poll_invalidations(struct kith_cache *c, int64_t now)
 {
-    if (now - __atomic_load_n(&c->looked_us, __ATOMIC_RELAXED) < LOOK_US ||
+    if (now - __atomic_load_n(&c->polled_us, __ATOMIC_RELAXED) < INVALIDATION_POLL_US ||
         pthread_mutex_trylock(&c->lock))
         return;
-    if (c->redis.fd >= 0 && !(resp_look(&c->redis) && still_answers(c, now)))
-        lost(c);
-    __atomic_store_n(&c->looked_us, now, __ATOMIC_RELAXED);
+    if (c->redis.fd >= 0 && !(resp_poll(&c->redis) && check_liveness(c, now)))
+        drop_connection(c);
+    __atomic_store_n(&c->polled_us, now, __ATOMIC_RELAXED);
     pthread_mutex_unlock(&c->lock);
 }
 
@@ -258,29 +259,29 @@ struct kith_cache *kith_cache_open(struct kith_reader *k, const char *service,
 
     if (!c)
         return NULL;
-    *c = (struct kith_cache){
-        .reader = k,
-        .service = strdup(service),
-        .password = copy_text(o.password),
-        .warm = copy_text(o.warm ? o.warm : WARM),
-        .tier = tier_new(o.entries ? o.entries : ENTRIES, o.bytes ? o.bytes : BYTES),
-        .redis = {.fd = -1,
-                  .timeout_ms = o.timeout_ms > 0 ? o.timeout_ms : TIMEOUT_MS,
-                  .changed = forget,
-                  .arg = c}};
+    *c = (struct kith_cache){.reader = k,
+                             .service = strdup(service),
+                             .password = copy_text(o.password),
+                             .warm = copy_text(o.warm ? o.warm : DEFAULT_WARM_KEY),
+                             .tier = tier_new(o.entries ? o.entries : DEFAULT_ENTRIES,
+                                              o.bytes ? o.bytes : DEFAULT_BYTES),
+                             .redis = {.fd = -1,
+                                       .timeout_ms = o.timeout_ms > 0 ? o.timeout_ms : TIMEOUT_MS,
+                                       .changed = invalidate_key,
+                                       .arg = c}};
     pthread_mutex_init(&c->lock, NULL);
     if (!c->service || !c->tier) {
         kith_cache_close(c);
         return NULL;
     }
-    connected(c);
+    ensure_connected(c);
     return c;
 }
 
 void kith_cache_close(struct kith_cache *c)
 {
     if (c->redis.fd >= 0)
-        leave_notes(c);
+        save_hot_keys(c);
     resp_free(&c->redis);
     if (c->tier)
         tier_free(c->tier);
@@ -291,19 +292,20 @@ void kith_cache_close(struct kith_cache *c)
     free(c);
 }
 
-static long fetch(struct kith_cache *c, const void *key, size_t key_len, void *out, size_t size)
+static long fetch_remote(struct kith_cache *c, const void *key, size_t key_len, void *out,
+                         size_t size)
 {
     long ret = ABSENT;
 
     pthread_mutex_lock(&c->lock);
-    if (connected(c)) {
-        ask(c, key, key_len);
-        ret = resp_send(&c->redis) ? take(c, key, key_len, out, size) : LOST;
-        if (ret != LOST && now_us() > c->note_us && !leave_notes(c))
-            lost(c);
+    if (ensure_connected(c)) {
+        queue_get(c, key, key_len);
+        ret = resp_send(&c->redis) ? receive_value(c, key, key_len, out, size) : DISCONNECTED;
+        if (ret != DISCONNECTED && now_us() > c->next_save_us && !save_hot_keys(c))
+            drop_connection(c);
     }
-    if (ret == LOST) {
-        lost(c);
+    if (ret == DISCONNECTED) {
+        drop_connection(c);
         ret = ABSENT;
     }
     pthread_mutex_unlock(&c->lock);
@@ -314,32 +316,32 @@ long kith_cache_get(struct kith_cache *c, const void *key, size_t key_len, void 
 {
     int64_t now = now_us();
 
-    look(c, now);
+    poll_invalidations(c, now);
     long ret = tier_get(c->tier, tier_hash(c->tier, key, key_len), key, key_len, out, size, now);
 
     if (ret >= 0) {
-        __atomic_fetch_add(&c->here, 1, __ATOMIC_RELAXED);
+        __atomic_fetch_add(&c->local_hits, 1, __ATOMIC_RELAXED);
         return ret;
     }
-    ret = fetch(c, key, key_len, out, size);
-    __atomic_fetch_add(ret >= 0 ? &c->there : &c->absent, 1, __ATOMIC_RELAXED);
+    ret = fetch_remote(c, key, key_len, out, size);
+    __atomic_fetch_add(ret >= 0 ? &c->remote_hits : &c->misses, 1, __ATOMIC_RELAXED);
     return ret;
 }
 
 /* Drops the key locally instead of caching the new value: Redis sends invalidations only for keys read since their
  * last change. */
-static int change(struct kith_cache *c, size_t n, const void *const *words, const size_t *lens)
+static int send_write(struct kith_cache *c, size_t n, const void *const *words, const size_t *lens)
 {
     struct resp_value done = {.kind = RESP_ERROR};
 
     pthread_mutex_lock(&c->lock);
-    if (connected(c)) {
+    if (ensure_connected(c)) {
         resp_add(&c->redis, n, words, lens);
-        if (!resp_send(&c->redis) || !answer(c, &done)) {
+        if (!resp_send(&c->redis) || !read_response(c, &done)) {
             done.kind = RESP_ERROR;
-            lost(c);
+            drop_connection(c);
         }
-        forget(c, words[1], lens[1]);
+        invalidate_key(c, words[1], lens[1]);
     }
     pthread_mutex_unlock(&c->lock);
     return done.kind == RESP_ERROR ? -1 : 0;
@@ -351,21 +353,21 @@ int kith_cache_set(struct kith_cache *c, const void *key, size_t key_len, const 
     char ttl[24];
     size_t ttl_len = (size_t)snprintf(ttl, sizeof(ttl), "%lld", (long long)ttl_ms);
 
-    return change(c, ttl_ms > 0 ? 5 : 3, (const void *[]){"SET", key, value, "PX", ttl},
-                  (size_t[]){3, key_len, value_len, 2, ttl_len});
+    return send_write(c, ttl_ms > 0 ? 5 : 3, (const void *[]){"SET", key, value, "PX", ttl},
+                      (size_t[]){3, key_len, value_len, 2, ttl_len});
 }
 
 int kith_cache_remove(struct kith_cache *c, const void *key, size_t key_len)
 {
-    return change(c, 2, (const void *[]){"DEL", key}, (size_t[]){3, key_len});
+    return send_write(c, 2, (const void *[]){"DEL", key}, (size_t[]){3, key_len});
 }
 
 void kith_cache_read(struct kith_cache *c, struct kith_cache_figures *ret)
 {
     *ret =
-        (struct kith_cache_figures){.here = __atomic_load_n(&c->here, __ATOMIC_RELAXED),
-                                    .there = __atomic_load_n(&c->there, __ATOMIC_RELAXED),
-                                    .absent = __atomic_load_n(&c->absent, __ATOMIC_RELAXED),
+        (struct kith_cache_figures){.here = __atomic_load_n(&c->local_hits, __ATOMIC_RELAXED),
+                                    .there = __atomic_load_n(&c->remote_hits, __ATOMIC_RELAXED),
+                                    .absent = __atomic_load_n(&c->misses, __ATOMIC_RELAXED),
                                     .entries = tier_count(c->tier),
                                     .connected = __atomic_load_n(&c->connected, __ATOMIC_RELAXED)};
 }

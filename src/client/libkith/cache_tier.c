@@ -6,13 +6,13 @@
 #include <string.h>
 #include <time.h>
 
-#define LOCKS       64
-#define LINE        64 /* counters that share a cache line */
-#define ROWS        4  /* counters per key */
-#define EACH        16
-#define HALVE_EVERY 4 /* one counter is halved per this many accesses */
-#define COUNT_MAX   255
-#define OVERHEAD    48 /* bytes per entry besides key and value, including the allocator's */
+#define LOCKS              64
+#define LINE               64 /* counters that share a cache line */
+#define ROWS               4  /* counters per key */
+#define COUNTERS_PER_ENTRY 16
+#define HALVE_EVERY        4 /* one counter is halved per this many accesses */
+#define COUNT_MAX          255
+#define OVERHEAD           48 /* bytes per entry besides key and value, including the allocator's */
 
 struct entry {
     uint64_t hash;
@@ -22,7 +22,7 @@ struct entry {
 };
 
 struct set {
-    uint16_t marks[TIER_WAYS]; /* 16 bits of each hash, to avoid dereferencing other entries */
+    uint16_t tags[TIER_WAYS]; /* 16 bits of each hash, to avoid dereferencing other entries */
     struct entry *entries[TIER_WAYS];
 };
 
@@ -31,7 +31,7 @@ struct tier {
     uint64_t sets_n;
     uint8_t *counters;
     uint64_t lines_n;
-    uint64_t counts; /* selects the next counter to halve */
+    uint64_t accesses; /* selects the next counter to halve */
     uint64_t seed;
     size_t bytes, bytes_max;
     uint64_t hand; /* the next set to evict from when over bytes_max */
@@ -47,7 +47,7 @@ struct tier *tier_new(uint32_t entries, size_t bytes)
     if (!t)
         return NULL;
     t->sets_n = (entries + TIER_WAYS - 1) / TIER_WAYS + !entries;
-    t->lines_n = t->sets_n * TIER_WAYS * EACH / LINE + 1;
+    t->lines_n = t->sets_n * TIER_WAYS * COUNTERS_PER_ENTRY / LINE + 1;
     t->sets = calloc(t->sets_n, sizeof(*t->sets));
     t->counters = aligned_alloc(LINE, t->lines_n * LINE);
     t->bytes_max = bytes;
@@ -104,40 +104,40 @@ static uint8_t *line_of(const struct tier *t, uint64_t hash)
 }
 
 /* Each row uses six bits of the hash to select a counter in the key's line. */
-static unsigned place(uint64_t hash, int row)
+static unsigned counter_index(uint64_t hash, int row)
 {
     return (unsigned)(hash >> (40 + 6 * row)) % LINE;
 }
 
-static unsigned estimate(const struct tier *t, uint64_t hash)
+static unsigned estimate_frequency(const struct tier *t, uint64_t hash)
 {
     const uint8_t *line = line_of(t, hash);
     unsigned ret = COUNT_MAX;
 
     for (int row = 0; row < ROWS; row++) {
-        unsigned is = __atomic_load_n(&line[place(hash, row)], __ATOMIC_RELAXED);
+        unsigned frequency = __atomic_load_n(&line[counter_index(hash, row)], __ATOMIC_RELAXED);
 
-        ret = is < ret ? is : ret;
+        ret = frequency < ret ? frequency : ret;
     }
     return ret;
 }
 
 /* Conservative update: only the lowest counters grow, which limits the error from collisions. Races may lose
  * increments, which is acceptable for estimates. */
-static void count(struct tier *t, uint64_t hash)
+static void record_access(struct tier *t, uint64_t hash)
 {
     uint8_t *line = line_of(t, hash);
-    unsigned least = estimate(t, hash);
-    uint64_t turn = __atomic_fetch_add(&t->counts, 1, __ATOMIC_RELAXED);
+    unsigned least = estimate_frequency(t, hash);
+    uint64_t sequence = __atomic_fetch_add(&t->accesses, 1, __ATOMIC_RELAXED);
 
     for (int row = 0; row < ROWS && least < COUNT_MAX; row++) {
-        uint8_t *at = &line[place(hash, row)];
+        uint8_t *at = &line[counter_index(hash, row)];
 
         if (__atomic_load_n(at, __ATOMIC_RELAXED) == least)
             __atomic_store_n(at, (uint8_t)(least + 1), __ATOMIC_RELAXED);
     }
-    if (turn % HALVE_EVERY == 0) {
-        uint8_t *old = &t->counters[turn / HALVE_EVERY % (t->lines_n * LINE)];
+    if (sequence % HALVE_EVERY == 0) {
+        uint8_t *old = &t->counters[sequence / HALVE_EVERY % (t->lines_n * LINE)];
 
         __atomic_store_n(old, __atomic_load_n(old, __ATOMIC_RELAXED) / 2, __ATOMIC_RELAXED);
     }
@@ -145,7 +145,7 @@ static void count(struct tier *t, uint64_t hash)
 
 /* ---- sets ---- */
 
-static uint16_t mark_of(uint64_t hash)
+static uint16_t hash_tag(uint64_t hash)
 {
     return (uint16_t)hash;
 }
@@ -159,25 +159,25 @@ static struct set *lock_set(struct tier *t, uint64_t hash, pthread_mutex_t **ret
     return &t->sets[at];
 }
 
-static size_t cost(const struct entry *e)
+static size_t entry_size(const struct entry *e)
 {
     return OVERHEAD + e->key_len + e->value_len;
 }
 
-static void empty(struct tier *t, struct set *s, int way)
+static void remove_entry(struct tier *t, struct set *s, int way)
 {
     struct entry *e = s->entries[way];
 
-    __atomic_fetch_sub(&t->bytes, cost(e), __ATOMIC_RELAXED);
+    __atomic_fetch_sub(&t->bytes, entry_size(e), __ATOMIC_RELAXED);
     __atomic_fetch_sub(&t->n, 1, __ATOMIC_RELAXED);
     s->entries[way] = NULL;
     free(e);
 }
 
-static int find(const struct set *s, uint64_t hash, const void *key, size_t len)
+static int find_way(const struct set *s, uint64_t hash, const void *key, size_t len)
 {
     for (int way = 0; way < TIER_WAYS; way++) {
-        const struct entry *e = s->marks[way] == mark_of(hash) ? s->entries[way] : NULL;
+        const struct entry *e = s->tags[way] == hash_tag(hash) ? s->entries[way] : NULL;
 
         if (e && e->hash == hash && e->key_len == len && memcmp(e->bytes, key, len) == 0)
             return way;
@@ -191,12 +191,12 @@ long tier_get(struct tier *t, uint64_t hash, const void *key, size_t len, void *
     pthread_mutex_t *lock;
     long ret = -1;
 
-    count(t, hash);
+    record_access(t, hash);
     struct set *s = lock_set(t, hash, &lock);
-    int way = find(s, hash, key, len);
+    int way = find_way(s, hash, key, len);
 
     if (way >= 0 && s->entries[way]->until_us <= now_us) {
-        empty(t, s, way);
+        remove_entry(t, s, way);
     } else if (way >= 0) {
         const struct entry *e = s->entries[way];
 
@@ -209,18 +209,18 @@ long tier_get(struct tier *t, uint64_t hash, const void *key, size_t len, void *
 
 /* Returns a free way, or else that of the least requested entry. Returns -1 if no entry is requested less than this
  * key. */
-static int choose(struct tier *t, struct set *s, uint64_t hash)
+static int choose_victim(struct tier *t, struct set *s, uint64_t hash)
 {
-    unsigned least = estimate(t, hash);
+    unsigned least = estimate_frequency(t, hash);
     int ret = -1;
 
     for (int way = 0; way < TIER_WAYS; way++) {
         if (!s->entries[way])
             return way;
-        unsigned is = estimate(t, s->entries[way]->hash);
+        unsigned frequency = estimate_frequency(t, s->entries[way]->hash);
 
-        if (is < least) {
-            least = is;
+        if (frequency < least) {
+            least = frequency;
             ret = way;
         }
     }
@@ -228,7 +228,7 @@ static int choose(struct tier *t, struct set *s, uint64_t hash)
 }
 
 /* Evicts the least requested entry of one set after another. */
-static void make_room(struct tier *t)
+static void evict_to_fit(struct tier *t)
 {
     for (uint64_t tries = 0;
          __atomic_load_n(&t->bytes, __ATOMIC_RELAXED) > t->bytes_max && tries < t->sets_n;
@@ -240,21 +240,22 @@ static void make_room(struct tier *t)
 
         pthread_mutex_lock(&t->locks[at % LOCKS]);
         for (int i = 0; i < TIER_WAYS; i++) {
-            unsigned is = s->entries[i] ? estimate(t, s->entries[i]->hash) : COUNT_MAX + 1;
+            unsigned frequency =
+                s->entries[i] ? estimate_frequency(t, s->entries[i]->hash) : COUNT_MAX + 1;
 
-            if (is < least) {
-                least = is;
+            if (frequency < least) {
+                least = frequency;
                 way = i;
             }
         }
         if (way >= 0)
-            empty(t, s, way);
+            remove_entry(t, s, way);
         pthread_mutex_unlock(&t->locks[at % LOCKS]);
     }
 }
 
-static struct entry *make(uint64_t hash, const void *key, size_t len, const void *value,
-                          size_t value_len, int64_t until_us)
+static struct entry *new_entry(uint64_t hash, const void *key, size_t len, const void *value,
+                               size_t value_len, int64_t until_us)
 {
     struct entry *e = malloc(sizeof(*e) + len + value_len);
 
@@ -276,37 +277,37 @@ void tier_put(struct tier *t, uint64_t hash, const void *key, size_t len, const 
 
     if (len + value_len > t->bytes_max / TIER_WAYS || len + value_len > UINT32_MAX / 2)
         return; /* it would evict too many entries */
-    struct entry *e = make(hash, key, len, value, value_len, until_us);
+    struct entry *e = new_entry(hash, key, len, value, value_len, until_us);
 
     if (!e)
         return;
     struct set *s = lock_set(t, hash, &lock);
-    int way = find(s, hash, key, len);
+    int way = find_way(s, hash, key, len);
 
     if (way < 0)
-        way = choose(t, s, hash);
+        way = choose_victim(t, s, hash);
     if (way >= 0) {
         if (s->entries[way])
-            empty(t, s, way);
-        s->marks[way] = mark_of(hash);
+            remove_entry(t, s, way);
+        s->tags[way] = hash_tag(hash);
         s->entries[way] = e;
-        __atomic_fetch_add(&t->bytes, cost(e), __ATOMIC_RELAXED);
+        __atomic_fetch_add(&t->bytes, entry_size(e), __ATOMIC_RELAXED);
         __atomic_fetch_add(&t->n, 1, __ATOMIC_RELAXED);
     }
     pthread_mutex_unlock(lock);
     if (way < 0)
         free(e);
-    make_room(t);
+    evict_to_fit(t);
 }
 
 void tier_drop(struct tier *t, uint64_t hash, const void *key, size_t len)
 {
     pthread_mutex_t *lock;
     struct set *s = lock_set(t, hash, &lock);
-    int way = find(s, hash, key, len);
+    int way = find_way(s, hash, key, len);
 
     if (way >= 0)
-        empty(t, s, way);
+        remove_entry(t, s, way);
     pthread_mutex_unlock(lock);
 }
 
@@ -316,7 +317,7 @@ void tier_clear(struct tier *t)
         pthread_mutex_lock(&t->locks[at % LOCKS]);
         for (int way = 0; way < TIER_WAYS; way++) {
             if (t->sets[at].entries[way])
-                empty(t, &t->sets[at], way);
+                remove_entry(t, &t->sets[at], way);
         }
         pthread_mutex_unlock(&t->locks[at % LOCKS]);
     }
@@ -331,26 +332,26 @@ uint32_t tier_count(const struct tier *t)
 
 /* The first pass builds a histogram of the estimates to find a threshold. The second visits the keys that reach it. */
 void tier_hottest(struct tier *t, uint32_t max,
-                  void (*take)(void *arg, const void *key, size_t len), void *arg)
+                  void (*visit)(void *arg, const void *key, size_t len), void *arg)
 {
-    uint32_t have[COUNT_MAX + 1] = {0}, sum = 0, taken = 0;
-    unsigned from = COUNT_MAX;
+    uint32_t histogram[COUNT_MAX + 1] = {0}, sum = 0, taken = 0;
+    unsigned threshold = COUNT_MAX;
 
     for (int pass = 0; pass < 2; pass++) {
         for (uint64_t at = 0; at < t->sets_n && taken < max; at++) {
             pthread_mutex_lock(&t->locks[at % LOCKS]);
             for (int way = 0; way < TIER_WAYS; way++) {
                 const struct entry *e = t->sets[at].entries[way];
-                unsigned is = e ? estimate(t, e->hash) : 0;
+                unsigned frequency = e ? estimate_frequency(t, e->hash) : 0;
 
                 if (!pass)
-                    have[is] += e != NULL;
-                else if (e && is >= from && taken < max && ++taken)
-                    take(arg, e->bytes, e->key_len);
+                    histogram[frequency] += e != NULL;
+                else if (e && frequency >= threshold && taken < max && ++taken)
+                    visit(arg, e->bytes, e->key_len);
             }
             pthread_mutex_unlock(&t->locks[at % LOCKS]);
         }
-        while (!pass && from > 0 && (sum += have[from]) < max)
-            from--;
+        while (!pass && threshold > 0 && (sum += histogram[threshold]) < max)
+            threshold--;
     }
 }

@@ -35,6 +35,6 @@ uint32_t tier_count(const struct tier *t);
 
 /* Calls `visit` for up to `max` of the most requested keys, approximately, with a lock held. */
 void tier_hottest(struct tier *t, uint32_t max,
-                  void (*take)(void *arg, const void *key, size_t len), void *arg);
+                  void (*visit)(void *arg, const void *key, size_t len), void *arg);
 
 #endif

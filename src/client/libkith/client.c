@@ -6,7 +6,7 @@
 #include "kith/client.h"
 
 #include "client/libkith/address.h"
-#include "client/libkith/client_seen.h"
+#include "client/libkith/client_status.h"
 #include "core/auth/bearer.h"
 #include "core/pki/keyfile.h"
 #include "core/wire/frame.h"
@@ -24,7 +24,7 @@
 #include <unistd.h>
 
 #define OPEN_TIMEOUT_MS 5000
-#define HELLO_AGAIN     KITH_SEC /* peers rate-limit hellos, so one may be dropped */
+#define HELLO_RETRY_US  KITH_SEC /* peers rate-limit hellos, so one may be dropped */
 
 struct kith_client {
     struct buf uri;
@@ -37,15 +37,15 @@ struct kith_client {
     struct buf frame;         /* scratch */
     struct arena mem;         /* holds the identity and the token */
     char *why;
-    struct client_seen seen;
+    struct client_status seen;
 };
 
-static enum kith_client_result failed(struct kith_client *c, enum kith_client_result result,
-                                      const char *format, ...)
+static enum kith_client_result set_error(struct kith_client *c, enum kith_client_result result,
+                                         const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-static enum kith_client_result failed(struct kith_client *c, enum kith_client_result result,
-                                      const char *format, ...)
+static enum kith_client_result set_error(struct kith_client *c, enum kith_client_result result,
+                                         const char *format, ...)
 {
     va_list args;
     char text[1024];
@@ -86,10 +86,10 @@ static enum kith_client_result find_address(struct kith_client *c,
     if (!text || !*text)
         text = KITH_DEFAULT_ADDRESS;
     if (address_uri(&c->uri, bytes_str(text)))
-        return failed(c, KITH_CLIENT_BAD_ADDRESS,
-                      "'%s' is not an address: give HOST, HOST:PORT or the path of a daemon's "
-                      "socket",
-                      text);
+        return set_error(c, KITH_CLIENT_BAD_ADDRESS,
+                         "'%s' is not an address: give HOST, HOST:PORT or the path of a daemon's "
+                         "socket",
+                         text);
     return 0;
 }
 
@@ -101,31 +101,33 @@ static enum kith_client_result check_socket_file(struct kith_client *c)
     if (!path || path[0] == '@' /* abstract */ || c->wait || access(path, R_OK | W_OK) == 0)
         return 0;
     if (errno == EACCES)
-        return failed(c, KITH_CLIENT_REFUSED,
-                      "%s belongs to another user: run as the user of kithd, or give a host's "
-                      "address with -a and use the operator's key",
-                      path);
-    return failed(c, KITH_CLIENT_UNREACHABLE,
-                  "no kithd is running here (%s: %s): start it, or give a host's address with -a "
-                  "or KITH_ADDR; `kith setup USER@HOST` creates a cluster",
-                  path, strerror(errno));
+        return set_error(c, KITH_CLIENT_REFUSED,
+                         "%s belongs to another user: run as the user of kithd, or give a host's "
+                         "address with -a and use the operator's key",
+                         path);
+    return set_error(
+        c, KITH_CLIENT_UNREACHABLE,
+        "no kithd is running here (%s: %s): start it, or give a host's address with -a "
+        "or KITH_ADDR; `kith setup USER@HOST` creates a cluster",
+        path, strerror(errno));
 }
 
 static enum kith_client_result read_key(struct kith_client *c, const struct kith_client_options *o)
 {
     if (!o->key && c->token.len)
-        return failed(c, KITH_CLIENT_BAD_KEY,
-                      "this token is not from `kith token create` or `kith login`, so it cannot "
-                      "connect directly to %s: use it over HTTP or at a daemon's socket",
-                      name_of(c));
+        return set_error(c, KITH_CLIENT_BAD_KEY,
+                         "this token is not from `kith token create` or `kith login`, so it cannot "
+                         "connect directly to %s: use it over HTTP or at a daemon's socket",
+                         name_of(c));
     if (!o->key)
-        return failed(c, KITH_CLIENT_BAD_KEY,
-                      "%s requires a key or a token: set KITH_TOKEN, run `kith login`, or name the "
-                      "operator's directory with --dir. A cluster without keys needs --insecure",
-                      name_of(c));
+        return set_error(
+            c, KITH_CLIENT_BAD_KEY,
+            "%s requires a key or a token: set KITH_TOKEN, run `kith login`, or name the "
+            "operator's directory with --dir. A cluster without keys needs --insecure",
+            name_of(c));
     if (keyfile_read_identity(&c->identity, bytes_str(o->key), &c->mem) ||
         key32_is_zero(&c->identity.ring_public) || !c->identity.certificate.len)
-        return failed(
+        return set_error(
             c, KITH_CLIENT_BAD_KEY,
             "the key file is damaged or not an operator's key: use the one that `kith cluster "
             "init` wrote");
@@ -143,14 +145,14 @@ static enum kith_client_result read_token(struct kith_client *c, const char *tex
     if (c->token.len && c->token.len <= BEARING_TOKEN_MAX &&
         bearer_hash_text(&hash, c->token, &c->envelope.cluster) != BEARER_DAMAGED)
         return 0;
-    return failed(c, KITH_CLIENT_BAD_KEY, "%s", bearer_problem_text(BEARER_DAMAGED));
+    return set_error(c, KITH_CLIENT_BAD_KEY, "%s", bearer_problem_text(BEARER_DAMAGED));
 }
 
 /* A Kith token contains its cluster's ring public key, so the client can connect with a random key. Returns false
  * for other tokens. */
-static bool borrow_key(struct kith_client *c)
+static bool make_ephemeral_key(struct kith_client *c)
 {
-    struct bearer_place place;
+    struct bearer_origin place;
     struct bearer_secret secret;
 
     if (!bearer_read(&place, &secret, c->token) || key32_is_zero(&place.ring_public))
@@ -177,71 +179,75 @@ static enum kith_client_result start_link(struct kith_client *c, bool keyed)
     c->link = link_open(buf_cstr(&c->uri), keyed ? &keys : NULL);
     keys_wipe(&keys, sizeof(keys));
     return c->link ? 0
-                   : failed(c, KITH_CLIENT_BAD_ADDRESS, "cannot connect to '%s': check the address",
-                            name_of(c));
+                   : set_error(c, KITH_CLIENT_BAD_ADDRESS,
+                               "cannot connect to '%s': check the address", name_of(c));
 }
 
-static enum kith_client_result unreachable(struct kith_client *c)
+static enum kith_client_result fail_unreachable(struct kith_client *c)
 {
-    if (!address_is_known(buf_cstr(&c->uri)))
-        return failed(
+    if (!address_resolves(buf_cstr(&c->uri)))
+        return set_error(
             c, KITH_CLIENT_UNREACHABLE,
             "%s: cannot resolve this host name: give an address that `kith members` shows",
             name_of(c));
-    return failed(c, KITH_CLIENT_UNREACHABLE,
-                  "nothing listens at %s: check that kithd is running there, or use another host",
-                  name_of(c));
+    return set_error(
+        c, KITH_CLIENT_UNREACHABLE,
+        "nothing listens at %s: check that kithd is running there, or use another host",
+        name_of(c));
 }
 
-static enum kith_client_result strange(struct kith_client *c)
+static enum kith_client_result fail_handshake(struct kith_client *c)
 {
     if (key32_is_zero(&c->identity.ring_public))
-        return failed(c, KITH_CLIENT_REFUSED,
-                      "%s requires keys, or is not kithd: omit --insecure and use your key",
-                      name_of(c));
-    return failed(c, KITH_CLIENT_REFUSED,
-                  "%s does not accept %s: it belongs to another cluster, runs without keys "
-                  "(--insecure), or is not kithd. After `kith cluster rotate` %s",
-                  name_of(c), c->token.len ? "this token" : "the keys of this cluster",
-                  c->token.len ? "a token must be created again" : "a key needs `kith key renew`");
+        return set_error(c, KITH_CLIENT_REFUSED,
+                         "%s requires keys, or is not kithd: omit --insecure and use your key",
+                         name_of(c));
+    return set_error(c, KITH_CLIENT_REFUSED,
+                     "%s does not accept %s: it belongs to another cluster, runs without keys "
+                     "(--insecure), or is not kithd. After `kith cluster rotate` %s",
+                     name_of(c), c->token.len ? "this token" : "the keys of this cluster",
+                     c->token.len ? "a token must be created again"
+                                  : "a key needs `kith key renew`");
 }
 
 /* Converts the link's state to an error, or returns 0 to keep waiting. `final` means that the deadline has passed. */
-static enum kith_client_result judge(struct kith_client *c, bool final)
+static enum kith_client_result check_link_state(struct kith_client *c, bool final)
 {
     switch (link_state(c->link)) {
     case LINK_UP:
-        return final ? failed(c, KITH_CLIENT_TIMEOUT,
-                              "%s did not respond in time: it may be busy or stopped; a change "
-                              "may have been applied, so check before you retry",
-                              name_of(c))
+        return final ? set_error(c, KITH_CLIENT_TIMEOUT,
+                                 "%s did not respond in time: it may be busy or stopped; a change "
+                                 "may have been applied, so check before you retry",
+                                 name_of(c))
                      : 0;
     case LINK_LOST:
-        return final || !c->wait ? failed(c, KITH_CLIENT_UNREACHABLE,
-                                          "the connection to %s broke before the response: a "
-                                          "change may have been applied, so check before you retry",
-                                          name_of(c))
-                                 : 0;
-    case LINK_STRANGE:
-        return final || !c->wait ? strange(c) : 0;
+        return final || !c->wait
+                   ? set_error(c, KITH_CLIENT_UNREACHABLE,
+                               "the connection to %s broke before the response: a "
+                               "change may have been applied, so check before you retry",
+                               name_of(c))
+                   : 0;
+    case LINK_BAD_HANDSHAKE:
+        return final || !c->wait ? fail_handshake(c) : 0;
     case LINK_REFUSED:
-        return final || !c->wait ? unreachable(c) : 0;
+        return final || !c->wait ? fail_unreachable(c) : 0;
     case LINK_TRYING:
         break;
     }
-    return final ? failed(c, KITH_CLIENT_UNREACHABLE,
-                          "%s cannot be reached: check the address and the network", name_of(c))
+    return final ? set_error(c, KITH_CLIENT_UNREACHABLE,
+                             "%s cannot be reached: check the address and the network", name_of(c))
                  : 0;
 }
 
-static enum kith_client_result connect_by(struct kith_client *c, kith_time deadline_us)
+static enum kith_client_result await_connection(struct kith_client *c, kith_time deadline_us)
 {
     struct bytes ignored;
 
     while (link_state(c->link) != LINK_UP) {
         enum link_result r = link_wait(c->link, deadline_us, &ignored);
-        enum kith_client_result problem =
-            link_state(c->link) == LINK_UP ? 0 : judge(c, /* final= */ r == LINK_TIMEOUT);
+        enum kith_client_result problem = link_state(c->link) == LINK_UP
+                                              ? 0
+                                              : check_link_state(c, /* final= */ r == LINK_TIMEOUT);
 
         if (problem)
             return problem;
@@ -257,7 +263,7 @@ static uint64_t send_frame(struct kith_client *c, enum wire_kind kind, struct by
     struct buf wrapped = {0};
 
     if (c->token.len && kind != WIRE_HELLO) {
-        wire_write(
+        wire_encode_unchecked(
             &wrapped, &bearing_struct,
             &(struct bearing){.kind = (uint16_t)kind, .payload = payload, .token = c->token});
         kind = WIRE_BEARING;
@@ -276,8 +282,8 @@ static uint64_t send_frame(struct kith_client *c, enum wire_kind kind, struct by
 }
 
 /* Waits for the response with this correlation id, or for any frame if it is 0. A timeout sets no error message. */
-static enum kith_client_result await(struct kith_client *c, uint64_t correlation,
-                                     kith_time until_us, struct frame *ret)
+static enum kith_client_result await_frame(struct kith_client *c, uint64_t correlation,
+                                           kith_time until_us, struct frame *ret)
 {
     struct wire_error err;
     struct bytes in;
@@ -288,7 +294,7 @@ static enum kith_client_result await(struct kith_client *c, uint64_t correlation
         if (r == LINK_TIMEOUT)
             return KITH_CLIENT_TIMEOUT;
         if (r == LINK_CHANGED) {
-            enum kith_client_result problem = judge(c, /* final= */ false);
+            enum kith_client_result problem = check_link_state(c, /* final= */ false);
 
             if (problem)
                 return problem;
@@ -299,43 +305,44 @@ static enum kith_client_result await(struct kith_client *c, uint64_t correlation
         c->seen.peer = ret->envelope;
         c->seen.frame_problem = bad;
         if (bad != FRAME_GARBAGE && bad != FRAME_SIZE)
-            c->seen.stage = CLIENT_ANSWERED;
+            c->seen.stage = CLIENT_RESPONDED;
         if (bad == FRAME_PROTO)
-            return failed(c, KITH_CLIENT_REFUSED,
-                          "%s speaks protocol versions %u to %u and this program %d to %d: update "
-                          "the older one",
-                          name_of(c), (unsigned)ret->envelope.proto_min,
-                          (unsigned)ret->envelope.proto_max, FRAME_PROTO_MIN, FRAME_PROTO_MAX);
+            return set_error(
+                c, KITH_CLIENT_REFUSED,
+                "%s speaks protocol versions %u to %u and this program %d to %d: update "
+                "the older one",
+                name_of(c), (unsigned)ret->envelope.proto_min, (unsigned)ret->envelope.proto_max,
+                FRAME_PROTO_MIN, FRAME_PROTO_MAX);
         if (bad == FRAME_CLUSTER)
-            return failed(c, KITH_CLIENT_REFUSED,
-                          "%s belongs to another cluster: check the address", name_of(c));
+            return set_error(c, KITH_CLIENT_REFUSED,
+                             "%s belongs to another cluster: check the address", name_of(c));
         if (bad)
-            return failed(c, KITH_CLIENT_GARBLED,
-                          "cannot parse the response of %s (%s %s): check that both sides have "
-                          "the same version",
-                          name_of(c), err.field, err.why);
+            return set_error(c, KITH_CLIENT_GARBLED,
+                             "cannot parse the response of %s (%s %s): check that both sides have "
+                             "the same version",
+                             name_of(c), err.field, err.why);
         if (correlation == 0 || ret->envelope.correlation == correlation)
             return 0;
     }
 }
 
-static enum kith_client_result refused(struct kith_client *c, const struct frame *f)
+static enum kith_client_result fail_key_rejected(struct kith_client *c, const struct frame *f)
 {
     struct arena mem = {0};
-    struct hello_refused no;
+    struct hello_refused refusal;
     struct wire_error err;
     enum kith_client_result r = KITH_CLIENT_REFUSED;
 
-    if (hello_refused_decode(&no, f->payload, &mem, &err) == 0)
-        failed(c, r, "%s rejected this key: " BYTES_FMT, name_of(c), BYTES_ARG(no.why));
+    if (hello_refused_decode(&refusal, f->payload, &mem, &err) == 0)
+        set_error(c, r, "%s rejected this key: " BYTES_FMT, name_of(c), BYTES_ARG(refusal.why));
     else
-        failed(c, r, "%s rejected this key", name_of(c));
+        set_error(c, r, "%s rejected this key", name_of(c));
     arena_deinit(&mem);
     return r;
 }
 
 /* Repeats the hello until there is a response or the deadline passes. */
-static enum kith_client_result be_admitted(struct kith_client *c, kith_time deadline_us)
+static enum kith_client_result exchange_hello(struct kith_client *c, kith_time deadline_us)
 {
     struct buf payload = {0};
     struct frame f;
@@ -346,17 +353,19 @@ static enum kith_client_result be_admitted(struct kith_client *c, kith_time dead
     do {
         uint64_t correlation = send_frame(c, WIRE_HELLO, buf_bytes(&payload), OPEN_TIMEOUT_MS);
 
-        r = await(c, correlation, kith_time_min(deadline_us, link_now() + HELLO_AGAIN), &f);
+        r = await_frame(c, correlation, kith_time_min(deadline_us, link_now() + HELLO_RETRY_US),
+                        &f);
     } while (r == KITH_CLIENT_TIMEOUT && link_now() < deadline_us);
     buf_deinit(&payload);
     if (r == KITH_CLIENT_TIMEOUT)
-        return judge(c, /* final= */ true);
+        return check_link_state(c, /* final= */ true);
     if (r == 0 && f.envelope.kind != WIRE_HELLO_OK)
-        return refused(c, &f);
+        return fail_key_rejected(c, &f);
     return r;
 }
 
-static enum kith_client_result open_all(struct kith_client *c, const struct kith_client_options *o)
+static enum kith_client_result open_connection(struct kith_client *c,
+                                               const struct kith_client_options *o)
 {
     enum kith_client_result r = find_address(c, o);
     bool local = !r && address_ipc_path(buf_cstr(&c->uri));
@@ -368,24 +377,24 @@ static enum kith_client_result open_all(struct kith_client *c, const struct kith
         r = check_socket_file(c);
     if (!r && o->token)
         r = read_token(c, o->token);
-    bool borrowed = !r && keyed && borrow_key(c);
+    bool ephemeral = !r && keyed && make_ephemeral_key(c);
 
-    if (!r && keyed && !borrowed)
+    if (!r && keyed && !ephemeral)
         r = read_key(c, o);
     if (!r)
         r = start_link(c, keyed);
     if (!r)
-        r = connect_by(c, deadline_us);
+        r = await_connection(c, deadline_us);
     if (!r)
-        c->seen.stage = CLIENT_SHAKEN;
-    if (!r && keyed && !borrowed)
-        r = be_admitted(c, deadline_us);
+        c->seen.stage = CLIENT_HANDSHAKE_DONE;
+    if (!r && keyed && !ephemeral)
+        r = exchange_hello(c, deadline_us);
     if (!r)
         c->seen.stage = CLIENT_OPEN;
     return r;
 }
 
-struct client_seen client_seen(const struct kith_client *c)
+struct client_status client_get_status(const struct kith_client *c)
 {
     return c->seen;
 }
@@ -395,11 +404,11 @@ void client_trace(struct kith_client *c, const struct ulid *id)
     c->envelope.trace = *id;
 }
 
-static void keep_story(struct kith_client *c)
+static void save_link_history(struct kith_client *c)
 {
     c->seen.state = link_state(c->link);
-    c->seen.story = link_story(c->link);
-    if (c->seen.stage == CLIENT_NOWHERE && c->seen.story.connected)
+    c->seen.history = link_history(c->link);
+    if (c->seen.stage == CLIENT_UNCONNECTED && c->seen.history.connected)
         c->seen.stage = CLIENT_CONNECTED;
 }
 
@@ -433,9 +442,9 @@ struct kith_client *client_open_named(const struct kith_client_options *options,
         c->envelope.proto_min = 1;
         c->envelope.proto_max = UINT16_MAX;
     }
-    *ret = open_all(c, options);
+    *ret = open_connection(c, options);
     if (c->link)
-        keep_story(c);
+        save_link_history(c);
     if (*ret && c->link) {
         link_close(c->link);
         c->link = NULL;
@@ -471,16 +480,16 @@ enum kith_client_result kith_client_request(struct kith_client *c, uint16_t kind
     *ret = (struct kith_answer){0};
     if (!c->link)
         return KITH_CLIENT_UNREACHABLE; /* the error from opening is still set */
-    enum kith_client_result r = connect_by(c, deadline_us);
+    enum kith_client_result r = await_connection(c, deadline_us);
 
     if (r)
         return r;
     uint64_t correlation =
         send_frame(c, (enum wire_kind)kind, bytes_of(payload, payload_len), timeout_ms);
 
-    r = await(c, correlation, deadline_us, &f);
+    r = await_frame(c, correlation, deadline_us, &f);
     if (r == KITH_CLIENT_TIMEOUT)
-        return judge(c, /* final= */ true);
+        return check_link_state(c, /* final= */ true);
     if (r == 0)
         *ret = (struct kith_answer){f.envelope.kind, f.payload.data, f.payload.len};
     return r;
@@ -504,7 +513,7 @@ enum kith_client_result kith_client_next(struct kith_client *c, int timeout_ms,
     if (!c->link)
         return KITH_CLIENT_UNREACHABLE;
     enum kith_client_result r =
-        await(c, /* correlation= */ 0, link_now() + timeout_ms * KITH_MS, &f);
+        await_frame(c, /* correlation= */ 0, link_now() + timeout_ms * KITH_MS, &f);
 
     if (r == 0)
         *ret = (struct kith_answer){f.envelope.kind, f.payload.data, f.payload.len};

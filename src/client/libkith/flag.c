@@ -7,32 +7,32 @@
 _Static_assert((int)KITH_FLAG_STATIC == FLAG_REASON_STATIC &&
                    (int)KITH_FLAG_DEFAULT == FLAG_REASON_DEFAULT &&
                    (int)KITH_FLAG_RULE == FLAG_REASON_RULE &&
-                   (int)KITH_FLAG_TRIAL == FLAG_REASON_TRIAL,
+                   (int)KITH_FLAG_TRIAL == FLAG_REASON_SPLIT,
                "reasons are handed on as they are");
 
-static struct flag_asker asker_of(const struct kith_flag_context *who)
+static struct flag_context convert_context(const struct kith_flag_context *who)
 {
     if (!who)
-        return (struct flag_asker){0};
-    return (struct flag_asker){.user = who->user,
-                               .service = who->service,
-                               .user_len = who->user ? strlen(who->user) : 0,
-                               .service_len = who->service ? strlen(who->service) : 0};
+        return (struct flag_context){0};
+    return (struct flag_context){.user = who->user,
+                                 .service = who->service,
+                                 .user_len = who->user ? strlen(who->user) : 0,
+                                 .service_len = who->service ? strlen(who->service) : 0};
 }
 
 static int read_flag(struct kith_reader *k, const char *flag, const struct kith_flag_context *who,
                      struct kith_flag *ret, char *text, size_t size)
 {
     struct lookup_name name = lookup_name(FLAG_SPACE, 1, flag, strlen(flag));
-    struct flag_asker asker = asker_of(who);
+    struct flag_context context = convert_context(who);
     struct flag_choice choice;
-    struct held_use use;
-    int problem = held_enter(k->held, name.hash, &use);
+    struct mapper_ref use;
+    int problem = mapper_enter(k->mapper, name.hash, &use);
 
     if (problem)
         return reader_error(problem);
-    problem = lookup_flag(use.map, &name, &asker, &choice, text, size);
-    held_leave(k->held, &use);
+    problem = lookup_flag(use.map, &name, &context, &choice, text, size);
+    mapper_leave(k->mapper, &use);
     if (problem)
         return reader_error(problem);
     *ret = (struct kith_flag){.type = (enum kith_flag_type)choice.kind,

@@ -22,9 +22,9 @@ struct link {
     void *ctx, *socket, *monitor;
     zmq_msg_t frame; /* the last one received */
     enum link_state state;
-    struct link_story story;
+    struct link_history history;
     bool websocket;
-    bool greeted; /* the WebSocket handshake is done, and ZeroMQ's is pending */
+    bool ws_upgraded; /* the WebSocket handshake is done, and ZeroMQ's is pending */
 };
 
 kith_time link_now(void)
@@ -68,7 +68,7 @@ static void set_options(struct link *l, const struct link_keys *keys)
 
 /* The monitor's queue must be unbounded. If it were full, libzmq's I/O thread would block while holding a lock that
  * link_close() needs. */
-static void watch(struct link *l)
+static void start_monitor(struct link *l)
 {
     const int unbounded = 0;
     int r = zmq_socket_monitor(l->socket, MONITOR, EVENTS);
@@ -92,7 +92,7 @@ struct link *link_open(const char *uri, const struct link_keys *keys)
     assert(l->ctx && l->socket);
     zmq_msg_init(&l->frame);
     set_options(l, keys);
-    watch(l);
+    start_monitor(l);
     if (zmq_connect(l->socket, uri) == 0)
         return l;
     link_close(l);
@@ -124,42 +124,42 @@ static enum link_state state_after(enum link_state before, uint16_t event)
     case ZMQ_EVENT_CONNECT_RETRIED:
         return before == LINK_TRYING ? LINK_REFUSED : before;
     case ZMQ_EVENT_DISCONNECTED:
-        return before == LINK_UP ? LINK_LOST : before == LINK_LOST ? before : LINK_STRANGE;
+        return before == LINK_UP ? LINK_LOST : before == LINK_LOST ? before : LINK_BAD_HANDSHAKE;
     default:
-        return LINK_STRANGE;
+        return LINK_BAD_HANDSHAKE;
     }
 }
 
-static void note_failure(struct link_story *s, uint32_t code)
+static void record_protocol_error(struct link_history *s, uint32_t code)
 {
     if (code == ZMQ_PROTOCOL_ERROR_ZMTP_MECHANISM_MISMATCH)
-        s->mechanism = true;
+        s->mechanism_mismatch = true;
     else if ((code & ZMQ_PROTOCOL_ERROR_ZMTP_UNSPECIFIED) &&
              code < ZMQ_PROTOCOL_ERROR_ZMTP_CRYPTOGRAPHIC)
         s->not_zeromq = true;
 }
 
 /* libzmq 4.3.4 reports the WebSocket handshake with the same event as the ZeroMQ handshake that follows. */
-static bool is_greeting(struct link *l, uint16_t event)
+static bool is_ws_handshake(struct link *l, uint16_t event)
 {
-    bool greeting = l->websocket && !l->greeted && event == ZMQ_EVENT_HANDSHAKE_SUCCEEDED;
+    bool greeting = l->websocket && !l->ws_upgraded && event == ZMQ_EVENT_HANDSHAKE_SUCCEEDED;
 
-    l->greeted = greeting || (l->greeted && event == ZMQ_EVENT_HANDSHAKE_SUCCEEDED);
+    l->ws_upgraded = greeting || (l->ws_upgraded && event == ZMQ_EVENT_HANDSHAKE_SUCCEEDED);
     return greeting;
 }
 
-static void take_event(struct link *l, uint16_t event, uint32_t value)
+static void apply_event(struct link *l, uint16_t event, uint32_t value)
 {
     if (event == ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL)
-        note_failure(&l->story, value);
+        record_protocol_error(&l->history, value);
     if (event == ZMQ_EVENT_CONNECTED)
-        l->story.connected = true;
-    else if (!is_greeting(l, event))
+        l->history.connected = true;
+    else if (!is_ws_handshake(l, event))
         l->state = state_after(l->state, event);
 }
 
 /* Receives a message, and keeps only its first part. Returns the number of parts, or 0 if there is no message. */
-static int receive(void *socket, zmq_msg_t *first)
+static int receive_first_part(void *socket, zmq_msg_t *first)
 {
     int parts = 0;
     zmq_msg_t rest, *to = first;
@@ -184,12 +184,13 @@ static bool read_event(struct link *l)
     uint32_t value;
 
     zmq_msg_init(&msg);
-    if (receive(l->monitor, &msg) > 0 && zmq_msg_size(&msg) >= sizeof(event) + sizeof(value)) {
+    if (receive_first_part(l->monitor, &msg) > 0 &&
+        zmq_msg_size(&msg) >= sizeof(event) + sizeof(value)) {
         const uint8_t *data = zmq_msg_data(&msg);
 
         memcpy(&event, data, sizeof(event));
         memcpy(&value, data + sizeof(event), sizeof(value));
-        take_event(l, event, value);
+        apply_event(l, event, value);
     }
     zmq_msg_close(&msg);
     return l->state != before;
@@ -198,7 +199,7 @@ static bool read_event(struct link *l)
 /* Kith's messages have one part. Others are dropped. */
 static bool read_frame(struct link *l, struct bytes *ret)
 {
-    if (receive(l->socket, &l->frame) != 1)
+    if (receive_first_part(l->socket, &l->frame) != 1)
         return false;
     *ret = bytes_of(zmq_msg_data(&l->frame), zmq_msg_size(&l->frame));
     return true;
@@ -222,9 +223,9 @@ enum link_result link_wait(struct link *l, kith_time deadline_us, struct bytes *
     }
 }
 
-struct link_story link_story(const struct link *l)
+struct link_history link_history(const struct link *l)
 {
-    return l->story;
+    return l->history;
 }
 
 enum link_state link_state(const struct link *l)

@@ -10,9 +10,9 @@
 struct link;
 
 enum link_state {
-    LINK_TRYING,  /* not connected yet */
-    LINK_REFUSED, /* the connection attempt failed; retrying */
-    LINK_STRANGE, /* wrong keys, or not a Kith daemon */
+    LINK_TRYING,        /* not connected yet */
+    LINK_REFUSED,       /* the connection attempt failed; retrying */
+    LINK_BAD_HANDSHAKE, /* wrong keys, or not a Kith daemon */
     LINK_UP,
     LINK_LOST, /* disconnected after being up; retrying */
 };
@@ -36,12 +36,13 @@ enum link_result link_wait(struct link *l, kith_time deadline_us, struct bytes *
 enum link_state link_state(const struct link *l);
 
 /* The outcomes of the connection attempts so far, for diagnostics. */
-struct link_story {
-    bool connected;  /* the other end accepted a connection at least once */
-    bool mechanism;  /* a handshake failed since one side uses keys and the other does not */
-    bool not_zeromq; /* a handshake failed since the other end uses another protocol */
+struct link_history {
+    bool connected; /* the other end accepted a connection at least once */
+    bool
+        mechanism_mismatch; /* a handshake failed since one side uses keys and the other does not */
+    bool not_zeromq;        /* a handshake failed since the other end uses another protocol */
 };
-struct link_story link_story(const struct link *l);
+struct link_history link_history(const struct link *l);
 
 kith_time link_now(void); /* monotonic */
 

@@ -35,7 +35,7 @@ static int copy_endpoints(const struct lookup_row_ref *row, const struct kith_fi
 
         if (!lookup_endpoint(row, i, &e))
             return KITH_TORN;
-        if (!reader_wants(row, &e, filter))
+        if (!reader_matches(row, &e, filter))
             continue;
         if ((size_t)count < max && !reader_copy(row, &e, &out[count]))
             return KITH_TORN;
@@ -64,8 +64,8 @@ int kith_lookup(struct kith_reader *k, const char *service, const struct kith_fi
                 struct kith_endpoint *out, size_t max, int64_t *age_us)
 {
     struct lookup_name name = reader_name(filter ? filter->space : NULL, service);
-    struct held_use use;
-    int problem = held_enter(k->held, name.hash, &use);
+    struct mapper_ref use;
+    int problem = mapper_enter(k->mapper, name.hash, &use);
 
     if (problem)
         return reader_error(problem);
@@ -73,7 +73,7 @@ int kith_lookup(struct kith_reader *k, const char *service, const struct kith_fi
 
     if (age_us)
         *age_us = use.age_us;
-    held_leave(k->held, &use);
+    mapper_leave(k->mapper, &use);
     return count;
 }
 
@@ -103,8 +103,8 @@ static int read_slot(const struct lookup_map *map, uint64_t i, struct kith_servi
 
 int kith_next(struct kith_reader *k, struct kith_cursor *cursor, struct kith_service *ret)
 {
-    struct held_use use;
-    int problem = held_enter(k->held, 0, &use);
+    struct mapper_ref use;
+    int problem = mapper_enter(k->mapper, 0, &use);
 
     if (problem)
         return reader_error(problem);
@@ -113,7 +113,7 @@ int kith_next(struct kith_reader *k, struct kith_cursor *cursor, struct kith_ser
     problem = LOOKUP_NONE;
     while (problem == LOOKUP_NONE && cursor->at < use.map->slots)
         problem = read_slot(use.map, cursor->at++, ret);
-    held_leave(k->held, &use);
+    mapper_leave(k->mapper, &use);
     return problem == LOOKUP_NONE ? KITH_END : problem ? reader_error(problem) : 0;
 }
 
@@ -140,7 +140,7 @@ static int index_of(const struct lookup_map *map, const struct lookup_name *name
     return problem == LOOKUP_TORN ? KITH_TORN : 0;
 }
 
-static struct timespec span(int64_t ms)
+static struct timespec ms_to_timespec(int64_t ms)
 {
     return (struct timespec){.tv_sec = ms / MS_PER_S, .tv_nsec = ms % MS_PER_S * NS_PER_MS};
 }
@@ -150,7 +150,7 @@ static struct timespec span(int64_t ms)
 static void sleep_on(const uint64_t *word, uint64_t value, int64_t ms)
 {
     const uint32_t *half = (const uint32_t *)word + (__BYTE_ORDER == __BIG_ENDIAN);
-    struct timespec time = span(ms);
+    struct timespec time = ms_to_timespec(ms);
 
     if (syscall(SYS_futex, half, FUTEX_WAIT, (uint32_t)value, &time, NULL, 0) < 0 &&
         errno != EAGAIN && errno != EINTR && errno != ETIMEDOUT)
@@ -161,8 +161,8 @@ static void sleep_on(const uint64_t *word, uint64_t value, int64_t ms)
 static int watch_once(struct kith_reader *k, const struct lookup_name *name, uint64_t *index,
                       int64_t ms)
 {
-    struct held_use use;
-    int problem = held_enter(k->held, 0, &use);
+    struct mapper_ref use;
+    int problem = mapper_enter(k->mapper, 0, &use);
     uint64_t now;
 
     if (problem)
@@ -179,7 +179,7 @@ static int watch_once(struct kith_reader *k, const struct lookup_name *name, uin
     } else if (!error) {
         *index = now;
     }
-    held_leave(k->held, &use);
+    mapper_leave(k->mapper, &use);
     return error;
 }
 
@@ -195,7 +195,7 @@ int kith_watch(struct kith_reader *k, const char *space, const char *service, ui
         int error = watch_once(k, &name, index, ms);
 
         if (error == KITH_NO_FILE && left_ms > 0) {
-            struct timespec time = span(ms < RETRY_MS ? ms : RETRY_MS);
+            struct timespec time = ms_to_timespec(ms < RETRY_MS ? ms : RETRY_MS);
 
             nanosleep(&time, NULL);
         } else if (error != KITH_TIMED_OUT && error != KITH_NO_FILE) {

@@ -2,8 +2,8 @@
  * libkith's client-side load balancing: applies src/core/balance to the rows of the lookup file.
  */
 #include "client/libkith/reader.h"
+#include "core/balance/balancer.h"
 #include "core/balance/budget.h"
-#include "core/balance/draw.h"
 #include "daemon/store/lookup_clock.h"
 
 #include <string.h>
@@ -19,7 +19,7 @@ struct request { /* the inputs for scoring endpoints */
     const struct kith_call *call;
     uint64_t key;
     uint32_t now_ms;
-    bool again; /* also consider endpoints that this call has tried */
+    bool allow_tried; /* also consider endpoints that this call has tried */
     bool torn;
 };
 
@@ -46,17 +46,17 @@ static struct ledger *ledger_of(struct kith_reader *k)
 }
 
 /* Hashes the two halves of an instance id and a port to a nonzero id. */
-static uint64_t name_by(uint64_t half, uint64_t other, uint16_t port)
+static uint64_t hash_endpoint(uint64_t half, uint64_t other, uint16_t port)
 {
     return ((half ^ port) * UINT64_C(0x9e3779b97f4a7c15) ^ other) | 1;
 }
 
-static uint64_t name_of(const uint8_t *instance, uint16_t port)
+static uint64_t endpoint_id(const uint8_t *instance, uint16_t port)
 {
     uint64_t half[2];
 
     memcpy(half, instance, sizeof(half));
-    return name_by(half[0], half[1], port);
+    return hash_endpoint(half[0], half[1], port);
 }
 
 /* ---- choosing ---- */
@@ -70,57 +70,57 @@ static bool was_tried(const struct kith_call *call, uint64_t endpoint)
     return false;
 }
 
-static struct draw_offer ask(void *ctx, uint32_t i)
+static struct balancer_cost score_endpoint(void *ctx, uint32_t i)
 {
     struct request *r = ctx;
-    struct draw_offer refused = {.cost = UINT64_MAX};
+    struct balancer_cost ineligible = {.cost = UINT64_MAX};
     struct lookup_endpoint_ref e;
     uint8_t instance[16];
 
     if (!lookup_endpoint(&r->row, i, &e)) {
         r->torn = true;
-        return refused;
+        return ineligible;
     }
-    if (!reader_wants(&r->row, &e, r->filter))
-        return refused;
+    if (!reader_matches(&r->row, &e, r->filter))
+        return ineligible;
     lookup_id(&e, LOOKUP_ENDPOINT_INSTANCE, instance);
-    uint64_t endpoint = name_of(instance, e.port);
+    uint64_t endpoint = endpoint_id(instance, e.port);
 
-    if (!r->again && was_tried(r->call, endpoint))
-        return refused;
-    struct ledger_view view = ledger_look(r->ledger, endpoint, r->now_ms, e.weight);
+    if (!r->allow_tried && was_tried(r->call, endpoint))
+        return ineligible;
+    struct ledger_view view = ledger_get(r->ledger, endpoint, r->now_ms, e.weight);
 
     if (r->key && view.cost != UINT64_MAX) /* the highest rendezvous score gets the lowest cost */
-        view.cost = UINT64_MAX - 1 - (draw_claim(r->key, endpoint, e.weight) >> 1);
-    return (struct draw_offer){.cost = view.cost, .out = view.out};
+        view.cost = UINT64_MAX - 1 - (balancer_affinity_score(r->key, endpoint, e.weight) >> 1);
+    return (struct balancer_cost){.cost = view.cost, .ejected = view.ejected};
 }
 
 /* The fast path of score_endpoint() for the common case, a first attempt without a filter. Reads only the words that
  * it needs. */
-static struct draw_offer ask_any(void *ctx, uint32_t i)
+static struct balancer_cost score_unfiltered(void *ctx, uint32_t i)
 {
     const struct request *r = ctx;
     const uint64_t *e = r->row.at + r->row.endpoints_at + (uint64_t)i * LOOKUP_ENDPOINT_WORDS;
-    uint64_t endpoint = name_by(lookup_get(&e[LOOKUP_ENDPOINT_INSTANCE]),
-                                lookup_get(&e[LOOKUP_ENDPOINT_INSTANCE + 1]),
-                                (uint16_t)lookup_get(&e[LOOKUP_ENDPOINT_PORT]));
-    struct ledger_view view = ledger_look(r->ledger, endpoint, r->now_ms,
-                                          (uint32_t)lookup_get(&e[LOOKUP_ENDPOINT_WEIGHT]));
+    uint64_t endpoint = hash_endpoint(lookup_get(&e[LOOKUP_ENDPOINT_INSTANCE]),
+                                      lookup_get(&e[LOOKUP_ENDPOINT_INSTANCE + 1]),
+                                      (uint16_t)lookup_get(&e[LOOKUP_ENDPOINT_PORT]));
+    struct ledger_view view = ledger_get(r->ledger, endpoint, r->now_ms,
+                                         (uint32_t)lookup_get(&e[LOOKUP_ENDPOINT_WEIGHT]));
 
-    return (struct draw_offer){.cost = view.cost, .out = view.out};
+    return (struct balancer_cost){.cost = view.cost, .ejected = view.ejected};
 }
 
 /* Rendezvous hashing over all endpoints, preferring those that are not ejected. */
-static uint32_t by_key(struct request *r)
+static uint32_t choose_by_key(struct request *r)
 {
-    struct draw_offer best = {.cost = UINT64_MAX, .out = true};
-    uint32_t ret = DRAW_NONE;
+    struct balancer_cost best = {.cost = UINT64_MAX, .ejected = true};
+    uint32_t ret = BALANCER_NONE;
 
     for (uint32_t i = 0; i < r->row.endpoints; i++) {
-        struct draw_offer o = ask(r, i);
+        struct balancer_cost o = score_endpoint(r, i);
 
-        if (o.cost == UINT64_MAX || (o.out && !best.out) ||
-            (o.out == best.out && o.cost >= best.cost))
+        if (o.cost == UINT64_MAX || (o.ejected && !best.ejected) ||
+            (o.ejected == best.ejected && o.cost >= best.cost))
             continue;
         best = o;
         ret = i;
@@ -129,16 +129,16 @@ static uint32_t by_key(struct request *r)
 }
 
 /* Returns the row's endpoint count, 0 if none is eligible, or KITH_TORN. */
-static int choose(struct request *r, struct rng *rng, struct kith_endpoint *ret)
+static int choose_endpoint(struct request *r, struct rng *rng, struct kith_endpoint *ret)
 {
     struct lookup_endpoint_ref e;
-    draw_ask how = r->filter || r->call->tries ? ask : ask_any;
-    uint32_t i = r->key ? by_key(r) : draw_cheapest(r->row.endpoints, how, r, rng);
+    balancer_cost_fn scorer = r->filter || r->call->tries ? score_endpoint : score_unfiltered;
+    uint32_t i = r->key ? choose_by_key(r) : balancer_pick(r->row.endpoints, scorer, r, rng);
 
-    if (r->torn ||
-        (i != DRAW_NONE && (!lookup_endpoint(&r->row, i, &e) || !reader_copy(&r->row, &e, ret))))
+    if (r->torn || (i != BALANCER_NONE &&
+                    (!lookup_endpoint(&r->row, i, &e) || !reader_copy(&r->row, &e, ret))))
         return KITH_TORN;
-    return i == DRAW_NONE ? 0 : (int)r->row.endpoints;
+    return i == BALANCER_NONE ? 0 : (int)r->row.endpoints;
 }
 
 static int read_row(const struct lookup_map *map, const struct lookup_name *name, struct request *r,
@@ -152,53 +152,53 @@ static int read_row(const struct lookup_map *map, const struct lookup_name *name
         if (problem)
             return reader_error(problem);
         r->torn = false;
-        r->again = false;
-        count = r->row.gone ? KITH_UNKNOWN : choose(r, rng, ret);
+        r->allow_tried = false;
+        count = r->row.gone ? KITH_UNKNOWN : choose_endpoint(r, rng, ret);
         if (count == 0 && r->call->tries) { /* all were tried, so reuse the best */
-            r->again = true;
-            count = choose(r, rng, ret);
+            r->allow_tried = true;
+            count = choose_endpoint(r, rng, ret);
         }
     } while (!lookup_unchanged(&r->row));
     return count;
 }
 
-static void seed(struct rng *rng, int64_t now_us)
+static void seed_rng(struct rng *rng, int64_t now_us)
 {
-    static _Thread_local uint64_t turn;
+    static _Thread_local uint64_t calls;
 
     /* The clock separates a forked child from its parent, and the address separates threads. */
     rng_seed(rng,
-             (uint64_t)now_us ^ (uintptr_t)&turn << 16 ^ ++turn * UINT64_C(0x9e3779b97f4a7c15));
+             (uint64_t)now_us ^ (uintptr_t)&calls << 16 ^ ++calls * UINT64_C(0x9e3779b97f4a7c15));
 }
 
-static int send_to_one(struct kith_reader *k, struct ledger *l, const char *service,
-                       const struct kith_filter *filter, struct kith_call *call, int64_t now_us)
+static int begin_attempt(struct kith_reader *k, struct ledger *l, const char *service,
+                         const struct kith_filter *filter, struct kith_call *call, int64_t now_us)
 {
     struct lookup_name name = reader_name(filter ? filter->space : NULL, service);
     struct request r = {
         .ledger = l, .filter = filter, .call = call, .now_ms = (uint32_t)(now_us / US_PER_MS)};
-    struct held_use use;
+    struct mapper_ref use;
     struct rng rng;
-    int problem = held_enter(k->held, name.hash, &use);
+    int problem = mapper_enter(k->mapper, name.hash, &use);
 
     if (problem)
         return reader_error(problem);
     if (call->key)
-        r.key = draw_hash(call->key, strlen(call->key)) | 1;
-    seed(&rng, now_us);
+        r.key = balancer_hash(call->key, strlen(call->key)) | 1;
+    seed_rng(&rng, now_us);
     int count = read_row(use.map, &name, &r, &rng, &call->endpoint);
 
-    held_leave(k->held, &use);
+    mapper_leave(k->mapper, &use);
     if (count <= 0)
         return count;
-    uint64_t endpoint = name_of(call->endpoint.instance, call->endpoint.port);
+    uint64_t endpoint = endpoint_id(call->endpoint.instance, call->endpoint.port);
 
     call->tried[call->tries++] = endpoint;
-    call->wait_us = backoff_us(call->tries - 1 + r.again, &rng);
+    call->wait_us = backoff_us(call->tries - 1 + r.allow_tried, &rng);
     call->began_us = now_us + call->wait_us;
     ledger_begin(l, endpoint, r.now_ms);
     if (call->tries == 1)
-        ledger_request(l, name.hash, r.now_ms);
+        ledger_count_request(l, name.hash, r.now_ms);
     return count;
 }
 
@@ -210,7 +210,7 @@ int kith_pick(struct kith_reader *k, const char *service, const struct kith_filt
     struct ledger *l = ledger_of(k);
 
     call->tries = 0;
-    return l ? send_to_one(k, l, service, filter, call, lookup_mono_us()) : KITH_SYSTEM;
+    return l ? begin_attempt(k, l, service, filter, call, lookup_mono_us()) : KITH_SYSTEM;
 }
 
 void kith_done(struct kith_reader *k, const struct kith_call *call, enum kith_outcome outcome)
@@ -223,7 +223,7 @@ void kith_done(struct kith_reader *k, const struct kith_call *call, enum kith_ou
     int64_t now_us = lookup_mono_us(), took_us = now_us - call->began_us;
 
     if (outcome == KITH_DROPPED)
-        ledger_drop(l, endpoint);
+        ledger_cancel(l, endpoint);
     else
         ledger_end(l, endpoint, (uint32_t)(now_us / US_PER_MS),
                    took_us < 0            ? 0
@@ -243,8 +243,8 @@ int kith_retry(struct kith_reader *k, const char *service, const struct kith_fil
     if (!l || call->tries == 0)
         return KITH_SPENT;
     kith_done(k, call, KITH_BAD);
-    if (call->tries < TRIES_MAX && ledger_retry(l, name.hash, (uint32_t)(now_us / US_PER_MS)))
-        count = send_to_one(k, l, service, filter, call, now_us);
+    if (call->tries < TRIES_MAX && ledger_take_retry(l, name.hash, (uint32_t)(now_us / US_PER_MS)))
+        count = begin_attempt(k, l, service, filter, call, now_us);
     if (count <= 0)
         call->tries = 0; /* already finished, so a later kith_done() does nothing */
     return count;

@@ -14,9 +14,9 @@ struct kith_reader *kith_open(const char *folder)
     if (!where || !*where)
         where = KITH_LOOKUP_FOLDER;
     if (k && asprintf(&path, "%s/" LOOKUP_FILE_NAME, where) >= 0)
-        k->held = held_new(path);
+        k->mapper = mapper_new(path);
     free(path);
-    if (!k || !k->held) {
+    if (!k || !k->mapper) {
         free(k);
         return NULL;
     }
@@ -28,7 +28,7 @@ void kith_close(struct kith_reader *k)
 {
     if (!k)
         return;
-    held_free(k->held);
+    mapper_free(k->mapper);
     if (k->ledger)
         munmap(k->ledger, sizeof(*k->ledger));
     free(k);
@@ -45,7 +45,7 @@ int reader_error(int problem)
         return KITH_NOT_ALLOWED;
     case LOOKUP_FOREIGN:
         return KITH_FOREIGN;
-    case LOOKUP_VERSION_:
+    case LOOKUP_WRONG_VERSION:
         return KITH_OTHER_VERSION;
     case LOOKUP_TORN:
         return KITH_TORN;
@@ -86,11 +86,11 @@ const char *kith_error_text(int error)
 
 int kith_problem(struct kith_reader *k)
 {
-    struct held_use use;
-    int problem = held_enter(k->held, 0, &use);
+    struct mapper_ref use;
+    int problem = mapper_enter(k->mapper, 0, &use);
 
     if (problem)
         return reader_error(problem);
-    held_leave(k->held, &use);
+    mapper_leave(k->mapper, &use);
     return 0;
 }

@@ -4,17 +4,17 @@
  * The handle of include/kith/kith.h, and what its calls share: names, filters and errors. The small functions are
  * inline, because they are a large part of the cost of a lookup.
  */
-#include "client/libkith/held.h"
+#include "client/libkith/mapper.h"
 #include "core/balance/ledger.h"
 #include "kith/kith.h"
 
 #define READER_SPACE "default"
 
-_Static_assert(KITH_ADDR_SIZE >= lookup_room(LOOKUP_ADDR_MAX), "an address fits");
-_Static_assert(KITH_NAME_SIZE >= lookup_room(LOOKUP_NAME_MAX), "a name fits");
+_Static_assert(KITH_ADDR_SIZE >= lookup_buffer_size(LOOKUP_ADDR_MAX), "an address fits");
+_Static_assert(KITH_NAME_SIZE >= lookup_buffer_size(LOOKUP_NAME_MAX), "a name fits");
 
 struct kith_reader {
-    struct held *held;
+    struct mapper *mapper;
     struct ledger *ledger; /* NULL until kith_pick() */
 };
 
@@ -27,13 +27,13 @@ static inline struct lookup_name reader_name(const char *space, const char *serv
     return lookup_name(in, strlen(in), service, strlen(service));
 }
 
-static inline bool reader_wants(const struct lookup_row_ref *row,
-                                const struct lookup_endpoint_ref *e,
-                                const struct kith_filter *filter)
+static inline bool reader_matches(const struct lookup_row_ref *row,
+                                  const struct lookup_endpoint_ref *e,
+                                  const struct kith_filter *filter)
 {
     if (!filter)
         return true;
-    if (filter->port && !lookup_text_is(row, e->port_name, filter->port, strlen(filter->port)))
+    if (filter->port && !lookup_text_equals(row, e->port_name, filter->port, strlen(filter->port)))
         return false;
     if (filter->within_us && e->distance_us > filter->within_us)
         return false;

@@ -11,9 +11,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define ROOM     4096
-#define LINE_MAX 65536
-#define BODY_MAX (INT64_C(512) << 20) /* Redis's own limit */
+#define CHUNK_BYTES 4096
+#define LINE_MAX    65536
+#define BODY_MAX    (INT64_C(512) << 20) /* Redis's own limit */
 
 void resp_close(struct resp *r)
 {
@@ -30,28 +30,28 @@ void resp_free(struct resp *r)
     free(r->out);
 }
 
-static bool fail(struct resp *r)
+static bool close_and_fail(struct resp *r)
 {
     resp_close(r);
     return false;
 }
 
-static bool reserve(char **data, size_t *room, size_t wanted)
+static bool reserve_capacity(char **data, size_t *capacity, size_t wanted)
 {
-    size_t now = *room ? *room : ROOM;
+    size_t size = *capacity ? *capacity : CHUNK_BYTES;
 
-    while (now < wanted)
-        now *= 2;
-    char *more = now == *room ? *data : realloc(*data, now);
+    while (size < wanted)
+        size *= 2;
+    char *more = size == *capacity ? *data : realloc(*data, size);
 
     if (!more)
         return false;
     *data = more;
-    *room = now;
+    *capacity = size;
     return true;
 }
 
-static bool ready(const struct resp *r, short events, int timeout_ms)
+static bool wait_ready(const struct resp *r, short events, int timeout_ms)
 {
     struct pollfd p = {.fd = r->fd, .events = events};
     int n;
@@ -74,10 +74,11 @@ static bool connect_to(struct resp *r, const struct addrinfo *a)
         return false;
     setsockopt(r->fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
     if (connect(r->fd, a->ai_addr, a->ai_addrlen) && errno != EINPROGRESS)
-        return fail(r);
-    if (!ready(r, POLLOUT, r->timeout_ms) || getsockopt(r->fd, SOL_SOCKET, SO_ERROR, &error, &len))
-        return fail(r);
-    return error == 0 || fail(r);
+        return close_and_fail(r);
+    if (!wait_ready(r, POLLOUT, r->timeout_ms) ||
+        getsockopt(r->fd, SOL_SOCKET, SO_ERROR, &error, &len))
+        return close_and_fail(r);
+    return error == 0 || close_and_fail(r);
 }
 
 bool resp_open(struct resp *r, const char *addr, uint16_t port)
@@ -98,10 +99,10 @@ bool resp_open(struct resp *r, const char *addr, uint16_t port)
 
 /* ---- sending ---- */
 
-static bool add(struct resp *r, const void *data, size_t len)
+static bool append_output(struct resp *r, const void *data, size_t len)
 {
-    if (r->fd < 0 || !reserve(&r->out, &r->out_room, r->out_len + len))
-        return fail(r);
+    if (r->fd < 0 || !reserve_capacity(&r->out, &r->out_capacity, r->out_len + len))
+        return close_and_fail(r);
     if (len)
         memcpy(r->out + r->out_len, data, len);
     r->out_len += len;
@@ -111,11 +112,11 @@ static bool add(struct resp *r, const void *data, size_t len)
 void resp_add(struct resp *r, size_t n, const void *const *words, const size_t *lens)
 {
     char head[32];
-    bool ok = add(r, head, (size_t)snprintf(head, sizeof(head), "*%zu\r\n", n));
+    bool ok = append_output(r, head, (size_t)snprintf(head, sizeof(head), "*%zu\r\n", n));
 
     for (size_t i = 0; ok && i < n; i++)
-        ok = add(r, head, (size_t)snprintf(head, sizeof(head), "$%zu\r\n", lens[i])) &&
-             add(r, words[i], lens[i]) && add(r, "\r\n", 2);
+        ok = append_output(r, head, (size_t)snprintf(head, sizeof(head), "$%zu\r\n", lens[i])) &&
+             append_output(r, words[i], lens[i]) && append_output(r, "\r\n", 2);
 }
 
 bool resp_send(struct resp *r)
@@ -127,8 +128,8 @@ bool resp_send(struct resp *r)
 
         if (n > 0)
             sent += (size_t)n;
-        else if (errno != EINTR && (errno != EAGAIN || !ready(r, POLLOUT, r->timeout_ms)))
-            return fail(r);
+        else if (errno != EINTR && (errno != EAGAIN || !wait_ready(r, POLLOUT, r->timeout_ms)))
+            return close_and_fail(r);
     }
     r->out_len = 0;
     return r->fd >= 0;
@@ -137,7 +138,7 @@ bool resp_send(struct resp *r)
 /* ---- receiving ---- */
 
 /* Reads until `len` bytes are buffered at in_at. May move the buffered data. */
-static bool need(struct resp *r, size_t len)
+static bool fill_input(struct resp *r, size_t len)
 {
     if (r->in_at && r->in_len - r->in_at < len) {
         memmove(r->in, r->in + r->in_at, r->in_len - r->in_at);
@@ -145,15 +146,15 @@ static bool need(struct resp *r, size_t len)
         r->in_at = 0;
     }
     while (r->in_len - r->in_at < len) {
-        if (!reserve(&r->in, &r->in_room, len + ROOM))
-            return fail(r);
-        ssize_t n = recv(r->fd, r->in + r->in_len, r->in_room - r->in_len, 0);
+        if (!reserve_capacity(&r->in, &r->in_capacity, len + CHUNK_BYTES))
+            return close_and_fail(r);
+        ssize_t n = recv(r->fd, r->in + r->in_len, r->in_capacity - r->in_len, 0);
 
         if (n > 0)
             r->in_len += (size_t)n;
         else if (n == 0 ||
-                 (errno != EINTR && (errno != EAGAIN || !ready(r, POLLIN, r->timeout_ms))))
-            return fail(r);
+                 (errno != EINTR && (errno != EAGAIN || !wait_ready(r, POLLIN, r->timeout_ms))))
+            return close_and_fail(r);
     }
     return true;
 }
@@ -162,8 +163,8 @@ static bool need(struct resp *r, size_t len)
 static bool read_line(struct resp *r, size_t *ret_len)
 {
     for (size_t len = 2;; len++) {
-        if (len > LINE_MAX || !need(r, len + 1))
-            return fail(r);
+        if (len > LINE_MAX || !fill_input(r, len + 1))
+            return close_and_fail(r);
         if (r->in[r->in_at + len] == '\n' && r->in[r->in_at + len - 1] == '\r') {
             *ret_len = len + 1;
             return true;
@@ -175,8 +176,8 @@ static bool read_body(struct resp *r, struct resp_value *ret)
 {
     if (ret->number < 0) /* RESP2's null */
         return true;
-    if (ret->number > BODY_MAX || !need(r, (size_t)ret->number + 2))
-        return fail(r);
+    if (ret->number > BODY_MAX || !fill_input(r, (size_t)ret->number + 2))
+        return close_and_fail(r);
     ret->kind = RESP_BYTES;
     ret->bytes = r->in + r->in_at;
     ret->len = (size_t)ret->number;
@@ -226,7 +227,7 @@ static bool read_value(struct resp *r, struct resp_value *ret, bool *ret_pushed)
 }
 
 /* Handles a push of "invalidate" followed by a list of keys or null. Skips other pushes. */
-static bool take_push(struct resp *r, int64_t parts)
+static bool handle_push(struct resp *r, int64_t parts)
 {
     struct resp_value v;
     bool pushed, keys = false;
@@ -251,22 +252,22 @@ bool resp_next(struct resp *r, struct resp_value *ret)
     while (read_value(r, ret, &pushed)) {
         if (!pushed)
             return true;
-        if (!take_push(r, ret->number))
+        if (!handle_push(r, ret->number))
             return false;
     }
     return false;
 }
 
-bool resp_look(struct resp *r)
+bool resp_poll(struct resp *r)
 {
     struct resp_value v;
     bool pushed;
 
-    while (r->fd >= 0 && (r->in_at < r->in_len || ready(r, POLLIN, 0))) {
+    while (r->fd >= 0 && (r->in_at < r->in_len || wait_ready(r, POLLIN, 0))) {
         if (!read_value(r, &v, &pushed))
             return false;
-        if (!pushed || !take_push(r, v.number))
-            return fail(r); /* an unsolicited response */
+        if (!pushed || !handle_push(r, v.number))
+            return close_and_fail(r); /* an unsolicited response */
     }
     return r->fd >= 0;
 }

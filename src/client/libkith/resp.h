@@ -12,7 +12,7 @@
 struct resp {
     int fd, timeout_ms;
     char *in, *out;
-    size_t in_at, in_len, in_room, out_len, out_room;
+    size_t in_at, in_len, in_capacity, out_len, out_capacity;
     void (*changed)(void *arg, const char *key, size_t len);
     void *arg;
 };
@@ -37,6 +37,6 @@ bool resp_next(struct resp *r, struct resp_value *ret);
 
 /* Handles the push messages that have arrived. No response may be outstanding. Returns false if the connection is
  * lost. */
-bool resp_look(struct resp *r);
+bool resp_poll(struct resp *r);
 
 #endif

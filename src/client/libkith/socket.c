@@ -20,20 +20,20 @@
 #include <string.h>
 #include <time.h>
 
-#define ENDPOINTS 64
-#define TICK_MS   100
-#define LEAVES_MS 500   /* a stopping instance still serves for a second */
-#define ANSWER_MS 30000 /* an outstanding request delays disconnects this long */
-#define LINGER_MS 5000  /* for messages sent before the socket was closed */
-#define NAME      "app"
+#define ENDPOINTS           64
+#define TICK_MS             100
+#define DISCONNECT_DELAY_MS 500   /* a stopping instance still serves for a second */
+#define RESPONSE_WAIT_MS    30000 /* an outstanding request delays disconnects this long */
+#define LINGER_MS           5000  /* for messages sent before the socket was closed */
+#define APP_ROUTING_ID      "app"
 
-struct way {
+struct upstream {
     char uri[KITH_ADDR_SIZE + 24];
     int64_t gone_ms; /* when it vanished from lookups; 0 while listed */
 };
 
-struct held { /* the first part of a message that could not be forwarded yet */
-    bool is;
+struct pending_part { /* the first part of a message that could not be forwarded yet */
+    bool valid;
     zmq_msg_t part;
 };
 
@@ -45,11 +45,11 @@ struct relay {
     void *context;
     int type;
     void *app, *net; /* the two sockets of the thread */
-    struct way ways[ENDPOINTS];
-    int ways_n;
-    int64_t looked_ms, asked_ms; /* request_ms is 0 unless a REQ request is outstanding */
-    bool ended, begun; /* id_sent: the routing id of the next message to the application */
-    struct held to_net, to_app;
+    struct upstream upstreams[ENDPOINTS];
+    int upstreams_n;
+    int64_t refreshed_ms, request_ms; /* request_ms is 0 unless a REQ request is outstanding */
+    bool ended, id_sent; /* id_sent: the routing id of the next message to the application */
+    struct pending_part to_net, to_app;
 };
 
 static int64_t now_ms(void)
@@ -60,7 +60,7 @@ static int64_t now_ms(void)
     return t.tv_sec * INT64_C(1000) + t.tv_nsec / 1000000;
 }
 
-static void set(void *socket, int option, int value)
+static void set_int_option(void *socket, int option, int value)
 {
     zmq_setsockopt(socket, option, &value, sizeof(value));
 }
@@ -73,11 +73,11 @@ static bool open_net(struct relay *r)
 
     if (!fresh)
         return false;
-    set(fresh, ZMQ_IMMEDIATE_, 1); /* queue nothing for unconnected instances */
-    set(fresh, ZMQ_LINGER_, LINGER_MS);
+    set_int_option(fresh, ZMQ_IMMEDIATE_, 1); /* queue nothing for unconnected instances */
+    set_int_option(fresh, ZMQ_LINGER_, LINGER_MS);
     if (r->type == ZMQ_REQ_) { /* allow a new request after one without a response */
-        set(fresh, ZMQ_REQ_CORRELATE_, 1);
-        set(fresh, ZMQ_REQ_RELAXED_, 1);
+        set_int_option(fresh, ZMQ_REQ_CORRELATE_, 1);
+        set_int_option(fresh, ZMQ_REQ_RELAXED_, 1);
     }
     if (r->options.prepare)
         r->options.prepare(fresh, r->options.arg);
@@ -87,77 +87,77 @@ static bool open_net(struct relay *r)
     return true;
 }
 
-static void print_uri(struct way *w, const struct kith_endpoint *e)
+static void print_uri(struct upstream *w, const struct kith_endpoint *e)
 {
     snprintf(w->uri, sizeof(w->uri), strchr(e->addr, ':') ? "tcp://[%s]:%u" : "tcp://%s:%u",
              e->addr, e->port);
 }
 
-static struct way *find(struct relay *r, const char *uri)
+static struct upstream *find_upstream(struct relay *r, const char *uri)
 {
-    for (int i = 0; i < r->ways_n; i++) {
-        if (strcmp(r->ways[i].uri, uri) == 0)
-            return &r->ways[i];
+    for (int i = 0; i < r->upstreams_n; i++) {
+        if (strcmp(r->upstreams[i].uri, uri) == 0)
+            return &r->upstreams[i];
     }
     return NULL;
 }
 
-static bool may_leave(const struct relay *r, const struct way *w, int64_t now)
+static bool may_disconnect(const struct relay *r, const struct upstream *w, int64_t now)
 {
-    return w->gone_ms && now - w->gone_ms >= LEAVES_MS &&
-           (!r->asked_ms || now - r->asked_ms >= ANSWER_MS);
+    return w->gone_ms && now - w->gone_ms >= DISCONNECT_DELAY_MS &&
+           (!r->request_ms || now - r->request_ms >= RESPONSE_WAIT_MS);
 }
 
-static void add(struct relay *r, const struct way *w)
+static void connect_upstream(struct relay *r, const struct upstream *w)
 {
     int max = r->type == ZMQ_PAIR_ ? 1 : ENDPOINTS;
 
-    if (r->ways_n == max)
+    if (r->upstreams_n == max)
         return;
     if (w->uri[6] == '[')
-        set(r->net, ZMQ_IPV6_, 1);
+        set_int_option(r->net, ZMQ_IPV6_, 1);
     if (zmq_connect(r->net, w->uri) == 0)
-        r->ways[r->ways_n++] = *w;
+        r->upstreams[r->upstreams_n++] = *w;
 }
 
 /* Syncs the connections with the lookup file. If the file cannot be read, nothing changes. */
-static void follow(struct relay *r, int64_t now)
+static void refresh_upstreams(struct relay *r, int64_t now)
 {
     struct kith_endpoint found[ENDPOINTS];
     int n = kith_lookup(r->reader, r->service, &r->filter, found, ENDPOINTS, NULL);
-    struct way fresh[ENDPOINTS] = {0};
+    struct upstream fresh[ENDPOINTS] = {0};
 
-    r->looked_ms = now;
+    r->refreshed_ms = now;
     if (n < 0 && n != KITH_UNKNOWN)
         return;
     n = n < 0 ? 0 : n > ENDPOINTS ? ENDPOINTS : n;
-    for (int i = 0; i < r->ways_n; i++)
-        r->ways[i].gone_ms = r->ways[i].gone_ms ? r->ways[i].gone_ms : now;
+    for (int i = 0; i < r->upstreams_n; i++)
+        r->upstreams[i].gone_ms = r->upstreams[i].gone_ms ? r->upstreams[i].gone_ms : now;
     for (int i = 0; i < n; i++) {
         print_uri(&fresh[i], &found[i]);
-        struct way *w = find(r, fresh[i].uri);
+        struct upstream *w = find_upstream(r, fresh[i].uri);
 
         if (w)
             w->gone_ms = 0;
     }
-    for (int i = r->ways_n; i-- > 0;) {
-        if (!may_leave(r, &r->ways[i], now))
+    for (int i = r->upstreams_n; i-- > 0;) {
+        if (!may_disconnect(r, &r->upstreams[i], now))
             continue;
         if (r->type != ZMQ_PAIR_)
-            zmq_disconnect(r->net, r->ways[i].uri);
+            zmq_disconnect(r->net, r->upstreams[i].uri);
         else if (!open_net(r)) /* a PAIR socket refuses a new peer while attached to the old one */
             return;
-        r->ways[i] = r->ways[--r->ways_n];
+        r->upstreams[i] = r->upstreams[--r->upstreams_n];
     }
     for (int i = 0; i < n; i++) {
-        if (!find(r, fresh[i].uri))
-            add(r, &fresh[i]);
+        if (!find_upstream(r, fresh[i].uri))
+            connect_upstream(r, &fresh[i]);
     }
 }
 
 /* ---- messages ---- */
 
-static int events(void *socket)
+static int get_events(void *socket)
 {
     int ret = 0;
     size_t len = sizeof(ret);
@@ -167,32 +167,32 @@ static int events(void *socket)
 
 /* Forwards all parts of a message. Returns false, and keeps the first part in *h, if the send would block because
  * the recipient has just gone. */
-static bool pass(struct held *h, void *from, void *to)
+static bool forward_message(struct pending_part *h, void *from, void *to)
 {
     int more = 1;
 
     while (more) {
-        if (!h->is) {
+        if (!h->valid) {
             zmq_msg_init(&h->part);
             if (zmq_msg_recv(&h->part, from, 0) < 0)
                 return true;
         }
         more = zmq_msg_more(&h->part);
         if (zmq_msg_send(&h->part, to, ZMQ_DONTWAIT_ | (more ? ZMQ_SNDMORE_ : 0)) < 0) {
-            h->is = zmq_errno() == EAGAIN;
-            if (h->is)
+            h->valid = zmq_errno() == EAGAIN;
+            if (h->valid)
                 return false;
             /* Invalid for the socket type, such as a reply without a request. */
             zmq_msg_close(&h->part);
         }
-        h->is = false;
+        h->valid = false;
     }
     return true;
 }
 
-static void to_net(struct relay *r)
+static void relay_to_net(struct relay *r)
 {
-    if (!r->to_net.is) {
+    if (!r->to_net.valid) {
         zmq_msg_t name;
 
         zmq_msg_init(&name);
@@ -200,49 +200,50 @@ static void to_net(struct relay *r)
         zmq_msg_close(&name);
     }
     /* The previous request was abandoned, so removed instances can be disconnected. */
-    if (r->asked_ms) {
-        r->asked_ms = 0;
-        follow(r, now_ms());
+    if (r->request_ms) {
+        r->request_ms = 0;
+        refresh_upstreams(r, now_ms());
     }
-    if (pass(&r->to_net, r->app, r->net) && r->type == ZMQ_REQ_)
-        r->asked_ms = now_ms();
+    if (forward_message(&r->to_net, r->app, r->net) && r->type == ZMQ_REQ_)
+        r->request_ms = now_ms();
 }
 
 /* Starts a message to the application. Sets `ended` if the application has closed its socket. */
-static bool begin(struct relay *r)
+static bool send_routing_id(struct relay *r)
 {
-    if (!r->begun)
-        r->begun = zmq_send(r->app, NAME, strlen(NAME), ZMQ_SNDMORE_ | ZMQ_DONTWAIT_) >= 0;
-    if (!r->begun && zmq_errno() != EAGAIN)
+    if (!r->id_sent)
+        r->id_sent = zmq_send(r->app, APP_ROUTING_ID, strlen(APP_ROUTING_ID),
+                              ZMQ_SNDMORE_ | ZMQ_DONTWAIT_) >= 0;
+    if (!r->id_sent && zmq_errno() != EAGAIN)
         r->ended = true;
-    return r->begun;
+    return r->id_sent;
 }
 
-static void to_app(struct relay *r)
+static void relay_to_app(struct relay *r)
 {
-    if (!begin(r))
+    if (!send_routing_id(r))
         return;
-    if (!pass(&r->to_app, r->net, r->app))
+    if (!forward_message(&r->to_app, r->net, r->app))
         return;
-    r->begun = false;
-    r->asked_ms = 0;
+    r->id_sent = false;
+    r->request_ms = 0;
 }
 
 /* Forwards one message if possible, or else polls for up to TICK_MS. */
-static void turn(struct relay *r)
+static void relay_step(struct relay *r)
 {
-    int app = events(r->app), net = events(r->net);
+    int app = get_events(r->app), net = get_events(r->net);
 
     if (app < 0 || net < 0) {
         r->ended = true; /* the context is terminating */
         return;
     }
-    bool out = r->to_net.is || app & ZMQ_POLLIN_, in = r->to_app.is || net & ZMQ_POLLIN_;
+    bool out = r->to_net.valid || app & ZMQ_POLLIN_, in = r->to_app.valid || net & ZMQ_POLLIN_;
 
     if (out && net & ZMQ_POLLOUT_) {
-        to_net(r);
+        relay_to_net(r);
     } else if (in && app & ZMQ_POLLOUT_) {
-        to_app(r);
+        relay_to_app(r);
     } else {
         zmq_pollitem_t items[] = {
             {.socket = r->app,
@@ -256,19 +257,19 @@ static void turn(struct relay *r)
 
 /* If the application's socket is not writable, it is closed or its queue is full. send_routing_id() distinguishes
  * the two. */
-static void look_for_end(struct relay *r)
+static void detect_app_closed(struct relay *r)
 {
-    int app = r->to_net.is ? -1 : events(r->app);
+    int app = r->to_net.valid ? -1 : get_events(r->app);
 
     if (app >= 0 && !(app & (ZMQ_POLLIN_ | ZMQ_POLLOUT_)))
-        begin(r);
+        send_routing_id(r);
 }
 
-static void end(struct relay *r)
+static void free_relay(struct relay *r)
 {
-    if (r->to_net.is)
+    if (r->to_net.valid)
         zmq_msg_close(&r->to_net.part);
-    if (r->to_app.is)
+    if (r->to_app.valid)
         zmq_msg_close(&r->to_app.part);
     if (r->app)
         zmq_close(r->app);
@@ -278,28 +279,28 @@ static void end(struct relay *r)
     free(r);
 }
 
-static void *run(void *arg)
+static void *relay_main(void *arg)
 {
     struct relay *r = arg;
 
     while (!r->ended) {
         int64_t now = now_ms();
 
-        if (now - r->looked_ms >= TICK_MS) {
-            follow(r, now);
-            look_for_end(r);
+        if (now - r->refreshed_ms >= TICK_MS) {
+            refresh_upstreams(r, now);
+            detect_app_closed(r);
         }
         if (!r->ended)
-            turn(r);
+            relay_step(r);
     }
-    end(r);
+    free_relay(r);
     return NULL;
 }
 
 /* ---- opening ---- */
 
 /* Returns the application's socket, or NULL with errno set. */
-static void *join(struct relay *r, void *context)
+static void *open_app_socket(struct relay *r, void *context)
 {
     void *ret = zmq_socket(context, ZMQ_DEALER_);
     char uri[64];
@@ -307,16 +308,16 @@ static void *join(struct relay *r, void *context)
     if (!ret)
         return NULL;
     snprintf(uri, sizeof(uri), "inproc://kith-%p", (void *)r);
-    set(r->app, ZMQ_ROUTER_MANDATORY_, 1);
-    set(r->app, ZMQ_LINGER_, 0);
-    zmq_setsockopt(ret, ZMQ_ROUTING_ID_, NAME, strlen(NAME));
+    set_int_option(r->app, ZMQ_ROUTER_MANDATORY_, 1);
+    set_int_option(r->app, ZMQ_LINGER_, 0);
+    zmq_setsockopt(ret, ZMQ_ROUTING_ID_, APP_ROUTING_ID, strlen(APP_ROUTING_ID));
     if (zmq_bind(r->app, uri) == 0 && zmq_connect(ret, uri) == 0)
         return ret;
     zmq_close(ret);
     return NULL;
 }
 
-static bool start(struct relay *r)
+static bool start_relay_thread(struct relay *r)
 {
     pthread_t thread;
     pthread_attr_t detached;
@@ -326,7 +327,7 @@ static bool start(struct relay *r)
     pthread_sigmask(SIG_SETMASK, &all, &before);
     pthread_attr_init(&detached);
     pthread_attr_setdetachstate(&detached, PTHREAD_CREATE_DETACHED);
-    int error = pthread_create(&thread, &detached, run, r);
+    int error = pthread_create(&thread, &detached, relay_main, r);
 
     pthread_attr_destroy(&detached);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
@@ -352,17 +353,17 @@ void *kith_socket(struct kith_reader *k, void *context, int type, const char *se
     if (r->options.filter)
         r->filter = *r->options.filter;
     r->app = zmq_socket(context, ZMQ_ROUTER_);
-    void *ret = r->service && r->app && open_net(r) ? join(r, context) : NULL;
+    void *ret = r->service && r->app && open_net(r) ? open_app_socket(r, context) : NULL;
 
     if (ret) {
-        follow(r, now_ms());
-        if (start(r))
+        refresh_upstreams(r, now_ms());
+        if (start_relay_thread(r))
             return ret;
         zmq_close(ret);
     }
     int error = errno;
 
-    end(r);
+    free_relay(r);
     errno = error;
     return NULL;
 }

@@ -20,7 +20,7 @@ static struct bytes address_part(const char *text)
 }
 
 /* Reads ADDRESS[/BITS], up to a comma. */
-static struct subnet subnet_of(const char *text)
+static struct subnet parse_subnet(const char *text)
 {
     char address[INET6_ADDRSTRLEN] = "";
     size_t len = address_part(text).len;
@@ -36,9 +36,9 @@ static struct subnet subnet_of(const char *text)
     return s;
 }
 
-static bool contains(const char *range, const char *address)
+static bool range_contains(const char *range, const char *address)
 {
-    struct subnet r = subnet_of(range), a = subnet_of(address);
+    struct subnet r = parse_subnet(range), a = parse_subnet(address);
 
     for (size_t bit = 0; bit < r.bits && bit < r.size * 8; bit++) {
         if ((r.address[bit / 8] ^ a.address[bit / 8]) & (0x80 >> bit % 8))
@@ -57,27 +57,27 @@ static const char *next_range(const char *ranges)
 bool bind_choice_ranges_ok(const char *ranges)
 {
     for (; ranges; ranges = next_range(ranges)) {
-        if (!subnet_of(ranges).size)
+        if (!parse_subnet(ranges).size)
             return false;
     }
     return true;
 }
 
-static const char *within(const struct bind_host *h, const char *ranges)
+static const char *find_in_ranges(const struct bind_host *h, const char *ranges)
 {
     for (; ranges; ranges = next_range(ranges)) {
         for (uint32_t i = 0; i < h->addresses_n; i++) {
-            if (contains(ranges, h->addresses[i]))
+            if (range_contains(ranges, h->addresses[i]))
                 return h->addresses[i];
         }
     }
     return NULL;
 }
 
-static const char *beside(const struct bind_host *h, const char *member)
+static const char *find_in_subnet_of(const struct bind_host *h, const char *member)
 {
     for (uint32_t i = 0; i < h->addresses_n; i++) {
-        if (contains(h->addresses[i], member))
+        if (range_contains(h->addresses[i], member))
             return h->addresses[i];
     }
     return NULL;
@@ -88,12 +88,12 @@ static const char *beside(const struct bind_host *h, const char *member)
 static bool is_shared(const struct bind_host *hosts, uint32_t n, const char *subnet)
 {
     for (uint32_t i = 0; i < n; i++) {
-        const char *own = within(&hosts[i], subnet);
+        const char *own = find_in_ranges(&hosts[i], subnet);
 
         if (!own)
             return false;
         for (uint32_t j = 0; j < i; j++) {
-            if (bytes_equal(address_part(own), address_part(within(&hosts[j], subnet))))
+            if (bytes_equal(address_part(own), address_part(find_in_ranges(&hosts[j], subnet))))
                 return false;
         }
     }
@@ -102,7 +102,7 @@ static bool is_shared(const struct bind_host *hosts, uint32_t n, const char *sub
 
 static const char *shared_subnet(const struct bind_host *hosts, uint32_t n)
 {
-    const char *reached = within(&hosts[0], hosts[0].ssh_address);
+    const char *reached = find_in_ranges(&hosts[0], hosts[0].ssh_address);
 
     if (reached && is_shared(hosts, n, reached))
         return reached;
@@ -113,15 +113,15 @@ static const char *shared_subnet(const struct bind_host *hosts, uint32_t n)
     return NULL;
 }
 
-static const char *by_default(const struct bind_host *h, const char *const *members,
-                              uint32_t members_n)
+static const char *choose_default_address(const struct bind_host *h, const char *const *members,
+                                          uint32_t members_n)
 {
     const char *found = NULL;
 
     for (uint32_t i = 0; i < members_n && !found; i++)
-        found = beside(h, members[i]);
+        found = find_in_subnet_of(h, members[i]);
     if (!found)
-        found = within(h, h->ssh_address);
+        found = find_in_ranges(h, h->ssh_address);
     return !found && h->addresses_n == 1 ? h->addresses[0] : found;
 }
 
@@ -139,7 +139,8 @@ void bind_choice(struct bind_host *hosts, uint32_t n, const char *ranges, struct
     for (struct bind_host *h = hosts; h < hosts + n; h++) {
         if (h->chosen)
             continue;
-        const char *found = ranges ? within(h, ranges) : by_default(h, members, members_n);
+        const char *found =
+            ranges ? find_in_ranges(h, ranges) : choose_default_address(h, members, members_n);
 
         h->chosen = found ? arena_str(mem, address_part(found)) : NULL;
     }

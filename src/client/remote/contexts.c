@@ -109,7 +109,7 @@ int contexts_save(struct kith_context *c)
     return r;
 }
 
-static int remove_one(const char *path, const struct stat *st, int type, struct FTW *at)
+static int remove_entry(const char *path, const struct stat *st, int type, struct FTW *at)
 {
     (void)st, (void)type, (void)at;
     return remove(path);
@@ -117,7 +117,7 @@ static int remove_one(const char *path, const struct stat *st, int type, struct 
 
 int contexts_remove(struct kith_context *c)
 {
-    return nftw(c->directory, remove_one, 8, FTW_DEPTH | FTW_PHYS) ? -errno : 0;
+    return nftw(c->directory, remove_entry, 8, FTW_DEPTH | FTW_PHYS) ? -errno : 0;
 }
 
 void contexts_prefer(struct kith_context *c, uint32_t index)

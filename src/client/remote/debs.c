@@ -28,7 +28,7 @@ static const char repack[] =
     "dpkg-deb -Zzstd --root-owner-group --build \"$tree\" \"$1\"\n";
 
 /* Appends standard output and standard error. */
-static bool run(const char *const *argv, struct buf *output)
+static bool run_and_capture(const char *const *argv, struct buf *output)
 {
     struct spawn_plan plan = {
         .argv = argv, .fds = {SPAWN_INHERIT, SPAWN_PIPE, SPAWN_PIPE}, .fds_n = 3};
@@ -39,12 +39,13 @@ static bool run(const char *const *argv, struct buf *output)
     return r.status == 0;
 }
 
-static bool add(struct debs *all, const char *path, struct arena *mem, struct buf *why)
+static bool add_package(struct debs *all, const char *path, struct arena *mem, struct buf *why)
 {
     struct buf output = {0};
-    bool ran = run(path ? (const char *[]){"dpkg-deb", "--show", FORMAT, "--", path, NULL}
-                        : (const char *[]){"dpkg-query", "--show", FORMAT, "kith", NULL},
-                   &output);
+    bool ran =
+        run_and_capture(path ? (const char *[]){"dpkg-deb", "--show", FORMAT, "--", path, NULL}
+                             : (const char *[]){"dpkg-query", "--show", FORMAT, "kith", NULL},
+                        &output);
     char *text = arena_str(mem, buf_bytes(&output)), *rest = NULL;
     const char *name = ran ? strtok_r(text, " ", &rest) : NULL;
     struct deb d = {.path = path ? arena_str(mem, bytes_str(path)) : NULL};
@@ -83,7 +84,7 @@ static size_t add_directory(struct debs *all, const char *path, struct arena *me
     buf_str(&pattern, "/kith_*.deb");
     if (glob(buf_cstr(&pattern), 0, NULL, &found) == 0) {
         for (size_t i = 0; i < found.gl_pathc; i++)
-            add(all, found.gl_pathv[i], mem, skipped);
+            add_package(all, found.gl_pathv[i], mem, skipped);
     }
     globfree(&found);
     buf_deinit(&pattern);
@@ -97,33 +98,33 @@ static void add_defaults(struct debs *all, struct arena *mem, struct buf *skippe
     if (!realpath("/proc/self/exe", self))
         return;
     if (strcmp(self, INSTALLED) == 0)
-        add(all, NULL, mem, skipped);
+        add_package(all, NULL, mem, skipped);
     else
         add_directory(all,
                       arena_printf(mem, "%.*s/packages", (int)(strrchr(self, '/') - self), self),
                       mem, skipped);
 }
 
-bool debs_find(struct debs *ret, const char *const *places, uint32_t places_n, struct arena *mem,
+bool debs_find(struct debs *ret, const char *const *paths, uint32_t paths_n, struct arena *mem,
                struct buf *why)
 {
     struct buf skipped = {0};
     bool ok = true;
 
     *ret = (struct debs){0};
-    if (!places_n)
+    if (!paths_n)
         add_defaults(ret, mem, &skipped);
-    for (uint32_t i = 0; ok && i < places_n; i++) {
+    for (uint32_t i = 0; ok && i < paths_n; i++) {
         struct stat st;
 
-        ok = stat(places[i], &st) == 0;
+        ok = stat(paths[i], &st) == 0;
         if (!ok)
-            buf_printf(why, "--package %s: %s\n", places[i], strerror(errno));
+            buf_printf(why, "--package %s: %s\n", paths[i], strerror(errno));
         else if (!S_ISDIR(st.st_mode))
-            ok = add(ret, places[i], mem, why);
-        else if (!(ok = add_directory(ret, places[i], mem, &skipped) > 0))
+            ok = add_package(ret, paths[i], mem, why);
+        else if (!(ok = add_directory(ret, paths[i], mem, &skipped) > 0))
             buf_printf(why, "%s--package %s: it has no usable kith_*.deb; run scripts/package\n",
-                       buf_cstr(&skipped), places[i]);
+                       buf_cstr(&skipped), paths[i]);
     }
     buf_deinit(&skipped);
     return ok;
@@ -148,7 +149,8 @@ bool debs_file(struct deb *d, const char *scratch, struct arena *mem, struct buf
     const char *path = arena_printf(mem, "%s/kith.deb", scratch);
     struct buf output = {0};
 
-    if (!d->path && run((const char *[]){"sh", "-c", repack, "sh", path, NULL}, &output))
+    if (!d->path &&
+        run_and_capture((const char *[]){"sh", "-c", repack, "sh", path, NULL}, &output))
         d->path = path;
     if (!d->path)
         buf_printf(why, "%scannot pack the installed Kith: name a package with --package\n",

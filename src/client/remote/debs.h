@@ -19,7 +19,7 @@ struct debs {
 };
 
 /* Each path is a file or a directory. Returns false, with the reason in *why, if one has no usable package. */
-bool debs_find(struct debs *ret, const char *const *places, uint32_t places_n, struct arena *mem,
+bool debs_find(struct debs *ret, const char *const *paths, uint32_t paths_n, struct arena *mem,
                struct buf *why);
 
 /* Returns the highest version for the architecture, or NULL. */

@@ -24,7 +24,7 @@ static bool next_value(struct bytes *text, const char *key, struct bytes *ret)
 }
 
 /* The last line with the key wins, because a login script prints first. */
-static const char *value(struct bytes text, const char *key, struct arena *mem)
+static const char *get_fact(struct bytes text, const char *key, struct arena *mem)
 {
     struct bytes found = bytes_str("");
 
@@ -35,35 +35,35 @@ static const char *value(struct bytes text, const char *key, struct arena *mem)
 
 struct host_system host_facts_system(struct bytes text, struct arena *mem)
 {
-    return (struct host_system){.os = value(text, "os", mem),
-                                .os_version = value(text, "os_version", mem),
-                                .architecture = value(text, "architecture", mem),
-                                .hostname = value(text, "hostname", mem),
-                                .boot_id = value(text, "boot_id", mem),
-                                .ssh_address = value(text, "ssh_address", mem),
-                                .access = value(text, "access", mem),
-                                .has_systemd = *value(text, "systemd", mem) != '\0'};
+    return (struct host_system){.os = get_fact(text, "os", mem),
+                                .os_version = get_fact(text, "os_version", mem),
+                                .architecture = get_fact(text, "architecture", mem),
+                                .hostname = get_fact(text, "hostname", mem),
+                                .boot_id = get_fact(text, "boot_id", mem),
+                                .ssh_address = get_fact(text, "ssh_address", mem),
+                                .access = get_fact(text, "access", mem),
+                                .has_systemd = *get_fact(text, "systemd", mem) != '\0'};
 }
 
-static char *string(const json_t *object, const char *key, struct arena *mem)
+static char *get_string(const json_t *object, const char *key, struct arena *mem)
 {
     const char *text = json_string_value(json_object_get(object, key));
 
     return arena_str(mem, bytes_str(text ? text : ""));
 }
 
-static int64_t integer(const json_t *object, const char *key)
+static int64_t get_integer(const json_t *object, const char *key)
 {
     return json_integer_value(json_object_get(object, key));
 }
 
-static struct host_member member_of(const json_t *o, struct arena *mem)
+static struct host_member parse_member(const json_t *o, struct arena *mem)
 {
-    char *address = string(o, "addr", mem), *colon = strrchr(address, ':');
-    struct host_member m = {.id = string(o, "id", mem),
-                            .name = string(o, "name", mem),
-                            .state = string(o, "state", mem),
-                            .version = string(o, "version", mem)};
+    char *address = get_string(o, "addr", mem), *colon = strrchr(address, ':');
+    struct host_member m = {.id = get_string(o, "id", mem),
+                            .name = get_string(o, "name", mem),
+                            .state = get_string(o, "state", mem),
+                            .version = get_string(o, "version", mem)};
 
     if (colon) {
         m.port = (uint16_t)strtoul(colon + 1, NULL, 10);
@@ -76,29 +76,29 @@ static struct host_member member_of(const json_t *o, struct arena *mem)
 
 static void read_daemon(struct host_state *s, struct bytes text, struct arena *mem)
 {
-    json_t *info = json_loads(value(text, "info", mem), 0, NULL);
-    json_t *members = json_loads(value(text, "members", mem), 0, NULL);
-    json_t *services = json_loads(value(text, "services", mem), 0, NULL);
-    const char *cluster = string(info, "cluster", mem);
+    json_t *info = json_loads(get_fact(text, "info", mem), 0, NULL);
+    json_t *members = json_loads(get_fact(text, "members", mem), 0, NULL);
+    json_t *services = json_loads(get_fact(text, "services", mem), 0, NULL);
+    const char *cluster = get_string(info, "cluster", mem);
 
-    s->cluster = cluster[strspn(cluster, "0")] ? cluster : value(text, "token_cluster", mem);
-    s->uptime_ms = integer(info, "uptime_ms");
+    s->cluster = cluster[strspn(cluster, "0")] ? cluster : get_fact(text, "token_cluster", mem);
+    s->uptime_ms = get_integer(info, "uptime_ms");
     s->members = arena_array(mem, json_array_size(members) + 1, sizeof(*s->members));
     for (; s->members_n < json_array_size(members); s->members_n++)
-        s->members[s->members_n] = member_of(json_array_get(members, s->members_n), mem);
+        s->members[s->members_n] = parse_member(json_array_get(members, s->members_n), mem);
     s->services = arena_array(mem, json_array_size(services) + 1, sizeof(*s->services));
     for (; s->services_n < json_array_size(services); s->services_n++) {
         const json_t *o = json_array_get(services, s->services_n);
-        bool runs = strcmp(string(o, "desired", mem), "running") == 0;
+        bool runs = strcmp(get_string(o, "desired", mem), "running") == 0;
         bool everywhere = json_is_true(json_object_get(o, "every_host"));
-        int64_t count = everywhere ? s->members_n : integer(o, "count");
+        int64_t count = everywhere ? s->members_n : get_integer(o, "count");
 
-        s->services[s->services_n] = (struct host_service){.name = string(o, "name", mem),
+        s->services[s->services_n] = (struct host_service){.name = get_string(o, "name", mem),
                                                            .wanted = runs ? count : 0,
-                                                           .healthy = integer(o, "healthy")};
+                                                           .healthy = get_integer(o, "healthy")};
     }
     if (info && services)
-        s->self = host_facts_member(s, string(info, "id", mem));
+        s->self = host_facts_member(s, get_string(info, "id", mem));
     json_decref(info);
     json_decref(members);
     json_decref(services);
@@ -106,12 +106,12 @@ static void read_daemon(struct host_state *s, struct bytes text, struct arena *m
 
 struct host_state host_facts_state(struct bytes text, struct arena *mem)
 {
-    const char *status = value(text, "status", mem);
+    const char *status = get_fact(text, "status", mem);
     bool removed = strcmp(status, "config-files") == 0;
-    struct host_state s = {.version = removed ? "" : value(text, "version", mem),
-                           .build = strcmp(status, "installed") ? "" : value(text, "build", mem),
-                           .is_configured = *value(text, "configured", mem) != '\0',
-                           .has_identity = *value(text, "identity", mem) != '\0'};
+    struct host_state s = {.version = removed ? "" : get_fact(text, "version", mem),
+                           .build = strcmp(status, "installed") ? "" : get_fact(text, "build", mem),
+                           .is_configured = *get_fact(text, "configured", mem) != '\0',
+                           .has_identity = *get_fact(text, "identity", mem) != '\0'};
     struct bytes address;
     size_t count = 1;
 

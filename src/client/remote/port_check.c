@@ -28,16 +28,16 @@ static const uint16_t below_client[OWN_PORTS] = {4, 3, 0, 2, 1};
 
 /* ---- the host's side ---- */
 
-struct other {
+struct check_target {
     const char *address;
     uint16_t client_port;
     int fds[TCP_PORTS];    /* -1: the connection attempt has finished */
     int errors[TCP_PORTS]; /* 0: connected */
-    bool heard;
+    bool udp_received;
 };
 
 struct check {
-    struct other hosts[PORT_CHECK_HOSTS_MAX];
+    struct check_target hosts[PORT_CHECK_HOSTS_MAX];
     int n, self;
     json_int_t nonce;
     int listeners[OWN_PORTS], raw, udp;
@@ -69,7 +69,7 @@ static bool listen_tcp(struct check *c, struct buf *why)
     return ok;
 }
 
-static bool prepare(struct check *c, json_t *request, struct buf *why)
+static bool prepare_check(struct check *c, json_t *request, struct buf *why)
 {
     struct sockaddr_storage own;
     socklen_t len;
@@ -79,7 +79,7 @@ static bool prepare(struct check *c, json_t *request, struct buf *why)
               json_array_size(hosts) <= PORT_CHECK_HOSTS_MAX;
 
     for (; ok && c->n < (int)json_array_size(hosts); c->n++) {
-        struct other *o = &c->hosts[c->n];
+        struct check_target *o = &c->hosts[c->n];
         int port = 0;
 
         ok = json_unpack(json_array_get(hosts, (size_t)c->n), "[s, i]", &o->address, &port) == 0;
@@ -99,7 +99,7 @@ static bool prepare(struct check *c, json_t *request, struct buf *why)
     return c->hosts[c->self].client_port || listen_tcp(c, why);
 }
 
-static uint16_t tcp_port(const struct other *o, int index)
+static uint16_t tcp_port(const struct check_target *o, int index)
 {
     return (uint16_t)((o->client_port ? o->client_port : PORT_CLIENT) - below_client[index]);
 }
@@ -107,19 +107,20 @@ static uint16_t tcp_port(const struct other *o, int index)
 static void connect_all(struct check *c)
 {
     for (int i = 0; i < c->n; i++) {
-        struct other *o = &c->hosts[i];
+        struct check_target *o = &c->hosts[i];
 
-        o->heard = i == c->self;
+        o->udp_received = i == c->self;
         for (int p = 0; p < TCP_PORTS; p++) {
-            o->fds[p] =
-                o->heard ? -1 : tcp_connect(bytes_str(o->address), tcp_port(o, p), &o->errors[p]);
+            o->fds[p] = o->udp_received
+                            ? -1
+                            : tcp_connect(bytes_str(o->address), tcp_port(o, p), &o->errors[p]);
             o->errors[p] = o->fds[p] >= 0 ? ETIMEDOUT : o->errors[p];
         }
     }
 }
 
 /* The last byte is the sender's index. */
-static size_t datagram(char *out, const struct check *c, int from, int to)
+static size_t format_datagram(char *out, const struct check *c, int from, int to)
 {
     return (size_t)snprintf(out, DATAGRAM_MAX, "kith %lld %d %c", (long long)c->nonce, to, from);
 }
@@ -132,9 +133,10 @@ static void exchange_datagrams(struct check *c)
 
     for (int i = 0; i < c->n; i++) {
         if (i != c->self && socket_address(&to, &to_len, c->hosts[i].address))
-            sendto(c->udp, text, datagram(text, c, c->self, i), 0, (struct sockaddr *)&to, to_len);
+            sendto(c->udp, text, format_datagram(text, c, c->self, i), 0, (struct sockaddr *)&to,
+                   to_len);
     }
-    size_t len = datagram(text, c, 0, c->self);
+    size_t len = format_datagram(text, c, 0, c->self);
     ssize_t n;
 
     /* The bound is for a host that receives other UDP faster than this reads it. */
@@ -142,27 +144,27 @@ static void exchange_datagrams(struct check *c)
         uint8_t from = (uint8_t)packet[n - 1];
 
         if ((size_t)n >= len && memcmp(packet + n - len, text, len - 1) == 0 && from < c->n)
-            c->hosts[from].heard = true;
+            c->hosts[from].udp_received = true;
     }
 }
 
 /* Returns true when all TCP attempts have finished and a datagram has arrived from every host. */
-static bool collect(struct check *c)
+static bool collect_results(struct check *c)
 {
-    bool decided = true;
+    bool finished = true;
 
-    for (struct other *o = c->hosts; o < c->hosts + c->n; o++) {
+    for (struct check_target *o = c->hosts; o < c->hosts + c->n; o++) {
         for (int p = 0; p < TCP_PORTS; p++) {
             if (o->fds[p] >= 0 && poll(&(struct pollfd){o->fds[p], POLLOUT, 0}, 1, 0) > 0) {
                 o->errors[p] = tcp_result(o->fds[p]);
                 close(o->fds[p]);
                 o->fds[p] = -1;
             }
-            decided &= o->fds[p] < 0;
+            finished &= o->fds[p] < 0;
         }
-        decided &= o->heard;
+        finished &= o->udp_received;
     }
-    return decided;
+    return finished;
 }
 
 /* A list of [from, to, protocol, port, reason]. */
@@ -171,14 +173,14 @@ static void print_result(const struct check *c)
     json_t *failed = json_array();
 
     for (int i = 0; i < c->n; i++) {
-        const struct other *o = &c->hosts[i];
+        const struct check_target *o = &c->hosts[i];
 
         for (int p = 0; p < TCP_PORTS; p++) {
             if (o->errors[p])
                 json_array_append_new(failed, json_pack("[iisis]", c->self, i, "TCP",
                                                         tcp_port(o, p), strerror(o->errors[p])));
         }
-        if (!o->heard)
+        if (!o->udp_received)
             json_array_append_new(failed, json_pack("[iisis]", i, c->self, "UDP", PORT_WIREGUARD,
                                                     "no datagram arrived"));
     }
@@ -195,7 +197,7 @@ static void check_until_closed(struct check *c)
     connect_all(c);
     do {
         exchange_datagrams(c);
-        if (!printed && (collect(c) || clock_now_us() > until_us)) {
+        if (!printed && (collect_results(c) || clock_now_us() > until_us)) {
             print_result(c);
             printed = true;
         }
@@ -211,7 +213,7 @@ bool port_check_serve(struct buf *why)
 
     ssh_read_line(&input, &line, RESPONSE_US);
     json_t *request = json_loads(buf_cstr(&line), 0, NULL);
-    bool ok = prepare(&c, request, why);
+    bool ok = prepare_check(&c, request, why);
 
     if (ok && dprintf(STDOUT_FILENO, READY "\n") > 0 && ssh_read_line(&input, &line, RESPONSE_US))
         check_until_closed(&c);

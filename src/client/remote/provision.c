@@ -70,7 +70,7 @@ static bool add_context(struct provision *p)
     return true;
 }
 
-static bool remember(struct provision *p, struct provision_host *h)
+static bool save_in_context(struct provision *p, struct provision_host *h)
 {
     if (h->is_known)
         return true;
@@ -143,8 +143,8 @@ static bool install_new(struct provision *p)
 /* ---- members ---- */
 
 /* Why the host is not healthy, or NULL. `before` is what it reported before a restart, or NULL. */
-static const char *unhealthy(struct provision *p, const struct provision_host *h,
-                             const struct host_state *before)
+static const char *unhealthy_reason(struct provision *p, const struct provision_host *h,
+                                    const struct host_state *before)
 {
     if (!h->state.self)
         return "its daemon does not respond";
@@ -168,7 +168,7 @@ static bool wait_healthy(struct provision *p, const struct provision_host *h,
 {
     kith_time until_us = clock_now_us() + p->health_us;
 
-    for (const char *why; (why = unhealthy(p, h, before));) {
+    for (const char *why; (why = unhealthy_reason(p, h, before));) {
         if (clock_now_us() > until_us)
             return steps_fail(p, "%s is not healthy after %lld s: %s. " SEE_LOG, h->name,
                               (long long)(p->health_us / KITH_SEC), why);
@@ -220,7 +220,7 @@ static bool update_members(struct provision *p)
 
     FOR_HOSTS (h, p) {
         if (ok && h->is_named && steps_is_member(h))
-            ok = remember(p, h) && (h->state.self || update_member(p, h));
+            ok = save_in_context(p, h) && (h->state.self || update_member(p, h));
     }
     FOR_HOSTS (h, p) {
         if (ok && h->is_named && steps_is_member(h) && h->package)
@@ -329,7 +329,8 @@ static bool join_selected(struct provision *p, bool founder)
         ssh_send_end(&h->session);
     }
     FOR_HOSTS (h, p) {
-        if (h->is_selected && steps_finish(p, h, "it did not join", SEE_LOG) && remember(p, h)) {
+        if (h->is_selected && steps_finish(p, h, "it did not join", SEE_LOG) &&
+            save_in_context(p, h)) {
             h->action = PROVISION_JOINED;
             h->state.is_configured = true;
         }

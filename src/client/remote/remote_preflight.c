@@ -9,7 +9,7 @@
 #define OWN_CLOCK_LIMIT_US (3600 * KITH_SEC) /* the local clock only timestamps tokens */
 #define OLDEST_DEBIAN      12
 
-static bool equal(const char *a, const char *b)
+static bool str_equal(const char *a, const char *b)
 {
     return strcmp(a, b) == 0;
 }
@@ -18,28 +18,28 @@ static bool has_root(struct provision *p, const struct provision_host *h)
 {
     const char *access = h->system.access;
 
-    return equal(access, "root") || equal(access, "sudo") ||
+    return str_equal(access, "root") || str_equal(access, "sudo") ||
            steps_fail(
                p,
                "%s: %s. Log in as root, or allow the user in /etc/sudoers.d: USER ALL=(ALL) NOPASSWD: ALL",
                h->name,
-               equal(access, "none") ? "the user is not root, and sudo is not installed"
-                                     : "the user may not run sudo without a password");
+               str_equal(access, "none") ? "the user is not root, and sudo is not installed"
+                                         : "the user may not run sudo without a password");
 }
 
 static bool is_supported(struct provision *p, const struct provision_host *h)
 {
     const struct host_system *s = &h->system;
-    bool is_debian = equal(s->os, "debian") &&
+    bool is_debian = str_equal(s->os, "debian") &&
                      (!*s->os_version || strtol(s->os_version, NULL, 10) >= OLDEST_DEBIAN);
-    const char *other = arena_printf(
+    const char *message = arena_printf(
         &p->mem,
         "%s runs %s %s, but the package is for Debian 12 and 13. Use one of those, or run Kith's container image",
         h->name, s->os, s->os_version);
 
     if (!*s->architecture)
-        return steps_fail(p, "%s", other);
-    if (!is_debian && !steps_refuse(p, "%s", other))
+        return steps_fail(p, "%s", message);
+    if (!is_debian && !steps_refuse(p, "%s", message))
         return false;
     return s->has_systemd ||
            steps_fail(
@@ -49,12 +49,13 @@ static bool is_supported(struct provision *p, const struct provision_host *h)
 }
 
 /* The same machine may be written in two ways. Virtual machines behind NAT can differ only in their boot IDs. */
-static struct provision_host *find_same(struct provision *p, const struct provision_host *h)
+static struct provision_host *find_duplicate_host(struct provision *p,
+                                                  const struct provision_host *h)
 {
     for (struct provision_host *o = p->hosts; o < h; o++) {
-        if (equal(o->system.hostname, h->system.hostname) &&
-            equal(o->system.boot_id, h->system.boot_id) &&
-            equal(o->system.ssh_address, h->system.ssh_address))
+        if (str_equal(o->system.hostname, h->system.hostname) &&
+            str_equal(o->system.boot_id, h->system.boot_id) &&
+            str_equal(o->system.ssh_address, h->system.ssh_address))
             return o;
     }
     return NULL;
@@ -73,7 +74,7 @@ static bool connect_host(struct provision *p, struct provision_host *h)
         steps_progress(p, "warning: %s of context %s is not checked: %s", h->name, p->context->name,
                        buf_cstr(&why));
     buf_deinit(&why);
-    struct provision_host *same = reached ? find_same(p, h) : NULL;
+    struct provision_host *same = reached ? find_duplicate_host(p, h) : NULL;
 
     if (same)
         same->is_known |= h->is_known;
@@ -103,23 +104,25 @@ static bool connect_all(struct provision *p)
 
 static void check_clocks(struct provision *p)
 {
-    const struct provision_host *first = p->hosts, *last = p->hosts;
+    const struct provision_host *fastest = p->hosts, *slowest = p->hosts;
 
     FOR_HOSTS (h, p) {
-        if (h->clock_ahead_us - h->clock_error_us > first->clock_ahead_us - first->clock_error_us)
-            first = h;
-        if (h->clock_ahead_us + h->clock_error_us < last->clock_ahead_us + last->clock_error_us)
-            last = h;
+        if (h->clock_ahead_us - h->clock_error_us >
+            fastest->clock_ahead_us - fastest->clock_error_us)
+            fastest = h;
+        if (h->clock_ahead_us + h->clock_error_us <
+            slowest->clock_ahead_us + slowest->clock_error_us)
+            slowest = h;
     }
-    int64_t apart_us = first->clock_ahead_us - last->clock_ahead_us;
+    int64_t skew_us = fastest->clock_ahead_us - slowest->clock_ahead_us;
     const struct provision_host *wrong =
-        llabs(first->clock_ahead_us) > llabs(last->clock_ahead_us) ? first : last;
+        llabs(fastest->clock_ahead_us) > llabs(slowest->clock_ahead_us) ? fastest : slowest;
 
-    if (apart_us - first->clock_error_us - last->clock_error_us > CLOCK_LIMIT_US)
+    if (skew_us - fastest->clock_error_us - slowest->clock_error_us > CLOCK_LIMIT_US)
         steps_refuse(
             p,
             "the clock of %s is %.0f s ahead of the clock of %s. Synchronize %s: apt install systemd-timesyncd",
-            first->name, (double)apart_us / KITH_SEC, last->name, wrong->name);
+            fastest->name, (double)skew_us / KITH_SEC, slowest->name, wrong->name);
     else if (llabs(wrong->clock_ahead_us) - wrong->clock_error_us > OWN_CLOCK_LIMIT_US)
         steps_refuse(p,
                      "the clocks of this machine and of %s differ by %.0f s. Correct the wrong one",
@@ -140,7 +143,8 @@ static void check_membership(struct provision *p, const struct provision_host *h
             p,
             "%s is set up for an unknown cluster, and its daemon does not respond. Start kithd there, or run: apt purge kith",
             h->name);
-    else if (steps_is_member(h) && *s->cluster && !(p->cluster && equal(s->cluster, p->cluster)))
+    else if (steps_is_member(h) && *s->cluster &&
+             !(p->cluster && str_equal(s->cluster, p->cluster)))
         steps_fail(
             p,
             "%s belongs to another cluster, %s, than context %s. To use that cluster: kith context create NAME %s. "
@@ -161,7 +165,7 @@ static void check_cluster(struct provision *p)
         has_member |= steps_is_member(h);
         has_new |= h->is_named && !steps_is_member(h);
         for (const struct provision_host *o = p->hosts; o < h; o++) {
-            if (equal(o->system.hostname, h->system.hostname) &&
+            if (str_equal(o->system.hostname, h->system.hostname) &&
                 !(steps_is_member(o) && steps_is_member(h)))
                 steps_fail(
                     p, "%s and %s both have the hostname %s. Change one: hostnamectl hostname NAME",
@@ -216,7 +220,7 @@ static void choose_package(struct provision *p, struct provision_host *h)
             p,
             "%s would get Kith %s, but %s is already in use. Pass a newer package with --package",
             h->name, version, newest);
-    if (d && !(equal(d->build, h->state.build) && equal(d->version, h->state.version)))
+    if (d && !(str_equal(d->build, h->state.build) && str_equal(d->version, h->state.version)))
         h->package = d;
 }
 

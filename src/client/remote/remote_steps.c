@@ -72,8 +72,8 @@ void steps_start_function(struct provision *p, struct provision_host *h, const c
              bytes_str(arena_printf(&p->mem, "echo; %s </dev/null; exit\n", function)));
 }
 
-static bool finish(struct provision *p, struct provision_host *h, struct buf *output,
-                   const char *what, const char *remedy)
+static bool finish_session(struct provision *p, struct provision_host *h, struct buf *output,
+                           const char *what, const char *remedy)
 {
     struct buf errors = {0};
     int status = ssh_finish(&h->session, output, &errors);
@@ -87,7 +87,7 @@ static bool finish(struct provision *p, struct provision_host *h, struct buf *ou
 bool steps_finish(struct provision *p, struct provision_host *h, const char *what,
                   const char *remedy)
 {
-    return finish(p, h, NULL, what, remedy);
+    return finish_session(p, h, NULL, what, remedy);
 }
 
 /* The shortest round trip gives the smallest error. */
@@ -101,11 +101,11 @@ static void measure_clock(struct provision_host *h, struct buf *line)
         if (!ssh_read_line(&h->session, line, CLOCK_US))
             return;
         kith_time half_us = (clock_wall_us() - sent_us) / 2;
-        int64_t there_us = strtoll(buf_cstr(line), NULL, 10);
+        int64_t remote_us = strtoll(buf_cstr(line), NULL, 10);
 
-        if (half_us < h->clock_error_us && there_us > 0 && there_us < INT64_MAX / 4) {
+        if (half_us < h->clock_error_us && remote_us > 0 && remote_us < INT64_MAX / 4) {
             h->clock_error_us = half_us;
-            h->clock_ahead_us = there_us - (sent_us + half_us);
+            h->clock_ahead_us = remote_us - (sent_us + half_us);
         }
     }
 }
@@ -142,8 +142,8 @@ bool steps_refresh(struct provision *p)
         steps_start_function(p, h, "state");
     FOR_HOSTS (h, p) {
         buf_reset(&text);
-        ok &= finish(p, h, &text, "cannot read its state",
-                     "Check the connection, and repeat the command.");
+        ok &= finish_session(p, h, &text, "cannot read its state",
+                             "Check the connection, and repeat the command.");
         h->state = host_facts_state(buf_bytes(&text), &p->mem);
     }
     buf_deinit(&text);

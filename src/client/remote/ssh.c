@@ -80,7 +80,7 @@ struct command_line {
     size_t n;
 };
 
-static void add(struct command_line *c, const char *option, const char *value)
+static void add_option(struct command_line *c, const char *option, const char *value)
 {
     c->argv[c->n++] = option;
     if (value)
@@ -114,20 +114,20 @@ static int start_ssh(pid_t *ret, const struct command_line *c, int input, int ou
 }
 
 /* Completes the command line with the target. */
-static struct ssh_session spawn(struct command_line *c, const struct ssh_target *t,
-                                const char *command, int input)
+static struct ssh_session spawn_session(struct command_line *c, const struct ssh_target *t,
+                                        const char *command, int input)
 {
     struct ssh_session s = {.pid = -1, .fd = -1, .errors = memfd_create("ssh", MFD_CLOEXEC)};
     int pair[2];
 
     if (t->user)
-        add(c, "-l", t->user);
+        add_option(c, "-l", t->user);
     if (t->port)
-        add(c, "-p", t->port);
+        add_option(c, "-p", t->port);
     if (t->control_path)
-        add(c, "-S", t->control_path);
-    add(c, "--", t->host);
-    add(c, command, NULL);
+        add_option(c, "-S", t->control_path);
+    add_option(c, "--", t->host);
+    add_option(c, command, NULL);
     if (s.errors >= 0 && socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) == 0) {
         errno = start_ssh(&s.pid, c, input >= 0 ? input : pair[1], pair[1], s.errors);
         s.fd = pair[0];
@@ -141,7 +141,7 @@ static struct ssh_session spawn(struct command_line *c, const struct ssh_target 
 /* Finds out which timeouts the user's ssh configuration sets, because a command-line option would override them. */
 static void read_config(struct ssh_target *t)
 {
-    struct ssh_session s = spawn(&(struct command_line){{"ssh", "-G"}, 2}, t, NULL, -1);
+    struct ssh_session s = spawn_session(&(struct command_line){{"ssh", "-G"}, 2}, t, NULL, -1);
     struct buf config = {0};
 
     ssh_finish(&s, &config, NULL);
@@ -157,15 +157,15 @@ static struct command_line session_options(struct ssh_target *t)
 
     if (!t->has_config)
         read_config(t);
-    add(&c, "-o", "RemoteCommand=none");
-    add(&c, "-o", "ClearAllForwardings=yes");
+    add_option(&c, "-o", "RemoteCommand=none");
+    add_option(&c, "-o", "ClearAllForwardings=yes");
     if (!t->has_timeout)
-        add(&c, "-o", "ConnectTimeout=5");
+        add_option(&c, "-o", "ConnectTimeout=5");
     if (!t->has_keepalive)
-        add(&c, "-o", "ServerAliveInterval=10");
+        add_option(&c, "-o", "ServerAliveInterval=10");
     if (t->control_path) {
-        add(&c, "-o", "ControlMaster=auto");
-        add(&c, "-o", "ControlPersist=300"); /* so that it exits even if kith is killed */
+        add_option(&c, "-o", "ControlMaster=auto");
+        add_option(&c, "-o", "ControlPersist=300"); /* so that it exits even if kith is killed */
     }
     return c;
 }
@@ -174,7 +174,7 @@ struct ssh_session ssh_start(struct ssh_target *t, const char *command, int inpu
 {
     struct command_line c = session_options(t);
 
-    return spawn(&c, t, command, input);
+    return spawn_session(&c, t, command, input);
 }
 
 int ssh_forward(struct ssh_target *t, const char *host, const char *port)
@@ -183,8 +183,8 @@ int ssh_forward(struct ssh_target *t, const char *host, const char *port)
     struct buf address = {0};
 
     hostport_print(&address, bytes_str(host), (uint32_t)strtoul(port, NULL, 10));
-    add(&c, "-W", buf_cstr(&address));
-    struct ssh_session s = spawn(&c, t, NULL, -1);
+    add_option(&c, "-W", buf_cstr(&address));
+    struct ssh_session s = spawn_session(&c, t, NULL, -1);
 
     buf_deinit(&address);
     if (s.errors >= 0)
@@ -198,7 +198,8 @@ void ssh_disconnect(struct ssh_target *t)
 {
     if (!t->control_path || access(t->control_path, F_OK) != 0)
         return;
-    struct ssh_session s = spawn(&(struct command_line){{"ssh", "-O", "exit"}, 3}, t, NULL, -1);
+    struct ssh_session s =
+        spawn_session(&(struct command_line){{"ssh", "-O", "exit"}, 3}, t, NULL, -1);
 
     ssh_finish(&s, NULL, NULL);
     unlink(t->control_path);
@@ -256,7 +257,7 @@ bool ssh_read_until(const struct ssh_session *s, const char *marker, kith_time t
     return found;
 }
 
-static void take_errors(int fd, struct buf *out)
+static void read_stderr_tail(int fd, struct buf *out)
 {
     char text[ERRORS_MAX];
     off_t size = lseek(fd, 0, SEEK_END);
@@ -270,14 +271,14 @@ static void take_errors(int fd, struct buf *out)
     }
 }
 
-static int reap(struct ssh_session *s, struct buf *errors)
+static int reap_session(struct ssh_session *s, struct buf *errors)
 {
     int status = -1;
 
     while (s->pid > 0 && waitpid(s->pid, &status, 0) < 0 && errno == EINTR)
         ;
     if (errors)
-        take_errors(s->errors, errors);
+        read_stderr_tail(s->errors, errors);
     if (s->fd >= 0)
         close(s->fd);
     if (s->errors >= 0)
@@ -303,7 +304,7 @@ int ssh_finish(struct ssh_session *s, struct buf *output, struct buf *errors)
         if (output)
             buf_append(output, chunk, (size_t)n);
     }
-    return reap(s, errors);
+    return reap_session(s, errors);
 }
 
 static bool is_running(pid_t pid)
@@ -321,5 +322,5 @@ int ssh_abort(struct ssh_session *s, struct buf *errors)
         poll(NULL, 0, 2);
     if (is_running(s->pid))
         kill(s->pid, SIGTERM);
-    return reap(s, errors);
+    return reap_session(s, errors);
 }

@@ -24,7 +24,7 @@ struct flow {
 };
 
 /* Does one read or write. Returns false when either side has closed. */
-static bool advance(struct flow *f)
+static bool advance_flow(struct flow *f)
 {
     bool writing = f->at < f->len;
     ssize_t n = writing ? write(f->to, f->data + f->at, f->len - f->at)
@@ -38,7 +38,7 @@ static bool advance(struct flow *f)
 }
 
 /* Writes are non-blocking, because both ends may be sending at the same time. */
-static void relay(int socket, int input, int output)
+static void relay_data(int socket, int input, int output)
 {
     struct flow flows[2] = {{.from = socket, .to = output}, {.from = input, .to = socket}};
     struct pollfd p[2];
@@ -52,7 +52,7 @@ static void relay(int socket, int input, int output)
         if (poll(p, 2, -1) < 0 && errno != EINTR)
             return;
         for (int i = 0; i < 2; i++) {
-            if (p[i].revents && !advance(&flows[i]))
+            if (p[i].revents && !advance_flow(&flows[i]))
                 return;
         }
     }
@@ -72,7 +72,7 @@ int ssh_tunnel_serve(const char *socket_path)
     int error = connect(fd, (struct sockaddr *)&at, sizeof(at)) == 0 ? 0 : errno;
 
     if (!error && dprintf(STDOUT_FILENO, READY "\n") > 0)
-        relay(fd, STDIN_FILENO, STDOUT_FILENO);
+        relay_data(fd, STDIN_FILENO, STDOUT_FILENO);
     close(fd);
     return error;
 }
@@ -92,7 +92,7 @@ static int listen_abstract(struct ssh_tunnel *t)
     return fd;
 }
 
-_Noreturn static void become_relay(int listener, int ssh, pid_t parent)
+_Noreturn static void run_relay_child(int listener, int ssh, pid_t parent)
 {
     sigset_t all;
 
@@ -110,7 +110,7 @@ _Noreturn static void become_relay(int listener, int ssh, pid_t parent)
         getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &(socklen_t){sizeof(peer)});
         if (peer.pid == parent) {
             close(STDIN_FILENO);
-            relay(fd, STDOUT_FILENO, STDOUT_FILENO);
+            relay_data(fd, STDOUT_FILENO, STDOUT_FILENO);
             shutdown(STDOUT_FILENO, SHUT_WR);
             break;
         }
@@ -128,12 +128,12 @@ static bool start_relay(struct ssh_tunnel *t)
         return false;
     t->relay = spawn_fork(SIGKILL);
     if (t->relay == 0)
-        become_relay(listener, t->session.fd, parent);
+        run_relay_child(listener, t->session.fd, parent);
     close(listener);
     return t->relay > 0;
 }
 
-static void explain(struct ssh_session *s, const struct ssh_target *target, struct buf *why)
+static void explain_failure(struct ssh_session *s, const struct ssh_target *target, struct buf *why)
 {
     struct buf errors = {0};
     int status = ssh_abort(s, &errors);
@@ -152,7 +152,7 @@ struct ssh_tunnel *ssh_tunnel_open(struct ssh_target *target, struct buf *why)
 
     t->session = ssh_start(target, "kith remote dial", -1);
     if (!ssh_read_until(&t->session, READY, LOGIN_US))
-        explain(&t->session, target, why);
+        explain_failure(&t->session, target, why);
     else if (start_relay(t))
         return t;
     else

@@ -20,7 +20,7 @@ static int read_input(struct buf *ret, const char *path)
 
     if (r == FILE_TOO_LONG)
         return kith_failed("%s is longer than 8 MiB", path);
-    encoding_make_plain(ret);
+    encoding_to_utf8(ret);
     return r ? kith_failed("cannot read %s", path) : KITH_DONE;
 }
 
@@ -58,7 +58,7 @@ static int call_lines(struct caller *c, struct kith *k, const char *function)
 
     while (status == KITH_DONE && getline(&line, &size, stdin) > 0) {
         line[strcspn(line, "\r\n")] = 0;
-        caller_renew(c);
+        caller_reset_deadline(c);
         status = call_one(c, k, function, line);
     }
     free(line);
@@ -91,20 +91,20 @@ int bus_cmd_call(struct kith *k)
 /* ---- kith call many ---- */
 
 /* Also returns KITH_FAILED if any of the request's calls has failed. */
-static int answer_request(struct caller *c, struct kith *k, const json_t *request, bool line)
+static int run_call_batch(struct caller *c, struct kith *k, const json_t *request, bool line)
 {
-    json_t *answer;
-    int status = caller_call_many(c, request, &answer);
+    json_t *response;
+    int status = caller_call_many(c, request, &response);
 
     if (status)
         return status;
-    status = json_object_get(answer, "failed") ? KITH_FAILED : KITH_DONE;
+    status = json_object_get(response, "failed") ? KITH_FAILED : KITH_DONE;
     if (line) {
-        view_json_write(&k->out, answer, JSON_COMPACT);
+        view_json_write(&k->out, response, JSON_COMPACT);
         buf_byte(&k->out, '\n');
-        json_decref(answer);
+        json_decref(response);
     } else {
-        object_show(k, answer);
+        object_show(k, response);
     }
     int printed = kith_print(k);
 
@@ -112,7 +112,7 @@ static int answer_request(struct caller *c, struct kith *k, const json_t *reques
 }
 
 /* Each line of standard input is a request. Its response is printed as one line before the next request is read. */
-static int answer_lines(struct caller *c, struct kith *k)
+static int run_batch_lines(struct caller *c, struct kith *k)
 {
     int status = KITH_DONE;
     char *line = NULL;
@@ -122,12 +122,12 @@ static int answer_lines(struct caller *c, struct kith *k)
     while ((len = getline(&line, &size, stdin)) > 0) {
         json_t *request = caller_parse(line, (size_t)len);
 
-        caller_renew(c);
-        int one = request ? answer_request(c, k, request, /* line= */ true) : KITH_USAGE;
+        caller_reset_deadline(c);
+        int line_status = request ? run_call_batch(c, k, request, /* line= */ true) : KITH_USAGE;
 
-        status = one ? one : status;
+        status = line_status ? line_status : status;
         json_decref(request);
-        if (one == KITH_USAGE || !c->bus.nats)
+        if (line_status == KITH_USAGE || !c->bus.nats)
             break;
     }
     free(line);
@@ -149,7 +149,7 @@ int bus_cmd_call_many(struct kith *k)
     if (status == KITH_DONE)
         status = caller_open(&c, &k->conn);
     if (status == KITH_DONE)
-        status = lines ? answer_lines(&c, k) : answer_request(&c, k, request, /* line= */ false);
+        status = lines ? run_batch_lines(&c, k) : run_call_batch(&c, k, request, /* line= */ false);
     json_decref(request);
     buf_deinit(&input);
     caller_close(&c);
@@ -158,14 +158,14 @@ int bus_cmd_call_many(struct kith *k)
 
 /* ---- kith functions ---- */
 
-static json_t *schema_of(struct bytes text)
+static json_t *parse_schema(struct bytes text)
 {
     json_t *ret = json_exact_read(text, 0, /* error= */ NULL);
 
     return ret ? ret : json_true();
 }
 
-static json_t *row(const struct known_function *f, bool whole)
+static json_t *function_to_json(const struct known_function *f, bool whole)
 {
     const struct function_spec *s = &f->spec;
     json_t *ret = json_pack("{s:s, s:s, s:s, s:s, s:s}", "function", s->name.data, "version",
@@ -176,13 +176,13 @@ static json_t *row(const struct known_function *f, bool whole)
                             "service", f->service.data, "about", s->about.data);
 
     if (whole) {
-        json_object_set_new(ret, "input", schema_of(s->input));
-        json_object_set_new(ret, "output", schema_of(s->output));
+        json_object_set_new(ret, "input", parse_schema(s->input));
+        json_object_set_new(ret, "output", parse_schema(s->output));
     }
     return ret;
 }
 
-static int show_one(struct kith *k, const struct function_book *book, const char *name)
+static int show_function(struct kith *k, const struct function_book *book, const char *name)
 {
     const struct known_function *f = function_book_find(book, bytes_str(name));
 
@@ -190,18 +190,18 @@ static int show_one(struct kith *k, const struct function_book *book, const char
         return kith_failed("there is no function %s: `kith functions` lists all", name);
     if (!object_wanted(k))
         k->args.format = VIEW_YAML; /* schemas do not fit in a table */
-    object_show(k, row(f, /* whole= */ true));
+    object_show(k, function_to_json(f, /* whole= */ true));
     return kith_print(k);
 }
 
-static int show_all(struct kith *k, const struct function_book *book)
+static int list_functions(struct kith *k, const struct function_book *book)
 {
     static const char *const columns[] = {"function", "version", "effect",
                                           "service",  "about",   NULL};
     json_t *rows = json_array();
 
     for (size_t i = 0; i < book->count; i++)
-        json_array_append_new(rows, row(book->all[i], /* whole= */ object_wanted(k)));
+        json_array_append_new(rows, function_to_json(book->all[i], /* whole= */ object_wanted(k)));
     return object_show_rows(k, rows, columns);
 }
 
@@ -212,7 +212,7 @@ int bus_cmd_functions(struct kith *k)
     int status = bus_find_functions(&k->conn, &book);
 
     if (status == KITH_DONE)
-        status = name ? show_one(k, &book, name) : show_all(k, &book);
+        status = name ? show_function(k, &book, name) : list_functions(k, &book);
     function_book_deinit(&book);
     return status;
 }

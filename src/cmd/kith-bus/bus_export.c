@@ -5,7 +5,7 @@
 #include "core/wire/gen/bridge.h"
 
 /* True if the name of a stream (or of a queue, if `queue` is set) matches the pattern. */
-static bool is_there(const json_t *streams, struct bytes pattern, bool queue)
+static bool has_match(const json_t *streams, struct bytes pattern, bool queue)
 {
     const json_t *info;
     size_t i;
@@ -21,7 +21,7 @@ static bool is_there(const json_t *streams, struct bytes pattern, bool queue)
     return false;
 }
 
-static void warn_of(struct kith *k, const json_t *streams, bool queue)
+static void warn_of_unknown_names(struct kith *k, const json_t *streams, bool queue)
 {
     const char *kind = queue ? "queue" : "stream", *other = queue ? "stream" : "queue";
     const struct bytes *names;
@@ -30,15 +30,15 @@ static void warn_of(struct kith *k, const json_t *streams, bool queue)
     args_texts(&k->args, queue ? FLAG_QUEUES : FLAG_STREAMS, EXPORT_BRIDGE_STREAMS_MAX,
                EXPORT_BRIDGE_STREAMS_MAX_ITEMS, &names, &n, &k->mem);
     for (uint32_t i = 0; i < n; i++) {
-        if (is_there(streams, names[i], queue))
+        if (has_match(streams, names[i], queue))
             continue;
-        if (is_there(streams, names[i], !queue))
-            kith_tell("warning: " BYTES_FMT " is a %s, not a %s: export it with --%ss",
-                      BYTES_ARG(names[i]), other, kind, other);
+        if (has_match(streams, names[i], !queue))
+            kith_progress("warning: " BYTES_FMT " is a %s, not a %s: export it with --%ss",
+                          BYTES_ARG(names[i]), other, kind, other);
         else
-            kith_tell("warning: there is no %s " BYTES_FMT
-                      " yet: it is exported once it is created",
-                      kind, BYTES_ARG(names[i]));
+            kith_progress("warning: there is no %s " BYTES_FMT
+                          " yet: it is exported once it is created",
+                          kind, BYTES_ARG(names[i]));
     }
 }
 
@@ -52,11 +52,11 @@ int bus_cmd_export(struct kith *k)
     json_t *streams = bus_open_quietly(&b, &k->conn) ? bus_list_streams(&b) : NULL;
 
     if (streams) {
-        warn_of(k, streams, /* queue= */ false);
-        warn_of(k, streams, /* queue= */ true);
+        warn_of_unknown_names(k, streams, /* queue= */ false);
+        warn_of_unknown_names(k, streams, /* queue= */ true);
     } else {
-        kith_tell("warning: cannot check that the message bus has these streams and queues: "
-                  "`kith messages` shows whether it is running");
+        kith_progress("warning: cannot check that the message bus has these streams and queues: "
+                      "`kith messages` shows whether it is running");
     }
     json_decref(streams);
     bus_close(&b);

@@ -97,7 +97,7 @@ static void print_object(struct kith *k, const struct bus_stored *m, uint64_t tr
 }
 
 /* Prints only the payload and a newline, for shell scripts. -o wide adds the time and the subject. */
-static int print_one(void *user, const struct bus_stored *m, uint64_t tries)
+static int print_message(void *user, const struct bus_stored *m, uint64_t tries)
 {
     struct kith *k = user;
 
@@ -124,7 +124,7 @@ int bus_cmd_receive(struct kith *k)
     const struct args *a = &k->args;
     struct bus_link b = {0};
     struct bus_receiving r = {
-        .deliver = print_one,
+        .deliver = print_message,
         .user = k,
         .consumes = args_has(a, FLAG_ACK),
         .name = kith_word(k, 0),

@@ -1,6 +1,6 @@
 /* The commands of `kith stream` and `kith queue`. */
 #include "cmd/kith-bus/bus_verbs.h"
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "cmd/kith/object.h"
 #include "formats/spec/units.h"
 #include "lib/base/subject.h"
@@ -8,26 +8,27 @@
 #include <stdio.h>
 #include <string.h>
 
-#define DEADLINE_MS 30000
-#define TRIES       5
-#define NS_OF_MS    INT64_C(1000000)
+#define DEFAULT_DEADLINE_MS 30000
+#define DEFAULT_DELIVERIES  5
+#define NS_PER_MS           INT64_C(1000000)
 
-static int show_one(struct kith *k, struct bus_link *b, bool queue)
+static int show_stream(struct kith *k, struct bus_link *b, bool queue)
 {
-    json_t *one;
-    int status = bus_stream_describe(b, kith_word(k, 0), queue, &one);
+    json_t *details;
+    int status = bus_stream_describe(b, kith_word(k, 0), queue, &details);
 
-    return status ? status : object_show_fields(k, one);
+    return status ? status : object_show_fields(k, details);
 }
 
-static int show_all(struct kith *k, struct bus_link *b, bool queues)
+static int list_streams(struct kith *k, struct bus_link *b, bool queues)
 {
-    static const char *const of_queues[] = {"name", "subjects", "waiting", "taken", "dead", NULL};
-    static const char *const of_streams[] = {"name", "subjects", "messages", "bytes", NULL};
+    static const char *const queue_fields[] = {"name",  "subjects", "waiting",
+                                               "taken", "dead",     NULL};
+    static const char *const stream_fields[] = {"name", "subjects", "messages", "bytes", NULL};
     json_t *rows;
     int status = bus_streams_describe(b, queues, &rows);
 
-    return status ? status : object_show_rows(k, rows, queues ? of_queues : of_streams);
+    return status ? status : object_show_rows(k, rows, queues ? queue_fields : stream_fields);
 }
 
 int bus_cmd_show(struct kith *k)
@@ -39,7 +40,7 @@ int bus_cmd_show(struct kith *k)
     if (status == KITH_DONE)
         status = bus_open_limited(&b, &k->conn);
     if (status == KITH_DONE)
-        status = kith_word(k, 0) ? show_one(k, &b, queue) : show_all(k, &b, queue);
+        status = kith_word(k, 0) ? show_stream(k, &b, queue) : list_streams(k, &b, queue);
     bus_close(&b);
     return status;
 }
@@ -80,7 +81,7 @@ int bus_cmd_queue_retry(struct kith *k)
 /* ---- creating ---- */
 
 /* Detects a final #, which is the wildcard of pub/sub topics but not of subjects. */
-static bool has_hash(const char *subject)
+static bool ends_with_hash(const char *subject)
 {
     const char *dot = strrchr(subject, '.');
 
@@ -88,13 +89,13 @@ static bool has_hash(const char *subject)
 }
 
 /* Validates the name and the subjects. The default subjects are NAME and NAME.>. */
-static int subjects_of(struct kith *k, json_t **ret)
+static int parse_subjects(struct kith *k, json_t **ret)
 {
     const char *name = kith_word(k, 0);
 
     if (bus_check_name(name))
         return KITH_USAGE;
-    if (bus_is_own(name))
+    if (bus_is_internal(name))
         return kith_usage(k, "the name %s is reserved for Kith", name);
     if (strchr(name, '@'))
         return kith_usage(
@@ -107,7 +108,7 @@ static int subjects_of(struct kith *k, json_t **ret)
                 "%s is not a subject: use words separated by dots, such as orders.new or "
                 "'orders.>'",
                 kith_word(k, i));
-        if (has_hash(kith_word(k, i)))
+        if (ends_with_hash(kith_word(k, i)))
             return kith_usage(
                 k, "%s: on the message bus the wildcard for all remaining words is >, not #",
                 kith_word(k, i));
@@ -129,7 +130,7 @@ static int subjects_of(struct kith *k, json_t **ret)
     return KITH_DONE;
 }
 
-static int limits_of(struct kith *k, json_t *config)
+static int parse_limits(struct kith *k, json_t *config)
 {
     const struct args *a = &k->args;
     uint64_t bytes = 0;
@@ -144,17 +145,17 @@ static int limits_of(struct kith *k, json_t *config)
     if (args_has(a, FLAG_LIMIT))
         json_object_set_new(config, "max_msgs", json_integer(a->number[FLAG_LIMIT]));
     if (args_has(a, FLAG_AGE))
-        json_object_set_new(config, "max_age", json_integer(a->number[FLAG_AGE] * NS_OF_MS));
+        json_object_set_new(config, "max_age", json_integer(a->number[FLAG_AGE] * NS_PER_MS));
     return KITH_DONE;
 }
 
 /* An existing stream is never changed. Fails if it differs from a setting on the command line; omitted settings are
  * ignored. */
-static int check_same(struct kith *k, const json_t *wanted, const json_t *info, bool queue)
+static int check_existing(struct kith *k, const json_t *wanted, const json_t *info, bool queue)
 {
     static const char *const limits[][2] = {
         {"max_msgs", "--limit"}, {"max_bytes", "--size"}, {"max_age", "--age"}};
-    const json_t *has = json_object_get(info, "config");
+    const json_t *actual = json_object_get(info, "config");
     const char *name = kith_word(k, 0), *kind = queue ? "queue" : "stream", *differs = NULL;
 
     if (bus_is_queue(info) != queue)
@@ -162,11 +163,11 @@ static int check_same(struct kith *k, const json_t *wanted, const json_t *info, 
     for (size_t i = 0; i < sizeof(limits) / sizeof(*limits); i++) {
         const json_t *limit = json_object_get(wanted, limits[i][0]);
 
-        if (limit && !json_equal(limit, json_object_get(has, limits[i][0])))
+        if (limit && !json_equal(limit, json_object_get(actual, limits[i][0])))
             differs = limits[i][1];
     }
     if ((kith_word(k, 1) || args_has(&k->args, FLAG_PRIORITIES)) &&
-        !json_equal(json_object_get(wanted, "subjects"), json_object_get(has, "subjects")))
+        !json_equal(json_object_get(wanted, "subjects"), json_object_get(actual, "subjects")))
         differs = kith_word(k, 1) ? "subjects" : "priorities";
     return differs ? kith_failed(
                          "the %s %s exists, and its %s cannot be changed: `kith %s %s` shows it",
@@ -175,20 +176,21 @@ static int check_same(struct kith *k, const json_t *wanted, const json_t *info, 
 }
 
 /* Finds the stream whose subjects overlap, because the server's error does not name it. */
-static int check_free(struct bus_link *b, const json_t *subjects)
+static int check_overlap(struct bus_link *b, const json_t *subjects)
 {
     const json_t *subject;
     size_t i;
 
     json_array_foreach(subjects, i, subject)
     {
-        json_t *found = bus_ask(b, "STREAM.NAMES", json_pack("{s:O}", "subject", subject));
+        json_t *found = bus_api_call(b, "STREAM.NAMES", json_pack("{s:O}", "subject", subject));
         const char *other = json_string_value(json_array_get(json_object_get(found, "streams"), 0));
-        int status = !found  ? KITH_FAILED
-                     : other ? kith_failed("%s overlaps with the subjects of %s%s",
-                                           json_string_value(subject), other,
-                                           bus_is_own(other) ? ", which are reserved for Kith" : "")
-                             : KITH_DONE;
+        int status =
+            !found ? KITH_FAILED
+            : other
+                ? kith_failed("%s overlaps with the subjects of %s%s", json_string_value(subject),
+                              other, bus_is_internal(other) ? ", which are reserved for Kith" : "")
+                : KITH_DONE;
 
         json_decref(found);
         if (status)
@@ -200,26 +202,27 @@ static int check_free(struct bus_link *b, const json_t *subjects)
 static int create_new(struct kith *k, struct bus_link *b, json_t *config)
 {
     struct bus_refusal refusal;
-    char what[160];
+    char api_path[160];
 
-    snprintf(what, sizeof(what), "STREAM.CREATE.%s", kith_word(k, 0));
-    json_t *made = bus_try(b, what, json_incref(config), &refusal);
+    snprintf(api_path, sizeof(api_path), "STREAM.CREATE.%s", kith_word(k, 0));
+    json_t *created = bus_api_try(b, api_path, json_incref(config), &refusal);
 
-    json_decref(made);
-    if (made || !refusal.code)
-        return made ? KITH_DONE : KITH_FAILED;
-    if (strstr(refusal.text, BUS_NO_ROOM) && args_has(&k->args, FLAG_SIZE))
+    json_decref(created);
+    if (created || !refusal.code)
+        return created ? KITH_DONE : KITH_FAILED;
+    if (strstr(refusal.text, BUS_NO_STORAGE) && args_has(&k->args, FLAG_SIZE))
         return kith_failed(
             "--size %s does not fit: each queue and stream reserves its --size of the servers' store, which has 10 GiB unless the file of kith-nats says otherwise",
             k->args.text[FLAG_SIZE]);
-    if (strstr(refusal.text, "overlap") && check_free(b, json_object_get(config, "subjects")))
+    if (strstr(refusal.text, "overlap") && check_overlap(b, json_object_get(config, "subjects")))
         return KITH_FAILED;
     return kith_failed("%s: %s", kith_word(k, 0), refusal.text);
 }
 
 /* A full stream drops its oldest messages, and a full queue rejects new ones. Sets *ranked if the queue has
  * priorities. */
-static int create(struct kith *k, struct bus_link *b, bool queue, json_t *subjects, bool *ranked)
+static int ensure_stream(struct kith *k, struct bus_link *b, bool queue, json_t *subjects,
+                         bool *ranked)
 {
     const char *name = kith_word(k, 0);
     json_t *config =
@@ -227,15 +230,15 @@ static int create(struct kith *k, struct bus_link *b, bool queue, json_t *subjec
                   "retention", queue ? "workqueue" : "limits", "discard", queue ? "new" : "old",
                   "storage", "file", "num_replicas", bus_replicas(b), "allow_direct", 1);
     struct bus_refusal refusal = {0};
-    char what[160];
-    int status = limits_of(k, config);
+    char api_path[160];
+    int status = parse_limits(k, config);
 
-    snprintf(what, sizeof(what), "STREAM.INFO.%s", name);
-    json_t *info = status ? NULL : bus_try(b, what, NULL, &refusal);
+    snprintf(api_path, sizeof(api_path), "STREAM.INFO.%s", name);
+    json_t *info = status ? NULL : bus_api_try(b, api_path, NULL, &refusal);
 
     *ranked = info ? bus_has_priorities(info) : args_has(&k->args, FLAG_PRIORITIES);
     if (info)
-        status = check_same(k, config, info, queue);
+        status = check_existing(k, config, info, queue);
     else if (status == KITH_DONE)
         status = refusal.code ? create_new(k, b, config) : KITH_FAILED;
     json_decref(info);
@@ -244,27 +247,27 @@ static int create(struct kith *k, struct bus_link *b, bool queue, json_t *subjec
 }
 
 /* `rest`, if not NULL, completes the setup once the stream exists. */
-static int make(struct kith *k, bool queue,
-                int (*rest)(struct kith *k, struct bus_link *b, bool ranked))
+static int run_create_command(struct kith *k, bool queue,
+                              int (*rest)(struct kith *k, struct bus_link *b, bool ranked))
 {
     struct bus_link b = {0};
     enum bus_change_kind kind = queue ? BUS_CHANGE_KIND_QUEUE_NEW : BUS_CHANGE_KIND_STREAM_NEW;
     json_t *subjects = NULL;
     bool ranked = false;
-    int status = subjects_of(k, &subjects);
+    int status = parse_subjects(k, &subjects);
 
     if (status == KITH_DONE)
         status = bus_open_to_change(&b, &k->conn, kind, kith_word(k, 0));
-    if (status == KITH_DONE && bus_growing_told(&b, bytes_str(kith_word(k, 0))))
+    if (status == KITH_DONE && bus_report_if_growing(&b, bytes_str(kith_word(k, 0))))
         status = KITH_FAILED; /* it would conflict with one that `messages grow` restores */
     if (status == KITH_DONE)
-        status = bus_announce(&b, kind, kith_word(k, 0));
+        status = bus_audit_change(&b, kind, kith_word(k, 0));
     if (status == KITH_DONE)
-        status = create(k, &b, queue, subjects, &ranked);
+        status = ensure_stream(k, &b, queue, subjects, &ranked);
     if (status == KITH_DONE && rest)
         status = rest(k, &b, ranked);
     if (status == KITH_DONE)
-        status = show_one(k, &b, queue);
+        status = show_stream(k, &b, queue);
     if (status == KITH_DONE)
         bus_warn_of_version(&b);
     json_decref(subjects);
@@ -274,16 +277,16 @@ static int make(struct kith *k, bool queue,
 
 int bus_cmd_stream_new(struct kith *k)
 {
-    return make(k, /* queue= */ false, /* rest= */ NULL);
+    return run_create_command(k, /* queue= */ false, /* rest= */ NULL);
 }
 
 /* ---- queues ---- */
 
 /* Returns the acknowledgement timeout of each delivery in ns: --deadline, then the values of --backoff. The last one
  * repeats. Prints a usage error and returns NULL for invalid input. */
-static json_t *waits_of(struct kith *k, int64_t deadline_ms)
+static json_t *parse_ack_timeouts(struct kith *k, int64_t deadline_ms)
 {
-    json_int_t deadline_ns = deadline_ms * NS_OF_MS;
+    json_int_t deadline_ns = deadline_ms * NS_PER_MS;
     json_t *ret = json_pack("[I]", deadline_ns);
     const struct bytes *texts;
     uint32_t n;
@@ -301,47 +304,49 @@ static json_t *waits_of(struct kith *k, int64_t deadline_ms)
     return NULL;
 }
 
-static int add_workers(struct kith *k, struct bus_link *b, bool ranked)
+static int create_consumers(struct kith *k, struct bus_link *b, bool ranked)
 {
     const char *name = kith_word(k, 0);
-    int64_t tries = args_has(&k->args, FLAG_TRIES) ? k->args.number[FLAG_TRIES] : TRIES;
+    int64_t tries =
+        args_has(&k->args, FLAG_TRIES) ? k->args.number[FLAG_TRIES] : DEFAULT_DELIVERIES;
     int64_t deadline_ms =
-        args_has(&k->args, FLAG_DEADLINE) ? k->args.number[FLAG_DEADLINE] : DEADLINE_MS;
-    char what[200];
-    json_int_t deadline_ns = deadline_ms * NS_OF_MS;
-    json_t *waits = waits_of(k, deadline_ms);
+        args_has(&k->args, FLAG_DEADLINE) ? k->args.number[FLAG_DEADLINE] : DEFAULT_DEADLINE_MS;
+    char api_path[200];
+    json_int_t deadline_ns = deadline_ms * NS_PER_MS;
+    json_t *timeouts = parse_ack_timeouts(k, deadline_ms);
 
-    if (!waits)
+    if (!timeouts)
         return KITH_USAGE;
-    if (json_array_size(waits) > 1 && tries <= 2)
-        kith_tell("warning: --backoff applies only with --tries 3 or more");
-    else if (json_array_size(waits) > 1 && json_array_size(waits) >= (size_t)tries)
-        kith_tell("warning: with %lld attempts only the first %lld delays of --backoff are used",
-                  (long long)tries, (long long)tries - 2);
+    if (json_array_size(timeouts) > 1 && tries <= 2)
+        kith_progress("warning: --backoff applies only with --tries 3 or more");
+    else if (json_array_size(timeouts) > 1 && json_array_size(timeouts) >= (size_t)tries)
+        kith_progress(
+            "warning: with %lld attempts only the first %lld delays of --backoff are used",
+            (long long)tries, (long long)tries - 2);
     /* NATS needs fewer delays than deliveries. */
-    while (json_array_size(waits) > 1 && json_array_size(waits) >= (size_t)tries)
-        json_array_remove(waits, json_array_size(waits) - 1);
+    while (json_array_size(timeouts) > 1 && json_array_size(timeouts) >= (size_t)tries)
+        json_array_remove(timeouts, json_array_size(timeouts) - 1);
     json_t *config =
         json_pack("{s:s, s:s, s:s, s:s, s:I, s:I, s:i}", "durable_name", BUS_WORKERS, "ack_policy",
                   "explicit", "deliver_policy", "all", "replay_policy", "instant", "ack_wait",
                   deadline_ns, "max_deliver", (json_int_t)tries, "max_ack_pending", 10000);
 
-    if (json_array_size(waits) > 1)
-        json_object_set(config, "backoff", waits);
-    json_decref(waits);
+    if (json_array_size(timeouts) > 1)
+        json_object_set(config, "backoff", timeouts);
+    json_decref(timeouts);
     int status = KITH_DONE;
 
     for (size_t i = 0; status == KITH_DONE && i < BUS_RANKS; i++) {
-        if (!ranked && *bus_rank_end(i))
+        if (!ranked && *bus_rank_suffix(i))
             continue;
-        snprintf(what, sizeof(what), BUS_WORKERS "%s", bus_rank_end(i));
-        json_object_set_new(config, "durable_name", json_string(what));
+        snprintf(api_path, sizeof(api_path), BUS_WORKERS "%s", bus_rank_suffix(i));
+        json_object_set_new(config, "durable_name", json_string(api_path));
         if (ranked)
             json_object_set_new(config, "filter_subject",
                                 json_sprintf("%s.%s", name, bus_rank_priority(i)));
-        snprintf(what, sizeof(what), "%s." BUS_WORKERS "%s", name, bus_rank_end(i));
-        status = bus_do(b, "CONSUMER.DURABLE.CREATE", what,
-                        json_pack("{s:s, s:O}", "stream_name", name, "config", config));
+        snprintf(api_path, sizeof(api_path), "%s." BUS_WORKERS "%s", name, bus_rank_suffix(i));
+        status = bus_api_do(b, "CONSUMER.DURABLE.CREATE", api_path,
+                            json_pack("{s:s, s:O}", "stream_name", name, "config", config));
     }
     json_decref(config);
     return status ? status : bus_dead_prepare(b);
@@ -351,8 +356,8 @@ int bus_cmd_queue_new(struct kith *k)
 {
     if (args_has(&k->args, FLAG_TRIES) && !k->args.number[FLAG_TRIES])
         return kith_usage(k, "--tries 0: must be at least 1");
-    json_t *waits = waits_of(k, DEADLINE_MS);
+    json_t *timeouts = parse_ack_timeouts(k, DEFAULT_DEADLINE_MS);
 
-    json_decref(waits);
-    return waits ? make(k, /* queue= */ true, add_workers) : KITH_USAGE;
+    json_decref(timeouts);
+    return timeouts ? run_create_command(k, /* queue= */ true, create_consumers) : KITH_USAGE;
 }

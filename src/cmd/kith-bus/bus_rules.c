@@ -2,7 +2,7 @@
 #include "addons/bus/rules/daemon/bus_rule.h"
 #include "client/deploy/service_files.h"
 #include "cmd/kith-bus/bus_verbs.h"
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "cmd/kith/object.h"
 #include "formats/view/safe.h"
 #include "formats/view/view_yaml.h"
@@ -26,7 +26,7 @@ static int check_sources(struct bus_link *b, const struct rule_spec *spec)
 }
 
 /* Returns the rule's destination: a subject, its first route, a function or a command. */
-static json_t *target(const struct rule_text *t)
+static json_t *describe_target(const struct rule_text *t)
 {
     struct buf words = {0};
 
@@ -40,18 +40,19 @@ static json_t *target(const struct rule_text *t)
     return ret;
 }
 
-static json_t *row(const struct rule_spec *spec, const char *change)
+static json_t *rule_to_json(const struct rule_spec *spec, const char *change)
 {
     return json_pack("{s:o, s:o, s:o, s:s*}", "rule", view_json_text(spec->name), "from",
-                     view_json_text(spec->from[0]), "to", target(&spec->text), "change", change);
+                     view_json_text(spec->from[0]), "to", describe_target(&spec->text), "change",
+                     change);
 }
 
-static int put(const struct kith *k, struct bus_link *b, const struct rule_spec *spec,
-               struct arena *mem, const char **change)
+static int store_rule(const struct kith *k, struct bus_link *b, const struct rule_spec *spec,
+                      struct arena *mem, const char **change)
 {
     const char *name = arena_str(mem, spec->name);
-    struct ulid drawn = ask_fresh_id();
-    struct ulid_text id = ulid_text(&drawn);
+    struct ulid fresh_id = connection_new_id();
+    struct ulid_text id = ulid_text(&fresh_id);
     struct bus_stored old = {0};
     int r = bus_bucket_get(b, &old, BUS_RULES, name, mem);
     bool since = args_has(&k->args, FLAG_SINCE);
@@ -64,11 +65,11 @@ static int put(const struct kith *k, struct bus_link *b, const struct rule_spec 
               : since                                  ? "begins again"
               : bytes_equal(old.payload, spec->source) ? "none"
                                                        : "changed";
-    if (r == BUS_WRONG)
+    if (r == BUS_READ_ERROR)
         return KITH_FAILED;
     if (strcmp(*change, "none") == 0)
         return KITH_DONE;
-    struct bus_letter letter = {
+    struct bus_outgoing message = {
         .subject = bytes_str(arena_printf(mem, "$KV." BUS_RULES ".%s", name)),
         .headers =
             bytes_str(since ? arena_printf(mem, BUS_RULE_SINCE ": %" PRId64 "\r\n",
@@ -77,7 +78,7 @@ static int put(const struct kith *k, struct bus_link *b, const struct rule_spec 
         .payload = spec->source,
         .id = id.s};
 
-    return bus_store(b, &letter, 1);
+    return bus_store(b, &message, 1);
 }
 
 int bus_cmd_rule_apply(struct kith *k)
@@ -92,7 +93,7 @@ int bus_cmd_rule_apply(struct kith *k)
                                   "the rules were not changed");
 
     if (status == KITH_DONE)
-        status = bus_open_roaming(&b, &k->conn, /* turn= */ 0);
+        status = bus_open_roaming(&b, &k->conn, /* attempt= */ 0);
     for (size_t i = 0; status == KITH_DONE && i < read.n; i++)
         status = check_sources(&b, &read.specs[i]);
     if (status == KITH_DONE)
@@ -100,10 +101,10 @@ int bus_cmd_rule_apply(struct kith *k)
     if (status == KITH_DONE)
         status = bus_dead_stream(&b); /* for undeliverable results */
     for (size_t i = 0; status == KITH_DONE && i < read.n; i++) {
-        bus_renew(&b);
-        status = put(k, &b, &read.specs[i], &mem, &change);
+        bus_reset_deadline(&b);
+        status = store_rule(k, &b, &read.specs[i], &mem, &change);
         if (status == KITH_DONE)
-            json_array_append_new(rows, row(&read.specs[i], change));
+            json_array_append_new(rows, rule_to_json(&read.specs[i], change));
     }
     if (status == KITH_DONE)
         status = bus_helper_apply(&k->conn, BUS_RULE_HELPER, "rule");
@@ -117,7 +118,7 @@ int bus_cmd_rule_apply(struct kith *k)
 
 /* ---- list, show and remove ---- */
 
-static uint64_t number_in(const struct bus_stored *m, const char *header)
+static uint64_t header_number(const struct bus_stored *m, const char *header)
 {
     uint64_t n = 0;
 
@@ -127,31 +128,31 @@ static uint64_t number_in(const struct bus_stored *m, const char *header)
 
 /* Adds the rule's counters. Interim counters, written while calls are in flight, override the saved state until the
  * state is saved again or the rule's file changes. */
-static void add_figures(json_t *to, struct bus_link *b, const char *name, uint64_t revision,
-                        struct arena *mem)
+static void add_counters(json_t *to, struct bus_link *b, const char *name, uint64_t revision,
+                         struct arena *mem)
 {
-    static const char *const figures[][2] = {{"taken", "Rule-Taken"},
-                                             {"results", "Rule-Results"},
-                                             {"waiting", "Rule-Waiting"},
-                                             {"late", "Rule-Late"},
-                                             {"keeps", "Rule-Keeps"}};
-    struct bus_stored state = {0}, meanwhile = {0};
+    static const char *const counters[][2] = {{"taken", "Rule-Taken"},
+                                              {"results", "Rule-Results"},
+                                              {"waiting", "Rule-Waiting"},
+                                              {"late", "Rule-Late"},
+                                              {"keeps", "Rule-Keeps"}};
+    struct bus_stored state = {0}, interim = {0};
     bool known = bus_bucket_get(b, &state, BUS_RULE_STATE, name, mem) == 0;
 
-    if (bus_bucket_get(b, &meanwhile, BUS_RULE_MARKS,
-                       arena_printf(mem, "%s" BUS_RULE_METRICS, name), mem) == 0 &&
-        number_in(&meanwhile, "Rule-Revision") == revision &&
-        number_in(&meanwhile, "Rule-Saves") >= number_in(&state, "Rule-Saves")) {
-        state = meanwhile;
+    if (bus_bucket_get(b, &interim, BUS_RULE_MARKS, arena_printf(mem, "%s" BUS_RULE_METRICS, name),
+                       mem) == 0 &&
+        header_number(&interim, "Rule-Revision") == revision &&
+        header_number(&interim, "Rule-Saves") >= header_number(&state, "Rule-Saves")) {
+        state = interim;
         known = true;
     }
-    for (size_t i = 0; known && i < sizeof(figures) / sizeof(*figures); i++)
-        json_object_set_new(to, figures[i][0],
-                            json_integer((json_int_t)number_in(&state, figures[i][1])));
+    for (size_t i = 0; known && i < sizeof(counters) / sizeof(*counters); i++)
+        json_object_set_new(to, counters[i][0],
+                            json_integer((json_int_t)header_number(&state, counters[i][1])));
 }
 
 /* Counts the dead letters of the rule's results and calls, and of its commands, which go through a queue. */
-static uint64_t dead_of(struct bus_link *b, const char *name, struct arena *mem)
+static uint64_t count_dead_letters(struct bus_link *b, const char *name, struct arena *mem)
 {
     return bus_dead_count_of(b, arena_printf(mem, "dead." BUS_RULES ".%s.>", name)) +
            bus_dead_count_of(
@@ -159,7 +160,7 @@ static uint64_t dead_of(struct bus_link *b, const char *name, struct arena *mem)
                                name));
 }
 
-static json_t *describe(struct bus_link *b, const struct bus_stored *m, struct arena *mem)
+static json_t *describe_rule(struct bus_link *b, const struct bus_stored *m, struct arena *mem)
 {
     const char *name = arena_str(mem, m->subject) + strlen("$KV." BUS_RULES ".");
     struct bus_rules_read read = {0};
@@ -169,11 +170,11 @@ static json_t *describe(struct bus_link *b, const struct bus_stored *m, struct a
     json_t *ret = bus_rules_reader(&read, m->payload, mem, &errors) || read.n != 1
                       ? json_pack("{s:s, s:s}", "rule", name, "to",
                                   "its file has errors: it may be for a newer version")
-                      : row(read.specs, NULL);
+                      : rule_to_json(read.specs, NULL);
 
-    bus_renew(b);
-    add_figures(ret, b, name, m->seq, mem);
-    json_object_set_new(ret, "dead", json_integer((json_int_t)dead_of(b, name, mem)));
+    bus_reset_deadline(b);
+    add_counters(ret, b, name, m->seq, mem);
+    json_object_set_new(ret, "dead", json_integer((json_int_t)count_dead_letters(b, name, mem)));
     return ret;
 }
 
@@ -185,23 +186,23 @@ int bus_cmd_rule_list(struct kith *k)
     struct bus_link b = {0};
     struct bus_stored m = {0};
     json_t *rows = json_array();
-    int status = bus_open_roaming(&b, &k->conn, /* turn= */ 0), r = 0;
+    int status = bus_open_roaming(&b, &k->conn, /* attempt= */ 0), r = 0;
 
     while (status == KITH_DONE && r == 0) {
         struct bus_refusal refusal = {0};
 
         if (!m.seq) { /* without a bucket there are no rules */
-            json_t *there = bus_try(&b, "STREAM.INFO.KV_" BUS_RULES, NULL, &refusal);
+            json_t *bucket = bus_api_try(&b, "STREAM.INFO.KV_" BUS_RULES, NULL, &refusal);
 
-            json_decref(there);
-            if (!there && refusal.code == 404)
+            json_decref(bucket);
+            if (!bucket && refusal.code == 404)
                 break;
         }
         r = bus_stored_next(&b, &m, "KV_" BUS_RULES, m.seq + 1, "$KV." BUS_RULES ".*", &mem);
-        if (r == BUS_WRONG)
+        if (r == BUS_READ_ERROR)
             status = KITH_FAILED;
         else if (r == 0 && !nats_frame_header(m.headers, "KV-Operation").len)
-            json_array_append_new(rows, describe(&b, &m, &mem));
+            json_array_append_new(rows, describe_rule(&b, &m, &mem));
     }
     bus_close(&b);
     arena_deinit(&mem);
@@ -212,7 +213,8 @@ int bus_cmd_rule_list(struct kith *k)
 }
 
 /* Returns 0, or prints an error and returns KITH_FAILED. */
-static int find(struct bus_link *b, struct bus_stored *ret, const char *name, struct arena *mem)
+static int find_rule(struct bus_link *b, struct bus_stored *ret, const char *name,
+                     struct arena *mem)
 {
     if (!subject_is_stream(bytes_str(name)))
         return kith_failed("%s is not a valid rule name", name);
@@ -228,12 +230,12 @@ int bus_cmd_rule_show(struct kith *k)
     struct arena mem = {0};
     struct bus_link b = {0};
     struct bus_stored m = {0};
-    int status = bus_open_roaming(&b, &k->conn, /* turn= */ 0);
+    int status = bus_open_roaming(&b, &k->conn, /* attempt= */ 0);
 
     if (status == KITH_DONE)
-        status = find(&b, &m, kith_word(k, 0), &mem);
+        status = find_rule(&b, &m, kith_word(k, 0), &mem);
     if (status == KITH_DONE && object_wanted(k)) {
-        json_t *o = describe(&b, &m, &mem);
+        json_t *o = describe_rule(&b, &m, &mem);
 
         json_object_set_new(o, "file", view_json_text(m.payload));
         status = object_show_fields(k, o);
@@ -246,7 +248,7 @@ int bus_cmd_rule_show(struct kith *k)
     return status;
 }
 
-static bool is_any_left(struct bus_link *b, struct arena *mem)
+static bool has_any_rule(struct bus_link *b, struct arena *mem)
 {
     struct bus_stored m = {0};
     int r;
@@ -265,16 +267,16 @@ static int remove_services(struct kith *k)
 
     for (size_t i = 0; status == KITH_DONE && i < 2; i++) {
         struct change request = {
-            .id = ask_fresh_id(), .kind = COMMAND_KIND_RM, .service = bytes_str(names[i])};
+            .id = connection_new_id(), .kind = COMMAND_KIND_RM, .service = bytes_str(names[i])};
 
         if (bus_has_service(&k->conn, names[i]))
-            ask(k, WIRE_CHANGE, &request, WIRE_CHANGED, &status);
+            cli_request(k, WIRE_CHANGE, &request, WIRE_CHANGED, &status);
     }
     return status;
 }
 
 /* The progress mark is erased last: until then it keeps a rule of the same name from repeating actions. */
-static int forget(struct bus_link *b, const char *name, struct arena *mem)
+static int erase_rule_state(struct bus_link *b, const char *name, struct arena *mem)
 {
     int status = bus_bucket_erase(b, BUS_RULE_STATE, name, mem);
 
@@ -292,22 +294,22 @@ int bus_cmd_rule_remove(struct kith *k)
     struct arena mem = {0};
     struct bus_link b = {0};
     struct bus_stored m = {0};
-    struct ulid drawn = ask_fresh_id();
-    struct ulid_text id = ulid_text(&drawn);
-    int status = bus_open_roaming(&b, &k->conn, /* turn= */ 0);
+    struct ulid fresh_id = connection_new_id();
+    struct ulid_text id = ulid_text(&fresh_id);
+    int status = bus_open_roaming(&b, &k->conn, /* attempt= */ 0);
 
     if (status == KITH_DONE)
-        status = find(&b, &m, name, &mem);
+        status = find_rule(&b, &m, name, &mem);
     if (status == KITH_DONE)
         status = bus_store(&b,
-                           &(struct bus_letter){
+                           &(struct bus_outgoing){
                                .subject = m.subject,
                                .headers = bytes_str("KV-Operation: PURGE\r\nNats-Rollup: sub\r\n"),
                                .id = id.s},
                            1);
     if (status == KITH_DONE)
-        status = forget(&b, name, &mem);
-    if (status == KITH_DONE && !is_any_left(&b, &mem))
+        status = erase_rule_state(&b, name, &mem);
+    if (status == KITH_DONE && !has_any_rule(&b, &mem))
         status = remove_services(k);
     bus_close(&b);
     arena_deinit(&mem);
@@ -316,14 +318,14 @@ int bus_cmd_rule_remove(struct kith *k)
 
 /* ---- test ---- */
 
-struct trial {
+struct rule_test {
     struct kith *k;
     const char *name; /* of the rule */
 };
 
 static int print_result(void *arg, const struct rule_result *r)
 {
-    const struct trial *t = arg;
+    const struct rule_test *t = arg;
     struct kith *k = t->k;
 
     if (object_wanted(k)) {
@@ -349,14 +351,14 @@ static int print_result(void *arg, const struct rule_result *r)
     return kith_print(k);
 }
 
-static void report(const struct trial *t, struct rule_counts c)
+static void print_test_summary(const struct rule_test *t, struct rule_counts c)
 {
-    kith_tell("%s: %llu messages, %llu matched, %llu results; %llu late, %llu from the future, "
-              "%llu not JSON, %llu without its key; %zu windows or patterns are still open",
-              t->name, (unsigned long long)c.taken, (unsigned long long)c.matched,
-              (unsigned long long)c.results, (unsigned long long)c.late,
-              (unsigned long long)c.wrong_time, (unsigned long long)c.no_json,
-              (unsigned long long)c.no_key, c.panes);
+    kith_progress("%s: %llu messages, %llu matched, %llu results; %llu late, %llu from the future, "
+                  "%llu not JSON, %llu without its key; %zu windows or patterns are still open",
+                  t->name, (unsigned long long)c.received, (unsigned long long)c.matched,
+                  (unsigned long long)c.results, (unsigned long long)c.late,
+                  (unsigned long long)c.wrong_time, (unsigned long long)c.no_json,
+                  (unsigned long long)c.no_key, c.panes);
 }
 
 int bus_cmd_rule_test(struct kith *k)
@@ -370,15 +372,15 @@ int bus_cmd_rule_test(struct kith *k)
         files_read_other(kith_word(k, 0), bus_rules_reader, &read, &mem, "nothing was tested");
 
     if (status == KITH_DONE)
-        status = bus_open_roaming(&b, &k->conn, /* turn= */ 0);
+        status = bus_open_roaming(&b, &k->conn, /* attempt= */ 0);
     for (size_t i = 0; status == KITH_DONE && i < read.n; i++) {
-        struct trial t = {k, arena_str(&mem, read.specs[i].name)};
+        struct rule_test t = {k, arena_str(&mem, read.specs[i].name)};
         struct bus_rule_replay replay = {&read.specs[i], from_ms, print_result, &t};
         struct rule_counts counts;
 
         status = bus_rule_replay(&b, &replay, &counts, &mem);
         if (status == KITH_DONE)
-            report(&t, counts);
+            print_test_summary(&t, counts);
     }
     bus_close(&b);
     arena_deinit(&mem);

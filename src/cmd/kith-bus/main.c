@@ -1,39 +1,39 @@
 /* kith-bus: the commands and the services of the message bus. */
 #include "cmd/kith-bus/bus_verbs.h"
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 
 #include <string.h>
 
 /* Returns the arguments as an argv. Dropping the command's two-word name has left space for the final NULL. */
-static char *const *program_of(struct kith *k)
+static char *const *args_as_argv(struct kith *k)
 {
     k->args.words[k->args.words_n] = NULL;
     return (char *const *)(uintptr_t)k->args.words;
 }
 
-static struct bus_topics topics_of(const struct kith *k)
+static struct bus_topics args_as_topics(const struct kith *k)
 {
     return (struct bus_topics){k->args.words, (uint32_t)k->args.words_n};
 }
 
-static int grow(struct kith *k)
+static int cmd_messages_grow(struct kith *k)
 {
     return bus_grow(&k->conn, kith_word(k, 0), args_has(&k->args, FLAG_FORCE));
 }
 
 static int join_topics(struct kith *k)
 {
-    return bus_topics_join(&k->conn, topics_of(k));
+    return bus_topics_join(&k->conn, args_as_topics(k));
 }
 
 static int watch_server(struct kith *k)
 {
-    return bus_watch(kith_word(k, 0), program_of(k) + 1);
+    return bus_watch(kith_word(k, 0), args_as_argv(k) + 1);
 }
 
 static int serve_functions(struct kith *k)
 {
-    return bus_function_serve(&k->conn, program_of(k));
+    return bus_function_serve(&k->conn, args_as_argv(k));
 }
 
 static int serve_queues(struct kith *k)
@@ -48,17 +48,17 @@ static int serve_rules(struct kith *k)
 
 static int serve_actions(struct kith *k)
 {
-    return bus_rule_do(ask_own_daemon(k));
+    return bus_rule_do(cli_own_daemon(k));
 }
 
 static int serve_topics(struct kith *k)
 {
-    return bus_topics_pass(ask_own_daemon(k), topics_of(k));
+    return bus_topics_pass(cli_own_daemon(k), args_as_topics(k));
 }
 
 static int serve_bridge(struct kith *k)
 {
-    return bus_replicator_serve(ask_own_daemon(k));
+    return bus_replicator_serve(cli_own_daemon(k));
 }
 
 static int run_command(struct kith *k)
@@ -84,7 +84,7 @@ static int run_command(struct kith *k)
         {"rule do", serve_actions},
         {"send", bus_cmd_send},
         {"receive", bus_cmd_receive},
-        {"messages grow", grow},
+        {"messages grow", cmd_messages_grow},
         {"messages join", join_topics},
         {"messages pass", serve_topics},
         {"messages bridge", serve_bridge},

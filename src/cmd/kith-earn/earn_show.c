@@ -2,7 +2,7 @@
 #include "cmd/kith-earn/earn_verbs.h"
 
 #include "addons/earn/daemon/earn_settings.h"
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "cmd/kith/object.h"
 #include "formats/view/column.h"
 #include "formats/view/safe.h"
@@ -14,13 +14,13 @@
 #define STALE_S      180
 #define SHOWN_SCALE  4 /* decimals in tables; -o wide has all */
 #define FINEST_SCALE 18
-#define USUAL_DAYS   30
+#define DEFAULT_DAYS 30
 
 #define COLUMNS_OF(...) ((const char *const[]){__VA_ARGS__, NULL})
 
 /* ---- tables ---- */
 
-static bool is_amount(const char *text, money *ret, unsigned scale)
+static bool parse_amount(const char *text, money *ret, unsigned scale)
 {
     return text && strchr(text, '.') && money_read(ret, bytes_str(text), scale);
 }
@@ -46,7 +46,7 @@ static void print_csv_cell(struct buf *out, const json_t *value)
 
     if (json_array_size(value))
         column_cell(&list, value);
-    if (json_is_integer(value) || is_amount(text, &m, 0))
+    if (json_is_integer(value) || parse_amount(text, &m, 0))
         column_cell(out, value);
     else
         print_csv_text(out, list.len ? buf_cstr(&list) : text);
@@ -78,7 +78,7 @@ static void round_amounts(json_t *row)
     json_object_foreach(row, name, value)
     {
         if (strcmp(name, "rate") != 0 && strcmp(name, "value") != 0 &&
-            is_amount(json_string_value(value), &m, SHOWN_SCALE))
+            parse_amount(json_string_value(value), &m, SHOWN_SCALE))
             json_object_set_new(row, name, money_json(m, SHOWN_SCALE));
     }
 }
@@ -102,7 +102,7 @@ int earn_show_rows(struct kith *k, json_t *rows, const char *const *columns)
 }
 
 /* Prints an additional table, unless it is empty. */
-static int show_more(struct kith *k, json_t *rows, const char *const *columns)
+static int show_extra_table(struct kith *k, json_t *rows, const char *const *columns)
 {
     if (!json_array_size(rows))
         return kith_print(k);
@@ -112,14 +112,14 @@ static int show_more(struct kith *k, json_t *rows, const char *const *columns)
 
 static void print_text(struct buf *out, const json_t *object, const char *name)
 {
-    safe_line(out, bytes_str(text_in(object, name)));
+    safe_line(out, bytes_str(api_json_text(object, name)));
 }
 
 /* ---- the status ---- */
 
 /* Fetches a document that the service has published, and warns if it is stale. Prints an error and returns NULL on
  * failure. */
-static json_t *shown_get(struct api *a, const char *name)
+static json_t *fetch_published(struct api *a, const char *name)
 {
     json_t *value = key_json(a, name);
 
@@ -131,10 +131,11 @@ static json_t *shown_get(struct api *a, const char *name)
         kith_failed("%s", a->fetch.status == 200 ? "cannot read the status that kith-earn wrote"
                                                  : a->why);
     if (json_object_get(value, "at_s") &&
-        clock_wall_us() / KITH_SEC - number_in(value, "at_s") > STALE_S)
-        kith_tell("this is %lld minutes old: `kith service " EARN_SERVICE
-                  "` and `kith logs " EARN_SERVICE "` may show why",
-                  (long long)(clock_wall_us() / KITH_SEC - number_in(value, "at_s")) / 60);
+        clock_wall_us() / KITH_SEC - api_json_number(value, "at_s") > STALE_S)
+        kith_progress("this is %lld minutes old: `kith service " EARN_SERVICE
+                      "` and `kith logs " EARN_SERVICE "` may show why",
+                      (long long)(clock_wall_us() / KITH_SEC - api_json_number(value, "at_s")) /
+                          60);
     return value;
 }
 
@@ -144,7 +145,7 @@ static void print_notes(struct buf *out, json_t *status)
            *missing = json_object_get(status, "missing_rates");
     size_t alerts = json_array_size(json_object_get(status, "alerts"));
 
-    if (*text_in(total, "forecast_low")) {
+    if (*api_json_text(total, "forecast_low")) {
         buf_str(out, "\nThe month will probably end between ");
         print_text(out, total, "forecast_low");
         buf_str(out, " and ");
@@ -158,7 +159,7 @@ static void print_notes(struct buf *out, json_t *status)
         column_cell(out, missing);
         buf_str(out, ". `kith earn set rates=FILE` names a file or an address with rates.\n");
     }
-    if (*text_in(status, "rates_trouble")) {
+    if (*api_json_text(status, "rates_trouble")) {
         buf_str(out, "The rates cannot be read from ");
         print_text(out, status, "rates_trouble");
         buf_str(out, ".\n");
@@ -170,7 +171,7 @@ static void print_notes(struct buf *out, json_t *status)
 
 int earn_show(struct kith *k, struct api *a)
 {
-    json_t *status = shown_get(a, "status");
+    json_t *status = fetch_published(a, "status");
 
     if (!status)
         return KITH_FAILED;
@@ -189,7 +190,7 @@ int earn_show(struct kith *k, struct api *a)
                                       "owed", "hourly", "forecast"));
 
     if (r == KITH_DONE && k->args.format != VIEW_CSV) {
-        r = show_more(
+        r = show_extra_table(
             k, json_object_get(status, "accounts"),
             COLUMNS_OF("account", "protocol", "host", "today", "month", "state", "remark"));
         print_notes(&k->out, status);
@@ -202,15 +203,16 @@ static void print_verdict(struct buf *out, const json_t *status, const json_t *p
 {
     json_t *best = json_object_get(plan, "best");
 
-    buf_printf(out, "\nThe pools have %lld of %lld points.\n", (long long)number_in(plan, "used"),
-               (long long)number_in(plan, "capacity"));
-    if (number_in(best, "points")) {
+    buf_printf(out, "\nThe pools have %lld of %lld points.\n",
+               (long long)api_json_number(plan, "used"),
+               (long long)api_json_number(plan, "capacity"));
+    if (api_json_number(best, "points")) {
         buf_str(out, "The best allocation gains ");
         print_text(out, best, "net");
         buf_byte(out, ' ');
         print_text(out, status, "currency");
         buf_printf(out, " an hour after its costs, with a confidence of %lld %%.\n",
-                   (long long)number_in(best, "confidence_percent"));
+                   (long long)api_json_number(best, "confidence_percent"));
     }
     buf_str(out, "Nothing moves: ");
     print_text(out, plan, "why");
@@ -221,7 +223,7 @@ static void print_verdict(struct buf *out, const json_t *status, const json_t *p
 
 int earn_show_plan(struct kith *k, struct api *a)
 {
-    json_t *status = shown_get(a, "status"), *plan = json_object_get(status, "plan");
+    json_t *status = fetch_published(a, "status"), *plan = json_object_get(status, "plan");
     json_t *pools = json_object_get(plan, "pools");
     int r = KITH_DONE;
 
@@ -231,7 +233,7 @@ int earn_show_plan(struct kith *k, struct api *a)
         json_object_set(plan, "moves", json_object_get(status, "moves"));
         object_show(k, json_incref(plan));
     } else if (!json_array_size(pools)) {
-        kith_tell(
+        kith_progress(
             "no protocol has a service that could be scaled: `kith earn set PROTOCOL service=NAME`");
     } else {
         r = earn_show_rows(k, json_incref(pools),
@@ -241,12 +243,12 @@ int earn_show_plan(struct kith *k, struct api *a)
     if (r == KITH_DONE && json_array_size(pools) && !object_wanted(k) &&
         k->args.format != VIEW_CSV) {
         print_verdict(&k->out, status, plan);
-        r = show_more(
+        r = show_extra_table(
             k, json_object_get(plan, "opportunities"),
             COLUMNS_OF("from", "to", "points", "gain", "cost", "net", "confidence_percent"));
         r = r ? r
-              : show_more(k, json_object_get(status, "moves"),
-                          COLUMNS_OF("at", "state", "steps", "came_true", "failure"));
+              : show_extra_table(k, json_object_get(status, "moves"),
+                                 COLUMNS_OF("at", "state", "steps", "came_true", "failure"));
     }
     json_decref(status);
     return r ? r : kith_print(k);
@@ -305,19 +307,19 @@ static void add_sums(json_t *rows)
 
     for (int i = 0; i < PROTOCOLS; i++) {
         money earned = 0, value = 0, m;
-        bool some = false, known = true;
+        bool has_rows = false, known = true;
 
         for (size_t at = 0; at < n; at++) {
             const json_t *row = json_array_get(rows, at);
 
-            if (protocol_named(text_in(row, "protocol")) != i)
+            if (protocol_by_name(api_json_text(row, "protocol")) != i)
                 continue;
-            some = true;
-            earned += is_amount(text_in(row, "earned"), &m, FINEST_SCALE) ? m : 0;
-            known = known && is_amount(text_in(row, "worth"), &m, WORTH_SCALE);
+            has_rows = true;
+            earned += parse_amount(api_json_text(row, "earned"), &m, FINEST_SCALE) ? m : 0;
+            known = known && parse_amount(api_json_text(row, "worth"), &m, WORTH_SCALE);
             value += known ? m : 0;
         }
-        if (some)
+        if (has_rows)
             json_array_append_new(
                 rows, json_pack("{s:s,s:s,s:o,s:s,s:o}", "period", "sum", "protocol",
                                 adapters[i]->name, "earned", money_json(earned, FINEST_SCALE),
@@ -326,7 +328,7 @@ static void add_sums(json_t *rows)
     }
 }
 
-static const char *day_ago(struct kith *k, int64_t days)
+static const char *format_days_ago(struct kith *k, int64_t days)
 {
     struct buf text = {0};
 
@@ -339,27 +341,30 @@ static const char *day_ago(struct kith *k, int64_t days)
 
 int earn_report(struct kith *k, struct api *a)
 {
-    const char *from = kith_word(k, 0) ? kith_word(k, 0) : day_ago(k, USUAL_DAYS - 1);
-    const char *to = kith_word(k, 1) ? kith_word(k, 1) : kith_word(k, 0) ? from : day_ago(k, 0);
+    const char *from = kith_word(k, 0) ? kith_word(k, 0) : format_days_ago(k, DEFAULT_DAYS - 1);
+    const char *to = kith_word(k, 1)   ? kith_word(k, 1)
+                     : kith_word(k, 0) ? from
+                                       : format_days_ago(k, 0);
     size_t len = period_length(from), at;
 
     if (!len || period_length(to) != len || strcmp(from, to) > 0)
         return kith_usage(
             k,
             "name a day (2026-08-21), a month (2026-08) or a year, or two of one kind, the earlier first");
-    json_t *report = shown_get(a, "report"), *row;
+    json_t *report = fetch_published(a, "report"), *row;
 
     if (!report)
         return KITH_FAILED;
     json_t *rows = json_array();
 
-    if (len == DAY_LEN && strcmp(from, day_ago(k, BOOK_DAYS - 1)) < 0)
-        kith_tell("daily values are kept only for the last %d days: name months for older periods",
-                  BOOK_DAYS);
+    if (len == DAY_LEN && strcmp(from, format_days_ago(k, BOOK_DAYS - 1)) < 0)
+        kith_progress(
+            "daily values are kept only for the last %d days: name months for older periods",
+            BOOK_DAYS);
     json_array_foreach(json_object_get(report, len == DAY_LEN ? "days" : "months"), at, row)
     {
-        if (strncmp(text_in(row, "period"), from, len) >= 0 &&
-            strncmp(text_in(row, "period"), to, len) <= 0)
+        if (strncmp(api_json_text(row, "period"), from, len) >= 0 &&
+            strncmp(api_json_text(row, "period"), to, len) <= 0)
             json_array_append(rows, row);
     }
     if (k->args.format != VIEW_CSV && !object_wanted(k))
@@ -373,7 +378,7 @@ int earn_report(struct kith *k, struct api *a)
 /* Appends the snapshots in order of their numbers. This also removes duplicates that two hosts took concurrently. */
 static bool add_snapshots(json_t *rows, struct api *a, const char *directory)
 {
-    json_t *pages = key_directory(a, directory), *all = json_array(), *text, *one;
+    json_t *pages = key_directory(a, directory), *all = json_array(), *text, *item;
     json_t *kept[BOOK_SNAPSHOTS] = {0};
     int64_t last = 0;
     const char *name;
@@ -386,12 +391,13 @@ static bool add_snapshots(json_t *rows, struct api *a, const char *directory)
         json_array_extend(all, page);
         json_decref(page);
     }
-    json_array_foreach(all, at, one) last =
-        number_in(one, "number") > last ? number_in(one, "number") : last;
-    json_array_foreach(all, at, one)
+    json_array_foreach(all, at, item) last =
+        api_json_number(item, "number") > last ? api_json_number(item, "number") : last;
+    json_array_foreach(all, at, item)
     {
-        if (number_in(one, "number") > 0 && last - number_in(one, "number") < BOOK_SNAPSHOTS)
-            kept[last - number_in(one, "number")] = one;
+        if (api_json_number(item, "number") > 0 &&
+            last - api_json_number(item, "number") < BOOK_SNAPSHOTS)
+            kept[last - api_json_number(item, "number")] = item;
     }
     for (at = BOOK_SNAPSHOTS; at-- > 0;)
         json_array_append(rows, kept[at]);
@@ -404,7 +410,7 @@ int earn_export(struct kith *k, struct api *a)
 {
     struct terms *t = arena_alloc(&k->mem, sizeof(*t));
     const char *name = kith_word(k, 0);
-    bool found = !name, read = terms_get(a, t, NULL, NULL);
+    bool found = !name, read = earn_load_settings(a, t, NULL, NULL);
     json_t *rows = json_array();
 
     for (size_t i = 0; read && i < t->accounts_n; i++) {

@@ -4,7 +4,7 @@
 #include "addons/earn/daemon/earn_serve.h"
 #include "cmd/kith/kith.h"
 
-int api_find(struct api_place *ret, struct kith *k);
+int api_find(struct api_config *ret, struct kith *k);
 
 int earn_show(struct kith *k, struct api *a);
 int earn_show_plan(struct kith *k, struct api *a);

@@ -44,39 +44,39 @@ static int sweep_all(const char *store, const char *logs)
 }
 
 /* Repeats the error on stderr, because kithd shows only that and ignores the progress on stdout. */
-static int report(int rc)
+static int report_failure(int rc)
 {
     if (rc != FETCH_DONE)
         fprintf(stderr, "%s\n", fetch_last_line());
     return rc;
 }
 
-static int copy(struct fetch *f)
+static int copy_from_peer(struct fetch *f)
 {
     f->without_registry = true;
     if (geteuid() == 0)
-        return report(image_store_fetch(f));
-    fetch_say("kithd does not run as root");
-    return report(FETCH_HOST);
+        return report_failure(image_store_fetch(f));
+    fetch_report("kithd does not run as root");
+    return report_failure(FETCH_HOST);
 }
 
-static int serve(struct fetch *f)
+static int serve_to_peer(struct fetch *f)
 {
     int to = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0);
     if (to < 0 || freopen("/dev/null", "w", stdout) == NULL)
         return FETCH_HOST;
     if (f->reference.len == 0)
         return image_resolve_serve(STDIN_FILENO, to);
-    return report(image_store_serve(f, STDIN_FILENO, to));
+    return report_failure(image_store_serve(f, STDIN_FILENO, to));
 }
 
 static int accept_push(struct fetch *f)
 {
-    return report(image_accept(f, PROGRAM_FD, image_store_fetch));
+    return report_failure(image_accept(f, PROGRAM_FD, image_store_fetch));
 }
 
 /* words: STORE REFERENCE MAX_BYTES */
-static int run(int (*action)(struct fetch *f), char **words)
+static int run_store_action(int (*action)(struct fetch *f), char **words)
 {
     struct bytes login = bytes_str(getenv(IMAGES_LOGIN) != NULL ? getenv(IMAGES_LOGIN) : "");
     struct fetch f;
@@ -106,11 +106,11 @@ int main(int argc, char **argv)
     if (argc == 4 && strcmp(argv[1], "seccomp") == 0)
         return image_store_write_seccomp(argv[2], strtoull(argv[3], NULL, 16));
     if (argc == 5 && strcmp(argv[1], "copy") == 0)
-        return run(copy, argv + 2);
+        return run_store_action(copy_from_peer, argv + 2);
     if (argc == 5 && strcmp(argv[1], "serve") == 0)
-        return run(serve, argv + 2);
+        return run_store_action(serve_to_peer, argv + 2);
     if (argc == 4 && strcmp(argv[1], "accept") == 0)
-        return run(accept_push, (char *[]){argv[2], (char[]){""}, argv[3]});
+        return run_store_action(accept_push, (char *[]){argv[2], (char[]){""}, argv[3]});
     if (argc == 3 && strcmp(argv[1], "resolve") == 0) {
         signal(SIGPIPE, SIG_IGN);
         return image_resolve(argv[2], PROGRAM_FD);
@@ -122,5 +122,5 @@ int main(int argc, char **argv)
               stderr);
         return argc == 2 && strcmp(argv[1], "--help") == 0 ? 0 : 2;
     }
-    return run(image_store_fetch, argv + 1);
+    return run_store_action(image_store_fetch, argv + 1);
 }

@@ -16,7 +16,7 @@
 #define NICE (-10)
 
 /* Returns 0 unless the text is a positive int. */
-static int positive(const char *text)
+static int parse_positive(const char *text)
 {
     char *end;
     long n = strtol(text, &end, 10);
@@ -26,7 +26,7 @@ static int positive(const char *text)
 
 /* Unblocks signals, because kithd starts its children with all blocked. Raises the descriptor limit, because each
  * thread and library of the target needs one. */
-static void prepare(void)
+static void prepare_process(void)
 {
     struct rlimit files;
     sigset_t none;
@@ -43,17 +43,17 @@ static void prepare(void)
 
 int main(int argc, char **argv)
 {
-    struct sampler_config config = {.pid = argc > 2 ? positive(argv[1]) : 0,
-                                    .for_us = argc > 2 ? positive(argv[2]) * KITH_MS : 0,
-                                    .family = argc > 3 ? positive(argv[3]) : 0};
+    struct sampler_config config = {.pid = argc > 2 ? parse_positive(argv[1]) : 0,
+                                    .duration_us = argc > 2 ? parse_positive(argv[2]) * KITH_MS : 0,
+                                    .ancestor = argc > 3 ? parse_positive(argv[3]) : 0};
 
     if (argc == 2 && strcmp(argv[1], "--version") == 0)
         return puts("kith-profile " KITH_VERSION) < 0;
-    if (!config.pid || !config.for_us || argc > 4) {
+    if (!config.pid || !config.duration_us || argc > 4) {
         fputs("usage: kith-profile PID MS [FAMILY]\nkithd runs this for `kith profile`.\n", stderr);
         return 2;
     }
-    prepare();
+    prepare_process();
     json_t *profile = sampler_run(&config);
 
     if (!profile) {

@@ -32,7 +32,7 @@
 int main(int argc, char **argv)
 {
     (void)prctl(PR_SET_NAME, "kith-run", 0, 0, 0); /* the name would be "exe" after a re-exec */
-    fetch_locate();
+    fetch_locate_self();
     if (argc >= 7 && strcmp(argv[1], "join") == 0)
         return confine_join_unified(argv[2]) != 0 ? 127 : check_run(argv[4], argv[5], argv + 6);
     if (argc >= 5 && strcmp(argv[1], "check") == 0)

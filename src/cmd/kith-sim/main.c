@@ -99,7 +99,7 @@ struct options {
     bool datagrams;
 };
 
-static bool number(const char *text, uint64_t low, uint64_t high, uint64_t *ret)
+static bool parse_u64(const char *text, uint64_t low, uint64_t high, uint64_t *ret)
 {
     char *end;
     unsigned long long v = strtoull(text, &end, 10);
@@ -109,14 +109,14 @@ static bool number(const char *text, uint64_t low, uint64_t high, uint64_t *ret)
     return true;
 }
 
-static int wrong(const char *flag, const char *value, const char *want)
+static int bad_value(const char *flag, const char *value, const char *want)
 {
     fprintf(stderr, "kith-sim: --%s %s: expected %s\n", flag, value, want);
     return 2;
 }
 
 #ifdef KITH_PLANT
-static bool plant(const char *name)
+static bool select_fault(const char *name)
 {
     static const char *const names[] = {
         [PLANT_REPLY_BEFORE_STORE] = "reply-before-store",
@@ -147,7 +147,7 @@ static bool plant(const char *name)
 }
 #endif
 
-static bool rival(struct options *o, const char *name)
+static bool parse_rival(struct options *o, const char *name)
 {
     size_t len = strcspn(name, "-");
     o->datagrams = strcmp(name + len, "-udp") == 0;
@@ -211,36 +211,39 @@ static const struct option long_options[] = {
 };
 
 /* Returns 0 to continue, or the exit status + 1. */
-static int option(struct options *o, int c)
+static int parse_option(struct options *o, int c)
 {
     switch (c) {
     case OPT_PEERS:
-        return number(optarg, 1, WORLD_PEERS_MAX, &o->peers)
+        return parse_u64(optarg, 1, WORLD_PEERS_MAX, &o->peers)
                    ? 0
-                   : 1 + wrong("peers", optarg, "1 to 10000");
+                   : 1 + bad_value("peers", optarg, "1 to 10000");
     case OPT_SEED:
-        return number(optarg, 1, UINT64_MAX, &o->seed)
+        return parse_u64(optarg, 1, UINT64_MAX, &o->seed)
                    ? 0
-                   : 1 + wrong("seed", optarg, "a number from 1");
+                   : 1 + bad_value("seed", optarg, "a number from 1");
     case OPT_SEEDS:
-        return number(optarg, 1, 10000000, &o->seeds) ? 0
-                                                      : 1 + wrong("seeds", optarg, "1 to 10000000");
+        return parse_u64(optarg, 1, 10000000, &o->seeds)
+                   ? 0
+                   : 1 + bad_value("seeds", optarg, "1 to 10000000");
     case OPT_UNTIL:
-        return number(optarg, 1, 1000000, &o->until_s) ? 0 : 1 + wrong("until", optarg, "seconds");
+        return parse_u64(optarg, 1, 1000000, &o->until_s)
+                   ? 0
+                   : 1 + bad_value("until", optarg, "seconds");
     case OPT_SCENARIO:
         o->scenario = optarg;
         return 0;
     case OPT_RIVAL:
-        return rival(o, optarg)
+        return parse_rival(o, optarg)
                    ? 0
-                   : 1 + wrong("rival", optarg, "swim, lifeguard, swim-udp or lifeguard-udp");
+                   : 1 + bad_value("rival", optarg, "swim, lifeguard, swim-udp or lifeguard-udp");
     case OPT_CALM:
         o->calm = true;
         return 0;
     case OPT_CRASHES:
     case OPT_CUTS:
     case OPT_CHURN:
-        o->faults = c == OPT_CRASHES ? PLAN_CRASHES : c == OPT_CUTS ? PLAN_CUTS : PLAN_CHURN;
+        o->faults = c == OPT_CRASHES ? PLAN_CRASHES : c == OPT_CUTS ? PLAN_PARTITIONS : PLAN_CHURN;
         return 0;
     case OPT_JOBS:
         o->jobs = true;
@@ -258,9 +261,9 @@ static int option(struct options *o, int c)
         o->replaces = true;
         return 0;
     case OPT_COUNT:
-        return number(optarg, 1, WORLD_PEERS_MAX, &o->counters)
+        return parse_u64(optarg, 1, WORLD_PEERS_MAX, &o->counters)
                    ? 0
-                   : 1 + wrong("count", optarg, "1 to 10000");
+                   : 1 + bad_value("count", optarg, "1 to 10000");
     case OPT_TWICE:
         o->twice = true;
         return 0;
@@ -272,11 +275,12 @@ static int option(struct options *o, int c)
         return 0;
 #ifdef KITH_PLANT
     case OPT_PLANT:
-        return plant(optarg) ? 0 : 1 + wrong("plant", optarg, "a fault named by --help");
+        return select_fault(optarg) ? 0 : 1 + bad_value("plant", optarg, "a fault named by --help");
 #endif
     case 'o':
         o->json = strcmp(optarg, "json") == 0;
-        return o->json || strcmp(optarg, "text") == 0 ? 0 : 1 + wrong("o", optarg, "text or json");
+        return o->json || strcmp(optarg, "text") == 0 ? 0
+                                                      : 1 + bad_value("o", optarg, "text or json");
     case 'h':
         fputs(usage, stdout);
         return 1 + 0;
@@ -286,7 +290,7 @@ static int option(struct options *o, int c)
     }
 }
 
-static double seconds(void)
+static double monotonic_seconds(void)
 {
     struct timespec t;
     clock_gettime(CLOCK_MONOTONIC, &t);
@@ -305,7 +309,7 @@ static size_t heap_bytes(void)
     return all.uordblks + all.hblkhd;
 }
 
-static double largest(void)
+static double peak_rss_bytes(void)
 {
     struct rusage used;
     getrusage(RUSAGE_SELF, &used);
@@ -342,15 +346,15 @@ static bool run_seed(const struct options *o, const struct sim_scenario *scenari
     if (options.peers == 0)
         options.peers = (uint32_t)rng_between(&rng, 3, o->faults == PLAN_CHURN ? 5 : 20);
     struct world_result result, again;
-    double began_s = seconds();
+    double began_s = monotonic_seconds();
     world_run(&options, &result);
     struct sim_report report = {.options = &options,
                                 .scenario = o->scenario,
                                 .result = &result,
                                 .measures =
                                     o->measure || (options.scenario && options.scenario->warm),
-                                .wall_s = seconds() - began_s,
-                                .rss_bytes = largest(),
+                                .wall_s = monotonic_seconds() - began_s,
+                                .rss_bytes = peak_rss_bytes(),
                                 .twice = o->twice,
                                 .same = true};
     if (o->twice) {
@@ -382,7 +386,7 @@ int main(int argc, char **argv)
     int c;
     keys_init();
     while ((c = getopt_long(argc, argv, "o:h", long_options, NULL)) != -1) {
-        int rc = option(&o, c);
+        int rc = parse_option(&o, c);
         if (rc != 0)
             return rc - 1;
     }

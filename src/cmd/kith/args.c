@@ -238,10 +238,10 @@ bool args_has(const struct args *a, enum flag_id id)
     return a->given & FLAG_BIT(id);
 }
 
-bool args_texts(const struct args *a, enum flag_id id, size_t max, uint32_t most,
+bool args_texts(const struct args *a, enum flag_id id, size_t max, uint32_t max_count,
                 const struct bytes **ret, uint32_t *ret_n, struct arena *mem)
 {
-    struct bytes *list = arena_array(mem, most, sizeof(*list));
+    struct bytes *list = arena_array(mem, max_count, sizeof(*list));
 
     *ret = list;
     *ret_n = 0;
@@ -250,7 +250,7 @@ bool args_texts(const struct args *a, enum flag_id id, size_t max, uint32_t most
 
         for (size_t len; *text; text += len + (text[len] == ',')) {
             len = strcspn(text, ",");
-            if (len > max || *ret_n == most)
+            if (len > max || *ret_n == max_count)
                 return false;
             if (len)
                 list[(*ret_n)++] = bytes_of(text, len);
@@ -286,7 +286,7 @@ static int find_name(struct bytes name)
     return -1;
 }
 
-static int unknown(struct bytes name, struct buf *why)
+static int report_unknown_flag(struct bytes name, struct buf *why)
 {
     const char *names[FLAG_COUNT];
 
@@ -306,7 +306,7 @@ static int bad_value(enum flag_id id, const char *value, const char *wanted, str
     return ARGS_BAD;
 }
 
-static const char *choice_of(enum flag_id id, const char *value)
+static const char *find_choice(enum flag_id id, const char *value)
 {
     for (size_t i = 0; value && i < CHOICES_MAX && choices[id][i]; i++) {
         if (strcmp(choices[id][i], value) == 0)
@@ -315,17 +315,17 @@ static const char *choice_of(enum flag_id id, const char *value)
     return NULL;
 }
 
-static int take_choice(struct args *a, enum flag_id id, const char *value, struct buf *why)
+static int parse_choice(struct args *a, enum flag_id id, const char *value, struct buf *why)
 {
-    a->text[id] = choice_of(id, value);
+    a->text[id] = find_choice(id, value);
     return a->text[id] ? 0 : bad_value(id, value, args_flags[id].value, why);
 }
 
-static int take_number(struct args *a, enum flag_id id, const char *value, struct buf *why)
+static int parse_number(struct args *a, enum flag_id id, const char *value, struct buf *why)
 {
     uint64_t n;
 
-    if (units_whole(bytes_str(value), &n) || n > UINT32_MAX)
+    if (units_integer(bytes_str(value), &n) || n > UINT32_MAX)
         return bad_value(id, value, "a whole number", why);
     a->number[id] = (int64_t)n;
     return 0;
@@ -340,7 +340,7 @@ static int64_t read_time_ms(const char *text)
     int64_t wall_ms;
     uint64_t seconds;
 
-    if (strlen(text) == UNIX_TIME_DIGITS && units_whole(bytes_str(text), &seconds) == 0)
+    if (strlen(text) == UNIX_TIME_DIGITS && units_integer(bytes_str(text), &seconds) == 0)
         return (int64_t)seconds * 1000;
     if (strlen(text) == strlen("2006-01-02")) {
         snprintf(midnight, sizeof(midnight), "%.10s 00:00", text);
@@ -359,7 +359,7 @@ int64_t args_time_ms(const struct args *a, enum flag_id id)
     return wall_ms > 0 ? wall_ms : 1;
 }
 
-static int take_time(struct args *a, enum flag_id id, const char *value, struct buf *why)
+static int parse_time(struct args *a, enum flag_id id, const char *value, struct buf *why)
 {
     int64_t us, wall_ms = read_time_ms(value);
 
@@ -374,7 +374,7 @@ static int take_time(struct args *a, enum flag_id id, const char *value, struct 
     return 0;
 }
 
-static int take_duration(struct args *a, enum flag_id id, const char *value, struct buf *why)
+static int parse_duration(struct args *a, enum flag_id id, const char *value, struct buf *why)
 {
     int64_t us;
 
@@ -386,7 +386,7 @@ static int take_duration(struct args *a, enum flag_id id, const char *value, str
     return 0;
 }
 
-static int take_list(struct args *a, enum flag_id id, const char *value, struct buf *why)
+static int append_list_value(struct args *a, enum flag_id id, const char *value, struct buf *why)
 {
     if (a->list_n[id] == ARGS_LIST_MAX)
         return bad_value(id, value, "at most 32 values", why);
@@ -395,7 +395,7 @@ static int take_list(struct args *a, enum flag_id id, const char *value, struct 
 }
 
 /* Parses and stores a flag's value according to its type. */
-static int take(struct args *a, enum flag_id id, const char *value, struct buf *why)
+static int parse_value(struct args *a, enum flag_id id, const char *value, struct buf *why)
 {
     a->given |= FLAG_BIT(id);
     switch (args_flags[id].type) {
@@ -405,14 +405,14 @@ static int take(struct args *a, enum flag_id id, const char *value, struct buf *
         a->text[id] = value;
         return *value ? 0 : bad_value(id, "''", "a value", why);
     case FLAG_LIST:
-        return take_list(a, id, value, why);
+        return append_list_value(a, id, value, why);
     case FLAG_DURATION:
-        return id == FLAG_SINCE || id == FLAG_UNTIL ? take_time(a, id, value, why)
-                                                    : take_duration(a, id, value, why);
+        return id == FLAG_SINCE || id == FLAG_UNTIL ? parse_time(a, id, value, why)
+                                                    : parse_duration(a, id, value, why);
     case FLAG_NUMBER:
-        return take_number(a, id, value, why);
+        return parse_number(a, id, value, why);
     case FLAG_CHOICE:
-        return take_choice(a, id, value, why);
+        return parse_choice(a, id, value, why);
     case FLAG_FORMAT:
         return view_format_parse(&a->format, value)
                    ? 0
@@ -423,7 +423,7 @@ static int take(struct args *a, enum flag_id id, const char *value, struct buf *
 
 /* --ack has no value in `kith receive`, and --drill has none in `kith restore`. These uses are recognised by the
  * next argument not being a valid value. */
-static bool is_alone(int id, const char *next)
+static bool is_without_value(int id, const char *next)
 {
     uint64_t n;
     int64_t us;
@@ -431,7 +431,7 @@ static bool is_alone(int id, const char *next)
     if (id == FLAG_DRILL)
         return !next || units_duration_us(bytes_str(next), &us) != 0;
     return id == FLAG_ACK && (!next || (strcmp(next, "majority") != 0 && strcmp(next, "all") != 0 &&
-                                        units_whole(bytes_str(next), &n) != 0));
+                                        units_integer(bytes_str(next), &n) != 0));
 }
 
 static bool is_flag(const char *word)
@@ -442,8 +442,8 @@ static bool is_flag(const char *word)
 }
 
 /* Parses the flag at argv[*at] and its value, which may be the next argument. */
-static int take_flag(struct args *a, int id, const char *attached, int argc, char **argv, int *at,
-                     struct buf *why)
+static int parse_flag(struct args *a, int id, const char *attached, int argc, char **argv, int *at,
+                      struct buf *why)
 {
     const struct flag *f = &args_flags[id];
 
@@ -458,11 +458,11 @@ static int take_flag(struct args *a, int id, const char *attached, int argc, cha
     if (f->type == FLAG_CHOICE && !attached) {
         const char *next = *at + 1 < argc ? argv[*at + 1] : NULL;
 
-        *at += choice_of((enum flag_id)id, next) != NULL;
-        return take(a, (enum flag_id)id, choice_of((enum flag_id)id, next) ? next : choices[id][0],
-                    why);
+        *at += find_choice((enum flag_id)id, next) != NULL;
+        return parse_value(a, (enum flag_id)id,
+                           find_choice((enum flag_id)id, next) ? next : choices[id][0], why);
     }
-    if (!attached && is_alone(id, *at + 1 < argc ? argv[*at + 1] : NULL)) {
+    if (!attached && is_without_value(id, *at + 1 < argc ? argv[*at + 1] : NULL)) {
         a->given |= FLAG_BIT(id);
         return 0;
     }
@@ -475,7 +475,7 @@ static int take_flag(struct args *a, int id, const char *attached, int argc, cha
                    f->name, f->value, argv[*at + 1], f->name, argv[*at + 1]);
         return ARGS_BAD;
     }
-    return take(a, (enum flag_id)id, attached ? attached : argv[++*at], why);
+    return parse_value(a, (enum flag_id)id, attached ? attached : argv[++*at], why);
 }
 
 /* After these subcommands, -f and --file name a Compose file, as they do for Docker. */
@@ -490,18 +490,18 @@ static int resolve_file_flag(const struct args *a, int id)
     return id;
 }
 
-static int take_long(struct args *a, int argc, char **argv, int *at, struct buf *why)
+static int parse_long_flag(struct args *a, int argc, char **argv, int *at, struct buf *why)
 {
     const char *text = argv[*at] + 2;
     const char *equals = strchr(text, '=');
     struct bytes name = equals ? bytes_of(text, (size_t)(equals - text)) : bytes_str(text);
     int id = resolve_file_flag(a, find_name(name));
 
-    return id < 0 ? unknown(name, why)
-                  : take_flag(a, id, equals ? equals + 1 : NULL, argc, argv, at, why);
+    return id < 0 ? report_unknown_flag(name, why)
+                  : parse_flag(a, id, equals ? equals + 1 : NULL, argc, argv, at, why);
 }
 
-static int take_short(struct args *a, int argc, char **argv, int *at, struct buf *why)
+static int parse_short_flag(struct args *a, int argc, char **argv, int *at, struct buf *why)
 {
     const char *text = argv[*at] + 1;
     int id = resolve_file_flag(a, find_letter(*text));
@@ -510,10 +510,10 @@ static int take_short(struct args *a, int argc, char **argv, int *at, struct buf
         buf_printf(why, "unknown flag -%c", *text);
         return ARGS_BAD;
     }
-    return take_flag(a, id, text[1] ? text + 1 : NULL, argc, argv, at, why);
+    return parse_flag(a, id, text[1] ? text + 1 : NULL, argc, argv, at, why);
 }
 
-static int take_word(struct args *a, const char *word, struct buf *why)
+static int add_positional(struct args *a, const char *word, struct buf *why)
 {
     if (a->words_n == ARGS_WORDS_MAX) {
         buf_printf(why, "too many arguments, starting at '%s'", word);
@@ -535,11 +535,11 @@ int args_parse(struct args *ret, int argc, char **argv, struct buf *why)
         if (flags && strcmp(arg, "--") == 0)
             flags = false;
         else if (flags && strncmp(arg, "--", 2) == 0)
-            r = take_long(ret, argc, argv, &at, why);
+            r = parse_long_flag(ret, argc, argv, &at, why);
         else if (flags && arg[0] == '-' && arg[1])
-            r = take_short(ret, argc, argv, &at, why);
+            r = parse_short_flag(ret, argc, argv, &at, why);
         else
-            r = take_word(ret, arg, why);
+            r = add_positional(ret, arg, why);
     }
     return r;
 }

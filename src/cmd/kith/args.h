@@ -143,7 +143,7 @@ _Static_assert(FLAG_COUNT <= 128, "each flag is a bit of a flag_set");
 #define FLAG_BIT(id) ((flag_set)1 << (id))
 
 /* The flags that every command accepts. */
-#define FLAGS_EVERYWHERE                                                                           \
+#define FLAGS_GLOBAL                                                                               \
     (FLAG_BIT(FLAG_ADDR) | FLAG_BIT(FLAG_OUTPUT) | FLAG_BIT(FLAG_HELP) | FLAG_BIT(FLAG_VERSION) |  \
      FLAG_BIT(FLAG_INSECURE) | FLAG_BIT(FLAG_KEY) | FLAG_BIT(FLAG_DIR) | FLAG_BIT(FLAG_CONTEXT) |  \
      FLAG_BIT(FLAG_TIMEOUT))
@@ -191,7 +191,7 @@ bool args_has(const struct args *a, enum flag_id id);
 int64_t args_time_ms(const struct args *a, enum flag_id id);
 /* Returns the values of a FLAG_LIST, split at commas, in an array in `mem`. Returns false if a value is longer than
  * `max`, or there are more than `max_count`. */
-bool args_texts(const struct args *a, enum flag_id id, size_t max, uint32_t most,
+bool args_texts(const struct args *a, enum flag_id id, size_t max, uint32_t max_count,
                 const struct bytes **ret, uint32_t *ret_n, struct arena *mem);
 
 /* Splits KEY=VALUE. Returns false if either part is empty. */

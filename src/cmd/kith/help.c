@@ -19,7 +19,7 @@ static void pad_to(struct buf *out, size_t line_start, size_t column)
     while (++width < column);
 }
 
-static void explain(struct buf *out, const char *what, const char *text)
+static void print_entry(struct buf *out, const char *what, const char *text)
 {
     size_t start = out->len;
 
@@ -38,7 +38,7 @@ static void explain(struct buf *out, const char *what, const char *text)
 }
 
 /* `verb` is NULL for the global flags. */
-static void flags(struct buf *out, flag_set which, const struct verb *verb)
+static void print_flags(struct buf *out, flag_set which, const struct verb *verb)
 {
     for (int i = 0; i < FLAG_COUNT; i++) {
         struct buf name = {0};
@@ -47,15 +47,15 @@ static void flags(struct buf *out, flag_set which, const struct verb *verb)
             continue;
         /* There --ack has no value. */
         if (i == FLAG_ACK && verb && strcmp(verb->name, "receive") == 0) {
-            explain(out, "--ack", "remove each message from the queue once it is printed");
+            print_entry(out, "--ack", "remove each message from the queue once it is printed");
             continue;
         }
         if (i == FLAG_DRILL && verb && strcmp(verb->name, "restore") == 0) {
-            explain(out, "--drill", "only test the backup, in a scratch container");
+            print_entry(out, "--drill", "only test the backup, in a scratch container");
             continue;
         }
         args_flag_text(&name, (enum flag_id)i);
-        explain(out, buf_cstr(&name), args_flags[i].help);
+        print_entry(out, buf_cstr(&name), args_flags[i].help);
         buf_deinit(&name);
     }
 }
@@ -63,12 +63,12 @@ static void flags(struct buf *out, flag_set which, const struct verb *verb)
 void help_global_flags(struct buf *out)
 {
     buf_str(out, "Global flags:\n");
-    flags(out, FLAGS_EVERYWHERE, /* verb= */ NULL);
+    print_flags(out, FLAGS_GLOBAL, /* verb= */ NULL);
 }
 
 static void list_verb(struct buf *out, const struct verb *verb)
 {
-    explain(out, aliases_preferred(verb), verb->summary);
+    print_entry(out, aliases_preferred(verb), verb->summary);
 }
 
 static void list_group(struct buf *out, const struct verb_group *group)
@@ -128,7 +128,7 @@ bool help_topic(struct buf *out, const struct args *args)
     return true;
 }
 
-void help_verb_alone(struct buf *out, const struct verb *verb)
+void help_verb_body(struct buf *out, const struct verb *verb)
 {
     buf_printf(out, "kith %s%s%s: %s\n", aliases_preferred(verb), *verb->words ? " " : "",
                verb->words, verb->summary);
@@ -140,12 +140,12 @@ void help_verb_alone(struct buf *out, const struct verb *verb)
         buf_printf(out, "%s  kith %s\n", i ? "" : "\nAliases:\n", aliases_other_name(verb, i));
     if (verb->flags)
         buf_str(out, "\nFlags:\n");
-    flags(out, verb->flags, verb);
+    print_flags(out, verb->flags, verb);
 }
 
 void help_verb(struct buf *out, const struct verb *verb)
 {
-    help_verb_alone(out, verb);
+    help_verb_body(out, verb);
     buf_byte(out, '\n');
     help_global_flags(out);
 }
@@ -159,7 +159,7 @@ static bool begins_with(const char *name, const char *word)
 
 /* Returns the command's name or alias that has `word` as its first word. Returns NULL if there is none, or the
  * command is internal. */
-static const char *name_in_family(const struct verb *verb, const char *word)
+static const char *subcommand_name(const struct verb *verb, const char *word)
 {
     const char *name = aliases_preferred(verb);
 
@@ -168,36 +168,36 @@ static const char *name_in_family(const struct verb *verb, const char *word)
     return group_is_internal(verb) ? NULL : name;
 }
 
-bool help_family(struct buf *out, const struct args *args)
+bool help_subcommands(struct buf *out, const struct args *args)
 {
     size_t before = out->len;
 
     for (size_t i = 0; args->words_n == 1 && i < kith_verb_count(); i++) {
-        const char *name = name_in_family(kith_verb_at(i), args->words[0]);
+        const char *name = subcommand_name(kith_verb_at(i), args->words[0]);
 
         if (name && out->len == before)
             buf_printf(out, "kith %s ...\n\n", args->words[0]);
         if (name)
-            explain(out, name, kith_verb_at(i)->summary);
+            print_entry(out, name, kith_verb_at(i)->summary);
     }
     return out->len > before;
 }
 
 /* Returns the number of leading arguments that form the command's name, or 0 if they do not match. */
-static int name_words(const struct verb *verb, const struct args *args)
+static int match_name_words(const struct verb *verb, const struct args *args)
 {
-    const char *blank = strchr(verb->name, ' ');
+    const char *space = strchr(verb->name, ' ');
 
     if (args->words_n == 0)
         return 0;
-    if (!blank)
+    if (!space)
         return strcmp(verb->name, args->words[0]) == 0;
-    size_t first = (size_t)(blank - verb->name);
+    size_t first = (size_t)(space - verb->name);
 
     if (args->words_n < 2 || strlen(args->words[0]) != first ||
         strncmp(verb->name, args->words[0], first) != 0)
         return 0;
-    return strcmp(blank + 1, args->words[1]) == 0 ? 2 : 0;
+    return strcmp(space + 1, args->words[1]) == 0 ? 2 : 0;
 }
 
 #define VERBS_MAX 256 /* more than the number of commands */
@@ -220,13 +220,13 @@ static const char *nearest_verb(const struct args *args)
 }
 
 /* Reports a missing or unknown subcommand. Returns false if the first argument has no subcommands. */
-static bool half_a_verb(const struct args *args, struct buf *why)
+static bool report_bad_subcommand(const struct args *args, struct buf *why)
 {
     const char *word = args->words[0], *names[VERBS_MAX];
     size_t n = 0, skipped = strlen(word) + 1;
 
     for (size_t i = 0; i < kith_verb_count() && n < VERBS_MAX; i++) {
-        const char *name = name_in_family(kith_verb_at(i), word);
+        const char *name = subcommand_name(kith_verb_at(i), word);
 
         if (name)
             names[n++] = name + skipped;
@@ -247,7 +247,7 @@ static bool half_a_verb(const struct args *args, struct buf *why)
 }
 
 /* Names the Kith equivalent of commands that Docker users type. */
-static bool has_other_name(const struct args *args, struct buf *why)
+static bool suggest_for_docker(const struct args *args, struct buf *why)
 {
     static const char *const names[][3] = {
         {"up", NULL, "deploy"},       {"compose", "up", "deploy"}, {"compose", "down", "down"},
@@ -267,7 +267,7 @@ const struct verb *help_find(const struct args *args, int *ret_words, struct buf
     const struct verb *verb = NULL, *alias = aliases_find(args);
 
     for (size_t i = 0; !verb && i < kith_verb_count(); i++)
-        verb = (*ret_words = name_words(kith_verb_at(i), args)) ? kith_verb_at(i) : NULL;
+        verb = (*ret_words = match_name_words(kith_verb_at(i), args)) ? kith_verb_at(i) : NULL;
     /* `kith service show` without another argument shows the service named "show", for compatibility. */
     if (alias &&
         (!verb || args->words_n - *ret_words > verb->words_max || args_has(args, FLAG_HELP))) {
@@ -280,7 +280,7 @@ const struct verb *help_find(const struct args *args, int *ret_words, struct buf
         buf_str(why, "a command is missing, such as `kith status`");
         return NULL;
     }
-    if (has_other_name(args, why) || half_a_verb(args, why))
+    if (suggest_for_docker(args, why) || report_bad_subcommand(args, why))
         return NULL;
     const char *near = nearest_verb(args);
 
@@ -291,7 +291,7 @@ const struct verb *help_find(const struct args *args, int *ret_words, struct buf
 }
 
 /* "images purne" or "backup run": the subcommand that was probably meant, or NULL. */
-static const char *nearest_in_family(const struct verb *verb, const char *word)
+static const char *nearest_subcommand(const struct verb *verb, const char *word)
 {
     const char *names[VERBS_MAX];
     size_t n = 0, skipped = strlen(verb->name) + 1;
@@ -312,19 +312,19 @@ static const char *nearest_in_family(const struct verb *verb, const char *word)
 
 int help_check(const struct verb *verb, const struct args *args, int words, struct buf *why)
 {
-    flag_set wrong = args->given & ~(verb->flags | FLAGS_EVERYWHERE);
+    flag_set unsupported = args->given & ~(verb->flags | FLAGS_GLOBAL);
     int n = args->words_n - words;
-    const char *meant = n > 0 && (wrong || n > verb->words_max)
-                            ? nearest_in_family(verb, args->words[words])
-                            : NULL;
+    const char *suggestion = n > 0 && (unsupported || n > verb->words_max)
+                                 ? nearest_subcommand(verb, args->words[words])
+                                 : NULL;
 
-    if (meant) {
+    if (suggestion) {
         buf_printf(why, "unknown command '%s %s'; did you mean '%s'?", verb->name,
-                   args->words[words], meant);
+                   args->words[words], suggestion);
         return KITH_USAGE;
     }
     for (int i = 0; i < FLAG_COUNT; i++)
-        if (wrong & FLAG_BIT(i)) {
+        if (unsupported & FLAG_BIT(i)) {
             buf_printf(why, "kith %s takes no --%s", aliases_preferred(verb), args_flags[i].name);
             return KITH_USAGE;
         }

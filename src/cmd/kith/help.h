@@ -7,11 +7,11 @@ void help_program(struct buf *out);
 /* Prints `kith help GROUP` or `kith help all`. Returns false for other arguments. */
 bool help_topic(struct buf *out, const struct args *args);
 /* Lists the subcommands of the single argument, as for `kith rule -h`. Returns false if it has none. */
-bool help_family(struct buf *out, const struct args *args);
+bool help_subcommands(struct buf *out, const struct args *args);
 
 void help_verb(struct buf *out, const struct verb *verb);
 /* The two parts of help_verb(). */
-void help_verb_alone(struct buf *out, const struct verb *verb);
+void help_verb_body(struct buf *out, const struct verb *verb);
 void help_global_flags(struct buf *out);
 
 /* Returns the command that the first arguments name, and the number of words in its name. Returns NULL with an error

@@ -4,7 +4,7 @@
 #include "client/connection/port_forward.h"
 #include "client/deploy/one_off.h"
 #include "client/deploy/upload.h"
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "cmd/kith/deploy/files.h"
 #include "formats/view/job_fields.h"
 #include "formats/view/view_logs.h"
@@ -22,8 +22,8 @@ int kith_jobs(struct kith *k)
 {
     const char *service = kith_word(k, 0);
 
-    return ask_and_show(k, WIRE_GET_JOBS, &(struct get_jobs){bytes_str(service ? service : "")},
-                        WIRE_JOB_LIST, VIEW_LIST);
+    return cli_request_show(k, WIRE_GET_JOBS, &(struct get_jobs){bytes_str(service ? service : "")},
+                            WIRE_JOB_LIST, VIEW_LIST);
 }
 
 int kith_exec(struct kith *k)
@@ -88,11 +88,11 @@ static void print_rest(struct kith *k, struct run *r, int *ret_status)
 }
 
 /* Returns the run's current status, or NULL if the request fails or the daemon does not list the run yet. */
-static const struct job_info *look(const struct run *r)
+static const struct job_info *fetch_run(const struct run *r)
 {
-    struct ask a = connection_try(r->conn, WIRE_GET_JOBS, &(struct get_jobs){r->service},
-                                  connection_timeout_ms(r->conn, ASK_TIMEOUT_MS));
-    const struct job_list *all = a.answer;
+    struct conn_result a = connection_try(r->conn, WIRE_GET_JOBS, &(struct get_jobs){r->service},
+                                          connection_timeout_ms(r->conn, CONN_TIMEOUT_MS));
+    const struct job_list *all = a.response;
 
     for (uint32_t i = 0; a.result == KITH_CLIENT_OK && a.kind == WIRE_JOB_LIST && i < all->jobs_n;
          i++) {
@@ -102,7 +102,7 @@ static const struct job_info *look(const struct run *r)
     return NULL;
 }
 
-static int end_as(const struct job_info *j)
+static int report_exit_status(const struct job_info *j)
 {
     if (j->lost || j->exit_status == INT64_MIN)
         return kith_failed("the result of the run is unknown: " BYTES_FMT,
@@ -119,15 +119,15 @@ static int end_as(const struct job_info *j)
 
 static kith_time start_deadline(const struct kith *k)
 {
-    return clock_now_us() + ask_timeout_ms(k, START_TIMEOUT_MS) * KITH_MS;
+    return clock_now_us() + cli_timeout_ms(k, START_TIMEOUT_MS) * KITH_MS;
 }
 
-static bool is_over(const struct job_info *j)
+static bool is_finished(const struct job_info *j)
 {
     return j->ended_ms || j->lost || strcmp(job_result(j), "stopped") == 0;
 }
 
-static int not_begun(const struct run *r)
+static int report_not_started(const struct run *r)
 {
     return kith_failed("the run has not started yet: see `kith jobs " BYTES_FMT
                        "` and `kith why " BYTES_FMT "`",
@@ -138,49 +138,50 @@ static int not_begun(const struct run *r)
 static int await_container(void *arg)
 {
     const struct run *r = arg;
-    const struct job_info *j = look(r);
+    const struct job_info *j = fetch_run(r);
 
-    if (j && is_over(j))
-        return j->exit_status ? end_as(j) : kith_failed("the run exited without reading its input");
+    if (j && is_finished(j))
+        return j->exit_status ? report_exit_status(j)
+                              : kith_failed("the run exited without reading its input");
     if (clock_now_us() < r->until_us)
         return KITH_DONE;
     return kith_failed("the container has not started within --timeout: " BYTES_FMT,
                        BYTES_ARG(j ? j->reason : bytes_str("no host has accepted it")));
 }
 
-static int follow(struct kith *k, struct run *r)
+static int follow_run(struct kith *k, struct run *r)
 {
     kith_time until_us = start_deadline(k);
     int status = KITH_DONE;
 
     while (status == KITH_DONE) {
         arena_reset(&k->mem);
-        const struct job_info *j = look(r);
-        bool over = j && is_over(j), begun = j && j->started_ms;
-        struct job_info last = over ? *j : (struct job_info){0};
+        const struct job_info *j = fetch_run(r);
+        bool finished = j && is_finished(j), begun = j && j->started_ms;
+        struct job_info last = finished ? *j : (struct job_info){0};
         struct buf reason = {0};
 
-        if (over)
+        if (finished)
             buf_append(&reason, last.reason.data, last.reason.len);
         while (print_more(k, r, &status))
             ;
-        if (over && status == KITH_DONE && r->output.failed && last.exit_status == 0)
+        if (finished && status == KITH_DONE && r->output.failed && last.exit_status == 0)
             print_rest(k, r, &status);
         last.reason = buf_bytes(&reason);
-        if (over && status == KITH_DONE)
-            status = end_as(&last);
+        if (finished && status == KITH_DONE)
+            status = report_exit_status(&last);
         else if (!begun && clock_now_us() >= until_us)
-            status = not_begun(r);
+            status = report_not_started(r);
         buf_deinit(&reason);
-        if (over)
+        if (finished)
             return status == KITH_DONE && r->incomplete ? KITH_FAILED : status;
-        ask_pause();
+        connection_pause();
     }
     return status;
 }
 
 /* Applies the file's service as a job. Unless it has a recurring schedule, it becomes a manual job. */
-static int apply(struct kith *k, struct arena *mem, struct bytes *ret_service)
+static int apply_job_file(struct kith *k, struct arena *mem, struct bytes *ret_service)
 {
     struct service_file file;
     int status = files_read(k, &file, mem, ": nothing was applied");
@@ -201,12 +202,12 @@ static int apply(struct kith *k, struct arena *mem, struct bytes *ret_service)
     spec.count = 0;
     spec.every_host = false;
     *ret_service = spec.name;
-    struct apply request = {.id = ask_fresh_id(), .specs = &spec, .specs_n = 1};
+    struct apply request = {.id = connection_new_id(), .specs = &spec, .specs_n = 1};
 
-    return ask(k, WIRE_APPLY, &request, WIRE_CHANGED, &status) ? KITH_DONE : status;
+    return cli_request(k, WIRE_APPLY, &request, WIRE_CHANGED, &status) ? KITH_DONE : status;
 }
 
-static bool is_name(const char *word)
+static bool is_service_name(const char *word)
 {
     return strspn(word, "abcdefghijklmnopqrstuvwxyz0123456789-") == strlen(word) &&
            strcmp(word, "-") != 0;
@@ -219,11 +220,13 @@ int kith_run(struct kith *k)
     bool one_off = kith_word(k, 1) != NULL;
     int status = one_off ? one_off_create(&k->conn, kith_word(k, 0), k->args.words + 1,
                                           (size_t)k->args.words_n - 1, &mem, &r.service)
-                 : is_name(kith_word(k, 0)) ? KITH_DONE
-                                            : apply(k, &mem, &r.service);
+                 : is_service_name(kith_word(k, 0)) ? KITH_DONE
+                                                    : apply_job_file(k, &mem, &r.service);
     bool created = one_off && status == KITH_DONE;
     const struct job_begun *begun =
-        status ? NULL : ask(k, WIRE_RUN_JOB, &(struct run_job){r.service}, WIRE_JOB_BEGUN, &status);
+        status
+            ? NULL
+            : cli_request(k, WIRE_RUN_JOB, &(struct run_job){r.service}, WIRE_JOB_BEGUN, &status);
 
     if (begun) {
         r.id = ulid_text(&begun->id);
@@ -231,7 +234,7 @@ int kith_run(struct kith *k)
         r.until_us = start_deadline(k);
         status = one_off ? exec_attach(&k->conn, r.id.s, await_container, &r) : KITH_DONE;
         if (status == KITH_DONE)
-            status = follow(k, &r);
+            status = follow_run(k, &r);
     }
     if (created)
         one_off_remove(&k->conn, r.service);
@@ -243,9 +246,9 @@ int kith_run(struct kith *k)
 /* ---- forward ---- */
 
 /* `target` is SERVICE or SERVICE/SLOT, and `all` has the instances of that service. */
-static bool has_running_instance(const struct instances *all, const char *what)
+static bool has_running_instance(const struct instances *all, const char *target)
 {
-    const char *slash = strchr(what, '/');
+    const char *slash = strchr(target, '/');
 
     for (uint32_t i = 0; i < all->instances_n; i++) {
         if (all->instances[i].pid && (!slash || bytes_equal_str(all->instances[i].slot, slash + 1)))
@@ -256,31 +259,32 @@ static bool has_running_instance(const struct instances *all, const char *what)
 
 int kith_forward(struct kith *k)
 {
-    const char *what = kith_word(k, 0);
-    struct get_instances question = {.service = bytes_of(what, strcspn(what, "/"))};
+    const char *target = kith_word(k, 0);
+    struct get_instances request = {.service = bytes_of(target, strcspn(target, "/"))};
     uint16_t local, remote;
     int status = KITH_DONE;
 
     if (!port_forward_parse(kith_word(k, 1), &local, &remote))
         return kith_usage(k, "expected PORT or LOCAL:PORT, such as 5432 or 15432:5432");
-    if (strlen(what) > EXEC_INSTANCE_MAX)
+    if (strlen(target) > EXEC_INSTANCE_MAX)
         return kith_usage(k, "the name of the service is too long");
-    const struct instances *all = ask(k, WIRE_GET_INSTANCES, &question, WIRE_INSTANCES, &status);
+    const struct instances *all =
+        cli_request(k, WIRE_GET_INSTANCES, &request, WIRE_INSTANCES, &status);
 
     if (!all)
         return status;
-    if (!has_running_instance(all, what)) /* a script may start the service afterwards */
-        kith_tell("warning: %s is not running: connections fail until it is", what);
+    if (!has_running_instance(all, target)) /* a script may start the service afterwards */
+        kith_progress("warning: %s is not running: connections fail until it is", target);
     int listener = port_forward_listen(&local);
 
     if (listener < 0)
         return kith_failed("cannot listen on 127.0.0.1:%u: %s; choose another port, such as 0:%u",
                            local, strerror(errno), remote);
     /* Scripts read the address as the first word. */
-    buf_printf(&k->out, "127.0.0.1:%u forwards to port %u of %s\n", local, remote, what);
+    buf_printf(&k->out, "127.0.0.1:%u forwards to port %u of %s\n", local, remote, target);
     status = kith_print(k);
     if (status == KITH_DONE)
-        status = port_forward_serve(&k->conn, listener, what, remote);
+        status = port_forward_serve(&k->conn, listener, target, remote);
     close(listener);
     return status;
 }

@@ -2,7 +2,7 @@
 #include "cmd/kith/kith.h"
 
 #include "cmd/kith/aliases.h"
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "cmd/kith/help.h"
 #include "cmd/kith/short_names.h"
 #include "cmd/kith/terminal.h"
@@ -29,7 +29,7 @@ int kith_print(struct kith *k)
     if (written == len && fflush(stdout) == 0)
         return KITH_DONE;
     if (errno == EPIPE) /* normal for `kith events | head` */
-        return KITH_UNREAD;
+        return KITH_BROKEN_PIPE;
     return kith_failed("cannot write the output: %s", strerror(errno));
 }
 
@@ -39,7 +39,7 @@ const char *kith_word(const struct kith *k, int i)
 }
 
 /* Runs the command in another program, which is next to this one or in libexec. Returns only after a failure. */
-static int hand_over(struct kith *k, const char *program, const char *package)
+static int exec_addon(struct kith *k, const char *program, const char *package)
 {
     char self[PATH_MAX], path[PATH_MAX + 32];
     ssize_t len = readlink("/proc/self/exe", self, sizeof(self) - 1);
@@ -60,22 +60,22 @@ static int hand_over(struct kith *k, const char *program, const char *package)
 
 int kith_bus(struct kith *k)
 {
-    return k->add_ons.bus ? k->add_ons.bus(k) : hand_over(k, "kith-bus", "kith");
+    return k->add_ons.bus ? k->add_ons.bus(k) : exec_addon(k, "kith-bus", "kith");
 }
 
 int kith_earn(struct kith *k)
 {
-    return k->add_ons.earn ? k->add_ons.earn(k) : hand_over(k, "kith-earn", "kith-earn");
+    return k->add_ons.earn ? k->add_ons.earn(k) : exec_addon(k, "kith-earn", "kith-earn");
 }
 
 /* Removes the command's name, so that `words` has only its arguments. */
-static void drop_name(struct args *args, int words)
+static void drop_command_name(struct args *args, int words)
 {
     args->words_n -= words;
     memmove(args->words, args->words + words, (size_t)args->words_n * sizeof(args->words[0]));
 }
 
-static int help(struct kith *k)
+static int print_help(struct kith *k)
 {
     if (k->verb)
         help_verb(&k->out, k->verb);
@@ -84,47 +84,47 @@ static int help(struct kith *k)
     return kith_print(k);
 }
 
-static int version(struct kith *k)
+static int print_version(struct kith *k)
 {
     buf_str(&k->out, "kith " KITH_VERSION "\n");
     return kith_print(k);
 }
 
-static int run(struct kith *k, int argc, char **argv, struct buf *why)
+static int run_command_line(struct kith *k, int argc, char **argv, struct buf *why)
 {
     int words = 0;
 
     int bad = args_parse(&k->args, argc, argv, why);
 
-    say_as_json(k->args.format == VIEW_JSON);
+    diagnostics_set_json(k->args.format == VIEW_JSON);
     if (bad)
         return kith_usage(k, "%s", buf_cstr(why));
     if (args_has(&k->args, FLAG_VERSION))
-        return version(k);
+        return print_version(k);
     if (k->args.words_n && strcmp(k->args.words[0], "help") == 0) {
         k->args.given |= FLAG_BIT(FLAG_HELP);
-        drop_name(&k->args, 1);
+        drop_command_name(&k->args, 1);
     }
     if (!k->args.words_n && args_has(&k->args, FLAG_HELP))
-        return help(k);
+        return print_help(k);
     if (args_has(&k->args, FLAG_HELP) && help_topic(&k->out, &k->args))
         return kith_print(k);
     k->verb = help_find(&k->args, &words, why);
-    if (!k->verb && args_has(&k->args, FLAG_HELP) && help_family(&k->out, &k->args))
+    if (!k->verb && args_has(&k->args, FLAG_HELP) && help_subcommands(&k->out, &k->args))
         return kith_print(k);
     if (!k->verb)
         return kith_usage(k, "%s", buf_cstr(why));
-    say_command(aliases_preferred(k->verb));
+    diagnostics_set_command(aliases_preferred(k->verb));
     if (args_has(&k->args, FLAG_HELP))
-        return help(k);
+        return print_help(k);
     if (help_check(k->verb, &k->args, words, why))
         return kith_usage(k, "%s", buf_cstr(why));
     if (k->args.format == VIEW_CSV && k->verb->run != kith_plot && k->verb->run != kith_earn)
         return kith_usage(
             k, "-o csv is for `kith plot` and `kith earn`: write table, wide, json or yaml");
-    drop_name(&k->args, words);
+    drop_command_name(&k->args, words);
     struct arena names = {0};
-    int status = ask_configure(k);
+    int status = cli_configure(k);
 
     status = status ? status : short_names_resolve(k, &names);
     status = status ? status : k->verb->run(k);
@@ -139,7 +139,7 @@ int kith_main(int argc, char **argv, struct add_ons add_ons)
 
     signal(SIGPIPE, SIG_IGN); /* connections and kith_print() handle EPIPE */
     keys_init();
-    int status = run(&k, argc, argv, &why);
+    int status = run_command_line(&k, argc, argv, &why);
 
     connection_deinit(&k.conn);
     contexts_deinit(&k.context);

@@ -65,7 +65,7 @@ struct view_style kith_style(const struct kith *k, enum view_shape shape);
 int kith_print(struct kith *k);
 
 /* Reports a usage error of the command: see kith_usage_error(). */
-#define kith_usage(k, ...) ((void)(k), kith_misused(__VA_ARGS__))
+#define kith_usage(k, ...) ((void)(k), kith_usage_error(__VA_ARGS__))
 
 /* Returns positional argument i, or NULL if it is absent. */
 const char *kith_word(const struct kith *k, int i);

@@ -9,20 +9,21 @@
 #include <stdio.h>
 #include <string.h>
 
-#define TRIES 8 /* the list may grow between counting and copying */
+#define MAX_ATTEMPTS 8 /* the list may grow between counting and copying */
 
-struct looked {
+struct lookup_result {
     struct kith_endpoint *list;
     int count;
     int64_t age_us;
 };
 
 /* Reads all endpoints, and grows the list as needed. Returns 0 or a kith_error. */
-static int look(struct kith_reader *reader, const char *service, struct looked *ret)
+static int read_endpoints(struct kith_reader *reader, const char *service,
+                          struct lookup_result *ret)
 {
     int max = 0;
 
-    for (int tries = 0; tries < TRIES; tries++) {
+    for (int tries = 0; tries < MAX_ATTEMPTS; tries++) {
         int count = kith_lookup(reader, service, NULL, ret->list, (size_t)max, &ret->age_us);
 
         ret->count = count < max ? count : max;
@@ -35,13 +36,13 @@ static int look(struct kith_reader *reader, const char *service, struct looked *
 }
 
 /* Prints like `kith endpoints`. The age goes to stderr, so that scripts get the same format on stdout. */
-static int print(struct kith *k, const struct looked *looked)
+static int print_endpoints(struct kith *k, const struct lookup_result *result)
 {
-    struct endpoint_info *items = arena_array(&k->mem, (size_t)looked->count, sizeof(*items));
-    struct endpoints answer = {.endpoints = items, .endpoints_n = (uint32_t)looked->count};
+    struct endpoint_info *items = arena_array(&k->mem, (size_t)result->count, sizeof(*items));
+    struct endpoints response = {.endpoints = items, .endpoints_n = (uint32_t)result->count};
 
-    for (int i = 0; i < looked->count; i++) {
-        const struct kith_endpoint *e = &looked->list[i];
+    for (int i = 0; i < result->count; i++) {
+        const struct kith_endpoint *e = &result->list[i];
 
         memcpy(items[i].instance.b, e->instance, sizeof(e->instance));
         memcpy(items[i].node.b, e->node, sizeof(e->node));
@@ -49,21 +50,22 @@ static int print(struct kith *k, const struct looked *looked)
         items[i].port_name = bytes_str(e->port_name);
         items[i].port = e->port;
     }
-    view_answer(&k->out, WIRE_ENDPOINTS, &answer, kith_style(k, VIEW_LIST));
+    view_response(&k->out, WIRE_ENDPOINTS, &response, kith_style(k, VIEW_LIST));
     int status = kith_print(k);
 
     arena_reset(&k->mem);
-    kith_tell("kith: as of %lld ms ago", (long long)(looked->age_us / KITH_MS));
+    kith_progress("kith: as of %lld ms ago", (long long)(result->age_us / KITH_MS));
     return status;
 }
 
-static int show(struct kith *k, struct kith_reader *reader, const char *service)
+static int look_up_and_print(struct kith *k, struct kith_reader *reader, const char *service)
 {
-    struct looked looked = {.count = 0};
-    int error = look(reader, service, &looked);
-    int status = error ? kith_failed("%s: %s", service, kith_error_text(error)) : print(k, &looked);
+    struct lookup_result result = {.count = 0};
+    int error = read_endpoints(reader, service, &result);
+    int status = error ? kith_failed("%s: %s", service, kith_error_text(error))
+                       : print_endpoints(k, &result);
 
-    mem_free(looked.list);
+    mem_free(result.list);
     return status;
 }
 
@@ -75,7 +77,8 @@ static struct kith_reader *open_reader(const struct kith *k)
 int kith_show_lookup(struct kith *k)
 {
     struct kith_reader *reader = open_reader(k);
-    int status = reader ? show(k, reader, kith_word(k, 0)) : kith_failed("out of memory");
+    int status =
+        reader ? look_up_and_print(k, reader, kith_word(k, 0)) : kith_failed("out of memory");
 
     kith_close(reader);
     return status;
@@ -92,14 +95,14 @@ int kith_watch_service(struct kith *k)
     int status = KITH_DONE;
 
     if (error == 0 || error == KITH_TIMED_OUT)
-        (void)show(k, reader, service);
+        (void)look_up_and_print(k, reader, service);
     while (status == KITH_DONE && (error == 0 || error == KITH_TIMED_OUT)) {
         error = kith_watch(reader, NULL, service, &index,
                            timeout_ms > INT_MAX ? INT_MAX : (int)timeout_ms);
         if (error == 0 && index)
-            status = show(k, reader, service);
+            status = look_up_and_print(k, reader, service);
         else if (error == 0)
-            kith_tell("kith: %s is gone", service);
+            kith_progress("kith: %s is gone", service);
         else
             status = kith_failed("%s: %s", service, kith_error_text(error));
     }

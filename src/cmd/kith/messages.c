@@ -1,19 +1,20 @@
 /* `kith messages`: shows the addresses of the message bus, or writes credentials for it. */
 #include "addons/bus/server/bus_growing.h"
 #include "client/connection/operator_dir.h"
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "core/auth/authority.h"
 #include "core/wire/gen/holder.h"
 #include "formats/view/view.h"
 #include "lib/base/subject.h"
 
-#define NAMED_EACH (GET_BUS_KEY_NEEDS_MAX_ITEMS / 2)
+#define NAMES_PER_FLAG (GET_BUS_KEY_NEEDS_MAX_ITEMS / 2)
 
-static int write_one(struct kith *k, const char *folder, const char *name, struct bytes content)
+static int write_credential_file(struct kith *k, const char *dir, const char *name,
+                                 struct bytes content)
 {
     struct buf path = {0};
 
-    buf_printf(&path, "%s/%s", folder, name);
+    buf_printf(&path, "%s/%s", dir, name);
     int status =
         operator_dir_write(&k->conn, buf_cstr(&path), content, args_has(&k->args, FLAG_FORCE));
 
@@ -28,17 +29,17 @@ static void print_list(struct buf *out, const struct bytes *items, uint32_t n)
 }
 
 /* Prints example commands for the NATS CLI and mosquitto_sub. */
-static void print_examples(struct kith *k, const char *folder, const struct bus *says)
+static void print_examples(struct kith *k, const char *dir, const struct bus *info)
 {
     buf_str(&k->out, "nats --server ");
-    print_list(&k->out, says->servers, says->servers_n);
-    buf_printf(&k->out, " --nkey %s/messages.nk --tlsca %s/messages-ca.pem", folder, folder);
-    if (says->edition.len)
-        buf_printf(&k->out, " --inbox-prefix '_INBOX." BYTES_FMT "'", BYTES_ARG(says->user));
+    print_list(&k->out, info->servers, info->servers_n);
+    buf_printf(&k->out, " --nkey %s/messages.nk --tlsca %s/messages-ca.pem", dir, dir);
+    if (info->edition.len)
+        buf_printf(&k->out, " --inbox-prefix '_INBOX." BYTES_FMT "'", BYTES_ARG(info->user));
     buf_byte(&k->out, '\n');
-    if (!says->mqtt_n)
+    if (!info->mqtt_n)
         return;
-    struct bytes at = says->mqtt[0];
+    struct bytes at = info->mqtt[0];
     size_t host = at.len;
 
     while (host && at.data[host - 1] != ':')
@@ -47,50 +48,49 @@ static void print_examples(struct kith *k, const char *folder, const struct bus 
                "mosquitto_sub -h %.*s -p %.*s -u '" BYTES_FMT
                "' -P \"$(cat %s/messages-password)\" --cafile %s/messages-ca.pem -t 'orders/#'\n",
                (int)(host ? host - 1 : 0), (const char *)at.data, (int)(at.len - host),
-               (const char *)at.data + host, BYTES_ARG(says->user), folder, folder);
+               (const char *)at.data + host, BYTES_ARG(info->user), dir, dir);
 }
 
-static int write_key(struct kith *k, const char *folder, const char *service,
-                     const struct bus *says)
+static int write_key(struct kith *k, const char *dir, const char *service, const struct bus *info)
 {
-    if (!says->key.len)
+    if (!info->key.len)
         return kith_failed("this host does not have the cluster's keys yet: try again");
-    if (service && !bytes_equal_str(says->user, service)) /* the key would have all permissions */
+    if (service && !bytes_equal_str(info->user, service)) /* the key would have all permissions */
         return kith_failed(
             "the daemon of this host is too old to issue a service's key: upgrade it");
-    int status = write_one(k, folder, "messages.nk", says->key);
+    int status = write_credential_file(k, dir, "messages.nk", info->key);
 
     if (status == 0)
-        status = write_one(k, folder, "messages-ca.pem", says->authority);
-    if (status == 0 && says->mqtt_n)
-        status = write_one(k, folder, "messages-password", says->password);
+        status = write_credential_file(k, dir, "messages-ca.pem", info->authority);
+    if (status == 0 && info->mqtt_n)
+        status = write_credential_file(k, dir, "messages-password", info->password);
     if (status)
         return status;
     if (service)
-        kith_tell("the key of the service %s is in %s. For example:", service, folder);
-    else if (says->holder)
-        kith_tell("a key with the permissions and lifetime of your token is in %s. For example:",
-                  folder);
+        kith_progress("the key of the service %s is in %s. For example:", service, dir);
+    else if (info->holder)
+        kith_progress(
+            "a key with the permissions and lifetime of your token is in %s. For example:", dir);
     else
-        kith_tell("a key with all permissions is in %s. For example:", folder);
-    print_examples(k, folder, says);
+        kith_progress("a key with all permissions is in %s. For example:", dir);
+    print_examples(k, dir, info);
     return kith_print(k);
 }
 
 /* Requests a bus key for the caller's token, including the objects of --topics and --streams. On failure, prints the
  * error, sets *ret_status and returns NULL. */
-static const struct bus *ask_own_key(struct kith *k, int *ret_status)
+static const struct bus *request_token_key(struct kith *k, int *ret_status)
 {
-    struct access_rule needs[2 * NAMED_EACH];
+    struct access_rule needs[2 * NAMES_PER_FLAG];
     struct get_bus_key request = {.needs = needs};
     const struct bytes *topics, *streams;
     uint32_t topics_n, streams_n;
 
-    if (!args_texts(&k->args, FLAG_TOPICS, ACCESS_OBJECT_NAME_MAX, NAMED_EACH, &topics, &topics_n,
-                    &k->mem) ||
-        !args_texts(&k->args, FLAG_STREAMS, ACCESS_OBJECT_NAME_MAX, NAMED_EACH, &streams,
+    if (!args_texts(&k->args, FLAG_TOPICS, ACCESS_OBJECT_NAME_MAX, NAMES_PER_FLAG, &topics,
+                    &topics_n, &k->mem) ||
+        !args_texts(&k->args, FLAG_STREAMS, ACCESS_OBJECT_NAME_MAX, NAMES_PER_FLAG, &streams,
                     &streams_n, &k->mem)) {
-        *ret_status = kith_usage(k, "--topics and --streams: up to %d names each", NAMED_EACH);
+        *ret_status = kith_usage(k, "--topics and --streams: up to %d names each", NAMES_PER_FLAG);
         return NULL;
     }
     for (uint32_t i = 0; i < topics_n; i++)
@@ -104,23 +104,23 @@ static const struct bus *ask_own_key(struct kith *k, int *ret_status)
         needs[request.needs_n++] =
             (struct access_rule){ACCESS_RIGHT_SEE, authority_one(OBJECT_KIND_STREAM, streams[i])};
     }
-    return ask(k, WIRE_GET_BUS_KEY, &request, WIRE_BUS, ret_status);
+    return cli_request(k, WIRE_GET_BUS_KEY, &request, WIRE_BUS, ret_status);
 }
 
 int kith_messages(struct kith *k)
 {
-    const char *folder = kith_word(k, 0), *service = kith_word(k, 1);
+    const char *dir = kith_word(k, 0), *service = kith_word(k, 1);
     int status;
-    const struct bus *says = connection_find_bus(&k->conn, service, &status);
+    const struct bus *info = connection_find_bus(&k->conn, service, &status);
 
-    if (says && says->holder && folder && !service)
-        says = ask_own_key(k, &status);
-    if (!says)
+    if (info && info->holder && dir && !service)
+        info = request_token_key(k, &status);
+    if (!info)
         return status;
-    if (folder)
-        return write_key(k, folder, service, says);
-    view_answer(&k->out, WIRE_BUS, says, kith_style(k, VIEW_LIST));
-    if (!says->holder)
+    if (dir)
+        return write_key(k, dir, service, info);
+    view_response(&k->out, WIRE_BUS, info, kith_style(k, VIEW_LIST));
+    if (!info->holder)
         bus_growing_warn(bus_growing_read(&k->conn));
     return kith_print(k);
 }

@@ -27,7 +27,7 @@ void object_show(struct kith *k, json_t *object)
 
 #define COLUMNS_MAX 12
 
-static void pad(struct buf *out, size_t width, size_t to)
+static void pad_to_width(struct buf *out, size_t width, size_t to)
 {
     for (size_t i = width; i < to; i++)
         buf_byte(out, ' ');
@@ -39,7 +39,7 @@ static void print_title(struct buf *out, const char *name)
         buf_byte(out, (uint8_t)toupper((unsigned char)*c));
 }
 
-static size_t width_of(const json_t *value)
+static size_t cell_width(const json_t *value)
 {
     struct buf cell = {0};
 
@@ -59,14 +59,14 @@ static void print_table(struct buf *out, const json_t *rows, const char *const *
         widths[n] = bytes_str(columns[n]).len;
         json_array_foreach(rows, at, row)
         {
-            size_t width = width_of(json_object_get(row, columns[n]));
+            size_t width = cell_width(json_object_get(row, columns[n]));
 
             widths[n] = width > widths[n] ? width : widths[n];
         }
     }
     for (size_t i = 0; i < n; i++) {
         print_title(out, columns[i]);
-        pad(out, i + 1 < n ? bytes_str(columns[i]).len : 0, i + 1 < n ? widths[i] + 2 : 0);
+        pad_to_width(out, i + 1 < n ? bytes_str(columns[i]).len : 0, i + 1 < n ? widths[i] + 2 : 0);
     }
     buf_byte(out, '\n');
     json_array_foreach(rows, at, row)
@@ -75,7 +75,7 @@ static void print_table(struct buf *out, const json_t *rows, const char *const *
             const json_t *value = json_object_get(row, columns[i]);
 
             column_cell(out, value);
-            pad(out, width_of(value), i + 1 < n ? widths[i] + 2 : 0);
+            pad_to_width(out, cell_width(value), i + 1 < n ? widths[i] + 2 : 0);
         }
         buf_byte(out, '\n');
     }

@@ -51,7 +51,7 @@ static bool is_repeated(const struct listing *all, size_t at)
 }
 
 /* Returns what the shell should complete as the command's arguments: "files", "members", "services" or NULL. */
-static const char *names_of(const struct verb *verb)
+static const char *argument_kind(const struct verb *verb)
 {
     if (strncmp(verb->words, "FILE", 4) == 0 || strstr(verb->words, "TOKENFILE"))
         return "files";
@@ -84,7 +84,7 @@ static void list_flags(struct buf *out, flag_set which)
     }
 }
 
-static void bash(struct buf *out, const struct listing *all)
+static void write_bash_completion(struct buf *out, const struct listing *all)
 {
     buf_str(
         out,
@@ -97,13 +97,13 @@ static void bash(struct buf *out, const struct listing *all)
         "        if [[ -z $verb ]]; then verb=${COMP_WORDS[i]}; elif [[ -z $second ]]; then second=${COMP_WORDS[i]}; fi\n"
         "    done\n"
         "    flags=\"");
-    list_flags(out, FLAGS_EVERYWHERE);
+    list_flags(out, FLAGS_GLOBAL);
     buf_str(out, "\"\n    case $verb in\n    '')\n        names='");
     list_verbs(out, all);
     buf_str(out, "'\n        ;;\n");
     for (size_t i = 0; i < all->count; i++) {
         const struct verb *verb = all->verbs[i];
-        const char *second, *names = names_of(verb);
+        const char *second, *names = argument_kind(verb);
         struct bytes word = first_word(verb, &second);
 
         if (is_repeated(all, i))
@@ -141,7 +141,7 @@ static void bash(struct buf *out, const struct listing *all)
 /* ---- zsh and fish ---- */
 
 /* Writes text for use inside single quotes: an apostrophe becomes a typographic one. */
-static void quote(struct buf *out, const char *text)
+static void write_quotable(struct buf *out, const char *text)
 {
     for (const char *c = text; *c; c++) {
         if (*c == '\'')
@@ -151,21 +151,21 @@ static void quote(struct buf *out, const char *text)
     }
 }
 
-static void zsh(struct buf *out, const struct listing *all)
+static void write_zsh_completion(struct buf *out, const struct listing *all)
 {
     buf_str(out, "#compdef kith\n# zsh completion of kith; made by `kith completion zsh`\n"
                  "local -a verbs flags\nverbs=(\n");
     for (size_t i = 0; i < all->count; i++) {
         buf_str(out, "    '");
-        quote(out, aliases_preferred(all->verbs[i]));
+        write_quotable(out, aliases_preferred(all->verbs[i]));
         buf_byte(out, ':');
-        quote(out, all->verbs[i]->summary);
+        write_quotable(out, all->verbs[i]->summary);
         buf_str(out, "'\n");
     }
     buf_str(out, ")\nflags=(\n");
     for (int i = 0; i < FLAG_COUNT; i++) {
         buf_printf(out, "    '--%s:", args_flags[i].name);
-        quote(out, args_flags[i].help);
+        write_quotable(out, args_flags[i].help);
         buf_str(out, "'\n");
     }
     buf_str(out, ")\n"
@@ -180,7 +180,7 @@ static void zsh(struct buf *out, const struct listing *all)
                  "fi\n");
 }
 
-static void fish(struct buf *out, const struct listing *all)
+static void write_fish_completion(struct buf *out, const struct listing *all)
 {
     const char *second;
 
@@ -192,12 +192,12 @@ static void fish(struct buf *out, const struct listing *all)
     for (size_t i = 0; i < all->count; i++) {
         const struct verb *verb = all->verbs[i];
         struct bytes word = first_word(verb, &second);
-        const char *names = names_of(verb);
+        const char *names = argument_kind(verb);
 
         buf_str(out, "complete -c kith -n __fish_use_subcommand -a '");
-        quote(out, aliases_preferred(verb));
+        write_quotable(out, aliases_preferred(verb));
         buf_str(out, "' -d '");
-        quote(out, verb->summary);
+        write_quotable(out, verb->summary);
         buf_str(out, "'\n");
         if (names)
             buf_printf(out, "complete -c kith -n '__fish_seen_subcommand_from " BYTES_FMT "' %s\n",
@@ -209,7 +209,7 @@ static void fish(struct buf *out, const struct listing *all)
     for (int i = 0; i < FLAG_COUNT; i++) {
         buf_printf(out, "complete -c kith -l %s%s -d '", args_flags[i].name,
                    args_flags[i].type == FLAG_SWITCH ? "" : " -r");
-        quote(out, args_flags[i].help);
+        write_quotable(out, args_flags[i].help);
         buf_str(out, "'\n");
     }
 }
@@ -219,7 +219,9 @@ int kith_completion(struct kith *k)
     static const struct {
         const char *shell;
         void (*write)(struct buf *out, const struct listing *all);
-    } shells[] = {{"bash", bash}, {"zsh", zsh}, {"fish", fish}};
+    } shells[] = {{"bash", write_bash_completion},
+                  {"zsh", write_zsh_completion},
+                  {"fish", write_fish_completion}};
 
     for (size_t i = 0; i < sizeof(shells) / sizeof(shells[0]); i++) {
         if (strcmp(shells[i].shell, kith_word(k, 0)) == 0) {
@@ -234,7 +236,7 @@ int kith_completion(struct kith *k)
 
 /* ---- the manual page ---- */
 
-static void flags_page(struct buf *out, flag_set which)
+static void write_man_flags(struct buf *out, flag_set which)
 {
     for (int i = 0; i < FLAG_COUNT; i++) {
         struct buf name = {0};
@@ -247,7 +249,7 @@ static void flags_page(struct buf *out, flag_set which)
     }
 }
 
-static void verb_page(struct buf *out, const struct verb *verb)
+static void write_man_command(struct buf *out, const struct verb *verb)
 {
     struct buf term = {0};
 
@@ -271,11 +273,11 @@ static void verb_page(struct buf *out, const struct verb *verb)
 static void markdown_command(struct buf *out, const struct verb *verb)
 {
     buf_printf(out, "\n### kith %s\n\n```text\n", aliases_preferred(verb));
-    help_verb_alone(out, verb);
+    help_verb_body(out, verb);
     buf_str(out, "```\n");
 }
 
-static int markdown(struct kith *k)
+static int print_markdown(struct kith *k)
 {
     struct buf *out = &k->out;
     const struct verb *verb;
@@ -316,7 +318,7 @@ int kith_manual(struct kith *k)
 
     if (kith_word(k, 0))
         return strcmp(kith_word(k, 0), "markdown") == 0
-                   ? markdown(k)
+                   ? print_markdown(k)
                    : kith_usage(k, "%s: expected markdown", kith_word(k, 0));
     roff_title(out, "kith", 1, KITH_VERSION, "deploy and operate services on a Kith cluster");
     roff_section(out, "SYNOPSIS");
@@ -335,10 +337,10 @@ int kith_manual(struct kith *k)
         if (verb)
             buf_printf(out, ".SS %s\n", verb_groups[g].title);
         for (; verb; verb = group_next(&verb_groups[g], &at))
-            verb_page(out, verb);
+            write_man_command(out, verb);
     }
     roff_section(out, "OPTIONS");
-    flags_page(out, ~(flag_set)0);
+    write_man_flags(out, ~(flag_set)0);
     roff_section(out, "EXIT STATUS");
     roff_text(out, "0: success; 1: failure, with the reason on standard error; 2: wrong usage.");
     roff_section(out, "ENVIRONMENT");

@@ -1,5 +1,5 @@
 /* `kith register` and `kith deregister`, for endpoints that Kith did not start. */
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "formats/spec/units.h"
 
 #include <string.h>
@@ -11,7 +11,7 @@ static bool read_endpoint(const char *text, struct bytes *ret_addr, uint64_t *re
 {
     const char *colon = strrchr(text, ':');
 
-    if (!colon || units_whole(bytes_str(colon + 1), ret_port) || *ret_port == 0 ||
+    if (!colon || units_integer(bytes_str(colon + 1), ret_port) || *ret_port == 0 ||
         *ret_port > UINT16_MAX)
         return false;
     size_t len = (size_t)(colon - text);
@@ -50,18 +50,20 @@ int kith_register(struct kith *k)
                               "--ttl is too long: omit it for a registration that does not expire");
         request.ttl_ms = (uint32_t)a->number[FLAG_TTL];
     }
-    int status = ask_ack(k, &request.ack);
+    int status = cli_parse_ack(k, &request.ack);
 
-    return status ? status
-                  : ask_and_show(k, WIRE_REGISTER_ENDPOINT, &request, WIRE_REGISTERED, VIEW_ONE);
+    return status
+               ? status
+               : cli_request_show(k, WIRE_REGISTER_ENDPOINT, &request, WIRE_REGISTERED, VIEW_ONE);
 }
 
 int kith_deregister(struct kith *k)
 {
     struct deregister_endpoint request = {.name = bytes_str(kith_word(k, 0))};
 
-    int status = ask_ack(k, &request.ack);
+    int status = cli_parse_ack(k, &request.ack);
 
-    return status ? status
-                  : ask_and_show(k, WIRE_DEREGISTER_ENDPOINT, &request, WIRE_REGISTERED, VIEW_ONE);
+    return status
+               ? status
+               : cli_request_show(k, WIRE_DEREGISTER_ENDPOINT, &request, WIRE_REGISTERED, VIEW_ONE);
 }

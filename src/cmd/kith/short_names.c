@@ -1,6 +1,6 @@
 #include "cmd/kith/short_names.h"
 
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "cmd/kith/deploy/stacks.h"
 #include "core/wire/gen/volume.h"
 #include "lib/base/volume_names.h"
@@ -11,7 +11,7 @@
 /* A host of an earlier release does not respond to get_stacks at all. */
 #define REQUEST_MS 2000
 
-static bool is_one_of(const struct kith *k, const char *verbs)
+static bool is_command_among(const struct kith *k, const char *verbs)
 {
     size_t len = strlen(k->verb->name);
 
@@ -26,7 +26,7 @@ static bool is_one_of(const struct kith *k, const char *verbs)
 static bool is_about_stack(const struct kith *k)
 {
     return (k->verb->flags & FLAG_BIT(FLAG_COMPOSE_FILE)) ||
-           is_one_of(k, " volume create volume import import compose push ");
+           is_command_among(k, " volume create volume import import compose push ");
 }
 
 /* Returns how many leading arguments are service names. */
@@ -35,7 +35,7 @@ static int count_names(const struct kith *k)
     if (!k->verb || !(k->verb->flags & FLAG_BIT(FLAG_STACK)) || is_about_stack(k) ||
         !k->args.words_n)
         return 0;
-    return is_one_of(k, " logs restart rm start stop ") ? k->args.words_n : 1;
+    return is_command_among(k, " logs restart rm start stop ") ? k->args.words_n : 1;
 }
 
 /* Returns SERVICE of SERVICE or SERVICE/SLOT. */
@@ -45,7 +45,8 @@ static struct bytes service_part(const char *word)
 }
 
 /* Returns the argument with the service's full name, or NULL if the stack has no such service. */
-static const char *in_stack(const struct stack_info *stack, const char *word, struct arena *mem)
+static const char *expand_in_stack(const struct stack_info *stack, const char *word,
+                                   struct arena *mem)
 {
     for (uint32_t i = 0; i < stack->services_n; i++) {
         if (bytes_equal(stack->services[i].name, service_part(word)))
@@ -60,9 +61,10 @@ static const struct stack_list *list_stacks(struct kith *k, const char *name, in
 {
     if (strlen(name) > GET_STACKS_STACK_MAX)
         return NULL;
-    struct ask a = ask_once(k, WIRE_GET_STACKS, &(struct get_stacks){bytes_str(name)}, timeout_ms);
+    struct conn_result a =
+        cli_request_once(k, WIRE_GET_STACKS, &(struct get_stacks){bytes_str(name)}, timeout_ms);
 
-    return a.result == KITH_CLIENT_OK && a.kind == WIRE_STACK_LIST ? a.answer : NULL;
+    return a.result == KITH_CLIENT_OK && a.kind == WIRE_STACK_LIST ? a.response : NULL;
 }
 
 /* A service that the caller has no permission to see is treated as absent. */
@@ -72,11 +74,12 @@ static bool is_full_name(struct kith *k, const char *word)
 
     if (request.service.len > GET_SERVICES_SERVICE_MAX)
         return false;
-    struct ask a = ask_once(k, WIRE_GET_SERVICES, &request, ask_timeout_ms(k, ASK_TIMEOUT_MS));
+    struct conn_result a =
+        cli_request_once(k, WIRE_GET_SERVICES, &request, cli_timeout_ms(k, CONN_TIMEOUT_MS));
 
     return a.result != KITH_CLIENT_OK || a.kind != WIRE_FAILED ||
-           (((const struct failed *)a.answer)->code != FAIL_CODE_NOT_FOUND &&
-            ((const struct failed *)a.answer)->code != FAIL_CODE_NOT_ALLOWED);
+           (((const struct failed *)a.response)->code != FAIL_CODE_NOT_FOUND &&
+            ((const struct failed *)a.response)->code != FAIL_CODE_NOT_ALLOWED);
 }
 
 static int resolve_in_named_stack(struct kith *k, struct arena *mem)
@@ -85,7 +88,7 @@ static int resolve_in_named_stack(struct kith *k, struct arena *mem)
     const struct stack_info *stack = stacks_require(k, k->args.text[FLAG_STACK], &status);
 
     for (int i = 0; stack && i < count_names(k); i++) {
-        const char *full = in_stack(stack, k->args.words[i], mem);
+        const char *full = expand_in_stack(stack, k->args.words[i], mem);
 
         if (!full)
             return kith_failed("the stack %s has no service %s: `kith ps %s` lists them",
@@ -104,8 +107,9 @@ static void resolve_directory(struct kith *k, struct arena *mem)
     if (!word || !volume_directory_is_current(bytes_str(word)) ||
         strncmp(k->verb->name, "volume ", strlen("volume ")) != 0 || is_about_stack(k))
         return;
-    struct ask a = ask_once(k, WIRE_GET_VOLUMES, &(struct get_volumes){0}, REQUEST_MS);
-    const struct volume_list *all = !a.result && a.kind == WIRE_VOLUME_LIST ? a.answer : NULL;
+    struct conn_result a =
+        cli_request_once(k, WIRE_GET_VOLUMES, &(struct get_volumes){0}, REQUEST_MS);
+    const struct volume_list *all = !a.result && a.kind == WIRE_VOLUME_LIST ? a.response : NULL;
 
     for (uint32_t i = 0; all && i < all->volumes_n; i++) {
         const struct volume_info *v = &all->volumes[i];
@@ -123,11 +127,12 @@ static void resolve_directory(struct kith *k, struct arena *mem)
 int short_names_resolve(struct kith *k, struct arena *mem)
 {
     resolve_directory(k, mem);
-    bool changes = count_names(k) &&
-                   is_one_of(k, " exec move restart restore rm rollback run scale start stop ");
+    bool changes =
+        count_names(k) &&
+        is_command_among(k, " exec move restart restore rm rollback run scale start stop ");
 
     if (!count_names(k) && args_has(&k->args, FLAG_STACK) && !is_about_stack(k) &&
-        !is_one_of(k, " logs "))
+        !is_command_among(k, " logs "))
         return kith_usage(k,
                           "-p needs the name of a service; `kith ps` and `kith down` take a stack");
     if (!count_names(k))
@@ -140,7 +145,7 @@ int short_names_resolve(struct kith *k, struct arena *mem)
     if (!found || !found->stacks_n || !stacks_is_chosen(choice, found->stacks))
         return KITH_DONE;
     for (int i = 0; i < count_names(k); i++) {
-        const char *word = k->args.words[i], *full = in_stack(found->stacks, word, mem);
+        const char *word = k->args.words[i], *full = expand_in_stack(found->stacks, word, mem);
 
         if (full && !is_full_name(k, word))
             k->args.words[i] = full;
@@ -153,15 +158,16 @@ int short_names_resolve(struct kith *k, struct arena *mem)
 }
 
 /* Returns the full name if exactly one stack has the service, otherwise NULL. Prints a hint if several do. */
-static const char *only_match(struct kith *k, const struct stack_list *all, const char *word)
+static const char *find_unique_match(struct kith *k, const struct stack_list *all, const char *word)
 {
     const char *match = NULL;
 
     for (uint32_t i = 0; i < all->stacks_n; i++) {
-        const char *full = in_stack(&all->stacks[i], word, &k->mem);
+        const char *full = expand_in_stack(&all->stacks[i], word, &k->mem);
 
         if (full && match) {
-            kith_tell("%s could mean %s or %s: use a full name, or -p STACK", word, match, full);
+            kith_progress("%s could mean %s or %s: use a full name, or -p STACK", word, match,
+                          full);
             return NULL;
         }
         match = full ? full : match;
@@ -176,12 +182,12 @@ void short_names_retry(struct kith *k)
     bool replaced = false;
 
     for (int i = 0; all && i < count_names(k); i++) {
-        const char *word = k->args.words[i], *full = only_match(k, all, word);
+        const char *word = k->args.words[i], *full = find_unique_match(k, all, word);
 
         if (!full || is_full_name(k, word))
             continue;
-        if (is_one_of(k, " rm ")) { /* a repeated `kith rm db` must not reach into a stack */
-            kith_tell("to remove a stack's service, use its full name %s, or -p STACK", full);
+        if (is_command_among(k, " rm ")) { /* a repeated `kith rm db` must not reach into a stack */
+            kith_progress("to remove a stack's service, use its full name %s, or -p STACK", full);
             return;
         }
         for (char **arg = k->argv; *arg; arg++) {
@@ -191,6 +197,6 @@ void short_names_retry(struct kith *k)
     }
     if (!replaced)
         return;
-    ask_hang_up(k);
+    cli_disconnect(k);
     execv("/proc/self/exe", k->argv);
 }

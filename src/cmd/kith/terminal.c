@@ -5,12 +5,12 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-bool terminal_is_there(void)
+bool terminal_is_tty(void)
 {
     return isatty(STDOUT_FILENO);
 }
 
-static struct winsize size(void)
+static struct winsize get_window_size(void)
 {
     struct winsize w = {.ws_col = 80, .ws_row = 24};
 
@@ -21,20 +21,20 @@ static struct winsize size(void)
 
 unsigned terminal_columns(void)
 {
-    unsigned columns = size().ws_col;
+    unsigned columns = get_window_size().ws_col;
 
     return columns > 40 ? columns : 40;
 }
 
 unsigned terminal_lines(void)
 {
-    unsigned lines = size().ws_row;
+    unsigned lines = get_window_size().ws_row;
 
     return lines > 10 ? lines : 10;
 }
 
 /* Uses the same precedence as setlocale(3). */
-bool terminal_has_blocks(void)
+bool terminal_has_utf8(void)
 {
     static const char *const names[] = {"LC_ALL", "LC_CTYPE", "LANG"};
 
@@ -49,7 +49,7 @@ bool terminal_has_blocks(void)
 
 bool terminal_has_colours(void)
 {
-    const char *unwanted = getenv("NO_COLOR"), *kind = getenv("TERM");
+    const char *no_color = getenv("NO_COLOR"), *kind = getenv("TERM");
 
-    return terminal_is_there() && (!unwanted || !*unwanted) && kind && strcmp(kind, "dumb") != 0;
+    return terminal_is_tty() && (!no_color || !*no_color) && kind && strcmp(kind, "dumb") != 0;
 }

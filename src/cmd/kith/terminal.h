@@ -3,10 +3,10 @@
 /* Whether standard output is a terminal, and its size. */
 #include <stdbool.h>
 
-bool terminal_is_there(void);
+bool terminal_is_tty(void);
 unsigned terminal_columns(void); /* at least 40 */
 unsigned terminal_lines(void);   /* at least 10 */
-bool terminal_has_blocks(void);  /* true in a UTF-8 locale */
+bool terminal_has_utf8(void);    /* true in a UTF-8 locale */
 bool terminal_has_colours(void); /* respects NO_COLOR and TERM=dumb */
 
 #endif

@@ -26,7 +26,7 @@ static int show_published(struct kith *k, const struct pubsub_totals *totals)
                             .local = totals->local};
 
     if (k->args.format != VIEW_TABLE && k->args.format != VIEW_WIDE)
-        view_answer(&k->out, WIRE_PUBLISHED, &sum, kith_style(k, VIEW_ONE));
+        view_response(&k->out, WIRE_PUBLISHED, &sum, kith_style(k, VIEW_ONE));
     int status = kith_print(k);
 
     if (status == KITH_DONE && totals->dropped > 0)
@@ -59,7 +59,7 @@ static int print_delivery(void *user, const struct delivery *messages)
 {
     struct kith *k = user;
 
-    view_answer(&k->out, WIRE_DELIVERY, messages, kith_style(k, VIEW_MORE));
+    view_response(&k->out, WIRE_DELIVERY, messages, kith_style(k, VIEW_MORE));
     return kith_print(k);
 }
 

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-#define TERMS (F(EXPECT) | F(DEPENDS) | F(DEADLINE))
+#define CONDITION_FLAGS (F(EXPECT) | F(DEPENDS) | F(DEADLINE))
 
 static const struct verb verbs[] = {
     {"status", "", 0, 0, 0, "check whether the cluster is healthy, and what to do if not",
@@ -58,7 +58,7 @@ static const struct verb verbs[] = {
     {"diff", "FILE|DIRECTORY...", 1, ARGS_WORDS_MAX, F(PULL), "show what `kith apply` would change",
      "Removed lines start with -, and added lines with +. It changes nothing.\n",
      "kith diff shop.yaml", kith_diff},
-    {"apply", "FILE|DIRECTORY...", 1, ARGS_WORDS_MAX, F(PULL) | F(WAIT) | F(ACK) | TERMS,
+    {"apply", "FILE|DIRECTORY...", 1, ARGS_WORDS_MAX, F(PULL) | F(WAIT) | F(ACK) | CONDITION_FLAGS,
      "create or update services from service files",
      "Either all services are applied, or none. A directory stands for its *.yaml and *.yml files, in\n"
      "order of name. The change is on the responding host's disk when the command returns; --ack waits for\n"
@@ -159,19 +159,19 @@ static const struct verb verbs[] = {
      "is at most 60d. The minutes short are those in which the load exceeded the capacity. The recorded\n"
      "load is only what the instances of that time have handled.\n",
      "kith scale backtest web --since 2d", kith_backtest},
-    {"scale", "NAME N", 2, 2, F(STACK) | F(ACK) | F(WAIT) | TERMS,
+    {"scale", "NAME N", 2, 2, F(STACK) | F(ACK) | F(WAIT) | CONDITION_FLAGS,
      "set the number of instances of a service", NULL, "kith scale web 3", kith_scale},
     {"stop", "NAME... | --all", 0, CHANGE_NAMES_MAX,
-     F(STACK) | F(ALL) | F(CASCADE) | F(KEEP_DAEMONS) | F(ACK) | F(WAIT) | TERMS,
+     F(STACK) | F(ALL) | F(CASCADE) | F(KEEP_DAEMONS) | F(ACK) | F(WAIT) | CONDITION_FLAGS,
      "stop services, or the whole cluster",
      "Services stay stopped until `kith start`. With --all every service stops, dependents first, and then\n"
      "the daemons exit unless --keep-daemons is given. The command waits for that, and fails after\n"
      "--timeout (default: 2m).\n",
      "kith stop web", kith_stop},
-    {"start", "NAME...", 1, CHANGE_NAMES_MAX, F(STACK) | F(ACK) | F(WAIT) | TERMS,
+    {"start", "NAME...", 1, CHANGE_NAMES_MAX, F(STACK) | F(ACK) | F(WAIT) | CONDITION_FLAGS,
      "start stopped services", NULL, "kith start web", kith_start},
     {"restart", "NAME[/SLOT]...", 1, CHANGE_NAMES_MAX,
-     F(STACK) | F(EMPTY) | F(ACK) | F(WAIT) | TERMS,
+     F(STACK) | F(EMPTY) | F(ACK) | F(WAIT) | CONDITION_FLAGS,
      "restart the instances of services, one at a time",
      "NAME/SLOT restarts that instance immediately. With --empty, a slot with `data: cache` starts with an\n"
      "empty data directory. `kith data` lists the previous one.\n",
@@ -181,20 +181,21 @@ static const struct verb verbs[] = {
      "become healthy is rolled back automatically, after the time of the key `rollback`. BACK has the\n"
      "reason. A version's STATE is good once the service has been healthy with it.\n",
      "kith rollout web", kith_rollout},
-    {"rollback", "SERVICE [VERSION]", 1, 2, F(STACK) | F(WITH_DATA) | F(ACK) | F(WAIT) | TERMS,
+    {"rollback", "SERVICE [VERSION]", 1, 2,
+     F(STACK) | F(WITH_DATA) | F(ACK) | F(WAIT) | CONDITION_FLAGS,
      "return to a previous version of a service",
      "Without VERSION it takes the previous one; `kith rollout` lists them. The version is applied again,\n"
      "and is rolled back if it fails. The count stays. A second rollback undoes the first. After an\n"
      "automatic rollback, the first one without VERSION only confirms that, and restarts nothing.\n",
      "kith rollback db --with-data", kith_rollback},
     {"rm", "NAME...", 1, CHANGE_NAMES_MAX,
-     F(STACK) | F(CASCADE) | F(FORCE) | F(PURGE) | F(ACK) | F(WAIT) | TERMS,
+     F(STACK) | F(CASCADE) | F(FORCE) | F(PURGE) | F(ACK) | F(WAIT) | CONDITION_FLAGS,
      "stop and remove services",
      "Their data stay unless --purge is given, which also works after the service is gone. With --force\n"
      "the service is removed immediately, even if others depend on it, it still runs, or its hosts are\n"
      "unreachable. NAME may then be an id.\n",
      "kith rm web --wait", kith_rm},
-    {"rename", "NAME NEW", 2, 2, F(ACK) | F(WAIT) | TERMS, "rename a service",
+    {"rename", "NAME NEW", 2, 2, F(ACK) | F(WAIT) | CONDITION_FLAGS, "rename a service",
      "Nothing restarts. The service keeps its id and its data, and its previous names still resolve. `kith\n"
      "refs` shows where they are used.\n",
      "kith rename api orders", kith_rename},
@@ -495,19 +496,11 @@ static const struct verb verbs[] = {
      "kith manual | man -l -", kith_manual},
 };
 
-static const struct verb_table own = {verbs, sizeof(verbs) / sizeof(*verbs)};
-static const struct verb_table *const tables[] = {&own,
-                                                  &verbs_of_bus,
-                                                  &verbs_of_certs,
-                                                  &verbs_of_contexts,
-                                                  &verbs_of_images,
-                                                  &verbs_of_ingress,
-                                                  &verbs_of_keys,
-                                                  &verbs_of_stacks,
-                                                  &verbs_of_telemetry,
-                                                  &verbs_of_trust,
-                                                  &verbs_of_volumes,
-                                                  &verbs_of_backups};
+static const struct verb_table main_table = {verbs, sizeof(verbs) / sizeof(*verbs)};
+static const struct verb_table *const tables[] = {
+    &main_table,         &verbs_of_bus,     &verbs_of_certs,   &verbs_of_contexts,
+    &verbs_of_images,    &verbs_of_ingress, &verbs_of_keys,    &verbs_of_stacks,
+    &verbs_of_telemetry, &verbs_of_trust,   &verbs_of_volumes, &verbs_of_backups};
 
 size_t kith_verb_count(void)
 {

@@ -2,7 +2,7 @@
 #include "client/connection/operator_dir.h"
 #include "client/connection/wait.h"
 #include "cmd/kith/access/secrets.h"
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "cmd/kith/data/drill.h"
 #include "cmd/kith/verbs.h"
 #include "core/control/catalog/backup_rows.h"
@@ -19,56 +19,60 @@
 #include <limits.h>
 #include <string.h>
 
-#define READ_MS ((int)(BACKUP_READ_TIME / KITH_MS) + 5000)
-#define DOWN_US (2 * BACKUP_SILENCE) /* by then the unreachable host has aborted, too */
+#define READ_MS ((int)(BACKUP_READ_TIMEOUT / KITH_MS) + 5000)
+#define DOWN_US (2 * BACKUP_CLIENT_TIMEOUT) /* by then the unreachable host has aborted, too */
 
-static struct bytes optional(const char *text)
+static struct bytes bytes_or_empty(const char *text)
 {
     return bytes_str(text ? text : "");
 }
 
-static const void *ask_checked(struct kith *k, enum wire_kind kind, const void *request,
-                               enum wire_kind expected, int *ret_status)
+static const void *request_checked(struct kith *k, enum wire_kind kind, const void *request,
+                                   enum wire_kind expected, int *ret_status)
 {
     struct wire_error err;
 
     if (wire_check(frame_kind(kind)->type, request, &err) == 0)
-        return ask_long(k, kind, request, expected, READ_MS, ret_status);
+        return cli_request_long(k, kind, request, expected, READ_MS, ret_status);
     *ret_status = kith_usage(k, "%s: %s", err.field, err.why);
     return NULL;
 }
 
-static int show(struct kith *k, enum wire_kind kind, const void *request, enum wire_kind expected)
+static int request_and_show(struct kith *k, enum wire_kind kind, const void *request,
+                            enum wire_kind expected)
 {
     int status = KITH_DONE;
-    const void *answer = ask_checked(k, kind, request, expected, &status);
+    const void *response = request_checked(k, kind, request, expected, &status);
 
-    if (!answer)
+    if (!response)
         return status;
-    (void)view_answer(&k->out, expected, answer, kith_style(k, VIEW_LIST));
+    (void)view_response(&k->out, expected, response, kith_style(k, VIEW_LIST));
     return kith_print(k);
 }
 
-static int list(struct kith *k)
+static int cmd_backups(struct kith *k)
 {
-    return show(k, WIRE_GET_BACKUPS, &(struct get_backups){optional(kith_word(k, 0))},
-                WIRE_BACKUP_LIST);
+    return request_and_show(k, WIRE_GET_BACKUPS,
+                            &(struct get_backups){bytes_or_empty(kith_word(k, 0))},
+                            WIRE_BACKUP_LIST);
 }
 
-static int list_snapshots(struct kith *k)
+static int cmd_backups_ls(struct kith *k)
 {
-    struct get_snapshots request = {bytes_str(kith_word(k, 0)), optional(k->args.text[FLAG_FROM])};
+    struct get_snapshots request = {bytes_str(kith_word(k, 0)),
+                                    bytes_or_empty(k->args.text[FLAG_FROM])};
 
-    return show(k, WIRE_GET_SNAPSHOTS, &request, WIRE_SNAPSHOT_LIST);
+    return request_and_show(k, WIRE_GET_SNAPSHOTS, &request, WIRE_SNAPSHOT_LIST);
 }
 
-static int restore_secrets(struct kith *k)
+static int cmd_backups_secrets(struct kith *k)
 {
-    struct restore_secrets request = {.repository = bytes_str(kith_word(k, 0)),
-                                      .password = optional(k->args.text[FLAG_PASSWORD_SECRET]),
-                                      .credentials = optional(k->args.text[FLAG_CREDENTIALS])};
+    struct restore_secrets request = {
+        .repository = bytes_str(kith_word(k, 0)),
+        .password = bytes_or_empty(k->args.text[FLAG_PASSWORD_SECRET]),
+        .credentials = bytes_or_empty(k->args.text[FLAG_CREDENTIALS])};
 
-    return show(k, WIRE_RESTORE_SECRETS, &request, WIRE_DONE);
+    return request_and_show(k, WIRE_RESTORE_SECRETS, &request, WIRE_DONE);
 }
 
 /* ---- the password ---- */
@@ -83,7 +87,7 @@ static int create_password(struct kith *k, const char *path, struct buf *ret)
     int status = operator_dir_write(&k->conn, path, buf_bytes(ret), args_has(&k->args, FLAG_FORCE));
 
     if (status == KITH_DONE)
-        kith_tell(
+        kith_progress(
             "wrote a new password to %s. Keep a copy in a safe place: without it, no backup can be read",
             path);
     return status;
@@ -105,7 +109,7 @@ static int set_password(struct kith *k, const char *path, bool is_set)
         status = kith_failed("cannot read %s: %s", path,
                              r < 0 ? strerror(-r) : "it is empty or too large");
     if (status == KITH_DONE && is_set)
-        kith_tell(
+        kith_progress(
             "the secret " BACKUP_PASSWORD_SECRET
             " is set already, and was left unchanged. It cannot be compared with the file. If that is another password, `kith secret set " BACKUP_PASSWORD_SECRET
             " %s` sets it",
@@ -116,11 +120,11 @@ static int set_password(struct kith *k, const char *path, bool is_set)
     return status;
 }
 
-static int init(struct kith *k)
+static int cmd_backups_init(struct kith *k)
 {
     int status = KITH_DONE;
     const struct secret_list *all =
-        ask(k, WIRE_GET_SECRETS, &(struct get_secrets){0}, WIRE_SECRET_LIST, &status);
+        cli_request(k, WIRE_GET_SECRETS, &(struct get_secrets){0}, WIRE_SECRET_LIST, &status);
     struct buf path = {0};
     bool is_set = false;
 
@@ -141,20 +145,21 @@ struct target { /* the argument SERVICE or SERVICE/SLOT */
     struct bytes service, slot;
 };
 
-static struct target target_of(const struct kith *k)
+static struct target parse_target(const struct kith *k)
 {
     const char *word = kith_word(k, 0), *slash = strchr(word, '/');
 
-    return (struct target){bytes_of(word, strcspn(word, "/")), optional(slash ? slash + 1 : NULL)};
+    return (struct target){bytes_of(word, strcspn(word, "/")),
+                           bytes_or_empty(slash ? slash + 1 : NULL)};
 }
 
-static bool is_meant(const struct backup_info *info, struct target target)
+static bool matches_target(const struct backup_info *info, struct target target)
 {
     return !target.slot.len || bytes_equal(info->slot, target.slot);
 }
 
 /* Returns why this slot will never report an outcome for the request, or NULL if it has or still may. */
-static const char *why_lost(const struct backup_info *info, const struct ulid *id, bool is_late)
+static const char *lost_reason(const struct backup_info *info, const struct ulid *id, bool is_late)
 {
     if (ulid_equal(&info->request, id) && info->outcome != BACKUP_OUTCOME_PENDING)
         return NULL;
@@ -165,13 +170,13 @@ static const char *why_lost(const struct backup_info *info, const struct ulid *i
                : NULL;
 }
 
-static bool has_ended(const struct backup_list *all, struct target target, const struct ulid *id,
-                      bool is_late)
+static bool has_finished(const struct backup_list *all, struct target target, const struct ulid *id,
+                         bool is_late)
 {
     for (uint32_t i = 0; i < all->backups_n; i++) {
         const struct backup_info *info = &all->backups[i];
 
-        if (is_meant(info, target) && !why_lost(info, id, is_late) &&
+        if (matches_target(info, target) && !lost_reason(info, id, is_late) &&
             (!ulid_equal(&info->request, id) || info->outcome == BACKUP_OUTCOME_PENDING))
             return false;
     }
@@ -182,24 +187,24 @@ static bool has_lost_host(const struct backup_list *all, struct target target,
                           const struct ulid *id)
 {
     for (uint32_t i = 0; i < all->backups_n; i++) {
-        if (is_meant(&all->backups[i], target) &&
-            why_lost(&all->backups[i], id, /* is_late= */ false))
+        if (matches_target(&all->backups[i], target) &&
+            lost_reason(&all->backups[i], id, /* is_late= */ false))
             return true;
     }
     return false;
 }
 
-static int report(struct kith *k, const struct backup_list *all, struct target target,
-                  const struct ulid *id)
+static int report_outcomes(struct kith *k, const struct backup_list *all, struct target target,
+                           const struct ulid *id)
 {
     int status = KITH_DONE;
     bool any = false;
 
     for (uint32_t i = 0; i < all->backups_n; i++) {
         const struct backup_info *info = &all->backups[i];
-        const char *lost = why_lost(info, id, /* is_late= */ true);
+        const char *lost = lost_reason(info, id, /* is_late= */ true);
 
-        if (!is_meant(info, target))
+        if (!matches_target(info, target))
             continue;
         const char *text =
             arena_printf(&k->mem, BYTES_FMT "/" BYTES_FMT ": " BYTES_FMT, BYTES_ARG(info->service),
@@ -209,8 +214,8 @@ static int report(struct kith *k, const struct backup_list *all, struct target t
         if (lost || info->outcome == BACKUP_OUTCOME_FAILED)
             status = kith_failed("%s", text);
         else
-            (void)view_answer(&k->out, WIRE_DONE, &(struct done){.text = bytes_str(text)},
-                              kith_style(k, VIEW_LIST));
+            (void)view_response(&k->out, WIRE_DONE, &(struct done){.text = bytes_str(text)},
+                                kith_style(k, VIEW_LIST));
     }
     int printed = kith_print(k);
 
@@ -223,18 +228,18 @@ static int report(struct kith *k, const struct backup_list *all, struct target t
 static int request_and_wait(struct kith *k, enum wire_kind kind, const void *request,
                             const struct ulid *id)
 {
-    struct target target = target_of(k);
+    struct target target = parse_target(k);
     kith_time began_us = clock_now_us(), up_us = began_us;
-    int status = KITH_DONE, timeout_ms = ask_timeout_ms(k, INT_MAX);
+    int status = KITH_DONE, timeout_ms = cli_timeout_ms(k, INT_MAX);
 
     if (args_has(&k->args, FLAG_DETACH))
-        return show(k, kind, request, WIRE_DONE);
-    if (!ask_checked(k, kind, request, WIRE_DONE, &status))
+        return request_and_show(k, kind, request, WIRE_DONE);
+    if (!request_checked(k, kind, request, WIRE_DONE, &status))
         return status;
     k->conn.has_changed = true;
     while (clock_now_us() < began_us + timeout_ms * KITH_MS) {
         arena_reset(&k->mem);
-        const struct backup_list *all = ask(
+        const struct backup_list *all = cli_request(
             k, WIRE_GET_BACKUPS, &(struct get_backups){target.service}, WIRE_BACKUP_LIST, &status);
 
         if (!all)
@@ -243,20 +248,20 @@ static int request_and_wait(struct kith *k, enum wire_kind kind, const void *req
 
         up_us = is_down ? up_us : clock_now_us();
         if ((!is_down || clock_now_us() > up_us + DOWN_US) &&
-            has_ended(all, target, id, clock_now_us() > began_us + BACKUP_ACCEPT_MS * KITH_MS))
-            return report(k, all, target, id);
-        ask_pause();
+            has_finished(all, target, id, clock_now_us() > began_us + BACKUP_ACCEPT_MS * KITH_MS))
+            return report_outcomes(k, all, target, id);
+        connection_pause();
     }
     return kith_failed("the request may still be running: `kith backups " BYTES_FMT
                        " -o wide` shows its result",
                        BYTES_ARG(target.service));
 }
 
-static int run(struct kith *k)
+static int cmd_backups_run(struct kith *k)
 {
-    struct start_backup request = {.id = ask_fresh_id(),
-                                   .service = target_of(k).service,
-                                   .slot = target_of(k).slot,
+    struct start_backup request = {.id = connection_new_id(),
+                                   .service = parse_target(k).service,
+                                   .slot = parse_target(k).slot,
                                    .force = args_has(&k->args, FLAG_FORCE)};
 
     return request_and_wait(k, WIRE_START_BACKUP, &request, &request.id);
@@ -273,14 +278,14 @@ static bool read_time(const char *text, int64_t *ret_ms)
     return *ret_ms > 0;
 }
 
-static int restore(struct kith *k)
+static int cmd_restore(struct kith *k)
 {
     const struct args *a = &k->args;
-    struct restore_backup request = {.id = ask_fresh_id(),
-                                     .service = target_of(k).service,
-                                     .slot = target_of(k).slot,
-                                     .from = optional(a->text[FLAG_FROM]),
-                                     .snapshot = optional(a->text[FLAG_SNAPSHOT])};
+    struct restore_backup request = {.id = connection_new_id(),
+                                     .service = parse_target(k).service,
+                                     .slot = parse_target(k).slot,
+                                     .from = bytes_or_empty(a->text[FLAG_FROM]),
+                                     .snapshot = bytes_or_empty(a->text[FLAG_SNAPSHOT])};
 
     /* An unset shell variable must not mean the newest backup. */
     if ((a->text[FLAG_SNAPSHOT] && !request.snapshot.len) ||
@@ -300,9 +305,9 @@ static int restore(struct kith *k)
     int status = request_and_wait(k, WIRE_RESTORE_BACKUP, &request, &request.id);
 
     if (status == KITH_DONE && !args_has(a, FLAG_DETACH))
-        kith_tell("what was running starts again: `kith service " BYTES_FMT
-                  "` shows when it is healthy",
-                  BYTES_ARG(request.service));
+        kith_progress("what was running starts again: `kith service " BYTES_FMT
+                      "` shows when it is healthy",
+                      BYTES_ARG(request.service));
     return status;
 }
 
@@ -310,23 +315,23 @@ static const struct verb verbs[] = {
     {"backups init", "", 0, 0, 0, "create the backup password, and give it to the cluster",
      "The password is the file backup-password in the operator's directory, and becomes the secret of that\n"
      "name. If the file exists, it is used: that is how a new cluster gets at the backups of a lost one.\n",
-     "kith backups init", init},
+     "kith backups init", cmd_backups_init},
     {"backups ls", "SERVICE", 1, 1, F(STACK) | F(FROM),
      "list the snapshots in a service's repository", NULL, "kith backups ls -p shop db",
-     list_snapshots},
+     cmd_backups_ls},
     {"backups run", "SERVICE[/SLOT]", 1, 1, F(STACK) | F(FORCE) | F(DETACH),
      "back up a service now",
      "With --force it also does so if the repository has gone, or if the last backup is of other data. The\n"
      "retention then removes the backups of those data as they age.\n",
-     "kith backups run -p shop db", run},
+     "kith backups run -p shop db", cmd_backups_run},
     {"backups secrets", "REPOSITORY", 1, 1, F(PASSWORD_SECRET) | F(CREDENTIALS),
      "restore the secrets of a backed-up service",
      "REPOSITORY is the service's `backup.to`, a slash and its full name, such as /mnt/backups/shop-db.\n"
      "The host that you are connected to reads it. A secret that is set stays as it is.\n",
-     "kith backups secrets /mnt/backups/shop-db", restore_secrets},
+     "kith backups secrets /mnt/backups/shop-db", cmd_backups_secrets},
     {"backups", "[SERVICE]", 0, 1, F(STACK), "list the backups of services, and their age",
      "A service gets backups by `backup: {to: URL}` in its file, or under x-kith in a Compose file.\n",
-     "kith backups", list},
+     "kith backups", cmd_backups},
     {"restore", "SERVICE[/SLOT]", 1, 1,
      F(STACK) | F(AT) | F(SNAPSHOT) | F(FROM) | F(DETACH) | F(DRILL),
      "replace a service's data with a backup",
@@ -336,7 +341,7 @@ static const struct verb verbs[] = {
      "With --drill the service is left alone. The backup is restored into an isolated scratch container,\n"
      "which is removed afterwards. The exit status is 0 only if that passes the service's health check,\n"
      "within 5m or --timeout.\n",
-     "kith restore -p staging db --from production-db --at '2026-12-24 18:00'", restore},
+     "kith restore -p staging db --from production-db --at '2026-12-24 18:00'", cmd_restore},
 };
 
 const struct verb_table verbs_of_backups = {verbs, sizeof(verbs) / sizeof(*verbs)};

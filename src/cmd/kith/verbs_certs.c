@@ -1,29 +1,29 @@
 /* `kith certs`. */
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "cmd/kith/verbs.h"
 #include "core/wire/frame.h"
 #include "lib/os/file.h"
 
 #include <string.h>
 
-static int list(struct kith *k)
+static int cmd_certs(struct kith *k)
 {
-    return ask_and_show(k, WIRE_GET_CERTIFICATES, &(struct get_certificates){0},
-                        WIRE_CERTIFICATE_LIST, VIEW_LIST);
+    return cli_request_show(k, WIRE_GET_CERTIFICATES, &(struct get_certificates){0},
+                            WIRE_CERTIFICATE_LIST, VIEW_LIST);
 }
 
-static int settings(struct kith *k)
+static int cmd_certs_settings(struct kith *k)
 {
-    return ask_and_show(k, WIRE_GET_HTTPS, &(struct get_https){0}, WIRE_HTTPS_INFO, VIEW_ONE);
+    return cli_request_show(k, WIRE_GET_HTTPS, &(struct get_https){0}, WIRE_HTTPS_INFO, VIEW_ONE);
 }
 
-static int change(struct kith *k, enum wire_kind kind, const void *request)
+static int send_change(struct kith *k, enum wire_kind kind, const void *request)
 {
     struct wire_error err;
 
     if (wire_check(frame_kind(kind)->type, request, &err))
         return kith_usage(k, "%s: %s", err.field, err.why);
-    return ask_and_show(k, kind, request, WIRE_DONE, VIEW_LIST);
+    return cli_request_show(k, kind, request, WIRE_DONE, VIEW_LIST);
 }
 
 int verbs_read_ca_certificates(struct kith *k, const char *path, struct bytes *ret)
@@ -44,7 +44,7 @@ int verbs_read_ca_certificates(struct kith *k, const char *path, struct bytes *r
     return KITH_DONE;
 }
 
-static int enable(struct kith *k)
+static int cmd_certs_enable(struct kith *k)
 {
     const struct args *a = &k->args;
     struct enable_https r = {.accept_terms = args_has(a, FLAG_ACCEPT_TERMS),
@@ -54,12 +54,12 @@ static int enable(struct kith *k)
                      ? verbs_read_ca_certificates(k, a->text[FLAG_CA_CERT], &r.ca_certificates)
                      : KITH_DONE;
 
-    return status ? status : change(k, WIRE_ENABLE_HTTPS, &r);
+    return status ? status : send_change(k, WIRE_ENABLE_HTTPS, &r);
 }
 
-static int disable(struct kith *k)
+static int cmd_certs_disable(struct kith *k)
 {
-    return change(k, WIRE_DISABLE_HTTPS, &(struct disable_https){0});
+    return send_change(k, WIRE_DISABLE_HTTPS, &(struct disable_https){0});
 }
 
 static bool read_pairs(struct kith *k, enum flag_id id, const struct pair **ret, uint32_t *ret_n)
@@ -74,7 +74,7 @@ static bool read_pairs(struct kith *k, enum flag_id id, const struct pair **ret,
     return true;
 }
 
-static int dns(struct kith *k)
+static int cmd_certs_dns(struct kith *k)
 {
     const struct args *a = &k->args;
     const char *provider = kith_word(k, 0);
@@ -90,16 +90,16 @@ static int dns(struct kith *k)
                     &d.resolvers, &d.resolvers_n, &k->mem))
         return kith_usage(k, "--zone takes at most %d domains, and --resolver at most %d addresses",
                           HTTPS_DNS_ZONES_MAX_ITEMS, HTTPS_DNS_RESOLVERS_MAX_ITEMS);
-    return change(k, WIRE_PUT_HTTPS_DNS, &(struct put_https_dns){.dns = d});
+    return send_change(k, WIRE_PUT_HTTPS_DNS, &(struct put_https_dns){.dns = d});
 }
 
-static int retry(struct kith *k)
+static int cmd_certs_retry(struct kith *k)
 {
     const char *name = kith_word(k, 0);
 
-    return change(k, WIRE_RETRY_CERTIFICATES,
-                  &(struct retry_certificates){.name = bytes_str(name ? name : ""),
-                                               .force = args_has(&k->args, FLAG_FORCE)});
+    return send_change(k, WIRE_RETRY_CERTIFICATES,
+                       &(struct retry_certificates){.name = bytes_str(name ? name : ""),
+                                                    .force = args_has(&k->args, FLAG_FORCE)});
 }
 
 static const struct verb verbs[] = {
@@ -108,23 +108,24 @@ static const struct verb verbs[] = {
      "The CA gets the e-mail address. The terms of Let's Encrypt are at\n"
      "https://letsencrypt.org/repository/. The ingress hosts need Debian's lego. After a change of --ca,\n"
      "every certificate is ordered again.\n",
-     "kith certs enable ops@shop.example --accept-terms", enable},
+     "kith certs enable ops@shop.example --accept-terms", cmd_certs_enable},
     {"certs disable", "", 0, 0, 0, "stop ordering certificates, and discard the account key",
      "Certificates that were ordered are served until they expire.\n", "kith certs disable",
-     disable},
+     cmd_certs_disable},
     {"certs dns", "PROVIDER", 1, 1, F(SECRET) | F(ENV) | F(ZONE) | F(RESOLVER) | F(NO_DNS_CHECK),
      "set up the DNS challenge, which wildcards need",
      "`lego dnshelp` lists the providers and their variables. The command replaces all earlier DNS\n"
      "settings. The provider `none` removes them.\n",
-     "kith certs dns hetzner --secret HETZNER_API_KEY=dns-key", dns},
+     "kith certs dns hetzner --secret HETZNER_API_KEY=dns-key", cmd_certs_dns},
     {"certs retry", "[NAME]", 0, 1, F(FORCE),
      "retry the order for a name, or for all failing names",
      "With --force a name is ordered even if its certificate is valid, it does not seem to lead to this\n"
      "cluster, or the CA has asked to wait.\n",
-     "kith certs retry shop.example", retry},
+     "kith certs retry shop.example", cmd_certs_retry},
     {"certs settings", "", 0, 0, 0, "show the CA, the e-mail address and the DNS provider", NULL,
-     "kith certs settings", settings},
-    {"certs", "", 0, 0, 0, "list the certificates of the ingress names", NULL, "kith certs", list},
+     "kith certs settings", cmd_certs_settings},
+    {"certs", "", 0, 0, 0, "list the certificates of the ingress names", NULL, "kith certs",
+     cmd_certs},
 };
 
 const struct verb_table verbs_of_certs = {verbs, sizeof(verbs) / sizeof(*verbs)};

@@ -2,7 +2,7 @@
 #include "client/connection/operator_dir.h"
 #include "client/libkith/address.h"
 #include "client/remote/ssh.h"
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "cmd/kith/object.h"
 #include "cmd/kith/verbs.h"
 #include "formats/view/safe.h"
@@ -10,26 +10,26 @@
 
 #include <string.h>
 
-static const char *stored_current(struct kith *k)
+static const char *default_context(struct kith *k)
 {
     const char *base = operator_dir_base(&k->conn, &k->mem);
 
     return base ? contexts_current(base, &k->mem) : CONTEXTS_LOCAL;
 }
 
-static const char *current(struct kith *k)
+static const char *current_context(struct kith *k)
 {
-    return ask_named_context(k) ? ask_named_context(k) : stored_current(k);
+    return cli_named_context(k) ? cli_named_context(k) : default_context(k);
 }
 
-static json_t *describe(struct kith *k, const struct kith_context *c)
+static json_t *context_to_json(struct kith *k, const struct kith_context *c)
 {
     json_t *hosts = json_array();
 
     for (uint32_t i = 0; i < c->hosts_n; i++)
         json_array_append_new(hosts, view_json_text(bytes_str(c->hosts[i])));
     return json_pack("{s:s, s:b, s:o, s:o, s:b}", "name", c->name, "current",
-                     strcmp(c->name, current(k)) == 0, "hosts", hosts, "directory",
+                     strcmp(c->name, current_context(k)) == 0, "hosts", hosts, "directory",
                      view_json_text(bytes_str(c->directory)), "cluster_keys",
                      operator_dir_has_cluster(&k->conn, c->directory));
 }
@@ -43,7 +43,7 @@ static void print_hosts(struct kith *k, const struct kith_context *c)
     buf_byte(&k->out, '\n');
 }
 
-static int list(struct kith *k)
+static int cmd_context_ls(struct kith *k)
 {
     const char *base = operator_dir_base(&k->conn, &k->mem);
     uint32_t n = 0;
@@ -59,8 +59,9 @@ static int list(struct kith *k)
 
         /* An unreadable context is listed without hosts; `show` reports the error. */
         contexts_load(&c, base, names[i]);
-        json_array_append_new(all, describe(k, &c));
-        buf_printf(&k->out, "%-*s  %-7s  ", width, c.name, strcmp(c.name, current(k)) ? "" : "*");
+        json_array_append_new(all, context_to_json(k, &c));
+        buf_printf(&k->out, "%-*s  %-7s  ", width, c.name,
+                   strcmp(c.name, current_context(k)) ? "" : "*");
         print_hosts(k, &c);
         contexts_deinit(&c);
     }
@@ -72,9 +73,9 @@ static int list(struct kith *k)
     return kith_print(k);
 }
 
-static int show(struct kith *k)
+static int cmd_context_show(struct kith *k)
 {
-    const char *name = kith_word(k, 0) ? kith_word(k, 0) : current(k);
+    const char *name = kith_word(k, 0) ? kith_word(k, 0) : current_context(k);
     const struct kith_context *c = &k->context;
 
     if (strcmp(name, CONTEXTS_LOCAL) == 0)
@@ -83,7 +84,7 @@ static int show(struct kith *k)
     if (operator_dir_load_context(&k->conn, name, &k->context, /* may_be_new= */ false))
         return KITH_FAILED;
     if (object_wanted(k)) {
-        object_show(k, describe(k, c));
+        object_show(k, context_to_json(k, c));
         return kith_print(k);
     }
     buf_printf(&k->out,
@@ -93,7 +94,7 @@ static int show(struct kith *k)
     return kith_print(k);
 }
 
-static int use(struct kith *k)
+static int cmd_context_use(struct kith *k)
 {
     const char *name = kith_word(k, 0);
 
@@ -115,7 +116,7 @@ static bool is_address(struct kith *k, const char *text)
     return ok;
 }
 
-static int create(struct kith *k)
+static int cmd_context_create(struct kith *k)
 {
     struct kith_context *c = &k->context;
 
@@ -137,13 +138,13 @@ static int create(struct kith *k)
 
     if (r)
         return kith_failed("cannot write %s: %s", c->directory, strerror(-r));
-    if (strcmp(c->name, stored_current(k)) != 0)
-        kith_tell("created context %s; `kith context use %s` makes it the default", c->name,
-                  c->name);
+    if (strcmp(c->name, default_context(k)) != 0)
+        kith_progress("created context %s; `kith context use %s` makes it the default", c->name,
+                      c->name);
     return KITH_DONE;
 }
 
-static int rm(struct kith *k)
+static int cmd_context_rm(struct kith *k)
 {
     struct kith_context *c = &k->context;
 
@@ -157,27 +158,27 @@ static int rm(struct kith *k)
 
     if (r)
         return kith_failed("cannot remove %s: %s", c->directory, strerror(-r));
-    return strcmp(c->name, stored_current(k)) == 0
+    return strcmp(c->name, default_context(k)) == 0
                ? operator_dir_use_context(&k->conn, CONTEXTS_LOCAL)
                : KITH_DONE;
 }
 
 static const struct verb verbs[] = {
-    {"context ls", "", 0, 0, 0, "list the named clusters", NULL, "kith context ls", list},
+    {"context ls", "", 0, 0, 0, "list the named clusters", NULL, "kith context ls", cmd_context_ls},
     {"context show", "[NAME]", 0, 1, 0, "print the hosts and the key directory of a context", NULL,
-     "kith context show staging", show},
+     "kith context show staging", cmd_context_show},
     {"context use", "NAME", 1, 1, 0, "choose the cluster that commands go to",
      "`local` chooses none: commands go to this machine's daemon. For one command, use --context or\n"
      "$KITH_CONTEXT.\n",
-     "kith context use staging", use},
+     "kith context use staging", cmd_context_use},
     {"context create", "NAME ADDR...", 2, 1 + CONTEXTS_HOSTS_MAX, F(FORCE),
      "name a cluster by some of its hosts",
      "An address is ssh://[USER@]HOST[:PORT], or HOST[:PORT] with a key or token. A command uses the next\n"
      "host when one is down. --force replaces the hosts of an existing context.\n",
-     "kith context create staging ssh://root@web1 ssh://root@web2", create},
+     "kith context create staging ssh://root@web1 ssh://root@web2", cmd_context_create},
     {"context rm", "NAME", 1, 1, F(FORCE),
      "remove a context and its keys; the cluster keeps running", NULL, "kith context rm staging",
-     rm},
+     cmd_context_rm},
 };
 
 const struct verb_table verbs_of_contexts = {verbs, sizeof(verbs) / sizeof(*verbs)};

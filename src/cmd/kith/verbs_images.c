@@ -1,6 +1,6 @@
 /* `kith images` and its subcommands. */
 #include "cmd/kith/access/secrets.h"
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "cmd/kith/verbs.h"
 #include "core/wire/gen/image.h"
 #include "core/wire/registry_login.h"
@@ -10,16 +10,17 @@
 
 #define PRUNE_TIMEOUT_MS 60000
 
-static int list(struct kith *k)
+static int cmd_images(struct kith *k)
 {
-    return ask_and_show(k, WIRE_GET_IMAGES, &(struct get_images){0}, WIRE_IMAGE_LIST, VIEW_LIST);
+    return cli_request_show(k, WIRE_GET_IMAGES, &(struct get_images){0}, WIRE_IMAGE_LIST,
+                            VIEW_LIST);
 }
 
 static int count_unused(struct kith *k, uint32_t *ret)
 {
     int status;
     const struct image_list *all =
-        ask(k, WIRE_GET_IMAGES, &(struct get_images){0}, WIRE_IMAGE_LIST, &status);
+        cli_request(k, WIRE_GET_IMAGES, &(struct get_images){0}, WIRE_IMAGE_LIST, &status);
 
     *ret = 0;
     for (uint32_t i = 0; all && i < all->images_n; i++)
@@ -27,26 +28,26 @@ static int count_unused(struct kith *k, uint32_t *ret)
     return all ? KITH_DONE : status;
 }
 
-static int prune(struct kith *k)
+static int cmd_images_prune(struct kith *k)
 {
-    kith_time until_us = clock_now_us() + ask_timeout_ms(k, PRUNE_TIMEOUT_MS) * KITH_MS;
+    kith_time until_us = clock_now_us() + cli_timeout_ms(k, PRUNE_TIMEOUT_MS) * KITH_MS;
     uint32_t before, left;
     int status = count_unused(k, &before);
 
-    if (status || !ask(k, WIRE_PRUNE_IMAGES, &(struct prune_images){0}, WIRE_DONE, &status))
+    if (status || !cli_request(k, WIRE_PRUNE_IMAGES, &(struct prune_images){0}, WIRE_DONE, &status))
         return status;
     while (!(status = count_unused(k, &left)) && left && clock_now_us() < until_us)
-        ask_pause();
+        connection_pause();
     if (status)
         return status;
     if (left)
         return kith_failed(
             "%u unused images are left: a container may still run one; see `kith images`", left);
-    kith_tell("removed %u unused image%s", before, before == 1 ? "" : "s");
+    kith_progress("removed %u unused image%s", before, before == 1 ? "" : "s");
     return KITH_DONE;
 }
 
-static int login(struct kith *k)
+static int cmd_images_login(struct kith *k)
 {
     struct bytes registry = registry_login_normalize(bytes_str(kith_word(k, 0)), &k->mem);
     const char *user = kith_word(k, 1), *prefix = kith_word(k, 2);
@@ -66,17 +67,17 @@ static const struct verb verbs[] = {
     {"images prune", "", 0, 0, 0, "remove unused images from all hosts",
      "Keeps the images that `kith images` shows as KEPT, and those that a container runs. Waits until the\n"
      "hosts are done.\n",
-     "kith images prune", prune},
+     "kith images prune", cmd_images_prune},
     {"images login", "REGISTRY USER [PREFIX]", 2, 3, 0, "store a login for a container registry",
      "The password or token is read from standard input; at a terminal it is asked for. It is stored as\n"
      "the secret registry-HOST, and used from the next deploy on. With PREFIX the secret is\n"
      "PREFIX-registry-HOST, and only for the stack or the services whose names begin with PREFIX. `kith\n"
      "secret rm` removes it.\n",
-     "kith images login registry.example.com ada", login},
+     "kith images login registry.example.com ada", cmd_images_login},
     {"images", "", 0, 0, 0, "list the images in the cluster",
      "SIZE counts layers that are shared with other images too. KEPT: a service, its rollback or a pushed\n"
      "tag names it.\n",
-     "kith images", list},
+     "kith images", cmd_images},
 };
 
 const struct verb_table verbs_of_images = {verbs, sizeof(verbs) / sizeof(*verbs)};

@@ -1,5 +1,5 @@
 /* `kith ingress`. */
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "cmd/kith/verbs.h"
 #include "core/control/network/floating_service.h"
 #include "lib/base/ipaddr.h"
@@ -8,9 +8,10 @@
 #include <net/if.h>
 #include <string.h>
 
-static int show(struct kith *k)
+static int cmd_ingress(struct kith *k)
 {
-    return ask_and_show(k, WIRE_GET_INGRESS, &(struct get_ingress){0}, WIRE_INGRESS_INFO, VIEW_ONE);
+    return cli_request_show(k, WIRE_GET_INGRESS, &(struct get_ingress){0}, WIRE_INGRESS_INFO,
+                            VIEW_ONE);
 }
 
 static bool read_port(const struct args *a, enum flag_id id, uint16_t *ret)
@@ -19,7 +20,7 @@ static bool read_port(const struct args *a, enum flag_id id, uint16_t *ret)
     return !args_has(a, id) || (a->number[id] >= 1 && a->number[id] <= UINT16_MAX);
 }
 
-static int set(struct kith *k)
+static int cmd_ingress_set(struct kith *k)
 {
     const struct args *a = &k->args;
     struct put_ingress r = {0};
@@ -38,14 +39,14 @@ static int set(struct kith *k)
         return kith_usage(k, "a port is a number from 1 to 65535");
     if (!r.hosts_n && !r.trusted_proxies_n && !r.http_port && !r.https_port)
         return kith_usage(k, "give --hosts, --trusted-proxies, --http-port or --https-port");
-    int status = ask_ack(k, &r.ack);
+    int status = cli_parse_ack(k, &r.ack);
 
-    return status ? status : ask_and_show(k, WIRE_PUT_INGRESS, &r, WIRE_DONE, VIEW_LIST);
+    return status ? status : cli_request_show(k, WIRE_PUT_INGRESS, &r, WIRE_DONE, VIEW_LIST);
 }
 
 /* ---- a floating address ---- */
 
-static int read_floating(struct kith *k, struct floating_order *ret)
+static int read_floating(struct kith *k, struct floating_options *ret)
 {
     const struct args *a = &k->args;
     const char *given = kith_word(k, 0);
@@ -56,12 +57,12 @@ static int read_floating(struct kith *k, struct floating_order *ret)
 
     if (ipaddr_scope(bytes_str(given)) < IPADDR_PRIVATE || inet_pton(family, given, address) != 1)
         return kith_usage(k, "%s is not an address that hosts can hold, such as 192.0.2.10", given);
-    *ret =
-        (struct floating_order){.address = inet_ntop(family, address, text, INET6_ADDRSTRLEN),
-                                .interface = a->text[FLAG_INTERFACE] ? a->text[FLAG_INTERFACE] : "",
-                                .hook = a->text[FLAG_HOOK] ? a->text[FLAG_HOOK] : "",
-                                .secrets = secrets,
-                                .secrets_n = a->list_n[FLAG_SECRET]};
+    *ret = (struct floating_options){.address = inet_ntop(family, address, text, INET6_ADDRSTRLEN),
+                                     .interface =
+                                         a->text[FLAG_INTERFACE] ? a->text[FLAG_INTERFACE] : "",
+                                     .hook = a->text[FLAG_HOOK] ? a->text[FLAG_HOOK] : "",
+                                     .secrets = secrets,
+                                     .secrets_n = a->list_n[FLAG_SECRET]};
     if (!*ret->hook && (family == AF_INET6 || ret->secrets_n))
         return kith_usage(k, "an IPv6 address and --secret need --hook");
     if ((*ret->hook && *ret->hook != '/') || strlen(ret->interface) >= IF_NAMESIZE)
@@ -73,15 +74,16 @@ static int read_floating(struct kith *k, struct floating_order *ret)
     return KITH_DONE;
 }
 
-static int address(struct kith *k)
+static int cmd_ingress_address(struct kith *k)
 {
-    struct floating_order order;
+    struct floating_options order;
     struct service_spec spec;
     struct wire_error err;
     int status = read_floating(k, &order);
     const struct ingress_info *ingress =
         status ? NULL
-               : ask(k, WIRE_GET_INGRESS, &(struct get_ingress){0}, WIRE_INGRESS_INFO, &status);
+               : cli_request(k, WIRE_GET_INGRESS, &(struct get_ingress){0}, WIRE_INGRESS_INFO,
+                             &status);
 
     if (!ingress)
         return status;
@@ -98,9 +100,9 @@ static int address(struct kith *k)
     floating_service_fill(&spec, &order, &k->mem);
     if (wire_check(&service_spec_struct, &spec, &err))
         return kith_usage(k, "%s: %s", err.field, err.why);
-    struct apply request = {.id = ask_fresh_id(), .specs = &spec, .specs_n = 1};
+    struct apply request = {.id = connection_new_id(), .specs = &spec, .specs_n = 1};
 
-    return ask_and_show(k, WIRE_APPLY, &request, WIRE_CHANGED, VIEW_ONE);
+    return cli_request_show(k, WIRE_APPLY, &request, WIRE_CHANGED, VIEW_ONE);
 }
 
 static const struct verb verbs[] = {
@@ -109,15 +111,15 @@ static const struct verb verbs[] = {
      "Creates a service, kith-address-ADDRESS, that holds the address under a lease. `kith instances`\n"
      "shows its host, and `kith rm` releases the address. Without --hook the hosts must share a network,\n"
      "and it is announced by ARP.\n",
-     "kith ingress address 192.0.2.10", address},
+     "kith ingress address 192.0.2.10", cmd_ingress_address},
     {"ingress set", "", 0, 0, F(HOSTS) | F(TRUSTED_PROXIES) | F(HTTP_PORT) | F(HTTPS_PORT) | F(ACK),
      "choose the ingress hosts, their ports and the trusted proxies",
      "Settings that are not given keep their value. No daemon has to restart. Hosts listen only while a\n"
      "service has an ingress name. A host that was started with --ingress keeps the addresses of that\n"
      "flag.\n",
-     "kith ingress set --hosts web1,web2", set},
+     "kith ingress set --hosts web1,web2", cmd_ingress_set},
     {"ingress", "", 0, 0, 0, "show which hosts accept requests from outside", NULL, "kith ingress",
-     show},
+     cmd_ingress},
 };
 
 const struct verb_table verbs_of_ingress = {verbs, sizeof(verbs) / sizeof(*verbs)};

@@ -1,5 +1,5 @@
 /* The commands of the key-value store. */
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "cmd/kith/object.h"
 #include "cmd/kith/terminal.h"
 #include "cmd/kith/verbs.h"
@@ -13,24 +13,25 @@
 #include <string.h>
 
 /* Prints the error and returns NULL on failure. */
-static const struct keys_changed *request(struct kith *k, enum key_op_kind kind, struct bytes value,
-                                          int *ret_status)
+static const struct keys_changed *send_key_op(struct kith *k, enum key_op_kind kind,
+                                              struct bytes value, int *ret_status)
 {
     struct key_op op = {
         .kind = kind, .key = bytes_str(kith_word(k, 0) ? kith_word(k, 0) : ""), .value = value};
-    const struct keys_changed *answer =
-        ask(k, WIRE_CHANGE_KEYS, &(struct change_keys){.ops = &op, .ops_n = 1}, WIRE_KEYS_CHANGED,
-            ret_status);
+    const struct keys_changed *response =
+        cli_request(k, WIRE_CHANGE_KEYS, &(struct change_keys){.ops = &op, .ops_n = 1},
+                    WIRE_KEYS_CHANGED, ret_status);
 
-    if (!answer || answer->done)
-        return answer;
-    *ret_status = kith_failed_with(
-        "rejected", BYTES_FMT,
-        BYTES_ARG(answer->errors_n ? answer->errors[0].text : bytes_str("the request has failed")));
+    if (!response || response->done)
+        return response;
+    *ret_status =
+        kith_failed_with("rejected", BYTES_FMT,
+                         BYTES_ARG(response->errors_n ? response->errors[0].text
+                                                      : bytes_str("the request has failed")));
     return NULL;
 }
 
-static json_t *describe(struct kith *k, const struct key_info *info)
+static json_t *key_to_json(struct kith *k, const struct key_info *info)
 {
     const uint8_t *data = info->value.len ? info->value.data : (const uint8_t *)"";
     const char *encoded = base64_text(&k->mem, info->value);
@@ -39,11 +40,11 @@ static json_t *describe(struct kith *k, const struct key_info *info)
                      json_stringn((const char *)data, info->value.len), "value_base64", encoded);
 }
 
-static int get(struct kith *k)
+static int cmd_kv_get(struct kith *k)
 {
     int status;
     const struct keys_changed *found =
-        request(k, KEY_OP_KIND_GET_OR_EMPTY, (struct bytes){0}, &status);
+        send_key_op(k, KEY_OP_KIND_GET_OR_EMPTY, (struct bytes){0}, &status);
 
     if (!found)
         return status;
@@ -52,8 +53,8 @@ static int get(struct kith *k)
     struct bytes value = found->results[0].value;
 
     if (object_wanted(k)) {
-        object_show(k, describe(k, found->results));
-    } else if (terminal_is_there()) {
+        object_show(k, key_to_json(k, found->results));
+    } else if (terminal_is_tty()) {
         safe_lines(&k->out, value);
         buf_byte(&k->out, '\n');
     } else {
@@ -62,7 +63,7 @@ static int get(struct kith *k)
     return kith_print(k);
 }
 
-static int put(struct kith *k)
+static int cmd_kv_put(struct kith *k)
 {
     struct bytes value = bytes_str(kith_word(k, 1));
     int status;
@@ -76,14 +77,15 @@ static int put(struct kith *k)
     }
     if (value.len > KEY_OP_VALUE_MAX)
         return kith_failed_with("rejected", "a value has at most %u KiB", KEY_OP_VALUE_MAX >> 10);
-    (void)request(k, KEY_OP_KIND_SET, value, &status);
+    (void)send_key_op(k, KEY_OP_KIND_SET, value, &status);
     return status;
 }
 
-static int list(struct kith *k)
+static int cmd_kv_ls(struct kith *k)
 {
     int status;
-    const struct keys_changed *found = request(k, KEY_OP_KIND_GET_TREE, (struct bytes){0}, &status);
+    const struct keys_changed *found =
+        send_key_op(k, KEY_OP_KIND_GET_TREE, (struct bytes){0}, &status);
 
     if (!found)
         return status;
@@ -91,7 +93,7 @@ static int list(struct kith *k)
 
     for (uint32_t i = 0; i < found->results_n; i++) {
         if (object_wanted(k)) {
-            json_array_append_new(all, describe(k, &found->results[i]));
+            json_array_append_new(all, key_to_json(k, &found->results[i]));
         } else {
             safe_line(&k->out, found->results[i].key);
             buf_byte(&k->out, '\n');
@@ -103,11 +105,11 @@ static int list(struct kith *k)
     return kith_print(k);
 }
 
-static int rm(struct kith *k)
+static int cmd_kv_rm(struct kith *k)
 {
     int status;
 
-    (void)request(k, KEY_OP_KIND_DELETE, (struct bytes){0}, &status);
+    (void)send_key_op(k, KEY_OP_KIND_DELETE, (struct bytes){0}, &status);
     return status;
 }
 
@@ -115,17 +117,17 @@ static const struct verb verbs[] = {
     {"kv get", "KEY", 1, 1, 0, "print the value of a key",
      "The read is consistent, so it needs a majority of the voters. A pipe or file gets the exact bytes.\n"
      "With -o json, `value` is null unless it is UTF-8, and `value_base64` is always set.\n",
-     "kith kv get app/greeting", get},
+     "kith kv get app/greeting", cmd_kv_get},
     {"kv put", "KEY VALUE|-", 2, 2, 0, "set the value of a key",
      "- reads the value from standard input. It has at most 512 KiB. Both sides of a partition accept\n"
      "writes, and the later one wins. Locks and conditional writes are in the HTTP API.\n",
-     "kith kv put app/greeting hello", put},
+     "kith kv put app/greeting hello", cmd_kv_put},
     {"kv ls", "[PREFIX]", 0, 1, 0, "list the keys with a prefix",
      "It needs a majority of the voters, and fails if the prefix has more than 1,024 keys or 512 KiB of\n"
      "values. -o json includes the values.\n",
-     "kith kv ls app/", list},
+     "kith kv ls app/", cmd_kv_ls},
     {"kv rm", "KEY", 1, 1, 0, "delete a key", "It also succeeds if the key does not exist.\n",
-     "kith kv rm app/greeting", rm},
+     "kith kv rm app/greeting", cmd_kv_rm},
 };
 
 const struct verb_table verbs_of_keys = {verbs, sizeof(verbs) / sizeof(*verbs)};
@@ -134,8 +136,8 @@ const struct verb_table verbs_of_keys = {verbs, sizeof(verbs) / sizeof(*verbs)};
 
 int kith_sessions(struct kith *k)
 {
-    return ask_and_show(k, WIRE_GET_SESSIONS, &(struct get_sessions){0}, WIRE_SESSION_LIST,
-                        VIEW_LIST);
+    return cli_request_show(k, WIRE_GET_SESSIONS, &(struct get_sessions){0}, WIRE_SESSION_LIST,
+                            VIEW_LIST);
 }
 
 int kith_end_session(struct kith *k)
@@ -145,5 +147,5 @@ int kith_end_session(struct kith *k)
 
     if (ulid_parse(&request.id, id) != 0)
         return kith_usage(k, "%s is not a session ID: `kith sessions` lists them", kith_word(k, 0));
-    return ask_and_show(k, WIRE_END_SESSION, &request, WIRE_SESSION_TOLD, VIEW_ONE);
+    return cli_request_show(k, WIRE_END_SESSION, &request, WIRE_SESSION_TOLD, VIEW_ONE);
 }

@@ -1,6 +1,6 @@
 /* The subcommands for stacks and Compose files. */
 #include "client/connection/wait.h"
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "cmd/kith/deploy/stacks.h"
 #include "cmd/kith/object.h"
 #include "cmd/kith/verbs.h"
@@ -12,7 +12,8 @@
 
 static int kith_stacks(struct kith *k)
 {
-    return ask_and_show(k, WIRE_GET_STACKS, &(struct get_stacks){0}, WIRE_STACK_LIST, VIEW_LIST);
+    return cli_request_show(k, WIRE_GET_STACKS, &(struct get_stacks){0}, WIRE_STACK_LIST,
+                            VIEW_LIST);
 }
 
 static int kith_ps(struct kith *k)
@@ -28,29 +29,30 @@ static int kith_ps(struct kith *k)
 
 static int remove_stack(struct kith *k, struct bytes name, bool volumes)
 {
-    struct remove_stack request = {.id = ask_fresh_id(), .stack = name, .volumes = volumes};
+    struct remove_stack request = {.id = connection_new_id(), .stack = name, .volumes = volumes};
 
-    return ask_and_show(k, WIRE_REMOVE_STACK, &request, WIRE_CHANGED, VIEW_ONE);
+    return cli_request_show(k, WIRE_REMOVE_STACK, &request, WIRE_CHANGED, VIEW_ONE);
 }
 
 static int remove_volumes(struct kith *k, struct bytes stack)
 {
     struct change_volume request = {
-        .id = ask_fresh_id(), .action = VOLUME_ACTION_REMOVE, .stack = stack};
+        .id = connection_new_id(), .action = VOLUME_ACTION_REMOVE, .stack = stack};
     int status;
 
-    (void)ask_long(k, WIRE_CHANGE_VOLUME, &request, WIRE_DONE, MAJORITY_TIMEOUT_MS, &status);
+    (void)cli_request_long(k, WIRE_CHANGE_VOLUME, &request, WIRE_DONE, MAJORITY_TIMEOUT_MS,
+                           &status);
     return status;
 }
 
 /* Deletes the stack's volumes if --volumes is given, and prints each volume that is kept or deleted. */
-static int settle_volumes(struct kith *k, const struct stack_info *stack)
+static int keep_or_remove_volumes(struct kith *k, const struct stack_info *stack)
 {
     bool removes = args_has(&k->args, FLAG_VOLUMES);
     int status;
     const struct volume_list *list =
-        ask(k, WIRE_GET_VOLUMES, &(struct get_volumes){.stack = stack->name}, WIRE_VOLUME_LIST,
-            &status);
+        cli_request(k, WIRE_GET_VOLUMES, &(struct get_volumes){.stack = stack->name},
+                    WIRE_VOLUME_LIST, &status);
 
     if (!list)
         return status;
@@ -60,27 +62,27 @@ static int settle_volumes(struct kith *k, const struct stack_info *stack)
         const struct volume_info *v = &list->volumes[i];
 
         if (v->state != VOLUME_STATE_REMOVING)
-            kith_tell("%s the volume " BYTES_FMT " on " BYTES_FMT, removes ? "deleting" : "keeping",
-                      BYTES_ARG(v->name), BYTES_ARG(v->host));
+            kith_progress("%s the volume " BYTES_FMT " on " BYTES_FMT,
+                          removes ? "deleting" : "keeping", BYTES_ARG(v->name), BYTES_ARG(v->host));
     }
     return status;
 }
 
 /* Data are removed only after everything that writes to them has stopped. */
-static int take_down(struct kith *k, const struct stack_info *stack, struct arena *mem)
+static int tear_down_stack(struct kith *k, const struct stack_info *stack, struct arena *mem)
 {
     struct bytes *names = arena_array(mem, stack->services_n, sizeof(*names));
     struct wait wait = {.names = names, .names_n = stack->services_n, .removed = true};
-    struct remove_stack request = {.id = ask_fresh_id(), .stack = stack->name};
+    struct remove_stack request = {.id = connection_new_id(), .stack = stack->name};
     int status = KITH_DONE;
 
     for (uint32_t i = 0; i < stack->services_n; i++)
         names[i] = stack->services[i].service;
-    if (stack->services_n && ask(k, WIRE_REMOVE_STACK, &request, WIRE_CHANGED, &status))
+    if (stack->services_n && cli_request(k, WIRE_REMOVE_STACK, &request, WIRE_CHANGED, &status))
         status = wait_for_services(&k->conn, &wait,
-                                   clock_now_us() + ask_timeout_ms(k, DOWN_TIMEOUT_MS) * KITH_MS);
+                                   clock_now_us() + cli_timeout_ms(k, DOWN_TIMEOUT_MS) * KITH_MS);
     if (status == KITH_DONE)
-        status = settle_volumes(k, stack);
+        status = keep_or_remove_volumes(k, stack);
     return status ? status : remove_stack(k, stack->name, args_has(&k->args, FLAG_VOLUMES));
 }
 
@@ -88,13 +90,13 @@ static int kith_down(struct kith *k)
 {
     struct arena mem = {0}; /* waiting resets k->mem */
     struct stack_info copy;
-    int status = wait_refuse_converged(k);
+    int status = cli_refuse_converged(k);
     const struct stack_info *stack = status ? NULL : stacks_require(k, kith_word(k, 0), &status);
 
     if (!stack)
         return status;
     wire_copy(&mem, &stack_info_struct, &copy, stack);
-    status = take_down(k, &copy, &mem);
+    status = tear_down_stack(k, &copy, &mem);
     arena_deinit(&mem);
     return status;
 }

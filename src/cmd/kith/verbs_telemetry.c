@@ -1,5 +1,5 @@
 /* `kith telemetry`. */
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "cmd/kith/object.h"
 #include "cmd/kith/verbs.h"
 #include "core/wire/telemetry_rules.h"
@@ -8,16 +8,16 @@
 
 #include <string.h>
 
-static int show(struct kith *k)
+static int cmd_telemetry(struct kith *k)
 {
     int status;
-    const struct telemetry_info *info =
-        ask(k, WIRE_GET_TELEMETRY, &(struct get_telemetry){0}, WIRE_TELEMETRY_INFO, &status);
+    const struct telemetry_info *info = cli_request(
+        k, WIRE_GET_TELEMETRY, &(struct get_telemetry){0}, WIRE_TELEMETRY_INFO, &status);
 
     if (!info)
         return status;
     if (object_wanted(k))
-        (void)view_answer(&k->out, WIRE_TELEMETRY_INFO, info, kith_style(k, VIEW_ONE));
+        (void)view_response(&k->out, WIRE_TELEMETRY_INFO, info, kith_style(k, VIEW_ONE));
     else
         telemetry_fields_print(&k->out, info, kith_style(k, VIEW_LIST).colours);
     return kith_print(k);
@@ -106,7 +106,7 @@ static bool read_sampling(const char *text, struct telemetry_settings *s)
 {
     s->traces = !is_off(text);
     s->sample_ppm = 0;
-    return !s->traces || units_share_ppm(bytes_str(text), &s->sample_ppm) == 0;
+    return !s->traces || units_percent_ppm(bytes_str(text), &s->sample_ppm) == 0;
 }
 
 static int read_flags(struct kith *k, struct telemetry_settings *s)
@@ -139,7 +139,7 @@ static int read_flags(struct kith *k, struct telemetry_settings *s)
     (F(ENDPOINT) | F(HEADER) | F(SECRET) | F(CA_CERT) | F(LOGS) | F(SYSLOG) | F(METRICS) |         \
      F(TRACES))
 
-static int set(struct kith *k)
+static int cmd_telemetry_set(struct kith *k)
 {
     struct put_telemetry request = {0};
     struct wire_error err;
@@ -147,8 +147,8 @@ static int set(struct kith *k)
     if (!(k->args.given & SETTINGS))
         return kith_usage(k, "give a setting, such as --endpoint, --logs, --metrics or --traces");
     int status;
-    const struct telemetry_info *info =
-        ask(k, WIRE_GET_TELEMETRY, &(struct get_telemetry){0}, WIRE_TELEMETRY_INFO, &status);
+    const struct telemetry_info *info = cli_request(
+        k, WIRE_GET_TELEMETRY, &(struct get_telemetry){0}, WIRE_TELEMETRY_INFO, &status);
 
     if (!info)
         return status;
@@ -158,12 +158,13 @@ static int set(struct kith *k)
         return status;
     if (wire_check(&put_telemetry_struct, &request, &err))
         return kith_usage(k, "%s: %s", err.field, err.why);
-    return ask_and_show(k, WIRE_PUT_TELEMETRY, &request, WIRE_DONE, VIEW_LIST);
+    return cli_request_show(k, WIRE_PUT_TELEMETRY, &request, WIRE_DONE, VIEW_LIST);
 }
 
-static int off(struct kith *k)
+static int cmd_telemetry_off(struct kith *k)
 {
-    return ask_and_show(k, WIRE_PUT_TELEMETRY, &(struct put_telemetry){0}, WIRE_DONE, VIEW_LIST);
+    return cli_request_show(k, WIRE_PUT_TELEMETRY, &(struct put_telemetry){0}, WIRE_DONE,
+                            VIEW_LIST);
 }
 
 static const struct verb verbs[] = {
@@ -172,11 +173,12 @@ static const struct verb verbs[] = {
      "/v1/traces is appended to --endpoint URL, but not to --endpoint SIGNAL=URL. --secret HEADER=NAME\n"
      "takes a header's value from a secret. The value off removes an endpoint or the CA certificate, and\n"
      "--header NAME= removes a header.\n",
-     "kith telemetry set --endpoint http://collector:4318 --metrics 30s --traces 10%", set},
+     "kith telemetry set --endpoint http://collector:4318 --metrics 30s --traces 10%",
+     cmd_telemetry_set},
     {"telemetry off", "", 0, 0, 0, "stop all exports, and remove their settings", NULL,
-     "kith telemetry off", off},
+     "kith telemetry off", cmd_telemetry_off},
     {"telemetry", "", 0, 0, 0, "show where logs, metrics and traces go, and whether that works",
-     "The counts of other hosts are up to 5 minutes old.\n", "kith telemetry", show},
+     "The counts of other hosts are up to 5 minutes old.\n", "kith telemetry", cmd_telemetry},
 };
 
 const struct verb_table verbs_of_telemetry = {verbs, sizeof(verbs) / sizeof(*verbs)};

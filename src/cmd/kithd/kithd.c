@@ -61,9 +61,9 @@ static char *find_kith_run(struct arena *mem)
     char *slash = strrchr(self, '/');
     if (slash != NULL)
         *slash = '\0';
-    char *beside = arena_printf(mem, "%s/kith-run", self);
-    return access(beside, X_OK) == 0 ? beside
-                                     : arena_printf(mem, "%s/../libexec/kith/kith-run", self);
+    char *sibling = arena_printf(mem, "%s/kith-run", self);
+    return access(sibling, X_OK) == 0 ? sibling
+                                      : arena_printf(mem, "%s/../libexec/kith/kith-run", self);
 }
 
 /* Each connection needs a few descriptors, so raise the soft limit to the hard limit. Services get the original
@@ -71,8 +71,8 @@ static char *find_kith_run(struct arena *mem)
 static void raise_limits(struct daemon *d)
 {
     if (getrlimit(RLIMIT_NOFILE, &d->files) == 0) {
-        struct rlimit most = {.rlim_cur = d->files.rlim_max, .rlim_max = d->files.rlim_max};
-        setrlimit(RLIMIT_NOFILE, &most);
+        struct rlimit raised = {.rlim_cur = d->files.rlim_max, .rlim_max = d->files.rlim_max};
+        setrlimit(RLIMIT_NOFILE, &raised);
     }
 }
 
@@ -89,14 +89,14 @@ static int open_signals(void)
     return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
-static int complain(const char *what, struct buf *why)
+static int log_failure(const char *what, struct buf *why)
 {
     log_line(LOG_ERROR_, "%s: %s", what, buf_cstr(why));
     buf_deinit(why);
     return 1;
 }
 
-static void warn_of_remote(const char *dir)
+static void warn_of_remote_fs(const char *dir)
 {
     const char *kind = shell_host_remote_filesystem(dir);
     if (kind != NULL)
@@ -116,7 +116,7 @@ static void warn_of_loopback(const struct flags *f)
                  f->bind);
 }
 
-static int open_folder(struct daemon *d)
+static int open_data_dir(struct daemon *d)
 {
     struct buf why = {0};
     const char *data = d->flags.data;
@@ -124,7 +124,7 @@ static int open_folder(struct daemon *d)
         log_line(LOG_ERROR_, "cannot create the data directory %s: %s", data, strerror(errno));
         return 1;
     }
-    warn_of_remote(data);
+    warn_of_remote_fs(data);
     /* Services must reach their own subdirectories; the files here are private. */
     chmod(data, 0711);
     if (strcmp(d->flags.socket, FLAGS_SOCKET) == 0)
@@ -136,14 +136,13 @@ static int open_folder(struct daemon *d)
     }
     if (store_open(&d->store, data, &why) != 0 ||
         identity_open(&d->identity, data, clock_wall_us() / KITH_MS, &why) != 0)
-        return complain(data, &why);
+        return log_failure(data, &why);
     storage_restrict(data);
-    if (d->flags.fold_bytes > 0)
-        store_fold_at(d->store, d->flags.fold_bytes);
-    struct lookup_file_config lookups = {.folder = d->flags.lookups,
-                                         .group = d->flags.lookup_group};
+    if (d->flags.checkpoint_bytes > 0)
+        store_set_checkpoint_size(d->store, d->flags.checkpoint_bytes);
+    struct lookup_file_config lookups = {.dir = d->flags.lookups, .group = d->flags.lookup_group};
     if (lookup_file_open(&d->lookups, &lookups, &why) != 0)
-        return complain("lookups", &why);
+        return log_failure("lookups", &why);
     keys_sign_pair(&d->sign, &d->identity.seed);
     return 0;
 }
@@ -162,7 +161,7 @@ static int read_token(struct daemon *d, struct buf *why)
     keys_wipe(text.data, text.len);
     buf_deinit(&text);
     if (rc == 0) /* the state machine checks the expiry */
-        rc = token_open(&d->opened, &grant, buf_bytes(&d->token), /* wall_ms= */ 0, &d->mem);
+        rc = token_open(&d->decoded_token, &grant, buf_bytes(&d->token), /* wall_ms= */ 0, &d->mem);
     if (rc != 0)
         buf_printf(why, "%s: %s", d->flags.token, token_problem_text(rc));
     return rc != 0;
@@ -173,8 +172,8 @@ static int open_token(struct daemon *d, struct event_start *s)
 {
     struct buf why = {0};
     if (d->flags.token != NULL && !d->flags.insecure && read_token(d, &why) != 0 &&
-        !joiner_is_in(s))
-        return complain("cannot join", &why);
+        !joiner_has_stored_keys(s))
+        return log_failure("cannot join", &why);
     buf_deinit(&why);
     s->token = buf_bytes(&d->token);
     return 0;
@@ -185,14 +184,14 @@ static int open_transport(struct daemon *d)
     struct curve_pair own;
     keys_curve_pair(&own, &d->sign);
     struct transport_config c = {
-        .ways = d->flags.binds.bases,
-        .ways_n = d->flags.binds.n,
+        .bases = d->flags.binds.bases,
+        .bases_n = d->flags.binds.n,
         .ipc = d->flags.socket,
         .node = d->identity.id,
         .keys = {.insecure = d->flags.insecure,
                  .own_public = own.public_key,
                  .own_secret = own.secret,
-                 .ring_public = d->opened.ring_public},
+                 .ring_public = d->decoded_token.ring_public},
     };
     identity_random(&c.nonce, sizeof c.nonce);
     d->parts.transport = transport_new(&c);
@@ -264,7 +263,7 @@ static int open_dns(struct daemon *d)
         .forwards = f->forwards,
         .forwards_n = f->forwards_n,
         .rate = f->rate,
-        .rate_own = f->rate_own,
+        .limit_local = f->rate_own,
         .respond = {.zone = {.domains_n = f->domains_n,
                              .ttl_s = f->ttl_s,
                              .negative_ttl_s = f->ttl_s,
@@ -281,7 +280,7 @@ static int open_dns(struct daemon *d)
         return 0;
     d->dns = dns_open(&d->dns_config, &why);
     if (d->dns != NULL || !f->by_default)
-        return d->dns != NULL ? 0 : complain("DNS", &why);
+        return d->dns != NULL ? 0 : log_failure("DNS", &why);
     log_line(LOG_WARN_, "DNS is disabled: %s (choose an address with --dns, or pass --dns none)",
              buf_cstr(&why));
     buf_deinit(&why);
@@ -300,12 +299,12 @@ static int open_http(struct daemon *d)
     const struct flags_http *f = &all->http;
     if (f->addresses_n == 0)
         return 0;
-    if (!all->insecure && api_token_open(all->data, &d->pass, &why) != 0)
-        return complain("HTTP", &why);
+    if (!all->insecure && api_token_open(all->data, &d->http_token, &why) != 0)
+        return log_failure("HTTP", &why);
     d->http_config = (struct http_config){
         .routes = http_routes,
         .topic = CONSUL_EVENTS,
-        .topic_taken = consul_event_taken,
+        .on_topic_message = consul_event_receive,
         .addresses = f->addresses,
         .addresses_n = f->addresses_n,
         .access_log = f->log,
@@ -317,7 +316,7 @@ static int open_http(struct daemon *d)
         .domains_n = all->dns.domains_n,
         .data = all->data,
         .lookups = all->lookups,
-        .token = buf_bytes(&d->pass),
+        .token = buf_bytes(&d->http_token),
         .self = d->identity.id,
         .name = all->name,
         .version = KITH_VERSION,
@@ -329,7 +328,7 @@ static int open_http(struct daemon *d)
     for (size_t i = 0; d->http != NULL && i < f->addresses_n; i++)
         log_line(LOG_INFO_, "HTTP on %s", f->addresses[i]);
     if (d->http != NULL || !f->by_default)
-        return d->http != NULL ? 0 : complain("HTTP", &why);
+        return d->http != NULL ? 0 : log_failure("HTTP", &why);
     log_line(LOG_WARN_, "HTTP is disabled: %s (choose an address with --http, or pass --http none)",
              buf_cstr(&why));
     buf_deinit(&why);
@@ -340,8 +339,8 @@ static int open_http(struct daemon *d)
 static uint64_t count_lookups(void *arg)
 {
     const struct kithd_history *h = arg;
-    return (h->http != NULL ? http_answered(h->http) : 0) +
-           (h->dns != NULL ? dns_answered(h->dns) : 0);
+    return (h->http != NULL ? http_request_count(h->http) : 0) +
+           (h->dns != NULL ? dns_query_count(h->dns) : 0);
 }
 
 static void open_history(struct daemon *d)
@@ -349,7 +348,7 @@ static void open_history(struct daemon *d)
     d->history.config.file = d->flags.history ? history_file_open(d->flags.data) : NULL;
     if (d->history.config.file == NULL)
         return;
-    d->history.config.certificate_ends_s = tls_ends_s;
+    d->history.config.certificate_ends_s = tls_expires_s;
     d->history.http = d->http;
     d->history.dns = d->dns;
     d->history.config.data = d->flags.data;
@@ -362,12 +361,12 @@ static void open_history(struct daemon *d)
 
 /* Checks the ingress certificates at startup. The mesh checks them too, but starts only with the first mesh service,
  * which may be weeks later. */
-static void look_at_certificates(const struct mesh_actor_config *mesh)
+static void check_ingress_certs(const struct mesh_actor_config *mesh)
 {
-    struct entry_certs papers;
-    entry_certs_init(&papers, &mesh->entry, mesh->check_certificates);
-    (void)entry_certs_look(&papers);
-    entry_certs_deinit(&papers);
+    struct ingress_certs certs;
+    ingress_certs_init(&certs, &mesh->entry, mesh->check_certificates);
+    (void)ingress_certs_poll(&certs);
+    ingress_certs_deinit(&certs);
 }
 
 static void open_actors(struct daemon *d)
@@ -378,10 +377,10 @@ static void open_actors(struct daemon *d)
                                    .user = d->flags.user};
     d->parts.store = d->store;
     d->parts.writer = writer_new(d->store);
-    d->told = (struct shell_lookups){.file = d->lookups,
-                                     .onward = d->http != NULL ? http_feed(d->http) : NULL};
-    shell_lookups_begin(&d->told);
-    d->parts.lookups = &d->told;
+    d->lookup_writer = (struct shell_lookups){
+        .file = d->lookups, .onward = d->http != NULL ? http_feed(d->http) : NULL};
+    shell_lookups_start(&d->lookup_writer);
+    d->parts.lookups = &d->lookup_writer;
     d->parts.checks = checks_new(&checks);
     d->streams = (struct stream_actor_config){.data = d->flags.data,
                                               .kith_run = d->kith_run,
@@ -389,23 +388,23 @@ static void open_actors(struct daemon *d)
                                               .image_bytes = d->flags.image_bytes,
                                               .rate = d->flags.stream_rate};
     d->parts.streams = &d->streams;
-    d->mender = (struct remediator_config){d->flags.data, d->kith_run, d->flags.hook};
+    d->remediator = (struct remediator_config){d->flags.data, d->kith_run, d->flags.hook};
     if (d->flags.hook != NULL && access(d->flags.hook, X_OK) != 0)
         log_line(LOG_WARN_, "--hook %s: %s; remediation workflows that use it will fail",
                  d->flags.hook, strerror(errno));
-    d->parts.mender = &d->mender;
+    d->parts.remediator = &d->remediator;
     d->mesh = (struct mesh_actor_config){.data = d->flags.data,
                                          .kith_run = d->kith_run,
                                          .user = d->flags.user,
                                          .open_files = d->files.rlim_cur,
-                                         .entry = {.addresses = d->flags.http.entries,
-                                                   .addresses_n = d->flags.http.entries_n,
-                                                   .certificates = d->flags.http.entry_cert},
+                                         .entry = {.addresses = d->flags.http.ingress,
+                                                   .addresses_n = d->flags.http.ingress_n,
+                                                   .certificates = d->flags.http.ingress_cert},
                                          .check_certificates = tls_check};
     d->parts.mesh = &d->mesh;
     if (listener_watch_init(&d->listeners, d->flags.bind, d->flags.port_low, d->flags.port_high))
         d->parts.listeners = &d->listeners;
-    look_at_certificates(&d->mesh);
+    check_ingress_certs(&d->mesh);
     d->parts.procs = procs_start(d->procs);
     d->procs = NULL;
     if (d->http != NULL) {
@@ -420,11 +419,11 @@ static void open_actors(struct daemon *d)
 
 static void close_all(struct daemon *d)
 {
-    mail_stop(&d->parts.checks);
-    mail_stop(&d->parts.procs);
-    mail_stop(&d->parts.writer);   /* flushes its pending writes first */
-    mail_stop(&d->told.actor);     /* before HTTP, which it feeds */
-    mail_stop(&d->parts.recorder); /* before HTTP and DNS, whose counters it reads */
+    actor_msg_stop(&d->parts.checks);
+    actor_msg_stop(&d->parts.procs);
+    actor_msg_stop(&d->parts.writer);        /* flushes its pending writes first */
+    actor_msg_stop(&d->lookup_writer.actor); /* before HTTP, which it feeds */
+    actor_msg_stop(&d->parts.recorder);      /* before HTTP and DNS, whose counters it reads */
     history_file_close(d->history.config.file);
     http_stop(d->http); /* before DNS, whose metrics it serves */
     dns_stop(d->dns);
@@ -440,17 +439,17 @@ static void close_all(struct daemon *d)
     keys_wipe(&d->sign, sizeof d->sign);
     keys_wipe(&d->identity, sizeof d->identity);
     buf_deinit(&d->token);
-    buf_deinit(&d->pass);
+    buf_deinit(&d->http_token);
     arena_deinit(&d->loaded);
     arena_deinit(&d->mem);
     zsys_shutdown();
 }
 
-static int run(struct daemon *d)
+static int run_daemon(struct daemon *d)
 {
     struct event_start start;
     warn_of_loopback(&d->flags);
-    if (open_folder(d) != 0)
+    if (open_data_dir(d) != 0)
         return 1;
     kithd_start_fill(&start, d);
     if (kithd_start_load(&start, d) != 0 || open_token(d, &start) != 0)
@@ -475,7 +474,7 @@ static int run(struct daemon *d)
              ulid_text(&d->identity.id).s, d->flags.bind);
     d->parts.signal_fd = d->signal_fd;
     d->parts.notify = &d->notify;
-    d->parts.back_us = d->flags.back_us;
+    d->parts.downtime_us = d->flags.back_within_us;
     d->parts.data = d->flags.data;
     d->parts.loaded = &d->loaded;
     int code = loop_run(&d->parts, &start);
@@ -486,22 +485,22 @@ static int run(struct daemon *d)
 
 /* Allocations of this size use mmap(), so freeing them returns memory to the system. By default malloc() keeps
  * raising the threshold: after joining a cluster with 172,000 instances, its heaps retained 30 bytes per instance. */
-#define LARGE_BYTES (128 * 1024)
+#define MMAP_THRESHOLD_BYTES (128 * 1024)
 /* Free space that stays at the top of the heap. A burst of changes allocates and frees a few hundred KiB many times
  * a second, and each trim would cost a system call, page faults and a TLB shootdown. */
-#define SPARE_BYTES (512 * 1024)
+#define TRIM_THRESHOLD_BYTES (512 * 1024)
 
-static void shape_heap(void)
+static void tune_malloc(void)
 {
-    mallopt(M_MMAP_THRESHOLD, LARGE_BYTES);
-    mallopt(M_TRIM_THRESHOLD, SPARE_BYTES);
+    mallopt(M_MMAP_THRESHOLD, MMAP_THRESHOLD_BYTES);
+    mallopt(M_TRIM_THRESHOLD, TRIM_THRESHOLD_BYTES);
     /* Under a sanitizer, glibc's heap is initialised by the first such call, which two threads must not make
      * concurrently. */
     malloc_trim(/* pad= */ 0);
 }
 
 /* Writes the output of --help, --version and similar flags. Returns false if none was given. */
-static bool tell(const struct flags *flags, struct buf *out)
+static bool print_requested_info(const struct flags *flags, struct buf *out)
 {
     if (flags->help)
         flags_help(out);
@@ -536,31 +535,31 @@ int main(int argc, char **argv)
     if (flags_read(&d.flags, argc, argv, &d.mem, &text) != 0) {
         fprintf(stderr, "kithd: %s", buf_cstr(&text));
         code = 2;
-    } else if (tell(&d.flags, &text)) {
+    } else if (print_requested_info(&d.flags, &text)) {
         fputs(buf_cstr(&text), stdout);
     } else {
-        pid1_divide(argv);
+        pid1_fork_daemon(argv);
         umask(077); /* process-wide: set once, before any thread starts */
         log_set_level(d.flags.log_level);
-        if (d.flags.twice != NULL)
+        if (d.flags.repeated != NULL)
             log_line(LOG_WARN_, "%s is given more than once: the last value is used",
-                     d.flags.twice);
+                     d.flags.repeated);
         notify_open(&d.notify);
         take_notify_socket(notify_socket);
         raise_limits(&d);
-        shape_heap();
+        tune_malloc();
         zsys_handler_set(NULL); /* the event loop handles signals */
         zsys_set_io_threads(0); /* czmq's context has only inproc sockets */
         /* Sends from the state machine's thread must never block (daemon/actor_message.h). */
         zsys_set_pipehwm(0);
         d.signal_fd = open_signals();
-        code = run(&d);
+        code = run_daemon(&d);
     }
     buf_deinit(&text);
     close_all(&d);
-    if (code == LOOP_AGAIN && pid1_is_ours())
-        return PID1_AGAIN;
-    if (code == LOOP_AGAIN) {
+    if (code == LOOP_RESTART && pid1_is_ours())
+        return PID1_RESTART;
+    if (code == LOOP_RESTART) {
         setrlimit(RLIMIT_NOFILE, &d.files);
         if (notify_socket[0])
             setenv("NOTIFY_SOCKET", notify_socket, /* overwrite= */ 1);

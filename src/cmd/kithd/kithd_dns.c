@@ -22,7 +22,7 @@ const size_t kithd_dns_flags_n = sizeof kithd_dns_flags / sizeof *kithd_dns_flag
 
 /* ---- the file ---- */
 
-static void prefer(struct bytes *field, struct bytes other)
+static void set_if_empty(struct bytes *field, struct bytes other)
 {
     if (field->len == 0)
         *field = other;
@@ -30,10 +30,10 @@ static void prefer(struct bytes *field, struct bytes other)
 
 void kithd_dns_merge(struct config *c, const struct config *file)
 {
-    prefer(&c->dns_domain, file->dns_domain);
-    prefer(&c->dns_ttl, file->dns_ttl);
-    prefer(&c->dns_order, file->dns_order);
-    prefer(&c->dns_rate, file->dns_rate);
+    set_if_empty(&c->dns_domain, file->dns_domain);
+    set_if_empty(&c->dns_ttl, file->dns_ttl);
+    set_if_empty(&c->dns_order, file->dns_order);
+    set_if_empty(&c->dns_rate, file->dns_rate);
     c->dns_consul = c->dns_consul || file->dns_consul;
     if (c->dnses_n == 0) {
         c->dnses = file->dnses;
@@ -65,7 +65,7 @@ static int read_domains(struct flags_dns *f, const struct config *c, struct aren
     return 0;
 }
 
-static int read_order_of(struct flags_dns *f, struct bytes text, struct buf *why)
+static int read_order(struct flags_dns *f, struct bytes text, struct buf *why)
 {
     f->near = bytes_equal_str(text, "near");
     if (text.len == 0 || f->near || bytes_equal_str(text, "rotate"))
@@ -74,7 +74,7 @@ static int read_order_of(struct flags_dns *f, struct bytes text, struct buf *why
     return 1;
 }
 
-static int read_ttl_of(struct flags_dns *f, struct bytes text, struct buf *why)
+static int read_ttl(struct flags_dns *f, struct bytes text, struct buf *why)
 {
     kith_time ttl_us = DNS_TTL_S * KITH_SEC;
 
@@ -89,7 +89,7 @@ static int read_ttl_of(struct flags_dns *f, struct bytes text, struct buf *why)
     return 0;
 }
 
-static int read_rate_of(struct flags_dns *f, struct bytes text, struct arena *mem, struct buf *why)
+static int read_rate(struct flags_dns *f, struct bytes text, struct arena *mem, struct buf *why)
 {
     char rest;
     const char *s = arena_str(mem, text);
@@ -135,17 +135,17 @@ static int read_forwards(struct flags_dns *f, const struct config *c, struct are
     return 0;
 }
 
-int kithd_dns_read(struct flags_dns *ret, const struct config *c, const char *otherwise,
+int kithd_dns_read(struct flags_dns *ret, const struct config *c, const char *default_addr,
                    struct arena *mem, struct buf *why)
 {
     bool none = c->dnses_n == 1 && bytes_equal_str(c->dnses[0], "none");
 
     *ret = (struct flags_dns){.by_default = c->dnses_n == 0};
-    if (ret->by_default && otherwise != NULL)
-        ret->addresses[ret->addresses_n++] = otherwise;
+    if (ret->by_default && default_addr != NULL)
+        ret->addresses[ret->addresses_n++] = default_addr;
     for (uint32_t i = 0; !none && i < c->dnses_n; i++)
         ret->addresses[ret->addresses_n++] = arena_str(mem, c->dnses[i]);
     return read_domains(ret, c, mem, why) != 0 || read_forwards(ret, c, mem, why) != 0 ||
-           read_order_of(ret, c->dns_order, why) != 0 || read_ttl_of(ret, c->dns_ttl, why) != 0 ||
-           read_rate_of(ret, c->dns_rate, mem, why) != 0;
+           read_order(ret, c->dns_order, why) != 0 || read_ttl(ret, c->dns_ttl, why) != 0 ||
+           read_rate(ret, c->dns_rate, mem, why) != 0;
 }

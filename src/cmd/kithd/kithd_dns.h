@@ -34,7 +34,7 @@ void kithd_dns_merge(struct config *c, const struct config *file);
 
 /* `default_addr` is the listen address if none is configured, or NULL to disable DNS then. Returns 0, or 1 with the
  * error in *why. */
-int kithd_dns_read(struct flags_dns *ret, const struct config *c, const char *otherwise,
+int kithd_dns_read(struct flags_dns *ret, const struct config *c, const char *default_addr,
                    struct arena *mem, struct buf *why);
 
 #endif

@@ -17,16 +17,16 @@
 #include <string.h>
 #include <unistd.h>
 
-#define PORTS_DEFAULT PORT_TEXT(PORT_SERVICE_FIRST) "-" PORT_TEXT(PORT_SERVICE_LAST)
-#define USER_DEFAULT  "nobody"
-#define BACK_DEFAULT  (60 * KITH_SEC)
-#define DEVICES_MAX   16 /* per host */
-#define IMAGE_DEFAULT (UINT64_C(10) << 30)
-#define FLAGS_MAX     64 /* more than the number of flags */
+#define PORTS_DEFAULT       PORT_TEXT(PORT_SERVICE_FIRST) "-" PORT_TEXT(PORT_SERVICE_LAST)
+#define USER_DEFAULT        "nobody"
+#define BACK_WITHIN_DEFAULT (60 * KITH_SEC)
+#define DEVICES_MAX         16 /* per host */
+#define IMAGE_DEFAULT       (UINT64_C(10) << 30)
+#define FLAGS_MAX           64 /* more than the number of flags */
 
 /* ---- the flags ---- */
 
-static const struct flag table[] = {
+static const struct flag main_flags[] = {
     {"--data", "DIR", "data directory (default " FLAGS_DATA ")"},
     {"--name", "NAME", "name of this host (default: its hostname)"},
     {"--bind", "ADDR|URI", "listen address (default 127.0.0.1); may be repeated"},
@@ -69,7 +69,7 @@ static const struct flag table[] = {
 };
 
 /* The HTTP and DNS flags are listed between these two tables. */
-static const struct flag last[] = {
+static const struct flag trailing_flags[] = {
     {"--log-level", "LEVEL", "debug, info, warn or error (default info)"},
     {"--sample", NULL, "print a sample configuration file that explains every key"},
     {"--manual", NULL, "print the manual page, for man(1)"},
@@ -78,22 +78,22 @@ static const struct flag last[] = {
     {"--help", NULL, "print this help (also -h)"},
 };
 
-#define TABLE_COUNT (sizeof table / sizeof *table)
-#define LAST_COUNT  (sizeof last / sizeof *last)
+#define MAIN_COUNT     (sizeof main_flags / sizeof *main_flags)
+#define TRAILING_COUNT (sizeof trailing_flags / sizeof *trailing_flags)
 
 /* ---- tags ---- */
 
 /* Returns "mqtt,websocket". Reports unknown protocols in *why. */
-static struct bytes join_doors(const struct config *c, struct arena *mem, struct buf *why)
+static struct bytes join_bus_listeners(const struct config *c, struct arena *mem, struct buf *why)
 {
     struct buf text = {0};
 
-    for (uint32_t i = 0; i < c->doors_n; i++) {
-        if (!bus_listener_named(c->doors[i]))
+    for (uint32_t i = 0; i < c->bus_listeners_n; i++) {
+        if (!bus_listener_named(c->bus_listeners[i]))
             buf_printf(why,
                        "messages: unknown protocol " BYTES_FMT "; expected [mqtt, websocket]\n",
-                       BYTES_ARG(c->doors[i]));
-        buf_printf(&text, "%s" BYTES_FMT, i ? "," : "", BYTES_ARG(c->doors[i]));
+                       BYTES_ARG(c->bus_listeners[i]));
+        buf_printf(&text, "%s" BYTES_FMT, i ? "," : "", BYTES_ARG(c->bus_listeners[i]));
     }
     struct bytes ret = arena_bytes(mem, buf_bytes(&text));
 
@@ -115,8 +115,9 @@ static int kithd_tags_read(struct flags *f, const struct config *c, struct arena
     if (!c->messages)
         return 0;
     tags[f->tags_n++] = (struct pair){bytes_str(BUS_TAG), bytes_str("on")};
-    if (c->doors_n)
-        tags[f->tags_n++] = (struct pair){bytes_str(BUS_LISTENERS_TAG), join_doors(c, mem, why)};
+    if (c->bus_listeners_n)
+        tags[f->tags_n++] =
+            (struct pair){bytes_str(BUS_LISTENERS_TAG), join_bus_listeners(c, mem, why)};
     if (c->insecure)
         buf_str(why, "--messages cannot be used with --insecure: the bus derives its keys from the "
                      "cluster's; create them with `kith cluster init` and `kith token new`\n");
@@ -130,18 +131,18 @@ static int kithd_tags_read(struct flags *f, const struct config *c, struct arena
 
 size_t flags_count(void)
 {
-    return TABLE_COUNT + kithd_http_flags_n + kithd_dns_flags_n + LAST_COUNT;
+    return MAIN_COUNT + kithd_http_flags_n + kithd_dns_flags_n + TRAILING_COUNT;
 }
 
 const struct flag *flags_at(size_t i)
 {
-    if (i < TABLE_COUNT)
-        return &table[i];
-    i -= TABLE_COUNT;
+    if (i < MAIN_COUNT)
+        return &main_flags[i];
+    i -= MAIN_COUNT;
     if (i < kithd_http_flags_n)
         return &kithd_http_flags[i];
     i -= kithd_http_flags_n;
-    return i < kithd_dns_flags_n ? &kithd_dns_flags[i] : &last[i - kithd_dns_flags_n];
+    return i < kithd_dns_flags_n ? &kithd_dns_flags[i] : &trailing_flags[i - kithd_dns_flags_n];
 }
 
 void flags_help(struct buf *out)
@@ -174,10 +175,10 @@ void flags_help(struct buf *out)
 
 /* ---- the command line ---- */
 
-static const struct flag *find(const char *arg, size_t len)
+static const struct flag *find_flag(const char *arg, size_t len)
 {
     if (len == 2 && strncmp(arg, "-h", len) == 0)
-        return find("--help", strlen("--help"));
+        return find_flag("--help", strlen("--help"));
     for (size_t i = 0; i < flags_count(); i++)
         if (strlen(flags_at(i)->name) == len && strncmp(flags_at(i)->name, arg, len) == 0)
             return flags_at(i);
@@ -198,13 +199,13 @@ static int refuse_unknown(const char *arg, size_t len, struct buf *why)
     return 1;
 }
 
-static bool only_prints(const struct given *g)
+static bool only_prints(const struct given_flags *g)
 {
     return g->help || g->version || g->sample || g->manual || g->markdown;
 }
 
 /* Handles the flags that are not configuration keys. Returns false if the caller must apply the flag as a key. */
-static bool take_own(struct given *g, const char *name, const char *value)
+static bool apply_cli_only_flag(struct given_flags *g, const char *name, const char *value)
 {
     g->help = g->help || strcmp(name, "--help") == 0;
     g->version = g->version || strcmp(name, "--version") == 0;
@@ -220,8 +221,8 @@ static bool take_own(struct given *g, const char *name, const char *value)
     return true;
 }
 
-static int take(struct given *g, const struct flag *f, const char *value, struct arena *mem,
-                struct buf *why)
+static int apply_flag(struct given_flags *g, const struct flag *f, const char *value,
+                      struct arena *mem, struct buf *why)
 {
     const char *wanted = arena_printf(mem, "%s %s", f->name, f->value != NULL ? f->value : "");
     struct spec_errors errors;
@@ -229,32 +230,33 @@ static int take(struct given *g, const struct flag *f, const char *value, struct
         buf_printf(why, "%s needs a value: expected %s\n", f->name, wanted);
         return 1;
     }
-    if (take_own(g, f->name, value))
+    if (apply_cli_only_flag(g, f->name, value))
         return 0;
     spec_errors_init(&errors, "", (struct bytes){0}, mem);
-    if (config_take(&g->config, f->name + 2, bytes_str(value), wanted, mem, &errors) == 0)
+    if (config_apply_flag(&g->config, f->name + 2, bytes_str(value), wanted, mem, &errors) == 0)
         return 0;
     buf_printf(why, "%s\n", errors.list[0].what);
     return 1;
 }
 
 /* Records the flag, and detects a repeated value unless its help has "may be repeated". */
-static void note_given(struct given *g, const struct flag *f)
+static void record_flag(struct given_flags *g, const struct flag *f)
 {
     uint64_t bit = 1;
     for (size_t i = 0; flags_at(i) != f; i++)
         bit <<= 1;
     if ((g->flags & bit) != 0 && f->value != NULL && strstr(f->help, "may be repeated") == NULL)
-        g->twice = f->name;
+        g->repeated = f->name;
     g->flags |= bit;
 }
 
 /* Reads argv[*at] and its value, which follows '=' or is the next argument. */
-static int read_flag(struct given *g, char **argv, int *at, struct arena *mem, struct buf *why)
+static int read_flag(struct given_flags *g, char **argv, int *at, struct arena *mem,
+                     struct buf *why)
 {
     const char *arg = argv[*at];
     size_t len = strcspn(arg, "=");
-    const struct flag *f = find(arg, len);
+    const struct flag *f = find_flag(arg, len);
     if (f == NULL)
         return refuse_unknown(arg, len, why);
     const char *value = arg[len] == '=' ? arg + len + 1 : NULL;
@@ -262,15 +264,16 @@ static int read_flag(struct given *g, char **argv, int *at, struct arena *mem, s
         buf_printf(why, "%s takes no value\n", f->name);
         return 1;
     }
-    note_given(g, f);
+    record_flag(g, f);
     if (f->value == NULL)
         value = "true"; /* a switch is a boolean key */
     else if (value == NULL)
         value = argv[*at + 1] != NULL ? argv[++*at] : "";
-    return take(g, f, value, mem, why);
+    return apply_flag(g, f, value, mem, why);
 }
 
-static int read_argv(struct given *g, int argc, char **argv, struct arena *mem, struct buf *why)
+static int read_argv(struct given_flags *g, int argc, char **argv, struct arena *mem,
+                     struct buf *why)
 {
     for (int i = 1; i < argc; i++)
         if (read_flag(g, argv, &i, mem, why) != 0)
@@ -280,27 +283,27 @@ static int read_argv(struct given *g, int argc, char **argv, struct arena *mem, 
 
 /* ---- the file ---- */
 
-static void prefer(struct bytes *field, struct bytes other)
+static void set_if_empty(struct bytes *field, struct bytes other)
 {
     if (field->len == 0)
         *field = other;
 }
 
 /* Fills the settings that no flag has set from the file. */
-static void merge(struct config *c, const struct config *file)
+static void merge_config_file(struct config *c, const struct config *file)
 {
-    prefer(&c->data, file->data);
-    prefer(&c->name, file->name);
-    prefer(&c->token, file->token);
-    prefer(&c->ports, file->ports);
-    prefer(&c->network_range, file->network_range);
-    prefer(&c->user, file->user);
-    prefer(&c->devices, file->devices);
-    prefer(&c->reserve, file->reserve);
-    prefer(&c->overcommit, file->overcommit);
-    prefer(&c->lookup, file->lookup);
-    prefer(&c->lookup_group, file->lookup_group);
-    prefer(&c->log_level, file->log_level);
+    set_if_empty(&c->data, file->data);
+    set_if_empty(&c->name, file->name);
+    set_if_empty(&c->token, file->token);
+    set_if_empty(&c->ports, file->ports);
+    set_if_empty(&c->network_range, file->network_range);
+    set_if_empty(&c->user, file->user);
+    set_if_empty(&c->devices, file->devices);
+    set_if_empty(&c->reserve, file->reserve);
+    set_if_empty(&c->overcommit, file->overcommit);
+    set_if_empty(&c->lookup, file->lookup);
+    set_if_empty(&c->lookup_group, file->lookup_group);
+    set_if_empty(&c->log_level, file->log_level);
     kithd_http_merge(c, file);
     kithd_dns_merge(c, file);
     if (c->binds_n == 0) {
@@ -335,10 +338,10 @@ static void merge(struct config *c, const struct config *file)
         c->hook = file->hook;
     if (c->image_bytes == 0)
         c->image_bytes = file->image_bytes;
-    if (c->back_us == 0)
-        c->back_us = file->back_us;
-    if (c->fold_bytes == 0)
-        c->fold_bytes = file->fold_bytes;
+    if (c->back_within_us == 0)
+        c->back_within_us = file->back_within_us;
+    if (c->checkpoint_bytes == 0)
+        c->checkpoint_bytes = file->checkpoint_bytes;
     if (c->network_port == 0)
         c->network_port = file->network_port;
     if (c->network_mtu == 0)
@@ -347,11 +350,11 @@ static void merge(struct config *c, const struct config *file)
         c->port_base = file->port_base;
     c->insecure = c->insecure || file->insecure;
     c->messages = c->messages || file->messages;
-    c->doors = file->doors; /* only the file can set these */
-    c->doors_n = file->doors_n;
+    c->bus_listeners = file->bus_listeners; /* only the file can set these */
+    c->bus_listeners_n = file->bus_listeners_n;
 }
 
-static int read_file(struct given *g, struct arena *mem, struct buf *why)
+static int read_file(struct given_flags *g, struct arena *mem, struct buf *why)
 {
     struct buf text = {0};
     struct spec_errors errors;
@@ -360,7 +363,7 @@ static int read_file(struct given *g, struct arena *mem, struct buf *why)
     if (rc == 0)
         rc = config_read(&file, buf_bytes(&text), mem, &errors);
     if (rc == 0)
-        merge(&g->config, &file);
+        merge_config_file(&g->config, &file);
     else
         spec_errors_print(&errors, why);
     buf_deinit(&text);
@@ -392,25 +395,26 @@ static bool all_loopback(const struct listen_list *list)
     return true;
 }
 
-static int read_ways(struct flags *f, const struct config *c, struct arena *mem, struct buf *why)
+static int read_addresses(struct flags *f, const struct config *c, struct arena *mem,
+                          struct buf *why)
 {
-    struct listen_options told = {.binds = c->binds,
-                                  .binds_n = c->binds_n,
-                                  .advertises = c->advertises,
-                                  .advertises_n = c->advertises_n,
-                                  .seeds = c->seeds,
-                                  .seeds_n = c->seeds_n,
-                                  .port_base = f->port_base};
-    struct listen_addresses ways;
-    if (listen_addresses_read(&ways, &told, mem, why) != 0)
+    struct listen_options options = {.binds = c->binds,
+                                     .binds_n = c->binds_n,
+                                     .advertises = c->advertises,
+                                     .advertises_n = c->advertises_n,
+                                     .seeds = c->seeds,
+                                     .seeds_n = c->seeds_n,
+                                     .port_base = f->port_base};
+    struct listen_addresses addresses;
+    if (listen_addresses_read(&addresses, &options, mem, why) != 0)
         return 1;
-    f->bind = ways.bind;
-    f->advertise = ways.advertise;
-    f->binds = ways.binds;
-    f->advertised = ways.advertised;
+    f->bind = addresses.bind;
+    f->advertise = addresses.advertise;
+    f->binds = addresses.binds;
+    f->advertised = addresses.advertised;
     if (!f->insecure || all_loopback(&f->binds))
-        return kithd_http_read(&f->http, c, ways.http, f->name, mem, why) != 0 ||
-               kithd_dns_read(&f->dns, c, ways.dns, mem, why) != 0;
+        return kithd_http_read(&f->http, c, addresses.http, f->name, mem, why) != 0 ||
+               kithd_dns_read(&f->dns, c, addresses.dns, mem, why) != 0;
     buf_printf(why,
                "--insecure requires a loopback address such as 127.0.0.1, but --bind is %s; "
                "create keys with `kith cluster init` and `kith token new`\n",
@@ -477,12 +481,12 @@ static const char *text_or(struct bytes text, const char *other, struct arena *m
 }
 
 /* Services get paths in these directories, and have other working directories. */
-static const char *absolute(const char *path, struct arena *mem)
+static const char *make_absolute(const char *path, struct arena *mem)
 {
-    char *here = path[0] == '/' ? NULL : getcwd(NULL, 0);
-    const char *whole = here != NULL ? arena_printf(mem, "%s/%s", here, path) : path;
-    free(here);
-    return whole;
+    char *cwd = path[0] == '/' ? NULL : getcwd(NULL, 0);
+    const char *full_path = cwd != NULL ? arena_printf(mem, "%s/%s", cwd, path) : path;
+    free(cwd);
+    return full_path;
 }
 
 /* The host's name up to the first dot, in lower case. */
@@ -496,14 +500,15 @@ static const char *host_name(struct arena *mem)
     return arena_str(mem, bytes_str(name[0] != '\0' ? name : "host"));
 }
 
-static int finish(struct flags *f, const struct config *c, struct arena *mem, struct buf *why)
+static int resolve_settings(struct flags *f, const struct config *c, struct arena *mem,
+                            struct buf *why)
 {
     f->data = text_or(c->data, FLAGS_DATA, mem);
     f->socket = c->data.len > 0 ? arena_printf(mem, "%s/kithd.sock", f->data) : FLAGS_SOCKET;
-    f->data = absolute(f->data, mem);
-    f->lookups = absolute(c->lookup.len > 0 ? arena_str(mem, c->lookup)
-                                            : arena_printf(mem, "%s/lookup", f->data),
-                          mem);
+    f->data = make_absolute(f->data, mem);
+    f->lookups = make_absolute(c->lookup.len > 0 ? arena_str(mem, c->lookup)
+                                                 : arena_printf(mem, "%s/lookup", f->data),
+                               mem);
     f->lookup_group = text_or(c->lookup_group, NULL, mem);
     f->name = c->name.len > 0 ? arena_str(mem, c->name) : host_name(mem);
     f->token = text_or(c->token, NULL, mem);
@@ -513,8 +518,8 @@ static int finish(struct flags *f, const struct config *c, struct arena *mem, st
     f->conflicts_us = c->conflicts_us;
     f->horizon_us = c->horizon_us;
     f->vote_away_us = c->vote_away_us;
-    f->back_us = c->back_us > 0 ? c->back_us : BACK_DEFAULT;
-    f->fold_bytes = c->fold_bytes;
+    f->back_within_us = c->back_within_us > 0 ? c->back_within_us : BACK_WITHIN_DEFAULT;
+    f->checkpoint_bytes = c->checkpoint_bytes;
     f->stream_rate = c->stream_rate != 0 ? c->stream_rate : STREAM_ACTOR_RATE;
     f->hook = text_or(c->hook, NULL, mem);
     f->image_bytes = c->image_bytes != 0 ? c->image_bytes : IMAGE_DEFAULT;
@@ -528,18 +533,18 @@ static int finish(struct flags *f, const struct config *c, struct arena *mem, st
         seeds[i] = seed_uri(c->seeds[i], mem);
     f->seeds = seeds;
     f->seeds_n = c->seeds_n;
-    if (kithd_tags_read(f, c, mem, why) != 0 || read_ways(f, c, mem, why) != 0 ||
+    if (kithd_tags_read(f, c, mem, why) != 0 || read_addresses(f, c, mem, why) != 0 ||
         read_range(f, c->ports, mem, why) != 0 || host_shares_read(&f->shares, c, mem, why) != 0 ||
         read_network(f, c, why) != 0 || read_level(f, c->log_level, mem, why) != 0)
         return 1;
-    if (f->http.entry_cert != NULL) /* HAProxy has another working directory */
-        f->http.entry_cert = absolute(f->http.entry_cert, mem);
+    if (f->http.ingress_cert != NULL) /* HAProxy has another working directory */
+        f->http.ingress_cert = make_absolute(f->http.ingress_cert, mem);
     return 0;
 }
 
 int flags_read(struct flags *ret, int argc, char **argv, struct arena *mem, struct buf *why)
 {
-    struct given g = {0};
+    struct given_flags g = {0};
     *ret = (struct flags){0};
     if (read_argv(&g, argc, argv, mem, why) != 0)
         return 1;
@@ -553,6 +558,6 @@ int flags_read(struct flags *ret, int argc, char **argv, struct arena *mem, stru
     if (g.file != NULL && read_file(&g, mem, why) != 0)
         return 1;
     ret->restore = g.restore;
-    ret->twice = g.twice;
-    return finish(ret, &g.config, mem, why);
+    ret->repeated = g.repeated;
+    return resolve_settings(ret, &g.config, mem, why);
 }

@@ -19,7 +19,8 @@
 
 struct flags { /* strings point into the arena of flags_read(), or into argv */
     bool help, version, sample, manual, markdown;
-    const char *twice; /* A flag that was repeated, so that only its last value applies; or NULL. */
+    const char
+        *repeated; /* A flag that was repeated, so that only its last value applies; or NULL. */
     const char *data, *name;
     const char *bind, *advertise; /* the first addresses of the two lists below */
     struct listen_list binds, advertised;
@@ -38,14 +39,14 @@ struct flags { /* strings point into the arena of flags_read(), or into argv */
     uint32_t tags_n;
     bool history;
     bool wan, insecure, bind_by_default, check_scripts, check_other_hosts;
-    kith_time conflicts_us; /* 0: the default */
-    kith_time horizon_us;   /* 0: the default */
-    kith_time vote_away_us; /* 0: the default */
-    kith_time back_us;      /* how long other hosts wait for a restart after SIGTERM */
-    uint64_t fold_bytes;    /* 0: the default (daemon/store/store.h) */
-    const char *hook;       /* NULL: none */
-    uint64_t stream_rate;   /* bytes per second */
-    uint64_t image_bytes;   /* maximum size of a container image */
+    kith_time conflicts_us;    /* 0: the default */
+    kith_time horizon_us;      /* 0: the default */
+    kith_time vote_away_us;    /* 0: the default */
+    kith_time back_within_us;  /* how long other hosts wait for a restart after SIGTERM */
+    uint64_t checkpoint_bytes; /* 0: the default (daemon/store/store.h) */
+    const char *hook;          /* NULL: none */
+    uint64_t stream_rate;      /* bytes per second */
+    uint64_t image_bytes;      /* maximum size of a container image */
     struct host_shares shares;
     uint16_t port_base, port_low, port_high;
     struct network_range network_range; /* zero: the default, as for the next two */

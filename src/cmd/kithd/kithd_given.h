@@ -4,12 +4,12 @@
 #include "formats/spec/config.h"
 
 /* The explicit settings, before defaults are applied. A flag and its key in the file fill the same field. */
-struct given {
+struct given_flags {
     struct config config;
     const char *file, *restore;
     bool help, version, sample, manual, markdown;
-    uint64_t flags;    /* bit i is set if flags_at(i) was given */
-    const char *twice; /* see struct flags */
+    uint64_t flags;       /* bit i is set if flags_at(i) was given */
+    const char *repeated; /* see struct flags */
 };
 
 struct flag {

@@ -27,7 +27,7 @@ const size_t kithd_http_flags_n = sizeof kithd_http_flags / sizeof *kithd_http_f
 
 /* ---- the file ---- */
 
-static void prefer(struct bytes *field, struct bytes other)
+static void set_if_empty(struct bytes *field, struct bytes other)
 {
     if (field->len == 0)
         *field = other;
@@ -35,14 +35,14 @@ static void prefer(struct bytes *field, struct bytes other)
 
 void kithd_http_merge(struct config *c, const struct config *file)
 {
-    prefer(&c->http_log, file->http_log);
-    prefer(&c->datacenter, file->datacenter);
-    prefer(&c->ingress, file->ingress);
-    prefer(&c->ingress_cert, file->ingress_cert);
+    set_if_empty(&c->http_log, file->http_log);
+    set_if_empty(&c->datacenter, file->datacenter);
+    set_if_empty(&c->ingress, file->ingress);
+    set_if_empty(&c->ingress_cert, file->ingress_cert);
     c->check_scripts = c->check_scripts || file->check_scripts;
     c->check_other_hosts = c->check_other_hosts || file->check_other_hosts;
-    prefer(&c->http_cert, file->http_cert);
-    prefer(&c->http_key, file->http_key);
+    set_if_empty(&c->http_cert, file->http_cert);
+    set_if_empty(&c->http_key, file->http_key);
     if (c->https_n == 0) {
         c->https = file->https;
         c->https_n = file->https_n;
@@ -76,8 +76,8 @@ static int check_address(const char *address, bool insecure, bool tls, struct bu
 }
 
 /* Follows Consul's rules, because the name appears in URLs and DNS names. */
-static int read_place(struct flags_http *f, const struct config *c, struct arena *mem,
-                      struct buf *why)
+static int read_datacenter(struct flags_http *f, const struct config *c, struct arena *mem,
+                           struct buf *why)
 {
     struct bytes name = c->datacenter;
 
@@ -94,7 +94,7 @@ static int read_place(struct flags_http *f, const struct config *c, struct arena
     return 0;
 }
 
-static int read_names(struct flags_http *f, const struct config *c, const char *own,
+static int read_names(struct flags_http *f, const struct config *c, const char *own_name,
                       struct arena *mem, struct buf *why)
 {
     for (uint32_t i = 0; i < c->http_names_n; i++) {
@@ -105,37 +105,37 @@ static int read_names(struct flags_http *f, const struct config *c, const char *
                    name);
         return 1;
     }
-    f->names[f->names_n++] = own;
+    f->names[f->names_n++] = own_name;
     /* Some Consul clients always send this; it is not a registrable domain. */
     f->names[f->names_n++] = "consul";
     return 0;
 }
 
-static int read_entries(struct flags_http *f, const struct config *c, struct arena *mem,
+static int read_ingress(struct flags_http *f, const struct config *c, struct arena *mem,
                         struct buf *why)
 {
     struct sockaddr_storage addr;
     socklen_t len;
     char *rest = arena_str(mem, c->ingress);
 
-    f->entry_cert = c->ingress_cert.len > 0 ? arena_str(mem, c->ingress_cert) : NULL;
-    for (char *one; c->ingress.len > 0 && (one = strsep(&rest, ",")) != NULL;) {
-        one += strspn(one, " ");
-        bool https = strncmp(one, HTTPS, strlen(HTTPS)) == 0;
-        if (f->entries_n == CONFIG_MAX_HTTP ||
-            listen_parse(https ? one + strlen(HTTPS) : one, &addr, &len) != 0) {
+    f->ingress_cert = c->ingress_cert.len > 0 ? arena_str(mem, c->ingress_cert) : NULL;
+    for (char *address; c->ingress.len > 0 && (address = strsep(&rest, ",")) != NULL;) {
+        address += strspn(address, " ");
+        bool https = strncmp(address, HTTPS, strlen(HTTPS)) == 0;
+        if (f->ingress_n == CONFIG_MAX_HTTP ||
+            listen_parse(https ? address + strlen(HTTPS) : address, &addr, &len) != 0) {
             buf_printf(why,
                        "--ingress \"%s\": expected a numeric ADDR:PORT, such as 0.0.0.0:80, or "
                        "https://0.0.0.0:443; up to %d, separated by commas\n",
-                       one, CONFIG_MAX_HTTP);
+                       address, CONFIG_MAX_HTTP);
             return 1;
         }
-        f->entries[f->entries_n++] = one;
+        f->ingress[f->ingress_n++] = address;
     }
     return 0;
 }
 
-int kithd_http_read(struct flags_http *ret, const struct config *c, const char *otherwise,
+int kithd_http_read(struct flags_http *ret, const struct config *c, const char *default_addr,
                     const char *name, struct arena *mem, struct buf *why)
 {
     *ret = (struct flags_http){.by_default = c->https_n == 0};
@@ -146,11 +146,11 @@ int kithd_http_read(struct flags_http *ret, const struct config *c, const char *
         buf_str(why, "--http-cert and --http-key: give both, or neither\n");
         return 1;
     }
-    if (read_entries(ret, c, mem, why) != 0 || read_place(ret, c, mem, why) != 0 ||
+    if (read_ingress(ret, c, mem, why) != 0 || read_datacenter(ret, c, mem, why) != 0 ||
         read_names(ret, c, name, mem, why) != 0)
         return 1;
-    if (ret->by_default && otherwise != NULL)
-        ret->addresses[ret->addresses_n++] = otherwise;
+    if (ret->by_default && default_addr != NULL)
+        ret->addresses[ret->addresses_n++] = default_addr;
     if (c->https_n == 1 && bytes_equal_str(c->https[0], "none"))
         return 0;
     for (uint32_t i = 0; i < c->https_n; i++) {

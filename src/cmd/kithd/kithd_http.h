@@ -15,9 +15,9 @@ struct flags_http {
     const char *datacenter;               /* as shown to Consul's clients */
     const char *log;                      /* path; NULL: none */
     const char *cert, *key;               /* paths, both or none */
-    const char *entries[CONFIG_MAX_HTTP]; /* ADDR:PORT or https://ADDR:PORT */
-    uint32_t entries_n;
-    const char *entry_cert; /* path; NULL: none */
+    const char *ingress[CONFIG_MAX_HTTP]; /* ADDR:PORT or https://ADDR:PORT */
+    uint32_t ingress_n;
+    const char *ingress_cert; /* path; NULL: none */
 };
 
 extern const struct flag kithd_http_flags[];
@@ -28,7 +28,7 @@ void kithd_http_merge(struct config *c, const struct config *file);
 
 /* `default_addr` is the listen address if none is configured, or NULL to disable HTTP then. `name` is this host's
  * name, and is borrowed. Returns 0, or 1 with the error in *why. */
-int kithd_http_read(struct flags_http *ret, const struct config *c, const char *otherwise,
+int kithd_http_read(struct flags_http *ret, const struct config *c, const char *default_addr,
                     const char *name, struct arena *mem, struct buf *why);
 
 #endif

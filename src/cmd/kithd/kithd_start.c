@@ -52,7 +52,7 @@ void kithd_start_fill(struct event_start *s, struct daemon *d)
         .lookups = true,
         .check_scripts = f->check_scripts,
         .check_other_hosts = f->check_other_hosts,
-        .ingress = f->http.entries_n > 0,
+        .ingress = f->http.ingress_n > 0,
         .insecure = f->insecure,
         .sign_public = d->sign.public_key,
         .version = bytes_str(KITH_VERSION),
@@ -71,11 +71,11 @@ void kithd_start_fill(struct event_start *s, struct daemon *d)
 }
 
 /* Copies the loaded rows, so that the store is free for the writer before the state machine's first step. */
-static int load(struct event_start *s, struct daemon *d)
+static int load_stored_state(struct event_start *s, struct daemon *d)
 {
     struct store_content c;
     if (store_load(d->store, &c) != 0) {
-        log_line(LOG_ERROR_, "cannot read the cluster state: %s", store_why(d->store));
+        log_line(LOG_ERROR_, "cannot read the cluster state: %s", store_last_error(d->store));
         return 1;
     }
     struct bytes *records = arena_array(&d->loaded, c.records_n, sizeof *records);
@@ -107,7 +107,7 @@ static void load_audit(struct event_start *s, struct daemon *d)
 int kithd_start_load(struct event_start *s, struct daemon *d)
 {
     struct buf why = {0};
-    if (load(s, d) != 0)
+    if (load_stored_state(s, d) != 0)
         return 1;
     load_audit(s, d);
     if (d->flags.restore == NULL ||

@@ -38,20 +38,20 @@ struct daemon {
     struct arena loaded; /* stored rows, until the state machine has loaded them */
     struct store *store;
     struct lookup_file *lookups;
-    struct shell_lookups told;
+    struct shell_lookups lookup_writer;
     struct identity identity;
     struct sign_pair sign;
     struct buf token; /* the encoded join token; empty: none */
-    struct token opened;
+    struct token decoded_token;
     char *kith_run;
     struct rlimit files; /* the original RLIMIT_NOFILE */
     int signal_fd;
     struct notify notify;
     struct procs *procs; /* NULL once its actor owns it */
     struct stream_actor_config streams;
-    struct remediator_config mender;
+    struct remediator_config remediator;
     struct mesh_actor_config mesh;
-    struct buf pass;
+    struct buf http_token;
     struct http_config http_config;
     struct http *http; /* NULL: none */
     struct dns_config dns_config;

@@ -16,20 +16,20 @@
 struct audit_check {         /* zero-initialize before use */
     struct audit_time since; /* set before any call; empty to check the whole log */
     /* Still skipping lines older than `since`; at least one line was skipped. */
-    bool passes, passed;
-    struct audit_head *held; /* heads from outside the log, sorted by line number; owned */
-    uint32_t held_n, held_at;
+    bool skipping, skipped;
+    struct audit_head *external; /* heads from outside the log, sorted by line number; owned */
+    uint32_t external_n, external_at;
     struct audit_chain end;
     uint64_t first;      /* number of the first line; 0 if none was read */
     uint64_t unreadable; /* count of lines that could not be parsed */
     uint64_t kept_from;
     bool broken; /* the last line's `prev` is not the hash of the line before it */
     /* If broken: the hash that the last line would have with the correct `prev`. */
-    struct key32 mended;
+    struct key32 repaired_hash;
     struct audit_head latest;  /* the most recently signed valid head */
     uint64_t latest_from;      /* first line that the last checked head added to the signed range */
     uint64_t heads, signed_to; /* number of valid heads, and the last line that they cover */
-    uint64_t held_to;          /* last line that an external head covers */
+    uint64_t external_to;      /* last line that an external head covers */
     uint64_t bad;              /* the first bad line; 0 if none so far */
     struct buf why;            /* describes the bad line */
 };
@@ -37,7 +37,7 @@ struct audit_check {         /* zero-initialize before use */
 void audit_check_deinit(struct audit_check *c);
 
 /* Adds a head of this log that was stored elsewhere. Add all such heads before the first line. */
-void audit_check_hold(struct audit_check *c, const struct audit_head *head);
+void audit_check_add_head(struct audit_check *c, const struct audit_head *head);
 void audit_check_line(struct audit_check *c, struct bytes text);
 /* Runs the final checks. Call after the last line. */
 void audit_check_end(struct audit_check *c);

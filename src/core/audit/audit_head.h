@@ -17,7 +17,7 @@
 
 struct audit_head {
     struct ulid node;
-    struct audit_chain of;
+    struct audit_chain chain;
     struct audit_time time;
     struct key32 key;
 };
@@ -25,7 +25,7 @@ struct audit_head {
 /* Derives the key pair that a host uses only to sign heads, from the secret key of its identity. */
 void audit_head_pair(struct sign_pair *ret, struct bytes secret, const struct ulid *node);
 
-void audit_head_write(struct buf *out, const struct ulid *node, const struct audit_chain *of,
+void audit_head_write(struct buf *out, const struct ulid *node, const struct audit_chain *chain,
                       int64_t wall_ms, const struct sign_pair *pair);
 /* Returns false if the note is not a head or its signature is invalid. */
 bool audit_head_read(struct audit_head *ret, struct bytes note);

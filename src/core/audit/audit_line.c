@@ -76,13 +76,13 @@ static void put_text(struct buf *out, const char *name, struct bytes text)
     put_quoted(out, text);
 }
 
-static void put_any_text(struct buf *out, const char *name, struct bytes text)
+static void put_optional_text(struct buf *out, const char *name, struct bytes text)
 {
     if (text.len)
         put_text(out, name, text);
 }
 
-static void put_any_number(struct buf *out, const char *name, uint64_t number)
+static void put_optional_number(struct buf *out, const char *name, uint64_t number)
 {
     if (number)
         buf_printf(out, ",\"%s\":%llu", name, (unsigned long long)number);
@@ -108,21 +108,21 @@ static void put_rest(struct buf *out, const struct audit_entry *e)
         ascii_print_hex(out, ulid_bytes(&e->trace));
     buf_byte(out, '"');
     put_text(out, "who", e->who);
-    put_any_text(out, "accessor", e->accessor);
+    put_optional_text(out, "accessor", e->accessor);
     put_text(out, "from", e->from);
     put_objects(out, e);
-    put_any_text(out, "right", e->right);
+    put_optional_text(out, "right", e->permission);
     put_text(out, "rule", e->rule);
     put_text(out, "result", e->result);
-    put_any_text(out, "why", e->why);
-    put_any_text(out, "detail", e->detail);
+    put_optional_text(out, "why", e->why);
+    put_optional_text(out, "detail", e->detail);
     if (!ulid_is_zero(&e->command))
         put_text(out, "command", bytes_str(ulid_text(&e->command).s));
-    put_any_text(out, "place", e->place);
-    put_any_number(out, "count", e->count);
-    put_any_number(out, "bytes", e->bytes);
-    put_any_number(out, "kept_from", e->kept_from);
-    put_any_text(out, "note", e->note);
+    put_optional_text(out, "place", e->place);
+    put_optional_number(out, "count", e->count);
+    put_optional_number(out, "bytes", e->bytes);
+    put_optional_number(out, "kept_from", e->kept_from);
+    put_optional_text(out, "note", e->note);
 }
 
 void audit_line_write(struct buf *out, struct audit_chain *chain, const struct audit_entry *e)
@@ -146,7 +146,7 @@ void audit_line_write(struct buf *out, struct audit_chain *chain, const struct a
 
 /* ---- reading ---- */
 
-static struct bytes take(struct bytes *rest, size_t len)
+static struct bytes consume_bytes(struct bytes *rest, size_t len)
 {
     struct bytes ret = bytes_of(rest->data, len < rest->len ? len : rest->len);
 
@@ -155,32 +155,32 @@ static struct bytes take(struct bytes *rest, size_t len)
     return ret;
 }
 
-static bool skip(struct bytes *rest, const char *text)
+static bool skip_literal(struct bytes *rest, const char *text)
 {
     struct bytes wanted = bytes_str(text);
 
-    return bytes_starts(*rest, wanted) && take(rest, wanted.len).len;
+    return bytes_starts(*rest, wanted) && consume_bytes(rest, wanted.len).len;
 }
 
-static struct bytes take_digits(struct bytes *rest)
+static struct bytes consume_digits(struct bytes *rest)
 {
     size_t len = 0;
 
     while (len < rest->len && ascii_is_digit(rest->data[len]))
         len++;
-    return take(rest, len);
+    return consume_bytes(rest, len);
 }
 
 /* Consumes a JSON string and its closing quote. Returns the content, still escaped. */
-static struct bytes take_text(struct bytes *rest)
+static struct bytes consume_string(struct bytes *rest)
 {
     size_t len = 0;
 
     while (len < rest->len && rest->data[len] != '"')
         len += rest->data[len] == '\\' ? 2 : 1;
-    struct bytes ret = take(rest, len);
+    struct bytes ret = consume_bytes(rest, len);
 
-    (void)take(rest, 1);
+    (void)consume_bytes(rest, 1);
     return ret;
 }
 
@@ -192,13 +192,14 @@ bool audit_line_read_number(uint64_t *ret, struct bytes text)
 
 static bool read_hex(struct key32 *ret, struct bytes text)
 {
-    static const uint8_t one_more[256] = {['0'] = 1, 2,  3,          4,  5,  6,  7,  8,
-                                          9,         10, ['a'] = 11, 12, 13, 14, 15, 16};
+    static const uint8_t value_plus_one[256] = {['0'] = 1, 2,  3,          4,  5,  6,  7,  8,
+                                                9,         10, ['a'] = 11, 12, 13, 14, 15, 16};
 
     if (text.len != HEX_BYTES)
         return false;
     for (size_t i = 0; i < sizeof(ret->b); i++) {
-        unsigned high = one_more[text.data[2 * i]], low = one_more[text.data[2 * i + 1]];
+        unsigned high = value_plus_one[text.data[2 * i]],
+                 low = value_plus_one[text.data[2 * i + 1]];
 
         if (!high || !low)
             return false;
@@ -211,7 +212,7 @@ bool audit_line_next(struct bytes *rest, struct bytes *ret)
 {
     const uint8_t *end = rest->len ? memchr(rest->data, '\n', rest->len) : NULL;
 
-    *ret = take(rest, end ? (size_t)(end + 1 - rest->data) : rest->len);
+    *ret = consume_bytes(rest, end ? (size_t)(end + 1 - rest->data) : rest->len);
     return ret->len > 0;
 }
 
@@ -220,18 +221,19 @@ bool audit_line_read(struct audit_line *ret, struct bytes text)
     struct bytes rest = text;
 
     ret->text = text;
-    if (text.len > AUDIT_LINE_MAX || !skip(&rest, "{\"n\":") ||
-        !audit_line_read_number(&ret->number, take_digits(&rest)) || !ret->number ||
-        !skip(&rest, ",\"prev\":\"") || !read_hex(&ret->prev, take(&rest, HEX_BYTES)) ||
-        !skip(&rest, "\",\"time\":\""))
+    if (text.len > AUDIT_LINE_MAX || !skip_literal(&rest, "{\"n\":") ||
+        !audit_line_read_number(&ret->number, consume_digits(&rest)) || !ret->number ||
+        !skip_literal(&rest, ",\"prev\":\"") ||
+        !read_hex(&ret->prev, consume_bytes(&rest, HEX_BYTES)) ||
+        !skip_literal(&rest, "\",\"time\":\""))
         return false;
-    ret->time = take(&rest, TIME_BYTES);
-    if (!skip(&rest, "\",\"node\":\""))
+    ret->time = consume_bytes(&rest, TIME_BYTES);
+    if (!skip_literal(&rest, "\",\"node\":\""))
         return false;
-    ret->node = take(&rest, ULID_TEXT_LEN);
-    if (!skip(&rest, "\",\"verb\":\""))
+    ret->node = consume_bytes(&rest, ULID_TEXT_LEN);
+    if (!skip_literal(&rest, "\",\"verb\":\""))
         return false;
-    ret->verb = take_text(&rest);
+    ret->verb = consume_string(&rest);
     return rest.len >= 2 && memcmp(rest.data + rest.len - 2, "}\n", 2) == 0;
 }
 
@@ -247,7 +249,7 @@ struct key32 audit_line_hash_after(const struct audit_line *line, const struct k
         (size_t)(line->time.data - rest.data) - (sizeof("\",\"time\":\"") - 1) - HEX_BYTES;
     struct buf other = {0};
 
-    buf_append(&other, take(&rest, before + HEX_BYTES).data, before);
+    buf_append(&other, consume_bytes(&rest, before + HEX_BYTES).data, before);
     ascii_print_hex(&other, bytes_of(prev->b, sizeof(prev->b)));
     buf_append(&other, rest.data, rest.len);
     struct key32 ret = hash_of(buf_bytes(&other));
@@ -258,15 +260,15 @@ struct key32 audit_line_hash_after(const struct audit_line *line, const struct k
 
 /* Returns the text after ,"NAME": in the line. A string value cannot contain that sequence, because its quotes are
  * escaped. */
-static struct bytes behind(const struct audit_line *line, const char *name)
+static struct bytes find_field(const struct audit_line *line, const char *name)
 {
     struct bytes rest = line->text;
 
     for (const uint8_t *comma; (comma = memchr(rest.data, ',', rest.len)) != NULL;) {
-        (void)take(&rest, (size_t)(comma + 1 - rest.data));
+        (void)consume_bytes(&rest, (size_t)(comma + 1 - rest.data));
         struct bytes at = rest;
 
-        if (skip(&at, "\"") && skip(&at, name) && skip(&at, "\":"))
+        if (skip_literal(&at, "\"") && skip_literal(&at, name) && skip_literal(&at, "\":"))
             return at;
     }
     return (struct bytes){0};
@@ -274,33 +276,32 @@ static struct bytes behind(const struct audit_line *line, const char *name)
 
 struct bytes audit_line_text(const struct audit_line *line, const char *name)
 {
-    struct bytes rest = behind(line, name);
+    struct bytes rest = find_field(line, name);
 
-    return skip(&rest, "\"") ? take_text(&rest) : (struct bytes){0};
+    return skip_literal(&rest, "\"") ? consume_string(&rest) : (struct bytes){0};
 }
 
 uint64_t audit_line_number(const struct audit_line *line, const char *name)
 {
-    struct bytes rest = behind(line, name);
+    struct bytes rest = find_field(line, name);
     uint64_t number;
 
-    return audit_line_read_number(&number, take_digits(&rest)) ? number : 0;
+    return audit_line_read_number(&number, consume_digits(&rest)) ? number : 0;
 }
 
 void audit_line_note(struct buf *out, const struct audit_line *line)
 {
     for (struct bytes rest = audit_line_text(line, "note"); rest.len;)
-        buf_byte(out, skip(&rest, "\\n") ? '\n' : take(&rest, 1).data[0]);
+        buf_byte(out, skip_literal(&rest, "\\n") ? '\n' : consume_bytes(&rest, 1).data[0]);
 }
 
 /* ---- filtering ---- */
 
-void audit_filter_init(struct audit_filter *ret, const struct get_audit *question)
+void audit_filter_init(struct audit_filter *ret, const struct get_audit *query)
 {
-    *ret =
-        (struct audit_filter){.part = question->part, .since = audit_time_of(question->since_ms)};
-    put_escaped(&ret->who, question->who);
-    put_escaped(&ret->object, question->object);
+    *ret = (struct audit_filter){.part = query->part, .since = audit_time_of(query->since_ms)};
+    put_escaped(&ret->who, query->who);
+    put_escaped(&ret->object, query->object);
 }
 
 void audit_filter_deinit(struct audit_filter *f)
@@ -309,7 +310,7 @@ void audit_filter_deinit(struct audit_filter *f)
     buf_deinit(&f->object);
 }
 
-static bool cut_star(struct bytes *text)
+static bool strip_star(struct bytes *text)
 {
     bool has = text->len && text->data[text->len - 1] == '*';
 
@@ -318,30 +319,30 @@ static bool cut_star(struct bytes *text)
 }
 
 /* A line whose object is `*` (everything) does not match a query for a specific object. */
-static bool overlaps(struct bytes wanted, struct bytes object)
+static bool object_matches(struct bytes wanted, struct bytes object)
 {
     const uint8_t *colon = object.len ? memchr(object.data, ':', object.len) : NULL;
-    bool all_wanted = cut_star(&wanted), all = cut_star(&object) && colon;
+    bool all_wanted = strip_star(&wanted), all = strip_star(&object) && colon;
 
     if (colon && !memchr(wanted.data, ':', wanted.len)) {
-        (void)take(&object, (size_t)(colon + 1 - object.data));
+        (void)consume_bytes(&object, (size_t)(colon + 1 - object.data));
         all = all && object.len;
     }
     return bytes_equal(wanted, object) || (all_wanted && bytes_starts(object, wanted)) ||
            (all && bytes_starts(wanted, object));
 }
 
-static bool is_about(const struct audit_line *line, struct bytes wanted)
+static bool has_matching_object(const struct audit_line *line, struct bytes wanted)
 {
-    bool is = overlaps(wanted, audit_line_text(line, "object"));
-    struct bytes rest = behind(line, "others");
+    bool found = object_matches(wanted, audit_line_text(line, "object"));
+    struct bytes rest = find_field(line, "others");
 
-    while (!is && (skip(&rest, "[\"") || skip(&rest, ",\"")))
-        is = overlaps(wanted, take_text(&rest));
-    return is;
+    while (!found && (skip_literal(&rest, "[\"") || skip_literal(&rest, ",\"")))
+        found = object_matches(wanted, consume_string(&rest));
+    return found;
 }
 
-bool audit_filter_takes(const struct audit_filter *f, struct bytes text)
+bool audit_filter_matches(const struct audit_filter *f, struct bytes text)
 {
     struct bytes who = buf_bytes(&f->who);
     struct audit_line line;
@@ -355,5 +356,5 @@ bool audit_filter_takes(const struct audit_filter *f, struct bytes text)
     if (who.len && !bytes_equal(audit_line_text(&line, "who"), who) &&
         !bytes_equal(audit_line_text(&line, "accessor"), who))
         return false;
-    return !f->object.len || is_about(&line, buf_bytes(&f->object));
+    return !f->object.len || has_matching_object(&line, buf_bytes(&f->object));
 }

@@ -40,7 +40,7 @@ struct audit_entry {
     const struct bytes *objects;
     uint32_t objects_n; /* AUDIT_LINE_OBJECTS at most */
     /* Optional fields, omitted if empty or 0. */
-    struct bytes accessor, right, why, detail, place, note;
+    struct bytes accessor, permission, why, detail, place, note;
     struct ulid command;
     uint64_t count, bytes, kept_from;
 };
@@ -81,8 +81,8 @@ struct audit_filter {
     struct audit_time since;
 };
 
-void audit_filter_init(struct audit_filter *ret, const struct get_audit *question);
+void audit_filter_init(struct audit_filter *ret, const struct get_audit *query);
 void audit_filter_deinit(struct audit_filter *f);
-bool audit_filter_takes(const struct audit_filter *f, struct bytes text);
+bool audit_filter_matches(const struct audit_filter *f, struct bytes text);
 
 #endif

@@ -32,7 +32,7 @@ void audit_verifier_begin_log(struct audit_verifier *v, const struct ulid *node,
     v->current.host = wire_text_make(&v->mem, host, AUDIT_VERDICT_HOST_MAX);
     for (size_t i = 0; i < v->heads_n; i++) {
         if (ulid_equal(&v->heads[i].node, node))
-            audit_check_hold(&v->check, &v->heads[i]);
+            audit_check_add_head(&v->check, &v->heads[i]);
     }
 }
 
@@ -40,7 +40,7 @@ static bool is_covered_by_trusted_head(const struct audit_verifier *v)
 {
     for (size_t i = 0; i < v->trusted_n; i++) {
         if (ulid_equal(&v->heads[i].node, &v->current.node) &&
-            v->heads[i].of.number >= v->check.first)
+            v->heads[i].chain.number >= v->check.first)
             return true;
     }
     return false;

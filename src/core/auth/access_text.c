@@ -54,13 +54,13 @@ const char *access_read_object(struct access_object *ret, struct bytes text)
                : NULL;
 }
 
-bool access_read_right(enum access_right *ret, struct bytes text)
+bool access_read_permission(enum access_right *ret, struct bytes text)
 {
-    uint32_t right;
+    uint32_t permission;
 
-    if (!read_name(&access_right_enum, text, &right))
+    if (!read_name(&access_right_enum, text, &permission))
         return false;
-    *ret = (enum access_right)right;
+    *ret = (enum access_right)permission;
     return true;
 }
 
@@ -76,7 +76,7 @@ const char *access_check_role_name(struct bytes name)
     if (!good)
         return "a role name must have at most 80 letters, digits and - _ . : and start with a "
                "letter or digit";
-    return rolebook_ready_made_named(name) ? "it is built in and cannot be changed" : NULL;
+    return rolebook_find_builtin(name) ? "it is built in and cannot be changed" : NULL;
 }
 
 void access_print_object(struct buf *out, const struct access_object *object)

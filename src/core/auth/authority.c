@@ -21,13 +21,13 @@ static bool is_separator(uint8_t c)
     return c == '.' || c == '/';
 }
 
-static bool begins(enum object_kind kind, struct bytes name, struct bytes begin)
+static bool has_name_prefix(enum object_kind kind, struct bytes name, struct bytes prefix)
 {
-    if (kind != OBJECT_KIND_TOPIC || begin.len > name.len)
-        return bytes_starts(name, begin);
-    for (size_t i = 0; i < begin.len; i++) {
-        if (name.data[i] != begin.data[i] &&
-            !(is_separator(name.data[i]) && is_separator(begin.data[i])))
+    if (kind != OBJECT_KIND_TOPIC || prefix.len > name.len)
+        return bytes_starts(name, prefix);
+    for (size_t i = 0; i < prefix.len; i++) {
+        if (name.data[i] != prefix.data[i] &&
+            !(is_separator(name.data[i]) && is_separator(prefix.data[i])))
             return false;
     }
     return true;
@@ -35,7 +35,7 @@ static bool begins(enum object_kind kind, struct bytes name, struct bytes begin)
 
 /* Returns how specifically a rule's object matches; 0 for no match. Here an object with `prefix` represents a name
  * with that prefix that no more specific rule matches. */
-static size_t fit(const struct access_object *on, const struct access_object *object)
+static size_t match_score(const struct access_object *on, const struct access_object *object)
 {
     if (on->kind == OBJECT_KIND_ANY)
         return 1;
@@ -43,58 +43,63 @@ static size_t fit(const struct access_object *on, const struct access_object *ob
         return 0;
     if (!on->prefix) {
         bool same = !object->prefix && on->name.len == object->name.len &&
-                    begins(on->kind, object->name, on->name);
+                    has_name_prefix(on->kind, object->name, on->name);
 
         return same ? SIZE_MAX : 0;
     }
-    if (begins(on->kind, object->name, on->name))
+    if (has_name_prefix(on->kind, object->name, on->name))
         return 2 + on->name.len;
-    bool root =
-        on->kind == OBJECT_KIND_TOPIC && !object->prefix && on->name.len == object->name.len + 1 &&
-        is_separator(on->name.data[object->name.len]) && begins(on->kind, on->name, object->name);
+    bool root = on->kind == OBJECT_KIND_TOPIC && !object->prefix &&
+                on->name.len == object->name.len + 1 &&
+                is_separator(on->name.data[object->name.len]) &&
+                has_name_prefix(on->kind, on->name, object->name);
 
     return root ? 2 + on->name.len : 0;
 }
 
 /* Like match_score(), for a stack or for a service of the stack `stack`. */
-static size_t fit_in_stack(const struct access_rule *rule, const struct access_object *object,
-                           const struct access_object *stack)
+static size_t match_score_in_stack(const struct access_rule *rule,
+                                   const struct access_object *object,
+                                   const struct access_object *stack)
 {
     const struct access_object *on = &rule->on;
 
     if (on->kind == OBJECT_KIND_STACK) {
-        size_t how = fit(on, stack);
+        size_t score = match_score(on, stack);
 
-        return how && on->prefix ? how + 1 : how; /* stack:* is more specific than service:* */
+        return score && on->prefix ? score + 1
+                                   : score; /* stack:* is more specific than service:* */
     }
     if (on->kind != OBJECT_KIND_SERVICE)
         return on->kind == OBJECT_KIND_ANY;
     if (on->prefix && !on->name.len)
         return 2;
-    return rule->may == ACCESS_RIGHT_DENY && fit(on, object) ? SIZE_MAX : 0;
+    return rule->may == ACCESS_RIGHT_DENY && match_score(on, object) ? SIZE_MAX : 0;
 }
 
 /* The best matching rule so far, within one role or across all policies. */
-struct choice {
-    size_t fit;
+struct rule_match {
+    size_t score;
     struct access_rule rule;
     const struct authority_role *role;
 };
 
-static bool outranks(enum access_right a, enum access_right b)
+static bool takes_precedence(enum access_right a, enum access_right b)
 {
     return b != ACCESS_RIGHT_DENY && (a == ACCESS_RIGHT_DENY || a > b);
 }
 
-static void choose(struct choice *best, const struct authority_role *role,
-                   const struct access_rule *rules, uint32_t n, const struct access_object *object,
-                   const struct access_object *stack)
+static void find_best_rule(struct rule_match *best, const struct authority_role *role,
+                           const struct access_rule *rules, uint32_t n,
+                           const struct access_object *object, const struct access_object *stack)
 {
     for (uint32_t i = 0; i < n; i++) {
-        size_t how = stack ? fit_in_stack(&rules[i], object, stack) : fit(&rules[i].on, object);
+        size_t score = stack ? match_score_in_stack(&rules[i], object, stack)
+                             : match_score(&rules[i].on, object);
 
-        if (how > best->fit || (how && how == best->fit && outranks(rules[i].may, best->rule.may)))
-            *best = (struct choice){how, rules[i], role};
+        if (score > best->score ||
+            (score && score == best->score && takes_precedence(rules[i].may, best->rule.may)))
+            *best = (struct rule_match){score, rules[i], role};
     }
 }
 
@@ -109,16 +114,17 @@ static uint32_t identity_rules(const struct authority_role *role,
     return role->identity.kind == OBJECT_KIND_SERVICE ? IDENTITY_RULES : IDENTITY_RULES - 1;
 }
 
-static void add_up(struct choice *sum, const struct choice *one)
+static void combine_matches(struct rule_match *sum, const struct rule_match *one)
 {
-    if (one->fit && (!sum->fit || outranks(one->rule.may, sum->rule.may)))
+    if (one->score && (!sum->score || takes_precedence(one->rule.may, sum->rule.may)))
         *sum = *one;
 }
 
-static struct choice decide(const struct authority_subject *who, const struct access_object *object)
+static struct rule_match evaluate_object(const struct authority_subject *who,
+                                         const struct access_object *object)
 {
-    struct choice sum = {0}, policies = {0};
-    struct access_rule given[IDENTITY_RULES];
+    struct rule_match sum = {0}, policies = {0};
+    struct access_rule implied[IDENTITY_RULES];
     struct access_object owner = {.kind = OBJECT_KIND_STACK};
 
     if (object->kind == OBJECT_KIND_SERVICE && !object->prefix && who->book)
@@ -129,91 +135,95 @@ static struct choice decide(const struct authority_subject *who, const struct ac
 
     for (uint32_t i = 0; i < who->roles_n; i++) {
         const struct authority_role *role = &who->roles[i];
-        uint32_t given_n = identity_rules(role, given);
-        struct choice own = {0};
-        struct choice *best = given_n || (role->row && role->row->policy) ? &policies : &own;
+        uint32_t implied_n = identity_rules(role, implied);
+        struct rule_match own = {0};
+        struct rule_match *best = implied_n || (role->row && role->row->policy) ? &policies : &own;
 
-        choose(best, role, given, given_n, object, /* stack= */ NULL);
+        find_best_rule(best, role, implied, implied_n, object, /* stack= */ NULL);
         if (role->row)
-            choose(best, role, role->row->rules, role->row->rules_n, object, stack);
-        add_up(&sum, &own);
+            find_best_rule(best, role, role->row->rules, role->row->rules_n, object, stack);
+        combine_matches(&sum, &own);
     }
-    add_up(&sum, &policies);
+    combine_matches(&sum, &policies);
     return sum;
 }
 
-static bool allows(const struct choice *c, enum access_right right)
+static bool is_allowed(const struct rule_match *c, enum access_right permission)
 {
-    return c->fit && c->rule.may != ACCESS_RIGHT_DENY && c->rule.may >= right;
+    return c->score && c->rule.may != ACCESS_RIGHT_DENY && c->rule.may >= permission;
 }
 
 /* ---- all names with a prefix ---- */
 
 /* Names get the same verdict unless a rule distinguishes them, so it is enough to check the objects that the rules
  * name. Sets *ret to the first match that refuses. */
-static void ask_below(const struct authority_subject *who, enum access_right right,
-                      const struct access_object *object, const struct access_rule *rules,
-                      uint32_t n, struct choice *ret)
+static void check_nested_rules(const struct authority_subject *who, enum access_right permission,
+                               const struct access_object *object, const struct access_rule *rules,
+                               uint32_t n, struct rule_match *ret)
 {
-    for (uint32_t i = 0; i < n && allows(ret, right); i++) {
+    for (uint32_t i = 0; i < n && is_allowed(ret, permission); i++) {
         const struct access_object *on = &rules[i].on;
         /* Service:* includes the services of all stacks. */
         bool stacks = on->kind == OBJECT_KIND_STACK && object->kind == OBJECT_KIND_SERVICE &&
                       !object->name.len;
 
-        if (!stacks && (on->kind != object->kind || !begins(on->kind, on->name, object->name)))
+        if (!stacks &&
+            (on->kind != object->kind || !has_name_prefix(on->kind, on->name, object->name)))
             continue;
-        struct choice there = decide(who, on);
+        struct rule_match nested = evaluate_object(who, on);
 
-        if (!allows(&there, right))
-            *ret = there;
+        if (!is_allowed(&nested, permission))
+            *ret = nested;
     }
 }
 
-static struct choice decide_below(const struct authority_subject *who, enum access_right right,
-                                  const struct access_object *object)
+static struct rule_match evaluate_prefix(const struct authority_subject *who,
+                                         enum access_right permission,
+                                         const struct access_object *object)
 {
-    struct choice c = decide(who, object);
-    struct access_rule given[IDENTITY_RULES];
+    struct rule_match c = evaluate_object(who, object);
+    struct access_rule implied[IDENTITY_RULES];
 
-    for (uint32_t i = 0; i < who->roles_n && allows(&c, right); i++) {
+    for (uint32_t i = 0; i < who->roles_n && is_allowed(&c, permission); i++) {
         const struct authority_role *role = &who->roles[i];
 
-        ask_below(who, right, object, given, identity_rules(role, given), &c);
+        check_nested_rules(who, permission, object, implied, identity_rules(role, implied), &c);
         if (role->row)
-            ask_below(who, right, object, role->row->rules, role->row->rules_n, &c);
+            check_nested_rules(who, permission, object, role->row->rules, role->row->rules_n, &c);
     }
     return c;
 }
 
-static struct choice decide_everything(const struct authority_subject *who, enum access_right right)
+static struct rule_match evaluate_everything(const struct authority_subject *who,
+                                             enum access_right permission)
 {
     struct access_object all = authority_all(OBJECT_KIND_ANY);
-    struct choice c = decide(who, &all);
+    struct rule_match c = evaluate_object(who, &all);
 
-    for (uint32_t i = 0; i < who->roles_n && allows(&c, right); i++) {
+    for (uint32_t i = 0; i < who->roles_n && is_allowed(&c, permission); i++) {
         const struct role_row *row = who->roles[i].row;
-        struct access_rule given[IDENTITY_RULES];
-        uint32_t given_n = identity_rules(&who->roles[i], given);
+        struct access_rule implied[IDENTITY_RULES];
+        uint32_t implied_n = identity_rules(&who->roles[i], implied);
 
-        for (uint32_t k = 0; k < given_n + (row ? row->rules_n : 0) && allows(&c, right); k++) {
-            struct choice there =
-                decide(who, k < given_n ? &given[k].on : &row->rules[k - given_n].on);
+        for (uint32_t k = 0; k < implied_n + (row ? row->rules_n : 0) && is_allowed(&c, permission);
+             k++) {
+            struct rule_match nested = evaluate_object(
+                who, k < implied_n ? &implied[k].on : &row->rules[k - implied_n].on);
 
-            if (!allows(&there, right))
-                c = there;
+            if (!is_allowed(&nested, permission))
+                c = nested;
         }
     }
     return c;
 }
 
-bool may(const struct authority_subject *who, enum access_right right, struct access_object object,
-         struct authority_verdict *why)
+bool authority_allows(const struct authority_subject *who, enum access_right permission,
+                      struct access_object object, struct authority_verdict *why)
 {
-    struct choice c = object.kind == OBJECT_KIND_ANY ? decide_everything(who, right)
-                      : object.prefix                ? decide_below(who, right, &object)
-                                                     : decide(who, &object);
-    bool allowed = allows(&c, right);
+    struct rule_match c = object.kind == OBJECT_KIND_ANY ? evaluate_everything(who, permission)
+                          : object.prefix                ? evaluate_prefix(who, permission, &object)
+                                                         : evaluate_object(who, &object);
+    bool allowed = is_allowed(&c, permission);
 
     if (!why)
         return allowed;
@@ -234,7 +244,7 @@ struct access_object authority_topics(struct bytes pattern)
                                   len < pattern.len};
 }
 
-uint32_t authority_heard(struct bytes pattern, struct access_object ret[2])
+uint32_t authority_subscribed_topics(struct bytes pattern, struct access_object ret[2])
 {
     ret[0] = authority_topics(pattern);
     size_t len = ret[0].name.len;
@@ -245,19 +255,20 @@ uint32_t authority_heard(struct bytes pattern, struct access_object ret[2])
     return 2;
 }
 
-bool authority_hears(const struct authority_subject *who, const struct bytes *patterns, uint32_t n)
+bool authority_may_subscribe(const struct authority_subject *who, const struct bytes *patterns,
+                             uint32_t n)
 {
-    struct access_object heard[2];
-    bool does = true;
+    struct access_object topics[2];
+    bool allowed = true;
 
-    for (uint32_t i = 0; i < n && does; i++) {
-        for (uint32_t k = authority_heard(patterns[i], heard); k > 0 && does; k--)
-            does = may(who, ACCESS_RIGHT_READ, heard[k - 1], /* why= */ NULL);
+    for (uint32_t i = 0; i < n && allowed; i++) {
+        for (uint32_t k = authority_subscribed_topics(patterns[i], topics); k > 0 && allowed; k--)
+            allowed = authority_allows(who, ACCESS_RIGHT_READ, topics[k - 1], /* why= */ NULL);
     }
-    return does;
+    return allowed;
 }
 
-struct role_row authority_role_shown(const struct authority_role *role, struct arena *mem)
+struct role_row authority_describe_role(const struct authority_role *role, struct arena *mem)
 {
     struct role_row shown = role->row ? *role->row : (struct role_row){.name = role->name};
     struct access_rule *rules = arena_array(mem, IDENTITY_RULES + shown.rules_n, sizeof(*rules));
@@ -274,15 +285,16 @@ struct role_row authority_role_shown(const struct authority_role *role, struct a
 
 bool authority_is_admin(const struct authority_subject *who)
 {
-    return may(who, ACCESS_RIGHT_GRANT, authority_all(OBJECT_KIND_ANY), /* why= */ NULL);
+    return authority_allows(who, ACCESS_RIGHT_GRANT, authority_all(OBJECT_KIND_ANY),
+                            /* why= */ NULL);
 }
 
-bool authority_keeps_pace(const struct authority_subject *who, kith_time now_us)
+bool authority_count_request(const struct authority_subject *who, kith_time now_us)
 {
     struct token_rate rate = {who->limits.requests, who->limits.requests};
 
-    return !who->pace || !rate.per_second ||
-           token_bucket_take(who->pace, rate, now_us, 1, /* reserve_permille= */ 0);
+    return !who->rate_bucket || !rate.per_second ||
+           token_bucket_take(who->rate_bucket, rate, now_us, 1, /* reserve_permille= */ 0);
 }
 
 /* ---- protocol check ---- */
@@ -290,11 +302,11 @@ bool authority_keeps_pace(const struct authority_subject *who, kith_time now_us)
 /* Sets of verbs are bit masks. */
 #define BIT(verb) (1u << (verb))
 
-static const uint32_t people = BIT(AUTHORITY_HELLO) | BIT(AUTHORITY_READ) | BIT(AUTHORITY_LOGS) |
-                               BIT(AUTHORITY_APPLY) | BIT(AUTHORITY_CHANGE) |
-                               BIT(AUTHORITY_REGISTER) | BIT(AUTHORITY_KEYS) | BIT(AUTHORITY_HALT) |
-                               BIT(AUTHORITY_MEMBER) | BIT(AUTHORITY_FORGET) |
-                               BIT(AUTHORITY_PUBLISH) | BIT(AUTHORITY_SUBSCRIBE);
+static const uint32_t user_verbs =
+    BIT(AUTHORITY_HELLO) | BIT(AUTHORITY_READ) | BIT(AUTHORITY_LOGS) | BIT(AUTHORITY_APPLY) |
+    BIT(AUTHORITY_CHANGE) | BIT(AUTHORITY_REGISTER) | BIT(AUTHORITY_KEYS) | BIT(AUTHORITY_HALT) |
+    BIT(AUTHORITY_MEMBER) | BIT(AUTHORITY_FORGET) | BIT(AUTHORITY_PUBLISH) |
+    BIT(AUTHORITY_SUBSCRIBE);
 
 static uint32_t verbs_of(enum principal_kind kind)
 {
@@ -308,14 +320,14 @@ static uint32_t verbs_of(enum principal_kind kind)
         return BIT(AUTHORITY_HELLO) | BIT(AUTHORITY_READ) | BIT(AUTHORITY_PUBLISH) |
                BIT(AUTHORITY_SUBSCRIBE);
     case PRINCIPAL_KIND_OPERATOR:
-        return people;
+        return user_verbs;
     case PRINCIPAL_KIND_LOCAL:
-        return people | BIT(AUTHORITY_BACKUP);
+        return user_verbs | BIT(AUTHORITY_BACKUP);
     }
     return 0;
 }
 
-bool authority_sends(enum principal_kind kind, enum authority_verb verb)
+bool authority_may_send(enum principal_kind kind, enum authority_verb verb)
 {
     return verb != AUTHORITY_NOTHING && (verbs_of(kind) & BIT(verb));
 }

@@ -40,7 +40,7 @@ struct authority_subject {
     const struct rolebook *book;   /* NULL: no service belongs to a stack */
     const struct token_row *token; /* NULL if the principal has no token */
     struct access_limits limits;
-    struct token_bucket *pace; /* limits the request rate; NULL for no limit */
+    struct token_bucket *rate_bucket; /* limits the request rate; NULL for no limit */
     uint32_t roles_n;
     struct authority_role roles[AUTHORITY_ROLES_MAX];
 };
@@ -54,8 +54,8 @@ struct authority_verdict {
 /* Returns whether `who` has the permission on the object. If `object.prefix` is set, it must hold for every name
  * with that prefix, existing or not. In topic names . and / are equivalent, and a rule for `a.*` also covers `a`.
  * `why` may be NULL. */
-bool may(const struct authority_subject *who, enum access_right right, struct access_object object,
-         struct authority_verdict *why);
+bool authority_allows(const struct authority_subject *who, enum access_right permission,
+                      struct access_object object, struct authority_verdict *why);
 
 /* Construct a single object, or all objects of a kind (everything for OBJECT_KIND_ANY). */
 struct access_object authority_one(enum object_kind kind, struct bytes name);
@@ -65,18 +65,19 @@ struct access_object authority_all(enum object_kind kind);
  * wildcard. */
 struct access_object authority_topics(struct bytes pattern);
 /* Like authority_topics(), for a subscription, where `a.#` also matches `a`. Returns the number of objects. */
-uint32_t authority_heard(struct bytes pattern, struct access_object ret[2]);
+uint32_t authority_subscribed_topics(struct bytes pattern, struct access_object ret[2]);
 /* Returns whether `who` may read all topics that the patterns match. */
-bool authority_hears(const struct authority_subject *who, const struct bytes *patterns, uint32_t n);
+bool authority_may_subscribe(const struct authority_subject *who, const struct bytes *patterns,
+                             uint32_t n);
 
 /* Returns the role for display, allocated in `mem`. Adds the rules that its name implies, and sets `policy` if it is
  * evaluated as a policy. */
-struct role_row authority_role_shown(const struct authority_role *role, struct arena *mem);
+struct role_row authority_describe_role(const struct authority_role *role, struct arena *mem);
 
 /* Returns whether `who` has every permission on every object. */
 bool authority_is_admin(const struct authority_subject *who);
 /* Counts a request. Returns false if it exceeds the per-second limit of the principal's roles. */
-bool authority_keeps_pace(const struct authority_subject *who, kith_time now_us);
+bool authority_count_request(const struct authority_subject *who, kith_time now_us);
 
 /* ---- protocol check ---- */
 
@@ -101,7 +102,7 @@ enum authority_verb {
 };
 
 /* Returns whether this kind of connection may send this class of frame. Denies by default. */
-bool authority_sends(enum principal_kind kind, enum authority_verb verb);
+bool authority_may_send(enum principal_kind kind, enum authority_verb verb);
 
 /* The `sender` of a message in proto/, or AUTHORITY_NOTHING for an unknown kind. A `change` with stop_all is
  * AUTHORITY_HALT, which only its payload shows. */

@@ -7,7 +7,7 @@
 
 /* Contains only byte arrays, so it has no padding. */
 struct content {
-    struct bearer_place place;
+    struct bearer_origin origin;
     struct bearer_secret secret;
 };
 
@@ -31,17 +31,17 @@ const char *bearer_problem_text(enum bearer_problem problem)
     return "the token is valid";
 }
 
-void bearer_print(struct buf *out, const struct bearer_place *place,
+void bearer_print(struct buf *out, const struct bearer_origin *origin,
                   const struct bearer_secret *secret)
 {
-    struct content all = {*place, *secret};
+    struct content all = {*origin, *secret};
 
     buf_str(out, BEARER_PREFIX);
     base64_print(out, bytes_of(&all, sizeof(all)), BASE64_URL);
     keys_wipe(&all, sizeof(all));
 }
 
-bool bearer_read(struct bearer_place *ret_place, struct bearer_secret *ret, struct bytes text)
+bool bearer_read(struct bearer_origin *ret_origin, struct bearer_secret *ret, struct bytes text)
 {
     struct bytes prefix = bytes_str(BEARER_PREFIX);
     struct content all;
@@ -50,7 +50,7 @@ bool bearer_read(struct bearer_place *ret_place, struct bearer_secret *ret, stru
         !base64_read_exact(&all, sizeof(all),
                            bytes_of(text.data + prefix.len, text.len - prefix.len), BASE64_URL))
         return false;
-    *ret_place = all.place;
+    *ret_origin = all.origin;
     *ret = all.secret;
     keys_wipe(&all, sizeof(all));
     return true;
@@ -72,18 +72,18 @@ struct key32 bearer_hash(const struct bearer_secret *secret)
 enum bearer_problem bearer_hash_text(struct key32 *ret, struct bytes text,
                                      const struct ulid *cluster)
 {
-    struct bearer_place place;
+    struct bearer_origin origin;
     struct bearer_secret secret;
 
     if (!bytes_starts(text, bytes_str(BEARER_PREFIX))) {
         *ret = hash_of(text);
         return BEARER_GOOD;
     }
-    if (!bearer_read(&place, &secret, text))
+    if (!bearer_read(&origin, &secret, text))
         return BEARER_DAMAGED;
     *ret = bearer_hash(&secret);
     keys_wipe(&secret, sizeof(secret));
-    return ulid_equal(&place.cluster, cluster) ? BEARER_GOOD : BEARER_FOREIGN;
+    return ulid_equal(&origin.cluster, cluster) ? BEARER_GOOD : BEARER_FOREIGN;
 }
 
 struct bearer_secret bearer_of_instance(const struct key32 *key, const struct ulid *instance,
@@ -103,10 +103,10 @@ struct bearer_secret bearer_of_instance(const struct key32 *key, const struct ul
     return secret;
 }
 
-struct bearer_uuid bearer_uuid(struct bytes of)
+struct bearer_uuid bearer_uuid(struct bytes input)
 {
     static const char digits[] = "0123456789abcdef";
-    struct key32 hash = hash_of(of);
+    struct key32 hash = hash_of(input);
     struct bearer_uuid uuid = {0};
     size_t at = 0;
 

@@ -11,7 +11,7 @@
 
 #define BEARER_PREFIX "kith_"
 
-struct bearer_place {
+struct bearer_origin {
     struct ulid cluster;
     struct key32 ring_public; /* zero if the cluster runs without keys */
 };
@@ -36,10 +36,10 @@ enum bearer_problem {
 /* Returns a static error message for users. */
 const char *bearer_problem_text(enum bearer_problem problem);
 
-void bearer_print(struct buf *out, const struct bearer_place *place,
+void bearer_print(struct buf *out, const struct bearer_origin *origin,
                   const struct bearer_secret *secret);
 /* Returns false if the text is not in Kith's token format. */
-bool bearer_read(struct bearer_place *ret_place, struct bearer_secret *ret, struct bytes text);
+bool bearer_read(struct bearer_origin *ret_origin, struct bearer_secret *ret, struct bytes text);
 
 struct key32 bearer_hash(const struct bearer_secret *secret);
 /* Hashes a presented token, whether or not Kith created it. Returns BEARER_GOOD, BEARER_DAMAGED or BEARER_FOREIGN. */
@@ -52,6 +52,6 @@ struct bearer_secret bearer_of_instance(const struct key32 *key, const struct ul
 
 /* Derives a UUID by hashing, so it reveals nothing about the input. Used for a token's accessor and for the ID of a
  * name. */
-struct bearer_uuid bearer_uuid(struct bytes of);
+struct bearer_uuid bearer_uuid(struct bytes input);
 
 #endif

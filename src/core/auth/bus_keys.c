@@ -19,8 +19,8 @@ void bus_keys_derive(struct key32 *ret, const struct key32 *ring_secret)
              (struct bytes){0});
 }
 
-static void pair_of(struct sign_pair *ret, struct key32 *seed, const struct key32 *bus,
-                    const char *context, struct bytes what)
+static void derive_pair(struct sign_pair *ret, struct key32 *seed, const struct key32 *bus,
+                        const char *context, struct bytes what)
 {
     keys_mac(seed, bytes_of(bus->b, sizeof(bus->b)), context, what);
     keys_sign_pair(ret, seed);
@@ -29,7 +29,7 @@ static void pair_of(struct sign_pair *ret, struct key32 *seed, const struct key3
 /* ---- nkeys ---- */
 
 /* CRC-16/XMODEM */
-static uint16_t crc16(const uint8_t *data, size_t len)
+static uint16_t compute_crc16(const uint8_t *data, size_t len)
 {
     uint32_t crc = 0;
 
@@ -47,15 +47,15 @@ static void print_base32(struct buf *out, const uint8_t *data, size_t len)
 {
     static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
     uint32_t bits = 0;
-    int held = 0;
+    int bits_n = 0;
 
     for (size_t k = 0; k < len; k++) {
         bits = (bits << 8 | data[k]) & 0xffff;
-        for (held += 8; held >= 5; held -= 5)
-            buf_byte(out, (uint8_t)digits[bits >> (held - 5) & 31]);
+        for (bits_n += 8; bits_n >= 5; bits_n -= 5)
+            buf_byte(out, (uint8_t)digits[bits >> (bits_n - 5) & 31]);
     }
-    if (held)
-        buf_byte(out, (uint8_t)digits[bits << (5 - held) & 31]);
+    if (bits_n)
+        buf_byte(out, (uint8_t)digits[bits << (5 - bits_n) & 31]);
 }
 
 void bus_keys_print(struct buf *out, const struct key32 *key, bool is_seed)
@@ -68,7 +68,7 @@ void bus_keys_print(struct buf *out, const struct key32 *key, bool is_seed)
         raw[len++] = (uint8_t)(PREFIX_USER << 3);
     memcpy(raw + len, key->b, sizeof(key->b));
     len += sizeof(key->b);
-    uint16_t crc = crc16(raw, len);
+    uint16_t crc = compute_crc16(raw, len);
 
     raw[len++] = (uint8_t)crc;
     raw[len++] = (uint8_t)(crc >> 8);
@@ -77,7 +77,7 @@ void bus_keys_print(struct buf *out, const struct key32 *key, bool is_seed)
 }
 
 /* An invalid digit decodes as 0, and is left to the CRC check. */
-static uint32_t digit(uint8_t c)
+static uint32_t decode_base32_digit(uint8_t c)
 {
     return (uint32_t)(c >= 'A' && c <= 'Z' ? c - 'A' : c >= '2' && c <= '7' ? c - '2' + 26 : 0);
 }
@@ -86,20 +86,20 @@ bool bus_keys_read_seed(struct key32 *ret, struct bytes text)
 {
     uint8_t raw[2 + sizeof(ret->b) + 2];
     uint32_t bits = 0;
-    int held = 0;
+    int bits_n = 0;
     size_t len = 0;
 
     if (text.len != SEED_DIGITS)
         return false;
     for (size_t k = 0; k < text.len; k++) {
-        bits = (bits << 5 | digit(text.data[k])) & 0xffff;
-        held += 5;
-        if (held >= 8 && len < sizeof(raw)) {
-            held -= 8;
-            raw[len++] = (uint8_t)(bits >> held);
+        bits = (bits << 5 | decode_base32_digit(text.data[k])) & 0xffff;
+        bits_n += 5;
+        if (bits_n >= 8 && len < sizeof(raw)) {
+            bits_n -= 8;
+            raw[len++] = (uint8_t)(bits >> bits_n);
         }
     }
-    uint16_t crc = crc16(raw, sizeof(raw) - 2);
+    uint16_t crc = compute_crc16(raw, sizeof(raw) - 2);
     bool ok = raw[0] == (PREFIX_SEED | PREFIX_USER >> 5) && raw[1] == (uint8_t)(PREFIX_USER << 3) &&
               raw[sizeof(raw) - 2] == (uint8_t)crc && raw[sizeof(raw) - 1] == (uint8_t)(crc >> 8);
 
@@ -114,7 +114,7 @@ static void print_user(struct buf *out, const struct key32 *bus, struct bytes na
     struct sign_pair pair;
     struct key32 seed;
 
-    pair_of(&pair, &seed, bus, "kith messages user", name);
+    derive_pair(&pair, &seed, bus, "kith messages user", name);
     bus_keys_print(out, is_seed ? &seed : &pair.public_key, is_seed);
     keys_wipe(&pair, sizeof(pair));
     keys_wipe(&seed, sizeof(seed));
@@ -141,7 +141,7 @@ void bus_keys_password(struct buf *out, const struct key32 *bus, struct bytes na
 
 /* ---- certificates ---- */
 
-static void certify(struct buf *out, const struct x509 *c, const struct sign_pair *by)
+static void write_certificate(struct buf *out, const struct x509 *c, const struct sign_pair *by)
 {
     uint8_t signature[KEYS_SIGNATURE_BYTES];
     struct buf body = {0}, whole = {0};
@@ -154,22 +154,22 @@ static void certify(struct buf *out, const struct x509 *c, const struct sign_pai
     buf_deinit(&whole);
 }
 
-void bus_keys_authority(struct buf *out, const struct key32 *bus)
+void bus_keys_ca(struct buf *out, const struct key32 *bus)
 {
-    struct sign_pair authority;
+    struct sign_pair ca;
     struct key32 seed;
 
-    pair_of(&authority, &seed, bus, "kith messages authority", (struct bytes){0});
-    certify(out,
-            &(struct x509){.issuer = bytes_str(DOMAIN),
-                           .subject = bytes_str(DOMAIN),
-                           .issuer_key = &authority.public_key,
-                           .key = &authority.public_key,
-                           .until_s = X509_ALWAYS,
-                           .domain = bytes_str(DOMAIN),
-                           .anything = true},
-            &authority);
-    keys_wipe(&authority, sizeof(authority));
+    derive_pair(&ca, &seed, bus, "kith messages authority", (struct bytes){0});
+    write_certificate(out,
+                      &(struct x509){.issuer = bytes_str(DOMAIN),
+                                     .subject = bytes_str(DOMAIN),
+                                     .issuer_key = &ca.public_key,
+                                     .key = &ca.public_key,
+                                     .until_s = X509_NO_EXPIRY,
+                                     .domain = bytes_str(DOMAIN),
+                                     .unconstrained = true},
+                      &ca);
+    keys_wipe(&ca, sizeof(ca));
     keys_wipe(&seed, sizeof(seed));
 }
 
@@ -193,31 +193,31 @@ void bus_keys_certificate(struct buf *out, const struct key32 *bus, struct bytes
     const struct bytes names[] = {bytes_str("kith-nats.service.kith"), bytes_str("localhost")};
     uint8_t raw[16];
     size_t len = address.len ? read_address(raw, address) : 0;
-    struct sign_pair authority, server;
+    struct sign_pair ca, server;
     struct key32 seed;
     struct buf secret = {0};
 
     if (!len)
         return;
-    pair_of(&authority, &seed, bus, "kith messages authority", (struct bytes){0});
-    pair_of(&server, &seed, bus, "kith messages server", address);
+    derive_pair(&ca, &seed, bus, "kith messages authority", (struct bytes){0});
+    derive_pair(&server, &seed, bus, "kith messages server", address);
     x509_secret(&secret, &seed);
     armor_write(out, X509_KEY_LABEL, buf_bytes(&secret));
-    certify(out,
-            &(struct x509){.issuer = bytes_str(DOMAIN),
-                           .subject = address,
-                           .issuer_key = &authority.public_key,
-                           .key = &server.public_key,
-                           .until_s = X509_ALWAYS,
-                           .dns = bytes_str(DOMAIN),
-                           .uri = bytes_str("spiffe://" DOMAIN "/"),
-                           .names = names,
-                           .names_n = 2,
-                           .address = bytes_of(raw, len)},
-            &authority);
+    write_certificate(out,
+                      &(struct x509){.issuer = bytes_str(DOMAIN),
+                                     .subject = address,
+                                     .issuer_key = &ca.public_key,
+                                     .key = &server.public_key,
+                                     .until_s = X509_NO_EXPIRY,
+                                     .dns = bytes_str(DOMAIN),
+                                     .uri = bytes_str("spiffe://" DOMAIN "/"),
+                                     .names = names,
+                                     .names_n = 2,
+                                     .address = bytes_of(raw, len)},
+                      &ca);
     keys_wipe(secret.data, secret.len);
     buf_deinit(&secret);
-    keys_wipe(&authority, sizeof(authority));
+    keys_wipe(&ca, sizeof(ca));
     keys_wipe(&server, sizeof(server));
     keys_wipe(&seed, sizeof(seed));
 }

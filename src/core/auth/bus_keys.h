@@ -25,7 +25,7 @@ bool bus_keys_read_seed(struct key32 *ret, struct bytes text);
 
 /* bus_keys_ca() appends the CA certificate as PEM. bus_keys_certificate() appends the secret key and certificate of
  * the server at `address`, or nothing if `address` is not an IP address. */
-void bus_keys_authority(struct buf *out, const struct key32 *bus);
+void bus_keys_ca(struct buf *out, const struct key32 *bus);
 void bus_keys_certificate(struct buf *out, const struct key32 *bus, struct bytes address);
 
 #endif

@@ -19,31 +19,32 @@
         .description = TEXT(says)                                                                  \
     }
 
-static const struct access_rule sees[] = {{ACCESS_RIGHT_SEE, ALL(ANY)}};
-static const struct access_rule writes[] = {{ACCESS_RIGHT_WRITE, ALL(ANY)}};
-static const struct access_rule runs[] = {{ACCESS_RIGHT_RUN, ALL(ANY)}};
-static const struct access_rule grants[] = {{ACCESS_RIGHT_GRANT, ALL(ANY)}};
-static const struct access_rule clients[] = {{ACCESS_RIGHT_READ, ALL(ANY)},
-                                             {ACCESS_RIGHT_SEE, ALL(ACCESS)},
-                                             {ACCESS_RIGHT_SEE, ALL(SECRET)},
-                                             {ACCESS_RIGHT_WRITE, ALL(EVENT)},
-                                             {ACCESS_RIGHT_WRITE, ALL(TOPIC)}};
+static const struct access_rule see_all[] = {{ACCESS_RIGHT_SEE, ALL(ANY)}};
+static const struct access_rule write_all[] = {{ACCESS_RIGHT_WRITE, ALL(ANY)}};
+static const struct access_rule run_all[] = {{ACCESS_RIGHT_RUN, ALL(ANY)}};
+static const struct access_rule grant_all[] = {{ACCESS_RIGHT_GRANT, ALL(ANY)}};
+static const struct access_rule client_rules[] = {{ACCESS_RIGHT_READ, ALL(ANY)},
+                                                  {ACCESS_RIGHT_SEE, ALL(ACCESS)},
+                                                  {ACCESS_RIGHT_SEE, ALL(SECRET)},
+                                                  {ACCESS_RIGHT_WRITE, ALL(EVENT)},
+                                                  {ACCESS_RIGHT_WRITE, ALL(TOPIC)}};
 
-static const struct role_row ready_made[ROLEBOOK_READY_MADE] = {
-    ROLE(ROLEBOOK_ADMIN, grants, "built-in: can do everything"),
-    ROLE("operator", runs, "built-in: can do everything except change roles, tokens and bridges"),
-    ROLE("viewer", sees, "built-in: can see names and health"),
-    ROLE(ROLEBOOK_CLIENT, clients, "built-in: can read, publish and subscribe"),
+static const struct role_row builtin_roles[ROLEBOOK_BUILTIN_ROLES] = {
+    ROLE(ROLEBOOK_ADMIN, grant_all, "built-in: can do everything"),
+    ROLE("operator", run_all,
+         "built-in: can do everything except change roles, tokens and bridges"),
+    ROLE("viewer", see_all, "built-in: can see names and health"),
+    ROLE(ROLEBOOK_CLIENT, client_rules, "built-in: can read, publish and subscribe"),
 };
 
-static inline int compare(const struct rolebook_entry *a, const struct rolebook_entry *b)
+static inline int compare_entries(const struct rolebook_entry *a, const struct rolebook_entry *b)
 {
     if (a->table != b->table)
         return a->table < b->table ? -1 : 1;
     return bytes_compare(a->key, b->key);
 }
 
-TREE_FUNCTIONS(rolebook_entries, rolebook_entry, by_key, compare)
+TREE_FUNCTIONS(rolebook_entries, rolebook_entry, by_key, compare_entries)
 
 /* ---- rows ---- */
 
@@ -80,7 +81,8 @@ bool rolebook_has_table(enum table_id table)
            table == TABLE_ID_APP_TOKEN || table == TABLE_ID_STACK;
 }
 
-static struct rolebook_entry *find(const struct rolebook *r, enum table_id table, struct bytes key)
+static struct rolebook_entry *find_entry(const struct rolebook *r, enum table_id table,
+                                         struct bytes key)
 {
     struct rolebook_entry wanted = {.table = table, .key = key};
 
@@ -98,7 +100,7 @@ static struct rolebook_entry *entry_new(enum table_id table, struct bytes key, s
     struct wire_error err;
 
     /* Sized to fit, because there can be thousands of entries. */
-    arena_reserve(&e->mem, ARENA_ROOM(key.len) + 3 * ARENA_ROOM(value.len));
+    arena_reserve(&e->mem, ARENA_ALIGNED_SIZE(key.len) + 3 * ARENA_ALIGNED_SIZE(value.len));
     e->table = table;
     e->key = arena_bytes(&e->mem, key);
     if (wire_decode(&e->role, type, arena_bytes(&e->mem, value), &e->mem, &err) == 0)
@@ -107,7 +109,8 @@ static struct rolebook_entry *entry_new(enum table_id table, struct bytes key, s
     return NULL;
 }
 
-void rolebook_take(struct rolebook *r, enum table_id table, struct bytes key, struct bytes value)
+void rolebook_apply_row(struct rolebook *r, enum table_id table, struct bytes key,
+                        struct bytes value)
 {
     /* Strip the id of the issuing host. */
     if (table == TABLE_ID_APP_TOKEN && key.len > sizeof(struct ulid))
@@ -116,13 +119,13 @@ void rolebook_take(struct rolebook *r, enum table_id table, struct bytes key, st
         return;
     if (table == TABLE_ID_STACK)
         key = bytes_of(key.data + 1, key.len - 1);
-    struct rolebook_entry *old = find(r, table, key);
+    struct rolebook_entry *old = find_entry(r, table, key);
     struct rolebook_entry *e = value.len ? entry_new(table, key, value) : NULL;
 
     if (table == TABLE_ID_ROLE && bytes_equal_str(key, ROLEBOOK_ANONYMOUS))
         r->anonymous = value.len > 0;
     if (old && e)
-        e->pace = old->pace;
+        e->rate_bucket = old->rate_bucket;
     if (old) {
         TREE_REMOVE(rolebook_entries, &r->entries, old);
         entry_free(old);
@@ -137,12 +140,13 @@ void rolebook_take(struct rolebook *r, enum table_id table, struct bytes key, st
 const struct rolebook_entry *rolebook_find(const struct rolebook *r, enum table_id table,
                                            struct bytes key)
 {
-    return find(r, table, key);
+    return find_entry(r, table, key);
 }
 
 struct bytes rolebook_stack_of(const struct rolebook *r, struct bytes service)
 {
-    const struct rolebook_entry *e = r->stack_services_n ? find(r, TABLE_ID_STACK, service) : NULL;
+    const struct rolebook_entry *e =
+        r->stack_services_n ? find_entry(r, TABLE_ID_STACK, service) : NULL;
 
     return e ? e->stack.name : (struct bytes){0};
 }
@@ -164,7 +168,7 @@ const struct rolebook_entry *rolebook_next(const struct rolebook_entry *e)
     return next && next->table == e->table ? next : NULL;
 }
 
-const struct rolebook_entry *rolebook_accessor(const struct rolebook *r, struct bytes accessor)
+const struct rolebook_entry *rolebook_find_accessor(const struct rolebook *r, struct bytes accessor)
 {
     enum table_id table = accessor.len == ULID_TEXT_LEN ? TABLE_ID_APP_TOKEN : TABLE_ID_TOKEN;
     const struct rolebook_entry *e = rolebook_first(r, table);
@@ -183,18 +187,18 @@ struct bytes rolebook_hash_of(const struct token_row *token)
 
 /* ---- roles ---- */
 
-const struct role_row *rolebook_ready_made(uint32_t i)
+const struct role_row *rolebook_builtin(uint32_t i)
 {
-    return i < ROLEBOOK_READY_MADE ? &ready_made[i] : NULL;
+    return i < ROLEBOOK_BUILTIN_ROLES ? &builtin_roles[i] : NULL;
 }
 
-const struct role_row *rolebook_ready_made_named(struct bytes name)
+const struct role_row *rolebook_find_builtin(struct bytes name)
 {
     uint32_t i = 0;
 
-    while (rolebook_ready_made(i) && !bytes_equal(ready_made[i].name, name))
+    while (rolebook_builtin(i) && !bytes_equal(builtin_roles[i].name, name))
         i++;
-    return rolebook_ready_made(i);
+    return rolebook_builtin(i);
 }
 
 static bool is_identity(struct bytes name, const char *prefix, enum object_kind kind,
@@ -209,28 +213,28 @@ static bool is_identity(struct bytes name, const char *prefix, enum object_kind 
 }
 
 /* Returns false if the role does not exist. */
-static bool role_named(const struct rolebook *r, struct bytes name, struct authority_role *ret)
+static bool find_role(const struct rolebook *r, struct bytes name, struct authority_role *ret)
 {
-    *ret = (struct authority_role){.name = name, .row = rolebook_ready_made_named(name)};
+    *ret = (struct authority_role){.name = name, .row = rolebook_find_builtin(name)};
     if (ret->row)
         return true;
-    const struct rolebook_entry *e = find(r, TABLE_ID_ROLE, name);
+    const struct rolebook_entry *e = find_entry(r, TABLE_ID_ROLE, name);
 
     ret->row = e ? &e->role : NULL;
     return is_identity(name, ROLEBOOK_APP, OBJECT_KIND_SERVICE, &ret->identity) ||
            is_identity(name, ROLEBOOK_HOST, OBJECT_KIND_NODE, &ret->identity) || e;
 }
 
-bool rolebook_knows_role(const struct rolebook *r, struct bytes name)
+bool rolebook_has_role(const struct rolebook *r, struct bytes name)
 {
     struct authority_role role;
 
-    return role_named(r, name, &role);
+    return find_role(r, name, &role);
 }
 
 /* ---- principals ---- */
 
-#define AT_LEAST(sum, one) ((sum) = (one) > (sum) ? (one) : (sum))
+#define RAISE_TO(sum, one) ((sum) = (one) > (sum) ? (one) : (sum))
 
 /* Returns false if the principal already has AUTHORITY_ROLES_MAX roles. */
 static bool add_role(struct authority_subject *who, const struct authority_role *role)
@@ -239,10 +243,10 @@ static bool add_role(struct authority_subject *who, const struct authority_role 
         return false;
     who->roles[who->roles_n++] = *role;
     if (role->row) {
-        AT_LEAST(who->limits.requests, role->row->limits.requests);
-        AT_LEAST(who->limits.keys, role->row->limits.keys);
-        AT_LEAST(who->limits.bytes, role->row->limits.bytes);
-        AT_LEAST(who->limits.services, role->row->limits.services);
+        RAISE_TO(who->limits.requests, role->row->limits.requests);
+        RAISE_TO(who->limits.keys, role->row->limits.keys);
+        RAISE_TO(who->limits.bytes, role->row->limits.bytes);
+        RAISE_TO(who->limits.services, role->row->limits.services);
     }
     return true;
 }
@@ -257,14 +261,14 @@ bool rolebook_subject(const struct rolebook *r, struct bytes name, const struct 
     ret->book = r;
     ret->token = NULL;
     ret->limits = (struct access_limits){0};
-    ret->pace = NULL;
+    ret->rate_bucket = NULL;
     ret->roles_n = 0;
     for (uint32_t i = 0; i < roles_n && fits; i++) {
-        if (!role_named(r, roles[i], &role))
+        if (!find_role(r, roles[i], &role))
             continue;
         fits = add_role(ret, &role);
         for (uint32_t k = 0; role.row && k < role.row->includes_n && fits; k++)
-            fits = !role_named(r, role.row->includes[k], &included) || add_role(ret, &included);
+            fits = !find_role(r, role.row->includes[k], &included) || add_role(ret, &included);
     }
     if (!fits) /* fail closed: an omitted role might contain a `deny` */
         ret->roles_n = 0;
@@ -279,14 +283,14 @@ enum bearer_problem rolebook_token_state(const struct token_row *token, kith_tim
                                                                        : BEARER_GOOD;
 }
 
-enum bearer_problem rolebook_holder(struct rolebook *r, const struct key32 *hash, kith_time wall_us,
-                                    struct authority_subject *ret)
+enum bearer_problem rolebook_token_subject(struct rolebook *r, const struct key32 *hash,
+                                           kith_time wall_us, struct authority_subject *ret)
 {
     struct bytes key = bytes_of(hash->b, sizeof(hash->b));
-    struct rolebook_entry *e = find(r, TABLE_ID_TOKEN, key);
+    struct rolebook_entry *e = find_entry(r, TABLE_ID_TOKEN, key);
 
     if (!e)
-        e = find(r, TABLE_ID_APP_TOKEN, key);
+        e = find_entry(r, TABLE_ID_APP_TOKEN, key);
     if (!e) {
         rolebook_subject(r, (struct bytes){0}, /* roles= */ NULL, 0, ret);
         return BEARER_UNKNOWN;
@@ -294,35 +298,36 @@ enum bearer_problem rolebook_holder(struct rolebook *r, const struct key32 *hash
     enum bearer_problem problem = rolebook_token_state(&e->token, wall_us);
 
     /* The token's issuer was removed across a partition, by a host that did not know the token. */
-    if (!problem && e->token.login.len && !find(r, TABLE_ID_LOGIN, e->token.login))
+    if (!problem && e->token.login.len && !find_entry(r, TABLE_ID_LOGIN, e->token.login))
         problem = BEARER_REVOKED;
     rolebook_subject(r, e->token.name, e->token.roles, problem ? 0 : e->token.roles_n, ret);
     ret->token = &e->token;
-    ret->pace = &e->pace;
+    ret->rate_bucket = &e->rate_bucket;
     return problem;
 }
 
 void rolebook_anonymous(struct rolebook *r, struct authority_subject *ret)
 {
     struct bytes name = bytes_str(ROLEBOOK_ANONYMOUS);
-    struct rolebook_entry *e = find(r, TABLE_ID_ROLE, name);
+    struct rolebook_entry *e = find_entry(r, TABLE_ID_ROLE, name);
 
     rolebook_subject(r, name, &name, 1, ret);
-    ret->pace = e ? &e->pace : NULL;
+    ret->rate_bucket = e ? &e->rate_bucket : NULL;
 }
 
 bool rolebook_bridge(const struct rolebook *r, struct bytes bridge, struct authority_subject *ret)
 {
-    static const struct role_row usual = ROLE(ROLEBOOK_BRIDGE "*", writes, "what is exported");
+    static const struct role_row default_role =
+        ROLE(ROLEBOOK_BRIDGE "*", write_all, "what is exported");
     uint8_t name[ROLE_ROW_NAME_MAX] = ROLEBOOK_BRIDGE;
     size_t at = sizeof(ROLEBOOK_BRIDGE) - 1;
 
     assert(bridge.len && bridge.len <= sizeof(name) - at);
     memcpy(name + at, bridge.data, bridge.len);
-    const struct rolebook_entry *e = find(r, TABLE_ID_ROLE, bytes_of(name, at + bridge.len));
+    const struct rolebook_entry *e = find_entry(r, TABLE_ID_ROLE, bytes_of(name, at + bridge.len));
 
-    rolebook_subject(r, e ? e->key : usual.name, e ? &e->key : NULL, e != NULL, ret);
+    rolebook_subject(r, e ? e->key : default_role.name, e ? &e->key : NULL, e != NULL, ret);
     if (!e)
-        add_role(ret, &(struct authority_role){.name = usual.name, .row = &usual});
+        add_role(ret, &(struct authority_role){.name = default_role.name, .row = &default_role});
     return e != NULL;
 }

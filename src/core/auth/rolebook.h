@@ -31,14 +31,14 @@
 
 #define ROLEBOOK_STACK_SERVICE 's' /* first byte of the key of a service's row in the stack table */
 
-#define ROLEBOOK_READY_MADE 4u
-#define ROLEBOOK_TOKEN_MS   (12 * 3600 * 1000) /* default lifetime of a user's token */
+#define ROLEBOOK_BUILTIN_ROLES 4u
+#define ROLEBOOK_TOKEN_MS      (12 * 3600 * 1000) /* default lifetime of a user's token */
 
 struct rolebook_entry {
     TREE_ENTRY(rolebook_entry) by_key;
     enum table_id table;
     struct bytes key; /* a name, or the hash of a secret */
-    struct token_bucket pace;
+    struct token_bucket rate_bucket;
     union {
         struct role_row role;
         struct token_row token;
@@ -60,7 +60,8 @@ void rolebook_deinit(struct rolebook *r);
 
 bool rolebook_has_table(enum table_id table);
 /* Copies a row of one of the rolebook's tables. An empty or undecodable value removes the entry. */
-void rolebook_take(struct rolebook *r, enum table_id table, struct bytes key, struct bytes value);
+void rolebook_apply_row(struct rolebook *r, enum table_id table, struct bytes key,
+                        struct bytes value);
 
 /* These return NULL if there is no such entry. Entries are valid until the next rolebook_apply_row(). */
 const struct rolebook_entry *rolebook_find(const struct rolebook *r, enum table_id table,
@@ -68,7 +69,8 @@ const struct rolebook_entry *rolebook_find(const struct rolebook *r, enum table_
 const struct rolebook_entry *rolebook_first(const struct rolebook *r, enum table_id table);
 const struct rolebook_entry *rolebook_next(const struct rolebook_entry *e);
 /* Finds a user's or an instance's token by its accessor, in linear time. */
-const struct rolebook_entry *rolebook_accessor(const struct rolebook *r, struct bytes accessor);
+const struct rolebook_entry *rolebook_find_accessor(const struct rolebook *r,
+                                                    struct bytes accessor);
 
 /* Returns the stack that a service belongs to; empty if none. */
 struct bytes rolebook_stack_of(const struct rolebook *r, struct bytes service);
@@ -77,10 +79,10 @@ struct bytes rolebook_stack_of(const struct rolebook *r, struct bytes service);
 struct bytes rolebook_hash_of(const struct token_row *token);
 
 /* Return a built-in role by index or by name, or NULL if there is none. */
-const struct role_row *rolebook_ready_made(uint32_t i);
-const struct role_row *rolebook_ready_made_named(struct bytes name);
+const struct role_row *rolebook_builtin(uint32_t i);
+const struct role_row *rolebook_find_builtin(struct bytes name);
 /* Returns whether the role is built in, has a row, or is implied by its name (app:NAME, host:NAME). */
-bool rolebook_knows_role(const struct rolebook *r, struct bytes name);
+bool rolebook_has_role(const struct rolebook *r, struct bytes name);
 
 /* BEARER_GOOD, BEARER_EXPIRED or BEARER_REVOKED. */
 enum bearer_problem rolebook_token_state(const struct token_row *token, kith_time wall_us);
@@ -91,8 +93,8 @@ bool rolebook_subject(const struct rolebook *r, struct bytes name, const struct 
                       uint32_t roles_n, struct authority_subject *ret);
 /* Builds the principal for the token with this hash. Unless the result is BEARER_GOOD, the principal has no roles,
  * but has its name if the token is known. */
-enum bearer_problem rolebook_holder(struct rolebook *r, const struct key32 *hash, kith_time wall_us,
-                                    struct authority_subject *ret);
+enum bearer_problem rolebook_token_subject(struct rolebook *r, const struct key32 *hash,
+                                           kith_time wall_us, struct authority_subject *ret);
 /* Builds the principal for a client without a token, from the role "anonymous". */
 void rolebook_anonymous(struct rolebook *r, struct authority_subject *ret);
 /* Builds the principal for the remote cluster named `bridge`. Returns false if it has no role row, and so gets the

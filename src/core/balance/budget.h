@@ -10,12 +10,12 @@
 
 #include <stdbool.h>
 
-#define BUDGET_SHARE   5 /* requests that earn one retry */
-#define BUDGET_PER_S   10
-#define BUDGET_SAVED_S 10
+#define BUDGET_RETRY_RATIO 5 /* requests that earn one retry */
+#define BUDGET_PER_S       10
+#define BUDGET_SAVED_S     10
 
-#define BACKOFF_FIRST_US 25000u
-#define BACKOFF_MOST_US  1000000u
+#define BACKOFF_FIRST_US   25000u
+#define BACKOFF_CEILING_US 1000000u
 
 uint64_t budget_after_request(uint64_t budget, uint32_t now_ms);
 /* Spends one retry. Returns false, leaving *budget unchanged, if the budget is exhausted. */

@@ -16,21 +16,21 @@
  * appear recent, which costs one wrong choice.
  */
 
-#define PACE_HALF_MS 7000
+#define EWMA_HALF_LIFE_MS 7000
 /* The minimum latency charged for an error, so that an endpoint that fails fast is not preferred. */
-#define PACE_ERROR_US 1000000
+#define EWMA_ERROR_US 1000000
 
 /* Adds a sample. An estimate of 0 means an unknown endpoint, and is never returned. */
-uint64_t pace_after(uint64_t pace, uint32_t now_ms, uint32_t took_us);
+uint64_t ewma_add_sample(uint64_t ewma, uint32_t now_ms, uint32_t took_us);
 
 /* ---- inline, because these run for each candidate endpoint of each request ---- */
 
-#define PACE_STAMP_BITS 32
-#define PACE_WEIGHT     100u
+#define EWMA_STAMP_BITS     32
+#define EWMA_DEFAULT_WEIGHT 100u
 
-static inline uint32_t pace_elapsed_ms(uint64_t pace, uint32_t now_ms)
+static inline uint32_t ewma_elapsed_ms(uint64_t ewma, uint32_t now_ms)
 {
-    uint32_t elapsed_ms = now_ms - (uint32_t)pace;
+    uint32_t elapsed_ms = now_ms - (uint32_t)ewma;
 
     /* Another thread read the clock slightly later. */
     return elapsed_ms > INT32_MAX ? 0 : elapsed_ms;
@@ -38,14 +38,14 @@ static inline uint32_t pace_elapsed_ms(uint64_t pace, uint32_t now_ms)
 
 /* Returns the average, decayed to `now_ms`. For speed, 2^-x for the fractional part of x is approximated in 16-bit
  * fixed point, by the parabola that is exact at 0, 0.5 and 1. The error is at most 0.3 %. */
-static inline uint32_t pace_now_us(uint64_t pace, uint32_t now_ms)
+static inline uint32_t ewma_current_us(uint64_t ewma, uint32_t now_ms)
 {
-    const uint64_t halves_per_ms = (UINT64_C(1) << 32) / PACE_HALF_MS + 1;
-    uint64_t halves = pace_elapsed_ms(pace, now_ms) * halves_per_ms; /* 32.32 fixed point */
-    uint32_t part = (uint32_t)halves >> 16, times = (uint32_t)(halves >> 32);
-    uint32_t left = 65536 - (part * (44012 - (part * 11244 >> 16)) >> 16);
+    const uint64_t half_lives_per_ms = (UINT64_C(1) << 32) / EWMA_HALF_LIFE_MS + 1;
+    uint64_t half_lives = ewma_elapsed_ms(ewma, now_ms) * half_lives_per_ms; /* 32.32 fixed point */
+    uint32_t fraction = (uint32_t)half_lives >> 16, whole = (uint32_t)(half_lives >> 32);
+    uint32_t decay = 65536 - (fraction * (44012 - (fraction * 11244 >> 16)) >> 16);
 
-    return times < 32 ? (uint32_t)((pace >> PACE_STAMP_BITS) * left >> (16 + times)) : 0;
+    return whole < 32 ? (uint32_t)((ewma >> EWMA_STAMP_BITS) * decay >> (16 + whole)) : 0;
 }
 
 /*
@@ -53,15 +53,16 @@ static inline uint32_t pace_now_us(uint64_t pace, uint32_t now_ms)
  * 100. For an unknown endpoint the first request is nearly free and a concurrent second one is expensive, so each new
  * endpoint is tried once. Returns UINT64_MAX if the weight is 0.
  */
-static inline uint64_t pace_cost(uint64_t pace, uint32_t now_ms, uint32_t in_flight,
+static inline uint64_t ewma_cost(uint64_t ewma, uint32_t now_ms, uint32_t in_flight,
                                  uint32_t weight)
 {
-    uint64_t one_us = pace == 0 && in_flight > 0 ? PACE_ERROR_US : pace_now_us(pace, now_ms);
-    uint64_t cost = (one_us + 1) * ((uint64_t)in_flight + 1);
+    uint64_t latency_us =
+        ewma == 0 && in_flight > 0 ? EWMA_ERROR_US : ewma_current_us(ewma, now_ms);
+    uint64_t cost = (latency_us + 1) * ((uint64_t)in_flight + 1);
 
-    if (weight == PACE_WEIGHT)
+    if (weight == EWMA_DEFAULT_WEIGHT)
         return cost; /* avoid the division, which would dominate the run time */
-    return weight == 0 ? UINT64_MAX : cost * PACE_WEIGHT / weight;
+    return weight == 0 ? UINT64_MAX : cost * EWMA_DEFAULT_WEIGHT / weight;
 }
 
 /* ---- circuit breaker ---- */
@@ -76,23 +77,23 @@ static inline uint64_t pace_cost(uint64_t pace, uint32_t now_ms, uint32_t in_fli
  * milliseconds, as above.
  */
 
-#define STANDING_ERRORS     5
-#define STANDING_OUT_MS     5000
-#define STANDING_OUT_MAX_MS 300000
+#define BREAKER_ERRORS       5
+#define BREAKER_EJECT_MS     5000
+#define BREAKER_EJECT_MAX_MS 300000
 
-uint64_t standing_after(uint64_t standing, uint32_t now_ms, bool good);
+uint64_t breaker_add_result(uint64_t breaker, uint32_t now_ms, bool good);
 
 /* Layout, from the low bits: end of the last ejection (32 bits), number of ejections (16), consecutive errors (16). */
-#define STANDING_TIMES_AT  32
-#define STANDING_ERRORS_AT 48
-#define STANDING_PART      UINT64_C(0xffff)
+#define BREAKER_EJECTIONS_SHIFT 32
+#define BREAKER_ERRORS_SHIFT    48
+#define BREAKER_FIELD_MASK      UINT64_C(0xffff)
 
-static inline bool standing_is_out(uint64_t standing, uint32_t now_ms)
+static inline bool breaker_is_open(uint64_t breaker, uint32_t now_ms)
 {
-    uint32_t left_ms = (uint32_t)standing - now_ms;
+    uint32_t left_ms = (uint32_t)breaker - now_ms;
 
-    return (standing >> STANDING_TIMES_AT & STANDING_PART) != 0 && left_ms != 0 &&
-           left_ms <= STANDING_OUT_MAX_MS;
+    return (breaker >> BREAKER_EJECTIONS_SHIFT & BREAKER_FIELD_MASK) != 0 && left_ms != 0 &&
+           left_ms <= BREAKER_EJECT_MAX_MS;
 }
 
 #endif

@@ -2,28 +2,28 @@
 
 #include "core/balance/budget.h"
 
-static struct ledger_place *find(struct ledger *l, uint64_t endpoint)
+static struct ledger_entry *find_entry(struct ledger *l, uint64_t endpoint)
 {
-    return (struct ledger_place *)(uintptr_t)ledger_find(l, endpoint);
+    return (struct ledger_entry *)(uintptr_t)ledger_find(l, endpoint);
 }
 
 /* Claims a free or idle entry for the endpoint. Returns NULL if its bucket has none. Two threads may both create an
  * entry for one endpoint; the second is never found again, and can be evicted once idle. */
-static struct ledger_place *make(struct ledger *l, uint64_t endpoint, uint32_t now_ms)
+static struct ledger_entry *claim_entry(struct ledger *l, uint64_t endpoint, uint32_t now_ms)
 {
-    struct ledger_place *p = &l->places[ledger_first(endpoint)];
+    struct ledger_entry *p = &l->entries[ledger_bucket_start(endpoint)];
 
-    for (unsigned i = 0; i < LEDGER_NEAR; i++) {
-        uint64_t former = atomic_load_explicit(&p[i].endpoint, memory_order_relaxed);
+    for (unsigned i = 0; i < LEDGER_BUCKET_SIZE; i++) {
+        uint64_t previous = atomic_load_explicit(&p[i].endpoint, memory_order_relaxed);
         uint32_t idle_ms = now_ms - atomic_load_explicit(&p[i].used_ms, memory_order_relaxed);
 
-        if (former && (idle_ms < LEDGER_IDLE_MS || idle_ms > INT32_MAX ||
-                       atomic_load_explicit(&p[i].in_flight, memory_order_relaxed)))
+        if (previous && (idle_ms < LEDGER_IDLE_MS || idle_ms > INT32_MAX ||
+                         atomic_load_explicit(&p[i].in_flight, memory_order_relaxed)))
             continue;
-        if (!atomic_compare_exchange_strong(&p[i].endpoint, &former, endpoint))
+        if (!atomic_compare_exchange_strong(&p[i].endpoint, &previous, endpoint))
             continue;
-        atomic_store_explicit(&p[i].pace, 0, memory_order_relaxed);
-        atomic_store_explicit(&p[i].standing, 0, memory_order_relaxed);
+        atomic_store_explicit(&p[i].ewma, 0, memory_order_relaxed);
+        atomic_store_explicit(&p[i].breaker, 0, memory_order_relaxed);
         atomic_store_explicit(&p[i].used_ms, now_ms, memory_order_relaxed);
         return &p[i];
     }
@@ -32,16 +32,16 @@ static struct ledger_place *make(struct ledger *l, uint64_t endpoint, uint32_t n
 
 void ledger_begin(struct ledger *l, uint64_t endpoint, uint32_t now_ms)
 {
-    struct ledger_place *p = find(l, endpoint);
+    struct ledger_entry *p = find_entry(l, endpoint);
 
-    if (!p && !(p = make(l, endpoint, now_ms)))
+    if (!p && !(p = claim_entry(l, endpoint, now_ms)))
         return;
     atomic_fetch_add_explicit(&p->in_flight, 1, memory_order_relaxed);
     atomic_store_explicit(&p->used_ms, now_ms, memory_order_relaxed);
 }
 
 /* Stops at 0: after fork(), a child may complete a request that only its parent counted. */
-static void take_off(struct ledger_place *p)
+static void decrement_in_flight(struct ledger_entry *p)
 {
     uint32_t in_flight = atomic_load_explicit(&p->in_flight, memory_order_relaxed);
 
@@ -53,38 +53,38 @@ static void take_off(struct ledger_place *p)
 
 void ledger_end(struct ledger *l, uint64_t endpoint, uint32_t now_ms, uint32_t took_us, bool good)
 {
-    struct ledger_place *p = find(l, endpoint);
+    struct ledger_entry *p = find_entry(l, endpoint);
 
     if (!p)
         return;
-    if (!good && took_us < PACE_ERROR_US)
-        took_us = PACE_ERROR_US;
-    uint64_t pace = atomic_load_explicit(&p->pace, memory_order_relaxed), after;
+    if (!good && took_us < EWMA_ERROR_US)
+        took_us = EWMA_ERROR_US;
+    uint64_t ewma = atomic_load_explicit(&p->ewma, memory_order_relaxed), after;
 
     do {
-        after = pace_after(pace, now_ms, took_us);
-    } while (after != pace &&
-             !atomic_compare_exchange_weak_explicit(&p->pace, &pace, after, memory_order_relaxed,
+        after = ewma_add_sample(ewma, now_ms, took_us);
+    } while (after != ewma &&
+             !atomic_compare_exchange_weak_explicit(&p->ewma, &ewma, after, memory_order_relaxed,
                                                     memory_order_relaxed));
-    uint64_t standing = atomic_load_explicit(&p->standing, memory_order_relaxed);
+    uint64_t breaker = atomic_load_explicit(&p->breaker, memory_order_relaxed);
 
     do {
-        after = standing_after(standing, now_ms, good);
-    } while (after != standing &&
-             !atomic_compare_exchange_weak_explicit(&p->standing, &standing, after,
+        after = breaker_add_result(breaker, now_ms, good);
+    } while (after != breaker &&
+             !atomic_compare_exchange_weak_explicit(&p->breaker, &breaker, after,
                                                     memory_order_relaxed, memory_order_relaxed));
-    take_off(p);
+    decrement_in_flight(p);
 }
 
-void ledger_drop(struct ledger *l, uint64_t endpoint)
+void ledger_cancel(struct ledger *l, uint64_t endpoint)
 {
-    struct ledger_place *p = find(l, endpoint);
+    struct ledger_entry *p = find_entry(l, endpoint);
 
     if (p)
-        take_off(p);
+        decrement_in_flight(p);
 }
 
-void ledger_request(struct ledger *l, uint64_t service, uint32_t now_ms)
+void ledger_count_request(struct ledger *l, uint64_t service, uint32_t now_ms)
 {
     _Atomic uint64_t *at = &l->budgets[service % LEDGER_BUDGETS];
     uint64_t budget = atomic_load_explicit(at, memory_order_relaxed);
@@ -96,7 +96,7 @@ void ledger_request(struct ledger *l, uint64_t service, uint32_t now_ms)
         ;
 }
 
-bool ledger_retry(struct ledger *l, uint64_t service, uint32_t now_ms)
+bool ledger_take_retry(struct ledger *l, uint64_t service, uint32_t now_ms)
 {
     _Atomic uint64_t *at = &l->budgets[service % LEDGER_BUDGETS];
     uint64_t budget = atomic_load_explicit(at, memory_order_relaxed), after;

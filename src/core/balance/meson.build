@@ -1,7 +1,7 @@
 # Layer 2: which endpoint gets a request. Sees src/lib/base only; a part of libkith too, so it needs no more than libc.
 kith_balance = static_library(
     'kith_balance',
-    files('budget.c', 'draw.c', 'ledger.c', 'endpoint_stats.c'),
+    files('budget.c', 'balancer.c', 'ledger.c', 'endpoint_stats.c'),
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: pure_args,

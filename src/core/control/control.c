@@ -5,7 +5,7 @@
 #include "core/control/access/access_requests.h"
 #include "core/control/access/lost_tokens.h"
 #include "core/control/audit/audit.h"
-#include "core/control/commands/stay.h"
+#include "core/control/commands/relocation.h"
 #include "core/control/control_internal.h"
 #include "core/control/endpoints/mesh_canaries.h"
 #include "core/control/endpoints/queries.h"
@@ -48,7 +48,7 @@ void control_free(struct control *c)
 {
     if (!c)
         return;
-    authorizer_deinit(&c->door);
+    authorizer_deinit(&c->authorizer);
     audit_free(c->context.audit);
     locals_deinit(&c->locals);
     place_deinit(&c->place);
@@ -56,17 +56,17 @@ void control_free(struct control *c)
     storage_deinit(&c->storage);
     watch_deinit(&c->watch);
     registrations_deinit(&c->endpoints.registrations);
-    check_ttl_deinit(&c->endpoints.roll);
+    check_ttl_deinit(&c->endpoints.ttl);
     checkrun_deinit(&c->endpoints.run);
     maintenance_deinit(&c->endpoints.maintenance);
-    forwardings_deinit(&c->store.handovers);
-    check_asks_deinit(&c->check_asks);
+    forwardings_deinit(&c->store.forwardings);
+    check_requests_deinit(&c->check_waiters);
     why_output_deinit(&c->why_waits);
     log_lists_deinit(&c->log_lists);
     control_keys_deinit(&c->store.keys);
     keyfeed_deinit(&c->store.keyfeed);
-    proposer_deinit(&c->store.keeper);
-    acceptor_deinit(&c->store.holder);
+    proposer_deinit(&c->store.proposer);
+    acceptor_deinit(&c->store.acceptor);
     sessions_deinit(&c->store.sessions);
     renewals_deinit(&c->store.renewals);
     backups_deinit(&c->backups);
@@ -77,8 +77,8 @@ void control_free(struct control *c)
     healing_deinit(&c->healing);
     failover_deinit(&c->endpoints.failover);
     relayed_deinit(&c->endpoints.relayed);
-    app_metrics_deinit(&c->figures.apps);
-    mesh_told_deinit(&c->mesh);
+    app_metrics_deinit(&c->metrics.apps);
+    mesh_report_deinit(&c->mesh);
     mesh_trust_deinit(&c->mesh_trust);
     https_deinit(&c->https);
     exporting_deinit(&c->exporting);
@@ -90,25 +90,25 @@ void control_free(struct control *c)
 
 /* A service row from a host that is considered dead means that a partition is healing. The other side's remaining
  * decisions have yet to arrive. */
-static void look_for_a_heal(struct control *c, const struct turn *t, const struct row *row)
+static void detect_partition_heal(struct control *c, const struct turn *t, const struct row *row)
 {
     if (row->table == TABLE_ID_SERVICE && !ulid_is_zero(&row->origin) &&
-        !node_lives(&c->context.catalog, &row->origin))
+        !node_is_alive(&c->context.catalog, &row->origin))
         vacancy_joined(&c->place, t);
 }
 
 /* Applies the current version of a row, whichever host wrote it. */
-static void take(struct control *c, struct turn *t, const struct row *row)
+static void apply_row(struct control *c, struct turn *t, const struct row *row)
 {
     if (row->table == TABLE_ID_CLUSTER) {
-        stay_row(c, t, row);
-        queries_row(&c->endpoints.lookups.changes, row);
+        relocation_on_row(c, t, row);
+        queries_on_row(&c->endpoints.lookups.changes, row);
     } else {
-        look_for_a_heal(c, t, row);
+        detect_partition_heal(c, t, row);
     }
     if (row->table == TABLE_ID_VOTERS)
         acceptor_row(&c->store, t);
-    context_row(&c->context, t, row);
+    context_on_row(&c->context, t, row);
     if (row->table == TABLE_ID_INSTANCE)
         adopt_disown(&c->locals, &c->context, t, row);
 }
@@ -123,33 +123,33 @@ static void load_rows(struct control *c, struct turn *t)
         struct row row = {0};
 
         while (state_walk(t->state, tables[k], &row))
-            catalog_row(&c->context.catalog, t->state, &row, t->now_us);
+            catalog_apply_row(&c->context.catalog, t->state, &row, t->now_us);
     }
     struct row row = {0};
 
     while (state_walk(t->state, TABLE_ID_REGISTRATION, &row))
-        registrations_row(&c->endpoints, &c->context, t, &row);
+        registrations_on_row(&c->endpoints, &c->context, t, &row);
     row = (struct row){0};
     while (state_walk(t->state, TABLE_ID_CLUSTER, &row))
-        stay_row(c, t, &row);
+        relocation_on_row(c, t, &row);
     row = (struct row){0};
     while (state_walk(t->state, TABLE_ID_MAINTENANCE, &row))
-        maintenance_row(&c->endpoints, &c->context, &row);
+        maintenance_on_row(&c->endpoints, &c->context, &row);
     row = (struct row){0};
     while (state_walk(t->state, TABLE_ID_ALERT, &row))
-        rests_row(&c->context.resting, t->state, row.key);
+        quarantines_on_row(&c->context.quarantines, t->state, row.key);
 }
 
-static void look_at_mesh(struct control *c, struct turn *t)
+static void update_mesh(struct control *c, struct turn *t)
 {
-    ingress_look(&c->ingress, &c->endpoints, &c->context, t, c->mesh.status.ingress);
+    ingress_tick(&c->ingress, &c->endpoints, &c->context, t, c->mesh.status.ingress);
     https_listen(&c->https, &c->context, t, c->endpoints.lookups.ingress);
-    mesh_use_look(&c->endpoints, &c->context, &c->locals, t->now_us);
-    mesh_trust_look(&c->mesh_trust, &c->context, t, c->endpoints.lookups.mesh_used,
-                    mesh_told_works(&c->mesh));
+    mesh_use_update(&c->endpoints, &c->context, &c->locals, t->now_us);
+    mesh_trust_tick(&c->mesh_trust, &c->context, t, c->endpoints.lookups.mesh_used,
+                    mesh_report_state(&c->mesh));
 }
 
-void control_remember(struct control *c, const struct ulid *self)
+void control_note_previous_run(struct control *c, const struct ulid *self)
 {
     const struct member *m = members_get(c->context.catalog.members, self);
 
@@ -166,14 +166,14 @@ void control_start(struct control *c, struct turn *t, const struct event_start *
     x->cluster_name = bytes_of(mem_copy(start->cluster_name.data, start->cluster_name.len),
                                start->cluster_name.len);
     x->capacity = start->capacity;
-    x->claims = tally_most(&start->capacity, &start->claims);
+    x->allocatable = tally_allocatable(&start->capacity, &start->claims);
     x->started_us = t->now_us;
     x->started_ms = t->wall_us / KITH_MS;
     place_start(&c->place, x->catalog.members, t);
     ports_init(&c->locals.ports, start->port_low, start->port_high);
     c->endpoints.lookups.changes.on = start->lookups;
     c->store.keyfeed.on = start->keys;
-    c->figures.kept = start->history;
+    c->metrics.enabled = start->history;
     c->endpoints.run.scripts = start->check_scripts;
     c->endpoints.run.other_hosts = start->check_other_hosts;
     mesh_addresses_start(x->mesh, start);
@@ -183,7 +183,7 @@ void control_start(struct control *c, struct turn *t, const struct event_start *
     authorizer_start(c, t);
     audit_start(x->audit, t, start);
     app_token_start(x, start);
-    context_place(x, t);
+    context_update_token_scope(x, t);
     load_rows(c, t);
     ingress_start(&c->ingress, x, start->ingress);
     network_start(&c->network, x, t, start);
@@ -195,11 +195,11 @@ void control_start(struct control *c, struct turn *t, const struct event_start *
     acceptor_start(&c->store, t, start);
     sessions_start(&c->store, x, t);
     control_keys_start(&c->store, t);
-    adopt(&c->locals, x, t, start);
+    adopt_instances(&c->locals, x, t, start);
     backup_runs_start(&c->storage.backups, &c->locals, x, t);
     watch_take_over(&c->watch, x, t, &x->self);
     /* Before lookups are published, so that an HAProxy that kept running is steered immediately. */
-    look_at_mesh(c, t);
+    update_mesh(c, t);
     x->dirty = true;
 }
 
@@ -215,33 +215,34 @@ void control_confirm(struct control *c, struct turn *t, const struct incoming *i
 
     if (ack->kind != ACK_KIND_HERE)
         confirm_unpushed(&rows, t);
-    confirm_answer(&c->context, t, in, ack, &rows, kind, payload);
+    confirm_respond(&c->context, t, in, ack, &rows, kind, payload);
     confirm_rows_deinit(&rows);
 }
 
-static void tell_member(struct control *c, struct turn *t, const struct ulid *id)
+static void propagate_member_change(struct control *c, struct turn *t, const struct ulid *id)
 {
-    catalog_member(&c->context.catalog, t->state, id, t->now_us);
-    registrations_member(&c->endpoints, &c->context, id);
+    catalog_member_changed(&c->context.catalog, t->state, id, t->now_us);
+    registrations_touch_node(&c->endpoints, &c->context, id);
     control_keys_member(&c->store, t, id);
     forwarding_member(&c->store, &c->context, t, id);
     lookup_changes_member(&c->endpoints.lookups.changes, id);
-    balance_member(&c->balance);
+    balance_member_changed(&c->balance);
     network_touch(&c->network, &c->context);
     c->context.dirty = true;
 }
 
 /* Returns whether a host that was lost has returned with a new daemon, so that its instances may be gone. False if
  * only the daemon restarted and the host stayed reachable. */
-static bool is_anew(const struct context *c, const struct member *m, const struct member *before)
+static bool is_new_daemon_after_loss(const struct context *c, const struct member *m,
+                                     const struct member *before)
 {
     return !ulid_equal(&m->id, &c->self) && before->state == MEMBER_STATE_DEAD && before->row &&
            m->row && before->row->started_ms != m->row->started_ms &&
            (!before->restarting || lost_is_silent(c->catalog.lost, &m->id));
 }
 
-static void take_member(struct control *c, struct turn *t, const struct row *row,
-                        const struct member *before)
+static void apply_member_row(struct control *c, struct turn *t, const struct row *row,
+                             const struct member *before)
 {
     struct ulid id;
 
@@ -253,15 +254,15 @@ static void take_member(struct control *c, struct turn *t, const struct row *row
 
     if (m && m->state == MEMBER_STATE_ALIVE && before->state != MEMBER_STATE_ALIVE)
         vacancy_joined(&c->place, t);
-    if (m && m->state == MEMBER_STATE_ALIVE && is_anew(&c->context, m, before)) {
-        catalog_doubt(&c->context.catalog, t->state, &id, /* on= */ true);
+    if (m && m->state == MEMBER_STATE_ALIVE && is_new_daemon_after_loss(&c->context, m, before)) {
+        catalog_set_unconfirmed(&c->context.catalog, t->state, &id, /* on= */ true);
         lost_returned(&c->place.lost, &id, t->now_us);
     }
     if (m && m->state != MEMBER_STATE_ALIVE && before->state == MEMBER_STATE_ALIVE)
         watch_take_over(&c->watch, &c->context, t, &id);
     lost_member(&c->place.lost, c->context.catalog.members, &id, t->now_us);
-    c->endpoints.bereft_us = t->now_us;
-    tell_member(c, t, &id);
+    c->endpoints.orphan_probe_us = t->now_us;
+    propagate_member_change(c, t, &id);
 }
 
 kith_time control_watch_lost(struct control *c, struct turn *t)
@@ -270,16 +271,16 @@ kith_time control_watch_lost(struct control *c, struct turn *t)
     struct ulid id;
 
     while (lost_watch(&c->place.lost, t, c->context.catalog.members, &at_us, &id))
-        tell_member(c, t, &id);
-    while (lost_settled(&c->place.lost, t->now_us, &at_us, &id)) {
-        catalog_doubt(&c->context.catalog, t->state, &id, /* on= */ false);
-        tell_member(c, t, &id);
+        propagate_member_change(c, t, &id);
+    while (lost_pop_returned(&c->place.lost, t->now_us, &at_us, &id)) {
+        catalog_set_unconfirmed(&c->context.catalog, t->state, &id, /* on= */ false);
+        propagate_member_change(c, t, &id);
     }
-    bereft_settle(&c->endpoints, &c->context, &c->place.lost, t, &at_us);
+    orphaned_settle(&c->endpoints, &c->context, &c->place.lost, t, &at_us);
     return at_us;
 }
 
-static void take_alert(struct control *c, struct turn *t, const struct row *row)
+static void apply_alert_row(struct control *c, struct turn *t, const struct row *row)
 {
     alerts_row(&c->alerts, t, row);
     healing_row(c, t, row);
@@ -289,47 +290,47 @@ void control_changed(struct control *c, struct turn *t, const struct row *row,
                      const struct member *before)
 {
     if (mesh_trust_row(&c->mesh_trust, row))
-        c->context.mesh_asked = c->context.dirty = true;
-    sealing_row(&c->sealing, &c->context, t, row);
-    storage_row(&c->storage, &c->context, t, row);
+        c->context.mesh_check_due = c->context.dirty = true;
+    sealing_row_changed(&c->sealing, &c->context, t, row);
+    storage_on_row(&c->storage, &c->context, t, row);
     if (row->table == TABLE_ID_SERVICE || row->table == TABLE_ID_SPEC)
-        c->endpoints.failover.read = false;
-    if (bridges_row(&c->bridges, row, t->now_us))
+        c->endpoints.failover.loaded = false;
+    if (bridges_on_row(&c->bridges, row, t->now_us))
         c->context.deadline_us = t->now_us;
     if (before)
-        take_member(c, t, row, before);
+        apply_member_row(c, t, row, before);
     else if (rolebook_has_table(row->table))
         authorizer_row(c, t, row);
     else if (row->table == TABLE_ID_BUS_HOLDER)
-        bus_holders_row(&c->door.bus, &c->context, t, row);
+        bus_holders_row(&c->authorizer.bus, &c->context, t, row);
     else if (row->table == TABLE_ID_AUDIT || row->table == TABLE_ID_AUDIT_HEAD)
         audit_row(c->context.audit, t, row);
     else if (row->table == TABLE_ID_REGISTRATION)
         /* Never triggers a placement or start. */
-        registrations_row(&c->endpoints, &c->context, t, row);
+        registrations_on_row(&c->endpoints, &c->context, t, row);
     else if (row->table == TABLE_ID_MAINTENANCE)
-        maintenance_row(&c->endpoints, &c->context, row);
+        maintenance_on_row(&c->endpoints, &c->context, row);
     else if (row->table == TABLE_ID_KEY || row->table == TABLE_ID_LOCK)
         control_keys_row(&c->store, &c->context, t, row);
     else if (row->table == TABLE_ID_SESSION)
         sessions_row(&c->store, &c->context, t, row);
     else if (row->table == TABLE_ID_REMOTE || row->table == TABLE_ID_BRIDGE)
-        remotes_row(&c->endpoints.lookups.changes, row);
+        remotes_on_row(&c->endpoints.lookups.changes, row);
     else if (row->table == TABLE_ID_TRIAL)
-        mesh_canaries_row(&c->endpoints.lookups.changes, &c->context, t, row);
+        mesh_canaries_on_row(&c->endpoints.lookups.changes, &c->context, t, row);
     else if (row->table == TABLE_ID_FLAG)
         flag_rollouts_row(&c->flag_reports, &c->endpoints.lookups.changes, &c->context, t, row);
     else if (row->table == TABLE_ID_COMMAND_EVENT)
-        watch_event(&c->watch, &c->context, t, row);
+        watch_on_event_row(&c->watch, &c->context, t, row);
     else if (row->table == TABLE_ID_BATCH || row->table == TABLE_ID_DECISION)
-        executor_row(c, t, row);
+        executor_on_row(c, t, row);
     else if (row->table == TABLE_ID_ALERT)
-        take_alert(c, t, row);
+        apply_alert_row(c, t, row);
     else if (table_feeds(row->table, FEEDS_CATALOG))
-        take(c, t, row);
+        apply_row(c, t, row);
     network_row_changed(&c->network, &c->context, row);
     https_row(&c->https, &c->context, t, row);
-    exporting_row(&c->exporting, row);
+    exporting_on_row(&c->exporting, row);
 }
 
 void control_claimed(struct control *c, struct turn *t, const struct event_claimed *e)
@@ -337,7 +338,7 @@ void control_claimed(struct control *c, struct turn *t, const struct event_claim
     struct local *i = local_find(&c->locals, &e->instance);
 
     /* The instance is about to start, and HAProxy should be up as soon as it is. */
-    mesh_use_look(&c->endpoints, &c->context, &c->locals, t->now_us);
+    mesh_use_update(&c->endpoints, &c->context, &c->locals, t->now_us);
     if (i && !rebind_claimed(&c->context, t, i, e))
         lifecycle_claimed(&c->locals, &c->context, t, i, e);
     c->context.dirty = true;
@@ -368,18 +369,18 @@ void control_checked(struct control *c, struct turn *t, const struct event_check
     struct local *i = local_find(&c->locals, &e->instance);
 
     struct context *x = &c->context;
-    struct ulid news;
+    struct ulid changed_node;
 
-    if (bridges_checked(&c->bridges, e) ||
-        reaching_checked(&c->healing.reaching, &c->locals, x, t, e)) {
+    if (bridges_on_check_result(&c->bridges, e) ||
+        reachability_checked(&c->healing.reachability, &c->locals, x, t, e)) {
         x->dirty = true;
         return;
     }
-    if (lost_checked(&c->place.lost, e, &news)) {
+    if (lost_checked(&c->place.lost, e, &changed_node)) {
         x->dirty = true;
-        if (!ulid_is_zero(&news)) {
+        if (!ulid_is_zero(&changed_node)) {
             c->place.at_us = t->now_us;
-            registrations_member(&c->endpoints, &c->context, &news);
+            registrations_touch_node(&c->endpoints, &c->context, &changed_node);
             network_touch(&c->network, x);
         }
         return;
@@ -392,7 +393,7 @@ void control_checked(struct control *c, struct turn *t, const struct event_check
     }
     if (!i) {
         x->dirty = true;
-        if (checkrun_checked(&c->endpoints, x, t, e))
+        if (checkrun_on_result(&c->endpoints, x, t, e))
             return;
     } else if (draining_counted(x, t, i, e) || checking_result(x, t, i, &redacted)) {
         x->dirty = true;
@@ -401,9 +402,9 @@ void control_checked(struct control *c, struct turn *t, const struct event_check
         c->locals.at_us = kith_time_min(c->locals.at_us, i->at_us);
         x->deadline_us = kith_time_min(x->deadline_us, c->locals.at_us);
     }
-    if (c->check_asks.count > 0)
+    if (c->check_waiters.count > 0)
         x->dirty = true;
-    check_now_checked(&c->locals, &c->check_asks, t, &redacted);
+    check_now_checked(&c->locals, &c->check_waiters, t, &redacted);
 }
 
 void control_sized(struct control *c, struct turn *t, const struct event_sized *e)
@@ -413,7 +414,7 @@ void control_sized(struct control *c, struct turn *t, const struct event_sized *
     if (i)
         disk_limit_sized(&c->context, t, i, e->bytes);
     /* A data directory that is a volume has the id of the first instance that ran on it. */
-    volume_home_sized(&c->storage.tasks, &c->context, t, e);
+    volume_home_on_size(&c->storage.tasks, &c->context, t, e);
     c->context.dirty = true;
 }
 
@@ -426,20 +427,20 @@ void control_zone_read(struct control *c, struct turn *t, const struct event_zon
 
 void control_measure(struct control *c, struct turn *t, const struct event_measure *e)
 {
-    metrics_report_take_usage(c, e);
+    metrics_report_add_usage(c, e);
     facts_begin(&c->alerts.facts, e->figures, e->figures_n, t->now_us);
-    control_metrics_measure(&c->figures, &c->mesh, &c->context, &c->locals, &c->alerts, &c->scaling,
+    control_metrics_measure(&c->metrics, &c->mesh, &c->context, &c->locals, &c->alerts, &c->scaling,
                             t);
 }
 
 /* Moves decisions away from hosts whose disk writes have stalled. */
-static void look_at_disks(struct control *c, struct turn *t)
+static void check_stalled_disks(struct control *c, struct turn *t)
 {
     struct catalog *all = &c->context.catalog;
     struct ulid id;
 
-    while (stills_look(&all->stills, all->members, t->loads, t->now_us, &id)) {
-        catalog_deciders(all);
+    while (stalled_nodes_update(&all->stalled, all->members, t->loads, t->now_us, &id)) {
+        catalog_reset_coordinators(all);
         control_keys_member(&c->store, t, &id);
         c->context.dirty = true;
     }
@@ -447,34 +448,34 @@ static void look_at_disks(struct control *c, struct turn *t)
 
 void control_sample(struct control *c, struct turn *t)
 {
-    c->alerts.facts.network_out = c->network.problem.len > 0;
+    c->alerts.facts.network_down = c->network.problem.len > 0;
     c->alerts.facts.ports_taken = c->network.status.taken_n;
-    alerts_look(&c->alerts, &c->context, t);
-    look_at_mesh(c, t);
-    mesh_canaries_look(&c->context, t, &c->mesh.status);
-    version_check_called(&c->place, &c->context, t, &c->mesh.status);
-    flag_reports_look(&c->flag_reports, &c->context, t);
-    flag_rollouts_look(&c->context, t);
-    look_at_disks(c, t);
-    backup_runs_look(&c->storage.backups, &c->locals, &c->context, t);
+    alerts_tick(&c->alerts, &c->context, t);
+    update_mesh(c, t);
+    mesh_canaries_tick(&c->context, t, &c->mesh.status);
+    version_check_mesh_report(&c->place, &c->context, t, &c->mesh.status);
+    flag_reports_flush(&c->flag_reports, &c->context, t);
+    flag_rollouts_tick(&c->context, t);
+    check_stalled_disks(c, t);
+    backup_runs_tick(&c->storage.backups, &c->locals, &c->context, t);
     app_token_sweep(&c->locals, &c->context, t);
-    lost_tokens_look(c, t);
-    subscriptions_doubt(&c->door.subscriptions);
-    control_hurry(c, t); /* the mesh does not report a waiting call again */
-    scaling_look(c, t);
-    healing_look(c, t);
-    bus_start_look(&c->bus, c, t);
-    if (exporting_look(&c->exporting, &c->context, t))
+    lost_tokens_update(c, t);
+    subscriptions_recheck(&c->authorizer.subscriptions);
+    control_check_demand(c, t); /* the mesh does not report a waiting call again */
+    scaling_evaluate(c, t);
+    healing_tick(c, t);
+    bus_start_tick(&c->bus, c, t);
+    if (exporting_tick(&c->exporting, &c->context, t))
         metrics_report_push(c, t);
 }
 
 void control_data_moved(struct control *c, struct turn *t, const struct event_data_moved *e)
 {
-    if (backup_request_answered(&c->reads, &c->context, t, e))
+    if (backup_request_complete(&c->reads, &c->context, t, e))
         return;
     arrivals_moved(&c->arrivals, &c->locals, &c->context, t, e);
-    preflight_answered(&c->locals, &c->context, t, e);
-    storage_answered(&c->storage, &c->context, t, e);
+    preflight_on_result(&c->locals, &c->context, t, e);
+    storage_on_result(&c->storage, &c->context, t, e);
     c->context.dirty = true;
 }
 
@@ -494,14 +495,14 @@ void control_caught_up(struct control *c)
         c->context.caught_up = c->context.dirty = true;
 }
 
-void control_tell(struct control *c, struct turn *t)
+void control_publish_changes(struct control *c, struct turn *t)
 {
-    if (relayed_begin(&c->endpoints, &c->context))
+    if (relayed_touch_new(&c->endpoints, &c->context))
         /* The route to the remote cluster must be published. */
-        c->bridges.fresh = c->context.dirty = true;
-    lookups_tell(&c->endpoints, &c->context, t);
+        c->bridges.dirty = c->context.dirty = true;
+    lookups_publish(&c->endpoints, &c->context, t);
     mesh_addresses_save(c->context.mesh, t->state);
-    keyfeed_tell(&c->store, &c->context, t);
+    keyfeed_flush(&c->store, &c->context, t);
 }
 
 void control_leave(struct control *c, struct turn *t)
@@ -509,7 +510,7 @@ void control_leave(struct control *c, struct turn *t)
     if (!c->context.leaving)
         c->context.leaving_us = t->now_us;
     c->context.leaving = true;
-    ingress_look(&c->ingress, &c->endpoints, &c->context, t, c->mesh.status.ingress);
+    ingress_tick(&c->ingress, &c->endpoints, &c->context, t, c->mesh.status.ingress);
     c->context.dirty = true;
 }
 

@@ -17,13 +17,13 @@ void control_free(struct control *c);
  * ran. */
 void control_start(struct control *c, struct turn *t, const struct event_start *start);
 /* Call before control_start(), while this host's stored member row still describes its previous run. */
-void control_remember(struct control *c, const struct ulid *self);
+void control_note_previous_run(struct control *c, const struct ulid *self);
 /* Authorizes a frame before any part sees it (access/authorize.h). Returns false if the frame needs no further
  * handling, as when it was refused with an error response. Otherwise *in is the request to execute and identifies
  * the caller; it borrows from `c` until the next call. */
 bool control_admit(struct control *c, struct turn *t, struct incoming *in);
 /* Records a frame that was refused before it reached control_admit(). */
-void control_turned_away(struct control *c, struct turn *t, const struct incoming *in);
+void control_record_refusal(struct control *c, struct turn *t, const struct incoming *in);
 /* Produces an unsubscribe request, as the client would send it, for a subscription that its token no longer permits.
  * Returns false if there is none. */
 bool control_take_unsubscribe(struct control *c, struct turn *t, struct incoming *ret);
@@ -34,9 +34,9 @@ void control_from_remote(struct control *c, struct turn *t, const struct event_f
 /* Pub/sub across bridges (federation/crossing.h). control_bridged_patterns() returns, in `mem`, the patterns that
  * this peer subscribes to for other clusters. control_forward_topics() forwards the matching messages.
  * control_take_topic() dequeues a message from another cluster, valid for this step, or returns false. */
-uint32_t control_listens(struct control *c, const struct bytes **ret, struct arena *mem);
-void control_topics(struct control *c, struct turn *t, const struct topic_message *messages,
-                    uint32_t n);
+uint32_t control_bridged_patterns(struct control *c, const struct bytes **ret, struct arena *mem);
+void control_forward_topics(struct control *c, struct turn *t, const struct topic_message *messages,
+                            uint32_t n);
 bool control_take_topic(struct control *c, const struct topic_message **ret,
                         struct bytes *ret_cluster);
 /* A connection of this peer came up or went down. */
@@ -52,13 +52,13 @@ void control_exited(struct control *c, struct turn *t, const struct event_exited
 void control_checked(struct control *c, struct turn *t, const struct event_checked *e);
 void control_sized(struct control *c, struct turn *t, const struct event_sized *e);
 void control_zone_read(struct control *c, struct turn *t, const struct event_zone_read *e);
-void control_exec_said(struct control *c, struct turn *t, const struct event_exec_said *e);
+void control_exec_output(struct control *c, struct turn *t, const struct event_exec_said *e);
 void control_log_read(struct control *c, struct turn *t, const struct event_log_read *e);
 void control_measure(struct control *c, struct turn *t, const struct event_measure *e);
 /* Handles EVENT_SAMPLE, about once a second. Runs the periodic work that has no deadline of its own. */
 void control_sample(struct control *c, struct turn *t);
 /* Handles the result of an external action: EVENT_NOTIFIED, EVENT_REMEDIATED, EVENT_ACME or EVENT_TELEMETRY. */
-void control_acted(struct control *c, struct turn *t, const struct event *e);
+void control_action_done(struct control *c, struct turn *t, const struct event *e);
 void control_history_read(struct control *c, struct turn *t, const struct event_history_read *e);
 void control_audited(struct control *c, struct turn *t, const struct event_audited *e);
 /* The daemon is shutting down. */
@@ -79,7 +79,7 @@ void control_caught_up(struct control *c);
  * changes. If the call is skipped, control_deadline() is due immediately and control_time() does the work. */
 bool control_settle(struct control *c, struct turn *t);
 /* Publishes changes to this host's applications (lookups.h). Call after settling. */
-void control_tell(struct control *c, struct turn *t);
+void control_publish_changes(struct control *c, struct turn *t);
 /* Starts leaving the cluster: accepts no new instances, and stops the local ones, dependants first. */
 void control_leave(struct control *c, struct turn *t);
 /* Returns true once no instance runs on this host (leave) or on any host (halt). */

@@ -40,7 +40,7 @@
 
 struct control {
     struct context context;
-    struct authorizer door;
+    struct authorizer authorizer;
     struct place place; /* placement of slots on hosts */
     struct balance balance;
     struct regroup regroup;
@@ -52,15 +52,15 @@ struct control {
     struct watch watch;
     struct executor executor;
     struct reads reads;
-    struct control_metrics figures;
+    struct control_metrics metrics;
     struct mesh_trust mesh_trust;
     struct network network;
     struct sealing sealing;
-    struct mesh_told mesh;
+    struct mesh_report mesh;
     struct ingress ingress;
     struct https https;
     struct exporting exporting;
-    struct check_asks check_asks; /* clients that wait for on-demand health checks */
+    struct check_requests check_waiters; /* clients that wait for on-demand health checks */
     struct why_waits why_waits;
     struct log_lists log_lists;
     struct backups backups;
@@ -73,7 +73,7 @@ struct control {
 };
 
 /* Call when new request counts arrive: services with `scale:` may need to scale up immediately. */
-void control_hurry(struct control *c, struct turn *t);
+void control_check_demand(struct control *c, struct turn *t);
 /* Monitors hosts whose daemon is down. Their instances stay in use as long as they respond. Returns the next
  * deadline. */
 kith_time control_watch_lost(struct control *c, struct turn *t);

@@ -5,12 +5,13 @@
 /* An upper bound, checked by the static assertion below. */
 #define COUNTERS_MAX 36
 
-static void count(struct info *info, struct counter *counters, const char *name, int64_t value)
+static void add_counter(struct info *info, struct counter *counters, const char *name,
+                        int64_t value)
 {
     counters[info->counters_n++] = (struct counter){.name = bytes_str(name), .value = value};
 }
 
-static int64_t instances_here(const struct control *c)
+static int64_t count_local_instances(const struct control *c)
 {
     struct local *i;
     int64_t n = 0;
@@ -20,8 +21,8 @@ static int64_t instances_here(const struct control *c)
     return n;
 }
 
-static void count_data(struct info *info, struct counter *all, const struct catalog *c,
-                       const struct turn *t, struct arena *mem)
+static void add_storage_counters(struct info *info, struct counter *all, const struct catalog *c,
+                                 const struct turn *t, struct arena *mem)
 {
     int64_t copied = 0, degraded = 0, unavailable = 0, failed = 0, overdue = 0;
     const struct volume_risk *volumes;
@@ -35,7 +36,7 @@ static void count_data(struct info *info, struct counter *all, const struct cata
     if (c->backed_up) {
         SERVICES_FOREACH(s, c)
         {
-            struct backup_risk risk = s->backed_up && service_kept(c, s)
+            struct backup_risk risk = s->backed_up && service_exists(c, s)
                                           ? data_risks_backup(c, t, s)
                                           : (struct backup_risk){0};
 
@@ -43,12 +44,12 @@ static void count_data(struct info *info, struct counter *all, const struct cata
             overdue += risk.overdue;
         }
     }
-    count(info, all, "volumes.replicated", copied);
-    count(info, all, "volumes.degraded", degraded);
-    count(info, all, "volumes.unavailable", unavailable);
-    count(info, all, "backups.services", c->backed_up);
-    count(info, all, "backups.failed", failed);
-    count(info, all, "backups.overdue", overdue);
+    add_counter(info, all, "volumes.replicated", copied);
+    add_counter(info, all, "volumes.degraded", degraded);
+    add_counter(info, all, "volumes.unavailable", unavailable);
+    add_counter(info, all, "backups.services", c->backed_up);
+    add_counter(info, all, "backups.failed", failed);
+    add_counter(info, all, "backups.overdue", overdue);
 }
 
 void control_counters(const struct control *c, const struct turn *t, struct info *ret,
@@ -59,28 +60,29 @@ void control_counters(const struct control *c, const struct turn *t, struct info
     for (uint32_t k = 0; k < ret->counters_n; k++)
         all[k] = ret->counters[k];
     ret->counters = all;
-    count(ret, all, "services", c->context.catalog.known);
-    count(ret, all, "instances_here", instances_here(c));
-    count(ret, all, "needs_held_out", (int64_t)graph_held_count(c->context.catalog.graph));
-    count(ret, all, "logs_under_way", c->reads.count);
-    count(ret, all, "registrations_here", c->endpoints.registrations.here);
-    count(ret, all, "audit.waiting_bytes", (int64_t)c->context.audit->unfiled.len);
-    count(ret, all, "keys.decisions", (int64_t)c->store.keeper.decisions);
-    count(ret, all, "keys.refusals", (int64_t)c->store.keeper.refusals);
-    count(ret, all, "keys.adoptions", (int64_t)c->store.keeper.adoptions);
+    add_counter(ret, all, "services", c->context.catalog.known);
+    add_counter(ret, all, "instances_here", count_local_instances(c));
+    add_counter(ret, all, "needs_held_out", (int64_t)graph_held_count(c->context.catalog.graph));
+    add_counter(ret, all, "logs_under_way", c->reads.count);
+    add_counter(ret, all, "registrations_here", c->endpoints.registrations.local_n);
+    add_counter(ret, all, "audit.waiting_bytes", (int64_t)c->context.audit->unflushed.len);
+    add_counter(ret, all, "keys.decisions", (int64_t)c->store.proposer.decisions);
+    add_counter(ret, all, "keys.refusals", (int64_t)c->store.proposer.refusals);
+    add_counter(ret, all, "keys.adoptions", (int64_t)c->store.proposer.adoptions);
     struct quorum votes = quorum_of(&c->context.catalog);
 
-    count(ret, all, "keys.voters", votes.known);
-    count(ret, all, "keys.voters_there", votes.waits ? 0 : votes.alive);
-    count_data(ret, all, &c->context.catalog, t, mem);
+    add_counter(ret, all, "keys.voters", votes.known);
+    add_counter(ret, all, "keys.voters_there", votes.waiting ? 0 : votes.alive);
+    add_storage_counters(ret, all, &c->context.catalog, t, mem);
     if (c->https.used) {
-        count(ret, all, "https.certificates", c->https.totals.valid);
-        count(ret, all, "https.failing", c->https.totals.failing);
-        count(ret, all, "https.first_expiry_seconds", c->https.totals.first_expiry_ms / 1000);
+        add_counter(ret, all, "https.certificates", c->https.totals.valid);
+        add_counter(ret, all, "https.failing", c->https.totals.failing);
+        add_counter(ret, all, "https.first_expiry_seconds", c->https.totals.first_expiry_ms / 1000);
     }
     if (c->exporting.on)
-        count(ret, all, "telemetry.sinks", c->exporting.status.exports_n);
-#define CONTROL_COUNT_SHOWN(field, name) count(ret, all, name, (int64_t)c->context.counts.field);
+        add_counter(ret, all, "telemetry.sinks", c->exporting.status.exports_n);
+#define CONTROL_COUNT_SHOWN(field, name)                                                           \
+    add_counter(ret, all, name, (int64_t)c->context.counts.field);
     CONTROL_COUNTS(CONTROL_COUNT_SHOWN)
 #undef CONTROL_COUNT_SHOWN
 #define CONTROL_COUNT_ONE(field, name) +1

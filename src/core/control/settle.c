@@ -21,34 +21,34 @@ static void settle_keys(struct control *c, struct turn *t)
 
 static void settle_mesh(struct control *c, struct turn *t)
 {
-    mesh_use_look(&c->endpoints, &c->context, &c->locals, t->now_us);
-    mesh_trust_follow(&c->mesh_trust, &c->context, t, c->endpoints.lookups.mesh_used,
-                      mesh_told_works(&c->mesh));
+    mesh_use_update(&c->endpoints, &c->context, &c->locals, t->now_us);
+    mesh_trust_sync(&c->mesh_trust, &c->context, t, c->endpoints.lookups.mesh_used,
+                    mesh_report_state(&c->mesh));
 }
 
-static void due(struct context *x, kith_time at_us)
+static void add_deadline(struct context *x, kith_time at_us)
 {
     x->deadline_us = kith_time_min(x->deadline_us, at_us);
 }
 
-static bool decide(struct control *c, struct turn *t)
+static bool settle_parts(struct control *c, struct turn *t)
 {
     struct context *x = &c->context;
 
-    catalog_rest(&x->catalog);
+    catalog_trim_cache(&x->catalog);
     if (t->ring && key32_is_zero(&x->bus) && !key32_is_zero(&t->ring->secret))
         bus_keys_derive(&x->bus, &t->ring->secret);
-    context_place(x, t);
+    context_update_token_scope(x, t);
     voting_follow_stage(&c->store, x);
     bool late = t->now_us >= x->deadline_us;
 
     /* Fast path for the frequent Paxos responses. */
     if (!x->dirty && !x->dirty_elsewhere && !late) {
-        bool decides = x->keys_dirty || t->now_us >= x->keys_us;
+        bool keys_due = x->keys_dirty || t->now_us >= x->keys_us;
 
-        if (decides)
+        if (keys_due)
             settle_keys(c, t);
-        return decides;
+        return keys_due;
     }
     /* The catalog sees each write immediately. The second round lets earlier parts react to the writes of later
      * ones. */
@@ -57,43 +57,43 @@ static bool decide(struct control *c, struct turn *t)
 
         x->dirty = x->dirty_elsewhere = false;
         x->deadline_us = control_watch_lost(c, t);
-        due(x, place_settle(&c->place, x, t));
-        due(x, balance_settle(&c->place, &c->balance, x, t));
-        due(x, regroup_settle(&c->place, &c->regroup, x, t));
-        due(x, bus_holders_settle(&c->door.bus, x, t));
-        due(x, network_settle(&c->network, &c->place.lost, &c->endpoints, x, t));
+        add_deadline(x, place_settle(&c->place, x, t));
+        add_deadline(x, balance_settle(&c->place, &c->balance, x, t));
+        add_deadline(x, regroup_settle(&c->place, &c->regroup, x, t));
+        add_deadline(x, bus_holders_settle(&c->authorizer.bus, x, t));
+        add_deadline(x, network_settle(&c->network, &c->place.lost, &c->endpoints, x, t));
         if (all || late || x->dirty) {
             host_settle(&c->place, &c->locals, x, t, all || x->dirty);
             storage_settle(&c->storage, &c->store, &c->place, &c->locals, x, t);
         }
-        due(x, c->storage.at_us);
-        if (x->mesh_asked)
+        add_deadline(x, c->storage.at_us);
+        if (x->mesh_check_due)
             settle_mesh(c, t);
-        x->mesh_asked = false;
-        due(x, c->locals.at_us);
-        due(x, arrivals_settle(&c->arrivals, &c->locals, x, t));
-        due(x, claiming_settle(&c->store, &c->locals, x, t));
-        due(x, lease_expiry_settle(&c->store, x, t));
-        due(x, https_settle(&c->https, &c->store, x, t));
-        due(x, reads_settle(&c->reads, x, t));
-        due(x, why_output_settle(&c->why_waits, t));
-        due(x, log_list_settle(&c->log_lists, &c->reads, x, t));
-        due(x, sealing_settle(&c->sealing, x, t));
-        due(x, check_now_settle(&c->locals, &c->check_asks, x, t));
-        due(x, registrations_settle(&c->endpoints, x, t));
-        due(x, check_ttl_settle(&c->endpoints, x, t));
-        due(x, checkrun_settle(&c->endpoints, x, t));
-        due(x, confirm_settle(x, t));
-        due(x, sessions_settle(&c->store, x, t));
-        due(x, orphans_settle(&c->store, x, t));
-        due(x, control_keys_settle(&c->store, x, t));
+        x->mesh_check_due = false;
+        add_deadline(x, c->locals.at_us);
+        add_deadline(x, arrivals_settle(&c->arrivals, &c->locals, x, t));
+        add_deadline(x, claiming_settle(&c->store, &c->locals, x, t));
+        add_deadline(x, lease_expiry_settle(&c->store, x, t));
+        add_deadline(x, https_settle(&c->https, &c->store, x, t));
+        add_deadline(x, reads_settle(&c->reads, x, t));
+        add_deadline(x, why_output_settle(&c->why_waits, t));
+        add_deadline(x, log_list_settle(&c->log_lists, &c->reads, x, t));
+        add_deadline(x, sealing_settle(&c->sealing, x, t));
+        add_deadline(x, check_now_settle(&c->locals, &c->check_waiters, x, t));
+        add_deadline(x, registrations_settle(&c->endpoints, x, t));
+        add_deadline(x, check_ttl_settle(&c->endpoints, x, t));
+        add_deadline(x, checkrun_settle(&c->endpoints, x, t));
+        add_deadline(x, confirm_settle(x, t));
+        add_deadline(x, sessions_settle(&c->store, x, t));
+        add_deadline(x, orphans_settle(&c->store, x, t));
+        add_deadline(x, control_keys_settle(&c->store, x, t));
         settle_keys(c, t);
-        due(x, forwarding_settle(&c->store, t));
-        due(x, bridges_settle(&c->bridges, &c->endpoints, &c->store, x, t));
-        due(x, failover_settle(&c->endpoints, x, t));
+        add_deadline(x, forwarding_settle(&c->store, t));
+        add_deadline(x, bridges_settle(&c->bridges, &c->endpoints, &c->store, x, t));
+        add_deadline(x, failover_settle(&c->endpoints, x, t));
         maintenance_settle(&c->endpoints, x, t);
         watch_settle(&c->watch, x, t);
-        due(x, executor_settle(c, t));
+        add_deadline(x, executor_settle(c, t));
         late = false;
         if (!x->dirty && !x->dirty_elsewhere)
             break;
@@ -103,9 +103,9 @@ static bool decide(struct control *c, struct turn *t)
 
 bool control_settle(struct control *c, struct turn *t)
 {
-    bool more = decide(c, t);
+    bool more = settle_parts(c, t);
 
-    recording_finish(&c->door.recording, c->context.audit, t);
+    recording_finish(&c->authorizer.recording, c->context.audit, t);
     return audit_settle(c->context.audit, t) || more;
 }
 
@@ -114,10 +114,10 @@ void control_time(struct control *c, struct turn *t)
 {
     struct context *x = &c->context;
 
-    if (!x->awake) /* no frames were received while the state was loading */
+    if (!x->has_settled) /* no frames were received while the state was loading */
         vacancy_joined(&c->place, t);
-    x->dirty = context_clocks_moved(x, t) || x->dirty || !x->awake;
-    x->awake = true;
+    x->dirty = context_clocks_moved(x, t) || x->dirty || !x->has_settled;
+    x->has_settled = true;
     (void)control_settle(c, t);
 }
 

@@ -29,7 +29,7 @@ static const char *check_rule(const struct flag_rule *r)
     return NULL;
 }
 
-static const char *check_trial(const struct flag_spec *spec)
+static const char *check_rollout(const struct flag_spec *spec)
 {
     const struct flag_trial *t = &spec->trial;
 
@@ -49,16 +49,16 @@ static const char *check_trial(const struct flag_spec *spec)
 
 const char *flag_check(const struct flag_spec *spec)
 {
-    const char *wrong = flag_is_name(spec->name) ? check_trial(spec) : FLAG_NAME_RULE;
+    const char *error = flag_is_name(spec->name) ? check_rollout(spec) : FLAG_NAME_RULE;
     struct buf encoded = {0};
 
-    for (uint32_t i = 0; !wrong && i < spec->rules_n; i++)
-        wrong = check_rule(&spec->rules[i]);
-    if (wrong)
-        return wrong;
+    for (uint32_t i = 0; !error && i < spec->rules_n; i++)
+        error = check_rule(&spec->rules[i]);
+    if (error)
+        return error;
     flag_spec_encode(&encoded, spec);
     if (encoded.len > FLAG_BYTES_MAX)
-        wrong = "a flag can be at most 64 KiB with all its lists and values";
+        error = "a flag can be at most 64 KiB with all its lists and values";
     buf_deinit(&encoded);
-    return wrong;
+    return error;
 }

@@ -31,7 +31,7 @@ enum flag_verdict {
 };
 
 /* Compares `arm` with `baseline`. Unless the verdict is FLAG_VERDICT_FINE, appends the measurements to *why. */
-enum flag_verdict flag_guard(const struct flag_tally *arm, const struct flag_tally *beside,
+enum flag_verdict flag_guard(const struct flag_tally *arm, const struct flag_tally *baseline,
                              struct buf *why);
 
 #endif

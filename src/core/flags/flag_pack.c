@@ -54,7 +54,7 @@ static uint64_t add_value(struct buf *out, const struct flag_value *value)
     return at;
 }
 
-static int by_hash(const void *a, const void *b)
+static int compare_entries(const void *a, const void *b)
 {
     const struct entry *x = a, *y = b;
 
@@ -72,14 +72,14 @@ static uint64_t add_set(struct buf *out, const struct bytes *names, uint32_t n, 
     for (uint32_t i = 0; i < n; i++)
         entries[i] = (struct entry){flag_hash(names[i].data, names[i].len),
                                     add_value(out, &(struct flag_value){.text = names[i]})};
-    qsort(entries, n, sizeof(*entries), by_hash);
+    qsort(entries, n, sizeof(*entries), compare_entries);
     uint64_t at = out->len / 8;
 
     buf_append(out, entries, n * sizeof(*entries));
     return at | (uint64_t)n << 32;
 }
 
-static bool is_for(const struct flag_rule *rule, struct bytes host)
+static bool applies_to_host(const struct flag_rule *rule, struct bytes host)
 {
     for (uint32_t i = 0; i < rule->hosts_n; i++) {
         if (bytes_equal(rule->hosts[i], host))
@@ -108,8 +108,8 @@ static void fill_rule(struct buf *out, uint64_t at, const struct flag_spec *spec
 }
 
 /* Returns the bits to set in the head word. */
-static uint64_t fill_trial(struct buf *out, const struct flag_spec *spec,
-                           const struct flag_progress *progress)
+static uint64_t fill_rollout(struct buf *out, const struct flag_spec *spec,
+                             const struct flag_progress *progress)
 {
     uint32_t arms = flag_arms(spec);
 
@@ -131,9 +131,9 @@ struct flag_words flag_pack(const struct flag_spec *spec, const struct flag_prog
     for (uint32_t i = 0; i < FLAG_AT_RULES + spec->rules_n * FLAG_RULE_WORDS; i++)
         add_word(&out, 0);
     set_word(&out, FLAG_AT_VALUE, add_value(&out, &spec->value));
-    head |= fill_trial(&out, spec, progress);
+    head |= fill_rollout(&out, spec, progress);
     for (uint32_t i = 0; i < spec->rules_n; i++) {
-        if (!is_for(&spec->rules[i], host))
+        if (!applies_to_host(&spec->rules[i], host))
             continue;
         fill_rule(&out, FLAG_AT_RULES + rules++ * FLAG_RULE_WORDS, spec, i, mem);
         if (spec->rules[i].from_ms || spec->rules[i].until_ms)

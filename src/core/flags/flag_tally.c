@@ -22,7 +22,7 @@ void flag_tally_count(struct flag_tally *t, const struct flag_report *r)
     t->requests++;
     t->errors += r->failed;
     if (r->took_us)
-        histogram_add(&t->took, r->took_us < KITH_HOUR ? (kith_time)r->took_us : KITH_HOUR);
+        histogram_add(&t->latency, r->took_us < KITH_HOUR ? (kith_time)r->took_us : KITH_HOUR);
 }
 
 void flag_tally_add(struct flag_tally *t, const struct flag_arm *arm)
@@ -30,23 +30,23 @@ void flag_tally_add(struct flag_tally *t, const struct flag_arm *arm)
     t->requests += arm->requests;
     t->errors += arm->errors;
     for (uint32_t i = 0; i < arm->took_n; i++) {
-        uint32_t room = UINT32_MAX - t->took.bucket[i];
-        uint32_t more = arm->took[i] < room ? arm->took[i] : room;
+        uint32_t headroom = UINT32_MAX - t->latency.bucket[i];
+        uint32_t more = arm->took[i] < headroom ? arm->took[i] : headroom;
 
-        t->took.bucket[i] += more;
-        t->took.count += more;
+        t->latency.bucket[i] += more;
+        t->latency.count += more;
     }
     add_scores(t, arm);
 }
 
-void flag_tally_fade(struct flag_tally *t)
+void flag_tally_decay(struct flag_tally *t)
 {
     t->requests /= 2;
     t->errors /= 2;
-    t->took.count = 0;
+    t->latency.count = 0;
     for (uint32_t i = 0; i < HISTOGRAM_BUCKETS; i++) {
-        t->took.bucket[i] /= 2;
-        t->took.count += t->took.bucket[i];
+        t->latency.bucket[i] /= 2;
+        t->latency.count += t->latency.bucket[i];
     }
 }
 
@@ -54,11 +54,11 @@ struct flag_arm flag_tally_arm(const struct flag_tally *t)
 {
     uint32_t n = HISTOGRAM_BUCKETS;
 
-    while (n && !t->took.bucket[n - 1])
+    while (n && !t->latency.bucket[n - 1])
         n--;
     return (struct flag_arm){.requests = t->requests,
                              .errors = t->errors,
-                             .took = t->took.bucket,
+                             .took = t->latency.bucket,
                              .took_n = n,
                              .scores = t->scores,
                              .sum = t->sum,

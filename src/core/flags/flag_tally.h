@@ -10,7 +10,7 @@
 
 struct flag_tally { /* valid and empty when zeroed */
     uint64_t requests, errors;
-    struct histogram took;
+    struct histogram latency;
     uint64_t scores;
     int64_t sum;
     uint64_t squares_high, squares_low;
@@ -20,7 +20,7 @@ struct flag_tally { /* valid and empty when zeroed */
 void flag_tally_count(struct flag_tally *t, const struct flag_report *report);
 void flag_tally_add(struct flag_tally *t, const struct flag_arm *arm);
 /* Halves the request, error and latency counts. Scores are unchanged. */
-void flag_tally_fade(struct flag_tally *t);
+void flag_tally_decay(struct flag_tally *t);
 /* The result points into the tally. */
 struct flag_arm flag_tally_arm(const struct flag_tally *t);
 

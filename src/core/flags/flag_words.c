@@ -8,7 +8,7 @@ struct name {
     uint64_t hash;
 };
 
-static uint64_t word(struct flag_words w, uint64_t at)
+static uint64_t load_word(struct flag_words w, uint64_t at)
 {
     return at < w.n ? __atomic_load_n(&w.at[at], __ATOMIC_RELAXED) : 0;
 }
@@ -23,7 +23,7 @@ uint64_t flag_hash(const void *text, size_t len)
 }
 
 /* SplitMix64's finalizer, so that similar user names land in unrelated buckets. */
-static uint64_t mix(uint64_t h)
+static uint64_t mix_hash(uint64_t h)
 {
     h = (h ^ h >> 30) * UINT64_C(0xbf58476d1ce4e5b9);
     h = (h ^ h >> 27) * UINT64_C(0x94d049bb133111eb);
@@ -31,17 +31,17 @@ static uint64_t mix(uint64_t h)
 }
 
 /* A user has a fixed bucket for each salt, so raising the percentage never removes a user. */
-static bool in_share(const struct name *user, uint64_t salt, uint64_t ppm)
+static bool is_in_percentage(const struct name *user, uint64_t salt, uint64_t ppm)
 {
-    return ppm >= FLAG_PPM || (user->len && mix(user->hash ^ salt) % FLAG_PPM < ppm);
+    return ppm >= FLAG_PPM || (user->len && mix_hash(user->hash ^ salt) % FLAG_PPM < ppm);
 }
 
-static bool text_is(struct flag_words w, uint64_t value, const struct name *name)
+static bool text_equals(struct flag_words w, uint64_t value, const struct name *name)
 {
-    if (word(w, value + 1) != name->len)
+    if (load_word(w, value + 1) != name->len)
         return false;
     for (size_t i = 0; i < name->len; i += 8) {
-        uint64_t part = word(w, value + 2 + i / 8);
+        uint64_t part = load_word(w, value + 2 + i / 8);
 
         if (memcmp(&part, name->text + i, name->len - i < 8 ? name->len - i : 8) != 0)
             return false;
@@ -59,52 +59,52 @@ static bool in_set(struct flag_words w, uint64_t set, const struct name *name)
     while (low < high) {
         uint64_t middle = (low + high) / 2;
 
-        if (word(w, at + 2 * middle) < name->hash)
+        if (load_word(w, at + 2 * middle) < name->hash)
             low = middle + 1;
         else
             high = middle;
     }
-    for (; low < size && word(w, at + 2 * low) == name->hash; low++) {
-        if (text_is(w, word(w, at + 2 * low + 1), name))
+    for (; low < size && load_word(w, at + 2 * low) == name->hash; low++) {
+        if (text_equals(w, load_word(w, at + 2 * low + 1), name))
             return true;
     }
     return false;
 }
 
-static bool holds(struct flag_words w, uint64_t rule, const struct name *user,
-                  const struct name *service, int64_t now_ms)
+static bool rule_matches(struct flag_words w, uint64_t rule, const struct name *user,
+                         const struct name *service, int64_t now_ms)
 {
-    return now_ms >= (int64_t)word(w, rule + FLAG_RULE_AT_FROM) &&
-           now_ms < (int64_t)word(w, rule + FLAG_RULE_AT_UNTIL) &&
-           in_set(w, word(w, rule + FLAG_RULE_AT_SERVICES), service) &&
-           in_set(w, word(w, rule + FLAG_RULE_AT_USERS), user) &&
-           in_share(user, word(w, rule + FLAG_RULE_AT_SALT),
-                    word(w, rule + FLAG_RULE_AT_NUMBER) >> 32);
+    return now_ms >= (int64_t)load_word(w, rule + FLAG_RULE_AT_FROM) &&
+           now_ms < (int64_t)load_word(w, rule + FLAG_RULE_AT_UNTIL) &&
+           in_set(w, load_word(w, rule + FLAG_RULE_AT_SERVICES), service) &&
+           in_set(w, load_word(w, rule + FLAG_RULE_AT_USERS), user) &&
+           is_in_percentage(user, load_word(w, rule + FLAG_RULE_AT_SALT),
+                            load_word(w, rule + FLAG_RULE_AT_NUMBER) >> 32);
 }
 
 /* Returns false if the user does not take part in the rollout or experiment. */
 static bool choose_arm(struct flag_words w, uint64_t arms, const struct name *user,
                        struct flag_choice *ret)
 {
-    uint64_t salt = word(w, FLAG_AT_SALT);
-    bool inside = in_share(user, salt, word(w, FLAG_AT_PPM));
+    uint64_t salt = load_word(w, FLAG_AT_SALT);
+    bool inside = is_in_percentage(user, salt, load_word(w, FLAG_AT_PPM));
 
     /* A separate hash, so that raising the percentage changes no user's arm. */
     if (ret->experiment) {
-        ret->number = (uint32_t)(mix(user->hash ^ ~salt) % arms);
+        ret->number = (uint32_t)(mix_hash(user->hash ^ ~salt) % arms);
         return inside && user->len;
     }
     ret->number = inside;
     return inside || user->len;
 }
 
-static bool take(struct flag_words w, uint64_t value, enum flag_reason reason,
-                 struct flag_choice *ret)
+static bool select_value(struct flag_words w, uint64_t value, enum flag_reason reason,
+                         struct flag_choice *ret)
 {
-    uint64_t len = word(w, value + 1);
+    uint64_t len = load_word(w, value + 1);
 
     ret->reason = reason;
-    ret->bits = word(w, value);
+    ret->bits = load_word(w, value);
     ret->text_at = (uint32_t)value + 2;
     ret->text_len = (uint32_t)len;
     return value >= FLAG_AT_RULES && value < w.n && len <= UINT32_MAX &&
@@ -113,17 +113,17 @@ static bool take(struct flag_words w, uint64_t value, enum flag_reason reason,
 
 bool flag_is_timed(struct flag_words w)
 {
-    return (word(w, FLAG_AT_HEAD) & FLAG_HEAD_TIMED) != 0;
+    return (load_word(w, FLAG_AT_HEAD) & FLAG_HEAD_TIMED) != 0;
 }
 
-bool flag_choose(struct flag_words w, const struct flag_asker *who, struct flag_choice *ret)
+bool flag_choose(struct flag_words w, const struct flag_context *who, struct flag_choice *ret)
 {
-    uint64_t head = word(w, FLAG_AT_HEAD), rules = head >> 8 & 0xff, arms = head >> 16 & 0xff;
+    uint64_t head = load_word(w, FLAG_AT_HEAD), rules = head >> 8 & 0xff, arms = head >> 16 & 0xff;
 
     *ret = (struct flag_choice){.kind = (uint8_t)head,
                                 .experiment = (head & FLAG_HEAD_EXPERIMENT) != 0};
     if (!rules && !arms)
-        return take(w, word(w, FLAG_AT_VALUE), FLAG_REASON_STATIC, ret);
+        return select_value(w, load_word(w, FLAG_AT_VALUE), FLAG_REASON_STATIC, ret);
     struct name user = {who->user, who->user_len, flag_hash(who->user, who->user_len)};
     struct name service = {who->service, who->service_len,
                            flag_hash(who->service, who->service_len)};
@@ -131,15 +131,15 @@ bool flag_choose(struct flag_words w, const struct flag_asker *who, struct flag_
     for (uint64_t i = 0; i < rules; i++) {
         uint64_t rule = FLAG_AT_RULES + i * FLAG_RULE_WORDS;
 
-        if (holds(w, rule, &user, &service, who->now_ms)) {
-            ret->number = (uint32_t)word(w, rule + FLAG_RULE_AT_NUMBER);
-            return take(w, word(w, rule + FLAG_RULE_AT_VALUE), FLAG_REASON_RULE, ret);
+        if (rule_matches(w, rule, &user, &service, who->now_ms)) {
+            ret->number = (uint32_t)load_word(w, rule + FLAG_RULE_AT_NUMBER);
+            return select_value(w, load_word(w, rule + FLAG_RULE_AT_VALUE), FLAG_REASON_RULE, ret);
         }
     }
     if (arms && arms <= FLAG_ARMS && choose_arm(w, arms, &user, ret))
-        return take(w, word(w, FLAG_AT_ARMS + ret->number), FLAG_REASON_TRIAL, ret);
+        return select_value(w, load_word(w, FLAG_AT_ARMS + ret->number), FLAG_REASON_SPLIT, ret);
     ret->number = 0;
-    return take(w, word(w, FLAG_AT_VALUE), FLAG_REASON_DEFAULT, ret);
+    return select_value(w, load_word(w, FLAG_AT_VALUE), FLAG_REASON_DEFAULT, ret);
 }
 
 void flag_copy_text(struct flag_words w, const struct flag_choice *choice, char *ret, size_t size)
@@ -149,7 +149,7 @@ void flag_copy_text(struct flag_words w, const struct flag_choice *choice, char 
     size_t len = choice->text_len < size ? choice->text_len : size - 1;
 
     for (size_t i = 0; i < len; i += 8) {
-        uint64_t part = word(w, choice->text_at + i / 8);
+        uint64_t part = load_word(w, choice->text_at + i / 8);
 
         memcpy(ret + i, &part, len - i < 8 ? len - i : 8);
     }

@@ -47,7 +47,7 @@ struct flag_words {
     uint32_t n;
 };
 
-struct flag_asker {
+struct flag_context {
     const char *user, *service; /* length 0 means unknown */
     size_t user_len, service_len;
     int64_t now_ms; /* only needed if flag_is_timed() */
@@ -57,7 +57,7 @@ enum flag_reason {
     FLAG_REASON_STATIC,  /* the flag has one value for all users */
     FLAG_REASON_DEFAULT, /* no rule or rollout applies */
     FLAG_REASON_RULE,
-    FLAG_REASON_TRIAL
+    FLAG_REASON_SPLIT
 };
 
 struct flag_choice {
@@ -75,7 +75,7 @@ uint64_t flag_hash(const void *text, size_t len);
 bool flag_is_timed(struct flag_words w);
 /* Evaluates the flag. An unknown user matches no percentage below 100 %. Returns false if the words are not a valid
  * flag. */
-bool flag_choose(struct flag_words w, const struct flag_asker *who, struct flag_choice *ret);
+bool flag_choose(struct flag_words w, const struct flag_context *who, struct flag_choice *ret);
 /* Copies the value's string, truncated to fit and NUL-terminated. */
 void flag_copy_text(struct flag_words w, const struct flag_choice *choice, char *ret, size_t size);
 

@@ -36,14 +36,14 @@ struct gossip {
     struct overlay *overlay;
     struct topics *topics;
     struct loadcast *load;
-    struct member_events notes;
+    struct member_events member_events;
     struct reaper reaper;
-    struct tombstone_gc confirm;
+    struct tombstone_gc tombstone_gc;
     struct request_done done; /* result of the latest frame's command */
     bool entered;             /* enter_cluster() has run */
 };
 
-static bool suspected(void *arg, const struct ulid *id)
+static bool is_suspected(void *arg, const struct ulid *id)
 {
     const struct gossip *g = arg;
     return detect_suspects(g->detect, id);
@@ -54,17 +54,17 @@ struct gossip *gossip_new(struct members *members, struct sync *sync)
     struct gossip *g = mem_alloc(sizeof(*g));
     g->core.members = members;
     g->core.sync = sync;
-    g->core.boots = clone_check_new();
-    g->core.atlas = coordinates_new(&g->core.self);
-    g->core.ways = transports_new(members);
+    g->core.clone_check = clone_check_new();
+    g->core.coordinates = coordinates_new(&g->core.self);
+    g->core.transports = transports_new(members);
     g->self = self_new(&g->core);
     g->forgery = forgery_new(&g->core, g->self);
     g->rekey = rekey_new(&g->core);
-    g->admit = admit_new(&g->core, rekey_known(g->rekey));
+    g->admit = admit_new(&g->core, rekey_rotations(g->rekey));
     g->joiner = joiner_new(&g->core, g->admit, g->rekey, g->self);
     g->detect = detect_new(&g->core);
     g->overlay = overlay_new(&g->core, g->detect);
-    g->topics = topics_new(&g->core, g->overlay, suspected, g);
+    g->topics = topics_new(&g->core, g->overlay, is_suspected, g);
     g->load = loadcast_new(&g->core, g->overlay, g->topics);
     return g;
 }
@@ -73,7 +73,7 @@ void gossip_free(struct gossip *g)
 {
     loadcast_free(g->load);
     topics_free(g->topics);
-    member_events_deinit(&g->notes);
+    member_events_deinit(&g->member_events);
     overlay_free(g->overlay);
     detect_free(g->detect);
     joiner_free(g->joiner);
@@ -81,10 +81,10 @@ void gossip_free(struct gossip *g)
     rekey_free(g->rekey);
     forgery_free(g->forgery);
     self_free(g->self);
-    transports_free(g->core.ways);
-    coordinates_free(g->core.atlas);
-    clone_check_free(g->core.boots);
-    buf_deinit(&g->core.host);
+    transports_free(g->core.transports);
+    coordinates_free(g->core.coordinates);
+    clone_check_free(g->core.clone_check);
+    buf_deinit(&g->core.seed_uri);
     buf_deinit(&g->core.first_start.silent);
     buf_deinit(&g->done.changed);
     mem_free(g);
@@ -100,7 +100,7 @@ const struct first_start *gossip_first_start(const struct gossip *g)
     return &g->core.first_start;
 }
 
-static void member_moved(struct gossip *g, struct turn *t, const struct ulid *id)
+static void on_member_changed(struct gossip *g, struct turn *t, const struct ulid *id)
 {
     detect_member(g->detect, t, id);
     if (g->core.member)
@@ -110,55 +110,55 @@ static void member_moved(struct gossip *g, struct turn *t, const struct ulid *id
 }
 
 /* Resubscribes to the members whose transport has changed. */
-static void follow_ways(struct gossip *g, struct turn *t)
+static void apply_transport_changes(struct gossip *g, struct turn *t)
 {
     struct ulid id;
-    while (transports_take_moved(g->core.ways, &id))
-        member_moved(g, t, &id);
+    while (transports_pop_changed(g->core.transports, &id))
+        on_member_changed(g, t, &id);
 }
 
 /* Runs once, when this peer becomes a member. After a restart it runs at the event after EVENT_START: loading a
  * large state takes seconds, so timers set during that event would already be late. */
-static void enter(struct gossip *g, struct turn *t)
+static void enter_cluster(struct gossip *g, struct turn *t)
 {
     if (g->entered || !g->core.member)
         return;
     g->entered = true;
-    g->core.heard_us = t->now_us;
-    self_enter(g->self, t);
+    g->core.last_contact_us = t->now_us;
+    self_join(g->self, t);
     detect_enter(g->detect, t);
     const struct member *m = members_first(g->core.members);
     for (; m; m = members_next(g->core.members, m))
-        member_moved(g, t, &m->id);
-    topics_enter(g->topics, t);
+        on_member_changed(g, t, &m->id);
+    topics_start(g->topics, t);
 }
 
 /* Only changes of the boot id are recorded, so most nodes need no entry. Every peer logs a detected clone, because
  * the clone often exits before it sends a frame that could be refused. */
-static void keep_boot(struct gossip *g, struct turn *t, const struct member *before)
+static void check_for_clone(struct gossip *g, struct turn *t, const struct member *before)
 {
     const struct member *now = members_get(g->core.members, &before->id);
     if (!before->row || !now->row || ulid_equal(&before->row->boot, &now->row->boot))
         return;
-    clone_check_row(g->core.boots, &before->id, before->incarnation, &before->row->boot);
-    if (!clone_check_row(g->core.boots, &now->id, now->incarnation, &now->row->boot))
+    clone_check_row(g->core.clone_check, &before->id, before->incarnation, &before->row->boot);
+    if (!clone_check_row(g->core.clone_check, &now->id, now->incarnation, &now->row->boot))
         return;
     struct ulid_text id = ulid_text(&now->id);
-    refusal_log_name(&g->core.refusal_log, t, REFUSAL_CLONE, now->row->name,
-                     "two live hosts have the id %s, and the one that started later is refused: "
-                     "was a data directory copied?",
-                     id.s);
+    refusal_log_write(&g->core.refusal_log, t, REFUSAL_CLONE, now->row->name,
+                      "two live hosts have the id %s, and the one that started later is refused: "
+                      "was a data directory copied?",
+                      id.s);
 }
 
 /* Loads the rows that the previous run stored. */
-static void load(struct gossip *g, struct turn *t)
+static void load_stored_rows(struct gossip *g, struct turn *t)
 {
     const struct row *row = state_first(t->state, TABLE_ID_ADMISSION, (struct bytes){0});
     for (; row; row = state_next(t->state, row, (struct bytes){0}))
-        admit_row(g->admit, t, row);
+        admit_apply_row(g->admit, t, row);
     row = state_first(t->state, TABLE_ID_INTEREST, (struct bytes){0});
     for (; row; row = state_next(t->state, row, (struct bytes){0}))
-        topics_row(g->topics, row);
+        topics_apply_row(g->topics, row);
 }
 
 void gossip_start(struct gossip *g, struct turn *t, const struct event_start *start)
@@ -169,8 +169,8 @@ void gossip_start(struct gossip *g, struct turn *t, const struct event_start *st
     g->core.insecure = start->insecure;
     g->reaper.dead_us = start->horizon_us;
     rejoin_start(&g->core, t, start);
-    load(g, t);
-    tombstone_gc_start(&g->confirm, &g->core, t, start->tombstones_us);
+    load_stored_rows(g, t);
+    tombstone_gc_start(&g->tombstone_gc, &g->core, t, start->tombstones_us);
     self_start(g->self, t, start);
     rekey_start(g->rekey, start);
     joiner_start(g->joiner, t, start);
@@ -180,39 +180,39 @@ void gossip_start(struct gossip *g, struct turn *t, const struct event_start *st
 static void begin_step(struct gossip *g, struct turn *t)
 {
     detect_wake(g->detect, t);
-    g->core.directed = g->core.pushed = g->core.fresh = g->core.by_host = false;
+    g->core.unicast = g->core.pushed = g->core.fresh = g->core.from_seed = false;
 }
 
 bool gossip_identify(struct gossip *g, struct turn *t, const struct event_frame *frame,
                      const struct envelope *envelope, struct principal *ret)
 {
     const struct ulid *publisher =
-        frame->socket == SOCKET_SUB ? overlay_whose(g->overlay, frame->from) : NULL;
+        frame->socket == SOCKET_SUB ? overlay_publisher(g->overlay, frame->from) : NULL;
     begin_step(g, t);
     if (!admit_identify(g->admit, t, frame, envelope, publisher, ret)) {
         if (ulid_equal(&envelope->boot, &g->core.boot))
-            joiner_met(g->joiner, t, envelope);
+            joiner_receive_own(g->joiner, t, envelope);
         return false;
     }
-    g->core.directed = frame->socket != SOCKET_SUB;
+    g->core.unicast = frame->socket != SOCKET_SUB;
     if (ret->kind == PRINCIPAL_KIND_NODE) {
-        members_heard(g->core.members, &ret->id, &envelope->boot, t->wall_us);
-        overlay_heard(g->overlay, t, &ret->id);
-        detect_heard(g->detect, t, &ret->id, envelope->kind == WIRE_PROBE ? frame->route : 0);
-        overlay_hush(g->overlay, false);
+        members_on_frame(g->core.members, &ret->id, &envelope->boot, t->wall_us);
+        overlay_on_frame(g->overlay, t, &ret->id);
+        detect_on_frame(g->detect, t, &ret->id, envelope->kind == WIRE_PROBE ? frame->route : 0);
+        overlay_set_muted(g->overlay, false);
     }
     return true;
 }
 
-void gossip_garbage(struct gossip *g, struct turn *t, const struct event_frame *frame,
-                    const char *why)
+void gossip_refuse_garbage(struct gossip *g, struct turn *t, const struct event_frame *frame,
+                           const char *why)
 {
     refusal_log_refuse(&g->core.refusal_log, t, REFUSAL_GARBAGE, frame->from,
                        "sends an invalid frame: %s", why);
 }
 
 /* Handles the frames that only members may send. A hello and its responses are accepted from any sender, elsewhere. */
-static bool from_member(struct gossip *g, struct turn *t, const struct incoming *in)
+static bool receive_from_member(struct gossip *g, struct turn *t, const struct incoming *in)
 {
     if (in->who.kind != PRINCIPAL_KIND_NODE || !g->core.member)
         return false;
@@ -230,13 +230,13 @@ bool gossip_receive(struct gossip *g, struct turn *t, const struct incoming *in)
                                     .detect = g->detect,
                                     .done = &g->done};
     buf_reset(&g->done.changed);
-    bool taken = admit_receive(g->admit, t, in) || joiner_receive(g->joiner, t, in) ||
-                 from_member(g, t, in) || gossip_request(&request, t, in) ||
-                 topics_request(g->topics, t, in) || rekey_receive(g->rekey, t, in);
-    loadcast_take(g->load, t);
-    enter(g, t);
-    follow_ways(g, t);
-    return taken;
+    bool handled = admit_receive(g->admit, t, in) || joiner_receive(g->joiner, t, in) ||
+                   receive_from_member(g, t, in) || gossip_request(&request, t, in) ||
+                   topics_request(g->topics, t, in) || rekey_receive(g->rekey, t, in);
+    loadcast_drain_topics(g->load, t);
+    enter_cluster(g, t);
+    apply_transport_changes(g, t);
+    return handled;
 }
 
 void gossip_check_signatures(struct gossip *g, struct turn *t, const struct event_frame *frame,
@@ -245,7 +245,7 @@ void gossip_check_signatures(struct gossip *g, struct turn *t, const struct even
     forgery_evaluate(g->forgery, t, frame, &who->id);
 }
 
-bool gossip_done(const struct gossip *g, struct ack *ret_ack, struct bytes *ret_changed)
+bool gossip_pending_response(const struct gossip *g, struct ack *ret_ack, struct bytes *ret_changed)
 {
     *ret_ack = g->done.ack;
     *ret_changed = buf_bytes(&g->done.changed);
@@ -258,21 +258,21 @@ void gossip_link(struct gossip *g, struct turn *t, const struct event_link *link
     detect_link(g->detect, t, link);
     overlay_link(g->overlay, t, link);
     if (g->core.member && !g->core.leaving)
-        transports_link(g->core.ways, t, link);
+        transports_link(g->core.transports, t, link);
 }
 
 /* A dead member is back, and this peer learned so directly. Starts anti-entropy, because the two sides of a
  * partition may have diverged further. */
-static void reunite(struct gossip *g, struct turn *t, const struct member *before,
-                    const struct member *now)
+static void sync_if_revived(struct gossip *g, struct turn *t, const struct member *before,
+                            const struct member *now)
 {
-    if (before->state == MEMBER_STATE_DEAD && now->state == MEMBER_STATE_ALIVE &&
-        g->core.directed && !ulid_equal(&now->id, &g->core.self))
+    if (before->state == MEMBER_STATE_DEAD && now->state == MEMBER_STATE_ALIVE && g->core.unicast &&
+        !ulid_equal(&now->id, &g->core.self))
         sync_with(g->core.sync, t, member_uri(now, ADDR_ROLE_BULK));
 }
 
 /* Records the row's propagation delay. Skips tables with RULE_OWN, whose versions are not timestamps. */
-static void time_it(struct gossip *g, struct turn *t, const struct row *row)
+static void record_convergence(struct gossip *g, struct turn *t, const struct row *row)
 {
     kith_time took_us = t->wall_us - hlc_wall_us(row->version.minor);
 
@@ -284,7 +284,7 @@ static void time_it(struct gossip *g, struct turn *t, const struct row *row)
 }
 
 /* Whether a dead member is alive again with the same boot id, so that it never stopped. */
-static bool refuted(const struct member *before, const struct member *now)
+static bool is_verdict_refuted(const struct member *before, const struct member *now)
 {
     return before->state == MEMBER_STATE_DEAD && now->state == MEMBER_STATE_ALIVE && before->row &&
            now->row && ulid_equal(&before->row->boot, &now->row->boot);
@@ -294,17 +294,17 @@ void gossip_changed(struct gossip *g, struct turn *t, const struct row *row,
                     const struct member *before)
 {
     if (row->table == TABLE_ID_ADMISSION)
-        admit_row(g->admit, t, row);
+        admit_apply_row(g->admit, t, row);
     if (row->table == TABLE_ID_MEMBER && before)
-        keep_boot(g, t, before);
+        check_for_clone(g, t, before);
     if (row->table == TABLE_ID_INTEREST)
-        topics_row(g->topics, row);
+        topics_apply_row(g->topics, row);
     if (row->table == TABLE_ID_VOTERS || before)
         joiner_changed(g->joiner, t, before ? &before->id : NULL);
-    rekey_row(g->rekey, t, row);
+    rekey_row_changed(g->rekey, t, row);
     loadcast_row(g->load, row);
     overlay_changed(g->overlay, t, row, before != NULL);
-    time_it(g, t, row);
+    record_convergence(g, t, row);
     if (row->table == TABLE_ID_MEMBER || row->table == TABLE_ID_VERDICT) {
         if (bytes_equal(row->key, ulid_bytes(&g->core.self)))
             self_changed(g->self, t, row);
@@ -314,11 +314,11 @@ void gossip_changed(struct gossip *g, struct turn *t, const struct row *row,
     struct ulid id = before->id;
     const struct member *now = members_get(g->core.members, &id);
     if (now) {
-        member_events_member(&g->notes, &g->core, t, before, now);
-        g->core.counts.verdicts_refuted += refuted(before, now);
-        reunite(g, t, before, now);
+        member_events_record(&g->member_events, &g->core, t, before, now);
+        g->core.counts.verdicts_refuted += is_verdict_refuted(before, now);
+        sync_if_revived(g, t, before, now);
     }
-    member_moved(g, t, &id);
+    on_member_changed(g, t, &id);
 }
 
 void gossip_broadcast(struct gossip *g, struct turn *t, struct bytes rows_payload)
@@ -361,8 +361,8 @@ void gossip_checked(struct gossip *g, struct turn *t, const struct event_checked
 
 bool gossip_starts_empty(const struct gossip *g, uint64_t *ret_stamp)
 {
-    *ret_stamp = g->core.anew;
-    return g->core.begins_anew;
+    *ret_stamp = g->core.forgotten_stamp;
+    return g->core.must_rejoin;
 }
 
 void gossip_resign(struct gossip *g, struct turn *t)
@@ -378,29 +378,29 @@ void gossip_leave(struct gossip *g, struct turn *t, kith_time back_us)
 
 void gossip_listen(struct gossip *g, struct turn *t, const struct bytes *patterns, size_t n)
 {
-    topics_listen(g->topics, t, patterns, n);
+    topics_set_tap(g->topics, t, patterns, n);
 }
 
-uint32_t gossip_heard(const struct gossip *g, const struct topic_message **ret)
+uint32_t gossip_inbox(const struct gossip *g, const struct topic_message **ret)
 {
-    return topics_heard(g->topics, ret);
+    return topics_tapped(g->topics, ret);
 }
 
-void gossip_forget_heard(struct gossip *g)
+void gossip_clear_inbox(struct gossip *g)
 {
-    topics_forget(g->topics);
+    topics_clear_tap(g->topics);
 }
 
-void gossip_topic(struct gossip *g, struct turn *t, const struct topic_message *message,
-                  struct bytes cluster)
+void gossip_inject_topic(struct gossip *g, struct turn *t, const struct topic_message *message,
+                         struct bytes cluster)
 {
-    topics_arrive(g->topics, t, message, cluster);
+    topics_import(g->topics, t, message, cluster);
 }
 
 void gossip_time(struct gossip *g, struct turn *t)
 {
     begin_step(g, t);
-    enter(g, t);
+    enter_cluster(g, t);
     admit_time(g->admit, t);
     rekey_time(g->rekey, t);
     forgery_time(g->forgery, t);
@@ -408,16 +408,16 @@ void gossip_time(struct gossip *g, struct turn *t)
     self_time(g->self, t);
     detect_time(g->detect, t);
     if (g->core.member && !g->core.leaving)
-        coordinates_time(g->core.atlas, t, members_alive(g->core.members),
+        coordinates_time(g->core.coordinates, t, members_alive(g->core.members),
                          core_sees_loss(&g->core));
-    transports_time(g->core.ways, t, g->core.wan);
-    overlay_hush(g->overlay, detect_is_alone(g->detect));
+    transports_time(g->core.transports, t, g->core.wan);
+    overlay_set_muted(g->overlay, detect_is_isolated(g->detect));
     overlay_time(g->overlay, t);
     loadcast_time(g->load, t);
     topics_time(g->topics, t);
-    member_events_time(&g->notes, &g->core, t);
+    member_events_time(&g->member_events, &g->core, t);
     reap_time(&g->reaper, &g->core, t);
-    tombstone_gc_time(&g->confirm, t);
+    tombstone_gc_time(&g->tombstone_gc, t);
 }
 
 kith_time gossip_deadline(const struct gossip *g)
@@ -429,19 +429,19 @@ kith_time gossip_deadline(const struct gossip *g)
     at_us = kith_time_min(at_us, rekey_deadline(g->rekey));
     at_us = kith_time_min(at_us, forgery_deadline(g->forgery));
     at_us = kith_time_min(at_us, detect_deadline(g->detect));
-    at_us = kith_time_min(at_us, member_events_deadline(&g->notes));
+    at_us = kith_time_min(at_us, member_events_deadline(&g->member_events));
     at_us = kith_time_min(at_us, reap_deadline(&g->reaper));
-    at_us = kith_time_min(at_us, tombstone_gc_deadline(&g->confirm));
+    at_us = kith_time_min(at_us, tombstone_gc_deadline(&g->tombstone_gc));
     if (g->core.member && !g->core.leaving)
-        at_us = kith_time_min(at_us, coordinates_deadline(g->core.atlas));
-    at_us = kith_time_min(at_us, transports_deadline(g->core.ways, g->core.wan));
+        at_us = kith_time_min(at_us, coordinates_deadline(g->core.coordinates));
+    at_us = kith_time_min(at_us, transports_deadline(g->core.transports, g->core.wan));
     at_us = kith_time_min(at_us, topics_deadline(g->topics));
     at_us = kith_time_min(at_us, loadcast_deadline(g->load));
     return kith_time_min(at_us, overlay_deadline(g->overlay));
 }
 
-static void add(struct info *ret, struct counter *counters, struct arena *mem, const char *name,
-                uint64_t value)
+static void add_counter(struct info *ret, struct counter *counters, struct arena *mem,
+                        const char *name, uint64_t value)
 {
     counters[ret->counters_n++] = (struct counter){
         .name = bytes_str(arena_printf(mem, "gossip.%s", name)), .value = (int64_t)value};
@@ -455,18 +455,19 @@ void gossip_counters(const struct gossip *g, struct info *ret, struct arena *mem
         arena_array(mem, ret->counters_n + fields + REFUSALS + 4, sizeof(*counters));
     for (uint32_t i = 0; i < ret->counters_n; i++)
         counters[i] = ret->counters[i];
-#define CORE_COUNT_ADD(field) add(ret, counters, mem, #field, c->field);
+#define CORE_COUNT_ADD(field) add_counter(ret, counters, mem, #field, c->field);
     CORE_COUNTS(CORE_COUNT_ADD)
 #undef CORE_COUNT_ADD
     for (int i = 0; i < REFUSALS; i++)
-        add(ret, counters, mem, arena_printf(mem, "refused_%s", refusal_name((enum refusal)i)),
-            g->core.refusal_log.refused[i]);
-    add(ret, counters, mem, "refused_unnamed", g->core.refusal_log.unnamed);
-    add(ret, counters, mem, "convergence_rows", g->core.convergence.count);
-    add(ret, counters, mem, "convergence_p50_us",
-        (uint64_t)histogram_quantile(&g->core.convergence, 500));
-    add(ret, counters, mem, "convergence_p99_us",
-        (uint64_t)histogram_quantile(&g->core.convergence, 990));
+        add_counter(ret, counters, mem,
+                    arena_printf(mem, "refused_%s", refusal_name((enum refusal)i)),
+                    g->core.refusal_log.refused[i]);
+    add_counter(ret, counters, mem, "refused_unnamed", g->core.refusal_log.unlogged);
+    add_counter(ret, counters, mem, "convergence_rows", g->core.convergence.count);
+    add_counter(ret, counters, mem, "convergence_p50_us",
+                (uint64_t)histogram_quantile(&g->core.convergence, 500));
+    add_counter(ret, counters, mem, "convergence_p99_us",
+                (uint64_t)histogram_quantile(&g->core.convergence, 990));
     ret->counters = counters;
     topics_info(g->topics, ret, mem);
     loadcast_info(g->load, ret, mem);

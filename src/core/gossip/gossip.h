@@ -26,8 +26,8 @@ bool gossip_identify(struct gossip *g, struct turn *t, const struct event_frame 
                      const struct envelope *envelope, struct principal *ret);
 
 /* Records a frame without a valid envelope for this cluster and version. `why` comes from frame_unpack(). */
-void gossip_garbage(struct gossip *g, struct turn *t, const struct event_frame *frame,
-                    const char *why);
+void gossip_refuse_garbage(struct gossip *g, struct turn *t, const struct event_frame *frame,
+                           const char *why);
 
 /* Returns false if the message kind is not handled here. */
 bool gossip_receive(struct gossip *g, struct turn *t, const struct incoming *in);
@@ -37,7 +37,8 @@ void gossip_check_signatures(struct gossip *g, struct turn *t, const struct even
 /* Returns true if the last frame was a command that has been executed and still needs a response. Control sends that
  * response, because it can wait for replication. *ret_changed is its `changed` payload, borrowed until the next
  * frame. */
-bool gossip_done(const struct gossip *g, struct ack *ret_ack, struct bytes *ret_changed);
+bool gossip_pending_response(const struct gossip *g, struct ack *ret_ack,
+                             struct bytes *ret_changed);
 void gossip_link(struct gossip *g, struct turn *t, const struct event_link *link);
 /* Called for every changed row, after members_changed(); `before` is NULL when no member changed. */
 void gossip_changed(struct gossip *g, struct turn *t, const struct row *row,
@@ -71,10 +72,10 @@ void gossip_leave(struct gossip *g, struct turn *t, kith_time back_us);
 /* Pub/sub across bridges (topics/topics.h). In order: set this peer's own subscriptions, get the messages received
  * for them, clear those messages, and inject a message from another cluster. */
 void gossip_listen(struct gossip *g, struct turn *t, const struct bytes *patterns, size_t n);
-uint32_t gossip_heard(const struct gossip *g, const struct topic_message **ret);
-void gossip_forget_heard(struct gossip *g);
-void gossip_topic(struct gossip *g, struct turn *t, const struct topic_message *message,
-                  struct bytes cluster);
+uint32_t gossip_inbox(const struct gossip *g, const struct topic_message **ret);
+void gossip_clear_inbox(struct gossip *g);
+void gossip_inject_topic(struct gossip *g, struct turn *t, const struct topic_message *message,
+                         struct bytes cluster);
 void gossip_time(struct gossip *g, struct turn *t);
 kith_time gossip_deadline(const struct gossip *g);
 

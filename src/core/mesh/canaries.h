@@ -15,11 +15,11 @@
 #define CANARY_SLOWER_US 10000u
 #define CANARY_SLOWEST   10u
 
-void canaries_note(struct mesh_service *s, const struct request *r);
+void canaries_record(struct mesh_service *s, const struct request *r);
 void canaries_evaluate(struct mesh_service *s);
 /* True if the first canary has had enough requests to be evaluated, and no canary is withdrawn. */
 bool canaries_is_healthy(const struct mesh_service *s);
 /* Decays the counters at the end of a window (arm_decay()). */
-void canaries_fade(struct mesh_service *s);
+void canaries_decay(struct mesh_service *s);
 
 #endif

@@ -1,5 +1,5 @@
-#ifndef KITH_MESH_ARMS_H
-#define KITH_MESH_ARMS_H
+#ifndef KITH_MESH_CANARY_ANALYSIS_H
+#define KITH_MESH_CANARY_ANALYSIS_H
 /*
  * Decides whether callers get significantly worse results with one version of a service than with another. As in an A/B
  * test, the requests to one version form an "arm". The test runs every few requests for hours, so any result that is
@@ -13,24 +13,24 @@
 #include "core/mesh/mesh.h"
 #include "core/mesh/requests.h"
 
-#define ARM_REQUESTS   20u /* minimum sample size of a baseline */
-#define ARM_ERRORS     5u
-#define ARM_ERRORS_PPM 50000u
-#define ARM_SURE       6u
-#define ARM_KEPT       200u
+#define ARM_MIN_REQUESTS 20u /* minimum sample size of a baseline */
+#define ARM_MIN_ERRORS   5u
+#define ARM_ERRORS_PPM   50000u
+#define ARM_Z_SCORE      6u
+#define ARM_DECAY_FLOOR  200u
 
 uint64_t arm_errors_ppm(const struct mesh_arm *arm);
 /* A baseline with fewer than ARM_MIN_REQUESTS requests is padded with successful ones. */
-bool arm_fails(const struct mesh_arm *arm, const struct mesh_arm *beside);
+bool arm_fails(const struct mesh_arm *arm, const struct mesh_arm *baseline);
 /* Halves the counters at the end of a window, unless fewer than ARM_DECAY_FLOOR requests would remain. */
-void arm_fade(struct mesh_arm *arm);
+void arm_decay(struct mesh_arm *arm);
 
 /* ---- rolling updates ---- */
 
 /*
  * Evaluates a service's new version by its callers' results during a rolling update, because a health check may pass
  * while every call fails. After at least ROLLOUT_REQUESTS responses, the version fails if its error rate is much higher
- * (see above). That number equals two instances that are ejected after STANDING_ERRORS each: a single instance may be
+ * (see above). That number equals two instances that are ejected after BREAKER_ERRORS each: a single instance may be
  * unhealthy for its own reasons, and the last of three should still run the previous version.
  * src/core/control/placement/version_check.h decides what happens next.
  *
@@ -40,10 +40,11 @@ void arm_fade(struct mesh_arm *arm);
 #define ROLLOUT_REQUESTS 10u
 
 /* Sets the desired version; zero if it is unknown. */
-void rollouts_take(struct mesh_rollout *r, const struct ulid *version);
-void rollouts_note(struct mesh_rollout *r, const struct ulid *version, const struct request *what);
+void rollouts_set_version(struct mesh_rollout *r, const struct ulid *version);
+void rollouts_record(struct mesh_rollout *r, const struct ulid *version,
+                     const struct request *request);
 void rollouts_evaluate(struct mesh_rollout *r);
 /* Decays both arms at the end of a window. */
-void rollouts_fade(struct mesh_rollout *r);
+void rollouts_decay(struct mesh_rollout *r);
 
 #endif

@@ -2,26 +2,26 @@
 
 #include "lib/base/isqrt.h"
 
-#define WHOLE     UINT64_C(1000)
+#define MILLI     UINT64_C(1000)
 #define COUNT_MAX 4000000u /* more requests than a host can have open; prevents overflow */
-#define RATIO_MAX (100000 * WHOLE)
+#define RATIO_MAX (100000 * MILLI)
 
-static uint64_t smaller(uint64_t a, uint64_t b)
+static uint64_t min_of(uint64_t a, uint64_t b)
 {
     return a < b ? a : b;
 }
 
-static uint64_t larger(uint64_t a, uint64_t b)
+static uint64_t max_of(uint64_t a, uint64_t b)
 {
     return a > b ? a : b;
 }
 
-void concurrency_count(struct concurrency_sample *s, uint32_t open, uint32_t at_once)
+void concurrency_count(struct concurrency_sample *s, uint32_t open, uint32_t per_instance)
 {
-    uint64_t served = smaller(open, at_once);
+    uint64_t served = min_of(open, per_instance);
 
-    s->served = (uint32_t)smaller(s->served + served, COUNT_MAX);
-    s->queued = (uint32_t)smaller(s->queued + (open - served), COUNT_MAX);
+    s->served = (uint32_t)min_of(s->served + served, COUNT_MAX);
+    s->queued = (uint32_t)min_of(s->queued + (open - served), COUNT_MAX);
 }
 
 void concurrency_add(struct concurrency *c, const struct concurrency_sample *s)
@@ -48,7 +48,7 @@ struct span {
     bool full;      /* all endpoints were saturated, and their number was constant */
 };
 
-static struct span span_of(const struct concurrency *c, uint32_t at_once, uint32_t now_ms,
+static struct span span_of(const struct concurrency *c, uint32_t per_instance, uint32_t now_ms,
                            uint32_t length_ms)
 {
     const struct concurrency_sample *last = sample_at(c, 0);
@@ -59,16 +59,16 @@ static struct span span_of(const struct concurrency *c, uint32_t at_once, uint32
 
         if (now_ms - s->at_ms > length_ms)
             break;
-        ret.busy += s->served * WHOLE / at_once;
-        ret.capacity += s->endpoints * WHOLE;
+        ret.busy += s->served * MILLI / per_instance;
+        ret.capacity += s->endpoints * MILLI;
         ret.completed = last->completed - s->completed;
         ret.growth = (int64_t)last->queued - s->queued;
         ret.open = ret.open || s->served;
         ret.full = ret.full && s->endpoints == last->endpoints &&
-                   s->served >= (uint64_t)s->endpoints * at_once;
+                   s->served >= (uint64_t)s->endpoints * per_instance;
     }
-    ret.busy /= larger(ret.samples, 1);
-    ret.capacity /= larger(ret.samples, 1);
+    ret.busy /= max_of(ret.samples, 1);
+    ret.capacity /= max_of(ret.samples, 1);
     return ret;
 }
 
@@ -78,13 +78,13 @@ static uint64_t arrival_ratio(const struct span *s)
     int64_t arrived = (int64_t)s->completed + 1 + s->growth;
 
     if (s->growth <= 0)
-        return arrived > 0 ? (uint64_t)arrived * WHOLE / (s->completed + 1) : 0;
-    uint64_t ratio = (uint64_t)arrived * WHOLE / (s->completed + 1 + isqrt(s->completed));
+        return arrived > 0 ? (uint64_t)arrived * MILLI / (s->completed + 1) : 0;
+    uint64_t ratio = (uint64_t)arrived * MILLI / (s->completed + 1 + isqrt(s->completed));
 
-    return smaller(larger(ratio, WHOLE), RATIO_MAX);
+    return min_of(max_of(ratio, MILLI), RATIO_MAX);
 }
 
-static bool is_standing(const struct concurrency *c, const struct span *s)
+static bool has_standing_queue(const struct concurrency *c, const struct span *s)
 {
     uint64_t change = (uint64_t)(s->growth < 0 ? -s->growth : s->growth);
 
@@ -94,25 +94,25 @@ static bool is_standing(const struct concurrency *c, const struct span *s)
 
 static struct concurrency_load load_of(const struct span *s, uint64_t ratio, uint64_t open)
 {
-    uint64_t load = smaller(s->busy * ratio / WHOLE, larger(s->busy, open));
+    uint64_t load = min_of(s->busy * ratio / MILLI, max_of(s->busy, open));
 
-    return (struct concurrency_load){
-        .load = (uint32_t)smaller(load, UINT32_MAX),
-        .ceiling = (uint32_t)smaller(s->capacity * ratio / WHOLE, UINT32_MAX)};
+    return (struct concurrency_load){.load = (uint32_t)min_of(load, UINT32_MAX),
+                                     .ceiling =
+                                         (uint32_t)min_of(s->capacity * ratio / MILLI, UINT32_MAX)};
 }
 
-struct concurrency_load concurrency_load(const struct concurrency *c, uint32_t at_once,
+struct concurrency_load concurrency_load(const struct concurrency *c, uint32_t per_instance,
                                          uint32_t now_ms)
 {
     const struct concurrency_sample *last = sample_at(c, 0);
-    struct span window = span_of(c, at_once, now_ms, CONCURRENCY_WINDOW_MS);
-    struct span recent = span_of(c, at_once, now_ms, CONCURRENCY_RECENT_MS);
-    uint64_t open = ((uint64_t)last->served + last->queued) * WHOLE / at_once;
+    struct span window = span_of(c, per_instance, now_ms, CONCURRENCY_WINDOW_MS);
+    struct span recent = span_of(c, per_instance, now_ms, CONCURRENCY_RECENT_MS);
+    uint64_t open = ((uint64_t)last->served + last->queued) * MILLI / per_instance;
 
     if (!window.samples)
         return (struct concurrency_load){0};
-    struct concurrency_load ret =
-        load_of(&window, is_standing(c, &window) ? WHOLE * 3 / 2 : arrival_ratio(&window), open);
+    struct concurrency_load ret = load_of(
+        &window, has_standing_queue(c, &window) ? MILLI * 3 / 2 : arrival_ratio(&window), open);
 
     /* Ignore growth that is within the noise. */
     if (recent.growth > 2 * (int64_t)isqrt(recent.completed + 1)) {

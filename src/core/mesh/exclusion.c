@@ -10,7 +10,7 @@ struct search {
     void *arg;
     struct mesh_service **list;
     uint32_t count;
-    uint32_t shown;     /* length of the prefix of `list` that is in mesh.services */
+    uint32_t included;  /* length of the prefix of `list` that is in mesh.services */
     struct buf message; /* of the last refusal */
 };
 
@@ -20,29 +20,29 @@ static void list_services(struct search *x)
     struct mesh_service *s;
 
     TREE_FOREACH (s, mesh_services, &x->mesh->services)
-        x->shown++;
-    x->list = mem_alloc((x->shown + 1) * sizeof(struct mesh_service *));
+        x->included++;
+    x->list = mem_alloc((x->included + 1) * sizeof(struct mesh_service *));
     for (int changed = 0; changed <= 1; changed++) {
         TREE_FOREACH (s, mesh_services, &x->mesh->services) {
-            if (s->answers != changed)
+            if (s->loaded != changed)
                 x->list[x->count++] = s;
         }
     }
 }
 
-static void show(struct search *x, uint32_t count)
+static void include_first(struct search *x, uint32_t count)
 {
-    for (; x->shown > count; x->shown--)
-        TREE_REMOVE(mesh_services, &x->mesh->services, x->list[x->shown - 1]);
-    for (; x->shown < count; x->shown++)
-        TREE_INSERT(mesh_services, &x->mesh->services, x->list[x->shown]);
+    for (; x->included > count; x->included--)
+        TREE_REMOVE(mesh_services, &x->mesh->services, x->list[x->included - 1]);
+    for (; x->included < count; x->included++)
+        TREE_INSERT(mesh_services, &x->mesh->services, x->list[x->included]);
 }
 
 static enum exclusion_verdict check_first(struct search *x, uint32_t count)
 {
     struct buf message = {0};
 
-    show(x, count);
+    include_first(x, count);
     enum exclusion_verdict verdict = x->check(x->arg, &message);
 
     if (verdict == EXCLUSION_REFUSED) {
@@ -54,7 +54,7 @@ static enum exclusion_verdict check_first(struct search *x, uint32_t count)
 }
 
 /* The first *good services are accepted, and all together are not. Advances *good to the first refused one. */
-static bool bisect(struct search *x, uint32_t *good)
+static bool bisect_services(struct search *x, uint32_t *good)
 {
     for (uint32_t bad = x->count; bad - *good > 1;) {
         uint32_t middle = *good + (bad - *good) / 2;
@@ -70,18 +70,18 @@ static bool bisect(struct search *x, uint32_t *good)
     return true;
 }
 
-static void exclude(struct search *x, uint32_t index)
+static void exclude_service(struct search *x, uint32_t index)
 {
     struct mesh_service *s = x->list[index];
 
-    show(x, index);
+    include_first(x, index);
     x->count--;
     memmove(&x->list[index], &x->list[index + 1],
             (x->count - index) * sizeof(struct mesh_service *));
     s->refusal = arena_bytes(&s->mem, buf_bytes(&x->message));
-    s->configured = s->answers = false;
+    s->configured = s->loaded = false;
     for (uint32_t i = 0; i < s->servers_n; i++)
-        s->servers[i].told = MESH_TOLD_NOTHING;
+        s->servers[i].applied = MESH_SERVER_ABSENT;
     TREE_INSERT(mesh_services, &x->mesh->excluded, s);
 }
 
@@ -93,11 +93,11 @@ uint32_t exclusion_search(struct mesh *m, exclusion_check *check, void *arg)
     list_services(&x);
     while (found < EXCLUSION_MAX && good < x.count &&
            check_first(&x, x.count) == EXCLUSION_REFUSED &&
-           (found || check_first(&x, 0) == EXCLUSION_ACCEPTED) && bisect(&x, &good)) {
-        exclude(&x, good);
+           (found || check_first(&x, 0) == EXCLUSION_ACCEPTED) && bisect_services(&x, &good)) {
+        exclude_service(&x, good);
         found++;
     }
-    show(&x, x.count);
+    include_first(&x, x.count);
     mem_free(x.list);
     buf_deinit(&x.message);
     return found;
@@ -112,6 +112,6 @@ void exclusion_clear(struct mesh *m)
         TREE_REMOVE(mesh_services, &m->excluded, s);
         s->refusal = (struct bytes){0};
         TREE_INSERT(mesh_services, &m->services, s);
-        m->renewed = true;
+        m->needs_reload = true;
     }
 }

@@ -4,11 +4,11 @@
 
 #include <string.h>
 
-#define NOBODY "_"
+#define UNKNOWN_CALLER "_"
 
 /* A service name, or the ingress, whose name begins with an underscore. Stored names may be arbitrary, because an
  * earlier release did not validate them. */
-static bool is_caller(struct bytes name)
+static bool is_valid_caller(struct bytes name)
 {
     return label_ok(name.len && name.data[0] == '_' ? bytes_of(name.data + 1, name.len - 1) : name);
 }
@@ -20,27 +20,27 @@ static struct bytes without_port(struct bytes address)
     return colon ? bytes_of(address.data, (size_t)(colon - address.data)) : address;
 }
 
-void haproxy_callers(struct buf *out, const struct mesh_service *s)
+void haproxy_access_local(struct buf *out, const struct mesh_service *s)
 {
-    buf_str(out, "  tcp-request connection set-var(sess.as) str(" NOBODY ")\n");
+    buf_str(out, "  tcp-request connection set-var(sess.as) str(" UNKNOWN_CALLER ")\n");
     for (uint32_t i = 0; i < s->callers_n; i++) {
         const struct pair *p = &s->callers[i];
 
         if (p->value.len)
             buf_printf(out, "  bind " BYTES_FMT "\n", BYTES_ARG(p->value));
-        if (is_caller(p->key) && p->value.len)
+        if (is_valid_caller(p->key) && p->value.len)
             buf_printf(out,
                        "  tcp-request connection set-var(sess.as) str(" BYTES_FMT
                        ") if { dst " BYTES_FMT " }\n",
                        BYTES_ARG(p->key), BYTES_ARG(without_port(p->value)));
     }
     if (s->spec.allow_n)
-        buf_printf(out, "  %s if { var(sess.as) -m str " NOBODY " }\n",
+        buf_printf(out, "  %s if { var(sess.as) -m str " UNKNOWN_CALLER " }\n",
                    s->spec.kind == MESH_KIND_HTTP ? "http-request deny deny_status 403"
                                                   : "tcp-request content reject");
 }
 
-void haproxy_allowed(struct buf *out, const struct mesh *m)
+void haproxy_access_inbound(struct buf *out, const struct mesh *m)
 {
     struct mesh_service *s;
 
@@ -51,7 +51,7 @@ void haproxy_allowed(struct buf *out, const struct mesh *m)
             continue;
         /* One line each, because HAProxy limits line length. */
         for (uint32_t i = 0; i < s->callers_n; i++) {
-            if (is_caller(s->callers[i].key))
+            if (is_valid_caller(s->callers[i].key))
                 buf_printf(out, "  acl may." BYTES_FMT " var(sess.as) -m str " BYTES_FMT "\n",
                            BYTES_ARG(s->name), BYTES_ARG(s->callers[i].key));
         }

@@ -12,27 +12,27 @@
 #include <string.h>
 
 /* Idle connections are practically never closed. TCP keep-alives detect dead ones. */
-#define IDLE "24h"
+#define IDLE_TIMEOUT "24h"
 
 /* An old worker keeps all its memory while it has connections. This bounds the number of old workers. */
-#define SURVIVES "200"
+#define MAX_RELOADS "200"
 
 /* For idle HTTP client connections. These keep an old worker alive for as long. */
-#define KEPT "5m"
+#define KEEP_ALIVE_TIMEOUT "5m"
 
 /* Includes the TLS handshake with another host, which is slow under CPU pressure. A shorter timeout would waste that
  * work, and add retries. */
-#define CONNECT "3s"
+#define CONNECT_TIMEOUT "3s"
 
 /* How long a request waits for an endpoint that is at its concurrency limit. */
-#define QUEUE "100ms"
+#define QUEUE_TIMEOUT "100ms"
 
 /* All headers of a message have to fit into one buffer. The reserve is for those that the ingress adds.
  *
  * The size is 64 KiB plus 112 bytes. HAProxy copies the whole buffer of each request that it may retry. With malloc's
  * overhead, adjacent buffers of exactly 64 KiB are 16 bytes apart within a page. At that distance, memcpy() is 20 times
  * slower on AMD Zen 3 (glibc bug 30994). With this size, they are 128 bytes apart. */
-#define HEADERS "  tune.bufsize 65648\n  tune.maxrewrite 4096\n  tune.http.maxhdr 256\n"
+#define BUFFER_TUNING "  tune.bufsize 65648\n  tune.maxrewrite 4096\n  tune.http.maxhdr 256\n"
 
 void haproxy_quote(struct buf *out, struct bytes text)
 {
@@ -52,16 +52,17 @@ void haproxy_quote(struct buf *out, struct bytes text)
     buf_byte(out, '"');
 }
 
-static void write_backend_name(struct buf *out, const struct mesh_service *s, uint32_t trial)
+static void write_backend_name(struct buf *out, const struct mesh_service *s, uint32_t canary)
 {
     buf_append(out, s->name.data, s->name.len);
-    if (trial)
-        buf_printf(out, ".%u", (unsigned)trial);
+    if (canary)
+        buf_printf(out, ".%u", (unsigned)canary);
 }
 
-void haproxy_server(struct buf *out, const struct mesh_service *s, const struct mesh_server *server)
+void haproxy_server_name(struct buf *out, const struct mesh_service *s,
+                         const struct mesh_server *server)
 {
-    write_backend_name(out, s, server->trial);
+    write_backend_name(out, s, server->canary);
     buf_printf(out, "/%s", ulid_text(&server->id).s);
 }
 
@@ -84,20 +85,20 @@ static void write_global(struct buf *out, const struct mesh *m, const struct hap
         buf_printf(out, "  log unix@%s len %u format raw local0\n", setup->log, REQUEST_LINE_MAX);
     buf_printf(out,
                "  stats socket unix@" HAPROXY_SOCKET " mode 600 level admin expose-fd listeners\n"
-               "  hard-stop-after " IDLE "\n"
-               "  mworker-max-reloads " SURVIVES "\n" HEADERS,
+               "  hard-stop-after " IDLE_TIMEOUT "\n"
+               "  mworker-max-reloads " MAX_RELOADS "\n" BUFFER_TUNING,
                setup->socket);
-    haproxy_ingress_global(out, &setup->entry);
+    haproxy_ingress_global(out, &setup->ingress);
     haproxy_hold_global(out, m);
     buf_str(out, "defaults\n"
                  "  log global\n"
-                 "  timeout connect " CONNECT "\n"
-                 "  timeout client " IDLE "\n"
-                 "  timeout server " IDLE "\n"
-                 "  timeout tunnel " IDLE "\n"
+                 "  timeout connect " CONNECT_TIMEOUT "\n"
+                 "  timeout client " IDLE_TIMEOUT "\n"
+                 "  timeout server " IDLE_TIMEOUT "\n"
+                 "  timeout tunnel " IDLE_TIMEOUT "\n"
                  "  timeout http-request 1m\n"
-                 "  timeout http-keep-alive " KEPT "\n"
-                 "  timeout queue " QUEUE "\n"
+                 "  timeout http-keep-alive " KEEP_ALIVE_TIMEOUT "\n"
+                 "  timeout queue " QUEUE_TIMEOUT "\n"
                  "  option clitcpka\n"
                  "  option srvtcpka\n"
                  "  option idle-close-on-response\n"
@@ -106,31 +107,31 @@ static void write_global(struct buf *out, const struct mesh *m, const struct hap
 }
 
 /* HAProxy refuses an empty body, and any body with status 204 or 304 (RFC 9110, 6.4.1). */
-static void write_body(struct buf *out, const struct mesh_answer *answer)
+static void write_body(struct buf *out, const struct mesh_answer *response)
 {
-    struct bytes type = config_rules_content_type(answer->type);
+    struct bytes type = config_rules_content_type(response->type);
 
-    if (!answer->text.len || answer->status == 204 || answer->status == 304)
+    if (!response->text.len || response->status == 204 || response->status == 304)
         return;
     buf_str(out, " content-type ");
     haproxy_quote(out, type.len ? type : bytes_str("text/plain"));
     buf_str(out, " string ");
-    haproxy_quote(out, answer->text);
+    haproxy_quote(out, response->text);
 }
 
 static void write_fallback(struct buf *out, const struct mesh *m, const struct mesh_service *s)
 {
     const struct mesh_spec *spec = &s->spec;
-    struct buf none = {0};
+    struct buf no_servers = {0};
 
     /* Excludes old workers, whose server lists are out of date. */
-    buf_printf(&none, "{ nbsrv(" BYTES_FMT ") eq 0 } !{ stopping }", BYTES_ARG(s->name));
+    buf_printf(&no_servers, "{ nbsrv(" BYTES_FMT ") eq 0 } !{ stopping }", BYTES_ARG(s->name));
     const struct mesh_service *other = spec->fallback.len ? mesh_find(m, spec->fallback) : NULL;
 
     if (other && other->spec.kind == spec->kind)
         buf_printf(out, "  use_backend " BYTES_FMT " if %s\n", BYTES_ARG(spec->fallback),
-                   buf_cstr(&none));
-    haproxy_stale_rules(out, s, buf_cstr(&none));
+                   buf_cstr(&no_servers));
+    haproxy_stale_rules(out, s, buf_cstr(&no_servers));
     if (spec->answer.status && spec->kind == MESH_KIND_HTTP) {
         /* `http-request return` would take precedence over the stale cache. `http-error` only replaces the responses
          * that HAProxy generates. */
@@ -138,14 +139,14 @@ static void write_fallback(struct buf *out, const struct mesh *m, const struct m
                    spec->answer.status);
         write_body(out, &spec->answer);
         if (!spec->answer.stale_ms)
-            buf_printf(out, " if %s", buf_cstr(&none));
+            buf_printf(out, " if %s", buf_cstr(&no_servers));
         buf_byte(out, '\n');
     }
-    buf_deinit(&none);
+    buf_deinit(&no_servers);
 }
 
 /* A canary is either another service, or tagged endpoints of this one. */
-static void write_trials(struct buf *out, const struct mesh *m, const struct mesh_service *s)
+static void write_canary_rules(struct buf *out, const struct mesh *m, const struct mesh_service *s)
 {
     uint32_t below = 0;
 
@@ -169,10 +170,10 @@ static void write_trials(struct buf *out, const struct mesh *m, const struct mes
 
 /* After a reload the old worker gets no server updates, but keeps each client connection until one more response.
  * These backends forward such requests to the new worker, at the original destination address. */
-#define AGAIN_WAYS                                                                                 \
+#define HANDOFF_BACKENDS                                                                           \
     "backend .again.http\n  mode http\n  server here 0.0.0.0\n"                                    \
     "backend .again.http2\n  mode http\n  server here 0.0.0.0 proto h2\n"
-#define AGAIN "  use_backend .again.%s if { stopping }\n"
+#define HANDOFF_RULE "  use_backend .again.%s if { stopping }\n"
 
 /* Every connection from the ingress has a loopback address, which says nothing about the client. */
 #define REAL_CLIENT "  http-request set-src req.hdr_ip(x-real-ip) if { var(sess.as) -m beg _in }\n"
@@ -185,7 +186,7 @@ static void write_frontend(struct buf *out, const struct mesh *m, const struct m
      * two. */
     buf_printf(out, "frontend " BYTES_FMT ":\n  bind " BYTES_FMT "\n  mode %s\n",
                BYTES_ARG(s->name), BYTES_ARG(s->address), http ? "http" : "tcp");
-    haproxy_callers(out, s);
+    haproxy_access_local(out, s);
     if (http) {
         buf_printf(out,
                    "  log-format \"" BYTES_FMT
@@ -194,7 +195,7 @@ static void write_frontend(struct buf *out, const struct mesh *m, const struct m
                    "  http-response set-var(txn.us) date(0,us),sub(txn.at)\n",
                    BYTES_ARG(s->name), haproxy_trace_format(&m->tracing));
         haproxy_trace_rules(out, &m->tracing);
-        buf_printf(out, AGAIN, s->spec.http2 ? "http2" : "http");
+        buf_printf(out, HANDOFF_RULE, s->spec.http2 ? "http2" : "http");
     } else {
         buf_printf(out, "  log-format \"" BYTES_FMT " %%b %%s 0 %%ts %%rc %%Tc ms 0 %%lc _\"\n",
                    BYTES_ARG(s->name));
@@ -206,7 +207,7 @@ static void write_frontend(struct buf *out, const struct mesh *m, const struct m
                    http ? "http-request" : "tcp-request content");
     write_fallback(out, m, s);
     haproxy_hold_rules(out, s);
-    write_trials(out, m, s);
+    write_canary_rules(out, m, s);
     buf_printf(out, "  default_backend " BYTES_FMT "\n", BYTES_ARG(s->name));
 }
 
@@ -240,28 +241,28 @@ static void write_balance(struct buf *out, const struct mesh_spec *spec)
     "  http-request disable-l7-retry unless { method GET HEAD OPTIONS TRACE PUT DELETE }\n"
 
 static void write_backend(struct buf *out, const struct mesh *m, struct mesh_service *s,
-                          uint32_t trial)
+                          uint32_t canary)
 {
     bool http = s->spec.kind == MESH_KIND_HTTP;
 
     buf_str(out, "backend ");
-    write_backend_name(out, s, trial);
+    write_backend_name(out, s, canary);
     buf_printf(out, "\n  mode %s\n%s", http ? "http" : "tcp", http ? RETRIES : "");
     if (http) {
         /* On an HTTP/2 connection that clients share, one slow reader would stall the others. */
         buf_printf(out, "  http-reuse %s\n", s->spec.http2 ? "safe" : "always");
         buf_str(out, "  http-request disable-l7-retry if ");
-        haproxy_marks_bare(out, s);
+        haproxy_marks_no_retries(out, s);
         buf_printf(out, "\n  timeout server %u\n",
-                   (unsigned)(s->spec.answer_ms ? s->spec.answer_ms : HAPROXY_ANSWER_MS));
+                   (unsigned)(s->spec.answer_ms ? s->spec.answer_ms : HAPROXY_SERVER_TIMEOUT_MS));
     }
     write_balance(out, &s->spec);
     for (uint32_t i = 0; i < s->servers_n; i++) {
         struct mesh_server *server = &s->servers[i];
 
-        if (!server->wanted || server->trial != trial)
+        if (!server->wanted || server->canary != canary)
             continue;
-        haproxy_tls_loaded(m, server);
+        haproxy_tls_mark_ca_loaded(m, server);
         buf_printf(out, "  server %s ", ulid_text(&server->id).s);
         haproxy_server_options(out, m, s, server);
         buf_printf(out, " weight %u maxconn %u\n", (unsigned)server->weight,
@@ -270,26 +271,27 @@ static void write_backend(struct buf *out, const struct mesh *m, struct mesh_ser
 }
 
 /* Records that HAProxy has the state just written. Servers omitted from the file need no deletion. */
-static void note(struct mesh_service *s)
+static void mark_applied(struct mesh_service *s)
 {
     for (uint32_t i = 0; i < s->servers_n; i++) {
         struct mesh_server *server = &s->servers[i];
 
-        server->told = server->wanted ? MESH_TOLD_SERVES : MESH_TOLD_NOTHING;
-        server->told_weight = server->weight;
-        server->told_limit = server->limit;
+        server->applied = server->wanted ? MESH_SERVER_READY : MESH_SERVER_ABSENT;
+        server->applied_weight = server->weight;
+        server->applied_limit = server->limit;
         server->failed = 0;
     }
-    s->numbers.told_withdrawn = s->numbers.withdrawn;
-    s->numbers.told_bare = s->numbers.bare;
+    s->stats.applied_withdrawn = s->stats.withdrawn;
+    s->stats.applied_no_retries = s->stats.no_retries;
     s->configured = true;
 }
 
-static bool is_known(const struct mesh *m, struct bytes frontend)
+static bool is_known_frontend(const struct mesh *m, struct bytes frontend)
 {
-    if (bytes_equal_str(frontend, HAPROXY_ENTRY) || bytes_equal_str(frontend, HAPROXY_SHUT))
+    if (bytes_equal_str(frontend, HAPROXY_INBOUND) ||
+        bytes_equal_str(frontend, HAPROXY_INBOUND_CLOSED))
         return m->tls.on;
-    if (bytes_equal_str(frontend, MESH_RELAY_ENTRY))
+    if (bytes_equal_str(frontend, MESH_RELAY_FRONTEND))
         return m->relay.on;
     if (!frontend.len || frontend.data[0] == '.')
         return true; /* an internal frontend, implied by others or by local settings */
@@ -297,20 +299,20 @@ static bool is_known(const struct mesh *m, struct bytes frontend)
     return mesh_find(m, frontend) != NULL;
 }
 
-bool haproxy_config_covers(const struct mesh *m, struct bytes former)
+bool haproxy_config_covers(const struct mesh *m, struct bytes previous)
 {
     static const char word[] = "frontend ";
     const size_t word_len = sizeof(word) - 1;
     bool known = true;
 
-    while (known && former.len) {
-        const uint8_t *end = memchr(former.data, '\n', former.len);
-        size_t len = end ? (size_t)(end - former.data) : former.len;
+    while (known && previous.len) {
+        const uint8_t *end = memchr(previous.data, '\n', previous.len);
+        size_t len = end ? (size_t)(end - previous.data) : previous.len;
 
-        if (len > word_len && !memcmp(former.data, word, word_len))
-            known = is_known(m, bytes_of(former.data + word_len, len - word_len));
+        if (len > word_len && !memcmp(previous.data, word, word_len))
+            known = is_known_frontend(m, bytes_of(previous.data + word_len, len - word_len));
         len += end != NULL;
-        former = bytes_of(former.data + len, former.len - len);
+        previous = bytes_of(previous.data + len, previous.len - len);
     }
     return known;
 }
@@ -322,15 +324,15 @@ void haproxy_config(struct buf *out, struct mesh *m, const struct haproxy_setup 
     write_global(out, m, setup);
     haproxy_tls_listener(out, m);
     mesh_relay_config(out, m);
-    buf_str(out, AGAIN_WAYS);
-    haproxy_hold_ways(out, m);
-    haproxy_stale_ways(out, m);
-    haproxy_entry(out, m, &setup->entry);
+    buf_str(out, HANDOFF_BACKENDS);
+    haproxy_hold_backends(out, m);
+    haproxy_stale_caches(out, m);
+    haproxy_ingress_config(out, m, &setup->ingress);
     TREE_FOREACH (s, mesh_services, &m->services) {
         write_frontend(out, m, s);
-        for (uint32_t trial = 0; trial <= s->spec.traffic_n; trial++)
-            write_backend(out, m, s, trial);
-        note(s);
+        for (uint32_t canary = 0; canary <= s->spec.traffic_n; canary++)
+            write_backend(out, m, s, canary);
+        mark_applied(s);
     }
-    m->renewed = false;
+    m->needs_reload = false;
 }

@@ -13,7 +13,7 @@
 
 /* The default timeout for the start of an HTTP response, and for pauses within it. It is longer than any long poll,
  * and than the keep-alive interval of event streams. */
-#define HAPROXY_ANSWER_MS (15u * 60 * 1000)
+#define HAPROXY_SERVER_TIMEOUT_MS (15u * 60 * 1000)
 
 #define HAPROXY_FILE "haproxy.cfg"
 
@@ -25,7 +25,7 @@ struct haproxy_setup {
     unsigned socket;  /* the number in HAPROXY_SOCKET */
     const char *user; /* the worker switches to this user; NULL: no switch */
     const char *log;  /* datagram socket for the request log; NULL: no log */
-    struct haproxy_entry entry;
+    struct haproxy_listeners ingress;
 };
 
 /* Writes the whole configuration, and marks the state in `m` as applied to HAProxy. */
@@ -33,11 +33,11 @@ void haproxy_config(struct buf *out, struct mesh *m, const struct haproxy_setup 
 
 /* True if `m` has everything in a previous daemon's configuration file: all its services, and its frontends for
  * other hosts and clusters. */
-bool haproxy_config_covers(const struct mesh *m, struct bytes former);
+bool haproxy_config_covers(const struct mesh *m, struct bytes previous);
 
 /* Writes BACKEND/SERVER. The backend is SERVICE, or SERVICE.N for its Nth canary. */
-void haproxy_server(struct buf *out, const struct mesh_service *s,
-                    const struct mesh_server *server);
+void haproxy_server_name(struct buf *out, const struct mesh_service *s,
+                         const struct mesh_server *server);
 /* Writes a server's address and options, except for its weight and maxconn. */
 void haproxy_server_options(struct buf *out, const struct mesh *m, const struct mesh_service *s,
                             const struct mesh_server *server);

@@ -59,10 +59,10 @@ static void write_hop(struct buf *out, int hop)
         hop, hop);
 }
 
-void haproxy_forwarded_rules(struct buf *out, bool trusts)
+void haproxy_forwarded_rules(struct buf *out, bool has_trusted)
 {
     buf_str(out, DIRECT);
-    if (!trusts) {
+    if (!has_trusted) {
         buf_str(out, PORT STRIP "\n" HEADERS);
         return;
     }

@@ -14,6 +14,6 @@
 /* Writes the content of HAPROXY_TRUSTED. */
 void haproxy_forwarded_list(struct buf *out, const struct bytes *ranges, uint32_t n);
 /* Writes the rules for the frontend. `has_trusted`: HAPROXY_TRUSTED is not empty. */
-void haproxy_forwarded_rules(struct buf *out, bool trusts);
+void haproxy_forwarded_rules(struct buf *out, bool has_trusted);
 
 #endif

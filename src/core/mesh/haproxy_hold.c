@@ -1,7 +1,7 @@
 #include "core/mesh/haproxy_hold.h"
 
-#define LOOK_MS 20 /* interval of the check for an available server */
-#define SINCE   "kith-held-since"
+#define POLL_INTERVAL_MS 20 /* interval of the check for an available server */
+#define SINCE_HEADER     "kith-held-since"
 
 /* HAProxy aborts the script without notice when the client disconnects, so the entries of `taken` have an expiry
  * time. On a reload the old worker forwards its held requests with their start time in a header. Otherwise frequent
@@ -15,7 +15,7 @@ static const char LUA[] =
     "end\n"
     "local function hold(txn, name, most, seconds)\n"
     "  local now, place = core.now().sec, 1\n"
-    "  local held = txn.http and txn.http:req_get_headers()['" SINCE "']\n"
+    "  local held = txn.http and txn.http:req_get_headers()['" SINCE_HEADER "']\n"
     "  local since = math.min(held and tonumber(held[0]) or now, now)\n"
     "  while (taken[place] or 0) > now do place = place + 1 end\n"
     "  txn:log(core.info, name .. ' ' .. name .. ' <NOSRV> 0 CH 0 0 us 0 0')\n"
@@ -27,17 +27,17 @@ static const char LUA[] =
     "  end\n"
     "  taken[place] = 0\n"
     "  if not txn.http then return end\n"
-    "  txn.http:req_del_header('" SINCE "')\n"
-    "  if stopping(txn) then txn.http:req_add_header('" SINCE "', tostring(since)) end\n"
+    "  txn.http:req_del_header('" SINCE_HEADER "')\n"
+    "  if stopping(txn) then txn.http:req_add_header('" SINCE_HEADER "', tostring(since)) end\n"
     "end\n"
     "core.register_action('kith_hold', {'tcp-req', 'http-req'}, hold, 3)\n";
 
 void haproxy_hold_file(struct buf *out)
 {
-    buf_printf(out, LUA, LOOK_MS);
+    buf_printf(out, LUA, POLL_INTERVAL_MS);
 }
 
-static bool any(const struct mesh *m)
+static bool has_held_service(const struct mesh *m)
 {
     struct mesh_service *s;
 
@@ -50,7 +50,7 @@ static bool any(const struct mesh *m)
 
 void haproxy_hold_global(struct buf *out, const struct mesh *m)
 {
-    if (any(m))
+    if (has_held_service(m))
         buf_str(out,
                 "  .if feature(LUA)\n"
                 "  .if version_atleast(3.2)\n  tune.lua.bool-sample-conversion normal\n  .endif\n"
@@ -58,33 +58,33 @@ void haproxy_hold_global(struct buf *out, const struct mesh *m)
 }
 
 /* The TCP counterpart of HANDOFF_BACKENDS in haproxy_config.c. */
-void haproxy_hold_ways(struct buf *out, const struct mesh *m)
+void haproxy_hold_backends(struct buf *out, const struct mesh *m)
 {
-    if (any(m))
+    if (has_held_service(m))
         buf_str(out, "backend .again.tcp\n  mode tcp\n  server here 0.0.0.0\n");
 }
 
 void haproxy_hold_rules(struct buf *out, const struct mesh_service *s)
 {
     bool http = s->spec.kind == MESH_KIND_HTTP;
-    struct buf none = {0};
+    struct buf no_servers = {0};
 
     if (!s->held || s->spec.fallback.len || s->spec.answer.status)
         return;
-    buf_printf(&none, "{ nbsrv(" BYTES_FMT ") eq 0 }", BYTES_ARG(s->name));
+    buf_printf(&no_servers, "{ nbsrv(" BYTES_FMT ") eq 0 }", BYTES_ARG(s->name));
     buf_str(out, "  .if feature(LUA)\n");
     if (!http) /* inspect-delay limits how long the Lua action may wait */
         buf_printf(out, "  tcp-request inspect-delay %ds\n", HAPROXY_HOLD_S + 1);
     buf_printf(out, "  %s lua.kith_hold " BYTES_FMT " %d %d if %s\n  .endif\n",
-               http ? "http-request" : "tcp-request content", BYTES_ARG(s->name), HAPROXY_HOLD_MOST,
-               HAPROXY_HOLD_S, buf_cstr(&none));
+               http ? "http-request" : "tcp-request content", BYTES_ARG(s->name), HAPROXY_HOLD_MAX,
+               HAPROXY_HOLD_S, buf_cstr(&no_servers));
     if (http)
         buf_printf(out,
                    "  http-request return status 503 content-type text/plain hdr Retry-After 5 "
                    "string \"" BYTES_FMT " has no instance yet: it is being started\" "
                    "if %s !{ stopping }\n",
-                   BYTES_ARG(s->name), buf_cstr(&none));
+                   BYTES_ARG(s->name), buf_cstr(&no_servers));
     else
-        buf_printf(out, "  use_backend .again.tcp if %s { stopping }\n", buf_cstr(&none));
-    buf_deinit(&none);
+        buf_printf(out, "  use_backend .again.tcp if %s { stopping }\n", buf_cstr(&no_servers));
+    buf_deinit(&no_servers);
 }

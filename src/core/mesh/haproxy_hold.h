@@ -10,14 +10,14 @@
  */
 #include "core/mesh/mesh.h"
 
-#define HAPROXY_HOLD      "hold.lua"
-#define HAPROXY_HOLD_S    30
-#define HAPROXY_HOLD_MOST 256
+#define HAPROXY_HOLD     "hold.lua"
+#define HAPROXY_HOLD_S   30
+#define HAPROXY_HOLD_MAX 256
 
 /* These write parts of the configuration: global settings, extra backends, and the rules of a service's frontend.
  * They write nothing unless a service scales to zero. */
 void haproxy_hold_global(struct buf *out, const struct mesh *m);
-void haproxy_hold_ways(struct buf *out, const struct mesh *m);
+void haproxy_hold_backends(struct buf *out, const struct mesh *m);
 void haproxy_hold_rules(struct buf *out, const struct mesh_service *s);
 
 /* Writes the Lua script HAPROXY_HOLD. */

@@ -9,7 +9,7 @@
 #define CHALLENGES "challenges.list"
 #define SECURED    "secured.list" /* the names that have a certificate */
 
-enum loaded { LOADED_NONE, LOADED_FORMER, LOADED_CURRENT };
+enum loaded { LOADED_NONE, LOADED_OUTDATED, LOADED_CURRENT };
 
 struct mesh_certificate {
     TREE_ENTRY(mesh_certificate) by_id;
@@ -20,14 +20,14 @@ struct mesh_certificate {
     bool seen;
 };
 
-static int compare(const struct mesh_certificate *a, const struct mesh_certificate *b)
+static int compare_certificates(const struct mesh_certificate *a, const struct mesh_certificate *b)
 {
     return ulid_compare(&a->id, &b->id);
 }
 
-TREE_FUNCTIONS(mesh_certificates, mesh_certificate, by_id, compare)
+TREE_FUNCTIONS(mesh_certificates, mesh_certificate, by_id, compare_certificates)
 
-static void clear(struct mesh_https *h, struct mesh_certificate *c)
+static void clear_certificate(struct mesh_https *h, struct mesh_certificate *c)
 {
     h->refused -= c->refusal.len > 0;
     keys_wipe(c->pem.data, c->pem.len);
@@ -35,11 +35,11 @@ static void clear(struct mesh_https *h, struct mesh_certificate *c)
     buf_deinit(&c->refusal);
 }
 
-static void drop(struct mesh_https *h, struct mesh_certificate *c)
+static void remove_certificate(struct mesh_https *h, struct mesh_certificate *c)
 {
     TREE_REMOVE(mesh_certificates, &h->certificates, c);
     h->count--;
-    clear(h, c);
+    clear_certificate(h, c);
     buf_deinit(&c->name);
     buf_deinit(&c->file);
     mem_free(c);
@@ -50,14 +50,14 @@ void haproxy_https_deinit(struct mesh_https *h)
     struct mesh_certificate *c, *next;
 
     TREE_FOREACH_SAFE(c, mesh_certificates, &h->certificates, next)
-    drop(h, c);
+    remove_certificate(h, c);
     buf_deinit(&h->thumbprint);
     buf_deinit(&h->challenges);
 }
 
 /* ---- updates from the state machine ---- */
 
-static void take_one(struct mesh_https *h, const struct served_certificate *given)
+static void update_certificate(struct mesh_https *h, const struct served_certificate *given)
 {
     struct mesh_certificate *c =
         TREE_FIND(mesh_certificates, &h->certificates, &(struct mesh_certificate){.id = given->id});
@@ -75,14 +75,14 @@ static void take_one(struct mesh_https *h, const struct served_certificate *give
     c->seen = true;
     if (!given->pem.len)
         return;
-    clear(h, c);
+    clear_certificate(h, c);
     buf_append(&c->pem, given->pem.data, given->pem.len);
-    c->loaded = c->loaded == LOADED_NONE ? LOADED_NONE : LOADED_FORMER;
+    c->loaded = c->loaded == LOADED_NONE ? LOADED_NONE : LOADED_OUTDATED;
     h->pending = true;
 }
 
 /* Returns true if the content has changed. */
-static bool replace(struct buf *held, struct bytes text)
+static bool replace_text(struct buf *held, struct bytes text)
 {
     if (bytes_equal(buf_bytes(held), text))
         return false;
@@ -91,36 +91,36 @@ static bool replace(struct buf *held, struct bytes text)
     return true;
 }
 
-static bool take_challenges(struct mesh_https *h, const struct effect_certificates *e)
+static bool update_challenges(struct mesh_https *h, const struct effect_certificates *e)
 {
-    bool answers = config_rules_is_token(e->thumbprint);
+    bool can_respond = config_rules_is_token(e->thumbprint);
     struct buf names = {0};
 
-    for (uint32_t i = 0; answers && i < e->challenges_n; i++) {
+    for (uint32_t i = 0; can_respond && i < e->challenges_n; i++) {
         if (config_rules_is_host(e->challenges[i]))
             buf_printf(&names, BYTES_FMT "\n", BYTES_ARG(e->challenges[i]));
     }
-    bool changed = replace(&h->thumbprint, names.len ? e->thumbprint : (struct bytes){0});
+    bool changed = replace_text(&h->thumbprint, names.len ? e->thumbprint : (struct bytes){0});
 
-    changed = replace(&h->challenges, buf_bytes(&names)) || changed;
+    changed = replace_text(&h->challenges, buf_bytes(&names)) || changed;
     buf_deinit(&names);
     return changed;
 }
 
-bool haproxy_https_take(struct mesh_https *h, const struct effect_certificates *e)
+bool haproxy_https_update(struct mesh_https *h, const struct effect_certificates *e)
 {
-    bool had_any = haproxy_https_any(h), reloads = take_challenges(h, e);
+    bool had_any = haproxy_https_any(h), reloads = update_challenges(h, e);
     struct mesh_certificate *c, *next;
 
     for (uint32_t i = 0; i < e->certificates_n; i++)
-        take_one(h, &e->certificates[i]);
+        update_certificate(h, &e->certificates[i]);
     TREE_FOREACH_SAFE(c, mesh_certificates, &h->certificates, next)
     {
         reloads = reloads || !c->seen;
         if (c->seen)
             c->seen = false;
         else
-            drop(h, c);
+            remove_certificate(h, c);
     }
     return reloads || had_any != haproxy_https_any(h);
 }
@@ -164,7 +164,7 @@ void haproxy_https_location(struct buf *out, struct bytes port)
             BYTES_ARG(port));
 }
 
-uint32_t haproxy_https_files_most(const struct mesh_https *h)
+uint32_t haproxy_https_max_files(const struct mesh_https *h)
 {
     return h->count + 3;
 }
@@ -198,7 +198,7 @@ void haproxy_https_files(struct haproxy_files *f, struct mesh_https *h)
 /* ---- commands ---- */
 
 /* A payload ends with an empty line. */
-static void load(struct buf *out, struct mesh_certificate *c)
+static void write_load_commands(struct buf *out, struct mesh_certificate *c)
 {
     const char *file = buf_cstr(&c->file), *name = buf_cstr(&c->name);
 
@@ -222,13 +222,13 @@ void haproxy_https_steps(struct buf *out, struct mesh_https *h)
     h->pending = false;
     TREE_FOREACH (c, mesh_certificates, &h->certificates) {
         if (c->loaded != LOADED_CURRENT && !c->refusal.len)
-            load(out, c);
+            write_load_commands(out, c);
     }
 }
 
 /* ---- a certificate that HAProxy refuses ---- */
 
-static bool mentions(struct bytes text, struct bytes word)
+static bool has_substring(struct bytes text, struct bytes word)
 {
     for (size_t at = 0; at + word.len <= text.len; at++) {
         if (!memcmp(text.data + at, word.data, word.len))
@@ -242,7 +242,7 @@ bool haproxy_https_blame(struct mesh_https *h, const char *problem)
     struct mesh_certificate *c;
 
     TREE_FOREACH (c, mesh_certificates, &h->certificates) {
-        if (c->refusal.len || !mentions(bytes_str(problem), buf_bytes(&c->file)))
+        if (c->refusal.len || !has_substring(bytes_str(problem), buf_bytes(&c->file)))
             continue;
         buf_printf(&c->refusal, "cannot use the certificate of %s; replace it. %s",
                    buf_cstr(&c->name), problem);

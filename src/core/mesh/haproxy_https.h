@@ -33,7 +33,7 @@ struct mesh_https { /* valid and empty when zeroed */
 void haproxy_https_deinit(struct mesh_https *h);
 
 /* Replaces the certificates and challenges. Returns true if HAProxy needs a reload. */
-bool haproxy_https_take(struct mesh_https *h, const struct effect_certificates *e);
+bool haproxy_https_update(struct mesh_https *h, const struct effect_certificates *e);
 /* Whether there is a certificate to serve. */
 bool haproxy_https_any(const struct mesh_https *h);
 
@@ -41,7 +41,7 @@ bool haproxy_https_any(const struct mesh_https *h);
 void haproxy_https_challenge(struct buf *out, const struct mesh_https *h);
 void haproxy_https_location(struct buf *out, struct bytes port);
 
-uint32_t haproxy_https_files_most(const struct mesh_https *h);
+uint32_t haproxy_https_max_files(const struct mesh_https *h);
 void haproxy_https_files(struct haproxy_files *f, struct mesh_https *h);
 /* Appends the runtime commands for new and renewed certificates. They contain private keys. */
 void haproxy_https_steps(struct buf *out, struct mesh_https *h);

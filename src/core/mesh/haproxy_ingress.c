@@ -15,7 +15,7 @@
 
 /* The default of 64 KiB limits an upload to 1.3 MB/s at a round trip of 50 ms. Before 2.8 there is one setting for
  * clients and servers. */
-#define WINDOW                                                                                     \
+#define H2_WINDOW                                                                                  \
     "  .if version_atleast(2.8)\n  tune.h2.fe.initial-window-size 1048576\n"                       \
     "  .else\n  tune.h2.initial-window-size 1048576\n  .endif\n"
 
@@ -28,7 +28,7 @@
     "string \"unavailable\\n\" if health\n"
 
 /* The host name in lower case, without its port and last dot. */
-#define NAME                                                                                       \
+#define NORMALIZE_HOST                                                                             \
     "  http-request set-var(txn.name) 'req.fhdr(host),lower,regsub(\"[.]?(:[0-9]*)?$\",\"\")'\n"
 
 /* A name that no service has exactly is replaced by its wildcard. */
@@ -45,7 +45,7 @@
 
 /* ---- settings and health ---- */
 
-bool haproxy_ingress_take(struct mesh_ingress *in, const struct effect_ingress *e, int64_t now_s)
+bool haproxy_ingress_update(struct mesh_ingress *in, const struct effect_ingress *e, int64_t now_s)
 {
     struct buf trusted = {0};
 
@@ -64,8 +64,8 @@ void haproxy_ingress_files(struct haproxy_files *f, struct mesh_ingress *in)
 
     if (!in->configured)
         return;
-    in->told_until_s = in->healthy_until_s;
-    buf_printf(&text, "until %lld\n", (long long)in->told_until_s);
+    in->applied_until_s = in->healthy_until_s;
+    buf_printf(&text, "until %lld\n", (long long)in->applied_until_s);
     haproxy_files_add(f, HEALTH_MAP, &text);
     buf_append(&text, in->trusted.data, in->trusted.len);
     haproxy_files_add(f, HAPROXY_TRUSTED, &text);
@@ -74,74 +74,75 @@ void haproxy_ingress_files(struct haproxy_files *f, struct mesh_ingress *in)
 
 void haproxy_ingress_steps(struct buf *out, struct mesh_ingress *in)
 {
-    if (!in->configured || in->told_until_s == in->healthy_until_s)
+    if (!in->configured || in->applied_until_s == in->healthy_until_s)
         return;
-    in->told_until_s = in->healthy_until_s;
-    buf_printf(out, "set map " HEALTH_MAP " until %lld\n", (long long)in->told_until_s);
+    in->applied_until_s = in->healthy_until_s;
+    buf_printf(out, "set map " HEALTH_MAP " until %lld\n", (long long)in->applied_until_s);
 }
 
 /* ---- listeners ---- */
 
-bool haproxy_entry_is_https(const char *address)
+bool haproxy_ingress_is_https(const char *address)
 {
     return bytes_starts(bytes_str(address), bytes_str(HTTPS));
 }
 
 /* An https address needs a usable certificate. Otherwise HAProxy would refuse the whole file. */
-static bool is_open(const struct haproxy_entry *entry, uint32_t i)
+static bool can_listen(const struct haproxy_listeners *listeners, uint32_t i)
 {
-    return entry->certificates || entry->managed || !haproxy_entry_is_https(entry->addresses[i]);
+    return listeners->certificates || listeners->managed ||
+           !haproxy_ingress_is_https(listeners->addresses[i]);
 }
 
-static bool any_open(const struct haproxy_entry *entry)
+static bool has_listener(const struct haproxy_listeners *listeners)
 {
     uint32_t i = 0;
 
-    while (i < entry->addresses_n && !is_open(entry, i))
+    while (i < listeners->addresses_n && !can_listen(listeners, i))
         i++;
-    return i < entry->addresses_n;
+    return i < listeners->addresses_n;
 }
 
-const char *haproxy_entry_socket(const char *address)
+const char *haproxy_ingress_socket(const char *address)
 {
-    return haproxy_entry_is_https(address) ? address + bytes_str(HTTPS).len : address;
+    return haproxy_ingress_is_https(address) ? address + bytes_str(HTTPS).len : address;
 }
 
-static void write_certificates(struct buf *out, const struct haproxy_entry *entry)
+static void write_certificates(struct buf *out, const struct haproxy_listeners *listeners)
 {
     buf_str(out, " ssl");
-    if (entry->certificates) {
+    if (listeners->certificates) {
         buf_str(out, " crt ");
-        haproxy_quote(out, bytes_str(entry->certificates));
+        haproxy_quote(out, bytes_str(listeners->certificates));
     }
-    if (entry->managed) /* the first of the list must not become the default for other names */
+    if (listeners->managed) /* the first of the list must not become the default for other names */
         buf_printf(out, " crt-list " HAPROXY_CERTIFICATES "%s",
-                   entry->certificates ? "" : " strict-sni");
+                   listeners->certificates ? "" : " strict-sni");
     buf_str(out, " alpn h2,http/1.1 ssl-min-ver TLSv1.2");
 }
 
-static void write_binds(struct buf *out, const struct haproxy_entry *entry)
+static void write_binds(struct buf *out, const struct haproxy_listeners *listeners)
 {
-    for (uint32_t i = 0; i < entry->addresses_n; i++) {
-        const char *socket = haproxy_entry_socket(entry->addresses[i]);
+    for (uint32_t i = 0; i < listeners->addresses_n; i++) {
+        const char *socket = haproxy_ingress_socket(listeners->addresses[i]);
 
-        if (!is_open(entry, i))
+        if (!can_listen(listeners, i))
             continue;
-        buf_printf(out, BIND "%s%s", socket, entry->v6only && *socket == '[' ? " v6only" : "");
-        if (haproxy_entry_is_https(entry->addresses[i]))
-            write_certificates(out, entry);
+        buf_printf(out, BIND "%s%s", socket, listeners->v6only && *socket == '[' ? " v6only" : "");
+        if (haproxy_ingress_is_https(listeners->addresses[i]))
+            write_certificates(out, listeners);
         buf_byte(out, '\n');
     }
 }
 
 /* The port at which the cluster's certificates are served; empty if there is none. */
-static struct bytes managed_port(const struct haproxy_entry *entry)
+static struct bytes managed_port(const struct haproxy_listeners *listeners)
 {
-    for (uint32_t i = 0; entry->managed && i < entry->addresses_n; i++) {
-        struct bytes address = bytes_str(entry->addresses[i]);
+    for (uint32_t i = 0; listeners->managed && i < listeners->addresses_n; i++) {
+        struct bytes address = bytes_str(listeners->addresses[i]);
         size_t from = address.len;
 
-        if (!haproxy_entry_is_https(entry->addresses[i]))
+        if (!haproxy_ingress_is_https(listeners->addresses[i]))
             continue;
         while (address.data[from - 1] != ':')
             from--;
@@ -188,10 +189,10 @@ bool haproxy_ingress_has(struct bytes binds, const char *socket)
     return false;
 }
 
-void haproxy_ingress_global(struct buf *out, const struct haproxy_entry *entry)
+void haproxy_ingress_global(struct buf *out, const struct haproxy_listeners *listeners)
 {
-    if (any_open(entry))
-        buf_str(out, WINDOW);
+    if (has_listener(listeners))
+        buf_str(out, H2_WINDOW);
 }
 
 /* ---- routes ---- */
@@ -207,7 +208,7 @@ static struct bytes route_path(const struct mesh_service *s)
 }
 
 /* Longest path first, so that the most specific route of a host name wins. */
-static int by_path(const void *a, const void *b)
+static int compare_by_path(const void *a, const void *b)
 {
     const struct mesh_service *x = *(const struct mesh_service *const *)a,
                               *y = *(const struct mesh_service *const *)b;
@@ -218,7 +219,7 @@ static int by_path(const void *a, const void *b)
 }
 
 /* The caller entry whose address identifies requests from the ingress, or NULL. */
-static const struct pair *outside(const struct mesh_service *s)
+static const struct pair *find_ingress_caller(const struct mesh_service *s)
 {
     for (uint32_t i = 0; i < s->callers_n && s->spec.host.len; i++) {
         if (s->callers[i].key.len && s->callers[i].key.data[0] == '_' && s->callers[i].value.len)
@@ -230,7 +231,7 @@ static const struct pair *outside(const struct mesh_service *s)
 static bool is_routed(const struct mesh_service *s)
 {
     struct buf why = {0};
-    bool routed = outside(s) && s->spec.kind == MESH_KIND_HTTP &&
+    bool routed = find_ingress_caller(s) && s->spec.kind == MESH_KIND_HTTP &&
                   config_rules_ingress(&s->spec, &why) &&
                   (!s->spec.path.len || config_rules_is_path(s->spec.path));
 
@@ -266,7 +267,7 @@ static void write_wildcards(struct buf *out, const struct mesh_service *const *l
         out->len = before;
 }
 
-static void write_way(struct buf *out, const struct mesh_service *s, struct bytes name)
+static void write_route(struct buf *out, const struct mesh_service *s, struct bytes name)
 {
     struct bytes path = route_path(s);
     struct buf prefix = {0};
@@ -291,18 +292,19 @@ static void write_backend(struct buf *out, const struct mesh_service *s)
     buf_printf(out,
                "backend " HAPROXY_INGRESS_BACKEND BYTES_FMT
                "\n  mode http\n  http-reuse %s\n  server here " BYTES_FMT "%s\n",
-               BYTES_ARG(s->name), s->spec.http2 ? "safe" : "always", BYTES_ARG(outside(s)->value),
-               s->spec.http2 ? " proto h2" : "");
+               BYTES_ARG(s->name), s->spec.http2 ? "safe" : "always",
+               BYTES_ARG(find_ingress_caller(s)->value), s->spec.http2 ? " proto h2" : "");
 }
 
-void haproxy_entry(struct buf *out, struct mesh *m, const struct haproxy_entry *entry)
+void haproxy_ingress_config(struct buf *out, struct mesh *m,
+                            const struct haproxy_listeners *listeners)
 {
     struct mesh_service *s;
     struct arena mem = {0};
     uint32_t n = 0;
 
-    m->ingress.configured = any_open(entry);
-    m->https.configured = managed_port(entry).len > 0;
+    m->ingress.configured = has_listener(listeners);
+    m->https.configured = managed_port(listeners).len > 0;
     if (!m->ingress.configured)
         return;
     TREE_FOREACH (s, mesh_services, &m->services)
@@ -315,18 +317,18 @@ void haproxy_entry(struct buf *out, struct mesh *m, const struct haproxy_entry *
             list[n++] = s;
     }
     if (n > 1)
-        qsort(list, n, sizeof(*list), by_path);
+        qsort(list, n, sizeof(*list), compare_by_path);
     buf_str(out, FRONTEND "  mode http\n");
-    write_binds(out, entry);
-    buf_str(out, UNANSWERED_FORMAT HEALTH NAME);
+    write_binds(out, listeners);
+    buf_str(out, UNANSWERED_FORMAT HEALTH NORMALIZE_HOST);
     haproxy_https_challenge(out, &m->https);
     write_wildcards(out, list, n);
     haproxy_forwarded_rules(out, m->ingress.trusted.len > 0);
     if (m->https.configured)
-        haproxy_https_location(out, managed_port(entry));
+        haproxy_https_location(out, managed_port(listeners));
     for (uint32_t i = 0; i < n; i++) {
         for (uint32_t k = 0; k < ingress_names_count(&list[i]->spec); k++)
-            write_way(out, list[i], route_name(list[i], k));
+            write_route(out, list[i], route_name(list[i], k));
     }
     buf_str(out, "  default_backend .nothing\nbackend .nothing\n  mode http\n"
                  "  http-request return status 404 content-type text/plain string "

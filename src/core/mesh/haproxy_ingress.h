@@ -13,7 +13,7 @@
 /* A service's ingress backend is this prefix and its name. No service name starts with a dot. */
 #define HAPROXY_INGRESS_BACKEND ".to."
 
-struct haproxy_entry {
+struct haproxy_listeners {
     const char *const *addresses; /* ADDR:PORT, or https://ADDR:PORT */
     uint32_t addresses_n;
     /* A PEM file that includes the key, or a directory of such files. NULL if there is no usable one. */
@@ -23,15 +23,16 @@ struct haproxy_entry {
 };
 
 /* Returns the ADDR:PORT part of a listen address. */
-const char *haproxy_entry_socket(const char *address);
-bool haproxy_entry_is_https(const char *address);
+const char *haproxy_ingress_socket(const char *address);
+bool haproxy_ingress_is_https(const char *address);
 
 /* Applies the settings from the state machine. Returns true if HAProxy needs a reload. */
-bool haproxy_ingress_take(struct mesh_ingress *in, const struct effect_ingress *e, int64_t now_s);
+bool haproxy_ingress_update(struct mesh_ingress *in, const struct effect_ingress *e, int64_t now_s);
 
 /* These write the ingress's parts of the configuration. Without certificates the https addresses are omitted. */
-void haproxy_ingress_global(struct buf *out, const struct haproxy_entry *entry);
-void haproxy_entry(struct buf *out, struct mesh *m, const struct haproxy_entry *entry);
+void haproxy_ingress_global(struct buf *out, const struct haproxy_listeners *listeners);
+void haproxy_ingress_config(struct buf *out, struct mesh *m,
+                            const struct haproxy_listeners *listeners);
 
 /* haproxy_ingress_files() adds at most this many files. */
 #define HAPROXY_INGRESS_FILES 2

@@ -1,28 +1,28 @@
 #include "core/mesh/haproxy_marks.h"
 
 /* NAME, or NAME.N for the Nth canary, like the names of backends. */
-static void write_key(struct buf *out, const struct mesh_service *s, uint32_t trial)
+static void write_key(struct buf *out, const struct mesh_service *s, uint32_t canary)
 {
     buf_append(out, s->name.data, s->name.len);
-    if (trial)
-        buf_printf(out, ".%u", (unsigned)trial);
+    if (canary)
+        buf_printf(out, ".%u", (unsigned)canary);
 }
 
-static void write_condition(struct buf *out, const struct mesh_service *s, uint32_t trial)
+static void write_condition(struct buf *out, const struct mesh_service *s, uint32_t canary)
 {
     buf_str(out, "{ str(");
-    write_key(out, s, trial);
+    write_key(out, s, canary);
     buf_str(out, "),map(" HAPROXY_MARKS ") -m found }");
 }
 
-void haproxy_marks_bare(struct buf *out, const struct mesh_service *s)
+void haproxy_marks_no_retries(struct buf *out, const struct mesh_service *s)
 {
     write_condition(out, s, 0);
 }
 
-void haproxy_marks_withdrawn(struct buf *out, const struct mesh_service *s, uint32_t trial)
+void haproxy_marks_withdrawn(struct buf *out, const struct mesh_service *s, uint32_t canary)
 {
-    write_condition(out, s, trial + 1);
+    write_condition(out, s, canary + 1);
 }
 
 void haproxy_marks_file(struct buf *out, const struct mesh *m)
@@ -31,7 +31,7 @@ void haproxy_marks_file(struct buf *out, const struct mesh *m)
 
     TREE_FOREACH (s, mesh_services, (struct mesh_services *)(uintptr_t)&m->services) {
         for (uint32_t i = 0; i <= s->spec.traffic_n; i++) {
-            if (i ? !(s->numbers.told_withdrawn >> (i - 1) & 1) : !s->numbers.told_bare)
+            if (i ? !(s->stats.applied_withdrawn >> (i - 1) & 1) : !s->stats.applied_no_retries)
                 continue;
             write_key(out, s, i);
             buf_str(out, " 1\n");
@@ -39,24 +39,25 @@ void haproxy_marks_file(struct buf *out, const struct mesh *m)
     }
 }
 
-static void mark(struct buf *out, const struct mesh_service *s, uint32_t trial, bool on)
+static void write_map_command(struct buf *out, const struct mesh_service *s, uint32_t canary,
+                              bool on)
 {
     buf_printf(out, "%s map " HAPROXY_MARKS " ", on ? "add" : "del");
-    write_key(out, s, trial);
+    write_key(out, s, canary);
     buf_str(out, on ? " 1\n" : "\n");
 }
 
 void haproxy_marks_steps(struct buf *out, struct mesh_service *s)
 {
-    struct mesh_numbers *n = &s->numbers;
-    uint32_t changed = n->withdrawn ^ n->told_withdrawn;
+    struct mesh_service_stats *n = &s->stats;
+    uint32_t changed = n->withdrawn ^ n->applied_withdrawn;
 
-    if (n->bare != n->told_bare)
-        mark(out, s, 0, n->bare);
+    if (n->no_retries != n->applied_no_retries)
+        write_map_command(out, s, 0, n->no_retries);
     for (uint32_t i = 0; i < s->spec.traffic_n && changed; i++) {
         if (changed >> i & 1)
-            mark(out, s, i + 1, n->withdrawn >> i & 1);
+            write_map_command(out, s, i + 1, n->withdrawn >> i & 1);
     }
-    n->told_bare = n->bare;
-    n->told_withdrawn = n->withdrawn;
+    n->applied_no_retries = n->no_retries;
+    n->applied_withdrawn = n->withdrawn;
 }

@@ -10,8 +10,8 @@
 
 /* These write an ACL condition: the service's retries are disabled, or its canary with this 0-based index is
  * withdrawn. */
-void haproxy_marks_bare(struct buf *out, const struct mesh_service *s);
-void haproxy_marks_withdrawn(struct buf *out, const struct mesh_service *s, uint32_t trial);
+void haproxy_marks_no_retries(struct buf *out, const struct mesh_service *s);
+void haproxy_marks_withdrawn(struct buf *out, const struct mesh_service *s, uint32_t canary);
 
 /* Writes the map file that matches the last written configuration. */
 void haproxy_marks_file(struct buf *out, const struct mesh *m);

@@ -1,6 +1,6 @@
 #include "core/mesh/haproxy_stale.h"
 
-#define NEVER ".never"
+#define EMPTY_CACHE ".never"
 
 #define CONTROL_LINES 4 /* a response with more Cache-Control headers is not stored */
 
@@ -28,7 +28,7 @@ static void write_cache(struct buf *out, struct bytes name, unsigned mb, unsigne
                BYTES_ARG(name), mb, mb << 16, most_s);
 }
 
-void haproxy_stale_ways(struct buf *out, const struct mesh *m)
+void haproxy_stale_caches(struct buf *out, const struct mesh *m)
 {
     struct mesh_service *s;
     bool any = false;
@@ -37,7 +37,7 @@ void haproxy_stale_ways(struct buf *out, const struct mesh *m)
         if (!has_stale(s))
             continue;
         if (!any)
-            write_cache(out, bytes_str(NEVER), /* mb= */ 1, /* most_s= */ 1);
+            write_cache(out, bytes_str(EMPTY_CACHE), /* mb= */ 1, /* most_s= */ 1);
         any = true;
         write_cache(out, cache_name(s), HAPROXY_STALE_MB, stale_s(s));
     }
@@ -46,7 +46,7 @@ void haproxy_stale_ways(struct buf *out, const struct mesh *m)
 /* txn.own marks client-specific requests: those with a cookie, or a body (Elasticsearch clients send queries that
  * way). The Cache-Control and Pragma headers of a page reload are removed only while no server is available. A
  * client without Accept-Encoding may be unable to decompress, although HAProxy assumes that it can. */
-#define USE                                                                                         \
+#define LOOKUP_RULES                                                                                \
     "  http-request set-var(txn.own) bool(true) if { req.hdr(cookie) -m found } || "                \
     "{ req.hdr_val(content-length) gt 0 } || { req.hdr(transfer-encoding) -m found }\n"             \
     "  http-request del-header cache-control if %s\n"                                               \
@@ -54,12 +54,12 @@ void haproxy_stale_ways(struct buf *out, const struct mesh *m)
     "  http-request set-header accept-encoding identity if !{ req.hdr(accept-encoding) -m found } " \
     "%s\n"                                                                                          \
     "  http-request cache-use " BYTES_FMT " if !{ var(txn.own) -m found } %s\n"                     \
-    "  http-request cache-use " NEVER " unless %s\n"
+    "  http-request cache-use " EMPTY_CACHE " unless %s\n"
 
 /* A response's own Cache-Control may allow only seconds or no reuse, so it is replaced with the `stale` duration for
  * storing, and then restored. Compressed responses get a Vary header if the server omitted it (nginx without
  * gzip_vary). */
-#define KEEPS                                                                                      \
+#define CACHEABLE_RULES                                                                            \
     "  http-response set-var(txn.keeps) bool(true) if !{ var(txn.own) -m found } "                 \
     "!{ res.hdr(set-cookie) -m found } !{ res.hdr(cache-control) -i -m sub no-store private } "    \
     "{ res.fhdr_cnt(cache-control) le %d }\n"                                                      \
@@ -75,21 +75,22 @@ void haproxy_stale_ways(struct buf *out, const struct mesh *m)
     "  http-response add-header cache-control %%[var(txn.control%d)] if { var(txn.control%d) -m found }\n"
 
 /* Marks the response as stale for the client (RFC 9111, 4.2.4). */
-#define TELL                                                                                       \
+#define MARK_STALE                                                                                 \
     "  http-after-response set-header cache-control no-cache if { res.hdr(age) -m found } %s\n"    \
     "  http-after-response set-header warning \"110 - \\\"Response is Stale\\\"\" if "             \
     "{ res.hdr(age) -m found } %s\n"
 
-void haproxy_stale_rules(struct buf *out, const struct mesh_service *s, const char *none)
+void haproxy_stale_rules(struct buf *out, const struct mesh_service *s, const char *no_servers)
 {
     if (!has_stale(s))
         return;
-    buf_printf(out, USE, none, none, none, BYTES_ARG(cache_name(s)), none, none);
-    buf_printf(out, KEEPS, CONTROL_LINES);
+    buf_printf(out, LOOKUP_RULES, no_servers, no_servers, no_servers, BYTES_ARG(cache_name(s)),
+               no_servers, no_servers);
+    buf_printf(out, CACHEABLE_RULES, CONTROL_LINES);
     for (int line = 1; line <= CONTROL_LINES; line++)
         buf_printf(out, SAVE, line, line);
     buf_printf(out, STORE, stale_s(s), BYTES_ARG(cache_name(s)));
     for (int line = 1; line <= CONTROL_LINES; line++)
         buf_printf(out, RESTORE, line, line);
-    buf_printf(out, TELL, none, none);
+    buf_printf(out, MARK_STALE, no_servers, no_servers);
 }

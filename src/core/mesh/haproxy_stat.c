@@ -14,12 +14,12 @@
 #define WRETR  15 /* retries on the same server */
 #define WREDIS 16 /* redispatches to another server */
 
-void haproxy_stat_ask(struct buf *out, const struct mesh_service *s, const char *prefix)
+void haproxy_stat_query(struct buf *out, const struct mesh_service *s, const char *prefix)
 {
-    for (uint32_t trial = 0; trial <= s->spec.traffic_n; trial++) {
+    for (uint32_t canary = 0; canary <= s->spec.traffic_n; canary++) {
         buf_printf(out, "%sshow stat " BYTES_FMT, prefix, BYTES_ARG(s->name));
-        if (trial)
-            buf_printf(out, ".%u", (unsigned)trial);
+        if (canary)
+            buf_printf(out, ".%u", (unsigned)canary);
         buf_str(out, " 4 -1\n"); /* servers only */
     }
 }
@@ -78,26 +78,26 @@ struct mesh_service *retries_next(struct buf *out, const struct mesh *m, struct 
         after ? TREE_NEXT(mesh_services, /* tree= */ NULL, after)
               : TREE_FIRST(mesh_services, (struct mesh_services *)(uintptr_t)&m->services);
 
-    while (s && !s->numbers.retried)
+    while (s && !s->stats.retried)
         s = TREE_NEXT(mesh_services, /* tree= */ NULL, s);
     if (!s)
         return NULL;
-    s->numbers.retried = false;
-    haproxy_stat_ask(out, s, "");
+    s->stats.retried = false;
+    haproxy_stat_query(out, s, "");
     return s;
 }
 
-void retries_take(struct mesh_service *s, struct bytes answer, uint32_t now_ms)
+void retries_apply_stats(struct mesh_service *s, struct bytes response, uint32_t now_ms)
 {
     struct haproxy_stat row;
 
-    while (haproxy_stat_next(&row, s, &answer)) {
+    while (haproxy_stat_next(&row, s, &response)) {
         struct mesh_server *server = row.server;
 
         /* A lower count comes from a new worker, which starts at 0. */
-        if (row.failed > server->failed && !server->back)
-            steering_failed(s, &server->id, row.failed - server->failed, now_ms);
+        if (row.failed > server->failed && !server->returned)
+            steering_record_failures(s, &server->id, row.failed - server->failed, now_ms);
         server->failed = row.failed;
-        server->back = false;
+        server->returned = false;
     }
 }

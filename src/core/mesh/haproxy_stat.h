@@ -10,7 +10,7 @@ struct haproxy_stat {
 };
 
 /* Appends a command for each of the service's backends. Each begins with `prefix`. */
-void haproxy_stat_ask(struct buf *out, const struct mesh_service *s, const char *prefix);
+void haproxy_stat_query(struct buf *out, const struct mesh_service *s, const char *prefix);
 
 /* Consumes `table` up to the next row about one of the service's servers. Returns false at the end. */
 bool haproxy_stat_next(struct haproxy_stat *ret, const struct mesh_service *s, struct bytes *table);
@@ -27,6 +27,6 @@ bool haproxy_stat_next(struct haproxy_stat *ret, const struct mesh_service *s, s
 struct mesh_service *retries_next(struct buf *out, const struct mesh *m,
                                   struct mesh_service *after);
 /* Records the new failures in HAProxy's CSV response. */
-void retries_take(struct mesh_service *s, struct bytes answer, uint32_t now_ms);
+void retries_apply_stats(struct mesh_service *s, struct bytes response, uint32_t now_ms);
 
 #endif

@@ -8,12 +8,12 @@
  * request would open a connection, and make a TLS handshake with another host. */
 #define POOL " pool-max-conn -1 pool-purge-delay 5s"
 
-static void add(struct buf *out, const struct mesh *m, const struct mesh_service *s,
-                const struct mesh_server *server)
+static void add_server(struct buf *out, const struct mesh *m, const struct mesh_service *s,
+                       const struct mesh_server *server)
 {
-    haproxy_tls_load(out, m, server);
+    haproxy_tls_load_ca(out, m, server);
     buf_str(out, "add server ");
-    haproxy_server(out, s, server);
+    haproxy_server_name(out, s, server);
     buf_byte(out, ' ');
     haproxy_server_options(out, m, s, server);
     buf_printf(out, " weight %u maxconn %u" POOL "\n", (unsigned)server->weight,
@@ -24,46 +24,48 @@ static void set_state(struct buf *out, const struct mesh_service *s,
                       const struct mesh_server *server, const char *state)
 {
     buf_str(out, "set server ");
-    haproxy_server(out, s, server);
+    haproxy_server_name(out, s, server);
     buf_printf(out, " state %s\n", state);
 }
 
-static void set_numbers(struct buf *out, const struct mesh_service *s, struct mesh_server *server)
+static void set_weight_and_limit(struct buf *out, const struct mesh_service *s,
+                                 struct mesh_server *server)
 {
-    if (server->weight != server->told_weight) {
+    if (server->weight != server->applied_weight) {
         buf_str(out, "set server ");
-        haproxy_server(out, s, server);
+        haproxy_server_name(out, s, server);
         buf_printf(out, " weight %u\n", (unsigned)server->weight);
     }
-    if (server->limit != server->told_limit) {
+    if (server->limit != server->applied_limit) {
         buf_str(out, "set maxconn server ");
-        haproxy_server(out, s, server);
+        haproxy_server_name(out, s, server);
         buf_printf(out, " %u\n", (unsigned)server->limit);
     }
 }
 
-static void let_leave(struct buf *out, const struct mesh_service *s, struct mesh_server *server)
+static void drain_if_unwanted(struct buf *out, const struct mesh_service *s,
+                              struct mesh_server *server)
 {
-    if (server->wanted || server->told != MESH_TOLD_SERVES)
+    if (server->wanted || server->applied != MESH_SERVER_READY)
         return;
     set_state(out, s, server, "maint");
-    server->told = MESH_TOLD_LEAVES;
+    server->applied = MESH_SERVER_DRAINING;
 }
 
-static void let_serve(struct buf *out, const struct mesh *m, const struct mesh_service *s,
-                      struct mesh_server *server)
+static void enable_if_wanted(struct buf *out, const struct mesh *m, const struct mesh_service *s,
+                             struct mesh_server *server)
 {
     if (!server->wanted)
         return;
-    if (server->told == MESH_TOLD_NOTHING)
-        add(out, m, s, server);
+    if (server->applied == MESH_SERVER_ABSENT)
+        add_server(out, m, s, server);
     else
-        set_numbers(out, s, server);
-    if (server->told != MESH_TOLD_SERVES)
+        set_weight_and_limit(out, s, server);
+    if (server->applied != MESH_SERVER_READY)
         set_state(out, s, server, "ready");
-    server->told = MESH_TOLD_SERVES;
-    server->told_weight = server->weight;
-    server->told_limit = server->limit;
+    server->applied = MESH_SERVER_READY;
+    server->applied_weight = server->weight;
+    server->applied_limit = server->limit;
 }
 
 void haproxy_steps(struct buf *out, struct mesh *m)
@@ -76,12 +78,12 @@ void haproxy_steps(struct buf *out, struct mesh *m)
         /* HAProxy handles requests between two commands. So servers get a weight before others lose theirs or leave. */
         for (uint32_t i = 0; i < s->servers_n; i++) {
             if (s->servers[i].weight)
-                let_serve(out, m, s, &s->servers[i]);
+                enable_if_wanted(out, m, s, &s->servers[i]);
         }
         for (uint32_t i = 0; i < s->servers_n; i++) {
             if (!s->servers[i].weight)
-                let_serve(out, m, s, &s->servers[i]);
-            let_leave(out, s, &s->servers[i]);
+                enable_if_wanted(out, m, s, &s->servers[i]);
+            drain_if_unwanted(out, s, &s->servers[i]);
         }
         haproxy_marks_steps(out, s);
     }
@@ -92,7 +94,7 @@ static bool has_departure(const struct mesh_service *s)
 {
     uint32_t i = 0;
 
-    while (i < s->servers_n && (s->servers[i].wanted || s->servers[i].told != MESH_TOLD_SERVES))
+    while (i < s->servers_n && (s->servers[i].wanted || s->servers[i].applied != MESH_SERVER_READY))
         i++;
     return i < s->servers_n;
 }
@@ -104,13 +106,13 @@ static void keep_serving(struct buf *out, const struct mesh_service *s, struct m
     if (!server->wanted)
         return;
     if (reweight) {
-        set_numbers(out, s, server);
-        server->told_weight = server->weight;
-        server->told_limit = server->limit;
+        set_weight_and_limit(out, s, server);
+        server->applied_weight = server->weight;
+        server->applied_limit = server->limit;
     }
-    if (server->told == MESH_TOLD_LEAVES)
+    if (server->applied == MESH_SERVER_DRAINING)
         set_state(out, s, server, "ready");
-    server->told = MESH_TOLD_SERVES; /* HAProxy may have it, so its departure must be tracked */
+    server->applied = MESH_SERVER_READY; /* HAProxy may have it, so its departure must be tracked */
 }
 
 void haproxy_steps_before_reload(struct buf *out, struct mesh *m)
@@ -129,22 +131,23 @@ void haproxy_steps_before_reload(struct buf *out, struct mesh *m)
         for (uint32_t i = 0; i < s->servers_n; i++) {
             if (!s->servers[i].weight)
                 keep_serving(out, s, &s->servers[i], departs);
-            let_leave(out, s, &s->servers[i]);
+            drain_if_unwanted(out, s, &s->servers[i]);
         }
     }
 }
 
-static const struct mesh_server *next_of(const struct mesh_service *s, const struct ulid *after)
+static const struct mesh_server *next_draining_server(const struct mesh_service *s,
+                                                      const struct ulid *after)
 {
     for (uint32_t i = 0; i < s->servers_n; i++) {
-        if (s->servers[i].told == MESH_TOLD_LEAVES &&
+        if (s->servers[i].applied == MESH_SERVER_DRAINING &&
             (!after || ulid_compare(after, &s->servers[i].id) < 0))
             return &s->servers[i];
     }
     return NULL;
 }
 
-bool haproxy_next_leaving(struct buf *out, const struct mesh *m, struct haproxy_leaving *at)
+bool haproxy_next_draining(struct buf *out, const struct mesh *m, struct haproxy_drain_cursor *at)
 {
     struct mesh_service *s =
         at->service ? at->service
@@ -152,13 +155,13 @@ bool haproxy_next_leaving(struct buf *out, const struct mesh *m, struct haproxy_
     const struct ulid *after = at->service ? &at->server : NULL;
 
     for (; s; s = TREE_NEXT(mesh_services, /* tree= */ NULL, s), after = NULL) {
-        const struct mesh_server *server = s->configured ? next_of(s, after) : NULL;
+        const struct mesh_server *server = s->configured ? next_draining_server(s, after) : NULL;
 
         if (!server)
             continue;
-        *at = (struct haproxy_leaving){s, server->id};
+        *at = (struct haproxy_drain_cursor){s, server->id};
         buf_str(out, "del server ");
-        haproxy_server(out, s, server);
+        haproxy_server_name(out, s, server);
         buf_byte(out, '\n');
         return true;
     }

@@ -17,10 +17,10 @@ void haproxy_steps_before_reload(struct buf *out, struct mesh *m);
 /* The cursor of haproxy_next_draining(), zeroed at the start. That function appends the command that deletes the
  * next draining server, or returns false at the end. HAProxy refuses the command while the server has connections.
  * On success call mesh_server_deleted(), and otherwise retry later. */
-struct haproxy_leaving {
+struct haproxy_drain_cursor {
     struct mesh_service *service;
     struct ulid server;
 };
-bool haproxy_next_leaving(struct buf *out, const struct mesh *m, struct haproxy_leaving *at);
+bool haproxy_next_draining(struct buf *out, const struct mesh *m, struct haproxy_drain_cursor *at);
 
 #endif

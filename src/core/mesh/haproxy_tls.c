@@ -11,10 +11,10 @@
 
 #include <string.h>
 
-#define OWN   "host.pem"   /* this host's client certificate */
-#define PEERS "peers.crt"  /* the CA certificates of all members */
-#define SHOWN "shown.list" /* server certificates of the local instances */
-#define PORTS "ports.map"  /* maps their ids to their ports */
+#define HOST_CERT "host.pem"   /* this host's client certificate */
+#define PEER_CAS  "peers.crt"  /* the CA certificates of all members */
+#define CERT_LIST "shown.list" /* server certificates of the local instances */
+#define PORT_MAP  "ports.map"  /* maps their ids to their ports */
 
 /* Some systems prefer P-384, which is ten times slower in OpenSSL. */
 #define CURVES "X25519:P-256"
@@ -35,13 +35,13 @@ void haproxy_tls_server(struct buf *out, const struct mesh *m, const struct mesh
     mesh_identity_name(&name, &(struct mesh_identity){s->name, server->id, 0}, &server->node);
     hostport_print(out, server->addr, PORT_MESH_TLS);
     buf_printf(out,
-               " ssl crt " OWN " ca-file %s.crt verify required ssl-min-ver TLSv1.3 "
+               " ssl crt " HOST_CERT " ca-file %s.crt verify required ssl-min-ver TLSv1.3 "
                "sni var(sess.as),concat(.%s)",
                mesh_label(&server->node).s, buf_cstr(&name));
     buf_deinit(&name);
 }
 
-void haproxy_tls_loaded(const struct mesh *m, const struct mesh_server *server)
+void haproxy_tls_mark_ca_loaded(const struct mesh *m, const struct mesh_server *server)
 {
     struct mesh_node *n = server->tls ? mesh_tls_node(&m->tls, &server->node) : NULL;
 
@@ -49,7 +49,7 @@ void haproxy_tls_loaded(const struct mesh *m, const struct mesh_server *server)
         n->loaded = true;
 }
 
-void haproxy_tls_load(struct buf *out, const struct mesh *m, const struct mesh_server *server)
+void haproxy_tls_load_ca(struct buf *out, const struct mesh *m, const struct mesh_server *server)
 {
     struct mesh_node *n = server->tls ? mesh_tls_node(&m->tls, &server->node) : NULL;
     struct ulid_text name = mesh_label(&server->node);
@@ -72,24 +72,24 @@ void haproxy_tls_listener(struct buf *out, const struct mesh *m)
         n->loaded = false;
     if (!m->tls.on)
         return;
-    if (m->tls.taken) { /* a dummy listener still loads the certificates for outgoing calls */
-        buf_str(out, "frontend " HAPROXY_SHUT "\n  mode tcp\n  bind unix@shut.sock");
+    if (m->tls.port_in_use) { /* a dummy listener still loads the certificates for outgoing calls */
+        buf_str(out, "frontend " HAPROXY_INBOUND_CLOSED "\n  mode tcp\n  bind unix@shut.sock");
     } else {
-        buf_str(out, "frontend " HAPROXY_ENTRY "\n  mode tcp\n  bind ");
+        buf_str(out, "frontend " HAPROXY_INBOUND "\n  mode tcp\n  bind ");
         hostport_print(out, buf_bytes(&m->tls.bind), PORT_MESH_TLS);
     }
     buf_str(out,
-            " ssl crt-list " SHOWN " ca-file " PEERS
+            " ssl crt-list " CERT_LIST " ca-file " PEER_CAS
             " verify required strict-sni ssl-min-ver TLSv1.3 curves " CURVES "\n"
             "  option dontlog-normal\n"
             "  log-format \"" REFUSAL_MARK " %ci %ts %[ssl_c_i_dn(CN)] %[ssl_fc_sni]\"\n"
             "  error-log-format \"" REFUSAL_MARK " %ci -- - %[ssl_fc_sni] %[ssl_fc_err_str]\"\n"
             "  tcp-request content set-var(sess.id) ssl_fc_sni,lower,field(2,.)\n");
-    haproxy_allowed(out, m);
-    buf_str(out, "  tcp-request content set-dst-port var(sess.id),map_str_int(" PORTS ",0)\n"
+    haproxy_access_inbound(out, m);
+    buf_str(out, "  tcp-request content set-dst-port var(sess.id),map_str_int(" PORT_MAP ",0)\n"
                  "  default_backend .local\n" /* HAProxy 3.3 refuses the frontend's name */
                  "backend .local\n  mode tcp\n  server here ");
-    hostport_print(out, buf_bytes(&m->tls.here), 0);
+    hostport_print(out, buf_bytes(&m->tls.local_addr), 0);
     buf_byte(out, '\n');
 }
 
@@ -100,26 +100,27 @@ static bool is_reached_here(const struct mesh *m, const struct mesh_server *serv
            !ulid_is_zero(&server->node) && ulid_equal(&server->node, &m->tls.authority.node);
 }
 
-static int64_t issue(struct buf *out, const struct mesh *m, const struct mesh_service *s,
-                     const struct mesh_server *server, int64_t now_s)
+static int64_t issue_certificate(struct buf *out, const struct mesh *m,
+                                 const struct mesh_service *s, const struct mesh_server *server,
+                                 int64_t now_s)
 {
-    struct mesh_identity who = {0};
+    struct mesh_identity identity = {0};
 
     if (s)
-        who = (struct mesh_identity){.service = s->name, .instance = server->id};
-    return mesh_identity_issue(out, &who, &m->tls.authority, now_s);
+        identity = (struct mesh_identity){.service = s->name, .instance = server->id};
+    return mesh_identity_issue(out, &identity, &m->tls.authority, now_s);
 }
 
 /* ---- files ---- */
 
 /* `suffix` is ".pem" for a certificate with its key, or ".crt" for a CA certificate. */
-static void file_name(char ret[ULID_TEXT_LEN + 5], const struct ulid *id, const char end[5])
+static void file_name(char ret[ULID_TEXT_LEN + 5], const struct ulid *id, const char suffix[5])
 {
     memcpy(ret, mesh_label(id).s, ULID_TEXT_LEN);
-    memcpy(ret + ULID_TEXT_LEN, end, 5);
+    memcpy(ret + ULID_TEXT_LEN, suffix, 5);
 }
 
-static void add_nodes(struct haproxy_files *f, struct mesh *m)
+static void add_ca_files(struct haproxy_files *f, struct mesh *m)
 {
     struct buf all = {0}, one = {0};
     struct mesh_node *n;
@@ -131,50 +132,50 @@ static void add_nodes(struct haproxy_files *f, struct mesh *m)
         file_name(name, &n->id, ".crt");
         haproxy_files_add(f, name, &one);
     }
-    haproxy_files_add(f, PEERS, &all);
-    m->tls.more = m->tls.behind = false;
+    haproxy_files_add(f, PEER_CAS, &all);
+    m->tls.cas_pending = m->tls.cas_need_reload = false;
     buf_deinit(&all);
     buf_deinit(&one);
 }
 
-static void add_instances(struct haproxy_files *f, struct mesh *m, int64_t now_s)
+static void add_instance_files(struct haproxy_files *f, struct mesh *m, int64_t now_s)
 {
     struct buf list = {0}, ports = {0}, one = {0};
     struct mesh_service *s;
     char name[ULID_TEXT_LEN + 5];
 
     m->tls.departed_n = 0;
-    buf_str(&list, OWN "\n");
+    buf_str(&list, HOST_CERT "\n");
     /* Preload it: HAProxy would search for a `server` line's certificate in another place. */
     if (m->relay.on)
-        buf_str(&list, MESH_RELAY_OWN "\n");
+        buf_str(&list, MESH_RELAY_CERT "\n");
     TREE_FOREACH (s, mesh_services, &m->services) {
         for (uint32_t i = 0; i < s->servers_n; i++) {
             struct mesh_server *server = &s->servers[i];
 
-            server->shown_until_s = 0;
+            server->cert_renew_s = 0;
             if (!is_reached_here(m, server))
                 continue;
             file_name(name, &server->id, ".pem");
-            server->shown_until_s = issue(&one, m, s, server, now_s);
+            server->cert_renew_s = issue_certificate(&one, m, s, server, now_s);
             haproxy_files_add(f, name, &one);
             buf_printf(&list, "%s\n", name);
             buf_printf(&ports, "%s %u\n", mesh_label(&server->id).s, server->port);
         }
     }
-    haproxy_files_add(f, SHOWN, &list);
-    haproxy_files_add(f, PORTS, &ports);
+    haproxy_files_add(f, CERT_LIST, &list);
+    haproxy_files_add(f, PORT_MAP, &ports);
     buf_deinit(&list);
     buf_deinit(&ports);
     buf_deinit(&one);
 }
 
-static uint32_t count(const struct mesh *m)
+static uint32_t count_max_files(const struct mesh *m)
 {
     struct mesh_service *s;
     struct mesh_node *n;
-    uint32_t ret = 6 + HAPROXY_INGRESS_FILES + haproxy_https_files_most(&m->https) +
-                   mesh_relay_files_most(&m->relay);
+    uint32_t ret = 6 + HAPROXY_INGRESS_FILES + haproxy_https_max_files(&m->https) +
+                   mesh_relay_max_files(&m->relay);
 
     TREE_FOREACH (s, mesh_services, (struct mesh_services *)(uintptr_t)&m->services)
         ret += s->servers_n;
@@ -189,7 +190,7 @@ uint32_t haproxy_tls_files(const struct haproxy_file **ret, struct mesh *m, int6
     struct haproxy_files f = {.mem = mem};
     struct buf own = {0};
 
-    f.list = arena_array(mem, count(m), sizeof(*f.list));
+    f.list = arena_array(mem, count_max_files(m), sizeof(*f.list));
     *ret = f.list;
     haproxy_marks_file(&own, m);
     haproxy_files_add(&f, HAPROXY_MARKS, &own);
@@ -198,10 +199,10 @@ uint32_t haproxy_tls_files(const struct haproxy_file **ret, struct mesh *m, int6
     haproxy_ingress_files(&f, &m->ingress);
     haproxy_https_files(&f, &m->https);
     if (m->tls.on) {
-        add_nodes(&f, m);
-        m->tls.host_until_s = issue(&own, m, /* s= */ NULL, /* server= */ NULL, now_s);
-        haproxy_files_add(&f, OWN, &own);
-        add_instances(&f, m, now_s);
+        add_ca_files(&f, m);
+        m->tls.host_until_s = issue_certificate(&own, m, /* s= */ NULL, /* server= */ NULL, now_s);
+        haproxy_files_add(&f, HOST_CERT, &own);
+        add_instance_files(&f, m, now_s);
     }
     buf_deinit(&own);
     return f.n + mesh_relay_files(f.list + f.n, &m->relay, now_s, mem);
@@ -220,19 +221,19 @@ static void put_certificate(struct buf *out, const char *name, struct buf *text)
 }
 
 /* Replaces the CA certificates that are trusted for incoming connections. */
-static void put_nodes(struct buf *out, struct mesh *m)
+static void put_peer_cas(struct buf *out, struct mesh *m)
 {
     struct mesh_node *n;
 
-    m->tls.more = false;
-    buf_str(out, "set ssl ca-file " PEERS " <<\n");
+    m->tls.cas_pending = false;
+    buf_str(out, "set ssl ca-file " PEER_CAS " <<\n");
     TREE_FOREACH (n, mesh_nodes, &m->tls.nodes)
         buf_append(out, n->certificate.data, n->certificate.len);
-    buf_str(out, "\ncommit ssl ca-file " PEERS "\n");
+    buf_str(out, "\ncommit ssl ca-file " PEER_CAS "\n");
 }
 
 /* Deletes the ports of departed instances that are due, and that of `returning`. Returns when the next is due. */
-static int64_t forget_ports(struct buf *out, struct mesh_tls *t, const struct ulid *returning,
+static int64_t expire_ports(struct buf *out, struct mesh_tls *t, const struct ulid *returning,
                             int64_t now_s)
 {
     uint32_t kept = 0;
@@ -241,7 +242,7 @@ static int64_t forget_ports(struct buf *out, struct mesh_tls *t, const struct ul
         const struct mesh_departed *one = &t->departed[i];
 
         if (now_s >= one->until_s || (returning && ulid_equal(returning, &one->instance)))
-            buf_printf(out, "del map " PORTS " %s\n", mesh_label(&one->instance).s);
+            buf_printf(out, "del map " PORT_MAP " %s\n", mesh_label(&one->instance).s);
         else
             t->departed[kept++] = *one;
     }
@@ -249,42 +250,44 @@ static int64_t forget_ports(struct buf *out, struct mesh_tls *t, const struct ul
     return kept ? t->departed[0].until_s : INT64_MAX;
 }
 
-static void come(struct buf *out, struct mesh *m, const struct mesh_service *s,
-                 struct mesh_server *server, int64_t now_s)
+static void install_instance_cert(struct buf *out, struct mesh *m, const struct mesh_service *s,
+                                  struct mesh_server *server, int64_t now_s)
 {
-    bool first = server->shown_until_s == 0;
+    bool first = server->cert_renew_s == 0;
     struct ulid_text label = mesh_label(&server->id);
     struct buf text = {0};
     char name[ULID_TEXT_LEN + 5];
 
     file_name(name, &server->id, ".pem");
     if (first) { /* a handshake that finds no port fails its request, which cannot be retried then */
-        (void)forget_ports(out, &m->tls, &server->id, now_s);
-        buf_printf(out, "add map " PORTS " %s %u\nnew ssl cert %s\n", label.s, server->port, name);
+        (void)expire_ports(out, &m->tls, &server->id, now_s);
+        buf_printf(out, "add map " PORT_MAP " %s %u\nnew ssl cert %s\n", label.s, server->port,
+                   name);
     }
-    server->shown_until_s = issue(&text, m, s, server, now_s);
+    server->cert_renew_s = issue_certificate(&text, m, s, server, now_s);
     put_certificate(out, name, &text);
     if (first)
-        buf_printf(out, "add ssl crt-list " SHOWN " %s\n", name);
+        buf_printf(out, "add ssl crt-list " CERT_LIST " %s\n", name);
     buf_deinit(&text);
 }
 
 /* The port stays mapped for handshakes that have already received the certificate. */
-static void go(struct buf *out, struct mesh_tls *t, struct mesh_server *server, int64_t now_s)
+static void remove_instance_cert(struct buf *out, struct mesh_tls *t, struct mesh_server *server,
+                                 int64_t now_s)
 {
     char name[ULID_TEXT_LEN + 5];
 
     file_name(name, &server->id, ".pem");
-    buf_printf(out, "del ssl crt-list " SHOWN " %s\ndel ssl cert %s\n", name, name);
+    buf_printf(out, "del ssl crt-list " CERT_LIST " %s\ndel ssl cert %s\n", name, name);
     t->departed = mem_grow(t->departed, t->departed_n + 1, sizeof(*t->departed));
     t->departed[t->departed_n++] = (struct mesh_departed){server->id, now_s + HAPROXY_TLS_LINGER_S};
-    server->shown_until_s = 0;
+    server->cert_renew_s = 0;
 }
 
 /* A new instance accepts connections only after HAProxy has loaded the service's access rules. */
-static bool is_guarded(const struct mesh_service *s)
+static bool is_access_enforced(const struct mesh_service *s)
 {
-    return s->answers || !s->spec.allow_n;
+    return s->loaded || !s->spec.allow_n;
 }
 
 int64_t haproxy_tls_steps(struct buf *out, struct mesh *m, int64_t now_s)
@@ -296,27 +299,28 @@ int64_t haproxy_tls_steps(struct buf *out, struct mesh *m, int64_t now_s)
     if (!m->tls.on)
         return next_s;
     if (now_s >= m->tls.host_until_s) {
-        m->tls.host_until_s = issue(&own, m, /* s= */ NULL, /* server= */ NULL, now_s);
-        put_certificate(out, OWN, &own);
+        m->tls.host_until_s = issue_certificate(&own, m, /* s= */ NULL, /* server= */ NULL, now_s);
+        put_certificate(out, HOST_CERT, &own);
         buf_deinit(&own);
     }
-    if (m->tls.more)
-        put_nodes(out, m);
+    if (m->tls.cas_pending)
+        put_peer_cas(out, m);
     next_s = m->tls.host_until_s;
     TREE_FOREACH (s, mesh_services, &m->services) {
         for (uint32_t i = 0; i < s->servers_n; i++) {
             struct mesh_server *server = &s->servers[i];
-            bool here = is_reached_here(m, server) && (server->shown_until_s || is_guarded(s));
+            bool here =
+                is_reached_here(m, server) && (server->cert_renew_s || is_access_enforced(s));
 
-            if (here && now_s >= server->shown_until_s)
-                come(out, m, s, server, now_s);
-            else if (!here && server->shown_until_s)
-                go(out, &m->tls, server, now_s);
-            if (here && server->shown_until_s < next_s)
-                next_s = server->shown_until_s;
+            if (here && now_s >= server->cert_renew_s)
+                install_instance_cert(out, m, s, server, now_s);
+            else if (!here && server->cert_renew_s)
+                remove_instance_cert(out, &m->tls, server, now_s);
+            if (here && server->cert_renew_s < next_s)
+                next_s = server->cert_renew_s;
         }
     }
-    int64_t forget_s = forget_ports(out, &m->tls, /* returning= */ NULL, now_s);
+    int64_t forget_s = expire_ports(out, &m->tls, /* returning= */ NULL, now_s);
 
     return forget_s < next_s ? forget_s : next_s;
 }

@@ -13,8 +13,8 @@
  */
 #include "core/mesh/mesh.h"
 
-#define HAPROXY_ENTRY ".in"   /* the frontend for connections from other hosts */
-#define HAPROXY_SHUT  ".shut" /* its name while another program has the port */
+#define HAPROXY_INBOUND        ".in"   /* the frontend for connections from other hosts */
+#define HAPROXY_INBOUND_CLOSED ".shut" /* its name while another program has the port */
 
 /* An instance stays in the port map for this long after its certificate was removed. */
 #define HAPROXY_TLS_LINGER_S 10
@@ -23,9 +23,9 @@
 void haproxy_tls_server(struct buf *out, const struct mesh *m, const struct mesh_service *s,
                         const struct mesh_server *server);
 /* Records that the configuration file loads the CA certificate of this server's host. */
-void haproxy_tls_loaded(const struct mesh *m, const struct mesh_server *server);
+void haproxy_tls_mark_ca_loaded(const struct mesh *m, const struct mesh_server *server);
 /* Appends the runtime commands that load that CA certificate, unless it is loaded. */
-void haproxy_tls_load(struct buf *out, const struct mesh *m, const struct mesh_server *server);
+void haproxy_tls_load_ca(struct buf *out, const struct mesh *m, const struct mesh_server *server);
 
 /* Writes the frontend for other hosts. Call it before writing any server, because it resets the `loaded` flags. */
 void haproxy_tls_listener(struct buf *out, const struct mesh *m);

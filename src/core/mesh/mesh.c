@@ -1,6 +1,6 @@
 #include "core/mesh/mesh.h"
 
-#include "core/balance/draw.h"
+#include "core/balance/balancer.h"
 #include "core/mesh/canary_analysis.h"
 #include "lib/base/ipaddr.h"
 #include "lib/base/mem.h"
@@ -35,7 +35,7 @@ static struct mesh_services *tree_of(struct mesh *m, const struct mesh_service *
     return s->refusal.len ? &m->excluded : &m->services;
 }
 
-static void drop(struct mesh *m, struct mesh_service *s)
+static void remove_service(struct mesh *m, struct mesh_service *s)
 {
     TREE_REMOVE(mesh_services, tree_of(m, s), s);
     arena_deinit(&s->mem);
@@ -47,9 +47,9 @@ void mesh_deinit(struct mesh *m)
     struct mesh_service *s, *next;
 
     TREE_FOREACH_SAFE(s, mesh_services, &m->services, next)
-    drop(m, s);
+    remove_service(m, s);
     TREE_FOREACH_SAFE(s, mesh_services, &m->excluded, next)
-    drop(m, s);
+    remove_service(m, s);
     mesh_tls_deinit(&m->tls);
     mesh_relay_deinit(&m->relay);
     buf_deinit(&m->ingress.trusted);
@@ -73,12 +73,12 @@ struct mesh_server *mesh_server(const struct mesh_service *s, const struct ulid 
                         : NULL;
 }
 
-void mesh_left(struct mesh_service *s, const struct ulid *id)
+void mesh_server_deleted(struct mesh_service *s, const struct ulid *id)
 {
     struct mesh_server *server = mesh_server(s, id);
 
-    if (server && server->told == MESH_TOLD_LEAVES)
-        server->told = MESH_TOLD_NOTHING;
+    if (server && server->applied == MESH_SERVER_DRAINING)
+        server->applied = MESH_SERVER_ABSENT;
 }
 
 static bool has_tag(const struct bytes *tags, uint32_t n, struct bytes tag)
@@ -91,11 +91,11 @@ static bool has_tag(const struct bytes *tags, uint32_t n, struct bytes tag)
 }
 
 /* The 1-based index of the canary whose tag the endpoint has, or 0. */
-static uint32_t trial_of(const struct mesh_spec *spec, const struct lookup_service *about,
-                         const struct lookup_endpoint *e)
+static uint32_t canary_of(const struct mesh_spec *spec, const struct lookup_service *entry,
+                          const struct lookup_endpoint *e)
 {
-    const struct bytes *tags = e->own_tags ? e->tags : about->tags;
-    uint32_t tags_n = e->own_tags ? e->tags_n : about->tags_n;
+    const struct bytes *tags = e->own_tags ? e->tags : entry->tags;
+    uint32_t tags_n = e->own_tags ? e->tags_n : entry->tags_n;
 
     for (uint32_t i = 0; i < spec->traffic_n; i++) {
         if (has_tag(tags, tags_n, spec->traffic[i].tag))
@@ -105,15 +105,15 @@ static uint32_t trial_of(const struct mesh_spec *spec, const struct lookup_servi
 }
 
 /* The endpoints that are healthy or in transition, in the order of their ids. Returns how many. */
-static uint32_t list_endpoints(struct mesh_service *s, const struct lookup_service *about,
+static uint32_t list_endpoints(struct mesh_service *s, const struct lookup_service *entry,
                                struct mesh_server *list)
 {
     uint32_t n = 0;
 
-    for (uint32_t i = 0; i < about->endpoints_n + about->failing_n; i++) {
-        bool healthy = i < about->endpoints_n;
+    for (uint32_t i = 0; i < entry->endpoints_n + entry->failing_n; i++) {
+        bool healthy = i < entry->endpoints_n;
         const struct lookup_endpoint *e =
-            healthy ? &about->endpoints[i] : &about->failing[i - about->endpoints_n];
+            healthy ? &entry->endpoints[i] : &entry->failing[i - entry->endpoints_n];
 
         if (!healthy && !e->in_transition)
             continue;
@@ -127,8 +127,8 @@ static uint32_t list_endpoints(struct mesh_service *s, const struct lookup_servi
             .addr = arena_bytes(&s->mem, e->addr),
             .port = e->port,
             .tunneled = e->tunneled,
-            .share = e->weight,
-            .trial = trial_of(&s->spec, about, e),
+            .base_weight = e->weight,
+            .canary = canary_of(&s->spec, entry, e),
             .wanted = healthy,
             .in_transition = !healthy,
             .weight = MESH_WEIGHT,
@@ -150,67 +150,71 @@ static uint32_t list_endpoints(struct mesh_service *s, const struct lookup_servi
 }
 
 /* Decides which servers are reached over TLS. Returns true if that changes for a server that HAProxy has. */
-static bool find_tls(const struct mesh *m, struct mesh_service *s)
+static bool update_tls_flags(const struct mesh *m, struct mesh_service *s)
 {
-    bool other = false;
+    bool changed = false;
 
     for (uint32_t i = 0; i < s->servers_n; i++) {
         struct mesh_server *server = &s->servers[i];
         const struct mesh_node *node = mesh_tls_node(&m->tls, &server->node);
         bool tls = m->tls.on && !server->tunneled &&
-                   !ulid_equal(&server->node, &m->tls.authority.node) && node && !node->shut;
+                   !ulid_equal(&server->node, &m->tls.authority.node) && node &&
+                   !node->inbound_closed;
 
-        other = other || (tls != server->tls && server->told != MESH_TOLD_NOTHING);
+        changed = changed || (tls != server->tls && server->applied != MESH_SERVER_ABSENT);
         server->tls = tls;
     }
-    return other;
+    return changed;
 }
 
 /* HAProxy has it as a server, or has its certificate and port. */
 static bool is_known_to_haproxy(const struct mesh_server *server)
 {
-    return server->told != MESH_TOLD_NOTHING || server->shown_until_s;
+    return server->applied != MESH_SERVER_ABSENT || server->cert_renew_s;
 }
 
 /* Copies each server's state from the previous entry of the service. Servers that are no longer listed are kept as
  * unwanted while HAProxy knows them. */
-static void carry_over(struct mesh_service *s, const struct mesh_service *former, uint32_t listed)
+static void inherit_server_state(struct mesh_service *s, const struct mesh_service *previous,
+                                 uint32_t listed)
 {
     s->servers_n = listed;
-    for (uint32_t i = 0; i < former->servers_n; i++) {
-        const struct mesh_server *old = &former->servers[i];
-        struct mesh_server key = {.id = old->id}, *now = NULL;
+    for (uint32_t i = 0; i < previous->servers_n; i++) {
+        const struct mesh_server *old = &previous->servers[i];
+        struct mesh_server key = {.id = old->id}, *current = NULL;
 
         if (listed)
-            now = bsearch(&key, s->servers, listed, sizeof(key), compare_servers);
-        if (now) {
-            now->number = old->number;
-            now->told_weight = old->told_weight;
-            now->told_limit = old->told_limit;
-            now->told = old->told;
-            now->failed = old->failed;
-            now->open_before = old->open_before;
-            now->shown_until_s = old->shown_until_s;
-            now->back =
-                old->back || (!old->wanted && (old->told != MESH_TOLD_NOTHING || old->failed));
+            current = bsearch(&key, s->servers, listed, sizeof(key), compare_servers);
+        if (current) {
+            current->number = old->number;
+            current->applied_weight = old->applied_weight;
+            current->applied_limit = old->applied_limit;
+            current->applied = old->applied;
+            current->failed = old->failed;
+            current->old_workers_open = old->old_workers_open;
+            current->cert_renew_s = old->cert_renew_s;
+            current->returned =
+                old->returned ||
+                (!old->wanted && (old->applied != MESH_SERVER_ABSENT || old->failed));
         }
-        if (now && old->wanted) { /* otherwise reset the statistics: it is usually a new process */
-            now->weight = old->weight;
-            now->limit = old->limit;
-            now->pace = old->pace;
-            now->standing = old->standing;
-            now->best_us = old->best_us;
-            now->in_hand_milli = old->in_hand_milli;
-            now->needed_ms = old->needed_ms;
-            now->bad_ppm = old->bad_ppm;
+        if (current &&
+            old->wanted) { /* otherwise reset the statistics: it is usually a new process */
+            current->weight = old->weight;
+            current->limit = old->limit;
+            current->latency = old->latency;
+            current->ejection = old->ejection;
+            current->baseline_us = old->baseline_us;
+            current->in_flight_milli = old->in_flight_milli;
+            current->limit_used_ms = old->limit_used_ms;
+            current->error_ppm = old->error_ppm;
         }
-        if (now || !is_known_to_haproxy(old))
+        if (current || !is_known_to_haproxy(old))
             continue;
-        struct mesh_server *left = &s->servers[s->servers_n++];
+        struct mesh_server *departed = &s->servers[s->servers_n++];
 
-        *left = *old;
-        left->addr = arena_bytes(&s->mem, old->addr);
-        left->wanted = left->in_transition = false;
+        *departed = *old;
+        departed->addr = arena_bytes(&s->mem, old->addr);
+        departed->wanted = departed->in_transition = false;
     }
     if (s->servers_n > listed)
         qsort(s->servers, s->servers_n, sizeof(*s->servers), compare_servers);
@@ -223,10 +227,10 @@ static void readmit_last_servers(struct mesh_service *s)
 
     for (uint32_t i = 0; i < s->servers_n; i++) {
         if (s->servers[i].wanted && s->servers[i].weight)
-            has_weight[s->servers[i].trial] = true;
+            has_weight[s->servers[i].canary] = true;
     }
     for (uint32_t i = 0; i < s->servers_n; i++) {
-        if (s->servers[i].wanted && s->servers[i].share && !has_weight[s->servers[i].trial])
+        if (s->servers[i].wanted && s->servers[i].base_weight && !has_weight[s->servers[i].canary])
             s->servers[i].weight = MESH_WEIGHT;
     }
 }
@@ -260,7 +264,7 @@ static void number_servers(struct mesh_service *s)
         all[i] = (struct numbering){server, server->number != 0};
         if (!server->number)
             server->number =
-                (uint32_t)(draw_hash(server->id.b, sizeof(server->id.b)) % INT32_MAX) + 1;
+                (uint32_t)(balancer_hash(server->id.b, sizeof(server->id.b)) % INT32_MAX) + 1;
         changed = changed || !all[i].fixed;
     }
     while (changed) {
@@ -276,14 +280,14 @@ static void number_servers(struct mesh_service *s)
     mem_free(all);
 }
 
-static bool same_place(const struct mesh_service *a, const struct mesh_service *b)
+static bool same_server_targets(const struct mesh_service *a, const struct mesh_service *b)
 {
     for (uint32_t i = 0; i < a->servers_n; i++) {
-        const struct mesh_server *now = &a->servers[i], *old = mesh_server(b, &now->id);
+        const struct mesh_server *current = &a->servers[i], *old = mesh_server(b, &current->id);
 
-        if ((now->wanted || now->in_transition) && old && is_known_to_haproxy(old) &&
-            (old->port != now->port || old->trial != now->trial || old->tls != now->tls ||
-             !bytes_equal(old->addr, now->addr)))
+        if ((current->wanted || current->in_transition) && old && is_known_to_haproxy(old) &&
+            (old->port != current->port || old->canary != current->canary ||
+             old->tls != current->tls || !bytes_equal(old->addr, current->addr)))
             return false;
     }
     return true;
@@ -324,25 +328,25 @@ static void copy_spec(struct mesh_service *s, const struct mesh_spec *spec)
     buf_deinit(&text);
 }
 
-static void copy_callers(struct mesh_service *s, const struct lookup_mesh *how)
+static void copy_callers(struct mesh_service *s, const struct lookup_mesh *settings)
 {
-    s->callers = arena_array(&s->mem, how->callers_n, sizeof(*s->callers));
-    s->callers_n = how->callers_n;
-    for (uint32_t i = 0; i < how->callers_n; i++)
-        s->callers[i] = (struct pair){arena_bytes(&s->mem, how->callers[i].key),
-                                      arena_bytes(&s->mem, how->callers[i].value)};
+    s->callers = arena_array(&s->mem, settings->callers_n, sizeof(*s->callers));
+    s->callers_n = settings->callers_n;
+    for (uint32_t i = 0; i < settings->callers_n; i++)
+        s->callers[i] = (struct pair){arena_bytes(&s->mem, settings->callers[i].key),
+                                      arena_bytes(&s->mem, settings->callers[i].value)};
 }
 
 /* A canary that any host has withdrawn is withdrawn here too. */
-static void take_verdict(struct mesh_service *s, const struct lookup_mesh *how)
+static void merge_withdrawals(struct mesh_service *s, const struct lookup_mesh *settings)
 {
-    struct mesh_numbers *n = &s->numbers;
-    size_t len = how->why.len < sizeof(n->why) ? how->why.len : sizeof(n->why) - 1;
+    struct mesh_service_stats *n = &s->stats;
+    size_t len = settings->why.len < sizeof(n->why) ? settings->why.len : sizeof(n->why) - 1;
 
-    n->withdrawn |= how->withdrawn;
-    if (!how->withdrawn || n->why[0] || !len)
+    n->withdrawn |= settings->withdrawn;
+    if (!settings->withdrawn || n->why[0] || !len)
         return;
-    memcpy(n->why, how->why.data, len);
+    memcpy(n->why, settings->why.data, len);
     n->why[len] = '\0';
 }
 
@@ -358,58 +362,58 @@ static bool same_callers(const struct mesh_service *a, const struct mesh_service
 }
 
 static void keep_concurrency(struct mesh_service *s, const struct mesh_service *old,
-                             uint32_t at_once)
+                             uint32_t per_instance)
 {
-    s->at_once = at_once;
-    if (!at_once)
+    s->per_instance = per_instance;
+    if (!per_instance)
         return;
     s->concurrency = arena_alloc(&s->mem, sizeof(*s->concurrency));
-    if (old->at_once == at_once)
+    if (old->per_instance == per_instance)
         *s->concurrency = *old->concurrency;
 }
 
-static void take_service(struct mesh *m, const struct lookup_service *about,
-                         const struct lookup_mesh *how)
+static void update_service(struct mesh *m, const struct lookup_service *entry,
+                           const struct lookup_mesh *settings)
 {
-    struct mesh_service *former = find_any(m, about->name), none = {0};
+    struct mesh_service *previous = find_any(m, entry->name), none = {0};
     struct mesh_service *s = mem_alloc(sizeof(*s));
 
-    s->name = arena_bytes(&s->mem, about->name);
-    s->address = arena_bytes(&s->mem, how->address);
-    s->relay = arena_bytes(&s->mem, how->relay);
-    copy_spec(s, &how->spec);
-    copy_callers(s, how);
-    const struct mesh_service *old = former ? former : &none;
+    s->name = arena_bytes(&s->mem, entry->name);
+    s->address = arena_bytes(&s->mem, settings->address);
+    s->relay = arena_bytes(&s->mem, settings->relay);
+    copy_spec(s, &settings->spec);
+    copy_callers(s, settings);
+    const struct mesh_service *old = previous ? previous : &none;
 
-    s->servers = arena_array(&s->mem, about->endpoints_n + about->failing_n + old->servers_n,
+    s->servers = arena_array(&s->mem, entry->endpoints_n + entry->failing_n + old->servers_n,
                              sizeof(*s->servers));
-    carry_over(s, old, list_endpoints(s, about, s->servers));
+    inherit_server_state(s, old, list_endpoints(s, entry, s->servers));
     readmit_last_servers(s);
     number_servers(s);
-    (void)find_tls(m, s);
-    s->held = how->held;
+    (void)update_tls_flags(m, s);
+    s->held = settings->held;
     bool same = same_spec(&s->spec, &old->spec) && same_callers(s, old) && s->held == old->held &&
                 bytes_equal(s->address, old->address) && bytes_equal(s->relay, old->relay);
 
     if (same && old->refusal.len)
         s->refusal = arena_bytes(&s->mem, old->refusal);
-    s->configured = old->configured && same && same_place(s, old);
-    s->answers = old->answers && s->configured;
-    keep_concurrency(s, old, how->at_once);
-    s->numbers = old->numbers;
-    s->numbers.active = true;
-    rollouts_take(&s->numbers.rollout, &how->version);
+    s->configured = old->configured && same && same_server_targets(s, old);
+    s->loaded = old->loaded && s->configured;
+    keep_concurrency(s, old, settings->at_once);
+    s->stats = old->stats;
+    s->stats.active = true;
+    rollouts_set_version(&s->stats.rollout, &settings->version);
     /* A changed `traffic:` restarts the canary analysis. */
     if (!same_traffic(&s->spec, &old->spec)) {
-        memset(s->numbers.arms, 0, sizeof(s->numbers.arms));
-        s->numbers.withdrawn = 0;
-        s->numbers.why[0] = '\0';
+        memset(s->stats.arms, 0, sizeof(s->stats.arms));
+        s->stats.withdrawn = 0;
+        s->stats.why[0] = '\0';
     }
-    take_verdict(s, how);
+    merge_withdrawals(s, settings);
     s->seen = true;
-    m->renewed = m->renewed || (!s->configured && !s->refusal.len);
-    if (former)
-        drop(m, former);
+    m->needs_reload = m->needs_reload || (!s->configured && !s->refusal.len);
+    if (previous)
+        remove_service(m, previous);
     TREE_INSERT(mesh_services, tree_of(m, s), s);
 }
 
@@ -422,12 +426,12 @@ static void drop_unseen(struct mesh *m, struct mesh_services *tree)
     {
         if (s->seen)
             continue;
-        drop(m, s);
-        m->renewed = true;
+        remove_service(m, s);
+        m->needs_reload = true;
     }
 }
 
-void mesh_take(struct mesh *m, const struct effect_lookup *e)
+void mesh_apply_lookup(struct mesh *m, const struct effect_lookup *e)
 {
     struct mesh_service *s;
     uint32_t next = 0; /* e->mesh has the same order as e->services */
@@ -439,22 +443,22 @@ void mesh_take(struct mesh *m, const struct effect_lookup *e)
             s->seen = false;
     }
     for (uint32_t i = 0; i < e->services_n; i++) {
-        const struct lookup_mesh *how = next < e->mesh_n ? &e->mesh[next] : NULL;
-        struct lookup_service about = e->services[i];
+        const struct lookup_mesh *settings = next < e->mesh_n ? &e->mesh[next] : NULL;
+        struct lookup_service entry = e->services[i];
         struct arena mem = {0};
-        bool is_in = how && bytes_equal(how->service, about.name);
+        bool in_mesh = settings && bytes_equal(settings->service, entry.name);
 
-        about.name = mesh_relay_service(about.name, &mem);
-        if (is_in && (how->relay.len || how->gates_n)) {
-            about.endpoints = how->gates;
-            about.endpoints_n = how->gates_n;
+        entry.name = mesh_relay_service(entry.name, &mem);
+        if (in_mesh && (settings->relay.len || settings->gates_n)) {
+            entry.endpoints = settings->gates;
+            entry.endpoints_n = settings->gates_n;
         }
-        next += is_in;
-        if (is_in) {
-            take_service(m, &about, how);
-        } else if ((s = find_any(m, about.name)) != NULL) {
-            drop(m, s);
-            m->renewed = true;
+        next += in_mesh;
+        if (in_mesh) {
+            update_service(m, &entry, settings);
+        } else if ((s = find_any(m, entry.name)) != NULL) {
+            remove_service(m, s);
+            m->needs_reload = true;
         }
         arena_deinit(&mem);
     }
@@ -464,17 +468,17 @@ void mesh_take(struct mesh *m, const struct effect_lookup *e)
     }
 }
 
-void mesh_trust(struct mesh *m, const struct effect_mesh_trust *e)
+void mesh_apply_trust(struct mesh *m, const struct effect_mesh_trust *e)
 {
     struct mesh_service *s;
 
-    m->renewed = mesh_tls_take(&m->tls, e) || m->renewed;
+    m->needs_reload = mesh_tls_update(&m->tls, e) || m->needs_reload;
     TREE_FOREACH (s, mesh_services, &m->excluded)
-        (void)find_tls(m, s);
+        (void)update_tls_flags(m, s);
     TREE_FOREACH (s, mesh_services, &m->services) {
-        if (!find_tls(m, s))
+        if (!update_tls_flags(m, s))
             continue;
         s->configured = false;
-        m->renewed = true;
+        m->needs_reload = true;
     }
 }

@@ -19,10 +19,10 @@
 #include "lib/base/tree.h"
 
 /* A server's state in the running HAProxy. */
-enum mesh_told {
-    MESH_TOLD_NOTHING,
-    MESH_TOLD_SERVES,
-    MESH_TOLD_LEAVES, /* gets no new connections; deleted after the last one closes */
+enum mesh_server_state {
+    MESH_SERVER_ABSENT,
+    MESH_SERVER_READY,
+    MESH_SERVER_DRAINING, /* gets no new connections; deleted after the last one closes */
 };
 
 #define MESH_WEIGHT_MAX 256u /* HAProxy's maximum */
@@ -36,46 +36,46 @@ struct mesh_server {
     bool tunneled;       /* it has a private address: WireGuard encrypts in place of TLS */
     struct bytes addr;   /* in the service's arena */
     uint16_t port;
-    uint32_t number;    /* HAProxy's id for it, unique within the service */
-    uint32_t share;     /* from the registry; usually LOOKUP_WEIGHT */
-    uint32_t trial;     /* 1-based index into spec.traffic; 0: not a canary */
-    bool wanted;        /* healthy according to the registry */
-    bool in_transition; /* not wanted, but open to other hosts: see haproxy_tls.h */
+    uint32_t number;      /* HAProxy's id for it, unique within the service */
+    uint32_t base_weight; /* from the registry; usually LOOKUP_WEIGHT */
+    uint32_t canary;      /* 1-based index into spec.traffic; 0: not a canary */
+    bool wanted;          /* healthy according to the registry */
+    bool in_transition;   /* not wanted, but open to other hosts: see haproxy_tls.h */
 
     uint32_t weight; /* desired weight, 0 to MESH_WEIGHT_MAX */
     uint32_t limit;  /* desired limit of concurrent requests; 0: none */
 
     /* When to renew its certificate. 0 if HAProxy has none, as for servers on other hosts. */
-    int64_t shown_until_s;
-    enum mesh_told told;
-    uint32_t told_weight, told_limit;
+    int64_t cert_renew_s;
+    enum mesh_server_state applied;
+    uint32_t applied_weight, applied_limit;
 
-    uint32_t bad_ppm; /* moving average of the error rate */
-    uint64_t failed;  /* the last value of HAProxy's failure counters (haproxy_stat.h) */
-    bool back;        /* it became healthy again: ignore the failures counted so far */
+    uint32_t error_ppm; /* moving average of the error rate */
+    uint64_t failed;    /* the last value of HAProxy's failure counters (haproxy_stat.h) */
+    bool returned;      /* it became healthy again: ignore the failures counted so far */
     /* Latency estimate and ejection state (core/balance/endpoint_stats.h). */
-    uint64_t pace, standing;
-    uint64_t busy_us;       /* sum of response times since the last steering_update() */
-    uint32_t answers;       /* since the limit was last evaluated */
-    uint32_t least_us;      /* the lowest latency among those responses */
-    uint32_t best_us;       /* the lowest latency under light load */
-    uint32_t in_hand_milli; /* average concurrent requests, in thousandths */
-    uint32_t needed_ms;     /* when that average was last at least half of the limit */
-    uint32_t open_before;   /* requests that HAProxy's previous workers have open to it */
+    uint64_t latency, ejection;
+    uint64_t busy_us;          /* sum of response times since the last steering_update() */
+    uint32_t responses;        /* since the limit was last evaluated */
+    uint32_t fastest_us;       /* the lowest latency among those responses */
+    uint32_t baseline_us;      /* the lowest latency under light load */
+    uint32_t in_flight_milli;  /* average concurrent requests, in thousandths */
+    uint32_t limit_used_ms;    /* when that average was last at least half of the limit */
+    uint32_t old_workers_open; /* requests that HAProxy's previous workers have open to it */
 };
 
 /* Request counters of one canary or version, or of the baseline. They decay in mesh_status_end_window(). */
 struct mesh_arm {
     uint32_t requests, errors;
-    uint64_t took_us;
+    uint64_t latency_sum_us;
 };
 
 /* See canary_analysis.h. */
 struct mesh_rollout {
     struct ulid version,
         /* The desired version, and the last one before it that had enough requests to be a baseline. */
-        former;
-    struct mesh_arm now, before;
+        previous;
+    struct mesh_arm current, baseline;
     bool fails;
 };
 
@@ -87,7 +87,7 @@ struct mesh_counters {
 };
 
 /* Statistics and steering state for a service's requests through this host. */
-struct mesh_numbers {
+struct mesh_service_stats {
     struct mesh_arm arms[1 + MESH_SPEC_TRAFFIC_MAX_ITEMS]; /* [0] is the baseline */
     struct mesh_rollout rollout;
     uint32_t withdrawn;                    /* bitmask of the canaries withdrawn for bad results */
@@ -96,22 +96,22 @@ struct mesh_numbers {
     struct mesh_counters inside, outside; /* see mesh_traffic.h */
     /* Lost log lines: in this window (they may still arrive), and in earlier ones. */
     uint64_t missing, unlogged;
-    uint32_t number;  /* sequence number of the last log line */
+    uint32_t log_seq; /* sequence number of the last log line */
     int64_t unpaired; /* lines of failed connects, minus those of the ingress: see steering.c */
     uint32_t unpaired_ms;
-    struct histogram took;           /* of this window (mesh_status.h) */
+    struct histogram latencies;      /* of this window (mesh_status.h) */
     uint32_t p50_us, p95_us, p99_us; /* of the previous window; 0: no samples */
     uint64_t typical_us;             /* moving average of the latency of successful responses */
     uint64_t budget;                 /* the retry budget (core/balance/budget.h) */
     uint32_t spent_ms;               /* when the budget was last exhausted */
-    uint32_t full_ms;                /* when a request was last refused */
-    uint32_t told_withdrawn;         /* HAProxy's current values of `withdrawn` and `no_retries` */
-    bool told_bare;
-    bool bare;        /* the budget is exhausted: only connection failures are retried */
+    uint32_t saturated_ms;           /* when a request was last refused */
+    uint32_t applied_withdrawn;      /* HAProxy's current values of `withdrawn` and `no_retries` */
+    bool applied_no_retries;
+    bool no_retries;  /* the budget is exhausted: only connection failures are retried */
     uint32_t used_ms; /* time of the last request, by the clock of steering.h */
     bool retried;     /* a request was retried: HAProxy's counters show where it failed */
     bool active;      /* recently used or changed, so steering_update() evaluates it */
-    bool full;        /* requests were recently refused for lack of a free endpoint */
+    bool saturated;   /* requests were recently refused for lack of a free endpoint */
     bool panic;       /* more endpoints are failing than may be ejected */
 };
 
@@ -125,13 +125,13 @@ struct mesh_service {
     uint32_t callers_n;
     struct mesh_server *servers; /* sorted by id */
     uint32_t servers_n;
-    struct mesh_numbers numbers;
-    uint32_t at_once; /* concurrent requests that saturate an instance (lookup_mesh.at_once) */
+    struct mesh_service_stats stats;
+    uint32_t per_instance; /* concurrent requests that saturate an instance (lookup_mesh.at_once) */
     struct concurrency *concurrency; /* NULL while `per_instance` is 0 */
     bool held;            /* scales to zero, so requests wait for an instance (haproxy_hold.h) */
     bool seen;            /* updated since the current full snapshot began */
     bool configured;      /* up to date in HAProxy's configuration file */
-    bool answers;         /* the current worker has loaded that file */
+    bool loaded;          /* the current worker has loaded that file */
     struct bytes refusal; /* HAProxy's message, while it is excluded (exclusion.h) */
     struct arena mem;     /* backs all fields above; rebuilt on each change */
 };
@@ -144,10 +144,10 @@ static inline int mesh_service_compare(const struct mesh_service *a, const struc
 TREE_HEAD(mesh_services, mesh_service);
 TREE_FUNCTIONS(mesh_services, mesh_service, by_name, mesh_service_compare)
 
-struct mesh_ingress {                      /* see haproxy_ingress.h */
-    struct buf trusted;                    /* the proxies, one per line */
-    int64_t healthy_until_s, told_until_s; /* wall clock */
-    bool configured;                       /* HAProxy's configuration has the ingress */
+struct mesh_ingress {                         /* see haproxy_ingress.h */
+    struct buf trusted;                       /* the proxies, one per line */
+    int64_t healthy_until_s, applied_until_s; /* wall clock */
+    bool configured;                          /* HAProxy's configuration has the ingress */
 };
 
 struct mesh_tracing { /* see haproxy_trace.h */
@@ -165,20 +165,20 @@ struct mesh { /* valid and empty when zeroed */
     struct mesh_tracing tracing;
     /* The configuration file must be rewritten and reloaded, for example because a service was added, removed or
      * reconfigured. */
-    bool renewed;
+    bool needs_reload;
 };
 
 void mesh_deinit(struct mesh *m);
 
 /* Applies an update from the registry. Only services with `mesh:` are kept. */
-void mesh_take(struct mesh *m, const struct effect_lookup *e);
+void mesh_apply_lookup(struct mesh *m, const struct effect_lookup *e);
 
 /* Updates the set of hosts whose certificates are trusted. */
-void mesh_trust(struct mesh *m, const struct effect_mesh_trust *e);
+void mesh_apply_trust(struct mesh *m, const struct effect_mesh_trust *e);
 
 struct mesh_service *mesh_find(const struct mesh *m, struct bytes name);              /* or NULL */
 struct mesh_server *mesh_server(const struct mesh_service *s, const struct ulid *id); /* or NULL */
 /* Records that HAProxy has deleted a draining server. */
-void mesh_left(struct mesh_service *s, const struct ulid *id);
+void mesh_server_deleted(struct mesh_service *s, const struct ulid *id);
 
 #endif

@@ -7,50 +7,50 @@
 
 #include <string.h>
 
-#define CALLERS "relays.crt" /* the CA certificates of all clusters that may call */
-#define GATE    "gate"
+#define CALLER_CAS "relays.crt" /* the CA certificates of all clusters that may call */
+#define GATE       "gate"
 /* An abstract socket, because HAProxy's worker has no access to the directory of the other sockets. */
 #define SOCKET "abns@kith-relay-%s-" BYTES_FMT
 #define CURVES "X25519:P-256" /* see haproxy_tls.c */
 
 /* The certificate is renewed by a reload after half of its lifetime. */
-#define LIFE_S (28 * 24 * 3600u)
+#define CERT_LIFETIME_S (28 * 24 * 3600u)
 
 /* Takes unresponsive gateways out of rotation. */
-#define CHECKED "check inter 2s downinter 1s fall 1 rise 1"
+#define HEALTH_CHECK "check inter 2s downinter 1s fall 1 rise 1"
 
 /* Traffic that is only passed through can use zero-copy splicing. */
 #define SPLICED "  option splice-request\n  option splice-response\n"
 
-#define WORD_CONTEXT "kith mesh relay word"
+#define TOKEN_CONTEXT "kith mesh relay word"
 
 void mesh_relay_deinit(struct mesh_relay *r)
 {
     arena_deinit(&r->mem);
-    buf_deinit(&r->text);
+    buf_deinit(&r->encoded);
     keys_wipe(&r->authority, sizeof(r->authority));
     *r = (struct mesh_relay){0};
 }
 
-bool mesh_relay_take(struct mesh_relay *r, const struct effect_mesh_relay *says)
+bool mesh_relay_update(struct mesh_relay *r, const struct effect_mesh_relay *settings)
 {
     struct buf text = {0};
     struct wire_error err;
 
-    effect_mesh_relay_encode(&text, says);
-    if (bytes_equal(buf_bytes(&text), buf_bytes(&r->text))) {
+    effect_mesh_relay_encode(&text, settings);
+    if (bytes_equal(buf_bytes(&text), buf_bytes(&r->encoded))) {
         buf_deinit(&text);
         return false;
     }
     mesh_relay_deinit(r);
-    r->text = text;
-    r->on = effect_mesh_relay_decode(&r->says, buf_bytes(&r->text), &r->mem, &err) == 0 &&
-            r->says.ways_n;
-    mesh_authority_open(&r->authority, &r->says.cluster, &r->says.secret);
+    r->encoded = text;
+    r->on = effect_mesh_relay_decode(&r->settings, buf_bytes(&r->encoded), &r->mem, &err) == 0 &&
+            r->settings.ways_n;
+    mesh_authority_open(&r->authority, &r->settings.cluster, &r->settings.secret);
     return true;
 }
 
-bool mesh_relay_is_due(const struct mesh_relay *r, int64_t now_s)
+bool mesh_relay_needs_renewal(const struct mesh_relay *r, int64_t now_s)
 {
     return r->on && now_s >= r->until_s;
 }
@@ -70,29 +70,29 @@ struct bytes mesh_relay_service(struct bytes name, struct arena *mem)
 }
 
 /* .TO.gate.TO.mesh.kith */
-static void print_name(struct buf *out, const struct ulid *to)
+static void print_sni_suffix(struct buf *out, const struct ulid *to)
 {
     buf_byte(out, '.');
     mesh_identity_name(out, &(struct mesh_identity){bytes_str(GATE), *to, 0}, to);
 }
 
 /* The name of the file with the remote cluster's CA certificate. */
-static const char *way_file(const struct relay_way *w, struct arena *mem)
+static const char *remote_ca_file(const struct relay_way *w, struct arena *mem)
 {
     return arena_printf(mem, "relay-%s.crt", mesh_label(&w->cluster).s);
 }
 
 /* The ALPN token that proves to a gateway that a connection to the remote cluster comes from its own cluster. An
  * eavesdropper can read the token, but would then fail the remote gateway's TLS authentication. */
-static struct ulid_text way_word(const struct mesh_relay *r, const struct relay_way *w)
+static struct ulid_text alpn_token(const struct mesh_relay *r, const struct relay_way *w)
 {
     const struct key32 *seed = &r->authority.seed;
-    struct key32 word;
+    struct key32 mac;
     struct ulid half;
 
-    keys_mac(&word, bytes_of(seed->b, sizeof(seed->b)), WORD_CONTEXT,
+    keys_mac(&mac, bytes_of(seed->b, sizeof(seed->b)), TOKEN_CONTEXT,
              bytes_of(w->cluster.b, sizeof(w->cluster.b)));
-    memcpy(half.b, word.b, sizeof(half.b));
+    memcpy(half.b, mac.b, sizeof(half.b));
     return mesh_label(&half);
 }
 
@@ -108,26 +108,26 @@ void mesh_relay_server(struct buf *out, const struct mesh_relay *r, struct bytes
 {
     struct arena mem = {0};
     struct buf end = {0};
-    const struct relay_way *way = NULL;
+    const struct relay_way *route = NULL;
 
-    for (uint32_t i = 0; i < r->says.ways_n && !way; i++) {
+    for (uint32_t i = 0; i < r->settings.ways_n && !route; i++) {
         buf_reset(&end);
-        print_name(&end, &r->says.ways[i].cluster);
-        way = ends_with(name, buf_bytes(&end)) ? &r->says.ways[i] : NULL;
+        print_sni_suffix(&end, &r->settings.ways[i].cluster);
+        route = ends_with(name, buf_bytes(&end)) ? &r->settings.ways[i] : NULL;
     }
     /* There is no route if the bridge was just removed. Nothing serves that name then. */
     buf_printf(out,
-               " ssl crt " MESH_RELAY_OWN
+               " ssl crt " MESH_RELAY_CERT
                " ca-file %s verify required ssl-min-ver TLSv1.3 sni str(" BYTES_FMT ")",
-               way ? way_file(way, &mem) : CALLERS, BYTES_ARG(name));
-    if (way)
-        buf_printf(out, " alpn %s", way_word(r, way).s);
+               route ? remote_ca_file(route, &mem) : CALLER_CAS, BYTES_ARG(name));
+    if (route)
+        buf_printf(out, " alpn %s", alpn_token(r, route).s);
     buf_deinit(&end);
     arena_deinit(&mem);
 }
 
 /* NULL if the service does not exist, or restricts its callers with `allow`. */
-static const struct mesh_service *callable(const struct mesh *m, struct bytes name)
+static const struct mesh_service *find_callable(const struct mesh *m, struct bytes name)
 {
     const struct mesh_service *s = mesh_find(m, name);
 
@@ -136,13 +136,13 @@ static const struct mesh_service *callable(const struct mesh *m, struct bytes na
 
 /* Defines an ACL of the services of this kind that the remote cluster may call, and returns false if there are none.
  * Each has its own line, because HAProxy limits line length. */
-static bool write_called(struct buf *out, const struct mesh *m, const struct relay_way *w,
-                         enum mesh_kind kind, const char *acl, const char *sample)
+static bool write_callable_acl(struct buf *out, const struct mesh *m, const struct relay_way *w,
+                               enum mesh_kind kind, const char *acl, const char *sample)
 {
     bool any = false;
 
     for (uint32_t i = 0; i < w->services_n; i++) {
-        const struct mesh_service *s = callable(m, w->services[i]);
+        const struct mesh_service *s = find_callable(m, w->services[i]);
 
         if (!s || s->spec.kind != kind)
             continue;
@@ -154,28 +154,29 @@ static bool write_called(struct buf *out, const struct mesh *m, const struct rel
 
 /* Writes the frontend that routes connections by SNI and ALPN without decrypting them. Returns true if any callable
  * service uses HTTP. */
-static bool write_door(struct buf *out, const struct mesh *m)
+static bool write_sni_frontend(struct buf *out, const struct mesh *m)
 {
     const struct mesh_relay *r = &m->relay;
     bool http = false;
 
-    buf_str(out, "frontend " MESH_RELAY_ENTRY "\n  mode tcp\n  bind ");
-    hostport_print(out, r->says.bind, r->says.port);
+    buf_str(out, "frontend " MESH_RELAY_FRONTEND "\n  mode tcp\n  bind ");
+    hostport_print(out, r->settings.bind, r->settings.port);
     buf_str(out, "\n  no log\n" SPLICED "  tcp-request inspect-delay 10s\n"
                  "  tcp-request content accept if { req.ssl_hello_type 1 }\n"
                  "  tcp-request content reject\n");
-    for (uint32_t i = 0; i < r->says.ways_n; i++) {
-        const struct relay_way *w = &r->says.ways[i];
+    for (uint32_t i = 0; i < r->settings.ways_n; i++) {
+        const struct relay_way *w = &r->settings.ways[i];
 
         if (w->gateways_n) {
             buf_printf(
                 out, "  use_backend .relay-%s if { req.ssl_alpn -m str %s } { req.ssl_sni -m end ",
-                mesh_label(&w->cluster).s, way_word(r, w).s);
-            print_name(out, &w->cluster);
+                mesh_label(&w->cluster).s, alpn_token(r, w).s);
+            print_sni_suffix(out, &w->cluster);
             buf_str(out, " }\n");
         }
         http =
-            write_called(out, m, w, MESH_KIND_HTTP, "http", "req.ssl_sni,lower,field(1,.)") || http;
+            write_callable_acl(out, m, w, MESH_KIND_HTTP, "http", "req.ssl_sni,lower,field(1,.)") ||
+            http;
     }
     if (http)
         buf_str(out, "  use_backend .relay.http if http\n");
@@ -185,29 +186,29 @@ static bool write_door(struct buf *out, const struct mesh *m)
 
 /* Writes the internal listener that terminates TLS. HTTP needs its own, because HAProxy closes a connection that
  * began in TCP mode after each response. Any local process can connect, but needs a certificate. */
-static void write_inside(struct buf *out, const struct mesh *m, enum mesh_kind kind)
+static void write_tls_terminator(struct buf *out, const struct mesh *m, enum mesh_kind kind)
 {
-    const struct effect_mesh_relay *says = &m->relay.says;
+    const struct effect_mesh_relay *settings = &m->relay.settings;
     const char *mode = kind == MESH_KIND_HTTP ? "http" : "tcp";
 
     buf_printf(
         out,
         "backend .relay.%s\n  mode tcp\n" SPLICED "  server here " SOCKET " send-proxy-v2\n"
-        "frontend .relay.%s:\n  mode %s\n  bind " SOCKET " accept-proxy ssl crt " MESH_RELAY_OWN
-        " ca-file " CALLERS " verify required strict-sni ssl-min-ver TLSv1.3 curves " CURVES "\n"
+        "frontend .relay.%s:\n  mode %s\n  bind " SOCKET " accept-proxy ssl crt " MESH_RELAY_CERT
+        " ca-file " CALLER_CAS " verify required strict-sni ssl-min-ver TLSv1.3 curves " CURVES "\n"
         "  option dontlognull\n"
         "  option dontlog-normal\n"
         "  log-format \"" REFUSAL_MARK " %%ci %%ts %%[ssl_c_i_dn(CN)] %%[ssl_fc_sni]\"\n"
         "  error-log-format \"" REFUSAL_MARK " %%ci -- - %%[ssl_fc_sni] %%[ssl_fc_err_str]\"\n"
         "  tcp-request content set-var(sess.as) str(_)\n"
         "  tcp-request content set-var(sess.to) ssl_fc_sni,lower,field(1,.)\n",
-        mode, mode, BYTES_ARG(says->bind), mode, mode, mode, BYTES_ARG(says->bind));
-    for (uint32_t i = 0; i < says->ways_n; i++) {
-        struct ulid_text by = mesh_label(&says->ways[i].cluster);
+        mode, mode, BYTES_ARG(settings->bind), mode, mode, mode, BYTES_ARG(settings->bind));
+    for (uint32_t i = 0; i < settings->ways_n; i++) {
+        struct ulid_text issuer = mesh_label(&settings->ways[i].cluster);
 
-        if (write_called(out, m, &says->ways[i], kind, by.s, "var(sess.to)"))
+        if (write_callable_acl(out, m, &settings->ways[i], kind, issuer.s, "var(sess.to)"))
             buf_printf(out, "  tcp-request content accept if { ssl_c_i_dn(CN) -m str %s } %s\n",
-                       by.s, by.s);
+                       issuer.s, issuer.s);
     }
     buf_str(out, "  tcp-request content reject\n  use_backend %[var(sess.to)]\n");
 }
@@ -222,27 +223,27 @@ static void write_gateways(struct buf *out, const struct relay_way *w)
         out, "backend .relay-%s\n  mode tcp\n  balance roundrobin\n  timeout connect 2s\n" SPLICED,
         mesh_label(&w->cluster).s);
     for (uint32_t i = 0; i < w->gateways_n; i++)
-        buf_printf(out, "  server %u " BYTES_FMT " " CHECKED " init-addr last,libc,none\n", i + 1,
-                   BYTES_ARG(w->gateways[i]));
+        buf_printf(out, "  server %u " BYTES_FMT " " HEALTH_CHECK " init-addr last,libc,none\n",
+                   i + 1, BYTES_ARG(w->gateways[i]));
 }
 
 void mesh_relay_config(struct buf *out, const struct mesh *m)
 {
     const struct mesh_relay *r = &m->relay;
 
-    if (!r->on || !r->says.bind.len)
+    if (!r->on || !r->settings.bind.len)
         return;
-    if (write_door(out, m))
-        write_inside(out, m, MESH_KIND_HTTP);
-    write_inside(out, m, MESH_KIND_TCP);
-    for (uint32_t i = 0; i < r->says.ways_n; i++)
-        write_gateways(out, &r->says.ways[i]);
+    if (write_sni_frontend(out, m))
+        write_tls_terminator(out, m, MESH_KIND_HTTP);
+    write_tls_terminator(out, m, MESH_KIND_TCP);
+    for (uint32_t i = 0; i < r->settings.ways_n; i++)
+        write_gateways(out, &r->settings.ways[i]);
 }
 
 /* ---- certificate files ---- */
 
-static void add_authority(struct haproxy_files *f, const char *name, struct buf *all,
-                          const struct mesh_authority_row *row, const struct ulid *cluster)
+static void add_ca_file(struct haproxy_files *f, const char *name, struct buf *all,
+                        const struct mesh_authority_row *row, const struct ulid *cluster)
 {
     struct buf one = {0};
 
@@ -252,28 +253,28 @@ static void add_authority(struct haproxy_files *f, const char *name, struct buf 
     buf_deinit(&one);
 }
 
-uint32_t mesh_relay_files_most(const struct mesh_relay *r)
+uint32_t mesh_relay_max_files(const struct mesh_relay *r)
 {
-    return 2 + r->says.ways_n;
+    return 2 + r->settings.ways_n;
 }
 
 uint32_t mesh_relay_files(struct haproxy_file *list, struct mesh_relay *r, int64_t now_s,
                           struct arena *mem)
 {
-    struct mesh_identity who = {bytes_str(GATE), r->says.cluster, LIFE_S};
+    struct mesh_identity identity = {bytes_str(GATE), r->settings.cluster, CERT_LIFETIME_S};
     struct haproxy_files f = {.list = list, .mem = mem};
     struct buf text = {0}, all = {0};
 
     if (!r->on)
         return 0;
-    r->until_s = mesh_identity_issue(&text, &who, &r->authority, now_s);
-    haproxy_files_add(&f, MESH_RELAY_OWN, &text);
-    for (uint32_t i = 0; i < r->says.ways_n; i++) {
-        const struct relay_way *w = &r->says.ways[i];
+    r->until_s = mesh_identity_issue(&text, &identity, &r->authority, now_s);
+    haproxy_files_add(&f, MESH_RELAY_CERT, &text);
+    for (uint32_t i = 0; i < r->settings.ways_n; i++) {
+        const struct relay_way *w = &r->settings.ways[i];
 
-        add_authority(&f, way_file(w, mem), &all, &w->authority, &w->cluster);
+        add_ca_file(&f, remote_ca_file(w, mem), &all, &w->authority, &w->cluster);
     }
-    haproxy_files_add(&f, CALLERS, &all);
+    haproxy_files_add(&f, CALLER_CAS, &all);
     buf_deinit(&text);
     buf_deinit(&all);
     return f.n;

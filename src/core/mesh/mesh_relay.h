@@ -20,13 +20,13 @@
 
 struct mesh;
 
-#define MESH_RELAY_ENTRY ".relay"    /* the gateway's frontend */
-#define MESH_RELAY_OWN   "relay.pem" /* both the client and the server certificate */
+#define MESH_RELAY_FRONTEND ".relay"    /* the gateway's frontend */
+#define MESH_RELAY_CERT     "relay.pem" /* both the client and the server certificate */
 
-struct mesh_relay {   /* Valid when zeroed: calls between clusters are disabled. */
-    struct arena mem; /* backs `settings` */
-    struct buf text;  /* `settings` in encoded form */
-    struct effect_mesh_relay says;
+struct mesh_relay {     /* Valid when zeroed: calls between clusters are disabled. */
+    struct arena mem;   /* backs `settings` */
+    struct buf encoded; /* `settings` in encoded form */
+    struct effect_mesh_relay settings;
     struct mesh_authority authority;
     int64_t until_s; /* when its certificates are to be renewed */
     bool on;
@@ -34,14 +34,14 @@ struct mesh_relay {   /* Valid when zeroed: calls between clusters are disabled.
 
 void mesh_relay_deinit(struct mesh_relay *r);
 /* Returns true if the settings have changed. */
-bool mesh_relay_take(struct mesh_relay *r, const struct effect_mesh_relay *says);
+bool mesh_relay_update(struct mesh_relay *r, const struct effect_mesh_relay *settings);
 
 /* The service's name in HAProxy, which does not allow '@'. It is replaced with ':', which local names never contain.
  * Returns `name` itself, or a copy in `mem`. */
 struct bytes mesh_relay_service(struct bytes name, struct arena *mem);
 
 /* Whether the certificate is due for renewal, which needs a reload. */
-bool mesh_relay_is_due(const struct mesh_relay *r, int64_t now_s);
+bool mesh_relay_needs_renewal(const struct mesh_relay *r, int64_t now_s);
 
 /* Writes the TLS options of a server that is a gateway of this cluster. `name` is the SNI name. */
 void mesh_relay_server(struct buf *out, const struct mesh_relay *r, struct bytes name);
@@ -49,7 +49,7 @@ void mesh_relay_server(struct buf *out, const struct mesh_relay *r, struct bytes
 void mesh_relay_config(struct buf *out, const struct mesh *m);
 /* mesh_relay_files() lists the files that the configuration refers to, and returns their number. `list` needs
  * mesh_relay_max_files() entries. */
-uint32_t mesh_relay_files_most(const struct mesh_relay *r);
+uint32_t mesh_relay_max_files(const struct mesh_relay *r);
 uint32_t mesh_relay_files(struct haproxy_file *list, struct mesh_relay *r, int64_t now_s,
                           struct arena *mem);
 

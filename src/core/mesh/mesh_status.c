@@ -8,44 +8,44 @@
 #include "core/wire/text.h"
 #include "lib/base/default_ports.h"
 
-void mesh_status_window(struct mesh *m)
+void mesh_status_end_window(struct mesh *m)
 {
     struct mesh_service *s;
 
     TREE_FOREACH (s, mesh_services, &m->services) {
-        struct mesh_numbers *n = &s->numbers;
+        struct mesh_service_stats *n = &s->stats;
 
-        mesh_traffic_window(n);
-        n->p50_us = (uint32_t)histogram_quantile(&n->took, 500);
-        n->p95_us = (uint32_t)histogram_quantile(&n->took, 950);
-        n->p99_us = (uint32_t)histogram_quantile(&n->took, 990);
-        n->took = (struct histogram){0};
-        canaries_fade(s);
-        rollouts_fade(&n->rollout);
+        mesh_traffic_end_window(n);
+        n->p50_us = (uint32_t)histogram_quantile(&n->latencies, 500);
+        n->p95_us = (uint32_t)histogram_quantile(&n->latencies, 950);
+        n->p99_us = (uint32_t)histogram_quantile(&n->latencies, 990);
+        n->latencies = (struct histogram){0};
+        canaries_decay(s);
+        rollouts_decay(&n->rollout);
     }
 }
 
 static void fill_endpoint(struct mesh_endpoint *ret, const struct mesh_server *server,
                           uint32_t now_ms)
 {
-    bool out = standing_is_out(server->standing, now_ms);
+    bool ejected = breaker_is_open(server->ejection, now_ms);
 
     *ret = (struct mesh_endpoint){
         .instance = server->id,
         .addr = server->addr,
         .port = server->port,
         .weight = server->weight,
-        .latency_us = server->pace ? pace_now_us(server->pace, now_ms) + 1 : 0,
-        .out_ms = out ? (uint32_t)server->standing - now_ms : 0,
-        .outs = (uint32_t)(server->standing >> STANDING_TIMES_AT & STANDING_PART),
+        .latency_us = server->latency ? ewma_current_us(server->latency, now_ms) + 1 : 0,
+        .out_ms = ejected ? (uint32_t)server->ejection - now_ms : 0,
+        .outs = (uint32_t)(server->ejection >> BREAKER_EJECTIONS_SHIFT & BREAKER_FIELD_MASK),
         .limit = server->limit,
     };
 }
 
-static void fill(struct mesh_info *ret, const struct mesh_service *s, uint32_t now_ms,
-                 struct arena *mem)
+static void fill_service_info(struct mesh_info *ret, const struct mesh_service *s, uint32_t now_ms,
+                              struct arena *mem)
 {
-    const struct mesh_numbers *n = &s->numbers;
+    const struct mesh_service_stats *n = &s->stats;
     struct mesh_endpoint *list = arena_array(mem, s->servers_n, sizeof(*list));
 
     *ret = (struct mesh_info){
@@ -58,21 +58,21 @@ static void fill(struct mesh_info *ret, const struct mesh_service *s, uint32_t n
         .p95_us = n->p95_us,
         .p99_us = n->p99_us,
         .panic = n->panic,
-        .answers = s->answers,
+        .answers = s->loaded,
         .withdrawn = bytes_str(n->why),
         .withdrawn_trials = n->withdrawn,
         .does_well = canaries_is_healthy(s),
     };
-    if (s->at_once) {
-        struct concurrency_load load = concurrency_load(s->concurrency, s->at_once, now_ms);
+    if (s->per_instance) {
+        struct concurrency_load load = concurrency_load(s->concurrency, s->per_instance, now_ms);
 
         ret->load = load.load;
         ret->load_ceiling = load.ceiling;
     }
     if (n->rollout.fails) {
         ret->bad_version = n->rollout.version;
-        ret->bad_requests = n->rollout.now.requests;
-        ret->bad_errors = n->rollout.now.errors;
+        ret->bad_requests = n->rollout.current.requests;
+        ret->bad_errors = n->rollout.current.errors;
     }
     for (uint32_t i = 0; i < s->servers_n && ret->endpoints_n < MESH_INFO_ENDPOINTS_MAX_ITEMS;
          i++) {
@@ -82,7 +82,7 @@ static void fill(struct mesh_info *ret, const struct mesh_service *s, uint32_t n
     ret->falls_back = !ret->endpoints_n && (s->spec.fallback.len || s->spec.answer.status);
 }
 
-static struct mesh_info about_excluded(const struct mesh_service *s, struct arena *mem)
+static struct mesh_info excluded_service_info(const struct mesh_service *s, struct arena *mem)
 {
     const char *text = arena_printf(
         mem, "it is excluded from the mesh, because HAProxy refuses its configuration: " BYTES_FMT,
@@ -113,7 +113,7 @@ void mesh_status_write(struct buf *out, const struct mesh *m, const struct mesh_
     struct mesh_info *list = arena_array(&mem, MESH_STATUS_SERVICES_MAX_ITEMS, sizeof(*list));
     struct mesh_status status = {
         .services = list,
-        .goes_on = trouble->problem && trouble->goes_on,
+        .goes_on = trouble->problem && trouble->still_running,
         .certificates = wire_text_make(&mem, trouble->certificates, MESH_STATUS_CERTIFICATES_MAX),
         .https = trouble->certificates.len && trouble->https,
         .ingress = wire_text_make(&mem, trouble->ingress, MESH_STATUS_INGRESS_MAX),
@@ -123,18 +123,18 @@ void mesh_status_write(struct buf *out, const struct mesh *m, const struct mesh_
 
     if (trouble->problem)
         status.problem = wire_text_make(&mem, bytes_str(trouble->problem), MESH_STATUS_PROBLEM_MAX);
-    if (m->tls.taken)
+    if (m->tls.port_in_use)
         status.entry = bytes_str(arena_printf(&mem,
                                               "another program uses port %u of " BYTES_FMT
                                               ", which is needed for incoming mesh traffic",
                                               PORT_MESH_TLS, BYTES_ARG(buf_bytes(&m->tls.bind))));
     TREE_FOREACH (s, mesh_services, (struct mesh_services *)(uintptr_t)&m->excluded) {
         if (status.services_n < MESH_STATUS_SERVICES_MAX_ITEMS)
-            list[status.services_n++] = about_excluded(s, &mem);
+            list[status.services_n++] = excluded_service_info(s, &mem);
     }
     TREE_FOREACH (s, mesh_services, (struct mesh_services *)(uintptr_t)&m->services) {
         if (status.services_n < MESH_STATUS_SERVICES_MAX_ITEMS)
-            fill(&list[status.services_n++], s, now_ms, &mem);
+            fill_service_info(&list[status.services_n++], s, now_ms, &mem);
     }
     list_traffic(&status, m, &mem);
     mesh_status_encode(out, &status);

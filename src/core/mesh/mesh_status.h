@@ -6,10 +6,10 @@
 #define MESH_WINDOW_MS 10000 /* the window of the latency percentiles */
 
 /* Computes the window's percentiles, and decays the counters of canaries and rollouts. */
-void mesh_status_window(struct mesh *m);
+void mesh_status_end_window(struct mesh *m);
 struct mesh_trouble {
     const char *problem;       /* HAProxy's error, or NULL */
-    bool goes_on;              /* HAProxy keeps running with its previous configuration */
+    bool still_running;        /* HAProxy keeps running with its previous configuration */
     struct bytes certificates; /* the error about the ingress's certificates, or empty */
     bool https;                /* HAProxy still serves the previous certificates */
     struct bytes ingress;      /* the error about an ingress port that cannot be opened, or empty */

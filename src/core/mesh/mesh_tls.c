@@ -2,7 +2,7 @@
 
 #include "lib/base/mem.h"
 
-static void drop(struct mesh_tls *t, struct mesh_node *n)
+static void remove_node(struct mesh_tls *t, struct mesh_node *n)
 {
     TREE_REMOVE(mesh_nodes, &t->nodes, n);
     buf_deinit(&n->certificate);
@@ -14,9 +14,9 @@ void mesh_tls_deinit(struct mesh_tls *t)
     struct mesh_node *n, *next;
 
     TREE_FOREACH_SAFE(n, mesh_nodes, &t->nodes, next)
-    drop(t, n);
+    remove_node(t, n);
     buf_deinit(&t->bind);
-    buf_deinit(&t->here);
+    buf_deinit(&t->local_addr);
     mem_free(t->departed);
     keys_wipe(&t->authority, sizeof(t->authority));
 }
@@ -29,15 +29,15 @@ struct mesh_node *mesh_tls_node(const struct mesh_tls *t, const struct ulid *id)
 }
 
 /* Returns true if a known host has a new, valid key. A new host increments *ret_new instead. */
-static bool take(struct mesh_tls *t, const struct mesh_peer *p, const struct ulid *cluster,
-                 uint32_t *ret_new)
+static bool update_node(struct mesh_tls *t, const struct mesh_peer *p, const struct ulid *cluster,
+                        uint32_t *ret_new)
 {
     struct mesh_node *n = mesh_tls_node(t, &p->node);
 
     if (n && keys_equal(&n->identity, &p->identity) && keys_equal(&n->key, &p->authority.key)) {
         n->seen = true;
         /* Needs a reload only if the host has servers: see mesh_apply_trust(). */
-        n->shut = p->authority.shut;
+        n->inbound_closed = p->authority.shut;
         return false;
     }
     if (!mesh_authority_check(&p->authority, &p->node, cluster, &p->identity))
@@ -45,20 +45,20 @@ static bool take(struct mesh_tls *t, const struct mesh_peer *p, const struct uli
     bool known = n != NULL;
 
     if (n)
-        drop(t, n);
+        remove_node(t, n);
     n = mem_alloc(sizeof(*n));
     *n = (struct mesh_node){.id = p->node,
                             .identity = p->identity,
                             .key = p->authority.key,
                             .seen = true,
-                            .shut = p->authority.shut};
+                            .inbound_closed = p->authority.shut};
     mesh_authority_certificate(&n->certificate, &p->authority, &p->node);
     TREE_INSERT(mesh_nodes, &t->nodes, n);
     *ret_new += !known;
     return known;
 }
 
-static bool keep(struct buf *ret, struct bytes text)
+static bool replace_text(struct buf *ret, struct bytes text)
 {
     if (bytes_equal(buf_bytes(ret), text))
         return false;
@@ -67,34 +67,34 @@ static bool keep(struct buf *ret, struct bytes text)
     return true;
 }
 
-bool mesh_tls_take(struct mesh_tls *t, const struct effect_mesh_trust *e)
+bool mesh_tls_update(struct mesh_tls *t, const struct effect_mesh_trust *e)
 {
     struct mesh_node *n, *next;
-    bool news = false, was_on = t->on;
-    uint32_t came = 0;
+    bool changed = false, was_on = t->on;
+    uint32_t added = 0;
     size_t bytes = 0;
 
     mesh_authority_open(&t->authority, &e->self, &e->secret);
-    news = keep(&t->bind, e->bind) || news;
-    news = keep(&t->here, e->here) || news;
+    changed = replace_text(&t->bind, e->bind) || changed;
+    changed = replace_text(&t->local_addr, e->here) || changed;
     TREE_FOREACH (n, mesh_nodes, &t->nodes)
         n->seen = false;
     for (uint32_t i = 0; i < e->peers_n; i++)
-        news = take(t, &e->peers[i], &e->cluster, &came) || news;
+        changed = update_node(t, &e->peers[i], &e->cluster, &added) || changed;
     TREE_FOREACH_SAFE(n, mesh_nodes, &t->nodes, next)
     {
         if (!n->seen) {
-            drop(t, n);
-            news = true;
+            remove_node(t, n);
+            changed = true;
         }
     }
     TREE_FOREACH (n, mesh_nodes, &t->nodes)
         bytes += n->certificate.len;
     t->on = !TREE_EMPTY(&t->nodes); /* HAProxy rejects an empty CA file */
-    t->more = t->more || came;
-    if (t->more && bytes > MESH_TLS_TOLD_BYTES) {
-        t->more = false;
-        t->behind = true;
+    t->cas_pending = t->cas_pending || added;
+    if (t->cas_pending && bytes > MESH_TLS_COMMAND_MAX) {
+        t->cas_pending = false;
+        t->cas_need_reload = true;
     }
-    return news || t->on != was_on;
+    return changed || t->on != was_on;
 }

@@ -15,7 +15,7 @@ struct mesh_node {
     struct buf certificate;     /* the host's CA certificate, PEM */
     bool seen;                  /* present in the latest update */
     bool loaded;                /* HAProxy has loaded the certificate */
-    bool shut;                  /* the host makes calls, but accepts none */
+    bool inbound_closed;        /* the host makes calls, but accepts none */
 };
 
 static inline int mesh_node_compare(const struct mesh_node *a, const struct mesh_node *b)
@@ -34,11 +34,12 @@ struct mesh_departed {
 struct mesh_tls { /* valid when zeroed: no certificates, and no encryption */
     bool on;
     /* Another program uses PORT_MESH_TLS, so HAProxy must not bind it, and other hosts cannot connect. */
-    bool taken;
+    bool port_in_use;
     struct mesh_authority authority;
-    bool more;             /* new CAs can be sent with a runtime command */
-    bool behind;           /* new CAs need a rate-limited reload (reloads.h) */
-    struct buf bind, here; /* the listen address for other hosts; the address of local instances */
+    bool cas_pending;     /* new CAs can be sent with a runtime command */
+    bool cas_need_reload; /* new CAs need a rate-limited reload (reloads.h) */
+    struct buf bind,
+        local_addr; /* the listen address for other hosts; the address of local instances */
     struct mesh_nodes nodes;
     int64_t host_until_s;           /* when this host's own certificate is to be renewed */
     struct mesh_departed *departed; /* instances whose ports HAProxy still has, oldest first */
@@ -49,11 +50,11 @@ void mesh_tls_deinit(struct mesh_tls *t);
 
 /* The largest CA bundle for a runtime command, since HAProxy's buffers may have only 16 KiB. A larger one needs a
  * reload. */
-#define MESH_TLS_TOLD_BYTES 15000
+#define MESH_TLS_COMMAND_MAX 15000
 
 /* Applies the list of trusted hosts. Returns true if HAProxy must reload immediately. Mere additions only set
  * `cas_pending` or `cas_need_reload`. */
-bool mesh_tls_take(struct mesh_tls *t, const struct effect_mesh_trust *e);
+bool mesh_tls_update(struct mesh_tls *t, const struct effect_mesh_trust *e);
 
 /* NULL if the host is not trusted. */
 struct mesh_node *mesh_tls_node(const struct mesh_tls *t, const struct ulid *id);

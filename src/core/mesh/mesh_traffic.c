@@ -2,7 +2,7 @@
 
 static const uint32_t bounds_us[LATENCY_BUCKETS - 1] = {LATENCY_BOUNDS_US};
 
-void mesh_traffic_note(struct mesh_numbers *n, const struct request *r, uint32_t lines)
+void mesh_traffic_record(struct mesh_service_stats *n, const struct request *r, uint32_t lines)
 {
     struct mesh_counters *c = r->origin == REQUEST_OUTSIDE ? &n->outside : &n->inside;
     uint32_t class = r->status / 100, bucket = 0;
@@ -12,17 +12,17 @@ void mesh_traffic_note(struct mesh_numbers *n, const struct request *r, uint32_t
     n->missing += lines;
     n->missing -= n->missing > 0;
     c->responses[class < MESH_TRAFFIC_RESPONSES_MAX_ITEMS ? class : 0]++;
-    c->errors += r->end == REQUEST_FAILED || r->end == REQUEST_REFUSED;
+    c->errors += r->outcome == REQUEST_FAILED || r->outcome == REQUEST_REFUSED;
     c->retries += r->retries;
     if (!r->timed)
         return;
-    while (bucket < LATENCY_BUCKETS - 1 && r->took_us > bounds_us[bucket])
+    while (bucket < LATENCY_BUCKETS - 1 && r->latency_us > bounds_us[bucket])
         bucket++;
     c->buckets[bucket]++;
-    c->sum_us += r->took_us;
+    c->sum_us += r->latency_us;
 }
 
-void mesh_traffic_window(struct mesh_numbers *n)
+void mesh_traffic_end_window(struct mesh_service_stats *n)
 {
     n->unlogged += n->missing;
     n->missing = 0;
@@ -30,8 +30,8 @@ void mesh_traffic_window(struct mesh_numbers *n)
 
 static uint32_t list_origin(struct mesh_traffic *ret, const struct mesh_service *s, bool ingress)
 {
-    const struct mesh_counters *c = ingress ? &s->numbers.outside : &s->numbers.inside;
-    uint64_t unlogged = ingress ? 0 : s->numbers.unlogged, any = unlogged;
+    const struct mesh_counters *c = ingress ? &s->stats.outside : &s->stats.inside;
+    uint64_t unlogged = ingress ? 0 : s->stats.unlogged, any = unlogged;
 
     for (uint32_t i = 0; i < MESH_TRAFFIC_RESPONSES_MAX_ITEMS; i++)
         any |= c->responses[i];

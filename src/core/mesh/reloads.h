@@ -9,14 +9,14 @@
 
 #include <stdbool.h>
 
-#define RELOADS_AT_ONCE 5
-#define RELOADS_EVERY   (5 * KITH_SEC)
+#define RELOADS_BURST    5
+#define RELOADS_INTERVAL (5 * KITH_SEC)
 
 struct reloads { /* valid when zeroed */
-    kith_time paid_us;
+    kith_time refilled_at_us;
 };
 
-bool reloads_may(const struct reloads *r, kith_time now_us);
-void reloads_note(struct reloads *r, kith_time now_us);
+bool reloads_is_allowed(const struct reloads *r, kith_time now_us);
+void reloads_record(struct reloads *r, kith_time now_us);
 
 #endif

@@ -43,16 +43,16 @@ static bool read_number(struct bytes text, uint32_t *ret)
  * `state` is HAProxy's "session state at disconnection". The first letter is the cause: C or c for the client, S or s
  * for the server (lower case is a timeout). The second is the phase: Q while queued, D during the data transfer.
  */
-static enum request_end end_of(struct bytes state, uint32_t status, bool served)
+static enum request_outcome classify_outcome(struct bytes state, uint32_t status, bool served)
 {
-    uint8_t who = state.len ? state.data[0] : '-', when = state.len > 1 ? state.data[1] : '-';
+    uint8_t cause = state.len ? state.data[0] : '-', phase = state.len > 1 ? state.data[1] : '-';
 
-    if (who == 'C' || who == 'c')
-        return REQUEST_GIVEN_UP;
-    if (!served || when == 'Q')
+    if (cause == 'C' || cause == 'c')
+        return REQUEST_ABORTED;
+    if (!served || phase == 'Q')
         return REQUEST_REFUSED;
     /* In TCP mode (status 0), a server may close the connection during the data phase. */
-    if (status >= SERVER_ERRORS || (who == 'S' && (status || when != 'D')) || who == 's')
+    if (status >= SERVER_ERRORS || (cause == 'S' && (status || phase != 'D')) || cause == 's')
         return REQUEST_FAILED;
     return REQUEST_GOOD;
 }
@@ -65,39 +65,39 @@ static enum request_origin origin_of(struct bytes caller)
 }
 
 /* Parses a log line of the ingress: see haproxy_ingress.c. */
-static int read_unanswered(struct request *ret, struct bytes by, struct bytes code)
+static int read_unanswered(struct request *ret, struct bytes backend, struct bytes code)
 {
     size_t skip = strlen(HAPROXY_INGRESS_BACKEND);
 
     if (!bytes_starts(ret->state, bytes_str("S")) || !read_number(code, &ret->status))
         return REQUEST_BAD; /* the client gave up, which the service's frontend logs */
-    ret->service = ret->by = bytes_of(by.data + skip, by.len - skip);
-    ret->end = REQUEST_FAILED;
+    ret->service = ret->served_by = bytes_of(backend.data + skip, backend.len - skip);
+    ret->outcome = REQUEST_FAILED;
     ret->unanswered = true;
     return 0;
 }
 
 int request_read(struct request *ret, struct bytes line)
 {
-    struct bytes service = next_word(&line), by = next_word(&line);
+    struct bytes service = next_word(&line), backend = next_word(&line);
     struct bytes server = next_word(&line), code = next_word(&line);
-    struct bytes state = next_word(&line), retries = next_word(&line), took = next_word(&line);
+    struct bytes state = next_word(&line), retries = next_word(&line), latency = next_word(&line);
     struct bytes unit = next_word(&line), queued = next_word(&line), number = next_word(&line);
     struct bytes caller = next_word(&line);
-    bool handed_on = bytes_starts(by, bytes_str(".again."));
+    bool forwarded = bytes_starts(backend, bytes_str(".again."));
     uint32_t status = 0, queued_ms = 0;
 
     *ret = (struct request){.state = state, .origin = origin_of(caller)};
-    if (bytes_starts(by, bytes_str(HAPROXY_INGRESS_BACKEND)))
-        return read_unanswered(ret, by, code);
+    if (bytes_starts(backend, bytes_str(HAPROXY_INGRESS_BACKEND)))
+        return read_unanswered(ret, backend, code);
     if (line.len && line.data[0] != '-')
         ret->span = line;
-    const uint8_t *dot = by.len ? memchr(by.data, '.', by.len) : NULL;
-    size_t len = dot ? (size_t)(dot - by.data) : by.len;
+    const uint8_t *dot = backend.len ? memchr(backend.data, '.', backend.len) : NULL;
+    size_t len = dot ? (size_t)(dot - backend.data) : backend.len;
 
     ret->service = service;
-    ret->by = bytes_of(by.data, len);
-    if (dot && !handed_on && !read_number(bytes_of(dot + 1, by.len - len - 1), &ret->trial))
+    ret->served_by = bytes_of(backend.data, len);
+    if (dot && !forwarded && !read_number(bytes_of(dot + 1, backend.len - len - 1), &ret->canary))
         return REQUEST_BAD;
     if (retries.len && retries.data[0] == '+') /* the last retry went to another server */
         retries = bytes_of(retries.data + 1, retries.len - 1);
@@ -107,17 +107,18 @@ int request_read(struct request *ret, struct bytes line)
     ret->status = status;
     if (ulid_parse(&ret->server, server))
         ret->server = (struct ulid){0};
-    ret->end = end_of(state, status, !ulid_is_zero(&ret->server));
-    ret->said = ret->end == REQUEST_FAILED && status >= SERVER_ERRORS && state.data[0] == '-';
-    if (!read_number(number, &ret->number))
-        ret->number = 0;
-    ret->timed = read_number(took, &ret->took_us);
+    ret->outcome = classify_outcome(state, status, !ulid_is_zero(&ret->server));
+    ret->endpoint_5xx =
+        ret->outcome == REQUEST_FAILED && status >= SERVER_ERRORS && state.data[0] == '-';
+    if (!read_number(number, &ret->log_seq))
+        ret->log_seq = 0;
+    ret->timed = read_number(latency, &ret->latency_us);
     if (bytes_equal_str(unit, "ms"))
-        ret->took_us =
-            ret->took_us < UINT32_MAX / US_PER_MS ? ret->took_us * US_PER_MS : UINT32_MAX;
-    if (read_number(queued, &queued_ms) && queued_ms < ret->took_us / US_PER_MS)
-        ret->took_us -= queued_ms * US_PER_MS;
-    return handed_on ? REQUEST_HANDED_ON : 0;
+        ret->latency_us =
+            ret->latency_us < UINT32_MAX / US_PER_MS ? ret->latency_us * US_PER_MS : UINT32_MAX;
+    if (read_number(queued, &queued_ms) && queued_ms < ret->latency_us / US_PER_MS)
+        ret->latency_us -= queued_ms * US_PER_MS;
+    return forwarded ? REQUEST_FORWARDED : 0;
 }
 
 /* ---- spans ---- */
@@ -162,8 +163,8 @@ int request_read_span(struct request_span *ret, const struct request *r, struct 
     struct bytes path = read_text(parts, mem);
 
     ret->path = next_part(&path, ';'); /* parameters such as jsessionid are credentials */
-    ret->path_cut = ret->path.len > REQUEST_PATH_MAX;
-    if (ret->path_cut)
+    ret->path_truncated = ret->path.len > REQUEST_PATH_MAX;
+    if (ret->path_truncated)
         ret->path.len = REQUEST_PATH_MAX;
     return 0;
 }

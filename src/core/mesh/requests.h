@@ -15,25 +15,25 @@ enum request_origin {
     REQUEST_OUTSIDE, /* through the ingress */
 };
 
-enum request_end {
+enum request_outcome {
     REQUEST_GOOD,
     REQUEST_FAILED,  /* the endpoint was unreachable, did not respond, or sent 5xx */
     REQUEST_REFUSED, /* no endpoint exists, or all are at their limit */
-    REQUEST_GIVEN_UP /* by the client, so it does not count against the endpoint */
+    REQUEST_ABORTED  /* by the client, so it does not count against the endpoint */
 };
 
 struct request {
-    struct bytes service; /* the requested service */
-    struct bytes by;      /* the responding service: may be a fallback or canary */
-    uint32_t trial;       /* as in struct mesh_server */
-    struct ulid server;   /* zero: none */
-    enum request_end end;
-    bool unanswered; /* the ingress reports it, since the service's frontend sent no response */
-    bool said;       /* the endpoint itself responded with 5xx */
+    struct bytes service;   /* the requested service */
+    struct bytes served_by; /* the responding service: may be a fallback or canary */
+    uint32_t canary;        /* as in struct mesh_server */
+    struct ulid server;     /* zero: none */
+    enum request_outcome outcome;
+    bool unanswered;   /* the ingress reports it, since the service's frontend sent no response */
+    bool endpoint_5xx; /* the endpoint itself responded with 5xx */
     uint32_t retries;
-    uint32_t number; /* the line's sequence number per worker and frontend; 0: unknown */
+    uint32_t log_seq; /* the line's sequence number per worker and frontend; 0: unknown */
     /* Time to the start of the response, without the time in HAProxy's queue. With `tcp`, the time to connect. */
-    uint32_t took_us;
+    uint32_t latency_us;
     bool timed;         /* latency_us is valid */
     uint32_t status;    /* 0: there was no response, or it is not HTTP */
     struct bytes state; /* HAProxy's termination state */
@@ -44,7 +44,7 @@ struct request {
 enum {
     REQUEST_BAD = 1, /* the line is malformed, or must not be counted */
     /* An old worker forwarded the request to the new one, which logs it too. It counts only as a span. */
-    REQUEST_HANDED_ON = 2,
+    REQUEST_FORWARDED = 2,
 };
 
 int request_read(struct request *ret, struct bytes line);
@@ -54,7 +54,7 @@ struct request_span {
     bool has_parent;
     kith_time start_us, end_us;              /* wall clock */
     struct bytes method, scheme, host, path; /* as the client sent them: any bytes */
-    bool path_cut;
+    bool path_truncated;
 };
 
 /* Strings are allocated in `mem`. Returns 0 or REQUEST_BAD. */

@@ -6,64 +6,64 @@
 #include "core/mesh/canary_analysis.h"
 #include "core/mesh/mesh_traffic.h"
 
-#define PART_OUT 3  /* at most 1/N of the endpoints are ejected */
-#define SLOW     3u /* above N times the typical latency, the weight is 0 */
-#define MILLI    1000u
-#define STEADY   8u /* weight changes of up to 1/N are ignored */
+#define EJECT_DIVISOR    3  /* at most 1/N of the endpoints are ejected, or one of two */
+#define SLOW_FACTOR      3u /* above N times the typical latency, the weight is 0 */
+#define MILLI            1000u
+#define DEADBAND_DIVISOR 8u /* weight changes of up to 1/N are ignored */
 
-#define LOST_MAX      256u
-#define REPEAT_MS     200u
-#define LIMIT_ANSWERS 16u /* responses per evaluation of a limit */
-#define LIMIT_IN_HAND 8u  /* no overload with fewer requests in flight */
-#define USUAL         64u /* responses in the moving average of the latency */
-#define PPM           1000000u
-#define SHARE_OF      32u     /* responses in the moving average of the error rate */
-#define BAD_PPM       250000u /* eject at twice the mean error rate plus this */
+#define LOST_LINES_MAX      256u
+#define REPEAT_MS           200u
+#define LIMIT_SAMPLES       16u /* responses per evaluation of a limit */
+#define LIMIT_MIN_IN_FLIGHT 8u  /* no overload with fewer requests in flight */
+#define LATENCY_SAMPLES     64u /* responses in the moving average of the latency */
+#define PPM                 1000000u
+#define ERROR_SAMPLES       32u     /* responses in the moving average of the error rate */
+#define OUTLIER_MARGIN_PPM  250000u /* eject at twice the mean error rate plus this */
 
 /* ---- recording results ---- */
 
-static void note_end(struct mesh_server *server, bool good, uint32_t now_ms)
+static void record_outcome(struct mesh_server *server, bool good, uint32_t now_ms)
 {
-    server->standing = standing_after(server->standing, now_ms, good);
-    server->bad_ppm -= server->bad_ppm / SHARE_OF;
-    server->bad_ppm += good ? 0 : PPM / SHARE_OF;
+    server->ejection = breaker_add_result(server->ejection, now_ms, good);
+    server->error_ppm -= server->error_ppm / ERROR_SAMPLES;
+    server->error_ppm += good ? 0 : PPM / ERROR_SAMPLES;
 }
 
-static void note_server(struct mesh_server *server, const struct request *r, uint32_t now_ms)
+static void record_response(struct mesh_server *server, const struct request *r, uint32_t now_ms)
 {
-    uint32_t pace_us = pace_now_us(server->pace, now_ms);
+    uint32_t estimate_us = ewma_current_us(server->latency, now_ms);
 
-    if (r->end == REQUEST_GIVEN_UP)
+    if (r->outcome == REQUEST_ABORTED)
         return;
-    note_end(server, r->end == REQUEST_GOOD, now_ms);
+    record_outcome(server, r->outcome == REQUEST_GOOD, now_ms);
     if (!r->timed)
         return;
-    server->busy_us += r->took_us;
-    server->answers++;
-    if (!server->least_us || r->took_us < server->least_us)
-        server->least_us = r->took_us;
-    if (r->end == REQUEST_GOOD || r->took_us > pace_us)
-        server->pace = pace_after(server->pace, now_ms, r->took_us);
+    server->busy_us += r->latency_us;
+    server->responses++;
+    if (!server->fastest_us || r->latency_us < server->fastest_us)
+        server->fastest_us = r->latency_us;
+    if (r->outcome == REQUEST_GOOD || r->latency_us > estimate_us)
+        server->latency = ewma_add_sample(server->latency, now_ms, r->latency_us);
 }
 
 /* Returns how many requests a log line represents, since lines are lost in bursts. It tolerates lines from an old
  * worker, which has other sequence numbers, and reordering between threads. */
-static uint32_t lines_since(struct mesh_numbers *n, uint32_t number)
+static uint32_t lines_since(struct mesh_service_stats *n, uint32_t number)
 {
-    uint32_t ahead = number - n->number, behind = n->number - number;
-    bool known = n->number && number;
+    uint32_t ahead = number - n->log_seq, behind = n->log_seq - number;
+    bool known = n->log_seq && number;
 
-    if (known && behind < LOST_MAX)
+    if (known && behind < LOST_LINES_MAX)
         return 0; /* already counted as lost */
-    n->number = number ? number : n->number;
-    return known && ahead < LOST_MAX ? ahead : 1;
+    n->log_seq = number ? number : n->log_seq;
+    return known && ahead < LOST_LINES_MAX ? ahead : 1;
 }
 
 /* After a failed connect, a service's frontend logs the request but may close the connection without a response. The
  * ingress then logs the same request, and either line can arrive first. True for the second of such a pair. */
-static bool is_repeated(struct mesh_numbers *n, const struct request *r, uint32_t now_ms)
+static bool is_repeated(struct mesh_service_stats *n, const struct request *r, uint32_t now_ms)
 {
-    bool unconnected = r->origin == REQUEST_OUTSIDE && r->end == REQUEST_FAILED &&
+    bool unconnected = r->origin == REQUEST_OUTSIDE && r->outcome == REQUEST_FAILED &&
                        r->state.len > 1 && r->state.data[1] == 'C';
 
     if (!r->unanswered && !unconnected)
@@ -77,139 +77,143 @@ static bool is_repeated(struct mesh_numbers *n, const struct request *r, uint32_
     return repeated;
 }
 
-void steering_note(struct mesh *m, const struct request *r, uint32_t now_ms)
+void steering_record(struct mesh *m, const struct request *r, uint32_t now_ms)
 {
-    struct mesh_service *s = mesh_find(m, r->service), *by = mesh_find(m, r->by);
-    struct mesh_server *server = by ? mesh_server(by, &r->server) : NULL;
+    struct mesh_service *s = mesh_find(m, r->service), *served_by = mesh_find(m, r->served_by);
+    struct mesh_server *server = served_by ? mesh_server(served_by, &r->server) : NULL;
 
-    if (!s || is_repeated(&s->numbers, r, now_ms))
+    if (!s || is_repeated(&s->stats, r, now_ms))
         return;
-    canaries_note(s, r);
-    if (by && by != s) {
-        by->numbers.active = true;
-        by->numbers.used_ms = now_ms;
+    canaries_record(s, r);
+    if (served_by && served_by != s) {
+        served_by->stats.active = true;
+        served_by->stats.used_ms = now_ms;
     }
-    struct mesh_numbers *n = &s->numbers;
-    uint32_t lines = lines_since(n, r->number);
+    struct mesh_service_stats *n = &s->stats;
+    uint32_t lines = lines_since(n, r->log_seq);
 
-    mesh_traffic_note(n, r, lines);
+    mesh_traffic_record(n, r, lines);
     n->requests += lines;
-    n->errors += r->end == REQUEST_FAILED || r->end == REQUEST_REFUSED;
+    n->errors += r->outcome == REQUEST_FAILED || r->outcome == REQUEST_REFUSED;
     n->retried = n->retried || r->retries > 0;
     n->budget = budget_after_request(n->budget, now_ms);
     for (uint32_t i = 0; i < r->retries; i++) {
         if (budget_take(&n->budget, now_ms))
             continue;
-        n->bare = true;
+        n->no_retries = true;
         n->spent_ms = now_ms;
     }
     n->used_ms = now_ms;
     n->active = true;
-    if (r->end == REQUEST_REFUSED) {
-        n->full = true;
-        n->full_ms = now_ms;
+    if (r->outcome == REQUEST_REFUSED) {
+        n->saturated = true;
+        n->saturated_ms = now_ms;
     }
     if (r->timed)
-        histogram_add(&n->took, r->took_us);
-    if (r->timed && r->end == REQUEST_GOOD)
-        n->typical_us =
-            n->typical_us ? n->typical_us - n->typical_us / USUAL + r->took_us / USUAL : r->took_us;
+        histogram_add(&n->latencies, r->latency_us);
+    if (r->timed && r->outcome == REQUEST_GOOD)
+        n->typical_us = n->typical_us ? n->typical_us - n->typical_us / LATENCY_SAMPLES +
+                                            r->latency_us / LATENCY_SAMPLES
+                                      : r->latency_us;
     if (!server)
         return;
-    note_server(server, r, now_ms);
-    if (by == s)
-        rollouts_note(&n->rollout, &server->version, r);
+    record_response(server, r, now_ms);
+    if (served_by == s)
+        rollouts_record(&n->rollout, &server->version, r);
 }
 
-void steering_failed(struct mesh_service *s, const struct ulid *id, uint64_t times, uint32_t now_ms)
+void steering_record_failures(struct mesh_service *s, const struct ulid *id, uint64_t times,
+                              uint32_t now_ms)
 {
     struct mesh_server *server = mesh_server(s, id);
 
-    for (uint64_t i = 0; server && i < times && i < STANDING_ERRORS; i++)
-        note_end(server, /* good= */ false, now_ms);
+    for (uint64_t i = 0; server && i < times && i < BREAKER_ERRORS; i++)
+        record_outcome(server, /* good= */ false, now_ms);
 }
 
 /* ---- ejection ---- */
 
-struct all { /* totals for the endpoints of a service, or of one of its canaries */
-    uint32_t wanted, out, slow;
-    uint64_t bad_ppm;
+struct group_totals { /* totals for the endpoints of a service, or of one of its canaries */
+    uint32_t wanted, ejected, slow;
+    uint64_t error_ppm_sum;
 };
 
 static bool is_slow(const struct mesh_service *s, const struct mesh_server *server, uint32_t now_ms)
 {
-    return s->spec.balance == BALANCING_ADAPTIVE && s->numbers.typical_us &&
-           pace_now_us(server->pace, now_ms) / SLOW > s->numbers.typical_us;
+    return s->spec.balance == BALANCING_ADAPTIVE && s->stats.typical_us &&
+           ewma_current_us(server->latency, now_ms) / SLOW_FACTOR > s->stats.typical_us;
 }
 
-static struct all look(const struct mesh_service *s, uint32_t trial, uint32_t now_ms)
+static struct group_totals sum_group(const struct mesh_service *s, uint32_t canary, uint32_t now_ms)
 {
-    struct all all = {0};
+    struct group_totals all = {0};
 
     for (uint32_t i = 0; i < s->servers_n; i++) {
         const struct mesh_server *server = &s->servers[i];
 
-        if (!server->wanted || server->trial != trial)
+        if (!server->wanted || server->canary != canary)
             continue;
-        bool out = standing_is_out(server->standing, now_ms);
+        bool ejected = breaker_is_open(server->ejection, now_ms);
 
         all.wanted++;
-        all.out += out;
-        all.slow += !out && is_slow(s, server, now_ms);
-        all.bad_ppm += server->bad_ppm;
+        all.ejected += ejected;
+        all.slow += !ejected && is_slow(s, server, now_ms);
+        all.error_ppm_sum += server->error_ppm;
     }
     return all;
 }
 
-static uint32_t most_out(const struct all *all)
+static uint32_t max_ejected(const struct group_totals *all)
 {
-    return all->wanted / PART_OUT ? all->wanted / PART_OUT : all->wanted > 1;
+    return all->wanted / EJECT_DIVISOR ? all->wanted / EJECT_DIVISOR : all->wanted > 1;
 }
 
-static bool is_panic(const struct all *all)
+static bool is_panic(const struct group_totals *all)
 {
-    return all->out > most_out(all);
+    return all->ejected > max_ejected(all);
 }
 
 /* ---- weights ---- */
 
-static uint32_t within(uint64_t value, uint32_t least, uint32_t most)
+static uint32_t clamp_to(uint64_t value, uint32_t min, uint32_t max)
 {
-    return value < least ? least : value > most ? most : (uint32_t)value;
+    return value < min ? min : value > max ? max : (uint32_t)value;
 }
 
 /* The weight is inversely proportional to the latency estimate. An unused endpoint's estimate decays, so the weight
  * is capped at twice the typical one. Otherwise it would get all requests until its first response. */
-static uint32_t by_pace(const struct mesh_service *s, const struct mesh_server *server,
-                        const struct all *all, uint32_t now_ms)
+static uint32_t latency_weight(const struct mesh_service *s, const struct mesh_server *server,
+                               const struct group_totals *all, uint32_t now_ms)
 {
-    uint64_t typical_us = s->numbers.typical_us, pace_us = pace_now_us(server->pace, now_ms);
+    uint64_t typical_us = s->stats.typical_us,
+             estimate_us = ewma_current_us(server->latency, now_ms);
 
-    if (!typical_us || !server->pace)
+    if (!typical_us || !server->latency)
         return MESH_WEIGHT_MAX / 2;
-    if (is_slow(s, server, now_ms) && all->slow + all->out <= most_out(all))
+    if (is_slow(s, server, now_ms) && all->slow + all->ejected <= max_ejected(all))
         return 0;
-    return within(MESH_WEIGHT_MAX / 2 * typical_us / (pace_us + 1), 1, MESH_WEIGHT_MAX);
+    return clamp_to(MESH_WEIGHT_MAX / 2 * typical_us / (estimate_us + 1), 1, MESH_WEIGHT_MAX);
 }
 
 static uint32_t weight_of(const struct mesh_service *s, const struct mesh_server *server,
-                          const struct all *all, uint32_t now_ms)
+                          const struct group_totals *all, uint32_t now_ms)
 {
-    uint32_t share = within(server->share, 0, MESH_WEIGHT_MAX);
-    uint64_t by = 0;
+    uint32_t base = clamp_to(server->base_weight, 0, MESH_WEIGHT_MAX);
+    uint64_t weight = 0;
 
     switch (s->spec.balance) {
     case BALANCING_ADAPTIVE:
     case BALANCING_RESPONSE_TIME:
-        by = by_pace(s, server, all, now_ms);
-        if (!by || !share)
+        weight = latency_weight(s, server, all, now_ms);
+        if (!weight || !base)
             return 0;
         /* Errors never reduce the weight to 0: an endpoint needs requests to recover. */
-        by = by * (PPM - server->bad_ppm) / PPM * (share < MESH_WEIGHT ? share : MESH_WEIGHT);
-        return within(by / MESH_WEIGHT, 1, MESH_WEIGHT_MAX);
+        weight =
+            weight * (PPM - server->error_ppm) / PPM * (base < MESH_WEIGHT ? base : MESH_WEIGHT);
+        return clamp_to(weight / MESH_WEIGHT, 1, MESH_WEIGHT_MAX);
     case BALANCING_WEIGHTED:
     case BALANCING_HASH:
-        return share;
+        return base;
     case BALANCING_ROUND_ROBIN:
     case BALANCING_LEAST_CONNECTIONS:
         break;
@@ -218,16 +222,16 @@ static uint32_t weight_of(const struct mesh_service *s, const struct mesh_server
 }
 
 /* Each change costs a runtime command, so small ones are skipped. */
-static bool differs(uint32_t a, uint32_t b)
+static bool is_significant_change(uint32_t a, uint32_t b)
 {
-    uint32_t apart = a > b ? a - b : b - a;
+    uint32_t diff = a > b ? a - b : b - a;
 
-    return a != b && (!a || !b || apart * STEADY > a);
+    return a != b && (!a || !b || diff * DEADBAND_DIVISOR > a);
 }
 
 /* ---- limits ---- */
 
-static uint32_t root(uint32_t value)
+static uint32_t integer_sqrt(uint32_t value)
 {
     uint32_t r = 0;
 
@@ -238,122 +242,125 @@ static uint32_t root(uint32_t value)
 
 /* Uses the fastest of several responses: queueing delays all requests, whereas inherently slow requests do not
  * affect the minimum. */
-static void limit(const struct mesh_service *s, struct mesh_server *server)
+static void update_limit(const struct mesh_service *s, struct mesh_server *server)
 {
-    if (server->answers < LIMIT_ANSWERS)
+    if (server->responses < LIMIT_SAMPLES)
         return;
-    uint32_t least_us = server->least_us ? server->least_us : 1;
+    uint32_t fastest_us = server->fastest_us ? server->fastest_us : 1;
 
-    server->answers = server->least_us = 0;
-    if (!server->best_us || least_us < server->best_us)
-        server->best_us = least_us;
+    server->responses = server->fastest_us = 0;
+    if (!server->baseline_us || fastest_us < server->baseline_us)
+        server->baseline_us = fastest_us;
     else
         /* Drift upwards, in case it has become permanently slower. */
-        server->best_us += server->best_us / MILLI;
-    uint64_t gradient = (uint64_t)server->best_us * 5 / 4 * MILLI / least_us;
+        server->baseline_us += server->baseline_us / MILLI;
+    uint64_t gradient = (uint64_t)server->baseline_us * 5 / 4 * MILLI / fastest_us;
 
     if (!server->limit) {
         /* Estimate the capacity: the requests in flight, divided by the slowdown. */
-        if (server->in_hand_milli > LIMIT_IN_HAND * MILLI && least_us / 2 > server->best_us)
-            server->limit = within(server->in_hand_milli * gradient / MILLI / MILLI,
-                                   STEERING_LIMIT_MIN, STEERING_LIMIT);
+        if (server->in_flight_milli > LIMIT_MIN_IN_FLIGHT * MILLI &&
+            fastest_us / 2 > server->baseline_us)
+            server->limit = clamp_to(server->in_flight_milli * gradient / MILLI / MILLI,
+                                     STEERING_LIMIT_MIN, STEERING_LIMIT_INITIAL);
         return;
     }
     /* Lift an underused limit, unless the service is saturated: the whole queue would then go to this endpoint. */
-    if (gradient >= MILLI && !s->numbers.full &&
-        server->in_hand_milli < server->limit * MILLI / 2) {
+    if (gradient >= MILLI && !s->stats.saturated &&
+        server->in_flight_milli < server->limit * MILLI / 2) {
         server->limit = 0;
         return;
     }
-    gradient = within(gradient, MILLI / 2, MILLI);
-    server->limit = within(server->limit * gradient / MILLI + (root(server->limit) + 1) / 2,
-                           STEERING_LIMIT_MIN, STEERING_LIMIT_MAX);
+    gradient = clamp_to(gradient, MILLI / 2, MILLI);
+    server->limit =
+        clamp_to(server->limit * gradient / MILLI + (integer_sqrt(server->limit) + 1) / 2,
+                 STEERING_LIMIT_MIN, STEERING_LIMIT_MAX);
 }
 
 /* HAProxy counts WebSockets and streams against a limit, while only completed requests are measured here. If they
  * use up the limit, no request completes that could raise it. */
 static void expire_limit(struct mesh_server *server, uint32_t now_ms)
 {
-    if (!server->limit || server->in_hand_milli >= server->limit * MILLI / 2)
-        server->needed_ms = now_ms;
-    else if (now_ms - server->needed_ms >= STEERING_UNUSED_MS)
+    if (!server->limit || server->in_flight_milli >= server->limit * MILLI / 2)
+        server->limit_used_ms = now_ms;
+    else if (now_ms - server->limit_used_ms >= STEERING_UNUSED_MS)
         server->limit = 0;
 }
 
 /* ---- the periodic update ---- */
 
-static void judge(struct mesh_server *server, const struct all *all, uint32_t now_ms)
+static void eject_if_outlier(struct mesh_server *server, const struct group_totals *all,
+                             uint32_t now_ms)
 {
-    if (all->wanted < 2 || standing_is_out(server->standing, now_ms) ||
-        server->bad_ppm < BAD_PPM + 2 * all->bad_ppm / all->wanted)
+    if (all->wanted < 2 || breaker_is_open(server->ejection, now_ms) ||
+        server->error_ppm < OUTLIER_MARGIN_PPM + 2 * all->error_ppm_sum / all->wanted)
         return;
-    for (int i = 0; i < STANDING_ERRORS; i++)
-        server->standing = standing_after(server->standing, now_ms, /* good= */ false);
-    server->bad_ppm = 0;
+    for (int i = 0; i < BREAKER_ERRORS; i++)
+        server->ejection = breaker_add_result(server->ejection, now_ms, /* good= */ false);
+    server->error_ppm = 0;
 }
 
-static void settle_group(struct mesh_service *s, uint32_t trial, uint32_t now_ms)
+static void update_group(struct mesh_service *s, uint32_t canary, uint32_t now_ms)
 {
-    struct all all = look(s, trial, now_ms);
+    struct group_totals all = sum_group(s, canary, now_ms);
     bool panic = is_panic(&all);
 
-    s->numbers.panic = s->numbers.panic || panic;
+    s->stats.panic = s->stats.panic || panic;
     for (uint32_t i = 0; i < s->servers_n; i++) {
         struct mesh_server *server = &s->servers[i];
 
-        if (!server->wanted || server->trial != trial)
+        if (!server->wanted || server->canary != canary)
             continue;
-        judge(server, &all, now_ms);
-        bool out = !panic && standing_is_out(server->standing, now_ms);
-        uint32_t weight = out ? 0 : weight_of(s, server, &all, now_ms);
+        eject_if_outlier(server, &all, now_ms);
+        bool ejected = !panic && breaker_is_open(server->ejection, now_ms);
+        uint32_t weight = ejected ? 0 : weight_of(s, server, &all, now_ms);
 
-        if (differs(weight, server->weight))
+        if (is_significant_change(weight, server->weight))
             server->weight = weight;
         expire_limit(server, now_ms);
         if (s->spec.sheds_load)
-            limit(s, server);
+            update_limit(s, server);
         else
             server->limit = 0;
     }
 }
 
-static void settle(struct mesh_service *s, uint32_t now_ms, uint32_t elapsed_ms)
+static void update_service(struct mesh_service *s, uint32_t now_ms, uint32_t elapsed_ms)
 {
     for (uint32_t i = 0; i < s->servers_n; i++) {
         struct mesh_server *server = &s->servers[i];
-        uint64_t in_hand_milli = server->busy_us / (elapsed_ms ? elapsed_ms : 1);
+        uint64_t in_flight_milli = server->busy_us / (elapsed_ms ? elapsed_ms : 1);
 
         /* A moving average over about 8 intervals, since few requests complete in each. */
-        server->in_hand_milli =
-            (uint32_t)((7 * (uint64_t)server->in_hand_milli + within(in_hand_milli, 0, 1u << 30)) /
-                       8);
+        server->in_flight_milli = (uint32_t)((7 * (uint64_t)server->in_flight_milli +
+                                              clamp_to(in_flight_milli, 0, 1u << 30)) /
+                                             8);
     }
-    s->numbers.panic = false;
-    for (uint32_t trial = 0; trial <= s->spec.traffic_n; trial++)
-        settle_group(s, trial, now_ms);
+    s->stats.panic = false;
+    for (uint32_t canary = 0; canary <= s->spec.traffic_n; canary++)
+        update_group(s, canary, now_ms);
     for (uint32_t i = 0; i < s->servers_n; i++)
         s->servers[i].busy_us = 0;
     canaries_evaluate(s);
-    rollouts_evaluate(&s->numbers.rollout);
-    s->numbers.active = now_ms - s->numbers.used_ms < STEERING_IDLE_MS;
+    rollouts_evaluate(&s->stats.rollout);
+    s->stats.active = now_ms - s->stats.used_ms < STEERING_IDLE_MS;
 }
 
-bool steering_settle(struct mesh *m, uint32_t now_ms, uint32_t elapsed_ms)
+bool steering_update(struct mesh *m, uint32_t now_ms, uint32_t elapsed_ms)
 {
     struct mesh_service *s;
     bool active = false;
 
     TREE_FOREACH (s, mesh_services, &m->services) {
-        if (!s->numbers.active)
+        if (!s->stats.active)
             continue;
-        struct mesh_numbers *n = &s->numbers;
+        struct mesh_service_stats *n = &s->stats;
 
-        if (n->bare && now_ms - n->spent_ms >= STEERING_BARE_MS)
-            n->bare = false;
-        if (n->full && now_ms - n->full_ms >= STEERING_FULL_MS)
-            n->full = false;
-        settle(s, now_ms, elapsed_ms);
-        active = active || s->numbers.active;
+        if (n->no_retries && now_ms - n->spent_ms >= STEERING_NO_RETRIES_MS)
+            n->no_retries = false;
+        if (n->saturated && now_ms - n->saturated_ms >= STEERING_SATURATED_MS)
+            n->saturated = false;
+        update_service(s, now_ms, elapsed_ms);
+        active = active || s->stats.active;
     }
     return active;
 }

@@ -28,23 +28,23 @@
  */
 #include "core/mesh/requests.h"
 
-#define STEERING_EVERY_MS  50    /* minimum interval between updates */
-#define STEERING_IDLE_MS   60000 /* updates stop after this long without requests */
-#define STEERING_BARE_MS   10000
-#define STEERING_FULL_MS   5000 /* a service counts as saturated for this long after a refusal */
-#define STEERING_UNUSED_MS 2000
-#define STEERING_LIMIT     20 /* upper bound of an endpoint's first limit */
-#define STEERING_LIMIT_MIN 4
-#define STEERING_LIMIT_MAX 200
+#define STEERING_EVERY_MS      50    /* minimum interval between updates */
+#define STEERING_IDLE_MS       60000 /* updates stop after this long without requests */
+#define STEERING_NO_RETRIES_MS 10000
+#define STEERING_SATURATED_MS  5000 /* a service counts as saturated for this long after a refusal */
+#define STEERING_UNUSED_MS     2000
+#define STEERING_LIMIT_INITIAL 20 /* upper bound of an endpoint's first limit */
+#define STEERING_LIMIT_MIN     4
+#define STEERING_LIMIT_MAX     200
 
 /* Records a completed request. */
-void steering_note(struct mesh *m, const struct request *r, uint32_t now_ms);
+void steering_record(struct mesh *m, const struct request *r, uint32_t now_ms);
 /* Records `times` failures at an endpoint that were retried elsewhere. HAProxy reports these only in its counters. */
-void steering_failed(struct mesh_service *s, const struct ulid *server, uint64_t times,
-                     uint32_t now_ms);
+void steering_record_failures(struct mesh_service *s, const struct ulid *server, uint64_t times,
+                              uint32_t now_ms);
 
 /* Recomputes weights and limits. `elapsed_ms` is the time since the last call. Returns true while a service is
  * active and needs further calls. */
-bool steering_settle(struct mesh *m, uint32_t now_ms, uint32_t elapsed_ms);
+bool steering_update(struct mesh *m, uint32_t now_ms, uint32_t elapsed_ms);
 
 #endif

@@ -45,24 +45,24 @@ static struct name_span span_of(const struct network_plan *p, uint32_t scope, st
 }
 
 struct name_span network_names_find(const struct network_plan *p,
-                                    const struct plan_container *asker, struct bytes name)
+                                    const struct plan_container *client, struct bytes name)
 {
     if (!name.len)
         return (struct name_span){0};
-    struct name_span links = span_of(p, asker->address, name);
+    struct name_span links = span_of(p, client->address, name);
 
-    return links.n ? links : span_of(p, asker->group, name);
+    return links.n ? links : span_of(p, client->group, name);
 }
 
-uint32_t network_names_address(const struct plan_container *asker, const struct plan_name *name)
+uint32_t network_names_address(const struct plan_container *client, const struct plan_name *name)
 {
-    return name->address == asker->service ? asker->address : name->address;
+    return name->address == client->service ? client->address : name->address;
 }
 
-struct bytes network_names_reverse(const struct network_plan *p, const struct plan_container *asker,
-                                   uint32_t address)
+struct bytes network_names_reverse(const struct network_plan *p,
+                                   const struct plan_container *client, uint32_t address)
 {
-    struct name_span all = span_of(p, asker->group, (struct bytes){0});
+    struct name_span all = span_of(p, client->group, (struct bytes){0});
 
     for (uint32_t i = 0; i < all.n; i++) {
         if (all.names[i].address == address && all.names[i].kind == PLAN_NAME_KIND_CONTAINER)
@@ -72,26 +72,26 @@ struct bytes network_names_reverse(const struct network_plan *p, const struct pl
 }
 
 static void write_scope(struct buf *out, const struct network_plan *p,
-                        const struct plan_container *asker, uint32_t scope, size_t max_bytes)
+                        const struct plan_container *client, uint32_t scope, size_t max_bytes)
 {
     struct name_span all = span_of(p, scope, (struct bytes){0});
 
     for (uint32_t i = 0; i < all.n; i++) {
         const struct plan_name *one = &all.names[i];
-        bool hidden = scope == asker->group && span_of(p, asker->address, one->name).n;
+        bool hidden = scope == client->group && span_of(p, client->address, one->name).n;
 
         if (one->kind == PLAN_NAME_KIND_SERVICE && !hidden &&
             out->len + sizeof(struct ipv4_text) + one->name.len + 1 <= max_bytes)
-            buf_printf(out, "%s " BYTES_FMT "\n", ipv4_text(network_names_address(asker, one)).s,
+            buf_printf(out, "%s " BYTES_FMT "\n", ipv4_text(network_names_address(client, one)).s,
                        BYTES_ARG(one->name));
     }
 }
 
 void network_names_write_hosts(struct buf *out, const struct network_plan *p,
-                               const struct plan_container *asker, size_t max_bytes)
+                               const struct plan_container *client, size_t max_bytes)
 {
-    write_scope(out, p, asker, asker->address, max_bytes);
-    write_scope(out, p, asker, asker->group, max_bytes);
+    write_scope(out, p, client, client->address, max_bytes);
+    write_scope(out, p, client, client->group, max_bytes);
 }
 
 /* ---- additional hosts ---- */

@@ -22,18 +22,18 @@ const struct plan_container *network_names_container(const struct network_plan *
 
 /* The entries for a name in lower case. Links of the container hide other names. */
 struct name_span network_names_find(const struct network_plan *p,
-                                    const struct plan_container *asker, struct bytes name);
+                                    const struct plan_container *client, struct bytes name);
 
 /* A program cannot bind a service address, so a container gets its own address for its own service. */
-uint32_t network_names_address(const struct plan_container *asker, const struct plan_name *name);
+uint32_t network_names_address(const struct plan_container *client, const struct plan_name *name);
 
 /* The host name of the container at this address, if `client` may reach it; otherwise empty. */
-struct bytes network_names_reverse(const struct network_plan *p, const struct plan_container *asker,
-                                   uint32_t address);
+struct bytes network_names_reverse(const struct network_plan *p,
+                                   const struct plan_container *client, uint32_t address);
 
 /* Appends the service names as lines of /etc/hosts, until `out` has max_bytes. DNS answers the rest. */
 void network_names_write_hosts(struct buf *out, const struct network_plan *p,
-                               const struct plan_container *asker, size_t max_bytes);
+                               const struct plan_container *client, size_t max_bytes);
 
 /* ---- additional hosts ---- */
 

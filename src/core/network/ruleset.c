@@ -156,7 +156,7 @@ struct ruleset_element {
 
 /* ---- from a plan ---- */
 
-static void add(struct buf *all, struct ruleset_element e)
+static void add_element(struct buf *all, struct ruleset_element e)
 {
     buf_append(all, &e, sizeof(e));
 }
@@ -165,10 +165,11 @@ static void add_service(struct buf *all, const struct plan_service *s)
 {
     if (!s->backends_n)
         return;
-    add(all, (struct ruleset_element){CHAIN_SERVICE, {s->backends_n}, {0}});
-    add(all, (struct ruleset_element){MAP_SERVICES, {s->address}, {s->backends_n}});
+    add_element(all, (struct ruleset_element){CHAIN_SERVICE, {s->backends_n}, {0}});
+    add_element(all, (struct ruleset_element){MAP_SERVICES, {s->address}, {s->backends_n}});
     for (uint32_t i = 0; i < s->backends_n; i++)
-        add(all, (struct ruleset_element){MAP_SERVICE_BACKENDS, {s->address, i}, {s->backends[i]}});
+        add_element(
+            all, (struct ruleset_element){MAP_SERVICE_BACKENDS, {s->address, i}, {s->backends[i]}});
 }
 
 static void add_port(struct buf *all, const struct plan_port *p)
@@ -178,18 +179,19 @@ static void add_port(struct buf *all, const struct plan_port *p)
 
     if (!n)
         return;
-    add(all, (struct ruleset_element){address ? CHAIN_BOUND : CHAIN_PORT, {n}, {0}});
-    add(all, address ? (struct ruleset_element){MAP_BOUND, {address, protocol, port}, {n}}
-                     : (struct ruleset_element){MAP_PORTS, {protocol, port}, {n}});
-    add(all,
+    add_element(all, (struct ruleset_element){address ? CHAIN_BOUND : CHAIN_PORT, {n}, {0}});
+    add_element(all, address ? (struct ruleset_element){MAP_BOUND, {address, protocol, port}, {n}}
+                             : (struct ruleset_element){MAP_PORTS, {protocol, port}, {n}});
+    add_element(
+        all,
         address ? (struct ruleset_element){MAP_BOUND_INSIDE, {address, protocol, port}, {p->inside}}
                 : (struct ruleset_element){MAP_PORT_INSIDE, {protocol, port}, {p->inside}});
     for (uint32_t i = 0; i < n; i++)
-        add(all, address ? (struct ruleset_element){MAP_BOUND_BACKENDS,
-                                                    {address, protocol, port, i},
-                                                    {p->backends[i]}}
-                         : (struct ruleset_element){
-                               MAP_PORT_BACKENDS, {protocol, port, i}, {p->backends[i]}});
+        add_element(all, address ? (struct ruleset_element){MAP_BOUND_BACKENDS,
+                                                            {address, protocol, port, i},
+                                                            {p->backends[i]}}
+                                 : (struct ruleset_element){
+                                       MAP_PORT_BACKENDS, {protocol, port, i}, {p->backends[i]}});
 }
 
 static int compare_numbers(const uint32_t *a, const uint32_t *b, size_t n)
@@ -221,25 +223,25 @@ void ruleset_make(struct ruleset *r, const struct network_plan *p)
     struct buf all = {0};
 
     for (uint32_t i = 0; i < p->members_n; i++)
-        add(&all, (struct ruleset_element){
-                      SET_MEMBERS, {p->members[i].group, p->members[i].address}, {0}});
+        add_element(&all, (struct ruleset_element){
+                              SET_MEMBERS, {p->members[i].group, p->members[i].address}, {0}});
     for (uint32_t i = 0; i < p->confined_n; i++)
-        add(&all, (struct ruleset_element){
-                      SET_CONFINED, {p->confined[i].group, p->confined[i].address}, {0}});
+        add_element(&all, (struct ruleset_element){
+                              SET_CONFINED, {p->confined[i].group, p->confined[i].address}, {0}});
     for (uint32_t i = 0; i < p->guarded_n; i++)
-        add(&all, (struct ruleset_element){SET_GUARDED, {p->guarded[i]}, {0}});
+        add_element(&all, (struct ruleset_element){SET_GUARDED, {p->guarded[i]}, {0}});
     for (uint32_t i = 0; i < p->containers_n; i++) {
         const struct plan_container *c = &p->containers[i];
 
-        add(&all, (struct ruleset_element){SET_SELF, {c->address, c->address}, {0}});
+        add_element(&all, (struct ruleset_element){SET_SELF, {c->address, c->address}, {0}});
         if (c->internal)
-            add(&all, (struct ruleset_element){SET_INTERNAL, {c->group}, {0}});
+            add_element(&all, (struct ruleset_element){SET_INTERNAL, {c->group}, {0}});
     }
     for (uint32_t i = 0; i < p->redirects_n; i++) {
         const struct plan_redirect *d = &p->redirects[i];
 
-        add(&all, (struct ruleset_element){
-                      MAP_REDIRECTS, {d->from, d->address, d->port}, {d->to, d->to_port}});
+        add_element(&all, (struct ruleset_element){
+                              MAP_REDIRECTS, {d->from, d->address, d->port}, {d->to, d->to_port}});
     }
     for (uint32_t i = 0; i < p->services_n; i++)
         add_service(&all, &p->services[i]);
@@ -308,7 +310,7 @@ struct writer {
     uint32_t open; /* the set of the unfinished command; SETS: none */
 };
 
-static void finish(struct writer *w)
+static void finish_command(struct writer *w)
 {
     if (w->open != SETS)
         buf_str(w->out, " }\n");
@@ -318,7 +320,7 @@ static void finish(struct writer *w)
 static void write_element(struct writer *w, const struct ruleset_element *e)
 {
     if (w->open != e->set)
-        finish(w);
+        finish_command(w);
     if (is_chain(e->set)) { /* an unused chain is harmless, so chains are never deleted */
         if (w->adds)
             write_pick_chain(w->out, e);
@@ -352,7 +354,7 @@ static void write_missing(struct buf *out, const struct ruleset *r, const struct
         if (k == other->elements_n || compare_elements(&other->elements[k], &r->elements[i]))
             write_element(&w, &r->elements[i]);
     }
-    finish(&w);
+    finish_command(&w);
 }
 
 void ruleset_write_change(struct buf *out, const struct ruleset *from, const struct ruleset *to)

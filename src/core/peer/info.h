@@ -8,13 +8,13 @@
 #include "core/control/control.h"
 #include "core/gossip/gossip.h"
 
-#define INFO_ASKS_MAX 16 /* requests waiting for EVENT_COUNTED; more fail as busy */
+#define INFO_WAITERS_MAX 16 /* requests waiting for EVENT_COUNTED; more fail as busy */
 
-struct info_ask {
+struct info_waiter {
     uint64_t route, correlation;
 };
 
-struct info_about {
+struct info_state {
     struct bytes name, version;
     kith_time started_us;
     uint64_t steps;
@@ -22,19 +22,19 @@ struct info_about {
     uint64_t outbox_count, outbox_dropped;
     /* Indexed by the envelope's lane. Unknown lanes are not counted. */
     struct post_count received[POST_LANES];
-    struct info_ask asks[INFO_ASKS_MAX];
-    size_t asks_n;
+    struct info_waiter waiters[INFO_WAITERS_MAX];
+    size_t waiters_n;
 };
 
 /* Counts a received frame. */
-void info_count(struct info_about *about, enum wire_lane lane, size_t bytes);
+void info_count(struct info_state *stats, enum wire_lane lane, size_t bytes);
 
 /* Handles get_info and ping. Returns false for other message kinds. */
-bool info_receive(struct info_about *about, struct turn *t, const struct incoming *in);
+bool info_receive(struct info_state *stats, struct turn *t, const struct incoming *in);
 
 /* Handles EVENT_COUNTED: responds to all waiting requests. */
-void info_counted(struct info_about *about, const struct gossip *gossip,
-                  const struct control *control, const struct members *members, struct turn *t,
-                  const struct event_counted *counted);
+void info_reply_all(struct info_state *stats, const struct gossip *gossip,
+                    const struct control *control, const struct members *members, struct turn *t,
+                    const struct event_counted *counted);
 
 #endif

@@ -2,7 +2,7 @@
 kith_peer = static_library(
     'kith_peer',
     files(
-        'end.c',
+        'termination.c',
         'info.c',
         'outbox.c',
         'pacing.c',

@@ -47,7 +47,7 @@ static bool may_be_dropped(enum effect_kind kind)
 }
 
 /* Finds or inserts the entry for this token. */
-static struct waiting *list_of(struct outbox *o, uint64_t token)
+static struct waiting *find_or_add_waiting(struct outbox *o, uint64_t token)
 {
     struct waiting **at = &o->first;
     while (*at && (*at)->token < token)
@@ -63,19 +63,19 @@ static struct waiting *list_of(struct outbox *o, uint64_t token)
     return *at;
 }
 
-static void keep(struct outbox *o, const struct effect *effect)
+static void hold_effect(struct outbox *o, const struct effect *effect)
 {
     if (o->count >= OUTBOX_MAX && may_be_dropped(effect->kind)) {
         o->dropped++;
         return;
     }
     struct waiting *w =
-        o->last && o->last->token == effect->wait ? o->last : list_of(o, effect->wait);
+        o->last && o->last->token == effect->wait ? o->last : find_or_add_waiting(o, effect->wait);
     effects_add(&w->effects, effect);
     o->count++;
 }
 
-void outbox_pass(struct outbox *o, struct effects *from, struct effects *ret)
+void outbox_submit(struct outbox *o, struct effects *from, struct effects *ret)
 {
     size_t due = 0;
     for (size_t i = 0; i < from->count; i++) {
@@ -83,7 +83,7 @@ void outbox_pass(struct outbox *o, struct effects *from, struct effects *ret)
         if (effect->wait <= o->stored)
             from->items[due++] = *effect;
         else
-            keep(o, effect);
+            hold_effect(o, effect);
     }
     from->count = due;
     if (ret->count == 0) /* the common case */
@@ -122,9 +122,9 @@ void outbox_failed(struct outbox *o, uint64_t token, uint64_t later)
         struct waiting *w = failed;
         failed = w->next;
         for (size_t i = 0; i < w->effects.count; i++) {
-            struct effect put_off = w->effects.items[i];
-            put_off.wait = later;
-            effects_add(&list_of(o, later)->effects, &put_off);
+            struct effect deferred = w->effects.items[i];
+            deferred.wait = later;
+            effects_add(&find_or_add_waiting(o, later)->effects, &deferred);
         }
         waiting_free(w);
     }

@@ -20,7 +20,7 @@ void outbox_free(struct outbox *o);
 
 /* Moves the effects that need not wait from `from` to `ret`, and keeps copies of the rest. The caller must reset
  * `from` before reusing it. */
-void outbox_pass(struct outbox *o, struct effects *from, struct effects *ret);
+void outbox_submit(struct outbox *o, struct effects *from, struct effects *ret);
 
 /* Batches up to `token` are on disk: moves the effects that waited for them to `ret`, in order. */
 void outbox_stored(struct outbox *o, uint64_t token, struct effects *ret);

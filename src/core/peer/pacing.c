@@ -4,10 +4,10 @@
 
 static bool is_first_start(const struct instance_row *i)
 {
-    bool rising = i->state == INSTANCE_STATE_PENDING || i->state == INSTANCE_STATE_STARTING ||
-                  i->state == INSTANCE_STATE_RUNNING;
+    bool starting = i->state == INSTANCE_STATE_PENDING || i->state == INSTANCE_STATE_STARTING ||
+                    i->state == INSTANCE_STATE_RUNNING;
 
-    return rising && !i->restarts && !i->ends && !i->given_up && !i->yields &&
+    return starting && !i->restarts && !i->ends && !i->given_up && !i->yields &&
            ulid_is_zero(&i->unreached);
 }
 
@@ -38,7 +38,7 @@ struct paced_row pacing_classify(const struct row *row)
     bool starts = is_routine_instance(row);
 
     return (struct paced_row){.routine = starts || row->table == TABLE_ID_COORD,
-                              .of_start = starts || precedes_starts(row)};
+                              .start_related = starts || precedes_starts(row)};
 }
 
 /* `changing`: this host is likely to write more rows. */
@@ -46,38 +46,38 @@ static void continue_surge(struct pacing *p, bool changing, kith_time now_us)
 {
     if (now_us >= p->resumable_until_us)
         return;
-    p->surge_until_us = now_us + PACING_SURGE_LASTS + PACING_SURGE_LAGS * p->overload_us;
+    p->surge_until_us = now_us + PACING_SURGE_LINGER + PACING_LAG_FACTOR * p->overload_us;
     if (changing)
         p->changing_until_us = p->surge_until_us;
 }
 
 void pacing_add(struct pacing *p, struct paced_row row, size_t members, kith_time now_us)
 {
-    static const struct token_rate calm = {PACING_SURGE_ROWS, PACING_SURGE_ROWS};
+    static const struct token_rate normal_rate = {PACING_SURGE_ROWS, PACING_SURGE_ROWS};
 
     if (row.own && !p->has_own)
         p->own_since_us = now_us;
     p->has_own = p->has_own || row.own;
-    p->urgent = p->urgent || row.moved_member || (row.own && !row.routine);
+    p->urgent = p->urgent || row.member_changed || (row.own && !row.routine);
     p->must_store = p->must_store || !row.routine;
-    if (!row.of_start || members < PACING_SURGE_MEMBERS)
+    if (!row.start_related || members < PACING_SURGE_MEMBERS)
         return;
-    if (!token_bucket_take(&p->rows, calm, now_us, 1, /* reserve_permille= */ 0) ||
+    if (!token_bucket_take(&p->rows, normal_rate, now_us, 1, /* reserve_permille= */ 0) ||
         now_us < p->backlog_until_us || p->overload_us > 0) {
-        p->resumable_until_us = now_us + PACING_SURGE_RESUMES;
+        p->resumable_until_us = now_us + PACING_RESUME_WINDOW;
         p->interval_us = kith_time_min((kith_time)members * PACING_PER_MEMBER, PACING_BACKLOG_MAX);
     }
     continue_surge(p, row.own || !row.routine, now_us);
 }
 
-void pacing_see_backlog(struct pacing *p, kith_time now_us)
+void pacing_record_backlog(struct pacing *p, kith_time now_us)
 {
     continue_surge(p, /* changing= */ true, now_us);
     if (now_us < p->resumable_until_us)
-        p->backlog_until_us = now_us + PACING_SURGE_LASTS;
+        p->backlog_until_us = now_us + PACING_SURGE_LINGER;
 }
 
-void pacing_see_effects(struct pacing *p, const struct effects *effects, uint64_t token)
+void pacing_check_effects(struct pacing *p, const struct effects *effects, uint64_t token)
 {
     for (size_t i = 0; i < effects->count; i++) {
         if (effects->items[i].wait < token)
@@ -89,7 +89,7 @@ void pacing_see_effects(struct pacing *p, const struct effects *effects, uint64_
     }
 }
 
-void pacing_hurry(struct pacing *p)
+void pacing_set_urgent(struct pacing *p)
 {
     p->urgent = true;
 }

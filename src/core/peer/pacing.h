@@ -20,15 +20,15 @@
 /* A surge begins above this many start-related rows per second, in a cluster with at least this many members. */
 #define PACING_SURGE_ROWS    100
 #define PACING_SURGE_MEMBERS 16
-#define PACING_SURGE_LASTS   (1500 * KITH_MS) /* a surge lasts this long after its last row */
+#define PACING_SURGE_LINGER  (1500 * KITH_MS) /* a surge lasts this long after its last row */
 /* Overloaded hosts receive rows below that rate. So for this long after the rate was last exceeded, a backlog or any
  * start-related row continues the surge. During a backlog, each such row counts as exceeding the rate. */
-#define PACING_SURGE_RESUMES (20 * KITH_SEC)
+#define PACING_RESUME_WINDOW (20 * KITH_SEC)
 /* On an overloaded host every start-related row counts as exceeding the rate, and the surge is extended by this
  * multiple of the host's lag. */
-#define PACING_SURGE_LAGS 3
-/* The longest wait grows with the number of live members. Without a backlog it stays below VACANCY_UNHEARD, because the
- * surge may have ended on the other hosts. */
+#define PACING_LAG_FACTOR 3
+/* The longest wait grows with the number of live members. Without a backlog it stays below VACANCY_REPORT_WAIT,
+ * because the surge may have ended on the other hosts. */
 #define PACING_PER_MEMBER  (100 * KITH_MS)
 #define PACING_MAX         (10 * KITH_SEC)
 #define PACING_BACKLOG_MAX (30 * KITH_SEC)
@@ -48,10 +48,10 @@ struct pacing { /* valid when zeroed */
 };
 
 struct paced_row {
-    bool routine;      /* the row may be delayed */
-    bool of_start;     /* counts towards a surge: a service, placement or starting instance */
-    bool own;          /* this host wrote it */
-    bool moved_member; /* it changed the state of a member */
+    bool routine;        /* the row may be delayed */
+    bool start_related;  /* counts towards a surge: a service, placement or starting instance */
+    bool own;            /* this host wrote it */
+    bool member_changed; /* it changed the state of a member */
 };
 
 enum pacing_action { PACING_WAIT, PACING_STORE, PACING_PUSH_AND_STORE };
@@ -63,11 +63,11 @@ struct paced_row pacing_classify(const struct row *row);
 void pacing_add(struct pacing *p, struct paced_row row, size_t members, kith_time now_us);
 /* Call it while many announced broadcasts are missing. It prolongs a recent surge, and keeps this host's rows
  * waiting. */
-void pacing_see_backlog(struct pacing *p, kith_time now_us);
+void pacing_record_backlog(struct pacing *p, kith_time now_us);
 /* Ends the wait if one of a step's effects depends on the next batch, whose token is `token`. */
-void pacing_see_effects(struct pacing *p, const struct effects *effects, uint64_t token);
+void pacing_check_effects(struct pacing *p, const struct effects *effects, uint64_t token);
 /* Makes the next pacing_decide() push and store. */
-void pacing_hurry(struct pacing *p);
+void pacing_set_urgent(struct pacing *p);
 
 /* Returns the action that the caller must take now. `unstored`: the next batch is not empty. */
 enum pacing_action pacing_decide(struct pacing *p, bool unstored, kith_time now_us);

@@ -15,12 +15,12 @@
 #include "core/auth/authority.h"
 #include "core/control/control.h"
 #include "core/gossip/gossip.h"
-#include "core/peer/end.h"
 #include "core/peer/info.h"
 #include "core/peer/outbox.h"
 #include "core/peer/pacing.h"
 #include "core/peer/store_watch.h"
 #include "core/peer/stream_gate.h"
+#include "core/peer/termination.h"
 #include "core/state/journal.h"
 #include "core/state/loads.h"
 #include "core/state/owners.h"
@@ -48,12 +48,12 @@ struct peer {
     struct contents *shared; /* borrowed; may be NULL */
     struct effects step;     /* the current step's effects, before the outbox */
     struct buf name, version;
-    struct end end;
-    struct info_about about;
+    struct termination termination;
+    struct info_state info;
     struct store_watch disk;
     struct pacing pacing;
     kith_time state_at_us; /* next deadline of `state` and `members`, monotonic */
-    bool resets;           /* about to restart with an empty state; handles only disk events */
+    bool resetting;        /* about to restart with an empty state; handles only disk events */
     bool backing_up;       /* the backup before that reset is in progress */
 };
 
@@ -65,22 +65,22 @@ struct peer {
 
 /* Exchanges topic messages between gossip and control, which owns the bridges to other clusters. Call it after the
  * step's rows have settled. */
-static void peer_cross(struct gossip *g, struct control *c, struct turn *t)
+static void exchange_bridge_topics(struct gossip *g, struct control *c, struct turn *t)
 {
-    const struct topic_message *message, *heard;
+    const struct topic_message *message, *tapped;
     const struct bytes *patterns = NULL;
     struct arena mem = {0};
     struct bytes cluster;
-    uint32_t n = control_listens(c, &patterns, &mem);
+    uint32_t n = control_bridged_patterns(c, &patterns, &mem);
 
     gossip_listen(g, t, patterns, n);
-    n = gossip_heard(g, &heard);
+    n = gossip_inbox(g, &tapped);
     if (n) {
-        control_topics(c, t, heard, n);
-        gossip_forget_heard(g);
+        control_forward_topics(c, t, tapped, n);
+        gossip_clear_inbox(g);
     }
     while (control_take_topic(c, &message, &cluster))
-        gossip_topic(g, t, message, cluster);
+        gossip_inject_topic(g, t, message, cluster);
     arena_deinit(&mem);
 }
 
@@ -153,7 +153,7 @@ static struct turn peer_turn(struct peer *p, const struct event *event)
 
 /* ---- the first step ---- */
 
-static struct bytes local(const struct event_start *s, const char *name)
+static struct bytes find_local_row(const struct event_start *s, const char *name)
 {
     for (size_t i = 0; i < s->locals_n; i++) {
         if (bytes_equal_str(s->locals[i].name, name))
@@ -167,7 +167,7 @@ static struct bytes local(const struct event_start *s, const char *name)
 static uint64_t next_incarnation(const struct state *state, const struct event_start *s)
 {
     uint64_t last = 0, row = state_major(state, TABLE_ID_MEMBER, ulid_bytes(&s->node));
-    struct bytes stored = local(s, "node/incarnation");
+    struct bytes stored = find_local_row(s, "node/incarnation");
     if (stored.len == sizeof(last))
         memcpy(&last, stored.data, sizeof(last));
     last = row > last ? row : last;
@@ -177,7 +177,7 @@ static uint64_t next_incarnation(const struct state *state, const struct event_s
     return last + 1;
 }
 
-static void load(struct peer *p, const struct event *event)
+static void load_stored_state(struct peer *p, const struct event *event)
 {
     const struct event_start *s = &event->start;
 
@@ -197,7 +197,7 @@ static void load(struct peer *p, const struct event *event)
         for (; row; row = state_next(p->state, row, (struct bytes){0}))
             members_changed(p->members, row, event->wall_us, &before);
     }
-    members_remembered(p->members, event->wall_us);
+    members_finish_load(p->members, event->wall_us);
 }
 
 /* Handles EVENT_START: creates the parts, loads the stored state, and starts them. */
@@ -223,11 +223,11 @@ static void peer_start(struct peer *p, const struct event *event)
     p->outbox = outbox_new();
     buf_append(&p->name, s->name.data, s->name.len);
     buf_append(&p->version, s->version.data, s->version.len);
-    p->about.name = buf_bytes(&p->name);
-    p->about.version = buf_bytes(&p->version);
-    p->about.started_us = event->now_us;
+    p->info.name = buf_bytes(&p->name);
+    p->info.version = buf_bytes(&p->version);
+    p->info.started_us = event->now_us;
 
-    load(p, event);
+    load_stored_state(p, event);
     uint64_t incarnation = next_incarnation(p->state, s);
     state_set_incarnation(p->state, incarnation);
     state_put_local(p->state, bytes_str("node/incarnation"),
@@ -235,19 +235,19 @@ static void peer_start(struct peer *p, const struct event *event)
     if (!s->insecure)
         owners_start(p->state, s->sign_secret);
     struct turn t = peer_turn(p, event);
-    control_remember(p->control, &s->node);
+    control_note_previous_run(p->control, &s->node);
     gossip_start(p->gossip, &t, s);
     control_start(p->control, &t, s);
-    restore_start(p->restore, &t, s, local(s, RESTORE_LOCAL));
+    restore_start(p->restore, &t, s, find_local_row(s, RESTORE_LOCAL));
 }
 
 /* ---- later steps ---- */
 
-static bool leave_receive(struct peer *p, struct turn *t, const struct incoming *in)
+static bool handle_leave(struct peer *p, struct turn *t, const struct incoming *in)
 {
     if (in->envelope->kind != WIRE_LEAVE)
         return false;
-    if (!authority_sends(in->who.kind, AUTHORITY_MEMBER)) {
+    if (!authority_may_send(in->who.kind, AUTHORITY_MEMBER)) {
         turn_fail(t, in, FAIL_CODE_NOT_ALLOWED, "this key may not make the host leave");
         return true;
     }
@@ -259,8 +259,8 @@ static bool leave_receive(struct peer *p, struct turn *t, const struct incoming 
     turn_reply(t, in, WIRE_DONE, buf_bytes(&payload), 0);
     buf_deinit(&payload);
     gossip_resign(p->gossip, t);
-    p->end.leave = true;
-    end_leave(&p->end, t->now_us);
+    p->termination.leave = true;
+    termination_leave(&p->termination, t->now_us);
     control_leave(p->control, t);
     return true;
 }
@@ -271,12 +271,12 @@ static bool receive_gossip(struct peer *p, struct turn *t, const struct incoming
     struct bytes changed;
     if (!gossip_receive(p->gossip, t, in))
         return false;
-    if (gossip_done(p->gossip, &ack, &changed))
+    if (gossip_pending_response(p->gossip, &ack, &changed))
         control_confirm(p->control, t, in, &ack, WIRE_CHANGED, changed);
     return true;
 }
 
-static void receive(struct peer *p, struct turn *t, const struct event_frame *e)
+static void handle_frame(struct peer *p, struct turn *t, const struct event_frame *e)
 {
     struct frame frame;
     struct wire_error err;
@@ -285,7 +285,7 @@ static void receive(struct peer *p, struct turn *t, const struct event_frame *e)
         return;
     }
     if (frame_unpack(&frame, e->frame, &p->post.cluster, &err) != 0) {
-        gossip_garbage(p->gossip, t, e, err.why);
+        gossip_refuse_garbage(p->gossip, t, e, err.why);
         return;
     }
     struct incoming in = {.envelope = &frame.envelope,
@@ -294,54 +294,54 @@ static void receive(struct peer *p, struct turn *t, const struct event_frame *e)
                           .route = e->route,
                           .from = e->from};
     if (!gossip_identify(p->gossip, t, e, &frame.envelope, &in.who)) {
-        control_turned_away(p->control, t, &in);
+        control_record_refusal(p->control, t, &in);
         return;
     }
-    info_count(&p->about, frame.envelope.lane, e->frame.len);
+    info_count(&p->info, frame.envelope.lane, e->frame.len);
     if (!control_admit(p->control, t, &in))
         return;
     bool known = store_watch_refuses(&p->disk, t, &in) ||
                  stream_gate_receive(p->members, t, &in, e) || receive_gossip(p, t, &in) ||
                  sync_receive(p->sync, t, &in) || control_receive(p->control, t, &in) ||
-                 leave_receive(p, t, &in) || info_receive(&p->about, t, &in);
+                 handle_leave(p, t, &in) || info_receive(&p->info, t, &in);
     gossip_check_signatures(p->gossip, t, e, &in.who);
     if (!known && in.who.kind != PRINCIPAL_KIND_NODE)
         turn_fail(t, &in, FAIL_CODE_BAD_REQUEST, "unknown kind of request: %u",
                   (unsigned)in.envelope->kind);
 }
 
-static void stored(struct peer *p, struct turn *t, uint64_t token, struct effects *ret)
+static void handle_stored(struct peer *p, struct turn *t, uint64_t token, struct effects *ret)
 {
     state_stored(p->state, token);
     outbox_stored(p->outbox, token, ret);
     store_watch_stored(&p->disk, t);
 }
 
-static void store_failed(struct peer *p, struct turn *t, uint64_t token)
+static void handle_store_failed(struct peer *p, struct turn *t, uint64_t token)
 {
     state_store_failed(p->state, token);
     outbox_failed(p->outbox, token, state_token(p->state));
-    p->about.store_failures++;
+    p->info.store_failures++;
     store_watch_failed(&p->disk, t);
 }
 
-static void stop(struct peer *p, struct turn *t, bool leave, kith_time back_us)
+static void handle_stop(struct peer *p, struct turn *t, bool leave, kith_time back_us)
 {
     control_stop(p->control, t);
     if (!leave && (back_us == 0 || members_alive(p->members) <= 1)) {
-        end_stop(&p->end); /* nothing to announce, or no peer to receive it */
+        termination_stop(&p->termination); /* nothing to announce, or no peer to receive it */
         return;
     }
     if (!leave) {
-        end_pause(&p->end, t->now_us, back_us);
+        termination_pause(&p->termination, t->now_us, back_us);
         return;
     }
-    p->end.leave = true;
-    end_leave(&p->end, t->now_us);
+    p->termination.leave = true;
+    termination_leave(&p->termination, t->now_us);
     control_leave(p->control, t);
 }
 
-static void pass_time(struct peer *p, struct turn *t)
+static void run_timers(struct peer *p, struct turn *t)
 {
     gossip_time(p->gossip, t);
     sync_time(p->sync, t);
@@ -351,24 +351,24 @@ static void pass_time(struct peer *p, struct turn *t)
 }
 
 /* The load report also signals a stalled disk to the other hosts. */
-static void take_sample(struct peer *p, struct turn *t, struct event_sample sample)
+static void handle_sample(struct peer *p, struct turn *t, struct event_sample sample)
 {
     store_watch_sample(&p->disk, t);
-    if (store_watch_is_still(&p->disk))
-        sample.memory_permille = LOADS_STILL;
+    if (store_watch_is_stalled(&p->disk))
+        sample.memory_permille = LOADS_STALLED;
     gossip_sample(p->gossip, t, &sample);
     p->pacing.overload_us = gossip_overload(p->gossip);
     control_sample(p->control, t);
 }
 
-static void take_link(struct peer *p, struct turn *t, const struct event_link *link)
+static void handle_link(struct peer *p, struct turn *t, const struct event_link *link)
 {
     gossip_link(p->gossip, t, link);
     control_link(p->control, link);
 }
 
 /* Dispatches the results of file operations on this host. */
-static void take_read(struct peer *p, struct turn *t, const struct event *event)
+static void handle_file_result(struct peer *p, struct turn *t, const struct event *event)
 {
     if (event->kind == EVENT_LOG_READ)
         control_log_read(p->control, t, &event->log_read);
@@ -382,100 +382,100 @@ static void take_read(struct peer *p, struct turn *t, const struct event *event)
         control_audited(p->control, t, &event->audited);
 }
 
-static void dispatch(struct peer *p, struct turn *t, const struct event *event, struct effects *ret)
+static void run_event(struct peer *p, struct turn *t, const struct event *e, struct effects *ret)
 {
-    switch (event->kind) {
+    switch (e->kind) {
     case EVENT_START:
     case EVENT_FLUSH:
         break;
     case EVENT_FRAME:
-        receive(p, t, &event->frame);
+        handle_frame(p, t, &e->frame);
         break;
     case EVENT_TIME:
-        pass_time(p, t);
+        run_timers(p, t);
         break;
     case EVENT_STORED:
-        stored(p, t, event->token, ret);
+        handle_stored(p, t, e->token, ret);
         break;
     case EVENT_STORE_FAILED:
-        store_failed(p, t, event->token);
+        handle_store_failed(p, t, e->token);
         break;
     case EVENT_LINK:
-        take_link(p, t, &event->link);
+        handle_link(p, t, &e->link);
         break;
     case EVENT_CLAIMED:
-        control_claimed(p->control, t, &event->claimed);
+        control_claimed(p->control, t, &e->claimed);
         break;
     case EVENT_STARTED:
-        control_started(p->control, t, &event->started);
+        control_started(p->control, t, &e->started);
         break;
     case EVENT_EXITED:
-        control_exited(p->control, t, &event->exited);
+        control_exited(p->control, t, &e->exited);
         break;
     case EVENT_CHECKED:
-        control_checked(p->control, t, &event->checked);
-        gossip_checked(p->gossip, t, &event->checked);
+        control_checked(p->control, t, &e->checked);
+        gossip_checked(p->gossip, t, &e->checked);
         break;
     case EVENT_SAMPLE:
-        take_sample(p, t, event->sample);
+        handle_sample(p, t, e->sample);
         break;
     case EVENT_MESH:
-        control_mesh(p->control, t, event->mesh);
+        control_mesh(p->control, t, e->mesh);
         break;
     case EVENT_NETWORK:
     case EVENT_LISTENERS:
-        control_network(p->control, t, event);
+        control_network(p->control, t, e);
         break;
     case EVENT_SIZED:
     case EVENT_ZONE_READ:
     case EVENT_LOG_READ:
     case EVENT_HISTORY_READ:
     case EVENT_AUDITED:
-        take_read(p, t, event);
+        handle_file_result(p, t, e);
         break;
     case EVENT_EXEC_SAID:
-        control_exec_said(p->control, t, &event->exec_said);
+        control_exec_output(p->control, t, &e->exec_said);
         break;
     case EVENT_MEASURE:
-        control_measure(p->control, t, &event->measure);
+        control_measure(p->control, t, &e->measure);
         break;
     case EVENT_ACME:
     case EVENT_TELEMETRY:
     case EVENT_REMEDIATED:
     case EVENT_NOTIFIED:
-        control_acted(p->control, t, event);
+        control_action_done(p->control, t, e);
         break;
     case EVENT_LOOKUP_FAILED:
         control_lookup_failed(p->control, t);
         break;
     case EVENT_COUNTED:
-        info_counted(&p->about, p->gossip, p->control, p->members, t, &event->counted);
+        info_reply_all(&p->info, p->gossip, p->control, p->members, t, &e->counted);
         break;
     case EVENT_BACKED_UP:
-        control_backed_up(p->control, t, &event->backed_up);
+        control_backed_up(p->control, t, &e->backed_up);
         break;
     case EVENT_DATA_MOVED:
-        control_data_moved(p->control, t, &event->data_moved);
+        control_data_moved(p->control, t, &e->data_moved);
         break;
     case EVENT_STOP:
-        stop(p, t, event->leave, event->back_us);
+        handle_stop(p, t, e->leave, e->back_us);
         break;
     }
 }
 
-static void pace_row(struct peer *p, struct turn *t, const struct row *row, bool moved)
+static void pace_row(struct peer *p, struct turn *t, const struct row *row, bool member_changed)
 {
     struct paced_row paced = pacing_classify(row);
 
     paced.own = ulid_equal(&row->origin, &p->post.self);
-    paced.moved_member = moved;
+    paced.member_changed = member_changed;
     pacing_add(&p->pacing, paced, members_alive(p->members), t->now_us);
     if (!paced.routine)
         gossip_forward_now(p->gossip, t->now_us);
 }
 
-static void tell_row(struct peer *p, struct turn *t, const struct row *row,
-                     const struct member *before)
+static void notify_row(struct peer *p, struct turn *t, const struct row *row,
+                       const struct member *before)
 {
     pace_row(p, t, row, before != NULL);
     gossip_changed(p->gossip, t, row, before);
@@ -485,28 +485,28 @@ static void tell_row(struct peer *p, struct turn *t, const struct row *row,
 }
 
 /* Notifies the parts of restarting members that have not returned in time. */
-static bool tell_overdue(struct peer *p, struct turn *t)
+static bool notify_overdue(struct peer *p, struct turn *t)
 {
     struct member before;
     bool any = false;
-    for (; members_overdue(p->members, t->wall_us, &before); any = true)
-        tell_row(p, t, state_get(p->state, TABLE_ID_MEMBER, ulid_bytes(&before.id)), &before);
+    for (; members_expire(p->members, t->wall_us, &before); any = true)
+        notify_row(p, t, state_get(p->state, TABLE_ID_MEMBER, ulid_bytes(&before.id)), &before);
     return any;
 }
 
 /* Notifies the parts of every changed row. Returns false if nothing has changed. Their own writes go into the next
  * list of changes, and replaced rows stay readable for the rest of the step. */
-static bool tell(struct peer *p, struct turn *t)
+static bool notify_changes(struct peer *p, struct turn *t)
 {
     const struct row *const *rows;
     size_t n = state_take_changes(p->state, &rows);
     t->changed = n;
     for (size_t i = 0; i < n; i++) {
         struct member before;
-        bool moved = members_changed(p->members, rows[i], t->wall_us, &before);
-        tell_row(p, t, rows[i], moved ? &before : NULL);
+        bool member_changed = members_changed(p->members, rows[i], t->wall_us, &before);
+        notify_row(p, t, rows[i], member_changed ? &before : NULL);
     }
-    return tell_overdue(p, t) || n > 0;
+    return notify_overdue(p, t) || n > 0;
 }
 
 /* Injects an unsubscribe request for each client that has lost its permission. */
@@ -518,10 +518,10 @@ static void end_subscriptions(struct peer *p, struct turn *t)
 }
 
 /* Iterates until no row changes and control has nothing left to decide. */
-static void settle(struct peer *p, struct turn *t)
+static void settle_changes(struct peer *p, struct turn *t)
 {
     for (int round = 0; round < SETTLE_ROUNDS_MAX; round++) {
-        bool changed = tell(p, t);
+        bool changed = notify_changes(p, t);
         if (!control_settle(p->control, t) && !changed)
             return;
     }
@@ -530,17 +530,17 @@ static void settle(struct peer *p, struct turn *t)
 
 /* A forgotten host sends none of its rows any more. Its registry is the last copy if two sides of a partition forgot
  * each other, so it writes a backup first. Until then it stores nothing: after a crash it gets the verdict again. */
-static void back_up_first(struct peer *p, struct turn *t)
+static void back_up_before_reset(struct peer *p, struct turn *t)
 {
     const char *name =
         arena_printf(&t->out->mem, "forgotten-%lld.backup", (long long)(t->wall_us / KITH_SEC));
 
-    p->resets = p->backing_up = true;
+    p->resetting = p->backing_up = true;
     effects_add(t->out, &(struct effect){.kind = EFFECT_BACKUP, .backup.path = bytes_str(name)});
 }
 
 /* Empties the state. The daemon restarts once that is on disk. */
-static void begin_anew(struct peer *p, struct turn *t, struct bytes backup_error)
+static void reset_and_restart(struct peer *p, struct turn *t, struct bytes backup_error)
 {
     uint64_t stamp;
 
@@ -555,7 +555,7 @@ static void begin_anew(struct peer *p, struct turn *t, struct bytes backup_error
                             .kind = EFFECT_EXIT, .again = true, .wait = state_token(p->state)});
 }
 
-static void push(struct peer *p, struct turn *t)
+static void broadcast_rows(struct peer *p, struct turn *t)
 {
     struct buf rows = {0};
     uint64_t before = effects_wait(t->out, state_unstored(p->state));
@@ -571,7 +571,7 @@ static void push(struct peer *p, struct turn *t)
  * that were stored. */
 static void push_and_store(struct peer *p, struct turn *t)
 {
-    if (p->backing_up || !store_watch_takes(&p->disk, t)) {
+    if (p->backing_up || !store_watch_may_store(&p->disk, t)) {
         pacing_suspend(&p->pacing);
         return;
     }
@@ -579,24 +579,24 @@ static void push_and_store(struct peer *p, struct turn *t)
     enum pacing_action action = pacing_decide(&p->pacing, unstored, t->now_us);
 
     if (action == PACING_PUSH_AND_STORE)
-        push(p, t);
+        broadcast_rows(p, t);
     if (action != PACING_WAIT)
         state_take_batch(p->state, t->out);
 }
 
 /* Returns true if the daemon exits with this step. */
-static bool end(struct peer *p, struct turn *t)
+static bool advance_termination(struct peer *p, struct turn *t)
 {
     if (control_halted(p->control))
-        end_leave(&p->end, t->now_us);
-    if (end_awaits_instances(&p->end))
-        end_extend(&p->end, control_grace_end(p->control));
-    switch (end_next(&p->end, t->now_us, control_idle(p->control))) {
-    case END_GOODBYE:
-        if (p->end.leave || p->end.back_us > 0)
-            gossip_leave(p->gossip, t, p->end.leave ? 0 : p->end.back_us);
+        termination_leave(&p->termination, t->now_us);
+    if (termination_awaits_instances(&p->termination))
+        termination_extend(&p->termination, control_grace_end(p->control));
+    switch (termination_next(&p->termination, t->now_us, control_idle(p->control))) {
+    case TERMINATION_GOODBYE:
+        if (p->termination.leave || p->termination.back_us > 0)
+            gossip_leave(p->gossip, t, p->termination.leave ? 0 : p->termination.back_us);
         return false;
-    case END_EXIT:
+    case TERMINATION_EXIT:
         return true;
     default:
         return false;
@@ -605,7 +605,7 @@ static bool end(struct peer *p, struct turn *t)
 
 /* Converts the wall-clock deadlines to monotonic time. This is redone in every step, because the wall clock may
  * jump. */
-static kith_time state_at(const struct peer *p, const struct event *event)
+static kith_time monotonic_state_deadline(const struct peer *p, const struct event *event)
 {
     kith_time at_us =
         kith_time_min(state_deadline_wall(p->state), members_deadline_wall(p->members));
@@ -617,74 +617,75 @@ static kith_time state_at(const struct peer *p, const struct event *event)
     return left_us < KITH_NEVER - event->now_us ? event->now_us + left_us : KITH_NEVER;
 }
 
-static void follow_surge(struct peer *p, const struct turn *t)
+static void propagate_surge(struct peer *p, const struct turn *t)
 {
     if (gossip_is_behind(p->gossip))
-        pacing_see_backlog(&p->pacing, t->now_us);
+        pacing_record_backlog(&p->pacing, t->now_us);
     gossip_surge(p->gossip, p->pacing.surge_until_us);
     control_surge(p->control, p->pacing.surge_until_us);
 }
 
 /* Handles an event and all its consequences. Returns true if the daemon exits. */
-static bool live(struct peer *p, struct turn *t, const struct event *event, struct effects *ret)
+static bool process_event(struct peer *p, struct turn *t, const struct event *event,
+                          struct effects *ret)
 {
     uint64_t stamp;
 
-    follow_surge(p, t);
-    dispatch(p, t, event, ret);
+    propagate_surge(p, t);
+    run_event(p, t, event, ret);
     if (sync_has_caught_up(p->sync))
         control_caught_up(p->control);
-    settle(p, t);
+    settle_changes(p, t);
     if (gossip_starts_empty(p->gossip, &stamp)) {
-        back_up_first(p, t);
+        back_up_before_reset(p, t);
         return false;
     }
     end_subscriptions(p, t);
-    bool ends = end(p, t);
-    settle(p, t);
-    peer_cross(p->gossip, p->control, t);
-    return ends;
+    bool exits = advance_termination(p, t);
+    settle_changes(p, t);
+    exchange_bridge_topics(p->gossip, p->control, t);
+    return exits;
 }
 
 static void wait_for_disk(struct peer *p, struct turn *t, const struct event *event,
                           struct effects *ret)
 {
     if (event->kind == EVENT_STORED)
-        stored(p, t, event->token, ret);
+        handle_stored(p, t, event->token, ret);
     else if (event->kind == EVENT_STORE_FAILED)
-        store_failed(p, t, event->token);
+        handle_store_failed(p, t, event->token);
     else if (event->kind == EVENT_BACKED_UP && p->backing_up && event->backed_up.number == 0)
-        begin_anew(p, t, event->backed_up.why);
+        reset_and_restart(p, t, event->backed_up.why);
 }
 
 int peer_step(struct peer *p, const struct event *event, struct effects *ret)
 {
     assert(p->started || event->kind == EVENT_START);
-    p->about.steps++;
+    p->info.steps++;
     effects_reset(&p->step);
     if (event->kind == EVENT_START)
         peer_start(p, event);
     struct turn t = peer_turn(p, event);
-    bool ends = false;
+    bool exits = false;
     state_clock(p->state, event->wall_us, event->now_us);
-    if (p->resets)
+    if (p->resetting)
         wait_for_disk(p, &t, event, ret);
     else
-        ends = live(p, &t, event, ret);
-    bool flush = ends || p->resets || event->kind != EVENT_FRAME || !event->frame.more;
-    if (flush && !p->resets)
-        control_tell(p->control, &t);
-    pacing_see_effects(&p->pacing, &p->step, state_token(p->state));
-    if (ends || p->resets)
-        pacing_hurry(&p->pacing);
+        exits = process_event(p, &t, event, ret);
+    bool flush = exits || p->resetting || event->kind != EVENT_FRAME || !event->frame.more;
+    if (flush && !p->resetting)
+        control_publish_changes(p->control, &t);
+    pacing_check_effects(&p->pacing, &p->step, state_token(p->state));
+    if (exits || p->resetting)
+        pacing_set_urgent(&p->pacing);
     if (flush)
         push_and_store(p, &t);
-    if (ends)
+    if (exits)
         effects_add(&p->step, &(struct effect){.kind = EFFECT_EXIT});
-    outbox_pass(p->outbox, &p->step, ret);
-    p->about.outbox_count = outbox_count(p->outbox);
-    p->about.outbox_dropped = outbox_dropped(p->outbox);
-    p->state_at_us = state_at(p, event);
+    outbox_submit(p->outbox, &p->step, ret);
+    p->info.outbox_count = outbox_count(p->outbox);
+    p->info.outbox_dropped = outbox_dropped(p->outbox);
+    p->state_at_us = monotonic_state_deadline(p, event);
     return 0;
 }
 
@@ -692,13 +693,13 @@ kith_time peer_deadline(const struct peer *p)
 {
     if (!p->started || p->backing_up)
         return KITH_NEVER;
-    if (p->resets)
+    if (p->resetting)
         return store_watch_deadline(&p->disk);
     kith_time at = gossip_deadline(p->gossip);
     at = kith_time_min(at, sync_deadline(p->sync));
     at = kith_time_min(at, restore_deadline(p->restore));
     at = kith_time_min(at, control_deadline(p->control));
-    at = kith_time_min(at, end_deadline(&p->end));
+    at = kith_time_min(at, termination_deadline(&p->termination));
     at = kith_time_min(at, store_watch_deadline(&p->disk));
     at = kith_time_min(at, pacing_deadline(&p->pacing));
     return kith_time_min(at, p->state_at_us);

@@ -8,7 +8,7 @@ void store_watch_stored(struct store_watch *w, struct turn *t)
     if (w->refusing)
         effect_log(t->out, LOG_INFO_, "the disk accepts writes again");
     w->refusing = false;
-    w->still = 0;
+    w->stalled_samples = 0;
 }
 
 void store_watch_failed(struct store_watch *w, struct turn *t)
@@ -17,32 +17,32 @@ void store_watch_failed(struct store_watch *w, struct turn *t)
         effect_log(t->out, LOG_ERROR_,
                    "the disk refuses writes: nothing new is acknowledged until it accepts them");
     w->refusing = true;
-    w->after_us = t->now_us + STORE_WATCH_RETRY;
-    w->waits = true;
+    w->retry_at_us = t->now_us + STORE_WATCH_RETRY;
+    w->retry_pending = true;
 }
 
 /* Counts samples, not time: after the whole process was paused, a write may be complete although its event has not
  * been delivered yet. */
 void store_watch_sample(struct store_watch *w, struct turn *t)
 {
-    w->still = state_behind(t->state) > 0 ? w->still + 1 : 0;
-    if (w->still < STORE_WATCH_STILL || w->refusing)
+    w->stalled_samples = state_store_backlog(t->state) > 0 ? w->stalled_samples + 1 : 0;
+    if (w->stalled_samples < STORE_WATCH_STALL_SAMPLES || w->refusing)
         return;
     effect_log(t->out, LOG_ERROR_,
                "the disk has written nothing for %d s: nothing new is acknowledged until it does",
-               STORE_WATCH_STILL);
+               STORE_WATCH_STALL_SAMPLES);
     w->refusing = true;
 }
 
-bool store_watch_takes(struct store_watch *w, const struct turn *t)
+bool store_watch_may_store(struct store_watch *w, const struct turn *t)
 {
-    w->waits = t->now_us < w->after_us;
-    return !w->waits && state_behind(t->state) <= STORE_WATCH_BEHIND_MAX;
+    w->retry_pending = t->now_us < w->retry_at_us;
+    return !w->retry_pending && state_store_backlog(t->state) <= STORE_WATCH_BEHIND_MAX;
 }
 
 kith_time store_watch_deadline(const struct store_watch *w)
 {
-    return w->waits ? w->after_us : KITH_NEVER;
+    return w->retry_pending ? w->retry_at_us : KITH_NEVER;
 }
 
 bool store_watch_refuses(const struct store_watch *w, struct turn *t, const struct incoming *in)

@@ -14,13 +14,13 @@
 #define STORE_WATCH_BEHIND_MAX 256
 /* The disk counts as stalled after this many consecutive host samples (about one a second) with batches outstanding
  * and none completed. */
-#define STORE_WATCH_STILL 10
+#define STORE_WATCH_STALL_SAMPLES 10
 
-struct store_watch {    /* valid when zeroed: healthy */
-    kith_time after_us; /* after a failure, no batch is issued before this time */
-    bool waits;
-    bool refusing;  /* requests for changes are refused */
-    unsigned still; /* samples without progress while batches are outstanding */
+struct store_watch {       /* valid when zeroed: healthy */
+    kith_time retry_at_us; /* after a failure, no batch is issued before this time */
+    bool retry_pending;
+    bool refusing;            /* requests for changes are refused */
+    unsigned stalled_samples; /* samples without progress while batches are outstanding */
 };
 
 void store_watch_stored(struct store_watch *w, struct turn *t);
@@ -28,13 +28,13 @@ void store_watch_failed(struct store_watch *w, struct turn *t);
 void store_watch_sample(struct store_watch *w, struct turn *t);
 
 /* True while the disk is failing or stalled. */
-static inline bool store_watch_is_still(const struct store_watch *w)
+static inline bool store_watch_is_stalled(const struct store_watch *w)
 {
     return w->refusing;
 }
 
 /* Whether the next batch may be issued now. */
-bool store_watch_takes(struct store_watch *w, const struct turn *t);
+bool store_watch_may_store(struct store_watch *w, const struct turn *t);
 kith_time store_watch_deadline(const struct store_watch *w);
 
 /* Fails a request for a change immediately if the disk cannot store it. Returns true if an error response was sent. */

@@ -1,6 +1,6 @@
 #include "core/peer/stream_gate.h"
 
-static bool lives(const struct members *members, const struct ulid *id)
+static bool is_member_alive(const struct members *members, const struct ulid *id)
 {
     const struct member *m = members_get(members, id);
 
@@ -16,7 +16,7 @@ bool stream_gate_receive(const struct members *members, struct turn *t, const st
         turn_fail(t, in, FAIL_CODE_NOT_ALLOWED, "only members can open byte streams");
         return true;
     }
-    if (!lives(members, &in->who.id)) {
+    if (!is_member_alive(members, &in->who.id)) {
         turn_fail(t, in, FAIL_CODE_NOT_READY,
                   "the other host considers this host dead: try again in a moment");
         return true;
@@ -32,7 +32,7 @@ bool stream_gate_receive(const struct members *members, struct turn *t, const st
 
 void stream_gate_member(const struct members *members, struct turn *t, const struct member *before)
 {
-    if (before->state != MEMBER_STATE_ALIVE || lives(members, &before->id))
+    if (before->state != MEMBER_STATE_ALIVE || is_member_alive(members, &before->id))
         return;
     effects_add(t->out, &(struct effect){.kind = EFFECT_STREAM, .stream = {.node = before->id}});
 }

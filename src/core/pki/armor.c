@@ -7,7 +7,7 @@
 
 #define LINE_BYTES 48 /* 64 characters */
 
-static void mark(struct buf *out, const char *which, const char *label)
+static void format_marker(struct buf *out, const char *which, const char *label)
 {
     buf_reset(out);
     buf_printf(out, "-----%s %s-----", which, label);
@@ -27,31 +27,31 @@ void armor_write(struct buf *out, const char *label, struct bytes content)
 }
 
 /* The first offset of `needle` at or after `from`, or text.len if there is none. */
-static size_t find(struct bytes text, size_t from, struct bytes what)
+static size_t find_bytes(struct bytes text, size_t from, struct bytes needle)
 {
-    for (size_t at = from; at + what.len <= text.len; at++)
-        if (memcmp(text.data + at, what.data, what.len) == 0)
+    for (size_t at = from; at + needle.len <= text.len; at++)
+        if (memcmp(text.data + at, needle.data, needle.len) == 0)
             return at;
     return text.len;
 }
 
 /* Finds the text between the BEGIN and END lines. */
-static int between(struct bytes *ret, const char *label, struct bytes text)
+static int find_body(struct bytes *ret, const char *label, struct bytes text)
 {
     struct buf line = {0};
     int problem = 0;
 
-    mark(&line, "BEGIN", label);
-    size_t begin = find(text, 0, buf_bytes(&line)) + line.len;
+    format_marker(&line, "BEGIN", label);
+    size_t begin = find_bytes(text, 0, buf_bytes(&line)) + line.len;
 
-    mark(&line, "END", label);
-    size_t end = begin > text.len ? text.len : find(text, begin, buf_bytes(&line));
+    format_marker(&line, "END", label);
+    size_t end = begin > text.len ? text.len : find_bytes(text, begin, buf_bytes(&line));
 
     buf_deinit(&line);
     if (begin > text.len)
         problem = ARMOR_MISSING;
     else if (end == text.len)
-        problem = ARMOR_CUT;
+        problem = ARMOR_TRUNCATED;
     else
         *ret = bytes_of(text.data + begin, end - begin);
     return problem;
@@ -61,7 +61,7 @@ int armor_read(struct buf *ret, const char *label, struct bytes text)
 {
     struct bytes inner;
     size_t before = ret->len;
-    int problem = between(&inner, label, text);
+    int problem = find_body(&inner, label, text);
 
     if (problem)
         return problem;

@@ -12,7 +12,7 @@
 
 enum armor_problem {
     ARMOR_MISSING = 1, /* no BEGIN line with this label */
-    ARMOR_CUT,         /* a BEGIN line, but no END line */
+    ARMOR_TRUNCATED,   /* a BEGIN line, but no END line */
     ARMOR_BAD,         /* the content is not base64 */
     ARMOR_LONG,        /* more than ARMOR_MAX_BYTES */
 };

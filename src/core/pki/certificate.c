@@ -89,8 +89,9 @@ static bool roles_ok(const struct certificate_body *body, const struct grant *gr
 
 /* Cheap checks come before signature checks, except that the grant's signature is verified before its fields are
  * trusted. */
-static int check(struct certificate_facts *ret, const struct certificate *c,
-                 const struct grant *grant, const struct certificate_trust *trust, int64_t wall_ms)
+static int verify_chain(struct certificate_facts *ret, const struct certificate *c,
+                        const struct grant *grant, const struct certificate_trust *trust,
+                        int64_t wall_ms)
 {
     const struct certificate_body *body = &ret->body;
 
@@ -127,7 +128,7 @@ int certificate_verify(struct certificate_facts *ret, struct bytes encoded,
     if (certificate_decode(&c, encoded, mem, &err) == 0 &&
         grant_decode(&grant, c.grant.body, mem, &err) == 0 &&
         certificate_body_decode(&ret->body, c.subject.body, mem, &err) == 0)
-        problem = check(ret, &c, &grant, trust, wall_ms);
+        problem = verify_chain(ret, &c, &grant, trust, wall_ms);
     if (problem) {
         *ret = (struct certificate_facts){0};
         return problem;

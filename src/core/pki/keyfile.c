@@ -44,7 +44,7 @@ static struct bytes read_text(const char *label, struct bytes text, struct arena
 }
 
 /* Wipes the secret from the encoded content, so that the only copy is in the decoded struct, which the caller wipes. */
-static void forget(struct bytes content, const struct key32 *secret)
+static void wipe_encoded_secret(struct bytes content, const struct key32 *secret)
 {
     for (size_t i = 0; i + sizeof(secret->b) <= content.len; i++) {
         if (memcmp(content.data + i, secret->b, sizeof(secret->b)) == 0)
@@ -59,7 +59,7 @@ int keyfile_read_identity(struct identity *ret, struct bytes text, struct arena 
 
     if (identity_decode(ret, content, mem, &err))
         return KEYFILE_BAD;
-    forget(content, &ret->seed);
+    wipe_encoded_secret(content, &ret->seed);
     return 0;
 }
 
@@ -70,11 +70,11 @@ int keyfile_read_cluster(struct cluster_keys *ret, struct bytes text, struct are
 
     if (cluster_keys_decode(ret, content, mem, &err))
         return KEYFILE_BAD;
-    forget(content, &ret->issuer_seed);
-    forget(content, &ret->ring_secret);
+    wipe_encoded_secret(content, &ret->issuer_seed);
+    wipe_encoded_secret(content, &ret->ring_secret);
     if (ret->rotations_n) {
-        forget(content, &ret->latest_issuer_seed);
-        forget(content, &ret->latest_ring_secret);
+        wipe_encoded_secret(content, &ret->latest_issuer_seed);
+        wipe_encoded_secret(content, &ret->latest_ring_secret);
     }
     return 0;
 }

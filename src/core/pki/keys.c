@@ -45,7 +45,7 @@ int keys_curve_public(struct key32 *ret, const struct key32 *sign_public)
 }
 
 /* The signed message is the context, a NUL, and the body. */
-static void statement(struct buf *out, const char *context, struct bytes body)
+static void build_message(struct buf *out, const char *context, struct bytes body)
 {
     buf_str(out, context);
     buf_byte(out, '\0');
@@ -72,7 +72,7 @@ void keys_sign(uint8_t ret[KEYS_SIGNATURE_BYTES], const char *context, struct by
 {
     struct buf text = {0};
 
-    statement(&text, context, body);
+    build_message(&text, context, body);
     keys_sign_plain(ret, buf_bytes(&text), pair);
     buf_deinit(&text);
 }
@@ -82,7 +82,7 @@ bool keys_verify(struct bytes signature, const char *context, struct bytes body,
 {
     struct buf text = {0};
 
-    statement(&text, context, body);
+    build_message(&text, context, body);
     bool good = keys_verify_plain(signature, buf_bytes(&text), public_key);
 
     buf_deinit(&text);
@@ -94,7 +94,7 @@ void keys_mac(struct key32 *ret, struct bytes secret, const char *context, struc
     struct buf text = {0};
     uint8_t key[crypto_generichash_KEYBYTES];
 
-    statement(&text, context, body);
+    build_message(&text, context, body);
     crypto_generichash(key, sizeof(key), secret.data, secret.len, /* key= */ NULL, 0);
     crypto_generichash(ret->b, sizeof(ret->b), text.data, text.len, key, sizeof(key));
     keys_wipe(key, sizeof(key));

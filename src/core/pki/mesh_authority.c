@@ -46,7 +46,7 @@ void mesh_authority_derive(struct mesh_authority *ret, const struct ulid *node,
 }
 
 /* The certificate never expires: trust depends on membership, not on a date. */
-static void body(struct buf *out, const struct ulid *node, const struct key32 *key)
+static void write_ca_body(struct buf *out, const struct ulid *node, const struct key32 *key)
 {
     struct mesh_domain domain = mesh_domain(node);
     struct bytes name = bytes_of(domain.s, ULID_TEXT_LEN);
@@ -55,30 +55,30 @@ static void body(struct buf *out, const struct ulid *node, const struct key32 *k
                                   .subject = name,
                                   .issuer_key = key,
                                   .key = key,
-                                  .until_s = X509_ALWAYS,
+                                  .until_s = X509_NO_EXPIRY,
                                   .domain = bytes_str(domain.s)});
 }
 
-static void statement(struct buf *out, const struct ulid *node, const struct ulid *cluster,
-                      const struct key32 *key)
+static void write_key_binding(struct buf *out, const struct ulid *node, const struct ulid *cluster,
+                              const struct key32 *key)
 {
     buf_append(out, cluster->b, sizeof(cluster->b));
     buf_append(out, node->b, sizeof(node->b));
     buf_append(out, key->b, sizeof(key->b));
 }
 
-void mesh_authority_tell(struct mesh_authority_row *ret, const struct mesh_authority *authority,
-                         const struct ulid *cluster, const struct sign_pair *identity,
-                         struct arena *mem)
+void mesh_authority_make_row(struct mesh_authority_row *ret, const struct mesh_authority *authority,
+                             const struct ulid *cluster, const struct sign_pair *identity,
+                             struct arena *mem)
 {
     uint8_t own[KEYS_SIGNATURE_BYTES], vouched[KEYS_SIGNATURE_BYTES];
     const struct key32 *key = &authority->pair.public_key;
     struct buf text = {0};
 
-    body(&text, &authority->node, key);
+    write_ca_body(&text, &authority->node, key);
     keys_sign_plain(own, buf_bytes(&text), &authority->pair);
     buf_reset(&text);
-    statement(&text, &authority->node, cluster, key);
+    write_key_binding(&text, &authority->node, cluster, key);
     keys_sign(vouched, VOUCH_CONTEXT, buf_bytes(&text), identity);
     buf_deinit(&text);
     *ret = (struct mesh_authority_row){
@@ -93,11 +93,11 @@ bool mesh_authority_check(const struct mesh_authority_row *row, const struct uli
 {
     struct buf text = {0};
 
-    statement(&text, node, cluster, &row->key);
+    write_key_binding(&text, node, cluster, &row->key);
     bool good = keys_verify(row->vouched, VOUCH_CONTEXT, buf_bytes(&text), identity);
 
     buf_reset(&text);
-    body(&text, node, &row->key);
+    write_ca_body(&text, node, &row->key);
     good = good && keys_verify_plain(row->signature, buf_bytes(&text), &row->key);
     buf_deinit(&text);
     return good;
@@ -106,11 +106,11 @@ bool mesh_authority_check(const struct mesh_authority_row *row, const struct uli
 void mesh_authority_certificate(struct buf *out, const struct mesh_authority_row *row,
                                 const struct ulid *node)
 {
-    struct buf text = {0}, whole = {0};
+    struct buf text = {0}, der = {0};
 
-    body(&text, node, &row->key);
-    x509_certificate(&whole, buf_bytes(&text), row->signature.data);
-    armor_write(out, X509_LABEL, buf_bytes(&whole));
+    write_ca_body(&text, node, &row->key);
+    x509_certificate(&der, buf_bytes(&text), row->signature.data);
+    armor_write(out, X509_LABEL, buf_bytes(&der));
     buf_deinit(&text);
-    buf_deinit(&whole);
+    buf_deinit(&der);
 }

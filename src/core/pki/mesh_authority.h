@@ -28,9 +28,9 @@ void mesh_authority_open(struct mesh_authority *ret, const struct ulid *node,
                          const struct key32 *seed);
 
 /* Builds the signed row that publishes the CA. `identity` is the node's key pair. *ret points into `mem`. */
-void mesh_authority_tell(struct mesh_authority_row *ret, const struct mesh_authority *authority,
-                         const struct ulid *cluster, const struct sign_pair *identity,
-                         struct arena *mem);
+void mesh_authority_make_row(struct mesh_authority_row *ret, const struct mesh_authority *authority,
+                             const struct ulid *cluster, const struct sign_pair *identity,
+                             struct arena *mem);
 
 /* Verifies that the row is signed both by the node, whose public key is `identity`, and by the CA's key. */
 bool mesh_authority_check(const struct mesh_authority_row *row, const struct ulid *node,

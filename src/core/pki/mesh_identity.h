@@ -18,7 +18,7 @@
 
 #define MESH_IDENTITY_LIFE_S (24 * 3600)
 /* Certificates are backdated, because other clocks may be behind. */
-#define MESH_IDENTITY_EARLY_S 3600
+#define MESH_IDENTITY_BACKDATE_S 3600
 
 struct mesh_identity {
     struct bytes service; /* empty for the host's own identity */
@@ -27,10 +27,11 @@ struct mesh_identity {
 };
 
 /* Appends the identity's DNS name. */
-void mesh_identity_name(struct buf *out, const struct mesh_identity *who, const struct ulid *node);
+void mesh_identity_name(struct buf *out, const struct mesh_identity *identity,
+                        const struct ulid *node);
 
 /* Appends the private key and the certificate for now_s, as PEM. Returns the time at which to renew them. */
-int64_t mesh_identity_issue(struct buf *out, const struct mesh_identity *who,
+int64_t mesh_identity_issue(struct buf *out, const struct mesh_identity *identity,
                             const struct mesh_authority *authority, int64_t now_s);
 
 #endif

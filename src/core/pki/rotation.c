@@ -3,14 +3,14 @@
 #define CONTEXT         "kith rotation"
 #define REVOKED_CONTEXT "kith revoked"
 
-struct signed_part rotation_sign(const struct rotation *says, const struct sign_pair *former,
+struct signed_part rotation_sign(const struct rotation *rotation, const struct sign_pair *previous,
                                  struct arena *mem)
 {
     uint8_t *signature = arena_alloc(mem, KEYS_SIGNATURE_BYTES);
     struct buf body = {0};
 
-    rotation_encode(&body, says);
-    keys_sign(signature, CONTEXT, buf_bytes(&body), former);
+    rotation_encode(&body, rotation);
+    keys_sign(signature, CONTEXT, buf_bytes(&body), previous);
     struct signed_part part = {.body = arena_bytes(mem, buf_bytes(&body)),
                                .signature = bytes_of(signature, KEYS_SIGNATURE_BYTES)};
 
@@ -20,40 +20,40 @@ struct signed_part rotation_sign(const struct rotation *says, const struct sign_
 
 struct rotation rotation_at(struct rotations r, uint32_t number)
 {
-    struct rotation says = {0};
+    struct rotation rotation = {0};
     struct arena mem = {0};
     struct wire_error err;
 
     if (number >= 1 && number <= r.n)
-        (void)rotation_decode(&says, r.all[number - 1].body, &mem, &err);
+        (void)rotation_decode(&rotation, r.all[number - 1].body, &mem, &err);
     arena_deinit(&mem);
-    return says;
+    return rotation;
 }
 
-int rotation_check(struct rotations told, struct rotations held, const struct ulid *cluster,
+int rotation_check(struct rotations received, struct rotations known, const struct ulid *cluster,
                    const struct key32 *first_issuer)
 {
-    for (uint32_t i = 0; i < told.n && i < held.n; i++) {
-        if (!bytes_equal(told.all[i].body, held.all[i].body) ||
-            !bytes_equal(told.all[i].signature, held.all[i].signature))
+    for (uint32_t i = 0; i < received.n && i < known.n; i++) {
+        if (!bytes_equal(received.all[i].body, known.all[i].body) ||
+            !bytes_equal(received.all[i].signature, known.all[i].signature))
             return ROTATION_FORKED;
     }
-    if (told.n <= held.n)
+    if (received.n <= known.n)
         return ROTATION_KNOWN;
-    struct key32 issuer = held.n ? rotation_at(held, held.n).issuer : *first_issuer;
+    struct key32 issuer = known.n ? rotation_at(known, known.n).issuer : *first_issuer;
 
-    for (uint32_t i = held.n; i < told.n; i++) {
-        struct rotation says = rotation_at(told, i + 1);
+    for (uint32_t i = known.n; i < received.n; i++) {
+        struct rotation rotation = rotation_at(received, i + 1);
 
-        if (says.number != i + 1 || !ulid_equal(&says.cluster, cluster) ||
-            !keys_verify(told.all[i].signature, CONTEXT, told.all[i].body, &issuer))
+        if (rotation.number != i + 1 || !ulid_equal(&rotation.cluster, cluster) ||
+            !keys_verify(received.all[i].signature, CONTEXT, received.all[i].body, &issuer))
             return ROTATION_FORGED;
-        issuer = says.issuer;
+        issuer = rotation.issuer;
     }
     return 0;
 }
 
-static struct key32 proof_of(struct bytes revoked, const struct key32 *ring_secret)
+static struct key32 revoked_list_mac(struct bytes revoked, const struct key32 *ring_secret)
 {
     struct key32 proof;
 
@@ -61,33 +61,33 @@ static struct key32 proof_of(struct bytes revoked, const struct key32 *ring_secr
     return proof;
 }
 
-bool rotation_tell(struct buf *out, struct rotations r, struct bytes revoked,
-                   const struct key32 *ring_secret, const struct key32 *to)
+bool rotation_encode_news(struct buf *out, struct rotations r, struct bytes revoked,
+                          const struct key32 *ring_secret, const struct key32 *to)
 {
-    uint8_t box[SEALED_KEY_BYTES];
+    uint8_t sealed[SEALED_KEY_BYTES];
 
-    if (to && !sealed_key(box, ring_secret, to, /* own= */ ring_secret))
+    if (to && !sealed_key(sealed, ring_secret, to, /* own= */ ring_secret))
         return false;
     ring_news_encode(out, &(struct ring_news){.rotations = r.all,
                                               .rotations_n = r.n,
-                                              .box = bytes_of(box, to ? sizeof(box) : 0),
+                                              .box = bytes_of(sealed, to ? sizeof(sealed) : 0),
                                               .revoked = revoked,
-                                              .proof = proof_of(revoked, ring_secret)});
+                                              .proof = revoked_list_mac(revoked, ring_secret)});
     return true;
 }
 
 bool rotation_open(struct curve_pair *ret, const struct ring_news *news,
-                   const struct curve_pair *with)
+                   const struct curve_pair *recipient)
 {
     struct rotation latest =
         rotation_at((struct rotations){news->rotations, news->rotations_n}, news->rotations_n);
     struct key32 secret;
 
-    if (!sealed_key_open(&secret, news->box, with))
+    if (!sealed_key_open(&secret, news->box, recipient))
         return false;
     keys_curve_pair_from_secret(ret, &secret);
     keys_wipe(&secret, sizeof(secret));
-    struct key32 proof = proof_of(news->revoked, &ret->secret);
+    struct key32 proof = revoked_list_mac(news->revoked, &ret->secret);
 
     return keys_equal(&ret->public_key, &latest.ring_public) && keys_equal(&proof, &news->proof);
 }

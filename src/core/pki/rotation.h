@@ -13,8 +13,8 @@
 #include "core/pki/sealed.h"
 #include "core/wire/gen/rotation.h"
 
-#define ROTATION_LABEL      "KITH ROTATIONS" /* armor label (armor.h) of a ring_news without secrets */
-#define ROTATION_MARK_BYTES 8                /* length of each key prefix in ring_news.revoked */
+#define ROTATION_LABEL            "KITH ROTATIONS" /* armor label (armor.h) of a ring_news without secrets */
+#define ROTATION_KEY_PREFIX_BYTES 8 /* length of each key prefix in ring_news.revoked */
 
 struct rotations { /* the whole chain, oldest first */
     const struct signed_part *all;
@@ -22,7 +22,7 @@ struct rotations { /* the whole chain, oldest first */
 };
 
 /* Signs a rotation with the previous issuer's key. The result is allocated in `mem`. */
-struct signed_part rotation_sign(const struct rotation *says, const struct sign_pair *former,
+struct signed_part rotation_sign(const struct rotation *rotation, const struct sign_pair *previous,
                                  struct arena *mem);
 /* Decodes the rotation with this number, 1 to r.n. All zero if it is missing or malformed. */
 struct rotation rotation_at(struct rotations r, uint32_t number);
@@ -35,16 +35,16 @@ enum rotation_problem {
 
 /* Returns 0 if `received` validly extends `known`, or else an enum rotation_problem. Only new signatures are
  * verified. */
-int rotation_check(struct rotations told, struct rotations held, const struct ulid *cluster,
+int rotation_check(struct rotations received, struct rotations known, const struct ulid *cluster,
                    const struct key32 *first_issuer);
 
 /* Appends a ring_news with the secret sealed to `to`, or without the secret if `to` is NULL. Returns false if `to`
  * is not a valid key. */
-bool rotation_tell(struct buf *out, struct rotations r, struct bytes revoked,
-                   const struct key32 *ring_secret, const struct key32 *to);
+bool rotation_encode_news(struct buf *out, struct rotations r, struct bytes revoked,
+                          const struct key32 *ring_secret, const struct key32 *to);
 /* Unseals the ring's latest key pair. Returns false if the secret is sealed to another key or does not match the
  * last rotation, or if `revoked` was altered. The chain is not verified here. */
 bool rotation_open(struct curve_pair *ret, const struct ring_news *news,
-                   const struct curve_pair *with);
+                   const struct curve_pair *recipient);
 
 #endif

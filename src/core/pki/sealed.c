@@ -16,41 +16,42 @@ bool sealed_key(uint8_t ret[SEALED_KEY_BYTES], const struct key32 *key, const st
                 const struct key32 *own)
 {
     struct key32 secrets[] = {*own, *key}, seed;
-    struct curve_pair once;
+    struct curve_pair ephemeral;
     uint8_t nonce[crypto_box_NONCEBYTES];
 
     keys_mac(&seed, bytes_of(secrets, sizeof(secrets)), "kith box", bytes_of(to->b, sizeof(to->b)));
-    keys_curve_pair_from_secret(&once, &seed);
-    const struct key32 both[] = {once.public_key, *to};
+    keys_curve_pair_from_secret(&ephemeral, &seed);
+    const struct key32 both[] = {ephemeral.public_key, *to};
 
     crypto_generichash(nonce, sizeof(nonce), (const uint8_t *)both, sizeof(both), /* key= */ NULL,
                        0);
-    memcpy(ret, once.public_key.b, sizeof(once.public_key.b));
-    int r = crypto_box_easy(ret + sizeof(once.public_key.b), key->b, sizeof(key->b), nonce, to->b,
-                            once.secret.b);
+    memcpy(ret, ephemeral.public_key.b, sizeof(ephemeral.public_key.b));
+    int r = crypto_box_easy(ret + sizeof(ephemeral.public_key.b), key->b, sizeof(key->b), nonce,
+                            to->b, ephemeral.secret.b);
 
     keys_wipe(secrets, sizeof(secrets));
     keys_wipe(&seed, sizeof(seed));
-    keys_wipe(&once, sizeof(once));
+    keys_wipe(&ephemeral, sizeof(ephemeral));
     return r == 0;
 }
 
-bool sealed_key_open(struct key32 *ret, struct bytes box, const struct curve_pair *with)
+bool sealed_key_open(struct key32 *ret, struct bytes sealed, const struct curve_pair *recipient)
 {
-    return box.len == SEALED_KEY_BYTES &&
-           crypto_box_seal_open(ret->b, box.data, box.len, with->public_key.b, with->secret.b) == 0;
+    return sealed.len == SEALED_KEY_BYTES &&
+           crypto_box_seal_open(ret->b, sealed.data, sealed.len, recipient->public_key.b,
+                                recipient->secret.b) == 0;
 }
 
 struct bytes sealed_value(struct bytes name, struct bytes value, const struct key32 *key,
                           struct arena *mem)
 {
-    size_t room = value.len + BLOCK_BYTES, len;
-    uint8_t *text = arena_alloc(mem, room + TAG_BYTES);
+    size_t capacity = value.len + BLOCK_BYTES, len;
+    uint8_t *text = arena_alloc(mem, capacity + TAG_BYTES);
 
     assert(value.len <= SEALED_BUNDLE_MAX);
     if (value.len)
         memcpy(text, value.data, value.len);
-    int r = sodium_pad(&len, text, value.len, BLOCK_BYTES, room);
+    int r = sodium_pad(&len, text, value.len, BLOCK_BYTES, capacity);
 
     assert(r == 0);
     crypto_aead_chacha20poly1305_ietf_encrypt(text, /* clen_p= */ NULL, text, len, name.data,

@@ -21,7 +21,7 @@
 bool sealed_key(uint8_t ret[SEALED_KEY_BYTES], const struct key32 *key, const struct key32 *to,
                 const struct key32 *own);
 /* Returns false if the data is sealed to another key, or is corrupt. */
-bool sealed_key_open(struct key32 *ret, struct bytes box, const struct curve_pair *with);
+bool sealed_key_open(struct key32 *ret, struct bytes sealed, const struct curve_pair *recipient);
 
 /* Encrypts a value of at most SEALED_BUNDLE_MAX bytes. The key must never have been used. The result is allocated in
  * `mem`. */

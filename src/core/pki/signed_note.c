@@ -37,17 +37,17 @@ bool signed_note_read_key(struct key32 *ret, struct bytes text, struct bytes nam
 {
     size_t before = name.len + 2 * (size_t)ID_BYTES + 2;
     uint8_t typed[1 + sizeof(ret->b)];
-    struct buf again = {0};
+    struct buf reprinted = {0};
 
     if (text.len <= before ||
         !base64_read_exact(typed, sizeof(typed), bytes_of(text.data + before, text.len - before),
                            BASE64_STANDARD))
         return false;
     memcpy(ret->b, typed + 1, sizeof(ret->b));
-    signed_note_print_key(&again, name, ret);
-    bool same = bytes_equal(buf_bytes(&again), text);
+    signed_note_print_key(&reprinted, name, ret);
+    bool same = bytes_equal(buf_bytes(&reprinted), text);
 
-    buf_deinit(&again);
+    buf_deinit(&reprinted);
     return same;
 }
 

@@ -31,15 +31,15 @@ const char *token_problem_text(int problem)
 }
 
 /* A founder has no peer from which to get the ring's latest secret, so its token carries the secret. */
-static void tell_founder(struct buf *out, const struct token_request *r)
+static void write_founder_rotations(struct buf *out, const struct token_request *r)
 {
     struct curve_pair to;
 
     if (r->rotations.n == 0 || key32_is_zero(&r->ring_secret))
         return;
     keys_curve_pair_from_secret(&to, &r->seed);
-    (void)rotation_tell(out, r->rotations, /* revoked= */ (struct bytes){0}, &r->latest_ring_secret,
-                        &to.public_key);
+    (void)rotation_encode_news(out, r->rotations, /* revoked= */ (struct bytes){0},
+                               &r->latest_ring_secret, &to.public_key);
     keys_wipe(&to, sizeof(to));
 }
 
@@ -64,7 +64,7 @@ void token_make(struct buf *out, const struct token_request *r)
     keys_sign(signature, TOKEN_GRANT_CONTEXT, buf_bytes(&body), r->issuer);
     if (r->rotations.n)
         keys_sign(endorsement, TOKEN_ENDORSE_CONTEXT, buf_bytes(&body), r->latest_issuer);
-    tell_founder(&rotated, r);
+    write_founder_rotations(&rotated, r);
     token_encode(out,
                  &(struct token){
                      .grant = {buf_bytes(&body), bytes_of(signature, sizeof(signature))},
@@ -98,15 +98,15 @@ static bool kind_ok(enum principal_kind kind)
            kind == PRINCIPAL_KIND_CLIENT;
 }
 
-static int check(const struct token *t, const struct grant *g, int64_t wall_ms)
+static int validate_token(const struct token *t, const struct grant *g, int64_t wall_ms)
 {
     struct sign_pair own;
 
     keys_sign_pair(&own, &t->secret);
-    bool mine = keys_equal(&own.public_key, &g->key);
+    bool key_matches = keys_equal(&own.public_key, &g->key);
 
     keys_wipe(&own, sizeof(own));
-    if (!mine)
+    if (!key_matches)
         return TOKEN_KEY;
     if (!keys_verify(t->grant.signature, TOKEN_GRANT_CONTEXT, t->grant.body, &g->issuer))
         return TOKEN_SIGNATURE;
@@ -124,7 +124,7 @@ int token_open(struct token *ret, struct grant *ret_grant, struct bytes encoded,
     *ret_grant = (struct grant){0};
     if (token_decode(ret, encoded, mem, &err) == 0 &&
         grant_decode(ret_grant, ret->grant.body, mem, &err) == 0)
-        problem = check(ret, ret_grant, wall_ms);
+        problem = validate_token(ret, ret_grant, wall_ms);
     if (problem) {
         *ret = (struct token){0};
         *ret_grant = (struct grant){0};

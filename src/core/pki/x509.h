@@ -10,7 +10,7 @@
 #include "core/pki/keys.h"
 
 #define X509_NAME_MAX  64            /* bytes of a common name (ub-common-name) */
-#define X509_ALWAYS    INT64_MAX     /* as until_s: no expiry */
+#define X509_NO_EXPIRY INT64_MAX     /* as until_s: no expiry */
 #define X509_LABEL     "CERTIFICATE" /* for armor_write() */
 #define X509_KEY_LABEL "PRIVATE KEY"
 
@@ -19,7 +19,7 @@ struct x509 {
     const struct key32 *issuer_key, *key; /* public */
     int64_t from_s, until_s;              /* Unix time, up to the year 9999 */
     struct bytes domain;   /* for a CA, its name constraint; empty for a leaf certificate */
-    bool anything;         /* for a CA: omit the name constraints */
+    bool unconstrained;    /* for a CA: omit the name constraints */
     struct bytes dns, uri; /* for a leaf: its alternative names; a wildcard below `dns` is added */
     const struct bytes *names; /* further DNS names, without added wildcards */
     uint32_t names_n;

@@ -41,10 +41,10 @@ void batch_deinit(struct batch *b)
 void batch_store(struct batch *b, struct content *c, bool dropped)
 {
     (void)marks_add(&b->marks, MARK_BATCH, c, dropped);
-    b->fresh = true;
+    b->dirty = true;
 }
 
-void batch_local(struct batch *b, struct bytes name, struct bytes value)
+void batch_put_local(struct batch *b, struct bytes name, struct bytes value)
 {
     struct local *l = mem_alloc(sizeof(*l) + name.len + value.len);
 
@@ -60,19 +60,19 @@ void batch_local(struct batch *b, struct bytes name, struct bytes value)
         mem_free(old);
     }
     TREE_INSERT(local_tree, &b->locals, l);
-    b->fresh = true;
+    b->dirty = true;
 }
 
 void batch_replaced(struct batch *b, struct content *c)
 {
-    struct marked *x = marks_renew(&b->marks, c, /* dropped= */ false);
+    struct marked *x = marks_update(&b->marks, c, /* dropped= */ false);
 
     marks_remove(&b->marks, MARK_PUSH, x); /* if a remote row won, its origin pushes it */
 }
 
 /* ---- store ---- */
 
-static struct store_write write_of(const struct marked *x, struct arena *mem)
+static struct store_write make_store_write(const struct marked *x, struct arena *mem)
 {
     const struct content *c = x->content;
     uint8_t key[STORAGE_KEY_MAX];
@@ -110,7 +110,7 @@ static size_t count_locals(struct batch *b)
 
 bool batch_take(struct batch *b, kith_time wall_us, struct effects *out)
 {
-    if (!b->fresh && (!b->failed || wall_us < b->retry_wall_us))
+    if (!b->dirty && (!b->failed || wall_us < b->retry_wall_us))
         return false;
 
     const struct mark_list *rows = &b->marks.lists[MARK_BATCH];
@@ -121,7 +121,7 @@ bool batch_take(struct batch *b, kith_time wall_us, struct effects *out)
     for (size_t i = 0; i < rows->count; i++) {
         if (rows->items[i]) {
             marks_sent(&b->marks, rows->items[i], b->token);
-            writes[n++] = write_of(rows->items[i], &mem);
+            writes[n++] = make_store_write(rows->items[i], &mem);
         }
     }
     n += gather_locals(b, writes + n);
@@ -133,12 +133,12 @@ bool batch_take(struct batch *b, kith_time wall_us, struct effects *out)
     effects_wait(out, wait);
     arena_deinit(&mem);
     b->token++;
-    b->fresh = false;
+    b->dirty = false;
     b->failed = false;
     return true;
 }
 
-uint64_t batch_of(const struct batch *b, const struct content *c)
+uint64_t batch_token_of(const struct batch *b, const struct content *c)
 {
     const struct marked *x = marks_find(&b->marks, c);
 
@@ -149,12 +149,12 @@ uint64_t batch_of(const struct batch *b, const struct content *c)
 
 uint64_t batch_unstored(const struct batch *b)
 {
-    if (b->fresh || b->failed)
+    if (b->dirty || b->failed)
         return b->token;
     return b->token - 1 > b->stored ? b->token - 1 : 0;
 }
 
-uint64_t batch_behind(const struct batch *b)
+uint64_t batch_backlog(const struct batch *b)
 {
     uint64_t newest = batch_unstored(b);
 
@@ -167,7 +167,7 @@ void batch_stored(struct batch *b, uint64_t token)
 
     if (token > b->stored)
         b->stored = token;
-    marks_arrived(&b->marks, token);
+    marks_stored(&b->marks, token);
     TREE_FOREACH_SAFE(l, local_tree, &b->locals, next)
     {
         if (l->token != 0 && l->token <= token) {
@@ -200,7 +200,7 @@ kith_time batch_deadline_wall(const struct batch *b)
 void batch_clear_push(struct batch *b)
 {
     marks_clear(&b->marks, MARK_PUSH);
-    b->pushed = b->looked_at = 0;
+    b->push_cursor = b->sign_cursor = 0;
 }
 
 /* A rewritten row moves to the end of the push list, so the cursor reaches it again. */
@@ -209,26 +209,27 @@ size_t batch_take_unsigned(struct batch *b, struct content **ret, size_t max)
     const struct mark_list *list = &b->marks.lists[MARK_PUSH];
     size_t n = 0;
 
-    for (; b->looked_at < list->count && n < max; b->looked_at++) {
-        const struct marked *x = list->items[b->looked_at];
+    for (; b->sign_cursor < list->count && n < max; b->sign_cursor++) {
+        const struct marked *x = list->items[b->sign_cursor];
 
-        if (x && owners_sign_table(content_table(x->content)))
+        if (x && owners_table_is_signed(content_table(x->content)))
             ret[n++] = x->content;
     }
     return n;
 }
 
 /* Takes as many rows as fit in one payload, and advances `push_cursor` past them. */
-static struct rows next_rows(struct batch *b, struct arena *mem)
+static struct rows take_push_rows(struct batch *b, struct arena *mem)
 {
     const struct mark_list *list = &b->marks.lists[MARK_PUSH];
-    size_t left = list->count - b->pushed, bytes = 0;
+    size_t left = list->count - b->push_cursor, bytes = 0;
     struct bytes *records = arena_array(
         mem, left < ROWS_RECORDS_MAX_ITEMS ? left : ROWS_RECORDS_MAX_ITEMS, sizeof(*records));
     struct rows rows = {.records = records};
 
-    for (; b->pushed < list->count && rows.records_n < ROWS_RECORDS_MAX_ITEMS; b->pushed++) {
-        const struct marked *x = list->items[b->pushed];
+    for (; b->push_cursor < list->count && rows.records_n < ROWS_RECORDS_MAX_ITEMS;
+         b->push_cursor++) {
+        const struct marked *x = list->items[b->push_cursor];
 
         if (!x)
             continue;
@@ -248,10 +249,10 @@ bool batch_take_push(struct batch *b, struct buf *ret)
     buf_reset(ret);
     if (list->count == 0)
         return false; /* the common case */
-    struct rows rows = next_rows(b, &mem);
+    struct rows rows = take_push_rows(b, &mem);
     if (rows.records_n > 0)
         rows_encode(ret, &rows);
-    if (b->pushed == list->count)
+    if (b->push_cursor == list->count)
         batch_clear_push(b);
     arena_deinit(&mem);
     return rows.records_n > 0;

@@ -20,10 +20,10 @@ struct batch {
     uint64_t token;           /* of the batch being collected; starts at 1 */
     uint64_t stored;          /* batches up to this token are on disk */
     struct marks marks;       /* rows to store, to push, or to report as changed */
-    size_t pushed;            /* index of the next row to send in the push list */
-    size_t looked_at;         /* index of the next row to sign in the push list */
+    size_t push_cursor;       /* index of the next row to send in the push list */
+    size_t sign_cursor;       /* index of the next row to sign in the push list */
     struct local_tree locals; /* local rows that are not yet on disk */
-    bool fresh;               /* there are new writes since the last batch */
+    bool dirty;               /* there are new writes since the last batch */
     bool failed;              /* a failed batch is waiting for its retry */
     kith_time retry_wall_us;
 };
@@ -34,7 +34,7 @@ void batch_deinit(struct batch *b);
 /* Queues the row for storage or, if `dropped`, for deletion from disk. */
 void batch_store(struct batch *b, struct content *c, bool dropped);
 /* Queues a copy of a local (unreplicated) row. An empty value deletes the row. */
-void batch_local(struct batch *b, struct bytes name, struct bytes value);
+void batch_put_local(struct batch *b, struct bytes name, struct bytes value);
 /* Call when `c` has replaced another version of its row. Cancels any pending push of the old version. */
 void batch_replaced(struct batch *b, struct content *c);
 
@@ -45,11 +45,11 @@ void batch_clear_push(struct batch *b);
 size_t batch_take_unsigned(struct batch *b, struct content **ret, size_t max);
 void batch_stored(struct batch *b, uint64_t token);
 /* Returns the token of the batch that stores this row, or 0 if the row is on disk. */
-uint64_t batch_of(const struct batch *b, const struct content *c);
+uint64_t batch_token_of(const struct batch *b, const struct content *c);
 /* Returns the token of the newest batch that is not on disk, including the batch being collected; 0 if there is
  * none. */
 uint64_t batch_unstored(const struct batch *b);
-uint64_t batch_behind(const struct batch *b); /* number of batches not yet on disk */
+uint64_t batch_backlog(const struct batch *b); /* number of batches not yet on disk */
 void batch_failed(struct batch *b, uint64_t token, kith_time wall_us);
 kith_time batch_deadline_wall(const struct batch *b);
 

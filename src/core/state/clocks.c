@@ -2,38 +2,38 @@
 
 #include "lib/base/hlc.h"
 
-static struct clock_seen *place_for(struct clocks *c, const struct ulid *node)
+static struct clock_sample *find_sample_slot(struct clocks *c, const struct ulid *node)
 {
-    struct clock_seen *oldest = &c->seen[0];
+    struct clock_sample *oldest = &c->samples[0];
 
     for (size_t i = 0; i < c->count; i++) {
-        if (ulid_equal(&c->seen[i].node, node))
-            return &c->seen[i];
-        if (c->seen[i].order < oldest->order)
-            oldest = &c->seen[i];
+        if (ulid_equal(&c->samples[i].node, node))
+            return &c->samples[i];
+        if (c->samples[i].order < oldest->order)
+            oldest = &c->samples[i];
     }
-    return c->count < CLOCKS_MAX ? &c->seen[c->count++] : oldest;
+    return c->count < CLOCKS_MAX ? &c->samples[c->count++] : oldest;
 }
 
 /* Larger readings can only be errors. Ignoring them keeps the arithmetic in range. */
-#define FAR_MS (INT64_MAX / KITH_MS / 4)
+#define WALL_MAX_MS (INT64_MAX / KITH_MS / 4)
 
-static bool is_fresh(const struct clock_seen *s, kith_time own_wall_us)
+static bool is_fresh(const struct clock_sample *s, kith_time own_wall_us)
 {
     kith_time age = own_wall_us - s->own_wall_us;
 
-    return age >= 0 && age <= CLOCKS_FRESH;
+    return age >= 0 && age <= CLOCKS_SAMPLE_TTL;
 }
 
 /* Computes the median skew. In the sorted offsets, the elements from index (n - 1) / 2 onwards are a majority, and
  * so are those up to index n / 2. */
-static void judge(struct clocks *c, kith_time own_wall_us)
+static void update_skew(struct clocks *c, kith_time own_wall_us)
 {
     kith_time ahead[CLOCKS_MAX];
     size_t n = 0;
 
     for (size_t i = 0; i < c->count; i++) {
-        const struct clock_seen *s = &c->seen[i];
+        const struct clock_sample *s = &c->samples[i];
         kith_time by_us = s->own_wall_us - s->their_wall_us;
         size_t at = n;
 
@@ -43,45 +43,45 @@ static void judge(struct clocks *c, kith_time own_wall_us)
             ahead[at] = ahead[at - 1];
         ahead[at] = by_us;
     }
-    c->heard = n;
-    c->off_us = 0;
+    c->fresh_n = n;
+    c->skew_us = 0;
     if (n > 0 && ahead[(n - 1) / 2] > HLC_MAX_AHEAD)
-        c->off_us = ahead[(n - 1) / 2];
+        c->skew_us = ahead[(n - 1) / 2];
     else if (n > 0 && ahead[n / 2] < -HLC_MAX_AHEAD)
-        c->off_us = ahead[n / 2];
+        c->skew_us = ahead[n / 2];
 }
 
-void clocks_saw(struct clocks *c, const struct ulid *node, int64_t their_wall_ms,
-                kith_time own_wall_us)
+void clocks_add_sample(struct clocks *c, const struct ulid *node, int64_t their_wall_ms,
+                       kith_time own_wall_us)
 {
     kith_time off_us;
 
-    if (their_wall_ms < 0 || their_wall_ms > FAR_MS)
+    if (their_wall_ms < 0 || their_wall_ms > WALL_MAX_MS)
         return;
-    *place_for(c, node) = (struct clock_seen){
+    *find_sample_slot(c, node) = (struct clock_sample){
         .node = *node,
         .own_wall_us = own_wall_us,
         .their_wall_us = their_wall_ms * KITH_MS,
         .order = ++c->order,
     };
     off_us = own_wall_us - their_wall_ms * KITH_MS;
-    if (c->off_us != 0 || off_us > HLC_MAX_AHEAD || off_us < -HLC_MAX_AHEAD)
-        judge(c, own_wall_us); /* rare: usually there is no skew */
+    if (c->skew_us != 0 || off_us > HLC_MAX_AHEAD || off_us < -HLC_MAX_AHEAD)
+        update_skew(c, own_wall_us); /* rare: usually there is no skew */
 }
 
-kith_time clocks_off(const struct clocks *c)
+kith_time clocks_skew(const struct clocks *c)
 {
-    return c->off_us;
+    return c->skew_us;
 }
 
-kith_time clocks_late(const struct clocks *c)
+kith_time clocks_lag(const struct clocks *c)
 {
-    return c->off_us < 0 ? -c->off_us : 0;
+    return c->skew_us < 0 ? -c->skew_us : 0;
 }
 
-bool clocks_sure(const struct clocks *c)
+bool clocks_skew_is_certain(const struct clocks *c)
 {
-    return c->heard > 1;
+    return c->fresh_n > 1;
 }
 
 /* Returns the number of fresh samples. *ret_ahead and *ret_behind count the samples for which this clock is more
@@ -93,7 +93,7 @@ static size_t count_fresh(const struct clocks *c, kith_time own_wall_us, size_t 
 
     *ret_ahead = *ret_behind = 0;
     for (size_t i = 0; i < c->count; i++) {
-        const struct clock_seen *s = &c->seen[i];
+        const struct clock_sample *s = &c->samples[i];
 
         if (!is_fresh(s, own_wall_us))
             continue;

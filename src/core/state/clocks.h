@@ -13,31 +13,31 @@
  * host. */
 #define CLOCKS_MAX 32
 /* Older samples, by the local clock, are ignored: either clock may have been set since. */
-#define CLOCKS_FRESH (10 * KITH_SEC)
+#define CLOCKS_SAMPLE_TTL (10 * KITH_SEC)
 
-struct clock_seen {
+struct clock_sample {
     struct ulid node;
     kith_time own_wall_us, their_wall_us; /* simultaneous readings, apart from network delay */
     uint64_t order;
 };
 
 struct clocks { /* valid and empty when zeroed */
-    struct clock_seen seen[CLOCKS_MAX];
+    struct clock_sample samples[CLOCKS_MAX];
     size_t count;
     uint64_t order;
-    kith_time off_us; /* see clocks_skew() */
-    size_t heard;     /* number of fresh samples that `skew_us` is based on */
+    kith_time skew_us; /* see clocks_skew() */
+    size_t fresh_n;    /* number of fresh samples that `skew_us` is based on */
 };
 
-void clocks_saw(struct clocks *c, const struct ulid *node, int64_t their_wall_ms,
-                kith_time own_wall_us);
+void clocks_add_sample(struct clocks *c, const struct ulid *node, int64_t their_wall_ms,
+                       kith_time own_wall_us);
 /* Returns a lower bound on how far this clock is ahead of a majority of the fresh samples; negative if it is behind,
  * and 0 if the skew is within HLC_MAX_AHEAD. Updated only by clocks_add_sample(). */
-kith_time clocks_off(const struct clocks *c);
+kith_time clocks_skew(const struct clocks *c);
 /* Returns how far this clock is behind the majority, or 0 if it is not behind. */
-kith_time clocks_late(const struct clocks *c);
+kith_time clocks_lag(const struct clocks *c);
 /* Whether the skew is based on at least two peers. With only two hosts, either clock could be the wrong one. */
-bool clocks_sure(const struct clocks *c);
+bool clocks_skew_is_certain(const struct clocks *c);
 /* Whether this clock is more than HLC_MAX_AHEAD ahead of a majority of the fresh samples. */
 bool clocks_ahead(const struct clocks *c, kith_time own_wall_us);
 /* Whether this clock is within HLC_MAX_AHEAD of a majority of the fresh samples, and so counts as correct. */

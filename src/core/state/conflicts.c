@@ -25,7 +25,7 @@ static bool is_kept(const struct conflicts *c, const struct row *loser)
 }
 
 /* The inverse of conflicts_read_value(). */
-static void put_value(struct buf *out, const struct row *loser, int64_t kept_ms)
+static void encode_value(struct buf *out, const struct row *loser, int64_t kept_ms)
 {
     buf_append(out, &kept_ms, sizeof(kept_ms));
     buf_append(out, loser->record.data, loser->record.len);
@@ -41,12 +41,12 @@ bool conflicts_read_value(struct bytes value, struct bytes *ret_record, int64_t 
 }
 
 /* An empty value deletes the stored conflict. */
-static void store(struct batch *b, const struct row *row, struct bytes value)
+static void store_conflict(struct batch *b, const struct row *row, struct bytes value)
 {
     struct buf name = {0};
 
     buf_printf(&name, CONFLICTS_PREFIX "%016llx", (unsigned long long)row->hash);
-    batch_local(b, buf_bytes(&name), value);
+    batch_put_local(b, buf_bytes(&name), value);
     buf_deinit(&name);
 }
 
@@ -54,12 +54,12 @@ static void drop_oldest(struct conflicts *c, struct table *t, struct batch *b)
 {
     const struct row *oldest = c->items[--c->count].row;
 
-    store(b, oldest, (struct bytes){0});
-    table_keep_readable(t, content_of(oldest));
+    store_conflict(b, oldest, (struct bytes){0});
+    table_defer_release(t, content_of(oldest));
 }
 
 /* Keeps the list sorted, newest first. */
-static void insert(struct conflicts *c, const struct row *loser, int64_t kept_ms)
+static void insert_conflict(struct conflicts *c, const struct row *loser, int64_t kept_ms)
 {
     size_t at = 0;
 
@@ -67,8 +67,8 @@ static void insert(struct conflicts *c, const struct row *loser, int64_t kept_ms
         at++;
     c->items = mem_grow(c->items, c->count + 1, sizeof(*c->items));
     memmove(&c->items[at + 1], &c->items[at], (c->count - at) * sizeof(*c->items));
-    c->items[at] = (struct conflict){.row = content_row(content_take_whole(loser), /* mem= */ NULL),
-                                     .kept_ms = kept_ms};
+    c->items[at] = (struct conflict){
+        .row = content_row(content_new_expanded(loser), /* mem= */ NULL), .kept_ms = kept_ms};
     c->count++;
 }
 
@@ -81,19 +81,19 @@ void conflicts_keep(struct conflicts *c, struct table *t, struct batch *b, const
         return;
     if (c->count == STATE_CONFLICTS_MAX)
         drop_oldest(c, t, b);
-    insert(c, loser, now_ms);
-    put_value(&value, loser, now_ms);
-    store(b, loser, buf_bytes(&value));
+    insert_conflict(c, loser, now_ms);
+    encode_value(&value, loser, now_ms);
+    store_conflict(b, loser, buf_bytes(&value));
     buf_deinit(&value);
 }
 
 void conflicts_load(struct conflicts *c, const struct row *loser, int64_t kept_ms)
 {
     if (c->count < STATE_CONFLICTS_MAX && !is_kept(c, loser))
-        insert(c, loser, kept_ms);
+        insert_conflict(c, loser, kept_ms);
 }
 
-void conflicts_end(struct conflicts *c, struct table *t, struct batch *b, int64_t before_ms)
+void conflicts_expire(struct conflicts *c, struct table *t, struct batch *b, int64_t before_ms)
 {
     while (c->count > 0 && c->items[c->count - 1].kept_ms < before_ms)
         drop_oldest(c, t, b);

@@ -23,7 +23,7 @@ void conflicts_keep(struct conflicts *c, struct table *t, struct batch *b, const
 /* Adds a conflict that was read from the store. */
 void conflicts_load(struct conflicts *c, const struct row *loser, int64_t kept_ms);
 /* Drops the conflicts that were recorded before `before_ms`. */
-void conflicts_end(struct conflicts *c, struct table *t, struct batch *b, int64_t before_ms);
+void conflicts_expire(struct conflicts *c, struct table *t, struct batch *b, int64_t before_ms);
 
 /* Parses a stored conflict: the time when it was recorded, followed by the record. Returns false if it is malformed. */
 bool conflicts_read_value(struct bytes value, struct bytes *ret_record, int64_t *ret_kept_ms);

@@ -9,38 +9,40 @@
 #include <stddef.h>
 #include <string.h>
 
-#define PLACES_MIN 1024u
+#define BUCKETS_MIN 1024u
 
 /* A content in expanded form. `pool` is NULL unless the content is shared. */
-struct whole {
-    struct contents *home;
-    struct whole *twin; /* next in the hash bucket */
+struct expanded_content {
+    struct contents *pool;
+    struct expanded_content *next; /* next in the hash bucket */
     uint32_t references;
     struct row row;
     struct content content;
 };
 
-_Static_assert(offsetof(struct whole, row) + sizeof(struct row) == offsetof(struct whole, content),
+_Static_assert(offsetof(struct expanded_content, row) + sizeof(struct row) ==
+                   offsetof(struct expanded_content, content),
                "content_whole() finds the row there");
 
 struct contents {
-    struct whole **places; /* by hash of the record */
-    size_t places_n;       /* a power of two */
+    struct expanded_content **buckets; /* by hash of the record */
+    size_t buckets_n;                  /* a power of two */
     size_t count;
-    struct signature_memo memo;
+    struct signature_cache signature_cache;
 };
 
-static struct whole *whole_of(const struct content *c)
+static struct expanded_content *as_expanded(const struct content *c)
 {
-    return (struct whole *)((uint8_t *)(uintptr_t)c - offsetof(struct whole, content));
+    return (struct expanded_content *)((uint8_t *)(uintptr_t)c -
+                                       offsetof(struct expanded_content, content));
 }
 
 struct contents *contents_new(void)
 {
     struct contents *all = mem_alloc(sizeof(*all));
 
-    all->places_n = PLACES_MIN;
-    all->places = mem_alloc(all->places_n * sizeof(*all->places));
+    all->buckets_n = BUCKETS_MIN;
+    all->buckets = mem_alloc(all->buckets_n * sizeof(*all->buckets));
     return all;
 }
 
@@ -49,7 +51,7 @@ void contents_free(struct contents *all)
     if (!all)
         return;
     assert(all->count == 0); /* the sharing states must be freed first */
-    mem_free(all->places);
+    mem_free(all->buckets);
     mem_free(all);
 }
 
@@ -58,65 +60,65 @@ size_t contents_count(const struct contents *all)
     return all->count;
 }
 
-struct signature_memo *contents_memo(struct contents *all)
+struct signature_cache *contents_signature_cache(struct contents *all)
 {
-    return &all->memo;
+    return &all->signature_cache;
 }
 
-static struct whole **place_of(struct contents *all, uint64_t hash)
+static struct expanded_content **bucket_of(struct contents *all, uint64_t hash)
 {
-    return &all->places[hash & (all->places_n - 1)];
+    return &all->buckets[hash & (all->buckets_n - 1)];
 }
 
-static void put(struct contents *all, struct whole *x)
+static void add_to_bucket(struct contents *all, struct expanded_content *x)
 {
-    struct whole **place = place_of(all, x->content.digest.hash);
+    struct expanded_content **bucket = bucket_of(all, x->content.digest.hash);
 
-    x->twin = *place;
-    *place = x;
+    x->next = *bucket;
+    *bucket = x;
 }
 
-static void grow(struct contents *all)
+static void grow_buckets(struct contents *all)
 {
-    struct whole **former = all->places;
-    size_t former_n = all->places_n;
+    struct expanded_content **old = all->buckets;
+    size_t old_n = all->buckets_n;
 
-    all->places_n = 2 * former_n;
-    all->places = mem_alloc(all->places_n * sizeof(*all->places));
-    for (size_t i = 0; i < former_n; i++) {
-        while (former[i]) {
-            struct whole *x = former[i];
+    all->buckets_n = 2 * old_n;
+    all->buckets = mem_alloc(all->buckets_n * sizeof(*all->buckets));
+    for (size_t i = 0; i < old_n; i++) {
+        while (old[i]) {
+            struct expanded_content *x = old[i];
 
-            former[i] = x->twin;
-            put(all, x);
+            old[i] = x->next;
+            add_to_bucket(all, x);
         }
     }
-    mem_free(former);
+    mem_free(old);
 }
 
-static void leave_home(struct whole *x)
+static void remove_from_pool(struct expanded_content *x)
 {
-    struct whole **at = place_of(x->home, x->content.digest.hash);
+    struct expanded_content **at = bucket_of(x->pool, x->content.digest.hash);
 
     while (*at != x)
-        at = &(*at)->twin;
-    *at = x->twin;
-    x->home->count--;
+        at = &(*at)->next;
+    *at = x->next;
+    x->pool->count--;
 }
 
-static struct content *find(struct contents *shared, uint64_t hash, struct bytes record)
+static struct content *find_shared(struct contents *shared, uint64_t hash, struct bytes record)
 {
-    struct whole *x = *place_of(shared, hash);
+    struct expanded_content *x = *bucket_of(shared, hash);
 
     while (x &&
            (x->content.digest.hash != hash || !bytes_equal(content_record(&x->content), record)))
-        x = x->twin;
+        x = x->next;
     return x ? &x->content : NULL;
 }
 
 struct content *content_find(struct contents *shared, struct bytes record)
 {
-    return shared ? find(shared, hash64(record), record) : NULL;
+    return shared ? find_shared(shared, hash64(record), record) : NULL;
 }
 
 /* ---- allocation ---- */
@@ -140,21 +142,21 @@ uint64_t content_key_hash(enum table_id table, struct bytes ns, struct bytes key
 }
 
 /* Offset of the pointer to the decoded row. It follows the record, and only member rows have it. */
-static size_t made_at(size_t record_len)
+static size_t decoded_ptr_offset(size_t record_len)
 {
     size_t end = offsetof(struct content, bytes) + record_len;
 
     return (end + _Alignof(void *) - 1) & ~(_Alignof(void *) - 1);
 }
 
-static size_t size_of(enum table_id table, size_t record_len)
+static size_t allocation_size(enum table_id table, size_t record_len)
 {
     if (table == TABLE_ID_MEMBER)
-        return made_at(record_len) + sizeof(void *);
+        return decoded_ptr_offset(record_len) + sizeof(void *);
     return offsetof(struct content, bytes) + record_len;
 }
 
-static void fill(struct content *c, const struct row *row)
+static void init_content(struct content *c, const struct row *row)
 {
     memcpy(c->bytes, row->record.data, row->record.len);
     c->digest.hash = row->hash;
@@ -164,51 +166,51 @@ static void fill(struct content *c, const struct row *row)
 }
 
 /* Returns the same range within a copy of the record. */
-static struct bytes moved(struct bytes view, const uint8_t *from, const uint8_t *to)
+static struct bytes rebase_view(struct bytes view, const uint8_t *from, const uint8_t *to)
 {
     if (view.len == 0)
         return bytes_of(NULL, 0);
     return bytes_of(to + (view.data - from), view.len);
 }
 
-void row_move(struct row *row, struct bytes to)
+void row_rebase(struct row *row, struct bytes to)
 {
-    row->ns = moved(row->ns, row->record.data, to.data);
-    row->key = moved(row->key, row->record.data, to.data);
-    row->value = moved(row->value, row->record.data, to.data);
+    row->ns = rebase_view(row->ns, row->record.data, to.data);
+    row->key = rebase_view(row->key, row->record.data, to.data);
+    row->value = rebase_view(row->value, row->record.data, to.data);
     row->record = to;
     row->content = NULL;
 }
 
-static struct content *new_whole(struct contents *home, const struct row *row)
+static struct content *new_expanded(struct contents *home, const struct row *row)
 {
-    struct whole *x =
-        mem_alloc(offsetof(struct whole, content) + size_of(row->table, row->record.len));
+    struct expanded_content *x = mem_alloc(offsetof(struct expanded_content, content) +
+                                           allocation_size(row->table, row->record.len));
     struct content *c = &x->content;
 
-    fill(c, row);
-    c->whole = 1;
-    x->home = home;
+    init_content(c, row);
+    c->expanded = 1;
+    x->pool = home;
     x->references = 1;
     x->row = *row;
-    row_move(&x->row, bytes_of(c->bytes, row->record.len));
+    row_rebase(&x->row, bytes_of(c->bytes, row->record.len));
     x->row.content = c;
     return c;
 }
 
-struct content *content_take_whole(const struct row *row)
+struct content *content_new_expanded(const struct row *row)
 {
-    return new_whole(/* home= */ NULL, row);
+    return new_expanded(/* home= */ NULL, row);
 }
 
-static struct content *share(struct contents *all, const struct row *row)
+static struct content *new_shared(struct contents *all, const struct row *row)
 {
-    struct content *c = new_whole(all, row);
+    struct content *c = new_expanded(all, row);
 
-    if (all->count == all->places_n)
-        grow(all);
+    if (all->count == all->buckets_n)
+        grow_buckets(all);
     all->count++;
-    put(all, whole_of(c));
+    add_to_bucket(all, as_expanded(c));
     return c;
 }
 
@@ -229,18 +231,19 @@ static bool is_compact(const struct row *row)
            offset_in(row, row->ns) <= UINT8_MAX;
 }
 
-struct content *content_take(struct contents *shared, struct blocks *blocks, const struct row *row)
+struct content *content_acquire(struct contents *shared, struct blocks *blocks,
+                                const struct row *row)
 {
-    struct content *c = shared ? find(shared, row->hash, row->record) : NULL;
+    struct content *c = shared ? find_shared(shared, row->hash, row->record) : NULL;
 
     if (c)
         return content_reference(c);
     if (shared)
-        return share(shared, row);
+        return new_shared(shared, row);
     if (!is_compact(row))
-        return content_take_whole(row);
-    c = blocks_take(blocks, size_of(row->table, row->record.len));
-    fill(c, row);
+        return content_new_expanded(row);
+    c = blocks_alloc(blocks, allocation_size(row->table, row->record.len));
+    init_content(c, row);
     c->references = 1;
     c->len = (uint16_t)row->record.len;
     c->value_at = (uint8_t)offset_in(row, row->value);
@@ -254,9 +257,9 @@ struct content *content_take(struct contents *shared, struct blocks *blocks, con
 
 struct content *content_reference(struct content *c)
 {
-    if (c->whole) {
-        assert(whole_of(c)->references < UINT32_MAX);
-        whole_of(c)->references++;
+    if (c->expanded) {
+        assert(as_expanded(c)->references < UINT32_MAX);
+        as_expanded(c)->references++;
     } else {
         assert(c->references < UINT16_MAX); /* only one state and its readers hold references */
         c->references++;
@@ -266,42 +269,43 @@ struct content *content_reference(struct content *c)
 
 uint32_t content_references(const struct content *c)
 {
-    return c->whole ? whole_of(c)->references : c->references;
+    return c->expanded ? as_expanded(c)->references : c->references;
 }
 
-static bool was_last(struct content *c)
+static bool unref_and_test(struct content *c)
 {
-    return c->whole ? --whole_of(c)->references == 0 : --c->references == 0;
+    return c->expanded ? --as_expanded(c)->references == 0 : --c->references == 0;
 }
 
 void content_release(struct content *c)
 {
-    if (!c || !was_last(c))
+    if (!c || !unref_and_test(c))
         return;
     if (c->table == TABLE_ID_MEMBER)
-        mem_free(content_made(c));
-    if (!c->whole) {
-        blocks_give(c, size_of(content_table(c), content_record(c).len));
+        mem_free(content_decoded(c));
+    if (!c->expanded) {
+        blocks_release(c, allocation_size(content_table(c), content_record(c).len));
         return;
     }
-    if (whole_of(c)->home)
-        leave_home(whole_of(c));
-    mem_free(whole_of(c));
+    if (as_expanded(c)->pool)
+        remove_from_pool(as_expanded(c));
+    mem_free(as_expanded(c));
 }
 
-void *content_note(const struct content *c, size_t size)
+void *content_alloc_extra(const struct content *c, size_t size)
 {
-    if (c->whole)
+    if (c->expanded)
         return mem_alloc(size);
-    return blocks_take_beside(c, size_of(content_table(c), content_record(c).len), size);
+    return blocks_alloc_child(c, allocation_size(content_table(c), content_record(c).len), size);
 }
 
-void content_unnote(const struct content *c, void *note, size_t size)
+void content_free_extra(const struct content *c, void *extra, size_t size)
 {
-    if (c->whole)
-        mem_free(note);
+    if (c->expanded)
+        mem_free(extra);
     else
-        blocks_give_beside(c, size_of(content_table(c), content_record(c).len), note, size);
+        blocks_release_child(c, allocation_size(content_table(c), content_record(c).len), extra,
+                             size);
 }
 
 /* ---- reading ---- */
@@ -314,8 +318,8 @@ struct content *content_of(const struct row *row)
 
 void content_read(struct content *c, struct row *ret)
 {
-    if (c->whole) {
-        *ret = whole_of(c)->row;
+    if (c->expanded) {
+        *ret = as_expanded(c)->row;
         return;
     }
     *ret = (struct row){
@@ -332,27 +336,27 @@ void content_read(struct content *c, struct row *ret)
 
 const struct row *content_row(struct content *c, struct arena *mem)
 {
-    if (c->whole)
-        return &whole_of(c)->row;
+    if (c->expanded)
+        return &as_expanded(c)->row;
     struct row *row = arena_alloc(mem, sizeof(*row));
 
     content_read(c, row);
     return row;
 }
 
-static void **made_of(const struct content *c)
+static void **decoded_ptr(const struct content *c)
 {
     assert(c->table == TABLE_ID_MEMBER);
-    return (void **)(void *)((uint8_t *)(uintptr_t)c + made_at(content_record(c).len));
+    return (void **)(void *)((uint8_t *)(uintptr_t)c + decoded_ptr_offset(content_record(c).len));
 }
 
-void *content_made(const struct content *c)
+void *content_decoded(const struct content *c)
 {
-    return *made_of(c);
+    return *decoded_ptr(c);
 }
 
-void content_keep(struct content *c, void *made)
+void content_set_decoded(struct content *c, void *decoded)
 {
-    assert(!content_made(c));
-    *made_of(c) = made;
+    assert(!content_decoded(c));
+    *decoded_ptr(c) = decoded;
 }

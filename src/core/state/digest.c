@@ -12,7 +12,7 @@ static uint64_t hash_of(const void *element)
     return ((const struct digest_item *)element)->hash;
 }
 
-static const struct sorted_list_rule rule = {.number = hash_of, .order = key_hash_of};
+static const struct sorted_list_ops rule = {.checksum = hash_of, .order = key_hash_of};
 
 /* Returns the position of the key-hash bits that select a child of a node at this depth. */
 static uint32_t shift_of(uint32_t depth)
@@ -45,39 +45,39 @@ void digest_deinit(struct digest *d)
 
 void digest_add(struct digest *d, struct digest_item *item)
 {
-    sorted_list_put(&d->rows, &rule, sorted_list_from(&d->rows, &rule, &item->key_hash), item);
+    sorted_list_insert(&d->rows, &rule, sorted_list_from(&d->rows, &rule, &item->key_hash), item);
     d->digest ^= item->hash;
 }
 
-static struct sorted_list_place place_of(const struct digest *d, const struct digest_item *item)
+static struct sorted_list_pos position_of(const struct digest *d, const struct digest_item *item)
 {
-    struct sorted_list_place place = sorted_list_from(&d->rows, &rule, &item->key_hash);
+    struct sorted_list_pos pos = sorted_list_from(&d->rows, &rule, &item->key_hash);
 
-    while (sorted_list_at(&d->rows, place) != item)
-        place = sorted_list_next(&d->rows, place);
-    return place;
+    while (sorted_list_at(&d->rows, pos) != item)
+        pos = sorted_list_next(&d->rows, pos);
+    return pos;
 }
 
 void digest_remove(struct digest *d, struct digest_item *item)
 {
-    sorted_list_take(&d->rows, &rule, place_of(d, item));
+    sorted_list_remove(&d->rows, &rule, position_of(d, item));
     d->digest ^= item->hash;
 }
 
-void digest_exchange(struct digest *d, struct digest_item *item, struct digest_item *old)
+void digest_replace(struct digest *d, struct digest_item *item, struct digest_item *old)
 {
-    sorted_list_replace(&d->rows, &rule, place_of(d, old), item);
+    sorted_list_replace(&d->rows, &rule, position_of(d, old), item);
     d->digest ^= old->hash ^ item->hash;
 }
 
 struct digest_item *digest_from(const struct digest *d, uint64_t key_hash,
                                 struct digest_walk *ret_walk)
 {
-    struct sorted_list_place place = sorted_list_from(&d->rows, &rule, &key_hash);
+    struct sorted_list_pos pos = sorted_list_from(&d->rows, &rule, &key_hash);
 
     if (ret_walk)
-        *ret_walk = (struct digest_walk){.digest = d, .place = place};
-    return sorted_list_at(&d->rows, place);
+        *ret_walk = (struct digest_walk){.digest = d, .position = pos};
+    return sorted_list_at(&d->rows, pos);
 }
 
 struct digest_item *digest_find(const struct digest *d, uint64_t key_hash,
@@ -90,23 +90,23 @@ struct digest_item *digest_find(const struct digest *d, uint64_t key_hash,
 
 struct digest_item *digest_next(struct digest_walk *walk)
 {
-    walk->place = sorted_list_next(&walk->digest->rows, walk->place);
-    return sorted_list_at(&walk->digest->rows, walk->place);
+    walk->position = sorted_list_next(&walk->digest->rows, walk->position);
+    return sorted_list_at(&walk->digest->rows, walk->position);
 }
 
 struct digest_item *digest_at(const struct digest_walk *walk)
 {
-    return sorted_list_at(&walk->digest->rows, walk->place);
+    return sorted_list_at(&walk->digest->rows, walk->position);
 }
 
 /* Returns the list position after the last row whose key hash is at most `last`. */
-static struct sorted_list_place end_of(const struct digest *d, uint64_t last)
+static struct sorted_list_pos position_after(const struct digest *d, uint64_t last)
 {
     if (last < UINT64_MAX) {
         last++;
         return sorted_list_from(&d->rows, &rule, &last);
     }
-    return (struct sorted_list_place){.sheet = d->rows.n};
+    return (struct sorted_list_pos){.chunk = d->rows.n};
 }
 
 struct digest_sum digest_sum(const struct digest *d, uint32_t depth, uint64_t prefix)
@@ -115,8 +115,9 @@ struct digest_sum digest_sum(const struct digest *d, uint32_t depth, uint64_t pr
 
     if (depth == 0)
         return (struct digest_sum){d->digest, d->rows.count};
-    uint64_t digest = sorted_list_sum(&d->rows, &rule, sorted_list_from(&d->rows, &rule, &prefix),
-                                      end_of(d, digest_last(depth, prefix)), &count);
+    uint64_t digest =
+        sorted_list_checksum(&d->rows, &rule, sorted_list_from(&d->rows, &rule, &prefix),
+                             position_after(d, digest_last(depth, prefix)), &count);
     return (struct digest_sum){digest, count};
 }
 

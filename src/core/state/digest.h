@@ -41,12 +41,12 @@ void digest_deinit(struct digest *d); /* does not free the items */
 void digest_add(struct digest *d, struct digest_item *item);
 void digest_remove(struct digest *d, struct digest_item *item); /* the item must be present */
 /* Replaces `old` with `item`, which must have the same key hash. */
-void digest_exchange(struct digest *d, struct digest_item *item, struct digest_item *old);
+void digest_replace(struct digest *d, struct digest_item *item, struct digest_item *old);
 
 /* An iterator in key-hash order. Any change to the digest invalidates it. */
 struct digest_walk {
     const struct digest *digest;
-    struct sorted_list_place place;
+    struct sorted_list_pos position;
 };
 
 /* Returns the first item with this key hash, or NULL. If `ret_walk` is not NULL, digest_next() continues from there. */

@@ -1,12 +1,12 @@
 #include "core/state/state_internal.h"
 #include "core/state/table_schema.h"
 
-static bool goes_with_its_node(enum table_id table)
+static bool has_host_lifetime(enum table_id table)
 {
     return table_schema(table)->lifetime == LIFETIME_HOST;
 }
 
-bool forgotten_says(struct state *s, const struct row *verdict)
+bool forgotten_by_verdict(struct state *s, const struct row *verdict)
 {
     struct verdict_row v;
     struct wire_error err;
@@ -15,15 +15,16 @@ bool forgotten_says(struct state *s, const struct row *verdict)
            verdict_row_decode(&v, verdict->value, &s->scratch, &err) == 0 && v.forgotten;
 }
 
-bool forgotten_row(struct state *s, const struct row *row)
+bool forgotten_covers_row(struct state *s, const struct row *row)
 {
-    if (!goes_with_its_node(row->table))
+    if (!has_host_lifetime(row->table))
         return false;
 
     struct bytes node = bytes_of(row->key.data, sizeof(struct ulid));
     struct content *held = table_find(&s->table, TABLE_ID_VERDICT, row->ns, node);
     const struct row *verdict = held ? content_row(held, &s->scratch) : NULL;
-    return verdict && row->version.major <= verdict->version.major && forgotten_says(s, verdict);
+    return verdict && row->version.major <= verdict->version.major &&
+           forgotten_by_verdict(s, verdict);
 }
 
 /* Drops the forgotten node's rows of one table, starting at `c`, up to the verdict's incarnation. */
@@ -44,12 +45,12 @@ static void drop_rows(struct state *s, struct content *c, const struct row *verd
 
 void forgotten_drop(struct state *s, const struct row *verdict)
 {
-    if (verdict->table != TABLE_ID_VERDICT || !forgotten_says(s, verdict))
+    if (verdict->table != TABLE_ID_VERDICT || !forgotten_by_verdict(s, verdict))
         return;
     for (unsigned i = 1; i < TABLE_COUNT; i++) {
         enum table_id table = (enum table_id)i;
 
-        if (goes_with_its_node(table))
+        if (has_host_lifetime(table))
             drop_rows(s, table_from(&s->table, table, verdict->ns, verdict->key), verdict);
     }
 }

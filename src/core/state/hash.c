@@ -6,7 +6,7 @@
 static const unsigned char hash_key[crypto_shorthash_KEYBYTES] = "kith hash no. 1";
 
 /* SipHash's output is little-endian on every machine. */
-static uint64_t little_endian(const unsigned char *p)
+static uint64_t read_little_endian(const unsigned char *p)
 {
     uint64_t v = 0;
 
@@ -20,7 +20,7 @@ uint64_t hash64(struct bytes b)
     unsigned char out[crypto_shorthash_BYTES];
 
     crypto_shorthash(out, b.data, b.len, hash_key);
-    return little_endian(out);
+    return read_little_endian(out);
 }
 
 uint64_t hash64_pair(struct bytes a, struct bytes b)

@@ -6,8 +6,8 @@
 #include <stdarg.h>
 #include <string.h>
 
-#define JOURNAL_LOOK_BACK 64u
-#define JOURNAL_GROWTH    128u
+#define JOURNAL_DEDUP_ENTRIES 64u
+#define JOURNAL_GROWTH        128u
 
 /* A single allocation: the three strings are stored consecutively in `bytes`. */
 struct journal_entry {
@@ -18,7 +18,7 @@ struct journal_entry {
 
 struct journal {
     struct journal_entry **entries; /* position p has index p % JOURNAL_MAX */
-    size_t room;                    /* grows up to JOURNAL_MAX */
+    size_t capacity;                /* grows up to JOURNAL_MAX */
     uint64_t last;                  /* position of the newest entry; 0 if empty */
 };
 
@@ -31,13 +31,13 @@ void journal_free(struct journal *j)
 {
     if (!j)
         return;
-    for (size_t i = 0; i < j->room; i++)
+    for (size_t i = 0; i < j->capacity; i++)
         mem_free(j->entries[i]);
     mem_free(j->entries);
     mem_free(j);
 }
 
-static struct bytes keep(struct journal_entry *e, size_t *used, struct bytes b)
+static struct bytes copy_string(struct journal_entry *e, size_t *used, struct bytes b)
 {
     struct bytes kept = bytes_of(e->bytes + *used, b.len);
 
@@ -52,9 +52,9 @@ static struct journal_entry *entry_new(struct bytes what, struct bytes subject, 
     struct journal_entry *e = mem_alloc(sizeof(*e) + what.len + subject.len + text.len);
     size_t used = 0;
 
-    e->what = keep(e, &used, what);
-    e->subject = keep(e, &used, subject);
-    e->text = keep(e, &used, text);
+    e->what = copy_string(e, &used, what);
+    e->subject = copy_string(e, &used, subject);
+    e->text = copy_string(e, &used, text);
     return e;
 }
 
@@ -64,32 +64,34 @@ static bool is_same(const struct journal_entry *a, const struct journal_entry *b
            bytes_equal(a->text, b->text);
 }
 
-static bool was_said(const struct journal *j, const struct journal_entry *e)
+static bool is_recent_duplicate(const struct journal *j, const struct journal_entry *e)
 {
-    for (uint64_t i = 0; i < JOURNAL_LOOK_BACK && i < j->last; i++) {
+    for (uint64_t i = 0; i < JOURNAL_DEDUP_ENTRIES && i < j->last; i++) {
         const struct journal_entry *other = j->entries[(j->last - i) % JOURNAL_MAX];
 
-        if (other->at_ms + JOURNAL_SAME_MS >= e->at_ms && is_same(other, e))
+        if (other->at_ms + JOURNAL_DEDUP_MS >= e->at_ms && is_same(other, e))
             return true;
     }
     return false;
 }
 
-static void add(struct journal *j, struct journal_entry *e)
+static void append_entry(struct journal *j, struct journal_entry *e)
 {
     size_t at = ++j->last % JOURNAL_MAX;
 
-    if (at >= j->room) {
-        j->entries = mem_grow(j->entries, j->room + JOURNAL_GROWTH, sizeof(struct journal_entry *));
-        memset(j->entries + j->room, 0, JOURNAL_GROWTH * sizeof(struct journal_entry *));
-        j->room += JOURNAL_GROWTH;
+    if (at >= j->capacity) {
+        j->entries =
+            mem_grow(j->entries, j->capacity + JOURNAL_GROWTH, sizeof(struct journal_entry *));
+        memset(j->entries + j->capacity, 0, JOURNAL_GROWTH * sizeof(struct journal_entry *));
+        j->capacity += JOURNAL_GROWTH;
     }
     mem_free(j->entries[at]);
     j->entries[at] = e;
 }
 
 __attribute__((format(printf, 4, 0))) static struct journal_entry *
-make(int64_t at_ms, const char *what, struct bytes subject, const char *format, va_list args)
+format_entry(int64_t at_ms, const char *what, struct bytes subject, const char *format,
+             va_list args)
 {
     struct arena mem = {0};
     struct bytes text = wire_text_format(&mem, EVENT_INFO_TEXT_MAX, format, args);
@@ -108,7 +110,7 @@ void journal_add(struct journal *j, int64_t at_ms, const char *what, struct byte
     va_list args;
 
     va_start(args, format);
-    add(j, make(at_ms, what, subject, format, args));
+    append_entry(j, format_entry(at_ms, what, subject, format, args));
     va_end(args);
 }
 
@@ -118,12 +120,12 @@ void journal_add_once(struct journal *j, int64_t at_ms, const char *what, struct
     va_list args;
 
     va_start(args, format);
-    struct journal_entry *e = make(at_ms, what, subject, format, args);
+    struct journal_entry *e = format_entry(at_ms, what, subject, format, args);
     va_end(args);
-    if (was_said(j, e))
+    if (is_recent_duplicate(j, e))
         mem_free(e);
     else
-        add(j, e);
+        append_entry(j, e);
 }
 
 void journal_read(const struct journal *j, uint64_t after, uint32_t limit, struct events *ret,

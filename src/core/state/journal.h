@@ -17,7 +17,7 @@ void journal_add(struct journal *j, int64_t at_ms, const char *what, struct byte
 
 /* journal_add_once() skips an entry that equals one of the latest entries and follows it within this time. Use it
  * for events that several hosts detect concurrently. */
-#define JOURNAL_SAME_MS 30000
+#define JOURNAL_DEDUP_MS 30000
 void journal_add_once(struct journal *j, int64_t at_ms, const char *what, struct bytes subject,
                       const char *format, ...) __attribute__((format(printf, 5, 6)));
 

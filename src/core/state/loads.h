@@ -14,9 +14,9 @@
 #define LOADS_TENTH (100 * KITH_MS)
 /* A report replaces the stored one only if it was measured at least this much later. A smaller difference may be
  * network delay, which forwarding peers cannot measure. Hosts report less often than this. */
-#define LOADS_APART   (1500 * KITH_MS)
+#define LOADS_MIN_GAP (1500 * KITH_MS)
 #define LOADS_MAX     65536      /* entries; further keys are ignored */
-#define LOADS_FORGET  (KITH_MIN) /* an entry expires at this age */
+#define LOADS_TTL     (KITH_MIN) /* an entry expires at this age */
 #define LOADS_SOURCES 16         /* number of source ids, see loads_put() */
 
 struct loads;
@@ -25,7 +25,7 @@ struct load_value { /* the load of a host or an endpoint */
     /* For a host: CPU usage (high byte) and memory usage (low byte), in 250ths. For an endpoint: latency in units of
      * 100 us. */
     uint16_t value;
-    kith_time taken_us; /* when it was measured, by this peer's clock */
+    kith_time measured_us; /* when it was measured, by this peer's clock */
 };
 
 struct loads *loads_new(void);
@@ -36,7 +36,7 @@ uint64_t loads_host_key(const struct ulid *node);         /* the low 16 bits are
 uint16_t loads_endpoint_key(const struct ulid *instance); /* never 0 */
 uint16_t loads_host_value(uint32_t cpu_permille, uint32_t memory_permille);
 /* As `memory_permille`, means that the host's disk accepts no writes. Earlier releases read it as full memory. */
-#define LOADS_STILL UINT16_MAX
+#define LOADS_STALLED UINT16_MAX
 
 /* Stores a report. `key` is loads_host_key(), ORed with loads_endpoint_key() for an endpoint. `source` identifies
  * the sender, and is below LOADS_SOURCES. Returns true if the report is new (see LOADS_MIN_GAP) and was stored; it
@@ -46,7 +46,8 @@ bool loads_put(struct loads *l, uint64_t key, const struct load_value *load, uin
 
 /* Stores a report that the host sent directly to this peer. Any later measurement replaces it. Direct reports are
  * kept separately: they are never forwarded, and do not suppress the forwarding of broadcast reports. */
-void loads_put_near(struct loads *l, uint64_t key, const struct load_value *load, kith_time now_us);
+void loads_put_direct(struct loads *l, uint64_t key, const struct load_value *load,
+                      kith_time now_us);
 
 /* These return the newer of the broadcast and the direct report. They return false if there is no report younger
  * than LOADS_TTL, or if `l` is NULL. */
@@ -56,23 +57,24 @@ bool loads_endpoint(const struct loads *l, const struct ulid *node, const struct
                     kith_time now_us, struct load_value *ret);
 
 /* Whether the host reports a stalled disk, and whether any host has done so within LOADS_TTL. */
-bool loads_host_is_still(const struct loads *l, const struct ulid *node, kith_time now_us);
-bool loads_any_still(const struct loads *l, kith_time now_us);
+bool loads_host_is_stalled(const struct loads *l, const struct ulid *node, kith_time now_us);
+bool loads_any_stalled(const struct loads *l, kith_time now_us);
 
 /* loads_next_pending() iterates over the entries that have not been forwarded, in key order, so a host precedes its
  * endpoints. Start with *at = 0. It returns false at the end. */
-struct load_news {
+struct load_update {
     uint64_t key;
     struct load_value load;
     uint8_t source;
 };
-bool loads_next_news(const struct loads *l, size_t *at, kith_time now_us, struct load_news *ret);
+bool loads_next_pending(const struct loads *l, size_t *at, kith_time now_us,
+                        struct load_update *ret);
 /* Iterates in the same way over all broadcast reports. */
-bool loads_next(const struct loads *l, size_t *at, kith_time now_us, struct load_news *ret);
+bool loads_next(const struct loads *l, size_t *at, kith_time now_us, struct load_update *ret);
 /* Marks all pending entries as forwarded. */
-void loads_told(struct loads *l);
+void loads_mark_forwarded(struct loads *l);
 
-void loads_forget(struct loads *l, kith_time now_us); /* call periodically */
+void loads_expire(struct loads *l, kith_time now_us); /* call periodically */
 size_t loads_count(const struct loads *l);
 
 #endif

@@ -4,7 +4,7 @@
 
 #include <assert.h>
 
-static int compare(const struct marked *a, const struct marked *b)
+static int compare_marked(const struct marked *a, const struct marked *b)
 {
     const struct content *ca = a->content, *cb = b->content;
 
@@ -16,19 +16,19 @@ static int compare(const struct marked *a, const struct marked *b)
     return c != 0 ? c : bytes_compare(content_key(ca), content_key(cb));
 }
 
-TREE_FUNCTIONS(marked_tree, marked, by_key, compare)
+TREE_FUNCTIONS(marked_tree, marked, by_key, compare_marked)
 
-static void leave_queue(struct marks *m, struct marked *x)
+static void remove_from_queue(struct marks *m, struct marked *x)
 {
     if (!x->token)
         return;
-    *(x->earlier ? &x->earlier->later : &m->first) = x->later;
-    *(x->later ? &x->later->earlier : &m->last) = x->earlier;
-    x->earlier = x->later = NULL;
+    *(x->prev ? &x->prev->next : &m->first) = x->next;
+    *(x->next ? &x->next->prev : &m->last) = x->prev;
+    x->prev = x->next = NULL;
     x->token = 0;
 }
 
-static void free_one(struct marks *m, struct marked *x)
+static void free_marked(struct marks *m, struct marked *x)
 {
     TREE_REMOVE(marked_tree, &m->rows, x);
     content_release(x->content);
@@ -38,7 +38,7 @@ static void free_one(struct marks *m, struct marked *x)
 static void free_if_done(struct marks *m, struct marked *x)
 {
     if (!x->token && !x->slot[MARK_CHANGE] && !x->slot[MARK_BATCH] && !x->slot[MARK_PUSH])
-        free_one(m, x);
+        free_marked(m, x);
 }
 
 void marks_deinit(struct marks *m)
@@ -46,7 +46,7 @@ void marks_deinit(struct marks *m)
     struct marked *x, *next;
 
     TREE_FOREACH_SAFE(x, marked_tree, &m->rows, next)
-    free_one(m, x);
+    free_marked(m, x);
     for (int i = 0; i < MARK_COUNT; i++)
         mem_free(m->lists[i].items);
     *m = (struct marks){0};
@@ -59,7 +59,7 @@ struct marked *marks_find(const struct marks *m, const struct content *c)
     return TREE_FIND(marked_tree, (struct marked_tree *)(uintptr_t)&m->rows, &key);
 }
 
-static void renew(struct marked *x, struct content *c, bool dropped)
+static void set_content(struct marked *x, struct content *c, bool dropped)
 {
     if (x->content != c) {
         content_release(x->content);
@@ -68,19 +68,19 @@ static void renew(struct marked *x, struct content *c, bool dropped)
     x->dropped = dropped;
 }
 
-struct marked *marks_renew(struct marks *m, struct content *c, bool dropped)
+struct marked *marks_update(struct marks *m, struct content *c, bool dropped)
 {
     struct marked *x = marks_find(m, c);
 
     if (x)
-        renew(x, c, dropped);
+        set_content(x, c, dropped);
     return x;
 }
 
 struct marked *marks_add(struct marks *m, enum mark which, struct content *c, bool dropped)
 {
     struct mark_list *list = &m->lists[which];
-    struct marked *x = marks_renew(m, c, dropped);
+    struct marked *x = marks_update(m, c, dropped);
 
     if (!x) {
         x = mem_alloc(sizeof(*x));
@@ -110,7 +110,7 @@ void marks_remove(struct marks *m, enum mark which, struct marked *x)
 }
 
 /* A cleared list keeps its memory up to this capacity. */
-#define LIST_KEPT 4096u
+#define LIST_RETAINED_MAX 4096u
 
 void marks_clear(struct marks *m, enum mark which)
 {
@@ -125,7 +125,7 @@ void marks_clear(struct marks *m, enum mark which)
         }
     }
     list->count = 0;
-    if (list->cap <= LIST_KEPT)
+    if (list->cap <= LIST_RETAINED_MAX)
         return;
     mem_free(list->items);
     *list = (struct mark_list){0};
@@ -134,19 +134,19 @@ void marks_clear(struct marks *m, enum mark which)
 void marks_sent(struct marks *m, struct marked *x, uint64_t token)
 {
     assert(!m->last || m->last->token <= token);
-    leave_queue(m, x);
+    remove_from_queue(m, x);
     x->token = token;
-    x->earlier = m->last;
-    *(m->last ? &m->last->later : &m->first) = x;
+    x->prev = m->last;
+    *(m->last ? &m->last->next : &m->first) = x;
     m->last = x;
 }
 
-void marks_arrived(struct marks *m, uint64_t token)
+void marks_stored(struct marks *m, uint64_t token)
 {
     while (m->first && m->first->token <= token) {
         struct marked *x = m->first;
 
-        leave_queue(m, x);
+        remove_from_queue(m, x);
         free_if_done(m, x);
     }
 }
@@ -156,7 +156,7 @@ void marks_failed(struct marks *m, uint64_t token)
     struct marked *next;
 
     for (struct marked *x = m->first; x; x = next) {
-        next = x->later;
+        next = x->next;
         if (x->token >= token)
             (void)marks_add(m, MARK_BATCH, x->content, x->dropped);
     }

@@ -13,11 +13,11 @@ enum mark { MARK_CHANGE, MARK_BATCH, MARK_PUSH, MARK_COUNT };
 
 struct marked {
     TREE_ENTRY(marked) by_key;
-    struct content *content;        /* holds a reference */
-    struct marked *later, *earlier; /* links of the in-flight queue, ordered by token */
-    uint64_t token;                 /* of the row's in-flight batch; 0 if not in the queue */
-    uint32_t slot[MARK_COUNT];      /* index in each list plus one; 0 if not in the list */
-    bool dropped;                   /* removed from the table, so delete it from disk */
+    struct content *content;    /* holds a reference */
+    struct marked *next, *prev; /* links of the in-flight queue, ordered by token */
+    uint64_t token;             /* of the row's in-flight batch; 0 if not in the queue */
+    uint32_t slot[MARK_COUNT];  /* index in each list plus one; 0 if not in the list */
+    bool dropped;               /* removed from the table, so delete it from disk */
 };
 
 TREE_HEAD(marked_tree, marked);
@@ -40,14 +40,14 @@ struct marked *marks_find(const struct marks *m, const struct content *c);
  * was removed from the table. */
 struct marked *marks_add(struct marks *m, enum mark which, struct content *c, bool dropped);
 /* Makes `c` the row's newest content. Returns NULL, and does nothing, if the row has no pending work. */
-struct marked *marks_renew(struct marks *m, struct content *c, bool dropped);
+struct marked *marks_update(struct marks *m, struct content *c, bool dropped);
 /* x may be NULL. */
 void marks_remove(struct marks *m, enum mark which, struct marked *x);
 void marks_clear(struct marks *m, enum mark which);
 /* Records that `x` is in the store batch `token`, which must be the newest batch. */
 void marks_sent(struct marks *m, struct marked *x, uint64_t token);
 /* Records that the batches up to `token` are on disk. */
-void marks_arrived(struct marks *m, uint64_t token);
+void marks_stored(struct marks *m, uint64_t token);
 /* Queues the rows of batch `token` and all later batches for storage again. */
 void marks_failed(struct marks *m, uint64_t token);
 

@@ -27,7 +27,7 @@ struct node {
     uint32_t next;            /* number of the next node in id order */
     uint32_t alive_slot : 31; /* index in members.alive plus one; 0 if not alive */
     /* The member was alive according to the stored rows. It may have announced a stop while this host was down. */
-    uint32_t remembered : 1;
+    uint32_t alive_at_load : 1;
 };
 
 /* A simulation of 10,000 peers has 100 million of these. */
@@ -37,21 +37,21 @@ _Static_assert(sizeof(struct node) <= 56, "what a peer keeps of its own for each
 struct accusation {
     struct ulid id; /* must be first, for the ulid_index */
     uint64_t incarnation, stamp;
-    kith_time doubt_us; /* a stale verdict is ignored until this wall-clock time; else 0 */
-    bool holds;         /* neither deleted nor withdrawn */
-    bool permanent;     /* the verdict has `forgotten` set */
+    kith_time grace_until_us; /* a stale verdict is ignored until this wall-clock time; else 0 */
+    bool active;              /* neither deleted nor withdrawn */
+    bool permanent;           /* the verdict has `forgotten` set */
 };
 
 struct members {
     struct node **chunks;
     uint32_t *by_id; /* all node numbers, sorted by id */
     uint32_t *alive; /* numbers of the live nodes, unordered, for random picks */
-    size_t room;     /* of `by_id` and `alive` */
+    size_t capacity; /* of `by_id` and `alive` */
     size_t count, alive_n, dead;
     struct ulid_index nodes, accusations;
-    kith_time due_us;       /* members_expire() has no work before this wall-clock time */
-    kith_time start_us;     /* wall-clock start of MEMBERS_START_GRACE */
-    struct content *former; /* keeps the row of the last `ret_before` valid */
+    kith_time due_us;         /* members_expire() has no work before this wall-clock time */
+    kith_time start_us;       /* wall-clock start of MEMBERS_START_GRACE */
+    struct content *previous; /* keeps the row of the last `ret_before` valid */
     struct arena scratch;
 };
 
@@ -87,7 +87,7 @@ static struct accusation *find_accusation(const struct members *m, const struct 
 }
 
 /* Returns the content that the node references for its member row, or NULL if it has no row. */
-static struct content *content_held(const struct node *n)
+static struct content *node_content(const struct node *n)
 {
     return n->member.row ? ((const struct decoded *)n->member.row)->content : NULL;
 }
@@ -110,7 +110,7 @@ void members_free(struct members *m)
         if (a)
             ulid_index_remove(&m->accusations, &a->id);
         mem_free(a);
-        content_release(content_held(n));
+        content_release(node_content(n));
     }
     for (size_t i = 0; i * CHUNK_NODES < m->count; i++)
         mem_free(m->chunks[i]);
@@ -119,7 +119,7 @@ void members_free(struct members *m)
     mem_free(m->alive);
     ulid_index_deinit(&m->nodes);
     ulid_index_deinit(&m->accusations);
-    content_release(m->former);
+    content_release(m->previous);
     arena_deinit(&m->scratch);
     mem_free(m);
 }
@@ -127,7 +127,7 @@ void members_free(struct members *m)
 /* ---- decoding rows ---- */
 
 /* Removes the addresses whose role this release does not know. Returns how many remain. */
-static uint32_t known_addrs(struct member_addr *addrs, uint32_t n)
+static uint32_t filter_known_addrs(struct member_addr *addrs, uint32_t n)
 {
     struct wire_error err;
     uint32_t known = 0;
@@ -140,7 +140,7 @@ static uint32_t known_addrs(struct member_addr *addrs, uint32_t n)
 }
 
 /* Copies a list to *at, advances *at, and returns the copy. */
-static void *take_along(uint8_t **at, const void *list, size_t bytes)
+static void *copy_list(uint8_t **at, const void *list, size_t bytes)
 {
     void *copy = *at;
 
@@ -151,7 +151,7 @@ static void *take_along(uint8_t **at, const void *list, size_t bytes)
 }
 
 /* Returns the decoded row, which the first caller caches in the content. Returns NULL for a tombstone. */
-static const struct member_row *decode(struct members *m, const struct row *row)
+static const struct member_row *decode_member_row(struct members *m, const struct row *row)
 {
     struct content *content = content_of(row);
     struct member_row r;
@@ -159,11 +159,11 @@ static const struct member_row *decode(struct members *m, const struct row *row)
 
     if (row->flags & ROW_TOMBSTONE)
         return NULL;
-    struct decoded *made = content_made(content);
-    if (made)
-        return &made->row;
+    struct decoded *cached = content_decoded(content);
+    if (cached)
+        return &cached->row;
     arena_reset(&m->scratch);
-    int res = wire_decode_later(&r, &member_row_struct, row->value, &m->scratch, &err);
+    int res = wire_decode_lenient(&r, &member_row_struct, row->value, &m->scratch, &err);
     assert(res == 0); /* the state validated the row */
     (void)res;
     size_t addrs_bytes = r.addrs_n * sizeof(*r.addrs), tags_bytes = r.tags_n * sizeof(*r.tags);
@@ -173,13 +173,13 @@ static const struct member_row *decode(struct members *m, const struct row *row)
 
     d->row = r;
     d->content = content;
-    d->row.addrs = take_along(&at, r.addrs, addrs_bytes);
-    d->row.addrs_n = known_addrs(d->addrs, r.addrs_n);
-    d->row.tags = take_along(&at, r.tags, tags_bytes);
-    d->row.capacity.models = take_along(&at, r.capacity.models, models_bytes);
+    d->row.addrs = copy_list(&at, r.addrs, addrs_bytes);
+    d->row.addrs_n = filter_known_addrs(d->addrs, r.addrs_n);
+    d->row.tags = copy_list(&at, r.tags, tags_bytes);
+    d->row.capacity.models = copy_list(&at, r.capacity.models, models_bytes);
     d->row.claims.models = NULL; /* resource claims have only amounts */
     d->row.claims.models_n = 0;
-    content_keep(content, d);
+    content_set_decoded(content, d);
     return &d->row;
 }
 
@@ -193,21 +193,21 @@ static bool same_addresses(const struct member_row *a, const struct member_row *
     return true;
 }
 
-static void take_member_row(struct members *m, struct node *n, const struct row *row)
+static void apply_member_row(struct members *m, struct node *n, const struct row *row)
 {
     const struct member_row *before = n->member.row; /* kept valid by m->previous */
 
-    m->former = content_held(n);
-    n->member.row = decode(m, row);
+    m->previous = node_content(n);
+    n->member.row = decode_member_row(m, row);
     if (n->member.row)
         (void)content_reference(content_of(row));
     n->member.incarnation = n->member.row ? row->version.major : 0;
     if (!before || !n->member.row || !same_addresses(before, n->member.row))
-        n->member.way = 0;
+        n->member.path = 0;
 }
 
 /* Whether the member is not alive, or became alive at or after `since_us`. */
-static bool was_away(const struct members *m, const struct ulid *id, kith_time since_us)
+static bool was_unreachable(const struct members *m, const struct ulid *id, kith_time since_us)
 {
     const struct member *member = members_get(m, id);
 
@@ -216,18 +216,18 @@ static bool was_away(const struct members *m, const struct ulid *id, kith_time s
 
 /* Whether the verdict is old, its author has been unreachable since writing it, and the accused was alive here the
  * whole time. */
-static bool is_doubtful(const struct members *m, const struct node *n, const struct row *row,
-                        const struct verdict_row *v, kith_time wall_us)
+static bool is_stale_verdict(const struct members *m, const struct node *n, const struct row *row,
+                             const struct verdict_row *v, kith_time wall_us)
 {
-    kith_time said_us = v->at_ms * KITH_MS;
+    kith_time issued_us = v->at_ms * KITH_MS;
 
     return !v->forgotten && n->member.state == MEMBER_STATE_ALIVE &&
-           said_us + MEMBERS_LATE < wall_us && n->member.changed_wall_us < said_us &&
-           was_away(m, &row->origin, said_us);
+           issued_us + MEMBERS_STALE_VERDICT < wall_us && n->member.changed_wall_us < issued_us &&
+           was_unreachable(m, &row->origin, issued_us);
 }
 
-static void take_verdict(struct members *m, struct node *n, const struct row *row,
-                         kith_time wall_us)
+static void apply_verdict(struct members *m, struct node *n, const struct row *row,
+                          kith_time wall_us)
 {
     struct accusation *a = find_accusation(m, n);
     struct verdict_row v = {0};
@@ -238,16 +238,17 @@ static void take_verdict(struct members *m, struct node *n, const struct row *ro
         a->id = n->member.id;
         ulid_index_add(&m->accusations, &a->id);
     }
-    a->holds = (row->flags & ROW_TOMBSTONE) == 0;
-    if (a->holds) {
+    a->active = (row->flags & ROW_TOMBSTONE) == 0;
+    if (a->active) {
         arena_reset(&m->scratch);
         int r = verdict_row_decode(&v, row->value, &m->scratch, &err);
         assert(r == 0);
         (void)r;
-        a->holds = !v.withdrawn;
+        a->active = !v.withdrawn;
     }
-    a->doubt_us = a->holds && is_doubtful(m, n, row, &v, wall_us) ? wall_us + MEMBERS_DOUBT : 0;
-    m->due_us = a->doubt_us ? kith_time_min(m->due_us, a->doubt_us) : m->due_us;
+    a->grace_until_us =
+        a->active && is_stale_verdict(m, n, row, &v, wall_us) ? wall_us + MEMBERS_REFUTE_GRACE : 0;
+    m->due_us = a->grace_until_us ? kith_time_min(m->due_us, a->grace_until_us) : m->due_us;
     a->permanent = v.forgotten;
     a->incarnation = row->version.major;
     a->stamp = row->version.minor;
@@ -257,79 +258,80 @@ static void take_verdict(struct members *m, struct node *n, const struct row *ro
  * timestamp of that). `a` may be NULL, here and below. */
 static bool is_forgotten(const struct member *m, const struct accusation *a)
 {
-    return a && a->holds && a->permanent && (!m->row || m->row->anew < a->stamp);
+    return a && a->active && a->permanent && (!m->row || m->row->anew < a->stamp);
 }
 
-static bool stands(const struct member *m, const struct accusation *a, uint64_t incarnation)
+static bool verdict_applies(const struct member *m, const struct accusation *a,
+                            uint64_t incarnation)
 {
     return is_forgotten(m, a) ||
-           (a && a->holds && a->doubt_us == 0 && a->incarnation >= incarnation);
+           (a && a->active && a->grace_until_us == 0 && a->incarnation >= incarnation);
 }
 
-static enum member_state derive(const struct member *m, const struct accusation *a)
+static enum member_state derive_state(const struct member *m, const struct accusation *a)
 {
     if (!m->row)
-        return a && a->holds ? MEMBER_STATE_DEAD : MEMBER_STATE_UNKNOWN;
-    if (m->row->left && !stands(m, a, m->incarnation + 1))
+        return a && a->active ? MEMBER_STATE_DEAD : MEMBER_STATE_UNKNOWN;
+    if (m->row->left && !verdict_applies(m, a, m->incarnation + 1))
         return MEMBER_STATE_LEFT; /* a member that has left is expected to be silent */
-    return m->row->back_ms > 0 || stands(m, a, m->incarnation) ? MEMBER_STATE_DEAD
-                                                               : MEMBER_STATE_ALIVE;
+    return m->row->back_ms > 0 || verdict_applies(m, a, m->incarnation) ? MEMBER_STATE_DEAD
+                                                                        : MEMBER_STATE_ALIVE;
 }
 
 /* ---- restarting members ---- */
 
-static kith_time expected_us(const struct members *m, const struct node *n)
+static kith_time restart_deadline_us(const struct members *m, const struct node *n)
 {
     const struct member_row *row = n->member.row;
-    kith_time by_word_us = 0, by_start_us = 0;
+    kith_time announced_us = 0, grace_us = 0;
 
     if (n->member.state != MEMBER_STATE_DEAD || n->member.forgotten || !row)
         return 0;
     if (row->back_ms > 0)
-        by_word_us = kith_time_min(row->ended_ms * KITH_MS, n->member.changed_wall_us) +
-                     row->back_ms * KITH_MS;
-    if (n->remembered)
-        by_start_us = m->start_us + MEMBERS_AWAIT;
-    return by_word_us > by_start_us ? by_word_us : by_start_us;
+        announced_us = kith_time_min(row->ended_ms * KITH_MS, n->member.changed_wall_us) +
+                       row->back_ms * KITH_MS;
+    if (n->alive_at_load)
+        grace_us = m->start_us + MEMBERS_START_GRACE;
+    return announced_us > grace_us ? announced_us : grace_us;
 }
 
-static void expect(struct members *m, struct node *n, kith_time wall_us)
+static void update_restarting(struct members *m, struct node *n, kith_time wall_us)
 {
-    kith_time at_us = expected_us(m, n);
+    kith_time at_us = restart_deadline_us(m, n);
 
     n->member.restarting = wall_us < at_us;
     if (n->member.restarting)
         m->due_us = kith_time_min(m->due_us, at_us);
 }
 
-kith_time members_back_us(const struct members *m, const struct member *member)
+kith_time members_restart_deadline(const struct members *m, const struct member *member)
 {
-    return member->restarting ? expected_us(m, (const struct node *)member) : 0;
+    return member->restarting ? restart_deadline_us(m, (const struct node *)member) : 0;
 }
 
-void members_remembered(struct members *m, kith_time wall_us)
+void members_finish_load(struct members *m, kith_time wall_us)
 {
     m->start_us = wall_us;
     for (struct node *n = first_node(m); n; n = node_at(m, n->next))
-        n->remembered = n->member.state == MEMBER_STATE_ALIVE;
+        n->alive_at_load = n->member.state == MEMBER_STATE_ALIVE;
 }
 
-void members_heard(struct members *m, const struct ulid *id, const struct ulid *boot,
-                   kith_time wall_us)
+void members_on_frame(struct members *m, const struct ulid *id, const struct ulid *boot,
+                      kith_time wall_us)
 {
-    if (wall_us >= m->start_us + MEMBERS_AWAIT)
+    if (wall_us >= m->start_us + MEMBERS_START_GRACE)
         return;
     const struct node *n = (const struct node *)members_get(m, id);
 
-    if (!n || !n->remembered || !n->member.row || !ulid_equal(&n->member.row->boot, boot))
+    if (!n || !n->alive_at_load || !n->member.row || !ulid_equal(&n->member.row->boot, boot))
         return;
-    m->start_us = wall_us - MEMBERS_AWAIT;
+    m->start_us = wall_us - MEMBERS_START_GRACE;
     m->due_us = kith_time_min(m->due_us, wall_us);
 }
 
 /* ---- live members ---- */
 
-static void list_alive(struct members *m, struct node *n)
+static void update_alive_list(struct members *m, struct node *n)
 {
     bool alive = n->member.state == MEMBER_STATE_ALIVE;
 
@@ -346,11 +348,11 @@ static void list_alive(struct members *m, struct node *n)
     n->alive_slot = 0;
 }
 
-const struct member *members_draw(const struct members *m, struct rng *rng,
-                                  const struct ulid *except)
+const struct member *members_pick_random(const struct members *m, struct rng *rng,
+                                         const struct ulid *except)
 {
-    const struct node *spared = (const struct node *)members_get(m, except);
-    size_t skip = spared && spared->alive_slot ? spared->alive_slot - 1u : SIZE_MAX;
+    const struct node *excluded = (const struct node *)members_get(m, except);
+    size_t skip = excluded && excluded->alive_slot ? excluded->alive_slot - 1u : SIZE_MAX;
     size_t n = m->alive_n - (skip != SIZE_MAX);
 
     if (n == 0)
@@ -367,39 +369,39 @@ static bool is_dead(const struct member *m)
 /* ---- changes ---- */
 
 /* Recomputes the node's state from its member row and verdict. */
-static void judge(struct members *m, struct node *n, kith_time wall_us)
+static void update_member_state(struct members *m, struct node *n, kith_time wall_us)
 {
     struct member *member = &n->member;
     enum member_state before = member->state;
     bool was_dead = is_dead(member);
     const struct accusation *a = find_accusation(m, n);
 
-    member->state = derive(member, a);
+    member->state = derive_state(member, a);
     member->forgotten = is_forgotten(member, a);
     if (member->state != before)
         member->changed_wall_us = wall_us;
-    expect(m, n, wall_us);
-    list_alive(m, n);
+    update_restarting(m, n, wall_us);
+    update_alive_list(m, n);
     m->dead += (size_t)is_dead(member) - (size_t)was_dead;
 }
 
-bool members_overdue(struct members *m, kith_time wall_us, struct member *ret_before)
+bool members_expire(struct members *m, kith_time wall_us, struct member *ret_before)
 {
     if (wall_us < m->due_us)
         return false;
     m->due_us = KITH_NEVER;
     for (struct node *n = first_node(m); n; n = node_at(m, n->next)) {
         struct accusation *a = find_accusation(m, n);
-        kith_time doubt_us = a ? a->doubt_us : 0;
+        kith_time grace_until_us = a ? a->grace_until_us : 0;
 
-        if (!n->member.restarting && !doubt_us)
+        if (!n->member.restarting && !grace_until_us)
             continue;
         *ret_before = n->member;
-        if (wall_us < doubt_us)
-            m->due_us = kith_time_min(m->due_us, doubt_us);
+        if (wall_us < grace_until_us)
+            m->due_us = kith_time_min(m->due_us, grace_until_us);
         else if (a)
-            a->doubt_us = 0;
-        judge(m, n, wall_us);
+            a->grace_until_us = 0;
+        update_member_state(m, n, wall_us);
         if (n->member.restarting != ret_before->restarting ||
             n->member.state != ret_before->state) {
             m->due_us = wall_us; /* more members may be due */
@@ -414,18 +416,18 @@ kith_time members_deadline_wall(const struct members *m)
     return m->due_us;
 }
 
-static struct node *find(const struct members *m, const struct ulid *id)
+static struct node *find_node(const struct members *m, const struct ulid *id)
 {
     return (struct node *)(uintptr_t)ulid_index_find(&m->nodes, id);
 }
 
-static void make_room(struct members *m)
+static void reserve_node(struct members *m)
 {
-    if (m->count == m->room) {
-        m->room += (m->room / 8 / CHUNK_NODES + 1) * CHUNK_NODES;
-        m->chunks = mem_grow(m->chunks, m->room / CHUNK_NODES, sizeof(struct node *));
-        m->by_id = mem_grow(m->by_id, m->room, sizeof(*m->by_id));
-        m->alive = mem_grow(m->alive, m->room, sizeof(*m->alive));
+    if (m->count == m->capacity) {
+        m->capacity += (m->capacity / 8 / CHUNK_NODES + 1) * CHUNK_NODES;
+        m->chunks = mem_grow(m->chunks, m->capacity / CHUNK_NODES, sizeof(struct node *));
+        m->by_id = mem_grow(m->by_id, m->capacity, sizeof(*m->by_id));
+        m->alive = mem_grow(m->alive, m->capacity, sizeof(*m->alive));
     }
     if (m->count % CHUNK_NODES == 0)
         m->chunks[m->count / CHUNK_NODES] = mem_alloc(CHUNK_NODES * sizeof(struct node));
@@ -433,14 +435,14 @@ static void make_room(struct members *m)
 
 static struct node *find_or_add(struct members *m, const struct ulid *id)
 {
-    struct node *n = find(m, id);
+    struct node *n = find_node(m, id);
 
     if (n)
         return n;
     uint32_t number = (uint32_t)m->count;
     size_t rank = rank_of(m, id);
 
-    make_room(m);
+    reserve_node(m);
     n = node_at(m, number);
     n->member.id = *id;
     n->next = rank < m->count ? m->by_id[rank] : NO_NODE;
@@ -460,8 +462,8 @@ bool members_changed(struct members *m, const struct row *row, kith_time wall_us
 
     if (row->table != TABLE_ID_MEMBER && row->table != TABLE_ID_VERDICT)
         return false;
-    content_release(m->former);
-    m->former = NULL;
+    content_release(m->previous);
+    m->previous = NULL;
     assert(row->key.len == sizeof(id.b));
     memcpy(id.b, row->key.data, sizeof(id.b));
     struct node *n = find_or_add(m, &id);
@@ -469,12 +471,12 @@ bool members_changed(struct members *m, const struct row *row, kith_time wall_us
 
     *ret_before = *member;
     if (row->table == TABLE_ID_MEMBER) {
-        take_member_row(m, n, row);
-        n->remembered = n->remembered && member->incarnation == ret_before->incarnation;
+        apply_member_row(m, n, row);
+        n->alive_at_load = n->alive_at_load && member->incarnation == ret_before->incarnation;
     } else {
-        take_verdict(m, n, row, wall_us);
+        apply_verdict(m, n, row, wall_us);
     }
-    judge(m, n, wall_us);
+    update_member_state(m, n, wall_us);
     return row->table == TABLE_ID_MEMBER || member->state != ret_before->state ||
            member->forgotten != ret_before->forgotten;
 }
@@ -483,7 +485,7 @@ bool members_changed(struct members *m, const struct row *row, kith_time wall_us
 
 const struct member *members_get(const struct members *m, const struct ulid *id)
 {
-    struct node *n = find(m, id);
+    struct node *n = find_node(m, id);
 
     return n ? &n->member : NULL;
 }
@@ -553,17 +555,17 @@ uint32_t members_feature(const struct members *m)
     return lowest == UINT32_MAX ? 0 : lowest;
 }
 
-void members_use_way(struct members *m, const struct ulid *id, uint32_t way)
+void members_use_path(struct members *m, const struct ulid *id, uint32_t path)
 {
-    struct node *n = find(m, id);
+    struct node *n = find_node(m, id);
 
     if (n)
-        n->member.way = (uint16_t)way;
+        n->member.path = (uint16_t)path;
 }
 
 /* ---- addresses ---- */
 
-uint32_t member_ways(const struct member *member)
+uint32_t member_path_count(const struct member *member)
 {
     uint32_t n = 0;
 
@@ -572,7 +574,7 @@ uint32_t member_ways(const struct member *member)
     return n;
 }
 
-struct bytes member_uri_of_way(const struct member *member, enum addr_role role, uint32_t way)
+struct bytes member_uri_of_path(const struct member *member, enum addr_role role, uint32_t path)
 {
     struct bytes uri = {0};
 
@@ -580,7 +582,7 @@ struct bytes member_uri_of_way(const struct member *member, enum addr_role role,
         if (member->row->addrs[i].role != role)
             continue;
         uri = member->row->addrs[i].uri;
-        if (way-- == 0)
+        if (path-- == 0)
             break;
     }
     return uri;
@@ -588,5 +590,5 @@ struct bytes member_uri_of_way(const struct member *member, enum addr_role role,
 
 struct bytes member_uri(const struct member *member, enum addr_role role)
 {
-    return member_uri_of_way(member, role, member->way);
+    return member_uri_of_path(member, role, member->path);
 }

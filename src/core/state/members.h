@@ -22,9 +22,9 @@
 #include "core/state/state.h"
 #include "lib/base/rng.h"
 
-#define MEMBERS_AWAIT (15 * KITH_SEC)
-#define MEMBERS_LATE  (500 * KITH_MS)
-#define MEMBERS_DOUBT (1 * KITH_SEC)
+#define MEMBERS_START_GRACE   (15 * KITH_SEC)
+#define MEMBERS_STALE_VERDICT (500 * KITH_MS)
+#define MEMBERS_REFUTE_GRACE  (1 * KITH_SEC)
 
 struct members;
 
@@ -39,48 +39,48 @@ struct members;
  *
  * The fields of a service specification declare their levels in proto/service.toml.
  */
-#define FEATURE_LEVEL    4
-#define FEATURE_VERSIONS 2 /* table version */
-#define FEATURE_ASKS     2 /* a slot moves only after its previous host was queried */
-#define FEATURE_DOLLAR   2 /* the escape ${$} in service variables */
-#define FEATURE_HISTORY  2 /* message get_history */
-#define FEATURE_ALERTS   2 /* table alert */
-#define FEATURE_VALUES   2 /* KV values larger than KEYS_VALUE_EARLIER */
-#define FEATURE_LEASES   2 /* partition: quorum and owner, table lease */
+#define FEATURE_LEVEL      4
+#define FEATURE_VERSIONS   2 /* table version */
+#define FEATURE_HOST_QUERY 2 /* a slot moves only after its previous host was queried */
+#define FEATURE_DOLLAR     2 /* the escape ${$} in service variables */
+#define FEATURE_HISTORY    2 /* message get_history */
+#define FEATURE_ALERTS     2 /* table alert */
+#define FEATURE_VALUES     2 /* KV values larger than KEYS_VALUE_MAX_LEGACY */
+#define FEATURE_LEASES     2 /* partition: quorum and owner, table lease */
 /* Table voters. Only live members need this level: core/control/kv/paxos/voting.h. */
-#define FEATURE_VOTERS      2
-#define FEATURE_STRATEGY    2 /* place.strategy cheap and adaptive */
-#define FEATURE_BRIDGES     2 /* tables bridge, remote and bridge_state */
-#define FEATURE_RELAYS      3 /* gateways relay calls */
-#define FEATURE_FLAGS       3 /* tables flag and flag_tally */
-#define FEATURE_BUS         3 /* messages, ${messages.WHAT} */
-#define FEATURE_SECRETS     3 /* secrets, tables secret and sealing_key */
-#define FEATURE_ROLES       3 /* tables role, token, login, app_token and bus_holder, ${token} */
-#define FEATURE_AUDIT       3 /* tables audit and audit_head, message get_audit */
-#define FEATURE_HEALTH      3 /* startup, liveness, on_loss, message get_health, table past_edges */
-#define FEATURE_ROTATION    3 /* new keys of ring and issuer, tables rotation and rotated */
-#define FEATURE_REALMS      3 /* table realm */
-#define FEATURE_BATCHES     3 /* tables batch and decision, the commands rename and collect */
-#define FEATURE_STACKS      4 /* table stack, rules on stacks */
-#define FEATURE_CROSSING    3 /* topic_message.abroad */
-#define FEATURE_RENEWALS    4 /* message confirm_renewal, keys_ask.ending */
-#define FEATURE_RECEIVERS   4 /* alert_receiver.alertmanager */
-#define FEATURE_HTTPS       4 /* table certificate, the row `https` */
-#define FEATURE_INGRESS     4 /* the row `ingress`, more characters in ingress paths */
-#define FEATURE_NAME_LEASES 4 /* claim_lease.name_key */
-#define FEATURE_NETWORKS    4 /* tables network and service_address */
-#define FEATURE_STORAGE     4 /* volumes, table stored, moves of job data and by numeric ids */
-#define FEATURE_IMAGES      4 /* table image, streams for images, container_spec.digest */
-#define FEATURE_LOG_LISTS   4 /* message list_logs */
-#define FEATURE_BACKUPS     4 /* table backup */
-#define FEATURE_CASTS       4 /* message casts */
-#define FEATURE_MESH        2 /* mesh, balance, ${mesh.NAME}, table mesh_authority */
+#define FEATURE_VOTERS        2
+#define FEATURE_STRATEGY      2 /* place.strategy cheap and adaptive */
+#define FEATURE_BRIDGES       2 /* tables bridge, remote and bridge_state */
+#define FEATURE_RELAYS        3 /* gateways relay calls */
+#define FEATURE_FLAGS         3 /* tables flag and flag_tally */
+#define FEATURE_BUS           3 /* messages, ${messages.WHAT} */
+#define FEATURE_SECRETS       3 /* secrets, tables secret and sealing_key */
+#define FEATURE_ROLES         3 /* tables role, token, login, app_token and bus_holder, ${token} */
+#define FEATURE_AUDIT         3 /* tables audit and audit_head, message get_audit */
+#define FEATURE_HEALTH        3 /* startup, liveness, on_loss, message get_health, table past_edges */
+#define FEATURE_ROTATION      3 /* new keys of ring and issuer, tables rotation and rotated */
+#define FEATURE_REALMS        3 /* table realm */
+#define FEATURE_BATCHES       3 /* tables batch and decision, the commands rename and collect */
+#define FEATURE_STACKS        4 /* table stack, rules on stacks */
+#define FEATURE_REMOTE_TOPICS 3 /* topic_message.abroad */
+#define FEATURE_RENEWALS      4 /* message confirm_renewal, keys_ask.ending */
+#define FEATURE_RECEIVERS     4 /* alert_receiver.alertmanager */
+#define FEATURE_HTTPS         4 /* table certificate, the row `https` */
+#define FEATURE_INGRESS       4 /* the row `ingress`, more characters in ingress paths */
+#define FEATURE_NAME_LEASES   4 /* claim_lease.name_key */
+#define FEATURE_NETWORKS      4 /* tables network and service_address */
+#define FEATURE_STORAGE       4 /* volumes, table stored, moves of job data and by numeric ids */
+#define FEATURE_IMAGES        4 /* table image, streams for images, container_spec.digest */
+#define FEATURE_LOG_LISTS     4 /* message list_logs */
+#define FEATURE_BACKUPS       4 /* table backup */
+#define FEATURE_CASTS         4 /* message casts */
+#define FEATURE_MESH          2 /* mesh, balance, ${mesh.NAME}, table mesh_authority */
 
 struct member {
     struct ulid id;
     /* ALIVE, DEAD or LEFT; UNKNOWN if it has neither a row nor a verdict. Only gossip tracks suspicion. */
     enum member_state state;
-    uint16_t way; /* index of the path in use, see member_path_count() */
+    uint16_t path; /* index of the path in use, see member_path_count() */
     bool forgotten;
     bool restarting;              /* it announced its stop, and is expected back */
     uint64_t incarnation;         /* of the member row; 0 when only a verdict is known */
@@ -98,16 +98,16 @@ bool members_changed(struct members *m, const struct row *row, kith_time wall_us
 
 /* Handles one member whose restart time or grace period has expired, and returns true with *ret_before as above.
  * Call it until it returns false. */
-bool members_overdue(struct members *m, kith_time wall_us, struct member *ret_before);
+bool members_expire(struct members *m, kith_time wall_us, struct member *ret_before);
 /* Returns the wall-clock time for the next members_expire(), or KITH_NEVER. */
 kith_time members_deadline_wall(const struct members *m);
 
 /* Call once all stored rows have been applied at startup. Starts MEMBERS_START_GRACE. */
-void members_remembered(struct members *m, kith_time wall_us);
+void members_finish_load(struct members *m, kith_time wall_us);
 /* Records a frame from a member whose daemon has the boot id `boot`. This may end MEMBERS_START_GRACE;
  * members_expire() reports the resulting changes. */
-void members_heard(struct members *m, const struct ulid *id, const struct ulid *boot,
-                   kith_time wall_us);
+void members_on_frame(struct members *m, const struct ulid *id, const struct ulid *boot,
+                      kith_time wall_us);
 
 /* Returns NULL for an unknown id. Member pointers stay valid until members_free(). */
 const struct member *members_get(const struct members *m, const struct ulid *id);
@@ -117,8 +117,8 @@ const struct member *members_find(const struct members *m, struct bytes name_or_
 const struct member *members_first(const struct members *m); /* in order of id */
 const struct member *members_next(const struct members *m, const struct member *member);
 /* Picks a live member other than `except` uniformly at random. Returns NULL if there is none. */
-const struct member *members_draw(const struct members *m, struct rng *rng,
-                                  const struct ulid *except);
+const struct member *members_pick_random(const struct members *m, struct rng *rng,
+                                         const struct ulid *except);
 size_t members_alive(const struct members *m); /* count, including this host */
 /* Count of dead members that have a row and are not forgotten. */
 size_t members_dead(const struct members *m);
@@ -127,15 +127,15 @@ size_t members_count(const struct members *m);
  * none. */
 uint32_t members_feature(const struct members *m);
 /* Returns the wall-clock time until which the member counts as restarting, or 0 if it is not restarting. */
-kith_time members_back_us(const struct members *m, const struct member *member);
+kith_time members_restart_deadline(const struct members *m, const struct member *member);
 /* A member can advertise several network paths. Path n consists of the n-th address of each role. Returns the number
  * of paths, which is the number of probe addresses. */
-uint32_t member_ways(const struct member *member);
+uint32_t member_path_count(const struct member *member);
 /* Selects the path for traffic to the member. A member row with different addresses resets it to 0. */
-void members_use_way(struct members *m, const struct ulid *id, uint32_t way);
+void members_use_path(struct members *m, const struct ulid *id, uint32_t path);
 /* Returns the role's advertised URI on the path in use, or its last URI if the role has fewer addresses. Empty if it
  * has none. */
 struct bytes member_uri(const struct member *member, enum addr_role role);
-struct bytes member_uri_of_way(const struct member *member, enum addr_role role, uint32_t way);
+struct bytes member_uri_of_path(const struct member *member, enum addr_role role, uint32_t path);
 
 #endif

@@ -24,8 +24,8 @@ bool row_is_tombstone(const struct row *row)
 /* ---- validation ---- */
 
 /* A value whose type this release does not know only has to be well-formed MessagePack. */
-static bool value_is_good(enum table_id table, struct bytes key, struct bytes value,
-                          struct arena *mem)
+static bool is_valid_value(enum table_id table, struct bytes key, struct bytes value,
+                           struct arena *mem)
 {
     const struct wire_struct *type = table_value(table);
     struct wire_error err;
@@ -36,19 +36,19 @@ static bool value_is_good(enum table_id table, struct bytes key, struct bytes va
         type = &halt_row_struct;
     if (!type)
         return skim(value, &len, &why) == 0 && len == value.len;
-    return wire_decode_later(arena_alloc(mem, type->size), type, value, mem, &err) == 0;
+    return wire_decode_lenient(arena_alloc(mem, type->size), type, value, mem, &err) == 0;
 }
 
-static bool version_is_good(enum table_rule rule, struct version v)
+static bool is_valid_version(enum table_rule rule, struct version v)
 {
     if (v.major > STATE_MAJOR_MAX || v.minor == 0)
         return false;
     return v.major == 0 || rule != RULE_STAMP;
 }
 
-static bool record_is_good(const struct record *r, const struct ulid *cluster, struct arena *mem)
+static bool is_valid_record(const struct record *r, const struct ulid *cluster, struct arena *mem)
 {
-    if (table_is_none(r->table))
+    if (table_is_invalid(r->table))
         return false;
 
     const struct table_schema *schema = table_schema(r->table);
@@ -58,9 +58,10 @@ static bool record_is_good(const struct record *r, const struct ulid *cluster, s
         return false;
     if (r->namespace.len == 0 || r->key.len < schema->key_min || r->key.len > schema->key_max)
         return false;
-    if (ulid_is_zero(&r->origin) || !version_is_good(schema->rule, r->version) || r->expires_ms < 0)
+    if (ulid_is_zero(&r->origin) || !is_valid_version(schema->rule, r->version) ||
+        r->expires_ms < 0)
         return false;
-    return tombstone ? r->value.len == 0 : value_is_good(r->table, r->key, r->value, mem);
+    return tombstone ? r->value.len == 0 : is_valid_value(r->table, r->key, r->value, mem);
 }
 
 int row_read(struct row *ret, struct bytes record, const struct ulid *cluster, struct arena *mem)
@@ -68,7 +69,7 @@ int row_read(struct row *ret, struct bytes record, const struct ulid *cluster, s
     struct record r;
     struct wire_error err;
 
-    if (record_decode(&r, record, mem, &err) != 0 || !record_is_good(&r, cluster, mem))
+    if (record_decode(&r, record, mem, &err) != 0 || !is_valid_record(&r, cluster, mem))
         return STATE_BAD;
     if (table_rule(r.table) == RULE_OWN && memcmp(r.key.data, r.origin.b, NODE_BYTES) != 0)
         return STATE_NOT_OWNER;
@@ -118,7 +119,7 @@ static int compare_writes(const struct row *a, const struct row *b)
     return c != 0 ? c : bytes_compare(a->record, b->record);
 }
 
-static int compare_frozen(const struct row *a, const struct row *b)
+static int compare_immutable(const struct row *a, const struct row *b)
 {
     int c = compare_u64(a->version.major, b->version.major);
 
@@ -153,8 +154,8 @@ static int compare_names(const struct row *a, const struct row *b, struct arena 
 int row_order(const struct row *a, const struct row *b, struct arena *mem)
 {
     switch (table_rule(a->table)) {
-    case RULE_FROZEN:
-        return compare_frozen(a, b);
+    case RULE_IMMUTABLE:
+        return compare_immutable(a, b);
     case RULE_NAME:
         return compare_names(a, b, mem);
     default:
@@ -169,7 +170,7 @@ bool row_same_content(const struct row *a, const struct row *b)
 
 /* ---- conflict detection ---- */
 
-static struct record decode_again(const struct row *row, struct arena *mem)
+static struct record decode_valid_record(const struct row *row, struct arena *mem)
 {
     struct record r;
     struct wire_error err;
@@ -181,14 +182,14 @@ static struct record decode_again(const struct row *row, struct arena *mem)
 
 /* Whether the winner's writer had seen the loser. A writer has seen its own earlier writes, and those of other
  * writers up to the versions in `seen`, a bounded version vector. */
-static bool knew(const struct row *winner, const struct row *loser, struct arena *mem)
+static bool had_seen(const struct row *winner, const struct row *loser, struct arena *mem)
 {
     if (winner->flags & ROW_UNSEEN)
         return false;
     if (ulid_equal(&winner->origin, &loser->origin))
         return true;
 
-    struct record r = decode_again(winner, mem);
+    struct record r = decode_valid_record(winner, mem);
     for (uint32_t i = 0; i < r.seen_n; i++) {
         if (ulid_equal(&r.seen[i].origin, &loser->origin))
             return compare_versions(r.seen[i].version, loser->version) >= 0;
@@ -198,18 +199,19 @@ static bool knew(const struct row *winner, const struct row *loser, struct arena
 
 /* Peers re-encrypt a secret under the same major version, which identifies when its value was set. Losing such a
  * write loses no data if the winner has that value or had seen it. */
-static bool is_sealed_again_in_vain(const struct row *winner, const struct row *loser,
-                                    struct arena *mem)
+static bool is_redundant_reseal(const struct row *winner, const struct row *loser,
+                                struct arena *mem)
 {
-    uint64_t set = loser->version.major;
+    uint64_t value_major = loser->version.major;
 
-    if (loser->table != TABLE_ID_SECRET || decode_again(loser, mem).based_on.major != set)
+    if (loser->table != TABLE_ID_SECRET ||
+        decode_valid_record(loser, mem).based_on.major != value_major)
         return false;
-    struct record r = decode_again(winner, mem);
-    bool known = winner->version.major == set || r.based_on.major >= set;
+    struct record r = decode_valid_record(winner, mem);
+    bool known = winner->version.major == value_major || r.based_on.major >= value_major;
 
     for (uint32_t i = 0; i < r.seen_n; i++)
-        known = known || r.seen[i].version.major >= set;
+        known = known || r.seen[i].version.major >= value_major;
     return known;
 }
 
@@ -227,9 +229,9 @@ static bool is_same_admission(const struct row *a, const struct row *b, struct a
 bool row_conflicts(const struct row *winner, const struct row *loser, struct arena *mem)
 {
     if (!keeps_conflicts(winner) || row_same_content(winner, loser) ||
-        is_sealed_again_in_vain(winner, loser, mem) || is_same_admission(winner, loser, mem))
+        is_redundant_reseal(winner, loser, mem) || is_same_admission(winner, loser, mem))
         return false;
-    return !knew(winner, loser, mem);
+    return !had_seen(winner, loser, mem);
 }
 
 /* Inserts in version order, newest first, so that a full list drops the oldest. Returns the new length. */
@@ -248,7 +250,7 @@ static uint32_t seen_insert(struct seen_version *list, uint32_t n, struct seen_v
     return n + 1;
 }
 
-void row_build_on(struct record *record, const struct row *held, struct arena *mem)
+void row_set_ancestry(struct record *record, const struct row *held, struct arena *mem)
 {
     if (!held)
         return;
@@ -257,7 +259,7 @@ void row_build_on(struct record *record, const struct row *held, struct arena *m
     if (!keeps_conflicts(held))
         return;
 
-    struct record before = decode_again(held, mem);
+    struct record before = decode_valid_record(held, mem);
     struct seen_version *seen = arena_array(mem, SEEN_MAX, sizeof(*seen));
     uint32_t n = 0;
 

@@ -46,6 +46,6 @@ bool row_conflicts(const struct row *winner, const struct row *loser, struct are
 
 /* Sets the causal history of a write that replaces `held` (which may be NULL): the fields based_on, based_on_origin
  * and seen. record->origin must be set. */
-void row_build_on(struct record *record, const struct row *held, struct arena *mem);
+void row_set_ancestry(struct record *record, const struct row *held, struct arena *mem);
 
 #endif

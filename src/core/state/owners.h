@@ -30,7 +30,7 @@
 /* Whether the table's rows are signed. That applies to all own tables except command events: a decision about a
  * batch carries the events of its executor, which may fail before it signs them. The events carry no more authority
  * than the commands, which any member may write. */
-bool owners_sign_table(enum table_id table);
+bool owners_table_is_signed(enum table_id table);
 
 /* Enables signing and verification. Call after loading the stored rows and setting the incarnation. On the first
  * start with signatures, it verifies the stored rows and rewrites this host's own rows. */
@@ -40,7 +40,7 @@ void owners_describe(const struct state *s, struct member_row *row);
 /* Signs all unsigned local writes to own tables. Rows that callers read earlier stay valid, in their unsigned form. */
 void owners_sign(struct state *s);
 
-enum owners_doubt {
+enum owners_refusal {
     OWNERS_FORGED,   /* the owner cannot have written the row */
     OWNERS_UNSIGNED, /* genuine only if the owner was downgraded to a release without signatures */
     /* No version of the row is held, and its signature is no newer than the collected tombstones. So the row was
@@ -49,7 +49,7 @@ enum owners_doubt {
 };
 
 struct refused_row {
-    enum owners_doubt doubt;
+    enum owners_refusal reason;
     struct row row;
     struct refused_row *next;
 };
@@ -59,9 +59,9 @@ struct refused_row {
 const struct refused_row *owners_take_refused(struct state *s);
 /* Like state_merge(), for a record that was confirmed as genuine. Accepts a replayed row, and also an unsigned
  * member row, after which the node's other rows are accepted. Never accepts a forged row. */
-int owners_trust(struct state *s, struct bytes record);
+int owners_merge_trusted(struct state *s, struct bytes record);
 /* Supersedes a refused row that names this peer as its owner: writes a new version of the held row, or a tombstone
  * if none is held. */
-void owners_overrule(struct state *s, const struct row *refused);
+void owners_supersede(struct state *s, const struct row *refused);
 
 #endif

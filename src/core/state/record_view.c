@@ -13,7 +13,7 @@ struct reader {
     const uint8_t *at, *end;
 };
 
-static uint64_t big_endian(struct reader *r, unsigned len)
+static uint64_t read_big_endian(struct reader *r, unsigned len)
 {
     uint64_t value = 0;
 
@@ -24,28 +24,28 @@ static uint64_t big_endian(struct reader *r, unsigned len)
 }
 
 /* Reads a non-negative integer in any MessagePack encoding. */
-static uint64_t number(struct reader *r)
+static uint64_t read_uint(struct reader *r)
 {
-    uint8_t head = (uint8_t)big_endian(r, 1);
+    uint8_t head = (uint8_t)read_big_endian(r, 1);
 
     if (head < 0x80) /* positive fixint */
         return head;
     assert(head >= 0xcc && head <= 0xd3);
-    return big_endian(r, 1u << ((head - 0xcc) & 3)); /* uint 8 to 64, int 8 to 64 */
+    return read_big_endian(r, 1u << ((head - 0xcc) & 3)); /* uint 8 to 64, int 8 to 64 */
 }
 
 /* Returns the number of entries in the map. */
-static uint64_t map(struct reader *r)
+static uint64_t read_map_header(struct reader *r)
 {
-    uint8_t head = (uint8_t)big_endian(r, 1);
+    uint8_t head = (uint8_t)read_big_endian(r, 1);
 
     if ((head & 0xf0) == 0x80)
         return head & 0x0f;
     assert(head == 0xde || head == 0xdf);
-    return big_endian(r, head == 0xde ? 2 : 4);
+    return read_big_endian(r, head == 0xde ? 2 : 4);
 }
 
-static void skip(struct reader *r)
+static void skip_value(struct reader *r)
 {
     const char *why;
     size_t len;
@@ -56,26 +56,26 @@ static void skip(struct reader *r)
     r->at += len;
 }
 
-static struct version version(struct reader *r)
+static struct version read_version(struct reader *r)
 {
     struct version v = {0};
 
-    for (uint64_t n = map(r); n > 0; n--) {
-        uint64_t key = number(r);
+    for (uint64_t n = read_map_header(r); n > 0; n--) {
+        uint64_t key = read_uint(r);
 
         if (key == MAJOR)
-            v.major = number(r);
+            v.major = read_uint(r);
         else if (key == MINOR)
-            v.minor = number(r);
+            v.minor = read_uint(r);
         else
-            skip(r);
+            skip_value(r);
     }
     return v;
 }
 
-static void origin(struct reader *r, struct ulid *ret)
+static void read_origin(struct reader *r, struct ulid *ret)
 {
-    skip(r);
+    skip_value(r);
     /* The last bytes of the skipped value. */
     memcpy(ret->b, r->at - sizeof(ret->b), sizeof(ret->b));
 }
@@ -84,22 +84,22 @@ void record_view(struct row *ret)
 {
     struct reader r = {ret->record.data, ret->record.data + ret->record.len};
 
-    for (uint64_t n = map(&r); n > 0; n--) {
-        switch (number(&r)) {
+    for (uint64_t n = read_map_header(&r); n > 0; n--) {
+        switch (read_uint(&r)) {
         case VERSION:
-            ret->version = version(&r);
+            ret->version = read_version(&r);
             break;
         case ORIGIN:
-            origin(&r, &ret->origin);
+            read_origin(&r, &ret->origin);
             break;
         case FLAGS:
-            ret->flags = (uint32_t)number(&r);
+            ret->flags = (uint32_t)read_uint(&r);
             break;
         case EXPIRES:
-            ret->expires_ms = (int64_t)number(&r);
+            ret->expires_ms = (int64_t)read_uint(&r);
             break;
         default:
-            skip(&r);
+            skip_value(&r);
         }
     }
 }

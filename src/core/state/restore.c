@@ -15,8 +15,8 @@ struct restore {
     size_t records_n;
     uint64_t digest;
     /* Times of the first check (0 until then) and of the last newly merged row. */
-    kith_time began_us, quiet_us;
-    kith_time at_us;
+    kith_time began_us, quiet_since_us;
+    kith_time next_check_us;
     uint64_t merged;
 };
 
@@ -25,7 +25,7 @@ struct restore *restore_new(const struct members *members)
     struct restore *r = mem_alloc(sizeof(*r));
 
     r->members = members;
-    r->at_us = KITH_NEVER;
+    r->next_check_us = KITH_NEVER;
     return r;
 }
 
@@ -60,14 +60,14 @@ void restore_start(struct restore *r, struct turn *t, const struct event_start *
     r->records_n = start->restored_n;
     for (size_t i = 0; i < r->records_n; i++)
         r->records[i] = arena_bytes(&r->mem, start->restored[i]);
-    r->at_us = t->now_us;
+    r->next_check_us = t->now_us;
 }
 
 struct tally {
-    size_t restored, here, left_out;
+    size_t restored, up_to_date, skipped;
 };
 
-static void restore_one(struct turn *t, struct bytes bytes, bool alone, struct tally *tally)
+static void restore_record(struct turn *t, struct bytes bytes, bool alone, struct tally *tally)
 {
     struct arena mem = {0};
     struct record record;
@@ -77,11 +77,11 @@ static void restore_one(struct turn *t, struct bytes bytes, bool alone, struct t
         table_schema(record.table)->lifetime != LIFETIME_DURABLE)
         ; /* not restorable, so not counted */
     else if (!alone && !state_held(t->state, record.table, record.key))
-        tally->left_out++;
+        tally->skipped++;
     else if (state_merge(t->state, bytes) == STATE_DONE)
         tally->restored++;
     else
-        tally->here++;
+        tally->up_to_date++;
     arena_deinit(&mem);
 }
 
@@ -90,20 +90,20 @@ static void restore_all(struct restore *r, struct turn *t, bool alone)
     struct tally tally = {0};
 
     for (size_t i = 0; i < r->records_n; i++)
-        restore_one(t, r->records[i], alone, &tally);
+        restore_record(t, r->records[i], alone, &tally);
     state_put_local(t->state, bytes_str(RESTORE_LOCAL), bytes_of(&r->digest, sizeof(r->digest)));
     effect_log(t->out, LOG_INFO_,
                "%s: %zu rows of the backup were restored, %zu were already up to date, %zu that "
                "the cluster does not have were skipped",
                alone ? "no other host has the cluster state, so the backup is used"
                      : "other hosts are alive, and their state takes precedence",
-               tally.restored, tally.here, tally.left_out);
+               tally.restored, tally.up_to_date, tally.skipped);
     journal_add(t->journal, t->wall_us / KITH_MS, "restored", bytes_str("registry"),
-                "%zu rows restored, %zu already present, %zu skipped", tally.restored, tally.here,
-                tally.left_out);
+                "%zu rows restored, %zu already present, %zu skipped", tally.restored,
+                tally.up_to_date, tally.skipped);
     arena_deinit(&r->mem);
     r->records_n = 0;
-    r->at_us = KITH_NEVER;
+    r->next_check_us = KITH_NEVER;
 }
 
 /* Whether any member has garbage-collected tombstones. The backup may then contain rows that were deleted without a
@@ -133,20 +133,20 @@ static bool is_new_cluster(const struct state *state)
 
 void restore_time(struct restore *r, struct turn *t, bool compared)
 {
-    if (r->records_n == 0 || t->now_us < r->at_us)
+    if (r->records_n == 0 || t->now_us < r->next_check_us)
         return;
     bool others = members_alive(r->members) > 1, joined = !ulid_is_zero(&t->post->cluster);
     uint64_t merged = state_merged(t->state, STATE_DONE);
 
     if (r->began_us == 0) /* start counting now: no frames could arrive during loading */
-        r->began_us = r->quiet_us = t->now_us;
+        r->began_us = r->quiet_since_us = t->now_us;
     if (merged != r->merged || !joined)
-        r->quiet_us = t->now_us;
+        r->quiet_since_us = t->now_us;
     r->merged = merged;
-    r->at_us = t->now_us + KITH_SEC / 2;
+    r->next_check_us = t->now_us + KITH_SEC / 2;
     if (!joined)
         return;
-    if (others && compared && t->now_us - r->quiet_us >= RESTORE_QUIET)
+    if (others && compared && t->now_us - r->quiet_since_us >= RESTORE_QUIET)
         restore_all(r, t, is_new_cluster(t->state));
     else if (!others && t->now_us - r->began_us >= RESTORE_ALONE)
         restore_all(r, t, /* alone= */ true);
@@ -154,5 +154,5 @@ void restore_time(struct restore *r, struct turn *t, bool compared)
 
 kith_time restore_deadline(const struct restore *r)
 {
-    return r->at_us;
+    return r->next_check_us;
 }

@@ -6,13 +6,13 @@
 #include <sodium.h>
 #include <string.h>
 
-#define CONTEXT     "kith rows"
-#define TIME_BYTES  8u
-#define STEP_BYTES  (1u + SIGNATURE_HASH_BYTES)
-#define HEAD_BYTES  3u /* field header: field id, MessagePack "bin 8", length */
-#define BIN_8       0xc4u
-#define MAP_OF_NONE 0x80u
-#define MAP_OF_15   0x8fu
+#define CONTEXT    "kith rows"
+#define TIME_BYTES 8u
+#define STEP_BYTES (1u + SIGNATURE_HASH_BYTES)
+#define HEAD_BYTES 3u /* field header: field id, MessagePack "bin 8", length */
+#define BIN_8      0xc4u
+#define FIXMAP_MIN 0x80u
+#define FIXMAP_MAX 0x8fu
 
 enum { FIELD_SIGNATURE = 15, FIELD_PATH = 16 }; /* of struct record in proto/state.toml */
 enum side { LEFT, RIGHT };
@@ -40,7 +40,8 @@ static struct hash hash_of(const void *data, size_t len)
 }
 
 /* *last caches the previously computed node (zeroed at first), and is updated. */
-static struct hash parent(const uint8_t *left, const uint8_t *right, struct signature_node *last)
+static struct hash hash_parent(const uint8_t *left, const uint8_t *right,
+                               struct signature_node *last)
 {
     uint8_t both[1 + 2 * SIGNATURE_HASH_BYTES] = {1};
     struct hash h;
@@ -58,46 +59,47 @@ static struct hash parent(const uint8_t *left, const uint8_t *right, struct sign
 /* ---- signing ---- */
 
 /* Appends the upper levels of the Merkle tree after its `n` leaves. Returns the root. */
-static const struct hash *grow_tree(struct hash *level, size_t n)
+static const struct hash *build_tree(struct hash *level, size_t n)
 {
     struct signature_node last = {0};
 
     for (; n > 1; level += n, n = (n + 1) / 2) {
         for (size_t i = 0; i < n; i += 2)
-            level[n + i / 2] = i + 1 < n ? parent(level[i].b, level[i + 1].b, &last) : level[i];
+            level[n + i / 2] =
+                i + 1 < n ? hash_parent(level[i].b, level[i + 1].b, &last) : level[i];
     }
     return level;
 }
 
-static uint8_t *put(uint8_t *at, const void *data, size_t len)
+static uint8_t *put_bytes(uint8_t *at, const void *data, size_t len)
 {
     memcpy(at, data, len);
     return at + len;
 }
 
-static uint8_t *put_steps(uint8_t *at, const struct hash *level, size_t n, size_t leaf)
+static uint8_t *put_path(uint8_t *at, const struct hash *level, size_t n, size_t leaf)
 {
     for (size_t i = leaf; n > 1; level += n, n = (n + 1) / 2, i /= 2) {
         if ((i ^ 1) >= n)
             continue;
         *at++ = i & 1 ? LEFT : RIGHT;
-        at = put(at, level[i ^ 1].b, SIGNATURE_HASH_BYTES);
+        at = put_bytes(at, level[i ^ 1].b, SIGNATURE_HASH_BYTES);
     }
     return at;
 }
 
-static uint8_t *put_head(uint8_t *at, uint8_t field, size_t len)
+static uint8_t *put_field_header(uint8_t *at, uint8_t field, size_t len)
 {
-    return put(at, (uint8_t[]){field, BIN_8, (uint8_t)len}, HEAD_BYTES);
+    return put_bytes(at, (uint8_t[]){field, BIN_8, (uint8_t)len}, HEAD_BYTES);
 }
 
 /* Copies the record with space for the signature and path fields, and adds both to the count in its map header. */
-static uint8_t *open_copy(struct bytes record, struct arena *mem)
+static uint8_t *copy_for_signing(struct bytes record, struct arena *mem)
 {
     uint8_t *copy = arena_alloc(mem, record.len + RECORD_SIGNATURE_MAX + RECORD_PATH_MAX +
                                          HEAD_BYTES + HEAD_BYTES);
 
-    assert(record.data[0] >= MAP_OF_NONE && record.data[0] + 2u <= MAP_OF_15);
+    assert(record.data[0] >= FIXMAP_MIN && record.data[0] + 2u <= FIXMAP_MAX);
     memcpy(copy, record.data, record.len);
     copy[0] += 2;
     return copy;
@@ -108,85 +110,88 @@ void signature_make(struct bytes *records, size_t n, int64_t signed_ms,
 {
     struct hash *tree = arena_array(mem, 2 * n + SIGNATURE_LEVELS_MAX, sizeof(*tree));
     uint8_t **copies = arena_array(mem, n, sizeof(*copies));
-    struct statement said = {.context = CONTEXT};
+    struct statement statement = {.context = CONTEXT};
     uint8_t signature[RECORD_SIGNATURE_MAX];
 
     assert(n > 0 && n <= SIGNATURE_RECORDS_MAX);
     for (size_t i = 0; i < n; i++) {
-        copies[i] = open_copy(records[i], mem);
+        copies[i] = copy_for_signing(records[i], mem);
         tree[i] = hash_of(copies[i], records[i].len);
     }
-    said.root = *grow_tree(tree, n);
+    statement.root = *build_tree(tree, n);
     for (unsigned i = 0; i < TIME_BYTES; i++)
-        said.time[i] = (uint8_t)((uint64_t)signed_ms >> 8 * (TIME_BYTES - 1 - i));
-    int r =
-        crypto_sign_ed25519_detached(signature, NULL, (const uint8_t *)&said, sizeof(said), secret);
+        statement.time[i] = (uint8_t)((uint64_t)signed_ms >> 8 * (TIME_BYTES - 1 - i));
+    int r = crypto_sign_ed25519_detached(signature, NULL, (const uint8_t *)&statement,
+                                         sizeof(statement), secret);
     assert(r == 0);
 
     for (size_t i = 0; i < n; i++) {
-        uint8_t *at = put_head(copies[i] + records[i].len, FIELD_SIGNATURE, sizeof(signature));
-        uint8_t *head = put(at, signature, sizeof(signature)), *path = head + HEAD_BYTES;
-        uint8_t *end = put_steps(put(path, said.time, TIME_BYTES), tree, n, i);
+        uint8_t *at =
+            put_field_header(copies[i] + records[i].len, FIELD_SIGNATURE, sizeof(signature));
+        uint8_t *head = put_bytes(at, signature, sizeof(signature)), *path = head + HEAD_BYTES;
+        uint8_t *end = put_path(put_bytes(path, statement.time, TIME_BYTES), tree, n, i);
 
-        (void)put_head(head, FIELD_PATH, (size_t)(end - path));
+        (void)put_field_header(head, FIELD_PATH, (size_t)(end - path));
         records[i] = bytes_of(copies[i], (size_t)(end - copies[i]));
     }
 }
 
 /* ---- verification ---- */
 
-static bool has_head(struct bytes value, uint8_t field)
+static bool has_field_header(struct bytes value, uint8_t field)
 {
     return memcmp(value.data - HEAD_BYTES, (uint8_t[]){field, BIN_8, (uint8_t)value.len},
                   HEAD_BYTES) == 0;
 }
 
 /* Whether signature and path are the last two fields, encoded exactly as signature_make() encodes them. */
-static bool is_in_form(struct bytes record, const struct record *r)
+static bool is_canonical(struct bytes record, const struct record *r)
 {
     return r->signature.len == RECORD_SIGNATURE_MAX && r->path.len >= TIME_BYTES &&
            (r->path.len - TIME_BYTES) % STEP_BYTES == 0 &&
            r->path.data + r->path.len == record.data + record.len &&
            r->signature.data + r->signature.len + HEAD_BYTES == r->path.data &&
-           has_head(r->signature, FIELD_SIGNATURE) && has_head(r->path, FIELD_PATH);
+           has_field_header(r->signature, FIELD_SIGNATURE) && has_field_header(r->path, FIELD_PATH);
 }
 
 /* Replaces the leaf hash *h with the root hash. Returns false if a step of the path has an invalid side. */
-static bool climb(struct hash *h, struct bytes path, struct signature_node *last)
+static bool compute_root(struct hash *h, struct bytes path, struct signature_node *last)
 {
     for (size_t at = TIME_BYTES; at < path.len; at += STEP_BYTES, last++) {
         const uint8_t *sibling = path.data + at + 1;
 
         if (path.data[at] > RIGHT)
             return false;
-        *h = path.data[at] == LEFT ? parent(sibling, h->b, last) : parent(h->b, sibling, last);
+        *h = path.data[at] == LEFT ? hash_parent(sibling, h->b, last)
+                                   : hash_parent(h->b, sibling, last);
     }
     return true;
 }
 
-static bool verify(const struct statement *said, const uint8_t *signature, const struct key32 *key,
-                   struct signature_memo *memo)
+static bool verify_cached(const struct statement *statement, const uint8_t *signature,
+                          const struct key32 *key, struct signature_cache *cache)
 {
-    uint8_t all[sizeof(*said) + RECORD_SIGNATURE_MAX + sizeof(key->b)];
+    uint8_t all[sizeof(*statement) + RECORD_SIGNATURE_MAX + sizeof(key->b)];
 
-    (void)put(put(put(all, said, sizeof(*said)), signature, RECORD_SIGNATURE_MAX), key->b,
-              sizeof(key->b));
+    (void)put_bytes(
+        put_bytes(put_bytes(all, statement, sizeof(*statement)), signature, RECORD_SIGNATURE_MAX),
+        key->b, sizeof(key->b));
     struct hash h = hash_of(all, sizeof(all));
-    uint8_t *place = memo->good[((size_t)h.b[0] << 8 | h.b[1]) % SIGNATURE_MEMO_PLACES];
+    uint8_t *slot = cache->verified[((size_t)h.b[0] << 8 | h.b[1]) % SIGNATURE_CACHE_SLOTS];
 
-    if (memcmp(place, h.b, sizeof(h.b)) == 0)
+    if (memcmp(slot, h.b, sizeof(h.b)) == 0)
         return true;
-    memo->checks++;
-    if (crypto_sign_ed25519_verify_detached(signature, all, sizeof(*said), key->b) != 0)
+    cache->checks++;
+    if (crypto_sign_ed25519_verify_detached(signature, all, sizeof(*statement), key->b) != 0)
         return false;
-    memcpy(place, h.b, sizeof(h.b));
+    memcpy(slot, h.b, sizeof(h.b));
     return true;
 }
 
-int signature_check(struct bytes record, const struct key32 *key, struct signature_memo *memo,
+int signature_check(struct bytes record, const struct key32 *key, struct signature_cache *cache,
                     struct arena *mem, int64_t *ret_signed_ms)
 {
-    struct statement said = {.context = CONTEXT};
+    struct statement statement = {.context = CONTEXT};
     struct wire_error err;
     struct record r;
     uint64_t signed_ms = 0;
@@ -195,19 +200,20 @@ int signature_check(struct bytes record, const struct key32 *key, struct signatu
         return SIGNATURE_WRONG;
     if (r.signature.len == 0)
         return SIGNATURE_NONE;
-    if (!is_in_form(record, &r))
+    if (!is_canonical(record, &r))
         return SIGNATURE_WRONG;
-    said.root = hash_of(record.data, (size_t)(r.signature.data - record.data) - HEAD_BYTES);
-    memcpy(said.time, r.path.data, TIME_BYTES);
-    if (!climb(&said.root, r.path, memo->last) || !verify(&said, r.signature.data, key, memo))
+    statement.root = hash_of(record.data, (size_t)(r.signature.data - record.data) - HEAD_BYTES);
+    memcpy(statement.time, r.path.data, TIME_BYTES);
+    if (!compute_root(&statement.root, r.path, cache->last) ||
+        !verify_cached(&statement, r.signature.data, key, cache))
         return SIGNATURE_WRONG;
     for (unsigned i = 0; i < TIME_BYTES; i++)
-        signed_ms = signed_ms << 8 | said.time[i];
+        signed_ms = signed_ms << 8 | statement.time[i];
     *ret_signed_ms = (int64_t)signed_ms;
     return 0;
 }
 
-bool signature_is_there(struct bytes record, struct arena *mem)
+bool signature_is_present(struct bytes record, struct arena *mem)
 {
     struct wire_error err;
     struct record r;

@@ -31,9 +31,9 @@ void signature_make(struct bytes *records, size_t n, int64_t signed_ms,
 
 /* A cache of recently verified signatures (80 KiB), so that a batch costs one verification. Valid and empty when
  * zeroed. */
-#define SIGNATURE_MEMO_PLACES 4096u
-struct signature_memo {
-    uint8_t good[SIGNATURE_MEMO_PLACES][SIGNATURE_HASH_BYTES];
+#define SIGNATURE_CACHE_SLOTS 4096u
+struct signature_cache {
+    uint8_t verified[SIGNATURE_CACHE_SLOTS][SIGNATURE_HASH_BYTES];
     /* The node last computed at each level of a path. Consecutive records share nearly all of their nodes. */
     struct signature_node {
         uint8_t children[1 + 2 * SIGNATURE_HASH_BYTES], hash[SIGNATURE_HASH_BYTES];
@@ -45,9 +45,9 @@ enum { SIGNATURE_NONE = 1, SIGNATURE_WRONG };
 
 /* Returns 0 if `key` signed the record; *ret_signed_ms is then the signing time by the signer's clock. Otherwise
  * returns SIGNATURE_NONE or SIGNATURE_WRONG. Safe on untrusted input. */
-int signature_check(struct bytes record, const struct key32 *key, struct signature_memo *memo,
+int signature_check(struct bytes record, const struct key32 *key, struct signature_cache *cache,
                     struct arena *mem, int64_t *ret_signed_ms);
 /* Whether the record has a signature, valid or not. */
-bool signature_is_there(struct bytes record, struct arena *mem);
+bool signature_is_present(struct bytes record, struct arena *mem);
 
 #endif

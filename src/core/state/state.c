@@ -22,7 +22,7 @@ void state_free(struct state *s)
     if (!s)
         return;
     owners_free(s);
-    timeline_deinit(&s->leases);
+    timeline_deinit(&s->expiries);
     timeline_deinit(&s->tombstones);
     conflicts_deinit(&s->conflicts);
     batch_deinit(&s->batch);
@@ -39,10 +39,10 @@ void state_clock(struct state *s, kith_time wall_us, kith_time now_us)
     kith_time back_us = s->wall_us + (now_us - s->now_us) - wall_us;
 
     if (s->wall_us > 0 && back_us > HLC_MAX_AHEAD) /* the wall clock was set back */
-        s->ran_us += back_us;
+        s->ran_ahead_us += back_us;
     s->wall_us = wall_us;
     s->now_us = now_us;
-    table_bury(&s->table);
+    table_release_deferred(&s->table);
     if (s->owners)
         owners_sweep(s);
     arena_reset(s->views);
@@ -75,7 +75,7 @@ const struct table *state_table(const struct state *s)
 /* ---- insertion and removal ---- */
 
 /* Never reuse a sequence number of this incarnation, even if its row came from disk or from another peer. */
-static void learn_sequence(struct state *s, const struct row *row)
+static void observe_sequence(struct state *s, const struct row *row)
 {
     if (table_rule(row->table) == RULE_OWN && ulid_equal(&row->origin, &s->config.self) &&
         row->version.major == s->config.incarnation && row->version.minor > s->sequence)
@@ -95,51 +95,51 @@ int64_t state_deleted_ms(struct state *s, bool tombstone, struct bytes record)
     return r.deleted_ms;
 }
 
-static void enter_times(struct state *s, const struct row *row, struct content *c)
+static void add_to_timelines(struct state *s, const struct row *row, struct content *c)
 {
-    timeline_add(&s->leases, row->expires_ms, c);
+    timeline_add(&s->expiries, row->expires_ms, c);
     timeline_add(&s->tombstones, state_deleted_ms(s, row_is_tombstone(row), row->record), c);
 }
 
-static void leave_times(struct state *s, struct content *c)
+static void remove_from_timelines(struct state *s, struct content *c)
 {
     struct row row;
 
-    if (s->leases.count == 0 && s->tombstones.count == 0)
+    if (s->expiries.count == 0 && s->tombstones.count == 0)
         return;
     content_read(c, &row);
-    timeline_remove(&s->leases, row.expires_ms, c);
+    timeline_remove(&s->expiries, row.expires_ms, c);
     timeline_remove(&s->tombstones, state_deleted_ms(s, c->tombstone, row.record), c);
 }
 
-static struct content *hold(struct state *s, const struct row *row, struct content *old)
+static struct content *insert_row(struct state *s, const struct row *row, struct content *old)
 {
-    struct content *c = content_take(s->config.shared, s->blocks, row);
+    struct content *c = content_acquire(s->config.shared, s->blocks, row);
 
     if (old)
-        leave_times(s, old);
+        remove_from_timelines(s, old);
     table_put(&s->table, c, old);
     batch_replaced(&s->batch, c); /* also cancels a pending deletion of this key from disk */
-    enter_times(s, row, c);
-    learn_sequence(s, row);
+    add_to_timelines(s, row, c);
+    observe_sequence(s, row);
     return c;
 }
 
-void state_exchange(struct state *s, const struct row *row, struct content *old)
+void state_swap_encoding(struct state *s, const struct row *row, struct content *old)
 {
-    struct content *c = content_take(s->config.shared, s->blocks, row);
+    struct content *c = content_acquire(s->config.shared, s->blocks, row);
 
-    leave_times(s, old);
+    remove_from_timelines(s, old);
     table_put(&s->table, c, old);
-    (void)marks_renew(&s->batch.marks, c, /* dropped= */ false);
-    enter_times(s, row, c);
+    (void)marks_update(&s->batch.marks, c, /* dropped= */ false);
+    add_to_timelines(s, row, c);
 }
 
 void state_drop(struct state *s, struct content *c)
 {
     struct marks *marks = &s->batch.marks;
 
-    leave_times(s, c);
+    remove_from_timelines(s, c);
     table_drop(&s->table, c);
     marks_remove(marks, MARK_PUSH, marks_find(marks, c));
     (void)marks_add(marks, MARK_CHANGE, c, /* dropped= */ true);
@@ -155,7 +155,7 @@ void state_accept(struct state *s, const struct row *row, struct content *old, b
             state_drop(s, old);
         return;
     }
-    struct content *c = hold(s, row, old);
+    struct content *c = insert_row(s, row, old);
 
     (void)marks_add(&s->batch.marks, MARK_CHANGE, c, /* dropped= */ false);
     batch_store(&s->batch, c, /* dropped= */ false);
@@ -198,8 +198,8 @@ int state_load(struct state *s, struct bytes record)
         return 0;
     if (table_rule(row.table) != RULE_OWN &&
         hlc_observe(&s->hlc, row.version.minor, s->wall_us) != 0)
-        s->early = true; /* keep it: it was accepted before. See state_repair_stamps() */
-    (void)hold(s, &row, held);
+        s->has_future_rows = true; /* keep it: it was accepted before. See state_repair_stamps() */
+    (void)insert_row(s, &row, held);
     return 0;
 }
 
@@ -208,13 +208,13 @@ static const struct row *view_of_change(struct state *s, const struct marked *x)
 {
     if (!x->dropped)
         return state_view(s, x->content);
-    struct row *gone = arena_alloc(s->views, sizeof(*gone));
+    struct row *tombstone = arena_alloc(s->views, sizeof(*tombstone));
 
-    content_read(x->content, gone);
-    gone->flags |= ROW_TOMBSTONE;
-    gone->value = (struct bytes){0};
-    table_keep_readable(&s->table, content_reference(x->content));
-    return gone;
+    content_read(x->content, tombstone);
+    tombstone->flags |= ROW_TOMBSTONE;
+    tombstone->value = (struct bytes){0};
+    table_defer_release(&s->table, content_reference(x->content));
+    return tombstone;
 }
 
 size_t state_take_changes(struct state *s, const struct row *const **ret)
@@ -275,7 +275,7 @@ uint64_t state_token(const struct state *s)
 
 void state_put_local(struct state *s, struct bytes name, struct bytes value)
 {
-    batch_local(&s->batch, name, value);
+    batch_put_local(&s->batch, name, value);
 }
 
 bool state_take_batch(struct state *s, struct effects *out)
@@ -300,7 +300,7 @@ size_t state_unpushed(struct state *s, const struct bytes **ret)
     struct bytes *records = arena_array(s->views, list->count, sizeof(*records));
     size_t n = 0;
 
-    for (size_t i = s->batch.pushed; i < list->count; i++) {
+    for (size_t i = s->batch.push_cursor; i < list->count; i++) {
         if (list->items[i])
             records[n++] = content_record(list->items[i]->content);
     }
@@ -312,13 +312,14 @@ uint64_t state_row_token(const struct state *s, const struct row *row)
 {
     if (!ulid_equal(&row->origin, &s->config.self))
         return 0;
-    return row->content && state_find(s, row) == row->content ? batch_of(&s->batch, row->content)
-                                                              : batch_unstored(&s->batch);
+    return row->content && state_find(s, row) == row->content
+               ? batch_token_of(&s->batch, row->content)
+               : batch_unstored(&s->batch);
 }
 
 uint64_t state_content_token(const struct state *s, struct content *c)
 {
-    uint64_t token = batch_of(&s->batch, c);
+    uint64_t token = batch_token_of(&s->batch, c);
     struct row row;
 
     if (token == 0) /* the common case */
@@ -332,9 +333,9 @@ uint64_t state_unstored(const struct state *s)
     return batch_unstored(&s->batch);
 }
 
-uint64_t state_behind(const struct state *s)
+uint64_t state_store_backlog(const struct state *s)
 {
-    return batch_behind(&s->batch);
+    return batch_backlog(&s->batch);
 }
 
 void state_stored(struct state *s, uint64_t token)
@@ -356,7 +357,7 @@ void state_storage_key(struct buf *out, enum table_id table, struct bytes ns, st
 
 /* ---- tombstones ---- */
 
-#define COLLECTED "tombstones/collected"
+#define COLLECTED_ROW_NAME "tombstones/collected"
 
 size_t state_tombstones(const struct state *s)
 {
@@ -403,7 +404,7 @@ size_t state_collect(struct state *s, int64_t until_ms)
     if (until_ms <= s->collected_ms)
         return 0;
     s->collected_ms = until_ms;
-    state_put_local(s, bytes_str(COLLECTED), bytes_of(&until_ms, sizeof(until_ms)));
+    state_put_local(s, bytes_str(COLLECTED_ROW_NAME), bytes_of(&until_ms, sizeof(until_ms)));
     return state_collect_late(s);
 }
 
@@ -425,7 +426,7 @@ void state_start_empty(struct state *s)
 
 void state_load_collected(struct state *s, struct bytes name, struct bytes value)
 {
-    if (bytes_equal_str(name, COLLECTED) && value.len == sizeof(s->collected_ms))
+    if (bytes_equal_str(name, COLLECTED_ROW_NAME) && value.len == sizeof(s->collected_ms))
         memcpy(&s->collected_ms, value.data, sizeof(s->collected_ms));
 }
 
@@ -435,35 +436,35 @@ void state_time(struct state *s)
 {
     struct content *c;
 
-    while ((c = timeline_due(&s->leases, s->wall_us / KITH_MS)) != NULL)
+    while ((c = timeline_due(&s->expiries, s->wall_us / KITH_MS)) != NULL)
         state_drop(s, c);
-    conflicts_end(&s->conflicts, &s->table, &s->batch,
-                  (s->wall_us - conflicts_keep_us(s)) / KITH_MS);
-    state_repair(s);
+    conflicts_expire(&s->conflicts, &s->table, &s->batch,
+                     (s->wall_us - conflicts_keep_us(s)) / KITH_MS);
+    state_repair_stamps(s);
 }
 
 /* Returns the earliest expiry of any row. */
-static kith_time lease_deadline(const struct state *s)
+static kith_time expiry_deadline(const struct state *s)
 {
-    int64_t at_ms = timeline_next_ms(&s->leases);
+    int64_t at_ms = timeline_next_ms(&s->expiries);
 
     return at_ms > 0 && at_ms < KITH_NEVER / KITH_MS ? at_ms * KITH_MS : KITH_NEVER;
 }
 
 kith_time state_deadline_wall(const struct state *s)
 {
-    return kith_time_min(kith_time_min(lease_deadline(s), conflicts_deadline(s)),
+    return kith_time_min(kith_time_min(expiry_deadline(s), conflicts_deadline(s)),
                          batch_deadline_wall(&s->batch));
 }
 
-void state_saw_clock(struct state *s, const struct ulid *node, int64_t wall_ms)
+void state_add_clock_sample(struct state *s, const struct ulid *node, int64_t wall_ms)
 {
-    clocks_saw(&s->clocks, node, wall_ms, s->wall_us);
+    clocks_add_sample(&s->clocks, node, wall_ms, s->wall_us);
 }
 
-kith_time state_clock_off(const struct state *s)
+kith_time state_clock_skew(const struct state *s)
 {
-    return clocks_off(&s->clocks);
+    return clocks_skew(&s->clocks);
 }
 
 bool state_clock_ahead(const struct state *s)

@@ -84,7 +84,7 @@ enum state_result {
     STATE_NOT_OWNER, /* the writer may not write this row */
     STATE_AHEAD,     /* the timestamp (merge) or the local clock (put) is too far ahead */
     STATE_OLD,       /* the held version is the same or newer */
-    STATE_FROZEN,    /* an immutable row exists with a different value */
+    STATE_IMMUTABLE, /* an immutable row exists with a different value */
     STATE_FORGED,    /* not signed by its owner (owners.h) */
     STATE_UNPROVEN,  /* ownership cannot be verified yet; anti-entropy delivers the row again */
     STATE_RESULTS,
@@ -122,11 +122,11 @@ int state_replace(struct state *s, enum table_id table, struct bytes key, struct
  * A drafted deletion is postdated by STATE_DRAFT_POSTDATE, because no tombstone may be added to a period that other
  * hosts have already confirmed (src/core/gossip/membership/tombstone_gc.h).
  */
-#define STATE_DRAFT_LATE (60 * KITH_SEC)
+#define STATE_DRAFT_POSTDATE (60 * KITH_SEC)
 int state_draft(struct state *s, enum table_id table, struct bytes key, struct bytes value,
                 struct buf *ret);
 /* Merges a draft from any peer, and pushes it like a local write. Returns 0, STATE_OLD, STATE_BAD or STATE_AHEAD. */
-int state_enter(struct state *s, struct bytes record);
+int state_commit_draft(struct state *s, struct bytes record);
 /* Whether the record's timestamp is too far ahead of the local clock to be committed. Also true for a malformed
  * record. */
 bool state_is_ahead(const struct state *s, struct bytes record);
@@ -134,7 +134,7 @@ bool state_is_ahead(const struct state *s, struct bytes record);
  * never be held. */
 bool state_includes(struct state *s, struct bytes record);
 /* Advances the HLC past a draft that is still pending after a restart, so that new writes get later timestamps. */
-void state_foresee(struct state *s, struct bytes record);
+void state_observe_draft(struct state *s, struct bytes record);
 
 /* Merges a record from another peer. Returns 0 if it won and is now held, else an enum state_result. An immutable
  * row converges on its first version: a later, different value returns STATE_IMMUTABLE and is kept as a conflict. */
@@ -149,7 +149,7 @@ uint64_t state_merged(const struct state *s, enum state_result result);
  * replaced in the meantime. */
 const struct row *state_get(const struct state *s, enum table_id table, struct bytes key);
 /* Like state_get(), but fills *ret instead of allocating. Returns false if there is no row. */
-bool state_look(const struct state *s, enum table_id table, struct bytes key, struct row *ret);
+bool state_get_into(const struct state *s, enum table_id table, struct bytes key, struct row *ret);
 /* Like state_get(), but also returns tombstones. */
 const struct row *state_held(const struct state *s, enum table_id table, struct bytes key);
 /* Whether the key has a tombstone. */
@@ -184,7 +184,7 @@ uint64_t state_token(const struct state *s);
  * row must wait for this token. */
 uint64_t state_unstored(const struct state *s);
 /* Returns the number of batches that are not on disk, including the batch being collected. */
-uint64_t state_behind(const struct state *s);
+uint64_t state_store_backlog(const struct state *s);
 void state_put_local(struct state *s, struct bytes name,
                      struct bytes value); /* not replicated; len 0 deletes */
 /* Adds an EFFECT_STORE without a wait token. Returns false if there is nothing to store. */
@@ -246,10 +246,10 @@ void state_load_collected(struct state *s, struct bytes name, struct bytes value
 void state_time(struct state *s);
 kith_time state_deadline_wall(const struct state *s); /* wall clock, or KITH_NEVER */
 /* Records a current reading of another peer's clock (probe_ack.wall_ms). */
-void state_saw_clock(struct state *s, const struct ulid *node, int64_t wall_ms);
+void state_add_clock_sample(struct state *s, const struct ulid *node, int64_t wall_ms);
 /* Returns how far this peer's clock is ahead of the majority, in microseconds; negative if it is behind, and 0 if it
  * is within HLC_MAX_AHEAD. */
-kith_time state_clock_off(const struct state *s);
+kith_time state_clock_skew(const struct state *s);
 /* Whether this peer's clock is more than HLC_MAX_AHEAD ahead of the majority. Writes to tables ordered by timestamp
  * then fail, except admissions; placements and verdicts are still written. Once the clock is corrected, state_time()
  * restamps the rows that other hosts rejected. */

@@ -21,13 +21,13 @@ struct state {
     struct state_config config;
     uint64_t sequence; /* of own rows, in this incarnation */
     struct hlc hlc;
-    bool early;                /* rows with timestamps too far ahead were accepted */
-    kith_time ran_us;          /* how far ahead the clock of recent timestamps was; 0 if unknown */
+    bool has_future_rows;      /* rows with timestamps too far ahead were accepted */
+    kith_time ran_ahead_us;    /* how far ahead the clock of recent timestamps was; 0 if unknown */
     kith_time wall_us, now_us; /* see state_clock() */
     struct clocks clocks;
     struct table table;
     struct blocks *blocks;      /* allocator for unshared contents */
-    struct timeline leases;     /* rows by expiry time */
+    struct timeline expiries;   /* rows by expiry time */
     struct timeline tombstones; /* by deletion time; tombstones without one are never collected */
     int64_t confirmed_ms;       /* new local tombstones get a later time */
     int64_t collected_ms;       /* tombstones up to this time were garbage-collected */
@@ -48,7 +48,7 @@ struct state {
 void state_accept(struct state *s, const struct row *row, struct content *old, bool own);
 void state_drop(struct state *s, struct content *c);
 /* Replaces `old` with another encoding of the same row. Reports no change, and keeps the row's pending work. */
-void state_exchange(struct state *s, const struct row *row, struct content *old);
+void state_swap_encoding(struct state *s, const struct row *row, struct content *old);
 /* Returns the held content with the same key as `row`, or NULL. */
 struct content *state_find(const struct state *s, const struct row *row);
 /* Returns the content's row, valid until the next state_clock(). */
@@ -67,11 +67,11 @@ int state_read(struct state *s, struct row *ret, struct bytes record);
  * majority, this resets the HLC and rewrites the affected rows. They get the corrected time of their original write,
  * so that they do not win over later writes of other hosts.
  */
-void state_repair(struct state *s);
+void state_repair_stamps(struct state *s);
 /* Returns the current time, raised to at least the HLC and past the confirmed and collected times. */
 int64_t state_unconfirmed_ms(const struct state *s);
 /* Writes a new version of an own row or tombstone, with the same content. */
-void state_write_again(struct state *s, const struct row *row);
+void state_rewrite(struct state *s, const struct row *row);
 
 /* ---- owners.c; all except owners_free() require s->owners ---- */
 
@@ -80,15 +80,15 @@ void owners_free(struct state *s);
 void owners_sweep(struct state *s);
 /* Verifies a row of an own table that would win the merge. `is_held`: another version of it is held. Returns 0,
  * STATE_FORGED or STATE_UNPROVEN. */
-int owners_evaluate(struct state *s, const struct row *row, bool is_held, bool believed);
+int owners_evaluate(struct state *s, const struct row *row, bool is_held, bool trusted);
 /* Call after `row` has replaced `old`, which may be NULL. */
 void owners_accepted(struct state *s, const struct row *row, struct content *old);
 
 /* ---- forgotten.c ---- */
 
-bool forgotten_says(struct state *s, const struct row *verdict);
+bool forgotten_by_verdict(struct state *s, const struct row *verdict);
 /* Whether the row belongs to an incarnation of a node that a held verdict marks as forgotten. */
-bool forgotten_row(struct state *s, const struct row *row);
+bool forgotten_covers_row(struct state *s, const struct row *row);
 /* Call for each accepted row. If it is a verdict that forgets a node, drops that node's rows. */
 void forgotten_drop(struct state *s, const struct row *verdict);
 

@@ -17,7 +17,7 @@ static bool was_collected(struct state *s, const struct row *row)
 
 /* Whether the row is a late tombstone. Other hosts may have held the deleted row until now, so it may still be in
  * flight. */
-static bool is_late(struct state *s, const struct row *row)
+static bool is_late_tombstone(struct state *s, const struct row *row)
 {
     return row_is_tombstone(row) &&
            s->wall_us - state_deleted_ms(s, true, row->record) * KITH_MS >= STATE_LATE_TOMBSTONE;
@@ -26,27 +26,27 @@ static bool is_late(struct state *s, const struct row *row)
 /* Whether the row is a verdict at an incarnation too high for the member to refute. Without a member row, the
  * baseline is 0: legitimate incarnations are small, and anti-entropy delivers the row again. A verdict that forgets
  * the member is exempt, because a member with a revoked key must not refute it. */
-static bool is_absurd(struct state *s, const struct row *row)
+static bool is_implausible_verdict(struct state *s, const struct row *row)
 {
     return row->table == TABLE_ID_VERDICT &&
            row->version.major >
                state_major(s, TABLE_ID_MEMBER, row->key) + STATE_INCARNATION_LEAP &&
-           !forgotten_says(s, row);
+           !forgotten_by_verdict(s, row);
 }
 
-static void keep(struct state *s, const struct row *loser)
+static void keep_conflict(struct state *s, const struct row *loser)
 {
     conflicts_keep(&s->conflicts, &s->table, &s->batch, loser, s->wall_us / KITH_MS);
 }
 
 static int refuse_loser(struct state *s, const struct row *loser, const struct row *held)
 {
-    bool frozen = table_rule(loser->table) == RULE_FROZEN && !row_is_tombstone(held) &&
-                  !row_same_content(held, loser);
+    bool immutable = table_rule(loser->table) == RULE_IMMUTABLE && !row_is_tombstone(held) &&
+                     !row_same_content(held, loser);
 
     if (row_conflicts(held, loser, &s->scratch))
-        keep(s, loser);
-    return frozen ? STATE_FROZEN : STATE_OLD;
+        keep_conflict(s, loser);
+    return immutable ? STATE_IMMUTABLE : STATE_OLD;
 }
 
 /*
@@ -60,80 +60,80 @@ static int refuse_loser(struct state *s, const struct row *loser, const struct r
  * A row that is accepted although it is ahead of the local clock is restamped if that clock turns out to be correct
  * (state_repair_stamps()). Other hosts restamp it too, and their versions would otherwise never win here.
  */
-static bool is_too_early(struct state *s, const struct row *row)
+static bool is_too_far_ahead(struct state *s, const struct row *row)
 {
     enum table_rule rule = table_rule(row->table);
-    kith_time late_us = clocks_late(&s->clocks), stamped_us = hlc_wall_us(row->version.minor);
-    kith_time own_us = s->wall_us + (clocks_sure(&s->clocks) ? late_us : 0);
+    kith_time lag_us = clocks_lag(&s->clocks), stamped_us = hlc_wall_us(row->version.minor);
+    kith_time own_us = s->wall_us + (clocks_skew_is_certain(&s->clocks) ? lag_us : 0);
 
-    if (late_us && rule != RULE_OWN && stamped_us - HLC_MAX_AHEAD > s->wall_us)
-        s->ran_us = late_us;
+    if (lag_us && rule != RULE_OWN && stamped_us - HLC_MAX_AHEAD > s->wall_us)
+        s->ran_ahead_us = lag_us;
     if (rule == RULE_OWN || hlc_observe(&s->hlc, row->version.minor, own_us) == 0 ||
         rule != RULE_STAMP)
         return false;
-    if (row->table != TABLE_ID_ADMISSION && stamped_us - HLC_MAX_AHEAD > s->wall_us + late_us)
+    if (row->table != TABLE_ID_ADMISSION && stamped_us - HLC_MAX_AHEAD > s->wall_us + lag_us)
         return true;
-    s->early = true;
+    s->has_future_rows = true;
     return false;
 }
 
-enum way {
-    TOLD,     /* received from another peer */
-    ENTERED,  /* a committed draft, pushed like a local write */
-    BELIEVED, /* owners_merge_trusted() */
+enum merge_source {
+    MERGE_REMOTE,  /* received from another peer */
+    MERGE_DRAFT,   /* a committed draft, pushed like a local write */
+    MERGE_TRUSTED, /* owners_merge_trusted() */
 };
 
-static int merge(struct state *s, struct bytes record, enum way way)
+static int merge_record(struct state *s, struct bytes record, enum merge_source source)
 {
     struct row row;
     int r = state_read(s, &row, record);
 
     if (r != 0)
         return r;
-    if (is_absurd(s, &row))
+    if (is_implausible_verdict(s, &row))
         return STATE_BAD;
     struct content *old = state_find(s, &row);
     if (old && row.hash == old->digest.hash && bytes_equal(record, content_record(old)))
         return STATE_OLD;
-    if (has_expired(s, &row) || forgotten_row(s, &row) || (!old && was_collected(s, &row)))
+    if (has_expired(s, &row) || forgotten_covers_row(s, &row) || (!old && was_collected(s, &row)))
         return STATE_OLD;
-    if (is_too_early(s, &row))
+    if (is_too_far_ahead(s, &row))
         /* Only for RULE_STAMP. In other tables the timestamp only breaks ties, so the row is accepted without
          * advancing the HLC. */
         return STATE_AHEAD;
     const struct row *held = old ? content_row(old, &s->scratch) : NULL;
     if (held && row_order(&row, held, &s->scratch) < 0)
         return refuse_loser(s, &row, held);
-    bool is_signed = s->owners && owners_sign_table(row.table);
-    if (is_signed && (r = owners_evaluate(s, &row, held != NULL, way == BELIEVED)) != 0)
+    bool is_signed = s->owners && owners_table_is_signed(row.table);
+    if (is_signed && (r = owners_evaluate(s, &row, held != NULL, source == MERGE_TRUSTED)) != 0)
         return r;
     if (held && row_conflicts(&row, held, &s->scratch))
-        keep(s, held);
-    s->late_tombstones += is_late(s, &row);
+        keep_conflict(s, held);
+    s->late_tombstones += is_late_tombstone(s, &row);
     /* Never push a draft of a signed table: it may come from another host, and would get this peer's signature. */
-    state_accept(s, &row, old, way == ENTERED && !is_signed);
+    state_accept(s, &row, old, source == MERGE_DRAFT && !is_signed);
     return 0;
 }
 
 int state_merge(struct state *s, struct bytes record)
 {
     arena_reset(&s->scratch);
-    int r = merge(s, record, TOLD);
+    int r = merge_record(s, record, MERGE_REMOTE);
 
     s->merged[r]++;
     return r;
 }
 
-int state_enter(struct state *s, struct bytes record)
+int state_commit_draft(struct state *s, struct bytes record)
 {
     arena_reset(&s->scratch);
-    return merge(s, record, ENTERED);
+    return merge_record(s, record, MERGE_DRAFT);
 }
 
-int owners_trust(struct state *s, struct bytes record)
+int owners_merge_trusted(struct state *s, struct bytes record)
 {
     arena_reset(&s->scratch);
-    return merge(s, record, BELIEVED);
+    return merge_record(s, record, MERGE_TRUSTED);
 }
 
 size_t state_merge_rows(struct state *s, struct bytes payload, bool *ret_ok)

@@ -1,20 +1,20 @@
 #include "core/state/state_internal.h"
 
-static struct content *find(const struct state *s, enum table_id table, struct bytes key)
+static struct content *find_content(const struct state *s, enum table_id table, struct bytes key)
 {
     return table_find(&s->table, table, bytes_str(STATE_NAMESPACE), key);
 }
 
 const struct row *state_get(const struct state *s, enum table_id table, struct bytes key)
 {
-    struct content *c = find(s, table, key);
+    struct content *c = find_content(s, table, key);
 
     return c && !c->tombstone ? state_view(s, c) : NULL;
 }
 
-bool state_look(const struct state *s, enum table_id table, struct bytes key, struct row *ret)
+bool state_get_into(const struct state *s, enum table_id table, struct bytes key, struct row *ret)
 {
-    struct content *c = find(s, table, key);
+    struct content *c = find_content(s, table, key);
 
     if (!c || c->tombstone)
         return false;
@@ -24,21 +24,21 @@ bool state_look(const struct state *s, enum table_id table, struct bytes key, st
 
 const struct row *state_held(const struct state *s, enum table_id table, struct bytes key)
 {
-    struct content *c = find(s, table, key);
+    struct content *c = find_content(s, table, key);
 
     return c ? state_view(s, c) : NULL;
 }
 
 bool state_is_deleted(const struct state *s, enum table_id table, struct bytes key)
 {
-    const struct content *c = find(s, table, key);
+    const struct content *c = find_content(s, table, key);
 
     return c && c->tombstone;
 }
 
 uint64_t state_major(const struct state *s, enum table_id table, struct bytes key)
 {
-    struct content *c = find(s, table, key);
+    struct content *c = find_content(s, table, key);
     struct row row;
 
     if (!c)
@@ -48,8 +48,8 @@ uint64_t state_major(const struct state *s, enum table_id table, struct bytes ke
 }
 
 /* Returns the first content at or after `c` that has the prefix, or NULL. Skips tombstones unless `deleted` is set. */
-static struct content *first_from(const struct state *s, struct content *c, struct bytes prefix,
-                                  bool deleted)
+static struct content *first_match_from(const struct state *s, struct content *c,
+                                        struct bytes prefix, bool deleted)
 {
     for (; c; c = table_next(&s->table, c)) {
         if (!bytes_equal_str(content_ns(c), STATE_NAMESPACE) ||
@@ -61,41 +61,42 @@ static struct content *first_from(const struct state *s, struct content *c, stru
     return NULL;
 }
 
-static const struct row *first(const struct state *s, enum table_id table, struct bytes prefix,
-                               bool deleted)
+static const struct row *first_row(const struct state *s, enum table_id table, struct bytes prefix,
+                                   bool deleted)
 {
     struct content *c = table_from(&s->table, table, bytes_str(STATE_NAMESPACE), prefix);
 
-    c = first_from(s, c, prefix, deleted);
+    c = first_match_from(s, c, prefix, deleted);
     return c ? state_view(s, c) : NULL;
 }
 
-static const struct row *next(const struct state *s, const struct row *row, struct bytes prefix,
-                              bool deleted)
+static const struct row *next_row(const struct state *s, const struct row *row, struct bytes prefix,
+                                  bool deleted)
 {
-    struct content *c = first_from(s, table_next(&s->table, content_of(row)), prefix, deleted);
+    struct content *c =
+        first_match_from(s, table_next(&s->table, content_of(row)), prefix, deleted);
 
     return c ? state_view(s, c) : NULL;
 }
 
 const struct row *state_first(const struct state *s, enum table_id table, struct bytes prefix)
 {
-    return first(s, table, prefix, /* deleted= */ false);
+    return first_row(s, table, prefix, /* deleted= */ false);
 }
 
 const struct row *state_next(const struct state *s, const struct row *row, struct bytes prefix)
 {
-    return next(s, row, prefix, /* deleted= */ false);
+    return next_row(s, row, prefix, /* deleted= */ false);
 }
 
 const struct row *state_first_held(const struct state *s, enum table_id table, struct bytes prefix)
 {
-    return first(s, table, prefix, /* deleted= */ true);
+    return first_row(s, table, prefix, /* deleted= */ true);
 }
 
 const struct row *state_next_held(const struct state *s, const struct row *row, struct bytes prefix)
 {
-    return next(s, row, prefix, /* deleted= */ true);
+    return next_row(s, row, prefix, /* deleted= */ true);
 }
 
 bool state_walk(const struct state *s, enum table_id table, struct row *row)
@@ -105,7 +106,7 @@ bool state_walk(const struct state *s, enum table_id table, struct row *row)
                             ? table_next(&s->table, row->content)
                             : table_from(&s->table, table, bytes_str(STATE_NAMESPACE), all);
 
-    c = first_from(s, c, all, /* deleted= */ false);
+    c = first_match_from(s, c, all, /* deleted= */ false);
     if (c)
         content_read(c, row);
     return c != NULL;
@@ -115,7 +116,8 @@ void state_digests(const struct state *s, enum table_id table, uint64_t ret[STAT
 {
     struct table_walk walk;
 
-    for (const struct content *c = table_walk(&walk, &s->table, table); c; c = table_walk_on(&walk))
+    for (const struct content *c = table_walk(&walk, &s->table, table); c;
+         c = table_walk_next(&walk))
         ret[c->digest.key_hash >> 56] ^= c->digest.hash;
 }
 

@@ -1,5 +1,5 @@
 #include "core/state/state_internal.h"
-#include "core/wire/later.h"
+#include "core/wire/unknown_fields.h"
 
 #include <assert.h>
 
@@ -17,9 +17,9 @@ static uint64_t next_stamp(struct state *s, const struct row *held)
 }
 
 /* A host whose clock is ahead stamps admissions with the majority's time. */
-static uint64_t next_admission(const struct state *s, const struct row *held)
+static uint64_t next_admission_stamp(const struct state *s, const struct row *held)
 {
-    uint64_t stamp = hlc_from_wall(s->wall_us - clocks_off(&s->clocks));
+    uint64_t stamp = hlc_from_wall(s->wall_us - clocks_skew(&s->clocks));
 
     return held && held->version.minor >= stamp ? held->version.minor + 1 : stamp;
 }
@@ -37,7 +37,7 @@ static struct version next_version(struct state *s, enum table_rule rule, const 
         if (held)
             major = held->version.major + row_is_tombstone(held);
         return (struct version){major, next_stamp(s, held)};
-    case RULE_FROZEN:
+    case RULE_IMMUTABLE:
         if (held && !row_is_tombstone(held))
             major = held->version.major;
         return (struct version){held ? major : 0, next_stamp(s, held)};
@@ -47,8 +47,8 @@ static struct version next_version(struct state *s, enum table_rule rule, const 
 }
 
 /* The checks that can be made before a version is allocated. */
-static int may_write(struct state *s, enum table_rule rule, const struct row *held,
-                     const struct record *record, uint64_t major)
+static int precheck_write(struct state *s, enum table_rule rule, const struct row *held,
+                          const struct record *record, uint64_t major)
 {
     bool deletes = (record->flags & ROW_TOMBSTONE) != 0;
 
@@ -57,9 +57,10 @@ static int may_write(struct state *s, enum table_rule rule, const struct row *he
         return STATE_AHEAD;
     if (deletes)
         return !held || row_is_tombstone(held) ? STATE_OLD : 0;
-    if (rule == RULE_FROZEN && held && !(row_is_tombstone(held) && major > held->version.major)) {
+    if (rule == RULE_IMMUTABLE && held &&
+        !(row_is_tombstone(held) && major > held->version.major)) {
         bool same = !row_is_tombstone(held) && bytes_equal(held->value, record->value);
-        return same ? STATE_OLD : STATE_FROZEN;
+        return same ? STATE_OLD : STATE_IMMUTABLE;
     }
     return 0;
 }
@@ -74,36 +75,37 @@ int64_t state_unconfirmed_ms(const struct state *s)
     return s->collected_ms >= ms ? s->collected_ms + 1 : ms;
 }
 
-enum manner {
-    AS_USUAL,
-    UNSEEN, /* the writer had not seen the held row */
-    AGAIN,  /* skips precheck_write(), so a tombstone can be rewritten */
+enum write_mode {
+    WRITE_NORMAL,
+    WRITE_BLIND,  /* the writer had not seen the held row */
+    WRITE_FORCED, /* skips precheck_write(), so a tombstone can be rewritten */
 };
 
 /* Completes and encodes the record, and checks that it would win now. *ret is its row, and *ret_old the held
  * version. */
-static int compose(struct state *s, struct record *record, uint64_t major, enum manner manner,
-                   struct buf *encoded, struct row *ret, struct content **ret_old)
+static int build_record(struct state *s, struct record *record, uint64_t major,
+                        enum write_mode mode, struct buf *encoded, struct row *ret,
+                        struct content **ret_old)
 {
     struct wire_error err;
 
     arena_reset(&s->scratch);
     record->namespace = bytes_str(STATE_NAMESPACE);
     record->origin = s->config.self;
-    if (wire_check(&record_struct, record, &err) != 0 || table_is_none(record->table))
+    if (wire_check(&record_struct, record, &err) != 0 || table_is_invalid(record->table))
         return STATE_BAD;
 
     enum table_rule rule = table_rule(record->table);
     struct content *old = table_find(&s->table, record->table, record->namespace, record->key);
     const struct row *held = old ? content_row(old, &s->scratch) : NULL;
-    int r = manner == AGAIN ? 0 : may_write(s, rule, held, record, major);
+    int r = mode == WRITE_FORCED ? 0 : precheck_write(s, rule, held, record, major);
     if (r != 0)
         return r;
     record->version = record->table == TABLE_ID_ADMISSION && state_clock_ahead(s)
-                          ? (struct version){0, next_admission(s, held)}
+                          ? (struct version){0, next_admission_stamp(s, held)}
                           : next_version(s, rule, held, major);
-    if (manner != UNSEEN)
-        row_build_on(record, held, &s->scratch);
+    if (mode != WRITE_BLIND)
+        row_set_ancestry(record, held, &s->scratch);
     if (record->flags & ROW_TOMBSTONE) {
         record->expires_ms = held ? held->expires_ms : record->expires_ms;
         record->deleted_ms += state_unconfirmed_ms(s); /* so it is outside all confirmed periods */
@@ -116,12 +118,12 @@ static int compose(struct state *s, struct record *record, uint64_t major, enum 
     return r;
 }
 
-static int write_row(struct state *s, struct record *record, uint64_t major, enum manner manner)
+static int write_row(struct state *s, struct record *record, uint64_t major, enum write_mode mode)
 {
     struct buf encoded = {0};
     struct content *old;
     struct row row;
-    int r = compose(s, record, major, manner, &encoded, &row, &old);
+    int r = build_record(s, record, major, mode, &encoded, &row, &old);
 
     if (r == 0)
         state_accept(s, &row, old, /* own= */ true);
@@ -134,24 +136,24 @@ int state_put(struct state *s, enum table_id table, struct bytes key, struct byt
 {
     struct record record = {.table = table, .key = key, .value = value, .expires_ms = expires_ms};
 
-    return write_row(s, &record, major, AS_USUAL);
+    return write_row(s, &record, major, WRITE_NORMAL);
 }
 
 int state_delete(struct state *s, enum table_id table, struct bytes key, uint64_t major)
 {
     struct record record = {.table = table, .key = key, .flags = ROW_TOMBSTONE};
 
-    return write_row(s, &record, major, AS_USUAL);
+    return write_row(s, &record, major, WRITE_NORMAL);
 }
 
 int state_delete_unseen(struct state *s, enum table_id table, struct bytes key)
 {
     struct record record = {.table = table, .key = key, .flags = ROW_TOMBSTONE};
 
-    return state_clock_ahead(s) ? STATE_AHEAD : write_row(s, &record, /* major= */ 0, AGAIN);
+    return state_clock_ahead(s) ? STATE_AHEAD : write_row(s, &record, /* major= */ 0, WRITE_FORCED);
 }
 
-void state_write_again(struct state *s, const struct row *row)
+void state_rewrite(struct state *s, const struct row *row)
 {
     struct record record = {.table = row->table,
                             .key = row->key,
@@ -159,7 +161,7 @@ void state_write_again(struct state *s, const struct row *row)
                             .flags = row->flags,
                             .expires_ms = row->expires_ms};
 
-    (void)write_row(s, &record, /* major= */ 0, AGAIN);
+    (void)write_row(s, &record, /* major= */ 0, WRITE_FORCED);
 }
 
 int state_replace(struct state *s, enum table_id table, struct bytes key, struct bytes value)
@@ -171,10 +173,10 @@ int state_replace(struct state *s, enum table_id table, struct bytes key, struct
     struct buf encoded = {0};
     struct content *old;
     struct row row;
-    int r = compose(s, &record, /* major= */ 0, UNSEEN, &encoded, &row, &old);
+    int r = build_record(s, &record, /* major= */ 0, WRITE_BLIND, &encoded, &row, &old);
 
     if (r == 0)
-        r = state_enter(s, buf_bytes(&encoded));
+        r = state_commit_draft(s, buf_bytes(&encoded));
     buf_deinit(&encoded);
     return r;
 }
@@ -190,11 +192,11 @@ int state_draft(struct state *s, enum table_id table, struct bytes key, struct b
 
     if (value.len == 0) {
         record.flags = ROW_TOMBSTONE;
-        record.deleted_ms = STATE_DRAFT_LATE / KITH_MS;
+        record.deleted_ms = STATE_DRAFT_POSTDATE / KITH_MS;
     }
     if (state_clock_ahead(s)) /* for every table: the voters rely on their clocks too */
         return STATE_AHEAD;
-    int r = compose(s, &record, state_major(s, table, key) + 1, AS_USUAL, ret, &row, &old);
+    int r = build_record(s, &record, state_major(s, table, key) + 1, WRITE_NORMAL, ret, &row, &old);
 
     return r == 0 && state_is_ahead(s, buf_bytes(ret)) ? STATE_AHEAD : r;
 }
@@ -205,15 +207,15 @@ bool state_is_ahead(const struct state *s, struct bytes record)
     struct wire_error err;
     struct arena mem = {0};
     bool ahead =
-        record_decode(&r, record, &mem, &err) != 0 || table_is_none(r.table) ||
+        record_decode(&r, record, &mem, &err) != 0 || table_is_invalid(r.table) ||
         (table_rule(r.table) == RULE_STAMP &&
-         hlc_wall_us(r.version.minor) - HLC_MAX_AHEAD > s->wall_us + clocks_late(&s->clocks));
+         hlc_wall_us(r.version.minor) - HLC_MAX_AHEAD > s->wall_us + clocks_lag(&s->clocks));
 
     arena_deinit(&mem);
     return ahead;
 }
 
-void state_foresee(struct state *s, struct bytes record)
+void state_observe_draft(struct state *s, struct bytes record)
 {
     struct row row;
 
@@ -226,7 +228,7 @@ void state_foresee(struct state *s, struct bytes record)
 
 /* Returns the record's timestamp minus `ahead_us`. The result is capped at the current time and, within that cap, is
  * later than the version that the record replaced. */
-static uint64_t right_stamp(struct state *s, const struct record *r, kith_time ahead_us)
+static uint64_t corrected_stamp(struct state *s, const struct record *r, kith_time ahead_us)
 {
     uint64_t stamp = hlc_earlier(r->version.minor, ahead_us), before = r->based_on.minor;
 
@@ -235,7 +237,7 @@ static uint64_t right_stamp(struct state *s, const struct record *r, kith_time a
     return before >= stamp && hlc_wall_us(before) <= s->wall_us ? hlc_after(before) : stamp;
 }
 
-static void stamp_anew(struct state *s, struct content *old, kith_time ahead_us)
+static void restamp_row(struct state *s, struct content *old, kith_time ahead_us)
 {
     const struct row *held = state_view(s, old);
     struct record record;
@@ -247,28 +249,29 @@ static void stamp_anew(struct state *s, struct content *old, kith_time ahead_us)
     int r = record_decode(&record, held->record, &s->scratch, &err);
     assert(r == 0); /* checked by row_read() */
     record.origin = s->config.self;
-    record.version = (struct version){0, right_stamp(s, &record, ahead_us)};
-    row_build_on(&record, held, &s->scratch);
+    record.version = (struct version){0, corrected_stamp(s, &record, ahead_us)};
+    row_set_ancestry(&record, held, &s->scratch);
     record_encode(&encoded, &record);
-    wire_keep_later(&encoded, &record_struct, held->record);
+    wire_keep_unknown_fields(&encoded, &record_struct, held->record);
     if (row_read(&row, buf_bytes(&encoded), &s->config.cluster, &s->scratch) == 0)
         state_accept(s, &row, old, /* own= */ true);
     buf_deinit(&encoded);
 }
 
-void state_repair(struct state *s)
+void state_repair_stamps(struct state *s)
 {
     bool ran_ahead = hlc_wall_us(s->hlc.last) - HLC_MAX_AHEAD > s->wall_us;
 
-    if ((!ran_ahead && !s->early && !s->ran_us) || !clocks_agree(&s->clocks, s->wall_us))
+    if ((!ran_ahead && !s->has_future_rows && !s->ran_ahead_us) ||
+        !clocks_agree(&s->clocks, s->wall_us))
         return;
     /* The offset is unknown if it predates the last restart. Then assume that the latest write happened just now. */
-    kith_time ahead_us = s->ran_us ? s->ran_us : hlc_wall_us(s->hlc.last) - s->wall_us;
+    kith_time ahead_us = s->ran_ahead_us ? s->ran_ahead_us : hlc_wall_us(s->hlc.last) - s->wall_us;
 
     if (ran_ahead)
         s->hlc.last = hlc_from_wall(s->wall_us);
-    s->early = false;
-    s->ran_us = 0;
+    s->has_future_rows = false;
+    s->ran_ahead_us = 0;
     for (uint32_t i = 1; i < TABLE_COUNT; i++) {
         struct content *c = table_first(&s->table, (enum table_id)i);
         struct row row;
@@ -276,7 +279,7 @@ void state_repair(struct state *s)
         for (; c && table_rule((enum table_id)i) == RULE_STAMP; c = table_next(&s->table, c)) {
             content_read(c, &row);
             if (hlc_wall_us(row.version.minor) - HLC_MAX_AHEAD > s->wall_us)
-                stamp_anew(s, c, ahead_us);
+                restamp_row(s, c, ahead_us);
         }
     }
 }

@@ -37,14 +37,14 @@ static void task_free(struct sync_task *task)
     *task = (struct sync_task){0};
 }
 
-static void question_clear(struct sync_question *q)
+static void clear_request(struct sync_request *q)
 {
     task_free(&q->task);
     buf_deinit(&q->payload);
-    *q = (struct sync_question){0};
+    *q = (struct sync_request){0};
 }
 
-void session_add(struct sync_session *session, const struct sync_task *task)
+void sync_add_task(struct sync_session *session, const struct sync_task *task)
 {
     if (session->tasks_n == session->tasks_cap) {
         session->tasks_cap = session->tasks_cap ? 2 * session->tasks_cap : 16;
@@ -58,7 +58,7 @@ static void session_end(struct sync *s, struct sync_session *session)
     for (size_t i = 0; i < session->tasks_n; i++)
         task_free(&session->tasks[i]);
     for (size_t i = 0; i < SYNC_CREDIT; i++)
-        question_clear(&session->questions[i]);
+        clear_request(&session->requests[i]);
     mem_free(session->tasks);
     s->open -= session->open;
     *session = (struct sync_session){0};
@@ -73,61 +73,61 @@ void sync_free(struct sync *s)
     mem_free(s);
 }
 
-static void send(const struct sync *s, struct turn *t, const struct sync_session *session,
-                 struct sync_question *q)
+static void send_request(const struct sync *s, struct turn *t, const struct sync_session *session,
+                         struct sync_request *q)
 {
     uint64_t before = effects_wait(t->out, q->wait);
 
     post_send(t->post, t->out, bytes_of(session->uri, session->uri_len), q->kind,
               buf_bytes(&q->payload), q->correlation);
     effects_wait(t->out, before);
-    q->again_us = t->now_us + SYNC_TIMEOUT + SYNC_TIMEOUT_LAGS * s->overload_us;
-    q->tries++;
+    q->retry_us = t->now_us + SYNC_TIMEOUT + SYNC_TIMEOUT_LAGS * s->overload_us;
+    q->attempts++;
 }
 
-static void start_question(struct sync *s, struct turn *t, struct sync_session *session,
-                           struct sync_question *q)
+static void start_request(struct sync *s, struct turn *t, struct sync_session *session,
+                          struct sync_request *q)
 {
     q->task = session->tasks[--session->tasks_n];
-    if (!ask(s, t, q)) {
-        question_clear(q);
+    if (!sync_build_request(s, t, q)) {
+        clear_request(q);
         return;
     }
     do {
         q->correlation = rng_u64(t->rng);
     } while (q->correlation == 0);
-    s->counts.asked++;
-    send(s, t, session, q);
+    s->counts.requested++;
+    send_request(s, t, session, q);
 }
 
 /* Sends requests until SYNC_CREDIT are in flight. Ends the session when no work is left. */
-static void session_go_on(struct sync *s, struct turn *t, struct sync_session *session)
+static void advance_session(struct sync *s, struct turn *t, struct sync_session *session)
 {
-    size_t under_way = 0;
+    size_t in_flight = 0;
 
     for (size_t i = 0; i < SYNC_CREDIT; i++) {
-        struct sync_question *q = &session->questions[i];
+        struct sync_request *q = &session->requests[i];
 
         while (q->correlation == 0 && session->tasks_n > 0)
-            start_question(s, t, session, q);
-        under_way += q->correlation != 0;
+            start_request(s, t, session, q);
+        in_flight += q->correlation != 0;
     }
-    if (under_way == 0) {
+    if (in_flight == 0) {
         s->counts.finished++;
         s->caught_up = s->caught_up || !session->declined;
         session_end(s, session);
     }
 }
 
-static bool is_with(const struct sync_session *session, struct bytes uri)
+static bool is_session_with(const struct sync_session *session, struct bytes uri)
 {
     return session->open && bytes_equal(bytes_of(session->uri, session->uri_len), uri);
 }
 
-bool sync_is_with(const struct sync *s, struct bytes bulk_uri)
+bool sync_has_session(const struct sync *s, struct bytes bulk_uri)
 {
     for (size_t i = 0; i < SYNC_SESSIONS; i++) {
-        if (is_with(&s->sessions[i], bulk_uri))
+        if (is_session_with(&s->sessions[i], bulk_uri))
             return true;
     }
     return false;
@@ -140,53 +140,53 @@ void sync_with(struct sync *s, struct turn *t, struct bytes bulk_uri)
     if (bulk_uri.len == 0 || bulk_uri.len > SYNC_URI_MAX)
         return;
     for (size_t i = 0; i < SYNC_SESSIONS; i++) {
-        if (is_with(&s->sessions[i], bulk_uri))
+        if (is_session_with(&s->sessions[i], bulk_uri))
             return;
         if (!s->sessions[i].open && !session)
             session = &s->sessions[i];
     }
-    if (!session || (s->rarely && s->open >= SYNC_SESSIONS_RARE))
+    if (!session || (s->infrequent && s->open >= SYNC_SESSIONS_RARE))
         return;
     session->open = true;
     s->open++;
     memcpy(session->uri, bulk_uri.data, bulk_uri.len);
     session->uri_len = bulk_uri.len;
     s->counts.started++;
-    session_add(session, &(struct sync_task){.step = STEP_COMPARE, .places_n = 1});
-    session_go_on(s, t, session);
+    sync_add_task(session, &(struct sync_task){.step = STEP_COMPARE, .subtrees_n = 1});
+    advance_session(s, t, session);
 }
 
 /* ---- frames ---- */
 
-static bool is_answer(uint16_t kind)
+static bool is_response(uint16_t kind)
 {
     return kind == WIRE_SYNC_DIFF || kind == WIRE_SYNC_ROWS || kind == WIRE_SYNC_PAGE ||
            kind == WIRE_SYNC_TAKEN;
 }
 
-static struct sync_question *find_question(struct sync_session *session, uint64_t correlation)
+static struct sync_request *find_request(struct sync_session *session, uint64_t correlation)
 {
     for (size_t i = 0; i < SYNC_CREDIT; i++) {
-        if (session->questions[i].correlation == correlation)
-            return &session->questions[i];
+        if (session->requests[i].correlation == correlation)
+            return &session->requests[i];
     }
     return NULL;
 }
 
 /* A response that matches no request is a duplicate or is late, and is ignored. */
-static void take_answer(struct sync *s, struct turn *t, const struct incoming *in)
+static void dispatch_response(struct sync *s, struct turn *t, const struct incoming *in)
 {
     uint64_t correlation = in->envelope->correlation;
 
     for (size_t i = 0; i < SYNC_SESSIONS && correlation != 0; i++) {
         struct sync_session *session = &s->sessions[i];
-        struct sync_question *q = find_question(session, correlation);
+        struct sync_request *q = find_request(session, correlation);
 
         if (!q)
             continue;
-        if (hear(s, t, session, q, in)) {
-            question_clear(q);
-            session_go_on(s, t, session);
+        if (sync_handle_response(s, t, session, q, in)) {
+            clear_request(q);
+            advance_session(s, t, session);
         } else {
             s->counts.refused++;
             s->counts.given_up++;
@@ -205,10 +205,10 @@ bool sync_receive(struct sync *s, struct turn *t, const struct incoming *in)
     if (in->who.kind != PRINCIPAL_KIND_NODE || (sender && sender->forgotten))
         /* A forgotten peer may hold deleted rows whose tombstones were already collected. */
         s->counts.refused++;
-    else if (is_answer(in->envelope->kind))
-        take_answer(s, t, in);
-    else if (answer(s, t, in))
-        s->counts.answered++;
+    else if (is_response(in->envelope->kind))
+        dispatch_response(s, t, in);
+    else if (sync_serve_request(s, t, in))
+        s->counts.served++;
     else
         s->counts.refused++;
     return true;
@@ -216,49 +216,49 @@ bool sync_receive(struct sync *s, struct turn *t, const struct incoming *in)
 
 /* ---- timers ---- */
 
-static void repeat_questions(struct sync *s, struct turn *t, struct sync_session *session)
+static void retry_requests(struct sync *s, struct turn *t, struct sync_session *session)
 {
     for (size_t i = 0; i < SYNC_CREDIT && session->open; i++) {
-        struct sync_question *q = &session->questions[i];
+        struct sync_request *q = &session->requests[i];
 
-        if (q->correlation == 0 || q->again_us > t->now_us)
+        if (q->correlation == 0 || q->retry_us > t->now_us)
             continue;
-        if (q->tries == SYNC_TRIES) {
+        if (q->attempts == SYNC_TRIES) {
             s->counts.given_up++;
             session_end(s, session);
             return;
         }
-        s->counts.repeated++;
-        send(s, t, session, q);
+        s->counts.retried++;
+        send_request(s, t, session, q);
     }
 }
 
-static void compare_with_somebody(struct sync *s, struct turn *t)
+static void sync_with_random_member(struct sync *s, struct turn *t)
 {
-    const struct member *m = members_draw(s->members, t->rng, &t->post->self);
+    const struct member *m = members_pick_random(s->members, t->rng, &t->post->self);
 
     if (m)
         sync_with(s, t, member_uri(m, ADDR_ROLE_BULK));
 }
 
-void sync_rarely(struct sync *s, bool rarely)
+void sync_set_infrequent(struct sync *s, bool infrequent)
 {
-    s->rarely = rarely;
+    s->infrequent = infrequent;
 }
 
-void sync_overload(struct sync *s, kith_time lag_us)
+void sync_set_overload(struct sync *s, kith_time lag_us)
 {
     s->overload_us = lag_us;
 }
 
 /* Postpones the comparison if rows have changed since the last check, because missing rows may be in flight. */
-static bool is_busy(struct sync *s, struct turn *t)
+static bool should_postpone(struct sync *s, struct turn *t)
 {
     uint64_t digest = state_digest(t->state);
     bool changed = digest != s->digest;
 
     s->digest = digest;
-    return changed && s->put_off++ < 6;
+    return changed && s->postponed++ < 6;
 }
 
 void sync_saw_equal_digest(struct sync *s)
@@ -266,21 +266,21 @@ void sync_saw_equal_digest(struct sync *s)
     s->saw_equal = true;
 }
 
-static void regular(struct sync *s, struct turn *t)
+static void run_periodic_sync(struct sync *s, struct turn *t)
 {
-    kith_time every_us = s->rarely ? SYNC_EVERY_RARE : SYNC_EVERY;
+    kith_time every_us = s->infrequent ? SYNC_EVERY_RARE : SYNC_EVERY;
 
-    if (s->rarely && s->next_us != 0 && is_busy(s, t)) {
+    if (s->infrequent && s->next_us != 0 && should_postpone(s, t)) {
         s->next_us = t->now_us + SYNC_QUIET;
         return;
     }
-    bool skip = s->rarely && s->caught_up && s->saw_equal && s->skipped < SYNC_SKIPS_MAX;
+    bool skip = s->infrequent && s->caught_up && s->saw_equal && s->skipped < SYNC_SKIPS_MAX;
 
     if (s->next_us != 0 && !skip)
-        compare_with_somebody(s, t);
+        sync_with_random_member(s, t);
     s->skipped = skip ? s->skipped + 1 : 0;
     s->saw_equal = false;
-    s->put_off = 0;
+    s->postponed = 0;
     s->next_us = t->now_us + rng_between(t->rng, every_us / 2, every_us * 3 / 2);
 }
 
@@ -288,10 +288,10 @@ void sync_time(struct sync *s, struct turn *t)
 {
     for (size_t i = 0; s->open > 0 && i < SYNC_SESSIONS; i++) {
         if (s->sessions[i].open)
-            repeat_questions(s, t, &s->sessions[i]);
+            retry_requests(s, t, &s->sessions[i]);
     }
     if (t->now_us >= s->next_us)
-        regular(s, t);
+        run_periodic_sync(s, t);
 }
 
 kith_time sync_deadline(const struct sync *s)
@@ -300,10 +300,10 @@ kith_time sync_deadline(const struct sync *s)
 
     for (size_t i = 0; s->open > 0 && i < SYNC_SESSIONS; i++) {
         for (size_t j = 0; s->sessions[i].open && j < SYNC_CREDIT; j++) {
-            const struct sync_question *q = &s->sessions[i].questions[j];
+            const struct sync_request *q = &s->sessions[i].requests[j];
 
             if (q->correlation != 0)
-                next = kith_time_min(next, q->again_us);
+                next = kith_time_min(next, q->retry_us);
         }
     }
     return next;

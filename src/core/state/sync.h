@@ -58,11 +58,11 @@ bool sync_receive(struct sync *s, struct turn *t, const struct incoming *in);
  * comparison is postponed by SYNC_QUIET, at most six times, since it would fetch rows that are already in flight.
  * This suffices because neighbours and observers exchange digests anyway, which triggers targeted comparisons.
  */
-void sync_rarely(struct sync *s, bool rarely);
+void sync_set_infrequent(struct sync *s, bool infrequent);
 /* `lag_us`: how long the threads of this host wait for a CPU if it is overloaded, else 0. Such a host waits
  * SYNC_TIMEOUT_LAGS times that longer for a response. It sends, and requests by key, at most SYNC_SMALL_RECORDS records
  * in a frame: merging a full frame is one step, which would keep it from answering probes for many seconds. */
-void sync_overload(struct sync *s, kith_time lag_us);
+void sync_set_overload(struct sync *s, kith_time lag_us);
 /* A neighbour has reported this peer's digest. If comparisons are rare and this peer has caught up, the next regular
  * one is skipped, at most SYNC_SKIPS_MAX times in a row. The neighbours connect all peers, so a row that this peer
  * lacks makes some pair of neighbours differ, and they repair it. */
@@ -76,7 +76,7 @@ bool sync_has_caught_up(const struct sync *s);
 /* For `kith info` and tests. */
 struct sync_counts {
     uint64_t started, finished, given_up; /* sessions */
-    uint64_t asked, repeated, answered;   /* requests sent, retransmitted, and served */
+    uint64_t requested, retried, served;  /* requests sent, retransmitted, and served */
     uint64_t rows_in, rows_out;           /* records in responses and pushes */
     uint64_t refused;                     /* invalid or unauthorized frames */
 };

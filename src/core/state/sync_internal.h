@@ -13,7 +13,7 @@
 /* A node is streamed instead of compared if the other peer has more than this many times as many rows in it. */
 #define SYNC_NEARLY_EMPTY 8u
 
-struct sync_place {
+struct sync_subtree {
     uint32_t depth;
     uint64_t prefix;
 };
@@ -24,22 +24,22 @@ enum sync_step { STEP_COMPARE, STEP_WANT, STEP_RANGE, STEP_PUSH, STEP_PUSH_RANGE
 struct sync_task {
     enum sync_step step;
     /* COMPARE uses subtrees_n of them; RANGE and PUSH_RANGE use the first. */
-    struct sync_place places[SYNC_COMPARE_MAX];
-    uint32_t places_n;
+    struct sync_subtree subtrees[SYNC_COMPARE_MAX];
+    uint32_t subtrees_n;
     uint64_t *keys; /* WANT, PUSH: key hashes, owned */
     uint32_t keys_n, at;
-    uint64_t from;     /* RANGE, PUSH_RANGE: the key hash at which to resume */
-    bool compare_then; /* RANGE: compare afterwards, as local rows exist too */
-    bool last;         /* PUSH_RANGE: the frame in flight is the last */
+    uint64_t from;      /* RANGE, PUSH_RANGE: the key hash at which to resume */
+    bool compare_after; /* RANGE: compare afterwards, as local rows exist too */
+    bool last;          /* PUSH_RANGE: the frame in flight is the last */
 };
 
-struct sync_question {
+struct sync_request {
     uint64_t correlation; /* 0 if this entry is unused */
     enum wire_kind kind;
     struct buf payload;
     uint64_t wait; /* store token of the newest local write in the payload */
-    kith_time again_us;
-    uint32_t tries;
+    kith_time retry_us;
+    uint32_t attempts;
     struct sync_task task;
 };
 
@@ -50,7 +50,7 @@ struct sync_session {
     size_t uri_len;
     struct sync_task *tasks; /* a stack */
     size_t tasks_n, tasks_cap;
-    struct sync_question questions[SYNC_CREDIT];
+    struct sync_request requests[SYNC_CREDIT];
 };
 
 struct sync {
@@ -58,52 +58,52 @@ struct sync {
     struct sync_session sessions[SYNC_SESSIONS];
     size_t open;       /* number of open sessions */
     kith_time next_us; /* time of the next periodic comparison; 0: not set yet */
-    bool rarely;
+    bool infrequent;
     kith_time overload_us; /* see sync_set_overload() */
     bool caught_up;
-    uint64_t digest;  /* of the state when a periodic comparison was last due */
-    uint32_t put_off; /* times postponed because rows were changing */
-    bool saw_equal;   /* a neighbour's digest matched in this period */
-    uint32_t skipped; /* consecutive periodic comparisons skipped */
+    uint64_t digest;    /* of the state when a periodic comparison was last due */
+    uint32_t postponed; /* times postponed because rows were changing */
+    bool saw_equal;     /* a neighbour's digest matched in this period */
+    uint32_t skipped;   /* consecutive periodic comparisons skipped */
     struct sync_counts counts;
 };
 
 /* ---- sync.c ---- */
 
 /* Takes ownership of task->keys. */
-void session_add(struct sync_session *session, const struct sync_task *task);
-bool sync_is_with(const struct sync *s, struct bytes bulk_uri);
+void sync_add_task(struct sync_session *session, const struct sync_task *task);
+bool sync_has_session(const struct sync *s, struct bytes bulk_uri);
 
 /* ---- sync_requester.c ---- */
 
 /* Encodes the request for q->task. Returns false if the task has nothing left to send. */
-bool ask(struct sync *s, struct turn *t, struct sync_question *q);
+bool sync_build_request(struct sync *s, struct turn *t, struct sync_request *q);
 /* Processes the response to `q`, and queues the follow-up tasks. Returns false if the response is invalid. */
-bool hear(struct sync *s, struct turn *t, struct sync_session *session, struct sync_question *q,
-          const struct incoming *in);
+bool sync_handle_response(struct sync *s, struct turn *t, struct sync_session *session,
+                          struct sync_request *q, const struct incoming *in);
 
 /* ---- sync_responder.c ---- */
 
 /* Responds to a request. Returns false if the frame is not a valid request. */
-bool answer(struct sync *s, struct turn *t, const struct incoming *in);
+bool sync_serve_request(struct sync *s, struct turn *t, const struct incoming *in);
 
 /* The records for one frame. */
-struct sync_load {
+struct sync_batch {
     struct bytes *records;
     uint32_t n, max;
     size_t bytes;
     uint64_t wait; /* as in struct sync_request */
 };
 
-void load_init(struct sync_load *load, const struct sync *s, struct arena *mem);
+void sync_batch_init(struct sync_batch *batch, const struct sync *s, struct arena *mem);
 /* Adds all rows with the key hash of `first`, or none of them, so that a key hash can serve as a cursor. `walk` must
  * be at `first`, and advances past these rows. Returns false if the frame is full. The first addition always
  * succeeds. */
-bool load_add(struct sync_load *load, const struct state *state, struct digest_item *first,
-              struct digest_walk *walk);
+bool sync_batch_add(struct sync_batch *batch, const struct state *state, struct digest_item *first,
+                    struct digest_walk *walk);
 /* Adds the rows of a subtree, starting at the key hash `from`. Returns true if all fit; otherwise *ret_next is where
  * to resume. */
-bool load_range(struct sync_load *load, const struct state *state, struct sync_place place,
-                uint64_t from, uint64_t *ret_next);
+bool sync_batch_add_range(struct sync_batch *batch, const struct state *state,
+                          struct sync_subtree subtree, uint64_t from, uint64_t *ret_next);
 
 #endif

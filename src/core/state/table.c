@@ -9,7 +9,7 @@ struct row_key {
     struct bytes ns, key;
 };
 
-static int compare(const void *element, const void *key)
+static int compare_to_key(const void *element, const void *key)
 {
     const struct row_key *wanted = key;
     int c = bytes_compare(content_ns(element), wanted->ns);
@@ -17,7 +17,7 @@ static int compare(const void *element, const void *key)
     return c != 0 ? c : bytes_compare(content_key(element), wanted->key);
 }
 
-static const struct sorted_list_rule rule = {.compare = compare};
+static const struct sorted_list_ops rule = {.compare = compare_to_key};
 
 static struct row_key key_of(const struct content *c)
 {
@@ -27,54 +27,54 @@ static struct row_key key_of(const struct content *c)
 /* ---- unsorted rows ---- */
 
 /* The emptied list keeps its memory up to this capacity. */
-#define FRESH_KEPT 64u
+#define UNSORTED_RETAINED_MAX 64u
 /* Scanning this many pointers is faster than one search by key. */
-#define FRESH_SEARCHED 512u
+#define UNSORTED_SCAN_MAX 512u
 
-static int compare_fresh(const void *a, const void *b)
+static int compare_contents(const void *a, const void *b)
 {
     struct row_key key = key_of(*(struct content *const *)b);
 
-    return compare(*(struct content *const *)a, &key);
+    return compare_to_key(*(struct content *const *)a, &key);
 }
 
 /* Sorts first, so that each insertion is near the previous one and hits the CPU cache. */
-static void put_in_order(struct table_rows *rows)
+static void merge_unsorted(struct table_rows *rows)
 {
-    qsort(rows->fresh, rows->fresh_n, sizeof(struct content *), compare_fresh);
-    for (uint32_t i = 0; i < rows->fresh_n; i++) {
-        struct row_key key = key_of(rows->fresh[i]);
+    qsort(rows->unsorted, rows->unsorted_n, sizeof(struct content *), compare_contents);
+    for (uint32_t i = 0; i < rows->unsorted_n; i++) {
+        struct row_key key = key_of(rows->unsorted[i]);
 
-        sorted_list_put(&rows->by_key, &rule, sorted_list_from(&rows->by_key, &rule, &key),
-                        rows->fresh[i]);
+        sorted_list_insert(&rows->by_key, &rule, sorted_list_from(&rows->by_key, &rule, &key),
+                           rows->unsorted[i]);
     }
-    rows->fresh_n = 0;
-    if (rows->fresh_cap <= FRESH_KEPT)
+    rows->unsorted_n = 0;
+    if (rows->unsorted_cap <= UNSORTED_RETAINED_MAX)
         return;
-    mem_free(rows->fresh);
-    rows->fresh = NULL;
-    rows->fresh_cap = 0;
+    mem_free(rows->unsorted);
+    rows->unsorted = NULL;
+    rows->unsorted_cap = 0;
 }
 
 /* Returns the table's rows in key order. Sorting has no visible effect, so it is allowed on a const table. */
-static struct sorted_list *ordered(const struct table *t, enum table_id table)
+static struct sorted_list *sorted_rows(const struct table *t, enum table_id table)
 {
     struct table_rows *rows = &((struct table *)(uintptr_t)t)->rows[table];
 
-    if (rows->fresh_n > 0)
-        put_in_order(rows);
+    if (rows->unsorted_n > 0)
+        merge_unsorted(rows);
     return &rows->by_key;
 }
 
-static void add_fresh(struct table_rows *rows, struct content *c)
+static void add_unsorted(struct table_rows *rows, struct content *c)
 {
-    if (rows->fresh_n == TABLE_FRESH_MAX)
-        put_in_order(rows);
-    if (rows->fresh_n == rows->fresh_cap) {
-        rows->fresh_cap = rows->fresh_cap ? 2 * rows->fresh_cap : 4;
-        rows->fresh = mem_grow(rows->fresh, rows->fresh_cap, sizeof(struct content *));
+    if (rows->unsorted_n == TABLE_UNSORTED_MAX)
+        merge_unsorted(rows);
+    if (rows->unsorted_n == rows->unsorted_cap) {
+        rows->unsorted_cap = rows->unsorted_cap ? 2 * rows->unsorted_cap : 4;
+        rows->unsorted = mem_grow(rows->unsorted, rows->unsorted_cap, sizeof(struct content *));
     }
-    rows->fresh[rows->fresh_n++] = c;
+    rows->unsorted[rows->unsorted_n++] = c;
 }
 
 /* ---- lookup, insertion and removal ---- */
@@ -82,13 +82,13 @@ static void add_fresh(struct table_rows *rows, struct content *c)
 static void rows_deinit(struct table_rows *rows)
 {
     for (uint32_t i = 0; i < rows->by_key.n; i++) {
-        for (uint32_t k = 0; k < rows->by_key.sheets[i].n; k++)
-            content_release(rows->by_key.sheets[i].at[k]);
+        for (uint32_t k = 0; k < rows->by_key.chunks[i].n; k++)
+            content_release(rows->by_key.chunks[i].items[k]);
     }
     sorted_list_deinit(&rows->by_key);
-    for (uint32_t i = 0; i < rows->fresh_n; i++)
-        content_release(rows->fresh[i]);
-    mem_free(rows->fresh);
+    for (uint32_t i = 0; i < rows->unsorted_n; i++)
+        content_release(rows->unsorted[i]);
+    mem_free(rows->unsorted);
 }
 
 void table_deinit(struct table *t)
@@ -96,14 +96,14 @@ void table_deinit(struct table *t)
     digest_deinit(&t->digest);
     for (size_t i = 0; i < TABLE_COUNT; i++)
         rows_deinit(&t->rows[i]);
-    table_bury(t);
-    mem_free(t->morgue);
+    table_release_deferred(t);
+    mem_free(t->deferred);
 }
 
 struct content *table_find(const struct table *t, enum table_id table, struct bytes ns,
                            struct bytes key)
 {
-    if (!t->rows[table].by_key.count && !t->rows[table].fresh_n)
+    if (!t->rows[table].by_key.count && !t->rows[table].unsorted_n)
         return NULL; /* most tables are empty; this saves a hash and a search */
 
     struct digest_walk walk;
@@ -120,78 +120,78 @@ struct content *table_find(const struct table *t, enum table_id table, struct by
     return NULL;
 }
 
-void table_keep_readable(struct table *t, struct content *content)
+void table_defer_release(struct table *t, struct content *content)
 {
-    if (t->morgue_n == t->morgue_cap) {
-        t->morgue_cap = t->morgue_cap ? 2 * t->morgue_cap : 16;
-        t->morgue = mem_grow(t->morgue, t->morgue_cap, sizeof(struct content *));
+    if (t->deferred_n == t->deferred_cap) {
+        t->deferred_cap = t->deferred_cap ? 2 * t->deferred_cap : 16;
+        t->deferred = mem_grow(t->deferred, t->deferred_cap, sizeof(struct content *));
     }
-    t->morgue[t->morgue_n++] = content;
+    t->deferred[t->deferred_n++] = content;
 }
 
 /* Signing replaces a row right after its insertion, which should not force a sort. Returns false if `old` is not
  * among the latest unsorted rows. */
-static bool replace_fresh(struct table_rows *rows, struct content *c, const struct content *old)
+static bool replace_unsorted(struct table_rows *rows, struct content *c, const struct content *old)
 {
-    for (uint32_t i = rows->fresh_n; i-- > 0 && rows->fresh_n - i <= FRESH_SEARCHED;) {
-        if (rows->fresh[i] == old) {
-            rows->fresh[i] = c;
+    for (uint32_t i = rows->unsorted_n; i-- > 0 && rows->unsorted_n - i <= UNSORTED_SCAN_MAX;) {
+        if (rows->unsorted[i] == old) {
+            rows->unsorted[i] = c;
             return true;
         }
     }
     return false;
 }
 
-static void replace(struct table *t, struct content *c, struct content *old)
+static void replace_row(struct table *t, struct content *c, struct content *old)
 {
-    if (!replace_fresh(&t->rows[content_table(c)], c, old)) {
-        struct sorted_list *rows = ordered(t, content_table(c));
+    if (!replace_unsorted(&t->rows[content_table(c)], c, old)) {
+        struct sorted_list *rows = sorted_rows(t, content_table(c));
         struct row_key key = key_of(c);
-        struct sorted_list_place place = sorted_list_from(rows, &rule, &key);
+        struct sorted_list_pos pos = sorted_list_from(rows, &rule, &key);
 
-        assert(sorted_list_at(rows, place) == old);
-        sorted_list_replace(rows, &rule, place, c);
+        assert(sorted_list_at(rows, pos) == old);
+        sorted_list_replace(rows, &rule, pos, c);
     }
-    digest_exchange(&t->digest, &c->digest, &old->digest);
-    table_keep_readable(t, old);
+    digest_replace(&t->digest, &c->digest, &old->digest);
+    table_defer_release(t, old);
 }
 
 void table_put(struct table *t, struct content *c, struct content *old)
 {
     assert(content_table(c) < TABLE_COUNT);
     if (old) {
-        replace(t, c, old);
+        replace_row(t, c, old);
         return;
     }
-    add_fresh(&t->rows[content_table(c)], c);
+    add_unsorted(&t->rows[content_table(c)], c);
     digest_add(&t->digest, &c->digest);
 }
 
 void table_drop(struct table *t, struct content *c)
 {
-    struct sorted_list *rows = ordered(t, content_table(c));
+    struct sorted_list *rows = sorted_rows(t, content_table(c));
     struct row_key key = key_of(c);
-    struct sorted_list_place place = sorted_list_from(rows, &rule, &key);
+    struct sorted_list_pos pos = sorted_list_from(rows, &rule, &key);
 
-    assert(sorted_list_at(rows, place) == c);
-    sorted_list_take(rows, &rule, place);
+    assert(sorted_list_at(rows, pos) == c);
+    sorted_list_remove(rows, &rule, pos);
     digest_remove(&t->digest, &c->digest);
-    table_keep_readable(t, c);
+    table_defer_release(t, c);
 }
 
 /* The emptied list keeps its memory up to this capacity. */
-#define MORGUE_KEPT 1024u
+#define DEFERRED_RETAINED_MAX 1024u
 
-void table_bury(struct table *t)
+void table_release_deferred(struct table *t)
 {
-    for (size_t i = 0; i < t->morgue_n; i++)
-        content_release(t->morgue[i]);
-    t->morgue_n = 0;
-    if (t->morgue_cap <= MORGUE_KEPT)
+    for (size_t i = 0; i < t->deferred_n; i++)
+        content_release(t->deferred[i]);
+    t->deferred_n = 0;
+    if (t->deferred_cap <= DEFERRED_RETAINED_MAX)
         return;
-    mem_free(t->morgue);
-    t->morgue = NULL;
-    t->morgue_cap = 0;
+    mem_free(t->deferred);
+    t->deferred = NULL;
+    t->deferred_cap = 0;
 }
 
 struct content *table_first(const struct table *t, enum table_id table)
@@ -203,18 +203,19 @@ struct content *table_first(const struct table *t, enum table_id table)
 
 struct content *table_next(const struct table *t, const struct content *c)
 {
-    const struct sorted_list *rows = ordered(t, content_table(c));
+    const struct sorted_list *rows = sorted_rows(t, content_table(c));
     struct row_key key = key_of(c);
-    struct sorted_list_place place = sorted_list_from(rows, &rule, &key);
-    struct content *at = sorted_list_at(rows, place);
+    struct sorted_list_pos pos = sorted_list_from(rows, &rule, &key);
+    struct content *at = sorted_list_at(rows, pos);
 
-    return at && compare(at, &key) == 0 ? sorted_list_at(rows, sorted_list_next(rows, place)) : at;
+    return at && compare_to_key(at, &key) == 0 ? sorted_list_at(rows, sorted_list_next(rows, pos))
+                                               : at;
 }
 
 struct content *table_from(const struct table *t, enum table_id table, struct bytes ns,
                            struct bytes key)
 {
-    const struct sorted_list *rows = ordered(t, table);
+    const struct sorted_list *rows = sorted_rows(t, table);
     struct row_key wanted = {ns, key};
 
     return sorted_list_at(rows, sorted_list_from(rows, &rule, &wanted));
@@ -222,12 +223,12 @@ struct content *table_from(const struct table *t, enum table_id table, struct by
 
 struct content *table_walk(struct table_walk *ret, const struct table *t, enum table_id table)
 {
-    *ret = (struct table_walk){.rows = ordered(t, table)};
-    return sorted_list_at(ret->rows, ret->place);
+    *ret = (struct table_walk){.rows = sorted_rows(t, table)};
+    return sorted_list_at(ret->rows, ret->position);
 }
 
-struct content *table_walk_on(struct table_walk *walk)
+struct content *table_walk_next(struct table_walk *walk)
 {
-    walk->place = sorted_list_next(walk->rows, walk->place);
-    return sorted_list_at(walk->rows, walk->place);
+    walk->position = sorted_list_next(walk->rows, walk->position);
+    return sorted_list_at(walk->rows, walk->position);
 }

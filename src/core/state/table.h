@@ -14,20 +14,20 @@
  */
 #include "core/state/content.h"
 
-#define TABLE_COUNT     64u    /* one more than the largest number a table can have */
-#define TABLE_FRESH_MAX 16384u /* sorting this many delays an iteration by about 10 ms */
+#define TABLE_COUNT        64u    /* one more than the largest number a table can have */
+#define TABLE_UNSORTED_MAX 16384u /* sorting this many delays an iteration by about 10 ms */
 
 struct table_rows {
     struct sorted_list by_key;
-    struct content **fresh; /* not in by_key yet */
-    uint32_t fresh_n, fresh_cap;
+    struct content **unsorted; /* not in by_key yet */
+    uint32_t unsorted_n, unsorted_cap;
 };
 
 struct table { /* valid and empty when zeroed */
     struct table_rows rows[TABLE_COUNT];
     struct digest digest;
-    struct content **morgue;
-    size_t morgue_n, morgue_cap;
+    struct content **deferred;
+    size_t deferred_n, deferred_cap;
 };
 
 void table_deinit(struct table *t);
@@ -41,9 +41,9 @@ struct content *table_find(const struct table *t, enum table_id table, struct by
 void table_put(struct table *t, struct content *c, struct content *old);
 /* Removes `c`, and defers its release. */
 void table_drop(struct table *t, struct content *c);
-void table_bury(struct table *t);
+void table_release_deferred(struct table *t);
 /* Takes over a reference to a content that is not in the table, and defers its release. */
-void table_keep_readable(struct table *t, struct content *content);
+void table_defer_release(struct table *t, struct content *content);
 
 /* Iteration is in key order, over all namespaces, and returns NULL at the end. */
 struct content *table_first(const struct table *t, enum table_id table);
@@ -56,10 +56,10 @@ struct content *table_from(const struct table *t, enum table_id table, struct by
 /* An iterator that needs no search per step. Any change to the table invalidates it. */
 struct table_walk {
     const struct sorted_list *rows;
-    struct sorted_list_place place;
+    struct sorted_list_pos position;
 };
 
 struct content *table_walk(struct table_walk *ret, const struct table *t, enum table_id table);
-struct content *table_walk_on(struct table_walk *walk);
+struct content *table_walk_next(struct table_walk *walk);
 
 #endif

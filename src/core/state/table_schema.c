@@ -33,7 +33,7 @@ static const struct table_schema schemas[TABLE_COUNT] = {
     TABLE(SERVICE, &service_row_struct, RULE_STAMP, 16, 16,
           CONFLICTS_UNDOABLE, LIFETIME_DURABLE,
           FEEDS_CATALOG | FEEDS_NETWORK | FEEDS_HTTPS | FEEDS_BRIDGES | FEEDS_REALMS),
-    TABLE(SPEC, &spec_row_struct, RULE_FROZEN, 32, 32,
+    TABLE(SPEC, &spec_row_struct, RULE_IMMUTABLE, 32, 32,
           CONFLICTS_KEPT, LIFETIME_DURABLE,
           FEEDS_CATALOG | FEEDS_NETWORK | FEEDS_HTTPS | FEEDS_BRIDGES | FEEDS_REALMS),
     TABLE(NAME, &name_row_struct, RULE_NAME, 1, 64,
@@ -45,7 +45,7 @@ static const struct table_schema schemas[TABLE_COUNT] = {
           CONFLICTS_DROPPED, LIFETIME_DURABLE, FEEDS_CATALOG | FEEDS_NETWORK),
     TABLE(INSTANCE, &instance_row_struct, RULE_OWN, 32, 32,
           CONFLICTS_DROPPED, LIFETIME_HOST, FEEDS_CATALOG | FEEDS_NETWORK | FEEDS_BRIDGES),
-    TABLE(COMMAND, &command_row_struct, RULE_FROZEN, 16, 16,
+    TABLE(COMMAND, &command_row_struct, RULE_IMMUTABLE, 16, 16,
           CONFLICTS_KEPT, LIFETIME_DURABLE, FEEDS_NOTHING),
     TABLE(COMMAND_EVENT, &command_event_row_struct, RULE_OWN, 36, 36,
           CONFLICTS_DROPPED, LIFETIME_DURABLE, FEEDS_NOTHING),
@@ -152,9 +152,9 @@ static const struct table_schema schemas[TABLE_COUNT] = {
 };
 
 /* Tables of a later release. */
-static const struct table_schema later_shared = {NULL, RULE_MAJOR, 1, STATE_KEY_MAX,
+static const struct table_schema unknown_shared = {NULL, RULE_MAJOR, 1, STATE_KEY_MAX,
     CONFLICTS_DROPPED, LIFETIME_DURABLE, FEEDS_NOTHING};
-static const struct table_schema later_own = {NULL, RULE_OWN, sizeof(struct ulid), STATE_KEY_MAX,
+static const struct table_schema unknown_own = {NULL, RULE_OWN, sizeof(struct ulid), STATE_KEY_MAX,
     CONFLICTS_DROPPED, LIFETIME_HOST, FEEDS_NOTHING};
 /* clang-format on */
 
@@ -164,7 +164,7 @@ const struct table_schema *table_schema(enum table_id table)
 
     if (i < TABLE_COUNT && schemas[i].key_max > 0)
         return &schemas[i];
-    return i < TABLE_OWN_FROM ? &later_shared : &later_own;
+    return i < TABLE_OWN_FROM ? &unknown_shared : &unknown_own;
 }
 
 bool table_feeds(enum table_id table, enum table_feeds what)
@@ -172,19 +172,19 @@ bool table_feeds(enum table_id table, enum table_feeds what)
     return (table_schema(table)->feeds & what) != 0;
 }
 
-bool table_is_none(enum table_id table)
+bool table_is_invalid(enum table_id table)
 {
     return table == 0 || (size_t)table >= TABLE_COUNT;
 }
 
 enum table_rule table_rule(enum table_id table)
 {
-    assert(!table_is_none(table));
+    assert(!table_is_invalid(table));
     return table_schema(table)->rule;
 }
 
 const struct wire_struct *table_value(enum table_id table)
 {
-    assert(!table_is_none(table));
+    assert(!table_is_invalid(table));
     return table_schema(table)->value;
 }

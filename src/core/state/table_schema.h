@@ -14,11 +14,11 @@
 
 /* How versions are made and compared: see merge.h. */
 enum table_rule {
-    RULE_OWN,    /* (incarnation, sequence); only the node whose id starts the key writes */
-    RULE_STAMP,  /* (0, stamp) */
-    RULE_MAJOR,  /* (a number that the writer chooses, stamp) */
-    RULE_FROZEN, /* (generation, stamp), the first wins */
-    RULE_NAME,   /* (generation, stamp), the lowest ULID wins */
+    RULE_OWN,       /* (incarnation, sequence); only the node whose id starts the key writes */
+    RULE_STAMP,     /* (0, stamp) */
+    RULE_MAJOR,     /* (a number that the writer chooses, stamp) */
+    RULE_IMMUTABLE, /* (generation, stamp), the first wins */
+    RULE_NAME,      /* (generation, stamp), the lowest ULID wins */
 };
 
 /* What happens to the loser of two concurrent writes. */
@@ -60,7 +60,7 @@ const struct table_schema *table_schema(enum table_id table);
 bool table_feeds(enum table_id table, enum table_feeds what);
 
 /* Whether the number is zero or out of range for every release. */
-bool table_is_none(enum table_id table);
+bool table_is_invalid(enum table_id table);
 /* These two require a valid table number. */
 enum table_rule table_rule(enum table_id table);
 const struct wire_struct *table_value(enum table_id table);

@@ -11,7 +11,7 @@ struct moment {
     struct content *content;
 };
 
-static int compare(const struct moment *a, const struct moment *b)
+static int compare_by_time(const struct moment *a, const struct moment *b)
 {
     const struct content *ca = a->content, *cb = b->content;
 
@@ -23,7 +23,7 @@ static int compare(const struct moment *a, const struct moment *b)
     return c != 0 ? c : bytes_compare(content_key(ca), content_key(cb));
 }
 
-TREE_FUNCTIONS(moment_tree, moment, by_time, compare)
+TREE_FUNCTIONS(moment_tree, moment, by_time, compare_by_time)
 
 void timeline_deinit(struct timeline *l)
 {
@@ -62,21 +62,21 @@ void timeline_remove(struct timeline *l, int64_t at_ms, const struct content *c)
     l->count--;
 }
 
-static struct moment *first(const struct timeline *l)
+static struct moment *first_entry(const struct timeline *l)
 {
     return TREE_FIRST(moment_tree, (struct moment_tree *)(uintptr_t)&l->moments);
 }
 
 struct content *timeline_due(const struct timeline *l, int64_t until_ms)
 {
-    struct moment *m = first(l);
+    struct moment *m = first_entry(l);
 
     return m && m->at_ms <= until_ms ? m->content : NULL;
 }
 
 int64_t timeline_next_ms(const struct timeline *l)
 {
-    struct moment *m = first(l);
+    struct moment *m = first_entry(l);
 
     return m ? m->at_ms : 0;
 }
@@ -86,7 +86,7 @@ struct digest_sum timeline_sum(const struct timeline *l, int64_t until_ms)
     struct digest_sum sum = {0};
     struct moment *m;
 
-    TREE_FOREACH_FROM(m, moment_tree, first(l))
+    TREE_FOREACH_FROM(m, moment_tree, first_entry(l))
     {
         if (m->at_ms > until_ms)
             break;

@@ -21,12 +21,12 @@ void turn_reply(struct turn *t, const struct incoming *in, enum wire_kind kind,
     if (in->route == 0)
         return;
     uint64_t before = effects_wait(t->out, wait);
-    struct buf sifted = {0};
+    struct buf filtered = {0};
 
-    if (in->sift && in->sift(in->rights, kind, payload, &sifted))
-        payload = buf_bytes(&sifted);
+    if (in->filter && in->filter(in->permissions, kind, payload, &filtered))
+        payload = buf_bytes(&filtered);
     post_reply(t->post, t->out, in->route, kind, payload, in->envelope->correlation);
-    buf_deinit(&sifted);
+    buf_deinit(&filtered);
     effects_wait(t->out, before);
 }
 

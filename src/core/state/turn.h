@@ -33,11 +33,11 @@ struct incoming {
     uint64_t route;    /* 0 if no reply is possible */
     struct bytes from; /* text address or URI */
     /* A client's permissions, valid for this step (core/control/access/authorize.h); else NULL. */
-    const struct authority_subject *rights;
+    const struct authority_subject *permissions;
     /* Removes from a response the items that the client may not see. Returns true if *out replaces the payload. NULL
      * if the client may see everything. */
-    bool (*sift)(const struct authority_subject *who, enum wire_kind kind, struct bytes payload,
-                 struct buf *out);
+    bool (*filter)(const struct authority_subject *who, enum wire_kind kind, struct bytes payload,
+                   struct buf *out);
 };
 
 /* The keys with which a member proves its cluster's identity. All zero before the host is a member, and in a cluster

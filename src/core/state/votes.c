@@ -3,7 +3,7 @@
 #include "lib/base/arena.h"
 
 /* Returns false if there is no voter set. */
-static bool read_set(const struct state *s, struct voters_row *ret, struct arena *mem)
+static bool read_voter_set(const struct state *s, struct voters_row *ret, struct arena *mem)
 {
     const struct row *row = state_get(s, TABLE_ID_VOTERS, bytes_str(VOTERS_KEY));
     struct wire_error err;
@@ -25,7 +25,7 @@ uint32_t votes_count(const struct state *s)
 {
     struct arena mem = {0};
     struct voters_row set;
-    uint32_t count = read_set(s, &set, &mem) ? set.voters_n : 0;
+    uint32_t count = read_voter_set(s, &set, &mem) ? set.voters_n : 0;
 
     arena_deinit(&mem);
     return count;
@@ -35,7 +35,7 @@ bool votes_has(const struct state *s, const struct member *m)
 {
     struct arena mem = {0};
     struct voters_row set;
-    bool has = !read_set(s, &set, &mem);
+    bool has = !read_voter_set(s, &set, &mem);
 
     for (uint32_t i = 0; !has && i < set.voters_n; i++)
         has = ulid_equal(&set.voters[i].node, &m->id) && votes_can_cast(&set.voters[i], m);
@@ -51,7 +51,7 @@ bool votes_lack_majority_with(const struct state *s, const struct members *membe
     uint32_t alive = 0;
     bool listed = false;
 
-    if (!read_set(s, &set, &mem))
+    if (!read_voter_set(s, &set, &mem))
         set.voters_n = 0;
     for (uint32_t i = 0; i < set.voters_n; i++) {
         const struct member *m = members_get(members, &set.voters[i].node);

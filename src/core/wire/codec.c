@@ -7,7 +7,7 @@
 /* ---- writing ---- */
 
 /* The packer's write callback. It runs for every header and body, and rarely has to grow the buffer. */
-static int append(void *out, const char *data, size_t len)
+static int append_to_buf(void *out, const char *data, size_t len)
 {
     struct buf *b = out;
 
@@ -22,7 +22,7 @@ static int append(void *out, const char *data, size_t len)
 
 static void put_struct(msgpack_packer *pk, const struct wire_struct *type, const void *v);
 
-static void put_one(msgpack_packer *pk, const struct wire_field *f, const void *p)
+static void put_value(msgpack_packer *pk, const struct wire_field *f, const void *p)
 {
     struct bytes b;
 
@@ -61,16 +61,16 @@ static void put_one(msgpack_packer *pk, const struct wire_field *f, const void *
 static void put_field(msgpack_packer *pk, const struct wire_field *f, const void *v)
 {
     if (!f->list) {
-        put_one(pk, f, wire_field_at(f, v));
+        put_value(pk, f, wire_field_at(f, v));
         return;
     }
     struct wire_list list = wire_load_list(f, v);
     msgpack_pack_array(pk, list.n);
     for (uint32_t i = 0; i < list.n; i++)
-        put_one(pk, f, list.items + i * f->item_size);
+        put_value(pk, f, list.items + i * f->item_size);
 }
 
-static bool written(const struct wire_field *f, const void *v)
+static bool is_encoded(const struct wire_field *f, const void *v)
 {
     return f->required || !wire_field_is_zero(f, v);
 }
@@ -79,11 +79,11 @@ static void put_array(msgpack_packer *pk, const struct wire_struct *type, const 
 {
     uint32_t n = type->fields_n;
 
-    while (n > 0 && !written(&type->fields[n - 1], v))
+    while (n > 0 && !is_encoded(&type->fields[n - 1], v))
         n--;
     msgpack_pack_array(pk, n);
     for (uint32_t i = 0; i < n; i++) {
-        if (written(&type->fields[i], v))
+        if (is_encoded(&type->fields[i], v))
             put_field(pk, &type->fields[i], v);
         else
             msgpack_pack_nil(pk);
@@ -99,21 +99,21 @@ static void put_struct(msgpack_packer *pk, const struct wire_struct *type, const
         return;
     }
     for (uint32_t i = 0; i < type->fields_n; i++)
-        n += written(&type->fields[i], v);
+        n += is_encoded(&type->fields[i], v);
     msgpack_pack_map(pk, n);
     for (uint32_t i = 0; i < type->fields_n; i++) {
-        if (!written(&type->fields[i], v))
+        if (!is_encoded(&type->fields[i], v))
             continue;
         msgpack_pack_uint8(pk, type->fields[i].id);
         put_field(pk, &type->fields[i], v);
     }
 }
 
-void wire_write(struct buf *out, const struct wire_struct *type, const void *v)
+void wire_encode_unchecked(struct buf *out, const struct wire_struct *type, const void *v)
 {
     msgpack_packer pk;
 
-    msgpack_packer_init(&pk, out, append);
+    msgpack_packer_init(&pk, out, append_to_buf);
     put_struct(&pk, type, v);
 }
 
@@ -122,7 +122,7 @@ void wire_encode(struct buf *out, const struct wire_struct *type, const void *v)
     struct wire_error err = {0};
 
     assert(wire_check(type, v, &err) == 0);
-    wire_write(out, type, v);
+    wire_encode_unchecked(out, type, v);
 }
 
 /* ---- reading ---- */
@@ -130,14 +130,14 @@ void wire_encode(struct buf *out, const struct wire_struct *type, const void *v)
 struct reader {
     struct arena *mem;
     struct wire_error *err;
-    bool again; /* the input was validated before */
-    bool later; /* accept unknown enum values */
+    bool trusted; /* the input was validated before */
+    bool lenient; /* accept unknown enum values */
 };
 
 static int get_struct(struct reader *r, const struct wire_struct *type, void *ret,
                       const msgpack_object *o);
 
-static int refuse(struct wire_error *err, const char *field, const char *why)
+static int set_error(struct wire_error *err, const char *field, const char *why)
 {
     *err = (struct wire_error){.field = field, .why = why};
     return WIRE_BAD;
@@ -145,25 +145,26 @@ static int refuse(struct wire_error *err, const char *field, const char *why)
 
 static int wrong_type(struct reader *r, const struct wire_field *f)
 {
-    return refuse(r->err, f->path, "of the wrong type");
+    return set_error(r->err, f->path, "of the wrong type");
 }
 
-static int check(struct reader *r, const struct wire_field *f, const void *p)
+static int check_value(struct reader *r, const struct wire_field *f, const void *p)
 {
-    return r->again || (r->later && f->type == WIRE_T_ENUM) ? 0 : wire_check_value(f, p, r->err);
+    return r->trusted || (r->lenient && f->type == WIRE_T_ENUM) ? 0
+                                                                : wire_check_value(f, p, r->err);
 }
 
 static int get_unsigned(struct reader *r, const struct wire_field *f, void *p,
                         const msgpack_object *o)
 {
     if (o->type == MSGPACK_OBJECT_NEGATIVE_INTEGER)
-        return refuse(r->err, f->path, "out of range");
+        return set_error(r->err, f->path, "out of range");
     if (o->type != MSGPACK_OBJECT_POSITIVE_INTEGER)
         return wrong_type(r, f);
     if (o->via.u64 > (f->type == WIRE_T_ENUM ? UINT32_MAX : f->max_value))
-        return refuse(r->err, f->path, "out of range");
+        return set_error(r->err, f->path, "out of range");
     wire_store(f, p, o->via.u64);
-    return check(r, f, p);
+    return check_value(r, f, p);
 }
 
 static int get_signed(struct reader *r, const struct wire_field *f, void *p,
@@ -172,9 +173,9 @@ static int get_signed(struct reader *r, const struct wire_field *f, void *p,
     if (o->type != MSGPACK_OBJECT_POSITIVE_INTEGER && o->type != MSGPACK_OBJECT_NEGATIVE_INTEGER)
         return wrong_type(r, f);
     if (o->type == MSGPACK_OBJECT_POSITIVE_INTEGER && o->via.u64 > INT64_MAX)
-        return refuse(r->err, f->path, "out of range");
+        return set_error(r->err, f->path, "out of range");
     *(int64_t *)p = o->via.i64;
-    return check(r, f, p);
+    return check_value(r, f, p);
 }
 
 static int get_fixed(struct reader *r, const struct wire_field *f, void *p, size_t size,
@@ -183,7 +184,7 @@ static int get_fixed(struct reader *r, const struct wire_field *f, void *p, size
     if (o->type != MSGPACK_OBJECT_BIN)
         return wrong_type(r, f);
     if (o->via.bin.size != size)
-        return refuse(r->err, f->path, "of the wrong length");
+        return set_error(r->err, f->path, "of the wrong length");
     memcpy(p, o->via.bin.ptr, size);
     return 0;
 }
@@ -197,10 +198,10 @@ static int get_bytes(struct reader *r, const struct wire_field *f, void *p, cons
     struct bytes b = text ? bytes_of(o->via.str.ptr, o->via.str.size)
                           : bytes_of(o->via.bin.ptr, o->via.bin.size);
     *(struct bytes *)p = b;
-    return check(r, f, p);
+    return check_value(r, f, p);
 }
 
-static int get_one(struct reader *r, const struct wire_field *f, void *p, const msgpack_object *o)
+static int get_value(struct reader *r, const struct wire_field *f, void *p, const msgpack_object *o)
 {
     switch (f->type) {
     case WIRE_T_BOOL:
@@ -231,13 +232,13 @@ static int get_list(struct reader *r, const struct wire_field *f, void *ret,
         return wrong_type(r, f);
     uint32_t n = o->via.array.size;
     if (n > f->max_items)
-        return refuse(r->err, f->path, "more items than allowed");
+        return set_error(r->err, f->path, "more items than allowed");
     if (n == 0)
         return 0;
 
     uint8_t *items = arena_array(r->mem, n, f->item_size);
     for (uint32_t i = 0; i < n; i++) {
-        if (get_one(r, f, items + i * f->item_size, &o->via.array.ptr[i]) != 0)
+        if (get_value(r, f, items + i * f->item_size, &o->via.array.ptr[i]) != 0)
             return WIRE_BAD;
     }
     memcpy((uint8_t *)ret + f->offset, &items, sizeof(items));
@@ -253,22 +254,22 @@ static int get_field(struct reader *r, const struct wire_field *f, void *ret,
     if (f->list)
         return get_list(r, f, ret, o);
     if (!f->optional)
-        return get_one(r, f, p, o);
+        return get_value(r, f, p, o);
     void *sub = arena_alloc(r->mem, f->sub->size);
     memcpy(p, &sub, sizeof(sub));
-    return get_one(r, f, sub, o);
+    return get_value(r, f, sub, o);
 }
 
 static int get_array(struct reader *r, const struct wire_struct *type, void *ret,
                      const msgpack_object *o)
 {
     if (o->type != MSGPACK_OBJECT_ARRAY)
-        return refuse(r->err, type->name, "not an array");
+        return set_error(r->err, type->name, "not an array");
     for (uint32_t i = 0; i < type->fields_n; i++) {
         const struct wire_field *f = &type->fields[i];
         bool absent = i >= o->via.array.size || o->via.array.ptr[i].type == MSGPACK_OBJECT_NIL;
         if (absent && f->required)
-            return refuse(r->err, f->path, "missing");
+            return set_error(r->err, f->path, "missing");
         if (!absent && get_field(r, f, ret, &o->via.array.ptr[i]) != 0)
             return WIRE_BAD;
     }
@@ -276,7 +277,7 @@ static int get_array(struct reader *r, const struct wire_struct *type, void *ret
 }
 
 /* *highest tracks the largest key so far. Ascending keys, which the encoder produces, need no search. */
-static bool key_repeated(const msgpack_object_map *map, uint32_t at, uint64_t *highest)
+static bool is_duplicate_key(const msgpack_object_map *map, uint32_t at, uint64_t *highest)
 {
     uint64_t key = map->ptr[at].key.via.u64;
 
@@ -309,9 +310,9 @@ static int get_map(struct reader *r, const struct wire_struct *type, void *ret,
     for (uint32_t i = 0; i < map->size; i++) {
         const msgpack_object *key = &map->ptr[i].key;
         if (key->type != MSGPACK_OBJECT_POSITIVE_INTEGER)
-            return refuse(r->err, type->name, "has a key that is not a number");
-        if (key_repeated(map, i, &highest))
-            return refuse(r->err, type->name, "has a key twice");
+            return set_error(r->err, type->name, "has a key that is not a number");
+        if (is_duplicate_key(map, i, &highest))
+            return set_error(r->err, type->name, "has a key twice");
         const struct wire_field *f = field_by_id(type, key->via.u64);
         if (f == NULL)
             continue;
@@ -322,7 +323,7 @@ static int get_map(struct reader *r, const struct wire_struct *type, void *ret,
     for (uint32_t i = 0; i < type->fields_n; i++) {
         const struct wire_field *f = &type->fields[i];
         if (f->required && (seen & UINT64_C(1) << (f->id - 1)) == 0)
-            return refuse(r->err, f->path, "missing");
+            return set_error(r->err, f->path, "missing");
     }
     return 0;
 }
@@ -333,9 +334,9 @@ static int get_struct(struct reader *r, const struct wire_struct *type, void *re
     if (type->array)
         return get_array(r, type, ret, o);
     if (o->type != MSGPACK_OBJECT_MAP)
-        return refuse(r->err, type->name, "not a map");
+        return set_error(r->err, type->name, "not a map");
     if (o->via.map.size > WIRE_MAX_KEYS)
-        return refuse(r->err, type->name, "has too many keys");
+        return set_error(r->err, type->name, "has too many keys");
     return get_map(r, type, ret, &o->via.map);
 }
 
@@ -343,7 +344,8 @@ static int get_struct(struct reader *r, const struct wire_struct *type, void *re
 #define ZONE_BYTES 768
 
 /* Decodes the value at the start of `in`, which must have passed skim(). */
-static int get(struct reader *r, const struct wire_struct *type, void *ret, struct bytes in)
+static int unpack_struct(struct reader *r, const struct wire_struct *type, void *ret,
+                         struct bytes in)
 {
     msgpack_object read;
     msgpack_zone zone;
@@ -355,63 +357,64 @@ static int get(struct reader *r, const struct wire_struct *type, void *ret, stru
     msgpack_unpack_return got = msgpack_unpack((const char *)in.data, in.len, &used, &zone, &read);
     int result = got == MSGPACK_UNPACK_SUCCESS || got == MSGPACK_UNPACK_EXTRA_BYTES
                      ? get_struct(r, type, ret, &read)
-                     : refuse(r->err, type->name, "not MessagePack");
+                     : set_error(r->err, type->name, "not MessagePack");
     msgpack_zone_destroy(&zone);
     return result;
 }
 
-static int get_first(struct reader *r, void *ret, const struct wire_struct *type, struct bytes in,
-                     size_t *ret_len)
+static int decode_prefix(struct reader *r, void *ret, const struct wire_struct *type,
+                         struct bytes in, size_t *ret_len)
 {
     const char *why;
 
     memset(ret, 0, type->size);
     if (skim(in, ret_len, &why) != 0)
-        return refuse(r->err, type->name, why);
-    if (get(r, type, ret, bytes_of(in.data, *ret_len)) == 0)
+        return set_error(r->err, type->name, why);
+    if (unpack_struct(r, type, ret, bytes_of(in.data, *ret_len)) == 0)
         return 0;
     memset(ret, 0, type->size);
     return WIRE_BAD;
 }
 
-static int get_only(struct reader *r, void *ret, const struct wire_struct *type, struct bytes in)
+static int decode_exact(struct reader *r, void *ret, const struct wire_struct *type,
+                        struct bytes in)
 {
     size_t len;
 
-    if (get_first(r, ret, type, in, &len) != 0)
+    if (decode_prefix(r, ret, type, in, &len) != 0)
         return WIRE_BAD;
     if (len == in.len)
         return 0;
     memset(ret, 0, type->size);
-    return refuse(r->err, type->name, "followed by more bytes");
+    return set_error(r->err, type->name, "followed by more bytes");
 }
 
 int wire_decode_first(void *ret, const struct wire_struct *type, struct bytes in, size_t *ret_len,
                       struct arena *mem, struct wire_error *err)
 {
-    return get_first(&(struct reader){.mem = mem, .err = err}, ret, type, in, ret_len);
+    return decode_prefix(&(struct reader){.mem = mem, .err = err}, ret, type, in, ret_len);
 }
 
 int wire_decode(void *ret, const struct wire_struct *type, struct bytes in, struct arena *mem,
                 struct wire_error *err)
 {
-    return get_only(&(struct reader){.mem = mem, .err = err}, ret, type, in);
+    return decode_exact(&(struct reader){.mem = mem, .err = err}, ret, type, in);
 }
 
-int wire_decode_later(void *ret, const struct wire_struct *type, struct bytes in, struct arena *mem,
-                      struct wire_error *err)
+int wire_decode_lenient(void *ret, const struct wire_struct *type, struct bytes in,
+                        struct arena *mem, struct wire_error *err)
 {
-    return get_only(&(struct reader){.mem = mem, .err = err, .later = true}, ret, type, in);
+    return decode_exact(&(struct reader){.mem = mem, .err = err, .lenient = true}, ret, type, in);
 }
 
-void wire_decode_again(void *ret, const struct wire_struct *type, struct bytes in,
-                       struct arena *mem)
+void wire_decode_trusted(void *ret, const struct wire_struct *type, struct bytes in,
+                         struct arena *mem)
 {
     struct wire_error err;
-    struct reader r = {.mem = mem, .err = &err, .again = true};
+    struct reader r = {.mem = mem, .err = &err, .trusted = true};
 
     memset(ret, 0, type->size);
-    int bad = get(&r, type, ret, in);
+    int bad = unpack_struct(&r, type, ret, in);
 
     assert(!bad);
     (void)bad;

@@ -2,8 +2,8 @@
 #define KITH_WIRE_CODEC_H
 /*
  * The runtime of the generated codecs. scripts/wiregen.py turns proto/NAME.toml into C structs and descriptor tables
- * (value.h); this module encodes, decodes and validates any struct by its table, using msgpack-c. docs/protocol.md has
- * the rules of the encoding and every message.
+ * (value.h); this module encodes, decodes and validates any struct by its table, using msgpack-c.
+ * docs/internals/protocol.md has the rules of the encoding and every message.
  *
  * The encoding is canonical: equal structs give equal bytes. Decoding allocates only after skim() has validated the
  * sizes. It temporarily needs at most 48 times the size of the input, and allocates lists in the caller's arena. The
@@ -23,7 +23,7 @@
 void wire_encode(struct buf *out, const struct wire_struct *type, const void *v);
 
 /* Like wire_encode(), without validation. For traces and hashes, which are never decoded. */
-void wire_write(struct buf *out, const struct wire_struct *type, const void *v);
+void wire_encode_unchecked(struct buf *out, const struct wire_struct *type, const void *v);
 
 /*
  * Decodes `in`, which must be exactly one value of this type. Returns 0, or WIRE_BAD with the reason in *err and *ret
@@ -40,14 +40,14 @@ int wire_decode_first(void *ret, const struct wire_struct *type, struct bytes in
  * Like wire_decode(), but accepts unknown enum values, which a later release may have written. They are stored in *ret
  * unchanged, so do not re-encode *ret or use them as an index.
  */
-int wire_decode_later(void *ret, const struct wire_struct *type, struct bytes in, struct arena *mem,
-                      struct wire_error *err);
+int wire_decode_lenient(void *ret, const struct wire_struct *type, struct bytes in,
+                        struct arena *mem, struct wire_error *err);
 
 /*
  * Decodes bytes that wire_decode() has already accepted for this type. Skips the bounds and UTF-8 checks, which are
  * most of the cost. Never use it on external input.
  */
-void wire_decode_again(void *ret, const struct wire_struct *type, struct bytes in,
-                       struct arena *mem);
+void wire_decode_trusted(void *ret, const struct wire_struct *type, struct bytes in,
+                         struct arena *mem);
 
 #endif

@@ -9,7 +9,7 @@
 
 #define HOST_MAX 254 /* including a trailing dot */
 
-static bool refuse(struct buf *why, const char *text)
+static bool fail_with(struct buf *why, const char *text)
 {
     buf_str(why, text);
     return false;
@@ -23,12 +23,12 @@ static bool is_among(uint8_t c, const char *set)
 }
 
 /* Whether the text is non-empty and has only letters, digits and `symbols`. */
-static bool is_made_of(struct bytes text, const char *signs)
+static bool is_made_of(struct bytes text, const char *symbols)
 {
     for (size_t i = 0; i < text.len; i++) {
         uint8_t c = text.data[i];
 
-        if (!ascii_is_alnum(c) && !is_among(c, signs))
+        if (!ascii_is_alnum(c) && !is_among(c, symbols))
             return false;
     }
     return text.len > 0;
@@ -59,9 +59,9 @@ bool config_rules_is_host(struct bytes text)
         return false;
     if (!ingress_name_is_wildcard(text))
         return is_made_of(text, "-.") && !bytes_equal_str(text, ".");
-    struct bytes domain = ingress_name_parent(text), above = ingress_name_parent(domain);
+    struct bytes domain = ingress_name_parent(text), parent = ingress_name_parent(domain);
 
-    return is_made_of(domain, "-.") && domain.data[0] != '.' && above.len && above.data[0] != '.';
+    return is_made_of(domain, "-.") && domain.data[0] != '.' && parent.len && parent.data[0] != '.';
 }
 
 /* RFC 3986, 3.3. A request has any other character percent-encoded, so it could never match. */
@@ -85,14 +85,14 @@ struct bytes config_rules_content_type(struct bytes type)
     return is_one_line(type, "") ? type : (struct bytes){0};
 }
 
-static bool check_answer(const struct mesh_answer *a, struct buf *why)
+static bool check_fallback(const struct mesh_answer *a, struct buf *why)
 {
     if (a->status && (a->status < CONFIG_RULES_STATUS_MIN || a->status > CONFIG_RULES_STATUS_MAX))
-        return refuse(why, "fallback.status must be from 200 to 599");
+        return fail_with(why, "fallback.status must be from 200 to 599");
     if (a->stale_ms && (a->status != 503 || a->stale_ms > CONFIG_RULES_DAY_MS))
-        return refuse(why, "fallback.stale needs status 503, and can be at most 24h");
+        return fail_with(why, "fallback.stale needs status 503, and can be at most 24h");
     if (a->type.len && !config_rules_content_type(a->type).len)
-        return refuse(
+        return fail_with(
             why, "fallback.type must be one line without control characters, such as text/html");
     return true;
 }
@@ -100,14 +100,14 @@ static bool check_answer(const struct mesh_answer *a, struct buf *why)
 bool config_rules_ingress(const struct mesh_spec *m, struct buf *why)
 {
     if (!m->host.len && (m->more_names_n || m->certificate.len || m->no_redirect))
-        return refuse(why, "ingress needs a host name, such as shop.example");
+        return fail_with(why, "ingress needs a host name, such as shop.example");
     if (m->certificate.len && !label_ok(m->certificate))
-        return refuse(why, "ingress.certificate must be the name of a secret");
+        return fail_with(why, "ingress.certificate must be the name of a secret");
     for (uint32_t i = 0; i < ingress_names_count(m); i++) {
         struct bytes host = ingress_names_get(m, i).host;
 
         if (!config_rules_is_host(host))
-            return refuse(
+            return fail_with(
                 why, "ingress.host: write the name alone, such as shop.example or *.shop.example");
         for (uint32_t k = 0; k < i; k++) {
             if (!ingress_name_equal(host, ingress_names_get(m, k).host))
@@ -123,29 +123,29 @@ static bool check_mesh(const struct mesh_spec *m, struct buf *why)
 {
     if (m->kind != MESH_KIND_HTTP && (m->header.len || m->cookie.len || m->answer.status ||
                                       m->host.len || m->http2 || m->sheds_load))
-        return refuse(
+        return fail_with(
             why,
             "ingress, shed_load, a fallback response, and balancing by header or cookie need mesh: http");
     if ((m->header.len && !config_rules_is_token(m->header)) ||
         (m->cookie.len && !config_rules_is_token(m->cookie)))
-        return refuse(why,
-                      "balance: a header or cookie name must consist of letters, digits and -_.");
+        return fail_with(
+            why, "balance: a header or cookie name must consist of letters, digits and -_.");
     if ((m->host.len && !config_rules_is_host(m->host)) ||
         (m->path.len && !config_rules_is_path(m->path)))
-        return refuse(
+        return fail_with(
             why, "ingress needs a host name and the path of a URL, such as shop.example and /api");
     if (m->answer_ms > CONFIG_RULES_DAY_MS)
-        return refuse(why, "answer_timeout can be at most 24h");
+        return fail_with(why, "answer_timeout can be at most 24h");
     for (uint32_t i = 0; i < m->allow_n; i++) {
         if (!label_ok(m->allow[i]))
-            return refuse(why, "allow must list names of services");
+            return fail_with(why, "allow must list names of services");
     }
-    return config_rules_ingress(m, why) && check_answer(&m->answer, why);
+    return config_rules_ingress(m, why) && check_fallback(&m->answer, why);
 }
 
 /* ---- the message bus ---- */
 
-static bool are_all(const struct bytes *texts, uint32_t n, bool (*is_valid)(struct bytes))
+static bool are_all_valid(const struct bytes *texts, uint32_t n, bool (*is_valid)(struct bytes))
 {
     for (uint32_t i = 0; i < n; i++) {
         if (!is_valid(texts[i]))
@@ -158,15 +158,15 @@ bool config_rules_bus(const struct service_spec *spec, struct buf *why)
 {
     const struct bus_spec *b = &spec->bus;
 
-    if (!are_all(b->publish, b->publish_n, subject_ok) ||
-        !are_all(b->subscribe, b->subscribe_n, subject_ok))
-        return refuse(why,
-                      "messages: a subject must be words separated by dots, such as orders.new");
-    if (!are_all(b->streams, b->streams_n, subject_is_stream))
-        return refuse(why, "messages.streams: a stream name must be one word without wildcards");
+    if (!are_all_valid(b->publish, b->publish_n, subject_ok) ||
+        !are_all_valid(b->subscribe, b->subscribe_n, subject_ok))
+        return fail_with(why,
+                         "messages: a subject must be words separated by dots, such as orders.new");
+    if (!are_all_valid(b->streams, b->streams_n, subject_is_stream))
+        return fail_with(why, "messages.streams: a stream name must be one word without wildcards");
     for (uint32_t i = 0; i < spec->functions_n; i++) {
         if (!subject_ok(spec->functions[i].name) || !is_one_line(spec->functions[i].name, "*>"))
-            return refuse(
+            return fail_with(
                 why, "functions: a name must be a subject without wildcards, such as shop.price");
     }
     return true;
@@ -178,7 +178,7 @@ static bool check_hosts(const struct container_spec *c, struct buf *why)
 {
     for (uint32_t i = 0; i < c->hosts_n; i++) {
         if (!is_one_line(c->hosts[i].key, "#") || !is_one_line(c->hosts[i].value, "#"))
-            return refuse(
+            return fail_with(
                 why,
                 "run.hosts: /etc/hosts cannot hold a name or address with # or a control character");
     }

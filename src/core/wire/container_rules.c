@@ -9,9 +9,10 @@
 #include <stdarg.h>
 #include <string.h>
 
-static bool refuse(struct buf *why, const char *format, ...) __attribute__((format(printf, 2, 3)));
+static bool fail_with(struct buf *why, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
 
-static bool refuse(struct buf *why, const char *format, ...)
+static bool fail_with(struct buf *why, const char *format, ...)
 {
     va_list args;
 
@@ -49,7 +50,7 @@ static bool is_local(struct bytes content)
 
 /* ---- mounts ---- */
 
-static bool has_only(struct bytes options, const char *const *allowed, struct buf *why)
+static bool check_options(struct bytes options, const char *const *allowed, struct buf *why)
 {
     for (size_t from = 0, at = 0; options.len && at <= options.len; at++) {
         if (at < options.len && options.data[at] != ',')
@@ -59,8 +60,8 @@ static bool has_only(struct bytes options, const char *const *allowed, struct bu
                                      equals ? (size_t)(equals - options.data) - from : at - from);
 
         if (!is_among(name, allowed))
-            return refuse(why, "the mount option \"" BYTES_FMT "\" is not supported",
-                          BYTES_ARG(name));
+            return fail_with(why, "the mount option \"" BYTES_FMT "\" is not supported",
+                             BYTES_ARG(name));
         from = at + 1;
     }
     return true;
@@ -73,33 +74,33 @@ static bool is_content(struct bytes content)
 
 static bool check_source(const struct mount_spec *m, struct buf *why)
 {
-    static const char *const of_tmpfs[] = {
+    static const char *const tmpfs_options[] = {
         "size",    "mode",     "uid",         "gid",        "nr_inodes", "nr_blocks", "ro",
         "rw",      "exec",     "noexec",      "suid",       "nosuid",    "dev",       "nodev",
         "noatime", "relatime", "strictatime", "nodiratime", "sync",      NULL};
-    static const char *const of_host[] = {"private", "rprivate", "slave", "rslave",
-                                          "noexec",  "nosuid",   "nodev", NULL};
+    static const char *const host_options[] = {"private", "rprivate", "slave", "rslave",
+                                               "noexec",  "nosuid",   "nodev", NULL};
 
     switch (m->kind) {
     case MOUNT_KIND_VOLUME:
     case MOUNT_KIND_SLOT:
         if (m->seed.len && (m->kind == MOUNT_KIND_SLOT || !is_content(m->seed)))
-            return refuse(
+            return fail_with(
                 why, "only a named volume has a seed, which is ./PATH or the SHA-256 of a blob");
-        return volume_name_ok(m->volume) || refuse(why, VOLUME_NAME_RULE);
+        return volume_name_ok(m->volume) || fail_with(why, VOLUME_NAME_RULE);
     case MOUNT_KIND_HOST:
-        return (is_absolute(m->host) || refuse(why, "a host path must start with /")) &&
-               has_only(m->options, of_host, why);
+        return (is_absolute(m->host) || fail_with(why, "a host path must start with /")) &&
+               check_options(m->options, host_options, why);
     case MOUNT_KIND_CONTENT:
         return is_content(m->content) ||
-               refuse(why, "content must be ./PATH or the SHA-256 of a blob");
+               fail_with(why, "content must be ./PATH or the SHA-256 of a blob");
     case MOUNT_KIND_TMPFS:
-        return has_only(m->options, of_tmpfs, why);
+        return check_options(m->options, tmpfs_options, why);
     case MOUNT_KIND_DEVICE:
-        return (m->host.len && m->type.len) || refuse(why, "a device needs a file system type");
+        return (m->host.len && m->type.len) || fail_with(why, "a device needs a file system type");
     case MOUNT_KIND_SECRET:
         return label_ok(m->secret) || bytes_starts(m->secret, bytes_str(SEALED_FILE_PREFIX)) ||
-               refuse(
+               fail_with(
                    why,
                    "a secret's name must consist of lower case letters, digits and inner hyphens");
     }
@@ -113,17 +114,17 @@ bool container_rules_mount(const struct mount_spec *m, struct buf *why)
         m->kind == MOUNT_KIND_HOST || m->kind == MOUNT_KIND_TMPFS || m->kind == MOUNT_KIND_DEVICE;
 
     if (!is_mount_point(m->at))
-        return refuse(why, "a mount point must be an absolute path below /, without . and ..");
+        return fail_with(why, "a mount point must be an absolute path below /, without . and ..");
     if (m->subpath.len && ((!stored && m->kind != MOUNT_KIND_CONTENT) || !relpath_ok(m->subpath)))
-        return refuse(
+        return fail_with(
             why, "a subpath must be a relative path without . and .., in a volume or in content");
     if (m->options.len && !has_options)
-        return refuse(why, "only host paths, tmpfs and devices have options");
+        return fail_with(why, "only host paths, tmpfs and devices have options");
     if ((m->uid || m->gid || m->mode) && m->kind != MOUNT_KIND_CONTENT &&
         m->kind != MOUNT_KIND_SECRET)
-        return refuse(why, "only content and secrets have uid, gid and mode");
+        return fail_with(why, "only content and secrets have uid, gid and mode");
     if (m->mode > 0777)
-        return refuse(why, "a mode can be at most 0777");
+        return fail_with(why, "a mode can be at most 0777");
     return check_source(m, why);
 }
 
@@ -133,7 +134,7 @@ static bool check_capabilities(const struct bytes *names, uint32_t n, struct buf
 {
     for (uint32_t i = 0; i < n; i++) {
         if (!capabilities_parse(names[i]))
-            return refuse(why, "there is no capability " BYTES_FMT, BYTES_ARG(names[i]));
+            return fail_with(why, "there is no capability " BYTES_FMT, BYTES_ARG(names[i]));
     }
     return true;
 }
@@ -145,29 +146,29 @@ static bool check_ulimit(const struct ulimit_spec *u, struct buf *why)
         "nofile", "nproc", "rss", "rtprio", "rttime", "sigpending", "stack",   NULL};
 
     if (!is_among(u->name, names))
-        return refuse(why, "there is no ulimit " BYTES_FMT, BYTES_ARG(u->name));
+        return fail_with(why, "there is no ulimit " BYTES_FMT, BYTES_ARG(u->name));
     if (u->soft < -1 || u->hard < -1 || (uint64_t)u->soft > (uint64_t)u->hard)
-        return refuse(why,
-                      "the soft limit of " BYTES_FMT " is above its hard limit, or one is below -1",
-                      BYTES_ARG(u->name));
+        return fail_with(
+            why, "the soft limit of " BYTES_FMT " is above its hard limit, or one is below -1",
+            BYTES_ARG(u->name));
     return true;
 }
 
 /* Only namespaced sysctls are allowed, because any other would affect the host. */
 static bool check_sysctl(const struct service_spec *spec, struct bytes name, struct buf *why)
 {
-    static const char *const of_ipc[] = {"kernel.msgmax", "kernel.msgmnb",          "kernel.msgmni",
-                                         "kernel.sem",    "kernel.shmall",          "kernel.shmmax",
-                                         "kernel.shmmni", "kernel.shm_rmid_forced", NULL};
-    bool ipc = is_among(name, of_ipc) || bytes_starts(name, bytes_str("fs.mqueue."));
+    static const char *const ipc_sysctls[] = {
+        "kernel.msgmax", "kernel.msgmnb", "kernel.msgmni",          "kernel.sem", "kernel.shmall",
+        "kernel.shmmax", "kernel.shmmni", "kernel.shm_rmid_forced", NULL};
+    bool ipc = is_among(name, ipc_sysctls) || bytes_starts(name, bytes_str("fs.mqueue."));
     bool network = bytes_starts(name, bytes_str("net."));
 
     if ((ipc && !spec->container.host_ipc) || (network && spec->network.mode != NETWORK_MODE_HOST))
         return true;
-    return refuse(why,
-                  "the sysctl " BYTES_FMT
-                  " belongs to no namespace of the container: set it on the hosts",
-                  BYTES_ARG(name));
+    return fail_with(why,
+                     "the sysctl " BYTES_FMT
+                     " belongs to no namespace of the container: set it on the hosts",
+                     BYTES_ARG(name));
 }
 
 /* VENDOR/CLASS=NAME, as defined by the Container Device Interface. */
@@ -196,15 +197,15 @@ static bool check_device(const struct device_spec *d, struct buf *why)
 {
     if (is_cdi_name(d->host))
         return (!d->at.len && !d->access.len) ||
-               refuse(why, "a CDI device has no path or access: its CDI file sets them");
+               fail_with(why, "a CDI device has no path or access: its CDI file sets them");
     if (!is_absolute(d->host) || (d->at.len && !is_mount_point(d->at)))
-        return refuse(why,
-                      "the device " BYTES_FMT
-                      " needs absolute paths, or a CDI name such as nvidia.com/gpu=0",
-                      BYTES_ARG(d->host));
+        return fail_with(why,
+                         "the device " BYTES_FMT
+                         " needs absolute paths, or a CDI name such as nvidia.com/gpu=0",
+                         BYTES_ARG(d->host));
     for (size_t i = 0; i < d->access.len; i++) {
         if (d->access.data[i] != 'r' && d->access.data[i] != 'w' && d->access.data[i] != 'm')
-            return refuse(why, "the access to a device must consist of the letters r, w and m");
+            return fail_with(why, "the access to a device must consist of the letters r, w and m");
     }
     return true;
 }
@@ -222,15 +223,16 @@ bool container_rules_settings(const struct service_spec *spec, struct buf *why)
               check_capabilities(c->cap_drop, c->cap_drop_n, why);
 
     if (ok && !c->image.len && !wire_is_zero(&container_spec_struct, c))
-        return refuse(why, "it has container settings or mounts, but no image");
+        return fail_with(why, "it has container settings or mounts, but no image");
     if (ok && bytes_starts(c->image, bytes_str(IMAGE_REFERENCE_LOGIN)))
-        return refuse(why, "the name of an image cannot begin with " IMAGE_REFERENCE_LOGIN);
+        return fail_with(why, "the name of an image cannot begin with " IMAGE_REFERENCE_LOGIN);
     if (ok && c->digest.len &&
         (!bytes_starts(c->digest, sha256) ||
          !blob_digest_ok(bytes_of(c->digest.data + sha256.len, c->digest.len - sha256.len))))
-        return refuse(why, "a digest must be sha256: and 64 hexadecimal digits");
+        return fail_with(why, "a digest must be sha256: and 64 hexadecimal digits");
     if (ok && (!is_host_name(c->hostname) || !is_host_name(c->domainname)))
-        return refuse(why, "a host name or domain name has at most 64 letters, digits, _, . and -");
+        return fail_with(why,
+                         "a host name or domain name has at most 64 letters, digits, _, . and -");
     for (uint32_t i = 0; ok && i < c->ulimits_n; i++)
         ok = check_ulimit(&c->ulimits[i], why);
     for (uint32_t i = 0; ok && i < c->sysctls_n; i++)

@@ -9,7 +9,7 @@
 
 /* ---- copies ---- */
 
-static struct bytes put_at(uint8_t **at, struct bytes b)
+static struct bytes copy_and_advance(uint8_t **at, struct bytes b)
 {
     struct bytes ret = {0};
 
@@ -31,8 +31,8 @@ static void copy_store(struct arena *mem, struct effect_store *s)
 
     for (uint32_t i = 0; i < s->writes_n; i++) {
         writes[i] = s->writes[i];
-        writes[i].key = put_at(&at, s->writes[i].key);
-        writes[i].value = put_at(&at, s->writes[i].value);
+        writes[i].key = copy_and_advance(&at, s->writes[i].key);
+        writes[i].value = copy_and_advance(&at, s->writes[i].value);
     }
     s->writes = writes;
 }
@@ -106,10 +106,10 @@ void effects_reset(struct effects *e)
 
 void effects_swap(struct effects *a, struct effects *b)
 {
-    struct effects former = *a;
+    struct effects previous = *a;
 
     *a = *b;
-    *b = former;
+    *b = previous;
 }
 
 void effects_move(struct effects *e, struct effects *from)
@@ -126,15 +126,15 @@ void effects_move(struct effects *e, struct effects *from)
 
 uint64_t effects_wait(struct effects *e, uint64_t token)
 {
-    uint64_t former = e->wait;
+    uint64_t previous = e->wait;
 
     e->wait = token;
-    return former;
+    return previous;
 }
 
 /* ---- common effects ---- */
 
-static void add(struct effects *e, struct effect effect)
+static void add_with_wait(struct effects *e, struct effect effect)
 {
     effect.wait = e->wait;
     effects_add(e, &effect);
@@ -142,23 +142,23 @@ static void add(struct effects *e, struct effect effect)
 
 void effect_send(struct effects *e, struct bytes uri, enum wire_lane lane, struct bytes frame)
 {
-    add(e,
-        (struct effect){.kind = EFFECT_SEND, .send = {.uri = uri, .lane = lane, .frame = frame}});
+    add_with_wait(e, (struct effect){.kind = EFFECT_SEND,
+                                     .send = {.uri = uri, .lane = lane, .frame = frame}});
 }
 
 void effect_reply(struct effects *e, uint64_t route, struct bytes frame)
 {
-    add(e, (struct effect){.kind = EFFECT_REPLY, .reply = {route, frame}});
+    add_with_wait(e, (struct effect){.kind = EFFECT_REPLY, .reply = {route, frame}});
 }
 
 void effect_publish(struct effects *e, struct bytes frame)
 {
-    add(e, (struct effect){.kind = EFFECT_PUBLISH, .publish = frame});
+    add_with_wait(e, (struct effect){.kind = EFFECT_PUBLISH, .publish = frame});
 }
 
 void effect_subscribe(struct effects *e, struct bytes uri, bool on)
 {
-    add(e, (struct effect){.kind = EFFECT_SUBSCRIBE, .subscribe = {uri, on}});
+    add_with_wait(e, (struct effect){.kind = EFFECT_SUBSCRIBE, .subscribe = {uri, on}});
 }
 
 void effect_log(struct effects *e, enum log_level level, const char *format, ...)
@@ -170,5 +170,5 @@ void effect_log(struct effects *e, enum log_level level, const char *format, ...
     int len = vsnprintf(text, sizeof(text), format, args);
     va_end(args);
     assert(len >= 0);
-    add(e, (struct effect){.kind = EFFECT_LOG, .log = {level, bytes_str(text)}});
+    add_with_wait(e, (struct effect){.kind = EFFECT_LOG, .log = {level, bytes_str(text)}});
 }

@@ -33,7 +33,7 @@
 #define LOOKUP_META_CLUSTER "kith-cluster"
 /* "PASSING WARNING": an endpoint's weights in these two health states. */
 #define LOOKUP_META_WEIGHTS "kith-weights"
-/* Followed by an index: a tag that is too long for the list of tags. Readers put it back (fingerprint_in_order()). */
+/* Followed by an index: a tag that is too long for the list of tags. Readers put it back (fingerprint_normalize()). */
 #define LOOKUP_META_TAG "kith-tag-"
 
 /*

@@ -10,7 +10,7 @@ void frame_pack(struct buf *out, const struct envelope *envelope, struct bytes p
     buf_append(out, payload.data, payload.len);
 }
 
-static int refuse(struct wire_error *err, int code, const char *field, const char *why)
+static int set_error(struct wire_error *err, int code, const char *field, const char *why)
 {
     *err = (struct wire_error){.field = field, .why = why};
     return code;
@@ -27,12 +27,12 @@ static int read_envelope(struct frame *ret, struct bytes in, struct wire_error *
         return FRAME_GARBAGE;
     assert(none.used_bytes == 0);
     if (ret->envelope.format != FRAME_FORMAT)
-        return refuse(err, FRAME_PROTO, "envelope.format", "of another version");
+        return set_error(err, FRAME_PROTO, "envelope.format", "of another version");
     ret->payload = bytes_of(in.data + len, in.len - len);
     return 0;
 }
 
-static bool cluster_fits(const struct envelope *e, const struct ulid *own)
+static bool is_cluster_accepted(const struct envelope *e, const struct ulid *own)
 {
     if (ulid_is_zero(own) || ulid_equal(own, &e->cluster))
         return true;
@@ -45,23 +45,25 @@ int frame_unpack(struct frame *ret, struct bytes in, const struct ulid *cluster,
     const struct envelope *e = &ret->envelope;
 
     if (in.len > FRAME_MAX_BYTES)
-        return refuse(err, FRAME_SIZE, "frame", "too large");
+        return set_error(err, FRAME_SIZE, "frame", "too large");
     int r = read_envelope(ret, in, err);
     if (r != 0)
         return r;
-    if (!cluster_fits(e, cluster))
-        return refuse(err, FRAME_CLUSTER, "envelope.cluster", "another cluster's");
+    if (!is_cluster_accepted(e, cluster))
+        return set_error(err, FRAME_CLUSTER, "envelope.cluster", "another cluster's");
     if (e->proto_min > FRAME_PROTO_MAX)
-        return refuse(err, FRAME_PROTO, "envelope.proto_min", "newer than this version supports");
+        return set_error(err, FRAME_PROTO, "envelope.proto_min",
+                         "newer than this version supports");
     if (e->proto_max < FRAME_PROTO_MIN)
-        return refuse(err, FRAME_PROTO, "envelope.proto_max", "older than this version supports");
+        return set_error(err, FRAME_PROTO, "envelope.proto_max",
+                         "older than this version supports");
     ret->info = frame_kind(e->kind);
     if (ret->info == NULL)
-        return refuse(err, FRAME_KIND, "envelope.kind", "not known");
+        return set_error(err, FRAME_KIND, "envelope.kind", "not known");
     if (ret->info->lane != e->lane)
-        return refuse(err, FRAME_GARBAGE, "envelope.lane", "not the lane of this kind");
+        return set_error(err, FRAME_GARBAGE, "envelope.lane", "not the lane of this kind");
     if (ret->payload.len > ret->info->max_bytes)
-        return refuse(err, FRAME_SIZE, ret->info->type->name, "too large");
+        return set_error(err, FRAME_SIZE, ret->info->type->name, "too large");
     return 0;
 }
 
@@ -72,10 +74,10 @@ const struct wire_kind_info *frame_kind(uint32_t kind)
 
     while (low < high) {
         uint32_t mid = low + (high - low) / 2;
-        uint32_t there = (uint32_t)wire_kinds[mid].kind;
-        if (there == kind)
+        uint32_t mid_kind = (uint32_t)wire_kinds[mid].kind;
+        if (mid_kind == kind)
             return &wire_kinds[mid];
-        if (there < kind)
+        if (mid_kind < kind)
             low = mid + 1;
         else
             high = mid;
@@ -96,7 +98,7 @@ int frame_check_payload(uint32_t kind, struct bytes payload, struct arena *mem,
     const struct wire_kind_info *info = frame_kind(kind);
 
     if (info == NULL)
-        return refuse(err, WIRE_BAD, "envelope.kind", "not known");
+        return set_error(err, WIRE_BAD, "envelope.kind", "not known");
     return wire_decode(arena_alloc(mem, info->type->size), info->type, payload, mem, err);
 }
 

@@ -14,9 +14,9 @@ struct bytes image_reference_digest(struct bytes reference)
     if (reference.len <= len || reference.data[reference.len - len - 1] != '@')
         return (struct bytes){0};
     struct bytes digest = bytes_of(reference.data + reference.len - len, len);
-    struct bytes sum = bytes_of(reference.data + reference.len - BLOB_DIGEST_LEN, BLOB_DIGEST_LEN);
+    struct bytes hex = bytes_of(reference.data + reference.len - BLOB_DIGEST_LEN, BLOB_DIGEST_LEN);
 
-    return bytes_starts(digest, bytes_str(ALGORITHM)) && blob_digest_ok(sum) ? digest
+    return bytes_starts(digest, bytes_str(ALGORITHM)) && blob_digest_ok(hex) ? digest
                                                                              : (struct bytes){0};
 }
 
@@ -131,7 +131,7 @@ struct image_owner image_reference_owner_for(struct bytes stack, struct bytes se
     return (struct image_owner){service.len ? IMAGE_OWNER_SERVICE : IMAGE_OWNER_CLUSTER, service};
 }
 
-static bool read_name(struct bytes name, bool *ret_tagged)
+static bool validate_name(struct bytes name, bool *ret_tagged)
 {
     *ret_tagged = false;
     for (size_t i = 0; i < name.len; i++) {
@@ -157,7 +157,7 @@ struct bytes image_reference_pushed(struct image_owner owner, struct bytes name,
         (void)take_prefix(&name, "docker.io/");
         (void)take_prefix(&name, "library/");
     }
-    if (owner.kind == IMAGE_OWNER_NONE || !read_name(name, &tagged) ||
+    if (owner.kind == IMAGE_OWNER_NONE || !validate_name(name, &tagged) ||
         (owner.kind != IMAGE_OWNER_CLUSTER && !volume_name_ok(owner.name)))
         return (struct bytes){0};
     struct bytes ret = bytes_str(arena_printf(

@@ -31,12 +31,12 @@ void ingress_names_set(struct mesh_spec *mesh, const struct ingress_name *names,
     mesh->more_names_n = count > 1 ? count - 1 : 0;
 }
 
-static uint8_t lower(uint8_t c)
+static uint8_t to_lower(uint8_t c)
 {
     return c >= 'A' && c <= 'Z' ? (uint8_t)(c - 'A' + 'a') : c;
 }
 
-static struct bytes without_dots(struct bytes host)
+static struct bytes strip_trailing_dots(struct bytes host)
 {
     while (host.len && host.data[host.len - 1] == '.')
         host.len--;
@@ -45,11 +45,11 @@ static struct bytes without_dots(struct bytes host)
 
 struct bytes ingress_name_normal(struct bytes host, struct arena *mem)
 {
-    host = without_dots(host);
+    host = strip_trailing_dots(host);
     uint8_t *name = arena_alloc(mem, host.len + 1);
 
     for (size_t k = 0; k < host.len; k++)
-        name[k] = lower(host.data[k]);
+        name[k] = to_lower(host.data[k]);
     return bytes_of(name, host.len);
 }
 
@@ -57,9 +57,9 @@ bool ingress_name_equal(struct bytes a, struct bytes b)
 {
     size_t k = 0;
 
-    a = without_dots(a);
-    b = without_dots(b);
-    while (a.len == b.len && k < a.len && lower(a.data[k]) == lower(b.data[k]))
+    a = strip_trailing_dots(a);
+    b = strip_trailing_dots(b);
+    while (a.len == b.len && k < a.len && to_lower(a.data[k]) == to_lower(b.data[k]))
         k++;
     return a.len == b.len && k == a.len;
 }

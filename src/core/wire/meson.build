@@ -10,7 +10,7 @@ kith_wire = static_library(
         'frame.c',
         'image_reference.c',
         'ingress_names.c',
-        'later.c',
+        'unknown_fields.c',
         'post.c',
         'print.c',
         'registry_login.c',

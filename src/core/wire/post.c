@@ -3,8 +3,8 @@
 #include <assert.h>
 
 /* Builds a frame in *out with the next sequence number of the kind's lane. Returns that lane. */
-static enum wire_lane pack(struct post *p, struct buf *out, enum wire_kind kind,
-                           struct bytes payload, uint64_t correlation)
+static enum wire_lane pack_frame(struct post *p, struct buf *out, enum wire_kind kind,
+                                 struct bytes payload, uint64_t correlation)
 {
     const struct wire_kind_info *info = frame_kind(kind);
 
@@ -22,8 +22,8 @@ static enum wire_lane pack(struct post *p, struct buf *out, enum wire_kind kind,
         .correlation = correlation,
     };
     frame_pack(out, &envelope, payload);
-    p->made[info->lane].frames++;
-    p->made[info->lane].bytes += buf_bytes(out).len;
+    p->sent[info->lane].frames++;
+    p->sent[info->lane].bytes += buf_bytes(out).len;
     return info->lane;
 }
 
@@ -31,7 +31,7 @@ void post_send(struct post *p, struct effects *out, struct bytes uri, enum wire_
                struct bytes payload, uint64_t correlation)
 {
     struct buf frame = {0};
-    enum wire_lane lane = pack(p, &frame, kind, payload, correlation);
+    enum wire_lane lane = pack_frame(p, &frame, kind, payload, correlation);
 
     effect_send(out, uri, lane, buf_bytes(&frame));
     buf_deinit(&frame);
@@ -43,7 +43,7 @@ void post_send_remote(struct post *p, struct effects *out, struct bytes uri,
     struct buf frame = {0};
     struct effect effect = {.kind = EFFECT_SEND, .wait = out->wait};
 
-    effect.send.lane = pack(p, &frame, kind, payload, /* correlation= */ 0);
+    effect.send.lane = pack_frame(p, &frame, kind, payload, /* correlation= */ 0);
     effect.send.uri = uri;
     effect.send.frame = buf_bytes(&frame);
     effect.send.gateway = *gateway;
@@ -56,7 +56,7 @@ void post_reply(struct post *p, struct effects *out, uint64_t route, enum wire_k
 {
     struct buf frame = {0};
 
-    pack(p, &frame, kind, payload, correlation);
+    pack_frame(p, &frame, kind, payload, correlation);
     effect_reply(out, route, buf_bytes(&frame));
     buf_deinit(&frame);
 }
@@ -65,7 +65,7 @@ void post_publish(struct post *p, struct effects *out, enum wire_kind kind, stru
 {
     struct buf frame = {0};
 
-    pack(p, &frame, kind, payload, /* correlation */ 0);
+    pack_frame(p, &frame, kind, payload, /* correlation */ 0);
     effect_publish(out, buf_bytes(&frame));
     buf_deinit(&frame);
 }

@@ -13,7 +13,7 @@ struct post_count {
 struct post {
     struct ulid cluster, self, boot;
     uint64_t seq[POST_LANES];
-    struct post_count made[POST_LANES]; /* by lane; a published frame counts once */
+    struct post_count sent[POST_LANES]; /* by lane; a published frame counts once */
 };
 
 /* Kind and lane come from the message's definition. `payload` is the encoded message. */

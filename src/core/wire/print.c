@@ -24,7 +24,7 @@ static void print_integer(struct buf *out, const struct wire_field *f, const voi
         buf_printf(out, "%" PRIu64, wire_load(f, p));
 }
 
-static void print_one(struct buf *out, const struct wire_field *f, const void *p)
+static void print_value(struct buf *out, const struct wire_field *f, const void *p)
 {
     switch (f->type) {
     case WIRE_T_BOOL:
@@ -59,7 +59,7 @@ static void print_list(struct buf *out, const struct wire_field *f, struct wire_
     for (uint32_t i = 0; i < list.n; i++) {
         if (i > 0)
             buf_byte(out, ',');
-        print_one(out, f, list.items + i * f->item_size);
+        print_value(out, f, list.items + i * f->item_size);
     }
     buf_byte(out, ']');
 }
@@ -80,7 +80,7 @@ void wire_print(struct buf *out, const struct wire_struct *type, const void *v)
         else if (f->list)
             print_list(out, f, wire_load_list(f, v));
         else
-            print_one(out, f, wire_field_at(f, v));
+            print_value(out, f, wire_field_at(f, v));
     }
     buf_byte(out, '}');
 }

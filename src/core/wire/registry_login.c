@@ -8,14 +8,14 @@
 #define ALPHANUMERIC "abcdefghijklmnopqrstuvwxyz0123456789"
 #define HASH_DIGITS  8
 
-static struct bytes before(struct bytes text, uint8_t sign)
+static struct bytes prefix_before(struct bytes text, uint8_t delimiter)
 {
-    const uint8_t *at = text.len ? memchr(text.data, sign, text.len) : NULL;
+    const uint8_t *at = text.len ? memchr(text.data, delimiter, text.len) : NULL;
 
     return at ? bytes_of(text.data, (size_t)(at - text.data)) : text;
 }
 
-static struct bytes after(struct bytes text, size_t len)
+static struct bytes skip_bytes(struct bytes text, size_t len)
 {
     return bytes_of(text.data + len, text.len - len);
 }
@@ -30,12 +30,12 @@ static struct bytes without_alias(struct bytes host)
 
 struct bytes registry_login_registry(struct bytes image)
 {
-    struct bytes first = before(image, '/');
+    struct bytes first = prefix_before(image, '/');
 
     if (!image.len || image_reference_is_layout(image) || image_reference_is_pushed(image))
         return (struct bytes){0};
-    bool is_host = before(first, '.').len < first.len || before(first, ':').len < first.len ||
-                   bytes_equal_str(first, "localhost");
+    bool is_host = prefix_before(first, '.').len < first.len ||
+                   prefix_before(first, ':').len < first.len || bytes_equal_str(first, "localhost");
 
     return first.len < image.len && is_host ? without_alias(first) : bytes_str(DOCKER_HUB);
 }
@@ -51,8 +51,8 @@ struct bytes registry_login_normalize(struct bytes typed, struct arena *mem)
     struct bytes host = bytes_str(text);
 
     if (bytes_starts(host, bytes_str("https://")) || bytes_starts(host, bytes_str("http://")))
-        host = after(host, before(host, '/').len + 2);
-    host = before(host, '/');
+        host = skip_bytes(host, prefix_before(host, '/').len + 2);
+    host = prefix_before(host, '/');
     if (strspn((const char *)host.data, ALPHANUMERIC ".:-_[]") < host.len)
         return bytes_str("");
     return without_alias(host);
@@ -80,17 +80,17 @@ struct bytes registry_login_secret(struct bytes prefix, struct bytes registry, s
 bool registry_login_split(struct bytes value, struct bytes *ret_registry,
                           struct bytes *ret_credentials)
 {
-    *ret_registry = before(value, '\n');
+    *ret_registry = prefix_before(value, '\n');
     if (!ret_registry->len || ret_registry->len == value.len)
         return false;
-    *ret_credentials = after(value, ret_registry->len + 1);
-    return before(*ret_credentials, ':').len < ret_credentials->len;
+    *ret_credentials = skip_bytes(value, ret_registry->len + 1);
+    return prefix_before(*ret_credentials, ':').len < ret_credentials->len;
 }
 
-const char *registry_login_advice(const char *said, struct bytes image, struct arena *mem)
+const char *registry_login_advice(const char *output, struct bytes image, struct arena *mem)
 {
-    if (!strstr(said, "unauthorized") && !strstr(said, "authentication required") &&
-        !strstr(said, "denied: ") && !strstr(said, "invalid username/password"))
+    if (!strstr(output, "unauthorized") && !strstr(output, "authentication required") &&
+        !strstr(output, "denied: ") && !strstr(output, "invalid username/password"))
         return "";
     return arena_printf(mem,
                         "; if the image is private, run `kith images login " BYTES_FMT " USER`",

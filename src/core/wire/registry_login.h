@@ -30,6 +30,6 @@ bool registry_login_split(struct bytes value, struct bytes *ret_registry,
 
 /* Returns a suffix for an error message that explains how to log in, if skopeo's `output` shows an authentication
  * failure; else "". Allocates in `mem`. */
-const char *registry_login_advice(const char *said, struct bytes image, struct arena *mem);
+const char *registry_login_advice(const char *output, struct bytes image, struct arena *mem);
 
 #endif

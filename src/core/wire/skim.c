@@ -8,7 +8,7 @@ struct head {
     bool container;
 };
 
-static uint64_t big_endian(const uint8_t *p, size_t len)
+static uint64_t read_big_endian(const uint8_t *p, size_t len)
 {
     uint64_t v = 0;
 
@@ -18,49 +18,50 @@ static uint64_t big_endian(const uint8_t *p, size_t len)
 }
 
 /* Reads the length field of 1, 2 or 4 bytes after the first byte. Returns false if it is truncated. */
-static bool length(struct bytes in, size_t bytes, uint64_t *ret)
+static bool read_length(struct bytes in, size_t bytes, uint64_t *ret)
 {
     if (in.len < 1 + bytes)
         return false;
-    *ret = big_endian(in.data + 1, bytes);
+    *ret = read_big_endian(in.data + 1, bytes);
     return true;
 }
 
 /* For str, bin and ext: a length field, a type byte (ext only), then the body. */
-static bool head_sized(struct bytes in, size_t length_bytes, size_t type_bytes, struct head *ret)
+static bool read_sized_head(struct bytes in, size_t length_bytes, size_t type_bytes,
+                            struct head *ret)
 {
     ret->head_bytes = 1 + length_bytes + type_bytes;
-    return length(in, length_bytes, &ret->body_bytes);
+    return read_length(in, length_bytes, &ret->body_bytes);
 }
 
-static bool head_container(struct bytes in, size_t length_bytes, uint64_t per_item,
-                           struct head *ret)
+static bool read_container_head(struct bytes in, size_t length_bytes, uint64_t per_item,
+                                struct head *ret)
 {
     ret->head_bytes = 1 + length_bytes;
     ret->container = true;
-    if (!length(in, length_bytes, &ret->values))
+    if (!read_length(in, length_bytes, &ret->values))
         return false;
     ret->values *= per_item;
     return true;
 }
 
-static void head_container_short(uint64_t values, struct head *ret)
+static void set_fix_container(uint64_t values, struct head *ret)
 {
     ret->container = true;
     ret->values = values;
 }
 
 /* Handles the formats 0xc0 to 0xdf of the specification. */
-static bool head_long(struct bytes in, struct head *ret)
+static bool read_long_head(struct bytes in, struct head *ret)
 {
     uint8_t c = in.data[0];
 
     if (c == 0xc0 || c == 0xc2 || c == 0xc3) /* nil, false, true */
         return true;
     if (c >= 0xc4 && c <= 0xc6) /* bin 8, 16, 32 */
-        return head_sized(in, (size_t)1 << (c - 0xc4), 0, ret);
+        return read_sized_head(in, (size_t)1 << (c - 0xc4), 0, ret);
     if (c >= 0xc7 && c <= 0xc9) /* ext 8, 16, 32 */
-        return head_sized(in, (size_t)1 << (c - 0xc7), 1, ret);
+        return read_sized_head(in, (size_t)1 << (c - 0xc7), 1, ret);
     if (c == 0xca || c == 0xcb) /* float 32, 64 */
         ret->body_bytes = c == 0xca ? 4 : 8;
     else if (c >= 0xcc && c <= 0xcf) /* uint 8 to 64 */
@@ -70,17 +71,17 @@ static bool head_long(struct bytes in, struct head *ret)
     else if (c >= 0xd4 && c <= 0xd8) /* fixext 1 to 16, with a type */
         ret->body_bytes = 1 + ((uint64_t)1 << (c - 0xd4));
     else if (c >= 0xd9 && c <= 0xdb) /* str 8, 16, 32 */
-        return head_sized(in, (size_t)1 << (c - 0xd9), 0, ret);
+        return read_sized_head(in, (size_t)1 << (c - 0xd9), 0, ret);
     else if (c == 0xdc || c == 0xdd) /* array 16, 32 */
-        return head_container(in, (size_t)2 << (c - 0xdc), 1, ret);
+        return read_container_head(in, (size_t)2 << (c - 0xdc), 1, ret);
     else if (c == 0xde || c == 0xdf) /* map 16, 32 */
-        return head_container(in, (size_t)2 << (c - 0xde), 2, ret);
+        return read_container_head(in, (size_t)2 << (c - 0xde), 2, ret);
     else
         return false; /* 0xc1 is never used */
     return true;
 }
 
-static bool head_read(struct bytes in, struct head *ret)
+static bool read_head(struct bytes in, struct head *ret)
 {
     if (in.len == 0)
         return false;
@@ -88,13 +89,13 @@ static bool head_read(struct bytes in, struct head *ret)
     uint8_t c = in.data[0];
     *ret = (struct head){.head_bytes = 1};
     if (c >= 0xc0 && c <= 0xdf)
-        return head_long(in, ret);
+        return read_long_head(in, ret);
     if (c >= 0xa0 && c < 0xc0)
         ret->body_bytes = c & 0x1f;
     else if (c >= 0x90 && c < 0xa0)
-        head_container_short(c & 0x0f, ret);
+        set_fix_container(c & 0x0f, ret);
     else if (c >= 0x80 && c < 0x90)
-        head_container_short((uint64_t)(c & 0x0f) * 2, ret);
+        set_fix_container((uint64_t)(c & 0x0f) * 2, ret);
     return true; /* anything else is a fixint, which has no body */
 }
 
@@ -114,7 +115,7 @@ int skim(struct bytes in, size_t *ret_len, const char **why)
             level--;
         }
         left[level]--;
-        if (at == in.len || !head_read(bytes_of(in.data + at, in.len - at), &head) ||
+        if (at == in.len || !read_head(bytes_of(in.data + at, in.len - at), &head) ||
             head.head_bytes > in.len - at) {
             *why = "truncated, or not MessagePack";
             return SKIM_BAD;

@@ -11,7 +11,7 @@
 
 /* ---- addresses ---- */
 
-static struct bytes after(struct bytes text, size_t n)
+static struct bytes skip_bytes(struct bytes text, size_t n)
 {
     return n ? bytes_of(text.data + n, text.len - n) : text;
 }
@@ -20,19 +20,19 @@ static bool skip_prefix(struct bytes *text, const char *prefix)
 {
     if (!bytes_starts(*text, bytes_str(prefix)))
         return false;
-    *text = after(*text, strlen(prefix));
+    *text = skip_bytes(*text, strlen(prefix));
     return true;
 }
 
 /* Returns the length of the prefix that consists of letters, digits and `symbols`. */
-static size_t span(struct bytes text, const char *signs)
+static size_t span_length(struct bytes text, const char *symbols)
 {
     size_t n = 0;
 
     for (; n < text.len; n++) {
         uint8_t c = text.data[n];
 
-        if (!ascii_is_alnum(c) && !(c && strchr(signs, c)))
+        if (!ascii_is_alnum(c) && !(c && strchr(symbols, c)))
             break;
     }
     return n;
@@ -44,8 +44,8 @@ static bool take_authority(struct bytes *text, struct bytes *ret_host, uint16_t 
     bool brackets = skip_prefix(text, "[");
     uint64_t port;
 
-    *ret_host = bytes_of(text->data, span(*text, brackets ? ":." : ".-_"));
-    *text = after(*text, ret_host->len);
+    *ret_host = bytes_of(text->data, span_length(*text, brackets ? ":." : ".-_"));
+    *text = skip_bytes(*text, ret_host->len);
     *ret_port = 0;
     if (!ret_host->len || (brackets && !skip_prefix(text, "]")))
         return false;
@@ -66,7 +66,7 @@ static bool is_url(struct bytes text)
     if (!(skip_prefix(&text, "http://") || skip_prefix(&text, "https://")) ||
         !take_authority(&text, &host, &port))
         return false;
-    return !text.len || (text.data[0] == '/' && span(text, "/.-_~%:+=,") == text.len);
+    return !text.len || (text.data[0] == '/' && span_length(text, "/.-_~%:+=,") == text.len);
 }
 
 bool telemetry_rules_syslog(struct syslog_address *ret, struct bytes text)
@@ -77,7 +77,7 @@ bool telemetry_rules_syslog(struct syslog_address *ret, struct bytes text)
     if (skip_prefix(&text, "unix://")) {
         ret->host = text;
         return text.len > 1 && text.len <= SOCKET_PATH_MAX && text.data[0] == '/' &&
-               span(text, "/.-_@+") == text.len;
+               span_length(text, "/.-_@+") == text.len;
     }
     if (skip_prefix(&text, "tcp://"))
         ret->transport = SYSLOG_TCP;
@@ -94,7 +94,7 @@ static const char *const signals[] = {[TELEMETRY_SINK_OTLP_LOGS] = "logs",
                                       [TELEMETRY_SINK_OTLP_METRICS] = "metrics",
                                       [TELEMETRY_SINK_OTLP_TRACES] = "traces"};
 
-static struct bytes own_url(const struct telemetry_settings *s, enum telemetry_sink sink)
+static struct bytes signal_url(const struct telemetry_settings *s, enum telemetry_sink sink)
 {
     return sink == TELEMETRY_SINK_OTLP_LOGS      ? s->logs_endpoint
            : sink == TELEMETRY_SINK_OTLP_METRICS ? s->metrics_endpoint
@@ -113,7 +113,7 @@ int64_t telemetry_rules_since_ms(const struct telemetry_settings *s, enum teleme
 bool telemetry_rules_url(struct buf *out, const struct telemetry_settings *s,
                          enum telemetry_sink sink)
 {
-    struct bytes own = own_url(s, sink), base = s->endpoint;
+    struct bytes own = signal_url(s, sink), base = s->endpoint;
 
     if (sink >= COUNT(signals) || (!own.len && !base.len))
         return false;
@@ -159,7 +159,7 @@ bool telemetry_rules_header_value(struct bytes text, struct bytes *ret)
     return text.len && text.len <= EFFECT_TELEMETRY_SECRETS_MAX;
 }
 
-static uint8_t lower(uint8_t c)
+static uint8_t to_lower(uint8_t c)
 {
     return c >= 'A' && c <= 'Z' ? (uint8_t)(c - 'A' + 'a') : c;
 }
@@ -168,7 +168,7 @@ bool telemetry_rules_same_header(struct bytes a, struct bytes b)
 {
     size_t i = 0;
 
-    while (i < a.len && i < b.len && lower(a.data[i]) == lower(b.data[i]))
+    while (i < a.len && i < b.len && to_lower(a.data[i]) == to_lower(b.data[i]))
         i++;
     return i == a.len && i == b.len;
 }
@@ -255,7 +255,7 @@ static bool check_endpoints(const struct telemetry_settings *s, struct buf *why)
     uint32_t sinks = telemetry_rules_sinks(s);
 
     for (unsigned sink = 0; sink < COUNT(signals); sink++) {
-        struct bytes own = own_url(s, (enum telemetry_sink)sink);
+        struct bytes own = signal_url(s, (enum telemetry_sink)sink);
 
         if ((own.len && !is_url(own)) || (s->endpoint.len && !is_url(s->endpoint))) {
             buf_str(why, "an endpoint is an http or https URL without a user or a query, such as "

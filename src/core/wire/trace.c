@@ -22,7 +22,7 @@ void event_encode(struct buf *out, const struct event *event)
     buf_byte(out, (uint8_t)event->kind);
     append_number(out, (uint64_t)event->now_us);
     append_number(out, (uint64_t)event->wall_us);
-    wire_write(out, event_kinds[event->kind].table, &event->start);
+    wire_encode_unchecked(out, event_kinds[event->kind].table, &event->start);
     if (event->kind != EVENT_START)
         return;
     append_number(out, event->start.records_n);
@@ -84,5 +84,5 @@ void effect_encode(struct buf *out, const struct effect *effect)
 {
     buf_byte(out, (uint8_t)effect->kind);
     append_number(out, effect->wait);
-    wire_write(out, effect_kinds[effect->kind].table, &effect->send);
+    wire_encode_unchecked(out, effect_kinds[effect->kind].table, &effect->send);
 }

@@ -29,7 +29,7 @@ const char *wire_enum_name(const struct wire_enum *e, uint32_t id)
     return "?";
 }
 
-static bool enum_known(const struct wire_enum *e, uint64_t id)
+static bool is_enum_value(const struct wire_enum *e, uint64_t id)
 {
     for (uint32_t i = 0; i < e->values_n; i++) {
         if (e->values[i].id == id)
@@ -38,7 +38,7 @@ static bool enum_known(const struct wire_enum *e, uint64_t id)
     return false;
 }
 
-static const uint8_t *place(const struct wire_field *f, const void *v)
+static const uint8_t *field_address(const struct wire_field *f, const void *v)
 {
     return (const uint8_t *)v + f->offset;
 }
@@ -92,7 +92,7 @@ struct wire_list wire_load_list(const struct wire_field *f, const void *v)
 {
     struct wire_list list;
 
-    memcpy(&list.items, place(f, v), sizeof(list.items));
+    memcpy(&list.items, field_address(f, v), sizeof(list.items));
     memcpy(&list.n, (const uint8_t *)v + f->offset_n, sizeof(list.n));
     return list;
 }
@@ -102,8 +102,8 @@ const void *wire_field_at(const struct wire_field *f, const void *v)
     const void *p;
 
     if (!f->optional)
-        return place(f, v);
-    memcpy(&p, place(f, v), sizeof(p));
+        return field_address(f, v);
+    memcpy(&p, field_address(f, v), sizeof(p));
     return p;
 }
 
@@ -195,7 +195,7 @@ bool wire_equal(const struct wire_struct *type, const void *a, const void *b)
 
 /* ---- bounds checks, for both encoding and decoding ---- */
 
-static int refuse(struct wire_error *err, const char *field, const char *why)
+static int set_error(struct wire_error *err, const char *field, const char *why)
 {
     *err = (struct wire_error){.field = field, .why = why};
     return WIRE_BAD;
@@ -203,26 +203,26 @@ static int refuse(struct wire_error *err, const char *field, const char *why)
 
 static int check_unsigned(const struct wire_field *f, uint64_t v, struct wire_error *err)
 {
-    if (f->type == WIRE_T_ENUM && !f->open && !enum_known(f->names, v) && v != 0)
-        return refuse(err, f->path, "not a value of this enum");
+    if (f->type == WIRE_T_ENUM && !f->open && !is_enum_value(f->names, v) && v != 0)
+        return set_error(err, f->path, "not a value of this enum");
     if (f->type != WIRE_T_ENUM && (v > f->max_value || v < (uint64_t)f->min))
-        return refuse(err, f->path, "out of range");
+        return set_error(err, f->path, "out of range");
     return 0;
 }
 
 static int check_signed(const struct wire_field *f, int64_t v, struct wire_error *err)
 {
     if (v < f->min || v > (int64_t)f->max_value)
-        return refuse(err, f->path, "out of range");
+        return set_error(err, f->path, "out of range");
     return 0;
 }
 
 static int check_bytes(const struct wire_field *f, struct bytes b, struct wire_error *err)
 {
     if (b.len > f->max)
-        return refuse(err, f->path, "longer than allowed");
+        return set_error(err, f->path, "longer than allowed");
     if (f->type == WIRE_T_STR && !wire_text_ok(b))
-        return refuse(err, f->path, "not UTF-8 text");
+        return set_error(err, f->path, "not UTF-8 text");
     return 0;
 }
 
@@ -246,7 +246,7 @@ int wire_check_value(const struct wire_field *f, const void *p, struct wire_erro
 static int check_struct(const struct wire_struct *type, const void *v, int depth,
                         struct wire_error *err);
 
-static int check_one(const struct wire_field *f, const void *p, int depth, struct wire_error *err)
+static int check_item(const struct wire_field *f, const void *p, int depth, struct wire_error *err)
 {
     if (f->type == WIRE_T_STRUCT)
         return check_struct(f->sub, p, depth + 1, err);
@@ -259,9 +259,9 @@ static int check_list(const struct wire_field *f, struct wire_list list, int dep
     int r = 0;
 
     if (list.n > f->max_items)
-        return refuse(err, f->path, "more items than allowed");
+        return set_error(err, f->path, "more items than allowed");
     for (uint32_t i = 0; i < list.n && r == 0; i++)
-        r = check_one(f, list.items + i * f->item_size, depth + 1, err);
+        r = check_item(f, list.items + i * f->item_size, depth + 1, err);
     return r;
 }
 
@@ -271,7 +271,7 @@ static int check_struct(const struct wire_struct *type, const void *v, int depth
     int r = 0;
 
     if (depth > WIRE_MAX_DEPTH)
-        return refuse(err, type->name, "nested too deep");
+        return set_error(err, type->name, "nested too deep");
     for (uint32_t i = 0; i < type->fields_n && r == 0; i++) {
         const struct wire_field *f = &type->fields[i];
         if (!f->required && wire_field_is_zero(f, v))
@@ -279,7 +279,7 @@ static int check_struct(const struct wire_struct *type, const void *v, int depth
         if (f->list)
             r = check_list(f, wire_load_list(f, v), depth, err);
         else
-            r = check_one(f, wire_field_at(f, v), depth, err);
+            r = check_item(f, wire_field_at(f, v), depth, err);
     }
     return r;
 }
@@ -291,12 +291,12 @@ int wire_check(const struct wire_struct *type, const void *v, struct wire_error 
 
 /* ---- copies ---- */
 
-static bool points_somewhere(const struct wire_field *f)
+static bool needs_deep_copy(const struct wire_field *f)
 {
     return f->type == WIRE_T_STR || f->type == WIRE_T_BYTES || f->type == WIRE_T_STRUCT;
 }
 
-static void copy_one(struct arena *mem, const struct wire_field *f, void *p)
+static void copy_item(struct arena *mem, const struct wire_field *f, void *p)
 {
     if (f->type == WIRE_T_STR || f->type == WIRE_T_BYTES) {
         struct bytes copy = arena_bytes(mem, wire_load_bytes(p));
@@ -315,8 +315,8 @@ static void copy_list(struct arena *mem, const struct wire_field *f, uint8_t *v)
         items = arena_array(mem, list.n, f->item_size);
         memcpy(items, list.items, list.n * f->item_size);
     }
-    for (uint32_t i = 0; i < list.n && points_somewhere(f); i++)
-        copy_one(mem, f, items + i * f->item_size);
+    for (uint32_t i = 0; i < list.n && needs_deep_copy(f); i++)
+        copy_item(mem, f, items + i * f->item_size);
     memcpy(v + f->offset, &items, sizeof(items));
 }
 
@@ -341,7 +341,7 @@ void wire_copy(struct arena *mem, const struct wire_struct *type, void *ret, con
             copy_list(mem, f, ret);
         else if (f->optional)
             copy_optional(mem, f, ret);
-        else if (points_somewhere(f))
-            copy_one(mem, f, (uint8_t *)ret + f->offset);
+        else if (needs_deep_copy(f))
+            copy_item(mem, f, (uint8_t *)ret + f->offset);
     }
 }

@@ -47,7 +47,7 @@ static void task_free(struct task **at)
     mem_free(task);
 }
 
-static struct task **find(struct acme_actor *a, const char *id)
+static struct task **find_task(struct acme_actor *a, const char *id)
 {
     struct task **at = &a->tasks;
     while (*at != NULL && strcmp(ulid_text(&(*at)->e->id).s, id) != 0)
@@ -64,9 +64,9 @@ static struct report *result_new(const struct effect_acme *e)
 
 /* ---- new tasks ---- */
 
-static void release(struct acme_actor *a, const char *id)
+static void release_run(struct acme_actor *a, const char *id)
 {
-    struct task **at = find(a, id);
+    struct task **at = find_task(a, id);
     if (*at != NULL)
         task_free(at);
     lego_remove(a->root, id);
@@ -74,7 +74,7 @@ static void release(struct acme_actor *a, const char *id)
 }
 
 /* Returns false if the task has already finished, with its result in *r. */
-static bool begin(struct acme_actor *a, struct task *task, struct report *r)
+static bool start_task(struct acme_actor *a, struct task *task, struct report *r)
 {
     const struct effect_acme *e = task->e;
     struct acme_result *result = &r->event.acme;
@@ -91,11 +91,11 @@ static bool begin(struct acme_actor *a, struct task *task, struct report *r)
     return task->check != NULL;
 }
 
-static void take_job(struct acme_actor *a, struct job *job)
+static void handle_job(struct acme_actor *a, struct job *job)
 {
     const struct effect_acme *e = &job->effects.items[0].acme;
     if (e->task == ACME_TASK_RELEASE) {
-        release(a, ulid_text(&e->id).s);
+        release_run(a, ulid_text(&e->id).s);
         job_free(job);
         return;
     }
@@ -103,17 +103,17 @@ static void take_job(struct acme_actor *a, struct job *job)
     struct report *r = result_new(e);
     *task = (struct task){.next = a->tasks, .job = job, .e = e};
     a->tasks = task;
-    if (begin(a, task, r)) {
+    if (start_task(a, task, r)) {
         report_free(r);
         return;
     }
-    mail_send(a->pipe, r);
+    actor_msg_send(a->pipe, r);
     task_free(&a->tasks);
 }
 
 /* ---- running tasks ---- */
 
-static void take_answers(struct acme_actor *a)
+static void handle_http_responses(struct acme_actor *a)
 {
     struct epoll_event events[EVENTS_MAX];
     struct http_response result;
@@ -122,11 +122,11 @@ static void take_answers(struct acme_actor *a)
         http_get_ready(a->http, (int)(uint32_t)events[i].data.u64, events[i].events);
     http_get_time(a->http, clock_now_us());
     while (http_get_next(a->http, &result))
-        name_check_answered(&result);
+        name_check_on_response(&result);
 }
 
 /* Returns true if the task has finished, with its result in *r. */
-static bool is_over(struct acme_actor *a, struct task *task, struct report *r)
+static bool poll_task(struct acme_actor *a, struct task *task, struct report *r)
 {
     if (task->check != NULL)
         return name_check_turn(task->check, &r->event.acme, &r->mem);
@@ -136,12 +136,12 @@ static bool is_over(struct acme_actor *a, struct task *task, struct report *r)
     return true;
 }
 
-static void follow_tasks(struct acme_actor *a)
+static void poll_tasks(struct acme_actor *a)
 {
     for (struct task **at = &a->tasks; *at != NULL;) {
         struct report *r = result_new((*at)->e);
-        if (is_over(a, *at, r)) {
-            mail_send(a->pipe, r);
+        if (poll_task(a, *at, r)) {
+            actor_msg_send(a->pipe, r);
             task_free(at);
         } else {
             report_free(r);
@@ -150,31 +150,31 @@ static void follow_tasks(struct acme_actor *a)
     }
 }
 
-static void sweep(struct acme_actor *a)
+static void remove_unclaimed_runs(struct acme_actor *a)
 {
     DIR *dir = opendir(a->root);
     a->sweep_us = KITH_NEVER;
     if (dir == NULL)
         return;
     for (const struct dirent *e; (e = readdir(dir)) != NULL;)
-        if (e->d_name[0] != '.' && *find(a, e->d_name) == NULL)
-            release(a, e->d_name);
+        if (e->d_name[0] != '.' && *find_task(a, e->d_name) == NULL)
+            release_run(a, e->d_name);
     closedir(dir);
 }
 
-static void turn(struct acme_actor *a, bool *ret_end)
+static void run_turn(struct acme_actor *a, bool *ret_end)
 {
-    kith_time at_us = a->tasks != NULL ? clock_now_us() + PROCFS_LOOK_US : a->sweep_us;
+    kith_time at_us = a->tasks != NULL ? clock_now_us() + PROCFS_POLL_US : a->sweep_us;
     pollset_wait(&a->set, kith_time_min(at_us, http_get_deadline(a->http)));
     if (clock_now_us() >= a->sweep_us)
-        sweep(a);
-    take_answers(a);
-    follow_tasks(a);
-    for (struct job *job; (job = mail_receive(a->pipe, ret_end)) != NULL;)
-        take_job(a, job);
+        remove_unclaimed_runs(a);
+    handle_http_responses(a);
+    poll_tasks(a);
+    for (struct job *job; (job = actor_msg_receive(a->pipe, ret_end)) != NULL;)
+        handle_job(a, job);
 }
 
-static void actor(zsock_t *pipe, void *arg)
+static void run_actor(zsock_t *pipe, void *arg)
 {
     struct acme_actor *a = arg;
     struct pollset_item jobs = {0}, events = {0};
@@ -185,10 +185,10 @@ static void actor(zsock_t *pipe, void *arg)
     a->http = http_get_new(a->epoll_fd, /* tag= */ 0);
     pollset_init(&a->set);
     pollset_add_pipe(&a->set, &jobs, zsock_resolve(pipe));
-    pollset_add_fd(&a->set, &events, a->epoll_fd, /* tell= */ NULL, /* arg= */ NULL);
+    pollset_add_fd(&a->set, &events, a->epoll_fd, /* on_ready= */ NULL, /* arg= */ NULL);
     zsock_signal(pipe, 0);
     while (!end)
-        turn(a, &end);
+        run_turn(a, &end);
     while (a->tasks != NULL)
         task_free(&a->tasks);
     pollset_remove(&jobs);
@@ -196,7 +196,7 @@ static void actor(zsock_t *pipe, void *arg)
     pollset_deinit(&a->set);
     http_get_free(a->http);
     close(a->epoll_fd);
-    mail_end(pipe);
+    actor_msg_send_exit(pipe);
     mem_free(a);
 }
 
@@ -211,5 +211,5 @@ zactor_t *acme_actor_new(const char *data)
     struct acme_actor *a = mem_alloc(sizeof *a);
     /* Cannot fail: longer paths below DATA are already in use. */
     (void)rundir_path(a->root, data, ROOT, NULL);
-    return zactor_new(actor, a);
+    return zactor_new(run_actor, a);
 }

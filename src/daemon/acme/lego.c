@@ -28,10 +28,10 @@
 #define OUTPUT    "output"
 #define WORK      "work"
 
-#define ARGS_MAX    64
-#define READ_MAX    65536
-#define TIMED_OUT   124 /* exit status of timeout(1) */
-#define BY_A_SIGNAL 128
+#define ARGS_MAX           64
+#define READ_MAX           65536
+#define TIMED_OUT          124 /* exit status of timeout(1) */
+#define SIGNAL_STATUS_BASE 128
 
 static uid_t lego_user(void)
 {
@@ -74,18 +74,18 @@ static void record_process(const struct process *p, const char *dir, struct aren
 
 bool lego_has_ended(struct lego *l)
 {
-    if (l->runs && process_ended(&l->process)) {
+    if (l->running && process_has_exited(&l->process)) {
         process_reap(&l->process);
         lego_deinit(l);
     }
-    return !l->runs;
+    return !l->running;
 }
 
 void lego_deinit(struct lego *l)
 {
-    if (l->runs)
+    if (l->running)
         process_close(&l->process);
-    l->runs = false;
+    l->running = false;
 }
 
 void lego_remove(const char *root, const char *name)
@@ -155,7 +155,7 @@ static bool make_files(const char *root, const char *dir, const struct effect_ac
 }
 
 /* Appends the last READ_MAX bytes of a file that lego could have replaced by a link. */
-static void read_end(struct buf *out, const char *dir, const char *path)
+static void read_file_tail(struct buf *out, const char *dir, const char *path)
 {
     int fd = beneath_open_in(dir, path, O_RDONLY, BENEATH_NO_LINKS);
     if (fd < 0)
@@ -170,7 +170,7 @@ static void read_end(struct buf *out, const char *dir, const char *path)
 /* ---- starting ---- */
 
 /* Strips the trailing newline, as is done for a service's variables. */
-static struct bytes credential(const struct effect_acme *task, uint32_t i)
+static struct bytes trimmed_credential(const struct effect_acme *task, uint32_t i)
 {
     struct bytes value = task->credentials[i];
     value.len -= value.len > 0 && value.data[value.len - 1] == '\n';
@@ -178,7 +178,7 @@ static struct bytes credential(const struct effect_acme *task, uint32_t i)
     return value;
 }
 
-static void export(struct buf *script, struct bytes name, struct bytes value)
+static void append_export(struct buf *script, struct bytes name, struct bytes value)
 {
     buf_printf(script, "export " BYTES_FMT "='", BYTES_ARG(name));
     for (size_t i = 0; i < value.len; i++) {
@@ -198,11 +198,11 @@ static int open_script(const struct effect_acme *task)
     if (fd < 0)
         return -1;
     if (task->settings.ca_certificates.len > 0)
-        export(&script, bytes_str("LEGO_CA_CERTIFICATES"), bytes_str("ca.pem"));
+        append_export(&script, bytes_str("LEGO_CA_CERTIFICATES"), bytes_str("ca.pem"));
     for (uint32_t i = 0; i < dns->variables_n; i++)
-        export(&script, dns->variables[i].key, dns->variables[i].value);
+        append_export(&script, dns->variables[i].key, dns->variables[i].value);
     for (uint32_t i = 0; i < task->credentials_n; i++)
-        export(&script, dns->secrets[i].key, credential(task, i));
+        append_export(&script, dns->secrets[i].key, trimmed_credential(task, i));
     buf_str(&script, "\"$@\" </dev/null\necho $? >status\n");
     if (pwrite(fd, script.data, script.len, 0) != (ssize_t)script.len) {
         close(fd);
@@ -220,7 +220,7 @@ struct command {
 };
 
 /* `words` is split at its spaces. `value` follows as one word, unless it is empty. */
-static void add(struct command *c, const char *words, struct bytes value)
+static void add_args(struct command *c, const char *words, struct bytes value)
 {
     for (char *rest = arena_str(c->mem, bytes_str(words)), *word;
          (word = strsep(&rest, " ")) != NULL;)
@@ -235,29 +235,30 @@ static void make_command(struct command *c, const char *dir, const struct effect
     const struct https_settings *s = &task->settings;
     const struct bytes none = {0};
     unsigned uid = lego_user();
-    add(c, "/usr/bin/env --default-signal -C", bytes_str(arena_printf(c->mem, "%s/" WORK, dir)));
+    add_args(c, "/usr/bin/env --default-signal -C",
+             bytes_str(arena_printf(c->mem, "%s/" WORK, dir)));
     if (geteuid() == 0)
-        add(c,
-            arena_printf(c->mem, "setpriv --reuid=%u --regid=%u --clear-groups --no-new-privs", uid,
-                         uid),
-            none);
+        add_args(c,
+                 arena_printf(c->mem, "setpriv --reuid=%u --regid=%u --clear-groups --no-new-privs",
+                              uid, uid),
+                 none);
     const char *program = network_tool_find("lego", c->mem);
-    add(c, "/bin/sh -s -- /usr/bin/timeout --foreground " LEGO_TIMEOUT,
-        bytes_str(program != NULL ? program : "lego"));
-    add(c, "--path . --accept-tos --server", s->directory);
-    add(c, "--email", s->email);
-    add(c, "--domains", task->name);
+    add_args(c, "/bin/sh -s -- /usr/bin/timeout --foreground " LEGO_TIMEOUT,
+             bytes_str(program != NULL ? program : "lego"));
+    add_args(c, "--path . --accept-tos --server", s->directory);
+    add_args(c, "--email", s->email);
+    add_args(c, "--domains", task->name);
     if (s->dns.provider.len == 0) /* HAProxy answers the challenge */
-        add(c, "--http --http.webroot webroot", none);
+        add_args(c, "--http --http.webroot webroot", none);
     else
-        add(c, s->dns.skips_check ? "--dns.disable-cp --dns" : "--dns", s->dns.provider);
+        add_args(c, s->dns.skips_check ? "--dns.disable-cp --dns" : "--dns", s->dns.provider);
     for (uint32_t i = 0; i < s->dns.resolvers_n; i++)
-        add(c, "--dns.resolvers", s->dns.resolvers[i]);
-    add(c, "run", none);
+        add_args(c, "--dns.resolvers", s->dns.resolvers[i]);
+    add_args(c, "run", none);
 }
 
-static bool spawn(struct lego *l, const char *dir, const struct effect_acme *task,
-                  struct arena *mem)
+static bool spawn_lego(struct lego *l, const char *dir, const struct effect_acme *task,
+                       struct arena *mem)
 {
     struct command command = {.mem = mem};
     struct launched child;
@@ -265,12 +266,13 @@ static bool spawn(struct lego *l, const char *dir, const struct effect_acme *tas
     int output =
         open(arena_printf(mem, "%s/" OUTPUT, dir), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     make_command(&command, dir, task);
-    l->runs = input >= 0 && output >= 0 &&
-              launcher_joined(&child, command.argv,
-                              root_env_make(/* own= */ NULL, /* service= */ NULL, 0, mem),
-                              (int[]){input, output, output}) == 0;
+    l->running =
+        input >= 0 && output >= 0 &&
+        launcher_start_with_stdio(&child, command.argv,
+                                  root_env_make(/* own= */ NULL, /* service= */ NULL, 0, mem),
+                                  (int[]){input, output, output}) == 0;
     int error = errno;
-    if (l->runs) {
+    if (l->running) {
         l->process = child.process;
         record_process(&l->process, dir, mem);
     }
@@ -279,7 +281,7 @@ static bool spawn(struct lego *l, const char *dir, const struct effect_acme *tas
     if (output >= 0)
         close(output);
     errno = error;
-    return l->runs;
+    return l->running;
 }
 
 bool lego_start(struct lego *l, const char *root, const struct effect_acme *task,
@@ -288,13 +290,13 @@ bool lego_start(struct lego *l, const char *root, const struct effect_acme *task
     const char *dir = directory_of(root, task, mem);
     if (rundir_read(dir, PROCESS, mem).len > 0 &&
         bytes_equal(rundir_read(dir, DIRECTORY, mem), task->settings.directory)) {
-        l->runs = find_process(&l->process, dir, mem);
+        l->running = find_process(&l->process, dir, mem);
         return true;
     }
     lego_remove(root, ulid_text(&task->id).s);
     if (!lego_is_installed(ret, mem))
         return false;
-    if (make_files(root, dir, task, mem) && spawn(l, dir, task, mem))
+    if (make_files(root, dir, task, mem) && spawn_lego(l, dir, task, mem))
         return true;
     pem_fail(ret, ACME_OUTCOME_NOT_STARTED, mem, "cannot start lego in %s: %s", root,
              strerror(errno));
@@ -310,8 +312,8 @@ static void read_certificate(const char *dir, const struct effect_acme *task,
     struct buf pem = {0};
     if (*name == '*')
         *name = '_';
-    read_end(&pem, dir, arena_printf(mem, WORK "/certificates/%s.crt", name));
-    read_end(&pem, dir, arena_printf(mem, WORK "/certificates/%s.key", name));
+    read_file_tail(&pem, dir, arena_printf(mem, WORK "/certificates/%s.crt", name));
+    read_file_tail(&pem, dir, arena_printf(mem, WORK "/certificates/%s.key", name));
     pem_inspect(ret, buf_bytes(&pem), task->name, clock_wall_us() / KITH_SEC, mem);
     keys_wipe(pem.data, pem.len);
     buf_deinit(&pem);
@@ -323,8 +325,8 @@ static void read_error(const char *dir, const struct effect_acme *task, struct a
     struct bytes *secrets = arena_array(mem, task->credentials_n, sizeof *secrets);
     struct buf output = {0};
     for (uint32_t i = 0; i < task->credentials_n; i++)
-        secrets[i] = credential(task, i);
-    read_end(&output, dir, OUTPUT);
+        secrets[i] = trimmed_credential(task, i);
+    read_file_tail(&output, dir, OUTPUT);
     lego_output_read(ret, buf_bytes(&output), secrets, task->credentials_n, mem);
     buf_deinit(&output);
 }
@@ -337,12 +339,12 @@ void lego_result(const char *root, const struct effect_acme *task, struct acme_r
     read_certificate(dir, task, ret, mem);
     if (ret->outcome == ACME_OUTCOME_DONE)
         return;
-    read_end(&text, dir, WORK "/status");
+    read_file_tail(&text, dir, WORK "/status");
     long status = text.len > 0 ? strtol(buf_cstr(&text), NULL, 10) : -1;
     buf_deinit(&text);
     if (status == TIMED_OUT) {
         pem_fail(ret, ACME_OUTCOME_FAILED, mem, "lego did not finish within " LEGO_TIMEOUT);
-    } else if (status > 0 && status < BY_A_SIGNAL) {
+    } else if (status > 0 && status < SIGNAL_STATUS_BASE) {
         read_error(dir, task, ret, mem);
     } else if (status == 0) {
         pem_fail(ret, ACME_OUTCOME_FAILED, mem,

@@ -16,7 +16,7 @@
 
 struct lego { /* valid when zeroed */
     struct process process;
-    bool runs;
+    bool running;
 };
 
 /* If lego is missing, returns false with the error in *ret. */

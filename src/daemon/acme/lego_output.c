@@ -12,7 +12,7 @@
 #define MESSAGE_MAX 4096                  /* bytes of a message that are searched */
 
 /* In a pattern, 0 is a digit and ? is any byte. */
-static bool matches(struct bytes text, const char *pattern)
+static bool matches_pattern(struct bytes text, const char *pattern)
 {
     size_t n = strlen(pattern);
     for (size_t i = 0; i < n && n <= text.len; i++) {
@@ -23,7 +23,7 @@ static bool matches(struct bytes text, const char *pattern)
     return n <= text.len;
 }
 
-static struct bytes from(struct bytes text, size_t at)
+static struct bytes suffix_at(struct bytes text, size_t at)
 {
     return bytes_of(text.data + at, text.len - at);
 }
@@ -32,8 +32,9 @@ static struct bytes from(struct bytes text, size_t at)
 static struct bytes last_message(struct bytes output)
 {
     for (size_t at = output.len; at-- > 0;) {
-        if ((at == 0 || output.data[at - 1] == '\n') && matches(from(output, at), STAMP))
-            return from(output, at + strlen(STAMP));
+        if ((at == 0 || output.data[at - 1] == '\n') &&
+            matches_pattern(suffix_at(output, at), STAMP))
+            return suffix_at(output, at + strlen(STAMP));
     }
     return output;
 }
@@ -49,12 +50,12 @@ static size_t secret_at(struct bytes text, const struct bytes *secrets, uint32_t
     return longest;
 }
 
-static void print_line(struct buf *out, struct bytes text, const struct bytes *secrets,
-                       uint32_t secrets_n)
+static void print_redacted_line(struct buf *out, struct bytes text, const struct bytes *secrets,
+                                uint32_t secrets_n)
 {
     bool gap = false;
     for (size_t at = 0; at < text.len && out->len < MESSAGE_MAX;) {
-        size_t hidden = secret_at(from(text, at), secrets, secrets_n);
+        size_t hidden = secret_at(suffix_at(text, at), secrets, secrets_n);
         if (hidden == 0 && text.data[at] <= ' ') {
             gap = out->len > 0;
             at++;
@@ -70,7 +71,7 @@ static void print_line(struct buf *out, struct bytes text, const struct bytes *s
     }
 }
 
-static uint32_t number(const char *digits, size_t n)
+static uint32_t parse_digits(const char *digits, size_t n)
 {
     uint32_t value = 0;
     for (size_t i = 0; i < n; i++)
@@ -78,16 +79,17 @@ static uint32_t number(const char *digits, size_t n)
     return value;
 }
 
-static int64_t retry_ms(const char *message)
+static int64_t parse_retry_ms(const char *message)
 {
     const char *at = strstr(message, RETRY_AFTER);
-    if (at == NULL || !matches(bytes_str(at), RETRY_AFTER RETRY_TIME))
+    if (at == NULL || !matches_pattern(bytes_str(at), RETRY_AFTER RETRY_TIME))
         return 0;
     at += strlen(RETRY_AFTER);
-    struct civil date = {number(at, 4), number(at + 5, 2), number(at + 8, 2)};
+    struct civil date = {parse_digits(at, 4), parse_digits(at + 5, 2), parse_digits(at + 8, 2)};
     if (date.month < 1 || date.month > 12 || date.day < 1 || date.day > 31)
         return 0;
-    int64_t second = number(at + 11, 2) * 3600 + number(at + 14, 2) * 60 + number(at + 17, 2);
+    int64_t second =
+        parse_digits(at + 11, 2) * 3600 + parse_digits(at + 14, 2) * 60 + parse_digits(at + 17, 2);
     return (civil_days(date) * CIVIL_DAY + second) * 1000;
 }
 
@@ -105,10 +107,10 @@ void lego_output_read(struct acme_result *ret, struct bytes output, const struct
                       uint32_t secrets_n, struct arena *mem)
 {
     struct buf line = {0};
-    print_line(&line, last_message(output), secrets, secrets_n);
+    print_redacted_line(&line, last_message(output), secrets, secrets_n);
     const char *message = line.len > 0 ? buf_cstr(&line) : "lego has failed without a message";
     ret->outcome = outcome_of(message);
-    ret->retry_ms = ret->outcome == ACME_OUTCOME_RATE_LIMITED ? retry_ms(message) : 0;
+    ret->retry_ms = ret->outcome == ACME_OUTCOME_RATE_LIMITED ? parse_retry_ms(message) : 0;
     ret->error = wire_text_make(mem, bytes_str(message), ACME_RESULT_ERROR_MAX);
     buf_deinit(&line);
 }

@@ -22,7 +22,7 @@
 #define OUTPUT_MAX 16384
 
 /* Only the first failure is recorded. */
-static void unreachable(struct name_check *c, const char *address, const char *why)
+static void fail_unreachable(struct name_check *c, const char *address, const char *why)
 {
     if (c->outcome != ACME_OUTCOME_DONE)
         return;
@@ -33,7 +33,7 @@ static void unreachable(struct name_check *c, const char *address, const char *w
                address, why);
 }
 
-static void no_address(struct name_check *c, const char *why)
+static void fail_no_address(struct name_check *c, const char *why)
 {
     c->outcome = ACME_OUTCOME_NO_ADDRESS;
     buf_str(&c->error, why);
@@ -50,13 +50,13 @@ void name_check_start(struct name_check *c, const struct effect_acme *task, stru
         .task = task, .http = http, .output_fd = -1, .until_us = clock_now_us() + NAME_CHECK_TIME};
     identity_random(random, sizeof random);
     base64_print(&c->token, bytes_of(random, sizeof random), BASE64_URL);
-    if (fd >= 0 &&
-        launcher_joined(&child, argv, root_env_make(/* own= */ NULL, /* service= */ NULL, 0, &mem),
-                        (int[]){fd, fd, fd}) == 0) {
+    if (fd >= 0 && launcher_start_with_stdio(
+                       &child, argv, root_env_make(/* own= */ NULL, /* service= */ NULL, 0, &mem),
+                       (int[]){fd, fd, fd}) == 0) {
         c->getent = child.process;
         c->output_fd = fd;
     } else {
-        no_address(c, arena_printf(&mem, "cannot run %s: %s", argv[0], strerror(errno)));
+        fail_no_address(c, arena_printf(&mem, "cannot run %s: %s", argv[0], strerror(errno)));
         if (fd >= 0)
             close(fd);
     }
@@ -78,7 +78,7 @@ static bool has_route(const char *endpoint)
     return has;
 }
 
-static void fetch(struct name_check *c, const char *address)
+static void fetch_challenge(struct name_check *c, const char *address)
 {
     struct name_target *target = &c->targets[c->targets_n];
     struct buf endpoint = {0};
@@ -91,22 +91,23 @@ static void fetch(struct name_check *c, const char *address)
                           .headers = &host,
                           .headers_n = 1};
     if (ipaddr_scope(bytes_str(address)) == IPADDR_LINK_LOCAL) {
-        no_address(c, c->error.len > 0
-                          ? ""
-                          : "the name has a link-local address: point it at the ingress hosts");
+        fail_no_address(c,
+                        c->error.len > 0
+                            ? ""
+                            : "the name has a link-local address: point it at the ingress hosts");
     } else if (has_route(buf_cstr(&endpoint))) {
         target->check = c;
         snprintf(target->address, sizeof target->address, "%.47s", address);
         target->request = http_get_start(c->http, &q, target, &why);
         c->targets_n++;
         if (target->request == NULL)
-            unreachable(c, address, arena_printf(&mem, "cannot be queried: %s", why));
+            fail_unreachable(c, address, arena_printf(&mem, "cannot be queried: %s", why));
     }
     buf_deinit(&endpoint);
     arena_deinit(&mem);
 }
 
-static void end_getent(struct name_check *c)
+static void stop_getent(struct name_check *c)
 {
     process_signal(&c->getent, SIGKILL, 0);
     (void)waitpid(c->getent.pid, NULL, 0);
@@ -122,25 +123,25 @@ static void fetch_all(struct name_check *c)
     const char *first = NULL;
     ssize_t n = pread(c->output_fd, output, sizeof output - 1, 0);
     output[n > 0 ? n : 0] = '\0';
-    end_getent(c);
+    stop_getent(c);
     for (char *line; c->targets_n < NAME_CHECK_ADDRESSES && (line = strsep(&rest, "\n")) != NULL;) {
         const char *address = strsep(&line, " ");
         if (line == NULL || strstr(line, "STREAM") == NULL ||
             ipaddr_scope(bytes_str(address)) == IPADDR_INVALID)
             continue;
         first = first != NULL ? first : address;
-        fetch(c, address);
+        fetch_challenge(c, address);
     }
     if (first == NULL)
-        no_address(
+        fail_no_address(
             c,
             "the name does not resolve: add A or AAAA records with the addresses of the ingress hosts");
     else if (c->targets_n == 0)
-        unreachable(c, first, "has no route from this host");
+        fail_unreachable(c, first, "has no route from this host");
     c->until_us = clock_now_us() + NAME_CHECK_TIME;
 }
 
-void name_check_answered(const struct http_response *result)
+void name_check_on_response(const struct http_response *result)
 {
     struct name_target *target = result->owner;
     struct name_check *c = target->check;
@@ -149,28 +150,28 @@ void name_check_answered(const struct http_response *result)
         arena_printf(&mem, "%s." BYTES_FMT, buf_cstr(&c->token), BYTES_ARG(c->task->thumbprint));
     target->request = NULL;
     if (result->status == 0)
-        unreachable(c, target->address,
-                    arena_printf(&mem, "does not answer (%s)", result->summary));
+        fail_unreachable(c, target->address,
+                         arena_printf(&mem, "does not answer (%s)", result->summary));
     else if (result->status != 200 || !bytes_equal_str(result->body, wanted))
-        unreachable(c, target->address,
-                    arena_printf(&mem,
-                                 "answers with something other than the challenge (status %ld)",
-                                 result->status));
+        fail_unreachable(
+            c, target->address,
+            arena_printf(&mem, "answers with something other than the challenge (status %ld)",
+                         result->status));
     arena_deinit(&mem);
 }
 
 bool name_check_turn(struct name_check *c, struct acme_result *ret, struct arena *mem)
 {
-    if (c->output_fd >= 0 && (process_ended(&c->getent) || clock_now_us() >= c->until_us))
+    if (c->output_fd >= 0 && (process_has_exited(&c->getent) || clock_now_us() >= c->until_us))
         fetch_all(c);
-    bool waits = c->output_fd >= 0;
+    bool pending = c->output_fd >= 0;
     for (uint32_t i = 0; i < c->targets_n; i++) {
         if (c->targets[i].request != NULL && clock_now_us() >= c->until_us)
-            unreachable(c, c->targets[i].address, "does not answer in time");
-        waits = waits || c->targets[i].request != NULL;
+            fail_unreachable(c, c->targets[i].address, "does not answer in time");
+        pending = pending || c->targets[i].request != NULL;
     }
     if (c->outcome == ACME_OUTCOME_DONE)
-        return !waits;
+        return !pending;
     pem_fail(ret, c->outcome, mem, "%s", buf_cstr(&c->error));
     return true;
 }
@@ -178,7 +179,7 @@ bool name_check_turn(struct name_check *c, struct acme_result *ret, struct arena
 void name_check_deinit(struct name_check *c)
 {
     if (c->output_fd >= 0)
-        end_getent(c);
+        stop_getent(c);
     for (uint32_t i = 0; i < c->targets_n; i++)
         if (c->targets[i].request != NULL)
             http_get_cancel(c->targets[i].request);

@@ -35,7 +35,7 @@ struct name_check { /* must not move after name_check_start() */
 /* Borrows the task and `http`. */
 void name_check_start(struct name_check *c, const struct effect_acme *task, struct http_get *http);
 /* Call with each result from `http`. */
-void name_check_answered(const struct http_response *result);
+void name_check_on_response(const struct http_response *result);
 /* Advances the check. Returns true once it has finished, with any error in *ret. */
 bool name_check_turn(struct name_check *c, struct acme_result *ret, struct arena *mem);
 void name_check_deinit(struct name_check *c);

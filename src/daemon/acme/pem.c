@@ -26,7 +26,7 @@ void pem_fail(struct acme_result *ret, enum acme_outcome outcome, struct arena *
 }
 
 /* Frees the datum. */
-static void append(struct buf *out, gnutls_datum_t *text)
+static void append_datum(struct buf *out, gnutls_datum_t *text)
 {
     buf_append(out, text->data, text->size);
     keys_wipe(text->data, text->size);
@@ -55,7 +55,7 @@ static void print_coordinate(struct buf *out, gnutls_datum_t *number)
     gnutls_free(number->data);
 }
 
-static int take_thumbprint(struct acme_result *ret, gnutls_x509_privkey_t key, struct arena *mem)
+static int compute_thumbprint(struct acme_result *ret, gnutls_x509_privkey_t key, struct arena *mem)
 {
     uint8_t hash[crypto_hash_sha256_BYTES];
     struct buf text = {0};
@@ -86,11 +86,11 @@ void pem_new_account(struct acme_result *ret, struct arena *mem)
         r = gnutls_x509_privkey_generate(
             key, GNUTLS_PK_ECDSA, GNUTLS_CURVE_TO_BITS(GNUTLS_ECC_CURVE_SECP256R1), /* flags= */ 0);
     if (r >= 0)
-        r = take_thumbprint(ret, key, mem);
+        r = compute_thumbprint(ret, key, mem);
     if (r >= 0)
         r = gnutls_x509_privkey_export2(key, GNUTLS_X509_FMT_PEM, &text);
     if (r >= 0)
-        append(&pem, &text);
+        append_datum(&pem, &text);
     else
         pem_fail(ret, ACME_OUTCOME_FAILED, mem, "cannot create a key: %s", gnutls_strerror(r));
     move_pem(ret, &pem, mem);
@@ -120,7 +120,7 @@ static unsigned find_leaf(const struct bundle *b)
     return i;
 }
 
-static bool covers(gnutls_x509_crt_t leaf, struct bytes name, struct arena *mem)
+static bool covers_name(gnutls_x509_crt_t leaf, struct bytes name, struct arena *mem)
 {
     const char *host = ingress_name_is_wildcard(name)
                            ? arena_printf(mem, "any-label-of-a-wildcard." BYTES_FMT,
@@ -164,7 +164,8 @@ static int64_t to_ms(time_t at_s)
     return (at_s < 0 ? 0 : at_s > LAST_SECOND ? LAST_SECOND : at_s) * 1000;
 }
 
-static void fail_at(struct acme_result *ret, const char *text, int64_t at_ms, struct arena *mem)
+static void fail_with_time(struct acme_result *ret, const char *text, int64_t at_ms,
+                           struct arena *mem)
 {
     struct buf time = {0};
     civil_print(&time, at_ms);
@@ -172,27 +173,27 @@ static void fail_at(struct acme_result *ret, const char *text, int64_t at_ms, st
     buf_deinit(&time);
 }
 
-static void judge(struct acme_result *ret, gnutls_x509_crt_t leaf, struct bytes name, int64_t now_s,
-                  struct arena *mem)
+static void validate_leaf(struct acme_result *ret, gnutls_x509_crt_t leaf, struct bytes name,
+                          int64_t now_s, struct arena *mem)
 {
     ret->not_before_ms = to_ms(gnutls_x509_crt_get_activation_time(leaf));
     ret->not_after_ms = to_ms(gnutls_x509_crt_get_expiration_time(leaf));
     ret->issuer = issuer_of(leaf, mem);
-    if (!covers(leaf, name, mem))
+    if (!covers_name(leaf, name, mem))
         pem_fail(ret, ACME_OUTCOME_FAILED, mem, "the certificate is not for " BYTES_FMT,
                  BYTES_ARG(name));
     else if (ret->not_after_ms <= now_s * 1000)
-        fail_at(ret, "the certificate expired at", ret->not_after_ms, mem);
+        fail_with_time(ret, "the certificate expired at", ret->not_after_ms, mem);
     else if (ret->not_before_ms > (now_s + CLOCK_SLACK_S) * 1000)
-        fail_at(ret, "the certificate is not valid before", ret->not_before_ms, mem);
+        fail_with_time(ret, "the certificate is not valid before", ret->not_before_ms, mem);
     else if (is_weak(leaf))
         pem_fail(
             ret, ACME_OUTCOME_FAILED, mem,
             "the key or the signature is too weak: use RSA with 2048 bits or ECDSA, and SHA-256");
 }
 
-static void encode(struct acme_result *ret, const struct bundle *b, unsigned leaf,
-                   struct arena *mem)
+static void encode_bundle(struct acme_result *ret, const struct bundle *b, unsigned leaf,
+                          struct arena *mem)
 {
     struct buf pem = {0};
     gnutls_datum_t text;
@@ -203,13 +204,13 @@ static void encode(struct acme_result *ret, const struct bundle *b, unsigned lea
                                                          : i],
                                     GNUTLS_X509_FMT_PEM, &text);
         if (r >= 0)
-            append(&pem, &text);
+            append_datum(&pem, &text);
     }
     if (r >= 0)
         r = gnutls_x509_privkey_export2_pkcs8(b->key, GNUTLS_X509_FMT_PEM, /* password= */ NULL,
                                               GNUTLS_PKCS_PLAIN, &text);
     if (r >= 0)
-        append(&pem, &text);
+        append_datum(&pem, &text);
     else
         pem_fail(ret, ACME_OUTCOME_FAILED, mem, "it cannot be encoded: %s", gnutls_strerror(r));
     move_pem(ret, &pem, mem);
@@ -235,8 +236,8 @@ void pem_inspect(struct acme_result *ret, struct bytes text, struct bytes name, 
         pem_fail(ret, ACME_OUTCOME_FAILED, mem,
                  "the private key does not belong to the certificate");
     } else {
-        judge(ret, b.chain[find_leaf(&b)], name, now_s, mem);
-        encode(ret, &b, find_leaf(&b), mem);
+        validate_leaf(ret, b.chain[find_leaf(&b)], name, now_s, mem);
+        encode_bundle(ret, &b, find_leaf(&b), mem);
     }
     for (unsigned i = 0; i < b.chain_n; i++)
         gnutls_x509_crt_deinit(b.chain[i]);

@@ -18,51 +18,51 @@
 
 #define EVENTS_MAX 16
 
-struct message { /* a notification or remediation step in progress */
+struct operation { /* a notification or remediation step in progress */
     struct alert_sender *sender;
     uint64_t number; /* 0 if this entry is unused */
     void *request;   /* of http_get */
     struct program program;
     kith_time until_us;
-    bool mends;
+    bool is_remediation;
 };
 
 struct alert_sender {
-    const struct remediator_config *mender;
+    const struct remediator_config *config;
     zsock_t *pipe;
     struct pollset set;
     int epoll_fd;
     struct http_get *http;
-    struct message messages[ALERT_SENDER_MAX];
+    struct operation operations[ALERT_SENDER_MAX];
 };
 
-static void report(const struct alert_sender *s, uint64_t number, const char *why)
+static void report_notified(const struct alert_sender *s, uint64_t number, const char *why)
 {
     struct report *r = report_new(EVENT_NOTIFIED);
     r->event.notified.number = number;
     r->event.notified.why = arena_bytes(&r->mem, bytes_str(why));
-    mail_send(s->pipe, r);
+    actor_msg_send(s->pipe, r);
 }
 
-static void report_mended(const struct message *m, bool refused, const char *text)
+static void report_remediated(const struct operation *m, bool refused, const char *text)
 {
     struct report *r = report_new(EVENT_REMEDIATED);
     r->event.remediated.number = m->number;
     r->event.remediated.refused = refused;
     r->event.remediated.text = wire_text_make(&r->mem, bytes_str(text), HEAL_TRY_TEXT_MAX);
-    mail_send(m->sender->pipe, r);
+    actor_msg_send(m->sender->pipe, r);
 }
 
 /* Reports the result and frees the entry. For a notification, an empty `why` means success. */
-static void end(struct message *m, const char *why)
+static void finish_operation(struct operation *m, const char *why)
 {
     if (m->request != NULL)
         http_get_cancel(m->request);
     program_stop(&m->program);
-    if (m->mends)
-        report_mended(m, /* refused= */ true, why);
+    if (m->is_remediation)
+        report_remediated(m, /* refused= */ true, why);
     else
-        report(m->sender, m->number, why);
+        report_notified(m->sender, m->number, why);
     m->request = NULL;
     m->number = 0;
 }
@@ -76,11 +76,13 @@ static const char *alertmanager_url(struct bytes base, struct arena *mem)
     const size_t len = sizeof path - 1;
     while (base.len > 0 && base.data[base.len - 1] == '/')
         base.len--;
-    bool whole = base.len > len && bytes_equal_str(bytes_of(base.data + base.len - len, len), path);
-    return arena_printf(mem, "%s%s", arena_str(mem, base), whole ? "" : path);
+    bool has_path =
+        base.len > len && bytes_equal_str(bytes_of(base.data + base.len - len, len), path);
+    return arena_printf(mem, "%s%s", arena_str(mem, base), has_path ? "" : path);
 }
 
-static void post(struct message *m, const struct effect_notify *e, const struct alert_list *list)
+static void post_alerts(struct operation *m, const struct effect_notify *e,
+                        const struct alert_list *list)
 {
     static const char *const headers[] = {"Content-Type: application/json", "User-Agent: kith"};
     struct buf body = {0};
@@ -97,23 +99,23 @@ static void post(struct message *m, const struct effect_notify *e, const struct 
                           .body = buf_bytes(&body)};
     m->request = http_get_start(m->sender->http, &q, m, &why);
     if (m->request == NULL)
-        end(m, why);
+        finish_operation(m, why);
     buf_deinit(&body);
     arena_deinit(&mem);
 }
 
-static void take_results(struct alert_sender *s)
+static void handle_http_responses(struct alert_sender *s)
 {
     struct http_response r;
     char why[64];
     while (http_get_next(s->http, &r)) {
-        struct message *m = r.owner;
+        struct operation *m = r.owner;
         m->request = NULL;
         snprintf(why, sizeof why, "it answers with status %ld", r.status);
         if (r.status >= 200 && r.status <= 299)
-            end(m, "");
+            finish_operation(m, "");
         else
-            end(m, r.status != 0 ? why : r.summary);
+            finish_operation(m, r.status != 0 ? why : r.summary);
     }
 }
 
@@ -121,11 +123,11 @@ static void take_results(struct alert_sender *s)
 
 static void on_sent(void *arg, int status, const char *why)
 {
-    end(arg, status == 0 ? "" : why);
+    finish_operation(arg, status == 0 ? "" : why);
 }
 
 /* The text is short enough to fit in the socket's buffer. */
-static void hand_over(int fd, struct bytes text)
+static void write_all(int fd, struct bytes text)
 {
     while (text.len > 0) {
         ssize_t n = send(fd, text.data, text.len, MSG_NOSIGNAL | MSG_DONTWAIT);
@@ -137,21 +139,22 @@ static void hand_over(int fd, struct bytes text)
     }
 }
 
-static void mail(struct message *m, const struct effect_notify *e, const struct alert_list *list)
+static void send_email(struct operation *m, const struct effect_notify *e,
+                       const struct alert_list *list)
 {
     struct buf text = {0}, why = {0};
     struct arena mem = {0};
     struct program_plan plan = {
         .argv = {"sendmail", "-i", "--", arena_str(&mem, e->mail)},
-        .joined = true,
+        .piped = true,
         .ended = on_sent,
         .arg = m,
     };
     view_alerts_mail(&text, list, e->mail);
     if (program_start(&m->program, &m->sender->set, &plan, &why) != 0) {
-        end(m, buf_cstr(&why));
+        finish_operation(m, buf_cstr(&why));
     } else {
-        hand_over(plan.to_fd, buf_bytes(&text));
+        write_all(plan.to_fd, buf_bytes(&text));
         close(plan.to_fd);
         close(plan.from_fd);
     }
@@ -162,31 +165,31 @@ static void mail(struct message *m, const struct effect_notify *e, const struct 
 
 /* ---- remediation steps ---- */
 
-static void on_mended(void *arg, int status, const char *why)
+static void on_step_ended(void *arg, int status, const char *why)
 {
-    struct message *m = arg;
-    const char *said = m->program.said;
+    struct operation *m = arg;
+    const char *output = m->program.stderr_text;
     if (status != 0) {
-        end(m, why);
+        finish_operation(m, why);
         return;
     }
-    m->program.said[strcspn(said, "\n")] = '\0';
-    report_mended(m, /* refused= */ false, *said != '\0' ? said : "it worked");
+    m->program.stderr_text[strcspn(output, "\n")] = '\0';
+    report_remediated(m, /* refused= */ false, *output != '\0' ? output : "it worked");
     m->number = 0;
 }
 
 /* The result of a step is replicated and shown to viewers, so a hook's output goes to this host's log instead. */
 static void on_hook_ended(void *arg, int status, const char *why)
 {
-    struct message *m = arg;
+    struct operation *m = arg;
     char text[96];
     (void)why;
-    if (m->program.said[0] != '\0')
-        log_line(LOG_INFO_, "the hook printed: %s", m->program.said);
+    if (m->program.stderr_text[0] != '\0')
+        log_line(LOG_INFO_, "the hook printed: %s", m->program.stderr_text);
     snprintf(text, sizeof text, "the hook %s %d; its output is in the log of kithd",
              status < 0 ? "was killed by signal" : "exited with status", abs(status));
-    m->program.said[0] = '\0';
-    on_mended(m, status, text);
+    m->program.stderr_text[0] = '\0';
+    on_step_ended(m, status, text);
 }
 
 /* Builds the step's command in `mem`. Returns false, with the reason in *ret_why, if this host cannot run it. */
@@ -210,19 +213,19 @@ static bool remediator_plan(const struct remediator_config *config, const struct
     return true;
 }
 
-static void mend(struct message *m, const struct effect_mend *e)
+static void start_remediation(struct operation *m, const struct effect_mend *e)
 {
     struct arena mem = {0};
     struct program_plan plan;
     struct buf text = {0};
     const char *why = NULL;
-    if (!remediator_plan(m->sender->mender, e, &plan, &why, &mem)) {
-        end(m, why);
+    if (!remediator_plan(m->sender->config, e, &plan, &why, &mem)) {
+        finish_operation(m, why);
     } else {
-        plan.ended = e->hook ? on_hook_ended : on_mended;
+        plan.ended = e->hook ? on_hook_ended : on_step_ended;
         plan.arg = m;
         if (program_start(&m->program, &m->sender->set, &plan, &text) != 0)
-            end(m, buf_cstr(&text));
+            finish_operation(m, buf_cstr(&text));
     }
     buf_deinit(&text);
     arena_deinit(&mem);
@@ -231,88 +234,91 @@ static void mend(struct message *m, const struct effect_mend *e)
 /* ---- the actor ---- */
 
 /* If all entries are in use, reports the failure and returns NULL. */
-static struct message *place(struct alert_sender *s, uint64_t number, bool mends, kith_time for_us)
+static struct operation *alloc_operation(struct alert_sender *s, uint64_t number,
+                                         bool is_remediation, kith_time timeout_us)
 {
     static const char why[] = "too many notifications are in progress";
-    struct message full = {.sender = s, .number = number};
-    struct message *m = s->messages;
-    while (m < s->messages + ALERT_SENDER_MAX && m->number != 0)
+    struct operation full = {.sender = s, .number = number};
+    struct operation *m = s->operations;
+    while (m < s->operations + ALERT_SENDER_MAX && m->number != 0)
         m++;
-    if (m < s->messages + ALERT_SENDER_MAX) {
+    if (m < s->operations + ALERT_SENDER_MAX) {
         m->sender = s;
         m->number = number;
-        m->mends = mends;
-        m->until_us = clock_now_us() + for_us;
+        m->is_remediation = is_remediation;
+        m->until_us = clock_now_us() + timeout_us;
         return m;
     }
-    if (mends)
-        report_mended(&full, /* refused= */ true, why);
+    if (is_remediation)
+        report_remediated(&full, /* refused= */ true, why);
     else
-        report(s, number, why);
+        report_notified(s, number, why);
     return NULL;
 }
 
-static void tell(struct alert_sender *s, const struct effect_notify *e)
+static void start_notification(struct alert_sender *s, const struct effect_notify *e)
 {
-    struct message *m = place(s, e->number, /* mends= */ false, ALERT_SENDER_TIME);
+    struct operation *m =
+        alloc_operation(s, e->number, /* is_remediation= */ false, ALERT_SENDER_TIMEOUT);
     struct alert_list list;
     struct arena mem = {0};
     struct wire_error err;
     if (m == NULL)
         return;
     if (alert_list_decode(&list, e->alerts, &mem, &err) != 0)
-        end(m, "the message cannot be read");
+        finish_operation(m, "the message cannot be read");
     else if (e->mail.len == 0)
-        post(m, e, &list);
+        post_alerts(m, e, &list);
     else
-        mail(m, e, &list);
+        send_email(m, e, &list);
     arena_deinit(&mem);
 }
 
-static void start(struct alert_sender *s, const struct effect *e)
+static void handle_effect(struct alert_sender *s, const struct effect *e)
 {
-    struct message *m = NULL;
+    struct operation *m = NULL;
     if (e->kind == EFFECT_NOTIFY)
-        tell(s, &e->notify);
+        start_notification(s, &e->notify);
     else
-        m = place(s, e->mend.number, /* mends= */ true, e->mend.timeout_ms * KITH_MS);
+        m = alloc_operation(s, e->mend.number, /* is_remediation= */ true,
+                            e->mend.timeout_ms * KITH_MS);
     if (m != NULL)
-        mend(m, &e->mend);
+        start_remediation(m, &e->mend);
 }
 
-static void time_out(struct alert_sender *s, kith_time now_us)
+static void expire_operations(struct alert_sender *s, kith_time now_us)
 {
-    for (struct message *m = s->messages; m < s->messages + ALERT_SENDER_MAX; m++)
+    for (struct operation *m = s->operations; m < s->operations + ALERT_SENDER_MAX; m++)
         if (m->number != 0 && now_us >= m->until_us)
-            end(m, "it does not answer");
+            finish_operation(m, "it does not answer");
 }
 
-static kith_time deadline(const struct alert_sender *s)
+static kith_time next_deadline(const struct alert_sender *s)
 {
     kith_time at_us = http_get_deadline(s->http);
-    for (const struct message *m = s->messages; m < s->messages + ALERT_SENDER_MAX; m++)
+    for (const struct operation *m = s->operations; m < s->operations + ALERT_SENDER_MAX; m++)
         if (m->number != 0)
             at_us = kith_time_min(at_us, m->until_us);
     return at_us;
 }
 
-static void turn(struct alert_sender *s, bool *ret_end)
+static void run_turn(struct alert_sender *s, bool *ret_end)
 {
     struct epoll_event events[EVENTS_MAX];
-    pollset_wait(&s->set, deadline(s));
+    pollset_wait(&s->set, next_deadline(s));
     int count = epoll_wait(s->epoll_fd, events, EVENTS_MAX, 0);
     for (int i = 0; i < count; i++)
         http_get_ready(s->http, (int)(uint32_t)events[i].data.u64, events[i].events);
     http_get_time(s->http, clock_now_us());
-    take_results(s);
-    time_out(s, clock_now_us());
-    for (struct job *j; (j = mail_receive(s->pipe, ret_end)) != NULL;) {
-        start(s, &j->effects.items[0]);
+    handle_http_responses(s);
+    expire_operations(s, clock_now_us());
+    for (struct job *j; (j = actor_msg_receive(s->pipe, ret_end)) != NULL;) {
+        handle_effect(s, &j->effects.items[0]);
         job_free(j);
     }
 }
 
-static void actor(zsock_t *pipe, void *arg)
+static void run_actor(zsock_t *pipe, void *arg)
 {
     struct alert_sender *s = arg;
     struct pollset_item jobs = {0}, events = {0};
@@ -321,26 +327,26 @@ static void actor(zsock_t *pipe, void *arg)
     s->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
     pollset_init(&s->set);
     pollset_add_pipe(&s->set, &jobs, zsock_resolve(pipe));
-    pollset_add_fd(&s->set, &events, s->epoll_fd, /* tell= */ NULL, /* arg= */ NULL);
+    pollset_add_fd(&s->set, &events, s->epoll_fd, /* on_ready= */ NULL, /* arg= */ NULL);
     s->http = http_get_new(s->epoll_fd, /* tag= */ 0);
     zsock_signal(pipe, 0);
     while (!over)
-        turn(s, &over);
-    for (struct message *m = s->messages; m < s->messages + ALERT_SENDER_MAX; m++)
+        run_turn(s, &over);
+    for (struct operation *m = s->operations; m < s->operations + ALERT_SENDER_MAX; m++)
         if (m->number != 0)
-            end(m, "kithd is shutting down");
+            finish_operation(m, "kithd is shutting down");
     pollset_remove(&jobs);
     pollset_remove(&events);
     pollset_deinit(&s->set);
-    mail_end(pipe);
+    actor_msg_send_exit(pipe);
     http_get_free(s->http);
     close(s->epoll_fd);
     mem_free(s);
 }
 
-zactor_t *alert_sender_new(const struct remediator_config *mender)
+zactor_t *alert_sender_new(const struct remediator_config *config)
 {
     struct alert_sender *s = mem_alloc(sizeof *s);
-    s->mender = mender;
-    return zactor_new(actor, s);
+    s->config = config;
+    return zactor_new(run_actor, s);
 }

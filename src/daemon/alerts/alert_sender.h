@@ -26,9 +26,9 @@ struct remediator_config { /* all borrowed */
     const char *hook; /* NULL: none */
 };
 
-#define ALERT_SENDER_MAX  8u /* concurrent operations; as many as there can be receivers */
-#define ALERT_SENDER_TIME (30 * KITH_SEC)
+#define ALERT_SENDER_MAX     8u /* concurrent operations; as many as there can be receivers */
+#define ALERT_SENDER_TIMEOUT (30 * KITH_SEC)
 
-zactor_t *alert_sender_new(const struct remediator_config *mender); /* borrowed */
+zactor_t *alert_sender_new(const struct remediator_config *config); /* borrowed */
 
 #endif

@@ -32,7 +32,7 @@ static void list_outputs(const char *run, const struct effect_read_log *request,
     }
 }
 
-struct report *log_actor_answer(const char *data, const struct effect_read_log *request)
+struct report *log_actor_read(const char *data, const struct effect_read_log *request)
 {
     struct report *r = report_new(EVENT_LOG_READ);
     const char *run = arena_printf(&r->mem, "%s/run", data);
@@ -56,10 +56,10 @@ static void serve_reads(zsock_t *pipe, void *data)
     zsock_signal(pipe, 0);
     while (!end) {
         zmq_poll(&(zmq_pollitem_t){.socket = zsock_resolve(pipe), .events = ZMQ_POLLIN}, 1, -1);
-        for (struct job *j; (j = mail_receive(pipe, &end)) != NULL; job_free(j))
-            mail_send(pipe, log_actor_answer(data, &j->effects.items[0].read_log));
+        for (struct job *j; (j = actor_msg_receive(pipe, &end)) != NULL; job_free(j))
+            actor_msg_send(pipe, log_actor_read(data, &j->effects.items[0].read_log));
     }
-    mail_end(pipe);
+    actor_msg_send_exit(pipe);
 }
 
 zactor_t *log_actor_new(const char *data)

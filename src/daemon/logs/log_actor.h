@@ -11,6 +11,6 @@
 zactor_t *log_actor_new(const char *data); /* borrows the path of the data directory */
 
 /* Executes one request synchronously. The caller owns the report. */
-struct report *log_actor_answer(const char *data, const struct effect_read_log *request);
+struct report *log_actor_read(const char *data, const struct effect_read_log *request);
 
 #endif

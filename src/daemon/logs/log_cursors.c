@@ -32,7 +32,7 @@ struct log_cursors {
     int inotify_fd, run_watch;
     struct cursor *items; /* by instance */
     size_t count;
-    size_t turn; /* the index at which the next batch begins */
+    size_t next_index; /* the index at which the next batch begins */
     struct arena mem;
 };
 
@@ -113,7 +113,7 @@ static bool has_fired(const struct buf *fired, int watch)
     return bsearch(&watch, fired->data, fired->len / sizeof(int), sizeof(int), compare_watches);
 }
 
-static void take_events(struct log_cursors *c)
+static void read_inotify_events(struct log_cursors *c)
 {
     _Alignas(struct inotify_event) char events[4096];
     struct buf fired = {0};
@@ -195,7 +195,7 @@ static void load_source(struct cursor *k, const char *dir)
 }
 
 /* Output is not shipped until its source is known, since its service may have opted out. */
-static void look_at(const struct log_cursors *c, struct cursor *k)
+static void refresh_cursor(const struct log_cursors *c, struct cursor *k)
 {
     char dir[RUNDIR_PATH_MAX];
     struct outlog_reader r;
@@ -215,17 +215,17 @@ static void look_at(const struct log_cursors *c, struct cursor *k)
     outlog_reader_close(&r);
 }
 
-static void look_at_changes(struct log_cursors *c)
+static void refresh_cursors(struct log_cursors *c)
 {
     size_t kept = 0;
 
-    take_events(c);
+    read_inotify_events(c);
     if (c->run_watch < 0)
         find_directories(c);
     for (struct cursor *k = c->items; k < c->items + c->count; k++) {
         k->read = k->sent;
         if (k->watch < 0)
-            look_at(c, k);
+            refresh_cursor(c, k);
         if (k->gone && k->saved >= k->end)
             arena_deinit(&k->source_mem);
         else
@@ -245,13 +245,13 @@ int log_cursors_fd(const struct log_cursors *c)
 
 /* ---- batches ---- */
 
-struct filling {
+struct batch_builder {
     struct log_batch *batch;
     struct buf records;
     size_t bytes, max_bytes;
 };
 
-static void add_record(struct filling *f, struct log_record r)
+static void add_record(struct batch_builder *f, struct log_record r)
 {
     struct log_batch *b = f->batch;
 
@@ -264,7 +264,7 @@ static void add_record(struct filling *f, struct log_record r)
 }
 
 /* 0, or -errno. */
-static int read_records(const struct log_cursors *c, struct cursor *k, struct filling *f)
+static int read_records(const struct log_cursors *c, struct cursor *k, struct batch_builder *f)
 {
     char dir[RUNDIR_PATH_MAX];
     struct outlog_reader r;
@@ -292,7 +292,7 @@ static int read_records(const struct log_cursors *c, struct cursor *k, struct fi
     return rc < 0 ? rc : 0;
 }
 
-static void add_group(struct filling *f, const struct cursor *k)
+static void add_group(struct batch_builder *f, const struct cursor *k)
 {
     struct log_batch *b = f->batch;
     void *records = arena_alloc(&b->mem, f->records.len);
@@ -307,15 +307,15 @@ static void add_group(struct filling *f, const struct cursor *k)
 
 const char *log_cursors_read(struct log_cursors *c, struct log_batch *batch, size_t bytes)
 {
-    struct filling f = {.batch = batch, .max_bytes = bytes};
+    struct batch_builder f = {.batch = batch, .max_bytes = bytes};
     const char *why = NULL;
 
-    look_at_changes(c);
+    refresh_cursors(c);
     arena_deinit(&batch->mem);
     *batch = (struct log_batch){0};
     batch->groups = arena_array(&batch->mem, c->count + 1, sizeof(*batch->groups));
     for (size_t i = 0; i < c->count && !batch->full; i++) {
-        struct cursor *k = &c->items[(c->turn + i) % c->count];
+        struct cursor *k = &c->items[(c->next_index + i) % c->count];
         int rc = k->sent < k->end ? read_records(c, k, &f) : 0;
 
         if (rc < 0)
@@ -330,13 +330,13 @@ const char *log_cursors_read(struct log_cursors *c, struct log_batch *batch, siz
 
 void log_cursors_sent(struct log_cursors *c)
 {
-    size_t first = c->turn;
+    size_t first = c->next_index;
 
     for (size_t i = 0; i < c->count; i++) {
         struct cursor *k = &c->items[(first + i) % c->count];
 
         if (k->read > k->sent)
-            c->turn = (first + i + 1) % c->count;
+            c->next_index = (first + i + 1) % c->count;
         k->sent = k->read;
     }
 }

@@ -130,10 +130,10 @@ static void syslog_messages(struct log_messages *out, enum log_framing framing,
 
     syslog_header(&header, framing, l);
     safe_lines(&escaped, l->text);
-    size_t room = LOG_SYSLOG_BYTES - header.len - strlen(SYSLOG_PART_END "\n");
+    size_t max_len = LOG_SYSLOG_BYTES - header.len - strlen(SYSLOG_PART_END "\n");
 
     for (struct bytes rest = buf_bytes(&escaped);;) {
-        struct bytes part = wire_text_clip(rest, room);
+        struct bytes part = wire_text_clip(rest, max_len);
         const char *end = l->partial || part.len < rest.len ? SYSLOG_PART_END : "] ";
 
         if (framing == LOG_FRAMING_TCP)

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
-struct former {
+struct exited_log {
     struct stored_log log;
     int64_t exited_ms;
     bool last_of_slot, removed;
@@ -20,7 +20,7 @@ struct allowance {
 
 static int by_recency(const void *a, const void *b)
 {
-    const struct former *x = a, *y = b;
+    const struct exited_log *x = a, *y = b;
 
     if (x->exited_ms != y->exited_ms)
         return x->exited_ms < y->exited_ms ? 1 : -1;
@@ -29,7 +29,7 @@ static int by_recency(const void *a, const void *b)
 
 static int by_service(const void *a, const void *b)
 {
-    const struct former *x = a, *y = b;
+    const struct exited_log *x = a, *y = b;
     int order = bytes_compare(x->log.source.service, y->log.source.service);
 
     return order ? order : by_recency(a, b);
@@ -37,19 +37,19 @@ static int by_service(const void *a, const void *b)
 
 static int by_slot(const void *a, const void *b)
 {
-    const struct former *x = a, *y = b;
+    const struct exited_log *x = a, *y = b;
     int order = bytes_compare(x->log.source.slot, y->log.source.slot);
 
     return order ? order : by_service(a, b);
 }
 
-static void remove_former(struct former *f)
+static void remove_log(struct exited_log *f)
 {
     rundir_remove(f->log.dir);
     f->removed = true;
 }
 
-static void trim_former(struct former *f, uint64_t max_bytes, int64_t oldest_ms)
+static void trim_log(struct exited_log *f, uint64_t max_bytes, int64_t oldest_ms)
 {
     (void)outlog_trim(f->log.dir, max_bytes, oldest_ms);
     f->log.bytes = f->log.disk_bytes = 0;
@@ -57,45 +57,45 @@ static void trim_former(struct former *f, uint64_t max_bytes, int64_t oldest_ms)
 }
 
 /* Removes the expired output, and returns the time of the log's next expiry. */
-static int64_t expire_former(struct former *f, int64_t wall_ms)
+static int64_t expire_log(struct exited_log *f, int64_t wall_ms)
 {
     int64_t age_ms = f->log.source.logs.age_us / 1000;
-    int64_t gone_ms = age_ms ? f->log.last_ms + age_ms : f->exited_ms + LOG_FORMER_AGE_MS;
+    int64_t expiry_ms = age_ms ? f->log.last_ms + age_ms : f->exited_ms + LOG_EXITED_AGE_MS;
 
     if (!f->log.source.service.len)
         return INT64_MAX;
-    if (wall_ms > gone_ms) {
-        remove_former(f);
+    if (wall_ms > expiry_ms) {
+        remove_log(f);
         return INT64_MAX;
     }
     if (age_ms && wall_ms > f->log.oldest_end_ms + age_ms)
-        trim_former(f, UINT64_MAX, wall_ms - age_ms);
-    return (age_ms ? f->log.oldest_end_ms + age_ms : gone_ms) + 1;
+        trim_log(f, UINT64_MAX, wall_ms - age_ms);
+    return (age_ms ? f->log.oldest_end_ms + age_ms : expiry_ms) + 1;
 }
 
 /* A log that does not fit uses up the whole allowance, so that no older log is kept in its place. */
-static void charge(struct allowance *left, struct former *f, bool by_size)
+static void charge_allowance(struct allowance *left, struct exited_log *f, bool by_size)
 {
     if (f->removed)
         return;
     bool exceeds = by_size && f->log.disk_bytes > left->bytes;
 
     if (exceeds && left->bytes > 0)
-        trim_former(f, left->bytes, INT64_MIN);
+        trim_log(f, left->bytes, INT64_MIN);
     if (left->count == 0 || (by_size && f->log.disk_bytes > left->bytes))
-        remove_former(f);
+        remove_log(f);
     else
         left->count--;
     if (by_size && (exceeds || !f->removed))
         left->bytes = exceeds ? 0 : left->bytes - f->log.disk_bytes;
 }
 
-static bool same_service(const struct former *a, const struct former *b)
+static bool same_service(const struct exited_log *a, const struct exited_log *b)
 {
     return bytes_equal(a->log.source.service, b->log.source.service);
 }
 
-static void limit_services(struct former *all, size_t count)
+static void limit_services(struct exited_log *all, size_t count)
 {
     struct allowance left = {0};
 
@@ -109,21 +109,21 @@ static void limit_services(struct former *all, size_t count)
         bool named = source->service.len > 0;
 
         if (i == 0 || !same_service(&all[i - 1], &all[i]))
-            left = (struct allowance){named ? LOG_FORMER_OF_SERVICE : LOG_FORMER_UNNAMED,
+            left = (struct allowance){named ? LOG_EXITED_PER_SERVICE : LOG_EXITED_UNNAMED,
                                       source->logs.size_bytes ? source->logs.size_bytes
                                                               : OUTLOG_SIZE_DEFAULT};
         if (!named || !all[i].last_of_slot)
-            charge(&left, &all[i], /* by_size= */ named);
+            charge_allowance(&left, &all[i], /* by_size= */ named);
     }
 }
 
-static void limit_host(struct former *all, size_t count)
+static void limit_host(struct exited_log *all, size_t count)
 {
-    struct allowance left = {LOG_FORMER_OF_HOST, LOG_FORMER_BYTES};
+    struct allowance left = {LOG_EXITED_PER_HOST, LOG_EXITED_BYTES};
 
     qsort(all, count, sizeof(*all), by_recency);
     for (size_t i = 0; i < count; i++)
-        charge(&left, &all[i], /* by_size= */ all[i].log.source.logs.size_bytes == 0);
+        charge_allowance(&left, &all[i], /* by_size= */ all[i].log.source.logs.size_bytes == 0);
 }
 
 /* A silent instance may have run long after its last output. */
@@ -143,18 +143,18 @@ int64_t log_retention_sweep(const char *run, int64_t wall_ms)
 {
     struct arena mem = {0};
     struct stored_logs stored = log_inventory_list(run, &mem);
-    struct former *all = arena_array(&mem, stored.count + 1, sizeof(*all));
+    struct exited_log *all = arena_array(&mem, stored.count + 1, sizeof(*all));
     int64_t next_ms = INT64_MAX;
     size_t count = 0;
 
     for (size_t i = 0; i < stored.count; i++) {
-        struct former f = {.log = stored.items[i]};
+        struct exited_log f = {.log = stored.items[i]};
 
         if (f.log.running)
             continue;
         (void)log_inventory_measure(&f.log);
         f.exited_ms = exit_time_ms(&f.log);
-        int64_t due_ms = expire_former(&f, wall_ms);
+        int64_t due_ms = expire_log(&f, wall_ms);
 
         next_ms = due_ms < next_ms ? due_ms : next_ms;
         if (!f.removed)

@@ -11,11 +11,11 @@
  */
 #include <stdint.h>
 
-#define LOG_FORMER_AGE_MS     (INT64_C(14) * 24 * 3600 * 1000)
-#define LOG_FORMER_OF_SERVICE 200
-#define LOG_FORMER_OF_HOST    2000
-#define LOG_FORMER_BYTES      (UINT64_C(1) << 30)
-#define LOG_FORMER_UNNAMED    64
+#define LOG_EXITED_AGE_MS      (INT64_C(14) * 24 * 3600 * 1000)
+#define LOG_EXITED_PER_SERVICE 200
+#define LOG_EXITED_PER_HOST    2000
+#define LOG_EXITED_BYTES       (UINT64_C(1) << 30)
+#define LOG_EXITED_UNNAMED     64
 
 /* `run` is DATA/run; no instance may start during the call. Returns when the next output expires, or INT64_MAX. */
 int64_t log_retention_sweep(const char *run, int64_t wall_ms);

@@ -10,7 +10,7 @@
 /* The amount that is read at a time when searching backwards. */
 #define WINDOW_BYTES (UINT64_C(2) * LOG_RECORD_TEXT_MAX)
 #define RECORDS_MAX  LOG_PAGE_RECORDS_MAX_ITEMS
-#define STAMP_ROOM   sizeof(struct rfc3339)
+#define STAMP_BYTES  sizeof(struct rfc3339)
 #define ESCAPE       0x1b
 
 struct search {
@@ -18,7 +18,7 @@ struct search {
     const struct log_query *query;
     const struct regex *pattern;
     struct outlog_reader reader;
-    struct event_log_read *answer;
+    struct event_log_read *response;
     struct arena *mem;
     uint64_t low, high; /* the offsets of the requested period */
     kith_time until_us;
@@ -37,10 +37,10 @@ static uint64_t start_offset(const struct search *s)
 
 static bool next_record(struct search *s, struct log_record *ret)
 {
-    int rc = s->answer->why.len ? 0 : outlog_reader_next(&s->reader, ret);
+    int rc = s->response->why.len ? 0 : outlog_reader_next(&s->reader, ret);
 
     if (rc < 0)
-        s->answer->why =
+        s->response->why =
             bytes_str(arena_printf(s->mem, "its host cannot read the output: %s", strerror(-rc)));
     return rc > 0;
 }
@@ -64,18 +64,18 @@ static void read_stamped(struct search *s, uint64_t from, struct buf *out)
     struct log_record r;
 
     outlog_reader_seek(&s->reader, from, UINT64_MAX);
-    s->answer->offset = s->answer->next = s->reader.next;
-    while (next_record(s, &r) && out->len + STAMP_ROOM + r.text.len <= OUTLOG_READ_MAX &&
+    s->response->offset = s->response->next = s->reader.next;
+    while (next_record(s, &r) && out->len + STAMP_BYTES + r.text.len <= OUTLOG_READ_MAX &&
            !(r.gap && out->len)) {
-        s->answer->next = s->reader.next;
+        s->response->next = s->reader.next;
         if (r.gap)
-            s->answer->offset = s->reader.next;
+            s->response->offset = s->reader.next;
         else if (begins)
             buf_printf(out, "%s ", rfc3339_text(r.time_ms).s);
         buf_append(out, r.text.data, r.text.len);
         begins = r.gap || r.text.data[r.text.len - 1] == '\n';
     }
-    s->answer->timestamps = out->len > 0;
+    s->response->timestamps = out->len > 0;
 }
 
 static void read_bytes(struct search *s)
@@ -85,10 +85,10 @@ static void read_bytes(struct search *s)
     if (s->request->timestamps) {
         read_stamped(s, start_offset(s), &out);
     } else {
-        s->answer->offset = outlog_reader_bytes(&s->reader, start_offset(s), &out);
-        s->answer->next = s->answer->offset + out.len;
+        s->response->offset = outlog_reader_bytes(&s->reader, start_offset(s), &out);
+        s->response->next = s->response->offset + out.len;
     }
-    s->answer->data = arena_bytes(s->mem, buf_bytes(&out));
+    s->response->data = arena_bytes(s->mem, buf_bytes(&out));
     buf_deinit(&out);
 }
 
@@ -143,8 +143,9 @@ static bool is_selected(struct search *s, const struct log_record *r)
     int found = s->pattern ? find_in_line(s->pattern, r->text) : 1;
 
     if (found < 0) {
-        s->answer->why = bytes_str("the expression takes too many steps on one line: simplify it");
-        s->answer->bad_query = true;
+        s->response->why =
+            bytes_str("the expression takes too many steps on one line: simplify it");
+        s->response->bad_query = true;
     }
     return found > 0;
 }
@@ -157,7 +158,7 @@ static void keep_record(struct search *s, struct log_record r)
     s->lines += !r.gap;
 }
 
-static bool has_room(const struct search *s)
+static bool has_capacity(const struct search *s)
 {
     return s->records.len < RECORDS_MAX * sizeof(struct log_record) && s->bytes < s->page_bytes &&
            (!s->query->last || s->lines < s->query->last);
@@ -168,14 +169,14 @@ static void search_forwards(struct search *s)
     struct log_record r;
 
     outlog_reader_seek(&s->reader, start_offset(s), s->high);
-    s->answer->offset = s->reader.next;
-    while (!s->answer->page.more && next_record(s, &r)) {
+    s->response->offset = s->reader.next;
+    while (!s->response->page.more && next_record(s, &r)) {
         if (is_selected(s, &r))
             keep_record(s, r);
-        s->answer->page.more =
-            s->reader.next < s->reader.stop && (!has_room(s) || clock_now_us() > s->until_us);
+        s->response->page.more =
+            s->reader.next < s->reader.stop && (!has_capacity(s) || clock_now_us() > s->until_us);
     }
-    s->answer->next = s->reader.next;
+    s->response->next = s->reader.next;
 }
 
 /* Copies one window of the records that end at or before `before`. */
@@ -183,17 +184,17 @@ static struct buf read_window(struct search *s, uint64_t before, struct arena *m
 {
     struct buf window = {0};
     struct log_record r;
-    bool cut;
-    uint64_t start = outlog_reader_back(&s->reader, before, WINDOW_BYTES, &cut);
+    bool mid_record;
+    uint64_t start = outlog_reader_back(&s->reader, before, WINDOW_BYTES, &mid_record);
 
     outlog_reader_seek(&s->reader, start > s->low ? start : s->low, before);
-    for (cut = cut && start > s->low; next_record(s, &r); cut = false) {
+    for (mid_record = mid_record && start > s->low; next_record(s, &r); mid_record = false) {
         r.text = arena_bytes(mem, r.text);
-        if (!cut || r.gap)
+        if (!mid_record || r.gap)
             buf_append(&window, &r, sizeof(r));
     }
-    if (s->reader.next < s->answer->next && before == s->answer->next)
-        s->answer->next = s->reader.next; /* the last line is withheld */
+    if (s->reader.next < s->response->next && before == s->response->next)
+        s->response->next = s->reader.next; /* the last line is withheld */
     return window;
 }
 
@@ -203,14 +204,14 @@ static void search_backwards(struct search *s)
         s->request->offset && s->request->offset < s->high ? s->request->offset : s->high;
     bool in_time = true;
 
-    s->answer->next = before;
-    while (before > s->low && has_room(s) && in_time && !s->answer->why.len) {
+    s->response->next = before;
+    while (before > s->low && has_capacity(s) && in_time && !s->response->why.len) {
         struct arena mem = {0};
         struct buf window = read_window(s, before, &mem);
         const struct log_record *records = (const void *)window.data;
 
         before = s->reader.next < before ? s->reader.next : before;
-        for (size_t i = window.len / sizeof(*records); i-- > 0 && has_room(s) && in_time;) {
+        for (size_t i = window.len / sizeof(*records); i-- > 0 && has_capacity(s) && in_time;) {
             if (is_selected(s, &records[i]))
                 keep_record(s, records[i]);
             before = records[i].offset;
@@ -219,8 +220,8 @@ static void search_backwards(struct search *s)
         buf_deinit(&window);
         arena_deinit(&mem);
     }
-    s->answer->offset = before;
-    s->answer->page.more = before > s->low;
+    s->response->offset = before;
+    s->response->page.more = before > s->low;
 }
 
 static void read_page(struct search *s)
@@ -237,10 +238,10 @@ static void read_page(struct search *s)
 
     for (size_t i = 0; i < count; i++)
         records[i] = found[s->query->last ? count - 1 - i : i];
-    s->answer->has_page = true;
-    s->answer->page.end = s->high;
-    s->answer->page.records = records;
-    s->answer->page.records_n = (uint32_t)count;
+    s->response->has_page = true;
+    s->response->page.end = s->high;
+    s->response->page.records = records;
+    s->response->page.records_n = (uint32_t)count;
     buf_deinit(&s->records);
 }
 
@@ -248,7 +249,7 @@ void log_search(const char *dir, const struct effect_read_log *request, struct e
                 struct arena *mem)
 {
     const struct log_query *q = &request->query;
-    struct search s = {.request = request, .query = q, .answer = ret, .mem = mem};
+    struct search s = {.request = request, .query = q, .response = ret, .mem = mem};
     const char *why;
 
     if (q->grep.len && (s.pattern = regex_for_lines(q->grep, mem, &why)) == NULL) {

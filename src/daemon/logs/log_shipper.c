@@ -57,7 +57,7 @@ static bool await_output(const struct shipper *s, bool idle)
 
 /* Whether the receiver rejected the records themselves. After other errors, such as a wrong token or URL, the
  * records wait on disk until the error is fixed. */
-static bool blames_records(const struct otlp_outcome *o)
+static bool is_payload_error(const struct otlp_outcome *o)
 {
     return o->status == 400 || o->status == 413 || o->status == 422;
 }
@@ -73,7 +73,7 @@ static kith_time post_batch(struct shipper *s, struct otlp_sender *sender)
     buf_deinit(&body);
     if (o.verdict == OTLP_RETRY || o.verdict == OTLP_CANCELLED)
         return o.retry_us;
-    if (o.verdict == OTLP_REJECTED && !blames_records(&o))
+    if (o.verdict == OTLP_REJECTED && !is_payload_error(&o))
         return OTLP_BACKOFF_MAX;
     if (o.status == 413 && s->batch.records > 1 && s->batch_bytes > BATCH_BYTES_MIN) {
         s->batch_bytes /= 2;
@@ -119,7 +119,7 @@ static bool is_settled(const struct socket_shipper *s)
     return !s->sent.records && !s->settling.records;
 }
 
-static void settle(struct socket_shipper *s)
+static void advance_stages(struct socket_shipper *s)
 {
     if (s->settling.records)
         telemetry_sent(s->base.task, s->settling.records);
@@ -154,7 +154,7 @@ static bool ship_to_socket(struct socket_shipper *s)
     if (!is_settled(s) && !log_socket_intact(&s->socket))
         return false;
     if (clock_now_us() >= s->settle_us)
-        settle(s);
+        advance_stages(s);
     return !read_batch(&s->base) || send_batch(s);
 }
 

@@ -48,7 +48,7 @@ static void report_failure(const struct log_socket *s, const char *cause)
     buf_deinit(&why);
 }
 
-static bool fail(struct log_socket *s, const char *cause)
+static bool fail_and_close(struct log_socket *s, const char *cause)
 {
     report_failure(s, cause);
     log_socket_close(s);
@@ -90,13 +90,13 @@ static bool connect_local(struct log_socket *s)
     struct bytes path = s->address.host;
 
     if (!path.len || path.len >= sizeof(to.sun_path))
-        return fail(s, "this release does not support the address");
+        return fail_and_close(s, "this release does not support the address");
     memcpy(to.sun_path, path.data, path.len);
     int error = connect_to(s, &to, sizeof(to), SOCK_DGRAM);
 
     if (error == EPROTOTYPE && s->framing == LOG_FRAMING_LOCAL)
         error = connect_to(s, &to, sizeof(to), SOCK_STREAM);
-    return !error || fail(s, strerror(error));
+    return !error || fail_and_close(s, strerror(error));
 }
 
 static bool connect_remote(struct log_socket *s)
@@ -107,7 +107,7 @@ static bool connect_remote(struct log_socket *s)
     for (size_t i = 0; i < found.count && s->fd < 0 && error != ECANCELED; i++)
         error = connect_to(s, &found.addresses[i], sizeof(found.addresses[i]),
                            s->address.transport == SYSLOG_TCP ? SOCK_STREAM : SOCK_DGRAM);
-    return s->fd >= 0 || fail(s, found.count ? strerror(error) : found.error);
+    return s->fd >= 0 || fail_and_close(s, found.count ? strerror(error) : found.error);
 }
 
 /* ---- sending ---- */
@@ -132,7 +132,7 @@ bool log_socket_intact(struct log_socket *s)
 {
     const char *error = s->fd < 0 ? NULL : connection_error(s);
 
-    return s->fd >= 0 && (!error || fail(s, error));
+    return s->fd >= 0 && (!error || fail_and_close(s, error));
 }
 
 void log_socket_refresh(struct log_socket *s)
@@ -151,7 +151,7 @@ static bool send_bytes(struct log_socket *s, struct bytes data)
             continue;
         }
         if (errno != EAGAIN)
-            return fail(s, strerror(errno));
+            return fail_and_close(s, strerror(errno));
         int error = await_writable(s);
 
         if (error == ECANCELED)

@@ -6,26 +6,26 @@
  */
 #include "core/mesh/haproxy_ingress.h"
 
-struct entry_certs {
+struct ingress_certs {
     const char *path; /* NULL if no HTTPS listener uses such certificates */
     int (*check)(const char *path, struct buf *why);
-    bool looked;
-    bool refused;     /* rejected by HAProxy, regardless of check() */
-    uint64_t changed; /* proxy_files_fingerprint() at the last poll */
-    struct buf wrong; /* empty if the certificates are usable */
+    bool polled;
+    bool refused;         /* rejected by HAProxy, regardless of check() */
+    uint64_t fingerprint; /* proxy_files_fingerprint() at the last poll */
+    struct buf error;     /* empty if the certificates are usable */
 };
 
 /* Borrows the strings of `entry`. check() returns 0, or 1 with the reason in *why. */
-void entry_certs_init(struct entry_certs *p, const struct haproxy_entry *entry,
-                      int (*check)(const char *path, struct buf *why));
-void entry_certs_deinit(struct entry_certs *p);
+void ingress_certs_init(struct ingress_certs *p, const struct haproxy_listeners *entry,
+                        int (*check)(const char *path, struct buf *why));
+void ingress_certs_deinit(struct ingress_certs *p);
 
 /* Returns true if the files, or whether they are usable, changed since the last poll. */
-bool entry_certs_look(struct entry_certs *p);
-bool entry_certs_good(const struct entry_certs *p);
+bool ingress_certs_poll(struct ingress_certs *p);
+bool ingress_certs_usable(const struct ingress_certs *p);
 
 /* Returns true if HAProxy's error message `problem` names these certificates. They then count as unusable until the
  * files change. */
-bool entry_certs_blame(struct entry_certs *p, const char *problem);
+bool ingress_certs_blame(struct ingress_certs *p, const char *problem);
 
 #endif

@@ -16,7 +16,8 @@ void ingress_ports_deinit(struct ingress_ports *p)
     buf_deinit(&p->held);
 }
 
-static void add(struct ingress_ports *p, const char *scheme, struct bytes host, uint16_t port)
+static void add_address(struct ingress_ports *p, const char *scheme, struct bytes host,
+                        uint16_t port)
 {
     struct buf text = {0};
     buf_str(&text, scheme);
@@ -27,11 +28,11 @@ static void add(struct ingress_ports *p, const char *scheme, struct bytes host, 
 
 static void add_host(struct ingress_ports *p, struct bytes host, const struct effect_ingress *e)
 {
-    add(p, "", host, e->http_port);
-    add(p, "https://", host, e->https_port);
+    add_address(p, "", host, e->http_port);
+    add_address(p, "https://", host, e->https_port);
 }
 
-static void list_wanted(struct ingress_ports *p, const struct haproxy_entry *flags,
+static void list_wanted(struct ingress_ports *p, const struct haproxy_listeners *flags,
                         const struct effect_ingress *e)
 {
     for (; p->wanted_n < flags->addresses_n && p->wanted_n < INGRESS_PORTS_MAX; p->wanted_n++)
@@ -44,7 +45,7 @@ static void list_wanted(struct ingress_ports *p, const struct haproxy_entry *fla
         add_host(p, bytes_str("::"), e);
 }
 
-bool ingress_ports_want(struct ingress_ports *p, const struct haproxy_entry *flags,
+bool ingress_ports_want(struct ingress_ports *p, const struct haproxy_listeners *flags,
                         const struct effect_ingress *e)
 {
     struct ingress_ports now = {0};
@@ -83,7 +84,7 @@ static int try_bind(const char *address, bool v6only)
     return error;
 }
 
-static void describe(struct buf *out, const char *address, int error)
+static void describe_bind_error(struct buf *out, const char *address, int error)
 {
     buf_printf(out, "cannot listen on %s: ", address);
     if (error == EADDRINUSE)
@@ -100,16 +101,16 @@ bool ingress_ports_try(struct ingress_ports *p, bool runs, bool https)
     uint32_t n = 0;
     bool changed = false;
     for (uint32_t i = 0; i < p->wanted_n; i++) {
-        if (!https && haproxy_entry_is_https(p->wanted[i]))
+        if (!https && haproxy_ingress_is_https(p->wanted[i]))
             continue;
-        const char *address = haproxy_entry_socket(p->wanted[i]);
+        const char *address = haproxy_ingress_socket(p->wanted[i]);
         int error = runs && haproxy_ingress_has(buf_bytes(&p->held), address)
                         ? 0
                         : try_bind(address, p->v6only);
         bool no_ipv6 =
             p->v6only && *address == '[' && (error == EAFNOSUPPORT || error == EADDRNOTAVAIL);
         if (error != 0 && !no_ipv6 && problem.len == 0)
-            describe(&problem, address, error);
+            describe_bind_error(&problem, address, error);
         if (error != 0)
             continue;
         changed = changed || p->open[n] != p->wanted[i];

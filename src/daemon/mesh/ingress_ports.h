@@ -23,7 +23,7 @@ struct ingress_ports { /* valid when zeroed: no listeners */
 void ingress_ports_deinit(struct ingress_ports *p);
 
 /* Sets the wanted addresses. Returns true if they changed; ingress_ports_try() must then be called. */
-bool ingress_ports_want(struct ingress_ports *p, const struct haproxy_entry *flags,
+bool ingress_ports_want(struct ingress_ports *p, const struct haproxy_listeners *flags,
                         const struct effect_ingress *e);
 
 /* Test-binds the wanted addresses, and fills `open` and `problem`. If `runs`, HAProxy is running and already has the

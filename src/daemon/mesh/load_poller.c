@@ -8,12 +8,12 @@
 #define SLOW_US             KITH_SEC
 #define PREVIOUS_WORKERS_US (3 * KITH_SEC)
 #define WORKERS_MAX         200u /* as mworker-max-reloads allows */
-#define TIME_SHARE          50   /* polling takes at most 1/50 of the time */
+#define POLL_TIME_RATIO     50   /* polling takes at most 1/50 of the time */
 
 /* Returns false if the worker did not respond. */
 static bool count_in_worker(struct mesh *m, struct proxy *p, long worker)
 {
-    struct buf commands = {0}, answer = {0};
+    struct buf commands = {0}, response = {0};
     struct mesh_service *s;
     struct haproxy_stat row;
     char prefix[32];
@@ -21,17 +21,17 @@ static bool count_in_worker(struct mesh *m, struct proxy *p, long worker)
 
     snprintf(prefix, sizeof prefix, "@!%ld ", worker);
     TREE_FOREACH (s, mesh_services, &m->services) {
-        if (!s->at_once || !answered)
+        if (!s->per_instance || !answered)
             continue;
         buf_reset(&commands);
-        buf_reset(&answer);
-        haproxy_stat_ask(&commands, s, prefix);
-        answered = proxy_ask_master(p, buf_bytes(&commands), &answer) == 0;
-        for (struct bytes table = buf_bytes(&answer); haproxy_stat_next(&row, s, &table);)
-            row.server->open_before += row.open;
+        buf_reset(&response);
+        haproxy_stat_query(&commands, s, prefix);
+        answered = proxy_query_master(p, buf_bytes(&commands), &response) == 0;
+        for (struct bytes table = buf_bytes(&response); haproxy_stat_next(&row, s, &table);)
+            row.server->old_workers_open += row.open;
     }
     buf_deinit(&commands);
-    buf_deinit(&answer);
+    buf_deinit(&response);
     return answered;
 }
 
@@ -42,8 +42,8 @@ static void count_in_previous_workers(struct mesh *m, struct proxy *p)
     struct mesh_service *s;
 
     TREE_FOREACH (s, mesh_services, &m->services)
-        for (uint32_t i = 0; s->at_once && i < s->servers_n; i++)
-            s->servers[i].open_before = 0;
+        for (uint32_t i = 0; s->per_instance && i < s->servers_n; i++)
+            s->servers[i].old_workers_open = 0;
     /* Each timeout blocks this thread for a second. */
     for (unsigned i = 0; i < n && unanswered < 2; i++)
         unanswered += !count_in_worker(m, p, workers[i]);
@@ -52,28 +52,27 @@ static void count_in_previous_workers(struct mesh *m, struct proxy *p)
 /* Returns true if the service has load. */
 static bool sample_service(struct mesh_service *s, struct proxy *p, uint32_t now_ms)
 {
-    struct concurrency_sample sample = {.at_ms = now_ms,
-                                        .completed = (uint32_t)s->numbers.requests};
-    struct buf commands = {0}, answer = {0};
+    struct concurrency_sample sample = {.at_ms = now_ms, .completed = (uint32_t)s->stats.requests};
+    struct buf commands = {0}, response = {0};
     struct haproxy_stat row;
 
-    haproxy_stat_ask(&commands, s, "");
-    if (proxy_ask(p, buf_bytes(&commands), &answer) == 0) {
-        for (struct bytes table = buf_bytes(&answer); haproxy_stat_next(&row, s, &table);) {
-            concurrency_count(&sample, row.open + row.server->open_before, s->at_once);
+    haproxy_stat_query(&commands, s, "");
+    if (proxy_query(p, buf_bytes(&commands), &response) == 0) {
+        for (struct bytes table = buf_bytes(&response); haproxy_stat_next(&row, s, &table);) {
+            concurrency_count(&sample, row.open + row.server->old_workers_open, s->per_instance);
             sample.endpoints += row.server->wanted;
         }
         concurrency_add(s->concurrency, &sample);
     }
     buf_deinit(&commands);
-    buf_deinit(&answer);
-    return concurrency_load(s->concurrency, s->at_once, now_ms).load > 0;
+    buf_deinit(&response);
+    return concurrency_load(s->concurrency, s->per_instance, now_ms).load > 0;
 }
 
 /* Returns when to repeat the poll that began at `began_us`. A slow poll stretches the interval, up to `max_us`. */
-static kith_time next_poll_us(kith_time began_us, kith_time every_us, kith_time most_us)
+static kith_time next_poll_us(kith_time began_us, kith_time every_us, kith_time max_us)
 {
-    kith_time affordable_us = kith_time_min((clock_now_us() - began_us) * TIME_SHARE, most_us);
+    kith_time affordable_us = kith_time_min((clock_now_us() - began_us) * POLL_TIME_RATIO, max_us);
 
     return began_us + (affordable_us > every_us ? affordable_us : every_us);
 }
@@ -87,14 +86,14 @@ void load_poller_turn(struct load_poller *o, struct mesh *m, struct proxy *p, ki
         return;
     o->any = false;
     TREE_FOREACH (s, mesh_services, &m->services)
-        o->any = o->any || s->at_once;
+        o->any = o->any || s->per_instance;
     if (o->any && now_us >= o->previous_workers_us) {
         count_in_previous_workers(m, p);
         o->previous_workers_us = next_poll_us(now_us, PREVIOUS_WORKERS_US, 30 * KITH_SEC);
         now_us = clock_now_us();
     }
     TREE_FOREACH (s, mesh_services, &m->services)
-        if (s->at_once && sample_service(s, p, (uint32_t)(now_us / KITH_MS)))
+        if (s->per_instance && sample_service(s, p, (uint32_t)(now_us / KITH_MS)))
             busy = true;
     o->next_us = next_poll_us(now_us, busy ? CONCURRENCY_EVERY_MS * KITH_MS : SLOW_US, SLOW_US);
 }

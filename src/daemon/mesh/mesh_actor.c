@@ -28,8 +28,8 @@
 
 #define SECOND_US (1 * KITH_SEC)
 /* How long an inherited HAProxy may keep serving services that this daemon does not know yet. */
-#define HOLD_US    (6 * KITH_SEC)
-#define FORMER_MAX ((size_t)64 << 20)
+#define HOLD_US              (6 * KITH_SEC)
+#define INHERITED_CONFIG_MAX ((size_t)64 << 20)
 /* Half of the log socket's minimum queue length (net.unix.max_dgram_qlen). A full queue drops lines. */
 #define QUEUE_HALF   5
 #define REFUSALS_MAX 10u /* refusals logged individually per window */
@@ -42,28 +42,28 @@ struct mesh_actor {
     struct pollset_item jobs;
     struct proxy *proxy;
     struct mesh mesh;
-    struct buf replay; /* commands sent to the old worker during a reload */
-    bool used;         /* the cluster state requires the mesh on this host */
-    bool heard, whole; /* a lookup update has arrived; all services are known */
+    struct buf replay;         /* commands sent to the old worker during a reload */
+    bool used;                 /* the cluster state requires the mesh on this host */
+    bool has_update, complete; /* a lookup update has arrived; all services are known */
     enum proxy_state state;
     /* The configuration of an inherited HAProxy; empty once this daemon takes over. */
-    struct buf former;
-    kith_time held_us;  /* until then, it is kept if it has services unknown here */
+    struct buf inherited;
+    kith_time hold_until_us; /* until then, it is kept if it has services unknown here */
     kith_time start_us; /* no load before this: other hosts are still learning this host's CA */
     kith_time loaded_us, load_took_us;
     struct reloads reloads;
-    kith_time read_us;    /* next read of the request log; 0: as soon as lines arrive */
-    kith_time settled_us; /* last update of the weights */
-    bool active;          /* the weights may need an update */
-    kith_time second_us;  /* next run of run_periodic_tasks() */
+    kith_time read_us;     /* next read of the request log; 0: as soon as lines arrive */
+    kith_time steered_us;  /* last update of the weights */
+    bool active;           /* the weights may need an update */
+    kith_time periodic_us; /* next run of run_periodic_tasks() */
     kith_time window_us;
     uint32_t refusals; /* in the current window */
     struct load_poller poller;
-    struct entry_certs papers;
+    struct ingress_certs certs;
     struct ingress_ports ports;
     struct buf binds; /* the ingress `bind` lines of the last loaded configuration */
     bool https;       /* that configuration serves HTTPS with --ingress-cert */
-    struct buf told;
+    struct buf last_report;
 };
 
 static uint32_t now_ms(kith_time now_us)
@@ -74,47 +74,49 @@ static uint32_t now_ms(kith_time now_us)
 /* ---- commands and configuration ---- */
 
 /* Whether a response line indicates success. Most successful commands print nothing. */
-static bool is_done(const char *line)
+static bool is_success_line(const char *line)
 {
-    static const char *const begins[] = {
+    static const char *const prefixes[] = {
         "New ", "Transaction ", "transaction ", "Committing ", "Inserting ", "Success!", "Entry "};
     size_t i = 0;
-    while (i < sizeof begins / sizeof *begins && strncmp(line, begins[i], strlen(begins[i])) != 0)
+    while (i < sizeof prefixes / sizeof *prefixes &&
+           strncmp(line, prefixes[i], strlen(prefixes[i])) != 0)
         i++;
-    return *line == '\0' || i < sizeof begins / sizeof *begins || strstr(line, " deleted!") != NULL;
+    return *line == '\0' || i < sizeof prefixes / sizeof *prefixes ||
+           strstr(line, " deleted!") != NULL;
 }
 
 /* A rejected command means that HAProxy's state differs from this actor's model of it. */
-static bool all_is_well(char *answers)
+static bool all_succeeded(char *responses)
 {
-    for (char *line; (line = strsep(&answers, "\n")) != NULL;)
-        if (!is_done(line)) {
+    for (char *line; (line = strsep(&responses, "\n")) != NULL;)
+        if (!is_success_line(line)) {
             log_line(LOG_DEBUG_, "mesh: HAProxy reports: %s", line);
             return false;
         }
     return true;
 }
 
-static void say(struct mesh_actor *a, struct bytes commands)
+static void send_commands(struct mesh_actor *a, struct bytes commands)
 {
-    struct buf answers = {0};
+    struct buf responses = {0};
     if (commands.len == 0)
         return;
     bool loading = a->state == PROXY_LOADING;
     if (loading)
         buf_append(&a->replay, commands.data, commands.len);
     /* During a reload, errors are no reason to reload again: the old worker does not know all services. */
-    if (proxy_ask(a->proxy, commands, &answers) == 0) {
-        buf_byte(&answers, '\0');
-        if (!all_is_well((char *)answers.data) && !loading)
-            a->mesh.renewed = true;
+    if (proxy_query(a->proxy, commands, &responses) == 0) {
+        buf_byte(&responses, '\0');
+        if (!all_succeeded((char *)responses.data) && !loading)
+            a->mesh.needs_reload = true;
     } else if (!loading) {
-        a->mesh.renewed = true;
+        a->mesh.needs_reload = true;
     }
-    buf_deinit(&answers);
+    buf_deinit(&responses);
 }
 
-static void step(struct mesh_actor *a)
+static void send_runtime_updates(struct mesh_actor *a)
 {
     struct buf commands = {0};
     haproxy_steps(&commands, &a->mesh);
@@ -122,62 +124,63 @@ static void step(struct mesh_actor *a)
     if (a->state == PROXY_UP)
         haproxy_https_steps(&commands, &a->mesh.https);
     (void)haproxy_tls_steps(&commands, &a->mesh, clock_wall_us() / KITH_SEC);
-    say(a, buf_bytes(&commands));
+    send_commands(a, buf_bytes(&commands));
     keys_wipe(commands.data, commands.len);
     buf_deinit(&commands);
 }
 
 /* A reload can be seconds away, and instances stop meanwhile. */
-static void step_before_reload(struct mesh_actor *a)
+static void update_before_reload(struct mesh_actor *a)
 {
     struct buf commands = {0};
-    if (!a->mesh.renewed || !proxy_runs(a->proxy))
+    if (!a->mesh.needs_reload || !proxy_is_running(a->proxy))
         return;
     haproxy_steps_before_reload(&commands, &a->mesh);
-    say(a, buf_bytes(&commands));
+    send_commands(a, buf_bytes(&commands));
     buf_deinit(&commands);
 }
 
 /* Deletes the draining servers that have no connections left. */
 static void delete_servers(struct mesh_actor *a)
 {
-    struct haproxy_leaving at = {0};
-    struct buf command = {0}, answer = {0};
-    while (haproxy_next_leaving(&command, &a->mesh, &at)) {
-        if (proxy_ask(a->proxy, buf_bytes(&command), &answer) != 0)
+    struct haproxy_drain_cursor at = {0};
+    struct buf command = {0}, response = {0};
+    while (haproxy_next_draining(&command, &a->mesh, &at)) {
+        if (proxy_query(a->proxy, buf_bytes(&command), &response) != 0)
             break;
-        if (strstr(buf_cstr(&answer), "deleted") != NULL ||
-            strstr(buf_cstr(&answer), "No such") != NULL)
-            mesh_left(at.service, &at.server);
+        if (strstr(buf_cstr(&response), "deleted") != NULL ||
+            strstr(buf_cstr(&response), "No such") != NULL)
+            mesh_server_deleted(at.service, &at.server);
         buf_reset(&command);
-        buf_reset(&answer);
+        buf_reset(&response);
     }
     buf_deinit(&command);
-    buf_deinit(&answer);
+    buf_deinit(&response);
 }
 
-static bool has_entry(struct mesh_actor *a)
+static bool has_tls_frontend(struct mesh_actor *a)
 {
-    struct buf answer = {0};
-    bool has = proxy_runs(a->proxy) &&
-               proxy_ask(a->proxy, bytes_str("show stat " HAPROXY_ENTRY " 1 -1\n"), &answer) == 0 &&
-               strstr(buf_cstr(&answer), "FRONTEND") != NULL;
-    buf_deinit(&answer);
+    struct buf response = {0};
+    bool has =
+        proxy_is_running(a->proxy) &&
+        proxy_query(a->proxy, bytes_str("show stat " HAPROXY_INBOUND " 1 -1\n"), &response) == 0 &&
+        strstr(buf_cstr(&response), "FRONTEND") != NULL;
+    buf_deinit(&response);
     return has;
 }
 
 /* Checks whether another program has the mesh TLS port. If HAProxy cannot bind a port, it fails to start, or stops
  * listening on all ports for two seconds while it retries. */
-static void look_at_entry(struct mesh_actor *a)
+static void check_tls_port(struct mesh_actor *a)
 {
     struct mesh_tls *tls = &a->mesh.tls;
-    bool taken = tls->on && !has_entry(a) &&
+    bool taken = tls->on && !has_tls_frontend(a) &&
                  tcp_try_port(buf_bytes(&tls->bind), PORT_MESH_TLS) != 0 && errno == EADDRINUSE;
-    if (taken && !tls->taken)
+    if (taken && !tls->port_in_use)
         log_line(LOG_ERROR_, "mesh: another program uses port %d of " BYTES_FMT, PORT_MESH_TLS,
                  BYTES_ARG(buf_bytes(&tls->bind)));
-    a->mesh.renewed = a->mesh.renewed || taken != tls->taken;
-    tls->taken = taken;
+    a->mesh.needs_reload = a->mesh.needs_reload || taken != tls->port_in_use;
+    tls->port_in_use = taken;
 }
 
 struct rendering { /* HAProxy's configuration and the files that it names */
@@ -187,17 +190,17 @@ struct rendering { /* HAProxy's configuration and the files that it names */
     struct arena mem;
 };
 
-static void render(struct mesh_actor *a, struct rendering *r)
+static void render_config(struct mesh_actor *a, struct rendering *r)
 {
     struct haproxy_setup setup = {
         .socket = proxy_next_socket(a->proxy),
         .user = geteuid() == 0 ? a->config->user : NULL,
-        .log = proxy_log(a->proxy),
-        .entry = {.addresses = a->ports.open,
-                  .addresses_n = a->ports.open_n,
-                  .certificates = a->https ? a->config->entry.certificates : NULL,
-                  .managed = haproxy_https_any(&a->mesh.https),
-                  .v6only = a->ports.v6only}};
+        .log = proxy_log_path(a->proxy),
+        .ingress = {.addresses = a->ports.open,
+                    .addresses_n = a->ports.open_n,
+                    .certificates = a->https ? a->config->entry.certificates : NULL,
+                    .managed = haproxy_https_any(&a->mesh.https),
+                    .v6only = a->ports.v6only}};
     haproxy_config(&r->config, &a->mesh, &setup);
     r->files_n = haproxy_tls_files(&r->files, &a->mesh, clock_wall_us() / KITH_SEC, &r->mem);
 }
@@ -208,7 +211,7 @@ static void rendering_deinit(struct rendering *r)
     arena_deinit(&r->mem);
 }
 
-static void keep_binds(struct buf *ret, const struct buf *config)
+static void copy_binds(struct buf *ret, const struct buf *config)
 {
     struct bytes binds = haproxy_ingress_binds(buf_bytes(config));
     buf_reset(ret);
@@ -218,25 +221,25 @@ static void keep_binds(struct buf *ret, const struct buf *config)
 static bool try_ports(struct mesh_actor *a)
 {
     bool https = a->config->entry.certificates != NULL || haproxy_https_any(&a->mesh.https);
-    return ingress_ports_try(&a->ports, proxy_runs(a->proxy), https);
+    return ingress_ports_try(&a->ports, proxy_is_running(a->proxy), https);
 }
 
-static void load(struct mesh_actor *a, kith_time now_us)
+static void load_config(struct mesh_actor *a, kith_time now_us)
 {
     struct rendering r = {0};
     if (a->state == PROXY_UP)
-        step(a); /* the current worker serves until the reload completes */
-    look_at_entry(a);
-    a->https = a->papers.path != NULL && entry_certs_good(&a->papers);
+        send_runtime_updates(a); /* the current worker serves until the reload completes */
+    check_tls_port(a);
+    a->https = a->certs.path != NULL && ingress_certs_usable(&a->certs);
     (void)try_ports(a);
-    render(a, &r);
-    keep_binds(&a->binds, &r.config);
+    render_config(a, &r);
+    copy_binds(&a->binds, &r.config);
     buf_reset(&a->replay);
     a->loaded_us = now_us;
-    reloads_note(&a->reloads, now_us);
+    reloads_record(&a->reloads, now_us);
     a->state = proxy_load(a->proxy, buf_bytes(&r.config), r.files, r.files_n, now_us);
     if (a->state != PROXY_LOADING) /* for example on a full disk; retry */
-        a->mesh.renewed = true;
+        a->mesh.needs_reload = true;
     rendering_deinit(&r);
 }
 
@@ -254,35 +257,35 @@ static bool is_needed(const struct mesh_actor *a)
 
 /* Whether to keep the inherited configuration for now. A daemon that lost some or all of its rows must first get
  * them from other hosts. */
-static bool is_held(const struct mesh_actor *a, kith_time now_us)
+static bool should_keep_inherited(const struct mesh_actor *a, kith_time now_us)
 {
-    return a->former.len > 0 && now_us < a->held_us && proxy_runs(a->proxy) &&
-           !(is_needed(a) && haproxy_config_covers(&a->mesh, buf_bytes(&a->former)));
+    return a->inherited.len > 0 && now_us < a->hold_until_us && proxy_is_running(a->proxy) &&
+           !(is_needed(a) && haproxy_config_covers(&a->mesh, buf_bytes(&a->inherited)));
 }
 
-static void settle(struct mesh_actor *a, kith_time now_us)
+static void reconcile_proxy(struct mesh_actor *a, kith_time now_us)
 {
-    step_before_reload(a);
-    if (!a->whole || is_held(a, now_us))
+    update_before_reload(a);
+    if (!a->complete || should_keep_inherited(a, now_us))
         return;
-    buf_deinit(&a->former);
+    buf_deinit(&a->inherited);
     if (!is_needed(a)) {
-        proxy_end(a->proxy);
+        proxy_stop(a->proxy);
         return;
     }
-    bool due = a->mesh.renewed || a->state == PROXY_OFF ||
-               (a->mesh.tls.behind && reloads_may(&a->reloads, now_us));
+    bool due = a->mesh.needs_reload || a->state == PROXY_OFF ||
+               (a->mesh.tls.cas_need_reload && reloads_is_allowed(&a->reloads, now_us));
     if (due && may_load(a, now_us))
-        load(a, now_us);
+        load_config(a, now_us);
     else if (a->state != PROXY_OFF)
-        step(a);
+        send_runtime_updates(a);
 }
 
 static enum exclusion_verdict check_config(void *arg, struct buf *message)
 {
     struct mesh_actor *a = arg;
     struct rendering r = {0};
-    render(a, &r);
+    render_config(a, &r);
     enum exclusion_verdict verdict =
         proxy_check(a->proxy, buf_bytes(&r.config), r.files, r.files_n, message);
     rendering_deinit(&r);
@@ -302,45 +305,45 @@ static bool exclude_services(struct mesh_actor *a)
 
 /* After a failed load, disables the certificates or services that HAProxy rejects, so that they do not block the
  * rest. */
-static void look_for_blame(struct mesh_actor *a)
+static void isolate_load_failure(struct mesh_actor *a)
 {
     const char *problem = proxy_problem(a->proxy);
     if (problem == NULL)
         return;
     if (haproxy_https_blame(&a->mesh.https, problem) ||
-        (entry_certs_good(&a->papers) && entry_certs_blame(&a->papers, problem)) ||
+        (ingress_certs_usable(&a->certs) && ingress_certs_blame(&a->certs, problem)) ||
         exclude_services(a))
-        proxy_hurry(a->proxy);
-    a->mesh.renewed = true; /* if no cause was found, the retry comes after a delay */
+        proxy_clear_backoff(a->proxy);
+    a->mesh.needs_reload = true; /* if no cause was found, the retry comes after a delay */
 }
 
-static void follow_proxy(struct mesh_actor *a, kith_time now_us)
+static void update_proxy_state(struct mesh_actor *a, kith_time now_us)
 {
     enum proxy_state before = a->state;
     a->state = proxy_turn(a->proxy, now_us);
     if (before == PROXY_LOADING && a->state != PROXY_LOADING)
-        look_for_blame(a);
+        isolate_load_failure(a);
     if (before != PROXY_LOADING || a->state != PROXY_UP)
         return;
     a->load_took_us = now_us - a->loaded_us;
-    a->second_us = now_us; /* report now: the state machine may be waiting for this load */
+    a->periodic_us = now_us; /* report now: the state machine may be waiting for this load */
     struct mesh_service *s;
     TREE_FOREACH (s, mesh_services, &a->mesh.services)
-        s->answers = s->answers || (s->configured && proxy_problem(a->proxy) == NULL);
+        s->loaded = s->loaded || (s->configured && proxy_problem(a->proxy) == NULL);
     if (proxy_problem(a->proxy) == NULL) {
         buf_reset(&a->ports.held);
         buf_append(&a->ports.held, a->binds.data, a->binds.len);
     }
     struct buf replay = a->replay;
     a->replay = (struct buf){0};
-    say(a, buf_bytes(&replay));
+    send_commands(a, buf_bytes(&replay));
     buf_deinit(&replay);
 }
 
 /* ---- request log and effects ---- */
 
 /* Rate-limited, because unauthorized clients can connect arbitrarily often. */
-static void tell_refusal(struct mesh_actor *a, struct bytes line)
+static void log_refusal(struct mesh_actor *a, struct bytes line)
 {
     struct buf text = {0};
     if (refusal_print(&text, line) && a->refusals++ < REFUSALS_MAX)
@@ -348,156 +351,158 @@ static void tell_refusal(struct mesh_actor *a, struct bytes line)
     buf_deinit(&text);
 }
 
-static void take_request(struct mesh_actor *a, struct bytes line, kith_time now_us)
+static void handle_request_line(struct mesh_actor *a, struct bytes line, kith_time now_us)
 {
     struct request r;
     int result = request_read(&r, line);
     if (result != REQUEST_BAD && r.span.len > 0)
-        telemetry_give_span(a->telemetry, line);
+        telemetry_queue_span(a->telemetry, line);
     if (result != 0)
         return;
-    steering_note(&a->mesh, &r, now_ms(now_us));
+    steering_record(&a->mesh, &r, now_ms(now_us));
     a->active = true;
 }
 
-static void take_requests(struct mesh_actor *a, kith_time now_us)
+static void read_request_log(struct mesh_actor *a, kith_time now_us)
 {
     struct buf lines = {0};
     if (now_us < a->read_us)
         return;
-    unsigned count = proxy_requests(a->proxy, &lines);
+    unsigned count = proxy_read_requests(a->proxy, &lines);
     a->read_us = count == 0           ? 0
                  : count < QUEUE_HALF ? now_us + MESH_ACTOR_READ_US
-                                      : now_us + MESH_ACTOR_SOON_US;
+                                      : now_us + MESH_ACTOR_BUSY_READ_US;
     if (count == 0)
-        proxy_listen(a->proxy);
+        proxy_watch_requests(a->proxy);
     struct bytes rest = buf_bytes(&lines);
     while (rest.len > 0) {
         const uint8_t *end = memchr(rest.data, '\n', rest.len);
         size_t len = end != NULL ? (size_t)(end - rest.data) : rest.len;
         if (rest.data[0] == REFUSAL_MARK[0])
-            tell_refusal(a, bytes_of(rest.data, len));
+            log_refusal(a, bytes_of(rest.data, len));
         else
-            take_request(a, bytes_of(rest.data, len), now_us);
+            handle_request_line(a, bytes_of(rest.data, len), now_us);
         len += end != NULL;
         rest = bytes_of(rest.data + len, rest.len - len);
     }
     buf_deinit(&lines);
 }
 
-static void look_at_retries(struct mesh_actor *a, kith_time now_us)
+static void poll_retries(struct mesh_actor *a, kith_time now_us)
 {
-    struct buf command = {0}, answer = {0};
+    struct buf command = {0}, response = {0};
     struct mesh_service *s = NULL;
     while ((s = retries_next(&command, &a->mesh, s)) != NULL) {
-        if (proxy_ask(a->proxy, buf_bytes(&command), &answer) == 0)
-            retries_take(s, buf_bytes(&answer), now_ms(now_us));
+        if (proxy_query(a->proxy, buf_bytes(&command), &response) == 0)
+            retries_apply_stats(s, buf_bytes(&response), now_ms(now_us));
         buf_reset(&command);
-        buf_reset(&answer);
+        buf_reset(&response);
     }
     buf_deinit(&command);
-    buf_deinit(&answer);
+    buf_deinit(&response);
 }
 
-static void steer(struct mesh_actor *a, kith_time now_us)
+static void update_weights(struct mesh_actor *a, kith_time now_us)
 {
-    if (!a->active || now_us < a->settled_us + STEERING_EVERY_MS * KITH_MS)
+    if (!a->active || now_us < a->steered_us + STEERING_EVERY_MS * KITH_MS)
         return;
     if (a->state == PROXY_UP)
-        look_at_retries(a, now_us);
-    a->active = steering_settle(&a->mesh, now_ms(now_us), now_ms(now_us) - now_ms(a->settled_us));
-    a->settled_us = now_us;
+        poll_retries(a, now_us);
+    a->active = steering_update(&a->mesh, now_ms(now_us), now_ms(now_us) - now_ms(a->steered_us));
+    a->steered_us = now_us;
 }
 
-static void take_lookup(struct mesh_actor *a, const struct effect_lookup *e)
+static void apply_lookup(struct mesh_actor *a, const struct effect_lookup *e)
 {
-    mesh_take(&a->mesh, e);
+    mesh_apply_lookup(&a->mesh, e);
     a->used = e->mesh_used;
     /* The daemon's initial full update arrives in parts; later updates are incremental. */
-    a->whole = a->whole || e->whole || (!a->heard && !e->anew);
-    a->heard = true;
+    a->complete = a->complete || e->whole || (!a->has_update && !e->anew);
+    a->has_update = true;
     a->active = true;
 }
 
-static void take_ingress(struct mesh_actor *a, const struct effect_ingress *e)
+static void apply_ingress(struct mesh_actor *a, const struct effect_ingress *e)
 {
-    if (haproxy_ingress_take(&a->mesh.ingress, e, clock_wall_us() / KITH_SEC))
-        a->mesh.renewed = true;
+    if (haproxy_ingress_update(&a->mesh.ingress, e, clock_wall_us() / KITH_SEC))
+        a->mesh.needs_reload = true;
     if (ingress_ports_want(&a->ports, &a->config->entry, e))
-        a->mesh.renewed = true;
+        a->mesh.needs_reload = true;
 }
 
-static void take_trust(struct mesh_actor *a, const struct effect_mesh_trust *e)
+static void apply_trust(struct mesh_actor *a, const struct effect_mesh_trust *e)
 {
-    mesh_trust(&a->mesh, e);
+    mesh_apply_trust(&a->mesh, e);
     if (e->notice_ms > 0)
         a->start_us = clock_now_us() + e->notice_ms * KITH_MS;
 }
 
-static void follow_tracing(struct mesh_actor *a)
+static void update_tracing(struct mesh_actor *a)
 {
     struct mesh_tracing now;
     now.on = telemetry_sampling(a->telemetry, &now.sample_ppm);
     if (now.on != a->mesh.tracing.on || now.sample_ppm != a->mesh.tracing.sample_ppm)
-        a->mesh.renewed = true;
+        a->mesh.needs_reload = true;
     a->mesh.tracing = now;
 }
 
-static void take_effect(struct mesh_actor *a, const struct effect *e)
+static void apply_effect(struct mesh_actor *a, const struct effect *e)
 {
     if (e->kind == EFFECT_MESH_TRUST)
-        take_trust(a, &e->mesh_trust);
+        apply_trust(a, &e->mesh_trust);
     else if (e->kind == EFFECT_MESH_RELAY)
-        a->mesh.renewed = mesh_relay_take(&a->mesh.relay, &e->mesh_relay) || a->mesh.renewed;
+        a->mesh.needs_reload =
+            mesh_relay_update(&a->mesh.relay, &e->mesh_relay) || a->mesh.needs_reload;
     else if (e->kind == EFFECT_CERTIFICATES)
-        a->mesh.renewed = haproxy_https_take(&a->mesh.https, &e->certificates) || a->mesh.renewed;
+        a->mesh.needs_reload =
+            haproxy_https_update(&a->mesh.https, &e->certificates) || a->mesh.needs_reload;
     else if (e->kind == EFFECT_INGRESS)
-        take_ingress(a, &e->ingress);
+        apply_ingress(a, &e->ingress);
     else
-        take_lookup(a, &e->lookup);
+        apply_lookup(a, &e->lookup);
 }
 
 /* ---- once a second ---- */
 
-static void report(struct mesh_actor *a, kith_time now_us)
+static void report_status(struct mesh_actor *a, kith_time now_us)
 {
     struct buf status = {0};
     struct mesh_trouble trouble = {.problem = proxy_problem(a->proxy),
-                                   .goes_on = a->state != PROXY_OFF,
+                                   .still_running = a->state != PROXY_OFF,
                                    .starting = a->state != PROXY_UP,
-                                   .certificates = buf_bytes(&a->papers.wrong),
+                                   .certificates = buf_bytes(&a->certs.error),
                                    .https = a->https && a->state != PROXY_OFF,
                                    .ingress = a->ports.problem.len > 0
                                                   ? buf_bytes(&a->ports.problem)
                                                   : haproxy_https_refusal(&a->mesh.https)};
     mesh_status_write(&status, &a->mesh, &trouble, now_ms(now_us));
-    if (!bytes_equal(buf_bytes(&status), buf_bytes(&a->told))) {
+    if (!bytes_equal(buf_bytes(&status), buf_bytes(&a->last_report))) {
         struct report *r = report_new(EVENT_MESH);
         r->event.mesh = arena_bytes(&r->mem, buf_bytes(&status));
-        mail_send(a->pipe, r);
+        actor_msg_send(a->pipe, r);
     }
-    buf_deinit(&a->told);
-    a->told = status;
+    buf_deinit(&a->last_report);
+    a->last_report = status;
 }
 
 /* Unusable new certificates cause no reload, so HAProxy keeps the old ones until it reloads for another reason. */
-static void look_at_papers(struct mesh_actor *a)
+static void poll_certs(struct mesh_actor *a)
 {
-    if (!entry_certs_look(&a->papers))
+    if (!ingress_certs_poll(&a->certs))
         return;
-    if (entry_certs_good(&a->papers) || proxy_problem(a->proxy) != NULL) {
-        a->mesh.renewed = true;
-        proxy_hurry(a->proxy);
+    if (ingress_certs_usable(&a->certs) || proxy_problem(a->proxy) != NULL) {
+        a->mesh.needs_reload = true;
+        proxy_clear_backoff(a->proxy);
     }
 }
 
-static void every_second(struct mesh_actor *a, kith_time now_us)
+static void run_periodic_tasks(struct mesh_actor *a, kith_time now_us)
 {
-    if (now_us < a->second_us)
+    if (now_us < a->periodic_us)
         return;
-    a->second_us = now_us + SECOND_US;
+    a->periodic_us = now_us + SECOND_US;
     if (now_us >= a->window_us + MESH_WINDOW_MS * KITH_MS) {
-        mesh_status_window(&a->mesh);
+        mesh_status_end_window(&a->mesh);
         if (a->refusals > REFUSALS_MAX)
             log_line(LOG_WARN_, "mesh: %u more were refused", a->refusals - REFUSALS_MAX);
         a->refusals = 0;
@@ -505,98 +510,98 @@ static void every_second(struct mesh_actor *a, kith_time now_us)
         bool outdated = proxy_is_outdated(a->proxy);
         if (outdated)
             exclusion_clear(&a->mesh);
-        a->mesh.renewed = a->mesh.renewed || outdated ||
-                          mesh_relay_is_due(&a->mesh.relay, clock_wall_us() / KITH_SEC);
+        a->mesh.needs_reload = a->mesh.needs_reload || outdated ||
+                               mesh_relay_needs_renewal(&a->mesh.relay, clock_wall_us() / KITH_SEC);
     }
     if (a->state == PROXY_UP)
         delete_servers(a);
-    if (a->mesh.tls.taken)
-        look_at_entry(a);
+    if (a->mesh.tls.port_in_use)
+        check_tls_port(a);
     if (a->ports.problem.len > 0 && a->state != PROXY_LOADING && try_ports(a))
-        a->mesh.renewed = true;
-    look_at_papers(a);
-    report(a, now_us);
+        a->mesh.needs_reload = true;
+    poll_certs(a);
+    report_status(a, now_us);
 }
 
 /* ---- the actor ---- */
 
-static kith_time deadline(const struct mesh_actor *a)
+static kith_time next_deadline(const struct mesh_actor *a)
 {
-    kith_time at_us = kith_time_min(a->second_us, proxy_deadline(a->proxy));
-    if (a->state == PROXY_OFF && a->held_us > clock_now_us())
-        at_us = kith_time_min(at_us, a->held_us);
+    kith_time at_us = kith_time_min(a->periodic_us, proxy_deadline(a->proxy));
+    if (a->state == PROXY_OFF && a->hold_until_us > clock_now_us())
+        at_us = kith_time_min(at_us, a->hold_until_us);
     if (a->start_us > clock_now_us())
         at_us = kith_time_min(at_us, a->start_us);
     if (a->state == PROXY_UP)
         at_us = kith_time_min(at_us, load_poller_deadline(&a->poller));
     if (a->read_us != 0)
         at_us = kith_time_min(at_us, a->read_us);
-    return a->active ? kith_time_min(at_us, a->settled_us + STEERING_EVERY_MS * KITH_MS) : at_us;
+    return a->active ? kith_time_min(at_us, a->steered_us + STEERING_EVERY_MS * KITH_MS) : at_us;
 }
 
-static void turn(struct mesh_actor *a, bool *ret_end)
+static void run_turn(struct mesh_actor *a, bool *ret_end)
 {
-    pollset_wait(&a->set, deadline(a));
+    pollset_wait(&a->set, next_deadline(a));
     kith_time now_us = clock_now_us();
-    follow_proxy(a, now_us);
-    take_requests(a, now_us);
-    for (struct job *j; (j = mail_receive(a->pipe, ret_end)) != NULL;) {
+    update_proxy_state(a, now_us);
+    read_request_log(a, now_us);
+    for (struct job *j; (j = actor_msg_receive(a->pipe, ret_end)) != NULL;) {
         if (j->effects.count > 0)
-            take_effect(a, &j->effects.items[0]);
+            apply_effect(a, &j->effects.items[0]);
         else
-            proxy_end(a->proxy);
+            proxy_stop(a->proxy);
         job_free(j);
     }
-    follow_tracing(a);
-    steer(a, now_us);
-    settle(a, now_us);
-    every_second(a, now_us);
+    update_tracing(a);
+    update_weights(a, now_us);
+    reconcile_proxy(a, now_us);
+    run_periodic_tasks(a, now_us);
     if (a->state == PROXY_UP)
         load_poller_turn(&a->poller, &a->mesh, a->proxy, clock_now_us());
 }
 
-static void read_former(struct mesh_actor *a)
+static void read_inherited_config(struct mesh_actor *a)
 {
     char file[RUNDIR_PATH_MAX];
     if (rundir_path(file, a->config->data, "mesh", HAPROXY_FILE))
-        (void)file_read(&a->former, file, FORMER_MAX);
-    keep_binds(&a->ports.held, &a->former);
-    a->held_us = clock_now_us() + HOLD_US;
+        (void)file_read(&a->inherited, file, INHERITED_CONFIG_MAX);
+    copy_binds(&a->ports.held, &a->inherited);
+    a->hold_until_us = clock_now_us() + HOLD_US;
 }
 
-static void actor(zsock_t *pipe, void *arg)
+static void run_actor(zsock_t *pipe, void *arg)
 {
     struct mesh_actor *a = arg;
     const struct mesh_actor_config *c = a->config;
     bool end = false;
     a->pipe = pipe;
-    entry_certs_init(&a->papers, &c->entry, c->check_certificates);
-    (void)entry_certs_look(&a->papers);
+    ingress_certs_init(&a->certs, &c->entry, c->check_certificates);
+    (void)ingress_certs_poll(&a->certs);
     pollset_init(&a->set);
     pollset_add_pipe(&a->set, &a->jobs, zsock_resolve(pipe));
     zsock_signal(pipe, 0);
     struct proxy_config proxy = {
         .set = &a->set, .data = c->data, .kith_run = c->kith_run, .open_files = c->open_files};
     a->proxy = proxy_new(&proxy);
-    if (proxy_runs(a->proxy))
-        read_former(a);
+    if (proxy_is_running(a->proxy))
+        read_inherited_config(a);
     while (!end)
-        turn(a, &end);
+        run_turn(a, &end);
     pollset_remove(&a->jobs);
     proxy_free(a->proxy);
     pollset_deinit(&a->set);
     mesh_deinit(&a->mesh);
     buf_deinit(&a->replay);
-    buf_deinit(&a->former);
-    buf_deinit(&a->told);
-    entry_certs_deinit(&a->papers);
+    buf_deinit(&a->inherited);
+    buf_deinit(&a->last_report);
+    ingress_certs_deinit(&a->certs);
     ingress_ports_deinit(&a->ports);
     buf_deinit(&a->binds);
-    mail_end(pipe);
+    actor_msg_send_exit(pipe);
     mem_free(a);
 }
 
-bool mesh_actor_was_here(const char *data)
+bool mesh_actor_has_files(const char *data)
 {
     char file[RUNDIR_PATH_MAX];
     return rundir_path(file, data, "mesh", HAPROXY_FILE) && access(file, F_OK) == 0;
@@ -605,7 +610,7 @@ bool mesh_actor_was_here(const char *data)
 void mesh_actor_leave(zactor_t *mesh)
 {
     if (mesh != NULL)
-        mail_send(zactor_sock(mesh), mem_alloc(sizeof(struct job)));
+        actor_msg_send(zactor_sock(mesh), mem_alloc(sizeof(struct job)));
 }
 
 zactor_t *mesh_actor_new(const struct mesh_actor_config *config, struct telemetry *telemetry)
@@ -613,5 +618,5 @@ zactor_t *mesh_actor_new(const struct mesh_actor_config *config, struct telemetr
     struct mesh_actor *a = mem_alloc(sizeof *a);
     a->config = config;
     a->telemetry = telemetry;
-    return zactor_new(actor, a);
+    return zactor_new(run_actor, a);
 }

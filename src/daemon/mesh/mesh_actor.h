@@ -19,8 +19,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define MESH_ACTOR_READ_US (10 * KITH_MS)
-#define MESH_ACTOR_SOON_US (1 * KITH_MS) /* the read interval under heavy traffic */
+#define MESH_ACTOR_READ_US      (10 * KITH_MS)
+#define MESH_ACTOR_BUSY_READ_US (1 * KITH_MS) /* the read interval under heavy traffic */
 
 struct telemetry;
 
@@ -29,13 +29,13 @@ struct mesh_actor_config { /* must outlive the actor */
     /* The user that HAProxy switches to after reading its files; NULL or empty: the daemon's. */
     const char *user;
     uint64_t open_files; /* HAProxy's open file limit; 0: the daemon's */
-    struct haproxy_entry entry;
+    struct haproxy_listeners entry;
     /* Validates the ingress certificates. Returns 0, or 1 with the reason in *why. */
     int (*check_certificates)(const char *path, struct buf *why);
 };
 
 /* Whether a previous daemon left a HAProxy configuration. */
-bool mesh_actor_was_here(const char *data);
+bool mesh_actor_has_files(const char *data);
 /* `telemetry` controls tracing and receives the spans. It must outlive the actor. */
 zactor_t *mesh_actor_new(const struct mesh_actor_config *config, struct telemetry *telemetry);
 /* Call when the host leaves the cluster, to stop HAProxy before the actor exits. Accepts NULL. */

@@ -23,13 +23,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define MASTER     "master.sock"
-#define CHECK_FILE "check.cfg"
-#define SERVICE    "haproxy"
-#define SLOT       "0"
-#define GRACE_MS   10000u
-#define LOOK_MS    200  /* a starting worker may listen without responding yet */
-#define SAYS_BYTES 2000 /* the amount of output that is searched for an error */
+#define MASTER            "master.sock"
+#define CHECK_FILE        "check.cfg"
+#define SERVICE           "haproxy"
+#define SLOT              "0"
+#define GRACE_MS          10000u
+#define PROBE_TIMEOUT_MS  200  /* a starting worker may listen without responding yet */
+#define OUTPUT_TAIL_BYTES 2000 /* the amount of output that is searched for an error */
 /* A master does not respond while it reloads, and the current worker gets no commands while this thread waits. So the
  * wait must be much shorter than the time for which a stopping instance still serves (`stop.after`). */
 #define MASTER_MS 100
@@ -43,25 +43,25 @@ struct program_file {
 struct proxy {
     struct program_file program; /* the binary at the last load */
     const struct proxy_config *config;
-    char *folder; /* DATA/mesh */
-    char *place;  /* HAProxy's working directory */
-    char *log;    /* path of the request log socket, or NULL */
+    char *dir;      /* DATA/mesh */
+    char *work_dir; /* HAProxy's working directory */
+    char *log;      /* path of the request log socket, or NULL */
     zactor_t *procs;
     struct pollset_item reports;
     struct ulid instance; /* zero if HAProxy is not running */
-    bool ends;
+    bool stopping;
     bool starting; /* the first worker has not responded yet */
     enum proxy_state state;
-    unsigned socket;     /* number of the current worker's command socket */
-    unsigned next;       /* the same for the worker that is loading */
-    kith_time loaded_us; /* start of the last load */
-    kith_time look_us;
+    unsigned socket;      /* number of the current worker's command socket */
+    unsigned next_socket; /* the same for the worker that is loading */
+    kith_time loaded_us;  /* start of the last load */
+    kith_time poll_us;
     kith_time master_us; /* next check with the master for a failed reload */
     int reloads;         /* the master's reload count before this load */
-    kith_time again_us;  /* earliest time for the next load */
+    kith_time retry_us;  /* earliest time for the next load */
     kith_time started_us;
-    kith_time wait_us; /* delay after the next exit; reset by PROXY_STABLE_US of uptime */
-    int requests_fd;   /* see request_socket.h; -1: there is none */
+    kith_time backoff_us; /* delay after the next exit; reset by PROXY_STABLE_US of uptime */
+    int requests_fd;      /* see request_socket.h; -1: there is none */
     struct request_senders workers;
     struct pollset_item requests;
     char *problem;
@@ -99,7 +99,7 @@ static bool find_program(char ret[RUNDIR_PATH_MAX])
     return found;
 }
 
-static void adopt(struct proxy *p, struct procs *procs)
+static void adopt_running(struct proxy *p, struct procs *procs)
 {
     struct arena mem = {0};
     struct procs_found found = procs_find(procs, &mem);
@@ -113,7 +113,7 @@ static void open_requests(struct proxy *p)
 {
     char path[RUNDIR_PATH_MAX];
     p->requests_fd = -1;
-    if (rundir_path(path, p->folder, REQUEST_SOCKET, NULL))
+    if (rundir_path(path, p->dir, REQUEST_SOCKET, NULL))
         p->requests_fd = request_socket_open(path);
     if (p->requests_fd < 0) {
         log_line(LOG_ERROR_, "mesh: weights are not updated: cannot listen on %s: %s", path,
@@ -121,11 +121,11 @@ static void open_requests(struct proxy *p)
         return;
     }
     p->log = mem_str(path);
-    pollset_add_fd(p->config->set, &p->requests, p->requests_fd, /* tell= */ NULL,
+    pollset_add_fd(p->config->set, &p->requests, p->requests_fd, /* on_ready= */ NULL,
                    /* arg= */ NULL);
 }
 
-const char *proxy_log(const struct proxy *p)
+const char *proxy_log_path(const struct proxy *p)
 {
     return p->log;
 }
@@ -133,25 +133,26 @@ const char *proxy_log(const struct proxy *p)
 struct proxy *proxy_new(const struct proxy_config *c)
 {
     struct proxy *p = mem_alloc(sizeof *p);
-    char folder[RUNDIR_PATH_MAX];
+    char path[RUNDIR_PATH_MAX];
     p->config = c;
-    p->folder = mem_str(rundir_path(folder, c->data, "mesh", NULL) ? folder : c->data);
-    if (!rundir_make(p->folder, 0711))
-        log_line(LOG_ERROR_, "mesh: cannot create %s: %s", p->folder, strerror(errno));
-    chmod(p->folder, 0711);
+    p->dir = mem_str(rundir_path(path, c->data, "mesh", NULL) ? path : c->data);
+    if (!rundir_make(p->dir, 0711))
+        log_line(LOG_ERROR_, "mesh: cannot create %s: %s", p->dir, strerror(errno));
+    chmod(p->dir, 0711);
     open_requests(p);
     struct procs_config config = {
-        .data = p->folder, .kith_run = c->kith_run, .open_files = c->open_files};
+        .data = p->dir, .kith_run = c->kith_run, .open_files = c->open_files};
     struct procs *procs = procs_new(&config);
-    adopt(p, procs);
+    adopt_running(p, procs);
     p->procs = procs_start(procs);
-    p->place = mem_str(rundir_path(folder, p->folder, "data/" SERVICE, SLOT) ? folder : p->folder);
-    p->socket = p->next = proxy_socket_find(p->place);
-    pollset_add(c->set, &p->reports, zsock_resolve(p->procs), /* tell= */ NULL, /* arg= */ NULL);
+    p->work_dir = mem_str(rundir_path(path, p->dir, "data/" SERVICE, SLOT) ? path : p->dir);
+    p->socket = p->next_socket = proxy_socket_find(p->work_dir);
+    pollset_add(c->set, &p->reports, zsock_resolve(p->procs), /* on_ready= */ NULL,
+                /* arg= */ NULL);
     return p;
 }
 
-bool proxy_runs(const struct proxy *p)
+bool proxy_is_running(const struct proxy *p)
 {
     return !ulid_is_zero(&p->instance);
 }
@@ -164,24 +165,24 @@ void proxy_free(struct proxy *p)
     if (p->requests_fd >= 0)
         close(p->requests_fd);
     pollset_remove(&p->reports);
-    mail_stop(&p->procs);
+    actor_msg_stop(&p->procs);
     mem_free(p->problem);
     mem_free(p->log);
-    mem_free(p->folder);
-    mem_free(p->place);
+    mem_free(p->dir);
+    mem_free(p->work_dir);
     mem_free(p);
 }
 
 /* ---- queries ---- */
 
-static int ask_at(const struct proxy *p, unsigned number, struct bytes commands, int timeout_ms,
-                  struct buf *ret)
+static int query_worker(const struct proxy *p, unsigned number, struct bytes commands,
+                        int timeout_ms, struct buf *ret)
 {
     char name[HAPROXY_SOCKET_MAX];
     proxy_socket_name(name, number);
     while (commands.len > 0) {
-        int fd = proxy_socket_open(p->place, name);
-        if (fd < 0 || proxy_socket_ask(fd, &commands, timeout_ms, ret) != 0) {
+        int fd = proxy_socket_open(p->work_dir, name);
+        if (fd < 0 || proxy_socket_query(fd, &commands, timeout_ms, ret) != 0) {
             if (fd >= 0)
                 close(fd);
             return 1;
@@ -191,29 +192,29 @@ static int ask_at(const struct proxy *p, unsigned number, struct bytes commands,
     return 0;
 }
 
-int proxy_ask(struct proxy *p, struct bytes commands, struct buf *ret)
+int proxy_query(struct proxy *p, struct bytes commands, struct buf *ret)
 {
-    if (ask_at(p, p->socket, commands, PROXY_ANSWER_MS, ret) == 0)
+    if (query_worker(p, p->socket, commands, PROXY_TIMEOUT_MS, ret) == 0)
         return 0;
     /* A reload that a previous daemon began may have replaced the worker. */
-    unsigned newest = p->state == PROXY_LOADING ? 0 : proxy_socket_find(p->place);
+    unsigned newest = p->state == PROXY_LOADING ? 0 : proxy_socket_find(p->work_dir);
     if (newest <= p->socket)
         return 1;
     p->socket = newest;
-    return ask_at(p, p->socket, commands, PROXY_ANSWER_MS, ret);
+    return query_worker(p, p->socket, commands, PROXY_TIMEOUT_MS, ret);
 }
 
 unsigned proxy_next_socket(const struct proxy *p)
 {
-    return (p->next > p->socket ? p->next : p->socket) + 1;
+    return (p->next_socket > p->socket ? p->next_socket : p->socket) + 1;
 }
 
 /* Returns the pid of the worker at this socket number, or 0 if none responds. */
-static long worker_at(const struct proxy *p, unsigned number)
+static long worker_pid_at(const struct proxy *p, unsigned number)
 {
     struct buf text = {0};
     long pid = 0;
-    if (ask_at(p, number, bytes_str("show info\n"), LOOK_MS, &text) == 0) {
+    if (query_worker(p, number, bytes_str("show info\n"), PROBE_TIMEOUT_MS, &text) == 0) {
         const char *at = strstr(buf_cstr(&text), "\nPid: ");
         pid = at != NULL ? strtol(at + strlen("\nPid: "), NULL, 10) : 0;
     }
@@ -223,7 +224,7 @@ static long worker_at(const struct proxy *p, unsigned number)
 
 /* ---- the installed binary ---- */
 
-static struct program_file look_at_program(void)
+static struct program_file stat_program(void)
 {
     char program[RUNDIR_PATH_MAX];
     struct stat st;
@@ -234,13 +235,13 @@ static struct program_file look_at_program(void)
 
 bool proxy_is_outdated(struct proxy *p)
 {
-    struct program_file now = look_at_program(), was = p->program;
+    struct program_file now = stat_program(), was = p->program;
     return now.inode != 0 && was.inode != 0 &&
            (now.inode != was.inode || now.device != was.device || now.changed != was.changed);
 }
 
 /* Accepts request log lines from this worker from now on. */
-static void hear(struct proxy *p, long worker)
+static void allow_log_sender(struct proxy *p, long worker)
 {
     struct request_senders *all = &p->workers;
     for (unsigned i = 0; i < REQUEST_SOCKET_SENDERS; i++)
@@ -251,19 +252,19 @@ static void hear(struct proxy *p, long worker)
 
 /* ---- start, reload and stop ---- */
 
-static void give(struct proxy *p, const struct effect *e)
+static void send_to_supervisor(struct proxy *p, const struct effect *e)
 {
-    mail_send(zactor_sock(p->procs), job_new(e));
+    actor_msg_send(zactor_sock(p->procs), job_new(e));
     pollset_touch(&p->reports);
 }
 
-static void start(struct proxy *p, const char *file, kith_time now_us)
+static void start_haproxy(struct proxy *p, const char *file, kith_time now_us)
 {
     char program[RUNDIR_PATH_MAX];
     p->started_us = now_us;
     p->reloads = 0;
     if (!find_program(program)) {
-        p->again_us = now_us + PROXY_AGAIN_US;
+        p->retry_us = now_us + PROXY_RETRY_US;
         set_problem(p, "HAProxy is not installed on this host: install the package haproxy");
         return;
     }
@@ -281,39 +282,39 @@ static void start(struct proxy *p, const char *file, kith_time now_us)
                   .argv_n = sizeof argv / sizeof *argv,
                   .stop = {.signal = SIGTERM, .grace_ms = GRACE_MS}},
     };
-    give(p, &e);
+    send_to_supervisor(p, &e);
 }
 
 /* Returns false if the master's socket cannot be opened. */
-static bool ask_master(struct proxy *p, const char *question, struct buf *ret)
+static bool query_master_briefly(struct proxy *p, const char *text, struct buf *ret)
 {
-    struct bytes command = bytes_str(question);
-    int fd = proxy_socket_open(p->place, MASTER);
+    struct bytes command = bytes_str(text);
+    int fd = proxy_socket_open(p->work_dir, MASTER);
     if (fd < 0)
         return false;
-    (void)proxy_socket_ask(fd, &command, MASTER_MS, ret);
+    (void)proxy_socket_query(fd, &command, MASTER_MS, ret);
     close(fd);
     return true;
 }
 
-int proxy_ask_master(struct proxy *p, struct bytes commands, struct buf *ret)
+int proxy_query_master(struct proxy *p, struct bytes commands, struct buf *ret)
 {
-    int fd = proxy_socket_open(p->place, MASTER);
+    int fd = proxy_socket_open(p->work_dir, MASTER);
     if (fd < 0)
         return 1;
-    int r = proxy_socket_ask_all(fd, commands, PROXY_ANSWER_MS, ret);
+    int r = proxy_socket_query_all(fd, commands, PROXY_TIMEOUT_MS, ret);
     close(fd);
     return r;
 }
 
 /* See management.txt, "show proc": each line of a section begins with a pid. */
-unsigned proxy_previous_workers(struct proxy *p, long *ret, unsigned most)
+unsigned proxy_previous_workers(struct proxy *p, long *ret, unsigned max)
 {
     struct buf text = {0};
     unsigned n = 0;
-    (void)proxy_ask_master(p, bytes_str("show proc\n"), &text);
+    (void)proxy_query_master(p, bytes_str("show proc\n"), &text);
     const char *line = strstr(buf_cstr(&text), "# old workers");
-    while (n < most && line != NULL && (line = strchr(line, '\n')) != NULL &&
+    while (n < max && line != NULL && (line = strchr(line, '\n')) != NULL &&
            (ret[n] = strtol(++line, NULL, 10)) > 0)
         n++;
     buf_deinit(&text);
@@ -324,7 +325,7 @@ static void send_signal(struct proxy *p, int signal)
 {
     struct effect e = {.kind = EFFECT_SIGNAL,
                        .signal = {.instance = p->instance, .signal = signal}};
-    give(p, &e);
+    send_to_supervisor(p, &e);
 }
 
 /* Returns the master's reload count, or -1 if it is unavailable. Sets *ret_failed if the last reload failed. See
@@ -333,7 +334,8 @@ static int count_reloads(struct proxy *p, bool *ret_failed)
 {
     struct buf text = {0};
     int reloads = -1, failed = 0;
-    (void)ask_master(p, "show proc\nquit\n", &text); /* without quit, the master waits for input */
+    (void)query_master_briefly(p, "show proc\nquit\n",
+                               &text); /* without quit, the master waits for input */
     const char *at = strstr(buf_cstr(&text), " master ");
     if (at != NULL && sscanf(at, " master %d [failed: %d]", &reloads, &failed) < 1)
         reloads = -1;
@@ -342,55 +344,55 @@ static int count_reloads(struct proxy *p, bool *ret_failed)
     return reloads;
 }
 
-static void reload(struct proxy *p)
+static void reload_haproxy(struct proxy *p)
 {
-    struct buf said = {0};
+    struct buf response = {0};
     bool failed;
     int reloads = count_reloads(p, &failed);
     if (reloads >= 0)
         p->reloads = reloads;
-    if (!ask_master(p, "reload\n", &said))
+    if (!query_master_briefly(p, "reload\n", &response))
         send_signal(p, SIGUSR2); /* also reloads, and recreates the master's socket */
-    buf_deinit(&said);
+    buf_deinit(&response);
 }
 
 enum proxy_state proxy_load(struct proxy *p, struct bytes config, const struct haproxy_file *files,
                             uint32_t files_n, kith_time now_us)
 {
     char file[RUNDIR_PATH_MAX];
-    int r = rundir_path(file, p->folder, HAPROXY_FILE, NULL) ? file_write(file, config, 0600)
-                                                             : -ENAMETOOLONG;
-    if (r == 0 && proxy_files_write(p->folder, files, files_n) != 0)
+    int r = rundir_path(file, p->dir, HAPROXY_FILE, NULL) ? file_write(file, config, 0600)
+                                                          : -ENAMETOOLONG;
+    if (r == 0 && proxy_files_write(p->dir, files, files_n) != 0)
         r = -errno;
     if (r != 0) {
         char why[RUNDIR_PATH_MAX + 64];
         snprintf(why, sizeof why, "cannot write %s: %s", file, strerror(-r));
         set_problem(p, why);
-        p->again_us = now_us + PROXY_AGAIN_US;
+        p->retry_us = now_us + PROXY_RETRY_US;
         return p->state;
     }
-    p->next = proxy_next_socket(p);
+    p->next_socket = proxy_next_socket(p);
     if (!ulid_is_zero(&p->instance))
-        hear(p, worker_at(p, p->socket));
+        allow_log_sender(p, worker_pid_at(p, p->socket));
     p->starting = ulid_is_zero(&p->instance);
     if (p->starting)
-        start(p, file, now_us);
+        start_haproxy(p, file, now_us);
     else
-        reload(p);
+        reload_haproxy(p);
     p->state = ulid_is_zero(&p->instance) ? PROXY_OFF : PROXY_LOADING;
-    p->program = look_at_program();
+    p->program = stat_program();
     p->loaded_us = now_us;
-    p->look_us = now_us + PROXY_LOOK_US;
+    p->poll_us = now_us + PROXY_POLL_US;
     p->master_us = now_us + PROXY_MASTER_US;
-    p->ends = false;
+    p->stopping = false;
     return p->state;
 }
 
-void proxy_end(struct proxy *p)
+void proxy_stop(struct proxy *p)
 {
-    if (ulid_is_zero(&p->instance) || p->ends)
+    if (ulid_is_zero(&p->instance) || p->stopping)
         return;
-    p->ends = true;
+    p->stopping = true;
     p->state = PROXY_OFF;
     send_signal(p, SIGTERM);
 }
@@ -409,9 +411,9 @@ enum exclusion_verdict proxy_check(const struct proxy *p, struct bytes config,
 {
     char program[RUNDIR_PATH_MAX], file[RUNDIR_PATH_MAX];
     struct buf output = {0};
-    if (!find_program(program) || !rundir_path(file, p->folder, CHECK_FILE, NULL) ||
-        rundir_write(p->folder, CHECK_FILE, config, /* sync= */ false) != 0 ||
-        proxy_files_write(p->folder, files, files_n) != 0)
+    if (!find_program(program) || !rundir_path(file, p->dir, CHECK_FILE, NULL) ||
+        rundir_write(p->dir, CHECK_FILE, config, /* sync= */ false) != 0 ||
+        proxy_files_write(p->dir, files, files_n) != 0)
         return EXCLUSION_UNKNOWN;
     int status = network_tool_run((const char *const[]){program, "-c", "-f", file, NULL},
                                   (struct bytes){0}, &output);
@@ -433,10 +435,10 @@ static void read_problem(struct proxy *p)
     char run[RUNDIR_PATH_MAX], dir[RUNDIR_PATH_MAX], why[512] = "HAProxy did not start";
     struct outlog_reader reader;
     struct buf text = {0};
-    if (rundir_path(run, p->folder, "run", NULL) &&
+    if (rundir_path(run, p->dir, "run", NULL) &&
         rundir_path(dir, run, ulid_text(&p->instance).s, NULL) &&
         outlog_reader_open(&reader, dir)) {
-        (void)outlog_reader_bytes(&reader, outlog_reader_tail(&reader, SAYS_BYTES), &text);
+        (void)outlog_reader_bytes(&reader, outlog_reader_tail(&reader, OUTPUT_TAIL_BYTES), &text);
         outlog_reader_close(&reader);
         const char *last = buf_cstr(&text), *later;
         while ((later = strstr(last + 1, "Reloading HAProxy")) != NULL)
@@ -450,42 +452,43 @@ static void read_problem(struct proxy *p)
 }
 
 /* No service is reachable through the mesh while HAProxy is down, so the first restart is immediate. */
-static void wait_to_start(struct proxy *p, kith_time now_us)
+static void schedule_restart(struct proxy *p, kith_time now_us)
 {
     if (now_us - p->started_us >= PROXY_STABLE_US)
-        p->wait_us = 0;
-    p->again_us = now_us + p->wait_us;
-    p->wait_us = p->wait_us == 0 ? PROXY_WAIT_US : kith_time_min(2 * p->wait_us, PROXY_AGAIN_US);
+        p->backoff_us = 0;
+    p->retry_us = now_us + p->backoff_us;
+    p->backoff_us =
+        p->backoff_us == 0 ? PROXY_BACKOFF_US : kith_time_min(2 * p->backoff_us, PROXY_RETRY_US);
 }
 
-static void take_report(struct proxy *p, const struct event *e, kith_time now_us)
+static void handle_process_event(struct proxy *p, const struct event *e, kith_time now_us)
 {
     struct effect clean = {.kind = EFFECT_CLEAN, .clean = p->instance};
     char file[RUNDIR_PATH_MAX];
     bool failed = e->kind == EVENT_STARTED && e->started.pid == 0 && !e->started.fetches;
     if (e->kind != EVENT_EXITED && !failed)
         return;
-    if (!p->ends && !failed)
+    if (!p->stopping && !failed)
         read_problem(p);
     if (failed) {
         char why[600];
         snprintf(why, sizeof why, "HAProxy did not start: " BYTES_FMT, BYTES_ARG(e->started.why));
         set_problem(p, why);
     }
-    give(p, &clean);
-    if (p->ends && rundir_path(file, p->folder, HAPROXY_FILE, NULL))
+    send_to_supervisor(p, &clean);
+    if (p->stopping && rundir_path(file, p->dir, HAPROXY_FILE, NULL))
         unlink(file); /* so that the next daemon does not start the mesh actor for it */
-    if (p->ends)      /* removes the private keys */
-        (void)proxy_files_write(p->folder, /* files= */ NULL, 0);
-    p->ends = false;
+    if (p->stopping)  /* removes the private keys */
+        (void)proxy_files_write(p->dir, /* files= */ NULL, 0);
+    p->stopping = false;
     p->instance = (struct ulid){0};
     p->state = PROXY_OFF;
-    wait_to_start(p, now_us);
+    schedule_restart(p, now_us);
 }
 
 /* ---- waiting for the new worker ---- */
 
-static bool has_given_up(struct proxy *p, kith_time now_us)
+static bool has_load_failed(struct proxy *p, kith_time now_us)
 {
     bool failed = false;
     if (now_us - p->loaded_us > PROXY_LOAD_US)
@@ -508,24 +511,24 @@ static bool is_slow_to_start(const struct proxy *p, kith_time now_us)
     return p->starting && took_us > PROXY_LOAD_US && took_us < PROXY_START_US;
 }
 
-static void look(struct proxy *p, kith_time now_us)
+static void poll_new_worker(struct proxy *p, kith_time now_us)
 {
-    long worker = worker_at(p, p->next);
-    p->look_us = now_us + PROXY_LOOK_US;
+    long worker = worker_pid_at(p, p->next_socket);
+    p->poll_us = now_us + PROXY_POLL_US;
     if (worker != 0) {
         p->state = PROXY_UP;
-        p->socket = p->next;
-        proxy_socket_clean(p->place, p->socket);
+        p->socket = p->next_socket;
+        proxy_socket_clean(p->work_dir, p->socket);
         set_problem(p, NULL);
-        hear(p, worker);
+        allow_log_sender(p, worker);
     } else if (is_slow_to_start(p, now_us)) {
         set_problem(p, "HAProxy is slow to start; the host may be overloaded");
-        p->look_us = now_us + PROXY_MASTER_US;
-    } else if (has_given_up(p, now_us)) {
+        p->poll_us = now_us + PROXY_MASTER_US;
+    } else if (has_load_failed(p, now_us)) {
         read_problem(p);
-        bool former = worker_at(p, p->socket) != 0;
-        p->state = former ? PROXY_UP : PROXY_OFF;
-        p->again_us = now_us + (former ? PROXY_REFUSED_US : PROXY_AGAIN_US);
+        bool has_old_worker = worker_pid_at(p, p->socket) != 0;
+        p->state = has_old_worker ? PROXY_UP : PROXY_OFF;
+        p->retry_us = now_us + (has_old_worker ? PROXY_REFUSED_US : PROXY_RETRY_US);
     }
 }
 
@@ -533,38 +536,38 @@ enum proxy_state proxy_turn(struct proxy *p, kith_time now_us)
 {
     bool end = false;
     if (pollset_ready(&p->reports) != 0)
-        for (struct report *r; (r = mail_receive(zactor_sock(p->procs), &end)) != NULL;) {
-            take_report(p, &r->event, now_us);
+        for (struct report *r; (r = actor_msg_receive(zactor_sock(p->procs), &end)) != NULL;) {
+            handle_process_event(p, &r->event, now_us);
             report_free(r);
         }
-    if (p->state == PROXY_LOADING && now_us >= p->look_us)
-        look(p, now_us);
+    if (p->state == PROXY_LOADING && now_us >= p->poll_us)
+        poll_new_worker(p, now_us);
     return p->state;
 }
 
 kith_time proxy_deadline(const struct proxy *p)
 {
-    return p->state == PROXY_LOADING ? p->look_us : KITH_NEVER;
+    return p->state == PROXY_LOADING ? p->poll_us : KITH_NEVER;
 }
 
 bool proxy_may_load(const struct proxy *p, kith_time now_us)
 {
-    return p->state != PROXY_LOADING && !p->ends && now_us >= p->again_us;
+    return p->state != PROXY_LOADING && !p->stopping && now_us >= p->retry_us;
 }
 
-void proxy_hurry(struct proxy *p)
+void proxy_clear_backoff(struct proxy *p)
 {
-    p->again_us = 0;
+    p->retry_us = 0;
 }
 
 /* ---- request log ---- */
 
-void proxy_listen(struct proxy *p)
+void proxy_watch_requests(struct proxy *p)
 {
     pollset_want(&p->requests, ZMQ_POLLIN);
 }
 
-unsigned proxy_requests(struct proxy *p, struct buf *ret)
+unsigned proxy_read_requests(struct proxy *p, struct buf *ret)
 {
     if (p->requests_fd < 0)
         return 0;

@@ -15,14 +15,14 @@
 #include "daemon/pollset.h"
 #include "lib/base/buf.h"
 
-#define PROXY_ANSWER_MS 1000
-#define PROXY_LOAD_US   (20 * KITH_SEC) /* timeout for a new worker to come up */
-#define PROXY_START_US  (5 * KITH_MIN)  /* the same for the first worker */
-#define PROXY_LOOK_US   (10 * KITH_MS)  /* poll interval for a new worker */
-#define PROXY_MASTER_US (300 * KITH_MS) /* poll interval for a failed reload */
-#define PROXY_STABLE_US (10 * KITH_SEC) /* uptime after which a restart is immediate */
-#define PROXY_WAIT_US   (500 * KITH_MS) /* first restart backoff; it then doubles */
-#define PROXY_AGAIN_US  (5 * KITH_SEC)  /* maximum restart backoff */
+#define PROXY_TIMEOUT_MS 1000
+#define PROXY_LOAD_US    (20 * KITH_SEC) /* timeout for a new worker to come up */
+#define PROXY_START_US   (5 * KITH_MIN)  /* the same for the first worker */
+#define PROXY_POLL_US    (10 * KITH_MS)  /* poll interval for a new worker */
+#define PROXY_MASTER_US  (300 * KITH_MS) /* poll interval for a failed reload */
+#define PROXY_STABLE_US  (10 * KITH_SEC) /* uptime after which a restart is immediate */
+#define PROXY_BACKOFF_US (500 * KITH_MS) /* first restart backoff; it then doubles */
+#define PROXY_RETRY_US   (5 * KITH_SEC)  /* maximum restart backoff */
 /* Delay before retrying a failed reload. It is long because no client can connect while HAProxy tries to bind a
  * port. */
 #define PROXY_REFUSED_US (1 * KITH_MIN)
@@ -44,13 +44,13 @@ enum proxy_state {
 struct proxy *proxy_new(const struct proxy_config *c); /* adopts a running HAProxy */
 void proxy_free(struct proxy *p);                      /* leaves HAProxy running */
 
-bool proxy_runs(const struct proxy *p);
+bool proxy_is_running(const struct proxy *p);
 
 /* Writes the configuration and the files that it refers to, then starts or reloads HAProxy. Check proxy_may_load()
  * first. Returns the state as proxy_turn() does. The next turn may already find the load complete. */
 enum proxy_state proxy_load(struct proxy *p, struct bytes config, const struct haproxy_file *files,
                             uint32_t files_n, kith_time now_us);
-void proxy_end(struct proxy *p); /* also closes its connections */
+void proxy_stop(struct proxy *p); /* also closes its connections */
 
 /* Runs `haproxy -c` on a configuration and waits for it. It replaces the files that the configuration names, so a
  * proxy_load() has to follow before HAProxy reads them again. */
@@ -66,25 +66,25 @@ kith_time proxy_deadline(const struct proxy *p);
 const char *proxy_problem(const struct proxy *p);
 bool proxy_may_load(const struct proxy *p, kith_time now_us);
 /* Call when the cause of a failed load has changed, to allow a retry immediately. */
-void proxy_hurry(struct proxy *p);
+void proxy_clear_backoff(struct proxy *p);
 
 /* Sends commands, one per line; a line that ends with << is followed by a payload (proxy_socket.h). Appends the
  * responses to *ret. Returns nonzero if HAProxy is unreachable or times out. */
-int proxy_ask(struct proxy *p, struct bytes commands, struct buf *ret);
+int proxy_query(struct proxy *p, struct bytes commands, struct buf *ret);
 /* The same for its master process, which passes a command that begins with `@!PID ` to that worker. */
-int proxy_ask_master(struct proxy *p, struct bytes commands, struct buf *ret);
+int proxy_query_master(struct proxy *p, struct bytes commands, struct buf *ret);
 /* The pids of the workers that reloads have replaced, and that still have connections. Returns how many. */
-unsigned proxy_previous_workers(struct proxy *p, long *ret, unsigned most);
+unsigned proxy_previous_workers(struct proxy *p, long *ret, unsigned max);
 
 /* Returns the number of the command socket for the next configuration (haproxy_config.h). */
 unsigned proxy_next_socket(const struct proxy *p);
 
 /* Returns the path of the socket to which HAProxy logs requests, or NULL if it could not be opened. */
-const char *proxy_log(const struct proxy *p);
+const char *proxy_log_path(const struct proxy *p);
 /* Appends the queued request log lines, and returns their number. Further lines do not wake the thread until
  * proxy_watch_requests(), so that they can be read in batches. */
-unsigned proxy_requests(struct proxy *p, struct buf *ret);
-void proxy_listen(struct proxy *p);
+unsigned proxy_read_requests(struct proxy *p, struct buf *ret);
+void proxy_watch_requests(struct proxy *p);
 
 /* Whether the HAProxy binary has changed since the last load. A reload switches to the new binary. */
 bool proxy_is_outdated(struct proxy *p);

@@ -14,9 +14,9 @@ static bool is_certificate(const char *name)
     return len > 4 && (strcmp(name + len - 4, ".pem") == 0 || strcmp(name + len - 4, ".crt") == 0);
 }
 
-static void remove_others(const char *folder, const struct haproxy_file *files, uint32_t n)
+static void remove_stale_certs(const char *dir_path, const struct haproxy_file *files, uint32_t n)
 {
-    DIR *dir = opendir(folder);
+    DIR *dir = opendir(dir_path);
     if (dir == NULL)
         return;
     for (const struct dirent *e; (e = readdir(dir)) != NULL;) {
@@ -29,19 +29,20 @@ static void remove_others(const char *folder, const struct haproxy_file *files, 
     closedir(dir);
 }
 
-int proxy_files_write(const char *folder, const struct haproxy_file *files, uint32_t n)
+int proxy_files_write(const char *dir_path, const struct haproxy_file *files, uint32_t n)
 {
     struct arena mem = {0};
     int r = 0;
     for (uint32_t i = 0; i < n && r == 0; i++)
-        r = rundir_write(folder, arena_str(&mem, files[i].name), files[i].text, /* sync= */ false);
+        r = rundir_write(dir_path, arena_str(&mem, files[i].name), files[i].text,
+                         /* sync= */ false);
     if (r == 0)
-        remove_others(folder, files, n);
+        remove_stale_certs(dir_path, files, n);
     arena_deinit(&mem);
     return r;
 }
 
-static uint64_t changed(int dir, const char *name)
+static uint64_t file_fingerprint(int dir, const char *name)
 {
     struct stat st;
     if (fstatat(dir, name, &st, 0) != 0)
@@ -49,15 +50,15 @@ static uint64_t changed(int dir, const char *name)
     return (uint64_t)st.st_mtim.tv_sec * 1000000000u + (uint64_t)st.st_mtim.tv_nsec + st.st_ino;
 }
 
-uint64_t proxy_files_changed(const char *path)
+uint64_t proxy_files_fingerprint(const char *path)
 {
-    uint64_t sum = changed(AT_FDCWD, path);
+    uint64_t sum = file_fingerprint(AT_FDCWD, path);
     DIR *dir = opendir(path);
     if (dir == NULL)
         return sum;
     for (const struct dirent *e; (e = readdir(dir)) != NULL;)
         if (e->d_name[0] != '.')
-            sum += changed(dirfd(dir), e->d_name);
+            sum += file_fingerprint(dirfd(dir), e->d_name);
     closedir(dir);
     return sum;
 }

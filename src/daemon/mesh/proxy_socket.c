@@ -25,11 +25,11 @@ void proxy_socket_name(char ret[HAPROXY_SOCKET_MAX], unsigned number)
 }
 
 /* Calls `visit` with the number of each socket file in the directory. */
-static void each_number(const char *folder,
-                        void (*do_it)(const char *folder, unsigned number, unsigned *arg),
-                        unsigned *arg)
+static void for_each_socket(const char *dir_path,
+                            void (*visit)(const char *dir_path, unsigned number, unsigned *arg),
+                            unsigned *arg)
 {
-    DIR *dir = opendir(folder);
+    DIR *dir = opendir(dir_path);
     if (dir == NULL)
         return;
     for (const struct dirent *e; (e = readdir(dir)) != NULL;) {
@@ -40,46 +40,46 @@ static void each_number(const char *folder,
         proxy_socket_name(name, number);
         /* HAProxy creates a socket under a temporary name that starts with the final name. */
         if (strcmp(name, e->d_name) == 0)
-            do_it(folder, number, arg);
+            visit(dir_path, number, arg);
     }
     closedir(dir);
 }
 
-static void take_highest(const char *folder, unsigned number, unsigned *highest)
+static void track_highest(const char *dir_path, unsigned number, unsigned *highest)
 {
     char name[HAPROXY_SOCKET_MAX];
     proxy_socket_name(name, number);
-    int fd = number > *highest ? proxy_socket_open(folder, name) : -1;
+    int fd = number > *highest ? proxy_socket_open(dir_path, name) : -1;
     if (fd < 0)
         return;
     close(fd);
     *highest = number;
 }
 
-unsigned proxy_socket_find(const char *folder)
+unsigned proxy_socket_find(const char *dir_path)
 {
     unsigned highest = 0;
-    each_number(folder, take_highest, &highest);
+    for_each_socket(dir_path, track_highest, &highest);
     return highest;
 }
 
-static void remove_lower(const char *folder, unsigned number, unsigned *than)
+static void remove_lower(const char *dir_path, unsigned number, unsigned *limit)
 {
     char name[HAPROXY_SOCKET_MAX], path[RUNDIR_PATH_MAX];
     proxy_socket_name(name, number);
-    if (number < *than && rundir_path(path, folder, name, NULL))
+    if (number < *limit && rundir_path(path, dir_path, name, NULL))
         unlink(path);
 }
 
-void proxy_socket_clean(const char *folder, unsigned number)
+void proxy_socket_clean(const char *dir_path, unsigned number)
 {
-    each_number(folder, remove_lower, &number);
+    for_each_socket(dir_path, remove_lower, &number);
 }
 
-int proxy_socket_open(const char *folder, const char *name)
+int proxy_socket_open(const char *dir_path, const char *name)
 {
     struct sockaddr_un a = {.sun_family = AF_UNIX};
-    int dir = open(folder, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    int dir = open(dir_path, O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (dir < 0)
         return -1;
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
@@ -122,7 +122,7 @@ static int read_all(int fd, struct buf *ret)
 }
 
 /* Returns the length of the first command including its << payload, or 0 if it has no payload. */
-static size_t with_text(struct bytes commands)
+static size_t payload_command_len(struct bytes commands)
 {
     const uint8_t *end = memchr(commands.data, '\n', commands.len);
     if (end == NULL || end - commands.data < 2 || memcmp(end - 2, "<<", 2) != 0)
@@ -134,7 +134,7 @@ static size_t with_text(struct bytes commands)
 /* Joins the next commands into one line: "a\nb\n" becomes "a;b\n". */
 static void take_line(struct buf *ret, struct bytes *commands)
 {
-    size_t all = with_text(*commands);
+    size_t all = payload_command_len(*commands);
     if (all > 0) {
         buf_append(ret, commands->data, all);
         *commands = bytes_of(commands->data + all, commands->len - all);
@@ -150,12 +150,12 @@ static void take_line(struct buf *ret, struct bytes *commands)
         buf_append(ret, commands->data, len);
         len += end != NULL;
         *commands = bytes_of(commands->data + len, commands->len - len);
-    } while (commands->len > 0 && with_text(*commands) == 0);
+    } while (commands->len > 0 && payload_command_len(*commands) == 0);
     buf_byte(ret, '\n');
 }
 
 /* Reads until HAProxy closes the connection. Returns nonzero on a timeout. */
-static int read_answer(int fd, int timeout_ms, struct buf *ret)
+static int read_response(int fd, int timeout_ms, struct buf *ret)
 {
     kith_time until_us = clock_now_us() + timeout_ms * KITH_MS;
     while (read_all(fd, ret) == 0) {
@@ -167,18 +167,18 @@ static int read_answer(int fd, int timeout_ms, struct buf *ret)
     return 0;
 }
 
-int proxy_socket_ask(int fd, struct bytes *commands, int timeout_ms, struct buf *ret)
+int proxy_socket_query(int fd, struct bytes *commands, int timeout_ms, struct buf *ret)
 {
     struct buf line = {0};
     take_line(&line, commands);
     int r = send_all(fd, buf_bytes(&line));
     buf_deinit(&line);
-    return r != 0 ? r : read_answer(fd, timeout_ms, ret);
+    return r != 0 ? r : read_response(fd, timeout_ms, ret);
 }
 
-int proxy_socket_ask_all(int fd, struct bytes commands, int timeout_ms, struct buf *ret)
+int proxy_socket_query_all(int fd, struct bytes commands, int timeout_ms, struct buf *ret)
 {
     if (send_all(fd, commands) != 0 || shutdown(fd, SHUT_WR) != 0)
         return 1;
-    return read_answer(fd, timeout_ms, ret);
+    return read_response(fd, timeout_ms, ret);
 }

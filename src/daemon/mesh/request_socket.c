@@ -31,14 +31,14 @@ int request_socket_open(const char *path)
     return fd;
 }
 
-static bool is_from(struct msghdr *m, const struct request_senders *from)
+static bool is_from_worker(struct msghdr *m, const struct request_senders *from)
 {
-    struct ucred who = {0};
+    struct ucred sender = {0};
     for (struct cmsghdr *c = CMSG_FIRSTHDR(m); c != NULL; c = CMSG_NXTHDR(m, c))
         if (c->cmsg_level == SOL_SOCKET && c->cmsg_type == SCM_CREDENTIALS)
-            memcpy(&who, CMSG_DATA(c), sizeof who);
+            memcpy(&sender, CMSG_DATA(c), sizeof sender);
     for (unsigned i = 0; i < REQUEST_SOCKET_SENDERS; i++)
-        if (who.pid != 0 && from->pids[i] == who.pid)
+        if (sender.pid != 0 && from->pids[i] == sender.pid)
             return true;
     return false;
 }
@@ -59,7 +59,7 @@ unsigned request_socket_read(int fd, const struct request_senders *from, struct 
         ssize_t n = recvmsg(fd, &m, MSG_DONTWAIT);
         if (n < 0)
             return count;
-        if (!is_from(&m, from))
+        if (!is_from_worker(&m, from))
             continue;
         buf_append(ret, line, (size_t)n);
         buf_byte(ret, '\n');

@@ -14,26 +14,26 @@
 #define STEPS_MAX  4096u
 #define THOUSANDTH 1000
 
-struct odd_series {
+struct anomaly_series {
     struct bytes name; /* owned */
-    struct anomaly *known;
+    struct anomaly *model;
     uint64_t until_s; /* values up to this time were processed */
-    uint64_t odd_s;   /* the last alarm; 0: none */
+    uint64_t alarm_s; /* the last alarm; 0: none */
     uint64_t score;
     struct bytes why; /* owned */
 };
 
-static void forget(struct odd_series *s)
+static void free_series(struct anomaly_series *s)
 {
     mem_free((void *)(uintptr_t)s->name.data);
     mem_free((void *)(uintptr_t)s->why.data);
-    mem_free(s->known);
+    mem_free(s->model);
 }
 
 void anomaly_watch_deinit(struct anomaly_watch *w)
 {
     for (uint32_t i = 0; i < w->count; i++)
-        forget(&w->items[i]);
+        free_series(&w->items[i]);
     mem_free(w->items);
     *w = (struct anomaly_watch){0};
 }
@@ -49,27 +49,27 @@ static struct bytes last_part(struct bytes series)
     return bytes_of(series.data + at, series.len - at);
 }
 
-static uint64_t whole(double value)
+static uint64_t round_to_u64(double value)
 {
     return value < 1e18 ? (uint64_t)(value + .5) : (uint64_t)1e18;
 }
 
-static void explain(struct odd_series *s, enum figure_unit unit, double value)
+static void explain_alarm(struct anomaly_series *s, enum figure_unit unit, double value)
 {
-    const struct anomaly *o = s->known;
+    const struct anomaly *o = s->model;
     struct buf text = {0};
 
     buf_printf(&text, BYTES_FMT " is ", BYTES_ARG(last_part(s->name)));
-    wording_value(&text, whole(value), unit);
-    if (o->as_a_whole) {
+    wording_value(&text, round_to_u64(value), unit);
+    if (o->sustained) {
         buf_printf(&text,
                    ", and for an hour it was further %s the expected value than at any time in "
                    "four weeks; expected ",
                    value > o->expected ? "above" : "below");
-        wording_value(&text, whole(o->expected), unit);
+        wording_value(&text, round_to_u64(o->expected), unit);
     } else {
         buf_str(&text, ", and the closest value in four weeks was ");
-        wording_value(&text, whole(o->near), unit);
+        wording_value(&text, round_to_u64(o->near), unit);
     }
     mem_free((void *)(uintptr_t)s->why.data);
     s->why = bytes_of(mem_copy(text.data, text.len), text.len);
@@ -78,44 +78,45 @@ static void explain(struct odd_series *s, enum figure_unit unit, double value)
 
 /* ---- feeding the model ---- */
 
-static void go_through(struct odd_series *s, const struct history *h,
-                       const struct history_series *of, uint64_t to_s, uint32_t step_s,
+static void feed_model(struct anomaly_series *s, const struct history *h,
+                       const struct history_series *source, uint64_t to_s, uint32_t step_s,
                        uint64_t now_s)
 {
     struct window w = window_fit(h, s->until_s, to_s, step_s, STEPS_MAX, now_s);
     uint64_t *values = mem_alloc(w.steps * sizeof(*values));
 
-    window_read(h, &w, &of->column, 1, values);
+    window_read(h, &w, &source->column, 1, values);
     for (uint32_t i = 0; i < w.steps; i++) {
         uint64_t at_s = w.from_s + (uint64_t)i * w.step_s;
 
         if (values[i] == METRIC_NONE || at_s < s->until_s || at_s + w.step_s > to_s)
             continue;
         if (step_s != ANOMALY_STEP_S) {
-            anomaly_recall(s->known, at_s, (double)values[i]);
-        } else if (anomaly_add(s->known, at_s, (double)values[i])) {
-            s->odd_s = at_s + step_s;
-            s->score = (uint64_t)(s->known->score * THOUSANDTH);
-            explain(s, (enum figure_unit)of->unit, (double)values[i]);
+            anomaly_preload(s->model, at_s, (double)values[i]);
+        } else if (anomaly_add(s->model, at_s, (double)values[i])) {
+            s->alarm_s = at_s + step_s;
+            s->score = (uint64_t)(s->model->score * THOUSANDTH);
+            explain_alarm(s, (enum figure_unit)source->unit, (double)values[i]);
         }
     }
     s->until_s = to_s;
     mem_free(values);
 }
 
-static void catch_up(struct odd_series *s, const struct history *h, const struct history_series *of,
-                     uint64_t now_s)
+static void catch_up(struct anomaly_series *s, const struct history *h,
+                     const struct history_series *source, uint64_t now_s)
 {
     uint64_t to_s = now_s / ANOMALY_STEP_S * ANOMALY_STEP_S;
 
     if (s->until_s > now_s || s->until_s + FINE_S < to_s) { /* a new series, or a clock step */
-        anomaly_init(s->known, ANOMALY_STEP_S);
+        anomaly_init(s->model, ANOMALY_STEP_S);
         s->until_s = (to_s > ALL_S ? to_s - ALL_S : 0) / COARSE_S * COARSE_S;
-        go_through(s, h, of, (to_s > FINE_S ? to_s - FINE_S : 0) / COARSE_S * COARSE_S + COARSE_S,
-                   COARSE_S, now_s);
+        feed_model(s, h, source,
+                   (to_s > FINE_S ? to_s - FINE_S : 0) / COARSE_S * COARSE_S + COARSE_S, COARSE_S,
+                   now_s);
     }
     if (s->until_s < to_s)
-        go_through(s, h, of, to_s, ANOMALY_STEP_S, now_s);
+        feed_model(s, h, source, to_s, ANOMALY_STEP_S, now_s);
 }
 
 /* ---- selecting series ---- */
@@ -129,53 +130,54 @@ static bool is_wanted(const struct bytes *patterns, uint32_t n, struct bytes ser
     return false;
 }
 
-static struct metric_value figure_of(const struct odd_series *s, uint64_t now_s, struct arena *mem)
+static struct metric_value make_metric(const struct anomaly_series *s, uint64_t now_s,
+                                       struct arena *mem)
 {
     struct bytes last = last_part(s->name);
-    bool odd = s->odd_s && now_s >= s->odd_s && now_s - s->odd_s < ANOMALY_WATCH_LASTS;
+    bool anomalous = s->alarm_s && now_s >= s->alarm_s && now_s - s->alarm_s < ANOMALY_WATCH_LASTS;
 
     return (struct metric_value){
         .series = bytes_str(arena_printf(mem, "%.*s" METRIC_ANOMALY BYTES_FMT,
                                          (int)(s->name.len - last.len), (const char *)s->name.data,
                                          BYTES_ARG(last))),
-        .value = odd ? s->score : 0,
-        .why = odd ? arena_bytes(mem, s->why) : (struct bytes){0},
+        .value = anomalous ? s->score : 0,
+        .why = anomalous ? arena_bytes(mem, s->why) : (struct bytes){0},
         .unit = FIGURE_UNIT_COUNT};
 }
 
 /* A merge join: the history and w->items are both sorted by name. */
-uint32_t anomaly_watch_look(struct anomaly_watch *w, const struct history *h,
-                            const struct bytes *patterns, uint32_t patterns_n, uint64_t now_s,
-                            struct metric_value *ret, struct arena *mem)
+uint32_t anomaly_watch_update(struct anomaly_watch *w, const struct history *h,
+                              const struct bytes *patterns, uint32_t patterns_n, uint64_t now_s,
+                              struct metric_value *ret, struct arena *mem)
 {
-    struct anomaly_watch now = {0};
-    struct history_series of;
-    uint32_t was = 0, news = 0;
+    struct anomaly_watch next = {0};
+    struct history_series source;
+    uint32_t old_index = 0, added = 0;
 
     if (patterns_n)
-        now.items = mem_alloc(ANOMALY_WATCH_MAX * sizeof(*now.items));
+        next.items = mem_alloc(ANOMALY_WATCH_MAX * sizeof(*next.items));
     for (uint32_t at = 0;
-         patterns_n && now.count < ANOMALY_WATCH_MAX && history_next(h, &at, &of);) {
-        if (!is_wanted(patterns, patterns_n, of.name))
+         patterns_n && next.count < ANOMALY_WATCH_MAX && history_next(h, &at, &source);) {
+        if (!is_wanted(patterns, patterns_n, source.name))
             continue;
-        while (was < w->count && bytes_compare(w->items[was].name, of.name) < 0)
-            forget(&w->items[was++]);
-        struct odd_series *s = &now.items[now.count];
+        while (old_index < w->count && bytes_compare(w->items[old_index].name, source.name) < 0)
+            free_series(&w->items[old_index++]);
+        struct anomaly_series *s = &next.items[next.count];
 
-        if (was < w->count && bytes_equal(w->items[was].name, of.name)) {
-            *s = w->items[was++];
-        } else if (news++ < ANOMALY_WATCH_NEW) {
-            s->name = bytes_of(mem_copy(of.name.data, of.name.len), of.name.len);
-            s->known = mem_alloc(sizeof(*s->known));
+        if (old_index < w->count && bytes_equal(w->items[old_index].name, source.name)) {
+            *s = w->items[old_index++];
+        } else if (added++ < ANOMALY_WATCH_NEW) {
+            s->name = bytes_of(mem_copy(source.name.data, source.name.len), source.name.len);
+            s->model = mem_alloc(sizeof(*s->model));
         } else {
             continue;
         }
-        catch_up(s, h, &of, now_s);
-        ret[now.count++] = figure_of(s, now_s, mem);
+        catch_up(s, h, &source, now_s);
+        ret[next.count++] = make_metric(s, now_s, mem);
     }
-    while (was < w->count)
-        forget(&w->items[was++]);
+    while (old_index < w->count)
+        free_series(&w->items[old_index++]);
     mem_free(w->items);
-    *w = now;
-    return now.count;
+    *w = next;
+    return next.count;
 }

@@ -15,8 +15,8 @@
 #define ANOMALY_WATCH_NEW   8u
 #define ANOMALY_WATCH_LASTS 1800u /* seconds; merges alarms that are close together */
 
-struct anomaly_watch {        /* valid and empty when zeroed */
-    struct odd_series *items; /* sorted by name */
+struct anomaly_watch {            /* valid and empty when zeroed */
+    struct anomaly_series *items; /* sorted by name */
     uint32_t count;
 };
 
@@ -25,8 +25,8 @@ void anomaly_watch_deinit(struct anomaly_watch *w);
 /* Processes the values since the last call, and outputs one metric for each series that matches a pattern. The
  * metric is above 0, with a reason, during an anomaly. `ret` must hold ANOMALY_WATCH_MAX entries; strings are
  * allocated in `mem`. Returns the number of metrics. */
-uint32_t anomaly_watch_look(struct anomaly_watch *w, const struct history *h,
-                            const struct bytes *patterns, uint32_t patterns_n, uint64_t now_s,
-                            struct metric_value *ret, struct arena *mem);
+uint32_t anomaly_watch_update(struct anomaly_watch *w, const struct history *h,
+                              const struct bytes *patterns, uint32_t patterns_n, uint64_t now_s,
+                              struct metric_value *ret, struct arena *mem);
 
 #endif

@@ -8,13 +8,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#define OF_SERVERS "instance/" BUS_SERVICE "/"
-#define FILE_MAX   65536u
+#define SERVER_PREFIX "instance/" BUS_SERVICE "/"
+#define FILE_MAX      65536u
 
 /* Does not follow a symbolic link or block on a FIFO. */
-static struct bytes read_file(const char *folder, struct arena *mem)
+static struct bytes read_file(const char *dir, struct arena *mem)
 {
-    int fd = open(arena_printf(mem, "%s/" BUS_SERIES_FILE, folder),
+    int fd = open(arena_printf(mem, "%s/" BUS_SERIES_FILE, dir),
                   O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
     if (fd < 0)
         return (struct bytes){0};
@@ -25,32 +25,32 @@ static struct bytes read_file(const char *folder, struct arena *mem)
 }
 
 /* Returns the full series name; empty if the bus may not report that series. */
-static struct bytes name_of(struct bytes series, struct bytes of, struct arena *mem)
+static struct bytes full_series_name(struct bytes series, struct bytes prefix, struct arena *mem)
 {
     if (series.len > 0 && memchr(series.data, '/', series.len) == NULL)
         return bytes_str(
-            arena_printf(mem, BYTES_FMT "/" BYTES_FMT, BYTES_ARG(of), BYTES_ARG(series)));
-    return bus_series_is(series) ? series : (struct bytes){0};
+            arena_printf(mem, BYTES_FMT "/" BYTES_FMT, BYTES_ARG(prefix), BYTES_ARG(series)));
+    return bus_series_matches(series) ? series : (struct bytes){0};
 }
 
-size_t bus_sample_read(struct history_point *ret, const char *data, struct bytes of,
+size_t bus_sample_read(struct history_point *ret, const char *data, struct bytes prefix,
                        int64_t wall_ms, struct arena *mem)
 {
-    const size_t skip = strlen(OF_SERVERS);
+    const size_t skip = strlen(SERVER_PREFIX);
     struct history_values sample;
     struct wire_error err;
     size_t n = 0;
-    if (!bytes_starts(of, bytes_str(OF_SERVERS)))
+    if (!bytes_starts(prefix, bytes_str(SERVER_PREFIX)))
         return 0;
-    const char *folder = procenv_data_dir(mem, data, bytes_str(BUS_SERVICE),
-                                          bytes_of(of.data + skip, of.len - skip));
-    if (folder == NULL || history_values_decode(&sample, read_file(folder, mem), mem, &err) != 0 ||
+    const char *dir = procenv_data_dir(mem, data, bytes_str(BUS_SERVICE),
+                                       bytes_of(prefix.data + skip, prefix.len - skip));
+    if (dir == NULL || history_values_decode(&sample, read_file(dir, mem), mem, &err) != 0 ||
         sample.from_ms < wall_ms - BUS_SAMPLE_FRESH_MS ||
         sample.from_ms > wall_ms + BUS_SAMPLE_FRESH_MS)
         return 0;
     for (uint32_t i = 0; i < sample.series_n && n < BUS_SERIES_MAX; i++) {
         const struct history_values_series *s = &sample.series[i];
-        struct bytes name = name_of(s->series, of, mem);
+        struct bytes name = full_series_name(s->series, prefix, mem);
         if (name.len > 0 && s->values_n == 1 && s->unit <= FIGURE_UNIT_BYTES_PER_SECOND)
             ret[n++] =
                 (struct history_point){.series = name,

@@ -13,7 +13,7 @@
 /* `prefix` is instance/SERVICE/SLOT, and `data` is the daemon's data directory. `ret` must hold BUS_SERIES_MAX
  * points; their names are allocated in `mem`. Returns the number of points: 0 if the instance is not a bus server or
  * has no recent sample. */
-size_t bus_sample_read(struct history_point *ret, const char *data, struct bytes of,
+size_t bus_sample_read(struct history_point *ret, const char *data, struct bytes prefix,
                        int64_t wall_ms, struct arena *mem);
 
 #endif

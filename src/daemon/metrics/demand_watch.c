@@ -13,28 +13,28 @@
 
 struct demand_series {
     struct bytes name; /* owned */
-    struct minutes *known;
+    struct minutes *model;
     uint64_t until_s;
     double highs[HIGHS];
     uint32_t highs_n;
     bool seen;
 };
 
-static void forget(struct demand_series *s)
+static void free_series(struct demand_series *s)
 {
     mem_free((void *)(uintptr_t)s->name.data);
-    mem_free(s->known);
+    mem_free(s->model);
 }
 
 void demand_watch_deinit(struct demand_watch *w)
 {
     for (uint32_t i = 0; i < w->count; i++)
-        forget(&w->items[i]);
+        free_series(&w->items[i]);
     mem_free(w->items);
     *w = (struct demand_watch){0};
 }
 
-static struct demand_series *find(struct demand_watch *w, struct bytes name)
+static struct demand_series *find_or_add_series(struct demand_watch *w, struct bytes name)
 {
     uint32_t i = 0;
     while (i < w->count && !bytes_equal(w->items[i].name, name))
@@ -45,8 +45,8 @@ static struct demand_series *find(struct demand_watch *w, struct bytes name)
         w->items = mem_grow(w->items, ++w->count, sizeof *w->items);
         w->items[i] =
             (struct demand_series){.name = bytes_of(mem_copy(name.data, name.len), name.len),
-                                   .known = mem_alloc(sizeof(struct minutes))};
-        minutes_init(w->items[i].known, MINUTE_S, DEMAND_WATCH_AHEAD);
+                                   .model = mem_alloc(sizeof(struct minutes))};
+        minutes_init(w->items[i].model, MINUTE_S, DEMAND_WATCH_AHEAD);
     }
     return &w->items[i];
 }
@@ -66,55 +66,56 @@ static void catch_up(struct demand_series *s, const struct history *h, uint32_t 
     for (uint32_t i = 0; i < w.steps; i++) {
         if (values[i] == METRIC_NONE)
             continue;
-        minutes_add(s->known, w.from_s + (uint64_t)i * w.step_s, (double)values[i]);
-        s->highs[s->highs_n++ % HIGHS] = s->known->high;
+        minutes_add(s->model, w.from_s + (uint64_t)i * w.step_s, (double)values[i]);
+        s->highs[s->highs_n++ % HIGHS] = s->model->high;
     }
     s->until_s = to_s;
     mem_free(values);
 }
 
-static struct metric_value figure_of(const struct demand_series *s, struct arena *mem)
+static struct metric_value make_metric(const struct demand_series *s, struct arena *mem)
 {
     const struct bytes end = bytes_str("demand");
-    double most = 0;
+    double peak = 0;
     for (uint32_t i = 0; i < HIGHS && i < s->highs_n; i++)
-        most = s->highs[i] > most ? s->highs[i] : most;
+        peak = s->highs[i] > peak ? s->highs[i] : peak;
     return (struct metric_value){
         .series = bytes_str(arena_printf(mem, "%.*sexpected", (int)(s->name.len - end.len),
                                          (const char *)s->name.data)),
-        .value = most < 1e15 ? (uint64_t)most : (uint64_t)1e15,
+        .value = peak < 1e15 ? (uint64_t)peak : (uint64_t)1e15,
         .unit = FIGURE_UNIT_COUNT};
 }
 
-static void drop_gone(struct demand_watch *w)
+static void drop_unseen(struct demand_watch *w)
 {
     uint32_t kept = 0;
     for (uint32_t i = 0; i < w->count; i++) {
         if (w->items[i].seen)
             w->items[kept++] = w->items[i];
         else
-            forget(&w->items[i]);
+            free_series(&w->items[i]);
     }
     w->count = kept;
     for (uint32_t i = 0; i < kept; i++)
         w->items[i].seen = false;
 }
 
-uint32_t demand_watch_look(struct demand_watch *w, const struct history *h, uint64_t now_s,
-                           struct metric_value *ret, struct arena *mem)
+uint32_t demand_watch_update(struct demand_watch *w, const struct history *h, uint64_t now_s,
+                             struct metric_value *ret, struct arena *mem)
 {
     const struct bytes wanted = bytes_str("service/*/demand");
-    struct history_series of;
+    struct history_series source;
     uint32_t n = 0;
-    for (uint32_t at = 0; history_next(h, &at, &of);) {
-        struct demand_series *s = metric_matches(wanted, of.name) ? find(w, of.name) : NULL;
+    for (uint32_t at = 0; history_next(h, &at, &source);) {
+        struct demand_series *s =
+            metric_matches(wanted, source.name) ? find_or_add_series(w, source.name) : NULL;
         if (s == NULL)
             continue;
-        catch_up(s, h, of.column, now_s);
-        s->seen = s->known->step + 5 > now_s / MINUTE_S;
-        if (s->seen && s->known->values >= DEMAND_WATCH_LEAST)
-            ret[n++] = figure_of(s, mem);
+        catch_up(s, h, source.column, now_s);
+        s->seen = s->model->step + 5 > now_s / MINUTE_S;
+        if (s->seen && s->model->values >= DEMAND_WATCH_LEAST)
+            ret[n++] = make_metric(s, mem);
     }
-    drop_gone(w);
+    drop_unseen(w);
     return n;
 }

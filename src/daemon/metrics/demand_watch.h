@@ -24,7 +24,7 @@ void demand_watch_deinit(struct demand_watch *w);
 
 /* Outputs service/NAME/expected for each service that has a forecast. `ret` must hold DEMAND_WATCH_MAX entries;
  * names are allocated in `mem`. Returns the number of metrics. */
-uint32_t demand_watch_look(struct demand_watch *w, const struct history *h, uint64_t now_s,
-                           struct metric_value *ret, struct arena *mem);
+uint32_t demand_watch_update(struct demand_watch *w, const struct history *h, uint64_t now_s,
+                             struct metric_value *ret, struct arena *mem);
 
 #endif

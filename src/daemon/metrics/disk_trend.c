@@ -3,7 +3,7 @@
 
 #define VALUES_MAX (DISK_TREND_SPAN_S / DISK_TREND_STEP_S + 2)
 
-static bool find(const struct history *h, uint32_t *ret_column)
+static bool find_disk_free_column(const struct history *h, uint32_t *ret_column)
 {
     struct history_series s;
     for (uint32_t at = 0; history_next(h, &at, &s);) {
@@ -29,7 +29,7 @@ static uint64_t full_in_s(const uint64_t *values, uint32_t steps, double step_s)
         xx += (double)i * i;
         xy += i * last;
     }
-    if (n < DISK_TREND_LEAST)
+    if (n < DISK_TREND_MIN_VALUES)
         return METRIC_NONE;
     double slope = (n * xy - x * y) / (n * xx - x * x) / step_s; /* bytes per second */
     double left_s = slope < 0 ? last / -slope : (double)DISK_TREND_MAX_S;
@@ -42,7 +42,7 @@ uint64_t disk_trend_full_in(struct disk_trend *t, const struct history *h, uint6
     uint32_t column;
     if (t->at_s != 0 && now_s >= t->at_s && now_s - t->at_s < DISK_TREND_EVERY_S)
         return t->full_in;
-    if (now_s > DISK_TREND_SPAN_S && find(h, &column)) {
+    if (now_s > DISK_TREND_SPAN_S && find_disk_free_column(h, &column)) {
         struct window w =
             window_fit(h, now_s - DISK_TREND_SPAN_S, now_s, DISK_TREND_STEP_S, VALUES_MAX, now_s);
         window_read(h, &w, &column, 1, values);

@@ -6,11 +6,11 @@
  */
 #include "metrics/store/history.h"
 
-#define DISK_TREND_EVERY_S 300u
-#define DISK_TREND_SPAN_S  (24u * 3600)
-#define DISK_TREND_LEAST   6u                   /* values needed for a trend */
-#define DISK_TREND_STEP_S  1200u                /* interval between values */
-#define DISK_TREND_MAX_S   (366ull * 24 * 3600) /* caps the result; also means "never" */
+#define DISK_TREND_EVERY_S    300u
+#define DISK_TREND_SPAN_S     (24u * 3600)
+#define DISK_TREND_MIN_VALUES 6u                   /* values needed for a trend */
+#define DISK_TREND_STEP_S     1200u                /* interval between values */
+#define DISK_TREND_MAX_S      (366ull * 24 * 3600) /* caps the result; also means "never" */
 
 struct disk_trend { /* caches the last result; start zeroed */
     uint64_t at_s, full_in;

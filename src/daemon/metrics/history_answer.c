@@ -1,7 +1,7 @@
 #include "daemon/metrics/history_answer.h"
 #include "core/wire/wire_metric.h"
 #include "daemon/metrics/needs.h"
-#include "metrics/forecast/prospect.h"
+#include "metrics/forecast/series_forecast.h"
 #include "metrics/store/window.h"
 #include <string.h>
 
@@ -18,8 +18,8 @@ static bool is_wanted(const struct get_history *q, struct bytes series)
     return q->series_n == 0;
 }
 
-static uint32_t choose(const struct history *h, const struct get_history *q,
-                       struct history_series *ret, uint32_t *columns, struct arena *mem)
+static uint32_t select_series(const struct history *h, const struct get_history *q,
+                              struct history_series *ret, uint32_t *columns, struct arena *mem)
 {
     struct history_series s;
     uint32_t at = 0, n = 0;
@@ -35,29 +35,29 @@ static uint32_t choose(const struct history *h, const struct get_history *q,
 
 /* ---- selecting the time window ---- */
 
-static uint32_t lower(uint32_t a, uint32_t b)
+static uint32_t min_u32(uint32_t a, uint32_t b)
 {
     return a < b ? a : b;
 }
 
-static struct window steps_of(const struct history *h, const struct get_history *q, int64_t wall_ms,
-                              uint32_t series_n)
+static struct window query_window(const struct history *h, const struct get_history *q,
+                                  int64_t wall_ms, uint32_t series_n)
 {
-    uint64_t over_s = (uint64_t)(wall_ms - LATE_MS) / 1000;
-    uint64_t to_s = q->to_ms > 0 ? (uint64_t)q->to_ms / 1000 : over_s;
+    uint64_t recorded_s = (uint64_t)(wall_ms - LATE_MS) / 1000;
+    uint64_t to_s = q->to_ms > 0 ? (uint64_t)q->to_ms / 1000 : recorded_s;
     uint64_t from_s = q->from_ms > 0          ? (uint64_t)q->from_ms / 1000
                       : to_s > HOUR_MS / 1000 ? to_s - HOUR_MS / 1000
                                               : 0;
-    uint32_t max = lower(HISTORY_STEPS_MAX, HISTORY_VALUES_MAX / (series_n > 0 ? series_n : 1));
-    if (to_s > over_s - over_s % 10) /* the current step has no values yet */
-        to_s = over_s - over_s % 10;
+    uint32_t max = min_u32(HISTORY_STEPS_MAX, HISTORY_VALUES_MAX / (series_n > 0 ? series_n : 1));
+    if (to_s > recorded_s - recorded_s % 10) /* the current step has no values yet */
+        to_s = recorded_s - recorded_s % 10;
     return window_fit(h, from_s, to_s, (q->step_ms + 999) / 1000,
-                      q->step_ms > 0 ? max : lower(max, HISTORY_STEPS), (uint64_t)wall_ms / 1000);
+                      q->step_ms > 0 ? max : min_u32(max, HISTORY_STEPS), (uint64_t)wall_ms / 1000);
 }
 
-static void fill(const struct history *h, const struct window *w, const uint32_t *columns,
-                 struct history_values *ret, struct history_values_series *series,
-                 struct arena *mem)
+static void fill_values(const struct history *h, const struct window *w, const uint32_t *columns,
+                        struct history_values *ret, struct history_values_series *series,
+                        struct arena *mem)
 {
     size_t all = (size_t)ret->series_n * w->steps;
     uint64_t *values = arena_array(mem, all, sizeof *values);
@@ -76,67 +76,67 @@ static void fill(const struct history *h, const struct window *w, const uint32_t
 /* ---- forecasts and resource needs ---- */
 
 /* Percentages are capped at 100 %, except for process CPU usage, which is relative to one CPU. */
-static uint64_t most_of(const struct history_series *s)
+static uint64_t series_maximum(const struct history_series *s)
 {
     const struct bytes cpu = bytes_str("/cpu"), host = bytes_str("host/");
-    bool of_processors = s->name.len > cpu.len && !bytes_starts(s->name, host) &&
-                         bytes_equal(bytes_of(s->name.data + s->name.len - cpu.len, cpu.len), cpu);
-    return s->unit == FIGURE_UNIT_PERCENT && !of_processors ? 100000 : UINT64_MAX;
+    bool per_cpu = s->name.len > cpu.len && !bytes_starts(s->name, host) &&
+                   bytes_equal(bytes_of(s->name.data + s->name.len - cpu.len, cpu.len), cpu);
+    return s->unit == FIGURE_UNIT_PERCENT && !per_cpu ? 100000 : UINT64_MAX;
 }
 
-static uint64_t at_most(uint64_t value, uint64_t most)
+static uint64_t min_u64(uint64_t value, uint64_t max)
 {
-    return value < most ? value : most;
+    return value < max ? value : max;
 }
 
 /* On the wire, 0 means unknown, and other values are offset by 1. */
-static uint32_t known(uint32_t thousandths)
+static uint32_t encode_optional(uint32_t thousandths)
 {
-    return thousandths == PROSPECT_UNKNOWN ? 0 : thousandths + 1;
+    return thousandths == SERIES_FORECAST_UNKNOWN ? 0 : thousandths + 1;
 }
 
-static const struct forecast *forecast_of(const struct prospect *o, uint64_t most, int64_t wall_ms,
-                                          struct arena *mem)
+static const struct forecast *forecast_of(const struct series_forecast *o, uint64_t max,
+                                          int64_t wall_ms, struct arena *mem)
 {
     struct forecast *ret = arena_array(mem, 1, sizeof *ret);
-    struct expected_minute *minutes = arena_array(mem, PROSPECT_MINUTES, sizeof *minutes);
+    struct expected_minute *minutes = arena_array(mem, SERIES_FORECAST_HORIZONS, sizeof *minutes);
     uint64_t *hours = arena_array(mem, HOURS_AHEAD, sizeof *hours);
     for (uint32_t i = 0; i < o->minutes_n; i++)
-        minutes[i] = (struct expected_minute){.ahead_s = prospect_ahead_s[i],
-                                              .value = at_most(o->minutes[i], most),
-                                              .high = at_most(o->high[i], most)};
+        minutes[i] = (struct expected_minute){.ahead_s = series_forecast_ahead_s[i],
+                                              .value = min_u64(o->minutes[i], max),
+                                              .high = min_u64(o->high[i], max)};
     for (uint32_t i = 0; i < o->hours_n; i++)
-        hours[i] = at_most(o->hours[i], most);
+        hours[i] = min_u64(o->hours[i], max);
     *ret = (struct forecast){.from_ms = wall_ms,
                              .minutes = minutes,
                              .minutes_n = o->minutes_n,
                              .hours_from_ms = (int64_t)o->hours_from_s * 1000,
                              .hours = hours,
                              .hours_n = o->hours_n,
-                             .error = known(o->error),
-                             .covered = known(o->covered),
-                             .hours_error = known(o->hours_error)};
+                             .error = encode_optional(o->error),
+                             .covered = encode_optional(o->covered),
+                             .hours_error = encode_optional(o->hours_error)};
     return ret;
 }
 
-static void look_ahead(const struct history *h, const struct history_series *found,
-                       const uint32_t *columns, uint32_t n, int64_t wall_ms,
-                       struct history_values_series *series, struct arena *mem)
+static void add_forecasts(const struct history *h, const struct history_series *found,
+                          const uint32_t *columns, uint32_t n, int64_t wall_ms,
+                          struct history_values_series *series, struct arena *mem)
 {
-    struct prospect *all = arena_array(mem, n, sizeof *all);
-    prospect_read(h, columns, n, (uint64_t)wall_ms / 1000, all);
+    struct series_forecast *all = arena_array(mem, n, sizeof *all);
+    series_forecast_read(h, columns, n, (uint64_t)wall_ms / 1000, all);
     for (uint32_t i = 0; i < n; i++)
-        series[i].forecast = forecast_of(&all[i], most_of(&found[i]), wall_ms, mem);
+        series[i].forecast = forecast_of(&all[i], series_maximum(&found[i]), wall_ms, mem);
 }
 
-static void look_back(const struct history *h, const struct history_series *found, uint32_t n,
+static void add_needs(const struct history *h, const struct history_series *found, uint32_t n,
                       int64_t wall_ms, struct history_values_series *series)
 {
     for (uint32_t i = 0; i < n; i++) {
         uint64_t needs = needs_read(h, &found[i], (uint64_t)wall_ms / 1000);
         series[i].needs = needs == METRIC_NONE ? 0 : needs + 1;
-        series[i].course =
-            bytes_str(capacity_kind_name(needs_course(h, &found[i], (uint64_t)wall_ms / 1000)));
+        series[i].course = bytes_str(
+            capacity_kind_name(needs_usage_pattern(h, &found[i], (uint64_t)wall_ms / 1000)));
     }
 }
 
@@ -147,7 +147,7 @@ const char *history_answer(const struct history *h, const struct get_history *q,
         return "from is later than to, or is in the future by this host's clock";
     struct history_series *found = arena_array(mem, LAYOUT_COLUMNS_MAX, sizeof *found);
     uint32_t *columns = arena_array(mem, LAYOUT_COLUMNS_MAX, sizeof *columns);
-    uint32_t n = choose(h, q, found, columns, mem);
+    uint32_t n = select_series(h, q, found, columns, mem);
     struct history_values_series *series = arena_array(mem, n, sizeof *series);
     for (uint32_t i = 0; i < n; i++) {
         series[i].series = found[i].name;
@@ -155,12 +155,13 @@ const char *history_answer(const struct history *h, const struct get_history *q,
     }
     *ret = (struct history_values){.series = series, .series_n = n};
     if (q->series_n > 0 && q->needs) {
-        look_back(h, found, lower(n, HISTORY_NEEDS_MAX), wall_ms, series);
+        add_needs(h, found, min_u32(n, HISTORY_NEEDS_MAX), wall_ms, series);
     } else if (q->series_n > 0) {
-        struct window w = steps_of(h, q, wall_ms, n);
-        fill(h, &w, columns, ret, series, mem);
+        struct window w = query_window(h, q, wall_ms, n);
+        fill_values(h, &w, columns, ret, series, mem);
         if (q->forecast)
-            look_ahead(h, found, columns, lower(n, HISTORY_FORECASTS_MAX), wall_ms, series, mem);
+            add_forecasts(h, found, columns, min_u32(n, HISTORY_FORECASTS_MAX), wall_ms, series,
+                          mem);
     }
     return NULL;
 }

@@ -16,20 +16,20 @@ struct history_file {
     struct history *content;
 };
 
-static void set_aside(const char *path, const char *why)
+static void rename_damaged(const char *path, const char *why)
 {
-    struct buf aside = {0};
-    buf_printf(&aside, "%s.damaged", path);
-    if (rename(path, buf_cstr(&aside)) == 0)
+    struct buf new_path = {0};
+    buf_printf(&new_path, "%s.damaged", path);
+    if (rename(path, buf_cstr(&new_path)) == 0)
         log_line(LOG_WARN_, "the history in %s %s: it was renamed to %s, and a new history starts",
-                 path, why, buf_cstr(&aside));
+                 path, why, buf_cstr(&new_path));
     else
         log_line(LOG_WARN_, "the history in %s %s, and cannot be renamed: %s", path, why,
                  strerror(errno));
-    buf_deinit(&aside);
+    buf_deinit(&new_path);
 }
 
-static int map(struct history_file *f, int fd, size_t bytes)
+static int map_file(struct history_file *f, int fd, size_t bytes)
 {
     f->memory = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
     if (f->memory == MAP_FAILED)
@@ -39,7 +39,7 @@ static int map(struct history_file *f, int fd, size_t bytes)
     return 0;
 }
 
-static void unmap(struct history_file *f)
+static void unmap_file(struct history_file *f)
 {
     if (f->bytes > 0)
         munmap(f->memory, f->bytes);
@@ -47,7 +47,7 @@ static void unmap(struct history_file *f)
 }
 
 /* Returns 0 or an errno. ENOENT also means that an unusable file was renamed. */
-static int open_old(struct history_file *f, const char *path)
+static int open_existing(struct history_file *f, const char *path)
 {
     struct stat st;
     int fd = open(path, O_RDWR | O_CLOEXEC | O_NOFOLLOW), problem = 0;
@@ -58,7 +58,7 @@ static int open_old(struct history_file *f, const char *path)
     /* Allocate again, in case the file was copied as a sparse file. */
     int error = problem == 0 ? posix_fallocate(fd, 0, st.st_size) : 0;
     if (error == 0 && problem == 0)
-        error = map(f, fd, (size_t)st.st_size);
+        error = map_file(f, fd, (size_t)st.st_size);
     close(fd);
     if (error != 0)
         return error;
@@ -66,13 +66,13 @@ static int open_old(struct history_file *f, const char *path)
         problem = history_open(&f->content, f->memory, f->bytes);
     if (problem == 0)
         return 0;
-    unmap(f);
-    set_aside(path, problem == LAYOUT_OTHER_VERSION ? "was written by another version of kithd"
-                                                    : "is damaged");
+    unmap_file(f);
+    rename_damaged(path, problem == LAYOUT_OTHER_VERSION ? "was written by another version of kithd"
+                                                         : "is damaged");
     return ENOENT;
 }
 
-static int make_new(struct history_file *f, const char *path)
+static int create_file(struct history_file *f, const char *path)
 {
     size_t bytes = layout_bytes(&history_shape);
     int fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
@@ -80,7 +80,7 @@ static int make_new(struct history_file *f, const char *path)
         return errno;
     int error = posix_fallocate(fd, 0, (off_t)bytes);
     if (error == 0)
-        error = map(f, fd, bytes);
+        error = map_file(f, fd, bytes);
     close(fd);
     if (error != 0) {
         unlink(path);
@@ -90,14 +90,14 @@ static int make_new(struct history_file *f, const char *path)
     return history_open(&f->content, f->memory, f->bytes) != 0 ? EIO : 0;
 }
 
-struct history_file *history_file_open(const char *folder)
+struct history_file *history_file_open(const char *dir)
 {
     struct history_file *f = mem_alloc(sizeof *f);
     struct buf path = {0};
-    buf_printf(&path, "%s/" HISTORY_FILE_NAME, folder);
-    int error = open_old(f, buf_cstr(&path));
+    buf_printf(&path, "%s/" HISTORY_FILE_NAME, dir);
+    int error = open_existing(f, buf_cstr(&path));
     if (error == ENOENT)
-        error = make_new(f, buf_cstr(&path));
+        error = create_file(f, buf_cstr(&path));
     if (error != 0) {
         log_line(LOG_WARN_,
                  "metric history is disabled: %s: %s (it needs %zu MiB up front; use --history off "
@@ -115,7 +115,7 @@ void history_file_close(struct history_file *f)
     if (f == NULL)
         return;
     history_close(f->content);
-    unmap(f);
+    unmap_file(f);
     mem_free(f);
 }
 
@@ -124,7 +124,7 @@ struct history *history_file_content(const struct history_file *f)
     return f->content;
 }
 
-void history_file_rest(const struct history_file *f)
+void history_file_release_pages(const struct history_file *f)
 {
     madvise(f->memory, f->bytes, MADV_DONTNEED);
 }

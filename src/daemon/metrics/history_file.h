@@ -11,11 +11,11 @@
 struct history_file;
 
 /* On failure, logs the reason and returns NULL. */
-struct history_file *history_file_open(const char *folder);
+struct history_file *history_file_open(const char *dir);
 void history_file_close(struct history_file *f); /* accepts NULL */
 struct history *history_file_content(const struct history_file *f);
 
 /* Removes the mapped pages from this process's resident set. No data is lost. */
-void history_file_rest(const struct history_file *f);
+void history_file_release_pages(const struct history_file *f);
 
 #endif

@@ -18,6 +18,6 @@ struct host_metrics { /* set `data` and zero the rest; the first sample has no r
 };
 
 /* Writes up to HOST_METRICS_MAX points to `ret`, and returns their number. */
-size_t host_metrics_take(struct host_metrics *h, kith_time now_us, struct history_point *ret);
+size_t host_metrics_sample(struct host_metrics *h, kith_time now_us, struct history_point *ret);
 
 #endif

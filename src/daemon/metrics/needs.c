@@ -12,7 +12,7 @@
 #define FINE_S 300u
 #define STEPS  4096u
 
-static struct bytes figure_of(struct bytes series)
+static struct bytes last_component(struct bytes series)
 {
     size_t at = series.len;
 
@@ -22,15 +22,14 @@ static struct bytes figure_of(struct bytes series)
 }
 
 /* Returns the completed steps of the last `span_s` seconds. The caller frees the array. */
-static uint64_t *values_of(const struct history *h, const struct history_series *of,
-                           uint64_t since_s, uint32_t step_s, uint64_t now_s, uint32_t *ret_n)
+static uint64_t *read_values(const struct history *h, const struct history_series *source,
+                             uint64_t span_s, uint32_t step_s, uint64_t now_s, uint32_t *ret_n)
 {
     uint64_t to_s = now_s / step_s * step_s;
-    struct window w =
-        window_fit(h, to_s > since_s ? to_s - since_s : 0, to_s, step_s, STEPS, now_s);
+    struct window w = window_fit(h, to_s > span_s ? to_s - span_s : 0, to_s, step_s, STEPS, now_s);
     uint64_t *ret = mem_alloc((w.steps + 1) * sizeof(*ret));
 
-    window_read(h, &w, &of->column, 1, ret);
+    window_read(h, &w, &source->column, 1, ret);
     *ret_n = w.steps;
     return ret;
 }
@@ -52,44 +51,44 @@ static bool find_starting(const struct history *h, struct bytes cpu, struct hist
 }
 
 /* Ignores the CPU usage during startup. Unlike a lack of memory, a lack of CPU only slows a start down. */
-static void omit_starts(const struct history *h, const struct history_series *of, uint64_t now_s,
-                        uint64_t *used)
+static void omit_starts(const struct history *h, const struct history_series *source,
+                        uint64_t now_s, uint64_t *used)
 {
     struct history_series series;
     uint32_t n;
 
-    if (!find_starting(h, of->name, &series))
+    if (!find_starting(h, source->name, &series))
         return;
-    uint64_t *starting = values_of(h, &series, WEEK_S, FINE_S, now_s, &n);
+    uint64_t *starting = read_values(h, &series, WEEK_S, FINE_S, now_s, &n);
 
     for (uint32_t i = 0; i < n; i++)
         used[i] = starting[i] == METRIC_NONE ? used[i] : METRIC_NONE;
     mem_free(starting);
 }
 
-uint64_t needs_read(const struct history *h, const struct history_series *of, uint64_t now_s)
+uint64_t needs_read(const struct history *h, const struct history_series *source, uint64_t now_s)
 {
-    bool cpu = bytes_equal_str(figure_of(of->name), "cpu");
+    bool cpu = bytes_equal_str(last_component(source->name), "cpu");
     uint32_t n;
 
-    if (!bytes_starts(of->name, bytes_str("instance/")) ||
-        (!cpu && !bytes_equal_str(figure_of(of->name), "memory")))
+    if (!bytes_starts(source->name, bytes_str("instance/")) ||
+        (!cpu && !bytes_equal_str(last_component(source->name), "memory")))
         return METRIC_NONE;
-    uint64_t *used = values_of(h, of, WEEK_S, FINE_S, now_s, &n);
+    uint64_t *used = read_values(h, source, WEEK_S, FINE_S, now_s, &n);
 
     if (cpu)
-        omit_starts(h, of, now_s, used);
+        omit_starts(h, source, now_s, used);
     uint64_t ret = cpu ? capacity_cpu(used, n) : capacity_memory(used, n);
 
     mem_free(used);
     return ret;
 }
 
-enum capacity_kind needs_course(const struct history *h, const struct history_series *of,
-                                uint64_t now_s)
+enum capacity_kind needs_usage_pattern(const struct history *h, const struct history_series *source,
+                                       uint64_t now_s)
 {
     uint32_t n;
-    uint64_t *hours = values_of(h, of, 3 * WEEK_S, HOUR_S, now_s, &n);
+    uint64_t *hours = read_values(h, source, 3 * WEEK_S, HOUR_S, now_s, &n);
     enum capacity_kind ret = capacity_kind(hours, n);
 
     mem_free(hours);
@@ -113,31 +112,32 @@ static bool is_wanted(const struct bytes *patterns, uint32_t n, struct bytes ser
     return i < n;
 }
 
-static void look(struct needs_watch *w, const struct history *h, const struct bytes *patterns,
-                 uint64_t now_s)
+static void compute_estimates(struct needs_watch *w, const struct history *h,
+                              const struct bytes *patterns, uint64_t now_s)
 {
-    struct history_series of;
+    struct history_series source;
 
     w->items = arena_array(&w->mem, NEEDS_MAX, sizeof(*w->items));
-    for (uint32_t at = 0; w->count < NEEDS_MAX && history_next(h, &at, &of);) {
-        uint64_t value =
-            is_wanted(patterns, w->patterns_n, of.name) ? needs_read(h, &of, now_s) : METRIC_NONE;
-        struct bytes figure = figure_of(of.name);
+    for (uint32_t at = 0; w->count < NEEDS_MAX && history_next(h, &at, &source);) {
+        uint64_t value = is_wanted(patterns, w->patterns_n, source.name)
+                             ? needs_read(h, &source, now_s)
+                             : METRIC_NONE;
+        struct bytes metric = last_component(source.name);
 
         if (value == METRIC_NONE)
             continue;
         w->items[w->count++] = (struct metric_value){
             .series = bytes_str(arena_printf(&w->mem, "%.*s" METRIC_NEEDS BYTES_FMT,
-                                             (int)(of.name.len - figure.len),
-                                             (const char *)of.name.data, BYTES_ARG(figure))),
+                                             (int)(source.name.len - metric.len),
+                                             (const char *)source.name.data, BYTES_ARG(metric))),
             .value = value,
-            .unit = (enum figure_unit)of.unit};
+            .unit = (enum figure_unit)source.unit};
     }
 }
 
-uint32_t needs_watch_look(struct needs_watch *w, const struct history *h,
-                          const struct bytes *patterns, uint32_t patterns_n, uint64_t now_s,
-                          struct metric_value *ret, struct arena *mem)
+uint32_t needs_watch_update(struct needs_watch *w, const struct history *h,
+                            const struct bytes *patterns, uint32_t patterns_n, uint64_t now_s,
+                            struct metric_value *ret, struct arena *mem)
 {
     if (!patterns_n && !w->patterns_n)
         return 0;
@@ -146,7 +146,7 @@ uint32_t needs_watch_look(struct needs_watch *w, const struct history *h,
         w->hour = now_s / HOUR_S;
         w->patterns_n = patterns_n;
         if (patterns_n)
-            look(w, h, patterns, now_s);
+            compute_estimates(w, h, patterns, now_s);
     }
     for (uint32_t i = 0; i < w->count; i++) {
         ret[i] = w->items[i];

@@ -17,10 +17,10 @@
 
 /* Returns the estimate in the series' unit. Returns METRIC_NONE for any other kind of series, or with less than a
  * day of data. */
-uint64_t needs_read(const struct history *h, const struct history_series *of, uint64_t now_s);
+uint64_t needs_read(const struct history *h, const struct history_series *source, uint64_t now_s);
 /* Classifies the series' usage pattern over the last three weeks. */
-enum capacity_kind needs_course(const struct history *h, const struct history_series *of,
-                                uint64_t now_s);
+enum capacity_kind needs_usage_pattern(const struct history *h, const struct history_series *source,
+                                       uint64_t now_s);
 
 struct needs_watch { /* valid and empty when zeroed */
     struct arena mem;
@@ -33,8 +33,8 @@ void needs_watch_deinit(struct needs_watch *w);
 
 /* Outputs one metric for each series that matches a pattern and has enough data. `ret` must hold NEEDS_MAX entries;
  * names are allocated in `mem`. Returns the number of metrics. */
-uint32_t needs_watch_look(struct needs_watch *w, const struct history *h,
-                          const struct bytes *patterns, uint32_t patterns_n, uint64_t now_s,
-                          struct metric_value *ret, struct arena *mem);
+uint32_t needs_watch_update(struct needs_watch *w, const struct history *h,
+                            const struct bytes *patterns, uint32_t patterns_n, uint64_t now_s,
+                            struct metric_value *ret, struct arena *mem);
 
 #endif

@@ -7,15 +7,15 @@
 #include <string.h>
 #include <unistd.h>
 
-#define NOBODY  UINT32_MAX /* the process belongs to no instance */
-#define UNKNOWN (UINT32_MAX - 1)
+#define OWNER_NONE    UINT32_MAX /* the process belongs to no instance */
+#define OWNER_UNKNOWN (UINT32_MAX - 1)
 /* A longer chain of parents is assumed to be a cycle caused by pid reuse. */
 #define DEPTH_MAX 64
 
-struct seen {
+struct proc_entry {
     pid_t pid, parent;
     uint32_t owner; /* index of an instance, OWNER_NONE, or OWNER_UNKNOWN until resolved */
-    uint64_t ticks, ended_ticks; /* CPU time of the process, and of its exited children */
+    uint64_t ticks, child_ticks; /* CPU time of the process, and of its exited children */
     uint64_t memory_bytes;
 };
 
@@ -25,11 +25,11 @@ struct root { /* an instance's kith-run */
 };
 
 struct usage {
-    struct seen *seen; /* sorted by pid */
-    size_t seen_n;
+    struct proc_entry *entries; /* sorted by pid */
+    size_t entries_n;
     struct root *roots;
     size_t roots_n;
-    bool looked;
+    bool sampled;
     uint64_t tick_us, page_bytes;
 };
 
@@ -43,7 +43,7 @@ struct usage *usage_new(void)
 
 void usage_free(struct usage *u)
 {
-    mem_free(u->seen);
+    mem_free(u->entries);
     mem_free(u->roots);
     mem_free(u);
 }
@@ -51,7 +51,7 @@ void usage_free(struct usage *u)
 /* ---- one process ---- */
 
 /* Returns false if the process has exited. */
-static bool read_process(const struct usage *u, pid_t pid, struct seen *ret)
+static bool read_process(const struct usage *u, pid_t pid, struct proc_entry *ret)
 {
     char path[32], text[1024];
     unsigned long long own, system, ended, ended_system, pages;
@@ -72,66 +72,67 @@ static bool read_process(const struct usage *u, pid_t pid, struct seen *ret)
                "%*d %*d %*d %*u %*u %llu",
                &parent, &own, &system, &ended, &ended_system, &pages) != 6)
         return false;
-    *ret = (struct seen){.pid = pid,
-                         .parent = parent,
-                         .owner = UNKNOWN,
-                         .ticks = own + system,
-                         .ended_ticks = ended + ended_system,
-                         .memory_bytes = pages * u->page_bytes};
+    *ret = (struct proc_entry){.pid = pid,
+                               .parent = parent,
+                               .owner = OWNER_UNKNOWN,
+                               .ticks = own + system,
+                               .child_ticks = ended + ended_system,
+                               .memory_bytes = pages * u->page_bytes};
     return true;
 }
 
 static int by_pid(const void *a, const void *b)
 {
-    const struct seen *x = a, *y = b;
+    const struct proc_entry *x = a, *y = b;
     return x->pid < y->pid ? -1 : x->pid > y->pid;
 }
 
-static struct seen *find(struct seen *list, size_t n, pid_t pid)
+static struct proc_entry *find_by_pid(struct proc_entry *list, size_t n, pid_t pid)
 {
-    struct seen wanted = {.pid = pid};
+    struct proc_entry wanted = {.pid = pid};
     return n > 0 ? bsearch(&wanted, list, n, sizeof *list, by_pid) : NULL;
 }
 
 /* ---- all processes ---- */
 
 /* Returns true if there is a new instance, which may own processes that had no owner so far. */
-static bool take_roots(struct usage *u, const struct metric_process *processes, size_t n)
+static bool update_roots(struct usage *u, const struct metric_process *processes, size_t n)
 {
     struct root *roots = mem_alloc((n + 1) * sizeof *roots);
-    bool news = false;
+    bool has_new = false;
     for (size_t i = 0; i < n; i++) {
-        struct seen first;
+        struct proc_entry first;
         if (processes[i].pid == 0 || !read_process(u, (pid_t)processes[i].pid, &first))
             continue;
         roots[i].pid = first.parent;
         size_t k = 0;
         while (k < u->roots_n && u->roots[k].pid != first.parent)
             k++;
-        news = news || k == u->roots_n;
+        has_new = has_new || k == u->roots_n;
         roots[i].ticks = k < u->roots_n ? u->roots[k].ticks : 0;
     }
     mem_free(u->roots);
     u->roots = roots;
     u->roots_n = n;
-    return news;
+    return has_new;
 }
 
-static void look_at_all(struct usage *u, bool anew)
+static void scan_proc(struct usage *u, bool reread_all)
 {
-    struct seen *list = NULL;
-    size_t n = 0, room = 0;
+    struct proc_entry *list = NULL;
+    size_t n = 0, capacity = 0;
     DIR *dir = opendir("/proc");
     for (const struct dirent *e; dir != NULL && (e = readdir(dir)) != NULL;) {
         pid_t pid = (pid_t)atoi(e->d_name);
         if (pid <= 0)
             continue;
-        if (n == room) {
-            room = room * 2 + 256;
-            list = mem_grow(list, room, sizeof *list);
+        if (n == capacity) {
+            capacity = capacity * 2 + 256;
+            list = mem_grow(list, capacity, sizeof *list);
         }
-        const struct seen *before = anew ? NULL : find(u->seen, u->seen_n, pid);
-        if (before != NULL && before->owner == NOBODY)
+        const struct proc_entry *before =
+            reread_all ? NULL : find_by_pid(u->entries, u->entries_n, pid);
+        if (before != NULL && before->owner == OWNER_NONE)
             list[n++] = *before;
         else
             n += read_process(u, pid, &list[n]);
@@ -140,61 +141,61 @@ static void look_at_all(struct usage *u, bool anew)
         closedir(dir);
     if (n > 0)
         qsort(list, n, sizeof *list, by_pid);
-    mem_free(u->seen);
-    u->seen = list;
-    u->seen_n = n;
+    mem_free(u->entries);
+    u->entries = list;
+    u->entries_n = n;
 }
 
-static uint32_t owner_of(const struct usage *u, struct seen *s)
+static uint32_t owner_of(const struct usage *u, struct proc_entry *s)
 {
     for (int depth = 0; s != NULL && depth < DEPTH_MAX; depth++) {
         for (uint32_t i = 0; i < u->roots_n; i++)
             if (u->roots[i].pid != 0 && u->roots[i].pid == s->pid)
                 return i;
-        if (s->owner != UNKNOWN)
+        if (s->owner != OWNER_UNKNOWN)
             return s->owner;
-        s = find(u->seen, u->seen_n, s->parent);
+        s = find_by_pid(u->entries, u->entries_n, s->parent);
     }
-    return NOBODY;
+    return OWNER_NONE;
 }
 
 /* kith-run's own usage is not charged to the instance, but the CPU time of its exited children is. */
-static void add_up(struct usage *u, struct usage_sum *ret, uint64_t *ticks)
+static void sum_by_instance(struct usage *u, struct usage_sum *ret, uint64_t *ticks)
 {
-    for (size_t i = 0; i < u->seen_n; i++) {
-        struct seen *s = &u->seen[i];
-        if (s->owner == UNKNOWN)
+    for (size_t i = 0; i < u->entries_n; i++) {
+        struct proc_entry *s = &u->entries[i];
+        if (s->owner == OWNER_UNKNOWN)
             s->owner = owner_of(u, s);
-        if (s->owner == NOBODY)
+        if (s->owner == OWNER_NONE)
             continue;
         bool is_root = u->roots[s->owner].pid == s->pid;
-        ticks[s->owner] += s->ended_ticks + (is_root ? 0 : s->ticks);
+        ticks[s->owner] += s->child_ticks + (is_root ? 0 : s->ticks);
         ret[s->owner].memory_bytes += is_root ? 0 : s->memory_bytes;
     }
 }
 
-void usage_look(struct usage *u, const struct metric_process *processes, size_t n,
-                struct usage_sum *ret)
+void usage_sample(struct usage *u, const struct metric_process *processes, size_t n,
+                  struct usage_sum *ret)
 {
     if (n == 0) {
         u->roots_n = 0;
-        u->looked = true;
+        u->sampled = true;
         return;
     }
     memset(ret, 0, n * sizeof *ret);
     uint64_t *ticks = mem_alloc(n * sizeof *ticks);
-    bool news = take_roots(u, processes, n);
-    for (size_t i = 0; i < u->seen_n; i++) /* owners index the previous list of instances */
-        if (u->seen[i].owner != NOBODY)
-            u->seen[i].owner = UNKNOWN;
-    look_at_all(u, news);
-    add_up(u, ret, ticks);
+    bool has_new = update_roots(u, processes, n);
+    for (size_t i = 0; i < u->entries_n; i++) /* owners index the previous list of instances */
+        if (u->entries[i].owner != OWNER_NONE)
+            u->entries[i].owner = OWNER_UNKNOWN;
+    scan_proc(u, has_new);
+    sum_by_instance(u, ret, ticks);
     for (size_t i = 0; i < n; i++) {
         struct root *r = &u->roots[i];
-        ret[i].cpu_known = r->pid != 0 && u->looked;
+        ret[i].cpu_known = r->pid != 0 && u->sampled;
         ret[i].cpu_us = ticks[i] > r->ticks ? (ticks[i] - r->ticks) * u->tick_us : 0;
         r->ticks = ticks[i];
     }
-    u->looked = true;
+    u->sampled = true;
     mem_free(ticks);
 }

@@ -18,7 +18,7 @@ struct usage *usage_new(void);
 void usage_free(struct usage *u);
 
 /* Fills one entry of `ret` for each of `processes`. The entry is zero if the process is not running. */
-void usage_look(struct usage *u, const struct metric_process *processes, size_t n,
-                struct usage_sum *ret);
+void usage_sample(struct usage *u, const struct metric_process *processes, size_t n,
+                  struct usage_sum *ret);
 
 #endif

@@ -6,23 +6,23 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-struct note {
+struct accept_entry {
     int fd; /* -1 once taken */
     struct sockaddr_storage peer;
 };
 
-static struct note notes[ACCEPTED_MAX]; /* a ring buffer */
-static size_t notes_at, notes_n;        /* index of the oldest entry; count */
+static struct accept_entry entries[ACCEPTED_MAX]; /* a ring buffer */
+static size_t entries_at, entries_n;              /* index of the oldest entry; count */
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 
-static void add(int fd, const struct sockaddr_storage *peer)
+static void record_accept(int fd, const struct sockaddr_storage *peer)
 {
     pthread_mutex_lock(&lock);
-    if (notes_n == ACCEPTED_MAX) {
-        notes_at = (notes_at + 1) % ACCEPTED_MAX;
-        notes_n--;
+    if (entries_n == ACCEPTED_MAX) {
+        entries_at = (entries_at + 1) % ACCEPTED_MAX;
+        entries_n--;
     }
-    struct note *n = &notes[(notes_at + notes_n++) % ACCEPTED_MAX];
+    struct accept_entry *n = &entries[(entries_at + entries_n++) % ACCEPTED_MAX];
     n->fd = fd;
     n->peer = *peer;
     pthread_mutex_unlock(&lock);
@@ -35,16 +35,16 @@ int accept4(int fd, __SOCKADDR_ARG addr, socklen_t *restrict len, int flags)
     socklen_t own_len = sizeof own;
     struct sockaddr *out = addr.__sockaddr__ != NULL ? addr.__sockaddr__ : (struct sockaddr *)&own;
     socklen_t *out_len = addr.__sockaddr__ != NULL ? len : &own_len;
-    socklen_t room = *out_len;
+    socklen_t capacity = *out_len;
     int accepted = (int)syscall(SYS_accept4, fd, out, out_len, flags);
     if (accepted >= 0) {
-        memcpy(&own, out, room < *out_len ? room : *out_len);
-        add(accepted, &own);
+        memcpy(&own, out, capacity < *out_len ? capacity : *out_len);
+        record_accept(accepted, &own);
     }
     return accepted;
 }
 
-static bool print(const struct sockaddr_storage *peer, char ret[ACCEPTED_TEXT])
+static bool print_address(const struct sockaddr_storage *peer, char ret[ACCEPTED_TEXT])
 {
     const void *at = NULL;
     if (peer->ss_family == AF_INET)
@@ -58,17 +58,17 @@ bool accepted_take(int fd, char ret[ACCEPTED_TEXT])
 {
     bool found = false;
     pthread_mutex_lock(&lock);
-    for (size_t i = 0; i < notes_n && !found; i++) {
-        struct note *n = &notes[(notes_at + i) % ACCEPTED_MAX];
+    for (size_t i = 0; i < entries_n && !found; i++) {
+        struct accept_entry *n = &entries[(entries_at + i) % ACCEPTED_MAX];
         if (n->fd != fd)
             continue;
-        found = print(&n->peer, ret);
+        found = print_address(&n->peer, ret);
         n->fd = -1;
         break;
     }
-    while (notes_n > 0 && notes[notes_at].fd == -1) {
-        notes_at = (notes_at + 1) % ACCEPTED_MAX;
-        notes_n--;
+    while (entries_n > 0 && entries[entries_at].fd == -1) {
+        entries_at = (entries_at + 1) % ACCEPTED_MAX;
+        entries_n--;
     }
     pthread_mutex_unlock(&lock);
     return found;

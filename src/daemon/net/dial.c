@@ -13,8 +13,8 @@ void dial_init(struct dial *d, const struct dial_config *c, struct bytes uri, st
     assert(id.len <= sizeof d->id);
     *d = (struct dial){.ctx = c->ctx, .set = c->set, .type = c->type, .id_len = id.len};
     d->uri = bytes_to_str(uri);
-    d->readable = c->readable;
-    d->news = c->news;
+    d->on_readable = c->on_readable;
+    d->on_event = c->on_event;
     d->arg = c->arg;
     if (id.len > 0)
         memcpy(d->id, id.data, id.len);
@@ -51,8 +51,8 @@ int dial_open(struct dial *d, const struct curve *keys, kith_time now_us)
     int type = d->type == ZMQ_SUB && d->websocket ? ZMQ_XSUB : d->type;
     d->socket = sockets_client(d->ctx, type, keys, bytes_of(d->id, d->id_len));
     d->monitor = sockets_monitor(d->ctx, d->socket, EVENTS);
-    pollset_add(d->set, &d->item, d->socket, d->readable, d->arg);
-    pollset_add(d->set, &d->monitor_item, d->monitor, d->news, d->arg);
+    pollset_add(d->set, &d->item, d->socket, d->on_readable, d->arg);
+    pollset_add(d->set, &d->monitor_item, d->monitor, d->on_event, d->arg);
     if (strchr(d->uri, '[') != NULL)
         sockets_set(d->socket, ZMQ_IPV6, 1);
     if (type == ZMQ_SUB)
@@ -72,7 +72,7 @@ static void retry_later(struct dial *d, kith_time now_us)
     d->backoff_us = kith_time_min(2 * d->backoff_us, DIAL_BACKOFF_MAX_US);
 }
 
-static void come_up(struct dial *d)
+static void handle_connected(struct dial *d)
 {
     static const char all[] = {1}; /* a subscription with an empty prefix */
     d->up = true;
@@ -82,7 +82,7 @@ static void come_up(struct dial *d)
         zmq_send(d->socket, all, sizeof all, ZMQ_DONTWAIT);
 }
 
-enum dial_news dial_watch(struct dial *d, kith_time now_us, const char **ret_why)
+enum dial_event dial_watch(struct dial *d, kith_time now_us, const char **ret_why)
 {
     struct sockets_event e;
     while (d->monitor != NULL && sockets_monitor_read(d->monitor, &e)) {
@@ -96,16 +96,16 @@ enum dial_news dial_watch(struct dial *d, kith_time now_us, const char **ret_why
         if (greeting)
             continue;
         if (e.event == ZMQ_EVENT_HANDSHAKE_SUCCEEDED) {
-            come_up(d);
+            handle_connected(d);
             return DIAL_UP;
         }
         if (e.event == ZMQ_EVENT_DISCONNECTED || e.event == ZMQ_EVENT_CLOSED) {
             /* CLOSED means a failed connection attempt. The disconnect after a failed handshake is not reported as
              * DIAL_DOWN. */
-            bool new = d->up || (e.event == ZMQ_EVENT_CLOSED && !d->down);
+            bool went_down = d->up || (e.event == ZMQ_EVENT_CLOSED && !d->down);
             d->up = false;
-            d->down = d->down || new;
-            if (!new)
+            d->down = d->down || went_down;
+            if (!went_down)
                 continue;
             return DIAL_DOWN;
         }

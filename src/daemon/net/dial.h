@@ -37,7 +37,7 @@ struct dial {
     kith_time backoff_us;
     struct pollset_item item, monitor_item; /* in `set` while it is open */
     struct pollset *set;
-    pollset_told *readable, *news; /* the second callback must call dial_watch() */
+    pollset_callback *on_readable, *on_event; /* the second callback must call dial_watch() */
     void *arg;
     unsigned budget; /* frames that may still be taken this turn */
 };
@@ -46,7 +46,7 @@ struct dial_config {
     void *ctx;
     struct pollset *set;
     int type; /* ZMQ_DEALER, ZMQ_SUB */
-    pollset_told *readable, *news;
+    pollset_callback *on_readable, *on_event;
     void *arg;
 };
 
@@ -59,7 +59,7 @@ void dial_deinit(struct dial *d);
 int dial_open(struct dial *d, const struct curve *keys, kith_time now_us);
 void dial_close(struct dial *d); /* it can be reopened immediately, such as with new keys */
 
-enum dial_news {
+enum dial_event {
     DIAL_NOTHING,
     DIAL_UP,
     DIAL_DOWN, /* disconnected, or the connection attempt failed */
@@ -68,6 +68,6 @@ enum dial_news {
 
 /* Returns the next event from the socket's monitor. For DIAL_FAILED, a failed handshake, *ret_why is a static
  * description, and the socket may have been closed. */
-enum dial_news dial_watch(struct dial *d, kith_time now_us, const char **ret_why);
+enum dial_event dial_watch(struct dial *d, kith_time now_us, const char **ret_why);
 
 #endif

@@ -19,16 +19,16 @@ void handshake_memory_init(void)
 {
     if (region != NULL)
         return;
-    void *found = aligned_alloc((size_t)sysconf(_SC_PAGESIZE), SLOTS * SLOT_BYTES);
-    if (found == NULL)
+    void *memory = aligned_alloc((size_t)sysconf(_SC_PAGESIZE), SLOTS * SLOT_BYTES);
+    if (memory == NULL)
         return;
     /* Like libsodium, continue if locking is not allowed (RLIMIT_MEMLOCK). */
-    mlock(found, SLOTS * SLOT_BYTES);
-    madvise(found, SLOTS * SLOT_BYTES, MADV_DONTDUMP);
-    region = found;
+    mlock(memory, SLOTS * SLOT_BYTES);
+    madvise(memory, SLOTS * SLOT_BYTES, MADV_DONTDUMP);
+    region = memory;
 }
 
-static void *take_slot(void)
+static void *alloc_slot(void)
 {
     void *slot = NULL;
     pthread_mutex_lock(&lock);
@@ -43,13 +43,13 @@ static void *take_slot(void)
 }
 
 /* Stores the size before the block, so that free_heap() can wipe it. */
-static void *take_heap(size_t bytes)
+static void *alloc_heap(size_t bytes)
 {
-    max_align_t *piece = malloc(sizeof *piece + bytes);
-    if (piece == NULL)
+    max_align_t *header = malloc(sizeof *header + bytes);
+    if (header == NULL)
         return NULL;
-    *(size_t *)piece = bytes;
-    return piece + 1;
+    *(size_t *)header = bytes;
+    return header + 1;
 }
 
 void *sodium_allocarray(size_t count, size_t size)
@@ -58,8 +58,8 @@ void *sodium_allocarray(size_t count, size_t size)
         errno = ENOMEM;
         return NULL;
     }
-    void *slot = count * size <= SLOT_BYTES ? take_slot() : NULL;
-    return slot != NULL ? slot : take_heap(count * size);
+    void *slot = count * size <= SLOT_BYTES ? alloc_slot() : NULL;
+    return slot != NULL ? slot : alloc_heap(count * size);
 }
 
 void *sodium_malloc(size_t size)
@@ -69,9 +69,9 @@ void *sodium_malloc(size_t size)
 
 static void free_heap(void *ptr)
 {
-    max_align_t *piece = (max_align_t *)ptr - 1;
-    explicit_bzero(ptr, *(size_t *)piece);
-    free(piece);
+    max_align_t *header = (max_align_t *)ptr - 1;
+    explicit_bzero(ptr, *(size_t *)header);
+    free(header);
 }
 
 void sodium_free(void *ptr)

@@ -7,12 +7,12 @@
 #include <string.h>
 
 /* Each class of connections has its own list of readable links, so that a turn can read them by priority. */
-enum wing { WING_MEMBER, WING_REST, WING_SUB, WINGS };
+enum link_class { CLASS_MEMBER, CLASS_REST, CLASS_SUB, CLASS_COUNT };
 
 struct link {
-    struct links *all;
+    struct links *owner;
     struct bytes uri; /* view of dial.uri */
-    enum wing wing;
+    enum link_class kind;
     struct dial dial;
     struct key32 gateway; /* a remote gateway's key, used instead of the ring key; else zero */
     bool readable;        /* listed in links.readable */
@@ -54,8 +54,8 @@ static int compare_sub(const struct sub *a, const struct sub *b)
 TREE_DEFINE(line_tree, line, by_key, compare_line)
 TREE_DEFINE(sub_tree, sub, by_uri, compare_sub)
 
-struct link_news {
-    struct link_news *next;
+struct link_event {
+    struct link_event *next;
     bool up;
     char uri[];
 };
@@ -65,11 +65,11 @@ struct links {
     uint32_t lines_made;
     struct line_tree lines;
     struct sub_tree subs;
-    struct link_list readable[WINGS];
+    struct link_list readable[CLASS_COUNT];
     struct line_list waiting;
     kith_time subs_us; /* rate limiter state for new SUBs */
     kith_time open_us; /* no connection is due to be opened before this */
-    struct link_news *news, **news_end, *told;
+    struct link_event *events, **events_end, *last_returned;
     struct links_depth closed[LINKS_LANES]; /* drop counts of closed connections */
 };
 
@@ -79,10 +79,10 @@ struct links *links_new(const struct links_config *c)
 {
     struct links *k = mem_alloc(sizeof *k);
     k->config = *c;
-    k->news_end = &k->news;
+    k->events_end = &k->events;
     k->open_us = KITH_NEVER;
     TAILQ_INIT(&k->waiting);
-    for (size_t i = 0; i < WINGS; i++)
+    for (size_t i = 0; i < CLASS_COUNT; i++)
         TAILQ_INIT(&k->readable[i]);
     return k;
 }
@@ -94,25 +94,25 @@ static void on_readable(void *arg)
         l->dial.budget = DIAL_BUDGET;
     if (l->dial.budget == 0 || l->readable)
         return;
-    TAILQ_INSERT_TAIL(&l->all->readable[l->wing], l, by_readable);
+    TAILQ_INSERT_TAIL(&l->owner->readable[l->kind], l, by_readable);
     l->readable = true;
 }
 
-static void unlist(struct link *l)
+static void clear_readable(struct link *l)
 {
     if (l->readable)
-        TAILQ_REMOVE(&l->all->readable[l->wing], l, by_readable);
+        TAILQ_REMOVE(&l->owner->readable[l->kind], l, by_readable);
     l->readable = false;
 }
 
-static void tell(struct links *k, const char *uri, bool up)
+static void queue_link_event(struct links *k, const char *uri, bool up)
 {
     size_t len = strlen(uri) + 1;
-    struct link_news *n = mem_alloc(sizeof *n + len);
+    struct link_event *n = mem_alloc(sizeof *n + len);
     n->up = up;
     memcpy(n->uri, uri, len);
-    *k->news_end = n;
-    k->news_end = &n->next;
+    *k->events_end = n;
+    k->events_end = &n->next;
 }
 
 /* Schedules the retry if the socket is closed. */
@@ -122,39 +122,39 @@ static void open_later(struct links *k, const struct dial *d)
         k->open_us = kith_time_min(k->open_us, d->retry_at_us);
 }
 
-static void on_news(void *arg)
+static void on_monitor_event(void *arg)
 {
     struct link *l = arg;
-    struct links *k = l->all;
+    struct links *k = l->owner;
     const char *why = NULL;
-    enum dial_news news;
-    while ((news = dial_watch(&l->dial, clock_now_us(), &why)) != DIAL_NOTHING) {
-        if (news == DIAL_FAILED)
+    enum dial_event event;
+    while ((event = dial_watch(&l->dial, clock_now_us(), &why)) != DIAL_NOTHING) {
+        if (event == DIAL_FAILED)
             k->config.refused(k->config.arg, l->dial.uri, why);
         else
-            tell(k, l->dial.uri, news == DIAL_UP);
+            queue_link_event(k, l->dial.uri, event == DIAL_UP);
     }
     open_later(k, &l->dial);
 }
 
-static void link_init(struct links *k, struct link *l, enum wing wing, struct bytes uri,
+static void link_init(struct links *k, struct link *l, enum link_class kind, struct bytes uri,
                       struct bytes id)
 {
     struct dial_config c = {.ctx = k->config.ctx,
                             .set = k->config.set,
-                            .type = wing == WING_SUB ? ZMQ_SUB : ZMQ_DEALER,
-                            .readable = on_readable,
-                            .news = on_news,
+                            .type = kind == CLASS_SUB ? ZMQ_SUB : ZMQ_DEALER,
+                            .on_readable = on_readable,
+                            .on_event = on_monitor_event,
                             .arg = l};
-    l->all = k;
-    l->wing = wing;
+    l->owner = k;
+    l->kind = kind;
     dial_init(&l->dial, &c, uri, id);
     l->uri = bytes_str(l->dial.uri);
 }
 
 static void link_deinit(struct link *l)
 {
-    unlist(l);
+    clear_readable(l);
     dial_deinit(&l->dial);
 }
 
@@ -170,8 +170,8 @@ static struct line *line_new(struct links *k, struct bytes uri, enum wire_lane l
     id[1 + sizeof c->node.b] = (uint8_t)lane;
     memcpy(id + 2 + sizeof c->node.b, &c->nonce, sizeof c->nonce);
     memcpy(id + sizeof id - sizeof number, &number, sizeof number);
-    enum wing wing = lane == WIRE_LANE_MEMBER ? WING_MEMBER : WING_REST;
-    link_init(k, &l->link, wing, uri, bytes_of(id, sizeof id));
+    enum link_class kind = lane == WIRE_LANE_MEMBER ? CLASS_MEMBER : CLASS_REST;
+    link_init(k, &l->link, kind, uri, bytes_of(id, sizeof id));
     l->lane = lane;
     l->queue.limits = queue_limits_of(lane);
     TREE_INSERT(line_tree, &k->lines, l);
@@ -197,12 +197,12 @@ static void sub_free(struct links *k, struct sub *s)
     mem_free(s);
 }
 
-static void news_free(struct links *k)
+static void free_events(struct links *k)
 {
-    mem_free(k->told);
-    while (k->news != NULL) {
-        struct link_news *n = k->news;
-        k->news = n->next;
+    mem_free(k->last_returned);
+    while (k->events != NULL) {
+        struct link_event *n = k->events;
+        k->events = n->next;
         mem_free(n);
     }
 }
@@ -215,7 +215,7 @@ void links_free(struct links *k)
     struct sub *s, *next_sub;
     TREE_FOREACH_SAFE(s, sub_tree, &k->subs, next_sub)
     sub_free(k, s);
-    news_free(k);
+    free_events(k);
     mem_free(k);
 }
 
@@ -244,19 +244,19 @@ static void flush_line(struct links *k, struct line *l, kith_time now_us)
 {
     struct dial *d = &l->link.dial;
     struct bytes frame;
-    bool waits = false;
-    while (!waits && queue_peek(&l->queue, &frame, now_us)) {
+    bool blocked = false;
+    while (!blocked && queue_peek(&l->queue, &frame, now_us)) {
         pollset_touch(&d->item);
-        waits = d->socket == NULL || !traffic_give(k->config.traffic, d->socket, frame);
-        if (!waits)
+        blocked = d->socket == NULL || !traffic_send(k->config.traffic, d->socket, frame);
+        if (!blocked)
             queue_pop(&l->queue);
     }
-    pollset_want_out(&d->item, waits);
-    if (waits && !l->waiting)
+    pollset_want_out(&d->item, blocked);
+    if (blocked && !l->waiting)
         TAILQ_INSERT_TAIL(&k->waiting, l, by_waiting);
-    if (!waits && l->waiting)
+    if (!blocked && l->waiting)
         TAILQ_REMOVE(&k->waiting, l, by_waiting);
-    l->waiting = waits;
+    l->waiting = blocked;
 }
 
 static void open_dial(struct links *k, struct link *l, kith_time now_us)
@@ -296,10 +296,10 @@ void links_subscribe(struct links *k, const struct effect_subscribe *e, kith_tim
     if (!e->on || s != NULL)
         return;
     s = mem_alloc(sizeof *s);
-    link_init(k, &s->link, WING_SUB, e->uri, bytes_of(NULL, 0));
+    link_init(k, &s->link, CLASS_SUB, e->uri, bytes_of(NULL, 0));
     kith_time next_us = k->subs_us > now_us ? k->subs_us : now_us;
-    s->from_us = next_us - LINKS_SUBS_AT_ONCE * LINKS_SUBS_PACE_US;
-    k->subs_us = next_us + LINKS_SUBS_PACE_US;
+    s->from_us = next_us - LINKS_SUBS_BURST * LINKS_SUBS_INTERVAL_US;
+    k->subs_us = next_us + LINKS_SUBS_INTERVAL_US;
     k->open_us = kith_time_min(k->open_us, s->from_us);
     TREE_INSERT(sub_tree, &k->subs, s);
 }
@@ -339,30 +339,30 @@ kith_time links_deadline(const struct links *k)
 
 /* ---- receiving ---- */
 
-static struct link *receive(struct links *k, enum wing wing, enum socket_role socket,
-                            struct event_frame *ret)
+static struct link *receive_from_class(struct links *k, enum link_class kind,
+                                       enum socket_role socket, struct event_frame *ret)
 {
     struct traffic *t = k->config.traffic;
     struct link *l;
-    while ((l = TAILQ_FIRST(&k->readable[wing])) != NULL) {
+    while ((l = TAILQ_FIRST(&k->readable[kind])) != NULL) {
         struct dial *d = &l->dial;
         while (d->budget > 0) {
             d->budget--;
-            if (!traffic_take(t, &d->item, /* id= */ NULL, &d->budget))
+            if (!traffic_receive(t, &d->item, /* id= */ NULL, &d->budget))
                 continue;
             *ret = (struct event_frame){.socket = socket, .frame = traffic_bytes(&t->msg)};
             ret->from = l->uri;
             return l;
         }
-        unlist(l);
+        clear_readable(l);
     }
     return NULL;
 }
 
 bool links_receive(struct links *k, bool member, kith_time now_us, struct event_frame *ret)
 {
-    enum wing wing = member ? WING_MEMBER : WING_REST;
-    struct link *l = receive(k, wing, member ? SOCKET_PROBE : SOCKET_BULK, ret);
+    enum link_class kind = member ? CLASS_MEMBER : CLASS_REST;
+    struct link *l = receive_from_class(k, kind, member ? SOCKET_PROBE : SOCKET_BULK, ret);
     if (l != NULL)
         ((struct line *)l)->used_us = now_us;
     if (l != NULL && !key32_is_zero(&l->gateway))
@@ -372,19 +372,19 @@ bool links_receive(struct links *k, bool member, kith_time now_us, struct event_
 
 bool links_receive_subs(struct links *k, struct event_frame *ret)
 {
-    return receive(k, WING_SUB, SOCKET_SUB, ret) != NULL;
+    return receive_from_class(k, CLASS_SUB, SOCKET_SUB, ret) != NULL;
 }
 
-bool links_news(struct links *k, struct event_link *ret)
+bool links_next_event(struct links *k, struct event_link *ret)
 {
-    mem_free(k->told);
-    k->told = k->news;
-    if (k->told == NULL)
+    mem_free(k->last_returned);
+    k->last_returned = k->events;
+    if (k->last_returned == NULL)
         return false;
-    k->news = k->told->next;
-    if (k->news == NULL)
-        k->news_end = &k->news;
-    *ret = (struct event_link){.uri = bytes_str(k->told->uri), .up = k->told->up};
+    k->events = k->last_returned->next;
+    if (k->events == NULL)
+        k->events_end = &k->events;
+    *ret = (struct event_link){.uri = bytes_str(k->last_returned->uri), .up = k->last_returned->up};
     return true;
 }
 

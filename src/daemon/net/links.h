@@ -17,8 +17,8 @@
 
 /* New SUBs are rate-limited after an initial burst. A new member subscribes to many peers, and its first messages
  * must not wait behind all these handshakes, or behind those of other starting hosts. */
-#define LINKS_SUBS_AT_ONCE 4
-#define LINKS_SUBS_PACE_US (40 * KITH_MS)
+#define LINKS_SUBS_BURST       4
+#define LINKS_SUBS_INTERVAL_US (40 * KITH_MS)
 
 /* Queue depth and drop counts, summed over the connections of one lane. */
 struct links_depth {
@@ -61,7 +61,7 @@ bool links_receive(struct links *k, bool member, kith_time now_us, struct event_
 bool links_receive_subs(struct links *k, struct event_frame *ret);
 
 /* The next connection that came up or went down; borrowed until the next call. */
-bool links_news(struct links *k, struct event_link *ret);
+bool links_next_event(struct links *k, struct event_link *ret);
 
 /* True if no established connection has queued frames. */
 bool links_flush(struct links *k, kith_time now_us);

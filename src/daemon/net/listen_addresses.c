@@ -10,7 +10,7 @@
 
 #define IPC_PATH_MAX 100 /* the kernel's limit is 107, including the suffix */
 
-struct way {
+struct base_address {
     const char *scheme; /* "tcp", "ws", "ipc" */
     const char *host;   /* an address without brackets, or a path */
     unsigned port;
@@ -29,7 +29,7 @@ static bool is_wildcard(const char *text)
 }
 
 /* ADDR[:PORT], with brackets around an IPv6 address that has a port. */
-static bool read_host(struct way *w, char *text)
+static bool parse_host_port(struct base_address *w, char *text)
 {
     char *end = text[0] == '[' ? strchr(text, ']') : strrchr(text, ':');
     if (text[0] == '[' && end != NULL) {
@@ -52,38 +52,39 @@ static bool read_host(struct way *w, char *text)
     return is_address(text) && w->port > 0 && w->port <= UINT16_MAX - PORT_OFFSET(PORT_CLIENT);
 }
 
-static bool read_way(struct way *w, struct bytes told, uint16_t port_base, struct arena *mem)
+static bool parse_base_address(struct base_address *w, struct bytes given, uint16_t port_base,
+                               struct arena *mem)
 {
-    char *text = arena_str(mem, told);
-    *w = (struct way){.scheme = "tcp", .host = text, .port = port_base, .plain = true};
+    char *text = arena_str(mem, given);
+    *w = (struct base_address){.scheme = "tcp", .host = text, .port = port_base, .plain = true};
     if (strstr(text, "://") == NULL)
         return is_address(text);
     w->plain = false;
     if (strncmp(text, "tcp://", 6) == 0)
-        return read_host(w, text + 6);
+        return parse_host_port(w, text + 6);
     if (strncmp(text, "ws://", 5) == 0) {
         w->scheme = "ws";
         w->port += PORT_OFFSET(PORT_WEBSOCKET);
-        return read_host(w, text + 5);
+        return parse_host_port(w, text + 5);
     }
     w->scheme = "ipc";
     w->host = text + 6;
     return strncmp(text, "ipc:///", 7) == 0 && strlen(w->host) <= IPC_PATH_MAX;
 }
 
-static int refuse(struct buf *why, const char *flag, struct bytes told)
+static int report_bad_address(struct buf *why, const char *flag, struct bytes given)
 {
     buf_printf(why,
                "%s \"" BYTES_FMT
                "\": expected an IP address of this host, auto, tcp://ADDR[:PORT], "
                "ws://ADDR[:PORT] or ipc:///PATH (of up to %d characters)\n",
-               flag, BYTES_ARG(told), IPC_PATH_MAX);
+               flag, BYTES_ARG(given), IPC_PATH_MAX);
     return 1;
 }
 
 /* Resolves "auto", which is for containers that get a new address at each start. */
-static int find_own(struct bytes *ret, const char *flag, const struct listen_options *t,
-                    struct arena *mem, struct buf *why)
+static int resolve_auto(struct bytes *ret, const char *flag, const struct listen_options *t,
+                        struct arena *mem, struct buf *why)
 {
     char *all;
     const char *own = own_addr_only(mem, &all);
@@ -102,55 +103,55 @@ static int find_own(struct bytes *ret, const char *flag, const struct listen_opt
     return 0;
 }
 
-static int read_all(struct way ways[LISTEN_ADDRESSES_MAX], const char *flag,
-                    const struct bytes *told, uint32_t n, const struct listen_options *t,
-                    struct arena *mem, struct buf *why)
+static int parse_flag_values(struct base_address bases[LISTEN_ADDRESSES_MAX], const char *flag,
+                             const struct bytes *given, uint32_t n, const struct listen_options *t,
+                             struct arena *mem, struct buf *why)
 {
     if (n > LISTEN_ADDRESSES_MAX) {
         buf_printf(why, "%s: at most %d addresses\n", flag, LISTEN_ADDRESSES_MAX);
         return 1;
     }
     for (uint32_t i = 0; i < n; i++) {
-        struct bytes one = told[i];
-        if (bytes_equal(one, bytes_str("auto")) && find_own(&one, flag, t, mem, why) != 0)
+        struct bytes one = given[i];
+        if (bytes_equal(one, bytes_str("auto")) && resolve_auto(&one, flag, t, mem, why) != 0)
             return 1;
-        if (!read_way(&ways[i], one, t->port_base, mem))
-            return refuse(why, flag, one);
+        if (!parse_base_address(&bases[i], one, t->port_base, mem))
+            return report_bad_address(why, flag, one);
     }
     return 0;
 }
 
-static bool has_address(const struct way *w)
+static bool has_address(const struct base_address *w)
 {
     return strcmp(w->scheme, "ipc") != 0;
 }
 
-static const char *first_address(const struct way *ways, size_t n, const char *otherwise)
+static const char *first_address(const struct base_address *bases, size_t n, const char *fallback)
 {
     for (size_t i = 0; i < n; i++)
-        if (has_address(&ways[i]))
-            return ways[i].host;
-    return otherwise;
+        if (has_address(&bases[i]))
+            return bases[i].host;
+    return fallback;
 }
 
 /* Returns ADDR:PORT for the first IP address, at `offset` from the tcp base port, even if that entry is for
  * WebSocket. */
-static const char *address_beside(const struct way *ways, size_t n, unsigned above,
-                                  struct arena *mem)
+static const char *address_at_offset(const struct base_address *bases, size_t n, unsigned offset,
+                                     struct arena *mem)
 {
     for (size_t i = 0; i < n; i++) {
-        const struct way *w = &ways[i];
+        const struct base_address *w = &bases[i];
         unsigned ws = strcmp(w->scheme, "ws") == 0 && w->port > PORT_OFFSET(PORT_WEBSOCKET)
                           ? PORT_OFFSET(PORT_WEBSOCKET)
                           : 0;
         if (has_address(w))
             return arena_printf(mem, strchr(w->host, ':') != NULL ? "[%s]:%u" : "%s:%u", w->host,
-                                w->port - ws + above);
+                                w->port - ws + offset);
     }
     return NULL;
 }
 
-static void add(struct listen_list *list, const struct way *w, struct arena *mem)
+static void add_base_uri(struct listen_list *list, const struct base_address *w, struct arena *mem)
 {
     bool ipv6 = strchr(w->host, ':') != NULL;
     list->bases[list->n++] = !has_address(w) ? arena_printf(mem, "ipc://%s", w->host)
@@ -158,8 +159,8 @@ static void add(struct listen_list *list, const struct way *w, struct arena *mem
                                     : arena_printf(mem, "%s://%s:%u", w->scheme, w->host, w->port);
 }
 
-static int check_wildcards(const struct listen_addresses *r, const struct way *advertised, size_t n,
-                           struct buf *why)
+static int check_wildcards(const struct listen_addresses *r, const struct base_address *advertised,
+                           size_t n, struct buf *why)
 {
     for (size_t i = 0; i < n; i++) {
         if (!has_address(&advertised[i]) || !is_wildcard(advertised[i].host))
@@ -177,17 +178,18 @@ int listen_addresses_read(struct listen_addresses *ret, const struct listen_opti
                           struct arena *mem, struct buf *why)
 {
     static const struct bytes loopback = {(const uint8_t *)"127.0.0.1", 9};
-    const struct bytes *binds_told = options->binds_n > 0 ? options->binds : &loopback;
+    const struct bytes *given_binds = options->binds_n > 0 ? options->binds : &loopback;
     size_t binds_n = options->binds_n > 0 ? options->binds_n : 1, n = options->advertises_n;
-    struct way binds[LISTEN_ADDRESSES_MAX], advertised[LISTEN_ADDRESSES_MAX];
+    struct base_address binds[LISTEN_ADDRESSES_MAX], advertised[LISTEN_ADDRESSES_MAX];
     *ret = (struct listen_addresses){0};
-    if (read_all(binds, "--bind", binds_told, (uint32_t)binds_n, options, mem, why) != 0 ||
-        read_all(advertised, "--advertise", options->advertises, options->advertises_n, options,
-                 mem, why) != 0)
+    if (parse_flag_values(binds, "--bind", given_binds, (uint32_t)binds_n, options, mem, why) !=
+            0 ||
+        parse_flag_values(advertised, "--advertise", options->advertises, options->advertises_n,
+                          options, mem, why) != 0)
         return 1;
     ret->bind = first_address(binds, binds_n, "127.0.0.1");
-    ret->http = address_beside(binds, binds_n, PORT_OFFSET(PORT_HTTP_API), mem);
-    ret->dns = address_beside(binds, binds_n, PORT_OFFSET(PORT_DNS), mem);
+    ret->http = address_at_offset(binds, binds_n, PORT_OFFSET(PORT_HTTP_API), mem);
+    ret->dns = address_at_offset(binds, binds_n, PORT_OFFSET(PORT_DNS), mem);
     const char *host = n == 1 && advertised[0].plain ? advertised[0].host : NULL;
     if (n == 0 || host != NULL) { /* advertise the bound addresses, with any replacement host */
         n = binds_n;
@@ -197,8 +199,8 @@ int listen_addresses_read(struct listen_addresses *ret, const struct listen_opti
     }
     ret->advertise = first_address(advertised, n, ret->bind);
     for (size_t i = 0; i < binds_n; i++)
-        add(&ret->binds, &binds[i], mem);
+        add_base_uri(&ret->binds, &binds[i], mem);
     for (size_t i = 0; i < n; i++)
-        add(&ret->advertised, &advertised[i], mem);
+        add_base_uri(&ret->advertised, &advertised[i], mem);
     return check_wildcards(ret, advertised, n, why);
 }

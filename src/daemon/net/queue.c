@@ -26,7 +26,7 @@ struct queue_limits queue_limits_of(enum wire_lane lane)
     return (struct queue_limits){.bytes = 8 << 20, .age_us = 10 * KITH_SEC};
 }
 
-static size_t cost(const struct queue_frame *f)
+static size_t frame_cost(const struct queue_frame *f)
 {
     return f->len + QUEUE_FRAME_COST;
 }
@@ -37,7 +37,7 @@ static void drop_head(struct queue *q)
     q->head = f->next;
     if (q->head == NULL)
         q->tail = NULL;
-    q->bytes -= cost(f);
+    q->bytes -= frame_cost(f);
     q->count--;
     mem_free(f);
 }
@@ -60,7 +60,7 @@ void queue_push(struct queue *q, struct bytes frame, kith_time now_us)
     else
         q->tail->next = f;
     q->tail = f;
-    q->bytes += cost(f);
+    q->bytes += frame_cost(f);
     q->count++;
     while (q->bytes > q->limits.bytes) {
         drop_head(q);

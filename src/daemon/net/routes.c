@@ -42,7 +42,7 @@ struct routes *routes_new(void)
     return mem_alloc(sizeof(struct routes));
 }
 
-static void unlink_use(struct routes *r, struct route *x)
+static void unlink_lru(struct routes *r, struct route *x)
 {
     if (x->older != NULL)
         x->older->newer = x->newer;
@@ -65,9 +65,9 @@ static void link_newest(struct routes *r, struct route *x)
     r->newest = x;
 }
 
-static void forget(struct routes *r, struct route *x)
+static void remove_route(struct routes *r, struct route *x)
 {
-    unlink_use(r, x);
+    unlink_lru(r, x);
     TREE_REMOVE(number_tree, &r->by_number, x);
     TREE_REMOVE(id_tree, &r->by_id, x);
     r->count--;
@@ -79,15 +79,15 @@ void routes_free(struct routes *r)
     if (r == NULL)
         return;
     while (r->oldest != NULL)
-        forget(r, r->oldest);
+        remove_route(r, r->oldest);
     mem_free(r);
 }
 
-static struct route *add(struct routes *r, uint32_t socket, struct bytes id)
+static struct route *add_route(struct routes *r, uint32_t socket, struct bytes id)
 {
     assert(id.len <= ROUTES_ID_MAX);
     if (r->count >= ROUTES_MAX)
-        forget(r, r->oldest);
+        remove_route(r, r->oldest);
     struct route *x = mem_alloc(sizeof *x + id.len);
     memcpy(x + 1, id.data, id.len);
     x->number = ++r->last_number;
@@ -104,9 +104,9 @@ uint64_t routes_number(struct routes *r, uint32_t socket, struct bytes id, kith_
     struct route key = {.socket = socket, .id = id};
     struct route *x = TREE_FIND(id_tree, &r->by_id, &key);
     if (x == NULL)
-        x = add(r, socket, id);
+        x = add_route(r, socket, id);
     else
-        unlink_use(r, x);
+        unlink_lru(r, x);
     x->used_us = now_us;
     link_newest(r, x);
     return x->number;
@@ -126,7 +126,7 @@ bool routes_find(struct routes *r, uint64_t number, uint32_t *ret_socket, struct
 void routes_expire(struct routes *r, kith_time now_us)
 {
     while (r->oldest != NULL && now_us - r->oldest->used_us > ROUTES_IDLE_US)
-        forget(r, r->oldest);
+        remove_route(r, r->oldest);
 }
 
 size_t routes_count(const struct routes *r)

@@ -15,13 +15,13 @@
 #define DESCRIPTORS_MAX (1u << 20)
 
 /* The remote end of an accepted connection. */
-struct socket_visitor {
+struct socket_client {
     char address[ACCEPTED_TEXT]; /* empty if unknown, as on the ipc socket */
     uint64_t handshakes;         /* the socket's count when the connection was accepted */
 };
 
 static const char unknown[] = "an unknown address";
-static const char silent[] = "sent something that is not ZeroMQ, or nothing";
+static const char not_zeromq[] = "sent something that is not ZeroMQ, or nothing";
 
 void server_sockets_close(struct server_sockets *d, enum socket_role which)
 {
@@ -44,29 +44,29 @@ void server_sockets_deinit(struct server_sockets *d)
 {
     for (size_t i = 0; i < SERVER_SOCKETS_COUNT; i++)
         server_sockets_close(d, (enum socket_role)i);
-    mem_free(d->visitors);
-    d->visitors = NULL;
-    d->visitors_n = 0;
+    mem_free(d->clients);
+    d->clients = NULL;
+    d->clients_n = 0;
 }
 
-void server_sockets_endpoint(char *out, size_t size, const char *way, enum socket_role which)
+void server_sockets_endpoint(char *out, size_t size, const char *base, enum socket_role which)
 {
     static const char *const names[] = {[SOCKET_PROBE] = ".probe",
                                         [SOCKET_SUB] = ".pub",
                                         [SOCKET_BULK] = ".bulk",
                                         [SOCKET_LOCAL] = "",
                                         [SOCKET_GATEWAY] = ".gate"};
-    static const unsigned above[] = {[SOCKET_PROBE] = 0,
-                                     [SOCKET_SUB] = PORT_OFFSET(PORT_BROADCAST),
-                                     [SOCKET_BULK] = PORT_OFFSET(PORT_CLIENT),
-                                     [SOCKET_LOCAL] = 0,
-                                     [SOCKET_GATEWAY] = PORT_OFFSET(PORT_BRIDGE)};
-    const char *port = strrchr(way, ':');
-    if (strncmp(way, "ipc://", 6) == 0 || strncmp(way, "inproc://", 9) == 0)
-        snprintf(out, size, "%s%s", way, names[which]);
+    static const unsigned offsets[] = {[SOCKET_PROBE] = 0,
+                                       [SOCKET_SUB] = PORT_OFFSET(PORT_BROADCAST),
+                                       [SOCKET_BULK] = PORT_OFFSET(PORT_CLIENT),
+                                       [SOCKET_LOCAL] = 0,
+                                       [SOCKET_GATEWAY] = PORT_OFFSET(PORT_BRIDGE)};
+    const char *port = strrchr(base, ':');
+    if (strncmp(base, "ipc://", 6) == 0 || strncmp(base, "inproc://", 9) == 0)
+        snprintf(out, size, "%s%s", base, names[which]);
     else
-        snprintf(out, size, "%.*s:%lu", (int)(port - way), way,
-                 strtoul(port + 1, NULL, 10) + above[which]);
+        snprintf(out, size, "%.*s:%lu", (int)(port - base), base,
+                 strtoul(port + 1, NULL, 10) + offsets[which]);
 }
 
 static void *make_socket(struct server_sockets *d, enum socket_role which, const struct curve *keys)
@@ -83,24 +83,24 @@ static void *make_socket(struct server_sockets *d, enum socket_role which, const
     return socket;
 }
 
-static int bind_way(struct server_socket *s, enum socket_role which, const char *way)
+static int bind_endpoint(struct server_socket *s, enum socket_role which, const char *base)
 {
-    server_sockets_endpoint(s->uri, sizeof s->uri, way, which);
-    sockets_set(s->socket, ZMQ_IPV6, strchr(way, '[') != NULL);
+    server_sockets_endpoint(s->uri, sizeof s->uri, base, which);
+    sockets_set(s->socket, ZMQ_IPV6, strchr(base, '[') != NULL);
     /* The umask that kithd sets at startup makes an ipc socket private to the daemon's user. */
     return zmq_bind(s->socket, s->uri) < 0;
 }
 
-int server_sockets_bind(struct server_sockets *d, enum socket_role which, const char *const *ways,
-                        size_t ways_n, const struct curve *keys)
+int server_sockets_bind(struct server_sockets *d, enum socket_role which, const char *const *bases,
+                        size_t bases_n, const struct curve *keys)
 {
     struct server_socket *s = &d->by_role[which];
     server_sockets_close(d, which);
     s->socket = make_socket(d, which, keys);
     s->websocket = false;
-    for (size_t i = 0; i < ways_n; i++) {
-        s->websocket = s->websocket || strncmp(ways[i], "ws://", 5) == 0;
-        if (bind_way(s, which, ways[i]) == 0)
+    for (size_t i = 0; i < bases_n; i++) {
+        s->websocket = s->websocket || strncmp(bases[i], "ws://", 5) == 0;
+        if (bind_endpoint(s, which, bases[i]) == 0)
             continue;
         int why = errno;
         server_sockets_close(d, which);
@@ -109,32 +109,32 @@ int server_sockets_bind(struct server_sockets *d, enum socket_role which, const 
     }
     s->monitor = sockets_monitor(d->ctx, s->socket, EVENTS);
     if (which != SOCKET_SUB) /* a PUB receives no frames */
-        pollset_add(d->set, &s->item, s->socket, /* tell= */ NULL, /* arg= */ NULL);
-    pollset_add(d->set, &s->monitor_item, s->monitor, /* tell= */ NULL, /* arg= */ NULL);
+        pollset_add(d->set, &s->item, s->socket, /* on_ready= */ NULL, /* arg= */ NULL);
+    pollset_add(d->set, &s->monitor_item, s->monitor, /* on_ready= */ NULL, /* arg= */ NULL);
     return 0;
 }
 
-static struct socket_visitor *visitor(struct server_sockets *d, uint32_t fd)
+static struct socket_client *client_by_fd(struct server_sockets *d, uint32_t fd)
 {
     if (fd >= DESCRIPTORS_MAX)
         return NULL;
-    if (fd >= d->visitors_n) {
+    if (fd >= d->clients_n) {
         size_t count = (size_t)fd + 64;
-        d->visitors = mem_grow(d->visitors, count, sizeof *d->visitors);
-        memset(d->visitors + d->visitors_n, 0, (count - d->visitors_n) * sizeof *d->visitors);
-        d->visitors_n = count;
+        d->clients = mem_grow(d->clients, count, sizeof *d->clients);
+        memset(d->clients + d->clients_n, 0, (count - d->clients_n) * sizeof *d->clients);
+        d->clients_n = count;
     }
-    return &d->visitors[fd];
+    return &d->clients[fd];
 }
 
-static void greet(struct server_sockets *d, const struct server_socket *s, uint32_t fd)
+static void handle_accept(struct server_sockets *d, const struct server_socket *s, uint32_t fd)
 {
-    struct socket_visitor *v = visitor(d, fd);
+    struct socket_client *v = client_by_fd(d, fd);
     if (s->websocket)
         sockets_keep_alive((int)fd);
     if (v == NULL)
         return;
-    *v = (struct socket_visitor){.handshakes = s->handshakes};
+    *v = (struct socket_client){.handshakes = s->handshakes};
     if (!accepted_take((int)fd, v->address))
         v->address[0] = '\0';
 }
@@ -142,13 +142,13 @@ static void greet(struct server_sockets *d, const struct server_socket *s, uint3
 /* Returns the handshake error of a connection that closed, or NULL. Failure events have no descriptor, but libzmq's
  * I/O thread reports the disconnect of the same connection right after them. A client that does not speak ZeroMQ
  * causes no failure event; it is recognized because no handshake has succeeded on this socket since it was accepted. */
-static const char *what_was_wrong(struct server_sockets *d, const struct server_socket *s,
-                                  const struct socket_visitor *v)
+static const char *take_disconnect_reason(struct server_sockets *d, const struct server_socket *s,
+                                          const struct socket_client *v)
 {
     const char *why = d->failure;
     d->failure = NULL;
     if (why == NULL && v != NULL && v->handshakes == s->handshakes)
-        why = silent;
+        why = not_zeromq;
     return why;
 }
 
@@ -159,14 +159,14 @@ bool server_sockets_watch(struct server_sockets *d, enum socket_role which,
     struct sockets_event e;
     while (s->monitor != NULL && sockets_monitor_read(s->monitor, &e)) {
         if (e.event == ZMQ_EVENT_ACCEPTED) {
-            greet(d, s, e.value);
+            handle_accept(d, s, e.value);
         } else if (e.event == ZMQ_EVENT_HANDSHAKE_SUCCEEDED) {
             s->handshakes++;
         } else if (e.event != ZMQ_EVENT_DISCONNECTED) {
             d->failure = sockets_failure(&e);
         } else {
-            struct socket_visitor *v = visitor(d, e.value);
-            *ret_why = what_was_wrong(d, s, v);
+            struct socket_client *v = client_by_fd(d, e.value);
+            *ret_why = take_disconnect_reason(d, s, v);
             *ret_address = v != NULL && v->address[0] != '\0' ? v->address : unknown;
             if (*ret_why != NULL)
                 return true;

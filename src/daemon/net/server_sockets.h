@@ -22,14 +22,14 @@ struct server_socket {
     char uri[300]; /* of the last bind attempt */
 };
 
-struct socket_visitor;
+struct socket_client;
 
 struct server_sockets {
     void *ctx;
     struct pollset *set;
     struct server_socket by_role[SERVER_SOCKETS_COUNT];
-    struct socket_visitor *visitors; /* by descriptor */
-    size_t visitors_n;
+    struct socket_client *clients; /* by descriptor */
+    size_t clients_n;
     const char *failure; /* the handshake error for the next disconnect event */
 };
 
@@ -39,8 +39,8 @@ void server_sockets_deinit(struct server_sockets *d);
 
 /* Binds the socket to its endpoint for each base URI; for SOCKET_LOCAL, the bases are the endpoints. Returns 0, or 1
  * with errno set. The socket is then closed, and d->by_role[which].uri is the endpoint that failed. */
-int server_sockets_bind(struct server_sockets *d, enum socket_role which, const char *const *ways,
-                        size_t ways_n, const struct curve *keys);
+int server_sockets_bind(struct server_sockets *d, enum socket_role which, const char *const *bases,
+                        size_t bases_n, const struct curve *keys);
 
 void server_sockets_close(struct server_sockets *d, enum socket_role which);
 
@@ -50,6 +50,6 @@ bool server_sockets_watch(struct server_sockets *d, enum socket_role which,
 
 /* Derives a socket's endpoint from a base URI. For tcp://HOST:PORT and ws://HOST:PORT, it adds the socket's offset
  * to PORT, which is the probe port. For ipc://PATH, it appends the socket's name. */
-void server_sockets_endpoint(char *out, size_t size, const char *way, enum socket_role which);
+void server_sockets_endpoint(char *out, size_t size, const char *base, enum socket_role which);
 
 #endif

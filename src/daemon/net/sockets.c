@@ -20,8 +20,8 @@ void sockets_keep_alive(int fd)
         int level, option, value;
     } options[] = {{SOL_SOCKET, SO_KEEPALIVE, 1},
                    {IPPROTO_TCP, TCP_KEEPIDLE, SOCKETS_KEEPALIVE_S},
-                   {IPPROTO_TCP, TCP_KEEPINTVL, SOCKETS_KEEPALIVE_AGAIN_S},
-                   {IPPROTO_TCP, TCP_USER_TIMEOUT, SOCKETS_VANISHED_MS}};
+                   {IPPROTO_TCP, TCP_KEEPINTVL, SOCKETS_KEEPALIVE_INTVL_S},
+                   {IPPROTO_TCP, TCP_USER_TIMEOUT, SOCKETS_USER_TIMEOUT_MS}};
     for (size_t i = 0; i < sizeof options / sizeof *options; i++)
         /* It may be closed already. */
         (void)setsockopt(fd, options[i].level, options[i].option, &options[i].value,
@@ -52,8 +52,8 @@ static void set_common(void *socket)
     sockets_set(socket, ZMQ_HANDSHAKE_IVL, SOCKETS_HANDSHAKE_MS);
     sockets_set(socket, ZMQ_TCP_KEEPALIVE, 1);
     sockets_set(socket, ZMQ_TCP_KEEPALIVE_IDLE, SOCKETS_KEEPALIVE_S);
-    sockets_set(socket, ZMQ_TCP_KEEPALIVE_INTVL, SOCKETS_KEEPALIVE_AGAIN_S);
-    sockets_set(socket, ZMQ_TCP_MAXRT, SOCKETS_VANISHED_MS);
+    sockets_set(socket, ZMQ_TCP_KEEPALIVE_INTVL, SOCKETS_KEEPALIVE_INTVL_S);
+    sockets_set(socket, ZMQ_TCP_MAXRT, SOCKETS_USER_TIMEOUT_MS);
     sockets_set(socket, ZMQ_SNDHWM, SOCKETS_HWM);
     sockets_set(socket, ZMQ_RCVHWM, SOCKETS_HWM);
     int64_t max = SOCKETS_MAX_BYTES;

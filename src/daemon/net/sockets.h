@@ -17,9 +17,9 @@
 /* TCP keepalive detects dead connections. ZeroMQ's own heartbeats would wake both ends of every connection, which
  * would be most of the cost of an idle peer with many connections. */
 #define SOCKETS_KEEPALIVE_S       5 /* idle time before the first probe */
-#define SOCKETS_KEEPALIVE_AGAIN_S 2
+#define SOCKETS_KEEPALIVE_INTVL_S 2
 /* A connection is closed if its probes or data stay unacknowledged for this long. */
-#define SOCKETS_VANISHED_MS      10000
+#define SOCKETS_USER_TIMEOUT_MS  10000
 #define SOCKETS_RECONNECT_MS     100 /* initial backoff; doubles */
 #define SOCKETS_RECONNECT_MAX_MS 2000
 #define SOCKETS_CONNECT_MS       3000 /* timeout for an unresponsive address */

@@ -12,12 +12,12 @@ void traffic_deinit(struct traffic *t)
     zmq_msg_close(&t->msg);
 }
 
-bool traffic_take(struct traffic *t, struct pollset_item *from, zmq_msg_t *id, unsigned *budget)
+bool traffic_receive(struct traffic *t, struct pollset_item *from, zmq_msg_t *id, unsigned *budget)
 {
     void *socket = from->socket;
     if (zmq_msg_recv(id != NULL ? id : &t->msg, socket, ZMQ_DONTWAIT) < 0) {
         if (errno == EAGAIN)
-            pollset_rest(from);
+            pollset_mark_idle(from);
         *budget = 0;
         return false;
     }
@@ -42,7 +42,7 @@ struct bytes traffic_bytes(zmq_msg_t *msg)
     return bytes_of(zmq_msg_data(msg), zmq_msg_size(msg));
 }
 
-bool traffic_give(struct traffic *t, void *socket, struct bytes frame)
+bool traffic_send(struct traffic *t, void *socket, struct bytes frame)
 {
     if (zmq_send(socket, frame.data, frame.len, ZMQ_DONTWAIT) < 0)
         return false;

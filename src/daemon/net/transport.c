@@ -25,19 +25,19 @@
 
 struct transport {
     void *ctx;
-    const char *ways[TRANSPORT_WAYS_MAX]; /* owned */
-    size_t ways_n;
+    const char *bases[TRANSPORT_BASES_MAX]; /* owned */
+    size_t bases_n;
     char *ipc;
     struct curve keys;
     struct key32 gateway; /* secret key of the socket for other clusters; zero: there is none */
-    bool gateway_said;    /* reset when a bind succeeds */
+    bool gateway_error_logged; /* reset when a bind succeeds */
     struct server_sockets sockets;
     struct zap *zap;
     struct pollset set;
     struct traffic traffic;
     struct links *links;
     struct routes *routes;
-    struct hourly *hourly;
+    struct log_throttle *throttle;
     struct bypass bypass;
     kith_time tick_us, rebind_us, quiet_us;
     unsigned rebinds; /* bit set of the socket roles to rebind at rebind_us */
@@ -49,16 +49,16 @@ struct transport {
 static void on_refused(void *arg, const char *address, const char *why)
 {
     struct transport *t = arg;
-    uint64_t before;
+    uint64_t suppressed;
     kith_time now_us = clock_now_us();
     t->refused++;
-    if (now_us < t->quiet_us || !hourly_say(t->hourly, address, why, now_us, &before))
+    if (now_us < t->quiet_us || !log_throttle_allow(t->throttle, address, why, now_us, &suppressed))
         return;
-    if (before == 0)
+    if (suppressed == 0)
         log_line(LOG_WARN_, "no connection with %s: %s", address, why);
     else
         log_line(LOG_WARN_, "no connection with %s: %s (repeated %llu more times)", address, why,
-                 (unsigned long long)before);
+                 (unsigned long long)suppressed);
 }
 
 static struct links *make_links(struct transport *t, const struct transport_config *c)
@@ -82,9 +82,9 @@ struct transport *transport_new(const struct transport_config *c)
     t->ctx = zmq_ctx_new();
     assert(t->ctx != NULL);
     zmq_ctx_set(t->ctx, ZMQ_MAX_SOCKETS, TRANSPORT_SOCKETS_MAX);
-    assert(c->ways_n <= TRANSPORT_WAYS_MAX);
-    for (; t->ways_n < c->ways_n; t->ways_n++)
-        t->ways[t->ways_n] = mem_str(c->ways[t->ways_n]);
+    assert(c->bases_n <= TRANSPORT_BASES_MAX);
+    for (; t->bases_n < c->bases_n; t->bases_n++)
+        t->bases[t->bases_n] = mem_str(c->bases[t->bases_n]);
     t->ipc = c->ipc != NULL ? mem_str(c->ipc) : NULL;
     t->keys = c->keys;
     pollset_init(&t->set);
@@ -93,7 +93,7 @@ struct transport *transport_new(const struct transport_config *c)
     traffic_init(&t->traffic);
     t->links = make_links(t, c);
     t->routes = routes_new();
-    t->hourly = hourly_new();
+    t->throttle = log_throttle_new();
     t->rebind_us = KITH_NEVER;
     return t;
 }
@@ -110,30 +110,30 @@ void transport_free(struct transport *t)
     pollset_deinit(&t->set);
     zmq_ctx_term(t->ctx);
     routes_free(t->routes);
-    hourly_free(t->hourly);
-    for (size_t i = 0; i < t->ways_n; i++)
-        mem_free((void *)(uintptr_t)t->ways[i]);
+    log_throttle_free(t->throttle);
+    for (size_t i = 0; i < t->bases_n; i++)
+        mem_free((void *)(uintptr_t)t->bases[i]);
     mem_free(t->ipc);
     mem_free(t);
 }
 
 /* ---- sockets ---- */
 
-static int bind_socket(struct transport *t, enum socket_role which, const char *const *ways,
-                       size_t ways_n)
+static int bind_socket(struct transport *t, enum socket_role which, const char *const *bases,
+                       size_t bases_n)
 {
-    if (server_sockets_bind(&t->sockets, which, ways, ways_n, &t->keys) == 0)
+    if (server_sockets_bind(&t->sockets, which, bases, bases_n, &t->keys) == 0)
         return 0;
     log_line(LOG_ERROR_, "cannot bind %s: %s", t->sockets.by_role[which].uri, zmq_strerror(errno));
     return 1;
 }
 
-static const enum socket_role outer_sockets[] = {SOCKET_PROBE, SOCKET_BULK, SOCKET_SUB};
+static const enum socket_role peer_sockets[] = {SOCKET_PROBE, SOCKET_BULK, SOCKET_SUB};
 
 static int bind_all(struct transport *t)
 {
-    for (size_t i = 0; i < sizeof outer_sockets / sizeof *outer_sockets; i++)
-        if (bind_socket(t, outer_sockets[i], t->ways, t->ways_n) != 0)
+    for (size_t i = 0; i < sizeof peer_sockets / sizeof *peer_sockets; i++)
+        if (bind_socket(t, peer_sockets[i], t->bases, t->bases_n) != 0)
             return 1;
     return 0;
 }
@@ -147,21 +147,21 @@ static void rebind_at(struct transport *t, unsigned sockets, kith_time at_us)
 /* A cluster works without its bridges, so a failed bind is only logged and retried. */
 static void bind_gateway(struct transport *t, kith_time now_us)
 {
-    const char *ways[TRANSPORT_WAYS_MAX];
+    const char *bases[TRANSPORT_BASES_MAX];
     size_t n = 0;
     struct curve keys = t->keys;
     keys.ring_secret = t->gateway;
-    for (size_t i = 0; i < t->ways_n; i++)
-        if (strncmp(t->ways[i], "tcp://", 6) == 0)
-            ways[n++] = t->ways[i];
-    if (n == 0 || server_sockets_bind(&t->sockets, SOCKET_GATEWAY, ways, n, &keys) == 0) {
-        t->gateway_said = false;
+    for (size_t i = 0; i < t->bases_n; i++)
+        if (strncmp(t->bases[i], "tcp://", 6) == 0)
+            bases[n++] = t->bases[i];
+    if (n == 0 || server_sockets_bind(&t->sockets, SOCKET_GATEWAY, bases, n, &keys) == 0) {
+        t->gateway_error_logged = false;
         return;
     }
-    if (!t->gateway_said)
+    if (!t->gateway_error_logged)
         log_line(LOG_WARN_, "cannot accept bridges: cannot bind %s: %s",
                  t->sockets.by_role[SOCKET_GATEWAY].uri, zmq_strerror(errno));
-    t->gateway_said = true;
+    t->gateway_error_logged = true;
     rebind_at(t, 1u << SOCKET_GATEWAY, now_us + GATEWAY_US);
 }
 
@@ -178,15 +178,15 @@ static void set_gateway(struct transport *t, const struct key32 *secret, kith_ti
 }
 
 /* libzmq closes sockets in another thread, so a port may still be in use for a moment. A failed bind is retried. */
-static void rebind(struct transport *t, kith_time now_us)
+static void rebind_due_sockets(struct transport *t, kith_time now_us)
 {
     unsigned due = t->rebinds;
     t->rebinds = 0;
     t->rebind_us = KITH_NEVER;
-    for (size_t i = 0; i < sizeof outer_sockets / sizeof *outer_sockets; i++) {
-        unsigned socket = 1u << outer_sockets[i];
+    for (size_t i = 0; i < sizeof peer_sockets / sizeof *peer_sockets; i++) {
+        unsigned socket = 1u << peer_sockets[i];
         if ((due & socket) &&
-            server_sockets_bind(&t->sockets, outer_sockets[i], t->ways, t->ways_n, &t->keys) != 0)
+            server_sockets_bind(&t->sockets, peer_sockets[i], t->bases, t->bases_n, &t->keys) != 0)
             rebind_at(t, socket, now_us + REBIND_US);
     }
     if ((due & 1u << SOCKET_GATEWAY) && !key32_is_zero(&t->gateway))
@@ -200,12 +200,12 @@ static int try_ports(const struct transport *t)
     struct buf why = {0};
     char uri[300];
     int r = 0;
-    for (size_t i = 0; i < t->ways_n && r == 0; i++) {
-        for (size_t k = 0; k < sizeof outer_sockets / sizeof *outer_sockets && r == 0; k++) {
-            const char *way = t->ways[i];
-            if (strncmp(way, "tcp://", 6) != 0 && strncmp(way, "ws://", 5) != 0)
+    for (size_t i = 0; i < t->bases_n && r == 0; i++) {
+        for (size_t k = 0; k < sizeof peer_sockets / sizeof *peer_sockets && r == 0; k++) {
+            const char *base = t->bases[i];
+            if (strncmp(base, "tcp://", 6) != 0 && strncmp(base, "ws://", 5) != 0)
                 continue;
-            server_sockets_endpoint(uri, sizeof uri, way, outer_sockets[k]);
+            server_sockets_endpoint(uri, sizeof uri, base, peer_sockets[k]);
             int fd = listen_open(strstr(uri, "://") + 3, SOCK_STREAM, &why);
             r = fd < 0;
             if (fd >= 0)
@@ -223,7 +223,7 @@ int transport_start(struct transport *t)
     if (t->ipc != NULL) {
         char uri[300];
         snprintf(uri, sizeof uri, "ipc://%s", t->ipc);
-        if (bind_socket(t, SOCKET_LOCAL, (const char *[]){uri, TRANSPORT_INSIDE}, 2) != 0)
+        if (bind_socket(t, SOCKET_LOCAL, (const char *[]){uri, TRANSPORT_INPROC}, 2) != 0)
             return 1;
     }
     return t->keys.insecure ? bind_all(t) : try_ports(t);
@@ -239,17 +239,17 @@ const struct curve *transport_keys(const struct transport *t)
     return &t->keys;
 }
 
-int transport_ring(struct transport *t, const struct effect_ring *ring)
+int transport_set_ring(struct transport *t, const struct effect_ring *ring)
 {
     if (t->keys.insecure)
         return 0;
     if (key32_compare(&t->keys.ring_public, &ring->ring_public) != 0)
         links_redial(t->links);
     bool first = t->sockets.by_role[SOCKET_PROBE].socket == NULL && t->rebinds == 0;
-    bool other = key32_compare(&t->keys.ring_secret, &ring->ring_secret) != 0;
+    bool changed = key32_compare(&t->keys.ring_secret, &ring->ring_secret) != 0;
     t->keys.ring_public = ring->ring_public;
     t->keys.ring_secret = ring->ring_secret;
-    if (key32_is_zero(&ring->ring_secret) || !(first || other))
+    if (key32_is_zero(&ring->ring_secret) || !(first || changed))
         return 0;
     if (first)
         return bind_all(t);
@@ -280,14 +280,14 @@ void transport_subscribe(struct transport *t, const struct effect_subscribe *e, 
     links_subscribe(t->links, e, now_us);
 }
 
-static bool answer(struct transport *t, struct server_socket *s, struct bytes id,
-                   struct bytes frame)
+static bool send_reply(struct transport *t, struct server_socket *s, struct bytes id,
+                       struct bytes frame)
 {
     if (s->socket == NULL)
         return false;
     pollset_touch(&s->item);
     return zmq_send(s->socket, id.data, id.len, ZMQ_DONTWAIT | ZMQ_SNDMORE) >= 0 &&
-           traffic_give(&t->traffic, s->socket, frame);
+           traffic_send(&t->traffic, s->socket, frame);
 }
 
 void transport_reply(struct transport *t, const struct effect_reply *reply)
@@ -295,7 +295,7 @@ void transport_reply(struct transport *t, const struct effect_reply *reply)
     uint32_t socket;
     struct bytes id;
     if (!routes_find(t->routes, reply->route, &socket, &id) ||
-        !answer(t, &t->sockets.by_role[socket], id, reply->frame))
+        !send_reply(t, &t->sockets.by_role[socket], id, reply->frame))
         t->dropped_replies++;
 }
 
@@ -303,10 +303,10 @@ void transport_publish(struct transport *t, struct bytes frame)
 {
     void *pub = t->sockets.by_role[SOCKET_SUB].socket;
     if (pub != NULL)
-        traffic_give(&t->traffic, pub, frame);
+        traffic_send(&t->traffic, pub, frame);
 }
 
-void transport_carry(struct transport *t, const struct effect *e, kith_time now_us)
+void transport_execute(struct transport *t, const struct effect *e, kith_time now_us)
 {
     if (e->kind == EFFECT_SEND)
         transport_send(t, &e->send, now_us);
@@ -322,13 +322,13 @@ void transport_carry(struct transport *t, const struct effect *e, kith_time now_
 
 /* ---- byte streams that bypass the state machine ---- */
 
-bool transport_let_past(struct transport *t, const struct effect_stream *e)
+bool transport_add_bypass(struct transport *t, const struct effect_stream *e)
 {
     bypass_open(&t->bypass, t->ctx, &t->set);
-    return bypass_let(&t->bypass, e->route, &e->key);
+    return bypass_add_route(&t->bypass, e->route, &e->key);
 }
 
-static bool send_past(struct transport *t, uint64_t route, zmq_msg_t *frame)
+static bool send_bypass_frame(struct transport *t, uint64_t route, zmq_msg_t *frame)
 {
     uint32_t socket;
     struct bytes id;
@@ -341,25 +341,25 @@ static bool send_past(struct transport *t, uint64_t route, zmq_msg_t *frame)
     return zmq_msg_send(frame, s->socket, ZMQ_DONTWAIT) >= 0;
 }
 
-static void turn_bypass(struct transport *t)
+static void forward_bypass_frames(struct transport *t)
 {
     zmq_msg_t frame;
     uint64_t route;
     zmq_msg_init(&frame);
-    for (int i = 0; i < BYPASS_BUDGET && bypass_next(&t->bypass, &route, &frame); i++)
-        if (!send_past(t, route, &frame))
-            bypass_lost(&t->bypass, route);
+    for (int i = 0; i < BYPASS_BUDGET && bypass_next_outgoing(&t->bypass, &route, &frame); i++)
+        if (!send_bypass_frame(t, route, &frame))
+            bypass_send_failed(&t->bypass, route);
     zmq_msg_close(&frame);
 }
 
 /* ---- a turn ---- */
 
-struct pollset *transport_set(struct transport *t)
+struct pollset *transport_pollset(struct transport *t)
 {
     return &t->set;
 }
 
-static void turn_doors(struct transport *t)
+static void poll_server_sockets(struct transport *t)
 {
     for (size_t i = 0; i < SERVER_SOCKETS_COUNT; i++) {
         struct server_socket *s = &t->sockets.by_role[i];
@@ -374,12 +374,12 @@ static void turn_doors(struct transport *t)
 void transport_turn(struct transport *t, kith_time now_us)
 {
     zap_turn(t->zap, now_us);
-    turn_doors(t);
+    poll_server_sockets(t);
     links_turn(t->links, now_us);
     if (pollset_ready(&t->bypass.item) != 0)
-        turn_bypass(t);
+        forward_bypass_frames(t);
     if (now_us >= t->rebind_us)
-        rebind(t, now_us);
+        rebind_due_sockets(t, now_us);
     if (now_us >= t->tick_us) {
         t->tick_us = now_us + TICK_US;
         routes_expire(t->routes, now_us);
@@ -405,18 +405,18 @@ static bool receive_socket(struct transport *t, enum socket_role which, kith_tim
         s->budget--;
         zmq_msg_t id;
         zmq_msg_init(&id);
-        bool took = traffic_take(&t->traffic, &s->item, &id, &s->budget);
-        if (took) {
+        bool received = traffic_receive(&t->traffic, &s->item, &id, &s->budget);
+        if (received) {
             *ret = (struct event_frame){.socket = which, .frame = traffic_bytes(msg)};
             ret->route = routes_number(t->routes, which, traffic_bytes(&id), now_us);
             ret->key = zap_key(zmq_msg_gets(msg, "User-Id"));
             const char *from = zmq_msg_gets(msg, "Peer-Address");
             ret->from = bytes_str(from != NULL ? from : "local");
-            if (bypass_is_used(&t->bypass) && bypass_take(&t->bypass, ret->route, &ret->key, msg))
-                took = false;
+            if (bypass_is_used(&t->bypass) && bypass_divert(&t->bypass, ret->route, &ret->key, msg))
+                received = false;
         }
         zmq_msg_close(&id);
-        if (took)
+        if (received)
             return true;
     }
     return false;
@@ -440,9 +440,9 @@ bool transport_receive(struct transport *t, enum transport_class class, kith_tim
            links_receive(t->links, /* member= */ false, now_us, ret);
 }
 
-bool transport_link(struct transport *t, struct event_link *ret)
+bool transport_next_link_event(struct transport *t, struct event_link *ret)
 {
-    return links_news(t->links, ret);
+    return links_next_event(t->links, ret);
 }
 
 /* ---- shutdown and statistics ---- */

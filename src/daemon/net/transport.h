@@ -15,15 +15,15 @@
 #include "daemon/net/server_sockets.h"
 #include "daemon/pollset.h"
 
-#define TRANSPORT_WAYS_MAX    5
+#define TRANSPORT_BASES_MAX   5
 #define TRANSPORT_SOCKETS_MAX 8192 /* three per connection; libzmq preallocates 16 bytes for each */
 
-#define TRANSPORT_INSIDE "inproc://kithd" /* for the daemon's own threads */
+#define TRANSPORT_INPROC "inproc://kithd" /* for the daemon's own threads */
 
 struct transport_config {
-    const char *const *ways; /* base URIs to bind, see server_sockets_endpoint() */
-    size_t ways_n;           /* up to TRANSPORT_BASES_MAX */
-    const char *ipc;         /* path of the local socket; NULL: none */
+    const char *const *bases; /* base URIs to bind, see server_sockets_endpoint() */
+    size_t bases_n;           /* up to TRANSPORT_BASES_MAX */
+    const char *ipc;          /* path of the local socket; NULL: none */
     struct ulid node;
     uint64_t nonce;    /* random: makes routing ids unguessable and new at each start */
     struct curve keys; /* the keys that are known at startup */
@@ -53,11 +53,11 @@ const struct curve *transport_keys(const struct transport *t); /* borrowed until
 
 /* Sets the ring's keys. The first secret key binds the sockets, with the same results as transport_start(). A
  * changed key rebinds them in a later turn. */
-int transport_ring(struct transport *t, const struct effect_ring *ring);
+int transport_set_ring(struct transport *t, const struct effect_ring *ring);
 
 void transport_send(struct transport *t, const struct effect_send *send, kith_time now_us);
 /* Executes an EFFECT_SEND, EFFECT_REPLY, EFFECT_PUBLISH, EFFECT_SUBSCRIBE or EFFECT_GATEWAY. */
-void transport_carry(struct transport *t, const struct effect *e, kith_time now_us);
+void transport_execute(struct transport *t, const struct effect *e, kith_time now_us);
 void transport_reply(struct transport *t, const struct effect_reply *reply);
 void transport_publish(struct transport *t, struct bytes frame);
 void transport_subscribe(struct transport *t, const struct effect_subscribe *s, kith_time now_us);
@@ -67,10 +67,10 @@ void transport_admit(struct transport *t, const struct effect_admit *a, kith_tim
 
 /* Makes the route a byte stream, whose frames bypass the state machine (daemon/transfer/bypass.h). Returns false if
  * there are too many such routes. */
-bool transport_let_past(struct transport *t, const struct effect_stream *e);
+bool transport_add_bypass(struct transport *t, const struct effect_stream *e);
 
 /* Returns the thread's poll set. The caller may add its own items, and must remove them before transport_free(). */
-struct pollset *transport_set(struct transport *t);
+struct pollset *transport_pollset(struct transport *t);
 /* Call after each wait. Handles everything except incoming frames: handshakes, connections and queues. */
 void transport_turn(struct transport *t, kith_time now_us);
 kith_time transport_deadline(const struct transport *t); /* latest time for the next turn */
@@ -83,7 +83,7 @@ bool transport_receive(struct transport *t, enum transport_class class, kith_tim
                        struct event_frame *ret);
 
 /* Returns the next outgoing connection that came up or went down; valid until the next call. */
-bool transport_link(struct transport *t, struct event_link *ret);
+bool transport_next_link_event(struct transport *t, struct event_link *ret);
 
 /* Call before exiting. Waits up to `within_us` for queued frames to be sent. Frees nothing. */
 void transport_flush(struct transport *t, kith_time within_us);

@@ -75,7 +75,7 @@ static void open_handler(struct zap *z, struct handler *h)
     sockets_set(h->socket, ZMQ_LINGER, 0);
     sockets_set(h->socket, ZMQ_SNDHWM, 0);
     sockets_set(h->socket, ZMQ_RCVHWM, 0);
-    pollset_add(z->set, &h->item, h->socket, /* tell= */ NULL, /* arg= */ NULL);
+    pollset_add(z->set, &h->item, h->socket, /* on_ready= */ NULL, /* arg= */ NULL);
 }
 
 static void bind_handler(struct handler *h)
@@ -141,7 +141,7 @@ struct key32 zap_key(const char *user_id)
     return key;
 }
 
-static bool receive(struct handler *h, struct request *r)
+static bool receive_request(struct handler *h, struct request *r)
 {
     r->handler = h;
     r->count = 0;
@@ -165,17 +165,17 @@ static bool receive(struct handler *h, struct request *r)
     return true;
 }
 
-static struct bytes part(const struct request *r, size_t i)
+static struct bytes request_part(const struct request *r, size_t i)
 {
     return i < r->count ? bytes_of(r->part[i], r->len[i]) : bytes_of(NULL, 0);
 }
 
-static void answer(const struct request *r, const char *status, const char *text,
-                   const char *user_id)
+static void send_response(const struct request *r, const char *status, const char *text,
+                          const char *user_id)
 {
     struct bytes parts[] = {
-        part(r, PART_ROUTE), bytes_of("", 0), bytes_str("1.0"),   part(r, PART_ID),
-        bytes_str(status),   bytes_str(text), bytes_str(user_id), bytes_of("", 0),
+        request_part(r, PART_ROUTE), bytes_of("", 0), bytes_str("1.0"),   request_part(r, PART_ID),
+        bytes_str(status),           bytes_str(text), bytes_str(user_id), bytes_of("", 0),
     };
     size_t count = sizeof parts / sizeof *parts;
     for (size_t i = 0; i < count; i++)
@@ -184,23 +184,23 @@ static void answer(const struct request *r, const char *status, const char *text
     pollset_touch(&r->handler->item);
 }
 
-static void refuse(struct zap *z, const struct request *r, const char *why)
+static void refuse_request(struct zap *z, const struct request *r, const char *why)
 {
     char address[PART_MAX + 1];
-    snprintf(address, sizeof address, BYTES_FMT, BYTES_ARG(part(r, PART_ADDRESS)));
+    snprintf(address, sizeof address, BYTES_FMT, BYTES_ARG(request_part(r, PART_ADDRESS)));
     z->refused(z->arg, address, why);
-    answer(r, "400", why, "");
+    send_response(r, "400", why, "");
 }
 
 static void accept_key(const struct request *r, const struct key32 *key)
 {
     char text[KEY_TEXT];
     zmq_z85_encode(text, key->b, sizeof key->b);
-    answer(r, "200", "OK", text);
+    send_response(r, "200", "OK", text);
 }
 
 /* Takes the request that *at points to off the list. */
-static struct request *take_out(struct zap *z, struct request **at)
+static struct request *unlink_request(struct zap *z, struct request **at)
 {
     struct request *r = *at;
     *at = r->next;
@@ -210,7 +210,8 @@ static struct request *take_out(struct zap *z, struct request **at)
     return r;
 }
 
-static void hold(struct zap *z, const struct request *r, const struct key32 *key, kith_time now_us)
+static void delay_request(struct zap *z, const struct request *r, const struct key32 *key,
+                          kith_time now_us)
 {
     struct request *held = mem_copy(r, sizeof *r);
     held->key = *key;
@@ -221,7 +222,7 @@ static void hold(struct zap *z, const struct request *r, const struct key32 *key
     z->waiting++;
 }
 
-static void let_in(struct zap *z, const struct key32 *key)
+static void accept_delayed(struct zap *z, const struct key32 *key)
 {
     struct request **at = &z->first;
     while (*at != NULL) {
@@ -229,7 +230,7 @@ static void let_in(struct zap *z, const struct key32 *key)
             at = &(*at)->next;
             continue;
         }
-        struct request *r = take_out(z, at);
+        struct request *r = unlink_request(z, at);
         accept_key(r, key);
         mem_free(r);
     }
@@ -243,7 +244,7 @@ bool zap_admit(struct zap *z, const struct key32 *key, bool on)
         return false;
     if (on) {
         TREE_INSERT(admitted_tree, &z->keys, mem_copy(&probe, sizeof probe));
-        let_in(z, key);
+        accept_delayed(z, key);
     } else {
         TREE_REMOVE(admitted_tree, &z->keys, a);
         mem_free(a);
@@ -251,29 +252,29 @@ bool zap_admit(struct zap *z, const struct key32 *key, bool on)
     return true;
 }
 
-static void decide(struct zap *z, const struct request *r, kith_time now_us)
+static void handle_request(struct zap *z, const struct request *r, kith_time now_us)
 {
-    struct bytes key_bytes = part(r, PART_KEY);
-    if (r->count != PART_COUNT || !bytes_equal_str(part(r, PART_MECHANISM), "CURVE") ||
+    struct bytes key_bytes = request_part(r, PART_KEY);
+    if (r->count != PART_COUNT || !bytes_equal_str(request_part(r, PART_MECHANISM), "CURVE") ||
         key_bytes.len != sizeof(struct key32)) {
-        refuse(z, r, "connects without a key");
+        refuse_request(z, r, "connects without a key");
         return;
     }
     struct key32 key;
     memcpy(key.b, key_bytes.data, sizeof key.b);
-    if (bytes_equal_str(part(r, PART_DOMAIN), ZAP_ROUTER) || is_admitted(z, &key))
+    if (bytes_equal_str(request_part(r, PART_DOMAIN), ZAP_ROUTER) || is_admitted(z, &key))
         accept_key(r, &key);
     else if (z->waiting < ZAP_WAITING_MAX)
-        hold(z, r, &key, now_us);
+        delay_request(z, r, &key, now_us);
     else
-        refuse(z, r, "key is not admitted");
+        refuse_request(z, r, "key is not admitted");
 }
 
 static void read_requests(struct zap *z, struct handler *h, kith_time now_us)
 {
     struct request r;
-    while (receive(h, &r)) {
-        decide(z, &r, now_us);
+    while (receive_request(h, &r)) {
+        handle_request(z, &r, now_us);
         h->used = true;
         z->release_us = now_us + ZAP_QUIET_US;
     }
@@ -306,8 +307,8 @@ void zap_turn(struct zap *z, kith_time now_us)
     if (pollset_ready(&z->bound->item) != 0)
         read_requests(z, z->bound, now_us);
     while (z->first != NULL && z->first->until_us <= now_us) {
-        struct request *r = take_out(z, &z->first);
-        refuse(z, r, "key is not admitted");
+        struct request *r = unlink_request(z, &z->first);
+        refuse_request(z, r, "key is not admitted");
         mem_free(r);
     }
     if (z->first == NULL && now_us >= z->release_us)

@@ -20,11 +20,11 @@
 
 struct flow {
     struct flow *next;
-    struct bytes tuple;             /* the original direction, as the kernel wrote it */
-    uint32_t client, asked, server; /* `dest` is the destination before DNAT, `server` after it */
-    uint16_t client_port, asked_port;
+    struct bytes tuple;            /* the original direction, as the kernel wrote it */
+    uint32_t client, dest, server; /* `dest` is the destination before DNAT, `server` after it */
+    uint16_t client_port, dest_port;
     uint8_t protocol;
-    bool translated, answered, established;
+    bool translated, seen_reply, established;
 };
 
 struct addresses {
@@ -42,13 +42,13 @@ struct sweep {
 static struct addresses backends_of(const struct network_plan *plan, struct arena *mem)
 {
     struct addresses all = {0};
-    size_t most = 0;
+    size_t capacity = 0;
 
     for (uint32_t i = 0; i < plan->services_n; i++)
-        most += plan->services[i].backends_n;
+        capacity += plan->services[i].backends_n;
     for (uint32_t i = 0; i < plan->ports_n; i++)
-        most += plan->ports[i].backends_n;
-    all.list = arena_array(mem, most, sizeof *all.list);
+        capacity += plan->ports[i].backends_n;
+    all.list = arena_array(mem, capacity, sizeof *all.list);
     for (uint32_t i = 0; i < plan->services_n; i++)
         for (uint32_t k = 0; k < plan->services[i].backends_n; k++)
             all.list[all.n++] = plan->services[i].backends[k];
@@ -64,7 +64,7 @@ static int compare_port(const void *key, const void *element)
     return host_port_compare(key, &((const struct plan_port *)element)->at);
 }
 
-static bool serves(const struct network_plan *plan, struct host_port at)
+static bool is_port_served(const struct network_plan *plan, struct host_port at)
 {
     const struct plan_port *found =
         plan->ports_n ? bsearch(&at, plan->ports, plan->ports_n, sizeof *found, compare_port)
@@ -85,7 +85,7 @@ bool conntrack_is_due(const struct network_plan *before, const struct network_pl
         due = !ipv4_listed(plan->running, plan->running_n, before->running[i]);
     for (uint32_t i = 0; i < plan->ports_n && !due; i++)
         due = plan->ports[i].at.protocol == PORT_PROTOCOL_UDP && plan->ports[i].backends_n &&
-              !serves(before, plan->ports[i].at);
+              !is_port_served(before, plan->ports[i].at);
     arena_deinit(&mem);
     return due;
 }
@@ -102,18 +102,18 @@ static struct flow read_flow(struct bytes attributes)
     uint8_t state;
 
     f.client = netlink_get_ipv4(ip, CTA_IP_V4_SRC);
-    f.asked = netlink_get_ipv4(ip, CTA_IP_V4_DST);
+    f.dest = netlink_get_ipv4(ip, CTA_IP_V4_DST);
     f.server = netlink_get_ipv4(netlink_get(netlink_get(attributes, CTA_TUPLE_REPLY), CTA_TUPLE_IP),
                                 CTA_IP_V4_SRC);
     netlink_get_fixed(ports, CTA_PROTO_NUM, &f.protocol, sizeof f.protocol);
     netlink_get_fixed(ports, CTA_PROTO_SRC_PORT, &f.client_port, sizeof f.client_port);
-    netlink_get_fixed(ports, CTA_PROTO_DST_PORT, &f.asked_port, sizeof f.asked_port);
+    netlink_get_fixed(ports, CTA_PROTO_DST_PORT, &f.dest_port, sizeof f.dest_port);
     netlink_get_fixed(attributes, CTA_STATUS, &status, sizeof status);
     netlink_get_fixed(tcp, CTA_PROTOINFO_TCP_STATE, &state, sizeof state);
     f.client_port = ntohs(f.client_port);
-    f.asked_port = ntohs(f.asked_port);
+    f.dest_port = ntohs(f.dest_port);
     f.translated = ntohl(status) & IPS_DST_NAT;
-    f.answered = ntohl(status) & IPS_SEEN_REPLY;
+    f.seen_reply = ntohl(status) & IPS_SEEN_REPLY;
     f.established = state == TCP_CONNTRACK_ESTABLISHED;
     return f;
 }
@@ -123,7 +123,7 @@ static bool is_stale(const struct sweep *s, const struct flow *f)
     const struct network_plan *p = s->plan;
     bool tcp = f->protocol == IPPROTO_TCP;
 
-    if (tcp && f->answered && !f->established)
+    if (tcp && f->seen_reply && !f->established)
         return false; /* it is being closed, and its last data may be unread */
     if (range_is_container(p->range, f->client) &&
         !ipv4_listed(p->running, p->running_n, f->client) &&
@@ -133,12 +133,12 @@ static bool is_stale(const struct sweep *s, const struct flow *f)
         return !ipv4_listed(p->running, p->running_n, f->server) ||
                (f->translated && !f->established &&
                 !ipv4_listed(s->backends.list, s->backends.n, f->server));
-    return f->protocol == IPPROTO_UDP && !f->translated && !f->answered &&
-           (serves(p, (struct host_port){0, PORT_PROTOCOL_UDP, f->asked_port}) ||
-            serves(p, (struct host_port){f->asked, PORT_PROTOCOL_UDP, f->asked_port}));
+    return f->protocol == IPPROTO_UDP && !f->translated && !f->seen_reply &&
+           (is_port_served(p, (struct host_port){0, PORT_PROTOCOL_UDP, f->dest_port}) ||
+            is_port_served(p, (struct host_port){f->dest, PORT_PROTOCOL_UDP, f->dest_port}));
 }
 
-static void take_flow(void *arg, uint16_t type, struct bytes payload)
+static void collect_stale_flow(void *arg, uint16_t type, struct bytes payload)
 {
     struct sweep *s = arg;
     struct nfgenmsg header;
@@ -155,7 +155,7 @@ static void take_flow(void *arg, uint16_t type, struct bytes payload)
 
 /* ---- sockets ---- */
 
-static void take_socket(void *arg, uint16_t type, struct bytes payload)
+static void read_diag_message(void *arg, uint16_t type, struct bytes payload)
 {
     (void)type;
     (void)netlink_header(payload, arg, sizeof(struct inet_diag_msg));
@@ -167,15 +167,15 @@ static void destroy_socket(struct netlink *diag, const struct flow *f)
         .sdiag_family = AF_INET,
         .sdiag_protocol = IPPROTO_TCP,
         .id = {.idiag_sport = htons(f->client_port),
-               .idiag_dport = htons(f->asked_port),
+               .idiag_dport = htons(f->dest_port),
                .idiag_src = {htonl(f->client)},
-               .idiag_dst = {htonl(f->asked)},
+               .idiag_dst = {htonl(f->dest)},
                .idiag_cookie = {INET_DIAG_NOCOOKIE, INET_DIAG_NOCOOKIE}}};
     struct inet_diag_msg found = {0};
 
     /* Without such a connection the kernel finds a listener on the client's port, which must stay. */
     netlink_begin(diag, SOCK_DIAG_BY_FAMILY, 0, &request, sizeof request);
-    if (netlink_call(diag, take_socket, &found) != 0 || found.idiag_state != TCP_ESTABLISHED)
+    if (netlink_call(diag, read_diag_message, &found) != 0 || found.idiag_state != TCP_ESTABLISHED)
         return;
     request.id.idiag_cookie[0] = found.id.idiag_cookie[0];
     request.id.idiag_cookie[1] = found.id.idiag_cookie[1];
@@ -207,7 +207,7 @@ void conntrack_sweep(const struct network_plan *plan)
         return;
     s.backends = backends_of(plan, &s.mem);
     netlink_begin(&n, CONNTRACK(IPCTNL_MSG_CT_GET), NLM_F_DUMP, &header, sizeof header);
-    (void)netlink_call(&n, take_flow, &s);
+    (void)netlink_call(&n, collect_stale_flow, &s);
     for (const struct flow *f = s.stale; f != NULL; f = f->next) {
         netlink_begin(&n, CONNTRACK(IPCTNL_MSG_CT_DELETE), 0, &header, sizeof header);
         netlink_put(&n, CTA_TUPLE_ORIG | NLA_F_NESTED, f->tuple.data, f->tuple.len);

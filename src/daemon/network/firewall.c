@@ -29,30 +29,30 @@ void firewall_deinit(struct firewall *f)
 
 /* ---- the table ---- */
 
-static void take_print(void *arg, uint16_t type, struct bytes payload)
+static void add_to_fingerprint(void *arg, uint16_t type, struct bytes payload)
 {
-    struct table_print *print = arg;
+    struct table_fingerprint *fingerprint = arg;
     struct nfgenmsg header;
 
     if (type == NFT(NFT_MSG_NEWTABLE))
         netlink_get_fixed(netlink_header(payload, &header, sizeof header), NFTA_TABLE_HANDLE,
-                          &print->handle, sizeof print->handle);
+                          &fingerprint->handle, sizeof fingerprint->handle);
     else
-        print->rules++;
+        fingerprint->rules++;
 }
 
-static struct table_print read_print(struct firewall *f)
+static struct table_fingerprint read_fingerprint(struct firewall *f)
 {
     struct nfgenmsg header = {.nfgen_family = NFPROTO_IPV4};
-    struct table_print print = {0};
+    struct table_fingerprint fingerprint = {0};
 
     netlink_begin(&f->requests, NFT(NFT_MSG_GETTABLE), 0, &header, sizeof header);
     netlink_put_str(&f->requests, NFTA_TABLE_NAME, RULESET_TABLE);
-    (void)netlink_call(&f->requests, take_print, &print);
+    (void)netlink_call(&f->requests, add_to_fingerprint, &fingerprint);
     netlink_begin(&f->requests, NFT(NFT_MSG_GETRULE), NLM_F_DUMP, &header, sizeof header);
     netlink_put_str(&f->requests, NFTA_RULE_TABLE, RULESET_TABLE);
-    (void)netlink_call(&f->requests, take_print, &print);
-    return print;
+    (void)netlink_call(&f->requests, add_to_fingerprint, &fingerprint);
+    return fingerprint;
 }
 
 static int run_nft(const struct buf *text, struct buf *output)
@@ -88,8 +88,8 @@ int firewall_apply(struct firewall *f, const struct network_plan *plan, const st
                    "nft cannot load the table (" BYTES_FMT "); the kernel needs nf_tables with NAT",
                    BYTES_ARG(network_tool_line(&output)));
     if (text.len)
-        f->print = read_print(f);
-    f->intact = status == 0 && f->print.rules > 0;
+        f->fingerprint = read_fingerprint(f);
+    f->intact = status == 0 && f->fingerprint.rules > 0;
     ruleset_deinit(&f->loaded);
     f->loaded = wanted;
     buf_deinit(&text);
@@ -97,7 +97,7 @@ int firewall_apply(struct firewall *f, const struct network_plan *plan, const st
     return status != 0;
 }
 
-static void take_notification(void *arg, uint16_t type, struct bytes payload)
+static void handle_notification(void *arg, uint16_t type, struct bytes payload)
 {
     struct firewall *f = arg;
     struct nfgenmsg header;
@@ -108,13 +108,13 @@ static void take_notification(void *arg, uint16_t type, struct bytes payload)
         f->iptables_changed = true;
 }
 
-void firewall_notice(struct firewall *f)
+void firewall_handle_events(struct firewall *f)
 {
-    if (netlink_notifications(&f->watch, take_notification, f) == ENOBUFS)
+    if (netlink_notifications(&f->watch, handle_notification, f) == ENOBUFS)
         f->iptables_changed = true;
-    struct table_print now = read_print(f);
+    struct table_fingerprint now = read_fingerprint(f);
 
-    if (!f->intact || (now.handle == f->print.handle && now.rules == f->print.rules))
+    if (!f->intact || (now.handle == f->fingerprint.handle && now.rules == f->fingerprint.rules))
         return;
     log_line(LOG_WARN_,
              "another program changed the nftables table " RULESET_TABLE "; it is loaded again");
@@ -123,13 +123,13 @@ void firewall_notice(struct firewall *f)
 
 /* ---- iptables ---- */
 
-static const char *const admissions[][8] = {
+static const char *const accept_rules[][8] = {
     {"FORWARD", "-i", NETDEV_PREFIX "+"},
     {"FORWARD", "-o", NETDEV_PREFIX "+"},
     {"INPUT", "-i", NETDEV_VETH "+", "-m", "conntrack", "--ctstate", "DNAT"}, /* DNS and the mesh */
 };
 
-#define ADMISSIONS (sizeof admissions / sizeof *admissions)
+#define ACCEPT_RULES (sizeof accept_rules / sizeof *accept_rules)
 
 static int run_iptables(const char *command, const char *const *rule, struct buf *output)
 {
@@ -147,24 +147,25 @@ static int run_iptables(const char *command, const char *const *rule, struct buf
 }
 
 /* Whether the chain has a policy or rules that may drop packets. */
-static bool filters(const char *chain, struct buf *output)
+static bool chain_may_drop(const char *chain, struct buf *output)
 {
     return run_iptables("-S", (const char *[]){chain, NULL}, output) == 0 &&
            (strstr(buf_cstr(output), " DROP") != NULL || strstr(buf_cstr(output), "-A ") != NULL);
 }
 
-void firewall_admit(struct firewall *f)
+void firewall_allow_in_iptables(struct firewall *f)
 {
     struct buf output = {0};
 
     f->iptables_changed = false;
-    for (size_t i = 0; i < ADMISSIONS; i++) {
-        if (!filters(admissions[i][0], &output) || run_iptables("-C", admissions[i], &output) == 0)
+    for (size_t i = 0; i < ACCEPT_RULES; i++) {
+        if (!chain_may_drop(accept_rules[i][0], &output) ||
+            run_iptables("-C", accept_rules[i], &output) == 0)
             continue;
-        if (run_iptables("-I", admissions[i], &output) != 0)
+        if (run_iptables("-I", accept_rules[i], &output) != 0)
             log_line(LOG_WARN_,
                      "cannot allow the private networks in the iptables chain %s: " BYTES_FMT,
-                     admissions[i][0], BYTES_ARG(network_tool_line(&output)));
+                     accept_rules[i][0], BYTES_ARG(network_tool_line(&output)));
     }
     buf_deinit(&output);
 }
@@ -175,8 +176,8 @@ void firewall_remove(struct firewall *f)
 
     buf_str(&text, "add table ip " RULESET_TABLE "\ndelete table ip " RULESET_TABLE "\n");
     (void)run_nft(&text, &output);
-    for (size_t i = 0; i < ADMISSIONS; i++)
-        (void)run_iptables("-D", admissions[i], &output);
+    for (size_t i = 0; i < ACCEPT_RULES; i++)
+        (void)run_iptables("-D", accept_rules[i], &output);
     f->intact = false;
     f->iptables_changed = true;
     buf_deinit(&text);

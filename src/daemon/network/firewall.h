@@ -10,7 +10,7 @@
 #include "core/network/ruleset.h"
 #include "workload/runtime/netlink.h"
 
-struct table_print { /* changes when the table is deleted, replaced or flushed */
+struct table_fingerprint { /* changes when the table is deleted, replaced or flushed */
     uint64_t handle;
     uint32_t rules;
 };
@@ -18,7 +18,7 @@ struct table_print { /* changes when the table is deleted, replaced or flushed *
 struct firewall {
     struct netlink requests, watch; /* the caller polls watch.fd */
     struct ruleset loaded;
-    struct table_print print;
+    struct table_fingerprint fingerprint;
     bool intact;           /* the kernel has `loaded` */
     bool iptables_changed; /* firewall_allow_in_iptables() is due */
 };
@@ -30,9 +30,9 @@ void firewall_deinit(struct firewall *f); /* leaves the table */
 int firewall_apply(struct firewall *f, const struct network_plan *plan, const struct bytes *closed,
                    uint32_t closed_n, struct buf *why);
 /* Call when watch.fd is readable. Clears `intact` if another program changed the table. */
-void firewall_notice(struct firewall *f);
+void firewall_handle_events(struct firewall *f);
 /* Inserts the iptables rules, where they are needed and missing. */
-void firewall_admit(struct firewall *f);
+void firewall_allow_in_iptables(struct firewall *f);
 /* Removes the nftables table and the iptables rules. */
 void firewall_remove(struct firewall *f);
 

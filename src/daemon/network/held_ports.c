@@ -14,7 +14,7 @@ struct held_port {
 };
 
 /* Returns a bound socket that does not listen, or -1 with errno set. */
-static int hold(const struct host_port *at)
+static int reserve_port(const struct host_port *at)
 {
     struct sockaddr_in address = {
         .sin_family = AF_INET, .sin_port = htons(at->port), .sin_addr = {htonl(at->address)}};
@@ -69,7 +69,7 @@ void held_ports_update(struct held_ports *h, struct network_plan *plan,
     for (uint32_t k = 0; k < plan->ports_n; k++) {
         const struct host_port *at = &plan->ports[k].at;
         bool has = had < h->count && host_port_compare(&h->items[had].at, at) == 0;
-        int fd = has ? h->items[had++].fd : hold(at);
+        int fd = has ? h->items[had++].fd : reserve_port(at);
 
         if (fd >= 0) {
             items[n] = (struct held_port){*at, fd};

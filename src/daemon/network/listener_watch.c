@@ -59,7 +59,7 @@ static bool ipv4_of(const struct inet_diag_msg *m, struct bytes attributes, uint
                                           (words[2] == htonl(0xffff) || (!words[2] && !words[3])));
 }
 
-static void take_socket(void *arg, uint16_t type, struct bytes payload)
+static void collect_socket(void *arg, uint16_t type, struct bytes payload)
 {
     struct scan *s = arg;
     struct inet_diag_msg m;
@@ -90,7 +90,7 @@ static void dump_all(struct scan *s)
 
         s->protocol = tcp ? PORT_PROTOCOL_TCP : PORT_PROTOCOL_UDP;
         netlink_begin(&n, SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, &request, sizeof request);
-        (void)netlink_call(&n, take_socket, s);
+        (void)netlink_call(&n, collect_socket, s);
     }
     netlink_close(&n);
 }
@@ -153,7 +153,7 @@ static int compare_sockets(const void *a, const void *b)
 }
 
 /* Sorts the sockets, drops duplicates and any beyond the limit, and returns a hash of the rest. */
-static uint64_t normalize(struct socket_found *all, size_t *n)
+static uint64_t normalize_sockets(struct socket_found *all, size_t *n)
 {
     struct buf text = {0};
     size_t kept = 0;
@@ -183,7 +183,7 @@ bool listener_watch_poll(struct listener_watch *w, struct port_listeners *ret)
     dump_all(&s);
     struct socket_found *all = (void *)s.sockets.data;
     size_t n = s.sockets.len / sizeof *all;
-    uint64_t hash = normalize(all, &n);
+    uint64_t hash = normalize_sockets(all, &n);
     bool changed = hash != w->hash;
 
     if (changed) {

@@ -32,7 +32,7 @@ struct network_actor {
     bool review;          /* links and routes have to be checked */
     struct buf collision; /* describes a route that collided with the range at the last review */
     uint32_t mtu;
-    kith_time due_us, admit_us;
+    kith_time due_us, review_us;
 };
 
 static void remove_all(struct network_actor *a, const struct network_plan *plan)
@@ -50,7 +50,7 @@ static void remove_all(struct network_actor *a, const struct network_plan *plan)
     firewall_remove(&a->firewall);
 }
 
-static void survey(struct network_actor *a, const struct network_plan *plan)
+static void check_host_routes(struct network_actor *a, const struct network_plan *plan)
 {
     uint32_t uplink;
 
@@ -79,8 +79,8 @@ static int apply_table(struct network_actor *a, const struct network_plan *plan,
     return 0;
 }
 
-static void set_up(struct network_actor *a, struct network_plan plan, struct network_status *status,
-                   struct buf *why, struct arena *mem)
+static void set_up_network(struct network_actor *a, struct network_plan plan,
+                           struct network_status *status, struct buf *why, struct arena *mem)
 {
     bool same = a->routing.setup.block == plan.block;
 
@@ -90,7 +90,7 @@ static void set_up(struct network_actor *a, struct network_plan plan, struct net
     }
     a->review = a->review || !same;
     if (a->review)
-        survey(a, &plan);
+        check_host_routes(a, &plan);
     status->mtu = a->mtu;
     if (same || !a->collision.len) { /* a collision does not stop an existing setup */
         held_ports_update(&a->ports, &plan, status, mem);
@@ -99,7 +99,7 @@ static void set_up(struct network_actor *a, struct network_plan plan, struct net
             a->config->serve_names(a->config->arg, &plan, why) != 0)
             return;
         if (a->firewall.iptables_changed)
-            firewall_admit(&a->firewall);
+            firewall_allow_in_iptables(&a->firewall);
         if (tunnel_apply(&a->tunnel, &a->routing.requests, &plan, a->mtu, why) != 0)
             return;
     }
@@ -107,7 +107,7 @@ static void set_up(struct network_actor *a, struct network_plan plan, struct net
     a->review = false;
 }
 
-static void report(struct network_actor *a, const struct network_status *status)
+static void report_status(struct network_actor *a, const struct network_status *status)
 {
     struct buf encoded = {0};
 
@@ -116,39 +116,39 @@ static void report(struct network_actor *a, const struct network_status *status)
         struct report *r = report_new(EVENT_NETWORK);
 
         network_status_copy(&r->mem, &r->event.network, status);
-        mail_send(a->pipe, r);
+        actor_msg_send(a->pipe, r);
     }
     buf_deinit(&a->reported);
     a->reported = encoded;
 }
 
-static void apply(struct network_actor *a)
+static void apply_plan(struct network_actor *a)
 {
     const struct network_plan *plan = &a->job->effects.items[0].network;
     struct network_status status = {.number = plan->number};
     struct arena mem = {0};
     struct buf why = {0};
 
-    if (clock_now_us() >= a->admit_us) {
+    if (clock_now_us() >= a->review_us) {
         a->review = a->firewall.iptables_changed = true;
-        a->admit_us = clock_now_us() + NETWORK_ACTOR_REVIEW_US;
+        a->review_us = clock_now_us() + NETWORK_ACTOR_REVIEW_US;
     }
     if (plan->block)
-        set_up(a, *plan, &status, &why, &mem);
+        set_up_network(a, *plan, &status, &why, &mem);
     else
         remove_all(a, plan);
     status.problem = wire_text_make(&mem, buf_bytes(&why), NETWORK_STATUS_PROBLEM_MAX);
-    report(a, &status);
+    report_status(a, &status);
     a->due_us = why.len || status.taken_n ? clock_now_us() + NETWORK_ACTOR_RETRY_US
-                : plan->block             ? a->admit_us
+                : plan->block             ? a->review_us
                                           : KITH_NEVER;
     buf_deinit(&why);
     arena_deinit(&mem);
 }
 
-static void take_jobs(struct network_actor *a, bool *ret_end)
+static void receive_jobs(struct network_actor *a, bool *ret_end)
 {
-    for (struct job *j; (j = mail_receive(a->pipe, ret_end)) != NULL;) {
+    for (struct job *j; (j = actor_msg_receive(a->pipe, ret_end)) != NULL;) {
         if (a->job != NULL)
             job_free(a->job);
         a->job = j;
@@ -156,10 +156,10 @@ static void take_jobs(struct network_actor *a, bool *ret_end)
     }
 }
 
-static void take_notices(struct network_actor *a, bool tables, bool routes)
+static void handle_netlink_events(struct network_actor *a, bool tables, bool routes)
 {
     if (tables)
-        firewall_notice(&a->firewall);
+        firewall_handle_events(&a->firewall);
     if (routes) {
         (void)netlink_notifications(&a->routing.watch, /* visit= */ NULL, /* arg= */ NULL);
         a->review = true;
@@ -172,7 +172,7 @@ static void take_notices(struct network_actor *a, bool tables, bool routes)
         a->due_us = kith_time_min(a->due_us, clock_now_us() + NETWORK_ACTOR_NOTICE_US);
 }
 
-static void serve(struct network_actor *a)
+static void run_event_loop(struct network_actor *a)
 {
     struct pollset set;
     struct pollset_item jobs = {0}, tables = {0}, routes = {0};
@@ -181,15 +181,15 @@ static void serve(struct network_actor *a)
     pollset_init(&set);
     pollset_add_pipe(&set, &jobs, zsock_resolve(a->pipe));
     if (a->firewall.watch.fd >= 0)
-        pollset_add_fd(&set, &tables, a->firewall.watch.fd, /* tell= */ NULL, /* arg= */ NULL);
+        pollset_add_fd(&set, &tables, a->firewall.watch.fd, /* on_ready= */ NULL, /* arg= */ NULL);
     if (a->routing.watch.fd >= 0)
-        pollset_add_fd(&set, &routes, a->routing.watch.fd, /* tell= */ NULL, /* arg= */ NULL);
+        pollset_add_fd(&set, &routes, a->routing.watch.fd, /* on_ready= */ NULL, /* arg= */ NULL);
     while (!end) {
         pollset_wait(&set, a->due_us);
-        take_notices(a, pollset_ready(&tables) != 0, pollset_ready(&routes) != 0);
-        take_jobs(a, &end);
+        handle_netlink_events(a, pollset_ready(&tables) != 0, pollset_ready(&routes) != 0);
+        receive_jobs(a, &end);
         if (a->job != NULL && clock_now_us() >= a->due_us)
-            apply(a);
+            apply_plan(a);
     }
     pollset_remove(&routes);
     pollset_remove(&tables);
@@ -197,7 +197,7 @@ static void serve(struct network_actor *a)
     pollset_deinit(&set);
 }
 
-static void actor(zsock_t *pipe, void *arg)
+static void run_actor(zsock_t *pipe, void *arg)
 {
     struct network_actor a = {.config = arg, .pipe = pipe, .due_us = KITH_NEVER};
     const char *dir = arena_printf(&a.mem, "%s/network", a.config->data);
@@ -207,7 +207,7 @@ static void actor(zsock_t *pipe, void *arg)
     routing_init(&a.routing, dir);
     firewall_init(&a.firewall);
     tunnel_init(&a.tunnel, dir, &a.config->node);
-    serve(&a);
+    run_event_loop(&a);
     (void)a.config->serve_names(a.config->arg, &(struct network_plan){0}, &ignored);
     held_ports_deinit(&a.ports);
     tunnel_deinit(&a.tunnel);
@@ -220,16 +220,16 @@ static void actor(zsock_t *pipe, void *arg)
     buf_deinit(&a.reported);
     arena_deinit(&a.served_mem);
     arena_deinit(&a.mem);
-    mail_end(pipe);
+    actor_msg_send_exit(pipe);
 }
 
 zactor_t *network_actor_new(const struct network_actor_config *config)
 {
-    return zactor_new(actor, (void *)(uintptr_t)config);
+    return zactor_new(run_actor, (void *)(uintptr_t)config);
 }
 
 void network_actor_leave(zactor_t *actor)
 {
     if (actor != NULL)
-        mail_send(zactor_sock(actor), job_new(&(struct effect){.kind = EFFECT_NETWORK}));
+        actor_msg_send(zactor_sock(actor), job_new(&(struct effect){.kind = EFFECT_NETWORK}));
 }

@@ -32,7 +32,7 @@ char *network_tool_find(const char *name, struct arena *mem)
     return NULL;
 }
 
-static int wait_for(struct process *p)
+static int wait_for_exit(struct process *p)
 {
     struct pollfd end = {.fd = p->pidfd, .events = POLLIN};
     int status = -1;
@@ -46,26 +46,26 @@ static int wait_for(struct process *p)
 }
 
 /* Files in memory, not pipes: wireguard-go leaves a process behind that would keep a pipe open. */
-static int run(char *const argv[], struct bytes input, struct buf *output)
+static int run_captured(char *const argv[], struct bytes input, struct buf *output)
 {
     char *const env[] = {"PATH=" SBIN, "LC_ALL=C", NULL};
     int in = memfd_create("input", MFD_CLOEXEC), out = memfd_create("output", MFD_CLOEXEC);
     struct launched child;
-    char some[4096];
+    char chunk[4096];
     int status = 128;
 
     if (in < 0 || out < 0 ||
         (input.len && pwrite(in, input.data, input.len, 0) != (ssize_t)input.len) ||
-        launcher_joined(&child, argv, env, (int[]){in, out, out}) != 0)
+        launcher_start_with_stdio(&child, argv, env, (int[]){in, out, out}) != 0)
         buf_str(output, strerror(errno));
     else
-        status = wait_for(&child.process);
+        status = wait_for_exit(&child.process);
     for (off_t at = 0; out >= 0 && at < OUTPUT_MAX;) {
-        ssize_t got = pread(out, some, sizeof some, at);
+        ssize_t got = pread(out, chunk, sizeof chunk, at);
 
         if (got <= 0)
             break;
-        buf_append(output, some, (size_t)got);
+        buf_append(output, chunk, (size_t)got);
         at += got;
     }
     if (in >= 0)
@@ -82,7 +82,7 @@ int network_tool_run(const char *const argv[], struct bytes input, struct buf *o
 
     for (size_t i = 1; i < ARGS_MAX && argv[i] != NULL; i++)
         words[i] = arena_str(&mem, bytes_str(argv[i]));
-    int status = words[0] != NULL ? run(words, input, output) : NETWORK_TOOL_MISSING;
+    int status = words[0] != NULL ? run_captured(words, input, output) : NETWORK_TOOL_MISSING;
 
     arena_deinit(&mem);
     return status;

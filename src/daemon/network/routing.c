@@ -21,7 +21,7 @@
 #define RULE_OWN   90u /* the host's own packets are routed as usual */
 #define RULE_GUARD 91u /* other packets are routed only if the nftables table marked them */
 
-static bool is_ours(const char *link)
+static bool is_kith_link(const char *link)
 {
     return strncmp(link, NETDEV_PREFIX, strlen(NETDEV_PREFIX)) == 0;
 }
@@ -51,15 +51,15 @@ void routing_deinit(struct routing *r)
 
 /* ---- existing routes ---- */
 
-struct survey {
+struct route_scan {
     struct network_range range;
     uint32_t to, bits, link; /* of a route that collides; bits 0: none */
     uint32_t uplink;
 };
 
-static void take_route(void *arg, uint16_t type, struct bytes payload)
+static void check_route(void *arg, uint16_t type, struct bytes payload)
 {
-    struct survey *s = arg;
+    struct route_scan *s = arg;
     struct rtmsg route;
     struct bytes attributes = netlink_header(payload, &route, sizeof route);
     uint32_t to = netlink_get_ipv4(attributes, RTA_DST), link;
@@ -76,12 +76,12 @@ static void take_route(void *arg, uint16_t type, struct bytes payload)
                   (s->range.base & ipv4_mask(route.rtm_dst_len)) == to;
 
     if ((!inside && !around) || s->bits || route.rtm_type == RTN_UNREACHABLE ||
-        (link && (if_indextoname(link, name) == NULL || is_ours(name))))
+        (link && (if_indextoname(link, name) == NULL || is_kith_link(name))))
         return;
-    *s = (struct survey){s->range, to, route.rtm_dst_len, link, s->uplink};
+    *s = (struct route_scan){s->range, to, route.rtm_dst_len, link, s->uplink};
 }
 
-static void take_mtu(void *arg, uint16_t type, struct bytes payload)
+static void read_mtu(void *arg, uint16_t type, struct bytes payload)
 {
     struct ifinfomsg link;
 
@@ -92,16 +92,16 @@ static void take_mtu(void *arg, uint16_t type, struct bytes payload)
 bool routing_collides(struct routing *r, struct network_range range, uint32_t *ret_mtu,
                       struct buf *why)
 {
-    struct survey s = {.range = range};
+    struct route_scan s = {.range = range};
     char name[IF_NAMESIZE] = "";
 
     netlink_begin(&r->requests, RTM_GETROUTE, NLM_F_DUMP, &(struct rtmsg){.rtm_family = AF_INET},
                   sizeof(struct rtmsg));
-    (void)netlink_call(&r->requests, take_route, &s);
+    (void)netlink_call(&r->requests, check_route, &s);
     *ret_mtu = 0;
     if (s.uplink && if_indextoname(s.uplink, name) != NULL) {
         netdev_begin(&r->requests, RTM_GETLINK, 0, name);
-        (void)netlink_call(&r->requests, take_mtu, ret_mtu);
+        (void)netlink_call(&r->requests, read_mtu, ret_mtu);
     }
     if (!s.bits)
         return false;
@@ -142,7 +142,7 @@ static int change_rule(struct routing *r, uint32_t priority, bool add)
     return error == EEXIST ? 0 : error;
 }
 
-static bool is_on(const char *path)
+static bool is_sysctl_on(const char *path)
 {
     struct buf text = {0};
     bool on = file_read(&text, path, 16) == 0 && text.len && text.data[0] != '0';
@@ -152,9 +152,10 @@ static bool is_on(const char *path)
 }
 
 /* Lists the links with forwarding off in setup.closed. Does nothing if the host is already a router. */
-static void find_closed(struct routing *r)
+static void find_non_forwarding(struct routing *r)
 {
-    struct if_nameindex *links = is_on("/proc/sys/net/ipv4/ip_forward") ? NULL : if_nameindex();
+    struct if_nameindex *links =
+        is_sysctl_on("/proc/sys/net/ipv4/ip_forward") ? NULL : if_nameindex();
     uint32_t n = 0;
 
     if (links == NULL)
@@ -168,8 +169,8 @@ static void find_closed(struct routing *r)
     for (uint32_t i = 0; i < n; i++) {
         const char *name = links[i].if_name;
 
-        if (!is_ours(name) && wire_text_ok(bytes_str(name)) &&
-            !is_on(arena_printf(&r->mem, "/proc/sys/net/ipv4/conf/%s/forwarding", name)))
+        if (!is_kith_link(name) && wire_text_ok(bytes_str(name)) &&
+            !is_sysctl_on(arena_printf(&r->mem, "/proc/sys/net/ipv4/conf/%s/forwarding", name)))
             closed[r->setup.closed_n++] = arena_bytes(&r->mem, bytes_str(name));
     }
     if_freenameindex(links);
@@ -188,7 +189,7 @@ static bool remove_block(struct routing *r)
     bool others = false;
 
     for (const struct if_nameindex *link = links; link != NULL && link->if_name != NULL; link++) {
-        bool known = is_ours(link->if_name);
+        bool known = is_kith_link(link->if_name);
 
         if (known)
             (void)netdev_delete(&r->requests, link->if_name);
@@ -217,7 +218,7 @@ int routing_record(struct routing *r, const struct network_plan *plan, struct bu
     r->setup.boot_id = arena_bytes(&r->mem, bytes_str(boot));
     r->setup.range = plan->range;
     r->setup.block = plan->block;
-    find_closed(r);
+    find_non_forwarding(r);
     network_setup_encode(&encoded, &r->setup);
     int rc = file_make_directory(r->dir, 0700) != 0 ||
              rundir_write(r->dir, SETUP_FILE, buf_bytes(&encoded), /* sync= */ false) != 0;
@@ -254,7 +255,7 @@ int routing_apply(struct routing *r, struct buf *why)
         error = netdev_route(n, &range, /* add= */ true);
     if (!error)
         error = netdev_route(n, &block, /* add= */ true);
-    if (!error && !is_on("/proc/sys/net/ipv4/ip_forward"))
+    if (!error && !is_sysctl_on("/proc/sys/net/ipv4/ip_forward"))
         error = netdev_sysctl("1", "ipv4/ip_forward");
     if (error)
         buf_printf(why,

@@ -49,7 +49,7 @@ void tunnel_forget(struct tunnel *t)
     t->setup = (struct tunnel_setup){0};
 }
 
-static void record(struct tunnel *t, const struct network_plan *plan, uint32_t link)
+static void save_setup(struct tunnel *t, const struct network_plan *plan, uint32_t link)
 {
     struct tunnel_setup now = {link, plan->port, plan->behind_nat, plan->peers, plan->peers_n};
     struct buf encoded = {0};
@@ -62,8 +62,8 @@ static void record(struct tunnel *t, const struct network_plan *plan, uint32_t l
 }
 
 /* The peer with the same block and key. *at moves through the list, which is ordered by block. */
-static const struct tunnel_peer *find(const struct tunnel_peer *list, uint32_t n, uint32_t *at,
-                                      const struct tunnel_peer *peer)
+static const struct tunnel_peer *find_peer(const struct tunnel_peer *list, uint32_t n, uint32_t *at,
+                                           const struct tunnel_peer *peer)
 {
     while (*at < n && list[*at].block < peer->block)
         ++*at;
@@ -78,7 +78,7 @@ void tunnel_prune(struct tunnel *t, const struct network_plan *plan)
     uint32_t at = 0, kept = 0;
 
     for (uint32_t i = 0; i < t->setup.peers_n; i++) {
-        if (find(plan->peers, plan->peers_n, &at, &peers[i]) != NULL) {
+        if (find_peer(plan->peers, plan->peers_n, &at, &peers[i]) != NULL) {
             peers[kept++] = peers[i];
             continue;
         }
@@ -90,7 +90,7 @@ void tunnel_prune(struct tunnel *t, const struct network_plan *plan)
     t->setup.peers_n = kept;
 }
 
-static int create(struct tunnel *t, struct netlink *routes, struct buf *why)
+static int create_link(struct tunnel *t, struct netlink *routes, struct buf *why)
 {
     struct buf output = {0};
 
@@ -131,7 +131,7 @@ static int bring_up(struct tunnel *t, struct netlink *routes, const struct netwo
 }
 
 /* Starts a handshake. The peer would otherwise use its session with an earlier link of this host for 15 s. */
-static void greet(const struct tunnel_peer *peer)
+static void trigger_handshake(const struct tunnel_peer *peer)
 {
     struct sockaddr_in to = {.sin_family = AF_INET,
                              .sin_port = htons(DISCARD_PORT),
@@ -151,16 +151,17 @@ static int add_peers(struct tunnel *t, const struct network_plan *plan, bool *ch
 
     for (uint32_t i = 0; i < plan->peers_n && !error; i++) {
         const struct tunnel_peer *peer = &plan->peers[i];
-        const struct tunnel_peer *had = find(t->setup.peers, t->setup.peers_n, &at, peer);
+        const struct tunnel_peer *previous = find_peer(t->setup.peers, t->setup.peers_n, &at, peer);
 
-        if (had != NULL && had->port == peer->port && bytes_equal(had->host, peer->host))
+        if (previous != NULL && previous->port == peer->port &&
+            bytes_equal(previous->host, peer->host))
             continue;
         remove_record(t);
         *changed = true;
         error = wireguard_change(&(struct wireguard_change){
             .link = t->name, .peer = peer, .keepalive = plan->behind_nat});
         if (!error)
-            greet(peer);
+            trigger_handshake(peer);
     }
     return error;
 }
@@ -168,7 +169,7 @@ static int add_peers(struct tunnel *t, const struct network_plan *plan, bool *ch
 int tunnel_apply(struct tunnel *t, struct netlink *routes, const struct network_plan *plan,
                  uint32_t mtu, struct buf *why)
 {
-    if (!if_nametoindex(t->name) && (!plan->peers_n || create(t, routes, why) != 0))
+    if (!if_nametoindex(t->name) && (!plan->peers_n || create_link(t, routes, why) != 0))
         return plan->peers_n > 0;
     uint32_t link = if_nametoindex(t->name);
     bool changed = t->setup.link != link || t->setup.port != plan->port ||
@@ -189,7 +190,7 @@ int tunnel_apply(struct tunnel *t, struct netlink *routes, const struct network_
                    strerror(error),
                    error == EADDRINUSE ? "; choose another port with --network-port" : "");
     } else if (changed) {
-        record(t, plan, link);
+        save_setup(t, plan, link);
     }
     return error != 0;
 }

@@ -35,7 +35,7 @@ static struct addrinfo *endpoint_of(const struct tunnel_peer *peer)
 
 /* ---- the kernel ---- */
 
-static void take_family(void *arg, uint16_t type, struct bytes payload)
+static void read_family_id(void *arg, uint16_t type, struct bytes payload)
 {
     struct genlmsghdr header;
 
@@ -81,7 +81,7 @@ static int change_kernel(const struct wireguard_change *c, const struct addrinfo
         return error;
     netlink_begin(&n, GENL_ID_CTRL, 0, &find, sizeof find);
     netlink_put_str(&n, CTRL_ATTR_FAMILY_NAME, WG_GENL_NAME);
-    error = netlink_call(&n, take_family, &family);
+    error = netlink_call(&n, read_family_id, &family);
     netlink_begin(&n, family, 0, &set, sizeof set);
     netlink_put_str(&n, WGDEVICE_A_IFNAME, c->link);
     if (c->device != NULL) {
@@ -138,20 +138,20 @@ static int change_userspace(int fd, const struct wireguard_change *c,
 {
     struct timeval timeout = {.tv_sec = TIMEOUT_S};
     struct buf text = {0};
-    char answer[64] = "";
+    char response[64] = "";
 
     setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
     write_change(&text, c, endpoint);
     int error = send(fd, text.data, text.len, MSG_NOSIGNAL) < 0 ||
-                        recv(fd, answer, sizeof answer - 1, 0) < 0
+                        recv(fd, response, sizeof response - 1, 0) < 0
                     ? errno
                     : 0;
 
     keys_wipe(text.data, text.len);
     buf_deinit(&text);
-    if (error || strncmp(answer, "errno=", strlen("errno=")) != 0)
+    if (error || strncmp(response, "errno=", strlen("errno=")) != 0)
         return error ? error : EPROTO;
-    return (int)labs(strtol(answer + strlen("errno="), NULL, 10));
+    return (int)labs(strtol(response + strlen("errno="), NULL, 10));
 }
 
 int wireguard_change(const struct wireguard_change *change)

@@ -7,10 +7,10 @@
 #define CHUNK      4096
 #define CHUNKS_MAX 32 /* per call, so that other descriptors are not starved */
 
-int printed_open(struct printed *p, int fds[3])
+int check_output_open(struct check_output *p, int fds[3])
 {
     int ends[2];
-    *p = (struct printed){.fd = -1};
+    *p = (struct check_output){.fd = -1};
     int null = open("/dev/null", O_RDONLY | O_CLOEXEC);
     if (null < 0)
         return 1;
@@ -25,13 +25,13 @@ int printed_open(struct printed *p, int fds[3])
     return 0;
 }
 
-void printed_hand_over(const int fds[3])
+void check_output_close_child_fds(const int fds[3])
 {
     close(fds[0]);
     close(fds[1]);
 }
 
-void printed_read(struct printed *p)
+void check_output_read(struct check_output *p)
 {
     char chunk[CHUNK];
     for (int i = 0; i < CHUNKS_MAX && p->fd >= 0; i++) {
@@ -39,34 +39,34 @@ void printed_read(struct printed *p)
         if (got < 0 && (errno == EAGAIN || errno == EINTR))
             return;
         if (got <= 0) {
-            printed_close(p);
+            check_output_close(p);
             return;
         }
-        size_t room = sizeof p->text - p->len;
-        size_t keep = (size_t)got < room ? (size_t)got : room;
+        size_t space = sizeof p->text - p->len;
+        size_t keep = (size_t)got < space ? (size_t)got : space;
         memcpy(p->text + p->len, chunk, keep);
         p->len += keep;
     }
 }
 
-void printed_add(struct printed *p, struct buf *text)
+void check_output_append(struct check_output *p, struct buf *text)
 {
-    const char *before = ": "; /* goes before the next visible character */
-    printed_read(p);
+    const char *separator = ": "; /* goes before the next visible character */
+    check_output_read(p);
     for (size_t i = 0; i < p->len; i++) {
-        unsigned char at = (unsigned char)p->text[i];
-        bool blank = at == ' ' || at == 0x7f || at < 0x20;
-        if (blank && before[0] == '\0')
-            before = " ";
-        if (blank)
+        unsigned char ch = (unsigned char)p->text[i];
+        bool is_space = ch == ' ' || ch == 0x7f || ch < 0x20;
+        if (is_space && separator[0] == '\0')
+            separator = " ";
+        if (is_space)
             continue;
-        buf_str(text, before);
-        buf_byte(text, at);
-        before = "";
+        buf_str(text, separator);
+        buf_byte(text, ch);
+        separator = "";
     }
 }
 
-void printed_close(struct printed *p)
+void check_output_close(struct check_output *p)
 {
     if (p->fd >= 0)
         close(p->fd);

@@ -16,24 +16,24 @@
 
 void checkplan_deinit(struct checkplan *p)
 {
-    mem_free(p->next);
-    p->next = NULL;
+    mem_free(p->redirect_url);
+    p->redirect_url = NULL;
 }
 
 /* ---- building the request ---- */
 
 static const struct check_plan *plan_of(const struct checkplan *p)
 {
-    return p->what->plan;
+    return p->effect->plan;
 }
 
 /* A redirect by 307 or 308 keeps the method and the body, others make it a GET. */
 static bool keeps_method(const struct checkplan *p)
 {
-    return p->status == 0 || p->status == 307 || p->status == 308;
+    return p->redirect_status == 0 || p->redirect_status == 307 || p->redirect_status == 308;
 }
 
-static bool says_host(const struct http_call *q)
+static bool has_host_header(const struct http_call *q)
 {
     for (uint32_t i = 0; i < q->headers_n; i++) {
         if (strncasecmp(q->headers[i], "Host:", 5) == 0)
@@ -44,8 +44,8 @@ static bool says_host(const struct http_call *q)
 
 /* Applies the plan's TLS server name (SNI). The name replaces the host in the URL, while the connection and the
  * default Host header still use the original host. `headers` must have one free element. */
-static void name_server(const struct checkplan *p, struct http_call *q, const char **headers,
-                        struct arena *mem)
+static void apply_server_name(const struct checkplan *p, struct http_call *q, const char **headers,
+                              struct arena *mem)
 {
     struct bytes name = plan_of(p)->server_name;
     const char *at = strstr(q->url, "://");
@@ -59,12 +59,12 @@ static void name_server(const struct checkplan *p, struct http_call *q, const ch
     const char *host_end = colon ? colon : end;
 
     q->connect_to = arena_printf(mem, "::%.*s:", (int)(host_end - host), host);
-    if (!says_host(q))
+    if (!has_host_header(q))
         headers[q->headers_n++] = arena_printf(mem, "Host: %.*s", (int)(end - host), host);
     q->url = arena_printf(mem, "https://" BYTES_FMT "%s", BYTES_ARG(name), host_end);
 }
 
-static void ask_http(const struct checkplan *p, struct http_call *q, struct arena *mem)
+static void build_http_call(const struct checkplan *p, struct http_call *q, struct arena *mem)
 {
     const struct check_plan *plan = plan_of(p);
     const char **headers = arena_array(mem, HEADERS_MAX, sizeof(*headers));
@@ -74,8 +74,8 @@ static void ask_http(const struct checkplan *p, struct http_call *q, struct aren
             arena_printf(mem, BYTES_FMT ": " BYTES_FMT, BYTES_ARG(plan->headers[i].key),
                          BYTES_ARG(plan->headers[i].value));
     q->headers = headers;
-    q->url = p->next ? p->next : arena_str(mem, plan->target);
-    name_server(p, q, headers, mem);
+    q->url = p->redirect_url ? p->redirect_url : arena_str(mem, plan->target);
+    apply_server_name(p, q, headers, mem);
     if (!keeps_method(p))
         return;
     if (plan->method.len)
@@ -91,7 +91,7 @@ static void put_varint(struct buf *out, size_t n)
 }
 
 /* HealthCheckRequest: field 1 is the service's name. */
-static struct bytes grpc_request(struct bytes service, struct arena *mem)
+static struct bytes encode_grpc_request(struct bytes service, struct arena *mem)
 {
     struct buf message = {0}, out = {0};
 
@@ -111,7 +111,7 @@ static struct bytes grpc_request(struct bytes service, struct arena *mem)
     return request;
 }
 
-static void ask_grpc(const struct checkplan *p, struct http_call *q, struct arena *mem)
+static void build_grpc_call(const struct checkplan *p, struct http_call *q, struct arena *mem)
 {
     const char **headers = arena_array(mem, 3, sizeof(*headers));
     const struct check_plan *plan = plan_of(p);
@@ -128,8 +128,8 @@ static void ask_grpc(const struct checkplan *p, struct http_call *q, struct aren
     headers[q->headers_n++] = "Content-Type: application/grpc";
     headers[q->headers_n++] = "TE: trailers";
     q->headers = headers;
-    name_server(p, q, headers, mem);
-    q->body = grpc_request(service, mem);
+    apply_server_name(p, q, headers, mem);
+    q->body = encode_grpc_request(service, mem);
     q->http2 = true;
 }
 
@@ -140,8 +140,8 @@ static bool may_be_link_local(const struct checkplan *p)
     struct checktarget target;
     const char *why;
 
-    return p->what->elsewhere || (checktarget_read(&target, plan_of(p), &why) == 0 &&
-                                  checktarget_is_link_local(target.host));
+    return p->effect->elsewhere || (checktarget_read(&target, plan_of(p), &why) == 0 &&
+                                    checktarget_is_link_local(target.host));
 }
 
 void *checkplan_start(struct checkplan *p, struct http_get *h, void *owner, const char **ret_why)
@@ -151,9 +151,9 @@ void *checkplan_start(struct checkplan *p, struct http_get *h, void *owner, cons
     struct arena mem = {0};
 
     if (plan->kind == RUN_KIND_HTTP) {
-        ask_http(p, &q, &mem);
+        build_http_call(p, &q, &mem);
     } else if (plan->kind == RUN_KIND_GRPC) {
-        ask_grpc(p, &q, &mem);
+        build_grpc_call(p, &q, &mem);
     } else {
         q.url = arena_printf(&mem, "http://" BYTES_FMT, BYTES_ARG(plan->target));
         q.connect_only = true;
@@ -177,7 +177,7 @@ static void put_excerpt(struct buf *text, struct bytes body)
     arena_deinit(&mem);
 }
 
-static bool same_host(struct bytes a, struct bytes b)
+static bool is_same_host(struct bytes a, struct bytes b)
 {
     struct checktarget x, y;
     const char *why;
@@ -189,33 +189,33 @@ static bool same_host(struct bytes a, struct bytes b)
            bytes_equal(x.host, y.host);
 }
 
-static enum checkplan_found redirect(struct checkplan *p, const struct http_response *r,
-                                     struct buf *text)
+static enum checkplan_result follow_redirect(struct checkplan *p, const struct http_response *r,
+                                             struct buf *text)
 {
     struct bytes to = bytes_str(r->redirect);
 
     if (p->hops == CHECKPLAN_HOPS) {
         buf_printf(text, "redirected more than %u times", CHECKPLAN_HOPS);
-        return CHECKPLAN_BAD;
+        return CHECKPLAN_FAILING;
     }
-    if (!p->what->elsewhere && !same_host(plan_of(p)->target, to)) {
+    if (!p->effect->elsewhere && !is_same_host(plan_of(p)->target, to)) {
         buf_str(text, "redirected to another host: that needs kithd --check-other-hosts");
-        return CHECKPLAN_BAD;
+        return CHECKPLAN_FAILING;
     }
     p->hops++;
-    p->status = r->status;
-    mem_free(p->next);
-    p->next = mem_str(r->redirect);
-    return CHECKPLAN_AGAIN;
+    p->redirect_status = r->status;
+    mem_free(p->redirect_url);
+    p->redirect_url = mem_str(r->redirect);
+    return CHECKPLAN_REDIRECT;
 }
 
-static enum checkplan_found judge_http(struct checkplan *p, const struct http_response *r,
-                                       struct buf *text)
+static enum checkplan_result evaluate_http(struct checkplan *p, const struct http_response *r,
+                                           struct buf *text)
 {
     const struct check_plan *plan = plan_of(p);
 
     if (r->redirect)
-        return redirect(p, r, text);
+        return follow_redirect(p, r, text);
     struct arena mem = {0};
     struct bytes url = url_redact(plan->target, &mem);
 
@@ -224,13 +224,13 @@ static enum checkplan_found judge_http(struct checkplan *p, const struct http_re
     arena_deinit(&mem);
     if (r->status == 0) {
         buf_str(text, r->summary);
-        return CHECKPLAN_BAD;
+        return CHECKPLAN_FAILING;
     }
     buf_printf(text, "%ld", r->status);
     put_excerpt(text, r->body);
     if (r->status == 429)
         return CHECKPLAN_WARNING;
-    return r->status >= 200 && r->status <= 299 ? CHECKPLAN_GOOD : CHECKPLAN_BAD;
+    return r->status >= 200 && r->status <= 299 ? CHECKPLAN_PASSING : CHECKPLAN_FAILING;
 }
 
 /* Returns field 1 of a HealthCheckResponse, the serving status, or 0 if the body does not start with that field. */
@@ -241,8 +241,8 @@ static int grpc_status(struct bytes body)
     return body.data[GRPC_PREFIX + 1];
 }
 
-static enum checkplan_found judge_grpc(const struct checkplan *p, const struct http_response *r,
-                                       struct buf *text)
+static enum checkplan_result evaluate_grpc(const struct checkplan *p, const struct http_response *r,
+                                           struct buf *text)
 {
     bool serves = r->status == 200 && r->grpc_status <= 0 && grpc_status(r->body) == GRPC_SERVING;
 
@@ -257,17 +257,17 @@ static enum checkplan_found judge_grpc(const struct checkplan *p, const struct h
         buf_printf(text, "gRPC status %d", r->grpc_status);
     else
         buf_str(text, "not serving");
-    return serves ? CHECKPLAN_GOOD : CHECKPLAN_BAD;
+    return serves ? CHECKPLAN_PASSING : CHECKPLAN_FAILING;
 }
 
-enum checkplan_found checkplan_evaluate(struct checkplan *p, const struct http_response *r,
-                                        struct buf *text)
+enum checkplan_result checkplan_evaluate(struct checkplan *p, const struct http_response *r,
+                                         struct buf *text)
 {
     if (plan_of(p)->kind == RUN_KIND_HTTP)
-        return judge_http(p, r, text);
+        return evaluate_http(p, r, text);
     if (plan_of(p)->kind == RUN_KIND_GRPC)
-        return judge_grpc(p, r, text);
+        return evaluate_grpc(p, r, text);
     buf_printf(text, "TCP connect " BYTES_FMT ": %s", BYTES_ARG(plan_of(p)->target),
                r->failure == HTTP_FAILURE_NONE ? "Success" : r->summary);
-    return r->failure == HTTP_FAILURE_NONE ? CHECKPLAN_GOOD : CHECKPLAN_BAD;
+    return r->failure == HTTP_FAILURE_NONE ? CHECKPLAN_PASSING : CHECKPLAN_FAILING;
 }

@@ -16,9 +16,9 @@
 
 /* The state of a running check. Zero it and set `effect` before checkplan_start(). */
 struct checkplan {
-    const struct effect_check *what;
-    char *next;  /* the last redirect's target; owned */
-    long status; /* the last redirect's HTTP status */
+    const struct effect_check *effect;
+    char *redirect_url;   /* the last redirect's target; owned */
+    long redirect_status; /* the last redirect's HTTP status */
     unsigned hops;
 };
 
@@ -27,11 +27,16 @@ void checkplan_deinit(struct checkplan *p);
 /* Starts the check's next request. Returns the same as http_get_start(). */
 void *checkplan_start(struct checkplan *p, struct http_get *h, void *owner, const char **ret_why);
 
-enum checkplan_found { CHECKPLAN_GOOD, CHECKPLAN_WARNING, CHECKPLAN_BAD, CHECKPLAN_AGAIN };
+enum checkplan_result {
+    CHECKPLAN_PASSING,
+    CHECKPLAN_WARNING,
+    CHECKPLAN_FAILING,
+    CHECKPLAN_REDIRECT
+};
 
 /* Evaluates the response, and appends a description for users to `text`. After CHECKPLAN_REDIRECT, call
  * checkplan_start() again. */
-enum checkplan_found checkplan_evaluate(struct checkplan *p, const struct http_response *r,
-                                        struct buf *text);
+enum checkplan_result checkplan_evaluate(struct checkplan *p, const struct http_response *r,
+                                         struct buf *text);
 
 #endif

@@ -16,8 +16,8 @@
 /* Concurrent checks. Further checks are queued, and their timeout starts only when they run. */
 #define CHECKS_MAX 64
 /* Queue length. Further checks fail with "too many concurrent checks". */
-#define CHECKS_WAITING 1024
-#define CHECKS_END_US                                                                              \
+#define CHECKS_QUEUE_MAX 1024
+#define CHECKS_STOP_GRACE_US                                                                       \
     (2 * KITH_SEC) /* grace period between asking kith-run to stop its program and SIGKILL */
 
 struct checks_config {

@@ -14,14 +14,14 @@
 #define STATE_LISTEN      10
 
 struct count {
-    const struct open_requests *of;
+    const struct open_requests *query;
     uint32_t n;
 };
 
-static bool has_port(const struct open_requests *of, uint16_t port)
+static bool has_port(const struct open_requests *query, uint16_t port)
 {
-    for (uint32_t i = 0; i < of->ports_n; i++) {
-        if (of->ports[i].port == port)
+    for (uint32_t i = 0; i < query->ports_n; i++) {
+        if (query->ports[i].port == port)
             return true;
     }
     return false;
@@ -29,18 +29,18 @@ static bool has_port(const struct open_requests *of, uint16_t port)
 
 static bool is_busy(const struct inet_diag_msg *socket, struct bytes attributes, uint32_t waited_ms)
 {
-    struct bytes given = netlink_get(attributes, INET_DIAG_INFO);
+    struct bytes raw_info = netlink_get(attributes, INET_DIAG_INFO);
     struct tcp_info info = {0};
 
-    if (given.len > 0) /* the size of tcp_info depends on the kernel */
-        memcpy(&info, given.data, given.len < sizeof(info) ? given.len : sizeof(info));
+    if (raw_info.len > 0) /* the size of tcp_info depends on the kernel */
+        memcpy(&info, raw_info.data, raw_info.len < sizeof(info) ? raw_info.len : sizeof(info));
     bool unanswered =
         info.tcpi_bytes_received > 0 &&
         (!info.tcpi_bytes_sent || info.tcpi_last_data_recv < info.tcpi_last_data_sent);
-    bool moving = info.tcpi_bytes_sent > 0 && info.tcpi_last_data_sent < OPEN_REQUESTS_MOVING_MS;
-    bool goes_on = info.tcpi_last_data_recv < waited_ms && info.tcpi_last_data_sent < waited_ms;
+    bool sending = info.tcpi_bytes_sent > 0 && info.tcpi_last_data_sent < OPEN_REQUESTS_SENDING_MS;
+    bool reused = info.tcpi_last_data_recv < waited_ms && info.tcpi_last_data_sent < waited_ms;
 
-    return !goes_on && (socket->idiag_wqueue > 0 || unanswered || moving);
+    return !reused && (socket->idiag_wqueue > 0 || unanswered || sending);
 }
 
 static bool is_on_loopback(const struct inet_diag_msg *socket)
@@ -50,7 +50,7 @@ static bool is_on_loopback(const struct inet_diag_msg *socket)
     return memcmp(socket->id.idiag_src, &in6addr_loopback, sizeof(in6addr_loopback)) == 0;
 }
 
-static bool accepts(const struct inet_diag_msg *socket, struct bytes addr)
+static bool listens_on(const struct inet_diag_msg *socket, struct bytes addr)
 {
     char bound[INET6_ADDRSTRLEN];
 
@@ -63,44 +63,44 @@ static bool accepts(const struct inet_diag_msg *socket, struct bytes addr)
     return ipaddr_scope(text) == IPADDR_UNSPECIFIED || bytes_equal(text, addr);
 }
 
-static bool counts(const struct open_requests *of, const struct inet_diag_msg *socket,
-                   struct bytes attributes)
+static bool should_count(const struct open_requests *query, const struct inet_diag_msg *socket,
+                         struct bytes attributes)
 {
-    if (of->listeners && !of->ports_n)
+    if (query->listeners && !query->ports_n)
         return !is_on_loopback(socket);
-    if (!has_port(of, ntohs(socket->id.idiag_sport)))
+    if (!has_port(query, ntohs(socket->id.idiag_sport)))
         return false;
-    if (of->listeners)
-        return accepts(socket, of->addr);
-    return of->proxied || is_busy(socket, attributes, of->waited_ms);
+    if (query->listeners)
+        return listens_on(socket, query->addr);
+    return query->proxied || is_busy(socket, attributes, query->waited_ms);
 }
 
-static void take_socket(void *arg, uint16_t type, struct bytes payload)
+static void count_socket(void *arg, uint16_t type, struct bytes payload)
 {
     struct count *count = arg;
     struct inet_diag_msg socket;
     struct bytes attributes = netlink_header(payload, &socket, sizeof(socket));
 
-    count->n += type == SOCK_DIAG_BY_FAMILY && counts(count->of, &socket, attributes);
+    count->n += type == SOCK_DIAG_BY_FAMILY && should_count(count->query, &socket, attributes);
 }
 
-uint32_t open_requests_count(const struct open_requests *of)
+uint32_t open_requests_count(const struct open_requests *query)
 {
     static const uint8_t families[] = {AF_INET, AF_INET6};
-    struct count count = {.of = of};
+    struct count count = {.query = query};
     struct netlink diag;
 
-    if (netlink_open_at(&diag, NETLINK_SOCK_DIAG, of->pid) != 0)
+    if (netlink_open_at(&diag, NETLINK_SOCK_DIAG, query->pid) != 0)
         return 0;
     for (size_t i = 0; i < sizeof(families); i++) {
         struct inet_diag_req_v2 request = {
             .sdiag_family = families[i],
             .sdiag_protocol = IPPROTO_TCP,
             .idiag_ext = 1 << (INET_DIAG_INFO - 1),
-            .idiag_states = 1U << (of->listeners ? STATE_LISTEN : STATE_ESTABLISHED)};
+            .idiag_states = 1U << (query->listeners ? STATE_LISTEN : STATE_ESTABLISHED)};
 
         netlink_begin(&diag, SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, &request, sizeof(request));
-        (void)netlink_call(&diag, take_socket, &count);
+        (void)netlink_call(&diag, count_socket, &count);
     }
     netlink_close(&diag);
     return count.n;

@@ -14,9 +14,9 @@
 #include "core/wire/effect.h"
 
 /* A server counts as still sending for this long after it last sent data. */
-#define OPEN_REQUESTS_MOVING_MS 500
+#define OPEN_REQUESTS_SENDING_MS 500
 
 /* Returns 0 if the socket table cannot be read. */
-uint32_t open_requests_count(const struct open_requests *of);
+uint32_t open_requests_count(const struct open_requests *query);
 
 #endif

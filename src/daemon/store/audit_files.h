@@ -16,7 +16,7 @@
 
 #define AUDIT_FILES_DIRECTORY "audit" /* in the data directory */
 #define AUDIT_FILES_HEAD      "head"
-#define AUDIT_FILES_PARTS     8u
+#define AUDIT_FILES_SEGMENTS  8u
 
 #define AUDIT_FILES_PAGE (512u << 10) /* bytes per read */
 #define AUDIT_FILES_SCAN (64u << 20)  /* most bytes scanned to fill one page */
@@ -26,21 +26,21 @@ struct audit_files_added { /* Each field is 0 if it does not apply, and after a 
      * later call, after a line of the log has recorded the removal. */
     uint64_t kept_from;
     /* The number of the first added line, if it does not follow the last stored line. */
-    uint64_t astray;
+    uint64_t out_of_sequence;
 };
 
 /* Appends and syncs the lines, writes the head, then removes the segments before e->kept_from. Returns 0 or -errno. */
-int audit_files_add(const char *folder, const struct effect_audit *e, int64_t wall_ms,
+int audit_files_add(const char *dir, const struct effect_audit *e, int64_t wall_ms,
                     struct audit_files_added *ret);
 
 /* Appends the log's last complete line, if any, to *ret. Returns 0 or -errno. */
-int audit_files_last(struct buf *ret, const char *folder);
+int audit_files_last(struct buf *ret, const char *dir);
 
 enum { AUDIT_FILES_ROTATED = 1 };
 
 /* Reads one page. ret->lines points into *lines, which is reset first. Returns 0, -errno, or AUDIT_FILES_ROTATED if
  * the segment at which the query resumes has been removed. */
-int audit_files_read(struct audit_page *ret, struct buf *lines, const char *folder,
-                     const struct get_audit *question);
+int audit_files_read(struct audit_page *ret, struct buf *lines, const char *dir,
+                     const struct get_audit *query);
 
 #endif

@@ -34,8 +34,8 @@ struct ulid identity_fresh_id(int64_t wall_ms)
     return id;
 }
 
-static int make(struct identity *ret, const char *dir, const char *path, int64_t wall_ms,
-                struct buf *why)
+static int create_identity(struct identity *ret, const char *dir, const char *path, int64_t wall_ms,
+                           struct buf *why)
 {
     struct buf text = {0};
 
@@ -60,7 +60,8 @@ static int make(struct identity *ret, const char *dir, const char *path, int64_t
     return IDENTITY_UNWRITABLE;
 }
 
-static int parse(struct identity *ret, struct bytes text, const char *path, struct buf *why)
+static int parse_identity(struct identity *ret, struct bytes text, const char *path,
+                          struct buf *why)
 {
     struct arena mem = {0};
     int problem = keyfile_read_identity(ret, text, &mem) ? IDENTITY_FOREIGN : 0;
@@ -85,7 +86,7 @@ int identity_open(struct identity *ret, const char *dir, int64_t wall_ms, struct
     int r = file_read(&text, buf_cstr(&path), KEYFILE_MAX_BYTES);
 
     if (r == FILE_ABSENT) {
-        problem = make(ret, dir, buf_cstr(&path), wall_ms, why);
+        problem = create_identity(ret, dir, buf_cstr(&path), wall_ms, why);
     } else if (r < 0) {
         buf_printf(why, "cannot read %s: %s", buf_cstr(&path), strerror(-r));
         problem = IDENTITY_UNREADABLE;
@@ -93,7 +94,7 @@ int identity_open(struct identity *ret, const char *dir, int64_t wall_ms, struct
         struct bytes found = buf_bytes(&text);
         if (r != 0)
             found.len = 0; /* too large to be an identity file */
-        problem = parse(ret, found, buf_cstr(&path), why);
+        problem = parse_identity(ret, found, buf_cstr(&path), why);
     }
     buf_deinit(&path);
     keys_wipe(text.data, text.len);

@@ -35,7 +35,7 @@ static bool has_exited(long pid)
     return pid > 0 && kill((pid_t)pid, 0) != 0 && errno == ESRCH;
 }
 
-static int acquire(int fd, long *ret_pid)
+static int acquire_flock(int fd, long *ret_pid)
 {
     for (int waited_ms = 0; flock(fd, LOCK_EX | LOCK_NB) != 0; waited_ms += ORPHAN_POLL_MS) {
         if (errno != EWOULDBLOCK)
@@ -54,7 +54,7 @@ int lock_take(int *ret_fd, const char *path, long *ret_pid)
 
     if (fd < 0)
         return -errno;
-    int r = acquire(fd, ret_pid);
+    int r = acquire_flock(fd, ret_pid);
 
     if (r) {
         close(fd);

@@ -23,35 +23,35 @@ struct lookup_file {
     char *next_path;  /* the first table of this run, until it is published */
     char *grown_path; /* a larger table while it is filled */
     int lock_fd;
-    bool grouped;
+    bool has_group;
     gid_t group;
     struct lookup_table table;
     bool published;
-    bool clock_is_own; /* this process's boot clock differs from the host's */
+    bool clock_is_offset; /* this process's boot clock differs from the host's */
     uint64_t index, generation;
-    struct lookup_map former; /* the previous file, if readable; mapped until publishing */
-    int former_problem;       /* enum lookup_problem from opening `previous` */
+    struct lookup_map previous; /* the previous file, if readable; mapped until publishing */
+    int previous_problem;       /* enum lookup_problem from opening `previous` */
     struct lookup_pack pack;
 };
 
 /* ---- opening ---- */
 
-static int complain(struct buf *why, const char *what, const char *path, int error)
+static int append_error(struct buf *why, const char *what, const char *path, int error)
 {
     buf_printf(why, "%s %s: %s", what, path, strerror(error));
     return 1;
 }
 
-static int make_folder(const struct lookup_file_config *config, struct buf *why)
+static int create_dir(const struct lookup_file_config *config, struct buf *why)
 {
-    if (mkdir(config->folder, LOOKUP_DIRECTORY_MODE) == 0)
-        return chmod(config->folder, LOOKUP_DIRECTORY_MODE) /* regardless of the umask */
-                   ? complain(why, "cannot set the permissions of the lookup directory",
-                              config->folder, errno)
+    if (mkdir(config->dir, LOOKUP_DIRECTORY_MODE) == 0)
+        return chmod(config->dir, LOOKUP_DIRECTORY_MODE) /* regardless of the umask */
+                   ? append_error(why, "cannot set the permissions of the lookup directory",
+                                  config->dir, errno)
                    : 0;
     return errno == EEXIST
                ? 0
-               : complain(why, "cannot create the lookup directory", config->folder, errno);
+               : append_error(why, "cannot create the lookup directory", config->dir, errno);
 }
 
 static int find_group(struct lookup_file *f, const char *name, struct buf *why)
@@ -65,7 +65,7 @@ static int find_group(struct lookup_file *f, const char *name, struct buf *why)
         buf_printf(why, "there is no group %s to read lookups: create it, or name another", name);
         return 1;
     }
-    f->grouped = true;
+    f->has_group = true;
     f->group = g->gr_gid;
     return 0;
 }
@@ -76,23 +76,23 @@ static int take_lock(struct lookup_file *f, const struct lookup_file_config *con
     struct buf path = {0};
     long pid = 0;
 
-    buf_printf(&path, "%s/writer.pid", config->folder);
+    buf_printf(&path, "%s/writer.pid", config->dir);
     int r = lock_take(&f->lock_fd, buf_cstr(&path), &pid);
 
     if (r == LOCK_HELD)
         buf_printf(why, "another kithd (pid %ld) writes lookups to %s: choose another --lookup",
-                   pid, config->folder);
+                   pid, config->dir);
     else if (r)
-        complain(why, "cannot write", buf_cstr(&path), -r);
+        append_error(why, "cannot write", buf_cstr(&path), -r);
     buf_deinit(&path);
     return r != 0;
 }
 
-static char *file_path(const char *folder, const char *end)
+static char *file_path(const char *dir, const char *suffix)
 {
     struct buf path = {0};
 
-    buf_printf(&path, "%s/" LOOKUP_FILE_NAME "%s", folder, end);
+    buf_printf(&path, "%s/" LOOKUP_FILE_NAME "%s", dir, suffix);
     char *text = mem_str(buf_cstr(&path));
 
     buf_deinit(&path);
@@ -100,18 +100,18 @@ static char *file_path(const char *folder, const char *end)
 }
 
 /* Maps the previous file, to continue its index and generation. An unreadable file is simply replaced. */
-static void open_former(struct lookup_file *f)
+static void open_previous(struct lookup_file *f)
 {
     /* The wall clock exceeds every earlier index, even if the previous file is lost. */
     uint64_t now_us = (uint64_t)lookup_wall_us();
 
     f->index = f->index > now_us ? f->index : now_us;
-    f->former_problem = lookup_map_open(&f->former, f->path);
-    if (f->former_problem)
+    f->previous_problem = lookup_map_open(&f->previous, f->path);
+    if (f->previous_problem)
         return;
-    uint64_t last = lookup_get(&f->former.words[LOOKUP_AT_INDEX]);
+    uint64_t last = lookup_get(&f->previous.words[LOOKUP_AT_INDEX]);
 
-    f->generation = f->former.generation > f->generation ? f->former.generation : f->generation;
+    f->generation = f->previous.generation > f->generation ? f->previous.generation : f->generation;
     f->index = last > f->index ? last : f->index;
 }
 
@@ -122,15 +122,14 @@ int lookup_file_open(struct lookup_file **ret, const struct lookup_file_config *
 
     *ret = NULL;
     f->lock_fd = -1;
-    f->path = file_path(config->folder, "");
-    f->next_path = file_path(config->folder, ".new");
-    f->grown_path = file_path(config->folder, ".grown");
-    if (make_folder(config, why) || find_group(f, config->group, why) ||
-        take_lock(f, config, why)) {
+    f->path = file_path(config->dir, "");
+    f->next_path = file_path(config->dir, ".new");
+    f->grown_path = file_path(config->dir, ".grown");
+    if (create_dir(config, why) || find_group(f, config->group, why) || take_lock(f, config, why)) {
         lookup_file_close(f);
         return 1;
     }
-    f->clock_is_own = lookup_boot_is_offset();
+    f->clock_is_offset = lookup_boot_is_offset();
     *ret = f;
     return 0;
 }
@@ -138,15 +137,15 @@ int lookup_file_open(struct lookup_file **ret, const struct lookup_file_config *
 int lookup_file_begin(struct lookup_file *f)
 {
     lookup_table_deinit(&f->table);
-    lookup_map_close(&f->former);
+    lookup_map_close(&f->previous);
     f->published = false;
-    open_former(f);
-    return lookup_table_make(&f->table, f->next_path, lookup_shape_for(0, 0), ++f->generation);
+    open_previous(f);
+    return lookup_table_create(&f->table, f->next_path, lookup_shape_for(0, 0), ++f->generation);
 }
 
-int lookup_file_former_problem(const struct lookup_file *f)
+int lookup_file_previous_problem(const struct lookup_file *f)
 {
-    return f->former_problem;
+    return f->previous_problem;
 }
 
 void lookup_file_close(struct lookup_file *f)
@@ -154,7 +153,7 @@ void lookup_file_close(struct lookup_file *f)
     if (!f)
         return;
     lookup_table_deinit(&f->table);
-    lookup_map_close(&f->former);
+    lookup_map_close(&f->previous);
     lookup_pack_deinit(&f->pack);
     if (!f->published && f->lock_fd >= 0)
         unlink(f->next_path);
@@ -169,11 +168,11 @@ void lookup_file_close(struct lookup_file *f)
 /* ---- publishing ---- */
 
 /* Sets a complete file's permissions, and renames it to the published path. */
-static int give_name(const struct lookup_file *f, const char *from)
+static int install_file(const struct lookup_file *f, const char *from)
 {
-    mode_t mode = f->grouped ? LOOKUP_GROUP_MODE : LOOKUP_FILE_MODE;
+    mode_t mode = f->has_group ? LOOKUP_GROUP_MODE : LOOKUP_FILE_MODE;
 
-    if ((f->grouped && chown(from, (uid_t)-1, f->group)) || chmod(from, mode) ||
+    if ((f->has_group && chown(from, (uid_t)-1, f->group)) || chmod(from, mode) ||
         rename(from, f->path))
         return -errno;
     return 0;
@@ -181,10 +180,10 @@ static int give_name(const struct lookup_file *f, const char *from)
 
 /* `f->previous` is read-only, so notifying the previous file's readers needs a second, writable mapping. Returns
  * NULL if there is no previous file or it cannot be mapped. */
-static uint64_t *map_former(const struct lookup_file *f)
+static uint64_t *map_previous_writable(const struct lookup_file *f)
 {
-    int fd = f->former.words ? open(f->path, O_RDWR | O_CLOEXEC) : -1;
-    size_t bytes = f->former.file_words * sizeof(uint64_t);
+    int fd = f->previous.words ? open(f->path, O_RDWR | O_CLOEXEC) : -1;
+    size_t bytes = f->previous.file_words * sizeof(uint64_t);
     uint64_t *words =
         fd >= 0 ? mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0) : MAP_FAILED;
 
@@ -195,12 +194,12 @@ static uint64_t *map_former(const struct lookup_file *f)
 
 /* Replaces the published file with `from`, retires the old file and wakes its watchers. `words` is the old file's
  * writable mapping, or NULL. */
-static int take_name(const struct lookup_file *f, const char *from, uint64_t *words,
-                     const struct lookup_map *map)
+static int replace_published(const struct lookup_file *f, const char *from, uint64_t *words,
+                             const struct lookup_map *map)
 {
     if (words)
         lookup_retire(words, true);
-    int r = give_name(f, from);
+    int r = install_file(f, from);
 
     if (words && r)
         lookup_retire(words, false);
@@ -209,52 +208,52 @@ static int take_name(const struct lookup_file *f, const char *from, uint64_t *wo
     return r;
 }
 
-static void beat(struct lookup_file *f, struct lookup_table *t)
+static void write_heartbeat(struct lookup_file *f, struct lookup_table *t)
 {
-    struct lookup_beat now = {.wall_us = lookup_wall_us()};
+    struct lookup_heartbeat now = {.wall_us = lookup_wall_us()};
 
-    if (!f->clock_is_own) {
+    if (!f->clock_is_offset) {
         now.boot_us = lookup_boot_us();
         now.mono_us = lookup_mono_us();
     }
-    lookup_table_beat(t, &now);
+    lookup_table_heartbeat(t, &now);
 }
 
 int lookup_file_publish(struct lookup_file *f)
 {
     if (f->published)
         return 0;
-    uint64_t *words = map_former(f);
+    uint64_t *words = map_previous_writable(f);
 
-    beat(f, &f->table);
-    int r = take_name(f, f->next_path, words, &f->former);
+    write_heartbeat(f, &f->table);
+    int r = replace_published(f, f->next_path, words, &f->previous);
 
     if (words)
-        munmap(words, f->former.file_words * sizeof(*words));
+        munmap(words, f->previous.file_words * sizeof(*words));
     if (r == 0) {
         f->published = true;
-        lookup_map_close(&f->former);
+        lookup_map_close(&f->previous);
         /* Returns the memory that the full rebuild used, about a third of the heap. */
         malloc_trim(/* pad= */ 0);
     }
     return r;
 }
 
-void lookup_file_beat(struct lookup_file *f)
+void lookup_file_heartbeat(struct lookup_file *f)
 {
     if (f->published)
-        beat(f, &f->table);
+        write_heartbeat(f, &f->table);
 }
 
 /* ---- rows ---- */
 
 /* Copies the rows into the larger table, whose file then replaces the current one. Returns 0 or -errno. */
-static int take_over(struct lookup_file *f, struct lookup_table *next)
+static int migrate_table(struct lookup_file *f, struct lookup_table *next)
 {
     int r = lookup_table_copy(next, &f->table) ? -EFBIG : 0;
 
     if (r == 0 && f->published)
-        r = take_name(f, f->grown_path, f->table.words, &f->table.map);
+        r = replace_published(f, f->grown_path, f->table.words, &f->table.map);
     else if (r == 0 && rename(f->grown_path, f->next_path))
         r = -errno;
     if (r)
@@ -263,34 +262,34 @@ static int take_over(struct lookup_file *f, struct lookup_table *next)
 }
 
 /* Replaces the table with a larger one that has space for a row of `row_words` words. */
-static int grow(struct lookup_file *f, uint64_t row_words)
+static int grow_table(struct lookup_file *f, uint64_t row_words)
 {
-    struct lookup_table next, *now = &f->table;
+    struct lookup_table next, *current = &f->table;
     struct lookup_shape shape =
-        lookup_shape_for(now->rows + 1, now->live_words + lookup_block_words(row_words));
-    int r = lookup_table_make(&next, f->grown_path, shape, f->generation + 1);
+        lookup_shape_for(current->rows + 1, current->live_words + lookup_block_words(row_words));
+    int r = lookup_table_create(&next, f->grown_path, shape, f->generation + 1);
 
     if (r)
         return r;
-    r = take_over(f, &next);
+    r = migrate_table(f, &next);
     if (r) {
         lookup_table_deinit(&next);
         return r;
     }
-    next.trace = now->trace;
-    next.trace_arg = now->trace_arg;
+    next.trace = current->trace;
+    next.trace_arg = current->trace_arg;
     f->generation++;
-    lookup_table_deinit(now);
-    *now = next;
+    lookup_table_deinit(current);
+    *current = next;
     return 0;
 }
 
 /* Returns the stamp that the packed row has in the previous file, or 0 if the row is new or has changed. */
-static uint64_t former_stamp(const struct lookup_file *f, const struct lookup_name *name)
+static uint64_t previous_stamp(const struct lookup_file *f, const struct lookup_name *name)
 {
     struct lookup_row_ref row;
 
-    if (f->former.words && lookup_find(&f->former, name, &row) == 0 &&
+    if (f->previous.words && lookup_find(&f->previous, name, &row) == 0 &&
         lookup_pack_equal(&f->pack, row.at))
         return row.stamp;
     return 0;
@@ -300,20 +299,20 @@ static uint64_t former_stamp(const struct lookup_file *f, const struct lookup_na
 static int put_row(struct lookup_file *f)
 {
     struct lookup_name name = lookup_pack_name(&f->pack);
-    const uint64_t *held = lookup_table_get(&f->table, &name);
+    const uint64_t *existing = lookup_table_get(&f->table, &name);
     int r = LOOKUP_TABLE_FULL;
 
-    if (!held && (f->pack.words[LOOKUP_ROW_NAMES] & LOOKUP_ROW_GONE))
+    if (!existing && (f->pack.words[LOOKUP_ROW_NAMES] & LOOKUP_ROW_GONE))
         return 0;
-    if (held && lookup_pack_equal(&f->pack, held))
+    if (existing && lookup_pack_equal(&f->pack, existing))
         return 0;
-    uint64_t stamp = held ? 0 : former_stamp(f, &name);
+    uint64_t stamp = existing ? 0 : previous_stamp(f, &name);
 
     lookup_pack_stamp(&f->pack, stamp ? stamp : ++f->index);
     for (int tries = 0; r == LOOKUP_TABLE_FULL && tries < GROW_TRIES; tries++) {
         r = lookup_table_put(&f->table, f->pack.words);
         if (r == LOOKUP_TABLE_FULL) {
-            int grown = grow(f, f->pack.count);
+            int grown = grow_table(f, f->pack.count);
 
             if (grown)
                 return grown;
@@ -322,15 +321,15 @@ static int put_row(struct lookup_file *f)
     return r ? -EFBIG : 0;
 }
 
-static int put_own_row(struct lookup_file *f, const struct lookup_service *service)
+static int put_basic_row(struct lookup_file *f, const struct lookup_service *service)
 {
     lookup_pack_service(&f->pack, service);
     return put_row(f);
 }
 
-static int put_whole(struct lookup_file *f, const struct lookup_service *service)
+static int put_detail_row(struct lookup_file *f, const struct lookup_service *service)
 {
-    lookup_pack_whole(&f->pack, service);
+    lookup_pack_detail(&f->pack, service);
     return put_row(f);
 }
 
@@ -339,12 +338,12 @@ static int put_whole(struct lookup_file *f, const struct lookup_service *service
 static int put_service(struct lookup_file *f, const struct lookup_service *service)
 {
     struct lookup_service none = {.space = service->space, .name = service->name, .gone = true};
-    bool is_all = lookup_pack_is_all(service);
-    int r = is_all ? put_own_row(f, service) : put_whole(f, service);
+    bool is_basic = lookup_pack_is_basic(service);
+    int r = is_basic ? put_basic_row(f, service) : put_detail_row(f, service);
 
     if (r)
         return r;
-    return is_all ? put_whole(f, &none) : put_own_row(f, service);
+    return is_basic ? put_detail_row(f, &none) : put_basic_row(f, service);
 }
 
 int lookup_file_put(struct lookup_file *f, const struct lookup_service *service)
@@ -357,28 +356,29 @@ int lookup_file_put(struct lookup_file *f, const struct lookup_service *service)
 
 /* ---- members ---- */
 
-static struct bytes former_name(const struct lookup_file *f, const struct ulid *id,
-                                struct arena *mem)
+static struct bytes stored_member_name(const struct lookup_file *f, const struct ulid *id,
+                                       struct arena *mem)
 {
-    struct lookup_member was;
+    struct lookup_member stored;
 
-    return lookup_read_member(&f->table.map, id, mem, &was) == 0 ? was.name : (struct bytes){0};
+    return lookup_read_member(&f->table.map, id, mem, &stored) == 0 ? stored.name
+                                                                    : (struct bytes){0};
 }
 
 /* Adds the member to the NAMED row for `name`, or removes it. */
 static int put_named(struct lookup_file *f, struct bytes name, const struct ulid *id, bool add,
                      struct arena *mem)
 {
-    const struct ulid *are = NULL;
-    uint32_t are_n = 0, count = 0;
+    const struct ulid *old_ids = NULL;
+    uint32_t old_ids_n = 0, count = 0;
 
     /* Count 0 if there is no row. */
-    (void)lookup_read_named(&f->table.map, name, mem, &are, &are_n);
-    struct ulid *ids = arena_array(mem, (size_t)are_n + 1, sizeof(*ids));
+    (void)lookup_read_named(&f->table.map, name, mem, &old_ids, &old_ids_n);
+    struct ulid *ids = arena_array(mem, (size_t)old_ids_n + 1, sizeof(*ids));
 
-    for (uint32_t i = 0; i < are_n; i++) {
-        if (!ulid_equal(&are[i], id))
-            ids[count++] = are[i];
+    for (uint32_t i = 0; i < old_ids_n; i++) {
+        if (!ulid_equal(&old_ids[i], id))
+            ids[count++] = old_ids[i];
     }
     if (add)
         ids[count++] = *id;
@@ -388,17 +388,17 @@ static int put_named(struct lookup_file *f, struct bytes name, const struct ulid
 
 int lookup_file_put_member(struct lookup_file *f, const struct lookup_member *member)
 {
-    bool is = member->state != MEMBER_STATE_UNKNOWN;
+    bool exists = member->state != MEMBER_STATE_UNKNOWN;
     struct arena mem = {0};
-    struct bytes former = former_name(f, &member->id, &mem);
-    bool moved = !is || !bytes_equal(former, member->name);
+    struct bytes old_name = stored_member_name(f, &member->id, &mem);
+    bool name_changed = !exists || !bytes_equal(old_name, member->name);
     int r = 0;
 
-    if (former.len && moved)
-        r = put_named(f, former, &member->id, /* add= */ false, &mem);
+    if (old_name.len && name_changed)
+        r = put_named(f, old_name, &member->id, /* add= */ false, &mem);
     lookup_pack_member(&f->pack, member);
     r = r ? r : put_row(f);
-    if (r == 0 && is && moved && member->name.len)
+    if (r == 0 && exists && name_changed && member->name.len)
         r = put_named(f, member->name, &member->id, /* add= */ true, &mem);
     arena_deinit(&mem);
     return r;

@@ -20,8 +20,8 @@
 struct lookup_file;
 
 struct lookup_file_config {
-    const char *folder; /* created if absent; its parent must exist */
-    const char *group;  /* the group that may read the file; NULL: every user */
+    const char *dir;   /* created if absent; its parent must exist */
+    const char *group; /* the group that may read the file; NULL: every user */
 };
 
 /* Returns 0, or 1 with the reason and advice appended to *why and *ret set to NULL. */
@@ -37,7 +37,7 @@ int lookup_file_begin(struct lookup_file *f);
 
 /* After lookup_file_begin(): returns the enum lookup_problem from opening the previous file, or 0 if it was
  * readable. The file is replaced in either case. */
-int lookup_file_former_problem(const struct lookup_file *f);
+int lookup_file_previous_problem(const struct lookup_file *f);
 
 /* Stores the complete state of a service. Returns 0, also if nothing changed, or -errno if the file cannot grow.
  * Readers then see stale data, and the caller must put everything again later. */
@@ -49,7 +49,7 @@ int lookup_file_put_member(struct lookup_file *f, const struct lookup_member *me
 int lookup_file_publish(struct lookup_file *f);
 
 /* Confirms that the contents are current, which resets the age that readers see. Does nothing before publishing. */
-void lookup_file_beat(struct lookup_file *f);
+void lookup_file_heartbeat(struct lookup_file *f);
 
 const struct lookup_table *lookup_file_table(const struct lookup_file *f); /* for tests */
 void lookup_file_trace(struct lookup_file *f, lookup_trace *trace, void *arg);

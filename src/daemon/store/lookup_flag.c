@@ -2,25 +2,25 @@
 
 #include "daemon/store/lookup_clock.h"
 
-static int read_row(const struct lookup_row_ref *row, struct flag_asker *who,
-                    struct flag_choice *ret, char *text, size_t size)
+static int evaluate_row(const struct lookup_row_ref *row, struct flag_context *subject,
+                        struct flag_choice *ret, char *text, size_t size)
 {
     if (lookup_get(&row->at[LOOKUP_ROW_NAMES]) & LOOKUP_ROW_GONE)
         return LOOKUP_NONE;
-    if (!lookup_inside(row, row->endpoints_at, 0))
+    if (!lookup_in_bounds(row, row->endpoints_at, 0))
         return LOOKUP_TORN;
     struct flag_words words = {row->at + row->endpoints_at, row->words - row->endpoints_at};
 
     if (flag_is_timed(words))
-        who->now_ms = lookup_wall_us() / 1000;
-    if (!flag_choose(words, who, ret))
+        subject->now_ms = lookup_wall_us() / 1000;
+    if (!flag_choose(words, subject, ret))
         return LOOKUP_TORN;
     flag_copy_text(words, ret, text, size);
     return 0;
 }
 
-int lookup_flag(const struct lookup_map *m, const struct lookup_name *name, struct flag_asker *who,
-                struct flag_choice *ret, char *text, size_t size)
+int lookup_flag(const struct lookup_map *m, const struct lookup_name *name,
+                struct flag_context *subject, struct flag_choice *ret, char *text, size_t size)
 {
     struct lookup_row_ref row;
     int problem;
@@ -29,12 +29,12 @@ int lookup_flag(const struct lookup_map *m, const struct lookup_name *name, stru
         problem = lookup_find(m, name, &row);
         if (problem)
             return problem;
-        problem = read_row(&row, who, ret, text, size);
+        problem = evaluate_row(&row, subject, ret, text, size);
     } while (!lookup_unchanged(&row));
     return problem;
 }
 
-static bool name_at(const struct lookup_map *m, uint64_t slot, char *ret)
+static bool read_flag_name(const struct lookup_map *m, uint64_t slot, char *ret)
 {
     struct lookup_row_ref row;
     bool is_flag;
@@ -42,17 +42,17 @@ static bool name_at(const struct lookup_map *m, uint64_t slot, char *ret)
     do {
         if (lookup_at(m, slot, &row))
             return false;
-        is_flag = lookup_text_is(&row, lookup_row_space(&row), FLAG_SPACE, 1) &&
+        is_flag = lookup_text_equals(&row, lookup_row_space(&row), FLAG_SPACE, 1) &&
                   row.name_len <= LOOKUP_NAME_MAX && lookup_text(&row, lookup_row_name(&row), ret);
     } while (!lookup_unchanged(&row));
     return is_flag;
 }
 
 bool lookup_flag_next(const struct lookup_map *m, uint64_t *at,
-                      char ret[lookup_room(LOOKUP_NAME_MAX)])
+                      char ret[lookup_buffer_size(LOOKUP_NAME_MAX)])
 {
     while (*at < m->slots) {
-        if (name_at(m, (*at)++, ret))
+        if (read_flag_name(m, (*at)++, ret))
             return true;
     }
     return false;

@@ -42,7 +42,7 @@ enum lookup_header {
     LOOKUP_AT_HEAP_AT = 5,
     LOOKUP_AT_GENERATION = 6, /* the previous file's generation plus one */
     LOOKUP_AT_BOOT = 7,       /* words 7 and 8: the kernel's boot id */
-    LOOKUP_AT_CHECK = 9,      /* lookup_checksum() of words 0 to 8 */
+    LOOKUP_AT_CHECKSUM = 9,   /* lookup_checksum() of words 0 to 8 */
     LOOKUP_FIXED_WORDS = 10,
     /* Updated while the file is in use. Each group has its own cache line. */
     LOOKUP_AT_BEAT_BOOT_US = 16, /* the daemon's last heartbeat, by CLOCK_BOOTTIME */
@@ -72,11 +72,11 @@ enum lookup_header {
  * separately. Bit fields are listed from the lowest bit, with their widths in parentheses. */
 enum lookup_row {
     LOOKUP_ROW_STAMP = 0,
-    LOOKUP_ROW_SIZE = 1,  /* row length in words (32), number of endpoints (32) */
-    LOOKUP_ROW_NAMES = 2, /* namespace length (8), name length (8), flags (16) */
-    LOOKUP_ROW_CHECK = 3, /* lookup_checksum() of all other words */
-    LOOKUP_ROW_HEAD = 4,  /* followed by the namespace, the name, endpoints and strings */
-    LOOKUP_ROW_ALIGN = 8  /* words */
+    LOOKUP_ROW_SIZE = 1,     /* row length in words (32), number of endpoints (32) */
+    LOOKUP_ROW_NAMES = 2,    /* namespace length (8), name length (8), flags (16) */
+    LOOKUP_ROW_CHECKSUM = 3, /* lookup_checksum() of all other words */
+    LOOKUP_ROW_HEAD = 4,     /* followed by the namespace, the name, endpoints and strings */
+    LOOKUP_ROW_ALIGN = 8     /* words */
 };
 
 #define LOOKUP_ROW_GONE  (UINT64_C(1) << 16) /* flag in NAMES: the row is a tombstone */
@@ -112,15 +112,15 @@ enum lookup_endpoint_words {
  * A string is a length word followed by the bytes. A pair is a word with the lengths of key (32) and value (32),
  * followed by both.
  */
-#define LOOKUP_WHOLE  "\1" /* followed by the namespace */
+#define LOOKUP_DETAIL "\1" /* followed by the namespace */
 #define LOOKUP_MEMBER "\2"
 #define LOOKUP_NAMED  "\3"
 
-enum lookup_whole_words {
-    LOOKUP_WHOLE_HEALTHY = 0, /* number of healthy endpoints */
-    LOOKUP_WHOLE_TAGS = 1,    /* span of strings; for endpoints without their own tags */
-    LOOKUP_WHOLE_META = 2,    /* span of pairs; for endpoints without their own meta */
-    LOOKUP_WHOLE_WORDS = 3
+enum lookup_detail_words {
+    LOOKUP_DETAIL_HEALTHY = 0, /* number of healthy endpoints */
+    LOOKUP_DETAIL_TAGS = 1,    /* span of strings; for endpoints without their own tags */
+    LOOKUP_DETAIL_META = 2,    /* span of pairs; for endpoints without their own meta */
+    LOOKUP_DETAIL_WORDS = 3
 };
 
 /* An endpoint's additional words in a DETAIL row. */
@@ -212,9 +212,9 @@ static inline uint64_t lookup_slot_units(uint64_t slot)
 }
 
 /* Adds one word to a running checksum, which starts at 0. */
-static inline uint64_t lookup_check(uint64_t check, uint64_t word)
+static inline uint64_t lookup_checksum(uint64_t checksum, uint64_t word)
 {
-    return (check ^ word) * UINT64_C(0x9e3779b97f4a7c15) + (check >> 29);
+    return (checksum ^ word) * UINT64_C(0x9e3779b97f4a7c15) + (checksum >> 29);
 }
 
 /* Returns the last `len` < 8 bytes of a string as a zero-padded word. */

@@ -13,11 +13,11 @@
  * file reaches this limit. */
 #define TRIES_MAX 100000
 /* The most units of a row to prefetch. A unit is one cache line on most CPUs. */
-#define FETCH_UNITS 32
+#define PREFETCH_UNITS 32
 
 /* ---- opening ---- */
 
-static int problem_of(int error)
+static int problem_from_errno(int error)
 {
     switch (error) {
     case ENOENT:
@@ -31,13 +31,13 @@ static int problem_of(int error)
     }
 }
 
-static uint64_t swapped(uint64_t word)
+static uint64_t swap_bytes(uint64_t word)
 {
     return __builtin_bswap64(word);
 }
 
 /* True if the header, the index and the heap are within the file, in that order. */
-static bool parts_fit(const struct lookup_map *m)
+static bool is_layout_valid(const struct lookup_map *m)
 {
     return m->slots != 0 && m->slots <= LOOKUP_SLOTS_MAX && (m->slots & (m->slots - 1)) == 0 &&
            m->slots_at >= LOOKUP_HEADER_WORDS && m->slots_at <= m->file_words &&
@@ -48,36 +48,38 @@ static bool parts_fit(const struct lookup_map *m)
 /* Fills *m from the header. Returns 0, LOOKUP_FOREIGN, LOOKUP_WRONG_VERSION or LOOKUP_TORN. */
 static int read_header(struct lookup_map *m)
 {
-    uint64_t w[LOOKUP_FIXED_WORDS], check = 0;
+    uint64_t w[LOOKUP_FIXED_WORDS], checksum = 0;
 
     for (unsigned i = 0; i < LOOKUP_FIXED_WORDS; i++) {
         w[i] = lookup_get(&m->words[i]);
-        if (i != LOOKUP_AT_CHECK)
-            check = lookup_check(check, w[i]);
+        if (i != LOOKUP_AT_CHECKSUM)
+            checksum = lookup_checksum(checksum, w[i]);
     }
     if (w[LOOKUP_AT_MAGIC] != LOOKUP_MAGIC)
-        return swapped(w[LOOKUP_AT_MAGIC]) == LOOKUP_MAGIC ? LOOKUP_VERSION_ : LOOKUP_FOREIGN;
+        return swap_bytes(w[LOOKUP_AT_MAGIC]) == LOOKUP_MAGIC ? LOOKUP_WRONG_VERSION
+                                                              : LOOKUP_FOREIGN;
     if (w[LOOKUP_AT_VERSION] != LOOKUP_VERSION)
-        return LOOKUP_VERSION_;
+        return LOOKUP_WRONG_VERSION;
     m->slots_at = w[LOOKUP_AT_SLOTS_AT];
     m->slots = w[LOOKUP_AT_SLOTS];
     m->heap_at = w[LOOKUP_AT_HEAP_AT];
     m->generation = w[LOOKUP_AT_GENERATION];
-    return check == w[LOOKUP_AT_CHECK] && w[LOOKUP_AT_FILE_WORDS] == m->file_words && parts_fit(m)
+    return checksum == w[LOOKUP_AT_CHECKSUM] && w[LOOKUP_AT_FILE_WORDS] == m->file_words &&
+                   is_layout_valid(m)
                ? 0
                : LOOKUP_TORN;
 }
 
 /* Chooses the clock for the file's age, and verifies a file from an earlier boot, which is intact only after a clean
  * shutdown. */
-static int check_age(struct lookup_map *m)
+static int check_file_boot(struct lookup_map *m)
 {
     struct lookup_boot boot = lookup_boot_now();
     const uint64_t *written = &m->words[LOOKUP_AT_BOOT];
-    bool other = boot.id[0] != written[0] || boot.id[1] != written[1];
+    bool other_boot = boot.id[0] != written[0] || boot.id[1] != written[1];
 
-    m->by_wall = other || (!boot.id[0] && !boot.id[1]) || lookup_boot_is_offset();
-    return other ? lookup_map_verify(m) : 0;
+    m->uses_wall_clock = other_boot || (!boot.id[0] && !boot.id[1]) || lookup_boot_is_offset();
+    return other_boot ? lookup_map_verify(m) : 0;
 }
 
 static int map_file(struct lookup_map *m, int fd)
@@ -98,7 +100,7 @@ static int map_file(struct lookup_map *m, int fd)
     m->ino = st.st_ino;
     int problem = read_header(m);
 
-    return problem ? problem : check_age(m);
+    return problem ? problem : check_file_boot(m);
 }
 
 int lookup_map_open(struct lookup_map *ret, const char *path)
@@ -107,7 +109,7 @@ int lookup_map_open(struct lookup_map *ret, const char *path)
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 
     if (fd < 0)
-        return problem_of(errno);
+        return problem_from_errno(errno);
     int problem = map_file(ret, fd);
 
     close(fd);
@@ -135,7 +137,8 @@ bool lookup_map_retired(const struct lookup_map *m)
     return lookup_get(&m->words[LOOKUP_AT_RETIRED]) != 0;
 }
 
-static int64_t since(const struct lookup_map *m, enum lookup_header beat, int64_t now_us)
+static int64_t time_since_heartbeat(const struct lookup_map *m, enum lookup_header beat,
+                                    int64_t now_us)
 {
     int64_t beat_us = (int64_t)lookup_get(&m->words[beat]);
 
@@ -147,18 +150,18 @@ int64_t lookup_map_age_us(const struct lookup_map *m)
     int64_t mono_us = (int64_t)lookup_get(&m->words[LOOKUP_AT_BEAT_MONO_US]);
     int64_t now_us = lookup_coarse_us();
 
-    if (m->by_wall || mono_us == 0) /* 0: the daemon's boot clock is offset */
-        return since(m, LOOKUP_AT_BEAT_WALL_US, lookup_wall_us());
+    if (m->uses_wall_clock || mono_us == 0) /* 0: the daemon's boot clock is offset */
+        return time_since_heartbeat(m, LOOKUP_AT_BEAT_WALL_US, lookup_wall_us());
     if (now_us - mono_us < LOOKUP_FRESH_US)
         return now_us > mono_us ? now_us - mono_us : 0;
     /* The host may have been suspended meanwhile. */
-    return since(m, LOOKUP_AT_BEAT_BOOT_US, lookup_boot_us());
+    return time_since_heartbeat(m, LOOKUP_AT_BEAT_BOOT_US, lookup_boot_us());
 }
 
 /* ---- rows ---- */
 
 /* Parses the row's header. Returns false if the header is invalid. */
-static bool read_head(struct lookup_row_ref *row)
+static bool read_row_header(struct lookup_row_ref *row)
 {
     uint64_t size = lookup_get(&row->at[LOOKUP_ROW_SIZE]);
     uint64_t names = lookup_get(&row->at[LOOKUP_ROW_NAMES]);
@@ -176,9 +179,9 @@ static bool read_head(struct lookup_row_ref *row)
 }
 
 /* Prefetches the row's cache lines, so that they load in parallel with the first. */
-static inline void fetch_early(const uint64_t *at, uint64_t units)
+static inline void prefetch_row(const uint64_t *at, uint64_t units)
 {
-    const uint64_t *end = at + (units < FETCH_UNITS ? units : FETCH_UNITS) * LOOKUP_ROW_ALIGN;
+    const uint64_t *end = at + (units < PREFETCH_UNITS ? units : PREFETCH_UNITS) * LOOKUP_ROW_ALIGN;
 
     for (; at < end; at += LOOKUP_ROW_ALIGN)
         __builtin_prefetch(at);
@@ -196,9 +199,9 @@ static int load_row(const struct lookup_map *m, const uint64_t *slot, struct loo
         ret->slot = slot;
         ret->pointer = pointer;
         ret->at = m->words + at;
-        fetch_early(ret->at, lookup_slot_units(pointer));
+        prefetch_row(ret->at, lookup_slot_units(pointer));
         ret->stamp = lookup_get_acquire(&ret->at[LOOKUP_ROW_STAMP]);
-        if (read_head(ret))
+        if (read_row_header(ret))
             return 0;
         if (lookup_unchanged(ret))
             return LOOKUP_TORN;
@@ -206,11 +209,11 @@ static int load_row(const struct lookup_map *m, const uint64_t *slot, struct loo
     return LOOKUP_TORN;
 }
 
-static bool name_is(const struct lookup_row_ref *row, const struct lookup_name *name)
+static bool has_name(const struct lookup_row_ref *row, const struct lookup_name *name)
 {
     return row->space_len == name->space_len && row->name_len == name->name_len &&
-           lookup_text_is(row, lookup_row_name(row), name->name, name->name_len) &&
-           lookup_text_is(row, lookup_row_space(row), name->space, name->space_len);
+           lookup_text_equals(row, lookup_row_name(row), name->name, name->name_len) &&
+           lookup_text_equals(row, lookup_row_space(row), name->space, name->space_len);
 }
 
 static const uint64_t *slot_of(const struct lookup_map *m, uint64_t i)
@@ -225,16 +228,16 @@ static int find_row(const struct lookup_map *m, const struct lookup_name *name,
 
     for (uint64_t i = 0; i < m->slots && tries < TRIES_MAX;) {
         const uint64_t *slot = slot_of(m, name->hash + i);
-        uint64_t there = lookup_get_acquire(slot);
+        uint64_t entry = lookup_get_acquire(slot);
 
-        if (!there)
+        if (!entry)
             return LOOKUP_NONE;
-        if (((there ^ name->hash) & LOOKUP_SLOT_TAG) == 0) {
+        if (((entry ^ name->hash) & LOOKUP_SLOT_TAG) == 0) {
             int problem = load_row(m, slot, ret);
 
             if (problem)
                 return problem;
-            if (name_is(ret, name))
+            if (has_name(ret, name))
                 return 0;
             if (!lookup_unchanged(ret)) {
                 tries++;
@@ -274,21 +277,21 @@ const uint64_t *lookup_watch_word(const struct lookup_map *m, const struct looku
 
 /* ---- the whole file ---- */
 
-static bool row_is_whole(const struct lookup_row_ref *row)
+static bool is_row_intact(const struct lookup_row_ref *row)
 {
-    uint64_t check = 0;
+    uint64_t checksum = 0;
     struct lookup_endpoint_ref e;
 
     for (uint32_t i = 0; i < row->words; i++) {
-        if (i != LOOKUP_ROW_CHECK)
-            check = lookup_check(check, lookup_get(&row->at[i]));
+        if (i != LOOKUP_ROW_CHECKSUM)
+            checksum = lookup_checksum(checksum, lookup_get(&row->at[i]));
     }
     for (uint32_t i = 0; i < row->endpoints; i++) {
         if (!lookup_endpoint(row, i, &e))
             return false;
     }
-    return check == lookup_get(&row->at[LOOKUP_ROW_CHECK]) && row->space_len <= LOOKUP_NAME_MAX &&
-           row->name_len <= LOOKUP_NAME_MAX;
+    return checksum == lookup_get(&row->at[LOOKUP_ROW_CHECKSUM]) &&
+           row->space_len <= LOOKUP_NAME_MAX && row->name_len <= LOOKUP_NAME_MAX;
 }
 
 int lookup_map_verify(const struct lookup_map *m)
@@ -299,7 +302,7 @@ int lookup_map_verify(const struct lookup_map *m)
 
         if (problem == LOOKUP_NONE)
             continue;
-        if (problem || !row_is_whole(&row))
+        if (problem || !is_row_intact(&row))
             return LOOKUP_TORN;
     }
     return 0;

@@ -19,19 +19,19 @@
 #include <sys/types.h>
 
 enum lookup_problem {
-    LOOKUP_ABSENT = 1, /* no such file: the daemon has not run here, or uses another path */
-    LOOKUP_DENIED,     /* permission denied */
-    LOOKUP_FOREIGN,    /* not a lookup file */
-    LOOKUP_VERSION_,   /* another format version or byte order */
-    LOOKUP_TORN,       /* truncated or damaged */
-    LOOKUP_SYSTEM,     /* a system call failed; see errno */
-    LOOKUP_NONE,       /* there is no such service */
+    LOOKUP_ABSENT = 1,    /* no such file: the daemon has not run here, or uses another path */
+    LOOKUP_DENIED,        /* permission denied */
+    LOOKUP_FOREIGN,       /* not a lookup file */
+    LOOKUP_WRONG_VERSION, /* another format version or byte order */
+    LOOKUP_TORN,          /* truncated or damaged */
+    LOOKUP_SYSTEM,        /* a system call failed; see errno */
+    LOOKUP_NONE,          /* there is no such service */
 };
 
 struct lookup_map {
     const uint64_t *words; /* NULL: not open */
     uint64_t file_words, slots_at, slots, heap_at, generation;
-    bool by_wall; /* measure the file's age with the wall clock */
+    bool uses_wall_clock; /* measure the file's age with the wall clock */
     dev_t dev;
     ino_t ino;
 };
@@ -72,7 +72,7 @@ static inline struct lookup_name lookup_name(const char *space, size_t space_len
 }
 
 /* Prefetches the first slot for `hash`. Useful if the caller has other work to do before lookup_find(). */
-static inline void lookup_fetch(const struct lookup_map *m, uint64_t hash)
+static inline void lookup_prefetch(const struct lookup_map *m, uint64_t hash)
 {
     __builtin_prefetch(m->words + m->slots_at + (hash & (m->slots - 1)));
 }

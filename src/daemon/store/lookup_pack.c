@@ -8,12 +8,12 @@
 
 /* The row length, in words, from which endpoints' own tags are omitted. LOOKUP_ENDPOINTS_MAX endpoints without tags
  * need less than three quarters of LOOKUP_ROW_MAX. */
-#define OWN_TAGS_UNTIL (LOOKUP_ROW_MAX / 4)
+#define OWN_TAGS_LIMIT (LOOKUP_ROW_MAX / 4)
 /* A DETAIL row has four more words per endpoint, which leaves less space for strings of unbounded length. */
-#define WHOLE_TEXTS_UNTIL (LOOKUP_ROW_MAX / 8)
-#define PORT_NAMES_MAX    32 /* distinct port names that are deduplicated; others are repeated */
+#define DETAIL_TEXTS_LIMIT (LOOKUP_ROW_MAX / 8)
+#define PORT_NAMES_MAX     32 /* distinct port names that are deduplicated; others are repeated */
 
-struct texts { /* strings that the endpoints of one row share */
+struct shared_texts { /* strings that the endpoints of one row share */
     struct bytes port_name[PORT_NAMES_MAX];
     uint32_t at[PORT_NAMES_MAX];
     unsigned count;
@@ -42,7 +42,7 @@ static uint32_t add_words(struct lookup_pack *p, size_t count)
     return (uint32_t)at;
 }
 
-static struct bytes cut(struct bytes text, size_t max)
+static struct bytes truncate_text(struct bytes text, size_t max)
 {
     return bytes_of(text.data, text.len < max ? text.len : max);
 }
@@ -56,7 +56,7 @@ static uint32_t add_text(struct lookup_pack *p, struct bytes text)
     return at;
 }
 
-static uint32_t add_port_name(struct lookup_pack *p, struct texts *texts, struct bytes name)
+static uint32_t add_port_name(struct lookup_pack *p, struct shared_texts *texts, struct bytes name)
 {
     for (unsigned i = 0; i < texts->count; i++) {
         if (bytes_equal(texts->port_name[i], name))
@@ -77,7 +77,7 @@ static struct tags add_tags(struct lookup_pack *p, const struct bytes *tags, uin
                        .count = tags_n < LOOKUP_TAGS_MAX ? tags_n : LOOKUP_TAGS_MAX};
 
     for (uint32_t i = 0; i < ret.count; i++) {
-        struct bytes tag = cut(tags[i], LOOKUP_ADDR_MAX);
+        struct bytes tag = truncate_text(tags[i], LOOKUP_ADDR_MAX);
 
         uint32_t at = add_words(p, 1); /* may reallocate p->words, so a separate statement */
 
@@ -88,24 +88,24 @@ static struct tags add_tags(struct lookup_pack *p, const struct bytes *tags, uin
 }
 
 /* Returns the service's shared tags, or appends the endpoint's own. Own tags are omitted from an oversized row. */
-static struct tags tags_of(struct lookup_pack *p, const struct texts *texts,
-                           const struct lookup_endpoint *e)
+static struct tags add_endpoint_tags(struct lookup_pack *p, const struct shared_texts *texts,
+                                     const struct lookup_endpoint *e)
 {
     if (!e->own_tags)
         return texts->tags;
-    return add_tags(p, e->tags, p->count < OWN_TAGS_UNTIL ? e->tags_n : 0);
+    return add_tags(p, e->tags, p->count < OWN_TAGS_LIMIT ? e->tags_n : 0);
 }
 
-static void fill_endpoint(struct lookup_pack *p, struct texts *texts, uint32_t at,
+static void fill_endpoint(struct lookup_pack *p, struct shared_texts *texts, uint32_t at,
                           const struct lookup_endpoint *e)
 {
-    struct bytes addr = cut(e->addr, LOOKUP_ADDR_MAX);
-    struct bytes port_name = cut(e->port_name, LOOKUP_NAME_MAX);
-    struct bytes node_name = cut(e->node_name, LOOKUP_NAME_MAX);
+    struct bytes addr = truncate_text(e->addr, LOOKUP_ADDR_MAX);
+    struct bytes port_name = truncate_text(e->port_name, LOOKUP_NAME_MAX);
+    struct bytes node_name = truncate_text(e->node_name, LOOKUP_NAME_MAX);
     uint64_t addr_at = add_text(p, addr);
     uint64_t port_name_at = add_port_name(p, texts, port_name);
     uint64_t node_name_at = add_text(p, node_name);
-    struct tags tags = tags_of(p, texts, e);
+    struct tags tags = add_endpoint_tags(p, texts, e);
     uint64_t *w = p->words + at;
 
     memcpy(&w[LOOKUP_ENDPOINT_INSTANCE], e->instance.b, sizeof(e->instance.b));
@@ -118,7 +118,7 @@ static void fill_endpoint(struct lookup_pack *p, struct texts *texts, uint32_t a
 }
 
 /* Starts a row with its header and key. finish_row() fills in the size. */
-static void begin(struct lookup_pack *p, struct bytes space, struct bytes name, uint64_t flags)
+static void begin_row(struct lookup_pack *p, struct bytes space, struct bytes name, uint64_t flags)
 {
     p->count = 0;
     add_words(p, LOOKUP_ROW_HEAD);
@@ -127,7 +127,7 @@ static void begin(struct lookup_pack *p, struct bytes space, struct bytes name, 
     p->words[LOOKUP_ROW_NAMES] = space.len | name.len << 8 | flags;
 }
 
-static void end(struct lookup_pack *p, uint32_t endpoints)
+static void finish_row(struct lookup_pack *p, uint32_t endpoints)
 {
     assert(p->count <= LOOKUP_ROW_MAX);
     p->words[LOOKUP_ROW_SIZE] = p->count | (uint64_t)endpoints << 32;
@@ -136,17 +136,17 @@ static void end(struct lookup_pack *p, uint32_t endpoints)
 void lookup_pack_service(struct lookup_pack *p, const struct lookup_service *s)
 {
     uint32_t count = s->endpoints_n < LOOKUP_ENDPOINTS_MAX ? s->endpoints_n : LOOKUP_ENDPOINTS_MAX;
-    struct texts texts = {.count = 0};
+    struct shared_texts texts = {.count = 0};
 
-    begin(p, cut(s->space, LOOKUP_NAME_MAX), cut(s->name, LOOKUP_NAME_MAX),
-          s->gone ? LOOKUP_ROW_GONE : 0);
+    begin_row(p, truncate_text(s->space, LOOKUP_NAME_MAX), truncate_text(s->name, LOOKUP_NAME_MAX),
+              s->gone ? LOOKUP_ROW_GONE : 0);
     uint32_t at = add_words(p, (size_t)count * LOOKUP_ENDPOINT_WORDS);
 
     if (count)
         texts.tags = add_tags(p, s->tags, s->tags_n);
     for (uint32_t i = 0; i < count; i++)
         fill_endpoint(p, &texts, at + i * LOOKUP_ENDPOINT_WORDS, &s->endpoints[i]);
-    end(p, count);
+    finish_row(p, count);
 }
 
 /* ---- DETAIL rows ---- */
@@ -157,7 +157,7 @@ static bool is_plain(const struct lookup_endpoint *e)
            !e->registration.len && !e->output.len && !e->meta_n && !e->by_host && !e->checks_n;
 }
 
-bool lookup_pack_is_all(const struct lookup_service *s)
+bool lookup_pack_is_basic(const struct lookup_service *s)
 {
     bool plain = !s->failing_n && !s->meta_n && (s->endpoints_n || !s->tags_n);
 
@@ -167,14 +167,14 @@ bool lookup_pack_is_all(const struct lookup_service *s)
 }
 
 /* Strings, pairs and checks are omitted from an oversized row. */
-static bool has_room(const struct lookup_pack *p)
+static bool has_capacity(const struct lookup_pack *p)
 {
-    return p->count < WHOLE_TEXTS_UNTIL;
+    return p->count < DETAIL_TEXTS_LIMIT;
 }
 
 static uint64_t add_span(struct lookup_pack *p, struct bytes text)
 {
-    struct bytes taken = has_room(p) ? text : (struct bytes){0};
+    struct bytes taken = has_capacity(p) ? text : (struct bytes){0};
     uint64_t at = add_text(p, taken);
 
     return lookup_span(at, taken.len);
@@ -182,7 +182,7 @@ static uint64_t add_span(struct lookup_pack *p, struct bytes text)
 
 static uint64_t add_pairs(struct lookup_pack *p, const struct pair *pairs, uint32_t pairs_n)
 {
-    uint32_t count = has_room(p) ? pairs_n : 0;
+    uint32_t count = has_capacity(p) ? pairs_n : 0;
     uint64_t first = p->count;
 
     for (uint32_t i = 0; i < count; i++) {
@@ -214,14 +214,15 @@ static void add_check(struct lookup_pack *p, const struct endpoint_check *check)
 /* Appends the span of the checks, then the checks. Readers expect the span directly after the registration's name. */
 static void add_checks(struct lookup_pack *p, const struct endpoint_check *checks, uint32_t n)
 {
-    uint32_t count = has_room(p) ? n : 0, span = add_words(p, 1);
+    uint32_t count = has_capacity(p) ? n : 0, span = add_words(p, 1);
 
     p->words[span] = lookup_span(span + 1, count);
     for (uint32_t i = 0; i < count; i++)
         add_check(p, &checks[i]);
 }
 
-static void fill_more(struct lookup_pack *p, uint32_t at, const struct lookup_endpoint *e)
+static void fill_endpoint_detail(struct lookup_pack *p, uint32_t at,
+                                 const struct lookup_endpoint *e)
 {
     uint64_t name = add_span(p, e->registration);
 
@@ -245,40 +246,40 @@ static const struct lookup_endpoint *endpoint_at(const struct lookup_service *s,
     return i < s->endpoints_n ? &s->endpoints[i] : &s->failing[i - s->endpoints_n];
 }
 
-static void fill_whole(struct lookup_pack *p, const struct lookup_service *s, uint32_t count)
+static void fill_detail(struct lookup_pack *p, const struct lookup_service *s, uint32_t count)
 {
-    struct texts texts = {.count = 0};
+    struct shared_texts texts = {.count = 0};
     uint32_t at = add_words(p, (size_t)count * LOOKUP_ENDPOINT_WORDS);
-    uint32_t head = add_words(p, LOOKUP_WHOLE_WORDS);
+    uint32_t head = add_words(p, LOOKUP_DETAIL_WORDS);
     uint32_t more = add_words(p, (size_t)count * LOOKUP_MORE_WORDS);
 
     texts.tags = add_tags(p, s->tags, s->tags_n);
     uint64_t meta = add_pairs(p, s->meta, s->meta_n);
 
-    p->words[head + LOOKUP_WHOLE_HEALTHY] = s->endpoints_n < count ? s->endpoints_n : count;
-    p->words[head + LOOKUP_WHOLE_TAGS] = lookup_span(texts.tags.at, texts.tags.count);
-    p->words[head + LOOKUP_WHOLE_META] = meta;
+    p->words[head + LOOKUP_DETAIL_HEALTHY] = s->endpoints_n < count ? s->endpoints_n : count;
+    p->words[head + LOOKUP_DETAIL_TAGS] = lookup_span(texts.tags.at, texts.tags.count);
+    p->words[head + LOOKUP_DETAIL_META] = meta;
     for (uint32_t i = 0; i < count; i++) {
         fill_endpoint(p, &texts, at + i * LOOKUP_ENDPOINT_WORDS, endpoint_at(s, i));
-        fill_more(p, more + i * LOOKUP_MORE_WORDS, endpoint_at(s, i));
+        fill_endpoint_detail(p, more + i * LOOKUP_MORE_WORDS, endpoint_at(s, i));
     }
 }
 
-void lookup_pack_whole(struct lookup_pack *p, const struct lookup_service *s)
+void lookup_pack_detail(struct lookup_pack *p, const struct lookup_service *s)
 {
     uint32_t all = s->gone ? 0 : s->endpoints_n + s->failing_n;
     uint32_t count = all < LOOKUP_ENDPOINTS_MAX ? all : LOOKUP_ENDPOINTS_MAX;
     char space[LOOKUP_NAME_MAX];
-    struct bytes of = cut(s->space, sizeof(space) - 1);
+    struct bytes service_space = truncate_text(s->space, sizeof(space) - 1);
 
-    space[0] = LOOKUP_WHOLE[0];
-    if (of.len)
-        memcpy(space + 1, of.data, of.len);
-    begin(p, bytes_of(space, of.len + 1), cut(s->name, LOOKUP_NAME_MAX),
-          LOOKUP_ROW_OTHER | (s->gone ? LOOKUP_ROW_GONE : 0));
+    space[0] = LOOKUP_DETAIL[0];
+    if (service_space.len)
+        memcpy(space + 1, service_space.data, service_space.len);
+    begin_row(p, bytes_of(space, service_space.len + 1), truncate_text(s->name, LOOKUP_NAME_MAX),
+              LOOKUP_ROW_OTHER | (s->gone ? LOOKUP_ROW_GONE : 0));
     if (!s->gone)
-        fill_whole(p, s, count);
-    end(p, count);
+        fill_detail(p, s, count);
+    finish_row(p, count);
 }
 
 /* ---- members ---- */
@@ -287,8 +288,8 @@ void lookup_pack_member(struct lookup_pack *p, const struct lookup_member *m)
 {
     bool gone = m->state == MEMBER_STATE_UNKNOWN;
 
-    begin(p, bytes_str(LOOKUP_MEMBER), bytes_of(m->id.b, sizeof(m->id.b)),
-          LOOKUP_ROW_OTHER | (gone ? LOOKUP_ROW_GONE : 0));
+    begin_row(p, bytes_str(LOOKUP_MEMBER), bytes_of(m->id.b, sizeof(m->id.b)),
+              LOOKUP_ROW_OTHER | (gone ? LOOKUP_ROW_GONE : 0));
     if (!gone) {
         uint32_t at = add_words(p, LOOKUP_MEMBER_WORDS);
         uint64_t name = add_span(p, m->name), host = add_span(p, m->host);
@@ -301,7 +302,7 @@ void lookup_pack_member(struct lookup_pack *p, const struct lookup_member *m)
         w[LOOKUP_MEMBER_HOST] = host;
         w[LOOKUP_MEMBER_TAGS] = tags;
     }
-    end(p, 0);
+    finish_row(p, 0);
 }
 
 void lookup_pack_named(struct lookup_pack *p, struct bytes name, const struct ulid *ids,
@@ -310,24 +311,24 @@ void lookup_pack_named(struct lookup_pack *p, struct bytes name, const struct ul
     char key[LOOKUP_NAME_MAX];
     size_t len = lookup_named_key(name, key);
 
-    begin(p, bytes_str(LOOKUP_NAMED), bytes_of(key, len),
-          LOOKUP_ROW_OTHER | (ids_n ? 0 : LOOKUP_ROW_GONE));
+    begin_row(p, bytes_str(LOOKUP_NAMED), bytes_of(key, len),
+              LOOKUP_ROW_OTHER | (ids_n ? 0 : LOOKUP_ROW_GONE));
     uint32_t at = add_words(p, (size_t)ids_n * 2);
 
     for (uint32_t i = 0; i < ids_n; i++)
         memcpy(p->words + at + (size_t)i * 2, ids[i].b, sizeof(ids[i].b));
-    end(p, 0);
+    finish_row(p, 0);
 }
 
 /* ---- feature flags ---- */
 
 void lookup_pack_flag(struct lookup_pack *p, const struct lookup_service *flag)
 {
-    begin(p, flag->space, cut(flag->name, LOOKUP_NAME_MAX),
-          LOOKUP_ROW_OTHER | (flag->gone ? LOOKUP_ROW_GONE : 0));
+    begin_row(p, flag->space, truncate_text(flag->name, LOOKUP_NAME_MAX),
+              LOOKUP_ROW_OTHER | (flag->gone ? LOOKUP_ROW_GONE : 0));
     if (flag->meta_n)
         add_text(p, flag->meta[0].value);
-    end(p, 0);
+    finish_row(p, 0);
 }
 
 /* ---- rows ---- */
@@ -344,14 +345,14 @@ struct lookup_name lookup_pack_name(const struct lookup_pack *p)
 
 void lookup_pack_stamp(struct lookup_pack *p, uint64_t stamp)
 {
-    uint64_t check = 0;
+    uint64_t checksum = 0;
 
     p->words[LOOKUP_ROW_STAMP] = stamp;
     for (size_t i = 0; i < p->count; i++) {
-        if (i != LOOKUP_ROW_CHECK)
-            check = lookup_check(check, p->words[i]);
+        if (i != LOOKUP_ROW_CHECKSUM)
+            checksum = lookup_checksum(checksum, p->words[i]);
     }
-    p->words[LOOKUP_ROW_CHECK] = check;
+    p->words[LOOKUP_ROW_CHECKSUM] = checksum;
 }
 
 bool lookup_pack_equal(const struct lookup_pack *p, const uint64_t *row)

@@ -20,9 +20,9 @@ void lookup_pack_deinit(struct lookup_pack *p);
 /* Packs the basic row, which applications read: the service's healthy endpoints. */
 void lookup_pack_service(struct lookup_pack *p, const struct lookup_service *service);
 /* True if the basic row describes the service completely, so that no DETAIL row is needed. */
-bool lookup_pack_is_all(const struct lookup_service *service);
+bool lookup_pack_is_basic(const struct lookup_service *service);
 /* Packs the DETAIL row. For a deleted service it has no endpoints and the flag GONE. */
-void lookup_pack_whole(struct lookup_pack *p, const struct lookup_service *service);
+void lookup_pack_detail(struct lookup_pack *p, const struct lookup_service *service);
 
 /* Packs the MEMBER row. It has the flag GONE if the member's state is unknown. */
 void lookup_pack_member(struct lookup_pack *p, const struct lookup_member *member);

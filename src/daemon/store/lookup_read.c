@@ -5,13 +5,13 @@
 
 /* ---- consistent copies of rows ---- */
 
-struct copy {
+struct row_copy {
     struct lookup_row_ref row; /* its words are in the arena */
     uint64_t flags;
 };
 
 /* Returns 0 or LOOKUP_TORN. Sets *changed if a concurrent write made the copy inconsistent. */
-static int copy_row(const struct lookup_row_ref *row, struct arena *mem, struct copy *ret,
+static int copy_row(const struct lookup_row_ref *row, struct arena *mem, struct row_copy *ret,
                     bool *changed)
 {
     uint64_t *words = arena_array(mem, row->words, sizeof(*words));
@@ -19,7 +19,7 @@ static int copy_row(const struct lookup_row_ref *row, struct arena *mem, struct 
     for (uint32_t i = 0; i < row->words; i++)
         words[i] = lookup_get(&row->at[i]);
     *changed = !lookup_unchanged(row);
-    *ret = (struct copy){.row = *row, .flags = words[LOOKUP_ROW_NAMES] & LOOKUP_ROW_NONE};
+    *ret = (struct row_copy){.row = *row, .flags = words[LOOKUP_ROW_NAMES] & LOOKUP_ROW_NONE};
     ret->row.at = words;
     ret->row.end = words + row->words;
     return !*changed && (row->space_len > LOOKUP_NAME_MAX || row->name_len > LOOKUP_NAME_MAX)
@@ -28,8 +28,8 @@ static int copy_row(const struct lookup_row_ref *row, struct arena *mem, struct 
 }
 
 /* Finds and copies a row. Returns LOOKUP_NONE for a tombstone too. */
-static int find(const struct lookup_map *m, struct bytes space, struct bytes name,
-                struct arena *mem, struct copy *ret)
+static int find_row(const struct lookup_map *m, struct bytes space, struct bytes name,
+                    struct arena *mem, struct row_copy *ret)
 {
     struct lookup_name key =
         lookup_name((const char *)space.data, space.len, (const char *)name.data, name.len);
@@ -51,25 +51,25 @@ static int find(const struct lookup_map *m, struct bytes space, struct bytes nam
 
 /* ---- fields of a row; each function returns false if the field is out of bounds ---- */
 
-static bool read_text(const struct copy *c, uint64_t at, uint64_t len, struct bytes *ret)
+static bool read_text(const struct row_copy *c, uint64_t at, uint64_t len, struct bytes *ret)
 {
-    if (!lookup_inside(&c->row, at, lookup_words_of(len)))
+    if (!lookup_in_bounds(&c->row, at, lookup_words_of(len)))
         return false;
     *ret = bytes_of(c->row.at + at, len);
     return true;
 }
 
-static bool read_ref(const struct copy *c, struct lookup_text_ref text, struct bytes *ret)
+static bool read_ref(const struct row_copy *c, struct lookup_text_ref text, struct bytes *ret)
 {
     return read_text(c, text.at, text.len, ret);
 }
 
-static bool read_span(const struct copy *c, uint64_t span, struct bytes *ret)
+static bool read_span(const struct row_copy *c, uint64_t span, struct bytes *ret)
 {
     return read_text(c, (uint32_t)span, span >> 32, ret);
 }
 
-static bool read_texts(const struct copy *c, uint64_t at, uint64_t count, struct arena *mem,
+static bool read_texts(const struct row_copy *c, uint64_t at, uint64_t count, struct arena *mem,
                        const struct bytes **ret)
 {
     if (count == 0)
@@ -79,7 +79,7 @@ static bool read_texts(const struct copy *c, uint64_t at, uint64_t count, struct
     struct bytes *list = arena_array(mem, count, sizeof(*list));
 
     for (uint64_t i = 0; i < count; i++) {
-        if (!lookup_inside(&c->row, at, 1) ||
+        if (!lookup_in_bounds(&c->row, at, 1) ||
             !read_text(c, at + 1, (uint32_t)c->row.at[at], &list[i]))
             return false;
         at += 1 + lookup_words_of(list[i].len);
@@ -88,7 +88,7 @@ static bool read_texts(const struct copy *c, uint64_t at, uint64_t count, struct
     return true;
 }
 
-static bool read_pairs(const struct copy *c, uint64_t span, struct arena *mem,
+static bool read_pairs(const struct row_copy *c, uint64_t span, struct arena *mem,
                        const struct pair **ret, uint32_t *ret_n)
 {
     uint64_t at = (uint32_t)span, count = span >> 32;
@@ -100,7 +100,7 @@ static bool read_pairs(const struct copy *c, uint64_t span, struct arena *mem,
     struct pair *list = arena_array(mem, count, sizeof(*list));
 
     for (uint64_t i = 0; i < count; i++) {
-        if (!lookup_inside(&c->row, at, 1))
+        if (!lookup_in_bounds(&c->row, at, 1))
             return false;
         uint64_t lens = c->row.at[at++];
 
@@ -118,7 +118,7 @@ static bool read_pairs(const struct copy *c, uint64_t span, struct arena *mem,
 
 /* ---- services ---- */
 
-static bool read_endpoint(const struct copy *c, uint32_t i, struct lookup_endpoint *ret,
+static bool read_endpoint(const struct row_copy *c, uint32_t i, struct lookup_endpoint *ret,
                           struct lookup_endpoint_ref *ref)
 {
     if (!lookup_endpoint(&c->row, i, ref) || !read_ref(c, ref->addr, &ret->addr) ||
@@ -134,13 +134,13 @@ static bool read_endpoint(const struct copy *c, uint32_t i, struct lookup_endpoi
 }
 
 /* Reads the check at *at, and advances *at past it. */
-static bool read_check(const struct copy *c, uint64_t *at, struct arena *mem,
+static bool read_check(const struct row_copy *c, uint64_t *at, struct arena *mem,
                        struct endpoint_check *ret)
 {
     struct bytes *const texts[LOOKUP_CHECK_TEXTS] = {&ret->id, &ret->name, &ret->notes,
                                                      &ret->output};
 
-    if (!lookup_inside(&c->row, *at, 1))
+    if (!lookup_in_bounds(&c->row, *at, 1))
         return false;
     ret->health = (enum endpoint_health)(uint8_t)c->row.at[*at];
     ret->ttl_ms = (uint32_t)(c->row.at[*at] >> 32);
@@ -152,7 +152,7 @@ static bool read_check(const struct copy *c, uint64_t *at, struct arena *mem,
     }
     ++*at;
     for (unsigned i = 0; i < LOOKUP_CHECK_TEXTS; i++) {
-        if (!lookup_inside(&c->row, *at, 1) ||
+        if (!lookup_in_bounds(&c->row, *at, 1) ||
             !read_text(c, *at + 1, (uint32_t)c->row.at[*at], texts[i]))
             return false;
         *at += 1 + lookup_words_of(texts[i]->len);
@@ -161,10 +161,10 @@ static bool read_check(const struct copy *c, uint64_t *at, struct arena *mem,
 }
 
 /* `at` is the offset of the checks' span. */
-static bool read_checks(const struct copy *c, uint64_t at, struct arena *mem,
+static bool read_checks(const struct row_copy *c, uint64_t at, struct arena *mem,
                         const struct endpoint_check **ret, uint32_t *ret_n)
 {
-    if (!lookup_inside(&c->row, at, 1))
+    if (!lookup_in_bounds(&c->row, at, 1))
         return false;
     uint64_t from = (uint32_t)c->row.at[at], count = c->row.at[at] >> 32;
 
@@ -181,9 +181,9 @@ static bool read_checks(const struct copy *c, uint64_t at, struct arena *mem,
     return true;
 }
 
-static bool read_more(const struct copy *c, const uint64_t *more,
-                      const struct lookup_endpoint_ref *ref, struct arena *mem,
-                      struct lookup_endpoint *ret)
+static bool read_endpoint_detail(const struct row_copy *c, const uint64_t *more,
+                                 const struct lookup_endpoint_ref *ref, struct arena *mem,
+                                 struct lookup_endpoint *ret)
 {
     uint64_t health = more[LOOKUP_MORE_HEALTH];
 
@@ -199,46 +199,47 @@ static bool read_more(const struct copy *c, const uint64_t *more,
     }
     if (!read_span(c, more[LOOKUP_MORE_NAME], &ret->registration))
         return false;
-    uint64_t behind = (uint32_t)more[LOOKUP_MORE_NAME] + lookup_words_of(ret->registration.len);
+    uint64_t checks_at = (uint32_t)more[LOOKUP_MORE_NAME] + lookup_words_of(ret->registration.len);
 
-    if (health & LOOKUP_MORE_CHECKS && !read_checks(c, behind, mem, &ret->checks, &ret->checks_n))
+    if (health & LOOKUP_MORE_CHECKS &&
+        !read_checks(c, checks_at, mem, &ret->checks, &ret->checks_n))
         return false;
     return read_span(c, more[LOOKUP_MORE_OUTPUT], &ret->output) &&
            read_pairs(c, more[LOOKUP_MORE_META], mem, &ret->meta, &ret->meta_n);
 }
 
-static bool read_whole(const struct copy *c, struct arena *mem, struct lookup_service *ret)
+static bool read_detail_row(const struct row_copy *c, struct arena *mem, struct lookup_service *ret)
 {
     uint32_t count = c->row.endpoints;
     uint64_t at = c->row.endpoints_at + (uint64_t)count * LOOKUP_ENDPOINT_WORDS;
 
-    if (!lookup_inside(&c->row, at, LOOKUP_WHOLE_WORDS + (uint64_t)count * LOOKUP_MORE_WORDS))
+    if (!lookup_in_bounds(&c->row, at, LOOKUP_DETAIL_WORDS + (uint64_t)count * LOOKUP_MORE_WORDS))
         return false;
-    const uint64_t *head = c->row.at + at, *more = head + LOOKUP_WHOLE_WORDS;
+    const uint64_t *head = c->row.at + at, *more = head + LOOKUP_DETAIL_WORDS;
     struct lookup_endpoint *list = arena_array(mem, count, sizeof(*list));
 
-    if (head[LOOKUP_WHOLE_HEALTHY] > count)
+    if (head[LOOKUP_DETAIL_HEALTHY] > count)
         return false;
     ret->endpoints = list;
-    ret->endpoints_n = (uint32_t)head[LOOKUP_WHOLE_HEALTHY];
+    ret->endpoints_n = (uint32_t)head[LOOKUP_DETAIL_HEALTHY];
     ret->failing = list + ret->endpoints_n;
     ret->failing_n = count - ret->endpoints_n;
-    ret->tags_n = (uint32_t)(head[LOOKUP_WHOLE_TAGS] >> 32);
-    if (!read_texts(c, (uint32_t)head[LOOKUP_WHOLE_TAGS], ret->tags_n, mem, &ret->tags) ||
-        !read_pairs(c, head[LOOKUP_WHOLE_META], mem, &ret->meta, &ret->meta_n))
+    ret->tags_n = (uint32_t)(head[LOOKUP_DETAIL_TAGS] >> 32);
+    if (!read_texts(c, (uint32_t)head[LOOKUP_DETAIL_TAGS], ret->tags_n, mem, &ret->tags) ||
+        !read_pairs(c, head[LOOKUP_DETAIL_META], mem, &ret->meta, &ret->meta_n))
         return false;
     for (uint32_t i = 0; i < count; i++) {
         struct lookup_endpoint_ref ref;
 
         if (!read_endpoint(c, i, &list[i], &ref) ||
-            !read_more(c, more + (uint64_t)i * LOOKUP_MORE_WORDS, &ref, mem, &list[i]))
+            !read_endpoint_detail(c, more + (uint64_t)i * LOOKUP_MORE_WORDS, &ref, mem, &list[i]))
             return false;
     }
     return true;
 }
 
 /* Reads a service that has no DETAIL row: every endpoint is passing and has the service's tags. */
-static bool read_own(const struct copy *c, struct arena *mem, struct lookup_service *ret)
+static bool read_basic_row(const struct row_copy *c, struct arena *mem, struct lookup_service *ret)
 {
     uint32_t count = c->row.endpoints;
     struct lookup_endpoint *list = arena_array(mem, count, sizeof(*list));
@@ -259,47 +260,47 @@ static bool read_own(const struct copy *c, struct arena *mem, struct lookup_serv
     return true;
 }
 
-static int find_whole(const struct lookup_map *m, struct bytes space, struct bytes name,
-                      struct arena *mem, struct copy *ret)
+static int find_detail_row(const struct lookup_map *m, struct bytes space, struct bytes name,
+                           struct arena *mem, struct row_copy *ret)
 {
-    char key[LOOKUP_NAME_MAX] = LOOKUP_WHOLE;
+    char key[LOOKUP_NAME_MAX] = LOOKUP_DETAIL;
     size_t len = space.len < sizeof(key) ? space.len : sizeof(key) - 1;
 
     if (len)
         memcpy(key + 1, space.data, len);
-    return find(m, bytes_of(key, len + 1), name, mem, ret);
+    return find_row(m, bytes_of(key, len + 1), name, mem, ret);
 }
 
 int lookup_read_service(const struct lookup_map *m, struct bytes space, struct bytes name,
                         struct arena *mem, struct lookup_service *ret)
 {
-    struct copy whole, own;
-    int problem = find_whole(m, space, name, mem, &whole);
+    struct row_copy detail, basic;
+    int problem = find_detail_row(m, space, name, mem, &detail);
 
     *ret =
         (struct lookup_service){.space = arena_bytes(mem, space), .name = arena_bytes(mem, name)};
     if (problem == LOOKUP_NONE) {
-        problem = find(m, space, name, mem, &own);
+        problem = find_row(m, space, name, mem, &basic);
         if (problem)
             return problem;
         /* The writer adds a DETAIL row before it updates the basic row, so check whether one has appeared meanwhile. */
-        problem = find_whole(m, space, name, mem, &whole);
+        problem = find_detail_row(m, space, name, mem, &detail);
         if (problem == LOOKUP_NONE)
-            return read_own(&own, mem, ret) ? 0 : LOOKUP_TORN;
+            return read_basic_row(&basic, mem, ret) ? 0 : LOOKUP_TORN;
     }
     if (problem)
         return problem;
-    return read_whole(&whole, mem, ret) ? 0 : LOOKUP_TORN;
+    return read_detail_row(&detail, mem, ret) ? 0 : LOOKUP_TORN;
 }
 
 /* ---- members ---- */
 
-static bool decode_member(const struct copy *c, struct arena *mem, struct lookup_member *ret)
+static bool decode_member(const struct row_copy *c, struct arena *mem, struct lookup_member *ret)
 {
     struct bytes id;
 
     *ret = (struct lookup_member){.state = MEMBER_STATE_UNKNOWN};
-    if (!lookup_inside(&c->row, c->row.endpoints_at, LOOKUP_MEMBER_WORDS) ||
+    if (!lookup_in_bounds(&c->row, c->row.endpoints_at, LOOKUP_MEMBER_WORDS) ||
         !read_ref(c, lookup_row_name(&c->row), &id) || id.len != sizeof(ret->id.b))
         return false;
     const uint64_t *w = c->row.at + c->row.endpoints_at;
@@ -316,8 +317,8 @@ static bool decode_member(const struct copy *c, struct arena *mem, struct lookup
 int lookup_read_member(const struct lookup_map *m, const struct ulid *id, struct arena *mem,
                        struct lookup_member *ret)
 {
-    struct copy c;
-    int problem = find(m, bytes_str(LOOKUP_MEMBER), bytes_of(id->b, sizeof(id->b)), mem, &c);
+    struct row_copy c;
+    int problem = find_row(m, bytes_str(LOOKUP_MEMBER), bytes_of(id->b, sizeof(id->b)), mem, &c);
 
     if (problem)
         return problem;
@@ -341,8 +342,8 @@ int lookup_read_named(const struct lookup_map *m, struct bytes name, struct aren
 {
     char key[LOOKUP_NAME_MAX];
     size_t len = lookup_named_key(name, key);
-    struct copy c;
-    int problem = find(m, bytes_str(LOOKUP_NAMED), bytes_of(key, len), mem, &c);
+    struct row_copy c;
+    int problem = find_row(m, bytes_str(LOOKUP_NAMED), bytes_of(key, len), mem, &c);
 
     *ret = NULL;
     *ret_n = 0;
@@ -362,7 +363,7 @@ int lookup_read_named(const struct lookup_map *m, struct bytes name, struct aren
 
 static bool is_member(const struct lookup_row_ref *row)
 {
-    return lookup_text_is(row, lookup_row_space(row), LOOKUP_MEMBER, sizeof(LOOKUP_MEMBER) - 1);
+    return lookup_text_equals(row, lookup_row_space(row), LOOKUP_MEMBER, sizeof(LOOKUP_MEMBER) - 1);
 }
 
 static bool is_service(const struct lookup_row_ref *row)
@@ -371,8 +372,8 @@ static bool is_service(const struct lookup_row_ref *row)
 }
 
 /* Copies the next row that satisfies `wanted` and is not a tombstone. */
-static int next(const struct lookup_map *m, uint64_t *at, struct arena *mem, struct copy *ret,
-                bool (*wanted)(const struct lookup_row_ref *row))
+static int copy_next_row(const struct lookup_map *m, uint64_t *at, struct arena *mem,
+                         struct row_copy *ret, bool (*wanted)(const struct lookup_row_ref *row))
 {
     for (; *at < m->slots; ++*at) {
         struct lookup_row_ref row;
@@ -398,11 +399,11 @@ int lookup_read_next_service(const struct lookup_map *m, uint64_t *at, struct ar
                              struct lookup_service *ret)
 {
     struct bytes space, name;
-    struct copy c;
+    struct row_copy c;
     int problem = LOOKUP_NONE;
 
     while (problem == LOOKUP_NONE) {
-        problem = next(m, at, mem, &c, is_service);
+        problem = copy_next_row(m, at, mem, &c, is_service);
         if (problem)
             return problem;
         if (!read_ref(&c, lookup_row_space(&c.row), &space) ||
@@ -417,8 +418,8 @@ int lookup_read_next_service(const struct lookup_map *m, uint64_t *at, struct ar
 int lookup_read_next_member(const struct lookup_map *m, uint64_t *at, struct arena *mem,
                             struct lookup_member *ret)
 {
-    struct copy c;
-    int problem = next(m, at, mem, &c, is_member);
+    struct row_copy c;
+    int problem = copy_next_row(m, at, mem, &c, is_member);
 
     if (problem)
         return problem;

@@ -5,9 +5,9 @@
  * for the daemon's own HTTP and DNS servers, which show members, and more of a service than its addresses. Applications
  * use libkith.
  *
- *     if (held_enter(held, 0, &use) == 0) { (client/libkith/held.h)
+ *     if (mapper_enter(held, 0, &use) == 0) { (client/libkith/mapper.h)
  *         problem = lookup_read_service(use.map, ..., &mem, &service);
- *         held_leave(held, &use);
+ *         mapper_leave(held, &use);
  *     }
  *
  * A result is a consistent copy in the arena, which stays valid after the map is removed. Nothing in the file is

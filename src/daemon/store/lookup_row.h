@@ -38,7 +38,7 @@ struct lookup_endpoint_ref {
 };
 
 /* The buffer size for a string of `len` bytes and its NUL. Rounded up, because whole words are copied. */
-#define lookup_room(len) (((size_t)(len) + 8) / 8 * 8)
+#define lookup_buffer_size(len) (((size_t)(len) + 8) / 8 * 8)
 
 /* True if the row has not been replaced since it was found, so that all data read from it is consistent. */
 static inline bool lookup_unchanged(const struct lookup_row_ref *row)
@@ -50,7 +50,7 @@ static inline bool lookup_unchanged(const struct lookup_row_ref *row)
            lookup_get(&row->at[LOOKUP_ROW_STAMP]) == row->stamp;
 }
 
-static inline bool lookup_inside(const struct lookup_row_ref *row, uint64_t at, uint64_t words)
+static inline bool lookup_in_bounds(const struct lookup_row_ref *row, uint64_t at, uint64_t words)
 {
     /* The operands come from 32-bit fields, so the sum cannot overflow. */
     return at >= LOOKUP_ROW_HEAD && at + words <= row->words;
@@ -96,11 +96,11 @@ static inline void lookup_id(const struct lookup_endpoint_ref *endpoint,
 /* lookup_text() copies a string and a NUL. `ret` needs lookup_buffer_size() bytes, and at least
  * LOOKUP_TEXT_BUFFER_MIN; the bytes after the NUL are arbitrary. Most addresses and names take one or two words, so
  * two are always copied, which avoids an unpredictable branch. */
-#define LOOKUP_TEXT_ROOM 17
+#define LOOKUP_TEXT_BUFFER_MIN 17
 static inline bool lookup_text(const struct lookup_row_ref *row, struct lookup_text_ref text,
                                char *ret)
 {
-    if (text.len <= 16 && lookup_inside(row, text.at, 2)) {
+    if (text.len <= 16 && lookup_in_bounds(row, text.at, 2)) {
         for (unsigned i = 0; i < 2; i++) {
             uint64_t word = lookup_get(&row->at[text.at + i]);
 
@@ -111,7 +111,7 @@ static inline bool lookup_text(const struct lookup_row_ref *row, struct lookup_t
     }
     uint64_t words = lookup_words_of(text.len);
 
-    if (!lookup_inside(row, text.at, words))
+    if (!lookup_in_bounds(row, text.at, words))
         return false;
     for (uint64_t i = 0; i < words; i++) {
         uint64_t word = lookup_get(&row->at[text.at + i]);
@@ -122,21 +122,21 @@ static inline bool lookup_text(const struct lookup_row_ref *row, struct lookup_t
     return true;
 }
 
-static inline bool lookup_text_is(const struct lookup_row_ref *row, struct lookup_text_ref text,
-                                  const char *what, size_t len)
+static inline bool lookup_text_equals(const struct lookup_row_ref *row, struct lookup_text_ref text,
+                                      const char *expected, size_t len)
 {
-    if (text.len != len || !lookup_inside(row, text.at, lookup_words_of(len)))
+    if (text.len != len || !lookup_in_bounds(row, text.at, lookup_words_of(len)))
         return false;
     const uint64_t *at = row->at + text.at;
 
-    for (; len >= 8; len -= 8, what += 8) {
+    for (; len >= 8; len -= 8, expected += 8) {
         uint64_t word;
 
-        memcpy(&word, what, 8);
+        memcpy(&word, expected, 8);
         if (lookup_get(at++) != word)
             return false;
     }
-    return len == 0 || lookup_get(at) == lookup_last_word(what, len);
+    return len == 0 || lookup_get(at) == lookup_last_word(expected, len);
 }
 
 static inline bool lookup_has_tag(const struct lookup_row_ref *row,
@@ -146,11 +146,11 @@ static inline bool lookup_has_tag(const struct lookup_row_ref *row,
     uint64_t at = endpoint->tags_at;
 
     for (uint8_t i = 0; i < endpoint->tags_n; i++) {
-        if (!lookup_inside(row, at, 1))
+        if (!lookup_in_bounds(row, at, 1))
             return false;
         uint8_t tag_len = (uint8_t)lookup_get(&row->at[at]);
 
-        if (lookup_text_is(row, (struct lookup_text_ref){(uint32_t)at + 1, tag_len}, tag, len))
+        if (lookup_text_equals(row, (struct lookup_text_ref){(uint32_t)at + 1, tag_len}, tag, len))
             return true;
         at += 1 + lookup_words_of(tag_len);
     }

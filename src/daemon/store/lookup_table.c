@@ -30,7 +30,7 @@ static void put_word(struct lookup_table *t, uint64_t at, uint64_t word)
 }
 
 /* A reader that sees this word also sees all earlier writes. */
-static void put_word_after(struct lookup_table *t, uint64_t at, uint64_t word)
+static void put_word_release(struct lookup_table *t, uint64_t at, uint64_t word)
 {
     __atomic_store_n(&t->words[at], word, __ATOMIC_RELEASE);
     if (t->trace)
@@ -38,7 +38,7 @@ static void put_word_after(struct lookup_table *t, uint64_t at, uint64_t word)
 }
 
 /* Watchers wait on a futex in the word's lower half, which always changes. Returns the number of watchers woken. */
-static uint64_t wake(const uint64_t *word)
+static uint64_t wake_watchers(const uint64_t *word)
 {
     const uint32_t *half = (const uint32_t *)word + (__BYTE_ORDER == __BIG_ENDIAN);
     long count = syscall(SYS_futex, half, FUTEX_WAKE, INT_MAX, NULL, NULL, 0);
@@ -72,8 +72,8 @@ static void fill_header(struct lookup_table *t, const struct lookup_map *m)
         [LOOKUP_AT_BOOT + 1] = boot.id[1],
     };
 
-    for (unsigned i = 0; i < LOOKUP_AT_CHECK; i++)
-        fixed[LOOKUP_AT_CHECK] = lookup_check(fixed[LOOKUP_AT_CHECK], fixed[i]);
+    for (unsigned i = 0; i < LOOKUP_AT_CHECKSUM; i++)
+        fixed[LOOKUP_AT_CHECKSUM] = lookup_checksum(fixed[LOOKUP_AT_CHECKSUM], fixed[i]);
     for (unsigned i = 0; i < LOOKUP_FIXED_WORDS; i++)
         put_word(t, i, fixed[i]);
 }
@@ -92,8 +92,8 @@ static int map_new(struct lookup_table *t, int fd, uint64_t bytes)
     return 0;
 }
 
-int lookup_table_make(struct lookup_table *ret, const char *path, struct lookup_shape shape,
-                      uint64_t generation)
+int lookup_table_create(struct lookup_table *ret, const char *path, struct lookup_shape shape,
+                        uint64_t generation)
 {
     struct lookup_map m = {.slots = shape.slots,
                            .slots_at = LOOKUP_HEADER_WORDS,
@@ -134,7 +134,7 @@ void lookup_table_deinit(struct lookup_table *t)
 
 /* Returns the size class, and its block size in *ret_units. Each size up to 8 units has its own class. Above that,
  * there are four classes per doubling. */
-static unsigned class_of(uint64_t row_words, uint64_t *ret_units)
+static unsigned size_class_of(uint64_t row_words, uint64_t *ret_units)
 {
     uint64_t units = (row_words + LOOKUP_ROW_ALIGN - 1) / LOOKUP_ROW_ALIGN;
 
@@ -153,15 +153,15 @@ uint64_t lookup_block_words(uint64_t row_words)
 {
     uint64_t units;
 
-    (void)class_of(row_words, &units);
+    (void)size_class_of(row_words, &units);
     return units * LOOKUP_ROW_ALIGN;
 }
 
 /* Returns the word offset of a block for the row, or 0 if the heap is full. */
-static uint64_t take_block(struct lookup_table *t, uint64_t row_words)
+static uint64_t alloc_block(struct lookup_table *t, uint64_t row_words)
 {
     uint64_t units;
-    struct lookup_blocks *blocks = &t->free[class_of(row_words, &units)];
+    struct lookup_blocks *blocks = &t->free[size_class_of(row_words, &units)];
     uint64_t words = units * LOOKUP_ROW_ALIGN, at;
 
     if (blocks->count) {
@@ -179,7 +179,7 @@ static uint64_t take_block(struct lookup_table *t, uint64_t row_words)
 static void free_block(struct lookup_table *t, uint64_t at, uint64_t row_words)
 {
     uint64_t units;
-    struct lookup_blocks *blocks = &t->free[class_of(row_words, &units)];
+    struct lookup_blocks *blocks = &t->free[size_class_of(row_words, &units)];
 
     if (blocks->count == blocks->cap) {
         blocks->cap = blocks->cap ? blocks->cap * 2 : 16;
@@ -221,10 +221,10 @@ static void write_row(struct lookup_table *t, uint64_t at, const uint64_t *row)
     __atomic_thread_fence(__ATOMIC_RELEASE);
     for (uint64_t i = 1; i < row_words(row); i++)
         put_word(t, at + i, row[i]);
-    put_word_after(t, at + LOOKUP_ROW_STAMP, row[LOOKUP_ROW_STAMP]);
+    put_word_release(t, at + LOOKUP_ROW_STAMP, row[LOOKUP_ROW_STAMP]);
 }
 
-static uint64_t empty_slot(const struct lookup_table *t, uint64_t hash)
+static uint64_t find_empty_slot(const struct lookup_table *t, uint64_t hash)
 {
     for (uint64_t i = hash;; i++) {
         uint64_t at = t->map.slots_at + (i & (t->map.slots - 1));
@@ -234,63 +234,63 @@ static uint64_t empty_slot(const struct lookup_table *t, uint64_t hash)
     }
 }
 
-static void count(struct lookup_table *t, const uint64_t *former, const uint64_t *row)
+static void update_counters(struct lookup_table *t, const uint64_t *previous, const uint64_t *row)
 {
-    uint64_t was = former ? former[LOOKUP_ROW_NAMES] : LOOKUP_ROW_NONE;
-    uint64_t is = row[LOOKUP_ROW_NAMES];
+    uint64_t old_flags = previous ? previous[LOOKUP_ROW_NAMES] : LOOKUP_ROW_NONE;
+    uint64_t new_flags = row[LOOKUP_ROW_NAMES];
 
-    if (!(was & LOOKUP_ROW_NONE) != !(is & LOOKUP_ROW_NONE))
+    if (!(old_flags & LOOKUP_ROW_NONE) != !(new_flags & LOOKUP_ROW_NONE))
         put_word(t, LOOKUP_AT_SERVICES,
-                 t->words[LOOKUP_AT_SERVICES] + (is & LOOKUP_ROW_NONE ? UINT64_MAX : 1));
-    if (!(was & LOOKUP_ROW_GONE) != !(is & LOOKUP_ROW_GONE))
-        t->rows += is & LOOKUP_ROW_GONE ? UINT64_MAX : 1;
+                 t->words[LOOKUP_AT_SERVICES] + (new_flags & LOOKUP_ROW_NONE ? UINT64_MAX : 1));
+    if (!(old_flags & LOOKUP_ROW_GONE) != !(new_flags & LOOKUP_ROW_GONE))
+        t->rows += new_flags & LOOKUP_ROW_GONE ? UINT64_MAX : 1;
     if (row[LOOKUP_ROW_STAMP] > t->words[LOOKUP_AT_INDEX])
         put_word(t, LOOKUP_AT_INDEX, row[LOOKUP_ROW_STAMP]);
 }
 
 static void add_slot(struct lookup_table *t, uint64_t at, const uint64_t *row, uint64_t hash)
 {
-    uint64_t slot = empty_slot(t, hash), names = LOOKUP_AT_NAMES + hash % LOOKUP_NAMES;
+    uint64_t slot = find_empty_slot(t, hash), names = LOOKUP_AT_NAMES + hash % LOOKUP_NAMES;
 
     put_word(t, slot + t->map.slots, row[LOOKUP_ROW_STAMP]);
-    put_word_after(t, slot, lookup_slot(hash, at, row_words(row)));
+    put_word_release(t, slot, lookup_slot(hash, at, row_words(row)));
     t->used_slots++;
     if (row[LOOKUP_ROW_NAMES] & LOOKUP_ROW_OTHER)
         return;
-    put_word_after(t, names, t->words[names] + 1);
-    t->woken += wake(&t->words[names]);
+    put_word_release(t, names, t->words[names] + 1);
+    t->woken += wake_watchers(&t->words[names]);
 }
 
-static void move_slot(struct lookup_table *t, uint64_t slot, uint64_t at, const uint64_t *row)
+static void repoint_slot(struct lookup_table *t, uint64_t slot, uint64_t at, const uint64_t *row)
 {
-    uint64_t former = lookup_slot_row(t->words[slot]), index = slot + t->map.slots;
+    uint64_t previous = lookup_slot_row(t->words[slot]), index = slot + t->map.slots;
 
-    put_word_after(t, slot, lookup_slot(t->words[slot], at, row_words(row)));
-    put_word_after(t, index, row[LOOKUP_ROW_STAMP]);
-    free_block(t, former, row_words(&t->words[former]));
+    put_word_release(t, slot, lookup_slot(t->words[slot], at, row_words(row)));
+    put_word_release(t, index, row[LOOKUP_ROW_STAMP]);
+    free_block(t, previous, row_words(&t->words[previous]));
     if (!(row[LOOKUP_ROW_NAMES] & LOOKUP_ROW_OTHER))
-        t->woken += wake(&t->words[index]);
+        t->woken += wake_watchers(&t->words[index]);
 }
 
 int lookup_table_put(struct lookup_table *t, const uint64_t *row)
 {
     struct lookup_name name = name_of(row);
-    struct lookup_row_ref former;
-    bool is_new = lookup_find(&t->map, &name, &former) != 0;
+    struct lookup_row_ref previous;
+    bool is_new = lookup_find(&t->map, &name, &previous) != 0;
 
     assert(row[LOOKUP_ROW_STAMP] && row_words(row) >= LOOKUP_ROW_HEAD);
     if (is_new && (t->used_slots + 1) * 4 > t->map.slots * FILL_QUARTERS)
         return LOOKUP_TABLE_FULL;
-    uint64_t at = take_block(t, row_words(row));
+    uint64_t at = alloc_block(t, row_words(row));
 
     if (!at)
         return LOOKUP_TABLE_FULL;
     write_row(t, at, row);
-    count(t, is_new ? NULL : former.at, row);
+    update_counters(t, is_new ? NULL : previous.at, row);
     if (is_new)
         add_slot(t, at, row, name.hash);
     else
-        move_slot(t, (uint64_t)(former.slot - t->words), at, row);
+        repoint_slot(t, (uint64_t)(previous.slot - t->words), at, row);
     return 0;
 }
 
@@ -304,17 +304,18 @@ int lookup_table_copy(struct lookup_table *to, const struct lookup_table *from)
             return LOOKUP_TABLE_FULL;
     }
     put_word(to, LOOKUP_AT_INDEX, from->words[LOOKUP_AT_INDEX]);
-    lookup_table_beat(to, &(struct lookup_beat){(int64_t)from->words[LOOKUP_AT_BEAT_BOOT_US],
-                                                (int64_t)from->words[LOOKUP_AT_BEAT_WALL_US],
-                                                (int64_t)from->words[LOOKUP_AT_BEAT_MONO_US]});
+    lookup_table_heartbeat(
+        to, &(struct lookup_heartbeat){(int64_t)from->words[LOOKUP_AT_BEAT_BOOT_US],
+                                       (int64_t)from->words[LOOKUP_AT_BEAT_WALL_US],
+                                       (int64_t)from->words[LOOKUP_AT_BEAT_MONO_US]});
     return 0;
 }
 
-void lookup_table_beat(struct lookup_table *t, const struct lookup_beat *beat)
+void lookup_table_heartbeat(struct lookup_table *t, const struct lookup_heartbeat *beat)
 {
-    put_word_after(t, LOOKUP_AT_BEAT_BOOT_US, (uint64_t)beat->boot_us);
-    put_word_after(t, LOOKUP_AT_BEAT_WALL_US, (uint64_t)beat->wall_us);
-    put_word_after(t, LOOKUP_AT_BEAT_MONO_US, (uint64_t)beat->mono_us);
+    put_word_release(t, LOOKUP_AT_BEAT_BOOT_US, (uint64_t)beat->boot_us);
+    put_word_release(t, LOOKUP_AT_BEAT_WALL_US, (uint64_t)beat->wall_us);
+    put_word_release(t, LOOKUP_AT_BEAT_MONO_US, (uint64_t)beat->mono_us);
 }
 
 void lookup_retire(uint64_t *words, bool retired)
@@ -325,11 +326,11 @@ void lookup_retire(uint64_t *words, bool retired)
 void lookup_wake_all(const uint64_t *words, const struct lookup_map *map)
 {
     for (unsigned i = 0; i < LOOKUP_NAMES; i++)
-        wake(&words[LOOKUP_AT_NAMES + i]);
+        wake_watchers(&words[LOOKUP_AT_NAMES + i]);
     for (uint64_t i = 0; i < map->slots; i++) {
         const uint64_t *slot = words + map->slots_at + i;
 
         if (lookup_get(slot))
-            wake(slot + map->slots);
+            wake_watchers(slot + map->slots);
     }
 }

@@ -50,8 +50,8 @@ struct lookup_shape lookup_shape_for(uint64_t rows, uint64_t live_words);
 
 /* Creates an empty table for this boot, replacing any file at `path`. Returns 0 or -errno (-ENOSPC: the disk is
  * full). */
-int lookup_table_make(struct lookup_table *ret, const char *path, struct lookup_shape shape,
-                      uint64_t generation);
+int lookup_table_create(struct lookup_table *ret, const char *path, struct lookup_shape shape,
+                        uint64_t generation);
 /* Unmaps the table. The file stays. */
 void lookup_table_deinit(struct lookup_table *t);
 
@@ -70,11 +70,11 @@ int lookup_table_copy(struct lookup_table *to, const struct lookup_table *from);
 
 /* A heartbeat's time on three clocks. boot_us and mono_us are 0 if this process's boot clock is offset from the
  * host's. */
-struct lookup_beat {
+struct lookup_heartbeat {
     int64_t boot_us, wall_us, mono_us;
 };
 
-void lookup_table_beat(struct lookup_table *t, const struct lookup_beat *beat);
+void lookup_table_heartbeat(struct lookup_table *t, const struct lookup_heartbeat *beat);
 
 /* Sets or clears RETIRED in the writable mapping `words`. Set it before replacing the file: if the writer is killed
  * in between, readers merely check for a new file, whereas in the opposite order they would never notice it. */

@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { WORD_STORE, WORD_NUMBER, WORD_BYTES, WORD_CHECK, HEAD_WORDS };
+enum { WORD_STORE, WORD_NUMBER, WORD_BYTES, WORD_CHECKSUM, HEAD_WORDS };
 
 #define HEAD_BYTES (HEAD_WORDS * sizeof(uint64_t))
 #define ROW_HEAD   (1 + 2 * sizeof(uint32_t))
@@ -23,7 +23,7 @@ int redo_open(struct redo *ret, const char *path)
     *ret = (struct redo){.fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600)};
     if (ret->fd < 0 || fstat(ret->fd, &st))
         return -errno;
-    ret->room = (uint64_t)st.st_size;
+    ret->file_size = (uint64_t)st.st_size;
     return 0;
 }
 
@@ -42,9 +42,9 @@ void redo_rewind(struct redo *r)
 
 /* ---- writing ---- */
 
-static uint64_t check_of(const uint64_t *head, struct bytes rows)
+static uint64_t entry_checksum(const uint64_t *head, struct bytes rows)
 {
-    return hash64_pair(bytes_of(head, WORD_CHECK * sizeof(*head)), rows);
+    return hash64_pair(bytes_of(head, WORD_CHECKSUM * sizeof(*head)), rows);
 }
 
 static void put_length(struct buf *out, size_t len)
@@ -67,8 +67,8 @@ static void put_rows(struct buf *out, const struct effect_store *batch)
     }
 }
 
-static void make_entry(struct redo *r, uint64_t store_id, uint64_t number,
-                       const struct effect_store *const *batches, size_t batches_n)
+static void encode_entry(struct redo *r, uint64_t store_id, uint64_t number,
+                         const struct effect_store *const *batches, size_t batches_n)
 {
     uint64_t head[HEAD_WORDS] = {store_id, number};
     struct buf *e = &r->entry;
@@ -78,7 +78,8 @@ static void make_entry(struct redo *r, uint64_t store_id, uint64_t number,
     for (size_t i = 0; i < batches_n; i++)
         put_rows(e, batches[i]);
     head[WORD_BYTES] = e->len - sizeof(head);
-    head[WORD_CHECK] = check_of(head, bytes_of(e->data + sizeof(head), e->len - sizeof(head)));
+    head[WORD_CHECKSUM] =
+        entry_checksum(head, bytes_of(e->data + sizeof(head), e->len - sizeof(head)));
     memcpy(e->data, head, sizeof(head));
     while (e->len % sizeof(uint64_t))
         buf_byte(e, 0);
@@ -102,24 +103,24 @@ static int write_at(int fd, const uint8_t *data, size_t len, uint64_t at)
 
 /* Extends the file with zeros to at least `until` bytes. Best effort, because writing the entry extends the file
  * too. */
-static void make_room(struct redo *r, uint64_t until)
+static void preallocate_file(struct redo *r, uint64_t until)
 {
     static const uint8_t zeros[REDO_STEP];
 
-    while (r->room < until) {
-        size_t len = REDO_STEP - r->room % REDO_STEP;
+    while (r->file_size < until) {
+        size_t len = REDO_STEP - r->file_size % REDO_STEP;
 
-        if (write_at(r->fd, zeros, len, r->room))
+        if (write_at(r->fd, zeros, len, r->file_size))
             return;
-        r->room += len;
+        r->file_size += len;
     }
 }
 
 int redo_append(struct redo *r, uint64_t store_id, uint64_t number,
                 const struct effect_store *const *batches, size_t batches_n)
 {
-    make_entry(r, store_id, number, batches, batches_n);
-    make_room(r, r->end + r->entry.len);
+    encode_entry(r, store_id, number, batches, batches_n);
+    preallocate_file(r, r->end + r->entry.len);
     int result = write_at(r->fd, r->entry.data, r->entry.len, r->end);
 
     if (!result && fdatasync(r->fd))
@@ -127,8 +128,8 @@ int redo_append(struct redo *r, uint64_t store_id, uint64_t number,
     if (result)
         return result;
     r->end += r->entry.len;
-    if (r->room < r->end)
-        r->room = r->end;
+    if (r->file_size < r->end)
+        r->file_size = r->end;
     return 0;
 }
 
@@ -153,7 +154,7 @@ static int read_all(int fd, struct buf *ret)
 }
 
 /* Appends the rows of an entry whose checksum is valid. Returns false if they are malformed. */
-static bool take_rows(struct redo_content *c, struct bytes rows, size_t *cap)
+static bool parse_rows(struct redo_content *c, struct bytes rows, size_t *cap)
 {
     while (rows.len) {
         uint32_t key_len, value_len;
@@ -193,7 +194,7 @@ static bool read_entry(const struct redo_content *c, uint64_t store_id, uint64_t
         head[WORD_BYTES] > left - HEAD_BYTES)
         return false;
     *ret_rows = bytes_of(c->bytes.data + c->end + HEAD_BYTES, (size_t)head[WORD_BYTES]);
-    return head[WORD_CHECK] == check_of(head, *ret_rows);
+    return head[WORD_CHECKSUM] == entry_checksum(head, *ret_rows);
 }
 
 int redo_read(const struct redo *r, uint64_t store_id, uint64_t after, struct redo_content *ret)
@@ -210,7 +211,7 @@ int redo_read(const struct redo *r, uint64_t store_id, uint64_t after, struct re
             break;
         number = head[WORD_NUMBER];
         if (number > after) {
-            if (!take_rows(ret, rows, &cap))
+            if (!parse_rows(ret, rows, &cap))
                 break;
             ret->first = ret->first ? ret->first : number;
             ret->last = number;
@@ -236,14 +237,14 @@ int redo_compare(const struct store_write *a, const struct store_write *b)
     return a->local != b->local ? (int)a->local - (int)b->local : bytes_compare(a->key, b->key);
 }
 
-struct numbered {
+struct numbered_write {
     struct store_write write;
     size_t number;
 };
 
 static int compare_numbered(const void *a, const void *b)
 {
-    const struct numbered *x = a, *y = b;
+    const struct numbered_write *x = a, *y = b;
     int order = redo_compare(&x->write, &y->write);
 
     return order ? order : (x->number > y->number) - (x->number < y->number);
@@ -255,11 +256,11 @@ size_t redo_sorted(const struct redo_content *contents, size_t contents_n, struc
 
     for (size_t i = 0; i < contents_n; i++)
         all += contents[i].writes_n;
-    struct numbered *list = mem_alloc((all + 1) * sizeof(*list));
+    struct numbered_write *list = mem_alloc((all + 1) * sizeof(*list));
 
     for (size_t i = 0, n = 0; i < contents_n; i++) {
         for (size_t k = 0; k < contents[i].writes_n; k++, n++)
-            list[n] = (struct numbered){contents[i].writes[k], n};
+            list[n] = (struct numbered_write){contents[i].writes[k], n};
     }
     qsort(list, all, sizeof(*list), compare_numbered);
     *ret = mem_alloc((all + 1) * sizeof(**ret));

@@ -2,8 +2,8 @@
 #define KITH_STORE_REDO_H
 /*
  * The write-ahead log of the registry's file. It holds what store_write() has acknowledged, in order, until
- * store_fold() has checkpointed that into the file. One write and one sync make an entry durable, however many rows it
- * has and wherever they belong. In the indexed file each row costs a page or two.
+ * store_checkpoint() has checkpointed that into the file. One write and one sync make an entry durable, however many
+ * rows it has and wherever they belong. In the indexed file each row costs a page or two.
  *
  * One struct is one log file; the store alternates between two. An entry is
  *
@@ -31,7 +31,7 @@
 struct redo {
     int fd;
     uint64_t end; /* offset of the next entry */
-    uint64_t room;
+    uint64_t file_size;
     struct buf entry; /* scratch */
 };
 

@@ -43,7 +43,7 @@ int store_problem_of(int rc)
     }
 }
 
-static const char *advice_of(int problem)
+static const char *advice_for(int problem)
 {
     switch ((enum store_problem)problem) {
     case STORE_FOREIGN:
@@ -66,21 +66,22 @@ static const char *advice_of(int problem)
     return "";
 }
 
-int store_say(const struct store *s, struct buf *why, int problem, const char *what)
+int store_format_error(const struct store *s, struct buf *why, int problem, const char *what)
 {
     buf_reset(why);
-    buf_printf(why, BYTES_FMT ": %s; %s", BYTES_ARG(buf_bytes(&s->path)), what, advice_of(problem));
+    buf_printf(why, BYTES_FMT ": %s; %s", BYTES_ARG(buf_bytes(&s->path)), what,
+               advice_for(problem));
     return problem;
 }
 
-static int say_rc(const struct store *s, struct buf *why, int rc)
+static int format_rc_error(const struct store *s, struct buf *why, int rc)
 {
-    return store_say(s, why, store_problem_of(rc), mdb_strerror(rc));
+    return store_format_error(s, why, store_problem_of(rc), mdb_strerror(rc));
 }
 
-static int failed_rc(struct store *s, int rc)
+static int set_last_error(struct store *s, int rc)
 {
-    return say_rc(s, &s->why, rc);
+    return format_rc_error(s, &s->why, rc);
 }
 
 /* Rejects a file that ends before its last used page, because reading that page would raise SIGBUS. */
@@ -93,13 +94,14 @@ static int check_length(struct store *s, const char *path, struct buf *why)
     mdb_env_info(s->env, &info);
     mdb_env_stat(s->env, &stat_);
     if (stat(path, &st))
-        return say_rc(s, why, errno);
+        return format_rc_error(s, why, errno);
     if ((uint64_t)st.st_size < (uint64_t)(info.me_last_pgno + 1) * stat_.ms_psize)
-        return store_say(s, why, STORE_TORN, "shorter than its own index says");
+        return store_format_error(s, why, STORE_TORN, "shorter than its own index says");
     return 0;
 }
 
-static int put_about(struct store *s, MDB_txn *txn, const char *name, const void *data, size_t len)
+static int put_metadata(struct store *s, MDB_txn *txn, const char *name, const void *data,
+                        size_t len)
 {
     MDB_val key = {strlen(name), (void *)(uintptr_t)name}, value = {len, (void *)(uintptr_t)data};
 
@@ -107,7 +109,7 @@ static int put_about(struct store *s, MDB_txn *txn, const char *name, const void
 }
 
 /* Returns false if the key is absent, or its value is not `len` bytes long. */
-static bool get_about(struct store *s, MDB_txn *txn, const char *name, void *ret, size_t len)
+static bool get_metadata(struct store *s, MDB_txn *txn, const char *name, void *ret, size_t len)
 {
     MDB_val key = {strlen(name), (void *)(uintptr_t)name}, value;
 
@@ -118,36 +120,37 @@ static bool get_about(struct store *s, MDB_txn *txn, const char *name, void *ret
 }
 
 /* Writes the format and a random id. Used for a new file, and for one in the format without a log. */
-static int make_about(struct store *s, MDB_txn *txn)
+static int create_metadata(struct store *s, MDB_txn *txn)
 {
     uint32_t format = STORE_FORMAT;
 
     while (getrandom(&s->id, sizeof(s->id), 0) != sizeof(s->id))
         ; /* interrupted before the kernel's entropy pool was ready */
-    int rc = put_about(s, txn, STORE_FORMAT_KEY, &format, sizeof(format));
+    int rc = put_metadata(s, txn, STORE_FORMAT_KEY, &format, sizeof(format));
 
-    return rc ? rc : put_about(s, txn, ID_KEY, &s->id, sizeof(s->id));
+    return rc ? rc : put_metadata(s, txn, ID_KEY, &s->id, sizeof(s->id));
 }
 
 /* Loads the table `about`. An existing file must be Kith's, in a known format. */
-static int check_about(struct store *s, MDB_txn *txn, bool fresh, struct buf *why)
+static int load_metadata(struct store *s, MDB_txn *txn, bool fresh, struct buf *why)
 {
     uint32_t format = 0;
 
-    if (!fresh && !get_about(s, txn, STORE_FORMAT_KEY, &format, sizeof(format)))
-        return store_say(s, why, STORE_FOREIGN, "an LMDB file of another program");
+    if (!fresh && !get_metadata(s, txn, STORE_FORMAT_KEY, &format, sizeof(format)))
+        return store_format_error(s, why, STORE_FOREIGN, "an LMDB file of another program");
     if (format > STORE_FORMAT)
-        return store_say(s, why, STORE_VERSION, "in a format that this version does not know");
-    if (!get_about(s, txn, FOLDED_KEY, &s->folded, sizeof(s->folded)))
-        s->folded = 0;
-    if (get_about(s, txn, ID_KEY, &s->id, sizeof(s->id)))
+        return store_format_error(s, why, STORE_VERSION,
+                                  "in a format that this version does not know");
+    if (!get_metadata(s, txn, CHECKPOINT_KEY, &s->checkpointed, sizeof(s->checkpointed)))
+        s->checkpointed = 0;
+    if (get_metadata(s, txn, ID_KEY, &s->id, sizeof(s->id)))
         return 0;
-    int rc = make_about(s, txn);
+    int rc = create_metadata(s, txn);
 
-    return rc ? say_rc(s, why, rc) : 0;
+    return rc ? format_rc_error(s, why, rc) : 0;
 }
 
-static int open_names(struct store *s, MDB_txn *txn, bool *ret_fresh)
+static int open_table_handles(struct store *s, MDB_txn *txn, bool *ret_fresh)
 {
     MDB_stat stat_;
     MDB_dbi names; /* LMDB's unnamed table, which lists the named tables */
@@ -171,19 +174,19 @@ static int open_tables(struct store *s, struct buf *why)
     int rc = mdb_txn_begin(s->env, NULL, 0, &txn);
 
     if (rc)
-        return say_rc(s, why, rc);
-    rc = open_names(s, txn, &fresh);
+        return format_rc_error(s, why, rc);
+    rc = open_table_handles(s, txn, &fresh);
     int problem = rc == MDB_NOTFOUND
-                      ? store_say(s, why, STORE_FOREIGN, "an LMDB file of another program")
-                  : rc ? say_rc(s, why, rc)
-                       : check_about(s, txn, fresh, why);
+                      ? store_format_error(s, why, STORE_FOREIGN, "an LMDB file of another program")
+                  : rc ? format_rc_error(s, why, rc)
+                       : load_metadata(s, txn, fresh, why);
 
     if (problem) {
         mdb_txn_abort(txn);
         return problem;
     }
     rc = mdb_txn_commit(txn); /* writes nothing when nothing was changed */
-    return rc ? say_rc(s, why, rc) : 0;
+    return rc ? format_rc_error(s, why, rc) : 0;
 }
 
 int store_open_env(struct store *s, struct buf *why)
@@ -197,7 +200,7 @@ int store_open_env(struct store *s, struct buf *why)
     mdb_env_set_mapsize(s->env, STORE_MAP_BYTES); /* LMDB uses the file's size if that is larger. */
     rc = mdb_env_open(s->env, path, MDB_NOSUBDIR | MDB_NOTLS, 0600);
     if (rc) {
-        problem = say_rc(s, why, rc);
+        problem = format_rc_error(s, why, rc);
     } else {
         mdb_reader_check(s->env, &dead);
         problem = check_length(s, path, why);
@@ -205,14 +208,14 @@ int store_open_env(struct store *s, struct buf *why)
     mem_free(path);
     problem = problem ? problem : open_tables(s, why);
     if (!problem)
-        store_measure(s);
+        store_update_stats(s);
     return problem;
 }
 
 /* ---- opening the log ---- */
 
 /* Determines which log file is active and whether the other is sealed. Returns STORE_TORN if entries are missing. */
-static int arrange(struct store *s, const struct redo_content *c)
+static int recover_log_state(struct store *s, const struct redo_content *c)
 {
     unsigned newer = c[1].last > c[0].last, older = !newer;
 
@@ -220,11 +223,11 @@ static int arrange(struct store *s, const struct redo_content *c)
     s->redo[newer].end = c[newer].last ? c[newer].end : 0;
     s->sealed = c[older].last != 0;
     s->sealed_last = c[older].last;
-    s->number = c[newer].last > s->folded ? c[newer].last : s->folded;
+    s->last_entry = c[newer].last > s->checkpointed ? c[newer].last : s->checkpointed;
     uint64_t first = s->sealed ? c[older].first : c[newer].first;
 
-    if (first > s->folded + 1 || (s->sealed && c[newer].first != s->sealed_last + 1))
-        return store_say(s, &s->why, STORE_TORN, "older than its log");
+    if (first > s->checkpointed + 1 || (s->sealed && c[newer].first != s->sealed_last + 1))
+        return store_format_error(s, &s->why, STORE_TORN, "older than its log");
     atomic_store(&s->redo_bytes[newer], s->redo[newer].end);
     atomic_store(&s->redo_bytes[older], s->sealed ? c[older].end : 0);
     return 0;
@@ -242,11 +245,11 @@ static int open_redo(struct store *s, const char *dir)
         if (!r)
             r = redo_open(&s->redo[i], buf_cstr(&path));
         if (!r)
-            r = redo_read(&s->redo[i], s->id, s->folded, &content[i]);
+            r = redo_read(&s->redo[i], s->id, s->checkpointed, &content[i]);
     }
     if (!r)
         r = file_sync_directory_of(buf_cstr(&path)); /* the files may be new */
-    int problem = r ? failed_rc(s, -r) : arrange(s, content);
+    int problem = r ? set_last_error(s, -r) : recover_log_state(s, content);
 
     redo_content_deinit(&content[0]);
     redo_content_deinit(&content[1]);
@@ -267,9 +270,9 @@ static int take_lock(struct store *s, const char *dir)
         return 0;
     s->lock_fd = -1;
     if (r < 0)
-        return failed_rc(s, -r);
+        return set_last_error(s, -r);
     buf_printf(&what, "another kithd has this data directory open (process %ld)", pid);
-    r = store_say(s, &s->why, STORE_LOCKED, buf_cstr(&what));
+    r = store_format_error(s, &s->why, STORE_LOCKED, buf_cstr(&what));
     buf_deinit(&what);
     return r;
 }
@@ -280,9 +283,9 @@ int store_open(struct store **ret, const char *dir, struct buf *why)
     int r = file_make_directory(dir, 0700);
 
     s->lock_fd = s->redo[0].fd = s->redo[1].fd = -1;
-    s->fold_at = STORE_FOLD_BYTES;
+    s->checkpoint_bytes = STORE_CHECKPOINT_BYTES;
     buf_printf(&s->path, "%s/" DATA_FILE, dir);
-    int problem = r ? failed_rc(s, -r) : take_lock(s, dir);
+    int problem = r ? set_last_error(s, -r) : take_lock(s, dir);
 
     if (!problem)
         problem = store_open_env(s, &s->why);
@@ -290,7 +293,7 @@ int store_open(struct store **ret, const char *dir, struct buf *why)
         problem = open_redo(s, dir);
     *ret = problem ? NULL : s;
     if (problem) {
-        buf_str(why, store_why(s));
+        buf_str(why, store_last_error(s));
         store_close(s);
     }
     return problem;
@@ -312,7 +315,7 @@ void store_close(struct store *s)
 
 /* ---- loading ---- */
 
-static struct bytes view(MDB_val v)
+static struct bytes bytes_from_val(MDB_val v)
 {
     return bytes_of(v.mv_data, v.mv_size);
 }
@@ -323,13 +326,13 @@ struct overlay {
     size_t count, at;
 };
 
-struct loading {
+struct loader {
     struct store *s;
-    struct overlay over;
+    struct overlay overlay;
     size_t records_n, locals_n;
 };
 
-static void take(struct loading *l, bool local, struct bytes key, struct bytes value)
+static void add_loaded_row(struct loader *l, bool local, struct bytes key, struct bytes value)
 {
     if (!value.len)
         return;
@@ -341,84 +344,84 @@ static void take(struct loading *l, bool local, struct bytes key, struct bytes v
 
 /* Adds the log's rows up to and including `key`, or all remaining rows of the table if `key` is NULL. Returns true
  * if the log overrides `key`. */
-static bool take_over(struct loading *l, bool local, const struct bytes *key)
+static bool merge_overlay(struct loader *l, bool local, const struct bytes *key)
 {
     struct store_write until = {.local = local, .key = key ? *key : (struct bytes){0}};
 
-    for (; l->over.at < l->over.count; l->over.at++) {
-        const struct store_write *w = &l->over.writes[l->over.at];
+    for (; l->overlay.at < l->overlay.count; l->overlay.at++) {
+        const struct store_write *w = &l->overlay.writes[l->overlay.at];
         int order = key ? redo_compare(w, &until) : w->local != local;
 
         if (order > 0)
             return false;
-        take(l, local, w->key, w->value);
+        add_loaded_row(l, local, w->key, w->value);
         if (key && order == 0) {
-            l->over.at++;
+            l->overlay.at++;
             return true;
         }
     }
     return false;
 }
 
-static int load_table(struct loading *l, MDB_dbi dbi, size_t count)
+static int load_table(struct loader *l, MDB_dbi dbi, size_t count)
 {
     bool local = dbi == l->s->local;
     MDB_cursor *cursor;
     MDB_val key, value;
-    int rc = mdb_cursor_open(l->s->reading, dbi, &cursor);
+    int rc = mdb_cursor_open(l->s->read_txn, dbi, &cursor);
 
     if (rc)
         return rc;
     for (; count > 0 && (rc = mdb_cursor_get(cursor, &key, &value, MDB_NEXT)) == 0; count--) {
-        struct bytes name = view(key);
+        struct bytes name = bytes_from_val(key);
 
-        if (!take_over(l, local, &name))
-            take(l, local, name, view(value));
+        if (!merge_overlay(l, local, &name))
+            add_loaded_row(l, local, name, bytes_from_val(value));
     }
     mdb_cursor_close(cursor);
-    (void)take_over(l, local, NULL);
+    (void)merge_overlay(l, local, NULL);
     return rc;
 }
 
 /* Starts a read transaction and reads the log. Returns 0, an LMDB error code or an errno. */
 static int begin_reading(struct store *s)
 {
-    int rc = mdb_txn_begin(s->env, NULL, MDB_RDONLY, &s->reading);
+    int rc = mdb_txn_begin(s->env, NULL, MDB_RDONLY, &s->read_txn);
 
     if (rc)
-        s->reading = NULL;
+        s->read_txn = NULL;
     if (!rc && s->sealed)
-        rc = -redo_read(&s->redo[!s->active], s->id, s->folded, &s->loaded[0]);
+        rc = -redo_read(&s->redo[!s->active], s->id, s->checkpointed, &s->loaded[0]);
     if (!rc)
-        rc = -redo_read(&s->redo[s->active], s->id, s->folded, &s->loaded[1]);
+        rc = -redo_read(&s->redo[s->active], s->id, s->checkpointed, &s->loaded[1]);
     return rc;
 }
 
 int store_load(struct store *s, struct store_content *ret)
 {
-    struct loading l = {.s = s};
+    struct loader l = {.s = s};
     MDB_stat records, locals;
 
-    assert(!s->reading);
+    assert(!s->read_txn);
     *ret = (struct store_content){0};
     int rc = begin_reading(s);
 
     if (rc) {
         store_load_end(s);
-        return store_say(s, &s->why, STORE_BROKEN, mdb_strerror(rc));
+        return store_format_error(s, &s->why, STORE_BROKEN, mdb_strerror(rc));
     }
-    l.over.count = redo_sorted(s->loaded, 2, &l.over.writes);
-    mdb_stat(s->reading, s->record, &records);
-    mdb_stat(s->reading, s->local, &locals);
-    s->records = mem_alloc((records.ms_entries + l.over.count + 1) * sizeof(*s->records));
-    s->locals = mem_alloc((locals.ms_entries + l.over.count + 1) * sizeof(*s->locals));
+    l.overlay.count = redo_sorted(s->loaded, 2, &l.overlay.writes);
+    mdb_stat(s->read_txn, s->record, &records);
+    mdb_stat(s->read_txn, s->local, &locals);
+    s->records = mem_alloc((records.ms_entries + l.overlay.count + 1) * sizeof(*s->records));
+    s->locals = mem_alloc((locals.ms_entries + l.overlay.count + 1) * sizeof(*s->locals));
     rc = load_table(&l, s->record, records.ms_entries);
     if (!rc)
         rc = load_table(&l, s->local, locals.ms_entries);
-    mem_free(l.over.writes);
+    mem_free(l.overlay.writes);
     if (rc) {
         store_load_end(s);
-        return store_say(s, &s->why, STORE_BROKEN, mdb_strerror(rc));
+        return store_format_error(s, &s->why, STORE_BROKEN, mdb_strerror(rc));
     }
     *ret = (struct store_content){s->records, l.records_n, s->locals, l.locals_n};
     return 0;
@@ -426,13 +429,13 @@ int store_load(struct store *s, struct store_content *ret)
 
 void store_load_end(struct store *s)
 {
-    if (s->reading)
-        mdb_txn_abort(s->reading);
+    if (s->read_txn)
+        mdb_txn_abort(s->read_txn);
     mem_free(s->records);
     mem_free(s->locals);
     redo_content_deinit(&s->loaded[0]);
     redo_content_deinit(&s->loaded[1]);
-    s->reading = NULL;
+    s->read_txn = NULL;
     s->records = NULL;
     s->locals = NULL;
 }
@@ -443,22 +446,22 @@ int store_write(struct store *s, const struct effect_store *const *batches, size
 {
     struct redo *r = &s->redo[s->active];
 
-    assert(!s->reading);
+    assert(!s->read_txn);
     if (r->end >= STORE_REDO_MAX)
-        return store_say(s, &s->why, STORE_FULL,
-                         "the write-ahead log is full and cannot be checkpointed");
-    int rc = -redo_append(r, s->id, s->number + 1, batches, batches_n);
+        return store_format_error(s, &s->why, STORE_FULL,
+                                  "the write-ahead log is full and cannot be checkpointed");
+    int rc = -redo_append(r, s->id, s->last_entry + 1, batches, batches_n);
 
-    s->no_room = store_problem_of(rc) == STORE_FULL;
+    s->disk_full = store_problem_of(rc) == STORE_FULL;
     if (rc)
-        return failed_rc(s, rc);
-    s->number++;
+        return set_last_error(s, rc);
+    s->last_entry++;
     atomic_store(&s->redo_bytes[s->active], r->end);
     atomic_fetch_add(&s->syncs, 1);
     return 0;
 }
 
-const char *store_why(struct store *s)
+const char *store_last_error(struct store *s)
 {
     return buf_cstr(&s->why);
 }

@@ -6,12 +6,13 @@
  * and values.
  *
  * store_write() appends any number of batches to the log with one write and one sync (group commit). They reach the
- * disk together or not at all. store_fold() checkpoints the log into the file in one transaction, in key order and with
- * each key once. Two log files alternate, so that writing continues meanwhile. After a crash the state is the file plus
- * the later entries of the log. store_load() reads both, so that opening writes nothing.
+ * disk together or not at all. store_checkpoint() checkpoints the log into the file in one transaction, in key order
+ * and with each key once. Two log files alternate, so that writing continues meanwhile. After a crash the state is the
+ * file plus the later entries of the log. store_load() reads both, so that opening writes nothing.
  *
- * The store has no thread of its own. One thread, the writer, calls everything except store_fold(), store_copy() and
- * store_stats(). Those may run in one other thread at a time, between store_fold_begin() and store_fold_end().
+ * The store has no thread of its own. One thread, the writer, calls everything except store_checkpoint(), store_copy()
+ * and store_stats(). Those may run in one other thread at a time, between store_checkpoint_begin() and
+ * store_checkpoint_end().
  *
  * The map is enlarged before a transaction could fill it, and freed pages are counted (store_stats()). When the disk is
  * full, the log keeps working as long as its files have space. STORE_REDO_MAX limits the data that waits for a
@@ -31,7 +32,7 @@
 
 /* The log file size that triggers a checkpoint. Large enough that frequently written or adjacent rows share one page
  * write. */
-#define STORE_FOLD_BYTES ((uint64_t)16 << 20)
+#define STORE_CHECKPOINT_BYTES ((uint64_t)16 << 20)
 /* A log file of this size accepts no more entries. This also bounds a checkpoint's dirty pages and memory. */
 #define STORE_REDO_MAX ((uint64_t)64 << 20)
 
@@ -74,27 +75,27 @@ void store_load_end(struct store *s);
 int store_write(struct store *s, const struct effect_store *const *batches, size_t batches_n);
 
 /* Returns the message for the writer's last failure. Valid until the next call on the store. */
-const char *store_why(struct store *s);
+const char *store_last_error(struct store *s);
 
 /* ---- checkpoints ---- */
 
 /* Overrides STORE_CHECKPOINT_BYTES. */
-void store_fold_at(struct store *s, uint64_t bytes);
+void store_set_checkpoint_size(struct store *s, uint64_t bytes);
 /* True if a log file is sealed, the active one has reached the checkpoint size, or only a checkpoint can free space. */
-bool store_wants_fold(const struct store *s);
+bool store_needs_checkpoint(const struct store *s);
 /* True if a log file is sealed: its checkpoint is pending or running. */
 bool store_has_sealed(const struct store *s);
 /* True if the active log file is full. Do not write until the pending checkpoint has finished. */
-bool store_is_behind(const struct store *s);
+bool store_is_log_full(const struct store *s);
 
 /* Seals the active log file and switches to the other one. Does nothing if a failed checkpoint has left a sealed
  * file. */
-void store_fold_begin(struct store *s);
+void store_checkpoint_begin(struct store *s);
 /* Applies the sealed log file to the LMDB file. Returns 0, or STORE_FULL, STORE_PERMISSION or STORE_BROKEN with the
  * reason in *why. A failure loses nothing; retry later. */
-int store_fold(struct store *s, struct buf *why);
+int store_checkpoint(struct store *s, struct buf *why);
 /* Takes the result of store_checkpoint(). On success, the sealed log file becomes free for reuse. */
-void store_fold_end(struct store *s, int problem);
+void store_checkpoint_end(struct store *s, int problem);
 
 /* Writes a compacted copy of all checkpointed data to `path`. Call it instead of store_checkpoint(), or after it.
  * store_open() accepts the copy as registry.mdb. Returns 0, or an enum store_problem with the reason in *why. */
@@ -102,12 +103,12 @@ int store_copy(struct store *s, const char *path, struct buf *why);
 
 /* Statistics for `kith info`. Any thread may read them. */
 struct store_stats {
-    uint64_t syncs;      /* log syncs since the store was opened; measures group commit */
-    uint64_t folds;      /* successful checkpoints */
-    uint64_t redo_bytes; /* in the log, not checkpointed yet */
-    uint64_t file_bytes; /* up to the last page in use */
-    uint64_t map_bytes;  /* size of the memory map */
-    uint64_t free_pages; /* pages on LMDB's free list */
+    uint64_t syncs;       /* log syncs since the store was opened; measures group commit */
+    uint64_t checkpoints; /* successful checkpoints */
+    uint64_t redo_bytes;  /* in the log, not checkpointed yet */
+    uint64_t file_bytes;  /* up to the last page in use */
+    uint64_t map_bytes;   /* size of the memory map */
+    uint64_t free_pages;  /* pages on LMDB's free list */
 };
 
 void store_stats(const struct store *s, struct store_stats *ret);

@@ -5,14 +5,14 @@
 #include <errno.h>
 #include <sys/stat.h>
 
-struct reading {
+struct backup_reader {
     MDB_env *env;
     MDB_txn *txn;
 };
 
 /* Opens the backup and starts a read transaction. Like store_open(), rejects a file that ends before its last used
  * page. */
-static int open_file(struct reading *r, const char *path)
+static int open_file(struct backup_reader *r, const char *path)
 {
     MDB_envinfo info;
     MDB_stat stat_;
@@ -34,7 +34,7 @@ static int open_file(struct reading *r, const char *path)
     return mdb_txn_begin(r->env, NULL, MDB_RDONLY, &r->txn);
 }
 
-static void close_file(struct reading *r)
+static void close_file(struct backup_reader *r)
 {
     if (r->txn)
         mdb_txn_abort(r->txn);
@@ -42,7 +42,7 @@ static void close_file(struct reading *r)
         mdb_env_close(r->env);
 }
 
-static int read_records(struct reading *r, struct arena *mem, const struct bytes **ret,
+static int read_records(struct backup_reader *r, struct arena *mem, const struct bytes **ret,
                         size_t *ret_n)
 {
     MDB_dbi about, record;
@@ -74,7 +74,7 @@ static int read_records(struct reading *r, struct arena *mem, const struct bytes
 int backup_read(const char *path, struct arena *mem, const struct bytes **ret_records,
                 size_t *ret_records_n, struct buf *why)
 {
-    struct reading r = {0};
+    struct backup_reader r = {0};
     int rc = open_file(&r, path);
 
     if (!rc)

@@ -17,7 +17,7 @@ static void on_removed(void *arg, int status, const char *why)
 
     if (status != 0)
         log_line(LOG_WARN_, "cannot empty %s/" TRASH ": %s", d->data, why);
-    if (d->again)
+    if (d->pending)
         empty_trash(d);
 }
 
@@ -30,7 +30,7 @@ static void empty_trash(struct discards *d)
                                 .ended = on_removed,
                                 .arg = d};
 
-    d->again = false;
+    d->pending = false;
     if (program_start(&d->remover, d->set, &plan, &why) != 0)
         on_removed(d, 1, buf_cstr(&why));
     buf_deinit(&why);
@@ -48,8 +48,8 @@ void discards_add(struct discards *d, struct pollset *set, const char *data,
     mkdir(arena_printf(&mem, "%s/" TRASH, data), 0700);
     if (rename(arena_printf(&mem, "%s/" CONTAINER_WRITABLE "/%s", data, id.s),
                arena_printf(&mem, "%s/" TRASH "/%s", data, id.s)) == 0)
-        d->again = true;
-    if (d->again && !d->remover.runs)
+        d->pending = true;
+    if (d->pending && !d->remover.running)
         empty_trash(d);
     arena_deinit(&mem);
 }

@@ -12,7 +12,7 @@ struct discards { /* valid when zeroed */
     struct program remover;
     struct pollset *set;
     const char *data;
-    bool again; /* layers were added to the trash while the remover ran */
+    bool pending; /* layers were added to the trash while the remover ran */
 };
 
 /* `set` and `data`, the daemon's directory, are borrowed until discards_deinit(). */

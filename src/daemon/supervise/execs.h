@@ -12,10 +12,10 @@
 
 #include <czmq.h>
 
-#define EXECS_MAX       16
-#define EXECS_KEPT      (256u << 10)    /* bytes of unacknowledged output at which reading pauses */
-#define EXECS_WAIT_US   (5 * KITH_SEC)  /* the longest that a poll is held open */
-#define EXECS_SILENT_US (30 * KITH_SEC) /* a session without a poll for this long is closed */
+#define EXECS_MAX        16
+#define EXECS_BUFFER_MAX (256u << 10)   /* bytes of unacknowledged output at which reading pauses */
+#define EXECS_WAIT_US    (5 * KITH_SEC) /* the longest that a poll is held open */
+#define EXECS_IDLE_US    (30 * KITH_SEC) /* a session without a poll for this long is closed */
 
 struct execs;
 
@@ -29,13 +29,13 @@ struct execs_config { /* borrowed until execs_free() */
 struct execs *execs_new(const struct execs_config *c);
 void execs_free(struct execs *s); /* kills the running programs; accepts NULL */
 
-void execs_ask(struct execs *s, const struct effect_exec *e);
+void execs_handle_request(struct execs *s, const struct effect_exec *e);
 
 /* Kills the programs that `kith exec` runs in this instance, whose process has exited. Its data may move next. */
 void execs_instance_exited(struct execs *s, const struct ulid *instance);
 
 /* Reaps programs, answers due polls and expires sessions. Call it after each pollset_wait(). */
-void execs_time(struct execs *s, kith_time now_us);
+void execs_tick(struct execs *s, kith_time now_us);
 kith_time execs_deadline(const struct execs *s);
 
 #endif

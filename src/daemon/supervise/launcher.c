@@ -13,7 +13,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-static int launch(struct launched *l, struct spawn_plan *plan)
+static int spawn_child(struct launched *l, struct spawn_plan *plan)
 {
     pid_t pid;
     plan->no_search = plan->close_others = plan->sets_mask = true;
@@ -24,8 +24,8 @@ static int launch(struct launched *l, struct spawn_plan *plan)
     return errno != 0 || !process_open(&l->process, pid, /* start_time= */ 0);
 }
 
-static int launch_holding(struct launched *ret, const char *kith_run, const char *dir, int lock_fd,
-                          int secrets_fd)
+static int spawn_runner(struct launched *ret, const char *kith_run, const char *dir, int lock_fd,
+                        int secrets_fd)
 {
     int report[2];
     if (pipe2(report, O_CLOEXEC | O_NONBLOCK | O_DIRECT) < 0)
@@ -37,7 +37,7 @@ static int launch_holding(struct launched *ret, const char *kith_run, const char
         .fds_n = RUNSECRETS_FD + (secrets_fd >= 0),
     };
     *ret = (struct launched){.report_fd = report[0]};
-    int rc = launch(ret, &plan);
+    int rc = spawn_child(ret, &plan);
     int why = errno;
     close(report[1]);
     if (rc != 0)
@@ -46,49 +46,51 @@ static int launch_holding(struct launched *ret, const char *kith_run, const char
     return rc;
 }
 
-int launcher_runner(struct launched *ret, const char *kith_run, const char *dir, int lock_fd,
-                    const struct run_secrets *secrets)
+int launcher_start_runner(struct launched *ret, const char *kith_run, const char *dir, int lock_fd,
+                          const struct run_secrets *secrets)
 {
     if (secrets->secrets_n == 0)
-        return launch_holding(ret, kith_run, dir, lock_fd, /* secrets_fd= */ -1);
-    int fd = runsecrets_hold(secrets);
+        return spawn_runner(ret, kith_run, dir, lock_fd, /* secrets_fd= */ -1);
+    int fd = runsecrets_to_memfd(secrets);
     if (fd < 0)
         return 1;
-    int rc = launch_holding(ret, kith_run, dir, lock_fd, fd);
+    int rc = spawn_runner(ret, kith_run, dir, lock_fd, fd);
     int why = errno;
     close(fd);
     errno = why;
     return rc;
 }
 
-int launcher_check(struct launched *ret, char *const argv[], char *const env[])
+int launcher_start_check(struct launched *ret, char *const argv[], char *const env[])
 {
-    return launcher_joined(ret, argv, env, (const int[]){SPAWN_NULL, SPAWN_NULL, SPAWN_NULL});
+    return launcher_start_with_stdio(ret, argv, env,
+                                     (const int[]){SPAWN_NULL, SPAWN_NULL, SPAWN_NULL});
 }
 
-int launcher_joined(struct launched *ret, char *const argv[], char *const env[], const int fds[3])
+int launcher_start_with_stdio(struct launched *ret, char *const argv[], char *const env[],
+                              const int fds[3])
 {
     struct spawn_plan plan = {
         .argv = SPAWN_ARGV(argv), .env = env, .fds = {fds[0], fds[1], fds[2]}, .fds_n = 3};
     *ret = (struct launched){.report_fd = -1};
-    return launch(ret, &plan);
+    return spawn_child(ret, &plan);
 }
 
 /* ---- users ---- */
 
-#define GROUPS_MAX 64
-#define ROOM       16384 /* for getpwnam_r() */
+#define GROUPS_MAX          64
+#define PASSWD_BUFFER_BYTES 16384 /* for getpwnam_r() */
 
-struct bytes user_ids(struct arena *mem, struct bytes name)
+struct bytes launcher_resolve_user(struct arena *mem, struct bytes name)
 {
     const char *user = arena_str(mem, name);
-    char *room = arena_alloc(mem, ROOM);
+    char *buffer = arena_alloc(mem, PASSWD_BUFFER_BYTES);
     struct passwd found, *p = NULL;
     gid_t groups[GROUPS_MAX];
     int n = GROUPS_MAX;
     struct buf text = {0};
-    if (geteuid() != 0 || getpwnam_r(user, &found, room, ROOM, &p) != 0 || p == NULL ||
-        getgrouplist(user, p->pw_gid, groups, &n) < 0)
+    if (geteuid() != 0 || getpwnam_r(user, &found, buffer, PASSWD_BUFFER_BYTES, &p) != 0 ||
+        p == NULL || getgrouplist(user, p->pw_gid, groups, &n) < 0)
         return (struct bytes){0};
     buf_printf(&text, "%u:%u:", (unsigned)p->pw_uid, (unsigned)p->pw_gid);
     for (int i = 0; i < n; i++)

@@ -15,13 +15,14 @@ struct launched {
 };
 
 /* Starts `kith-run DIR`, and passes it the lock and the secrets (runsecrets.h). Returns 0, or 1 with errno set. */
-int launcher_runner(struct launched *ret, const char *kith_run, const char *dir, int lock_fd,
-                    const struct run_secrets *secrets);
+int launcher_start_runner(struct launched *ret, const char *kith_run, const char *dir, int lock_fd,
+                          const struct run_secrets *secrets);
 
 /* Starts kith-run, whose path is argv[0], with /dev/null as its stdio. Returns 0, or 1 with errno set. */
-int launcher_check(struct launched *ret, char *const argv[], char *const env[]);
+int launcher_start_check(struct launched *ret, char *const argv[], char *const env[]);
 /* Like launcher_start_check(), with `fds` as stdin, stdout and stderr. */
-int launcher_joined(struct launched *ret, char *const argv[], char *const env[], const int fds[3]);
+int launcher_start_with_stdio(struct launched *ret, char *const argv[], char *const env[],
+                              const int fds[3]);
 
 /* ---- users ---- */
 
@@ -32,6 +33,6 @@ int launcher_joined(struct launched *ret, char *const argv[], char *const env[],
 
 /* Returns "UID:GID:GROUP,GROUP...", allocated in `mem`. The result is empty if the user is unknown or has too many
  * groups, or if this process is not root. kith-run then reports any error. */
-struct bytes user_ids(struct arena *mem, struct bytes name);
+struct bytes launcher_resolve_user(struct arena *mem, struct bytes name);
 
 #endif

@@ -39,11 +39,11 @@ struct instance {
     char *dir;
     int report_fd; /* -1 once kith-run has reported the result of the start */
     /* The report of a failed start. Held back until kith-run has cleaned up and exited, so that a retry is possible. */
-    struct report *failed;
+    struct report *failure_report;
     struct lineage_found data; /* the persistent data at the start; zero if stateless */
     struct process runner;     /* its kith-run */
     kith_time kill_at_us;      /* KITH_NEVER, or when kith-run itself is killed */
-    struct pollset_item end_item, report_item; /* for the pidfd, if any, and for report_fd */
+    struct pollset_item exit_item, report_item; /* for the pidfd, if any, and for report_fd */
     TREE_ENTRY(instance) by_id;
 };
 
@@ -85,7 +85,7 @@ struct procs *procs_new(const struct procs_config *c)
     return p;
 }
 
-static void end_report(struct instance *i)
+static void close_report_fd(struct instance *i)
 {
     pollset_remove(&i->report_item);
     if (i->report_fd >= 0)
@@ -93,14 +93,14 @@ static void end_report(struct instance *i)
     i->report_fd = -1;
 }
 
-static void forget(struct procs *p, struct instance *i)
+static void remove_instance(struct procs *p, struct instance *i)
 {
     TREE_REMOVE(instance_tree, &p->instances, i);
-    end_report(i);
-    pollset_remove(&i->end_item);
+    close_report_fd(i);
+    pollset_remove(&i->exit_item);
     process_close(&i->runner);
-    if (i->failed != NULL)
-        report_free(i->failed);
+    if (i->failure_report != NULL)
+        report_free(i->failure_report);
     mem_free(i->dir);
     mem_free(i);
 }
@@ -111,7 +111,7 @@ void procs_free(struct procs *p)
         return;
     struct instance *i, *next;
     TREE_FOREACH_SAFE(i, instance_tree, &p->instances, next)
-    forget(p, i);
+    remove_instance(p, i);
     execs_free(p->execs);
     sizes_free(p->sizes);
     discards_deinit(&p->discards);
@@ -125,15 +125,15 @@ void procs_free(struct procs *p)
 }
 
 /* Returns NULL if the instance is not running. */
-static struct instance *procs_instance(struct procs *p, const struct ulid *id)
+static struct instance *find_running(struct procs *p, const struct ulid *id)
 {
     struct instance key = {.id = *id};
     return TREE_FIND(instance_tree, &p->instances, &key);
 }
 
 /* Adds an instance, and watches for its exit and its reports. `report_fd` is -1 for an adopted instance. */
-static void procs_watch(struct procs *p, const struct ulid *id, const char *dir,
-                        const struct process *runner, int report_fd)
+static void watch_instance(struct procs *p, const struct ulid *id, const char *dir,
+                           const struct process *runner, int report_fd)
 {
     struct instance *i = mem_alloc(sizeof *i);
     *i = (struct instance){
@@ -141,12 +141,13 @@ static void procs_watch(struct procs *p, const struct ulid *id, const char *dir,
     i->kill_at_us = KITH_NEVER;
     TREE_INSERT(instance_tree, &p->instances, i);
     if (runner->pidfd >= 0)
-        pollset_add_fd(&p->set, &i->end_item, runner->pidfd, /* tell= */ NULL, /* arg= */ NULL);
+        pollset_add_fd(&p->set, &i->exit_item, runner->pidfd, /* on_ready= */ NULL,
+                       /* arg= */ NULL);
     if (report_fd >= 0)
-        pollset_add_fd(&p->set, &i->report_item, report_fd, /* tell= */ NULL, /* arg= */ NULL);
+        pollset_add_fd(&p->set, &i->report_item, report_fd, /* on_ready= */ NULL, /* arg= */ NULL);
 }
 
-static bool procs_dir(const struct procs *p, const struct ulid *id, char out[RUNDIR_PATH_MAX])
+static bool instance_dir(const struct procs *p, const struct ulid *id, char out[RUNDIR_PATH_MAX])
 {
     return rundir_path(out, p->run, ulid_text(id).s, NULL);
 }
@@ -160,33 +161,33 @@ static struct report *started_report(const struct ulid *id, const struct lineage
     r->event.started = *started;
     r->event.started.instance = *id;
     r->event.started.data = data->data;
-    r->event.started.aside = data->aside;
+    r->event.started.aside = data->retained;
     r->event.started.why = arena_bytes(&r->mem, started->why);
     return r;
 }
 
-static void tell_started(struct procs *p, const struct ulid *id, const struct lineage_found *data,
+static void send_started(struct procs *p, const struct ulid *id, const struct lineage_found *data,
                          const struct event_started *started)
 {
-    mail_send(p->pipe, started_report(id, data, started));
+    actor_msg_send(p->pipe, started_report(id, data, started));
 }
 
-static void tell_exited(struct procs *p, const struct ulid *id, const struct run_exit *e)
+static void send_exited(struct procs *p, const struct ulid *id, const struct run_exit *e)
 {
     struct report *r = report_new(EVENT_EXITED);
     if (p->execs != NULL)
         execs_instance_exited(p->execs, id);
     r->event.exited = (struct event_exited){
         .instance = *id, .exit_status = e->status, .ran_out = e->ran_out, .lapsed = e->lapsed};
-    mail_send(p->pipe, r);
+    actor_msg_send(p->pipe, r);
 }
 
 /* ---- the directory of an instance ---- */
 
 /* Rewrites a running instance's files, and notifies kith-run only if their content has changed. */
-static void procs_renew_files(struct procs *p, const struct effect_files *e)
+static void update_files(struct procs *p, const struct effect_files *e)
 {
-    struct instance *i = procs_instance(p, &e->instance);
+    struct instance *i = find_running(p, &e->instance);
     struct arena mem = {0};
     struct run_intent intent;
     bool changed = false;
@@ -199,12 +200,12 @@ static void procs_renew_files(struct procs *p, const struct effect_files *e)
         log_line(LOG_WARN_, "instance %s keeps its previous files: %s", ulid_text(&e->instance).s,
                  why);
     else if (changed)
-        process_signal(&i->runner, SIGRTMIN, RUNFILES_NEWS);
+        process_signal(&i->runner, SIGRTMIN, RUNFILES_CHANGED);
     arena_deinit(&mem);
 }
 
 /* Writes the file `source`, unless it is up to date. Returns true if the content differed. */
-static bool procs_put_source(const char *dir, const struct run_source *source)
+static bool write_log_source(const char *dir, const struct run_source *source)
 {
     struct arena mem = {0};
     struct buf out = {0};
@@ -218,39 +219,39 @@ static bool procs_put_source(const char *dir, const struct run_source *source)
     return changed;
 }
 
-static void procs_renew_source(struct procs *p, const struct effect_log_source *e)
+static void update_log_source(struct procs *p, const struct effect_log_source *e)
 {
-    struct instance *i = procs_instance(p, &e->instance);
+    struct instance *i = find_running(p, &e->instance);
     struct arena mem = {0};
     struct run_intent intent;
-    if (i != NULL && procs_put_source(i->dir, &e->source) && rundir_intent(i->dir, &intent, &mem) &&
+    if (i != NULL && write_log_source(i->dir, &e->source) && rundir_intent(i->dir, &intent, &mem) &&
         intent.log_files == 0)
-        process_signal(&i->runner, SIGRTMIN, RUNFILES_NEWS);
+        process_signal(&i->runner, SIGRTMIN, RUNFILES_CHANGED);
     arena_deinit(&mem);
 }
 
 /* Measures an instance's disk usage: its data directory and its container's writable layer. The id may also be a
  * volume's. */
-static void procs_measure(struct procs *p, const struct effect_size *e)
+static void measure_disk_usage(struct procs *p, const struct effect_size *e)
 {
     const struct ulid *id = &e->id;
     /* A data directory may have the same id as the first instance that used it. */
-    struct instance *i = e->directory.len ? NULL : procs_instance(p, id);
+    struct instance *i = e->directory.len ? NULL : find_running(p, id);
     struct arena mem = {0};
     struct run_intent intent;
     if (p->sizes == NULL)
         p->sizes = sizes_new(&p->set, p->pipe, p->kith_run);
     if (i != NULL && rundir_intent(i->dir, &intent, &mem)) {
-        const char *box = arena_printf(&mem, "%s/%s/%s/upper", p->data,
-                                       ulid_is_zero(&intent.version) ? "boxes" : CONTAINER_WRITABLE,
-                                       ulid_text(id).s);
+        const char *writable_layer = arena_printf(
+            &mem, "%s/%s/%s/upper", p->data,
+            ulid_is_zero(&intent.version) ? "boxes" : CONTAINER_WRITABLE, ulid_text(id).s);
         const char *directory = pool_layout_follow(arena_str(&mem, intent.data_dir), &mem);
 
-        sizes_ask(p->sizes, id, (const char *[]){directory, box, NULL});
+        sizes_request(p->sizes, id, (const char *[]){directory, writable_layer, NULL});
     } else {
         const char *volume = storage_volume_path(&mem, p->data, id, e->directory);
         if (volume && access(volume, F_OK) == 0)
-            sizes_ask(p->sizes, id, (const char *[]){pool_layout_follow(volume, &mem), NULL});
+            sizes_request(p->sizes, id, (const char *[]){pool_layout_follow(volume, &mem), NULL});
     }
     arena_deinit(&mem);
 }
@@ -281,7 +282,7 @@ static bool make_intent(struct procs *p, const struct effect_start *e, struct ru
     ret->user =
         e->user.len > 0 || e->container.image.len > 0 ? e->user : bytes_str(p->default_user);
     if (e->container.image.len == 0 && ret->user.len > 0)
-        ret->ids = user_ids(mem, ret->user);
+        ret->ids = launcher_resolve_user(mem, ret->user);
     ret->ports = e->ports;
     ret->ports_n = e->ports_n;
     ret->stop = e->stop;
@@ -308,9 +309,10 @@ static bool make_intent(struct procs *p, const struct effect_start *e, struct ru
 
 /* Writes the intent and starts kith-run under the directory's lock. Returns NULL, or an error message. On failure,
  * *ret_by_host is true if the host is at fault. */
-static const char *launch(struct procs *p, const struct effect_start *e,
-                          const struct run_intent *intent, const char *dir,
-                          const struct lineage_found *data, bool *ret_by_host, struct arena *mem)
+static const char *launch_runner(struct procs *p, const struct effect_start *e,
+                                 const struct run_intent *intent, const char *dir,
+                                 const struct lineage_found *data, bool *ret_by_host,
+                                 struct arena *mem)
 {
     *ret_by_host = true;
     if (!rundir_make(p->run, 0700) || !rundir_make(dir, 0700))
@@ -322,54 +324,56 @@ static const char *launch(struct procs *p, const struct effect_start *e,
                                     : arena_printf(mem, "cannot lock %s: %s", dir, strerror(errno));
     rundir_clean(dir);
     struct procenv_directories directories = procenv_directories(mem, p->data, intent);
-    const char *wrong = runfiles_put(dir, e->files, e->files_n, &directories, ret_by_host, mem);
-    if (wrong != NULL) {
+    const char *files_error =
+        runfiles_put(dir, e->files, e->files_n, &directories, ret_by_host, mem);
+    if (files_error != NULL) {
         close(lock);
-        return wrong;
+        return files_error;
     }
     *ret_by_host = true;
-    (void)procs_put_source(dir, &e->source);
+    (void)write_log_source(dir, &e->source);
     struct buf out = {0};
     run_intent_encode(&out, intent);
     int rc = rundir_write(dir, "intent", buf_bytes(&out), /* sync= */ true);
-    const char *failed = rc == 0 ? arena_printf(mem, "start %s", p->kith_run)
-                                 : arena_printf(mem, "write %s/intent", dir);
+    const char *step = rc == 0 ? arena_printf(mem, "start %s", p->kith_run)
+                               : arena_printf(mem, "write %s/intent", dir);
     buf_deinit(&out);
     struct launched s;
     struct run_secrets secrets = secrets_of(e);
     if (rc == 0)
-        rc = launcher_runner(&s, p->kith_run, dir, lock, &secrets);
+        rc = launcher_start_runner(&s, p->kith_run, dir, lock, &secrets);
     int why = errno;
     close(lock);
     if (rc != 0) {
         rundir_clean(dir);
-        return arena_printf(mem, "cannot %s: %s", failed, strerror(why));
+        return arena_printf(mem, "cannot %s: %s", step, strerror(why));
     }
-    procs_watch(p, &intent->instance, dir, &s.process, s.report_fd);
-    procs_instance(p, &intent->instance)->data = *data;
+    watch_instance(p, &intent->instance, dir, &s.process, s.report_fd);
+    find_running(p, &intent->instance)->data = *data;
     return NULL;
 }
 
 /* Prepares the data directory of an instance with persistent data. Returns NULL, or an error message. */
-static const char *settle_data(const struct effect_start *e, const struct run_intent *intent,
-                               struct lineage_found *ret, bool *ret_by_host, struct arena *mem)
+static const char *prepare_data(const struct effect_start *e, const struct run_intent *intent,
+                                struct lineage_found *ret, bool *ret_by_host, struct arena *mem)
 {
     struct lineage_want want = {.instance = e->instance,
                                 .data = e->data,
-                                .state = e->state,
-                                .began = e->began,
-                                .anew = e->anew};
+                                .stateful = e->state,
+                                .already_created = e->began,
+                                .start_empty = e->anew};
     struct buf why = {0};
     const char *text = NULL;
-    int rc = e->data_counts ? lineage_begin(arena_str(mem, intent->data_dir), &want, ret, &why) : 0;
+    int rc =
+        e->data_counts ? lineage_prepare(arena_str(mem, intent->data_dir), &want, ret, &why) : 0;
     if (rc != 0)
         text = arena_str(mem, buf_bytes(&why));
-    *ret_by_host = rc == LINEAGE_HOST;
+    *ret_by_host = rc == LINEAGE_IO_ERROR;
     buf_deinit(&why);
     return text;
 }
 
-static void start(struct procs *p, const struct effect_start *e)
+static void start_instance(struct procs *p, const struct effect_start *e)
 {
     char dir[RUNDIR_PATH_MAX];
     struct arena mem = {0};
@@ -377,31 +381,32 @@ static void start(struct procs *p, const struct effect_start *e)
     struct lineage_found data = {0};
     const char *why = NULL;
     bool by_host = false;
-    if (procs_instance(p, &e->instance) != NULL)
+    if (find_running(p, &e->instance) != NULL)
         why = "it is already running";
-    else if (!procs_dir(p, &e->instance, dir))
+    else if (!instance_dir(p, &e->instance, dir))
         why = "the path of the data directory is too long";
     else if (make_intent(p, e, &intent, &mem, &why) &&
-             (why = settle_data(e, &intent, &data, &by_host, &mem)) == NULL)
-        why = launch(p, e, &intent, dir, &data, &by_host, &mem);
+             (why = prepare_data(e, &intent, &data, &by_host, &mem)) == NULL)
+        why = launch_runner(p, e, &intent, dir, &data, &by_host, &mem);
     if (why != NULL)
-        tell_started(p, &e->instance, &data,
+        send_started(p, &e->instance, &data,
                      &(struct event_started){.why = bytes_str(why), .by_host = by_host});
     arena_deinit(&mem);
 }
 
 /* Parses a success report, which begins with "+". An older kith-run puts the pid and the start time only into its
  * state file. Returns false for any other report. */
-static bool has_started(const struct instance *i, const char *text, struct event_started *ret)
+static bool parse_started_report(const struct instance *i, const char *text,
+                                 struct event_started *ret)
 {
     struct arena mem = {0};
     struct run_state state = {0};
-    bool told = text[0] == '+' &&
-                (sscanf(text + 1, RUNDIR_STARTED_FORMAT, &state.pid, &state.started_ms) == 2 ||
-                 rundir_state(i->dir, &state, &mem));
+    bool ok = text[0] == '+' &&
+              (sscanf(text + 1, RUNDIR_STARTED_FORMAT, &state.pid, &state.started_ms) == 2 ||
+               rundir_state(i->dir, &state, &mem));
     *ret = (struct event_started){.pid = state.pid, .started_ms = state.started_ms};
     arena_deinit(&mem);
-    return told;
+    return ok;
 }
 
 /* Handles a report from kith-run about the start, or EOF if kith-run exited without one. */
@@ -411,14 +416,14 @@ static void on_report(struct procs *p, struct instance *i)
     struct event_started started;
     ssize_t got = read(i->report_fd, text, sizeof text - 1);
     text[got > 0 ? got : 0] = '\0';
-    if (text[0] == RUNDIR_FETCHES) {
-        tell_started(p, &i->id, &i->data,
+    if (text[0] == RUNDIR_PROGRESS) {
+        send_started(p, &i->id, &i->data,
                      &(struct event_started){.why = bytes_str(text + 1), .fetches = true});
         return;
     }
-    end_report(i);
-    if (has_started(i, text, &started)) {
-        tell_started(p, &i->id, &i->data, &started);
+    close_report_fd(i);
+    if (parse_started_report(i, text, &started)) {
+        send_started(p, &i->id, &i->data, &started);
     } else {
         const char *why = text[0] == '-' || text[0] == RUNDIR_HOOK_FAILED
                               ? text + 1
@@ -428,7 +433,7 @@ static void on_report(struct procs *p, struct instance *i)
         started = (struct event_started){.why = bytes_str(why), .by_host = by_host};
         if (text[0] == RUNDIR_HOOK_FAILED && rundir_exit(i->dir, &e))
             started.hook_status = e.status;
-        i->failed = started_report(&i->id, &i->data, &started);
+        i->failure_report = started_report(&i->id, &i->data, &started);
         rundir_clean(i->dir);
     }
 }
@@ -437,7 +442,7 @@ static void on_report(struct procs *p, struct instance *i)
 
 /* Handles kith-run's exit. Normally it has written the exit status and killed the instance's processes. If there is
  * no status, they are killed here. */
-static void on_end(struct procs *p, struct instance *i)
+static void on_runner_exit(struct procs *p, struct instance *i)
 {
     struct run_exit e;
     struct stat st;
@@ -454,18 +459,18 @@ static void on_end(struct procs *p, struct instance *i)
         confine_sweep("", ulid_text(&i->id).s);
     }
     process_reap(&i->runner); /* no effect on an adopted process, which is not our child */
-    if (i->failed != NULL)
-        mail_send(p->pipe, i->failed);
-    i->failed = NULL;
+    if (i->failure_report != NULL)
+        actor_msg_send(p->pipe, i->failure_report);
+    i->failure_report = NULL;
     /* After a failed start there is no intent file, and EVENT_STARTED has reported the failure. */
     if (rundir_path(intent, i->dir, "intent", NULL) && stat(intent, &st) == 0)
-        tell_exited(p, &i->id, &e);
-    forget(p, i);
+        send_exited(p, &i->id, &e);
+    remove_instance(p, i);
 }
 
-static void pass_signal(struct procs *p, const struct effect_signal *e)
+static void forward_signal(struct procs *p, const struct effect_signal *e)
 {
-    struct instance *i = procs_instance(p, &e->instance);
+    struct instance *i = find_running(p, &e->instance);
     if (i == NULL)
         return;
     /* The file `told` records a stop request. SIGHUP only announces a change. */
@@ -477,9 +482,9 @@ static void pass_signal(struct procs *p, const struct effect_signal *e)
 }
 
 /* Writes the new lease. kith-run reads the file when its current lease expires. */
-static void extend(struct procs *p, const struct effect_lease *e)
+static void extend_lease(struct procs *p, const struct effect_lease *e)
 {
-    struct instance *i = procs_instance(p, &e->instance);
+    struct instance *i = find_running(p, &e->instance);
     struct run_lease lease = {.until_us = e->until_us};
     struct buf out = {0};
     run_lease_encode(&out, &lease);
@@ -503,10 +508,10 @@ static void kill_overdue(struct procs *p, kith_time now_us)
     }
 }
 
-static void clean(struct procs *p, const struct ulid *id)
+static void clean_instance(struct procs *p, const struct ulid *id)
 {
     char dir[RUNDIR_PATH_MAX];
-    if (procs_instance(p, id) != NULL || !procs_dir(p, id, dir))
+    if (find_running(p, id) != NULL || !instance_dir(p, id, dir))
         return;
     rundir_clean(dir);
     runsecrets_remove(id); /* left behind if kith-run was killed */
@@ -515,7 +520,7 @@ static void clean(struct procs *p, const struct ulid *id)
 
 /* Applies log retention and schedules the next pass. The delay is capped at an hour, because the wall clock may be
  * set meanwhile. */
-static void sweep(struct procs *p)
+static void sweep_logs(struct procs *p)
 {
     int64_t wall_ms = clock_wall_us() / KITH_MS, due_ms = log_retention_sweep(p->run, wall_ms);
     kith_time left_us = kith_time_min(due_ms - wall_ms, KITH_HOUR / KITH_MS) * KITH_MS;
@@ -527,54 +532,54 @@ static void sweep(struct procs *p)
 /* ---- the actor ---- */
 
 /* Reports which of the ports are in use. */
-static void procs_claim(struct procs *p, const struct effect_claim *e)
+static void check_ports(struct procs *p, const struct effect_claim *e)
 {
     struct report *r = report_new(EVENT_CLAIMED);
-    struct bound_port *taken = arena_array(&r->mem, e->ports_n, sizeof *taken);
+    struct bound_port *in_use = arena_array(&r->mem, e->ports_n, sizeof *in_use);
     uint32_t count = 0;
     for (uint32_t i = 0; i < e->ports_n; i++) {
         if (tcp_try_port(e->addr, e->ports[i].port) == 0)
             continue;
-        taken[count] = e->ports[i];
-        taken[count++].name = arena_bytes(&r->mem, e->ports[i].name);
+        in_use[count] = e->ports[i];
+        in_use[count++].name = arena_bytes(&r->mem, e->ports[i].name);
     }
     r->event.claimed =
-        (struct event_claimed){.instance = e->instance, .ports = taken, .ports_n = count};
-    mail_send(p->pipe, r);
+        (struct event_claimed){.instance = e->instance, .ports = in_use, .ports_n = count};
+    actor_msg_send(p->pipe, r);
 }
 
 static void on_job(struct procs *p, const struct effect *e)
 {
     switch (e->kind) {
     case EFFECT_START:
-        start(p, &e->start);
+        start_instance(p, &e->start);
         break;
     case EFFECT_FILES:
-        procs_renew_files(p, &e->files);
+        update_files(p, &e->files);
         break;
     case EFFECT_SIZE:
-        procs_measure(p, &e->size);
+        measure_disk_usage(p, &e->size);
         break;
     case EFFECT_SIGNAL:
-        pass_signal(p, &e->signal);
+        forward_signal(p, &e->signal);
         break;
     case EFFECT_LEASE:
-        extend(p, &e->lease);
+        extend_lease(p, &e->lease);
         break;
     case EFFECT_CLEAN:
-        clean(p, &e->clean);
+        clean_instance(p, &e->clean);
         break;
     case EFFECT_DISCARD:
         discards_add(&p->discards, &p->set, p->data, &e->clean);
         break;
     case EFFECT_CLAIM:
-        procs_claim(p, &e->claim);
+        check_ports(p, &e->claim);
         break;
     case EFFECT_READ_ZONE:
-        mail_send(p->pipe, zoneinfo_read(e->read_zone));
+        actor_msg_send(p->pipe, zoneinfo_read(e->read_zone));
         break;
     case EFFECT_LOG_SOURCE:
-        procs_renew_source(p, &e->log_source);
+        update_log_source(p, &e->log_source);
         break;
     case EFFECT_EXEC:
         if (p->execs == NULL)
@@ -583,56 +588,57 @@ static void on_job(struct procs *p, const struct effect *e)
                                                         .data = p->data,
                                                         .kith_run = p->kith_run,
                                                         .open_files = p->open_files});
-        execs_ask(p->execs, &e->exec);
+        execs_handle_request(p->execs, &e->exec);
         break;
     default:
         break;
     }
 }
 
-static void take_jobs(struct procs *p, bool *ret_end)
+static void receive_jobs(struct procs *p, bool *ret_end)
 {
-    for (struct job *j; (j = mail_receive(p->pipe, ret_end)) != NULL;) {
+    for (struct job *j; (j = actor_msg_receive(p->pipe, ret_end)) != NULL;) {
         on_job(p, &j->effects.items[0]);
         job_free(j);
     }
 }
 
-static kith_time deadline(const struct procs *p)
+static kith_time next_deadline(const struct procs *p)
 {
     kith_time until_us = p->execs != NULL ? execs_deadline(p->execs) : KITH_NEVER;
     until_us = kith_time_min(until_us, p->sweep_us);
     struct instance *i;
     TREE_FOREACH (i, instance_tree, (struct instance_tree *)&p->instances) {
         if (i->runner.pidfd < 0)
-            until_us = kith_time_min(until_us, clock_now_us() + PROCFS_LOOK_US);
+            until_us = kith_time_min(until_us, clock_now_us() + PROCFS_POLL_US);
         until_us = kith_time_min(until_us, i->kill_at_us);
     }
     return until_us;
 }
 
-static void turn(struct procs *p, bool *ret_end)
+static void poll_once(struct procs *p, bool *ret_end)
 {
     struct instance *i, *next;
-    pollset_wait(&p->set, deadline(p));
+    pollset_wait(&p->set, next_deadline(p));
     TREE_FOREACH_SAFE(i, instance_tree, &p->instances, next)
     {
         if (pollset_ready(&i->report_item) != 0)
             on_report(p, i);
-        if (i->runner.pidfd < 0 ? process_ended(&i->runner) : pollset_ready(&i->end_item) != 0)
-            on_end(p, i);
+        if (i->runner.pidfd < 0 ? process_has_exited(&i->runner)
+                                : pollset_ready(&i->exit_item) != 0)
+            on_runner_exit(p, i);
     }
     kill_overdue(p, clock_now_us());
     if (p->sizes != NULL)
-        sizes_turn(p->sizes);
+        sizes_poll(p->sizes);
     if (p->execs != NULL)
-        execs_time(p->execs, clock_now_us());
-    take_jobs(p, ret_end);
+        execs_tick(p->execs, clock_now_us());
+    receive_jobs(p, ret_end);
     if (clock_now_us() >= p->sweep_us)
-        sweep(p);
+        sweep_logs(p);
 }
 
-static void actor(zsock_t *pipe, void *arg)
+static void run_actor(zsock_t *pipe, void *arg)
 {
     struct procs *p = arg;
     bool end = false;
@@ -640,19 +646,19 @@ static void actor(zsock_t *pipe, void *arg)
     pollset_add_pipe(&p->set, &p->jobs, zsock_resolve(pipe));
     zsock_signal(pipe, 0);
     while (!end)
-        turn(p, &end);
-    mail_end(pipe);
+        poll_once(p, &end);
+    actor_msg_send_exit(pipe);
     procs_free(p);
 }
 
 zactor_t *procs_start(struct procs *p)
 {
-    return zactor_new(actor, p);
+    return zactor_new(run_actor, p);
 }
 
 /* ---- adopting instances at startup ---- */
 
-struct finding {
+struct adoption_scan {
     struct procs *procs;
     struct arena *mem;
     kith_time until_us;
@@ -660,7 +666,7 @@ struct finding {
     uint32_t cap;
 };
 
-static struct found_instance *add_found(struct finding *f)
+static struct found_instance *add_found(struct adoption_scan *f)
 {
     struct procs_found *all = &f->found;
     if (all->count == f->cap) {
@@ -673,11 +679,11 @@ static struct found_instance *add_found(struct finding *f)
     return &all->items[all->count++];
 }
 
-static void look_at(struct finding *f, const char *name)
+static void adopt_instance(struct adoption_scan *f, const char *name)
 {
     struct adopted a;
     struct run_exit e;
-    char told[RUNDIR_PATH_MAX];
+    char stop_marker[RUNDIR_PATH_MAX];
     if (!shell_adopt(&a, f->procs->data, name, f->mem, f->until_us))
         return;
     struct found_instance *i = add_found(f);
@@ -686,10 +692,10 @@ static void look_at(struct finding *f, const char *name)
     i->ports = a.intent.ports;
     i->ports_n = a.intent.ports_n;
     i->exit_status = EXIT_UNKNOWN;
-    i->told = rundir_path(told, a.dir, "told", NULL) && access(told, F_OK) == 0;
+    i->told = rundir_path(stop_marker, a.dir, "told", NULL) && access(stop_marker, F_OK) == 0;
     if (i->running) {
         i->pid = a.state.pid;
-        procs_watch(f->procs, &i->instance, a.dir, &a.runner, /* report_fd= */ -1);
+        watch_instance(f->procs, &i->instance, a.dir, &a.runner, /* report_fd= */ -1);
     } else if (rundir_exit(a.dir, &e)) {
         i->exit_status = e.status;
         i->ran_out = e.ran_out;
@@ -701,12 +707,12 @@ static void look_at(struct finding *f, const char *name)
 
 struct procs_found procs_find(struct procs *p, struct arena *mem)
 {
-    struct finding f = {.procs = p, .mem = mem};
+    struct adoption_scan f = {.procs = p, .mem = mem};
     f.until_us = clock_now_us() + PROCS_ADOPT_MS * KITH_MS;
     struct dirent **names;
     int count = scandir(p->run, &names, NULL, alphasort);
     for (int i = 0; i < count; i++) {
-        look_at(&f, names[i]->d_name);
+        adopt_instance(&f, names[i]->d_name);
         free(names[i]);
     }
     if (count >= 0)

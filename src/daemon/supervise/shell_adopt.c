@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#define LOOK_AGAIN_MS 10
+#define POLL_MS 10
 
 /* True if a kith-run holds the directory's lock. */
 static bool is_locked(const char *dir)
@@ -22,7 +22,7 @@ static bool is_locked(const char *dir)
     return errno == EWOULDBLOCK;
 }
 
-static bool same_boot(const struct run_state *s)
+static bool is_same_boot(const struct run_state *s)
 {
     char boot_id[PROCFS_BOOT_ID_LEN + 1];
     procfs_boot_id(boot_id);
@@ -31,7 +31,7 @@ static bool same_boot(const struct run_state *s)
 
 static bool open_runner(struct adopted *a)
 {
-    return same_boot(&a->state) &&
+    return is_same_boot(&a->state) &&
            process_open(&a->runner, (pid_t)a->state.runner_pid, a->state.runner_start);
 }
 
@@ -39,13 +39,13 @@ static bool open_runner(struct adopted *a)
  * So if a different process has the pid, the session is empty. */
 static pid_t session_of(const struct run_state *s)
 {
-    if (s->runner_pid == 0 || !same_boot(s))
+    if (s->runner_pid == 0 || !is_same_boot(s))
         return 0;
     uint64_t start = procfs_start_time_any((pid_t)s->runner_pid);
     return start == 0 || start == s->runner_start ? (pid_t)s->runner_pid : 0;
 }
 
-static void sweep(const struct adopted *a)
+static void kill_leftovers(const struct adopted *a)
 {
     char marker[64];
     struct ulid_text id = ulid_text(&a->intent.instance);
@@ -59,13 +59,13 @@ static void sweep(const struct adopted *a)
 
 /* Kills a kith-run that is still fetching its image, because its reports went to the previous daemon. Returns false
  * if the instance has already started. */
-static bool end_fetching(struct adopted *a, kith_time until_us)
+static bool kill_if_fetching(struct adopted *a, kith_time until_us)
 {
     if (a->state.pid != 0)
         return false;
     process_signal(&a->runner, SIGKILL, /* value= */ 0);
     while (is_locked(a->dir) && clock_now_us() < until_us)
-        poll(NULL, 0, LOOK_AGAIN_MS);
+        poll(NULL, 0, POLL_MS);
     process_close(&a->runner);
     rundir_clean(a->dir);
     return true;
@@ -85,13 +85,13 @@ bool shell_adopt(struct adopted *ret, const char *data, const char *name, struct
     while (is_locked(dir)) {
         ret->running = rundir_state(dir, &ret->state, mem) && open_runner(ret);
         if (ret->running)
-            return !end_fetching(ret, until_us);
+            return !kill_if_fetching(ret, until_us);
         if (clock_now_us() >= until_us)
             break;
-        poll(NULL, 0, LOOK_AGAIN_MS);
+        poll(NULL, 0, POLL_MS);
     }
     if (!rundir_state(dir, &ret->state, mem))
         ret->state = (struct run_state){0};
-    sweep(ret);
+    kill_leftovers(ret);
     return true;
 }

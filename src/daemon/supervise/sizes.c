@@ -10,20 +10,20 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-struct wish {
+struct measurement {
     struct ulid instance;
     char **argv; /* allocated in `mem` */
     struct arena mem;
-    STAILQ_ENTRY(wish) by_age;
+    STAILQ_ENTRY(measurement) by_age;
 };
 
-STAILQ_HEAD(wish_list, wish);
+STAILQ_HEAD(measurement_list, measurement);
 
 struct sizes {
     struct pollset *set;
     zsock_t *pipe;
     char *kith_run;
-    struct wish_list wishes; /* the first is being measured, if `fd` is open */
+    struct measurement_list queue; /* the first is being measured, if `fd` is open */
     struct pollset_item item;
     struct process walker;
     int fd;
@@ -36,11 +36,11 @@ struct sizes *sizes_new(struct pollset *set, zsock_t *pipe, const char *kith_run
     s->pipe = pipe;
     s->kith_run = mem_str(kith_run);
     s->fd = -1;
-    STAILQ_INIT(&s->wishes);
+    STAILQ_INIT(&s->queue);
     return s;
 }
 
-static void end_walker(struct sizes *s)
+static void stop_walker(struct sizes *s)
 {
     if (s->fd < 0)
         return;
@@ -54,8 +54,8 @@ static void end_walker(struct sizes *s)
 
 static void drop_first(struct sizes *s)
 {
-    struct wish *w = STAILQ_FIRST(&s->wishes);
-    STAILQ_REMOVE_HEAD(&s->wishes, by_age);
+    struct measurement *w = STAILQ_FIRST(&s->queue);
+    STAILQ_REMOVE_HEAD(&s->queue, by_age);
     arena_deinit(&w->mem);
     mem_free(w);
 }
@@ -64,52 +64,52 @@ void sizes_free(struct sizes *s)
 {
     if (s == NULL)
         return;
-    end_walker(s);
-    while (!STAILQ_EMPTY(&s->wishes))
+    stop_walker(s);
+    while (!STAILQ_EMPTY(&s->queue))
         drop_first(s);
     mem_free(s->kith_run);
     mem_free(s);
 }
 
 /* Starts the next measurement, unless one is running. Drops requests whose process cannot be started. */
-static void start(struct sizes *s)
+static void start_next(struct sizes *s)
 {
     char *env[] = {NULL};
-    int answer[2];
-    while (s->fd < 0 && !STAILQ_EMPTY(&s->wishes)) {
+    int output[2];
+    while (s->fd < 0 && !STAILQ_EMPTY(&s->queue)) {
         struct launched launched;
         int null = open("/dev/null", O_RDWR | O_CLOEXEC);
-        if (pipe2(answer, O_CLOEXEC) != 0) {
+        if (pipe2(output, O_CLOEXEC) != 0) {
             close(null);
             return; /* retried at the next request */
         }
-        int rc = launcher_joined(&launched, STAILQ_FIRST(&s->wishes)->argv, env,
-                                 (int[]){null, answer[1], null});
+        int rc = launcher_start_with_stdio(&launched, STAILQ_FIRST(&s->queue)->argv, env,
+                                           (int[]){null, output[1], null});
         close(null);
-        close(answer[1]);
+        close(output[1]);
         if (rc != 0) {
-            close(answer[0]);
+            close(output[0]);
             drop_first(s);
             continue;
         }
         s->walker = launched.process;
-        s->fd = answer[0];
+        s->fd = output[0];
         /* Prefer the pidfd: the output arrives before the exit, and only an exited process can be reaped. */
         pollset_add_fd(s->set, &s->item, s->walker.pidfd >= 0 ? s->walker.pidfd : s->fd,
-                       /* tell= */ NULL, /* arg= */ NULL);
+                       /* on_ready= */ NULL, /* arg= */ NULL);
     }
 }
 
-void sizes_ask(struct sizes *s, const struct ulid *instance, const char *const *folders)
+void sizes_request(struct sizes *s, const struct ulid *instance, const char *const *dirs)
 {
-    struct wish *w = NULL;
+    struct measurement *w = NULL;
     uint32_t n = 0;
-    STAILQ_FOREACH(w, &s->wishes, by_age)
+    STAILQ_FOREACH(w, &s->queue, by_age)
     {
         if (ulid_equal(&w->instance, instance))
             return;
     }
-    while (folders[n] != NULL)
+    while (dirs[n] != NULL)
         n++;
     w = mem_alloc(sizeof *w);
     w->instance = *instance;
@@ -117,12 +117,12 @@ void sizes_ask(struct sizes *s, const struct ulid *instance, const char *const *
     w->argv[0] = s->kith_run;
     w->argv[1] = arena_str(&w->mem, bytes_str("measure"));
     for (uint32_t i = 0; i < n; i++)
-        w->argv[2 + i] = arena_str(&w->mem, bytes_str(folders[i]));
-    STAILQ_INSERT_TAIL(&s->wishes, w, by_age);
-    start(s);
+        w->argv[2 + i] = arena_str(&w->mem, bytes_str(dirs[i]));
+    STAILQ_INSERT_TAIL(&s->queue, w, by_age);
+    start_next(s);
 }
 
-void sizes_turn(struct sizes *s)
+void sizes_poll(struct sizes *s)
 {
     char text[32];
     if (s->fd < 0 || pollset_ready(&s->item) == 0)
@@ -130,12 +130,12 @@ void sizes_turn(struct sizes *s)
     ssize_t got = read(s->fd, text, sizeof text - 1); /* the walker writes once, before it exits */
     text[got > 0 ? got : 0] = '\0';
     struct report *r = report_new(EVENT_SIZED);
-    r->event.sized = (struct event_sized){.instance = STAILQ_FIRST(&s->wishes)->instance,
+    r->event.sized = (struct event_sized){.instance = STAILQ_FIRST(&s->queue)->instance,
                                           .bytes = strtoull(text, NULL, 10)};
-    mail_send(s->pipe, r);
+    actor_msg_send(s->pipe, r);
     /* Without a pidfd, the walker may not have exited yet. */
     (void)waitid(P_PID, (id_t)s->walker.pid, &(siginfo_t){0}, WEXITED | WNOWAIT);
-    end_walker(s);
+    stop_walker(s);
     drop_first(s);
-    start(s);
+    start_next(s);
 }

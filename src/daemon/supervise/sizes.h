@@ -18,8 +18,8 @@ void sizes_free(struct sizes *s);
 
 /* Queues a measurement of the NULL-terminated `dirs`. Does nothing if the instance already has one queued or
  * running. */
-void sizes_ask(struct sizes *s, const struct ulid *instance, const char *const *folders);
+void sizes_request(struct sizes *s, const struct ulid *instance, const char *const *dirs);
 /* Reports a finished measurement and starts the next. Call it after each pollset_wait(). */
-void sizes_turn(struct sizes *s);
+void sizes_poll(struct sizes *s);
 
 #endif

@@ -10,15 +10,15 @@ enum { VALUE_STRING = 1, VALUE_INT = 3 };
 
 struct otlp_group otlp_group_begin(struct buf *out)
 {
-    struct otlp_group g = {.whole = protobuf_begin(out, REQUEST_GROUPS)};
-    g.part = protobuf_begin(out, GROUP_RESOURCE);
+    struct otlp_group g = {.outer = protobuf_begin(out, REQUEST_GROUPS)};
+    g.inner = protobuf_begin(out, GROUP_RESOURCE);
     return g;
 }
 
 void otlp_group_items(struct buf *out, struct otlp_group *g, const struct effect_telemetry *config)
 {
-    protobuf_end(out, g->part);
-    g->part = protobuf_begin(out, GROUP_SCOPES);
+    protobuf_end(out, g->inner);
+    g->inner = protobuf_begin(out, GROUP_SCOPES);
     size_t scope = protobuf_begin(out, SCOPES_SCOPE);
     protobuf_string(out, SCOPE_NAME, bytes_str("kith"));
     protobuf_string(out, SCOPE_VERSION, config->version);
@@ -27,15 +27,15 @@ void otlp_group_items(struct buf *out, struct otlp_group *g, const struct effect
 
 void otlp_group_end(struct buf *out, const struct otlp_group *g)
 {
-    protobuf_end(out, g->part);
-    protobuf_end(out, g->whole);
+    protobuf_end(out, g->inner);
+    protobuf_end(out, g->outer);
 }
 
 static struct otlp_group begin_attribute(struct buf *out, uint32_t field, const char *key)
 {
-    struct otlp_group pair = {.whole = protobuf_begin(out, field)};
+    struct otlp_group pair = {.outer = protobuf_begin(out, field)};
     protobuf_bytes(out, PAIR_KEY, bytes_str(key));
-    pair.part = protobuf_begin(out, PAIR_VALUE);
+    pair.inner = protobuf_begin(out, PAIR_VALUE);
     return pair;
 }
 

@@ -23,7 +23,7 @@
 
 /* The protobuf_begin() offsets of two open, nested messages. */
 struct otlp_group {
-    size_t whole, part;
+    size_t outer, inner;
 };
 
 struct otlp_group otlp_group_begin(struct buf *out);

@@ -18,7 +18,7 @@ static const char *header_line(struct bytes name, struct bytes value, struct are
     return arena_printf(mem, BYTES_FMT ": " BYTES_FMT, BYTES_ARG(name), BYTES_ARG(value));
 }
 
-static void list_headers(struct otlp_sender *s)
+static void build_headers(struct otlp_sender *s)
 {
     const struct effect_telemetry *config = s->task->config;
     const struct telemetry_settings *settings = &config->settings;
@@ -45,7 +45,7 @@ struct otlp_sender *otlp_sender_new(struct telemetry_task *task)
     s->call.url = arena_str(&s->mem, buf_bytes(&url));
     s->call.user_agent = arena_printf(&s->mem, "kith/" BYTES_FMT, BYTES_ARG(task->config->version));
     s->call.ca_certificates = task->config->settings.ca_certificates;
-    list_headers(s);
+    build_headers(s);
     s->call.has_body = true;
     s->call.read_max_bytes = OTLP_RESPONSE_READ_MAX;
     s->call.kept_max_bytes = OTLP_RESPONSE_KEPT_MAX;
@@ -88,8 +88,8 @@ static void record_outcome(struct otlp_sender *s, struct otlp_outcome *o, uint64
         telemetry_dropped(s->task, o->rejected, o->message);
 }
 
-static struct otlp_outcome attempt(struct otlp_sender *s, struct bytes body, uint64_t items,
-                                   kith_time timeout_us, int cancel_fd)
+static struct otlp_outcome send_request(struct otlp_sender *s, struct bytes body, uint64_t items,
+                                        kith_time timeout_us, int cancel_fd)
 {
     const struct effect_telemetry *config = s->task->config;
     struct otlp_outcome o = {.verdict = OTLP_RETRY};
@@ -108,10 +108,10 @@ static struct otlp_outcome attempt(struct otlp_sender *s, struct bytes body, uin
 
 struct otlp_outcome otlp_sender_post(struct otlp_sender *s, struct bytes body, uint64_t items)
 {
-    return attempt(s, body, items, OTLP_TIMEOUT, s->task->stop_fd);
+    return send_request(s, body, items, OTLP_TIMEOUT, s->task->stop_fd);
 }
 
 struct otlp_outcome otlp_sender_flush(struct otlp_sender *s, struct bytes body, uint64_t items)
 {
-    return attempt(s, body, items, OTLP_FLUSH, /* cancel_fd= */ -1);
+    return send_request(s, body, items, OTLP_FLUSH, /* cancel_fd= */ -1);
 }

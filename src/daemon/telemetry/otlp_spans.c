@@ -31,23 +31,23 @@ static const char *known_method(struct bytes method)
 /* Derives error.type from HAProxy's termination state. Returns NULL unless the server side timed out or aborted. */
 static const char *transport_error(struct bytes state)
 {
-    uint8_t who = state.data[0], when = state.len > 1 ? state.data[1] : '-';
-    if (who == 's')
-        return when == 'Q' ? "queue_timeout" : "timeout";
-    if (who == 'S')
-        return when == 'C' ? "connection_failed" : "connection_reset";
+    uint8_t cause = state.data[0], phase = state.len > 1 ? state.data[1] : '-';
+    if (cause == 's')
+        return phase == 'Q' ? "queue_timeout" : "timeout";
+    if (cause == 'S')
+        return phase == 'C' ? "connection_failed" : "connection_reset";
     return NULL;
 }
 
 static void write_status(struct buf *out, const struct request *r, struct arena *mem)
 {
     /* For a server, a 4xx is the client's error. */
-    uint32_t least = r->origin == REQUEST_OUTSIDE ? 500 : 400;
-    bool left = r->end == REQUEST_GIVEN_UP;
+    uint32_t min_error_status = r->origin == REQUEST_OUTSIDE ? 500 : 400;
+    bool client_aborted = r->outcome == REQUEST_ABORTED;
     const char *error = transport_error(r->state);
     if (r->status != 0)
         otlp_int(out, SPAN_ATTRIBUTES, "http.response.status_code", r->status);
-    if (error == NULL && !left && r->status >= least)
+    if (error == NULL && !client_aborted && r->status >= min_error_status)
         error = arena_printf(mem, "%u", (unsigned)r->status);
     if (!bytes_starts(r->state, bytes_str("--")))
         otlp_string(out, SPAN_ATTRIBUTES, "haproxy.termination_state", r->state);
@@ -78,7 +78,7 @@ static void write_attributes(struct buf *out, const struct request *r, const str
     otlp_string(out, field, "url.scheme",
                 bytes_str(outside && bytes_equal_str(s->scheme, "https") ? "https" : "http"));
     otlp_string(out, field, "url.path", s->path);
-    if (s->path_cut)
+    if (s->path_truncated)
         otlp_int(out, field, "kith.path.truncated_to", REQUEST_PATH_MAX);
     otlp_string(out, field, "server.address", outside ? without_port(s->host) : r->service);
     if (r->retries > 0)
@@ -125,9 +125,10 @@ static void write_group(struct buf *out, const char *service, const struct buf *
 static struct bytes next_line(struct bytes *lines)
 {
     const uint8_t *end = memchr(lines->data, '\n', lines->len);
-    size_t len = end != NULL ? (size_t)(end - lines->data) : lines->len, with = len + (end != NULL);
+    size_t len = end != NULL ? (size_t)(end - lines->data) : lines->len,
+           consumed = len + (end != NULL);
     struct bytes line = bytes_of(lines->data, len);
-    *lines = bytes_of(lines->data + with, lines->len - with);
+    *lines = bytes_of(lines->data + consumed, lines->len - consumed);
     return line;
 }
 

@@ -27,7 +27,7 @@ static void (*const task_functions[TELEMETRY_SINKS])(struct telemetry_task *task
 
 struct sink {
     struct telemetry_task task; /* must be first: sink_of() casts a task to its sink */
-    struct telemetry *all;
+    struct telemetry *exporter;
     struct job *config; /* the task's own copy; NULL: there is no thread */
     pthread_t thread;
 
@@ -38,8 +38,8 @@ struct sink {
     uint64_t input_items;
     struct export_status status; /* its error text is stored in `error` */
     char error[EXPORT_STATUS_ERROR_MAX + 1];
-    kith_time log_us; /* earliest time for logging another error */
-    bool logged;      /* the current failure has been logged */
+    kith_time next_log_us; /* earliest time for logging another error */
+    bool logged;           /* the current failure has been logged */
 };
 
 struct telemetry {
@@ -47,7 +47,7 @@ struct telemetry {
     struct sink sinks[TELEMETRY_SINKS];
 
     pthread_mutex_t lock;
-    uint32_t wanted; /* TELEMETRY_SINK_BIT()s */
+    uint32_t enabled_sinks; /* TELEMETRY_SINK_BIT()s */
     uint32_t sample_ppm;
     bool changed; /* since the last telemetry_poll() */
 };
@@ -57,9 +57,9 @@ static struct sink *sink_of(struct telemetry_task *task)
     return (struct sink *)task;
 }
 
-static bool is_wanted(const struct sink *s)
+static bool is_enabled(const struct sink *s)
 {
-    return (s->all->wanted & TELEMETRY_SINK_BIT(s->task.sink)) != 0;
+    return (s->exporter->enabled_sinks & TELEMETRY_SINK_BIT(s->task.sink)) != 0;
 }
 
 /* ---- the state of a sink ---- */
@@ -73,23 +73,23 @@ static bool set_error(struct sink *s, const char *why)
     kith_time now_us = clock_now_us();
     snprintf(s->error, sizeof s->error, BYTES_FMT, BYTES_ARG(text));
     arena_deinit(&mem);
-    if (now_us < s->log_us)
+    if (now_us < s->next_log_us)
         return false;
-    s->log_us = now_us + TELEMETRY_LOG_US;
+    s->next_log_us = now_us + TELEMETRY_LOG_US;
     return true;
 }
 
 void telemetry_sent(struct telemetry_task *task, uint64_t items)
 {
     struct sink *s = sink_of(task);
-    pthread_mutex_lock(&s->all->lock);
+    pthread_mutex_lock(&s->exporter->lock);
     bool recovered = s->logged;
     s->status.sent += items;
     s->status.delivered = !s->stopping;
     s->status.failing_ms = 0;
     s->logged = false;
-    s->all->changed = true;
-    pthread_mutex_unlock(&s->all->lock);
+    s->exporter->changed = true;
+    pthread_mutex_unlock(&s->exporter->lock);
     if (recovered)
         log_line(LOG_INFO_, "telemetry: %s works again", telemetry_sink_name(task->sink));
 }
@@ -97,27 +97,27 @@ void telemetry_sent(struct telemetry_task *task, uint64_t items)
 void telemetry_failed(struct telemetry_task *task, const char *why)
 {
     struct sink *s = sink_of(task);
-    pthread_mutex_lock(&s->all->lock);
-    bool logs = !s->stopping && set_error(s, why);
+    pthread_mutex_lock(&s->exporter->lock);
+    bool should_log = !s->stopping && set_error(s, why);
     if (!s->stopping && s->status.failing_ms == 0)
         s->status.failing_ms = clock_wall_us() / KITH_MS;
-    s->logged = s->logged || logs;
-    s->all->changed = true;
-    pthread_mutex_unlock(&s->all->lock);
-    if (logs)
+    s->logged = s->logged || should_log;
+    s->exporter->changed = true;
+    pthread_mutex_unlock(&s->exporter->lock);
+    if (should_log)
         log_line(LOG_WARN_, "telemetry: %s fails: %s", telemetry_sink_name(task->sink), why);
 }
 
 void telemetry_dropped(struct telemetry_task *task, uint64_t items, const char *why)
 {
     struct sink *s = sink_of(task);
-    pthread_mutex_lock(&s->all->lock);
+    pthread_mutex_lock(&s->exporter->lock);
     /* Keep a failing sink's error: it is the cause of the loss, and so more useful. */
-    bool logs = why != NULL && s->status.failing_ms == 0 && set_error(s, why);
+    bool should_log = why != NULL && s->status.failing_ms == 0 && set_error(s, why);
     s->status.dropped += items;
-    s->all->changed = true;
-    pthread_mutex_unlock(&s->all->lock);
-    if (logs)
+    s->exporter->changed = true;
+    pthread_mutex_unlock(&s->exporter->lock);
+    if (should_log)
         log_line(LOG_WARN_, "telemetry: %s: %s", telemetry_sink_name(task->sink), why);
 }
 
@@ -143,7 +143,7 @@ uint64_t telemetry_take_input(struct telemetry_task *task, struct buf *ret, kith
     if (!telemetry_has_input(task) || us != KITH_NEVER)
         (void)poll(fds, sizeof fds / sizeof *fds, timeout_ms(us));
     buf_deinit(ret);
-    pthread_mutex_lock(&s->all->lock);
+    pthread_mutex_lock(&s->exporter->lock);
     (void)eventfd_read(s->input_fd, &count);
     /* A stopping task leaves the input to its successor. */
     uint64_t items = s->stopping ? 0 : s->input_items;
@@ -152,16 +152,16 @@ uint64_t telemetry_take_input(struct telemetry_task *task, struct buf *ret, kith
         s->input = (struct buf){0};
         s->input_items = 0;
     }
-    pthread_mutex_unlock(&s->all->lock);
+    pthread_mutex_unlock(&s->exporter->lock);
     return items;
 }
 
 bool telemetry_has_input(struct telemetry_task *task)
 {
     struct sink *s = sink_of(task);
-    pthread_mutex_lock(&s->all->lock);
+    pthread_mutex_lock(&s->exporter->lock);
     bool has = s->input_items > 0;
-    pthread_mutex_unlock(&s->all->lock);
+    pthread_mutex_unlock(&s->exporter->lock);
     return has;
 }
 
@@ -171,7 +171,7 @@ static void wake_task(const struct sink *s)
         (void)eventfd_write(s->input_fd, 1);
 }
 
-static void give_report(struct telemetry *t, struct bytes report)
+static void queue_report(struct telemetry *t, struct bytes report)
 {
     struct sink *s = &t->sinks[TELEMETRY_SINK_OTLP_METRICS];
     pthread_mutex_lock(&t->lock);
@@ -182,13 +182,13 @@ static void give_report(struct telemetry *t, struct bytes report)
     pthread_mutex_unlock(&t->lock);
 }
 
-void telemetry_give_span(struct telemetry *t, struct bytes line)
+void telemetry_queue_span(struct telemetry *t, struct bytes line)
 {
     struct sink *s = &t->sinks[TELEMETRY_SINK_OTLP_TRACES];
     pthread_mutex_lock(&t->lock);
     size_t before = s->input.len;
     bool full = before + line.len >= TELEMETRY_SPANS_BYTES;
-    if (is_wanted(s) && !full) {
+    if (is_enabled(s) && !full) {
         buf_append(&s->input, line.data, line.len);
         buf_byte(&s->input, '\n');
         s->input_items++;
@@ -203,7 +203,7 @@ void telemetry_give_span(struct telemetry *t, struct bytes line)
 bool telemetry_sampling(struct telemetry *t, uint32_t *ret_ppm)
 {
     pthread_mutex_lock(&t->lock);
-    bool on = is_wanted(&t->sinks[TELEMETRY_SINK_OTLP_TRACES]);
+    bool on = is_enabled(&t->sinks[TELEMETRY_SINK_OTLP_TRACES]);
     *ret_ppm = on ? t->sample_ppm : 0;
     pthread_mutex_unlock(&t->lock);
     return on;
@@ -231,12 +231,12 @@ static void *run_task(void *arg)
 
 static void set_input_fd(struct sink *s, int fd)
 {
-    pthread_mutex_lock(&s->all->lock);
+    pthread_mutex_lock(&s->exporter->lock);
     if (s->input_fd >= 0)
         close(s->input_fd);
     s->input_fd = fd;
     s->stopping = false;
-    pthread_mutex_unlock(&s->all->lock);
+    pthread_mutex_unlock(&s->exporter->lock);
 }
 
 static void release_task(struct sink *s)
@@ -251,7 +251,7 @@ static void release_task(struct sink *s)
 static void start_task(struct sink *s)
 {
     char why[128];
-    s->config = job_new(&s->all->config->effects.items[0]);
+    s->config = job_new(&s->exporter->config->effects.items[0]);
     s->task.config = &s->config->effects.items[0].telemetry;
     s->task.stop_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     set_input_fd(s, eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
@@ -272,7 +272,7 @@ static void replace_tasks(struct telemetry *t)
     for (struct sink *s = t->sinks; s < t->sinks + TELEMETRY_SINKS; s++) {
         if (s->config != NULL && s->stopping && pthread_tryjoin_np(s->thread, NULL) == 0)
             release_task(s);
-        if (s->config == NULL && is_wanted(s))
+        if (s->config == NULL && is_enabled(s))
             start_task(s);
     }
 }
@@ -287,24 +287,24 @@ static void stop_task(struct sink *s)
     s->status.delivered = s->logged = false;
     s->status.failing_ms = 0;
     s->error[0] = '\0';
-    s->log_us = 0;
-    if (is_wanted(s))
+    s->next_log_us = 0;
+    if (is_enabled(s))
         return;
     buf_deinit(&s->input);
     s->input_items = 0;
 }
 
-static void configure(struct telemetry *t, const struct effect *e)
+static void apply_config(struct telemetry *t, const struct effect *e)
 {
     pthread_mutex_lock(&t->lock);
-    t->wanted = telemetry_rules_sinks(&e->telemetry.settings);
+    t->enabled_sinks = telemetry_rules_sinks(&e->telemetry.settings);
     t->sample_ppm = e->telemetry.settings.sample_ppm;
     t->changed = true;
     for (struct sink *s = t->sinks; s < t->sinks + TELEMETRY_SINKS; s++)
         stop_task(s);
     pthread_mutex_unlock(&t->lock);
     free_config(&t->config);
-    t->config = t->wanted != 0 ? job_new(e) : NULL;
+    t->config = t->enabled_sinks != 0 ? job_new(e) : NULL;
     replace_tasks(t);
 }
 
@@ -316,7 +316,7 @@ struct telemetry *telemetry_new(const char *data)
     pthread_mutex_init(&t->lock, NULL);
     for (unsigned i = 0; i < TELEMETRY_SINKS; i++)
         t->sinks[i] = (struct sink){.task = {.sink = (enum telemetry_sink)i, .data = data},
-                                    .all = t,
+                                    .exporter = t,
                                     .input_fd = -1,
                                     .status.sink = (enum telemetry_sink)i};
     return t;
@@ -339,15 +339,15 @@ void telemetry_free(struct telemetry *t)
     mem_free(t);
 }
 
-void telemetry_give(struct telemetry *t, const struct effect *e)
+void telemetry_handle_effect(struct telemetry *t, const struct effect *e)
 {
     if (e->kind == EFFECT_TELEMETRY)
-        configure(t, e);
+        apply_config(t, e);
     else
-        give_report(t, e->push_metrics.report);
+        queue_report(t, e->push_metrics.report);
 }
 
-bool telemetry_look(struct telemetry *t, struct telemetry_status *ret, struct arena *mem)
+bool telemetry_poll(struct telemetry *t, struct telemetry_status *ret, struct arena *mem)
 {
     replace_tasks(t);
     pthread_mutex_lock(&t->lock);
@@ -355,7 +355,7 @@ bool telemetry_look(struct telemetry *t, struct telemetry_status *ret, struct ar
     struct export_status *all = changed ? arena_array(mem, TELEMETRY_SINKS, sizeof *all) : NULL;
     *ret = (struct telemetry_status){.exports = all};
     for (const struct sink *s = t->sinks; changed && s < t->sinks + TELEMETRY_SINKS; s++) {
-        if (!is_wanted(s))
+        if (!is_enabled(s))
             continue;
         all[ret->exports_n] = s->status;
         all[ret->exports_n++].error = arena_bytes(mem, bytes_str(s->error));

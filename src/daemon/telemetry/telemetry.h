@@ -21,17 +21,17 @@ struct telemetry *telemetry_new(const char *data); /* borrows `data` */
 void telemetry_free(struct telemetry *t);
 
 /* Handles EFFECT_TELEMETRY or EFFECT_PUSH_METRICS. A newer report replaces one that is still queued. */
-void telemetry_give(struct telemetry *t, const struct effect *e);
+void telemetry_handle_effect(struct telemetry *t, const struct effect *e);
 
 /* Replaces the tasks that have stopped; call it about once a second. Returns true if the status has changed, and
  * then fills *ret, allocated in `mem`. */
-bool telemetry_look(struct telemetry *t, struct telemetry_status *ret, struct arena *mem);
+bool telemetry_poll(struct telemetry *t, struct telemetry_status *ret, struct arena *mem);
 
 /* ---- from any thread ---- */
 
 /* Gets the sampling rate in parts per million. Returns false if tracing is off. */
 bool telemetry_sampling(struct telemetry *t, uint32_t *ret_ppm);
 /* Queues HAProxy's log line for a sampled request (core/mesh/requests.h). `line` has no newline. */
-void telemetry_give_span(struct telemetry *t, struct bytes line);
+void telemetry_queue_span(struct telemetry *t, struct bytes line);
 
 #endif

@@ -7,7 +7,7 @@
 
 /* ---- both ends ---- */
 
-static void *open_end(void *context)
+static void *open_pair_socket(void *context)
 {
     void *socket = zmq_socket(context, ZMQ_PAIR);
 
@@ -36,7 +36,7 @@ bool bypass_receive(void *socket, uint64_t *ret_route, zmq_msg_t *ret)
 
 void *bypass_connect(void *context)
 {
-    void *socket = open_end(context);
+    void *socket = open_pair_socket(context);
     int r = zmq_connect(socket, BYPASS_ENDPOINT);
 
     assert(r == 0);
@@ -49,11 +49,11 @@ void bypass_open(struct bypass *b, void *context, struct pollset *set)
 {
     if (b->socket)
         return;
-    b->socket = open_end(context);
+    b->socket = open_pair_socket(context);
     int r = zmq_bind(b->socket, BYPASS_ENDPOINT);
 
     assert(r == 0); /* each context has only one peer */
-    pollset_add(set, &b->item, b->socket, /* tell= */ NULL, /* arg= */ NULL);
+    pollset_add(set, &b->item, b->socket, /* on_ready= */ NULL, /* arg= */ NULL);
 }
 
 void bypass_close(struct bypass *b)
@@ -63,7 +63,7 @@ void bypass_close(struct bypass *b)
     b->count = 0;
 }
 
-static struct bypass_route *find(struct bypass *b, uint64_t route)
+static struct bypass_route *find_route(struct bypass *b, uint64_t route)
 {
     for (size_t i = 0; i < b->count; i++) {
         if (b->routes[i].number == route)
@@ -72,9 +72,9 @@ static struct bypass_route *find(struct bypass *b, uint64_t route)
     return NULL;
 }
 
-bool bypass_let(struct bypass *b, uint64_t route, const struct key32 *key)
+bool bypass_add_route(struct bypass *b, uint64_t route, const struct key32 *key)
 {
-    struct bypass_route *r = find(b, route);
+    struct bypass_route *r = find_route(b, route);
 
     if (!r && b->count == BYPASS_ROUTES_MAX)
         return false;
@@ -84,17 +84,17 @@ bool bypass_let(struct bypass *b, uint64_t route, const struct key32 *key)
     return true;
 }
 
-static void forget(struct bypass *b, uint64_t route)
+static void remove_route(struct bypass *b, uint64_t route)
 {
-    struct bypass_route *r = find(b, route);
+    struct bypass_route *r = find_route(b, route);
 
     if (r)
         *r = b->routes[--b->count];
 }
 
-bool bypass_take(struct bypass *b, uint64_t route, const struct key32 *key, zmq_msg_t *msg)
+bool bypass_divert(struct bypass *b, uint64_t route, const struct key32 *key, zmq_msg_t *msg)
 {
-    const struct bypass_route *r = find(b, route);
+    const struct bypass_route *r = find_route(b, route);
 
     if (!r || key32_compare(&r->key, key) != 0)
         return false;
@@ -104,17 +104,17 @@ bool bypass_take(struct bypass *b, uint64_t route, const struct key32 *key, zmq_
     return true;
 }
 
-bool bypass_next(struct bypass *b, uint64_t *ret_route, zmq_msg_t *ret)
+bool bypass_next_outgoing(struct bypass *b, uint64_t *ret_route, zmq_msg_t *ret)
 {
     while (b->socket && bypass_receive(b->socket, ret_route, ret)) {
         if (zmq_msg_size(ret) > 0)
             return true;
-        forget(b, *ret_route);
+        remove_route(b, *ret_route);
     }
     return false;
 }
 
-void bypass_lost(struct bypass *b, uint64_t route)
+void bypass_send_failed(struct bypass *b, uint64_t route)
 {
     pollset_touch(&b->item);
     bypass_send(b->socket, route, bytes_of(NULL, 0));

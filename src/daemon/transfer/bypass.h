@@ -35,19 +35,19 @@ void bypass_open(struct bypass *b, void *context, struct pollset *set); /* idemp
 void bypass_close(struct bypass *b);                                    /* idempotent */
 
 /* Enables the bypass for a route. Returns false if there are too many routes. */
-bool bypass_let(struct bypass *b, uint64_t route, const struct key32 *key);
+bool bypass_add_route(struct bypass *b, uint64_t route, const struct key32 *key);
 
 static inline bool bypass_is_used(const struct bypass *b)
 {
     return b->count > 0;
 }
 /* If the message belongs to a stream, passes it to the streams' thread, which empties *msg, and returns true. */
-bool bypass_take(struct bypass *b, uint64_t route, const struct key32 *key, zmq_msg_t *msg);
+bool bypass_divert(struct bypass *b, uint64_t route, const struct key32 *key, zmq_msg_t *msg);
 
 /* Gets the next outgoing frame and its route. Returns false if there is none. */
-bool bypass_next(struct bypass *b, uint64_t *ret_route, zmq_msg_t *ret);
+bool bypass_next_outgoing(struct bypass *b, uint64_t *ret_route, zmq_msg_t *ret);
 /* Reports that an outgoing frame could not be sent. */
-void bypass_lost(struct bypass *b, uint64_t route);
+void bypass_send_failed(struct bypass *b, uint64_t route);
 
 /* The end in the streams' thread: one socket for both directions. */
 void *bypass_connect(void *context);

@@ -1,63 +1,63 @@
 #include "daemon/transfer/flow.h"
 
-size_t flow_may_send(const struct flow *f, size_t want)
+size_t flow_sendable(const struct flow *f, size_t want)
 {
-    uint64_t room = f->may_send > f->sent ? f->may_send - f->sent : 0;
+    uint64_t window = f->send_limit > f->sent ? f->send_limit - f->sent : 0;
 
-    return want < room ? want : (size_t)room;
+    return want < window ? want : (size_t)window;
 }
 
-int flow_got(struct flow *f, uint64_t offset, size_t len)
+int flow_receive(struct flow *f, uint64_t offset, size_t len)
 {
-    if (offset != f->got)
+    if (offset != f->received)
         return FLOW_LOST;
-    if (len > f->told - f->got)
-        return FLOW_OVER;
-    f->got += len;
+    if (len > f->advertised - f->received)
+        return FLOW_OVERRUN;
+    f->received += len;
     return 0;
 }
 
-uint64_t flow_room(const struct flow *f)
+uint64_t flow_window_end(const struct flow *f)
 {
-    return f->taken + FLOW_ROOM;
+    return f->consumed + FLOW_WINDOW;
 }
 
-bool flow_is_news(const struct flow *f)
+bool flow_needs_update(const struct flow *f)
 {
-    return flow_room(f) - f->told >= FLOW_TELL;
+    return flow_window_end(f) - f->advertised >= FLOW_UPDATE_MIN;
 }
 
 /* Half a burst before the data has drained, so that a slightly late timer wastes no bandwidth. */
-kith_time pace_next(const struct pace *p, kith_time now_us)
+kith_time pacer_next_send(const struct pacer *p, kith_time now_us)
 {
-    kith_time at_us = p->free_us - FLOW_PORTION_US / 2;
+    kith_time at_us = p->drained_us - FLOW_BURST_US / 2;
 
     return p->per_s == 0 || at_us < now_us ? now_us : at_us;
 }
 
 /* Returns the time from which the sending budget accrues. It is in the past only after a late wakeup. */
-static kith_time free_from(const struct pace *p, kith_time now_us)
+static kith_time budget_start(const struct pacer *p, kith_time now_us)
 {
-    if (p->free_us >= now_us - FLOW_LATE_US)
-        return p->free_us;
-    return p->free_us < now_us - FLOW_QUIET_US ? now_us : now_us - FLOW_LATE_US;
+    if (p->drained_us >= now_us - FLOW_CATCH_UP_US)
+        return p->drained_us;
+    return p->drained_us < now_us - FLOW_IDLE_US ? now_us : now_us - FLOW_CATCH_UP_US;
 }
 
-size_t pace_may(const struct pace *p, size_t want, kith_time now_us)
+size_t pacer_allowance(const struct pacer *p, size_t want, kith_time now_us)
 {
     if (p->per_s == 0)
         return want;
-    if (pace_next(p, now_us) > now_us)
+    if (pacer_next_send(p, now_us) > now_us)
         return 0;
-    kith_time open_us = now_us + FLOW_PORTION_US - free_from(p, now_us);
-    uint64_t may = (uint64_t)open_us * p->per_s / KITH_SEC + 1;
+    kith_time budget_us = now_us + FLOW_BURST_US - budget_start(p, now_us);
+    uint64_t allowed = (uint64_t)budget_us * p->per_s / KITH_SEC + 1;
 
-    return want < may ? want : (size_t)may;
+    return want < allowed ? want : (size_t)allowed;
 }
 
-void pace_sent(struct pace *p, size_t len, kith_time now_us)
+void pacer_record_sent(struct pacer *p, size_t len, kith_time now_us)
 {
     if (p->per_s == 0)
         return;
-    p->free_us = free_from(p, now_us) + (kith_time)((uint64_t)len * KITH_SEC / p->per_s);
+    p->drained_us = budget_start(p, now_us) + (kith_time)((uint64_t)len * KITH_SEC / p->per_s);
 }

@@ -13,13 +13,13 @@
 #define RESULT_MAX (FRAME_MAX_BYTES - 4096)
 
 struct helper_task {
-    LIST_ENTRY(helper_task) others;
+    LIST_ENTRY(helper_task) link;
     struct helper_tasks *all;
     uint64_t number;
     char *name;
     const char *too_large;
     struct program program;
-    int file;
+    int memfd;
     void (*done)(void *arg, const struct event_data_moved *e); /* NULL: use all->done */
     void *arg;
 };
@@ -27,14 +27,14 @@ struct helper_task {
 void helper_tasks_kill(struct helper_task *task)
 {
     program_stop(&task->program);
-    if (task->file >= 0)
-        close(task->file);
-    LIST_REMOVE(task, others);
+    if (task->memfd >= 0)
+        close(task->memfd);
+    LIST_REMOVE(task, link);
     mem_free(task->name);
     mem_free(task);
 }
 
-static void on_ended(void *arg, int status, const char *why)
+static void on_task_exit(void *arg, int status, const char *why)
 {
     struct helper_task *task = arg;
     struct event_data_moved e = {.number = task->number};
@@ -42,8 +42,8 @@ static void on_ended(void *arg, int status, const char *why)
     struct buf result = {0};
 
     if (status != 0)
-        e.why = bytes_str(program_words(&task->program, why));
-    else if (file_read(&result, arena_printf(&mem, "/proc/self/fd/%d", task->file), RESULT_MAX))
+        e.why = bytes_str(program_strip_name(&task->program, why));
+    else if (file_read(&result, arena_printf(&mem, "/proc/self/fd/%d", task->memfd), RESULT_MAX))
         e.why = bytes_str(task->too_large);
     else
         e.result = buf_bytes(&result);
@@ -60,11 +60,12 @@ static void on_ended(void *arg, int status, const char *why)
     arena_deinit(&mem);
 }
 
-struct helper_task *helper_tasks_join(struct helper_tasks *all, const struct helper_plan *plan,
-                                      struct helper_ends *ret, struct buf *why)
+struct helper_task *helper_tasks_start_piped(struct helper_tasks *all,
+                                             const struct helper_plan *plan,
+                                             struct helper_ends *ret, struct buf *why)
 {
     struct helper_task *task = mem_alloc(sizeof(*task));
-    struct program_plan program = {.joined = ret != NULL, .ended = on_ended, .arg = task};
+    struct program_plan program = {.piped = ret != NULL, .ended = on_task_exit, .arg = task};
 
     memcpy(program.argv, plan->argv, sizeof(program.argv));
     task->all = all;
@@ -73,10 +74,10 @@ struct helper_task *helper_tasks_join(struct helper_tasks *all, const struct hel
     task->too_large = plan->too_large;
     task->done = plan->done;
     task->arg = plan->arg;
-    task->file = program.hand_fd = memfd_create("order", MFD_CLOEXEC);
-    LIST_INSERT_HEAD(&all->running, task, others);
-    if (task->file < 0 ||
-        write(task->file, plan->order.data, plan->order.len) != (ssize_t)plan->order.len) {
+    task->memfd = program.extra_fd = memfd_create("order", MFD_CLOEXEC);
+    LIST_INSERT_HEAD(&all->running, task, link);
+    if (task->memfd < 0 ||
+        write(task->memfd, plan->order.data, plan->order.len) != (ssize_t)plan->order.len) {
         buf_printf(why, "cannot run %s: %s", plan->argv[0], strerror(errno));
     } else if (program_start(&task->program, all->set, &program, why) == 0) {
         if (ret)
@@ -91,7 +92,7 @@ void helper_tasks_start(struct helper_tasks *all, const struct helper_plan *plan
 {
     struct buf why = {0};
 
-    if (!helper_tasks_join(all, plan, /* ret= */ NULL, &why)) {
+    if (!helper_tasks_start_piped(all, plan, /* ret= */ NULL, &why)) {
         struct event_data_moved e = {.number = plan->number, .why = buf_bytes(&why)};
 
         if (plan->done)
@@ -102,7 +103,7 @@ void helper_tasks_start(struct helper_tasks *all, const struct helper_plan *plan
     buf_deinit(&why);
 }
 
-static void cancel(struct helper_task *task)
+static void cancel_task(struct helper_task *task)
 {
     if (task->done)
         task->done(task->arg, /* e= */ NULL);
@@ -113,10 +114,10 @@ void helper_tasks_cancel(struct helper_tasks *all, struct bytes name)
 {
     struct helper_task *task, *next;
 
-    LIST_FOREACH_SAFE(task, &all->running, others, next)
+    LIST_FOREACH_SAFE(task, &all->running, link, next)
     {
         if (name.len && bytes_equal_str(name, task->name))
-            cancel(task);
+            cancel_task(task);
     }
 }
 
@@ -124,6 +125,6 @@ void helper_tasks_deinit(struct helper_tasks *all)
 {
     struct helper_task *task, *next;
 
-    LIST_FOREACH_SAFE(task, &all->running, others, next)
-    cancel(task);
+    LIST_FOREACH_SAFE(task, &all->running, link, next)
+    cancel_task(task);
 }

@@ -35,8 +35,9 @@ struct helper_ends { /* the standard output and input of a task; the caller clos
 void helper_tasks_start(struct helper_tasks *all, const struct helper_plan *plan);
 /* Like helper_tasks_start(), but returns the task's stdout and stdin in *ret, for a stream. If the task cannot
  * start, returns NULL with the reason appended to *why, and does not call done(). */
-struct helper_task *helper_tasks_join(struct helper_tasks *all, const struct helper_plan *plan,
-                                      struct helper_ends *ret, struct buf *why);
+struct helper_task *helper_tasks_start_piped(struct helper_tasks *all,
+                                             const struct helper_plan *plan,
+                                             struct helper_ends *ret, struct buf *why);
 /* Kills and frees a task, without calling done(). */
 void helper_tasks_kill(struct helper_task *task);
 /* Kills the task with this name, if any. No result is reported; a task's own done() is called with NULL. */

@@ -16,7 +16,7 @@
 #include <unistd.h>
 
 struct caller {
-    LIST_ENTRY(caller) others;
+    LIST_ENTRY(caller) link;
     struct image_relay *relay;
     int fd;
     struct pollset_item item;
@@ -31,10 +31,10 @@ struct image_relay {
     int listener; /* -1: none yet */
     struct pollset_item item;
     struct caller_list callers;
-    unsigned served;
+    unsigned servers_n;
 };
 
-struct served {
+struct image_server {
     struct image_relay *relay;
     struct program program;
     struct stream *stream;
@@ -42,19 +42,19 @@ struct served {
 
 /* ---- outgoing ---- */
 
-static void hang_up(struct caller *c, const char *why)
+static void close_caller(struct caller *c, const char *why)
 {
     if (why)
         (void)send(c->fd, why, strlen(why), MSG_DONTWAIT | MSG_NOSIGNAL);
     pollset_remove(&c->item);
     close(c->fd);
-    LIST_REMOVE(c, others);
+    LIST_REMOVE(c, link);
     mem_free(c);
 }
 
 static void on_call_ended(void *arg, const struct stream_result *result)
 {
-    hang_up(arg, result->why);
+    close_caller(arg, result->why);
 }
 
 static struct stream *open_stream(struct caller *c, struct bytes request, const int fds[2])
@@ -80,20 +80,20 @@ static struct stream *open_stream(struct caller *c, struct bytes request, const 
     return ret;
 }
 
-static void on_caller(void *arg)
+static void on_caller_readable(void *arg)
 {
     struct caller *c = arg;
     char request[RSH_CALL_MAX + 1];
     int fds[2];
 
     if (c->stream) { /* a caller sends nothing after its request, so it has disconnected */
-        stream_cut(c->stream, "the image is no longer wanted");
+        stream_abort(c->stream, "the image is no longer wanted");
         return;
     }
     size_t len = rsh_call_receive(c->fd, request, fds);
 
     if (len == 0) {
-        hang_up(c, NULL);
+        close_caller(c, NULL);
         return;
     }
     c->stream = open_stream(c, bytes_of(request, len), fds);
@@ -101,19 +101,19 @@ static void on_caller(void *arg)
         return;
     close(fds[0]);
     close(fds[1]);
-    hang_up(c, "this host has too many streams");
+    close_caller(c, "this host has too many streams");
 }
 
 static void on_connection(void *arg)
 {
     struct image_relay *r = arg;
-    struct ucred who;
-    socklen_t size = sizeof(who);
+    struct ucred cred;
+    socklen_t size = sizeof(cred);
     int fd = accept4(r->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
 
     if (fd < 0)
         return;
-    if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &who, &size) != 0 || who.uid != geteuid()) {
+    if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &cred, &size) != 0 || cred.uid != geteuid()) {
         close(fd);
         return;
     }
@@ -121,8 +121,8 @@ static void on_connection(void *arg)
 
     c->relay = r;
     c->fd = fd;
-    LIST_INSERT_HEAD(&r->callers, c, others);
-    pollset_add_fd(r->config->set, &c->item, fd, on_caller, c);
+    LIST_INSERT_HEAD(&r->callers, c, link);
+    pollset_add_fd(r->config->set, &c->item, fd, on_caller_readable, c);
 }
 
 /* Binds through the directory's descriptor, because sun_path is short. Returns the socket, or -1 with errno set. */
@@ -178,32 +178,32 @@ int image_relay_listen(struct image_relay *r, const struct ulid *cluster, struct
 
 /* ---- incoming ---- */
 
-static void on_server_ended(void *arg, int status, const char *why)
+static void on_server_exit(void *arg, int status, const char *why)
 {
-    struct served *s = arg;
+    struct image_server *s = arg;
 
-    stream_finish(s->stream, status == 0 ? NULL : program_words(&s->program, why));
+    stream_finish(s->stream, status == 0 ? NULL : program_strip_name(&s->program, why));
 }
 
-static void on_served(void *arg, const struct stream_result *result)
+static void on_server_stream_ended(void *arg, const struct stream_result *result)
 {
-    struct served *s = arg;
+    struct image_server *s = arg;
 
     (void)result;
     program_stop(&s->program);
-    s->relay->served--;
+    s->relay->servers_n--;
     mem_free(s);
 }
 
-static int serve(struct image_relay *r, struct stream *stream, const char *reference,
-                 struct stream_user *ret, struct buf *why)
+static int start_server(struct image_relay *r, struct stream *stream, const char *reference,
+                        struct stream_user *ret, struct buf *why)
 {
     const struct image_relay_config *c = r->config;
-    struct served *s = mem_alloc(sizeof(*s));
+    struct image_server *s = mem_alloc(sizeof(*s));
     struct program_plan plan = {
         .argv = {c->kith_image, "serve", c->store, reference, c->image_bytes, NULL},
-        .joined = true,
-        .ended = on_server_ended,
+        .piped = true,
+        .ended = on_server_exit,
         .arg = s};
 
     s->relay = r;
@@ -212,14 +212,14 @@ static int serve(struct image_relay *r, struct stream *stream, const char *refer
         mem_free(s);
         return 1;
     }
-    r->served++;
+    r->servers_n++;
     *ret = (struct stream_user){
-        .from_fd = plan.from_fd, .to_fd = plan.to_fd, .ended = on_served, .arg = s};
+        .from_fd = plan.from_fd, .to_fd = plan.to_fd, .ended = on_server_stream_ended, .arg = s};
     return 0;
 }
 
-int image_relay_take(void *arg, struct stream *s, const struct stream_call *call,
-                     struct stream_user *ret, struct buf *why)
+int image_relay_accept(void *arg, struct stream *s, const struct stream_call *call,
+                       struct stream_user *ret, struct buf *why)
 {
     struct image_relay *r = arg;
     struct image_wanted wanted;
@@ -229,10 +229,10 @@ int image_relay_take(void *arg, struct stream *s, const struct stream_call *call
 
     if (image_wanted_decode(&wanted, call->header, &mem, &err) != 0)
         buf_printf(why, "the request for an image is invalid: %s", err.why);
-    else if (r->served >= IMAGE_RELAY_SERVED_MAX)
+    else if (r->servers_n >= IMAGE_RELAY_SERVED_MAX)
         buf_printf(why, "it is sending %d images already", IMAGE_RELAY_SERVED_MAX);
     else
-        rc = serve(r, s, arena_str(&mem, wanted.reference), ret, why);
+        rc = start_server(r, s, arena_str(&mem, wanted.reference), ret, why);
     arena_deinit(&mem);
     return rc;
 }
@@ -251,8 +251,8 @@ void image_relay_free(struct image_relay *r)
 {
     struct caller *c, *next;
 
-    LIST_FOREACH_SAFE(c, &r->callers, others, next)
-    hang_up(c, NULL);
+    LIST_FOREACH_SAFE(c, &r->callers, link, next)
+    close_caller(c, NULL);
     stop_listening(r);
     mem_free(r);
 }

@@ -33,7 +33,7 @@ void image_relay_free(struct image_relay *r); /* after stream_set_free() */
 int image_relay_listen(struct image_relay *r, const struct ulid *cluster, struct buf *why);
 
 /* The `accept` callback of struct stream_purpose. `arg` is the relay. */
-int image_relay_take(void *arg, struct stream *s, const struct stream_call *call,
-                     struct stream_user *ret, struct buf *why);
+int image_relay_accept(void *arg, struct stream *s, const struct stream_call *call,
+                       struct stream_user *ret, struct buf *why);
 
 #endif

@@ -12,7 +12,7 @@
 
 /* ---- the catalog ---- */
 
-static void list_present(struct buf *out, const char *store, struct arena *mem)
+static void encode_inventory(struct buf *out, const char *store, struct arena *mem)
 {
     uint32_t n;
     const struct bytes *references = images_references(store, &n, mem);
@@ -40,13 +40,13 @@ static void store_catalog(const char *store, struct bytes encoded, struct buf *r
     if (!bytes_equal(rundir_read(store, IMAGES_CATALOG, &mem), encoded) &&
         rundir_write(store, IMAGES_CATALOG, encoded, /* sync= */ false) != 0 && !why->len)
         buf_printf(why, "cannot write %s/" IMAGES_CATALOG ": %s", store, strerror(errno));
-    list_present(result, store, &mem);
+    encode_inventory(result, store, &mem);
     arena_deinit(&mem);
 }
 
 /* ---- kith-image ---- */
 
-static void start(struct image_tasks *all, const struct effect_images *e)
+static void start_kith_image(struct image_tasks *all, const struct effect_images *e)
 {
     const struct image_relay_config *c = all->config;
     struct arena mem = {0};
@@ -84,7 +84,7 @@ void image_tasks_effect(struct image_tasks *all, const struct effect_images *e)
         layer_uploads_write(all->config->store, strtoull(all->config->image_bytes, NULL, 10),
                             e->order, &result, &why);
     else if (!why.len)
-        start(all, e);
+        start_kith_image(all, e);
     if (e->task == IMAGES_TASK_CATALOG || e->task == IMAGES_TASK_LAYER || why.len)
         all->helpers->done(all->helpers->arg,
                            &(struct event_data_moved){.number = e->number,

@@ -20,7 +20,7 @@ static uint64_t available_bytes(int fd)
 
     if (fstatvfs(fd, &disk) != 0)
         return UINT64_MAX;
-    uint64_t share = (uint64_t)disk.f_blocks * disk.f_frsize / MOVE_RESERVE_SHARE;
+    uint64_t share = (uint64_t)disk.f_blocks * disk.f_frsize / MOVE_RESERVE_DIVISOR;
     uint64_t reserve = share < MOVE_RESERVE_MAX ? share : MOVE_RESERVE_MAX;
     uint64_t free_bytes = (uint64_t)disk.f_bavail * disk.f_frsize;
 
@@ -28,7 +28,7 @@ static uint64_t available_bytes(int fd)
 }
 
 /* Returns the size of the file. */
-static uint64_t append(int fd, const struct put_layer *part, struct buf *why)
+static uint64_t append_part(int fd, const struct put_layer *part, struct buf *why)
 {
     struct stat st;
 
@@ -36,22 +36,22 @@ static uint64_t append(int fd, const struct put_layer *part, struct buf *why)
         buf_printf(why, "cannot read the upload: %s", strerror(errno));
         return 0;
     }
-    uint64_t held = (uint64_t)st.st_size > part->size ? 0 : (uint64_t)st.st_size;
+    uint64_t stored = (uint64_t)st.st_size > part->size ? 0 : (uint64_t)st.st_size;
     uint64_t available = available_bytes(fd);
 
-    if (part->size - held > available) {
+    if (part->size - stored > available) {
         buf_printf(why,
                    "this host has no disk space for a layer of %" PRIu64 " MiB (%" PRIu64
                    " MiB are available): free some space, or use another host with -a",
                    part->size >> 20, available >> 20);
         return 0;
     }
-    if (held != part->offset || !part->data.len)
-        return held;
+    if (stored != part->offset || !part->data.len)
+        return stored;
     errno = ENOSPC; /* the error to report for a short write */
-    if (pwrite(fd, part->data.data, part->data.len, (off_t)held) != (ssize_t)part->data.len)
+    if (pwrite(fd, part->data.data, part->data.len, (off_t)stored) != (ssize_t)part->data.len)
         buf_printf(why, "cannot store a layer: %s", strerror(errno));
-    return held + part->data.len;
+    return stored + part->data.len;
 }
 
 static void write_part(const char *store, const struct put_layer *part, struct buf *result,
@@ -69,7 +69,7 @@ static void write_part(const char *store, const struct put_layer *part, struct b
         buf_printf(why, "cannot store a layer in %s: %s", directory,
                    strerror(error ? error : errno));
     } else {
-        layer_received_encode(result, &(struct layer_received){append(fd, part, why)});
+        layer_received_encode(result, &(struct layer_received){append_part(fd, part, why)});
         close(fd);
     }
     if (why->len)

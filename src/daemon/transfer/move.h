@@ -23,12 +23,12 @@
 #include "core/wire/event.h"
 #include "daemon/transfer/stream_set.h"
 
-#define MOVES_AT_ONCE        2
-#define MOVES_URGENT_AT_ONCE 4
+#define MOVES_MAX            2
+#define MOVES_URGENT_MAX     4
 #define MOVE_TIMEOUT_US      (2 * KITH_MIN)
-#define MOVE_AGAIN_US        (1 * KITH_SEC) /* first delay after a broken stream; doubles */
-#define MOVE_AGAIN_MAX_US    (8 * KITH_SEC)
-#define MOVE_RESERVE_SHARE   20 /* 5 % of the disk */
+#define MOVE_BACKOFF_MIN_US  (1 * KITH_SEC) /* first delay after a broken stream; doubles */
+#define MOVE_BACKOFF_MAX_US  (8 * KITH_SEC)
+#define MOVE_RESERVE_DIVISOR 20 /* 5 % of the disk */
 #define MOVE_RESERVE_MAX     (UINT64_C(1) << 30)
 
 struct mover;
@@ -50,7 +50,7 @@ void mover_free(struct mover *m); /* before stream_set_free(); keeps staged data
 void mover_effect(struct mover *m, const struct effect_move_data *e);
 
 /* Runs due retries and disk space checks. Call it after each pollset_wait(). */
-void mover_time(struct mover *m, kith_time now_us);
+void mover_tick(struct mover *m, kith_time now_us);
 kith_time mover_deadline(const struct mover *m);
 
 #endif

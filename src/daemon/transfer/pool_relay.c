@@ -15,7 +15,7 @@ struct pass {
     struct buf why; /* the stream's error, unless the task's exit caused it */
 };
 
-static void release(struct pass *p)
+static void free_pass(struct pass *p)
 {
     buf_deinit(&p->why);
     mem_free(p);
@@ -40,11 +40,11 @@ static void on_outgoing_ended(void *arg, const struct stream_result *result)
     (void)result;
     if (p->task)
         helper_tasks_kill(p->task);
-    release(p);
+    free_pass(p);
 }
 
-int pool_relay_take(void *arg, struct stream *s, const struct stream_call *call,
-                    struct stream_user *ret, struct buf *why)
+int pool_relay_accept(void *arg, struct stream *s, const struct stream_call *call,
+                      struct stream_user *ret, struct buf *why)
 {
     struct pool_relay *r = arg;
     struct helper_plan plan = r->plan;
@@ -71,10 +71,10 @@ int pool_relay_take(void *arg, struct stream *s, const struct stream_call *call,
     plan.done = on_sent;
     plan.arg = p;
     p->stream = s;
-    p->task = helper_tasks_join(r->helpers, &plan, &ends, why);
+    p->task = helper_tasks_start_piped(r->helpers, &plan, &ends, why);
     buf_deinit(&order);
     if (!p->task) {
-        release(p);
+        free_pass(p);
         return 1;
     }
     *ret = (struct stream_user){ends.from_fd, ends.to_fd, on_outgoing_ended, p};
@@ -89,27 +89,27 @@ static void on_incoming_ended(void *arg, const struct stream_result *result)
     struct pass *p = arg;
 
     p->stream = NULL;
-    p->bytes = result->got;
-    if (result->why && (result->again || !result->got))
+    p->bytes = result->received;
+    if (result->why && (result->retryable || !result->received))
         buf_str(&p->why, result->why);
 }
 
 static void on_received(void *arg, const struct event_data_moved *e)
 {
     struct pass *p = arg;
-    bool blames_stream = p->why.len > 0;
+    bool stream_failed = p->why.len > 0;
 
     if (p->stream)
-        stream_cut(p->stream, "the standby has ended the pass");
+        stream_abort(p->stream, "the standby has ended the pass");
     if (e) {
         struct event_data_moved outcome = *e;
 
         outcome.bytes = p->bytes;
-        if (e->why.len && blames_stream)
+        if (e->why.len && stream_failed)
             outcome.why = buf_bytes(&p->why);
         p->helpers->done(p->helpers->arg, &outcome);
     }
-    release(p);
+    free_pass(p);
 }
 
 void pool_relay_receive(struct pool_relay *r, struct helper_plan plan,
@@ -123,7 +123,7 @@ void pool_relay_receive(struct pool_relay *r, struct helper_plan plan,
     plan.done = on_received;
     plan.arg = p;
     p->helpers = r->helpers;
-    p->task = helper_tasks_join(r->helpers, &plan, &ends, &p->why);
+    p->task = helper_tasks_start_piped(r->helpers, &plan, &ends, &p->why);
     if (p->task)
         p->stream =
             stream_set_open(r->streams, &call, e->uri, &e->cluster,

@@ -17,8 +17,8 @@ struct pool_relay { /* filled in by the caller; the pointers are borrowed */
 };
 
 /* The `accept` callback of struct stream_purpose. `arg` is the relay. */
-int pool_relay_take(void *arg, struct stream *s, const struct stream_call *call,
-                    struct stream_user *ret, struct buf *why);
+int pool_relay_accept(void *arg, struct stream *s, const struct stream_call *call,
+                      struct stream_user *ret, struct buf *why);
 
 /* Starts the task of `plan`, connected to a stream from the host that the effect names. */
 void pool_relay_receive(struct pool_relay *r, struct helper_plan plan,

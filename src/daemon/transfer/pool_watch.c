@@ -7,17 +7,17 @@
 
 #include <unistd.h>
 
-#define LOOK_MIN     (250 * KITH_MS)
-#define LOOK_MAX     (10 * KITH_SEC)
-#define RETRY        (10 * KITH_SEC)
-#define APPEARS      (1 * KITH_MIN)
-#define BYTES_PER_US 1000 /* measure again before a writer at 1 GB/s could fill the pool */
+#define POLL_MIN_US   (250 * KITH_MS)
+#define POLL_MAX_US   (10 * KITH_SEC)
+#define GROW_RETRY_US (10 * KITH_SEC)
+#define IMAGE_WAIT_US (1 * KITH_MIN)
+#define BYTES_PER_US  1000 /* measure again before a writer at 1 GB/s could fill the pool */
 
 void pool_watch_begin(struct pool_watch *w, kith_time now_us)
 {
-    w->wanted_us = now_us + APPEARS;
+    w->image_deadline_us = now_us + IMAGE_WAIT_US;
     if (!w->next_us)
-        w->next_us = now_us + LOOK_MIN;
+        w->next_us = now_us + POLL_MIN_US;
 }
 
 /* A failure only delays the next attempt. The next replication pass reports why the pool cannot grow. */
@@ -31,11 +31,11 @@ static void on_grown(void *arg, const struct event_data_moved *e)
     w->growing = false;
     if (e && (e->why.len || pool_result_decode(&result, e->result, &mem, &err) != 0 ||
               result.warning.len))
-        w->retry_us = clock_now_us() + RETRY;
+        w->retry_us = clock_now_us() + GROW_RETRY_US;
     arena_deinit(&mem);
 }
 
-static void grow(struct pool_watch *w)
+static void grow_pool(struct pool_watch *w)
 {
     struct helper_plan plan = *w->plan;
     struct buf order = {0};
@@ -50,7 +50,7 @@ static void grow(struct pool_watch *w)
     buf_deinit(&order);
 }
 
-void pool_watch_time(struct pool_watch *w, kith_time now_us)
+void pool_watch_tick(struct pool_watch *w, kith_time now_us)
 {
     struct arena mem = {0};
     struct pool_space pool;
@@ -59,13 +59,13 @@ void pool_watch_time(struct pool_watch *w, kith_time now_us)
         return;
     if (access(arena_printf(&mem, "%s/data/" POOL_IMAGE, w->data), F_OK) != 0 ||
         !pool_layout_measure(arena_printf(&mem, "%s/data/" POOL_DIRECTORY, w->data), &pool)) {
-        w->next_us = now_us < w->wanted_us ? now_us + LOOK_MIN : 0;
+        w->next_us = now_us < w->image_deadline_us ? now_us + POLL_MIN_US : 0;
     } else {
-        kith_time pause_us = kith_time_min((kith_time)(pool.left / BYTES_PER_US / 2), LOOK_MAX);
+        kith_time pause_us = kith_time_min((kith_time)(pool.left / BYTES_PER_US / 2), POLL_MAX_US);
 
-        w->next_us = now_us + (pause_us > LOOK_MIN ? pause_us : LOOK_MIN);
+        w->next_us = now_us + (pause_us > POLL_MIN_US ? pause_us : POLL_MIN_US);
         if (pool.left < pool.headroom && !w->growing && now_us >= w->retry_us)
-            grow(w);
+            grow_pool(w);
     }
     arena_deinit(&mem);
 }

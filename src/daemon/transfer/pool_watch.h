@@ -10,15 +10,15 @@ struct pool_watch { /* The caller sets the first three fields, which are borrowe
     struct helper_tasks *helpers;
     const struct helper_plan *plan; /* runs kith-backup */
     const char *data;
-    kith_time next_us;   /* time of the next measurement; 0: not watching */
-    kith_time wanted_us; /* stop watching if no pool image exists by then */
-    kith_time retry_us;  /* earliest time for the next attempt to grow */
+    kith_time next_us;           /* time of the next measurement; 0: not watching */
+    kith_time image_deadline_us; /* stop watching if no pool image exists by then */
+    kith_time retry_us;          /* earliest time for the next attempt to grow */
     bool growing;
 };
 
 /* Starts watching. Call it whenever a pool task starts. */
 void pool_watch_begin(struct pool_watch *w, kith_time now_us);
-void pool_watch_time(struct pool_watch *w, kith_time now_us);
+void pool_watch_tick(struct pool_watch *w, kith_time now_us);
 kith_time pool_watch_deadline(const struct pool_watch *w);
 
 #endif

@@ -18,14 +18,15 @@
 #define KILLED_MAX 64
 #define NO_GROUP   65534u
 
-static const char *const places[] = {"/usr/local/bin", "/usr/bin", "/bin", "/usr/sbin", "/sbin"};
+static const char *const search_dirs[] = {"/usr/local/bin", "/usr/bin", "/bin", "/usr/sbin",
+                                          "/sbin"};
 
-static bool find(const char *name, char path[PATH_SIZE])
+static bool find_executable(const char *name, char path[PATH_SIZE])
 {
     if (name[0] == '/')
         return snprintf(path, PATH_SIZE, "%s", name) < PATH_SIZE && access(path, X_OK) == 0;
-    for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++) {
-        int len = snprintf(path, PATH_SIZE, "%s/%s", places[i], name);
+    for (size_t i = 0; i < sizeof(search_dirs) / sizeof(search_dirs[0]); i++) {
+        int len = snprintf(path, PATH_SIZE, "%s/%s", search_dirs[i], name);
 
         if (len < PATH_SIZE && access(path, X_OK) == 0)
             return true;
@@ -35,45 +36,46 @@ static bool find(const char *name, char path[PATH_SIZE])
 
 /* ---- exit ---- */
 
-static void take_said(struct program *p)
+static void read_stderr(struct program *p)
 {
-    char more[PROGRAM_SAID_MAX];
+    char chunk[PROGRAM_STDERR_MAX];
     ssize_t n;
 
-    while ((n = read(p->said_fd, more, sizeof(more))) > 0) {
-        size_t room = sizeof(p->said) - 1 - p->said_len;
-        size_t len = (size_t)n < room ? (size_t)n : room;
+    while ((n = read(p->stderr_fd, chunk, sizeof(chunk))) > 0) {
+        size_t space = sizeof(p->stderr_text) - 1 - p->stderr_len;
+        size_t len = (size_t)n < space ? (size_t)n : space;
 
-        memcpy(p->said + p->said_len, more, len);
-        p->said_len += len;
+        memcpy(p->stderr_text + p->stderr_len, chunk, len);
+        p->stderr_len += len;
     }
     if (n == 0)
-        pollset_want(&p->said_item, 0);
+        pollset_want(&p->stderr_item, 0);
 }
 
-static void on_said(void *arg)
+static void on_stderr(void *arg)
 {
-    take_said(arg);
+    read_stderr(arg);
 }
 
-static void forget(struct program *p)
+static void release_program(struct program *p)
 {
-    pollset_remove(&p->end_item);
-    pollset_remove(&p->said_item);
-    close(p->said_fd);
+    pollset_remove(&p->exit_item);
+    pollset_remove(&p->stderr_item);
+    close(p->stderr_fd);
     process_close(&p->process);
-    p->runs = false;
+    p->running = false;
 }
 
-static const char *reason(const struct program *p, int status, char *text, size_t size)
+static const char *format_exit_reason(const struct program *p, int status, char *text, size_t size)
 {
-    const char *said = p->said;
+    const char *message = p->stderr_text;
     size_t len = strlen(p->name);
 
-    if (strncmp(said, p->name, len) == 0 && said[len] == ':') /* most programs prefix their name */
-        said += len + 1 + strspn(said + len + 1, " ");
-    if (said[0] != '\0')
-        snprintf(text, size, "%s: %.*s", p->name, (int)strcspn(said, "\n"), said);
+    if (strncmp(message, p->name, len) == 0 &&
+        message[len] == ':') /* most programs prefix their name */
+        message += len + 1 + strspn(message + len + 1, " ");
+    if (message[0] != '\0')
+        snprintf(text, size, "%s: %.*s", p->name, (int)strcspn(message, "\n"), message);
     else if (WIFEXITED(status))
         snprintf(text, size, "%s: exit status %d", p->name, WEXITSTATUS(status));
     else
@@ -81,31 +83,31 @@ static const char *reason(const struct program *p, int status, char *text, size_
     return text;
 }
 
-const char *program_words(const struct program *p, const char *why)
+const char *program_strip_name(const struct program *p, const char *why)
 {
     return why + strlen(p->name) + strlen(": ");
 }
 
-static void on_end(void *arg)
+static void on_program_exit(void *arg)
 {
     struct program *p = arg;
-    char text[PROGRAM_SAID_MAX + sizeof(p->name) + 2];
+    char text[PROGRAM_STDERR_MAX + sizeof(p->name) + 2];
     int status = 0;
 
     if (waitpid(p->process.pid, &status, WNOHANG) != p->process.pid)
         return;
-    take_said(p);
-    p->said[p->said_len] = '\0';
-    forget(p);
+    read_stderr(p);
+    p->stderr_text[p->stderr_len] = '\0';
+    release_program(p);
     p->ended(p->arg, WIFEXITED(status) ? WEXITSTATUS(status) : -WTERMSIG(status),
-             reason(p, status, text, sizeof(text)));
+             format_exit_reason(p, status, text, sizeof(text)));
 }
 
 /* Killed processes that are not reaped yet. Waiting could block for as long as their disk I/O takes, so they are
  * polled whenever a program is started or killed. */
 static _Thread_local pid_t killed[KILLED_MAX];
 
-static void reap(pid_t pid)
+static void reap_killed(pid_t pid)
 {
     for (size_t i = 0; i < KILLED_MAX; i++) {
         if (killed[i] != 0 && waitpid(killed[i], NULL, WNOHANG) != 0)
@@ -119,16 +121,21 @@ static void reap(pid_t pid)
 
 void program_stop(struct program *p)
 {
-    if (!p->runs)
+    if (!p->running)
         return;
     kill(-p->process.pid, SIGKILL);
-    reap(p->process.pid);
-    forget(p);
+    reap_killed(p->process.pid);
+    release_program(p);
 }
 
 /* ---- start ---- */
 
-enum { END_FROM, END_TO, END_SAID, ENDS }; /* descriptor pairs; [0] is the parent's */
+enum {
+    PAIR_STDOUT,
+    PAIR_STDIN,
+    PAIR_STDERR,
+    PAIR_COUNT
+}; /* descriptor pairs; [0] is the parent's */
 
 /* Switches the user with util-linux's setpriv, which every Debian has. If the uid is a service's dedicated one, the
  * program runs outside of that service's isolation. A different primary group then keeps the service from attaching
@@ -136,7 +143,7 @@ enum { END_FROM, END_TO, END_SAID, ENDS }; /* descriptor pairs; [0] is the paren
 static void make_argv(const struct program_plan *plan, char *path, char *const setpriv,
                       char (*ids)[32], char **ret)
 {
-    bool isolated = own_user_is(plan->uid);
+    bool isolated = own_user_is_dedicated(plan->uid);
     size_t n = 0;
 
     if (geteuid() == 0 && plan->uid != 0) {
@@ -154,15 +161,15 @@ static void make_argv(const struct program_plan *plan, char *path, char *const s
     ret[n] = NULL;
 }
 
-static int start_program(pid_t *ret, char **argv, const int given[4])
+static int spawn_child(pid_t *ret, char **argv, const int child_fds[4])
 {
     struct arena mem = {0};
     struct spawn_plan plan = {
         .argv = SPAWN_ARGV(argv),
         .no_search = true,
         .env = root_env_make(/* own= */ NULL, /* service= */ NULL, 0, &mem),
-        .fds = {given[0], given[1], given[2], given[PROGRAM_FD]},
-        .fds_n = PROGRAM_FD + (given[PROGRAM_FD] > 0),
+        .fds = {child_fds[0], child_fds[1], child_fds[2], child_fds[PROGRAM_FD]},
+        .fds_n = PROGRAM_FD + (child_fds[PROGRAM_FD] > 0),
         .close_others = true,
         .sets_mask = true,
         .defaults = SPAWN_ALL_SIGNALS,
@@ -174,46 +181,47 @@ static int start_program(pid_t *ret, char **argv, const int given[4])
     return r;
 }
 
-static int open_ends(int pairs[ENDS][2], bool joined)
+static int open_pairs(int pairs[PAIR_COUNT][2], bool piped)
 {
-    for (int i = 0; i < ENDS; i++)
+    for (int i = 0; i < PAIR_COUNT; i++)
         pairs[i][0] = pairs[i][1] = -1;
-    if (!joined)
-        pairs[END_FROM][1] = pairs[END_TO][1] = open("/dev/null", O_RDWR | O_CLOEXEC);
-    else if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pairs[END_FROM]) < 0 ||
-             socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pairs[END_TO]) < 0)
+    if (!piped)
+        pairs[PAIR_STDOUT][1] = pairs[PAIR_STDIN][1] = open("/dev/null", O_RDWR | O_CLOEXEC);
+    else if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pairs[PAIR_STDOUT]) < 0 ||
+             socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pairs[PAIR_STDIN]) < 0)
         return 1;
-    return pipe2(pairs[END_SAID], O_CLOEXEC | O_NONBLOCK) < 0;
+    return pipe2(pairs[PAIR_STDERR], O_CLOEXEC | O_NONBLOCK) < 0;
 }
 
-static void close_ends(int pairs[ENDS][2], int which, bool joined)
+static void close_ends(int pairs[PAIR_COUNT][2], int which, bool piped)
 {
-    for (int i = 0; i < ENDS; i++) {
-        if (pairs[i][which] >= 0 && (joined || i != END_TO))
+    for (int i = 0; i < PAIR_COUNT; i++) {
+        if (pairs[i][which] >= 0 && (piped || i != PAIR_STDIN))
             close(pairs[i][which]);
     }
 }
 
-static int launch(struct program *p, struct program_plan *plan, char **argv, struct buf *why)
+static int spawn_with_stdio(struct program *p, struct program_plan *plan, char **argv,
+                            struct buf *why)
 {
-    int pairs[ENDS][2];
+    int pairs[PAIR_COUNT][2];
     pid_t pid = 0;
-    int r = open_ends(pairs, plan->joined) ? errno : 0;
+    int r = open_pairs(pairs, plan->piped) ? errno : 0;
 
     if (r == 0) {
-        const int given[4] = {pairs[END_TO][1], pairs[END_FROM][1], pairs[END_SAID][1],
-                              plan->hand_fd};
+        const int child_fds[4] = {pairs[PAIR_STDIN][1], pairs[PAIR_STDOUT][1],
+                                  pairs[PAIR_STDERR][1], plan->extra_fd};
 
-        r = start_program(&pid, argv, given);
+        r = spawn_child(&pid, argv, child_fds);
     }
-    close_ends(pairs, /* child */ 1, plan->joined);
+    close_ends(pairs, /* child */ 1, plan->piped);
     if (r == 0 && process_open(&p->process, pid, /* start_time= */ 0) && p->process.pidfd >= 0) {
-        plan->from_fd = pairs[END_FROM][0];
-        plan->to_fd = pairs[END_TO][0];
-        p->said_fd = pairs[END_SAID][0];
+        plan->from_fd = pairs[PAIR_STDOUT][0];
+        plan->to_fd = pairs[PAIR_STDIN][0];
+        p->stderr_fd = pairs[PAIR_STDERR][0];
         return 0;
     }
-    close_ends(pairs, /* parent */ 0, plan->joined);
+    close_ends(pairs, /* parent */ 0, plan->piped);
     buf_printf(why, "cannot start %s: %s", argv[0], strerror(r ? r : ENOSYS));
     return 1;
 }
@@ -224,18 +232,18 @@ int program_start(struct program *p, struct pollset *set, struct program_plan *p
     char path[PATH_SIZE], setpriv[PATH_SIZE], ids[3][32];
     char *argv[PROGRAM_ARGS_MAX + 4];
 
-    reap(/* pid= */ 0);
+    reap_killed(/* pid= */ 0);
     *p = (struct program){.set = set, .ended = plan->ended, .arg = plan->arg};
     snprintf(p->name, sizeof(p->name), "%s", basename(plan->argv[0]));
-    if (!find(plan->argv[0], path) || !find("setpriv", setpriv)) {
+    if (!find_executable(plan->argv[0], path) || !find_executable("setpriv", setpriv)) {
         buf_printf(why, "%s is not installed: run `apt install %s`", plan->argv[0], plan->argv[0]);
         return 1;
     }
     make_argv(plan, path, setpriv, ids, argv);
-    if (launch(p, plan, argv, why) != 0)
+    if (spawn_with_stdio(p, plan, argv, why) != 0)
         return 1;
-    p->runs = true;
-    pollset_add_fd(set, &p->end_item, p->process.pidfd, on_end, p);
-    pollset_add_fd(set, &p->said_item, p->said_fd, on_said, p);
+    p->running = true;
+    pollset_add_fd(set, &p->exit_item, p->process.pidfd, on_program_exit, p);
+    pollset_add_fd(set, &p->stderr_item, p->stderr_fd, on_stderr, p);
     return 0;
 }

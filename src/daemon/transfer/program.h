@@ -13,9 +13,9 @@
 #include "lib/base/buf.h"
 #include "lib/os/procfs.h"
 
-#define PROGRAM_ARGS_MAX 32
-#define PROGRAM_SAID_MAX 1024
-#define PROGRAM_FD       3 /* the number of `extra_fd` in the child */
+#define PROGRAM_ARGS_MAX   32
+#define PROGRAM_STDERR_MAX 1024
+#define PROGRAM_FD         3 /* the number of `extra_fd` in the child */
 
 struct program;
 
@@ -26,14 +26,14 @@ typedef void program_ended(void *arg, int status, const char *why);
 struct program { /* must not move in memory while running */
     struct process process;
     struct pollset *set;
-    struct pollset_item end_item, said_item;
-    int said_fd;
-    char said[PROGRAM_SAID_MAX]; /* the start of its standard error */
-    size_t said_len;
+    struct pollset_item exit_item, stderr_item;
+    int stderr_fd;
+    char stderr_text[PROGRAM_STDERR_MAX]; /* the start of its standard error */
+    size_t stderr_len;
     char name[32];
     program_ended *ended;
     void *arg;
-    bool runs;
+    bool running;
 };
 
 struct program_plan {
@@ -41,11 +41,11 @@ struct program_plan {
     gid_t gid;
     /* NULL-terminated. argv[0] is a bare name or an absolute path. */
     const char *argv[PROGRAM_ARGS_MAX];
-    int hand_fd; /* inherited as PROGRAM_FD; borrowed; 0: none */
+    int extra_fd; /* inherited as PROGRAM_FD; borrowed; 0: none */
     int from_fd,
         /* With `piped`, program_start() sets these to the program's stdout and stdin. The caller closes them. */
         to_fd;
-    bool joined; /* false: stdin and stdout are /dev/null */
+    bool piped; /* false: stdin and stdout are /dev/null */
     program_ended *ended;
     void *arg;
 };
@@ -55,7 +55,7 @@ int program_start(struct program *p, struct pollset *set, struct program_plan *p
                   struct buf *why);
 
 /* Returns the `why` that was passed to ended(), without its "NAME: " prefix. */
-const char *program_words(const struct program *p, const char *why);
+const char *program_strip_name(const struct program *p, const char *why);
 
 /* Kills the program's process group, if the program is running. Does not call ended(). */
 void program_stop(struct program *p);

@@ -7,7 +7,7 @@ size_t rsh_call_receive(int from, char argv[RSH_CALL_MAX + 1], int ret_fds[2])
 {
     union {
         struct cmsghdr head;
-        char room[CMSG_SPACE(2 * sizeof(int))];
+        char buffer[CMSG_SPACE(2 * sizeof(int))];
     } control = {0};
     struct iovec text = {argv, RSH_CALL_MAX};
     struct msghdr msg = {.msg_iov = &text,
@@ -16,14 +16,14 @@ size_t rsh_call_receive(int from, char argv[RSH_CALL_MAX + 1], int ret_fds[2])
                          .msg_controllen = sizeof(control)};
     ssize_t len = recvmsg(from, &msg, MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
 
-    if (len <= 0 || msg.msg_controllen < sizeof(control.room))
+    if (len <= 0 || msg.msg_controllen < sizeof(control.buffer))
         return 0;
     argv[len] = '\0';
     memcpy(ret_fds, CMSG_DATA(&control.head), 2 * sizeof(int));
     return (size_t)len;
 }
 
-struct bytes rsh_call_abilities(const char *argv, size_t len)
+struct bytes rsh_call_capabilities(const char *argv, size_t len)
 {
     for (size_t at = 0; at < len; at += strlen(argv + at) + 1) {
         const char *e = strstr(argv + at, "e.");

@@ -13,6 +13,6 @@
 size_t rsh_call_receive(int from, char argv[RSH_CALL_MAX + 1], int ret_fds[2]);
 
 /* Returns the local rsync's capability flags: the letters after "e." in its options for the remote rsync. */
-struct bytes rsh_call_abilities(const char *argv, size_t len);
+struct bytes rsh_call_capabilities(const char *argv, size_t len);
 
 #endif

@@ -6,23 +6,23 @@
 
 #include <sys/types.h>
 
-struct operator_dir {    /* the strings are in the arena passed to staging_dir_init() */
+struct staging_dir {     /* the strings are in the arena passed to staging_dir_init() */
     const char *service; /* DATA/data/SERVICE */
-    const char *place;   /* the final path: DATA/data/SERVICE/SLOT */
+    const char *target;  /* the final path: DATA/data/SERVICE/SLOT */
     const char *incoming;
     uid_t uid;
     gid_t gid;
 };
 
 /* `user` is a name, or empty for the daemon's user. Returns 0, or 1 with the reason in *why. */
-int staging_dir_init(struct operator_dir *ret, const char *data, struct bytes service,
+int staging_dir_init(struct staging_dir *ret, const char *data, struct bytes service,
                      struct bytes slot, const char *user, struct arena *mem, struct buf *why);
 
 /* Creates `incoming` and its two parents if needed, and sets its owner. Returns 0, or 1 with the reason in *why. */
-int staging_dir_make(const struct operator_dir *f, struct buf *why);
+int staging_dir_make(const struct staging_dir *dir, struct buf *why);
 
 /* True if the free space is less than both 1 / `divisor` of the disk and `max_bytes`. */
-bool staging_dir_is_tight(const struct operator_dir *f, unsigned share, uint64_t most,
-                          uint64_t *ret_free);
+bool staging_dir_is_disk_low(const struct staging_dir *dir, unsigned divisor, uint64_t max_bytes,
+                             uint64_t *ret_free);
 
 #endif

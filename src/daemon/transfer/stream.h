@@ -12,31 +12,32 @@
 #include <bsd/sys/queue.h>
 
 struct stream {
-    struct stream_set *all;
-    TAILQ_ENTRY(stream) others;
+    struct stream_set *owner;
+    TAILQ_ENTRY(stream) link;
     struct ulid node;
     struct envelope envelope; /* for outgoing frames */
 
     /* The transport: a route of the peer's ROUTER if the stream was accepted, otherwise its own connection. */
     uint64_t route;
     struct dial dial;
-    struct buf call; /* the stream_open frame, until the connection accepts it */
+    struct buf open_frame; /* the stream_open frame, until the connection accepts it */
 
     struct flow flow;
-    struct pace pace; /* this stream's rate limit, in addition to the set's */
-    bool answered;
-    bool said_end, heard_end; /* the outgoing or the incoming direction has ended */
-    bool finishing;           /* stream_finish() was called */
-    struct buf why;           /* the local or remote user's error; empty: none */
-    bool again;               /* the failure is transient, such as a lost connection */
-    bool over;                /* freed by the next stream_set_tick() */
+    struct pacer pacer; /* this stream's rate limit, in addition to the set's */
+    bool established;
+    bool sent_eof, received_eof; /* the outgoing or the incoming direction has ended */
+    bool finishing;              /* stream_finish() was called */
+    struct buf why;              /* the local or remote user's error; empty: none */
+    bool retryable;              /* the failure is transient, such as a lost connection */
+    bool closed;                 /* freed by the next stream_set_tick() */
 
     struct stream_user user;
     struct pollset_item from_item, to_item;
-    struct buf came; /* received bytes that wait for to_fd */
-    size_t came_at;  /* offset of the first unwritten byte */
-    kith_time opened_us, heard_us, said_us;
-    kith_time next_us; /* when the rate limit allows sending again; KITH_NEVER: not throttled */
+    struct buf pending; /* received bytes that wait for to_fd */
+    size_t pending_at;  /* offset of the first unwritten byte */
+    kith_time opened_us, last_received_us, last_sent_us;
+    kith_time
+        next_send_us; /* when the rate limit allows sending again; KITH_NEVER: not throttled */
 };
 
 TAILQ_HEAD(stream_list, stream);
@@ -47,21 +48,21 @@ void stream_begin(struct stream *s, const struct stream_user *user);
 /* Reads from the user and sends as much as the window and the rate limits allow. */
 void stream_pump(struct stream *s, kith_time now_us);
 
-void stream_take(struct stream *s, const struct frame *frame, kith_time now_us);
+void stream_handle_frame(struct stream *s, const struct frame *frame, kith_time now_us);
 
 /* Advertises the receive window to the remote side. */
-void stream_tell_room(struct stream *s, kith_time now_us);
+void stream_send_window(struct stream *s, kith_time now_us);
 
 /* Closes the stream and calls the user's ended(). With `notify`, also informs the remote side. `why` is NULL on
  * success. */
-void stream_close(struct stream *s, const char *why, bool tell);
+void stream_close(struct stream *s, const char *why, bool notify);
 /* Like stream_close(), for a transport failure: the result is marked as retryable. */
-void stream_break(struct stream *s, const char *why, bool tell);
+void stream_close_retryable(struct stream *s, const char *why, bool notify);
 
 /* ---- implemented in stream_set.c ---- */
 
 /* Returns false if the transport does not accept the frame. */
 bool stream_send(struct stream *s, enum wire_kind kind, struct bytes payload);
-struct pace *stream_pace_of_all(const struct stream *s);
+struct pacer *stream_shared_pacer(const struct stream *s);
 
 #endif

@@ -2,8 +2,8 @@
 
 #include "core/pki/keys.h"
 #include "daemon/actor_message.h"
+#include "daemon/transfer/data_sender.h"
 #include "daemon/transfer/image_tasks.h"
-#include "daemon/transfer/lend.h"
 #include "daemon/transfer/move.h"
 #include "daemon/transfer/pool_relay.h"
 #include "daemon/transfer/pool_watch.h"
@@ -22,7 +22,7 @@ struct stream_actor {
     zsock_t *pipe;
     struct pollset set;
     struct pollset_item jobs;
-    struct lender *lender;
+    struct data_sender *data_sender;
     struct stream_purpose purposes[3];
     struct stream_set_config stream_set_config;
     struct stream_set *streams;
@@ -45,7 +45,7 @@ static void on_moved(void *arg, const struct event_data_moved *e)
     r->event.data_moved = *e;
     r->event.data_moved.why = arena_bytes(&r->mem, e->why);
     r->event.data_moved.result = arena_bytes(&r->mem, e->result);
-    mail_send(c->pipe, r);
+    actor_msg_send(c->pipe, r);
 }
 
 /* The path of a program that is installed next to kith-run. */
@@ -108,7 +108,7 @@ static void open_images(struct stream_actor *c)
                                      .relay = image_relay_new(&c->image_config),
                                      .helpers = &c->helpers};
     c->purposes[1] = (struct stream_purpose){
-        .name = IMAGE_RELAY_PURPOSE, .take = image_relay_take, .arg = c->images.relay};
+        .name = IMAGE_RELAY_PURPOSE, .accept = image_relay_accept, .arg = c->images.relay};
 }
 
 static void open_pool(struct stream_actor *c)
@@ -123,18 +123,18 @@ static void open_pool(struct stream_actor *c)
     c->pool =
         (struct pool_watch){.helpers = &c->helpers, .plan = &c->copies.plan, .data = config->data};
     c->purposes[2] = (struct stream_purpose){
-        .name = POOL_RELAY_PURPOSE, .take = pool_relay_take, .arg = &c->copies};
+        .name = POOL_RELAY_PURPOSE, .accept = pool_relay_accept, .arg = &c->copies};
 }
 
-static void open_all(struct stream_actor *c)
+static void init_actor(struct stream_actor *c)
 {
     const struct stream_actor_config *config = c->config;
 
     pollset_init(&c->set);
     pollset_add_pipe(&c->set, &c->jobs, zsock_resolve(c->pipe));
-    c->lender = lender_new(&c->set, config->data);
-    c->purposes[0] =
-        (struct stream_purpose){.name = LEND_PURPOSE, .take = lender_take, .arg = c->lender};
+    c->data_sender = data_sender_new(&c->set, config->data);
+    c->purposes[0] = (struct stream_purpose){
+        .name = DATA_SENDER_PURPOSE, .accept = data_sender_accept, .arg = c->data_sender};
     c->stream_set_config =
         (struct stream_set_config){.set = &c->set,
                                    .self = c->self,
@@ -159,7 +159,7 @@ static void open_all(struct stream_actor *c)
     open_pool(c);
 }
 
-static void close_all(struct stream_actor *c)
+static void deinit_actor(struct stream_actor *c)
 {
     uploads_deinit(&c->uploads);
     mover_free(c->mover);
@@ -167,41 +167,41 @@ static void close_all(struct stream_actor *c)
     stream_set_free(c->streams);
     image_relay_free(c->images.relay);
     arena_deinit(&c->mem);
-    lender_free(c->lender);
+    data_sender_free(c->data_sender);
     pollset_remove(&c->jobs);
     pollset_deinit(&c->set);
     keys_wipe(&c->keys, sizeof(c->keys));
 }
 
-static void turn(struct stream_actor *c, bool *ret_end)
+static void poll_once(struct stream_actor *c, bool *ret_end)
 {
     kith_time until_us = kith_time_min(stream_set_deadline(c->streams), mover_deadline(c->mover));
 
     until_us = kith_time_min(until_us, pool_watch_deadline(&c->pool));
     pollset_wait(&c->set, kith_time_min(until_us, uploads_expire(&c->uploads, clock_now_us())));
     if (pollset_ready(&c->jobs)) {
-        for (struct job *j; (j = mail_receive(c->pipe, ret_end));) {
+        for (struct job *j; (j = actor_msg_receive(c->pipe, ret_end));) {
             on_job(c, &j->effects.items[0]);
             job_free(j);
         }
     }
-    stream_set_time(c->streams, clock_now_us());
-    mover_time(c->mover, clock_now_us());
-    pool_watch_time(&c->pool, clock_now_us());
+    stream_set_tick(c->streams, clock_now_us());
+    mover_tick(c->mover, clock_now_us());
+    pool_watch_tick(&c->pool, clock_now_us());
 }
 
-static void actor(zsock_t *pipe, void *arg)
+static void run_actor(zsock_t *pipe, void *arg)
 {
     struct stream_actor *c = arg;
     bool end = false;
 
     c->pipe = pipe;
-    open_all(c);
+    init_actor(c);
     zsock_signal(pipe, 0);
     while (!end)
-        turn(c, &end);
-    close_all(c);
-    mail_end(pipe);
+        poll_once(c, &end);
+    deinit_actor(c);
+    actor_msg_send_exit(pipe);
     mem_free(c);
 }
 
@@ -213,5 +213,5 @@ zactor_t *stream_actor_new(const struct stream_actor_config *config, void *conte
 
     *c = (struct stream_actor){
         .config = config, .context = context, .keys = *keys, .self = *self, .boot = *boot};
-    return zactor_new(actor, c);
+    return zactor_new(run_actor, c);
 }

@@ -19,25 +19,25 @@
  *
  * No thread, socket or memory exists before the first use.
  *
- * Single-threaded and non-blocking. Limits: STREAMS_MAX concurrent streams, and FLOW_ROOM buffered bytes for each.
+ * Single-threaded and non-blocking. Limits: STREAMS_MAX concurrent streams, and FLOW_WINDOW buffered bytes for each.
  */
 #include "core/wire/effect.h"
 #include "daemon/net/dial.h"
 #include "daemon/transfer/flow.h"
 
-#define STREAMS_MAX       16
-#define STREAMS_OPEN_US   (10 * KITH_SEC) /* timeout for connecting and being accepted */
-#define STREAMS_SIGN_US   (5 * KITH_SEC)  /* an idle side sends a window update this often */
-#define STREAMS_SILENT_US (20 * KITH_SEC) /* a stream fails if it receives nothing for this long */
-#define STREAMS_WHY_MAX   STREAM_END_WHY_MAX
+#define STREAMS_MAX          16
+#define STREAMS_OPEN_US      (10 * KITH_SEC) /* timeout for connecting and being accepted */
+#define STREAMS_KEEPALIVE_US (5 * KITH_SEC)  /* an idle side sends a window update this often */
+#define STREAMS_TIMEOUT_US   (20 * KITH_SEC) /* a stream fails if it receives nothing for this long */
+#define STREAMS_WHY_MAX      STREAM_END_WHY_MAX
 
 struct stream_set;
 struct stream;
 
 struct stream_result {
-    uint64_t sent, got; /* bytes */
-    const char *why;    /* the error; NULL: success, and all data arrived */
-    bool again;         /* the transport failed or the remote host was busy */
+    uint64_t sent, received; /* bytes */
+    const char *why;         /* the error; NULL: success, and all data arrived */
+    bool retryable;          /* the transport failed or the remote host was busy */
 };
 
 /* Called once, when a stream has closed. */
@@ -61,8 +61,8 @@ struct stream_call {
 struct stream_purpose {
     const char *name;
     /* Returns 0 with *ret filled in, or 1 with an error for the remote side in *why. */
-    int (*take)(void *arg, struct stream *s, const struct stream_call *call,
-                struct stream_user *ret, struct buf *why);
+    int (*accept)(void *arg, struct stream *s, const struct stream_call *call,
+                  struct stream_user *ret, struct buf *why);
     void *arg;
 };
 
@@ -91,13 +91,13 @@ struct stream *stream_set_open(struct stream_set *s, const struct stream_call *c
  * which is copied, or NULL. */
 void stream_finish(struct stream *s, const char *why);
 /* Closes immediately, discarding data in flight. Calls ended() before it returns. */
-void stream_cut(struct stream *s, const char *why);
+void stream_abort(struct stream *s, const char *why);
 
 /* Handles EFFECT_STREAM: accepts a stream that the state machine has admitted, or closes all streams with a member. */
 void stream_set_effect(struct stream_set *s, const struct effect_stream *e);
 
 /* Handles timeouts, keepalives and throttled sends, and frees closed streams. Call it after each pollset_wait(). */
-void stream_set_time(struct stream_set *s, kith_time now_us);
+void stream_set_tick(struct stream_set *s, kith_time now_us);
 kith_time stream_set_deadline(const struct stream_set *s);
 
 #endif

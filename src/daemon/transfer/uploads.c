@@ -20,14 +20,14 @@
 struct upload {
     uint64_t id, received;
     struct bytes digest;
-    struct operator_dir folder;
+    struct staging_dir dir;
     int fd;
     crypto_hash_sha256_state hash;
     kith_time last_us;
     struct arena mem;
 };
 
-static void drop(struct upload **slot)
+static void drop_upload(struct upload **slot)
 {
     if (!*slot)
         return;
@@ -39,7 +39,7 @@ static void drop(struct upload **slot)
 }
 
 /* Returns the upload's slot, otherwise a free slot, otherwise NULL. */
-static struct upload **find(struct uploads *all, uint64_t id)
+static struct upload **find_slot(struct uploads *all, uint64_t id)
 {
     struct upload **vacant = NULL;
 
@@ -52,7 +52,8 @@ static struct upload **find(struct uploads *all, uint64_t id)
     return vacant;
 }
 
-static struct upload *begin(const char *data, const struct effect_blob *part, struct buf *why)
+static struct upload *begin_upload(const char *data, const struct effect_blob *part,
+                                   struct buf *why)
 {
     struct upload *u = mem_alloc(sizeof(*u));
 
@@ -60,30 +61,30 @@ static struct upload *begin(const char *data, const struct effect_blob *part, st
     u->digest = arena_bytes(&u->mem, part->digest);
     u->fd = -1;
     crypto_hash_sha256_init(&u->hash);
-    if (staging_dir_init(&u->folder, data, bytes_str(BLOBS_SERVICE), part->digest, "", &u->mem,
-                         why) != 0)
+    if (staging_dir_init(&u->dir, data, bytes_str(BLOBS_SERVICE), part->digest, "", &u->mem, why) !=
+        0)
         return u;
-    u->folder.incoming = arena_printf(&u->mem, "%s/.upload", u->folder.service);
-    if (staging_dir_make(&u->folder, why) != 0)
+    u->dir.incoming = arena_printf(&u->mem, "%s/.upload", u->dir.service);
+    if (staging_dir_make(&u->dir, why) != 0)
         return u;
-    u->fd = open(u->folder.incoming, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
+    u->fd = open(u->dir.incoming, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
     if (u->fd < 0)
-        buf_printf(why, "cannot create a file in %s: %s", u->folder.incoming, strerror(errno));
+        buf_printf(why, "cannot create a file in %s: %s", u->dir.incoming, strerror(errno));
     return u;
 }
 
-static void append(struct upload *u, struct bytes data, struct buf *why)
+static void append_part(struct upload *u, struct bytes data, struct buf *why)
 {
     uint64_t left;
 
-    if (staging_dir_is_tight(&u->folder, MOVE_RESERVE_SHARE, MOVE_RESERVE_MAX, &left)) {
+    if (staging_dir_is_disk_low(&u->dir, MOVE_RESERVE_DIVISOR, MOVE_RESERVE_MAX, &left)) {
         buf_printf(why, "the host has only %llu MiB free, which it needs as a reserve",
                    (unsigned long long)(left >> 20));
         return;
     }
     errno = ENOSPC; /* the error to report for a short write */
     if (data.len && write(u->fd, data.data, data.len) != (ssize_t)data.len) {
-        buf_printf(why, "cannot write to %s: %s", u->folder.incoming, strerror(errno));
+        buf_printf(why, "cannot write to %s: %s", u->dir.incoming, strerror(errno));
         return;
     }
     /* Start writeback now, or the final fsync() of a large blob would stall this thread's streams. */
@@ -93,54 +94,54 @@ static void append(struct upload *u, struct bytes data, struct buf *why)
     u->last_us = clock_now_us();
 }
 
-static void complete(struct upload *u, struct buf *why)
+static void complete_upload(struct upload *u, struct buf *why)
 {
-    uint8_t sum[crypto_hash_sha256_BYTES];
+    uint8_t digest[crypto_hash_sha256_BYTES];
     char hex[BLOB_DIGEST_LEN + 1];
     struct lineage_found found;
     struct ulid lineage = blob_lineage(u->digest);
-    const char *file = arena_printf(&u->mem, "%s/" STORAGE_BLOB_FILE, u->folder.incoming);
+    const char *file = arena_printf(&u->mem, "%s/" STORAGE_BLOB_FILE, u->dir.incoming);
 
-    crypto_hash_sha256_final(&u->hash, sum);
-    if (!bytes_equal_str(u->digest, sodium_bin2hex(hex, sizeof(hex), sum, sizeof(sum)))) {
+    crypto_hash_sha256_final(&u->hash, digest);
+    if (!bytes_equal_str(u->digest, sodium_bin2hex(hex, sizeof(hex), digest, sizeof(digest)))) {
         buf_printf(why, "the files changed while they were uploaded: their digest is now %s", hex);
         return;
     }
-    if (access(arena_printf(&u->mem, "%s/" STORAGE_BLOB_FILE, u->folder.place), F_OK) == 0 ||
-        staging_dir_make(&u->folder, why) != 0)
+    if (access(arena_printf(&u->mem, "%s/" STORAGE_BLOB_FILE, u->dir.target), F_OK) == 0 ||
+        staging_dir_make(&u->dir, why) != 0)
         return;
     (void)unlink(file); /* left by a crash */
     if (fsync(u->fd) != 0 ||
         linkat(AT_FDCWD, arena_printf(&u->mem, "/proc/self/fd/%d", u->fd), AT_FDCWD, file,
                AT_SYMLINK_FOLLOW) != 0 ||
-        rundir_sync(u->folder.incoming) != 0)
+        rundir_sync(u->dir.incoming) != 0)
         buf_printf(why, "cannot store %s: %s", file, strerror(errno));
     else
-        (void)lineage_settle(u->folder.incoming, u->folder.place, &lineage, &found, why);
+        (void)lineage_install(u->dir.incoming, u->dir.target, &lineage, &found, why);
 }
 
 void uploads_write(struct uploads *all, const char *data, const struct effect_blob *part,
                    struct buf *why)
 {
-    struct upload **slot = find(all, part->upload);
+    struct upload **slot = find_slot(all, part->upload);
 
     if (!slot) {
         buf_printf(why, "the host is receiving %d other uploads: try again", UPLOADS_MAX);
         return;
     }
     if (part->offset == 0) {
-        drop(slot);
-        *slot = begin(data, part, why);
+        drop_upload(slot);
+        *slot = begin_upload(data, part, why);
     } else if (!*slot || (*slot)->received != part->offset ||
                !bytes_equal((*slot)->digest, part->digest)) {
         buf_str(why, "the upload was interrupted: try again");
     }
     if (!why->len)
-        append(*slot, part->data, why);
+        append_part(*slot, part->data, why);
     if (!why->len && (*slot)->received == part->size)
-        complete(*slot, why);
+        complete_upload(*slot, why);
     if (why->len || (*slot)->received >= part->size)
-        drop(slot);
+        drop_upload(slot);
 }
 
 kith_time uploads_expire(struct uploads *all, kith_time now_us)
@@ -149,7 +150,7 @@ kith_time uploads_expire(struct uploads *all, kith_time now_us)
 
     for (struct upload **slot = all->items; slot < all->items + UPLOADS_MAX; slot++) {
         if (*slot && now_us >= (*slot)->last_us + UPLOADS_IDLE_US)
-            drop(slot);
+            drop_upload(slot);
         if (*slot)
             at_us = kith_time_min(at_us, (*slot)->last_us + UPLOADS_IDLE_US);
     }

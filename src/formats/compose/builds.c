@@ -48,7 +48,7 @@ struct pull_policy pull_policy_of(const struct tree *service)
 
 #define SECRET_VARIABLE "KITH_BUILD_SECRET_"
 
-struct building {
+struct build_planner {
     struct translation *t;
     const struct tree *model;
     struct compose_build *build;
@@ -58,24 +58,24 @@ struct building {
 const char *compose_build_platform(const struct compose_build *build, struct bytes architecture,
                                    struct arena *mem)
 {
-    const char *own = arena_printf(mem, "linux/" BYTES_FMT, BYTES_ARG(architecture));
-    size_t len = strlen(own);
+    const char *native = arena_printf(mem, "linux/" BYTES_FMT, BYTES_ARG(architecture));
+    size_t len = strlen(native);
     const struct tree *item;
 
     if (*build->platform)
         return build->platform;
     TREE_EACH (item, build->platforms) {
-        if (strncmp(item->text, own, len) == 0 && (!item->text[len] || item->text[len] == '/'))
+        if (strncmp(item->text, native, len) == 0 && (!item->text[len] || item->text[len] == '/'))
             return item->text;
     }
-    return tree_count(build->platforms) ? build->platforms->items[0]->text : own;
+    return tree_count(build->platforms) ? build->platforms->items[0]->text : native;
 }
 
 /* ---- options ---- */
 
 /* `value` is NULL for a flag without an argument. Returns NULL if the key is ignored. */
-static struct build_option *add(struct building *b, const char *key, const char *flag,
-                                const char *value)
+static struct build_option *add_option(struct build_planner *b, const char *key, const char *flag,
+                                       const char *value)
 {
     struct arena *mem = b->t->mem;
     const char *path = arena_printf(mem, "build.%s", key);
@@ -94,7 +94,7 @@ static struct build_option *add(struct building *b, const char *key, const char 
 }
 
 /* One option for a scalar, for each item of a list, or for each NAME=VALUE of a map. */
-static void add_plain_options(struct building *b)
+static void add_plain_options(struct build_planner *b)
 {
     static const char *const flags[][2] = {{"additional_contexts", "--build-context"},
                                            {"args", "--build-arg"},
@@ -116,19 +116,20 @@ static void add_plain_options(struct building *b)
 
         if (tree_is_scalar(value) && value->kind == TREE_BOOL) {
             if (tree_true(b->model, key))
-                add(b, key, flag, /* value= */ NULL);
+                add_option(b, key, flag, /* value= */ NULL);
         } else if (tree_is_scalar(value) && *value->text) {
-            add(b, key, flag, value->text);
+            add_option(b, key, flag, value->text);
         }
         TREE_EACH (item, value)
-            add(b, key, flag,
-                value->kind == TREE_MAP ? arena_printf(b->t->mem, "%s=%s", item->key, item->text)
-                                        : item->text);
+            add_option(b, key, flag,
+                       value->kind == TREE_MAP
+                           ? arena_printf(b->t->mem, "%s=%s", item->key, item->text)
+                           : item->text);
     }
 }
 
 /* Builders split these values at commas. */
-static bool has_no_comma(struct building *b, const struct tree *node, const char *key,
+static bool has_no_comma(struct build_planner *b, const struct tree *node, const char *key,
                          const char *text)
 {
     if (strchr(text, ','))
@@ -136,7 +137,7 @@ static bool has_no_comma(struct building *b, const struct tree *node, const char
     return !strchr(text, ',');
 }
 
-static void add_secret(struct building *b, const struct tree *use)
+static void add_secret(struct build_planner *b, const struct tree *use)
 {
     struct translation *t = b->t;
     const char *source = tree_text(use, "source"), *target = tree_text(use, "target");
@@ -149,10 +150,10 @@ static void add_secret(struct building *b, const struct tree *use)
     if (!has_no_comma(b, use, "build.secrets", id) || !has_no_comma(b, use, "build.secrets", file))
         return;
     if (*file) {
-        add(b, "secrets", "--secret", arena_printf(t->mem, "id=%s,src=%s", id, file));
+        add_option(b, "secrets", "--secret", arena_printf(t->mem, "id=%s,src=%s", id, file));
     } else if (value) {
-        struct build_option *option =
-            add(b, "secrets", "--secret", arena_printf(t->mem, "id=%s,env=%s", id, variable));
+        struct build_option *option = add_option(
+            b, "secrets", "--secret", arena_printf(t->mem, "id=%s,env=%s", id, variable));
 
         if (option)
             option->variable = arena_printf(t->mem, "%s=%s", variable, value);
@@ -164,7 +165,7 @@ static void add_secret(struct building *b, const struct tree *use)
 }
 
 /* ID, or ID=PATH. */
-static void add_ssh(struct building *b, const struct tree *node, const char *text)
+static void add_ssh(struct build_planner *b, const struct tree *node, const char *text)
 {
     struct translation *t = b->t;
     int id_len = (int)strcspn(text, "=");
@@ -178,11 +179,11 @@ static void add_ssh(struct building *b, const struct tree *node, const char *tex
     else if (*path)
         path = scalars_path(t->mem, t->project->directory, path);
     if (has_no_comma(b, node, "build.ssh", path))
-        add(b, "ssh", "--ssh",
-            arena_printf(t->mem, "%.*s%s%s", id_len, text, *path ? "=" : "", path));
+        add_option(b, "ssh", "--ssh",
+                   arena_printf(t->mem, "%.*s%s%s", id_len, text, *path ? "=" : "", path));
 }
 
-static void add_other_options(struct building *b)
+static void add_other_options(struct build_planner *b)
 {
     struct arena *mem = b->t->mem;
     const struct tree *ssh = tree_get(b->model, "ssh"), *item;
@@ -199,16 +200,17 @@ static void add_other_options(struct building *b)
     TREE_EACH (item, tree_get(b->model, "extra_hosts")) {
         int len = (int)strcspn(item->text, "=");
 
-        add(b, "extra_hosts", "--add-host",
-            arena_printf(mem, "%.*s:%s", len, item->text,
-                         item->text + len + (item->text[len] != '\0')));
+        add_option(b, "extra_hosts", "--add-host",
+                   arena_printf(mem, "%.*s:%s", len, item->text,
+                                item->text + len + (item->text[len] != '\0')));
     }
     TREE_EACH (item, tree_get(b->model, "ulimits")) {
         bool one = tree_is_scalar(item);
 
-        add(b, "ulimits", "--ulimit",
-            arena_printf(mem, "%s=%s:%s", item->key, one ? item->text : tree_text(item, "soft"),
-                         one ? item->text : tree_text(item, "hard")));
+        add_option(b, "ulimits", "--ulimit",
+                   arena_printf(mem, "%s=%s:%s", item->key,
+                                one ? item->text : tree_text(item, "soft"),
+                                one ? item->text : tree_text(item, "hard")));
     }
     TREE_EACH (item, tree_get(b->model, "additional_contexts")) {
         if (strncmp(item->text, "service:", 8) == 0)
@@ -257,7 +259,7 @@ static void append_build(struct translation *t, const struct tree *model,
 static void plan_build(struct translation *t, const struct tree *model, const char *image)
 {
     struct compose_build *build = arena_alloc(t->mem, sizeof(*build));
-    struct building b = {t, model, build, &build->options};
+    struct build_planner b = {t, model, build, &build->options};
     const struct tree *text = tree_get(model, "dockerfile_inline");
     const char *context = tree_text(model, "context"), *file = tree_text(model, "dockerfile");
 
@@ -277,8 +279,8 @@ static void plan_build(struct translation *t, const struct tree *model, const ch
                       "%s: a built image cannot be called %s: write `image: NAME:TAG`",
                       build->service, image);
     if (!text)
-        add(&b, "dockerfile", "--file",
-            *context == '/' ? scalars_path(t->mem, context, file) : file);
+        add_option(&b, "dockerfile", "--file",
+                   *context == '/' ? scalars_path(t->mem, context, file) : file);
     add_plain_options(&b);
     add_other_options(&b);
     append_build(t, model, build);

@@ -15,7 +15,7 @@ struct walk {
     const struct compose_scope *scope;
 };
 
-static const char *absolute(const struct walk *w, const char *path)
+static const char *absolute_path(const struct walk *w, const char *path)
 {
     const char *home = interpolate_lookup(w->scope, "HOME");
 
@@ -26,8 +26,8 @@ static const char *absolute(const struct walk *w, const char *path)
     return scalars_path(w->c->mem, w->directory, path);
 }
 
-static bool expect(const struct walk *w, const struct compose_key *key, const struct tree *node,
-                   bool holds, const char *what)
+static bool expect_value(const struct walk *w, const struct compose_key *key,
+                         const struct tree *node, bool holds, const char *what)
 {
     if (!holds)
         compose_error(w->c, node->at, "%s must be %s", key->name, what);
@@ -67,13 +67,14 @@ static void convert_number(const struct walk *w, const struct compose_key *key, 
     int64_t value = 0;
 
     if (key->type == COMPOSE_INT)
-        expect(w, key, node, scalars_int(text, &value), "an integer");
+        expect_value(w, key, node, scalars_int(text, &value), "an integer");
     else if (key->type == COMPOSE_BYTES)
-        expect(w, key, node, scalars_bytes(text, &value), "a size such as 512m or 2g");
+        expect_value(w, key, node, scalars_bytes(text, &value), "a size such as 512m or 2g");
     else if (key->type == COMPOSE_DURATION)
-        expect(w, key, node, scalars_duration(text, &value), "a duration such as 30s or 1m30s");
+        expect_value(w, key, node, scalars_duration(text, &value),
+                     "a duration such as 30s or 1m30s");
     else
-        expect(w, key, node, read_mode(node, &value), "a file mode such as 0440");
+        expect_value(w, key, node, read_mode(node, &value), "a file mode such as 0440");
     set_int(w, node, value);
 }
 
@@ -82,7 +83,7 @@ static void convert_scalar(const struct walk *w, const struct compose_key *key, 
     double real;
     bool flag;
 
-    if (!expect(w, key, node, tree_is_scalar(node), "a single value"))
+    if (!expect_value(w, key, node, tree_is_scalar(node), "a single value"))
         return;
     switch (key->type) {
     case COMPOSE_TEXT:
@@ -92,15 +93,15 @@ static void convert_scalar(const struct walk *w, const struct compose_key *key, 
         break;
     case COMPOSE_PATH:
         node->kind = TREE_TEXT;
-        node->text = absolute(w, node->text);
+        node->text = absolute_path(w, node->text);
         break;
     case COMPOSE_BOOL:
-        expect(w, key, node, scalars_bool(node->text, &flag), "true or false");
+        expect_value(w, key, node, scalars_bool(node->text, &flag), "true or false");
         node->kind = TREE_BOOL;
         node->text = flag ? "true" : "false";
         break;
     case COMPOSE_FLOAT:
-        if (!expect(w, key, node, scalars_float(node->text, &real), "a number"))
+        if (!expect_value(w, key, node, scalars_float(node->text, &real), "a number"))
             break;
         node->kind = TREE_FLOAT;
         node->text = scalars_float_text(w->c->mem, real);
@@ -123,14 +124,14 @@ static struct tree *convert_texts(const struct walk *w, const struct compose_key
         list = tree_new(w->c, TREE_LIST, node->at);
         tree_append(w->c, list, tree_scalar(w->c, TREE_TEXT, node->text, node->at));
     }
-    if (!expect(w, key, list, list->kind == TREE_LIST, "a string or a list of strings"))
+    if (!expect_value(w, key, list, list->kind == TREE_LIST, "a string or a list of strings"))
         return list;
     TREE_EACH (item, list) {
-        if (!expect(w, key, item, tree_is_scalar(item), "a list of strings"))
+        if (!expect_value(w, key, item, tree_is_scalar(item), "a list of strings"))
             continue;
         item->kind = TREE_TEXT;
         if (key->type == COMPOSE_PATHS)
-            item->text = absolute(w, item->text);
+            item->text = absolute_path(w, item->text);
     }
     return list;
 }
@@ -144,7 +145,7 @@ static struct tree *pairs_from_list(const struct walk *w, const struct compose_k
         size_t len = strcspn(item->text, "=");
         bool assigned = item->text[len] == '=';
 
-        if (expect(w, key, item, len > 0, "a list of NAME=VALUE strings, or a mapping"))
+        if (expect_value(w, key, item, len > 0, "a list of NAME=VALUE strings, or a mapping"))
             tree_set(w->c, map, arena_str(w->c->mem, bytes_of(item->text, len)),
                      tree_scalar(w->c, assigned ? TREE_TEXT : TREE_NULL,
                                  item->text + len + assigned, item->at));
@@ -157,11 +158,12 @@ static struct tree *convert_pairs(const struct walk *w, const struct compose_key
 {
     struct tree *map = node->kind == TREE_LIST ? pairs_from_list(w, key, node) : node, *item;
 
-    if (!expect(w, key, map, map->kind == TREE_MAP, "a mapping, or a list of NAME=VALUE strings"))
+    if (!expect_value(w, key, map, map->kind == TREE_MAP,
+                      "a mapping, or a list of NAME=VALUE strings"))
         return map;
     TREE_EACH (item, map) {
-        if (item->tag == TREE_RESET ||
-            !expect(w, key, item, item->kind < TREE_LIST, "a mapping of names to single values"))
+        if (item->tag == TREE_RESET || !expect_value(w, key, item, item->kind < TREE_LIST,
+                                                     "a mapping of names to single values"))
             continue;
         if (item->kind != TREE_NULL || key->type == COMPOSE_LABELS) {
             item->kind = TREE_TEXT;
@@ -170,12 +172,13 @@ static struct tree *convert_pairs(const struct walk *w, const struct compose_key
             item->text = interpolate_lookup(w->scope, item->key);
         }
         if (key->syntax == SYNTAX_CONTEXTS && strncmp(item->text, "service:", 8) != 0)
-            item->text = absolute(w, item->text);
+            item->text = absolute_path(w, item->text);
     }
     return map;
 }
 
-static struct tree *convert(const struct walk *w, const struct compose_key *key, struct tree *node);
+static struct tree *convert_node(const struct walk *w, const struct compose_key *key,
+                                 struct tree *node);
 
 static void report_unknown(const struct walk *w, const struct compose_key *parent,
                            const struct tree *item)
@@ -203,7 +206,7 @@ static void convert_object(const struct walk *w, const struct compose_key *key, 
 {
     struct tree *item;
 
-    if (map->tag == TREE_RESET || !expect(w, key, map, map->kind == TREE_MAP, "a mapping"))
+    if (map->tag == TREE_RESET || !expect_value(w, key, map, map->kind == TREE_MAP, "a mapping"))
         return;
     TREE_EACH (item, map) {
         const struct compose_key *sub = compose_key_find(key, item->key);
@@ -214,7 +217,7 @@ static void convert_object(const struct walk *w, const struct compose_key *key, 
             compose_warn(w->c, item->key_at, "%s is ignored; did you mean x-kith?", item->key);
         if (!sub || item->tag == TREE_RESET || item->kind == TREE_NULL)
             continue;
-        struct tree *value = convert(w, sub, short_syntax_expand(w->c, sub, map, item));
+        struct tree *value = convert_node(w, sub, short_syntax_expand(w->c, sub, map, item));
 
         value->tag = item->tag;
         value->key_at = item->key_at;
@@ -224,7 +227,7 @@ static void convert_object(const struct walk *w, const struct compose_key *key, 
                                                                         : NULL;
     if (item && *item->text && *item->text != '/') {
         item->base = *item->text == '~' ? TREE_HOME : TREE_PROJECT;
-        item->text = absolute(w, item->text);
+        item->text = absolute_path(w, item->text);
     }
 }
 
@@ -233,8 +236,8 @@ static void convert_members(const struct walk *w, const struct compose_key *key,
     bool named = key->type == COMPOSE_NAMED;
     struct tree *item;
 
-    if (!expect(w, key, node, node->kind == (named ? TREE_MAP : TREE_LIST),
-                named ? "a mapping" : "a list"))
+    if (!expect_value(w, key, node, node->kind == (named ? TREE_MAP : TREE_LIST),
+                      named ? "a mapping" : "a list"))
         return;
     TREE_EACH (item, node) {
         if (key->syntax == SYNTAX_ULIMIT && tree_is_scalar(item))
@@ -244,7 +247,8 @@ static void convert_members(const struct walk *w, const struct compose_key *key,
     }
 }
 
-static struct tree *convert(const struct walk *w, const struct compose_key *key, struct tree *node)
+static struct tree *convert_node(const struct walk *w, const struct compose_key *key,
+                                 struct tree *node)
 {
     switch (key->type) {
     case COMPOSE_TEXTS:

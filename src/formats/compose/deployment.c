@@ -4,7 +4,7 @@
 #include "core/wire/image_reference.h"
 #include "formats/compose/builds.h"
 
-#define ENVELOPE_ROOM 8192 /* also covers the origin, and the token of an HTTP request */
+#define ENVELOPE_RESERVE 8192 /* also covers the origin, and the token of an HTTP request */
 
 /* Returns the image's index, or `count` if it is absent. */
 static uint32_t find_image(const struct image_facts *images, uint32_t count, struct bytes reference)
@@ -107,18 +107,18 @@ bool compose_resolve(struct translated *services, struct compose_context *c,
                      const struct compose_resolver *resolver)
 {
     struct image_facts *images = list_images(options, c, project, services, resolver);
-    bool *asked = arena_array(c->mem, options->images_n + 1, sizeof(*asked));
+    bool *queried = arena_array(c->mem, options->images_n + 1, sizeof(*queried));
 
     if (c->errors_n)
         return false;
     for (uint32_t i = 0; i < options->images_n; i++)
-        asked[i] = !images[i].digest.len;
+        queried[i] = !images[i].digest.len;
     if (!resolver->run(resolver->arg, images, options->images_n, c->mem, &c->errors)) {
         c->errors_n++;
         return false;
     }
     for (uint32_t i = 0; i < options->images_n; i++) {
-        if (asked[i])
+        if (queried[i])
             images[i].resolved_ms = resolver->now_ms;
     }
     return compose_translate(services, c, project, options);
@@ -142,8 +142,8 @@ bool compose_deployment(struct get_plan *ret, struct compose_context *c,
                                             .bundles_n = services->count,
                                             .images = options->images,
                                             .images_n = options->images_n}};
-    wire_write(&encoded, &get_plan_struct, ret);
-    bool fits = encoded.len + ENVELOPE_ROOM <= FRAME_MAX_BYTES;
+    wire_encode_unchecked(&encoded, &get_plan_struct, ret);
+    bool fits = encoded.len + ENVELOPE_RESERVE <= FRAME_MAX_BYTES;
 
     if (!fits)
         compose_error(c, (struct compose_at){0}, "the stack's settings exceed %u MiB: split it",

@@ -16,7 +16,8 @@ void compose_context_deinit(struct compose_context *c)
 }
 
 /* Messages quote the user's text, which must not control the terminal. */
-static void report(struct buf *out, struct compose_at at, bool quote, struct buf *message)
+static void append_diagnostic(struct buf *out, struct compose_at at, bool quote,
+                              struct buf *message)
 {
     struct spec_errors one = {.count = 1};
 
@@ -48,7 +49,7 @@ void compose_error(struct compose_context *c, struct compose_at at, const char *
     va_start(args, format);
     buf_vprintf(&message, format, args);
     va_end(args);
-    report(&c->errors, at, /* quote= */ true, &message);
+    append_diagnostic(&c->errors, at, /* quote= */ true, &message);
 }
 
 void compose_warn(struct compose_context *c, struct compose_at at, const char *format, ...)
@@ -61,12 +62,12 @@ void compose_warn(struct compose_context *c, struct compose_at at, const char *f
     va_start(args, format);
     buf_vprintf(&message, format, args);
     va_end(args);
-    report(&c->warnings, at, /* quote= */ false, &message);
+    append_diagnostic(&c->warnings, at, /* quote= */ false, &message);
     if (c->warnings.len > WARNINGS_MAX_BYTES)
         buf_str(&c->warnings, "further warnings are not shown\n");
 }
 
-bool compose_spend(struct compose_context *c, struct compose_at at, size_t text_bytes)
+bool compose_charge_text(struct compose_context *c, struct compose_at at, size_t text_bytes)
 {
     size_t max_nodes = c->max_nodes ? c->max_nodes : COMPOSE_MAX_NODES;
     size_t max_text_bytes = c->max_text_bytes ? c->max_text_bytes : COMPOSE_MAX_TEXT_BYTES;
@@ -90,7 +91,7 @@ struct tree *tree_new(struct compose_context *c, enum tree_kind kind, struct com
 
     *node = (struct tree){.kind = kind, .text = "", .key = "", .at = at, .key_at = at};
     c->nodes++;
-    (void)compose_spend(c, at, 0);
+    (void)compose_charge_text(c, at, 0);
     return node;
 }
 
@@ -104,7 +105,7 @@ struct tree *tree_scalar(struct compose_context *c, enum tree_kind kind, const c
 }
 
 /* Returns the index slot that holds `key`, or the free slot where it belongs. */
-static uint32_t *slot_of(const struct tree *map, const char *key)
+static uint32_t *find_index_slot(const struct tree *map, const char *key)
 {
     uint32_t hash = 2166136261u, mask = 2 * map->capacity - 1; /* FNV-1a */
 
@@ -124,7 +125,7 @@ static void rebuild_index(struct tree *map)
         return;
     memset(map->index, 0, (size_t)map->capacity * 2 * sizeof(*map->index));
     for (uint32_t i = 0; i < map->count; i++)
-        *slot_of(map, map->items[i]->key) = i + 1;
+        *find_index_slot(map, map->items[i]->key) = i + 1;
 }
 
 void tree_append(struct compose_context *c, struct tree *list, struct tree *item)
@@ -142,15 +143,15 @@ void tree_append(struct compose_context *c, struct tree *list, struct tree *item
     }
     list->items[list->count++] = item;
     if (list->index)
-        *slot_of(list, item->key) = list->count;
+        *find_index_slot(list, item->key) = list->count;
 }
 
-static struct tree **place_of(const struct tree *map, const char *key)
+static struct tree **find_item_ref(const struct tree *map, const char *key)
 {
     if (!map || map->kind != TREE_MAP)
         return NULL;
     if (map->index) {
-        uint32_t number = *slot_of(map, key);
+        uint32_t number = *find_index_slot(map, key);
 
         return number ? &map->items[number - 1] : NULL;
     }
@@ -164,12 +165,12 @@ static struct tree **place_of(const struct tree *map, const char *key)
 struct tree *tree_set(struct compose_context *c, struct tree *map, const char *key,
                       struct tree *value)
 {
-    struct tree **place = place_of(map, key);
+    struct tree **ref = find_item_ref(map, key);
 
     assert(map->kind == TREE_MAP);
     value->key = key;
-    if (place)
-        *place = value;
+    if (ref)
+        *ref = value;
     else
         tree_append(c, map, value);
     return value;
@@ -204,7 +205,7 @@ struct tree *tree_copy(struct compose_context *c, const struct tree *node)
     copy->base = node->base;
     copy->key = node->key;
     copy->key_at = node->key_at;
-    (void)compose_spend(c, node->at, strlen(node->text) + strlen(node->key));
+    (void)compose_charge_text(c, node->at, strlen(node->text) + strlen(node->key));
     for (uint32_t i = 0; i < node->count && !c->exhausted; i++)
         tree_append(c, copy, tree_copy(c, node->items[i]));
     return copy;
@@ -228,14 +229,14 @@ void tree_sweep(struct tree *node)
 
 struct tree *tree_remove(struct tree *map, const char *key)
 {
-    struct tree **place = place_of(map, key);
+    struct tree **ref = find_item_ref(map, key);
 
-    if (!place)
+    if (!ref)
         return NULL;
-    struct tree *value = *place;
+    struct tree *value = *ref;
 
     map->count--;
-    memmove(place, place + 1, (size_t)(map->items + map->count - place) * sizeof(struct tree *));
+    memmove(ref, ref + 1, (size_t)(map->items + map->count - ref) * sizeof(struct tree *));
     rebuild_index(map);
     return value;
 }
@@ -244,16 +245,16 @@ struct tree *tree_remove(struct tree *map, const char *key)
 
 struct tree *tree_get(const struct tree *map, const char *key)
 {
-    struct tree **place = place_of(map, key);
+    struct tree **ref = find_item_ref(map, key);
 
-    return place ? *place : NULL;
+    return ref ? *ref : NULL;
 }
 
 uint32_t tree_position(const struct tree *map, const char *key)
 {
-    struct tree **place = place_of(map, key);
+    struct tree **ref = find_item_ref(map, key);
 
-    return place ? (uint32_t)(place - map->items) : tree_count(map);
+    return ref ? (uint32_t)(ref - map->items) : tree_count(map);
 }
 
 struct tree *tree_find(const struct tree *map, const char *path)

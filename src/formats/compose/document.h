@@ -59,7 +59,7 @@ void compose_error(struct compose_context *c, struct compose_at at, const char *
 void compose_warn(struct compose_context *c, struct compose_at at, const char *format, ...)
     __attribute__((format(printf, 3, 4), nonnull(3)));
 /* Counts text against the limit. Returns false if any limit is exceeded; the caller must then stop expanding. */
-bool compose_spend(struct compose_context *c, struct compose_at at, size_t text_bytes);
+bool compose_charge_text(struct compose_context *c, struct compose_at at, size_t text_bytes);
 
 struct tree *tree_new(struct compose_context *c, enum tree_kind kind, struct compose_at at);
 /* `text` is borrowed. */

@@ -131,14 +131,14 @@ static const char *without_carriage_returns(struct arena *mem, struct bytes text
 }
 
 /* A copy of the chain of scopes with `last` at its end. */
-static const struct compose_scope *chain(struct arena *mem, const struct compose_scope *scope,
-                                         const struct tree *last)
+static const struct compose_scope *
+append_scope(struct arena *mem, const struct compose_scope *scope, const struct tree *last)
 {
     struct compose_scope *copy = arena_alloc(mem, sizeof(*copy));
 
     *copy = scope ? *scope : (struct compose_scope){.values = last};
     if (scope)
-        copy->next = chain(mem, scope->next, last);
+        copy->next = append_scope(mem, scope->next, last);
     return copy;
 }
 
@@ -146,7 +146,8 @@ void dotenv_read(struct compose_context *c, const char *path, struct bytes text,
                  const struct compose_scope *scope, struct tree *into)
 {
     struct compose_source *source = arena_alloc(c->mem, sizeof(*source));
-    struct reader r = {.c = c, .scope = chain(c->mem, scope, into), .at.source = source, .line = 1};
+    struct reader r = {
+        .c = c, .scope = append_scope(c->mem, scope, into), .at.source = source, .line = 1};
 
     source->path = path;
     if (text.len && memchr(text.data, 0, text.len)) {

@@ -41,8 +41,8 @@ void flat_note(struct flattening *f, const struct tree *service, const char *for
     buf_deinit(&line);
 }
 
-static void find_left_out(struct compose_context *c, const struct tree *node, const char *prefix,
-                          struct tree *found)
+static void find_omitted_keys(struct compose_context *c, const struct tree *node,
+                              const char *prefix, struct tree *found)
 {
     const struct tree *item;
 
@@ -52,21 +52,21 @@ static void find_left_out(struct compose_context *c, const struct tree *node, co
                                tree_get(item, "default") && !item->items[0]->count;
 
         if (node->kind == TREE_LIST)
-            find_left_out(c, item, prefix, found);
+            find_omitted_keys(c, item, prefix, found);
         else if (strstr(imported, arena_printf(c->mem, " %s. ", path)))
-            find_left_out(c, item, arena_printf(c->mem, "%s.", path), found);
+            find_omitted_keys(c, item, arena_printf(c->mem, "%s.", path), found);
         else if (!strstr(imported, arena_printf(c->mem, " %s ", path)) && !default_network &&
                  (!compose_key_is_extension(item->key) || strcmp(item->key, "x-kith") == 0))
             tree_put(c, found, path, TREE_NULL, "");
     }
 }
 
-static void note_left_out(struct flattening *f, const struct tree *service)
+static void note_omitted_keys(struct flattening *f, const struct tree *service)
 {
     struct tree *found = tree_new(f->c, TREE_MAP, service->at), *item;
     struct buf names = {0};
 
-    find_left_out(f->c, service, "", found);
+    find_omitted_keys(f->c, service, "", found);
     TREE_EACH (item, found)
         buf_printf(&names, "%s%s", names.len ? ", " : "", item->key);
     if (names.len)
@@ -100,8 +100,8 @@ static void read_program(struct arena *mem, const struct tree *service, struct s
     spec->user = bytes_str(tree_text(service, "user"));
 }
 
-static void read_pairs(const struct flattening *f, const struct tree *service,
-                       struct service_spec *spec)
+static void read_env_and_labels(const struct flattening *f, const struct tree *service,
+                                struct service_spec *spec)
 {
     const struct tree *variables = tree_get(service, "environment"), *item;
     const struct tree *labels = tree_get(service, "labels");
@@ -145,7 +145,8 @@ static void read_healthcheck(struct arena *mem, const struct tree *health, struc
 }
 
 /* Without the key `restart` the service is restarted, as is the default in a service file. */
-static void read_exits(struct flattening *f, const struct tree *service, struct service_spec *spec)
+static void read_restart_and_stop(struct flattening *f, const struct tree *service,
+                                  struct service_spec *spec)
 {
     const char *condition = tree_text(service, "deploy.restart_policy.condition");
     const char *restart = *condition ? condition : tree_text(service, "restart");
@@ -240,7 +241,7 @@ static void note_image(struct flattening *f, const struct tree *service,
 
 /* ---- services ---- */
 
-static struct bytes label_of(struct arena *mem, const char *name)
+static struct bytes to_dns_label(struct arena *mem, const char *name)
 {
     char *label = arena_alloc(mem, 64);
     size_t len = 0;
@@ -259,13 +260,13 @@ static void read_service(struct flattening *f, uint32_t i)
 {
     const struct tree *service = f->services->items[i];
     struct service_spec *spec = &f->specs[i];
-    bool taken = false;
+    bool duplicate = false;
 
     *spec = service_defaults;
-    spec->name = label_of(f->c->mem, service->key);
+    spec->name = to_dns_label(f->c->mem, service->key);
     for (uint32_t k = 0; k < i; k++)
-        taken |= bytes_equal(f->specs[k].name, spec->name);
-    if (taken || !spec->name.len)
+        duplicate |= bytes_equal(f->specs[k].name, spec->name);
+    if (duplicate || !spec->name.len)
         compose_error(f->c, service->key_at,
                       "services.%s: cannot derive a unique name: Kith's names have lower case "
                       "letters, digits and inner hyphens",
@@ -281,12 +282,12 @@ static void read_service(struct flattening *f, uint32_t i)
         compose_error(f->c, tree_get(service, "privileged")->key_at,
                       "privileged: a container cannot be imported with it: use `kith deploy`");
     read_program(f->c->mem, service, spec);
-    read_pairs(f, service, spec);
+    read_env_and_labels(f, service, spec);
     read_healthcheck(f->c->mem, tree_get(service, "healthcheck"), &spec->check);
-    read_exits(f, service, spec);
+    read_restart_and_stop(f, service, spec);
     translate_resources(service, spec);
     read_volumes(f, service, spec);
-    note_left_out(f, service);
+    note_omitted_keys(f, service);
 }
 
 bool compose_flatten(struct flat_services *ret, struct compose_context *c,
@@ -313,7 +314,7 @@ bool compose_flatten(struct flat_services *ret, struct compose_context *c,
                 bytes_equal(images[i].reference, f.specs[service_i].container.image))
                 image = &images[i];
         }
-        flat_relate(&f, service_i, image);
+        flat_infer_relations(&f, service_i, image);
         note_image(&f, service, &f.specs[service_i], image);
         if (wire_check(&service_spec_struct, &f.specs[service_i], &err))
             compose_error(c, service->key_at,

@@ -31,12 +31,12 @@ struct flattening {
     struct service_spec *specs; /* one for each of `services` */
     struct tree *notes;
     struct name_index first_users; /* of each named volume: the first service that mounts it */
-    struct flat_index *index;      /* made by flat_relate() */
+    struct flat_index *index;      /* made by flat_infer_relations() */
 };
 
 void flat_note(struct flattening *f, const struct tree *service, const char *format, ...)
     __attribute__((format(printf, 3, 4), nonnull(3)));
 /* Infers the `needs`, `wants`, host names and ports of service number i. Call it after all services have been read. */
-void flat_relate(struct flattening *f, uint32_t i, const struct image_facts *image);
+void flat_infer_relations(struct flattening *f, uint32_t i, const struct image_facts *image);
 
 #endif

@@ -55,7 +55,7 @@ static bool has_port(const struct mentions *m, uint16_t port)
     return false;
 }
 
-static void search(struct mentions *m, const struct tree *texts, const char *name)
+static void search_texts(struct mentions *m, const struct tree *texts, const char *name)
 {
     const struct tree *item;
 
@@ -76,9 +76,9 @@ static void search(struct mentions *m, const struct tree *texts, const char *nam
 
 static void search_service(struct mentions *m, const struct tree *service, const char *name)
 {
-    search(m, tree_get(service, "entrypoint"), name);
-    search(m, tree_get(service, "command"), name);
-    search(m, tree_get(service, "environment"), name);
+    search_texts(m, tree_get(service, "entrypoint"), name);
+    search_texts(m, tree_get(service, "command"), name);
+    search_texts(m, tree_get(service, "environment"), name);
 }
 
 /* ---- which services may mention each other ---- */
@@ -139,7 +139,7 @@ static void index_words(struct flat_index *index, const char *text, uint32_t ser
     }
 }
 
-static const struct number *may_mention(const struct flat_index *index, const char *name)
+static const struct number *find_candidates(const struct flat_index *index, const char *name)
 {
     const struct numbers *list = name_index_find(&index->words, first_word(name));
 
@@ -165,7 +165,7 @@ static struct flat_index *index_services(const struct tree *services, struct are
         const char *names[] = {service->key, tree_text(service, "container_name")};
 
         for (size_t k = 0; k < sizeof(names) / sizeof(*names); k++) {
-            for (const struct number *n = may_mention(index, names[k]); n; n = n->next)
+            for (const struct number *n = find_candidates(index, names[k]); n; n = n->next)
                 add_number(&index->candidates[n->value], service_i, mem);
         }
     }
@@ -199,8 +199,9 @@ static void add_port(struct flattening *f, struct service_spec *spec, struct por
 }
 
 /* The published port becomes the host port, unless other services connect to the container's port. */
-static struct port_spec published_as(struct flattening *f, const struct tree *service,
-                                     const struct tree *item, const struct mentions *reached)
+static struct port_spec map_published_port(struct flattening *f, const struct tree *service,
+                                           const struct tree *item,
+                                           const struct mentions *mentioned)
 {
     uint16_t inside = (uint16_t)tree_int(item, "target", 0);
     const char *published = tree_text(item, "published"), *address = tree_text(item, "host_ip");
@@ -211,7 +212,7 @@ static struct port_spec published_as(struct flattening *f, const struct tree *se
         first = inside;
     struct port_spec port = {.port = (uint16_t)first, .inside = first == inside ? 0 : inside};
 
-    if (port.inside && has_port(reached, inside)) {
+    if (port.inside && has_port(mentioned, inside)) {
         flat_note(
             f, service,
             "it listens on port %u of its host, not on %s, because other services use that port",
@@ -242,23 +243,24 @@ static void find_ports(struct flattening *f, const struct tree *service, struct 
                        const struct image_facts *image)
 {
     struct port_spec *ports = arena_array(f->c->mem, SERVICE_SPEC_PORTS_MAX_ITEMS, sizeof(*ports));
-    struct mentions reached = {0};
+    struct mentions mentioned = {0};
     const struct tree *item;
 
     spec->ports = ports;
-    for (const struct number *n = may_mention(f->index, service->key); n; n = n->next) {
+    for (const struct number *n = find_candidates(f->index, service->key); n; n = n->next) {
         if (f->services->items[n->value] != service)
-            search_service(&reached, f->services->items[n->value], service->key);
+            search_service(&mentioned, f->services->items[n->value], service->key);
     }
     TREE_EACH (item, tree_get(service, "ports"))
         add_port(f, spec, ports, (uint16_t)tree_int(item, "target", 0),
-                 published_as(f, service, item, &reached));
+                 map_published_port(f, service, item, &mentioned));
     TREE_EACH (item, tree_get(service, "expose"))
         add_exposed(f, spec, ports, item->text);
-    search(&reached, tree_find(service, "healthcheck.test"), "localhost");
-    search(&reached, tree_find(service, "healthcheck.test"), "127.0.0.1");
-    for (uint32_t i = 0; i < reached.ports_n; i++)
-        add_port(f, spec, ports, reached.ports[i], (struct port_spec){.port = reached.ports[i]});
+    search_texts(&mentioned, tree_find(service, "healthcheck.test"), "localhost");
+    search_texts(&mentioned, tree_find(service, "healthcheck.test"), "127.0.0.1");
+    for (uint32_t i = 0; i < mentioned.ports_n; i++)
+        add_port(f, spec, ports, mentioned.ports[i],
+                 (struct port_spec){.port = mentioned.ports[i]});
     /* Fall back to the image's ports. Otherwise two databases could share a host, and the first would answer for
      * both. */
     if (spec->ports_n || !image)
@@ -280,7 +282,7 @@ static void add_host(struct service_spec *spec, struct pair *hosts, const char *
 }
 
 /* A database with MARIADB_DATABASE=wordpress does not use the service wordpress that depends on it. */
-static bool uses(const struct tree *service, const struct tree *other, const char *name)
+static bool uses_service(const struct tree *service, const struct tree *other, const char *name)
 {
     struct mentions m = {0};
 
@@ -310,9 +312,9 @@ static void find_relations(struct flattening *f, const struct tree *service,
         item = f->services->items[n->value];
         struct bytes name = f->specs[n->value].name;
         bool needed = tree_get(tree_get(service, "depends_on"), item->key) != NULL;
-        bool by_alias = uses(service, item, tree_text(item, "container_name"));
+        bool by_alias = uses_service(service, item, tree_text(item, "container_name"));
 
-        if (item == service || (!needed && !by_alias && !uses(service, item, item->key)))
+        if (item == service || (!needed && !by_alias && !uses_service(service, item, item->key)))
             continue;
         const char *endpoint = arena_printf(mem, "${endpoint." BYTES_FMT "}", BYTES_ARG(name));
 
@@ -332,7 +334,7 @@ static void find_relations(struct flattening *f, const struct tree *service,
     spec->container.hosts = hosts;
 }
 
-void flat_relate(struct flattening *f, uint32_t i, const struct image_facts *image)
+void flat_infer_relations(struct flattening *f, uint32_t i, const struct image_facts *image)
 {
     if (!f->index)
         f->index = index_services(f->services, f->c->mem);

@@ -79,10 +79,10 @@ static bool put_value(struct expansion *x, const char *name, const char *value)
         return false;
     }
     buf_str(&x->out, value);
-    return compose_spend(x->c, x->at, strlen(value));
+    return compose_charge_text(x->c, x->at, strlen(value));
 }
 
-static bool expand(struct expansion *x, const char *p, const char *end, uint32_t depth);
+static bool expand_range(struct expansion *x, const char *p, const char *end, uint32_t depth);
 
 /* Expands the contents of ${...}, which run from `p` to `end`. */
 static bool expand_braced(struct expansion *x, const char *p, const char *end, uint32_t depth)
@@ -102,17 +102,17 @@ static bool expand_braced(struct expansion *x, const char *p, const char *end, u
         return false;
     }
     if (*op == '+')
-        return !present || expand(x, op + 1, end, depth + 1);
+        return !present || expand_range(x, op + 1, end, depth + 1);
     if (present)
         return put_value(x, name, value);
     if (*op == '-')
-        return expand(x, op + 1, end, depth + 1);
+        return expand_range(x, op + 1, end, depth + 1);
     compose_error(x->c, x->at, "%s is not set: %.*s%sset it in the environment or in .env", name,
                   (int)(end - op - 1), op + 1, op + 1 < end ? "; " : "");
     return false;
 }
 
-static bool expand(struct expansion *x, const char *p, const char *end, uint32_t depth)
+static bool expand_range(struct expansion *x, const char *p, const char *end, uint32_t depth)
 {
     if (depth > COMPOSE_MAX_DEPTH) {
         compose_error(x->c, x->at, "substitutions are nested too deeply: the limit is %u levels",
@@ -151,7 +151,7 @@ const char *interpolate_text(struct compose_context *c, const struct compose_sco
     if (!strchr(text, '$'))
         return text;
     match_braces(&x, strlen(text));
-    bool done = expand(&x, text, text + strlen(text), 0);
+    bool done = expand_range(&x, text, text + strlen(text), 0);
 
     text = done ? arena_str(c->mem, buf_bytes(&x.out)) : "";
     buf_deinit(&x.out);

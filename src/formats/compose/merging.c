@@ -4,8 +4,8 @@
 
 #include <string.h>
 
-static bool replaces(const struct compose_key *key, const struct tree *base,
-                     const struct tree *over)
+static bool should_replace(const struct compose_key *key, const struct tree *base,
+                           const struct tree *over)
 {
     if (!base || base->tag == TREE_RESET || over->tag != TREE_MERGE)
         return true;
@@ -20,12 +20,12 @@ static bool replaces(const struct compose_key *key, const struct tree *base,
 }
 
 /* `key` describes the value; NULL: it is free-form. */
-static void merging_value(struct compose_context *c, const struct compose_key *key,
-                          struct tree *parent, struct tree *over)
+static void merge_value(struct compose_context *c, const struct compose_key *key,
+                        struct tree *parent, struct tree *over)
 {
     struct tree *base = tree_get(parent, over->key), *item;
 
-    if (replaces(key, base, over)) {
+    if (should_replace(key, base, over)) {
         tree_set(c, parent, over->key, over);
         return;
     }
@@ -40,10 +40,10 @@ static void merging_value(struct compose_context *c, const struct compose_key *k
             tree_append(c, base, item);
         else if (key && key->type == COMPOSE_ENVIRONMENT)
             tree_set(c, base, item->key, item);
-        else if (key && key->type == COMPOSE_NAMED && !replaces(NULL, member, item))
+        else if (key && key->type == COMPOSE_NAMED && !should_replace(NULL, member, item))
             merging_object(c, key, member, item);
         else
-            merging_value(c, NULL, base, item);
+            merge_value(c, NULL, base, item);
     }
 }
 
@@ -53,7 +53,7 @@ void merging_object(struct compose_context *c, const struct compose_key *key, st
     struct tree *item;
 
     TREE_EACH (item, over)
-        merging_value(c, compose_key_find(key, item->key), base, item);
+        merge_value(c, compose_key_find(key, item->key), base, item);
 }
 
 /* Returns the string by which duplicates are detected, or NULL if this key's items are never deduplicated. */

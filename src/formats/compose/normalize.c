@@ -24,8 +24,8 @@ static bool is_empty(const struct compose_key *key, const struct tree *value)
     return !key->keep_zero && (strcmp(value->text, "0") == 0 || strcmp(value->text, "false") == 0);
 }
 
-static void tidy_object(struct compose_context *c, const struct compose_key *parent,
-                        struct tree *map)
+static void prune_object(struct compose_context *c, const struct compose_key *parent,
+                         struct tree *map)
 {
     for (const struct compose_key *key = parent->keys; key->name; key++) {
         struct tree *value = tree_get(map, key->name), *item;
@@ -39,12 +39,12 @@ static void tidy_object(struct compose_context *c, const struct compose_key *par
         if (key->type == COMPOSE_TEXTS || key->type == COMPOSE_OBJECTS)
             merging_make_unique(c, key, value);
         if (key->type == COMPOSE_OBJECT)
-            tidy_object(c, key, value);
+            prune_object(c, key, value);
         if (key->type != COMPOSE_OBJECTS && key->type != COMPOSE_NAMED)
             continue;
         TREE_EACH (item, value) {
             if (item->kind == TREE_MAP)
-                tidy_object(c, key, item);
+                prune_object(c, key, item);
         }
     }
 }
@@ -274,8 +274,9 @@ static void check_names(struct compose_context *c, const struct tree *map)
 }
 
 /* Copies the declaration of a resource that a service uses into `used`. */
-static void use(struct compose_context *c, const struct compose_project *p, struct tree *used,
-                const char *kind, const char *name, struct compose_at at)
+static void use_resource(struct compose_context *c, const struct compose_project *p,
+                         struct tree *used, const char *kind, const char *name,
+                         struct compose_at at)
 {
     struct tree *declared = tree_get(tree_get(p->model, kind), name);
     bool network = strcmp(kind, "networks") == 0;
@@ -308,17 +309,17 @@ static void keep_used_resources(struct compose_context *c, const struct compose_
 
     TREE_EACH (service, tree_get(p->model, "services")) {
         TREE_EACH (item, tree_get(service, "networks"))
-            use(c, p, used, "networks", item->key, item->key_at);
+            use_resource(c, p, used, "networks", item->key, item->key_at);
         TREE_EACH (item, tree_get(service, "volumes")) {
             if (tree_is(item, "type", "volume") && tree_get(item, "source"))
-                use(c, p, used, "volumes", tree_text(item, "source"), item->at);
+                use_resource(c, p, used, "volumes", tree_text(item, "source"), item->at);
         }
         TREE_EACH (item, tree_get(service, "secrets"))
-            use(c, p, used, "secrets", tree_text(item, "source"), item->at);
+            use_resource(c, p, used, "secrets", tree_text(item, "source"), item->at);
         TREE_EACH (item, tree_find(service, "build.secrets"))
-            use(c, p, used, "secrets", tree_text(item, "source"), item->at);
+            use_resource(c, p, used, "secrets", tree_text(item, "source"), item->at);
         TREE_EACH (item, tree_get(service, "configs"))
-            use(c, p, used, "configs", tree_text(item, "source"), item->at);
+            use_resource(c, p, used, "configs", tree_text(item, "source"), item->at);
     }
     for (size_t i = 0; i < sizeof(resource_kinds) / sizeof(*resource_kinds); i++) {
         check_names(c, tree_remove(p->model, resource_kinds[i]));
@@ -357,7 +358,7 @@ void normalize_project(struct compose_context *c, struct compose_project *projec
     struct tree *model = project->model, *state = tree_new(c, TREE_MAP, model->at), *service;
 
     tree_sweep(model);
-    tidy_object(c, &compose_file_key, model);
+    prune_object(c, &compose_file_key, model);
     tree_remove(model, "version");
     tree_put(c, model, "name", TREE_TEXT, project->name);
     uint32_t count = tree_count(tree_get(model, "services"));

@@ -35,7 +35,7 @@ static char *read_config(const struct compose_files *files, const char *root, st
 }
 
 /* https://user:token@host/a/b.git and git@host:a/b both become host/a/b. */
-static const char *plain_url(char *url)
+static const char *normalize_git_url(char *url)
 {
     char *scheme = strstr(url, "://");
 
@@ -52,7 +52,7 @@ static const char *plain_url(char *url)
     return url;
 }
 
-static const char *remote_of(char *config)
+static const char *find_origin_url(char *config)
 {
     bool in_origin = false;
 
@@ -61,7 +61,7 @@ static const char *remote_of(char *config)
         if (*line == '[')
             in_origin = strncmp(line, "[remote \"origin\"]", 17) == 0;
         else if (in_origin && strncmp(line, "url", 3) == 0)
-            return plain_url(line + 3 + strspn(line + 3, " \t="));
+            return normalize_git_url(line + 3 + strspn(line + 3, " \t="));
     }
     return NULL;
 }
@@ -74,7 +74,7 @@ const char *compose_origin(const struct compose_project *project, struct arena *
     while (strcmp(root, "/") != 0 &&
            files->type(files->arg, scalars_path(mem, root, ".git")) == COMPOSE_ABSENT)
         root = scalars_directory_of(mem, root);
-    const char *remote = remote_of(read_config(files, root, mem));
+    const char *remote = find_origin_url(read_config(files, root, mem));
     const char *path = project->directory + strlen(root);
 
     if (!remote)

@@ -20,7 +20,7 @@ struct parser {
     bool failed;
 };
 
-static struct compose_at position(const struct parser *p, yaml_mark_t mark)
+static struct compose_at mark_position(const struct parser *p, yaml_mark_t mark)
 {
     return (struct compose_at){p->source, {(uint32_t)mark.line + 1, (uint32_t)mark.column + 1}};
 }
@@ -28,7 +28,7 @@ static struct compose_at position(const struct parser *p, yaml_mark_t mark)
 static void report_syntax(struct parser *p)
 {
     const char *problem = p->yaml.problem ? p->yaml.problem : "invalid YAML";
-    struct compose_at at = position(p, p->yaml.problem_mark);
+    struct compose_at at = mark_position(p, p->yaml.problem_mark);
 
     if (p->yaml.error != YAML_READER_ERROR) {
         compose_error(p->c, at, "invalid YAML: %s%s%s", problem, p->yaml.context ? " " : "",
@@ -41,7 +41,7 @@ static void report_syntax(struct parser *p)
     compose_error(p->c, at, "%s: save the file as UTF-8 text", problem);
 }
 
-static bool advance(struct parser *p)
+static bool next_event(struct parser *p)
 {
     yaml_event_delete(&p->event);
     if (p->failed || p->c->exhausted)
@@ -53,7 +53,8 @@ static bool advance(struct parser *p)
     return false;
 }
 
-static struct tree *fail(struct parser *p, struct compose_at at, const char *what, const char *name)
+static struct tree *fail_parse(struct parser *p, struct compose_at at, const char *what,
+                               const char *name)
 {
     compose_error(p->c, at, "%s%s", what, name);
     p->failed = true;
@@ -69,7 +70,7 @@ static bool is_one_of(const char *text, const char *a, const char *b, const char
 static void resolve_plain(struct arena *mem, struct tree *node)
 {
     const char *text = node->text;
-    int64_t whole;
+    int64_t integer;
     double real;
 
     if (!*text || strcmp(text, "~") == 0 || is_one_of(text, "null", "Null", "NULL")) {
@@ -81,9 +82,9 @@ static void resolve_plain(struct arena *mem, struct tree *node)
     } else if (is_one_of(text, "false", "False", "FALSE")) {
         node->kind = TREE_BOOL;
         node->text = "false";
-    } else if (scalars_int(text, &whole)) {
+    } else if (scalars_int(text, &integer)) {
         node->kind = TREE_INT;
-        node->text = arena_printf(mem, "%lld", (long long)whole);
+        node->text = arena_printf(mem, "%lld", (long long)integer);
     } else if (strlen(text) < 20 && scalars_float(text, &real)) { /* longer ones lose digits */
         node->kind = TREE_FLOAT;
         node->text = scalars_float_text(mem, real);
@@ -97,7 +98,7 @@ static struct tree *read_scalar(struct parser *p, struct compose_at at)
     struct tree *node = tree_scalar(p->c, TREE_TEXT, arena_str(p->c->mem, value), at);
 
     if (strlen(node->text) != value.len)
-        return fail(p, at, "a value cannot contain a NUL character", "");
+        return fail_parse(p, at, "a value cannot contain a NUL character", "");
     if (p->event.data.scalar.style == YAML_PLAIN_SCALAR_STYLE &&
         (!tag || strcmp(tag, YAML_STR_TAG) != 0))
         resolve_plain(p->c->mem, node);
@@ -122,12 +123,12 @@ static struct tree *read_alias(struct parser *p, struct compose_at at, uint32_t 
     const struct tree *anchor = tree_get(p->anchors, name);
 
     if (!anchor)
-        return fail(p, at, "no anchor is defined before the alias *", name);
+        return fail_parse(p, at, "no anchor is defined before the alias *", name);
     if (!anchor->count)
-        return fail(p, at, "an anchor contains its own alias *", name);
+        return fail_parse(p, at, "an anchor contains its own alias *", name);
     if (depth + height_of(anchor->items[0]) > COMPOSE_MAX_DEPTH)
-        return fail(p, at, "values are nested too deeply (the limit is 64 levels) by the alias *",
-                    name);
+        return fail_parse(
+            p, at, "values are nested too deeply (the limit is 64 levels) by the alias *", name);
     return tree_copy(p->c, anchor->items[0]);
 }
 
@@ -137,7 +138,7 @@ static struct tree *read_list(struct parser *p, struct compose_at at, uint32_t d
 {
     struct tree *list = tree_new(p->c, TREE_LIST, at);
 
-    while (advance(p)) {
+    while (next_event(p)) {
         if (p->event.type == YAML_SEQUENCE_END_EVENT)
             return list;
         struct tree *item = read_node(p, depth + 1);
@@ -157,7 +158,7 @@ static struct tree *apply_merge_key(struct parser *p, struct tree *map)
         const struct tree *from = merged->kind == TREE_LIST ? merged->items[i] : merged;
 
         if (from->kind != TREE_MAP)
-            return fail(p, merged->key_at, "<< needs a mapping or a list of mappings", "");
+            return fail_parse(p, merged->key_at, "<< needs a mapping or a list of mappings", "");
         TREE_EACH (item, from) {
             if (!tree_get(map, item->key))
                 tree_append(p->c, map, tree_copy(p->c, item));
@@ -170,18 +171,18 @@ static struct tree *read_map(struct parser *p, struct compose_at at, uint32_t de
 {
     struct tree *map = tree_new(p->c, TREE_MAP, at);
 
-    while (advance(p)) {
+    while (next_event(p)) {
         if (p->event.type == YAML_MAPPING_END_EVENT)
             return apply_merge_key(p, map);
         const struct tree *key = read_node(p, depth + 1);
-        struct tree *value = key && advance(p) ? read_node(p, depth + 1) : NULL;
+        struct tree *value = key && next_event(p) ? read_node(p, depth + 1) : NULL;
 
         if (!value)
             return NULL;
         if (!tree_is_scalar(key))
-            return fail(p, key->at, "a key must be a string", "");
+            return fail_parse(p, key->at, "a key must be a string", "");
         if (tree_get(map, key->text))
-            return fail(p, key->at, "duplicate key: ", key->text);
+            return fail_parse(p, key->at, "duplicate key: ", key->text);
         value->key_at = key->at;
         tree_set(p->c, map, key->text, value);
     }
@@ -212,17 +213,17 @@ static bool opens_bracket(const yaml_event_t *e)
 
 static struct tree *read_node(struct parser *p, uint32_t depth)
 {
-    struct compose_at at = position(p, p->event.start_mark);
+    struct compose_at at = mark_position(p, p->event.start_mark);
     const char *name, *tag_name;
     enum tree_tag tag = TREE_MERGE;
     struct tree *anchor = NULL;
     bool bracket = opens_bracket(&p->event);
 
     if (bracket && p->brackets == BRACKETS_MAX)
-        return fail(p, at, "values in [ ] or { } are nested too deeply: the limit is 12 levels",
-                    "");
+        return fail_parse(p, at,
+                          "values in [ ] or { } are nested too deeply: the limit is 12 levels", "");
     if (depth > COMPOSE_MAX_DEPTH)
-        return fail(p, at, "values are nested too deeply: the limit is 64 levels", "");
+        return fail_parse(p, at, "values are nested too deeply: the limit is 64 levels", "");
     if (p->event.type == YAML_ALIAS_EVENT)
         return read_alias(p, at, depth);
     properties_of(&p->event, &name, &tag_name);
@@ -231,7 +232,7 @@ static struct tree *read_node(struct parser *p, uint32_t depth)
     else if (tag_name && strcmp(tag_name, "!override") == 0)
         tag = TREE_OVERRIDE;
     else if (tag_name && (tag_name[0] == '!' || strstr(tag_name, ":binary")))
-        return fail(p, at, "unsupported tag; quote a value that starts with `!`: ", tag_name);
+        return fail_parse(p, at, "unsupported tag; quote a value that starts with `!`: ", tag_name);
     if (name)
         anchor = tree_set(p->c, p->anchors, arena_str(p->c->mem, bytes_str(name)),
                           tree_new(p->c, TREE_LIST, at));
@@ -258,8 +259,8 @@ struct tree *compose_parse(struct compose_context *c, const struct compose_sourc
         abort(); /* out of memory, as in lib/base/mem.h */
     yaml_parser_set_input_string(
         &p.yaml, source->text.len ? source->text.data : (const uint8_t *)"", source->text.len);
-    while (advance(&p) && p.event.type != YAML_STREAM_END_EVENT) {
-        if (p.event.type != YAML_DOCUMENT_START_EVENT || !advance(&p))
+    while (next_event(&p) && p.event.type != YAML_STREAM_END_EVENT) {
+        if (p.event.type != YAML_DOCUMENT_START_EVENT || !next_event(&p))
             continue;
         struct tree *document = read_node(&p, 0);
 

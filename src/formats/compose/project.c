@@ -50,18 +50,18 @@ bool compose_read(struct compose_context *c, const struct compose_files *files, 
     else if (result)
         compose_error(c, at, "cannot read %s: %s", path, strerror(-result));
     if (as_text)
-        encoding_make_plain(&text);
+        encoding_to_utf8(&text);
     *ret = arena_bytes(c->mem, buf_bytes(&text));
     buf_deinit(&text);
-    return result == 0 && compose_spend(c, at, ret->len);
+    return result == 0 && compose_charge_text(c, at, ret->len);
 }
 
 /* Returns the list of the file's documents, or NULL after reporting an error. */
 static struct tree *parse_file(struct loader *l, const char *path, struct compose_at at)
 {
     struct compose_source *source = arena_alloc(l->c->mem, sizeof(*source));
-    size_t here = strlen(l->options->working_directory);
-    bool below = strncmp(path, l->options->working_directory, here) == 0 && path[here] == '/';
+    size_t cwd_len = strlen(l->options->working_directory);
+    bool below = strncmp(path, l->options->working_directory, cwd_len) == 0 && path[cwd_len] == '/';
 
     if (++l->files_n > COMPOSE_MAX_FILES) {
         compose_error(l->c, at, "the project reads more than %u Compose files", COMPOSE_MAX_FILES);
@@ -69,7 +69,7 @@ static struct tree *parse_file(struct loader *l, const char *path, struct compos
     }
     if (!compose_read(l->c, &l->options->files, path, /* as_text= */ true, at, &source->text))
         return NULL;
-    source->path = below ? path + here + 1 : path;
+    source->path = below ? path + cwd_len + 1 : path;
     return compose_parse(l->c, source);
 }
 
@@ -109,8 +109,8 @@ static const char *compose_default_file(const struct compose_options *options, s
 }
 
 /* A list from the command line or, without one, from a variable. */
-static struct tree *list_of(struct compose_context *c, struct compose_list given,
-                            const char *variable, char separator)
+static struct tree *list_from_option(struct compose_context *c, struct compose_list given,
+                                     const char *variable, char separator)
 {
     struct tree *list = tree_new(c, TREE_LIST, nowhere);
 
@@ -184,7 +184,7 @@ static void print_trail(struct buf *out, const struct trail *trail)
 }
 
 /* Reports an error and returns false if the last step closes a cycle or makes the chain too long. */
-static bool may_follow(struct loader *l, const char *key, struct trail *last, struct compose_at at)
+static bool check_trail(struct loader *l, const char *key, struct trail *last, struct compose_at at)
 {
     const struct trail *step = last->from;
     struct buf chain = {0};
@@ -204,8 +204,8 @@ static bool may_follow(struct loader *l, const char *key, struct trail *last, st
     return false;
 }
 
-static bool prepare(struct loader *l, const struct unit *unit, struct tree *document,
-                    const char *directory)
+static bool prepare_document(struct loader *l, const struct unit *unit, struct tree *document,
+                             const char *directory)
 {
     interpolate_tree(l->c, unit->scope, document);
     if (!l->c->errors_n)
@@ -224,7 +224,7 @@ static struct tree *services_of_file(struct loader *l, const struct unit *unit,
 
         merged = tree_set(l->c, unit->extended, file->text, tree_new(l->c, TREE_MAP, file->at));
         TREE_EACH (document, documents) {
-            if (prepare(l, unit, document, scalars_directory_of(l->c->mem, file->text)))
+            if (prepare_document(l, unit, document, scalars_directory_of(l->c->mem, file->text)))
                 merging_object(l->c, &compose_file_key, merged, document);
         }
     }
@@ -242,7 +242,7 @@ static struct tree *resolve_extends(struct loader *l, const struct unit *unit,
 
     if (!extends || extends->kind != TREE_MAP || extends->tag == TREE_RESET)
         return service;
-    if (l->c->errors_n || !may_follow(l, "extends", &trail, extends->at))
+    if (l->c->errors_n || !check_trail(l, "extends", &trail, extends->at))
         return NULL;
     struct tree *others = file && tree_is_scalar(file) ? services_of_file(l, unit, file) : services;
     struct tree *base = tree_get(others, tree_text(extends, "service"));
@@ -286,7 +286,7 @@ static void load_include(struct loader *l, const struct unit *parent, const stru
 
         if (*path->text != '/')
             compose_error(l->c, path->at, "include: only local files are supported");
-        if (!l->c->errors_n && may_follow(l, "include", &trail, path->at))
+        if (!l->c->errors_n && check_trail(l, "include", &trail, path->at))
             load_documents(l, &unit, parse_file(l, path->text, path->at), &trail, included);
     }
     tree_remove(included, "name");
@@ -299,7 +299,7 @@ static void load_documents(struct loader *l, const struct unit *unit, const stru
     struct tree *document, *item;
 
     TREE_EACH (document, documents) {
-        if (!prepare(l, unit, document, unit->directory))
+        if (!prepare_document(l, unit, document, unit->directory))
             return;
         const struct tree *includes = tree_remove(document, "include");
         struct tree *services = tree_get(document, "services");
@@ -385,17 +385,18 @@ static struct tree *find_files(struct loader *l, struct compose_project *ret)
 {
     const struct compose_options *o = l->options;
     struct compose_scope process = process_scope(l);
-    struct tree *env_files = absolute_paths(
-        l, list_of(l->c, o->env_files, interpolate_lookup(&process, "COMPOSE_ENV_FILES"), ','));
-    struct tree *paths = absolute_paths(l, list_of(l->c, o->paths, NULL, ':'));
+    struct tree *env_files =
+        absolute_paths(l, list_from_option(l->c, o->env_files,
+                                           interpolate_lookup(&process, "COMPOSE_ENV_FILES"), ','));
+    struct tree *paths = absolute_paths(l, list_from_option(l->c, o->paths, NULL, ':'));
     const char *first = directory_of_files(l, paths);
 
     ret->scope = *read_variables(l, &process, env_files, first);
     const char *separator = interpolate_lookup(&ret->scope, "COMPOSE_PATH_SEPARATOR");
 
-    paths =
-        absolute_paths(l, list_of(l->c, o->paths, interpolate_lookup(&ret->scope, "COMPOSE_FILE"),
-                                  (char)(separator && *separator ? *separator : ':')));
+    paths = absolute_paths(l, list_from_option(l->c, o->paths,
+                                               interpolate_lookup(&ret->scope, "COMPOSE_FILE"),
+                                               (char)(separator && *separator ? *separator : ':')));
     if (!paths->count)
         add_default_files(l, paths);
     ret->directory = directory_of_files(l, paths);
@@ -435,7 +436,8 @@ bool compose_load(struct compose_project *ret, struct compose_context *c,
     }
     if (!c->errors_n)
         normalize_project(c, ret,
-                          list_of(c, options->profiles,
-                                  interpolate_lookup(&ret->scope, "COMPOSE_PROFILES"), ','));
+                          list_from_option(c, options->profiles,
+                                           interpolate_lookup(&ret->scope, "COMPOSE_PROFILES"),
+                                           ','));
     return !c->errors_n;
 }

@@ -85,7 +85,7 @@ bool scalars_bool(const char *text, bool *ret)
 }
 
 /* Consumes digits with an optional fraction. */
-static bool take_decimal(const char **text, long double *ret)
+static bool parse_decimal(const char **text, long double *ret)
 {
     char digits[NUMBER_MAX], *end;
     size_t len = strspn(*text, "0123456789.");
@@ -107,7 +107,7 @@ bool scalars_bytes(const char *text, int64_t *ret)
     *ret = -1;
     if (strcmp(text, "-1") == 0)
         return true;
-    if (!take_decimal(&text, &value))
+    if (!parse_decimal(&text, &value))
         return false;
     text += *text == ' ';
     const char *unit = *text ? strchr(units, tolower((unsigned char)*text)) : NULL;
@@ -145,7 +145,7 @@ bool scalars_duration(const char *text, int64_t *ret_ns)
     do {
         size_t i = 0;
 
-        if (!take_decimal(&text, &value))
+        if (!parse_decimal(&text, &value))
             return false;
         while (i < units_n && strncmp(text, units[i].name, strlen(units[i].name)) != 0)
             i++;
@@ -182,7 +182,7 @@ const char *scalars_duration_text(struct arena *mem, int64_t ns)
 
 /* Appends one word to `word`, and returns where it stopped. NULL: a quote is not closed. Backquotes and $(...) keep
  * their text in one word, but nothing is run. */
-static const char *take_word(const char *p, struct buf *word)
+static const char *parse_word(const char *p, struct buf *word)
 {
     char quote = 0, group = 0;
 
@@ -211,7 +211,7 @@ struct tree *scalars_words(struct compose_context *c, const struct tree *text)
 
     while (p && *(p += strspn(p, " \t\r\n")) && !strchr(";&|<>", *p) && !c->exhausted) {
         buf_reset(&word);
-        p = take_word(p, &word);
+        p = parse_word(p, &word);
         if (p && *p == '>' && word.len && isdigit(word.data[0]))
             break; /* the descriptor of a redirection */
         tree_append(c, words,

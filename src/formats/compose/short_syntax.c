@@ -42,7 +42,7 @@ bool short_syntax_port_range(const char *text, uint32_t *ret_first, uint32_t *re
 }
 
 /* Truncates `text` at its last separator, and returns the part after it, or NULL if there is no separator. */
-static char *cut_last(char *text, char separator)
+static char *split_last(char *text, char separator)
 {
     char *at = strrchr(text, separator);
 
@@ -57,8 +57,8 @@ struct port_parts {
 
 static struct port_parts split_port(struct arena *mem, const char *port)
 {
-    char *text = arena_str(mem, bytes_str(port)), *protocol = cut_last(text, '/');
-    const char *target = cut_last(text, ':'), *published = target ? cut_last(text, ':') : NULL;
+    char *text = arena_str(mem, bytes_str(port)), *protocol = split_last(text, '/');
+    const char *target = split_last(text, ':'), *published = target ? split_last(text, ':') : NULL;
 
     for (char *p = protocol; p && *p; p++)
         *p = (char)tolower((unsigned char)*p);

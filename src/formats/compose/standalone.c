@@ -8,16 +8,16 @@
 
 struct source {
     struct bytes text;
-    bool taken;
+    bool was_read;
 };
 
 static int read_once(void *arg, const char *path, struct buf *ret)
 {
     struct source *source = arg;
 
-    if (source->taken || strcmp(path, FILE_PATH) != 0)
+    if (source->was_read || strcmp(path, FILE_PATH) != 0)
         return -ENOTSUP;
-    source->taken = true;
+    source->was_read = true;
     buf_append(ret, source->text.data, source->text.len);
     return 0;
 }

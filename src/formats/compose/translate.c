@@ -101,8 +101,8 @@ uint32_t translation_ms(const struct tree *map, const char *path, uint32_t other
 /* ---- keys that are not honoured ---- */
 
 /* Reports refused keys, and collects the paths of the keys without effect in `no_effect`. */
-static void review_keys(struct translation *t, const struct compose_key *parent,
-                        const struct tree *map, const char *prefix, struct tree *idle)
+static void check_key_support(struct translation *t, const struct compose_key *parent,
+                              const struct tree *map, const char *prefix, struct tree *no_effect)
 {
     const struct tree *item, *member;
 
@@ -119,23 +119,23 @@ static void review_keys(struct translation *t, const struct compose_key *parent,
         if (key->support == COMPOSE_REFUSED)
             translation_refuse(t, item, path, "%s", key->note);
         else if (key->support == COMPOSE_NO_EFFECT)
-            tree_put(t->c, idle, path, TREE_NULL, "");
+            tree_put(t->c, no_effect, path, TREE_NULL, "");
         else if (key->type == COMPOSE_OBJECT)
-            review_keys(t, key, item, below, idle);
+            check_key_support(t, key, item, below, no_effect);
         if (key->support != COMPOSE_HONOURED ||
             (key->type != COMPOSE_OBJECTS && key->type != COMPOSE_NAMED))
             continue;
         TREE_EACH (member, item)
-            review_keys(t, key, member, below, idle);
+            check_key_support(t, key, member, below, no_effect);
     }
 }
 
-static void note_idle_keys(struct translation *t, const struct tree *idle)
+static void note_no_effect_keys(struct translation *t, const struct tree *no_effect)
 {
     const struct tree *item;
     struct buf keys = {0};
 
-    TREE_EACH (item, idle)
+    TREE_EACH (item, no_effect)
         buf_printf(&keys, "%s%s", keys.len ? ", " : "", item->key);
     if (keys.len)
         translation_note(t, "without effect on Kith: %s", buf_cstr(&keys));
@@ -203,7 +203,7 @@ static void translate_image(struct translation *t)
 }
 
 /* The cluster validates the mounts, because mounts of local paths are not complete yet. */
-static bool follows_rules(const struct service_spec *spec, struct buf *why)
+static bool has_valid_settings(const struct service_spec *spec, struct buf *why)
 {
     struct service_spec without_mounts = *spec;
 
@@ -220,7 +220,7 @@ static void check_bounds(struct translation *t)
         wire_check(&bundle_struct, t->bundle, &err))
         compose_error(t->c, t->service->key_at, "%s: a value is beyond Kith's limits: %s %s",
                       t->service->key, err.field, err.why);
-    else if (t->spec->container.image.len && !follows_rules(t->spec, &why))
+    else if (t->spec->container.image.len && !has_valid_settings(t->spec, &why))
         compose_error(t->c, t->service->key_at, "%s: %s", t->service->key, buf_cstr(&why));
     buf_deinit(&why);
 }
@@ -313,7 +313,7 @@ bool compose_translate(struct translated *ret, struct compose_context *c,
                        const struct translate_options *options)
 {
     const struct tree *services = tree_get(project->model, "services"), *service;
-    struct tree *idle = tree_new(c, TREE_MAP, services->at);
+    struct tree *no_effect = tree_new(c, TREE_MAP, services->at);
     struct translation t = {.c = c,
                             .mem = c->mem,
                             .project = project,
@@ -332,12 +332,13 @@ bool compose_translate(struct translated *ret, struct compose_context *c,
     translate_survey_mounts(&t);
     TREE_EACH (service, services) {
         t.service = service;
-        review_keys(&t, compose_key_find(&compose_file_key, "services"), service, "", idle);
+        check_key_support(&t, compose_key_find(&compose_file_key, "services"), service, "",
+                          no_effect);
         translate_service(&t, services, service->key);
     }
     t.service = NULL;
-    review_keys(&t, &compose_file_key, project->model, "", idle);
-    note_idle_keys(&t, idle);
+    check_key_support(&t, &compose_file_key, project->model, "", no_effect);
+    note_no_effect_keys(&t, no_effect);
     check_relations(&t, services);
     check_options(&t);
     return !c->errors_n;

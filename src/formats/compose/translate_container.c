@@ -33,7 +33,8 @@ static void refuse_other_values(struct translation *t)
     }
 }
 
-static const struct bytes *capabilities(struct translation *t, const char *key, uint32_t *ret_n)
+static const struct bytes *read_capabilities(struct translation *t, const char *key,
+                                             uint32_t *ret_n)
 {
     const struct tree *list = tree_get(t->service, key), *item;
 
@@ -49,8 +50,8 @@ static void translate_security(struct translation *t, struct container_spec *con
     const struct tree *item;
 
     container->privileged = tree_true(t->service, "privileged");
-    container->cap_add = capabilities(t, "cap_add", &container->cap_add_n);
-    container->cap_drop = capabilities(t, "cap_drop", &container->cap_drop_n);
+    container->cap_add = read_capabilities(t, "cap_add", &container->cap_add_n);
+    container->cap_drop = read_capabilities(t, "cap_drop", &container->cap_drop_n);
     TREE_EACH (item, tree_get(t->service, "security_opt")) {
         char *option = arena_str(t->mem, bytes_str(item->text));
 

@@ -12,7 +12,7 @@ struct device_list {
     bool overflowed;
 };
 
-static void add(struct device_list *l, struct device_spec device)
+static void add_unique(struct device_list *l, struct device_spec device)
 {
     for (uint32_t i = 0; i < l->count; i++) {
         if (wire_equal(&device_spec_struct, &l->items[i], &device))
@@ -26,7 +26,7 @@ static void add(struct device_list *l, struct device_spec device)
 
 static void add_name(struct device_list *l, const char *name)
 {
-    add(l, (struct device_spec){.host = bytes_str(name)});
+    add_unique(l, (struct device_spec){.host = bytes_str(name)});
 }
 
 static void add_device(struct device_list *l, const struct tree *item)
@@ -35,7 +35,8 @@ static void add_device(struct device_list *l, const struct tree *item)
     const char *access = tree_text(item, "permissions");
 
     if (*source == '/')
-        add(l, (struct device_spec){bytes_str(source), bytes_str(target), bytes_str(access)});
+        add_unique(l,
+                   (struct device_spec){bytes_str(source), bytes_str(target), bytes_str(access)});
     else if ((*target && strcmp(target, source) != 0) || (*access && strcmp(access, "rwm") != 0))
         translation_refuse(l->t, item, "devices",
                            "a CDI device has no target or permissions: its CDI file sets them");
@@ -55,7 +56,7 @@ static bool has_capability(const struct tree *request, const char *name)
 }
 
 /* Returns the CDI kind, VENDOR/CLASS, or NULL if the request does not determine one. */
-static const char *kind_of(const struct tree *request, bool of_gpus)
+static const char *cdi_kind_of(const struct tree *request, bool of_gpus)
 {
     const char *driver = tree_text(request, "driver");
     bool nvidia = of_gpus || has_capability(request, "gpu") || has_capability(request, "compute") ||
@@ -69,7 +70,7 @@ static const char *kind_of(const struct tree *request, bool of_gpus)
 static void add_request(struct device_list *l, const struct tree *request, const char *key)
 {
     const struct tree *ids = tree_get(request, "device_ids"), *id;
-    const char *kind = kind_of(request, /* of_gpus= */ strcmp(key, "gpus") == 0);
+    const char *kind = cdi_kind_of(request, /* of_gpus= */ strcmp(key, "gpus") == 0);
     int64_t count = tree_int(request, "count", ids ? 0 : -1);
     struct arena *mem = l->t->mem;
 

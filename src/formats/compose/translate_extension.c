@@ -34,21 +34,21 @@ static struct yaml_node *to_yaml(struct arena *mem, const struct tree *node)
     return yaml;
 }
 
-static bool is_small(const struct tree *node)
+static bool is_within_item_limit(const struct tree *node)
 {
     for (uint32_t i = 0; i < node->count; i++) {
-        if (!is_small(node->items[i]))
+        if (!is_within_item_limit(node->items[i]))
             return false;
     }
     return node->count <= YAML_MAX_ITEMS;
 }
 
-static bool may_read(struct translation *t, const struct tree *extension)
+static bool validate_extension(struct translation *t, const struct tree *extension)
 {
     uint32_t errors = t->c->errors_n;
     const struct tree *item;
 
-    if (extension->kind != TREE_MAP || !is_small(extension))
+    if (extension->kind != TREE_MAP || !is_within_item_limit(extension))
         compose_error(t->c, extension->key_at,
                       "x-kith must be a mapping with keys of a service file");
     for (size_t i = 0; i < sizeof(reserved) / sizeof(*reserved); i++) {
@@ -70,7 +70,7 @@ void translate_extension(struct translation *t)
     struct spec_errors errors;
     struct schema_context context = {.mem = t->mem, .errors = &errors, .prefix = ""};
 
-    if (!extension || !may_read(t, extension))
+    if (!extension || !validate_extension(t, extension))
         return;
     struct tree *document = tree_copy(t->c, extension);
 

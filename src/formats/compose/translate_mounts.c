@@ -11,7 +11,7 @@
 
 #define NAME_PART_MAX 100 /* of a path within a volume's name */
 
-struct mounting {
+struct mount_builder {
     struct translation *t;
     struct mount_spec *mounts;
     uint32_t count;
@@ -19,13 +19,14 @@ struct mounting {
     struct bundle_entry *files;
 };
 
-static enum compose_file_type type_of(const struct translation *t, const char *path)
+static enum compose_file_type file_type_of(const struct translation *t, const char *path)
 {
     return t->project->files.type(t->project->files.arg, path);
 }
 
 /* NULL: an earlier mount has this target, and wins. */
-static struct mount_spec *add(struct mounting *m, enum mount_kind kind, const char *target)
+static struct mount_spec *add_mount(struct mount_builder *m, enum mount_kind kind,
+                                    const char *target)
 {
     target = scalars_path(m->t->mem, "/", target + strspn(target, "/"));
     if (tree_get(m->targets, target))
@@ -35,7 +36,7 @@ static struct mount_spec *add(struct mounting *m, enum mount_kind kind, const ch
     return &m->mounts[m->count++];
 }
 
-static void pack_from(struct translation *t, struct mount_spec *mount, const char *path)
+static void add_local_mount(struct translation *t, struct mount_spec *mount, const char *path)
 {
     struct local_mount *local = arena_alloc(t->mem, sizeof(*local));
 
@@ -64,7 +65,7 @@ static const char *name_from_path(struct arena *mem, const char *path)
 /* ---- local paths ---- */
 
 /* Returns `path` relative to `directory`, or NULL if it is not within that directory. */
-static const char *below(const char *directory, const char *path)
+static const char *relative_to(const char *directory, const char *path)
 {
     size_t len = strcmp(directory, "/") == 0 ? 0 : strlen(directory);
 
@@ -84,7 +85,7 @@ void translate_survey_mounts(struct translation *t)
 
             if (!source || source->base == TREE_ABSOLUTE)
                 continue;
-            enum compose_file_type type = type_of(t, source->text);
+            enum compose_file_type type = file_type_of(t, source->text);
 
             if (type == COMPOSE_ABSENT ||
                 (type == COMPOSE_DIRECTORY && !tree_true(item, "read_only")))
@@ -94,7 +95,7 @@ void translate_survey_mounts(struct translation *t)
 }
 
 /* Returns the outermost directory that contains `path` and becomes a volume, or NULL. */
-static const struct tree *volume_around(const struct translation *t, const char *path)
+static const struct tree *enclosing_volume(const struct translation *t, const char *path)
 {
     const struct tree *outermost = tree_get(t->directories, path);
 
@@ -112,9 +113,9 @@ static const char *directory_volume(const struct translation *t, const struct tr
     const char *from = t->project->directory;
     unsigned up = 0;
 
-    if (directory->base == TREE_HOME && home && (rest = below(home, directory->text)) != NULL)
+    if (directory->base == TREE_HOME && home && (rest = relative_to(home, directory->text)) != NULL)
         return arena_printf(t->mem, "%s_home.%s", t->project->name, name_from_path(t->mem, rest));
-    for (; (rest = below(from, directory->text)) == NULL; up++)
+    for (; (rest = relative_to(from, directory->text)) == NULL; up++)
         from = scalars_directory_of(t->mem, from);
     return arena_printf(t->mem, "%s_%s%s%s", t->project->name,
                         up ? arena_printf(t->mem, "up%u", up) : "dir", *rest ? "." : "",
@@ -123,25 +124,25 @@ static const char *directory_volume(const struct translation *t, const struct tr
 
 static void mount_local(struct translation *t, struct mount_spec *mount, const struct tree *source)
 {
-    const struct tree *directory = volume_around(t, source->text);
+    const struct tree *directory = enclosing_volume(t, source->text);
 
-    if (mount->must_exist && type_of(t, source->text) == COMPOSE_ABSENT)
+    if (mount->must_exist && file_type_of(t, source->text) == COMPOSE_ABSENT)
         compose_error(t->c, source->at, "%s does not exist", source->text);
     mount->must_exist = false;
     if (!directory) {
         mount->kind = MOUNT_KIND_CONTENT;
-        pack_from(t, mount, source->text);
+        add_local_mount(t, mount, source->text);
         return;
     }
-    bool exists = type_of(t, directory->text) != COMPOSE_ABSENT;
+    bool exists = file_type_of(t, directory->text) != COMPOSE_ABSENT;
     const char *name = directory_volume(t, directory);
 
     mount->kind = MOUNT_KIND_VOLUME;
     mount->volume = bytes_str(name);
-    mount->subpath = bytes_str(below(directory->text, source->text));
+    mount->subpath = bytes_str(relative_to(directory->text, source->text));
     mount->no_copy = true;
     if (exists)
-        pack_from(t, mount, directory->text);
+        add_local_mount(t, mount, directory->text);
     translation_note(t, "%s is the volume %s, %s", directory->text, name,
                      exists ? "filled from the directory once, and again by each --sync"
                             : "which starts empty because the path does not exist");
@@ -154,7 +155,7 @@ static bool is_engine_socket(const char *path)
     return name && (!strcmp(name, "/docker.sock") || !strcmp(name, "/podman.sock"));
 }
 
-static void mount_bind(struct mounting *m, const struct tree *item)
+static void mount_bind(struct mount_builder *m, const struct tree *item)
 {
     struct translation *t = m->t;
     const struct tree *source = tree_get(item, "source");
@@ -164,13 +165,13 @@ static void mount_bind(struct mounting *m, const struct tree *item)
                            "it mounts Docker's socket, and there is no Docker engine");
         return;
     }
-    if (source->base != TREE_ABSOLUTE && type_of(t, source->text) == COMPOSE_SPECIAL) {
+    if (source->base != TREE_ABSOLUTE && file_type_of(t, source->text) == COMPOSE_SPECIAL) {
         translation_refuse(t, item, "volumes.source",
                            "%s is not a readable file or directory, so it cannot be shipped",
                            source->text);
         return;
     }
-    struct mount_spec *mount = add(m, MOUNT_KIND_HOST, tree_text(item, "target"));
+    struct mount_spec *mount = add_mount(m, MOUNT_KIND_HOST, tree_text(item, "target"));
 
     if (!mount)
         return;
@@ -182,14 +183,14 @@ static void mount_bind(struct mounting *m, const struct tree *item)
     }
     mount->host = bytes_str(scalars_path(t->mem, source->text, "."));
     mount->options = bytes_str(tree_text(item, "bind.propagation"));
-    if (below(t->project->directory, source->text))
+    if (relative_to(t->project->directory, source->text))
         translation_note(t, "%s is a path on its host; a relative path would ship the local files",
                          source->text);
 }
 
 /* ---- volumes ---- */
 
-static bool lends_volumes(const struct translation *t)
+static bool is_volumes_from_source(const struct translation *t)
 {
     const struct tree *service, *item;
 
@@ -207,7 +208,7 @@ static void make_anonymous(struct translation *t, struct mount_spec *mount)
 {
     const char *name = name_from_path(t->mem, arena_str(t->mem, mount->at));
 
-    mount->kind = lends_volumes(t) ? MOUNT_KIND_VOLUME : MOUNT_KIND_SLOT;
+    mount->kind = is_volumes_from_source(t) ? MOUNT_KIND_VOLUME : MOUNT_KIND_SLOT;
     mount->volume = bytes_str(
         mount->kind == MOUNT_KIND_SLOT
             ? arena_printf(t->mem, "anon.%s", name)
@@ -252,13 +253,13 @@ static bool is_per_replica(struct translation *t, const struct tree *volume)
     return on;
 }
 
-static void mount_volume(struct mounting *m, const struct tree *item)
+static void mount_volume(struct mount_builder *m, const struct tree *item)
 {
     struct translation *t = m->t;
     const struct tree *volume =
         tree_get(tree_get(t->project->model, "volumes"), tree_text(item, "source"));
     const struct tree *driver = tree_get(volume, "driver");
-    struct mount_spec *mount = add(m, MOUNT_KIND_VOLUME, tree_text(item, "target"));
+    struct mount_spec *mount = add_mount(m, MOUNT_KIND_VOLUME, tree_text(item, "target"));
 
     if (!mount)
         return;
@@ -277,9 +278,9 @@ static void mount_volume(struct mounting *m, const struct tree *item)
         mount->kind = MOUNT_KIND_SLOT;
 }
 
-static void mount_tmpfs(struct mounting *m, const struct tree *item)
+static void mount_tmpfs(struct mount_builder *m, const struct tree *item)
 {
-    struct mount_spec *mount = add(m, MOUNT_KIND_TMPFS, tree_text(item, "target"));
+    struct mount_spec *mount = add_mount(m, MOUNT_KIND_TMPFS, tree_text(item, "target"));
     long long size = tree_int(item, "tmpfs.size", 0), mode = tree_int(item, "tmpfs.mode", 0);
     const char *options = size ? arena_printf(m->t->mem, ",size=%lld", size) : "";
 
@@ -291,7 +292,7 @@ static void mount_tmpfs(struct mounting *m, const struct tree *item)
     mount->read_only = tree_true(item, "read_only");
 }
 
-static void mount_item(struct mounting *m, const struct tree *item)
+static void mount_item(struct mount_builder *m, const struct tree *item)
 {
     if (*tree_text(item, "target") != '/')
         compose_error(m->t->c, item->at, "volumes: the target must be an absolute path");
@@ -305,32 +306,34 @@ static void mount_item(struct mounting *m, const struct tree *item)
         translation_refuse(m->t, item, "volumes.type", "use bind, volume or tmpfs");
 }
 
-static const struct service_spec *lender_of(const struct translation *t, const struct tree *item)
+static const struct service_spec *volumes_from_source(const struct translation *t,
+                                                      const struct tree *item)
 {
     return translation_spec_of(t,
                                arena_str(t->mem, bytes_of(item->text, strcspn(item->text, ":"))));
 }
 
-static void mount_from(struct mounting *m, const struct tree *item)
+static void mount_volumes_from(struct mount_builder *m, const struct tree *item)
 {
     struct translation *t = m->t;
-    const struct service_spec *other = lender_of(t, item);
+    const struct service_spec *other = volumes_from_source(t, item);
 
     if (!other)
         translation_refuse(t, item, "volumes_from", "name a service of this project");
     for (uint32_t i = 0; other && i < other->container.mounts_n; i++) {
-        const struct mount_spec *lent = &other->container.mounts[i];
-        struct mount_spec *mount = lent->kind == MOUNT_KIND_TMPFS || lent->kind == MOUNT_KIND_SECRET
-                                       ? NULL
-                                       : add(m, lent->kind, arena_str(t->mem, lent->at));
+        const struct mount_spec *shared = &other->container.mounts[i];
+        struct mount_spec *mount =
+            shared->kind == MOUNT_KIND_TMPFS || shared->kind == MOUNT_KIND_SECRET
+                ? NULL
+                : add_mount(m, shared->kind, arena_str(t->mem, shared->at));
 
         if (!mount)
             continue;
-        *mount = *lent;
+        *mount = *shared;
         mount->read_only |= strcmp(strchrnul(item->text, ':'), ":ro") == 0;
         for (const struct local_mount *l = t->result->local; l; l = l->next) {
-            if (l->mount == lent)
-                pack_from(t, mount, l->path);
+            if (l->mount == shared)
+                add_local_mount(t, mount, l->path);
         }
     }
 }
@@ -348,7 +351,7 @@ static uint32_t owner_id(struct translation *t, const struct tree *use, const ch
     return (uint32_t)id;
 }
 
-static struct bytes value_of(struct translation *t, const struct tree *declared)
+static struct bytes read_declared_value(struct translation *t, const struct tree *declared)
 {
     const struct tree *file = tree_get(declared, "file");
     const struct tree *variable = tree_get(declared, "environment");
@@ -370,15 +373,15 @@ static struct bytes value_of(struct translation *t, const struct tree *declared)
 }
 
 /* A config from a file is shipped like any file. Everything else may be secret, and goes into the bundle. */
-static void mount_file(struct mounting *m, const char *kind, const struct tree *use)
+static void mount_file(struct mount_builder *m, const char *kind, const struct tree *use)
 {
     struct translation *t = m->t;
     const struct tree *declared =
         tree_get(tree_get(t->project->model, kind), tree_text(use, "source"));
     const char *target = tree_text(use, tree_get(use, "target") ? "target" : "source");
     bool secret = strcmp(kind, "secrets") == 0;
-    struct mount_spec *mount =
-        add(m, MOUNT_KIND_SECRET, scalars_path(t->mem, secret ? "/run/secrets" : "/", target));
+    struct mount_spec *mount = add_mount(
+        m, MOUNT_KIND_SECRET, scalars_path(t->mem, secret ? "/run/secrets" : "/", target));
 
     if (!mount) {
         compose_error(t->c, use->at, "%s: another mount has the target %s", kind, target);
@@ -396,30 +399,31 @@ static void mount_file(struct mounting *m, const char *kind, const struct tree *
         mount->secret = bytes_str(name);
     } else if (!secret && tree_get(declared, "file")) {
         mount->kind = MOUNT_KIND_CONTENT;
-        pack_from(t, mount, tree_text(declared, "file"));
+        add_local_mount(t, mount, tree_text(declared, "file"));
     } else {
         mount->secret =
             bytes_str(arena_printf(t->mem, SEALED_FILE_PREFIX "%u", t->bundle->files_n));
         m->files[t->bundle->files_n++] =
-            (struct bundle_entry){mount->secret, value_of(t, declared)};
+            (struct bundle_entry){mount->secret, read_declared_value(t, declared)};
     }
 }
 
 /* ---- all mounts of a service ---- */
 
-static void mount_image_volumes(struct mounting *m)
+static void mount_image_volumes(struct mount_builder *m)
 {
     const struct image_facts *image = m->t->image;
 
     for (uint32_t i = 0; image && i < image->volumes_n; i++) {
-        struct mount_spec *mount = add(m, MOUNT_KIND_SLOT, arena_str(m->t->mem, image->volumes[i]));
+        struct mount_spec *mount =
+            add_mount(m, MOUNT_KIND_SLOT, arena_str(m->t->mem, image->volumes[i]));
 
         if (mount)
             make_anonymous(m->t, mount);
     }
 }
 
-static void settle_state(struct translation *t)
+static void classify_persistence(struct translation *t)
 {
     bool cache = tree_is(t->service, "x-kith.data", "cache");
 
@@ -455,7 +459,8 @@ static uint32_t count_mounts(const struct translation *t)
     for (size_t i = 0; i < sizeof(keys) / sizeof(*keys); i++)
         count += tree_count(tree_get(t->service, keys[i]));
     TREE_EACH (item, tree_get(t->service, "volumes_from"))
-        count += lender_of(t, item) ? lender_of(t, item)->container.mounts_n : 0;
+        count +=
+            volumes_from_source(t, item) ? volumes_from_source(t, item)->container.mounts_n : 0;
     return count;
 }
 
@@ -469,17 +474,17 @@ void translate_mounts(struct translation *t)
                       t->service->key, CONTAINER_SPEC_MOUNTS_MAX_ITEMS);
         return;
     }
-    struct mounting m = {.t = t,
-                         .mounts = arena_array(t->mem, count, sizeof(*m.mounts)),
-                         .targets = tree_new(t->c, TREE_MAP, t->service->at),
-                         .files = arena_array(t->mem, count, sizeof(*m.files))};
+    struct mount_builder m = {.t = t,
+                              .mounts = arena_array(t->mem, count, sizeof(*m.mounts)),
+                              .targets = tree_new(t->c, TREE_MAP, t->service->at),
+                              .files = arena_array(t->mem, count, sizeof(*m.files))};
 
     TREE_EACH (item, tree_get(t->service, "volumes"))
         mount_item(&m, item);
     TREE_EACH (item, tree_get(t->service, "tmpfs")) {
         size_t len = strcspn(item->text, ":");
         struct mount_spec *mount =
-            add(&m, MOUNT_KIND_TMPFS, arena_str(t->mem, bytes_of(item->text, len)));
+            add_mount(&m, MOUNT_KIND_TMPFS, arena_str(t->mem, bytes_of(item->text, len)));
 
         if (mount)
             mount->options = bytes_str(item->text + len + (item->text[len] == ':'));
@@ -491,10 +496,10 @@ void translate_mounts(struct translation *t)
     TREE_EACH (item, tree_get(t->service, "configs"))
         mount_file(&m, "configs", item);
     TREE_EACH (item, tree_get(t->service, "volumes_from"))
-        mount_from(&m, item);
+        mount_volumes_from(&m, item);
     mount_image_volumes(&m);
     t->bundle->files = m.files;
     t->spec->container.mounts = m.mounts;
     t->spec->container.mounts_n = m.count;
-    settle_state(t);
+    classify_persistence(t);
 }

@@ -29,7 +29,7 @@ static void check_network(struct translation *t, const struct tree *network)
                            "private networks have IPv4 only");
 }
 
-static struct network_use attach(struct translation *t, const struct tree *attachment)
+static struct network_use translate_attachment(struct translation *t, const struct tree *attachment)
 {
     const struct tree *network = tree_get(tree_get(t->project->model, "networks"), attachment->key);
     const struct tree *given = tree_get(attachment, "aliases"), *item;
@@ -69,7 +69,7 @@ static void translate_mode(struct translation *t, struct network_spec *network)
     network->mode = NETWORK_MODE_PRIVATE;
     network->networks = uses;
     TREE_EACH (item, all)
-        uses[network->networks_n++] = attach(t, item);
+        uses[network->networks_n++] = translate_attachment(t, item);
     if (!mode || strcmp(mode->text, "bridge") == 0 || strcmp(mode->text, "default") == 0)
         return;
     if (strcmp(mode->text, "host") == 0)
@@ -116,7 +116,7 @@ static void translate_names(struct translation *t, struct network_spec *network)
 
 /* Applies --publish, where OLD=NEW wins over a rule for all ports. Returns a port, 0 for any free port, or
  * UNPUBLISHED. */
-static long remap(struct translation *t, uint32_t port)
+static long remap_port(struct translation *t, uint32_t port)
 {
     long result = port;
 
@@ -146,7 +146,7 @@ static bool read_port(struct translation *t, const struct tree *item, struct pub
     int64_t target = tree_int(item, "target", 0);
     uint32_t first = 0, last = 0;
     bool valid = !*published || short_syntax_port_range(published, &first, &last);
-    long port = remap(t, first);
+    long port = remap_port(t, first);
 
     if (!valid || target < 1 || target > UINT16_MAX || port > UINT16_MAX) {
         compose_error(t->c, item->at, "ports: a port is a number from 1 to 65535");
@@ -167,7 +167,7 @@ static bool read_port(struct translation *t, const struct tree *item, struct pub
     return port != UNPUBLISHED;
 }
 
-static bool continues(const struct published_port *range, const struct published_port *p)
+static bool extends_range(const struct published_port *range, const struct published_port *p)
 {
     return range->port && p->port == range->port + range->more + 1 &&
            p->inside == range->inside + range->more + 1 && p->protocol == range->protocol &&
@@ -190,7 +190,7 @@ static void translate_published(struct translation *t, struct network_spec *netw
     TREE_EACH (item, all) {
         if (!read_port(t, item, &ports[n]))
             continue;
-        if (n && continues(&ports[n - 1], &ports[n]))
+        if (n && extends_range(&ports[n - 1], &ports[n]))
             ports[n - 1].more++;
         else
             n++;

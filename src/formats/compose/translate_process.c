@@ -66,8 +66,8 @@ static void translate_arguments(struct translation *t)
 
 /* Builds a health check's argv from `test`, which starts with CMD, CMD-SHELL or NONE. Returns the number of
  * arguments. */
-static uint32_t check_arguments(struct arena *mem, const struct bytes *test, uint32_t test_n,
-                                struct bytes **ret)
+static uint32_t build_check_argv(struct arena *mem, const struct bytes *test, uint32_t test_n,
+                                 struct bytes **ret)
 {
     uint32_t n = 0;
 
@@ -83,7 +83,7 @@ static uint32_t check_arguments(struct arena *mem, const struct bytes *test, uin
     return n;
 }
 
-static uint32_t first_set(uint32_t file, uint32_t image, uint32_t otherwise)
+static uint32_t first_nonzero(uint32_t file, uint32_t image, uint32_t otherwise)
 {
     return file ? file : image ? image : otherwise;
 }
@@ -92,19 +92,19 @@ static void translate_check_times(const struct tree *health, const struct image_
                                   struct check_spec *check)
 {
     int64_t retries = tree_int(health, "retries", 0);
-    uint32_t start_every_ms = first_set(translation_ms(health, "start_interval", 0),
-                                        image->start_interval_ms, UINT32_MAX);
+    uint32_t start_every_ms = first_nonzero(translation_ms(health, "start_interval", 0),
+                                            image->start_interval_ms, UINT32_MAX);
 
     check->every_ms =
-        first_set(translation_ms(health, "interval", 0), image->interval_ms, CHECK_INTERVAL_MS);
+        first_nonzero(translation_ms(health, "interval", 0), image->interval_ms, CHECK_INTERVAL_MS);
     check->timeout_ms =
-        first_set(translation_ms(health, "timeout", 0), image->timeout_ms, CHECK_TIMEOUT_MS);
+        first_nonzero(translation_ms(health, "timeout", 0), image->timeout_ms, CHECK_TIMEOUT_MS);
     check->start_period_ms =
-        first_set(translation_ms(health, "start_period", 0), image->start_period_ms, 0);
-    check->fail = first_set(retries < 0            ? 0
-                            : retries > UINT16_MAX ? UINT16_MAX
-                                                   : (uint32_t)retries,
-                            image->retries, CHECK_RETRIES);
+        first_nonzero(translation_ms(health, "start_period", 0), image->start_period_ms, 0);
+    check->fail = first_nonzero(retries < 0            ? 0
+                                : retries > UINT16_MAX ? UINT16_MAX
+                                                       : (uint32_t)retries,
+                                image->retries, CHECK_RETRIES);
     check->start_every_ms = check->every_ms < CHECK_START_MS ? check->every_ms : CHECK_START_MS;
     if (start_every_ms < check->start_every_ms)
         check->start_every_ms = start_every_ms;
@@ -121,8 +121,8 @@ static void translate_healthcheck(struct translation *t)
     uint32_t test_n;
     const struct bytes *test = translation_texts(t->mem, tree_get(health, "test"), &test_n);
     struct bytes *argv;
-    uint32_t argv_n = test_n ? check_arguments(t->mem, test, test_n, &argv)
-                             : check_arguments(t->mem, image->test, image->test_n, &argv);
+    uint32_t argv_n = test_n ? build_check_argv(t->mem, test, test_n, &argv)
+                             : build_check_argv(t->mem, image->test, image->test_n, &argv);
 
     if (!argv_n || tree_true(health, "disable"))
         return;
@@ -159,8 +159,8 @@ static void translate_stop(struct translation *t)
                       "%s: " BYTES_FMT " is not a signal: set stop_signal", t->service->key,
                       BYTES_ARG(name));
     /* Kith reads a grace period of 0 as the default. */
-    t->spec->stop.grace_ms =
-        first_set(translation_ms(t->service, "stop_grace_period", t->spec->stop.grace_ms), 0, 1);
+    t->spec->stop.grace_ms = first_nonzero(
+        translation_ms(t->service, "stop_grace_period", t->spec->stop.grace_ms), 0, 1);
 }
 
 void translate_process(struct translation *t)

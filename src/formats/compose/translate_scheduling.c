@@ -7,22 +7,23 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define CPU_PERIOD_US  100000 /* the kernel's default */
-#define MIN_UP_MS      1000u  /* Docker counts a container as up when it runs */
-#define ROLLBACK_MS    300000u
-#define RETRIES_PER_MS (7u * 24 * 3600 * 1000) /* Docker counts retries without a window */
+#define CPU_PERIOD_US   100000 /* the kernel's default */
+#define MIN_UP_MS       1000u  /* Docker counts a container as up when it runs */
+#define ROLLBACK_MS     300000u
+#define RETRY_WINDOW_MS (7u * 24 * 3600 * 1000) /* Docker counts retries without a window */
 
 /* Docker's restart backoff, which doubles from 100 ms up to a minute. */
 static const uint32_t backoff_ms[] = {100,  200,   400,   800,   1600, 3200,
                                       6400, 12800, 25600, 51200, 60000};
 
-static const struct tree *either(const struct tree *service, const char *path, const char *other)
+static const struct tree *find_either(const struct tree *service, const char *path,
+                                      const char *other)
 {
     return tree_find(service, path) ? tree_find(service, path) : tree_find(service, other);
 }
 
 /* Returns the value times `unit`, clamped to 0..max. Negative values mean unlimited, which is 0 here. */
-static uint64_t amount(const struct tree *node, double unit, uint64_t max)
+static uint64_t scaled_value(const struct tree *node, double unit, uint64_t max)
 {
     double value = node ? strtod(node->text, NULL) * unit + 0.5 : 0;
 
@@ -31,30 +32,32 @@ static uint64_t amount(const struct tree *node, double unit, uint64_t max)
 
 void translate_resources(const struct tree *service, struct service_spec *spec)
 {
-    const struct tree *replicas = either(service, "deploy.replicas", "scale");
-    const struct tree *cpus = either(service, "deploy.resources.limits.cpus", "cpus");
+    const struct tree *replicas = find_either(service, "deploy.replicas", "scale");
+    const struct tree *cpus = find_either(service, "deploy.resources.limits.cpus", "cpus");
 
     if (replicas)
-        spec->count = (uint32_t)amount(replicas, 1, UINT32_MAX);
+        spec->count = (uint32_t)scaled_value(replicas, 1, UINT32_MAX);
     spec->every_host = tree_is(service, "deploy.mode", "global");
     spec->limits.cpu_millis =
-        cpus ? amount(cpus, 1000, UINT32_MAX)
-             : amount(tree_get(service, "cpu_quota"),
-                      1000.0 / (double)tree_int(service, "cpu_period", CPU_PERIOD_US), UINT32_MAX);
-    spec->limits.memory_bytes =
-        amount(either(service, "deploy.resources.limits.memory", "mem_limit"), 1, INT64_MAX);
-    spec->limits.processes = (uint32_t)amount(
-        either(service, "deploy.resources.limits.pids", "pids_limit"), 1, 1u << 22);
+        cpus ? scaled_value(cpus, 1000, UINT32_MAX)
+             : scaled_value(tree_get(service, "cpu_quota"),
+                            1000.0 / (double)tree_int(service, "cpu_period", CPU_PERIOD_US),
+                            UINT32_MAX);
+    spec->limits.memory_bytes = scaled_value(
+        find_either(service, "deploy.resources.limits.memory", "mem_limit"), 1, INT64_MAX);
+    spec->limits.processes = (uint32_t)scaled_value(
+        find_either(service, "deploy.resources.limits.pids", "pids_limit"), 1, 1u << 22);
     spec->resources.cpu_millis =
-        amount(tree_find(service, "deploy.resources.reservations.cpus"), 1000, UINT32_MAX);
-    spec->resources.memory_bytes = amount(
-        either(service, "deploy.resources.reservations.memory", "mem_reservation"), 1, INT64_MAX);
+        scaled_value(tree_find(service, "deploy.resources.reservations.cpus"), 1000, UINT32_MAX);
+    spec->resources.memory_bytes = scaled_value(
+        find_either(service, "deploy.resources.reservations.memory", "mem_reservation"), 1,
+        INT64_MAX);
 }
 
 static void translate_restart(struct translation *t)
 {
     const struct tree *policy = tree_find(t->service, "deploy.restart_policy");
-    const struct tree *node = either(t->service, "deploy.restart_policy.condition", "restart");
+    const struct tree *node = find_either(t->service, "deploy.restart_policy.condition", "restart");
     const char *text = node ? node->text : arena_printf(t->mem, "%s", policy ? "any" : "no");
     struct restart_policy *restart = &t->spec->restart;
     char *end = NULL;
@@ -73,9 +76,9 @@ static void translate_restart(struct translation *t)
         compose_error(t->c, node->at,
                       "restart must be no, always, unless-stopped or on-failure[:N]");
     if (tree_get(policy, "max_attempts"))
-        restart->max = (uint32_t)amount(tree_get(policy, "max_attempts"), 1, UINT16_MAX);
+        restart->max = (uint32_t)scaled_value(tree_get(policy, "max_attempts"), 1, UINT16_MAX);
     if (restart->max)
-        restart->per_ms = translation_ms(policy, "window", RETRIES_PER_MS);
+        restart->per_ms = translation_ms(policy, "window", RETRY_WINDOW_MS);
     if (translation_ms(policy, "delay", 0)) {
         uint32_t *delay = arena_alloc(t->mem, sizeof(*delay));
 
@@ -122,8 +125,8 @@ static void translate_constraints(struct translation *t, const struct tree *cons
 
 static void translate_placement(struct translation *t, const struct tree *placement)
 {
-    const struct tree *most = tree_get(placement, "max_replicas_per_node"), *item;
-    uint64_t per_host = amount(most, 1, UINT32_MAX);
+    const struct tree *limit = tree_get(placement, "max_replicas_per_node"), *item;
+    uint64_t per_host = scaled_value(limit, 1, UINT32_MAX);
 
     translate_constraints(t, tree_get(placement, "constraints"));
     TREE_EACH (item, tree_get(placement, "preferences")) {
@@ -137,7 +140,7 @@ static void translate_placement(struct translation *t, const struct tree *placem
     }
     t->spec->apart = per_host == 1;
     if (per_host > 1 && per_host < t->spec->count)
-        translation_refuse(t, most, "deploy.placement.max_replicas_per_node",
+        translation_refuse(t, limit, "deploy.placement.max_replicas_per_node",
                            "Kith supports only 1; it spreads replicas evenly by default");
 }
 

@@ -12,8 +12,8 @@ static void append_literals(struct arena *mem, struct bytes *to, uint32_t *to_n,
 }
 
 /* Replaces the placeholders in a command line by the bundle's words. */
-static void expand(struct arena *mem, const struct bundle *b, const struct bytes **argv,
-                   uint32_t *argv_n)
+static void expand_placeholders(struct arena *mem, const struct bundle *b,
+                                const struct bytes **argv, uint32_t *argv_n)
 {
     struct bytes *words = arena_array(
         mem, *argv_n + b->entrypoint_n + b->command_n + b->healthcheck_n, sizeof(*words));
@@ -87,8 +87,8 @@ const struct tree *compose_unseal(struct translated *services, struct compose_co
     for (uint32_t i = 0; i < services->count; i++) {
         struct service_spec *spec = &services->specs[i];
 
-        expand(c->mem, &services->bundles[i], &spec->argv, &spec->argv_n);
-        expand(c->mem, &services->bundles[i], &spec->check.argv, &spec->check.argv_n);
+        expand_placeholders(c->mem, &services->bundles[i], &spec->argv, &spec->argv_n);
+        expand_placeholders(c->mem, &services->bundles[i], &spec->check.argv, &spec->check.argv_n);
         add_variables(c->mem, &services->bundles[i], spec);
         name_secrets(c, spec, notes);
     }

@@ -18,10 +18,10 @@ static void read_when(struct schema_context *c, const struct schema_key *key,
         schema_refuse(c, key, node->at, "is longer than %d bytes", ALERT_RULE_WHEN_MAX);
         return;
     }
-    const char *wrong = alert_when_read(node->text, field, c->mem);
+    const char *error = alert_when_read(node->text, field, c->mem);
 
-    if (wrong)
-        spec_error(c->errors, node->at, "%swhen: %s", c->prefix, wrong);
+    if (error)
+        spec_error(c->errors, node->at, "%swhen: %s", c->prefix, error);
 }
 
 static const struct schema_choice severities[] = {{"warning", ALERT_SEVERITY_WARNING, false},
@@ -106,7 +106,7 @@ static bool is_url(struct bytes text)
 }
 
 /* Accepts NAME@HOST, made of characters that need no quoting. */
-static bool is_mail(struct bytes text)
+static bool is_mail_address(struct bytes text)
 {
     size_t ats = 0;
 
@@ -146,7 +146,7 @@ static void check_receiver(struct schema_context *c, const struct yaml_node *map
         spec_error(c->errors, yaml_get(map, key)->at,
                    "receivers.%s: the URL needs one host, and its port must be from 1 to 65535",
                    key);
-    if (r->mail.len && !is_mail(r->mail))
+    if (r->mail.len && !is_mail_address(r->mail))
         spec_error(c->errors, yaml_get(map, "mail")->at,
                    "receivers.mail: write one address, NAME@HOST");
 }
@@ -194,13 +194,13 @@ static void read_receivers(struct schema_context *c, const struct schema_key *ke
 static void read_defaults(struct schema_context *c, const struct schema_key *key,
                           const struct yaml_node *node, void *field)
 {
-    struct schema_key on = *key;
-    bool wanted = true;
+    struct schema_key bool_key = *key;
+    bool enabled = true;
 
-    on.type = SCHEMA_BOOL;
-    on.offset = 0;
-    schema_read_value(c, &on, node, &wanted);
-    ((struct alert_rules *)field)->no_defaults = !wanted;
+    bool_key.type = SCHEMA_BOOL;
+    bool_key.offset = 0;
+    schema_read_value(c, &bool_key, node, &enabled);
+    ((struct alert_rules *)field)->no_defaults = !enabled;
 }
 
 static const struct schema_key file_keys[] = {

@@ -8,15 +8,15 @@
 
 #include <string.h>
 
-#define EXAMPLE "write for example errors > 5 % for 5m"
-#define FOR_MAX (7 * 24 * KITH_HOUR)
-#define ODD     "odd "
+#define EXAMPLE        "write for example errors > 5 % for 5m"
+#define FOR_MAX        (7 * 24 * KITH_HOUR)
+#define ANOMALY_PREFIX "odd "
 
 /* A short name such as `cpu` refers to the first series here that ends with it. */
 static const struct {
     const char *series;
     enum figure_unit unit;
-} known[] = {
+} known_metrics[] = {
     {"host/cpu", FIGURE_UNIT_PERCENT},
     {"host/memory", FIGURE_UNIT_PERCENT},
     {"host/disk", FIGURE_UNIT_PERCENT},
@@ -82,10 +82,10 @@ static const struct {
     {"volume/*/degraded", FIGURE_UNIT_COUNT},
     {"volume/*/unavailable", FIGURE_UNIT_COUNT},
 };
-#define KNOWN (sizeof(known) / sizeof(known[0]))
+#define KNOWN_COUNT (sizeof(known_metrics) / sizeof(known_metrics[0]))
 
 /* The history does not record these series, so anomaly detection has no baseline for them. */
-static const char *const not_kept[] = {
+static const char *const unrecorded_metrics[] = {
     "host/disk_full_in",         "kith/unstored",           "kith/clock_off",
     "kith/certificate_left",     "kith/mesh_out",           "kith/ingress_certificate_bad",
     "service/*/missing",         "service/*/healthy",       "service/*/wanted",
@@ -98,12 +98,12 @@ static const char *const not_kept[] = {
 
 /* ---- tokens ---- */
 
-static bool is_blank(uint8_t c)
+static bool is_whitespace(uint8_t c)
 {
     return c == ' ' || c == '\t' || c == '\n' || c == '\r';
 }
 
-static struct bytes trim(struct bytes b)
+static struct bytes trim_whitespace(struct bytes b)
 {
     return ascii_trim(b, " \t\n\r");
 }
@@ -114,10 +114,10 @@ static bool split_for(struct bytes *text, struct bytes *ret_for)
     for (size_t i = text->len; i-- > 0;) {
         struct bytes rest = bytes_of(text->data + i, text->len - i);
 
-        if (rest.len < 5 || !is_blank(rest.data[0]) || memcmp(rest.data + 1, "for", 3) != 0 ||
-            !is_blank(rest.data[4]))
+        if (rest.len < 5 || !is_whitespace(rest.data[0]) || memcmp(rest.data + 1, "for", 3) != 0 ||
+            !is_whitespace(rest.data[4]))
             continue;
-        *ret_for = trim(bytes_of(rest.data + 4, rest.len - 4));
+        *ret_for = trim_whitespace(bytes_of(rest.data + 4, rest.len - 4));
         text->len = i;
         return true;
     }
@@ -126,12 +126,12 @@ static bool split_for(struct bytes *text, struct bytes *ret_for)
 
 /* ---- the metric ---- */
 
-static const char *name_of(size_t i)
+static const char *metric_short_name(size_t i)
 {
-    return strrchr(known[i].series, '/') + 1;
+    return strrchr(known_metrics[i].series, '/') + 1;
 }
 
-static unsigned parts(struct bytes series)
+static unsigned count_parts(struct bytes series)
 {
     unsigned n = 1;
 
@@ -141,33 +141,36 @@ static unsigned parts(struct bytes series)
 }
 
 /* True if `series` has the same first part, last part and number of parts as known_metrics[i]. */
-static bool is_of_kind(struct bytes series, size_t i)
+static bool matches_known_metric(struct bytes series, size_t i)
 {
-    struct bytes pattern = bytes_str(known[i].series), figure = bytes_str(name_of(i));
-    size_t kind = (size_t)(strchr(known[i].series, '/') - known[i].series) + 1;
+    struct bytes pattern = bytes_str(known_metrics[i].series),
+                 name = bytes_str(metric_short_name(i));
+    size_t prefix_len =
+        (size_t)(strchr(known_metrics[i].series, '/') - known_metrics[i].series) + 1;
 
-    return series.len > kind + figure.len - 1 && memcmp(series.data, pattern.data, kind) == 0 &&
-           parts(series) == parts(pattern) &&
-           bytes_equal(bytes_of(series.data + series.len - figure.len, figure.len), figure) &&
-           series.data[series.len - figure.len - 1] == '/';
+    return series.len > prefix_len + name.len - 1 &&
+           memcmp(series.data, pattern.data, prefix_len) == 0 &&
+           count_parts(series) == count_parts(pattern) &&
+           bytes_equal(bytes_of(series.data + series.len - name.len, name.len), name) &&
+           series.data[series.len - name.len - 1] == '/';
 }
 
-static const char *read_figure(struct bytes text, struct alert_rule *ret, struct arena *mem)
+static const char *read_metric(struct bytes text, struct alert_rule *ret, struct arena *mem)
 {
-    const char *names[KNOWN];
-    bool whole = text.len && memchr(text.data, '/', text.len);
+    const char *names[KNOWN_COUNT];
+    bool is_full_name = text.len && memchr(text.data, '/', text.len);
 
     if (text.len > ALERT_RULE_SERIES_MAX)
         return "the metric name is too long";
-    for (size_t i = 0; i < KNOWN; i++) {
-        names[i] = whole ? known[i].series : name_of(i);
-        if (whole ? !is_of_kind(text, i) : !bytes_equal_str(text, names[i]))
+    for (size_t i = 0; i < KNOWN_COUNT; i++) {
+        names[i] = is_full_name ? known_metrics[i].series : metric_short_name(i);
+        if (is_full_name ? !matches_known_metric(text, i) : !bytes_equal_str(text, names[i]))
             continue;
-        ret->series = whole ? text : bytes_str(known[i].series);
-        ret->unit = known[i].unit;
+        ret->series = is_full_name ? text : bytes_str(known_metrics[i].series);
+        ret->unit = known_metrics[i].unit;
         return NULL;
     }
-    const char *near = text.len ? nearest(text, names, KNOWN) : NULL;
+    const char *near = text.len ? nearest(text, names, KNOWN_COUNT) : NULL;
 
     if (near)
         return arena_printf(mem, "there is no metric " BYTES_FMT "; did you mean %s?",
@@ -177,13 +180,13 @@ static const char *read_figure(struct bytes text, struct alert_rule *ret, struct
 
 /* ---- the value ---- */
 
-static struct bytes without_end(struct bytes text, const char *end)
+static struct bytes strip_suffix(struct bytes text, const char *suffix)
 {
-    size_t len = strlen(end);
+    size_t len = strlen(suffix);
 
-    if (text.len > len && memcmp(text.data + text.len - len, end, len) == 0)
+    if (text.len > len && memcmp(text.data + text.len - len, suffix, len) == 0)
         text.len -= len;
-    return trim(text);
+    return trim_whitespace(text);
 }
 
 static const char *read_value(struct bytes text, struct alert_rule *ret)
@@ -192,8 +195,9 @@ static const char *read_value(struct bytes text, struct alert_rule *ret)
 
     switch (ret->unit) {
     case FIGURE_UNIT_PERCENT:
-        return units_millis(without_end(text, "%"), &ret->value) ? "write a percentage, such as 5 %"
-                                                                 : NULL;
+        return units_millis(strip_suffix(text, "%"), &ret->value)
+                   ? "write a percentage, such as 5 %"
+                   : NULL;
     case FIGURE_UNIT_MS: /* the value is in thousandths of a millisecond */
         if (units_duration_us(text, &us) || us < 0)
             return "write a duration, such as 200ms or 3d";
@@ -201,36 +205,37 @@ static const char *read_value(struct bytes text, struct alert_rule *ret)
         return NULL;
     case FIGURE_UNIT_BYTES:
     case FIGURE_UNIT_BYTES_PER_SECOND:
-        return units_size_bytes(without_end(text, "/s"), &ret->value) ? "write a size, such as 2GiB"
-                                                                      : NULL;
+        return units_size_bytes(strip_suffix(text, "/s"), &ret->value)
+                   ? "write a size, such as 2GiB"
+                   : NULL;
     case FIGURE_UNIT_COUNT:
     case FIGURE_UNIT_PER_SECOND:
         break;
     }
-    return units_millis(without_end(text, "/s"), &ret->value) ? "write a number, such as 3" : NULL;
+    return units_millis(strip_suffix(text, "/s"), &ret->value) ? "write a number, such as 3" : NULL;
 }
 
 /* ---- anomaly conditions: odd METRIC ---- */
 
-static bool is_kept(struct bytes series)
+static bool is_recorded(struct bytes series)
 {
-    for (size_t i = 0; i < sizeof(not_kept) / sizeof(not_kept[0]); i++) {
-        if (metric_matches(bytes_str(not_kept[i]), series))
+    for (size_t i = 0; i < sizeof(unrecorded_metrics) / sizeof(unrecorded_metrics[0]); i++) {
+        if (metric_matches(bytes_str(unrecorded_metrics[i]), series))
             return false;
     }
     return true;
 }
 
 /* The condition becomes a test of a derived series, which is above 0 while the metric is anomalous. */
-static const char *read_odd(struct bytes text, struct alert_rule *ret, struct arena *mem)
+static const char *read_anomaly(struct bytes text, struct alert_rule *ret, struct arena *mem)
 {
-    const char *wrong = read_figure(text, ret, mem);
+    const char *error = read_metric(text, ret, mem);
     struct bytes series = ret->series;
     size_t at = series.len;
 
-    if (wrong)
-        return wrong;
-    if (!is_kept(series))
+    if (error)
+        return error;
+    if (!is_recorded(series))
         return arena_printf(
             mem, "the history does not record " BYTES_FMT ", so anomalies cannot be detected",
             BYTES_ARG(series));
@@ -245,17 +250,19 @@ static const char *read_odd(struct bytes text, struct alert_rule *ret, struct ar
 
 const char *alert_when_read(struct bytes text, struct alert_rule *ret, struct arena *mem)
 {
-    struct bytes rest = trim(text), lasts;
+    struct bytes rest = trim_whitespace(text), duration;
     int64_t for_us = 0;
     size_t at = 0;
 
     ret->when = rest;
-    if (split_for(&rest, &lasts) &&
-        (units_duration_us(lasts, &for_us) || for_us < 0 || for_us > FOR_MAX))
+    if (split_for(&rest, &duration) &&
+        (units_duration_us(duration, &for_us) || for_us < 0 || for_us > FOR_MAX))
         return "for: write a duration of up to 7d, such as 5m";
     ret->for_ms = (uint32_t)(for_us / KITH_MS);
-    if (bytes_starts(rest, bytes_str(ODD)))
-        return read_odd(trim(bytes_of(rest.data + strlen(ODD), rest.len - strlen(ODD))), ret, mem);
+    if (bytes_starts(rest, bytes_str(ANOMALY_PREFIX)))
+        return read_anomaly(trim_whitespace(bytes_of(rest.data + strlen(ANOMALY_PREFIX),
+                                                     rest.len - strlen(ANOMALY_PREFIX))),
+                            ret, mem);
     while (at < rest.len && rest.data[at] != '<' && rest.data[at] != '>')
         at++;
     if (at == rest.len)
@@ -263,7 +270,9 @@ const char *alert_when_read(struct bytes text, struct alert_rule *ret, struct ar
     if (at + 1 < rest.len && rest.data[at + 1] == '=')
         return "only < and > are supported";
     ret->below = rest.data[at] == '<';
-    const char *wrong = read_figure(trim(bytes_of(rest.data, at)), ret, mem);
+    const char *error = read_metric(trim_whitespace(bytes_of(rest.data, at)), ret, mem);
 
-    return wrong ? wrong : read_value(trim(bytes_of(rest.data + at + 1, rest.len - at - 1)), ret);
+    return error
+               ? error
+               : read_value(trim_whitespace(bytes_of(rest.data + at + 1, rest.len - at - 1)), ret);
 }

@@ -9,18 +9,18 @@
 #define AFTER_MAX       BATCH_STEP_AFTER_MAX_ITEMS
 
 /* One item of `commands`. */
-struct written {
+struct file_command {
     const struct yaml_node *node, *apply;
     struct bytes name, expect, undo, path;
     const struct bytes *after;
     uint32_t after_n, deadline_ms;
     struct change change;
     struct batch_step step;
-    const struct written **before; /* the commands that step.after names */
-    bool listed;
+    const struct file_command **before; /* the commands that step.after names */
+    bool sorted;
 };
 
-struct head {
+struct batch_header {
     struct bytes name, cause;
     enum on_failure on_failure;
     uint32_t deadline_ms;
@@ -35,17 +35,17 @@ static void keep_node(struct schema_context *c, const struct schema_key *key,
     *(const struct yaml_node **)field = node;
 }
 
-#define AT(field) .offset = offsetof(struct written, field)
-#define OF_SERVICE(verb)                                                                           \
+#define AT(field) .offset = offsetof(struct file_command, field)
+#define SERVICE_KEY(verb)                                                                          \
     {                                                                                              \
         .name = #verb, .example = #verb ": web", .type = SCHEMA_NAME, AT(change.service)           \
     }
-#define OF_HOST(verb)                                                                              \
+#define HOST_KEY(verb)                                                                             \
     {                                                                                              \
         .name = #verb, .example = #verb ": h2", .type = SCHEMA_TEXT, .max = CHANGE_NODE_MAX,       \
         AT(change.node)                                                                            \
     }
-#define SWITCH(flag)                                                                               \
+#define BOOL_KEY(flag)                                                                             \
     {                                                                                              \
         .name = #flag, .example = #flag ": true", .type = SCHEMA_BOOL, AT(change.flag)             \
     }
@@ -57,15 +57,15 @@ static const struct schema_key command_keys[] = {
      .type = SCHEMA_CUSTOM,
      .read = keep_node,
      AT(apply)},
-    OF_SERVICE(scale),
-    OF_SERVICE(start),
-    OF_SERVICE(stop),
-    OF_SERVICE(restart),
-    OF_SERVICE(rollback),
-    OF_SERVICE(rename),
-    OF_SERVICE(rm),
-    OF_HOST(drain),
-    OF_HOST(undrain),
+    SERVICE_KEY(scale),
+    SERVICE_KEY(start),
+    SERVICE_KEY(stop),
+    SERVICE_KEY(restart),
+    SERVICE_KEY(rollback),
+    SERVICE_KEY(rename),
+    SERVICE_KEY(rm),
+    HOST_KEY(drain),
+    HOST_KEY(undrain),
     {.name = "undo", .example = "undo: ID", .type = SCHEMA_TEXT, .max = 64, AT(undo)},
     {.name = "count",
      .example = "count: 3",
@@ -73,15 +73,15 @@ static const struct schema_key command_keys[] = {
      .max = SERVICE_FILE_MAX_COUNT,
      AT(change.count)},
     {.name = "to", .example = "to: shop", .type = SCHEMA_NAME, AT(change.name)},
-    SWITCH(cascade),
-    SWITCH(force),
-    SWITCH(purge),
+    BOOL_KEY(cascade),
+    BOOL_KEY(force),
+    BOOL_KEY(purge),
     {.name = "after",
      .example = "after: [db]",
      .type = SCHEMA_TEXTS,
      .max = BATCH_STEP_AFTER_MAX,
      .max_items = AFTER_MAX,
-     .offset_n = offsetof(struct written, after_n),
+     .offset_n = offsetof(struct file_command, after_n),
      AT(after)},
     {.name = "expect", .example = "expect: none", .type = SCHEMA_TEXT, .max = 64, AT(expect)},
     {.name = "deadline",
@@ -99,36 +99,36 @@ static const struct schema_choice failures[] = {{"undo", ON_FAILURE_UNDO, false}
                                                 {"continue", ON_FAILURE_CONTINUE, false},
                                                 {0}};
 
-static const struct schema_key head_keys[] = {
+static const struct schema_key header_keys[] = {
     {.name = "batch",
      .example = "batch: release-7",
      .type = SCHEMA_TEXT,
      .max = SUBMIT_BATCH_NAME_MAX,
-     .offset = offsetof(struct head, name)},
+     .offset = offsetof(struct batch_header, name)},
     {.name = "on_failure",
      .example = "on_failure: stop",
      .type = SCHEMA_CHOICE,
      .choices = failures,
-     .offset = offsetof(struct head, on_failure)},
+     .offset = offsetof(struct batch_header, on_failure)},
     {.name = "deadline",
      .example = "deadline: 10m",
      .type = SCHEMA_DURATION_MS,
      .min = 1,
      .max = DEADLINE_MAX_MS,
-     .offset = offsetof(struct head, deadline_ms)},
+     .offset = offsetof(struct batch_header, deadline_ms)},
     {.name = "cause",
      .example = "cause: ID",
      .type = SCHEMA_TEXT,
      .max = 64,
-     .offset = offsetof(struct head, cause)},
+     .offset = offsetof(struct batch_header, cause)},
     {.name = "commands",
      .example = "commands: [{scale: web, count: 3}]",
      .type = SCHEMA_CUSTOM,
      .read = keep_node,
      .required = true,
-     .offset = offsetof(struct head, commands)},
+     .offset = offsetof(struct batch_header, commands)},
 };
-static const struct schema head_schema = {"a batch", "", head_keys, SCHEMA_COUNT(head_keys)};
+static const struct schema header_schema = {"a batch", "", header_keys, SCHEMA_COUNT(header_keys)};
 
 /* ---- one command ---- */
 
@@ -151,7 +151,7 @@ static const struct {
                {"expect", ~(KIND(DRAIN) | KIND(UNDRAIN) | KIND(UNDO)), false}};
 
 /* Sets the command's kind. Reports an error and returns false unless exactly one key names a kind. */
-static bool find_verb(struct schema_context *c, struct written *w)
+static bool find_verb(struct schema_context *c, struct file_command *w)
 {
     uint32_t found = 0;
 
@@ -168,7 +168,7 @@ static bool find_verb(struct schema_context *c, struct written *w)
     return found == 1;
 }
 
-static void check_options(struct schema_context *c, const struct written *w)
+static void check_options(struct schema_context *c, const struct file_command *w)
 {
     const char *verb = command_kind_name(w->change.kind);
 
@@ -192,7 +192,7 @@ static void read_id(struct schema_context *c, const struct yaml_node *map, const
                    "%s: must be a command ID of 26 characters, as `kith commands` prints it", key);
 }
 
-static void read_apply(struct schema_context *c, struct written *w)
+static void read_apply(struct schema_context *c, struct file_command *w)
 {
     struct yaml_node one = *w->apply;
     struct service_file file = {0};
@@ -214,7 +214,7 @@ bool batch_file_expect(struct batch_step *step, struct bytes text)
     return bytes_equal_str(text, "none") || ulid_parse(&step->version, text) == 0;
 }
 
-static void read_command(struct schema_context *c, struct written *w)
+static void read_command(struct schema_context *c, struct file_command *w)
 {
     if (w->node->kind != YAML_MAP) {
         spec_error(c->errors, w->node->at,
@@ -240,8 +240,8 @@ static void read_command(struct schema_context *c, struct written *w)
 
 /* ---- dependencies ---- */
 
-static void refuse_after(struct schema_context *c, const struct written *all, uint32_t n,
-                         const struct written *w, struct bytes name)
+static void report_unknown_after(struct schema_context *c, const struct file_command *all,
+                                 uint32_t n, const struct file_command *w, struct bytes name)
 {
     const char **names = arena_array(c->mem, n, sizeof(*names));
 
@@ -255,15 +255,15 @@ static void refuse_after(struct schema_context *c, const struct written *all, ui
 }
 
 /* Each item of `after` is the name of a command in this batch, or the ID of a command outside it. */
-static void read_after(struct schema_context *c, const struct written *all, uint32_t n,
-                       const struct name_index *names, struct written *w)
+static void read_after(struct schema_context *c, const struct file_command *all, uint32_t n,
+                       const struct name_index *names, struct file_command *w)
 {
     struct bytes *after = arena_array(c->mem, w->after_n, sizeof(*after));
     struct ulid *depends = arena_array(c->mem, w->after_n, sizeof(*depends));
 
     w->step.after = after;
     w->step.depends = depends;
-    w->before = arena_array(c->mem, w->after_n, sizeof(const struct written *));
+    w->before = arena_array(c->mem, w->after_n, sizeof(const struct file_command *));
     if (w->name.len && name_index_find(names, w->name) != w)
         spec_error(c->errors, w->node->at, "name: " BYTES_FMT " is used twice", BYTES_ARG(w->name));
     for (uint32_t k = 0; k < w->after_n; k++) {
@@ -273,60 +273,61 @@ static void read_after(struct schema_context *c, const struct written *all, uint
         else if (ulid_parse(&depends[w->step.depends_n], w->after[k]) == 0)
             w->step.depends_n++;
         else
-            refuse_after(c, all, n, w, w->after[k]);
+            report_unknown_after(c, all, n, w, w->after[k]);
     }
 }
 
 /* Returns the index of a dependency of `w` that is not yet in the sorted output, or n if there is none. */
-static uint32_t waits_for(const struct written *all, uint32_t n, const struct written *w)
+static uint32_t find_unsorted_dep(const struct file_command *all, uint32_t n,
+                                  const struct file_command *w)
 {
     for (uint32_t k = 0; k < w->step.after_n; k++) {
-        if (!w->before[k]->listed)
+        if (!w->before[k]->sorted)
             return (uint32_t)(w->before[k] - all);
     }
     return n;
 }
 
 /* Every unsorted command depends on another unsorted one, so following n dependencies ends inside a cycle. */
-static void refuse_circle(struct schema_context *c, const struct written *all, uint32_t n)
+static void report_cycle(struct schema_context *c, const struct file_command *all, uint32_t n)
 {
     struct buf names = {0};
     uint32_t first = 0;
 
-    while (all[first].listed)
+    while (all[first].sorted)
         first++;
     for (uint32_t k = 0; k < n; k++)
-        first = waits_for(all, n, &all[first]);
+        first = find_unsorted_dep(all, n, &all[first]);
     uint32_t at = first;
 
     do {
         buf_printf(&names, BYTES_FMT " after ", BYTES_ARG(all[at].name));
-        at = waits_for(all, n, &all[at]);
+        at = find_unsorted_dep(all, n, &all[at]);
     } while (at != first);
     spec_error(c->errors, all[first].node->at, "these commands wait for each other: %s" BYTES_FMT,
                buf_cstr(&names), BYTES_ARG(all[first].name));
     buf_deinit(&names);
 }
 
-static void put_in_order(struct schema_context *c, struct written *all, uint32_t n,
-                         struct batch_file *ret)
+static void sort_by_dependency(struct schema_context *c, struct file_command *all, uint32_t n,
+                               struct batch_file *ret)
 {
     struct bytes *paths = arena_array(c->mem, n, sizeof(*paths));
 
     ret->batch.steps = ret->steps = arena_array(c->mem, n, sizeof(*ret->steps));
     ret->paths = paths;
     for (uint32_t first = 0; ret->batch.steps_n < n;) {
-        while (all[first].listed)
+        while (all[first].sorted)
             first++;
         uint32_t k = first;
 
-        while (k < n && (all[k].listed || waits_for(all, n, &all[k]) < n))
+        while (k < n && (all[k].sorted || find_unsorted_dep(all, n, &all[k]) < n))
             k++;
         if (k == n) {
-            refuse_circle(c, all, n);
+            report_cycle(c, all, n);
             return;
         }
-        all[k].listed = true;
+        all[k].sorted = true;
         paths[ret->batch.steps_n] = all[k].path;
         ret->steps[ret->batch.steps_n++] = all[k].step;
     }
@@ -342,7 +343,7 @@ static void read_commands(struct schema_context *c, const struct yaml_node *list
                    SUBMIT_BATCH_STEPS_MAX_ITEMS);
         return;
     }
-    struct written *all = arena_array(c->mem, list->count, sizeof(*all));
+    struct file_command *all = arena_array(c->mem, list->count, sizeof(*all));
     struct name_index names = {0};
     uint32_t n = 0;
 
@@ -355,7 +356,7 @@ static void read_commands(struct schema_context *c, const struct yaml_node *list
     for (uint32_t k = 0; k < n && !c->errors->count; k++)
         read_after(c, all, n, &names, &all[k]);
     if (!c->errors->count)
-        put_in_order(c, all, n, ret);
+        sort_by_dependency(c, all, n, ret);
 }
 
 int batch_file_read(void *ret, struct bytes text, struct arena *mem, struct spec_errors *errors)
@@ -363,7 +364,7 @@ int batch_file_read(void *ret, struct bytes text, struct arena *mem, struct spec
     struct schema_context c = {.mem = mem, .errors = errors, .prefix = ""};
     struct batch_file *file = ret;
     struct yaml_node *document;
-    struct head head = {0};
+    struct batch_header head = {0};
     int result = yaml_parse(&document, text, mem, errors);
 
     *file = (struct batch_file){0};
@@ -378,7 +379,7 @@ int batch_file_read(void *ret, struct bytes text, struct arena *mem, struct spec
                    "a batch must be one map of keys; begin with commands:");
         return SPEC_BAD;
     }
-    schema_read(&c, &head_schema, document, &head);
+    schema_read(&c, &header_schema, document, &head);
     file->batch = (struct submit_batch){
         .name = head.name, .on_failure = head.on_failure, .deadline_ms = head.deadline_ms};
     read_id(&c, document, "cause", head.cause, &file->batch.cause);

@@ -10,7 +10,7 @@
 #define EACH(item, list)                                                                           \
     for (const struct yaml_node *item = (list) ? (list)->items : NULL; item; item = item->next)
 
-struct reading {
+struct cdi_reader {
     struct arena *mem;
     struct spec_errors *errors;
 };
@@ -18,8 +18,8 @@ struct reading {
 /* ---- values ---- */
 
 /* Returns NULL if the key is absent or null. A value of the wrong kind also gives NULL, and is reported. */
-static const struct yaml_node *get(const struct reading *r, const struct yaml_node *map,
-                                   const char *key, enum yaml_kind kind)
+static const struct yaml_node *get_node(const struct cdi_reader *r, const struct yaml_node *map,
+                                        const char *key, enum yaml_kind kind)
 {
     const struct yaml_node *node = map->kind == YAML_MAP ? yaml_get(map, key) : NULL;
 
@@ -30,23 +30,25 @@ static const struct yaml_node *get(const struct reading *r, const struct yaml_no
     return node->kind == kind ? node : NULL;
 }
 
-static struct bytes text_of(const struct reading *r, const struct yaml_node *map, const char *key)
+static struct bytes get_text(const struct cdi_reader *r, const struct yaml_node *map,
+                             const char *key)
 {
-    const struct yaml_node *node = get(r, map, key, YAML_TEXT);
+    const struct yaml_node *node = get_node(r, map, key, YAML_TEXT);
 
     return node ? node->text : (struct bytes){0};
 }
 
-static struct bytes required(const struct reading *r, const struct yaml_node *map, const char *key)
+static struct bytes require_text(const struct cdi_reader *r, const struct yaml_node *map,
+                                 const char *key)
 {
-    struct bytes text = text_of(r, map, key);
+    struct bytes text = get_text(r, map, key);
 
     if (!text.len)
         spec_error(r->errors, map->at, "%s is missing", key);
     return text;
 }
 
-static uint32_t read_number(const struct reading *r, const struct yaml_node *node)
+static uint32_t read_number(const struct cdi_reader *r, const struct yaml_node *node)
 {
     const char *text = arena_str(r->mem, node->text);
     bool octal = strncmp(text, "0o", 2) == 0;
@@ -60,24 +62,24 @@ static uint32_t read_number(const struct reading *r, const struct yaml_node *nod
     return (uint32_t)value;
 }
 
-static int64_t number_of(const struct reading *r, const struct yaml_node *map, const char *key,
-                         int64_t otherwise)
+static int64_t get_number(const struct cdi_reader *r, const struct yaml_node *map, const char *key,
+                          int64_t fallback)
 {
-    const struct yaml_node *node = get(r, map, key, YAML_TEXT);
+    const struct yaml_node *node = get_node(r, map, key, YAML_TEXT);
 
-    return node ? read_number(r, node) : otherwise;
+    return node ? read_number(r, node) : fallback;
 }
 
-static void *room_for(const struct reading *r, const struct yaml_node *list, size_t size)
+static void *alloc_items(const struct cdi_reader *r, const struct yaml_node *list, size_t size)
 {
     return arena_array(r->mem, (list ? list->count : 0) + 1, size);
 }
 
-static const struct bytes *texts_of(const struct reading *r, const struct yaml_node *map,
-                                    const char *key, uint32_t *ret_n)
+static const struct bytes *get_text_list(const struct cdi_reader *r, const struct yaml_node *map,
+                                         const char *key, uint32_t *ret_n)
 {
-    const struct yaml_node *list = get(r, map, key, YAML_LIST);
-    struct bytes *texts = room_for(r, list, sizeof(*texts));
+    const struct yaml_node *list = get_node(r, map, key, YAML_LIST);
+    struct bytes *texts = alloc_items(r, list, sizeof(*texts));
 
     EACH(item, list)
     {
@@ -97,10 +99,10 @@ static bool is_one_of(struct bytes word, const char *const *words)
 
 /* ---- edits ---- */
 
-static void read_env(const struct reading *r, const struct yaml_node *map, struct cdi_edits *ret)
+static void read_env(const struct cdi_reader *r, const struct yaml_node *map, struct cdi_edits *ret)
 {
     uint32_t count = 0;
-    const struct bytes *texts = texts_of(r, map, "env", &count);
+    const struct bytes *texts = get_text_list(r, map, "env", &count);
     struct pair *env = arena_array(r->mem, count + 1, sizeof(*env));
 
     for (uint32_t i = 0; i < count; i++) {
@@ -116,19 +118,19 @@ static void read_env(const struct reading *r, const struct yaml_node *map, struc
     ret->env = env;
 }
 
-static struct cdi_node read_node(const struct reading *r, const struct yaml_node *map)
+static struct cdi_node read_node(const struct cdi_reader *r, const struct yaml_node *map)
 {
     static const char *const types[] = {"", "b", "c", "u", "p", NULL};
-    struct cdi_node node = {.path = required(r, map, "path")};
+    struct cdi_node node = {.path = require_text(r, map, "path")};
 
-    node.host_path = text_of(r, map, "hostPath");
-    node.type = text_of(r, map, "type");
-    node.major = (uint32_t)number_of(r, map, "major", 0);
-    node.minor = (uint32_t)number_of(r, map, "minor", 0);
-    node.mode = number_of(r, map, "fileMode", -1);
-    node.uid = number_of(r, map, "uid", -1);
-    node.gid = number_of(r, map, "gid", -1);
-    node.permissions = text_of(r, map, "permissions");
+    node.host_path = get_text(r, map, "hostPath");
+    node.type = get_text(r, map, "type");
+    node.major = (uint32_t)get_number(r, map, "major", 0);
+    node.minor = (uint32_t)get_number(r, map, "minor", 0);
+    node.mode = get_number(r, map, "fileMode", -1);
+    node.uid = get_number(r, map, "uid", -1);
+    node.gid = get_number(r, map, "gid", -1);
+    node.permissions = get_text(r, map, "permissions");
     if (!is_one_of(node.type, types))
         spec_error(r->errors, map->at, "the type of a device node must be b, c, u or p");
     if (strspn(arena_str(r->mem, node.permissions), "rwm") != node.permissions.len &&
@@ -137,51 +139,52 @@ static struct cdi_node read_node(const struct reading *r, const struct yaml_node
     return node;
 }
 
-static struct cdi_mount read_mount(const struct reading *r, const struct yaml_node *map)
+static struct cdi_mount read_mount(const struct cdi_reader *r, const struct yaml_node *map)
 {
-    struct cdi_mount mount = {.host_path = required(r, map, "hostPath")};
+    struct cdi_mount mount = {.host_path = require_text(r, map, "hostPath")};
 
-    mount.container_path = required(r, map, "containerPath");
-    mount.type = text_of(r, map, "type");
-    mount.options = texts_of(r, map, "options", &mount.options_n);
+    mount.container_path = require_text(r, map, "containerPath");
+    mount.type = get_text(r, map, "type");
+    mount.options = get_text_list(r, map, "options", &mount.options_n);
     return mount;
 }
 
-static struct cdi_hook read_hook(const struct reading *r, const struct yaml_node *map)
+static struct cdi_hook read_hook(const struct cdi_reader *r, const struct yaml_node *map)
 {
     static const char *const names[] = {
         "prestart", "createRuntime", "createContainer", "startContainer", "poststart", "poststop",
         NULL};
-    struct cdi_hook hook = {.name = text_of(r, map, "hookName")};
+    struct cdi_hook hook = {.name = get_text(r, map, "hookName")};
 
     if (!is_one_of(hook.name, names))
         spec_error(r->errors, map->at, "hookName must name an OCI hook, such as createContainer");
-    hook.path = required(r, map, "path");
-    hook.args = texts_of(r, map, "args", &hook.args_n);
-    hook.env = texts_of(r, map, "env", &hook.env_n);
-    hook.timeout_s = (uint32_t)number_of(r, map, "timeout", 0);
+    hook.path = require_text(r, map, "path");
+    hook.args = get_text_list(r, map, "args", &hook.args_n);
+    hook.env = get_text_list(r, map, "env", &hook.env_n);
+    hook.timeout_s = (uint32_t)get_number(r, map, "timeout", 0);
     return hook;
 }
 
-static void read_lists(const struct reading *r, const struct yaml_node *map, struct cdi_edits *ret)
+static void read_lists(const struct cdi_reader *r, const struct yaml_node *map,
+                       struct cdi_edits *ret)
 {
-    const struct yaml_node *list = get(r, map, "deviceNodes", YAML_LIST);
-    struct cdi_node *nodes = room_for(r, list, sizeof(*nodes));
+    const struct yaml_node *list = get_node(r, map, "deviceNodes", YAML_LIST);
+    struct cdi_node *nodes = alloc_items(r, list, sizeof(*nodes));
 
     EACH(item, list)
     nodes[ret->nodes_n++] = read_node(r, item);
-    list = get(r, map, "mounts", YAML_LIST);
-    struct cdi_mount *mounts = room_for(r, list, sizeof(*mounts));
+    list = get_node(r, map, "mounts", YAML_LIST);
+    struct cdi_mount *mounts = alloc_items(r, list, sizeof(*mounts));
 
     EACH(item, list)
     mounts[ret->mounts_n++] = read_mount(r, item);
-    list = get(r, map, "hooks", YAML_LIST);
-    struct cdi_hook *hooks = room_for(r, list, sizeof(*hooks));
+    list = get_node(r, map, "hooks", YAML_LIST);
+    struct cdi_hook *hooks = alloc_items(r, list, sizeof(*hooks));
 
     EACH(item, list)
     hooks[ret->hooks_n++] = read_hook(r, item);
-    list = get(r, map, "additionalGids", YAML_LIST);
-    uint32_t *groups = room_for(r, list, sizeof(*groups));
+    list = get_node(r, map, "additionalGids", YAML_LIST);
+    uint32_t *groups = alloc_items(r, list, sizeof(*groups));
 
     EACH(item, list)
     {
@@ -194,12 +197,12 @@ static void read_lists(const struct reading *r, const struct yaml_node *map, str
     ret->groups = groups;
 }
 
-static void read_edits(const struct reading *r, const struct yaml_node *owner,
+static void read_edits(const struct cdi_reader *r, const struct yaml_node *owner,
                        struct cdi_device *ret)
 {
     static const char *const known[] = {"env",   "deviceNodes",    "mounts",
                                         "hooks", "additionalGids", NULL};
-    const struct yaml_node *map = get(r, owner, "containerEdits", YAML_MAP);
+    const struct yaml_node *map = get_node(r, owner, "containerEdits", YAML_MAP);
     struct wire_error err;
 
     if (!map)
@@ -217,17 +220,18 @@ static void read_edits(const struct reading *r, const struct yaml_node *owner,
 
 /* ---- the file ---- */
 
-static void read_devices(const struct reading *r, const struct yaml_node *top, struct cdi_file *ret)
+static void read_devices(const struct cdi_reader *r, const struct yaml_node *top,
+                         struct cdi_file *ret)
 {
-    const struct yaml_node *list = get(r, top, "devices", YAML_LIST);
-    struct cdi_device *devices = room_for(r, list, sizeof(*devices));
+    const struct yaml_node *list = get_node(r, top, "devices", YAML_LIST);
+    struct cdi_device *devices = alloc_items(r, list, sizeof(*devices));
     struct name_index names = {0};
 
     EACH(item, list)
     {
         struct cdi_device *device = &devices[ret->devices_n++];
 
-        device->name = required(r, item, "name");
+        device->name = require_text(r, item, "name");
         read_edits(r, item, device);
         if (name_index_add(&names, device->name, device, r->mem))
             spec_error(r->errors, item->at, "another device has this name");
@@ -238,7 +242,7 @@ static void read_devices(const struct reading *r, const struct yaml_node *top, s
 int cdi_file_read(struct cdi_file *ret, struct bytes text, struct arena *mem,
                   struct spec_errors *errors)
 {
-    const struct reading r = {mem, errors};
+    const struct cdi_reader r = {mem, errors};
     struct yaml_node *top;
 
     *ret = (struct cdi_file){0};
@@ -249,11 +253,11 @@ int cdi_file_read(struct cdi_file *ret, struct bytes text, struct arena *mem,
                    "a CDI file must be one map, with kind and devices");
         return SPEC_BAD;
     }
-    struct bytes version = required(&r, top, "cdiVersion");
+    struct bytes version = require_text(&r, top, "cdiVersion");
 
     if (!bytes_starts(version, bytes_str("0.")) && !bytes_starts(version, bytes_str("1.")))
         spec_error(errors, top->at, "cdiVersion must be 0.x or 1.x");
-    ret->kind = required(&r, top, "kind");
+    ret->kind = require_text(&r, top, "kind");
     read_edits(&r, top, &ret->common);
     read_devices(&r, top, ret);
     return errors->count ? SPEC_BAD : 0;
@@ -272,8 +276,8 @@ const struct cdi_device *cdi_file_find(const struct cdi_file *file, struct bytes
     return NULL;
 }
 
-static const void *join(const void *first, uint32_t *count, const void *more, uint32_t more_n,
-                        size_t size, struct arena *mem)
+static const void *concat_arrays(const void *first, uint32_t *count, const void *more,
+                                 uint32_t more_n, size_t size, struct arena *mem)
 {
     if (!more_n)
         return first;
@@ -289,7 +293,8 @@ static const void *join(const void *first, uint32_t *count, const void *more, ui
 void cdi_edits_append(struct cdi_edits *all, const struct cdi_edits *more, struct arena *mem)
 {
 #define JOIN(list)                                                                                 \
-    all->list = join(all->list, &all->list##_n, more->list, more->list##_n, sizeof(*all->list), mem)
+    all->list = concat_arrays(all->list, &all->list##_n, more->list, more->list##_n,               \
+                              sizeof(*all->list), mem)
     JOIN(env);
     JOIN(nodes);
     JOIN(mounts);

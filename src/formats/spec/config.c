@@ -18,8 +18,8 @@
 
 /* Reads a list of strings, or one string that is appended to the current list. `list` is the key, with the offsets
  * of the array and its count. */
-static void read_some(struct schema_context *c, struct schema_key list,
-                      const struct yaml_node *node, struct config *config)
+static void read_one_or_many(struct schema_context *c, struct schema_key list,
+                             const struct yaml_node *node, struct config *config)
 {
     const struct bytes **texts = (void *)((char *)config + list.offset);
     uint32_t *n = (void *)((char *)config + list.offset_n);
@@ -44,7 +44,7 @@ static void read_some(struct schema_context *c, struct schema_key list,
     ++*n;
 }
 
-#define READ_SOME(name)                                                                            \
+#define DEFINE_LIST_READER(name)                                                                   \
     static void read_##name(struct schema_context *c, const struct schema_key *key,                \
                             const struct yaml_node *node, void *field)                             \
     {                                                                                              \
@@ -52,16 +52,16 @@ static void read_some(struct schema_context *c, struct schema_key list,
                                                                                                    \
         list.offset = offsetof(struct config, name);                                               \
         list.offset_n = offsetof(struct config, name##_n);                                         \
-        read_some(c, list, node, field);                                                           \
+        read_one_or_many(c, list, node, field);                                                    \
     }
 
-READ_SOME(seeds)
-READ_SOME(binds)
-READ_SOME(advertises)
-READ_SOME(https)
-READ_SOME(http_names)
-READ_SOME(dnses)
-READ_SOME(dns_forwards)
+DEFINE_LIST_READER(seeds)
+DEFINE_LIST_READER(binds)
+DEFINE_LIST_READER(advertises)
+DEFINE_LIST_READER(https)
+DEFINE_LIST_READER(http_names)
+DEFINE_LIST_READER(dnses)
+DEFINE_LIST_READER(dns_forwards)
 
 /* Accepts any name without control characters: a short host name, an FQDN or a nickname. */
 static void read_host_name(struct schema_context *c, const struct schema_key *key,
@@ -91,9 +91,9 @@ static void read_messages(struct schema_context *c, const struct schema_key *key
     struct schema_key kind = *key;
 
     kind.type = node->kind == YAML_LIST ? SCHEMA_NAMES : SCHEMA_BOOL;
-    kind.offset = node->kind == YAML_LIST ? offsetof(struct config, doors)
+    kind.offset = node->kind == YAML_LIST ? offsetof(struct config, bus_listeners)
                                           : offsetof(struct config, messages);
-    kind.offset_n = offsetof(struct config, doors_n);
+    kind.offset_n = offsetof(struct config, bus_listeners_n);
     kind.max_items = CONFIG_MAX_BUS_LISTENERS;
     schema_read_value(c, &kind, node, config);
     config->messages = config->messages || node->kind == YAML_LIST;
@@ -109,9 +109,9 @@ static const struct schema_key keys[] = {
     {"data", "data: /var/lib/kith", SCHEMA_TEXT, FIELD(data), .min = 1, .max = PATH_BYTES},
     {"name", "name: host-1", SCHEMA_CUSTOM, FIELD(name), .read = read_host_name},
     {"bind", "bind: 10.0.0.1, or a list", SCHEMA_CUSTOM, .read = read_binds, .min = 1,
-     .max = ADDR_BYTES, .max_items = CONFIG_MAX_WAYS},
+     .max = ADDR_BYTES, .max_items = CONFIG_MAX_ADDRESSES},
     {"advertise", "advertise: 203.0.113.7, or a list", SCHEMA_CUSTOM, .read = read_advertises,
-     .min = 1, .max = ADDR_BYTES, .max_items = CONFIG_MAX_WAYS},
+     .min = 1, .max = ADDR_BYTES, .max_items = CONFIG_MAX_ADDRESSES},
     {"seed", "seed: [10.0.0.2, 10.0.0.3]", SCHEMA_CUSTOM, .read = read_seeds, .min = 1,
      .max = ADDR_BYTES, .max_items = CONFIG_MAX_SEEDS},
     {"token", "token: /etc/kith/token", SCHEMA_TEXT, FIELD(token), .min = 1, .max = PATH_BYTES},
@@ -123,10 +123,10 @@ static const struct schema_key keys[] = {
      .max = 366 * 24 * KITH_HOUR},
     {"vote-away", "vote-away: 15m", SCHEMA_DURATION_US, FIELD(vote_away_us), .min = 5 * KITH_SEC,
      .max = 366 * 24 * KITH_HOUR},
-    {"back-within", "back-within: 60s", SCHEMA_DURATION_US, FIELD(back_us), .min = CONFIG_MIN_BACK,
-     .max = CONFIG_MAX_BACK},
-    {"fold", "fold: 16MiB", SCHEMA_SIZE, FIELD(fold_bytes), .min = CONFIG_MIN_FOLD,
-     .max = CONFIG_MAX_FOLD},
+    {"back-within", "back-within: 60s", SCHEMA_DURATION_US, FIELD(back_within_us),
+     .min = CONFIG_MIN_BACK_WITHIN, .max = CONFIG_MAX_BACK_WITHIN},
+    {"fold", "fold: 16MiB", SCHEMA_SIZE, FIELD(checkpoint_bytes), .min = CONFIG_MIN_CHECKPOINT,
+     .max = CONFIG_MAX_CHECKPOINT},
     {"stream-rate", "stream-rate: 64MiB", SCHEMA_SIZE, FIELD(stream_rate), .min = CONFIG_MIN_RATE,
      .max = INT64_MAX},
     {"image-size", "image-size: 10GiB", SCHEMA_SIZE, FIELD(image_bytes), .min = CONFIG_MIN_IMAGE,
@@ -226,8 +226,8 @@ int config_read(struct config *ret, struct bytes text, struct arena *mem,
 }
 
 /* Adds --tag K=V to the current tags. A repeated K replaces the earlier value. */
-static void take_tag(struct schema_context *c, const struct schema_key *key, struct bytes value,
-                     struct config *config)
+static void add_tag(struct schema_context *c, const struct schema_key *key, struct bytes value,
+                    struct config *config)
 {
     const uint8_t *equals = value.len ? memchr(value.data, '=', value.len) : NULL;
     struct yaml_node *items = arena_array(c->mem, config->tags_n + 1, sizeof(*items));
@@ -254,8 +254,8 @@ static void take_tag(struct schema_context *c, const struct schema_key *key, str
     schema_read_value(c, key, &map, config);
 }
 
-int config_take(struct config *ret, const char *name, struct bytes value, const char *wanted,
-                struct arena *mem, struct spec_errors *errors)
+int config_apply_flag(struct config *ret, const char *name, struct bytes value, const char *wanted,
+                      struct arena *mem, struct spec_errors *errors)
 {
     struct schema_context c = {.mem = mem, .errors = errors, .prefix = "--", .wanted = wanted};
     struct yaml_node node = {.kind = YAML_TEXT, .text = value};
@@ -266,7 +266,7 @@ int config_take(struct config *ret, const char *name, struct bytes value, const 
     if (key->max != PATH_BYTES && !wire_text_ok(value))
         schema_refuse(&c, key, node.at, "this is not UTF-8");
     else if (key->type == SCHEMA_PAIRS)
-        take_tag(&c, key, value, ret);
+        add_tag(&c, key, value, ret);
     else
         schema_read_value(&c, key, &node, ret);
     return errors->count > before ? SPEC_BAD : 0;

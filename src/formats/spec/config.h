@@ -56,17 +56,17 @@
 #include "formats/spec/errors.h"
 #include "lib/base/time.h"
 
-#define CONFIG_MAX_SEEDS 64
-#define CONFIG_MAX_TAGS  32
-#define CONFIG_MAX_WAYS  5
+#define CONFIG_MAX_SEEDS     64
+#define CONFIG_MAX_TAGS      32
+#define CONFIG_MAX_ADDRESSES 5
 /* Bounds of `fold`. Below the minimum, each checkpoint would write more than the log does. Above the maximum, the
  * log would fill up before the checkpoint (daemon/store/store.h). */
-#define CONFIG_MIN_FOLD          (UINT64_C(64) << 10)
-#define CONFIG_MAX_FOLD          (UINT64_C(64) << 20)
+#define CONFIG_MIN_CHECKPOINT    (UINT64_C(64) << 10)
+#define CONFIG_MAX_CHECKPOINT    (UINT64_C(64) << 20)
 #define CONFIG_MIN_RATE          1024 /* bytes per second */
 #define CONFIG_MIN_IMAGE         (UINT64_C(1) << 20)
-#define CONFIG_MIN_BACK          KITH_SEC
-#define CONFIG_MAX_BACK          KITH_HOUR /* the limit of member_row */
+#define CONFIG_MIN_BACK_WITHIN   KITH_SEC
+#define CONFIG_MAX_BACK_WITHIN   KITH_HOUR /* the limit of member_row */
 #define CONFIG_MAX_HTTP          4
 #define CONFIG_MAX_HTTP_NAMES    16
 #define CONFIG_MAX_DNS           4
@@ -90,19 +90,19 @@ struct config { /* unset keys are zero or empty */
     uint32_t tags_n;
     enum config_profile profile;
     enum config_history history;
-    kith_time conflicts_us; /* 0: not given */
-    kith_time horizon_us;   /* 0: not given */
-    kith_time vote_away_us; /* 0: not given */
-    kith_time back_us;      /* 0: not given */
-    uint64_t fold_bytes;    /* 0: not given */
+    kith_time conflicts_us;    /* 0: not given */
+    kith_time horizon_us;      /* 0: not given */
+    kith_time vote_away_us;    /* 0: not given */
+    kith_time back_within_us;  /* 0: not given */
+    uint64_t checkpoint_bytes; /* 0: not given */
     struct bytes hook;
     uint64_t stream_rate;             /* 0: not given */
     uint64_t image_bytes;             /* 0: not given */
     struct bytes devices;             /* NAME=COUNT[:MODEL] */
     struct bytes reserve, overcommit; /* cpu=N,memory=N,disk=N */
     bool insecure, messages;
-    const struct bytes *doors; /* extra protocols of the message bus; not checked here */
-    uint32_t doors_n;
+    const struct bytes *bus_listeners; /* extra protocols of the message bus; not checked here */
+    uint32_t bus_listeners_n;
     uint32_t port_base;                 /* 0: not given */
     struct bytes ports;                 /* LOW-HIGH */
     struct bytes network_range;         /* not checked here */
@@ -140,7 +140,7 @@ const char *config_example(const char *key);
 
 /* Applies the flag --KEY VALUE, with the same validation as in the file. Lists and tags are appended to. `wanted` is
  * the expected form, for error messages. Returns 0 or SPEC_BAD. */
-int config_take(struct config *ret, const char *key, struct bytes value, const char *wanted,
-                struct arena *mem, struct spec_errors *errors);
+int config_apply_flag(struct config *ret, const char *key, struct bytes value, const char *wanted,
+                      struct arena *mem, struct spec_errors *errors);
 
 #endif

@@ -18,15 +18,16 @@ static void read_signed(struct schema_context *c, const struct schema_key *key,
     if (!schema_expect(c, key, node, YAML_TEXT))
         return;
     bool negative = node->text.len > 0 && node->text.data[0] == '-';
-    uint64_t size;
+    uint64_t magnitude;
 
     /* For signed keys, `min` is the magnitude of the lowest value. */
-    if (units_whole(bytes_of(node->text.data + negative, node->text.len - negative), &size) ||
-        size > (negative ? key->min : key->max))
+    if (units_integer(bytes_of(node->text.data + negative, node->text.len - negative),
+                      &magnitude) ||
+        magnitude > (negative ? key->min : key->max))
         schema_refuse(c, key, node->at, "must be an integer from -%" PRIu64 " to %" PRIu64,
                       key->min, key->max);
     else
-        *(int64_t *)field = negative ? -(int64_t)size : (int64_t)size;
+        *(int64_t *)field = negative ? -(int64_t)magnitude : (int64_t)magnitude;
 }
 
 static void read_mode(struct schema_context *c, const struct schema_key *key,
@@ -47,8 +48,8 @@ static void read_mode(struct schema_context *c, const struct schema_key *key,
 
 /* Allocates an array for the items of a list or map. Reports an error and returns NULL if the node has the wrong
  * kind or too many items. */
-static void *items_of(struct schema_context *c, const struct schema_key *key,
-                      const struct yaml_node *node, enum yaml_kind kind, size_t size)
+static void *alloc_items(struct schema_context *c, const struct schema_key *key,
+                         const struct yaml_node *node, enum yaml_kind kind, size_t size)
 {
     if (!schema_expect(c, key, node, kind))
         return NULL;
@@ -73,7 +74,7 @@ static void read_ulimits(struct schema_context *c, const struct schema_key *key,
                          const struct yaml_node *node, void *field)
 {
     struct container_spec *container = field;
-    struct ulimit_spec *all = items_of(c, key, node, YAML_MAP, sizeof(*all));
+    struct ulimit_spec *all = alloc_items(c, key, node, YAML_MAP, sizeof(*all));
 
     container->ulimits = all;
     for (const struct yaml_node *item = all ? node->items : NULL; item; item = item->next) {
@@ -101,7 +102,7 @@ static void read_devices(struct schema_context *c, const struct schema_key *key,
                          const struct yaml_node *node, void *field)
 {
     struct container_spec *container = field;
-    struct device_spec *all = items_of(c, key, node, YAML_LIST, sizeof(*all));
+    struct device_spec *all = alloc_items(c, key, node, YAML_LIST, sizeof(*all));
 
     container->devices = all;
     for (const struct yaml_node *item = all ? node->items : NULL; item; item = item->next) {
@@ -218,7 +219,7 @@ void container_settings_read_mounts(struct schema_context *c, const struct schem
                                     const struct yaml_node *node, void *field)
 {
     struct container_spec *container = field;
-    struct mount_spec *all = items_of(c, key, node, YAML_LIST, sizeof(*all));
+    struct mount_spec *all = alloc_items(c, key, node, YAML_LIST, sizeof(*all));
 
     container->mounts = all;
     for (const struct yaml_node *item = all ? node->items : NULL; item; item = item->next)
@@ -230,7 +231,7 @@ void container_settings_read_mounts(struct schema_context *c, const struct schem
 static void write_keys(struct buf *out, const struct schema_key *keys, size_t count,
                        const void *from);
 
-static void separate(struct buf *out)
+static void write_separator(struct buf *out)
 {
     uint8_t last = out->data[out->len - 1];
 
@@ -241,7 +242,7 @@ static void write_list(struct buf *out, const struct schema_key *key, const void
 {
     buf_byte(out, key->type == SCHEMA_PAIRS ? '{' : '[');
     for (uint32_t i = 0; i < n; i++) {
-        separate(out);
+        write_separator(out);
         if (key->type == SCHEMA_PAIRS) {
             yaml_write(out, ((const struct pair *)items)[i].key);
             buf_str(out, ": ");
@@ -308,12 +309,12 @@ static void write_keys(struct buf *out, const struct schema_key *keys, size_t co
     for (const struct schema_key *key = keys; key < keys + count; key++) {
         size_t before = out->len;
 
-        separate(out);
+        write_separator(out);
         buf_printf(out, "%s: ", key->name);
-        size_t named = out->len;
+        size_t value_start = out->len;
 
         write_value(out, key, from);
-        if (out->len == named)
+        if (out->len == value_start)
             out->len = before;
     }
 }

@@ -7,7 +7,7 @@
 #define PAYLOAD   0x3ffu
 #define PLANE_ONE 0x10000u
 
-static uint32_t unit_at(struct bytes text, size_t at)
+static uint32_t code_unit_at(struct bytes text, size_t at)
 {
     bool big_endian = text.data[0] == 0xfe;
 
@@ -24,12 +24,13 @@ static void put_utf8(struct buf *out, uint32_t code)
         buf_byte(out, (uint8_t)(0x80 | (code >> 6 * more & 0x3f)));
 }
 
-static bool from_utf16(struct buf *out, struct bytes text)
+static bool convert_utf16(struct buf *out, struct bytes text)
 {
     if (text.len % 2)
         return false;
     for (size_t at = 2; at < text.len; at += 2) {
-        uint32_t code = unit_at(text, at), next = at + 2 < text.len ? unit_at(text, at + 2) : 0;
+        uint32_t code = code_unit_at(text, at),
+                 next = at + 2 < text.len ? code_unit_at(text, at + 2) : 0;
 
         if ((code & ~PAYLOAD) == HIGH && (next & ~PAYLOAD) == LOW) {
             code = PLANE_ONE + ((code & PAYLOAD) << 10 | (next & PAYLOAD));
@@ -42,7 +43,7 @@ static bool from_utf16(struct buf *out, struct bytes text)
     return true;
 }
 
-void encoding_make_plain(struct buf *text)
+void encoding_to_utf8(struct buf *text)
 {
     struct bytes all = buf_bytes(text);
     struct buf plain = {0};
@@ -52,7 +53,7 @@ void encoding_make_plain(struct buf *text)
         memmove(text->data, text->data + 3, text->len);
     } else if ((bytes_starts(all, bytes_str("\xff\xfe")) ||
                 bytes_starts(all, bytes_str("\xfe\xff"))) &&
-               from_utf16(&plain, all)) {
+               convert_utf16(&plain, all)) {
         buf_reset(text);
         buf_append(text, plain.data, plain.len);
     }

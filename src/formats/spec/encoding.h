@@ -5,6 +5,6 @@
 
 /* Converts UTF-8 or UTF-16 (either byte order) with a byte-order mark to UTF-8 without one, in place. Other text and
  * invalid UTF-16 stay unchanged, so that the parser reports any error. */
-void encoding_make_plain(struct buf *text);
+void encoding_to_utf8(struct buf *text);
 
 #endif

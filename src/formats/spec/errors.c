@@ -15,7 +15,7 @@ void spec_errors_init(struct spec_errors *e, const char *file, struct bytes text
     *e = (struct spec_errors){.file = file, .text = text, .mem = mem};
 }
 
-static bool after(struct spec_at a, struct spec_at b)
+static bool is_after(struct spec_at a, struct spec_at b)
 {
     return a.line != b.line ? a.line > b.line : a.column > b.column;
 }
@@ -35,13 +35,13 @@ void spec_error(struct spec_errors *e, struct spec_at at, const char *format, ..
 
     uint32_t place = e->count++;
 
-    for (; place > 0 && after(e->list[place - 1].at, at); place--)
+    for (; place > 0 && is_after(e->list[place - 1].at, at); place--)
         e->list[place] = e->list[place - 1];
     e->list[place] = (struct spec_error){.at = at, .what = arena_str(e->mem, bytes_str(message))};
 }
 
 /* Returns line `number` without its line ending, or empty if there is no such line. */
-static struct bytes line_of(struct bytes text, uint32_t number)
+static struct bytes find_line(struct bytes text, uint32_t number)
 {
     const uint8_t *at = text.data, *end = text.data + text.len;
 
@@ -93,7 +93,7 @@ void spec_errors_print(const struct spec_errors *e, struct buf *out)
             buf_printf(out, "%s:%u:%u: %s\n", e->file, at.line, at.column, e->list[i].what);
         else
             buf_printf(out, "%s: %s\n", e->file, e->list[i].what);
-        put_source(out, at.line ? line_of(e->text, at.line) : (struct bytes){0}, at);
+        put_source(out, at.line ? find_line(e->text, at.line) : (struct bytes){0}, at);
     }
     if (e->dropped)
         buf_printf(out, "%s: and %u more\n", e->file, e->dropped);

@@ -10,15 +10,16 @@
 
 #define MONTH_MS (30u * 24 * 60 * 60 * 1000)
 
-static void complain(struct schema_context *c, const struct yaml_node *node, const char *wrong)
+static void report_if_error(struct schema_context *c, const struct yaml_node *node,
+                            const char *error)
 {
-    if (wrong)
-        spec_error(c->errors, node->at, "%s", wrong);
+    if (error)
+        spec_error(c->errors, node->at, "%s", error);
 }
 
 /* A no-op reader: these keys are read after schema_read(), when the flag's type is known. */
-static void later(struct schema_context *c, const struct schema_key *key,
-                  const struct yaml_node *node, void *field)
+static void defer_key(struct schema_context *c, const struct schema_key *key,
+                      const struct yaml_node *node, void *field)
 {
     (void)c, (void)key, (void)node, (void)field;
 }
@@ -27,28 +28,28 @@ static void read_value(struct schema_context *c, const struct yaml_node *node, e
                        struct flag_value *ret)
 {
     if (node)
-        complain(c, node, flag_text_value(node, kind, ret, c->mem));
+        report_if_error(c, node, flag_text_value(node, kind, ret, c->mem));
 }
 
-static void read_share(struct schema_context *c, const struct schema_key *key,
-                       const struct yaml_node *node, void *field)
+static void read_percentage(struct schema_context *c, const struct schema_key *key,
+                            const struct yaml_node *node, void *field)
 {
     (void)key;
-    complain(c, node, flag_text_share(node->text, field));
+    report_if_error(c, node, flag_text_percent(node->text, field));
 }
 
 static void read_time(struct schema_context *c, const struct schema_key *key,
                       const struct yaml_node *node, void *field)
 {
     (void)key;
-    complain(c, node, flag_text_time(node->text, field));
+    report_if_error(c, node, flag_text_time(node->text, field));
 }
 
 /* ---- rules ---- */
 
-#define LATER(key, text, needed)                                                                   \
+#define DEFERRED(key, text, needed)                                                                \
     {                                                                                              \
-        .name = (key), .example = (text), .type = SCHEMA_CUSTOM, .read = later,                    \
+        .name = (key), .example = (text), .type = SCHEMA_CUSTOM, .read = defer_key,                \
         .required = (needed)                                                                       \
     }
 #define NAMES(key, text, items, bytes)                                                             \
@@ -64,11 +65,11 @@ static void read_time(struct schema_context *c, const struct schema_key *key,
     }
 
 static const struct schema_key rule_keys[] = {
-    LATER("value", "value: true", true),
+    DEFERRED("value", "value: true", true),
     NAMES(users, "users: [u17, u23]", FLAG_RULE_USERS_MAX_ITEMS, FLAG_RULE_USERS_MAX),
     NAMES(services, "services: [web]", FLAG_RULE_SERVICES_MAX_ITEMS, FLAG_RULE_SERVICES_MAX),
     NAMES(hosts, "hosts: [h1]", FLAG_RULE_HOSTS_MAX_ITEMS, FLAG_RULE_HOSTS_MAX),
-    CONDITION("share", "share: 10%", read_share, ppm),
+    CONDITION("share", "share: 10%", read_percentage, ppm),
     CONDITION("from", "from: 2026-12-24T18:00Z", read_time, from_ms),
     CONDITION("until", "until: 2026-12-27", read_time, until_ms),
 };
@@ -123,11 +124,11 @@ static void read_steps(struct schema_context *c, const struct schema_key *key,
     trial->steps_n = 0;
     for (const struct yaml_node *item = list ? node->items : node; item;
          item = list ? item->next : NULL)
-        read_share(c, key, item, &steps[trial->steps_n++]);
+        read_percentage(c, key, item, &steps[trial->steps_n++]);
 }
 
 static const struct schema_key rollout_keys[] = {
-    LATER("value", "value: true", true),
+    DEFERRED("value", "value: true", true),
     {.name = "steps",
      .example = "steps: [5%, 25%, 100%]",
      .type = SCHEMA_CUSTOM,
@@ -149,7 +150,7 @@ static const struct schema rollout_schema = {"a rollout", "rollout.", rollout_ke
                                              SCHEMA_COUNT(rollout_keys)};
 
 static const struct schema_key experiment_keys[] = {
-    LATER("values", "values: [blue, green]", true),
+    DEFERRED("values", "values: [blue, green]", true),
     {.name = "share",
      .example = "share: 20%",
      .type = SCHEMA_CUSTOM,
@@ -181,26 +182,27 @@ static void read_experiment(struct schema_context *c, const struct yaml_node *ma
     if (!list)
         return;
     if (list->kind != YAML_LIST || list->count < 2 || list->count > FLAG_ARMS) {
-        complain(c, list,
-                 "an experiment needs a list of two to four values, such as [blue, green]");
+        report_if_error(c, list,
+                        "an experiment needs a list of two to four values, such as [blue, green]");
         return;
     }
     for (const struct yaml_node *item = list->items; item; item = item->next)
         read_value(c, item, spec->kind, &values[spec->trial.values_n++]);
 }
 
-static void read_trial(struct schema_context *c, const struct yaml_node *item,
-                       struct flag_spec *spec)
+static void read_rollout_or_experiment(struct schema_context *c, const struct yaml_node *item,
+                                       struct flag_spec *spec)
 {
     const struct yaml_node *rollout = yaml_get(item, "rollout");
     const struct yaml_node *experiment = yaml_get(item, "experiment");
 
     if (rollout && experiment)
-        complain(c, experiment, "a flag can have a rollout or an experiment, not both");
+        report_if_error(c, experiment, "a flag can have a rollout or an experiment, not both");
     else if (rollout && rollout->kind != YAML_MAP)
-        complain(c, rollout, "write rollout: {value: true, steps: [5%, 25%, 100%], for: 10m}");
+        report_if_error(c, rollout,
+                        "write rollout: {value: true, steps: [5%, 25%, 100%], for: 10m}");
     else if (experiment && experiment->kind != YAML_MAP)
-        complain(c, experiment, "write experiment: {values: [blue, green], share: 20%}");
+        report_if_error(c, experiment, "write experiment: {values: [blue, green], share: 20%}");
     else if (rollout)
         read_rollout(c, rollout, spec);
     else if (experiment)
@@ -221,11 +223,11 @@ static const struct schema_key flag_keys[] = {
      .type = SCHEMA_TEXT,
      .max = FLAG_SPEC_ABOUT_MAX,
      .offset = offsetof(struct flag_spec, about)},
-    LATER("type", "type: bool", false),
-    LATER("value", "value: false", true),
-    LATER("rules", "rules: [{users: [u17], value: true}]", false),
-    LATER("rollout", "rollout: {value: true}", false),
-    LATER("experiment", "experiment: {values: [blue, green]}", false),
+    DEFERRED("type", "type: bool", false),
+    DEFERRED("value", "value: false", true),
+    DEFERRED("rules", "rules: [{users: [u17], value: true}]", false),
+    DEFERRED("rollout", "rollout: {value: true}", false),
+    DEFERRED("experiment", "experiment: {values: [blue, green]}", false),
 };
 static const struct schema flag_schema = {"a flag", "flags.", flag_keys, SCHEMA_COUNT(flag_keys)};
 
@@ -238,14 +240,14 @@ static void read_flag(struct schema_context *c, const struct yaml_node *item,
     schema_read(c, &flag_schema, item, spec);
     if (!value)
         return;
-    spec->kind = flag_text_guess(value);
+    spec->kind = flag_text_infer_kind(value);
     if (type)
-        complain(c, type, flag_text_kind(type->text, &spec->kind));
+        report_if_error(c, type, flag_text_kind(type->text, &spec->kind));
     read_value(c, value, spec->kind, &spec->value);
     read_rules(c, yaml_get(item, "rules"), spec);
-    read_trial(c, item, spec);
+    read_rollout_or_experiment(c, item, spec);
     if (errors == c->errors->count && !c->errors->dropped)
-        complain(c, item, flag_check(spec));
+        report_if_error(c, item, flag_check(spec));
 }
 
 static void read_flags(struct schema_context *c, const struct schema_key *key,
@@ -320,14 +322,14 @@ static void write_rule(struct buf *out, const struct flag_spec *spec, const stru
     write_names(out, "hosts", r->hosts, r->hosts_n);
     if (r->ppm) {
         buf_str(out, ", share: ");
-        units_print_share(out, r->ppm);
+        units_print_percent(out, r->ppm);
     }
     write_time(out, "from", r->from_ms);
     write_time(out, "until", r->until_ms);
     buf_str(out, "}\n");
 }
 
-static void write_trial(struct buf *out, const struct flag_spec *spec)
+static void write_rollout_or_experiment(struct buf *out, const struct flag_spec *spec)
 {
     const struct flag_trial *t = &spec->trial;
     bool experiment = flag_is_experiment(spec);
@@ -340,7 +342,7 @@ static void write_trial(struct buf *out, const struct flag_spec *spec)
     buf_str(out, experiment ? "], share: " : ", steps: [");
     for (uint32_t i = 0; i < t->steps_n; i++) {
         buf_str(out, i ? ", " : "");
-        units_print_share(out, t->steps[i]);
+        units_print_percent(out, t->steps[i]);
     }
     if (!experiment) {
         buf_str(out, "], for: ");
@@ -364,7 +366,7 @@ static void write_flag(struct buf *out, const struct flag_spec *spec)
     for (uint32_t i = 0; i < spec->rules_n; i++)
         write_rule(out, spec, &spec->rules[i]);
     if (flag_arms(spec))
-        write_trial(out, spec);
+        write_rollout_or_experiment(out, spec);
 }
 
 void flag_file_write(struct buf *out, const struct flag_list *list)

@@ -42,7 +42,7 @@ const struct yaml_node *flag_text_node(const char *word, struct arena *mem)
     return node;
 }
 
-const char *flag_text_fault(const char *word, struct arena *mem)
+const char *flag_text_syntax_error(const char *word, struct arena *mem)
 {
     struct yaml_node *node;
     struct spec_errors errors;
@@ -79,9 +79,9 @@ static bool read_bool(const char *text, uint64_t *ret)
 }
 
 /* Used to reject the other input that strtod() accepts: whitespace, hexadecimal, inf and nan. */
-static bool has_only(const char *text, const char *these)
+static bool has_only(const char *text, const char *allowed)
 {
-    return *text && text[strspn(text, these)] == '\0';
+    return *text && text[strspn(text, allowed)] == '\0';
 }
 
 static bool read_int(const char *text, uint64_t *ret)
@@ -102,7 +102,7 @@ static bool read_float(const char *text, double *ret)
 }
 
 /* Formats with the lowest precision that round-trips, and so that the text never parses as an int. */
-static const char *float_text(double real, struct arena *mem)
+static const char *format_float(double real, struct arena *mem)
 {
     const char *text = "";
 
@@ -111,7 +111,7 @@ static const char *float_text(double real, struct arena *mem)
     return strpbrk(text, ".e") ? text : arena_printf(mem, "%s.0", text);
 }
 
-enum flag_kind flag_text_guess(const struct yaml_node *node)
+enum flag_kind flag_text_infer_kind(const struct yaml_node *node)
 {
     if (node->kind == YAML_MAP || node->kind == YAML_LIST)
         return FLAG_KIND_OBJECT;
@@ -147,7 +147,7 @@ static const char *read_scalar(const char *text, enum flag_kind kind, struct fla
         if (!read_float(text, &real))
             return "the flag is of type float: write a number such as 0.25";
         memcpy(&ret->bits, &real, sizeof(real));
-        text = float_text(real, mem);
+        text = format_float(real, mem);
     }
     ret->text = bytes_str(text);
     return NULL;
@@ -172,19 +172,19 @@ const char *flag_text_value(const struct yaml_node *node, enum flag_kind kind,
     *ret = (struct flag_value){0};
     if (kind == FLAG_KIND_STRING && node->kind != YAML_TEXT && !node->text.len)
         return "the flag is of type string: write a string, or \"\" for an empty one";
-    const char *wrong = kind == FLAG_KIND_OBJECT
+    const char *error = kind == FLAG_KIND_OBJECT
                             ? read_object(node, ret, mem)
                             : read_scalar(arena_str(mem, node->text), kind, ret, mem);
 
-    return !wrong && ret->text.len > FLAG_VALUE_TEXT_MAX ? "a value can have at most 4096 bytes"
-                                                         : wrong;
+    return !error && ret->text.len > FLAG_VALUE_TEXT_MAX ? "a value can have at most 4096 bytes"
+                                                         : error;
 }
 
 /* ---- conditions ---- */
 
-const char *flag_text_share(struct bytes text, uint32_t *ret_ppm)
+const char *flag_text_percent(struct bytes text, uint32_t *ret_ppm)
 {
-    if (units_share_ppm(text, ret_ppm) || *ret_ppm == 0)
+    if (units_percent_ppm(text, ret_ppm) || *ret_ppm == 0)
         return "a share must be above 0% and at most 100%, such as 5% or 0.1%";
     return NULL;
 }
@@ -200,20 +200,20 @@ static bool is_date(const char *text)
 
 const char *flag_text_time(struct bytes text, int64_t *ret_ms)
 {
-    struct buf whole = {0};
-    size_t cut = text.len >= MINUTE_LEN ? MINUTE_LEN : text.len;
+    struct buf full = {0};
+    size_t prefix_len = text.len >= MINUTE_LEN ? MINUTE_LEN : text.len;
 
-    buf_append(&whole, text.data, cut);
+    buf_append(&full, text.data, prefix_len);
     if (text.len == DATE_LEN)
-        buf_str(&whole, "T00:00");
-    if (text.len == cut || text.data[cut] != ':')
-        buf_str(&whole, ":00");
-    if (text.len > cut)
-        buf_append(&whole, text.data + cut, text.len - cut);
+        buf_str(&full, "T00:00");
+    if (text.len == prefix_len || text.data[prefix_len] != ':')
+        buf_str(&full, ":00");
+    if (text.len > prefix_len)
+        buf_append(&full, text.data + prefix_len, text.len - prefix_len);
     bool good =
-        civil_read_time(buf_bytes(&whole), ret_ms) && *ret_ms > 0 && is_date(buf_cstr(&whole));
+        civil_read_time(buf_bytes(&full), ret_ms) && *ret_ms > 0 && is_date(buf_cstr(&full));
 
-    buf_deinit(&whole);
+    buf_deinit(&full);
     return good ? NULL
                 : "a time must be a valid date, such as 2026-12-24, 2026-12-24T18:00 (both UTC) or "
                   "2026-12-24T18:00+01:00";

@@ -4,18 +4,18 @@
 #include "formats/spec/units.h"
 #include "formats/spec/yaml_write.h"
 
-#define BUDGET    20
-#define PER_MS    (60 * 60 * 1000)
-#define WITHIN_MS (60 * 1000)
-#define DAY_MS    (24 * 60 * 60 * 1000)
+#define DEFAULT_BUDGET    20
+#define DEFAULT_PER_MS    (60 * 60 * 1000)
+#define DEFAULT_WITHIN_MS (60 * 1000)
+#define DAY_MS            (24 * 60 * 60 * 1000)
 
-static const struct schema_choice troubles[] = {{"crash-loop", HEAL_TROUBLE_CRASH_LOOP, false},
-                                                {"hung", HEAL_TROUBLE_HUNG, false},
-                                                {"unreachable", HEAL_TROUBLE_UNREACHABLE, false},
-                                                {"stale-data", HEAL_TROUBLE_STALE_DATA, false},
-                                                {"bad-host", HEAL_TROUBLE_BAD_HOST, false},
-                                                {NULL, 0, false}};
-#define OF_RULE       "alert "
+static const struct schema_choice conditions[] = {{"crash-loop", HEAL_TROUBLE_CRASH_LOOP, false},
+                                                  {"hung", HEAL_TROUBLE_HUNG, false},
+                                                  {"unreachable", HEAL_TROUBLE_UNREACHABLE, false},
+                                                  {"stale-data", HEAL_TROUBLE_STALE_DATA, false},
+                                                  {"bad-host", HEAL_TROUBLE_BAD_HOST, false},
+                                                  {NULL, 0, false}};
+#define WHEN_ALERT    "alert "
 #define STEPS_EXAMPLE "steps: [{do: restart, within: 1m}, {do: move}]"
 
 static const struct schema_choice actions[] = {
@@ -50,7 +50,7 @@ static void read_steps(struct schema_context *c, const struct schema_key *key,
     struct heal_step *steps = arena_array(c->mem, node->count, sizeof(*steps));
 
     for (const struct yaml_node *item = node->items; item; item = item->next) {
-        steps[flow->steps_n].within_ms = WITHIN_MS;
+        steps[flow->steps_n].within_ms = DEFAULT_WITHIN_MS;
         schema_read(c, &step_schema, item, &steps[flow->steps_n++]);
     }
     flow->steps = steps;
@@ -105,15 +105,15 @@ static const struct schema flow_schema = {"a workflow", "flows.", flow_keys,
 /* Parses a built-in condition or "alert RULE". Returns false for other text. */
 static bool read_when(struct bytes text, struct heal_flow *flow)
 {
-    const size_t skip = sizeof(OF_RULE) - 1;
+    const size_t skip = sizeof(WHEN_ALERT) - 1;
 
-    for (const struct schema_choice *c = troubles; c->name; c++) {
+    for (const struct schema_choice *c = conditions; c->name; c++) {
         if (bytes_equal_str(text, c->name)) {
             flow->trouble = c->value;
             return true;
         }
     }
-    if (!bytes_starts(text, bytes_str(OF_RULE)))
+    if (!bytes_starts(text, bytes_str(WHEN_ALERT)))
         return false;
     flow->trouble = HEAL_TROUBLE_ALERT;
     flow->rule = bytes_of(text.data + skip, text.len - skip);
@@ -128,7 +128,7 @@ static void check_when(struct schema_context *c, const struct yaml_node *map,
 
     if (when && when->kind != YAML_TEXT)
         return;
-    for (const struct schema_choice *t = troubles; t->name; t++)
+    for (const struct schema_choice *t = conditions; t->name; t++)
         buf_printf(&all, "%s, ", t->name);
     if (!read_when(when ? when->text : flow->name, flow))
         spec_error(c->errors, when ? when->at : map->at, "flows.when: write %sor alert RULE",
@@ -139,7 +139,7 @@ static void check_when(struct schema_context *c, const struct yaml_node *map,
 static void read_flow(struct schema_context *c, const struct yaml_node *item,
                       struct heal_flow *flow)
 {
-    *flow = (struct heal_flow){.budget = BUDGET, .per_ms = PER_MS};
+    *flow = (struct heal_flow){.budget = DEFAULT_BUDGET, .per_ms = DEFAULT_PER_MS};
     schema_read(c, &flow_schema, item, flow);
     const struct yaml_node *steps = yaml_get(item, "steps");
 
@@ -190,7 +190,7 @@ int heal_file_read(struct heal_flows *ret, struct bytes text, struct arena *mem,
 
 /* ---- writing ---- */
 
-static const char *name_of(const struct schema_choice *all, uint32_t value)
+static const char *choice_name(const struct schema_choice *all, uint32_t value)
 {
     for (const struct schema_choice *c = all; c->name; c++) {
         if (c->value == value)
@@ -208,16 +208,16 @@ static void write_flow(struct buf *out, const struct heal_flow *f)
         return;
     }
     if (f->trouble == HEAL_TROUBLE_ALERT)
-        buf_printf(out, "\n    when: " OF_RULE BYTES_FMT, BYTES_ARG(f->rule));
+        buf_printf(out, "\n    when: " WHEN_ALERT BYTES_FMT, BYTES_ARG(f->rule));
     else
-        buf_printf(out, "\n    when: %s", name_of(troubles, f->trouble));
+        buf_printf(out, "\n    when: %s", choice_name(conditions, f->trouble));
     if (f->for_ms) {
         buf_str(out, "\n    for: ");
         units_print_ms(out, f->for_ms);
     }
     buf_str(out, "\n    steps:\n");
     for (uint32_t i = 0; i < f->steps_n; i++) {
-        buf_printf(out, "      - {do: %s, within: ", name_of(actions, f->steps[i].action));
+        buf_printf(out, "      - {do: %s, within: ", choice_name(actions, f->steps[i].action));
         units_print_ms(out, f->steps[i].within_ms);
         buf_str(out, "}\n");
     }

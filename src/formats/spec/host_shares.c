@@ -5,12 +5,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#define DEVICES_MAX 16
-#define CPU_DEFAULT 1500
-#define CPU_MOST    10000
-#define MEMORY_MOST 1200
-#define DISK_MOST   1100
-#define WHOLE       1000
+#define DEVICES_MAX        16
+#define CPU_FACTOR_DEFAULT 1500
+#define CPU_FACTOR_MAX     10000
+#define MEMORY_FACTOR_MAX  1200
+#define DISK_FACTOR_MAX    1100
+#define FACTOR_ONE         1000
 
 /* NAME=COUNT[:MODEL] */
 static int read_devices(struct resources *ret, struct bytes text, struct arena *mem,
@@ -24,9 +24,9 @@ static int read_devices(struct resources *ret, struct bytes text, struct arena *
     if (text.len == 0)
         return 0;
     const char *number = n >= 2 ? strchr(s, '=') + 1 : "";
-    bool whole = n >= 2 && number[strspn(number, "0123456789")] == (n == 3 ? ':' : '\0') &&
-                 strcspn(number, ":") <= 2;
-    if (!whole || count < 1 || count > DEVICES_MAX) {
+    bool well_formed = n >= 2 && number[strspn(number, "0123456789")] == (n == 3 ? ':' : '\0') &&
+                       strcspn(number, ":") <= 2;
+    if (!well_formed || count < 1 || count > DEVICES_MAX) {
         buf_printf(
             why,
             "--devices \"%s\": expected one NAME=COUNT or NAME=COUNT:MODEL, such as gpu=4:A100, "
@@ -43,7 +43,7 @@ static int read_devices(struct resources *ret, struct bytes text, struct arena *
 }
 
 /* Parses cpu=VALUE, memory=VALUE or disk=VALUE. Returns false for another name or an invalid value. */
-static bool read_one(struct bytes text, struct resources *amount, bool factors)
+static bool read_amount(struct bytes text, struct resources *amount, bool factors)
 {
     static const char *const names[] = {"cpu=", "memory=", "disk="};
     uint64_t *const fields[] = {&amount->cpu_millis, &amount->memory_bytes, &amount->disk_bytes};
@@ -66,7 +66,7 @@ static bool read_amounts(struct bytes text, struct resources *ret, bool factors,
         const uint8_t *comma = memchr(text.data, ',', text.len);
         size_t len = comma != NULL ? (size_t)(comma - text.data) : text.len;
         *ret_bad = bytes_of(text.data, len);
-        if (!read_one(*ret_bad, ret, factors))
+        if (!read_amount(*ret_bad, ret, factors))
             return false;
         len += comma != NULL;
         text = bytes_of(text.data + len, text.len - len);
@@ -74,15 +74,15 @@ static bool read_amounts(struct bytes text, struct resources *ret, bool factors,
     return true;
 }
 
-static bool is_between(uint64_t factor, uint64_t most)
+static bool is_valid_factor(uint64_t factor, uint64_t max)
 {
-    return factor >= WHOLE && factor <= most;
+    return factor >= FACTOR_ONE && factor <= max;
 }
 
 int host_shares_read(struct host_shares *ret, const struct config *c, struct arena *mem,
                      struct buf *why)
 {
-    struct resources factors = {.cpu_millis = CPU_DEFAULT, .memory_bytes = WHOLE};
+    struct resources factors = {.cpu_millis = CPU_FACTOR_DEFAULT, .memory_bytes = FACTOR_ONE};
     struct bytes bad = {0};
     *ret = (struct host_shares){0};
     if (read_devices(&ret->devices, c->devices, mem, why) != 0)
@@ -95,9 +95,9 @@ int host_shares_read(struct host_shares *ret, const struct config *c, struct are
         return 1;
     }
     if (!read_amounts(c->overcommit, &factors, /* factors= */ true, &bad) ||
-        !is_between(factors.cpu_millis, CPU_MOST) ||
-        !is_between(factors.memory_bytes, MEMORY_MOST) ||
-        (factors.disk_bytes != 0 && !is_between(factors.disk_bytes, DISK_MOST))) {
+        !is_valid_factor(factors.cpu_millis, CPU_FACTOR_MAX) ||
+        !is_valid_factor(factors.memory_bytes, MEMORY_FACTOR_MAX) ||
+        (factors.disk_bytes != 0 && !is_valid_factor(factors.disk_bytes, DISK_FACTOR_MAX))) {
         buf_printf(
             why,
             "--overcommit \"" BYTES_FMT
@@ -113,7 +113,7 @@ int host_shares_read(struct host_shares *ret, const struct config *c, struct are
 }
 
 /* Leaves at least 1, because a capacity of 0 means unknown. */
-static uint64_t without(uint64_t all, uint64_t reserved)
+static uint64_t subtract_reserve(uint64_t all, uint64_t reserved)
 {
     return all == 0 ? 0 : reserved < all ? all - reserved : 1;
 }
@@ -121,16 +121,16 @@ static uint64_t without(uint64_t all, uint64_t reserved)
 struct resources host_shares_apply(const struct host_shares *s, struct resources *capacity,
                                    uint64_t disk_bytes)
 {
-    capacity->cpu_millis = without(capacity->cpu_millis, s->reserve.cpu_millis);
-    capacity->memory_bytes = without(capacity->memory_bytes, s->reserve.memory_bytes);
-    capacity->disk_bytes = without(capacity->disk_bytes, s->reserve.disk_bytes);
+    capacity->cpu_millis = subtract_reserve(capacity->cpu_millis, s->reserve.cpu_millis);
+    capacity->memory_bytes = subtract_reserve(capacity->memory_bytes, s->reserve.memory_bytes);
+    capacity->disk_bytes = subtract_reserve(capacity->disk_bytes, s->reserve.disk_bytes);
     capacity->device = s->devices.device;
     capacity->devices = s->devices.devices;
     capacity->models = s->devices.models;
     capacity->models_n = s->devices.models_n;
     return (struct resources){
-        .cpu_millis = capacity->cpu_millis * s->cpu / WHOLE,
-        .memory_bytes = capacity->memory_bytes / WHOLE * s->memory,
-        .disk_bytes = without(disk_bytes, s->reserve.disk_bytes) / WHOLE * s->disk,
+        .cpu_millis = capacity->cpu_millis * s->cpu / FACTOR_ONE,
+        .memory_bytes = capacity->memory_bytes / FACTOR_ONE * s->memory,
+        .disk_bytes = subtract_reserve(disk_bytes, s->reserve.disk_bytes) / FACTOR_ONE * s->disk,
     };
 }

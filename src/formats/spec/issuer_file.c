@@ -37,9 +37,9 @@ static void read_claims(struct schema_context *c, const struct schema_key *key,
     struct claim_rule *rules = arena_array(c->mem, node->count, sizeof(*rules));
 
     issuer->claims = rules;
-    for (const struct yaml_node *one = node->items; one; one = one->next) {
-        if (schema_expect(c, key, one, YAML_MAP))
-            schema_read(c, &claim_schema, one, &rules[issuer->claims_n++]);
+    for (const struct yaml_node *item = node->items; item; item = item->next) {
+        if (schema_expect(c, key, item, YAML_MAP))
+            schema_read(c, &claim_schema, item, &rules[issuer->claims_n++]);
     }
 }
 

@@ -21,8 +21,8 @@ int map_file_read(const struct schema *schema, const char *begin, void *ret, str
     return errors->count ? SPEC_BAD : 0;
 }
 
-static void look_for_twins(struct schema_context *c, const struct schema_key *key,
-                           struct name_index *names, const struct yaml_node *item)
+static void check_unique_name(struct schema_context *c, const struct schema_key *key,
+                              struct name_index *names, const struct yaml_node *item)
 {
     const struct yaml_node *name = yaml_get(item, "name");
 
@@ -45,7 +45,7 @@ bool map_file_list(struct schema_context *c, const struct schema_key *key,
     for (const struct yaml_node *item = node->items; item; item = item->next) {
         if (!schema_expect(c, key, item, YAML_MAP))
             return false;
-        look_for_twins(c, key, &names, item);
+        check_unique_name(c, key, &names, item);
     }
     return true;
 }

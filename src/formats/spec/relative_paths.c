@@ -7,14 +7,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-static bool is_beside(struct bytes program)
+static bool is_relative(struct bytes program)
 {
     return (program.len > 2 && memcmp(program.data, "./", 2) == 0) ||
            (program.len > 3 && memcmp(program.data, "../", 3) == 0);
 }
 
 /* Returns the absolute directory of the file, or NULL if realpath() fails. Paths then stay unchanged. */
-static const char *folder_of(const char *path, struct arena *mem)
+static const char *absolute_dir(const char *path, struct arena *mem)
 {
     char real[PATH_MAX];
     char *copy = arena_str(mem, bytes_str(strcmp(path, "-") == 0 ? "./-" : path));
@@ -25,10 +25,10 @@ static const char *folder_of(const char *path, struct arena *mem)
 }
 
 /* If the program argv[at] is relative, replaces *argv by a copy with the absolute path. */
-static void resolve(const struct bytes **argv, uint32_t n, uint32_t at, const char *folder,
-                    struct arena *mem)
+static void resolve_program(const struct bytes **argv, uint32_t n, uint32_t at, const char *dir,
+                            struct arena *mem)
 {
-    if (n <= at || !is_beside((*argv)[at]))
+    if (n <= at || !is_relative((*argv)[at]))
         return;
     struct bytes program = (*argv)[at];
 
@@ -37,11 +37,11 @@ static void resolve(const struct bytes **argv, uint32_t n, uint32_t at, const ch
     struct bytes *copy = arena_array(mem, n, sizeof(*copy));
 
     memcpy(copy, *argv, n * sizeof(*copy));
-    copy[at] = bytes_str(arena_printf(mem, "%s/" BYTES_FMT, folder, BYTES_ARG(program)));
+    copy[at] = bytes_str(arena_printf(mem, "%s/" BYTES_FMT, dir, BYTES_ARG(program)));
     *argv = copy;
 }
 
-static void resolve_mounts(struct container_spec *container, const char *folder, struct arena *mem)
+static void resolve_mounts(struct container_spec *container, const char *dir, struct arena *mem)
 {
     struct mount_spec *mounts = arena_array(mem, container->mounts_n, sizeof(*mounts));
 
@@ -51,35 +51,35 @@ static void resolve_mounts(struct container_spec *container, const char *folder,
             mounts[i].kind == MOUNT_KIND_CONTENT ? &mounts[i].content : &mounts[i].seed;
 
         if (bytes_starts(*path, bytes_str(".")))
-            *path = bytes_str(arena_printf(mem, "%s/" BYTES_FMT, folder, BYTES_ARG(*path)));
+            *path = bytes_str(arena_printf(mem, "%s/" BYTES_FMT, dir, BYTES_ARG(*path)));
     }
     container->mounts = mounts;
 }
 
-void beside_resolve(struct service_file *file, const char *path, struct arena *mem)
+void relative_paths_resolve(struct service_file *file, const char *path, struct arena *mem)
 {
-    const char *folder = folder_of(path, mem);
+    const char *dir = absolute_dir(path, mem);
     struct service_spec *specs = arena_array(mem, file->count + 1, sizeof(*specs));
 
-    if (!folder)
+    if (!dir)
         return;
     memcpy(specs, file->specs, file->count * sizeof(*specs));
     for (uint32_t i = 0; i < file->count; i++) {
         struct service_spec *s = &specs[i];
 
         if (s->container.mounts_n)
-            resolve_mounts(&s->container, folder, mem);
+            resolve_mounts(&s->container, dir, mem);
         if (s->container.image.len > 0)
             continue; /* a container's programs are in its image */
-        resolve(&s->argv, s->argv_n, functions_program(s), folder, mem);
-        resolve(&s->check.argv, s->check.argv_n, 0, folder, mem);
-        resolve(&s->before_start.argv, s->before_start.argv_n, 0, folder, mem);
-        resolve(&s->before_stop.argv, s->before_stop.argv_n, 0, folder, mem);
+        resolve_program(&s->argv, s->argv_n, functions_program_index(s), dir, mem);
+        resolve_program(&s->check.argv, s->check.argv_n, 0, dir, mem);
+        resolve_program(&s->before_start.argv, s->before_start.argv_n, 0, dir, mem);
+        resolve_program(&s->before_stop.argv, s->before_stop.argv_n, 0, dir, mem);
         if (s->backup) {
             struct backup_spec *backup = arena_alloc(mem, sizeof(*backup));
 
             *backup = *s->backup;
-            resolve(&backup->before.argv, backup->before.argv_n, 0, folder, mem);
+            resolve_program(&backup->before.argv, backup->before.argv_n, 0, dir, mem);
             s->backup = backup;
         }
     }

@@ -9,6 +9,6 @@
 
 /* Makes the paths of such programs absolute, and also the local paths of mounts (client/deploy/upload.h). `path` is
  * the service file; for "-" the current directory is used. New lists and strings are allocated in `mem`. */
-void beside_resolve(struct service_file *file, const char *path, struct arena *mem);
+void relative_paths_resolve(struct service_file *file, const char *path, struct arena *mem);
 
 #endif

@@ -38,7 +38,7 @@ static const struct schema_key match_keys[] = {
      .max = RESIDENCY_RULE_QUEUES_MAX,
      .offset = offsetof(struct residency_rule, queues),
      .offset_n = offsetof(struct residency_rule, queues_n)},
-    {.name = "logs", .example = "services: [crm]", .type = SCHEMA_LATER},
+    {.name = "logs", .example = "services: [crm]", .type = SCHEMA_UNSUPPORTED},
 };
 static const struct schema match_schema = {"a rule's match", "match.", match_keys,
                                            SCHEMA_COUNT(match_keys)};

@@ -9,7 +9,7 @@
 
 /* ---- rules ---- */
 
-static void add_rule(struct schema_context *c, struct role_row *role, enum access_right right,
+static void add_rule(struct schema_context *c, struct role_row *role, enum access_right permission,
                      const struct yaml_node *on)
 {
     struct access_rule *rules = (struct access_rule *)(uintptr_t)role->rules;
@@ -22,27 +22,28 @@ static void add_rule(struct schema_context *c, struct role_row *role, enum acces
     else if (role->rules_n == ROLE_ROW_RULES_MAX_ITEMS)
         spec_error(c->errors, on->at, "a role can have at most %d rules", ROLE_ROW_RULES_MAX_ITEMS);
     else
-        rules[role->rules_n++] = (struct access_rule){right, object};
+        rules[role->rules_n++] = (struct access_rule){permission, object};
 }
 
 static void read_rule(struct schema_context *c, struct role_row *role, const struct yaml_node *rule)
 {
     bool map = rule->kind == YAML_MAP;
     const struct yaml_node *deny = map && rule->count == 1 ? yaml_get(rule, "deny") : NULL;
-    const struct yaml_node *says = map && rule->count == 2 ? yaml_get(rule, "may") : NULL;
-    const struct yaml_node *on = says ? yaml_get(rule, "on") : deny;
-    enum access_right right = ACCESS_RIGHT_DENY;
+    const struct yaml_node *may_node = map && rule->count == 2 ? yaml_get(rule, "may") : NULL;
+    const struct yaml_node *on = may_node ? yaml_get(rule, "on") : deny;
+    enum access_right permission = ACCESS_RIGHT_DENY;
 
     if (!on) {
         spec_error(c->errors, rule->at, "invalid rule; write " RULE_EXAMPLE);
-    } else if (says && (says->kind != YAML_TEXT || (!bytes_equal_str(says->text, "deny") &&
-                                                    !access_read_right(&right, says->text)))) {
-        spec_error(c->errors, says->at, "may: write see, read, write, run, grant or deny");
+    } else if (may_node && (may_node->kind != YAML_TEXT ||
+                            (!bytes_equal_str(may_node->text, "deny") &&
+                             !access_read_permission(&permission, may_node->text)))) {
+        spec_error(c->errors, may_node->at, "may: write see, read, write, run, grant or deny");
     } else if (on->kind != YAML_LIST) {
-        add_rule(c, role, right, on);
+        add_rule(c, role, permission, on);
     } else {
-        for (const struct yaml_node *one = on->items; one; one = one->next)
-            add_rule(c, role, right, one);
+        for (const struct yaml_node *item = on->items; item; item = item->next)
+            add_rule(c, role, permission, item);
     }
 }
 

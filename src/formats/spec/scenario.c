@@ -9,17 +9,17 @@
 enum {
     WHO = 1,
     TO = 2,
-    SHARE = 4,
+    PERCENTAGE = 4,
     DURATION = 8,
-    STEP = 16,
-    BETWEEN = 32,
-    WAY = 64,
-    VALUE = SHARE | DURATION | STEP
+    CLOCK_STEP = 16,
+    MIN_MAX = 32,
+    TRANSPORT = 64,
+    VALUE = PERCENTAGE | DURATION | CLOCK_STEP
 };
 
 static const struct {
     const char *name;
-    unsigned takes;
+    unsigned params;
 } kinds[SCENARIO_KINDS] = {
     [SCENARIO_KILL] = {"kill", WHO},
     [SCENARIO_RESTART] = {"restart", WHO},
@@ -27,21 +27,21 @@ static const struct {
     [SCENARIO_PAUSE] = {"pause", WHO},
     [SCENARIO_RESUME] = {"resume", WHO},
     [SCENARIO_LEAVE] = {"leave", WHO},
-    [SCENARIO_CUT] = {"cut", WHO | TO},
-    [SCENARIO_CUT_ONE_WAY] = {"cut_one_way", WHO | TO},
-    [SCENARIO_LOSS] = {"loss", WHO | SHARE},
+    [SCENARIO_PARTITION] = {"cut", WHO | TO},
+    [SCENARIO_PARTITION_ONE_WAY] = {"cut_one_way", WHO | TO},
+    [SCENARIO_LOSS] = {"loss", WHO | PERCENTAGE},
     [SCENARIO_LATENCY] = {"latency", WHO | DURATION},
     [SCENARIO_BREAK] = {"break", WHO},
-    [SCENARIO_CLOCK] = {"clock", WHO | STEP},
+    [SCENARIO_CLOCK] = {"clock", WHO | CLOCK_STEP},
     [SCENARIO_DISK_SLOW] = {"disk_slow", WHO},
     [SCENARIO_DISK_FULL] = {"disk_full", WHO},
     [SCENARIO_EXIT] = {"exit", WHO},
-    [SCENARIO_SICK] = {"sick", WHO},
+    [SCENARIO_UNHEALTHY] = {"sick", WHO},
     [SCENARIO_PORT_TAKEN] = {"port_taken", WHO},
-    [SCENARIO_DEAF] = {"deaf", WHO},
-    [SCENARIO_DUMB] = {"dumb", WHO},
-    [SCENARIO_CLOSE_WAY] = {"close_way", WHO | WAY},
-    [SCENARIO_PAUSES] = {"pauses", WHO | BETWEEN},
+    [SCENARIO_DROP_INBOUND] = {"deaf", WHO},
+    [SCENARIO_DROP_OUTBOUND] = {"dumb", WHO},
+    [SCENARIO_CLOSE_TRANSPORT] = {"close_way", WHO | TRANSPORT},
+    [SCENARIO_PAUSES] = {"pauses", WHO | MIN_MAX},
     [SCENARIO_BOUNCE] = {"bounce", WHO | DURATION},
     [SCENARIO_FORGET] = {"forget", WHO},
     [SCENARIO_FLOOD] = {"flood", WHO},
@@ -88,7 +88,8 @@ static bool read_range(struct bytes text, uint64_t *ret_first, uint64_t *ret_las
             break;
         }
     }
-    return !units_whole(low, ret_first) && !units_whole(high, ret_last) && *ret_first <= *ret_last;
+    return !units_integer(low, ret_first) && !units_integer(high, ret_last) &&
+           *ret_first <= *ret_last;
 }
 
 static struct scenario_range read_peer(struct schema_context *c, const struct schema_key *key,
@@ -107,7 +108,7 @@ static struct scenario_range read_peer(struct schema_context *c, const struct sc
     return (struct scenario_range){(uint32_t)first, (uint32_t)last};
 }
 
-static bool is_share(const struct yaml_node *node)
+static bool is_percentage(const struct yaml_node *node)
 {
     return node->kind == YAML_TEXT && node->text.len > 0 &&
            node->text.data[node->text.len - 1] == '%';
@@ -123,8 +124,8 @@ static void read_peers(struct schema_context *c, const struct schema_key *key,
     peers->all = node->kind == YAML_TEXT && bytes_equal_str(node->text, "all");
     if (peers->all)
         return;
-    if (is_share(node)) {
-        if (units_share_ppm(node->text, &peers->share_ppm) || peers->share_ppm == 0)
+    if (is_percentage(node)) {
+        if (units_percent_ppm(node->text, &peers->share_ppm) || peers->share_ppm == 0)
             schema_refuse(c, key, node->at, "\"" BYTES_FMT "\" is not a percentage of the peers",
                           BYTES_ARG(node->text));
         return;
@@ -138,8 +139,8 @@ static void read_peers(struct schema_context *c, const struct schema_key *key,
 }
 
 /* A no-op reader. The meaning of `value` depends on `kind`, which may follow it: see check_value(). */
-static void read_later(struct schema_context *c, const struct schema_key *key,
-                       const struct yaml_node *node, void *field)
+static void defer_key(struct schema_context *c, const struct schema_key *key,
+                      const struct yaml_node *node, void *field)
 {
     (void)c;
     (void)key;
@@ -147,10 +148,10 @@ static void read_later(struct schema_context *c, const struct schema_key *key,
     (void)field;
 }
 
-static const struct schema_choice ways[] = {{"tcp", SCENARIO_TCP, false},
-                                            {"ws", SCENARIO_WS, false},
-                                            {"ipc", SCENARIO_IPC, false},
-                                            {NULL, 0, false}};
+static const struct schema_choice transports[] = {{"tcp", SCENARIO_TCP, false},
+                                                  {"ws", SCENARIO_WS, false},
+                                                  {"ipc", SCENARIO_IPC, false},
+                                                  {NULL, 0, false}};
 
 static const struct schema_key fault_keys[] = {
     {"at", "at: 10s", SCHEMA_DURATION_US, .required = true,
@@ -161,9 +162,9 @@ static const struct schema_key fault_keys[] = {
      .offset = offsetof(struct scenario_fault, who)},
     {"to", "to: 0, to: [0, 3..5] or to: all", SCHEMA_CUSTOM, .read = read_peers,
      .offset = offsetof(struct scenario_fault, to)},
-    {"value", "value: 30% or value: 50ms", SCHEMA_CUSTOM, .read = read_later},
-    {"way", "way: tcp, ws or ipc", SCHEMA_CHOICE, .choices = ways,
-     .offset = offsetof(struct scenario_fault, way)},
+    {"value", "value: 30% or value: 50ms", SCHEMA_CUSTOM, .read = defer_key},
+    {"way", "way: tcp, ws or ipc", SCHEMA_CHOICE, .choices = transports,
+     .offset = offsetof(struct scenario_fault, transport)},
     {"min", "min: 200ms", SCHEMA_DURATION_US, .min = 1,
      .offset = offsetof(struct scenario_fault, min_us)},
     {"max", "max: 30s", SCHEMA_DURATION_US, .min = 1,
@@ -171,49 +172,49 @@ static const struct schema_key fault_keys[] = {
 };
 static const struct schema fault_schema = {"a fault", "faults.", TABLE(fault_keys)};
 
-static int read_value(struct bytes text, unsigned takes, int64_t *ret)
+static int read_value(struct bytes text, unsigned params, int64_t *ret)
 {
-    bool back = takes & STEP && text.len && text.data[0] == '-';
+    bool negative = params & CLOCK_STEP && text.len && text.data[0] == '-';
     uint32_t ppm = 0;
     int problem;
 
-    if (takes & SHARE) {
-        problem = units_share_ppm(text, &ppm);
+    if (params & PERCENTAGE) {
+        problem = units_percent_ppm(text, &ppm);
         *ret = ppm;
         return problem;
     }
-    problem = units_duration_us(bytes_of(text.data + back, text.len - back), ret);
-    if (back && !problem)
+    problem = units_duration_us(bytes_of(text.data + negative, text.len - negative), ret);
+    if (negative && !problem)
         *ret = -*ret;
     return problem;
 }
 
-static void check_value(struct schema_context *c, const struct yaml_node *map, unsigned takes,
+static void check_value(struct schema_context *c, const struct yaml_node *map, unsigned params,
                         struct scenario_fault *fault)
 {
     const struct yaml_node *node = yaml_get(map, "value");
-    const char *example = takes & SHARE ? "30%" : takes & STEP ? "-5s" : "50ms";
+    const char *example = params & PERCENTAGE ? "30%" : params & CLOCK_STEP ? "-5s" : "50ms";
 
-    if (!node || !(takes & VALUE))
+    if (!node || !(params & VALUE))
         return;
-    if (node->kind != YAML_TEXT || read_value(node->text, takes, &fault->value))
+    if (node->kind != YAML_TEXT || read_value(node->text, params, &fault->value))
         spec_error(c->errors, node->at, "faults.value: not a value of %s; write value: %s",
                    kinds[fault->kind].name, example);
 }
 
 /* Reports parameters that are missing or not allowed for the fault's kind. */
-static void check_takes(struct schema_context *c, const struct yaml_node *map,
-                        const struct scenario_fault *fault)
+static void check_params(struct schema_context *c, const struct yaml_node *map,
+                         const struct scenario_fault *fault)
 {
     static const struct {
         const char *key;
         unsigned flag;
     } parts[] = {{"who", WHO},     {"to", TO},       {"value", VALUE},
-                 {"min", BETWEEN}, {"max", BETWEEN}, {"way", WAY}};
+                 {"min", MIN_MAX}, {"max", MIN_MAX}, {"way", TRANSPORT}};
 
     for (size_t i = 0; i < SCHEMA_COUNT(parts); i++) {
         const struct yaml_node *node = yaml_get(map, parts[i].key);
-        bool wanted = kinds[fault->kind].takes & parts[i].flag;
+        bool wanted = kinds[fault->kind].params & parts[i].flag;
 
         if (wanted && !node)
             spec_error(c->errors, map->at, "faults.%s is missing: %s needs it", parts[i].key,
@@ -258,8 +259,8 @@ static void read_faults(struct schema_context *c, const struct schema_key *key,
 
         schema_read(c, &fault_schema, item, &fault);
         if (fault.kind < SCENARIO_KINDS) {
-            check_takes(c, item, &fault);
-            check_value(c, item, kinds[fault.kind].takes, &fault);
+            check_params(c, item, &fault);
+            check_value(c, item, kinds[fault.kind].params, &fault);
             if (fault.max_us > 0 && fault.min_us > fault.max_us)
                 spec_error(c->errors, item->at, "faults.min is greater than max");
         }
@@ -320,14 +321,15 @@ static const struct schema_choice switches[] = {
     {"on", SCENARIO_ON, false}, {"off", SCENARIO_OFF, false}, {NULL, 0, false}};
 static const struct schema_choice operators[] = {
     {"operator", SCENARIO_ON, false}, {"none", SCENARIO_OFF, false}, {NULL, 0, false}};
-static const struct schema_choice latencies[] = {{"drawn", SCENARIO_LATENCY_DRAWN, false},
+static const struct schema_choice latencies[] = {{"drawn", SCENARIO_LATENCY_RANDOM, false},
                                                  {"planetlab", SCENARIO_LATENCY_PLANETLAB, false},
                                                  {NULL, 0, false}};
 
 static const struct schema_key scenario_keys[] = {
     {"peers", "peers: 5", SCHEMA_U32, .offset = offsetof(struct scenario, peers), .min = 1,
      .max = SCENARIO_MAX_PEERS},
-    {"ways", "ways: 2", SCHEMA_U32, .offset = offsetof(struct scenario, ways), .min = 1, .max = 3},
+    {"ways", "ways: 2", SCHEMA_U32, .offset = offsetof(struct scenario, transports), .min = 1,
+     .max = 3},
     {"seed", "seed: 7", SCHEMA_CUSTOM, .read = read_seed},
     {"until", "until: 60s", SCHEMA_DURATION_US, .offset = offsetof(struct scenario, until_us),
      .min = 1},
@@ -348,7 +350,8 @@ static const struct schema_key scenario_keys[] = {
 };
 static const struct schema scenario_schema = {"a scenario", "", TABLE(scenario_keys)};
 
-static void check_number(const struct yaml_node *node, uint32_t peers, struct spec_errors *errors)
+static void check_peer_number(const struct yaml_node *node, uint32_t peers,
+                              struct spec_errors *errors)
 {
     uint64_t first, last;
 
@@ -364,14 +367,14 @@ static void check_group(const struct yaml_node *fault, const char *key, uint32_t
 
     if (!group)
         return;
-    check_number(group, peers, errors);
+    check_peer_number(group, peers, errors);
     for (const struct yaml_node *item = group->items; item; item = item->next)
-        check_number(item, peers, errors);
+        check_peer_number(item, peers, errors);
 }
 
 /* Runs last, because `peers` may follow the faults in the file. */
-static void check_numbers(const struct yaml_node *document, uint32_t peers,
-                          struct spec_errors *errors)
+static void check_peer_numbers(const struct yaml_node *document, uint32_t peers,
+                               struct spec_errors *errors)
 {
     const struct yaml_node *faults = yaml_get(document, "faults");
 
@@ -402,7 +405,7 @@ int scenario_read(struct scenario *ret, struct bytes text, struct arena *mem,
         spec_error(errors, document->next->at,
                    "only one YAML document is allowed: remove the --- before this one");
     schema_read(&c, &scenario_schema, document, &scenario);
-    check_numbers(document, scenario.peers, errors);
+    check_peer_numbers(document, scenario.peers, errors);
     if (errors->count)
         return SPEC_BAD;
     *ret = scenario;

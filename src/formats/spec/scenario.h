@@ -45,26 +45,26 @@
 #define SCENARIO_MAX_STEPS 1000
 
 enum scenario_kind {
-    SCENARIO_KILL,        /* who: the daemon dies; the host and its services keep running */
-    SCENARIO_RESTART,     /* who: a daemon or host that is down starts */
-    SCENARIO_POWER,       /* who: the host loses power, which kills all its processes */
-    SCENARIO_PAUSE,       /* who: the daemon is suspended */
-    SCENARIO_RESUME,      /* who: a suspended daemon continues */
-    SCENARIO_LEAVE,       /* who: the daemon announces that it leaves, and stops */
-    SCENARIO_CUT,         /* who, to: partitions the two groups */
-    SCENARIO_CUT_ONE_WAY, /* who, to: drops all traffic from `who` to `to` */
-    SCENARIO_LOSS,        /* who, value: packet loss in ppm ("30%") */
-    SCENARIO_LATENCY,     /* who, value: extra delay of outbound traffic in us ("50ms") */
-    SCENARIO_BREAK,       /* who: its connections are reset */
-    SCENARIO_CLOCK,       /* who, value: its wall clock is stepped, us, may be negative ("-5s") */
-    SCENARIO_DISK_SLOW,   /* who */
-    SCENARIO_DISK_FULL,   /* who */
-    SCENARIO_EXIT,        /* who: one of its processes exits */
-    SCENARIO_SICK,        /* who: the checks of one of its processes fail */
-    SCENARIO_PORT_TAKEN,  /* who: a foreign process occupies a port */
-    SCENARIO_DEAF,        /* who: drops only inbound traffic */
-    SCENARIO_DUMB,        /* who: drops only outbound traffic */
-    SCENARIO_CLOSE_WAY,   /* who, way: blocks one transport (tcp, ws or ipc) in both directions */
+    SCENARIO_KILL,              /* who: the daemon dies; the host and its services keep running */
+    SCENARIO_RESTART,           /* who: a daemon or host that is down starts */
+    SCENARIO_POWER,             /* who: the host loses power, which kills all its processes */
+    SCENARIO_PAUSE,             /* who: the daemon is suspended */
+    SCENARIO_RESUME,            /* who: a suspended daemon continues */
+    SCENARIO_LEAVE,             /* who: the daemon announces that it leaves, and stops */
+    SCENARIO_PARTITION,         /* who, to: partitions the two groups */
+    SCENARIO_PARTITION_ONE_WAY, /* who, to: drops all traffic from `who` to `to` */
+    SCENARIO_LOSS,              /* who, value: packet loss in ppm ("30%") */
+    SCENARIO_LATENCY,           /* who, value: extra delay of outbound traffic in us ("50ms") */
+    SCENARIO_BREAK,             /* who: its connections are reset */
+    SCENARIO_CLOCK,         /* who, value: its wall clock is stepped, us, may be negative ("-5s") */
+    SCENARIO_DISK_SLOW,     /* who */
+    SCENARIO_DISK_FULL,     /* who */
+    SCENARIO_EXIT,          /* who: one of its processes exits */
+    SCENARIO_UNHEALTHY,     /* who: the checks of one of its processes fail */
+    SCENARIO_PORT_TAKEN,    /* who: a foreign process occupies a port */
+    SCENARIO_DROP_INBOUND,  /* who: drops only inbound traffic */
+    SCENARIO_DROP_OUTBOUND, /* who: drops only outbound traffic */
+    SCENARIO_CLOSE_TRANSPORT, /* who, way: blocks one transport (tcp, ws or ipc) in both directions */
     /* Who, min, max: suspends and resumes repeatedly, for random durations in this range. */
     SCENARIO_PAUSES,
     /* Who, value: each daemon is killed and restarted at some point within this duration. */
@@ -91,11 +91,11 @@ struct scenario_peers {
 };
 
 enum scenario_latency {
-    SCENARIO_LATENCY_DRAWN,     /* generated from the seed: a rack, a campus or several cities */
+    SCENARIO_LATENCY_RANDOM,    /* generated from the seed: a rack, a campus or several cities */
     SCENARIO_LATENCY_PLANETLAB, /* measured */
 };
 
-enum scenario_way { SCENARIO_TCP, SCENARIO_WS, SCENARIO_IPC };
+enum scenario_transport { SCENARIO_TCP, SCENARIO_WS, SCENARIO_IPC };
 
 enum scenario_switch { SCENARIO_ON, SCENARIO_OFF };
 
@@ -106,7 +106,7 @@ struct scenario_fault {
     struct scenario_peers to;
     int64_t value;
     kith_time min_us, max_us;
-    enum scenario_way way;
+    enum scenario_transport transport;
 };
 
 struct scenario_apply {
@@ -115,8 +115,8 @@ struct scenario_apply {
 };
 
 struct scenario {
-    uint32_t peers; /* 0: not given */
-    uint32_t ways;  /* number of transports, in the order tcp, ws, ipc; 0: tcp only */
+    uint32_t peers;      /* 0: not given */
+    uint32_t transports; /* number of transports, in the order tcp, ws, ipc; 0: tcp only */
     bool has_seed;
     uint64_t seed;
     kith_time until_us;                  /* 0: not given */

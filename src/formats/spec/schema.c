@@ -11,7 +11,7 @@
 #include <string.h>
 
 /* Limit of the keys that are considered for a "did you mean" suggestion. */
-#define MOST_KEYS 64
+#define MAX_KEYS 64
 
 /* Limit of the input that an error message quotes. */
 #define QUOTE_BYTES 40
@@ -159,14 +159,14 @@ static void read_name(struct schema_context *c, const struct schema_key *key,
 }
 
 /* The spellings of YAML 1.1, which many tools use. */
-static const char *const yes_or_no[2][9] = {
+static const char *const bool_words[2][9] = {
     {"false", "False", "FALSE", "no", "No", "NO", "off", "Off", "OFF"},
     {"true", "True", "TRUE", "yes", "Yes", "YES", "on", "On", "ON"}};
 
-bool schema_is_no(struct bytes text)
+bool schema_is_false(struct bytes text)
 {
     for (size_t i = 0; i < 9; i++) {
-        if (bytes_equal_str(text, yes_or_no[0][i]))
+        if (bytes_equal_str(text, bool_words[0][i]))
             return true;
     }
     return false;
@@ -178,7 +178,7 @@ static void read_bool(struct schema_context *c, const struct schema_key *key,
     if (!schema_expect(c, key, node, YAML_TEXT))
         return;
     for (size_t i = 0; i < 18; i++) {
-        if (!bytes_equal_str(node->text, yes_or_no[i / 9][i % 9]))
+        if (!bytes_equal_str(node->text, bool_words[i / 9][i % 9]))
             continue;
         *(bool *)ret = i / 9;
         return;
@@ -189,13 +189,13 @@ static void read_bool(struct schema_context *c, const struct schema_key *key,
 
 /* Parses the node with `parse`. Reports an error and returns false if the value is invalid or outside the key's
  * bounds. */
-static bool number(struct schema_context *c, const struct schema_key *key,
-                   const struct yaml_node *node, int (*units)(struct bytes, uint64_t *),
-                   uint64_t *ret)
+static bool parse_number(struct schema_context *c, const struct schema_key *key,
+                         const struct yaml_node *node, int (*parse)(struct bytes, uint64_t *),
+                         uint64_t *ret)
 {
     if (!schema_expect(c, key, node, YAML_TEXT))
         return false;
-    int problem = units(node->text, ret);
+    int problem = parse(node->text, ret);
 
     if (problem)
         refuse_units(c, key, node, problem);
@@ -211,7 +211,7 @@ static void read_u32(struct schema_context *c, const struct schema_key *key,
 {
     uint64_t value;
 
-    if (!number(c, key, node, units_whole, &value))
+    if (!parse_number(c, key, node, units_integer, &value))
         return;
     if (value > UINT32_MAX)
         refuse_bounds(c, key, node);
@@ -224,11 +224,11 @@ static void read_u64(struct schema_context *c, const struct schema_key *key,
 {
     uint64_t value;
 
-    if (number(c, key, node, units_whole, &value))
+    if (parse_number(c, key, node, units_integer, &value))
         *(uint64_t *)ret = value;
 }
 
-static int whole_ms(struct bytes text, uint64_t *ret)
+static int parse_ms(struct bytes text, uint64_t *ret)
 {
     int64_t us;
     int problem = units_duration_us(text, &us);
@@ -241,7 +241,7 @@ static int whole_ms(struct bytes text, uint64_t *ret)
     return 0;
 }
 
-static int whole_us(struct bytes text, uint64_t *ret)
+static int parse_us(struct bytes text, uint64_t *ret)
 {
     int64_t us = 0;
     int problem = units_duration_us(text, &us);
@@ -255,7 +255,7 @@ static void read_duration_ms(struct schema_context *c, const struct schema_key *
 {
     uint64_t value;
 
-    if (number(c, key, node, whole_ms, &value))
+    if (parse_number(c, key, node, parse_ms, &value))
         *(uint32_t *)ret = (uint32_t)value;
 }
 
@@ -264,7 +264,7 @@ static void read_duration_us(struct schema_context *c, const struct schema_key *
 {
     uint64_t value;
 
-    if (number(c, key, node, whole_us, &value))
+    if (parse_number(c, key, node, parse_us, &value))
         *(kith_time *)ret = (kith_time)value;
 }
 
@@ -273,7 +273,7 @@ static void read_size(struct schema_context *c, const struct schema_key *key,
 {
     uint64_t value;
 
-    if (number(c, key, node, units_size_bytes, &value))
+    if (parse_number(c, key, node, units_size_bytes, &value))
         *(uint64_t *)ret = value;
 }
 
@@ -282,7 +282,7 @@ static void read_millis(struct schema_context *c, const struct schema_key *key,
 {
     uint64_t value;
 
-    if (number(c, key, node, units_millis, &value))
+    if (parse_number(c, key, node, units_millis, &value))
         *(uint64_t *)ret = value;
 }
 
@@ -297,7 +297,7 @@ static void read_choice(struct schema_context *c, const struct schema_key *key,
         choice++;
     if (!choice->name)
         schema_refuse(c, key, node->at, "\"%.*s\" is not a valid value", QUOTE(node->text));
-    else if (choice->later)
+    else if (choice->unsupported)
         schema_refuse(c, key, node->at, "%s is not available yet", choice->name);
     else
         memcpy(ret, &choice->value, sizeof(choice->value));
@@ -312,8 +312,8 @@ static void read_map(struct schema_context *c, const struct schema_key *key,
         schema_read(c, key->sub, node, ret);
 }
 
-static bool fits(struct schema_context *c, const struct schema_key *key,
-                 const struct yaml_node *node)
+static bool check_item_count(struct schema_context *c, const struct schema_key *key,
+                             const struct yaml_node *node)
 {
     if (node->count <= key->max_items)
         return true;
@@ -325,7 +325,7 @@ static bool fits(struct schema_context *c, const struct schema_key *key,
 static void read_list(struct schema_context *c, const struct schema_key *key,
                       const struct yaml_node *node, value_reader *read, size_t item_size, void *ret)
 {
-    if (!schema_expect(c, key, node, YAML_LIST) || !fits(c, key, node))
+    if (!schema_expect(c, key, node, YAML_LIST) || !check_item_count(c, key, node))
         return;
     uint8_t *items = arena_array(c->mem, node->count, item_size);
     uint8_t *field = items;
@@ -340,8 +340,8 @@ static void read_list(struct schema_context *c, const struct schema_key *key,
     memcpy((uint8_t *)ret + key->offset_n, &node->count, sizeof(node->count));
 }
 
-static void refuse_twice(struct schema_context *c, const struct schema_key *key,
-                         const struct yaml_node *list)
+static void refuse_duplicates(struct schema_context *c, const struct schema_key *key,
+                              const struct yaml_node *list)
 {
     struct name_index seen = {0};
 
@@ -355,7 +355,7 @@ static void refuse_twice(struct schema_context *c, const struct schema_key *key,
 static void read_pairs(struct schema_context *c, const struct schema_key *key,
                        const struct yaml_node *node, void *ret)
 {
-    if (!schema_expect(c, key, node, YAML_MAP) || !fits(c, key, node))
+    if (!schema_expect(c, key, node, YAML_MAP) || !check_item_count(c, key, node))
         return;
     struct pair *pairs = arena_array(c->mem, node->count, sizeof(*pairs));
     struct pair *pair = pairs;
@@ -401,7 +401,7 @@ void schema_read_value(struct schema_context *c, const struct schema_key *key,
     case SCHEMA_NAMES:
         read_list(c, key, node, read_name, sizeof(struct bytes), ret);
         if (node->kind == YAML_LIST)
-            refuse_twice(c, key, node);
+            refuse_duplicates(c, key, node);
         break;
     case SCHEMA_DURATIONS_MS:
         read_list(c, key, node, read_duration_ms, sizeof(uint32_t), ret);
@@ -412,7 +412,7 @@ void schema_read_value(struct schema_context *c, const struct schema_key *key,
     case SCHEMA_CUSTOM:
         key->read(c, key, node, field);
         break;
-    case SCHEMA_LATER:
+    case SCHEMA_UNSUPPORTED:
         spec_error(c->errors, node->key_at, "%s%s: not available yet; %s", c->prefix, key->name,
                    key->example);
         break;
@@ -433,12 +433,12 @@ static const struct schema_key *find_key(const struct schema *schema, struct byt
 static void refuse_unknown(struct schema_context *c, const struct schema *schema,
                            const struct yaml_node *node)
 {
-    const char *names[MOST_KEYS];
+    const char *names[MAX_KEYS];
     size_t count = 0;
     struct buf list = {0};
 
-    for (size_t i = 0; i < schema->count && count < MOST_KEYS; i++) {
-        if (schema->keys[i].type == SCHEMA_LATER)
+    for (size_t i = 0; i < schema->count && count < MAX_KEYS; i++) {
+        if (schema->keys[i].type == SCHEMA_UNSUPPORTED)
             continue;
         buf_printf(&list, "%s%s", count ? ", " : "", schema->keys[i].name);
         names[count++] = schema->keys[i].name;

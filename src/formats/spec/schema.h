@@ -26,7 +26,7 @@ enum schema_type {
     SCHEMA_PAIRS,        /* const struct pair * and a count: a map with arbitrary keys */
     SCHEMA_MAP,          /* a nested struct, described by `sub` */
     SCHEMA_CUSTOM,       /* parsed by the `read` callback */
-    SCHEMA_LATER,        /* known, and refused as not available yet */
+    SCHEMA_UNSUPPORTED,  /* known, and refused as not available yet */
 };
 
 struct schema_context {
@@ -39,7 +39,7 @@ struct schema_context {
 struct schema_choice {
     const char *name;
     uint32_t value;
-    bool later; /* known, and refused as not available yet */
+    bool unsupported; /* known, and refused as not available yet */
 };
 
 struct schema_key {
@@ -88,7 +88,7 @@ void schema_read_value(struct schema_context *c, const struct schema_key *key,
                        const struct yaml_node *node, void *ret);
 
 /* True for the YAML spellings of false: false, no, off. */
-bool schema_is_no(struct bytes text);
+bool schema_is_false(struct bytes text);
 
 /* Lower case letters, digits and inner hyphens, 1 to 63 of them: a DNS label (RFC 1123), so that
  * every name works in NAME.service.DOMAIN. */

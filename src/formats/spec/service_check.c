@@ -29,7 +29,7 @@ static bool has_port(const struct service_spec *spec, struct bytes name)
     return false;
 }
 
-static bool is_among(struct bytes name, const struct bytes *list, uint32_t count)
+static bool is_in_list(struct bytes name, const struct bytes *list, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++) {
         if (bytes_equal(list[i], name))
@@ -94,8 +94,8 @@ static void check_variable(struct schema_context *c, const struct service_spec *
                memchr(v->arg.data, '@', v->arg.len)) {
         return; /* a service of a remote cluster is not a start dependency */
     } else if (bytes_equal_str(v->name, "endpoint") || bytes_equal_str(v->name, "mesh")) {
-        if (!is_among(v->arg, spec->needs, spec->needs_n) &&
-            !is_among(v->arg, spec->wants, spec->wants_n))
+        if (!is_in_list(v->arg, spec->needs, spec->needs_n) &&
+            !is_in_list(v->arg, spec->wants, spec->wants_n))
             spec_error(c->errors, at,
                        "${" BYTES_FMT "." BYTES_FMT
                        "}: not in needs or wants; list it in one of them",
@@ -109,8 +109,8 @@ static void check_variable(struct schema_context *c, const struct service_spec *
     }
 }
 
-static void check_text(struct schema_context *c, const struct service_spec *spec,
-                       const struct yaml_node *node, bool in_file)
+static void check_variables(struct schema_context *c, const struct service_spec *spec,
+                            const struct yaml_node *node, bool in_file)
 {
     struct variable v = {0};
     struct spec_at at = node->at;
@@ -124,15 +124,15 @@ static void check_text(struct schema_context *c, const struct service_spec *spec
     }
 }
 
-static void check_texts(struct schema_context *c, const struct service_spec *spec,
-                        const struct yaml_node *map, const char *key)
+static void check_list_variables(struct schema_context *c, const struct service_spec *spec,
+                                 const struct yaml_node *map, const char *key)
 {
     const struct yaml_node *texts = map ? yaml_get(map, key) : NULL;
 
     if (!texts)
         return;
     for (const struct yaml_node *item = texts->items; item; item = item->next)
-        check_text(c, spec, item, /* in_file= */ false);
+        check_variables(c, spec, item, /* in_file= */ false);
 }
 
 static void check_files(struct schema_context *c, const struct service_spec *spec,
@@ -145,18 +145,18 @@ static void check_files(struct schema_context *c, const struct service_spec *spe
         const struct yaml_node *reload = item->kind == YAML_MAP ? yaml_get(item, "reload") : NULL;
 
         if (text && text->kind == YAML_TEXT)
-            check_text(c, spec, text, /* in_file= */ true);
+            check_variables(c, spec, text, /* in_file= */ true);
         if (reload && reload->kind == YAML_LIST)
-            check_texts(c, spec, item, "reload");
+            check_list_variables(c, spec, item, "reload");
         if (reload && reload->kind == YAML_MAP)
-            check_texts(c, spec, reload, "exec");
+            check_list_variables(c, spec, reload, "exec");
     }
     file_keys_check(c, spec, document);
 }
 
 /* ---- data ---- */
 
-static bool has_data(const struct yaml_node *texts)
+static bool uses_data_variable(const struct yaml_node *texts)
 {
     for (const struct yaml_node *item = texts ? texts->items : NULL; item; item = item->next) {
         struct variable v = {0};
@@ -169,22 +169,23 @@ static bool has_data(const struct yaml_node *texts)
     return false;
 }
 
-static bool hook_has_data(const struct yaml_node *document, const char *key)
+static bool hook_uses_data(const struct yaml_node *document, const char *key)
 {
     const struct yaml_node *hook = yaml_get(document, key);
 
-    return hook && has_data(yaml_get(hook, "exec"));
+    return hook && uses_data_variable(yaml_get(hook, "exec"));
 }
 
 /* A service that uses a data directory is stateful by default. */
-static void settle_data(struct service_spec *spec, const struct yaml_node *document,
-                        const struct yaml_node *run)
+static void infer_data_kind(struct service_spec *spec, const struct yaml_node *document,
+                            const struct yaml_node *run)
 {
     if (spec->copies && (!spec->container.image.len || container_has_data(&spec->container)))
         spec->data = DATA_KIND_STATE;
     if (!yaml_get(document, "data") &&
-        (has_data(run ? yaml_get(run, "exec") : NULL) || has_data(yaml_get(document, "env")) ||
-         hook_has_data(document, "before_start") || hook_has_data(document, "before_stop") ||
+        (uses_data_variable(run ? yaml_get(run, "exec") : NULL) ||
+         uses_data_variable(yaml_get(document, "env")) ||
+         hook_uses_data(document, "before_start") || hook_uses_data(document, "before_stop") ||
          file_keys_have_data(spec) || container_has_data(&spec->container)))
         spec->data = DATA_KIND_STATE;
 }
@@ -230,15 +231,16 @@ static void check_env(struct schema_context *c, const struct yaml_node *document
 
 /* ---- health checks ---- */
 
-static void check_check(struct schema_context *c, const struct service_spec *spec,
-                        const struct yaml_node *document, const char *key, struct check_spec *check)
+static void check_health_check(struct schema_context *c, const struct service_spec *spec,
+                               const struct yaml_node *document, const char *key,
+                               struct check_spec *check)
 {
     const struct yaml_node *map = yaml_get(document, key);
 
     if (!check || !map || map->kind != YAML_MAP)
         return;
     check_program(c, map, key);
-    check_texts(c, spec, map, "exec");
+    check_list_variables(c, spec, map, "exec");
     if (check->kind == CHECK_KIND_NONE && !yaml_get(map, "ttl"))
         spec_error(c->errors, map->at,
                    "%s: has nothing to check; write one of http: /, tcp: PORTNAME, exec: [prog]",
@@ -264,7 +266,7 @@ static void check_needs(struct schema_context *c, const struct service_spec *spe
     if (!wants)
         return;
     for (const struct yaml_node *item = wants->items; item; item = item->next) {
-        if (is_among(item->text, spec->needs, spec->needs_n))
+        if (is_in_list(item->text, spec->needs, spec->needs_n))
             spec_error(c->errors, item->at, "wants: " BYTES_FMT " is already in needs: remove one",
                        BYTES_ARG(item->text));
         if (bytes_equal(item->text, spec->name))
@@ -312,21 +314,22 @@ void service_check(struct schema_context *c, struct service_spec *spec,
     check_program(c, dump, "backup.before");
     check_env(c, document);
     secret_keys_check(c, document);
-    check_check(c, spec, document, "check", &spec->check);
-    check_check(c, spec, document, "startup", (struct check_spec *)(uintptr_t)spec->startup);
-    check_check(c, spec, document, "liveness", (struct check_spec *)(uintptr_t)spec->liveness);
+    check_health_check(c, spec, document, "check", &spec->check);
+    check_health_check(c, spec, document, "startup", (struct check_spec *)(uintptr_t)spec->startup);
+    check_health_check(c, spec, document, "liveness",
+                       (struct check_spec *)(uintptr_t)spec->liveness);
     check_needs(c, spec, document);
-    check_texts(c, spec, run, "exec");
-    check_texts(c, spec, run, "function");
-    check_texts(c, spec, run, "args");
-    check_texts(c, spec, run, "hosts");
-    check_texts(c, spec, before, "exec");
-    check_texts(c, spec, after, "exec");
-    check_texts(c, spec, dump, "exec");
-    check_texts(c, spec, document, "env");
+    check_list_variables(c, spec, run, "exec");
+    check_list_variables(c, spec, run, "function");
+    check_list_variables(c, spec, run, "args");
+    check_list_variables(c, spec, run, "hosts");
+    check_list_variables(c, spec, before, "exec");
+    check_list_variables(c, spec, after, "exec");
+    check_list_variables(c, spec, dump, "exec");
+    check_list_variables(c, spec, document, "env");
     check_files(c, spec, document);
     artifact_keys_check(c, spec, document);
-    settle_data(spec, document, run);
+    infer_data_kind(spec, document, run);
     job_check(c, spec, document);
     mesh_check(c, spec, document);
     place_keys_check(c, spec, document);

@@ -17,18 +17,18 @@ struct file {
     struct graph *graph;     /* the `needs` edges; a vertex ID encodes the index in specs */
 };
 
-static struct ulid id_of(uint32_t number)
+static struct ulid index_to_id(uint32_t number)
 {
     return (struct ulid){.b = {[14] = (uint8_t)(number >> 8), [15] = (uint8_t)number}};
 }
 
-static uint32_t number_of(const struct ulid *id)
+static uint32_t id_to_index(const struct ulid *id)
 {
     return (uint32_t)(id->b[14] << 8 | id->b[15]);
 }
 
 /* Returns the index of the first service with this name, or f->count if there is none. */
-static uint32_t find(const struct file *f, struct bytes name)
+static uint32_t find_service(const struct file *f, struct bytes name)
 {
     const struct service_spec *spec = name_index_find(&f->names, name);
 
@@ -66,7 +66,7 @@ static void read_document(struct file *f, const struct yaml_node *document)
     service_check(f->c, spec, document);
     if (!spec->name.len)
         return;
-    uint32_t other = find(f, spec->name);
+    uint32_t other = find_service(f, spec->name);
 
     if (other < f->count)
         spec_error(f->c->errors, yaml_get(document, "service")->at,
@@ -83,7 +83,7 @@ static void report_cycle(struct file *f, struct graph_ids path, struct spec_at a
     struct buf names = {0};
 
     for (size_t i = 0; i < path.count; i++) {
-        const struct service_spec *spec = &f->specs[number_of(&path.ids[i])];
+        const struct service_spec *spec = &f->specs[id_to_index(&path.ids[i])];
 
         buf_printf(&names, "%s" BYTES_FMT, i ? " -> " : "", BYTES_ARG(spec->name));
     }
@@ -96,14 +96,14 @@ static void report_cycle(struct file *f, struct graph_ids path, struct spec_at a
 static void add_needs(struct file *f, uint32_t from)
 {
     const struct yaml_node *needs = yaml_get(f->documents[from], "needs");
-    struct ulid from_id = id_of(from);
+    struct ulid from_id = index_to_id(from);
 
     if (!needs)
         return;
     for (const struct yaml_node *item = needs->items; item; item = item->next) {
         struct yaml_node name = edge_keys_name(needs, item);
-        uint32_t to = find(f, name.text);
-        struct ulid to_id = id_of(to);
+        uint32_t to = find_service(f, name.text);
+        struct ulid to_id = index_to_id(to);
 
         if (to == f->count)
             continue; /* a service of another file */
@@ -124,7 +124,7 @@ static bool reaches_cycle(const struct file *f, uint32_t from, uint8_t *visits)
 
     visits[from] = ON_PATH;
     for (const struct yaml_node *item = needs ? needs->items : NULL; item; item = item->next) {
-        if (reaches_cycle(f, find(f, edge_keys_name(needs, item).text), visits))
+        if (reaches_cycle(f, find_service(f, edge_keys_name(needs, item).text), visits))
             return true;
     }
     visits[from] = NO_CYCLE;

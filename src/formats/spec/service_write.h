@@ -11,6 +11,6 @@ void service_write(struct buf *out, const struct service_spec *spec);
 
 /* Writes the first service of a daemon's response, with the count that it is currently scaled to. Returns false and
  * writes nothing if the response has no specification. */
-bool service_write_told(struct buf *out, const struct services *all);
+bool service_write_current(struct buf *out, const struct services *all);
 
 #endif

@@ -27,7 +27,7 @@ static const struct {
 
 #define COUNT (sizeof(signals) / sizeof(*signals))
 
-static bool skip(struct bytes *text, const char *prefix)
+static bool skip_prefix(struct bytes *text, const char *prefix)
 {
     size_t len = bytes_str(prefix).len;
 
@@ -37,7 +37,7 @@ static bool skip(struct bytes *text, const char *prefix)
     return true;
 }
 
-static uint8_t checked(uint64_t number)
+static uint8_t validate_number(uint64_t number)
 {
     for (size_t i = 0; i < COUNT; i++) {
         if (signals[i].number == number)
@@ -46,11 +46,11 @@ static uint8_t checked(uint64_t number)
     return number >= REALTIME_FIRST && number <= REALTIME_LAST ? (uint8_t)number : 0;
 }
 
-static uint8_t realtime(struct bytes rest, bool from_first)
+static uint8_t parse_realtime(struct bytes rest, bool from_first)
 {
     uint64_t offset = 0;
 
-    if (rest.len && (!skip(&rest, from_first ? "+" : "-") || units_whole(rest, &offset) ||
+    if (rest.len && (!skip_prefix(&rest, from_first ? "+" : "-") || units_integer(rest, &offset) ||
                      offset > REALTIME_LAST - REALTIME_FIRST))
         return 0;
     return (uint8_t)(from_first ? REALTIME_FIRST + offset : REALTIME_LAST - offset);
@@ -60,17 +60,17 @@ uint8_t signals_number(struct bytes name)
 {
     uint64_t number;
 
-    if (units_whole(name, &number) == 0)
-        return checked(number);
-    (void)skip(&name, "SIG");
-    if (skip(&name, "RTMIN"))
-        return realtime(name, /* from_first= */ true);
-    if (skip(&name, "RTMAX"))
-        return realtime(name, /* from_first= */ false);
+    if (units_integer(name, &number) == 0)
+        return validate_number(number);
+    (void)skip_prefix(&name, "SIG");
+    if (skip_prefix(&name, "RTMIN"))
+        return parse_realtime(name, /* from_first= */ true);
+    if (skip_prefix(&name, "RTMAX"))
+        return parse_realtime(name, /* from_first= */ false);
     for (size_t i = 0; i < COUNT; i++) {
         struct bytes rest = name;
 
-        if (skip(&rest, signals[i].name) && !rest.len)
+        if (skip_prefix(&rest, signals[i].name) && !rest.len)
             return signals[i].number;
     }
     return 0;

@@ -28,19 +28,19 @@ static int read_all(FILE *file, struct buf *out, struct spec_errors *errors)
 
 int spec_load(const char *path, struct buf *out, struct arena *mem, struct spec_errors *errors)
 {
-    bool standard = !strcmp(path, "-");
-    FILE *file = standard ? stdin : fopen(path, "rbe");
+    bool is_stdin = !strcmp(path, "-");
+    FILE *file = is_stdin ? stdin : fopen(path, "rbe");
     int result;
 
-    spec_errors_init(errors, standard ? "standard input" : path, (struct bytes){0}, mem);
+    spec_errors_init(errors, is_stdin ? "standard input" : path, (struct bytes){0}, mem);
     if (!file) {
         spec_error(errors, (struct spec_at){0}, "cannot be opened: %s", strerror(errno));
         return SPEC_BAD;
     }
     result = read_all(file, out, errors);
-    if (!standard)
+    if (!is_stdin)
         fclose(file);
-    encoding_make_plain(out);
+    encoding_to_utf8(out);
     errors->text = buf_bytes(out);
     return result;
 }

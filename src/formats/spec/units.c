@@ -6,25 +6,25 @@
 #include <string.h>
 
 /* The value must also fit when it is expressed in thousandths. */
-#define WHOLE_MAX (UINT64_MAX / 1000 - 1)
+#define INTEGER_MAX (UINT64_MAX / 1000 - 1)
 
 struct unit {
     const char *name;
     uint64_t size;
 };
 
-static int take_whole(struct bytes *text, uint64_t *ret)
+static int consume_integer(struct bytes *text, uint64_t *ret)
 {
     if (!text->len || !ascii_is_digit(text->data[0]))
         return UNITS_BAD;
-    return ascii_take_number(text, WHOLE_MAX, ret) ? 0 : UNITS_RANGE;
+    return ascii_take_number(text, INTEGER_MAX, ret) ? 0 : UNITS_RANGE;
 }
 
 /* Parses the leading number into thousandths, and advances *text past it. */
-static int take_millis(struct bytes *text, uint64_t *ret)
+static int consume_millis(struct bytes *text, uint64_t *ret)
 {
     uint64_t value;
-    int result = take_whole(text, &value);
+    int result = consume_integer(text, &value);
 
     if (result)
         return result;
@@ -45,15 +45,15 @@ static int take_millis(struct bytes *text, uint64_t *ret)
     return 0;
 }
 
-static uint8_t other_case(uint8_t c)
+static uint8_t swap_case(uint8_t c)
 {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ? c ^ 0x20 : c;
 }
 
 /* Matches the exact spelling, or all lower or all upper case: 64mib is unambiguous, while Mb may mean bits. */
-static bool is_called(struct bytes name, const char *unit)
+static bool matches_unit(struct bytes name, const char *unit)
 {
-    bool small = true, large = true;
+    bool all_lower = true, all_upper = true;
 
     if (bytes_equal_str(name, unit))
         return true;
@@ -62,24 +62,24 @@ static bool is_called(struct bytes name, const char *unit)
     for (size_t i = 0; i < name.len; i++) {
         uint8_t c = name.data[i];
 
-        if (c != (uint8_t)unit[i] && other_case(c) != (uint8_t)unit[i])
+        if (c != (uint8_t)unit[i] && swap_case(c) != (uint8_t)unit[i])
             return false;
-        small = small && !(c >= 'A' && c <= 'Z');
-        large = large && !(c >= 'a' && c <= 'z');
+        all_lower = all_lower && !(c >= 'A' && c <= 'Z');
+        all_upper = all_upper && !(c >= 'a' && c <= 'z');
     }
-    return small || large;
+    return all_lower || all_upper;
 }
 
 static const struct unit *find_unit(const struct unit *units, struct bytes name)
 {
     for (; units->name; units++) {
-        if (is_called(name, units->name))
+        if (matches_unit(name, units->name))
             return units;
     }
     return NULL;
 }
 
-static struct bytes skip_blanks(struct bytes text)
+static struct bytes skip_spaces(struct bytes text)
 {
     while (text.len && text.data[0] == ' ')
         text = bytes_of(text.data + 1, text.len - 1);
@@ -87,16 +87,16 @@ static struct bytes skip_blanks(struct bytes text)
 }
 
 /* Parses the leading number and its unit, and advances *text past them. *ret is the number times the unit's size. */
-static int take_with_unit(struct bytes *text, const struct unit *units,
-                          const struct unit **ret_unit, uint64_t *ret)
+static int consume_quantity(struct bytes *text, const struct unit *units,
+                            const struct unit **ret_unit, uint64_t *ret)
 {
     uint64_t millis, product;
     size_t len = 0;
-    int result = take_millis(text, &millis);
+    int result = consume_millis(text, &millis);
 
     if (result)
         return result;
-    *text = skip_blanks(*text);
+    *text = skip_spaces(*text);
     while (len < text->len && !ascii_is_digit(text->data[len]) && text->data[len] != ' ')
         len++;
     if (!len && millis)
@@ -107,15 +107,15 @@ static int take_with_unit(struct bytes *text, const struct unit *units,
     if (__builtin_mul_overflow(millis, (*ret_unit)->size, &product) || product % 1000)
         return UNITS_RANGE;
     *ret = product / 1000;
-    *text = skip_blanks(bytes_of(text->data + len, text->len - len));
+    *text = skip_spaces(bytes_of(text->data + len, text->len - len));
     return 0;
 }
 
-static int with_unit(struct bytes text, const struct unit *units, uint64_t *ret)
+static int parse_quantity(struct bytes text, const struct unit *units, uint64_t *ret)
 {
     const struct unit *unit;
     uint64_t value;
-    int result = take_with_unit(&text, units, &unit, &value);
+    int result = consume_quantity(&text, units, &unit, &value);
 
     if (result)
         return result;
@@ -125,10 +125,10 @@ static int with_unit(struct bytes text, const struct unit *units, uint64_t *ret)
     return 0;
 }
 
-int units_whole(struct bytes text, uint64_t *ret)
+int units_integer(struct bytes text, uint64_t *ret)
 {
     uint64_t value = 0;
-    int result = take_whole(&text, &value);
+    int result = consume_integer(&text, &value);
 
     if (result)
         return result;
@@ -163,7 +163,7 @@ int units_duration_us(struct bytes text, int64_t *ret)
 
     do { /* 1m30s: each unit is smaller than the one before it */
         const struct unit *unit;
-        int result = take_with_unit(&text, units, &unit, &part);
+        int result = consume_quantity(&text, units, &unit, &part);
 
         if (result)
             return result;
@@ -198,13 +198,13 @@ int units_size_bytes(struct bytes text, uint64_t *ret)
         {NULL, 0},
     };
 
-    return with_unit(text, units, ret);
+    return parse_quantity(text, units, ret);
 }
 
 int units_millis(struct bytes text, uint64_t *ret)
 {
     uint64_t millis = 0;
-    int result = take_millis(&text, &millis);
+    int result = consume_millis(&text, &millis);
 
     if (result)
         return result;
@@ -219,11 +219,11 @@ int units_millis(struct bytes text, uint64_t *ret)
     return 0;
 }
 
-int units_share_ppm(struct bytes text, uint32_t *ret)
+int units_percent_ppm(struct bytes text, uint32_t *ret)
 {
     static const struct unit percent[] = {{"%", 10000}, {NULL, 0}};
     uint64_t ppm;
-    int result = with_unit(text, percent, &ppm);
+    int result = parse_quantity(text, percent, &ppm);
 
     if (result)
         return result;
@@ -233,7 +233,7 @@ int units_share_ppm(struct bytes text, uint32_t *ret)
     return 0;
 }
 
-void units_print_share(struct buf *out, uint32_t ppm)
+void units_print_percent(struct buf *out, uint32_t ppm)
 {
     uint32_t decimals = ppm % 10000;
     int digits = 4;

@@ -15,15 +15,15 @@ enum {
     UNITS_RANGE = 4,   /* too large, or too precise to represent */
 };
 
-int units_whole(struct bytes text, uint64_t *ret);      /* an unsigned integer */
+int units_integer(struct bytes text, uint64_t *ret);    /* an unsigned integer */
 int units_duration_us(struct bytes text, int64_t *ret); /* us ms s m h d, or words; 1m30s */
 int units_size_bytes(struct bytes text,
                      uint64_t *ret);                /* B kB MB GB TB KiB MiB GiB TiB; Ki Mi Gi Ti */
 int units_millis(struct bytes text, uint64_t *ret); /* 0.5 or 500m: 500 */
-int units_share_ppm(struct bytes text, uint32_t *ret); /* 30%: 300000; 0% to 100% */
+int units_percent_ppm(struct bytes text, uint32_t *ret); /* 30%: 300000; 0% to 100% */
 
 /* Prints in the input syntax: 10 %, 99.95 %. */
-void units_print_share(struct buf *out, uint32_t ppm);
+void units_print_percent(struct buf *out, uint32_t ppm);
 /* Prints in the largest binary unit that is exact. */
 void units_print_size(struct buf *out, uint64_t bytes);
 /* Prints the exact duration in the input syntax: 10m, 90s, 1500ms. */

@@ -24,7 +24,7 @@ struct builder {
     uint32_t nodes;
 };
 
-static struct spec_at place(struct builder *b, struct fy_event *event)
+static struct spec_at track_position(struct builder *b, struct fy_event *event)
 {
     const struct fy_mark *mark = fy_event_start_mark(event);
 
@@ -35,23 +35,24 @@ static struct spec_at place(struct builder *b, struct fy_event *event)
 
 /* Returns the length of the non-ASCII space at offset `at`, or 0. Text copied from web pages and office documents
  * has these, and YAML does not treat them as whitespace. */
-static size_t odd_blank(struct bytes text, size_t at)
+static size_t unicode_space_len(struct bytes text, size_t at)
 {
-    static const char *const blanks[] = {"\u00a0", "\u2002", "\u2003", "\u2007",
+    static const char *const spaces[] = {"\u00a0", "\u2002", "\u2003", "\u2007",
                                          "\u2009", "\u200b", "\u202f", "\u3000"};
 
-    for (size_t i = 0; i < sizeof(blanks) / sizeof(*blanks); i++) {
-        size_t len = strlen(blanks[i]);
+    for (size_t i = 0; i < sizeof(spaces) / sizeof(*spaces); i++) {
+        size_t len = strlen(spaces[i]);
 
-        if (text.len - at >= len && memcmp(text.data + at, blanks[i], len) == 0)
+        if (text.len - at >= len && memcmp(text.data + at, spaces[i], len) == 0)
             return len;
     }
     return 0;
 }
 
-#define ODD_BLANK "non-ASCII whitespace, perhaps copied from a web page: replace it with a space"
+#define UNICODE_SPACE_ERROR                                                                        \
+    "non-ASCII whitespace, perhaps copied from a web page: replace it with a space"
 
-static int refuse_repeated(struct builder *b, const struct yaml_node *value)
+static int refuse_duplicate_key(struct builder *b, const struct yaml_node *value)
 {
     const struct yaml_node *first = name_index_add(&b->keys[b->depth - 1], b->key, value, b->mem);
 
@@ -63,7 +64,7 @@ static int refuse_repeated(struct builder *b, const struct yaml_node *value)
 }
 
 /* Links the node into the tree: as a document, a list item, or the value of the pending key. */
-static int attach(struct builder *b, struct yaml_node *node)
+static int attach_node(struct builder *b, struct yaml_node *node)
 {
     if (++b->nodes > YAML_MAX_NODES) {
         spec_error(b->errors, node->at, "more than %d values", YAML_MAX_NODES);
@@ -77,7 +78,7 @@ static int attach(struct builder *b, struct yaml_node *node)
     struct yaml_node *parent = b->open[b->depth - 1];
 
     if (parent->kind == YAML_MAP) {
-        if (refuse_repeated(b, node))
+        if (refuse_duplicate_key(b, node))
             return SPEC_BAD;
         node->key = b->key;
         node->key_at = b->key_at;
@@ -102,12 +103,12 @@ static int open_collection(struct builder *b, struct fy_event *event, enum yaml_
     struct yaml_node *node = arena_alloc(b->mem, sizeof(*node));
 
     node->kind = kind;
-    node->at = place(b, event);
+    node->at = track_position(b, event);
     if (expects_key(b)) {
         spec_error(b->errors, node->at, "a key must be a string, not %s", yaml_kind_name(kind));
         return SPEC_BAD;
     }
-    if (attach(b, node))
+    if (attach_node(b, node))
         return SPEC_BAD;
     if (b->depth == YAML_MAX_DEPTH) {
         spec_error(b->errors, node->at, "nested deeper than %d levels", YAML_MAX_DEPTH);
@@ -119,7 +120,7 @@ static int open_collection(struct builder *b, struct fy_event *event, enum yaml_
     return 0;
 }
 
-static bool means_nothing(struct bytes text, enum fy_scalar_style style)
+static bool is_null_scalar(struct bytes text, enum fy_scalar_style style)
 {
     return style == FYSS_PLAIN &&
            (!text.len || bytes_equal_str(text, "~") || bytes_equal_str(text, "null"));
@@ -136,7 +137,7 @@ static struct bytes raw_text(const struct builder *b, struct fy_token *token)
 }
 
 /* Replaces each doubled single quote by one. */
-static struct bytes halve_quotes(struct builder *b, struct bytes raw)
+static struct bytes unescape_quotes(struct builder *b, struct bytes raw)
 {
     uint8_t *text = arena_alloc(b->mem, raw.len);
     size_t len = 0;
@@ -158,10 +159,10 @@ static int scalar_text(struct builder *b, struct fy_event *event, struct bytes *
 
     if (fy_token_scalar_style(token) == FYSS_SINGLE_QUOTED && raw.len &&
         memchr(raw.data, '\'', raw.len)) {
-        *ret = halve_quotes(b, raw);
+        *ret = unescape_quotes(b, raw);
         if (!memchr(raw.data, '\n', raw.len) && !memchr(raw.data, '\r', raw.len))
             return 0;
-        spec_error(b->errors, place(b, event),
+        spec_error(b->errors, track_position(b, event),
                    "a multi-line string that contains ' must be in double quotes");
         return SPEC_BAD;
     }
@@ -174,7 +175,7 @@ static int scalar_text(struct builder *b, struct fy_event *event, struct bytes *
 static int add_scalar(struct builder *b, struct fy_event *event)
 {
     enum fy_scalar_style style = fy_token_scalar_style(event->scalar.value);
-    struct spec_at at = place(b, event);
+    struct spec_at at = track_position(b, event);
     struct bytes text;
 
     if (scalar_text(b, event, &text))
@@ -183,8 +184,8 @@ static int add_scalar(struct builder *b, struct fy_event *event)
         spec_error(b->errors, at, "a string cannot contain a NUL character");
         return SPEC_BAD;
     }
-    if (expects_key(b) && odd_blank(text, 0)) {
-        spec_error(b->errors, at, ODD_BLANK);
+    if (expects_key(b) && unicode_space_len(text, 0)) {
+        spec_error(b->errors, at, UNICODE_SPACE_ERROR);
         return SPEC_BAD;
     }
     if (expects_key(b)) {
@@ -195,23 +196,23 @@ static int add_scalar(struct builder *b, struct fy_event *event)
     }
     struct yaml_node *node = arena_alloc(b->mem, sizeof(*node));
 
-    node->kind = means_nothing(text, style) ? YAML_NULL : YAML_TEXT;
+    node->kind = is_null_scalar(text, style) ? YAML_NULL : YAML_TEXT;
     node->at = at;
     node->text = text;
     node->block = style == FYSS_LITERAL || style == FYSS_FOLDED;
     node->plain = style == FYSS_PLAIN;
-    return attach(b, node);
+    return attach_node(b, node);
 }
 
-static int refuse_decoration(struct builder *b, struct fy_event *event)
+static int refuse_anchor_or_tag(struct builder *b, struct fy_event *event)
 {
     if (event->type == FYET_ALIAS || fy_event_get_anchor_token(event)) {
-        spec_error(b->errors, place(b, event),
+        spec_error(b->errors, track_position(b, event),
                    "anchors (&) and aliases (*) are not supported: write the value out");
         return SPEC_BAD;
     }
     if (fy_event_get_tag_token(event)) {
-        spec_error(b->errors, place(b, event), "tags (!) are not supported: remove it");
+        spec_error(b->errors, track_position(b, event), "tags (!) are not supported: remove it");
         return SPEC_BAD;
     }
     return 0;
@@ -221,16 +222,16 @@ static int add_event(struct builder *b, struct fy_event *event)
 {
     switch (event->type) {
     case FYET_DOCUMENT_START:
-        place(b, event);
+        track_position(b, event);
         return 0;
     case FYET_ALIAS:
-        return refuse_decoration(b, event);
+        return refuse_anchor_or_tag(b, event);
     case FYET_SCALAR:
-        return refuse_decoration(b, event) ? SPEC_BAD : add_scalar(b, event);
+        return refuse_anchor_or_tag(b, event) ? SPEC_BAD : add_scalar(b, event);
     case FYET_MAPPING_START:
-        return refuse_decoration(b, event) ? SPEC_BAD : open_collection(b, event, YAML_MAP);
+        return refuse_anchor_or_tag(b, event) ? SPEC_BAD : open_collection(b, event, YAML_MAP);
     case FYET_SEQUENCE_START:
-        return refuse_decoration(b, event) ? SPEC_BAD : open_collection(b, event, YAML_LIST);
+        return refuse_anchor_or_tag(b, event) ? SPEC_BAD : open_collection(b, event, YAML_LIST);
     case FYET_MAPPING_END:
     case FYET_SEQUENCE_END:
         if (b->depth) {
@@ -247,7 +248,7 @@ static int add_event(struct builder *b, struct fy_event *event)
 
 /* True if `at` is the brace of a "${". Inside [] or {} an unquoted brace opens a map, and libfyaml then reports a
  * missing comma. */
-static bool after_dollar(struct bytes text, struct spec_at at)
+static bool is_variable_brace(struct bytes text, struct spec_at at)
 {
     size_t i = 0;
     uint32_t line = 1, column = 1;
@@ -261,13 +262,13 @@ static bool after_dollar(struct bytes text, struct spec_at at)
 
 /* Finds the last non-ASCII space in the line of an error or the line before it. After a key, such a space joins the
  * key and its value into one scalar. */
-static bool find_odd_blank(struct bytes text, struct spec_at error, struct spec_at *ret)
+static bool find_unicode_space(struct bytes text, struct spec_at error, struct spec_at *ret)
 {
     struct spec_at at = {1, 1};
     bool found = false;
 
     for (size_t i = 0; i < text.len && at.line <= error.line; i++) {
-        if (at.line + 1 >= error.line && odd_blank(text, i)) {
+        if (at.line + 1 >= error.line && unicode_space_len(text, i)) {
             *ret = at;
             found = true;
         }
@@ -287,11 +288,11 @@ static void report_syntax(struct fy_diag *diag, struct bytes text, struct spec_e
 
     if (first && first->line > 0 && first->column > 0)
         at = (struct spec_at){(uint32_t)first->line, (uint32_t)first->column};
-    struct spec_at blank;
+    struct spec_at space_at;
 
-    if (find_odd_blank(text, at, &blank))
-        spec_error(errors, blank, ODD_BLANK);
-    else if (at.line && after_dollar(text, at))
+    if (find_unicode_space(text, at, &space_at))
+        spec_error(errors, space_at, UNICODE_SPACE_ERROR);
+    else if (at.line && is_variable_brace(text, at))
         spec_error(errors, (struct spec_at){at.line, at.column - 1},
                    "inside [ ] and { } a variable must be quoted: write \"${...}\"");
     else
@@ -310,7 +311,7 @@ static int read_events(struct fy_parser *parser, struct builder *b)
     return result;
 }
 
-static int parse(struct builder *b, struct fy_diag *diag)
+static int run_parser(struct builder *b, struct fy_diag *diag)
 {
     /* libfyaml collects its errors instead of printing them, so that this file chooses which one to report. */
     struct fy_parse_cfg config = {.flags = FYPCF_QUIET | FYPCF_JSON_NONE, .diag = diag};
@@ -351,7 +352,7 @@ int yaml_parse(struct yaml_node **ret, struct bytes text, struct arena *mem,
         return -1;
     fy_diag_set_collect_errors(diag, true);
     b.documents_end = &b.documents;
-    int result = parse(&b, diag);
+    int result = run_parser(&b, diag);
 
     fy_diag_destroy(diag);
     if (!result)

@@ -3,7 +3,7 @@
 #include "lib/base/ascii.h"
 #include "lib/base/json_writer.h"
 
-static size_t digits(struct bytes text, size_t at)
+static size_t count_digits(struct bytes text, size_t at)
 {
     size_t from = at;
 
@@ -15,21 +15,21 @@ static size_t digits(struct bytes text, size_t at)
 /* Follows RFC 8259, so 007, +1, .5 and 0x10 are strings. */
 static bool is_number(struct bytes text)
 {
-    size_t at = text.len && text.data[0] == '-', whole = digits(text, at);
-    bool right = whole == 1 || (whole > 1 && text.data[at] != '0');
+    size_t at = text.len && text.data[0] == '-', int_digits = count_digits(text, at);
+    bool valid = int_digits == 1 || (int_digits > 1 && text.data[at] != '0');
 
-    at += whole;
-    if (right && at < text.len && text.data[at] == '.') {
-        right = digits(text, at + 1) > 0;
-        at += 1 + digits(text, at + 1);
+    at += int_digits;
+    if (valid && at < text.len && text.data[at] == '.') {
+        valid = count_digits(text, at + 1) > 0;
+        at += 1 + count_digits(text, at + 1);
     }
-    if (right && at < text.len && (text.data[at] | 0x20) == 'e') {
+    if (valid && at < text.len && (text.data[at] | 0x20) == 'e') {
         at++;
         at += at < text.len && (text.data[at] == '+' || text.data[at] == '-');
-        right = digits(text, at) > 0;
-        at += digits(text, at);
+        valid = count_digits(text, at) > 0;
+        at += count_digits(text, at);
     }
-    return right && at == text.len;
+    return valid && at == text.len;
 }
 
 static void print_scalar(struct buf *out, const struct yaml_node *node)

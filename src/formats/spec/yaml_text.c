@@ -8,7 +8,7 @@ struct cursor {
     struct spec_at where;
 };
 
-static size_t claimed_len(uint8_t first)
+static size_t len_from_lead_byte(uint8_t first)
 {
     if (first < 0x80)
         return 1;
@@ -21,7 +21,7 @@ static size_t claimed_len(uint8_t first)
 static size_t utf8_len(const struct cursor *c)
 {
     const uint8_t *p = c->text.data + c->at;
-    size_t len = claimed_len(p[0]);
+    size_t len = len_from_lead_byte(p[0]);
 
     if (!len || len > c->text.len - c->at)
         return 0;

@@ -7,8 +7,8 @@
  * keyword of YAML 1.1. */
 static bool is_plain(struct bytes text)
 {
-    static const char *const taken[] = {"null", "Null", "NULL", "true", "false", "yes",
-                                        "no",   "on",   "off",  "y",    "n"};
+    static const char *const keywords[] = {"null", "Null", "NULL", "true", "false", "yes",
+                                           "no",   "on",   "off",  "y",    "n"};
 
     for (size_t i = 0; i < text.len; i++) {
         uint8_t c = text.data[i];
@@ -17,8 +17,8 @@ static bool is_plain(struct bytes text)
         if (!letter && (i == 0 || !(ascii_is_digit(c) || c == '-' || c == '_' || c == '.')))
             return false;
     }
-    for (size_t i = 0; i < sizeof(taken) / sizeof(taken[0]); i++) {
-        if (bytes_equal_str(text, taken[i]))
+    for (size_t i = 0; i < sizeof(keywords) / sizeof(keywords[0]); i++) {
+        if (bytes_equal_str(text, keywords[i]))
             return false;
     }
     return text.len > 0;
@@ -50,9 +50,9 @@ void yaml_write(struct buf *out, struct bytes text)
 }
 
 /* True if the string contains a newline and a literal block can represent it exactly. */
-static bool is_block(struct bytes text)
+static bool fits_literal_block(struct bytes text)
 {
-    bool several = false;
+    bool has_newline = false;
     uint32_t control;
 
     if (text.len < 2 || text.data[0] == ' ' || text.data[0] == '\n' ||
@@ -61,27 +61,27 @@ static bool is_block(struct bytes text)
     for (size_t i = 0; i < text.len; i++) {
         if (text.data[i] != '\n' && controls_at(text, i, &control))
             return false;
-        several = several || text.data[i] == '\n';
+        has_newline = has_newline || text.data[i] == '\n';
     }
-    return several;
+    return has_newline;
 }
 
 void yaml_write_lines(struct buf *out, struct bytes text, const char *indent)
 {
-    bool begins = true; /* empty lines get no indent */
+    bool at_line_start = true; /* empty lines get no indent */
 
-    if (!is_block(text)) {
+    if (!fits_literal_block(text)) {
         yaml_write(out, text);
         buf_byte(out, '\n');
         return;
     }
     buf_str(out, text.data[text.len - 1] == '\n' ? "|\n" : "|-\n");
     for (size_t i = 0; i < text.len; i++) {
-        if (begins && text.data[i] != '\n')
+        if (at_line_start && text.data[i] != '\n')
             buf_str(out, indent);
         buf_byte(out, text.data[i]);
-        begins = text.data[i] == '\n';
+        at_line_start = text.data[i] == '\n';
     }
-    if (!begins)
+    if (!at_line_start)
         buf_byte(out, '\n');
 }

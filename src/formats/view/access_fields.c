@@ -6,7 +6,7 @@
 #include "core/wire/text.h"
 
 /* Frees the buffer. Invalid UTF-8 is replaced, because the name of a KV key can be any bytes. */
-static json_t *text_of(struct buf *raw)
+static json_t *buf_into_json(struct buf *raw)
 {
     struct arena mem = {0};
     struct bytes text = wire_text_make(&mem, buf_bytes(raw), 4 * raw->len);
@@ -28,7 +28,7 @@ static json_t *rules_as_objects(const void *item)
         access_print_object(&on, &role->rules[i].on);
         json_array_append_new(array,
                               json_pack("{s:s, s:o}", "may", access_right_name(role->rules[i].may),
-                                        "on", text_of(&on)));
+                                        "on", buf_into_json(&on)));
     }
     return array;
 }
@@ -42,15 +42,15 @@ static json_t *rules_as_text(const void *item)
         buf_str(&text, i ? ", " : "");
         access_print_rule(&text, &role->rules[i]);
     }
-    return text_of(&text);
+    return buf_into_json(&text);
 }
 
 static const struct column role_items[] = {
     {.name = "name", .title = "ROLE", .field = "name"},
     {.name = "label", .title = "CALLED", .wide = true, .field = "label"},
     {.name = "includes", .title = "INCLUDES", .field = "includes"},
-    {.name = "rules", .as = COLUMN_MADE, .make = rules_as_objects},
-    {.title = "RULES", .as = COLUMN_MADE, .make = rules_as_text},
+    {.name = "rules", .as = COLUMN_COMPUTED, .make = rules_as_objects},
+    {.title = "RULES", .as = COLUMN_COMPUTED, .make = rules_as_text},
     {.name = "limits", .title = "LIMITS", .wide = true, .field = "limits"},
     {.name = "policy", .field = "policy"},
     {.name = "description", .title = "DESCRIPTION", .wide = true, .field = "description"},

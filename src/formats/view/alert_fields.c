@@ -17,7 +17,7 @@ static json_t *alert_state(const void *item)
 static const struct column alert_items[] = {
     {.name = "id", .title = "ID", .field = "id"},
     {.name = "severity", .title = "SEVERITY", .field = "severity"},
-    {.name = "state", .title = "STATE", .as = COLUMN_MADE, .make = alert_state},
+    {.name = "state", .title = "STATE", .as = COLUMN_COMPUTED, .make = alert_state},
     {.name = "acknowledged_by", .title = "BY", .field = "acked_by"},
     {.name = "rule", .title = "RULE", .field = "rule"},
     {.name = "subject", .title = "SUBJECT", .field = "subject"},
@@ -56,7 +56,7 @@ static void put_name(struct buf *out, const char *name)
         buf_byte(out, *name == '_' ? '-' : (uint8_t)*name);
 }
 
-static json_t *text_of(struct buf *text)
+static json_t *buf_into_json(struct buf *text)
 {
     json_t *ret = json_stringn((const char *)text->data, text->len);
 
@@ -75,7 +75,7 @@ static json_t *flow_when(const void *item)
         buf_printf(&text, "alert " BYTES_FMT, BYTES_ARG(f->rule));
     else
         put_name(&text, heal_trouble_name(f->trouble));
-    return text_of(&text);
+    return buf_into_json(&text);
 }
 
 /* "restart 60s, move 60s" */
@@ -92,7 +92,7 @@ static json_t *flow_steps(const void *item)
         buf_byte(&text, ' ');
         duration_print_ms(&text, f->steps[i].within_ms);
     }
-    return text_of(&text);
+    return buf_into_json(&text);
 }
 
 static json_t *flow_budget(const void *item)
@@ -104,7 +104,7 @@ static json_t *flow_budget(const void *item)
         return json_null();
     buf_printf(&text, "%u in ", f->budget);
     duration_print_ms(&text, f->per_ms);
-    return text_of(&text);
+    return buf_into_json(&text);
 }
 
 static const struct column heal_items[] = {
@@ -122,8 +122,8 @@ COLUMNS(heal, heal_info);
 static const struct column heal_flow_items[] = {
     {.name = "name", .title = "FLOW", .field = "name"},
     {.name = "off", .title = "OFF", .field = "off"},
-    {.name = "when", .title = "WHEN", .as = COLUMN_MADE, .make = flow_when},
-    {.name = "steps", .title = "STEPS", .as = COLUMN_MADE, .make = flow_steps},
-    {.name = "budget", .title = "BUDGET", .as = COLUMN_MADE, .make = flow_budget},
+    {.name = "when", .title = "WHEN", .as = COLUMN_COMPUTED, .make = flow_when},
+    {.name = "steps", .title = "STEPS", .as = COLUMN_COMPUTED, .make = flow_steps},
+    {.name = "budget", .title = "BUDGET", .as = COLUMN_COMPUTED, .make = flow_budget},
 };
 COLUMNS(heal_flow, heal_flow);

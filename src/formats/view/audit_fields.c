@@ -45,7 +45,7 @@ COLUMNS(residency_item, residency_item);
 
 /* ---- log lines: an item is a pointer to a json_t pointer ---- */
 
-static json_t *member(const void *item, const char *name)
+static json_t *get_json_member(const void *item, const char *name)
 {
     json_t *value = json_object_get(*(json_t *const *)item, name);
 
@@ -55,7 +55,7 @@ static json_t *member(const void *item, const char *name)
 #define MEMBER(name)                                                                               \
     static json_t *name##_of(const void *item)                                                     \
     {                                                                                              \
-        return member(item, #name);                                                                \
+        return get_json_member(item, #name);                                                       \
     }
 MEMBER(time)
 MEMBER(host)
@@ -73,7 +73,7 @@ static json_t *objects_of(const void *item)
 {
     const json_t *others = json_object_get(*(json_t *const *)item, "others");
     size_t n = json_array_size(others);
-    json_t *list = json_pack("[o]", member(item, "object"));
+    json_t *list = json_pack("[o]", get_json_member(item, "object"));
 
     for (size_t i = 0; i < n && i + 1 < OBJECTS_SHOWN; i++)
         json_array_append(list, json_array_get(others, i));
@@ -85,7 +85,7 @@ static json_t *objects_of(const void *item)
 static json_t *remark_of(const void *item)
 {
     const json_t *line = *(json_t *const *)item;
-    const char *right = json_string_value(json_object_get(line, "right"));
+    const char *permission = json_string_value(json_object_get(line, "right"));
     const char *result = json_string_value(json_object_get(line, "result"));
     json_int_t count = json_integer_value(json_object_get(line, "count"));
     json_int_t kept_from = json_integer_value(json_object_get(line, "kept_from"));
@@ -95,22 +95,30 @@ static json_t *remark_of(const void *item)
     if (kept_from)
         return json_sprintf("the log begins with line %lld", kept_from);
     if (json_object_get(line, "why"))
-        return member(item, "why");
-    if (right && result && bytes_equal_str(bytes_str(result), "refused"))
-        return json_sprintf("lacks the permission %s", right);
-    return member(item, "detail");
+        return get_json_member(item, "why");
+    if (permission && result && bytes_equal_str(bytes_str(result), "refused"))
+        return json_sprintf("lacks the permission %s", permission);
+    return get_json_member(item, "detail");
 }
 
-#define MADE(heading, function, only_wide)                                                         \
+#define COMPUTED(heading, function, only_wide)                                                     \
     {                                                                                              \
-        .title = (heading), .as = COLUMN_MADE, .make = function##_of, .wide = (only_wide)          \
+        .title = (heading), .as = COLUMN_COMPUTED, .make = function##_of, .wide = (only_wide)      \
     }
 static const struct column line_items[] = {
-    MADE("TIME", time, false),      MADE("HOST", host, false),        MADE("LINE", n, true),
-    MADE("WHO", who, false),        MADE("ACCESSOR", accessor, true), MADE("FROM", from, false),
-    MADE("VERB", verb, false),      MADE("OBJECT", objects, false),   MADE("RESULT", result, false),
-    MADE("REMARK", remark, false),  MADE("RULE", rule, true),         MADE("TRACE", trace, true),
-    MADE("COMMAND", command, true),
+    COMPUTED("TIME", time, false),
+    COMPUTED("HOST", host, false),
+    COMPUTED("LINE", n, true),
+    COMPUTED("WHO", who, false),
+    COMPUTED("ACCESSOR", accessor, true),
+    COMPUTED("FROM", from, false),
+    COMPUTED("VERB", verb, false),
+    COMPUTED("OBJECT", objects, false),
+    COMPUTED("RESULT", result, false),
+    COMPUTED("REMARK", remark, false),
+    COMPUTED("RULE", rule, true),
+    COMPUTED("TRACE", trace, true),
+    COMPUTED("COMMAND", command, true),
 };
 static const struct wire_struct line_struct = {.size = sizeof(json_t *)};
 static COLUMNS(line, line);

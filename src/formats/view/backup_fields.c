@@ -3,7 +3,7 @@
 #include "core/wire/gen/backup.h"
 #include "lib/base/duration.h"
 
-static json_t *age(const void *item)
+static json_t *make_age(const void *item)
 {
     const struct backup_info *info = item;
     struct buf text = {0};
@@ -17,7 +17,7 @@ static json_t *age(const void *item)
     return value;
 }
 
-static json_t *age_ms(const void *item)
+static json_t *make_age_ms(const void *item)
 {
     const struct backup_info *info = item;
 
@@ -25,7 +25,7 @@ static json_t *age_ms(const void *item)
 }
 
 /* Without a request there is no outcome. */
-static json_t *outcome(const void *item)
+static json_t *make_outcome(const void *item)
 {
     const struct backup_info *info = item;
 
@@ -38,8 +38,8 @@ static const struct column backup_items[] = {
     {.name = "slot", .title = "SLOT", .field = "slot"},
     {.name = "host", .title = "HOST", .field = "host"},
     {.name = "state", .title = "STATE", .field = "state"},
-    {.title = "AGE", .as = COLUMN_MADE, .make = age},
-    {.name = "age_ms", .as = COLUMN_MADE, .make = age_ms},
+    {.title = "AGE", .as = COLUMN_COMPUTED, .make = make_age},
+    {.name = "age_ms", .as = COLUMN_COMPUTED, .make = make_age_ms},
     {.name = "saved", .title = "SAVED", .field = "saved_ms", .as = COLUMN_TIME, .wide = true},
     {.name = "next", .title = "NEXT", .field = "next_ms", .as = COLUMN_TIME, .wide = true},
     {.name = "snapshot", .title = "SNAPSHOT", .field = "snapshot"},
@@ -48,7 +48,7 @@ static const struct column backup_items[] = {
     {.name = "repository", .title = "REPOSITORY", .field = "repository"},
     {.name = "message", .title = "MESSAGE", .field = "message"},
     {.name = "request", .field = "request"},
-    {.name = "outcome", .as = COLUMN_MADE, .make = outcome},
+    {.name = "outcome", .as = COLUMN_COMPUTED, .make = make_outcome},
     {.name = "result", .title = "LAST REQUEST", .field = "result", .wide = true},
 };
 COLUMNS(backup, backup_info);

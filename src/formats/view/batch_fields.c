@@ -14,7 +14,7 @@ static const struct column step_items[] = {
     {.name = "at", .title = "AT", .field = "at_ms", .as = COLUMN_TIME},
     {.name = "node", .field = "node"},
     {.name = "node_name", .field = "node_name"},
-    {.title = "NODE", .as = COLUMN_MADE, .make = step_node},
+    {.title = "NODE", .as = COLUMN_COMPUTED, .make = step_node},
     {.name = "why", .title = "WHY", .field = "why"},
 };
 static COLUMNS(step, command_step);
@@ -43,7 +43,7 @@ static const struct column command_items[] = {
 COLUMNS(command, command_info);
 
 /* Formats the chain of causes: "apply by ana < batch by ana". */
-static json_t *blame_because(const void *item)
+static json_t *format_cause_chain(const void *item)
 {
     const struct blame_entry *e = item;
     struct buf text = {0};
@@ -63,7 +63,7 @@ static const struct column blame_items[] = {
     {.name = "kind", .title = "KIND", .wide = true, .field = "kind"},
     {.name = "cause", .title = "CAUSE", .wide = true, .field = "cause"},
     {.name = "chain", .field = "chain"},
-    {.title = "BECAUSE OF", .as = COLUMN_MADE, .make = blame_because},
+    {.title = "BECAUSE OF", .as = COLUMN_COMPUTED, .make = format_cause_chain},
     {.name = "what", .title = "WHAT", .field = "what"},
 };
 COLUMNS(blame, blame_entry);

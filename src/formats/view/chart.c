@@ -12,7 +12,7 @@
 
 /* ---- numbers ---- */
 
-static void bytes_figure(struct buf *out, uint64_t value)
+static void print_byte_size(struct buf *out, uint64_t value)
 {
     static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB", "PiB"};
     size_t i = 0;
@@ -27,43 +27,43 @@ static void bytes_figure(struct buf *out, uint64_t value)
 }
 
 /* Rounds for display: to at most three decimals below 1, one decimal below 100, and none from 100 on. */
-static uint64_t rounded(uint64_t thousandths, enum figure_unit unit)
+static uint64_t round_for_display(uint64_t thousandths, enum figure_unit unit)
 {
     /* 0.699 % is false precision for seven clock ticks. */
-    uint64_t least = unit == FIGURE_UNIT_PERCENT ? 10 : 1;
-    uint64_t to = thousandths < 1000 ? least : thousandths < 100000 ? 100 : 1000;
+    uint64_t min_step = unit == FIGURE_UNIT_PERCENT ? 10 : 1;
+    uint64_t step = thousandths < 1000 ? min_step : thousandths < 100000 ? 100 : 1000;
 
-    return (thousandths + to / 2) / to * to;
+    return (thousandths + step / 2) / step * step;
 }
 
 void chart_metric(struct buf *out, enum figure_unit unit, uint64_t value)
 {
-    static const char *const behind[] = {[FIGURE_UNIT_COUNT] = "",
-                                         [FIGURE_UNIT_PERCENT] = " %",
-                                         [FIGURE_UNIT_PER_SECOND] = "/s",
-                                         [FIGURE_UNIT_MS] = " ms"};
+    static const char *const suffixes[] = {[FIGURE_UNIT_COUNT] = "",
+                                           [FIGURE_UNIT_PERCENT] = " %",
+                                           [FIGURE_UNIT_PER_SECOND] = "/s",
+                                           [FIGURE_UNIT_MS] = " ms"};
 
     if (unit == FIGURE_UNIT_BYTES || unit == FIGURE_UNIT_BYTES_PER_SECOND) {
-        bytes_figure(out, value);
+        print_byte_size(out, value);
         buf_str(out, unit == FIGURE_UNIT_BYTES ? "" : "/s");
         return;
     }
-    view_metric(out, unit, rounded(value, unit));
-    if ((size_t)unit < sizeof(behind) / sizeof(behind[0]))
-        buf_str(out, behind[unit]);
+    view_metric(out, unit, round_for_display(value, unit));
+    if ((size_t)unit < sizeof(suffixes) / sizeof(suffixes[0]))
+        buf_str(out, suffixes[unit]);
 }
 
 /* ---- drawing ---- */
 
-struct range { /* summary of one series */
+struct series_summary { /* summary of one series */
     uint64_t largest, last, sum;
     uint32_t n;
 };
 
 /* Samples are stored as value + 1, and 0 means no sample. */
-static struct range range_of(const struct history_values_series *s)
+static struct series_summary summarize_series(const struct history_values_series *s)
 {
-    struct range r = {0};
+    struct series_summary r = {0};
 
     for (uint32_t i = 0; i < s->values_n; i++) {
         if (!s->values[i])
@@ -76,8 +76,8 @@ static struct range range_of(const struct history_values_series *s)
     return r;
 }
 
-static void title(struct buf *out, const struct history_values_series *s, const struct range *r,
-                  bool ahead)
+static void print_title(struct buf *out, const struct history_values_series *s,
+                        const struct series_summary *r, bool ahead)
 {
     safe_line(out, s->series);
     if (r->n == 0) {
@@ -94,7 +94,7 @@ static void title(struct buf *out, const struct history_values_series *s, const 
     buf_byte(out, '\n');
 }
 
-static void label(struct buf *out, enum figure_unit unit, uint64_t value, bool shown)
+static void print_y_label(struct buf *out, enum figure_unit unit, uint64_t value, bool shown)
 {
     struct buf text = {0};
 
@@ -105,7 +105,7 @@ static void label(struct buf *out, enum figure_unit unit, uint64_t value, bool s
 }
 
 /* Returns how much of this line's height the value fills, from 0 to LEVELS. */
-static unsigned filled(uint64_t value, uint64_t largest, unsigned line)
+static unsigned fill_level(uint64_t value, uint64_t largest, unsigned line)
 {
     uint64_t all = CHART_HEIGHT * LEVELS;
     uint64_t level = largest >> 48 ? (value >> 16) * all / (largest >> 16) : value * all / largest;
@@ -116,7 +116,7 @@ static unsigned filled(uint64_t value, uint64_t largest, unsigned line)
     return level <= below ? 0 : level - below >= LEVELS ? LEVELS : (unsigned)(level - below);
 }
 
-static void cell(struct buf *out, unsigned level, bool blocks)
+static void draw_cell(struct buf *out, unsigned level, bool blocks)
 {
     static const char *const eighths[] = {" ", "▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"};
 
@@ -129,12 +129,12 @@ static void cell(struct buf *out, unsigned level, bool blocks)
 static void draw_line(struct buf *out, const struct history_values_series *s, uint64_t largest,
                       unsigned line, unsigned width, bool blocks)
 {
-    label(out, s->unit, line ? largest : 0, line == CHART_HEIGHT - 1 || line == 0);
+    print_y_label(out, s->unit, line ? largest : 0, line == CHART_HEIGHT - 1 || line == 0);
     for (unsigned x = 0; x < width; x++) {
         uint32_t step = (uint32_t)((uint64_t)x * s->values_n / width);
 
         if (s->values[step])
-            cell(out, filled(s->values[step] - 1, largest, line), blocks);
+            draw_cell(out, fill_level(s->values[step] - 1, largest, line), blocks);
         else
             buf_str(out, line == 0 ? "." : " "); /* distinguish a gap from 0 */
     }
@@ -144,7 +144,7 @@ static void draw_line(struct buf *out, const struct history_values_series *s, ui
 }
 
 /* Prints "16:05" for 2026-12-23T16:05:00.000Z, after the date if `day` is set. */
-static void time_of(struct buf *out, int64_t wall_ms, bool day)
+static void print_time(struct buf *out, int64_t wall_ms, bool day)
 {
     struct rfc3339 t = rfc3339_text(wall_ms);
 
@@ -153,14 +153,14 @@ static void time_of(struct buf *out, int64_t wall_ms, bool day)
     buf_printf(out, "%.5s", t.s + 11);
 }
 
-static void axis(struct buf *out, const struct history_values *h, unsigned width)
+static void draw_time_axis(struct buf *out, const struct history_values *h, unsigned width)
 {
     int64_t to_ms = h->from_ms + (int64_t)h->step_ms * h->steps;
     bool days = to_ms - h->from_ms > 86400000;
     struct buf from = {0}, to = {0};
 
-    time_of(&from, h->from_ms, days);
-    time_of(&to, to_ms, days);
+    print_time(&from, h->from_ms, days);
+    print_time(&to, to_ms, days);
     buf_str(&to, " UTC");
     buf_printf(out, "%*s%-*s%s\n", CHART_LABEL, "",
                (int)(width > to.len ? width - to.len : from.len + 1), buf_cstr(&from),
@@ -169,21 +169,21 @@ static void axis(struct buf *out, const struct history_values *h, unsigned width
     buf_deinit(&to);
 }
 
-static void draw(struct buf *out, const struct history_values *h, unsigned columns, bool blocks,
-                 bool ahead)
+static void draw_charts(struct buf *out, const struct history_values *h, unsigned columns,
+                        bool blocks, bool ahead)
 {
     unsigned width =
         columns > CHART_LABEL + CHART_MIN_WIDTH ? columns - CHART_LABEL - 1 : CHART_MIN_WIDTH;
 
     for (uint32_t i = 0; i < h->series_n; i++) {
         const struct history_values_series *s = &h->series[i];
-        struct range r = range_of(s);
+        struct series_summary r = summarize_series(s);
 
-        title(out, s, &r, ahead);
+        print_title(out, s, &r, ahead);
         for (unsigned line = CHART_HEIGHT; r.n > 0 && line-- > 0;)
             draw_line(out, s, r.largest ? r.largest : 1, line, width, blocks);
         if (r.n > 0)
-            axis(out, h, width);
+            draw_time_axis(out, h, width);
         if (!forecast_is_empty(s->forecast))
             forecast_line(out, s->unit, s->forecast);
     }
@@ -191,12 +191,13 @@ static void draw(struct buf *out, const struct history_values *h, unsigned colum
 
 void chart_draw(struct buf *out, const struct history_values *h, unsigned columns, bool blocks)
 {
-    draw(out, h, columns, blocks, /* ahead= */ false);
+    draw_charts(out, h, columns, blocks, /* ahead= */ false);
 }
 
-void chart_ahead(struct buf *out, const struct history_values *h, unsigned columns, bool blocks)
+void chart_draw_forecast(struct buf *out, const struct history_values *h, unsigned columns,
+                         bool blocks)
 {
-    draw(out, h, columns, blocks, /* ahead= */ true);
+    draw_charts(out, h, columns, blocks, /* ahead= */ true);
 }
 
 /* ---- as a table ---- */

@@ -17,7 +17,8 @@ void chart_metric(struct buf *out, enum figure_unit unit, uint64_t value);
  * terminal's width. `blocks` selects Unicode block characters instead of ASCII. */
 void chart_draw(struct buf *out, const struct history_values *h, unsigned columns, bool blocks);
 /* Like chart_draw(), for forecast values: the title shows no current value. */
-void chart_ahead(struct buf *out, const struct history_values *h, unsigned columns, bool blocks);
+void chart_draw_forecast(struct buf *out, const struct history_values *h, unsigned columns,
+                         bool blocks);
 
 /* Prints a row for each time step that has a sample. */
 void chart_table(struct buf *out, const struct history_values *h);

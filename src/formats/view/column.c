@@ -51,7 +51,7 @@ static json_t *from_ulid(const struct ulid *id)
 static json_t *from_struct(const struct wire_struct *type, const void *v);
 
 /* Converts the value at p, which is one item if f is a list. */
-static json_t *from_one(const struct wire_field *f, const void *p)
+static json_t *from_value(const struct wire_field *f, const void *p)
 {
     switch (f->type) {
     case WIRE_T_BOOL:
@@ -82,14 +82,14 @@ static json_t *from_list(const struct wire_field *f, const void *item, const str
 
     for (uint32_t i = 0; i < list.n; i++) {
         const void *p = list.items + i * f->item_size;
-        json_array_append_new(array, rows != NULL ? columns_object(rows, p) : from_one(f, p));
+        json_array_append_new(array, rows != NULL ? columns_object(rows, p) : from_value(f, p));
     }
     return array;
 }
 
 /* True for a list of key-value pairs, such as tags or environment variables: two fields, of which the first is a
  * string. */
-static bool is_pair(const struct wire_field *f)
+static bool is_pair_list(const struct wire_field *f)
 {
     return f->list && f->type == WIRE_T_STRUCT && f->sub->fields_n == 2 &&
            f->sub->fields[0].type == WIRE_T_STR && !f->sub->fields[0].list &&
@@ -97,7 +97,7 @@ static bool is_pair(const struct wire_field *f)
 }
 
 /* Joins the strings of a repeated key, such as the services of one command: "db, api". */
-static json_t *joined(const json_t *before, json_t *value)
+static json_t *join_repeated(const json_t *before, json_t *value)
 {
     if (!json_is_string(before) || !json_is_string(value))
         return value;
@@ -111,13 +111,13 @@ static json_t *from_pairs(const struct wire_field *f, const void *item)
     struct wire_list list = wire_load_list(f, item);
     json_t *object = json_object();
 
-    assert(is_pair(f));
+    assert(is_pair_list(f));
     for (uint32_t i = 0; i < list.n; i++) {
         const void *pair = list.items + i * f->item_size;
         struct bytes key = wire_load_bytes(wire_field_at(&f->sub->fields[0], pair));
-        json_t *value = from_one(&f->sub->fields[1], wire_field_at(&f->sub->fields[1], pair));
+        json_t *value = from_value(&f->sub->fields[1], wire_field_at(&f->sub->fields[1], pair));
         const char *name = key.len > 0 ? (const char *)key.data : "";
-        value = joined(json_object_getn(object, name, key.len), value);
+        value = join_repeated(json_object_getn(object, name, key.len), value);
         json_object_setn_new(object, name, key.len, value);
     }
     return object;
@@ -125,12 +125,12 @@ static json_t *from_pairs(const struct wire_field *f, const void *item)
 
 static json_t *from_field(const struct wire_field *f, const void *item)
 {
-    if (is_pair(f))
+    if (is_pair_list(f))
         return from_pairs(f, item);
     if (f->list)
         return from_list(f, item, NULL);
     const void *p = wire_field_at(f, item);
-    return p != NULL ? from_one(f, p) : NULL;
+    return p != NULL ? from_value(f, p) : NULL;
 }
 
 /* Converts field by field. Omits empty strings, lists and structs. */
@@ -170,7 +170,7 @@ json_t *column_value(const struct column *c, const struct wire_struct *type, con
 {
     char text[24];
 
-    if (c->as == COLUMN_MADE)
+    if (c->as == COLUMN_COMPUTED)
         return c->make(item);
     const struct wire_field *f = column_field(type, c->field);
     const void *p = wire_field_at(f, item);

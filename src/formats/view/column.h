@@ -17,7 +17,7 @@ enum column_as {
     COLUMN_TRACE,    /* a trace id in W3C format; omitted if there is none */
     COLUMN_MAP,      /* a list of key-value structs -> object */
     COLUMN_ROWS,     /* a list of structs, described by .rows; not a table column */
-    COLUMN_MADE,     /* computed by .make */
+    COLUMN_COMPUTED, /* computed by .make */
 };
 
 struct columns;

@@ -9,33 +9,33 @@
 static bool as_json;
 static const char *command;
 
-void say_as_json(bool on)
+void diagnostics_set_json(bool on)
 {
     as_json = on;
 }
 
-bool say_is_json(void)
+bool diagnostics_is_json(void)
 {
     return as_json;
 }
 
 /* Messages quote files and responses, which must not control the terminal. */
-static void print_line(const char *before, struct bytes text)
+static void print_line(const char *prefix, struct bytes text)
 {
     struct buf safe = {0};
 
     safe_lines(&safe, text);
-    fprintf(stderr, "%s%s\n", before, buf_cstr(&safe));
+    fprintf(stderr, "%s%s\n", prefix, buf_cstr(&safe));
     buf_deinit(&safe);
 }
 
 /* `prefix` is printed only in plain text mode. */
-static void say_wrong(const char *code, const char *before, struct bytes text)
+static void print_error(const char *code, const char *prefix, struct bytes text)
 {
     struct buf safe = {0};
 
     if (!as_json) {
-        print_line(before, text);
+        print_line(prefix, text);
         return;
     }
     safe_lines(&safe, text); /* also makes the text valid UTF-8 */
@@ -47,13 +47,13 @@ static void say_wrong(const char *code, const char *before, struct bytes text)
     buf_deinit(&safe);
 }
 
-__attribute__((format(printf, 2, 0))) static void say_format(const char *code, const char *format,
-                                                             va_list args)
+__attribute__((format(printf, 2, 0))) static void vprint_error(const char *code, const char *format,
+                                                               va_list args)
 {
     struct buf text = {0};
 
     buf_vprintf(&text, format, args);
-    say_wrong(code, "kith: ", buf_bytes(&text));
+    print_error(code, "kith: ", buf_bytes(&text));
     buf_deinit(&text);
 }
 
@@ -62,7 +62,7 @@ int kith_failed(const char *format, ...)
     va_list args;
 
     va_start(args, format);
-    say_format("failed", format, args);
+    vprint_error("failed", format, args);
     va_end(args);
     return KITH_FAILED;
 }
@@ -72,22 +72,22 @@ int kith_failed_with(const char *code, const char *format, ...)
     va_list args;
 
     va_start(args, format);
-    say_format(code, format, args);
+    vprint_error(code, format, args);
     va_end(args);
     return KITH_FAILED;
 }
 
-void say_command(const char *name)
+void diagnostics_set_command(const char *name)
 {
     command = name;
 }
 
-int kith_misused(const char *format, ...)
+int kith_usage_error(const char *format, ...)
 {
     va_list args;
 
     va_start(args, format);
-    say_format("usage", format, args);
+    vprint_error("usage", format, args);
     va_end(args);
     if (!as_json && command)
         fprintf(stderr, "See `kith %s --help`.\n", command);
@@ -96,7 +96,7 @@ int kith_misused(const char *format, ...)
     return KITH_USAGE;
 }
 
-void kith_tell(const char *format, ...)
+void kith_progress(const char *format, ...)
 {
     struct buf text = {0};
     va_list args;
@@ -108,12 +108,12 @@ void kith_tell(const char *format, ...)
     buf_deinit(&text);
 }
 
-void kith_tell_report(const struct buf *report)
+void kith_print_file_errors(const struct buf *report)
 {
     struct bytes text = buf_bytes(report);
 
     while (text.len > 0 && text.data[text.len - 1] == '\n')
         text.len--;
     if (text.len > 0)
-        say_wrong("invalid_file", "", text);
+        print_error("invalid_file", "", text);
 }

@@ -11,30 +11,30 @@
 #define VALUE_SHOWN 40u /* bytes of a value in a summary */
 #define NAMES_SHOWN 5u
 
-static json_t *text_of(struct bytes text)
+static json_t *bytes_to_json(struct bytes text)
 {
     return json_stringn(text.len ? (const char *)text.data : "", text.len);
 }
 
-static json_t *taken(struct buf *text)
+static json_t *buf_into_json(struct buf *text)
 {
-    json_t *ret = text_of(buf_bytes(text));
+    json_t *ret = bytes_to_json(buf_bytes(text));
 
     buf_deinit(text);
     return ret;
 }
 
-static double percent(uint32_t ppm)
+static double ppm_to_percent(uint32_t ppm)
 {
     return ppm / 1e4;
 }
 
-static json_t *typed(enum flag_kind kind, struct bytes text)
+static json_t *typed_json(enum flag_kind kind, struct bytes text)
 {
     json_t *value =
         kind == FLAG_KIND_STRING || !text.len ? NULL : json_exact_read(text, 0, /* error= */ NULL);
 
-    return value ? value : text_of(text);
+    return value ? value : bytes_to_json(text);
 }
 
 json_t *flag_fields_choice(struct bytes name, const struct flag_choice *choice, struct bytes text)
@@ -42,21 +42,21 @@ json_t *flag_fields_choice(struct bytes name, const struct flag_choice *choice, 
     static const char *const reasons[] = {[FLAG_REASON_STATIC] = "STATIC",
                                           [FLAG_REASON_DEFAULT] = "DEFAULT",
                                           [FLAG_REASON_RULE] = "TARGETING_MATCH",
-                                          [FLAG_REASON_TRIAL] = "SPLIT"};
-    bool trial = choice->reason == FLAG_REASON_TRIAL;
+                                          [FLAG_REASON_SPLIT] = "SPLIT"};
+    bool is_split = choice->reason == FLAG_REASON_SPLIT;
     json_t *variant = choice->reason == FLAG_REASON_RULE ? json_sprintf("rule-%u", choice->number)
-                      : trial && choice->experiment
+                      : is_split && choice->experiment
                           ? json_sprintf("%c", 'A' + (int)choice->number)
-                          : json_string(trial && choice->number ? "rollout" : "default");
+                          : json_string(is_split && choice->number ? "rollout" : "default");
 
-    return json_pack("{s:o, s:o, s:s, s:o}", "key", text_of(name), "value",
-                     typed(choice->kind, text), "reason", reasons[choice->reason], "variant",
+    return json_pack("{s:o, s:o, s:s, s:o}", "key", bytes_to_json(name), "value",
+                     typed_json(choice->kind, text), "reason", reasons[choice->reason], "variant",
                      variant);
 }
 
 /* ---- text descriptions ---- */
 
-static void say_value(struct buf *out, const struct flag_value *value)
+static void describe_value(struct buf *out, const struct flag_value *value)
 {
     struct bytes shown = wire_text_clip(value->text, VALUE_SHOWN);
 
@@ -66,7 +66,7 @@ static void say_value(struct buf *out, const struct flag_value *value)
                                              : "");
 }
 
-static struct flag_tally tally_of(const struct flag_arm *arm)
+static struct flag_tally tally_arm(const struct flag_arm *arm)
 {
     struct flag_tally tally = {0};
 
@@ -75,27 +75,27 @@ static struct flag_tally tally_of(const struct flag_arm *arm)
 }
 
 /* Describes the condition for the rollout's next step. */
-static void say_next(struct buf *out, const struct flag_info *f)
+static void describe_next_step(struct buf *out, const struct flag_info *f)
 {
     const struct flag_trial *t = &f->spec.trial;
-    struct flag_tally arm = tally_of(&f->arms[1]), beside = tally_of(&f->arms[0]);
-    struct buf doubt = {0};
+    struct flag_tally arm = tally_arm(&f->arms[1]), baseline = tally_arm(&f->arms[0]);
+    struct buf regression = {0};
 
     if (f->progress.step + 1 >= t->steps_n)
         return;
-    buf_printf(out, "; %g %% follow ", percent(t->steps[f->progress.step + 1]));
-    if (flag_guard(&arm, &beside, &doubt) != FLAG_VERDICT_FINE)
-        buf_printf(out, "unless it proves significant that %s", buf_cstr(&doubt));
+    buf_printf(out, "; %g %% follow ", ppm_to_percent(t->steps[f->progress.step + 1]));
+    if (flag_guard(&arm, &baseline, &regression) != FLAG_VERDICT_FINE)
+        buf_printf(out, "unless it proves significant that %s", buf_cstr(&regression));
     else if (arm.requests < t->reports)
         buf_printf(out, "once %u of their requests are reported (%llu so far)", t->reports,
                    (unsigned long long)arm.requests);
     else
         buf_printf(out, "at %.19sZ", rfc3339_text(f->progress.since_ms + t->every_ms).s);
-    buf_deinit(&doubt);
+    buf_deinit(&regression);
 }
 
 /* A split (struct flag_trial) is the flag's rollout or experiment. */
-static void say_trial(struct buf *out, const struct flag_info *f, bool next)
+static void describe_split(struct buf *out, const struct flag_info *f, bool next)
 {
     const struct flag_trial *t = &f->spec.trial;
 
@@ -107,14 +107,15 @@ static void say_trial(struct buf *out, const struct flag_info *f, bool next)
     }
     for (uint32_t i = 0; i < t->values_n; i++) {
         buf_str(out, i ? " or " : "");
-        say_value(out, &t->values[i]);
+        describe_value(out, &t->values[i]);
     }
-    buf_printf(out, " for %g %% of the users", percent(flag_step_ppm(&f->spec, f->progress.step)));
+    buf_printf(out, " for %g %% of the users",
+               ppm_to_percent(flag_step_ppm(&f->spec, f->progress.step)));
     if (next)
-        say_next(out, f);
+        describe_next_step(out, f);
 }
 
-static void say_names(struct buf *out, const char *what, const struct bytes *names, uint32_t n)
+static void describe_names(struct buf *out, const char *what, const struct bytes *names, uint32_t n)
 {
     for (uint32_t i = 0; i < n && i < NAMES_SHOWN; i++)
         buf_printf(out, "%s" BYTES_FMT, i ? ", " : what, BYTES_ARG(names[i]));
@@ -122,21 +123,21 @@ static void say_names(struct buf *out, const char *what, const struct bytes *nam
         buf_printf(out, " and %u more", n - NAMES_SHOWN);
 }
 
-static void say_rule(struct buf *out, const struct flag_rule *r)
+static void describe_rule(struct buf *out, const struct flag_rule *r)
 {
-    say_value(out, &r->value);
+    describe_value(out, &r->value);
     if (r->ppm)
-        buf_printf(out, " for %g %% of the users", percent(r->ppm));
-    say_names(out, r->ppm ? " " : " for ", r->users, r->users_n);
-    say_names(out, " in ", r->services, r->services_n);
-    say_names(out, " on ", r->hosts, r->hosts_n);
+        buf_printf(out, " for %g %% of the users", ppm_to_percent(r->ppm));
+    describe_names(out, r->ppm ? " " : " for ", r->users, r->users_n);
+    describe_names(out, " in ", r->services, r->services_n);
+    describe_names(out, " on ", r->hosts, r->hosts_n);
     if (r->from_ms)
         buf_printf(out, " from %.19sZ", rfc3339_text(r->from_ms).s);
     if (r->until_ms)
         buf_printf(out, " until %.19sZ", rfc3339_text(r->until_ms).s);
 }
 
-static void say_score(struct buf *out, const struct flag_info *f, uint32_t i)
+static void describe_score(struct buf *out, const struct flag_info *f, uint32_t i)
 {
     struct flag_outcome o;
 
@@ -154,20 +155,20 @@ static void say_score(struct buf *out, const struct flag_info *f, uint32_t i)
                             : "not significant");
 }
 
-static void say_arm(struct buf *out, const struct flag_info *f, uint32_t i)
+static void describe_arm(struct buf *out, const struct flag_info *f, uint32_t i)
 {
-    struct flag_tally t = tally_of(&f->arms[i]);
+    struct flag_tally t = tally_arm(&f->arms[i]);
 
-    say_value(out, flag_arm_value(&f->spec, i));
+    describe_value(out, flag_arm_value(&f->spec, i));
     buf_printf(out, ": %llu requests", (unsigned long long)t.requests);
     if (t.requests)
         buf_printf(out, ", %.3g %% failed", 100.0 * (double)t.errors / (double)t.requests);
-    if (t.took.count)
+    if (t.latency.count)
         buf_printf(out, ", p50 %.1f ms, p95 %.1f ms",
-                   (double)histogram_quantile(&t.took, 500) / 1e3,
-                   (double)histogram_quantile(&t.took, 950) / 1e3);
+                   (double)histogram_quantile(&t.latency, 500) / 1e3,
+                   (double)histogram_quantile(&t.latency, 950) / 1e3);
     if (t.scores)
-        say_score(out, f, i);
+        describe_score(out, f, i);
 }
 
 /* Prints and clears `text`. */
@@ -195,15 +196,15 @@ void flag_fields_show(struct buf *out, const struct flag_info *info)
     show_line(out, "value", &text);
     for (uint32_t i = 0; i < spec->rules_n; i++) {
         buf_printf(&text, "%u. ", i + 1);
-        say_rule(&text, &spec->rules[i]);
+        describe_rule(&text, &spec->rules[i]);
         show_line(out, i ? "" : "rules", &text);
     }
-    say_trial(&text, info, /* next= */ true);
+    describe_split(&text, info, /* next= */ true);
     show_line(out, flag_is_experiment(spec) ? "experiment" : "roll-out", &text);
     for (uint32_t i = 0;
          info->progress.phase != FLAG_PHASE_COMPLETE && i < info->arms_n && i < flag_arms(spec);
          i++) {
-        say_arm(&text, info, i);
+        describe_arm(&text, info, i);
         show_line(out, i ? "" : "reported", &text);
     }
     buf_deinit(&text);
@@ -216,32 +217,32 @@ static const struct flag_spec *spec_of(const void *item)
     return &((const struct flag_info *)item)->spec;
 }
 
-static json_t *name(const void *item)
+static json_t *make_name(const void *item)
 {
-    return text_of(spec_of(item)->name);
+    return bytes_to_json(spec_of(item)->name);
 }
 
-static json_t *type(const void *item)
+static json_t *make_type(const void *item)
 {
     return json_string(flag_kind_name(spec_of(item)->kind));
 }
 
-static json_t *about(const void *item)
+static json_t *make_about(const void *item)
 {
-    return text_of(spec_of(item)->about);
+    return bytes_to_json(spec_of(item)->about);
 }
 
-static json_t *value(const void *item)
+static json_t *make_value(const void *item)
 {
-    return typed(spec_of(item)->kind, spec_of(item)->value.text);
+    return typed_json(spec_of(item)->kind, spec_of(item)->value.text);
 }
 
 static json_t *value_cell(const void *item)
 {
     struct buf text = {0};
 
-    say_value(&text, &spec_of(item)->value);
-    return taken(&text);
+    describe_value(&text, &spec_of(item)->value);
+    return buf_into_json(&text);
 }
 
 static json_t *rules_cell(const void *item)
@@ -249,57 +250,59 @@ static json_t *rules_cell(const void *item)
     return json_integer(spec_of(item)->rules_n);
 }
 
-static json_t *trial_cell(const void *item)
+static json_t *split_cell(const void *item)
 {
     struct buf text = {0};
 
-    say_trial(&text, item, /* next= */ false);
-    return taken(&text);
+    describe_split(&text, item, /* next= */ false);
+    return buf_into_json(&text);
 }
 
-static json_t *names_of(const struct bytes *names, uint32_t n)
+static json_t *names_to_json(const struct bytes *names, uint32_t n)
 {
     json_t *list = n ? json_array() : NULL;
 
     for (uint32_t i = 0; i < n; i++)
-        json_array_append_new(list, text_of(names[i]));
+        json_array_append_new(list, bytes_to_json(names[i]));
     return list;
 }
 
-static json_t *time_of(int64_t ms)
+static json_t *time_to_json(int64_t ms)
 {
     return ms ? json_string(rfc3339_text(ms).s) : NULL;
 }
 
-static json_t *rules(const void *item)
+static json_t *make_rules(const void *item)
 {
     const struct flag_spec *spec = spec_of(item);
     json_t *list = json_array();
 
     for (const struct flag_rule *r = spec->rules; json_array_size(list) < spec->rules_n; r++)
         json_array_append_new(list, json_pack("{s:o, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*}", "value",
-                                              typed(spec->kind, r->value.text), "users",
-                                              names_of(r->users, r->users_n), "services",
-                                              names_of(r->services, r->services_n), "hosts",
-                                              names_of(r->hosts, r->hosts_n), "percent",
-                                              r->ppm ? json_real(percent(r->ppm)) : NULL, "from",
-                                              time_of(r->from_ms), "until", time_of(r->until_ms)));
+                                              typed_json(spec->kind, r->value.text), "users",
+                                              names_to_json(r->users, r->users_n), "services",
+                                              names_to_json(r->services, r->services_n), "hosts",
+                                              names_to_json(r->hosts, r->hosts_n), "percent",
+                                              r->ppm ? json_real(ppm_to_percent(r->ppm)) : NULL,
+                                              "from", time_to_json(r->from_ms), "until",
+                                              time_to_json(r->until_ms)));
     return list;
 }
 
 static json_t *quantile_ms(const struct flag_tally *t, uint32_t permille)
 {
-    return t->took.count ? json_real((double)histogram_quantile(&t->took, permille) / 1e3) : NULL;
+    return t->latency.count ? json_real((double)histogram_quantile(&t->latency, permille) / 1e3)
+                            : NULL;
 }
 
-static json_t *arm_of(const struct flag_info *f, uint32_t i)
+static json_t *arm_to_json(const struct flag_info *f, uint32_t i)
 {
-    struct flag_tally t = tally_of(&f->arms[i]);
+    struct flag_tally t = tally_arm(&f->arms[i]);
     struct flag_outcome o = {0};
     bool compared = i > 0 && flag_outcome(&f->arms[i], &f->arms[0], &o);
 
     return json_pack("{s:o, s:I, s:I, s:o?, s:o?, s:I, s:o?, s:o?}", "value",
-                     typed(f->spec.kind, flag_arm_value(&f->spec, i)->text), "requests",
+                     typed_json(f->spec.kind, flag_arm_value(&f->spec, i)->text), "requests",
                      (json_int_t)t.requests, "errors", (json_int_t)t.errors, "p50_ms",
                      quantile_ms(&t, 500), "p95_ms", quantile_ms(&t, 950), "scores",
                      (json_int_t)t.scores, "mean",
@@ -309,7 +312,7 @@ static json_t *arm_of(const struct flag_info *f, uint32_t i)
                               : NULL);
 }
 
-static json_t *trial(const void *item)
+static json_t *make_split(const void *item)
 {
     const struct flag_info *f = item;
     const struct flag_progress *p = &f->progress;
@@ -320,24 +323,24 @@ static json_t *trial(const void *item)
     uint32_t ppm = p->phase == FLAG_PHASE_WITHDRAWN ? 0 : flag_step_ppm(&f->spec, p->step);
 
     for (uint32_t i = 0; i < f->arms_n && i < flag_arms(&f->spec); i++)
-        json_array_append_new(arms, arm_of(f, i));
+        json_array_append_new(arms, arm_to_json(f, i));
     return json_pack("{s:s, s:s, s:f, s:o?, s:o, s:o}", "kind",
                      flag_is_experiment(&f->spec) ? "experiment" : "rollout", "state",
-                     flag_phase_name(p->phase), "percent", percent(ppm), "since",
-                     time_of(p->since_ms), "why", text_of(p->why), "arms", arms);
+                     flag_phase_name(p->phase), "percent", ppm_to_percent(ppm), "since",
+                     time_to_json(p->since_ms), "why", bytes_to_json(p->why), "arms", arms);
 }
 
 static const struct column flag_items[] = {
-    {.name = "name", .title = "FLAG", .as = COLUMN_MADE, .make = name},
-    {.name = "type", .title = "TYPE", .as = COLUMN_MADE, .make = type},
-    {.name = "value", .as = COLUMN_MADE, .make = value},
-    {.title = "VALUE", .as = COLUMN_MADE, .make = value_cell},
-    {.name = "rules", .as = COLUMN_MADE, .make = rules},
-    {.title = "RULES", .as = COLUMN_MADE, .make = rules_cell},
-    {.name = "trial", .as = COLUMN_MADE, .make = trial},
-    {.title = "TRIAL", .as = COLUMN_MADE, .make = trial_cell},
+    {.name = "name", .title = "FLAG", .as = COLUMN_COMPUTED, .make = make_name},
+    {.name = "type", .title = "TYPE", .as = COLUMN_COMPUTED, .make = make_type},
+    {.name = "value", .as = COLUMN_COMPUTED, .make = make_value},
+    {.title = "VALUE", .as = COLUMN_COMPUTED, .make = value_cell},
+    {.name = "rules", .as = COLUMN_COMPUTED, .make = make_rules},
+    {.title = "RULES", .as = COLUMN_COMPUTED, .make = rules_cell},
+    {.name = "trial", .as = COLUMN_COMPUTED, .make = make_split},
+    {.title = "TRIAL", .as = COLUMN_COMPUTED, .make = split_cell},
     {.name = "changed", .title = "CHANGED", .wide = true, .field = "changed_ms", .as = COLUMN_TIME},
     {.name = "by", .title = "BY", .wide = true, .field = "by"},
-    {.name = "about", .title = "ABOUT", .wide = true, .as = COLUMN_MADE, .make = about},
+    {.name = "about", .title = "ABOUT", .wide = true, .as = COLUMN_COMPUTED, .make = make_about},
 };
 COLUMNS(flag, flag_info);

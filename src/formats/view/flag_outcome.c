@@ -17,14 +17,14 @@ static double variance_of_mean(const struct flag_arm *arm)
     return fmax(0, (double)((squares - sum * sum / n) / (n - 1) / n / 1e6L));
 }
 
-bool flag_outcome(const struct flag_arm *arm, const struct flag_arm *beside,
+bool flag_outcome(const struct flag_arm *arm, const struct flag_arm *baseline,
                   struct flag_outcome *ret)
 {
-    if (arm->scores < FLAG_OUTCOME_SCORES || beside->scores < FLAG_OUTCOME_SCORES)
+    if (arm->scores < FLAG_OUTCOME_MIN_SCORES || baseline->scores < FLAG_OUTCOME_MIN_SCORES)
         return false;
-    double a = variance_of_mean(arm), b = variance_of_mean(beside);
+    double a = variance_of_mean(arm), b = variance_of_mean(baseline);
 
-    ret->difference = flag_outcome_mean(arm) - flag_outcome_mean(beside);
+    ret->difference = flag_outcome_mean(arm) - flag_outcome_mean(baseline);
     if (a + b <= 0) {
         ret->low = ret->high = ret->difference;
         return ret->difference != 0;
@@ -32,10 +32,10 @@ bool flag_outcome(const struct flag_arm *arm, const struct flag_arm *beside,
     /* Approximates Student's t quantile by the first term of its expansion, with the Welch-Satterthwaite degrees of
      * freedom. */
     double freedom = (a + b) * (a + b) /
-                     (a * a / (double)(arm->scores - 1) + b * b / (double)(beside->scores - 1));
-    double half = (Z_975 + (pow(Z_975, 3) + Z_975) / (4 * freedom)) * sqrt(a + b);
+                     (a * a / (double)(arm->scores - 1) + b * b / (double)(baseline->scores - 1));
+    double half_width = (Z_975 + (pow(Z_975, 3) + Z_975) / (4 * freedom)) * sqrt(a + b);
 
-    ret->low = ret->difference - half;
-    ret->high = ret->difference + half;
+    ret->low = ret->difference - half_width;
+    ret->high = ret->difference + half_width;
     return true;
 }

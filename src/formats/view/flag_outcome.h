@@ -7,7 +7,7 @@
 #include "core/wire/gen/flag.h"
 
 /* Minimum number of scores per arm. With fewer, the mean is too far from normally distributed. */
-#define FLAG_OUTCOME_SCORES 30u
+#define FLAG_OUTCOME_MIN_SCORES 30u
 
 struct flag_outcome {
     double difference, low, high;
@@ -15,7 +15,7 @@ struct flag_outcome {
 
 double flag_outcome_mean(const struct flag_arm *arm); /* requires arm->scores > 0 */
 /* Compares `arm` with `baseline`. Returns false if either has too few scores, or all scores are equal. */
-bool flag_outcome(const struct flag_arm *arm, const struct flag_arm *beside,
+bool flag_outcome(const struct flag_arm *arm, const struct flag_arm *baseline,
                   struct flag_outcome *ret);
 
 #endif

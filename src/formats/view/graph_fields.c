@@ -17,7 +17,7 @@ static const struct column graph_version_items[] = {
     {.name = "version", .title = "VERSION", .field = "number"},
     {.name = "at", .title = "AT", .field = "at_ms", .as = COLUMN_TIME},
     {.name = "command", .field = "command"},
-    {.title = "COMMAND", .as = COLUMN_MADE, .make = version_cause},
+    {.title = "COMMAND", .as = COLUMN_COMPUTED, .make = version_cause},
     {.name = "edges", .title = "EDGES", .field = "edges"},
     {.name = "added", .title = "ADDED", .field = "added"},
     {.name = "removed", .title = "REMOVED", .field = "removed"},
@@ -37,7 +37,7 @@ static json_t *kind_text(enum edge_kind kind)
     return kind == EDGE_KIND_NONE ? json_null() : json_string(texts[kind]);
 }
 
-static json_t *change_what(const void *item)
+static json_t *change_kind(const void *item)
 {
     const struct edge_change *e = item;
 
@@ -57,13 +57,13 @@ static json_t *change_after(const void *item)
 }
 
 static const struct column change_items[] = {
-    {.name = "change", .title = "CHANGE", .as = COLUMN_MADE, .make = change_what},
+    {.name = "change", .title = "CHANGE", .as = COLUMN_COMPUTED, .make = change_kind},
     {.name = "from", .title = "FROM", .field = "from"},
     {.name = "to", .title = "TO", .field = "to"},
     {.name = "before", .field = "before"},
-    {.title = "BEFORE", .as = COLUMN_MADE, .make = change_before},
+    {.title = "BEFORE", .as = COLUMN_COMPUTED, .make = change_before},
     {.name = "after", .field = "after"},
-    {.title = "AFTER", .as = COLUMN_MADE, .make = change_after},
+    {.title = "AFTER", .as = COLUMN_COMPUTED, .make = change_after},
     {.name = "command", .title = "COMMAND", .wide = true, .field = "command"},
 };
 static COLUMNS(change, edge_change);
@@ -107,14 +107,14 @@ static json_t *report_score(const void *item)
 }
 
 /* The number of omitted items. The field is absent if that is 0. */
-static json_t *report_more(const void *item)
+static json_t *omitted_item_count(const void *item)
 {
     uint32_t more = ((const struct health_report *)item)->more;
 
     return more ? json_integer(more) : NULL;
 }
 
-static json_t *span_text(uint64_t ms)
+static json_t *duration_to_json(uint64_t ms)
 {
     struct buf text = {0};
 
@@ -137,7 +137,7 @@ static json_t *uptime_window(const void *item)
 
 static json_t *uptime_observed(const void *item)
 {
-    return span_text(((const struct uptime_info *)item)->observed_ms);
+    return duration_to_json(((const struct uptime_info *)item)->observed_ms);
 }
 
 /* Rounded down: 100 means that there was no outage. */
@@ -169,18 +169,18 @@ static const struct column member_items[] = {
     {.name = "kind", .title = "KIND", .field = "kind"},
     {.name = "name", .title = "NAME", .field = "name"},
     {.name = "state", .title = "STATE", .field = "state"},
-    {.name = "score", .title = "SCORE", .as = COLUMN_MADE, .make = item_score},
+    {.name = "score", .title = "SCORE", .as = COLUMN_COMPUTED, .make = item_score},
     {.name = "why", .title = "WHY", .field = "why"},
 };
 static COLUMNS(member, health_item);
 
 static const struct column uptime_items[] = {
     {.name = "window_ms", .field = "window_ms"},
-    {.title = "LAST", .as = COLUMN_MADE, .make = uptime_window},
-    {.name = "ready_percent", .title = "READY_%", .as = COLUMN_MADE, .make = uptime_percent},
+    {.title = "LAST", .as = COLUMN_COMPUTED, .make = uptime_window},
+    {.name = "ready_percent", .title = "READY_%", .as = COLUMN_COMPUTED, .make = uptime_percent},
     {.name = "ready_ms", .field = "ready_ms"},
     {.name = "observed_ms", .field = "observed_ms"},
-    {.title = "OBSERVED", .as = COLUMN_MADE, .make = uptime_observed},
+    {.title = "OBSERVED", .as = COLUMN_COMPUTED, .make = uptime_observed},
 };
 static COLUMNS(uptime, uptime_info);
 
@@ -188,7 +188,7 @@ static const struct column record_items[] = {
     {.name = "at", .title = "AT", .field = "at_ms", .as = COLUMN_TIME},
     {.name = "check", .title = "CHECK", .field = "role"},
     {.name = "ok", .field = "ok"},
-    {.title = "RESULT", .as = COLUMN_MADE, .make = record_result},
+    {.title = "RESULT", .as = COLUMN_COMPUTED, .make = record_result},
     {.name = "took_ms", .title = "TOOK_MS", .field = "took_us", .as = COLUMN_US_AS_MS},
     {.name = "output", .title = "OUTPUT", .field = "output"},
 };
@@ -198,8 +198,8 @@ static const struct column health_items[] = {
     {.name = "kind", .field = "kind"},
     {.name = "name", .field = "name"},
     {.name = "state", .field = "state"},
-    {.name = "score", .as = COLUMN_MADE, .make = report_score},
-    {.name = "items_left_out", .as = COLUMN_MADE, .make = report_more},
+    {.name = "score", .as = COLUMN_COMPUTED, .make = report_score},
+    {.name = "items_left_out", .as = COLUMN_COMPUTED, .make = omitted_item_count},
     {.name = "parts", .field = "parts", .as = COLUMN_ROWS, .rows = &part_columns},
     {.name = "items", .field = "items", .as = COLUMN_ROWS, .rows = &member_columns},
     {.name = "uptime", .field = "uptime", .as = COLUMN_ROWS, .rows = &uptime_columns},

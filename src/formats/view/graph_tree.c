@@ -5,7 +5,7 @@
 
 #include <stdlib.h>
 
-#define DEPTH_MOST 12 /* 48 columns of indentation */
+#define MAX_DEPTH 12 /* 48 columns of indentation */
 
 struct link {
     const struct edge_info *edge;
@@ -15,10 +15,10 @@ struct link {
 
 struct vertex {
     const struct node_info *node;
-    struct link *out, *in; /* in the order of the response */
-    bool drawn;            /* already expanded, or queued for expansion */
-    bool used, uses;       /* relative to the selected service */
-    struct vertex *next;   /* link in the work list */
+    struct link *out, *in;            /* in the order of the response */
+    bool drawn;                       /* already expanded, or queued for expansion */
+    bool is_dependency, is_dependent; /* relative to the selected service */
+    struct vertex *next;              /* link in the work list */
 };
 
 struct index {
@@ -27,22 +27,22 @@ struct index {
     struct link *links; /* one for each edge */
 };
 
-static int by_name(const void *a, const void *b)
+static int compare_names(const void *a, const void *b)
 {
     const struct vertex *x = a, *y = b;
 
     return bytes_compare(x->node->name, y->node->name);
 }
 
-static struct vertex *find(const struct index *x, struct bytes name)
+static struct vertex *find_vertex(const struct index *x, struct bytes name)
 {
     struct node_info node = {.name = name};
 
     return bsearch(&(struct vertex){.node = &node}, x->vertices, x->count, sizeof(*x->vertices),
-                   by_name);
+                   compare_names);
 }
 
-static struct index index_of(const struct service_graph *g, struct arena *mem)
+static struct index build_index(const struct service_graph *g, struct arena *mem)
 {
     struct index x = {.vertices = arena_array(mem, g->nodes_n + 1, sizeof(*x.vertices)),
                       .count = g->nodes_n,
@@ -50,13 +50,13 @@ static struct index index_of(const struct service_graph *g, struct arena *mem)
 
     for (uint32_t k = 0; k < g->nodes_n; k++)
         x.vertices[k].node = &g->nodes[k];
-    qsort(x.vertices, x.count, sizeof(*x.vertices), by_name);
+    qsort(x.vertices, x.count, sizeof(*x.vertices), compare_names);
     for (uint32_t k = g->edges_n; k-- > 0;) {
         struct link *l = &x.links[k];
 
         *l = (struct link){.edge = &g->edges[k],
-                           .from = find(&x, g->edges[k].from),
-                           .to = find(&x, g->edges[k].to)};
+                           .from = find_vertex(&x, g->edges[k].from),
+                           .to = find_vertex(&x, g->edges[k].to)};
         if (!l->from)
             continue;
         l->next_out = l->from->out;
@@ -71,7 +71,7 @@ static struct index index_of(const struct service_graph *g, struct arena *mem)
 
 /* ---- the subgraph of one service ---- */
 
-static void mark(struct vertex *first, bool upwards)
+static void mark_reachable(struct vertex *first, bool upwards)
 {
     first->next = NULL;
     for (struct vertex *todo = first; todo;) {
@@ -82,37 +82,37 @@ static void mark(struct vertex *first, bool upwards)
              l = upwards ? l->next_in : l->next_out) {
             struct vertex *other = upwards ? l->from : l->to;
 
-            if (!other || (upwards ? other->uses : other->used))
+            if (!other || (upwards ? other->is_dependent : other->is_dependency))
                 continue;
-            *(upwards ? &other->uses : &other->used) = true;
+            *(upwards ? &other->is_dependent : &other->is_dependency) = true;
             other->next = todo;
             todo = other;
         }
     }
 }
 
-bool graph_tree_around(struct service_graph *ret, const struct service_graph *g, struct bytes name,
-                       struct arena *mem)
+bool graph_tree_subgraph(struct service_graph *ret, const struct service_graph *g,
+                         struct bytes name, struct arena *mem)
 {
-    struct index x = index_of(g, mem);
-    struct vertex *centre = find(&x, name);
+    struct index x = build_index(g, mem);
+    struct vertex *centre = find_vertex(&x, name);
     struct node_info *nodes = arena_array(mem, g->nodes_n, sizeof(*nodes));
     struct edge_info *edges = arena_array(mem, g->edges_n, sizeof(*edges));
 
     if (!centre)
         return false;
-    centre->used = centre->uses = true;
-    mark(centre, /* upwards= */ true);
-    mark(centre, /* upwards= */ false);
+    centre->is_dependency = centre->is_dependent = true;
+    mark_reachable(centre, /* upwards= */ true);
+    mark_reachable(centre, /* upwards= */ false);
     *ret = (struct service_graph){.nodes = nodes, .edges = edges};
     for (uint32_t k = 0; k < x.count; k++) {
-        if (x.vertices[k].used || x.vertices[k].uses)
+        if (x.vertices[k].is_dependency || x.vertices[k].is_dependent)
             nodes[ret->nodes_n++] = *x.vertices[k].node;
     }
     for (uint32_t k = 0; k < g->edges_n; k++) {
         const struct link *l = &x.links[k];
 
-        if (l->from && (l->from->used || (l->to && l->to->uses)))
+        if (l->from && (l->from->is_dependency || (l->to && l->to->is_dependent)))
             edges[ret->edges_n++] = *l->edge;
     }
     return true;
@@ -123,8 +123,8 @@ bool graph_tree_around(struct service_graph *ret, const struct service_graph *g,
 struct drawing {
     struct buf *out;
     struct graph_tree_style style;
-    const struct link *path[DEPTH_MOST]; /* from the root to the line that is being drawn */
-    struct vertex *first, *last;         /* queue of roots that continue trees which got too deep */
+    const struct link *path[MAX_DEPTH]; /* from the root to the line that is being drawn */
+    struct vertex *first, *last;        /* queue of roots that continue trees which got too deep */
 };
 
 static void print_service(const struct drawing *d, const struct node_info *n)
@@ -141,14 +141,14 @@ static void print_service(const struct drawing *d, const struct node_info *n)
 static void print_branch(const struct drawing *d, unsigned depth)
 {
     const struct link *l = d->path[depth];
-    bool loose = l->edge->wants || l->edge->held;
+    bool dashed = l->edge->wants || l->edge->held;
 
     for (unsigned k = 0; k < depth; k++)
         buf_str(d->out, !d->path[k]->next_out ? "    " : d->style.unicode ? "│   " : "|   ");
     if (d->style.unicode)
-        buf_printf(d->out, "%s%s ", l->next_out ? "├" : "└", loose ? "╌╌" : "──");
+        buf_printf(d->out, "%s%s ", l->next_out ? "├" : "└", dashed ? "╌╌" : "──");
     else
-        buf_printf(d->out, "%s%s ", l->next_out ? "|" : "`", loose ? ".." : "--");
+        buf_printf(d->out, "%s%s ", l->next_out ? "|" : "`", dashed ? ".." : "--");
 }
 
 static void print_edge(const struct drawing *d, unsigned depth)
@@ -173,23 +173,23 @@ static void print_edge(const struct drawing *d, unsigned depth)
 }
 
 /* Ends the line. Returns true if the target's dependencies must be drawn directly below it. */
-static bool unfolds(struct drawing *d, unsigned depth)
+static bool finish_edge_line(struct drawing *d, unsigned depth)
 {
     const struct link *l = d->path[depth];
     bool has_more = l->to && l->to->out && !l->edge->held;
-    bool here = has_more && !l->to->drawn && !l->edge->wants && depth + 1 < DEPTH_MOST;
+    bool expand_here = has_more && !l->to->drawn && !l->edge->wants && depth + 1 < MAX_DEPTH;
 
-    if (has_more && !here)
+    if (has_more && !expand_here)
         buf_str(d->out, "  (*)");
     buf_byte(d->out, '\n');
     if (!l->to || l->to->drawn || l->edge->held || (has_more && l->edge->wants))
         return false;
     l->to->drawn = true;
-    if (has_more && !here) {
+    if (has_more && !expand_here) {
         *(d->first ? &d->last->next : &d->first) = l->to;
         d->last = l->to;
     }
-    return here;
+    return expand_here;
 }
 
 static void draw_tree(struct drawing *d, const struct vertex *root)
@@ -201,7 +201,7 @@ static void draw_tree(struct drawing *d, const struct vertex *root)
     d->path[0] = root->out;
     while (d->path[depth]) {
         print_edge(d, depth);
-        if (unfolds(d, depth)) {
+        if (finish_edge_line(d, depth)) {
             d->path[depth + 1] = d->path[depth]->to->out;
             depth++;
             continue;
@@ -222,7 +222,7 @@ static void draw_from(struct drawing *d, struct vertex *root)
 
 /* The round in which a vertex that is not yet drawn becomes a root: 0 without dependents, 1 with only optional or
  * held edges to it, otherwise 2. */
-static unsigned round_of(const struct vertex *v)
+static unsigned root_round(const struct vertex *v)
 {
     for (const struct link *l = v->in; l; l = l->next_in) {
         if (!l->edge->wants && !l->edge->held)
@@ -234,12 +234,12 @@ static unsigned round_of(const struct vertex *v)
 void graph_tree_draw(struct buf *out, const struct service_graph *g, struct graph_tree_style style)
 {
     struct arena mem = {0};
-    struct index x = index_of(g, &mem);
+    struct index x = build_index(g, &mem);
     struct drawing d = {.out = out, .style = style};
 
     for (unsigned round = 0; round < 3; round++) {
         for (uint32_t k = 0; k < x.count; k++) {
-            if (!x.vertices[k].drawn && round_of(&x.vertices[k]) == round)
+            if (!x.vertices[k].drawn && root_round(&x.vertices[k]) == round)
                 draw_from(&d, &x.vertices[k]);
         }
     }

@@ -23,7 +23,7 @@ void graph_tree_draw(struct buf *out, const struct service_graph *g, struct grap
 
 /* Extracts the subgraph of one service: its transitive dependencies and dependents, allocated in `mem`. Returns
  * false if there is no such service. */
-bool graph_tree_around(struct service_graph *ret, const struct service_graph *g, struct bytes name,
-                       struct arena *mem);
+bool graph_tree_subgraph(struct service_graph *ret, const struct service_graph *g,
+                         struct bytes name, struct arena *mem);
 
 #endif

@@ -17,7 +17,7 @@ const char *job_result(const struct job_info *j)
                                                                                    : "runs";
 }
 
-static json_t *when(const void *item)
+static json_t *make_schedule(const void *item)
 {
     const struct job_spec *job = &((const struct job_info *)item)->job;
     struct buf text = {0};
@@ -37,14 +37,14 @@ static json_t *when(const void *item)
     return ret;
 }
 
-static json_t *result(const void *item)
+static json_t *make_result(const void *item)
 {
     const char *text = job_result(item);
 
     return text ? json_string(text) : json_null();
 }
 
-static json_t *exit_status(const void *item)
+static json_t *make_exit_status(const void *item)
 {
     const struct job_info *j = item;
 
@@ -52,14 +52,14 @@ static json_t *exit_status(const void *item)
                                                       : json_null();
 }
 
-static json_t *id(const void *item)
+static json_t *make_run_id(const void *item)
 {
     const struct job_info *j = item;
 
     return ulid_is_zero(&j->id) ? json_null() : json_string(ulid_text(&j->id).s);
 }
 
-static json_t *host(const void *item)
+static json_t *make_host(const void *item)
 {
     const struct job_info *j = item;
 
@@ -68,16 +68,16 @@ static json_t *host(const void *item)
 
 static const struct column job_items[] = {
     {.name = "service", .title = "JOB", .field = "service"},
-    {.name = "when", .title = "WHEN", .as = COLUMN_MADE, .make = when},
+    {.name = "when", .title = "WHEN", .as = COLUMN_COMPUTED, .make = make_schedule},
     {.name = "desired", .title = "DESIRED", .wide = true, .field = "desired"},
     {.name = "next", .title = "NEXT", .field = "next_ms", .as = COLUMN_TIME},
     {.name = "last", .title = "LAST", .field = "run_ms", .as = COLUMN_TIME},
-    {.name = "result", .title = "RESULT", .as = COLUMN_MADE, .make = result},
-    {.name = "exit_status", .title = "STATUS", .as = COLUMN_MADE, .make = exit_status},
-    {.name = "host", .title = "HOST", .as = COLUMN_MADE, .make = host},
+    {.name = "result", .title = "RESULT", .as = COLUMN_COMPUTED, .make = make_result},
+    {.name = "exit_status", .title = "STATUS", .as = COLUMN_COMPUTED, .make = make_exit_status},
+    {.name = "host", .title = "HOST", .as = COLUMN_COMPUTED, .make = make_host},
     {.name = "started", .title = "STARTED", .wide = true, .field = "started_ms", .as = COLUMN_TIME},
     {.name = "ended", .title = "ENDED", .wide = true, .field = "ended_ms", .as = COLUMN_TIME},
-    {.name = "id", .title = "RUN", .as = COLUMN_MADE, .make = id},
+    {.name = "id", .title = "RUN", .as = COLUMN_COMPUTED, .make = make_run_id},
     {.name = "reason", .title = "REASON", .wide = true, .field = "reason"},
 };
 COLUMNS(job, job_info);

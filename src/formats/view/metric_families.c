@@ -38,7 +38,7 @@ enum family_id {
     CERTIFICATE_EXPIRY,
     CERTIFICATE_FAILING,
     QUEUE_WAITING,
-    QUEUE_TAKEN,
+    QUEUE_IN_FLIGHT,
     QUEUE_DEAD,
     QUEUE_SIZE,
     STREAM_MESSAGES,
@@ -126,7 +126,7 @@ static const struct metric_family families[FAMILIES] = {
            "Whether the certificate cannot be ordered or has expired."),
     FAMILY(QUEUE_WAITING, "kith_queue_messages_waiting", GAUGE, WHOLE,
            "Messages that no consumer has taken."),
-    FAMILY(QUEUE_TAKEN, "kith_queue_messages_in_flight", GAUGE, WHOLE,
+    FAMILY(QUEUE_IN_FLIGHT, "kith_queue_messages_in_flight", GAUGE, WHOLE,
            "Messages that are taken and not acknowledged."),
     FAMILY(QUEUE_DEAD, "kith_queue_dead_letters", GAUGE, WHOLE, "Dead letters of the queue."),
     FAMILY(QUEUE_SIZE, "kith_queue_size_bytes", GAUGE, WHOLE,
@@ -146,38 +146,38 @@ static const struct metric_family families[FAMILIES] = {
            "Services, instances and other objects beyond the limits of one scrape."),
 };
 
-struct gathering {
+struct point_collector {
     struct buf points[FAMILIES]; /* arrays of struct metric_point */
     struct metric_point next;    /* template with the labels of the current object */
     int64_t started_ms;
 };
 
-static void begin_object(struct gathering *g, const char *label, struct bytes name,
+static void begin_object(struct point_collector *g, const char *label, struct bytes name,
                          struct bytes stack)
 {
     g->next = (struct metric_point){.labels = {{label, name}, {"stack", stack}},
                                     .since_ms = g->started_ms};
 }
 
-static void set_last_label(struct gathering *g, const char *label, struct bytes value)
+static void set_last_label(struct point_collector *g, const char *label, struct bytes value)
 {
     g->next.labels[METRIC_LABELS_MAX - 1] = (struct metric_label){label, value};
 }
 
-static void add_point(struct gathering *g, enum family_id id, uint64_t value)
+static void add_point(struct point_collector *g, enum family_id id, uint64_t value)
 {
     g->next.value = value;
     buf_append(&g->points[id], &g->next, sizeof(g->next));
 }
 
 /* For values where 0 means absent: these get no point. */
-static void add_unless_zero(struct gathering *g, enum family_id id, uint64_t value)
+static void add_unless_zero(struct point_collector *g, enum family_id id, uint64_t value)
 {
     if (value)
         add_point(g, id, value);
 }
 
-static void add_service(struct gathering *g, const struct service_metrics *s)
+static void add_service(struct point_collector *g, const struct service_metrics *s)
 {
     begin_object(g, "service", s->service, s->stack);
     add_point(g, SERVICE_DESIRED, s->desired);
@@ -186,7 +186,7 @@ static void add_service(struct gathering *g, const struct service_metrics *s)
     add_point(g, SERVICE_COMPLETED, s->completed);
 }
 
-static void add_instance(struct gathering *g, const struct instance_metrics *i)
+static void add_instance(struct point_collector *g, const struct instance_metrics *i)
 {
     begin_object(g, "service", i->service, i->stack);
     set_last_label(g, "slot", i->slot);
@@ -202,14 +202,14 @@ static void add_instance(struct gathering *g, const struct instance_metrics *i)
     add_unless_zero(g, INSTANCE_MEMORY, i->memory_bytes);
 }
 
-static void add_mesh(struct gathering *g, const struct mesh_metrics *m)
+static void add_mesh(struct point_collector *g, const struct mesh_metrics *m)
 {
     begin_object(g, "service", m->service, m->stack);
     add_point(g, MESH_ENDPOINTS, m->endpoints);
     add_point(g, MESH_EJECTED, m->ejected);
 }
 
-static void add_traffic(struct gathering *g, const struct mesh_traffic *t)
+static void add_traffic(struct point_collector *g, const struct mesh_traffic *t)
 {
     static const char *const classes[MESH_TRAFFIC_RESPONSES_MAX_ITEMS] = {"none", "1xx", "2xx",
                                                                           "3xx",  "4xx", "5xx"};
@@ -228,7 +228,7 @@ static void add_traffic(struct gathering *g, const struct mesh_traffic *t)
     }
 }
 
-static void add_job(struct gathering *g, const struct job_metrics *j)
+static void add_job(struct point_collector *g, const struct job_metrics *j)
 {
     begin_object(g, "service", j->service, j->stack);
     add_point(g, JOB_ACTIVE, j->active);
@@ -240,7 +240,7 @@ static void add_job(struct gathering *g, const struct job_metrics *j)
     add_point(g, JOB_DURATION, j->duration_ms);
 }
 
-static void add_volume(struct gathering *g, const struct volume_metrics *v)
+static void add_volume(struct point_collector *g, const struct volume_metrics *v)
 {
     uint32_t live = 0;
 
@@ -262,14 +262,14 @@ static void add_volume(struct gathering *g, const struct volume_metrics *v)
     }
 }
 
-static void add_backup(struct gathering *g, const struct backup_metrics *b)
+static void add_backup(struct point_collector *g, const struct backup_metrics *b)
 {
     begin_object(g, "service", b->service, (struct bytes){0});
     if (b->complete)
         add_point(g, BACKUP_AGE, b->age_ms);
 }
 
-static void add_certificate(struct gathering *g, const struct certificate_metrics *c)
+static void add_certificate(struct point_collector *g, const struct certificate_metrics *c)
 {
     begin_object(g, "service", c->service, c->stack);
     set_last_label(g, "name", c->name);
@@ -277,14 +277,14 @@ static void add_certificate(struct gathering *g, const struct certificate_metric
     add_point(g, CERTIFICATE_FAILING, c->failing);
 }
 
-static void add_queue(struct gathering *g, const struct queue_metrics *q)
+static void add_queue(struct point_collector *g, const struct queue_metrics *q)
 {
     static const struct {
         const char *metric;
         enum family_id id;
         bool stream;
     } known[] = {
-        {"waiting", QUEUE_WAITING, false},   {"taken", QUEUE_TAKEN, false},
+        {"waiting", QUEUE_WAITING, false},   {"taken", QUEUE_IN_FLIGHT, false},
         {"dead", QUEUE_DEAD, false},         {"bytes", QUEUE_SIZE, false},
         {"messages", STREAM_MESSAGES, true}, {"dead", STREAM_DEAD, true},
         {"bytes", STREAM_SIZE, true},
@@ -297,7 +297,7 @@ static void add_queue(struct gathering *g, const struct queue_metrics *q)
     }
 }
 
-static void add_export(struct gathering *g, const struct export_status *e)
+static void add_export(struct point_collector *g, const struct export_status *e)
 {
     begin_object(g, "sink", bytes_str(telemetry_sink_name(e->sink)), (struct bytes){0});
     add_point(g, EXPORT_SENT, e->sent);
@@ -305,7 +305,7 @@ static void add_export(struct gathering *g, const struct export_status *e)
     add_point(g, EXPORT_FAILING, e->failing_ms != 0);
 }
 
-static void gather(struct gathering *g, const struct metrics_report *r)
+static void collect_points(struct point_collector *g, const struct metrics_report *r)
 {
     add_point(g, OMITTED, r->omitted);
     for (uint32_t i = 0; i < r->services_n; i++)
@@ -334,9 +334,9 @@ size_t metric_families_list(const struct metric_family **ret, const struct metri
                             struct arena *mem)
 {
     struct metric_family *all = arena_array(mem, FAMILIES, sizeof(*all));
-    struct gathering g = {.started_ms = report->started_ms};
+    struct point_collector g = {.started_ms = report->started_ms};
 
-    gather(&g, report);
+    collect_points(&g, report);
     for (size_t i = 0; i < FAMILIES; i++) {
         struct metric_point *points = arena_alloc(mem, g.points[i].len + 1);
 

@@ -4,53 +4,53 @@
 #include "core/wire/gen/ingress.h"
 #include "core/wire/gen/network.h"
 
-static const struct published_port *published(const void *item)
+static const struct published_port *get_published(const void *item)
 {
     return &((const struct port_info *)item)->published;
 }
 
-static json_t *range(unsigned first, unsigned more)
+static json_t *format_port_range(unsigned first, unsigned more)
 {
     if (!first)
         return json_null();
     return more ? json_sprintf("%u-%u", first, first + more) : json_sprintf("%u", first);
 }
 
-static json_t *address(const void *item)
+static json_t *make_address(const void *item)
 {
-    struct bytes text = published(item)->address;
+    struct bytes text = get_published(item)->address;
 
     return text.len ? json_stringn((const char *)text.data, text.len) : json_string("0.0.0.0");
 }
 
-static json_t *port(const void *item)
+static json_t *make_port(const void *item)
 {
-    return range(published(item)->port, published(item)->more);
+    return format_port_range(get_published(item)->port, get_published(item)->more);
 }
 
-static json_t *inside(const void *item)
+static json_t *make_inside_port(const void *item)
 {
-    return range(published(item)->inside, published(item)->more);
+    return format_port_range(get_published(item)->inside, get_published(item)->more);
 }
 
-static json_t *protocol(const void *item)
+static json_t *make_protocol(const void *item)
 {
-    return json_string(port_protocol_name(published(item)->protocol));
+    return json_string(port_protocol_name(get_published(item)->protocol));
 }
 
-static json_t *hosts(const void *item)
+static json_t *make_hosts(const void *item)
 {
-    return json_string(published(item)->local ? "local" : "all");
+    return json_string(get_published(item)->local ? "local" : "all");
 }
 
 static const struct column port_items[] = {
     {.name = "service", .title = "SERVICE", .field = "service"},
     {.name = "stack", .title = "STACK", .wide = true, .field = "stack"},
-    {.name = "hosts", .title = "HOSTS", .as = COLUMN_MADE, .make = hosts},
-    {.name = "address", .title = "ADDRESS", .as = COLUMN_MADE, .make = address},
-    {.name = "port", .title = "PORT", .as = COLUMN_MADE, .make = port},
-    {.name = "inside", .title = "INSIDE", .as = COLUMN_MADE, .make = inside},
-    {.name = "protocol", .title = "PROTOCOL", .as = COLUMN_MADE, .make = protocol},
+    {.name = "hosts", .title = "HOSTS", .as = COLUMN_COMPUTED, .make = make_hosts},
+    {.name = "address", .title = "ADDRESS", .as = COLUMN_COMPUTED, .make = make_address},
+    {.name = "port", .title = "PORT", .as = COLUMN_COMPUTED, .make = make_port},
+    {.name = "inside", .title = "INSIDE", .as = COLUMN_COMPUTED, .make = make_inside_port},
+    {.name = "protocol", .title = "PROTOCOL", .as = COLUMN_COMPUTED, .make = make_protocol},
     {.name = "service_address",
      .title = "SERVICE ADDRESS",
      .wide = true,

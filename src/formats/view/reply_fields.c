@@ -25,7 +25,7 @@
 
 /* ---- cells that combine fields ---- */
 
-static json_t *percent(uint32_t permille)
+static json_t *format_permille(uint32_t permille)
 {
     return json_sprintf("%u.%u%%", permille / 10, permille % 10);
 }
@@ -34,14 +34,14 @@ static json_t *member_cpu(const void *item)
 {
     const struct load_info *l = ((const struct member_info *)item)->load;
 
-    return l ? percent(l->cpu_permille) : json_null();
+    return l ? format_permille(l->cpu_permille) : json_null();
 }
 
 static json_t *member_memory(const void *item)
 {
     const struct load_info *l = ((const struct member_info *)item)->load;
 
-    return l ? percent(l->memory_permille) : json_null();
+    return l ? format_permille(l->memory_permille) : json_null();
 }
 
 static json_t *member_load_age(const void *item)
@@ -72,7 +72,7 @@ static json_t *member_state(const void *item)
 }
 
 /* Appends drain, quarantine and clock skew to the state, because the default table has no columns for them. */
-static json_t *member_state_told(const void *item)
+static json_t *member_state_cell(const void *item)
 {
     const struct member_info *m = item;
     bool behind = m->clock_off_ms < 0;
@@ -98,13 +98,13 @@ static const struct column member_items[] = {
     {.name = "id", .title = "ID", .wide = true, .field = "id"},
     {.name = "name", .title = "NAME", .field = "name"},
     {.name = "addr", .title = "ADDR", .field = "addr"},
-    {.name = "state", .as = COLUMN_MADE, .make = member_state},
-    {.title = "STATE", .as = COLUMN_MADE, .make = member_state_told},
+    {.name = "state", .as = COLUMN_COMPUTED, .make = member_state},
+    {.title = "STATE", .as = COLUMN_COMPUTED, .make = member_state_cell},
     {.name = "incarnation", .title = "INCARNATION", .field = "incarnation"},
     {.name = "instances", .title = "INSTANCES", .field = "instances"},
     {.name = "rtt_ms", .field = "rtt_us", .as = COLUMN_US_AS_MS},
     {.name = "rtt_estimate_ms", .field = "rtt_estimate_us", .as = COLUMN_US_AS_MS},
-    {.title = "RTT_MS", .as = COLUMN_MADE, .make = member_rtt},
+    {.title = "RTT_MS", .as = COLUMN_COMPUTED, .make = member_rtt},
     {.name = "since", .title = "SINCE", .wide = true, .field = "since_ms", .as = COLUMN_TIME},
     {.name = "back_by", .title = "BACK_BY", .wide = true, .field = "back_ms", .as = COLUMN_TIME},
     {.name = "started", .title = "STARTED", .wide = true, .field = "started_ms", .as = COLUMN_TIME},
@@ -121,9 +121,9 @@ static const struct column member_items[] = {
     {.name = "clock_off_ms", .field = "clock_off_ms"},
     {.name = "load", .field = "load"},
     {.name = "coord", .field = "coord"},
-    {.title = "CPU", .wide = true, .as = COLUMN_MADE, .make = member_cpu},
-    {.title = "MEM", .wide = true, .as = COLUMN_MADE, .make = member_memory},
-    {.title = "AGE_MS", .wide = true, .as = COLUMN_MADE, .make = member_load_age},
+    {.title = "CPU", .wide = true, .as = COLUMN_COMPUTED, .make = member_cpu},
+    {.title = "MEM", .wide = true, .as = COLUMN_COMPUTED, .make = member_memory},
+    {.title = "AGE_MS", .wide = true, .as = COLUMN_COMPUTED, .make = member_load_age},
     {.name = "tags", .title = "TAGS", .field = "tags", .as = COLUMN_MAP},
 };
 static COLUMNS(member, member_info);
@@ -153,12 +153,12 @@ static json_t *rtt_to(const void *item)
 static const struct column rtt_items[] = {
     {.name = "from", .field = "from"},
     {.name = "from_name", .field = "from_name"},
-    {.title = "FROM", .as = COLUMN_MADE, .make = rtt_from},
+    {.title = "FROM", .as = COLUMN_COMPUTED, .make = rtt_from},
     {.name = "to", .field = "to"},
     {.name = "to_name", .field = "to_name"},
-    {.title = "TO", .as = COLUMN_MADE, .make = rtt_to},
+    {.title = "TO", .as = COLUMN_COMPUTED, .make = rtt_to},
     {.name = "estimate_ms", .title = "ESTIMATE_MS", .field = "estimate_us", .as = COLUMN_US_AS_MS},
-    {.name = "error", .title = "ERROR", .as = COLUMN_MADE, .make = rtt_error},
+    {.name = "error", .title = "ERROR", .as = COLUMN_COMPUTED, .make = rtt_error},
     {.name = "measured_ms", .title = "MEASURED_MS", .field = "measured_us", .as = COLUMN_US_AS_MS},
 };
 static COLUMNS(rtt, rtt_info);
@@ -216,7 +216,7 @@ static json_t *conflict_id(const void *item)
 }
 
 static const struct column conflict_items[] = {
-    {.name = "id", .title = "ID", .as = COLUMN_MADE, .make = conflict_id},
+    {.name = "id", .title = "ID", .as = COLUMN_COMPUTED, .make = conflict_id},
     {.name = "table", .title = "TABLE", .field = "table"},
     {.name = "about", .title = "ABOUT", .field = "about"},
     {.name = "lost", .title = "LOST", .field = "lost"},
@@ -233,7 +233,7 @@ static COLUMNS(conflict, conflict_info);
 /* ---- messages ---- */
 
 /* Returns NULL if the payload is not valid UTF-8. */
-static json_t *text_of(struct bytes payload)
+static json_t *payload_to_json(struct bytes payload)
 {
     return payload.len > 0 ? json_stringn((const char *)payload.data, payload.len)
                            : json_string("");
@@ -242,7 +242,7 @@ static json_t *text_of(struct bytes payload)
 /* The payload if it is UTF-8. Otherwise null, and delivery_base64() has the payload. */
 static json_t *delivery_text(const void *item)
 {
-    json_t *text = text_of(((const struct topic_delivery *)item)->payload);
+    json_t *text = payload_to_json(((const struct topic_delivery *)item)->payload);
 
     return text != NULL ? text : json_null();
 }
@@ -250,7 +250,7 @@ static json_t *delivery_text(const void *item)
 static json_t *delivery_base64(const void *item)
 {
     const struct topic_delivery *d = item;
-    json_t *value = text_of(d->payload);
+    json_t *value = payload_to_json(d->payload);
     struct buf out = {0};
 
     if (value != NULL) {
@@ -264,13 +264,13 @@ static json_t *delivery_base64(const void *item)
 }
 
 /* For tables: escapes control characters and invalid UTF-8. */
-static json_t *delivery_shown(const void *item)
+static json_t *delivery_cell(const void *item)
 {
     const struct topic_delivery *d = item;
     struct buf line = {0};
 
     safe_line(&line, d->payload);
-    json_t *value = text_of(buf_bytes(&line));
+    json_t *value = payload_to_json(buf_bytes(&line));
     buf_deinit(&line);
     return value;
 }
@@ -289,9 +289,9 @@ static const struct column delivery_items[] = {
      .field = "latency_us",
      .as = COLUMN_US_AS_MS},
     {.name = "trace", .field = "trace", .as = COLUMN_TRACE},
-    {.name = "payload", .as = COLUMN_MADE, .make = delivery_text},
-    {.name = "payload_base64", .as = COLUMN_MADE, .make = delivery_base64},
-    {.title = "PAYLOAD", .as = COLUMN_MADE, .make = delivery_shown},
+    {.name = "payload", .as = COLUMN_COMPUTED, .make = delivery_text},
+    {.name = "payload_base64", .as = COLUMN_COMPUTED, .make = delivery_base64},
+    {.title = "PAYLOAD", .as = COLUMN_COMPUTED, .make = delivery_cell},
 };
 static COLUMNS(delivery, topic_delivery);
 
@@ -342,7 +342,7 @@ static const struct column session_items[] = {
     {.name = "name", .title = "NAME", .field = "name"},
     {.name = "node", .field = "node"},
     {.name = "node_name", .field = "node_name"},
-    {.title = "NODE", .as = COLUMN_MADE, .make = session_node},
+    {.title = "NODE", .as = COLUMN_COMPUTED, .make = session_node},
     {.name = "ttl_ms", .title = "TTL_MS", .field = "ttl_ms"},
     {.name = "delay_ms", .title = "DELAY_MS", .wide = true, .field = "delay_ms"},
     {.name = "deletes", .title = "DELETES", .wide = true, .field = "deletes"},

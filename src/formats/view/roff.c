@@ -2,10 +2,10 @@
 
 void roff_text(struct buf *out, const char *text)
 {
-    bool begins = true; /* a leading dot or quote would start a request */
+    bool at_line_start = true; /* a leading dot or quote would start a request */
 
     for (const char *c = text; *c; c++) {
-        if (begins && (*c == '.' || *c == '\''))
+        if (at_line_start && (*c == '.' || *c == '\''))
             buf_str(out, "\\&");
         if (*c == '\\')
             buf_str(out, "\\e");
@@ -13,9 +13,9 @@ void roff_text(struct buf *out, const char *text)
             buf_str(out, "\\-");
         else
             buf_byte(out, (uint8_t)*c);
-        begins = *c == '\n';
+        at_line_start = *c == '\n';
     }
-    if (!begins)
+    if (!at_line_start)
         buf_byte(out, '\n');
 }
 

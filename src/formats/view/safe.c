@@ -13,7 +13,7 @@ static size_t character_len(struct bytes text)
     return wire_text_ok(bytes_of(text.data, len)) ? len : 0;
 }
 
-static void safe(struct buf *out, struct bytes text, bool lines)
+static void escape_text(struct buf *out, struct bytes text, bool lines)
 {
     while (text.len > 0) {
         uint32_t c = 0;
@@ -33,12 +33,12 @@ static void safe(struct buf *out, struct bytes text, bool lines)
 
 void safe_line(struct buf *out, struct bytes text)
 {
-    safe(out, text, /* lines= */ false);
+    escape_text(out, text, /* lines= */ false);
 }
 
 void safe_lines(struct buf *out, struct bytes text)
 {
-    safe(out, text, /* lines= */ true);
+    escape_text(out, text, /* lines= */ true);
 }
 
 void safe_json(struct buf *out, struct bytes json)

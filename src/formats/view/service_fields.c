@@ -90,16 +90,16 @@ static const struct column service_items[] = {
     {.name = "id", .title = "ID", .wide = true, .field = "id"},
     {.name = "name", .title = "NAME", .field = "name"},
     {.name = "count", .field = "count"},
-    {.title = "COUNT", .as = COLUMN_MADE, .make = service_count},
+    {.title = "COUNT", .as = COLUMN_COMPUTED, .make = service_count},
     {.name = "every_host", .field = "every_host"},
     {.name = "running", .title = "RUNNING", .field = "running"},
     {.name = "healthy", .title = "HEALTHY", .field = "healthy"},
     {.name = "desired", .field = "desired"},
     {.name = "runs_in", .field = "runs_in"},
-    {.title = "DESIRED", .as = COLUMN_MADE, .make = service_desired},
+    {.title = "DESIRED", .as = COLUMN_COMPUTED, .make = service_desired},
     {.name = "coordinator", .field = "coordinator"},
     {.name = "coordinator_name", .field = "coordinator_name"},
-    {.title = "COORDINATOR", .as = COLUMN_MADE, .make = service_coordinator},
+    {.title = "COORDINATOR", .as = COLUMN_COMPUTED, .make = service_coordinator},
     {.name = "spec_id", .title = "SPEC", .wide = true, .field = "spec_id"},
     {.name = "version", .field = "version"},
     {.name = "image", .title = "IMAGE", .wide = true, .field = "image"},
@@ -118,11 +118,11 @@ static const struct column instance_items[] = {
     {.name = "service", .title = "SERVICE", .field = "service"},
     {.name = "node", .field = "node"},
     {.name = "node_name", .field = "node_name"},
-    {.title = "NODE", .as = COLUMN_MADE, .make = instance_node},
+    {.title = "NODE", .as = COLUMN_COMPUTED, .make = instance_node},
     {.name = "node_state", .field = "node_state"},
     {.name = "state", .field = "state"},
-    {.title = "STATE", .as = COLUMN_MADE, .make = instance_state},
-    {.name = "health", .title = "HEALTH", .as = COLUMN_MADE, .make = instance_health},
+    {.title = "STATE", .as = COLUMN_COMPUTED, .make = instance_state},
+    {.name = "health", .title = "HEALTH", .as = COLUMN_COMPUTED, .make = instance_health},
     {.name = "addr", .title = "ADDR", .field = "addr"},
     {.name = "ports", .title = "PORTS", .field = "ports", .as = COLUMN_MAP},
     {.name = "pid", .title = "PID", .wide = true, .field = "pid"},
@@ -171,15 +171,15 @@ static const struct column check_result_items[] = {
     {.name = "service", .title = "SERVICE", .field = "service"},
     {.name = "node", .field = "node"},
     {.name = "node_name", .field = "node_name"},
-    {.title = "NODE", .as = COLUMN_MADE, .make = check_node},
-    {.name = "ok", .as = COLUMN_MADE, .make = check_ok},
-    {.title = "CHECK", .as = COLUMN_MADE, .make = check_verdict},
+    {.title = "NODE", .as = COLUMN_COMPUTED, .make = check_node},
+    {.name = "ok", .as = COLUMN_COMPUTED, .make = check_ok},
+    {.title = "CHECK", .as = COLUMN_COMPUTED, .make = check_verdict},
     {.name = "state", .title = "STATE", .field = "state"},
     {.name = "took_ms", .title = "TOOK_MS", .field = "took_us", .as = COLUMN_US_AS_MS},
     {.name = "shared", .field = "shared"},
     {.name = "output", .field = "output"},
     {.name = "problem", .field = "problem"},
-    {.title = "OUTPUT", .as = COLUMN_MADE, .make = check_text},
+    {.title = "OUTPUT", .as = COLUMN_COMPUTED, .make = check_text},
 };
 COLUMNS(check_result, check_result);
 
@@ -193,12 +193,12 @@ static const struct column endpoint_items[] = {
     {.name = "load_age_ms",
      .title = "AGE_MS",
      .wide = true,
-     .as = COLUMN_MADE,
+     .as = COLUMN_COMPUTED,
      .make = endpoint_load_age},
     {.name = "registration",
      .title = "REGISTRATION",
      .wide = true,
-     .as = COLUMN_MADE,
+     .as = COLUMN_COMPUTED,
      .make = endpoint_registration},
     {.name = "tags", .title = "TAGS", .field = "tags"},
 };
@@ -216,12 +216,12 @@ static COLUMNS(node, node_info);
 
 static const struct column edge_items[] = {
     {.name = "from", .title = "FROM", .field = "from"},
-    {.name = "kind", .title = "KIND", .as = COLUMN_MADE, .make = edge_kind},
+    {.name = "kind", .title = "KIND", .as = COLUMN_COMPUTED, .make = edge_kind},
     {.name = "to", .title = "TO", .field = "to"},
     {.name = "on_loss", .title = "ON_LOSS", .wide = true, .field = "on_loss"},
     {.name = "held", .field = "held"},
     {.name = "missing", .field = "missing"},
-    {.title = "STATE", .as = COLUMN_MADE, .make = edge_state},
+    {.title = "STATE", .as = COLUMN_COMPUTED, .make = edge_state},
     {.name = "why", .title = "WHY", .wide = true, .field = "why"},
 };
 static COLUMNS(edge, edge_info);
@@ -244,7 +244,7 @@ static const struct column version_items[] = {
     {.name = "state", .title = "STATE", .field = "state"},
     {.name = "image", .title = "IMAGE", .field = "image"},
     {.name = "digest", .field = "digest"},
-    {.title = "DIGEST", .as = COLUMN_MADE, .make = version_digest},
+    {.title = "DIGEST", .as = COLUMN_COMPUTED, .make = version_digest},
     {.name = "why", .title = "WHY", .field = "why"},
 };
 static COLUMNS(version, version_info);
@@ -264,7 +264,7 @@ COLUMNS(rollout, rollout);
 /* ---- data of slots ---- */
 
 /* The lineage is a ULID, which starts with its creation time. */
-static json_t *data_began(const void *item)
+static json_t *data_created_at(const void *item)
 {
     return json_string(rfc3339_text(ulid_ms(&((const struct data_info *)item)->lineage)).s);
 }
@@ -276,7 +276,7 @@ static const struct column data_items[] = {
     {.name = "node", .title = "NODE", .wide = true, .field = "node"},
     {.name = "node_state", .title = "IS", .field = "node_state"},
     {.name = "current", .title = "CURRENT", .field = "current"},
-    {.name = "began", .title = "BEGAN", .as = COLUMN_MADE, .make = data_began},
+    {.name = "began", .title = "BEGAN", .as = COLUMN_COMPUTED, .make = data_created_at},
     {.name = "aside_since", .title = "ASIDE", .field = "ended_ms", .as = COLUMN_TIME},
     {.name = "lineage", .title = "LINEAGE", .field = "lineage"},
     {.name = "note", .title = "NOTE", .field = "note"},

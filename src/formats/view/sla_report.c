@@ -8,16 +8,16 @@
 #include <stdio.h>
 #include <string.h>
 
-#define DAY_MS (24 * 3600 * INT64_C(1000))
-#define ALL    1000000u /* 100 % */
+#define DAY_MS   (24 * 3600 * INT64_C(1000))
+#define FULL_PPM 1000000u /* 100 % */
 
 const struct sla_span sla_spans[SLA_SPANS] = {
     {"day", DAY_MS}, {"week", 7 * DAY_MS}, {"month", 30 * DAY_MS}};
 
 /* ---- attainment ---- */
 
-struct sla_kept sla_kept(const struct history_values_series *const *series, uint32_t n,
-                         uint32_t promised_ppm, int64_t span_ms)
+struct sla_attainment sla_compute_attainment(const struct history_values_series *const *series,
+                                             uint32_t n, uint32_t target_ppm, int64_t span_ms)
 {
     uint64_t sum = 0, known = 0, steps = 0;
 
@@ -31,15 +31,16 @@ struct sla_kept sla_kept(const struct history_values_series *const *series, uint
         }
     }
     if (!known)
-        return (struct sla_kept){.share_ppm = SLA_UNKNOWN};
+        return (struct sla_attainment){.attained_ppm = SLA_UNKNOWN};
     uint32_t share_ppm = (uint32_t)(sum * 10 / known);
 
-    share_ppm = share_ppm < ALL ? share_ppm : ALL;
+    share_ppm = share_ppm < FULL_PPM ? share_ppm : FULL_PPM;
     int64_t measured_ms = (int64_t)((uint64_t)span_ms * known / steps);
 
-    return (struct sla_kept){
-        .share_ppm = share_ppm,
-        .left_ms = (span_ms * (ALL - promised_ppm) - measured_ms * (ALL - share_ppm)) / ALL};
+    return (struct sla_attainment){
+        .attained_ppm = share_ppm,
+        .left_ms =
+            (span_ms * (FULL_PPM - target_ppm) - measured_ms * (FULL_PPM - share_ppm)) / FULL_PPM};
 }
 
 static uint32_t first_span(const struct sla_report *r)
@@ -47,7 +48,7 @@ static uint32_t first_span(const struct sla_report *r)
     return r->only_month ? SLA_MONTH : SLA_DAY;
 }
 
-static void put_share(struct buf *out, uint32_t ppm)
+static void put_percent(struct buf *out, uint32_t ppm)
 {
     if (ppm == SLA_UNKNOWN)
         buf_str(out, "-");
@@ -55,11 +56,11 @@ static void put_share(struct buf *out, uint32_t ppm)
         buf_printf(out, "%" PRIu32 ".%03" PRIu32 " %%", ppm / 10000, ppm % 10000 / 10);
 }
 
-static void put_left(struct buf *out, const struct sla_kept *k)
+static void put_budget_left(struct buf *out, const struct sla_attainment *k)
 {
     int64_t s = (k->left_ms < 0 ? -k->left_ms : k->left_ms) / 1000;
 
-    if (k->share_ppm == SLA_UNKNOWN)
+    if (k->attained_ppm == SLA_UNKNOWN)
         buf_str(out, "-");
     else if (s >= 3600)
         buf_printf(out, "%s%" PRId64 "h%02" PRId64 "m", k->left_ms < 0 ? "-" : "", s / 3600,
@@ -77,25 +78,25 @@ static void put_cost(struct buf *out, uint64_t cents)
 }
 
 /* One SLO of a service, with its attainment for each span. */
-struct promise {
-    const char *what;
-    char promised[32];
-    const struct sla_kept *kept;
+struct objective {
+    const char *name;
+    char target[32];
+    const struct sla_attainment *attainment;
 };
 
-static uint32_t promises_of(const struct sla_service *s, struct promise ret[2])
+static uint32_t list_objectives(const struct sla_service *s, struct objective ret[2])
 {
     struct buf text = {0};
     uint32_t n = 0;
 
     if (s->available_ppm) {
-        put_share(&text, s->available_ppm);
-        ret[n] = (struct promise){.what = "available", .kept = s->available};
-        snprintf(ret[n++].promised, sizeof(ret[0].promised), "%s", buf_cstr(&text));
+        put_percent(&text, s->available_ppm);
+        ret[n] = (struct objective){.name = "available", .attainment = s->available};
+        snprintf(ret[n++].target, sizeof(ret[0].target), "%s", buf_cstr(&text));
     }
     if (s->latency_p95_ms) {
-        ret[n] = (struct promise){.what = "latency_p95", .kept = s->in_time};
-        snprintf(ret[n++].promised, sizeof(ret[0].promised), "%" PRIu32 " ms", s->latency_p95_ms);
+        ret[n] = (struct objective){.name = "latency_p95", .attainment = s->latency};
+        snprintf(ret[n++].target, sizeof(ret[0].target), "%" PRIu32 " ms", s->latency_p95_ms);
     }
     buf_deinit(&text);
     return n;
@@ -103,7 +104,7 @@ static uint32_t promises_of(const struct sla_service *s, struct promise ret[2])
 
 /* ---- table ---- */
 
-static void pad(struct buf *out, size_t from, size_t width)
+static void pad_to_width(struct buf *out, size_t from, size_t width)
 {
     do
         buf_byte(out, ' ');
@@ -115,30 +116,30 @@ void sla_report_table(struct buf *out, const struct sla_report *r)
     size_t from = out->len;
 
     buf_str(out, "SERVICE");
-    pad(out, from, 20);
+    pad_to_width(out, from, 20);
     buf_str(out, "PROMISED             ");
     for (uint32_t span = first_span(r); span < SLA_SPANS; span++) {
         from = out->len;
         buf_printf(out, "%s", sla_spans[span].name);
-        pad(out, from, 11);
+        pad_to_width(out, from, 11);
         buf_str(out, "LEFT     ");
     }
     buf_str(out, "COST A MONTH\n");
     for (uint32_t i = 0; i < r->services_n; i++) {
-        struct promise all[2];
+        struct objective all[2];
 
-        for (uint32_t p = 0, n = promises_of(&r->services[i], all); p < n; p++) {
+        for (uint32_t p = 0, n = list_objectives(&r->services[i], all); p < n; p++) {
             from = out->len;
             safe_line(out, r->services[i].name);
-            pad(out, from, 20);
-            buf_printf(out, "%s %s", all[p].what, all[p].promised);
-            pad(out, from, 41);
+            pad_to_width(out, from, 20);
+            buf_printf(out, "%s %s", all[p].name, all[p].target);
+            pad_to_width(out, from, 41);
             for (uint32_t span = first_span(r); span < SLA_SPANS; span++) {
                 from = out->len;
-                put_share(out, all[p].kept[span].share_ppm);
-                pad(out, from, 11);
-                put_left(out, &all[p].kept[span]);
-                pad(out, from, 20);
+                put_percent(out, all[p].attainment[span].attained_ppm);
+                pad_to_width(out, from, 11);
+                put_budget_left(out, &all[p].attainment[span]);
+                pad_to_width(out, from, 20);
             }
             put_cost(out, p ? 0 : r->services[i].cost_cents);
             buf_byte(out, '\n');
@@ -148,11 +149,11 @@ void sla_report_table(struct buf *out, const struct sla_report *r)
 
 /* ---- JSON and CSV ---- */
 
-static json_t *kept_json(const struct sla_kept *k)
+static json_t *attainment_json(const struct sla_attainment *k)
 {
-    if (k->share_ppm == SLA_UNKNOWN)
+    if (k->attained_ppm == SLA_UNKNOWN)
         return json_null();
-    return json_pack("{s:f, s:I}", "percent", k->share_ppm / 10000.0, "left_ms",
+    return json_pack("{s:f, s:I}", "percent", k->attained_ppm / 10000.0, "left_ms",
                      (json_int_t)k->left_ms);
 }
 
@@ -162,19 +163,20 @@ void sla_report_json(struct buf *out, const struct sla_report *r)
 
     for (uint32_t i = 0; i < r->services_n; i++) {
         const struct sla_service *s = &r->services[i];
-        json_t *one = json_pack("{s:s%}", "service", s->name.data, s->name.len);
-        struct promise all[2];
+        json_t *entry = json_pack("{s:s%}", "service", s->name.data, s->name.len);
+        struct objective all[2];
 
-        for (uint32_t p = 0, n = promises_of(s, all); p < n; p++) {
-            json_t *promise = json_pack("{s:s}", "promised", all[p].promised);
+        for (uint32_t p = 0, n = list_objectives(s, all); p < n; p++) {
+            json_t *slo = json_pack("{s:s}", "promised", all[p].target);
 
             for (uint32_t span = first_span(r); span < SLA_SPANS; span++)
-                json_object_set_new(promise, sla_spans[span].name, kept_json(&all[p].kept[span]));
-            json_object_set_new(one, all[p].what, promise);
+                json_object_set_new(slo, sla_spans[span].name,
+                                    attainment_json(&all[p].attainment[span]));
+            json_object_set_new(entry, all[p].name, slo);
         }
-        json_object_set_new(one, "cost_a_month",
+        json_object_set_new(entry, "cost_a_month",
                             s->cost_cents ? json_real((double)s->cost_cents / 100) : json_null());
-        json_array_append_new(services, one);
+        json_array_append_new(services, entry);
     }
     view_json_write(out, services, JSON_INDENT(2));
     buf_byte(out, '\n');
@@ -198,17 +200,17 @@ void sla_report_csv(struct buf *out, const struct sla_report *r)
 {
     buf_str(out, "service,what,promised,span,kept_percent,left_seconds,cost_a_month\r\n");
     for (uint32_t i = 0; i < r->services_n; i++) {
-        struct promise all[2];
+        struct objective all[2];
 
-        for (uint32_t p = 0, n = promises_of(&r->services[i], all); p < n; p++) {
+        for (uint32_t p = 0, n = list_objectives(&r->services[i], all); p < n; p++) {
             for (uint32_t span = first_span(r); span < SLA_SPANS; span++) {
-                const struct sla_kept *k = &all[p].kept[span];
+                const struct sla_attainment *k = &all[p].attainment[span];
 
                 put_csv(out, r->services[i].name);
-                buf_printf(out, ",%s,%s,%s,", all[p].what, all[p].promised, sla_spans[span].name);
-                if (k->share_ppm != SLA_UNKNOWN)
-                    buf_printf(out, "%" PRIu32 ".%04" PRIu32 ",%" PRId64 ",", k->share_ppm / 10000,
-                               k->share_ppm % 10000, k->left_ms / 1000);
+                buf_printf(out, ",%s,%s,%s,", all[p].name, all[p].target, sla_spans[span].name);
+                if (k->attained_ppm != SLA_UNKNOWN)
+                    buf_printf(out, "%" PRIu32 ".%04" PRIu32 ",%" PRId64 ",",
+                               k->attained_ppm / 10000, k->attained_ppm % 10000, k->left_ms / 1000);
                 else
                     buf_str(out, ",,");
                 if (r->services[i].cost_cents)
@@ -233,7 +235,7 @@ static void put_html(struct buf *out, struct bytes text)
     }
 }
 
-static const char head[] =
+static const char html_head[] =
     "<!doctype html>\n"
     "<html lang=\"en\"><meta charset=\"utf-8\"><title>SLO report</title>\n"
     "<style>body{font:16px/1.5 system-ui,sans-serif;margin:2rem;color:#1a1a1a;background:#fff}"
@@ -246,23 +248,23 @@ static const char head[] =
 void sla_report_html(struct buf *out, const struct sla_report *r)
 {
     buf_printf(out, "%s%s.</p>\n<table><tr><th scope=\"col\">Service<th scope=\"col\">Promised",
-               head, rfc3339_text(r->at_ms).s);
+               html_head, rfc3339_text(r->at_ms).s);
     for (uint32_t span = first_span(r); span < SLA_SPANS; span++)
         buf_printf(out, "<th scope=\"col\">Last %s<th scope=\"col\">Budget left",
                    sla_spans[span].name);
     buf_str(out, "<th scope=\"col\">Cost a month\n");
     for (uint32_t i = 0; i < r->services_n; i++) {
-        struct promise all[2];
+        struct objective all[2];
 
-        for (uint32_t p = 0, n = promises_of(&r->services[i], all); p < n; p++) {
+        for (uint32_t p = 0, n = list_objectives(&r->services[i], all); p < n; p++) {
             buf_str(out, "<tr><td>");
             put_html(out, r->services[i].name);
-            buf_printf(out, "<td>%s %s", all[p].what, all[p].promised);
+            buf_printf(out, "<td>%s %s", all[p].name, all[p].target);
             for (uint32_t span = first_span(r); span < SLA_SPANS; span++) {
                 buf_str(out, "<td>");
-                put_share(out, all[p].kept[span].share_ppm);
-                buf_str(out, all[p].kept[span].left_ms < 0 ? "<td class=\"used\">" : "<td>");
-                put_left(out, &all[p].kept[span]);
+                put_percent(out, all[p].attainment[span].attained_ppm);
+                buf_str(out, all[p].attainment[span].left_ms < 0 ? "<td class=\"used\">" : "<td>");
+                put_budget_left(out, &all[p].attainment[span]);
             }
             buf_str(out, "<td>");
             put_cost(out, p ? 0 : r->services[i].cost_cents);

@@ -14,15 +14,15 @@ enum { SLA_DAY, SLA_WEEK, SLA_MONTH, SLA_SPANS };
 
 #define SLA_UNKNOWN UINT32_MAX
 
-struct sla_kept {
-    uint32_t share_ppm; /* SLA_UNKNOWN: nothing was measured */
-    int64_t left_ms;    /* remaining error budget */
+struct sla_attainment {
+    uint32_t attained_ppm; /* SLA_UNKNOWN: nothing was measured */
+    int64_t left_ms;       /* remaining error budget */
 };
 
 struct sla_service {
     struct bytes name;
     uint32_t available_ppm, latency_p95_ms; /* the targets; 0: no such SLO */
-    struct sla_kept available[SLA_SPANS], in_time[SLA_SPANS];
+    struct sla_attainment available[SLA_SPANS], latency[SLA_SPANS];
     uint64_t cost_cents; /* per month, as currently deployed; 0: no host has a cost */
 };
 
@@ -40,8 +40,8 @@ extern const struct sla_span {
 
 /* Computes the attainment from one or more series of percentages, with equal weight for each sample. `target_ppm` is
  * the fraction of the time that the SLO must be met. */
-struct sla_kept sla_kept(const struct history_values_series *const *series, uint32_t n,
-                         uint32_t promised_ppm, int64_t span_ms);
+struct sla_attainment sla_compute_attainment(const struct history_values_series *const *series,
+                                             uint32_t n, uint32_t target_ppm, int64_t span_ms);
 
 void sla_report_table(struct buf *out, const struct sla_report *r);
 void sla_report_json(struct buf *out, const struct sla_report *r);

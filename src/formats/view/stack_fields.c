@@ -4,7 +4,7 @@
 
 #define UNREADY_SHOWN 3
 
-static json_t *ready_of_service(const void *item)
+static json_t *format_ready_replicas(const void *item)
 {
     const struct stack_service *s = item;
 
@@ -21,9 +21,9 @@ static const struct column stack_service_items[] = {
     {.name = "service", .title = "FULL NAME", .field = "service", .wide = true},
     {.name = "image", .title = "IMAGE", .field = "image"},
     {.name = "digest", .field = "digest"},
-    {.title = "DIGEST", .as = COLUMN_MADE, .make = short_digest},
+    {.title = "DIGEST", .as = COLUMN_COMPUTED, .make = short_digest},
     {.name = "state", .title = "STATE", .field = "state"},
-    {.title = "READY", .as = COLUMN_MADE, .make = ready_of_service},
+    {.title = "READY", .as = COLUMN_COMPUTED, .make = format_ready_replicas},
     {.name = "ready", .field = "ready"},
     {.name = "wanted", .field = "wanted"},
     {.name = "settled", .field = "settled"},
@@ -45,7 +45,7 @@ static bool is_ready(const struct stack_service *s)
            !bytes_equal_str(s->state, "removing");
 }
 
-static json_t *ready_of_stack(const void *item)
+static json_t *format_ready_services(const void *item)
 {
     const struct stack_info *stack = item;
     uint32_t ready = 0;
@@ -55,7 +55,7 @@ static json_t *ready_of_stack(const void *item)
     return json_sprintf("%u/%u", ready, stack->services_n);
 }
 
-static json_t *unready_of_stack(const void *item)
+static json_t *list_unready_services(const void *item)
 {
     const struct stack_info *stack = item;
     struct buf text = {0};
@@ -84,9 +84,9 @@ static json_t *volume_count(const void *item)
 static const struct column stack_items[] = {
     {.name = "name", .title = "STACK", .field = "name"},
     {.name = "id", .title = "ID", .field = "id", .wide = true},
-    {.title = "SERVICES READY", .as = COLUMN_MADE, .make = ready_of_stack},
-    {.title = "NOT READY", .as = COLUMN_MADE, .make = unready_of_stack},
-    {.title = "VOLUMES", .as = COLUMN_MADE, .make = volume_count},
+    {.title = "SERVICES READY", .as = COLUMN_COMPUTED, .make = format_ready_services},
+    {.title = "NOT READY", .as = COLUMN_COMPUTED, .make = list_unready_services},
+    {.title = "VOLUMES", .as = COLUMN_COMPUTED, .make = volume_count},
     {.name = "deployed", .title = "DEPLOYED", .field = "deployed_ms", .as = COLUMN_TIME},
     {.name = "by", .title = "BY", .field = "deployed_by"},
     {.name = "origin", .title = "ORIGIN", .field = "origin"},

@@ -5,13 +5,13 @@
 #include "core/wire/gen/volume.h"
 #include "lib/base/duration.h"
 
-static json_t *size(const void *item)
+static json_t *make_volume_size(const void *item)
 {
     return column_size(((const struct volume_info *)item)->bytes);
 }
 
 /* A volume whose host is down is shown as unavailable, unless it is being removed. */
-static json_t *state(const void *item)
+static json_t *make_volume_state(const void *item)
 {
     const struct volume_info *v = item;
     bool down = v->host_state != MEMBER_STATE_ALIVE && v->host_state != MEMBER_STATE_SUSPECT;
@@ -31,13 +31,13 @@ static const struct column copy_items[] = {
     {.name = "host", .title = "HOST", .field = "host"},
     {.name = "up", .title = "UP", .field = "up"},
     {.name = "time", .title = "TIME", .field = "time_ms", .as = COLUMN_TIME},
-    {.name = "age_ms", .as = COLUMN_MADE, .make = copy_age_ms},
+    {.name = "age_ms", .as = COLUMN_COMPUTED, .make = copy_age_ms},
     {.name = "error", .title = "ERROR", .field = "error"},
 };
 static COLUMNS(copy, copy_info);
 
 /* "h2 (4s), h3 (12m, down)" */
-static json_t *copies(const void *item)
+static json_t *format_copies(const void *item)
 {
     const struct volume_info *v = item;
     struct buf text = {0};
@@ -61,13 +61,13 @@ static const struct column volume_items[] = {
     {.name = "id", .title = "ID", .wide = true, .field = "id"},
     {.name = "stack", .title = "STACK", .field = "stack"},
     {.name = "host", .title = "HOST", .field = "host"},
-    {.name = "state", .title = "STATE", .as = COLUMN_MADE, .make = state},
+    {.name = "state", .title = "STATE", .as = COLUMN_COMPUTED, .make = make_volume_state},
     {.name = "target", .title = "MOVES TO", .field = "target"},
     {.name = "bytes", .field = "bytes"},
-    {.title = "SIZE", .as = COLUMN_MADE, .make = size},
+    {.title = "SIZE", .as = COLUMN_COMPUTED, .make = make_volume_size},
     {.name = "backup", .title = "LAST BACKUP", .field = "backup_ms", .as = COLUMN_TIME},
     {.name = "copies", .field = "copies", .as = COLUMN_ROWS, .rows = &copy_columns},
-    {.title = "COPIES", .optional = true, .as = COLUMN_MADE, .make = copies},
+    {.title = "COPIES", .optional = true, .as = COLUMN_COMPUTED, .make = format_copies},
     {.name = "copies_wanted", .field = "copies_wanted"},
     {.name = "failover", .title = "FAILOVER", .optional = true, .field = "failover"},
     {.name = "aside", .title = "ASIDE", .optional = true, .field = "aside"},
@@ -104,9 +104,9 @@ static json_t *image_size(const void *item)
 static const struct column image_items[] = {
     {.name = "image", .title = "IMAGE", .field = "image"},
     {.name = "digest", .field = "digest"},
-    {.title = "DIGEST", .as = COLUMN_MADE, .make = image_digest},
+    {.title = "DIGEST", .as = COLUMN_COMPUTED, .make = image_digest},
     {.name = "bytes", .field = "bytes"},
-    {.title = "SIZE", .as = COLUMN_MADE, .make = image_size},
+    {.title = "SIZE", .as = COLUMN_COMPUTED, .make = image_size},
     {.name = "kept", .title = "KEPT", .field = "kept"},
     {.name = "services", .title = "SERVICES", .field = "services"},
     {.name = "copies", .title = "COPIES", .wide = true, .field = "copies"},

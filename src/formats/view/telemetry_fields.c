@@ -43,7 +43,7 @@ static json_t *settings_object(const void *item)
 }
 
 static const struct column telemetry_items[] = {
-    {.name = "settings", .as = COLUMN_MADE, .make = settings_object},
+    {.name = "settings", .as = COLUMN_COMPUTED, .make = settings_object},
     {.name = "exports", .field = "exports", .as = COLUMN_ROWS, .rows = &export_columns},
     {.name = "more", .field = "more"},
 };

@@ -26,13 +26,13 @@ bool view_format_parse(enum view_format *ret, const char *text)
 }
 
 /* Returns the items of a response, or the response itself if it is not a list. */
-static struct wire_list items_of(const struct reply_fields *fields, const void *answer)
+static struct wire_list response_items(const struct reply_fields *fields, const void *response)
 {
     if (fields->list == NULL)
-        return (struct wire_list){answer, 1};
+        return (struct wire_list){response, 1};
     const struct wire_kind_info *info = frame_kind((uint32_t)fields->kind);
     assert(info != NULL);
-    return wire_load_list(column_field(info->type, fields->list), answer);
+    return wire_load_list(column_field(info->type, fields->list), response);
 }
 
 /* ---- JSON and YAML ---- */
@@ -49,16 +49,16 @@ static void write_value(struct buf *out, const json_t *value, struct view_style 
     buf_byte(out, '\n');
 }
 
-static void structured(struct buf *out, const struct reply_fields *fields, struct wire_list items,
-                       struct view_style style)
+static void write_structured(struct buf *out, const struct reply_fields *fields,
+                             struct wire_list items, struct view_style style)
 {
-    bool one = fields->list == NULL || style.shape == VIEW_ONE;
+    bool single = fields->list == NULL || style.shape == VIEW_ONE;
     json_t *array = json_array();
 
     for (uint32_t i = 0; i < items.n; i++)
         json_array_append_new(
             array, columns_object(fields->columns, items.items + i * fields->columns->type->size));
-    if (one) {
+    if (single) {
         json_t *none = json_object();
         write_value(out, items.n > 0 ? json_array_get(array, 0) : none, style);
         json_decref(none);
@@ -104,8 +104,8 @@ static void print_line(struct buf *out, const char *name, const json_t *value)
 }
 
 /* Prints one item: a line for each field, then the nested tables. */
-static void in_full(struct buf *out, const struct columns *c, const void *item,
-                    struct view_style style)
+static void print_details(struct buf *out, const struct columns *c, const void *item,
+                          struct view_style style)
 {
     for (size_t i = 0; i < c->n; i++) {
         const struct column *column = &c->items[i];
@@ -123,13 +123,13 @@ static void in_full(struct buf *out, const struct columns *c, const void *item,
 }
 
 /* Prints a response that consists of one or more lines of text. */
-static void print_text(struct buf *out, const struct reply_fields *fields, const void *answer)
+static void print_text(struct buf *out, const struct reply_fields *fields, const void *response)
 {
     const struct wire_field *f = column_field(fields->columns->type, fields->text);
-    struct wire_list lines = {wire_field_at(f, answer), 1};
+    struct wire_list lines = {wire_field_at(f, response), 1};
 
     if (f->list)
-        lines = wire_load_list(f, answer);
+        lines = wire_load_list(f, response);
     for (uint32_t i = 0; i < lines.n; i++) {
         struct bytes line = wire_load_bytes(lines.items + i * sizeof(struct bytes));
         if (line.len == 0)
@@ -139,30 +139,31 @@ static void print_text(struct buf *out, const struct reply_fields *fields, const
     }
 }
 
-static void for_people(struct buf *out, const struct reply_fields *fields, const void *answer,
-                       struct view_style style)
+static void print_human_readable(struct buf *out, const struct reply_fields *fields,
+                                 const void *response, struct view_style style)
 {
-    struct wire_list items = items_of(fields, answer);
-    bool one = fields->list == NULL || style.shape == VIEW_ONE;
+    struct wire_list items = response_items(fields, response);
+    bool single = fields->list == NULL || style.shape == VIEW_ONE;
 
     if (fields->text != NULL)
-        print_text(out, fields, answer);
-    else if (!one)
+        print_text(out, fields, response);
+    else if (!single)
         view_table_print(out, fields->columns, items, table_style(style, style.shape == VIEW_LIST));
     else if (items.n > 0)
-        in_full(out, fields->columns, items.items, style);
+        print_details(out, fields->columns, items.items, style);
 }
 
-int view_answer(struct buf *out, enum wire_kind kind, const void *answer, struct view_style style)
+int view_response(struct buf *out, enum wire_kind kind, const void *response,
+                  struct view_style style)
 {
     const struct reply_fields *fields = reply_fields_of(kind);
 
     if (fields == NULL)
         return VIEW_UNKNOWN;
     if (style.format == VIEW_TABLE || style.format == VIEW_WIDE)
-        for_people(out, fields, answer, style);
+        print_human_readable(out, fields, response, style);
     else
-        structured(out, fields, items_of(fields, answer), style);
+        write_structured(out, fields, response_items(fields, response), style);
     return 0;
 }
 

@@ -33,7 +33,8 @@ enum { VIEW_UNKNOWN = 1 };
  * Appends the output for `response`, the decoded struct of this kind. Returns 0, or VIEW_UNKNOWN for a kind that has no
  * output.
  */
-int view_answer(struct buf *out, enum wire_kind kind, const void *answer, struct view_style style);
+int view_response(struct buf *out, enum wire_kind kind, const void *response,
+                  struct view_style style);
 
 /* Writes the graph in Graphviz's DOT language. Arrows point from a service to its dependencies. */
 void view_dot(struct buf *out, const struct service_graph *g);

@@ -10,7 +10,7 @@
 
 #define TEXT_MAX 10u /* alerts that are listed in a webhook's `text` */
 
-static const char *state_of(const struct alert_info *a)
+static const char *state_label(const struct alert_info *a)
 {
     if (a->over_ms)
         return "over";
@@ -19,17 +19,17 @@ static const char *state_of(const struct alert_info *a)
 
 static void put_line(struct buf *out, const struct alert_info *a)
 {
-    buf_printf(out, "%s: ", state_of(a));
+    buf_printf(out, "%s: ", state_label(a));
     safe_line(out, a->text.len && !a->over_ms ? a->text : a->rule);
     buf_str(out, " (");
     safe_line(out, a->subject);
     buf_str(out, ")\n");
 }
 
-static void put_more(struct buf *out, uint32_t untold, uint32_t more)
+static void put_omitted_counts(struct buf *out, uint32_t omitted, uint32_t more)
 {
-    if (untold)
-        buf_printf(out, "and %u others\n", untold);
+    if (omitted)
+        buf_printf(out, "and %u others\n", omitted);
     if (more)
         buf_printf(out, "%u more are firing, and are only counted\n", more);
 }
@@ -47,7 +47,8 @@ void view_alerts_webhook(struct buf *out, const struct alert_list *list)
         if (i < TEXT_MAX)
             put_line(&text, &list->alerts[i]);
     }
-    put_more(&text, list->alerts_n > TEXT_MAX ? list->alerts_n - TEXT_MAX : 0, list->more);
+    put_omitted_counts(&text, list->alerts_n > TEXT_MAX ? list->alerts_n - TEXT_MAX : 0,
+                       list->more);
     json_t *all = json_pack("{s:s%, s:o, s:I}", "text", buf_cstr(&text), text.len, "alerts", alerts,
                             "more", (json_int_t)list->more);
 
@@ -135,7 +136,7 @@ static void put_subject(struct buf *out, const struct alert_list *list)
 {
     buf_str(out, "Subject: [kith] ");
     if (list->alerts_n) {
-        buf_printf(out, "%s: ", state_of(&list->alerts[0]));
+        buf_printf(out, "%s: ", state_label(&list->alerts[0]));
         put_ascii(out, list->alerts[0].rule);
         buf_byte(out, ' ');
         put_ascii(out, list->alerts[0].subject);
@@ -167,8 +168,8 @@ void view_alerts_mail(struct buf *out, const struct alert_list *list, struct byt
         }
         buf_byte(out, '\n');
     }
-    put_more(out, list->alerts_n > ALERTS_MAIL_MAX ? list->alerts_n - ALERTS_MAIL_MAX : 0,
-             list->more);
+    put_omitted_counts(out, list->alerts_n > ALERTS_MAIL_MAX ? list->alerts_n - ALERTS_MAIL_MAX : 0,
+                       list->more);
 }
 
 /* ---- changes ---- */
@@ -201,10 +202,10 @@ uint32_t view_alerts_changed(struct view_alerts_seen *seen, const struct alert_l
     uint32_t n = 0;
 
     for (uint32_t i = 0; i < all->alerts_n; i++) {
-        uint64_t own = hash_alert(&all->alerts[i]);
+        uint64_t hash = hash_alert(&all->alerts[i]);
 
         if (!bytes_equal_str(all->alerts[i].id, "more") &&
-            !bsearch(&own, seen->hashes, seen->n, sizeof(own), compare_hashes))
+            !bsearch(&hash, seen->hashes, seen->n, sizeof(hash), compare_hashes))
             ret[n++] = all->alerts[i];
     }
     seen->n = all->alerts_n;

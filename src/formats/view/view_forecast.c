@@ -18,7 +18,7 @@ bool forecast_is_empty(const struct forecast *f)
 /* ---- JSON ---- */
 
 /* Writes a ratio such as 0.225. `value` is in thousandths plus 1, and 0 means unknown. */
-static void share_json(struct buf *out, const char *name, uint32_t value)
+static void write_ratio(struct buf *out, const char *name, uint32_t value)
 {
     buf_printf(out, ", \"%s\": ", name);
     if (value == 0)
@@ -43,9 +43,9 @@ void forecast_json(struct buf *out, enum figure_unit unit, const struct forecast
         view_metric(out, unit, f->hours[i]);
     }
     buf_byte(out, ']');
-    share_json(out, "error", f->error);
-    share_json(out, "covered", f->covered);
-    share_json(out, "hours_error", f->hours_error);
+    write_ratio(out, "error", f->error);
+    write_ratio(out, "covered", f->covered);
+    write_ratio(out, "hours_error", f->hours_error);
     buf_byte(out, '}');
 }
 
@@ -115,22 +115,22 @@ static void show_hours(struct buf *out, const struct history_values_series *s, u
         values[hours.values_n++] = f->hours[i] + 1;
     all.steps = hours.values_n;
     if (columns)
-        chart_ahead(out, &all, columns, blocks);
+        chart_draw_forecast(out, &all, columns, blocks);
     else
         chart_table(out, &all);
 }
 
 /* Prints "0.23 times". `value` is in thousandths plus 1. */
-static void times(struct buf *out, uint32_t value)
+static void print_ratio(struct buf *out, uint32_t value)
 {
     buf_printf(out, "%u.%02u times", (value - 1) / 1000, (value - 1) % 1000 / 10);
 }
 
-static void show_quality(struct buf *out, const struct forecast *f)
+static void show_accuracy(struct buf *out, const struct forecast *f)
 {
     if (f->error) {
         buf_str(out, "Over the last day, the next-minute forecast error was ");
-        times(out, f->error);
+        print_ratio(out, f->error);
         buf_str(out, " that of using the previous day's value");
         if (f->covered)
             buf_printf(out, "; %u %% of values were below the p90", (f->covered + 4) / 10);
@@ -140,7 +140,7 @@ static void show_quality(struct buf *out, const struct forecast *f)
     }
     if (f->hours_error) {
         buf_str(out, "The forecast error for the last 48 hours was ");
-        times(out, f->hours_error);
+        print_ratio(out, f->hours_error);
         buf_str(out, " that of the same baseline.\n");
     }
 }
@@ -162,5 +162,5 @@ void forecast_show(struct buf *out, const struct history_values_series *s, unsig
         show_hours(out, s, columns, blocks);
     else
         buf_str(out, "The 48-hour forecast needs a day of history.\n");
-    show_quality(out, s->forecast);
+    show_accuracy(out, s->forecast);
 }

@@ -8,7 +8,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-static bool is_whole(enum figure_unit unit)
+static bool is_byte_unit(enum figure_unit unit)
 {
     return unit == FIGURE_UNIT_BYTES || unit == FIGURE_UNIT_BYTES_PER_SECOND;
 }
@@ -18,7 +18,7 @@ void view_metric(struct buf *out, enum figure_unit unit, uint64_t value)
     uint64_t part = value % 1000;
     int digits = 3;
 
-    if (is_whole(unit)) {
+    if (is_byte_unit(unit)) {
         buf_printf(out, "%" PRIu64, value);
         return;
     }
@@ -32,7 +32,7 @@ void view_metric(struct buf *out, enum figure_unit unit, uint64_t value)
 
 /* ---- JSON ---- */
 
-static void text(struct buf *out, struct bytes value)
+static void write_string(struct buf *out, struct bytes value)
 {
     json_t *string =
         value.len ? json_stringn((const char *)value.data, value.len) : json_string("");
@@ -42,7 +42,7 @@ static void text(struct buf *out, struct bytes value)
 }
 
 /* Samples are stored as value + 1, and 0 means no sample. */
-static void values(struct buf *out, const struct history_values_series *s)
+static void write_values(struct buf *out, const struct history_values_series *s)
 {
     buf_str(out, ", \"values\": [");
     for (uint32_t i = 0; i < s->values_n; i++) {
@@ -60,7 +60,7 @@ void view_history_json(struct buf *out, const struct history_values *h)
     buf_byte(out, '{');
     if (!ulid_is_zero(&h->node)) { /* zero for data from several hosts */
         buf_printf(out, "\"node\": \"%s\", \"node_name\": ", ulid_text(&h->node).s);
-        text(out, h->node_name);
+        write_string(out, h->node_name);
         buf_str(out, ",\n ");
     }
     if (h->steps)
@@ -69,10 +69,10 @@ void view_history_json(struct buf *out, const struct history_values *h)
     buf_str(out, "\"series\": [");
     for (uint32_t i = 0; i < h->series_n; i++) {
         buf_str(out, i ? ",\n  {\"series\": " : "\n  {\"series\": ");
-        text(out, h->series[i].series);
+        write_string(out, h->series[i].series);
         buf_printf(out, ", \"unit\": \"%s\"", figure_unit_name(h->series[i].unit));
         if (h->steps)
-            values(out, &h->series[i]);
+            write_values(out, &h->series[i]);
         if (h->series[i].forecast) {
             buf_str(out, ", \"forecast\": ");
             forecast_json(out, h->series[i].unit, h->series[i].forecast);
@@ -84,7 +84,7 @@ void view_history_json(struct buf *out, const struct history_values *h)
             else
                 buf_str(out, "null");
             buf_str(out, ", \"course\": ");
-            text(out, h->series[i].course);
+            write_string(out, h->series[i].course);
         }
         buf_byte(out, '}');
     }
@@ -94,7 +94,7 @@ void view_history_json(struct buf *out, const struct history_values *h)
 /* ---- CSV ---- */
 
 /* RFC 4180: quotes are doubled. */
-static void cell(struct buf *out, struct bytes value)
+static void write_csv_cell(struct buf *out, struct bytes value)
 {
     bool quoted = false;
 
@@ -114,7 +114,7 @@ static void cell(struct buf *out, struct bytes value)
 }
 
 /* Omits the fraction, because steps start on whole seconds. */
-static void time_of(struct buf *out, int64_t wall_ms)
+static void write_time(struct buf *out, int64_t wall_ms)
 {
     struct rfc3339 t = rfc3339_text(wall_ms);
     char *dot = strrchr(t.s, '.');
@@ -128,7 +128,7 @@ static void list_csv(struct buf *out, const struct history_values *h)
 {
     buf_str(out, "series,unit\r\n");
     for (uint32_t i = 0; i < h->series_n; i++) {
-        cell(out, h->series[i].series);
+        write_csv_cell(out, h->series[i].series);
         buf_printf(out, ",%s\r\n", figure_unit_name(h->series[i].unit));
     }
 }
@@ -142,11 +142,11 @@ void view_history_csv(struct buf *out, const struct history_values *h)
     buf_str(out, "time");
     for (uint32_t i = 0; i < h->series_n; i++) {
         buf_byte(out, ',');
-        cell(out, h->series[i].series);
+        write_csv_cell(out, h->series[i].series);
     }
     for (uint32_t step = 0; step < h->steps; step++) {
         buf_str(out, "\r\n");
-        time_of(out, h->from_ms + (int64_t)step * h->step_ms);
+        write_time(out, h->from_ms + (int64_t)step * h->step_ms);
         for (uint32_t i = 0; i < h->series_n; i++) {
             const struct history_values_series *s = &h->series[i];
 

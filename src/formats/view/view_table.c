@@ -56,8 +56,8 @@ static bool has_values(const struct column *column, const struct columns *c, str
     return any;
 }
 
-static void choose(struct table *t, const struct columns *c, struct wire_list items,
-                   struct view_table_style style)
+static void select_columns(struct table *t, const struct columns *c, struct wire_list items,
+                           struct view_table_style style)
 {
     t->columns = mem_alloc(c->n * sizeof(*t->columns));
     t->widths = mem_alloc(c->n * sizeof(*t->widths));
@@ -111,7 +111,7 @@ static void print_rows(struct buf *out, const struct table *t)
     }
 }
 
-static void deinit(struct table *t)
+static void free_table(struct table *t)
 {
     for (size_t i = 0; i < t->rows_n * t->columns_n; i++)
         buf_deinit(&t->cells[i]);
@@ -125,7 +125,7 @@ void view_table_print(struct buf *out, const struct columns *c, struct wire_list
 {
     struct table t = {.rows_n = items.n, .colours = style.colours};
 
-    choose(&t, c, items, style);
+    select_columns(&t, c, items, style);
     t.cells = mem_alloc(t.rows_n * t.columns_n * sizeof(*t.cells));
     for (size_t row = 0; row < t.rows_n; row++) {
         for (size_t i = 0; i < t.columns_n; i++)
@@ -134,5 +134,5 @@ void view_table_print(struct buf *out, const struct columns *c, struct wire_list
     for (size_t i = 0; style.titles && i < t.columns_n; i++)
         print_cell(out, &t, i, bytes_str(t.columns[i]->title));
     print_rows(out, &t);
-    deinit(&t);
+    free_table(&t);
 }

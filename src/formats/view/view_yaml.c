@@ -16,7 +16,7 @@ void view_json_write(struct buf *out, const json_t *value, size_t flags)
 }
 
 /* Words that YAML 1.1 parsers read as a bool or null. */
-static bool is_word_of_yaml(const char *key)
+static bool is_yaml_keyword(const char *key)
 {
     static const char *const words[] = {"y",   "n",    "yes",   "no",  "on",
                                         "off", "true", "false", "null"};
@@ -32,7 +32,7 @@ static void write_key(struct buf *out, const char *key)
 {
     static const char plain[] = "abcdefghijklmnopqrstuvwxyz_";
 
-    if (key[0] != '\0' && strspn(key, plain) == strlen(key) && !is_word_of_yaml(key)) {
+    if (key[0] != '\0' && strspn(key, plain) == strlen(key) && !is_yaml_keyword(key)) {
         buf_str(out, key);
         return;
     }
@@ -41,7 +41,7 @@ static void write_key(struct buf *out, const char *key)
     json_decref(text);
 }
 
-static void blanks(struct buf *out, size_t n)
+static void write_spaces(struct buf *out, size_t n)
 {
     while (n-- > 0)
         buf_byte(out, ' ');
@@ -60,7 +60,7 @@ static void write_object(struct buf *out, const json_t *object, size_t indent, b
 
     json_object_foreach((json_t *)(uintptr_t)object, key, value)
     {
-        blanks(out, first_placed ? 0 : indent);
+        write_spaces(out, first_placed ? 0 : indent);
         first_placed = false;
         write_key(out, key);
         buf_byte(out, ':');
@@ -79,7 +79,7 @@ static void write_array(struct buf *out, const json_t *array, size_t indent)
 {
     for (size_t i = 0; i < json_array_size(array); i++) {
         const json_t *value = json_array_get(array, i);
-        blanks(out, indent);
+        write_spaces(out, indent);
         buf_str(out, "- ");
         if (json_object_size(value) > 0) {
             write_object(out, value, indent + 2, /* first_placed */ true);
@@ -93,7 +93,7 @@ static void write_array(struct buf *out, const json_t *array, size_t indent)
 void view_yaml_write(struct buf *out, const json_t *value, size_t indent)
 {
     if (!is_block(value)) {
-        blanks(out, indent);
+        write_spaces(out, indent);
         view_json_write(out, value, 0);
         buf_byte(out, '\n');
     } else if (json_is_object(value)) {

@@ -12,8 +12,8 @@
 /* Most arenas are small and live for one call, so the first block fits glibc's per-thread cache (up to 1,032 bytes).
  * Blocks then grow fourfold up to the maximum, so that large arenas need few. A larger allocation gets a block of
  * its own size. */
-#define ARENA_FIRST_BYTES 992
-#define ARENA_MOST_BYTES  (16 * ARENA_FIRST_BYTES)
+#define ARENA_FIRST_BYTES     992
+#define ARENA_MAX_BLOCK_BYTES (16 * ARENA_FIRST_BYTES)
 
 struct arena_block {
     struct arena_block *next;
@@ -77,22 +77,22 @@ void arena_reserve(struct arena *a, size_t size)
         a->head = block_new(size, a->head);
 }
 
-static size_t next_bytes(const struct arena *a, size_t size)
+static size_t next_block_size(const struct arena *a, size_t size)
 {
     size_t last = a->head ? a->head->cap : 0;
-    size_t usual = last < ARENA_MOST_BYTES / 4 ? 4 * last : ARENA_MOST_BYTES;
+    size_t usual = last < ARENA_MAX_BLOCK_BYTES / 4 ? 4 * last : ARENA_MAX_BLOCK_BYTES;
 
     if (usual < ARENA_FIRST_BYTES)
         usual = ARENA_FIRST_BYTES;
     return size > usual ? size : usual;
 }
 
-static void *take(struct arena *a, size_t size)
+static void *alloc_uninitialized(struct arena *a, size_t size)
 {
     assert(size <= SIZE_MAX / 2);
-    size = ARENA_ROOM(size);
+    size = ARENA_ALIGNED_SIZE(size);
     if (!a->head || a->head->cap - a->head->len < size)
-        a->head = block_new(next_bytes(a, size), a->head);
+        a->head = block_new(next_block_size(a, size), a->head);
 
     void *p = a->head->data + a->head->len;
 
@@ -103,7 +103,7 @@ static void *take(struct arena *a, size_t size)
 
 void *arena_alloc(struct arena *a, size_t size)
 {
-    return memset(take(a, size), 0, size);
+    return memset(alloc_uninitialized(a, size), 0, size);
 }
 
 void *arena_array(struct arena *a, size_t count, size_t item_size)
@@ -116,7 +116,7 @@ struct bytes arena_bytes(struct arena *a, struct bytes b)
 {
     if (!b.len)
         return (struct bytes){0};
-    return bytes_of(memcpy(take(a, b.len), b.data, b.len), b.len);
+    return bytes_of(memcpy(alloc_uninitialized(a, b.len), b.data, b.len), b.len);
 }
 
 char *arena_str(struct arena *a, struct bytes b)
@@ -131,16 +131,17 @@ char *arena_str(struct arena *a, struct bytes b)
 /* Formats directly into the current block. The string nearly always fits, so a second pass is rare. */
 char *arena_printf(struct arena *a, const char *format, ...)
 {
-    size_t room = a->head ? a->head->cap - a->head->len : 0;
+    size_t available = a->head ? a->head->cap - a->head->len : 0;
     va_list args;
 
     va_start(args, format);
-    int len = vsnprintf(room ? (char *)a->head->data + a->head->len : NULL, room, format, args);
+    int len =
+        vsnprintf(available ? (char *)a->head->data + a->head->len : NULL, available, format, args);
     va_end(args);
     assert(len >= 0);
 
-    bool done = ARENA_ROOM((size_t)len + 1) <= room;
-    char *s = take(a, (size_t)len + 1);
+    bool done = ARENA_ALIGNED_SIZE((size_t)len + 1) <= available;
+    char *s = alloc_uninitialized(a, (size_t)len + 1);
 
     if (done)
         return s;

@@ -56,16 +56,16 @@ void ascii_print_hex(struct buf *out, struct bytes data)
     }
 }
 
-static bool is_among(uint8_t c, const char *characters)
+static bool is_in_set(uint8_t c, const char *characters)
 {
     return c != '\0' && strchr(characters, c) != NULL;
 }
 
-struct bytes ascii_trim(struct bytes text, const char *blanks)
+struct bytes ascii_trim(struct bytes text, const char *chars)
 {
-    while (text.len && is_among(text.data[0], blanks))
+    while (text.len && is_in_set(text.data[0], chars))
         text = bytes_of(text.data + 1, text.len - 1);
-    while (text.len && is_among(text.data[text.len - 1], blanks))
+    while (text.len && is_in_set(text.data[text.len - 1], chars))
         text.len--;
     return text;
 }

@@ -45,6 +45,6 @@ bool ascii_read_hex(struct bytes text, uint8_t *ret, size_t size);
 void ascii_print_hex(struct buf *out, struct bytes data);
 
 /* Strips the characters in `chars` from both ends. */
-struct bytes ascii_trim(struct bytes text, const char *blanks);
+struct bytes ascii_trim(struct bytes text, const char *chars);
 
 #endif

@@ -7,7 +7,7 @@
 
 #define FORMS "must be an absolute path, sftp:USER@HOST:/PATH or s3:https://HOST/BUCKET/PATH"
 
-static bool skip(struct bytes *text, const char *prefix)
+static bool skip_prefix(struct bytes *text, const char *prefix)
 {
     size_t len = strlen(prefix);
 
@@ -17,7 +17,7 @@ static bool skip(struct bytes *text, const char *prefix)
     return true;
 }
 
-static bool contains(struct bytes text, char letter)
+static bool contains_char(struct bytes text, char letter)
 {
     return text.len && memchr(text.data, letter, text.len);
 }
@@ -34,13 +34,13 @@ static struct bytes take_until(struct bytes *text, char separator)
 
 /* ---- URLs ---- */
 
-static bool is_word(struct bytes text, const char *others)
+static bool is_word(struct bytes text, const char *extra_chars)
 {
     for (size_t i = 0; i < text.len; i++) {
         uint8_t c = text.data[i], lower = c | 0x20;
 
         if (!(lower >= 'a' && lower <= 'z') && !ascii_is_digit(c) &&
-            !contains(bytes_str(others), (char)c))
+            !contains_char(bytes_str(extra_chars), (char)c))
             return false;
     }
     return text.len && text.data[0] != '-';
@@ -56,39 +56,40 @@ static bool is_port(struct bytes text)
 /* sftp:[USER@]HOST:PATH, or sftp://[USER@]HOST[:PORT]/PATH. */
 static const char *parse_sftp(struct backup_target *ret, struct bytes rest)
 {
-    bool is_url = skip(&rest, "//");
+    bool is_url = skip_prefix(&rest, "//");
     struct bytes address = take_until(&rest, is_url ? '/' : ':');
 
-    if (contains(address, '@')) {
+    if (contains_char(address, '@')) {
         ret->user = take_until(&address, '@');
         if (!is_word(ret->user, "._-"))
             return "has an invalid user name; a key goes into the secret under `credentials`";
     }
-    bool is_ipv6 = is_url && skip(&address, "[");
+    bool is_ipv6 = is_url && skip_prefix(&address, "[");
 
     ret->host = take_until(&address, is_ipv6 ? ']' : ':');
     if (!is_word(ret->host, is_ipv6 ? ":." : "._-") ||
-        (is_ipv6 && address.len && !skip(&address, ":")))
+        (is_ipv6 && address.len && !skip_prefix(&address, ":")))
         return "has an invalid host name";
     ret->port = address;
     if (address.len && !is_port(address))
         return "has an invalid port";
-    if (is_url && (contains(rest, '?') || contains(rest, '#') || contains(rest, '%')))
+    if (is_url &&
+        (contains_char(rest, '?') || contains_char(rest, '#') || contains_char(rest, '%')))
         return "must not have ?, # or % in the path of a URL";
     return rest.len ? NULL : "needs a path: sftp:USER@HOST:/PATH, or sftp://USER@HOST:PORT//PATH";
 }
 
 static const char *parse_s3(struct bytes rest)
 {
-    if (skip(&rest, "//"))
+    if (skip_prefix(&rest, "//"))
         return "needs the server before the bucket, as in s3:https://s3.amazonaws.com/BUCKET/PATH";
-    if (!skip(&rest, "https://"))
-        (void)skip(&rest, "http://");
+    if (!skip_prefix(&rest, "https://"))
+        (void)skip_prefix(&rest, "http://");
     struct bytes server = take_until(&rest, '/');
 
-    if (contains(server, '@'))
+    if (contains_char(server, '@'))
         return "must not contain keys; they go into the secret under `credentials`";
-    if (!is_word(server, ".-:[]") || contains(rest, '?') || contains(rest, '#') ||
+    if (!is_word(server, ".-:[]") || contains_char(rest, '?') || contains_char(rest, '#') ||
         !is_word(take_until(&rest, '/'), "._-"))
         return "needs a server and a bucket, as in s3:https://HOST/BUCKET/PATH";
     return NULL;
@@ -101,15 +102,15 @@ const char *backup_target_parse(struct backup_target *ret, struct bytes url)
         if (url.data[i] < ' ' || url.data[i] == 0x7f)
             return "must not contain control characters";
     }
-    if (skip(&url, "sftp:")) {
+    if (skip_prefix(&url, "sftp:")) {
         ret->kind = BACKUP_TARGET_SFTP;
         return parse_sftp(ret, url);
     }
-    if (skip(&url, "s3:")) {
+    if (skip_prefix(&url, "s3:")) {
         ret->kind = BACKUP_TARGET_S3;
         return parse_s3(url);
     }
-    return skip(&url, "/") && url.len ? NULL : FORMS;
+    return skip_prefix(&url, "/") && url.len ? NULL : FORMS;
 }
 
 struct bytes backup_target_repository(struct bytes to, struct bytes service, struct arena *mem)
@@ -122,7 +123,7 @@ struct bytes backup_target_repository(struct bytes to, struct bytes service, str
 
 /* ---- credentials ---- */
 
-static struct bytes trim(struct bytes text)
+static struct bytes trim_whitespace(struct bytes text)
 {
     while (text.len && text.data[0] <= ' ')
         text = bytes_of(text.data + 1, text.len - 1);
@@ -131,7 +132,7 @@ static struct bytes trim(struct bytes text)
     return text;
 }
 
-static struct bytes unquote(struct bytes text)
+static struct bytes strip_quotes(struct bytes text)
 {
     if (text.len >= 2 && (text.data[0] == '"' || text.data[0] == '\'') &&
         text.data[text.len - 1] == text.data[0])
@@ -139,7 +140,7 @@ static struct bytes unquote(struct bytes text)
     return text;
 }
 
-static bool is_name(struct bytes text, const char *lower)
+static bool equals_ignore_case(struct bytes text, const char *lower)
 {
     size_t i = 0;
 
@@ -150,14 +151,14 @@ static bool is_name(struct bytes text, const char *lower)
 
 static const char **find_variable(struct backup_credentials *c, struct bytes name)
 {
-    if (is_name(name, "aws_access_key_id"))
+    if (equals_ignore_case(name, "aws_access_key_id"))
         return &c->access_key;
-    if (is_name(name, "aws_secret_access_key"))
+    if (equals_ignore_case(name, "aws_secret_access_key"))
         return &c->secret_key;
-    if (is_name(name, "aws_session_token"))
+    if (equals_ignore_case(name, "aws_session_token"))
         return &c->session_token;
-    if (is_name(name, "aws_default_region") || is_name(name, "aws_region") ||
-        is_name(name, "region"))
+    if (equals_ignore_case(name, "aws_default_region") || equals_ignore_case(name, "aws_region") ||
+        equals_ignore_case(name, "region"))
         return &c->region;
     return NULL;
 }
@@ -166,13 +167,13 @@ static const char *parse_variables(struct backup_credentials *ret, struct bytes 
                                    struct arena *mem)
 {
     while (text.len) {
-        struct bytes line = trim(take_until(&text, '\n'));
+        struct bytes line = trim_whitespace(take_until(&text, '\n'));
 
-        if (!line.len || contains(bytes_str("#;["), (char)line.data[0]))
+        if (!line.len || contains_char(bytes_str("#;["), (char)line.data[0]))
             continue;
-        (void)skip(&line, "export ");
-        const char **variable = find_variable(ret, trim(take_until(&line, '=')));
-        struct bytes value = unquote(trim(line));
+        (void)skip_prefix(&line, "export ");
+        const char **variable = find_variable(ret, trim_whitespace(take_until(&line, '=')));
+        struct bytes value = strip_quotes(trim_whitespace(line));
 
         if (!variable || !value.len)
             return "may only set AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN and "
@@ -192,7 +193,7 @@ static const char *parse_ssh(struct backup_credentials *ret, struct bytes text, 
     unsigned begins = 0, ends = 0;
 
     while (text.len) {
-        struct bytes line = trim(take_until(&text, '\n'));
+        struct bytes line = trim_whitespace(take_until(&text, '\n'));
 
         begins += bytes_starts(line, bytes_str("-----BEGIN "));
         if (begins > ends || (line.len && line.data[0] != '#'))
@@ -212,9 +213,9 @@ const char *backup_credentials_parse(struct backup_credentials *ret, enum backup
                                      struct bytes text, struct arena *mem)
 {
     *ret = (struct backup_credentials){0};
-    if (contains(text, '\0'))
+    if (contains_char(text, '\0'))
         return "is not UTF-8 text";
-    (void)skip(&text, "\xef\xbb\xbf");
+    (void)skip_prefix(&text, "\xef\xbb\xbf");
     if (kind == BACKUP_TARGET_S3)
         return parse_variables(ret, text, mem);
     if (!text.len)

@@ -6,7 +6,7 @@ static uint32_t mask_between(uint32_t c, uint32_t low, uint32_t high)
     return (((c - low) | (high - c)) >> 31) - 1;
 }
 
-static uint8_t digit_of(uint32_t v, bool url)
+static uint8_t encode_digit(uint32_t v, bool url)
 {
     return (uint8_t)((mask_between(v, 0, 25) & (v + 'A')) |
                      (mask_between(v, 26, 51) & (v - 26 + 'a')) |
@@ -16,15 +16,15 @@ static uint8_t digit_of(uint32_t v, bool url)
 }
 
 /* Returns -1 if c is not a base64 digit. */
-static int value_of(uint32_t c, bool url)
+static int decode_digit(uint32_t c, bool url)
 {
     uint32_t plus = url ? '-' : '+', slash = url ? '_' : '/';
-    uint32_t one_more = (mask_between(c, 'A', 'Z') & (c - 'A' + 1)) |
-                        (mask_between(c, 'a', 'z') & (c - 'a' + 27)) |
-                        (mask_between(c, '0', '9') & (c - '0' + 53)) |
-                        (mask_between(c, plus, plus) & 63) | (mask_between(c, slash, slash) & 64);
+    uint32_t value_plus_one =
+        (mask_between(c, 'A', 'Z') & (c - 'A' + 1)) | (mask_between(c, 'a', 'z') & (c - 'a' + 27)) |
+        (mask_between(c, '0', '9') & (c - '0' + 53)) | (mask_between(c, plus, plus) & 63) |
+        (mask_between(c, slash, slash) & 64);
 
-    return (int)one_more - 1;
+    return (int)value_plus_one - 1;
 }
 
 static size_t encoded_max(size_t len)
@@ -38,7 +38,7 @@ static size_t decoded_max(size_t len)
 }
 
 /* Returns the length. */
-static size_t encode(uint8_t *out, struct bytes data, bool url)
+static size_t encode_bytes(uint8_t *out, struct bytes data, bool url)
 {
     size_t len = 0;
 
@@ -49,23 +49,24 @@ static size_t encode(uint8_t *out, struct bytes data, bool url)
         for (size_t i = 0; i < n; i++)
             group |= (uint32_t)data.data[at + i] << (16 - 8 * i);
         for (size_t i = 0; i <= n; i++)
-            out[len++] = digit_of(group >> (18 - 6 * i) & 63, url);
+            out[len++] = encode_digit(group >> (18 - 6 * i) & 63, url);
     }
     while (!url && len % 4)
         out[len++] = '=';
     return len;
 }
 
-static bool decode(uint8_t *out, size_t room, size_t *ret_len, struct bytes text, unsigned flags)
+static bool decode_text(uint8_t *out, size_t capacity, size_t *ret_len, struct bytes text,
+                        unsigned flags)
 {
     bool url = flags & BASE64_URL;
-    uint32_t held = 0, held_bits = 0;
+    uint32_t pending = 0, pending_bits = 0;
     size_t padding = 0;
 
     *ret_len = 0;
     for (size_t at = 0; at < text.len; at++) {
         uint8_t c = text.data[at];
-        int value = value_of(c, url);
+        int value = decode_digit(c, url);
 
         if (value < 0) {
             bool space = c == ' ' || c == '\t' || c == '\r' || c == '\n';
@@ -78,31 +79,31 @@ static bool decode(uint8_t *out, size_t room, size_t *ret_len, struct bytes text
         }
         if (padding)
             return false;
-        held = held << 6 | (uint32_t)value;
-        held_bits += 6;
-        if (held_bits < 8)
+        pending = pending << 6 | (uint32_t)value;
+        pending_bits += 6;
+        if (pending_bits < 8)
             continue;
-        if (*ret_len == room)
+        if (*ret_len == capacity)
             return false;
-        held_bits -= 8;
-        out[(*ret_len)++] = (uint8_t)(held >> held_bits);
-        held &= (1u << held_bits) - 1;
+        pending_bits -= 8;
+        out[(*ret_len)++] = (uint8_t)(pending >> pending_bits);
+        pending &= (1u << pending_bits) - 1;
     }
-    return held_bits < 6 && padding == (url ? 0 : held_bits / 2) &&
-           (held == 0 || flags & BASE64_ANY_LAST_BITS);
+    return pending_bits < 6 && padding == (url ? 0 : pending_bits / 2) &&
+           (pending == 0 || flags & BASE64_ANY_LAST_BITS);
 }
 
 void base64_print(struct buf *out, struct bytes data, unsigned flags)
 {
     buf_reserve(out, encoded_max(data.len) + 1);
-    out->len += encode(out->data + out->len, data, flags & BASE64_URL);
+    out->len += encode_bytes(out->data + out->len, data, flags & BASE64_URL);
 }
 
 char *base64_text(struct arena *mem, struct bytes data)
 {
     char *text = arena_alloc(mem, encoded_max(data.len) + 1);
 
-    encode((uint8_t *)text, data, /* url= */ false);
+    encode_bytes((uint8_t *)text, data, /* url= */ false);
     return text;
 }
 
@@ -111,7 +112,7 @@ bool base64_read(struct buf *out, struct bytes text, unsigned flags)
     size_t len;
 
     buf_reserve(out, decoded_max(text.len) + 1);
-    if (!decode(out->data + out->len, decoded_max(text.len), &len, text, flags))
+    if (!decode_text(out->data + out->len, decoded_max(text.len), &len, text, flags))
         return false;
     out->len += len;
     return true;
@@ -121,7 +122,7 @@ bool base64_read_copy(struct bytes *ret, struct bytes text, unsigned flags, stru
 {
     uint8_t *data = arena_alloc(mem, decoded_max(text.len) + 1);
     size_t len;
-    bool valid = decode(data, decoded_max(text.len), &len, text, flags);
+    bool valid = decode_text(data, decoded_max(text.len), &len, text, flags);
 
     *ret = valid ? bytes_of(data, len) : (struct bytes){0};
     return valid;
@@ -131,5 +132,5 @@ bool base64_read_exact(void *ret, size_t len, struct bytes text, unsigned flags)
 {
     size_t got;
 
-    return decode(ret, len, &got, text, flags) && got == len;
+    return decode_text(ret, len, &got, text, flags) && got == len;
 }

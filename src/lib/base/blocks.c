@@ -9,14 +9,14 @@
 #include <string.h>
 
 #if defined(__SANITIZE_ADDRESS__)
-#define EACH_ALONE 1
+#define USE_MALLOC 1
 #elif defined(__has_feature)
 #if __has_feature(address_sanitizer)
-#define EACH_ALONE 1
+#define USE_MALLOC 1
 #endif
 #endif
-#ifndef EACH_ALONE
-#define EACH_ALONE 0
+#ifndef USE_MALLOC
+#define USE_MALLOC 0
 #endif
 
 #define UNIT    8u
@@ -34,15 +34,15 @@ struct page {
     struct blocks *pool;
     /* The list of non-full pages of this size class. `link` is NULL while the page is full. */
     struct page *next, **link;
-    struct free_block *given;
+    struct free_block *free_list;
     uint32_t class, used;
-    uint32_t fresh; /* offset of the first never-allocated block */
+    uint32_t unused_offset; /* offset of the first never-allocated block */
 };
 
 struct blocks {
     struct page *open[CLASSES]; /* non-full pages of each size class */
     size_t pages;
-    bool ended;
+    bool destroyed;
 };
 
 _Static_assert(sizeof(struct page) % UNIT == 0, "blocks behind it are aligned");
@@ -52,17 +52,17 @@ struct blocks *blocks_new(void)
     return mem_alloc(sizeof(struct blocks));
 }
 
-static size_t size_of(const struct page *p)
+static size_t block_size(const struct page *p)
 {
     return ((size_t)p->class + 1) * UNIT;
 }
 
 static bool is_full(const struct page *p)
 {
-    return !p->given && p->fresh + size_of(p) > PAGE_SIZE;
+    return !p->free_list && p->unused_offset + block_size(p) > PAGE_SIZE;
 }
 
-static void open_page(struct page *p)
+static void link_page(struct page *p)
 {
     struct page **first = &p->pool->open[p->class];
 
@@ -73,7 +73,7 @@ static void open_page(struct page *p)
     *first = p;
 }
 
-static void close_page(struct page *p)
+static void unlink_page(struct page *p)
 {
     *p->link = p->next;
     if (p->next)
@@ -88,9 +88,9 @@ static struct page *new_page(struct blocks *b, uint32_t class)
 
     if (!p)
         abort(); /* out of memory, as in mem.c */
-    *p = (struct page){.pool = b, .class = class, .fresh = sizeof(*p)};
+    *p = (struct page){.pool = b, .class = class, .unused_offset = sizeof(*p)};
     b->pages++;
-    open_page(p);
+    link_page(p);
     return p;
 }
 
@@ -98,10 +98,10 @@ static void drop_page(struct page *p)
 {
     struct blocks *b = p->pool;
 
-    close_page(p);
+    unlink_page(p);
     free(p);
     b->pages--;
-    if (b->ended && b->pages == 0)
+    if (b->destroyed && b->pages == 0)
         mem_free(b);
 }
 
@@ -109,7 +109,7 @@ void blocks_free(struct blocks *b)
 {
     if (!b)
         return;
-    b->ended = true;
+    b->destroyed = true;
     b->pages++; /* keeps drop_page() from freeing the pool during the loop */
     for (uint32_t i = 0; i < CLASSES; i++) {
         struct page *next;
@@ -124,25 +124,25 @@ void blocks_free(struct blocks *b)
         mem_free(b);
 }
 
-void *blocks_take(struct blocks *b, size_t size)
+void *blocks_alloc(struct blocks *b, size_t size)
 {
     assert(size > 0);
-    if (EACH_ALONE || size > BLOCKS_MAX)
+    if (USE_MALLOC || size > BLOCKS_MAX)
         return mem_alloc(size);
     uint32_t class = (uint32_t)((size - 1) / UNIT);
     struct page *p = b->open[class] ? b->open[class] : new_page(b, class);
-    void *block = p->given;
+    void *block = p->free_list;
 
     if (block) {
-        p->given = p->given->next;
+        p->free_list = p->free_list->next;
     } else {
-        block = (uint8_t *)p + p->fresh;
-        p->fresh += (uint32_t)size_of(p);
+        block = (uint8_t *)p + p->unused_offset;
+        p->unused_offset += (uint32_t)block_size(p);
     }
     p->used++;
     if (is_full(p))
-        close_page(p);
-    return memset(block, 0, size_of(p));
+        unlink_page(p);
+    return memset(block, 0, block_size(p));
 }
 
 static struct page *page_of(const void *block)
@@ -150,41 +150,41 @@ static struct page *page_of(const void *block)
     return (struct page *)((uintptr_t)block & ~(uintptr_t)(ALIGN - 1));
 }
 
-void blocks_give(void *block, size_t size)
+void blocks_release(void *block, size_t size)
 {
-    if (EACH_ALONE || size > BLOCKS_MAX) {
+    if (USE_MALLOC || size > BLOCKS_MAX) {
         mem_free(block);
         return;
     }
     struct page *p = page_of(block);
-    struct free_block *given = block;
+    struct free_block *freed = block;
 
     assert(p->class == (size - 1) / UNIT && p->used > 0);
-    given->next = p->given;
-    p->given = given;
+    freed->next = p->free_list;
+    p->free_list = freed;
     p->used--;
     if (!p->link)
-        open_page(p);
-    bool alone = p->pool->open[p->class] == p && !p->next;
+        link_page(p);
+    bool only_open_page = p->pool->open[p->class] == p && !p->next;
 
-    if (p->used == 0 && (!alone || p->pool->ended))
+    if (p->used == 0 && (!only_open_page || p->pool->destroyed))
         drop_page(p);
 }
 
-void *blocks_take_beside(const void *beside, size_t beside_size, size_t size)
+void *blocks_alloc_child(const void *parent, size_t parent_size, size_t size)
 {
-    if (EACH_ALONE || beside_size > BLOCKS_MAX)
+    if (USE_MALLOC || parent_size > BLOCKS_MAX)
         return mem_alloc(size);
-    return blocks_take(page_of(beside)->pool, size);
+    return blocks_alloc(page_of(parent)->pool, size);
 }
 
-void blocks_give_beside(const void *beside, size_t beside_size, void *block, size_t size)
+void blocks_release_child(const void *parent, size_t parent_size, void *block, size_t size)
 {
-    (void)beside;
-    if (beside_size > BLOCKS_MAX)
+    (void)parent;
+    if (parent_size > BLOCKS_MAX)
         mem_free(block);
     else
-        blocks_give(block, size);
+        blocks_release(block, size);
 }
 
 size_t blocks_pages(const struct blocks *b)

@@ -18,13 +18,13 @@ struct blocks *blocks_new(void);
 /* Allocated blocks stay valid. The pool is freed when the last one is released. */
 void blocks_free(struct blocks *b);
 
-void *blocks_take(struct blocks *b, size_t size); /* zeroed, aligned to 8 */
-void blocks_give(void *block, size_t size);       /* `size` must match the allocation */
+void *blocks_alloc(struct blocks *b, size_t size); /* zeroed, aligned to 8 */
+void blocks_release(void *block, size_t size);     /* `size` must match the allocation */
 
 /* Allocate and release a block in the pool of the block `parent`, whose size is `parent_size`. Release the child
  * before its parent. */
-void *blocks_take_beside(const void *beside, size_t beside_size, size_t size);
-void blocks_give_beside(const void *beside, size_t beside_size, void *block, size_t size);
+void *blocks_alloc_child(const void *parent, size_t parent_size, size_t size);
+void blocks_release_child(const void *parent, size_t parent_size, void *block, size_t size);
 
 size_t blocks_pages(const struct blocks *b); /* for tests */
 

@@ -1,7 +1,7 @@
 #include "lib/base/histogram.h"
 
 /* Values below 4 have a bucket each. For larger values, the highest set bit and the next two bits select the bucket. */
-static uint32_t bucket_of(uint64_t value)
+static uint32_t bucket_index(uint64_t value)
 {
     if (value < HISTOGRAM_STEPS)
         return (uint32_t)value;
@@ -11,7 +11,7 @@ static uint32_t bucket_of(uint64_t value)
 }
 
 /* The largest value of a bucket. */
-static kith_time bound_of(uint32_t bucket)
+static kith_time bucket_upper_bound(uint32_t bucket)
 {
     if (bucket < HISTOGRAM_STEPS)
         return bucket;
@@ -22,7 +22,7 @@ static kith_time bound_of(uint32_t bucket)
 
 void histogram_add(struct histogram *h, kith_time value_us)
 {
-    uint32_t *bucket = &h->bucket[bucket_of(value_us > 0 ? (uint64_t)value_us : 0)];
+    uint32_t *bucket = &h->bucket[bucket_index(value_us > 0 ? (uint64_t)value_us : 0)];
     h->count++;
     if (*bucket < UINT32_MAX)
         (*bucket)++;
@@ -39,7 +39,7 @@ kith_time histogram_quantile(const struct histogram *h, uint32_t permille)
     for (uint32_t i = 0; i < HISTOGRAM_BUCKETS; i++) {
         reached += h->bucket[i];
         if (reached >= wanted && reached > 0)
-            return bound_of(i);
+            return bucket_upper_bound(i);
     }
-    return bound_of(HISTOGRAM_BUCKETS - 1);
+    return bucket_upper_bound(HISTOGRAM_BUCKETS - 1);
 }

@@ -12,7 +12,7 @@ static const uint8_t mapped[V4_AT] = {[10] = 0xff, [11] = 0xff};
 
 /* Returns the address size in bits (32 or 128), or 0 if the text is invalid. An IPv4 address is stored in its mapped
  * form. */
-static unsigned parse(uint8_t ret[V6_BYTES], struct bytes text)
+static unsigned parse_address(uint8_t ret[V6_BYTES], struct bytes text)
 {
     char copy[INET6_ADDRSTRLEN] = {0};
 
@@ -44,7 +44,7 @@ enum ipaddr_scope ipaddr_scope(struct bytes text)
     static const uint8_t zeros[V6_BYTES - 1];
     uint8_t b[V6_BYTES];
 
-    if (!parse(b, text))
+    if (!parse_address(b, text))
         return IPADDR_INVALID;
     if (memcmp(b, mapped, V4_AT) == 0)
         return scope_v4(b + V4_AT);
@@ -55,7 +55,7 @@ enum ipaddr_scope ipaddr_scope(struct bytes text)
     return b[0] >> 1 == 0xfc >> 1 ? IPADDR_PRIVATE : IPADDR_PUBLIC;
 }
 
-static uint8_t lower(uint8_t c)
+static uint8_t to_lower(uint8_t c)
 {
     return c >= 'A' && c <= 'Z' ? (uint8_t)(c - 'A' + 'a') : c;
 }
@@ -66,7 +66,7 @@ bool ipaddr_is_localhost(struct bytes host)
     bool same = host.len == name.len;
 
     for (size_t i = 0; same && i < name.len; i++)
-        same = lower(host.data[i]) == name.data[i];
+        same = to_lower(host.data[i]) == name.data[i];
     return same || ipaddr_scope(host) == IPADDR_LOOPBACK;
 }
 
@@ -77,10 +77,10 @@ bool ipaddr_is_ambiguous(struct bytes host)
 
     while (from && host.data[from - 1] != '.')
         from--;
-    bool hex = end - from >= 2 && host.data[from] == '0' && lower(host.data[from + 1]) == 'x';
+    bool hex = end - from >= 2 && host.data[from] == '0' && to_lower(host.data[from + 1]) == 'x';
 
     for (size_t i = hex ? from + 2 : from; i < end; i++) {
-        uint8_t c = lower(host.data[i]);
+        uint8_t c = to_lower(host.data[i]);
 
         if (!ascii_is_digit(c) && !(hex && c >= 'a' && c <= 'f'))
             return false;
@@ -93,7 +93,7 @@ bool ipaddr_is_range(struct bytes text)
     const uint8_t *slash = text.len ? memchr(text.data, '/', text.len) : NULL;
     size_t len = slash ? (size_t)(slash - text.data) : text.len;
     uint8_t address[V6_BYTES];
-    unsigned max_bits = parse(address, bytes_of(text.data, len));
+    unsigned max_bits = parse_address(address, bytes_of(text.data, len));
     uint64_t bits;
 
     return max_bits &&

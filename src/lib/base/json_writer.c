@@ -14,7 +14,7 @@ static bool needs_comma(const struct buf *out)
     return last != '{' && last != '[' && last != ':';
 }
 
-static void separate(struct buf *out)
+static void write_separator(struct buf *out)
 {
     if (needs_comma(out))
         buf_byte(out, ',');
@@ -22,7 +22,7 @@ static void separate(struct buf *out)
 
 void json_open(struct buf *out, char bracket)
 {
-    separate(out);
+    write_separator(out);
     buf_byte(out, (uint8_t)bracket);
 }
 
@@ -31,7 +31,7 @@ void json_close(struct buf *out, char bracket)
     buf_byte(out, (uint8_t)bracket);
 }
 
-static void escape(struct buf *out, uint8_t c, enum json_style style)
+static void escape_char(struct buf *out, uint8_t c, enum json_style style)
 {
     static const char letters[0x80] = {['\b'] = 'b', ['\t'] = 't', ['\n'] = 'n', ['\f'] = 'f',
                                        ['\r'] = 'r', ['"'] = '"',  ['\\'] = '\\'};
@@ -58,7 +58,7 @@ void json_escape(struct buf *out, struct bytes text, enum json_style style)
         if (c >= 0x20 && c != '"' && c != '\\' && (c != 0x7f || style == JSON_STYLE_MINIMAL))
             continue;
         buf_append(out, text.data + from, i - from);
-        escape(out, c, style);
+        escape_char(out, c, style);
         from = i + 1;
     }
     if (text.len > from)
@@ -75,13 +75,13 @@ void json_quote(struct buf *out, struct bytes text, enum json_style style)
 
 void json_text(struct buf *out, struct bytes text)
 {
-    separate(out);
+    write_separator(out);
     json_quote(out, text, JSON_STYLE_SHORT);
 }
 
 void json_name(struct buf *out, const char *name)
 {
-    separate(out);
+    write_separator(out);
     buf_byte(out, '"');
     buf_str(out, name);
     buf_append(out, "\":", 2);
@@ -98,7 +98,7 @@ static void add_number(struct buf *out, bool negative, uint64_t value)
     while ((value /= 10) > 0);
     if (negative)
         text[--at] = '-';
-    separate(out);
+    write_separator(out);
     buf_append(out, text + at, sizeof(text) - at);
 }
 
@@ -127,7 +127,7 @@ void json_unsigned_of(struct buf *out, const char *name, uint64_t value)
 void json_bool_of(struct buf *out, const char *name, bool value)
 {
     json_name(out, name);
-    separate(out);
+    write_separator(out);
     buf_str(out, value ? "true" : "false");
 }
 

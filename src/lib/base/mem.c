@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-static void *check(void *p)
+static void *abort_if_null(void *p)
 {
     if (!p)
         abort();
@@ -13,7 +13,7 @@ static void *check(void *p)
 
 void *mem_alloc(size_t size)
 {
-    return check(calloc(1, size ? size : 1));
+    return abort_if_null(calloc(1, size ? size : 1));
 }
 
 void *mem_grow(void *p, size_t count, size_t item_size)
@@ -22,14 +22,14 @@ void *mem_grow(void *p, size_t count, size_t item_size)
         abort();
     size_t size = count * item_size;
 
-    return check(realloc(p, size ? size : 1));
+    return abort_if_null(realloc(p, size ? size : 1));
 }
 
 void *mem_copy(const void *p, size_t size)
 {
     if (!size)
         return NULL;
-    return memcpy(check(malloc(size)), p, size);
+    return memcpy(abort_if_null(malloc(size)), p, size);
 }
 
 char *mem_str(const char *s)

@@ -10,16 +10,16 @@ struct name_node {
     TREE_ENTRY(name_node) by_name;
 };
 
-static int compare(const struct name_node *a, const struct name_node *b)
+static int compare_nodes(const struct name_node *a, const struct name_node *b)
 {
     if (a->hash != b->hash)
         return a->hash < b->hash ? -1 : 1;
     return bytes_compare(a->name, b->name);
 }
 
-TREE_DEFINE(name_tree, name_node, by_name, compare)
+TREE_DEFINE(name_tree, name_node, by_name, compare_nodes)
 
-static struct name_node node_of(struct bytes name)
+static struct name_node make_node(struct bytes name)
 {
     uint64_t hash = UINT64_C(14695981039346656037); /* FNV-1a */
 
@@ -35,16 +35,16 @@ const void *name_index_add(struct name_index *index, struct bytes name, const vo
 
     if (!index->tree)
         index->tree = arena_alloc(mem, sizeof(*index->tree));
-    *node = node_of(name);
+    *node = make_node(name);
     node->value = value;
-    const struct name_node *former = TREE_INSERT(name_tree, index->tree, node);
+    const struct name_node *existing = TREE_INSERT(name_tree, index->tree, node);
 
-    return former ? former->value : NULL;
+    return existing ? existing->value : NULL;
 }
 
 const void *name_index_find(const struct name_index *index, struct bytes name)
 {
-    struct name_node key = node_of(name);
+    struct name_node key = make_node(name);
     const struct name_node *node = index->tree ? TREE_FIND(name_tree, index->tree, &key) : NULL;
 
     return node ? node->value : NULL;

@@ -34,7 +34,7 @@ bool label_is_variable(struct bytes name)
 
 #define NAME_MAX_BYTES 255 /* the usual file system limit */
 
-static bool name_ok(struct bytes name)
+static bool is_valid_component(struct bytes name)
 {
     for (size_t i = 0; i < name.len; i++) {
         if (name.data[i] < ' ' || name.data[i] == 0x7f)
@@ -51,7 +51,7 @@ bool relpath_ok(struct bytes path)
     for (size_t i = 0; i <= path.len; i++) {
         if (i < path.len && path.data[i] != '/')
             continue;
-        if (!name_ok(bytes_of(path.data + begin, i - begin)))
+        if (!is_valid_component(bytes_of(path.data + begin, i - begin)))
             return false;
         begin = i + 1;
     }

@@ -3,7 +3,7 @@
 #include <string.h>
 
 /* Keys are short, so longer words get no suggestion. */
-#define LONGEST 32
+#define MAX_WORD_LEN 32
 
 static size_t min3(size_t a, size_t b, size_t c)
 {
@@ -13,9 +13,9 @@ static size_t min3(size_t a, size_t b, size_t c)
 }
 
 /* Optimal string alignment distance. Only the last three rows of the dynamic programming table are kept. */
-static size_t distance(struct bytes a, struct bytes b)
+static size_t edit_distance(struct bytes a, struct bytes b)
 {
-    size_t rows[3][LONGEST + 1];
+    size_t rows[3][MAX_WORD_LEN + 1];
     size_t *before = rows[0], *last = rows[1], *row = rows[2];
 
     for (size_t k = 0; k <= b.len; k++)
@@ -43,11 +43,11 @@ const char *nearest(struct bytes word, const char *const *words, size_t count)
     const char *best = NULL;
     size_t best_distance = 3;
 
-    if (word.len > LONGEST)
+    if (word.len > MAX_WORD_LEN)
         return NULL;
     for (size_t i = 0; i < count; i++) {
         size_t len = strlen(words[i]);
-        size_t d = len <= LONGEST ? distance(word, bytes_of(words[i], len)) : len;
+        size_t d = len <= MAX_WORD_LEN ? edit_distance(word, bytes_of(words[i], len)) : len;
 
         if (d < best_distance && 3 * d <= len + 1) {
             best = words[i];

@@ -10,7 +10,7 @@ static const char *const builtins[] = {"kith-nats",   "kith-bus", "kith-rules", 
                                        "kith-topics", "kith-do",  "kith-acme"};
 #define BUILTINS_N (sizeof(builtins) / sizeof(*builtins))
 
-bool own_user_is(uint32_t id)
+bool own_user_is_dedicated(uint32_t id)
 {
     return id - OWN_USER_FIRST < OWN_USER_COUNT || id - BUILTIN_FIRST < BUILTINS_N;
 }
@@ -26,7 +26,7 @@ uint32_t own_user_parse(struct bytes user)
 
     if (!bytes_equal(uid, gid) || !ascii_read_number(uid, UINT32_MAX, &id))
         return 0;
-    return own_user_is((uint32_t)id) ? (uint32_t)id : 0;
+    return own_user_is_dedicated((uint32_t)id) ? (uint32_t)id : 0;
 }
 
 uint32_t own_user_builtin(struct bytes service)

@@ -13,7 +13,7 @@
 #define OWN_USER_COUNT 0x07f00000u
 
 /* True for any dedicated id, including those of the built-in services. */
-bool own_user_is(uint32_t id);
+bool own_user_is_dedicated(uint32_t id);
 
 /* Parses ID:ID. Returns 0 if the string is not a dedicated id. */
 uint32_t own_user_parse(struct bytes user);

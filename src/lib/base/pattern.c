@@ -2,16 +2,16 @@
 
 #include <string.h>
 
-const char *pattern_problem(int result)
+const char *pattern_strerror(int result)
 {
     switch (result) {
     case PATTERN_TOO_LONG:
         return "longer than 255 bytes";
     case PATTERN_TOO_MANY_WORDS:
         return "more than 63 words";
-    case PATTERN_WILD:
+    case PATTERN_WILDCARD:
         return "a topic cannot contain * or #; only patterns can";
-    case PATTERN_BYTES:
+    case PATTERN_CONTROL_CHAR:
         return "has a control character";
     default:
         return NULL;
@@ -29,7 +29,7 @@ static int check_bytes(struct bytes text)
         return PATTERN_TOO_LONG;
     for (size_t i = 0; i < text.len; i++) {
         if (text.data[i] < 0x20 || text.data[i] == 0x7f)
-            return PATTERN_BYTES;
+            return PATTERN_CONTROL_CHAR;
     }
     return 0;
 }
@@ -49,7 +49,7 @@ static bool next_word(struct bytes text, size_t *at, struct bytes *ret)
     return true;
 }
 
-static bool is_wild(struct bytes word)
+static bool is_wildcard(struct bytes word)
 {
     return bytes_equal_str(word, "*") || bytes_equal_str(word, "#");
 }
@@ -67,14 +67,14 @@ int topic_split(struct topic *ret, struct bytes text)
     while (next_word(text, &at, &word)) {
         if (ret->words_n == TOPIC_MAX_WORDS)
             return PATTERN_TOO_MANY_WORDS;
-        if (is_wild(word))
-            return PATTERN_WILD;
+        if (is_wildcard(word))
+            return PATTERN_WILDCARD;
         ret->words[ret->words_n++] = word;
     }
     return 0;
 }
 
-static size_t last_at(struct bytes text)
+static size_t find_cluster_suffix(struct bytes text)
 {
     size_t i = text.len;
 
@@ -85,24 +85,24 @@ static size_t last_at(struct bytes text)
 
 int topic_split_remote(struct topic *ret, struct bytes text)
 {
-    size_t at = last_at(text);
-    int bad = at ? topic_split(ret, bytes_of(text.data, at - 1)) : PATTERN_WILD;
+    size_t at = find_cluster_suffix(text);
+    int bad = at ? topic_split(ret, bytes_of(text.data, at - 1)) : PATTERN_WILDCARD;
 
     if (!bad)
         ret->cluster = bytes_of(text.data + at, text.len - at);
     return bad;
 }
 
-static bool names_cluster(struct bytes word, struct bytes cluster)
+static bool matches_cluster(struct bytes word, struct bytes cluster)
 {
     return bytes_equal_str(word, "*") || bytes_equal(word, cluster);
 }
 
 bool pattern_of_cluster(struct bytes text, struct bytes cluster, struct bytes *ret)
 {
-    size_t at = last_at(text);
+    size_t at = find_cluster_suffix(text);
 
-    if (!at || !names_cluster(bytes_of(text.data + at, text.len - at), cluster))
+    if (!at || !matches_cluster(bytes_of(text.data + at, text.len - at), cluster))
         return false;
     *ret = bytes_of(text.data, at - 1);
     return true;
@@ -121,30 +121,30 @@ int pattern_parse(struct pattern *ret, struct bytes text)
         bool any = bytes_equal_str(word, "#");
         uint32_t n = ret->words_n;
 
-        if (any && n > 0 && ret->any & UINT64_C(1) << (n - 1))
+        if (any && n > 0 && ret->hash_mask & UINT64_C(1) << (n - 1))
             continue;
         if (n == TOPIC_MAX_WORDS)
             return PATTERN_TOO_MANY_WORDS;
         if (any)
-            ret->any |= UINT64_C(1) << n;
+            ret->hash_mask |= UINT64_C(1) << n;
         if (bytes_equal_str(word, "*"))
-            ret->one |= UINT64_C(1) << n;
+            ret->star_mask |= UINT64_C(1) << n;
         if (word.len > 0)
             memcpy(ret->text + used, word.data, word.len);
         used += word.len;
         ret->end[n] = (uint8_t)used;
         ret->words_n++;
     }
-    ret->at = (uint8_t)last_at(bytes_of(ret->text, used));
+    ret->cluster_offset = (uint8_t)find_cluster_suffix(bytes_of(ret->text, used));
     return 0;
 }
 
 /* Returns the subset of `states` whose pattern word is a literal equal to `word`. */
-static uint64_t literal(const struct pattern *p, uint64_t at, struct bytes word)
+static uint64_t match_literals(const struct pattern *p, uint64_t states, struct bytes word)
 {
     uint64_t same = 0;
 
-    for (uint64_t left = at & ~(p->any | p->one); left; left &= left - 1) {
+    for (uint64_t left = states & ~(p->hash_mask | p->star_mask); left; left &= left - 1) {
         uint32_t i = (uint32_t)__builtin_ctzll(left);
         uint32_t from = i > 0 ? p->end[i - 1] : 0;
 
@@ -155,52 +155,52 @@ static uint64_t literal(const struct pattern *p, uint64_t at, struct bytes word)
 }
 
 /* Removes @CLUSTER from the pattern's last word. Returns false if the suffix is missing or does not match `cluster`. */
-static bool cut(struct pattern *ret, struct bytes cluster)
+static bool strip_cluster(struct pattern *ret, struct bytes cluster)
 {
     uint32_t last = ret->words_n - 1u, from = last ? ret->end[last - 1] : 0;
     struct bytes name;
 
-    if (!ret->at || ret->at <= from)
+    if (!ret->cluster_offset || ret->cluster_offset <= from)
         return false;
-    name = bytes_of(ret->text + ret->at, ret->end[last] - ret->at);
-    if (!names_cluster(name, cluster))
+    name = bytes_of(ret->text + ret->cluster_offset, ret->end[last] - ret->cluster_offset);
+    if (!matches_cluster(name, cluster))
         return false;
-    ret->end[last] = (uint8_t)(ret->at - 1);
+    ret->end[last] = (uint8_t)(ret->cluster_offset - 1);
     struct bytes word = bytes_of(ret->text + from, ret->end[last] - from);
 
     if (bytes_equal_str(word, "*"))
-        ret->one |= UINT64_C(1) << last;
-    else if (bytes_equal_str(word, "#") && last && ret->any & UINT64_C(1) << (last - 1))
+        ret->star_mask |= UINT64_C(1) << last;
+    else if (bytes_equal_str(word, "#") && last && ret->hash_mask & UINT64_C(1) << (last - 1))
         ret->words_n--; /* merge consecutive `#` */
     else if (bytes_equal_str(word, "#"))
-        ret->any |= UINT64_C(1) << last;
+        ret->hash_mask |= UINT64_C(1) << last;
     return true;
 }
 
 /* Bit i of `states` is set if all pattern words before word i have matched. `#` may match no words, so the state
  * before it also enables the state after it. One shift is enough, because two `#` are never adjacent. */
-static bool match(const struct pattern *p, const struct topic *t)
+static bool match_words(const struct pattern *p, const struct topic *t)
 {
-    uint64_t at = 1;
+    uint64_t states = 1;
 
-    at |= (at & p->any) << 1;
-    for (uint32_t i = 0; i < t->words_n && at; i++) {
-        uint64_t stay = at & p->any;
+    states |= (states & p->hash_mask) << 1;
+    for (uint32_t i = 0; i < t->words_n && states; i++) {
+        uint64_t stay = states & p->hash_mask;
 
-        at = stay | (at & p->one) << 1 | literal(p, at, t->words[i]) << 1;
-        at |= (at & p->any) << 1;
+        states = stay | (states & p->star_mask) << 1 | match_literals(p, states, t->words[i]) << 1;
+        states |= (states & p->hash_mask) << 1;
     }
-    return at & UINT64_C(1) << p->words_n;
+    return states & UINT64_C(1) << p->words_n;
 }
 
 bool pattern_match(const struct pattern *p, const struct topic *t)
 {
-    struct pattern here;
+    struct pattern stripped;
 
     if (!t->cluster.len)
-        return match(p, t);
-    if (!p->at)
+        return match_words(p, t);
+    if (!p->cluster_offset)
         return false;
-    here = *p;
-    return cut(&here, t->cluster) && match(&here, t);
+    stripped = *p;
+    return strip_cluster(&stripped, t->cluster) && match_words(&stripped, t);
 }

@@ -28,14 +28,19 @@ struct pattern {
     uint8_t text[TOPIC_MAX_BYTES]; /* the words, concatenated without separators */
     uint8_t end[TOPIC_MAX_WORDS];  /* end offset of each word in `text` */
     uint8_t words_n;               /* consecutive `#` count as one */
-    uint64_t any, one;             /* bit i is set if word i is `#` or `*`, respectively */
-    uint8_t at;                    /* offset after the last @ in `text`; 0: no @ */
+    uint64_t hash_mask, star_mask; /* bit i is set if word i is `#` or `*`, respectively */
+    uint8_t cluster_offset;        /* offset after the last @ in `text`; 0: no @ */
 };
 
-enum { PATTERN_TOO_LONG = 1, PATTERN_TOO_MANY_WORDS = 2, PATTERN_WILD = 3, PATTERN_BYTES = 4 };
+enum {
+    PATTERN_TOO_LONG = 1,
+    PATTERN_TOO_MANY_WORDS = 2,
+    PATTERN_WILDCARD = 3,
+    PATTERN_CONTROL_CHAR = 4
+};
 
 /* Returns the message for an error code, or NULL for 0. */
-const char *pattern_problem(int result);
+const char *pattern_strerror(int result);
 
 /* The parsers return 0, PATTERN_TOO_LONG, PATTERN_TOO_MANY_WORDS or PATTERN_CONTROL_CHAR (refused because topics are
  * displayed). topic_split() also returns PATTERN_WILDCARD for a word that is `*` or `#`. */

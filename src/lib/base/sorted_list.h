@@ -18,56 +18,55 @@
 #define SORTED_LIST_MAX 64u
 
 /* Callbacks that define the order and the checksum of elements. */
-struct sorted_list_rule {
+struct sorted_list_ops {
     int (*compare)(const void *element,
-                   const void *key);         /* < 0: the element comes before the key */
-    uint64_t (*number)(const void *element); /* NULL: no checksums */
+                   const void *key);           /* < 0: the element comes before the key */
+    uint64_t (*checksum)(const void *element); /* NULL: no checksums */
     /* Optional numeric sort key. If it is set, a search key must start with a uint64_t, and searches touch few
      * elements, because each chunk caches its first sort key. `compare` then only breaks ties, and may be NULL. */
     uint64_t (*order)(const void *element);
 };
 
-struct sheet {
-    void **at;
-    uint64_t sum;
+struct sorted_chunk {
+    void **items;
+    uint64_t checksum;
     uint64_t first; /* order() of the first element, if that callback is set */
     uint32_t n, cap;
 };
 
 struct sorted_list { /* valid and empty when zeroed */
-    struct sheet *sheets;
+    struct sorted_chunk *chunks;
     uint32_t n, cap;
     size_t count; /* elements */
 };
 
-struct sorted_list_place {
-    uint32_t sheet, at;
+struct sorted_list_pos {
+    uint32_t chunk, index;
 };
 
 void sorted_list_deinit(struct sorted_list *s);
 
 /* Returns the lower bound: the position of the first element that is not less than the key. */
-struct sorted_list_place sorted_list_from(const struct sorted_list *s,
-                                          const struct sorted_list_rule *rule, const void *key);
+struct sorted_list_pos sorted_list_from(const struct sorted_list *s,
+                                        const struct sorted_list_ops *ops, const void *key);
 /* Returns NULL at the end. */
-void *sorted_list_at(const struct sorted_list *s, struct sorted_list_place place);
+void *sorted_list_at(const struct sorted_list *s, struct sorted_list_pos pos);
 /* Returns the next position. `pos` must not be the end. */
-struct sorted_list_place sorted_list_next(const struct sorted_list *s,
-                                          struct sorted_list_place place);
+struct sorted_list_pos sorted_list_next(const struct sorted_list *s, struct sorted_list_pos pos);
 
 /* Inserts before the element at `pos`, or at the end. `pos` must keep the list sorted: use sorted_list_from(), or a
  * position among equal elements. */
-void sorted_list_put(struct sorted_list *s, const struct sorted_list_rule *rule,
-                     struct sorted_list_place place, void *element);
+void sorted_list_insert(struct sorted_list *s, const struct sorted_list_ops *ops,
+                        struct sorted_list_pos pos, void *element);
 /* Replaces the element at `pos` by one with the same key. */
-void sorted_list_replace(struct sorted_list *s, const struct sorted_list_rule *rule,
-                         struct sorted_list_place place, void *element);
-void sorted_list_take(struct sorted_list *s, const struct sorted_list_rule *rule,
-                      struct sorted_list_place place);
+void sorted_list_replace(struct sorted_list *s, const struct sorted_list_ops *ops,
+                         struct sorted_list_pos pos, void *element);
+void sorted_list_remove(struct sorted_list *s, const struct sorted_list_ops *ops,
+                        struct sorted_list_pos pos);
 
 /* Returns the checksum of the elements in [from, to), and their number in *ret_count. */
-uint64_t sorted_list_sum(const struct sorted_list *s, const struct sorted_list_rule *rule,
-                         struct sorted_list_place from, struct sorted_list_place to,
-                         size_t *ret_count);
+uint64_t sorted_list_checksum(const struct sorted_list *s, const struct sorted_list_ops *ops,
+                              struct sorted_list_pos from, struct sorted_list_pos to,
+                              size_t *ret_count);
 
 #endif

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-static bool char_ok(uint8_t ch)
+static bool is_subject_char(uint8_t ch)
 {
     return ch > ' ' && ch != 0x7f && ch != '"' && ch != '\\';
 }
@@ -14,18 +14,18 @@ bool subject_ok(struct bytes subject)
     if (!subject.len || subject.data[0] == '$' || subject.data[0] == '_')
         return false;
     for (size_t k = 0; k <= subject.len; k++) {
-        bool ends = k == subject.len || subject.data[k] == '.';
+        bool at_word_end = k == subject.len || subject.data[k] == '.';
 
-        if (ends && k == from)
+        if (at_word_end && k == from)
             return false;
-        if (!ends && !char_ok(subject.data[k]))
+        if (!at_word_end && !is_subject_char(subject.data[k]))
             return false;
-        if (!ends && (subject.data[k] == '*' || subject.data[k] == '>') &&
+        if (!at_word_end && (subject.data[k] == '*' || subject.data[k] == '>') &&
             (k != from || (k + 1 < subject.len && subject.data[k + 1] != '.')))
             return false; /* a wildcard must be a whole word */
-        if (!ends && subject.data[k] == '>' && k + 1 < subject.len)
+        if (!at_word_end && subject.data[k] == '>' && k + 1 < subject.len)
             return false;
-        if (ends)
+        if (at_word_end)
             from = k + 1;
     }
     return true;

@@ -2,9 +2,9 @@
 
 #include "lib/base/mem.h"
 
-#define TIMERS_FIRST 16
+#define INITIAL_CAPACITY 16
 
-static bool before(const struct timer *a, const struct timer *b)
+static bool fires_before(const struct timer *a, const struct timer *b)
 {
     return a->at_us != b->at_us ? a->at_us < b->at_us : a->order < b->order;
 }
@@ -21,7 +21,7 @@ static void sift_up(struct timer *items, size_t hole, struct timer timer)
     while (hole > 0) {
         size_t parent = (hole - 1) / 2;
 
-        if (!before(&timer, &items[parent]))
+        if (!fires_before(&timer, &items[parent]))
             break;
         items[hole] = items[parent];
         hole = parent;
@@ -34,9 +34,9 @@ static void sift_down(struct timer *items, size_t count, struct timer timer)
     size_t hole = 0;
 
     for (size_t child = 1; child < count; child = 2 * hole + 1) {
-        if (child + 1 < count && before(&items[child + 1], &items[child]))
+        if (child + 1 < count && fires_before(&items[child + 1], &items[child]))
             child++;
-        if (!before(&items[child], &timer))
+        if (!fires_before(&items[child], &timer))
             break;
         items[hole] = items[child];
         hole = child;
@@ -47,7 +47,7 @@ static void sift_down(struct timer *items, size_t count, struct timer timer)
 void timers_add(struct timers *t, struct timer timer)
 {
     if (t->count == t->cap) {
-        t->cap = t->cap ? 2 * t->cap : TIMERS_FIRST;
+        t->cap = t->cap ? 2 * t->cap : INITIAL_CAPACITY;
         t->items = mem_grow(t->items, t->cap, sizeof(*t->items));
     }
     timer.order = t->order++;

@@ -2,16 +2,16 @@
 
 #define UNIT INT64_C(1000000)
 
-static void fill(struct token_bucket *b, struct token_rate rate, kith_time now_us)
+static void refill_bucket(struct token_bucket *b, struct token_rate rate, kith_time now_us)
 {
     int64_t full = (int64_t)rate.burst * UNIT;
-    kith_time passed_us = now_us - b->at_us;
-    kith_time enough_us = full / (int64_t)rate.per_second + 1;
+    kith_time elapsed_us = now_us - b->at_us;
+    kith_time time_to_fill_us = full / (int64_t)rate.per_second + 1;
 
-    if (!b->used || passed_us >= enough_us)
+    if (!b->used || elapsed_us >= time_to_fill_us)
         b->left_millionths = full;
-    else if (passed_us > 0)
-        b->left_millionths += passed_us * (int64_t)rate.per_second;
+    else if (elapsed_us > 0)
+        b->left_millionths += elapsed_us * (int64_t)rate.per_second;
     if (b->left_millionths > full)
         b->left_millionths = full;
     b->used = true;
@@ -21,10 +21,10 @@ static void fill(struct token_bucket *b, struct token_rate rate, kith_time now_u
 bool token_bucket_has(struct token_bucket *b, struct token_rate rate, kith_time now_us,
                       uint32_t cost, uint32_t reserve_permille)
 {
-    int64_t keep = (int64_t)rate.burst * UNIT / 1000 * (int64_t)reserve_permille;
+    int64_t reserve = (int64_t)rate.burst * UNIT / 1000 * (int64_t)reserve_permille;
 
-    fill(b, rate, now_us);
-    return b->left_millionths - (int64_t)cost * UNIT >= keep;
+    refill_bucket(b, rate, now_us);
+    return b->left_millionths - (int64_t)cost * UNIT >= reserve;
 }
 
 bool token_bucket_take(struct token_bucket *b, struct token_rate rate, kith_time now_us,

@@ -12,7 +12,7 @@
 static const char alphabet[] = "0123456789ABCDEFGHJKMNPQRSTVWXYZ";
 
 /* Big-endian, so that integer order equals byte order. Compilers reduce this to a byte-swapping load. */
-static inline __attribute__((always_inline)) uint64_t word(const uint8_t *b)
+static inline __attribute__((always_inline)) uint64_t load_be64(const uint8_t *b)
 {
     return (uint64_t)b[0] << 56 | (uint64_t)b[1] << 48 | (uint64_t)b[2] << 40 |
            (uint64_t)b[3] << 32 | (uint64_t)b[4] << 24 | (uint64_t)b[5] << 16 |
@@ -22,11 +22,11 @@ static inline __attribute__((always_inline)) uint64_t word(const uint8_t *b)
 /* Avoids a call to memcmp(), because this comparison dominates searches. */
 int ulid_compare(const struct ulid *a, const struct ulid *b)
 {
-    uint64_t x = word(a->b), y = word(b->b);
+    uint64_t x = load_be64(a->b), y = load_be64(b->b);
 
     if (x == y) {
-        x = word(a->b + 8);
-        y = word(b->b + 8);
+        x = load_be64(a->b + 8);
+        y = load_be64(b->b + 8);
     }
     return (x > y) - (x < y);
 }
@@ -75,7 +75,7 @@ struct ulid_text ulid_text(const struct ulid *u)
 }
 
 /* The value of a character, or -1. */
-static int digit(uint8_t c)
+static int decode_digit(uint8_t c)
 {
     if (c >= 'a' && c <= 'z')
         c = (uint8_t)(c - 'a' + 'A');
@@ -109,10 +109,10 @@ int ulid_parse(struct ulid *ret, struct bytes text)
 
     if (text.len == UUID_TEXT_LEN)
         return parse_uuid(ret, text.data);
-    if (text.len != ULID_TEXT_LEN || digit(text.data[0]) > 7)
+    if (text.len != ULID_TEXT_LEN || decode_digit(text.data[0]) > 7)
         return ULID_BAD;
     for (int i = 0; i < ULID_TEXT_LEN; i++) {
-        int value = digit(text.data[i]);
+        int value = decode_digit(text.data[i]);
 
         if (value < 0)
             return ULID_BAD;
@@ -126,7 +126,7 @@ int ulid_parse(struct ulid *ret, struct bytes text)
     return 0;
 }
 
-static int increment(struct ulid *u)
+static int increment_random_part(struct ulid *u)
 {
     for (int i = (int)sizeof(u->b) - 1; i >= ULID_TIME_BYTES; i--) {
         if (++u->b[i])
@@ -152,7 +152,7 @@ int ulid_next(struct ulid_source *s, struct ulid *ret, kith_time wall_us, struct
     if (ulid_is_zero(&s->last) || ms > ulid_ms(&s->last)) {
         set_ms(&next, ms);
         rng_bytes(rng, next.b + ULID_TIME_BYTES, sizeof(next.b) - ULID_TIME_BYTES);
-    } else if (increment(&next)) {
+    } else if (increment_random_part(&next)) {
         return ULID_OVERFLOW;
     }
     s->last = next;

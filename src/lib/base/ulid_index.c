@@ -5,73 +5,73 @@
 #include <assert.h>
 #include <string.h>
 
-#define PLACES_MIN 16u
+#define BUCKETS_MIN 16u
 
 void ulid_index_deinit(struct ulid_index *x)
 {
-    mem_free(x->places);
+    mem_free(x->buckets);
     *x = (struct ulid_index){0};
 }
 
 /* Hashes the last 64 random bits. They are mixed because tests use sequential ids. */
-static size_t home(const struct ulid_index *x, const struct ulid *id)
+static size_t home_bucket(const struct ulid_index *x, const struct ulid *id)
 {
     uint64_t z;
     memcpy(&z, id->b + 8, sizeof(z));
     z *= UINT64_C(0x9e3779b97f4a7c15);
-    return (size_t)(z ^ z >> 32) & (x->places_n - 1);
+    return (size_t)(z ^ z >> 32) & (x->buckets_n - 1);
 }
 
 /* Returns the id's bucket, or the empty bucket where it would be inserted. */
-static const struct ulid **place_of(const struct ulid_index *x, const struct ulid *id)
+static const struct ulid **find_bucket(const struct ulid_index *x, const struct ulid *id)
 {
-    size_t i = home(x, id);
-    while (x->places[i] && !ulid_equal(x->places[i], id))
-        i = (i + 1) & (x->places_n - 1);
-    return &x->places[i];
+    size_t i = home_bucket(x, id);
+    while (x->buckets[i] && !ulid_equal(x->buckets[i], id))
+        i = (i + 1) & (x->buckets_n - 1);
+    return &x->buckets[i];
 }
 
-static void grow(struct ulid_index *x)
+static void grow_table(struct ulid_index *x)
 {
-    struct ulid_index former = *x;
-    x->places_n = former.places_n ? 2 * former.places_n : PLACES_MIN;
-    x->places = mem_alloc(x->places_n * sizeof(*x->places));
-    for (size_t i = 0; i < former.places_n; i++) {
-        if (former.places[i])
-            *place_of(x, former.places[i]) = former.places[i];
+    struct ulid_index previous = *x;
+    x->buckets_n = previous.buckets_n ? 2 * previous.buckets_n : BUCKETS_MIN;
+    x->buckets = mem_alloc(x->buckets_n * sizeof(*x->buckets));
+    for (size_t i = 0; i < previous.buckets_n; i++) {
+        if (previous.buckets[i])
+            *find_bucket(x, previous.buckets[i]) = previous.buckets[i];
     }
-    mem_free(former.places);
+    mem_free(previous.buckets);
 }
 
 void ulid_index_add(struct ulid_index *x, const struct ulid *item)
 {
-    if (3 * (x->count + 1) > 2 * x->places_n)
-        grow(x);
-    const struct ulid **place = place_of(x, item);
-    assert(!*place);
-    *place = item;
+    if (3 * (x->count + 1) > 2 * x->buckets_n)
+        grow_table(x);
+    const struct ulid **bucket = find_bucket(x, item);
+    assert(!*bucket);
+    *bucket = item;
     x->count++;
 }
 
 void ulid_index_remove(struct ulid_index *x, const struct ulid *item)
 {
-    size_t mask = x->places_n - 1, hole = (size_t)(place_of(x, item) - x->places);
+    size_t mask = x->buckets_n - 1, hole = (size_t)(find_bucket(x, item) - x->buckets);
 
-    assert(x->places[hole] == item);
+    assert(x->buckets[hole] == item);
     for (size_t i = hole;;) { /* backward-shift deletion: move later entries into the hole */
         i = (i + 1) & mask;
-        if (!x->places[i])
+        if (!x->buckets[i])
             break;
-        if (((i - home(x, x->places[i])) & mask) < ((i - hole) & mask))
+        if (((i - home_bucket(x, x->buckets[i])) & mask) < ((i - hole) & mask))
             continue;
-        x->places[hole] = x->places[i];
+        x->buckets[hole] = x->buckets[i];
         hole = i;
     }
-    x->places[hole] = NULL;
+    x->buckets[hole] = NULL;
     x->count--;
 }
 
 const struct ulid *ulid_index_find(const struct ulid_index *x, const struct ulid *id)
 {
-    return x->places_n > 0 ? *place_of(x, id) : NULL;
+    return x->buckets_n > 0 ? *find_bucket(x, id) : NULL;
 }

@@ -11,8 +11,8 @@
 #include "lib/base/ulid.h"
 
 struct ulid_index { /* valid and empty when zeroed */
-    const struct ulid **places;
-    size_t places_n; /* a power of two, or 0 */
+    const struct ulid **buckets;
+    size_t buckets_n; /* a power of two, or 0 */
     size_t count;
 };
 

@@ -5,7 +5,7 @@
 #include <string.h>
 
 /* Returns the offset of the first `c` at or after `from`, or text.len if there is none. */
-static size_t find(struct bytes text, size_t from, char c)
+static size_t find_char(struct bytes text, size_t from, char c)
 {
     const uint8_t *at = from < text.len ? memchr(text.data + from, c, text.len - from) : NULL;
 
@@ -14,16 +14,16 @@ static size_t find(struct bytes text, size_t from, char c)
 
 bool variable_next(struct bytes text, size_t from, struct variable *ret)
 {
-    size_t start = find(text, from, '$');
+    size_t start = find_char(text, from, '$');
 
     while (start + 1 < text.len && text.data[start + 1] != '{')
-        start = find(text, start + 1, '$');
+        start = find_char(text, start + 1, '$');
     if (start + 1 >= text.len)
         return false;
 
-    size_t close = find(text, start, '}');
+    size_t close = find_char(text, start, '}');
     struct bytes inside = bytes_of(text.data + start + 2, close - start - 2);
-    size_t dot = find(inside, 0, '.');
+    size_t dot = find_char(inside, 0, '.');
 
     *ret = (struct variable){
         .start = start,
@@ -40,7 +40,7 @@ bool variable_next(struct bytes text, size_t from, struct variable *ret)
 
 bool variable_slot(struct bytes arg, uint32_t *ret_slot, struct bytes *ret_port)
 {
-    size_t dot = find(arg, 0, '.');
+    size_t dot = find_char(arg, 0, '.');
     uint64_t slot;
 
     *ret_slot = 0;

@@ -11,7 +11,7 @@
 
 struct field {
     /* The error message; concatenated three-letter names, starting at `low`. */
-    const char *what, *names;
+    const char *error, *names;
     uint32_t low, high;
 };
 
@@ -31,7 +31,7 @@ static bool is_blank(uint8_t c)
 }
 
 /* Consumes the next word. Returns false if there is none. */
-static bool take_word(struct bytes *rest, struct bytes *ret)
+static bool consume_word(struct bytes *rest, struct bytes *ret)
 {
     while (rest->len && is_blank(rest->data[0]))
         *rest = bytes_of(rest->data + 1, rest->len - 1);
@@ -44,7 +44,7 @@ static bool take_word(struct bytes *rest, struct bytes *ret)
     return n > 0;
 }
 
-static bool take(struct bytes *rest, char c)
+static bool consume_char(struct bytes *rest, char c)
 {
     if (!rest->len || rest->data[0] != (uint8_t)c)
         return false;
@@ -59,7 +59,7 @@ static bool is_name(const char *name, struct bytes text)
 }
 
 /* Consumes a number or one of the field's names. Returns false if there is neither. */
-static bool take_value(struct bytes *rest, const struct field *f, uint32_t *ret)
+static bool consume_value(struct bytes *rest, const struct field *f, uint32_t *ret)
 {
     size_t n = 0;
 
@@ -77,24 +77,24 @@ static bool take_value(struct bytes *rest, const struct field *f, uint32_t *ret)
 }
 
 /* Consumes `*`, `5` or `1-5`, with an optional step such as `/2`. */
-static bool take_range(struct bytes *rest, const struct field *f, uint64_t *bits)
+static bool consume_range(struct bytes *rest, const struct field *f, uint64_t *bits)
 {
     uint32_t from = f->low, to = f->high, step = 1;
-    bool any = take(rest, '*');
+    bool any = consume_char(rest, '*');
 
     if (!any) {
-        if (!take_value(rest, f, &from))
+        if (!consume_value(rest, f, &from))
             return false;
         to = from;
-        if (take(rest, '-') && !take_value(rest, f, &to))
+        if (consume_char(rest, '-') && !consume_value(rest, f, &to))
             return false;
         if (f->high == 7 && to == 0 && from > 0)
             to = 7; /* fri-sun */
     }
-    if (take(rest, '/')) {
+    if (consume_char(rest, '/')) {
         if (!any && from == to)
             to = f->high;
-        if (!take_value(rest, &(struct field){.names = ""}, &step) || !step)
+        if (!consume_value(rest, &(struct field){.names = ""}, &step) || !step)
             return false;
     }
     if (from < f->low || to > f->high || from > to)
@@ -108,13 +108,13 @@ static bool read_field(struct bytes word, const struct field *f, uint64_t *ret)
 {
     *ret = 0;
     do {
-        if (!take_range(&word, f, ret))
+        if (!consume_range(&word, f, ret))
             return false;
-    } while (take(&word, ','));
+    } while (consume_char(&word, ','));
     return !word.len;
 }
 
-static struct bytes without_nickname(struct bytes text)
+static struct bytes expand_macro(struct bytes text)
 {
     static const struct {
         const char *name, *line;
@@ -131,18 +131,18 @@ static struct bytes without_nickname(struct bytes text)
 
 const char *cron_parse(struct cron *ret, struct bytes text)
 {
-    struct bytes rest = without_nickname(text), words[FIELDS], word;
+    struct bytes rest = expand_macro(text), words[FIELDS], word;
     uint64_t bits[FIELDS];
 
     if (bytes_starts(rest, bytes_str("@")))
         return "supports only the macros @hourly, @daily, @weekly, @monthly and @yearly";
     for (size_t i = 0; i < FIELDS; i++) {
-        if (!take_word(&rest, &words[i]))
+        if (!consume_word(&rest, &words[i]))
             return "must have five fields: minute, hour, day of the month, month, day of the week";
         if (!read_field(words[i], &fields[i], &bits[i]))
-            return fields[i].what;
+            return fields[i].error;
     }
-    if (take_word(&rest, &word))
+    if (consume_word(&rest, &word))
         return "must have five fields, without seconds, year or command";
     *ret = (struct cron){.minutes = bits[0],
                          .hours = (uint32_t)bits[1],
@@ -169,7 +169,7 @@ static bool matches_day(const struct cron *c, int64_t day)
 }
 
 /* Returns the first matching minute of the day at or after `minute`, or 1440 if there is none. */
-static uint32_t minute_from(const struct cron *c, uint32_t minute)
+static uint32_t next_matching_minute(const struct cron *c, uint32_t minute)
 {
     while (minute < 1440 && !((c->hours >> minute / 60 & 1) && (c->minutes >> minute % 60 & 1)))
         minute++;
@@ -177,13 +177,13 @@ static uint32_t minute_from(const struct cron *c, uint32_t minute)
 }
 
 /* Returns the first matching local time at or after `local_s`, or INT64_MAX. */
-static int64_t named_from(const struct cron *c, int64_t local_s)
+static int64_t next_local_match(const struct cron *c, int64_t local_s)
 {
     int64_t minutes = -civil_floor(-local_s, 60), day = civil_floor(minutes, 1440);
     uint32_t minute = (uint32_t)(minutes - 1440 * day);
 
     for (int64_t last = day + DAYS_MAX; day < last; day++, minute = 0) {
-        if (matches_day(c, day) && (minute = minute_from(c, minute)) < 1440)
+        if (matches_day(c, day) && (minute = next_matching_minute(c, minute)) < 1440)
             return day * CIVIL_DAY + minute * 60;
     }
     return INT64_MAX;
@@ -194,7 +194,7 @@ static int64_t next_elapsed(const struct cron *c, const struct tz *z, int64_t fr
 {
     for (;;) {
         struct tz_span span = tz_span(z, from_s);
-        int64_t local_s = named_from(c, from_s + span.offset_s);
+        int64_t local_s = next_local_match(c, from_s + span.offset_s);
 
         if (local_s == INT64_MAX || local_s - span.offset_s < span.until_s)
             return local_s == INT64_MAX ? INT64_MAX : local_s - span.offset_s;
@@ -206,10 +206,10 @@ int64_t cron_next(const struct cron *c, const struct tz *z, int64_t after_s)
 {
     if (c->hours == EVERY_HOUR)
         return next_elapsed(c, z, after_s + 1);
-    int64_t local_s = named_from(c, after_s + tz_span(z, after_s).offset_s);
+    int64_t local_s = next_local_match(c, after_s + tz_span(z, after_s).offset_s);
 
     while (local_s != INT64_MAX && tz_instant(z, local_s) <= after_s)
         /* Already past, or the second occurrence of a repeated time. */
-        local_s = named_from(c, local_s + 60);
+        local_s = next_local_match(c, local_s + 60);
     return local_s == INT64_MAX ? INT64_MAX : tz_instant(z, local_s);
 }

@@ -10,7 +10,7 @@
 #define HEADER_LEN 44u
 #define TYPE_LEN   6u /* a local time type record: offset, DST flag, name index */
 
-struct change {
+struct transition {
     int64_t at_s;
     int32_t offset_s; /* applies from at_s on */
 };
@@ -21,7 +21,7 @@ struct tz {
     bool has_rule;
     struct tz_rule rule;
     uint32_t changes_n;
-    struct change changes[];
+    struct transition changes[];
 };
 
 bool tz_is_name(struct bytes name)
@@ -40,7 +40,7 @@ bool tz_is_name(struct bytes name)
 
 struct header {
     uint8_t version;
-    uint32_t utc, standard, leaps, changes, types, letters;
+    uint32_t utc, standard, leaps, changes, types, chars;
 };
 
 static uint64_t big_endian(const uint8_t *at, size_t len)
@@ -56,7 +56,7 @@ static uint64_t big_endian(const uint8_t *at, size_t len)
 static bool read_header(struct header *ret, struct bytes file)
 {
     uint32_t *const counts[] = {&ret->utc,     &ret->standard, &ret->leaps,
-                                &ret->changes, &ret->types,    &ret->letters};
+                                &ret->changes, &ret->types,    &ret->chars};
 
     if (file.len < HEADER_LEN || memcmp(file.data, "TZif", 4) != 0)
         return false;
@@ -72,11 +72,11 @@ static bool read_header(struct header *ret, struct bytes file)
 /* Returns the size of the data block after the header, for timestamps of `time_len` bytes. */
 static size_t block_len(const struct header *h, size_t time_len)
 {
-    return h->changes * (time_len + 1) + h->types * TYPE_LEN + h->letters +
+    return h->changes * (time_len + 1) + h->types * TYPE_LEN + h->chars +
            h->leaps * (time_len + 4) + h->standard + h->utc;
 }
 
-static struct bytes without(struct bytes b, size_t len)
+static struct bytes skip_bytes(struct bytes b, size_t len)
 {
     if (len > b.len)
         len = b.len;
@@ -94,11 +94,11 @@ static bool read_changes(struct tz *z, const struct header *h, const uint8_t *at
 
     z->first_s = offset_of(types, 0);
     for (uint32_t i = 0; i < h->changes; i++) {
-        struct change *c = &z->changes[i];
+        struct transition *c = &z->changes[i];
 
         if (kinds[i] >= h->types)
             return false;
-        *c = (struct change){(int64_t)big_endian(at + 8 * i, 8), offset_of(types, kinds[i])};
+        *c = (struct transition){(int64_t)big_endian(at + 8 * i, 8), offset_of(types, kinds[i])};
         if (i > 0 && c->at_s <= c[-1].at_s)
             return false;
     }
@@ -127,10 +127,10 @@ struct tz *tz_new(struct bytes file)
 
     if (file.len > TZ_FILE_MAX || !read_header(&h, file) || h.version < '2')
         return NULL;
-    file = without(file, HEADER_LEN + block_len(&h, 4)); /* skip the 32-bit data of version 1 */
+    file = skip_bytes(file, HEADER_LEN + block_len(&h, 4)); /* skip the 32-bit data of version 1 */
     if (!read_header(&h, file) || !h.types)
         return NULL;
-    struct bytes block = without(file, HEADER_LEN), footer = without(block, block_len(&h, 8));
+    struct bytes block = skip_bytes(file, HEADER_LEN), footer = skip_bytes(block, block_len(&h, 8));
 
     if (!footer.len)
         return NULL;
@@ -151,7 +151,7 @@ void tz_free(struct tz *z)
 /* ---- queries ---- */
 
 /* Counts the transitions at or before `at_s`. */
-static uint32_t changes_until(const struct tz *z, int64_t at_s)
+static uint32_t count_changes_until(const struct tz *z, int64_t at_s)
 {
     uint32_t low = 0, high = z->changes_n;
 
@@ -172,7 +172,7 @@ struct tz_span tz_span(const struct tz *z, int64_t at_s)
 
     if (!z)
         return span;
-    uint32_t n = changes_until(z, at_s);
+    uint32_t n = count_changes_until(z, at_s);
 
     if (n == z->changes_n && z->has_rule)
         span = tz_rule_span(&z->rule, at_s);

@@ -17,7 +17,7 @@ static bool next_is(const struct reader *r, char c)
     return r->rest.len && r->rest.data[0] == (uint8_t)c;
 }
 
-static bool take(struct reader *r, char c)
+static bool consume_char(struct reader *r, char c)
 {
     if (!next_is(r, c))
         return false;
@@ -46,7 +46,7 @@ static uint32_t read_number(struct reader *r, uint32_t max)
 /* Skips a zone abbreviation, such as CET or <+03>. */
 static void skip_name(struct reader *r)
 {
-    bool quoted = take(r, '<');
+    bool quoted = consume_char(r, '<');
     size_t n = 0;
 
     while (n < r->rest.len &&
@@ -55,21 +55,21 @@ static void skip_name(struct reader *r)
         n++;
     r->bad = r->bad || n == 0;
     r->rest = bytes_of(r->rest.data + n, r->rest.len - n);
-    r->bad = r->bad || (quoted && !take(r, '>'));
+    r->bad = r->bad || (quoted && !consume_char(r, '>'));
 }
 
 /* [+-]h[h[h]][:mm[:ss]] */
 static int32_t read_time(struct reader *r)
 {
-    bool minus = take(r, '-');
+    bool minus = consume_char(r, '-');
 
     if (!minus)
-        (void)take(r, '+');
+        (void)consume_char(r, '+');
     int32_t s = 3600 * (int32_t)read_number(r, HOURS_MAX);
 
-    if (take(r, ':'))
+    if (consume_char(r, ':'))
         s += 60 * (int32_t)read_number(r, 59);
-    if (take(r, ':'))
+    if (consume_char(r, ':'))
         s += (int32_t)read_number(r, 59);
     return minus ? -s : s;
 }
@@ -78,22 +78,22 @@ static struct tz_change read_change(struct reader *r)
 {
     struct tz_change c = {.kind = 'D', .time_s = 2 * 3600};
 
-    r->bad = r->bad || !take(r, ',');
-    if (take(r, 'M')) {
+    r->bad = r->bad || !consume_char(r, ',');
+    if (consume_char(r, 'M')) {
         c.kind = 'M';
         c.month = read_number(r, 12);
-        r->bad = r->bad || !take(r, '.');
+        r->bad = r->bad || !consume_char(r, '.');
         c.week = read_number(r, 5);
-        r->bad = r->bad || !take(r, '.') || !c.month || !c.week;
+        r->bad = r->bad || !consume_char(r, '.') || !c.month || !c.week;
         c.day = read_number(r, 6);
-    } else if (take(r, 'J')) {
+    } else if (consume_char(r, 'J')) {
         c.kind = 'J';
         c.day = read_number(r, 365);
         r->bad = r->bad || !c.day;
     } else {
         c.day = read_number(r, 365);
     }
-    if (take(r, '/'))
+    if (consume_char(r, '/'))
         c.time_s = read_time(r);
     return c;
 }
@@ -104,11 +104,11 @@ bool tz_rule_parse(struct tz_rule *ret, struct bytes text)
 
     *ret = (struct tz_rule){0};
     skip_name(&r);
-    ret->offset_s = ret->summer_s = -read_time(&r);
+    ret->offset_s = ret->dst_offset_s = -read_time(&r);
     if (r.bad || !r.rest.len)
         return !r.bad;
     skip_name(&r);
-    ret->summer_s = next_is(&r, ',') ? ret->offset_s + 3600 : -read_time(&r);
+    ret->dst_offset_s = next_is(&r, ',') ? ret->offset_s + 3600 : -read_time(&r);
     ret->begin = read_change(&r);
     ret->end = read_change(&r);
     return !r.bad && !r.rest.len;
@@ -122,7 +122,7 @@ static bool is_leap(int64_t year)
 }
 
 /* Returns the day of the transition in `year`, in days since 1970. */
-static int64_t day_of(const struct tz_change *c, int64_t year)
+static int64_t transition_day(const struct tz_change *c, int64_t year)
 {
     int64_t first = civil_days((struct civil){year, c->kind == 'M' ? c->month : 1, 1});
 
@@ -138,7 +138,7 @@ static int64_t day_of(const struct tz_change *c, int64_t year)
 }
 
 /* Narrows the span around `now_s` by a transition to `offset_s` at `at_s`. */
-static void consider(struct tz_span *span, int64_t now_s, int64_t at_s, int32_t offset_s)
+static void apply_transition(struct tz_span *span, int64_t now_s, int64_t at_s, int32_t offset_s)
 {
     if (at_s > now_s && at_s < span->until_s)
         span->until_s = at_s;
@@ -153,13 +153,15 @@ struct tz_span tz_rule_span(const struct tz_rule *r, int64_t at_s)
     struct tz_span span = {.from_s = INT64_MIN, .until_s = INT64_MAX, .offset_s = r->offset_s};
     int64_t year = civil_of(civil_floor(at_s, CIVIL_DAY)).year;
 
-    if (r->offset_s == r->summer_s)
+    if (r->offset_s == r->dst_offset_s)
         return span;
     for (int64_t y = year - 1; y <= year + 1; y++) {
-        consider(&span, at_s, day_of(&r->begin, y) * CIVIL_DAY + r->begin.time_s - r->offset_s,
-                 r->summer_s);
-        consider(&span, at_s, day_of(&r->end, y) * CIVIL_DAY + r->end.time_s - r->summer_s,
-                 r->offset_s);
+        apply_transition(&span, at_s,
+                         transition_day(&r->begin, y) * CIVIL_DAY + r->begin.time_s - r->offset_s,
+                         r->dst_offset_s);
+        apply_transition(&span, at_s,
+                         transition_day(&r->end, y) * CIVIL_DAY + r->end.time_s - r->dst_offset_s,
+                         r->offset_s);
     }
     return span;
 }

@@ -37,7 +37,7 @@ static struct visit *visit_of(struct tarjan *t, const struct node *node)
     return &t->visits[node->index];
 }
 
-static void discover(struct tarjan *t, struct node *node)
+static void discover_node(struct tarjan *t, struct node *node)
 {
     struct visit *visit = visit_of(t, node);
 
@@ -91,14 +91,14 @@ static void close_component(struct tarjan *t, const struct node *root)
     t->open_count = first;
 }
 
-static void lower(struct visit *visit, uint32_t number)
+static void update_lowlink(struct visit *visit, uint32_t number)
 {
     if (number < visit->low)
         visit->low = number;
 }
 
 /* Follows the next edge of the top frame, or pops the frame. */
-static void advance(struct tarjan *t)
+static void advance_search(struct tarjan *t)
 {
     struct frame *frame = &t->frames[t->depth - 1];
     struct visit *visit = visit_of(t, frame->node);
@@ -108,15 +108,15 @@ static void advance(struct tarjan *t)
 
         frame->next = TREE_NEXT(out_tree, &frame->node->out, frame->next);
         if (visit_of(t, to)->number == NONE)
-            discover(t, to);
+            discover_node(t, to);
         else if (visit_of(t, to)->component == NONE)
-            lower(visit, visit_of(t, to)->number);
+            update_lowlink(visit, visit_of(t, to)->number);
         return;
     }
     if (visit->low == visit->number)
         close_component(t, frame->node);
     if (--t->depth)
-        lower(visit_of(t, t->frames[t->depth - 1].node), visit->low);
+        update_lowlink(visit_of(t, t->frames[t->depth - 1].node), visit->low);
 }
 
 static int compare_component(const void *a, const void *b)
@@ -158,9 +158,9 @@ struct graph_components graph_components(const struct graph *g, struct arena *me
     TREE_FOREACH (node, node_tree, &tree) {
         if (visit_of(&t, node)->number != NONE)
             continue;
-        discover(&t, node);
+        discover_node(&t, node);
         while (t.depth)
-            advance(&t);
+            advance_search(&t);
     }
     if (count)
         qsort(t.components, t.component_count, sizeof(*t.components), compare_component);
@@ -171,8 +171,8 @@ struct graph_components graph_components(const struct graph *g, struct arena *me
 
 /* Breadth-first search from `start`, visiting neighbours by id. parents[i] is the node from which node i was first
  * reached. Returns true as soon as it reaches `goal`. */
-static bool search(struct node *start, const struct node *goal, struct node **parents,
-                   struct node **queue)
+static bool find_path(struct node *start, const struct node *goal, struct node **parents,
+                      struct node **queue)
 {
     size_t queued = 0;
     struct edge *edge;
@@ -203,7 +203,7 @@ struct graph_ids graph_cycle_path(const struct graph *g, const struct ulid *from
     struct node **queue = arena_array(mem, g->node_count, sizeof(struct node *));
 
     set_indexes(g);
-    if (!search(second, first, parents, queue))
+    if (!find_path(second, first, parents, queue))
         return (struct graph_ids){0};
 
     size_t count = 2;

@@ -102,7 +102,7 @@ struct graph_ids graph_nodes(const struct graph *g, struct arena *mem)
 
 /* ---- settlement ---- */
 
-static void enter(struct graph *g, struct edge *edge)
+static void try_activate(struct graph *g, struct edge *edge)
 {
     if (order_insert(g, edge->from, edge->to))
         return;
@@ -120,7 +120,7 @@ static void settle_from(struct graph *g, struct edge *first)
         edge->held = true;
     }
     TREE_FOREACH_FROM(edge, rank_tree, first)
-    enter(g, edge);
+    try_activate(g, edge);
 }
 
 static struct edge *link_edge(struct graph *g, struct node *from, struct node *to,
@@ -188,7 +188,7 @@ static bool rank_equal(const struct graph_rank *a, const struct graph_rank *b)
 }
 
 /* Whether both nodes and one more edge fit. */
-static bool has_room(const struct graph *g, const struct node *from, const struct node *to)
+static bool has_capacity(const struct graph *g, const struct node *from, const struct node *to)
 {
     return g->edge_count < GRAPH_MAX_EDGES && g->node_count + !from + !to <= GRAPH_MAX_NODES;
 }
@@ -203,13 +203,13 @@ int graph_set_edge(struct graph *g, const struct ulid *from, const struct ulid *
         return edge->held ? GRAPH_HELD : 0;
     if (edge)
         drop_edge(g, edge);
-    else if (!has_room(g, a, b))
+    else if (!has_capacity(g, a, b))
         return GRAPH_FULL;
     a = a ? a : add_node(g, from);
     if (!b) /* a self-loop must not add the node twice */
         b = ulid_equal(from, to) ? a : add_node(g, to);
     edge = link_edge(g, a, b, rank);
-    enter(g, edge);
+    try_activate(g, edge);
     if (edge->held)
         settle_from(g, edge);
     return edge->held ? GRAPH_HELD : 0;
@@ -278,8 +278,8 @@ size_t graph_held_count(const struct graph *g)
 
 static struct graph_edges list_edges(const struct graph *g, struct arena *mem, bool only_held)
 {
-    size_t room = only_held ? g->held_count : g->edge_count;
-    struct graph_edge *list = arena_array(mem, room, sizeof(*list));
+    size_t capacity = only_held ? g->held_count : g->edge_count;
+    struct graph_edge *list = arena_array(mem, capacity, sizeof(*list));
     struct rank_tree tree = g->edges;
     struct edge *edge;
     size_t count = 0;

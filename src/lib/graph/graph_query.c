@@ -6,11 +6,11 @@
 
 /* ---- levels ---- */
 
-static int compare_place(const void *a, const void *b)
+static int compare_position(const void *a, const void *b)
 {
     const struct node *const *x = a, *const *y = b;
 
-    return ((*x)->place > (*y)->place) - ((*x)->place < (*y)->place);
+    return ((*x)->position > (*y)->position) - ((*x)->position < (*y)->position);
 }
 
 static int compare_level(const void *a, const void *b)
@@ -45,7 +45,7 @@ static struct node **nodes_by_level(const struct graph *g, struct arena *mem)
 
     TREE_FOREACH (node, node_tree, &tree)
         nodes[count++] = node;
-    qsort(nodes, count, sizeof(*nodes), compare_place);
+    qsort(nodes, count, sizeof(*nodes), compare_position);
     for (size_t i = 0; i < count; i++)
         nodes[i]->level = level_of(nodes[i]);
     qsort(nodes, count, sizeof(*nodes), compare_level);
@@ -95,7 +95,7 @@ struct graph_layers graph_layers(const struct graph *g, struct arena *mem)
 enum direction { DEPENDENCIES, DEPENDANTS };
 
 /* Writes the direct neighbours to `list`, sorted by id. `list` must be large enough. */
-static size_t neighbours(struct node *node, enum direction direction, struct node **list)
+static size_t collect_neighbours(struct node *node, enum direction direction, struct node **list)
 {
     struct edge *edge;
     size_t count = 0;
@@ -114,15 +114,15 @@ static size_t neighbours(struct node *node, enum direction direction, struct nod
     return count;
 }
 
-static struct graph_ids direct(const struct graph *g, const struct ulid *id,
-                               enum direction direction, struct arena *mem)
+static struct graph_ids list_neighbours(const struct graph *g, const struct ulid *id,
+                                        enum direction direction, struct arena *mem)
 {
     struct node *node = graph_find(g, id);
 
     if (!node)
         return (struct graph_ids){0};
     struct node **list = arena_array(mem, g->node_count, sizeof(struct node *));
-    size_t count = neighbours(node, direction, list);
+    size_t count = collect_neighbours(node, direction, list);
     struct ulid *ids = arena_array(mem, count, sizeof(*ids));
 
     for (size_t i = 0; i < count; i++)
@@ -143,7 +143,7 @@ static void mark_reached(struct node **nodes, size_t count, struct node *start,
     start->index = 1;
     queue[queued++] = start;
     for (size_t i = 0; i < queued; i++) {
-        size_t found = neighbours(queue[i], direction, near);
+        size_t found = collect_neighbours(queue[i], direction, near);
 
         for (size_t k = 0; k < found; k++) {
             if (near[k]->index)
@@ -154,8 +154,8 @@ static void mark_reached(struct node **nodes, size_t count, struct node *start,
     }
 }
 
-static struct graph_ids reach(const struct graph *g, const struct ulid *id,
-                              enum direction direction, struct arena *mem)
+static struct graph_ids list_reachable(const struct graph *g, const struct ulid *id,
+                                       enum direction direction, struct arena *mem)
 {
     struct node *start = graph_find(g, id);
 
@@ -175,22 +175,22 @@ static struct graph_ids reach(const struct graph *g, const struct ulid *id,
 
 struct graph_ids graph_impact(const struct graph *g, const struct ulid *id, struct arena *mem)
 {
-    return reach(g, id, DEPENDANTS, mem);
+    return list_reachable(g, id, DEPENDANTS, mem);
 }
 
 struct graph_ids graph_requirements(const struct graph *g, const struct ulid *id, struct arena *mem)
 {
-    return reach(g, id, DEPENDENCIES, mem);
+    return list_reachable(g, id, DEPENDENCIES, mem);
 }
 
 struct graph_ids graph_dependencies(const struct graph *g, const struct ulid *id, struct arena *mem)
 {
-    return direct(g, id, DEPENDENCIES, mem);
+    return list_neighbours(g, id, DEPENDENCIES, mem);
 }
 
 struct graph_ids graph_dependants(const struct graph *g, const struct ulid *id, struct arena *mem)
 {
-    return direct(g, id, DEPENDANTS, mem);
+    return list_neighbours(g, id, DEPENDANTS, mem);
 }
 
 /* ---- roots and leaves ---- */
@@ -213,7 +213,8 @@ static bool has_neighbour(struct node *node, enum direction direction)
     return false;
 }
 
-static struct graph_ids without(const struct graph *g, enum direction direction, struct arena *mem)
+static struct graph_ids list_without_neighbours(const struct graph *g, enum direction direction,
+                                                struct arena *mem)
 {
     struct ulid *ids = arena_array(mem, g->node_count, sizeof(*ids));
     struct node_tree tree = g->nodes;
@@ -229,10 +230,10 @@ static struct graph_ids without(const struct graph *g, enum direction direction,
 
 struct graph_ids graph_roots(const struct graph *g, struct arena *mem)
 {
-    return without(g, DEPENDANTS, mem);
+    return list_without_neighbours(g, DEPENDANTS, mem);
 }
 
 struct graph_ids graph_leaves(const struct graph *g, struct arena *mem)
 {
-    return without(g, DEPENDENCIES, mem);
+    return list_without_neighbours(g, DEPENDENCIES, mem);
 }

@@ -30,10 +30,10 @@ struct node {
     TREE_ENTRY(node) by_id;
     struct out_tree out;
     struct in_tree in;
-    uint64_t place; /* in the topological order; greater than those of its dependencies */
-    uint64_t mark;  /* number of the last search of order.c that visited it */
-    uint32_t index; /* scratch space for graph_query.c and cycles.c */
-    uint32_t level; /* scratch space for graph_query.c */
+    uint64_t position; /* in the topological order; greater than those of its dependencies */
+    uint64_t mark;     /* number of the last search of order.c that visited it */
+    uint32_t index;    /* scratch space for graph_query.c and cycles.c */
+    uint32_t level;    /* scratch space for graph_query.c */
 };
 
 TREE_HEAD(node_tree, node);
@@ -51,12 +51,12 @@ struct graph {
     size_t edge_count;
     size_t held_count;
     uint64_t changes;
-    uint64_t last_place;
+    uint64_t last_position;
     uint64_t mark;          /* number of the current search of order.c */
     struct node_list later; /* scratch space for order.c, kept to reuse the memory */
     struct node_list earlier;
-    uint64_t *places;
-    size_t places_cap;
+    uint64_t *positions;
+    size_t positions_cap;
 };
 
 static inline int node_compare_id(const struct node *a, const struct node *b)

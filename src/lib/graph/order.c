@@ -14,7 +14,7 @@
 
 #include <stdlib.h>
 
-static void push(struct node_list *list, struct node *node)
+static void push_node(struct node_list *list, struct node *node)
 {
     if (list->count == list->cap) {
         list->cap = list->cap ? 2 * list->cap : 16;
@@ -23,12 +23,12 @@ static void push(struct node_list *list, struct node *node)
     list->items[list->count++] = node;
 }
 
-static void visit(struct graph *g, struct node_list *list, struct node *node)
+static void visit_node(struct graph *g, struct node_list *list, struct node *node)
 {
     if (node->mark == g->mark)
         return;
     node->mark = g->mark;
-    push(list, node);
+    push_node(list, node);
 }
 
 /* Breadth-first search. The result list doubles as the queue. */
@@ -39,15 +39,15 @@ static int find_later(struct graph *g, struct node *from, const struct node *to)
 
     g->mark++;
     list->count = 0;
-    visit(g, list, from);
+    visit_node(g, list, from);
     for (size_t i = 0; i < list->count; i++) {
         TREE_FOREACH (edge, in_tree, &list->items[i]->in) {
             if (edge->held)
                 continue;
             if (edge->from == to)
                 return ORDER_CYCLE;
-            if (edge->from->place < to->place)
-                visit(g, list, edge->from);
+            if (edge->from->position < to->position)
+                visit_node(g, list, edge->from);
         }
     }
     return 0;
@@ -60,75 +60,76 @@ static void find_earlier(struct graph *g, const struct node *from, struct node *
 
     g->mark++;
     list->count = 0;
-    visit(g, list, to);
+    visit_node(g, list, to);
     for (size_t i = 0; i < list->count; i++) {
         TREE_FOREACH (edge, out_tree, &list->items[i]->out) {
-            if (!edge->held && edge->to->place > from->place)
-                visit(g, list, edge->to);
+            if (!edge->held && edge->to->position > from->position)
+                visit_node(g, list, edge->to);
         }
     }
 }
 
-static int compare_place(const void *a, const void *b)
+static int compare_position(const void *a, const void *b)
 {
     const struct node *const *x = a, *const *y = b;
 
-    return ((*x)->place > (*y)->place) - ((*x)->place < (*y)->place);
+    return ((*x)->position > (*y)->position) - ((*x)->position < (*y)->position);
 }
 
-static void sort_by_place(struct node_list *list)
+static void sort_by_position(struct node_list *list)
 {
-    qsort(list->items, list->count, sizeof(*list->items), compare_place);
+    qsort(list->items, list->count, sizeof(*list->items), compare_position);
 }
 
 /* Merges the positions of both sorted lists, lowest first, into g->positions. */
-static void collect_places(struct graph *g)
+static void collect_positions(struct graph *g)
 {
     size_t count = g->later.count + g->earlier.count;
     size_t a = 0, b = 0;
 
-    if (count > g->places_cap) {
-        g->places = mem_grow(g->places, count, sizeof(*g->places));
-        g->places_cap = count;
+    if (count > g->positions_cap) {
+        g->positions = mem_grow(g->positions, count, sizeof(*g->positions));
+        g->positions_cap = count;
     }
     for (size_t i = 0; i < count; i++) {
         bool from_later =
             b == g->earlier.count ||
-            (a < g->later.count && g->later.items[a]->place < g->earlier.items[b]->place);
+            (a < g->later.count && g->later.items[a]->position < g->earlier.items[b]->position);
 
-        g->places[i] = from_later ? g->later.items[a++]->place : g->earlier.items[b++]->place;
+        g->positions[i] =
+            from_later ? g->later.items[a++]->position : g->earlier.items[b++]->position;
     }
 }
 
-static void deal_places(struct graph *g)
+static void reassign_positions(struct graph *g)
 {
-    const uint64_t *place;
+    const uint64_t *position;
 
-    sort_by_place(&g->later);
-    sort_by_place(&g->earlier);
-    collect_places(g);
-    place = g->places;
+    sort_by_position(&g->later);
+    sort_by_position(&g->earlier);
+    collect_positions(g);
+    position = g->positions;
     for (size_t i = 0; i < g->earlier.count; i++)
-        g->earlier.items[i]->place = *place++;
+        g->earlier.items[i]->position = *position++;
     for (size_t i = 0; i < g->later.count; i++)
-        g->later.items[i]->place = *place++;
+        g->later.items[i]->position = *position++;
 }
 
 void order_add(struct graph *g, struct node *node)
 {
-    node->place = ++g->last_place;
+    node->position = ++g->last_position;
 }
 
 int order_insert(struct graph *g, struct node *from, struct node *to)
 {
     if (from == to)
         return ORDER_CYCLE;
-    if (to->place < from->place)
+    if (to->position < from->position)
         return 0;
     if (find_later(g, from, to))
         return ORDER_CYCLE;
     find_earlier(g, from, to);
-    deal_places(g);
+    reassign_positions(g);
     return 0;
 }
 
@@ -136,5 +137,5 @@ void order_deinit(struct graph *g)
 {
     mem_free(g->later.items);
     mem_free(g->earlier.items);
-    mem_free(g->places);
+    mem_free(g->positions);
 }

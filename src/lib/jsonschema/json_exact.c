@@ -14,7 +14,7 @@
 
 /* ---- verbatim nodes ---- */
 
-static json_t *verbatim(struct bytes token)
+static json_t *verbatim_new(struct bytes token)
 {
     struct buf text = {0};
 
@@ -88,13 +88,13 @@ struct reader {
     const char *why;
 };
 
-static json_t *refuse(struct reader *r, const char *why)
+static json_t *set_error(struct reader *r, const char *why)
 {
     r->why = r->at < r->text.len ? why : "the text ends too early";
     return NULL;
 }
 
-static bool take_byte(struct reader *r, const char *one_of)
+static bool consume_byte(struct reader *r, const char *one_of)
 {
     bool found = r->at < r->text.len && r->text.data[r->at] && strchr(one_of, r->text.data[r->at]);
 
@@ -102,23 +102,23 @@ static bool take_byte(struct reader *r, const char *one_of)
     return found;
 }
 
-static size_t take_all(struct reader *r, const char *of)
+static size_t consume_run(struct reader *r, const char *of)
 {
     size_t from = r->at;
 
-    while (take_byte(r, of))
+    while (consume_byte(r, of))
         ;
     return r->at - from;
 }
 
 /* Skips white space first. */
-static bool take_mark(struct reader *r, const char *mark)
+static bool consume_mark(struct reader *r, const char *mark)
 {
-    (void)take_all(r, SPACE);
-    return take_byte(r, mark);
+    (void)consume_run(r, SPACE);
+    return consume_byte(r, mark);
 }
 
-static struct bytes taken_since(const struct reader *r, size_t from)
+static struct bytes consumed_since(const struct reader *r, size_t from)
 {
     return bytes_of(r->text.data + from, r->at - from);
 }
@@ -129,27 +129,27 @@ static json_t *read_number(struct reader *r)
     size_t from = r->at;
     char text[24];
 
-    (void)take_byte(r, "-");
-    if (!take_byte(r, "0") && !take_all(r, digits))
-        return refuse(r, "a value is expected");
+    (void)consume_byte(r, "-");
+    if (!consume_byte(r, "0") && !consume_run(r, digits))
+        return set_error(r, "a value is expected");
     size_t whole_end = r->at;
 
-    if (take_byte(r, ".") && !take_all(r, digits))
-        return refuse(r, "a digit is expected");
-    if (take_byte(r, "eE")) {
-        (void)take_byte(r, "+-");
-        if (!take_all(r, digits))
-            return refuse(r, "a digit is expected");
+    if (consume_byte(r, ".") && !consume_run(r, digits))
+        return set_error(r, "a digit is expected");
+    if (consume_byte(r, "eE")) {
+        (void)consume_byte(r, "+-");
+        if (!consume_run(r, digits))
+            return set_error(r, "a digit is expected");
     }
-    struct bytes token = taken_since(r, from);
+    struct bytes token = consumed_since(r, from);
 
     if (r->at > whole_end || token.len >= sizeof(text) || bytes_equal_str(token, "-0"))
-        return verbatim(token);
+        return verbatim_new(token);
     snprintf(text, sizeof(text), BYTES_FMT, BYTES_ARG(token));
     errno = 0;
     long long value = strtoll(text, NULL, 10);
 
-    return errno ? verbatim(token) : json_integer(value);
+    return errno ? verbatim_new(token) : json_integer(value);
 }
 
 /* Call after the opening quote. */
@@ -162,23 +162,23 @@ static json_t *read_string(struct reader *r)
         plain = plain && r->text.data[r->at] != '\\' && r->text.data[r->at] >= ' ';
         r->at += r->text.data[r->at] == '\\' && r->at + 1 < r->text.len;
     }
-    if (!take_byte(r, "\""))
-        return refuse(r, "a quote is expected");
-    struct bytes token = taken_since(r, from);
+    if (!consume_byte(r, "\""))
+        return set_error(r, "a quote is expected");
+    struct bytes token = consumed_since(r, from);
     json_t *ret = plain ? json_stringn((const char *)token.data + 1, token.len - 2)
                         : decode_string(token, /* keep_nul= */ false, &replaced);
 
     if (!ret) {
         r->at = from;
-        return refuse(r, "a string has a control character, an invalid escape or invalid UTF-8");
+        return set_error(r, "a string has a control character, an invalid escape or invalid UTF-8");
     }
     if (!replaced)
         return ret;
     json_decref(ret);
-    return verbatim(token);
+    return verbatim_new(token);
 }
 
-static bool take_word(struct reader *r, const char *word)
+static bool consume_word(struct reader *r, const char *word)
 {
     bool found = bytes_starts(bytes_of(r->text.data + r->at, r->text.len - r->at), bytes_str(word));
 
@@ -191,13 +191,14 @@ static json_t *read_value(struct reader *r, unsigned depth);
 /* NOLINTNEXTLINE(misc-no-recursion): JSON_EXACT_DEPTH_MAX at most */
 static bool read_member(struct reader *r, json_t *object, unsigned depth)
 {
-    json_t *name = take_mark(r, "\"") ? read_string(r) : refuse(r, "a name in quotes is expected");
+    json_t *name =
+        consume_mark(r, "\"") ? read_string(r) : set_error(r, "a name in quotes is expected");
     json_t *value = NULL;
 
     if (name && r->rejects_duplicates && json_object_get(object, json_string_value(name)))
-        (void)refuse(r, "duplicate object key");
+        (void)set_error(r, "duplicate object key");
     else if (name)
-        value = take_mark(r, ":") ? read_value(r, depth) : refuse(r, "':' is expected");
+        value = consume_mark(r, ":") ? read_value(r, depth) : set_error(r, "':' is expected");
     if (value)
         json_object_set_new_nocheck(object, json_string_value(name), value);
     json_decref(name);
@@ -208,7 +209,7 @@ static bool read_member(struct reader *r, json_t *object, unsigned depth)
 /* NOLINTNEXTLINE(misc-no-recursion): JSON_EXACT_DEPTH_MAX at most */
 static json_t *read_items(struct reader *r, json_t *all, unsigned depth)
 {
-    bool array = json_is_array(all), more = !take_mark(r, array ? "]" : "}");
+    bool array = json_is_array(all), more = !consume_mark(r, array ? "]" : "}");
 
     if (depth > JSON_EXACT_DEPTH_MAX)
         r->why = "it is nested more than 2048 levels deep";
@@ -216,9 +217,9 @@ static json_t *read_items(struct reader *r, json_t *all, unsigned depth)
         if (array ? json_array_append_new(all, read_value(r, depth)) != 0
                   : !read_member(r, all, depth))
             break;
-        more = take_mark(r, ",");
-        if (!more && !take_mark(r, array ? "]" : "}"))
-            (void)refuse(r, array ? "',' or ']' is expected" : "',' or '}' is expected");
+        more = consume_mark(r, ",");
+        if (!more && !consume_mark(r, array ? "]" : "}"))
+            (void)set_error(r, array ? "',' or ']' is expected" : "',' or '}' is expected");
     }
     if (!r->why)
         return all;
@@ -229,17 +230,17 @@ static json_t *read_items(struct reader *r, json_t *all, unsigned depth)
 /* NOLINTNEXTLINE(misc-no-recursion): JSON_EXACT_DEPTH_MAX at most */
 static json_t *read_value(struct reader *r, unsigned depth)
 {
-    if (take_mark(r, "\""))
+    if (consume_mark(r, "\""))
         return read_string(r);
-    if (take_byte(r, "["))
+    if (consume_byte(r, "["))
         return read_items(r, json_array(), depth + 1);
-    if (take_byte(r, "{"))
+    if (consume_byte(r, "{"))
         return read_items(r, json_object(), depth + 1);
-    if (take_word(r, "true"))
+    if (consume_word(r, "true"))
         return json_true();
-    if (take_word(r, "false"))
+    if (consume_word(r, "false"))
         return json_false();
-    return take_word(r, "null") ? json_null() : read_number(r);
+    return consume_word(r, "null") ? json_null() : read_number(r);
 }
 
 json_t *json_exact_read(struct bytes text, size_t flags, json_error_t *error)
@@ -249,10 +250,10 @@ json_t *json_exact_read(struct bytes text, size_t flags, json_error_t *error)
     json_t *ret = read_value(&r, 0);
 
     if (ret)
-        (void)take_all(&r, SPACE);
+        (void)consume_run(&r, SPACE);
     if (ret && r.at < text.len) {
         json_decref(ret);
-        ret = refuse(&r, "there is more text after the value");
+        ret = set_error(&r, "there is more text after the value");
     }
     if (!ret && error) {
         *error = (json_error_t){.position = (int)r.at + 1};
@@ -263,7 +264,7 @@ json_t *json_exact_read(struct bytes text, size_t flags, json_error_t *error)
 
 /* ---- writing ---- */
 
-static int append(const char *data, size_t len, void *out)
+static int append_to_buf(const char *data, size_t len, void *out)
 {
     buf_append(out, data, len);
     return 0;
@@ -276,7 +277,7 @@ static void write_scalar(struct buf *out, const json_t *value, size_t flags)
     if (token.len)
         buf_append(out, token.data, token.len);
     else
-        json_dump_callback(value, append, out, flags | JSON_ENCODE_ANY);
+        json_dump_callback(value, append_to_buf, out, flags | JSON_ENCODE_ANY);
 }
 
 /* Writes the separator before item number `n`. With `n` 0, it also precedes the closing bracket. */
@@ -363,7 +364,7 @@ void json_exact_write(struct buf *out, const json_t *value, size_t flags)
 
     /* Most values have no verbatim node, and jansson writes those faster. */
     if (!has_verbatim_name(value) &&
-        json_dump_callback(value, append, out, flags | JSON_ENCODE_ANY) == 0)
+        json_dump_callback(value, append_to_buf, out, flags | JSON_ENCODE_ANY) == 0)
         return;
     out->len = from;
     write_value(out, value, flags, 0);

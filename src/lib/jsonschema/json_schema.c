@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SHOWN 60 /* maximum bytes of a value in an error message */
+#define SHOWN_MAX 60 /* maximum bytes of a value in an error message */
 
 static int compare_json(const struct schema_node *a, const struct schema_node *b)
 {
@@ -44,42 +44,42 @@ static bool has_keyword(const struct schema_keyword *k, enum json_schema_draft d
 }
 
 /* Calls `each` for every subschema in a keyword's value. */
-static bool each_inside(struct json_schema *s, const struct schema_keyword *k, const json_t *value,
-                        const struct schema_node *node, struct buf *why,
-                        bool (*each)(struct json_schema *s, const json_t *schema,
-                                     const struct schema_node *node, const char *place,
-                                     struct buf *why))
+static bool for_each_subschema(struct json_schema *s, const struct schema_keyword *k,
+                               const json_t *value, const struct schema_node *node, struct buf *why,
+                               bool (*each)(struct json_schema *s, const json_t *schema,
+                                            const struct schema_node *node, const char *pointer,
+                                            struct buf *why))
 {
-    const char *place = k->name, *key;
+    const char *pointer = k->name, *key;
     json_t *schema;
 
     if ((k->inside & INSIDE_LIST) && json_is_array(value)) {
         for (size_t i = 0; i < json_array_size(value); i++) {
-            if (!each(s, json_array_get(value, i), node, arena_printf(&s->mem, "%s/%zu", place, i),
-                      why))
+            if (!each(s, json_array_get(value, i), node,
+                      arena_printf(&s->mem, "%s/%zu", pointer, i), why))
                 return false;
         }
     } else if ((k->inside & INSIDE_MAP) && json_is_object(value)) {
         json_object_foreach((json_t *)(uintptr_t)value, key, schema)
         {
-            if (!each(s, schema, node, arena_printf(&s->mem, "%s/%s", place, key), why))
+            if (!each(s, schema, node, arena_printf(&s->mem, "%s/%s", pointer, key), why))
                 return false;
         }
     } else if (k->inside & INSIDE_ONE) {
-        return each(s, value, node, place, why);
+        return each(s, value, node, pointer, why);
     }
     return true;
 }
 
-static bool add_inside(struct json_schema *s, const json_t *schema, const struct schema_node *node,
-                       const char *place, struct buf *why)
+static bool add_subschema(struct json_schema *s, const json_t *schema,
+                          const struct schema_node *node, const char *pointer, struct buf *why)
 {
     return !json_is_object(schema) ||
-           schema_add(s, schema, node->base, arena_printf(&s->mem, "%s/%s", node->place, place),
+           schema_add(s, schema, node->base, arena_printf(&s->mem, "%s/%s", node->pointer, pointer),
                       why);
 }
 
-bool schema_add(struct json_schema *s, const json_t *json, const char *base, const char *place,
+bool schema_add(struct json_schema *s, const json_t *json, const char *base, const char *pointer,
                 struct buf *why)
 {
     struct schema_node *node = arena_alloc(&s->mem, sizeof(*node));
@@ -90,16 +90,17 @@ bool schema_add(struct json_schema *s, const json_t *json, const char *base, con
     }
     *node = (struct schema_node){.json = json,
                                  .base = schema_base(s, json, base),
-                                 .place = arena_str(&s->mem, bytes_str(place))};
+                                 .pointer = arena_str(&s->mem, bytes_str(pointer))};
     if (TREE_INSERT(node_by_json, &s->nodes, node))
         return true; /* already added through a reference */
     *s->last = node;
     s->last = &node->next;
-    schema_name_all(s, node);
+    schema_register_names(s, node);
     for (const struct schema_keyword *k = schema_keywords; k->name; k++) {
         const json_t *value = json_object_get(json, k->name);
 
-        if (value && has_keyword(k, s->draft) && !each_inside(s, k, value, node, why, add_inside))
+        if (value && has_keyword(k, s->draft) &&
+            !for_each_subschema(s, k, value, node, why, add_subschema))
             return false;
     }
     return true;
@@ -109,15 +110,15 @@ static bool add_pattern(struct json_schema *s, const struct schema_node *node, s
                         struct buf *why)
 {
     struct schema_regex key = {.text = text}, *r;
-    struct buf wrong = {0};
+    struct buf error = {0};
 
     if (TREE_FIND(regex_tree, &s->patterns, &key))
         return true;
-    key.pattern = regex_javascript_new(text, &wrong);
+    key.pattern = regex_javascript_new(text, &error);
     if (!key.pattern)
-        buf_printf(why, "#%s: the pattern \"" BYTES_FMT "\": %s", node->place, BYTES_ARG(text),
-                   buf_cstr(&wrong));
-    buf_deinit(&wrong);
+        buf_printf(why, "#%s: the pattern \"" BYTES_FMT "\": %s", node->pointer, BYTES_ARG(text),
+                   buf_cstr(&error));
+    buf_deinit(&error);
     if (!key.pattern)
         return false;
     r = arena_alloc(&s->mem, sizeof(*r));
@@ -149,7 +150,7 @@ static bool add_patterns(struct json_schema *s, const struct schema_node *node,
 /* Builds the node's rules. Resolving its references may add more nodes. */
 static bool read_rules(struct json_schema *s, struct schema_node *node, struct buf *why)
 {
-    bool alone = s->draft == JSON_SCHEMA_DRAFT_7 && json_object_get(node->json, "$ref");
+    bool ref_only = s->draft == JSON_SCHEMA_DRAFT_7 && json_object_get(node->json, "$ref");
 
     node->rules = arena_array(&s->mem, json_object_size(node->json) + 1, sizeof(*node->rules));
     for (const struct schema_keyword *k = schema_keywords; k->name; k++) {
@@ -157,9 +158,9 @@ static bool read_rules(struct json_schema *s, struct schema_node *node, struct b
         bool refers = k->inside & INSIDE_REFERENCE;
 
         *rule = (struct schema_rule){.keyword = k, .value = json_object_get(node->json, k->name)};
-        if (!rule->value || !k->fits || !has_keyword(k, s->draft) || (alone && !refers))
+        if (!rule->value || !k->check || !has_keyword(k, s->draft) || (ref_only && !refers))
             continue;
-        s->tracks = s->tracks || strncmp(k->name, "unevaluated", 11) == 0;
+        s->tracks_evaluated = s->tracks_evaluated || strncmp(k->name, "unevaluated", 11) == 0;
         if (!add_patterns(s, node, rule, why) || (refers && !schema_resolve(s, node, rule, why)))
             return false;
         node->rules_n++;
@@ -169,23 +170,24 @@ static bool read_rules(struct json_schema *s, struct schema_node *node, struct b
 
 /* ---- cycle detection ---- */
 
-static bool is_open(struct json_schema *s, struct schema_node *node, struct buf *why);
+static bool check_cycles(struct json_schema *s, struct schema_node *node, struct buf *why);
 
-static bool look_inside(struct json_schema *s, const json_t *schema, const struct schema_node *node,
-                        const char *place, struct buf *why)
+static bool check_subschema_cycles(struct json_schema *s, const json_t *schema,
+                                   const struct schema_node *node, const char *pointer,
+                                   struct buf *why)
 {
     (void)node;
-    (void)place;
-    return !json_is_object(schema) || is_open(s, schema_node(s, schema), why);
+    (void)pointer;
+    return !json_is_object(schema) || check_cycles(s, schema_node(s, schema), why);
 }
 
 /* Depth-first search. Returns false if the subschemas that apply to the same value form a cycle or nest too deeply. */
-static bool is_open(struct json_schema *s, struct schema_node *node, struct buf *why)
+static bool check_cycles(struct json_schema *s, struct schema_node *node, struct buf *why)
 {
     if (node->walk == SCHEMA_OPEN)
-        buf_printf(why, "#%s: it refers to itself endlessly for the same value", node->place);
+        buf_printf(why, "#%s: it refers to itself endlessly for the same value", node->pointer);
     else if (node->walk == SCHEMA_NEW && s->open_n == JSON_SCHEMA_DEPTH)
-        buf_printf(why, "#%s: more than %u schemas of one value lead there", node->place,
+        buf_printf(why, "#%s: more than %u schemas of one value lead there", node->pointer,
                    JSON_SCHEMA_DEPTH);
     if (node->walk != SCHEMA_NEW || s->open_n == JSON_SCHEMA_DEPTH)
         return node->walk == SCHEMA_CLOSED;
@@ -194,10 +196,10 @@ static bool is_open(struct json_schema *s, struct schema_node *node, struct buf 
     for (size_t i = 0; i < node->rules_n; i++) {
         const struct schema_rule *r = &node->rules[i];
 
-        if (r->target && !look_inside(s, r->target, node, "", why))
+        if (r->target && !check_subschema_cycles(s, r->target, node, "", why))
             return false;
-        if ((r->keyword->inside & INSIDE_HERE) &&
-            !each_inside(s, r->keyword, r->value, node, why, look_inside))
+        if ((r->keyword->inside & INSIDE_IN_PLACE) &&
+            !for_each_subschema(s, r->keyword, r->value, node, why, check_subschema_cycles))
             return false;
     }
     node->walk = SCHEMA_CLOSED;
@@ -205,21 +207,22 @@ static bool is_open(struct json_schema *s, struct schema_node *node, struct buf 
     return true;
 }
 
-static struct json_schema *make(const json_t *schema, enum json_schema_draft draft, struct buf *why)
+static struct json_schema *compile_schema(const json_t *schema, enum json_schema_draft draft,
+                                          struct buf *why)
 {
     struct json_schema *s = mem_alloc(sizeof(*s));
-    bool right = true;
+    bool ok = true;
 
-    *s = (struct json_schema){.all = json_deep_copy(schema), .draft = draft};
+    *s = (struct json_schema){.root = json_deep_copy(schema), .draft = draft};
     s->last = &s->first;
     if (json_is_object(schema))
-        right = schema_add(s, s->all, "", "", why);
-    schema_name_whole(s, s->all, "");
-    for (struct schema_node *n = s->first; right && n; n = n->next)
-        right = read_rules(s, n, why);
-    for (struct schema_node *n = s->first; right && n; n = n->next)
-        right = is_open(s, n, why);
-    if (right)
+        ok = schema_add(s, s->root, "", "", why);
+    schema_register_root(s, s->root, "");
+    for (struct schema_node *n = s->first; ok && n; n = n->next)
+        ok = read_rules(s, n, why);
+    for (struct schema_node *n = s->first; ok && n; n = n->next)
+        ok = check_cycles(s, n, why);
+    if (ok)
         return s;
     json_schema_free(s);
     return NULL;
@@ -228,19 +231,19 @@ static struct json_schema *make(const json_t *schema, enum json_schema_draft dra
 struct json_schema *json_schema_new(const json_t *schema, enum json_schema_draft draft,
                                     struct buf *why)
 {
-    const char *says = json_string_value(json_object_get(schema, "$schema"));
+    const char *uri = json_string_value(json_object_get(schema, "$schema"));
 
-    if (says && !schema_meta_draft(&draft, says)) {
-        buf_printf(why, "$schema \"%s\" is not supported: use draft 7 or 2020-12", says);
+    if (uri && !schema_meta_draft(&draft, uri)) {
+        buf_printf(why, "$schema \"%s\" is not supported: use draft 7 or 2020-12", uri);
         return NULL;
     }
     json_t *text = json_loads(schema_meta_text(draft), 0, NULL);
-    struct json_schema *meta = make(text, draft, why);
-    bool right = meta && json_schema_takes(meta, schema, why);
+    struct json_schema *meta = compile_schema(text, draft, why);
+    bool ok = meta && json_schema_accepts(meta, schema, why);
 
     json_decref(text);
     json_schema_free(meta);
-    return right ? make(schema, draft, why) : NULL;
+    return ok ? compile_schema(schema, draft, why) : NULL;
 }
 
 void json_schema_free(struct json_schema *s)
@@ -252,7 +255,7 @@ void json_schema_free(struct json_schema *s)
     TREE_FOREACH (r, regex_tree, &s->patterns)
         regex_javascript_free(r->pattern);
     arena_deinit(&s->mem);
-    json_decref(s->all);
+    json_decref(s->root);
     json_decref(s->meta[0]);
     json_decref(s->meta[1]);
     mem_free(s);
@@ -260,21 +263,21 @@ void json_schema_free(struct json_schema *s)
 
 /* ---- validation ---- */
 
-static void print_place(struct buf *out, const struct schema_spot *spot)
+static void print_path(struct buf *out, const struct schema_path *path)
 {
-    if (!spot)
+    if (!path)
         return;
-    print_place(out, spot->up);
-    if (spot->key)
-        buf_printf(out, "/%s", spot->key);
+    print_path(out, path->parent);
+    if (path->key)
+        buf_printf(out, "/%s", path->key);
     else
-        buf_printf(out, "/%zu", spot->index);
+        buf_printf(out, "/%zu", path->index);
 }
 
 static void print_brief(struct buf *out, const json_t *value)
 {
     char *text = json_dumps(value, JSON_ENCODE_ANY | JSON_COMPACT);
-    size_t len = text ? strlen(text) : 0, shown = len > SHOWN ? SHOWN : len;
+    size_t len = text ? strlen(text) : 0, shown = len > SHOWN_MAX ? SHOWN_MAX : len;
 
     while (shown && shown < len && (text[shown] & 0xc0) == 0x80)
         shown--; /* do not split a UTF-8 sequence */
@@ -283,15 +286,15 @@ static void print_brief(struct buf *out, const json_t *value)
     free(text);
 }
 
-bool schema_fault(struct schema_look *at, const struct schema_rule *rule, const char *what)
+bool schema_report_error(struct schema_cursor *at, const struct schema_rule *rule, const char *what)
 {
     struct buf *why = at->run->why;
 
-    if (!why || at->run->quiet || at->run->over)
+    if (!why || at->run->quiet || at->run->aborted)
         return false;
     at->run->why = NULL; /* only the first error is reported */
-    print_place(why, at->spot);
-    buf_str(why, at->spot ? ": " : "");
+    print_path(why, at->path);
+    buf_str(why, at->path ? ": " : "");
     if (what) {
         buf_str(why, what);
         return false;
@@ -302,23 +305,23 @@ bool schema_fault(struct schema_look *at, const struct schema_rule *rule, const 
     return false;
 }
 
-static bool is_over(struct schema_look *at)
+static bool exceeds_budget(struct schema_cursor *at)
 {
     struct schema_run *run = at->run;
 
-    if (!run->over && run->depth <= JSON_SCHEMA_DEPTH && ++run->steps <= JSON_SCHEMA_STEPS)
+    if (!run->aborted && run->depth <= JSON_SCHEMA_DEPTH && ++run->steps <= JSON_SCHEMA_STEPS)
         return false;
     run->quiet = 0;
-    schema_fault(at, NULL, "the schema takes too long on it, or goes too deep");
-    run->over = true;
+    schema_report_error(at, NULL, "the schema takes too long on it, or goes too deep");
+    run->aborted = true;
     return true;
 }
 
-static bool fits_node(struct schema_look *at)
+static bool validate_node(struct schema_cursor *at)
 {
     unsigned type = SCHEMA_TYPE(json_typeof(at->value));
 
-    if (is_over(at))
+    if (exceeds_budget(at))
         return false;
     at->run->depth++;
     bool ret = true;
@@ -327,42 +330,42 @@ static bool fits_node(struct schema_look *at)
         const struct schema_rule *rule = &at->node->rules[i];
 
         if (rule->keyword->types & type)
-            ret = rule->keyword->fits(at, rule) && !at->run->over;
+            ret = rule->keyword->check(at, rule) && !at->run->aborted;
     }
     at->run->depth--;
     return ret;
 }
 
 /* Validates at->value against `schema`. Overwrites at->node. */
-static bool look(struct schema_look *at, const json_t *schema)
+static bool validate_against(struct schema_cursor *at, const json_t *schema)
 {
     const struct schema_scope *up = at->scope;
-    struct schema_scope scope = {.up = up};
+    struct schema_scope scope = {.parent = up};
 
     if (!json_is_object(schema))
-        return json_is_true(schema) || schema_fault(at, NULL, "nothing is allowed here");
+        return json_is_true(schema) || schema_report_error(at, NULL, "nothing is allowed here");
     at->node = schema_node(at->run->schema, schema);
     scope.base = at->node->base;
     if (!up || up->base != scope.base)
         at->scope = &scope;
-    bool fits = fits_node(at);
+    bool valid = validate_node(at);
 
     at->scope = up;
-    return fits;
+    return valid;
 }
 
-static size_t members(const json_t *value)
+static size_t member_count(const json_t *value)
 {
     return json_array_size(value) + json_object_size(value);
 }
 
-bool schema_here(struct schema_look *at, const json_t *schema)
+bool schema_check_value(struct schema_cursor *at, const json_t *schema)
 {
-    struct schema_look next = *at;
-    size_t n = at->seen ? members(at->value) : 0;
+    struct schema_cursor next = *at;
+    size_t n = at->seen ? member_count(at->value) : 0;
 
     next.seen = n ? mem_alloc(n) : NULL;
-    bool ret = look(&next, schema);
+    bool ret = validate_against(&next, schema);
 
     for (size_t i = 0; ret && i < n; i++)
         at->seen[i] |= next.seen[i];
@@ -370,16 +373,16 @@ bool schema_here(struct schema_look *at, const json_t *schema)
     return ret;
 }
 
-bool schema_below(struct schema_look *at, const json_t *schema, const json_t *value,
-                  const char *key, size_t index)
+bool schema_check_member(struct schema_cursor *at, const json_t *schema, const json_t *value,
+                         const char *key, size_t index)
 {
-    struct schema_spot spot = {.up = at->spot, .key = key, .index = index};
-    struct schema_look next = {
-        .run = at->run, .node = at->node, .value = value, .spot = &spot, .scope = at->scope};
+    struct schema_path path = {.parent = at->path, .key = key, .index = index};
+    struct schema_cursor next = {
+        .run = at->run, .node = at->node, .value = value, .path = &path, .scope = at->scope};
 
-    if (at->run->schema->tracks && members(value))
-        next.seen = mem_alloc(members(value));
-    bool ret = look(&next, schema);
+    if (at->run->schema->tracks_evaluated && member_count(value))
+        next.seen = mem_alloc(member_count(value));
+    bool ret = validate_against(&next, schema);
 
     mem_free(next.seen);
     if (ret && at->seen)
@@ -387,21 +390,21 @@ bool schema_below(struct schema_look *at, const json_t *schema, const json_t *va
     return ret;
 }
 
-bool schema_part_takes(const struct json_schema *s, const json_t *part, const json_t *value,
-                       struct buf *why)
+bool schema_part_accepts(const struct json_schema *s, const json_t *part, const json_t *value,
+                         struct buf *why)
 {
     struct schema_run run = {.schema = s, .why = why};
-    struct schema_look at = {.run = &run, .value = value};
+    struct schema_cursor at = {.run = &run, .value = value};
 
-    if (s->tracks && members(value))
-        at.seen = mem_alloc(members(value));
-    bool ret = look(&at, part);
+    if (s->tracks_evaluated && member_count(value))
+        at.seen = mem_alloc(member_count(value));
+    bool ret = validate_against(&at, part);
 
     mem_free(at.seen);
     return ret;
 }
 
-bool json_schema_takes(const struct json_schema *s, const json_t *value, struct buf *why)
+bool json_schema_accepts(const struct json_schema *s, const json_t *value, struct buf *why)
 {
-    return schema_part_takes(s, s->all, value, why);
+    return schema_part_accepts(s, s->root, value, why);
 }

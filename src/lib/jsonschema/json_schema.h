@@ -28,6 +28,6 @@ struct json_schema *json_schema_new(const json_t *schema, enum json_schema_draft
 void json_schema_free(struct json_schema *s); /* accepts NULL */
 
 /* Validates a value. On failure, appends the location in the value and the violated rule to *why, which may be NULL. */
-bool json_schema_takes(const struct json_schema *s, const json_t *value, struct buf *why);
+bool json_schema_accepts(const struct json_schema *s, const json_t *value, struct buf *why);
 
 #endif

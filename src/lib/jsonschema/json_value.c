@@ -40,8 +40,8 @@ static struct decimal decimal_of(const json_t *number)
 {
     struct decimal ret = {0};
     char text[48];
-    int after = 0;
-    bool behind = false;
+    int fraction_digits = 0;
+    bool in_fraction = false;
 
     if (json_is_integer(number)) {
         json_int_t value = json_integer_value(number);
@@ -60,14 +60,14 @@ static struct decimal decimal_of(const json_t *number)
 
         if (digit)
             ret.digits = ret.digits * 10 + (uint64_t)(*at - '0');
-        after += digit && behind;
-        behind = behind || (!digit && *at != '-');
+        fraction_digits += digit && in_fraction;
+        in_fraction = in_fraction || (!digit && *at != '-');
     }
-    ret.exponent = (*at ? atoi(at + 1) : 0) - after;
+    ret.exponent = (*at ? atoi(at + 1) : 0) - fraction_digits;
     return ret;
 }
 
-static uint64_t ten_times(uint64_t value, uint64_t modulus)
+static uint64_t times_ten_mod(uint64_t value, uint64_t modulus)
 {
     uint64_t ret = 0;
 
@@ -76,9 +76,9 @@ static uint64_t ten_times(uint64_t value, uint64_t modulus)
     return ret;
 }
 
-bool json_is_multiple(const json_t *number, const json_t *of)
+bool json_is_multiple(const json_t *number, const json_t *divisor)
 {
-    struct decimal a = decimal_of(number), b = decimal_of(of);
+    struct decimal a = decimal_of(number), b = decimal_of(divisor);
 
     if (!a.digits || !b.digits)
         return !a.digits;
@@ -90,7 +90,7 @@ bool json_is_multiple(const json_t *number, const json_t *of)
     uint64_t left = a.digits % b.digits;
 
     for (; left && a.exponent > b.exponent; a.exponent--)
-        left = ten_times(left, b.digits);
+        left = times_ten_mod(left, b.digits);
     return !left;
 }
 
@@ -101,7 +101,7 @@ static int compare_keys(const void *a, const void *b)
     return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-static void print(struct buf *out, const json_t *value);
+static void print_canonical(struct buf *out, const json_t *value);
 
 static void print_object(struct buf *out, const json_t *object)
 {
@@ -114,14 +114,14 @@ static void print_object(struct buf *out, const json_t *object)
     buf_byte(out, '{');
     for (size_t i = 0; i < n; i++) {
         buf_append(out, keys[i], strlen(keys[i]) + 1);
-        print(out, json_object_get(object, keys[i]));
+        print_canonical(out, json_object_get(object, keys[i]));
     }
     buf_byte(out, '}');
     mem_free(keys);
 }
 
 /* Writes a canonical form: two values have the same form exactly if they are equal. */
-static void print(struct buf *out, const json_t *value)
+static void print_canonical(struct buf *out, const json_t *value)
 {
     if (json_is_number(value)) {
         struct decimal d = decimal_of(value);
@@ -136,7 +136,7 @@ static void print(struct buf *out, const json_t *value)
     } else if (json_is_array(value)) {
         buf_byte(out, '[');
         for (size_t i = 0; i < json_array_size(value); i++)
-            print(out, json_array_get(value, i));
+            print_canonical(out, json_array_get(value, i));
         buf_byte(out, ']');
     } else if (json_is_object(value)) {
         print_object(out, value);
@@ -155,8 +155,8 @@ bool json_same(const json_t *a, const json_t *b)
         return json_equal(a, b);
     struct buf x = {0}, y = {0};
 
-    print(&x, a);
-    print(&y, b);
+    print_canonical(&x, a);
+    print_canonical(&y, b);
     bool ret = bytes_equal(buf_bytes(&x), buf_bytes(&y));
 
     buf_deinit(&x);
@@ -170,7 +170,7 @@ static int compare_texts(const void *a, const void *b)
 }
 
 /* Sorts the canonical forms, to avoid comparing all pairs. */
-bool json_all_differ(const json_t *array)
+bool json_items_are_unique(const json_t *array)
 {
     size_t n = json_array_size(array);
     struct bytes *texts = mem_alloc((n + 1) * sizeof(*texts));
@@ -180,7 +180,7 @@ bool json_all_differ(const json_t *array)
     for (size_t i = 0; i < n; i++) {
         size_t from = all.len;
 
-        print(&all, json_array_get(array, i));
+        print_canonical(&all, json_array_get(array, i));
         texts[i].len = all.len - from;
     }
     for (size_t i = 0, from = 0; i < n; from += texts[i++].len)
@@ -193,7 +193,7 @@ bool json_all_differ(const json_t *array)
     return ret;
 }
 
-size_t json_letters(const json_t *string)
+size_t json_code_points(const json_t *string)
 {
     const char *text = json_string_value(string);
     size_t ret = 0;

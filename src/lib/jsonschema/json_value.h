@@ -10,10 +10,10 @@
 bool json_is_whole(const json_t *number);
 int json_number_order(const json_t *a, const json_t *b); /* < 0, 0, > 0 */
 /* Uses exact decimal arithmetic, so 0.0075 is a multiple of 0.0001. */
-bool json_is_multiple(const json_t *number, const json_t *of);
+bool json_is_multiple(const json_t *number, const json_t *divisor);
 
 bool json_same(const json_t *a, const json_t *b);
-bool json_all_differ(const json_t *array);
-size_t json_letters(const json_t *string);
+bool json_items_are_unique(const json_t *array);
+size_t json_code_points(const json_t *string);
 
 #endif

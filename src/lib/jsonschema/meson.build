@@ -5,7 +5,7 @@ kith_jsonschema_sources = files(
     'json_value.c',
     'schema_change.c',
     'schema_example.c',
-    'schema_had.c',
+    'schema_premises.c',
     'schema_meta.c',
     'schema_names.c',
     'schema_rules.c',

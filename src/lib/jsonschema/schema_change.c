@@ -2,7 +2,7 @@
 #include "lib/jsonschema/schema_change.h"
 
 #include "lib/jsonschema/schema_example.h"
-#include "lib/jsonschema/schema_had.h"
+#include "lib/jsonschema/schema_premises.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -23,52 +23,53 @@ struct proof {
     const char *rule;
 };
 
-static bool proves(struct proof *p, const json_t *old, const json_t *next);
+static bool prove_implies(struct proof *p, const json_t *old, const json_t *next);
 
 /* ---- objects ---- */
 
-static bool finds(const struct json_schema *s, const char *pattern, const char *name)
+static bool pattern_matches(const struct json_schema *s, const char *pattern, const char *name)
 {
     return regex_find(schema_pattern(s, bytes_str(pattern)), bytes_str(name),
                       SCHEMA_PATTERN_STEPS) == 1;
 }
 
 /* Returns whether the old constraints on the property `name` imply `next`. */
-static bool member_proves(struct proof *p, const struct schema_had *h, const char *name,
-                          const json_t *next)
+static bool prove_property(struct proof *p, const struct schema_premises *given, const char *name,
+                           const json_t *next)
 {
     const char *pattern;
     json_t *schema;
 
-    for (size_t i = 0; i < h->n; i++) {
-        const json_t *own = json_object_get(json_object_get(h->all[i], "properties"), name);
-        const json_t *others = json_object_get(h->all[i], "additionalProperties");
+    for (size_t i = 0; i < given->n; i++) {
+        const json_t *own = json_object_get(json_object_get(given->all[i], "properties"), name);
+        const json_t *others = json_object_get(given->all[i], "additionalProperties");
         bool known = own != NULL;
 
-        if (own && proves(p, own, next))
+        if (own && prove_implies(p, own, next))
             return true;
-        json_object_foreach(json_object_get(h->all[i], "patternProperties"), pattern, schema)
+        json_object_foreach(json_object_get(given->all[i], "patternProperties"), pattern, schema)
         {
-            if (!finds(p->old, pattern, name))
+            if (!pattern_matches(p->old, pattern, name))
                 continue;
             known = true;
-            if (proves(p, schema, next))
+            if (prove_implies(p, schema, next))
                 return true;
         }
-        if (!known && others && proves(p, others, next))
+        if (!known && others && prove_implies(p, others, next))
             return true;
     }
-    return proves(p, json_true(), next);
+    return prove_implies(p, json_true(), next);
 }
 
-static bool properties(struct proof *p, const struct schema_had *h, const struct schema_rule *r)
+static bool prove_properties(struct proof *p, const struct schema_premises *given,
+                             const struct schema_rule *r)
 {
     const char *key;
     json_t *schema;
 
     json_object_foreach((json_t *)(uintptr_t)r->value, key, schema)
     {
-        if (!member_proves(p, h, key, schema))
+        if (!prove_property(p, given, key, schema))
             return false;
     }
     return true;
@@ -83,61 +84,63 @@ static bool is_known(const struct proof *p, const struct schema_node *next, cons
         return true;
     json_object_foreach(json_object_get(next->json, "patternProperties"), pattern, schema)
     {
-        if (finds(p->next, pattern, name))
+        if (pattern_matches(p->next, pattern, name))
             return true;
     }
     return false;
 }
 
 /* A single old subschema must imply the rule for all names that the new schema does not list. */
-static bool additional(struct proof *p, const struct schema_had *h, const struct schema_node *node,
-                       const struct schema_rule *r)
+static bool prove_additional(struct proof *p, const struct schema_premises *given,
+                             const struct schema_node *node, const struct schema_rule *r)
 {
     const json_t *patterns = json_object_get(node->json, "patternProperties");
     const char *key;
     json_t *schema;
 
-    for (size_t i = 0; i < h->n; i++) {
-        const json_t *others = json_object_get(h->all[i], "additionalProperties");
-        bool ret = proves(p, others ? others : json_true(), r->value);
+    for (size_t i = 0; i < given->n; i++) {
+        const json_t *others = json_object_get(given->all[i], "additionalProperties");
+        bool ret = prove_implies(p, others ? others : json_true(), r->value);
 
-        json_object_foreach(json_object_get(h->all[i], "properties"), key, schema)
+        json_object_foreach(json_object_get(given->all[i], "properties"), key, schema)
         {
-            ret = ret && (is_known(p, node, key) || member_proves(p, h, key, r->value));
+            ret = ret && (is_known(p, node, key) || prove_property(p, given, key, r->value));
         }
-        json_object_foreach(json_object_get(h->all[i], "patternProperties"), key, schema)
+        json_object_foreach(json_object_get(given->all[i], "patternProperties"), key, schema)
         {
-            ret = ret && (json_object_get(patterns, key) || proves(p, schema, r->value));
+            ret = ret && (json_object_get(patterns, key) || prove_implies(p, schema, r->value));
         }
         if (ret)
             return true;
     }
-    return proves(p, json_true(), r->value);
+    return prove_implies(p, json_true(), r->value);
 }
 
 /* Each pattern's schema must be implied for the matching names that the old schema lists, and for any others that it
  * allows. */
-static bool by_patterns(struct proof *p, const struct schema_had *h, const struct schema_rule *r)
+static bool prove_patterns(struct proof *p, const struct schema_premises *given,
+                           const struct schema_rule *r)
 {
     const char *pattern, *key;
     json_t *next, *old;
 
     json_object_foreach((json_t *)(uintptr_t)r->value, pattern, next)
     {
-        bool ret = proves(p, json_true(), next);
+        bool ret = prove_implies(p, json_true(), next);
 
-        for (size_t i = 0; !ret && i < h->n; i++) {
+        for (size_t i = 0; !ret && i < given->n; i++) {
             const json_t *same =
-                json_object_get(json_object_get(h->all[i], "patternProperties"), pattern);
-            const json_t *others = json_object_get(h->all[i], "additionalProperties");
+                json_object_get(json_object_get(given->all[i], "patternProperties"), pattern);
+            const json_t *others = json_object_get(given->all[i], "additionalProperties");
 
-            ret = same && proves(p, same, next);
-            if (ret || !others || json_object_get(h->all[i], "patternProperties"))
+            ret = same && prove_implies(p, same, next);
+            if (ret || !others || json_object_get(given->all[i], "patternProperties"))
                 continue;
-            ret = proves(p, others, next);
-            json_object_foreach(json_object_get(h->all[i], "properties"), key, old)
+            ret = prove_implies(p, others, next);
+            json_object_foreach(json_object_get(given->all[i], "properties"), key, old)
             {
-                ret = ret && (!finds(p->next, pattern, key) || proves(p, old, next));
+                ret =
+                    ret && (!pattern_matches(p->next, pattern, key) || prove_implies(p, old, next));
             }
         }
         if (!ret)
@@ -146,12 +149,13 @@ static bool by_patterns(struct proof *p, const struct schema_had *h, const struc
     return true;
 }
 
-static bool names(struct proof *p, const struct schema_had *h, const struct schema_rule *r)
+static bool prove_property_names(struct proof *p, const struct schema_premises *given,
+                                 const struct schema_rule *r)
 {
-    for (size_t i = 0; i < h->n; i++) {
-        const json_t *old = json_object_get(h->all[i], "propertyNames");
+    for (size_t i = 0; i < given->n; i++) {
+        const json_t *old = json_object_get(given->all[i], "propertyNames");
 
-        if (old && proves(p, old, r->value))
+        if (old && prove_implies(p, old, r->value))
             return true;
     }
     return false;
@@ -159,7 +163,7 @@ static bool names(struct proof *p, const struct schema_had *h, const struct sche
 
 /* ---- arrays ---- */
 
-static const json_t *first_items(const struct proof *p, const json_t *schema)
+static const json_t *prefix_items(const struct proof *p, const json_t *schema)
 {
     const json_t *items = json_object_get(schema, "items");
 
@@ -169,29 +173,31 @@ static const json_t *first_items(const struct proof *p, const json_t *schema)
 }
 
 /* Returns the schema for the item at index `at`. All indexes after the prefix items share one schema. */
-static const json_t *item(const struct proof *p, const json_t *schema, size_t at)
+static const json_t *item_schema(const struct proof *p, const json_t *schema, size_t at)
 {
     const json_t *items = json_object_get(schema, "items");
-    const json_t *first = first_items(p, schema);
+    const json_t *first = prefix_items(p, schema);
     const json_t *rest = json_is_array(items) ? json_object_get(schema, "additionalItems") : items;
 
     return at < json_array_size(first) ? json_array_get(first, at) : rest ? rest : json_true();
 }
 
-static bool items(struct proof *p, const struct schema_had *h, const struct schema_node *node)
+static bool prove_items(struct proof *p, const struct schema_premises *given,
+                        const struct schema_node *node)
 {
-    size_t n = json_array_size(first_items(p, node->json));
+    size_t n = json_array_size(prefix_items(p, node->json));
 
-    for (size_t i = 0; i < h->n; i++) {
-        size_t more = json_array_size(first_items(p, h->all[i]));
+    for (size_t i = 0; i < given->n; i++) {
+        size_t more = json_array_size(prefix_items(p, given->all[i]));
 
         n = more > n ? more : n;
     }
     for (size_t at = 0; at <= n; at++) {
-        bool ret = proves(p, json_true(), item(p, node->json, at));
+        bool ret = prove_implies(p, json_true(), item_schema(p, node->json, at));
 
-        for (size_t i = 0; !ret && i < h->n; i++)
-            ret = proves(p, item(p, h->all[i], at), item(p, node->json, at));
+        for (size_t i = 0; !ret && i < given->n; i++)
+            ret =
+                prove_implies(p, item_schema(p, given->all[i], at), item_schema(p, node->json, at));
         if (!ret)
             return false;
     }
@@ -200,63 +206,66 @@ static bool items(struct proof *p, const struct schema_had *h, const struct sche
 
 /* ---- all rules ---- */
 
-static bool fits(struct proof *p, const struct schema_had *h, const json_t *next);
+static bool prove_schema(struct proof *p, const struct schema_premises *given, const json_t *next);
 
-static bool any(struct proof *p, const struct schema_had *h, const json_t *schemas)
+static bool prove_any_of(struct proof *p, const struct schema_premises *given,
+                         const json_t *schemas)
 {
     for (size_t i = 0; i < json_array_size(schemas); i++) {
-        if (fits(p, h, json_array_get(schemas, i)))
+        if (prove_schema(p, given, json_array_get(schemas, i)))
             return true;
     }
     return false;
 }
 
-static bool all(struct proof *p, const struct schema_had *h, const json_t *schemas)
+static bool prove_all_of(struct proof *p, const struct schema_premises *given,
+                         const json_t *schemas)
 {
     for (size_t i = 0; i < json_array_size(schemas); i++) {
-        if (!fits(p, h, json_array_get(schemas, i)))
+        if (!prove_schema(p, given, json_array_get(schemas, i)))
             return false;
     }
     return true;
 }
 
-static bool holds(struct proof *p, const struct schema_had *h, const struct schema_node *node,
-                  const struct schema_rule *r)
+static bool prove_rule(struct proof *p, const struct schema_premises *given,
+                       const struct schema_node *node, const struct schema_rule *r)
 {
     const char *name = r->keyword->name;
 
-    if (schema_had_rule(h, node, r))
+    if (schema_premises_imply(given, node, r))
         return true;
     if (strcmp(name, "$ref") == 0)
-        return fits(p, h, r->target);
+        return prove_schema(p, given, r->target);
     if (strcmp(name, "allOf") == 0)
-        return all(p, h, r->value);
+        return prove_all_of(p, given, r->value);
     if (strcmp(name, "anyOf") == 0)
-        return any(p, h, r->value);
+        return prove_any_of(p, given, r->value);
     if (strcmp(name, "properties") == 0)
-        return properties(p, h, r);
+        return prove_properties(p, given, r);
     if (strcmp(name, "patternProperties") == 0)
-        return by_patterns(p, h, r);
+        return prove_patterns(p, given, r);
     if (strcmp(name, "additionalProperties") == 0)
-        return additional(p, h, node, r);
+        return prove_additional(p, given, node, r);
     if (strcmp(name, "propertyNames") == 0)
-        return names(p, h, r);
+        return prove_property_names(p, given, r);
     if (strcmp(name, "items") == 0 || strcmp(name, "prefixItems") == 0 ||
         strcmp(name, "additionalItems") == 0)
-        return items(p, h, node);
+        return prove_items(p, given, node);
     return false;
 }
 
 /* If the old schema enumerates its values, validates each of them against `next`. */
-static bool each_fits(const struct proof *p, const struct schema_had *h, const json_t *next)
+static bool prove_by_enumeration(const struct proof *p, const struct schema_premises *given,
+                                 const json_t *next)
 {
-    for (size_t i = 0; i < h->n; i++) {
-        const json_t *one = json_object_get(h->all[i], "const");
-        const json_t *some = json_object_get(h->all[i], "enum");
-        bool ret = one ? schema_part_takes(p->next, next, one, NULL) : some != NULL;
+    for (size_t i = 0; i < given->n; i++) {
+        const json_t *one = json_object_get(given->all[i], "const");
+        const json_t *some = json_object_get(given->all[i], "enum");
+        bool ret = one ? schema_part_accepts(p->next, next, one, NULL) : some != NULL;
 
         for (size_t j = 0; !one && ret && j < json_array_size(some); j++)
-            ret = schema_part_takes(p->next, next, json_array_get(some, j), NULL);
+            ret = schema_part_accepts(p->next, next, json_array_get(some, j), NULL);
         if (ret)
             return true;
     }
@@ -264,31 +273,31 @@ static bool each_fits(const struct proof *p, const struct schema_had *h, const j
 }
 
 /* Case split: proves each alternative of an old anyOf or oneOf, together with the other constraints. */
-static bool ways_fit(struct proof *p, const struct schema_had *h, const json_t *next)
+static bool prove_by_cases(struct proof *p, const struct schema_premises *given, const json_t *next)
 {
-    for (size_t i = 0; i < h->n; i++) {
-        const json_t *ways = json_object_get(h->all[i], "anyOf");
+    for (size_t i = 0; i < given->n; i++) {
+        const json_t *alternatives = json_object_get(given->all[i], "anyOf");
         bool ret = true;
 
-        if (h->split & (1u << i))
+        if (given->split & (1u << i))
             continue;
-        ways = ways ? ways : json_object_get(h->all[i], "oneOf");
-        for (size_t j = 0; ret && j < json_array_size(ways); j++) {
-            struct schema_had with = *h;
+        alternatives = alternatives ? alternatives : json_object_get(given->all[i], "oneOf");
+        for (size_t j = 0; ret && j < json_array_size(alternatives); j++) {
+            struct schema_premises with = *given;
 
             with.split |= 1u << i;
-            schema_had_add(p->old, &with, json_array_get(ways, j));
-            ret = fits(p, &with, next);
+            schema_premises_add(p->old, &with, json_array_get(alternatives, j));
+            ret = prove_schema(p, &with, next);
         }
-        if (ways && ret)
+        if (alternatives && ret)
             return true;
     }
     return false;
 }
 
-static bool fits(struct proof *p, const struct schema_had *h, const json_t *next)
+static bool prove_schema(struct proof *p, const struct schema_premises *given, const json_t *next)
 {
-    if (json_is_true(next) || h->nothing)
+    if (json_is_true(next) || given->unsatisfiable)
         return true;
     if (json_is_false(next) || ++p->steps > STEPS)
         return false;
@@ -296,21 +305,21 @@ static bool fits(struct proof *p, const struct schema_had *h, const json_t *next
 
     bool ret = true;
 
-    if (each_fits(p, h, next))
+    if (prove_by_enumeration(p, given, next))
         return true;
     for (size_t i = 0; ret && i < node->rules_n; i++) {
-        ret = holds(p, h, node, &node->rules[i]);
+        ret = prove_rule(p, given, node, &node->rules[i]);
         if (!ret && !p->rule) {
             p->at = node;
             p->rule = node->rules[i].keyword->name;
         }
     }
-    return ret || ways_fit(p, h, next);
+    return ret || prove_by_cases(p, given, next);
 }
 
-static bool proves(struct proof *p, const json_t *old, const json_t *next)
+static bool prove_implies(struct proof *p, const json_t *old, const json_t *next)
 {
-    struct schema_had h = {0};
+    struct schema_premises given = {0};
 
     if (json_is_true(next) || json_is_false(old))
         return true;
@@ -321,8 +330,8 @@ static bool proves(struct proof *p, const json_t *old, const json_t *next)
     if (p->open_n == OPEN_MAX)
         return false;
     p->open[p->open_n++] = (struct pair){old, next};
-    schema_had_add(p->old, &h, old);
-    bool ret = fits(p, &h, next);
+    schema_premises_add(p->old, &given, old);
+    bool ret = prove_schema(p, &given, next);
 
     p->open_n--;
     return ret;
@@ -330,8 +339,8 @@ static bool proves(struct proof *p, const json_t *old, const json_t *next)
 
 /* ---- counterexamples ---- */
 
-static bool is_refuted(const struct json_schema *old, const struct json_schema *next,
-                       struct buf *why)
+static bool find_counterexample(const struct json_schema *old, const struct json_schema *next,
+                                struct buf *why)
 {
     struct rng rng;
     bool ret = false;
@@ -341,7 +350,7 @@ static bool is_refuted(const struct json_schema *old, const struct json_schema *
         json_t *value = schema_example(old, next, &rng);
         struct buf rule = {0};
 
-        ret = json_schema_takes(old, value, NULL) && !json_schema_takes(next, value, &rule);
+        ret = json_schema_accepts(old, value, NULL) && !json_schema_accepts(next, value, &rule);
         if (ret) {
             char *text = json_dumps(value, JSON_ENCODE_ANY | JSON_COMPACT);
 
@@ -355,7 +364,7 @@ static bool is_refuted(const struct json_schema *old, const struct json_schema *
 }
 
 /* Returns true if the schema has no $dynamicRef, whose meaning depends on the evaluation path. */
-static bool is_plain(const struct json_schema *s)
+static bool is_static(const struct json_schema *s)
 {
     for (const struct schema_node *n = s->first; n; n = n->next) {
         if (json_object_get(n->json, "$dynamicRef"))
@@ -370,11 +379,12 @@ enum schema_change schema_change(const struct json_schema *old, const struct jso
     struct proof p = {.old = old, .next = next};
 
     if (old->draft == next->draft &&
-        (json_equal(old->all, next->all) || (is_plain(next) && proves(&p, old->all, next->all))))
-        return SCHEMA_TAKES;
-    if (is_refuted(old, next, why))
-        return SCHEMA_REFUSES;
+        (json_equal(old->root, next->root) ||
+         (is_static(next) && prove_implies(&p, old->root, next->root))))
+        return SCHEMA_COMPATIBLE;
+    if (find_counterexample(old, next, why))
+        return SCHEMA_INCOMPATIBLE;
     buf_printf(why, "cannot determine whether \"%s\" at #%s rejects values that were valid before",
-               p.rule ? p.rule : "false", p.at ? p.at->place : "");
-    return SCHEMA_UNSURE;
+               p.rule ? p.rule : "false", p.at ? p.at->pointer : "");
+    return SCHEMA_UNDECIDED;
 }

@@ -9,7 +9,7 @@
  */
 #include "lib/jsonschema/json_schema.h"
 
-enum schema_change { SCHEMA_TAKES, SCHEMA_REFUSES, SCHEMA_UNSURE };
+enum schema_change { SCHEMA_COMPATIBLE, SCHEMA_INCOMPATIBLE, SCHEMA_UNDECIDED };
 
 /* Appends to *why the counterexample and the rule that rejects it, or the rule that could not be proved. */
 enum schema_change schema_change(const struct json_schema *old, const struct json_schema *next,

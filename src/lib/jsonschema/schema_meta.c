@@ -4,7 +4,7 @@
 #include <string.h>
 
 /* Keywords that both drafts share. */
-#define BOTH                                                                                       \
+#define COMMON_KEYWORDS                                                                            \
     "\"$schema\":{\"type\":\"string\"},"                                                           \
     "\"$ref\":{\"type\":\"string\"},"                                                              \
     "\"$comment\":{\"type\":\"string\"},"                                                          \
@@ -24,11 +24,12 @@
     "\"minimum\":{\"type\":\"number\"},"                                                           \
     "\"exclusiveMinimum\":{\"type\":\"number\"},"
 
-static const char seven[] =
+static const char meta_draft_7[] =
     "{\"$id\":\"http://json-schema.org/draft-07/schema#\","
     "\"type\":[\"object\",\"boolean\"],"
     "\"properties\":{"
-    "\"$id\":{\"type\":\"string\"}," BOTH "\"maxLength\":{\"$ref\":\"#/definitions/count\"},"
+    "\"$id\":{\"type\":\"string\"}," COMMON_KEYWORDS
+    "\"maxLength\":{\"$ref\":\"#/definitions/count\"},"
     "\"minLength\":{\"$ref\":\"#/definitions/count\"},"
     "\"maxItems\":{\"$ref\":\"#/definitions/count\"},"
     "\"minItems\":{\"$ref\":\"#/definitions/count\"},"
@@ -69,12 +70,12 @@ static const char seven[] =
     "\"names\":{\"type\":\"array\",\"uniqueItems\":true,"
     "\"items\":{\"type\":\"string\"}}}}";
 
-static const char newest[] =
+static const char meta_2020_12[] =
     "{\"$id\":\"https://json-schema.org/draft/2020-12/schema\","
     "\"$dynamicAnchor\":\"meta\","
     "\"type\":[\"object\",\"boolean\"],"
     "\"properties\":{"
-    "\"$id\":{\"type\":\"string\",\"pattern\":\"^[^#]*#?$\"}," BOTH
+    "\"$id\":{\"type\":\"string\",\"pattern\":\"^[^#]*#?$\"}," COMMON_KEYWORDS
     "\"maxLength\":{\"$ref\":\"#/$defs/count\"},"
     "\"minLength\":{\"$ref\":\"#/$defs/count\"},"
     "\"maxItems\":{\"$ref\":\"#/$defs/count\"},"
@@ -128,7 +129,7 @@ static const char newest[] =
 
 const char *schema_meta_text(enum json_schema_draft draft)
 {
-    return draft == JSON_SCHEMA_DRAFT_7 ? seven : newest;
+    return draft == JSON_SCHEMA_DRAFT_7 ? meta_draft_7 : meta_2020_12;
 }
 
 bool schema_meta_draft(enum json_schema_draft *ret, const char *uri)

@@ -52,7 +52,7 @@ static void remove_dots(char *path)
 }
 
 /* Resolves a reference against a base URI. Neither may have a fragment. */
-static char *join(struct arena *mem, const char *base, struct bytes ref)
+static char *resolve_uri(struct arena *mem, const char *base, struct bytes ref)
 {
     char *own = arena_str(mem, ref);
     size_t path = path_at(base), keep = path;
@@ -80,7 +80,7 @@ static char *join(struct arena *mem, const char *base, struct bytes ref)
 
 /* ---- names ---- */
 
-static bool is_seven(const struct json_schema *s)
+static bool is_draft_7(const struct json_schema *s)
 {
     return s->draft == JSON_SCHEMA_DRAFT_7;
 }
@@ -88,7 +88,7 @@ static bool is_seven(const struct json_schema *s)
 static const char *id_of(const struct json_schema *s, const json_t *json)
 {
     /* Draft 7 ignores the siblings of $ref. */
-    if (is_seven(s) && json_object_get(json, "$ref"))
+    if (is_draft_7(s) && json_object_get(json, "$ref"))
         return NULL;
     return json_string_value(json_object_get(json, "$id"));
 }
@@ -97,17 +97,17 @@ const char *schema_base(struct json_schema *s, const json_t *json, const char *b
 {
     const char *id = id_of(s, json);
 
-    return id && *id != '#' ? join(&s->mem, base, bytes_of(id, strcspn(id, "#"))) : base;
+    return id && *id != '#' ? resolve_uri(&s->mem, base, bytes_of(id, strcspn(id, "#"))) : base;
 }
 
-static const struct schema_name *find(const struct json_schema *s, const char *name)
+static const struct schema_name *find_name(const struct json_schema *s, const char *name)
 {
     return TREE_FIND(name_tree, (struct name_tree *)(uintptr_t)&s->names,
                      &(struct schema_name){.name = name});
 }
 
-static void add(struct json_schema *s, const char *base, const char *anchor, const json_t *json,
-                const struct schema_node *node, bool dynamic)
+static void add_name(struct json_schema *s, const char *base, const char *anchor,
+                     const json_t *json, const struct schema_node *node, bool dynamic)
 {
     struct schema_name *n = arena_alloc(&s->mem, sizeof(*n));
 
@@ -118,28 +118,28 @@ static void add(struct json_schema *s, const char *base, const char *anchor, con
     TREE_INSERT(name_tree, &s->names, n);
 }
 
-void schema_name_whole(struct json_schema *s, const json_t *json, const char *base)
+void schema_register_root(struct json_schema *s, const json_t *json, const char *base)
 {
-    add(s, base, "", json, schema_node(s, json), false);
+    add_name(s, base, "", json, schema_node(s, json), false);
 }
 
-void schema_name_all(struct json_schema *s, const struct schema_node *node)
+void schema_register_names(struct json_schema *s, const struct schema_node *node)
 {
     const char *id = id_of(s, node->json);
 
     if (id && *id != '#')
-        schema_name_whole(s, node->json, node->base);
-    if (id && *id == '#' && is_seven(s))
-        add(s, node->base, id + 1, node->json, node, false);
-    if (is_seven(s))
+        schema_register_root(s, node->json, node->base);
+    if (id && *id == '#' && is_draft_7(s))
+        add_name(s, node->base, id + 1, node->json, node, false);
+    if (is_draft_7(s))
         return;
     const char *anchor = json_string_value(json_object_get(node->json, "$anchor"));
     const char *dynamic = json_string_value(json_object_get(node->json, "$dynamicAnchor"));
 
     if (dynamic)
-        add(s, node->base, dynamic, node->json, node, true);
+        add_name(s, node->base, dynamic, node->json, node, true);
     if (anchor)
-        add(s, node->base, anchor, node->json, node, false);
+        add_name(s, node->base, anchor, node->json, node, false);
 }
 
 const json_t *schema_dynamic(const struct json_schema *s, const char *base, const char *name)
@@ -147,7 +147,7 @@ const json_t *schema_dynamic(const struct json_schema *s, const char *base, cons
     struct buf key = {0};
 
     buf_printf(&key, "%s#%s", base, name);
-    const struct schema_name *found = find(s, buf_cstr(&key));
+    const struct schema_name *found = find_name(s, buf_cstr(&key));
 
     buf_deinit(&key);
     return found && found->dynamic ? found->json : NULL;
@@ -156,7 +156,7 @@ const json_t *schema_dynamic(const struct json_schema *s, const char *base, cons
 /* ---- references ---- */
 
 /* Decodes in place: %25 becomes '%'. */
-static void decode(char *text)
+static void percent_decode(char *text)
 {
     char *out = text;
 
@@ -170,7 +170,7 @@ static void decode(char *text)
 }
 
 /* Decodes in place: ~1 becomes '/', and ~0 becomes '~'. */
-static void unescape(char *key)
+static void unescape_pointer(char *key)
 {
     char *out = key;
 
@@ -183,11 +183,11 @@ static void unescape(char *key)
     *out = 0;
 }
 
-static const json_t *step(const json_t *json, char *key)
+static const json_t *pointer_step(const json_t *json, char *key)
 {
     char *end;
 
-    unescape(key);
+    unescape_pointer(key);
     if (!json_is_array(json))
         return json_object_get(json, key);
     unsigned long at = strtoul(key, &end, 10);
@@ -196,25 +196,25 @@ static const json_t *step(const json_t *json, char *key)
 }
 
 /* Follows a JSON pointer. The target may be outside the known subschemas, and then gets a node now. */
-static const json_t *follow(struct json_schema *s, const struct schema_name *whole, char *pointer,
-                            struct buf *why)
+static const json_t *follow_pointer(struct json_schema *s, const struct schema_name *resource,
+                                    char *pointer, struct buf *why)
 {
-    const json_t *json = whole->json;
-    const char *base = whole->node ? whole->node->base : "";
-    const char *place =
-        arena_printf(&s->mem, "%s%s", whole->node ? whole->node->place : "", pointer);
+    const json_t *json = resource->json;
+    const char *base = resource->node ? resource->node->base : "";
+    const char *location =
+        arena_printf(&s->mem, "%s%s", resource->node ? resource->node->pointer : "", pointer);
 
     for (char *key = pointer + 1; json && key;) {
         char *slash = strchr(key, '/');
 
         if (slash)
             *slash = 0;
-        json = step(json, key);
+        json = pointer_step(json, key);
         base = json_is_object(json) ? schema_base(s, json, base) : base;
         key = slash ? slash + 1 : NULL;
     }
     if (json && json_is_object(json) && !schema_node(s, json) &&
-        !schema_add(s, json, base, place, why))
+        !schema_add(s, json, base, location, why))
         return NULL;
     return json_is_object(json) || json_is_boolean(json) ? json : NULL;
 }
@@ -235,17 +235,18 @@ bool schema_resolve(struct json_schema *s, const struct schema_node *from, struc
 {
     const char *text = json_string_value(rule->value);
     size_t before = strcspn(text, "#");
-    const char *uri = join(&s->mem, from->base, bytes_of(text, before));
+    const char *uri = resolve_uri(&s->mem, from->base, bytes_of(text, before));
     char *fragment = arena_str(&s->mem, bytes_str(text[before] ? text + before + 1 : ""));
-    const struct schema_name *whole = find(s, arena_printf(&s->mem, "%s#", uri));
+    const struct schema_name *resource = find_name(s, arena_printf(&s->mem, "%s#", uri));
 
-    if (!whole && add_meta(s, uri, why))
-        whole = find(s, arena_printf(&s->mem, "%s#", uri));
-    decode(fragment);
-    if (whole && *fragment == '/') {
-        rule->target = follow(s, whole, fragment, why);
+    if (!resource && add_meta(s, uri, why))
+        resource = find_name(s, arena_printf(&s->mem, "%s#", uri));
+    percent_decode(fragment);
+    if (resource && *fragment == '/') {
+        rule->target = follow_pointer(s, resource, fragment, why);
     } else {
-        const struct schema_name *named = find(s, arena_printf(&s->mem, "%s#%s", uri, fragment));
+        const struct schema_name *named =
+            find_name(s, arena_printf(&s->mem, "%s#%s", uri, fragment));
 
         rule->target = named ? named->json : NULL;
         rule->dynamic = named && named->dynamic ? fragment : NULL;
@@ -254,6 +255,6 @@ bool schema_resolve(struct json_schema *s, const struct schema_node *from, struc
         buf_printf(
             why,
             "#%s: %s \"%s\" cannot be resolved: nothing is fetched, so it must be in the schema",
-            from->place, rule->keyword->name, text);
+            from->pointer, rule->keyword->name, text);
     return rule->target != NULL;
 }

@@ -23,8 +23,8 @@ struct schema_rule {
 
 struct schema_node {
     const json_t *json;
-    const char *base;  /* base URI of the enclosing schema resource */
-    const char *place; /* its location in the document, as a JSON pointer */
+    const char *base;    /* base URI of the enclosing schema resource */
+    const char *pointer; /* its location in the document, as a JSON pointer */
     struct schema_rule *rules;
     size_t rules_n;
     enum { SCHEMA_NEW, SCHEMA_OPEN, SCHEMA_CLOSED } walk; /* state in the cycle detection */
@@ -52,10 +52,10 @@ TREE_HEAD(regex_tree, schema_regex);
 
 struct json_schema {
     struct arena mem;
-    json_t *all;     /* a copy of the schema */
+    json_t *root;    /* a copy of the schema */
     json_t *meta[2]; /* the drafts' meta-schemas, if referenced */
     enum json_schema_draft draft;
-    bool tracks; /* uses unevaluatedItems or unevaluatedProperties */
+    bool tracks_evaluated; /* uses unevaluatedItems or unevaluatedProperties */
     size_t nodes_n, open_n;
     struct schema_node *first, **last;
     struct node_by_json nodes;
@@ -66,7 +66,7 @@ struct json_schema {
 /* ---- json_schema.c ---- */
 
 /* Creates nodes for a schema and its subschemas. On error, returns false and appends to *why. */
-bool schema_add(struct json_schema *s, const json_t *json, const char *base, const char *place,
+bool schema_add(struct json_schema *s, const json_t *json, const char *base, const char *pointer,
                 struct buf *why);
 struct schema_node *schema_node(const struct json_schema *s, const json_t *json); /* or NULL */
 const struct regex *schema_pattern(const struct json_schema *s, struct bytes text);
@@ -76,8 +76,8 @@ const struct regex *schema_pattern(const struct json_schema *s, struct bytes tex
 /* Returns the base URI after applying the schema's `$id`. */
 const char *schema_base(struct json_schema *s, const json_t *json, const char *base);
 /* Registers the node's `$id`, `$anchor` and `$dynamicAnchor`. */
-void schema_name_all(struct json_schema *s, const struct schema_node *node);
-void schema_name_whole(struct json_schema *s, const json_t *json, const char *base);
+void schema_register_names(struct json_schema *s, const struct schema_node *node);
+void schema_register_root(struct json_schema *s, const json_t *json, const char *base);
 /* Sets the target of a reference. On error, returns false and appends to *why. */
 bool schema_resolve(struct json_schema *s, const struct schema_node *from, struct schema_rule *rule,
                     struct buf *why);
@@ -91,14 +91,14 @@ bool schema_meta_draft(enum json_schema_draft *ret, const char *uri); /* false f
 
 /* ---- validation ---- */
 
-struct schema_spot { /* a location in the value */
-    const struct schema_spot *up;
+struct schema_path { /* a location in the value */
+    const struct schema_path *parent;
     const char *key; /* NULL for an array item */
     size_t index;
 };
 
 struct schema_scope { /* the dynamic scope: the resources entered so far */
-    const struct schema_scope *up;
+    const struct schema_scope *parent;
     const char *base;
 };
 
@@ -108,28 +108,29 @@ struct schema_run {
     size_t steps;
     unsigned depth;
     unsigned quiet; /* if not 0, failures are not reported, as inside anyOf */
-    bool over;      /* a step or depth limit was exceeded */
+    bool aborted;   /* a step or depth limit was exceeded */
 };
 
-struct schema_look {
+struct schema_cursor {
     struct schema_run *run;
     const struct schema_node *node;
     const json_t *value;
-    const struct schema_spot *spot;
+    const struct schema_path *path;
     const struct schema_scope *scope;
     uint8_t *seen; /* per member: whether a rule has evaluated it; NULL if not tracked */
 };
 
 /* Validate the current value, or one of its members, against a subschema. A valid member is marked in `seen`. */
-bool schema_here(struct schema_look *at, const json_t *schema);
-bool schema_below(struct schema_look *at, const json_t *schema, const json_t *value,
-                  const char *key, size_t index);
+bool schema_check_value(struct schema_cursor *at, const json_t *schema);
+bool schema_check_member(struct schema_cursor *at, const json_t *schema, const json_t *value,
+                         const char *key, size_t index);
 /* Validates a value against one subschema alone. */
-bool schema_part_takes(const struct json_schema *s, const json_t *part, const json_t *value,
-                       struct buf *why);
+bool schema_part_accepts(const struct json_schema *s, const json_t *part, const json_t *value,
+                         struct buf *why);
 /* Reports a validation error if it is the first. Always returns false. If `what` is NULL, the message is built from
  * the rule. */
-bool schema_fault(struct schema_look *at, const struct schema_rule *rule, const char *what);
+bool schema_report_error(struct schema_cursor *at, const struct schema_rule *rule,
+                         const char *what);
 
 /* ---- schema_rules.c ---- */
 
@@ -139,8 +140,8 @@ enum schema_inside {
     INSIDE_ONE = 1,
     INSIDE_LIST = 2,
     INSIDE_MAP = 4,
-    INSIDE_PATTERNS = 8, /* the map's keys are regular expressions */
-    INSIDE_HERE = 16,    /* they apply to the same value, so they must not form a cycle */
+    INSIDE_PATTERNS = 8,  /* the map's keys are regular expressions */
+    INSIDE_IN_PLACE = 16, /* they apply to the same value, so they must not form a cycle */
     INSIDE_REFERENCE = 32,
 };
 
@@ -149,7 +150,7 @@ enum schema_inside {
 struct schema_keyword {
     const char *name;
     /* NULL if the keyword asserts nothing itself. */
-    bool (*fits)(struct schema_look *at, const struct schema_rule *rule);
+    bool (*check)(struct schema_cursor *at, const struct schema_rule *rule);
     unsigned types; /* the value types that it applies to */
     unsigned inside;
     enum { ANY_DRAFT, ONLY_7, ONLY_2020 } draft;

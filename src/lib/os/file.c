@@ -57,23 +57,23 @@ int file_write_all(int fd, struct bytes content)
 
 int file_sync_directory_of(const char *path)
 {
-    struct buf folder = {0};
+    struct buf dir = {0};
     const char *slash = strrchr(path, '/');
     int r = 0;
 
     if (slash == path)
-        buf_str(&folder, "/");
+        buf_str(&dir, "/");
     else if (slash)
-        buf_append(&folder, path, (size_t)(slash - path));
+        buf_append(&dir, path, (size_t)(slash - path));
     else
-        buf_str(&folder, ".");
-    int fd = open(buf_cstr(&folder), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        buf_str(&dir, ".");
+    int fd = open(buf_cstr(&dir), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
     if (fd < 0 || fsync(fd))
         r = -errno;
     if (fd >= 0)
         close(fd);
-    buf_deinit(&folder);
+    buf_deinit(&dir);
     return r;
 }
 
@@ -95,7 +95,7 @@ int file_append(const char *path, struct bytes content, mode_t mode)
 }
 
 /* Writes and syncs the temporary file. */
-static int write_beside(const char *temporary, struct bytes content, mode_t mode)
+static int write_temporary(const char *temporary, struct bytes content, mode_t mode)
 {
     int fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, mode);
 
@@ -125,7 +125,7 @@ static int write_file(const char *path, struct bytes content, mode_t mode, bool 
     struct buf temporary = {0};
 
     buf_printf(&temporary, "%s.%ld.new", path, (long)getpid());
-    int r = write_beside(buf_cstr(&temporary), content, mode);
+    int r = write_temporary(buf_cstr(&temporary), content, mode);
 
     if (!r)
         r = put_in_place(buf_cstr(&temporary), path, replace);

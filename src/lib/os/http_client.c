@@ -39,12 +39,12 @@ struct http_client {
 
 /* ---- one request ---- */
 
-static size_t take_body(const char *data, size_t size, size_t count, void *arg)
+static size_t on_body_data(const char *data, size_t size, size_t count, void *arg)
 {
     struct http_client *c = arg;
-    size_t len = size * count, room = c->kept_max - c->body.len;
+    size_t len = size * count, space = c->kept_max - c->body.len;
 
-    buf_append(&c->body, data, len < room ? len : room);
+    buf_append(&c->body, data, len < space ? len : space);
     if (len > c->read_left)
         return 0;
     c->read_left -= len;
@@ -52,7 +52,7 @@ static size_t take_body(const char *data, size_t size, size_t count, void *arg)
 }
 
 /* Trailers arrive here too. */
-static size_t take_header(const char *data, size_t size, size_t count, void *arg)
+static size_t on_header(const char *data, size_t size, size_t count, void *arg)
 {
     static const char name[] = "cache-control:", directive[] = "max-age=", grpc[] = "grpc-status:";
     struct http_response *r = arg;
@@ -172,9 +172,9 @@ static void start_request(struct http_group *g, struct http_client *c, const str
     c->error[0] = '\0';
     curl->easy_setopt(c->easy, CURLOPT_PRIVATE, c);
     curl->easy_setopt(c->easy, CURLOPT_ERRORBUFFER, c->error);
-    curl->easy_setopt(c->easy, CURLOPT_WRITEFUNCTION, take_body);
+    curl->easy_setopt(c->easy, CURLOPT_WRITEFUNCTION, on_body_data);
     curl->easy_setopt(c->easy, CURLOPT_WRITEDATA, c);
-    curl->easy_setopt(c->easy, CURLOPT_HEADERFUNCTION, take_header);
+    curl->easy_setopt(c->easy, CURLOPT_HEADERFUNCTION, on_header);
     curl->easy_setopt(c->easy, CURLOPT_HEADERDATA, &c->response);
     set_connection(c, call);
     set_transport(c, call);

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 /* Splits "[ADDR]:PORT" or "ADDR:PORT". Returns false on any other form. */
-static bool split(const char *address, char *host, size_t size, const char **port)
+static bool split_host_port(const char *address, char *host, size_t size, const char **port)
 {
     const char *colon = strrchr(address, ':');
     size_t len = colon ? (size_t)(colon - address) : 0;
@@ -60,7 +60,8 @@ int listen_parse(const char *address, struct sockaddr_storage *ret, socklen_t *r
     const char *port;
     char host[128];
 
-    if (!split(address, host, sizeof(host), &port) || getaddrinfo(host, port, &hints, &found) != 0)
+    if (!split_host_port(address, host, sizeof(host), &port) ||
+        getaddrinfo(host, port, &hints, &found) != 0)
         return 1;
     memcpy(ret, found->ai_addr, found->ai_addrlen);
     *ret_len = found->ai_addrlen;
@@ -109,7 +110,7 @@ bool listen_is_same_host(const struct sockaddr *other, const struct sockaddr *ow
                               &((const struct sockaddr_in6 *)own)->sin6_addr);
 }
 
-bool listen_is_own(const struct sockaddr *other, int fd)
+bool listen_is_local_client(const struct sockaddr *other, int fd)
 {
     struct sockaddr_storage own = {0};
     socklen_t len = sizeof(own);

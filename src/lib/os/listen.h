@@ -18,7 +18,7 @@ bool listen_is_loopback(const struct sockaddr *a);
 
 /* Returns whether the remote end is a process on this host: its address is a loopback address or the local address
  * of `fd`, neither of which can be used from the network. */
-bool listen_is_own(const struct sockaddr *other, int fd);
+bool listen_is_local_client(const struct sockaddr *other, int fd);
 
 /* The same without a system call, for a socket whose local address is `own`. */
 bool listen_is_same_host(const struct sockaddr *other, const struct sockaddr *own);

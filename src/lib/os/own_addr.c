@@ -58,7 +58,7 @@ char *own_addr_towards(struct arena *mem, struct bytes seed)
 }
 
 /* Returns whether the interface is up and its address is neither loopback nor IPv6 link-local. */
-static bool is_outside(const struct ifaddrs *i)
+static bool is_external(const struct ifaddrs *i)
 {
     if (!i->ifa_addr || !(i->ifa_flags & IFF_UP) || (i->ifa_flags & IFF_LOOPBACK))
         return false;
@@ -81,7 +81,7 @@ char *own_addr_only(struct arena *mem, char **ret_all)
     /* IPv6 addresses count only if there is no IPv4 address, because most hosts have one of each. */
     for (int family = AF_INET; n == 0; family = AF_INET6) {
         for (const struct ifaddrs *i = all; i; i = i->ifa_next) {
-            if (!is_outside(i) || i->ifa_addr->sa_family != family)
+            if (!is_external(i) || i->ifa_addr->sa_family != family)
                 continue;
             char *text = text_of(mem, i->ifa_addr);
 

@@ -17,8 +17,8 @@
 
 /* A process that has just left the session and is calling exec briefly shows neither the session nor the marker, and
  * processes may fork during a scan. So the scan repeats, within these bounds, until it finds none. */
-#define LOOKS_MIN 2
-#define LOOKS_MAX 8
+#define SCANS_MIN 2
+#define SCANS_MAX 8
 
 struct stat_line {
     char state;
@@ -27,10 +27,10 @@ struct stat_line {
 };
 
 /* One process in a scan of /proc. */
-struct seen {
+struct proc_entry {
     pid_t pid;
     struct stat_line stat;
-    bool descends;
+    bool is_descendant;
 };
 
 static ssize_t read_file(const char *path, char *out, size_t size)
@@ -112,7 +112,7 @@ void process_close(struct process *p)
     p->pidfd = -1;
 }
 
-bool process_ended(const struct process *p)
+bool process_has_exited(const struct process *p)
 {
     struct pollfd item = {.fd = p->pidfd, .events = POLLIN};
     if (p->pidfd >= 0)
@@ -128,7 +128,7 @@ void process_signal(const struct process *p, int number, int value)
     info.si_value.sival_int = value;
     if (p->pidfd >= 0)
         syscall(SYS_pidfd_send_signal, p->pidfd, number, &info, 0);
-    else if (!process_ended(p))
+    else if (!process_has_exited(p))
         sigqueue(p->pid, number, info.si_value);
 }
 
@@ -147,9 +147,9 @@ static pid_t next_process(DIR *proc)
 }
 
 /* Lists all processes; the caller frees the result. Returns NULL if /proc cannot be opened. */
-static struct seen *look_at_all(size_t *ret_count)
+static struct proc_entry *scan_processes(size_t *ret_count)
 {
-    struct seen *all = NULL;
+    struct proc_entry *all = NULL;
     size_t count = 0, cap = 0;
     DIR *proc = opendir("/proc");
     if (proc == NULL)
@@ -157,7 +157,7 @@ static struct seen *look_at_all(size_t *ret_count)
     for (pid_t pid; (pid = next_process(proc)) != 0;) {
         if (count == cap)
             all = mem_grow(all, cap = 2 * cap + 256, sizeof *all);
-        all[count] = (struct seen){.pid = pid};
+        all[count] = (struct proc_entry){.pid = pid};
         if (read_stat(pid, &all[count].stat))
             count++;
     }
@@ -166,26 +166,26 @@ static struct seen *look_at_all(size_t *ret_count)
     return all;
 }
 
-static int compare_seen(const void *a, const void *b)
+static int compare_pids(const void *a, const void *b)
 {
-    const struct seen *x = a, *y = b;
+    const struct proc_entry *x = a, *y = b;
     return x->pid < y->pid ? -1 : x->pid > y->pid;
 }
 
 /* Marks the descendants of `root`. Needs several passes, because pids wrap around and a parent may sort after its
  * child. */
-static void mark_descendants(struct seen *all, size_t count, pid_t root)
+static void mark_descendants(struct proc_entry *all, size_t count, pid_t root)
 {
-    qsort(all, count, sizeof *all, compare_seen);
+    qsort(all, count, sizeof *all, compare_pids);
     for (bool more = true; more;) {
         more = false;
         for (size_t i = 0; i < count; i++) {
-            struct seen key = {.pid = all[i].stat.parent};
-            if (all[i].descends)
+            struct proc_entry key = {.pid = all[i].stat.parent};
+            if (all[i].is_descendant)
                 continue;
-            const struct seen *parent = bsearch(&key, all, count, sizeof *all, compare_seen);
-            all[i].descends = key.pid == root || (parent != NULL && parent->descends);
-            more = more || all[i].descends;
+            const struct proc_entry *parent = bsearch(&key, all, count, sizeof *all, compare_pids);
+            all[i].is_descendant = key.pid == root || (parent != NULL && parent->is_descendant);
+            more = more || all[i].is_descendant;
         }
     }
 }
@@ -193,12 +193,12 @@ static void mark_descendants(struct seen *all, size_t count, pid_t root)
 size_t procfs_descendants(pid_t root, struct procfs_process **ret)
 {
     size_t count = 0, found = 0;
-    struct seen *all = look_at_all(&count);
+    struct proc_entry *all = scan_processes(&count);
     *ret = mem_alloc((count + 1) * sizeof **ret);
     if (all != NULL)
         mark_descendants(all, count, root);
     for (size_t i = 0; i < count; i++) {
-        if (!all[i].descends)
+        if (!all[i].is_descendant)
             continue;
         (*ret)[found].pid = all[i].pid;
         (*ret)[found++].start_time = all[i].stat.start_time;
@@ -207,9 +207,9 @@ size_t procfs_descendants(pid_t root, struct procfs_process **ret)
     return found;
 }
 
-enum procfs_motion procfs_motion_of(pid_t pid)
+enum procfs_run_state procfs_run_state_of(pid_t pid)
 {
-    enum procfs_motion motion = PROCFS_STOPPED;
+    enum procfs_run_state state = PROCFS_STOPPED;
     char path[64];
     snprintf(path, sizeof path, "/proc/%d/task", (int)pid);
     DIR *threads = opendir(path);
@@ -218,12 +218,12 @@ enum procfs_motion procfs_motion_of(pid_t pid)
         pid_t thread = (pid_t)strtol(e->d_name, NULL, 10);
         if (thread <= 0 || !read_stat(thread, &s) || strchr("TtZX", s.state) != NULL)
             continue;
-        if (motion != PROCFS_MOVING)
-            motion = s.state == 'D' ? PROCFS_IN_KERNEL : PROCFS_MOVING;
+        if (state != PROCFS_RUNNING)
+            state = s.state == 'D' ? PROCFS_IN_KERNEL : PROCFS_RUNNING;
     }
     if (threads != NULL)
         closedir(threads);
-    return motion;
+    return state;
 }
 
 /* A missing line counts as a set with all signals. */
@@ -244,36 +244,36 @@ enum procfs_disposition procfs_disposition_of(pid_t pid, int signal)
     return is_in_signal_set(status, "\nSigCgt:", signal) ? PROCFS_CAUGHT : PROCFS_UNHANDLED;
 }
 
-int procfs_signal_descendants(int number, pid_t but_group)
+int procfs_signal_descendants(int number, pid_t except_group)
 {
-    int heard = 0;
+    int signalled = 0;
     size_t count = 0;
-    struct seen *all = look_at_all(&count);
+    struct proc_entry *all = scan_processes(&count);
     if (all != NULL)
         mark_descendants(all, count, getpid());
     for (size_t i = 0; i < count; i++) {
-        const struct seen *s = &all[i];
-        if (s->descends && s->stat.state != 'Z' && (but_group == 0 || s->stat.group != but_group) &&
-            kill(s->pid, number) == 0)
-            heard++;
+        const struct proc_entry *s = &all[i];
+        if (s->is_descendant && s->stat.state != 'Z' &&
+            (except_group == 0 || s->stat.group != except_group) && kill(s->pid, number) == 0)
+            signalled++;
     }
     mem_free(all);
-    return heard;
+    return signalled;
 }
 
-static bool has_marker(pid_t pid, const char *marker, char *room)
+static bool has_marker(pid_t pid, const char *marker, char *buffer)
 {
     char path[64];
     snprintf(path, sizeof path, "/proc/%d/environ", (int)pid);
-    ssize_t len = read_file(path, room, ENVIRON_MAX);
-    for (ssize_t at = 0; at < len; at += (ssize_t)strlen(room + at) + 1)
-        if (strcmp(room + at, marker) == 0)
+    ssize_t len = read_file(path, buffer, ENVIRON_MAX);
+    for (ssize_t at = 0; at < len; at += (ssize_t)strlen(buffer + at) + 1)
+        if (strcmp(buffer + at, marker) == 0)
             return true;
     return false;
 }
 
 /* Scans /proc once. Returns the number of processes killed. */
-static int kill_seen(pid_t session, const char *marker, char *room)
+static int kill_matching(pid_t session, const char *marker, char *buffer)
 {
     int count = 0;
     pid_t self = getpid();
@@ -284,7 +284,7 @@ static int kill_seen(pid_t session, const char *marker, char *room)
         struct stat_line s;
         if (pid == self || !read_stat(pid, &s) || s.state == 'Z')
             continue;
-        bool ours = (session != 0 && s.session == session) || has_marker(pid, marker, room);
+        bool ours = (session != 0 && s.session == session) || has_marker(pid, marker, buffer);
         if (ours && kill(pid, SIGKILL) == 0)
             count++;
     }
@@ -294,12 +294,13 @@ static int kill_seen(pid_t session, const char *marker, char *room)
 
 int procfs_kill_instance(pid_t session, const char *marker)
 {
-    int count = 0, seen = 1;
-    char *room = malloc(ENVIRON_MAX);
-    for (int look = 0; room != NULL && look < LOOKS_MAX && (look < LOOKS_MIN || seen > 0); look++) {
-        seen = kill_seen(session, marker, room);
-        count = seen > count ? seen : count;
+    int count = 0, killed = 1;
+    char *buffer = malloc(ENVIRON_MAX);
+    for (int scan = 0; buffer != NULL && scan < SCANS_MAX && (scan < SCANS_MIN || killed > 0);
+         scan++) {
+        killed = kill_matching(session, marker, buffer);
+        count = killed > count ? killed : count;
     }
-    free(room);
+    free(buffer);
     return count;
 }

@@ -27,14 +27,14 @@ struct process {
     int pidfd; /* close-on-exec; -1: none */
 };
 
-#define PROCFS_LOOK_US (50 * KITH_MS) /* poll interval without a pidfd */
+#define PROCFS_POLL_US (50 * KITH_MS) /* poll interval without a pidfd */
 
 /* Returns false if the process has exited or its pid was reused. Pass start_time 0 for a child of the caller, whose
  * pid cannot be reused before it is reaped. */
 bool process_open(struct process *ret, pid_t pid, uint64_t start_time);
 void process_close(struct process *p);
 
-bool process_ended(const struct process *p);                         /* true for a zombie */
+bool process_has_exited(const struct process *p);                    /* true for a zombie */
 void process_signal(const struct process *p, int number, int value); /* as sigqueue(3) */
 void process_reap(const struct process *p); /* if it is an exited child of the caller */
 
@@ -42,7 +42,7 @@ void process_reap(const struct process *p); /* if it is an exited child of the c
  * Signals all descendants of the calling process, except those in the process group `except_group` (0: no exception).
  * Returns how many were signalled. Scans once, so it may miss processes that start meanwhile.
  */
-int procfs_signal_descendants(int number, pid_t but_group);
+int procfs_signal_descendants(int number, pid_t except_group);
 
 struct procfs_process {
     pid_t pid;
@@ -52,13 +52,13 @@ struct procfs_process {
 /* The descendants of a process, in order of pid. Returns how many; the caller frees *ret with mem_free(). */
 size_t procfs_descendants(pid_t root, struct procfs_process **ret);
 
-enum procfs_motion {
+enum procfs_run_state {
     PROCFS_STOPPED,   /* every thread is stopped or has exited */
     PROCFS_IN_KERNEL, /* the same, except for threads in uninterruptible sleep */
-    PROCFS_MOVING,
+    PROCFS_RUNNING,
 };
 
-enum procfs_motion procfs_motion_of(pid_t pid);
+enum procfs_run_state procfs_run_state_of(pid_t pid);
 
 enum procfs_disposition {
     PROCFS_UNHANDLED, /* the signal is ignored, or has its default action */

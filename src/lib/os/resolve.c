@@ -7,11 +7,11 @@
 #include <string.h>
 #include <unistd.h>
 
-struct question {
+struct name_query {
     char host[NI_MAXHOST], port[sizeof("65535")];
 };
 
-static struct resolved look_up(const struct question *q, int flags)
+static struct resolved look_up(const struct name_query *q, int flags)
 {
     const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV | flags};
     struct resolved r = {0};
@@ -28,10 +28,10 @@ static struct resolved look_up(const struct question *q, int flags)
 
 /* getaddrinfo() cannot be interrupted. This thread shares only a socket with its caller, so the caller can abandon
  * it. */
-static void *answer_question(void *arg)
+static void *resolver_thread(void *arg)
 {
     int fd = (int)(intptr_t)arg;
-    struct question q;
+    struct name_query q;
 
     if (recv(fd, &q, sizeof(q), 0) == sizeof(q)) {
         struct resolved r = look_up(&q, 0);
@@ -42,7 +42,7 @@ static void *answer_question(void *arg)
     return NULL;
 }
 
-static struct resolved ask_thread(int fd, const struct question *q, int cancel_fd)
+static struct resolved query_thread(int fd, const struct name_query *q, int cancel_fd)
 {
     struct pollfd fds[] = {{.fd = fd, .events = POLLIN}, {.fd = cancel_fd, .events = POLLIN}};
     struct resolved r;
@@ -55,7 +55,7 @@ static struct resolved ask_thread(int fd, const struct question *q, int cancel_f
 
 struct resolved resolve_host(struct bytes host, uint16_t port, int cancel_fd)
 {
-    struct question q = {0};
+    struct name_query q = {0};
     pthread_t thread;
     int pair[2];
 
@@ -68,9 +68,9 @@ struct resolved resolve_host(struct bytes host, uint16_t port, int cancel_fd)
     r.error = "no file descriptor or thread is left for the name lookup";
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0)
         return r;
-    if (pthread_create(&thread, NULL, answer_question, (void *)(intptr_t)pair[1]) == 0) {
+    if (pthread_create(&thread, NULL, resolver_thread, (void *)(intptr_t)pair[1]) == 0) {
         pthread_detach(thread);
-        r = ask_thread(pair[0], &q, cancel_fd);
+        r = query_thread(pair[0], &q, cancel_fd);
     } else {
         close(pair[1]);
     }

@@ -22,12 +22,12 @@ struct budget { /* of one search */
     size_t position;
 };
 
-static void *get(size_t size, void *mem)
+static void *alloc_from_arena(size_t size, void *mem)
 {
     return arena_alloc(mem, size);
 }
 
-static void give_back(void *data, void *mem)
+static void free_nothing(void *data, void *mem)
 {
     (void)data;
     (void)mem; /* the arena is freed as a whole */
@@ -39,14 +39,15 @@ struct problem {
 };
 
 /* `memory` is NULL for the heap. */
-static bool compile(struct regex *p, struct bytes text, uint32_t options,
-                    pcre2_compile_context *how, pcre2_general_context *memory, struct problem *ret)
+static bool compile_pattern(struct regex *p, struct bytes text, uint32_t options,
+                            pcre2_compile_context *context, pcre2_general_context *memory,
+                            struct problem *ret)
 {
     int error;
 
     p->code =
         pcre2_compile(text.data ? text.data : (PCRE2_SPTR) "", text.len,
-                      PCRE2_UTF | PCRE2_NEVER_BACKSLASH_C | options, &error, &ret->offset, how);
+                      PCRE2_UTF | PCRE2_NEVER_BACKSLASH_C | options, &error, &ret->offset, context);
     if (!p->code) {
         pcre2_get_error_message(error, ret->text, sizeof(ret->text));
         return false;
@@ -60,13 +61,14 @@ static struct regex *compile_in(struct arena *mem, struct bytes text, uint32_t o
                                 uint32_t newline, const char **ret_why)
 {
     struct regex *p = arena_alloc(mem, sizeof(*p));
-    pcre2_general_context *memory = pcre2_general_context_create(get, give_back, mem);
-    pcre2_compile_context *how = pcre2_compile_context_create(memory);
+    pcre2_general_context *memory =
+        pcre2_general_context_create(alloc_from_arena, free_nothing, mem);
+    pcre2_compile_context *context = pcre2_compile_context_create(memory);
     struct problem problem = {0};
 
-    pcre2_set_max_pattern_length(how, REGEX_MAX);
-    pcre2_set_newline(how, newline);
-    if (!compile(p, text, options, how, memory, &problem)) {
+    pcre2_set_max_pattern_length(context, REGEX_MAX);
+    pcre2_set_newline(context, newline);
+    if (!compile_pattern(p, text, options, context, memory, &problem)) {
         *ret_why =
             arena_printf(mem, "%s, at offset %zu", (const char *)problem.text, problem.offset);
         return NULL;
@@ -148,7 +150,7 @@ static const struct {
 };
 
 /* Returns the short form of a name in \p{...}, or the name itself if it has none. */
-static struct bytes brief_name(struct bytes name)
+static struct bytes short_category(struct bytes name)
 {
     for (size_t i = 0; i < sizeof(categories) / sizeof(*categories); i++) {
         if (bytes_equal_str(name, categories[i].name))
@@ -157,7 +159,7 @@ static struct bytes brief_name(struct bytes name)
     return name;
 }
 
-static void translate(struct buf *out, struct bytes text)
+static void translate_categories(struct buf *out, struct bytes text)
 {
     for (size_t i = 0; i < text.len; i++) {
         bool escape = text.data[i] == '\\' && i + 1 < text.len;
@@ -169,7 +171,7 @@ static void translate(struct buf *out, struct bytes text)
         i += property ? 2 : escape;
         if (end) {
             struct bytes name =
-                brief_name(bytes_of(text.data + i + 1, (size_t)(end - text.data) - i - 1));
+                short_category(bytes_of(text.data + i + 1, (size_t)(end - text.data) - i - 1));
 
             buf_append(out, name.data, name.len);
             i = (size_t)(end - text.data) - 1;
@@ -181,18 +183,19 @@ struct regex *regex_javascript_new(struct bytes text, struct buf *why)
 {
     uint32_t options = PCRE2_DOLLAR_ENDONLY | PCRE2_ALLOW_EMPTY_CLASS | PCRE2_MATCH_UNSET_BACKREF;
     struct regex *p = mem_alloc(sizeof(*p));
-    pcre2_compile_context *how = pcre2_compile_context_create(NULL);
+    pcre2_compile_context *context = pcre2_compile_context_create(NULL);
     struct problem problem = {0};
     struct buf own = {0};
 
-    translate(&own, text);
-    pcre2_set_max_pattern_length(how, REGEX_JAVASCRIPT_MAX);
-    pcre2_set_newline(how, PCRE2_NEWLINE_ANYCRLF);
-    pcre2_set_compile_extra_options(how, PCRE2_EXTRA_ALT_BSUX);
-    bool valid = compile(p, buf_bytes(&own), options, how, /* memory= */ NULL, &problem);
+    translate_categories(&own, text);
+    pcre2_set_max_pattern_length(context, REGEX_JAVASCRIPT_MAX);
+    pcre2_set_newline(context, PCRE2_NEWLINE_ANYCRLF);
+    pcre2_set_compile_extra_options(context, PCRE2_EXTRA_ALT_BSUX);
+    bool valid =
+        compile_pattern(p, buf_bytes(&own), options, context, /* memory= */ NULL, &problem);
 
     buf_deinit(&own);
-    pcre2_compile_context_free(how);
+    pcre2_compile_context_free(context);
     if (!valid) {
         buf_str(why, (const char *)problem.text);
         mem_free(p);

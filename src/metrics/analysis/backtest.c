@@ -94,7 +94,7 @@ static void mark_starting(struct metric_value *values, uint32_t n, uint64_t star
     }
 }
 
-/* work_seen() needs the metrics in the order in which a daemon reports them. */
+/* work_measure() needs the metrics in the order in which a daemon reports them. */
 static void add_load(struct backtest *b, const struct history_values *h, struct arena *mem)
 {
     struct metric_value *values = arena_array(mem, h->series_n + 1, sizeof(*values));
@@ -117,7 +117,7 @@ static void add_load(struct backtest *b, const struct history_values *h, struct 
             append_value(values, &n, find_sibling(h, s->series, "latency_p95"), step);
         }
         mark_starting(values, n, count_starting(h, step));
-        if (at < 0 || at >= b->steps || !n || !work_seen(b->spec, values, n, &busy, &slow))
+        if (at < 0 || at >= b->steps || !n || !work_measure(b->spec, values, n, &busy, &slow))
             continue;
         b->busy[at] += busy + !b->busy[at];
         b->slow[at] = b->slow[at] || slow;
@@ -145,7 +145,7 @@ static void count_step(struct backtest_outcome *o, const struct backtest *b, uin
                        uint32_t instances)
 {
     o->instance_ms += (uint64_t)instances * b->step_ms;
-    o->short_steps += b->busy[step] - 1 > instances * UINT64_C(1000);
+    o->overloaded_steps += b->busy[step] - 1 > instances * UINT64_C(1000);
     o->most = instances > o->most ? instances : o->most;
     o->least = instances < o->least ? instances : o->least;
     o->steps++;
@@ -155,7 +155,7 @@ static struct backtest_outcome replay_scaled(const struct backtest *b)
 {
     struct backtest_outcome o = {.least = UINT32_MAX};
     struct minutes *minutes = mem_alloc(sizeof(*minutes));
-    struct scale_past past = {0};
+    struct scale_history past = {0};
     uint32_t instances = b->instances;
     bool grew = false;
 
@@ -175,7 +175,7 @@ static struct backtest_outcome replay_scaled(const struct backtest *b)
                                   .count;
 
             o.changes += wanted != instances;
-            o.turns += wanted < instances && grew;
+            o.reversals += wanted < instances && grew;
             grew = wanted == instances ? grew : wanted > instances;
             instances = wanted;
         }
@@ -212,8 +212,8 @@ static json_t *outcome_json(const char *policy, const struct backtest *b,
     return json_pack("{s:s, s:f, s:I, s:I, s:f, s:I, s:I}", "policy", policy, "instance_hours",
                      (double)o->instance_ms / HOUR_MS, "least", (json_int_t)o->least, "most",
                      (json_int_t)o->most, "short_minutes",
-                     (double)o->short_steps * b->step_ms / MINUTE_MS, "changes",
-                     (json_int_t)o->changes, "turns", (json_int_t)o->turns);
+                     (double)o->overloaded_steps * b->step_ms / MINUTE_MS, "changes",
+                     (json_int_t)o->changes, "turns", (json_int_t)o->reversals);
 }
 
 static void print_outcome(struct buf *out, const char *policy, const struct backtest *b,
@@ -221,7 +221,7 @@ static void print_outcome(struct buf *out, const char *policy, const struct back
 {
     buf_printf(out, "%-22s %14.1f %6u %5u %14.0f %8u %6u\n", policy,
                (double)o->instance_ms / HOUR_MS, o->least, o->most,
-               (double)o->short_steps * b->step_ms / MINUTE_MS, o->changes, o->turns);
+               (double)o->overloaded_steps * b->step_ms / MINUTE_MS, o->changes, o->reversals);
 }
 
 void backtest_print(struct buf *out, const struct backtest *b, const struct backtest_result *result)

@@ -203,12 +203,12 @@ bool right_sizing_disk(struct capacity_full *ret, const struct history_values *r
 
 void right_sizing_print_disk(struct buf *out, struct bytes host, const struct capacity_full *full)
 {
-    if (full->soonest >= CAPACITY_DAYS_MOST)
+    if (full->soonest >= CAPACITY_DAYS_MAX)
         return;
     buf_printf(out, "the disk of " BYTES_FMT " will be full in ", BYTES_ARG(host));
-    if (full->likely < CAPACITY_DAYS_MOST)
+    if (full->likely < CAPACITY_DAYS_MAX)
         buf_printf(out, "%u days, ", full->likely);
-    if (full->latest < CAPACITY_DAYS_MOST)
+    if (full->latest < CAPACITY_DAYS_MAX)
         buf_printf(out, "80 %% likely between %u and %u\n", full->soonest, full->latest);
     else
         buf_printf(out, "at the earliest in %u days\n", full->soonest);

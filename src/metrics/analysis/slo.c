@@ -24,9 +24,9 @@ struct get_history slo_query(const char *pattern, uint32_t span, int64_t now_ms,
 }
 
 /* Evaluates all series whose names have this prefix and suffix. */
-static struct sla_kept evaluate_span(const struct slo_input *input, uint32_t span,
-                                     const char *prefix, const char *suffix, uint32_t objective_ppm,
-                                     struct arena *mem)
+static struct sla_attainment evaluate_span(const struct slo_input *input, uint32_t span,
+                                           const char *prefix, const char *suffix,
+                                           uint32_t objective_ppm, struct arena *mem)
 {
     const struct slo_history *history = &input->spans[span];
     uint32_t n = 0, capacity = 0;
@@ -44,7 +44,7 @@ static struct sla_kept evaluate_span(const struct slo_input *input, uint32_t spa
                 found[n++] = s;
         }
     }
-    return sla_kept(found, n, objective_ppm, sla_spans[span].ms);
+    return sla_compute_attainment(found, n, objective_ppm, sla_spans[span].ms);
 }
 
 static uint64_t host_cost_cents(const struct member_info *m)
@@ -96,7 +96,7 @@ struct sla_service slo_evaluate(const struct slo_input *input, struct bytes name
     for (uint32_t span = 0; span < SLA_SPANS; span++) {
         row.available[span] =
             evaluate_span(input, span, of_service, "/available", row.available_ppm, mem);
-        row.in_time[span] = evaluate_span(input, span, of_instances, "/in_time", in_time_ppm, mem);
+        row.latency[span] = evaluate_span(input, span, of_instances, "/in_time", in_time_ppm, mem);
     }
     return row;
 }

@@ -3,71 +3,71 @@
 #include <math.h>
 #include <string.h>
 
-#define SILENT_S (2 * 86400u)
-#define FINE     .02f /* the novelty that scores 1 */
-#define HOUR_S   3600u
+#define WARM_UP_S    (2 * 86400u)
+#define NOVELTY_UNIT .02f /* the novelty that scores 1 */
+#define HOUR_S       3600u
 
-void anomaly_init(struct anomaly *o, uint32_t step_s)
+void anomaly_init(struct anomaly *a, uint32_t step_s)
 {
-    memset(o, 0, sizeof(*o));
-    minutes_init(&o->next, step_s, 1);
+    memset(a, 0, sizeof(*a));
+    minutes_init(&a->forecast, step_s, 1);
 }
 
 /* Scores the novelty of a value. Like the forecast, it works on square roots. */
-static float look_at_value(struct anomaly *o, uint64_t at_s, float root)
+static float score_value(struct anomaly *a, uint64_t at_s, float root)
 {
-    float near, share = novelty_add(&o->value, (uint32_t)(at_s / HOUR_S), root,
-                                    .1f * fmaxf(o->value.most, root), &near);
+    float near, share = novelty_add(&a->value, (uint32_t)(at_s / HOUR_S), root,
+                                    .1f * fmaxf(a->value.max, root), &near);
 
-    o->near = (double)near * near;
-    return log2f(1 + share / FINE);
+    a->near = (double)near * near;
+    return log2f(1 + share / NOVELTY_UNIT);
 }
 
 /* Scores the novelty of the mean of the recent forecast errors. */
-static float look_at_misses(struct anomaly *o, uint64_t at_s)
+static float score_residuals(struct anomaly *a, uint64_t at_s)
 {
     float sum = 0, near;
 
-    o->misses[o->misses_n++ % ANOMALY_MISSES] = o->next.miss;
-    for (unsigned i = 0; i < ANOMALY_MISSES; i++)
-        sum += o->misses[i];
-    if (o->misses_n <= ANOMALY_MISSES)
+    a->residuals[a->residuals_n++ % ANOMALY_RESIDUALS] = a->forecast.residual;
+    for (unsigned i = 0; i < ANOMALY_RESIDUALS; i++)
+        sum += a->residuals[i];
+    if (a->residuals_n <= ANOMALY_RESIDUALS)
         return 0;
-    return .7f * log2f(1 + novelty_add(&o->miss, (uint32_t)(at_s / HOUR_S), sum / ANOMALY_MISSES,
-                                       .05f * o->value.most, &near) /
-                               FINE);
+    return .7f * log2f(1 + novelty_add(&a->residual, (uint32_t)(at_s / HOUR_S),
+                                       sum / ANOMALY_RESIDUALS, .05f * a->value.max, &near) /
+                               NOVELTY_UNIT);
 }
 
-static bool is_alarm(struct anomaly *o, uint64_t at_s)
+static bool is_alarm(struct anomaly *a, uint64_t at_s)
 {
-    if (o->score < ANOMALY_ALARM || at_s < o->begin_s + SILENT_S)
+    if (a->score < ANOMALY_ALARM || at_s < a->begin_s + WARM_UP_S)
         return false;
-    if (o->alarm_s && at_s >= o->alarm_s &&
-        at_s - o->alarm_s < (uint64_t)ANOMALY_QUIET * o->next.step_s && o->score <= o->worst)
+    if (a->alarm_s && at_s >= a->alarm_s &&
+        at_s - a->alarm_s < (uint64_t)ANOMALY_QUIET * a->forecast.step_s && a->score <= a->worst)
         return false;
-    o->alarm_s = at_s;
-    o->worst = o->score;
+    a->alarm_s = at_s;
+    a->worst = a->score;
     return true;
 }
 
-void anomaly_recall(struct anomaly *o, uint64_t at_s, double value)
+void anomaly_preload(struct anomaly *a, uint64_t at_s, double value)
 {
-    if (!o->begin_s)
-        o->begin_s = at_s;
-    look_at_value(o, at_s, value > 0 ? (float)sqrt(value) : 0);
+    if (!a->begin_s)
+        a->begin_s = at_s;
+    score_value(a, at_s, value > 0 ? (float)sqrt(value) : 0);
 }
 
-bool anomaly_add(struct anomaly *o, uint64_t at_s, double value)
+bool anomaly_add(struct anomaly *a, uint64_t at_s, double value)
 {
     float root = value > 0 ? (float)sqrt(value) : 0;
 
-    if (!o->begin_s || at_s < o->begin_s)
-        o->begin_s = at_s;
-    o->expected = o->next.next;
-    minutes_add(&o->next, at_s, value);
-    float alone = look_at_value(o, at_s, root), hour = look_at_misses(o, at_s);
+    if (!a->begin_s || at_s < a->begin_s)
+        a->begin_s = at_s;
+    a->expected = a->forecast.next;
+    minutes_add(&a->forecast, at_s, value);
+    float single = score_value(a, at_s, root), hour = score_residuals(a, at_s);
 
-    o->score = alone + hour;
-    o->as_a_whole = hour > alone;
-    return is_alarm(o, at_s);
+    a->score = single + hour;
+    a->sustained = hour > single;
+    return is_alarm(a, at_s);
 }

@@ -10,15 +10,15 @@
 #include "metrics/forecast/minutes.h"
 #include "metrics/forecast/novelty.h"
 
-#define ANOMALY_STEP_S 300u
-#define ANOMALY_QUIET  100u /* steps */
-#define ANOMALY_MISSES 12u  /* number of forecast errors that are averaged */
+#define ANOMALY_STEP_S    300u
+#define ANOMALY_QUIET     100u /* steps */
+#define ANOMALY_RESIDUALS 12u  /* number of forecast errors that are averaged */
 
 struct anomaly {
-    struct minutes next;
-    struct novelty value, miss;
-    float misses[ANOMALY_MISSES];
-    uint32_t misses_n;
+    struct minutes forecast;
+    struct novelty value, residual;
+    float residuals[ANOMALY_RESIDUALS];
+    uint32_t residuals_n;
     uint64_t begin_s, alarm_s; /* times of the first value and of the last alarm; 0 if none */
     float worst;               /* score of the last alarm */
     /* Results of anomaly_add(): */
@@ -26,17 +26,17 @@ struct anomaly {
     double expected; /* the forecast for this value */
     double near;     /* the nearest value seen before */
     /* The last hour as a whole is more anomalous than the single value. */
-    bool as_a_whole;
+    bool sustained;
 };
 
 #define ANOMALY_ALARM 1.2f
 
-void anomaly_init(struct anomaly *o, uint32_t step_s);
+void anomaly_init(struct anomaly *a, uint32_t step_s);
 
 /* Adds the mean of the step that starts at `at_s`. Returns true for an alarm. */
-bool anomaly_add(struct anomaly *o, uint64_t at_s, double value);
+bool anomaly_add(struct anomaly *a, uint64_t at_s, double value);
 
 /* Adds a past value without evaluating it. Call in time order, before the first anomaly_add(). */
-void anomaly_recall(struct anomaly *o, uint64_t at_s, double value);
+void anomaly_preload(struct anomaly *a, uint64_t at_s, double value);
 
 #endif

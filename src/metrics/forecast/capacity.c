@@ -7,15 +7,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define ROOM  1.15 /* factor on the measured usage */
-#define DAY   24u
-#define WEEK  (7 * DAY)
-#define BAND  1.28 /* standard deviations that bound an 80 % interval */
-#define LEAST (2 * WEEK)
+#define HEADROOM          1.15 /* factor on the measured usage */
+#define DAY               24u
+#define WEEK              (7 * DAY)
+#define Z_80              1.28 /* standard deviations that bound an 80 % interval */
+#define PATTERN_HOURS_MIN (2 * WEEK)
 
 /* ---- CPU and memory ---- */
 
-static int by_size(const void *a, const void *b)
+static int compare_doubles(const void *a, const void *b)
 {
     double x = *(const double *)a, y = *(const double *)b;
 
@@ -23,7 +23,7 @@ static int by_size(const void *a, const void *b)
 }
 
 /* Returns the values without gaps. The caller frees the array. */
-static double *known_of(const uint64_t *values, size_t n, size_t *ret_n)
+static double *copy_measured(const uint64_t *values, size_t n, size_t *ret_n)
 {
     double *ret = mem_alloc((n + 1) * sizeof(*ret));
 
@@ -35,15 +35,15 @@ static double *known_of(const uint64_t *values, size_t n, size_t *ret_n)
     return ret;
 }
 
-static uint64_t quantile(const uint64_t *values, size_t n, double part)
+static uint64_t quantile_with_headroom(const uint64_t *values, size_t n, double part)
 {
     size_t known;
-    double *sorted = known_of(values, n, &known);
+    double *sorted = copy_measured(values, n, &known);
     uint64_t ret = METRIC_NONE;
 
-    if (known >= CAPACITY_LEAST) {
-        qsort(sorted, known, sizeof(*sorted), by_size);
-        ret = (uint64_t)(ROOM * sorted[(size_t)(part * (double)(known - 1))] + .5);
+    if (known >= CAPACITY_VALUES_MIN) {
+        qsort(sorted, known, sizeof(*sorted), compare_doubles);
+        ret = (uint64_t)(HEADROOM * sorted[(size_t)(part * (double)(known - 1))] + .5);
     }
     mem_free(sorted);
     return ret;
@@ -51,12 +51,12 @@ static uint64_t quantile(const uint64_t *values, size_t n, double part)
 
 uint64_t capacity_cpu(const uint64_t *used, size_t n)
 {
-    return quantile(used, n, .95);
+    return quantile_with_headroom(used, n, .95);
 }
 
 uint64_t capacity_memory(const uint64_t *used, size_t n)
 {
-    return quantile(used, n, 1);
+    return quantile_with_headroom(used, n, 1);
 }
 
 /* ---- disks ---- */
@@ -80,17 +80,17 @@ static struct growth growth_of(const double *free_bytes, size_t n)
         products += off * before;
         before = off;
     }
-    double alike = squares > 0 ? products / squares : 0;
+    double correlation = squares > 0 ? products / squares : 0;
 
-    alike = fmin(.8, fmax(0, alike));
-    g.deviation = sqrt(squares / g.days) * sqrt((1 + alike) / (1 - alike));
+    correlation = fmin(.8, fmax(0, correlation));
+    g.deviation = sqrt(squares / g.days) * sqrt((1 + correlation) / (1 - correlation));
     return g;
 }
 
 /* Finds by bisection the day on which `left` bytes are used up, for growth `side` standard deviations from the mean. */
-static uint32_t day_of(const struct growth *g, double left, double side)
+static uint32_t days_until_used(const struct growth *g, double left, double side)
 {
-    double low = 0, high = CAPACITY_DAYS_MOST;
+    double low = 0, high = CAPACITY_DAYS_MAX;
 
     for (int i = 0; i < 40; i++) {
         double day = (low + high) / 2;
@@ -106,14 +106,15 @@ static uint32_t day_of(const struct growth *g, double left, double side)
 bool capacity_full_in(const uint64_t *free_bytes, size_t days, struct capacity_full *ret)
 {
     size_t n;
-    double *known = known_of(free_bytes, days, &n);
-    bool enough = n > CAPACITY_DAYS;
+    double *known = copy_measured(free_bytes, days, &n);
+    bool enough = n > CAPACITY_DAYS_MIN;
 
     if (enough) {
         struct growth g = growth_of(known, n);
 
-        *ret = (struct capacity_full){day_of(&g, known[n - 1], BAND), day_of(&g, known[n - 1], 0),
-                                      day_of(&g, known[n - 1], -BAND)};
+        *ret = (struct capacity_full){days_until_used(&g, known[n - 1], Z_80),
+                                      days_until_used(&g, known[n - 1], 0),
+                                      days_until_used(&g, known[n - 1], -Z_80)};
     }
     mem_free(known);
     return enough;
@@ -131,20 +132,20 @@ static double mean_of(const double *y, size_t n)
 }
 
 /* Returns the autocorrelation at `lag`: 0 for none, 1 for an exact repetition. */
-static double alike_after(const double *y, size_t n, size_t apart)
+static double autocorrelation_at(const double *y, size_t n, size_t lag)
 {
     double mean = mean_of(y, n), all = 1e-9, together = 0;
 
     for (size_t i = 0; i < n; i++)
         all += (y[i] - mean) * (y[i] - mean);
-    for (size_t i = apart; i < n; i++)
-        together += (y[i] - mean) * (y[i - apart] - mean);
-    return together / (double)(n - apart) / (all / (double)n);
+    for (size_t i = lag; i < n; i++)
+        together += (y[i] - mean) * (y[i - lag] - mean);
+    return together / (double)(n - lag) / (all / (double)n);
 }
 
 /* Detects a trend, up or down, in the daily means. Kendall's tau must be at least 0.5 in size, and the Theil-Sen
  * slope must amount to 20 % of the mean over the period. */
-static bool is_growing(const double *y, size_t n, double *ret_slope)
+static bool has_trend(const double *y, size_t n, double *ret_slope)
 {
     size_t days = n / DAY, pairs = 0;
     double *slopes = mem_alloc(days * days * sizeof(*slopes)), above = 0;
@@ -157,56 +158,57 @@ static bool is_growing(const double *y, size_t n, double *ret_slope)
             above += rise > 0 ? 1 : rise < 0 ? -1 : 0;
         }
     }
-    qsort(slopes, pairs, sizeof(*slopes), by_size);
+    qsort(slopes, pairs, sizeof(*slopes), compare_doubles);
     *ret_slope = slopes[pairs / 2] / DAY;
     mem_free(slopes);
     return fabs(above) >= .5 * (double)pairs &&
            fabs(*ret_slope * (double)n) >= .2 * fabs(mean_of(y, n));
 }
 
-static void clip(double *y, size_t n, double *sorted)
+static void clip_outliers(double *y, size_t n, double *sorted)
 {
     memcpy(sorted, y, n * sizeof(*y));
-    qsort(sorted, n, sizeof(*sorted), by_size);
+    qsort(sorted, n, sizeof(*sorted), compare_doubles);
     for (size_t i = 0; i < n; i++)
         y[i] = fmin(sorted[n * 99 / 100], fmax(sorted[n / 100], y[i]));
 }
 
-static enum capacity_kind judge(double *y, size_t n, double *sorted)
+static enum capacity_kind classify_pattern(double *y, size_t n, double *sorted)
 {
     double slope, mean = mean_of(y, n), squares = 0;
     bool growing;
 
-    clip(y, n, sorted);
-    growing = is_growing(y, n, &slope);
+    clip_outliers(y, n, sorted);
+    growing = has_trend(y, n, &slope);
     for (size_t i = 0; i < n; i++)
         y[i] -= slope * (double)i;
     double level = mean_of(y, n);
 
     for (size_t i = 0; i < n; i++)
         squares += (y[i] - level) * (y[i] - level);
-    double varies = mean > 0 ? sqrt(squares / (double)n) / mean : 0;
-    double week = alike_after(y, n, WEEK), day = alike_after(y, n, DAY);
+    double variation = mean > 0 ? sqrt(squares / (double)n) / mean : 0;
+    double week = autocorrelation_at(y, n, WEEK), day = autocorrelation_at(y, n, DAY);
 
-    if (varies < .1 && !growing)
+    if (variation < .1 && !growing)
         return CAPACITY_STEADY;
     if (week >= .4 && week >= day + .1)
         return CAPACITY_WEEKLY;
-    if (day >= .3 && day > alike_after(y, n, DAY / 2) + .05)
+    if (day >= .3 && day > autocorrelation_at(y, n, DAY / 2) + .05)
         return CAPACITY_DAILY;
     if (growing)
         return CAPACITY_GROWING;
-    if (varies < .25)
+    if (variation < .25)
         return CAPACITY_STEADY;
-    return sorted[n * 99 / 100] > 3 * sorted[n / 2] || varies >= .5 ? CAPACITY_BURSTY
-                                                                    : CAPACITY_IRREGULAR;
+    return sorted[n * 99 / 100] > 3 * sorted[n / 2] || variation >= .5 ? CAPACITY_BURSTY
+                                                                       : CAPACITY_IRREGULAR;
 }
 
 enum capacity_kind capacity_kind(const uint64_t *hours, size_t n)
 {
     size_t known;
-    double *y = known_of(hours, n, &known), *sorted = mem_alloc((known + 1) * sizeof(*sorted));
-    enum capacity_kind ret = known < LEAST ? CAPACITY_UNKNOWN : judge(y, known, sorted);
+    double *y = copy_measured(hours, n, &known), *sorted = mem_alloc((known + 1) * sizeof(*sorted));
+    enum capacity_kind ret =
+        known < PATTERN_HOURS_MIN ? CAPACITY_UNKNOWN : classify_pattern(y, known, sorted);
 
     mem_free(y);
     mem_free(sorted);

@@ -11,9 +11,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define CAPACITY_LEAST     288u /* one day of 5-minute values; fewer give no estimate */
-#define CAPACITY_DAYS      7u   /* days of disk growth that an estimate needs */
-#define CAPACITY_DAYS_MOST 3660u
+#define CAPACITY_VALUES_MIN 288u /* one day of 5-minute values; fewer give no estimate */
+#define CAPACITY_DAYS_MIN   7u   /* days of disk growth that an estimate needs */
+#define CAPACITY_DAYS_MAX   3660u
 
 /* These return METRIC_NONE if there is too little history. */
 uint64_t capacity_cpu(const uint64_t *used, size_t n);

@@ -8,9 +8,9 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#define HOURS_AHEAD 48
-#define HOURS_MOST  504 /* only this many recent hours are used */
-#define HOURS_LEAST 24  /* fewer hours give no forecast */
+#define HOURS_AHEAD     48
+#define HOURS_INPUT_MAX 504 /* only this many recent hours are used */
+#define HOURS_INPUT_MIN 24  /* fewer hours give no forecast */
 
 /* `means` are hourly, without gaps. ret_next[0] is the hour after the last one. Returns false if there are too few. */
 bool hours_forecast(const double *means, size_t n, double ret_next[HOURS_AHEAD]);

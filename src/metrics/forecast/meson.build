@@ -6,7 +6,7 @@ kith_metrics_forecast_sources = files(
     'novelty.c',
     'anomaly.c',
     'profile.c',
-    'prospect.c',
+    'series_forecast.c',
     'ridge.c',
 )
 kith_metrics_forecast_deps = [

@@ -15,9 +15,9 @@
 #define MINUTES_FEATURES  9
 #define MINUTES_AHEAD_MAX 15 /* steps */
 
-struct minutes_guess { /* kept until the predicted step arrives */
-    uint32_t step;     /* low 32 bits of the step in which it was made; 0 if unused */
-    float x[MINUTES_FEATURES], root, scale, guess;
+struct minutes_prediction { /* kept until the predicted step arrives */
+    uint32_t step;          /* low 32 bits of the step in which it was made; 0 if unused */
+    float x[MINUTES_FEATURES], root, scale, predicted;
 };
 
 struct minutes {
@@ -28,13 +28,13 @@ struct minutes {
     float root, quick, middle, slow;
     float scale; /* mean absolute difference between consecutive roots */
     /* Mean absolute forecast error, and the multiple of it that gives the p90. */
-    float error, reach;
+    float error, p90_factor;
     struct profile day, week;
     double a[RIDGE_CELLS(MINUTES_FEATURES)], c[MINUTES_FEATURES];
-    struct minutes_guess past[MINUTES_AHEAD_MAX + 1];
+    struct minutes_prediction past[MINUTES_AHEAD_MAX + 1];
     /* Results of minutes_add(): */
     double next, high; /* the forecast `ahead` steps from now, and its p90 */
-    float miss;        /* the last value's root minus its forecast; 0 if there was no forecast */
+    float residual;    /* the last value's root minus its forecast; 0 if there was no forecast */
 };
 
 /* Values arrive every `step_s`. The horizon `ahead` is 1 to MINUTES_AHEAD_MAX steps. */
@@ -45,6 +45,6 @@ void minutes_init(struct minutes *m, uint32_t step_s, uint32_t ahead);
 void minutes_add(struct minutes *m, uint64_t at_s, double value);
 
 /* Adds a past value only to the daily and weekly profiles. Call in time order, before the first minutes_add(). */
-void minutes_recall(struct minutes *m, uint64_t at_s, double value);
+void minutes_preload(struct minutes *m, uint64_t at_s, double value);
 
 #endif

@@ -3,77 +3,77 @@
 #include <math.h>
 #include <string.h>
 
-static void begin(struct novelty *n, float value)
+static void init_range(struct novelty *n, float value)
 {
-    n->any = true;
-    n->part = (fabsf(value) * .01f + 1e-6f) / NOVELTY_PARTS;
-    n->low = value - n->part * NOVELTY_PARTS / 2;
-    n->least = n->most = value;
+    n->started = true;
+    n->width = (fabsf(value) * .01f + 1e-6f) / NOVELTY_BUCKETS;
+    n->low = value - n->width * NOVELTY_BUCKETS / 2;
+    n->min = n->max = value;
 }
 
 /* Advances to `span`, expiring old hits. */
-static void pass(struct novelty *n, uint32_t span)
+static void age_buckets(struct novelty *n, uint32_t span)
 {
     uint32_t by = span - n->span;
 
-    for (unsigned i = 0; by && i < NOVELTY_PARTS; i++)
-        n->left[i] = (uint8_t)(n->left[i] > by ? n->left[i] - by : 0);
+    for (unsigned i = 0; by && i < NOVELTY_BUCKETS; i++)
+        n->ttl[i] = (uint8_t)(n->ttl[i] > by ? n->ttl[i] - by : 0);
     n->span = span;
 }
 
 /* Doubles the range upwards or downwards, merging pairs of buckets. */
-static void widen(struct novelty *n, bool up)
+static void double_range(struct novelty *n, bool up)
 {
-    uint8_t left[NOVELTY_PARTS] = {0};
+    uint8_t ttl[NOVELTY_BUCKETS] = {0};
 
-    for (unsigned i = 0; i < NOVELTY_PARTS; i++) {
-        uint8_t *to = &left[i / 2 + (up ? 0 : NOVELTY_PARTS / 2)];
+    for (unsigned i = 0; i < NOVELTY_BUCKETS; i++) {
+        uint8_t *to = &ttl[i / 2 + (up ? 0 : NOVELTY_BUCKETS / 2)];
 
-        *to = n->left[i] > *to ? n->left[i] : *to;
+        *to = n->ttl[i] > *to ? n->ttl[i] : *to;
     }
     if (!up)
-        n->low -= n->part * NOVELTY_PARTS;
-    n->part *= 2;
-    memcpy(n->left, left, sizeof(left));
+        n->low -= n->width * NOVELTY_BUCKETS;
+    n->width *= 2;
+    memcpy(n->ttl, ttl, sizeof(ttl));
 }
 
 static bool is_seen(const struct novelty *n, int i)
 {
-    return i >= 0 && i < NOVELTY_PARTS && n->left[i];
+    return i >= 0 && i < NOVELTY_BUCKETS && n->ttl[i];
 }
 
 /* Returns the signed distance to the nearest recently hit bucket, or NOVELTY_BUCKETS if there is none. */
-static int nearest(const struct novelty *n, int at)
+static int find_nearest_hit(const struct novelty *n, int at)
 {
-    for (int away = 0; away < NOVELTY_PARTS; away++) {
+    for (int away = 0; away < NOVELTY_BUCKETS; away++) {
         if (is_seen(n, at - away))
             return -away;
         if (is_seen(n, at + away))
             return away;
     }
-    return NOVELTY_PARTS;
+    return NOVELTY_BUCKETS;
 }
 
 float novelty_add(struct novelty *n, uint32_t hour, float value, float range, float *ret_near)
 {
-    bool first = !n->any;
+    bool first = !n->started;
 
     if (first)
-        begin(n, value);
+        init_range(n, value);
     /* If the clock was set back, existing hits age from the new time. */
     n->span = first || hour / NOVELTY_SPAN < n->span ? hour / NOVELTY_SPAN : n->span;
-    pass(n, hour / NOVELTY_SPAN);
-    while (value < n->low || value >= n->low + n->part * NOVELTY_PARTS)
-        widen(n, value >= n->low);
-    int at = (int)((value - n->low) / n->part);
+    age_buckets(n, hour / NOVELTY_SPAN);
+    while (value < n->low || value >= n->low + n->width * NOVELTY_BUCKETS)
+        double_range(n, value >= n->low);
+    int at = (int)((value - n->low) / n->width);
 
-    at = at < NOVELTY_PARTS ? at : NOVELTY_PARTS - 1;
-    int away = nearest(n, at);
-    float far = fabsf((float)away) * n->part, all = fmaxf(n->most - n->least, range);
+    at = at < NOVELTY_BUCKETS ? at : NOVELTY_BUCKETS - 1;
+    int away = find_nearest_hit(n, at);
+    float far = fabsf((float)away) * n->width, all = fmaxf(n->max - n->min, range);
 
-    *ret_near = away == NOVELTY_PARTS ? value : value + (float)away * n->part;
-    n->left[at] = NOVELTY_HOURS / NOVELTY_SPAN;
-    n->least = fminf(n->least, value);
-    n->most = fmaxf(n->most, value);
+    *ret_near = away == NOVELTY_BUCKETS ? value : value + (float)away * n->width;
+    n->ttl[at] = NOVELTY_HOURS / NOVELTY_SPAN;
+    n->min = fminf(n->min, value);
+    n->max = fmaxf(n->max, value);
     return first || away == 0 ? 0 : all > far ? far / all : 1;
 }

@@ -7,16 +7,16 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define NOVELTY_PARTS 512
-#define NOVELTY_HOURS (28 * 24)
-#define NOVELTY_SPAN  3 /* time resolution, in hours */
+#define NOVELTY_BUCKETS 512
+#define NOVELTY_HOURS   (28 * 24)
+#define NOVELTY_SPAN    3 /* time resolution, in hours */
 
 struct novelty { /* zero-initialize before use */
-    bool any;
-    float low, part;             /* start of the range; width of a bucket */
-    float least, most;           /* over all values */
-    uint32_t span;               /* time of the last value, in spans */
-    uint8_t left[NOVELTY_PARTS]; /* per bucket: remaining spans in which it counts as hit */
+    bool started;
+    float low, width;             /* start of the range; width of a bucket */
+    float min, max;               /* over all values */
+    uint32_t span;                /* time of the last value, in spans */
+    uint8_t ttl[NOVELTY_BUCKETS]; /* per bucket: remaining spans in which it counts as hit */
 };
 
 /* Adds a value at `hour` (since 1970). Returns the distance to the nearest recent value, from 0 to 1, relative to

@@ -12,11 +12,11 @@
 struct profile {
     uint32_t period_s;
     uint16_t parts;
-    uint16_t now;   /* the interval being accumulated */
-    uint32_t now_n; /* number of values accumulated */
-    float now_sum;  /* their sum */
-    uint8_t plain;  /* an interval uses the arithmetic mean for its first `plain` periods */
-    float weight;   /* EWMA weight of each later period */
+    uint16_t current;   /* the interval being accumulated */
+    uint32_t current_n; /* number of values accumulated */
+    float current_sum;  /* their sum */
+    uint8_t plain;      /* an interval uses the arithmetic mean for its first `plain` periods */
+    float weight;       /* EWMA weight of each later period */
     uint8_t seen[PROFILE_PARTS_MAX / 2]; /* periods seen per interval, capped at 15; 4 bits each */
     float mean[PROFILE_PARTS_MAX];
 };

@@ -2,7 +2,7 @@
 
 #include <math.h>
 
-#define LEAST 1e-9 /* collinear data would give a zero pivot */
+#define PIVOT_MIN 1e-9 /* collinear data would give a zero pivot */
 
 void ridge_add(double *restrict a, double *restrict c, unsigned n, const double *restrict x,
                double y, double keep)
@@ -16,7 +16,7 @@ void ridge_add(double *restrict a, double *restrict c, unsigned n, const double 
     }
 }
 
-void ridge_solve(const double *a, const double *c, unsigned n, double pull, double *ret_b)
+void ridge_solve(const double *a, const double *c, unsigned n, double lambda, double *ret_b)
 {
     double lower[RIDGE_CELLS(RIDGE_MAX)], *row = lower;
 
@@ -32,11 +32,11 @@ void ridge_solve(const double *a, const double *c, unsigned n, double pull, doub
             row[k] = cell / above[k];
             sum -= row[k] * ret_b[k];
         }
-        double pivot = *a++ + pull;
+        double pivot = *a++ + lambda;
 
         for (unsigned m = 0; m < i; m++)
             pivot -= row[m] * row[m];
-        row[i] = sqrt(pivot > LEAST ? pivot : LEAST);
+        row[i] = sqrt(pivot > PIVOT_MIN ? pivot : PIVOT_MIN);
         ret_b[i] = sum / row[i];
     }
     for (unsigned i = n; i-- > 0;) {

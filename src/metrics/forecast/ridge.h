@@ -15,6 +15,6 @@
 void ridge_add(double *restrict a, double *restrict c, unsigned n, const double *restrict x,
                double y, double keep);
 
-void ridge_solve(const double *a, const double *c, unsigned n, double pull, double *ret_b);
+void ridge_solve(const double *a, const double *c, unsigned n, double lambda, double *ret_b);
 
 #endif

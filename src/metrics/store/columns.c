@@ -10,7 +10,7 @@ static struct bytes name_of(const struct layout_entry *e)
 }
 
 /* Returns the name's position or insertion point in by_name. */
-static uint32_t place_of(const struct columns *c, struct bytes name)
+static uint32_t position_of(const struct columns *c, struct bytes name)
 {
     uint32_t low = 0, high = c->count;
 
@@ -25,26 +25,26 @@ static uint32_t place_of(const struct columns *c, struct bytes name)
     return low;
 }
 
-static bool is_at(const struct columns *c, uint32_t place, struct bytes name)
+static bool is_at(const struct columns *c, uint32_t pos, struct bytes name)
 {
-    return place < c->count && bytes_equal(name_of(&c->entries[c->by_name[place]]), name);
+    return pos < c->count && bytes_equal(name_of(&c->entries[c->by_name[pos]]), name);
 }
 
-static void insert(struct columns *c, uint32_t column)
+static void index_column(struct columns *c, uint32_t column)
 {
-    uint32_t place = place_of(c, name_of(&c->entries[column]));
+    uint32_t pos = position_of(c, name_of(&c->entries[column]));
 
-    memmove(&c->by_name[place + 1], &c->by_name[place], (c->count - place) * sizeof(*c->by_name));
-    c->by_name[place] = (uint16_t)column;
+    memmove(&c->by_name[pos + 1], &c->by_name[pos], (c->count - pos) * sizeof(*c->by_name));
+    c->by_name[pos] = (uint16_t)column;
     c->count++;
 }
 
-static void withdraw(struct columns *c, uint32_t column)
+static void release_column(struct columns *c, uint32_t column)
 {
-    uint32_t place = place_of(c, name_of(&c->entries[column]));
+    uint32_t pos = position_of(c, name_of(&c->entries[column]));
 
     c->count--;
-    memmove(&c->by_name[place], &c->by_name[place + 1], (c->count - place) * sizeof(*c->by_name));
+    memmove(&c->by_name[pos], &c->by_name[pos + 1], (c->count - pos) * sizeof(*c->by_name));
     c->entries[column].name_len = 0;
 }
 
@@ -54,9 +54,9 @@ void columns_init(struct columns *c, const struct layout *l)
     c->by_name = mem_alloc(c->max * sizeof(*c->by_name));
     c->seen = mem_alloc(c->max * sizeof(*c->seen));
     for (uint32_t i = 0; i < c->max; i++) {
-        if (layout_entry_is_whole(&c->entries[i]) &&
+        if (layout_entry_is_valid(&c->entries[i]) &&
             columns_find(c, name_of(&c->entries[i])) == COLUMNS_NONE)
-            insert(c, i);
+            index_column(c, i);
         else if (c->entries[i].name_len)
             c->entries[i].name_len = 0;
     }
@@ -70,9 +70,9 @@ void columns_deinit(struct columns *c)
 
 uint32_t columns_find(const struct columns *c, struct bytes name)
 {
-    uint32_t place = place_of(c, name);
+    uint32_t pos = position_of(c, name);
 
-    return is_at(c, place, name) ? c->by_name[place] : COLUMNS_NONE;
+    return is_at(c, pos, name) ? c->by_name[pos] : COLUMNS_NONE;
 }
 
 static bool is_in_use(const struct columns *c, uint32_t column, uint32_t number)
@@ -81,7 +81,7 @@ static bool is_in_use(const struct columns *c, uint32_t column, uint32_t number)
 }
 
 /* Returns a free column, or else the least recently written one that is not in use. */
-static uint32_t choose(const struct columns *c, uint32_t number)
+static uint32_t choose_column(const struct columns *c, uint32_t number)
 {
     uint32_t best = COLUMNS_NONE;
 
@@ -95,24 +95,24 @@ static uint32_t choose(const struct columns *c, uint32_t number)
     return best;
 }
 
-uint32_t columns_take(struct columns *c, const struct history_point *p, uint32_t number,
-                      const uint32_t since[LAYOUT_RINGS])
+uint32_t columns_assign(struct columns *c, const struct history_point *p, uint32_t number,
+                        const uint32_t since[LAYOUT_RINGS])
 {
-    uint32_t column = choose(c, number);
+    uint32_t column = choose_column(c, number);
 
     if (column == COLUMNS_NONE)
         return column;
     struct layout_entry *e = &c->entries[column];
 
     if (e->name_len)
-        withdraw(c, column);
+        release_column(c, column);
     memset(e, 0, sizeof(*e));
     memcpy(e->since, since, sizeof(e->since));
     memcpy(e->name, p->series.data, p->series.len);
     e->unit = p->unit;
     e->adds_up = p->adds_up;
     e->name_len = (uint8_t)p->series.len;
-    layout_entry_closes(e);
-    insert(c, column);
+    layout_entry_commit(e);
+    index_column(c, column);
     return column;
 }

@@ -19,7 +19,7 @@ void columns_deinit(struct columns *c);
 uint32_t columns_find(const struct columns *c, struct bytes name);
 /* Assigns a column to a new series: a free one, or one that was written neither in row `number` nor in the previous
  * row. Returns COLUMNS_NONE if there is none. */
-uint32_t columns_take(struct columns *c, const struct history_point *p, uint32_t number,
-                      const uint32_t since[LAYOUT_RINGS]);
+uint32_t columns_assign(struct columns *c, const struct history_point *p, uint32_t number,
+                        const uint32_t since[LAYOUT_RINGS]);
 
 #endif

@@ -18,7 +18,7 @@ static uint32_t find_newest(const struct layout *file, unsigned ring)
     uint32_t newest = 0;
 
     for (uint32_t i = 0; i < file->shape.rings[ring].rows; i++) {
-        if (layout_mark_is_whole(file, ring, i) && file->marks[ring][i].number > newest)
+        if (layout_mark_is_valid(file, ring, i) && file->marks[ring][i].number > newest)
             newest = file->marks[ring][i].number;
     }
     return newest;
@@ -92,23 +92,23 @@ static uint32_t row_for(const struct history *h, unsigned ring, uint64_t wall_s)
 
 static void write_row(struct history *h, unsigned ring, uint32_t number, uint64_t wall_s)
 {
-    layout_row_opens(&h->file, ring, number);
+    layout_row_begin(&h->file, ring, number);
     memcpy(layout_row(&h->file, ring, number), h->row, h->columns.max * sizeof(*h->row));
-    layout_row_closes(&h->file, ring, number, step_at(h, ring, wall_s));
+    layout_row_commit(&h->file, ring, number, step_at(h, ring, wall_s));
     h->newest[ring] = number;
 }
 
-static void put(struct history *h, uint32_t column, const struct history_point *p,
-                const uint32_t numbers[LAYOUT_RINGS], uint32_t day)
+static void put_point(struct history *h, uint32_t column, const struct history_point *p,
+                      const uint32_t numbers[LAYOUT_RINGS], uint32_t coarse_step)
 {
     h->row[column] = packed_value_pack(p->value);
     h->columns.seen[column] = numbers[0];
-    h->file.entries[column].last = day;
+    h->file.entries[column].last = coarse_step;
 }
 
 /* Writes the existing series first, so that a new series cannot evict one of them. */
 static size_t put_all(struct history *h, const struct history_point *points, size_t n,
-                      const uint32_t numbers[LAYOUT_RINGS], uint32_t day)
+                      const uint32_t numbers[LAYOUT_RINGS], uint32_t coarse_step)
 {
     size_t refused = 0;
 
@@ -116,7 +116,7 @@ static size_t put_all(struct history *h, const struct history_point *points, siz
         uint32_t column = columns_find(&h->columns, points[i].series);
 
         if (column != COLUMNS_NONE)
-            put(h, column, &points[i], numbers, day);
+            put_point(h, column, &points[i], numbers, coarse_step);
     }
     for (size_t i = 0; i < n; i++) {
         if (!points[i].series.len || points[i].series.len > LAYOUT_NAME_MAX) {
@@ -125,21 +125,21 @@ static size_t put_all(struct history *h, const struct history_point *points, siz
         }
         if (columns_find(&h->columns, points[i].series) != COLUMNS_NONE)
             continue;
-        uint32_t column = columns_take(&h->columns, &points[i], numbers[0], numbers);
+        uint32_t column = columns_assign(&h->columns, &points[i], numbers[0], numbers);
 
         if (column == COLUMNS_NONE)
             refused++;
         else
-            put(h, column, &points[i], numbers, day);
+            put_point(h, column, &points[i], numbers, coarse_step);
     }
     return refused;
 }
 
-static void sum_up(struct history *h, uint32_t number)
+static void accumulate_row(struct history *h, uint32_t number)
 {
     const uint32_t *row = layout_row(&h->file, 0, number);
 
-    if (!layout_row_is_whole(&h->file, 0, number))
+    if (!layout_row_is_valid(&h->file, 0, number))
         return;
     for (uint32_t i = 0; i < h->columns.max; i++) {
         if (row[i] == PACKED_VALUE_GAP || number < h->file.entries[i].since[0])
@@ -161,7 +161,8 @@ static void make_row(struct history *h)
 
 /* Recomputes the current row of each coarser ring from the rows of ring 0, going back from the newest. Each ring's
  * step lies within a step of the next, so the sums carry over. */
-static void write_longer(struct history *h, const uint32_t numbers[LAYOUT_RINGS], uint64_t wall_s)
+static void write_coarser_rings(struct history *h, const uint32_t numbers[LAYOUT_RINGS],
+                                uint64_t wall_s)
 {
     uint32_t number = numbers[0], step_s = h->file.shape.rings[0].step_s;
     uint32_t end = number > h->file.shape.rings[0].rows ? number - h->file.shape.rings[0].rows : 0;
@@ -174,7 +175,7 @@ static void write_longer(struct history *h, const uint32_t numbers[LAYOUT_RINGS]
 
             if (step_at(h, ring, at_s) != step_at(h, ring, wall_s))
                 break;
-            sum_up(h, number);
+            accumulate_row(h, number);
         }
         make_row(h);
         write_row(h, ring, numbers[ring], wall_s);
@@ -187,13 +188,13 @@ size_t history_add(struct history *h, uint64_t wall_s, const struct history_poin
 
     for (unsigned i = 0; i < LAYOUT_RINGS; i++)
         numbers[i] = row_for(h, i, wall_s);
-    if (numbers[0] == h->newest[0] && layout_row_is_whole(&h->file, 0, numbers[0]))
+    if (numbers[0] == h->newest[0] && layout_row_is_valid(&h->file, 0, numbers[0]))
         memcpy(h->row, layout_row(&h->file, 0, numbers[0]), h->columns.max * sizeof(*h->row));
     else
         memset(h->row, 0, h->columns.max * sizeof(*h->row));
     size_t refused = put_all(h, points, n, numbers, step_at(h, LAYOUT_RINGS - 1, wall_s));
 
     write_row(h, 0, numbers[0], wall_s);
-    write_longer(h, numbers, wall_s);
+    write_coarser_rings(h, numbers, wall_s);
     return refused;
 }

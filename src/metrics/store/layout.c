@@ -9,13 +9,13 @@ struct head {
     uint64_t magic;
     uint32_t version;
     struct layout_shape shape;
-    uint32_t sum; /* covers the preceding fields */
+    uint32_t checksum; /* covers the preceding fields */
 };
 
 /* Detects truncation, reordering and bit flips. It is not cryptographic. */
-static uint32_t sum_of(uint32_t begin, const void *data, size_t bytes)
+static uint32_t compute_checksum(uint32_t seed, const void *data, size_t bytes)
 {
-    uint64_t sum = begin ^ 0x9e3779b97f4a7c15u;
+    uint64_t sum = seed ^ 0x9e3779b97f4a7c15u;
     const uint8_t *p = data;
     uint32_t word;
 
@@ -32,7 +32,7 @@ static size_t columns_bytes(const struct layout_shape *shape)
     return shape->columns * sizeof(uint32_t);
 }
 
-static bool is_possible(const struct layout_shape *shape)
+static bool is_valid_shape(const struct layout_shape *shape)
 {
     if (shape->columns == 0 || shape->columns > LAYOUT_COLUMNS_MAX)
         return false;
@@ -51,7 +51,7 @@ size_t layout_bytes(const struct layout_shape *shape)
 {
     size_t bytes = HEAD_BYTES + shape->columns * sizeof(struct layout_entry);
 
-    if (!is_possible(shape))
+    if (!is_valid_shape(shape))
         return 0;
     for (unsigned i = 0; i < LAYOUT_RINGS; i++)
         bytes += shape->rings[i].rows * (sizeof(struct layout_mark) + columns_bytes(shape));
@@ -66,7 +66,7 @@ void layout_make(void *memory, const struct layout_shape *shape)
     head.magic = MAGIC;
     head.version = LAYOUT_VERSION;
     head.shape = *shape;
-    head.sum = sum_of(0, &head, offsetof(struct head, sum));
+    head.checksum = compute_checksum(0, &head, offsetof(struct head, checksum));
     memcpy(memory, &head, sizeof(head));
 }
 
@@ -82,7 +82,7 @@ int layout_read(struct layout *ret, void *memory, size_t bytes)
         return LAYOUT_FOREIGN;
     if (head.version != LAYOUT_VERSION)
         return LAYOUT_OTHER_VERSION;
-    if (head.sum != sum_of(0, &head, offsetof(struct head, sum)) ||
+    if (head.checksum != compute_checksum(0, &head, offsetof(struct head, checksum)) ||
         layout_bytes(&head.shape) != bytes)
         return LAYOUT_FOREIGN;
     ret->shape = head.shape;
@@ -112,63 +112,64 @@ struct layout_mark *layout_mark(const struct layout *l, unsigned ring, uint32_t 
     return &l->marks[ring][number % l->shape.rings[ring].rows];
 }
 
-static uint32_t mark_sum(const struct layout_mark *m)
+static uint32_t mark_checksum(const struct layout_mark *m)
 {
-    return sum_of(0, m, offsetof(struct layout_mark, sum));
+    return compute_checksum(0, m, offsetof(struct layout_mark, checksum));
 }
 
-static uint32_t row_sum(const struct layout *l, unsigned ring, uint32_t number)
+static uint32_t row_checksum(const struct layout *l, unsigned ring, uint32_t number)
 {
-    return sum_of(number, layout_row(l, ring, number), columns_bytes(&l->shape));
+    return compute_checksum(number, layout_row(l, ring, number), columns_bytes(&l->shape));
 }
 
-bool layout_mark_is_whole(const struct layout *l, unsigned ring, uint32_t at)
+bool layout_mark_is_valid(const struct layout *l, unsigned ring, uint32_t at)
 {
     const struct layout_mark *m = &l->marks[ring][at];
 
-    return m->number != 0 && m->number % l->shape.rings[ring].rows == at && m->sum == mark_sum(m);
+    return m->number != 0 && m->number % l->shape.rings[ring].rows == at &&
+           m->checksum == mark_checksum(m);
 }
 
-bool layout_row_is_whole(const struct layout *l, unsigned ring, uint32_t number)
+bool layout_row_is_valid(const struct layout *l, unsigned ring, uint32_t number)
 {
     const struct layout_mark *m = layout_mark(l, ring, number);
 
-    return m->number == number && number != 0 && m->sum == mark_sum(m) &&
-           m->row_sum == row_sum(l, ring, number);
+    return m->number == number && number != 0 && m->checksum == mark_checksum(m) &&
+           m->row_checksum == row_checksum(l, ring, number);
 }
 
 /* The fences keep the compiler from reordering the writes, so a process that is killed leaves them in program order. */
-void layout_row_opens(const struct layout *l, unsigned ring, uint32_t number)
+void layout_row_begin(const struct layout *l, unsigned ring, uint32_t number)
 {
-    layout_mark(l, ring, number)->row_sum++;
+    layout_mark(l, ring, number)->row_checksum++;
     __atomic_signal_fence(__ATOMIC_SEQ_CST);
 }
 
-void layout_row_closes(const struct layout *l, unsigned ring, uint32_t number, uint32_t step)
+void layout_row_commit(const struct layout *l, unsigned ring, uint32_t number, uint32_t step)
 {
     struct layout_mark *m = layout_mark(l, ring, number);
 
     __atomic_signal_fence(__ATOMIC_SEQ_CST);
     m->number = number;
     m->step = step;
-    m->sum = mark_sum(m);
-    m->row_sum = row_sum(l, ring, number);
+    m->checksum = mark_checksum(m);
+    m->row_checksum = row_checksum(l, ring, number);
     __atomic_signal_fence(__ATOMIC_SEQ_CST);
 }
 
 /* ---- entries ---- */
 
-static uint32_t entry_sum(const struct layout_entry *e)
+static uint32_t entry_checksum(const struct layout_entry *e)
 {
-    return sum_of(0, &e->since, sizeof(*e) - offsetof(struct layout_entry, since));
+    return compute_checksum(0, &e->since, sizeof(*e) - offsetof(struct layout_entry, since));
 }
 
-bool layout_entry_is_whole(const struct layout_entry *e)
+bool layout_entry_is_valid(const struct layout_entry *e)
 {
-    return e->name_len != 0 && e->name_len <= LAYOUT_NAME_MAX && e->sum == entry_sum(e);
+    return e->name_len != 0 && e->name_len <= LAYOUT_NAME_MAX && e->checksum == entry_checksum(e);
 }
 
-void layout_entry_closes(struct layout_entry *e)
+void layout_entry_commit(struct layout_entry *e)
 {
-    e->sum = entry_sum(e);
+    e->checksum = entry_checksum(e);
 }

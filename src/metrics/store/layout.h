@@ -32,8 +32,8 @@ struct layout_shape {
 };
 
 struct layout_entry {
-    uint32_t last; /* time of the last write, in steps of the last ring */
-    uint32_t sum;  /* covers the following fields, which never change */
+    uint32_t last;     /* time of the last write, in steps of the last ring */
+    uint32_t checksum; /* covers the following fields, which never change */
     /* Rows with a lower number belong to the column's previous series. */
     uint32_t since[LAYOUT_RINGS];
     uint8_t unit;    /* opaque */
@@ -44,10 +44,10 @@ struct layout_entry {
 };
 
 struct layout_mark {
-    uint32_t number; /* sequence number within the ring, from 1; 0 if the row is unused */
-    uint32_t step;   /* time since 1970, in steps of the ring */
-    uint32_t sum;    /* covers `number` and `step` */
-    uint32_t row_sum;
+    uint32_t number;   /* sequence number within the ring, from 1; 0 if the row is unused */
+    uint32_t step;     /* time since 1970, in steps of the ring */
+    uint32_t checksum; /* covers `number` and `step` */
+    uint32_t row_checksum;
 };
 
 struct layout { /* pointers into the file's memory */
@@ -72,13 +72,13 @@ uint32_t *layout_row(const struct layout *l, unsigned ring, uint32_t number);
 struct layout_mark *layout_mark(const struct layout *l, unsigned ring, uint32_t number);
 
 /* Returns whether the mark at index `at` has a valid checksum and belongs at that index. */
-bool layout_mark_is_whole(const struct layout *l, unsigned ring, uint32_t at);
-bool layout_row_is_whole(const struct layout *l, unsigned ring, uint32_t number);
+bool layout_mark_is_valid(const struct layout *l, unsigned ring, uint32_t at);
+bool layout_row_is_valid(const struct layout *l, unsigned ring, uint32_t number);
 /* Call before and after changing a row. In between, the row reads as a gap. */
-void layout_row_opens(const struct layout *l, unsigned ring, uint32_t number);
-void layout_row_closes(const struct layout *l, unsigned ring, uint32_t number, uint32_t step);
+void layout_row_begin(const struct layout *l, unsigned ring, uint32_t number);
+void layout_row_commit(const struct layout *l, unsigned ring, uint32_t number, uint32_t step);
 
-bool layout_entry_is_whole(const struct layout_entry *e);
-void layout_entry_closes(struct layout_entry *e);
+bool layout_entry_is_valid(const struct layout_entry *e);
+void layout_entry_commit(struct layout_entry *e);
 
 #endif

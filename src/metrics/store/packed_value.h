@@ -11,6 +11,6 @@
 
 uint32_t packed_value_pack(uint64_t value); /* saturates */
 /* Returns METRIC_NONE for a gap. */
-uint64_t packed_value_unpack(uint32_t figure);
+uint64_t packed_value_unpack(uint32_t packed);
 
 #endif

@@ -62,12 +62,12 @@ static void add_row(const struct history *h, const struct window *w, uint32_t nu
     const uint32_t *row = layout_row(&h->file, w->ring, number);
 
     for (size_t i = 0; i < s->n; i++) {
-        uint32_t figure = row[s->columns[i]];
+        uint32_t packed = row[s->columns[i]];
         size_t at = i * w->steps + step;
 
-        if (figure == PACKED_VALUE_GAP || number < h->file.entries[s->columns[i]].since[w->ring])
+        if (packed == PACKED_VALUE_GAP || number < h->file.entries[s->columns[i]].since[w->ring])
             continue;
-        s->values[at] = (s->counts[at] ? s->values[at] : 0) + packed_value_unpack(figure);
+        s->values[at] = (s->counts[at] ? s->values[at] : 0) + packed_value_unpack(packed);
         s->counts[at]++;
     }
 }
@@ -86,8 +86,8 @@ void window_read(const struct history *h, const struct window *w, const uint32_t
         uint64_t at_s = marks[i].step * ring_step_s;
 
         if (at_s >= w->from_s && at_s < w->from_s + (uint64_t)w->steps * w->step_s &&
-            layout_mark_is_whole(&h->file, w->ring, i) &&
-            layout_row_is_whole(&h->file, w->ring, marks[i].number))
+            layout_mark_is_valid(&h->file, w->ring, i) &&
+            layout_row_is_valid(&h->file, w->ring, marks[i].number))
             add_row(h, w, marks[i].number, (at_s - w->from_s) / w->step_s, &s);
     }
     for (size_t i = 0; i < n * w->steps; i++) {

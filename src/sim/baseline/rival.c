@@ -28,13 +28,14 @@ struct rival {
     char *unknown; /* name of the first unsupported fault */
 };
 
-static void at(struct rival *r, enum sim_kind kind, uint32_t host, kith_time at_us, uint64_t a)
+static void schedule_at(struct rival *r, enum sim_kind kind, uint32_t host, kith_time at_us,
+                        uint64_t a)
 {
     struct sim_item item = {.at_us = at_us, .kind = kind, .host = host, .a = a};
     sim_queue_add(&r->queue, &item);
 }
 
-static void setup(struct rival *r, const struct world_options *o)
+static void set_up_run(struct rival *r, const struct world_options *o)
 {
     char name[40];
     r->options = o;
@@ -48,25 +49,25 @@ static void setup(struct rival *r, const struct world_options *o)
         struct ulid node = {.b = {(uint8_t)(i >> 16), (uint8_t)(i >> 8), (uint8_t)i}};
         snprintf(name, sizeof(name), "10.0.%u.%u", i / 250, i % 250 + 1);
         snprintf(h->uri, sizeof(h->uri), "tcp://%s:5484", name);
-        net_name(r->net, i, bytes_str(name));
+        net_set_address(r->net, i, bytes_str(name));
         net_host(r->net, i)->power = net_host(r->net, i)->listens = true;
         h->swim = swim_new(i, o->peers, o->rival == WORLD_LIFEGUARD, &r->rng);
         measure_host(r->measure, i, &node);
-        measure_runs(r->measure, i, true, 0);
-        at(r, SIM_WAKE, i, swim_deadline(h->swim), 0);
+        measure_set_running(r->measure, i, true, 0);
+        schedule_at(r, SIM_WAKE, i, swim_deadline(h->swim), 0);
     }
     for (uint32_t i = 0; i < o->peers; i++) {
         for (uint32_t k = 0; k < o->peers; k++) {
             if (i != k)
-                measure_belief(r->measure, i, k, true, 0, 0);
+                measure_member_state(r->measure, i, k, true, 0, 0);
         }
     }
     for (uint32_t i = 0; i < o->scenario->faults_n; i++)
-        at(r, SIM_FAULT, 0, o->scenario->faults[i].at_us, i);
-    at(r, SIM_HEAL, 0, o->until_us, 0);
+        schedule_at(r, SIM_FAULT, 0, o->scenario->faults[i].at_us, i);
+    schedule_at(r, SIM_HEAL, 0, o->until_us, 0);
 }
 
-static void teardown(struct rival *r)
+static void tear_down_run(struct rival *r)
 {
     for (uint32_t i = 0; i < r->options->peers; i++) {
         if (r->hosts[i].swim)
@@ -81,81 +82,82 @@ static void teardown(struct rival *r)
 
 /* ---- frames ---- */
 
-static bool arrives(struct rival *r, uint32_t from, uint32_t to)
+static bool is_delivered(struct rival *r, uint32_t from, uint32_t to)
 {
     const struct net_host *a = net_host(r->net, from), *b = net_host(r->net, to);
     uint64_t loss = a->loss_ppm + b->loss_ppm;
-    if (a->dumb || b->deaf || !b->listens || net_is_cut(r->net, from, to))
+    if (a->tx_blocked || b->rx_blocked || !b->listens || net_is_partitioned(r->net, from, to))
         return false;
     bool lost = loss > 0 && rng_below(&r->rng, 1000000) < loss;
     r->counts.n[FAULT_LOSS] += lost;
     return !lost;
 }
 
-static void datagram(struct rival *r, uint32_t from, uint32_t to, struct bytes frame,
-                     kith_time now_us)
+static void send_datagram(struct rival *r, uint32_t from, uint32_t to, struct bytes frame,
+                          kith_time now_us)
 {
-    kith_time way = net_one_way(r->net, from, to);
+    kith_time delay_us = net_one_way_us(r->net, from, to);
     measure_sent(r->measure, from, to, frame, now_us);
-    if (!arrives(r, from, to))
+    if (!is_delivered(r, from, to))
         return;
-    way += (kith_time)rng_below(&r->rng, (uint64_t)way / 4 + 20);
-    struct sim_item item = {.at_us = now_us + way, .kind = SIM_DELIVER, .host = to, .data = frame};
+    delay_us += (kith_time)rng_below(&r->rng, (uint64_t)delay_us / 4 + 20);
+    struct sim_item item = {
+        .at_us = now_us + delay_us, .kind = SIM_DELIVER, .host = to, .data = frame};
     sim_queue_add(&r->queue, &item);
 }
 
 /* Applies the output of a host's step: view changes and frames. */
-static void act(struct rival *r, uint32_t host, kith_time now_us)
+static void apply_output(struct rival *r, uint32_t host, kith_time now_us)
 {
     struct swim_out *out = &r->out;
     r->steps++;
     for (size_t i = 0; i < out->views_n; i++)
-        measure_belief(r->measure, host, out->views[i].member, out->views[i].alive,
-                       out->views[i].incarnation, now_us);
-    for (size_t i = 0; i < out->letters_n; i++) {
-        const struct swim_letter *l = &out->letters[i];
+        measure_member_state(r->measure, host, out->views[i].member, out->views[i].alive,
+                             out->views[i].incarnation, now_us);
+    for (size_t i = 0; i < out->messages_n; i++) {
+        const struct swim_message *l = &out->messages[i];
         struct bytes frame = bytes_of(&l->frame, swim_frame_size(&l->frame));
         if (r->options->datagrams)
-            datagram(r, host, l->to, frame, now_us);
+            send_datagram(r, host, l->to, frame, now_us);
         else
             net_send(r->net, host, bytes_str(r->hosts[l->to].uri), frame, now_us);
     }
-    out->views_n = out->letters_n = 0;
+    out->views_n = out->messages_n = 0;
 }
 
-static void receive(struct rival *r, uint32_t host, struct bytes data, kith_time now_us)
+static void receive_frame(struct rival *r, uint32_t host, struct bytes data, kith_time now_us)
 {
     struct swim_frame frame = {0};
     if (!r->hosts[host].swim)
         return;
     memcpy(&frame, data.data, data.len);
     swim_receive(r->hosts[host].swim, &frame, now_us, &r->out);
-    act(r, host, now_us);
+    apply_output(r, host, now_us);
 }
 
-static void deliver(struct rival *r, const struct sim_item *item)
+static void dispatch_network(struct rival *r, const struct sim_item *item)
 {
     struct net_arrival arrival;
     if (r->options->datagrams)
-        receive(r, item->host, item->data, item->at_us);
+        receive_frame(r, item->host, item->data, item->at_us);
     else if (net_item(r->net, item, &arrival))
-        receive(r, arrival.host, item->data, item->at_us);
+        receive_frame(r, arrival.host, item->data, item->at_us);
 }
 
-static void wake(struct rival *r, const struct sim_item *item)
+static void wake_host(struct rival *r, const struct sim_item *item)
 {
     struct swim *swim = r->hosts[item->host].swim;
     if (!swim)
         return;
     swim_time(swim, item->at_us, &r->out);
-    act(r, item->host, item->at_us);
+    apply_output(r, item->host, item->at_us);
     kith_time next_us = swim_deadline(swim);
-    at(r, SIM_WAKE, item->host, next_us > item->at_us ? next_us : item->at_us + 1, 0);
+    schedule_at(r, SIM_WAKE, item->host, next_us > item->at_us ? next_us : item->at_us + 1, 0);
 }
 
 /* ---- faults ---- */
 
-static void stop(struct rival *r, uint32_t host, bool power, kith_time now_us)
+static void kill_host(struct rival *r, uint32_t host, bool power, kith_time now_us)
 {
     struct host *h = &r->hosts[host];
     if (!h->swim)
@@ -163,7 +165,7 @@ static void stop(struct rival *r, uint32_t host, bool power, kith_time now_us)
     swim_free(h->swim);
     h->swim = NULL;
     r->counts.n[power ? FAULT_POWER : FAULT_KILL]++;
-    measure_runs(r->measure, host, false, now_us);
+    measure_set_running(r->measure, host, false, now_us);
     net_host(r->net, host)->listens = false;
     net_drop_host(r->net, host, power, now_us);
     net_host(r->net, host)->power = !power;
@@ -174,7 +176,7 @@ static void set_paused(struct rival *r, uint32_t host, bool on, kith_time now_us
 {
     struct host *h = &r->hosts[host];
     if (h->paused != on)
-        measure_pauses(r->measure, host, on, now_us);
+        measure_set_paused(r->measure, host, on, now_us);
     r->counts.n[FAULT_PAUSE] += on;
     h->paused = on;
     h->until_us = until_us;
@@ -187,31 +189,32 @@ static void pause_again(struct rival *r, const struct sim_item *item)
     const struct scenario_fault *f = &r->options->scenario->faults[item->a];
     if (item->b != r->pauses)
         return;
-    kith_time goes_on = item->at_us + rng_between(&r->rng, f->min_us, f->max_us);
+    kith_time resume_us = item->at_us + rng_between(&r->rng, f->min_us, f->max_us);
     if (r->hosts[item->host].swim) {
-        set_paused(r, item->host, true, item->at_us, goes_on);
-        at(r, SIM_RESUME, item->host, goes_on, 0);
+        set_paused(r, item->host, true, item->at_us, resume_us);
+        schedule_at(r, SIM_RESUME, item->host, resume_us, 0);
     }
     struct sim_item again = *item;
-    again.at_us = goes_on + rng_between(&r->rng, f->min_us, f->max_us);
+    again.at_us = resume_us + rng_between(&r->rng, f->min_us, f->max_us);
     sim_queue_add(&r->queue, &again);
 }
 
-static void hit(struct rival *r, const struct scenario_fault *f, uint32_t host, kith_time now_us)
+static void apply_host_fault(struct rival *r, const struct scenario_fault *f, uint32_t host,
+                             kith_time now_us)
 {
     struct net_host *h = net_host(r->net, host);
     struct sim_item first = {.kind = SIM_PAUSE, .host = host, .b = r->pauses};
     switch (f->kind) {
     case SCENARIO_KILL:
     case SCENARIO_POWER:
-        stop(r, host, f->kind == SCENARIO_POWER, now_us);
+        kill_host(r, host, f->kind == SCENARIO_POWER, now_us);
         break;
     case SCENARIO_LOSS:
         h->loss_ppm = (uint32_t)f->value;
         break;
-    case SCENARIO_DEAF:
-    case SCENARIO_DUMB:
-        *(f->kind == SCENARIO_DEAF ? &h->deaf : &h->dumb) = true;
+    case SCENARIO_DROP_INBOUND:
+    case SCENARIO_DROP_OUTBOUND:
+        *(f->kind == SCENARIO_DROP_INBOUND ? &h->rx_blocked : &h->tx_blocked) = true;
         break;
     case SCENARIO_PAUSE:
     case SCENARIO_RESUME:
@@ -230,23 +233,23 @@ static void hit(struct rival *r, const struct scenario_fault *f, uint32_t host, 
     }
 }
 
-static void cut(struct rival *r, const bool *who, const bool *to, kith_time now_us)
+static void start_partition(struct rival *r, const bool *who, const bool *to, kith_time now_us)
 {
-    measure_cut(r->measure, now_us);
+    measure_partition(r->measure, now_us);
     for (uint32_t i = 0; i < r->options->peers; i++) {
         for (uint32_t k = 0; k < r->options->peers; k++) {
             if (i == k || !who[i] || !to[k])
                 continue;
-            net_cut(r->net, i, k, true);
-            net_cut(r->net, k, i, true);
+            net_set_partition(r->net, i, k, true);
+            net_set_partition(r->net, k, i, true);
         }
     }
 }
 
-static void play(struct rival *r, const struct scenario_fault *f, kith_time now_us)
+static void run_fault(struct rival *r, const struct scenario_fault *f, kith_time now_us)
 {
     if (f->kind == SCENARIO_HEAL) {
-        measure_heals(r->measure);
+        measure_heal(r->measure);
         net_heal(r->net, now_us);
         r->pauses++;
         measure_mark(r->measure, "heal", now_us);
@@ -254,11 +257,11 @@ static void play(struct rival *r, const struct scenario_fault *f, kith_time now_
     }
     bool *who = script_pick(&r->rng, r->options->peers, &f->who);
     bool *to = script_pick(&r->rng, r->options->peers, &f->to);
-    if (f->kind == SCENARIO_CUT)
-        cut(r, who, to, now_us);
-    for (uint32_t i = 0; f->kind != SCENARIO_CUT && i < r->options->peers; i++) {
+    if (f->kind == SCENARIO_PARTITION)
+        start_partition(r, who, to, now_us);
+    for (uint32_t i = 0; f->kind != SCENARIO_PARTITION && i < r->options->peers; i++) {
         if (who[i])
-            hit(r, f, i, now_us);
+            apply_host_fault(r, f, i, now_us);
     }
     mem_free(who);
     mem_free(to);
@@ -268,7 +271,7 @@ static void play(struct rival *r, const struct scenario_fault *f, kith_time now_
 /* ---- the run ---- */
 
 /* Requeues an item for a paused host until it resumes. Returns true if it did. */
-static bool put_off(struct rival *r, const struct sim_item *item)
+static bool defer_if_paused(struct rival *r, const struct sim_item *item)
 {
     const struct host *h = &r->hosts[item->host];
     if ((item->kind != SIM_WAKE && item->kind != SIM_DELIVER) || !h->paused ||
@@ -280,20 +283,20 @@ static bool put_off(struct rival *r, const struct sim_item *item)
     return true;
 }
 
-static void dispatch(struct rival *r, const struct sim_item *item)
+static void dispatch_item(struct rival *r, const struct sim_item *item)
 {
     switch (item->kind) {
     case SIM_WAKE:
-        wake(r, item);
+        wake_host(r, item);
         break;
     case SIM_DELIVER:
     case SIM_CONNECT:
     case SIM_STALLED:
     case SIM_IDLE:
-        deliver(r, item);
+        dispatch_network(r, item);
         break;
     case SIM_FAULT:
-        play(r, &r->options->scenario->faults[item->a], item->at_us);
+        run_fault(r, &r->options->scenario->faults[item->a], item->at_us);
         break;
     case SIM_PAUSE:
         pause_again(r, item);
@@ -311,18 +314,19 @@ void rival_run(const struct world_options *options, struct world_result *ret)
     struct rival r = {0};
     struct sim_item item = {0};
     bool done = false;
-    setup(&r, options);
+    set_up_run(&r, options);
     while (!done && sim_queue_pop(&r.queue, &item)) {
         done = item.kind == SIM_HEAL;
-        if (!done && !put_off(&r, &item))
-            dispatch(&r, &item);
+        if (!done && !defer_if_paused(&r, &item))
+            dispatch_item(&r, &item);
         mem_free((void *)(uintptr_t)item.data.data);
     }
-    *ret = (struct world_result){.converged = true, .not_asked = true, .virtual_us = item.at_us};
+    *ret = (struct world_result){
+        .converged = true, .converge_skipped = true, .virtual_us = item.at_us};
     ret->steps = r.steps;
     ret->faults = r.counts;
     if (r.unknown)
         ret->violations[ret->violations_n++] = r.unknown;
     measure_finish(r.measure, item.at_us, &ret->measured);
-    teardown(&r);
+    tear_down_run(&r);
 }

@@ -2,10 +2,10 @@
 
 #include "lib/base/mem.h"
 
-#define RELAYS 16
-#define NOBODY UINT32_MAX
+#define RELAYS    16
+#define NO_MEMBER UINT32_MAX
 
-struct other {
+struct member_view {
     enum swim_state state;
     uint32_t incarnation;
     kith_time since_us; /* start of the suspicion */
@@ -13,7 +13,7 @@ struct other {
     uint32_t by[SWIM_CONFIRM + 1];
 };
 
-struct news {
+struct queued_update {
     struct swim_update update;
     uint32_t sent;
 };
@@ -28,23 +28,23 @@ struct swim {
     uint32_t self, members, incarnation;
     bool lifeguard;
     struct rng *rng;
-    struct other *others;
+    struct member_view *others;
     uint32_t *order; /* the probe order */
     uint32_t next;
-    struct news *news;
-    size_t news_n, news_cap;
+    struct queued_update *queue;
+    size_t queue_n, queue_cap;
     uint32_t number;                /* sequence number of the last ping */
     uint32_t target, target_number; /* this period's probe; `target` may be NO_MEMBER */
-    bool answered;
-    uint32_t asked, refused; /* ping-reqs sent, and nacks received */
-    uint32_t health;         /* Lifeguard's local health multiplier; 0 is healthy */
+    bool acked;
+    uint32_t ping_reqs, nacks; /* ping-reqs sent, and nacks received */
+    uint32_t health;           /* Lifeguard's local health multiplier; 0 is healthy */
     kith_time period_us, timeout_us, gossip_us;
     struct relay relays[RELAYS];
 };
 
 void swim_out_deinit(struct swim_out *out)
 {
-    mem_free(out->letters);
+    mem_free(out->messages);
     mem_free(out->views);
     *out = (struct swim_out){0};
 }
@@ -54,12 +54,12 @@ size_t swim_frame_size(const struct swim_frame *f)
     return offsetof(struct swim_frame, updates) + f->updates_n * sizeof(f->updates[0]);
 }
 
-static void shuffle(struct swim *s)
+static void shuffle_order(struct swim *s)
 {
     for (uint32_t i = s->members - 1; i > 0; i--) {
-        uint32_t k = (uint32_t)rng_below(s->rng, i + 1), former = s->order[i];
+        uint32_t k = (uint32_t)rng_below(s->rng, i + 1), swapped = s->order[i];
         s->order[i] = s->order[k];
-        s->order[k] = former;
+        s->order[k] = swapped;
     }
     s->next = 0;
 }
@@ -71,12 +71,12 @@ struct swim *swim_new(uint32_t self, uint32_t members, bool lifeguard, struct rn
     s->members = members;
     s->lifeguard = lifeguard;
     s->rng = rng;
-    s->target = NOBODY;
+    s->target = NO_MEMBER;
     s->others = mem_alloc(members * sizeof(*s->others));
     s->order = mem_alloc(members * sizeof(*s->order));
     for (uint32_t i = 0; i < members; i++)
         s->order[i] = i;
-    shuffle(s);
+    shuffle_order(s);
     s->period_us = (kith_time)rng_below(rng, (uint64_t)SWIM_PERIOD);
     s->gossip_us = (kith_time)rng_below(rng, (uint64_t)SWIM_GOSSIP);
     s->timeout_us = KITH_NEVER;
@@ -87,7 +87,7 @@ void swim_free(struct swim *s)
 {
     mem_free(s->others);
     mem_free(s->order);
-    mem_free(s->news);
+    mem_free(s->queue);
     mem_free(s);
 }
 
@@ -106,53 +106,55 @@ static uint64_t log10_milli(uint64_t n)
     return (((whole << 16) + part) * 30103) / 100 >> 16;
 }
 
-static kith_time scaled(const struct swim *s, kith_time time_us)
+static kith_time scale_by_health(const struct swim *s, kith_time time_us)
 {
     return time_us * (1 + (kith_time)s->health);
 }
 
-static void feel(struct swim *s, int by)
+static void adjust_health(struct swim *s, int by)
 {
     if (!s->lifeguard)
         return;
-    if (by > 0 && s->health < SWIM_HEALTH)
+    if (by > 0 && s->health < SWIM_HEALTH_MAX)
         s->health++;
     else if (by < 0 && s->health > 0)
         s->health--;
 }
 
 /* Returns the suspicion timeout, which shrinks logarithmically with confirmations (Lifeguard, section 3). */
-static kith_time suspicion(const struct swim *s, const struct other *o)
+static kith_time suspicion_timeout(const struct swim *s, const struct member_view *o)
 {
     static const kith_time done_milli[SWIM_CONFIRM + 1] = {0, 631, 1000}; /* log(c + 1) / log 3 */
     uint64_t log = log10_milli(s->members);
-    kith_time least = SWIM_PERIOD * SWIM_SUSPICION / 1000 * (kith_time)(log > 1000 ? log : 1000);
+    kith_time least =
+        SWIM_PERIOD * SWIM_SUSPICION_MULT / 1000 * (kith_time)(log > 1000 ? log : 1000);
     if (!s->lifeguard)
         return least;
-    kith_time more = (SWIM_LONGER - 1) * least;
+    kith_time more = (SWIM_SUSPICION_MAX_MULT - 1) * least;
     return least + more - more / 1000 * done_milli[o->confirmed];
 }
 
 /* ---- dissemination ---- */
 
-static void spread(struct swim *s, const struct swim_update *u)
+static void queue_update(struct swim *s, const struct swim_update *u)
 {
-    struct news *place = NULL;
-    for (size_t i = 0; i < s->news_n && !place; i++) {
-        if (s->news[i].update.member == u->member)
-            place = &s->news[i]; /* supersedes the older update about this member */
+    struct queued_update *entry = NULL;
+    for (size_t i = 0; i < s->queue_n && !entry; i++) {
+        if (s->queue[i].update.member == u->member)
+            entry = &s->queue[i]; /* supersedes the older update about this member */
     }
-    if (!place) {
-        if (s->news_n == s->news_cap) {
-            s->news_cap = s->news_cap ? 2 * s->news_cap : 16;
-            s->news = mem_grow(s->news, s->news_cap, sizeof(*s->news));
+    if (!entry) {
+        if (s->queue_n == s->queue_cap) {
+            s->queue_cap = s->queue_cap ? 2 * s->queue_cap : 16;
+            s->queue = mem_grow(s->queue, s->queue_cap, sizeof(*s->queue));
         }
-        place = &s->news[s->news_n++];
+        entry = &s->queue[s->queue_n++];
     }
-    *place = (struct news){.update = *u};
+    *entry = (struct queued_update){.update = *u};
 }
 
-static void see(struct swim_out *ret, uint32_t member, uint32_t incarnation, bool alive)
+static void emit_view_change(struct swim_out *ret, uint32_t member, uint32_t incarnation,
+                             bool alive)
 {
     if (ret->views_n == ret->views_cap) {
         ret->views_cap = ret->views_cap ? 2 * ret->views_cap : 16;
@@ -162,18 +164,18 @@ static void see(struct swim_out *ret, uint32_t member, uint32_t incarnation, boo
         (struct swim_view){.member = member, .incarnation = incarnation, .alive = alive};
 }
 
-static void refute(struct swim *s, uint32_t incarnation)
+static void refute_suspicion(struct swim *s, uint32_t incarnation)
 {
     if (incarnation < s->incarnation)
         return;
     s->incarnation = incarnation + 1;
-    feel(s, +1);
+    adjust_health(s, +1);
     struct swim_update u = {
         .member = s->self, .incarnation = s->incarnation, .state = SWIM_ALIVE, .by = s->self};
-    spread(s, &u);
+    queue_update(s, &u);
 }
 
-static void confirm(struct swim *s, struct other *o, const struct swim_update *u)
+static void confirm_suspicion(struct swim *s, struct member_view *o, const struct swim_update *u)
 {
     for (uint32_t i = 0; i <= o->confirmed; i++) {
         if (o->by[i] == u->by)
@@ -182,34 +184,34 @@ static void confirm(struct swim *s, struct other *o, const struct swim_update *u
     if (!s->lifeguard || o->confirmed == SWIM_CONFIRM)
         return;
     o->by[++o->confirmed] = u->by;
-    spread(s, u);
+    queue_update(s, u);
 }
 
-static void take_suspect(struct swim *s, struct other *o, const struct swim_update *u,
-                         kith_time now_us)
+static void apply_suspect(struct swim *s, struct member_view *o, const struct swim_update *u,
+                          kith_time now_us)
 {
     if (u->incarnation < o->incarnation || o->state == SWIM_DEAD)
         return;
     if (o->state == SWIM_SUSPECT && u->incarnation == o->incarnation) {
-        confirm(s, o, u);
+        confirm_suspicion(s, o, u);
         return;
     }
-    *o = (struct other){
+    *o = (struct member_view){
         .state = SWIM_SUSPECT, .incarnation = u->incarnation, .since_us = now_us, .by = {u->by}};
-    spread(s, u);
+    queue_update(s, u);
 }
 
-static void take(struct swim *s, const struct swim_update *u, kith_time now_us,
-                 struct swim_out *ret)
+static void apply_update(struct swim *s, const struct swim_update *u, kith_time now_us,
+                         struct swim_out *ret)
 {
-    struct other *o = &s->others[u->member];
+    struct member_view *o = &s->others[u->member];
     if (u->member == s->self) {
         if (u->state != SWIM_ALIVE)
-            refute(s, u->incarnation);
+            refute_suspicion(s, u->incarnation);
         return;
     }
     if (u->state == SWIM_SUSPECT) {
-        take_suspect(s, o, u, now_us);
+        apply_suspect(s, o, u, now_us);
         return;
     }
     bool dies = u->state == SWIM_DEAD;
@@ -217,81 +219,81 @@ static void take(struct swim *s, const struct swim_update *u, kith_time now_us,
              : u->incarnation <= o->incarnation)
         return;
     if (dies || o->state == SWIM_DEAD)
-        see(ret, u->member, u->incarnation, !dies);
-    *o = (struct other){.state = (enum swim_state)u->state, .incarnation = u->incarnation};
-    spread(s, u);
+        emit_view_change(ret, u->member, u->incarnation, !dies);
+    *o = (struct member_view){.state = (enum swim_state)u->state, .incarnation = u->incarnation};
+    queue_update(s, u);
 }
 
-static void expire(struct swim *s, kith_time now_us, struct swim_out *ret)
+static void expire_suspicions(struct swim *s, kith_time now_us, struct swim_out *ret)
 {
     for (uint32_t i = 0; i < s->members; i++) {
-        const struct other *o = &s->others[i];
-        if (o->state != SWIM_SUSPECT || now_us - o->since_us < suspicion(s, o))
+        const struct member_view *o = &s->others[i];
+        if (o->state != SWIM_SUSPECT || now_us - o->since_us < suspicion_timeout(s, o))
             continue;
         struct swim_update dead = {
             .member = i, .incarnation = o->incarnation, .by = s->self, .state = SWIM_DEAD};
-        take(s, &dead, now_us, ret);
+        apply_update(s, &dead, now_us, ret);
     }
 }
 
 /* ---- frames ---- */
 
 /* Piggybacks the least often sent updates on the frame. */
-static void pack_news(struct swim *s, struct swim_frame *f)
+static void piggyback_updates(struct swim *s, struct swim_frame *f)
 {
-    uint64_t most = (SWIM_REPEAT * log10_milli(s->members + 1) + 999) / 1000;
-    for (uint32_t sent = 0; sent < most && f->updates_n < SWIM_UPDATES; sent++) {
-        for (size_t i = 0; i < s->news_n && f->updates_n < SWIM_UPDATES; i++) {
-            if (s->news[i].sent == sent)
-                f->updates[f->updates_n++] = s->news[i].update;
+    uint64_t limit = (SWIM_RETRANSMIT_MULT * log10_milli(s->members + 1) + 999) / 1000;
+    for (uint32_t sent = 0; sent < limit && f->updates_n < SWIM_UPDATES; sent++) {
+        for (size_t i = 0; i < s->queue_n && f->updates_n < SWIM_UPDATES; i++) {
+            if (s->queue[i].sent == sent)
+                f->updates[f->updates_n++] = s->queue[i].update;
         }
     }
     for (uint32_t k = 0; k < f->updates_n; k++) {
-        for (size_t i = 0; i < s->news_n; i++)
-            s->news[i].sent += s->news[i].update.member == f->updates[k].member;
+        for (size_t i = 0; i < s->queue_n; i++)
+            s->queue[i].sent += s->queue[i].update.member == f->updates[k].member;
     }
-    for (size_t i = 0; i < s->news_n;) {
-        if (s->news[i].sent >= most)
-            s->news[i] = s->news[--s->news_n];
+    for (size_t i = 0; i < s->queue_n;) {
+        if (s->queue[i].sent >= limit)
+            s->queue[i] = s->queue[--s->queue_n];
         else
             i++;
     }
 }
 
-static void post(struct swim *s, struct swim_out *ret, uint32_t to, struct swim_frame f)
+static void send_frame(struct swim *s, struct swim_out *ret, uint32_t to, struct swim_frame f)
 {
     f.from = s->self;
-    pack_news(s, &f);
-    if (ret->letters_n == ret->letters_cap) {
-        ret->letters_cap = ret->letters_cap ? 2 * ret->letters_cap : 16;
-        ret->letters = mem_grow(ret->letters, ret->letters_cap, sizeof(*ret->letters));
+    piggyback_updates(s, &f);
+    if (ret->messages_n == ret->messages_cap) {
+        ret->messages_cap = ret->messages_cap ? 2 * ret->messages_cap : 16;
+        ret->messages = mem_grow(ret->messages, ret->messages_cap, sizeof(*ret->messages));
     }
-    ret->letters[ret->letters_n++] = (struct swim_letter){.to = to, .frame = f};
+    ret->messages[ret->messages_n++] = (struct swim_message){.to = to, .frame = f};
 }
 
-static void ping(struct swim *s, struct swim_out *ret, uint32_t to, uint32_t number)
+static void send_ping(struct swim *s, struct swim_out *ret, uint32_t to, uint32_t number)
 {
-    const struct other *o = &s->others[to];
+    const struct member_view *o = &s->others[to];
     struct swim_frame f = {.kind = SWIM_PING, .number = number};
     if (s->lifeguard && o->state == SWIM_SUSPECT)
         f.updates[f.updates_n++] = (struct swim_update){
             .member = to, .incarnation = o->incarnation, .by = o->by[0], .state = SWIM_SUSPECT};
-    post(s, ret, to, f);
+    send_frame(s, ret, to, f);
 }
 
 /* Picks a random member that is not dead, other than this one and `except`. Returns NO_MEMBER after 20 failed picks. */
-static uint32_t draw(struct swim *s, uint32_t but)
+static uint32_t pick_member(struct swim *s, uint32_t except)
 {
     for (int i = 0; i < 20; i++) {
         uint32_t m = (uint32_t)rng_below(s->rng, s->members);
-        if (m != s->self && m != but && s->others[m].state != SWIM_DEAD)
+        if (m != s->self && m != except && s->others[m].state != SWIM_DEAD)
             return m;
     }
-    return NOBODY;
+    return NO_MEMBER;
 }
 
-static void ping_for(struct swim *s, const struct swim_frame *f, kith_time now_us,
-                     struct swim_out *ret)
+static void handle_ping_req(struct swim *s, const struct swim_frame *f, kith_time now_us,
+                            struct swim_out *ret)
 {
     for (int i = 0; i < RELAYS; i++) {
         struct relay *r = &s->relays[i];
@@ -299,20 +301,21 @@ static void ping_for(struct swim *s, const struct swim_frame *f, kith_time now_u
             continue;
         *r = (struct relay){.number = ++s->number, .origin = f->from, .origin_number = f->number};
         r->until_us = now_us + SWIM_TIMEOUT / 5 * 4;
-        ping(s, ret, f->about, r->number);
+        send_ping(s, ret, f->target, r->number);
         return;
     }
 }
 
-static void answered(struct swim *s, const struct swim_frame *f, struct swim_out *ret)
+static void handle_ack(struct swim *s, const struct swim_frame *f, struct swim_out *ret)
 {
-    if (s->target != NOBODY && f->number == s->target_number)
-        s->answered = true;
+    if (s->target != NO_MEMBER && f->number == s->target_number)
+        s->acked = true;
     for (int i = 0; i < RELAYS; i++) {
         struct relay *r = &s->relays[i];
         if (r->until_us == 0 || r->number != f->number)
             continue;
-        post(s, ret, r->origin, (struct swim_frame){.kind = SWIM_ACK, .number = r->origin_number});
+        send_frame(s, ret, r->origin,
+                   (struct swim_frame){.kind = SWIM_ACK, .number = r->origin_number});
         r->until_us = 0;
     }
 }
@@ -321,21 +324,21 @@ void swim_receive(struct swim *s, const struct swim_frame *f, kith_time now_us,
                   struct swim_out *ret)
 {
     for (uint32_t i = 0; i < f->updates_n; i++)
-        take(s, &f->updates[i], now_us, ret);
+        apply_update(s, &f->updates[i], now_us, ret);
     switch ((enum swim_kind)f->kind) {
     case SWIM_PING:
-        post(s, ret, f->from, (struct swim_frame){.kind = SWIM_ACK, .number = f->number});
+        send_frame(s, ret, f->from, (struct swim_frame){.kind = SWIM_ACK, .number = f->number});
         break;
-    case SWIM_PING_FOR:
-        ping_for(s, f, now_us, ret);
+    case SWIM_PING_REQ:
+        handle_ping_req(s, f, now_us, ret);
         break;
     case SWIM_ACK:
-        answered(s, f, ret);
+        handle_ack(s, f, ret);
         break;
     case SWIM_NACK:
-        s->refused += s->target != NOBODY && f->number == s->target_number;
+        s->nacks += s->target != NO_MEMBER && f->number == s->target_number;
         break;
-    case SWIM_NEWS:
+    case SWIM_UPDATES_ONLY:
         break;
     }
 }
@@ -344,73 +347,73 @@ void swim_receive(struct swim *s, const struct swim_frame *f, kith_time now_us,
 
 static void end_period(struct swim *s, kith_time now_us, struct swim_out *ret)
 {
-    if (s->target == NOBODY)
+    if (s->target == NO_MEMBER)
         return;
-    if (s->answered) {
-        feel(s, -1);
+    if (s->acked) {
+        adjust_health(s, -1);
         return;
     }
-    if (s->asked == 0 || s->refused < s->asked)
-        feel(s, +1); /* missing nacks suggest a local problem */
+    if (s->ping_reqs == 0 || s->nacks < s->ping_reqs)
+        adjust_health(s, +1); /* missing nacks suggest a local problem */
     struct swim_update u = {.member = s->target,
                             .incarnation = s->others[s->target].incarnation,
                             .by = s->self,
                             .state = SWIM_SUSPECT};
-    take(s, &u, now_us, ret);
+    apply_update(s, &u, now_us, ret);
 }
 
 static void begin_period(struct swim *s, kith_time now_us, struct swim_out *ret)
 {
-    s->target = NOBODY;
-    for (uint32_t i = 0; i < s->members && s->target == NOBODY; i++) {
+    s->target = NO_MEMBER;
+    for (uint32_t i = 0; i < s->members && s->target == NO_MEMBER; i++) {
         if (s->next == s->members)
-            shuffle(s);
+            shuffle_order(s);
         uint32_t m = s->order[s->next++];
         if (m != s->self && s->others[m].state != SWIM_DEAD)
             s->target = m;
     }
-    s->period_us = now_us + scaled(s, SWIM_PERIOD);
+    s->period_us = now_us + scale_by_health(s, SWIM_PERIOD);
     s->timeout_us = KITH_NEVER;
-    if (s->target == NOBODY)
+    if (s->target == NO_MEMBER)
         return;
-    s->answered = false;
-    s->asked = s->refused = 0;
-    s->timeout_us = now_us + scaled(s, SWIM_TIMEOUT);
+    s->acked = false;
+    s->ping_reqs = s->nacks = 0;
+    s->timeout_us = now_us + scale_by_health(s, SWIM_TIMEOUT);
     s->target_number = ++s->number;
-    ping(s, ret, s->target, s->target_number);
+    send_ping(s, ret, s->target, s->target_number);
 }
 
-static void ask_others(struct swim *s, struct swim_out *ret)
+static void send_ping_reqs(struct swim *s, struct swim_out *ret)
 {
     s->timeout_us = KITH_NEVER;
-    for (int i = 0; i < SWIM_INDIRECT && !s->answered; i++) {
-        uint32_t m = draw(s, s->target);
-        if (m == NOBODY)
+    for (int i = 0; i < SWIM_INDIRECT && !s->acked; i++) {
+        uint32_t m = pick_member(s, s->target);
+        if (m == NO_MEMBER)
             return;
-        s->asked++;
-        post(s, ret, m,
-             (struct swim_frame){
-                 .kind = SWIM_PING_FOR, .about = s->target, .number = s->target_number});
+        s->ping_reqs++;
+        send_frame(s, ret, m,
+                   (struct swim_frame){
+                       .kind = SWIM_PING_REQ, .target = s->target, .number = s->target_number});
     }
 }
 
-static void gossip(struct swim *s, kith_time now_us, struct swim_out *ret)
+static void gossip_tick(struct swim *s, kith_time now_us, struct swim_out *ret)
 {
     s->gossip_us = now_us + SWIM_GOSSIP;
-    expire(s, now_us, ret);
+    expire_suspicions(s, now_us, ret);
     for (int i = 0; i < RELAYS; i++) {
         struct relay *r = &s->relays[i];
         if (r->until_us == 0 || now_us < r->until_us)
             continue;
         if (s->lifeguard)
-            post(s, ret, r->origin,
-                 (struct swim_frame){.kind = SWIM_NACK, .number = r->origin_number});
+            send_frame(s, ret, r->origin,
+                       (struct swim_frame){.kind = SWIM_NACK, .number = r->origin_number});
         r->until_us = 0;
     }
-    for (int i = 0; i < SWIM_GOSSIP_TO && s->news_n > 0; i++) {
-        uint32_t m = draw(s, s->self);
-        if (m != NOBODY)
-            post(s, ret, m, (struct swim_frame){.kind = SWIM_NEWS});
+    for (int i = 0; i < SWIM_GOSSIP_FANOUT && s->queue_n > 0; i++) {
+        uint32_t m = pick_member(s, s->self);
+        if (m != NO_MEMBER)
+            send_frame(s, ret, m, (struct swim_frame){.kind = SWIM_UPDATES_ONLY});
     }
 }
 
@@ -421,9 +424,9 @@ void swim_time(struct swim *s, kith_time now_us, struct swim_out *ret)
         begin_period(s, now_us, ret);
     }
     if (now_us >= s->timeout_us)
-        ask_others(s, ret);
+        send_ping_reqs(s, ret);
     if (now_us >= s->gossip_us)
-        gossip(s, now_us, ret);
+        gossip_tick(s, now_us, ret);
 }
 
 kith_time swim_deadline(const struct swim *s)

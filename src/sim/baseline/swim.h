@@ -26,21 +26,21 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#define SWIM_PERIOD    KITH_SEC
-#define SWIM_TIMEOUT   (500 * KITH_MS)
-#define SWIM_INDIRECT  3
-#define SWIM_GOSSIP    (200 * KITH_MS)
-#define SWIM_GOSSIP_TO 3
-#define SWIM_SUSPICION 4 /* the suspicion timeout is this times log10(members) periods */
-#define SWIM_LONGER    6 /* Lifeguard: factor on the timeout of an unconfirmed suspicion */
-#define SWIM_CONFIRM   2
-#define SWIM_HEALTH    8 /* cap of Lifeguard's local health multiplier */
-#define SWIM_REPEAT    4 /* an update is sent this times log10(members) times */
+#define SWIM_PERIOD             KITH_SEC
+#define SWIM_TIMEOUT            (500 * KITH_MS)
+#define SWIM_INDIRECT           3
+#define SWIM_GOSSIP             (200 * KITH_MS)
+#define SWIM_GOSSIP_FANOUT      3
+#define SWIM_SUSPICION_MULT     4 /* the suspicion timeout is this times log10(members) periods */
+#define SWIM_SUSPICION_MAX_MULT 6 /* Lifeguard: factor on the timeout of an unconfirmed suspicion */
+#define SWIM_CONFIRM            2
+#define SWIM_HEALTH_MAX         8 /* cap of Lifeguard's local health multiplier */
+#define SWIM_RETRANSMIT_MULT    4 /* an update is sent this times log10(members) times */
 /* The number of memberlist messages that fit in a 1,400-byte datagram. */
 #define SWIM_UPDATES 16
 
 enum swim_state { SWIM_ALIVE, SWIM_SUSPECT, SWIM_DEAD };
-enum swim_kind { SWIM_PING, SWIM_PING_FOR, SWIM_ACK, SWIM_NACK, SWIM_NEWS };
+enum swim_kind { SWIM_PING, SWIM_PING_REQ, SWIM_ACK, SWIM_NACK, SWIM_UPDATES_ONLY };
 
 struct swim_update {
     uint32_t member, incarnation;
@@ -50,7 +50,7 @@ struct swim_update {
 
 struct swim_frame {
     uint32_t kind, from;
-    uint32_t about; /* target of a SWIM_PING_REQ */
+    uint32_t target; /* target of a SWIM_PING_REQ */
     uint32_t number;
     uint32_t updates_n;
     struct swim_update updates[SWIM_UPDATES];
@@ -58,11 +58,11 @@ struct swim_frame {
 
 /* The output of a step. The caller resets the counts. */
 struct swim_out {
-    struct swim_letter {
+    struct swim_message {
         uint32_t to;
         struct swim_frame frame;
-    } * letters;
-    size_t letters_n, letters_cap;
+    } * messages;
+    size_t messages_n, messages_cap;
     struct swim_view {
         uint32_t member, incarnation;
         bool alive;

@@ -15,7 +15,7 @@
 #define RTT_MAX_MS 10000.0
 
 /* Appends the output of gzip -dc. Returns false on failure. */
-static bool unpack(const char *path, struct buf *ret)
+static bool gunzip_file(const char *path, struct buf *ret)
 {
     struct spawn_plan plan = {.argv = (const char *const[]){"gzip", "-dc", "--", path, NULL},
                               .fds = {SPAWN_INHERIT, SPAWN_PIPE},
@@ -45,7 +45,7 @@ static bool read_table(struct sim_latency *ret, const char *text)
         ret->rtt_us[i] = (uint32_t)(ms * 1000);
         text = end;
     }
-    ret->map = (struct net_map){.rtt_us = ret->rtt_us, .places = (uint32_t)n};
+    ret->map = (struct net_map){.rtt_us = ret->rtt_us, .locations = (uint32_t)n};
     return true;
 }
 
@@ -57,7 +57,7 @@ int sim_latency_load(struct sim_latency *ret, const char *data_directory)
     int rc = 1;
     if (access(buf_cstr(&path), R_OK) != 0)
         fprintf(stderr, "kith-sim: skipped: no %s (set KITH_DATA)\n", buf_cstr(&path));
-    else if (!unpack(buf_cstr(&path), &text) || !read_table(ret, buf_cstr(&text)))
+    else if (!gunzip_file(buf_cstr(&path), &text) || !read_table(ret, buf_cstr(&text)))
         fprintf(stderr, "kith-sim: %s is not a table of round trips\n", buf_cstr(&path));
     else
         rc = 0;

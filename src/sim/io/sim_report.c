@@ -6,9 +6,9 @@
 #include <stdio.h>
 #include <string.h>
 
-static bool good(const struct sim_report *r)
+static bool has_passed(const struct sim_report *r)
 {
-    return (r->result->converged || r->result->not_asked) && r->result->violations_n == 0 &&
+    return (r->result->converged || r->result->converge_skipped) && r->result->violations_n == 0 &&
            r->same;
 }
 
@@ -22,7 +22,7 @@ static void print_command(const struct sim_report *r, FILE *out)
         fputs(" --calm", out);
     if (r->options->faults == PLAN_CRASHES)
         fputs(" --crashes", out);
-    if (r->options->faults == PLAN_CUTS)
+    if (r->options->faults == PLAN_PARTITIONS)
         fputs(" --cuts", out);
     if (r->options->faults == PLAN_CHURN)
         fputs(" --churn", out);
@@ -52,11 +52,12 @@ static void print_measured(const struct measure_result *m)
                row->unit, (unsigned long long)row->n, (unsigned long long)row->missing, row->mean,
                row->p50, row->p99, row->p999, row->max);
     }
-    for (size_t i = 0; i < m->wrong_n; i++)
+    for (size_t i = 0; i < m->false_verdicts_n; i++)
         printf("  false: peer %u called dead by %u at %.3f s, %.3f s after it went on, held by %u "
                "others\n",
-               m->wrong[i].subject, m->wrong[i].writer, (double)m->wrong[i].at_us / 1e6,
-               (double)m->wrong[i].resumed_us / 1e6, m->wrong[i].holders);
+               m->false_verdicts[i].subject, m->false_verdicts[i].writer,
+               (double)m->false_verdicts[i].at_us / 1e6,
+               (double)m->false_verdicts[i].resumed_us / 1e6, m->false_verdicts[i].holders);
 }
 
 static void print_text(const struct sim_report *r)
@@ -64,22 +65,22 @@ static void print_text(const struct sim_report *r)
     const struct world_result *w = r->result;
     printf("seed %llu: %s, %u peers, %.1f s virtual, %llu steps, %llu of %llu commands "
            "acknowledged, %s",
-           (unsigned long long)r->options->seed, good(r) ? "good" : "BAD", r->options->peers,
+           (unsigned long long)r->options->seed, has_passed(r) ? "good" : "BAD", r->options->peers,
            (double)w->virtual_us / 1e6, (unsigned long long)w->steps,
            (unsigned long long)w->acknowledged, (unsigned long long)w->requests,
-           w->not_asked   ? "not to converge"
-           : w->converged ? "converged in "
-                          : "converged NOT");
-    if (w->converged && !w->not_asked)
+           w->converge_skipped ? "not to converge"
+           : w->converged      ? "converged in "
+                               : "converged NOT");
+    if (w->converged && !w->converge_skipped)
         printf("%.1f s", (double)w->converged_us / 1e6);
     printf(", trace %016llx\n", (unsigned long long)w->hash);
     if (r->measures)
         print_measured(&w->measured);
-    if (good(r))
+    if (has_passed(r))
         return;
     for (size_t i = 0; i < w->violations_n; i++)
         printf("  violated: %s\n", w->violations[i]);
-    if (!w->converged && !w->not_asked)
+    if (!w->converged && !w->converge_skipped)
         printf("  not converged: %s\n", w->why);
     if (!r->same)
         printf("  the second run of the same seed diverged\n");
@@ -110,13 +111,13 @@ static void print_rows(const struct measure_result *m)
     }
 }
 
-static void print_false(const struct measure_result *m)
+static void print_false_verdicts(const struct measure_result *m)
 {
-    for (size_t i = 0; i < m->wrong_n; i++)
+    for (size_t i = 0; i < m->false_verdicts_n; i++)
         printf("%s{\"subject\":%u,\"writer\":%u,\"at_s\":%.3f,\"resumed_s\":%.3f,\"holders\":%u}",
-               i > 0 ? "," : "", m->wrong[i].subject, m->wrong[i].writer,
-               (double)m->wrong[i].at_us / 1e6, (double)m->wrong[i].resumed_us / 1e6,
-               m->wrong[i].holders);
+               i > 0 ? "," : "", m->false_verdicts[i].subject, m->false_verdicts[i].writer,
+               (double)m->false_verdicts[i].at_us / 1e6,
+               (double)m->false_verdicts[i].resumed_us / 1e6, m->false_verdicts[i].holders);
 }
 
 static void print_json(const struct sim_report *r)
@@ -144,7 +145,7 @@ static void print_json(const struct sim_report *r)
     printf(",\"race\":{\"counted\":%llu,\"locked\":%llu,\"told_false\":%llu,\"refused\":%llu,"
            "\"unknown\":%llu,\"p50_us\":%lld,\"p99_us\":%lld}",
            (unsigned long long)w->race.counted, (unsigned long long)w->race.locked,
-           (unsigned long long)w->race.told_false, (unsigned long long)w->race.refused,
+           (unsigned long long)w->race.conflicts, (unsigned long long)w->race.refused,
            (unsigned long long)w->race.unknown, (long long)w->race.p50_us,
            (long long)w->race.p99_us);
     printf(",\"same\":%s,\"trace_hash\":\"%016llx\",\"faults\":{", r->same ? "true" : "false",
@@ -158,7 +159,7 @@ static void print_json(const struct sim_report *r)
            (double)w->heap_bytes / r->options->peers);
     print_rows(&w->measured);
     printf("},\"false\":[");
-    print_false(&w->measured);
+    print_false_verdicts(&w->measured);
     printf("]}\n");
 }
 
@@ -168,5 +169,5 @@ bool sim_report_print(const struct sim_report *r, bool json)
         print_json(r);
     else
         print_text(r);
-    return good(r);
+    return has_passed(r);
 }

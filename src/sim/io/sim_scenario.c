@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-static int complain(struct spec_errors *errors)
+static int print_errors(struct spec_errors *errors)
 {
     struct buf text = {0};
     spec_errors_print(errors, &text);
@@ -16,11 +16,11 @@ static int complain(struct spec_errors *errors)
 }
 
 /* Resolves a service file's path relative to the scenario file. */
-static char *beside(struct arena *mem, const char *path, struct bytes file)
+static char *resolve_path(struct arena *mem, const char *path, struct bytes file)
 {
     const char *slash = strrchr(path, '/');
-    int folder = slash && file.len > 0 && file.data[0] != '/' ? (int)(slash - path + 1) : 0;
-    return arena_printf(mem, "%.*s%.*s", folder, path, (int)file.len, (const char *)file.data);
+    int dir_len = slash && file.len > 0 && file.data[0] != '/' ? (int)(slash - path + 1) : 0;
+    return arena_printf(mem, "%.*s%.*s", dir_len, path, (int)file.len, (const char *)file.data);
 }
 
 static int load_services(struct sim_scenario *s, const char *path, struct world_apply *ret)
@@ -32,7 +32,7 @@ static int load_services(struct sim_scenario *s, const char *path, struct world_
     if (rc == 0)
         rc = service_file_read(&file, arena_bytes(&s->mem, buf_bytes(&text)), &s->mem, &errors);
     if (rc != 0)
-        rc = complain(&errors);
+        rc = print_errors(&errors);
     else
         *ret =
             (struct world_apply){.at_us = ret->at_us, .specs = file.specs, .specs_n = file.count};
@@ -48,12 +48,13 @@ int sim_scenario_load(struct sim_scenario *s, const char *path)
     if (rc == 0)
         rc = scenario_read(&s->scenario, arena_bytes(&s->mem, buf_bytes(&text)), &s->mem, &errors);
     if (rc != 0)
-        rc = complain(&errors);
+        rc = print_errors(&errors);
     buf_deinit(&text);
     s->applies = arena_array(&s->mem, s->scenario.applies_n + 1, sizeof(*s->applies));
     for (uint32_t i = 0; rc == 0 && i < s->scenario.applies_n; i++) {
         s->applies[i].at_us = s->scenario.applies[i].at_us;
-        rc = load_services(s, beside(&s->mem, path, s->scenario.applies[i].file), &s->applies[i]);
+        rc = load_services(s, resolve_path(&s->mem, path, s->scenario.applies[i].file),
+                           &s->applies[i]);
     }
     s->loaded = rc == 0;
     return rc;

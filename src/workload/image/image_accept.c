@@ -14,9 +14,9 @@
 
 #define MEDIA_TYPE "application/vnd.oci.image."
 
-struct accepting {
+struct push_state {
     struct fetch *fetch;
-    int (*bring)(struct fetch *f);
+    int (*fetch_fn)(struct fetch *f);
     struct push_order order;
     struct image_description image;
     struct push_result result;
@@ -60,7 +60,7 @@ int image_accept_write_layout(struct fetch *f)
 
     buf_deinit(&text);
     if (!complete) {
-        fetch_say("a layer of %s was damaged or removed on the host: try again", f->what);
+        fetch_report("a layer of %s was damaged or removed on the host: try again", f->label);
         return FETCH_HOST;
     }
     if (rundir_write(blobs, config, f->push->config, /* sync= */ false) != 0 ||
@@ -71,7 +71,7 @@ int image_accept_write_layout(struct fetch *f)
 
 /* ---- the layers ---- */
 
-static int take_uploads(struct accepting *a)
+static int import_uploads(struct push_state *a)
 {
     struct fetch *f = a->fetch;
 
@@ -79,12 +79,12 @@ static int take_uploads(struct accepting *a)
         const struct uploaded_layer *sent = &a->order.request.layers[i];
 
         if (!blob_digest_ok(sent->blob) || !blob_digest_ok(sent->diff_id)) {
-            fetch_say("an uploaded layer has no SHA-256 digest");
-            return FETCH_WRONG;
+            fetch_report("an uploaded layer has no SHA-256 digest");
+            return FETCH_INVALID;
         }
         int rc =
-            image_blobs_take_upload(f, &(struct image_layer){arena_str(&f->mem, sent->blob),
-                                                             arena_str(&f->mem, sent->diff_id)});
+            image_blobs_import_upload(f, &(struct image_layer){arena_str(&f->mem, sent->blob),
+                                                               arena_str(&f->mem, sent->diff_id)});
 
         if (rc == IMAGE_BLOBS_DAMAGED)
             a->result.damaged = true;
@@ -95,7 +95,7 @@ static int take_uploads(struct accepting *a)
 }
 
 /* A client repeats a push if other hosts could not copy the image. Only then is it worth reading all its blobs. */
-static void verify_if_present(struct accepting *a)
+static void verify_if_present(struct push_state *a)
 {
     struct fetch *f = a->fetch;
     struct image present;
@@ -121,7 +121,7 @@ static bool is_repeated(const struct image_description *image, uint32_t position
     return false;
 }
 
-static void list_missing(struct accepting *a)
+static void list_missing(struct push_state *a)
 {
     uint32_t *missing = arena_array(&a->fetch->mem, a->image.layers_n + 1, sizeof(*missing));
     uint64_t bytes;
@@ -135,23 +135,23 @@ static void list_missing(struct accepting *a)
 }
 
 /* Hosts are usually closer to each other than to the client. If this fails, the client sends more. */
-static void copy_previous(struct accepting *a)
+static void copy_previous(struct push_state *a)
 {
     const struct fetch *f = a->fetch;
     struct fetch previous = {.store = f->store,
                              .reference = a->order.previous,
-                             .what = "the previous image",
-                             .able = f->able,
-                             .most_bytes = f->most_bytes};
+                             .label = "the previous image",
+                             .purpose = f->purpose,
+                             .max_bytes = f->max_bytes};
 
-    (void)a->bring(&previous);
+    (void)a->fetch_fn(&previous);
     arena_deinit(&previous.mem);
     list_missing(a);
 }
 
 /* ---- the image ---- */
 
-static int read_order(struct accepting *a, int file)
+static int read_order(struct push_state *a, int file)
 {
     struct fetch *f = a->fetch;
     struct buf input = {0}, why = {0};
@@ -162,19 +162,19 @@ static int read_order(struct accepting *a, int file)
         image_description_read(&a->image, a->order.request.config, &f->mem, &why);
 
     if (!ok)
-        fetch_say("%s", why.len ? buf_cstr(&why) : "the request is invalid");
+        fetch_report("%s", why.len ? buf_cstr(&why) : "the request is invalid");
     buf_deinit(&input);
     buf_deinit(&why);
-    return ok ? FETCH_DONE : FETCH_WRONG;
+    return ok ? FETCH_DONE : FETCH_INVALID;
 }
 
-static int check_host(const struct accepting *a)
+static int check_host(const struct push_state *a)
 {
     if (geteuid() != 0)
-        fetch_say(
+        fetch_report(
             "this host cannot store images, because its kithd does not run as root: use another host with -a");
     else if (!architecture_runs_here(a->image.architecture))
-        fetch_say(
+        fetch_report(
             "the image is built for %s, which is not this host's CPU architecture: build it for the host's, or "
             "use a host with %s with -a",
             a->image.architecture, a->image.architecture);
@@ -183,12 +183,12 @@ static int check_host(const struct accepting *a)
     return FETCH_HOST;
 }
 
-static int store(struct accepting *a)
+static int store_image(struct push_state *a)
 {
     struct fetch *f = a->fetch;
 
     f->push = &a->image;
-    int rc = a->bring(f);
+    int rc = a->fetch_fn(f);
 
     for (uint32_t i = 0; i < a->order.request.layers_n; i++)
         image_blobs_drop_upload(f, arena_str(&f->mem, a->order.request.layers[i].blob));
@@ -200,7 +200,7 @@ static int store(struct accepting *a)
     return rc;
 }
 
-static int answer(const struct accepting *a, int file)
+static int write_result(const struct push_state *a, int file)
 {
     struct buf out = {0};
 
@@ -215,18 +215,18 @@ static int answer(const struct accepting *a, int file)
 
 int image_accept(struct fetch *f, int file, int (*fetch)(struct fetch *f))
 {
-    struct accepting a = {.fetch = f, .bring = fetch, .result.max_bytes = f->most_bytes};
+    struct push_state a = {.fetch = f, .fetch_fn = fetch, .result.max_bytes = f->max_bytes};
     int rc = read_order(&a, file);
 
     if (rc != FETCH_DONE)
         return rc;
-    f->what = "the image";
+    f->label = "the image";
     f->reference = bytes_str(arena_printf(&f->mem, BYTES_FMT "@" BYTES_FMT,
                                           BYTES_ARG(a.order.request.reference),
                                           BYTES_ARG(a.image.facts.digest)));
     rc = check_host(&a);
     if (rc == FETCH_DONE)
-        rc = take_uploads(&a);
+        rc = import_uploads(&a);
     if (rc != FETCH_DONE)
         return rc;
     verify_if_present(&a);
@@ -234,6 +234,6 @@ int image_accept(struct fetch *f, int file, int (*fetch)(struct fetch *f))
     if (a.result.missing_n && a.order.previous.len && !a.order.request.layers_n)
         copy_previous(&a);
     if (!a.result.missing_n)
-        rc = store(&a);
-    return rc == FETCH_DONE ? answer(&a, file) : rc;
+        rc = store_image(&a);
+    return rc == FETCH_DONE ? write_result(&a, file) : rc;
 }

@@ -21,7 +21,7 @@
 /* ---- names ---- */
 
 /* A reference has the form artifact:CHECKSUM:URL. */
-static struct bytes sum_of(struct bytes reference)
+static struct bytes checksum_of(struct bytes reference)
 {
     return bytes_of(reference.data + strlen(IMAGES_ARTIFACT), IMAGES_SUM_DIGITS);
 }
@@ -33,7 +33,7 @@ static struct bytes url_of(struct bytes reference)
 }
 
 /* Returns the last segment of the URL's path, or "artifact" if that is not a valid file name. */
-static const char *name_of(struct fetch *f, struct bytes url)
+static const char *url_file_name(struct fetch *f, struct bytes url)
 {
     char *text = arena_str(&f->mem, url);
     text[strcspn(text, "?#")] = '\0';
@@ -42,7 +42,7 @@ static const char *name_of(struct fetch *f, struct bytes url)
     return relpath_ok(bytes_str(name)) ? name : "artifact";
 }
 
-static bool ends(const char *name, const char *const *endings)
+static bool has_any_suffix(const char *name, const char *const *endings)
 {
     size_t len = strlen(name);
     for (; *endings != NULL; endings++)
@@ -53,7 +53,7 @@ static bool ends(const char *name, const char *const *endings)
 
 /* ---- download ---- */
 
-static int judge(CURLcode code, long status)
+static int curl_exit_status(CURLcode code, long status)
 {
     switch (code) {
     case CURLE_OK:
@@ -178,12 +178,12 @@ int artifact_get(const char *url, const char *file)
     else if (code != CURLE_OK)
         fprintf(stderr, "%s\n", why[0] != '\0' ? why : c->easy_strerror(code));
     c->easy_cleanup(easy);
-    return refused ? FETCH_WRONG : judge(code, status);
+    return refused ? FETCH_INVALID : curl_exit_status(code, status);
 }
 
 /* ---- verifying and unpacking ---- */
 
-static int check(struct fetch *f, const char *file)
+static int verify_checksum(struct fetch *f, const char *file)
 {
     crypto_hash_sha256_state state;
     unsigned char sum[crypto_hash_sha256_BYTES], chunk[64 << 10];
@@ -194,20 +194,20 @@ static int check(struct fetch *f, const char *file)
     while (in != NULL && (got = fread(chunk, 1, sizeof chunk, in)) > 0)
         crypto_hash_sha256_update(&state, chunk, got);
     if (in == NULL || ferror(in)) {
-        fetch_say("cannot read %s: %s", file, strerror(errno));
+        fetch_report("cannot read %s: %s", file, strerror(errno));
         return FETCH_HOST;
     }
     fclose(in);
     crypto_hash_sha256_final(&state, sum);
     sodium_bin2hex(text, sizeof text, sum, sizeof sum);
-    if (bytes_equal_str(sum_of(f->reference), text))
+    if (bytes_equal_str(checksum_of(f->reference), text))
         return FETCH_DONE;
-    fetch_say("%s does not match artifact.sha256: its checksum is %s", f->what, text);
-    return FETCH_WRONG;
+    fetch_report("%s does not match artifact.sha256: its checksum is %s", f->label, text);
+    return FETCH_INVALID;
 }
 
 /* GNU tar detects the compression, and lets no member escape from the directory. */
-static int unpack(struct fetch *f, const char *file, const char *name)
+static int unpack_artifact(struct fetch *f, const char *file, const char *name)
 {
     static const char *const tars[] = {".tar",     ".tar.gz",  ".tgz",  ".tar.xz", ".txz",
                                        ".tar.zst", ".tar.bz2", ".tbz2", NULL};
@@ -217,32 +217,32 @@ static int unpack(struct fetch *f, const char *file, const char *name)
         "--directory", f->root,     "--file",          file,
         NULL};
     const char *const zip[] = {"unzip", "-q", "-o", file, "-d", f->root, NULL};
-    if (ends(name, tars))
+    if (has_any_suffix(name, tars))
         return fetch_step(
             f, "unpacking",
-            &(struct tool){.argv = tar, .folder = f->fresh, .remark = "Removing leading"});
-    if (ends(name, zips))
+            &(struct tool){.argv = tar, .dir = f->staging, .harmless = "Removing leading"});
+    if (has_any_suffix(name, zips))
         return fetch_step(
             f, "unpacking",
-            &(struct tool){.argv = zip, .folder = f->fresh, .remark = "Removing leading"});
+            &(struct tool){.argv = zip, .dir = f->staging, .harmless = "Removing leading"});
     const char *to = arena_printf(&f->mem, "%s/%s", f->root, name);
     if (chmod(file, 0755) == 0 && rename(file, to) == 0)
         return FETCH_DONE;
-    fetch_say("cannot keep %s: %s", f->what, strerror(errno));
+    fetch_report("cannot keep %s: %s", f->label, strerror(errno));
     return FETCH_HOST;
 }
 
-int artifact_bring(struct fetch *f)
+int artifact_fetch(struct fetch *f)
 {
     struct bytes url = url_of(f->reference);
-    const char *name = name_of(f, url), *file = arena_printf(&f->mem, "%s/file", f->layout);
+    const char *name = url_file_name(f, url), *file = arena_printf(&f->mem, "%s/file", f->layout);
     const char *const get[] = {"/proc/self/exe", "get", arena_str(&f->mem, url), file, NULL};
     if ((mkdir(f->layout, 0700) != 0 && errno != EEXIST) || mkdir(f->root, 0755) != 0) {
-        fetch_say("cannot write %s: %s", f->fresh, strerror(errno));
+        fetch_report("cannot write %s: %s", f->staging, strerror(errno));
         return FETCH_HOST;
     }
-    int rc = fetch_patiently(f, &(struct tool){.argv = get, .folder = f->fresh});
+    int rc = fetch_with_retries(f, &(struct tool){.argv = get, .dir = f->staging});
     if (rc == FETCH_DONE)
-        rc = check(f, file);
-    return rc == FETCH_DONE ? unpack(f, file, name) : rc;
+        rc = verify_checksum(f, file);
+    return rc == FETCH_DONE ? unpack_artifact(f, file, name) : rc;
 }

@@ -10,7 +10,7 @@
 #include "workload/image/image_fetch.h"
 
 /* Downloads, verifies and unpacks the artifact into f->root. Returns as fetch_step(). */
-int artifact_bring(struct fetch *f);
+int artifact_fetch(struct fetch *f);
 
 /* `kith-image get URL FILE`, which artifact_fetch() runs. Returns the exit status, and prints any error on stderr. */
 int artifact_get(const char *url, const char *file);

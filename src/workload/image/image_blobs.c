@@ -82,7 +82,7 @@ int image_blobs_write_index(struct fetch *f, const char *manifest)
     return FETCH_DONE;
 }
 
-static int share(struct fetch *f, const char *digest, uint64_t *bytes)
+static int share_blob(struct fetch *f, const char *digest, uint64_t *bytes)
 {
     const char *own = image_blobs_path(f, digest), *stored = stored_path(f, digest);
     struct stat st;
@@ -113,7 +113,7 @@ const char *image_blobs_find(struct fetch *f, const char *diff_id, uint64_t *ret
     return digest;
 }
 
-static int note_diff_id(struct fetch *f, const struct image_layer *layer)
+static int index_by_diff_id(struct fetch *f, const struct image_layer *layer)
 {
     uint64_t bytes;
     if (!image_reference_is_pushed(f->reference) ||
@@ -123,7 +123,7 @@ static int note_diff_id(struct fetch *f, const struct image_layer *layer)
     return symlink(layer->blob, link_path(f, layer->diff_id)) != 0 && errno != EEXIST;
 }
 
-static bool is_named(const struct image_manifest *image, const char *digest)
+static bool is_in_manifest(const struct image_manifest *image, const char *digest)
 {
     for (uint32_t i = 0; i < image->layers_n; i++)
         if (strcmp(image->layers[i].blob, digest) == 0)
@@ -135,14 +135,14 @@ int image_blobs_adopt(struct fetch *f, const struct image_manifest *image, uint6
 {
     *ret_bytes = 0;
     for (uint32_t i = 0; i < image->layers_n; i++)
-        if (share(f, image->layers[i].blob, ret_bytes) != 0 ||
-            note_diff_id(f, &image->layers[i]) != 0)
+        if (share_blob(f, image->layers[i].blob, ret_bytes) != 0 ||
+            index_by_diff_id(f, &image->layers[i]) != 0)
             return 1;
     DIR *d = opendir(image_blobs_path(f, ""));
     if (d == NULL)
         return 1;
     for (struct dirent *e; (e = readdir(d)) != NULL;)
-        if (!is_named(image, e->d_name))
+        if (!is_in_manifest(image, e->d_name))
             unlinkat(dirfd(d), e->d_name, 0);
     closedir(d);
     return 0;
@@ -171,7 +171,7 @@ bool image_blobs_drop_corrupt(struct fetch *f, const struct image_manifest *imag
         const char *digest = image->layers[i].blob, *own = image_blobs_path(f, digest);
         if (!is_corrupt(own, digest))
             continue;
-        fetch_say("deleted the corrupt blob sha256:%s of %s", digest, f->what);
+        fetch_report("deleted the corrupt blob sha256:%s of %s", digest, f->label);
         unlink(stored_path(f, digest));
         unlink(own);
         dropped = true;
@@ -186,14 +186,14 @@ static const char *upload_path(struct fetch *f, const char *digest)
     return stored_path(f, arena_printf(&f->mem, IMAGES_UPLOAD "%s", digest));
 }
 
-int image_blobs_take_upload(struct fetch *f, const struct image_layer *layer)
+int image_blobs_import_upload(struct fetch *f, const struct image_layer *layer)
 {
     const char *upload = upload_path(f, layer->blob);
     if (is_corrupt(upload, layer->blob))
         return truncate(upload, 0) == 0 ? IMAGE_BLOBS_DAMAGED : 1;
     if (link(upload, stored_path(f, layer->blob)) != 0 && errno != EEXIST)
         return errno != ENOENT;
-    return note_diff_id(f, layer);
+    return index_by_diff_id(f, layer);
 }
 
 void image_blobs_drop_upload(struct fetch *f, const char *digest)

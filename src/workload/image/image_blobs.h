@@ -38,7 +38,7 @@ enum { IMAGE_BLOBS_DAMAGED = 2 };
 /* Verifies an upload and links it into the store. The upload's link protects the blob from the sweep until it is
  * dropped. Returns 0, also if there is no such upload; IMAGE_BLOBS_DAMAGED after truncating a corrupt upload; or 1
  * with errno. */
-int image_blobs_take_upload(struct fetch *f, const struct image_layer *layer);
+int image_blobs_import_upload(struct fetch *f, const struct image_layer *layer);
 void image_blobs_drop_upload(struct fetch *f, const char *digest);
 
 /* Turns a stored blob that does not match its digest into an empty upload. Returns whether it did. */

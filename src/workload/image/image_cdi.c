@@ -46,7 +46,7 @@ static void load_file(struct registry *r, const char *path, size_t priority)
     buf_deinit(&text);
 }
 
-static void load(struct registry *r)
+static void load_registry(struct registry *r)
 {
     for (size_t d = 0; d < sizeof directories / sizeof *directories; d++) {
         glob_t found = {0};
@@ -57,7 +57,7 @@ static void load(struct registry *r)
     }
 }
 
-static struct source *source_of(struct source *from, const char *name)
+static struct source *find_source(struct source *from, const char *name)
 {
     while (from != NULL && cdi_file_find(&from->file, bytes_str(name)) == NULL)
         from = from->next;
@@ -67,7 +67,7 @@ static struct source *source_of(struct source *from, const char *name)
 /* Returns an error message, or NULL. */
 static const char *add_device(struct registry *r, const char *name, struct cdi_edits *all)
 {
-    struct source *s = source_of(r->sources, name);
+    struct source *s = find_source(r->sources, name);
     if (s == NULL && r->invalid != NULL)
         return arena_printf(&r->mem, "this host has no CDI device %s; a CDI file is invalid: %s",
                             name, r->invalid);
@@ -75,10 +75,10 @@ static const char *add_device(struct registry *r, const char *name, struct cdi_e
         return arena_printf(&r->mem,
                             "this host has no CDI device %s: no file in %s or %s defines it", name,
                             directories[0], directories[1]);
-    const struct source *rival = source_of(s->next, name);
-    if (rival != NULL && rival->priority == s->priority)
+    const struct source *duplicate = find_source(s->next, name);
+    if (duplicate != NULL && duplicate->priority == s->priority)
         return arena_printf(&r->mem, "both %s and %s define the CDI device %s: remove one",
-                            rival->path, s->path, name);
+                            duplicate->path, s->path, name);
     const struct cdi_device *device = cdi_file_find(&s->file, bytes_str(name));
     struct bytes unsupported =
         device->unsupported.len > 0 ? device->unsupported : s->file.common.unsupported;
@@ -99,18 +99,18 @@ int image_cdi_print(char *const *names, unsigned count)
     struct cdi_edits all = {0};
     struct wire_error err;
     struct buf out = {0};
-    const char *wrong = NULL;
-    load(&r);
-    for (unsigned i = 0; wrong == NULL && i < count; i++)
-        wrong = add_device(&r, names[i], &all);
-    if (wrong == NULL && wire_check(&cdi_edits_struct, &all, &err) != 0)
-        wrong = arena_printf(&r.mem, "its CDI devices need too many %s", err.field);
-    if (wrong != NULL)
-        buf_str(&out, wrong);
+    const char *error = NULL;
+    load_registry(&r);
+    for (unsigned i = 0; error == NULL && i < count; i++)
+        error = add_device(&r, names[i], &all);
+    if (error == NULL && wire_check(&cdi_edits_struct, &all, &err) != 0)
+        error = arena_printf(&r.mem, "its CDI devices need too many %s", err.field);
+    if (error != NULL)
+        buf_str(&out, error);
     else
         cdi_edits_encode(&out, &all);
     int rc =
-        fwrite(out.data, 1, out.len, stdout) != out.len || fflush(stdout) != 0 || wrong != NULL;
+        fwrite(out.data, 1, out.len, stdout) != out.len || fflush(stdout) != 0 || error != NULL;
     buf_deinit(&out);
     arena_deinit(&r.mem);
     return rc;

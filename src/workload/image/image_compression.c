@@ -26,19 +26,19 @@ enum image_compression image_compression_of(const char *path)
     return memcmp(head, "\x1f\x8b\x08", 3) == 0 ? IMAGE_GZIP : IMAGE_PLAIN;
 }
 
-static int host_failure(void)
+static int report_host_failure(void)
 {
     fprintf(stderr, "cannot decompress a layer: %s\n", strerror(errno));
     return FETCH_ELSEWHERE;
 }
 
-static int invalid(const char *why)
+static int report_invalid(const char *why)
 {
     fprintf(stderr, "a layer is not valid zstd: %s\n", why);
-    return FETCH_WRONG;
+    return FETCH_INVALID;
 }
 
-static int decompress(ZSTD_DCtx *context, FILE *from, FILE *to)
+static int decompress_stream(ZSTD_DCtx *context, FILE *from, FILE *to)
 {
     static uint8_t packed[1 << 17], plain[1 << 17];
     size_t pending = 0;
@@ -48,14 +48,14 @@ static int decompress(ZSTD_DCtx *context, FILE *from, FILE *to)
             ZSTD_outBuffer out = {plain, sizeof plain, 0};
             pending = ZSTD_decompressStream(context, &out, &in);
             if (ZSTD_isError(pending))
-                return invalid(ZSTD_getErrorName(pending));
+                return report_invalid(ZSTD_getErrorName(pending));
             if (fwrite(plain, 1, out.pos, to) != out.pos)
-                return host_failure();
+                return report_host_failure();
         }
     }
     if (ferror(from) || fflush(to) != 0)
-        return host_failure();
-    return pending == 0 ? 0 : invalid("it is truncated");
+        return report_host_failure();
+    return pending == 0 ? 0 : report_invalid("it is truncated");
 }
 
 int image_zstd_decompress(const char *from, const char *to)
@@ -63,7 +63,7 @@ int image_zstd_decompress(const char *from, const char *to)
     ZSTD_DCtx *context = ZSTD_createDCtx();
     FILE *in = context != NULL ? fopen(from, "rbe") : NULL;
     FILE *out = in != NULL ? fopen(to, "wbe") : NULL;
-    int rc = out != NULL ? decompress(context, in, out) : host_failure();
+    int rc = out != NULL ? decompress_stream(context, in, out) : report_host_failure();
     if (out != NULL)
         fclose(out);
     if (in != NULL)

@@ -13,7 +13,7 @@
 #define ALGORITHM       "sha256:"
 #define FACTS_MAX_BYTES (64u << 10) /* the facts are stored in one row */
 
-const char *image_description_sum(const json_t *digest, struct arena *mem)
+const char *image_description_hex(const json_t *digest, struct arena *mem)
 {
     const char *text = json_string_value(digest);
     size_t len = strlen(ALGORITHM);
@@ -47,7 +47,7 @@ static bool read_layers(struct image_description *ret, const json_t *image, stru
     ret->layers_n = (uint32_t)json_array_size(ids);
     ret->diff_ids = arena_array(mem, ret->layers_n + 1, sizeof(*ret->diff_ids));
     for (uint32_t i = 0; i < ret->layers_n; i++) {
-        ret->diff_ids[i] = image_description_sum(json_array_get(ids, i), mem);
+        ret->diff_ids[i] = image_description_hex(json_array_get(ids, i), mem);
         if (!ret->diff_ids[i]) {
             buf_printf(why, "layer %u of the image has no SHA-256 digest", i + 1);
             return false;
@@ -108,7 +108,7 @@ bool image_description_read(struct image_description *ret, struct bytes config, 
 
 /* ---- making ---- */
 
-static json_t *either(json_t *object, const char *key, const char *other_key)
+static json_t *get_either_key(json_t *object, const char *key, const char *other_key)
 {
     json_t *value = json_object_get(object, key);
 
@@ -116,7 +116,7 @@ static json_t *either(json_t *object, const char *key, const char *other_key)
 }
 
 /* Builders differ in whether they write empty values. */
-static void keep(json_t *object, const char *key, json_t *value)
+static void set_if_nonempty(json_t *object, const char *key, json_t *value)
 {
     if (json_string_length(value) || json_array_size(value) || json_object_size(value))
         json_object_set(object, key, value);
@@ -132,14 +132,16 @@ bool image_description_make(struct image_description *ret, json_t *image, struct
         json_pack("{s:{}, s:{s:s, s:[]}}", "config", "rootfs", "type", "layers", "diff_ids");
     json_t *config = json_object_get(reduced, "config");
 
-    keep(reduced, "architecture", either(image, "architecture", "Architecture"));
-    keep(reduced, "os", either(image, "os", "Os"));
-    keep(json_object_get(reduced, "rootfs"), "diff_ids",
-         either(either(image, "rootfs", "RootFS"), "diff_ids", "Layers"));
+    set_if_nonempty(reduced, "architecture", get_either_key(image, "architecture", "Architecture"));
+    set_if_nonempty(reduced, "os", get_either_key(image, "os", "Os"));
+    set_if_nonempty(
+        json_object_get(reduced, "rootfs"), "diff_ids",
+        get_either_key(get_either_key(image, "rootfs", "RootFS"), "diff_ids", "Layers"));
     /* Podman has it at the top level. */
-    keep(config, "Healthcheck", either(image, "Healthcheck", "HealthCheck"));
+    set_if_nonempty(config, "Healthcheck", get_either_key(image, "Healthcheck", "HealthCheck"));
     for (size_t i = 0; i < sizeof(settings) / sizeof(*settings); i++)
-        keep(config, settings[i], json_object_get(either(image, "config", "Config"), settings[i]));
+        set_if_nonempty(config, settings[i],
+                        json_object_get(get_either_key(image, "config", "Config"), settings[i]));
     char *text = json_dumps(reduced, JSON_COMPACT | JSON_SORT_KEYS);
     struct bytes kept = arena_bytes(mem, bytes_str(text ? text : ""));
 

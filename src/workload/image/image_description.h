@@ -26,7 +26,7 @@ bool image_description_make(struct image_description *ret, json_t *image, struct
                             struct buf *why);
 
 /* Returns the hexadecimal part of sha256:HEX, which is safe as a file name, or NULL for any other value. */
-const char *image_description_sum(const json_t *digest, struct arena *mem);
+const char *image_description_hex(const json_t *digest, struct arena *mem);
 /* SHA-256, in hexadecimal. */
 const char *image_description_hash(struct bytes data, struct arena *mem);
 

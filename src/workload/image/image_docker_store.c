@@ -37,7 +37,7 @@ static const char *chain_id(const struct image_description *image, uint32_t posi
 }
 
 /* The result is NUL-terminated. Its `data` is NULL if the text is not base64. */
-static struct bytes decode(const json_t *text, struct arena *mem)
+static struct bytes decode_base64(const json_t *text, struct arena *mem)
 {
     struct bytes encoded = bytes_of(json_string_value(text), json_string_length(text)), ret = {0};
 
@@ -69,20 +69,21 @@ static bool write_entry(int out, int files, const json_t *entry)
     bool ok = type == ENTRY_FILE;
 
     if (type == ENTRY_SEGMENT) {
-        struct bytes data = decode(json_object_get(entry, "payload"), &mem);
+        struct bytes data = decode_base64(json_object_get(entry, "payload"), &mem);
 
         ok = !data.len || write(out, data.data, data.len) == (ssize_t)data.len;
     } else if (ok && size) {
-        ok = copy_file(out, files,
-                       name ? name
-                            : (const char *)decode(json_object_get(entry, "name_raw"), &mem).data,
-                       size);
+        ok = copy_file(
+            out, files,
+            name ? name
+                 : (const char *)decode_base64(json_object_get(entry, "name_raw"), &mem).data,
+            size);
     }
     arena_deinit(&mem);
     return ok;
 }
 
-static bool assemble(const char *archive, const char *entries, const char *directory)
+static bool assemble_tar(const char *archive, const char *entries, const char *directory)
 {
     FILE *in = fopen(entries, "re");
     int files = open(directory, O_PATH | O_DIRECTORY | O_CLOEXEC);
@@ -113,8 +114,8 @@ const char *image_docker_store_layer(struct image_work *w, const char *store,
     bool ok = entries && archive &&
               file_read(&id, arena_printf(&w->mem, "%s/cache-id", layer), ID_MAX_BYTES) == 0 &&
               image_work_run(w, &gunzip) &&
-              assemble(archive, entries,
-                       arena_printf(&w->mem, "%s/" DRIVER "/%s/diff", store, buf_cstr(&id)));
+              assemble_tar(archive, entries,
+                           arena_printf(&w->mem, "%s/" DRIVER "/%s/diff", store, buf_cstr(&id)));
 
     buf_deinit(&id);
     return ok ? archive : NULL;

@@ -9,7 +9,7 @@
 #include <limits.h>
 
 /* Exit status of kith-image: success, a problem with the image, or a problem of this host. */
-enum { FETCH_DONE, FETCH_WRONG, FETCH_HOST };
+enum { FETCH_DONE, FETCH_INVALID, FETCH_HOST };
 
 /* Exit statuses with which Kith's own tools classify a failure: retry later, or try another host. */
 enum { FETCH_LATER = 75, FETCH_ELSEWHERE = 71 };
@@ -21,25 +21,25 @@ struct image_description;
 struct fetch {
     const char *store;
     struct bytes reference;
-    const char *what; /* for messages: "image nginx:1.25" */
-    const char *able; /* completes "this host cannot ...": "run containers" */
-    uint64_t most_bytes;
+    const char *label;   /* for messages: "image nginx:1.25" */
+    const char *purpose; /* completes "this host cannot ...": "run containers" */
+    uint64_t max_bytes;
     uint64_t used_bytes; /* size of the layers below the one being unpacked */
     /* `staging` is the directory being filled. Downloads go to `layout` in it, and artifacts are unpacked into
      * `root`. */
-    char fresh[PATH_MAX], layout[PATH_MAX + 16], root[PATH_MAX + 16];
-    const char *doing;
+    char staging[PATH_MAX], layout[PATH_MAX + 16], root[PATH_MAX + 16];
+    const char *activity;
     const struct image_description *push; /* the image that a client is pushing; NULL for a fetch */
     bool without_registry; /* no instance waits for the image, so only copy it from other hosts */
     /* Tried between the attempts of fetch_with_retries(). Returns as image_peers_fetch(). May be NULL. */
     int (*other_source)(struct fetch *f);
     const char *peer_error;    /* the last error from another host, or NULL */
-    const char *useless_peers; /* space-separated ids of hosts with an unusable copy; may be NULL */
+    const char *skipped_peers; /* space-separated ids of hosts with an unusable copy; may be NULL */
     struct arena mem;
 };
 
 /* Prints a status line on stdout, for kith-run. */
-void fetch_say(const char *format, ...) __attribute__((format(printf, 1, 2)));
+void fetch_report(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 /* Returns the last line of fetch_report(). */
 const char *fetch_last_line(void);
@@ -49,9 +49,9 @@ const char *fetch_peer_error(struct fetch *f);
 
 /* Runs a tool that fills t->dir. `activity` appears in status lines: "unpacking". Returns FETCH_DONE, or reports the
  * error and returns FETCH_INVALID or FETCH_HOST. */
-int fetch_step(struct fetch *f, const char *doing, struct tool *t);
+int fetch_step(struct fetch *f, const char *activity, struct tool *t);
 /* Like fetch_step(), but retries transient failures with exponential backoff. */
-int fetch_patiently(struct fetch *f, struct tool *t);
+int fetch_with_retries(struct fetch *f, struct tool *t);
 
 /* An image above the size limit is not fetched again for a while. These check for such a refusal, and report it. */
 bool fetch_was_refused(struct fetch *f);

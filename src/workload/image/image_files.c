@@ -11,7 +11,7 @@
 #define INDEX_DEPTH_MAX 4
 #define BLOBS           "blobs/sha256/"
 
-struct reading {
+struct files_reader {
     struct image_work *w;
     const char *directory, *name, *architecture;
     json_t *loaded; /* an array that owns all documents */
@@ -19,7 +19,7 @@ struct reading {
 };
 
 /* Rejects paths outside the directory, since a manifest could name any file on this machine. */
-static const char *path_of(struct reading *r, const char *path)
+static const char *path_of(struct files_reader *r, const char *path)
 {
     path += strncmp(path, "./", 2) == 0 ? 2 : 0;
     if (relpath_ok(bytes_str(path)))
@@ -35,7 +35,7 @@ static bool is_damaged(const char *path, const struct buf *text, struct arena *m
 }
 
 /* `path` is relative to the directory. */
-static json_t *load(struct reading *r, const char *path)
+static json_t *load_json(struct files_reader *r, const char *path)
 {
     struct buf text = {0};
     const char *full = path ? path_of(r, path) : NULL;
@@ -67,15 +67,15 @@ static const char *text_of(const json_t *object, const char *key)
     return json_string_value(json_object_get(object, key));
 }
 
-static const char *blob_of(struct reading *r, const json_t *descriptor)
+static const char *blob_path_of(struct files_reader *r, const json_t *descriptor)
 {
-    const char *sum = image_description_sum(json_object_get(descriptor, "digest"), &r->w->mem);
+    const char *sum = image_description_hex(json_object_get(descriptor, "digest"), &r->w->mem);
 
     return sum ? arena_printf(&r->w->mem, BLOBS "%s", sum) : NULL;
 }
 
 /* `layers` has paths or descriptors. */
-static bool describe(struct reading *r, json_t *config, const json_t *layers)
+static bool describe_image(struct files_reader *r, json_t *config, const json_t *layers)
 {
     struct image_description *d = &r->ret->description;
 
@@ -90,7 +90,8 @@ static bool describe(struct reading *r, json_t *config, const json_t *layers)
     r->ret->paths = arena_array(&r->w->mem, d->layers_n + 1, sizeof(*r->ret->paths));
     for (uint32_t i = 0; i < d->layers_n; i++) {
         const json_t *layer = json_array_get(layers, i);
-        const char *path = json_is_string(layer) ? json_string_value(layer) : blob_of(r, layer);
+        const char *path =
+            json_is_string(layer) ? json_string_value(layer) : blob_path_of(r, layer);
 
         if (!path)
             return image_work_fail(r->w, "its layer %u has no SHA-256 digest", i + 1);
@@ -124,7 +125,7 @@ static const char *name_of(const json_t *entry, size_t i)
     return i == 0 && full ? full : i == (full ? 1u : 0u) ? tag : NULL;
 }
 
-static const json_t *choose(struct reading *r, const json_t *entries)
+static const json_t *choose_image(struct files_reader *r, const json_t *entries)
 {
     for (size_t k = 0; k < json_array_size(entries); k++) {
         const json_t *entry = json_array_get(entries, k);
@@ -145,7 +146,7 @@ static const json_t *choose(struct reading *r, const json_t *entries)
     return NULL;
 }
 
-static const json_t *choose_variant(struct reading *r, const json_t *entries)
+static const json_t *choose_variant(struct files_reader *r, const json_t *entries)
 {
     for (size_t k = 0; k < json_array_size(entries); k++) {
         const json_t *entry = json_array_get(entries, k),
@@ -163,26 +164,29 @@ static const json_t *choose_variant(struct reading *r, const json_t *entries)
 
 /* ---- the formats ---- */
 
-static bool read_archive(struct reading *r)
+static bool read_archive(struct files_reader *r)
 {
-    const json_t *entries = load(r, "manifest.json"), *entry = entries ? choose(r, entries) : NULL;
+    const json_t *entries = load_json(r, "manifest.json"),
+                 *entry = entries ? choose_image(r, entries) : NULL;
 
-    return entry &&
-           describe(r, load(r, text_of(entry, "Config")), json_object_get(entry, "Layers"));
+    return entry && describe_image(r, load_json(r, text_of(entry, "Config")),
+                                   json_object_get(entry, "Layers"));
 }
 
-static bool read_layout(struct reading *r)
+static bool read_layout(struct files_reader *r)
 {
-    const json_t *index = load(r, "index.json");
-    const json_t *entry = index ? choose(r, json_object_get(index, "manifests")) : NULL;
+    const json_t *index = load_json(r, "index.json");
+    const json_t *entry = index ? choose_image(r, json_object_get(index, "manifests")) : NULL;
 
     for (int depth = 0; entry && depth < INDEX_DEPTH_MAX; depth++) {
-        const json_t *manifest = load(r, blob_of(r, entry));
+        const json_t *manifest = load_json(r, blob_path_of(r, entry));
         const json_t *variants = json_object_get(manifest, "manifests");
 
         if (!variants)
-            return manifest && describe(r, load(r, blob_of(r, json_object_get(manifest, "config"))),
-                                        json_object_get(manifest, "layers"));
+            return manifest &&
+                   describe_image(
+                       r, load_json(r, blob_path_of(r, json_object_get(manifest, "config"))),
+                       json_object_get(manifest, "layers"));
         entry = choose_variant(r, variants);
     }
     return entry &&
@@ -193,7 +197,7 @@ static bool read_layout(struct reading *r)
 bool image_files_read(struct image_files *ret, struct image_work *w, const char *directory,
                       const char *name, const char *architecture)
 {
-    struct reading r = {w, directory, name, architecture, json_array(), ret};
+    struct files_reader r = {w, directory, name, architecture, json_array(), ret};
 
     *ret = (struct image_files){0};
     bool ok = access(arena_printf(&w->mem, "%s/manifest.json", directory), F_OK) == 0

@@ -58,7 +58,7 @@ static bool is_loopback(struct bytes reference, struct arena *mem)
     return ipaddr_is_localhost(bytes_str(host));
 }
 
-static void start(struct inspection *x, bool config, struct arena *mem)
+static void start_skopeo(struct inspection *x, bool config, struct arena *mem)
 {
     const struct image_facts *image = x->image;
     const char *platform = image->platforms_n ? arena_str(mem, image->platforms[0]) : NULL;
@@ -85,7 +85,7 @@ static void start(struct inspection *x, bool config, struct arena *mem)
                                      : arena_printf(mem, "cannot run skopeo: %s", strerror(error));
 }
 
-static struct bytes take_output(int fd, struct arena *mem)
+static struct bytes read_and_close(int fd, struct arena *mem)
 {
     struct stat st;
 
@@ -100,9 +100,9 @@ static struct bytes take_output(int fd, struct arena *mem)
 }
 
 /* skopeo reports MANIFEST_UNKNOWN of the distribution specification as an error in parsing the name. */
-static const char *failure_of(char *said)
+static const char *failure_of(char *errors)
 {
-    const char *message = logfmt_message(said);
+    const char *message = logfmt_message(errors);
 
     return strstr(message, "manifest unknown")
                ? "the registry does not have this tag or digest (manifest unknown); check the spelling, or push the image"
@@ -110,18 +110,18 @@ static const char *failure_of(char *said)
 }
 
 /* Waits for skopeo and returns its output. *ret_json is the parsed output, or NULL after a failure. */
-static struct bytes finish(struct inspection *x, json_t **ret_json, struct arena *mem)
+static struct bytes wait_for_skopeo(struct inspection *x, json_t **ret_json, struct arena *mem)
 {
     int status = -1;
 
     while (!x->failure && waitpid(x->pid, &status, 0) < 0 && errno == EINTR)
         continue;
-    struct bytes out = take_output(x->out, mem);
-    char *said = arena_str(mem, take_output(x->err, mem));
+    struct bytes out = read_and_close(x->out, mem);
+    char *errors = arena_str(mem, read_and_close(x->err, mem));
 
     *ret_json = status ? NULL : json_loadb((const char *)out.data, out.len, 0, NULL);
     if (!*ret_json && !x->failure)
-        x->failure = status ? failure_of(said) : "its manifest or configuration is not JSON";
+        x->failure = status ? failure_of(errors) : "its manifest or configuration is not JSON";
     return out;
 }
 
@@ -179,13 +179,13 @@ static uint32_t number_of(const json_t *object, const char *key, json_int_t unit
     return value < 0 ? 0 : value > INT32_MAX ? INT32_MAX : (uint32_t)value;
 }
 
-static void read_config(struct image_facts *image, const json_t *whole, struct arena *mem)
+static void read_config(struct image_facts *image, const json_t *document, struct arena *mem)
 {
-    const json_t *config = json_object_get(whole, "config");
+    const json_t *config = json_object_get(document, "config");
     const json_t *health = json_object_get(config, "Healthcheck");
 
     if (!image->platforms_n)
-        add_platform(image, arena_alloc(mem, sizeof(struct bytes)), whole, mem);
+        add_platform(image, arena_alloc(mem, sizeof(struct bytes)), document, mem);
     image->stop_signal = text_of(json_object_get(config, "StopSignal"), mem);
     image->volumes = texts_of(json_object_get(config, "Volumes"), &image->volumes_n, mem);
     image->ports = texts_of(json_object_get(config, "ExposedPorts"), &image->ports_n, mem);
@@ -202,11 +202,11 @@ static void read_config(struct image_facts *image, const json_t *whole, struct a
 
 bool image_inspect_config(struct image_facts *image, struct bytes config, struct arena *mem)
 {
-    json_t *whole = json_loadb((const char *)config.data, config.len, 0, NULL);
-    bool ok = whole != NULL;
+    json_t *document = json_loadb((const char *)config.data, config.len, 0, NULL);
+    bool ok = document != NULL;
 
-    read_config(image, whole, mem);
-    json_decref(whole);
+    read_config(image, document, mem);
+    json_decref(document);
     return ok;
 }
 
@@ -217,23 +217,23 @@ static void inspect_group(struct inspection *group, size_t n, struct arena *mem,
     json_t *json;
 
     for (size_t i = 0; i < n; i++)
-        start(&group[i], /* config= */ false, mem);
+        start_skopeo(&group[i], /* config= */ false, mem);
     for (size_t i = 0; i < n; i++) {
-        struct bytes raw = finish(&group[i], &json, mem);
+        struct bytes raw = wait_for_skopeo(&group[i], &json, mem);
 
         if (json)
             read_manifest(group[i].image, raw, json, mem);
         /* Without an index, only the configuration has the architecture. */
         group[i].reads_config = json && (group[i].needs_config || !group[i].image->platforms_n);
         if (group[i].reads_config)
-            start(&group[i], /* config= */ true, mem);
+            start_skopeo(&group[i], /* config= */ true, mem);
         json_decref(json);
     }
     for (size_t i = 0; i < n; i++) {
         struct inspection *x = &group[i];
 
         if (x->reads_config) {
-            (void)finish(x, &json, mem);
+            (void)wait_for_skopeo(x, &json, mem);
             read_config(x->image, json, mem);
             json_decref(json);
             if (!x->needs_config) /* the digest alone still keeps all replicas on one image */

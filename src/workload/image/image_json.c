@@ -12,7 +12,7 @@
 /* ---- OCI layout ---- */
 
 /* Returns the 64 hexadecimal digits after "sha256:", or NULL. Strict, because the result is used in paths. */
-static const char *sum_of(const json_t *text)
+static const char *parse_digest(const json_t *text)
 {
     static const char algorithm[] = "sha256:";
     const char *digest = json_string_value(text);
@@ -25,10 +25,10 @@ static const char *sum_of(const json_t *text)
 
 static const char *digest_of(const json_t *descriptor)
 {
-    return sum_of(json_object_get(descriptor, "digest"));
+    return parse_digest(json_object_get(descriptor, "digest"));
 }
 
-static json_t *load(const char *path, struct buf *why)
+static json_t *load_json(const char *path, struct buf *why)
 {
     json_error_t error;
     json_t *ret = json_load_file(path, JSON_REJECT_DUPLICATES, &error);
@@ -48,7 +48,7 @@ static json_t *load_blob(const char *layout, const json_t *descriptor, struct bu
         buf_str(why, "its description is invalid: no SHA-256 digest");
         return NULL;
     }
-    return load(path, why);
+    return load_json(path, why);
 }
 
 static uint32_t read_texts(const struct bytes **ret, const json_t *list, struct arena *mem)
@@ -139,7 +139,7 @@ static int read_layers(struct image_manifest *ret, const json_t *manifest, const
 
     for (size_t i = 0; i < n; i++) {
         const char *blob = digest_of(json_array_get(blobs, i));
-        const char *diff_id = sum_of(json_array_get(diff_ids, i));
+        const char *diff_id = parse_digest(json_array_get(diff_ids, i));
 
         if (!blob || !diff_id) {
             buf_printf(why, "its layer %zu has no SHA-256 digest", i + 1);
@@ -161,7 +161,7 @@ int image_json_manifest(struct image_manifest *ret, const char *layout, struct a
 
     if (snprintf(path, sizeof(path), "%s/index.json", layout) >= (int)sizeof(path))
         return 1;
-    json_t *index = load(path, why);
+    json_t *index = load_json(path, why);
     const json_t *first = json_array_get(json_object_get(index, "manifests"), 0);
     json_t *manifest = index ? load_blob(layout, first, why) : NULL;
     json_t *image = manifest ? load_blob(layout, json_object_get(manifest, "config"), why) : NULL;
@@ -183,7 +183,7 @@ int image_json_manifest(struct image_manifest *ret, const char *layout, struct a
 /* ---- seccomp ---- */
 
 /* This machine's architecture, in the Go-style naming of the profile. */
-static const char *machine(void)
+static const char *machine_arch(void)
 {
     static const struct {
         const char *kernel, *go;
@@ -198,7 +198,7 @@ static const char *machine(void)
     return u.machine;
 }
 
-static bool has(const json_t *list, const char *text)
+static bool list_contains(const json_t *list, const char *text)
 {
     for (size_t i = 0; i < json_array_size(list); i++) {
         const char *item = json_string_value(json_array_get(list, i));
@@ -210,7 +210,7 @@ static bool has(const json_t *list, const char *text)
 }
 
 /* True if the running kernel is older than a rule's minKernel, such as "4.8". */
-static bool is_older(const char *kernel)
+static bool is_kernel_older(const char *kernel)
 {
     struct utsname u;
     unsigned major = 0, minor = 0, own_major = 0, own_minor = 0;
@@ -222,36 +222,36 @@ static bool is_older(const char *kernel)
     return own_major < major || (own_major == major && own_minor < minor);
 }
 
-static bool is_among(const json_t *capability, uint64_t set)
+static bool has_capability(const json_t *capability, uint64_t set)
 {
     return json_is_string(capability) &&
            (capabilities_parse(bytes_str(json_string_value(capability))) & set);
 }
 
-static bool applies(const json_t *rule, uint64_t capabilities)
+static bool rule_applies(const json_t *rule, uint64_t capabilities)
 {
     const json_t *in = json_object_get(rule, "includes"), *out = json_object_get(rule, "excludes");
     const json_t *arches = json_object_get(in, "arches"), *caps = json_object_get(in, "caps");
 
-    if (json_array_size(arches) && !has(arches, machine()))
+    if (json_array_size(arches) && !list_contains(arches, machine_arch()))
         return false;
-    if (has(json_object_get(out, "arches"), machine()) ||
-        is_older(json_string_value(json_object_get(in, "minKernel"))))
+    if (list_contains(json_object_get(out, "arches"), machine_arch()) ||
+        is_kernel_older(json_string_value(json_object_get(in, "minKernel"))))
         return false;
     for (size_t i = 0; i < json_array_size(caps); i++) {
-        if (!is_among(json_array_get(caps, i), capabilities))
+        if (!has_capability(json_array_get(caps, i), capabilities))
             return false;
     }
     caps = json_object_get(out, "caps");
     for (size_t i = 0; i < json_array_size(caps); i++) {
-        if (is_among(json_array_get(caps, i), capabilities))
+        if (has_capability(json_array_get(caps, i), capabilities))
             return false;
     }
     return true;
 }
 
 /* Copies only the given keys, because the profile has others that the OCI runtime specification lacks. */
-static json_t *pick(const json_t *from, const char *const *keys)
+static json_t *pick_keys(const json_t *from, const char *const *keys)
 {
     json_t *ret = json_object();
 
@@ -264,11 +264,11 @@ static json_t *pick(const json_t *from, const char *const *keys)
     return ret;
 }
 
-static json_t *architectures(const json_t *profile)
+static json_t *list_architectures(const json_t *profile)
 {
-    const char *own = strcmp(machine(), "amd64") == 0   ? "SCMP_ARCH_X86_64"
-                      : strcmp(machine(), "arm64") == 0 ? "SCMP_ARCH_AARCH64"
-                                                        : "";
+    const char *own = strcmp(machine_arch(), "amd64") == 0   ? "SCMP_ARCH_X86_64"
+                      : strcmp(machine_arch(), "arm64") == 0 ? "SCMP_ARCH_AARCH64"
+                                                             : "";
     const json_t *map = json_object_get(profile, "archMap");
 
     for (size_t i = 0; i < json_array_size(map); i++) {
@@ -288,20 +288,20 @@ static json_t *architectures(const json_t *profile)
 
 int image_json_seccomp(struct buf *out, const char *path, uint64_t capabilities, struct buf *why)
 {
-    static const char *const of_profile[] = {"defaultAction", "defaultErrnoRet", NULL};
-    static const char *const of_rule[] = {"names", "action", "errnoRet", "args", NULL};
-    json_t *profile = load(path, why);
+    static const char *const profile_keys[] = {"defaultAction", "defaultErrnoRet", NULL};
+    static const char *const rule_keys[] = {"names", "action", "errnoRet", "args", NULL};
+    json_t *profile = load_json(path, why);
 
     if (!profile)
         return 1;
-    json_t *ret = pick(profile, of_profile), *rules = json_array();
+    json_t *ret = pick_keys(profile, profile_keys), *rules = json_array();
     const json_t *all = json_object_get(profile, "syscalls");
 
     for (size_t i = 0; i < json_array_size(all); i++) {
-        if (applies(json_array_get(all, i), capabilities))
-            json_array_append_new(rules, pick(json_array_get(all, i), of_rule));
+        if (rule_applies(json_array_get(all, i), capabilities))
+            json_array_append_new(rules, pick_keys(json_array_get(all, i), rule_keys));
     }
-    json_object_set_new(ret, "architectures", architectures(profile));
+    json_object_set_new(ret, "architectures", list_architectures(profile));
     json_object_set_new(ret, "syscalls", rules);
     char *text = json_dumps(ret, JSON_COMPACT);
 

@@ -28,9 +28,9 @@ struct unpacking {
     const char *dir; /* final path of the layer */
 };
 
-static const char *scratch(struct fetch *f, const char *name)
+static const char *scratch_path(struct fetch *f, const char *name)
 {
-    return arena_printf(&f->mem, "%s/" SCRATCH "/%s", f->fresh, name);
+    return arena_printf(&f->mem, "%s/" SCRATCH "/%s", f->staging, name);
 }
 
 static const char *sha256_of(const char *text, struct arena *mem)
@@ -41,7 +41,8 @@ static const char *sha256_of(const char *text, struct arena *mem)
 /* ---- a layout with one layer, for umoci ---- */
 
 /* The members of a descriptor, without braces. */
-static const char *describe(struct fetch *f, const char *type, const char *digest, uint64_t size)
+static const char *format_descriptor(struct fetch *f, const char *type, const char *digest,
+                                     uint64_t size)
 {
     return arena_printf(
         &f->mem, "\"mediaType\":\"" MEDIA_TYPE "%s\",\"digest\":\"sha256:%s\",\"size\":%" PRIu64,
@@ -52,9 +53,10 @@ static const char *describe(struct fetch *f, const char *type, const char *diges
 static const char *put_json(struct fetch *f, const char *type, const char *text)
 {
     const char *digest = sha256_of(text, &f->mem);
-    if (rundir_write(scratch(f, "blobs/sha256"), digest, bytes_str(text), /* sync= */ false) != 0)
+    if (rundir_write(scratch_path(f, "blobs/sha256"), digest, bytes_str(text), /* sync= */ false) !=
+        0)
         return NULL;
-    return describe(f, type, digest, strlen(text));
+    return format_descriptor(f, type, digest, strlen(text));
 }
 
 static bool write_layout(struct fetch *f, const char *layer, const char *diff_id)
@@ -75,8 +77,9 @@ static bool write_layout(struct fetch *f, const char *layer, const char *diff_id
                                      "{\"schemaVersion\":2,\"manifests\":[{%s,\"annotations\":"
                                      "{\"org.opencontainers.image.ref.name\":\"layer\"}}]}",
                                      manifest);
-    return rundir_write(scratch(f, ""), "index.json", bytes_str(index), /* sync= */ false) == 0 &&
-           rundir_write(scratch(f, ""), "oci-layout",
+    return rundir_write(scratch_path(f, ""), "index.json", bytes_str(index), /* sync= */ false) ==
+               0 &&
+           rundir_write(scratch_path(f, ""), "oci-layout",
                         bytes_str("{\"imageLayoutVersion\":\"1.0.0\"}"), /* sync= */ false) == 0;
 }
 
@@ -87,10 +90,11 @@ static int prepare_layout(const struct unpacking *u)
     const char *blob = image_blobs_path(f, u->layer->blob);
     enum image_compression compression = image_compression_of(blob);
     const char *digest = compression == IMAGE_ZSTD ? u->layer->diff_id : u->layer->blob;
-    const char *input = scratch(f, arena_printf(&f->mem, "blobs/sha256/%s", digest));
+    const char *input = scratch_path(f, arena_printf(&f->mem, "blobs/sha256/%s", digest));
     if (compression == IMAGE_ZSTD) {
         const char *const argv[] = {"/proc/self/exe", "unzstd", blob, input, NULL};
-        int rc = fetch_step(f, "unpacking", &(struct tool){.argv = argv, .folder = scratch(f, "")});
+        int rc =
+            fetch_step(f, "unpacking", &(struct tool){.argv = argv, .dir = scratch_path(f, "")});
         if (rc != FETCH_DONE)
             return rc;
     } else if (link(blob, input) != 0) {
@@ -98,7 +102,8 @@ static int prepare_layout(const struct unpacking *u)
     }
     const char *type = compression == IMAGE_GZIP ? "layer.v1.tar+gzip" : "layer.v1.tar";
     if (stat(input, &st) != 0 ||
-        !write_layout(f, describe(f, type, digest, (uint64_t)st.st_size), u->layer->diff_id))
+        !write_layout(f, format_descriptor(f, type, digest, (uint64_t)st.st_size),
+                      u->layer->diff_id))
         return fetch_fail(f, "unpack");
     return FETCH_DONE;
 }
@@ -110,7 +115,7 @@ static int make_scratch(struct fetch *f)
     static const char *const names[] = {"",           "blobs", "blobs/sha256", "layer",
                                         "layer/root", "work",  "merged"};
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-        if (mkdir(scratch(f, names[i]), 0755) != 0)
+        if (mkdir(scratch_path(f, names[i]), 0755) != 0)
             return fetch_fail(f, "unpack");
     return FETCH_DONE;
 }
@@ -125,26 +130,26 @@ static int mount_parents(const struct unpacking *u)
                      "lowerdir=%s,upperdir=" SCRATCH "/layer/root,workdir=" SCRATCH
                      "/work,index=off,metacopy=off,redirect_dir=off",
                      images_lower_dirs(u->parents, &f->mem));
-    int before = open(".", O_PATH | O_DIRECTORY | O_CLOEXEC);
-    if (before < 0)
+    int previous_cwd = open(".", O_PATH | O_DIRECTORY | O_CLOEXEC);
+    if (previous_cwd < 0)
         return fetch_fail(f, "mount the layers of");
-    bool ok = chdir(f->fresh) == 0 &&
+    bool ok = chdir(f->staging) == 0 &&
               stat(arena_printf(&f->mem, IMAGES_LINKS "/%" PRIu32, u->parents - 1), &below) == 0 &&
               chmod(SCRATCH "/layer/root", below.st_mode & 07777) == 0 &&
               mount("kith", SCRATCH "/merged", "overlay", 0, options) == 0;
-    int rc = fchdir(before) == 0 && ok ? FETCH_DONE : fetch_fail(f, "mount the layers of");
-    close(before);
+    int rc = fchdir(previous_cwd) == 0 && ok ? FETCH_DONE : fetch_fail(f, "mount the layers of");
+    close(previous_cwd);
     return rc;
 }
 
-static int apply(const struct unpacking *u, uint64_t *ret_bytes)
+static int apply_layer(const struct unpacking *u, uint64_t *ret_bytes)
 {
     struct fetch *f = u->fetch;
-    const char *upper = scratch(f, "layer/root");
-    const char *target = u->parents > 0 ? scratch(f, "merged") : upper;
-    const char *const argv[] = {"umoci", "raw", "unpack", "--image", scratch(f, ":layer"),
+    const char *upper = scratch_path(f, "layer/root");
+    const char *target = u->parents > 0 ? scratch_path(f, "merged") : upper;
+    const char *const argv[] = {"umoci", "raw", "unpack", "--image", scratch_path(f, ":layer"),
                                 target,  NULL};
-    struct tool umoci = {.argv = argv, .folder = upper};
+    struct tool umoci = {.argv = argv, .dir = upper};
     int rc = u->parents > 0 ? mount_parents(u) : FETCH_DONE;
     if (rc != FETCH_DONE)
         return rc;
@@ -155,27 +160,27 @@ static int apply(const struct unpacking *u, uint64_t *ret_bytes)
     return rc;
 }
 
-static int create(const struct unpacking *u)
+static int create_layer(const struct unpacking *u)
 {
     struct fetch *f = u->fetch;
-    const char *layer = scratch(f, "layer");
+    const char *layer = scratch_path(f, "layer");
     uint64_t bytes = 0;
     int rc = make_scratch(f);
     if (rc == FETCH_DONE)
         rc = prepare_layout(u);
     if (rc == FETCH_DONE)
-        rc = apply(u, &bytes);
+        rc = apply_layer(u, &bytes);
     if (rc == FETCH_DONE &&
         (rundir_write(layer, "size", bytes_str(arena_printf(&f->mem, "%" PRIu64, bytes)),
                       /* sync= */ false) != 0 ||
          fetch_sync(layer) != 0 || rename(layer, u->dir) != 0))
         rc = fetch_fail(f, "store");
-    fetch_remove(scratch(f, ""));
+    fetch_remove(scratch_path(f, ""));
     return rc;
 }
 
 /* One process at a time unpacks a layer. Each layer has a byte of one lock file, so no lock files pile up. */
-static int provide(const struct unpacking *u, const char *chain_id)
+static int ensure_layer(const struct unpacking *u, const char *chain_id)
 {
     struct fetch *f = u->fetch;
     struct flock range = {.l_type = F_WRLCK,
@@ -187,7 +192,7 @@ static int provide(const struct unpacking *u, const char *chain_id)
         return fetch_fail(f, "lock a layer of");
     int rc = fcntl(lock, F_OFD_SETLKW, &range) != 0 ? fetch_fail(f, "lock a layer of")
              : access(u->dir, F_OK) == 0            ? FETCH_DONE
-                                                    : create(u);
+                                                    : create_layer(u);
     close(lock);
     return rc;
 }
@@ -228,7 +233,7 @@ static const char **chain_ids(struct fetch *f, const struct image_manifest *imag
 /* The links are created before the layers, so that the sweep never sees a new layer as unused. */
 static int link_layers(struct fetch *f, const char *const *ids, uint32_t n)
 {
-    const char *links = arena_printf(&f->mem, "%s/" IMAGES_LINKS, f->fresh);
+    const char *links = arena_printf(&f->mem, "%s/" IMAGES_LINKS, f->staging);
     if (!rundir_make(arena_printf(&f->mem, "%s/" IMAGES_LAYERS, f->store), 0700))
         return fetch_fail(f, "store");
     int lock = image_layers_lock(f->store);
@@ -246,7 +251,7 @@ static int link_layers(struct fetch *f, const char *const *ids, uint32_t n)
 
 int image_layers_unpack(struct fetch *f, const struct image_manifest *image)
 {
-    fetch_remove(scratch(f, ""));
+    fetch_remove(scratch_path(f, ""));
     if (image->layers_n == 0)
         return mkdir(f->root, 0755) == 0 ? link_layers(f, NULL, 0) : fetch_fail(f, "store");
     /* The mounts disappear with this process, however it exits. */
@@ -257,7 +262,7 @@ int image_layers_unpack(struct fetch *f, const struct image_manifest *image)
     int rc = link_layers(f, ids, image->layers_n);
     for (uint32_t i = 0; rc == FETCH_DONE && i < image->layers_n; i++) {
         const char *dir = arena_printf(&f->mem, "%s/" IMAGES_LAYERS "/%s", f->store, ids[i]);
-        rc = provide(&(struct unpacking){f, &image->layers[i], i, dir}, ids[i]);
+        rc = ensure_layer(&(struct unpacking){f, &image->layers[i], i, dir}, ids[i]);
         if (rc != FETCH_DONE)
             break;
         f->used_bytes += strtoull(arena_str(&f->mem, rundir_read(dir, "size", &f->mem)), NULL, 10);

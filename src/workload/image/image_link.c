@@ -28,22 +28,22 @@ static bool connect_to_daemon(int fd, const char *store)
     return ok;
 }
 
-static bool hand_over(int control, int fd, const struct image_call *call)
+static bool send_descriptor(int control, int fd, const struct image_call *call)
 {
     const int fds[2] = {fd, fd};
     struct buf request = {0};
     union {
         struct cmsghdr head;
-        char room[CMSG_SPACE(sizeof fds)];
-    } rights = {.room = {0}};
-    rights.head = (struct cmsghdr){
+        char space[CMSG_SPACE(sizeof fds)];
+    } cmsg = {.space = {0}};
+    cmsg.head = (struct cmsghdr){
         .cmsg_len = CMSG_LEN(sizeof fds), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};
-    memcpy(CMSG_DATA(&rights.head), fds, sizeof fds);
+    memcpy(CMSG_DATA(&cmsg.head), fds, sizeof fds);
     image_call_encode(&request, call);
     struct msghdr msg = {.msg_iov = &(struct iovec){request.data, request.len},
                          .msg_iovlen = 1,
-                         .msg_control = &rights,
-                         .msg_controllen = sizeof rights};
+                         .msg_control = &cmsg,
+                         .msg_controllen = sizeof cmsg};
     bool ok = sendmsg(control, &msg, MSG_NOSIGNAL) >= 0;
     buf_deinit(&request);
     return ok;
@@ -58,7 +58,7 @@ bool image_link_open(struct image_link *ret, const char *store, const struct ima
         socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0)
         return false;
     ret->data = pair[0];
-    bool ok = hand_over(ret->control, pair[1], call);
+    bool ok = send_descriptor(ret->control, pair[1], call);
     close(pair[1]);
     return ok;
 }

@@ -39,13 +39,13 @@ static const char *make_directory(struct image_work *w)
 
 /* ---- opening ---- */
 
-static void make_room(struct image_local *image, struct image_work *w)
+static void alloc_packed_layers(struct image_local *image, struct image_work *w)
 {
     image->packed =
         arena_array(&w->mem, image->files.description.layers_n + 1, sizeof(*image->packed));
 }
 
-static bool describe(struct image_local *ret, struct image_work *w, json_t *inspected)
+static bool describe_image(struct image_local *ret, struct image_work *w, json_t *inspected)
 {
     json_int_t size = json_integer_value(json_object_get(inspected, "Size"));
 
@@ -57,7 +57,7 @@ static bool describe(struct image_local *ret, struct image_work *w, json_t *insp
     bool ok = image_description_make(&ret->files.description, inspected, &w->mem, &w->why);
 
     json_decref(inspected);
-    make_room(ret, w);
+    alloc_packed_layers(ret, w);
     return ok;
 }
 
@@ -73,7 +73,7 @@ bool image_local_open(struct image_local *ret, struct image_work *w, const char 
 
         *ret = (struct image_local){.builder = kind, .files.name = name};
         if (inspected)
-            return describe(ret, w, inspected);
+            return describe_image(ret, w, inspected);
         reasons = arena_printf(&w->mem, "%s\n  %s", reasons, buf_cstr(&w->why));
     }
     return image_work_fail(w, "this machine has no image %s:%s\nBuild or pull it first", name,
@@ -81,7 +81,8 @@ bool image_local_open(struct image_local *ret, struct image_work *w, const char 
 }
 
 /* Only canonical architecture names are compared. Aliases such as aarch64 are left to the builder. */
-static bool is_for_another(const struct image_local *image, const char *platform, struct arena *mem)
+static bool has_wrong_platform(const struct image_local *image, const char *platform,
+                               struct arena *mem)
 {
     const char *slash = strchr(platform, '/'), *wanted = slash ? slash + 1 : platform;
     const char *name = arena_printf(mem, " %.*s ", (int)strcspn(wanted, "/"), wanted);
@@ -102,7 +103,7 @@ bool image_local_build(struct image_local *ret, struct image_work *w,
         if (!id || (!image_local_open(ret, w, id, builder->kind) &&
                     !image_local_open(ret, w, build->image, builder->kind)))
             return false;
-        if (!is_for_another(ret, platform, &w->mem))
+        if (!has_wrong_platform(ret, platform, &w->mem))
             return true;
     }
     return image_work_fail(
@@ -132,7 +133,7 @@ bool image_local_open_file(struct image_local *ret, struct image_work *w, const 
         (directory != path && !image_work_run(w, &(struct image_command){.argv = tar})) ||
         !image_files_read(&ret->files, w, directory, name, architecture))
         return image_work_fail(w, "cannot read an image from %s: %s", path, buf_cstr(&w->why));
-    make_room(ret, w);
+    alloc_packed_layers(ret, w);
     return true;
 }
 

@@ -33,7 +33,7 @@ bool image_pack_check_size(struct image_work *w, uint64_t bytes, uint64_t max_by
 }
 
 /* Returns `path` itself, or a temporary file. */
-static const char *decompress(struct image_work *w, const char *path)
+static const char *decompress_layer(struct image_work *w, const char *path)
 {
     enum image_compression compression = image_compression_of(path);
     const char *plain = compression == IMAGE_PLAIN ? path : image_work_path(w);
@@ -113,8 +113,9 @@ bool image_pack(struct packed_layer *ret, struct image_work *w, const char *path
 
     if (stat(path, &st) != 0 || !S_ISREG(st.st_mode))
         return image_work_fail(w, "the layer %s is missing", path);
-    const char *plain =
-        image_pack_check_size(w, (uint64_t)st.st_size, max_bytes) ? decompress(w, path) : NULL;
+    const char *plain = image_pack_check_size(w, (uint64_t)st.st_size, max_bytes)
+                            ? decompress_layer(w, path)
+                            : NULL;
     const char *packed = plain ? image_work_path(w) : NULL;
 
     if (!packed ||

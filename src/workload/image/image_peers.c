@@ -20,11 +20,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define NO_BLOB          UINT64_MAX
-#define GREETING_WAIT_S  1800 /* the sender may import the image from a layout first */
-#define JSON_MAX_BYTES   (8u << 20)
-#define SENDFILE_AT_ONCE (1u << 30)
-#define PARTIAL          "partial" /* in the layout */
+#define NO_BLOB         UINT64_MAX
+#define GREETING_WAIT_S 1800 /* the sender may import the image from a layout first */
+#define JSON_MAX_BYTES  (8u << 20)
+#define SENDFILE_CHUNK  (1u << 30)
+#define PARTIAL         "partial" /* in the layout */
 
 typedef char digest_text[IMAGES_SUM_DIGITS + 1];
 
@@ -44,27 +44,27 @@ struct receiving {
     const char *host;
     struct image_link link;
     uint64_t bytes;
-    kith_time told_us;
+    kith_time reported_us;
 };
 
-static int note(struct receiving *r, int rc, const char *why)
+static int set_peer_error(struct receiving *r, int rc, const char *why)
 {
     r->fetch->peer_error = arena_printf(&r->fetch->mem, "from %s: %s", r->host, why);
     return rc;
 }
 
-static int lost(struct receiving *r)
+static int fail_link(struct receiving *r)
 {
-    return note(r, FETCH_LATER, image_link_error(&r->link, &r->fetch->mem));
+    return set_peer_error(r, FETCH_LATER, image_link_error(&r->link, &r->fetch->mem));
 }
 
-static void tell_progress(struct receiving *r)
+static void report_progress(struct receiving *r)
 {
-    if (clock_now_us() < r->told_us + KITH_SEC)
+    if (clock_now_us() < r->reported_us + KITH_SEC)
         return;
-    r->told_us = clock_now_us();
-    fetch_say("copying %s from %s: %" PRIu64 " MiB so far", r->fetch->what, r->host,
-              r->bytes >> 20);
+    r->reported_us = clock_now_us();
+    fetch_report("copying %s from %s: %" PRIu64 " MiB so far", r->fetch->label, r->host,
+                 r->bytes >> 20);
 }
 
 static int receive_into(struct receiving *r, int fd, uint64_t size, digest_text ret_digest)
@@ -75,13 +75,13 @@ static int receive_into(struct receiving *r, int fd, uint64_t size, digest_text 
     while (size > 0) {
         size_t len = size < sizeof chunk ? (size_t)size : sizeof chunk;
         if (!image_link_read(r->link.data, chunk, len))
-            return lost(r);
+            return fail_link(r);
         if (!image_link_write(fd, bytes_of(chunk, len)))
             return fetch_fail(r->fetch, "store");
         crypto_hash_sha256_update(&state, chunk, len);
         size -= len;
         r->bytes += len;
-        tell_progress(r);
+        report_progress(r);
     }
     crypto_hash_sha256_final(&state, sum);
     sodium_bin2hex(ret_digest, sizeof(digest_text), sum, sizeof sum);
@@ -100,28 +100,30 @@ static int store_blob(struct receiving *r, const char *digest, uint64_t size)
     if (close(fd) != 0 && rc == FETCH_DONE)
         rc = fetch_fail(f, "store");
     if (rc == FETCH_DONE && strcmp(actual, digest) != 0)
-        rc = note(r, UNUSABLE, arena_printf(&f->mem, "its blob sha256:%.12s is corrupt", digest));
+        rc = set_peer_error(r, UNUSABLE,
+                            arena_printf(&f->mem, "its blob sha256:%.12s is corrupt", digest));
     if (rc == FETCH_DONE && rename(partial, image_blobs_path(f, digest)) != 0)
         rc = fetch_fail(f, "store");
     unlink(partial);
     return rc;
 }
 
-static int receive_blob(struct receiving *r, const char *digest, uint64_t most_bytes)
+static int receive_blob(struct receiving *r, const char *digest, uint64_t max_bytes)
 {
     struct fetch *f = r->fetch;
     uint64_t size;
     if (!image_link_write(r->link.data, bytes_str(digest)) ||
         !image_link_read(r->link.data, &size, sizeof size))
-        return lost(r);
+        return fail_link(r);
     size = be64toh(size);
     if (size == NO_BLOB)
-        return note(r, UNUSABLE, arena_printf(&f->mem, "it lacks the blob sha256:%.12s", digest));
-    if (size > most_bytes)
-        return note(r, FETCH_LATER,
-                    arena_printf(&f->mem, "its blob sha256:%.12s is too large", digest));
-    if (!tool_has_room(f->layout, size)) {
-        fetch_say("this host has no disk space for %s", f->what);
+        return set_peer_error(r, UNUSABLE,
+                              arena_printf(&f->mem, "it lacks the blob sha256:%.12s", digest));
+    if (size > max_bytes)
+        return set_peer_error(r, FETCH_LATER,
+                              arena_printf(&f->mem, "its blob sha256:%.12s is too large", digest));
+    if (!tool_has_disk_space(f->layout, size)) {
+        fetch_report("this host has no disk space for %s", f->label);
         return FETCH_HOST;
     }
     return store_blob(r, digest, size);
@@ -143,7 +145,7 @@ static int receive_description(struct receiving *r, struct image_manifest *ret)
     struct buf why = {0};
     image_link_set_timeout(&r->link, GREETING_WAIT_S);
     if (!read_digest(r->link.data, manifest) || !read_digest(r->link.data, config))
-        return lost(r);
+        return fail_link(r);
     image_link_set_timeout(&r->link, FETCH_TIMEOUT_US / KITH_SEC);
     int rc = receive_blob(r, manifest, JSON_MAX_BYTES);
     if (rc == FETCH_DONE)
@@ -151,11 +153,11 @@ static int receive_description(struct receiving *r, struct image_manifest *ret)
     if (rc == FETCH_DONE)
         rc = image_blobs_write_index(f, manifest);
     if (rc == FETCH_DONE && image_json_manifest(ret, f->layout, &f->mem, &why) != 0)
-        rc = note(r, UNUSABLE, buf_cstr(&why));
+        rc = set_peer_error(r, UNUSABLE, buf_cstr(&why));
     else if (rc == FETCH_DONE && contradicts_pin(f->reference, ret, &f->mem))
-        rc = note(r, UNUSABLE, "its copy has another digest");
+        rc = set_peer_error(r, UNUSABLE, "its copy has another digest");
     else if (rc == FETCH_DONE && !architecture_runs_here(ret->architecture))
-        rc = note(
+        rc = set_peer_error(
             r, UNUSABLE,
             arena_printf(&f->mem, "its copy is for the CPU architecture %s", ret->architecture));
     buf_deinit(&why);
@@ -166,13 +168,13 @@ static int receive_description(struct receiving *r, struct image_manifest *ret)
 static int receive_layers(struct receiving *r, const struct image_manifest *image)
 {
     struct fetch *f = r->fetch;
-    uint64_t most_bytes = f->most_bytes > 0 ? f->most_bytes + r->bytes : UINT64_MAX;
+    uint64_t max_bytes = f->max_bytes > 0 ? f->max_bytes + r->bytes : UINT64_MAX;
     int result = FETCH_DONE;
     for (uint32_t i = 0; i < image->layers_n; i++) {
         const char *digest = image->layers[i].blob;
         int rc = access(image_blobs_path(f, digest), F_OK) == 0
                      ? FETCH_DONE
-                     : receive_blob(r, digest, most_bytes - r->bytes);
+                     : receive_blob(r, digest, max_bytes - r->bytes);
         if (rc == UNUSABLE)
             result = rc;
         else if (rc != FETCH_DONE)
@@ -181,15 +183,15 @@ static int receive_layers(struct receiving *r, const struct image_manifest *imag
     return result;
 }
 
-static int receive(struct fetch *f, const struct image_host *host)
+static int receive_image(struct fetch *f, const struct image_host *host)
 {
     struct receiving r = {
-        .fetch = f, .host = arena_str(&f->mem, host->name), .told_us = clock_now_us()};
+        .fetch = f, .host = arena_str(&f->mem, host->name), .reported_us = clock_now_us()};
     struct image_manifest image = {0};
-    fetch_say("copying %s from %s", f->what, r.host);
+    fetch_report("copying %s from %s", f->label, r.host);
     int rc = image_link_open(&r.link, f->store, &(struct image_call){*host, {f->reference}})
                  ? receive_description(&r, &image)
-                 : lost(&r);
+                 : fail_link(&r);
     if (rc == FETCH_DONE)
         rc = receive_layers(&r, &image);
     image_link_close(&r.link);
@@ -203,13 +205,13 @@ int image_peers_fetch(struct fetch *f)
     int rc = FETCH_LATER;
     for (uint32_t i = 0; entry != NULL && i < entry->hosts_n && rc == FETCH_LATER; i++) {
         const char *host = arena_printf(&mem, "%s ", ulid_text(&entry->hosts[i].node).s);
-        if (f->useless_peers != NULL && strstr(f->useless_peers, host) != NULL)
+        if (f->skipped_peers != NULL && strstr(f->skipped_peers, host) != NULL)
             continue;
-        rc = receive(f, &entry->hosts[i]);
+        rc = receive_image(f, &entry->hosts[i]);
         if (rc != UNUSABLE)
             continue;
-        f->useless_peers =
-            arena_printf(&f->mem, "%s%s", f->useless_peers != NULL ? f->useless_peers : "", host);
+        f->skipped_peers =
+            arena_printf(&f->mem, "%s%s", f->skipped_peers != NULL ? f->skipped_peers : "", host);
         rc = FETCH_LATER;
     }
     arena_deinit(&mem);
@@ -226,7 +228,7 @@ static bool send_blob(const char *path, int to)
     uint64_t left = present ? (uint64_t)st.st_size : 0, size = htobe64(present ? left : NO_BLOB);
     bool ok = image_link_write(to, bytes_of(&size, sizeof size));
     while (ok && left > 0) {
-        ssize_t sent = sendfile(to, fd, NULL, left < SENDFILE_AT_ONCE ? left : SENDFILE_AT_ONCE);
+        ssize_t sent = sendfile(to, fd, NULL, left < SENDFILE_CHUNK ? left : SENDFILE_CHUNK);
         ok = sent > 0;
         left -= ok ? (uint64_t)sent : 0;
     }
@@ -235,7 +237,7 @@ static bool send_blob(const char *path, int to)
     return ok;
 }
 
-static int answer(struct fetch *f, const struct image_manifest *image, int from, int to)
+static int serve_blobs(struct fetch *f, const struct image_manifest *image, int from, int to)
 {
     digest_text digest;
     bool ok = image_link_write(to, bytes_str(image->digest)) &&
@@ -247,23 +249,23 @@ static int answer(struct fetch *f, const struct image_manifest *image, int from,
 
 int image_peers_send(struct fetch *f, int from, int to)
 {
-    struct image held;
+    struct image stored;
     struct image_manifest image;
     struct buf why = {0};
-    if (!images_find(&held, f->store, f->reference, &f->mem)) {
-        fetch_say("it does not have the image");
+    if (!images_find(&stored, f->store, f->reference, &f->mem)) {
+        fetch_report("it does not have the image");
         return FETCH_HOST;
     }
     int rc = FETCH_HOST;
-    snprintf(f->layout, sizeof f->layout, "%s/layout", held.dir);
+    snprintf(f->layout, sizeof f->layout, "%s/layout", stored.dir);
     if (access(f->layout, F_OK) != 0)
-        fetch_say("an earlier release has pulled the image, and has not kept its blobs");
+        fetch_report("an earlier release has pulled the image, and has not kept its blobs");
     else if (image_json_manifest(&image, f->layout, &f->mem, &why) != 0)
-        fetch_say("%s", buf_cstr(&why));
+        fetch_report("%s", buf_cstr(&why));
     else
-        rc = answer(f, &image, from, to);
+        rc = serve_blobs(f, &image, from, to);
     buf_deinit(&why);
-    close(held.lock_fd);
+    close(stored.lock_fd);
     return rc;
 }
 

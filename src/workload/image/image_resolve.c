@@ -45,8 +45,8 @@ static void inspect_here(struct resolving *r, unsigned timeout_s)
 
 /* ---- other hosts ---- */
 
-static bool exchange(struct resolving *r, const struct image_host *host,
-                     const struct resolve_images *request, struct resolved_images *ret)
+static bool call_host(struct resolving *r, const struct image_host *host,
+                      const struct resolve_images *request, struct resolved_images *ret)
 {
     struct image_link link;
     struct buf out = {0}, in = {0};
@@ -64,27 +64,27 @@ static bool exchange(struct resolving *r, const struct image_host *host,
     return ok && ret->images_n == request->references_n;
 }
 
-static void ask_host(struct resolving *r, const struct image_host *host, bool layouts_only)
+static void resolve_on_host(struct resolving *r, const struct image_host *host, bool layouts_only)
 {
     uint32_t count = r->request.references_n;
     struct bytes *references = arena_array(&r->mem, count + 1, sizeof *references);
-    uint32_t *places = arena_array(&r->mem, count + 1, sizeof *places);
+    uint32_t *indexes = arena_array(&r->mem, count + 1, sizeof *indexes);
     struct resolve_images request = {.references = references,
                                      .digests_only = r->request.digests_only,
                                      .timeout_s = seconds_left(r) / 2};
-    struct resolved_images answer;
+    struct resolved_images response;
     for (uint32_t i = 0; i < count; i++) {
         if (r->images[i].digest.len > 0 ||
             (layouts_only && !image_reference_is_layout(r->images[i].reference)))
             continue;
-        places[request.references_n] = i;
+        indexes[request.references_n] = i;
         references[request.references_n++] = r->images[i].reference;
     }
-    if (request.references_n == 0 || !exchange(r, host, &request, &answer))
+    if (request.references_n == 0 || !call_host(r, host, &request, &response))
         return;
-    for (uint32_t i = 0; i < answer.images_n; i++)
-        if (bytes_equal(answer.images[i].reference, references[i]))
-            r->images[places[i]] = answer.images[i];
+    for (uint32_t i = 0; i < response.images_n; i++)
+        if (bytes_equal(response.images[i].reference, references[i]))
+            r->images[indexes[i]] = response.images[i];
 }
 
 /* ---- last known digest of a tag ---- */
@@ -112,7 +112,7 @@ static void remember_or_recall(struct resolving *r, struct image_facts *image)
 
 /* ---- the response ---- */
 
-static int finish(struct resolving *r, bool ok, int to)
+static int finish_resolving(struct resolving *r, bool ok, int to)
 {
     struct buf out = {0};
     if (ok) {
@@ -151,7 +151,7 @@ int image_resolve(const char *store, int file)
     if (lseek(file, 0, SEEK_SET) != 0 || !image_link_read_all(file, &r.input) ||
         resolve_order_decode(&order, buf_bytes(&r.input), &r.mem, &err) != 0 ||
         !image_login_use(order.logins, order.logins_n))
-        return finish(&r, /* ok= */ false, file);
+        return finish_resolving(&r, /* ok= */ false, file);
     uint32_t count = order.request.references_n;
     bool *failed_here = arena_array(&r.mem, count + 1, sizeof *failed_here);
     r.request = order.request;
@@ -160,11 +160,11 @@ int image_resolve(const char *store, int file)
     for (uint32_t i = 0; i < count; i++)
         failed_here[i] = r.images[i].digest.len == 0;
     for (uint32_t i = 0; i < order.hosts_n && seconds_left(&r) > 0; i++)
-        ask_host(&r, &order.hosts[i], /* layouts_only= */ i >= IMAGE_RESOLVE_REGISTRY_HOSTS);
+        resolve_on_host(&r, &order.hosts[i], /* layouts_only= */ i >= IMAGE_RESOLVE_REGISTRY_HOSTS);
     drop_solved_errors(&r, failed_here);
     for (uint32_t i = 0; i < count; i++)
         remember_or_recall(&r, &r.images[i]);
-    return finish(&r, ftruncate(file, 0) == 0 && lseek(file, 0, SEEK_SET) == 0, file);
+    return finish_resolving(&r, ftruncate(file, 0) == 0 && lseek(file, 0, SEEK_SET) == 0, file);
 }
 
 int image_resolve_serve(int from, int to)
@@ -175,5 +175,5 @@ int image_resolve_serve(int from, int to)
               resolve_images_decode(&r.request, buf_bytes(&r.input), &r.mem, &err) == 0;
     if (ok)
         inspect_here(&r, r.request.timeout_s);
-    return finish(&r, ok, to);
+    return finish_resolving(&r, ok, to);
 }

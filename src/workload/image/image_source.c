@@ -14,7 +14,7 @@
 #define CATALOG_PAUSE_US (100 * KITH_MS)
 
 /* As in Docker, a registry on loopback needs no certificate. */
-static bool is_of_loopback(const char *reference)
+static bool is_loopback_registry(const char *reference)
 {
     return strchr(reference, '/') != NULL &&
            ipaddr_is_localhost(bytes_of(reference, strcspn(reference, ":/")));
@@ -43,9 +43,9 @@ static int run_skopeo(struct fetch *f)
                                     ? arena_str(&f->mem, image_reference_name(f->reference))
                                     : registry_source(name, &f->mem),
                                 arena_printf(&f->mem, "oci:%s:image", f->layout),
-                                is_of_loopback(name) ? "--src-tls-verify=false" : NULL,
+                                is_loopback_registry(name) ? "--src-tls-verify=false" : NULL,
                                 NULL};
-    return fetch_patiently(f, &(struct tool){.argv = argv, .folder = f->fresh});
+    return fetch_with_retries(f, &(struct tool){.argv = argv, .dir = f->staging});
 }
 
 /* skopeo cannot select an image of a layout by its digest. */
@@ -54,14 +54,14 @@ bool image_source_is_local(struct fetch *f)
     struct bytes digest = image_reference_digest(f->reference);
     struct image_facts facts = {.reference = image_reference_name(f->reference)};
     struct buf why = {0};
-    bool is = digest.len > 0 && image_reference_is_layout(f->reference) &&
-              image_inspect_digests(&facts, 1, LAYOUT_TIMEOUT_S, &f->mem, &why) &&
-              bytes_equal(facts.digest, digest);
+    bool local = digest.len > 0 && image_reference_is_layout(f->reference) &&
+                 image_inspect_digests(&facts, 1, LAYOUT_TIMEOUT_S, &f->mem, &why) &&
+                 bytes_equal(facts.digest, digest);
     buf_deinit(&why);
-    return is;
+    return local;
 }
 
-static int from_hosts_alone(struct fetch *f, const char *otherwise)
+static int download_from_peers(struct fetch *f, const char *error_prefix)
 {
     struct arena mem = {0};
     for (int tries = 0;
@@ -74,20 +74,20 @@ static int from_hosts_alone(struct fetch *f, const char *otherwise)
     int rc = image_peers_fetch(f);
     if (rc != FETCH_LATER)
         return rc;
-    fetch_say("cannot fetch %s: %sno other host has sent it%s", f->what, otherwise,
-              fetch_peer_error(f));
+    fetch_report("cannot fetch %s: %sno other host has sent it%s", f->label, error_prefix,
+                 fetch_peer_error(f));
     return FETCH_HOST;
 }
 
-static int from_layout(struct fetch *f)
+static int download_from_layout(struct fetch *f)
 {
     if (!image_source_is_local(f))
-        return from_hosts_alone(f,
-                                "the layout on this host is missing or has another digest, and ");
+        return download_from_peers(
+            f, "the layout on this host is missing or has another digest, and ");
     int rc = run_skopeo(f);
     if (rc != FETCH_DONE || image_source_is_local(f))
         return rc;
-    fetch_say("the layout of %s was rebuilt while it was read", f->what);
+    fetch_report("the layout of %s was rebuilt while it was read", f->label);
     return FETCH_HOST;
 }
 
@@ -96,14 +96,14 @@ int image_source_download(struct fetch *f)
     if (f->push != NULL)
         return image_accept_write_layout(f);
     if (image_reference_is_pushed(f->reference))
-        return from_hosts_alone(
+        return download_from_peers(
             f, "it has no registry (if it is lost, push or deploy it again), and ");
     if (image_reference_digest(f->reference).len == 0)
         return run_skopeo(f);
     if (image_reference_is_layout(f->reference))
-        return from_layout(f);
+        return download_from_layout(f);
     if (f->without_registry)
-        return from_hosts_alone(f, "");
+        return download_from_peers(f, "");
     int rc = image_peers_fetch(f);
     f->other_source = image_peers_fetch;
     return rc == FETCH_LATER ? run_skopeo(f) : rc;

@@ -39,8 +39,8 @@ int image_store_write_seccomp(const char *store, uint64_t capabilities)
              image_json_seccomp(&text, IMAGES_SECCOMP_PROFILE, capabilities, &why) != 0 ||
              rundir_write(store, name, buf_bytes(&text), /* sync= */ true) != 0;
     if (rc != 0)
-        fetch_say("cannot make a seccomp filter from %s: %s", IMAGES_SECCOMP_PROFILE,
-                  why.len > 0 ? buf_cstr(&why) : strerror(errno));
+        fetch_report("cannot make a seccomp filter from %s: %s", IMAGES_SECCOMP_PROFILE,
+                     why.len > 0 ? buf_cstr(&why) : strerror(errno));
     if (lock >= 0)
         close(lock);
     buf_deinit(&text);
@@ -54,7 +54,7 @@ static int rename_image(const struct fetch *f, const char *to)
     int lock = image_layers_lock(f->store);
     if (lock < 0 && errno != ENOENT)
         return 1;
-    int rc = rename(f->fresh, to) != 0 && errno != ENOTEMPTY && errno != EEXIST;
+    int rc = rename(f->staging, to) != 0 && errno != ENOTEMPTY && errno != EEXIST;
     if (lock >= 0)
         close(lock);
     return rc;
@@ -62,26 +62,26 @@ static int rename_image(const struct fetch *f, const char *to)
 
 /* Renames the staging directory to DIGEST, unless a fetch of another reference has created that meanwhile. Only
  * artifacts are accessible to other users, because images contain setuid programs. */
-static int settle(struct fetch *f, const struct image_config *config, const char *digest,
-                  bool boxed)
+static int commit_staging(struct fetch *f, const struct image_config *config, const char *digest,
+                          bool is_image)
 {
     char to[PATH_MAX];
     struct buf text = {0};
     image_config_encode(&text, config);
     int rc = !rundir_path(to, f->store, digest, NULL) ||
-             rundir_write(f->fresh, "config", buf_bytes(&text), /* sync= */ false) != 0 ||
-             (!boxed && chmod(f->fresh, 0755) != 0) || fetch_sync(f->fresh) != 0 ||
-             rename_image(f, to) != 0 || images_name(f->store, f->reference, digest) != 0;
+             rundir_write(f->staging, "config", buf_bytes(&text), /* sync= */ false) != 0 ||
+             (!is_image && chmod(f->staging, 0755) != 0) || fetch_sync(f->staging) != 0 ||
+             rename_image(f, to) != 0 || images_set_reference(f->store, f->reference, digest) != 0;
     if (rc != 0)
-        fetch_say("cannot keep %s: %s", f->what, strerror(errno));
-    fetch_remove(f->fresh);
+        fetch_report("cannot keep %s: %s", f->label, strerror(errno));
+    fetch_remove(f->staging);
     buf_deinit(&text);
     return rc == 0 ? FETCH_DONE : FETCH_HOST;
 }
 
 /* True if the store has this digest under another reference. Marks it as used, so that the sweep after this fetch
  * keeps it. */
-static bool is_there(const struct fetch *f, const char *digest)
+static bool touch_if_stored(const struct fetch *f, const char *digest)
 {
     char path[PATH_MAX];
     return rundir_path(path, f->store, digest, "config") && utimensat(AT_FDCWD, path, NULL, 0) == 0;
@@ -90,12 +90,12 @@ static bool is_there(const struct fetch *f, const char *digest)
 static int read_manifest(struct fetch *f, struct image_manifest *ret)
 {
     struct buf why = {0};
-    int rc = image_json_manifest(ret, f->layout, &f->mem, &why) == 0 ? FETCH_DONE : FETCH_WRONG;
+    int rc = image_json_manifest(ret, f->layout, &f->mem, &why) == 0 ? FETCH_DONE : FETCH_INVALID;
     if (rc != FETCH_DONE) {
-        fetch_say("no %s: %s", f->what, buf_cstr(&why));
+        fetch_report("no %s: %s", f->label, buf_cstr(&why));
     } else if (!architecture_runs_here(ret->architecture)) {
-        fetch_say("%s is built for %s, which is not this host's CPU architecture", f->what,
-                  ret->architecture);
+        fetch_report("%s is built for %s, which is not this host's CPU architecture", f->label,
+                     ret->architecture);
         rc = FETCH_HOST;
     }
     buf_deinit(&why);
@@ -103,12 +103,12 @@ static int read_manifest(struct fetch *f, struct image_manifest *ret)
 }
 
 /* Sets *ret_retry if the failure was due to a blob that another download will replace. */
-static int pull(struct fetch *f, struct image_config *config, char digest[IMAGES_DIGEST_MAX],
-                bool *ret_again)
+static int pull_image(struct fetch *f, struct image_config *config, char digest[IMAGES_DIGEST_MAX],
+                      bool *ret_retry)
 {
     struct image_manifest image;
     uint64_t packed_bytes;
-    *ret_again = false;
+    *ret_retry = false;
     int rc = image_blobs_offer(f);
     if (rc == FETCH_DONE)
         rc = image_source_download(f);
@@ -118,64 +118,65 @@ static int pull(struct fetch *f, struct image_config *config, char digest[IMAGES
         return rc;
     *config = image.config;
     snprintf(digest, IMAGES_DIGEST_MAX, "sha256-%s", image.digest);
-    if (is_there(f, digest))
+    if (touch_if_stored(f, digest))
         return FETCH_PRESENT;
     if (image_blobs_adopt(f, &image, &packed_bytes) != 0) {
-        *ret_again = errno == ENOENT;
+        *ret_retry = errno == ENOENT;
         return fetch_fail(f, "store the layers of");
     }
     rc = fetch_check_size(f, packed_bytes);
     if (rc == FETCH_DONE)
         rc = image_layers_unpack(f, &image);
-    *ret_again = rc != FETCH_DONE && image_blobs_drop_corrupt(f, &image);
-    return *ret_again ? FETCH_HOST : rc;
+    *ret_retry = rc != FETCH_DONE && image_blobs_drop_corrupt(f, &image);
+    return *ret_retry ? FETCH_HOST : rc;
 }
 
 /* Fills f->staging, or returns FETCH_PRESENT. */
-static int fill(struct fetch *f, struct image_config *config, char digest[IMAGES_DIGEST_MAX],
-                bool boxed)
+static int fill_staging(struct fetch *f, struct image_config *config,
+                        char digest[IMAGES_DIGEST_MAX], bool is_image)
 {
     int rc = FETCH_PRESENT;
-    bool again = boxed;
-    if (!boxed && !is_there(f, digest)) {
-        rc = artifact_bring(f);
+    bool again = is_image;
+    if (!is_image && !touch_if_stored(f, digest)) {
+        rc = artifact_fetch(f);
         if (rc == FETCH_DONE)
             fetch_remove(f->layout);
     }
     for (int tries = 0; again && tries < PULL_TRIES; tries++)
-        rc = pull(f, config, digest, &again);
+        rc = pull_image(f, config, digest, &again);
     return rc;
 }
 
-static bool is_nearly_full(const char *folder)
+static bool is_nearly_full(const char *dir)
 {
     struct statvfs disk;
-    return statvfs(folder, &disk) == 0 && disk.f_bavail < disk.f_blocks / 10;
+    return statvfs(dir, &disk) == 0 && disk.f_bavail < disk.f_blocks / 10;
 }
 
-static int bring(struct fetch *f)
+static int add_to_store(struct fetch *f)
 {
     struct image_config config = {0};
     char digest[IMAGES_DIGEST_MAX];
-    bool boxed = !images_artifact(f->reference, digest);
-    if (!images_path(f->fresh, f->store, "new-", f->reference, "")) {
-        fetch_say("the data directory's path is too long");
+    bool is_image = !images_artifact(f->reference, digest);
+    if (!images_path(f->staging, f->store, "new-", f->reference, "")) {
+        fetch_report("the data directory's path is too long");
         return FETCH_HOST;
     }
-    snprintf(f->layout, sizeof f->layout, "%s/layout", f->fresh);
-    snprintf(f->root, sizeof f->root, "%s/root", f->fresh);
-    if (!rundir_make(f->fresh, 0700))
+    snprintf(f->layout, sizeof f->layout, "%s/layout", f->staging);
+    snprintf(f->root, sizeof f->root, "%s/root", f->staging);
+    if (!rundir_make(f->staging, 0700))
         return fetch_fail(f, "store");
     fetch_remove(f->root);
-    int rc = fill(f, &config, digest, boxed);
+    int rc = fill_staging(f, &config, digest, is_image);
     if (rc == FETCH_PRESENT) {
-        rc = images_name(f->store, f->reference, digest) == 0 ? FETCH_DONE : fetch_fail(f, "store");
-        fetch_remove(f->fresh);
+        rc = images_set_reference(f->store, f->reference, digest) == 0 ? FETCH_DONE
+                                                                       : fetch_fail(f, "store");
+        fetch_remove(f->staging);
     } else if (rc == FETCH_DONE) {
-        rc = settle(f, &config, digest, boxed);
+        rc = commit_staging(f, &config, digest, is_image);
     } else { /* keep the download for the next attempt, unless that is pointless */
-        bool useless = rc == FETCH_WRONG || f->push != NULL || is_nearly_full(f->store);
-        fetch_remove(useless ? f->fresh : f->root);
+        bool useless = rc == FETCH_INVALID || f->push != NULL || is_nearly_full(f->store);
+        fetch_remove(useless ? f->staging : f->root);
     }
     return rc;
 }
@@ -185,26 +186,26 @@ int image_store_fetch(struct fetch *f)
     char path[PATH_MAX];
     struct image found;
     if (!rundir_make(f->store, 0711)) {
-        fetch_say("cannot create %s: %s", f->store, strerror(errno));
+        fetch_report("cannot create %s: %s", f->store, strerror(errno));
         return FETCH_HOST;
     }
     if (!images_path(path, f->store, "ref-", f->reference, ".lock")) {
-        fetch_say("the data directory's path is too long");
+        fetch_report("the data directory's path is too long");
         return FETCH_HOST;
     }
     int lock = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (lock < 0) {
-        fetch_say("cannot write %s: %s", path, strerror(errno));
+        fetch_report("cannot write %s: %s", path, strerror(errno));
         return FETCH_HOST;
     }
     if (flock(lock, LOCK_EX | LOCK_NB) != 0) {
-        fetch_say("waits for %s, which is being fetched", f->what);
+        fetch_report("waits for %s, which is being fetched", f->label);
         while (flock(lock, LOCK_EX) != 0 && errno == EINTR)
             ;
     }
     int rc = FETCH_DONE;
     if (f->push != NULL || !images_find(&found, f->store, f->reference, &f->mem)) {
-        rc = fetch_was_refused(f) ? fetch_refuse(f) : bring(f);
+        rc = fetch_was_refused(f) ? fetch_refuse(f) : add_to_store(f);
         (void)image_sweep(f->store, KEPT_SECONDS);
     }
     close(lock);
@@ -224,10 +225,9 @@ int image_store_serve(struct fetch *f, int from_fd, int to_fd)
 }
 
 void image_store_prepare(struct fetch *f, const char *store, const char *reference,
-                         uint64_t most_bytes)
+                         uint64_t max_bytes)
 {
-    *f =
-        (struct fetch){.store = store, .reference = bytes_str(reference), .most_bytes = most_bytes};
+    *f = (struct fetch){.store = store, .reference = bytes_str(reference), .max_bytes = max_bytes};
     char digest[IMAGES_DIGEST_MAX];
     bool artifact = images_artifact(f->reference, digest);
     struct bytes plain = image_reference_plain(f->reference), pin = image_reference_digest(plain);
@@ -235,7 +235,7 @@ void image_store_prepare(struct fetch *f, const char *store, const char *referen
     int shown = (int)(pin.len > 0 ? plain.len - IMAGES_SUM_DIGITS + 12 : plain.len);
     struct bytes url =
         url_redact(bytes_str(artifact ? strchr(strchr(reference, ':') + 1, ':') + 1 : ""), &f->mem);
-    f->what = artifact ? arena_printf(&f->mem, "artifact " BYTES_FMT, BYTES_ARG(url))
-                       : arena_printf(&f->mem, "image %.*s", shown, arena_str(&f->mem, plain));
-    f->able = artifact ? "unpack it" : "run containers";
+    f->label = artifact ? arena_printf(&f->mem, "artifact " BYTES_FMT, BYTES_ARG(url))
+                        : arena_printf(&f->mem, "image %.*s", shown, arena_str(&f->mem, plain));
+    f->purpose = artifact ? "unpack it" : "run containers";
 }

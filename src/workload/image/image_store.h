@@ -11,7 +11,7 @@
 
 /* Initializes *f, which borrows the strings. The caller deinits f->mem. `max_bytes` limits the image's size. */
 void image_store_prepare(struct fetch *f, const char *store, const char *reference,
-                         uint64_t most_bytes);
+                         uint64_t max_bytes);
 
 /* Fetches and unpacks the reference unless the store has it, and then removes images that were unused for a week. */
 int image_store_fetch(struct fetch *f);

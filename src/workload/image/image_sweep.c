@@ -23,7 +23,7 @@ struct sweep {
     struct arena mem;
 };
 
-static bool starts(const char *name, const char *prefix)
+static bool has_prefix(const char *name, const char *prefix)
 {
     return strncmp(name, prefix, strlen(prefix)) == 0;
 }
@@ -35,7 +35,7 @@ static const char *path_of(struct sweep *s, const char *name)
 
 /* Rename before deleting, so that a kill never leaves half a directory under a valid name. The inode number avoids
  * collisions with the trash of an interrupted or concurrent sweep. */
-static bool discard(struct sweep *s, const char *path)
+static bool move_to_trash(struct sweep *s, const char *path)
 {
     struct stat st;
     return lstat(path, &st) == 0 && rename(path, arena_printf(&s->mem, "%s/" TRASH "%ju", s->store,
@@ -48,7 +48,7 @@ static void empty_trash(struct sweep *s)
     if (d == NULL)
         return;
     for (struct dirent *e; (e = readdir(d)) != NULL;) {
-        if (!starts(e->d_name, TRASH))
+        if (!has_prefix(e->d_name, TRASH))
             continue;
         /* Persist the rename before deleting. Ignore errors, because a full disk must still be cleaned up. */
         (void)fsync(dirfd(d));
@@ -61,22 +61,23 @@ static void empty_trash(struct sweep *s)
 
 /* Discards `dir` if `lock_path` is unlocked and the mtime of `stamp_path` is old enough. */
 static bool discard_unused(struct sweep *s, const char *dir, const char *lock_path,
-                           const char *dated)
+                           const char *stamp_path)
 {
     struct stat st, held, named;
-    if (stat(dated, &st) != 0 || st.st_mtime > s->unused_since)
+    if (stat(stamp_path, &st) != 0 || st.st_mtime > s->unused_since)
         return false;
     int fd = open(lock_path, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         return false;
     bool discarded = flock(fd, LOCK_EX | LOCK_NB) == 0 && fstat(fd, &held) == 0 &&
-                     stat(lock_path, &named) == 0 && held.st_ino == named.st_ino && discard(s, dir);
+                     stat(lock_path, &named) == 0 && held.st_ino == named.st_ino &&
+                     move_to_trash(s, dir);
     close(fd);
     return discarded;
 }
 
 /* Lists the directories of the images that services use, one per line. Returns false if the catalog is unreadable. */
-static bool list_named(struct sweep *s, struct buf *ret)
+static bool list_referenced(struct sweep *s, struct buf *ret)
 {
     struct image_catalog catalog;
     bool known = image_catalog_file_read(&catalog, s->store, &s->mem);
@@ -94,14 +95,14 @@ static unsigned discard_images(struct sweep *s)
     if (d == NULL)
         return 0;
     struct buf named = {0};
-    bool known = list_named(s, &named);
+    bool known = list_referenced(s, &named);
     for (struct dirent *e; (e = readdir(d)) != NULL;) {
         const char *dir = path_of(s, e->d_name);
-        if (starts(e->d_name, "sha256-")) {
+        if (has_prefix(e->d_name, "sha256-")) {
             const char *config = arena_printf(&s->mem, "%s/config", dir);
             if (known && strstr(buf_cstr(&named), arena_printf(&s->mem, "%s\n", e->d_name)) == NULL)
                 images += discard_unused(s, dir, config, config);
-        } else if (starts(e->d_name, "new-")) {
+        } else if (has_prefix(e->d_name, "new-")) {
             const char *key = e->d_name + strlen("new-");
             discard_unused(s, dir, arena_printf(&s->mem, "%s/ref-%s.lock", s->store, key), dir);
         }
@@ -143,7 +144,7 @@ static bool read_all_links(struct sweep *s, struct buf *ids)
             ok = errno == 0;
             break;
         }
-        if (starts(e->d_name, "sha256-") || starts(e->d_name, "new-"))
+        if (has_prefix(e->d_name, "sha256-") || has_prefix(e->d_name, "new-"))
             ok = read_links(s, e->d_name, ids);
     }
     closedir(d);
@@ -168,7 +169,7 @@ static void discard_layers(struct sweep *s)
     for (struct dirent *e; d != NULL && (e = readdir(d)) != NULL;)
         if (strlen(e->d_name) == IMAGES_SUM_DIGITS &&
             (n == 0 || bsearch(e->d_name, ids.data, n, IMAGES_SUM_DIGITS, compare_ids) == NULL))
-            discard(s, arena_printf(&s->mem, "%s/" IMAGES_LAYERS "/%s", s->store, e->d_name));
+            move_to_trash(s, arena_printf(&s->mem, "%s/" IMAGES_LAYERS "/%s", s->store, e->d_name));
     if (d != NULL)
         closedir(d);
     close(lock);

@@ -19,14 +19,14 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define LOOK_MS    250 /* minimum interval between size checks */
-#define LOOK_SHARE 10  /* the interval is also at least this multiple of a check's duration */
+#define SIZE_CHECK_MS     250 /* minimum interval between size checks */
+#define SIZE_CHECK_FACTOR 10 /* the interval is also at least this multiple of a check's duration */
 
 /* ---- disk usage ---- */
 
 static uint64_t counted; /* nftw() has no context argument */
 
-static int count(const char *path, const struct stat *st, int type, struct FTW *at)
+static int add_file_size(const char *path, const struct stat *st, int type, struct FTW *at)
 {
     (void)path;
     (void)type;
@@ -37,19 +37,19 @@ static int count(const char *path, const struct stat *st, int type, struct FTW *
     return 0;
 }
 
-static uint64_t folder_bytes(const char *folder)
+static uint64_t measure_dir(const char *dir)
 {
     counted = 0;
-    nftw(folder, count, 32, FTW_PHYS | FTW_MOUNT);
+    nftw(dir, add_file_size, 32, FTW_PHYS | FTW_MOUNT);
     return counted;
 }
 
-bool tool_has_room(const char *directory, uint64_t bytes)
+bool tool_has_disk_space(const char *directory, uint64_t bytes)
 {
     struct statvfs s;
     if (statvfs(directory, &s) != 0)
         return true;
-    uint64_t reserve = (uint64_t)s.f_blocks * s.f_frsize / TOOL_RESERVE_SHARE;
+    uint64_t reserve = (uint64_t)s.f_blocks * s.f_frsize / TOOL_RESERVE_DIVISOR;
     if (reserve > TOOL_RESERVE_MAX)
         reserve = TOOL_RESERVE_MAX;
     uint64_t free_bytes = (uint64_t)s.f_bavail * s.f_frsize;
@@ -60,7 +60,7 @@ bool tool_has_room(const char *directory, uint64_t bytes)
 
 struct reader {
     int fd;
-    char line[TOOL_SAID_MAX];
+    char line[TOOL_LINE_MAX];
     size_t len;
 };
 
@@ -68,9 +68,10 @@ static void end_line(struct tool *t, struct reader *r)
 {
     r->line[r->len] = '\0';
     if (r->len > 0) {
-        if (t->remark == NULL || (t->said[0] == '\0' && strstr(r->line, t->remark) == NULL))
-            memcpy(t->said, r->line, r->len + 1);
-        t->tell(t->arg, r->line, t->bytes);
+        if (t->harmless == NULL ||
+            (t->error_line[0] == '\0' && strstr(r->line, t->harmless) == NULL))
+            memcpy(t->error_line, r->line, r->len + 1);
+        t->on_progress(t->arg, r->line, t->bytes);
     }
     r->len = 0;
 }
@@ -93,51 +94,51 @@ static bool read_lines(struct tool *t, struct reader *r)
     return got > 0;
 }
 
-struct look {
-    kith_time next_us, told_us, moved_us;
+struct size_monitor {
+    kith_time next_us, reported_us, changed_us;
 };
 
 /* Returns the limit that was hit, or TOOL_DONE. */
-static enum tool_end look_at(struct tool *t, struct look *l)
+static enum tool_outcome check_limits(struct tool *t, struct size_monitor *m)
 {
     kith_time now_us = clock_now_us();
-    if (t->folder == NULL || now_us < l->next_us)
+    if (t->dir == NULL || now_us < m->next_us)
         return TOOL_DONE;
-    uint64_t bytes = folder_bytes(t->folder);
+    uint64_t bytes = measure_dir(t->dir);
     kith_time then_us = clock_now_us();
-    l->next_us = then_us + LOOK_SHARE * (then_us - now_us);
-    if (l->next_us < then_us + LOOK_MS * KITH_MS)
-        l->next_us = then_us + LOOK_MS * KITH_MS;
+    m->next_us = then_us + SIZE_CHECK_FACTOR * (then_us - now_us);
+    if (m->next_us < then_us + SIZE_CHECK_MS * KITH_MS)
+        m->next_us = then_us + SIZE_CHECK_MS * KITH_MS;
     if (bytes != t->bytes)
-        l->moved_us = then_us;
+        m->changed_us = then_us;
     t->bytes = bytes;
-    if (then_us >= l->told_us + KITH_SEC) {
-        l->told_us = then_us;
-        t->tell(t->arg, NULL, bytes);
+    if (then_us >= m->reported_us + KITH_SEC) {
+        m->reported_us = then_us;
+        t->on_progress(t->arg, NULL, bytes);
     }
-    if (t->most_bytes > 0 && bytes > t->most_bytes)
-        return TOOL_LARGE;
-    if (t->still_us > 0 && then_us > l->moved_us + t->still_us)
-        return TOOL_STILL;
-    return tool_has_room(t->folder, 0) ? TOOL_DONE : TOOL_TIGHT;
+    if (t->max_bytes > 0 && bytes > t->max_bytes)
+        return TOOL_TOO_LARGE;
+    if (t->stall_us > 0 && then_us > m->changed_us + t->stall_us)
+        return TOOL_STALLED;
+    return tool_has_disk_space(t->dir, 0) ? TOOL_DONE : TOOL_DISK_FULL;
 }
 
-static enum tool_end await(struct tool *t, struct reader *r, pid_t pid)
+static enum tool_outcome monitor_tool(struct tool *t, struct reader *r, pid_t pid)
 {
-    struct look look = {.moved_us = clock_now_us(), .told_us = clock_now_us()};
-    enum tool_end end = TOOL_DONE;
+    struct size_monitor monitor = {.changed_us = clock_now_us(), .reported_us = clock_now_us()};
+    enum tool_outcome end = TOOL_DONE;
     while (end == TOOL_DONE) {
         struct pollfd fd = {.fd = r->fd, .events = POLLIN};
-        if (poll(&fd, 1, LOOK_MS) > 0 && !read_lines(t, r))
+        if (poll(&fd, 1, SIZE_CHECK_MS) > 0 && !read_lines(t, r))
             break;
-        end = look_at(t, &look);
+        end = check_limits(t, &monitor);
     }
     if (end != TOOL_DONE)
         kill(pid, SIGKILL);
     int status = spawn_wait(pid);
-    look.next_us = 0;
+    monitor.next_us = 0;
     if (end == TOOL_DONE) /* include the program's last writes */
-        end = look_at(t, &look);
+        end = check_limits(t, &monitor);
     t->status = WIFEXITED(status) ? WEXITSTATUS(status) : -1;
     if (end != TOOL_DONE)
         return end;
@@ -146,7 +147,7 @@ static enum tool_end await(struct tool *t, struct reader *r, pid_t pid)
     return WIFEXITED(status) && WEXITSTATUS(status) == 0 ? TOOL_DONE : TOOL_FAILED;
 }
 
-enum tool_end tool_run(struct tool *t)
+enum tool_outcome tool_run(struct tool *t)
 {
     struct spawn_plan plan = {.argv = t->argv,
                               .fds = {SPAWN_NULL, SPAWN_NULL, SPAWN_PIPE},
@@ -155,18 +156,18 @@ enum tool_end tool_run(struct tool *t)
                               .death_signal = SIGKILL};
     struct reader reader = {0};
     pid_t pid;
-    t->said[0] = '\0';
+    t->error_line[0] = '\0';
     int error = spawn_piped(&pid, &reader.fd, &plan);
     if (error) {
-        snprintf(t->said, sizeof t->said, "cannot fork: %s", strerror(error));
+        snprintf(t->error_line, sizeof t->error_line, "cannot fork: %s", strerror(error));
         return TOOL_FAILED;
     }
-    enum tool_end end = await(t, &reader, pid);
+    enum tool_outcome end = monitor_tool(t, &reader, pid);
     close(reader.fd);
     return end;
 }
 
-static void add(json_t *auths, struct bytes login, struct arena *mem)
+static void add_login(json_t *auths, struct bytes login, struct arena *mem)
 {
     struct bytes registry, credentials;
 
@@ -188,7 +189,7 @@ bool image_login_use(const struct bytes *logins, uint32_t n)
     int fd = memfd_create("logins", /* flags: children inherit it */ 0);
 
     for (uint32_t i = 0; i < n; i++)
-        add(auths, logins[i], &mem);
+        add_login(auths, logins[i], &mem);
     bool ok = fd >= 0 && json_dumpfd(file, fd, JSON_COMPACT) == 0 &&
               setenv("REGISTRY_AUTH_FILE", arena_printf(&mem, "/proc/self/fd/%d", fd), 1) == 0;
 

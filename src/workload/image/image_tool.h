@@ -10,38 +10,38 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define TOOL_SAID_MAX      1024
-#define TOOL_RESERVE_SHARE 20                  /* keep 1/20 of the disk free */
-#define TOOL_RESERVE_MAX   (UINT64_C(1) << 30) /* cap of that reserve */
+#define TOOL_LINE_MAX        1024
+#define TOOL_RESERVE_DIVISOR 20                  /* keep 1/20 of the disk free */
+#define TOOL_RESERVE_MAX     (UINT64_C(1) << 30) /* cap of that reserve */
 
-enum tool_end {
+enum tool_outcome {
     TOOL_DONE,
-    TOOL_FAILED,  /* `error_line` has the reason */
-    TOOL_MISSING, /* the program is not installed */
-    TOOL_LARGE,   /* the directory exceeded max_bytes */
-    TOOL_TIGHT,   /* free space fell below the reserve */
-    TOOL_STILL,   /* the directory's size did not change for stall_us */
+    TOOL_FAILED,    /* `error_line` has the reason */
+    TOOL_MISSING,   /* the program is not installed */
+    TOOL_TOO_LARGE, /* the directory exceeded max_bytes */
+    TOOL_DISK_FULL, /* free space fell below the reserve */
+    TOOL_STALLED,   /* the directory's size did not change for stall_us */
 };
 
 struct tool {
     const char *const *argv; /* NULL-terminated; a bare program name is looked up in PATH */
     /* If set, the error is the first stderr line without this text, instead of the last line. */
-    const char *remark;
-    const char *folder;  /* output directory to monitor; may be NULL */
-    uint64_t most_bytes; /* 0: no limit */
-    kith_time still_us;  /* 0: no timeout */
+    const char *harmless;
+    const char *dir;    /* output directory to monitor; may be NULL */
+    uint64_t max_bytes; /* 0: no limit */
+    kith_time stall_us; /* 0: no timeout */
     /* Called for each line on standard error, and about once a second with a NULL line while `dir` is monitored. */
-    void (*tell)(void *arg, const char *line, uint64_t bytes);
+    void (*on_progress)(void *arg, const char *line, uint64_t bytes);
     void *arg;
-    char said[TOOL_SAID_MAX]; /* results: the last line on standard error */
-    int status;               /* exit status for TOOL_FAILED; -1 if killed by a signal */
-    uint64_t bytes;           /* last measured size of `dir` */
+    char error_line[TOOL_LINE_MAX]; /* results: the last line on standard error */
+    int status;                     /* exit status for TOOL_FAILED; -1 if killed by a signal */
+    uint64_t bytes;                 /* last measured size of `dir` */
 };
 
-enum tool_end tool_run(struct tool *t);
+enum tool_outcome tool_run(struct tool *t);
 
 /* Whether the disk of a directory keeps its reserve if this much is added. */
-bool tool_has_room(const char *directory, uint64_t bytes);
+bool tool_has_disk_space(const char *directory, uint64_t bytes);
 
 /* Passes registry logins (core/wire/registry_login.h) to every skopeo that this process starts, in a memfd.
  * Malformed logins are skipped, and the registry then refuses the request. Returns false with errno. */

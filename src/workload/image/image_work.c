@@ -122,7 +122,8 @@ static char **environment_with(const char *const *variables, struct arena *mem)
 }
 
 /* Returns 0 or an errno. */
-static int spawn(pid_t *ret, const struct image_command *c, int out, int err, struct arena *mem)
+static int spawn_command(pid_t *ret, const struct image_command *c, int out, int err,
+                         struct arena *mem)
 {
     int input = c->input ? open(c->input, O_RDONLY | O_CLOEXEC) : SPAWN_NULL;
 
@@ -147,7 +148,7 @@ static int spawn(pid_t *ret, const struct image_command *c, int out, int err, st
 }
 
 /* Strips trailing newlines. */
-static const char *take_text(int fd, struct arena *mem)
+static const char *read_and_close(int fd, struct arena *mem)
 {
     struct buf text = {0};
 
@@ -167,16 +168,16 @@ bool image_work_run(struct image_work *w, struct image_command *c)
 {
     int out = memfd_create("out", MFD_CLOEXEC), err = memfd_create("err", MFD_CLOEXEC), status = -1;
     pid_t pid = 0;
-    int error = out < 0 || err < 0 ? errno : spawn(&pid, c, out, err, &w->mem);
+    int error = out < 0 || err < 0 ? errno : spawn_command(&pid, c, out, err, &w->mem);
 
     if (!error) {
         running = pid;
         status = spawn_wait(pid);
         running = 0;
     }
-    const char *said = take_text(err, &w->mem);
+    const char *errors = read_and_close(err, &w->mem);
 
-    c->printed = take_text(out, &w->mem);
+    c->printed = read_and_close(out, &w->mem);
     c->missing = error == ENOENT;
     if (c->missing)
         return image_work_fail(w, "%s is not installed", c->argv[0]);
@@ -184,8 +185,8 @@ bool image_work_run(struct image_work *w, struct image_command *c)
         return image_work_fail(w, "cannot run %s: %s", c->argv[0], strerror(error));
     if (status == 0)
         return true;
-    if (*said)
-        return image_work_fail(w, "%s: %s", c->argv[0], said);
+    if (*errors)
+        return image_work_fail(w, "%s: %s", c->argv[0], errors);
     if (WIFEXITED(status))
         return image_work_fail(w, "%s exited with status %d", c->argv[0], WEXITSTATUS(status));
     return image_work_fail(w, "%s was killed by signal %d", c->argv[0], WTERMSIG(status));

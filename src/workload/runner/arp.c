@@ -37,7 +37,8 @@ static int open_link(unsigned link, struct sockaddr_ll *ret)
     return -1;
 }
 
-static int broadcast(int fd, struct sockaddr_ll link, const uint8_t *sender, const uint8_t *target)
+static int broadcast_request(int fd, struct sockaddr_ll link, const uint8_t *sender,
+                             const uint8_t *target)
 {
     struct ether_arp request = {
         .ea_hdr = {htons(ARPHRD_ETHER), htons(ETH_P_IP), ETH_ALEN, 4, htons(ARPOP_REQUEST)}};
@@ -72,12 +73,12 @@ static int await_owner(int fd, const uint8_t address[4], char ret[ARP_MAC_TEXT])
 
 int arp_probe(unsigned link, const uint8_t address[4], char ret_owner[ARP_MAC_TEXT])
 {
-    static const uint8_t nobody[4];
+    static const uint8_t zero_address[4];
     struct sockaddr_ll own;
     int fd = open_link(link, &own), error = fd < 0 ? errno : 0;
 
     for (int i = 0; !error && i < PROBES; i++) {
-        error = broadcast(fd, own, nobody, address);
+        error = broadcast_request(fd, own, zero_address, address);
         if (!error)
             error = await_owner(fd, address, ret_owner);
     }
@@ -93,7 +94,7 @@ int arp_announce(unsigned link, const uint8_t address[4])
 
     if (fd < 0)
         return errno;
-    int error = broadcast(fd, own, address, address);
+    int error = broadcast_request(fd, own, address, address);
 
     close(fd);
     return error;

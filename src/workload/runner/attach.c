@@ -32,7 +32,7 @@ static int listen_in(int dir)
 }
 
 /* Returns false with errno on a timeout, or if kithd stops the instance. */
-static bool is_readable(int fd, int signals)
+static bool wait_readable(int fd, int signals)
 {
     struct pollfd fds[] = {{.fd = fd, .events = POLLIN}, {.fd = signals, .events = POLLIN}};
     struct signalfd_siginfo s;
@@ -50,13 +50,15 @@ static bool is_readable(int fd, int signals)
     return false;
 }
 
-static bool receive(int connection, int fds[3])
+static bool receive_fds(int connection, int fds[3])
 {
     char packet[16];
-    _Alignas(struct cmsghdr) char room[CMSG_SPACE(3 * sizeof(int))];
+    _Alignas(struct cmsghdr) char control[CMSG_SPACE(3 * sizeof(int))];
     struct iovec part = {.iov_base = packet, .iov_len = sizeof packet};
-    struct msghdr message = {
-        .msg_iov = &part, .msg_iovlen = 1, .msg_control = room, .msg_controllen = sizeof room};
+    struct msghdr message = {.msg_iov = &part,
+                             .msg_iovlen = 1,
+                             .msg_control = control,
+                             .msg_controllen = sizeof control};
     const struct cmsghdr *head =
         recvmsg(connection, &message, MSG_CMSG_CLOEXEC) > 0 ? CMSG_FIRSTHDR(&message) : NULL;
     struct stat st;
@@ -73,20 +75,21 @@ static bool receive(int connection, int fds[3])
     return true;
 }
 
-int attach_await(const char *box, const struct fetch_order *order, int fds[3], char *why,
+int attach_await(const char *bundle, const struct fetch_order *order, int fds[3], char *why,
                  size_t why_size)
 {
     struct arena mem = {0};
-    const char *path = arena_printf(&mem, "%s/" INIT_CALL_ATTACH, box);
+    const char *path = arena_printf(&mem, "%s/" INIT_CALL_ATTACH, bundle);
     int dir = mkdir(path, 0700) == 0 ? open(path, O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
     int listener = dir >= 0 ? listen_in(dir) : -1, connection = -1;
 
     if (listener >= 0) {
-        order->tell("waiting for `kith run` to attach");
-        if (is_readable(listener, order->signals))
+        order->on_progress("waiting for `kith run` to attach");
+        if (wait_readable(listener, order->signals))
             connection = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
     }
-    if (connection < 0 || !is_readable(connection, order->signals) || !receive(connection, fds)) {
+    if (connection < 0 || !wait_readable(connection, order->signals) ||
+        !receive_fds(connection, fds)) {
         snprintf(why, why_size, "`kith run` did not attach to it: %s", strerror(errno));
         if (connection >= 0)
             close(connection);

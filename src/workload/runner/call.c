@@ -13,7 +13,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-int call_end_as(int number, int status)
+int call_mirror_exit(int number, int status)
 {
     sigset_t all;
     if (number == 0)
@@ -27,27 +27,27 @@ int call_end_as(int number, int status)
 }
 
 /* Connects through /proc/self/fd, because the full path may not fit in sun_path. Returns -1 with errno. */
-static int reach(const char *box)
+static int connect_to_init(const char *bundle)
 {
     struct sockaddr_un to = {.sun_family = AF_UNIX};
-    int dir = open(box, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    int dir = open(bundle, O_PATH | O_DIRECTORY | O_CLOEXEC);
     int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
     snprintf(to.sun_path, sizeof to.sun_path, "/proc/self/fd/%d/control", dir);
     int rc = dir >= 0 && fd >= 0 ? connect(fd, (struct sockaddr *)&to, sizeof to) : -1;
-    int why = errno;
+    int error = errno;
     close(dir);
     if (rc == 0)
         return fd;
     close(fd);
-    errno = why;
+    errno = error;
     return -1;
 }
 
 /* Sends the arguments and this process's standard streams. Returns false with errno. */
-static bool ask(int fd, char **argv)
+static bool send_command(int fd, char **argv)
 {
     static char packet[INIT_CALL_MAX] = {INIT_CALL_RUN};
-    char room[CMSG_SPACE(3 * sizeof(int))] = "";
+    char control[CMSG_SPACE(3 * sizeof(int))] = "";
     const int fds[3] = {0, 1, 2};
     size_t len = 1;
     for (; *argv != NULL; argv++) {
@@ -60,8 +60,10 @@ static bool ask(int fd, char **argv)
         len += more;
     }
     struct iovec part = {.iov_base = packet, .iov_len = len};
-    struct msghdr message = {
-        .msg_iov = &part, .msg_iovlen = 1, .msg_control = room, .msg_controllen = sizeof room};
+    struct msghdr message = {.msg_iov = &part,
+                             .msg_iovlen = 1,
+                             .msg_control = control,
+                             .msg_controllen = sizeof control};
     struct cmsghdr *head = CMSG_FIRSTHDR(&message);
     *head = (struct cmsghdr){
         .cmsg_len = CMSG_LEN(sizeof fds), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};
@@ -69,16 +71,16 @@ static bool ask(int fd, char **argv)
     return sendmsg(fd, &message, MSG_NOSIGNAL) == (ssize_t)len;
 }
 
-int call_run(const char *box, char **argv)
+int call_run(const char *bundle, char **argv)
 {
-    char answer[512];
+    char reply[512];
     ssize_t got = 0;
     sigset_t none;
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL); /* kithd stops this process with a signal */
-    int fd = reach(box);
-    if (fd < 0 || !ask(fd, argv)) {
+    int fd = connect_to_init(bundle);
+    if (fd < 0 || !send_command(fd, argv)) {
         if (errno == ENOENT)
             fprintf(stderr, "kith-run: the container is not running: it has exited, or its image "
                             "is still being pulled\n");
@@ -87,14 +89,14 @@ int call_run(const char *box, char **argv)
         return 127;
     }
     do
-        got = recv(fd, answer, sizeof answer - 1, 0);
-    while ((got < 0 && errno == EINTR) || (got > 0 && answer[0] == INIT_CALL_UP));
-    if (got == sizeof(struct init_call_end) && answer[0] == INIT_CALL_ENDED) {
+        got = recv(fd, reply, sizeof reply - 1, 0);
+    while ((got < 0 && errno == EINTR) || (got > 0 && reply[0] == INIT_CALL_UP));
+    if (got == sizeof(struct init_call_end) && reply[0] == INIT_CALL_ENDED) {
         struct init_call_end end;
-        memcpy(&end, answer, sizeof end);
-        return call_end_as(end.signal, end.status);
+        memcpy(&end, reply, sizeof end);
+        return call_mirror_exit(end.signal, end.status);
     }
-    answer[got > 0 ? got : 0] = '\0';
-    fprintf(stderr, "kith-run: %s\n", got > 1 ? answer + 1 : "the container has exited");
+    reply[got > 0 ? got : 0] = '\0';
+    fprintf(stderr, "kith-run: %s\n", got > 1 ? reply + 1 : "the container has exited");
     return 127;
 }

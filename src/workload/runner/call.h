@@ -8,10 +8,10 @@
 
 /* Returns the program's exit status, or dies by the same signal. If the program cannot be run, prints an error and
  * returns 127. */
-int call_run(const char *box, char **argv);
+int call_run(const char *bundle, char **argv);
 
 /* Makes this process's parent see the same exit as a program had: raises `signal` or, if that is 0, returns
  * `status`. */
-int call_end_as(int signal, int status);
+int call_mirror_exit(int signal, int status);
 
 #endif

@@ -13,7 +13,7 @@
 
 /* The static functions that return a string return an error message, or NULL. */
 
-static const char *look_up(char **argv, struct cdi_edits *ret, struct arena *mem)
+static const char *query_cdi_edits(char **argv, struct cdi_edits *ret, struct arena *mem)
 {
     struct wire_error err;
     struct stat st;
@@ -76,9 +76,9 @@ static const char *add_nodes(struct container_plan *plan, const struct container
         uint32_t at = 0;
         while (at < plan->devices_n && !bytes_equal_str(edits->nodes[i].path, all[at].at))
             at++;
-        const char *wrong = resolve_node(&edits->nodes[i], who, &all[at], mem);
-        if (wrong != NULL)
-            return wrong;
+        const char *error = resolve_node(&edits->nodes[i], who, &all[at], mem);
+        if (error != NULL)
+            return error;
         plan->devices_n += at == plan->devices_n;
     }
     return NULL;
@@ -123,9 +123,9 @@ static const char *add_mounts(struct container_plan *plan, struct arena *mem)
             at++;
         if (at == plan->mounts_n || !bytes_equal(all[at].at, path))
             memmove(all + at + 1, all + at, (plan->mounts_n++ - at) * sizeof *all);
-        const char *wrong = resolve_mount(&edits->mounts[i], &all[at], mem);
-        if (wrong != NULL)
-            return wrong;
+        const char *error = resolve_mount(&edits->mounts[i], &all[at], mem);
+        if (error != NULL)
+            return error;
     }
     return NULL;
 }
@@ -154,15 +154,15 @@ int cdi_apply(const struct container_spec *spec, struct container_plan *plan,
             argv[n++] = arena_str(mem, spec->devices[i].host);
     if (n == 2)
         return 0;
-    argv[0] = fetch_beside(mem, "kith-image");
-    const char *wrong = look_up(argv, &plan->cdi, mem);
-    if (wrong == NULL)
-        wrong = add_nodes(plan, who, mem);
-    if (wrong == NULL)
-        wrong = add_mounts(plan, mem);
-    if (wrong == NULL)
-        wrong = add_groups(&plan->cdi, who);
-    if (wrong != NULL)
-        snprintf(why, why_size, "%s", wrong);
-    return wrong != NULL ? CHILD_HOST : 0;
+    argv[0] = fetch_sibling_path(mem, "kith-image");
+    const char *error = query_cdi_edits(argv, &plan->cdi, mem);
+    if (error == NULL)
+        error = add_nodes(plan, who, mem);
+    if (error == NULL)
+        error = add_mounts(plan, mem);
+    if (error == NULL)
+        error = add_groups(&plan->cdi, who);
+    if (error != NULL)
+        snprintf(why, why_size, "%s", error);
+    return error != NULL ? CHILD_HOST : 0;
 }

@@ -2,8 +2,8 @@
 #include "lib/os/clock.h"
 #include "workload/runner/call.h"
 #include "workload/runner/child.h"
-#include "workload/runner/end.h"
 #include "workload/runner/isolation.h"
+#include "workload/runner/stopper.h"
 #include "workload/runtime/procenv.h"
 #include "workload/runtime/rundir.h"
 #include <errno.h>
@@ -23,14 +23,14 @@
      KITH_SEC) /* Margin after the timeout. kithd enforces the timeout, so this is only a fallback. */
 
 struct check {
-    struct end end;
+    struct stopper stopper;
     int status;         /* the program's wait status */
     kith_time until_us; /* KITH_NEVER: no timeout */
     uint64_t open_files;
 };
 
 /* Reads kithd's settings from RUNDIR_CHECK, and hides that variable from the program. */
-static void read_told(struct check *c)
+static void read_settings(struct check *c)
 {
     const char *text = getenv(RUNDIR_CHECK);
     int64_t timeout_ms = 0;
@@ -51,20 +51,20 @@ struct plan {
 };
 
 /* Runs in the child. */
-static int become_program(void *arg)
+static int exec_program(void *arg)
 {
     const struct plan *p = arg;
     if (isatty(0)) { /* an interactive `kith exec` */
         setsid();
         ioctl(0, TIOCSCTTY, 0);
     }
-    const char *wrong = child_settle(p->who, p->dir, p->open_files, p->parent);
-    if (wrong == NULL) {
+    const char *failed = child_prepare_exec(p->who, p->dir, p->open_files, p->parent);
+    if (failed == NULL) {
         environ = p->env; /* so that execvp() searches the program's own PATH */
         execvp(p->argv[0], p->argv);
-        wrong = p->argv[0];
+        failed = p->argv[0];
     }
-    fprintf(stderr, "kith-run: %s: %s\n", wrong, strerror(errno));
+    fprintf(stderr, "kith-run: %s: %s\n", failed, strerror(errno));
     _exit(127);
 }
 
@@ -84,33 +84,33 @@ static char **program_env(struct arena *mem)
 }
 
 /* Returns false if no child is left. */
-static bool reap(struct check *c)
+static bool reap_children(struct check *c)
 {
     for (;;) {
         int status;
         pid_t pid = waitpid(-1, &status, WNOHANG);
         if (pid <= 0)
             return pid == 0;
-        if (pid == c->end.first && !c->end.first_ended) {
-            c->end.first_ended = true;
+        if (pid == c->stopper.first && !c->stopper.first_exited) {
+            c->stopper.first_exited = true;
             c->status = status;
         }
     }
 }
 
-static void supervise(struct check *c, const sigset_t *signals)
+static void supervise_check(struct check *c, const sigset_t *signals)
 {
-    while (reap(c)) {
+    while (reap_children(c)) {
         kith_time now_us = clock_now_us();
-        if (!c->end.killing && (c->end.first_ended || now_us >= c->until_us))
-            end_signal(&c->end, SIGKILL, END_BY_KITHD);
-        kith_time at_us = end_time(&c->end);
-        if (!c->end.killing)
+        if (!c->stopper.killing && (c->stopper.first_exited || now_us >= c->until_us))
+            stopper_signal(&c->stopper, SIGKILL, SIGNAL_BY_KITHD);
+        kith_time at_us = stopper_tick(&c->stopper);
+        if (!c->stopper.killing)
             at_us = c->until_us;
         kith_time wait_us = at_us > now_us ? kith_time_min(at_us - now_us, KITH_HOUR) : 0;
         struct timespec wait = {.tv_sec = wait_us / KITH_SEC, .tv_nsec = wait_us % KITH_SEC * 1000};
-        if (sigtimedwait(signals, /* info= */ NULL, &wait) == SIGRTMIN && !c->end.killing)
-            end_signal(&c->end, SIGKILL, END_BY_KITHD);
+        if (sigtimedwait(signals, /* info= */ NULL, &wait) == SIGRTMIN && !c->stopper.killing)
+            stopper_signal(&c->stopper, SIGKILL, SIGNAL_BY_KITHD);
     }
 }
 
@@ -129,7 +129,7 @@ int check_run(const char *user, const char *dir, char **argv)
     sigaddset(&signals, SIGRTMIN);
     prctl(PR_SET_CHILD_SUBREAPER, 1);
     prctl(PR_SET_PDEATHSIG, SIGRTMIN);
-    read_told(&c);
+    read_settings(&c);
     if (child_find_user(user, &who, why, sizeof why) != 0) {
         fprintf(stderr, "kith-run: %s\n", why);
         return 127;
@@ -142,21 +142,21 @@ int check_run(const char *user, const char *dir, char **argv)
     if (getppid() != parent)
         return 127;
     struct arena mem = {0};
-    char **own = environ; /* the child shares this memory, and overwrites environ */
+    char **saved_env = environ; /* the child shares this memory, and overwrites environ */
     struct plan plan = {.who = &who,
                         .dir = dir,
                         .argv = argv,
                         .env = program_env(&mem),
                         .open_files = c.open_files,
                         .parent = getpid()};
-    c.end.first = child_clone(become_program, &plan);
-    environ = own;
+    c.stopper.first = child_clone(exec_program, &plan);
+    environ = saved_env;
     arena_deinit(&mem);
-    if (c.end.first < 0) {
+    if (c.stopper.first < 0) {
         fprintf(stderr, "kith-run: cannot fork: %s\n", strerror(errno));
         return 127;
     }
-    supervise(&c, &signals);
+    supervise_check(&c, &signals);
     /* kithd sees the same as if it had run the program itself. */
-    return WIFEXITED(c.status) ? WEXITSTATUS(c.status) : call_end_as(WTERMSIG(c.status), 0);
+    return WIFEXITED(c.status) ? WEXITSTATUS(c.status) : call_mirror_exit(WTERMSIG(c.status), 0);
 }

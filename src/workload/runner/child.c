@@ -55,7 +55,7 @@ int child_find_user(const char *user, struct child_user *ret, char *why, size_t 
     if (id != 0 || user[0] == '\0' || read_ids(user, ret))
         return 0;
     gid_t own = ret->gid;
-    if (user_ask(user, ret) != 0) {
+    if (tool_lookup_user(user, ret) != 0) {
         snprintf(why, why_size, "no user \"%s\" on this host", user);
         return 1;
     }
@@ -69,14 +69,14 @@ int child_find_user(const char *user, struct child_user *ret, char *why, size_t 
 }
 
 /* Returns an error message, or NULL. */
-static const char *become(const struct child_user *who)
+static const char *switch_user(const struct child_user *who)
 {
     if (!who->change)
         return NULL;
     if (setgroups((size_t)who->groups_n, who->groups) < 0 || setgid(who->gid) < 0 ||
         setuid(who->uid) < 0)
         return "cannot switch to the user";
-    if (own_user_is(who->uid) && prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0)
+    if (own_user_is_dedicated(who->uid) && prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0)
         return "cannot set no_new_privs";
     return NULL;
 }
@@ -90,7 +90,7 @@ int child_user_of(const struct run_intent *intent, struct child_user *ret, char 
     return child_find_user(user, ret, why, why_size);
 }
 
-static int open_folder(const char *path)
+static int open_data_dir(const char *path)
 {
     struct arena mem = {0};
     int fd = open(pool_layout_follow(path, &mem), O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
@@ -101,7 +101,7 @@ static int open_folder(const char *path)
 }
 
 /* Returns false with the errno of the first failure. */
-static bool make_all(const char *dir)
+static bool make_with_parents(const char *dir)
 {
     bool made = true;
     char path[4097];
@@ -119,13 +119,13 @@ static bool make_all(const char *dir)
 }
 
 /* A directory that changes its owner is closed to all other users. */
-static int make_folder(const char *dir, uid_t uid, gid_t gid, bool with_files, char *why,
-                       size_t why_size)
+static int make_data_dir(const char *dir, uid_t uid, gid_t gid, bool with_files, char *why,
+                         size_t why_size)
 {
     struct stat st;
-    int fd = open_folder(dir); /* it exists except at the first start */
-    if (fd < 0 && make_all(dir))
-        fd = open_folder(dir);
+    int fd = open_data_dir(dir); /* it exists except at the first start */
+    if (fd < 0 && make_with_parents(dir))
+        fd = open_data_dir(dir);
     bool failed = fd < 0 || fstat(fd, &st) < 0;
     int rc = !failed && with_files ? handover_run(fd, dir, uid, gid, why, why_size) : 0;
     if (failed ||
@@ -140,18 +140,18 @@ static int make_folder(const char *dir, uid_t uid, gid_t gid, bool with_files, c
 
 int child_make_directory(const char *dir, const struct child_user *who, char *why, size_t why_size)
 {
-    return make_folder(dir, who->uid, who->gid, /* with_files= */ true, why, why_size);
+    return make_data_dir(dir, who->uid, who->gid, /* with_files= */ true, why, why_size);
 }
 
 int child_make_root_directory(const char *dir, char *why, size_t why_size)
 {
-    return make_folder(dir, /* uid= */ 0, /* gid= */ 0, /* with_files= */ false, why, why_size);
+    return make_data_dir(dir, /* uid= */ 0, /* gid= */ 0, /* with_files= */ false, why, why_size);
 }
 
 /* exec() resets handlers, but ignored signals stay ignored. Those are SIGPIPE, which kith-run ignores, and two
  * internal signals of libc, which posix_spawn() leaves ignored and sigaction() refuses to change. kithd has reset
  * all others (launcher.c). */
-static void default_signals(void)
+static void reset_signals(void)
 {
     static const uint64_t plain[8]; /* the kernel's struct sigaction, all zero: SIG_DFL */
     static const int ignored[] = {SIGPIPE, 32, 33};
@@ -164,7 +164,7 @@ static void default_signals(void)
 
 /* A negative score protects only the daemon, so reset it. A positive score applies to a whole enclosing container,
  * so keep it. */
-static void accept_oom_killer(void)
+static void drop_oom_protection(void)
 {
     char text[16] = "";
     int fd = open("/proc/self/oom_score_adj", O_RDWR | O_CLOEXEC);
@@ -178,31 +178,31 @@ static void accept_oom_killer(void)
 }
 
 /* Best effort: without root, some inherited settings cannot be reset. */
-static void give_back(uint64_t open_files)
+static void reset_inherited(uint64_t open_files)
 {
     const struct sched_param plain = {0};
     struct rlimit limit;
     sched_setscheduler(0, SCHED_OTHER, &plain);
     setpriority(PRIO_PROCESS, 0, 0);
     syscall(SYS_ioprio_set, /* IOPRIO_WHO_PROCESS */ 1, 0, /* derived from the nice value */ 0);
-    accept_oom_killer();
+    drop_oom_protection();
     if (open_files > 0 && getrlimit(RLIMIT_NOFILE, &limit) == 0 && open_files < limit.rlim_cur) {
         limit.rlim_cur = open_files;
         setrlimit(RLIMIT_NOFILE, &limit);
     }
 }
 
-const char *child_settle(const struct child_user *who, const char *dir, uint64_t open_files,
-                         pid_t parent)
+const char *child_prepare_exec(const struct child_user *who, const char *dir, uint64_t open_files,
+                               pid_t parent)
 {
     if (chdir(dir) < 0)
         return "cannot enter the data directory";
-    give_back(open_files);
-    const char *wrong = become(who);
-    if (wrong != NULL)
-        return wrong;
+    reset_inherited(open_files);
+    const char *failed = switch_user(who);
+    if (failed != NULL)
+        return failed;
     umask(022);
-    default_signals();
+    reset_signals();
     /* After switching the user, which clears the parent-death signal. */
     if (!spawn_die_with(parent, SIGKILL))
         _exit(127);
@@ -221,13 +221,13 @@ struct plan {
     struct child_user who;
     uint64_t open_files;
     const struct confined *confined;
-    bool is_own; /* the program is one of Kith's */
+    bool kith_program; /* the program is one of Kith's */
     pid_t parent;
     int out, err;     /* pipes to write to */
     char failed[256]; /* error message, written by the child through the shared memory */
 };
 
-bool child_is_of_host(int error)
+bool child_is_host_error(int error)
 {
     static const int errors[] = {ENOSPC, EDQUOT, EROFS,  EIO,    ENOMEM,
                                  EAGAIN, EMFILE, ENFILE, ESTALE, EUCLEAN};
@@ -239,14 +239,14 @@ bool child_is_of_host(int error)
 
 static void fail_child(struct plan *p, const char *what)
 {
-    int status = child_is_of_host(errno) ? CHILD_HOST : CHILD_WRONG;
+    int status = child_is_host_error(errno) ? CHILD_HOST : CHILD_INVALID;
     snprintf(p->failed, sizeof p->failed, "%s: %s", what, strerror(errno));
     _exit(status);
 }
 
 /* Searches PATH with access(), because execvp() makes the kernel set up a new process image for each directory, even
  * without such a file. */
-static void execute(char **argv)
+static void exec_from_path(char **argv)
 {
     char path[PATH_MAX];
     const char *dir = strchr(argv[0], '/') == NULL ? getenv("PATH") : NULL;
@@ -263,7 +263,7 @@ static void execute(char **argv)
     execvp(argv[0], argv); /* handles the remaining cases, and sets errno */
 }
 
-static int become_program(void *arg)
+static int exec_program(void *arg)
 {
     struct plan *p = arg;
     setpgid(0, 0);
@@ -273,13 +273,13 @@ static int become_program(void *arg)
     if (confine_enter(p->confined) != 0)
         fail_child(p, "cannot enter its cgroup");
     /* Kith may be installed where the service's user has no access, such as below /root. */
-    int own = p->is_own ? open(p->argv[0], O_PATH | O_CLOEXEC) : -1;
-    const char *wrong = child_settle(&p->who, p->dir, p->open_files, p->parent);
-    if (wrong != NULL)
-        fail_child(p, wrong);
+    int own = p->kith_program ? open(p->argv[0], O_PATH | O_CLOEXEC) : -1;
+    const char *failed = child_prepare_exec(&p->who, p->dir, p->open_files, p->parent);
+    if (failed != NULL)
+        fail_child(p, failed);
     close_range(3, ~0U, CLOSE_RANGE_CLOEXEC);
     environ = p->env;
-    execute(p->argv);
+    exec_from_path(p->argv);
     if (own >= 0 && errno == EACCES)
         fexecve(own, p->argv, p->env);
     fail_child(p, p->argv[0]);
@@ -287,7 +287,7 @@ static int become_program(void *arg)
 }
 
 /* kith-bus runs functions and watches the servers of the message bus; kith-run holds floating addresses. */
-static bool is_own(const struct run_intent *in)
+static bool is_kith_program(const struct run_intent *in)
 {
     return in->argv_n > 0 &&
            (bytes_equal_str(in->argv[0], "kith-bus") || bytes_equal_str(in->argv[0], "kith-run"));
@@ -298,8 +298,8 @@ static char **make_argv(const struct run_intent *in, struct arena *mem)
     char **argv = arena_array(mem, in->argv_n + 1, sizeof *argv);
     for (uint32_t i = 0; i < in->argv_n; i++)
         argv[i] = arena_str(mem, in->argv[i]);
-    if (is_own(in))
-        argv[0] = fetch_beside(mem, argv[0]);
+    if (is_kith_program(in))
+        argv[0] = fetch_sibling_path(mem, argv[0]);
     return argv;
 }
 
@@ -335,8 +335,8 @@ bool child_open_pipes(struct output_pipes *ret, int *ret_out, int *ret_err)
     return true;
 }
 
-static int spawn(struct plan *p, pid_t *ret_pid, struct output_pipes *ret_output, char *why,
-                 size_t why_size)
+static int spawn_child(struct plan *p, pid_t *ret_pid, struct output_pipes *ret_output, char *why,
+                       size_t why_size)
 {
     struct output_pipes pipes;
     int status = 0;
@@ -345,9 +345,9 @@ static int spawn(struct plan *p, pid_t *ret_pid, struct output_pipes *ret_output
         return CHILD_HOST;
     }
     p->parent = getpid();
-    char **own = environ; /* the child shares this memory, and overwrites environ */
-    pid_t pid = child_clone(become_program, p);
-    environ = own;
+    char **saved_env = environ; /* the child shares this memory, and overwrites environ */
+    pid_t pid = child_clone(exec_program, p);
+    environ = saved_env;
     int error = errno;
     close(p->out);
     close(p->err);
@@ -364,7 +364,7 @@ static int spawn(struct plan *p, pid_t *ret_pid, struct output_pipes *ret_output
     }
     snprintf(why, why_size, "cannot run %s", p->failed);
     waitpid(pid, &status, 0);
-    return WIFEXITED(status) && WEXITSTATUS(status) == CHILD_HOST ? CHILD_HOST : CHILD_WRONG;
+    return WIFEXITED(status) && WEXITSTATUS(status) == CHILD_HOST ? CHILD_HOST : CHILD_INVALID;
 }
 
 int child_start(const struct run_intent *intent, const struct confined *confined, pid_t *ret_pid,
@@ -374,14 +374,14 @@ int child_start(const struct run_intent *intent, const struct confined *confined
     struct plan plan = {.argv = make_argv(intent, &mem),
                         .env = make_env(intent, &mem),
                         .open_files = intent->open_files,
-                        .is_own = is_own(intent),
+                        .kith_program = is_kith_program(intent),
                         .confined = confined};
     plan.dir = intent->data_dir.len > 0 ? arena_str(&mem, intent->data_dir) : "/";
-    int rc = child_user_of(intent, &plan.who, why, why_size) != 0 ? CHILD_WRONG : 0;
+    int rc = child_user_of(intent, &plan.who, why, why_size) != 0 ? CHILD_INVALID : 0;
     if (rc == 0 && intent->data_dir.len > 0)
         rc = child_make_directory(plan.dir, &plan.who, why, why_size);
     if (rc == 0)
-        rc = spawn(&plan, ret_pid, ret_output, why, why_size);
+        rc = spawn_child(&plan, ret_pid, ret_output, why, why_size);
     arena_deinit(&mem);
     return rc;
 }

@@ -19,7 +19,7 @@
  * CHILD_HOST for a problem of this host, such as a full disk. On failure `why` has the reason, any child has been
  * reaped, and *ret_pid is unchanged.
  */
-enum { CHILD_WRONG = 1, CHILD_HOST };
+enum { CHILD_INVALID = 1, CHILD_HOST };
 
 int child_start(const struct run_intent *intent, const struct confined *confined, pid_t *ret_pid,
                 struct output_pipes *ret_output, char *why, size_t why_size);
@@ -37,7 +37,8 @@ struct child_user {
     int groups_n;
 };
 
-/* `user` is a name, or in the format of user_ids() or lib/base/own_user.h. Returns 0, or 1 with the reason in `why`. */
+/* `user` is a name, or in the format of launcher_resolve_user() or lib/base/own_user.h. Returns 0, or 1 with the
+ * reason in `why`. */
 int child_find_user(const char *user, struct child_user *ret, char *why, size_t why_size);
 /* child_find_user() for the user of an intent. */
 int child_user_of(const struct run_intent *intent, struct child_user *ret, char *why,
@@ -54,11 +55,11 @@ int child_make_directory(const char *dir, const struct child_user *who, char *wh
 int child_make_root_directory(const char *dir, char *why, size_t why_size);
 
 /* True if this errno indicates a problem of the host, so that another host may succeed. */
-bool child_is_of_host(int error);
+bool child_is_host_error(int error);
 
 /* Prepares a child for exec: enters `dir`, resets inherited settings, switches the user, and arranges to die with
  * `parent`. open_files 0 keeps the current limit. Returns NULL, or an error message with errno set. */
-const char *child_settle(const struct child_user *who, const char *dir, uint64_t open_files,
-                         pid_t parent);
+const char *child_prepare_exec(const struct child_user *who, const char *dir, uint64_t open_files,
+                               pid_t parent);
 
 #endif

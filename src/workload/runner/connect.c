@@ -12,7 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
-static int enter(const char *pid)
+static int enter_netns(const char *pid)
 {
     char path[64];
 
@@ -47,13 +47,13 @@ static int connect_to(const char *address, uint16_t port)
     return -1;
 }
 
-static void copy(int from, int to)
+static void copy_until_eof(int from, int to)
 {
-    char some[65536];
+    char chunk[65536];
 
-    for (ssize_t got; (got = read(from, some, sizeof some)) > 0;) {
+    for (ssize_t got; (got = read(from, chunk, sizeof chunk)) > 0;) {
         for (ssize_t at = 0, put; at < got; at += put) {
-            if ((put = write(to, some + at, (size_t)(got - at))) < 0)
+            if ((put = write(to, chunk + at, (size_t)(got - at))) < 0)
                 return;
         }
     }
@@ -67,7 +67,7 @@ int connect_run(const char *pid, const char *address, const char *port)
 
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL); /* kithd stops this process with a signal */
-    if (enter(pid) == 0 && (fd = connect_to(address, number)) < 0)
+    if (enter_netns(pid) == 0 && (fd = connect_to(address, number)) < 0)
         fd = connect_to("127.0.0.1", number);
     pid_t sender = fd >= 0 ? spawn_fork(SIGKILL) : -1;
 
@@ -77,10 +77,10 @@ int connect_run(const char *pid, const char *address, const char *port)
         return 1;
     }
     if (sender == 0) {
-        copy(STDIN_FILENO, fd);
+        copy_until_eof(STDIN_FILENO, fd);
         shutdown(fd, SHUT_WR);
         _exit(0);
     }
-    copy(fd, STDOUT_FILENO);
+    copy_until_eof(fd, STDOUT_FILENO);
     return 0;
 }

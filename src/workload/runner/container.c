@@ -38,7 +38,7 @@
 #include <unistd.h>
 
 struct start { /* state shared by the steps of a start */
-    struct container_run *box;
+    struct container_run *run;
     const struct run_intent *intent;
     struct arena *mem;
     char *data, *id;
@@ -51,40 +51,40 @@ struct start { /* state shared by the steps of a start */
     size_t why_size;
 };
 
-static int fail(const struct start *s, int rc, const char *what)
+static int fail_start(const struct start *s, int rc, const char *what)
 {
     snprintf(s->why, s->why_size, "%s: %s", what, strerror(errno));
     return rc;
 }
 
 /* Deletes runc's state and the bundle, which a killed kith-run may also have left behind. */
-static void clean(const struct start *s)
+static void remove_bundle(const struct start *s)
 {
-    char *runc = arena_printf(s->mem, "%s/runc", s->box->dir);
+    char *runc = arena_printf(s->mem, "%s/runc", s->run->dir);
     char *argv[] = {"runc", "--root", runc, "delete", "--force", s->id, NULL};
-    if (access(s->box->dir, F_OK) != 0)
+    if (access(s->run->dir, F_OK) != 0)
         return;
     if (access(arena_printf(s->mem, "%s/%s", runc, s->id), F_OK) == 0)
         tool_wait(argv, NULL, 0);
-    tool_remove(s->box->dir);
+    tool_remove(s->run->dir);
 }
 
 /* Removes the bundles of instances whose kith-run was killed and not restarted here, which shows in an unlocked run
  * directory. */
-static void clean_others(struct container_run *b)
+static void remove_orphan_bundles(struct container_run *c)
 {
-    char *boxes = arena_printf(&b->mem, "%.*s", (int)(strrchr(b->dir, '/') - b->dir), b->dir);
-    DIR *d = opendir(boxes);
+    char *bundles = arena_printf(&c->mem, "%.*s", (int)(strrchr(c->dir, '/') - c->dir), c->dir);
+    DIR *d = opendir(bundles);
     for (struct dirent *e; d != NULL && (e = readdir(d)) != NULL;) {
-        char *run = arena_printf(&b->mem, "%s/../run/%s", boxes, e->d_name);
+        char *run = arena_printf(&c->mem, "%s/../run/%s", bundles, e->d_name);
         struct container_run other = {.control = -1};
-        if (e->d_name[0] == '.' || strcmp(e->d_name, strrchr(b->dir, '/') + 1) == 0)
+        if (e->d_name[0] == '.' || strcmp(e->d_name, strrchr(c->dir, '/') + 1) == 0)
             continue;
         int lock = rundir_lock(run);
         if (lock < 0 && errno != ENOENT)
             continue; /* still running */
-        snprintf(other.dir, sizeof other.dir, "%s/%s", boxes, e->d_name);
-        clean(&(struct start){.box = &other, .mem = &b->mem, .id = e->d_name});
+        snprintf(other.dir, sizeof other.dir, "%s/%s", bundles, e->d_name);
+        remove_bundle(&(struct start){.run = &other, .mem = &c->mem, .id = e->d_name});
         if (lock >= 0)
             close(lock);
     }
@@ -99,40 +99,40 @@ static int open_kept_layer(struct start *s)
 {
     char *dir = arena_printf(s->mem, "%s/" CONTAINER_WRITABLE "/%s", s->data, s->id);
     struct bytes version = bytes_str(arena_printf(
-        s->mem, "%s %s\n", ulid_text(&s->intent->version).s, strrchr(s->box->image.dir, '/') + 1));
+        s->mem, "%s %s\n", ulid_text(&s->intent->version).s, strrchr(s->run->image.dir, '/') + 1));
     s->writable = arena_printf(s->mem, "../../" CONTAINER_WRITABLE "/%s", s->id);
     if (bytes_equal(rundir_read(dir, "version", s->mem), version))
         return 0;
     tool_remove(dir);
     if (!rundir_make(arena_printf(s->mem, "%s/" CONTAINER_WRITABLE, s->data), 0700) ||
         mkdir(dir, 0700) != 0 || rundir_write(dir, "version", version, /* sync= */ false) != 0)
-        return fail(s, CHILD_HOST, dir);
+        return fail_start(s, CHILD_HOST, dir);
     return 0;
 }
 
 static char *writable_path(const struct start *s, const char *name)
 {
-    return arena_printf(s->mem, "%s/%s/%s", s->box->dir, s->writable, name);
+    return arena_printf(s->mem, "%s/%s/%s", s->run->dir, s->writable, name);
 }
 
 static char *top_layer(const struct start *s)
 {
-    const struct image *image = &s->box->image;
+    const struct image *image = &s->run->image;
     if (image->layers_n == 0)
         return arena_printf(s->mem, "%s/root", image->dir);
     return arena_printf(s->mem, "%s/" IMAGES_LINKS "/%" PRIu32, image->dir, image->layers_n - 1);
 }
 
-static int make_folder(struct start *s)
+static int make_bundle(struct start *s)
 {
     struct stat root;
-    clean(s);
+    remove_bundle(s);
     if (!rundir_make(arena_printf(s->mem, "%s/boxes", s->data), 0700) ||
-        mkdir(s->box->dir, 0700) != 0 ||
-        mkdir(arena_printf(s->mem, "%s/root", s->box->dir), 0755) != 0 ||
-        mkdir(arena_printf(s->mem, "%s/" CONTAINER_ETC, s->box->dir), 0700) != 0 ||
-        mkdir(arena_printf(s->mem, "%s/runc", s->box->dir), 0755) != 0)
-        return fail(s, CHILD_HOST, s->box->dir);
+        mkdir(s->run->dir, 0700) != 0 ||
+        mkdir(arena_printf(s->mem, "%s/root", s->run->dir), 0755) != 0 ||
+        mkdir(arena_printf(s->mem, "%s/" CONTAINER_ETC, s->run->dir), 0700) != 0 ||
+        mkdir(arena_printf(s->mem, "%s/runc", s->run->dir), 0755) != 0)
+        return fail_start(s, CHILD_HOST, s->run->dir);
     s->writable = ".";
     int rc = ulid_is_zero(&s->intent->version) ? 0 : open_kept_layer(s);
     if (rc != 0)
@@ -140,13 +140,13 @@ static int make_folder(struct start *s)
     char *upper = writable_path(s, "upper");
     char *work = writable_path(s, "work");
     if (!rundir_make(work, 0755))
-        return fail(s, CHILD_HOST, work);
+        return fail_start(s, CHILD_HOST, work);
     if (access(upper, F_OK) == 0)
         return 0;
     /* The container's / gets the owner and mode of overlayfs's upper directory. */
     if (mkdir(upper, 0755) != 0 || stat(top_layer(s), &root) != 0 ||
         chmod(upper, root.st_mode & 07777) != 0 || chown(upper, root.st_uid, root.st_gid) != 0)
-        return fail(s, CHILD_HOST, upper);
+        return fail_start(s, CHILD_HOST, upper);
     return 0;
 }
 
@@ -154,26 +154,26 @@ static int make_folder(struct start *s)
  * absolute ones could contain characters that are special in mount options. */
 static int mount_root(const struct start *s)
 {
-    uint32_t layers_n = s->box->image.layers_n;
-    const char *image = arena_printf(s->mem, "../../images%s", strrchr(s->box->image.dir, '/'));
+    uint32_t layers_n = s->run->image.layers_n;
+    const char *image = arena_printf(s->mem, "../../images%s", strrchr(s->run->image.dir, '/'));
     const char *lower =
         layers_n > 0 ? images_lower_dirs(layers_n, s->mem) : arena_printf(s->mem, "%s/root", image);
     char *options = arena_printf(s->mem, "lowerdir=%s,upperdir=%s/upper,workdir=%s/work", lower,
                                  s->writable, s->writable);
     if (layers_n > 0 && symlink(arena_printf(s->mem, "%s/" IMAGES_LINKS, image),
-                                arena_printf(s->mem, "%s/" IMAGES_LINKS, s->box->dir)) != 0)
-        return fail(s, CHILD_HOST, s->box->dir);
-    int rc = 0, before = open(".", O_PATH | O_DIRECTORY | O_CLOEXEC);
-    if (!isolation_unshare() || chdir(s->box->dir) != 0 ||
+                                arena_printf(s->mem, "%s/" IMAGES_LINKS, s->run->dir)) != 0)
+        return fail_start(s, CHILD_HOST, s->run->dir);
+    int rc = 0, previous_cwd = open(".", O_PATH | O_DIRECTORY | O_CLOEXEC);
+    if (!isolation_unshare() || chdir(s->run->dir) != 0 ||
         mount("kith", "root", "overlay", 0, options) != 0)
-        rc = fail(s, CHILD_HOST, "cannot mount the container's files");
-    if (before < 0 || fchdir(before) != 0)
-        rc = rc != 0 ? rc : fail(s, CHILD_HOST, "cannot return to the working directory");
-    close(before);
+        rc = fail_start(s, CHILD_HOST, "cannot mount the container's files");
+    if (previous_cwd < 0 || fchdir(previous_cwd) != 0)
+        rc = rc != 0 ? rc : fail_start(s, CHILD_HOST, "cannot return to the working directory");
+    close(previous_cwd);
     return rc;
 }
 
-static bool is_spared(void)
+static bool is_oom_protected(void)
 {
     char text[16] = "";
     int fd = open("/proc/self/oom_score_adj", O_RDONLY | O_CLOEXEC);
@@ -194,7 +194,7 @@ static uint64_t grantable_capabilities(void)
 static int find_user(const struct start *s, const char *root, struct container_user *ret)
 {
     const struct container_spec *spec = &s->intent->container;
-    struct bytes user = s->intent->user.len > 0 ? s->intent->user : s->box->image.config.user;
+    struct bytes user = s->intent->user.len > 0 ? s->intent->user : s->run->image.config.user;
     struct buf why = {0};
     int rc = container_find_user(ret, root, arena_str(s->mem, user), &why);
     for (uint32_t i = 0; rc == 0 && i < spec->groups_n; i++)
@@ -202,32 +202,32 @@ static int find_user(const struct start *s, const char *root, struct container_u
     if (rc != 0)
         snprintf(s->why, s->why_size, "%s", buf_cstr(&why));
     buf_deinit(&why);
-    return rc != 0 ? CHILD_WRONG : 0;
+    return rc != 0 ? CHILD_INVALID : 0;
 }
 
 /* Makes everything on this host that the configuration refers to. */
-static int prepare(const struct start *s, struct container_plan *plan)
+static int prepare_host_side(const struct start *s, struct container_plan *plan)
 {
     const struct container_spec *spec = &s->intent->container;
     const struct container_user *who = plan->user;
     struct mounts_order mounts = {.intent = s->intent,
-                                  .secrets = s->box->secrets,
+                                  .secrets = s->run->secrets,
                                   .user = who,
                                   .data = s->data,
-                                  .box = s->box->dir,
+                                  .bundle = s->run->dir,
                                   .root = plan->root,
                                   .content = writable_path(s, "content"),
                                   .mem = s->mem,
                                   .why = s->why,
                                   .why_size = s->why_size};
-    int rc = files_begin_in_container(s->box->files, plan->root, who->uid, who->gid, s->why,
+    int rc = files_begin_in_container(s->run->files, plan->root, who->uid, who->gid, s->why,
                                       s->why_size);
     if (rc == 0)
         rc = mounts_prepare(&mounts, &plan->mounts, &plan->mounts_n);
     if (rc == 0)
         rc = devices_find(spec, &plan->devices, &plan->devices_n, s->mem, s->why, s->why_size);
     if (rc == 0)
-        rc = secrets_put_files(s->box->secrets, who->uid, who->gid, s->why, s->why_size);
+        rc = secrets_put_files(s->run->secrets, who->uid, who->gid, s->why, s->why_size);
     if (rc == 0 && !spec->privileged && !spec->unconfined)
         rc = fetch_seccomp(&plan->seccomp, &s->order,
                            container_capabilities(spec, plan->netns != NULL), s->mem, s->why,
@@ -245,38 +245,38 @@ static int write_config(const struct start *s)
     getrlimit(RLIMIT_NOFILE, &files);
     struct container_plan plan = {
         .intent = s->intent,
-        .image = &s->box->image.config,
+        .image = &s->run->image.config,
         .user = &who,
-        .root = arena_printf(s->mem, "%s/root", s->box->dir),
-        .init = fetch_beside(s->mem, "kith-init"),
+        .root = arena_printf(s->mem, "%s/root", s->run->dir),
+        .init = fetch_sibling_path(s->mem, "kith-init"),
         .cgroup = cgroup,
         .netns = s->network.netns,
         .resolv_conf = s->network.resolv_conf,
         .owns_resolv_conf = s->network.owns_resolv_conf,
-        .secrets = runsecrets_have_files(s->box->secrets)
+        .secrets = runsecrets_have_files(s->run->secrets)
                        ? runsecrets_directory(&s->intent->instance, s->mem)
                        : NULL,
         .grantable = grantable_capabilities(),
-        .open_files_most = files.rlim_max,
-        .spared = is_spared(),
+        .open_files_max = files.rlim_max,
+        .oom_protected = is_oom_protected(),
     };
     if (container_argv(s->intent, plan.image, &argv, s->mem) == 0) {
         snprintf(s->why, s->why_size, "the image has no command: set run.exec");
-        return CHILD_WRONG;
+        return CHILD_INVALID;
     }
     int rc = find_user(s, plan.root, &who);
     if (rc == 0)
-        rc = prepare(s, &plan);
+        rc = prepare_host_side(s, &plan);
     if (rc == 0)
         rc = cdi_apply(&s->intent->container, &plan, &who, s->mem, s->why, s->why_size);
     if (rc != 0)
         return rc;
-    if (confine_place(cgroup, "", s->id) != 0)
-        return fail(s, CHILD_HOST, "this host has no cgroups for the container");
+    if (confine_runc_path(cgroup, "", s->id) != 0)
+        return fail_start(s, CHILD_HOST, "this host has no cgroups for the container");
     container_config(&text, &plan);
-    rc = rundir_write(s->box->dir, "config.json", buf_bytes(&text), /* sync= */ false);
+    rc = rundir_write(s->run->dir, "config.json", buf_bytes(&text), /* sync= */ false);
     buf_deinit(&text);
-    return rc != 0 ? fail(s, CHILD_HOST, "cannot write its configuration") : 0;
+    return rc != 0 ? fail_start(s, CHILD_HOST, "cannot write its configuration") : 0;
 }
 
 /* ---- its standard streams ---- */
@@ -285,7 +285,7 @@ static int open_terminal(struct start *s)
 {
     struct termios mode;
     int terminal = posix_openpt(O_RDWR | O_NOCTTY | O_CLOEXEC | O_NONBLOCK);
-    s->box->output.out = terminal;
+    s->run->output.out = terminal;
     if (terminal < 0 || unlockpt(terminal) != 0)
         return 1;
     s->output = ioctl(terminal, TIOCGPTPEER, O_RDWR | O_NOCTTY | O_CLOEXEC);
@@ -299,13 +299,13 @@ static int open_terminal(struct start *s)
 static int open_pipes(struct start *s)
 {
     int input[2];
-    if (!child_open_pipes(&s->box->output, &s->output, &s->errors))
+    if (!child_open_pipes(&s->run->output, &s->output, &s->errors))
         return 1;
     if (!s->intent->container.stdin_open) {
         s->input = open("/dev/null", O_RDONLY | O_CLOEXEC);
     } else if (pipe2(input, O_CLOEXEC) == 0) {
         s->input = input[0];
-        s->box->input = input[1];
+        s->run->input = input[1];
     }
     return s->input < 0;
 }
@@ -313,23 +313,23 @@ static int open_pipes(struct start *s)
 static int open_streams(struct start *s)
 {
     if ((s->intent->container.tty ? open_terminal(s) : open_pipes(s)) != 0)
-        return fail(s, CHILD_HOST, "cannot open its standard streams");
+        return fail_start(s, CHILD_HOST, "cannot open its standard streams");
     return 0;
 }
 
 static int attach_streams(struct start *s)
 {
     int fds[3];
-    s->box->attached = attach_await(s->box->dir, &s->order, fds, s->why, s->why_size);
-    if (s->box->attached < 0)
-        return CHILD_WRONG;
+    s->run->attached = attach_await(s->run->dir, &s->order, fds, s->why, s->why_size);
+    if (s->run->attached < 0)
+        return CHILD_INVALID;
     s->input = fds[0];
     s->output = fds[1];
     s->errors = fds[2];
     return 0;
 }
 
-static void close_open(int fd)
+static void close_if_open(int fd)
 {
     if (fd >= 0)
         close(fd);
@@ -339,26 +339,26 @@ static void close_open(int fd)
 
 /* Creates the control socket in the bundle, through /proc/self/fd to fit in sun_path. This process makes the first
  * connection. */
-static int listen_for(struct start *s)
+static int open_control_socket(struct start *s)
 {
     struct sockaddr_un at = {.sun_family = AF_UNIX};
-    int dir = open(s->box->dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    int dir = open(s->run->dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
     s->listener = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
-    s->box->control = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
+    s->run->control = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
     snprintf(at.sun_path, sizeof at.sun_path, "/proc/self/fd/%d/control", dir);
     int rc = bind(s->listener, (struct sockaddr *)&at, sizeof at) != 0 ||
              listen(s->listener, 64) != 0 ||
-             connect(s->box->control, (struct sockaddr *)&at, sizeof at) != 0;
+             connect(s->run->control, (struct sockaddr *)&at, sizeof at) != 0;
     if (rc != 0)
-        fail(s, CHILD_HOST, "cannot create its socket");
+        fail_start(s, CHILD_HOST, "cannot create its socket");
     close(dir);
     return rc != 0 ? CHILD_HOST : 0;
 }
 
 /* Uses the last line of runc's log as the error. */
-static int say_runc(const struct start *s)
+static int report_runc_error(const struct start *s)
 {
-    struct bytes log = rundir_read(s->box->dir, "log", s->mem);
+    struct bytes log = rundir_read(s->run->dir, "log", s->mem);
     char *text = arena_str(s->mem, log), *line = text;
     for (char *at = text; (at = strchr(at, '\n')) != NULL && at[1] != '\0'; at++)
         line = at + 1;
@@ -370,7 +370,7 @@ static int say_runc(const struct start *s)
 
 static int run_runc(const struct start *s, pid_t *ret_pid)
 {
-    const char *dir = s->box->dir;
+    const char *dir = s->run->dir;
     char *argv[] = {"runc",
                     "--root",
                     arena_printf(s->mem, "%s/runc", dir),
@@ -393,51 +393,51 @@ static int run_runc(const struct start *s, pid_t *ret_pid)
         return CHILD_HOST;
     }
     *ret_pid = atoi(arena_str(s->mem, rundir_read(dir, "pid", s->mem)));
-    return status == 0 && *ret_pid > 0 ? 0 : say_runc(s);
+    return status == 0 && *ret_pid > 0 ? 0 : report_runc_error(s);
 }
 
 /* ---- lifecycle ---- */
 
-static int make(struct start *s)
+static int set_up_container(struct start *s)
 {
     const struct container_spec *spec = &s->intent->container;
     int rc = spec->attached ? 0 : open_streams(s);
     if (rc == 0)
-        rc = make_folder(s);
+        rc = make_bundle(s);
     if (rc == 0)
         rc =
-            network_open(&s->network, s->intent, s->data, s->box->dir, s->mem, s->why, s->why_size);
+            network_open(&s->network, s->intent, s->data, s->run->dir, s->mem, s->why, s->why_size);
     if (rc == 0)
         rc = mount_root(s);
     if (rc == 0)
         rc = write_config(s);
     if (rc == 0)
-        rc = listen_for(s);
+        rc = open_control_socket(s);
     if (rc == 0 && spec->attached)
         rc = attach_streams(s);
     if (rc == 0)
-        rc = run_runc(s, &s->box->pid);
+        rc = run_runc(s, &s->run->pid);
     network_close(&s->network);
     if (rc == 0)
-        rc = secrets_send_to_container(s->box->secrets, s->box->control, s->why, s->why_size);
+        rc = secrets_send_to_container(s->run->secrets, s->run->control, s->why, s->why_size);
     if (rc == 0 && s->intent->network.mode == NETWORK_MODE_HOST &&
         container_capabilities(spec, /* own_network= */ false) & CAPABILITY_NET_BIND_SERVICE)
-        portmap_allow_low_ports(s->box->pid);
+        portmap_allow_low_ports(s->run->pid);
     if (rc == 0)
-        rc = network_confine(s->intent, /* process= */ NULL, s->box->pid, s->why, s->why_size);
+        rc = network_confine(s->intent, /* process= */ NULL, s->run->pid, s->why, s->why_size);
     if (rc == 0 && spec->listens_n > 0 &&
-        portmap_attach(s->box->pid, spec->listens, spec->listens_n, s->why, s->why_size) != 0)
+        portmap_attach(s->run->pid, spec->listens, spec->listens_n, s->why, s->why_size) != 0)
         rc = CHILD_HOST;
     return rc;
 }
 
-int container_create(struct container_run *b, const char *dir, const struct run_intent *intent,
-                     int signals, fetch_tell *tell, char *why, size_t why_size)
+int container_create(struct container_run *c, const char *dir, const struct run_intent *intent,
+                     int signals, fetch_progress_fn *on_progress, char *why, size_t why_size)
 {
-    struct start s = {.box = b,
+    struct start s = {.run = c,
                       .intent = intent,
-                      .mem = &b->mem,
-                      .data = arena_printf(&b->mem, "%s", dir),
+                      .mem = &c->mem,
+                      .data = arena_printf(&c->mem, "%s", dir),
                       .listener = -1,
                       .input = -1,
                       .output = -1,
@@ -454,75 +454,75 @@ int container_create(struct container_run *b, const char *dir, const struct run_
     *name = '\0';
     s.id = name + 1;
     *strrchr(s.data, '/') = '\0';
-    b->control = b->input = b->output.out = b->output.err = b->attached = -1;
-    b->direct = container_is_direct(&intent->container);
-    s.order = (struct fetch_order){.store = arena_printf(&b->mem, "%s/images", s.data),
-                                   .reference = image_reference_of(&intent->container, &b->mem),
-                                   .login = runsecrets_value(b->secrets, intent->container.login),
-                                   .most_bytes = intent->image_bytes,
+    c->control = c->input = c->output.out = c->output.err = c->attached = -1;
+    c->direct = container_is_direct(&intent->container);
+    s.order = (struct fetch_order){.store = arena_printf(&c->mem, "%s/images", s.data),
+                                   .reference = image_reference_of(&intent->container, &c->mem),
+                                   .login = runsecrets_value(c->secrets, intent->container.login),
+                                   .max_bytes = intent->image_bytes,
                                    .signals = signals,
-                                   .tell = tell};
-    int rc = fetch_image(&b->image, &s.order, &b->mem, why, why_size);
+                                   .on_progress = on_progress};
+    int rc = fetch_image(&c->image, &s.order, &c->mem, why, why_size);
     if (rc != 0)
         return rc;
-    snprintf(b->dir, sizeof b->dir, "%s/boxes/%s", s.data, s.id);
-    rc = make(&s);
-    close_open(s.input);
-    close_open(s.output);
-    close_open(s.errors);
-    close_open(s.listener);
-    if (rc != 0 && b->attached >= 0)
+    snprintf(c->dir, sizeof c->dir, "%s/boxes/%s", s.data, s.id);
+    rc = set_up_container(&s);
+    close_if_open(s.input);
+    close_if_open(s.output);
+    close_if_open(s.errors);
+    close_if_open(s.listener);
+    if (rc != 0 && c->attached >= 0)
         /* No retry on another host, because the session's input cannot be replayed. */
-        rc = CHILD_WRONG;
+        rc = CHILD_INVALID;
     if (rc != 0)
-        container_end(b, NULL);
+        container_destroy(c, NULL);
     return rc;
 }
 
 /* If the program cannot be executed, kith-init exits too. */
-int container_start(struct container_run *b, pid_t *ret_pid, struct output_pipes *ret_output,
+int container_start(struct container_run *c, pid_t *ret_pid, struct output_pipes *ret_output,
                     char *why, size_t why_size)
 {
-    char answer[512];
-    ssize_t got = send(b->control, (char[]){INIT_CALL_GO}, 1, MSG_NOSIGNAL);
-    got = got == 1 ? recv(b->control, answer, sizeof answer - 1, 0) : 0;
-    bool up = got > 0 && answer[0] == INIT_CALL_UP;
-    if (up && b->direct) {
-        got = recv(b->control, answer, sizeof answer - 1, 0);
+    char reply[512];
+    ssize_t got = send(c->control, (char[]){INIT_CALL_GO}, 1, MSG_NOSIGNAL);
+    got = got == 1 ? recv(c->control, reply, sizeof reply - 1, 0) : 0;
+    bool up = got > 0 && reply[0] == INIT_CALL_UP;
+    if (up && c->direct) {
+        got = recv(c->control, reply, sizeof reply - 1, 0);
         up = got <= 0;
     }
     if (up) {
-        *ret_pid = b->pid;
-        *ret_output = b->output;
-        b->output = (struct output_pipes){-1, -1};
+        *ret_pid = c->pid;
+        *ret_output = c->output;
+        c->output = (struct output_pipes){-1, -1};
         return 0;
     }
-    answer[got > 0 ? got : 0] = '\0';
-    snprintf(why, why_size, "%s", got > 1 ? answer + 1 : "the container exited immediately");
-    container_end(b, NULL);
-    return CHILD_WRONG;
+    reply[got > 0 ? got : 0] = '\0';
+    snprintf(why, why_size, "%s", got > 1 ? reply + 1 : "the container exited immediately");
+    container_destroy(c, NULL);
+    return CHILD_INVALID;
 }
 
-void container_end(struct container_run *b, int64_t *status)
+void container_destroy(struct container_run *c, int64_t *status)
 {
     struct init_call_end end;
-    if (b->dir[0] != '\0') {
-        ssize_t got = b->control >= 0 ? recv(b->control, &end, sizeof end, MSG_DONTWAIT) : 0;
+    if (c->dir[0] != '\0') {
+        ssize_t got = c->control >= 0 ? recv(c->control, &end, sizeof end, MSG_DONTWAIT) : 0;
         if (got == (ssize_t)sizeof end && end.kind == INIT_CALL_ENDED && status != NULL)
             *status = end.signal != 0 ? -(int64_t)end.signal : end.status;
-        struct start s = {.box = b, .mem = &b->mem, .id = strrchr(b->dir, '/') + 1};
-        umount2(arena_printf(&b->mem, "%s/root", b->dir), MNT_DETACH);
-        mounts_release(b->dir, &b->mem);
-        clean(&s);
-        clean_others(b);
-        close_open(b->control);
-        close_open(b->input);
-        close_open(b->output.out);
-        close_open(b->output.err);
-        if (b->attached >= 0)
-            attach_end(b->attached);
-        close(b->image.lock_fd);
+        struct start s = {.run = c, .mem = &c->mem, .id = strrchr(c->dir, '/') + 1};
+        umount2(arena_printf(&c->mem, "%s/root", c->dir), MNT_DETACH);
+        mounts_release(c->dir, &c->mem);
+        remove_bundle(&s);
+        remove_orphan_bundles(c);
+        close_if_open(c->control);
+        close_if_open(c->input);
+        close_if_open(c->output.out);
+        close_if_open(c->output.err);
+        if (c->attached >= 0)
+            attach_end(c->attached);
+        close(c->image.lock_fd);
     }
-    b->dir[0] = '\0';
-    arena_deinit(&b->mem);
+    c->dir[0] = '\0';
+    arena_deinit(&c->mem);
 }

@@ -1,5 +1,5 @@
-#ifndef KITH_CMD_KITH_RUN_BOX_H
-#define KITH_CMD_KITH_RUN_BOX_H
+#ifndef KITH_RUNNER_CONTAINER_H
+#define KITH_RUNNER_CONTAINER_H
 /*
  * Runs a container instead of a program. runc creates it from an image (workload/runtime/images.h), for one run of an
  * instance.
@@ -38,14 +38,14 @@ struct container_run {
  * Creates the container, fetching its image first if needed. A signal from kithd on the signalfd `signals` cancels the
  * fetch. `dir` is the run directory. Returns as child_start().
  */
-int container_create(struct container_run *b, const char *dir, const struct run_intent *intent,
-                     int signals, fetch_tell *tell, char *why, size_t why_size);
+int container_create(struct container_run *c, const char *dir, const struct run_intent *intent,
+                     int signals, fetch_progress_fn *on_progress, char *why, size_t why_size);
 /* Starts the service's program in the container. Returns as child_start(). */
-int container_start(struct container_run *b, pid_t *ret_pid, struct output_pipes *ret_output,
+int container_start(struct container_run *c, pid_t *ret_pid, struct output_pipes *ret_output,
                     char *why, size_t why_size);
 
 /* Removes the container. Sets the optional *status to the program's exit status or negated signal, if kith-init has
  * reported it. */
-void container_end(struct container_run *b, int64_t *status);
+void container_destroy(struct container_run *c, int64_t *status);
 
 #endif

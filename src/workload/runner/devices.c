@@ -43,9 +43,9 @@ static void add_tree(struct search *s, const char *path, const char *at, const s
         return;
     for (const struct dirent *e; (e = readdir(d)) != NULL;) {
         const char *inner = arena_printf(s->mem, "%s/%s", path, e->d_name);
-        struct stat of_inner;
-        if (e->d_name[0] != '.' && !is_private(inner) && lstat(inner, &of_inner) == 0)
-            add_tree(s, inner, arena_printf(s->mem, "%s/%s", at, e->d_name), &of_inner);
+        struct stat inner_st;
+        if (e->d_name[0] != '.' && !is_private(inner) && lstat(inner, &inner_st) == 0)
+            add_tree(s, inner, arena_printf(s->mem, "%s/%s", at, e->d_name), &inner_st);
     }
     closedir(d);
 }

@@ -37,7 +37,7 @@ int clean_run(const char *data)
     sigprocmask(SIG_SETMASK, &none, NULL);
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     uint32_t logs = trim_logs(data);
-    char *const argv[] = {fetch_beside(&mem, "kith-image"), "sweep",
+    char *const argv[] = {fetch_sibling_path(&mem, "kith-image"), "sweep",
                           arena_printf(&mem, "%s/images", data),
                           arena_printf(&mem, "%" PRIu32, logs), NULL};
     execv(argv[0], argv);
@@ -47,15 +47,15 @@ int clean_run(const char *data)
     return 0;
 }
 
-#define BLOCK      512       /* unit of st_blocks */
-#define FOLDERS    32        /* for nftw() */
-#define IDLE_CLASS (3 << 13) /* IOPRIO_CLASS_IDLE of ioprio_set(2) */
-#define LOWEST     19
+#define BLOCK         512       /* unit of st_blocks */
+#define OPEN_DIRS_MAX 32        /* for nftw() */
+#define IDLE_CLASS    (3 << 13) /* IOPRIO_CLASS_IDLE of ioprio_set(2) */
+#define NICE_LOWEST   19
 
 static uint64_t counted; /* nftw() has no context argument */
 
 /* Each hard link counts for an equal part of the file's size. */
-static int count(const char *path, const struct stat *st, int type, struct FTW *at)
+static int add_file_size(const char *path, const struct stat *st, int type, struct FTW *at)
 {
     (void)path;
     (void)at;
@@ -65,16 +65,16 @@ static int count(const char *path, const struct stat *st, int type, struct FTW *
     return 0;
 }
 
-int measure_run(char **folders)
+int measure_run(char **dirs)
 {
     sigset_t none;
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
     prctl(PR_SET_PDEATHSIG, SIGKILL);
-    setpriority(PRIO_PROCESS, 0, LOWEST);
+    setpriority(PRIO_PROCESS, 0, NICE_LOWEST);
     syscall(SYS_ioprio_set, /* IOPRIO_WHO_PROCESS */ 1, 0, IDLE_CLASS);
-    for (; *folders != NULL; folders++)
-        nftw(*folders, count, FOLDERS, FTW_PHYS | FTW_MOUNT);
+    for (; *dirs != NULL; dirs++)
+        nftw(*dirs, add_file_size, OPEN_DIRS_MAX, FTW_PHYS | FTW_MOUNT);
     printf("%" PRIu64 "\n", counted);
     return 0;
 }

@@ -13,6 +13,6 @@ int clean_run(const char *data);
  * `kith-run measure DIRECTORY...`, which kithd runs (daemon/supervise/sizes.h), prints the directories' disk usage in
  * bytes, excluding mounts inside them. Returns its exit status.
  */
-int measure_run(char **folders);
+int measure_run(char **dirs);
 
 #endif

@@ -16,17 +16,17 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define TOLD_MAX 400 /* below RUNDIR_REPORT_MAX */
+#define STATUS_LINE_MAX 400 /* below RUNDIR_REPORT_MAX */
 
 static char self[PATH_MAX];
 
-void fetch_locate(void)
+void fetch_locate_self(void)
 {
     ssize_t len = readlink("/proc/self/exe", self, sizeof self - 1);
     self[len > 0 ? len : 0] = '\0';
 }
 
-char *fetch_beside(struct arena *mem, const char *program)
+char *fetch_sibling_path(struct arena *mem, const char *program)
 {
     char *slash = strrchr(self, '/');
     return arena_printf(mem, "%.*s/%s", slash != NULL ? (int)(slash - self) : 0, self, program);
@@ -34,23 +34,23 @@ char *fetch_beside(struct arena *mem, const char *program)
 
 struct fetching {
     int lines, signals;
-    char line[TOLD_MAX]; /* the latest line */
+    char line[STATUS_LINE_MAX]; /* the latest line */
     size_t len;
-    bool ended, called_off;
-    fetch_tell *tell;
+    bool line_complete, cancelled;
+    fetch_progress_fn *on_progress;
 };
 
 /* A line is reported as progress only when the next begins, because the last line is the error message. */
-static void take(struct fetching *f, const char *text, size_t len)
+static void split_lines(struct fetching *f, const char *text, size_t len)
 {
     for (size_t i = 0; i < len; i++) {
-        if (f->ended) {
-            f->tell(f->line);
+        if (f->line_complete) {
+            f->on_progress(f->line);
             f->len = 0;
-            f->ended = false;
+            f->line_complete = false;
         }
         if (text[i] == '\n')
-            f->ended = true;
+            f->line_complete = true;
         else if (f->len + 1 < sizeof f->line)
             f->line[f->len++] = text[i];
         f->line[f->len] = '\0';
@@ -58,7 +58,7 @@ static void take(struct fetching *f, const char *text, size_t len)
 }
 
 /* Reads kith-image's output until EOF or a signal, which at this stage can only mean stop. */
-static void follow(struct fetching *f, pid_t pid)
+static void follow_output(struct fetching *f, pid_t pid)
 {
     for (;;) {
         char text[512];
@@ -66,14 +66,14 @@ static void follow(struct fetching *f, pid_t pid)
         struct pollfd fds[] = {{.fd = f->lines, .events = POLLIN},
                                {.fd = f->signals, .events = POLLIN}};
         /* No further output, so the line was progress. */
-        if (poll(fds, 2, f->ended ? 200 : -1) == 0) {
-            f->tell(f->line);
+        if (poll(fds, 2, f->line_complete ? 200 : -1) == 0) {
+            f->on_progress(f->line);
             f->len = 0;
-            f->ended = false;
+            f->line_complete = false;
         }
         while (fds[1].revents != 0 && read(f->signals, &s, sizeof s) == (ssize_t)sizeof s)
-            f->called_off = f->called_off || s.ssi_signo != SIGCHLD;
-        if (f->called_off) {
+            f->cancelled = f->cancelled || s.ssi_signo != SIGCHLD;
+        if (f->cancelled) {
             kill(pid, SIGKILL);
             return;
         }
@@ -81,13 +81,14 @@ static void follow(struct fetching *f, pid_t pid)
         if (got == 0 || (got < 0 && errno != EINTR))
             return;
         if (fds[0].revents != 0 && got > 0)
-            take(f, text, (size_t)got);
+            split_lines(f, text, (size_t)got);
     }
 }
 
-static int bring(char *const argv[], int signals, fetch_tell *tell, char *why, size_t why_size)
+static int run_kith_image(char *const argv[], int signals, fetch_progress_fn *on_progress,
+                          char *why, size_t why_size)
 {
-    struct fetching f = {.signals = signals, .tell = tell};
+    struct fetching f = {.signals = signals, .on_progress = on_progress};
     struct spawn_plan plan = {.argv = SPAWN_ARGV(argv),
                               .no_search = true,
                               .fds = {SPAWN_INHERIT, SPAWN_PIPE},
@@ -97,17 +98,17 @@ static int bring(char *const argv[], int signals, fetch_tell *tell, char *why, s
     int status = -1;
     pid_t pid;
     if (spawn_piped(&pid, &f.lines, &plan) == 0) {
-        follow(&f, pid);
+        follow_output(&f, pid);
         close(f.lines);
         status = spawn_wait(pid);
     }
     if (status == 0)
         return 0;
     snprintf(why, why_size, "%s",
-             f.called_off     ? "cancelled while its image or artifact was being fetched"
+             f.cancelled      ? "cancelled while its image or artifact was being fetched"
              : f.line[0] != 0 ? f.line
                               : "kith-image exited without a message");
-    return WIFEXITED(status) && WEXITSTATUS(status) == CHILD_WRONG ? CHILD_WRONG : CHILD_HOST;
+    return WIFEXITED(status) && WEXITSTATUS(status) == CHILD_INVALID ? CHILD_INVALID : CHILD_HOST;
 }
 
 void fetch_confine(const struct run_intent *intent)
@@ -121,9 +122,9 @@ void fetch_confine(const struct run_intent *intent)
 int fetch_image(struct image *ret, const struct fetch_order *o, struct arena *mem, char *why,
                 size_t why_size)
 {
-    char *const argv[] = {fetch_beside(mem, "kith-image"), arena_printf(mem, "%s", o->store),
+    char *const argv[] = {fetch_sibling_path(mem, "kith-image"), arena_printf(mem, "%s", o->store),
                           arena_str(mem, o->reference),
-                          arena_printf(mem, "%llu", (unsigned long long)o->most_bytes), NULL};
+                          arena_printf(mem, "%llu", (unsigned long long)o->max_bytes), NULL};
     /* Retry, because the sweep may remove the image right after the fetch. */
     for (int tries = 0; tries < 3; tries++) {
         if (images_find(ret, o->store, o->reference, mem)) {
@@ -132,7 +133,7 @@ int fetch_image(struct image *ret, const struct fetch_order *o, struct arena *me
         }
         if (o->login.len > 0)
             setenv(IMAGES_LOGIN, arena_str(mem, o->login), /* overwrite= */ 1);
-        int rc = bring(argv, o->signals, o->tell, why, why_size);
+        int rc = run_kith_image(argv, o->signals, o->on_progress, why, why_size);
         unsetenv(IMAGES_LOGIN);
         if (rc != 0)
             return rc;
@@ -145,14 +146,14 @@ int fetch_seccomp(struct bytes *ret, const struct fetch_order *o, uint64_t capab
                   struct arena *mem, char *why, size_t why_size)
 {
     char name[IMAGES_SECCOMP_NAME_MAX];
-    char *const argv[] = {fetch_beside(mem, "kith-image"), "seccomp",
+    char *const argv[] = {fetch_sibling_path(mem, "kith-image"), "seccomp",
                           arena_printf(mem, "%s", o->store),
                           arena_printf(mem, "%" PRIx64, capabilities), NULL};
     images_seccomp_name(name, capabilities);
     *ret = rundir_read(o->store, name, mem);
     if (ret->len > 0)
         return 0;
-    int rc = bring(argv, o->signals, o->tell, why, why_size);
+    int rc = run_kith_image(argv, o->signals, o->on_progress, why, why_size);
     *ret = rundir_read(o->store, name, mem);
     if (rc == 0 && ret->len == 0)
         snprintf(why, why_size, "cannot read the seccomp filter %s/%s", o->store, name);

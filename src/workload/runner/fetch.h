@@ -4,21 +4,21 @@
 #include "workload/runtime/images.h"
 
 /* Returns the path of a program in the same directory as kith-run. */
-char *fetch_beside(struct arena *mem, const char *program);
+char *fetch_sibling_path(struct arena *mem, const char *program);
 /* Records kith-run's own path. Call it first: in another mount namespace, /proc/self/exe resolves to a path outside
  * a chroot. */
-void fetch_locate(void);
+void fetch_locate_self(void);
 
 /* Reports to kithd what a starting instance is waiting for. */
-typedef void fetch_tell(const char *text);
+typedef void fetch_progress_fn(const char *text);
 
 struct fetch_order {
     const char *store;
     struct bytes reference;
     struct bytes login; /* see core/wire/registry_login.h; empty: none */
-    uint64_t most_bytes;
+    uint64_t max_bytes;
     int signals; /* a signalfd; any signal but SIGCHLD cancels the fetch */
-    fetch_tell *tell;
+    fetch_progress_fn *on_progress;
 };
 
 /* Restricts later artifact downloads to the private networks that this service may reach. */

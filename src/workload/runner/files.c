@@ -11,55 +11,56 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define ASIDE       ".kith-new"
-#define MODE        0644
-#define FOLDER_MODE 0755
+#define TEMP_NAME       ".kith-new"
+#define MODE            0644
+#define PARENT_DIR_MODE 0755
 
 /* Returns 0, or 1 with errno. */
-static int fill(const struct files *f, const struct file_spec *file, int fd)
+static int write_contents(const struct files *f, const struct file_spec *file, int fd)
 {
     for (size_t at = 0; at < file->text.len;) {
-        ssize_t put = write(fd, file->text.data + at, file->text.len - at);
-        if (put < 0 && errno != EINTR)
+        ssize_t written = write(fd, file->text.data + at, file->text.len - at);
+        if (written < 0 && errno != EINTR)
             return 1;
-        at += put > 0 ? (size_t)put : 0;
+        at += written > 0 ? (size_t)written : 0;
     }
     return fchown(fd, f->who.uid, f->who.gid) != 0 ||
            fchmod(fd, file->mode != 0 ? file->mode : MODE) != 0;
 }
 
 /* Returns 0, or 1 with errno. */
-static int put_into(const struct files *f, const struct file_spec *file, int parent,
-                    const char *name)
+static int replace_file(const struct files *f, const struct file_spec *file, int parent,
+                        const char *name)
 {
-    unlinkat(parent, ASIDE, 0);
-    int fd = openat(parent, ASIDE, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
+    unlinkat(parent, TEMP_NAME, 0);
+    int fd = openat(parent, TEMP_NAME, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (fd < 0)
         return 1;
-    int rc = fill(f, file, fd) != 0 || renameat(parent, ASIDE, parent, name) != 0;
-    int why = errno;
+    int rc = write_contents(f, file, fd) != 0 || renameat(parent, TEMP_NAME, parent, name) != 0;
+    int error = errno;
     close(fd);
     if (rc != 0)
-        unlinkat(parent, ASIDE, 0);
-    errno = why;
+        unlinkat(parent, TEMP_NAME, 0);
+    errno = error;
     return rc;
 }
 
 /* Returns as child_start(). */
-static int put(const struct files *f, const struct file_spec *file, char *why, size_t why_size)
+static int install_file(const struct files *f, const struct file_spec *file, char *why,
+                        size_t why_size)
 {
-    const struct beneath_owner owner = {f->who.uid, f->who.gid, FOLDER_MODE};
+    const struct beneath_owner owner = {f->who.uid, f->who.gid, PARENT_DIR_MODE};
     char path[FILE_SPEC_PATH_MAX + 1];
     const char *name = NULL;
     snprintf(path, sizeof path, BYTES_FMT, BYTES_ARG(file->path));
-    int base = open(f->folder, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    int parent = base >= 0
-                     ? beneath_make_parent(base, path, &owner,
-                                           f->boxed ? BENEATH_IN_ROOT : BENEATH_NO_LINKS, &name)
-                     : -1;
-    int rc = parent < 0 || put_into(f, file, parent, name) != 0;
+    int base = open(f->base, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    int parent =
+        base >= 0 ? beneath_make_parent(base, path, &owner,
+                                        f->in_container ? BENEATH_IN_ROOT : BENEATH_NO_LINKS, &name)
+                  : -1;
+    int rc = parent < 0 || replace_file(f, file, parent, name) != 0;
     if (rc != 0) {
-        rc = child_is_of_host(errno) ? CHILD_HOST : CHILD_WRONG;
+        rc = child_is_host_error(errno) ? CHILD_HOST : CHILD_INVALID;
         snprintf(why, why_size, "cannot write its file %s: %s", path, strerror(errno));
     }
     if (parent >= 0)
@@ -69,11 +70,11 @@ static int put(const struct files *f, const struct file_spec *file, char *why, s
     return rc;
 }
 
-static int put_all(struct files *f, char *why, size_t why_size)
+static int install_all_files(struct files *f, char *why, size_t why_size)
 {
     int rc = 0;
     for (uint32_t i = 0; i < f->all.files_n && rc == 0; i++)
-        rc = put(f, &f->all.files[i], why, why_size);
+        rc = install_file(f, &f->all.files[i], why, why_size);
     return rc;
 }
 
@@ -81,12 +82,12 @@ int files_begin(struct files *f, const struct run_intent *intent, char *why, siz
 {
     if (!runfiles_get(f->dir, &f->all, &f->mem))
         return 0;
-    snprintf(f->folder, sizeof f->folder, "%s",
+    snprintf(f->base, sizeof f->base, "%s",
              pool_layout_follow(arena_str(&f->mem, intent->data_dir), &f->mem));
     if (child_user_of(intent, &f->who, why, why_size) != 0)
-        return CHILD_WRONG;
-    int rc = child_make_directory(f->folder, &f->who, why, why_size);
-    return rc != 0 ? rc : put_all(f, why, why_size);
+        return CHILD_INVALID;
+    int rc = child_make_directory(f->base, &f->who, why, why_size);
+    return rc != 0 ? rc : install_all_files(f, why, why_size);
 }
 
 int files_begin_in_container(struct files *f, const char *root, uid_t uid, gid_t gid, char *why,
@@ -94,14 +95,14 @@ int files_begin_in_container(struct files *f, const char *root, uid_t uid, gid_t
 {
     if (!runfiles_get(f->dir, &f->all, &f->mem))
         return 0;
-    f->boxed = true;
-    snprintf(f->folder, sizeof f->folder, "%s", root);
+    f->in_container = true;
+    snprintf(f->base, sizeof f->base, "%s", root);
     f->who.uid = uid;
     f->who.gid = gid;
-    return put_all(f, why, why_size);
+    return install_all_files(f, why, why_size);
 }
 
-static bool is_same(const struct files *f, uint32_t i, const struct file_spec *file)
+static bool is_unchanged(const struct files *f, uint32_t i, const struct file_spec *file)
 {
     return i < f->all.files_n && bytes_equal(f->all.files[i].path, file->path) &&
            bytes_equal(f->all.files[i].text, file->text);
@@ -117,7 +118,8 @@ uint32_t files_renew(struct files *f, char *why, size_t why_size)
         return 0;
     }
     for (uint32_t i = 0; i < all.files_n; i++)
-        if (!is_same(f, i, &all.files[i]) && put(f, &all.files[i], why, why_size) == 0)
+        if (!is_unchanged(f, i, &all.files[i]) &&
+            install_file(f, &all.files[i], why, why_size) == 0)
             changed |= 1u << i;
     arena_deinit(&f->mem);
     f->mem = mem;

@@ -15,8 +15,8 @@
 
 struct files {             /* a zeroed struct has no files */
     const char *dir;       /* the run directory */
-    char folder[PATH_MAX]; /* directory that the paths are relative to */
-    bool boxed;            /* `base` is the root of a container */
+    char base[PATH_MAX];   /* directory that the paths are relative to */
+    bool in_container;     /* `base` is the root of a container */
     struct child_user who; /* owner of the files */
     struct run_files all;  /* as last read from the run directory; in mem */
     struct arena mem;

@@ -40,8 +40,8 @@ struct floating {
     char held_file[64];
 };
 
-static bool fail(const char *format, ...) __attribute__((format(printf, 1, 2)));
-static bool fail(const char *format, ...)
+static bool print_failure(const char *format, ...) __attribute__((format(printf, 1, 2)));
+static bool print_failure(const char *format, ...)
 {
     va_list args;
 
@@ -66,31 +66,32 @@ static bool pause_until(kith_time until_us)
 
 /* ---- the ingress ---- */
 
-static bool ingress_answers(uint16_t port)
+static bool is_ingress_healthy(uint16_t port)
 {
     static const char request[] = "GET /.well-known/kith/health HTTP/1.0\r\nHost: kith\r\n\r\n";
     struct sockaddr_in to = {AF_INET, htons(port), {htonl(INADDR_LOOPBACK)}, {0}};
     struct timeval timeout = {.tv_usec = CHECK_US};
-    char answer[sizeof("HTTP/1.1 200")] = "";
+    char response[sizeof("HTTP/1.1 200")] = "";
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
     if (fd < 0)
         return false;
     setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout));
     setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout));
-    bool answered = connect(fd, (struct sockaddr *)&to, sizeof(to)) == 0 &&
-                    send(fd, request, strlen(request), MSG_NOSIGNAL) > 0 &&
-                    recv(fd, answer, sizeof(answer) - 1, MSG_WAITALL) > 0;
+    bool responded = connect(fd, (struct sockaddr *)&to, sizeof(to)) == 0 &&
+                     send(fd, request, strlen(request), MSG_NOSIGNAL) > 0 &&
+                     recv(fd, response, sizeof(response) - 1, MSG_WAITALL) > 0;
 
     close(fd);
-    return answered && strcmp(answer + strlen("HTTP/1.1"), " 200") == 0;
+    return responded && strcmp(response + strlen("HTTP/1.1"), " 200") == 0;
 }
 
 static bool ingress_may_recover(struct floating *f)
 {
-    f->unhealthy = ingress_answers(f->port) ? 0 : f->unhealthy + 1;
+    f->unhealthy = is_ingress_healthy(f->port) ? 0 : f->unhealthy + 1;
     return f->unhealthy < UNHEALTHY_MAX ||
-           fail("the ingress of this host is not healthy on port %u: see `kith ingress`", f->port);
+           print_failure("the ingress of this host is not healthy on port %u: see `kith ingress`",
+                         f->port);
 }
 
 /* ---- the address ---- */
@@ -100,7 +101,7 @@ struct route {
     uint32_t link;
 };
 
-static void take_route(void *arg, uint16_t type, struct bytes payload)
+static void on_route(void *arg, uint16_t type, struct bytes payload)
 {
     struct route *route = arg;
     struct rtmsg header;
@@ -120,14 +121,16 @@ static bool choose_link(struct floating *f, const char *interface)
 
     netlink_begin(&f->netlink, RTM_GETROUTE, 0, &header, sizeof(header));
     netlink_put(&f->netlink, RTA_DST, f->address, f->size);
-    (void)netlink_call(&f->netlink, take_route, &route);
+    (void)netlink_call(&f->netlink, on_route, &route);
     if (route.type == RTN_LOCAL || route.type == RTN_BROADCAST)
-        return fail("this host uses %s already: choose an address that no host has", f->text);
+        return print_failure("this host uses %s already: choose an address that no host has",
+                             f->text);
     f->link = *interface ? if_nametoindex(interface) : route.link;
     if (f->link)
         return true;
-    return *interface ? fail("this host has no interface %s", interface)
-                      : fail("this host has no route to %s: name the --interface", f->text);
+    return *interface ? print_failure("this host has no interface %s", interface)
+                      : print_failure("this host has no route to %s: name the --interface",
+                                      f->text);
 }
 
 /* The address is marked deprecated, so that it is not the source of the host's own connections. Returns 0 or an
@@ -153,10 +156,12 @@ static bool is_unused(const struct floating *f)
     int error = arp_probe(f->link, f->address, owner);
 
     if (error == EADDRINUSE)
-        return fail("the machine %s answers for %s: choose an unused address", owner, f->text);
+        return print_failure("the machine %s answers for %s: choose an unused address", owner,
+                             f->text);
     return !error ||
-           fail("cannot use ARP for %s: %s. Name an Ethernet --interface, or give a --hook",
-                f->text, strerror(error));
+           print_failure(
+               "cannot use ARP for %s: %s. Name an Ethernet --interface, or give a --hook", f->text,
+               strerror(error));
 }
 
 /* ---- the provider's hook ---- */
@@ -168,7 +173,7 @@ static bool start_hook(const struct floating *f, pid_t *ret)
                               .sets_mask = true};
     int error = spawn_start(ret, &plan);
 
-    return !error || fail("cannot run the hook %s: %s", f->hook, strerror(error));
+    return !error || print_failure("cannot run the hook %s: %s", f->hook, strerror(error));
 }
 
 /* Returns false if the hook has failed or timed out. Sets *hook to 0 once it has exited. kith-run kills a hook that
@@ -178,15 +183,16 @@ static bool hook_may_succeed(const struct floating *f, pid_t *hook, unsigned sec
     int status;
 
     if (waitpid(*hook, &status, WNOHANG) != *hook)
-        return seconds < HOOK_S || fail("the hook %s has not exited after %d s", f->hook, HOOK_S);
+        return seconds < HOOK_S ||
+               print_failure("the hook %s has not exited after %d s", f->hook, HOOK_S);
     *hook = 0;
-    return status == 0 || fail("the hook %s has failed", f->hook);
+    return status == 0 || print_failure("the hook %s has failed", f->hook);
 }
 
 /* ---- holding the address ---- */
 
 /* Returns the exit status. */
-static int hold(struct floating *f)
+static int hold_address(struct floating *f)
 {
     kith_time at_us = clock_now_us();
     bool held = false;
@@ -196,7 +202,7 @@ static int hold(struct floating *f)
         int error = set_address(f, /* present= */ true);
 
         if (error)
-            return !fail("cannot add the address %s: %s", f->text, strerror(error));
+            return !print_failure("cannot add the address %s: %s", f->text, strerror(error));
         if (!*f->hook && (seconds < ANNOUNCEMENTS || seconds % ANNOUNCE_S == 0))
             (void)arp_announce(f->link, f->address);
         if ((*f->hook && seconds == 0 && !start_hook(f, &hook)) ||
@@ -211,7 +217,7 @@ static int hold(struct floating *f)
     return 0;
 }
 
-static int take(struct floating *f, const char *interface)
+static int acquire_address(struct floating *f, const char *interface)
 {
     kith_time expired_us = clock_now_us() + EXPIRY_S * KITH_SEC;
 
@@ -224,7 +230,7 @@ static int take(struct floating *f, const char *interface)
     /* A provider's network may answer ARP for every address. */
     if (!choose_link(f, interface) || (!*f->hook && !is_unused(f)))
         return 1;
-    int status = hold(f);
+    int status = hold_address(f);
 
     (void)set_address(f, /* present= */ false);
     unlink(f->held_file);
@@ -241,7 +247,7 @@ int floating_run(char **argv)
     f.family = strchr(f.text, ':') ? AF_INET6 : AF_INET;
     f.size = f.family == AF_INET6 ? 16 : 4;
     if (inet_pton(f.family, f.text, f.address) != 1 || (f.family == AF_INET6 && !*f.hook) || !fence)
-        return !fail("use `kith ingress address` to create a floating address");
+        return !print_failure("use `kith ingress address` to create a floating address");
     snprintf(f.held_file, sizeof(f.held_file), FLOATING_HELD_FILE "%.20s", fence);
     sigemptyset(&stop);
     sigaddset(&stop, SIGTERM);
@@ -249,8 +255,8 @@ int floating_run(char **argv)
     int error = netlink_open(&f.netlink, NETLINK_ROUTE, /* groups= */ 0);
 
     if (error)
-        return !fail("cannot open a netlink socket: %s", strerror(error));
-    int status = take(&f, argv[2]);
+        return !print_failure("cannot open a netlink socket: %s", strerror(error));
+    int status = acquire_address(&f, argv[2]);
 
     netlink_close(&f.netlink);
     return status;

@@ -27,7 +27,7 @@ static bool was_killed(const char *dir, pid_t runner)
 }
 
 /* Standard input is a pipe whose other end only kith-run has. */
-static void guard(const char *dir, const struct ulid *instance, pid_t runner)
+static void run_guard(const char *dir, const struct ulid *instance, pid_t runner)
 {
     struct ulid_text id = ulid_text(instance);
     char marker[64], byte;
@@ -42,7 +42,7 @@ static void guard(const char *dir, const struct ulid *instance, pid_t runner)
 }
 
 /* Drops the run directory's lock, kith-run's session and its name. */
-static int detach(int pipe_end)
+static int detach_guard(int pipe_end)
 {
     sigset_t all;
 
@@ -65,10 +65,10 @@ bool guard_start(const char *dir, const struct ulid *instance)
     pid_t child = spawn_fork(/* death_signal= */ 0);
 
     if (child == 0) {
-        pid_t grandchild = detach(ends[0]) == 0 ? spawn_fork(/* death_signal= */ 0) : -1;
+        pid_t grandchild = detach_guard(ends[0]) == 0 ? spawn_fork(/* death_signal= */ 0) : -1;
 
         if (grandchild == 0)
-            guard(dir, instance, runner);
+            run_guard(dir, instance, runner);
         _exit(grandchild < 0 ? errno : 0);
     }
     int error = child < 0 ? errno : 0, status = child > 0 ? spawn_wait(child) : 0;

@@ -19,7 +19,7 @@
 struct linked_file { /* a file with several hard links */
     TREE_ENTRY(linked_file) place;
     ino_t inode;
-    nlink_t names, seen;
+    nlink_t links, seen;
     const char *name;
 };
 
@@ -48,17 +48,17 @@ static bool is_left_alone(const struct handover *h, const struct stat *st)
            (st->st_uid == h->uid && st->st_gid == h->gid);
 }
 
-static bool has_several_names(const struct stat *st)
+static bool has_hard_links(const struct stat *st)
 {
     return !S_ISDIR(st->st_mode) && st->st_nlink > 1;
 }
 
-static int count_name(struct handover *h, int fd, const struct stat *st, const char *name)
+static int count_link(struct handover *h, int fd, const struct stat *st, const char *name)
 {
-    struct linked_file key = {.inode = st->st_ino, .names = st->st_nlink};
+    struct linked_file key = {.inode = st->st_ino, .links = st->st_nlink};
 
     (void)fd;
-    if (!has_several_names(st))
+    if (!has_hard_links(st))
         return 0;
     struct linked_file *file = TREE_FIND(linked_tree, &h->linked, &key);
 
@@ -78,12 +78,12 @@ static int change_owner(struct handover *h, int fd, const struct stat *st, const
 
     (void)name;
     errno = EAGAIN; /* a hard link was added after the count */
-    if (has_several_names(st) && !TREE_FIND(linked_tree, &h->linked, &key))
+    if (has_hard_links(st) && !TREE_FIND(linked_tree, &h->linked, &key))
         return 1;
     return fchownat(fd, "", h->uid, h->gid, AT_EMPTY_PATH) != 0;
 }
 
-static int walk(struct handover *h, int dir, visitor *visit, unsigned depth);
+static int walk_tree(struct handover *h, int dir, visitor *visit, unsigned depth);
 
 static int walk_entry(struct handover *h, int dir, const char *name, visitor *visit, unsigned depth)
 {
@@ -96,7 +96,7 @@ static int walk_entry(struct handover *h, int dir, const char *name, visitor *vi
 
     if (rc == 0 && st.st_dev == h->top.st_dev) {
         if (S_ISDIR(st.st_mode))
-            rc = walk(h, fd, visit, depth + 1);
+            rc = walk_tree(h, fd, visit, depth + 1);
         if (rc == 0 && !is_left_alone(h, &st))
             rc = visit(h, fd, &st, name);
     }
@@ -107,7 +107,7 @@ static int walk_entry(struct handover *h, int dir, const char *name, visitor *vi
     return rc;
 }
 
-static int walk(struct handover *h, int dir, visitor *visit, unsigned depth)
+static int walk_tree(struct handover *h, int dir, visitor *visit, unsigned depth)
 {
     errno = ENAMETOOLONG;
     int fd =
@@ -141,7 +141,7 @@ static const char *name_with_outside_link(struct handover *h)
     struct linked_file *file;
 
     TREE_FOREACH (file, linked_tree, &h->linked) {
-        if (file->seen != file->names)
+        if (file->seen != file->links)
             return file->name;
     }
     return NULL;
@@ -151,14 +151,15 @@ static const char *name_with_outside_link(struct handover *h)
 static int change_owners(struct handover *h, int dir)
 {
     return fchown(dir, (uid_t)-1, h->gid) != 0 || fsync(dir) != 0 ||
-           walk(h, dir, change_owner, 0) != 0 || syncfs(dir) != 0 ||
+           walk_tree(h, dir, change_owner, 0) != 0 || syncfs(dir) != 0 ||
            fchown(dir, h->uid, h->gid) != 0;
 }
 
-static bool is_due(const struct handover *h)
+static bool needs_handover(const struct handover *h)
 {
     return geteuid() == 0 && (h->top.st_uid != h->uid || h->top.st_gid != h->gid) &&
-           (own_user_is(h->uid) || own_user_is(h->top.st_uid) || own_user_is(h->top.st_gid));
+           (own_user_is_dedicated(h->uid) || own_user_is_dedicated(h->top.st_uid) ||
+            own_user_is_dedicated(h->top.st_gid));
 }
 
 int handover_run(int dir, const char *name, uid_t uid, gid_t gid, char *why, size_t why_size)
@@ -166,9 +167,9 @@ int handover_run(int dir, const char *name, uid_t uid, gid_t gid, char *why, siz
     struct handover h = {.uid = uid, .gid = gid};
     int rc = fstat(dir, &h.top) != 0;
 
-    if (rc == 0 && !is_due(&h))
+    if (rc == 0 && !needs_handover(&h))
         return 0;
-    rc = rc || walk(&h, dir, count_name, 0);
+    rc = rc || walk_tree(&h, dir, count_link, 0);
     const char *shared = rc == 0 ? name_with_outside_link(&h) : NULL;
 
     if (shared) {
@@ -176,7 +177,7 @@ int handover_run(int dir, const char *name, uid_t uid, gid_t gid, char *why, siz
                  "cannot change the owner of %s: its file %s has a hard link elsewhere. Replace "
                  "the file by a copy",
                  name, shared);
-        rc = CHILD_WRONG;
+        rc = CHILD_INVALID;
     } else if (rc != 0 || change_owners(&h, dir) != 0) {
         snprintf(why, why_size, "cannot give %s to user %u: %s", name, (unsigned)uid,
                  errno == EINVAL ? "the user namespace of this host does not map that id"

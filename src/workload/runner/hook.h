@@ -5,7 +5,7 @@
  * hook exits or times out.
  */
 #include "workload/runner/child.h"
-#include "workload/runner/end.h"
+#include "workload/runner/stopper.h"
 
 struct stop_hook { /* zero-initialize */
     bool begun;
@@ -17,15 +17,15 @@ struct stop_hook { /* zero-initialize */
 
 /* Derives the intent that runs a hook. `bundle` is the directory of the container to run it in, or NULL. */
 struct run_intent hook_intent(const struct run_intent *intent, const struct hook_spec *hook,
-                              const char *box, struct arena *mem);
+                              const char *bundle, struct arena *mem);
 
 /* Call for a signal from kithd. Starts the hook if needed, and returns true if the signal must wait for it.
  * Otherwise deliver the signal now; `why` is then non-empty if the hook could not be started. */
-bool hook_holds(struct stop_hook *h, const struct run_intent *intent, const char *box,
-                const struct confined *confined, int signal, char *why, size_t why_size);
+bool hook_defers_signal(struct stop_hook *h, const struct run_intent *intent, const char *bundle,
+                        const struct confined *confined, int signal, char *why, size_t why_size);
 /* Call when a child has exited. Returns true if it was the hook, so that the deferred signal is due. */
-bool hook_ended(struct stop_hook *h, pid_t pid);
+bool hook_handle_exit(struct stop_hook *h, pid_t pid);
 /* Kills the hook after its timeout. Returns the next deadline, or KITH_NEVER. */
-kith_time hook_time(const struct stop_hook *h);
+kith_time hook_tick(const struct stop_hook *h);
 
 #endif

@@ -103,7 +103,7 @@ void isolation_end(struct isolation *i)
 /* ---- checks and commands ---- */
 
 /* setns() leads to the root of the namespace, which is not the runner's where that was started in a chroot. */
-static bool enter(const char *mounts, const char *runner_root)
+static bool enter_mount_ns(const char *mounts, const char *runner_root)
 {
     int ns = open(mounts, O_RDONLY | O_CLOEXEC);
     int root = ns >= 0 ? open(runner_root, O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
@@ -129,5 +129,5 @@ bool isolation_join(void)
     snprintf(mounts, sizeof(mounts), "/proc/%.20s/ns/mnt", runner);
     snprintf(root, sizeof(root), "/proc/%.20s/root", runner);
     unsetenv(RUNDIR_MOUNTS);
-    return is_same_file(mounts, "/proc/self/ns/mnt") || enter(mounts, root);
+    return is_same_file(mounts, "/proc/self/ns/mnt") || enter_mount_ns(mounts, root);
 }

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 /* Setting the timer also clears its previous expiration. */
-static bool wait_until(struct run_lease_watch *l, kith_time until_us)
+static bool set_timer(struct run_lease_watch *l, kith_time until_us)
 {
     struct itimerspec at = {
         .it_value = {.tv_sec = until_us / KITH_SEC, .tv_nsec = until_us % KITH_SEC * 1000}};
@@ -18,7 +18,7 @@ static bool wait_until(struct run_lease_watch *l, kith_time until_us)
 static bool wait_unlimited(struct run_lease_watch *l)
 {
     l->unlimited = true;
-    return wait_until(l, clock_boot_us() + RUN_LEASE_POLL);
+    return set_timer(l, clock_boot_us() + RUN_LEASE_POLL);
 }
 
 bool run_lease_begin(struct run_lease_watch *l, kith_time until_us)
@@ -27,12 +27,11 @@ bool run_lease_begin(struct run_lease_watch *l, kith_time until_us)
     if (until_us == 0)
         return true;
     l->fd = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
-    return l->fd >= 0 &&
-           (until_us == LEASE_UNLIMITED ? wait_unlimited(l) : wait_until(l, until_us));
+    return l->fd >= 0 && (until_us == LEASE_UNLIMITED ? wait_unlimited(l) : set_timer(l, until_us));
 }
 
 /* Returns the expiry that kithd last wrote, or 0. */
-static kith_time read_until(const char *dir)
+static kith_time read_expiry(const char *dir)
 {
     struct arena mem = {0};
     struct run_lease lease;
@@ -44,28 +43,28 @@ static kith_time read_until(const char *dir)
     return until_us;
 }
 
-enum run_lease_due run_lease_look(struct run_lease_watch *l, const char *dir, kith_time grace_us)
+enum run_lease_due run_lease_check(struct run_lease_watch *l, const char *dir, kith_time grace_us)
 {
-    kith_time now_us = clock_boot_us(), until_us = l->over ? 0 : read_until(dir);
+    kith_time now_us = clock_boot_us(), until_us = l->expired ? 0 : read_expiry(dir);
     if (now_us < l->until_us)
-        return RUN_LEASE_GOES_ON;
+        return RUN_LEASE_NO_ACTION;
     if (until_us == LEASE_UNLIMITED || (l->unlimited && until_us == 0)) {
         wait_unlimited(l);
-        return RUN_LEASE_GOES_ON;
+        return RUN_LEASE_NO_ACTION;
     }
     if (l->unlimited) /* the grace counts from the end of the lease, not from now */
         l->until_us = until_us;
     l->unlimited = false;
     if (until_us > now_us) {
-        wait_until(l, until_us);
-        return RUN_LEASE_GOES_ON;
+        set_timer(l, until_us);
+        return RUN_LEASE_NO_ACTION;
     }
-    if (!l->over && now_us < l->until_us + grace_us) {
-        l->over = true;
-        wait_until(l, l->until_us + grace_us);
-        return RUN_LEASE_OVER;
+    if (!l->expired && now_us < l->until_us + grace_us) {
+        l->expired = true;
+        set_timer(l, l->until_us + grace_us);
+        return RUN_LEASE_EXPIRED;
     }
-    l->over = true;
-    wait_until(l, now_us + KITH_SEC); /* repeat until all processes are gone */
+    l->expired = true;
+    set_timer(l, now_us + KITH_SEC); /* repeat until all processes are gone */
     return RUN_LEASE_KILL;
 }

@@ -13,7 +13,7 @@ kith_runner = static_library(
         'connect.c',
         'container.c',
         'devices.c',
-        'end.c',
+        'stopper.c',
         'fetch.c',
         'files.c',
         'floating.c',

@@ -28,16 +28,16 @@ struct preparation {
     int slot;        /* the slot's data directory; -1 until a mount needs it */
 };
 
-static int fail(const struct preparation *p, int rc, const char *what, const char *path)
+static int fail_mount(const struct preparation *p, int rc, const char *what, const char *path)
 {
     snprintf(p->order->why, p->order->why_size, "%s %s: %s", what, path, strerror(errno));
     return rc;
 }
 
 /* Returns a new path on the staging tmpfs, which is mounted on first use, or NULL with errno. */
-static char *stage(struct preparation *p)
+static char *new_staging_path(struct preparation *p)
 {
-    char *dir = arena_printf(p->mem, "%s/" STAGING, p->order->box);
+    char *dir = arena_printf(p->mem, "%s/" STAGING, p->order->bundle);
     if (p->staged == 0 && (mkdir(dir, 0700) != 0 ||
                            mount("kith", dir, "tmpfs", MS_NOSUID | MS_NODEV, "mode=0700") != 0))
         return NULL;
@@ -50,27 +50,28 @@ static const char *bind_options(bool read_only)
 }
 
 /* Bind-mounts `fd` on the staging tmpfs, where it cannot be swapped before runc opens m->source. Closes fd. */
-static int pin(struct preparation *p, int fd, struct container_mount *m)
+static int pin_source(struct preparation *p, int fd, struct container_mount *m)
 {
     struct stat st;
-    char *point = fstat(fd, &st) == 0 ? stage(p) : NULL;
+    char *point = fstat(fd, &st) == 0 ? new_staging_path(p) : NULL;
     int rc = 0;
     if (point == NULL ||
         (S_ISDIR(st.st_mode) ? mkdir(point, 0700) : mknod(point, S_IFREG | 0600, 0)) != 0 ||
         mount(arena_printf(p->mem, "/proc/self/fd/%d", fd), point, NULL, MS_BIND | MS_REC, NULL) !=
             0)
-        rc = fail(p, CHILD_HOST, "cannot mount", arena_str(p->mem, m->at));
+        rc = fail_mount(p, CHILD_HOST, "cannot mount", arena_str(p->mem, m->at));
     m->source = point;
     close(fd);
     return rc;
 }
 
 /* Replaces m->source by its `subpath`. */
-static int narrow(struct preparation *p, struct container_mount *m, struct bytes subpath)
+static int narrow_to_subpath(struct preparation *p, struct container_mount *m, struct bytes subpath)
 {
     const char *path = arena_str(p->mem, subpath);
     int fd = beneath_open_in(m->source, path, O_PATH, BENEATH_INSIDE);
-    return fd >= 0 ? pin(p, fd, m) : fail(p, CHILD_WRONG, "cannot open the subpath", path);
+    return fd >= 0 ? pin_source(p, fd, m)
+                   : fail_mount(p, CHILD_INVALID, "cannot open the subpath", path);
 }
 
 /* ---- volumes ---- */
@@ -82,18 +83,18 @@ static int open_slot(struct preparation *p)
     if (rc != 0 || p->slot >= 0)
         return rc;
     p->slot = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    return p->slot >= 0 ? 0 : fail(p, CHILD_HOST, "cannot open", dir);
+    return p->slot >= 0 ? 0 : fail_mount(p, CHILD_HOST, "cannot open", dir);
 }
 
 static int fail_volume(const struct preparation *p, struct bytes at)
 {
     if (errno != ELOOP && errno != ENOTDIR)
-        return fail(p, CHILD_HOST, "cannot open the volume for", arena_str(p->mem, at));
+        return fail_mount(p, CHILD_HOST, "cannot open the volume for", arena_str(p->mem, at));
     snprintf(p->order->why, p->order->why_size,
              "the volume for " BYTES_FMT " is behind a symbolic link or a file in " BYTES_FMT
              ": remove that, or mount another path",
              BYTES_ARG(at), BYTES_ARG(p->order->intent->data_dir));
-    return CHILD_WRONG;
+    return CHILD_INVALID;
 }
 
 /* Other services may use a `shared` volume, so its owner changes only for a writer with a dedicated user id. */
@@ -101,12 +102,12 @@ static int mount_volume(struct preparation *p, int files, bool shared, bool read
                         struct container_mount *m)
 {
     const struct container_user *who = p->order->user;
-    int rc = shared && (read_only || !own_user_is(who->uid))
+    int rc = shared && (read_only || !own_user_is_dedicated(who->uid))
                  ? 0
                  : handover_run(files, arena_str(p->mem, m->at), who->uid, who->gid, p->order->why,
                                 p->order->why_size);
     if (rc == 0)
-        return pin(p, files, m);
+        return pin_source(p, files, m);
     close(files);
     return rc;
 }
@@ -122,7 +123,7 @@ static int use_volume(struct preparation *p, const struct mount_spec *spec, int 
     int rc = files < 0 ? fail_volume(p, spec->at) : 0;
     if (rc == 0 && !spec->no_copy && !spec->subpath.len &&
         volume_fill(dir, files, p->order->root, at) != 0) {
-        rc = fail(p, CHILD_HOST, "cannot copy the image's files into the volume for", at);
+        rc = fail_mount(p, CHILD_HOST, "cannot copy the image's files into the volume for", at);
         close(files);
     }
     if (rc == 0)
@@ -141,14 +142,14 @@ static int prepare_volume(struct preparation *p, const struct mount_spec *spec,
         procenv_data_dir(p->mem, p->order->data, bytes_str(VOLUMES_SERVICE), spec->volume);
     errno = EINVAL;
     if (dir == NULL)
-        return fail(p, CHILD_WRONG, "no volume for", arena_str(p->mem, spec->at));
+        return fail_mount(p, CHILD_INVALID, "no volume for", arena_str(p->mem, spec->at));
     if (access(arena_printf(p->mem, "%s/" STORAGE_VOLUME_FILES, dir), F_OK) != 0) {
         snprintf(
             p->order->why, p->order->why_size,
             "the volume for " BYTES_FMT
             " is missing from this host's disk (%s): restore it, or start without its data by `kith volume move --empty`",
             BYTES_ARG(spec->at), dir);
-        return CHILD_WRONG;
+        return CHILD_INVALID;
     }
     return use_volume(p, spec, open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC), m);
 }
@@ -159,8 +160,8 @@ static int prepare_slot(struct preparation *p, const struct mount_spec *spec,
     /* The prefix keeps these apart from `data:` volumes, which are named by their mount points. */
     const char *name = arena_printf(p->mem, "@" BYTES_FMT, BYTES_ARG(spec->volume));
     errno = EINVAL;
-    int rc =
-        volume_name_ok(spec->volume) ? open_slot(p) : fail(p, CHILD_WRONG, "cannot create", name);
+    int rc = volume_name_ok(spec->volume) ? open_slot(p)
+                                          : fail_mount(p, CHILD_INVALID, "cannot create", name);
     if (rc != 0)
         return rc;
     if (mkdirat(p->slot, name, 0700) != 0 && errno != EEXIST)
@@ -212,22 +213,22 @@ static int prepare_host(struct preparation *p, const struct mount_spec *spec,
     /* To get an errno, repeat the failed mkdir on the first missing component. */
     while (mkdir(missing, 0755) != 0 && errno == ENOENT && strrchr(missing, '/') > missing)
         *strrchr(missing, '/') = '\0';
-    return fail(p, CHILD_HOST, "cannot create", path);
+    return fail_mount(p, CHILD_HOST, "cannot create", path);
 }
 
 /* The files get the current time. The archive has no timestamps, so that its digest depends only on the contents. */
-static int unpack(struct preparation *p, const struct mount_spec *spec, char *dir)
+static int unpack_content(struct preparation *p, const struct mount_spec *spec, char *dir)
 {
     char *blob = storage_blob_path(p->mem, p->order->data, spec->content);
     char *incoming = arena_printf(p->mem, "%s.new", dir);
     char *argv[] = {"tar",    "--extract", "--touch",     "--numeric-owner", "--force-local",
                     "--file", blob,        "--directory", incoming,          NULL};
     if (!rundir_make(p->order->content, 0700))
-        return fail(p, CHILD_HOST, "cannot create", p->order->content);
+        return fail_mount(p, CHILD_HOST, "cannot create", p->order->content);
     if (access(incoming, F_OK) == 0)
         tool_remove(incoming);
     if (access(blob, R_OK) != 0 || mkdir(incoming, 0755) != 0)
-        return fail(p, CHILD_HOST, "cannot unpack", blob);
+        return fail_mount(p, CHILD_HOST, "cannot unpack", blob);
     if (tool_wait(argv, NULL, 0) != 0) {
         snprintf(p->order->why, p->order->why_size, "tar could not unpack the files for " BYTES_FMT,
                  BYTES_ARG(spec->at));
@@ -236,7 +237,7 @@ static int unpack(struct preparation *p, const struct mount_spec *spec, char *di
     /* A power loss must not leave a kept directory with empty files. */
     int fd = open(incoming, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     int rc = fd < 0 || syncfs(fd) != 0 || rename(incoming, dir) != 0
-                 ? fail(p, CHILD_HOST, "cannot unpack", blob)
+                 ? fail_mount(p, CHILD_HOST, "cannot unpack", blob)
                  : 0;
     if (fd >= 0)
         close(fd);
@@ -249,7 +250,7 @@ static int prepare_content(struct preparation *p, const struct mount_spec *spec,
     char *dir = arena_printf(p->mem, "%s/%td", p->order->content,
                              spec - p->order->intent->container.mounts);
     m->source = dir;
-    return access(dir, F_OK) == 0 ? 0 : unpack(p, spec, dir);
+    return access(dir, F_OK) == 0 ? 0 : unpack_content(p, spec, dir);
 }
 
 /* The subpath has been mounted, so this does not follow a link out of the archive. */
@@ -257,7 +258,7 @@ static int set_owner(const struct preparation *p, const struct mount_spec *spec,
 {
     if (((spec->uid || spec->gid) && chown(path, spec->uid, spec->gid) != 0) ||
         (spec->mode && chmod(path, spec->mode & 0777) != 0))
-        return fail(p, CHILD_HOST, "cannot set the owner of", arena_str(p->mem, spec->at));
+        return fail_mount(p, CHILD_HOST, "cannot set the owner of", arena_str(p->mem, spec->at));
     return 0;
 }
 
@@ -270,19 +271,20 @@ static int prepare_secret(struct preparation *p, const struct mount_spec *spec,
         if (bytes_equal(all->secrets[i].use.name, spec->secret))
             secret = &all->secrets[i];
     errno = ENOKEY;
-    char *path = secret != NULL ? stage(p) : NULL;
+    char *path = secret != NULL ? new_staging_path(p) : NULL;
     if (path == NULL ||
-        rundir_write(arena_printf(p->mem, "%s/" STAGING, p->order->box), strrchr(path, '/') + 1,
+        rundir_write(arena_printf(p->mem, "%s/" STAGING, p->order->bundle), strrchr(path, '/') + 1,
                      secret->value, /* sync= */ false) != 0 ||
         chmod(path, 0444) != 0)
-        return fail(p, CHILD_HOST, "cannot provide the secret", arena_str(p->mem, spec->secret));
+        return fail_mount(p, CHILD_HOST, "cannot provide the secret",
+                          arena_str(p->mem, spec->secret));
     m->source = path;
     m->options = "bind,ro,nosuid,nodev";
     return 0;
 }
 
-static int prepare_one(struct preparation *p, const struct mount_spec *spec,
-                       struct container_mount *m)
+static int prepare_mount(struct preparation *p, const struct mount_spec *spec,
+                         struct container_mount *m)
 {
     const char *options = arena_printf(p->mem, "%s%s" BYTES_FMT, spec->read_only ? "ro" : "rw",
                                        spec->options.len > 0 ? "," : "", BYTES_ARG(spec->options));
@@ -314,7 +316,7 @@ static int prepare_one(struct preparation *p, const struct mount_spec *spec,
         return 0;
     }
     if (rc == 0 && spec->subpath.len > 0)
-        rc = narrow(p, m, spec->subpath);
+        rc = narrow_to_subpath(p, m, spec->subpath);
     if (rc == 0 && (spec->kind == MOUNT_KIND_CONTENT || spec->kind == MOUNT_KIND_SECRET))
         rc = set_owner(p, spec, m->source);
     return rc;
@@ -324,12 +326,12 @@ static int prepare_hostname(struct preparation *p, struct container_mount *m)
 {
     struct bytes line = bytes_str(
         arena_printf(p->mem, BYTES_FMT "\n", BYTES_ARG(p->order->intent->container.hostname)));
-    const char *dir = arena_printf(p->mem, "%s/" CONTAINER_ETC, p->order->box);
+    const char *dir = arena_printf(p->mem, "%s/" CONTAINER_ETC, p->order->bundle);
     *m = (struct container_mount){bytes_str("/etc/hostname"), "bind",
                                   arena_printf(p->mem, "%s/hostname", dir),
                                   p->order->intent->container.read_only ? "bind,ro" : "bind"};
     if (rundir_write(dir, "hostname", line, /* sync= */ false) != 0 || chmod(m->source, 0644) != 0)
-        return fail(p, CHILD_HOST, "cannot write", m->source);
+        return fail_mount(p, CHILD_HOST, "cannot write", m->source);
     return 0;
 }
 
@@ -361,7 +363,7 @@ int mounts_prepare(const struct mounts_order *o, const struct container_mount **
     for (uint32_t i = 0; rc == 0 && i < spec->volumes_n; i++)
         rc = prepare_path(&p, &spec->volumes[order[i]], &all[n++]);
     for (uint32_t i = 0; rc == 0 && i < spec->mounts_n; i++)
-        rc = prepare_one(&p, &spec->mounts[i], &all[n++]);
+        rc = prepare_mount(&p, &spec->mounts[i], &all[n++]);
     if (p.slot >= 0)
         close(p.slot);
     sort_outer_first(all, n);
@@ -370,7 +372,7 @@ int mounts_prepare(const struct mounts_order *o, const struct container_mount **
     return rc;
 }
 
-void mounts_release(const char *box, struct arena *mem)
+void mounts_release(const char *bundle, struct arena *mem)
 {
-    umount2(arena_printf(mem, "%s/" STAGING, box), MNT_DETACH);
+    umount2(arena_printf(mem, "%s/" STAGING, bundle), MNT_DETACH);
 }

@@ -16,7 +16,7 @@ struct mounts_order {
     const struct run_secrets *secrets;
     const struct container_user *user;
     const char *data;    /* the daemon's directory */
-    const char *box;     /* the container's directory */
+    const char *bundle;  /* the container's directory */
     const char *root;    /* the container's mounted root */
     const char *content; /* where uploaded files are unpacked; removed with the writable layer */
     struct arena *mem;
@@ -29,6 +29,6 @@ int mounts_prepare(const struct mounts_order *o, const struct container_mount **
                    uint32_t *ret_n);
 
 /* Unmounts what mounts_prepare() mounted, before the container's directory is removed. */
-void mounts_release(const char *box, struct arena *mem);
+void mounts_release(const char *bundle, struct arena *mem);
 
 #endif

@@ -90,7 +90,7 @@ static int set_up_inside(const struct network_start *net)
 }
 
 /* This process enters the new namespace twice, and is back in the host's when it returns 0. */
-static int create(const struct network_start *net, int *ret_fd)
+static int create_namespace(const struct network_start *net, int *ret_fd)
 {
     int host = open_namespace(), error = 0;
 
@@ -108,7 +108,8 @@ static int create(const struct network_start *net, int *ret_fd)
     return error;
 }
 
-static int join(const struct network_start *net, const char *data, int *ret_fd, struct arena *mem)
+static int open_shared_namespace(const struct network_start *net, const char *data, int *ret_fd,
+                                 struct arena *mem)
 {
     struct run_state owner;
 
@@ -154,10 +155,10 @@ int network_open(struct container_network *ret, const struct run_intent *intent,
 
     if (!error && net->mode == NETWORK_MODE_SERVICE) {
         what = "join the network of the other container";
-        error = join(net, data, &ret->fd, mem);
+        error = open_shared_namespace(net, data, &ret->fd, mem);
     } else if (!error && net->mode != NETWORK_MODE_HOST) {
         what = "create the container's network namespace";
-        error = create(net, &ret->fd);
+        error = create_namespace(net, &ret->fd);
     }
     if (error) {
         snprintf(why, why_size, "cannot %s: %s", what, strerror(error));

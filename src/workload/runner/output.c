@@ -46,11 +46,11 @@ bool output_open(struct output *o, const char *dir)
     return o->log != NULL;
 }
 
-void output_retain(struct output *o)
+void output_reload_retention(struct output *o)
 {
     struct logs_spec retention = read_retention(o->dir);
 
-    outlog_retain(o->log, &retention, wall_ms());
+    outlog_set_retention(o->log, &retention, wall_ms());
 }
 
 /* ---- pipes ---- */
@@ -77,7 +77,7 @@ static void close_pipe(struct output *o, struct output_pipe *p)
     p->open = false;
 }
 
-static void take_chunk(struct output *o, struct output_pipe *p, struct bytes chunk)
+static void handle_chunk(struct output *o, struct output_pipe *p, struct bytes chunk)
 {
     const uint8_t *newline = memrchr(chunk.data, '\n', chunk.len);
     size_t lines = newline ? (size_t)(newline - chunk.data) + 1 : 0;
@@ -100,7 +100,7 @@ static size_t read_pipe(struct output *o, struct output_pipe *p)
     ssize_t got = read(p->fd, chunk, sizeof(chunk));
 
     if (got > 0)
-        take_chunk(o, p, bytes_of(chunk, (size_t)got));
+        handle_chunk(o, p, bytes_of(chunk, (size_t)got));
     else if (got == 0 || (errno != EAGAIN && errno != EINTR))
         close_pipe(o, p);
     return got > 0 ? (size_t)got : 0;
@@ -171,7 +171,7 @@ static size_t read_ready(struct output *o)
     return got;
 }
 
-static void pace(struct output *o, size_t got, kith_time now_us)
+static void throttle_reads(struct output *o, size_t got, kith_time now_us)
 {
     o->paused_until_us = 0;
     if (got == 0 || got >= SMALL_READ)
@@ -191,7 +191,7 @@ void output_turn(struct output *o)
 
     if (got == 0)
         o->small_reads = 0;
-    pace(o, got, now_us);
+    throttle_reads(o, got, now_us);
     for (struct output_pipe *p = o->pipes; p < o->pipes + OUTPUT_PIPES; p++) {
         if (p->held.len > 0 && now_us >= p->held_until_us)
             write_held(o, p);

@@ -56,6 +56,6 @@ void output_drain(struct output *o);
 void output_note(struct output *o, const char *what, const char *why);
 
 /* Reads the retention from the run directory again. */
-void output_retain(struct output *o);
+void output_reload_retention(struct output *o);
 
 #endif

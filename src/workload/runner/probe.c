@@ -23,7 +23,7 @@ struct probe_run {
     char why[RUNDIR_REPORT_MAX];
 };
 
-static int lacks(struct probe_run *p, const char *what)
+static int report_missing(struct probe_run *p, const char *what)
 {
     snprintf(p->why, sizeof p->why, "this host has no %s", what);
     return CHILD_HOST;
@@ -33,14 +33,14 @@ static bool is_program(struct probe_run *p, const char *name)
 {
     if (strchr(name, '/') != NULL)
         return access(name, X_OK) == 0;
-    char *places = arena_printf(&p->mem, "%s", getenv("PATH") != NULL ? getenv("PATH") : "");
-    for (const char *place; (place = strsep(&places, ":")) != NULL;)
-        if (access(arena_printf(&p->mem, "%s/%s", place, name), X_OK) == 0)
+    char *dirs = arena_printf(&p->mem, "%s", getenv("PATH") != NULL ? getenv("PATH") : "");
+    for (const char *dir; (dir = strsep(&dirs, ":")) != NULL;)
+        if (access(arena_printf(&p->mem, "%s/%s", dir, name), X_OK) == 0)
             return true;
     return false;
 }
 
-static int fetch(struct probe_run *p, struct bytes reference)
+static int fetch_reference(struct probe_run *p, struct bytes reference)
 {
     struct image image;
     p->order.reference = reference;
@@ -51,7 +51,7 @@ static int fetch(struct probe_run *p, struct bytes reference)
 static int need_path(struct probe_run *p, struct bytes path)
 {
     const char *text = arena_str(&p->mem, path);
-    return path.len == 0 || access(text, F_OK) == 0 ? 0 : lacks(p, text);
+    return path.len == 0 || access(text, F_OK) == 0 ? 0 : report_missing(p, text);
 }
 
 static int probe_container(struct probe_run *p)
@@ -59,9 +59,9 @@ static int probe_container(struct probe_run *p)
     const struct container_spec *spec = &p->intent.container;
     struct container_plan plan = {0};
     struct container_user who = {0};
-    int rc = geteuid() != 0          ? lacks(p, "kithd that runs as root")
+    int rc = geteuid() != 0          ? report_missing(p, "kithd that runs as root")
              : is_program(p, "runc") ? 0
-                                     : lacks(p, "runc");
+                                     : report_missing(p, "runc");
     for (uint32_t i = 0; rc == 0 && i < spec->volumes_n; i++)
         rc = need_path(p, spec->volumes[i].host);
     for (uint32_t i = 0; rc == 0 && i < spec->mounts_n; i++)
@@ -71,7 +71,7 @@ static int probe_container(struct probe_run *p)
         rc = devices_find(spec, &plan.devices, &plan.devices_n, &p->mem, p->why, sizeof p->why);
     if (rc == 0)
         rc = cdi_apply(spec, &plan, &who, &p->mem, p->why, sizeof p->why);
-    return rc != 0 ? rc : fetch(p, image_reference_of(spec, &p->mem));
+    return rc != 0 ? rc : fetch_reference(p, image_reference_of(spec, &p->mem));
 }
 
 static int probe_program(struct probe_run *p)
@@ -83,9 +83,9 @@ static int probe_program(struct probe_run *p)
         return CHILD_HOST;
     /* The location of any other program depends on the instance's environment and data. */
     if (program[0] == '/' && strstr(program, "${") == NULL && !is_program(p, program))
-        return lacks(p, program);
+        return report_missing(p, program);
     fetch_confine(&p->intent);
-    return artifact.len > 0 ? fetch(p, artifact) : 0;
+    return artifact.len > 0 ? fetch_reference(p, artifact) : 0;
 }
 
 /* Tests socket marking on an empty cgroup. */
@@ -102,7 +102,7 @@ static int probe_mark(struct probe_run *p)
     return rc;
 }
 
-static void say_nothing(const char *text)
+static void ignore_progress(const char *text)
 {
     (void)text;
 }
@@ -122,9 +122,9 @@ int probe_run(const char *data, const char *image_bytes)
 {
     struct probe_run p = {.why = "kith-run probe was given no instance description"};
     p.order = (struct fetch_order){.store = arena_printf(&p.mem, "%s/images", data),
-                                   .most_bytes = strtoull(image_bytes, NULL, 10),
+                                   .max_bytes = strtoull(image_bytes, NULL, 10),
                                    .signals = -1,
-                                   .tell = say_nothing};
+                                   .on_progress = ignore_progress};
     int rc = read_intent(&p) ? probe_mark(&p) : CHILD_HOST;
     if (rc == 0)
         rc = p.intent.container.image.len > 0 ? probe_container(&p) : probe_program(&p);

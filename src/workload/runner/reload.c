@@ -14,24 +14,24 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define AGAIN_US (1 * KITH_SEC)
+#define KILL_RETRY_US (1 * KITH_SEC)
 
-void reload_tell(struct reload *r, const struct files *f, uint32_t changed, pid_t first)
+void reload_notify(struct reload *r, const struct files *f, uint32_t changed, pid_t first)
 {
-    uint64_t told = 0;
+    uint64_t sent_signals = 0;
     for (uint32_t i = 0; i < f->all.files_n; i++) {
         const struct file_spec *file = &f->all.files[i];
         if ((changed >> i & 1) == 0)
             continue;
-        if (file->signal != 0 && (told >> file->signal & 1) == 0)
+        if (file->signal != 0 && (sent_signals >> file->signal & 1) == 0)
             kill(first, file->signal);
-        told |= UINT64_C(1) << (file->signal & 63);
+        sent_signals |= UINT64_C(1) << (file->signal & 63);
         if (file->command.argv_n > 0)
             r->due |= 1u << i;
     }
 }
 
-static bool is_same(const struct hook_spec *a, const struct hook_spec *b)
+static bool is_same_command(const struct hook_spec *a, const struct hook_spec *b)
 {
     bool same = a->argv_n == b->argv_n;
     for (uint32_t i = 0; same && i < a->argv_n; i++)
@@ -40,12 +40,12 @@ static bool is_same(const struct hook_spec *a, const struct hook_spec *b)
 }
 
 /* Returns the next pending command, and clears the bits of all files that share it. NULL if there is none. */
-static const struct hook_spec *take(struct reload *r, const struct files *f)
+static const struct hook_spec *pop_command(struct reload *r, const struct files *f)
 {
     const struct hook_spec *next = NULL;
     for (uint32_t i = 0; i < f->all.files_n; i++) {
         const struct hook_spec *command = &f->all.files[i].command;
-        if ((r->due >> i & 1) == 0 || (next != NULL && !is_same(next, command)))
+        if ((r->due >> i & 1) == 0 || (next != NULL && !is_same_command(next, command)))
             continue;
         next = command;
         r->due &= ~(1u << i);
@@ -53,8 +53,8 @@ static const struct hook_spec *take(struct reload *r, const struct files *f)
     return next;
 }
 
-static void start(struct reload *r, const struct files *f, const struct run_intent *intent,
-                  const struct hook_spec *command, struct arena *mem)
+static void start_command(struct reload *r, const struct files *f, const struct run_intent *intent,
+                          const struct hook_spec *command, struct arena *mem)
 {
     /* DATA/run/INSTANCE */
     char *data = arena_printf(mem, "%s", f->dir);
@@ -88,36 +88,36 @@ static void start(struct reload *r, const struct files *f, const struct run_inte
     snprintf(r->name, sizeof r->name, BYTES_FMT, BYTES_ARG(command->argv[0]));
 }
 
-void reload_go(struct reload *r, const struct files *f, const struct run_intent *intent)
+void reload_start_next(struct reload *r, const struct files *f, const struct run_intent *intent)
 {
     struct arena mem = {0};
-    const struct hook_spec *command = r->pid == 0 && r->due != 0 ? take(r, f) : NULL;
+    const struct hook_spec *command = r->pid == 0 && r->due != 0 ? pop_command(r, f) : NULL;
     if (command != NULL)
-        start(r, f, intent, command, &mem);
+        start_command(r, f, intent, command, &mem);
     arena_deinit(&mem);
 }
 
-bool reload_ended(struct reload *r, pid_t pid, int status, char said[RELOAD_SAID_MAX])
+bool reload_handle_exit(struct reload *r, pid_t pid, int status, char error[RELOAD_ERROR_MAX])
 {
-    said[0] = '\0';
+    error[0] = '\0';
     if (r->pid == 0 || pid != r->pid)
         return false;
     r->pid = 0;
     if (WIFSIGNALED(status))
-        snprintf(said, RELOAD_SAID_MAX, "%s was killed by signal %d", r->name, WTERMSIG(status));
+        snprintf(error, RELOAD_ERROR_MAX, "%s was killed by signal %d", r->name, WTERMSIG(status));
     else if (WEXITSTATUS(status) != 0)
-        snprintf(said, RELOAD_SAID_MAX, "%s exited with status %d", r->name, WEXITSTATUS(status));
+        snprintf(error, RELOAD_ERROR_MAX, "%s exited with status %d", r->name, WEXITSTATUS(status));
     return true;
 }
 
-kith_time reload_time(struct reload *r)
+kith_time reload_tick(struct reload *r)
 {
     if (r->pid == 0)
         return KITH_NEVER;
     kith_time now_us = clock_now_us();
     if (now_us >= r->until_us) {
         kill(r->pid, SIGRTMIN); /* also kills the command's descendants */
-        r->until_us = now_us + AGAIN_US;
+        r->until_us = now_us + KILL_RETRY_US;
     }
     return r->until_us;
 }

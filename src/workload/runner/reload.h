@@ -8,7 +8,7 @@
 #include "workload/runner/files.h"
 #include "workload/runner/output.h"
 
-#define RELOAD_SAID_MAX 256
+#define RELOAD_ERROR_MAX 256
 
 struct reload {                /* zero-initialize, with `pipes` set to -1 */
     uint32_t due;              /* bitmask of the files whose command is pending */
@@ -20,13 +20,13 @@ struct reload {                /* zero-initialize, with `pipes` set to -1 */
 
 /* Sends the signals of the `changed` files (files_renew()) to the instance's first process, and queues their
  * commands. */
-void reload_tell(struct reload *r, const struct files *f, uint32_t changed, pid_t first);
+void reload_notify(struct reload *r, const struct files *f, uint32_t changed, pid_t first);
 
 /* Starts the next pending command, unless one is running. */
-void reload_go(struct reload *r, const struct files *f, const struct run_intent *intent);
+void reload_start_next(struct reload *r, const struct files *f, const struct run_intent *intent);
 /* Call when a child has exited. Returns true if it was the command; `error` is then non-empty if it failed. */
-bool reload_ended(struct reload *r, pid_t pid, int status, char said[RELOAD_SAID_MAX]);
+bool reload_handle_exit(struct reload *r, pid_t pid, int status, char error[RELOAD_ERROR_MAX]);
 /* Kills the command after its timeout. Returns the next deadline, or KITH_NEVER. */
-kith_time reload_time(struct reload *r);
+kith_time reload_tick(struct reload *r);
 
 #endif

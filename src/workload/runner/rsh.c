@@ -7,16 +7,16 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-static int hand_over(struct buf *asked)
+static int send_args_and_fds(struct buf *args)
 {
     static const int fds[2] = {STDIN_FILENO, STDOUT_FILENO};
     union {
         struct cmsghdr head;
-        char room[CMSG_SPACE(sizeof fds)];
+        char space[CMSG_SPACE(sizeof fds)];
     } control = {.head = {.cmsg_len = CMSG_LEN(sizeof fds),
                           .cmsg_level = SOL_SOCKET,
                           .cmsg_type = SCM_RIGHTS}};
-    struct iovec text = {asked->data, asked->len};
+    struct iovec text = {args->data, args->len};
     struct msghdr msg = {.msg_iov = &text,
                          .msg_iovlen = 1,
                          .msg_control = &control,
@@ -27,15 +27,15 @@ static int hand_over(struct buf *asked)
 
 int rsh_run(char **argv)
 {
-    struct buf asked = {0};
-    char none;
+    struct buf args = {0};
+    char byte;
     for (; *argv != NULL; argv++)
-        buf_append(&asked, *argv, strlen(*argv) + 1);
-    int rc = hand_over(&asked);
+        buf_append(&args, *argv, strlen(*argv) + 1);
+    int rc = send_args_and_fds(&args);
     if (rc != 0)
         fprintf(stderr, "kith-run: kithd does not answer: %s\n", strerror(errno));
-    buf_deinit(&asked);
-    while (rc == 0 && read(PROGRAM_FD, &none, sizeof none) < 0 && errno == EINTR)
+    buf_deinit(&args);
+    while (rc == 0 && read(PROGRAM_FD, &byte, sizeof byte) < 0 && errno == EINTR)
         ;
     return rc;
 }

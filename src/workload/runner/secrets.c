@@ -35,54 +35,54 @@ int secrets_begin(struct run_secrets *ret, struct run_intent *intent, struct are
         return 0;
     runsecrets_add(intent, ret, mem);
     if (child_user_of(intent, &who, why, why_size) != 0)
-        return CHILD_WRONG;
+        return CHILD_INVALID;
     return secrets_put_files(ret, who.uid, who.gid, why, why_size);
 }
 
 /* ---- files ---- */
 
 /* Mounts a private tmpfs. An unprivileged daemon cannot, and then uses the plain directory in /dev/shm. */
-static void make_private(const char *folder)
+static void make_private(const char *dir)
 {
     if (isolation_unshare())
-        (void)mount("kith", folder, "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC, "mode=0711,size=4m");
+        (void)mount("kith", dir, "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC, "mode=0711,size=4m");
 }
 
 /* Any user could create this name in /dev/shm first. If it exists, atomically exchange it for a new directory.
  * Returns false with errno. */
-static bool take_name(const char *folder)
+static bool create_exclusive_dir(const char *dir)
 {
-    char aside[] = "/dev/shm/kith-XXXXXX";
-    bool taken = false;
-    if (mkdir(folder, 0700) == 0)
+    char temp[] = "/dev/shm/kith-XXXXXX";
+    bool created = false;
+    if (mkdir(dir, 0700) == 0)
         return true;
-    if (errno != EEXIST || mkdtemp(aside) == NULL)
+    if (errno != EEXIST || mkdtemp(temp) == NULL)
         return false;
-    for (int tries = 0; !taken && tries < NAME_TRIES; tries++)
-        taken = renameat2(AT_FDCWD, aside, AT_FDCWD, folder, RENAME_EXCHANGE) == 0 ||
-                mkdir(folder, 0700) == 0;
-    tool_remove(aside);
+    for (int tries = 0; !created && tries < NAME_TRIES; tries++)
+        created =
+            renameat2(AT_FDCWD, temp, AT_FDCWD, dir, RENAME_EXCHANGE) == 0 || mkdir(dir, 0700) == 0;
+    tool_remove(temp);
     errno = EEXIST;
-    return taken;
+    return created;
 }
 
 /* Returns -1 with errno. */
-static int open_folder(const struct ulid *instance, const char *folder)
+static int open_secrets_dir(const struct ulid *instance, const char *dir)
 {
     struct statfs fs;
     runsecrets_remove(instance); /* left by a killed run */
-    if (!take_name(folder) || chmod(folder, 0711) != 0)
+    if (!create_exclusive_dir(dir) || chmod(dir, 0711) != 0)
         return -1;
-    make_private(folder);
-    if (statfs(folder, &fs) != 0 || (fs.f_type != TMPFS_MAGIC && fs.f_type != RAMFS_MAGIC)) {
+    make_private(dir);
+    if (statfs(dir, &fs) != 0 || (fs.f_type != TMPFS_MAGIC && fs.f_type != RAMFS_MAGIC)) {
         errno = EMEDIUMTYPE;
         return -1;
     }
-    return open(folder, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    return open(dir, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 }
 
 /* Returns false with errno. Two variables may refer to the same file. */
-static bool put_file(int folder, const struct run_secret *s, uid_t uid, gid_t gid)
+static bool put_file(int dir, const struct run_secret *s, uid_t uid, gid_t gid)
 {
     char name[SECRET_USE_NAME_MAX + 1];
     if (!label_ok(s->use.name)) {
@@ -90,7 +90,7 @@ static bool put_file(int folder, const struct run_secret *s, uid_t uid, gid_t gi
         return false;
     }
     snprintf(name, sizeof name, BYTES_FMT, BYTES_ARG(s->use.name));
-    int fd = openat(folder, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0400);
+    int fd = openat(dir, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0400);
     if (fd < 0)
         return errno == EEXIST;
     errno = ENOSPC; /* for a short write */
@@ -109,15 +109,15 @@ int secrets_put_files(const struct run_secrets *all, uid_t uid, gid_t gid, char 
     if (!runsecrets_have_files(all))
         return 0;
     const char *path = runsecrets_directory(&all->instance, &mem);
-    int folder = open_folder(&all->instance, path);
-    bool done = folder >= 0;
+    int dir = open_secrets_dir(&all->instance, path);
+    bool done = dir >= 0;
     for (uint32_t i = 0; done && i < all->secrets_n; i++)
-        done = !all->secrets[i].use.file || put_file(folder, &all->secrets[i], uid, gid);
+        done = !all->secrets[i].use.file || put_file(dir, &all->secrets[i], uid, gid);
     if (!done)
         snprintf(why, why_size, "cannot put its secrets into %s: %s", path,
                  errno == EMEDIUMTYPE ? "it is on a disk, not in memory" : strerror(errno));
-    if (folder >= 0)
-        close(folder);
+    if (dir >= 0)
+        close(dir);
     arena_deinit(&mem);
     return done ? 0 : CHILD_HOST;
 }
@@ -138,21 +138,21 @@ int secrets_send_to_container(const struct run_secrets *all, int control, char *
                               size_t why_size)
 {
     struct arena mem = {0};
-    bool told = true;
-    for (uint32_t i = 0; told && i < all->secrets_n; i++) {
+    bool sent = true;
+    for (uint32_t i = 0; sent && i < all->secrets_n; i++) {
         const struct run_secret *s = &all->secrets[i];
         bool word = bytes_starts(s->use.name, bytes_str("<"));
         struct pair v = word ? (struct pair){s->use.name, s->value}
-                             : runsecrets_variable(all, i, /* boxed= */ true, &mem);
+                             : runsecrets_variable(all, i, /* in_container= */ true, &mem);
         if (v.key.len == 0) /* only provided as a mount */
             continue;
         const char *packet =
             arena_printf(&mem, "%c" BYTES_FMT "=" BYTES_FMT, word ? INIT_CALL_WORD : INIT_CALL_SET,
                          BYTES_ARG(v.key), BYTES_ARG(v.value));
-        told = send(control, packet, strlen(packet), MSG_NOSIGNAL) > 0;
+        sent = send(control, packet, strlen(packet), MSG_NOSIGNAL) > 0;
     }
-    if (!told)
+    if (!sent)
         snprintf(why, why_size, "cannot give the container its secrets: %s", strerror(errno));
     arena_deinit(&mem);
-    return told ? 0 : CHILD_HOST;
+    return sent ? 0 : CHILD_HOST;
 }

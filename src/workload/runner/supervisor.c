@@ -6,7 +6,6 @@
 #include "lib/os/procfs.h"
 #include "workload/runner/child.h"
 #include "workload/runner/container.h"
-#include "workload/runner/end.h"
 #include "workload/runner/guard.h"
 #include "workload/runner/hook.h"
 #include "workload/runner/isolation.h"
@@ -15,6 +14,7 @@
 #include "workload/runner/output.h"
 #include "workload/runner/reload.h"
 #include "workload/runner/secrets.h"
+#include "workload/runner/stopper.h"
 #include "workload/runtime/confine.h"
 #include "workload/runtime/numa.h"
 #include "workload/runtime/procenv.h"
@@ -42,29 +42,29 @@ struct run {
     struct output_pipes pipes; /* of a process that has just started */
     int signal_fd, memory_fd;
     struct confined confined;
-    struct container_run box;
-    struct end end; /* for the first process and its descendants */
+    struct container_run container;
+    struct stopper stopper; /* for the first process and its descendants */
     struct stop_hook hook;
     struct files files;
     struct run_secrets secrets;
     struct isolation isolation;
     struct reload reload;
-    bool up;     /* the main process has started */
-    bool called; /* before_start is running in the container, which outlives it */
+    bool up;                /* the main process has started */
+    bool hook_in_container; /* before_start is running in the container, which outlives it */
     struct run_lease_watch lease;
     int64_t started_ms, status;
-    bool ran_out;
+    bool oom_killed;
 };
 
 /* ---- reports to kithd ---- */
 
 /* Reports the result of the start (rundir.h). Errors are ignored, since kithd may be gone. */
-static void report(char sign, const char *why, bool by_host)
+static void report_result(char sign, const char *why, bool host_error)
 {
     char text[RUNDIR_REPORT_MAX];
     int len = snprintf(text, sizeof text, "%c%s", sign, why);
     size_t used = (size_t)len < sizeof text ? (size_t)len : sizeof text - 1;
-    used += by_host; /* a trailing NUL marks a problem of the host */
+    used += host_error; /* a trailing NUL marks a problem of the host */
     ssize_t ignored = write(RUNDIR_FD_REPORT, text, used);
     (void)ignored;
     close(RUNDIR_FD_REPORT);
@@ -76,15 +76,15 @@ static void report(char sign, const char *why, bool by_host)
 static void report_started(const struct run *r)
 {
     char text[64];
-    snprintf(text, sizeof text, RUNDIR_STARTED_FORMAT, (uint32_t)r->end.first, r->started_ms);
-    report('+', text, /* by_host= */ false);
+    snprintf(text, sizeof text, RUNDIR_STARTED_FORMAT, (uint32_t)r->stopper.first, r->started_ms);
+    report_result('+', text, /* host_error= */ false);
     sched_yield(); /* with few CPUs, let kithd handle the report first */
 }
 
-static void tell_fetching(const char *how)
+static void report_progress(const char *status)
 {
     char text[RUNDIR_REPORT_MAX];
-    int len = snprintf(text, sizeof text, "%c%s", RUNDIR_FETCHES, how);
+    int len = snprintf(text, sizeof text, "%c%s", RUNDIR_PROGRESS, status);
     ssize_t ignored =
         write(RUNDIR_FD_REPORT, text, (size_t)len < sizeof text ? (size_t)len : sizeof text - 1);
     (void)ignored;
@@ -98,8 +98,8 @@ static int write_state(struct run *r)
         .boot_id = bytes_str(boot_id),
         .runner_pid = (uint32_t)getpid(),
         .runner_start = procfs_start_time(getpid()),
-        .pid = (uint32_t)r->end.first,
-        .start = procfs_start_time_any(r->end.first),
+        .pid = (uint32_t)r->stopper.first,
+        .start = procfs_start_time_any(r->stopper.first),
         .started_ms = r->started_ms > 0 ? r->started_ms : clock_wall_us() / KITH_MS,
     };
     struct buf out = {0};
@@ -112,8 +112,8 @@ static int write_state(struct run *r)
 static int write_exit(const struct run *r)
 {
     struct run_exit e = {
-        .status = r->status, .ended_ms = clock_wall_us() / KITH_MS, .ran_out = r->ran_out};
-    e.lapsed = r->lease.over;
+        .status = r->status, .ended_ms = clock_wall_us() / KITH_MS, .ran_out = r->oom_killed};
+    e.lapsed = r->lease.expired;
     struct buf out = {0};
     run_exit_encode(&out, &e);
     int rc = rundir_write(r->dir, "exit", buf_bytes(&out), /* sync= */ true);
@@ -124,63 +124,63 @@ static int write_exit(const struct run *r)
 /* ---- supervision ---- */
 
 /* Returns false when there is nothing left to supervise. */
-static bool reap(struct run *r)
+static bool reap_children(struct run *r)
 {
-    bool first = false;
+    bool first_exited = false;
     for (;;) {
         int status;
         pid_t pid = waitpid(-1, &status, WNOHANG);
         if (pid < 0 && errno == EINTR)
             continue;
         if (pid <= 0) {
-            if (pid == 0 && first && !r->called)
-                end_first(&r->end);
-            return pid == 0 && !(first && r->called);
+            if (pid == 0 && first_exited && !r->hook_in_container)
+                stopper_first_exited(&r->stopper);
+            return pid == 0 && !(first_exited && r->hook_in_container);
         }
-        char said[RELOAD_SAID_MAX];
-        if (reload_ended(&r->reload, pid, status, said) && said[0] != '\0')
-            output_note(&r->output, "reload", said);
-        if (hook_ended(&r->hook, pid))
-            end_signal(&r->end, r->hook.signal, END_BY_KITHD);
-        if (pid == r->end.first && !r->end.first_ended) {
-            first = true;
+        char error[RELOAD_ERROR_MAX];
+        if (reload_handle_exit(&r->reload, pid, status, error) && error[0] != '\0')
+            output_note(&r->output, "reload", error);
+        if (hook_handle_exit(&r->hook, pid))
+            stopper_signal(&r->stopper, r->hook.signal, SIGNAL_BY_KITHD);
+        if (pid == r->stopper.first && !r->stopper.first_exited) {
+            first_exited = true;
             r->status = WIFEXITED(status) ? WEXITSTATUS(status) : -WTERMSIG(status);
         }
     }
 }
 
 /* kithd has changed the instance's files or its retention. */
-static void on_news(struct run *r)
+static void on_config_changed(struct run *r)
 {
     char why[256] = "";
     uint32_t changed = files_renew(&r->files, why, sizeof why);
-    output_retain(&r->output);
+    output_reload_retention(&r->output);
     if (why[0] != '\0')
         output_note(&r->output, "files", why);
-    if (r->up && !r->end.first_ended)
-        reload_tell(&r->reload, &r->files, changed, r->end.first);
+    if (r->up && !r->stopper.first_exited)
+        reload_notify(&r->reload, &r->files, changed, r->stopper.first);
 }
 
-static const char *box_of(const struct run *r)
+static const char *bundle_of(const struct run *r)
 {
-    return r->box.dir[0] != '\0' ? r->box.dir : NULL;
+    return r->container.dir[0] != '\0' ? r->container.dir : NULL;
 }
 
-static void on_kithd(struct run *r, int signal)
+static void on_kithd_signal(struct run *r, int signal)
 {
     char why[256] = "";
-    if (signal == RUNFILES_NEWS) {
-        on_news(r);
+    if (signal == RUNFILES_CHANGED) {
+        on_config_changed(r);
         return;
     }
-    if (!r->end.first_ended &&
-        hook_holds(&r->hook, &r->intent, box_of(r), &r->confined, signal, why, sizeof why)) {
+    if (!r->stopper.first_exited && hook_defers_signal(&r->hook, &r->intent, bundle_of(r),
+                                                       &r->confined, signal, why, sizeof why)) {
         output_add(&r->output, &r->hook.pipes);
         return;
     }
     if (why[0] != '\0')
         output_note(&r->output, "before_stop", why);
-    end_signal(&r->end, signal, END_BY_KITHD);
+    stopper_signal(&r->stopper, signal, SIGNAL_BY_KITHD);
 }
 
 static void on_signals(struct run *r)
@@ -188,9 +188,9 @@ static void on_signals(struct run *r)
     struct signalfd_siginfo s;
     while (read(r->signal_fd, &s, sizeof s) == (ssize_t)sizeof s) {
         if ((int)s.ssi_signo == SIGRTMIN)
-            on_kithd(r, s.ssi_int);
+            on_kithd_signal(r, s.ssi_int);
         else if (s.ssi_signo != SIGCHLD)
-            end_signal(&r->end, (int)s.ssi_signo, end_sender(s.ssi_pid));
+            stopper_signal(&r->stopper, (int)s.ssi_signo, stopper_source_of(s.ssi_pid));
     }
 }
 
@@ -200,21 +200,21 @@ static void on_lease(struct run *r)
     kith_time grace_us = r->intent.stop.grace_ms * KITH_MS;
     if (r->intent.lease_grace_ms)
         grace_us = kith_time_min(grace_us, r->intent.lease_grace_ms * KITH_MS);
-    switch (run_lease_look(&r->lease, r->dir, grace_us)) {
-    case RUN_LEASE_OVER:
+    switch (run_lease_check(&r->lease, r->dir, grace_us)) {
+    case RUN_LEASE_EXPIRED:
         output_note(&r->output, "ends", "its lease has expired");
-        end_signal(&r->end, signal, END_BY_KITHD);
+        stopper_signal(&r->stopper, signal, SIGNAL_BY_KITHD);
         break;
     case RUN_LEASE_KILL:
-        end_signal(&r->end, SIGKILL, END_BY_KITHD);
+        stopper_signal(&r->stopper, SIGKILL, SIGNAL_BY_KITHD);
         break;
-    case RUN_LEASE_GOES_ON:
+    case RUN_LEASE_NO_ACTION:
         break;
     }
 }
 
 /* Polls until the deadline. A finite wait is capped at an hour. */
-static void wait_for(struct pollfd *fds, nfds_t count, kith_time until_us)
+static void poll_until(struct pollfd *fds, nfds_t count, kith_time until_us)
 {
     kith_time now_us = clock_now_us();
     kith_time left_us = until_us > now_us ? kith_time_min(until_us - now_us, KITH_HOUR) : 0;
@@ -222,27 +222,27 @@ static void wait_for(struct pollfd *fds, nfds_t count, kith_time until_us)
     ppoll(fds, count, until_us == KITH_NEVER ? NULL : &left, NULL);
 }
 
-static void supervise(struct run *r)
+static void supervise_children(struct run *r)
 {
     output_add(&r->output, &r->pipes);
-    while (reap(r)) {
-        if (!r->end.first_ended)
-            reload_go(&r->reload, &r->files, &r->intent);
+    while (reap_children(r)) {
+        if (!r->stopper.first_exited)
+            reload_start_next(&r->reload, &r->files, &r->intent);
         output_add(&r->output, &r->reload.pipes);
         struct pollfd fds[] = {{.fd = r->signal_fd, .events = POLLIN},
                                {.fd = r->lease.fd, .events = POLLIN},
                                {.fd = r->memory_fd, .events = POLLIN},
                                {.fd = r->isolation.fd, .events = POLLPRI},
                                {.fd = output_fd(&r->output), .events = POLLIN}};
-        kith_time at_us = kith_time_min(end_time(&r->end), hook_time(&r->hook));
+        kith_time at_us = kith_time_min(stopper_tick(&r->stopper), hook_tick(&r->hook));
         at_us = kith_time_min(at_us, output_deadline(&r->output));
-        wait_for(fds, sizeof fds / sizeof *fds, kith_time_min(at_us, reload_time(&r->reload)));
+        poll_until(fds, sizeof fds / sizeof *fds, kith_time_min(at_us, reload_tick(&r->reload)));
         if (fds[0].revents != 0)
             on_signals(r);
         if (fds[1].revents != 0)
             on_lease(r);
-        if (fds[2].revents != 0 && confine_heard(&r->confined, r->memory_fd))
-            end_signal(&r->end, SIGKILL, END_BY_KITHD);
+        if (fds[2].revents != 0 && confine_handle_oom(&r->confined, r->memory_fd))
+            stopper_signal(&r->stopper, SIGKILL, SIGNAL_BY_KITHD);
         if (fds[3].revents != 0)
             isolation_renew(&r->isolation);
         output_turn(&r->output);
@@ -266,29 +266,29 @@ static int open_signals(void)
 }
 
 /* Runs before_start to completion. Returns HOOK_FAILED with the exit status in r->status, or as child_start(). */
-static int run_before(struct run *r, char *why, size_t why_size)
+static int run_before_start(struct run *r, char *why, size_t why_size)
 {
     const struct hook_spec *hook = &r->intent.before_start;
-    uint32_t last = r->intent.before_stop.argv_n;
+    uint32_t before_stop_n = r->intent.before_stop.argv_n;
     if (hook->argv_n == 0)
         return 0;
-    struct run_intent intent = hook_intent(&r->intent, hook, box_of(r), &r->mem);
-    r->called = box_of(r) != NULL;
-    r->intent.before_stop.argv_n = 0;   /* before_stop does not apply to this hook */
-    const struct confined of_box = {0}; /* the hook itself runs in the container's cgroups */
-    int rc = child_start(&intent, r->called ? &of_box : &r->confined, &r->end.first, &r->pipes, why,
-                         why_size);
+    struct run_intent intent = hook_intent(&r->intent, hook, bundle_of(r), &r->mem);
+    r->hook_in_container = bundle_of(r) != NULL;
+    r->intent.before_stop.argv_n = 0;       /* before_stop does not apply to this hook */
+    const struct confined no_cgroups = {0}; /* the hook itself runs in the container's cgroups */
+    int rc = child_start(&intent, r->hook_in_container ? &no_cgroups : &r->confined,
+                         &r->stopper.first, &r->pipes, why, why_size);
     if (rc != 0)
         return rc;
     kith_time until_us = clock_now_us() + hook->timeout_ms * KITH_MS;
-    r->end.kill_us = until_us;
+    r->stopper.kill_us = until_us;
     write_state(r); /* for a kithd that starts meanwhile */
-    supervise(r);
-    r->intent.before_stop.argv_n = last;
-    r->called = false;
-    bool asked = r->end.signal != 0;
-    r->end = (struct end){.stop = r->intent.stop};
-    if (r->status == 0 && !asked)
+    supervise_children(r);
+    r->intent.before_stop.argv_n = before_stop_n;
+    r->hook_in_container = false;
+    bool stop_requested = r->stopper.signal != 0;
+    r->stopper = (struct stopper){.stop = r->intent.stop};
+    if (r->status == 0 && !stop_requested)
         return 0;
     if (r->status < 0 && clock_now_us() >= until_us)
         snprintf(why, why_size, "before_start was killed: it took longer than %u ms",
@@ -302,19 +302,19 @@ static int run_before(struct run *r, char *why, size_t why_size)
     return HOOK_FAILED;
 }
 
-static int start_box(struct run *r, char *why, size_t why_size)
+static int start_container(struct run *r, char *why, size_t why_size)
 {
-    r->end.boxed = true;
+    r->stopper.in_container = true;
     write_state(r); /* for a kithd that starts while the image is fetched */
-    int rc =
-        container_create(&r->box, r->dir, &r->intent, r->signal_fd, tell_fetching, why, why_size);
+    int rc = container_create(&r->container, r->dir, &r->intent, r->signal_fd, report_progress, why,
+                              why_size);
     if (rc == 0)
-        rc = run_before(r, why, why_size);
-    r->end.boxed = true;
+        rc = run_before_start(r, why, why_size);
+    r->stopper.in_container = true;
     if (rc == 0)
-        return container_start(&r->box, &r->end.first, &r->pipes, why, why_size);
+        return container_start(&r->container, &r->stopper.first, &r->pipes, why, why_size);
     /* Before reporting to kithd, which may start the next run immediately. */
-    container_end(&r->box, NULL);
+    container_destroy(&r->container, NULL);
     return rc;
 }
 
@@ -324,9 +324,9 @@ static int get_artifact(struct run *r, char *why, size_t why_size)
 {
     struct image found;
     struct fetch_order order = {.reference = procenv_artifact(&r->mem, &r->intent.artifact),
-                                .most_bytes = r->intent.image_bytes,
+                                .max_bytes = r->intent.image_bytes,
                                 .signals = r->signal_fd,
-                                .tell = tell_fetching};
+                                .on_progress = report_progress};
     if (order.reference.len == 0)
         return 0;
     order.store = arena_printf(&r->mem, "%s/../../images", r->dir); /* DATA/run/INSTANCE */
@@ -336,7 +336,7 @@ static int get_artifact(struct run *r, char *why, size_t why_size)
 }
 
 /* Returns as run_before_start(). */
-static int prepare(struct run *r, char *why, size_t why_size)
+static int start_instance(struct run *r, char *why, size_t why_size)
 {
     if (!rundir_intent(r->dir, &r->intent, &r->mem) ||
         (r->intent.argv_n == 0 && r->intent.container.image.len == 0)) {
@@ -360,7 +360,7 @@ static int prepare(struct run *r, char *why, size_t why_size)
         rc = secrets_begin(&r->secrets, &r->intent, &r->mem, why, why_size);
     if (rc != 0)
         return rc;
-    if (r->intent.limits.numa_nodes > 0 && numa_hold(r->intent.limits.numa_nodes) != 0) {
+    if (r->intent.limits.numa_nodes > 0 && numa_pin_process(r->intent.limits.numa_nodes) != 0) {
         snprintf(why, why_size, "cannot pin it to its NUMA nodes: %s", strerror(errno));
         return CHILD_HOST;
     }
@@ -368,27 +368,27 @@ static int prepare(struct run *r, char *why, size_t why_size)
         confine_make(&r->confined, "", &r->intent.limits, ulid_text(&r->intent.instance).s, why,
                      why_size) != 0)
         return CHILD_HOST;
-    r->memory_fd = confine_watch(&r->confined);
+    r->memory_fd = confine_watch_oom(&r->confined);
     if (!run_lease_begin(&r->lease, r->intent.lease_us)) {
         snprintf(why, why_size, "cannot watch its lease: %s", strerror(errno));
         return CHILD_HOST;
     }
     prctl(PR_SET_CHILD_SUBREAPER, 1);
     r->signal_fd = open_signals();
-    r->end.stop = r->intent.stop;
-    bool boxed = r->intent.container.image.len > 0;
-    rc = boxed ? 0 : get_artifact(r, why, why_size);
-    if (rc == 0 && !boxed)
+    r->stopper.stop = r->intent.stop;
+    bool in_container = r->intent.container.image.len > 0;
+    rc = in_container ? 0 : get_artifact(r, why, why_size);
+    if (rc == 0 && !in_container)
         rc = network_confine(&r->intent, &r->confined, /* container= */ 0, why, why_size);
-    if (rc == 0 && !boxed)
+    if (rc == 0 && !in_container)
         rc = files_begin(&r->files, &r->intent, why, why_size);
-    if (boxed)
-        return start_box(r, why, why_size);
+    if (in_container)
+        return start_container(r, why, why_size);
     if (rc == 0)
-        rc = run_before(r, why, why_size);
+        rc = run_before_start(r, why, why_size);
     if (rc != 0)
         return rc;
-    return child_start(&r->intent, &r->confined, &r->end.first, &r->pipes, why, why_size);
+    return child_start(&r->intent, &r->confined, &r->stopper.first, &r->pipes, why, why_size);
 }
 
 int supervisor_run(const char *dir)
@@ -398,39 +398,39 @@ int supervisor_run(const char *dir)
     r.signal_fd = r.memory_fd = r.lease.fd = r.isolation.fd = -1;
     r.pipes = r.reload.pipes = r.hook.pipes = (struct output_pipes){-1, -1};
     r.files.dir = dir;
-    r.box.files = &r.files;
-    r.box.secrets = &r.secrets;
+    r.container.files = &r.files;
+    r.container.secrets = &r.secrets;
     char why[RUNDIR_REPORT_MAX];
     fcntl(RUNDIR_FD_REPORT, F_SETFD, FD_CLOEXEC);
     fcntl(RUNDIR_FD_LOCK, F_SETFD, FD_CLOEXEC);
     setsid(); /* fails harmlessly when kithd has made the session already */
-    int rc = prepare(&r, why, sizeof why);
-    bool told = rc == 0 && r.intent.hears;
+    int rc = start_instance(&r, why, sizeof why);
+    bool reported = rc == 0 && r.intent.hears;
     r.started_ms = clock_wall_us() / KITH_MS;
-    if (told)
+    if (reported)
         report_started(&r);
     if (rc == 0 && write_state(&r) != 0) {
         snprintf(why, sizeof why, "cannot write %s/state: %s", dir, strerror(errno));
-        end_signal(&r.end, SIGKILL, END_BY_KITHD);
+        stopper_signal(&r.stopper, SIGKILL, SIGNAL_BY_KITHD);
         rc = CHILD_HOST;
     }
     if (rc == HOOK_FAILED)
         write_exit(&r);
-    if (!told)
-        report(rc == 0             ? '+'
-               : rc == HOOK_FAILED ? RUNDIR_HOOK_FAILED
-                                   : '-',
-               rc == 0 ? "" : why, rc == CHILD_HOST);
+    if (!reported)
+        report_result(rc == 0             ? '+'
+                      : rc == HOOK_FAILED ? RUNDIR_HOOK_FAILED
+                                          : '-',
+                      rc == 0 ? "" : why, rc == CHILD_HOST);
     else if (rc != 0)
         output_note(&r.output, "ends", why);
     r.up = rc == 0;
-    if (r.end.first > 0)
-        supervise(&r);
-    r.ran_out = confine_ran_out(&r.confined);
-    container_end(&r.box, &r.status);
+    if (r.stopper.first > 0)
+        supervise_children(&r);
+    r.oom_killed = confine_was_oom_killed(&r.confined);
+    container_destroy(&r.container, &r.status);
     secrets_end(&r.secrets);
     confine_remove(&r.confined);
-    if (rc == 0 || told)
+    if (rc == 0 || reported)
         rc = write_exit(&r);
     output_close(&r.output);
     files_end(&r.files);

@@ -5,7 +5,7 @@
  * directory (workload/runtime/rundir.h). It continues while kithd is down.
  *
  * The instance's process is its only child. As a subreaper it adopts the descendants, so it can find and stop all of
- * them (workload/runner/end.h). Nothing outlives it: the process gets a parent-death signal, and kithd kills the
+ * them (workload/runner/stopper.h). Nothing outlives it: the process gets a parent-death signal, and kithd kills the
  * descendants. With a lease, workload/runner/guard.h does so too.
  *
  * SIGRTMIN from kithd carries the signal to deliver as its value, and 9 kills everything. TERM, INT, HUP, QUIT, USR1

@@ -26,34 +26,34 @@ void tool_remove(const char *path)
     tool_wait(argv, NULL, 0);
 }
 
-#define SAID_MAX (8 << 10)
+#define ID_OUTPUT_MAX (8 << 10)
 
 /* Captures the output of `id NAME`. Returns 1 on failure. */
-static int call_id(const char *name, char said[SAID_MAX])
+static int call_id(const char *name, char text[ID_OUTPUT_MAX])
 {
     struct spawn_plan plan = {.argv = (const char *const[]){"id", "--", name, NULL},
                               .fds = {SPAWN_INHERIT, SPAWN_PIPE, SPAWN_NULL},
                               .fds_n = 3};
     struct buf output = {0};
     int status = spawn_capture(&output, &plan, SIZE_MAX, /* timeout_us= */ 0).status;
-    snprintf(said, SAID_MAX, "%s", buf_cstr(&output));
+    snprintf(text, ID_OUTPUT_MAX, "%s", buf_cstr(&output));
     buf_deinit(&output);
     return status != 0;
 }
 
 /* uid=1000(ada) gid=1000(ada) groups=1000(ada),27(sudo) */
-int user_ask(const char *name, struct child_user *ret)
+int tool_lookup_user(const char *name, struct child_user *ret)
 {
-    char said[SAID_MAX];
+    char text[ID_OUTPUT_MAX];
     unsigned uid, gid;
     const char *at;
-    if (call_id(name, said) != 0 || sscanf(said, "uid=%u", &uid) != 1 ||
-        (at = strstr(said, " gid=")) == NULL || sscanf(at, " gid=%u", &gid) != 1)
+    if (call_id(name, text) != 0 || sscanf(text, "uid=%u", &uid) != 1 ||
+        (at = strstr(text, " gid=")) == NULL || sscanf(at, " gid=%u", &gid) != 1)
         return 1;
     ret->uid = uid;
     ret->gid = gid;
     ret->groups_n = 0;
-    at = strstr(said, " groups=");
+    at = strstr(text, " groups=");
     for (at = at != NULL ? at + strlen(" groups") : NULL;
          at != NULL && ret->groups_n < CHILD_GROUPS_MAX; at = strchr(at + 1, ','))
         ret->groups[ret->groups_n++] = (gid_t)strtoul(at + 1, NULL, 10);

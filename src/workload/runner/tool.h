@@ -18,6 +18,6 @@ void tool_remove(const char *path);
  * runs the program `id`. Sets the user and the groups of *ret. Returns 1 if there is no such user, or `id` cannot be
  * run.
  */
-int user_ask(const char *name, struct child_user *ret);
+int tool_lookup_user(const char *name, struct child_user *ret);
 
 #endif

@@ -14,7 +14,7 @@
 
 #define DIRECTORY (O_RDONLY | O_DIRECTORY)
 
-static void release(int fd)
+static void close_keep_errno(int fd)
 {
     int error = errno;
     if (fd >= 0)
@@ -23,7 +23,7 @@ static void release(int fd)
 }
 
 /* Also gives `to` the owner and mode of the source directory. 0, or 1 with errno. */
-static int copy(int from, int to)
+static int copy_tree(int from, int to)
 {
     char *argv[] = {"cp", "-a", "--reflink=auto", "/proc/self/fd/0/.", "/proc/self/fd/1/.", NULL};
     int view = beneath_view(to);
@@ -45,7 +45,7 @@ static bool is_empty(int dir)
     if (d != NULL)
         closedir(d);
     else
-        release(fd);
+        close_keep_errno(fd);
     return empty;
 }
 
@@ -57,7 +57,7 @@ static int fill_locked(int dir, int files, int from)
         return 0;
     if ((mknodat(dir, "filling", S_IFREG | 0600, 0) != 0 && errno != EEXIST) || fsync(dir) != 0)
         return 1;
-    return copy(from, files) != 0 || syncfs(dir) != 0 || unlinkat(dir, "filling", 0) != 0 ||
+    return copy_tree(from, files) != 0 || syncfs(dir) != 0 || unlinkat(dir, "filling", 0) != 0 ||
            fsync(dir) != 0;
 }
 
@@ -67,21 +67,21 @@ int volume_fill(int volume, int files, const char *root, const char *at)
     if (from < 0)
         return 0; /* the image has no directory there */
     int rc = flock(volume, LOCK_EX) != 0 || fill_locked(volume, files, from) != 0;
-    release(from);
+    close_keep_errno(from);
     return rc;
 }
 
 /* Fills a new volume under a temporary name, and renames it when complete. Returns 0, or 1 with errno. */
-static int create(int parent, const char *name, int from, const struct container_user *who,
-                  struct arena *mem)
+static int create_volume(int parent, const char *name, int from, const struct container_user *who,
+                         struct arena *mem)
 {
-    const char *aside = arena_printf(mem, "%s.new", name);
-    if (mkdirat(parent, aside, 0755) != 0 && errno != EEXIST)
+    const char *temp = arena_printf(mem, "%s.new", name);
+    if (mkdirat(parent, temp, 0755) != 0 && errno != EEXIST)
         return 1;
-    int fd = beneath_open(parent, aside, DIRECTORY, BENEATH_NO_LINKS);
-    int rc = fd < 0 || fchown(fd, who->uid, who->gid) != 0 || (from >= 0 && copy(from, fd) != 0) ||
-             renameat(parent, aside, parent, name) != 0;
-    release(fd);
+    int fd = beneath_open(parent, temp, DIRECTORY, BENEATH_NO_LINKS);
+    int rc = fd < 0 || fchown(fd, who->uid, who->gid) != 0 ||
+             (from >= 0 && copy_tree(from, fd) != 0) || renameat(parent, temp, parent, name) != 0;
+    close_keep_errno(fd);
     return rc;
 }
 
@@ -99,9 +99,9 @@ int volume_open_data(int slot, const char *root, const char *at, const struct co
     int from = beneath_open_in(root, at, DIRECTORY, BENEATH_IN_ROOT);
     int parent = beneath_make_parent(slot, at, &(struct beneath_owner){.mode = 0711},
                                      BENEATH_NO_LINKS, &name);
-    if (parent >= 0 && create(parent, name, from, who, mem) == 0)
+    if (parent >= 0 && create_volume(parent, name, from, who, mem) == 0)
         fd = beneath_open(parent, name, DIRECTORY, BENEATH_NO_LINKS);
-    release(parent);
-    release(from);
+    close_keep_errno(parent);
+    close_keep_errno(from);
     return fd;
 }

@@ -19,7 +19,7 @@ struct merge {
     bool dry_run;
 };
 
-static int fail(const char *path)
+static int report_write_error(const char *path)
 {
     fprintf(stderr, "cannot write %s: %s\n", path, strerror(errno));
     return 1;
@@ -37,7 +37,7 @@ static int merge_entry(struct merge *m, int from, int to, const char *name, cons
     struct stat source, target;
 
     if (fstatat(from, name, &source, AT_SYMLINK_NOFOLLOW) != 0)
-        return fail(path);
+        return report_write_error(path);
     bool exists = fstatat(to, name, &target, AT_SYMLINK_NOFOLLOW) == 0;
 
     if (exists && S_ISDIR(source.st_mode) != S_ISDIR(target.st_mode)) {
@@ -46,21 +46,21 @@ static int merge_entry(struct merge *m, int from, int to, const char *name, cons
     }
     if (exists && S_ISDIR(source.st_mode))
         return merge_directory(m, open_directory(from, name), open_directory(to, name), path);
-    return m->dry_run || renameat(from, name, to, name) == 0 ? 0 : fail(path);
+    return m->dry_run || renameat(from, name, to, name) == 0 ? 0 : report_write_error(path);
 }
 
 /* Closes both descriptors, which may be -1. */
 static int merge_directory(struct merge *m, int from, int to, const char *path)
 {
     DIR *entries = from >= 0 && to >= 0 ? fdopendir(from) : NULL;
-    int rc = entries ? 0 : fail(path);
+    int rc = entries ? 0 : report_write_error(path);
 
     while (entries && rc == 0) {
         errno = 0;
         const struct dirent *e = readdir(entries);
 
         if (!e) {
-            rc = errno ? fail(path) : 0;
+            rc = errno ? report_write_error(path) : 0;
             break;
         }
         if (strcmp(e->d_name, ".") != 0 && strcmp(e->d_name, "..") != 0)
@@ -94,16 +94,16 @@ int volume_sync_run(char *archive, const char *volume)
 
     tool_remove(staging);
     if (dir < 0 || mkdir(staging, 0700) != 0)
-        rc = fail(staging);
+        rc = report_write_error(staging);
     else if (tool_wait(argv, NULL, 0) != 0)
         rc = 1;
     else if (syncfs(dir) != 0)
-        rc = fail(volume);
+        rc = report_write_error(volume);
     else
         rc = merge_all(&m, dir, /* dry_run= */ true) || merge_all(&m, dir, /* dry_run= */ false);
     tool_remove(staging);
     if (rc == 0 && syncfs(dir) != 0)
-        rc = fail(volume);
+        rc = report_write_error(volume);
     if (dir >= 0)
         close(dir);
     arena_deinit(&m.mem);

@@ -15,7 +15,7 @@
 #define RACE_TRIES 32
 
 /* Closes `fd`, which may be -1, and keeps errno. */
-static int replace(int fd, int result)
+static int close_and_return(int fd, int result)
 {
     int error = errno;
 
@@ -25,7 +25,7 @@ static int replace(int fd, int result)
     return result;
 }
 
-static int resolve(int dir, const char *path, int flags, enum beneath_links links)
+static int resolve_beneath(int dir, const char *path, int flags, enum beneath_links links)
 {
     static const __u64 rules[] = {[BENEATH_NO_LINKS] = RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS,
                                   [BENEATH_INSIDE] = RESOLVE_BENEATH | RESOLVE_NO_MAGICLINKS,
@@ -49,57 +49,57 @@ int beneath_open(int dir, const char *path, int flags, enum beneath_links links)
     struct stat st;
 
     if (flags & (O_PATH | O_DIRECTORY))
-        return resolve(dir, path, flags, links);
-    int found = resolve(dir, path, O_PATH, links);
+        return resolve_beneath(dir, path, flags, links);
+    int found = resolve_beneath(dir, path, O_PATH, links);
 
     if (found < 0 || fstat(found, &st) != 0)
-        return replace(found, -1);
+        return close_and_return(found, -1);
     errno = EINVAL;
     if (!S_ISREG(st.st_mode) && !S_ISDIR(st.st_mode))
-        return replace(found, -1);
+        return close_and_return(found, -1);
     snprintf(name, sizeof(name), "/proc/self/fd/%d", found);
-    return replace(found, open(name, flags | O_CLOEXEC));
+    return close_and_return(found, open(name, flags | O_CLOEXEC));
 }
 
 int beneath_open_in(const char *dir, const char *path, int flags, enum beneath_links links)
 {
     int base = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
 
-    return base < 0 ? -1 : replace(base, beneath_open(base, path, flags, links));
+    return base < 0 ? -1 : close_and_return(base, beneath_open(base, path, flags, links));
 }
 
 /* The owner is set through a descriptor, because the name could be replaced meanwhile. */
-static int make_directory(int above, const char *name, const struct beneath_owner *owner)
+static int make_directory(int parent, const char *name, const struct beneath_owner *owner)
 {
-    if (mkdirat(above, name, owner->mode) != 0)
+    if (mkdirat(parent, name, owner->mode) != 0)
         return errno == EEXIST ? 0 : -1;
-    int fd = resolve(above, name, O_RDONLY | O_DIRECTORY, BENEATH_NO_LINKS);
+    int fd = resolve_beneath(parent, name, O_RDONLY | O_DIRECTORY, BENEATH_NO_LINKS);
 
-    return fd < 0 ? -1 : replace(fd, fchown(fd, owner->uid, owner->gid));
+    return fd < 0 ? -1 : close_and_return(fd, fchown(fd, owner->uid, owner->gid));
 }
 
 int beneath_make_parent(int dir, const char *path, const struct beneath_owner *owner,
                         enum beneath_links links, const char **ret_name)
 {
     char prefix[PATH_MAX];
-    int above = resolve(dir, ".", O_RDONLY | O_DIRECTORY, links);
+    int parent = resolve_beneath(dir, ".", O_RDONLY | O_DIRECTORY, links);
     const char *name = path + strspn(path, "/");
 
     /* Each prefix is resolved from `dir` again, because a link may lead back to it. */
-    for (const char *slash; above >= 0 && (slash = strchr(name, '/'));
+    for (const char *slash; parent >= 0 && (slash = strchr(name, '/'));
          name = slash + strspn(slash, "/")) {
         errno = ENAMETOOLONG;
         if (snprintf(prefix, sizeof(prefix), "%.*s", (int)(slash - path), path) >= PATH_MAX)
-            return replace(above, -1);
-        int next = resolve(dir, prefix, O_RDONLY | O_DIRECTORY, links);
+            return close_and_return(parent, -1);
+        int next = resolve_beneath(dir, prefix, O_RDONLY | O_DIRECTORY, links);
 
         if (next < 0 && errno == ENOENT &&
-            make_directory(above, prefix + (name - path), owner) == 0)
-            next = resolve(dir, prefix, O_RDONLY | O_DIRECTORY, links);
-        above = replace(above, next);
+            make_directory(parent, prefix + (name - path), owner) == 0)
+            next = resolve_beneath(dir, prefix, O_RDONLY | O_DIRECTORY, links);
+        parent = close_and_return(parent, next);
     }
     *ret_name = name;
-    return above;
+    return parent;
 }
 
 int beneath_view(int dir)
@@ -114,5 +114,5 @@ int beneath_view(int dir)
         return view;
     bool unsupported = errno == EPERM || errno == ENOSYS || errno == EINVAL;
 
-    return replace(view, unsupported ? fcntl(dir, F_DUPFD_CLOEXEC, 0) : -1);
+    return close_and_return(view, unsupported ? fcntl(dir, F_DUPFD_CLOEXEC, 0) : -1);
 }

@@ -14,7 +14,7 @@ static bool has_word(const char *list, const char *word)
 }
 
 /* Decodes the octal escapes of mountinfo, such as "\040" for a space. */
-static void unescape(char *path)
+static void unescape_path(char *path)
 {
     char *to = path;
     for (const char *from = path; *from != '\0'; to++) {
@@ -37,8 +37,8 @@ static bool read_mount(struct cgroup_mount *m, const char *line)
     if (rest == NULL || sscanf(line, "%*d %*d %*s %4095s %4095s", m->root, m->point) != 2 ||
         sscanf(rest, " - %31s %*s %1023s", type, options) != 2)
         return false;
-    unescape(m->root);
-    unescape(m->point);
+    unescape_path(m->root);
+    unescape_path(m->point);
     m->v2 = strcmp(type, "cgroup2") == 0;
     m->memory = m->v2 || (strcmp(type, "cgroup") == 0 && has_word(options, "memory"));
     m->cpu = m->v2 || (strcmp(type, "cgroup") == 0 && has_word(options, "cpu"));
@@ -63,9 +63,10 @@ void cgroup_own(const char *root, const struct cgroup_mount *m, char group[PATH_
         if (m->v2 ? list[1] != '\0' : !has_word(list + 1, controller))
             continue;
         /* In a container, the mount's root may be the container's cgroup, which is then a prefix of this path. */
-        size_t above = strcmp(m->root, "/") == 0 ? 0 : strlen(m->root);
-        if (strncmp(own, m->root, above) == 0 && own[above] == '/' && own[above + 1] != '\0')
-            snprintf(group, PATH_MAX, "%s", own + above);
+        size_t prefix_len = strcmp(m->root, "/") == 0 ? 0 : strlen(m->root);
+        if (strncmp(own, m->root, prefix_len) == 0 && own[prefix_len] == '/' &&
+            own[prefix_len + 1] != '\0')
+            snprintf(group, PATH_MAX, "%s", own + prefix_len);
     }
     if (file != NULL)
         fclose(file);
@@ -86,14 +87,14 @@ static void read_numbers(const char *root, const struct cgroup_mount *m, const c
     fclose(file);
 }
 
-static uint64_t least(uint64_t a, int64_t b)
+static uint64_t min_positive(uint64_t a, int64_t b)
 {
     return b > 0 && (uint64_t)b < a ? (uint64_t)b : a;
 }
 
 /* Lowers *l to the limits of one cgroup. */
-static void take_group(struct cgroup_limits *l, const char *root, const struct cgroup_mount *m,
-                       const char *group)
+static void apply_group_limits(struct cgroup_limits *l, const char *root,
+                               const struct cgroup_mount *m, const char *group)
 {
     int64_t bytes = -1, quota_us = -1, period_us = 0;
     if (m->memory)
@@ -104,9 +105,9 @@ static void take_group(struct cgroup_limits *l, const char *root, const struct c
         read_numbers(root, m, group, "cpu.cfs_quota_us", &quota_us, NULL);
         read_numbers(root, m, group, "cpu.cfs_period_us", &period_us, NULL);
     }
-    l->memory_bytes = least(l->memory_bytes, bytes);
+    l->memory_bytes = min_positive(l->memory_bytes, bytes);
     if (quota_us > 0 && period_us > 0)
-        l->cpu_millis = least(l->cpu_millis, quota_us * 1000 / period_us);
+        l->cpu_millis = min_positive(l->cpu_millis, quota_us * 1000 / period_us);
 }
 
 unsigned cgroup_mounts(const char *root, struct cgroup_mount ret[CGROUP_MOUNTS_MAX])
@@ -132,10 +133,10 @@ struct cgroup_limits cgroup_limits(const char *root)
     for (unsigned i = 0; i < n; i++) {
         char group[PATH_MAX];
         cgroup_own(root, &mounts[i], group);
-        take_group(&l, root, &mounts[i], group);
+        apply_group_limits(&l, root, &mounts[i], group);
         for (char *slash; (slash = strrchr(group, '/')) != NULL;) {
             *slash = '\0';
-            take_group(&l, root, &mounts[i], group);
+            apply_group_limits(&l, root, &mounts[i], group);
         }
     }
     return l;

@@ -16,10 +16,10 @@
 #include <time.h>
 #include <unistd.h>
 
-#define FOLDER    "kith-instances"
-#define SCOPE     "/system.slice/" FOLDER ".scope"
-#define HOLD      "hold"
-#define PERIOD_US 100000u /* the kernel's default CFS period */
+#define PARENT_GROUP "kith-instances"
+#define SCOPE        "/system.slice/" PARENT_GROUP ".scope"
+#define RUNNER_GROUP "hold"
+#define PERIOD_US    100000u /* the kernel's default CFS period */
 
 static const char *const names[CONFINE_KINDS] = {"CPU", "memory", "processes"};
 
@@ -31,7 +31,7 @@ bool confine_wanted(const struct usage_limits *l)
 /* ---- files ---- */
 
 /* Returns 0, or 1 with errno. */
-static int put(const char *dir, const char *file, const char *text)
+static int write_control(const char *dir, const char *file, const char *text)
 {
     char path[PATH_MAX + 64];
     snprintf(path, sizeof path, "%s/%s", dir, file);
@@ -39,21 +39,21 @@ static int put(const char *dir, const char *file, const char *text)
     if (fd < 0)
         return 1;
     ssize_t wrote = write(fd, text, strlen(text));
-    int why = errno;
+    int error = errno;
     close(fd);
-    errno = why;
+    errno = error;
     return wrote < 0;
 }
 
-static int put_number(const char *dir, const char *file, uint64_t value)
+static int write_number(const char *dir, const char *file, uint64_t value)
 {
     char text[24];
     snprintf(text, sizeof text, "%" PRIu64, value);
-    return put(dir, file, text);
+    return write_control(dir, file, text);
 }
 
 /* Reads a small file. The result is empty on failure. */
-static void get(char *ret, size_t size, const char *dir, const char *file)
+static void read_control(char *ret, size_t size, const char *dir, const char *file)
 {
     char path[PATH_MAX + 512];
     snprintf(path, sizeof path, "%s/%s", dir, file);
@@ -67,11 +67,11 @@ static void get(char *ret, size_t size, const char *dir, const char *file)
 /* ---- the parent of all instance groups ---- */
 
 /* With v1 the parent is below kithd's own cgroup, so that kithd's limits also apply to its instances. */
-static void find_v1(char ret[PATH_MAX], const char *root, const struct cgroup_mount *m)
+static void find_parent_v1(char ret[PATH_MAX], const char *root, const struct cgroup_mount *m)
 {
     char own[PATH_MAX];
     cgroup_own(root, m, own);
-    if (snprintf(ret, PATH_MAX, "%s%s%s/" FOLDER, root, m->point, own) >= PATH_MAX)
+    if (snprintf(ret, PATH_MAX, "%s%s%s/" PARENT_GROUP, root, m->point, own) >= PATH_MAX)
         ret[0] = '\0';
 }
 
@@ -82,15 +82,15 @@ static bool has_systemd(const char *root)
     return access(path, F_OK) == 0;
 }
 
-static void find_v2(char ret[PATH_MAX], const char *root, const struct cgroup_mount *m)
+static void find_parent_v2(char ret[PATH_MAX], const char *root, const struct cgroup_mount *m)
 {
-    const char *below = has_systemd(root) ? SCOPE : "/" FOLDER;
+    const char *below = has_systemd(root) ? SCOPE : "/" PARENT_GROUP;
     if (snprintf(ret, PATH_MAX, "%s%s%s", root, m->point, below) >= PATH_MAX)
         ret[0] = '\0';
 }
 
 /* Requests a delegated transient scope with this process in it. Fails harmlessly if the scope exists. */
-static void ask_for_scope(void)
+static void request_scope(void)
 {
     char pid[16];
     const char *argv[] = {
@@ -102,7 +102,7 @@ static void ask_for_scope(void)
         "org.freedesktop.systemd1.Manager",
         "StartTransientUnit",
         "ssa(sv)a(sa(sv))",
-        FOLDER ".scope",
+        PARENT_GROUP ".scope",
         "fail",
         /* seven properties */ "7",
         "PIDs",
@@ -137,14 +137,15 @@ static void ask_for_scope(void)
 
 /* cgroup v2 allows processes only in leaves, so kith-run moves into a sibling of the instance's group. That also
  * keeps the scope alive. Returns 0, or 1 with errno. */
-static int enter_scope(const char *above)
+static int enter_scope(const char *parent)
 {
     char hold[PATH_MAX + 8];
-    snprintf(hold, sizeof hold, "%s/" HOLD, above);
+    snprintf(hold, sizeof hold, "%s/" RUNNER_GROUP, parent);
     for (int tries = 0; tries < 50; tries++) {
-        if ((mkdir(hold, 0755) == 0 || errno == EEXIST) && put(hold, "cgroup.procs", "0") == 0)
+        if ((mkdir(hold, 0755) == 0 || errno == EEXIST) &&
+            write_control(hold, "cgroup.procs", "0") == 0)
             return 0;
-        ask_for_scope(); /* repeated, because the previous scope may be shutting down */
+        request_scope(); /* repeated, because the previous scope may be shutting down */
         nanosleep(&(struct timespec){.tv_nsec = 20 * 1000 * 1000}, NULL);
     }
     return 1;
@@ -152,13 +153,14 @@ static int enter_scope(const char *above)
 
 /* A write enables all controllers or none. If one is missing, enable them singly, so that only the limits that need
  * it fail. EBUSY means that another kith-run has just created the scope, and is still in its top group. */
-static int delegate(const char *dir)
+static int enable_controllers(const char *dir)
 {
     static const char *const controllers[] = {"+cpu", "+memory", "+pids"};
-    for (int tries = 0; put(dir, "cgroup.subtree_control", "+cpu +memory +pids") != 0; tries++) {
+    for (int tries = 0; write_control(dir, "cgroup.subtree_control", "+cpu +memory +pids") != 0;
+         tries++) {
         if (errno == ENOENT && access(dir, F_OK) == 0) {
             for (size_t i = 0; i < sizeof controllers / sizeof *controllers; i++)
-                (void)put(dir, "cgroup.subtree_control", controllers[i]);
+                (void)write_control(dir, "cgroup.subtree_control", controllers[i]);
             break;
         }
         if (errno != EBUSY || tries == 50)
@@ -168,14 +170,14 @@ static int delegate(const char *dir)
     return 0;
 }
 
-static int prepare_v2(const char *above, const char *root, const struct cgroup_mount *m)
+static int prepare_v2(const char *parent, const char *root, const struct cgroup_mount *m)
 {
     char top[PATH_MAX];
     if (has_systemd(root))
-        return enter_scope(above) != 0 || delegate(above) != 0;
+        return enter_scope(parent) != 0 || enable_controllers(parent) != 0;
     snprintf(top, sizeof top, "%s%s", root, m->point);
-    return delegate(top) != 0 || (mkdir(above, 0755) != 0 && errno != EEXIST) ||
-           delegate(above) != 0;
+    return enable_controllers(top) != 0 || (mkdir(parent, 0755) != 0 && errno != EEXIST) ||
+           enable_controllers(parent) != 0;
 }
 
 /* ---- cpu.idle ---- */
@@ -183,26 +185,26 @@ static int prepare_v2(const char *above, const char *root, const struct cgroup_m
 static bool is_idle(const char *dir)
 {
     char text[4];
-    get(text, sizeof text, dir, "cpu.idle");
+    read_control(text, sizeof text, dir, "cpu.idle");
     return text[0] == '1';
 }
 
 static void set_idle(const char *dir, bool idle)
 {
     if (is_idle(dir) != idle)
-        (void)put(dir, "cpu.idle", idle ? "1" : "0"); /* since Linux 5.15 */
+        (void)write_control(dir, "cpu.idle", idle ? "1" : "0"); /* since Linux 5.15 */
 }
 
-static bool all_are_idle(const char *above)
+static bool all_are_idle(const char *parent)
 {
-    DIR *groups = opendir(above);
+    DIR *groups = opendir(parent);
     bool all = groups != NULL;
     for (const struct dirent *e; all && (e = readdir(groups)) != NULL;) {
         char dir[PATH_MAX + 264], pids[4];
-        if (e->d_type != DT_DIR || e->d_name[0] == '.' || strcmp(e->d_name, HOLD) == 0)
+        if (e->d_type != DT_DIR || e->d_name[0] == '.' || strcmp(e->d_name, RUNNER_GROUP) == 0)
             continue;
-        snprintf(dir, sizeof dir, "%s/%s", above, e->d_name);
-        get(pids, sizeof pids, dir, "cgroup.procs");
+        snprintf(dir, sizeof dir, "%s/%s", parent, e->d_name);
+        read_control(pids, sizeof pids, dir, "cgroup.procs");
         all = pids[0] == '\0' || is_idle(dir);
     }
     if (groups != NULL)
@@ -212,29 +214,29 @@ static bool all_are_idle(const char *above)
 
 void confine_set_idle(const char *dir, bool idle)
 {
-    char above[PATH_MAX];
+    char parent[PATH_MAX];
     const char *name = strrchr(dir, '/');
     if (name == NULL)
         return;
     set_idle(dir, idle);
-    snprintf(above, sizeof above, "%.*s", (int)(name - dir), dir);
-    set_idle(above, idle && all_are_idle(above));
+    snprintf(parent, sizeof parent, "%.*s", (int)(name - dir), dir);
+    set_idle(parent, idle && all_are_idle(parent));
 }
 
-static void end_idling(const char *root)
+static void clear_parent_idle(const char *root)
 {
     struct cgroup_mount mounts[CGROUP_MOUNTS_MAX];
     unsigned n = cgroup_mounts(root, mounts);
     for (unsigned i = 0; i < n; i++) {
-        char above[PATH_MAX];
-        (mounts[i].v2 ? find_v2 : find_v1)(above, root, &mounts[i]);
-        set_idle(above, false);
+        char parent[PATH_MAX];
+        (mounts[i].v2 ? find_parent_v2 : find_parent_v1)(parent, root, &mounts[i]);
+        set_idle(parent, false);
     }
 }
 
 /* ---- an instance's groups ---- */
 
-static bool is_wanted(const struct usage_limits *l, int kind)
+static bool has_limit(const struct usage_limits *l, int kind)
 {
     const uint64_t values[CONFINE_KINDS] = {l->cpu_millis, l->memory_bytes, l->processes};
     return values[kind] > 0;
@@ -253,7 +255,7 @@ static const struct cgroup_mount *find_mount(const char *root, const struct cgro
         if (!m->v2)
             return m;
         snprintf(top, sizeof top, "%s%s", root, m->point);
-        get(list, sizeof list, top, "cgroup.controllers");
+        read_control(list, sizeof list, top, "cgroup.controllers");
         if (strstr(list, controllers[kind]) != NULL)
             return m;
     }
@@ -263,32 +265,32 @@ static const struct cgroup_mount *find_mount(const char *root, const struct cgro
 /* Sets the CPU quota with v1. EINVAL means that an ancestor has a lower quota, which then applies. */
 static int limit_quota(const char *dir, uint64_t quota_us)
 {
-    return put_number(dir, "cpu.cfs_period_us", PERIOD_US) != 0 ||
-           (put_number(dir, "cpu.cfs_quota_us", quota_us) != 0 && errno != EINVAL);
+    return write_number(dir, "cpu.cfs_period_us", PERIOD_US) != 0 ||
+           (write_number(dir, "cpu.cfs_quota_us", quota_us) != 0 && errno != EINVAL);
 }
 
 /* Returns 0, or 1 with errno. */
-static int limit(const char *dir, bool v2, const struct usage_limits *l, int kind)
+static int apply_limit(const char *dir, bool v2, const struct usage_limits *l, int kind)
 {
     char quota[48];
     uint64_t quota_us = l->cpu_millis * PERIOD_US / 1000;
     switch (kind) {
     case CONFINE_CPU:
         snprintf(quota, sizeof quota, "%" PRIu64 " %u", quota_us, PERIOD_US);
-        return v2 ? put(dir, "cpu.max", quota) : limit_quota(dir, quota_us);
+        return v2 ? write_control(dir, "cpu.max", quota) : limit_quota(dir, quota_us);
     case CONFINE_MEMORY:
-        if (put_number(dir, v2 ? "memory.max" : "memory.limit_in_bytes", l->memory_bytes) != 0)
+        if (write_number(dir, v2 ? "memory.max" : "memory.limit_in_bytes", l->memory_bytes) != 0)
             return 1;
         /* Without swap accounting these files are missing. v1 then falls back to a swappiness of 0. */
         if (v2) {
-            (void)put(dir, "memory.swap.max", "0");
-            (void)put(dir, "memory.oom.group", "1");
-        } else if (put_number(dir, "memory.memsw.limit_in_bytes", l->memory_bytes) != 0) {
-            (void)put(dir, "memory.swappiness", "0");
+            (void)write_control(dir, "memory.swap.max", "0");
+            (void)write_control(dir, "memory.oom.group", "1");
+        } else if (write_number(dir, "memory.memsw.limit_in_bytes", l->memory_bytes) != 0) {
+            (void)write_control(dir, "memory.swappiness", "0");
         }
         return 0;
     default:
-        return put_number(dir, "pids.max", l->processes);
+        return write_number(dir, "pids.max", l->processes);
     }
 }
 
@@ -300,8 +302,8 @@ int confine_make(struct confined *ret, const char *root, const struct usage_limi
     bool prepared = false;
     *ret = (struct confined){0};
     for (int kind = 0; kind < CONFINE_KINDS; kind++) {
-        char above[PATH_MAX], *dir = ret->dirs[kind];
-        if (!is_wanted(l, kind))
+        char parent[PATH_MAX], *dir = ret->dirs[kind];
+        if (!has_limit(l, kind))
             continue;
         const struct cgroup_mount *m = find_mount(root, mounts, n, kind);
         if (m == NULL) {
@@ -311,21 +313,21 @@ int confine_make(struct confined *ret, const char *root, const struct usage_limi
             confine_remove(ret);
             return 1;
         }
-        (m->v2 ? find_v2 : find_v1)(above, root, m);
+        (m->v2 ? find_parent_v2 : find_parent_v1)(parent, root, m);
         if (m->v2) {
-            prepared = prepared || prepare_v2(above, root, m) == 0;
+            prepared = prepared || prepare_v2(parent, root, m) == 0;
             ret->v2 = true;
         } else {
-            mkdir(above, 0755);
+            mkdir(parent, 0755);
         }
-        if (snprintf(dir, PATH_MAX, "%s/%s", above, name) >= PATH_MAX ||
-            (mkdir(dir, 0755) != 0 && errno != EEXIST) || limit(dir, m->v2, l, kind) != 0) {
+        if (snprintf(dir, PATH_MAX, "%s/%s", parent, name) >= PATH_MAX ||
+            (mkdir(dir, 0755) != 0 && errno != EEXIST) || apply_limit(dir, m->v2, l, kind) != 0) {
             snprintf(why, why_size, "this host cannot limit %s: %s: %s", names[kind], dir,
                      strerror(errno));
             confine_remove(ret);
             return 1;
         }
-        set_idle(above, false);
+        set_idle(parent, false);
     }
     return 0;
 }
@@ -335,18 +337,18 @@ static bool find_unified(char ret[PATH_MAX], const char *name, bool create_paren
 {
     struct cgroup_mount mounts[CGROUP_MOUNTS_MAX];
     unsigned n = cgroup_mounts("", mounts), i = 0;
-    char above[PATH_MAX];
+    char parent[PATH_MAX];
     while (i < n && !mounts[i].v2)
         i++;
     errno = ENOENT;
     if (i == n)
         return false;
-    find_v2(above, "", &mounts[i]);
+    find_parent_v2(parent, "", &mounts[i]);
     if (create_parent && has_systemd(""))
-        (void)enter_scope(above);
+        (void)enter_scope(parent);
     else if (create_parent)
-        mkdir(above, 0755);
-    return snprintf(ret, PATH_MAX, "%s/%s", above, name) < PATH_MAX;
+        mkdir(parent, 0755);
+    return snprintf(ret, PATH_MAX, "%s/%s", parent, name) < PATH_MAX;
 }
 
 int confine_make_unified(struct confined *c, const char *name)
@@ -362,42 +364,43 @@ int confine_join_unified(const char *name)
 {
     char dir[PATH_MAX];
     return find_unified(dir, name, /* create_parent= */ false) && access(dir, F_OK) == 0 &&
-           put(dir, "cgroup.procs", "0") != 0;
+           write_control(dir, "cgroup.procs", "0") != 0;
 }
 
-int confine_place(char ret[PATH_MAX], const char *root, const char *name)
+int confine_runc_path(char ret[PATH_MAX], const char *root, const char *name)
 {
-    char path[PATH_MAX], above[PATH_MAX];
+    char path[PATH_MAX], parent[PATH_MAX];
     struct cgroup_mount top = {.point = "/sys/fs/cgroup", .v2 = true};
     struct statfs s;
     snprintf(path, sizeof path, "%s%s", root, top.point);
     if (statfs(path, &s) != 0)
         return 1;
-    end_idling(root);
+    clear_parent_idle(root);
     if (s.f_type != CGROUP2_SUPER_MAGIC) { /* v1 or hybrid: relative to this process's cgroup */
-        snprintf(ret, PATH_MAX, FOLDER "/%s", name);
+        snprintf(ret, PATH_MAX, PARENT_GROUP "/%s", name);
         return 0;
     }
-    find_v2(above, root, &top);
-    snprintf(ret, PATH_MAX, "%s/%s", has_systemd(root) ? SCOPE : "/" FOLDER, name);
-    return has_systemd(root) && prepare_v2(above, root, &top) != 0;
+    find_parent_v2(parent, root, &top);
+    snprintf(ret, PATH_MAX, "%s/%s", has_systemd(root) ? SCOPE : "/" PARENT_GROUP, name);
+    return has_systemd(root) && prepare_v2(parent, root, &top) != 0;
 }
 
 int confine_enter(const struct confined *c)
 {
     for (int kind = 0; kind < CONFINE_KINDS; kind++)
-        if (c->dirs[kind][0] != '\0' && put(c->dirs[kind], "cgroup.procs", "0") != 0)
+        if (c->dirs[kind][0] != '\0' && write_control(c->dirs[kind], "cgroup.procs", "0") != 0)
             return 1;
-    return c->unified[0] != '\0' && put(c->unified, "cgroup.procs", "0") != 0;
+    return c->unified[0] != '\0' && write_control(c->unified, "cgroup.procs", "0") != 0;
 }
 
-bool confine_ran_out(const struct confined *c)
+bool confine_was_oom_killed(const struct confined *c)
 {
     static const char counter[] = "oom_kill ";
     char text[512];
     if (c->dirs[CONFINE_MEMORY][0] == '\0')
         return false;
-    get(text, sizeof text, c->dirs[CONFINE_MEMORY], c->v2 ? "memory.events" : "memory.oom_control");
+    read_control(text, sizeof text, c->dirs[CONFINE_MEMORY],
+                 c->v2 ? "memory.events" : "memory.oom_control");
     for (const char *line = text; line != NULL && *line != '\0'; line = strchr(line, '\n')) {
         line += *line == '\n';
         if (strncmp(line, counter, strlen(counter)) == 0)
@@ -406,7 +409,7 @@ bool confine_ran_out(const struct confined *c)
     return false;
 }
 
-int confine_watch(const struct confined *c)
+int confine_watch_oom(const struct confined *c)
 {
     const char *dir = c->dirs[CONFINE_MEMORY];
     char path[PATH_MAX + 32], both[32];
@@ -416,7 +419,7 @@ int confine_watch(const struct confined *c)
     int control = open(path, O_RDONLY | O_CLOEXEC);
     int fd = control >= 0 ? eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK) : -1;
     snprintf(both, sizeof both, "%d %d", fd, control);
-    if (fd >= 0 && put(dir, "cgroup.event_control", both) != 0) {
+    if (fd >= 0 && write_control(dir, "cgroup.event_control", both) != 0) {
         close(fd);
         fd = -1;
     }
@@ -425,14 +428,14 @@ int confine_watch(const struct confined *c)
     return fd;
 }
 
-bool confine_heard(const struct confined *c, int watch_fd)
+bool confine_handle_oom(const struct confined *c, int watch_fd)
 {
     eventfd_t times;
     (void)eventfd_read(watch_fd, &times);
-    for (int tries = 0; tries < 50 && !confine_ran_out(c);
+    for (int tries = 0; tries < 50 && !confine_was_oom_killed(c);
          tries++) /* the notification precedes the kill */
         nanosleep(&(struct timespec){.tv_nsec = 10 * 1000 * 1000}, NULL);
-    return confine_ran_out(c);
+    return confine_was_oom_killed(c);
 }
 
 /* ---- removal ---- */
@@ -441,7 +444,7 @@ static void kill_all(const char *dir)
 {
     char path[PATH_MAX + 16];
     int pid;
-    if (put(dir, "cgroup.kill", "1") == 0) /* v2 */
+    if (write_control(dir, "cgroup.kill", "1") == 0) /* v2 */
         return;
     snprintf(path, sizeof path, "%s/cgroup.procs", dir);
     FILE *file = fopen(path, "re");
@@ -474,9 +477,9 @@ void confine_sweep(const char *root, const char *name)
     struct cgroup_mount mounts[CGROUP_MOUNTS_MAX];
     unsigned n = cgroup_mounts(root, mounts);
     for (unsigned i = 0; i < n; i++) {
-        char above[PATH_MAX], dir[PATH_MAX + 64];
-        (mounts[i].v2 ? find_v2 : find_v1)(above, root, &mounts[i]);
-        snprintf(dir, sizeof dir, "%s/%s", above, name);
+        char parent[PATH_MAX], dir[PATH_MAX + 64];
+        (mounts[i].v2 ? find_parent_v2 : find_parent_v1)(parent, root, &mounts[i]);
+        snprintf(dir, sizeof dir, "%s/%s", parent, name);
         remove_group(dir);
     }
 }

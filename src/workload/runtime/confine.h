@@ -36,7 +36,7 @@ int confine_join_unified(const char *name);
 
 /* Computes runc's cgroupsPath for the group. runc creates it in all hierarchies, or reuses the groups of
  * confine_make(). Returns 0, or 1 with errno. */
-int confine_place(char ret[PATH_MAX], const char *root, const char *name);
+int confine_runc_path(char ret[PATH_MAX], const char *root, const char *name);
 
 /* Moves the calling process into the groups; its children inherit them. Returns 0, or 1 with errno. */
 int confine_enter(const struct confined *c);
@@ -47,13 +47,13 @@ int confine_enter(const struct confined *c);
 void confine_set_idle(const char *dir, bool idle);
 
 /* True if the OOM killer has killed a process in the group. */
-bool confine_ran_out(const struct confined *c);
+bool confine_was_oom_killed(const struct confined *c);
 
 /* cgroup v1 kills only the largest process, which may be a worker. Returns an eventfd that signals an OOM in the
  * group or an ancestor. Returns -1 on failure, without a memory limit, or with v2, which kills the whole group. */
-int confine_watch(const struct confined *c);
+int confine_watch_oom(const struct confined *c);
 /* Call when watch_fd is readable. Returns true if a process in this group was killed. */
-bool confine_heard(const struct confined *c, int watch_fd);
+bool confine_handle_oom(const struct confined *c, int watch_fd);
 
 /* Kills the remaining processes, and removes the groups. */
 void confine_remove(const struct confined *c);

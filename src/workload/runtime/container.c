@@ -42,8 +42,8 @@ bool container_is_direct(const struct container_spec *spec)
 
 /* ---- command ---- */
 
-static uint32_t join(const struct bytes **ret, const struct bytes *a, uint32_t a_n,
-                     const struct bytes *b, uint32_t b_n, struct arena *mem)
+static uint32_t concat_args(const struct bytes **ret, const struct bytes *a, uint32_t a_n,
+                            const struct bytes *b, uint32_t b_n, struct arena *mem)
 {
     struct bytes *all = arena_array(mem, a_n + b_n + 1, sizeof(*all));
 
@@ -59,10 +59,12 @@ uint32_t container_argv(const struct run_intent *intent, const struct image_conf
                         const struct bytes **ret, struct arena *mem)
 {
     if (intent->argv_n && !intent->container.arguments)
-        return join(ret, intent->argv, intent->argv_n, NULL, 0, mem);
+        return concat_args(ret, intent->argv, intent->argv_n, NULL, 0, mem);
     if (intent->container.arguments)
-        return join(ret, image->entrypoint, image->entrypoint_n, intent->argv, intent->argv_n, mem);
-    return join(ret, image->entrypoint, image->entrypoint_n, image->command, image->command_n, mem);
+        return concat_args(ret, image->entrypoint, image->entrypoint_n, intent->argv,
+                           intent->argv_n, mem);
+    return concat_args(ret, image->entrypoint, image->entrypoint_n, image->command,
+                       image->command_n, mem);
 }
 
 /* ---- JSON ---- */
@@ -204,7 +206,7 @@ static void put_rlimits(struct buf *out, const struct container_plan *p)
     }
     if (open_files)
         put_rlimit(out, bytes_str("nofile"),
-                   spec->in_stack ? p->open_files_most : p->intent->open_files, p->open_files_most);
+                   spec->in_stack ? p->open_files_max : p->intent->open_files, p->open_files_max);
     buf_byte(out, ']');
 }
 
@@ -222,9 +224,9 @@ static void put_process(struct buf *out, const struct container_plan *p)
     buf_str(out, "\"cwd\":");
     put_text(out, dir.len && dir.data[0] == '/' ? dir : bytes_str("/"));
     put_rlimits(out, p);
-    if (p->spared || in->container.oom_score_adj)
+    if (p->oom_protected || in->container.oom_score_adj)
         buf_printf(out, ",\"oomScoreAdj\":%" PRId64, in->container.oom_score_adj);
-    if (in->container.no_new_privileges || own_user_is(p->user->uid))
+    if (in->container.no_new_privileges || own_user_is_dedicated(p->user->uid))
         buf_str(out, ",\"noNewPrivileges\":true");
     buf_str(out, ",\"args\":[\"" CONTAINER_INIT "\",");
     if (container_is_direct(&in->container))
@@ -257,8 +259,8 @@ static void put_mount(struct buf *out, const struct container_mount *m)
     buf_str(out, "]}");
 }
 
-static void put_one(struct buf *out, const char *at, const char *type, const char *source,
-                    const char *options)
+static void put_simple_mount(struct buf *out, const char *at, const char *type, const char *source,
+                             const char *options)
 {
     put_mount(out, &(struct container_mount){bytes_str(at), type, source, options});
 }
@@ -282,26 +284,28 @@ static void put_mounts(struct buf *out, const struct container_plan *p)
     struct arena mem = {0};
 
     buf_str(out, "\"mounts\":[");
-    put_one(out, "/proc", "proc", "proc", "nosuid,noexec,nodev");
-    put_one(out, "/dev", "tmpfs", "tmpfs", "nosuid,strictatime,mode=755,size=65536k");
-    put_one(out, "/dev/pts", "devpts", "devpts",
-            "nosuid,noexec,newinstance,ptmxmode=0666,mode=0620,gid=5");
+    put_simple_mount(out, "/proc", "proc", "proc", "nosuid,noexec,nodev");
+    put_simple_mount(out, "/dev", "tmpfs", "tmpfs", "nosuid,strictatime,mode=755,size=65536k");
+    put_simple_mount(out, "/dev/pts", "devpts", "devpts",
+                     "nosuid,noexec,newinstance,ptmxmode=0666,mode=0620,gid=5");
     if (spec->host_ipc)
-        put_one(out, "/dev/shm", "bind", "/dev/shm", "rbind");
+        put_simple_mount(out, "/dev/shm", "bind", "/dev/shm", "rbind");
     else
-        put_one(out, "/dev/shm", "tmpfs", "shm",
-                arena_printf(&mem, "nosuid,noexec,nodev,mode=1777,size=%" PRIu64,
-                             spec->shm_bytes ? spec->shm_bytes : SHM_BYTES));
-    put_one(out, "/dev/mqueue", "mqueue", "mqueue", "nosuid,noexec,nodev");
-    put_one(out, "/sys", "sysfs", "sysfs", system);
-    put_one(out, "/sys/fs/cgroup", "cgroup", "cgroup", arena_printf(&mem, "relatime,%s", system));
-    put_one(out, CONTAINER_INIT, "bind", p->init, "bind,ro,nosuid");
-    put_one(out, "/etc/resolv.conf", "bind", p->resolv_conf ? p->resolv_conf : "/etc/resolv.conf",
-            p->owns_resolv_conf && !spec->read_only ? "bind,rw,nosuid,nodev" : "bind,ro");
+        put_simple_mount(out, "/dev/shm", "tmpfs", "shm",
+                         arena_printf(&mem, "nosuid,noexec,nodev,mode=1777,size=%" PRIu64,
+                                      spec->shm_bytes ? spec->shm_bytes : SHM_BYTES));
+    put_simple_mount(out, "/dev/mqueue", "mqueue", "mqueue", "nosuid,noexec,nodev");
+    put_simple_mount(out, "/sys", "sysfs", "sysfs", system);
+    put_simple_mount(out, "/sys/fs/cgroup", "cgroup", "cgroup",
+                     arena_printf(&mem, "relatime,%s", system));
+    put_simple_mount(out, CONTAINER_INIT, "bind", p->init, "bind,ro,nosuid");
+    put_simple_mount(out, "/etc/resolv.conf", "bind",
+                     p->resolv_conf ? p->resolv_conf : "/etc/resolv.conf",
+                     p->owns_resolv_conf && !spec->read_only ? "bind,rw,nosuid,nodev" : "bind,ro");
     for (uint32_t i = 0; i < p->mounts_n; i++)
         put_mount(out, &p->mounts[i]);
     if (p->secrets)
-        put_one(out, RUNSECRETS_IN_CONTAINER, "bind", p->secrets, "bind,ro");
+        put_simple_mount(out, RUNSECRETS_IN_CONTAINER, "bind", p->secrets, "bind,ro");
     buf_str(out, "],");
     arena_deinit(&mem);
 }
@@ -340,15 +344,15 @@ static void put_sysctl(struct buf *out, struct bytes name, struct bytes value)
 static void put_sysctls(struct buf *out, const struct container_plan *p)
 {
     const struct container_spec *spec = &p->intent->container;
-    const struct pair of_network[] = {
+    const struct pair net_defaults[] = {
         {bytes_str("net.ipv4.ip_unprivileged_port_start"), bytes_str("0")},
         {bytes_str("net.ipv4.ping_group_range"), bytes_str("0 2147483647")},
     };
 
     buf_str(out, "\"sysctl\":{");
-    for (size_t i = 0; p->netns && i < sizeof(of_network) / sizeof(of_network[0]); i++) {
-        if (!is_set(spec->sysctls, spec->sysctls_n, of_network[i].key))
-            put_sysctl(out, of_network[i].key, of_network[i].value);
+    for (size_t i = 0; p->netns && i < sizeof(net_defaults) / sizeof(net_defaults[0]); i++) {
+        if (!is_set(spec->sysctls, spec->sysctls_n, net_defaults[i].key))
+            put_sysctl(out, net_defaults[i].key, net_defaults[i].value);
     }
     if (spec->domainname.len)
         put_sysctl(out, bytes_str("kernel.domainname"), spec->domainname);

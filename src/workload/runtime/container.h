@@ -59,11 +59,12 @@ struct container_plan {
     uint32_t devices_n;
     /* Only the variables and hooks are used; nodes and mounts are in the lists above. */
     struct cdi_edits cdi;
-    struct bytes seccomp;     /* JSON; empty: no filter */
-    const char *secrets;      /* directory with the secret files, or NULL */
-    uint64_t grantable;       /* the capabilities that this process can pass on */
-    uint64_t open_files_most; /* hard limit */
-    bool spared; /* this process has a negative OOM score, which the container must not inherit */
+    struct bytes seccomp;    /* JSON; empty: no filter */
+    const char *secrets;     /* directory with the secret files, or NULL */
+    uint64_t grantable;      /* the capabilities that this process can pass on */
+    uint64_t open_files_max; /* hard limit */
+    bool
+        oom_protected; /* this process has a negative OOM score, which the container must not inherit */
 };
 
 /* Returns the capabilities of root in the container (lib/base/capabilities.h). cap_add and cap_drop combine as in

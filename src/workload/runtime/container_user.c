@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 /* Opens a file of the image. Symbolic links cannot escape from `root`. */
-static FILE *open_in(const char *root, const char *path)
+static FILE *open_in_image(const char *root, const char *path)
 {
     int fd = beneath_open_in(root, path, O_RDONLY, BENEATH_IN_ROOT);
 
@@ -30,12 +30,12 @@ static bool is_number(const char *text, unsigned *ret)
 
 /* Looks up a name or a number. A number without an entry is a user without supplementary groups. */
 static bool find_user(struct container_user *ret, const char *root, const char *name,
-                      char own_name[64])
+                      char user_name[64])
 {
-    FILE *file = open_in(root, "/etc/passwd");
+    FILE *file = open_in_image(root, "/etc/passwd");
     bool number = is_number(name, &ret->uid), found = false;
 
-    own_name[0] = '\0';
+    user_name[0] = '\0';
     /* cppcheck-suppress fgetpwentCalled ; kith-run has one thread */
     for (struct passwd *p; file && !found && (p = fgetpwent(file));) {
         found = number ? p->pw_uid == ret->uid : strcmp(p->pw_name, name) == 0;
@@ -43,7 +43,7 @@ static bool find_user(struct container_user *ret, const char *root, const char *
             continue;
         ret->uid = p->pw_uid;
         ret->gid = p->pw_gid;
-        snprintf(own_name, 64, "%s", p->pw_name);
+        snprintf(user_name, 64, "%s", p->pw_name);
     }
     if (file)
         fclose(file);
@@ -61,9 +61,9 @@ static bool is_member(const struct group *g, const char *name)
 
 /* Resolves `group` or, if it is NULL, collects all groups of the user. */
 static bool find_groups(struct container_user *ret, const char *root, const char *group,
-                        const char *own_name)
+                        const char *user_name)
 {
-    FILE *file = open_in(root, "/etc/group");
+    FILE *file = open_in_image(root, "/etc/group");
     bool found = !group || is_number(group, &ret->gid);
 
     /* cppcheck-suppress fgetgrentCalled ; as above */
@@ -71,7 +71,7 @@ static bool find_groups(struct container_user *ret, const char *root, const char
         if (group && !found && strcmp(g->gr_name, group) == 0) {
             ret->gid = g->gr_gid;
             found = true;
-        } else if (!group && is_member(g, own_name) && ret->groups_n < CONTAINER_GROUPS_MAX) {
+        } else if (!group && is_member(g, user_name) && ret->groups_n < CONTAINER_GROUPS_MAX) {
             ret->groups[ret->groups_n++] = g->gr_gid;
         }
     }
@@ -83,7 +83,7 @@ static bool find_groups(struct container_user *ret, const char *root, const char
 int container_find_user(struct container_user *ret, const char *root, const char *user,
                         struct buf *why)
 {
-    char name[256], own_name[64];
+    char name[256], user_name[64];
 
     *ret = (struct container_user){0};
     snprintf(name, sizeof(name), "%s", user[0] ? user : "0");
@@ -91,9 +91,9 @@ int container_find_user(struct container_user *ret, const char *root, const char
 
     if (group)
         *group++ = '\0';
-    if (!find_user(ret, root, name, own_name))
+    if (!find_user(ret, root, name, user_name))
         buf_printf(why, "the image has no user \"%s\"", name);
-    else if (!find_groups(ret, root, group && group[0] ? group : NULL, own_name))
+    else if (!find_groups(ret, root, group && group[0] ? group : NULL, user_name))
         buf_printf(why, "the image has no group \"%s\"", group);
     else
         return 0;

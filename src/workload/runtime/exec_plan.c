@@ -15,8 +15,8 @@
 
 /* Adds the secrets, which the instance's kith-run holds. Sets *ret_runner to its pid if the instance has private
  * mounts. Returns false if kith-run has exited. */
-static bool ask_runner(struct run_intent *intent, const char *dir, uint32_t *ret_runner,
-                       struct arena *mem)
+static bool query_runner(struct run_intent *intent, const char *dir, uint32_t *ret_runner,
+                         struct arena *mem)
 {
     struct run_state state;
     struct run_secrets all = {0};
@@ -55,19 +55,19 @@ bool exec_plan(const struct exec_plan *p, char ***ret_argv, char ***ret_env, str
         !rundir_path(state, dir, "state", NULL) || access(state, F_OK) != 0 ||
         !rundir_intent(dir, &intent, mem))
         return false;
-    bool boxed = intent.container.image.len > 0;
-    if (!boxed && !ask_runner(&intent, dir, &runner, mem))
+    bool in_container = intent.container.image.len > 0;
+    if (!in_container && !query_runner(&intent, dir, &runner, mem))
         return false;
     struct procenv_directories directories = procenv_directories(mem, p->data, &intent);
-    if (boxed)
+    if (in_container)
         directories.data = "";
     argv[n++] = arena_printf(mem, "%s", p->kith_run);
-    if (!boxed && intent.network.mark != 0) {
+    if (!in_container && intent.network.mark != 0) {
         argv[n++] = arena_printf(mem, "join");
         argv[n++] = arena_printf(mem, "%s", id.s);
     }
-    argv[n++] = arena_printf(mem, "%s", boxed ? "call" : "check");
-    if (boxed) {
+    argv[n++] = arena_printf(mem, "%s", in_container ? "call" : "check");
+    if (in_container) {
         argv[n++] = arena_printf(mem, "%s/boxes/%s", p->data, id.s);
     } else {
         argv[n++] = arena_str(mem, intent.ids.len > 0 ? intent.ids : intent.user);
@@ -77,12 +77,12 @@ bool exec_plan(const struct exec_plan *p, char ***ret_argv, char ***ret_env, str
         argv[n++] = arena_str(mem, procenv_resolve(mem, p->argv[i], &directories));
     argv[n] = NULL;
     *ret_argv = argv;
-    *ret_env = exec_plan_env(p, intent.env, boxed ? 0 : intent.env_n, runner, mem);
+    *ret_env = exec_plan_env(p, intent.env, in_container ? 0 : intent.env_n, runner, mem);
     return true;
 }
 
 /* Returns false if the instance's process is gone, or its pid has been reused. */
-static bool state_of(const struct exec_plan *p, struct run_state *ret, struct arena *mem)
+static bool read_live_state(const struct exec_plan *p, struct run_state *ret, struct arena *mem)
 {
     char run[RUNDIR_PATH_MAX], dir[RUNDIR_PATH_MAX];
     return rundir_path(run, p->data, "run", NULL) &&
@@ -90,18 +90,18 @@ static bool state_of(const struct exec_plan *p, struct run_state *ret, struct ar
            ret->pid != 0 && procfs_start_time((pid_t)ret->pid) == ret->start;
 }
 
-bool exec_plan_profile(const struct exec_plan *p, uint32_t for_ms, char ***ret_argv,
+bool exec_plan_profile(const struct exec_plan *p, uint32_t duration_ms, char ***ret_argv,
                        char ***ret_env, struct arena *mem)
 {
     struct run_state state = {.pid = (uint32_t)getpid()};
     const char *slash = strrchr(p->kith_run, '/');
     char **argv = arena_array(mem, 5, sizeof *argv);
-    if (!ulid_is_zero(&p->instance) && !state_of(p, &state, mem))
+    if (!ulid_is_zero(&p->instance) && !read_live_state(p, &state, mem))
         return false;
     argv[0] = arena_printf(mem, "%.*skith-profile", slash ? (int)(slash + 1 - p->kith_run) : 0,
                            p->kith_run);
     argv[1] = arena_printf(mem, "%" PRIu32, state.pid);
-    argv[2] = arena_printf(mem, "%" PRIu32, for_ms);
+    argv[2] = arena_printf(mem, "%" PRIu32, duration_ms);
     if (state.runner_pid != 0) /* orphans of the instance are children of kith-run */
         argv[3] = arena_printf(mem, "%" PRIu32, state.runner_pid);
     *ret_argv = argv;
@@ -115,7 +115,7 @@ bool exec_plan_connect(const struct exec_plan *p, uint16_t port, char ***ret_arg
     char **argv = arena_array(mem, 6, sizeof *argv);
     struct run_intent intent;
     struct run_state state;
-    if (!state_of(p, &state, mem) ||
+    if (!read_live_state(p, &state, mem) ||
         !rundir_intent(arena_printf(mem, "%s/run/%s", p->data, ulid_text(&p->instance).s), &intent,
                        mem))
         return false;

@@ -27,7 +27,7 @@ char **exec_plan_env(const struct exec_plan *p, const struct pair *service, uint
 
 /* Like exec_plan(), for kith-profile, which is in kith-run's directory and runs with the daemon's privileges. A zero
  * instance id selects the daemon. */
-bool exec_plan_profile(const struct exec_plan *p, uint32_t for_ms, char ***ret_argv,
+bool exec_plan_profile(const struct exec_plan *p, uint32_t duration_ms, char ***ret_argv,
                        char ***ret_env, struct arena *mem);
 
 /* The same for `kith-run connect`, to a TCP port of the instance; p->argv is not used. */

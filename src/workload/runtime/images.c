@@ -16,7 +16,7 @@
 #include <unistd.h>
 
 /* Prints the reference and, for a layout without a digest, the inode, size and mtime of its index. */
-static void print_meaning(struct buf *out, struct bytes reference)
+static void print_identity(struct buf *out, struct bytes reference)
 {
     char path[PATH_MAX];
     struct stat st;
@@ -37,12 +37,12 @@ static void print_meaning(struct buf *out, struct bytes reference)
 }
 
 /* FNV-1a is enough for the file name, because the file contains the full identity. */
-static uint64_t key_of(struct bytes meaning)
+static uint64_t key_of(struct bytes identity)
 {
     uint64_t hash = 0xcbf29ce484222325;
 
-    for (size_t i = 0; i < meaning.len; i++)
-        hash = (hash ^ meaning.data[i]) * 0x100000001b3;
+    for (size_t i = 0; i < identity.len; i++)
+        hash = (hash ^ identity.data[i]) * 0x100000001b3;
     return hash;
 }
 
@@ -66,24 +66,24 @@ bool images_is_artifact_directory(const char *name)
     return strlen(name) > sum_end && name[sum_end] == '-';
 }
 
-bool images_path(char ret[PATH_MAX], const char *store, const char *name, struct bytes reference,
-                 const char *end)
+bool images_path(char ret[PATH_MAX], const char *store, const char *prefix, struct bytes reference,
+                 const char *suffix)
 {
-    struct buf meaning = {0};
+    struct buf identity = {0};
 
-    print_meaning(&meaning, reference);
-    int len = snprintf(ret, PATH_MAX, "%s/%s%016" PRIx64 "%s", store, name,
-                       key_of(buf_bytes(&meaning)), end);
+    print_identity(&identity, reference);
+    int len = snprintf(ret, PATH_MAX, "%s/%s%016" PRIx64 "%s", store, prefix,
+                       key_of(buf_bytes(&identity)), suffix);
 
-    buf_deinit(&meaning);
+    buf_deinit(&identity);
     return len < PATH_MAX;
 }
 
 /* Returns false if the image is gone or being removed. */
-static bool hold(struct image *ret)
+static bool lock_image(struct image *ret)
 {
     char path[PATH_MAX];
-    struct stat held, there;
+    struct stat held, current;
 
     if (!rundir_path(path, ret->dir, "config", NULL))
         return false;
@@ -91,7 +91,7 @@ static bool hold(struct image *ret)
     if (ret->lock_fd < 0)
         return false;
     if (flock(ret->lock_fd, LOCK_SH | LOCK_NB) == 0 && fstat(ret->lock_fd, &held) == 0 &&
-        stat(path, &there) == 0 && held.st_ino == there.st_ino)
+        stat(path, &current) == 0 && held.st_ino == current.st_ino)
         return true;
     close(ret->lock_fd);
     return false;
@@ -124,18 +124,18 @@ static bool count_layers(struct image *image, struct arena *mem)
 struct bytes images_directory(const char *store, struct bytes reference, struct arena *mem)
 {
     char path[PATH_MAX];
-    struct buf meaning = {0};
+    struct buf identity = {0};
     struct bytes ret = {0};
 
     if (!images_path(path, store, "ref-", reference, ""))
         return ret;
-    print_meaning(&meaning, reference);
-    buf_byte(&meaning, '\n');
+    print_identity(&identity, reference);
+    buf_byte(&identity, '\n');
     struct bytes text = rundir_read(store, strrchr(path, '/') + 1, mem);
 
-    if (text.len > meaning.len && bytes_starts(text, buf_bytes(&meaning)))
-        ret = bytes_of(text.data + meaning.len, text.len - meaning.len);
-    buf_deinit(&meaning);
+    if (text.len > identity.len && bytes_starts(text, buf_bytes(&identity)))
+        ret = bytes_of(text.data + identity.len, text.len - identity.len);
+    buf_deinit(&identity);
     return ret;
 }
 
@@ -157,7 +157,7 @@ bool images_find(struct image *ret, const char *store, struct bytes reference, s
     struct bytes name = images_directory(store, reference, mem);
     struct wire_error err;
 
-    if (!name.len || !rundir_path(ret->dir, store, arena_str(mem, name), NULL) || !hold(ret))
+    if (!name.len || !rundir_path(ret->dir, store, arena_str(mem, name), NULL) || !lock_image(ret))
         return false;
     if (count_layers(ret, mem) &&
         image_config_decode(&ret->config, rundir_read(ret->dir, "config", mem), mem, &err) == 0)
@@ -219,7 +219,7 @@ void images_seccomp_name(char ret[IMAGES_SECCOMP_NAME_MAX], uint64_t capabilitie
              stat(IMAGES_SECCOMP_PROFILE, &st) == 0 ? (uint64_t)st.st_mtime : 0);
 }
 
-int images_name(const char *store, struct bytes reference, const char *digest)
+int images_set_reference(const char *store, struct bytes reference, const char *digest)
 {
     char path[PATH_MAX];
     struct buf text = {0};
@@ -228,7 +228,7 @@ int images_name(const char *store, struct bytes reference, const char *digest)
         errno = ENAMETOOLONG;
         return 1;
     }
-    print_meaning(&text, reference);
+    print_identity(&text, reference);
     buf_printf(&text, "\n%s", digest);
     int rc = rundir_write(store, strrchr(path, '/') + 1, buf_bytes(&text), /* sync= */ true);
 

@@ -65,8 +65,8 @@ struct image {
 };
 
 /* Builds STORE/<prefix>KEY<suffix>. Returns false if the path is too long. */
-bool images_path(char ret[PATH_MAX], const char *store, const char *name, struct bytes reference,
-                 const char *end);
+bool images_path(char ret[PATH_MAX], const char *store, const char *prefix, struct bytes reference,
+                 const char *suffix);
 
 /* Returns the DIGEST recorded for a reference, in `mem`, or empty. The image may have been removed since. */
 struct bytes images_directory(const char *store, struct bytes reference, struct arena *mem);
@@ -96,6 +96,6 @@ bool images_is_artifact_directory(const char *name);
 void images_seccomp_name(char ret[IMAGES_SECCOMP_NAME_MAX], uint64_t capabilities);
 
 /* Records that `reference` maps to the directory DIGEST. Returns 0, or 1 with errno. */
-int images_name(const char *store, struct bytes reference, const char *digest);
+int images_set_reference(const char *store, struct bytes reference, const char *digest);
 
 #endif

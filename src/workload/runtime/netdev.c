@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-static int call_unless(struct netlink *n, int harmless)
+static int call_ignoring(struct netlink *n, int harmless)
 {
     int error = netlink_call(n, /* visit= */ NULL, /* arg= */ NULL);
 
@@ -28,13 +28,13 @@ int netdev_add(struct netlink *n, const char *name, const char *kind)
 
     netlink_put_str(n, IFLA_INFO_KIND, kind);
     netlink_nest_end(n, info);
-    return call_unless(n, EEXIST);
+    return call_ignoring(n, EEXIST);
 }
 
 int netdev_delete(struct netlink *n, const char *name)
 {
     netdev_begin(n, RTM_DELLINK, 0, name);
-    return call_unless(n, ENODEV);
+    return call_ignoring(n, ENODEV);
 }
 
 int netdev_up(struct netlink *n, const char *name, uint32_t mtu)
@@ -45,7 +45,7 @@ int netdev_up(struct netlink *n, const char *name, uint32_t mtu)
     netlink_put_str(n, IFLA_IFNAME, name);
     if (mtu)
         netlink_put_u32(n, IFLA_MTU, mtu);
-    return call_unless(n, 0);
+    return call_ignoring(n, 0);
 }
 
 int netdev_add_address(struct netlink *n, const char *name, uint32_t own, uint32_t peer)
@@ -56,7 +56,7 @@ int netdev_add_address(struct netlink *n, const char *name, uint32_t own, uint32
     netlink_begin(n, RTM_NEWADDR, NLM_F_CREATE | NLM_F_EXCL, &a, sizeof a);
     netlink_put_ipv4(n, IFA_LOCAL, own);
     netlink_put_ipv4(n, IFA_ADDRESS, peer);
-    return call_unless(n, EEXIST);
+    return call_ignoring(n, EEXIST);
 }
 
 int netdev_route(struct netlink *n, const struct netdev_route *route, bool add)
@@ -82,7 +82,7 @@ int netdev_route(struct netlink *n, const struct netdev_route *route, bool add)
         netlink_put_ipv4(n, RTA_PREFSRC, route->source);
     if (route->metric)
         netlink_put_u32(n, RTA_PRIORITY, route->metric);
-    return call_unless(n, add ? EEXIST : ESRCH);
+    return call_ignoring(n, add ? EEXIST : ESRCH);
 }
 
 int netdev_sysctl(const char *value, const char *format, ...)

@@ -13,7 +13,7 @@
 #define RECEIVE_BYTES 32768 /* the kernel's maximum datagram size for a dump */
 #define UNFINISHED    (-1)
 
-static size_t aligned(size_t size)
+static size_t align_to_4(size_t size)
 {
     return (size + 3) & ~(size_t)3;
 }
@@ -40,16 +40,16 @@ int netlink_open_at(struct netlink *n, int protocol, uint32_t pid)
         return netlink_open(n, protocol, /* groups= */ 0);
     snprintf(path, sizeof path, "/proc/%u/ns/net", pid);
     int host = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
-    int there = open(path, O_RDONLY | O_CLOEXEC);
-    bool entered = host >= 0 && there >= 0 && setns(there, CLONE_NEWNET) == 0;
+    int target = open(path, O_RDONLY | O_CLOEXEC);
+    bool entered = host >= 0 && target >= 0 && setns(target, CLONE_NEWNET) == 0;
     int error = entered ? netlink_open(n, protocol, /* groups= */ 0) : ESRCH;
 
     if (entered && setns(host, CLONE_NEWNET) != 0)
         abort(); /* this thread would configure a container instead of the host */
     if (host >= 0)
         close(host);
-    if (there >= 0)
-        close(there);
+    if (target >= 0)
+        close(target);
     return error;
 }
 
@@ -61,7 +61,7 @@ void netlink_close(struct netlink *n)
     buf_deinit(&n->request);
 }
 
-static void append(struct netlink *n, const void *data, size_t size)
+static void append_padded(struct netlink *n, const void *data, size_t size)
 {
     buf_append(&n->request, data, size);
     while (n->request.len % 4)
@@ -76,17 +76,17 @@ void netlink_begin(struct netlink *n, uint16_t type, uint16_t flags, const void 
                          .nlmsg_seq = ++n->sequence};
 
     buf_reset(&n->request);
-    append(n, &h, sizeof h);
-    append(n, header, size);
+    append_padded(n, &h, sizeof h);
+    append_padded(n, header, size);
 }
 
 void netlink_put(struct netlink *n, uint16_t type, const void *data, size_t size)
 {
     struct nlattr a = {.nla_len = (uint16_t)(sizeof a + size), .nla_type = type};
 
-    append(n, &a, sizeof a);
+    append_padded(n, &a, sizeof a);
     if (size)
-        append(n, data, size);
+        append_padded(n, data, size);
 }
 
 void netlink_put_u32(struct netlink *n, uint16_t type, uint32_t value)
@@ -120,7 +120,7 @@ void netlink_nest_end(struct netlink *n, size_t nest)
 }
 
 /* Sequence 0 matches any message. Returns the result of the request, or UNFINISHED. */
-static int take(struct bytes rest, uint32_t sequence, netlink_visitor *visit, void *arg)
+static int parse_datagram(struct bytes rest, uint32_t sequence, netlink_visitor *visit, void *arg)
 {
     struct nlmsghdr h;
 
@@ -129,7 +129,7 @@ static int take(struct bytes rest, uint32_t sequence, netlink_visitor *visit, vo
         if (h.nlmsg_len < sizeof h || h.nlmsg_len > rest.len)
             return EBADMSG;
         struct bytes payload = bytes_of(rest.data + sizeof h, h.nlmsg_len - sizeof h);
-        size_t step = aligned(h.nlmsg_len) < rest.len ? aligned(h.nlmsg_len) : rest.len;
+        size_t step = align_to_4(h.nlmsg_len) < rest.len ? align_to_4(h.nlmsg_len) : rest.len;
         int result;
 
         rest = bytes_of(rest.data + step, rest.len - step);
@@ -145,7 +145,7 @@ static int take(struct bytes rest, uint32_t sequence, netlink_visitor *visit, vo
     return UNFINISHED;
 }
 
-static int receive(struct netlink *n, uint32_t sequence, netlink_visitor *visit, void *arg)
+static int receive_messages(struct netlink *n, uint32_t sequence, netlink_visitor *visit, void *arg)
 {
     uint8_t in[RECEIVE_BYTES];
     int result = UNFINISHED;
@@ -156,7 +156,7 @@ static int receive(struct netlink *n, uint32_t sequence, netlink_visitor *visit,
         if (got < 0 && errno != EINTR)
             return errno;
         if (got > 0)
-            result = take(bytes_of(in, (size_t)got), sequence, visit, arg);
+            result = parse_datagram(bytes_of(in, (size_t)got), sequence, visit, arg);
     }
     return result;
 }
@@ -168,14 +168,14 @@ int netlink_call(struct netlink *n, netlink_visitor *visit, void *arg)
     memcpy(n->request.data, &len, sizeof len);
     if (send(n->fd, n->request.data, n->request.len, 0) < 0)
         return errno;
-    return receive(n, n->sequence, visit, arg);
+    return receive_messages(n, n->sequence, visit, arg);
 }
 
 int netlink_notifications(struct netlink *n, netlink_visitor *visit, void *arg)
 {
     int result, lost = 0;
 
-    while ((result = receive(n, /* sequence= */ 0, visit, arg)) == ENOBUFS)
+    while ((result = receive_messages(n, /* sequence= */ 0, visit, arg)) == ENOBUFS)
         lost = ENOBUFS;
     return result == EAGAIN ? lost : result;
 }
@@ -183,17 +183,17 @@ int netlink_notifications(struct netlink *n, netlink_visitor *visit, void *arg)
 struct bytes netlink_header(struct bytes payload, void *ret, size_t size)
 {
     memset(ret, 0, size);
-    if (payload.len < aligned(size))
+    if (payload.len < align_to_4(size))
         return (struct bytes){0};
     memcpy(ret, payload.data, size);
-    return bytes_of(payload.data + aligned(size), payload.len - aligned(size));
+    return bytes_of(payload.data + align_to_4(size), payload.len - align_to_4(size));
 }
 
 struct bytes netlink_get(struct bytes attributes, uint16_t type)
 {
     struct nlattr a;
 
-    for (size_t at = 0; at + sizeof a <= attributes.len; at += aligned(a.nla_len)) {
+    for (size_t at = 0; at + sizeof a <= attributes.len; at += align_to_4(a.nla_len)) {
         memcpy(&a, attributes.data + at, sizeof a);
         if (a.nla_len < sizeof a || a.nla_len > attributes.len - at)
             break;

@@ -7,9 +7,9 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#define PATH_ROOM      512
-#define NODES          "/sys/devices/system/node"
-#define PREFERRED_MANY 5 /* of set_mempolicy(2), since Linux 5.15 */
+#define SYSFS_PATH_SIZE 512
+#define NODES           "/sys/devices/system/node"
+#define PREFERRED_MANY  5 /* of set_mempolicy(2), since Linux 5.15 */
 
 struct node {
     unsigned number;
@@ -20,7 +20,7 @@ struct node {
 
 static FILE *open_file(const char *root, unsigned node, const char *name)
 {
-    char path[PATH_ROOM];
+    char path[SYSFS_PATH_SIZE];
     snprintf(path, sizeof path, "%s" NODES "/node%u/%s", root, node, name);
     return fopen(path, "re");
 }
@@ -58,7 +58,7 @@ static void read_free(struct node *n, const char *root)
 }
 
 /* By free memory, most first. */
-static int compare(const void *a, const void *b)
+static int compare_nodes(const void *a, const void *b)
 {
     const struct node *x = a, *y = b;
     if (x->free_kib != y->free_kib)
@@ -69,7 +69,7 @@ static int compare(const void *a, const void *b)
 /* Reads the nodes that have an allowed CPU, and returns their count. */
 static size_t read_nodes(const char *root, const uint64_t *allowed, struct node ret[NUMA_NODES_MAX])
 {
-    char path[PATH_ROOM];
+    char path[SYSFS_PATH_SIZE];
     size_t n = 0;
     snprintf(path, sizeof path, "%s" NODES, root);
     DIR *dir = opendir(path);
@@ -88,31 +88,31 @@ static size_t read_nodes(const char *root, const uint64_t *allowed, struct node 
     return n;
 }
 
-bool numa_choose(const char *root, uint32_t most, const uint64_t allowed[NUMA_CPUS_MAX / 64],
+bool numa_choose(const char *root, uint32_t count, const uint64_t allowed[NUMA_CPUS_MAX / 64],
                  struct numa_choice *ret)
 {
     struct node *nodes = calloc(NUMA_NODES_MAX, sizeof *nodes);
     size_t n = nodes != NULL ? read_nodes(root, allowed, nodes) : 0;
-    bool some = n > most;
+    bool needed = n > count;
     *ret = (struct numa_choice){0};
-    if (some)
-        qsort(nodes, n, sizeof *nodes, compare);
-    for (size_t i = 0; some && i < most; i++) {
+    if (needed)
+        qsort(nodes, n, sizeof *nodes, compare_nodes);
+    for (size_t i = 0; needed && i < count; i++) {
         ret->nodes |= UINT64_C(1) << nodes[i].number;
         for (size_t k = 0; k < NUMA_CPUS_MAX / 64; k++)
             ret->cpus[k] |= nodes[i].cpus[k];
     }
     free(nodes);
-    return some;
+    return needed;
 }
 
-int numa_hold(uint32_t most)
+int numa_pin_process(uint32_t count)
 {
     uint64_t allowed[NUMA_CPUS_MAX / 64] = {0};
     struct numa_choice chosen;
     if (sched_getaffinity(0, sizeof allowed, (cpu_set_t *)(void *)allowed) != 0)
         return 1;
-    if (!numa_choose("", most, allowed, &chosen))
+    if (!numa_choose("", count, allowed, &chosen))
         return 0;
     /* Only a preference, since remote memory is better than none. Older kernels reject this policy, and allocate
      * locally by default. */

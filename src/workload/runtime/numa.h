@@ -18,10 +18,10 @@ struct numa_choice {
 
 /* Chooses the `count` nodes with the most free memory, among those with a CPU in `allowed`. Returns false if there
  * are at most `count` such nodes, so that no binding is needed. `root` is a path prefix; "" for the real host. */
-bool numa_choose(const char *root, uint32_t most, const uint64_t allowed[NUMA_CPUS_MAX / 64],
+bool numa_choose(const char *root, uint32_t count, const uint64_t allowed[NUMA_CPUS_MAX / 64],
                  struct numa_choice *ret);
 
 /* Binds this process to the CPUs of `count` nodes, and prefers their memory. Returns 0, or 1 with errno. */
-int numa_hold(uint32_t most);
+int numa_pin_process(uint32_t count);
 
 #endif

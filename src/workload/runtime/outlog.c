@@ -86,11 +86,11 @@ static bool write_mark(struct outlog *o, const struct outlog_mark *m)
 /* ---- retention ---- */
 
 /* Reserves space for the rest of the current segment. */
-static void trim(struct outlog *o, int64_t wall_ms)
+static void trim_segments(struct outlog *o, int64_t wall_ms)
 {
     struct outlog_segments s = outlog_segments_list(o->dir_fd);
-    uint64_t room = used_bytes(o) < segment_bytes(o) ? segment_bytes(o) - used_bytes(o) : 0;
-    uint32_t removed = outlog_segments_trim(o->dir_fd, &s, o->size_bytes - room,
+    uint64_t remaining = used_bytes(o) < segment_bytes(o) ? segment_bytes(o) - used_bytes(o) : 0;
+    uint32_t removed = outlog_segments_trim(o->dir_fd, &s, o->size_bytes - remaining,
                                             o->age_ms ? wall_ms - o->age_ms : INT64_MIN);
 
     o->expires_ms = INT64_MAX;
@@ -99,7 +99,7 @@ static void trim(struct outlog *o, int64_t wall_ms)
     mem_free(s.items);
 }
 
-static void rotate(struct outlog *o, int64_t wall_ms)
+static void rotate_segment(struct outlog *o, int64_t wall_ms)
 {
     enum log_stream stream = o->last.stream;
 
@@ -107,7 +107,7 @@ static void rotate(struct outlog *o, int64_t wall_ms)
     /* This mark shows a reader that the expired output was older, even while the new segment is empty. */
     if (o->data_fd >= 0)
         (void)write_mark(o, &(struct outlog_mark){o->end, wall_ms, stream, /* starts= */ false});
-    trim(o, wall_ms);
+    trim_segments(o, wall_ms);
 }
 
 static int64_t rotation_ms(const struct outlog *o)
@@ -123,12 +123,12 @@ int64_t outlog_due_ms(const struct outlog *o)
 void outlog_expire(struct outlog *o, int64_t wall_ms)
 {
     if (wall_ms >= rotation_ms(o) || used_bytes(o) > o->size_bytes)
-        rotate(o, wall_ms);
+        rotate_segment(o, wall_ms);
     else
-        trim(o, wall_ms);
+        trim_segments(o, wall_ms);
 }
 
-void outlog_retain(struct outlog *o, const struct logs_spec *retention, int64_t wall_ms)
+void outlog_set_retention(struct outlog *o, const struct logs_spec *retention, int64_t wall_ms)
 {
     o->size_bytes = retention->size_bytes ? retention->size_bytes : OUTLOG_SIZE_DEFAULT;
     o->age_ms = retention->age_us / 1000;
@@ -187,7 +187,7 @@ struct outlog *outlog_open(const char *dir, const struct logs_spec *retention, i
         errno = error;
         return NULL;
     }
-    outlog_retain(o, retention, wall_ms);
+    outlog_set_retention(o, retention, wall_ms);
     return o;
 }
 
@@ -204,31 +204,32 @@ void outlog_close(struct outlog *o)
 
 /* Returns how much of `data` goes into the current segment. Segments end at a newline where possible, so that no
  * line expires in part. */
-static size_t fitting(struct outlog *o, struct bytes data)
+static size_t fit_to_segment(struct outlog *o, struct bytes data)
 {
     uint64_t used = used_bytes(o) + OUTLOG_MARK_BYTES;
-    size_t room = used < segment_bytes(o) ? (size_t)(segment_bytes(o) - used) : 0;
+    size_t remaining = used < segment_bytes(o) ? (size_t)(segment_bytes(o) - used) : 0;
 
-    if (data.len <= room)
+    if (data.len <= remaining)
         return data.len;
-    const uint8_t *newline = memrchr(data.data, '\n', room);
+    const uint8_t *newline = memrchr(data.data, '\n', remaining);
 
     o->full = true;
     if (newline)
         return (size_t)(newline - data.data) + 1;
     if (o->end > o->begin)
-        return o->mid_line ? room : 0;
-    return room > 0 ? room : data.len;
+        return o->mid_line ? remaining : 0;
+    return remaining > 0 ? remaining : data.len;
 }
 
 /* Returns the number of bytes written, or -1 on a write error. */
-static ssize_t append(struct outlog *o, enum log_stream stream, struct bytes data, int64_t wall_ms)
+static ssize_t append_output(struct outlog *o, enum log_stream stream, struct bytes data,
+                             int64_t wall_ms)
 {
     struct outlog_mark m = {o->end, wall_ms > o->last.wall_ms ? wall_ms : o->last.wall_ms, stream,
                             o->starts};
     bool is_new =
         m.starts || o->marks == 0 || m.wall_ms != o->last.wall_ms || stream != o->last.stream;
-    size_t len = fitting(o, data);
+    size_t len = fit_to_segment(o, data);
 
     if (len == 0)
         return 0;
@@ -246,7 +247,7 @@ static ssize_t append(struct outlog *o, enum log_stream stream, struct bytes dat
     return wrote;
 }
 
-static bool make_room(const struct outlog *o)
+static bool drop_oldest_segment(const struct outlog *o)
 {
     struct outlog_segments s = outlog_segments_list(o->dir_fd);
     size_t with_output = 0;
@@ -260,9 +261,9 @@ static bool make_room(const struct outlog *o)
 }
 
 /* An empty file needs no space, so its name can record the gap while the disk is still full. */
-static void skip(struct outlog *o, size_t len)
+static void record_gap(struct outlog *o, size_t len)
 {
-    uint64_t former = o->begin;
+    uint64_t previous = o->begin;
     bool replaces = o->after_loss && o->end == o->begin;
 
     o->end += len;
@@ -270,7 +271,7 @@ static void skip(struct outlog *o, size_t len)
     o->after_loss = true;
     o->mid_line = false;
     if (replaces)
-        outlog_segment_remove(o->dir_fd, former);
+        outlog_segment_remove(o->dir_fd, previous);
 }
 
 void outlog_write(struct outlog *o, enum log_stream stream, struct bytes data, int64_t wall_ms)
@@ -278,13 +279,13 @@ void outlog_write(struct outlog *o, enum log_stream stream, struct bytes data, i
     wall_ms = wall_ms > 0 ? wall_ms : 0;
     while (data.len > 0) {
         if ((o->full && o->end > o->begin) || wall_ms < o->last.wall_ms - CLOCK_STEP_MS)
-            rotate(o, wall_ms);
-        ssize_t wrote = append(o, stream, data, wall_ms);
+            rotate_segment(o, wall_ms);
+        ssize_t wrote = append_output(o, stream, data, wall_ms);
 
         if (wrote >= 0) {
             data = bytes_of(data.data + wrote, data.len - (size_t)wrote);
-        } else if (!make_room(o)) {
-            skip(o, data.len);
+        } else if (!drop_oldest_segment(o)) {
+            record_gap(o, data.len);
             return;
         } else if (o->data_fd < 0) {
             begin_segment(o);

@@ -19,7 +19,7 @@ struct outlog *outlog_open(const char *dir, const struct logs_spec *retention, i
 void outlog_close(struct outlog *o);
 
 /* Changes the retention, and applies it to the existing output. */
-void outlog_retain(struct outlog *o, const struct logs_spec *retention, int64_t wall_ms);
+void outlog_set_retention(struct outlog *o, const struct logs_spec *retention, int64_t wall_ms);
 
 /* On a full disk the oldest segments are deleted, down to the last two. Output that still cannot be written becomes
  * a gap, because the service must not block. */

@@ -12,13 +12,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define DATA_PREFIX   "out-"
-#define OFFSET_DIGITS 20
-#define MARK_STARTS   0x80u
-#define MARK_STREAM   0x03u
-#define MARKS_AT_ONCE 256
-#define LINE_SEARCH   (16 << 10)
-#define UNFINISHED    "out.new"
+#define DATA_PREFIX    "out-"
+#define OFFSET_DIGITS  20
+#define MARK_STARTS    0x80u
+#define MARK_STREAM    0x03u
+#define MARKS_PER_READ 256
+#define LINE_SEARCH    (16 << 10)
+#define UNFINISHED     "out.new"
 
 static struct outlog_name file_name(const char *prefix, uint64_t offset)
 {
@@ -124,7 +124,7 @@ void outlog_marks_read(int dir_fd, const struct outlog_segment *s, uint64_t from
                        struct buf *out)
 {
     int fd = open_marks(dir_fd, s);
-    uint64_t index = count_marks(fd, s, from, INT64_MAX), raw[MARKS_AT_ONCE][2];
+    uint64_t index = count_marks(fd, s, from, INT64_MAX), raw[MARKS_PER_READ][2];
     struct outlog_mark m = {.offset = s->offset, .wall_ms = s->first_ms};
 
     if (index > 0)
@@ -202,7 +202,7 @@ static void close_false_gaps(int dir_fd, struct outlog_segments *s)
 }
 
 /* readdir() may miss a file that is created meanwhile, and see a later one. */
-static bool is_missed(int dir_fd, const struct outlog_segments *s)
+static bool has_missed_segment(int dir_fd, const struct outlog_segments *s)
 {
     for (size_t i = 0; i + 1 < s->count; i++) {
         uint64_t end = s->items[i].offset + s->items[i].len;
@@ -244,7 +244,7 @@ struct outlog_segments outlog_segments_list(int dir_fd)
 {
     struct outlog_segments s = list_once(dir_fd);
 
-    for (int retries = 3; retries > 0 && is_missed(dir_fd, &s); retries--) {
+    for (int retries = 3; retries > 0 && has_missed_segment(dir_fd, &s); retries--) {
         mem_free(s.items);
         s = list_once(dir_fd);
     }
@@ -266,7 +266,8 @@ void outlog_segment_remove(int dir_fd, uint64_t offset)
 /* ---- retention ---- */
 
 /* Finds an offset, at a line start if one is near, from which the segment's tail and its marks take at most `bytes`. */
-static uint64_t find_cut(int dir_fd, int data_fd, const struct outlog_segment *s, uint64_t bytes)
+static uint64_t find_tail_start(int dir_fd, int data_fd, const struct outlog_segment *s,
+                                uint64_t bytes)
 {
     uint64_t end = s->offset + s->len, cut = end - (s->len < bytes ? s->len : bytes);
     char text[LINE_SEARCH];
@@ -310,10 +311,10 @@ static bool copy_marks(int dir_fd, const struct outlog_segment *s, uint64_t from
 }
 
 /* Atomically creates a new segment from the tail of a closed one. */
-static bool copy_end(int dir_fd, const struct outlog_segment *s, uint64_t bytes)
+static bool copy_tail(int dir_fd, const struct outlog_segment *s, uint64_t bytes)
 {
     int from_fd = openat(dir_fd, outlog_data_name(s->offset).s, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
-    uint64_t cut = find_cut(dir_fd, from_fd, s, bytes), end = s->offset + s->len;
+    uint64_t cut = find_tail_start(dir_fd, from_fd, s, bytes), end = s->offset + s->len;
     bool possible = from_fd >= 0 && cut > s->offset && cut < end;
     int to_fd = possible ? create_file(dir_fd, UNFINISHED) : -1;
     off_t at = (off_t)(cut - s->offset);
@@ -344,9 +345,10 @@ uint32_t outlog_segments_trim(int dir_fd, const struct outlog_segments *s, uint6
         if (total <= max_bytes && oldest->last_ms >= oldest_ms)
             break;
         total -= outlog_segment_disk_bytes(oldest);
-        uint64_t room = total < max_bytes ? max_bytes - total : 0;
-        bool shortened = room > max_bytes / 4 && oldest->last_ms >= oldest_ms &&
-                         copy_end(dir_fd, oldest, room < OUTLOG_COPY_MAX ? room : OUTLOG_COPY_MAX);
+        uint64_t remaining = total < max_bytes ? max_bytes - total : 0;
+        bool shortened =
+            remaining > max_bytes / 4 && oldest->last_ms >= oldest_ms &&
+            copy_tail(dir_fd, oldest, remaining < OUTLOG_COPY_MAX ? remaining : OUTLOG_COPY_MAX);
 
         outlog_segment_remove(dir_fd, oldest->offset);
         if (shortened)

@@ -9,7 +9,7 @@
 
 #define UTF8_MAX 4
 
-static uint64_t smaller(uint64_t a, uint64_t b)
+static uint64_t min_offset(uint64_t a, uint64_t b)
 {
     return a < b ? a : b;
 }
@@ -44,8 +44,8 @@ void outlog_reader_close(struct outlog_reader *r)
 
 void outlog_reader_seek(struct outlog_reader *r, uint64_t from, uint64_t stop)
 {
-    r->next = smaller(from, r->end);
-    r->stop = smaller(stop, r->end);
+    r->next = min_offset(from, r->end);
+    r->stop = min_offset(stop, r->end);
     r->text_offset = r->next;
     buf_reset(&r->text);
 }
@@ -142,9 +142,9 @@ static int read_range(const struct outlog_reader *r, uint64_t from, uint64_t to,
 {
     const struct outlog_segment *s;
 
-    to = smaller(to, from + OUTLOG_READ_MAX);
+    to = min_offset(to, from + OUTLOG_READ_MAX);
     while (from < to && (s = segment_from(r, from)) != NULL && s->offset <= from) {
-        uint64_t end = smaller(to, segment_end(s));
+        uint64_t end = min_offset(to, segment_end(s));
 
         if (marks) /* read the marks first, because they are removed after the data */
             outlog_marks_read(r->dir_fd, s, from, end, marks);
@@ -172,7 +172,7 @@ uint64_t outlog_reader_bytes(struct outlog_reader *r, uint64_t from, struct buf 
 
 /* ---- records ---- */
 
-static int take_gap(struct outlog_reader *r, enum log_gap kind, uint64_t end,
+static int emit_gap(struct outlog_reader *r, enum log_gap kind, uint64_t end,
                     struct log_record *ret)
 {
     const struct outlog_segment *after = segment_from(r, end);
@@ -191,9 +191,9 @@ static int take_gap(struct outlog_reader *r, enum log_gap kind, uint64_t end,
 static size_t measure_record(struct outlog_reader *r, const uint8_t *text, size_t buffered)
 {
     const struct outlog_mark *marks = (const void *)r->marks.data;
-    size_t count = r->marks.len / sizeof(*marks), most = smaller(buffered, LOG_RECORD_TEXT_MAX);
-    const uint8_t *newline = memchr(text, '\n', most);
-    size_t len = newline ? (size_t)(newline - text) + 1 : most;
+    size_t count = r->marks.len / sizeof(*marks), limit = min_offset(buffered, LOG_RECORD_TEXT_MAX);
+    const uint8_t *newline = memchr(text, '\n', limit);
+    size_t len = newline ? (size_t)(newline - text) + 1 : limit;
 
     while (r->mark + 1 < count && marks[r->mark + 1].offset <= r->next)
         r->mark++;
@@ -202,7 +202,7 @@ static size_t measure_record(struct outlog_reader *r, const uint8_t *text, size_
             (marks[i].starts || marks[i].stream != marks[r->mark].stream))
             return (size_t)(marks[i].offset - r->next);
     }
-    if (newline || most == buffered)
+    if (newline || limit == buffered)
         return newline ? len : 0;
     for (size_t cut = len; cut > len - UTF8_MAX; cut--) {
         if ((text[cut] & 0xc0) != 0x80)
@@ -223,7 +223,7 @@ static size_t measure_buffered(struct outlog_reader *r)
     return buffered ? measure_record(r, r->text.data + r->text.len - buffered, buffered) : 0;
 }
 
-static int refill(struct outlog_reader *r)
+static int refill_buffer(struct outlog_reader *r)
 {
     outlog_reader_seek(r, r->next, r->stop);
     buf_reset(&r->marks);
@@ -243,13 +243,13 @@ int outlog_reader_next(struct outlog_reader *r, struct log_record *ret)
         const struct outlog_segment *s = segment_from(r, r->next);
 
         if (r->next < r->first)
-            return take_gap(r, LOG_GAP_EXPIRED, r->first, ret);
+            return emit_gap(r, LOG_GAP_EXPIRED, r->first, ret);
         if (!s || r->next < s->offset)
-            return take_gap(r, LOG_GAP_UNWRITTEN, s ? s->offset : r->end, ret);
-        int rc = refill(r);
+            return emit_gap(r, LOG_GAP_UNWRITTEN, s ? s->offset : r->end, ret);
+        int rc = refill_buffer(r);
 
         if (rc != 0)
-            return rc == -ENOENT ? take_gap(r, LOG_GAP_EXPIRED, segment_end(s), ret) : rc;
+            return rc == -ENOENT ? emit_gap(r, LOG_GAP_EXPIRED, segment_end(s), ret) : rc;
         len = measure_buffered(r);
     }
     const struct outlog_mark *mark =

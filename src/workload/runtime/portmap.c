@@ -12,10 +12,10 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#define FIELD(name)  ((int16_t)offsetof(struct bpf_sock_addr, name))
-#define OF_PORT      3u
-#define OF_FRAME     64u
-#define INSTRUCTIONS (OF_FRAME + OF_PORT * CONTAINER_SPEC_LISTENS_MAX_ITEMS)
+#define FIELD(name)    ((int16_t)offsetof(struct bpf_sock_addr, name))
+#define INSNS_PER_PORT 3u
+#define INSNS_FIXED    64u
+#define INSTRUCTIONS   (INSNS_FIXED + INSNS_PER_PORT * CONTAINER_SPEC_LISTENS_MAX_ITEMS)
 
 #define ALLOW          1
 #define ALLOW_LOW_PORT 3 /* allows a bind without CAP_NET_BIND_SERVICE */
@@ -52,43 +52,43 @@ struct program {
     uint32_t n;
 };
 
-static void add(struct program *p, struct bpf_insn instruction)
+static void emit_insn(struct program *p, struct bpf_insn instruction)
 {
     p->code[p->n++] = instruction;
 }
 
-static void load(struct program *p, unsigned to, int16_t field)
+static void emit_load(struct program *p, unsigned to, int16_t field)
 {
-    add(p, (struct bpf_insn){.code = BPF_LDX | BPF_MEM | BPF_W,
-                             .dst_reg = to & 15u,
-                             .src_reg = CONTEXT,
-                             .off = field});
+    emit_insn(p, (struct bpf_insn){.code = BPF_LDX | BPF_MEM | BPF_W,
+                                   .dst_reg = to & 15u,
+                                   .src_reg = CONTEXT,
+                                   .off = field});
 }
 
-static void set(struct program *p, unsigned to, int32_t value)
+static void emit_mov(struct program *p, unsigned to, int32_t value)
 {
-    add(p,
-        (struct bpf_insn){.code = BPF_ALU64 | BPF_MOV | BPF_K, .dst_reg = to & 15u, .imm = value});
+    emit_insn(p, (struct bpf_insn){
+                     .code = BPF_ALU64 | BPF_MOV | BPF_K, .dst_reg = to & 15u, .imm = value});
 }
 
 /* Skips `count` instructions unless the register equals `value`. */
-static void skip_unless(struct program *p, unsigned reg, int32_t value, uint32_t count)
+static void emit_skip_unless(struct program *p, unsigned reg, int32_t value, uint32_t count)
 {
-    add(p, (struct bpf_insn){.code = BPF_JMP | BPF_JNE | BPF_K,
-                             .dst_reg = reg & 15u,
-                             .off = (int16_t)count,
-                             .imm = value});
+    emit_insn(p, (struct bpf_insn){.code = BPF_JMP | BPF_JNE | BPF_K,
+                                   .dst_reg = reg & 15u,
+                                   .off = (int16_t)count,
+                                   .imm = value});
 }
 
-static void jump(struct program *p, uint32_t over)
+static void emit_jump(struct program *p, uint32_t over)
 {
-    add(p, (struct bpf_insn){.code = BPF_JMP | BPF_JA, .off = (int16_t)over});
+    emit_insn(p, (struct bpf_insn){.code = BPF_JMP | BPF_JA, .off = (int16_t)over});
 }
 
 /* Skips the next `rest` instructions unless the address is localhost. Linux treats the unspecified address as
  * localhost too, and dual-stack sockets, as in Java, use ::ffff:127.0.0.1. Other loopback addresses belong to the
  * host, such as that of its resolver. */
-static void want_localhost(struct program *p, bool v6, uint32_t rest)
+static void emit_localhost_test(struct program *p, bool v6, uint32_t rest)
 {
     static const uint32_t addresses[][4] = {
         {0, 0, 0xffff, INADDR_LOOPBACK}, {0, 0, 0xffff, 0}, {0, 0, 0, 1}, {0, 0, 0, 0}};
@@ -96,46 +96,46 @@ static void want_localhost(struct program *p, bool v6, uint32_t rest)
 
     for (uint32_t i = 0; i < count; i++) {
         for (uint32_t k = 4 - words; k < 4; k++) {
-            load(p, VALUE, v6 ? (int16_t)(FIELD(user_ip6) + (int)(4 * k)) : FIELD(user_ip4));
-            add(p, (struct bpf_insn){.code = BPF_ALU | BPF_XOR | BPF_K,
-                                     .dst_reg = VALUE,
-                                     .imm = (int32_t)htonl(addresses[i][k])});
-            skip_unless(p, VALUE, 0, 3 * (3 - k) + 1);
+            emit_load(p, VALUE, v6 ? (int16_t)(FIELD(user_ip6) + (int)(4 * k)) : FIELD(user_ip4));
+            emit_insn(p, (struct bpf_insn){.code = BPF_ALU | BPF_XOR | BPF_K,
+                                           .dst_reg = VALUE,
+                                           .imm = (int32_t)htonl(addresses[i][k])});
+            emit_skip_unless(p, VALUE, 0, 3 * (3 - k) + 1);
         }
-        jump(p, (count - 1 - i) * (3 * words + 1) + 1);
+        emit_jump(p, (count - 1 - i) * (3 * words + 1) + 1);
     }
-    jump(p, rest);
+    emit_jump(p, rest);
 }
 
-static void finish(struct program *p, int32_t result)
+static void emit_return(struct program *p, int32_t result)
 {
-    set(p, RESULT, result);
-    add(p, (struct bpf_insn){.code = BPF_JMP | BPF_EXIT});
+    emit_mov(p, RESULT, result);
+    emit_insn(p, (struct bpf_insn){.code = BPF_JMP | BPF_EXIT});
 }
 
 static void write_program(struct program *p, const struct hook *hook, const struct port_map *maps,
                           uint32_t n)
 {
     if (hook->localhost)
-        want_localhost(p, hook->v6, 1 + OF_PORT * n);
-    load(p, PORT, FIELD(user_port));
+        emit_localhost_test(p, hook->v6, 1 + INSNS_PER_PORT * n);
+    emit_load(p, PORT, FIELD(user_port));
     for (uint32_t i = 0; i < n; i++) {
-        skip_unless(p, PORT, htons(hook->reverse ? maps[i].port : maps[i].inside), 2);
-        set(p, VALUE, htons(hook->reverse ? maps[i].inside : maps[i].port));
-        add(p, (struct bpf_insn){.code = BPF_STX | BPF_MEM | BPF_W,
-                                 .dst_reg = CONTEXT,
-                                 .src_reg = VALUE,
-                                 .off = FIELD(user_port)});
+        emit_skip_unless(p, PORT, htons(hook->reverse ? maps[i].port : maps[i].inside), 2);
+        emit_mov(p, VALUE, htons(hook->reverse ? maps[i].inside : maps[i].port));
+        emit_insn(p, (struct bpf_insn){.code = BPF_STX | BPF_MEM | BPF_W,
+                                       .dst_reg = CONTEXT,
+                                       .src_reg = VALUE,
+                                       .off = FIELD(user_port)});
     }
-    finish(p, ALLOW);
+    emit_return(p, ALLOW);
 }
 
-static int bpf(enum bpf_cmd command, union bpf_attr *attr)
+static int call_bpf(enum bpf_cmd command, union bpf_attr *attr)
 {
     return (int)syscall(SYS_bpf, command, attr, sizeof *attr);
 }
 
-static int attach(int group, enum bpf_attach_type type, const struct program *p)
+static int attach_program(int group, enum bpf_attach_type type, const struct program *p)
 {
     union bpf_attr attr;
 
@@ -146,7 +146,7 @@ static int attach(int group, enum bpf_attach_type type, const struct program *p)
     attr.insns = (uintptr_t)p->code;
     attr.insn_cnt = p->n;
     attr.license = (uintptr_t) "MIT";
-    int program = bpf(BPF_PROG_LOAD, &attr);
+    int program = call_bpf(BPF_PROG_LOAD, &attr);
 
     if (program < 0)
         return 1;
@@ -155,11 +155,11 @@ static int attach(int group, enum bpf_attach_type type, const struct program *p)
     attr.attach_bpf_fd = (uint32_t)program;
     attr.attach_type = type;
     attr.attach_flags = BPF_F_ALLOW_MULTI;
-    int rc = bpf(BPF_PROG_ATTACH, &attr);
-    int why = errno;
+    int rc = call_bpf(BPF_PROG_ATTACH, &attr);
+    int error = errno;
 
     close(program);
-    errno = why;
+    errno = error;
     return rc != 0;
 }
 
@@ -167,7 +167,7 @@ static int attach(int group, enum bpf_attach_type type, const struct program *p)
 static int open_group(pid_t pid)
 {
     struct cgroup_mount mounts[CGROUP_MOUNTS_MAX];
-    char path[64], line[PATH_MAX] = "", folder[3 * PATH_MAX] = "";
+    char path[64], line[PATH_MAX] = "", dir[3 * PATH_MAX] = "";
     unsigned n = cgroup_mounts("", mounts);
 
     snprintf(path, sizeof(path), "/proc/%d/cgroup", (int)pid);
@@ -180,12 +180,12 @@ static int open_group(pid_t pid)
     line[strcspn(line, "\n")] = '\0';
     for (unsigned i = 0; i < n && line[0]; i++) {
         const struct cgroup_mount *m = &mounts[i];
-        size_t above = strcmp(m->root, "/") == 0 ? 0 : strlen(m->root);
+        size_t prefix_len = strcmp(m->root, "/") == 0 ? 0 : strlen(m->root);
 
-        if (m->v2 && strncmp(line + 3, m->root, above) == 0)
-            snprintf(folder, sizeof(folder), "%s%s", m->point, line + 3 + above);
+        if (m->v2 && strncmp(line + 3, m->root, prefix_len) == 0)
+            snprintf(dir, sizeof(dir), "%s%s", m->point, line + 3 + prefix_len);
     }
-    return folder[0] ? open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+    return dir[0] ? open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
 }
 
 int portmap_attach(pid_t pid, const struct port_map *maps, uint32_t n, char *why, size_t why_size)
@@ -196,7 +196,7 @@ int portmap_attach(pid_t pid, const struct port_map *maps, uint32_t n, char *why
         struct program p = {.n = 0};
 
         write_program(&p, &hooks[i], maps, n);
-        rc = attach(group, hooks[i].type, &p) != 0 && hooks[i].required;
+        rc = attach_program(group, hooks[i].type, &p) != 0 && hooks[i].required;
     }
     if (rc)
         snprintf(why, why_size, "this host cannot give a container another port (inside): %s",
@@ -213,9 +213,9 @@ void portmap_allow_low_ports(pid_t pid)
 
     if (group < 0)
         return;
-    finish(&p, ALLOW_LOW_PORT);
-    (void)attach(group, BPF_CGROUP_INET4_BIND, &p);
-    (void)attach(group, BPF_CGROUP_INET6_BIND, &p);
+    emit_return(&p, ALLOW_LOW_PORT);
+    (void)attach_program(group, BPF_CGROUP_INET4_BIND, &p);
+    (void)attach_program(group, BPF_CGROUP_INET6_BIND, &p);
     close(group);
 }
 
@@ -226,13 +226,13 @@ int portmap_mark_sockets(const char *dir, pid_t pid, uint32_t mark)
 
     if (group < 0)
         return 1;
-    set(&p, VALUE, (int32_t)mark);
-    add(&p, (struct bpf_insn){.code = BPF_STX | BPF_MEM | BPF_W,
-                              .dst_reg = CONTEXT,
-                              .src_reg = VALUE,
-                              .off = (int16_t)offsetof(struct bpf_sock, mark)});
-    finish(&p, ALLOW);
-    int rc = attach(group, BPF_CGROUP_INET_SOCK_CREATE, &p);
+    emit_mov(&p, VALUE, (int32_t)mark);
+    emit_insn(&p, (struct bpf_insn){.code = BPF_STX | BPF_MEM | BPF_W,
+                                    .dst_reg = CONTEXT,
+                                    .src_reg = VALUE,
+                                    .off = (int16_t)offsetof(struct bpf_sock, mark)});
+    emit_return(&p, ALLOW);
+    int rc = attach_program(group, BPF_CGROUP_INET_SOCK_CREATE, &p);
 
     close(group);
     return rc;

@@ -26,19 +26,19 @@ struct bytes procenv_artifact(struct arena *mem, const struct artifact_spec *a);
 
 /* `text` with every ${data} and ${artifact} replaced, and ${$} by a dollar sign. */
 struct bytes procenv_resolve(struct arena *mem, struct bytes text,
-                             const struct procenv_directories *folders);
+                             const struct procenv_directories *dirs);
 
 /* Returns a copy of the hook with its arguments resolved. */
 struct hook_spec procenv_hook(struct arena *mem, const struct hook_spec *hook,
-                              const struct procenv_directories *folders);
+                              const struct procenv_directories *dirs);
 
 /*
  * Fills argv and env of *ret. The environment has PATH, LANG and HOME (except in a container), `env`, and the
  * instance's marker (rundir.h). Nothing is inherited from the daemon.
  */
-void procenv_fill(struct run_intent *ret, struct arena *mem,
-                  const struct procenv_directories *folders, const struct bytes *argv,
-                  uint32_t argv_n, const struct pair *env, uint32_t env_n);
+void procenv_fill(struct run_intent *ret, struct arena *mem, const struct procenv_directories *dirs,
+                  const struct bytes *argv, uint32_t argv_n, const struct pair *env,
+                  uint32_t env_n);
 
 /* ---- privileged programs ---- */
 

@@ -38,18 +38,18 @@ bool rundir_make(const char *dir, mode_t mode)
 
 int rundir_write(const char *dir, const char *file, struct bytes content, bool sync)
 {
-    char path[RUNDIR_PATH_MAX], aside[RUNDIR_PATH_MAX + 8];
+    char path[RUNDIR_PATH_MAX], temp[RUNDIR_PATH_MAX + 8];
     if (!rundir_path(path, dir, file, NULL)) {
         errno = ENAMETOOLONG;
         return 1;
     }
-    snprintf(aside, sizeof aside, "%s.new", path);
-    int fd = open(aside, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
+    snprintf(temp, sizeof temp, "%s.new", path);
+    int fd = open(temp, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (fd < 0)
         return 1;
     int rc = file_write_all(fd, content) != 0 || (sync && fsync(fd) < 0);
     close(fd);
-    if (rc != 0 || rename(aside, path) < 0)
+    if (rc != 0 || rename(temp, path) < 0)
         return 1;
     return sync ? rundir_sync(dir) : 0;
 }
@@ -116,9 +116,9 @@ int rundir_lock(const char *dir)
     int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (fd < 0 || flock(fd, LOCK_EX | LOCK_NB) == 0)
         return fd;
-    int why = errno;
+    int error = errno;
     close(fd);
-    errno = why;
+    errno = error;
     return -1;
 }
 
@@ -150,8 +150,8 @@ void rundir_remove(const char *dir)
 
 #define FILE_NAME "files"
 
-static const char *write_it(const char *dir, const struct run_files *all, bool *ret_changed,
-                            struct arena *mem)
+static const char *write_if_changed(const char *dir, const struct run_files *all, bool *ret_changed,
+                                    struct arena *mem)
 {
     struct buf out = {0};
     const char *why = NULL;
@@ -164,7 +164,7 @@ static const char *write_it(const char *dir, const struct run_files *all, bool *
 }
 
 const char *runfiles_put(const char *dir, const struct file_spec *files, uint32_t files_n,
-                         const struct procenv_directories *folders, bool *ret_changed,
+                         const struct procenv_directories *dirs, bool *ret_changed,
                          struct arena *mem)
 {
     struct wire_error err;
@@ -174,13 +174,13 @@ const char *runfiles_put(const char *dir, const struct file_spec *files, uint32_
         return NULL;
     for (uint32_t i = 0; i < files_n; i++) {
         all[i] = files[i];
-        all[i].text = procenv_resolve(mem, files[i].text, folders);
+        all[i].text = procenv_resolve(mem, files[i].text, dirs);
     }
-    struct run_files whole = {.files = all, .files_n = files_n};
-    if (wire_check(&run_files_struct, &whole, &err) != 0)
+    struct run_files resolved = {.files = all, .files_n = files_n};
+    if (wire_check(&run_files_struct, &resolved, &err) != 0)
         return arena_printf(mem, "its files, after variable substitution: %s: %s", err.field,
                             err.why);
-    return write_it(dir, &whole, ret_changed, mem);
+    return write_if_changed(dir, &resolved, ret_changed, mem);
 }
 
 bool runfiles_get(const char *dir, struct run_files *ret, struct arena *mem)

@@ -35,7 +35,7 @@
 /* Follows the "+" if run_intent.hears is set: the pid and the start time, as in the file `state`. */
 #define RUNDIR_STARTED_FORMAT "%" PRIu32 " %" PRId64
 /* Prefix of progress messages, such as for an image fetch. Any number may precede the result. */
-#define RUNDIR_FETCHES '*'
+#define RUNDIR_PROGRESS '*'
 /* Replaces the "-" if the before_start hook failed. The file `exit` has its status. */
 #define RUNDIR_HOOK_FAILED '~'
 #define RUNDIR_FD_LOCK     4 /* in kith-run: the open file that holds the lock */
@@ -92,13 +92,13 @@ void rundir_remove(const char *dir);
  * start and on each change, and notifies kith-run with RUNFILES_CHANGED. kith-run writes the actual files.
  */
 
-#define RUNFILES_NEWS 0 /* sent in place of a signal number */
+#define RUNFILES_CHANGED 0 /* sent in place of a signal number */
 
 /* Resolves the host's paths in the files' contents, and writes `files` if it has changed. Commands are resolved when
  * they run (exec_plan.h). Returns NULL or an error message. An error with *ret_changed set is a write failure on
  * this host. */
 const char *runfiles_put(const char *dir, const struct file_spec *files, uint32_t files_n,
-                         const struct procenv_directories *folders, bool *ret_changed,
+                         const struct procenv_directories *dirs, bool *ret_changed,
                          struct arena *mem);
 
 /* Decodes `files` into `mem`. Returns false if the instance has none. */

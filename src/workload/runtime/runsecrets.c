@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define HELD_MAX (16 << 20) /* above the largest possible struct run_secrets */
+#define MEMFD_BYTES_MAX (16 << 20) /* above the largest possible struct run_secrets */
 
 const char *runsecrets_problem(const struct run_secrets *all, struct arena *mem)
 {
@@ -27,27 +27,28 @@ const char *runsecrets_problem(const struct run_secrets *all, struct arena *mem)
     return NULL;
 }
 
-int runsecrets_hold(const struct run_secrets *all)
+int runsecrets_to_memfd(const struct run_secrets *all)
 {
     struct buf out = {0};
     int fd = memfd_create("kith-secrets", MFD_CLOEXEC);
     if (fd < 0)
         return -1;
     run_secrets_encode(&out, all);
-    bool whole = write(fd, out.data, out.len) == (ssize_t)out.len;
+    bool complete = write(fd, out.data, out.len) == (ssize_t)out.len;
     explicit_bzero(out.data, out.len);
     buf_deinit(&out);
-    if (whole)
+    if (complete)
         return fd;
     close(fd);
     errno = ENOMEM;
     return -1;
 }
 
-static struct bytes read_held(int fd, struct arena *mem)
+static struct bytes read_memfd(int fd, struct arena *mem)
 {
     struct stat st;
-    if (fstat(fd, &st) != 0 || !S_ISREG(st.st_mode) || st.st_size <= 0 || st.st_size > HELD_MAX)
+    if (fstat(fd, &st) != 0 || !S_ISREG(st.st_mode) || st.st_size <= 0 ||
+        st.st_size > MEMFD_BYTES_MAX)
         return (struct bytes){0};
     uint8_t *data = arena_alloc(mem, (size_t)st.st_size);
     ssize_t got = pread(fd, data, (size_t)st.st_size, 0);
@@ -63,10 +64,10 @@ bool runsecrets_get(struct run_secrets *ret, pid_t runner, const struct ulid *in
                                 O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
     if (fd < 0)
         return false;
-    struct bytes held = read_held(fd, mem);
+    struct bytes encoded = read_memfd(fd, mem);
     if (runner != 0)
         close(fd);
-    return held.len > 0 && run_secrets_decode(ret, held, mem, &err) == 0 &&
+    return encoded.len > 0 && run_secrets_decode(ret, encoded, mem, &err) == 0 &&
            ulid_equal(&ret->instance, instance);
 }
 
@@ -91,15 +92,15 @@ char *runsecrets_directory(const struct ulid *instance, struct arena *mem)
     return arena_printf(mem, "/dev/shm/kith-%s", ulid_text(instance).s);
 }
 
-struct pair runsecrets_variable(const struct run_secrets *all, uint32_t number, bool boxed,
+struct pair runsecrets_variable(const struct run_secrets *all, uint32_t number, bool in_container,
                                 struct arena *mem)
 {
     const struct run_secret *s = &all->secrets[number];
     struct bytes value = s->value;
     if (s->use.file) {
-        const char *folder =
-            boxed ? RUNSECRETS_IN_CONTAINER : runsecrets_directory(&all->instance, mem);
-        value = bytes_str(arena_printf(mem, "%s/" BYTES_FMT, folder, BYTES_ARG(s->use.name)));
+        const char *dir =
+            in_container ? RUNSECRETS_IN_CONTAINER : runsecrets_directory(&all->instance, mem);
+        value = bytes_str(arena_printf(mem, "%s/" BYTES_FMT, dir, BYTES_ARG(s->use.name)));
     } else if (s->use.name.len && value.len > 0 && value.data[value.len - 1] == '\n') {
         value.len -= value.len > 1 && value.data[value.len - 2] == '\r' ? 2 : 1;
     }
@@ -112,7 +113,7 @@ void runsecrets_add(struct run_intent *intent, const struct run_secrets *all, st
     for (uint32_t i = 0; i < intent->env_n; i++)
         env[i] = intent->env[i];
     for (uint32_t k = 0; k < all->secrets_n; k++) {
-        struct pair variable = runsecrets_variable(all, k, /* boxed= */ false, mem);
+        struct pair variable = runsecrets_variable(all, k, /* in_container= */ false, mem);
         uint32_t i = 0;
         if (variable.key.len == 0)
             continue;
@@ -130,8 +131,8 @@ void runsecrets_remove(const struct ulid *instance)
 {
     struct arena mem = {0};
     struct stat st;
-    const char *folder = runsecrets_directory(instance, &mem);
-    if (lstat(folder, &st) == 0 && S_ISDIR(st.st_mode) && st.st_uid == geteuid())
-        rundir_remove(folder);
+    const char *dir = runsecrets_directory(instance, &mem);
+    if (lstat(dir, &st) == 0 && S_ISDIR(st.st_mode) && st.st_uid == geteuid())
+        rundir_remove(dir);
     arena_deinit(&mem);
 }

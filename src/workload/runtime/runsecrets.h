@@ -19,7 +19,7 @@
 /* Returns an error message if a secret cannot be passed in the requested form, otherwise NULL. */
 const char *runsecrets_problem(const struct run_secrets *all, struct arena *mem);
 /* Writes the secrets to a new close-on-exec memfd. Returns it, or -1 with errno. */
-int runsecrets_hold(const struct run_secrets *all);
+int runsecrets_to_memfd(const struct run_secrets *all);
 /* Reads into `mem` the secrets that the process `runner` holds, or this process if it is 0. Returns false if it has
  * none for this instance. */
 bool runsecrets_get(struct run_secrets *ret, pid_t runner, const struct ulid *instance,
@@ -31,7 +31,7 @@ struct bytes runsecrets_value(const struct run_secrets *all, struct bytes name);
 bool runsecrets_have_files(const struct run_secrets *all);
 /* Returns the environment variable for one secret: its value without the final newline, as with a shell's $(...), or
  * the path of its file. */
-struct pair runsecrets_variable(const struct run_secrets *all, uint32_t number, bool boxed,
+struct pair runsecrets_variable(const struct run_secrets *all, uint32_t number, bool in_container,
                                 struct arena *mem);
 /* Adds the secrets to the environment of a plain process's intent. That intent must never be stored afterwards. */
 void runsecrets_add(struct run_intent *intent, const struct run_secrets *all, struct arena *mem);

@@ -40,7 +40,7 @@ static void restrict_directory(const char *path, const char *name)
         (void)chmod(path, 0700);
 }
 
-static void for_each(const char *dir, void (*visit)(const char *path, const char *name))
+static void for_each_entry(const char *dir, void (*visit)(const char *path, const char *name))
 {
     struct arena mem = {0};
     DIR *entries = opendir(dir);
@@ -72,7 +72,7 @@ static void restrict_slot(const char *path, const char *name)
 static void restrict_slots(const char *path, const char *name)
 {
     (void)name;
-    for_each(path, restrict_slot);
+    for_each_entry(path, restrict_slot);
 }
 
 void storage_restrict(const char *data)
@@ -80,8 +80,8 @@ void storage_restrict(const char *data)
     struct arena mem = {0};
 
     restrict_directory(arena_printf(&mem, "%s/boxes", data), "boxes");
-    for_each(arena_printf(&mem, "%s/images", data), restrict_image);
-    for_each(arena_printf(&mem, "%s/data", data), restrict_slots);
+    for_each_entry(arena_printf(&mem, "%s/images", data), restrict_image);
+    for_each_entry(arena_printf(&mem, "%s/data", data), restrict_slots);
     arena_deinit(&mem);
 }
 
@@ -89,19 +89,19 @@ void storage_restrict(const char *data)
 
 #define HEADROOM_MIN      (UINT64_C(512) << 20) /* btrfs allocates metadata in chunks of up to 256 MiB */
 #define HEADROOM_MAX      (UINT64_C(16) << 30)
-#define HEADROOM_SHARE    4
+#define HEADROOM_DIVISOR  4
 #define METADATA_LEFT_MIN (UINT64_C(32) << 20)
 #define NUMBER_MAX        32
 
 static uint64_t headroom_of(uint64_t size)
 {
-    uint64_t share = size / HEADROOM_SHARE;
+    uint64_t share = size / HEADROOM_DIVISOR;
 
     return share < HEADROOM_MIN ? HEADROOM_MIN : share > HEADROOM_MAX ? HEADROOM_MAX : share;
 }
 
 /* Reads a counter below /sys/fs/btrfs/FSID/allocation. Returns 0 without sysfs. */
-static uint64_t allocation(const struct btrfs_ioctl_fs_info_args *info, const char *name)
+static uint64_t read_allocation(const struct btrfs_ioctl_fs_info_args *info, const char *name)
 {
     struct buf path = {0}, text = {0};
 
@@ -119,7 +119,7 @@ static uint64_t allocation(const struct btrfs_ioctl_fs_info_args *info, const ch
     return bytes;
 }
 
-static uint64_t minus(uint64_t a, uint64_t b)
+static uint64_t sub_or_zero(uint64_t a, uint64_t b)
 {
     return a > b ? a - b : 0;
 }
@@ -135,26 +135,27 @@ bool pool_layout_measure(const char *root, struct pool_space *ret)
     bool ok = ioctl(fd, BTRFS_IOC_FS_INFO, &info) == 0;
     /* The space of a write is in bytes_may_use until writeback, then in bytes_reserved, and in statvfs as late as the
      * next commit. Read in this order, it may count twice but is never missed. */
-    uint64_t uncommitted = allocation(&info, "data/bytes_may_use");
+    uint64_t uncommitted = read_allocation(&info, "data/bytes_may_use");
 
-    uncommitted += allocation(&info, "data/bytes_reserved");
+    uncommitted += read_allocation(&info, "data/bytes_reserved");
     ok = ok && fstatvfs(fd, &fs) == 0;
     close(fd);
     if (!ok)
         return false;
     ret->size = (uint64_t)fs.f_blocks * fs.f_frsize;
     ret->headroom = headroom_of(ret->size);
-    ret->metadata = allocation(&info, "metadata/total_bytes");
-    ret->unallocated = minus(ret->size, ret->metadata + allocation(&info, "data/total_bytes") +
-                                            allocation(&info, "system/total_bytes"));
-    uint64_t metadata_left =
-        minus(ret->metadata + ret->unallocated,
-              allocation(&info, "metadata/bytes_used") + allocation(&info, "global_rsv_size"));
+    ret->metadata = read_allocation(&info, "metadata/total_bytes");
+    ret->unallocated =
+        sub_or_zero(ret->size, ret->metadata + read_allocation(&info, "data/total_bytes") +
+                                   read_allocation(&info, "system/total_bytes"));
+    uint64_t metadata_left = sub_or_zero(ret->metadata + ret->unallocated,
+                                         read_allocation(&info, "metadata/bytes_used") +
+                                             read_allocation(&info, "global_rsv_size"));
 
     /* Every write needs metadata space, which free space in data chunks cannot provide. */
     ret->left = metadata_left < METADATA_LEFT_MIN
                     ? 0
-                    : minus((uint64_t)fs.f_bavail * fs.f_frsize, uncommitted);
+                    : sub_or_zero((uint64_t)fs.f_bavail * fs.f_frsize, uncommitted);
     return true;
 }
 

@@ -47,10 +47,10 @@ void storage_restrict(const char *data);
  * POOL_TRAVERSE_MODE. Everything else in them is closed to other users.
  */
 
-#define POOL_DIRECTORY   "_pool"
-#define POOL_IMAGE       POOL_DIRECTORY ".img"
-#define POOL_PASSAGE     0711
-#define POOL_LINK_PREFIX "../" POOL_DIRECTORY "/"
+#define POOL_DIRECTORY     "_pool"
+#define POOL_IMAGE         POOL_DIRECTORY ".img"
+#define POOL_TRAVERSE_MODE 0711
+#define POOL_LINK_PREFIX   "../" POOL_DIRECTORY "/"
 
 struct pool_space {
     uint64_t size;

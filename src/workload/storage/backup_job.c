@@ -40,10 +40,9 @@ char *backup_job_path(struct backup_job *job, const char *name)
 char *backup_job_source(struct backup_job *job, const struct backup_part *part)
 {
     if (part->directory.len) {
-        const char *place =
-            procenv_data_dir(&job->mem, job->data, part->directory, job->order.slot);
+        const char *path = procenv_data_dir(&job->mem, job->data, part->directory, job->order.slot);
 
-        return place ? arena_printf(&job->mem, "%s", pool_layout_follow(place, &job->mem)) : NULL;
+        return path ? arena_printf(&job->mem, "%s", pool_layout_follow(path, &job->mem)) : NULL;
     }
     return arena_printf(&job->mem, "%s/data/" VOLUMES_SERVICE "/%s/" STORAGE_VOLUME_FILES,
                         job->data, ulid_text(&part->id).s);
@@ -118,12 +117,12 @@ bool backup_job_remove(struct backup_job *job, const char *path)
 /* The same reserve as for a move: the cluster state and the services need a writable disk. */
 static uint64_t reserve_of(const struct statvfs *disk)
 {
-    uint64_t reserve = (uint64_t)disk->f_blocks * disk->f_frsize / MOVE_RESERVE_SHARE;
+    uint64_t reserve = (uint64_t)disk->f_blocks * disk->f_frsize / MOVE_RESERVE_DIVISOR;
 
     return reserve < MOVE_RESERVE_MAX ? reserve : MOVE_RESERVE_MAX;
 }
 
-uint64_t backup_job_room(const char *directory)
+uint64_t backup_job_free_bytes(const char *directory)
 {
     struct statvfs disk;
 
@@ -134,8 +133,8 @@ uint64_t backup_job_room(const char *directory)
     return left > reserve_of(&disk) ? left - reserve_of(&disk) : 0;
 }
 
-bool backup_job_has_room(struct backup_job *job, const char *directory, uint64_t bytes,
-                         const char *what)
+bool backup_job_has_space(struct backup_job *job, const char *directory, uint64_t bytes,
+                          const char *what)
 {
     struct statvfs disk;
 

@@ -63,9 +63,9 @@ bool backup_job_sync(struct backup_job *job, const char *directory);
 bool backup_job_remove(struct backup_job *job, const char *path);
 
 /* Returns the free bytes on a directory's disk, beyond the reserve. */
-uint64_t backup_job_room(const char *directory);
+uint64_t backup_job_free_bytes(const char *directory);
 /* Fails unless `bytes` are free beyond the reserve. `what` describes the new data in the error message. */
-bool backup_job_has_room(struct backup_job *job, const char *directory, uint64_t bytes,
-                         const char *what);
+bool backup_job_has_space(struct backup_job *job, const char *directory, uint64_t bytes,
+                          const char *what);
 
 #endif

@@ -20,7 +20,7 @@ static bool is_wanted(const struct backup_order *order, const char *name)
            (order->wanted_n && strcmp(name, BACKUP_CACHE) == 0);
 }
 
-static bool sweep(struct backup_job *job)
+static bool sweep_workspaces(struct backup_job *job)
 {
     struct backup_entries all = backup_job_list(job, job->root);
     bool ok = true;
@@ -72,7 +72,7 @@ bool backup_task_run(struct backup_job *job, struct buf *out)
 
     job->root = arena_printf(&job->mem, "%s/data/" BACKUPS_SERVICE, job->data);
     if (job->order.task == BACKUP_TASK_SWEEP)
-        return sweep(job);
+        return sweep_workspaces(job);
     if (job->order.task == BACKUP_TASK_POOL)
         return pool_tasks_run(job, out);
     if (job->order.task == BACKUP_TASK_SNAPSHOTS)

@@ -24,7 +24,7 @@ enum { RSYNC_PARTIAL = 23, RSYNC_VANISHED = 24 };
 
 /* ---- finding changed files ---- */
 
-static bool flush(int dir, const char *name)
+static bool flush_file(int dir, const char *name)
 {
     int fd = beneath_open(dir, name, O_RDONLY, BENEATH_NO_LINKS);
     bool ok = fd < 0 || fdatasync(fd) == 0;
@@ -35,7 +35,7 @@ static bool flush(int dir, const char *name)
 }
 
 /* Only root can write to a read-only directory. rsync restores its mode. */
-static bool discard(int copy, const char *name)
+static bool remove_stale_copy(int copy, const char *name)
 {
     return copy < 0 || unlinkat(copy, name, 0) == 0 || errno == ENOENT || errno == EISDIR ||
            (errno == EACCES && fchmod(copy, 0700) == 0 &&
@@ -48,9 +48,9 @@ static bool scan_file(struct local_copy_pass *p, int source, int copy, const cha
 {
     bool changed = st->st_ctim.tv_sec >= p->since_s;
 
-    if (changed && p->live && !flush(source, name))
+    if (changed && p->live && !flush_file(source, name))
         return false;
-    if (changed && !discard(copy, name))
+    if (changed && !remove_stale_copy(copy, name))
         return false;
     if (changed || copy < 0 || faccessat(copy, name, F_OK, AT_SYMLINK_NOFOLLOW) != 0)
         p->bytes += (uint64_t)st->st_blocks * 512 / (st->st_nlink ? st->st_nlink : 1);
@@ -58,7 +58,7 @@ static bool scan_file(struct local_copy_pass *p, int source, int copy, const cha
 }
 
 /* Closes both descriptors. Returns false with errno. Entries that vanish meanwhile are left to rsync. */
-static bool scan(struct local_copy_pass *p, int source, int copy, unsigned depth)
+static bool scan_directory(struct local_copy_pass *p, int source, int copy, unsigned depth)
 {
     DIR *entries = source >= 0 && depth < DEPTH_MAX ? fdopendir(source) : NULL;
     bool ok = entries || (source < 0 && (errno == ENOENT || errno == ENOTDIR || errno == ELOOP));
@@ -75,11 +75,11 @@ static bool scan(struct local_copy_pass *p, int source, int copy, unsigned depth
         } else if (S_ISDIR(st.st_mode)) {
             int below = copy < 0 ? -1 : beneath_open(copy, e->d_name, DIRECTORY, BENEATH_NO_LINKS);
 
-            ok = scan(p, beneath_open(source, e->d_name, DIRECTORY, BENEATH_NO_LINKS), below,
-                      depth + 1);
+            ok = scan_directory(p, beneath_open(source, e->d_name, DIRECTORY, BENEATH_NO_LINKS),
+                                below, depth + 1);
         } else if (st.st_ctim.tv_sec >= p->since_s) {
             /* A snapshot may have a hard link to its copy. */
-            ok = discard(copy, e->d_name);
+            ok = remove_stale_copy(copy, e->d_name);
         }
     }
     int error = errno;
@@ -133,10 +133,11 @@ bool local_copy_directory(struct local_copy_pass *p, const char *path, const cha
 
     p->bytes = 0;
     if (ok)
-        ok = scan(p, source, open(copy, DIRECTORY | O_NOFOLLOW | O_CLOEXEC), /* depth= */ 0);
+        ok = scan_directory(p, source, open(copy, DIRECTORY | O_NOFOLLOW | O_CLOEXEC),
+                            /* depth= */ 0);
     if (!ok)
         backup_job_fail(job, "cannot read %s: %s", path, strerror(errno));
-    ok = ok && p->make_room(p->arg, p->bytes) && run_rsync(p, view, copy);
+    ok = ok && p->reserve(p->arg, p->bytes) && run_rsync(p, view, copy);
     if (view >= 0)
         close(view);
     else if (source >= 0)
@@ -156,11 +157,11 @@ static int64_t read_stamp(struct backup_job *job)
 }
 
 /* A copy that does not fit is removed: the service needs the space more. */
-static bool check_room(void *arg, uint64_t bytes)
+static bool check_space(void *arg, uint64_t bytes)
 {
     struct local_copy_pass *p = arg;
 
-    if (backup_job_has_room(p->job, p->job->root, bytes, "the local copy"))
+    if (backup_job_has_space(p->job, p->job->root, bytes, "the local copy"))
         return true;
     if (p->live)
         (void)backup_job_remove(p->job, backup_job_path(p->job, BACKUP_COPY));
@@ -173,7 +174,7 @@ static bool copy_all(struct local_copy_pass *p)
     const char *copy = backup_job_path(job, BACKUP_COPY);
 
     p->since_s = read_stamp(job);
-    p->make_room = check_room;
+    p->reserve = check_space;
     p->arg = p;
     if (!backup_job_mkdir(job, copy))
         return false;
@@ -207,12 +208,12 @@ static const char *identity_of(struct backup_job *job)
 bool local_copy_update(struct backup_job *job, bool strict)
 {
     const char *identity = identity_of(job);
-    const char *former =
+    const char *previous =
         strchr(arena_str(&job->mem, rundir_read(job->workspace, BACKUP_STAMP, &job->mem)), ' ');
     int64_t began_s = local_copy_stamp();
     struct local_copy_pass p = {.job = job, .live = true, .strict = strict};
 
-    if ((!former || strcmp(former, identity) != 0) &&
+    if ((!previous || strcmp(previous, identity) != 0) &&
         (!backup_job_remove(job, backup_job_path(job, BACKUP_STAMP)) ||
          !backup_job_remove(job, backup_job_path(job, BACKUP_COPY))))
         return false;

@@ -24,7 +24,7 @@ struct local_copy_pass {
     int64_t since_s;             /* files that have changed since then are copied */
     const char *const *excluded; /* as for tree_scan_excludes(), at most 4 */
     /* Called with the number of bytes about to be copied. To abort, it sets the job's error and returns false. */
-    bool (*make_room)(void *arg, uint64_t bytes);
+    bool (*reserve)(void *arg, uint64_t bytes);
     void *arg;
     /* Results: */
     bool partial;   /* a file could not be copied */

@@ -14,32 +14,32 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define LOOK_US 2000
+#define RECHECK_US 2000
 /* After this time, a thread that is still in a system call, such as fsync(), counts as stopped. A crash could have
  * interrupted that call too. */
 #define SETTLE_US (2 * KITH_SEC)
 
-enum { GUARD_TOLD, GUARD_TIMED_OUT };
+enum { GUARD_RELEASED, GUARD_TIMED_OUT };
 
 /* ---- the guard ---- */
 
 /* Children first, so that no parent sees one that is still stopped. */
 static void continue_all(const struct buf *stopped)
 {
-    struct procfs_process one;
+    struct procfs_process proc;
 
-    for (size_t at = stopped->len; at >= sizeof(one); at -= sizeof(one)) {
-        memcpy(&one, stopped->data + at - sizeof(one), sizeof(one));
-        if (procfs_start_time_any(one.pid) == one.start_time)
-            kill(one.pid, SIGCONT);
+    for (size_t at = stopped->len; at >= sizeof(proc); at -= sizeof(proc)) {
+        memcpy(&proc, stopped->data + at - sizeof(proc), sizeof(proc));
+        if (procfs_start_time_any(proc.pid) == proc.start_time)
+            kill(proc.pid, SIGCONT);
     }
 }
 
 /* The guard sends SIGSTOP itself, so that none can arrive after it has resumed the processes. */
-static int guard(int from, kith_time until_us)
+static int run_guard(int from, kith_time until_us)
 {
     struct buf stopped = {0};
-    struct procfs_process one;
+    struct procfs_process proc;
     sigset_t all;
 
     sigfillset(&all);
@@ -49,13 +49,13 @@ static int guard(int from, kith_time until_us)
         if (poll(&(struct pollfd){.fd = from, .events = POLLIN}, 1, (int)(left_us / KITH_MS) + 1) <=
             0)
             continue;
-        if (recv(from, &one, sizeof(one), 0) != sizeof(one)) {
+        if (recv(from, &proc, sizeof(proc), 0) != sizeof(proc)) {
             continue_all(&stopped);
-            return GUARD_TOLD;
+            return GUARD_RELEASED;
         }
-        buf_append(&stopped, &one, sizeof(one));
-        if (procfs_start_time_any(one.pid) == one.start_time)
-            kill(one.pid, SIGSTOP);
+        buf_append(&stopped, &proc, sizeof(proc));
+        if (procfs_start_time_any(proc.pid) == proc.start_time)
+            kill(proc.pid, SIGSTOP);
     }
     continue_all(&stopped);
     return GUARD_TIMED_OUT;
@@ -63,12 +63,12 @@ static int guard(int from, kith_time until_us)
 
 /* ---- stopping ---- */
 
-static bool is_among(const struct buf *known, const struct procfs_process *one)
+static bool is_among(const struct buf *known, const struct procfs_process *proc)
 {
     const struct procfs_process *all = (const void *)known->data;
 
     for (size_t i = 0; i < known->len / sizeof(*all); i++) {
-        if (all[i].pid == one->pid && all[i].start_time == one->start_time)
+        if (all[i].pid == proc->pid && all[i].start_time == proc->start_time)
             return true;
     }
     return false;
@@ -78,21 +78,22 @@ static bool is_among(const struct buf *known, const struct procfs_process *one)
  * thread can still run. */
 static bool stop_instance(struct pausing *p, const struct run_state *state)
 {
-    bool patient = clock_now_us() < p->began_us + SETTLE_US, stopped = true;
+    bool settling = clock_now_us() < p->began_us + SETTLE_US, stopped = true;
     struct procfs_process *all = NULL;
     size_t count = procfs_start_time((pid_t)state->runner_pid) == state->runner_start
                        ? procfs_descendants((pid_t)state->runner_pid, &all)
                        : 0;
 
     for (size_t i = 0; i < count; i++) {
-        enum procfs_motion motion = procfs_motion_of(all[i].pid);
+        enum procfs_run_state motion = procfs_run_state_of(all[i].pid);
 
-        if (motion != PROCFS_STOPPED && !is_among(&p->told, &all[i])) {
-            buf_append(&p->told, &all[i], sizeof(all[i]));
+        if (motion != PROCFS_STOPPED && !is_among(&p->targets, &all[i])) {
+            buf_append(&p->targets, &all[i], sizeof(all[i]));
             (void)send(p->to_guard, &all[i], sizeof(all[i]), MSG_NOSIGNAL);
             stopped = false;
         }
-        stopped = stopped && (motion == PROCFS_STOPPED || (motion == PROCFS_IN_KERNEL && !patient));
+        stopped =
+            stopped && (motion == PROCFS_STOPPED || (motion == PROCFS_IN_KERNEL && !settling));
     }
     mem_free(all);
     return stopped;
@@ -118,7 +119,7 @@ static bool stop_all(struct pausing *p, struct backup_job *job)
             stopped = stop_instance(p, &states[i]) && stopped;
         quiet = stopped ? quiet + 1 : 0;
         if (!stopped)
-            usleep(LOOK_US);
+            usleep(RECHECK_US);
     }
     return quiet == 2 || backup_job_fail(job, "the service's processes did not stop");
 }
@@ -135,7 +136,7 @@ bool pausing_begin(struct pausing *ret, struct backup_job *job)
         return backup_job_fail(job, "cannot start a process: %s", strerror(errno));
     if (ret->guard == 0) {
         close(pair[0]);
-        _exit(guard(pair[1], ret->began_us + job->order.pause_ms * KITH_MS));
+        _exit(run_guard(pair[1], ret->began_us + job->order.pause_ms * KITH_MS));
     }
     close(pair[1]);
     ret->to_guard = pair[0];
@@ -152,9 +153,9 @@ bool pausing_end(struct pausing *p, struct backup_job *job)
     waitpid(p->guard, &status, 0);
     job->result.paused_ms = (uint32_t)((clock_now_us() - p->began_us) / KITH_MS) + 1;
     if (!WIFEXITED(status)) /* the guard was killed, so the processes are still stopped */
-        continue_all(&p->told);
-    buf_deinit(&p->told);
-    if (!WIFEXITED(status) || WEXITSTATUS(status) == GUARD_TOLD)
+        continue_all(&p->targets);
+    buf_deinit(&p->targets);
+    if (!WIFEXITED(status) || WEXITSTATUS(status) == GUARD_RELEASED)
         return true;
     return backup_job_fail(
         job,

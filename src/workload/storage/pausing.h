@@ -14,7 +14,7 @@ struct pausing {
     pid_t guard;
     int to_guard;
     kith_time began_us;
-    struct buf told; /* array of struct procfs_process, as sent to the guard */
+    struct buf targets; /* array of struct procfs_process, as sent to the guard */
 };
 
 /* Always call pausing_end() afterwards, even on failure. */

@@ -26,7 +26,7 @@
 #define BALANCE_BYTES       (UINT64_C(384) << 20) /* unallocated; a balance without space can abort */
 #define DIRECTORY           (O_RDONLY | O_DIRECTORY | O_CLOEXEC)
 
-static bool fail(struct pool *p, const char *verb, const char *path)
+static bool fail_pool(struct pool *p, const char *verb, const char *path)
 {
     return backup_job_fail(p->job, "cannot %s %s: %s", verb, path, strerror(errno));
 }
@@ -40,35 +40,35 @@ static bool is_btrfs(const char *path)
 
 static bool is_mounted(const struct pool *p)
 {
-    struct stat root, above;
+    struct stat root, parent;
 
-    return stat(p->root, &root) == 0 && stat(p->above, &above) == 0 &&
-           root.st_dev != above.st_dev && is_btrfs(p->root);
+    return stat(p->root, &root) == 0 && stat(p->parent_dir, &parent) == 0 &&
+           root.st_dev != parent.st_dev && is_btrfs(p->root);
 }
 
-static void locate(struct pool *p, struct backup_job *job)
+static void init_pool_paths(struct pool *p, struct backup_job *job)
 {
-    *p = (struct pool){.job = job, .above = arena_printf(&job->mem, "%s/data", job->data)};
-    p->root = arena_printf(&job->mem, "%s/" POOL_DIRECTORY, p->above);
-    p->image = arena_printf(&job->mem, "%s/" POOL_IMAGE, p->above);
+    *p = (struct pool){.job = job, .parent_dir = arena_printf(&job->mem, "%s/data", job->data)};
+    p->root = arena_printf(&job->mem, "%s/" POOL_DIRECTORY, p->parent_dir);
+    p->image = arena_printf(&job->mem, "%s/" POOL_IMAGE, p->parent_dir);
 }
 
 bool pool_exists(struct backup_job *job)
 {
     struct pool p;
 
-    locate(&p, job);
+    init_pool_paths(&p, job);
     return access(p.image, F_OK) == 0 || is_btrfs(p.root) || pool_plain_read(&p);
 }
 
 /* Serializes mounts and resizes. Returns a descriptor that the caller closes, or -1. */
 static int lock_image(struct pool *p)
 {
-    int fd = open(p->above, DIRECTORY);
+    int fd = open(p->parent_dir, DIRECTORY);
 
     if (fd >= 0 && flock(fd, LOCK_EX) == 0)
         return fd;
-    fail(p, "lock", p->above);
+    fail_pool(p, "lock", p->parent_dir);
     if (fd >= 0)
         close(fd);
     return -1;
@@ -76,11 +76,11 @@ static int lock_image(struct pool *p)
 
 /* ---- creating and mounting ---- */
 
-static bool allocate(struct pool *p, const char *path, uint64_t bytes)
+static bool allocate_file(struct pool *p, const char *path, uint64_t bytes)
 {
     int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     bool ok = (fd >= 0 && fallocate(fd, 0, 0, (off_t)bytes) == 0 && fsync(fd) == 0) ||
-              fail(p, "allocate", path);
+              fail_pool(p, "allocate", path);
 
     if (fd >= 0)
         close(fd);
@@ -96,22 +96,22 @@ static bool create_image(struct pool *p)
                                                        NULL}};
 
     (void)unlink(draft);
-    bool ok = backup_job_has_room(job, p->above, FIRST_BYTES, "the pool") &&
-              allocate(p, draft, FIRST_BYTES);
+    bool ok = backup_job_has_space(job, p->parent_dir, FIRST_BYTES, "the pool") &&
+              allocate_file(p, draft, FIRST_BYTES);
 
     if (ok && subprocess_run(&mkfs, &job->mem) != 0)
         ok =
             backup_job_fail(job, "cannot create the pool: %s", subprocess_reason(&mkfs, &job->mem));
-    ok = ok && allocate(p, draft, FIRST_BYTES);
+    ok = ok && allocate_file(p, draft, FIRST_BYTES);
     if (ok && (errno = -file_replace(draft, p->image)) != 0)
-        ok = fail(p, "create", p->image);
+        ok = fail_pool(p, "create", p->image);
     (void)unlink(draft);
     return ok;
 }
 
 /* Uses --nooverlap, because another mount namespace may still have the image mounted, and two loop devices would
  * corrupt it. Retries without direct I/O, which some file systems lack. Returns the device, or NULL. */
-static const char *attach(struct pool *p)
+static const char *attach_loop_device(struct pool *p)
 {
     struct arena *mem = &p->job->mem;
     const char *argv[] = {
@@ -134,7 +134,7 @@ static const char *attach(struct pool *p)
 
 static bool mount_image(struct pool *p)
 {
-    const char *device = attach(p);
+    const char *device = attach_loop_device(p);
 
     if (!device)
         return false;
@@ -160,7 +160,7 @@ static bool is_absent(const char *path)
     return lstat(path, &st) != 0 && errno == ENOENT;
 }
 
-static bool provide_btrfs(struct pool *p)
+static bool ensure_btrfs(struct pool *p)
 {
     if (geteuid() != 0)
         return backup_job_fail(p->job, "%s is a btrfs pool, which needs kithd to run as root",
@@ -168,7 +168,7 @@ static bool provide_btrfs(struct pool *p)
     bool is_new = mkdir(p->root, 0700) == 0;
 
     if (!is_new && errno != EEXIST)
-        return fail(p, "create", p->root);
+        return fail_pool(p, "create", p->root);
     if (access(p->image, F_OK) != 0 && is_btrfs(p->root)) {
         p->image = NULL;
         return true;
@@ -180,39 +180,41 @@ static bool provide_btrfs(struct pool *p)
             (void)rmdir(p->root);
         return false;
     }
-    return mount_image(p) && (chmod(p->root, POOL_PASSAGE) == 0 || fail(p, "protect", p->root));
+    return mount_image(p) &&
+           (chmod(p->root, POOL_TRAVERSE_MODE) == 0 || fail_pool(p, "protect", p->root));
 }
 
-static bool provide(struct pool *p, bool create)
+static bool ensure_pool(struct pool *p, bool create)
 {
     if (!create && !pool_exists(p->job))
         return backup_job_fail(p->job, "the pool %s is missing", p->image);
     if (!is_absent(p->image))
-        return provide_btrfs(p);
-    const char *reason = is_absent(p->root) ? pool_plain_reason(p, is_btrfs(p->above)) : NULL;
+        return ensure_btrfs(p);
+    const char *reason = is_absent(p->root) ? pool_plain_reason(p, is_btrfs(p->parent_dir)) : NULL;
 
     if (reason && !pool_plain_create(p, reason))
         return false;
     p->fallback = pool_plain_read(p);
     if (!p->fallback)
-        return provide_btrfs(p);
+        return ensure_btrfs(p);
     p->image = NULL;
     return true;
 }
 
 bool pool_open(struct pool *p, struct backup_job *job, bool create)
 {
-    locate(p, job);
-    if (mkdir(p->above, 0711) == 0) /* services must be able to traverse it, whatever the umask */
-        chmod(p->above, 0711);
+    init_pool_paths(p, job);
+    if (mkdir(p->parent_dir, 0711) ==
+        0) /* services must be able to traverse it, whatever the umask */
+        chmod(p->parent_dir, 0711);
 
     const char *path = arena_printf(&job->mem, "%s.lock", p->root);
 
     p->users = open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
     if (p->users < 0 || flock(p->users, LOCK_SH) != 0)
-        return fail(p, "lock", path);
+        return fail_pool(p, "lock", path);
     int lock = lock_image(p);
-    bool ok = lock >= 0 && provide(p, create);
+    bool ok = lock >= 0 && ensure_pool(p, create);
 
     if (lock >= 0)
         close(lock);
@@ -234,14 +236,14 @@ bool pool_remove_if_empty(struct pool *p)
     }
     /* MNT_DETACH, because this process still holds the lock of the set that it has deleted. */
     if (p->image && (umount2(p->root, MNT_DETACH) != 0 || unlink(p->image) != 0))
-        return fail(p, "delete", p->image);
+        return fail_pool(p, "delete", p->image);
     (void)rmdir(p->root);
     return true;
 }
 
 /* ---- growing ---- */
 
-static bool resize(struct pool *p)
+static bool resize_filesystem(struct pool *p)
 {
     struct btrfs_ioctl_dev_info_args device = {.devid = 1};
     struct btrfs_ioctl_vol_args size = {.name = "max"};
@@ -251,7 +253,7 @@ static bool resize(struct pool *p)
         loop = open((const char *)device.path, O_RDWR | O_CLOEXEC);
     bool ok = (loop >= 0 && ioctl(loop, LOOP_SET_CAPACITY) == 0 &&
                ioctl(root, BTRFS_IOC_RESIZE, &size) == 0) ||
-              fail(p, "enlarge", p->root);
+              fail_pool(p, "enlarge", p->root);
 
     if (loop >= 0)
         close(loop);
@@ -261,17 +263,19 @@ static bool resize(struct pool *p)
 }
 
 /* Aims for twice the headroom if the disk allows, so that the pool grows less often. */
-static bool grow(struct pool *p, const struct stat *image, uint64_t lacking, uint64_t headroom)
+static bool grow_image(struct pool *p, const struct stat *image, uint64_t lacking,
+                       uint64_t headroom)
 {
     uint64_t size = (uint64_t)image->st_size, more = lacking + headroom;
-    uint64_t room = backup_job_room(p->above);
+    uint64_t available = backup_job_free_bytes(p->parent_dir);
 
     more = (more + STEP_BYTES - 1) / STEP_BYTES * STEP_BYTES;
-    if (more > room)
-        more = room / STEP_BYTES * STEP_BYTES;
-    if (more && !(allocate(p, p->image, size + more) && resize(p)))
+    if (more > available)
+        more = available / STEP_BYTES * STEP_BYTES;
+    if (more && !(allocate_file(p, p->image, size + more) && resize_filesystem(p)))
         return false;
-    return more >= lacking || backup_job_has_room(p->job, p->above, lacking - more, "the pool");
+    return more >= lacking ||
+           backup_job_has_space(p->job, p->parent_dir, lacking - more, "the pool");
 }
 
 /* mkfs.btrfs leaves one chunk of 8 MiB for metadata, and the kernel adds another only when that is full. Large extents
@@ -299,18 +303,18 @@ static bool reserve_in_image(struct pool *p, uint64_t bytes)
     struct stat image;
 
     if (stat(p->image, &image) != 0 || !pool_layout_measure(p->root, &space))
-        return fail(p, "measure", p->image);
+        return fail_pool(p, "measure", p->image);
     /* fstrim punches holes into the image, whatever the mount options are. */
     if ((uint64_t)image.st_blocks * 512 < (uint64_t)image.st_size &&
-        !allocate(p, p->image, (uint64_t)image.st_size))
+        !allocate_file(p, p->image, (uint64_t)image.st_size))
         return false;
     /* A crash may have come between the growth of the image and that of the file system. */
     if (space.size + STEP_BYTES <= (uint64_t)image.st_size &&
-        !(resize(p) && pool_layout_measure(p->root, &space)))
+        !(resize_filesystem(p) && pool_layout_measure(p->root, &space)))
         return false;
     uint64_t wanted = bytes + space.headroom;
 
-    return space.left >= wanted || grow(p, &image, wanted - space.left, space.headroom);
+    return space.left >= wanted || grow_image(p, &image, wanted - space.left, space.headroom);
 }
 
 bool pool_reserve(struct pool *p, uint64_t bytes, const char **ret_warning)
@@ -318,7 +322,7 @@ bool pool_reserve(struct pool *p, uint64_t bytes, const char **ret_warning)
     struct pool_space space;
 
     if (!p->image)
-        return !bytes || backup_job_has_room(p->job, p->root, bytes, "the pool");
+        return !bytes || backup_job_has_space(p->job, p->root, bytes, "the pool");
     int lock = lock_image(p);
     bool ok = lock >= 0 && reserve_in_image(p, bytes);
 
@@ -337,7 +341,7 @@ bool pool_reserve(struct pool *p, uint64_t bytes, const char **ret_warning)
 /* ---- subvolumes ---- */
 
 /* Opens the parent directory of a path, and copies the last component to `name`. Returns -1 with errno. */
-static int split(struct pool *p, const char *path, char *name, size_t size)
+static int open_parent(struct pool *p, const char *path, char *name, size_t size)
 {
     const char *slash = strrchr(path, '/');
 
@@ -346,10 +350,10 @@ static int split(struct pool *p, const char *path, char *name, size_t size)
 }
 
 /* Closes the descriptor. */
-static bool call(struct pool *p, int fd, unsigned long request, void *args, const char *verb,
-                 const char *path)
+static bool ioctl_and_close(struct pool *p, int fd, unsigned long request, void *args,
+                            const char *verb, const char *path)
 {
-    bool ok = (fd >= 0 && ioctl(fd, request, args) == 0) || fail(p, verb, path);
+    bool ok = (fd >= 0 && ioctl(fd, request, args) == 0) || fail_pool(p, verb, path);
 
     if (fd >= 0)
         close(fd);
@@ -361,9 +365,9 @@ bool pool_subvolume_create(struct pool *p, const char *path)
     struct btrfs_ioctl_vol_args args = {0};
 
     if (p->fallback)
-        return mkdir(path, 0755) == 0 || fail(p, "create", path);
-    return call(p, split(p, path, args.name, sizeof(args.name)), BTRFS_IOC_SUBVOL_CREATE, &args,
-                "create", path);
+        return mkdir(path, 0755) == 0 || fail_pool(p, "create", path);
+    return ioctl_and_close(p, open_parent(p, path, args.name, sizeof(args.name)),
+                           BTRFS_IOC_SUBVOL_CREATE, &args, "create", path);
 }
 
 bool pool_subvolume_snapshot(struct pool *p, const char *from, const char *path, bool read_only)
@@ -375,9 +379,9 @@ bool pool_subvolume_snapshot(struct pool *p, const char *from, const char *path,
                                            .flags = read_only ? BTRFS_SUBVOL_RDONLY : 0};
 
     if (source < 0)
-        return fail(p, "open", from);
-    bool ok = call(p, split(p, path, args.name, sizeof(args.name)), BTRFS_IOC_SNAP_CREATE_V2, &args,
-                   "take a snapshot of", from);
+        return fail_pool(p, "open", from);
+    bool ok = ioctl_and_close(p, open_parent(p, path, args.name, sizeof(args.name)),
+                              BTRFS_IOC_SNAP_CREATE_V2, &args, "take a snapshot of", from);
 
     close(source);
     return ok;
@@ -387,8 +391,8 @@ bool pool_subvolume_seal(struct pool *p, const char *path)
 {
     uint64_t flags = BTRFS_SUBVOL_RDONLY;
 
-    return p->fallback ||
-           call(p, open(path, DIRECTORY), BTRFS_IOC_SUBVOL_SETFLAGS, &flags, "protect", path);
+    return p->fallback || ioctl_and_close(p, open(path, DIRECTORY), BTRFS_IOC_SUBVOL_SETFLAGS,
+                                          &flags, "protect", path);
 }
 
 bool pool_subvolume_delete(struct pool *p, const char *path)
@@ -402,8 +406,8 @@ bool pool_subvolume_delete(struct pool *p, const char *path)
               backup_job_fail(p->job, "cannot delete %s: it is being read", path);
 
     ok = ok && (p->fallback ? pool_plain_delete(p, path)
-                            : call(p, split(p, path, args.name, sizeof(args.name)),
-                                   BTRFS_IOC_SNAP_DESTROY, &args, "delete", path));
+                            : ioctl_and_close(p, open_parent(p, path, args.name, sizeof(args.name)),
+                                              BTRFS_IOC_SNAP_DESTROY, &args, "delete", path));
     if (lock >= 0)
         close(lock);
     return ok;
@@ -420,7 +424,7 @@ bool pool_subvolume_send(struct pool *p, const char *path, const char *parent, i
         return backup_job_fail(p->job, "%s is not a snapshot", parent);
     struct btrfs_ioctl_send_args args = {.send_fd = out, .parent_root = info.treeid};
 
-    return call(p, open(path, DIRECTORY), BTRFS_IOC_SEND, &args, "send", path);
+    return ioctl_and_close(p, open(path, DIRECTORY), BTRFS_IOC_SEND, &args, "send", path);
 }
 
 bool pool_subvolume_hold(const char *path)

@@ -17,7 +17,7 @@
 
 struct pool {
     struct backup_job *job;
-    const char *above; /* DATA/data */
+    const char *parent_dir; /* DATA/data */
     const char *root;
     const char *image;    /* NULL: the pool is a directory of the host's own file system */
     const char *fallback; /* why it is a plain pool; NULL: it is btrfs */

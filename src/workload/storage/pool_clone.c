@@ -10,30 +10,31 @@
 #include <string.h>
 #include <unistd.h>
 
-static bool run(struct backup_job *job, struct subprocess *p)
+static bool run_copy_tool(struct backup_job *job, struct subprocess *p)
 {
     return subprocess_run(p, &job->mem) == 0 ||
            backup_job_fail(job, "cannot copy the snapshot: %s", subprocess_reason(p, &job->mem));
 }
 
-static bool has_room(struct pool_set *s, const char *source)
+static bool has_space_for(struct pool_set *s, const char *source)
 {
     struct subprocess du = {.argv = (const char *[]){"du", "-s", "-B1", "--", source, NULL}};
 
-    return run(s->job, &du) &&
-           backup_job_has_room(s->job, s->pool.above,
-                               strtoull(arena_str(&s->job->mem, du.output), NULL, 10), "the clone");
+    return run_copy_tool(s->job, &du) &&
+           backup_job_has_space(s->job, s->pool.parent_dir,
+                                strtoull(arena_str(&s->job->mem, du.output), NULL, 10),
+                                "the clone");
 }
 
 /* A copy that has failed is removed: the services need the space more. */
-static bool copy(struct backup_job *job, const char *source, const char *target)
+static bool copy_tree(struct backup_job *job, const char *source, const char *target)
 {
     struct subprocess cp = {.argv = (const char *[]){"cp", "--archive", "--reflink=auto", "-T",
                                                      "--", source, target, NULL}};
 
     if (!backup_job_remove(job, target))
         return false;
-    if (run(job, &cp))
+    if (run_copy_tool(job, &cp))
         return backup_job_sync(job, target);
     (void)backup_job_remove(job, target);
     return false;
@@ -47,10 +48,10 @@ static bool copy_into_set(struct pool_set *s, const char *source, const char *dr
     const char *target = pool_set_target(s, &s->order->volume);
 
     pool_layout_unlink(draft);
-    return (s->pool.fallback ? has_room(s, source) : pool_set_reserve(s, 0)) &&
+    return (s->pool.fallback ? has_space_for(s, source) : pool_set_reserve(s, 0)) &&
            backup_job_mkdir(job, s->directory) &&
            (access(live, F_OK) == 0 || pool_subvolume_create(&s->pool, live)) &&
-           copy(job, source, arena_printf(&job->mem, "%s/%s", s->pool.root, target)) &&
+           copy_tree(job, source, arena_printf(&job->mem, "%s/%s", s->pool.root, target)) &&
            (symlink(arena_printf(&job->mem, POOL_LINK_PREFIX "%s", target), draft) == 0 ||
             backup_job_fail(job, "cannot create %s: %s", draft, strerror(errno)));
 }
@@ -65,8 +66,8 @@ bool pool_clone_run(struct backup_job *job)
 
     if (!pool_open(&s.pool, job, /* create= */ false))
         return false;
-    const char *place = pool_set_place(&s, &to.volume, /* suffix= */ NULL);
-    const char *draft = pool_set_place(&s, &to.volume, POOL_INCOMING);
+    const char *path = pool_set_volume_path(&s, &to.volume, /* suffix= */ NULL);
+    const char *draft = pool_set_volume_path(&s, &to.volume, POOL_INCOMING);
     const char *snapshot =
         arena_printf(&job->mem, "%s/%s/saved/%s", s.pool.root, ulid_text(&order->origin.set).s,
                      ulid_text(&order->origin.snapshot).s);
@@ -74,13 +75,13 @@ bool pool_clone_run(struct backup_job *job)
         arena_printf(&job->mem, "%s/%s", snapshot, ulid_text(&order->origin.volume).s);
 
     s.directory = arena_printf(&job->mem, "%s/%s", s.pool.root, ulid_text(&to.set).s);
-    if (access(place, F_OK) == 0)
+    if (access(path, F_OK) == 0)
         return true;
     if (!pool_subvolume_hold(snapshot))
         return backup_job_fail(job, "%s is missing", snapshot);
-    if (ulid_is_zero(&to.set) ? !has_room(&s, source) || !copy(job, source, draft)
+    if (ulid_is_zero(&to.set) ? !has_space_for(&s, source) || !copy_tree(job, source, draft)
                               : !copy_into_set(&s, source, draft))
         return false;
     buf_reset(&job->why);
-    return lineage_settle(draft, place, &to.volume, &found, &job->why) == 0;
+    return lineage_install(draft, path, &to.volume, &found, &job->why) == 0;
 }

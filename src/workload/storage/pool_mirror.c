@@ -17,7 +17,7 @@
 #define SLOW_PASS_US (2 * KITH_SEC) /* after a slower pass much may have changed, so run another */
 
 /* Other tasks write these without the lock of the set. */
-static const char *const working_files[] = {".*" POOL_INCOMING, ".*" POOL_FORMER, NULL};
+static const char *const working_files[] = {".*" POOL_INCOMING, ".*" POOL_RETIRED, NULL};
 
 struct mirror {
     struct backup_job *job;
@@ -72,19 +72,19 @@ static bool is_current(const struct mirror *m)
 
 /* ---- passes ---- */
 
-static bool has_room(void *arg, uint64_t bytes)
+static bool check_space(void *arg, uint64_t bytes)
 {
     const struct mirror *m = arg;
 
-    return !bytes || backup_job_has_room(m->job, m->directory, bytes, "the snapshot");
+    return !bytes || backup_job_has_space(m->job, m->directory, bytes, "the snapshot");
 }
 
-static bool copy(struct mirror *m, struct local_copy_pass *pass)
+static bool run_copy_pass(struct mirror *m, struct local_copy_pass *pass)
 {
     pass->job = m->job;
     pass->since_s = m->since_s;
     pass->excluded = working_files;
-    pass->make_room = has_room;
+    pass->reserve = check_space;
     pass->arg = m;
     return local_copy_directory(pass, m->live, arena_printf(&m->job->mem, "%s/d", m->directory));
 }
@@ -94,7 +94,7 @@ static bool copy_live(struct mirror *m)
     struct local_copy_pass pass = {.live = true};
     int64_t offset_us = clock_offset_us(), began_s = local_copy_stamp();
 
-    if (!copy(m, &pass))
+    if (!run_copy_pass(m, &pass))
         return false;
     if (pass.partial)
         return true;
@@ -107,7 +107,7 @@ static bool copy_at_rest(struct mirror *m)
 {
     kith_time began_us = clock_wall_us();
 
-    if (!copy(m, &(struct local_copy_pass){.strict = true}))
+    if (!run_copy_pass(m, &(struct local_copy_pass){.strict = true}))
         return false;
     return !tree_scan_changed(m->live, working_files, began_us, clock_wall_us() + KITH_SEC) ||
            backup_job_fail(m->job, "a process outside of its services has written to the volume "

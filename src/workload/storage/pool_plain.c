@@ -104,7 +104,7 @@ const char *pool_plain_read(struct pool *p)
 /* ---- trees ---- */
 
 /* Returns the path of `name` in the set that contains `path`. */
-static const char *in_set(struct pool *p, const char *path, const char *name)
+static const char *path_in_set(struct pool *p, const char *path, const char *name)
 {
     return arena_printf(&p->job->mem, "%.*s/%s", (int)(strlen(p->root) + 1 + ULID_TEXT_LEN), path,
                         name);
@@ -112,24 +112,25 @@ static const char *in_set(struct pool *p, const char *path, const char *name)
 
 static bool discard_draft(struct pool *p, const char *path)
 {
-    return backup_job_remove(p->job, in_set(p, path, POOL_PLAIN_DRAFT));
+    return backup_job_remove(p->job, path_in_set(p, path, POOL_PLAIN_DRAFT));
 }
 
 /* Returns an unused path in a directory that the services' users cannot enter, or NULL on failure. */
 static const char *open_draft(struct pool *p, const char *path)
 {
-    return discard_draft(p, path) && backup_job_mkdir(p->job, in_set(p, path, POOL_PLAIN_DRAFT))
-               ? in_set(p, path, POOL_PLAIN_DRAFT "/d")
+    return discard_draft(p, path) &&
+                   backup_job_mkdir(p->job, path_in_set(p, path, POOL_PLAIN_DRAFT))
+               ? path_in_set(p, path, POOL_PLAIN_DRAFT "/d")
                : NULL;
 }
 
 /* `option` is passed to cp. A failed copy is removed, because the services need the space more. */
-static bool copy(struct pool *p, const char *how, const char *from, const char *path)
+static bool copy_tree(struct pool *p, const char *option, const char *from, const char *path)
 {
     struct backup_job *job = p->job;
     const char *draft = open_draft(p, path);
     struct subprocess cp = {
-        .argv = (const char *[]){"cp", "--archive", how, "-T", "--", from, draft, NULL}};
+        .argv = (const char *[]){"cp", "--archive", option, "-T", "--", from, draft, NULL}};
 
     if (!draft)
         return false;
@@ -142,27 +143,27 @@ static bool copy(struct pool *p, const char *how, const char *from, const char *
         return false;
     if ((errno = -file_replace(draft, path)) != 0)
         return backup_job_fail(job, "cannot create %s: %s", path, strerror(errno));
-    (void)rmdir(in_set(p, path, POOL_PLAIN_DRAFT));
+    (void)rmdir(path_in_set(p, path, POOL_PLAIN_DRAFT));
     return true;
 }
 
 bool pool_plain_link(struct pool *p, const char *from, const char *path)
 {
-    return copy(p, "--link", from, path);
+    return copy_tree(p, "--link", from, path);
 }
 
 bool pool_plain_snapshot(struct pool *p, const char *from, const char *path, bool read_only)
 {
     struct backup_job *job = p->job;
-    const char *mirror = in_set(p, path, POOL_PLAIN_MIRROR);
+    const char *mirror = path_in_set(p, path, POOL_PLAIN_MIRROR);
 
     if (read_only)
         return pool_mirror_update(p, from, mirror) &&
                pool_plain_link(p, arena_printf(&job->mem, "%s/d", mirror), path);
     uint64_t bytes = tree_scan_compare(job, from, /* old= */ NULL, /* settled_s= */ 0).bytes;
 
-    return discard_draft(p, path) && backup_job_has_room(job, p->root, bytes, "the volume") &&
-           copy(p, "--reflink=auto", from, path);
+    return discard_draft(p, path) && backup_job_has_space(job, p->root, bytes, "the volume") &&
+           copy_tree(p, "--reflink=auto", from, path);
 }
 
 /* The rename reaches the disk first, so that a power loss leaves no part of the tree under its name. */

@@ -32,7 +32,8 @@ struct header {
 
 /* ---- the sender ---- */
 
-static struct header describe(struct pool_set *s, const char *snapshot, const struct ulid *parent)
+static struct header build_header(struct pool_set *s, const char *snapshot,
+                                  const struct ulid *parent)
 {
     const char *old = ulid_is_zero(parent) ? NULL : pool_set_snapshot(s, parent);
     struct btrfs_ioctl_get_subvol_info_args info;
@@ -54,7 +55,7 @@ bool pool_rsync_send(struct pool_set *s, const struct ulid *parent)
 {
     struct arena *mem = &s->job->mem;
     const char *snapshot = pool_set_snapshot(s, &s->order->snapshot.id);
-    struct header h = describe(s, snapshot, parent);
+    struct header h = build_header(s, snapshot, parent);
     /* The server command that run_client()'s rsync would start through a remote shell. The letters after the dot are
      * features of rsync 3.2. */
     struct subprocess rsync = {
@@ -74,7 +75,7 @@ bool pool_rsync_send(struct pool_set *s, const struct ulid *parent)
 
 /* ---- the receiver ---- */
 
-static bool parse(struct header *ret, const char *line)
+static bool parse_header(struct header *ret, const char *line)
 {
     char *rest = NULL;
 
@@ -149,7 +150,8 @@ static bool run_client(struct pool_set *s, const struct header *h, const char *b
 }
 
 /* On btrfs rsync changes a snapshot of the basis. In a plain pool it links to the basis's files itself. */
-static bool prepare(struct pool_set *s, const struct header *h, const char *basis, const char *path)
+static bool prepare_target(struct pool_set *s, const struct header *h, const char *basis,
+                           const char *path)
 {
     if (basis && !s->pool.fallback)
         return pool_subvolume_snapshot(&s->pool, basis, path, /* read_only= */ false);
@@ -159,7 +161,7 @@ static bool prepare(struct pool_set *s, const struct header *h, const char *basi
 }
 
 /* Under root, services run as other users than an unprivileged sender, who must not own a generation here either. */
-static bool accepts(struct backup_job *job, enum owners owners)
+static bool check_owners(struct backup_job *job, enum owners owners)
 {
     if (geteuid() == 0)
         return owners == OWNERS_ANY ||
@@ -175,13 +177,13 @@ bool pool_rsync_receive(struct pool_set *s, const char *header)
     const char *path = pool_set_path(s, "incoming/d");
     struct header h;
 
-    if (!parse(&h, header) || (h.method != METHOD_CHECKSUMS && ulid_is_zero(&h.parent)))
+    if (!parse_header(&h, header) || (h.method != METHOD_CHECKSUMS && ulid_is_zero(&h.parent)))
         return backup_job_fail(s->job, "the volume's host has sent no snapshot");
-    if (!accepts(s->job, h.owners))
+    if (!check_owners(s->job, h.owners))
         return false;
     const char *basis = choose_basis(s, &h);
 
-    return pool_set_reserve(s, h.bytes) && prepare(s, &h, basis, path) &&
+    return pool_set_reserve(s, h.bytes) && prepare_target(s, &h, basis, path) &&
            (h.method == METHOD_SAME || run_client(s, &h, basis)) &&
            pool_subvolume_seal(&s->pool, path);
 }

@@ -40,7 +40,7 @@ char *pool_set_snapshot(struct pool_set *s, const struct ulid *id)
     return pool_set_path(s, "snap/%s/d", ulid_text(id).s);
 }
 
-static void warn(struct pool_set *s, const char *text)
+static void set_warning(struct pool_set *s, const char *text)
 {
     s->result.warning = wire_text_make(&s->job->mem, bytes_str(text), POOL_RESULT_WARNING_MAX);
 }
@@ -51,7 +51,7 @@ bool pool_set_reserve(struct pool_set *s, uint64_t bytes)
     bool ok = pool_reserve(&s->pool, bytes, &warning);
 
     if (warning)
-        warn(s, warning);
+        set_warning(s, warning);
     return ok;
 }
 
@@ -62,7 +62,7 @@ bool pool_set_lock(struct pool_set *s, bool create)
     return backup_job_mkdir(s->job, s->directory) && backup_job_lock(s->job, s->directory);
 }
 
-char *pool_set_place(struct pool_set *s, const struct ulid *volume, const char *suffix)
+char *pool_set_volume_path(struct pool_set *s, const struct ulid *volume, const char *suffix)
 {
     struct bytes directory = {0};
 
@@ -70,11 +70,11 @@ char *pool_set_place(struct pool_set *s, const struct ulid *volume, const char *
         if (ulid_equal(&s->order->directories[k].volume, volume))
             directory = s->order->directories[k].name;
     }
-    char *place = storage_volume_path(&s->job->mem, s->job->data, volume, directory);
+    char *path = storage_volume_path(&s->job->mem, s->job->data, volume, directory);
 
     if (!suffix)
-        return place;
-    return arena_printf(&s->job->mem, "%.*s/.%s%s", (int)(strrchr(place, '/') - place), place,
+        return path;
+    return arena_printf(&s->job->mem, "%.*s/.%s%s", (int)(strrchr(path, '/') - path), path,
                         ulid_text(volume).s, suffix);
 }
 
@@ -84,7 +84,7 @@ char *pool_set_target(struct pool_set *s, const struct ulid *volume)
                         ulid_text(&s->order->generation).s, ulid_text(volume).s);
 }
 
-static bool leads_here(struct pool_set *s, const char *link)
+static bool points_into_set(struct pool_set *s, const char *link)
 {
     const char *target = pool_layout_target(link, &s->job->mem);
 
@@ -93,7 +93,7 @@ static bool leads_here(struct pool_set *s, const char *link)
 
 void pool_set_vacate(struct pool_set *s, const char *directory)
 {
-    if (!leads_here(s, directory))
+    if (!points_into_set(s, directory))
         return;
     lineage_forget(directory);
     (void)unlink(directory);
@@ -101,27 +101,28 @@ void pool_set_vacate(struct pool_set *s, const char *directory)
 
 void pool_set_unlink(struct pool_set *s)
 {
-    struct backup_entries links =
-        backup_job_list(s->job, arena_printf(&s->job->mem, "%s/" VOLUMES_SERVICE, s->pool.above));
+    struct backup_entries links = backup_job_list(
+        s->job, arena_printf(&s->job->mem, "%s/" VOLUMES_SERVICE, s->pool.parent_dir));
 
     for (size_t i = 0; i < links.count; i++) {
-        if (leads_here(s, links.items[i].path) && access(links.items[i].path, F_OK) != 0)
+        if (points_into_set(s, links.items[i].path) && access(links.items[i].path, F_OK) != 0)
             (void)unlink(links.items[i].path);
     }
     for (uint32_t k = 0; k < s->order->directories_n; k++)
-        pool_set_vacate(s, pool_set_place(s, &s->order->directories[k].volume, /* suffix= */ NULL));
+        pool_set_vacate(
+            s, pool_set_volume_path(s, &s->order->directories[k].volume, /* suffix= */ NULL));
 }
 
-bool pool_set_open_passage(struct pool_set *s)
+bool pool_set_allow_traversal(struct pool_set *s)
 {
     const char *paths[] = {s->pool.root, s->directory, pool_set_live(s, &s->order->generation)};
 
     for (size_t i = 0; i < sizeof(paths) / sizeof(*paths); i++) {
         struct stat st;
         /* On btrfs, even setting the same mode counts as a change, which would make a previous home retain its data. */
-        bool is_set = stat(paths[i], &st) == 0 && (st.st_mode & 07777) == POOL_PASSAGE;
+        bool is_set = stat(paths[i], &st) == 0 && (st.st_mode & 07777) == POOL_TRAVERSE_MODE;
 
-        if (!is_set && chmod(paths[i], POOL_PASSAGE) != 0)
+        if (!is_set && chmod(paths[i], POOL_TRAVERSE_MODE) != 0)
             return backup_job_fail(s->job, "cannot set the mode of %s: %s", paths[i],
                                    strerror(errno));
     }
@@ -153,7 +154,7 @@ void pool_set_prune(struct pool_set *s)
             stuck++;
     }
     if (stuck > STUCK_MAX)
-        warn(s, buf_cstr(&s->job->why));
+        set_warning(s, buf_cstr(&s->job->why));
 }
 
 bool pool_set_drop_mirror(struct pool_set *s)
@@ -166,7 +167,7 @@ bool pool_set_drop_mirror(struct pool_set *s)
 
 static bool has_data(struct pool_set *s, const char *live)
 {
-    static const char *const working[] = {POOL_INCOMING, POOL_FORMER};
+    static const char *const working[] = {POOL_INCOMING, POOL_RETIRED};
     struct backup_entries all = backup_job_list(s->job, live);
     size_t disposable = 0;
 
@@ -196,7 +197,7 @@ static bool is_unchanged(struct pool_set *s, const char *live)
            now.generation <= then.otransid;
 }
 
-static void report_aside(struct pool_set *s, const char *live)
+static void report_retained(struct pool_set *s, const char *live)
 {
     struct backup_entries all = backup_job_list(s->job, live);
     struct ulid *ids = arena_array(&s->job->mem, POOL_RESULT_ASIDE_VOLUMES_MAX_ITEMS, sizeof(*ids));
@@ -228,7 +229,7 @@ bool pool_set_tidy(struct pool_set *s)
             continue;
         if (strcmp(live, pool_set_live(s, &s->order->superseded)) != 0 && has_data(s, live) &&
             !is_unchanged(s, live))
-            report_aside(s, live);
+            report_retained(s, live);
         else if (!pool_subvolume_delete(&s->pool, live))
             return false;
     }

@@ -11,7 +11,7 @@
 
 #define POOL_LIVE     "live-"
 #define POOL_INCOMING ".incoming" /* a copy that is not complete */
-#define POOL_FORMER                                                                                \
+#define POOL_RETIRED                                                                               \
     ".former" /* Data that has a complete copy elsewhere. The next snapshot deletes it. */
 
 #define POOL_LABEL     ".label"    /* a file in a generation: pool_snapshots.h */
@@ -37,7 +37,7 @@ bool pool_set_reserve(struct pool_set *s, uint64_t bytes);
 bool pool_set_lock(struct pool_set *s, bool create);
 
 /* DATA/data/_volumes/ID, or the path of a data directory. With a suffix, the working file next to it. */
-char *pool_set_place(struct pool_set *s, const struct ulid *volume, const char *suffix);
+char *pool_set_volume_path(struct pool_set *s, const struct ulid *volume, const char *suffix);
 /* Returns the link target for a volume in the order's generation, without POOL_LINK_PREFIX. */
 char *pool_set_target(struct pool_set *s, const struct ulid *volume);
 /* Removes a data directory's link if it points into this set, so that no later instance starts on outdated data. */
@@ -45,7 +45,7 @@ void pool_set_vacate(struct pool_set *s, const char *directory);
 /* On a host that is not the home: removes the links of the data directories, and dangling links into this set. */
 void pool_set_unlink(struct pool_set *s);
 /* Lets services reach their data directories in the order's generation. */
-bool pool_set_open_passage(struct pool_set *s);
+bool pool_set_allow_traversal(struct pool_set *s);
 
 /* Deletes all snapshots except order->snapshot and those in order->keep. */
 void pool_set_prune(struct pool_set *s);

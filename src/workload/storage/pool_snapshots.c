@@ -13,7 +13,7 @@
 
 #define LABEL_MAX ((size_t)64 << 10)
 
-struct saving {
+struct snapshot_task {
     struct pool pool;
     struct backup_job *job;
     const struct snapshot_order *order;
@@ -22,23 +22,23 @@ struct saving {
     struct snapshot_result result;
 };
 
-static char *join(struct saving *s, const char *directory, const char *name)
+static char *join_path(struct snapshot_task *s, const char *directory, const char *name)
 {
     return arena_printf(&s->job->mem, "%s/%s", directory, name);
 }
 
-static char *path_of(struct saving *s, const struct ulid *id)
+static char *path_of(struct snapshot_task *s, const struct ulid *id)
 {
-    return join(s, s->saved, ulid_text(id).s);
+    return join_path(s, s->saved, ulid_text(id).s);
 }
 
 /* ---- the label ---- */
 
-static bool read_label(struct saving *s)
+static bool read_label(struct snapshot_task *s)
 {
     struct buf value = {0};
     struct wire_error err;
-    int rc = file_read(&value, join(s, s->live, POOL_LABEL), LABEL_MAX);
+    int rc = file_read(&value, join_path(s, s->live, POOL_LABEL), LABEL_MAX);
     struct bytes encoded = arena_bytes(&s->job->mem, buf_bytes(&value));
 
     buf_deinit(&value);
@@ -50,14 +50,14 @@ static bool read_label(struct saving *s)
            backup_job_fail(s->job, "the label of %s is damaged", s->live);
 }
 
-static bool write_label(struct saving *s, const char *subvolume, const struct ulid *restore)
+static bool write_label(struct snapshot_task *s, const char *subvolume, const struct ulid *restore)
 {
     struct data_label label = s->order->label ? *s->order->label : s->result.label;
     struct buf value = {0};
 
     label.restore = *restore;
     data_label_encode(&value, &label);
-    int rc = file_write(join(s, subvolume, POOL_LABEL), buf_bytes(&value), 0600);
+    int rc = file_write(join_path(s, subvolume, POOL_LABEL), buf_bytes(&value), 0600);
 
     buf_deinit(&value);
     return rc == 0 || backup_job_fail(s->job, "cannot label %s: %s", subvolume, strerror(-rc));
@@ -66,7 +66,7 @@ static bool write_label(struct saving *s, const char *subvolume, const struct ul
 /* ---- snapshots ---- */
 
 /* Replaces a snapshot left by an interrupted attempt, which may be outdated. */
-static bool create(struct saving *s)
+static bool create_snapshot(struct snapshot_task *s)
 {
     const char *path = path_of(s, &s->order->create), *warning = NULL;
 
@@ -75,7 +75,7 @@ static bool create(struct saving *s)
            pool_subvolume_snapshot(&s->pool, s->live, path, /* read_only= */ true);
 }
 
-static bool carry_over(struct saving *s, const struct backup_entry *entry)
+static bool carry_over(struct snapshot_task *s, const struct backup_entry *entry)
 {
     struct subprocess cp = {.argv = (const char *[]){"cp", "--archive", "--reflink=auto", "--",
                                                      entry->path, s->staged, NULL}};
@@ -86,28 +86,30 @@ static bool carry_over(struct saving *s, const struct backup_entry *entry)
 }
 
 /* Volumes that have joined the set since the snapshot keep their data. Those that have left do not return. */
-static bool match_volumes(struct saving *s)
+static bool match_volumes(struct snapshot_task *s)
 {
     struct backup_entries now = backup_job_list(s->job, s->live);
     struct backup_entries then = backup_job_list(s->job, s->staged);
     bool ok = (!now.failed && !then.failed) || backup_job_fail(s->job, "cannot list %s", s->live);
 
     for (size_t i = 0; ok && i < then.count; i++) {
-        if (then.items[i].name[0] == '.' || access(join(s, s->live, then.items[i].name), F_OK) != 0)
+        if (then.items[i].name[0] == '.' ||
+            access(join_path(s, s->live, then.items[i].name), F_OK) != 0)
             ok = backup_job_remove(s->job, then.items[i].path);
     }
     for (size_t i = 0; ok && i < now.count; i++) {
-        if (now.items[i].name[0] != '.' && access(join(s, s->staged, now.items[i].name), F_OK) != 0)
+        if (now.items[i].name[0] != '.' &&
+            access(join_path(s, s->staged, now.items[i].name), F_OK) != 0)
             ok = carry_over(s, &now.items[i]);
     }
     return ok;
 }
 
 /* After a failure the data are unchanged. */
-static bool restore(struct saving *s)
+static bool restore_snapshot(struct snapshot_task *s)
 {
     s->pool.writers_stopped = true;
-    return create(s) &&
+    return create_snapshot(s) &&
            pool_subvolume_snapshot(&s->pool, path_of(s, &s->order->source), s->staged,
                                    /* read_only= */ false) &&
            match_volumes(s) && write_label(s, s->staged, &s->order->create) &&
@@ -116,31 +118,31 @@ static bool restore(struct saving *s)
             backup_job_fail(s->job, "cannot replace %s: %s", s->live, strerror(errno)));
 }
 
-static void report_refusal(struct saving *s)
+static void report_refusal(struct snapshot_task *s)
 {
     s->result.error =
         wire_text_make(&s->job->mem, arena_bytes(&s->job->mem, buf_bytes(&s->job->why)),
                        SNAPSHOT_RESULT_ERROR_MAX);
 }
 
-static bool change_generation(struct saving *s)
+static bool change_generation(struct snapshot_task *s)
 {
     const struct snapshot_order *order = s->order;
 
     if (!read_label(s))
         return false;
     if (!ulid_is_zero(&order->source)) {
-        if (!ulid_equal(&s->result.label.restore, &order->create) && !restore(s))
+        if (!ulid_equal(&s->result.label.restore, &order->create) && !restore_snapshot(s))
             report_refusal(s);
         return backup_job_sync(s->job, s->live);
     }
-    if (!ulid_is_zero(&order->create) && !create(s) && !s->pool.needs_pause)
+    if (!ulid_is_zero(&order->create) && !create_snapshot(s) && !s->pool.needs_pause)
         report_refusal(s);
     s->result.needs_pause = s->pool.needs_pause;
     return !order->label || s->pool.needs_pause || write_label(s, s->live, &(struct ulid){0});
 }
 
-static bool list(struct saving *s)
+static bool list_snapshots(struct snapshot_task *s)
 {
     struct backup_entries all = backup_job_list(s->job, s->saved);
     struct ulid *ids = arena_array(&s->job->mem, all.count + 1, sizeof(*ids));
@@ -156,16 +158,16 @@ static bool list(struct saving *s)
 }
 
 /* Delete first, because a full pool cannot take a snapshot. */
-static bool run(struct saving *s)
+static bool run_order(struct snapshot_task *s)
 {
     const struct snapshot_order *order = s->order;
 
     if (!pool_open(&s->pool, s->job, /* create= */ false))
         return false;
-    const char *set = join(s, s->pool.root, ulid_text(&order->set).s);
+    const char *set = join_path(s, s->pool.root, ulid_text(&order->set).s);
 
-    s->saved = join(s, set, "saved");
-    s->staged = join(s, s->saved, "staged");
+    s->saved = join_path(s, set, "saved");
+    s->staged = join_path(s, s->saved, "staged");
     s->live =
         arena_printf(&s->job->mem, "%s/" POOL_LIVE "%s", set, ulid_text(&order->generation).s);
     if (access(set, F_OK) == 0 && !backup_job_lock(s->job, set))
@@ -179,14 +181,14 @@ static bool run(struct saving *s)
         return false;
     (void)pool_subvolume_delete(&s->pool, s->staged);
     (void)rmdir(s->saved);
-    return list(s);
+    return list_snapshots(s);
 }
 
 bool pool_snapshots_run(struct backup_job *job, struct buf *out)
 {
-    struct saving s = {.job = job, .order = &job->order.snapshots};
+    struct snapshot_task s = {.job = job, .order = &job->order.snapshots};
 
-    if ((pool_exists(job) || !ulid_is_zero(&s.order->generation)) && !run(&s))
+    if ((pool_exists(job) || !ulid_is_zero(&s.order->generation)) && !run_order(&s))
         return false;
     snapshot_result_encode(out, &s.result);
     return true;

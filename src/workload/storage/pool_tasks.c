@@ -21,22 +21,23 @@ static bool pool_claim_directory(struct pool_set *s)
 {
     struct backup_job *job = s->job;
     const struct ulid *id = &s->order->volume;
-    const char *place = pool_set_place(s, id, /* suffix= */ NULL);
+    const char *path = pool_set_volume_path(s, id, /* suffix= */ NULL);
     struct lineage_found found;
 
-    pool_layout_unlink(place); /* a link to a previous volume, whose data stays in the pool */
+    pool_layout_unlink(path); /* a link to a previous volume, whose data stays in the pool */
     buf_reset(&job->why);
-    if (s->order->empty ? lineage_begin(place, &(struct lineage_want){.instance = *id, .data = *id},
-                                        &found, &job->why) != 0
-                        : lineage_adopt(place, id, &job->why) != 0)
+    if (s->order->empty
+            ? lineage_prepare(path, &(struct lineage_want){.instance = *id, .data = *id}, &found,
+                              &job->why) != 0
+            : lineage_adopt(path, id, &job->why) != 0)
         return false;
-    return backup_job_mkdir(job, place) &&
-           (file_sync_directory_of(place) == 0 || backup_job_fail(job, "cannot sync %s", place));
+    return backup_job_mkdir(job, path) &&
+           (file_sync_directory_of(path) == 0 || backup_job_fail(job, "cannot sync %s", path));
 }
 
 /* ---- tasks ---- */
 
-static bool grow(struct pool_set *s)
+static bool grow_pool(struct pool_set *s)
 {
     return pool_set_reserve(s, 0);
 }
@@ -48,23 +49,23 @@ static bool grow(struct pool_set *s)
 static bool link_volume(struct pool_set *s, const struct ulid *volume)
 {
     struct backup_job *job = s->job;
-    const char *place = pool_set_place(s, volume, /* suffix= */ NULL);
-    const char *draft = pool_set_place(s, volume, ".link");
+    const char *path = pool_set_volume_path(s, volume, /* suffix= */ NULL);
+    const char *draft = pool_set_volume_path(s, volume, ".link");
     const char *target = pool_set_target(s, volume);
-    const char *current = pool_layout_target(place, &job->mem);
+    const char *current = pool_layout_target(path, &job->mem);
     struct lineage_found found;
 
     if (access(arena_printf(&job->mem, "%s/%s", s->pool.root, target), F_OK) != 0)
         return backup_job_fail(job, "%s/%s is missing", s->pool.root, target);
     if (current && strcmp(current, target) == 0)
         return true;
-    pool_layout_unlink(place);
+    pool_layout_unlink(path);
     pool_layout_unlink(draft);
-    lineage_make_above(place);
+    lineage_make_parents(path);
     if (symlink(arena_printf(&job->mem, POOL_LINK_PREFIX "%s", target), draft) != 0)
         return backup_job_fail(job, "cannot create %s: %s", draft, strerror(errno));
     buf_reset(&job->why);
-    return lineage_settle(draft, place, volume, &found, &job->why) == 0;
+    return lineage_install(draft, path, volume, &found, &job->why) == 0;
 }
 
 static bool open_set(struct pool_set *s)
@@ -81,15 +82,15 @@ static bool open_set(struct pool_set *s)
           pool_subvolume_snapshot(&s->pool, pool_set_snapshot(s, &order->snapshot.id), live,
                                   /* read_only= */ false)))
         return false;
-    if (!pool_set_open_passage(s))
+    if (!pool_set_allow_traversal(s))
         return false;
     for (uint32_t k = 0; k < order->directories_n; k++) {
         struct bytes name = order->directories[k].name;
 
         if (!volume_directory_is_current(name)) /* an empty one has replaced it */
-            pool_set_vacate(s,
-                            arena_printf(&s->job->mem, "%s/" BYTES_FMT "/" VOLUME_DIRECTORY_SLOT,
-                                         s->pool.above, BYTES_ARG(volume_directory_service(name))));
+            pool_set_vacate(s, arena_printf(&s->job->mem, "%s/" BYTES_FMT "/" VOLUME_DIRECTORY_SLOT,
+                                            s->pool.parent_dir,
+                                            BYTES_ARG(volume_directory_service(name))));
     }
     for (uint32_t k = 0; k < order->volumes_n; k++) {
         if (!link_volume(s, &order->volumes[k]))
@@ -98,14 +99,14 @@ static bool open_set(struct pool_set *s)
     return pool_set_tidy(s);
 }
 
-static void delete_former(struct pool_set *s, const char *directory)
+static void delete_retired(struct pool_set *s, const char *directory)
 {
     struct backup_entries all = backup_job_list(s->job, directory);
 
     for (size_t i = 0; i < all.count; i++) {
         const char *name = all.items[i].name;
 
-        if (name[0] == '.' && strcmp(strrchr(name, '.'), POOL_FORMER) == 0)
+        if (name[0] == '.' && strcmp(strrchr(name, '.'), POOL_RETIRED) == 0)
             (void)backup_job_remove(s->job, all.items[i].path);
     }
 }
@@ -119,11 +120,11 @@ static bool take_snapshot(struct pool_set *s)
 
     if (!pool_set_lock(s, /* create= */ false))
         return false;
-    delete_former(s, live);
-    delete_former(s, arena_printf(&s->job->mem, "%s/" VOLUMES_SERVICE, s->pool.above));
+    delete_retired(s, live);
+    delete_retired(s, arena_printf(&s->job->mem, "%s/" VOLUMES_SERVICE, s->pool.parent_dir));
     for (uint32_t k = 0; k < order->directories_n; k++)
-        (void)backup_job_remove(s->job,
-                                pool_set_place(s, &order->directories[k].volume, POOL_FORMER));
+        (void)backup_job_remove(
+            s->job, pool_set_volume_path(s, &order->directories[k].volume, POOL_RETIRED));
     pool_set_prune(s);
     s->pool.writers_stopped = order->snapshot.final || !ulid_is_zero(&order->snapshot.move);
     s->result.snapshot = order->snapshot;
@@ -157,7 +158,7 @@ static bool drop_set(struct pool_set *s)
     return pool_remove_if_empty(&s->pool);
 }
 
-static bool remove_from(struct pool_set *s, const char *live)
+static bool remove_from_generation(struct pool_set *s, const char *live)
 {
     struct backup_entries all = backup_job_list(s->job, live);
     bool ok = true;
@@ -172,19 +173,19 @@ static bool remove_from(struct pool_set *s, const char *live)
 static bool remove_volume(struct pool_set *s)
 {
     struct backup_entries sets = backup_job_list(s->job, s->pool.root);
-    const char *place = pool_set_place(s, &s->order->volume, /* suffix= */ NULL);
-    const char *target = pool_layout_target(place, &s->job->mem);
-    bool ok = backup_job_remove(s->job, pool_set_place(s, &s->order->volume, POOL_FORMER));
+    const char *path = pool_set_volume_path(s, &s->order->volume, /* suffix= */ NULL);
+    const char *target = pool_layout_target(path, &s->job->mem);
+    bool ok = backup_job_remove(s->job, pool_set_volume_path(s, &s->order->volume, POOL_RETIRED));
 
     /* A data directory's path may link to a successor volume by now. */
     if (target && strcmp(basename(target), ulid_text(&s->order->volume).s) == 0)
-        pool_layout_unlink(place);
+        pool_layout_unlink(path);
     for (size_t i = 0; i < sets.count; i++) {
         struct backup_entries all = backup_job_list(s->job, sets.items[i].path);
 
         for (size_t k = 0; ok && k < all.count; k++) {
             if (bytes_starts(bytes_str(all.items[k].name), bytes_str(POOL_LIVE)))
-                ok = remove_from(s, all.items[k].path);
+                ok = remove_from_generation(s, all.items[k].path);
         }
     }
     return ok;
@@ -199,7 +200,7 @@ static const struct {
     bool (*run)(struct pool_set *s);
     enum without_pool without_pool;
 } tasks[] = {
-    [POOL_TASK_GROW] = {grow, SUCCEEDS},
+    [POOL_TASK_GROW] = {grow_pool, SUCCEEDS},
     [POOL_TASK_OPEN] = {open_set, FAILS},
     [POOL_TASK_SNAPSHOT] = {take_snapshot, FAILS},
     [POOL_TASK_SEND] = {pool_transfer_send, FAILS},
@@ -211,7 +212,7 @@ static const struct {
     [POOL_TASK_CLAIM] = {pool_claim_directory, RUNS},
 };
 
-static bool run(struct pool_set *s)
+static bool run_task(struct pool_set *s)
 {
     const struct pool_order *order = s->order;
     enum without_pool without_pool = tasks[order->task].without_pool;
@@ -239,7 +240,7 @@ static bool run(struct pool_set *s)
 bool pool_tasks_run(struct backup_job *job, struct buf *out)
 {
     struct pool_set s = {.job = job, .order = &job->order.pool};
-    bool ok = run(&s) || s.pool.needs_pause;
+    bool ok = run_task(&s) || s.pool.needs_pause;
 
     if (s.pool.needs_pause)
         s.result = (struct pool_result){.needs_pause = true};

@@ -106,7 +106,7 @@ static void keep_headroom(void *arg)
 }
 
 /* Without --chroot, paths in the stream could leave the directory. */
-static bool download(struct pool_set *s, const char *incoming)
+static bool receive_stream(struct pool_set *s, const char *incoming)
 {
     struct backup_job *job = s->job;
     struct subprocess receive = {
@@ -129,17 +129,17 @@ static bool download(struct pool_set *s, const char *incoming)
     return backup_job_fail(job, "%s", subprocess_reason(&receive, &job->mem));
 }
 
-static bool fetch(struct pool_set *s)
+static bool receive_snapshot(struct pool_set *s)
 {
     struct backup_job *job = s->job;
     const char *incoming = pool_set_path(s, "incoming");
-    const char *place = pool_set_path(s, "snap/%s", ulid_text(&s->order->snapshot.id).s);
+    const char *path = pool_set_path(s, "snap/%s", ulid_text(&s->order->snapshot.id).s);
 
     if (!pool_transfer_discard(s) || !pool_set_reserve(s, 0) ||
         !backup_job_mkdir(job, pool_set_path(s, "snap")) || !backup_job_mkdir(job, incoming))
         return false;
-    if (download(s, incoming) && backup_job_sync(job, incoming) &&
-        backup_job_rename(job, incoming, place)) {
+    if (receive_stream(s, incoming) && backup_job_sync(job, incoming) &&
+        backup_job_rename(job, incoming, path)) {
         (void)unlink(pool_set_path(s, POOL_NO_PARENT));
         return true;
     }
@@ -155,7 +155,7 @@ bool pool_transfer_receive(struct pool_set *s)
 {
     if (!pool_set_lock(s, /* create= */ true) || !pool_set_drop_mirror(s))
         return false;
-    if (access(pool_set_snapshot(s, &s->order->snapshot.id), F_OK) != 0 && !fetch(s))
+    if (access(pool_set_snapshot(s, &s->order->snapshot.id), F_OK) != 0 && !receive_snapshot(s))
         return false;
     if (!backup_job_sync(s->job, s->directory) || !pool_set_tidy(s))
         return false;

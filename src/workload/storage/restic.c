@@ -83,15 +83,15 @@ bool restic_open(struct restic *ret, struct backup_job *job)
 {
     struct backup_credentials keys;
     struct backup_target target;
-    const char *wrong = backup_target_parse(&target, job->order.repository);
+    const char *error = backup_target_parse(&target, job->order.repository);
 
     *ret = (struct restic){
         .job = job, .kind = target.kind, .repository = arena_str(&job->mem, job->order.repository)};
-    if (wrong)
-        return backup_job_fail(job, "the repository %s", wrong);
-    wrong = backup_credentials_parse(&keys, target.kind, job->order.credentials, &job->mem);
-    if (wrong)
-        return backup_job_fail(job, "the secret under `credentials` %s", wrong);
+    if (error)
+        return backup_job_fail(job, "the repository %s", error);
+    error = backup_credentials_parse(&keys, target.kind, job->order.credentials, &job->mem);
+    if (error)
+        return backup_job_fail(job, "the secret under `credentials` %s", error);
     const char *password = memory_file(job, job->order.password);
 
     if (password)
@@ -113,7 +113,7 @@ static const char *line_with(const char *text, const char *start, struct arena *
 }
 
 /* restic's output ends with advice or a stack trace. The cause is in ssh's line, or in the "Fatal:" line. */
-static bool fail(struct restic *r, const struct subprocess *p)
+static bool fail_restic(struct restic *r, const struct subprocess *p)
 {
     struct arena *mem = &r->job->mem;
     const char *ssh = line_with(p->errors, "subprocess ssh: ", mem);
@@ -175,7 +175,7 @@ bool restic_run(struct restic *r, struct subprocess *call)
         (void)run_once(r, &unlock, (const char *[]){"unlock", NULL});
         usleep(randombytes_uniform(tries * LOCK_WAIT_US));
     }
-    return call->status == 0 || fail(r, call);
+    return call->status == 0 || fail_restic(r, call);
 }
 
 /* ---- snapshots ---- */

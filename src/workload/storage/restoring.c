@@ -29,7 +29,7 @@ static bool list_repository(struct restic *r, struct restic_snapshots *ret, stru
                                           buf_cstr(&job->why));
 }
 
-static bool is_of_data(const struct restic_snapshot *s)
+static bool is_data_snapshot(const struct restic_snapshot *s)
 {
     return bytes_starts(bytes_str(s->host), bytes_str(RESTIC_SLOT_PREFIX));
 }
@@ -38,10 +38,10 @@ static bool is_of_data(const struct restic_snapshot *s)
 
 /* Directories are swapped by rename, so `download` and `previous` are on the data's file system. In the pool that
  * means the same subvolume. */
-struct site {
+struct restore_paths {
     const char *download;
-    const char *aside; /* receives the replaced data; exists once the download is complete */
-    const char *live;  /* the subvolume; NULL: the data are not in the pool */
+    const char *previous; /* receives the replaced data; exists once the download is complete */
+    const char *live;     /* the subvolume; NULL: the data are not in the pool */
     /* In the pool: final path of the replaced data, outside the subvolume so that standby copies omit it. */
     const char *kept;
 };
@@ -49,26 +49,27 @@ struct site {
 /* Returns NULL if the part is not in the pool. */
 static const char *subvolume_of(struct backup_job *job, const struct backup_part *part)
 {
-    const char *place =
+    const char *path =
         part->directory.len
             ? procenv_data_dir(&job->mem, job->data, part->directory, job->order.slot)
             : storage_volume_path(&job->mem, job->data, &part->id, (struct bytes){0});
-    const char *target = pool_layout_target(place, &job->mem);
+    const char *target = pool_layout_target(path, &job->mem);
 
     return target ? arena_printf(&job->mem, "%s/data/" POOL_DIRECTORY "/%.*s", job->data,
                                  (int)(strrchr(target, '/') - target), target)
                   : NULL;
 }
 
-static bool find_site(struct site *ret, struct backup_job *job)
+static bool find_paths(struct restore_paths *ret, struct backup_job *job)
 {
     struct arena *mem = &job->mem;
     const char *live = job->order.parts_n ? subvolume_of(job, &job->order.parts[0]) : NULL;
     const char *name = arena_printf(mem, "%s." BYTES_FMT, ulid_text(&job->order.request).s,
                                     BYTES_ARG(job->order.slot));
 
-    *ret = (struct site){.download = backup_job_path(job, BACKUP_RESTORE),
-                         .aside = arena_printf(mem, "%s/" BACKUP_REPLACED "/%s", job->root, name)};
+    *ret = (struct restore_paths){
+        .download = backup_job_path(job, BACKUP_RESTORE),
+        .previous = arena_printf(mem, "%s/" BACKUP_REPLACED "/%s", job->root, name)};
     for (uint32_t i = 1; i < job->order.parts_n; i++) {
         const char *other = subvolume_of(job, &job->order.parts[i]);
 
@@ -77,10 +78,10 @@ static bool find_site(struct site *ret, struct backup_job *job)
                                         "be replaced together: remove `copies` for the restore");
     }
     if (live)
-        *ret = (struct site){
+        *ret = (struct restore_paths){
             .download = arena_printf(mem, "%s/." BYTES_FMT POOL_INCOMING, live,
                                      BYTES_ARG(job->order.workspace)),
-            .aside = arena_printf(mem, "%s/.%s." BACKUP_REPLACED, live, name),
+            .previous = arena_printf(mem, "%s/.%s." BACKUP_REPLACED, live, name),
             .live = live,
             .kept = arena_printf(mem, "%s/data/" POOL_DIRECTORY "/" BACKUP_REPLACED "/%s",
                                  job->data, name)};
@@ -102,7 +103,7 @@ static const struct restic_snapshot *find_by_id(struct backup_job *job,
     size_t matches = 0;
 
     for (size_t i = 0; i < all->count; i++) {
-        if (is_of_data(&all->items[i]) &&
+        if (is_data_snapshot(&all->items[i]) &&
             bytes_starts(bytes_str(all->items[i].id), job->order.snapshot)) {
             found = &all->items[i];
             matches++;
@@ -115,8 +116,8 @@ static const struct restic_snapshot *find_by_id(struct backup_job *job,
     return NULL;
 }
 
-static const struct restic_snapshot *choose(struct backup_job *job,
-                                            const struct restic_snapshots *all)
+static const struct restic_snapshot *choose_snapshot(struct backup_job *job,
+                                                     const struct restic_snapshots *all)
 {
     if (job->order.snapshot.len)
         return find_by_id(job, all);
@@ -138,7 +139,7 @@ static const char *names_of(const struct backup_part *parts, uint32_t n, struct 
     return text;
 }
 
-static bool fits(struct backup_job *job, const struct restic_snapshot *s)
+static bool check_parts_match(struct backup_job *job, const struct restic_snapshot *s)
 {
     bool same = s->parts_n == job->order.parts_n;
 
@@ -151,17 +152,18 @@ static bool fits(struct backup_job *job, const struct restic_snapshot *s)
                                    names_of(job->order.parts, job->order.parts_n, &job->mem));
 }
 
-static bool make_room(struct backup_job *job, const struct site *site, uint64_t bytes)
+static bool reserve_space(struct backup_job *job, const struct restore_paths *paths, uint64_t bytes)
 {
     const char *warning;
     struct pool pool;
 
-    if (!site->live)
-        return backup_job_has_room(job, job->root, bytes, "the snapshot");
+    if (!paths->live)
+        return backup_job_has_space(job, job->root, bytes, "the snapshot");
     return pool_open(&pool, job, /* create= */ false) && pool_reserve(&pool, bytes, &warning);
 }
 
-static bool has_room_for(struct restic *r, const struct restic_snapshot *s, const struct site *site)
+static bool reserve_for_snapshot(struct restic *r, const struct restic_snapshot *s,
+                                 const struct restore_paths *paths)
 {
     struct subprocess call = {.argv = (const char *[]){"stats", "--no-lock", "--json",
                                                        "--mode=restore-size", s->id, NULL}};
@@ -176,14 +178,15 @@ static bool has_room_for(struct restic *r, const struct restic_snapshot *s, cons
                            : -1;
 
     json_decref(stats);
-    return bytes >= 0 ? make_room(r->job, site, (uint64_t)bytes)
+    return bytes >= 0 ? reserve_space(r->job, paths, (uint64_t)bytes)
                       : backup_job_fail(r->job, "restic has not reported the snapshot's size");
 }
 
-static bool download(struct restic *r, const struct restic_snapshot *s, const struct site *site)
+static bool download_snapshot(struct restic *r, const struct restic_snapshot *s,
+                              const struct restore_paths *paths)
 {
     struct backup_job *job = r->job;
-    const char *target = site->download;
+    const char *target = paths->download;
     const char *argv[] = {"restore",  "--no-lock", "--quiet", "--verify",
                           "--target", target,      s->id,     NULL};
     struct stat st;
@@ -195,118 +198,121 @@ static bool download(struct restic *r, const struct restic_snapshot *s, const st
             return backup_job_fail(job, "the snapshot has no directory " BYTES_FMT,
                                    BYTES_ARG(job->order.parts[i].name));
     }
-    int made = backup_job_sync(job, target) ? file_make_directory(site->aside, 0700) : 1;
+    int made = backup_job_sync(job, target) ? file_make_directory(paths->previous, 0700) : 1;
 
     if (made < 0)
-        backup_job_fail(job, "cannot create %s: %s", site->aside, strerror(-made));
+        backup_job_fail(job, "cannot create %s: %s", paths->previous, strerror(-made));
     return made == 0 && backup_job_sync(job, target);
 }
 
 /* Removes the local copy, whose data is about to be replaced, because the snapshot may need the space. */
 bool restoring_fetch(struct backup_job *job)
 {
-    struct site site;
+    struct restore_paths paths;
     const struct restic_snapshot *s;
     struct restic_snapshots all;
     struct restic r;
 
-    if (!find_site(&site, job) || !list_repository(&r, &all, job) || !(s = choose(job, &all)) ||
-        !fits(job, s) || !backup_job_remove(job, backup_job_path(job, BACKUP_STAMP)) ||
+    if (!find_paths(&paths, job) || !list_repository(&r, &all, job) ||
+        !(s = choose_snapshot(job, &all)) || !check_parts_match(job, s) ||
+        !backup_job_remove(job, backup_job_path(job, BACKUP_STAMP)) ||
         !backup_job_remove(job, backup_job_path(job, BACKUP_COPY)) ||
-        !backup_job_remove(job, site.download) || !has_room_for(&r, s, &site))
+        !backup_job_remove(job, paths.download) || !reserve_for_snapshot(&r, s, &paths))
         return false;
     job->result.snapshot = bytes_of(s->id, strnlen(s->id, SHORT_ID));
     job->result.time_ms = s->time_ms;
-    if (download(&r, s, &site))
+    if (download_snapshot(&r, s, &paths))
         return true;
-    (void)backup_job_remove(job, site.download);
+    (void)backup_job_remove(job, paths.download);
     return false;
 }
 
 /* ---- replace ---- */
 
-static bool exists(const char *path)
+static bool path_exists(const char *path)
 {
     return faccessat(AT_FDCWD, path, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
 }
 
 /* A part whose download is gone has been replaced by an earlier attempt. */
-static bool replace_part(struct backup_job *job, const struct site *site, uint32_t part)
+static bool replace_part(struct backup_job *job, const struct restore_paths *paths, uint32_t part)
 {
-    const char *fetched = part_path(job, site->download, part);
+    const char *fetched = part_path(job, paths->download, part);
     const char *live = backup_job_source(job, &job->order.parts[part]);
-    const char *aside = part_path(job, site->aside, part);
+    const char *previous = part_path(job, paths->previous, part);
 
-    if (!exists(fetched))
-        return exists(aside) || backup_job_fail(job, "the download of %s is gone", fetched);
-    if (!exists(aside) && !exists(live) && mkdir(aside, 0700) != 0)
-        return backup_job_fail(job, "cannot create %s: %s", aside, strerror(errno));
-    return (exists(aside) || backup_job_rename(job, live, aside)) &&
+    if (!path_exists(fetched))
+        return path_exists(previous) || backup_job_fail(job, "the download of %s is gone", fetched);
+    if (!path_exists(previous) && !path_exists(live) && mkdir(previous, 0700) != 0)
+        return backup_job_fail(job, "cannot create %s: %s", previous, strerror(errno));
+    return (path_exists(previous) || backup_job_rename(job, live, previous)) &&
            backup_job_rename(job, fetched, live);
 }
 
-static bool put_back(struct backup_job *job, const struct site *site, uint32_t part)
+static bool roll_back_part(struct backup_job *job, const struct restore_paths *paths, uint32_t part)
 {
-    const char *fetched = part_path(job, site->download, part);
+    const char *fetched = part_path(job, paths->download, part);
     const char *live = backup_job_source(job, &job->order.parts[part]);
-    const char *aside = part_path(job, site->aside, part);
+    const char *previous = part_path(job, paths->previous, part);
 
-    return !exists(aside) ||
-           ((exists(fetched) || rename(live, fetched) == 0) && rename(aside, live) == 0);
+    return !path_exists(previous) ||
+           ((path_exists(fetched) || rename(live, fetched) == 0) && rename(previous, live) == 0);
 }
 
 /* Moves the replaced data out of the subvolume, by a reflink copy on btrfs. Returns the data's final path. */
-static const char *take_out(struct backup_job *job, const struct site *site)
+static const char *move_out_of_live(struct backup_job *job, const struct restore_paths *paths)
 {
-    const char *draft = arena_printf(&job->mem, "%s" POOL_INCOMING, site->kept);
+    const char *draft = arena_printf(&job->mem, "%s" POOL_INCOMING, paths->kept);
     struct subprocess cp = {
-        .argv = (const char *[]){"cp", "-aT", "--reflink=always", site->aside, draft, NULL}};
+        .argv = (const char *[]){"cp", "-aT", "--reflink=always", paths->previous, draft, NULL}};
 
     /* The rename only works in a plain pool. */
-    if (!exists(site->kept) && file_make_directory(draft, 0700) == 0 && rmdir(draft) == 0)
-        (void)rename(site->aside, site->kept);
-    if (!exists(site->kept) &&
+    if (!path_exists(paths->kept) && file_make_directory(draft, 0700) == 0 && rmdir(draft) == 0)
+        (void)rename(paths->previous, paths->kept);
+    if (!path_exists(paths->kept) &&
         !(backup_job_remove(job, draft) && file_make_directory(draft, 0700) == 0 &&
           subprocess_run(&cp, &job->mem) == 0 && backup_job_sync(job, draft) &&
-          backup_job_rename(job, draft, site->kept) && backup_job_sync(job, site->kept))) {
+          backup_job_rename(job, draft, paths->kept) && backup_job_sync(job, paths->kept))) {
         (void)backup_job_remove(job, draft);
-        return site->aside;
+        return paths->previous;
     }
-    (void)rename(site->aside, arena_printf(&job->mem, "%s" POOL_FORMER, site->aside));
-    (void)rmdir(site->download);
-    return site->kept;
+    (void)rename(paths->previous, arena_printf(&job->mem, "%s" POOL_RETIRED, paths->previous));
+    (void)rmdir(paths->download);
+    return paths->kept;
 }
 
-static bool replace_all(struct backup_job *job, const struct site *site)
+static bool replace_all(struct backup_job *job, const struct restore_paths *paths)
 {
-    bool ok = exists(site->aside) || backup_job_fail(job, "the download is gone"), undone = true;
+    bool ok = path_exists(paths->previous) || backup_job_fail(job, "the download is gone"),
+         undone = true;
 
     for (uint32_t i = 0; ok && i < job->order.parts_n; i++)
-        ok = replace_part(job, site, i);
-    ok = ok && backup_job_sync(job, site->aside);
+        ok = replace_part(job, paths, i);
+    ok = ok && backup_job_sync(job, paths->previous);
     for (uint32_t i = 0; !ok && i < job->order.parts_n; i++)
-        undone = put_back(job, site, i) && undone;
+        undone = roll_back_part(job, paths, i) && undone;
     return ok || backup_job_fail(job, "%s; the former data are %s%s", buf_cstr(&job->why),
-                                 undone ? "in place" : "partly in ", undone ? "" : site->aside);
+                                 undone ? "in place" : "partly in ", undone ? "" : paths->previous);
 }
 
 bool restoring_replace(struct backup_job *job)
 {
-    struct site site;
+    struct restore_paths paths;
 
-    if (!find_site(&site, job) || !((site.kept && exists(site.kept)) || replace_all(job, &site)))
+    if (!find_paths(&paths, job) ||
+        !((paths.kept && path_exists(paths.kept)) || replace_all(job, &paths)))
         return false;
-    if (job->order.discard && !site.live)
-        return backup_job_remove(job, site.aside);
-    job->result.text =
-        wire_text_make(&job->mem, bytes_str(site.live ? take_out(job, &site) : site.aside),
-                       BACKUP_RESULT_TEXT_MAX);
+    if (job->order.discard && !paths.live)
+        return backup_job_remove(job, paths.previous);
+    job->result.text = wire_text_make(
+        &job->mem, bytes_str(paths.live ? move_out_of_live(job, &paths) : paths.previous),
+        BACKUP_RESULT_TEXT_MAX);
     return true;
 }
 
 /* ---- list and secrets ---- */
 
-static struct snapshot_info describe(const struct restic_snapshot *s, struct arena *mem)
+static struct snapshot_info describe_snapshot(const struct restic_snapshot *s, struct arena *mem)
 {
     struct bytes *parts = arena_array(mem, s->parts_n, sizeof(*parts));
 
@@ -334,8 +340,8 @@ bool restoring_list(struct backup_job *job, struct buf *out)
     struct snapshot_list list = {.snapshots = infos};
 
     for (size_t i = 0; i < all.count; i++) {
-        if (is_of_data(&all.items[i]))
-            infos[list.snapshots_n++] = describe(&all.items[i], &job->mem);
+        if (is_data_snapshot(&all.items[i]))
+            infos[list.snapshots_n++] = describe_snapshot(&all.items[i], &job->mem);
     }
     snapshot_list_encode(out, &list);
     return true;

@@ -54,21 +54,21 @@ static bool open_or_create(struct restic *r, struct restic_snapshots *ret)
     return restic_run(r, &init);
 }
 
-static bool continues(const struct backup_order *order, const struct restic_snapshot *last)
+static bool is_same_data(const struct backup_order *order, const struct restic_snapshot *last)
 {
     bool shares = false;
 
     for (uint32_t i = 0; i < order->parts_n; i++) {
-        const struct backup_part *former = restic_part(last, order->parts[i].name);
+        const struct backup_part *previous = restic_part(last, order->parts[i].name);
 
-        if (former && !ulid_equal(&former->id, &order->parts[i].id))
+        if (previous && !ulid_equal(&previous->id, &order->parts[i].id))
             return false;
-        shares = shares || former;
+        shares = shares || previous;
     }
     return shares;
 }
 
-static bool run_before(struct backup_job *job)
+static bool run_before_hook(struct backup_job *job)
 {
     const struct hook_spec *hook = &job->order.before;
     struct exec_plan plan = {.data = job->data,
@@ -87,7 +87,7 @@ static bool run_before(struct backup_job *job)
                                  .output_max = BEFORE_OUTPUT_MAX};
     int status = subprocess_run(&command, &job->mem);
 
-    if (status == SUBPROCESS_TOO_MUCH)
+    if (status == SUBPROCESS_OVERFLOW)
         return backup_job_fail(job,
                                "the command under `before` has printed more than 1 MiB, which is "
                                "not saved: have it write to a file in a volume");
@@ -108,12 +108,12 @@ bool saving_prepare(struct backup_job *job)
         return false;
     const struct restic_snapshot *last = restic_newest(&all, restic_host(job), /* until_ms= */ 0);
 
-    if (last && !job->order.may_differ && !continues(&job->order, last))
+    if (last && !job->order.may_differ && !is_same_data(&job->order, last))
         return backup_job_fail(
             job, "the repository's last backup is of other data. `kith restore` brings "
                  "them back; `kith backups run --force` goes on with the present data");
     if (!backup_job_remove(job, backup_job_path(job, BACKUP_RESTORE)) ||
-        (job->order.instances_n && !run_before(job)))
+        (job->order.instances_n && !run_before_hook(job)))
         return false;
     kith_time began_us = clock_now_us();
 
@@ -132,7 +132,7 @@ bool saving_capture(struct backup_job *job)
 /* ---- upload ---- */
 
 /* The last line of `restic backup --json` is its summary. */
-static bool take_snapshot_id(struct backup_job *job, struct bytes output)
+static bool read_snapshot_id(struct backup_job *job, struct bytes output)
 {
     const uint8_t *line = output.len ? memrchr(output.data, '\n', output.len - 1) : NULL;
     size_t skip = line ? (size_t)(line - output.data) : 0;
@@ -173,7 +173,7 @@ static bool save_data(struct restic *r)
                                  ulid_text(&part->id).s);
     }
     argv[n] = ".";
-    return restic_run(r, &call) && take_snapshot_id(job, call.output);
+    return restic_run(r, &call) && read_snapshot_id(job, call.output);
 }
 
 static bool save_secrets(struct restic *r)

@@ -17,9 +17,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define OUTPUT_MAX  ((size_t)64 << 20)
-#define ERRORS_KEPT ((size_t)16 << 10)
-#define LOOK_MS     100
+#define OUTPUT_MAX    ((size_t)64 << 20)
+#define ERRORS_KEPT   ((size_t)16 << 10)
+#define EXIT_CHECK_MS 100
 
 enum { OUTPUT, ERRORS, STREAMS };
 enum { EXIT = STREAMS, INPUT, POLLED };
@@ -76,7 +76,7 @@ static bool read_some(struct pollfd *from, struct buf *into)
     return got > 0;
 }
 
-static void keep_end(struct buf *errors)
+static void keep_tail(struct buf *errors)
 {
     if (errors->len <= ERRORS_KEPT)
         return;
@@ -105,8 +105,8 @@ static void relay_some(const struct subprocess *p, struct relay *relay, struct p
 }
 
 /* Waits for the program's exit, not for EOF, because its descendants may keep the pipes open. */
-static int follow(const struct subprocess *p, pid_t pid, struct pollfd fds[POLLED],
-                  struct buf texts[STREAMS], struct relay *relay)
+static int collect_output(const struct subprocess *p, pid_t pid, struct pollfd fds[POLLED],
+                          struct buf texts[STREAMS], struct relay *relay)
 {
     kith_time until_us = p->timeout_us ? clock_now_us() + p->timeout_us : KITH_NEVER;
     size_t output_max = p->output_max ? p->output_max : OUTPUT_MAX;
@@ -114,17 +114,17 @@ static int follow(const struct subprocess *p, pid_t pid, struct pollfd fds[POLLE
     int status = 0;
 
     while (texts[OUTPUT].len <= output_max && (!exited || more) && clock_now_us() < until_us) {
-        if (!exited && poll(fds, POLLED, LOOK_MS) > 0 && p->pace && fds[INPUT].revents)
+        if (!exited && poll(fds, POLLED, EXIT_CHECK_MS) > 0 && p->pace && fds[INPUT].revents)
             relay_some(p, relay, &fds[INPUT]);
         exited = exited || waitpid(pid, &status, WNOHANG) == pid;
         more = read_some(&fds[OUTPUT], &texts[OUTPUT]);
         more = read_some(&fds[ERRORS], &texts[ERRORS]) || more;
-        keep_end(&texts[ERRORS]);
+        keep_tail(&texts[ERRORS]);
     }
     if (!exited && kill(pid, SIGKILL) == 0)
         waitpid(pid, NULL, 0);
     if (texts[OUTPUT].len > output_max)
-        return SUBPROCESS_TOO_MUCH;
+        return SUBPROCESS_OVERFLOW;
     if (!exited)
         return SUBPROCESS_TIMED_OUT;
     return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
@@ -151,7 +151,7 @@ int subprocess_run(struct subprocess *p, struct arena *mem)
     }
     fds[EXIT] = (struct pollfd){.fd = child.pidfd, .events = POLLIN};
     fds[INPUT] = (struct pollfd){.fd = p->pace ? STDIN_FILENO : -1, .events = POLLIN};
-    p->status = error ? 1 : follow(p, pid, fds, texts, &relay);
+    p->status = error ? 1 : collect_output(p, pid, fds, texts, &relay);
     p->output = arena_bytes(mem, buf_bytes(&texts[OUTPUT]));
     p->errors = arena_str(mem, buf_bytes(&texts[ERRORS]));
     process_close(&child);
@@ -177,7 +177,7 @@ const char *subprocess_reason(const struct subprocess *p, struct arena *mem)
     if (p->status == SUBPROCESS_TIMED_OUT)
         return arena_printf(mem, "%s has not finished within %lld s", name,
                             (long long)(p->timeout_us / KITH_SEC));
-    if (p->status == SUBPROCESS_TOO_MUCH)
+    if (p->status == SUBPROCESS_OVERFLOW)
         return arena_printf(mem, "%s has printed too much", name);
     if (end)
         return arena_printf(mem, "%.*s", (int)(p->errors + end - line), line);

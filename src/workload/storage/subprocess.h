@@ -6,7 +6,7 @@
 
 #define SUBPROCESS_ABSENT    SPAWN_ABSENT
 #define SUBPROCESS_TIMED_OUT (-1)
-#define SUBPROCESS_TOO_MUCH  (-2) /* it has printed more than `output_max` */
+#define SUBPROCESS_OVERFLOW  (-2) /* it has printed more than `output_max` */
 
 #define SUBPROCESS_PACE_BYTES ((size_t)32 << 20)
 

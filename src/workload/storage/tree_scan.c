@@ -39,7 +39,7 @@ static int open_below(int dir, const char *name, int flags)
     return dir < 0 ? -1 : beneath_open(dir, name, flags, BENEATH_NO_LINKS);
 }
 
-static void release(int fd)
+static void close_if_open(int fd)
 {
     if (fd >= 0)
         close(fd);
@@ -47,7 +47,7 @@ static void release(int fd)
 
 /* Closes both descriptors. A directory is visited after its entries, so that its ctime reveals an entry removed
  * meanwhile. */
-static bool walk(struct walk *w, int dir, int old, unsigned depth)
+static bool walk_tree(struct walk *w, int dir, int old, unsigned depth)
 {
     DIR *entries = dir >= 0 && depth < DEPTH_MAX ? fdopendir(dir) : NULL;
     bool ok = entries != NULL;
@@ -60,16 +60,16 @@ static bool walk(struct walk *w, int dir, int old, unsigned depth)
             (depth == 0 && tree_scan_excludes(w->excluded, name)))
             continue;
         ok = fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
-             (S_ISDIR(st.st_mode) ? walk(w, open_below(dir, name, DIRECTORY),
-                                         open_below(old, name, DIRECTORY), depth + 1)
+             (S_ISDIR(st.st_mode) ? walk_tree(w, open_below(dir, name, DIRECTORY),
+                                              open_below(old, name, DIRECTORY), depth + 1)
                                   : w->visit(w, dir, old, name, &st));
     }
     ok = ok && fstat(dir, &st) == 0 && w->visit(w, dir, old, ".", &st);
     if (entries)
         closedir(entries);
     else
-        release(dir);
-    release(old);
+        close_if_open(dir);
+    close_if_open(old);
     return ok;
 }
 
@@ -95,7 +95,7 @@ bool tree_scan_changed(const char *path, const char *const *excluded, kith_time 
     struct walk w = {
         .excluded = excluded, .visit = is_out_of_range, .from_us = from_us, .until_us = until_us};
 
-    return !walk(&w, open_top(path), /* old= */ -1, /* depth= */ 0);
+    return !walk_tree(&w, open_top(path), /* old= */ -1, /* depth= */ 0);
 }
 
 /* ---- two trees ---- */
@@ -122,8 +122,8 @@ static bool same_contents(int dir, int old, const char *name)
         got = read(a, x, sizeof(x));
         same = got >= 0 && read(b, y, sizeof(y)) == got && memcmp(x, y, (size_t)got) == 0;
     }
-    release(a);
-    release(b);
+    close_if_open(a);
+    close_if_open(b);
     return same;
 }
 
@@ -162,7 +162,7 @@ struct tree_difference tree_scan_compare(struct backup_job *job, const char *pat
     struct walk w = {
         .visit = compare_file, .settled_s = settled_s, .uid = geteuid(), .gid = getegid()};
 
-    if (!walk(&w, open_top(path), open_top(old), /* depth= */ 0))
+    if (!walk_tree(&w, open_top(path), open_top(old), /* depth= */ 0))
         w.found.hidden = w.found.foreign = true;
     else
         w.found.same = old && !w.differs && same_attributes(job, path, old);

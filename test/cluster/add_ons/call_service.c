@@ -1,14 +1,14 @@
 /*
- * A service and its caller, for tests that ask whether users noticed anything.
+ * A service and its client, for tests that check whether users would notice a disruption.
  *
- *     service-caller serve PORT            answers each connection with a letter
- *     service-caller call FOLDER SERVICE   looks the service up and calls it every CALL_EVERY, until standard input
- *                                          ends
+ *   service-caller serve PORT        responds to each connection with one letter
+ *   service-caller call DIR SERVICE  looks up and calls the service every CALL_EVERY, until EOF
+ *                                    on standard input
  *
- * A caller does as careful ones do: it begins with another endpoint each time, gives each TRY_MS, and takes the next
- * one when it does not answer. It says "ready" after the first good call, gives up when there is none in FIRST_MS, and
- * prints {"calls", "failed", "retried", "slowest_ms"} at the end: how many calls there were, how many found no endpoint
- * that answered, how many needed more than one.
+ * The client starts each call at a different endpoint, and tries the next one if there is no response within TRY_MS. It
+ * prints "ready" after the first success, and gives up if there is none within FIRST_MS. On exit it prints {"calls",
+ * "failed", "retried", "slowest_ms"}. A call counts as failed if no endpoint responded, and as retried if it needed
+ * more than one.
  */
 #include <kith/kith.h>
 
@@ -107,9 +107,9 @@ static bool call(struct kith_reader *kith, const char *service, struct counts *c
     return false;
 }
 
-static int call_on(const char *folder, const char *service)
+static int call_on(const char *dir, const char *service)
 {
-    struct kith_reader *kith = kith_open(folder);
+    struct kith_reader *kith = kith_open(dir);
     struct counts counts = {0};
     struct pollfd in = {.fd = 0, .events = POLLIN | POLLHUP};
     long long end_ms = now_ms() + FIRST_MS;
@@ -137,6 +137,6 @@ int main(int argc, char **argv)
         return serve(argv[2]);
     if (argc == 4 && strcmp(argv[1], "call") == 0)
         return call_on(argv[2], argv[3]);
-    fprintf(stderr, "usage: service-caller serve PORT | service-caller call FOLDER SERVICE\n");
+    fprintf(stderr, "usage: service-caller serve PORT | service-caller call DIRECTORY SERVICE\n");
     return 2;
 }

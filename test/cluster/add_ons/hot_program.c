@@ -1,10 +1,9 @@
 /*
- * A program whose profile is known: three quarters of its time in hot_function(), a quarter in warm_function(), and a
- * thread that only sleeps. It is built without frame pointers, as distributions build theirs.
+ * A program with a known profile: 75 % of its time in hot_function(), 25 % in warm_function(), and a thread that only
+ * sleeps. It is built without frame pointers, like distribution packages.
  *
- *   hot-program             for five minutes
- *   hot-program ROUNDS      waits for a line, and prints the seconds that so many rounds took: of processor, and of the
- *   clock
+ *   hot-program         runs for five minutes
+ *   hot-program ROUNDS  waits for a line, then prints the CPU and wall seconds of ROUNDS rounds
  */
 #include <pthread.h>
 #include <stdio.h>

@@ -1,9 +1,9 @@
 /*
- * For test_data_moves.py: a kithd that also requests the data directories that a file names.
+ * For test_data_moves.py: a kithd that also requests the data transfers listed in a file. DATA is $KITH_MOVES.
  *
- * DATA/move holds one line: NUMBER PASS SERVICE SLOT USER FROM RATE, with PASS 0 to 2 (enum data_pass) and FROM a
- * member's name. It is taken away when the machine has asked. The answers gather in DATA/moved: NUMBER BYTES WHY. DATA
- * is $KITH_MOVES.
+ * DATA/move holds one line: NUMBER PASS SERVICE SLOT USER FROM RATE. PASS is 0 to 2 (enum data_pass), and FROM is a
+ * member's name. The file is deleted once the transfer is requested. Results are appended to DATA/moved as NUMBER BYTES
+ * WHY.
  */
 #include "core/peer/peer.h"
 #include "core/state/members.h"
@@ -74,13 +74,12 @@ static void write_down(const char *path, const struct event_data_moved *e)
 
 int __wrap_peer_step(struct peer *p, const struct event *event, struct effects *ret)
 {
-    const char *folder = getenv("KITH_MOVES");
+    const char *dir = getenv("KITH_MOVES");
     char path[4096];
     int r = __real_peer_step(p, event, ret);
 
     learn_cluster(ret);
-    snprintf(path, sizeof(path), "%s/%s", folder,
-             event->kind == EVENT_DATA_MOVED ? "moved" : "move");
+    snprintf(path, sizeof(path), "%s/%s", dir, event->kind == EVENT_DATA_MOVED ? "moved" : "move");
     if (event->kind == EVENT_DATA_MOVED)
         write_down(path, &event->data_moved);
     else if (event->kind != EVENT_START)

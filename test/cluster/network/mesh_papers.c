@@ -1,13 +1,17 @@
 /*
- * What hosts of a mesh show each other, for tests with HAProxy that need no cluster. Hosts are numbers from 1 to 65535.
+ * Generates mesh certificates, for HAProxy tests that need no cluster. HOST is a number from 1 to 65535.
  *
- *   mesh-papers authority HOST                       the certificate that others trust
- *   mesh-papers identity HOST SERVICE INSTANCE LIFE  key and certificate of an instance (a number) for now; seconds
- *   mesh-papers name HOST SERVICE INSTANCE           its DNS name
- *   mesh-papers folder HOST NET N [M]                writes what HAProxy is to have on that host, as kithd does, into
- *                                                    this folder: hosts 1 to N are members at NET.1 to NET.N, and on
- *                                                    each, or on the first M, is an instance of `api` at port 8080
- *   mesh-papers forged HOST CN DNS                   key and certificate that no honest host issues
+ *   mesh-papers authority HOST
+ *       the host's CA certificate
+ *   mesh-papers identity HOST SERVICE INSTANCE LIFE
+ *       the current key and certificate of an instance (a number); LIFE is in seconds
+ *   mesh-papers name HOST SERVICE INSTANCE
+ *       the instance's DNS name
+ *   mesh-papers `folder` HOST NET N [M]
+ *       writes the host's HAProxy files into the working directory, as kithd does. Hosts 1 to N
+ *       are members at NET.1 to NET.N. All of them, or the first M, run `api` on port 8080
+ *   mesh-papers forged HOST CN DNS
+ *       a key and certificate that no honest host would issue
  */
 #include "core/mesh/haproxy_config.h"
 #include "core/mesh/haproxy_tls.h"
@@ -49,7 +53,7 @@ static void print_authority(struct buf *out, const struct mesh_authority *a)
     struct arena mem = {0};
 
     keys_sign_pair(&identity, &seed);
-    mesh_authority_tell(&row, a, &cluster, &identity, &mem);
+    mesh_authority_make_row(&row, a, &cluster, &identity, &mem);
     mesh_authority_certificate(out, &row, &a->node);
     arena_deinit(&mem);
 }
@@ -74,7 +78,7 @@ static struct mesh_peer peer_of(const struct ulid *id, struct arena *mem)
 
     keys_sign_pair(&identity, &seed);
     mesh_authority_derive(&a, id, &seed);
-    mesh_authority_tell(&ret.authority, &a, &cluster, &identity, mem);
+    mesh_authority_make_row(&ret.authority, &a, &cluster, &identity, mem);
     ret.identity = identity.public_key;
     return ret;
 }
@@ -106,18 +110,18 @@ static void take(struct mesh *m, const struct mesh_authority *self, const char *
         .address = bytes_str(arena_printf(&mem, "127.77.0.%u:5480", self->node.b[15])),
         .spec = {.kind = MESH_KIND_HTTP}};
 
-    mesh_trust(m, &trust);
-    mesh_take(m, &(struct effect_lookup){.services = &api,
-                                         .services_n = 1,
-                                         .whole = true,
-                                         .mesh_used = true,
-                                         .mesh = &mesh,
-                                         .mesh_n = 1});
+    mesh_apply_trust(m, &trust);
+    mesh_apply_lookup(m, &(struct effect_lookup){.services = &api,
+                                                 .services_n = 1,
+                                                 .whole = true,
+                                                 .mesh_used = true,
+                                                 .mesh = &mesh,
+                                                 .mesh_n = 1});
     arena_deinit(&mem);
 }
 
-static void write_folder(const struct mesh_authority *self, const char *net, uint32_t hosts,
-                         uint32_t instances)
+static void write_proxy_files(const struct mesh_authority *self, const char *net, uint32_t hosts,
+                              uint32_t instances)
 {
     const struct haproxy_file *files;
     struct mesh m = {0};
@@ -148,7 +152,7 @@ static void print_forged(struct buf *out, const struct mesh_authority *a, const 
                                     .subject = bytes_str(common),
                                     .issuer_key = &a->pair.public_key,
                                     .key = &a->pair.public_key,
-                                    .until_s = X509_ALWAYS,
+                                    .until_s = X509_NO_EXPIRY,
                                     .dns = bytes_str(dns),
                                     .uri = buf_bytes(&uri)});
     keys_sign_plain(signature, buf_bytes(&body), &a->pair);
@@ -179,7 +183,8 @@ int main(int argc, char **argv)
     } else if (strcmp(what, "folder") == 0) {
         uint32_t hosts = argc > 4 ? (uint32_t)strtoul(argv[4], NULL, 10) : 0;
 
-        write_folder(&a, argv[3], hosts, argc > 5 ? (uint32_t)strtoul(argv[5], NULL, 10) : hosts);
+        write_proxy_files(&a, argv[3], hosts,
+                          argc > 5 ? (uint32_t)strtoul(argv[5], NULL, 10) : hosts);
     } else if (argc >= 5) {
         struct mesh_identity who = {.service = bytes_str(argv[3]), .instance = number_id(argv[4])};
 

@@ -30,7 +30,7 @@ SENDMAIL = """#!/bin/sh
 { echo "args: $*"; cat; echo END; } >> %s
 """
 UNTIL_S = 60
-TAKEOVER_S = 50  # if the restarted host evaluates the rule: ALERTS_FIRST and EVALUATOR_SURE, with late ticks
+TAKEOVER_S = 50  # if the restarted host evaluates the rule: ALERTS_START_DELAY and EVALUATOR_GRACE, with late ticks
 
 
 class Receiver(http.server.BaseHTTPRequestHandler):

@@ -42,7 +42,7 @@ void stage_leave(struct stage *s)
     s->lines[s->lines_n - 1].then_leave = true;
 }
 
-/* The line to say now: the first that was not said yet, or the last of its kind. */
+/* Returns the first unused script entry for this kind of request, or else the last one. */
 static struct stage_line *next_line(struct stage *s, enum wire_kind to)
 {
     struct stage_line *last = NULL;

@@ -1,8 +1,8 @@
 #ifndef KITH_TEST_STAGE_H
 #define KITH_TEST_STAGE_H
 /*
- * A daemon's ipc socket without a daemon: answers each kind of request as it was told to, in order, and keeps what
- * it was asked. `kith` itself is run as a program against it.
+ * A scripted mock of a daemon's ipc socket. It sends the configured responses for each kind of request in order, and
+ * records the requests. Tests run the real `kith` program against it.
  */
 #include "core/wire/wire.h"
 

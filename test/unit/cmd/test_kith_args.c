@@ -14,7 +14,7 @@ static struct args parse_ok(int argc, const char **argv)
     return a;
 }
 
-/* What args_parse() says about `kith ARG [VALUE]`. */
+/* Asserts that args_parse() rejects `kith ARG [VALUE]` with an error that contains `words`. */
 static void refused(const char *arg, const char *value, const char *words)
 {
     const char *argv[] = {"kith", arg, value};
@@ -27,7 +27,7 @@ static void refused(const char *arg, const char *value, const char *words)
     buf_deinit(&why);
 }
 
-static void flags_may_stand_anywhere(void **state)
+static void flags_may_appear_anywhere(void **state)
 {
     (void)state;
     const char *argv[] = {"kith", "-o",        "json", "scale", "--addr=10.0.0.1",
@@ -56,7 +56,7 @@ static void short_flags_take_their_value_attached(void **state)
     assert_true(args_has(&a, FLAG_FOLLOW));
 }
 
-static void lists_gather_and_a_dash_is_a_word(void **state)
+static void list_flags_accumulate_and_a_dash_is_positional(void **state)
 {
     (void)state;
     const char *argv[] = {"kith", "--seed", "a", "apply", "-", "--seed=b", "--", "--all"};
@@ -70,7 +70,7 @@ static void lists_gather_and_a_dash_is_a_word(void **state)
     assert_false(args_has(&a, FLAG_ALL));
 }
 
-static void what_is_mistyped_is_said(void **state)
+static void typos_are_reported(void **state)
 {
     (void)state;
     refused("--folow", NULL, "did you mean --follow?");
@@ -89,7 +89,7 @@ static void what_is_mistyped_is_said(void **state)
     refused("--limit", "99999999999", "a whole number");
 }
 
-static void too_much_is_refused(void **state)
+static void argument_limits_are_enforced(void **state)
 {
     (void)state;
     const char *words[ARGS_WORDS_MAX + 2] = {"kith"}, *seeds[ARGS_LIST_MAX + 2] = {"kith"};
@@ -121,11 +121,11 @@ static void a_flag_shows_as_it_is_written(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(flags_may_stand_anywhere),
+        cmocka_unit_test(flags_may_appear_anywhere),
         cmocka_unit_test(short_flags_take_their_value_attached),
-        cmocka_unit_test(lists_gather_and_a_dash_is_a_word),
-        cmocka_unit_test(what_is_mistyped_is_said),
-        cmocka_unit_test(too_much_is_refused),
+        cmocka_unit_test(list_flags_accumulate_and_a_dash_is_positional),
+        cmocka_unit_test(typos_are_reported),
+        cmocka_unit_test(argument_limits_are_enforced),
         cmocka_unit_test(a_flag_shows_as_it_is_written),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,4 +1,4 @@
-/* Every verb of `kith` that asks a peer, against one that answers from a script. */
+/* Runs every `kith` command that sends a request against a scripted peer. */
 #include "core/wire/gen/image.h"
 #include "stage.h"
 #include "test.h"
@@ -9,7 +9,7 @@
 static const struct changed changed = {.command = {{1}},
                                        .text = {(const uint8_t *)"it is done", 10}};
 
-static void a_table_and_json_of_the_same_thing(void **state)
+static void output_is_a_table_or_json(void **state)
 {
     (void)state;
     struct stage s;
@@ -38,7 +38,7 @@ static void a_table_and_json_of_the_same_thing(void **state)
     stage_deinit(&s);
 }
 
-static void a_refusal_is_told_and_is_a_failure(void **state)
+static void refusal_is_printed_and_fails_the_command(void **state)
 {
     (void)state;
     struct stage s;
@@ -68,7 +68,7 @@ static void a_peer_that_is_not_ready_is_asked_again(void **state)
     stage_deinit(&s);
 }
 
-static void but_not_for_ever(void **state)
+static void retries_are_bounded(void **state)
 {
     (void)state;
     struct stage s;
@@ -81,7 +81,7 @@ static void but_not_for_ever(void **state)
     stage_deinit(&s);
 }
 
-static void silence_ends_with_the_timeout(void **state)
+static void unresponsive_peer_times_out(void **state)
 {
     (void)state;
     struct stage s;
@@ -108,7 +108,7 @@ static struct change changes(struct stage *s, const char *args, enum command_kin
     return c;
 }
 
-static void changes_say_what_to_which_service(void **state)
+static void change_requests_carry_the_operation_and_service(void **state)
 {
     (void)state;
     struct stage s;
@@ -124,7 +124,7 @@ static void changes_say_what_to_which_service(void **state)
     stage_deinit(&s);
 }
 
-static void one_of_several_that_is_refused_keeps_nobody_from_the_others(void **state)
+static void one_refused_change_does_not_stop_the_others(void **state)
 {
     (void)state;
     struct stage s;
@@ -146,7 +146,7 @@ static void one_of_several_that_is_refused_keeps_nobody_from_the_others(void **s
     stage_deinit(&s);
 }
 
-static void changes_say_who_is_to_have_them(void **state)
+static void change_requests_carry_the_ack_level(void **state)
 {
     (void)state;
     struct stage s;
@@ -179,7 +179,7 @@ static void changes_say_who_is_to_have_them(void **state)
     stage_deinit(&s);
 }
 
-static void an_endpoint_is_registered_and_ended(void **state)
+static void endpoint_is_registered_and_deregistered(void **state)
 {
     (void)state;
     struct stage s;
@@ -217,7 +217,7 @@ static void an_endpoint_is_registered_and_ended(void **state)
     stage_deinit(&s);
 }
 
-static void members_come_and_go(void **state)
+static void membership_commands_send_their_requests(void **state)
 {
     (void)state;
     struct stage s;
@@ -257,7 +257,7 @@ static void leave_waits_for_the_daemons_end(void **state)
     stage_deinit(&s);
 }
 
-static void a_daemon_that_stays_is_told(void **state)
+static void daemon_that_does_not_exit_is_reported(void **state)
 {
     (void)state;
     struct stage s;
@@ -353,7 +353,7 @@ static int with_file(struct stage *s, const char *verb, const char *flags)
     return status;
 }
 
-static void apply_hands_over_and_waits_until_healthy(void **state)
+static void apply_submits_and_waits_until_healthy(void **state)
 {
     (void)state;
     struct stage s;
@@ -422,7 +422,7 @@ static void a_busy_host_leaves_the_tag_unresolved(void **state)
     stage_deinit(&s);
 }
 
-/* Not before the time is over, and though all is well again. */
+/* It fails without waiting for the timeout, even though the service is healthy again. */
 static void apply_fails_as_soon_as_the_version_is_bad(void **state)
 {
     (void)state;
@@ -442,7 +442,7 @@ static void apply_fails_as_soon_as_the_version_is_bad(void **state)
     stage_deinit(&s);
 }
 
-/* It does not know get_rollout, and says nothing to that. */
+/* The older peer does not know get_rollout, and does not respond to it. */
 static void a_peer_of_an_earlier_release_is_waited_for_as_well(void **state)
 {
     (void)state;
@@ -458,7 +458,7 @@ static void a_peer_of_an_earlier_release_is_waited_for_as_well(void **state)
     stage_deinit(&s);
 }
 
-static void changes_wait_until_they_are_so(void **state)
+static void changes_wait_until_they_take_effect(void **state)
 {
     (void)state;
     struct stage s;
@@ -481,7 +481,7 @@ static void changes_wait_until_they_are_so(void **state)
     stage_deinit(&s);
 }
 
-static void what_is_there_can_be_seen(void **state)
+static void read_only_commands_print_their_results(void **state)
 {
     (void)state;
     struct stage s;
@@ -525,7 +525,7 @@ static void what_is_there_can_be_seen(void **state)
     stage_deinit(&s);
 }
 
-static void a_check_says_by_its_status_what_it_found(void **state)
+static void check_exit_status_reflects_the_result(void **state)
 {
     (void)state;
     struct stage s;
@@ -558,7 +558,7 @@ static void a_check_says_by_its_status_what_it_found(void **state)
     stage_deinit(&s);
 }
 
-static void a_probe_tells_a_version_that_does_not_fit_from_one_that_does(void **state)
+static void probe_detects_an_incompatible_version(void **state)
 {
     (void)state;
     struct stage s;
@@ -607,30 +607,30 @@ static void members_are_sorted_by_name_or_by_round_trip(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_table_and_json_of_the_same_thing),
-        cmocka_unit_test(a_refusal_is_told_and_is_a_failure),
+        cmocka_unit_test(output_is_a_table_or_json),
+        cmocka_unit_test(refusal_is_printed_and_fails_the_command),
         cmocka_unit_test(a_peer_that_is_not_ready_is_asked_again),
-        cmocka_unit_test(but_not_for_ever),
-        cmocka_unit_test(silence_ends_with_the_timeout),
-        cmocka_unit_test(changes_say_what_to_which_service),
-        cmocka_unit_test(one_of_several_that_is_refused_keeps_nobody_from_the_others),
-        cmocka_unit_test(changes_say_who_is_to_have_them),
-        cmocka_unit_test(an_endpoint_is_registered_and_ended),
-        cmocka_unit_test(members_come_and_go),
+        cmocka_unit_test(retries_are_bounded),
+        cmocka_unit_test(unresponsive_peer_times_out),
+        cmocka_unit_test(change_requests_carry_the_operation_and_service),
+        cmocka_unit_test(one_refused_change_does_not_stop_the_others),
+        cmocka_unit_test(change_requests_carry_the_ack_level),
+        cmocka_unit_test(endpoint_is_registered_and_deregistered),
+        cmocka_unit_test(membership_commands_send_their_requests),
         cmocka_unit_test(leave_waits_for_the_daemons_end),
-        cmocka_unit_test(a_daemon_that_stays_is_told),
+        cmocka_unit_test(daemon_that_does_not_exit_is_reported),
         cmocka_unit_test(stop_all_waits_for_services_and_daemons),
         cmocka_unit_test(stop_all_can_keep_the_daemons),
         cmocka_unit_test(stop_all_says_what_is_left),
-        cmocka_unit_test(apply_hands_over_and_waits_until_healthy),
+        cmocka_unit_test(apply_submits_and_waits_until_healthy),
         cmocka_unit_test(apply_says_what_is_missing),
         cmocka_unit_test(a_busy_host_leaves_the_tag_unresolved),
         cmocka_unit_test(apply_fails_as_soon_as_the_version_is_bad),
         cmocka_unit_test(a_peer_of_an_earlier_release_is_waited_for_as_well),
-        cmocka_unit_test(changes_wait_until_they_are_so),
-        cmocka_unit_test(what_is_there_can_be_seen),
-        cmocka_unit_test(a_check_says_by_its_status_what_it_found),
-        cmocka_unit_test(a_probe_tells_a_version_that_does_not_fit_from_one_that_does),
+        cmocka_unit_test(changes_wait_until_they_take_effect),
+        cmocka_unit_test(read_only_commands_print_their_results),
+        cmocka_unit_test(check_exit_status_reflects_the_result),
+        cmocka_unit_test(probe_detects_an_incompatible_version),
         cmocka_unit_test(members_are_sorted_by_name_or_by_round_trip),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-struct line { /* one command line, read */
+struct line { /* a parsed command line */
     struct flags flags;
     struct arena mem;
     struct buf why;
@@ -46,7 +46,7 @@ static void refused(struct line *l, const char *part)
     done(l);
 }
 
-static void services_may_have_a_share(void **state)
+static void reserve_and_overcommit_set_the_capacity(void **state)
 {
     (void)state;
     struct resources has = {.cpu_millis = 4000, .memory_bytes = 8000000, .disk_bytes = 500}, most;
@@ -78,7 +78,7 @@ static void services_may_have_a_share(void **state)
     refused(&l, "--overcommit \"cpu=0.5\"");
 }
 
-static void nothing_said_means_the_defaults(void **state)
+static void omitted_flags_get_defaults(void **state)
 {
     (void)state;
     struct line l;
@@ -97,23 +97,23 @@ static void nothing_said_means_the_defaults(void **state)
     done(&l);
 }
 
-static void what_is_given_twice_is_said(void **state)
+static void duplicate_flags_are_reported(void **state)
 {
     (void)state;
     struct line l;
     READ(&l, "--data", "/a", "--seed", "10.0.0.1", "--seed", "10.0.0.2", "--tag", "a=b", "--tag",
          "c=d");
     assert_int_equal(l.rc, 0);
-    assert_null(l.flags.twice);
+    assert_null(l.flags.repeated);
     done(&l);
     READ(&l, "--data", "/a", "--name", "x", "--data=/b");
     assert_int_equal(l.rc, 0);
-    assert_string_equal(l.flags.twice, "--data");
+    assert_string_equal(l.flags.repeated, "--data");
     assert_string_equal(l.flags.data, "/b");
     done(&l);
 }
 
-static void every_flag_is_taken(void **state)
+static void every_flag_is_accepted(void **state)
 {
     (void)state;
     struct line l;
@@ -133,7 +133,7 @@ static void every_flag_is_taken(void **state)
     assert_true(bytes_equal_str(l.flags.tags[0].value, "eu"));
     assert_string_equal(l.flags.token, "/t");
     assert_int_equal(l.flags.horizon_us, 7 * 24 * KITH_HOUR);
-    assert_int_equal(l.flags.fold_bytes, 1 << 20);
+    assert_int_equal(l.flags.checkpoint_bytes, 1 << 20);
     done(&l);
 }
 
@@ -152,7 +152,7 @@ static void a_seed_becomes_the_uri_of_a_probe_router(void **state)
     done(&l);
 }
 
-static void mistakes_are_told_with_what_to_write(void **state)
+static void errors_suggest_the_correct_usage(void **state)
 {
     (void)state;
     struct line l;
@@ -170,7 +170,7 @@ static void mistakes_are_told_with_what_to_write(void **state)
     refused(&l, "LOW-HIGH");
     READ(&l, "--port-base", "65532");
     refused(&l, "--port-base");
-    READ(&l, "--horizon", "5s"); /* whoever restarts would be forgotten */
+    READ(&l, "--horizon", "5s"); /* a restarting host would be forgotten */
     refused(&l, "--horizon TIME");
     READ(&l, "--fold", "1GiB");
     refused(&l, "--fold SIZE");
@@ -190,14 +190,14 @@ static void mistakes_are_told_with_what_to_write(void **state)
     refused(&l, "/no/such/file");
 }
 
-/* A flag takes and refuses what the file's key does. */
-static void what_the_file_refuses_no_flag_takes(void **state)
+/* A flag accepts and rejects the same values as its key in the configuration file. */
+static void flags_are_validated_like_config_keys(void **state)
 {
     (void)state;
     char name[66] = "", tag[200] = "";
     struct line l;
     memset(name, 'n', 65);
-    READ(&l, "--name", name); /* it would not fit into what others are told */
+    READ(&l, "--name", name); /* too long to advertise to other hosts */
     refused(&l, "--name: a host name must have 1 to 64 bytes, not 65; write --name NAME");
     READ(&l, "--name", "h1\n");
     refused(&l, "control characters");
@@ -227,7 +227,7 @@ static void what_the_file_refuses_no_flag_takes(void **state)
 }
 
 /* Services have other working directories, and get paths below these. */
-static void folders_are_absolute_however_they_are_given(void **state)
+static void directories_are_made_absolute(void **state)
 {
     (void)state;
     char here[4096], want[4200];
@@ -244,7 +244,7 @@ static void folders_are_absolute_however_they_are_given(void **state)
     done(&l);
 }
 
-static void several_ways_are_bound_and_advertised_in_their_order(void **state)
+static void transports_are_bound_and_advertised_in_order(void **state)
 {
     (void)state;
     struct line l;
@@ -274,8 +274,8 @@ static void several_ways_are_bound_and_advertised_in_their_order(void **state)
     done(&l);
 }
 
-/* What this host has is the machine's business: one address, or a refusal that says what to write. */
-static void auto_is_the_only_address(void **state)
+/* The result depends on the machine: its only address, or an error that explains what to specify. */
+static void auto_selects_the_only_address(void **state)
 {
     (void)state;
     struct line l;
@@ -303,7 +303,7 @@ static void auto_is_the_only_address(void **state)
     arena_deinit(&mem);
 }
 
-static void ways_that_cannot_be_are_refused(void **state)
+static void invalid_transports_are_rejected(void **state)
 {
     (void)state;
     static const char *const wrong[] = {
@@ -331,7 +331,7 @@ static void write_file(const char *path, const char *text)
     fclose(file);
 }
 
-static void the_file_says_what_no_flag_says(void **state)
+static void config_file_supplies_omitted_flags(void **state)
 {
     (void)state;
     char path[] = "/tmp/kith-config-XXXXXX";
@@ -352,7 +352,7 @@ static void the_file_says_what_no_flag_says(void **state)
     assert_int_equal(l.flags.log_level, LOG_DEBUG_);
     assert_true(l.flags.wan);
     assert_int_equal(l.flags.horizon_us, 90 * 24 * KITH_HOUR);
-    assert_int_equal(l.flags.fold_bytes, 256 << 10);
+    assert_int_equal(l.flags.checkpoint_bytes, 256 << 10);
     assert_int_equal(l.flags.stream_rate, 10 << 20);
     done(&l);
 
@@ -383,7 +383,7 @@ static void help_names_every_flag(void **state)
     done(&l);
 }
 
-static void http_is_answered_beside_the_peer_or_where_it_is_told_to(void **state)
+static void http_listens_on_the_default_or_configured_address(void **state)
 {
     (void)state;
     struct line l;
@@ -425,19 +425,20 @@ static void http_is_answered_beside_the_peer_or_where_it_is_told_to(void **state
     READ(&l, "--http=https://host:80", "--http-cert=/c", "--http-key=/k");
     refused(&l, "a numeric ADDR:PORT");
     READ(&l, "--ingress=0.0.0.0:80,https://0.0.0.0:443", "--ingress-cert=/no.pem");
-    assert_string_equal(l.flags.http.entry_cert,
+    assert_string_equal(l.flags.http.ingress_cert,
                         "/no.pem"); /* https is left out until it is there */
     done(&l);
     READ(&l, "--ingress=https://0.0.0.0:443", "--ingress-cert=no.pem");
-    assert_int_equal(l.flags.http.entry_cert[0], '/'); /* HAProxy runs in another folder */
+    /* HAProxy has a different working directory. */
+    assert_int_equal(l.flags.http.ingress_cert[0], '/');
     done(&l);
     READ(&l, "--ingress=https://0.0.0.0:443"); /* for the cluster's certificates */
-    assert_int_equal(l.flags.http.entries_n, 1);
-    assert_null(l.flags.http.entry_cert);
+    assert_int_equal(l.flags.http.ingress_n, 1);
+    assert_null(l.flags.http.ingress_cert);
     done(&l);
 }
 
-static void http_answers_to_the_hosts_name_and_those_that_are_given(void **state)
+static void http_allows_the_hostname_and_configured_names(void **state)
 {
     (void)state;
     struct line l;
@@ -453,7 +454,7 @@ static void http_answers_to_the_hosts_name_and_those_that_are_given(void **state
     refused(&l, "only a host name");
 }
 
-static void dns_is_answered_beside_http_or_as_it_is_told_to(void **state)
+static void dns_listens_on_the_default_or_configured_address(void **state)
 {
     (void)state;
     struct line l;
@@ -499,21 +500,21 @@ static void dns_is_answered_beside_http_or_as_it_is_told_to(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(services_may_have_a_share),
-        cmocka_unit_test(nothing_said_means_the_defaults),
-        cmocka_unit_test(http_is_answered_beside_the_peer_or_where_it_is_told_to),
-        cmocka_unit_test(http_answers_to_the_hosts_name_and_those_that_are_given),
-        cmocka_unit_test(dns_is_answered_beside_http_or_as_it_is_told_to),
-        cmocka_unit_test(what_is_given_twice_is_said),
-        cmocka_unit_test(every_flag_is_taken),
+        cmocka_unit_test(reserve_and_overcommit_set_the_capacity),
+        cmocka_unit_test(omitted_flags_get_defaults),
+        cmocka_unit_test(http_listens_on_the_default_or_configured_address),
+        cmocka_unit_test(http_allows_the_hostname_and_configured_names),
+        cmocka_unit_test(dns_listens_on_the_default_or_configured_address),
+        cmocka_unit_test(duplicate_flags_are_reported),
+        cmocka_unit_test(every_flag_is_accepted),
         cmocka_unit_test(a_seed_becomes_the_uri_of_a_probe_router),
-        cmocka_unit_test(mistakes_are_told_with_what_to_write),
-        cmocka_unit_test(what_the_file_refuses_no_flag_takes),
-        cmocka_unit_test(folders_are_absolute_however_they_are_given),
-        cmocka_unit_test(several_ways_are_bound_and_advertised_in_their_order),
-        cmocka_unit_test(auto_is_the_only_address),
-        cmocka_unit_test(ways_that_cannot_be_are_refused),
-        cmocka_unit_test(the_file_says_what_no_flag_says),
+        cmocka_unit_test(errors_suggest_the_correct_usage),
+        cmocka_unit_test(flags_are_validated_like_config_keys),
+        cmocka_unit_test(directories_are_made_absolute),
+        cmocka_unit_test(transports_are_bound_and_advertised_in_order),
+        cmocka_unit_test(auto_selects_the_only_address),
+        cmocka_unit_test(invalid_transports_are_rejected),
+        cmocka_unit_test(config_file_supplies_omitted_flags),
         cmocka_unit_test(help_names_every_flag),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

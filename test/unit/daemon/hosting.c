@@ -24,12 +24,12 @@ void host_open(struct host *h)
 
 void host_close(struct host *h)
 {
-    mail_stop(&h->procs);
+    actor_msg_stop(&h->procs);
 }
 
 void host_init(struct host *h)
 {
-    *h = (struct host){.data = rig_folder()};
+    *h = (struct host){.data = rig_temp_dir()};
     host_open(h);
 }
 
@@ -43,7 +43,7 @@ void host_deinit(struct host *h)
 
 void host_ask(struct host *h, const struct effect *e)
 {
-    mail_send(zactor_sock(h->procs), job_new(e));
+    actor_msg_send(zactor_sock(h->procs), job_new(e));
 }
 
 struct report *host_await(struct host *h, enum event_kind kind)
@@ -51,7 +51,7 @@ struct report *host_await(struct host *h, enum event_kind kind)
     zmq_pollitem_t item = {.socket = zsock_resolve(h->procs), .events = ZMQ_POLLIN};
     assert_int_equal(zmq_poll(&item, 1, RIG_DEADLINE_US / KITH_MS), 1);
     bool end = false;
-    struct report *r = mail_receive(zactor_sock(h->procs), &end);
+    struct report *r = actor_msg_receive(zactor_sock(h->procs), &end);
     assert_non_null(r);
     if (r->event.kind != kind)
         print_message("got report %d, wanted %d\n", (int)r->event.kind, (int)kind);
@@ -59,7 +59,7 @@ struct report *host_await(struct host *h, enum event_kind kind)
     return r;
 }
 
-/* Processes are found by it, also by tests that run beside this one. */
+/* Processes are found by this id, so it must differ between concurrent tests. */
 struct ulid hosted_id(unsigned n)
 {
     unsigned own = (unsigned)getpid();
@@ -121,8 +121,8 @@ int64_t await_exit(struct host *h, unsigned n)
 
 struct report *read_output(struct host *h, unsigned n)
 {
-    return log_actor_answer(h->data,
-                            &(struct effect_read_log){.request = 5, .instance = hosted_id(n)});
+    return log_actor_read(h->data,
+                          &(struct effect_read_log){.request = 5, .instance = hosted_id(n)});
 }
 
 bool has_output(struct host *h, unsigned n, const char *text)

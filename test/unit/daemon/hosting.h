@@ -1,6 +1,7 @@
 #ifndef KITH_TEST_SHELL_HOSTING_H
 #define KITH_TEST_SHELL_HOSTING_H
-/* A host of its own for tests of real processes: the actor of daemon/supervise/procs.h, asked and listened to. */
+/* A fixture for tests with real processes. It runs the actor of daemon/supervise/procs.h, sends it requests and
+ * receives its reports. */
 #include "core/wire/event.h"
 #include "daemon/actor_message.h"
 #include "daemon/supervise/procs.h"
@@ -17,7 +18,7 @@ struct host {
     struct procs_found found; /* by the last host_open() */
 };
 
-void host_init(struct host *h); /* with a fresh folder, and opened */
+void host_init(struct host *h); /* creates a temporary directory and opens the host */
 void host_open(struct host *h);
 void host_close(struct host *h); /* kithd ends; what it started runs on */
 void host_deinit(struct host *h);

@@ -43,8 +43,8 @@ struct transport *rig_transport(unsigned n, const struct curve *keys)
     char way[64];
     snprintf(way, sizeof way, "tcp://%s:%d", rig_address(n), PORT_BASE);
     struct transport_config config = {
-        .ways = &(const char *){way},
-        .ways_n = 1,
+        .bases = &(const char *){way},
+        .bases_n = 1,
         .node = {{(uint8_t)n}},
         .nonce = n,
         .keys = *keys,
@@ -71,7 +71,7 @@ void rig_let_time_go(void)
 
 void rig_turn(struct transport *t)
 {
-    pollset_wait(transport_set(t), clock_now_us() + 20 * KITH_MS);
+    pollset_wait(transport_pollset(t), clock_now_us() + 20 * KITH_MS);
     transport_turn(t, rig_now_us());
 }
 
@@ -95,7 +95,7 @@ int rig_descriptors(void)
     return count;
 }
 
-char *rig_folder(void)
+char *rig_temp_dir(void)
 {
     char *path = strdup("/tmp/kith-test-XXXXXX");
     char *made = mkdtemp(path);

@@ -1,6 +1,6 @@
 #ifndef KITH_TEST_SHELL_RIG_H
 #define KITH_TEST_SHELL_RIG_H
-/* Helpers of the shell's tests: addresses of their own, key pairs, a turn of a transport, folders. */
+/* Helpers for the daemon's tests: private addresses, key pairs, polling of a transport, and temporary directories. */
 #include "daemon/net/transport.h"
 #include "daemon/pollset.h"
 #include <stdbool.h>
@@ -23,8 +23,8 @@ struct transport *rig_transport(unsigned n, const struct curve *keys);
 
 void rig_turn(struct transport *t); /* one turn of at most 20 ms */
 
-/* What transports are told the time is: the clock's, but while it is held, when it stands still. So a test of
- * what happens before some time is over does not depend on how fast this machine is. */
+/* The time that transports are given: the real clock, unless it is frozen. Freezing makes tests of behaviour before
+ * a timeout independent of the machine's speed. */
 kith_time rig_now_us(void);
 void rig_hold_time(void);
 void rig_let_time_go(void);
@@ -32,8 +32,8 @@ void rig_let_time_go(void);
 long rig_resident_kib(void);
 int rig_descriptors(void);
 
-/* A fresh folder under the temporary directory, and its removal with all in it. */
-char *rig_folder(void); /* caller frees (free) */
+/* Create a temporary directory, and remove it recursively. */
+char *rig_temp_dir(void); /* caller frees (free) */
 void rig_remove(const char *path);
 
 #endif

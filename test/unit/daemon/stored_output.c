@@ -9,7 +9,7 @@
 
 int stored_setup(void **state)
 {
-    *state = rig_folder();
+    *state = rig_temp_dir();
     return 0;
 }
 

@@ -10,9 +10,9 @@
 
 #include "test.h"
 
-/* The slot's folder, as an instance before left it, or not yet there. */
+/* The slot's data directory, which a previous instance may have created. */
 struct place {
-    char *folder;
+    char *root;
     char dir[300];
 };
 
@@ -23,14 +23,14 @@ static struct ulid id(uint8_t n)
 
 static void begin(struct place *p)
 {
-    p->folder = rig_folder();
-    snprintf(p->dir, sizeof(p->dir), "%s/data/db/0", p->folder);
+    p->root = rig_temp_dir();
+    snprintf(p->dir, sizeof(p->dir), "%s/data/db/0", p->root);
 }
 
 static void end(struct place *p)
 {
-    rig_remove(p->folder);
-    free(p->folder);
+    rig_remove(p->root);
+    free(p->root);
 }
 
 static void write_here(const struct place *p, const char *text)
@@ -58,7 +58,7 @@ static struct lineage_found start(const struct place *p, struct lineage_want wan
     struct lineage_found found;
     struct buf why = {0};
 
-    assert_int_equal(lineage_begin(p->dir, &want, &found, &why), 0);
+    assert_int_equal(lineage_prepare(p->dir, &want, &found, &why), 0);
     assert_int_equal(why.len, 0);
     return found;
 }
@@ -68,7 +68,7 @@ static void refuse(const struct place *p, struct lineage_want want, const char *
     struct lineage_found found;
     struct buf why = {0};
 
-    assert_int_equal(lineage_begin(p->dir, &want, &found, &why), 1);
+    assert_int_equal(lineage_prepare(p->dir, &want, &found, &why), 1);
     assert_non_null(strstr(buf_cstr(&why), part));
     buf_deinit(&why);
 }
@@ -78,7 +78,7 @@ static void assert_is(struct ulid a, struct ulid b)
     assert_true(ulid_equal(&a, &b));
 }
 
-static void test_a_folder_keeps_its_lineage(void **state)
+static void test_directory_keeps_its_lineage(void **state)
 {
     (void)state;
     struct place p;
@@ -87,13 +87,13 @@ static void test_a_folder_keeps_its_lineage(void **state)
     assert_is(start(&p, (struct lineage_want){.instance = id(1)}).data, id(1));
     write_here(&p, "a");
     assert_is(start(&p, (struct lineage_want){.instance = id(2)}).data, id(1));
-    assert_is(start(&p, (struct lineage_want){id(3), id(1), .state = true}).data, id(1));
+    assert_is(start(&p, (struct lineage_want){id(3), id(1), .stateful = true}).data, id(1));
     assert_true(has(p.dir, "a"));
     end(&p);
 }
 
-/* They went elsewhere, and the service of that name is another one now. */
-static void test_what_begins_where_data_were_is_not_taken_for_them(void **state)
+/* The data has moved away, and the name now belongs to a different service. */
+static void test_new_data_at_a_vacated_path_gets_a_new_lineage(void **state)
 {
     (void)state;
     struct place p;
@@ -106,7 +106,7 @@ static void test_what_begins_where_data_were_is_not_taken_for_them(void **state)
     lineage_retire(&path, p.dir, &data);
     assert_true(has(buf_cstr(&path), "a"));
     rig_remove(buf_cstr(&path));
-    refuse(&p, (struct lineage_want){id(2), id(1), .state = true}, "is not on this host");
+    refuse(&p, (struct lineage_want){id(2), id(1), .stateful = true}, "is not on this host");
     assert_is(start(&p, (struct lineage_want){.instance = id(2)}).data, id(2));
     rig_remove(p.dir); /* as earlier versions left it */
     assert_is(start(&p, (struct lineage_want){.instance = id(3)}).data, id(3));
@@ -114,7 +114,7 @@ static void test_what_begins_where_data_were_is_not_taken_for_them(void **state)
     end(&p);
 }
 
-static void test_who_begins_anew_finds_nothing(void **state)
+static void test_new_lineage_starts_with_an_empty_directory(void **state)
 {
     (void)state;
     struct place p;
@@ -124,41 +124,41 @@ static void test_who_begins_anew_finds_nothing(void **state)
     begin(&p);
     (void)start(&p, (struct lineage_want){.instance = id(1)});
     write_here(&p, "a");
-    struct lineage_found found = start(&p, (struct lineage_want){id(2), id(2), .state = true});
+    struct lineage_found found = start(&p, (struct lineage_want){id(2), id(2), .stateful = true});
 
     assert_is(found.data, id(2));
-    assert_is(found.aside, id(1));
+    assert_is(found.retained, id(1));
     assert_false(has(p.dir, "a"));
     lineage_retire(&aside, p.dir, &former);
     assert_true(has(buf_cstr(&aside), "a"));
     buf_deinit(&aside);
     /* Once more after a crash: what it has written since is its own. */
     write_here(&p, "b");
-    assert_is(start(&p, (struct lineage_want){id(2), id(2), .state = true}).aside,
+    assert_is(start(&p, (struct lineage_want){id(2), id(2), .stateful = true}).retained,
               (struct ulid){0});
     assert_true(has(p.dir, "b"));
     end(&p);
 }
 
-static void test_state_starts_with_no_other(void **state)
+static void test_stateful_instance_rejects_a_different_lineage(void **state)
 {
     (void)state;
     struct place p;
 
     begin(&p);
-    refuse(&p, (struct lineage_want){id(3), id(2), .state = true}, "is not on this host");
-    assert_is(start(&p, (struct lineage_want){id(3), id(2), .state = false}).data, id(3));
+    refuse(&p, (struct lineage_want){id(3), id(2), .stateful = true}, "is not on this host");
+    assert_is(start(&p, (struct lineage_want){id(3), id(2), .stateful = false}).data, id(3));
     write_here(&p, "a");
-    refuse(&p, (struct lineage_want){id(4), id(2), .state = true}, "which has lineage");
+    refuse(&p, (struct lineage_want){id(4), id(2), .stateful = true}, "which has lineage");
     assert_true(has(p.dir, "a"));
-    assert_is(start(&p, (struct lineage_want){id(4), id(2), .state = false}).aside, id(3));
+    assert_is(start(&p, (struct lineage_want){id(4), id(2), .stateful = false}).retained, id(3));
     /* Data that began with this very instance do not begin once more. */
-    refuse(&p, (struct lineage_want){id(2), id(2), .state = true, .began = true},
+    refuse(&p, (struct lineage_want){id(2), id(2), .stateful = true, .already_created = true},
            "is not on this host");
     end(&p);
 }
 
-static void test_a_folder_from_before_is_taken_as_it_is(void **state)
+static void test_directory_without_a_lineage_is_adopted(void **state)
 {
     (void)state;
     struct place p;
@@ -168,18 +168,18 @@ static void test_a_folder_from_before_is_taken_as_it_is(void **state)
     write_here(&p, "a");
     char mark[400];
 
-    snprintf(mark, sizeof(mark), "%s/data/db/.0.lineage", p.folder);
+    snprintf(mark, sizeof(mark), "%s/data/db/.0.lineage", p.root);
     assert_int_equal(unlink(mark), 0);
-    assert_is(start(&p, (struct lineage_want){id(3), id(2), .state = true}).data, id(2));
+    assert_is(start(&p, (struct lineage_want){id(3), id(2), .stateful = true}).data, id(2));
     assert_true(has(p.dir, "a"));
     assert_int_equal(unlink(mark), 0);
-    struct lineage_found found = start(&p, (struct lineage_want){id(4), id(4), .state = true});
+    struct lineage_found found = start(&p, (struct lineage_want){id(4), id(4), .stateful = true});
 
-    assert_true(ulid_ms(&found.aside) > 1600000000000); /* when it was last changed */
+    assert_true(ulid_ms(&found.retained) > 1600000000000); /* when it was last changed */
     end(&p);
 }
 
-static void test_what_was_brought_takes_its_place(void **state)
+static void test_transferred_data_replaces_the_directory(void **state)
 {
     (void)state;
     struct place p;
@@ -190,22 +190,22 @@ static void test_what_was_brought_takes_its_place(void **state)
     begin(&p);
     (void)start(&p, (struct lineage_want){.instance = id(1)});
     write_here(&p, "older");
-    snprintf(from, sizeof(from), "%s/data/db/.0.incoming", p.folder);
+    snprintf(from, sizeof(from), "%s/data/db/.0.incoming", p.root);
     mkdir(from, 0700);
     struct ulid data = id(2), former = id(1);
 
-    assert_int_equal(lineage_settle(from, p.dir, &data, &found, &why), 0);
-    assert_is(found.aside, id(1));
+    assert_int_equal(lineage_install(from, p.dir, &data, &found, &why), 0);
+    assert_is(found.retained, id(1));
     assert_false(has(p.dir, "older"));
-    assert_is(start(&p, (struct lineage_want){id(3), id(2), .state = true}).data, id(2));
+    assert_is(start(&p, (struct lineage_want){id(3), id(2), .stateful = true}).data, id(2));
     lineage_reuse(p.dir, from, &former); /* of another lineage */
     assert_false(has(from, "."));
     write_here(&p, "newer");
     lineage_reuse(p.dir, from, &data);
     assert_true(has(from, "newer"));
-    assert_int_equal(
-        lineage_begin(p.dir, &(struct lineage_want){id(4), id(2), .state = true}, &found, &why),
-        LINEAGE_ABSENT);
+    assert_int_equal(lineage_prepare(p.dir, &(struct lineage_want){id(4), id(2), .stateful = true},
+                                     &found, &why),
+                     LINEAGE_ABSENT);
     buf_deinit(&why);
     end(&p);
 }
@@ -213,12 +213,12 @@ static void test_what_was_brought_takes_its_place(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_folder_keeps_its_lineage),
-        cmocka_unit_test(test_what_begins_where_data_were_is_not_taken_for_them),
-        cmocka_unit_test(test_who_begins_anew_finds_nothing),
-        cmocka_unit_test(test_state_starts_with_no_other),
-        cmocka_unit_test(test_a_folder_from_before_is_taken_as_it_is),
-        cmocka_unit_test(test_what_was_brought_takes_its_place),
+        cmocka_unit_test(test_directory_keeps_its_lineage),
+        cmocka_unit_test(test_new_data_at_a_vacated_path_gets_a_new_lineage),
+        cmocka_unit_test(test_new_lineage_starts_with_an_empty_directory),
+        cmocka_unit_test(test_stateful_instance_rejects_a_different_lineage),
+        cmocka_unit_test(test_directory_without_a_lineage_is_adopted),
+        cmocka_unit_test(test_transferred_data_replaces_the_directory),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

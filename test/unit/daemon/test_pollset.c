@@ -25,7 +25,7 @@ static void wait_briefly(struct pair *p)
     pollset_wait(&p->set, clock_now_us() + BRIEFLY);
 }
 
-/* Ready when nothing has come and nothing is told. */
+/* Returns a pair with no pending message or event. */
 static struct pair *pair_new(void)
 {
     struct pair *p = mem_alloc(sizeof *p);
@@ -62,7 +62,7 @@ static bool take_one(struct pair *p)
     return zmq_recv(p->out, &c, 1, ZMQ_DONTWAIT) == 1;
 }
 
-static void a_socket_is_told_of_as_long_as_it_has_something(void **state)
+static void socket_is_reported_while_it_is_readable(void **state)
 {
     (void)state;
     struct pair *p = pair_new();
@@ -84,7 +84,7 @@ static void a_socket_is_told_of_as_long_as_it_has_something(void **state)
     pair_free(p);
 }
 
-static void what_came_in_with_a_send_is_found_by_a_touch(void **state)
+static void touch_finds_input_that_arrived_during_a_send(void **state)
 {
     (void)state;
     struct pair *p = pair_new();
@@ -95,8 +95,8 @@ static void what_came_in_with_a_send_is_found_by_a_touch(void **state)
     wait_briefly(p);
     assert_int_equal(p->told, 1);
     assert_true(take_one(p));
-    pollset_rest(&p->item);
-    assert_true(TAILQ_EMPTY(&p->set.restless));
+    pollset_mark_idle(&p->item);
+    assert_true(TAILQ_EMPTY(&p->set.recheck));
     wait_briefly(p);
     assert_int_equal(p->told, 1);
     pair_free(p);
@@ -117,7 +117,7 @@ static void a_job_that_arrives_before_a_report_is_sent_wakes_the_actor(void **st
     pair_free(p);
 }
 
-static void a_place_to_send_is_told_of_only_when_wanted(void **state)
+static void writability_is_reported_only_on_request(void **state)
 {
     (void)state;
     struct pair *p = pair_new();
@@ -154,7 +154,7 @@ static void remove_others(void *arg)
             pollset_remove(&p->all->pipe[i].item);
 }
 
-static void one_that_another_removes_is_not_told(void **state)
+static void socket_removed_by_another_handler_is_not_reported(void **state)
 {
     (void)state;
     struct pipes p = {0};
@@ -182,11 +182,11 @@ static void one_that_another_removes_is_not_told(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_socket_is_told_of_as_long_as_it_has_something),
-        cmocka_unit_test(what_came_in_with_a_send_is_found_by_a_touch),
+        cmocka_unit_test(socket_is_reported_while_it_is_readable),
+        cmocka_unit_test(touch_finds_input_that_arrived_during_a_send),
         cmocka_unit_test(a_job_that_arrives_before_a_report_is_sent_wakes_the_actor),
-        cmocka_unit_test(a_place_to_send_is_told_of_only_when_wanted),
-        cmocka_unit_test(one_that_another_removes_is_not_told),
+        cmocka_unit_test(writability_is_reported_only_on_request),
+        cmocka_unit_test(socket_removed_by_another_handler_is_not_reported),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,7 +6,7 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
-static uint32_t type; /* of the file system that every folder is on */
+static uint32_t type; /* the file system type reported for every directory */
 
 /* Before libc's. */
 int statfs(const char *path, struct statfs *ret)
@@ -16,7 +16,7 @@ int statfs(const char *path, struct statfs *ret)
     return 0;
 }
 
-static void folders_of_other_hosts_are_told_from_own_ones(void **state)
+static void network_file_systems_are_distinguished_from_local_ones(void **state)
 {
     (void)state;
     static const uint32_t own[] = {0xef53 /* ext4 */, 0x58465342 /* XFS */, 0x01021994 /* tmpfs */,
@@ -77,7 +77,7 @@ static void tasks_that_do_not_delay_the_daemon_do_not_count(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(folders_of_other_hosts_are_told_from_own_ones),
+        cmocka_unit_test(network_file_systems_are_distinguished_from_local_ones),
         cmocka_unit_test(the_run_queue_is_for_each_cpu_and_weighted_by_usage),
         cmocka_unit_test(tasks_that_do_not_delay_the_daemon_do_not_count),
     };

@@ -1,4 +1,4 @@
-/* Readers learn of the file's age, and the thread that writes it sleeps while there is nothing to be written. */
+/* Heartbeats update the file's age for readers, while the idle writer thread keeps sleeping. */
 #include "daemon/actor_message.h"
 #include "daemon/shell_lookups.h"
 #include "daemon/store/lookup_table.h"
@@ -9,7 +9,7 @@
 #include <stdlib.h>
 
 struct bench {
-    char folder[64];
+    char dir[64];
     struct shell_lookups l;
 };
 
@@ -20,9 +20,9 @@ static uint64_t age_begins(const struct bench *b)
 
 static void wait_until_done(struct bench *b)
 {
-    for (unsigned i = 0; i < 5000 && b->l.done != b->l.given; i++)
+    for (unsigned i = 0; i < 5000 && b->l.done != b->l.submitted; i++)
         zclock_sleep(1);
-    assert_int_equal(b->l.done, b->l.given);
+    assert_int_equal(b->l.done, b->l.submitted);
 }
 
 static int remove_one(const char *path, const struct stat *st, int type, struct FTW *ftw)
@@ -38,11 +38,11 @@ static int begin(void **state)
     struct bench *b = test_calloc(1, sizeof(*b));
     struct buf why = {0};
 
-    strcpy(b->folder, "/tmp/kith-shell-lookups-XXXXXX");
-    assert_non_null(mkdtemp(b->folder));
+    strcpy(b->dir, "/tmp/kith-shell-lookups-XXXXXX");
+    assert_non_null(mkdtemp(b->dir));
     assert_int_equal(
-        lookup_file_open(&b->l.file, &(struct lookup_file_config){.folder = b->folder}, &why), 0);
-    shell_lookups_begin(&b->l);
+        lookup_file_open(&b->l.file, &(struct lookup_file_config){.dir = b->dir}, &why), 0);
+    shell_lookups_start(&b->l);
     *state = b;
     return 0;
 }
@@ -51,43 +51,43 @@ static int end(void **state)
 {
     struct bench *b = *state;
 
-    mail_stop(&b->l.actor);
+    actor_msg_stop(&b->l.actor);
     lookup_file_close(b->l.file);
-    nftw(b->folder, remove_one, 8, FTW_DEPTH | FTW_PHYS);
+    nftw(b->dir, remove_one, 8, FTW_DEPTH | FTW_PHYS);
     test_free(b);
     return 0;
 }
 
-static void beats_wake_nobody_while_all_is_written(void **state)
+static void heartbeats_do_not_wake_an_idle_writer(void **state)
 {
     struct bench *b = *state;
     struct effect all = {.kind = EFFECT_LOOKUP, .lookup = {.anew = true, .whole = true}};
 
-    shell_lookups_give(&b->l, job_new(&all));
+    shell_lookups_submit(&b->l, job_new(&all));
     wait_until_done(b);
     for (unsigned i = 0; i < 3; i++) {
         uint64_t before = age_begins(b);
 
         zclock_sleep(2);
-        shell_lookups_beat(&b->l);
+        shell_lookups_heartbeat(&b->l);
         assert_true(age_begins(b) > before);
-        assert_int_equal(b->l.given, 1);
+        assert_int_equal(b->l.submitted, 1);
     }
 }
 
-/* One that came before what is still to be written would make that seem to be there. */
-static void a_beat_follows_what_was_given_before(void **state)
+/* A heartbeat that overtook pending writes would make the file look current. */
+static void heartbeat_waits_for_pending_writes(void **state)
 {
     struct bench *b = *state;
     struct effect all = {.kind = EFFECT_LOOKUP, .lookup = {.anew = true, .whole = true}};
 
-    shell_lookups_give(&b->l, job_new(&all));
+    shell_lookups_submit(&b->l, job_new(&all));
     wait_until_done(b);
-    b->l.given++; /* as if the actor had not come to it yet */
-    uint64_t given = b->l.given;
+    b->l.submitted++; /* as if the actor had not come to it yet */
+    uint64_t given = b->l.submitted;
 
-    shell_lookups_beat(&b->l);
-    assert_int_equal(b->l.given, given + 1);
+    shell_lookups_heartbeat(&b->l);
+    assert_int_equal(b->l.submitted, given + 1);
 }
 
 static void the_last_effect_of_a_step_is_not_copied(void **state)
@@ -101,9 +101,9 @@ static void the_last_effect_of_a_step_is_not_copied(void **state)
     const struct lookup_service *second = effects_add(&all, &lookup)->lookup.services;
 
     effects_add(&all, &(struct effect){.kind = EFFECT_STORE});
-    job_free(job_of_step(&all, &all.items[0]));
+    job_free(job_take_or_copy(&all, &all.items[0]));
     assert_int_equal(all.count, 3);
-    struct job *j = job_of_step(&all, &all.items[1]);
+    struct job *j = job_take_or_copy(&all, &all.items[1]);
 
     assert_int_equal(all.count, 0);
     effects_deinit(&all);
@@ -117,8 +117,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_last_effect_of_a_step_is_not_copied),
-        cmocka_unit_test_setup_teardown(beats_wake_nobody_while_all_is_written, begin, end),
-        cmocka_unit_test_setup_teardown(a_beat_follows_what_was_given_before, begin, end),
+        cmocka_unit_test_setup_teardown(heartbeats_do_not_wake_an_idle_writer, begin, end),
+        cmocka_unit_test_setup_teardown(heartbeat_waits_for_pending_writes, begin, end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

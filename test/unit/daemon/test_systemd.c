@@ -1,4 +1,4 @@
-/* What systemd hears of a daemon that it started. */
+/* The daemon's notifications to systemd. */
 #include "daemon/systemd.h"
 #include "rig.h"
 
@@ -14,15 +14,15 @@
 
 /* Plays systemd's part: the socket that $NOTIFY_SOCKET names. */
 struct manager {
-    char *folder;
+    char *dir;
     int fd;
 };
 
 static struct manager manager_new(void)
 {
-    struct manager m = {.folder = rig_folder(), .fd = socket(AF_UNIX, SOCK_DGRAM, 0)};
+    struct manager m = {.dir = rig_temp_dir(), .fd = socket(AF_UNIX, SOCK_DGRAM, 0)};
     struct sockaddr_un at = {.sun_family = AF_UNIX};
-    snprintf(at.sun_path, sizeof at.sun_path, "%s/notify", m.folder);
+    snprintf(at.sun_path, sizeof at.sun_path, "%s/notify", m.dir);
     assert_int_equal(bind(m.fd, (struct sockaddr *)&at, sizeof at), 0);
     setenv("NOTIFY_SOCKET", at.sun_path, 1);
     return m;
@@ -31,8 +31,8 @@ static struct manager manager_new(void)
 static void manager_free(struct manager *m)
 {
     close(m->fd);
-    rig_remove(m->folder);
-    free(m->folder);
+    rig_remove(m->dir);
+    free(m->dir);
     unsetenv("NOTIFY_SOCKET");
     unsetenv("WATCHDOG_USEC");
     unsetenv("WATCHDOG_PID");
@@ -46,7 +46,7 @@ static bool hears(const struct manager *m, const char *what)
     return strcmp(text, what) == 0;
 }
 
-static void systemd_hears_of_the_start_and_the_end(void **state)
+static void systemd_is_notified_of_start_and_stop(void **state)
 {
     (void)state;
     struct manager m = manager_new();
@@ -54,17 +54,17 @@ static void systemd_hears_of_the_start_and_the_end(void **state)
     notify_open(&n);
     notify_ready(&n);
     assert_true(hears(&m, "READY=1"));
-    notify_turns(&n, KITH_SEC);
+    notify_keepalive(&n, KITH_SEC);
     assert_true(hears(&m, "")); /* it has no watchdog */
-    notify_ends(&n);
+    notify_stopping(&n);
     assert_true(hears(&m, "STOPPING=1"));
-    notify_turns(&n, 2 * KITH_SEC);
+    notify_keepalive(&n, 2 * KITH_SEC);
     assert_true(hears(&m, "EXTEND_TIMEOUT_USEC=60000000"));
     notify_close(&n);
     manager_free(&m);
 }
 
-static void its_watchdog_hears_in_half_its_time(void **state)
+static void watchdog_is_pinged_at_half_its_interval(void **state)
 {
     (void)state;
     struct manager m = manager_new();
@@ -74,16 +74,16 @@ static void its_watchdog_hears_in_half_its_time(void **state)
     setenv("WATCHDOG_USEC", "10000000", 1);
     setenv("WATCHDOG_PID", own, 1);
     notify_open(&n);
-    notify_turns(&n, 100 * KITH_SEC);
+    notify_keepalive(&n, 100 * KITH_SEC);
     assert_true(hears(&m, "WATCHDOG=1"));
-    notify_turns(&n, 104 * KITH_SEC);
+    notify_keepalive(&n, 104 * KITH_SEC);
     assert_true(hears(&m, ""));
-    notify_turns(&n, 105 * KITH_SEC);
+    notify_keepalive(&n, 105 * KITH_SEC);
     assert_true(hears(&m, "WATCHDOG=1"));
     notify_close(&n);
     setenv("WATCHDOG_PID", "1", 1); /* of somebody else */
     notify_open(&n);
-    notify_turns(&n, 200 * KITH_SEC);
+    notify_keepalive(&n, 200 * KITH_SEC);
     assert_true(hears(&m, ""));
     notify_close(&n);
     manager_free(&m);
@@ -97,7 +97,7 @@ static void without_systemd_nothing_is_sent(void **state)
     notify_open(&n);
     assert_int_equal(n.fd, -1);
     notify_ready(&n);
-    notify_turns(&n, KITH_SEC);
+    notify_keepalive(&n, KITH_SEC);
     notify_close(&n);
     setenv("NOTIFY_SOCKET", "/nowhere/notify", 1);
     notify_open(&n);
@@ -109,21 +109,21 @@ static void without_systemd_nothing_is_sent(void **state)
 /* What it does when it is run. */
 static bool says(const char *script)
 {
-    char *folder = rig_folder();
+    char *dir = rig_temp_dir();
     char path[512];
-    snprintf(path, sizeof path, "%s/systemctl", folder);
+    snprintf(path, sizeof path, "%s/systemctl", dir);
     FILE *file = fopen(path, "w");
     assert_non_null(file);
     fprintf(file, "#!/bin/sh\n%s\n", script);
     fclose(file);
     chmod(path, 0755);
-    bool stopping = system_says_stopping(path);
-    rig_remove(folder);
-    free(folder);
+    bool stopping = system_reports_stopping(path);
+    rig_remove(dir);
+    free(dir);
     return stopping;
 }
 
-static void a_system_that_stops_is_told_from_one_that_goes_on(void **state)
+static void system_shutdown_is_detected(void **state)
 {
     (void)state;
     assert_true(says("[ \"$1\" = is-system-running ] && echo stopping; exit 1"));
@@ -133,21 +133,21 @@ static void a_system_that_stops_is_told_from_one_that_goes_on(void **state)
     assert_false(says("exit 1"));
 }
 
-static void without_an_answer_it_goes_on(void **state)
+static void failing_systemctl_means_no_shutdown(void **state)
 {
     (void)state;
-    assert_false(system_says_stopping("/nowhere/systemctl"));
+    assert_false(system_reports_stopping("/nowhere/systemctl"));
     assert_false(says("sleep 1000"));
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(systemd_hears_of_the_start_and_the_end),
-        cmocka_unit_test(its_watchdog_hears_in_half_its_time),
+        cmocka_unit_test(systemd_is_notified_of_start_and_stop),
+        cmocka_unit_test(watchdog_is_pinged_at_half_its_interval),
         cmocka_unit_test(without_systemd_nothing_is_sent),
-        cmocka_unit_test(a_system_that_stops_is_told_from_one_that_goes_on),
-        cmocka_unit_test(without_an_answer_it_goes_on),
+        cmocka_unit_test(system_shutdown_is_detected),
+        cmocka_unit_test(failing_systemctl_means_no_shutdown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

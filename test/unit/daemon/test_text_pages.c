@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* KiB of files that this process has in memory. */
+/* Returns this process's resident file-backed memory in KiB. */
 static long of_files(void)
 {
     char line[128];
@@ -22,12 +22,12 @@ static long of_files(void)
     return ret;
 }
 
-static void test_it_goes_on_with_less(void **state)
+static void test_releasing_text_pages_reduces_resident_memory(void **state)
 {
     (void)state;
     long before = of_files();
 
-    text_pages_give_up();
+    text_pages_release();
     assert_in_range(of_files(), 1, before - 1);
     assert_int_equal(strtol("42", NULL, 10), 42); /* and all of it still runs */
 }
@@ -35,7 +35,7 @@ static void test_it_goes_on_with_less(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_it_goes_on_with_less),
+        cmocka_unit_test(test_releasing_text_pages_reduces_resident_memory),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

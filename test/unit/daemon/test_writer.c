@@ -1,4 +1,4 @@
-/* The writer over a real store: order, group commit, and what a failure takes with it. */
+/* The writer on a real store: ordering, group commit, and the effect of a failure on later batches. */
 #include "test.h"
 
 #include "daemon/actor_message.h"
@@ -10,48 +10,48 @@
 #include <string.h>
 #include <sys/resource.h>
 
-struct dns_context {
+struct writer_fixture {
     char *dir;
     struct store *store;
     zactor_t *writer;
 };
 
-static void desk_init(struct dns_context *d)
+static void desk_init(struct writer_fixture *d)
 {
     struct buf why = {0};
-    d->dir = rig_folder();
+    d->dir = rig_temp_dir();
     assert_int_equal(store_open(&d->store, d->dir, &why), 0);
     buf_deinit(&why);
     d->writer = writer_new(d->store);
 }
 
-static void desk_deinit(struct dns_context *d)
+static void desk_deinit(struct writer_fixture *d)
 {
-    mail_stop(&d->writer);
+    actor_msg_stop(&d->writer);
     store_close(d->store);
     rig_remove(d->dir);
     free(d->dir);
 }
 
-static void put_bytes(struct dns_context *d, uint64_t token, const char *key, struct bytes value)
+static void put_bytes(struct writer_fixture *d, uint64_t token, const char *key, struct bytes value)
 {
     struct store_write write = {.local = true, .key = bytes_str(key), .value = value};
     struct effect e = {.kind = EFFECT_STORE};
     e.store = (struct effect_store){.token = token, .writes = &write, .writes_n = 1};
-    mail_send(zactor_sock(d->writer), job_new(&e));
+    actor_msg_send(zactor_sock(d->writer), job_new(&e));
 }
 
-static void put(struct dns_context *d, uint64_t token, const char *key, const char *value)
+static void put(struct writer_fixture *d, uint64_t token, const char *key, const char *value)
 {
     put_bytes(d, token, key, bytes_str(value));
 }
 
-static uint64_t await(struct dns_context *d, enum event_kind kind)
+static uint64_t await(struct writer_fixture *d, enum event_kind kind)
 {
     zmq_pollitem_t item = {.socket = zsock_resolve(d->writer), .events = ZMQ_POLLIN};
     assert_int_equal(zmq_poll(&item, 1, RIG_DEADLINE_US / KITH_MS), 1);
     bool end = false;
-    struct report *r = mail_receive(zactor_sock(d->writer), &end);
+    struct report *r = actor_msg_receive(zactor_sock(d->writer), &end);
     assert_non_null(r);
     assert_int_equal(r->event.kind, kind);
     uint64_t token = r->event.token;
@@ -60,7 +60,7 @@ static uint64_t await(struct dns_context *d, enum event_kind kind)
 }
 
 /* What the store holds under a name, once the writer has ended. */
-static bool holds(struct dns_context *d, const char *key, const char *value)
+static bool holds(struct writer_fixture *d, const char *key, const char *value)
 {
     struct store_content c;
     bool found = false;
@@ -72,10 +72,10 @@ static bool holds(struct dns_context *d, const char *key, const char *value)
     return found;
 }
 
-static void many_batches_are_told_by_the_highest_token(void **state)
+static void group_commit_reports_the_highest_token(void **state)
 {
     (void)state;
-    struct dns_context d;
+    struct writer_fixture d;
     desk_init(&d);
     for (uint64_t token = 1; token <= 100; token++)
         put(&d, token, "row", token == 100 ? "last" : "earlier");
@@ -88,28 +88,27 @@ static void many_batches_are_told_by_the_highest_token(void **state)
     struct store_stats stats;
     store_stats(d.store, &stats);
     assert_true(stats.syncs < 100);
-    mail_stop(&d.writer);
+    actor_msg_stop(&d.writer);
     assert_true(holds(&d, "row", "last"));
     desk_deinit(&d);
 }
 
-static void an_end_writes_what_was_given_before(void **state)
+static void shutdown_flushes_pending_batches(void **state)
 {
     (void)state;
-    struct dns_context d;
+    struct writer_fixture d;
     desk_init(&d);
     for (uint64_t token = 1; token <= 20; token++)
         put(&d, token, "row", token == 20 ? "last" : "earlier");
-    mail_stop(&d.writer);
+    actor_msg_stop(&d.writer);
     assert_true(holds(&d, "row", "last"));
     desk_deinit(&d);
 }
 
-/* What was given before it is in the copy, and writing goes on. */
-static void a_backup_holds_what_was_given_before_it(void **state)
+static void backup_includes_earlier_batches_and_writing_continues(void **state)
 {
     (void)state;
-    struct dns_context d;
+    struct writer_fixture d;
     struct arena mem = {0};
     struct buf path = {0}, why = {0};
     const struct bytes *records;
@@ -119,18 +118,18 @@ static void a_backup_holds_what_was_given_before_it(void **state)
     struct store_write write = {.key = bytes_str("row"), .value = bytes_str("a record")};
     struct effect row = {.kind = EFFECT_STORE,
                          .store = {.token = 1, .writes = &write, .writes_n = 1}};
-    mail_send(zactor_sock(d.writer), job_new(&row));
+    actor_msg_send(zactor_sock(d.writer), job_new(&row));
     struct effect copy = {.kind = EFFECT_BACKUP, .backup = {.number = 7, .path = buf_bytes(&path)}};
-    mail_send(zactor_sock(d.writer), job_new(&copy));
+    actor_msg_send(zactor_sock(d.writer), job_new(&copy));
     write.key = bytes_str("row2");
     row.store.token = 2;
-    mail_send(zactor_sock(d.writer), job_new(&row));
+    actor_msg_send(zactor_sock(d.writer), job_new(&row));
     unsigned stored = 0, copied = 0;
     while (stored < 2 || copied == 0) {
         zmq_pollitem_t item = {.socket = zsock_resolve(d.writer), .events = ZMQ_POLLIN};
         assert_int_equal(zmq_poll(&item, 1, RIG_DEADLINE_US / KITH_MS), 1);
         bool end = false;
-        struct report *r = mail_receive(zactor_sock(d.writer), &end);
+        struct report *r = actor_msg_receive(zactor_sock(d.writer), &end);
         assert_non_null(r);
         if (r->event.kind == EVENT_STORED)
             stored = (unsigned)r->event.token;
@@ -155,15 +154,15 @@ static void a_backup_holds_what_was_given_before_it(void **state)
 static void a_backup_that_cannot_be_written_says_why(void **state)
 {
     (void)state;
-    struct dns_context d;
+    struct writer_fixture d;
     desk_init(&d);
     struct effect copy = {.kind = EFFECT_BACKUP,
                           .backup = {.number = 8, .path = bytes_str("/proc/none/copy")}};
-    mail_send(zactor_sock(d.writer), job_new(&copy));
+    actor_msg_send(zactor_sock(d.writer), job_new(&copy));
     zmq_pollitem_t item = {.socket = zsock_resolve(d.writer), .events = ZMQ_POLLIN};
     assert_int_equal(zmq_poll(&item, 1, RIG_DEADLINE_US / KITH_MS), 1);
     bool end = false;
-    struct report *r = mail_receive(zactor_sock(d.writer), &end);
+    struct report *r = actor_msg_receive(zactor_sock(d.writer), &end);
     assert_non_null(r);
     assert_int_equal(r->event.kind, EVENT_BACKED_UP);
     assert_true(r->event.backed_up.why.len > 0);
@@ -173,10 +172,10 @@ static void a_backup_that_cannot_be_written_says_why(void **state)
     desk_deinit(&d);
 }
 
-static void a_failure_takes_later_batches_with_it_until_the_machine_knows(void **state)
+static void later_batches_fail_until_a_failure_is_acknowledged(void **state)
 {
     (void)state;
-    struct dns_context d;
+    struct writer_fixture d;
     struct rlimit before, small = {0};
     desk_init(&d);
     put(&d, 1, "a", "kept");
@@ -195,7 +194,7 @@ static void a_failure_takes_later_batches_with_it_until_the_machine_knows(void *
     writer_resume(d.writer);
     put(&d, 4, "d", "sent again");
     assert_int_equal(await(&d, EVENT_STORED), 4);
-    mail_stop(&d.writer);
+    actor_msg_stop(&d.writer);
     assert_true(holds(&d, "a", "kept"));
     assert_false(holds(&d, "c", "sent before the machine knew"));
     assert_true(holds(&d, "d", "sent again"));
@@ -208,11 +207,11 @@ int main(void)
     signal(SIGXFSZ, SIG_IGN);
     zsys_handler_set(NULL);
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(many_batches_are_told_by_the_highest_token),
-        cmocka_unit_test(an_end_writes_what_was_given_before),
-        cmocka_unit_test(a_backup_holds_what_was_given_before_it),
+        cmocka_unit_test(group_commit_reports_the_highest_token),
+        cmocka_unit_test(shutdown_flushes_pending_batches),
+        cmocka_unit_test(backup_includes_earlier_batches_and_writing_continues),
         cmocka_unit_test(a_backup_that_cannot_be_written_says_why),
-        cmocka_unit_test(a_failure_takes_later_batches_with_it_until_the_machine_knows),
+        cmocka_unit_test(later_batches_fail_until_a_failure_is_acknowledged),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -111,7 +111,7 @@ static void a_power_cut_loses_the_newest_whole_batches_never_one_in_between(void
     assert_true(lost_some && kept_some);
 }
 
-static void a_full_disk_fails_all_that_is_under_way(void **unused)
+static void full_disk_fails_all_pending_batches(void **unused)
 {
     (void)unused;
     struct bench b;
@@ -120,11 +120,11 @@ static void a_full_disk_fails_all_that_is_under_way(void **unused)
     bench_init(&b, 1);
     store(&b, 1);
     store(&b, 2);
-    disk_set(b.disk, /* slow= */ false, /* full= */ true);
+    disk_set_faults(b.disk, /* slow= */ false, /* full= */ true);
     assert_int_equal(disk_done(b.disk, &token), EVENT_STORE_FAILED);
     assert_int_equal(token, 1);
     assert_prefix(&b, 0);
-    disk_set(b.disk, false, false);
+    disk_set_faults(b.disk, false, false);
     store(&b, 3);
     assert_int_equal(disk_done(b.disk, &token), EVENT_STORED);
     assert_int_equal(disk_durable(b.disk), 3);
@@ -143,7 +143,7 @@ static struct bytes value_on(struct bench *b, size_t i, size_t *ret_n)
     return value;
 }
 
-static void what_was_there_before_the_run_can_be_replaced_and_removed(void **unused)
+static void preloaded_rows_can_be_replaced_and_removed(void **unused)
 {
     (void)unused;
     struct bench b;
@@ -208,8 +208,8 @@ int main(void)
         cmocka_unit_test(batches_are_done_in_order_and_are_durable_from_then_on),
         cmocka_unit_test(a_killed_daemon_loses_nothing_that_it_gave_to_the_kernel),
         cmocka_unit_test(a_power_cut_loses_the_newest_whole_batches_never_one_in_between),
-        cmocka_unit_test(a_full_disk_fails_all_that_is_under_way),
-        cmocka_unit_test(what_was_there_before_the_run_can_be_replaced_and_removed),
+        cmocka_unit_test(full_disk_fails_all_pending_batches),
+        cmocka_unit_test(preloaded_rows_can_be_replaced_and_removed),
         cmocka_unit_test(disks_share_equal_records_and_change_separately),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -11,7 +11,7 @@
 
 #define HOSTS 4
 
-/* Four hosts that believe what they are told, one members table and one state each. */
+/* Four hosts that accept every row, each with its own member table and state. */
 struct world {
     struct rng rng;
     struct sim_queue queue;
@@ -87,7 +87,7 @@ static void world_init(struct world *w)
         w->members[i] = members_new();
         state_clock(w->states[i], KITH_SEC, 0);
         measure_host(w->m, i, &w->nodes[i]);
-        measure_runs(w->m, i, true, 0);
+        measure_set_running(w->m, i, true, 0);
         put_member(w, i);
     }
     for (uint32_t i = 0; i < HOSTS; i++) {
@@ -134,7 +134,7 @@ static void a_death_is_known_when_the_last_survivor_knows(void **unused)
     struct world w;
 
     world_init(&w);
-    measure_runs(w.m, 3, false, 10 * KITH_SEC);
+    measure_set_running(w.m, 3, false, 10 * KITH_SEC);
     accuse(&w, 0, 3, 11 * KITH_SEC);
     pass_on(&w, 0, 1, TABLE_ID_VERDICT, 3, 12 * KITH_SEC);
     measure_finish(w.m, 20 * KITH_SEC, &w.result);
@@ -146,14 +146,14 @@ static void a_death_is_known_when_the_last_survivor_knows(void **unused)
     world_deinit(&w);
 }
 
-static void a_verdict_against_one_that_runs_is_false(void **unused)
+static void verdict_against_a_running_host_is_a_false_positive(void **unused)
 {
     (void)unused;
     struct world w;
 
     world_init(&w);
-    measure_pauses(w.m, 2, true, 5 * KITH_SEC);
-    measure_pauses(w.m, 2, false, 8 * KITH_SEC);
+    measure_set_paused(w.m, 2, true, 5 * KITH_SEC);
+    measure_set_paused(w.m, 2, false, 8 * KITH_SEC);
     accuse(&w, 0, 2, 10 * KITH_SEC);
     pass_on(&w, 0, 1, TABLE_ID_VERDICT, 2, 11 * KITH_SEC);
     measure_finish(w.m, 20 * KITH_SEC, &w.result);
@@ -161,24 +161,24 @@ static void a_verdict_against_one_that_runs_is_false(void **unused)
     assert_int_equal(value_of(&w, "false_verdicts_late"), 1);
     assert_int_equal(value_of(&w, "false_verdicts_held"), 1);
     assert_int_equal(value_of(&w, "flaps"), 1);
-    assert_int_equal(w.result.wrong_n, 1);
-    assert_int_equal(w.result.wrong[0].subject, 2);
-    assert_int_equal(w.result.wrong[0].resumed_us, 2 * KITH_SEC);
+    assert_int_equal(w.result.false_verdicts_n, 1);
+    assert_int_equal(w.result.false_verdicts[0].subject, 2);
+    assert_int_equal(w.result.false_verdicts[0].resumed_us, 2 * KITH_SEC);
     world_deinit(&w);
 }
 
-static void who_stands_still_or_is_cut_off_or_odd_is_rightly_accused(void **unused)
+static void verdict_on_a_stalled_isolated_or_faulty_host_is_correct(void **unused)
 {
     (void)unused;
     struct world w;
 
     world_init(&w);
-    measure_pauses(w.m, 1, true, 5 * KITH_SEC);
+    measure_set_paused(w.m, 1, true, 5 * KITH_SEC);
     accuse(&w, 0, 1, 6 * KITH_SEC);
-    net_cut(w.net, 0, 2, true);
-    net_cut(w.net, 2, 0, true);
+    net_set_partition(w.net, 0, 2, true);
+    net_set_partition(w.net, 2, 0, true);
     accuse(&w, 0, 2, 7 * KITH_SEC);
-    net_host(w.net, 3)->deaf = true;
+    net_host(w.net, 3)->rx_blocked = true;
     accuse(&w, 0, 3, 8 * KITH_SEC);
     measure_finish(w.m, 20 * KITH_SEC, &w.result);
     assert_int_equal(value_of(&w, "verdicts"), 3);
@@ -211,13 +211,13 @@ static void a_change_is_timed_to_each_peer_and_its_copies_counted(void **unused)
     world_deinit(&w);
 }
 
-static void one_view_is_when_the_last_agrees(void **unused)
+static void views_converge_when_the_last_host_agrees(void **unused)
 {
     (void)unused;
     struct world w;
 
     world_init(&w);
-    measure_runs(w.m, 3, false, 10 * KITH_SEC);
+    measure_set_running(w.m, 3, false, 10 * KITH_SEC);
     measure_mark(w.m, "heal", 10 * KITH_SEC);
     accuse(&w, 0, 3, 11 * KITH_SEC);
     pass_on(&w, 0, 1, TABLE_ID_VERDICT, 3, 12 * KITH_SEC);
@@ -228,17 +228,17 @@ static void one_view_is_when_the_last_agrees(void **unused)
     world_deinit(&w);
 }
 
-/* Everybody sees everybody all the while: it never was down for long enough to be called dead. */
-static void who_restarts_is_in_view_when_all_heard_of_its_new_start(void **unused)
+/* The host is never down long enough to be declared dead, so all views stay complete. */
+static void restart_converges_when_all_hosts_have_seen_it(void **unused)
 {
     (void)unused;
     struct world w;
 
     world_init(&w);
-    measure_bounces(w.m, 3, 10 * KITH_SEC);
+    measure_expect_restart(w.m, 3, 10 * KITH_SEC);
     measure_mark(w.m, "bounce", 10 * KITH_SEC); /* too early: it still runs as it did before */
-    measure_runs(w.m, 3, false, 11 * KITH_SEC);
-    measure_runs(w.m, 3, true, 12 * KITH_SEC);
+    measure_set_running(w.m, 3, false, 11 * KITH_SEC);
+    measure_set_running(w.m, 3, true, 12 * KITH_SEC);
     state_set_incarnation(w.states[3], 2);
     put_member(&w, 3);
     tell(&w, 3, 12 * KITH_SEC);
@@ -251,13 +251,13 @@ static void who_restarts_is_in_view_when_all_heard_of_its_new_start(void **unuse
     world_deinit(&w);
 }
 
-static void who_was_to_restart_and_did_not_is_missing(void **unused)
+static void host_that_fails_to_restart_is_missing(void **unused)
 {
     (void)unused;
     struct world w;
 
     world_init(&w);
-    measure_bounces(w.m, 3, 10 * KITH_SEC);
+    measure_expect_restart(w.m, 3, 10 * KITH_SEC);
     measure_mark(w.m, "bounce", 10 * KITH_SEC);
     measure_finish(w.m, 20 * KITH_SEC, &w.result);
     assert_int_equal(row_of(&w, "one_view_after_bounce")->missing, 1);
@@ -292,17 +292,17 @@ static void frames_are_counted_by_lane_and_kind(void **unused)
     world_deinit(&w);
 }
 
-static void ages_of_loads_are_those_of_other_hosts_that_run(void **unused)
+static void load_age_covers_only_other_running_hosts(void **unused)
 {
     (void)unused;
     struct world w;
     struct loads *loads = loads_new();
-    struct load_value v = {.value = 1, .taken_us = 8 * KITH_SEC};
+    struct load_value v = {.value = 1, .measured_us = 8 * KITH_SEC};
 
     world_init(&w);
     for (uint32_t i = 1; i < HOSTS; i++)
         loads_put(loads, loads_host_key(&w.nodes[i]), &v, 0, 9 * KITH_SEC);
-    measure_runs(w.m, 3, false, 9 * KITH_SEC);
+    measure_set_running(w.m, 3, false, 9 * KITH_SEC);
     measure_loads(w.m, 0, loads, w.states[0], 20 * KITH_SEC, 10 * KITH_SEC);
     measure_loads(w.m, 0, loads, w.states[0], 21 * KITH_SEC, 99 * KITH_SEC); /* too early */
     measure_loads(w.m, 1, loads, w.states[1], 20 * KITH_SEC,
@@ -400,14 +400,14 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_death_is_known_when_the_last_survivor_knows),
-        cmocka_unit_test(a_verdict_against_one_that_runs_is_false),
-        cmocka_unit_test(who_stands_still_or_is_cut_off_or_odd_is_rightly_accused),
+        cmocka_unit_test(verdict_against_a_running_host_is_a_false_positive),
+        cmocka_unit_test(verdict_on_a_stalled_isolated_or_faulty_host_is_correct),
         cmocka_unit_test(a_change_is_timed_to_each_peer_and_its_copies_counted),
-        cmocka_unit_test(one_view_is_when_the_last_agrees),
-        cmocka_unit_test(who_restarts_is_in_view_when_all_heard_of_its_new_start),
-        cmocka_unit_test(who_was_to_restart_and_did_not_is_missing),
+        cmocka_unit_test(views_converge_when_the_last_host_agrees),
+        cmocka_unit_test(restart_converges_when_all_hosts_have_seen_it),
+        cmocka_unit_test(host_that_fails_to_restart_is_missing),
         cmocka_unit_test(frames_are_counted_by_lane_and_kind),
-        cmocka_unit_test(ages_of_loads_are_those_of_other_hosts_that_run),
+        cmocka_unit_test(load_age_covers_only_other_running_hosts),
         cmocka_unit_test(every_placed_slot_is_counted_once),
         cmocka_unit_test(a_slot_is_healthy_with_its_first_healthy_instance),
     };

@@ -23,8 +23,8 @@ static void wire_init(struct wire *w, uint64_t seed)
     *w = (struct wire){0};
     rng_seed(&w->rng, seed);
     w->net = net_new(2, /* map= */ NULL, &w->rng, &w->queue, &w->counts);
-    net_name(w->net, 0, bytes_str("10.0.0.1"));
-    net_name(w->net, 1, bytes_str("10.0.0.2"));
+    net_set_address(w->net, 0, bytes_str("10.0.0.1"));
+    net_set_address(w->net, 1, bytes_str("10.0.0.2"));
     for (uint32_t i = 0; i < 2; i++) {
         net_host(w->net, i)->power = true;
         net_host(w->net, i)->listens = true;
@@ -52,8 +52,8 @@ static void run(struct wire *w, kith_time until_us)
     struct sim_item item;
     struct net_arrival arrival;
 
-    sim_queue_add(&w->queue, &(struct sim_item){.at_us = until_us, .kind = SIM_LOOK});
-    while (sim_queue_pop(&w->queue, &item) && item.kind != SIM_LOOK) {
+    sim_queue_add(&w->queue, &(struct sim_item){.at_us = until_us, .kind = SIM_CHECK_CONVERGED});
+    while (sim_queue_pop(&w->queue, &item) && item.kind != SIM_CHECK_CONVERGED) {
         w->now_us = item.at_us;
         bool of_net =
             item.kind == SIM_DELIVER || item.kind == SIM_CONNECT || item.kind == SIM_STALLED;
@@ -101,7 +101,7 @@ static void a_lost_packet_delays_its_frame_and_those_behind_it(void **unused)
     wire_deinit(&w);
 }
 
-static void a_cut_holds_frames_back_until_it_ends(void **unused)
+static void partition_delays_frames_until_it_heals(void **unused)
 {
     (void)unused;
     struct wire w;
@@ -109,39 +109,38 @@ static void a_cut_holds_frames_back_until_it_ends(void **unused)
     wire_init(&w, 3);
     send(&w, 1);
     run(&w, KITH_SEC);
-    net_cut(w.net, 0, 1, true);
+    net_set_partition(w.net, 0, 1, true);
     send(&w, 2);
     run(&w, 5 * KITH_SEC);
     assert_int_equal(w.got_n, 1);
-    assert_true(w.counts.n[FAULT_CUT] + w.counts.n[FAULT_CUT_ONE_WAY] > 0);
-    net_cut(w.net, 0, 1, false);
+    assert_true(w.counts.n[FAULT_PARTITION] + w.counts.n[FAULT_PARTITION_ONE_WAY] > 0);
+    net_set_partition(w.net, 0, 1, false);
     net_changed(w.net, w.now_us);
     run(&w, 10 * KITH_SEC);
     assert_int_equal(w.got_n, 2);
     wire_deinit(&w);
 }
 
-static void a_closed_way_holds_what_goes_by_it_and_nothing_else(void **unused)
+static void blocked_transport_delays_only_its_own_frames(void **unused)
 {
     (void)unused;
     struct wire w;
 
     wire_init(&w, 4);
-    net_host(w.net, 1)->closed_ways = 1u << NET_TCP;
+    net_host(w.net, 1)->blocked_transports = 1u << NET_TCP;
     send(&w, 1);
     send_by(&w, "ws://10.0.0.2:5488", 2);
     run(&w, 5 * KITH_SEC);
     assert_int_equal(w.got_n, 1);
     assert_int_equal(w.got[0], 2);
-    assert_true(w.counts.n[FAULT_CLOSE_WAY] > 0);
+    assert_true(w.counts.n[FAULT_BLOCK_TRANSPORT] > 0);
     net_heal(w.net, w.now_us);
     run(&w, 20 * KITH_SEC);
     assert_int_equal(w.got_n, 2);
     wire_deinit(&w);
 }
 
-static void
-a_connection_that_carries_nothing_for_too_long_breaks_with_what_was_under_way(void **unused)
+static void stalled_connection_breaks_and_loses_frames_in_flight(void **unused)
 {
     (void)unused;
     struct wire w;
@@ -149,17 +148,17 @@ a_connection_that_carries_nothing_for_too_long_breaks_with_what_was_under_way(vo
     wire_init(&w, 4);
     send(&w, 1);
     run(&w, KITH_SEC);
-    net_cut(w.net, 0, 1, true);
-    net_cut(w.net, 1, 0, true);
+    net_set_partition(w.net, 0, 1, true);
+    net_set_partition(w.net, 1, 0, true);
     send(&w, 2);
     run(&w, KITH_SEC + 3 * NET_STALL);
-    net_cut(w.net, 0, 1, false);
-    net_cut(w.net, 1, 0, false);
+    net_set_partition(w.net, 0, 1, false);
+    net_set_partition(w.net, 1, 0, false);
     net_changed(w.net, w.now_us);
     run(&w, w.now_us + 10 * KITH_SEC);
     send(&w, 3);
     run(&w, w.now_us + 10 * KITH_SEC);
-    assert_int_equal(w.got[w.got_n - 1], 3); /* it is made again by itself */
+    assert_int_equal(w.got[w.got_n - 1], 3); /* the connection is reestablished automatically */
     assert_int_equal(w.got_n, 2);
     wire_deinit(&w);
 }
@@ -169,10 +168,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(frames_arrive_in_order_after_the_handshake),
         cmocka_unit_test(a_lost_packet_delays_its_frame_and_those_behind_it),
-        cmocka_unit_test(a_cut_holds_frames_back_until_it_ends),
-        cmocka_unit_test(a_closed_way_holds_what_goes_by_it_and_nothing_else),
-        cmocka_unit_test(
-            a_connection_that_carries_nothing_for_too_long_breaks_with_what_was_under_way),
+        cmocka_unit_test(partition_delays_frames_until_it_heals),
+        cmocka_unit_test(blocked_transport_delays_only_its_own_frames),
+        cmocka_unit_test(stalled_connection_breaks_and_loses_frames_in_flight),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,7 +4,7 @@
 
 #include "test.h"
 
-static void what_is_due_first_comes_first_and_ties_keep_their_order(void **unused)
+static void events_pop_in_time_order_and_ties_are_stable(void **unused)
 {
     (void)unused;
     static const kith_time at[] = {30, 10, 20, 10, 30, 10};
@@ -22,7 +22,7 @@ static void what_is_due_first_comes_first_and_ties_keep_their_order(void **unuse
     sim_queue_deinit(&q);
 }
 
-static void data_is_copied_and_what_nobody_pops_is_freed(void **unused)
+static void data_is_copied_and_unpopped_events_are_freed(void **unused)
 {
     (void)unused;
     char text[] = "before";
@@ -41,8 +41,8 @@ static void data_is_copied_and_what_nobody_pops_is_freed(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_due_first_comes_first_and_ties_keep_their_order),
-        cmocka_unit_test(data_is_copied_and_what_nobody_pops_is_freed),
+        cmocka_unit_test(events_pop_in_time_order_and_ties_are_stable),
+        cmocka_unit_test(data_is_copied_and_unpopped_events_are_freed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -21,12 +21,12 @@ const struct bus *bus_holder_first_key(struct connection *conn, const struct bus
 {
     struct access_rule all = {ACCESS_RIGHT_RUN, authority_all(OBJECT_KIND_ANY)};
     struct get_bus_key request = {.needs = &all, .needs_n = !purpose->limited};
-    struct bus_link b = {.conn = conn, .holder.is = true};
+    struct bus_link b = {.conn = conn, .holder.has_token = true};
 
     *ret_status = KITH_DONE;
     /* A client that may not make its change requests it anyway, so that the audit log records what was refused. */
     if (purpose->stream && !bus_may(&b, all.may, all.on))
-        *ret_status = bus_announce(&b, purpose->change, purpose->stream);
+        *ret_status = bus_audit_change(&b, purpose->change, purpose->stream);
     return *ret_status ? NULL
                        : connection_request(conn, WIRE_GET_BUS_KEY, &request, WIRE_BUS, ret_status);
 }
@@ -36,18 +36,19 @@ const struct bus *bus_holder_key(struct connection *conn, const struct bus_holde
 {
     struct access_rule last;
     struct get_bus_key request = request_of(h, &last);
-    struct ask a = connection_try(conn, WIRE_GET_BUS_KEY, &request, ASK_TIMEOUT_MS);
-    const struct failed *f = a.result == KITH_CLIENT_OK && a.kind == WIRE_FAILED ? a.answer : NULL;
+    struct conn_result a = connection_try(conn, WIRE_GET_BUS_KEY, &request, CONN_TIMEOUT_MS);
+    const struct failed *f =
+        a.result == KITH_CLIENT_OK && a.kind == WIRE_FAILED ? a.response : NULL;
 
     *ret_refused = f && f->code != FAIL_CODE_BUSY && f->code != FAIL_CODE_NOT_READY;
     if (*ret_refused)
         kith_failed(BYTES_FMT, BYTES_ARG(f->text));
-    return a.result == KITH_CLIENT_OK && a.kind == WIRE_BUS ? a.answer : NULL;
+    return a.result == KITH_CLIENT_OK && a.kind == WIRE_BUS ? a.response : NULL;
 }
 
 /* Tests whether the server has yet to load this edition of the permissions, by publishing to an inbox subject that
  * only this edition allows. A lost connection is left for the next request to handle. */
-static bool is_behind(struct bus_link *b, struct bytes edition)
+static bool is_server_outdated(struct bus_link *b, struct bytes edition)
 {
     const char *chunks = nats_chunks(b->nats);
     struct bytes subject = bytes_str(arena_printf(b->conn->mem, "%.*s" BYTES_FMT,
@@ -57,42 +58,45 @@ static bool is_behind(struct bus_link *b, struct bytes edition)
     struct nats_frame f;
     int r;
 
-    nats_say(b->nats, (struct nats_message){.subject = subject});
+    nats_publish(b->nats, (struct nats_message){.subject = subject});
     do
         r = nats_next(b->nats, &f, until_us);
     while (r == 0 && !bytes_equal(f.subject, subject));
     return r == NATS_LOST && strstr(nats_why(b->nats), "Permissions Violation");
 }
 
-static bool was_needed(const struct bus_holder *h, enum access_right right, struct access_object on)
+static bool was_granted(const struct bus_holder *h, enum access_right permission,
+                        struct access_object on)
 {
-    return h->need.may >= right && h->need.on.kind == on.kind && h->need.on.prefix == on.prefix &&
+    return h->need.may >= permission && h->need.on.kind == on.kind &&
+           h->need.on.prefix == on.prefix &&
            bytes_equal(bytes_of(h->name, h->need.on.name.len), on.name);
 }
 
-static int need(struct bus_link *b, enum access_right right, struct access_object on)
+static int require_permission(struct bus_link *b, enum access_right permission,
+                              struct access_object on)
 {
     struct bus_holder *h = &b->holder;
-    struct get_bus_key request = {.needs = &(struct access_rule){right, on}, .needs_n = 1};
+    struct get_bus_key request = {.needs = &(struct access_rule){permission, on}, .needs_n = 1};
     int status = KITH_DONE;
 
-    if (!h->is || was_needed(h, right, on))
+    if (!h->has_token || was_granted(h, permission, on))
         return KITH_DONE;
     for (;;) {
-        const struct bus *says =
+        const struct bus *response =
             connection_request(b->conn, WIRE_GET_BUS_KEY, &request, WIRE_BUS, &status);
 
-        if (!says)
+        if (!response)
             return status;
-        if (!says->edition.len || bytes_equal_str(says->edition, h->edition) ||
-            !is_behind(b, says->edition)) {
-            snprintf(h->edition, sizeof(h->edition), BYTES_FMT, BYTES_ARG(says->edition));
+        if (!response->edition.len || bytes_equal_str(response->edition, h->edition) ||
+            !is_server_outdated(b, response->edition)) {
+            snprintf(h->edition, sizeof(h->edition), BYTES_FMT, BYTES_ARG(response->edition));
             break;
         }
         if (clock_now_us() >= b->until_us)
             return kith_failed("the message bus did not load this token's permissions in time: "
                                "see `kith why kith-nats`");
-        ask_pause();
+        connection_pause();
     }
     h->need = *request.needs;
     if (on.name.len)
@@ -102,8 +106,8 @@ static int need(struct bus_link *b, enum access_right right, struct access_objec
 
 /* JetStream requests that need less than `run` on everything. */
 static const struct {
-    const char *begins;
-    enum access_right right;
+    const char *subject_prefix;
+    enum access_right permission;
 } requests[] = {
     {"$JS.API.STREAM.NAMES", ACCESS_RIGHT_SEE},
     {"$JS.API.STREAM.LIST", ACCESS_RIGHT_SEE},
@@ -114,9 +118,9 @@ static const struct {
     {"$JS.ACK.", ACCESS_RIGHT_READ},
 };
 
-static struct bytes behind(struct bytes text, const char *begins)
+static struct bytes strip_prefix(struct bytes text, const char *subject_prefix)
 {
-    size_t len = bytes_starts(text, bytes_str(begins)) ? strlen(begins) : 0;
+    size_t len = bytes_starts(text, bytes_str(subject_prefix)) ? strlen(subject_prefix) : 0;
 
     return bytes_of(text.data + len, text.len - len);
 }
@@ -124,19 +128,21 @@ static struct bytes behind(struct bytes text, const char *begins)
 int bus_need_subject(struct bus_link *b, struct bytes subject)
 {
     if (!bytes_starts(subject, bytes_str("$")))
-        return need(b, ACCESS_RIGHT_WRITE,
-                    authority_one(OBJECT_KIND_TOPIC, behind(subject, "later.")));
+        return require_permission(
+            b, ACCESS_RIGHT_WRITE,
+            authority_one(OBJECT_KIND_TOPIC, strip_prefix(subject, "later.")));
     for (size_t i = 0; i < sizeof(requests) / sizeof(*requests); i++) {
-        struct bytes name = behind(subject, requests[i].begins);
+        struct bytes name = strip_prefix(subject, requests[i].subject_prefix);
         const uint8_t *dot = name.len ? memchr(name.data, '.', name.len) : NULL;
 
         if (name.len == subject.len)
             continue;
         name.len = dot ? (size_t)(dot - name.data) : name.len;
-        return need(b, requests[i].right,
-                    (struct access_object){OBJECT_KIND_STREAM, name, .prefix = !name.len});
+        return require_permission(
+            b, requests[i].permission,
+            (struct access_object){OBJECT_KIND_STREAM, name, .prefix = !name.len});
     }
-    return need(b, ACCESS_RIGHT_RUN, authority_all(OBJECT_KIND_ANY));
+    return require_permission(b, ACCESS_RIGHT_RUN, authority_all(OBJECT_KIND_ANY));
 }
 
 int bus_need_calls(struct bus_link *b, const json_t *request)
@@ -144,7 +150,7 @@ int bus_need_calls(struct bus_link *b, const json_t *request)
     const json_t *calls = json_object_get(request, "calls");
     int status = KITH_DONE;
 
-    bus_renew(b);
+    bus_reset_deadline(b);
     for (size_t i = 0; status == KITH_DONE && i < json_array_size(calls); i++) {
         const json_t *function = json_object_get(json_array_get(calls, i), "call");
 
@@ -154,13 +160,13 @@ int bus_need_calls(struct bus_link *b, const json_t *request)
     return status;
 }
 
-bool bus_may(struct bus_link *b, enum access_right right, struct access_object on)
+bool bus_may(struct bus_link *b, enum access_right permission, struct access_object on)
 {
-    if (!b->holder.is)
+    if (!b->holder.has_token)
         return true;
     int status;
-    const struct may_told *says = connection_request(
-        b->conn, WIRE_ASK_MAY, &(struct ask_may){.need = {right, on}}, WIRE_MAY_TOLD, &status);
+    const struct may_told *response = connection_request(
+        b->conn, WIRE_ASK_MAY, &(struct ask_may){.need = {permission, on}}, WIRE_MAY_TOLD, &status);
 
-    return says && says->allowed;
+    return response && response->allowed;
 }

@@ -15,7 +15,7 @@ struct bus_link;
 struct connection;
 
 struct bus_holder { /* Zeroed if the client has no token. */
-    bool is;
+    bool has_token;
     /* The last permission granted, or zero. Its object name is stored in `name`. */
     struct access_rule need;
     uint8_t name[ACCESS_OBJECT_NAME_MAX];
@@ -44,6 +44,6 @@ int bus_need_subject(struct bus_link *b, struct bytes subject);
 /* Likewise for all functions in a request of `kith call many`. */
 int bus_need_calls(struct bus_link *b, const json_t *request);
 /* Tests a permission for an optional step. Reports an error only if the daemon cannot be queried. */
-bool bus_may(struct bus_link *b, enum access_right right, struct access_object on);
+bool bus_may(struct bus_link *b, enum access_right permission, struct access_object on);
 
 #endif

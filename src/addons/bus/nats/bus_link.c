@@ -19,19 +19,19 @@
 
 /* ---- requests ---- */
 
-static void refuse(struct bus_refusal *ret, int code, const char *text)
+static void set_refusal(struct bus_refusal *ret, int code, const char *text)
 {
     ret->code = code;
-    ret->nobody = false;
+    ret->no_responders = false;
     snprintf(ret->text, sizeof(ret->text), "%s", text ? text : "refused");
 }
 
 /* nats-server 2.10 reports a duplicate without a sequence number while the first copy is still being replicated,
  * which may yet fail. */
-static bool is_false_duplicate(const json_t *answer)
+static bool is_false_duplicate(const json_t *response)
 {
-    return json_is_true(json_object_get(answer, "duplicate")) &&
-           !json_integer_value(json_object_get(answer, "seq"));
+    return json_is_true(json_object_get(response, "duplicate")) &&
+           !json_integer_value(json_object_get(response, "seq"));
 }
 
 static int code_of(const json_t *error)
@@ -43,54 +43,54 @@ static int code_of(const json_t *error)
     /* A full stream uses the same status as servers that have no leader yet or are loading their accounts. */
     if (which == STORE_FULL)
         return REFUSED;
-    if (which == NO_PEERS && text && strstr(text, BUS_NO_ROOM))
+    if (which == NO_PEERS && text && strstr(text, BUS_NO_STORAGE))
         return REFUSED;
     return which == NO_PEERS || which == ID_IN_PROCESS || code == TOO_MANY ? BUS_UNAVAILABLE : code;
 }
 
-json_t *bus_accept(struct bytes text, struct bus_refusal *ret)
+json_t *bus_parse_response(struct bytes text, struct bus_refusal *ret)
 {
-    json_t *answer = json_loadb((const char *)text.data, text.len, JSON_ALLOW_NUL, NULL);
-    json_t *error = json_object_get(answer, "error");
+    json_t *response = json_loadb((const char *)text.data, text.len, JSON_ALLOW_NUL, NULL);
+    json_t *error = json_object_get(response, "error");
 
     if (error)
-        refuse(ret, code_of(error), json_string_value(json_object_get(error, "description")));
-    else if (!json_is_object(answer))
-        refuse(ret, BUS_UNAVAILABLE, "its response is not JSON");
-    else if (is_false_duplicate(answer))
-        refuse(ret, BUS_UNAVAILABLE, "a message with this id is not stored yet");
+        set_refusal(ret, code_of(error), json_string_value(json_object_get(error, "description")));
+    else if (!json_is_object(response))
+        set_refusal(ret, BUS_UNAVAILABLE, "its response is not JSON");
+    else if (is_false_duplicate(response))
+        set_refusal(ret, BUS_UNAVAILABLE, "a message with this id is not stored yet");
     else
-        return answer;
-    json_decref(answer);
+        return response;
+    json_decref(response);
     return NULL;
 }
 
 /* Makes one attempt. The code BUS_UNAVAILABLE means that the request may be retried. */
-static json_t *once(struct bus_link *b, struct nats_message m, struct bus_refusal *ret)
+static json_t *request_once(struct bus_link *b, struct nats_message m, struct bus_refusal *ret)
 {
     struct nats_frame f;
 
-    if (!b->nats && bus_open_again(b)) {
-        refuse(ret, 0, "the connection was lost");
+    if (!b->nats && bus_reconnect(b)) {
+        set_refusal(ret, 0, "the connection was lost");
         return NULL;
     }
     if (bus_need_subject(b, m.subject)) {
-        refuse(ret, 0, "permission denied");
+        set_refusal(ret, 0, "permission denied");
         return NULL;
     }
     int r = nats_request(b->nats, m, &f, kith_time_min(b->until_us, clock_now_us() + ATTEMPT_US));
     bool roams =
         b->roams && nats_server(b->nats)->clustered && clock_now_us() + ATTEMPT_US < b->until_us;
 
-    if (r == NATS_LATE && !b->end_us && !roams) {
-        refuse(ret, BUS_UNAVAILABLE, "it does not answer in time");
+    if (r == NATS_TIMEOUT && !b->end_us && !roams) {
+        set_refusal(ret, BUS_UNAVAILABLE, "it does not answer in time");
     } else if (r) { /* When roaming or in a long wait, a timeout counts as a lost connection. */
-        refuse(ret, bus_open_again(b) ? 0 : BUS_UNAVAILABLE, "the connection was lost");
+        set_refusal(ret, bus_reconnect(b) ? 0 : BUS_UNAVAILABLE, "the connection was lost");
     } else if (nats_frame_status(&f)) {
-        refuse(ret, (int)nats_frame_status(&f), "nothing subscribes to this subject");
-        ret->nobody = true;
+        set_refusal(ret, (int)nats_frame_status(&f), "nothing subscribes to this subject");
+        ret->no_responders = true;
     } else {
-        return bus_accept(f.payload, ret);
+        return bus_parse_response(f.payload, ret);
     }
     return NULL;
 }
@@ -107,65 +107,66 @@ int bus_request(struct bus_link *b, struct nats_message m, struct nats_frame *re
 
         if (r == 0 && nats_frame_status(ret) != BUS_UNAVAILABLE)
             return KITH_DONE;
-        if (r && bus_open_again(b))
+        if (r && bus_reconnect(b))
             return KITH_FAILED;
         if (clock_now_us() >= b->until_us)
-            return bus_failed(b, NATS_LATE);
-        ask_pause();
+            return bus_failed(b, NATS_TIMEOUT);
+        connection_pause();
     }
 }
 
-static json_t *again_and_again(struct bus_link *b, struct nats_message m, struct bus_refusal *ret,
-                               bool (*ends)(struct bus_link *b, struct nats_message m))
+static json_t *request_with_retries(struct bus_link *b, struct nats_message m,
+                                    struct bus_refusal *ret,
+                                    bool (*should_stop)(struct bus_link *b, struct nats_message m))
 {
     for (;;) {
-        json_t *answer = once(b, m, ret);
+        json_t *response = request_once(b, m, ret);
 
-        if (answer || ret->code != BUS_UNAVAILABLE || (ends && ends(b, m)))
-            return answer;
+        if (response || ret->code != BUS_UNAVAILABLE || (should_stop && should_stop(b, m)))
+            return response;
         /* A stream without a leader has no responders either. */
         if (clock_now_us() >= b->until_us) {
-            refuse(ret, BUS_UNAVAILABLE, NO_LEADER);
+            set_refusal(ret, BUS_UNAVAILABLE, NO_LEADER);
             return NULL;
         }
-        ask_pause();
+        connection_pause();
     }
 }
 
-json_t *bus_try(struct bus_link *b, const char *what, json_t *body, struct bus_refusal *ret)
+json_t *bus_api_try(struct bus_link *b, const char *what, json_t *body, struct bus_refusal *ret)
 {
     struct buf subject = {0};
     char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
 
     buf_printf(&subject, "$JS.API.%s", what);
-    json_t *answer = again_and_again(
+    json_t *response = request_with_retries(
         b,
         (struct nats_message){.subject = buf_bytes(&subject),
                               .payload = text ? bytes_str(text) : (struct bytes){0}},
-        ret, /* ends= */ NULL);
+        ret, /* should_stop= */ NULL);
 
     free(text);
     json_decref(body);
     buf_deinit(&subject);
-    return answer;
+    return response;
 }
 
-json_t *bus_ask(struct bus_link *b, const char *what, json_t *body)
+json_t *bus_api_call(struct bus_link *b, const char *what, json_t *body)
 {
     struct bus_refusal refusal;
-    json_t *answer = bus_try(b, what, body, &refusal);
+    json_t *response = bus_api_try(b, what, body, &refusal);
 
-    if (!answer && refusal.code)
+    if (!response && refusal.code)
         kith_failed("%s", refusal.text);
-    return answer;
+    return response;
 }
 
-int bus_do(struct bus_link *b, const char *what, const char *name, json_t *body)
+int bus_api_do(struct bus_link *b, const char *what, const char *name, json_t *body)
 {
     struct buf all = {0};
 
     buf_printf(&all, "%s.%s", what, name);
-    json_t *done = bus_ask(b, buf_cstr(&all), body);
+    json_t *done = bus_api_call(b, buf_cstr(&all), body);
 
     buf_deinit(&all);
     json_decref(done);
@@ -177,8 +178,8 @@ json_t *bus_list_streams(struct bus_link *b)
     json_t *all = json_array();
 
     for (size_t n = PAGE; n == PAGE;) {
-        json_t *page = bus_ask(b, "STREAM.LIST",
-                               json_pack("{s:I}", "offset", (json_int_t)json_array_size(all)));
+        json_t *page = bus_api_call(b, "STREAM.LIST",
+                                    json_pack("{s:I}", "offset", (json_int_t)json_array_size(all)));
 
         if (!page) {
             json_decref(all);
@@ -191,7 +192,7 @@ json_t *bus_list_streams(struct bus_link *b)
     return all;
 }
 
-int bus_announce(struct bus_link *b, enum bus_change_kind kind, const char *name)
+int bus_audit_change(struct bus_link *b, enum bus_change_kind kind, const char *name)
 {
     struct bus_change request = {.kind = kind, .name = bytes_str(name)};
     int status = KITH_DONE;
@@ -203,13 +204,13 @@ int bus_announce(struct bus_link *b, enum bus_change_kind kind, const char *name
 
 /* ---- messages ---- */
 
-bool bus_is_for_nobody(struct bus_link *b, struct nats_message m)
+bool bus_is_unroutable(struct bus_link *b, struct nats_message m)
 {
     struct bus_refusal refusal;
 
     if (!bus_may(b, ACCESS_RIGHT_SEE, authority_all(OBJECT_KIND_STREAM)))
         return false;
-    json_t *found = bus_try(
+    json_t *found = bus_api_try(
         b, "STREAM.NAMES", json_pack("{s:s%}", "subject", m.subject.data, m.subject.len), &refusal);
     bool ret = found && !json_array_size(json_object_get(found, "streams"));
 
@@ -225,20 +226,20 @@ struct bytes bus_growth(struct bus_link *b)
     return may ? bus_growing_read(b->conn) : (struct bytes){0};
 }
 
-bool bus_growing_told(struct bus_link *b, struct bytes name)
+bool bus_report_if_growing(struct bus_link *b, struct bytes name)
 {
     struct bytes value = bus_growth(b);
 
     if (value.len)
         kith_failed(BYTES_FMT " cannot be used while the message bus grows: try again in a moment. "
                               "If that was interrupted, run again: kith messages grow " BYTES_FMT,
-                    BYTES_ARG(name), BYTES_ARG(bus_growing_place(value)));
+                    BYTES_ARG(name), BYTES_ARG(bus_growing_location(value)));
     return value.len > 0;
 }
 
-int bus_for_nobody(struct bus_link *b, struct bytes subject)
+int bus_fail_unroutable(struct bus_link *b, struct bytes subject)
 {
-    if (bus_growing_told(b, subject))
+    if (bus_report_if_growing(b, subject))
         return KITH_FAILED;
     if (memchr(subject.data, '@', subject.len))
         return kith_failed("no queue accepts " BYTES_FMT
@@ -250,71 +251,72 @@ int bus_for_nobody(struct bus_link *b, struct bytes subject)
                        BYTES_ARG(subject));
 }
 
-struct together {
-    struct buf headers[BUS_TOGETHER];
-    struct nats_message messages[BUS_TOGETHER];
-    bool kept[BUS_TOGETHER];
+struct publish_batch {
+    struct buf headers[BUS_BATCH_MAX];
+    struct nats_message messages[BUS_BATCH_MAX];
+    bool stored[BUS_BATCH_MAX];
 };
 
-static void take_kept(void *arg, size_t i, const struct nats_frame *f)
+static void on_publish_ack(void *arg, size_t i, const struct nats_frame *f)
 {
     struct bus_refusal refusal;
-    json_t *answer = bus_accept(f->payload, &refusal);
+    json_t *response = bus_parse_response(f->payload, &refusal);
 
-    ((struct together *)arg)->kept[i] = answer != NULL;
-    json_decref(answer);
+    ((struct publish_batch *)arg)->stored[i] = response != NULL;
+    json_decref(response);
 }
 
 json_t *bus_publish(struct bus_link *b, struct nats_message m, struct bus_refusal *ret)
 {
-    return again_and_again(b, m, ret, bus_is_for_nobody);
+    return request_with_retries(b, m, ret, bus_is_unroutable);
 }
 
 /* Retries a message that the batch did not store, perhaps for lack of a leader. Its id prevents a duplicate. */
 static int store_again(struct bus_link *b, struct nats_message m)
 {
     struct bus_refusal refusal;
-    json_t *answer = bus_publish(b, m, &refusal);
+    json_t *response = bus_publish(b, m, &refusal);
 
-    if (!answer && refusal.code && refusal.nobody)
-        bus_for_nobody(b, m.subject);
-    else if (!answer && refusal.code == BUS_UNAVAILABLE &&
+    if (!response && refusal.code && refusal.no_responders)
+        bus_fail_unroutable(b, m.subject);
+    else if (!response && refusal.code == BUS_UNAVAILABLE &&
              !bus_may(b, ACCESS_RIGHT_SEE, authority_all(OBJECT_KIND_STREAM)))
         /* It may not list streams to find the cause. */
         kith_failed(BYTES_FMT " was not accepted: no queue or stream matches it, or the message "
                               "bus is temporarily unavailable",
                     BYTES_ARG(m.subject));
-    else if (!answer && refusal.code && !(refusal.code == 404 && bus_growing_told(b, m.subject)))
+    else if (!response && refusal.code &&
+             !(refusal.code == 404 && bus_report_if_growing(b, m.subject)))
         kith_failed(BYTES_FMT " was not accepted: %s", BYTES_ARG(m.subject), refusal.text);
-    json_decref(answer);
-    return answer ? KITH_DONE : KITH_FAILED;
+    json_decref(response);
+    return response ? KITH_DONE : KITH_FAILED;
 }
 
-int bus_store(struct bus_link *b, const struct bus_letter *letters, size_t n)
+int bus_store(struct bus_link *b, const struct bus_outgoing *messages, size_t n)
 {
-    struct together t = {0};
+    struct publish_batch t = {0};
 
-    b->stored = b->kept = 0;
-    if (!b->nats && bus_open_again(b))
+    b->stored = b->stored_mask = 0;
+    if (!b->nats && bus_reconnect(b))
         return KITH_FAILED;
-    if (n && bus_need_subject(b, letters[0].subject))
+    if (n && bus_need_subject(b, messages[0].subject))
         return KITH_FAILED;
     for (size_t i = 0; i < n; i++) {
-        buf_append(&t.headers[i], letters[i].headers.data, letters[i].headers.len);
-        buf_printf(&t.headers[i], "Nats-Msg-Id: %s\r\n", letters[i].id);
-        t.messages[i] = (struct nats_message){.subject = letters[i].subject,
+        buf_append(&t.headers[i], messages[i].headers.data, messages[i].headers.len);
+        buf_printf(&t.headers[i], "Nats-Msg-Id: %s\r\n", messages[i].id);
+        t.messages[i] = (struct nats_message){.subject = messages[i].subject,
                                               .headers = buf_bytes(&t.headers[i]),
-                                              .payload = letters[i].payload};
+                                              .payload = messages[i].payload};
     }
-    int r = nats_request_all(b->nats, t.messages, n, take_kept, &t,
+    int r = nats_request_all(b->nats, t.messages, n, on_publish_ack, &t,
                              kith_time_min(b->until_us, clock_now_us() + ATTEMPT_US));
-    int status = r == NATS_LOST ? bus_open_again(b) : KITH_DONE;
+    int status = r == NATS_LOST ? bus_reconnect(b) : KITH_DONE;
 
     for (size_t i = 0; i < n; i++) {
-        if (status == KITH_DONE && !t.kept[i])
+        if (status == KITH_DONE && !t.stored[i])
             status = store_again(b, t.messages[i]);
         b->stored += status == KITH_DONE;
-        b->kept |= (uint64_t)(status == KITH_DONE || t.kept[i]) << i;
+        b->stored_mask |= (uint64_t)(status == KITH_DONE || t.stored[i]) << i;
         buf_deinit(&t.headers[i]);
     }
     return status;
@@ -344,9 +346,9 @@ struct traceparent bus_trace_read(const struct nats_frame *f)
     return traceparent_read(value.len ? value : nats_frame_header(lines, "Traceparent"));
 }
 
-static void read_stored(struct bus_stored *ret, const json_t *answer, struct arena *mem)
+static void read_stored(struct bus_stored *ret, const json_t *response, struct arena *mem)
 {
-    const json_t *m = json_object_get(answer, "message");
+    const json_t *m = json_object_get(response, "message");
     const char *to = json_string_value(json_object_get(m, "subject"));
     const char *time = json_string_value(json_object_get(m, "time"));
 
@@ -360,20 +362,20 @@ static void read_stored(struct bus_stored *ret, const json_t *answer, struct are
 }
 
 /* Whether the message is missing, as opposed to the whole stream. */
-static bool is_none(const struct bus_refusal *refusal)
+static bool is_message_missing(const struct bus_refusal *refusal)
 {
     return refusal->code == 404 && !strstr(refusal->text, "stream");
 }
 
-int bus_stored_read(struct bus_stored *ret, const struct nats_frame *answer, struct arena *mem)
+int bus_stored_read(struct bus_stored *ret, const struct nats_frame *response, struct arena *mem)
 {
     struct bus_refusal refusal;
-    json_t *says = bus_accept(answer->payload, &refusal);
+    json_t *parsed = bus_parse_response(response->payload, &refusal);
 
-    if (!says)
-        return refusal.code == 404 ? BUS_NONE : BUS_WRONG;
-    read_stored(ret, says, mem);
-    json_decref(says);
+    if (!parsed)
+        return refusal.code == 404 ? BUS_NONE : BUS_READ_ERROR;
+    read_stored(ret, parsed, mem);
+    json_decref(parsed);
     return 0;
 }
 
@@ -381,25 +383,25 @@ int bus_stored_next(struct bus_link *b, struct bus_stored *ret, const char *stre
                     const char *subject, struct arena *mem)
 {
     struct bus_refusal refusal;
-    json_t *answer = bus_try(
+    json_t *response = bus_api_try(
         b, arena_printf(mem, "STREAM.MSG.GET.%s", stream),
         json_pack("{s:I, s:s}", "seq", (json_int_t)(seq ? seq : 1), "next_by_subj", subject),
         &refusal);
 
-    if (!answer && is_none(&refusal))
+    if (!response && is_message_missing(&refusal))
         return BUS_NONE;
-    if (!answer && refusal.code == 404 && b->end_us && bus_growth(b).len)
+    if (!response && refusal.code == 404 && b->end_us && bus_growth(b).len)
         return BUS_NONE; /* A waiting reader finds the stream again after the growth. */
-    if (!answer && refusal.code)
+    if (!response && refusal.code)
         kith_failed("%s: %s", stream, refusal.text);
-    if (!answer)
-        return BUS_WRONG;
-    read_stored(ret, answer, mem);
-    json_decref(answer);
+    if (!response)
+        return BUS_READ_ERROR;
+    read_stored(ret, response, mem);
+    json_decref(response);
     return 0;
 }
 
-bool bus_is_own(const char *stream)
+bool bus_is_internal(const char *stream)
 {
     return strcmp(stream, BUS_DEAD) == 0 || strncmp(stream, "KITH-", 5) == 0 ||
            strncmp(stream, "KV_KITH-", 8) == 0 || strncmp(stream, "$MQTT_", 6) == 0;
@@ -407,8 +409,8 @@ bool bus_is_own(const char *stream)
 
 bool bus_is_queue(const json_t *info)
 {
-    const char *kept =
+    const char *retention =
         json_string_value(json_object_get(json_object_get(info, "config"), "retention"));
 
-    return kept && strcmp(kept, "workqueue") == 0;
+    return retention && strcmp(retention, "workqueue") == 0;
 }

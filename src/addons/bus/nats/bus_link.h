@@ -20,11 +20,11 @@ struct bus_link {
     struct nats *nats;
     kith_time until_us; /* Deadline of requests. */
     kith_time end_us; /* Overall deadline of a long wait, or KITH_NEVER; 0 for ordinary requests. */
-    unsigned turn;    /* Selects the server that is tried first. */
+    unsigned attempt; /* Selects the server that is tried first. */
     /* No state is tied to the connection, so it may move to another server at any time. */
     bool roams;
-    size_t stored; /* Messages that the last bus_store() stored before any failure. */
-    uint64_t kept; /* Bit mask of the messages that it is known to have stored. */
+    size_t stored;        /* Messages that the last bus_store() stored before any failure. */
+    uint64_t stored_mask; /* Bit mask of the messages that it is known to have stored. */
     struct bus_holder holder;
 };
 
@@ -33,7 +33,7 @@ struct bus_link {
 int bus_open(struct bus_link *ret, struct connection *conn);
 /* As bus_open(), for clients that only make requests: switches to the next server after a timeout. `attempt` selects
  * the first server. */
-int bus_open_roaming(struct bus_link *ret, struct connection *conn, unsigned turn);
+int bus_open_roaming(struct bus_link *ret, struct connection *conn, unsigned attempt);
 /* bus_open_roaming() for a client that names its subjects and streams later (bus_holder.h). The other functions
  * require a token to have `run` on everything. */
 int bus_open_limited(struct bus_link *ret, struct connection *conn);
@@ -43,12 +43,12 @@ int bus_open_to_change(struct bus_link *ret, struct connection *conn, enum bus_c
 /* A roaming connection for optional use; an unavailable bus is not an error. */
 bool bus_open_quietly(struct bus_link *ret, struct connection *conn);
 /* Replaces a lost or unresponsive connection, retrying until the request deadline. */
-int bus_open_again(struct bus_link *b);
+int bus_reconnect(struct bus_link *b);
 /* For services with state that is tied to their connections: restarts `work` after each failure, with the next
  * server first. Gives up after several quick failures in a row, so that Kith shows the service as failing. */
 int bus_work_roaming(struct connection *conn, int (*work)(struct connection *conn, unsigned turn));
 void bus_close(struct bus_link *b);
-void bus_renew(struct bus_link *b); /* Restarts the request timeout. */
+void bus_reset_deadline(struct bus_link *b); /* Restarts the request timeout. */
 
 /* Retries a request, reconnecting as needed, until it gets a response or the deadline passes. `request` is
  * nats_request() or nats_pull(). */
@@ -61,23 +61,24 @@ int bus_failed(struct bus_link *b, int r);
 
 /* Why a JetStream request failed. Code 0 is a connection or permission error that is already reported. */
 struct bus_refusal {
-    int code;    /* An HTTP status code. */
-    bool nobody; /* Nothing subscribes to the subject. */
+    int code;           /* An HTTP status code. */
+    bool no_responders; /* Nothing subscribes to the subject. */
     char text[256];
 };
 /* Sends a request to $JS.API.`what`, and returns the response, or NULL with the reason in *ret. Takes ownership of
  * `body`, which may be NULL. Retries while the servers have no leader. */
-json_t *bus_try(struct bus_link *b, const char *what, json_t *body, struct bus_refusal *ret);
+json_t *bus_api_try(struct bus_link *b, const char *what, json_t *body, struct bus_refusal *ret);
 /* As bus_api_try(), and also reports a refusal. */
-json_t *bus_ask(struct bus_link *b, const char *what, json_t *body);
+json_t *bus_api_call(struct bus_link *b, const char *what, json_t *body);
 /* As bus_api_call() for `what`.`name`, but discards the response and returns an exit status. */
-int bus_do(struct bus_link *b, const char *what, const char *name, json_t *body);
+int bus_api_do(struct bus_link *b, const char *what, const char *name, json_t *body);
 
 /* The code of a failure that may be retried. */
 #define BUS_UNAVAILABLE 503
-#define BUS_NO_ROOM     "insufficient storage" /* In the error text for a stream that is too large. */
+#define BUS_NO_STORAGE                                                                             \
+    "insufficient storage" /* In the error text for a stream that is too large. */
 /* Parses a JetStream response. Returns NULL with the reason in *ret if it is an error. */
-json_t *bus_accept(struct bytes text, struct bus_refusal *ret);
+json_t *bus_parse_response(struct bytes text, struct bus_refusal *ret);
 
 /* Returns JetStream's description of each stream, as an array; NULL after reporting an error. */
 json_t *bus_list_streams(struct bus_link *b);
@@ -90,60 +91,60 @@ struct bus_stored {
     struct bytes time; /* RFC 3339 */
 };
 /* Results other than 0 of the next two functions. */
-enum { BUS_NONE = 1, BUS_WRONG = 2 };
-int bus_stored_read(struct bus_stored *ret, const struct nats_frame *answer, struct arena *mem);
+enum { BUS_NONE = 1, BUS_READ_ERROR = 2 };
+int bus_stored_read(struct bus_stored *ret, const struct nats_frame *response, struct arena *mem);
 /* Reads the first message from `seq` on that matches `subject`. Reports errors. */
 int bus_stored_next(struct bus_link *b, struct bus_stored *ret, const char *stream, uint64_t seq,
                     const char *subject, struct arena *mem);
 
-struct bus_letter {
+struct bus_outgoing {
     struct bytes subject, headers, payload; /* `headers` has complete lines, or is empty. */
     const char *id;                         /* Streams deduplicate by this id, for two minutes. */
 };
-#define BUS_TOGETHER 64
+#define BUS_BATCH_MAX 64
 
 /* Publishes up to BUS_BATCH_MAX messages, and waits until streams have stored them. If one is refused, reports that
  * and returns KITH_FAILED; others may have been stored. */
-int bus_store(struct bus_link *b, const struct bus_letter *letters, size_t n);
+int bus_store(struct bus_link *b, const struct bus_outgoing *messages, size_t n);
 
 /* Publishes a message that has an id header, retrying until a stream responds. Returns as bus_api_try(). */
 json_t *bus_publish(struct bus_link *b, struct nats_message m, struct bus_refusal *ret);
 
 /* Whether no stream accepts the message's subject. Returns false if that is unknown, for example without a leader. */
-bool bus_is_for_nobody(struct bus_link *b, struct nats_message m);
-int bus_for_nobody(struct bus_link *b, struct bytes subject); /* Reports that error. */
+bool bus_is_unroutable(struct bus_link *b, struct nats_message m);
+int bus_fail_unroutable(struct bus_link *b, struct bytes subject); /* Reports that error. */
 
 /* Returns the value of the KV key that exists while the bus grows (bus_growing.h). Empty if the key is absent, or
  * the client may not read it. */
 struct bytes bus_growth(struct bus_link *b);
 /* If the bus is growing, reports that `name` is unavailable until that ends, and returns true. */
-bool bus_growing_told(struct bus_link *b, struct bytes name);
+bool bus_report_if_growing(struct bus_link *b, struct bytes name);
 
 /* Creates the streams for dead letters and delayed messages, and applies the service `kith-bus` that processes them. */
 int bus_dead_prepare(struct bus_link *b);
 /* Applies a service of one instance that runs this program with its own key. Fills in argv[0], and all of *spec
  * except its name, environment, user, partition, grace period and permissions. */
-int bus_run_own(struct connection *conn, struct service_spec *spec, struct bytes *argv,
-                uint32_t argv_n);
+int bus_apply_own_service(struct connection *conn, struct service_spec *spec, struct bytes *argv,
+                          uint32_t argv_n);
 int bus_dead_stream(struct bus_link *b); /* Creates only the stream of dead letters. */
 /* Applies a service that runs `kith-bus GROUP serve` with full access to the bus, unless it exists. */
 int bus_helper_apply(struct connection *conn, const char *name, const char *group);
 bool bus_has_service(struct connection *conn, const char *name);
 /* For a service that starts as root: connect to the local daemon, whose socket belongs to root, and then switch to
  * the service's own user id. */
-int bus_own_peer(struct connection *conn);
+int bus_connect_local_daemon(struct connection *conn);
 int bus_drop_root(const char *service);
 /* Returns the number of dead letters of a queue. */
 uint64_t bus_dead_count(struct bus_link *b, const char *queue);
 uint64_t bus_dead_count_of(struct bus_link *b, const char *subjects); /* in BUS_DEAD */
-bool bus_is_queue(const json_t *info); /* `info` is JetStream's description of a stream. */
-bool bus_is_own(const char *stream);   /* Whether Kith itself uses the stream. */
+bool bus_is_queue(const json_t *info);    /* `info` is JetStream's description of a stream. */
+bool bus_is_internal(const char *stream); /* Whether Kith itself uses the stream. */
 
 /* Write and read the W3C traceparent header. An empty trace writes nothing. */
 void bus_trace_write(struct buf *headers, struct traceparent trace);
 struct traceparent bus_trace_read(const struct nats_frame *f);
 /* Call before changing a stream or queue, so that the daemon records the change in its audit log. */
-int bus_announce(struct bus_link *b, enum bus_change_kind kind, const char *name);
+int bus_audit_change(struct bus_link *b, enum bus_change_kind kind, const char *name);
 /* Returns 3 if the servers are clustered, and otherwise 1. */
 int bus_replicas(const struct bus_link *b);
 /* Warns if the servers run a version that is known to lose messages. */
@@ -151,14 +152,14 @@ void bus_warn_of_version(const struct bus_link *b);
 
 /* RPC. A request states the caller's timeout in ms in the header BUS_TIMEOUT, unless it is the default. Workers are
  * in a queue group. While working, they send heartbeats to BUS_ALIVE followed by the reply subject. */
-#define BUS_TIMEOUT  "Kith-Timeout"
-#define BUS_USUAL_MS 30000
-#define BUS_GROUP    "q" /* The default of NATS's own libraries. */
+#define BUS_TIMEOUT            "Kith-Timeout"
+#define BUS_DEFAULT_TIMEOUT_MS 30000
+#define BUS_GROUP              "q" /* The default of NATS's own libraries. */
 /* A request with this header may be queued indefinitely: its timeout starts when it runs. Until then its heartbeats
  * contain BUS_WAITS, and the worker may return it with a response that has the header BUS_NOT_RUN. */
-#define BUS_PATIENT "Kith-Patient"
-#define BUS_WAITS   "waits"
-#define BUS_NOT_RUN "Kith-Not-Run"
+#define BUS_QUEUEABLE "Kith-Patient"
+#define BUS_WAITS     "waits"
+#define BUS_NOT_RUN   "Kith-Not-Run"
 struct function_book;
 /* Lists the functions that the daemon knows from services and, unless `b` is NULL, other functions that respond on
  * the bus. */
@@ -201,15 +202,15 @@ bool bus_move(struct nats *const *links, kith_time until_us);
 struct bus_pull {
     uint64_t token; /* 0 if no request is pending. */
     size_t left;
-    kith_time late_us; /* The request has ended by then, unless its server was lost. */
+    kith_time expires_us; /* The request has ended by then, unless its server was lost. */
 };
 #define BUS_PULL_S 3 /* Server-side expiry of a pull request. */
-void bus_pull_ask(struct bus_pull *p, struct nats *n, const char *stream, size_t batch,
-                  uint64_t token);
-bool bus_pull_is_out(const struct bus_pull *p); /* If false, send the next request. */
+void bus_pull_send(struct bus_pull *p, struct nats *n, const char *stream, size_t batch,
+                   uint64_t token);
+bool bus_pull_is_pending(const struct bus_pull *p); /* If false, send the next request. */
 /* Ends the request if `token` is its own. */
-bool bus_pull_ends(struct bus_pull *p, uint64_t token);
+bool bus_pull_on_reply(struct bus_pull *p, uint64_t token);
 /* Counts a message; returns false if none was requested. */
-bool bus_pull_counts(struct bus_pull *p);
+bool bus_pull_on_message(struct bus_pull *p);
 
 #endif

@@ -31,10 +31,10 @@ struct nats {
     struct buf out, why;
     struct nats_inbox inbox;
     uint64_t requests;
-    bool bears;
-    unsigned others; /* Not counting the inbox. */
+    bool ignores_denials;
+    unsigned subscriptions; /* Not counting the inbox. */
     struct nats_server server;
-    kith_time heard_us, pinged_us;
+    kith_time received_us, pinged_us;
 };
 
 const char *nats_why(struct nats *n)
@@ -47,7 +47,7 @@ const struct nats_server *nats_server(const struct nats *n)
     return &n->server;
 }
 
-static int lost(struct nats *n, const char *what, const char *why)
+static int fail_connection(struct nats *n, const char *what, const char *why)
 {
     buf_reset(&n->why);
     buf_printf(&n->why, "%s%s", what, why);
@@ -56,34 +56,34 @@ static int lost(struct nats *n, const char *what, const char *why)
 
 /* ---- bytes ---- */
 
-static int await(const struct nats *n, short events, kith_time until_us)
+static int wait_for_socket(const struct nats *n, short events, kith_time until_us)
 {
     struct pollfd p = {.fd = n->fd, .events = events};
     kith_time left_us = until_us == KITH_NEVER ? KITH_SEC : until_us - clock_now_us();
 
     if (left_us <= 0)
-        return NATS_LATE;
+        return NATS_TIMEOUT;
     poll(&p, 1, (int)(left_us < KITH_SEC ? left_us / KITH_MS + 1 : 1000));
     return 0;
 }
 
 /* Classifies the result of a read or write, and waits if it would block. Returns 0 if bytes were transferred, -1 to
  * retry, NATS_TIMEOUT or NATS_LOST. */
-static int outcome(struct nats *n, ssize_t result, short events, kith_time until_us)
+static int check_io_result(struct nats *n, ssize_t result, short events, kith_time until_us)
 {
     if (n->tls ? result == GNUTLS_E_AGAIN || result == GNUTLS_E_INTERRUPTED
                : result < 0 && (errno == EAGAIN || errno == EINTR)) {
-        int r = await(n, events, until_us);
+        int r = wait_for_socket(n, events, until_us);
 
         return r ? r : -1;
     }
     if (result > 0)
         return 0;
     if (result == 0 || result == GNUTLS_E_PREMATURE_TERMINATION)
-        return lost(n, "the server has closed the connection", "");
+        return fail_connection(n, "the server has closed the connection", "");
     bool of_tls = n->tls && result != GNUTLS_E_PULL_ERROR && result != GNUTLS_E_PUSH_ERROR;
 
-    return lost(n, "", of_tls ? gnutls_strerror((int)result) : strerror(errno));
+    return fail_connection(n, "", of_tls ? gnutls_strerror((int)result) : strerror(errno));
 }
 
 /* Unsent bytes stay in the buffer for the next call. */
@@ -98,7 +98,7 @@ static int write_all(struct nats *n, kith_time until_us)
         ssize_t sent =
             n->tls ? gnutls_record_send(n->tls, data, len) : send(n->fd, data, len, MSG_NOSIGNAL);
 
-        r = outcome(n, sent, POLLOUT, until_us);
+        r = check_io_result(n, sent, POLLOUT, until_us);
         at += r == 0 ? (size_t)sent : 0;
     }
     if (at < n->out.len) /* An empty buffer may have a NULL pointer. */
@@ -111,14 +111,14 @@ static int read_more(struct nats *n, kith_time until_us)
 {
     for (;;) {
         buf_reserve(&n->in, READ_SIZE);
-        uint8_t *room = n->in.data + n->in.len;
+        uint8_t *tail = n->in.data + n->in.len;
         ssize_t got =
-            n->tls ? gnutls_record_recv(n->tls, room, READ_SIZE) : recv(n->fd, room, READ_SIZE, 0);
-        int r = outcome(n, got, POLLIN, until_us);
+            n->tls ? gnutls_record_recv(n->tls, tail, READ_SIZE) : recv(n->fd, tail, READ_SIZE, 0);
+        int r = check_io_result(n, got, POLLIN, until_us);
 
         if (r == 0) {
             n->in.len += (size_t)got;
-            n->heard_us = clock_now_us();
+            n->received_us = clock_now_us();
         }
         if (r >= 0)
             return r;
@@ -128,7 +128,7 @@ static int read_more(struct nats *n, kith_time until_us)
 /* ---- frames ---- */
 
 /* Discards the consumed input, which invalidates the last frame. */
-static void forget_used(struct nats *n)
+static void discard_consumed(struct nats *n)
 {
     if (!n->used)
         return;
@@ -141,7 +141,7 @@ static int next_frame(struct nats *n, struct nats_frame *ret, kith_time until_us
 {
     size_t size;
 
-    forget_used(n);
+    discard_consumed(n);
     for (;;) {
         int r = nats_frame_read(ret, &size, buf_bytes(&n->in));
 
@@ -150,7 +150,7 @@ static int next_frame(struct nats *n, struct nats_frame *ret, kith_time until_us
             return 0;
         }
         if (r == NATS_BAD)
-            return lost(n, "it does not speak NATS's protocol", "");
+            return fail_connection(n, "it does not speak NATS's protocol", "");
         r = write_all(n, until_us); /* Flush before waiting. */
         if (r == 0)
             r = read_more(n, until_us);
@@ -159,13 +159,13 @@ static int next_frame(struct nats *n, struct nats_frame *ret, kith_time until_us
     }
 }
 
-void nats_bear_refusals(struct nats *n)
+void nats_ignore_publish_denials(struct nats *n)
 {
-    n->bears = true;
+    n->ignores_denials = true;
 }
 
 /* Returns the next message or PONG. Responds to PING, and turns -ERR into NATS_LOST. */
-static int next(struct nats *n, struct nats_frame *ret, kith_time until_us)
+static int next_message_or_pong(struct nats *n, struct nats_frame *ret, kith_time until_us)
 {
     for (;;) {
         int r = next_frame(n, ret, until_us);
@@ -177,7 +177,8 @@ static int next(struct nats *n, struct nats_frame *ret, kith_time until_us)
             r = write_all(n, until_us);
             if (r)
                 return r;
-        } else if (ret->kind == NATS_ERROR && !(n->bears && nats_frame_refuses_publish(ret))) {
+        } else if (ret->kind == NATS_ERROR &&
+                   !(n->ignores_denials && nats_frame_refuses_publish(ret))) {
             buf_reset(&n->why);
             buf_append(&n->why, ret->text.data, ret->text.len);
             return NATS_LOST;
@@ -192,7 +193,7 @@ int nats_next(struct nats *n, struct nats_frame *ret, kith_time until_us)
     int r;
 
     do
-        r = next(n, ret, until_us);
+        r = next_message_or_pong(n, ret, until_us);
     while (r == 0 && ret->kind != NATS_MESSAGE);
     return r;
 }
@@ -202,19 +203,20 @@ int nats_ping(struct nats *n, kith_time until_us)
     struct nats_frame f;
 
     buf_str(&n->out, "PING\r\n");
-    return next(n, &f, until_us);
+    return next_message_or_pong(n, &f, until_us);
 }
 
-int nats_watch(struct nats *n)
+int nats_keepalive(struct nats *n)
 {
-    if (n->pinged_us > n->heard_us)
-        return clock_now_us() - n->pinged_us > PONG_US ? lost(n, "its server does not respond", "")
-                                                       : NATS_LATE;
-    if (clock_now_us() - n->heard_us < QUIET_US)
-        return NATS_LATE;
+    if (n->pinged_us > n->received_us)
+        return clock_now_us() - n->pinged_us > PONG_US
+                   ? fail_connection(n, "its server does not respond", "")
+                   : NATS_TIMEOUT;
+    if (clock_now_us() - n->received_us < QUIET_US)
+        return NATS_TIMEOUT;
     buf_str(&n->out, "PING\r\n");
     n->pinged_us = clock_now_us();
-    return write_all(n, /* until_us= */ 0) == NATS_LOST ? NATS_LOST : NATS_LATE;
+    return write_all(n, /* until_us= */ 0) == NATS_LOST ? NATS_LOST : NATS_TIMEOUT;
 }
 
 struct pollfd nats_poll(const struct nats *n)
@@ -230,7 +232,7 @@ int nats_wait(struct nats *const *all, size_t count, kith_time until_us)
     assert(count <= WAIT_MAX);
     for (size_t i = 0; i < count; i++)
         p[i] = nats_poll(all[i]);
-    return left_us > 0 && poll(p, count, (int)(left_us / KITH_MS) + 1) ? 0 : NATS_LATE;
+    return left_us > 0 && poll(p, count, (int)(left_us / KITH_MS) + 1) ? 0 : NATS_TIMEOUT;
 }
 
 static void print_message(struct buf *out, const struct nats_message *m)
@@ -250,7 +252,7 @@ static void print_message(struct buf *out, const struct nats_message *m)
     buf_str(out, "\r\n");
 }
 
-static int publish(struct nats *n, const struct nats_message *m, kith_time until_us)
+static int publish_now(struct nats *n, const struct nats_message *m, kith_time until_us)
 {
     print_message(&n->out, m);
     return write_all(n, until_us);
@@ -261,14 +263,15 @@ const char *nats_chunks(const struct nats *n)
     return n->inbox.chunks;
 }
 
-int nats_answer(struct nats *n, const struct nats_frame *f, kith_time until_us)
+int nats_reply_empty(struct nats *n, const struct nats_frame *f, kith_time until_us)
 {
-    return f->reply.len ? publish(n, &(struct nats_message){.subject = f->reply}, until_us) : 0;
+    return f->reply.len ? publish_now(n, &(struct nats_message){.subject = f->reply}, until_us) : 0;
 }
 
 void nats_subscribe(struct nats *n, const char *subject, const char *queue)
 {
-    buf_printf(&n->out, "SUB %s %s %u\r\n", subject, queue, ++n->others + 1); /* 1 is the inbox */
+    buf_printf(&n->out, "SUB %s %s %u\r\n", subject, queue,
+               ++n->subscriptions + 1); /* 1 is the inbox */
 }
 
 int nats_flush(struct nats *n, kith_time until_us)
@@ -278,11 +281,11 @@ int nats_flush(struct nats *n, kith_time until_us)
 
 void nats_unsubscribe(struct nats *n)
 {
-    for (; n->others; n->others--)
-        buf_printf(&n->out, "UNSUB %u\r\n", n->others + 1);
+    for (; n->subscriptions; n->subscriptions--)
+        buf_printf(&n->out, "UNSUB %u\r\n", n->subscriptions + 1);
 }
 
-void nats_say(struct nats *n, struct nats_message m)
+void nats_publish(struct nats *n, struct nats_message m)
 {
     print_message(&n->out, &m);
 }
@@ -299,13 +302,13 @@ bool nats_token(const struct nats *n, const struct nats_frame *f, uint64_t *ret)
     return nats_inbox_token(&n->inbox, f->subject, ret);
 }
 
-static int request(struct nats *n, struct nats_message m, struct nats_frame *ret, bool pulls,
-                   kith_time until_us)
+static int request_and_wait(struct nats *n, struct nats_message m, struct nats_frame *ret,
+                            bool pulls, kith_time until_us)
 {
     struct nats_delivery delivery;
 
     m.reply = nats_inbox_reply(&n->inbox, ++n->requests, (struct bytes){0});
-    int r = publish(n, &m, until_us);
+    int r = publish_now(n, &m, until_us);
 
     while (r == 0) {
         r = nats_next(n, ret, until_us);
@@ -318,16 +321,16 @@ static int request(struct nats *n, struct nats_message m, struct nats_frame *ret
 
 int nats_request(struct nats *n, struct nats_message m, struct nats_frame *ret, kith_time until_us)
 {
-    return request(n, m, ret, /* pulls= */ false, until_us);
+    return request_and_wait(n, m, ret, /* pulls= */ false, until_us);
 }
 
 int nats_pull(struct nats *n, struct nats_message m, struct nats_frame *ret, kith_time until_us)
 {
-    return request(n, m, ret, /* pulls= */ true, until_us);
+    return request_and_wait(n, m, ret, /* pulls= */ true, until_us);
 }
 
 int nats_request_all(struct nats *n, const struct nats_message *m, size_t count,
-                     void (*take)(void *arg, size_t i, const struct nats_frame *f), void *arg,
+                     void (*on_reply)(void *arg, size_t i, const struct nats_frame *f), void *arg,
                      kith_time until_us)
 {
     uint64_t first = n->requests + 1, token;
@@ -340,7 +343,7 @@ int nats_request_all(struct nats *n, const struct nats_message *m, size_t count,
         r = nats_next(n, &f, until_us);
         if (r || !nats_token(n, &f, &token) || token < first || token - first >= count)
             continue; /* Such as a late reply to an earlier request. */
-        take(arg, token - first, &f);
+        on_reply(arg, token - first, &f);
         left--;
     }
     return r;
@@ -352,25 +355,25 @@ static int connect_to(struct nats *n, const struct nats_config *c, const char *h
                       const char *port, kith_time until_us)
 {
     if (c->tunnel && c->tunnel(c->tunnel_user, &n->fd, host, port))
-        return n->fd < 0 ? lost(n, "cannot start ssh", "") : 0;
+        return n->fd < 0 ? fail_connection(n, "cannot start ssh", "") : 0;
     const char *why =
         nats_socket_connect(&n->fd, host, port, (until_us - clock_now_us()) / KITH_MS);
 
     if (why)
-        return lost(n, why, "");
+        return fail_connection(n, why, "");
     nats_socket_prepare(n->fd, NATS_SILENT_S);
     return 0;
 }
 
 /* Verifies the server's certificate against the cluster's CA and the address in `host`. */
-static int encrypt(struct nats *n, const char *host, struct bytes authority, kith_time until_us)
+static int start_tls(struct nats *n, const char *host, struct bytes authority, kith_time until_us)
 {
     gnutls_datum_t pem = {(unsigned char *)(uintptr_t)authority.data, (unsigned)authority.len};
     int r = gnutls_certificate_allocate_credentials(&n->credentials);
 
     if (r == 0 &&
         gnutls_certificate_set_x509_trust_mem(n->credentials, &pem, GNUTLS_X509_FMT_PEM) < 1)
-        return lost(n, "the CA is not a valid certificate", "");
+        return fail_connection(n, "the CA is not a valid certificate", "");
     if (r == 0)
         r = gnutls_init(&n->tls, GNUTLS_CLIENT | GNUTLS_NONBLOCK | GNUTLS_NO_SIGNAL);
     if (r == 0)
@@ -378,43 +381,44 @@ static int encrypt(struct nats *n, const char *host, struct bytes authority, kit
     if (r == 0)
         r = gnutls_credentials_set(n->tls, GNUTLS_CRD_CERTIFICATE, n->credentials);
     if (r)
-        return lost(n, "", gnutls_strerror(r));
+        return fail_connection(n, "", gnutls_strerror(r));
     gnutls_session_set_verify_cert(n->tls, host, 0);
     gnutls_transport_set_int(n->tls, n->fd);
     while ((r = gnutls_handshake(n->tls)) < 0 && !gnutls_error_is_fatal(r)) {
-        if (await(n, gnutls_record_get_direction(n->tls) ? POLLOUT : POLLIN, until_us))
-            return lost(n, "it does not answer in time", "");
+        if (wait_for_socket(n, gnutls_record_get_direction(n->tls) ? POLLOUT : POLLIN, until_us))
+            return fail_connection(n, "it does not answer in time", "");
     }
-    return r < 0 ? lost(n, "no encrypted connection: ", gnutls_strerror(r)) : 0;
+    return r < 0 ? fail_connection(n, "no encrypted connection: ", gnutls_strerror(r)) : 0;
 }
 
 /* Parses INFO, and copies the nonce to be signed into *nonce. */
 static int read_info(struct nats *n, struct buf *nonce, struct bytes text)
 {
     json_t *info = json_loadb((const char *)text.data, text.len, 0, NULL);
-    const char *drawn = json_string_value(json_object_get(info, "nonce"));
-    json_int_t most = json_integer_value(json_object_get(info, "max_payload"));
+    const char *nonce_text = json_string_value(json_object_get(info, "nonce"));
+    json_int_t max_payload = json_integer_value(json_object_get(info, "max_payload"));
     const char *version = json_string_value(json_object_get(info, "version"));
     unsigned major = 0, minor = 0;
 
-    buf_str(nonce, drawn ? drawn : "");
+    buf_str(nonce, nonce_text ? nonce_text : "");
     sscanf(version ? version : "", "%u.%u", &major, &minor);
     n->server = (struct nats_server){.clustered = json_object_get(info, "cluster") != NULL,
                                      .version = major * 1000 + minor,
-                                     .payload_max = most > 0 ? (uint64_t)most : NATS_BODY_MAX};
+                                     .payload_max =
+                                         max_payload > 0 ? (uint64_t)max_payload : NATS_BODY_MAX};
     json_decref(info);
-    return info ? 0 : lost(n, "its INFO message is not JSON", "");
+    return info ? 0 : fail_connection(n, "its INFO message is not JSON", "");
 }
 
 /* Authenticates with the nkey by signing the server's nonce. */
-static int introduce(struct nats *n, struct bytes key, struct bytes nonce)
+static int queue_connect(struct nats *n, struct bytes key, struct bytes nonce)
 {
     uint8_t signature[KEYS_SIGNATURE_BYTES];
     struct sign_pair pair;
     struct key32 seed;
 
     if (!bus_keys_read_seed(&seed, key))
-        return lost(n, "the key is not an nkey seed (SU...)", "");
+        return fail_connection(n, "the key is not an nkey seed (SU...)", "");
     keys_sign_pair(&pair, &seed);
     keys_sign_plain(signature, nonce, &pair);
     buf_reset(&n->out);
@@ -430,30 +434,31 @@ static int introduce(struct nats *n, struct bytes key, struct bytes nonce)
     return 0;
 }
 
-static int greet(struct nats *n, const struct nats_config *c, const char *host, kith_time until_us)
+static int do_handshake(struct nats *n, const struct nats_config *c, const char *host,
+                        kith_time until_us)
 {
     struct nats_frame f;
     struct buf nonce = {0};
     int r = next_frame(n, &f, until_us);
 
     if (r == 0 && f.kind != NATS_INFO)
-        r = lost(n, "it does not speak NATS's protocol", "");
+        r = fail_connection(n, "it does not speak NATS's protocol", "");
     if (r == 0)
         r = read_info(n, &nonce, f.text);
     if (r == 0) {
-        forget_used(n);
+        discard_consumed(n);
         /* Plaintext after INFO is unauthenticated. */
-        r = n->in.len ? lost(n, "it sent data before the TLS handshake", "")
-                      : encrypt(n, host, c->authority, until_us);
+        r = n->in.len ? fail_connection(n, "it sent data before the TLS handshake", "")
+                      : start_tls(n, host, c->authority, until_us);
     }
     if (r == 0)
-        r = introduce(n, c->key, buf_bytes(&nonce));
+        r = queue_connect(n, c->key, buf_bytes(&nonce));
     if (r == 0)
         r = write_all(n, until_us);
     if (r == 0)
-        r = next(n, &f, until_us); /* PONG, or an authorization error. */
+        r = next_message_or_pong(n, &f, until_us); /* PONG, or an authorization error. */
     buf_deinit(&nonce);
-    return r == NATS_LATE ? lost(n, "it does not answer in time", "") : r;
+    return r == NATS_TIMEOUT ? fail_connection(n, "it does not answer in time", "") : r;
 }
 
 static struct nats *open_one(const struct nats_config *c, struct bytes server, kith_time until_us,
@@ -467,10 +472,10 @@ static struct nats *open_one(const struct nats_config *c, struct bytes server, k
     nats_inbox_init(&n->inbox, c->name);
     int r = nats_socket_address(server, host, sizeof(host), &port)
                 ? connect_to(n, c, host, port, until_us)
-                : lost(n, "it is not ADDR:PORT", "");
+                : fail_connection(n, "it is not ADDR:PORT", "");
 
     if (r == 0)
-        r = greet(n, c, host, until_us);
+        r = do_handshake(n, c, host, until_us);
     if (r == 0)
         return n;
     buf_printf(why, "%s" BYTES_FMT ": %s", why->len ? "; " : "", BYTES_ARG(server), nats_why(n));

@@ -4,8 +4,8 @@
  * A minimal client of the message bus for kith-bus: one TLS connection with an nkey, one thread, and a deadline for
  * each call. Data from the server stays valid until the next call.
  *
- * Functions return 0, NATS_LATE on a timeout, or NATS_LOST if the connection is no longer usable or the server refused.
- * nats_why() gives the reason.
+ * Functions return 0, NATS_TIMEOUT on a timeout, or NATS_LOST if the connection is no longer usable or the server
+ * refused. nats_why() gives the reason.
  */
 #include "addons/bus/wire/nats_frame.h"
 #include "lib/base/buf.h"
@@ -15,7 +15,7 @@
 
 struct nats;
 
-enum { NATS_LATE = 3, NATS_LOST = 4 };
+enum { NATS_TIMEOUT = 3, NATS_LOST = 4 };
 
 struct nats_config {             /* borrowed by nats_open() */
     const struct bytes *servers; /* tls://ADDR:PORT, tried in order. */
@@ -41,7 +41,7 @@ struct nats_server {
 const struct nats_server *nats_server(const struct nats *n);
 
 /* After a restart or a partition, a 2.9 server may number messages differently from the other replicas. */
-static inline bool nats_copies_agree(const struct nats_server *s)
+static inline bool nats_replicas_agree(const struct nats_server *s)
 {
     return !s->clustered || s->version >= 2010;
 }
@@ -49,7 +49,7 @@ static inline bool nats_copies_agree(const struct nats_server *s)
 /* nats_chunks() returns a subject in this connection's inbox, for messages that nats_next() should receive.
  * nats_reply_empty() acknowledges such a message. */
 const char *nats_chunks(const struct nats *n);
-int nats_answer(struct nats *n, const struct nats_frame *f, kith_time until_us);
+int nats_reply_empty(struct nats *n, const struct nats_frame *f, kith_time until_us);
 
 /* Pipelining: queues a message for the next nats_next(). Its reply is identified by `token`; 0 requests no reply.
  * The caller chooses the tokens, and must not make other requests meanwhile. */
@@ -64,10 +64,10 @@ int nats_next(struct nats *n, struct nats_frame *ret, kith_time until_us);
  * queues the command for the next nats_next(). */
 void nats_subscribe(struct nats *n, const char *subject, const char *queue);
 void nats_unsubscribe(struct nats *n); /* Cancels all subscriptions except the inbox. */
-void nats_say(struct nats *n, struct nats_message m);
+void nats_publish(struct nats *n, struct nats_message m);
 
 /* From now on a denied publish only drops that message, and does not fail the connection. */
-void nats_bear_refusals(struct nats *n);
+void nats_ignore_publish_denials(struct nats *n);
 
 /* Sends the queued output, without waiting for replies. */
 int nats_flush(struct nats *n, kith_time until_us);
@@ -77,7 +77,7 @@ int nats_ping(struct nats *n, kith_time until_us);
 
 /* Detects a hung server, whose kernel keeps the TCP connection alive. Call it about once a second, after nats_next()
  * timed out. Returns NATS_LOST if a PING got no response for several seconds, and otherwise NATS_TIMEOUT. */
-int nats_watch(struct nats *n);
+int nats_keepalive(struct nats *n);
 
 /* For the caller's own poll(), after nats_next() timed out. */
 struct pollfd nats_poll(const struct nats *n);
@@ -94,7 +94,7 @@ int nats_pull(struct nats *n, struct nats_message m, struct nats_frame *ret, kit
 /* Pipelines several requests, which takes little longer than one. `on_reply` gets each reply in order of arrival.
  * The reply subjects in `m` are ignored. */
 int nats_request_all(struct nats *n, const struct nats_message *m, size_t count,
-                     void (*take)(void *arg, size_t i, const struct nats_frame *f), void *arg,
+                     void (*on_reply)(void *arg, size_t i, const struct nats_frame *f), void *arg,
                      kith_time until_us);
 
 #endif

@@ -18,8 +18,8 @@ void nats_inbox_init(struct nats_inbox *in, struct bytes user)
     crypto_shorthash_keygen(in->key);
 }
 
-static void seal(char ret[SEAL_SIZE], const struct nats_inbox *in, uint64_t token,
-                 struct bytes function)
+static void compute_seal(char ret[SEAL_SIZE], const struct nats_inbox *in, uint64_t token,
+                         struct bytes function)
 {
     uint8_t text[sizeof(token) + FUNCTION_MAX], hash[crypto_shorthash_BYTES];
 
@@ -36,7 +36,7 @@ struct bytes nats_inbox_reply(struct nats_inbox *in, uint64_t token, struct byte
     char sealed[SEAL_SIZE];
 
     if (function.len && function.len <= FUNCTION_MAX) { /* No service's function name is longer. */
-        seal(sealed, in, token, function);
+        compute_seal(sealed, in, token, function);
         snprintf(in->reply + len, sizeof(in->reply) - (size_t)len, ".%s." BYTES_FMT, sealed,
                  BYTES_ARG(function));
     }
@@ -61,6 +61,6 @@ bool nats_inbox_token(const struct nats_inbox *in, struct bytes subject, uint64_
 
     if (rest <= SEAL_SIZE || rest > SEAL_SIZE + FUNCTION_MAX)
         return false;
-    seal(sealed, in, *ret, bytes_of(dot + 1 + SEAL_SIZE, rest - SEAL_SIZE));
+    compute_seal(sealed, in, *ret, bytes_of(dot + 1 + SEAL_SIZE, rest - SEAL_SIZE));
     return sodium_memcmp(sealed, dot + 1, SEAL_SIZE - 1) == 0;
 }

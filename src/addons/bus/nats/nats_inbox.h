@@ -5,7 +5,7 @@
  *
  * A server lets a service reply to the requests that it received, but drops those permissions whenever it reloads its
  * accounts. So the reply to a call goes to _INBOX.USER.RANDOM.TOKEN.SEAL.FUNCTION, where the function's workers may
- * always publish (BUS_ANSWER). The seal, a keyed hash of token and function, keeps a worker from replying to other
+ * always publish (BUS_REPLY). The seal, a keyed hash of token and function, keeps a worker from replying to other
  * requests in that way.
  */
 #include "lib/base/bytes.h"

@@ -7,25 +7,26 @@
 #include <stdio.h>
 #include <string.h>
 
-#define DEADLINE_NS INT64_C(30000000000) /* Unacknowledged messages are redelivered after this. */
+#define ACK_WAIT_NS INT64_C(30000000000) /* Unacknowledged messages are redelivered after this. */
 /* Deduplication window. A move that a full disk interrupts may be repeated after more than the default of two
  * minutes. */
-#define DEAD_IDS_NS INT64_C(600000000000)
-#define AT_ONCE_US  (30 * KITH_SEC) /* A failure within this time counts as a failed start. */
-#define AT_ONCE_MAX 10
+#define DEAD_IDS_NS        INT64_C(600000000000)
+#define QUICK_FAILURE_US   (30 * KITH_SEC) /* A failure within this time counts as a failed start. */
+#define QUICK_FAILURES_MAX 10
 
 /* ---- streams and services ---- */
 
-static int create(struct bus_link *b, const char *name, const char *subject, const char *retention)
+static int ensure_stream(struct bus_link *b, const char *name, const char *subject,
+                         const char *retention)
 {
     char what[160];
     struct bus_refusal refusal;
 
     snprintf(what, sizeof(what), "STREAM.INFO.%s", name);
-    json_t *there = bus_try(b, what, NULL, &refusal);
+    json_t *info = bus_api_try(b, what, NULL, &refusal);
 
-    json_decref(there);
-    if (there)
+    json_decref(info);
+    if (info)
         return KITH_DONE;
     json_t *config =
         json_pack("{s:s, s:[s], s:s, s:s, s:i}", "name", name, "subjects", subject, "retention",
@@ -33,7 +34,7 @@ static int create(struct bus_link *b, const char *name, const char *subject, con
 
     if (strcmp(name, BUS_DEAD) == 0)
         json_object_set_new(config, "duplicate_window", json_integer(DEAD_IDS_NS));
-    return bus_do(b, "STREAM.CREATE", name, config);
+    return bus_api_do(b, "STREAM.CREATE", name, config);
 }
 
 /* No limit on unacknowledged messages, because delayed messages wait in that state. */
@@ -42,15 +43,15 @@ static int add_workers(struct bus_link *b, const char *stream)
     char what[160];
 
     snprintf(what, sizeof(what), "%s." BUS_WORKERS, stream);
-    return bus_do(b, "CONSUMER.DURABLE.CREATE", what,
-                  json_pack("{s:s, s:{s:s, s:s, s:I, s:i}}", "stream_name", stream, "config",
-                            "durable_name", BUS_WORKERS, "ack_policy", "explicit", "ack_wait",
-                            (json_int_t)DEADLINE_NS, "max_ack_pending", -1));
+    return bus_api_do(b, "CONSUMER.DURABLE.CREATE", what,
+                      json_pack("{s:s, s:{s:s, s:s, s:I, s:i}}", "stream_name", stream, "config",
+                                "durable_name", BUS_WORKERS, "ack_policy", "explicit", "ack_wait",
+                                (json_int_t)ACK_WAIT_NS, "max_ack_pending", -1));
 }
 
 int bus_dead_stream(struct bus_link *b)
 {
-    return create(b, BUS_DEAD, "dead.>", "limits");
+    return ensure_stream(b, BUS_DEAD, "dead.>", "limits");
 }
 
 static int create_all(struct bus_link *b)
@@ -58,9 +59,9 @@ static int create_all(struct bus_link *b)
     int status = bus_dead_stream(b);
 
     if (status == KITH_DONE)
-        status = create(b, BUS_ADVISORIES, BUS_DEAD_ADVISORY ">", "workqueue");
+        status = ensure_stream(b, BUS_ADVISORIES, BUS_DEAD_ADVISORY ">", "workqueue");
     if (status == KITH_DONE)
-        status = create(b, BUS_LATER, "later.>", "workqueue");
+        status = ensure_stream(b, BUS_LATER, "later.>", "workqueue");
     if (status == KITH_DONE)
         status = add_workers(b, BUS_ADVISORIES);
     return status ? status : add_workers(b, BUS_LATER);
@@ -71,21 +72,22 @@ static int create_all(struct bus_link *b)
         (const uint8_t *)(s), sizeof(s) - 1                                                        \
     }
 
-int bus_work_roaming(struct connection *conn, int (*work)(struct connection *conn, unsigned turn))
+int bus_work_roaming(struct connection *conn,
+                     int (*work)(struct connection *conn, unsigned attempt))
 {
-    for (unsigned turn = 0, at_once = 0;; turn++) {
+    for (unsigned attempt = 0, quick_failures = 0;; attempt++) {
         kith_time began_us = clock_now_us();
-        int status = work(conn, turn);
+        int status = work(conn, attempt);
 
-        at_once = clock_now_us() - began_us < AT_ONCE_US ? at_once + 1 : 0;
-        if (status == KITH_DONE || at_once == AT_ONCE_MAX)
+        quick_failures = clock_now_us() - began_us < QUICK_FAILURE_US ? quick_failures + 1 : 0;
+        if (status == KITH_DONE || quick_failures == QUICK_FAILURES_MAX)
             return status;
-        ask_pause();
+        connection_pause();
     }
 }
 
-int bus_run_own(struct connection *conn, struct service_spec *spec, struct bytes *argv,
-                uint32_t argv_n)
+int bus_apply_own_service(struct connection *conn, struct service_spec *spec, struct bytes *argv,
+                          uint32_t argv_n)
 {
     static const struct bytes wants[] = {TEXT("kith-nats")};
     static const struct pair require[] = {{.key = TEXT("messages"), .value = TEXT("on")}};
@@ -112,7 +114,7 @@ int bus_run_own(struct connection *conn, struct service_spec *spec, struct bytes
         (struct restart_policy){.backoff_ms = backoff_ms, .backoff_ms_n = 3, .per_ms = 600000};
     if (!spec->stop.grace_ms)
         spec->stop.grace_ms = 10000;
-    struct apply request = {.id = ask_fresh_id(), .specs = spec, .specs_n = 1};
+    struct apply request = {.id = connection_new_id(), .specs = spec, .specs_n = 1};
 
     return connection_request(conn, WIRE_APPLY, &request, WIRE_CHANGED, &status) ? KITH_DONE
                                                                                  : status;
@@ -125,15 +127,15 @@ static int apply_service(struct connection *conn, const char *name, const char *
 
     struct service_spec spec = {.name = bytes_str(name), .env = env, .env_n = 1};
 
-    spec.stop.grace_ms = BUS_USUAL_MS + 10000; /* Rules wait for their calls in flight. */
-    return bus_run_own(conn, &spec, argv, 3);
+    spec.stop.grace_ms = BUS_DEFAULT_TIMEOUT_MS + 10000; /* Rules wait for their calls in flight. */
+    return bus_apply_own_service(conn, &spec, argv, 3);
 }
 
 bool bus_has_service(struct connection *conn, const char *name)
 {
-    struct ask a =
+    struct conn_result a =
         connection_try(conn, WIRE_GET_SERVICES, &(struct get_services){.service = bytes_str(name)},
-                       ASK_TIMEOUT_MS);
+                       CONN_TIMEOUT_MS);
 
     return a.result == KITH_CLIENT_OK && a.kind == WIRE_SERVICES;
 }
@@ -151,7 +153,7 @@ int bus_dead_prepare(struct bus_link *b)
 }
 
 /* Runs until a connection is lost. */
-static int move_and_sweep(struct bus_link *links, unsigned turn)
+static int move_and_sweep(struct bus_link *links, unsigned attempt)
 {
     struct nats *all[BUS_LINKS];
     struct sweep sweep = {0};
@@ -159,7 +161,7 @@ static int move_and_sweep(struct bus_link *links, unsigned turn)
     for (size_t i = 0; i < BUS_LINKS; i++)
         all[i] = links[i].nats;
     while (bus_move(all, clock_now_us() + SWEEP_EVERY)) {
-        if (sweep.link.nats || bus_open_roaming(&sweep.link, links[0].conn, turn) == KITH_DONE)
+        if (sweep.link.nats || bus_open_roaming(&sweep.link, links[0].conn, attempt) == KITH_DONE)
             sweep_queues(&sweep);
     }
     sweep_deinit(&sweep);
@@ -167,17 +169,17 @@ static int move_and_sweep(struct bus_link *links, unsigned turn)
         "a server of the message bus is down or does not respond: trying the next one");
 }
 
-static int serve(struct connection *conn, unsigned turn)
+static int run_mover(struct connection *conn, unsigned attempt)
 {
     struct bus_link links[BUS_LINKS] = {0};
-    int status = bus_open_roaming(&links[0], conn, turn);
+    int status = bus_open_roaming(&links[0], conn, attempt);
 
     if (status == KITH_DONE)
         status = create_all(&links[0]);
     for (size_t i = 1; status == KITH_DONE && i < BUS_LINKS; i++)
-        status = bus_open_roaming(&links[i], conn, links[0].turn);
+        status = bus_open_roaming(&links[i], conn, links[0].attempt);
     if (status == KITH_DONE)
-        status = move_and_sweep(links, links[0].turn);
+        status = move_and_sweep(links, links[0].attempt);
     for (size_t i = 0; i < BUS_LINKS; i++)
         bus_close(&links[i]);
     return status;
@@ -185,7 +187,7 @@ static int serve(struct connection *conn, unsigned turn)
 
 int bus_serve(struct connection *conn)
 {
-    return bus_work_roaming(conn, serve);
+    return bus_work_roaming(conn, run_mover);
 }
 
 /* ---- counting and requeueing ---- */
@@ -196,8 +198,8 @@ uint64_t bus_dead_count_of(struct bus_link *b, const char *filter)
     const char *subject;
     const json_t *count;
     uint64_t ret = 0;
-    json_t *info = bus_try(b, "STREAM.INFO." BUS_DEAD,
-                           json_pack("{s:s}", "subjects_filter", filter), &refusal);
+    json_t *info = bus_api_try(b, "STREAM.INFO." BUS_DEAD,
+                               json_pack("{s:s}", "subjects_filter", filter), &refusal);
     json_t *subjects = json_object_get(json_object_get(info, "state"), "subjects");
 
     json_object_foreach(subjects, subject, count) ret += (uint64_t)json_integer_value(count);
@@ -214,7 +216,7 @@ uint64_t bus_dead_count(struct bus_link *b, const char *queue)
 }
 
 /* Deleting a message that is already gone is refused, which is harmless. */
-static void take_any(void *batch, size_t i, const struct nats_frame *f)
+static void ignore_reply(void *batch, size_t i, const struct nats_frame *f)
 {
     (void)batch;
     (void)i;
@@ -223,13 +225,13 @@ static void take_any(void *batch, size_t i, const struct nats_frame *f)
 
 struct retry {
     struct arena mem;
-    struct bus_letter letters[BUS_TOGETHER];
-    struct nats_message removals[BUS_TOGETHER];
+    struct bus_outgoing letters[BUS_BATCH_MAX];
+    struct nats_message removals[BUS_BATCH_MAX];
     uint64_t seq; /* The next sequence number to read. */
 };
 
 /* Reads up to `max` dead letters and restores their original subjects. *ret is their number. */
-static int find_dead(struct bus_link *b, struct retry *t, const char *queue, size_t most,
+static int find_dead(struct bus_link *b, struct retry *t, const char *queue, size_t max,
                      size_t *ret)
 {
     char subject[160];
@@ -237,26 +239,26 @@ static int find_dead(struct bus_link *b, struct retry *t, const char *queue, siz
     int r = 0;
 
     snprintf(subject, sizeof(subject), "dead.%s.>", queue);
-    for (*ret = 0; *ret < most; ++*ret) {
+    for (*ret = 0; *ret < max; ++*ret) {
         struct buf headers = {0};
 
         r = bus_stored_next(b, &m, BUS_DEAD, t->seq, subject, &t->mem);
         if (r)
             break;
-        struct bytes home = nats_frame_header(m.headers, "Dead-Subject");
+        struct bytes original = nats_frame_header(m.headers, "Dead-Subject");
 
-        if (!home.len)
+        if (!original.len)
             return kith_failed("dead letter %llu has no original subject: it is kept",
                                (unsigned long long)m.seq);
         if (strcmp(queue, BUS_RULES) == 0 &&
-            bus_is_for_nobody(b, (struct nats_message){.subject = home}))
+            bus_is_unroutable(b, (struct nats_message){.subject = original}))
             return kith_failed("dead letter %llu is for " BYTES_FMT
                                ", which no stream accepts: it is kept. A rule's call cannot be "
                                "retried from here, because nothing would receive its response",
-                               (unsigned long long)m.seq, BYTES_ARG(home));
+                               (unsigned long long)m.seq, BYTES_ARG(original));
         bus_headers_copy(&headers, m.headers);
-        t->letters[*ret] = (struct bus_letter){
-            .subject = home,
+        t->letters[*ret] = (struct bus_outgoing){
+            .subject = original,
             .headers = arena_bytes(&t->mem, buf_bytes(&headers)),
             .payload = m.payload,
             .id = arena_printf(&t->mem, "retry/%llu", (unsigned long long)m.seq)};
@@ -267,23 +269,23 @@ static int find_dead(struct bus_link *b, struct retry *t, const char *queue, siz
         t->seq = m.seq + 1;
         buf_deinit(&headers);
     }
-    return r == BUS_WRONG ? KITH_FAILED : KITH_DONE;
+    return r == BUS_READ_ERROR ? KITH_FAILED : KITH_DONE;
 }
 
 /* Republishes the messages first, and then deletes the dead letters that were stored, even if others failed. */
-static int move_back(struct bus_link *b, struct retry *t, size_t n, uint64_t *done)
+static int requeue_batch(struct bus_link *b, struct retry *t, size_t n, uint64_t *done)
 {
     int status = bus_store(b, t->letters, n);
     size_t kept = 0;
 
     for (size_t i = 0; i < n; i++) {
-        if (b->kept >> i & 1)
+        if (b->stored_mask >> i & 1)
             t->removals[kept++] = t->removals[i];
     }
     *done += kept;
-    bus_renew(b);
+    bus_reset_deadline(b);
     int r = kept && b->nats
-                ? nats_request_all(b->nats, t->removals, kept, take_any, NULL, b->until_us)
+                ? nats_request_all(b->nats, t->removals, kept, ignore_reply, NULL, b->until_us)
                 : 0;
 
     return r ? bus_failed(b, r) : status;
@@ -297,10 +299,10 @@ static int retry_all(struct bus_link *b, struct retry *t, const char *queue, uin
     int status = KITH_DONE;
 
     while (status == KITH_DONE && left && n) {
-        bus_renew(b);
-        status = find_dead(b, t, queue, left < BUS_TOGETHER ? left : BUS_TOGETHER, &n);
+        bus_reset_deadline(b);
+        status = find_dead(b, t, queue, left < BUS_BATCH_MAX ? left : BUS_BATCH_MAX, &n);
         if (status == KITH_DONE && n)
-            status = move_back(b, t, n, done);
+            status = requeue_batch(b, t, n, done);
         left -= n;
         arena_reset(&t->mem);
     }
@@ -316,14 +318,14 @@ static int check_known(struct bus_link *b, const char *name)
     if (strcmp(name, BUS_RULES) == 0)
         return KITH_DONE;
     snprintf(what, sizeof(what), "STREAM.INFO.%s", name);
-    json_t *info = bus_try(b, what, NULL, &refusal);
+    json_t *info = bus_api_try(b, what, NULL, &refusal);
 
     json_decref(info);
     if (info || !refusal.code)
         return info ? KITH_DONE : KITH_FAILED;
     if (refusal.code != 404)
         return kith_failed("%s: %s", name, refusal.text);
-    return bus_growing_told(b, bytes_str(name))
+    return bus_report_if_growing(b, bytes_str(name))
                ? KITH_FAILED
                : kith_failed("there is no queue %s: `kith queue` lists them", name);
 }
@@ -331,14 +333,14 @@ static int check_known(struct bus_link *b, const char *name)
 int bus_queue_retry(struct bus_link *b, const char *name, uint64_t *ret_count)
 {
     static struct retry t; /* too large for the stack */
-    int status = bus_announce(b, BUS_CHANGE_KIND_QUEUE_RETRY, name);
+    int status = bus_audit_change(b, BUS_CHANGE_KIND_QUEUE_RETRY, name);
 
     *ret_count = 0;
     if (status == KITH_DONE)
         status = retry_all(b, &t, name, ret_count);
     if (status && *ret_count)
-        kith_tell("%llu were requeued; the others are still dead letters",
-                  (unsigned long long)*ret_count);
+        kith_progress("%llu were requeued; the others are still dead letters",
+                      (unsigned long long)*ret_count);
     if (status == KITH_DONE && !*ret_count)
         status = check_known(b, name);
     arena_deinit(&t.mem);

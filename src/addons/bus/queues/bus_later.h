@@ -6,22 +6,22 @@
  */
 #include "addons/bus/nats/bus_link.h"
 
-#define LATER_PULL   64
-#define LATER_PLACES 256
+#define LATER_PULL         64
+#define LATER_INFLIGHT_MAX 256
 
 struct later {
     struct nats *link;
-    struct later_place { /* A forwarded message that awaits its acknowledgement. */
+    struct later_inflight { /* A forwarded message that awaits its acknowledgement. */
         uint64_t token;
         char ack[300];
-    } places[LATER_PLACES];
+    } inflight[LATER_INFLIGHT_MAX];
     size_t n;
     uint64_t rounds; /* Counter that makes tokens unique. */
     struct bus_pull pull;
 };
 
-void later_ask(struct later *t); /* Pulls more messages if there is capacity. */
-void later_take(struct later *t, const struct nats_frame *f);
-void later_forget(struct later *t); /* Discards the work in flight, after a lost connection. */
+void later_pull_more(struct later *t); /* Pulls more messages if there is capacity. */
+void later_on_frame(struct later *t, const struct nats_frame *f);
+void later_reset(struct later *t); /* Discards the work in flight, after a lost connection. */
 
 #endif

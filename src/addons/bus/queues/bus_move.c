@@ -17,26 +17,34 @@
 #include <string.h>
 #include <time.h>
 
-#define LETTERS 1024 /* Dead letters in flight. */
-#define PULL    256  /* Advisories per pull, which needs as many free entries. */
+#define LETTERS_MAX 1024 /* Dead letters in flight. */
+#define PULL_BATCH  256  /* Advisories per pull, which needs as many free entries. */
 /* With this many letters in flight, sleep briefly so that responses accumulate: handling them one by one costs both
  * sides more. */
-#define MANY        32
-#define REST_NS     2000000
-#define ANSWER_S    15
-#define PULL_LATE_S 5
-#define HEADERS_MAX 1024 /* Upper bound of the header bytes added to a dead letter. */
-#define TEXT_MAX    300
+#define COALESCE_MIN       32
+#define COALESCE_NS        2000000
+#define RESPONSE_TIMEOUT_S 15
+#define PULL_LATE_S        5
+#define HEADERS_MAX        1024 /* Upper bound of the header bytes added to a dead letter. */
+#define TEXT_MAX           300
 /* Bytes in flight. A server drops a client that is 64 MB behind, and sends stored messages in base64. */
-#define BYTES_MAX (32u << 20)
-#define LOOK_US   KITH_SEC       /* Interval of the timeout checks. */
-#define END_US    (3 * KITH_SEC) /* Time to finish the work in flight after SIGTERM. */
-#define KINDS     64
-#define KIND_US   (10 * KITH_SEC)
+#define BYTES_MAX           (32u << 20)
+#define POLL_US             KITH_SEC       /* Interval of the timeout checks. */
+#define DRAIN_US            (3 * KITH_SEC) /* Time to finish the work in flight after SIGTERM. */
+#define STREAM_CACHE_SIZE   64
+#define STREAM_CACHE_TTL_US (10 * KITH_SEC)
 
-enum step { FREE, WAITS, GETS, SEEKS, COPIES, LOOKS, REMOVES };
+enum step {
+    STEP_FREE,
+    STEP_QUEUED,
+    STEP_DIRECT_GET,
+    STEP_LEADER_GET,
+    STEP_COPY,
+    STEP_STREAM_INFO,
+    STEP_REMOVE
+};
 
-struct letter {
+struct dead_letter {
     enum step step;
     uint64_t token; /* Identifies the pending response. */
     uint64_t seq, tries;
@@ -45,59 +53,59 @@ struct letter {
     char ack[TEXT_MAX]; /* Subject for acknowledging the advisory. */
 };
 
-struct kind {
+struct stream_kind {
     char stream[TEXT_MAX];
     kith_time until_us;
     bool queue;
     bool direct; /* Direct get is usable. Without it, such a request gets no response at all. */
 };
 
-enum { ASKS, STORES, DELAYS };
+enum { LINK_REQUESTS, LINK_COPIES, LINK_DELAYS };
 
 struct mover {
     struct nats *const *links;
     struct arena mem; /* Reset after each response. */
-    struct letter letters[LETTERS];
-    size_t waiting[LETTERS], waiting_from, waiting_n; /* Ring buffer of letters to fetch. */
-    size_t n;                                         /* Letters that are not STEP_FREE. */
-    size_t gets, bytes;                               /* Fetches, and bytes of copies, in flight. */
-    uint64_t rounds;                                  /* Counter that makes tokens unique. */
+    struct dead_letter letters[LETTERS_MAX];
+    size_t waiting[LETTERS_MAX], waiting_from, waiting_n; /* Ring buffer of letters to fetch. */
+    size_t n;                                             /* Letters that are not STEP_FREE. */
+    size_t gets, bytes; /* Fetches, and bytes of copies, in flight. */
+    uint64_t rounds;    /* Counter that makes tokens unique. */
     struct bus_pull pull;
-    struct kind kinds[KINDS];
+    struct stream_kind kinds[STREAM_CACHE_SIZE];
     size_t kinds_at;
     struct later later;
-    kith_time left_us; /* when bus_move() returned last */
+    kith_time returned_us; /* when bus_move() returned last */
     /* Last progress: at LINK_REQUESTS for dead letters, at LINK_DELAYS for delayed messages. */
-    kith_time heard_us[BUS_LINKS];
+    kith_time progress_us[BUS_LINKS];
 };
 
-static volatile sig_atomic_t ends;
+static volatile sig_atomic_t stopping;
 
-static void post(struct mover *t, struct letter *l, enum step step, struct nats_message m)
+static void send_step(struct mover *t, struct dead_letter *l, enum step step, struct nats_message m)
 {
     l->step = step;
-    l->token = ++t->rounds * LETTERS + (uint64_t)(l - t->letters);
-    nats_post(t->links[step == COPIES ? STORES : ASKS], m, l->token);
+    l->token = ++t->rounds * LETTERS_MAX + (uint64_t)(l - t->letters);
+    nats_post(t->links[step == STEP_COPY ? LINK_COPIES : LINK_REQUESTS], m, l->token);
 }
 
-static void let_go(struct mover *t, struct letter *l)
+static void release_letter(struct mover *t, struct dead_letter *l)
 {
-    l->step = FREE;
+    l->step = STEP_FREE;
     t->n--;
 }
 
 /* Acknowledges the advisory, so that it is not redelivered. */
-static void finish(struct mover *t, struct letter *l)
+static void finish_letter(struct mover *t, struct dead_letter *l)
 {
-    nats_post(t->links[ASKS],
+    nats_post(t->links[LINK_REQUESTS],
               (struct nats_message){.subject = bytes_str(l->ack), .payload = bytes_str("+ACK")},
               /* token= */ 0);
-    let_go(t, l);
+    release_letter(t, l);
 }
 
-static struct kind *find_kind(struct mover *t, const char *stream)
+static struct stream_kind *find_kind(struct mover *t, const char *stream)
 {
-    for (size_t i = 0; i < KINDS; i++) {
+    for (size_t i = 0; i < STREAM_CACHE_SIZE; i++) {
         if (strcmp(t->kinds[i].stream, stream) == 0 && t->kinds[i].until_us > clock_now_us())
             return &t->kinds[i];
     }
@@ -108,41 +116,43 @@ static struct kind *find_kind(struct mover *t, const char *stream)
 
 /* STEP_DIRECT_GET is the fast path, in which any replica returns the raw message. If that replica lags,
  * STEP_LEADER_GET follows, which costs the leader twice as much as all other steps together. */
-static void get(struct mover *t, struct letter *l, enum step step)
+static void fetch_message(struct mover *t, struct dead_letter *l, enum step step)
 {
-    const char *way = step == GETS ? "DIRECT.GET" : "STREAM.MSG.GET";
+    const char *api = step == STEP_DIRECT_GET ? "DIRECT.GET" : "STREAM.MSG.GET";
 
-    post(t, l, step,
-         (struct nats_message){
-             .subject = bytes_str(arena_printf(&t->mem, "$JS.API.%s.%s", way, l->stream)),
-             .payload =
-                 bytes_str(arena_printf(&t->mem, "{\"seq\":%llu}", (unsigned long long)l->seq))});
+    send_step(t, l, step,
+              (struct nats_message){
+                  .subject = bytes_str(arena_printf(&t->mem, "$JS.API.%s.%s", api, l->stream)),
+                  .payload = bytes_str(
+                      arena_printf(&t->mem, "{\"seq\":%llu}", (unsigned long long)l->seq))});
 }
 
-static void get_more(struct mover *t)
+static void fetch_queued(struct mover *t)
 {
-    size_t each = nats_server(t->links[ASKS])->payload_max;
+    size_t each = nats_server(t->links[LINK_REQUESTS])->payload_max;
 
     while (t->waiting_n && (!t->gets || (t->gets + 1) * each + t->bytes <= BYTES_MAX)) {
-        struct letter *l = &t->letters[t->waiting[t->waiting_from]];
+        struct dead_letter *l = &t->letters[t->waiting[t->waiting_from]];
 
-        t->waiting_from = (t->waiting_from + 1) % LETTERS;
+        t->waiting_from = (t->waiting_from + 1) % LETTERS_MAX;
         t->waiting_n--;
         t->gets++;
-        const struct kind *kind = find_kind(t, l->stream);
+        const struct stream_kind *kind = find_kind(t, l->stream);
 
-        get(t, l, kind && kind->direct ? GETS : SEEKS);
+        fetch_message(t, l, kind && kind->direct ? STEP_DIRECT_GET : STEP_LEADER_GET);
     }
 }
 
-static void copy(struct mover *t, struct letter *l, const struct bus_stored *m)
+static void copy_to_dead(struct mover *t, struct dead_letter *l, const struct bus_stored *m)
 {
     struct buf headers = {0};
 
-    if (m->headers.len + m->payload.len + HEADERS_MAX > nats_server(t->links[ASKS])->payload_max) {
-        kith_tell("dead message %llu of %s stays in its queue: it is too large for more headers",
-                  (unsigned long long)l->seq, l->stream);
-        finish(t, l);
+    if (m->headers.len + m->payload.len + HEADERS_MAX >
+        nats_server(t->links[LINK_REQUESTS])->payload_max) {
+        kith_progress(
+            "dead message %llu of %s stays in its queue: it is too large for more headers",
+            (unsigned long long)l->seq, l->stream);
+        finish_letter(t, l);
         return;
     }
     bus_headers_copy(&headers, m->headers);
@@ -155,16 +165,16 @@ static void copy(struct mover *t, struct letter *l, const struct bus_stored *m)
                BYTES_ARG(m->subject), (unsigned long long)l->tries);
     l->bytes = m->payload.len;
     t->bytes += l->bytes;
-    post(t, l, COPIES,
-         (struct nats_message){
-             .subject = bytes_str(arena_printf(&t->mem, "dead.%s.%s." BYTES_FMT, l->stream,
-                                               l->consumer, BYTES_ARG(m->subject))),
-             .headers = buf_bytes(&headers),
-             .payload = m->payload});
+    send_step(t, l, STEP_COPY,
+              (struct nats_message){
+                  .subject = bytes_str(arena_printf(&t->mem, "dead.%s.%s." BYTES_FMT, l->stream,
+                                                    l->consumer, BYTES_ARG(m->subject))),
+                  .headers = buf_bytes(&headers),
+                  .payload = m->payload});
     buf_deinit(&headers);
 }
 
-static void take_message(struct mover *t, struct letter *l, const struct nats_frame *f)
+static void on_fetched(struct mover *t, struct dead_letter *l, const struct nats_frame *f)
 {
     struct bytes headers = nats_frame_lines(f->headers);
     struct bus_stored m = {.subject = nats_frame_header(headers, "Nats-Subject"),
@@ -172,19 +182,19 @@ static void take_message(struct mover *t, struct letter *l, const struct nats_fr
                            .payload = f->payload,
                            .time = nats_frame_header(headers, "Nats-Time-Stamp")};
 
-    if (l->step == GETS && !m.subject.len) {
-        get(t, l, SEEKS);
+    if (l->step == STEP_DIRECT_GET && !m.subject.len) {
+        fetch_message(t, l, STEP_LEADER_GET);
         return;
     }
-    int r = l->step == GETS ? 0 : bus_stored_read(&m, f, &t->mem);
+    int r = l->step == STEP_DIRECT_GET ? 0 : bus_stored_read(&m, f, &t->mem);
 
     t->gets--;
-    if (r == BUS_WRONG)
-        let_go(t, l);
+    if (r == BUS_READ_ERROR)
+        release_letter(t, l);
     else if (r == BUS_NONE) /* Already moved, or deleted. */
-        finish(t, l);
+        finish_letter(t, l);
     else
-        copy(t, l, &m);
+        copy_to_dead(t, l, &m);
 }
 
 /* ---- removing the original ---- */
@@ -192,110 +202,110 @@ static void take_message(struct mover *t, struct letter *l, const struct nats_fr
 /* Acknowledges the message as a worker would. If it were deleted by sequence number, the consumer's store would
  * still list it as in flight. The next leader (nats-server 2.10) would then repair that store from memory, and lose
  * track of letters not yet moved. */
-static void remove_it(struct mover *t, struct letter *l)
+static void ack_original(struct mover *t, struct dead_letter *l)
 {
     const char *to = arena_printf(&t->mem, "$JS.ACK.%s.%s.%llu.%llu.%lld.0.0", l->stream,
                                   l->consumer, (unsigned long long)l->tries,
                                   (unsigned long long)l->seq, (long long)INT64_MAX);
 
-    post(t, l, REMOVES,
-         (struct nats_message){.subject = bytes_str(to), .payload = bytes_str("+ACK")});
+    send_step(t, l, STEP_REMOVE,
+              (struct nats_message){.subject = bytes_str(to), .payload = bytes_str("+ACK")});
 }
 
 /* A dead message is removed from a queue. It stays in a stream, where other consumers may still read it. */
-static void remove_original(struct mover *t, struct letter *l)
+static void remove_original(struct mover *t, struct dead_letter *l)
 {
-    const struct kind *kind = find_kind(t, l->stream);
+    const struct stream_kind *kind = find_kind(t, l->stream);
 
     if (!kind)
-        post(t, l, LOOKS,
-             (struct nats_message){
-                 .subject = bytes_str(arena_printf(&t->mem, "$JS.API.STREAM.INFO.%s", l->stream))});
+        send_step(t, l, STEP_STREAM_INFO,
+                  (struct nats_message){.subject = bytes_str(arena_printf(
+                                            &t->mem, "$JS.API.STREAM.INFO.%s", l->stream))});
     else if (!kind->queue)
-        finish(t, l);
+        finish_letter(t, l);
     else
-        remove_it(t, l);
+        ack_original(t, l);
 }
 
-static void take_kind(struct mover *t, struct letter *l, json_t *info)
+static void on_stream_info(struct mover *t, struct dead_letter *l, json_t *info)
 {
     if (!info) {
-        let_go(t, l);
+        release_letter(t, l);
         return;
     }
-    struct kind *kind = &t->kinds[t->kinds_at++ % KINDS];
+    struct stream_kind *kind = &t->kinds[t->kinds_at++ % STREAM_CACHE_SIZE];
 
     kind->queue = bus_is_queue(info);
     kind->direct = json_is_true(json_object_get(json_object_get(info, "config"), "allow_direct")) &&
-                   nats_copies_agree(nats_server(t->links[ASKS]));
-    kind->until_us = clock_now_us() + KIND_US;
+                   nats_replicas_agree(nats_server(t->links[LINK_REQUESTS]));
+    kind->until_us = clock_now_us() + STREAM_CACHE_TTL_US;
     memcpy(kind->stream, l->stream, sizeof(kind->stream));
     remove_original(t, l);
 }
 
 /* ---- responses ---- */
 
-static void take_answer(struct mover *t, struct letter *l, const struct nats_frame *f)
+static void on_response(struct mover *t, struct dead_letter *l, const struct nats_frame *f)
 {
     struct bus_refusal refusal;
 
-    if (l->step == GETS || l->step == SEEKS) {
-        take_message(t, l, f);
+    if (l->step == STEP_DIRECT_GET || l->step == STEP_LEADER_GET) {
+        on_fetched(t, l, f);
         return;
     }
-    if (l->step == REMOVES) { /* Success is an empty reply. */
+    if (l->step == STEP_REMOVE) { /* Success is an empty reply. */
         if (nats_frame_status(f))
-            let_go(t, l);
+            release_letter(t, l);
         else
-            finish(t, l);
+            finish_letter(t, l);
         return;
     }
-    json_t *says = bus_accept(f->payload, &refusal);
+    json_t *parsed = bus_parse_response(f->payload, &refusal);
 
-    if (l->step == LOOKS) {
-        take_kind(t, l, says);
+    if (l->step == STEP_STREAM_INFO) {
+        on_stream_info(t, l, parsed);
     } else { /* STEP_COPY */
         t->bytes -= l->bytes;
-        if (says)
+        if (parsed)
             remove_original(t, l);
         else
-            let_go(t, l);
+            release_letter(t, l);
     }
-    json_decref(says);
+    json_decref(parsed);
 }
 
-static bool keep_text(char *to, const char *text)
+static bool copy_text(char *to, const char *text)
 {
     return text && *text && snprintf(to, TEXT_MAX, "%s", text) < TEXT_MAX;
 }
 
-static void take_advisory(struct mover *t, const struct nats_frame *f)
+static void on_advisory(struct mover *t, const struct nats_frame *f)
 {
     size_t at = 0;
 
-    while (t->letters[at].step != FREE)
+    while (t->letters[at].step != STEP_FREE)
         at++;
-    struct letter *l = &t->letters[at];
-    json_t *says = json_loadb((const char *)f->payload.data, f->payload.len, 0, NULL);
+    struct dead_letter *l = &t->letters[at];
+    json_t *parsed = json_loadb((const char *)f->payload.data, f->payload.len, 0, NULL);
 
     snprintf(l->ack, sizeof(l->ack), BYTES_FMT, BYTES_ARG(f->reply));
-    l->seq = (uint64_t)json_integer_value(json_object_get(says, "stream_seq"));
-    l->tries = (uint64_t)json_integer_value(json_object_get(says, "deliveries"));
+    l->seq = (uint64_t)json_integer_value(json_object_get(parsed, "stream_seq"));
+    l->tries = (uint64_t)json_integer_value(json_object_get(parsed, "deliveries"));
     t->n++;
-    if (keep_text(l->stream, json_string_value(json_object_get(says, "stream"))) &&
-        keep_text(l->consumer, json_string_value(json_object_get(says, "consumer"))) && l->seq) {
-        l->step = WAITS;
-        t->waiting[(t->waiting_from + t->waiting_n++) % LETTERS] = at;
+    if (copy_text(l->stream, json_string_value(json_object_get(parsed, "stream"))) &&
+        copy_text(l->consumer, json_string_value(json_object_get(parsed, "consumer"))) && l->seq) {
+        l->step = STEP_QUEUED;
+        t->waiting[(t->waiting_from + t->waiting_n++) % LETTERS_MAX] = at;
     } else {
-        finish(t, l); /* The advisory identifies no message. */
+        finish_letter(t, l); /* The advisory identifies no message. */
     }
-    json_decref(says);
+    json_decref(parsed);
 }
 
 /* ---- pulling and the main loop ---- */
 
-void bus_pull_ask(struct bus_pull *p, struct nats *n, const char *stream, size_t batch,
-                  uint64_t token)
+void bus_pull_send(struct bus_pull *p, struct nats *n, const char *stream, size_t batch,
+                   uint64_t token)
 {
     char subject[160], want[80];
 
@@ -303,17 +313,17 @@ void bus_pull_ask(struct bus_pull *p, struct nats *n, const char *stream, size_t
     snprintf(want, sizeof(want), "{\"batch\":%zu,\"expires\":%d000000000}", batch, BUS_PULL_S);
     *p = (struct bus_pull){.token = token,
                            .left = batch,
-                           .late_us = clock_now_us() + (BUS_PULL_S + PULL_LATE_S) * KITH_SEC};
+                           .expires_us = clock_now_us() + (BUS_PULL_S + PULL_LATE_S) * KITH_SEC};
     nats_post(n, (struct nats_message){.subject = bytes_str(subject), .payload = bytes_str(want)},
               token);
 }
 
-bool bus_pull_is_out(const struct bus_pull *p)
+bool bus_pull_is_pending(const struct bus_pull *p)
 {
-    return p->token && clock_now_us() < p->late_us;
+    return p->token && clock_now_us() < p->expires_us;
 }
 
-bool bus_pull_ends(struct bus_pull *p, uint64_t token)
+bool bus_pull_on_reply(struct bus_pull *p, uint64_t token)
 {
     if (token != p->token)
         return false;
@@ -321,7 +331,7 @@ bool bus_pull_ends(struct bus_pull *p, uint64_t token)
     return true;
 }
 
-bool bus_pull_counts(struct bus_pull *p)
+bool bus_pull_on_message(struct bus_pull *p)
 {
     if (!p->token)
         return false;
@@ -330,52 +340,53 @@ bool bus_pull_counts(struct bus_pull *p)
     return true;
 }
 
-static void ask_more(struct mover *t)
+static void request_more(struct mover *t)
 {
-    if (!ends && !bus_pull_is_out(&t->pull) && LETTERS - t->n >= PULL)
-        bus_pull_ask(&t->pull, t->links[ASKS], BUS_ADVISORIES, PULL, ++t->rounds * LETTERS);
-    get_more(t);
-    if (!ends)
-        later_ask(&t->later);
+    if (!stopping && !bus_pull_is_pending(&t->pull) && LETTERS_MAX - t->n >= PULL_BATCH)
+        bus_pull_send(&t->pull, t->links[LINK_REQUESTS], BUS_ADVISORIES, PULL_BATCH,
+                      ++t->rounds * LETTERS_MAX);
+    fetch_queued(t);
+    if (!stopping)
+        later_pull_more(&t->later);
     arena_reset(&t->mem);
 }
 
-static void take(struct mover *t, size_t link, const struct nats_frame *f)
+static void on_frame(struct mover *t, size_t link, const struct nats_frame *f)
 {
     struct nats_delivery delivery;
     uint64_t token;
 
-    if (link == DELAYS) {
-        later_take(&t->later, f);
+    if (link == LINK_DELAYS) {
+        later_on_frame(&t->later, f);
     } else if (nats_token(t->links[link], f, &token)) {
-        struct letter *l = &t->letters[token % LETTERS];
+        struct dead_letter *l = &t->letters[token % LETTERS_MAX];
 
-        if (!bus_pull_ends(&t->pull, token) && l->step != FREE && l->token == token)
-            take_answer(t, l, f);
-    } else if (nats_delivery_read(&delivery, f->reply) && bus_pull_counts(&t->pull)) {
-        take_advisory(t, f);
+        if (!bus_pull_on_reply(&t->pull, token) && l->step != STEP_FREE && l->token == token)
+            on_response(t, l, f);
+    } else if (nats_delivery_read(&delivery, f->reply) && bus_pull_on_message(&t->pull)) {
+        on_advisory(t, f);
     }
 }
 
 /* Discards all work in flight after a server was lost. */
-static void forget(struct mover *t)
+static void reset_mover(struct mover *t)
 {
-    for (size_t i = 0; i < LETTERS; i++)
-        t->letters[i].step = FREE;
+    for (size_t i = 0; i < LETTERS_MAX; i++)
+        t->letters[i].step = STEP_FREE;
     t->n = t->gets = t->bytes = t->waiting_n = 0;
     t->pull.token = 0;
     t->links = NULL;
-    later_forget(&t->later);
+    later_reset(&t->later);
 }
 
 /* A "no more messages" status is not progress while other requests await responses. */
 static bool is_progress(const struct mover *t, size_t link, const struct nats_frame *f)
 {
-    return !nats_frame_status(f) || !(link == DELAYS ? t->later.n : t->n);
+    return !nats_frame_status(f) || !(link == LINK_DELAYS ? t->later.n : t->n);
 }
 
 /* Handles all received frames, or waits if there were none. */
-static int turn(struct mover *t, kith_time until_us)
+static int poll_links(struct mover *t, kith_time until_us)
 {
     struct nats_frame f;
     bool any = false;
@@ -384,16 +395,16 @@ static int turn(struct mover *t, kith_time until_us)
     for (size_t i = 0; i < BUS_LINKS; i++) {
         while ((r = nats_next(t->links[i], &f, /* until_us= */ 0)) == 0) {
             if (is_progress(t, i, &f))
-                t->heard_us[i == DELAYS ? DELAYS : ASKS] = clock_now_us();
-            take(t, i, &f);
-            ask_more(t);
+                t->progress_us[i == LINK_DELAYS ? LINK_DELAYS : LINK_REQUESTS] = clock_now_us();
+            on_frame(t, i, &f);
+            request_more(t);
             any = true;
         }
-        if (r == NATS_LOST || nats_watch(t->links[i]) == NATS_LOST)
+        if (r == NATS_LOST || nats_keepalive(t->links[i]) == NATS_LOST)
             return NATS_LOST;
     }
-    if (any && t->n >= MANY)
-        nanosleep(&(struct timespec){.tv_nsec = REST_NS}, NULL);
+    if (any && t->n >= COALESCE_MIN)
+        nanosleep(&(struct timespec){.tv_nsec = COALESCE_NS}, NULL);
     return any ? 0 : nats_wait(t->links, BUS_LINKS, until_us);
 }
 
@@ -401,28 +412,28 @@ static int turn(struct mover *t, kith_time until_us)
  * while the other has no leader. */
 static bool is_stuck(const struct mover *t)
 {
-    kith_time since_us = clock_now_us() - ANSWER_S * KITH_SEC;
+    kith_time since_us = clock_now_us() - RESPONSE_TIMEOUT_S * KITH_SEC;
 
-    return (t->n && t->heard_us[ASKS] < since_us) ||
-           (t->later.n && t->heard_us[DELAYS] < since_us) ||
-           (t->heard_us[ASKS] < since_us - BUS_PULL_S * KITH_SEC);
+    return (t->n && t->progress_us[LINK_REQUESTS] < since_us) ||
+           (t->later.n && t->progress_us[LINK_DELAYS] < since_us) ||
+           (t->progress_us[LINK_REQUESTS] < since_us - BUS_PULL_S * KITH_SEC);
 }
 
-static void note_end(int number)
+static void on_sigterm(int number)
 {
     (void)number;
-    ends = true;
+    stopping = true;
 }
 
 /* Finishes the work in flight before exiting. The next process would repeat it, possibly after the deduplication ids
  * are gone: after a long stop, or once the bus has grown. */
-static void end(struct mover *t, bool well)
+static void drain_and_exit(struct mover *t, bool healthy)
 {
-    kith_time until_us = clock_now_us() + END_US;
+    kith_time until_us = clock_now_us() + DRAIN_US;
 
-    while (well && (t->n || t->later.n) && clock_now_us() < until_us)
-        well = turn(t, until_us) != NATS_LOST;
-    for (size_t i = 0; well && i < BUS_LINKS; i++)
+    while (healthy && (t->n || t->later.n) && clock_now_us() < until_us)
+        healthy = poll_links(t, until_us) != NATS_LOST;
+    for (size_t i = 0; healthy && i < BUS_LINKS; i++)
         (void)nats_flush(t->links[i], until_us);
     raise(SIGTERM);
 }
@@ -430,25 +441,26 @@ static void end(struct mover *t, bool well)
 bool bus_move(struct nats *const *links, kith_time until_us)
 {
     static struct mover t; /* too large for the stack */
-    bool well = true;
+    bool healthy = true;
 
     for (size_t i = 0; i < BUS_LINKS; i++) /* Time between calls does not count as silence. */
-        t.heard_us[i] = t.links ? t.heard_us[i] + (clock_now_us() - t.left_us) : clock_now_us();
+        t.progress_us[i] =
+            t.links ? t.progress_us[i] + (clock_now_us() - t.returned_us) : clock_now_us();
     t.links = links;
-    t.later.link = links[DELAYS];
-    signal(SIGTERM, note_end);
-    while (well && !ends && clock_now_us() < until_us) {
-        ask_more(&t);
-        well = turn(&t, kith_time_min(clock_now_us() + LOOK_US, until_us)) != NATS_LOST &&
-               !is_stuck(&t);
+    t.later.link = links[LINK_DELAYS];
+    signal(SIGTERM, on_sigterm);
+    while (healthy && !stopping && clock_now_us() < until_us) {
+        request_more(&t);
+        healthy = poll_links(&t, kith_time_min(clock_now_us() + POLL_US, until_us)) != NATS_LOST &&
+                  !is_stuck(&t);
     }
     signal(SIGTERM, SIG_DFL);
-    if (ends)
-        end(&t, well);
+    if (stopping)
+        drain_and_exit(&t, healthy);
     arena_deinit(&t.mem);
     t.mem = (struct arena){0};
-    t.left_us = clock_now_us();
-    if (!well)
-        forget(&t);
-    return well;
+    t.returned_us = clock_now_us();
+    if (!healthy)
+        reset_mover(&t);
+    return healthy;
 }

@@ -16,6 +16,6 @@ struct bus_receiving {
 };
 
 /* Returns an exit status, and has reported any error on stderr. It resets the arena of the daemon's connection. */
-int bus_receive(struct bus_link *b, const struct bus_receiving *order);
+int bus_receive(struct bus_link *b, const struct bus_receiving *options);
 
 #endif

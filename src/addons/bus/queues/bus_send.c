@@ -10,41 +10,41 @@
 #include <string.h>
 #include <unistd.h>
 
-#define HEADERS    1024 /* Bytes reserved for headers, including the id. */
-#define NAME_BYTES 96   /* Longest name of a queue or stream, with @CLUSTER. */
-#define READ_SIZE  65536
+#define HEADER_RESERVE 1024 /* Bytes reserved for headers, including the id. */
+#define NAME_BYTES     96   /* Longest name of a queue or stream, with @CLUSTER. */
+#define READ_SIZE      65536
 
 static int check_size(const struct bus_link *b, size_t len)
 {
-    uint64_t most = nats_server(b->nats)->payload_max;
+    uint64_t limit = nats_server(b->nats)->payload_max;
 
-    most -= most > HEADERS ? HEADERS : 0;
-    return len <= most ? KITH_DONE
-                       : kith_failed("a message of %zu bytes is too large: the limit is %llu", len,
-                                     (unsigned long long)most);
+    limit -= limit > HEADER_RESERVE ? HEADER_RESERVE : 0;
+    return len <= limit ? KITH_DONE
+                        : kith_failed("a message of %zu bytes is too large: the limit is %llu", len,
+                                      (unsigned long long)limit);
 }
 
-struct address {
+struct destination {
     struct buf subject, headers, id;
 };
 
-static int store_one(struct bus_link *b, const struct address *to, struct bytes payload,
+static int store_one(struct bus_link *b, const struct destination *to, struct bytes payload,
                      const char *id)
 {
-    struct ulid drawn = ask_fresh_id();
-    struct ulid_text text = ulid_text(&drawn);
-    struct bus_letter letter = {.subject = buf_bytes(&to->subject),
-                                .headers = buf_bytes(&to->headers),
-                                .payload = payload,
-                                .id = id ? id : text.s};
+    struct ulid fresh = connection_new_id();
+    struct ulid_text text = ulid_text(&fresh);
+    struct bus_outgoing message = {.subject = buf_bytes(&to->subject),
+                                   .headers = buf_bytes(&to->headers),
+                                   .payload = payload,
+                                   .id = id ? id : text.s};
 
-    bus_renew(b);
-    return check_size(b, payload.len) ? KITH_FAILED : bus_store(b, &letter, 1);
+    bus_reset_deadline(b);
+    return check_size(b, payload.len) ? KITH_FAILED : bus_store(b, &message, 1);
 }
 
-static int send_stdin(struct bus_link *b, const struct address *to, const char *id)
+static int send_stdin(struct bus_link *b, const struct destination *to, const char *id)
 {
-    uint64_t most = nats_server(b->nats)->payload_max;
+    uint64_t limit = nats_server(b->nats)->payload_max;
     struct buf text = {0};
     size_t got;
 
@@ -52,7 +52,7 @@ static int send_stdin(struct bus_link *b, const struct address *to, const char *
         buf_reserve(&text, READ_SIZE);
         got = fread(text.data + text.len, 1, READ_SIZE, stdin);
         text.len += got;
-    } while (got && text.len <= most);
+    } while (got && text.len <= limit);
     int status = ferror(stdin) ? kith_failed("cannot read the message: %s", strerror(errno))
                                : store_one(b, to, buf_bytes(&text), id);
 
@@ -72,59 +72,59 @@ static struct bytes plain_line(struct bytes line, bool first)
 }
 
 /* Adds the number of stored lines to *stored_n. */
-static int store_some(struct bus_link *b, const struct bus_letter *letters, size_t n,
-                      uint64_t *kept)
+static int store_some(struct bus_link *b, const struct bus_outgoing *messages, size_t n,
+                      uint64_t *stored_n)
 {
-    bus_renew(b);
-    int status = bus_store(b, letters, n);
+    bus_reset_deadline(b);
+    int status = bus_store(b, messages, n);
 
-    *kept += b->stored;
+    *stored_n += b->stored;
     return status;
 }
 
 /* Publishes the complete lines of `text` in batches, and removes them. If `ended`, also publishes a last line
  * without a newline. */
-static int store_lines(struct bus_link *b, const struct address *to, struct buf *text, bool ended,
-                       uint64_t *kept)
+static int store_lines(struct bus_link *b, const struct destination *to, struct buf *text,
+                       bool ended, uint64_t *stored_n)
 {
-    struct bus_letter letters[BUS_TOGETHER];
-    struct ulid_text ids[BUS_TOGETHER];
+    struct bus_outgoing messages[BUS_BATCH_MAX];
+    struct ulid_text ids[BUS_BATCH_MAX];
     size_t at = 0, n = 0;
     int status = KITH_DONE;
 
     while (status == KITH_DONE && at < text->len) {
         const uint8_t *end = memchr(text->data + at, '\n', text->len - at);
         size_t len = end ? (size_t)(end - text->data) - at : text->len - at;
-        struct ulid drawn = ask_fresh_id();
+        struct ulid fresh = connection_new_id();
 
         status = check_size(b, len);
         if (status || (!end && !ended))
             break;
-        ids[n] = ulid_text(&drawn);
-        letters[n] =
-            (struct bus_letter){.subject = buf_bytes(&to->subject),
-                                .headers = buf_bytes(&to->headers),
-                                .payload = plain_line(bytes_of(text->data + at, len), !*kept && !n),
-                                .id = ids[n].s};
+        ids[n] = ulid_text(&fresh);
+        messages[n] = (struct bus_outgoing){
+            .subject = buf_bytes(&to->subject),
+            .headers = buf_bytes(&to->headers),
+            .payload = plain_line(bytes_of(text->data + at, len), !*stored_n && !n),
+            .id = ids[n].s};
         at += len + (end != NULL);
-        if (++n == BUS_TOGETHER) {
-            status = store_some(b, letters, n, kept);
+        if (++n == BUS_BATCH_MAX) {
+            status = store_some(b, messages, n, stored_n);
             n = 0;
         }
     }
     if (status == KITH_DONE && n)
-        status = store_some(b, letters, n, kept);
+        status = store_some(b, messages, n, stored_n);
     memmove(text->data, text->data + at, text->len - at);
     text->len -= at;
     return status;
 }
 
 /* Publishes the lines of each read before the next read, which may block. */
-static int send_lines(struct bus_link *b, const struct address *to)
+static int send_lines(struct bus_link *b, const struct destination *to)
 {
     struct buf text = {0};
     int status = KITH_DONE;
-    uint64_t kept = 0;
+    uint64_t stored_n = 0;
     ssize_t got = 1;
 
     while (status == KITH_DONE && got) {
@@ -134,12 +134,12 @@ static int send_lines(struct bus_link *b, const struct address *to)
             status = kith_failed("cannot read standard input: %s", strerror(errno));
         text.len += got > 0 ? (size_t)got : 0;
         if (status == KITH_DONE && got >= 0)
-            status = store_lines(b, to, &text, /* ended= */ got == 0, &kept);
+            status = store_lines(b, to, &text, /* ended= */ got == 0, &stored_n);
     }
     if (status)
-        kith_tell("the first %" PRIu64
-                  " lines were accepted; up to %d of those after them may have been, too",
-                  kept, BUS_TOGETHER - 1);
+        kith_progress("the first %" PRIu64
+                      " lines were accepted; up to %d of those after them may have been, too",
+                      stored_n, BUS_BATCH_MAX - 1);
     buf_deinit(&text);
     return status;
 }
@@ -148,15 +148,15 @@ static int send_lines(struct bus_link *b, const struct address *to)
 static int check_not_copy(struct bus_link *b, const char *to)
 {
     struct bytes name = bytes_of(to, strcspn(to, "."));
-    bool abroad = memchr(name.data, '@', name.len) != NULL;
+    bool remote = memchr(name.data, '@', name.len) != NULL;
     struct bus_refusal refusal;
     char what[160];
 
-    if (!abroad || !subject_is_stream(name) || name.len > NAME_BYTES ||
+    if (!remote || !subject_is_stream(name) || name.len > NAME_BYTES ||
         !bus_may(b, ACCESS_RIGHT_SEE, authority_one(OBJECT_KIND_STREAM, name)))
         return KITH_DONE;
     snprintf(what, sizeof(what), "STREAM.INFO." BYTES_FMT, BYTES_ARG(name));
-    json_t *info = bus_try(b, what, NULL, &refusal);
+    json_t *info = bus_api_try(b, what, NULL, &refusal);
     bool copy = info && (!bus_is_queue(info) || strstr(strchr(what, '@'), BUS_STANDBY));
 
     json_decref(info);
@@ -179,7 +179,7 @@ static int find_subject(struct bus_link *b, const char *to, const char *priority
         !bus_may(b, ACCESS_RIGHT_SEE, authority_one(OBJECT_KIND_STREAM, bytes_str(to))))
         return KITH_DONE;
     snprintf(what, sizeof(what), "STREAM.INFO.%s", to);
-    json_t *info = bus_try(b, what, NULL, &refusal);
+    json_t *info = bus_api_try(b, what, NULL, &refusal);
     const char *first = json_string_value(
         json_array_get(json_object_get(json_object_get(info, "config"), "subjects"), 0));
     int status = info || refusal.code == 404 ? KITH_DONE
@@ -190,7 +190,7 @@ static int find_subject(struct bus_link *b, const char *to, const char *priority
 
     if (first && bytes_starts(bytes_str(first), bytes_str(BUS_PARKED "."))) {
         status =
-            bus_growing_told(b, bytes_str(to))
+            bus_report_if_growing(b, bytes_str(to))
                 ? KITH_FAILED
                 : kith_failed(
                       "%s accepts no messages while the message bus grows: try again in a moment",
@@ -220,17 +220,18 @@ static int find_subject(struct bus_link *b, const char *to, const char *priority
 }
 
 /* Redirects the message to the stream of delayed messages, after checking that a stream accepts its final subject. */
-static int delay(struct bus_link *b, struct address *to, int64_t delay_ms)
+static int add_delay(struct bus_link *b, struct destination *to, int64_t delay_ms)
 {
     struct buf subject = {0};
 
     /* The stream of delayed messages would be recreated. */
-    if (bus_growing_told(b, buf_bytes(&to->subject)))
+    if (bus_report_if_growing(b, buf_bytes(&to->subject)))
         return KITH_FAILED;
-    bool nobody = bus_is_for_nobody(b, (struct nats_message){.subject = buf_bytes(&to->subject)});
-    int status = nobody ? bus_for_nobody(b, buf_bytes(&to->subject)) : KITH_DONE;
+    bool unroutable =
+        bus_is_unroutable(b, (struct nats_message){.subject = buf_bytes(&to->subject)});
+    int status = unroutable ? bus_fail_unroutable(b, buf_bytes(&to->subject)) : KITH_DONE;
 
-    if (!nobody && bus_may(b, ACCESS_RIGHT_RUN, authority_all(OBJECT_KIND_ANY)))
+    if (!unroutable && bus_may(b, ACCESS_RIGHT_RUN, authority_all(OBJECT_KIND_ANY)))
         status = bus_dead_prepare(b);
     buf_printf(&subject, "later." BYTES_FMT, BYTES_ARG(buf_bytes(&to->subject)));
     buf_deinit(&to->subject);
@@ -242,19 +243,19 @@ static int delay(struct bus_link *b, struct address *to, int64_t delay_ms)
 int bus_send(struct bus_link *b, const struct bus_sending *s)
 {
     const char *id = s->id;
-    struct address to = {0};
+    struct destination to = {0};
     int status = check_not_copy(b, s->to);
 
     if (status == KITH_DONE)
         status = find_subject(b, s->to, s->priority, &to.subject);
     if (status == KITH_DONE && s->delayed)
-        status = delay(b, &to, s->delay_ms);
+        status = add_delay(b, &to, s->delay_ms);
     /* The delayed messages of all queues share one stream, so qualify the id. */
     if (id && s->delayed) {
         buf_printf(&to.id, BYTES_FMT " %s", BYTES_ARG(buf_bytes(&to.subject)), id);
         id = buf_cstr(&to.id);
     }
-    bus_trace_write(&to.headers, ask_trace());
+    bus_trace_write(&to.headers, connection_trace());
     if (status == KITH_DONE && s->lines)
         status = send_lines(b, &to);
     else if (status == KITH_DONE && !s->text)

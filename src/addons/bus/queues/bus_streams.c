@@ -5,9 +5,9 @@
 
 #include <string.h>
 
-#define NAME_MAX_BYTES   64
-#define ABROAD_MAX_BYTES 96 /* For NAME@CLUSTER. */
-#define NS_OF_MS         INT64_C(1000000)
+#define NAME_MAX_BYTES        64
+#define REMOTE_NAME_MAX_BYTES 96 /* For NAME@CLUSTER. */
+#define NS_OF_MS              INT64_C(1000000)
 
 static json_int_t number_in(const json_t *object, const char *name)
 {
@@ -15,7 +15,7 @@ static json_int_t number_in(const json_t *object, const char *name)
 }
 
 /* Returns a new reference, so that the parent object can be freed. */
-static json_t *taken(const json_t *object, const char *name)
+static json_t *ref_field(const json_t *object, const char *name)
 {
     return json_incref(json_object_get(object, name));
 }
@@ -24,12 +24,12 @@ static json_t *taken(const json_t *object, const char *name)
 
 /* The consumers of a queue with priorities, highest first. Other queues have only the consumer without a suffix. */
 static const struct {
-    const char *priority, *end;
+    const char *priority, *suffix;
 } ranks[BUS_RANKS] = {{"high", "-high"}, {"normal", ""}, {"low", "-low"}};
 
-const char *bus_rank_end(size_t rank)
+const char *bus_rank_suffix(size_t rank)
 {
-    return ranks[rank].end;
+    return ranks[rank].suffix;
 }
 
 const char *bus_rank_priority(size_t rank)
@@ -67,9 +67,9 @@ bool bus_has_priorities(const json_t *info)
 int bus_check_name(const char *name)
 {
     return subject_is_stream(bytes_str(name)) && strcspn(name, "@") <= NAME_MAX_BYTES &&
-                   strlen(name) <= ABROAD_MAX_BYTES
+                   strlen(name) <= REMOTE_NAME_MAX_BYTES
                ? KITH_DONE
-               : kith_misused(
+               : kith_usage_error(
                      "%s is not a valid name: use one word of at most %d bytes, without dots", name,
                      NAME_MAX_BYTES);
 }
@@ -77,7 +77,7 @@ int bus_check_name(const char *name)
 /* ---- one stream ---- */
 
 /* Returns JSON null for "no limit", which the servers express as 0 or -1. */
-static json_t *limit(const json_t *config, const char *name, json_int_t unit)
+static json_t *limit_to_json(const json_t *config, const char *name, json_int_t unit)
 {
     json_int_t value = number_in(config, name);
 
@@ -85,20 +85,20 @@ static json_t *limit(const json_t *config, const char *name, json_int_t unit)
 }
 
 /* Builds the fields that queues and streams have in common. */
-static json_t *describe(const json_t *info)
+static json_t *describe_common(const json_t *info)
 {
     const json_t *config = json_object_get(info, "config"), *state = json_object_get(info, "state");
     const json_t *cluster = json_object_get(info, "cluster");
 
-    return json_pack("{s:o, s:o, s:I, s:I, s:o, s:o, s:o, s:I, s:o*}", "name",
-                     taken(config, "name"), "subjects", taken(config, "subjects"), "messages",
-                     number_in(state, "messages"), "bytes", number_in(state, "bytes"), "limit",
-                     limit(config, "max_msgs", 1), "size", limit(config, "max_bytes", 1), "age_ms",
-                     limit(config, "max_age", NS_OF_MS), "servers",
-                     number_in(config, "num_replicas"), "leader", taken(cluster, "leader"));
+    return json_pack(
+        "{s:o, s:o, s:I, s:I, s:o, s:o, s:o, s:I, s:o*}", "name", ref_field(config, "name"),
+        "subjects", ref_field(config, "subjects"), "messages", number_in(state, "messages"),
+        "bytes", number_in(state, "bytes"), "limit", limit_to_json(config, "max_msgs", 1), "size",
+        limit_to_json(config, "max_bytes", 1), "age_ms", limit_to_json(config, "max_age", NS_OF_MS),
+        "servers", number_in(config, "num_replicas"), "leader", ref_field(cluster, "leader"));
 }
 
-static json_t *in_ms(const json_t *waits)
+static json_t *delays_in_ms(const json_t *waits)
 {
     json_t *ret = json_array();
     const json_t *wait;
@@ -109,7 +109,7 @@ static json_t *in_ms(const json_t *waits)
     return ret;
 }
 
-static void count_more(json_t *queue, const char *name, json_int_t more)
+static void add_to_field(json_t *queue, const char *name, json_int_t more)
 {
     json_object_set_new(queue, name, json_integer(number_in(queue, name) + more));
 }
@@ -120,19 +120,19 @@ static int describe_workers(struct bus_link *b, json_t *queue, const char *name,
     char what[160];
     struct bus_refusal refusal;
 
-    snprintf(what, sizeof(what), "CONSUMER.INFO.%s." BUS_WORKERS "%s", name, ranks[rank].end);
-    json_t *info = bus_try(b, what, NULL, &refusal);
+    snprintf(what, sizeof(what), "CONSUMER.INFO.%s." BUS_WORKERS "%s", name, ranks[rank].suffix);
+    json_t *info = bus_api_try(b, what, NULL, &refusal);
     const json_t *config = json_object_get(info, "config");
 
     /* 404: a queue that another tool created without this consumer. */
     if (!info && refusal.code != 404)
         return refusal.code ? kith_failed("%s: %s", name, refusal.text) : KITH_FAILED;
-    count_more(queue, "waiting", number_in(info, "num_pending"));
-    count_more(queue, "taken", number_in(info, "num_ack_pending"));
+    add_to_field(queue, "waiting", number_in(info, "num_pending"));
+    add_to_field(queue, "taken", number_in(info, "num_ack_pending"));
     json_object_set_new(queue, "deadline_ms",
                         json_integer(number_in(config, "ack_wait") / NS_OF_MS));
     json_object_set_new(queue, "tries", json_integer(number_in(config, "max_deliver")));
-    json_object_set_new(queue, "backoff_ms", in_ms(json_object_get(config, "backoff")));
+    json_object_set_new(queue, "backoff_ms", delays_in_ms(json_object_get(config, "backoff")));
     json_decref(info);
     return KITH_DONE;
 }
@@ -143,12 +143,12 @@ static int describe_queue(struct bus_link *b, json_t *queue, const json_t *info,
     int status = KITH_DONE;
 
     for (size_t i = 0; status == KITH_DONE && i < BUS_RANKS; i++) {
-        if (ranked || !*ranks[i].end)
+        if (ranked || !*ranks[i].suffix)
             status = describe_workers(b, queue, name, i);
     }
     /* An outbound queue for another cluster. */
     if (!number_in(json_object_get(info, "state"), "consumer_count"))
-        json_object_set_new(queue, "waiting", taken(queue, "messages"));
+        json_object_set_new(queue, "waiting", ref_field(queue, "messages"));
     if (status == KITH_DONE &&
         bus_may(b, ACCESS_RIGHT_SEE, authority_one(OBJECT_KIND_STREAM, bytes_str(BUS_DEAD))))
         json_object_set_new(queue, "dead", json_integer((json_int_t)bus_dead_count(b, name)));
@@ -161,9 +161,9 @@ int bus_stream_describe(struct bus_link *b, const char *name, bool queue, json_t
 
     snprintf(what, sizeof(what), "STREAM.INFO.%s", name);
     struct bus_refusal refusal;
-    json_t *info = bus_try(b, what, NULL, &refusal);
+    json_t *info = bus_api_try(b, what, NULL, &refusal);
 
-    if (!info && refusal.code == 404 && bus_growing_told(b, bytes_str(name)))
+    if (!info && refusal.code == 404 && bus_report_if_growing(b, bytes_str(name)))
         return KITH_FAILED;
     if (!info && refusal.code)
         return refusal.code == 404
@@ -172,17 +172,17 @@ int bus_stream_describe(struct bus_link *b, const char *name, bool queue, json_t
     if (!info)
         return KITH_FAILED;
     int status = KITH_DONE;
-    json_t *one = describe(info);
+    json_t *result = describe_common(info);
 
     if (queue && !bus_is_queue(info))
         status = kith_failed("%s is a stream, not a queue: `kith stream %s`", name, name);
     else if (bus_is_queue(info))
-        status = describe_queue(b, one, info, name);
+        status = describe_queue(b, result, info, name);
     json_decref(info);
     if (status == KITH_DONE)
-        *ret = one;
+        *ret = result;
     else
-        json_decref(one);
+        json_decref(result);
     return status;
 }
 
@@ -196,11 +196,11 @@ static int add_rows(struct bus_link *b, json_t *rows, const json_t *streams, boo
 
     json_array_foreach(streams, i, info)
     {
-        json_t *row = describe(info);
+        json_t *row = describe_common(info);
         const char *name = json_string_value(json_object_get(row, "name"));
 
         if (!name || bus_is_queue(info) != queues ||
-            (bus_is_own(name) && strcmp(name, BUS_DEAD) != 0)) {
+            (bus_is_internal(name) && strcmp(name, BUS_DEAD) != 0)) {
             json_decref(row);
             continue;
         }
@@ -235,16 +235,16 @@ int bus_stream_remove(struct bus_link *b, const char *name, bool queue)
     int status = KITH_DONE;
 
     snprintf(what, sizeof(what), "STREAM.INFO.%s", name);
-    json_t *info = bus_try(b, what, NULL, &refusal);
+    json_t *info = bus_api_try(b, what, NULL, &refusal);
 
     if (info && bus_is_queue(info) != queue)
         status = kith_failed("%s is a %s: `kith %s rm %s`", name, other, other, name);
     else if (info)
         status =
-            bus_announce(b, queue ? BUS_CHANGE_KIND_QUEUE_RM : BUS_CHANGE_KIND_STREAM_RM, name);
+            bus_audit_change(b, queue ? BUS_CHANGE_KIND_QUEUE_RM : BUS_CHANGE_KIND_STREAM_RM, name);
     json_decref(info);
     snprintf(what, sizeof(what), "STREAM.DELETE.%s", name);
-    json_t *gone = info && status == KITH_DONE ? bus_try(b, what, NULL, &refusal) : NULL;
+    json_t *gone = info && status == KITH_DONE ? bus_api_try(b, what, NULL, &refusal) : NULL;
 
     json_decref(gone);
     if (gone || status)

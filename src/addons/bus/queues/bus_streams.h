@@ -21,10 +21,10 @@ int bus_stream_remove(struct bus_link *b, const char *name, bool queue);
 /* Requeues the dead letters of a queue. *ret_count is the number requeued, also after a failure. */
 int bus_queue_retry(struct bus_link *b, const char *name, uint64_t *ret_count);
 
-/* A queue with priorities has a consumer for each, named BUS_WORKERS followed by bus_rank_end(). Rank 0 is the
+/* A queue with priorities has a consumer for each, named BUS_WORKERS followed by bus_rank_suffix(). Rank 0 is the
  * highest. */
 #define BUS_RANKS 3
-const char *bus_rank_end(size_t rank);
+const char *bus_rank_suffix(size_t rank);
 const char *bus_rank_priority(size_t rank);
 json_t *bus_ranked_subjects(const char *queue);
 bool bus_priority_known(const char *text);

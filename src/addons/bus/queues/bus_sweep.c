@@ -8,18 +8,18 @@
 #define SWEEPS 2
 /* A message that remains after that has another cause, such as a subject without a worker. It is retried only every
  * this many sweeps. */
-#define SWEEPS_AGAIN 60
+#define SWEEPS_RETRY 60
 /* Time limit: no letters are moved during a sweep, and a queue without a leader does not respond. */
-#define SWEEP_US (3 * KITH_SEC)
-#define TELL_US  (15 * KITH_SEC) /* Time limit for writing one consumer's advisories. */
+#define SWEEP_US      (3 * KITH_SEC)
+#define ADVISORIES_US (15 * KITH_SEC) /* Time limit for writing one consumer's advisories. */
 
-static json_t *ask_about(struct bus_link *b, const char *what, const char *name)
+static json_t *query_api(struct bus_link *b, const char *what, const char *name)
 {
     char subject[160];
     struct bus_refusal refusal;
 
     snprintf(subject, sizeof(subject), "%s.%s", what, name);
-    return bus_try(b, subject, NULL, &refusal);
+    return bus_api_try(b, subject, NULL, &refusal);
 }
 
 static json_int_t state_of(const json_t *stream, const char *name)
@@ -29,7 +29,7 @@ static json_int_t state_of(const json_t *stream, const char *name)
 
 /* Returns a lower bound of the messages that no consumer tracks. The queue's state was read before and after its
  * consumers, and messages that arrived in between are excluded. */
-static json_int_t count_forgotten(const json_t *before, const json_t *consumers,
+static json_int_t count_untracked(const json_t *before, const json_t *consumers,
                                   const json_t *after)
 {
     json_int_t ret =
@@ -55,7 +55,7 @@ static void change_leaders(struct bus_link *b, const char *queue, const json_t *
         const char *name = json_string_value(json_object_get(consumer, "name"));
         json_t *both = json_sprintf("%s.%s", queue, name ? name : "");
 
-        json_decref(ask_about(b, "CONSUMER.LEADER.STEPDOWN", json_string_value(both)));
+        json_decref(query_api(b, "CONSUMER.LEADER.STEPDOWN", json_string_value(both)));
         json_decref(both);
     }
 }
@@ -79,27 +79,27 @@ static json_t *floors_of(const json_t *consumers)
 }
 
 /* Builds the advisory that the server should have sent. */
-static struct bus_letter advisory_of(const char *queue, const char *consumer, json_int_t tries,
-                                     const struct bus_stored *m, struct arena *mem)
+static struct bus_outgoing advisory_of(const char *queue, const char *consumer, json_int_t tries,
+                                       const struct bus_stored *m, struct arena *mem)
 {
-    json_t *says = json_pack("{s:s, s:s, s:I, s:I}", "stream", queue, "consumer", consumer,
+    json_t *body = json_pack("{s:s, s:s, s:I, s:I}", "stream", queue, "consumer", consumer,
                              "stream_seq", (json_int_t)m->seq, "deliveries", tries);
-    char *text = json_dumps(says, JSON_COMPACT);
-    struct bus_letter ret = {
+    char *text = json_dumps(body, JSON_COMPACT);
+    struct bus_outgoing ret = {
         .subject = bytes_str(arena_printf(mem, BUS_DEAD_ADVISORY "%s.%s", queue, consumer)),
         .payload = arena_bytes(mem, bytes_str(text ? text : "")),
         .id = arena_printf(mem, "%s/%llu/" BYTES_FMT, queue, (unsigned long long)m->seq,
                            BYTES_ARG(m->time))};
 
     free(text);
-    json_decref(says);
+    json_decref(body);
     return ret;
 }
 
 /* Writes advisories for the consumer's messages up to `floor`, as time allows. They are batched, because each write
  * waits for the disk. */
-static void tell_of_dead(struct bus_link *b, const char *queue, const json_t *consumer,
-                         uint64_t floor)
+static void write_advisories(struct bus_link *b, const char *queue, const json_t *consumer,
+                             uint64_t floor)
 {
     const json_t *config = json_object_get(consumer, "config");
     const char *name = json_string_value(json_object_get(consumer, "name"));
@@ -109,12 +109,12 @@ static void tell_of_dead(struct bus_link *b, const char *queue, const json_t *co
     struct arena mem = {0};
     struct bus_stored m = {0};
 
-    b->until_us = clock_now_us() + TELL_US;
+    b->until_us = clock_now_us() + ADVISORIES_US;
     while (more && clock_now_us() < b->until_us - SWEEP_US) {
-        struct bus_letter advisories[BUS_TOGETHER];
+        struct bus_outgoing advisories[BUS_BATCH_MAX];
         size_t n = 0;
 
-        while (more && n < BUS_TOGETHER) {
+        while (more && n < BUS_BATCH_MAX) {
             more = bus_stored_next(b, &m, queue, m.seq + 1, filter && *filter ? filter : ">",
                                    &mem) == 0 &&
                    m.seq <= floor;
@@ -129,8 +129,8 @@ static void tell_of_dead(struct bus_link *b, const char *queue, const json_t *co
 }
 
 /* `floors` are from before the consumers changed their leaders. */
-static void tell_of_all(struct bus_link *b, const char *queue, const json_t *consumers,
-                        const json_t *floors)
+static void write_all_advisories(struct bus_link *b, const char *queue, const json_t *consumers,
+                                 const json_t *floors)
 {
     const json_t *consumer;
     size_t i;
@@ -141,7 +141,7 @@ static void tell_of_all(struct bus_link *b, const char *queue, const json_t *con
             json_object_get(floors, json_string_value(json_object_get(consumer, "name")));
 
         if (floor)
-            tell_of_dead(b, queue, consumer, (uint64_t)json_integer_value(floor));
+            write_advisories(b, queue, consumer, (uint64_t)json_integer_value(floor));
     }
 }
 
@@ -161,35 +161,35 @@ static bool is_below_any(json_int_t seq, json_t *floors)
 /* Handles a queue with untracked messages, depending on how many sweeps have found the same first message. A dead
  * message holds back its consumer's floor until nothing is in flight, so the count restarts once the floor has
  * passed it. */
-static void suspect(struct sweep *s, json_t *suspects, const char *queue, json_int_t first,
-                    const json_t *consumers)
+static void handle_suspect(struct sweep *s, json_t *suspects, const char *queue, json_int_t first,
+                           const json_t *consumers)
 {
-    json_int_t former = 0, sweeps = 0;
+    json_int_t previous = 0, sweeps = 0;
     json_t *floors = NULL, *now = floors_of(consumers);
 
-    json_unpack(json_object_get(s->suspects, queue), "[IIo]", &former, &sweeps, &floors);
-    if (former != first || (is_below_any(first, now) && !is_below_any(first, floors)))
+    json_unpack(json_object_get(s->suspects, queue), "[IIo]", &previous, &sweeps, &floors);
+    if (previous != first || (is_below_any(first, now) && !is_below_any(first, floors)))
         sweeps = 0;
     json_object_set_new(suspects, queue, json_pack("[IIo]", first, ++sweeps, now));
-    if (sweeps % SWEEPS_AGAIN == SWEEPS) {
-        kith_tell("some messages of %s are neither pending nor in flight: checking them again",
-                  queue);
+    if (sweeps % SWEEPS_RETRY == SWEEPS) {
+        kith_progress("some messages of %s are neither pending nor in flight: checking them again",
+                      queue);
         if (nats_server(s->link.nats)->clustered)
             change_leaders(&s->link, queue, consumers);
-    } else if (sweeps % SWEEPS_AGAIN == SWEEPS + 1 &&
-               nats_copies_agree(nats_server(s->link.nats))) {
-        tell_of_all(&s->link, queue, consumers, floors);
+    } else if (sweeps % SWEEPS_RETRY == SWEEPS + 1 &&
+               nats_replicas_agree(nats_server(s->link.nats))) {
+        write_all_advisories(&s->link, queue, consumers, floors);
     }
 }
 
 static void sweep_queue(struct sweep *s, json_t *suspects, const char *queue, const json_t *before)
 {
-    json_t *list = ask_about(&s->link, "CONSUMER.LIST", queue);
-    json_t *after = list ? ask_about(&s->link, "STREAM.INFO", queue) : NULL;
+    json_t *list = query_api(&s->link, "CONSUMER.LIST", queue);
+    json_t *after = list ? query_api(&s->link, "STREAM.INFO", queue) : NULL;
     const json_t *consumers = json_object_get(list, "consumers");
 
-    if (after && count_forgotten(before, consumers, after) > 0)
-        suspect(s, suspects, queue, state_of(after, "first_seq"), consumers);
+    if (after && count_untracked(before, consumers, after) > 0)
+        handle_suspect(s, suspects, queue, state_of(after, "first_seq"), consumers);
     json_decref(after);
     json_decref(list);
 }

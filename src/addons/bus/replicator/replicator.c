@@ -8,7 +8,7 @@
 #define UNANSWERED_MAX 10u
 #define IDLE_US        (20 * KITH_SEC)
 #define LANES_MAX      (2 * PARCEL_PLAN_LANES_MAX_ITEMS)
-#define REST_US        (4 * KITH_SEC)
+#define BACKOFF_US     (4 * KITH_SEC)
 
 /* ---- lanes ---- */
 
@@ -32,7 +32,8 @@ struct lane *replicator_lane(struct replicator *r, enum parcel_lane kind, bool h
     if (l || !make)
         return l;
     l = mem_alloc(sizeof(*l));
-    *l = (struct lane){.next = r->lanes, .kind = kind, .home = home, .heard_us = replicator_now(r)};
+    *l = (struct lane){
+        .next = r->lanes, .kind = kind, .home = home, .received_us = replicator_now(r)};
     lane_set_name(l->bridge, bridge);
     lane_set_name(l->name, name);
     if (home || kind == PARCEL_LANE_HANDOVER)
@@ -54,42 +55,42 @@ static unsigned count_lanes(const struct replicator *r)
     return n;
 }
 
-static void forget_lanes(struct replicator *r, bool all)
+static void free_lanes(struct replicator *r, bool all)
 {
     for (struct lane **at = &r->lanes, *l; (l = *at);) {
-        if (!all && !l->over) {
+        if (!all && !l->finished) {
             at = &l->next;
             continue;
         }
         *at = l->next;
-        mem_free(l->copying.twins);
+        mem_free(l->copying.pairs);
         mem_free(l);
     }
 }
 
-static bool has_messages(const struct lane *l)
+static bool is_sender(const struct lane *l)
 {
     return l->home == (l->kind == PARCEL_LANE_STREAM || l->kind == PARCEL_LANE_STANDBY);
 }
 
-static void carry(struct replicator *r, struct bytes bridge, const struct ulid *cluster,
-                  const struct bridge_parcel *parcel)
+static void send_to_daemon(struct replicator *r, struct bytes bridge, const struct ulid *cluster,
+                           const struct bridge_parcel *batch)
 {
     struct buf out = {0};
 
-    bridge_parcel_encode(&out, parcel);
-    r->io.send_parcel(
+    bridge_parcel_encode(&out, batch);
+    r->io.send_batch(
         r->io.context,
         &(struct carry_parcel){.bridge = bridge, .cluster = *cluster, .parcel = buf_bytes(&out)});
     buf_deinit(&out);
 }
 
-void replicator_post(struct replicator *r, const struct lane *l, struct bridge_parcel parcel)
+void replicator_post(struct replicator *r, const struct lane *l, struct bridge_parcel batch)
 {
-    parcel.lane = l->kind;
-    parcel.name = bytes_str(l->name);
-    parcel.home = l->home;
-    carry(r, bytes_str(l->bridge), &l->cluster, &parcel);
+    batch.lane = l->kind;
+    batch.name = bytes_str(l->name);
+    batch.home = l->home;
+    send_to_daemon(r, bytes_str(l->bridge), &l->cluster, &batch);
 }
 
 void replicator_log(struct replicator *r, const char *format, ...)
@@ -104,24 +105,24 @@ void replicator_log(struct replicator *r, const char *format, ...)
     buf_deinit(&line);
 }
 
-void replicator_trouble(struct replicator *r, struct lane *l, const char *why)
+void replicator_set_error(struct replicator *r, struct lane *l, const char *why)
 {
     uint64_t hash = why ? hash64(bytes_str(why)) : 0;
 
-    if (hash != l->trouble)
+    if (hash != l->error_hash)
         replicator_log(r, "%s: %s", l->stream, why ? why : "replication has resumed");
-    l->trouble = hash;
+    l->error_hash = hash;
 }
 
 /* The cluster with a copy keeps requesting it, and so learns when the export is withdrawn. */
-static void ask_for_copy(struct replicator *r, struct lane *l)
+static void request_copy(struct replicator *r, struct lane *l)
 {
-    struct stream_info is;
-    int status = replicator_info(r, l->stream, &is);
+    struct stream_info info;
+    int status = replicator_info(r, l->stream, &info);
 
     l->due_us = replicator_now(r) + HEARTBEAT_US;
-    l->over =
-        status == LOOKUP_ABSENT && !l->planned && replicator_now(r) >= l->heard_us + HEARTBEAT_US;
+    l->finished = status == LOOKUP_ABSENT && !l->planned &&
+                  replicator_now(r) >= l->received_us + HEARTBEAT_US;
     if (status == 0)
         replicator_post(r, l, (struct bridge_parcel){0});
 }
@@ -134,22 +135,23 @@ static kith_time run_lanes(struct replicator *r)
     for (struct lane *l = r->lanes; l; l = l->next) {
         uint64_t timeouts = replicator_timeouts(r);
 
-        if (replicator_now(r) < l->due_us || replicator_now(r) < l->rest_us)
+        if (replicator_now(r) < l->due_us || replicator_now(r) < l->backoff_until_us)
             ; /* not yet */
-        else if (has_messages(l))
+        else if (is_sender(l))
             replicator_send(r, l);
         else if (!l->home)
-            ask_for_copy(r, l);
+            request_copy(r, l);
         else if (l->kind == PARCEL_LANE_QUEUE)
             replicator_offer(r, l);
         else
             replicator_take_over(r, l);
         if (replicator_timeouts(r) != timeouts)
-            l->rest_us = replicator_now(r) + REST_US;
-        at_us = kith_time_min(at_us, l->due_us > l->rest_us ? l->due_us : l->rest_us);
+            l->backoff_until_us = replicator_now(r) + BACKOFF_US;
+        at_us =
+            kith_time_min(at_us, l->due_us > l->backoff_until_us ? l->due_us : l->backoff_until_us);
         arena_reset(&r->mem);
     }
-    forget_lanes(r, /* all= */ false);
+    free_lanes(r, /* all= */ false);
     return at_us;
 }
 
@@ -168,7 +170,7 @@ static void list_streams(struct replicator *r)
     }
 }
 
-static void ask_for_plan(struct replicator *r)
+static void send_plan_request(struct replicator *r)
 {
     struct bytes *list = arena_array(&r->mem, PLAN_PARCELS_NAMES_MAX_ITEMS, sizeof(*list));
     struct plan_parcels request = {.names = list};
@@ -190,7 +192,7 @@ static void ask_for_plan(struct replicator *r)
 static void follow_plan(struct replicator *r, const struct parcel_plan *plan)
 {
     for (struct lane *l = r->lanes; l; l = l->next)
-        l->over = l->over || l->planned;
+        l->finished = l->finished || l->planned;
     for (uint32_t i = 0; i < plan->lanes_n; i++) {
         const struct planned_lane *p = &plan->lanes[i];
         struct lane *l = replicator_lane(r, p->lane, p->home, p->bridge, p->name, /* make= */ true);
@@ -199,18 +201,18 @@ static void follow_plan(struct replicator *r, const struct parcel_plan *plan)
         while (k < plan->bridges_n && !bytes_equal(plan->bridges[k].name, p->bridge))
             k++;
         l->planned = true;
-        l->over = false;
+        l->finished = false;
         l->cluster = k < plan->bridges_n ? plan->bridges[k].cluster : (struct ulid){{0}};
         l->up = k < plan->bridges_n && plan->bridges[k].up;
         lane_set_name(l->realm, p->realm);
     }
-    forget_lanes(r, /* all= */ false);
+    free_lanes(r, /* all= */ false);
 }
 
 /* The cleanup starts again when the plan or the list of streams has changed. */
-static void renew_tidying(struct replicator *r, struct bytes encoded_plan)
+static void restart_cleanup(struct replicator *r, struct bytes encoded_plan)
 {
-    struct tidying *t = &r->tidying;
+    struct cleanup *t = &r->cleanup;
     struct buf names = {0};
 
     for (size_t i = 0; i < r->streams.n; i++)
@@ -219,14 +221,14 @@ static void renew_tidying(struct replicator *r, struct bytes encoded_plan)
 
     if (hash != t->hash || t->n != r->streams.n) {
         mem_free(t->due_us);
-        *t = (struct tidying){.hash = hash,
+        *t = (struct cleanup){.hash = hash,
                               .due_us = mem_alloc(r->streams.n * sizeof(*t->due_us)),
                               .n = r->streams.n};
     }
     buf_deinit(&names);
 }
 
-void replicator_take_plan(struct replicator *r, const struct parcel_plan *plan)
+void replicator_on_plan(struct replicator *r, const struct parcel_plan *plan)
 {
     struct buf encoded = {0};
     struct wire_error err;
@@ -244,8 +246,8 @@ void replicator_take_plan(struct replicator *r, const struct parcel_plan *plan)
             "skipped",
             PARCEL_PLAN_LANES_MAX_ITEMS);
     follow_plan(r, &r->plan);
-    renew_tidying(r, buf_bytes(&encoded));
-    r->tidying.done = r->streams.known && !r->plan.more && replicator_tidy(r);
+    restart_cleanup(r, buf_bytes(&encoded));
+    r->cleanup.done = r->streams.known && !r->plan.more && replicator_clean_up(r);
     buf_deinit(&encoded);
     arena_reset(&r->mem);
 }
@@ -253,69 +255,70 @@ void replicator_take_plan(struct replicator *r, const struct parcel_plan *plan)
 /* ---- batches ---- */
 
 /* The daemons know what is exported, but not which streams exist. */
-static bool is_missing(struct replicator *r, const struct bridge_parcel *parcel)
+static bool is_missing(struct replicator *r, const struct bridge_parcel *batch)
 {
-    struct stream_info is;
+    struct stream_info info;
 
-    if (parcel->home || parcel->lane > PARCEL_LANE_QUEUE ||
-        (parcel->lane == PARCEL_LANE_STREAM && parcel->number))
+    if (batch->home || batch->lane > PARCEL_LANE_QUEUE ||
+        (batch->lane == PARCEL_LANE_STREAM && batch->number))
         return false;
-    int status = replicator_info(r, arena_str(&r->mem, parcel->name), &is);
+    int status = replicator_info(r, arena_str(&r->mem, batch->name), &info);
 
     return status == LOOKUP_ABSENT ||
-           (status == 0 && is.queue != (parcel->lane == PARCEL_LANE_QUEUE));
+           (status == 0 && info.queue != (batch->lane == PARCEL_LANE_QUEUE));
 }
 
-static void take_on_lane(struct replicator *r, struct lane *l, const struct bridge_parcel *parcel)
+static void dispatch_on_lane(struct replicator *r, struct lane *l,
+                             const struct bridge_parcel *batch)
 {
-    l->heard_us = replicator_now(r);
-    if (parcel->ended) {
+    l->received_us = replicator_now(r);
+    if (batch->ended) {
         if (!l->home && l->kind != PARCEL_LANE_HANDOVER)
             (void)replicator_end(r, l); /* on failure, the next query repeats it */
-    } else if (l->kind == PARCEL_LANE_QUEUE && !l->home && parcel->shape) {
-        replicator_take_offer(r, l, parcel->shape);
-    } else if (has_messages(l)) {
-        replicator_take_receipt(r, l, parcel);
+    } else if (l->kind == PARCEL_LANE_QUEUE && !l->home && batch->shape) {
+        replicator_on_offer(r, l, batch->shape);
+    } else if (is_sender(l)) {
+        replicator_on_receipt(r, l, batch);
     } else if (!l->home) {
-        replicator_take_copy(r, l, parcel);
+        replicator_on_copy_batch(r, l, batch);
     } else if (l->kind == PARCEL_LANE_QUEUE) {
-        replicator_take_letters(r, l, parcel);
+        replicator_on_queue_batch(r, l, batch);
     } else {
-        replicator_take_handover(r, l, parcel);
+        replicator_on_handover(r, l, batch);
     }
 }
 
-static void take_parcel(struct replicator *r, const struct carry_parcel *came)
+static void handle_batch(struct replicator *r, const struct carry_parcel *received)
 {
-    struct bytes bridge = arena_bytes(&r->mem, came->bridge);
-    struct ulid cluster = came->cluster;
-    struct bridge_parcel parcel;
+    struct bytes bridge = arena_bytes(&r->mem, received->bridge);
+    struct ulid cluster = received->cluster;
+    struct bridge_parcel batch;
     struct wire_error err;
 
-    if (bridge_parcel_decode(&parcel, arena_bytes(&r->mem, came->parcel), &r->mem, &err))
+    if (bridge_parcel_decode(&batch, arena_bytes(&r->mem, received->parcel), &r->mem, &err))
         return;
-    bool offers = parcel.home && parcel.shape && parcel.lane <= PARCEL_LANE_QUEUE;
-    struct lane *l = replicator_lane(r, parcel.lane, !parcel.home, bridge, parcel.name,
+    bool offers = batch.home && batch.shape && batch.lane <= PARCEL_LANE_QUEUE;
+    struct lane *l = replicator_lane(r, batch.lane, !batch.home, bridge, batch.name,
                                      offers && count_lanes(r) < LANES_MAX);
     uint64_t timeouts = replicator_timeouts(r);
 
-    if (l && replicator_now(r) < l->rest_us)
+    if (l && replicator_now(r) < l->backoff_until_us)
         return;
     if (l && offers)
         l->cluster = cluster;
-    if (is_missing(r, &parcel))
-        carry(r, bridge, &cluster,
-              &(struct bridge_parcel){
-                  .lane = parcel.lane, .name = parcel.name, .home = true, .ended = true});
+    if (is_missing(r, &batch))
+        send_to_daemon(r, bridge, &cluster,
+                       &(struct bridge_parcel){
+                           .lane = batch.lane, .name = batch.name, .home = true, .ended = true});
     else if (l && ulid_equal(&l->cluster, &cluster) && replicator_timeouts(r) == timeouts)
-        take_on_lane(r, l, &parcel);
+        dispatch_on_lane(r, l, &batch);
     if (l && replicator_timeouts(r) != timeouts)
-        l->rest_us = replicator_now(r) + REST_US;
+        l->backoff_until_us = replicator_now(r) + BACKOFF_US;
 }
 
-void replicator_take_parcel(struct replicator *r, const struct carry_parcel *carried)
+void replicator_on_batch(struct replicator *r, const struct carry_parcel *carried)
 {
-    take_parcel(r, carried);
+    handle_batch(r, carried);
     arena_reset(&r->mem);
 }
 
@@ -331,8 +334,8 @@ struct replicator *replicator_new(const struct replicator_io *io, uint64_t last_
 
 void replicator_free(struct replicator *r)
 {
-    forget_lanes(r, /* all= */ true);
-    mem_free(r->tidying.due_us);
+    free_lanes(r, /* all= */ true);
+    mem_free(r->cleanup.due_us);
     arena_deinit(&r->streams.mem);
     arena_deinit(&r->plan_mem);
     arena_deinit(&r->mem);
@@ -342,14 +345,14 @@ void replicator_free(struct replicator *r)
 kith_time replicator_run(struct replicator *r)
 {
     if (replicator_now(r) >= r->plan_us)
-        ask_for_plan(r);
+        send_plan_request(r);
     return kith_time_min(run_lanes(r), r->plan_us);
 }
 
 /* Messages that wait in a closed queue need no service. */
-bool replicator_take_idle(struct replicator *r)
+bool replicator_poll_idle(struct replicator *r)
 {
-    bool busy = r->plan.wanted || !r->tidying.done;
+    bool busy = r->plan.wanted || !r->cleanup.done;
 
     for (const struct lane *l = r->lanes; l; l = l->next)
         busy = busy || !l->sending.closed_us;

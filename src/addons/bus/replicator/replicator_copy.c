@@ -9,62 +9,62 @@
 #define TIME     "Kith-Time"
 #define LEFT_OUT "Kith-Left-Out"
 
-bool replicator_original(struct parcel_letter *letter, const char *stream)
+bool replicator_unwrap(struct parcel_letter *message, const char *stream)
 {
-    struct bytes seq = nats_frame_header(letter->headers, SEQUENCE);
+    struct bytes seq = nats_frame_header(message->headers, SEQUENCE);
     size_t skip = bytes_str(stream).len + 1;
 
-    if (!nats_number_read(&letter->seq, seq) || letter->subject.len <= skip)
+    if (!nats_number_read(&message->seq, seq) || message->subject.len <= skip)
         return false;
-    size_t own = (size_t)(seq.data - letter->headers.data) + seq.len + 2;
+    size_t own = (size_t)(seq.data - message->headers.data) + seq.len + 2;
 
-    letter->time = nats_frame_header(letter->headers, TIME);
-    own = own < letter->headers.len ? own : letter->headers.len;
-    letter->headers = bytes_of(letter->headers.data + own, letter->headers.len - own);
-    letter->subject = bytes_of(letter->subject.data + skip, letter->subject.len - skip);
+    message->time = nats_frame_header(message->headers, TIME);
+    own = own < message->headers.len ? own : message->headers.len;
+    message->headers = bytes_of(message->headers.data + own, message->headers.len - own);
+    message->subject = bytes_of(message->subject.data + skip, message->subject.len - skip);
     return true;
 }
 
 /* ---- the position of the copy ---- */
 
-static void add_twin(struct copying *x, uint64_t there, uint64_t here)
+static void add_seq_pair(struct copying *x, uint64_t source, uint64_t local)
 {
-    if (x->twins_n % REPLICATOR_BATCH_MAX == 0)
-        x->twins = mem_grow(x->twins, x->twins_n + REPLICATOR_BATCH_MAX, sizeof(*x->twins));
-    x->twins[x->twins_n++] = (struct twin){there, here};
+    if (x->pairs_n % REPLICATOR_BATCH_MAX == 0)
+        x->pairs = mem_grow(x->pairs, x->pairs_n + REPLICATOR_BATCH_MAX, sizeof(*x->pairs));
+    x->pairs[x->pairs_n++] = (struct seq_pair){source, local};
 }
 
 /* Reads the position from the copy's last replicated message, skipping any that other publishers appended. */
-static bool read_end(struct replicator *r, struct lane *l, const struct stream_info *is)
+static bool load_position(struct replicator *r, struct lane *l, const struct stream_info *info)
 {
-    struct parcel_letter letter;
+    struct parcel_letter message;
 
-    for (uint64_t seq = is->last_seq; is->messages && seq >= is->first_seq && seq; seq--) {
-        if (!replicator_read(r, l->stream, seq - 1, 1, &letter))
+    for (uint64_t seq = info->last_seq; info->messages && seq >= info->first_seq && seq; seq--) {
+        if (!replicator_read(r, l->stream, seq - 1, 1, &message))
             return false;
-        if (replicator_original(&letter, l->stream)) {
-            l->copying.seq = letter.seq;
+        if (replicator_unwrap(&message, l->stream)) {
+            l->copying.seq = message.seq;
             break;
         }
     }
     return true;
 }
 
-static bool read_twins(struct replicator *r, struct lane *l, const struct stream_info *is)
+static bool load_seq_pairs(struct replicator *r, struct lane *l, const struct stream_info *info)
 {
-    struct parcel_letter letters[REPLICATOR_BATCH_MAX];
+    struct parcel_letter found[REPLICATOR_BATCH_MAX];
     struct arena outer = r->mem; /* Use a scratch arena: the copy may not fit into memory. */
     uint64_t seq = 0, count = 0;
     uint32_t n = 1;
 
     r->mem = (struct arena){0};
-    while (count < is->messages && n) {
-        n = replicator_read(r, l->stream, seq, REPLICATOR_BATCH_MAX, letters);
+    while (count < info->messages && n) {
+        n = replicator_read(r, l->stream, seq, REPLICATOR_BATCH_MAX, found);
         for (uint32_t i = 0; i < n; i++) {
-            seq = letters[i].seq;
-            if (replicator_original(&letters[i], l->stream)) {
-                add_twin(&l->copying, letters[i].seq, seq);
-                l->copying.seq = letters[i].seq;
+            seq = found[i].seq;
+            if (replicator_unwrap(&found[i], l->stream)) {
+                add_seq_pair(&l->copying, found[i].seq, seq);
+                l->copying.seq = found[i].seq;
             }
         }
         count += n;
@@ -72,51 +72,54 @@ static bool read_twins(struct replicator *r, struct lane *l, const struct stream
     }
     arena_deinit(&r->mem);
     r->mem = outer;
-    return count >= is->messages;
+    return count >= info->messages;
 }
 
-static bool read_copy(struct replicator *r, struct lane *l, const struct stream_info *is)
+static bool load_copy(struct replicator *r, struct lane *l, const struct stream_info *info)
 {
     struct copying *x = &l->copying;
 
-    if (x->read && x->last_seq == is->last_seq && bytes_equal_str(bytes_str(l->origin), is->origin))
+    if (x->loaded && x->last_seq == info->last_seq &&
+        bytes_equal_str(bytes_str(l->origin), info->origin))
         return true;
-    lane_set_name(l->origin, bytes_str(is->origin));
+    lane_set_name(l->origin, bytes_str(info->origin));
     x->seq = 0;
-    x->twins_n = 0;
-    x->last_seq = is->last_seq;
-    x->read = l->kind == PARCEL_LANE_STANDBY ? read_twins(r, l, is) : read_end(r, l, is);
-    return x->read;
+    x->pairs_n = 0;
+    x->last_seq = info->last_seq;
+    x->loaded =
+        l->kind == PARCEL_LANE_STANDBY ? load_seq_pairs(r, l, info) : load_position(r, l, info);
+    return x->loaded;
 }
 
 /* Ensures that a copy of exactly this source stream exists, and loads its position. Returns an error message, or
  * NULL. */
-static const char *find_copy(struct replicator *r, struct lane *l,
-                             const struct bridge_parcel *parcel)
+static const char *ensure_copy(struct replicator *r, struct lane *l,
+                               const struct bridge_parcel *batch)
 {
-    const char *origin = arena_str(&r->mem, parcel->origin);
-    struct stream_info is;
-    int status = replicator_info(r, l->stream, &is);
+    const char *origin = arena_str(&r->mem, batch->origin);
+    struct stream_info info;
+    int status = replicator_info(r, l->stream, &info);
 
-    if (status == LOOKUP_UNKNOWN || is.parked)
-        return BUS_SILENT;
-    if (status == 0 && (!is.ours || is.kind != l->kind))
+    if (status == LOOKUP_UNKNOWN || info.parked)
+        return BUS_NO_RESPONSE;
+    if (status == 0 && (!info.ours || info.kind != l->kind))
         return "another stream or queue already has the name of its copy";
     /* A source queue that ends before its copy has lost the tail of its store, and will reuse those sequence
      * numbers. */
-    bool ahead = l->kind == PARCEL_LANE_STANDBY && parcel->shape && parcel->seq < l->copying.seq;
-    bool same = status == 0 && bytes_equal_str(bytes_str(is.origin), origin) && !ahead;
+    bool ahead = l->kind == PARCEL_LANE_STANDBY && batch->shape && batch->seq < l->copying.seq;
+    bool same = status == 0 && bytes_equal_str(bytes_str(info.origin), origin) && !ahead;
 
-    if (!same && !parcel->shape)
+    if (!same && !batch->shape)
         return "its copy must be recreated";
-    if (parcel->shape &&
+    if (batch->shape &&
         ((status == 0 && !same && !replicator_delete(r, l, l->stream)) ||
-         (l->kind == PARCEL_LANE_STANDBY && !replicator_keep_shape(r, l, parcel->shape)) ||
-         !replicator_shape(r, l, same ? &is : NULL, parcel->shape, origin)))
+         (l->kind == PARCEL_LANE_STANDBY && !replicator_save_config(r, l, batch->shape)) ||
+         !replicator_configure(r, l, same ? &info : NULL, batch->shape, origin)))
         return "its copy cannot be set up";
-    l->copying.read = l->copying.read && same;
-    return (!same && replicator_info(r, l->stream, &is)) || !read_copy(r, l, &is) ? BUS_SILENT
-                                                                                  : NULL;
+    l->copying.loaded = l->copying.loaded && same;
+    return (!same && replicator_info(r, l->stream, &info)) || !load_copy(r, l, &info)
+               ? BUS_NO_RESPONSE
+               : NULL;
 }
 
 /* ---- appending and removing ---- */
@@ -133,29 +136,29 @@ static bool is_subject(struct bytes text)
 
 /* The first message is deduplicated by id, because an expected last sequence of 0 cannot be expressed. */
 static struct nats_message copy_of(struct replicator *r, const struct lane *l,
-                                   const struct parcel_letter *letter, uint64_t last_seq)
+                                   const struct parcel_letter *message, uint64_t last_seq)
 {
-    struct bytes subject = is_subject(letter->subject) ? letter->subject : bytes_str("_");
+    struct bytes subject = is_subject(message->subject) ? message->subject : bytes_str("_");
     struct nats_message ret = {
         .subject = bytes_str(arena_printf(&r->mem, "%s." BYTES_FMT, l->stream, BYTES_ARG(subject))),
-        .payload = letter->payload};
+        .payload = message->payload};
     struct buf headers = {0};
 
     if (last_seq)
         buf_printf(&headers, "Nats-Expected-Last-Sequence: %llu\r\n", (unsigned long long)last_seq);
     else
         buf_str(&headers, "Nats-Msg-Id: first\r\n");
-    if (is_subject(letter->time))
-        buf_printf(&headers, TIME ": " BYTES_FMT "\r\n", BYTES_ARG(letter->time));
-    buf_printf(&headers, SEQUENCE ": %llu\r\n", (unsigned long long)letter->seq);
+    if (is_subject(message->time))
+        buf_printf(&headers, TIME ": " BYTES_FMT "\r\n", BYTES_ARG(message->time));
+    buf_printf(&headers, SEQUENCE ": %llu\r\n", (unsigned long long)message->seq);
     size_t added = headers.len;
 
-    bus_headers_copy(&headers, letter->headers);
+    bus_headers_copy(&headers, message->headers);
     ret.headers = buf_bytes(&headers);
-    if (letter->left_out || !replicator_fits(r, ret, /* limit= */ 0)) {
+    if (message->left_out || !replicator_fits(r, ret, /* limit= */ 0)) {
         headers.len = added;
         buf_printf(&headers, LEFT_OUT ": %llu\r\n",
-                   (unsigned long long)letter->left_out + letter->payload.len);
+                   (unsigned long long)message->left_out + message->payload.len);
         ret.payload = (struct bytes){0};
     }
     ret.headers = arena_bytes(&r->mem, buf_bytes(&headers));
@@ -163,7 +166,8 @@ static struct nats_message copy_of(struct replicator *r, const struct lane *l,
     return ret;
 }
 
-static const char *append(struct replicator *r, struct lane *l, const struct bridge_parcel *parcel)
+static const char *append_batch(struct replicator *r, struct lane *l,
+                                const struct bridge_parcel *batch)
 {
     struct nats_message messages[REPLICATOR_BATCH_MAX];
     enum publish_outcome outcomes[REPLICATOR_BATCH_MAX];
@@ -171,13 +175,13 @@ static const char *append(struct replicator *r, struct lane *l, const struct bri
     struct copying *x = &l->copying;
     uint32_t n = 0;
 
-    if (parcel->seq > x->seq) /* There is a gap. The receipt reports the position. */
+    if (batch->seq > x->seq) /* There is a gap. The receipt reports the position. */
         return NULL;
-    for (uint32_t i = 0; i < parcel->letters_n; i++) {
-        if (parcel->letters[i].seq <= (n ? seqs[n - 1] : x->seq))
+    for (uint32_t i = 0; i < batch->letters_n; i++) {
+        if (batch->letters[i].seq <= (n ? seqs[n - 1] : x->seq))
             continue;
-        seqs[n] = parcel->letters[i].seq;
-        messages[n] = copy_of(r, l, &parcel->letters[i], x->last_seq + n);
+        seqs[n] = batch->letters[i].seq;
+        messages[n] = copy_of(r, l, &batch->letters[i], x->last_seq + n);
         n++;
     }
     const char *why = n ? replicator_store(r, messages, n, outcomes) : NULL;
@@ -186,46 +190,47 @@ static const char *append(struct replicator *r, struct lane *l, const struct bri
         x->seq = seqs[i];
         x->last_seq++;
         if (l->kind == PARCEL_LANE_STANDBY)
-            add_twin(x, x->seq, x->last_seq);
+            add_seq_pair(x, x->seq, x->last_seq);
     }
-    x->read = !why;
+    x->loaded = !why;
     return why;
 }
 
-static void remove_gone(struct replicator *r, struct lane *l, const struct bridge_parcel *parcel)
+static void remove_gone(struct replicator *r, struct lane *l, const struct bridge_parcel *batch)
 {
     struct copying *x = &l->copying;
-    uint64_t *seqs = arena_array(&r->mem, x->twins_n, sizeof(*seqs));
+    uint64_t *seqs = arena_array(&r->mem, x->pairs_n, sizeof(*seqs));
     size_t n = 0, left = 0;
     uint32_t run = 0;
 
-    for (size_t i = 0; i < x->twins_n; i++) {
-        while (run + 1 < parcel->gone_n && parcel->gone[run + 1] < x->twins[i].there)
+    for (size_t i = 0; i < x->pairs_n; i++) {
+        while (run + 1 < batch->gone_n && batch->gone[run + 1] < x->pairs[i].source)
             run += 2;
-        if (run + 1 < parcel->gone_n && parcel->gone[run] <= x->twins[i].there)
-            seqs[n++] = x->twins[i].here;
+        if (run + 1 < batch->gone_n && batch->gone[run] <= x->pairs[i].source)
+            seqs[n++] = x->pairs[i].local;
         else
-            x->twins[left++] = x->twins[i];
+            x->pairs[left++] = x->pairs[i];
     }
-    x->twins_n = left;
-    x->read = replicator_remove(r, l->stream, seqs, n) && x->read;
+    x->pairs_n = left;
+    x->loaded = replicator_remove(r, l->stream, seqs, n) && x->loaded;
 }
 
-void replicator_take_copy(struct replicator *r, struct lane *l, const struct bridge_parcel *parcel)
+void replicator_on_copy_batch(struct replicator *r, struct lane *l,
+                              const struct bridge_parcel *batch)
 {
-    const char *why = find_copy(r, l, parcel);
+    const char *why = ensure_copy(r, l, batch);
 
     if (why) { /* Without a receipt the sender queries again, and includes the configuration. */
-        replicator_trouble(r, l, why);
+        replicator_set_error(r, l, why);
         return;
     }
-    why = append(r, l, parcel);
-    if (parcel->gone_n)
-        remove_gone(r, l, parcel);
-    replicator_trouble(r, l, why);
+    why = append_batch(r, l, batch);
+    if (batch->gone_n)
+        remove_gone(r, l, batch);
+    replicator_set_error(r, l, why);
     replicator_post(r, l,
-                    (struct bridge_parcel){.number = parcel->number,
-                                           .origin = parcel->origin,
+                    (struct bridge_parcel){.number = batch->number,
+                                           .origin = batch->origin,
                                            .seq = l->copying.seq,
                                            .why = wire_text_make(&r->mem, bytes_str(why ? why : ""),
                                                                  BRIDGE_PARCEL_WHY_MAX)});

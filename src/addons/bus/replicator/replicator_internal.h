@@ -8,40 +8,40 @@
 #include "addons/bus/replicator/replicator.h"
 #include "addons/bus/wire/bus_names.h"
 
-#define HEARTBEAT_US (5 * KITH_SEC) /* Each end of a lane sends at least this often. */
-#define RETRY_US     (2 * KITH_SEC) /* after a failure, or without a response */
-#define BUS_SILENT   "the message bus does not answer"
+#define HEARTBEAT_US    (5 * KITH_SEC) /* Each end of a lane sends at least this often. */
+#define RETRY_US        (2 * KITH_SEC) /* after a failure, or without a response */
+#define BUS_NO_RESPONSE "the message bus does not answer"
 
 #define LANE_NAME_SIZE 128 /* Fits any name in a lane. */
 
 /* The sending end of a lane. */
 struct sending {
-    bool waits;
-    bool loaded;  /* The last batch contained messages. */
-    bool known;   /* `seq` is the position that the other end has reported */
-    bool drained; /* as the last query reported */
+    bool awaits_receipt;
+    bool has_data; /* The last batch contained messages. */
+    bool known;    /* `seq` is the position that the other end has reported */
+    bool drained;  /* as the last query reported */
     uint64_t seq;
-    uint64_t oldest; /* Receipts for batches before this number are stale. */
-    uint64_t told;   /* the number of removed messages at the last query */
+    uint64_t oldest;        /* Receipts for batches before this number are stale. */
+    uint64_t reported_gone; /* the number of removed messages at the last query */
     uint64_t sent[REPLICATOR_BATCH_MAX];
-    uint32_t sent_n, most;
-    kith_time asked_us, pause_us, closed_us;
+    uint32_t sent_n, window;
+    kith_time queried_us, pause_us, closed_us;
 };
 
 /* The end that fills a copy. */
 struct copying {
-    bool read;         /* The other fields describe the copy. */
+    bool loaded;       /* The other fields describe the copy. */
     uint64_t last_seq; /* They are valid only while the copy ends here. */
     uint64_t seq;      /* The position in the source stream. */
-    struct twin {
-        uint64_t there, here;
-    } * twins; /* owned; of a standby copy: the sequence numbers of all its messages, ascending */
-    size_t twins_n;
+    struct seq_pair {
+        uint64_t source, local;
+    } * pairs; /* owned; of a standby copy: the sequence numbers of all its messages, ascending */
+    size_t pairs_n;
 };
 
 /* The end that fills a queue. */
 struct delivering {
-    bool read, dirty; /* The note was read; it has unwritten changes. */
+    bool loaded, dirty; /* The note was read; it has unwritten changes. */
     /* All messages up to `seq` have arrived, and those in `also`. */
     uint64_t seq, also[PARCEL_NOTE_ALSO_MAX_ITEMS];
     uint32_t also_n;
@@ -53,19 +53,19 @@ struct delivering {
 struct lane {
     struct lane *next;
     enum parcel_lane kind;
-    bool home;    /* this cluster is the home of the stream or queue */
-    bool planned; /* In the daemon's plan. Other lanes result from another cluster's offer. */
-    bool over;    /* The lane is to be freed. */
-    bool marked;  /* of a realm's queue: a note records that it belongs to the realm */
+    bool home;     /* this cluster is the home of the stream or queue */
+    bool planned;  /* In the daemon's plan. Other lanes result from another cluster's offer. */
+    bool finished; /* The lane is to be freed. */
+    bool marked;   /* of a realm's queue: a note records that it belongs to the realm */
     char bridge[LANE_NAME_SIZE], name[LANE_NAME_SIZE], realm[LANE_NAME_SIZE];
     char stream[LANE_NAME_SIZE]; /* The local stream. */
     char origin[LANE_NAME_SIZE]; /* Identifies the source stream, which all positions refer to. */
     struct ulid cluster;         /* the remote one; zero: the bridge was removed */
     bool up;
-    kith_time due_us, heard_us;
+    kith_time due_us, received_us;
     kith_time
-        rest_us; /* after a timeout it is skipped until then, so that other lanes can proceed */
-    uint64_t trouble; /* hash of the last logged error */
+        backoff_until_us; /* after a timeout it is skipped until then, so that other lanes can proceed */
+    uint64_t error_hash; /* hash of the last logged error */
     struct sending sending;
     struct copying copying;
     struct delivering delivering;
@@ -80,7 +80,7 @@ struct stream_list {
 };
 
 /* The progress of the cleanup, for one plan and one list of streams. */
-struct tidying {
+struct cleanup {
     uint64_t hash;     /* Hash of the plan and the list. */
     kith_time *due_us; /* owned; for each stream, when it is checked next */
     size_t n;
@@ -97,7 +97,7 @@ struct replicator {
     struct parcel_plan plan; /* in plan_mem */
     kith_time plan_us;       /* When to request the next plan. */
     unsigned unanswered;     /* Consecutive plan requests without a response. */
-    struct tidying tidying;
+    struct cleanup cleanup;
     kith_time busy_us; /* when there last was work */
 };
 
@@ -119,16 +119,16 @@ struct lane *replicator_lane(struct replicator *r, enum parcel_lane kind, bool h
 /* Sets one of the names of a lane. */
 void lane_set_name(char ret[LANE_NAME_SIZE], struct bytes name);
 /* Sends to the other end, and fills in lane, name and home. */
-void replicator_post(struct replicator *r, const struct lane *l, struct bridge_parcel parcel);
+void replicator_post(struct replicator *r, const struct lane *l, struct bridge_parcel batch);
 void replicator_log(struct replicator *r, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 /* Logs an error, unless it is the lane's last one. NULL: the lane has recovered. */
-void replicator_trouble(struct replicator *r, struct lane *l, const char *why);
+void replicator_set_error(struct replicator *r, struct lane *l, const char *why);
 
 /* ---- messages and notes: replicator_store.c ---- */
 
 /* Reads the messages after `seq`, skipping none: at most `max`, and about one batch in size. More may remain. */
-uint32_t replicator_read(struct replicator *r, const char *stream, uint64_t seq, uint32_t most,
+uint32_t replicator_read(struct replicator *r, const char *stream, uint64_t seq, uint32_t max,
                          struct parcel_letter *ret);
 bool replicator_remove(struct replicator *r, const char *stream, const uint64_t *seqs, size_t n);
 /* Publishes up to REPLICATOR_BATCH_MAX. Returns why the first failure occurred; NULL: all are stored. */
@@ -146,8 +146,8 @@ bool replicator_note_write(struct replicator *r, const char *key, struct bytes v
 /* 0, LOOKUP_ABSENT or LOOKUP_UNKNOWN. *ret is in r->mem. */
 int replicator_info(struct replicator *r, const char *stream, struct stream_info *ret);
 /* Creates the lane's own stream, or updates it to this configuration. `info` is NULL if it does not exist yet. */
-bool replicator_shape(struct replicator *r, struct lane *l, const struct stream_info *is,
-                      const struct parcel_shape *shape, const char *origin);
+bool replicator_configure(struct replicator *r, struct lane *l, const struct stream_info *info,
+                          const struct parcel_shape *shape, const char *origin);
 /* Creates a realm's queue and its consumers, where missing. */
 bool replicator_make_queue(struct replicator *r, struct lane *l, const struct parcel_shape *shape);
 /* A closed queue refuses publishers. */
@@ -157,36 +157,37 @@ bool replicator_delete(struct replicator *r, struct lane *l, const char *stream)
 /* ---- the sending end: replicator_send.c ---- */
 
 void replicator_send(struct replicator *r, struct lane *l); /* Call when the lane is due. */
-void replicator_take_receipt(struct replicator *r, struct lane *l,
-                             const struct bridge_parcel *receipt);
+void replicator_on_receipt(struct replicator *r, struct lane *l,
+                           const struct bridge_parcel *receipt);
 
 /* ---- the end that fills a copy: replicator_copy.c ---- */
 
-void replicator_take_copy(struct replicator *r, struct lane *l, const struct bridge_parcel *parcel);
+void replicator_on_copy_batch(struct replicator *r, struct lane *l,
+                              const struct bridge_parcel *batch);
 /* Restores a message of a copy to its original form. Returns false if another publisher stored it. */
-bool replicator_original(struct parcel_letter *letter, const char *stream);
+bool replicator_unwrap(struct parcel_letter *message, const char *stream);
 
 /* ---- the end that fills a queue: replicator_queue.c ---- */
 
 void replicator_offer(struct replicator *r, struct lane *l); /* Call when the lane is due. */
-void replicator_take_offer(struct replicator *r, struct lane *l, const struct parcel_shape *shape);
-void replicator_take_letters(struct replicator *r, struct lane *l,
-                             const struct bridge_parcel *parcel);
+void replicator_on_offer(struct replicator *r, struct lane *l, const struct parcel_shape *shape);
+void replicator_on_queue_batch(struct replicator *r, struct lane *l,
+                               const struct bridge_parcel *batch);
 /* Stores the messages that the queue has not received yet, and advances l->delivering.seq. Returns NULL if all are
  * stored, or else the reason. */
 const char *replicator_deliver(struct replicator *r, struct lane *l, struct bytes origin,
-                               const struct parcel_letter *letters, uint32_t n);
+                               const struct parcel_letter *incoming, uint32_t n);
 
 /* ---- queues of realms: replicator_realm.c ---- */
 
 const char *replicator_standby_name(struct replicator *r, const struct lane *l);
-bool replicator_keep_shape(struct replicator *r, const struct lane *l,
-                           const struct parcel_shape *shape);
+bool replicator_save_config(struct replicator *r, const struct lane *l,
+                            const struct parcel_shape *shape);
 /* Call in the active cluster when the lane is due: creates and opens the queue, and fills it from the copy if
  * necessary. */
 void replicator_take_over(struct replicator *r, struct lane *l);
-void replicator_take_handover(struct replicator *r, struct lane *l,
-                              const struct bridge_parcel *parcel);
+void replicator_on_handover(struct replicator *r, struct lane *l,
+                            const struct bridge_parcel *batch);
 /* Whether the queue belonged to the realm while this cluster was active. Another queue of its name is not touched. */
 bool replicator_is_marked(struct replicator *r, struct lane *l);
 bool replicator_mark(struct replicator *r, const char *queue, bool on);
@@ -199,6 +200,6 @@ bool replicator_promote(struct replicator *r, struct lane *l);
 bool replicator_end(struct replicator *r, struct lane *l);
 /* Finds the lanes of the streams that a replicator has created, and ends those that r->plan does not allow. Returns
  * whether nothing is left to do. */
-bool replicator_tidy(struct replicator *r);
+bool replicator_clean_up(struct replicator *r);
 
 #endif

@@ -72,7 +72,7 @@ struct replicator_io {
 
     /* To the daemon. Either may be lost. */
     void (*request_plan)(void *context, const struct plan_parcels *request);
-    void (*send_parcel)(void *context, const struct carry_parcel *parcel);
+    void (*send_batch)(void *context, const struct carry_parcel *parcel);
 
     /* How many requests to the bus have had no response so far. */
     uint64_t (*timeouts)(void *context);

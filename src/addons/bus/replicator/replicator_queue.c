@@ -6,7 +6,7 @@
 #include "core/wire/text.h"
 #include "lib/base/subject.h"
 
-#define UNSURE_US (15 * KITH_SEC) /* A leader election takes 4 to 9 s. */
+#define PUBLISH_RETRY_US (15 * KITH_SEC) /* A leader election takes 4 to 9 s. */
 
 /* ---- tracking received messages ---- */
 
@@ -55,7 +55,7 @@ static bool read_note(struct replicator *r, struct lane *l, struct bytes origin)
     struct wire_error err;
     struct bytes value;
 
-    if (x->read && bytes_equal_str(origin, l->origin))
+    if (x->loaded && bytes_equal_str(origin, l->origin))
         return true;
     write_note(r, l);
     lane_set_name(l->origin, origin);
@@ -63,7 +63,7 @@ static bool read_note(struct replicator *r, struct lane *l, struct bytes origin)
     if (!replicator_note_read(r, note_key(r, l), &value) ||
         (value.len && parcel_note_decode(&note, value, &r->mem, &err)))
         return false;
-    x->read = true;
+    x->loaded = true;
     x->seq = note.seq;
     x->latest = stamp_of(note.latest);
     for (; x->also_n < note.also_n; x->also_n++)
@@ -71,7 +71,7 @@ static bool read_note(struct replicator *r, struct lane *l, struct bytes origin)
     return true;
 }
 
-static bool has_got(const struct delivering *x, uint64_t seq)
+static bool has_received(const struct delivering *x, uint64_t seq)
 {
     uint32_t i = 0;
 
@@ -82,34 +82,35 @@ static bool has_got(const struct delivering *x, uint64_t seq)
 
 /* A server that lost the tail of its store reuses sequence numbers. Such a message is recognized by a timestamp
  * newer than all received so far. */
-static void forget_reused(struct delivering *x, const struct parcel_letter *letters, uint32_t n)
+static void forget_reused(struct delivering *x, const struct parcel_letter *incoming, uint32_t n)
 {
     for (uint32_t i = 0; i < n; i++) {
-        if (has_got(x, letters[i].seq) && stamp_is_after(stamp_of(letters[i].time), x->latest)) {
-            x->seq = letters[i].seq - 1 < x->seq ? letters[i].seq - 1 : x->seq;
+        if (has_received(x, incoming[i].seq) &&
+            stamp_is_after(stamp_of(incoming[i].time), x->latest)) {
+            x->seq = incoming[i].seq - 1 < x->seq ? incoming[i].seq - 1 : x->seq;
             x->also_n = 0;
             return;
         }
     }
 }
 
-static void note_got(struct delivering *x, const struct parcel_letter *letter)
+static void mark_received(struct delivering *x, const struct parcel_letter *message)
 {
-    struct stamp time = stamp_of(letter->time);
+    struct stamp time = stamp_of(message->time);
 
-    x->also[x->also_n++] = letter->seq;
+    x->also[x->also_n++] = message->seq;
     if (stamp_is_after(time, x->latest))
         x->latest = time;
     x->dirty = true;
 }
 
 /* A batch holds the sender's oldest messages, so everything before its first missing message has arrived. */
-static void move_on(struct delivering *x, const struct parcel_letter *letters, uint32_t n)
+static void advance_position(struct delivering *x, const struct parcel_letter *incoming, uint32_t n)
 {
     uint32_t left = 0;
 
-    for (uint32_t i = 0; i < n && has_got(x, letters[i].seq); i++)
-        x->seq = letters[i].seq > x->seq ? letters[i].seq : x->seq;
+    for (uint32_t i = 0; i < n && has_received(x, incoming[i].seq); i++)
+        x->seq = incoming[i].seq > x->seq ? incoming[i].seq : x->seq;
     for (uint32_t i = 0; i < x->also_n; i++) {
         if (x->also[i] > x->seq)
             x->also[left++] = x->also[i];
@@ -119,7 +120,7 @@ static void move_on(struct delivering *x, const struct parcel_letter *letters, u
 
 /* ---- routing a message ---- */
 
-static bool takes(const struct parcel_shape *queue, struct bytes subject)
+static bool accepts_subject(const struct parcel_shape *queue, struct bytes subject)
 {
     uint32_t i = 0;
 
@@ -130,38 +131,38 @@ static bool takes(const struct parcel_shape *queue, struct bytes subject)
 
 /* Returns the local subject, or an empty string if the queue does not accept it. In a queue lane, `subject` is the
  * part after NAME@HOME. */
-static struct bytes subject_here(struct replicator *r, const struct lane *l,
-                                 const struct parcel_shape *queue, struct bytes subject)
+static struct bytes local_subject(struct replicator *r, const struct lane *l,
+                                  const struct parcel_shape *queue, struct bytes subject)
 {
     if (l->kind == PARCEL_LANE_QUEUE) {
         struct bytes named =
             bytes_str(arena_printf(&r->mem, "%s" BYTES_FMT, l->name, BYTES_ARG(subject)));
 
-        if (takes(queue, named))
+        if (accepts_subject(queue, named))
             return named;
         if (subject.len)
             subject = bytes_of(subject.data + 1, subject.len - 1);
     }
-    return takes(queue, subject) ? subject : (struct bytes){0};
+    return accepts_subject(queue, subject) ? subject : (struct bytes){0};
 }
 
 /* A message that the queue will never accept, because its configuration changed, becomes a dead letter so that it
  * does not block later ones. */
 static struct nats_message message_of(struct replicator *r, const struct lane *l,
                                       const struct parcel_shape *queue,
-                                      const struct parcel_letter *letter)
+                                      const struct parcel_letter *message)
 {
     struct buf headers = {0};
 
     buf_printf(&headers, "Nats-Msg-Id: %s/%016llx/%llu\r\n", l->bridge,
-               (unsigned long long)(source_of(l) ^ hash64(letter->time)),
-               (unsigned long long)letter->seq);
+               (unsigned long long)(source_of(l) ^ hash64(message->time)),
+               (unsigned long long)message->seq);
     size_t id = headers.len;
 
-    bus_headers_copy(&headers, letter->headers);
-    struct nats_message m = {.subject = subject_here(r, l, queue, letter->subject),
+    bus_headers_copy(&headers, message->headers);
+    struct nats_message m = {.subject = local_subject(r, l, queue, message->subject),
                              .headers = arena_bytes(&r->mem, buf_bytes(&headers)),
-                             .payload = letter->payload};
+                             .payload = message->payload};
 
     if (!replicator_fits(r, m, queue->message_bytes_max)) /* Drop the id header to make it fit. */
         m.headers = bytes_of(m.headers.data + id, m.headers.len - id);
@@ -183,11 +184,12 @@ static struct nats_message message_of(struct replicator *r, const struct lane *l
 /* ---- storing ---- */
 
 /* Messages with an unknown outcome are published again now, while the servers remember their ids. */
-static const char *store(struct replicator *r, struct delivering *x, struct nats_message *messages,
-                         const struct parcel_letter **of, size_t n)
+static const char *store_with_retries(struct replicator *r, struct delivering *x,
+                                      struct nats_message *messages,
+                                      const struct parcel_letter **sources, size_t n)
 {
     enum publish_outcome outcomes[REPLICATOR_BATCH_MAX];
-    kith_time until_us = replicator_now(r) + UNSURE_US;
+    kith_time until_us = replicator_now(r) + PUBLISH_RETRY_US;
     const char *refused = NULL;
 
     while (n && replicator_now(r) < until_us) {
@@ -196,65 +198,66 @@ static const char *store(struct replicator *r, struct delivering *x, struct nats
 
         for (size_t i = 0; i < n; i++) {
             if (outcomes[i] == PUBLISH_STORED) {
-                note_got(x, of[i]);
+                mark_received(x, sources[i]);
             } else if (outcomes[i] == PUBLISH_REFUSED) {
                 refused = why;
             } else {
                 messages[left] = messages[i];
-                of[left++] = of[i];
+                sources[left++] = sources[i];
             }
         }
         if ((n = left))
             r->io.pause(r->io.context);
     }
-    return n ? BUS_SILENT : refused;
+    return n ? BUS_NO_RESPONSE : refused;
 }
 
 const char *replicator_deliver(struct replicator *r, struct lane *l, struct bytes origin,
-                               const struct parcel_letter *letters, uint32_t n)
+                               const struct parcel_letter *incoming, uint32_t n)
 {
     struct nats_message messages[REPLICATOR_BATCH_MAX];
-    const struct parcel_letter *of[REPLICATOR_BATCH_MAX];
+    const struct parcel_letter *sources[REPLICATOR_BATCH_MAX];
     struct delivering *x = &l->delivering;
-    struct stream_info is;
+    struct stream_info info;
     const char *why = NULL;
     size_t count = 0;
 
     if (!read_note(r, l, origin))
-        return BUS_SILENT;
-    forget_reused(x, letters, n);
-    if (replicator_info(r, l->name, &is) || is.parked)
-        return BUS_SILENT;
-    if (!is.queue || is.closed)
-        return is.queue ? "the queue is closed there" : "it is a stream there, not a queue";
+        return BUS_NO_RESPONSE;
+    forget_reused(x, incoming, n);
+    if (replicator_info(r, l->name, &info) || info.parked)
+        return BUS_NO_RESPONSE;
+    if (!info.queue || info.closed)
+        return info.queue ? "the queue is closed there" : "it is a stream there, not a queue";
     for (uint32_t i = 0; i < n && !why; i++) {
-        if (has_got(x, letters[i].seq))
+        if (has_received(x, incoming[i].seq))
             continue;
-        messages[count] = message_of(r, l, &is.shape, &letters[i]);
-        if ((is.shape.messages_max > 0 && is.messages + count >= (uint64_t)is.shape.messages_max) ||
+        messages[count] = message_of(r, l, &info.shape, &incoming[i]);
+        if ((info.shape.messages_max > 0 &&
+             info.messages + count >= (uint64_t)info.shape.messages_max) ||
             (count && x->also_n + count >= PARCEL_NOTE_ALSO_MAX_ITEMS - 1) ||
             x->also_n == PARCEL_NOTE_ALSO_MAX_ITEMS)
             why = "the queue is full";
         else if (!replicator_fits(r, messages[count], /* limit= */ 0))
             why = "a message exceeds the size limit of the remote message bus";
         else
-            of[count++] = &letters[i];
+            sources[count++] = &incoming[i];
     }
-    const char *refused = store(r, x, messages, of, count);
+    const char *refused = store_with_retries(r, x, messages, sources, count);
 
-    move_on(x, letters, n);
+    advance_position(x, incoming, n);
     write_note(r, l);
     return refused ? refused : why;
 }
 
-void replicator_take_letters(struct replicator *r, struct lane *l,
-                             const struct bridge_parcel *parcel)
+void replicator_on_queue_batch(struct replicator *r, struct lane *l,
+                               const struct bridge_parcel *batch)
 {
-    const char *why = replicator_deliver(r, l, parcel->origin, parcel->letters, parcel->letters_n);
+    const char *why = replicator_deliver(r, l, batch->origin, batch->letters, batch->letters_n);
 
     replicator_post(r, l,
-                    (struct bridge_parcel){.number = parcel->number,
-                                           .origin = parcel->origin,
+                    (struct bridge_parcel){.number = batch->number,
+                                           .origin = batch->origin,
                                            .seq = l->delivering.seq,
                                            .why = wire_text_make(&r->mem, bytes_str(why ? why : ""),
                                                                  BRIDGE_PARCEL_WHY_MAX)});
@@ -264,28 +267,29 @@ void replicator_take_letters(struct replicator *r, struct lane *l,
 
 void replicator_offer(struct replicator *r, struct lane *l)
 {
-    struct stream_info is;
+    struct stream_info info;
 
     /* The first offers only start the other cluster's service, and are lost. */
     l->due_us = replicator_now(r) +
-                (replicator_now(r) < l->heard_us + 2 * HEARTBEAT_US ? HEARTBEAT_US : RETRY_US);
-    if (replicator_info(r, l->name, &is) == 0 && is.queue && !is.parked && is.shape.subjects_n)
-        replicator_post(r, l, (struct bridge_parcel){.shape = &is.shape});
+                (replicator_now(r) < l->received_us + 2 * HEARTBEAT_US ? HEARTBEAT_US : RETRY_US);
+    if (replicator_info(r, l->name, &info) == 0 && info.queue && !info.parked &&
+        info.shape.subjects_n)
+        replicator_post(r, l, (struct bridge_parcel){.shape = &info.shape});
 }
 
-void replicator_take_offer(struct replicator *r, struct lane *l, const struct parcel_shape *shape)
+void replicator_on_offer(struct replicator *r, struct lane *l, const struct parcel_shape *shape)
 {
     struct ulid fresh = r->io.fresh_id(r->io.context);
-    struct stream_info is;
-    int status = replicator_info(r, l->stream, &is);
+    struct stream_info info;
+    int status = replicator_info(r, l->stream, &info);
 
     if (status == LOOKUP_ABSENT)
-        (void)replicator_shape(r, l, /* is= */ NULL, shape, ulid_text(&fresh).s);
+        (void)replicator_configure(r, l, /* info= */ NULL, shape, ulid_text(&fresh).s);
     else if (status == 0 &&
-             (!is.ours || is.kind != l->kind || !ulid_equal(&is.cluster, &l->cluster)))
-        replicator_trouble(
+             (!info.ours || info.kind != l->kind || !ulid_equal(&info.cluster, &l->cluster)))
+        replicator_set_error(
             r, l,
             "this name is in use, perhaps by messages for a previous bridge: remove that queue");
-    else if (status == 0 && !is.parked)
-        (void)replicator_shape(r, l, &is, shape, is.origin);
+    else if (status == 0 && !info.parked)
+        (void)replicator_configure(r, l, &info, shape, info.origin);
 }

@@ -4,8 +4,8 @@
 
 /* Only the previously active cluster knows exactly which messages are pending. While the bridge is up, wait this
  * long for it before using the copy. */
-#define PATIENT_US (15 * KITH_SEC)
-#define LOOK_US    (500 * KITH_MS)
+#define HANDOVER_TIMEOUT_US (15 * KITH_SEC)
+#define POLL_US             (500 * KITH_MS)
 
 const char *replicator_standby_name(struct replicator *r, const struct lane *l)
 {
@@ -21,14 +21,14 @@ static const char *key_of(struct replicator *r, const char *what, const char *qu
 
 static bool set_note(struct replicator *r, const char *key, struct bytes value)
 {
-    struct bytes is;
+    struct bytes current;
 
-    return replicator_note_read(r, key, &is) &&
-           (bytes_equal(is, value) || replicator_note_write(r, key, value));
+    return replicator_note_read(r, key, &current) &&
+           (bytes_equal(current, value) || replicator_note_write(r, key, value));
 }
 
-bool replicator_keep_shape(struct replicator *r, const struct lane *l,
-                           const struct parcel_shape *shape)
+bool replicator_save_config(struct replicator *r, const struct lane *l,
+                            const struct parcel_shape *shape)
 {
     struct buf out = {0};
 
@@ -51,7 +51,7 @@ bool replicator_is_marked(struct replicator *r, struct lane *l)
     if (l->marked || !replicator_note_read(r, key_of(r, "realm", l->name), &mark))
         return l->marked;
     l->marked = mark.len > 0;
-    replicator_trouble(
+    replicator_set_error(
         r, l,
         l->marked ? NULL
                   : "this cluster has its own queue of this name, which a takeover would fill");
@@ -74,32 +74,32 @@ static bool make_queue(struct replicator *r, struct lane *l)
 
 bool replicator_promote(struct replicator *r, struct lane *l)
 {
-    struct parcel_letter letters[REPLICATOR_BATCH_MAX];
+    struct parcel_letter messages[REPLICATOR_BATCH_MAX];
     uint64_t seqs[REPLICATOR_BATCH_MAX];
     const char *copy = replicator_standby_name(r, l);
-    struct stream_info is;
-    int status = replicator_info(r, copy, &is);
+    struct stream_info info;
+    int status = replicator_info(r, copy, &info);
 
-    if (status || is.parked || !make_queue(r, l))
+    if (status || info.parked || !make_queue(r, l))
         return status == LOOKUP_ABSENT;
-    if (!is.messages)
+    if (!info.messages)
         return replicator_delete(r, l, copy);
-    uint32_t found = replicator_read(r, copy, /* seq= */ 0, REPLICATOR_BATCH_MAX, letters), n = 0,
+    uint32_t found = replicator_read(r, copy, /* seq= */ 0, REPLICATOR_BATCH_MAX, messages), n = 0,
              done = 0;
 
     for (uint32_t i = 0; i < found; i++) {
-        seqs[n] = letters[i].seq;
-        letters[n] = letters[i];
-        if (replicator_original(&letters[n], copy))
+        seqs[n] = messages[i].seq;
+        messages[n] = messages[i];
+        if (replicator_unwrap(&messages[n], copy))
             n++;
         else
             (void)replicator_remove(r, copy, &seqs[n], 1);
     }
-    const char *why = replicator_deliver(r, l, bytes_str(is.origin), letters, n);
+    const char *why = replicator_deliver(r, l, bytes_str(info.origin), messages, n);
 
-    while (done < n && letters[done].seq <= l->delivering.seq)
+    while (done < n && messages[done].seq <= l->delivering.seq)
         done++;
-    replicator_trouble(r, l, why);
+    replicator_set_error(r, l, why);
     if (replicator_remove(r, copy, seqs, done) && done && !why)
         l->due_us = 0;
     return false;
@@ -107,29 +107,28 @@ bool replicator_promote(struct replicator *r, struct lane *l)
 
 void replicator_take_over(struct replicator *r, struct lane *l)
 {
-    struct stream_info is, copy;
+    struct stream_info info, copy;
     int copied = replicator_info(r, replicator_standby_name(r, l), &copy);
 
-    l->due_us = replicator_now(r) + (copied ? RETRY_US : LOOK_US);
+    l->due_us = replicator_now(r) + (copied ? RETRY_US : POLL_US);
     if (copied == LOOKUP_UNKNOWN || (copied == 0 && !make_queue(r, l)) ||
-        replicator_info(r, l->name, &is) || !is.queue ||
-        (is.closed && !replicator_close(r, l, l->name, /* closed= */ false)))
+        replicator_info(r, l->name, &info) || !info.queue ||
+        (info.closed && !replicator_close(r, l, l->name, /* closed= */ false)))
         return;
     l->marked = l->marked || replicator_mark(r, l->name, /* on= */ true);
-    if (copied == 0 && (!l->up || replicator_now(r) >= l->heard_us + PATIENT_US))
+    if (copied == 0 && (!l->up || replicator_now(r) >= l->received_us + HANDOVER_TIMEOUT_US))
         (void)replicator_promote(r, l);
 }
 
-void replicator_take_handover(struct replicator *r, struct lane *l,
-                              const struct bridge_parcel *parcel)
+void replicator_on_handover(struct replicator *r, struct lane *l, const struct bridge_parcel *batch)
 {
     const char *copy = replicator_standby_name(r, l);
-    struct stream_info is;
+    struct stream_info info;
 
-    if (parcel->shape && !replicator_make_queue(r, l, parcel->shape))
+    if (batch->shape && !replicator_make_queue(r, l, batch->shape))
         return;
-    int status = parcel->drained ? replicator_info(r, copy, &is) : LOOKUP_ABSENT;
+    int status = batch->drained ? replicator_info(r, copy, &info) : LOOKUP_ABSENT;
 
     if (status == LOOKUP_ABSENT || (status == 0 && replicator_delete(r, l, copy)))
-        replicator_take_letters(r, l, parcel);
+        replicator_on_queue_batch(r, l, batch);
 }

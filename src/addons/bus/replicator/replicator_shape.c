@@ -13,7 +13,7 @@ static bool change_stream(struct replicator *r, struct lane *l, struct stream_ch
     bool done = r->io.change_stream(r->io.context, &change, &refusal, &r->mem);
 
     if (refusal)
-        replicator_trouble(r, l, refusal);
+        replicator_set_error(r, l, refusal);
     return done;
 }
 
@@ -24,8 +24,8 @@ static int64_t limit_of(int64_t value)
 
 /* For the queue `mail` of cluster eu: mail becomes mail@eu, mail.high becomes mail@eu.high, and any other subject
  * gets the prefix "mail@eu.". */
-static struct bytes waiting_subject(struct replicator *r, const struct lane *l,
-                                    struct bytes subject)
+static struct bytes outbound_subject(struct replicator *r, const struct lane *l,
+                                     struct bytes subject)
 {
     size_t len = bytes_str(l->name).len;
     bool named = bytes_starts(subject, bytes_str(l->name)) &&
@@ -38,13 +38,14 @@ static struct bytes waiting_subject(struct replicator *r, const struct lane *l,
 
 /* The outbound queue gets the limits of the home queue, so that it refuses the same messages. Overlapping subjects
  * are merged, because they would store a message twice. */
-static void shape_waiting(struct replicator *r, const struct lane *l, struct parcel_shape *shape)
+static void make_outbound_config(struct replicator *r, const struct lane *l,
+                                 struct parcel_shape *shape)
 {
     struct bytes *list = arena_array(&r->mem, shape->subjects_n, sizeof(*list));
     uint32_t n = 0;
 
     for (uint32_t i = 0; i < shape->subjects_n; i++) {
-        struct bytes subject = waiting_subject(r, l, shape->subjects[i]);
+        struct bytes subject = outbound_subject(r, l, shape->subjects[i]);
         uint32_t k = 0;
 
         while (k < n && !subject_matches(list[k], subject) && !subject_matches(subject, list[k]))
@@ -61,23 +62,23 @@ static void shape_waiting(struct replicator *r, const struct lane *l, struct par
         shape->message_bytes_max = REPLICATOR_MESSAGE_MAX;
 }
 
-static bool is_shaped(const struct parcel_shape *is, const struct parcel_shape *wanted)
+static bool is_same_config(const struct parcel_shape *current, const struct parcel_shape *wanted)
 {
     uint32_t i = 0;
 
-    while (i < is->subjects_n && i < wanted->subjects_n &&
-           bytes_equal(is->subjects[i], wanted->subjects[i]))
+    while (i < current->subjects_n && i < wanted->subjects_n &&
+           bytes_equal(current->subjects[i], wanted->subjects[i]))
         i++;
-    return i == is->subjects_n && i == wanted->subjects_n &&
-           limit_of(is->messages_max) == limit_of(wanted->messages_max) &&
-           limit_of(is->bytes_max) == limit_of(wanted->bytes_max) &&
-           limit_of(is->age_ns) == limit_of(wanted->age_ns) &&
-           limit_of(is->per_subject_max) == limit_of(wanted->per_subject_max) &&
-           limit_of(is->message_bytes_max) == limit_of(wanted->message_bytes_max);
+    return i == current->subjects_n && i == wanted->subjects_n &&
+           limit_of(current->messages_max) == limit_of(wanted->messages_max) &&
+           limit_of(current->bytes_max) == limit_of(wanted->bytes_max) &&
+           limit_of(current->age_ns) == limit_of(wanted->age_ns) &&
+           limit_of(current->per_subject_max) == limit_of(wanted->per_subject_max) &&
+           limit_of(current->message_bytes_max) == limit_of(wanted->message_bytes_max);
 }
 
-bool replicator_shape(struct replicator *r, struct lane *l, const struct stream_info *is,
-                      const struct parcel_shape *shape, const char *origin)
+bool replicator_configure(struct replicator *r, struct lane *l, const struct stream_info *info,
+                          const struct parcel_shape *shape, const char *origin)
 {
     struct bytes all = bytes_str(arena_printf(&r->mem, "%s.>", l->stream));
     struct parcel_shape wanted = *shape;
@@ -86,19 +87,19 @@ bool replicator_shape(struct replicator *r, struct lane *l, const struct stream_
     if (l->kind == PARCEL_LANE_STANDBY)
         wanted = (struct parcel_shape){0};
     if (l->kind == PARCEL_LANE_QUEUE) {
-        shape_waiting(r, l, &wanted);
+        make_outbound_config(r, l, &wanted);
     } else {
         wanted.subjects = &all;
         wanted.subjects_n = 1;
         wanted.message_bytes_max = 0; /* Copied messages have additional headers. */
     }
-    if (is && !is->closed && is_shaped(&is->shape, &wanted))
+    if (info && !info->closed && is_same_config(&info->shape, &wanted))
         return true;
     struct stream_owner owner = {
         .kind = l->kind, .cluster = l->cluster, .origin = origin, .realm = l->realm};
 
     return change_stream(r, l,
-                         (struct stream_change){.kind = is ? STREAM_UPDATE : STREAM_CREATE,
+                         (struct stream_change){.kind = info ? STREAM_UPDATE : STREAM_CREATE,
                                                 .stream = l->stream,
                                                 .queue = l->kind != PARCEL_LANE_STREAM,
                                                 .shape = &wanted,
@@ -109,11 +110,11 @@ bool replicator_make_queue(struct replicator *r, struct lane *l, const struct pa
 {
     struct stream_change create = {
         .kind = STREAM_CREATE, .stream = l->name, .queue = true, .shape = shape};
-    struct stream_info is;
-    int status = replicator_info(r, l->name, &is);
+    struct stream_info info;
+    int status = replicator_info(r, l->name, &info);
 
     if (status == LOOKUP_UNKNOWN ||
-        (status == 0 && (!is.queue || is.consumers >= shape->workers_n)))
+        (status == 0 && (!info.queue || info.consumers >= shape->workers_n)))
         return status == 0;
     if (status == LOOKUP_ABSENT && !change_stream(r, l, create))
         return false;

@@ -5,14 +5,14 @@
 #include <string.h>
 
 /* Kept small, because the bridge's heartbeats queue behind a batch. A larger message is sent alone. */
-#define PARCEL_BYTES (256u << 10)
-#define NOTES        "KITH-BRIDGE"
-#define NOTE         "_BRIDGE."
+#define BATCH_BYTES (256u << 10)
+#define NOTES       "KITH-BRIDGE"
+#define NOTE        "_BRIDGE."
 
 /* ---- reading ---- */
 
 /* Clips a stored message to the limits of a batch. An oversized one keeps only its size. */
-static struct parcel_letter letter_of(const struct parcel_letter *m)
+static struct parcel_letter clip_message(const struct parcel_letter *m)
 {
     size_t size = m->headers.len + m->payload.len;
     struct parcel_letter ret = {.seq = m->seq,
@@ -28,9 +28,9 @@ static struct parcel_letter letter_of(const struct parcel_letter *m)
     return ret;
 }
 
-static size_t size_of(const struct parcel_letter *letter)
+static size_t size_of(const struct parcel_letter *message)
 {
-    return letter->subject.len + letter->headers.len + letter->payload.len + 64;
+    return message->subject.len + message->headers.len + message->payload.len + 64;
 }
 
 /*
@@ -38,7 +38,7 @@ static size_t size_of(const struct parcel_letter *letter)
  * skipped. The window is twice the number of new messages in the last round, limited to the expected free space,
  * because all responses arrive together.
  */
-uint32_t replicator_read(struct replicator *r, const char *stream, uint64_t seq, uint32_t most,
+uint32_t replicator_read(struct replicator *r, const char *stream, uint64_t seq, uint32_t max,
                          struct parcel_letter *ret)
 {
     struct parcel_letter found[REPLICATOR_BATCH_MAX];
@@ -51,21 +51,21 @@ uint32_t replicator_read(struct replicator *r, const char *stream, uint64_t seq,
         memset(found, 0, width * sizeof(*found));
         r->io.get_messages(r->io.context, stream, seq + 1, width, found, &r->mem);
         for (size_t i = 0; i < width; i++) {
-            struct parcel_letter letter = letter_of(&found[i]);
+            struct parcel_letter message = clip_message(&found[i]);
 
-            if (!letter.seq || (n && bytes + size_of(&letter) > PARCEL_BYTES))
+            if (!message.seq || (n && bytes + size_of(&message) > BATCH_BYTES))
                 return n;
-            if (letter.seq <= seq)
+            if (message.seq <= seq)
                 continue;
-            ret[n++] = letter;
-            seq = letter.seq;
-            bytes += size_of(&letter);
+            ret[n++] = message;
+            seq = message.seq;
+            bytes += size_of(&message);
         }
-        size_t room = n && bytes < PARCEL_BYTES ? (PARCEL_BYTES - bytes) / (bytes / n) : 0;
+        size_t capacity = n && bytes < BATCH_BYTES ? (BATCH_BYTES - bytes) / (bytes / n) : 0;
 
         width = 2 * (size_t)(n - before);
-        width = width < room ? width : room;
-        width = width < most - n ? width : most - n;
+        width = width < capacity ? width : capacity;
+        width = width < max - n ? width : max - n;
     }
     return n;
 }
@@ -92,7 +92,7 @@ const char *replicator_store(struct replicator *r, const struct nats_message *m,
 
     for (size_t i = 0; i < n; i++) {
         if (ret[i] != PUBLISH_STORED)
-            return ret[i] == PUBLISH_REFUSED ? refusal : BUS_SILENT;
+            return ret[i] == PUBLISH_REFUSED ? refusal : BUS_NO_RESPONSE;
     }
     return NULL;
 }

@@ -9,12 +9,12 @@
  * stay until a user removes them or the queue is exported again. */
 bool replicator_end(struct replicator *r, struct lane *l)
 {
-    struct stream_info is;
-    int status = replicator_info(r, l->stream, &is);
+    struct stream_info info;
+    int status = replicator_info(r, l->stream, &info);
 
-    if (status || !is.ours || is.kind != l->kind || is.parked)
+    if (status || !info.ours || info.kind != l->kind || info.parked)
         return status != LOOKUP_UNKNOWN;
-    if (l->kind == PARCEL_LANE_QUEUE && is.closed)
+    if (l->kind == PARCEL_LANE_QUEUE && info.closed)
         return true;
     if (l->kind == PARCEL_LANE_QUEUE ? !replicator_close(r, l, l->stream, /* closed= */ true)
                                      : !replicator_delete(r, l, l->stream))
@@ -22,7 +22,7 @@ bool replicator_end(struct replicator *r, struct lane *l)
     replicator_log(r, "%s is no longer replicated over the bridge: %s", l->stream,
                    l->kind == PARCEL_LANE_QUEUE ? "it is closed, and keeps its pending messages"
                                                 : "the copy is removed");
-    l->copying.read = false;
+    l->copying.loaded = false;
     return true;
 }
 
@@ -47,26 +47,26 @@ static bool is_of_realm(const struct parcel_plan *plan, struct bytes queue)
 }
 
 /* A queue that no longer belongs to a realm becomes an ordinary local queue. */
-static bool tidy_queue(struct replicator *r, const char *name, const struct stream_info *is)
+static bool clean_up_queue(struct replicator *r, const char *name, const struct stream_info *info)
 {
     struct lane l = {0};
 
     lane_set_name(l.stream, bytes_str(name));
-    return (!is->closed || replicator_close(r, &l, name, /* closed= */ false)) &&
+    return (!info->closed || replicator_close(r, &l, name, /* closed= */ false)) &&
            replicator_mark(r, name, /* on= */ false);
 }
 
 /* If the whole realm was removed, the copy is promoted, as copies of services and keys are. If only this queue left
  * the realm, the copy is deleted. */
-static bool tidy_standby(struct replicator *r, const struct parcel_plan *plan, struct bytes bridge,
-                         struct bytes name, const struct stream_info *is)
+static bool clean_up_standby(struct replicator *r, const struct parcel_plan *plan,
+                             struct bytes bridge, struct bytes name, const struct stream_info *info)
 {
     struct lane l = {.kind = PARCEL_LANE_HANDOVER, .due_us = KITH_NEVER};
 
     lane_set_name(l.bridge, bridge);
     lane_set_name(l.name, name);
     lane_set_name(l.stream, bytes_str(replicator_standby_name(r, &l)));
-    if (patterns_match(plan->realms, plan->realms_n, bytes_str(is->realm)))
+    if (patterns_match(plan->realms, plan->realms_n, bytes_str(info->realm)))
         return replicator_delete(r, &l, l.stream);
     return replicator_promote(r, &l);
 }
@@ -80,49 +80,49 @@ static struct bytes text_before(struct bytes text, char separator)
 }
 
 /* `stream` is NAME@BRIDGE, optionally followed by BUS_STANDBY. */
-static bool tidy_ours(struct replicator *r, const struct parcel_plan *plan, const char *stream,
-                      const struct stream_info *is)
+static bool clean_up_owned(struct replicator *r, const struct parcel_plan *plan, const char *stream,
+                           const struct stream_info *info)
 {
     struct bytes name = text_before(bytes_str(stream), '@');
     struct bytes bridge = text_before(bytes_str(stream + name.len + 1), '_');
 
     if (name.len > BRIDGE_PARCEL_NAME_MAX || bridge.len > CARRY_PARCEL_BRIDGE_MAX)
         return true;
-    if (is->kind == PARCEL_LANE_STANDBY)
-        return is_of_realm(plan, name) || tidy_standby(r, plan, bridge, name, is);
+    if (info->kind == PARCEL_LANE_STANDBY)
+        return is_of_realm(plan, name) || clean_up_standby(r, plan, bridge, name, info);
     struct lane *l =
-        replicator_lane(r, is->kind, /* home= */ false, bridge, name, /* make= */ true);
+        replicator_lane(r, info->kind, /* home= */ false, bridge, name, /* make= */ true);
 
-    l->cluster = is->cluster;
-    return is_joined(plan, bridge, &is->cluster) || replicator_end(r, l);
+    l->cluster = info->cluster;
+    return is_joined(plan, bridge, &info->cluster) || replicator_end(r, l);
 }
 
-static bool tidy_one(struct replicator *r, const struct parcel_plan *plan, const char *name)
+static bool clean_up_stream(struct replicator *r, const struct parcel_plan *plan, const char *name)
 {
     bool is_remote = memchr(name, '@', bytes_str(name).len) != NULL;
-    struct stream_info is;
+    struct stream_info info;
 
     if (!is_remote &&
-        (!bus_stream_may_cross(bytes_str(name)) || is_of_realm(plan, bytes_str(name))))
+        (!bus_stream_is_exportable(bytes_str(name)) || is_of_realm(plan, bytes_str(name))))
         return true;
-    int status = replicator_info(r, name, &is);
+    int status = replicator_info(r, name, &info);
 
     if (status)
         return status == LOOKUP_ABSENT;
-    return is_remote ? !is.ours || tidy_ours(r, plan, name, &is)
-                     : !is.queue || tidy_queue(r, name, &is);
+    return is_remote ? !info.ours || clean_up_owned(r, plan, name, &info)
+                     : !info.queue || clean_up_queue(r, name, &info);
 }
 
-bool replicator_tidy(struct replicator *r)
+bool replicator_clean_up(struct replicator *r)
 {
     uint64_t timeouts = replicator_timeouts(r);
     bool all = true;
 
     for (size_t i = 0; i < r->streams.n; i++) {
-        kith_time *due_us = &r->tidying.due_us[i];
+        kith_time *due_us = &r->cleanup.due_us[i];
 
         if (replicator_now(r) >= *due_us && replicator_timeouts(r) == timeouts) {
-            if (tidy_one(r, &r->plan, arena_str(&r->mem, r->streams.names[i])))
+            if (clean_up_stream(r, &r->plan, arena_str(&r->mem, r->streams.names[i])))
                 *due_us = KITH_NEVER;
             else
                 *due_us = replicator_timeouts(r) == timeouts ? 0 : replicator_now(r) + KITH_MIN;

@@ -1,5 +1,5 @@
-#ifndef KITH_CALLS_CALL_ERRAND_H
-#define KITH_CALLS_CALL_ERRAND_H
+#ifndef KITH_BUS_ASYNC_CALL_H
+#define KITH_BUS_ASYNC_CALL_H
 /*
  * An asynchronous call, as rules make them: decides when it is sent, retried and abandoned. It reads no clock.
  *
@@ -20,42 +20,42 @@
  */
 struct call_watch { /* zeroed before the call is sent for the first time */
     kith_time lost_us;
-    kith_time patience_us; /* Time allowed for the first heartbeat. */
+    kith_time timeout_us; /* Time allowed for the first heartbeat. */
 };
 
 /* A first heartbeat may be missing because the request went to a dead host, or because a slow worker sends none. So
  * a repeatable call counts as lost after 3 s, then after 6 s, and so on. Any other call never does. */
 void call_watch_sent(struct call_watch *w, bool may_repeat, kith_time now_us);
 /* The call is lost after 3 s without another heartbeat. */
-void call_watch_heard(struct call_watch *w, kith_time now_us);
-void call_watch_early(struct call_watch *w, kith_time now_us); /* Schedules a retry shortly. */
+void call_watch_heartbeat(struct call_watch *w, kith_time now_us);
+void call_watch_retry_soon(struct call_watch *w, kith_time now_us); /* Schedules a retry shortly. */
 
 struct call_traits {
-    bool may_repeat;  /* pure or idempotent */
-    bool gives_signs; /* Kith's own worker serves the function. */
+    bool may_repeat;     /* pure or idempotent */
+    bool has_heartbeats; /* Kith's own worker serves the function. */
 };
 
-struct call_errand { /* A zeroed struct is due to be sent. */
+struct async_call { /* A zeroed struct is due to be sent. */
     struct call_watch watch;
-    kith_time sent_us;   /* Start of the timeout. */
-    kith_time sign_us;   /* The last heartbeat, or the time of sending. */
-    kith_time nobody_us; /* Since when there are no responders; otherwise 0. */
+    kith_time sent_us;      /* Start of the timeout. */
+    kith_time heartbeat_us; /* The last heartbeat, or the time of sending. */
+    kith_time unserved_us;  /* Since when there are no responders; otherwise 0. */
     unsigned losses;
-    bool out, heard;
+    bool in_flight, has_heartbeat;
 };
 
-void call_errand_sent(struct call_errand *e, kith_time now_us);
-void call_errand_heard(struct call_errand *e, bool waits, kith_time now_us);
+void async_call_sent(struct async_call *e, kith_time now_us);
+void async_call_heartbeat(struct async_call *e, bool queued, kith_time now_us);
 /* The call was not run, because there are no responders or a worker returned it. It is retried shortly. */
-void call_errand_unheard(struct call_errand *e, kith_time now_us);
-void call_errand_returned(struct call_errand *e, kith_time now_us);
+void async_call_no_responders(struct async_call *e, kith_time now_us);
+void async_call_returned(struct async_call *e, kith_time now_us);
 
 struct call_plan {
     kith_time at_us;     /* When to act, unless a heartbeat or response arrives first. */
     const char *failure; /* Why the call then fails; NULL to send it. */
 };
 /* `response_us` is when the caller last got a response to any call. */
-struct call_plan call_errand_plan(const struct call_errand *e, struct call_traits traits,
-                                  kith_time answered_us);
+struct call_plan async_call_plan(const struct async_call *e, struct call_traits traits,
+                                 kith_time response_us);
 
 #endif

@@ -13,17 +13,17 @@ struct entry {
     TREE_ENTRY(entry) by_key;
 };
 
-static int compare(const struct entry *a, const struct entry *b)
+static int compare_keys(const struct entry *a, const struct entry *b)
 {
     return bytes_compare(a->key, b->key);
 }
 
-TREE_DEFINE(entry_tree, entry, by_key, compare)
+TREE_DEFINE(entry_tree, entry, by_key, compare_keys)
 
 struct call_cache {
     struct entry_tree all;
     struct entry *oldest, *newest;
-    size_t used, most;
+    size_t used, capacity;
     struct buf key; /* The key of the last lookup. */
 };
 
@@ -31,7 +31,7 @@ struct call_cache *call_cache_new(size_t bytes)
 {
     struct call_cache *c = mem_alloc(sizeof(*c));
 
-    c->most = bytes;
+    c->capacity = bytes;
     return c;
 }
 
@@ -40,13 +40,13 @@ static size_t size_of(const struct entry *e)
     return sizeof(*e) + e->key.len + e->result.len;
 }
 
-static void take_out(struct call_cache *c, struct entry *e)
+static void lru_unlink(struct call_cache *c, struct entry *e)
 {
     *(e->older ? &e->older->newer : &c->oldest) = e->newer;
     *(e->newer ? &e->newer->older : &c->newest) = e->older;
 }
 
-static void put_newest(struct call_cache *c, struct entry *e)
+static void lru_append(struct call_cache *c, struct entry *e)
 {
     e->older = c->newest;
     e->newer = NULL;
@@ -54,9 +54,9 @@ static void put_newest(struct call_cache *c, struct entry *e)
     c->newest = e;
 }
 
-static void forget(struct call_cache *c, struct entry *e)
+static void remove_entry(struct call_cache *c, struct entry *e)
 {
-    take_out(c, e);
+    lru_unlink(c, e);
     TREE_REMOVE(entry_tree, &c->all, e);
     c->used -= size_of(e);
     mem_free(e);
@@ -67,13 +67,13 @@ void call_cache_free(struct call_cache *c)
     if (!c)
         return;
     while (c->oldest)
-        forget(c, c->oldest);
+        remove_entry(c, c->oldest);
     buf_deinit(&c->key);
     mem_free(c);
 }
 
-static struct entry *find(struct call_cache *c, const char *function, const char *version,
-                          const json_t *arguments)
+static struct entry *find_entry(struct call_cache *c, const char *function, const char *version,
+                                const json_t *arguments)
 {
     buf_reset(&c->key);
     buf_printf(&c->key, "%s@%s ", function, version);
@@ -84,27 +84,27 @@ static struct entry *find(struct call_cache *c, const char *function, const char
 struct bytes call_cache_get(struct call_cache *c, const char *function, const char *version,
                             const json_t *arguments)
 {
-    struct entry *e = find(c, function, version, arguments);
+    struct entry *e = find_entry(c, function, version, arguments);
 
     if (!e)
         return (struct bytes){0};
-    take_out(c, e);
-    put_newest(c, e);
+    lru_unlink(c, e);
+    lru_append(c, e);
     return e->result;
 }
 
 void call_cache_put(struct call_cache *c, const char *function, const char *version,
                     const json_t *arguments, struct bytes result)
 {
-    struct entry *e = find(c, function, version, arguments);
+    struct entry *e = find_entry(c, function, version, arguments);
     size_t size = sizeof(*e) + c->key.len + result.len;
 
     if (e)
-        forget(c, e);
-    if (!result.len || size > c->most)
+        remove_entry(c, e);
+    if (!result.len || size > c->capacity)
         return;
-    while (c->used + size > c->most)
-        forget(c, c->oldest);
+    while (c->used + size > c->capacity)
+        remove_entry(c, c->oldest);
     e = mem_alloc(size);
     uint8_t *data = (uint8_t *)(e + 1);
 
@@ -113,6 +113,6 @@ void call_cache_put(struct call_cache *c, const char *function, const char *vers
     e->key = bytes_of(data, c->key.len);
     e->result = bytes_of(data + c->key.len, result.len);
     TREE_INSERT(entry_tree, &c->all, e);
-    put_newest(c, e);
+    lru_append(c, e);
     c->used += size;
 }

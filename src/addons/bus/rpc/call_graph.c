@@ -18,20 +18,20 @@ struct call {
     size_t number;
     struct links needs, needed_by; /* Without duplicates. */
     size_t missing;                /* Number of results that it still needs. */
-    enum { WAITS, MADE, DONE, FAILED, SKIPPED } state;
-    bool taken; /* Another call consumed its result. */
+    enum { PENDING, STARTED, DONE, FAILED, SKIPPED } state;
+    bool consumed; /* Another call consumed its result. */
     json_t *arguments, *result;
     char *why;
     struct call *next; /* In the ready queue. */
     TREE_ENTRY(call) by_id;
 };
 
-static int compare(const struct call *a, const struct call *b)
+static int compare_ids(const struct call *a, const struct call *b)
 {
     return strcmp(a->id, b->id);
 }
 
-TREE_DEFINE(call_tree, call, by_id, compare)
+TREE_DEFINE(call_tree, call, by_id, compare_ids)
 
 struct call_graph {
     json_t *request;
@@ -52,7 +52,7 @@ static void link_to(struct links *l, struct call *to)
     l->items[l->count++] = to;
 }
 
-static void need(struct call *c, struct call *other)
+static void add_dependency(struct call *c, struct call *other)
 {
     for (size_t i = 0; i < c->needs.count; i++) {
         if (c->needs.items[i] == other)
@@ -69,7 +69,7 @@ static const char *text_of(const json_t *value)
     return json_exact_token(value).len ? NULL : json_string_value(value);
 }
 
-static struct call *find(struct call_graph *g, const json_t *id)
+static struct call *find_call(struct call_graph *g, const json_t *id)
 {
     return text_of(id)
                ? TREE_FIND(call_tree, &g->by_id, &(struct call){.id = json_string_value(id)})
@@ -91,7 +91,7 @@ static bool find_needs(struct call_graph *g, struct call *c, const json_t *value
     if (is_literal(value))
         return true;
     if (id) {
-        struct call *other = find(g, id);
+        struct call *other = find_call(g, id);
 
         if (!other || json_object_size(value) != (at ? 2u : 1u) || (at && !text_of(at))) {
             buf_printf(why, "%s: ", c->id);
@@ -101,7 +101,7 @@ static bool find_needs(struct call_graph *g, struct call *c, const json_t *value
                                : ": there is no call with that id");
             return false;
         }
-        need(c, other);
+        add_dependency(c, other);
         return true;
     }
     for (size_t i = 0; i < json_array_size(value); i++) {
@@ -117,7 +117,7 @@ static bool find_needs(struct call_graph *g, struct call *c, const json_t *value
 }
 
 /* Resolves a JSON pointer (RFC 6901). Returns NULL if there is no such element. */
-static json_t *point(json_t *value, const char *at)
+static json_t *resolve_pointer(json_t *value, const char *at)
 {
     struct buf key = {0};
 
@@ -143,7 +143,7 @@ static json_t *point(json_t *value, const char *at)
 }
 
 /* Returns the value with its references replaced by results. Sets *why if a result lacks the requested element. */
-static json_t *replace(struct call_graph *g, const json_t *value, struct buf *why)
+static json_t *substitute_results(struct call_graph *g, const json_t *value, struct buf *why)
 {
     const json_t *id = json_object_get(value, "$result");
     const char *key;
@@ -154,7 +154,7 @@ static json_t *replace(struct call_graph *g, const json_t *value, struct buf *wh
     if (id) {
         const char *at = json_string_value(json_object_get(value, "at"));
 
-        ret = point(find(g, id)->result, at ? at : "");
+        ret = resolve_pointer(find_call(g, id)->result, at ? at : "");
         if (!ret)
             buf_printf(why, "the result of %s has no %s", json_string_value(id), at);
         return json_incref(ret);
@@ -163,26 +163,26 @@ static json_t *replace(struct call_graph *g, const json_t *value, struct buf *wh
         return json_incref((json_t *)(uintptr_t)value);
     ret = json_is_array(value) ? json_array() : json_object();
     for (size_t i = 0; !why->len && i < json_array_size(value); i++)
-        json_array_append_new(ret, replace(g, json_array_get(value, i), why));
+        json_array_append_new(ret, substitute_results(g, json_array_get(value, i), why));
     json_object_foreach((json_t *)(uintptr_t)value, key, member)
     {
         if (!why->len)
-            json_object_set_new_nocheck(ret, key, replace(g, member, why));
+            json_object_set_new_nocheck(ret, key, substitute_results(g, member, why));
     }
     return ret;
 }
 
 /* ---- building the graph ---- */
 
-static bool read_call(struct call_graph *g, const json_t *says, struct buf *why)
+static bool read_call(struct call_graph *g, const json_t *json, struct buf *why)
 {
     struct call *c = &g->calls[g->count];
     const char *key;
     json_t *value;
 
-    *c = (struct call){.id = text_of(json_object_get(says, "id")),
-                       .function = text_of(json_object_get(says, "call")),
-                       .with = json_object_get(says, "with"),
+    *c = (struct call){.id = text_of(json_object_get(json, "id")),
+                       .function = text_of(json_object_get(json, "call")),
+                       .with = json_object_get(json, "with"),
                        .number = g->count};
     if (!c->id || !c->function) {
         buf_printf(why,
@@ -190,7 +190,7 @@ static bool read_call(struct call_graph *g, const json_t *says, struct buf *why)
                    g->count + 1, c->id ? "\"call\"" : "\"id\"");
         return false;
     }
-    json_object_foreach((json_t *)(uintptr_t)says, key, value)
+    json_object_foreach((json_t *)(uintptr_t)json, key, value)
     {
         if (strcmp(key, "id") != 0 && strcmp(key, "call") != 0 && strcmp(key, "with") != 0) {
             buf_printf(why, "%s: unknown key \"%s\": use id, call and with", c->id, key);
@@ -203,7 +203,7 @@ static bool read_call(struct call_graph *g, const json_t *says, struct buf *why)
     return !why->len;
 }
 
-static void can_be_made(struct call_graph *g, struct call *c)
+static void enqueue_ready(struct call_graph *g, struct call *c)
 {
     c->next = NULL;
     *g->last = c;
@@ -220,7 +220,7 @@ static const struct call *blocked_by(const struct call *c)
     return c->needs.items[i];
 }
 
-static void tell_circle(const struct call_graph *g, struct buf *why)
+static void report_cycle(const struct call_graph *g, struct buf *why)
 {
     const struct call *c = g->calls;
 
@@ -236,22 +236,22 @@ static void tell_circle(const struct call_graph *g, struct buf *why)
 
 /* Kahn's algorithm: a call that never becomes ready is on a cycle, or depends on one. On success, resets the ready
  * queue. */
-static bool has_end(struct call_graph *g, struct buf *why)
+static bool check_acyclic(struct call_graph *g, struct buf *why)
 {
-    size_t free = 0;
+    size_t ready_n = 0;
 
     for (size_t i = 0; i < g->count; i++) {
         if (!g->calls[i].missing)
-            can_be_made(g, &g->calls[i]);
+            enqueue_ready(g, &g->calls[i]);
     }
-    for (struct call *c = g->first; c; c = c->next, free++) {
+    for (struct call *c = g->first; c; c = c->next, ready_n++) {
         for (size_t i = 0; i < c->needed_by.count; i++) {
             if (--c->needed_by.items[i]->missing == 0)
-                can_be_made(g, c->needed_by.items[i]);
+                enqueue_ready(g, c->needed_by.items[i]);
         }
     }
-    if (free < g->count) {
-        tell_circle(g, why);
+    if (ready_n < g->count) {
+        report_cycle(g, why);
         return false;
     }
     g->first = NULL;
@@ -259,7 +259,7 @@ static bool has_end(struct call_graph *g, struct buf *why)
     for (size_t i = 0; i < g->count; i++) {
         g->calls[i].missing = g->calls[i].needs.count;
         if (!g->calls[i].missing)
-            can_be_made(g, &g->calls[i]);
+            enqueue_ready(g, &g->calls[i]);
     }
     return true;
 }
@@ -283,7 +283,7 @@ struct call_graph *call_graph_new(const json_t *request, struct buf *why)
         read_call(g, json_array_get(calls, i), why);
     for (size_t i = 0; !why->len && i < n; i++)
         find_needs(g, &g->calls[i], g->calls[i].with, why);
-    if (!why->len && has_end(g, why))
+    if (!why->len && check_acyclic(g, why))
         return g;
     call_graph_free(g);
     return NULL;
@@ -310,20 +310,20 @@ void call_graph_free(struct call_graph *g)
 /* ---- execution ---- */
 
 /* Marks all direct and indirect dependents as skipped. */
-static void skip(struct call_graph *g, const struct call *c)
+static void skip_dependents(struct call_graph *g, const struct call *c)
 {
     for (size_t i = 0; i < c->needed_by.count; i++) {
         struct call *other = c->needed_by.items[i];
         struct buf why = {0};
 
-        if (other->state != WAITS)
+        if (other->state != PENDING)
             continue;
         buf_printf(&why, "%s %s", c->id, c->state == FAILED ? "failed" : "was skipped");
         other->state = SKIPPED;
         other->why = mem_str(buf_cstr(&why));
         g->ended++;
         buf_deinit(&why);
-        skip(g, other);
+        skip_dependents(g, other);
     }
 }
 
@@ -336,15 +336,15 @@ bool call_graph_next(struct call_graph *g, struct call_step *ret)
         g->first = c->next;
         if (!g->first)
             g->last = &g->first;
-        c->state = MADE;
-        c->arguments = c->with ? replace(g, c->with, &why) : json_object();
+        c->state = STARTED;
+        c->arguments = c->with ? substitute_results(g, c->with, &why) : json_object();
         if (why.len)
             call_graph_failed(g, c->number, buf_cstr(&why));
         bool good = !why.len;
 
         buf_deinit(&why);
         for (size_t i = 0; good && i < c->needs.count; i++)
-            c->needs.items[i]->taken = true;
+            c->needs.items[i]->consumed = true;
         *ret = (struct call_step){c->number, c->function, c->arguments};
         if (good)
             return true;
@@ -362,8 +362,8 @@ void call_graph_done(struct call_graph *g, size_t number, json_t *result)
     for (size_t i = 0; i < c->needed_by.count; i++) {
         struct call *other = c->needed_by.items[i];
 
-        if (--other->missing == 0 && other->state == WAITS)
-            can_be_made(g, other);
+        if (--other->missing == 0 && other->state == PENDING)
+            enqueue_ready(g, other);
     }
 }
 
@@ -374,7 +374,7 @@ void call_graph_failed(struct call_graph *g, size_t number, const char *why)
     c->state = FAILED;
     c->why = mem_str(why);
     g->ended++;
-    skip(g, c);
+    skip_dependents(g, c);
 }
 
 bool call_graph_ended(const struct call_graph *g)
@@ -382,14 +382,14 @@ bool call_graph_ended(const struct call_graph *g)
     return g->ended == g->count;
 }
 
-json_t *call_graph_answer(const struct call_graph *g)
+json_t *call_graph_response(const struct call_graph *g)
 {
     json_t *results = json_object(), *failed = json_object(), *skipped = json_object();
 
     for (size_t i = 0; i < g->count; i++) {
         const struct call *c = &g->calls[i];
 
-        if (c->state == DONE && !c->taken)
+        if (c->state == DONE && !c->consumed)
             json_object_set(results, c->id, c->result);
         else if (c->state == FAILED || c->state == SKIPPED)
             json_object_set_new(c->state == FAILED ? failed : skipped, c->id, json_string(c->why));

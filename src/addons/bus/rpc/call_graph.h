@@ -45,6 +45,6 @@ bool call_graph_ended(const struct call_graph *g); /* nothing is left to do */
 
 /* Returns {"results": {ID: result}, "failed": {ID: reason}, "skipped": {ID: reason}}. Results that another call
  * consumed are omitted, and so are the last two members if empty. */
-json_t *call_graph_answer(const struct call_graph *g);
+json_t *call_graph_response(const struct call_graph *g);
 
 #endif

@@ -19,7 +19,7 @@ void function_book_deinit(struct function_book *b)
 }
 
 /* The copy is NUL-terminated. */
-static struct bytes kept(struct arena *mem, struct bytes text)
+static struct bytes copy_text(struct arena *mem, struct bytes text)
 {
     return bytes_of(arena_str(mem, text), text.len);
 }
@@ -29,12 +29,12 @@ void function_book_add(struct function_book *b, struct bytes service,
 {
     struct known_function *f = arena_alloc(&b->mem, sizeof(*f));
 
-    f->service = kept(&b->mem, service);
-    f->spec = (struct function_spec){.name = kept(&b->mem, spec->name),
-                                     .version = kept(&b->mem, spec->version),
-                                     .about = kept(&b->mem, spec->about),
-                                     .input = kept(&b->mem, spec->input),
-                                     .output = kept(&b->mem, spec->output),
+    f->service = copy_text(&b->mem, service);
+    f->spec = (struct function_spec){.name = copy_text(&b->mem, spec->name),
+                                     .version = copy_text(&b->mem, spec->version),
+                                     .about = copy_text(&b->mem, spec->about),
+                                     .input = copy_text(&b->mem, spec->input),
+                                     .output = copy_text(&b->mem, spec->output),
                                      .pure = spec->pure,
                                      .idempotent = spec->idempotent};
     b->all = mem_grow(b->all, b->count + 1, sizeof(struct known_function *));
@@ -105,15 +105,15 @@ static struct json_schema *schema_of(struct bytes text, struct buf *why)
     return ret;
 }
 
-static bool allows(struct json_schema **schema, struct bytes text, const json_t *value,
-                   struct buf *why)
+static bool matches_schema(struct json_schema **schema, struct bytes text, const json_t *value,
+                           struct buf *why)
 {
     if (!text.len)
         return true;
     if (!*schema)
         *schema = schema_of(text, why);
     json_t *plain = json_exact_approximate(value);
-    bool allowed = *schema && json_schema_takes(*schema, plain, why);
+    bool allowed = *schema && json_schema_accepts(*schema, plain, why);
 
     json_decref(plain);
     return allowed;
@@ -124,38 +124,38 @@ bool function_may_repeat(const struct known_function *f)
     return f && (f->spec.pure || f->spec.idempotent);
 }
 
-bool function_takes(struct known_function *f, const json_t *arguments, struct buf *why)
+bool function_check_input(struct known_function *f, const json_t *arguments, struct buf *why)
 {
-    return allows(&f->input, f->spec.input, arguments, why);
+    return matches_schema(&f->input, f->spec.input, arguments, why);
 }
 
-bool function_gives(struct known_function *f, const json_t *result, struct buf *why)
+bool function_check_output(struct known_function *f, const json_t *result, struct buf *why)
 {
-    return allows(&f->output, f->spec.output, result, why);
+    return matches_schema(&f->output, f->spec.output, result, why);
 }
 
 /* Whether `wide` accepts every value that `narrow` does. */
-static bool covers(struct bytes wide, struct bytes narrow, struct buf *why)
+static bool is_superset(struct bytes wide, struct bytes narrow, struct buf *why)
 {
-    struct buf unsure = {0};
-    struct json_schema *from = schema_of(narrow.len ? narrow : bytes_str("true"), &unsure);
-    struct json_schema *to = schema_of(wide.len ? wide : bytes_str("true"), &unsure);
-    bool ret = !from || !to || schema_change(from, to, &unsure) != SCHEMA_REFUSES;
+    struct buf detail = {0};
+    struct json_schema *from = schema_of(narrow.len ? narrow : bytes_str("true"), &detail);
+    struct json_schema *to = schema_of(wide.len ? wide : bytes_str("true"), &detail);
+    bool ret = !from || !to || schema_change(from, to, &detail) != SCHEMA_INCOMPATIBLE;
 
     if (!ret)
-        buf_str(why, buf_cstr(&unsure));
+        buf_str(why, buf_cstr(&detail));
     json_schema_free(from);
     json_schema_free(to);
-    buf_deinit(&unsure);
+    buf_deinit(&detail);
     return ret;
 }
 
-bool function_goes_on(const struct function_spec *old, const struct function_spec *next,
-                      struct buf *why)
+bool function_is_compatible(const struct function_spec *old, const struct function_spec *next,
+                            struct buf *why)
 {
-    if (!covers(next->input, old->input, why))
+    if (!is_superset(next->input, old->input, why))
         return false;
-    if (covers(old->output, next->output, why))
+    if (is_superset(old->output, next->output, why))
         return true;
     struct buf own = {0};
 
@@ -182,12 +182,12 @@ static json_t *schema_for(const struct known_function *f, struct bytes text, con
     return ret;
 }
 
-static json_t *content(json_t *schema)
+static json_t *make_content(json_t *schema)
 {
     return json_pack("{s:{s:o}}", "application/json", "schema", schema);
 }
 
-static json_t *operation(const struct known_function *f)
+static json_t *make_operation(const struct known_function *f)
 {
     const struct function_spec *s = &f->spec;
     const char *effect = s->pure ? "pure" : s->idempotent ? "idempotent" : "once";
@@ -197,9 +197,9 @@ static json_t *operation(const struct known_function *f)
         "operationId", s->name.data, s->name.len, "summary",
         s->about.len ? (const char *)s->about.data : "", s->about.len, "tags", f->service.data,
         f->service.len, "x-kith-version", s->version.data, s->version.len, "x-kith-effect", effect,
-        "requestBody", "required", 1, "content", content(schema_for(f, s->input, "input")),
+        "requestBody", "required", 1, "content", make_content(schema_for(f, s->input, "input")),
         "responses", "200", "description", "its result", "content",
-        content(schema_for(f, s->output, "output")), "400", "description",
+        make_content(schema_for(f, s->output, "output")), "400", "description",
         "the arguments do not match the schema", "500", "description", "it failed", "503",
         "description", "no instance serves it now", "504", "description", "it timed out");
 }
@@ -213,7 +213,7 @@ json_t *function_book_openapi(const struct function_book *b)
 
         buf_printf(&path, "/" BYTES_FMT, BYTES_ARG(b->all[i]->spec.name));
         json_object_set_new(paths, buf_cstr(&path),
-                            json_pack("{s:o}", "post", operation(b->all[i])));
+                            json_pack("{s:o}", "post", make_operation(b->all[i])));
         buf_deinit(&path);
     }
     return json_pack(

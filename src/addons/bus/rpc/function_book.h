@@ -37,15 +37,15 @@ struct known_function *function_book_find(const struct function_book *b, struct 
 bool function_may_repeat(const struct known_function *f);
 
 /* Validate against the schemas. Return false with the location and the violated rule in *why. */
-bool function_takes(struct known_function *f, const json_t *arguments, struct buf *why);
-bool function_gives(struct known_function *f, const json_t *result, struct buf *why);
+bool function_check_input(struct known_function *f, const json_t *arguments, struct buf *why);
+bool function_check_output(struct known_function *f, const json_t *result, struct buf *why);
 
 /*
  * Whether `next` is backward compatible: it accepts all input that `old` accepts, and returns only results that `old`
  * could. Otherwise *why has a counterexample. Undecidable cases count as compatible.
  */
-bool function_goes_on(const struct function_spec *old, const struct function_spec *next,
-                      struct buf *why);
+bool function_is_compatible(const struct function_spec *old, const struct function_spec *next,
+                            struct buf *why);
 
 /* Returns a new OpenAPI 3.1 document with one path per function, as an HTTP gateway would serve it: POST
  * /shop.price. */

@@ -345,7 +345,7 @@ static const struct schema rule_schema = {"a rule", "", rule_keys, SCHEMA_COUNT(
 /* ---- validation ---- */
 
 /* Finds a key, or a nested key after a dot: set.total, route.shop.big. */
-static const struct yaml_node *find(const struct yaml_node *map, const char *key)
+static const struct yaml_node *find_node(const struct yaml_node *map, const char *key)
 {
     const char *dot = strchr(key, '.');
 
@@ -354,19 +354,20 @@ static const struct yaml_node *find(const struct yaml_node *map, const char *key
             return item;
         if (dot && item->kind == YAML_MAP &&
             bytes_equal(item->key, bytes_of(key, (size_t)(dot - key))))
-            return find(item, dot + 1);
+            return find_node(item, dot + 1);
     }
     return NULL;
 }
 
 /* An error about `set.total` may refer to `make`. */
-static const struct yaml_node *find_wrong(const struct yaml_node *map, const char *key,
-                                          struct arena *mem)
+static const struct yaml_node *find_error_node(const struct yaml_node *map, const char *key,
+                                               struct arena *mem)
 {
-    const struct yaml_node *ret = find(map, key);
+    const struct yaml_node *ret = find_node(map, key);
 
-    return ret || strncmp(key, "set.", 4) != 0 ? ret
-                                               : find(map, arena_printf(mem, "make.%s", key + 4));
+    return ret || strncmp(key, "set.", 4) != 0
+               ? ret
+               : find_node(map, arena_printf(mem, "make.%s", key + 4));
 }
 
 static bool is_quoted(const struct spec_errors *e, struct spec_at at)
@@ -380,10 +381,10 @@ static bool is_quoted(const struct spec_errors *e, struct spec_at at)
     return s < end && (*s == '"' || *s == '\'');
 }
 
-static void tell(struct schema_context *c, const struct yaml_node *map,
-                 const struct rule_error *error)
+static void report_rule_error(struct schema_context *c, const struct yaml_node *map,
+                              const struct rule_error *error)
 {
-    const struct yaml_node *node = find_wrong(map, error->key, c->mem);
+    const struct yaml_node *node = find_error_node(map, error->key, c->mem);
     struct spec_at at = node ? node->at : map->at;
 
     if (node && node->kind == YAML_TEXT && !node->block)
@@ -391,7 +392,7 @@ static void tell(struct schema_context *c, const struct yaml_node *map,
     spec_error(c->errors, at, "%s: %s", error->key, error->why);
 }
 
-static bool is_border(struct bytes text, size_t line)
+static bool is_separator(struct bytes text, size_t line)
 {
     return bytes_starts(bytes_of(text.data + line, text.len - line), bytes_str("---"));
 }
@@ -410,9 +411,9 @@ static struct bytes source_of(struct bytes text, uint32_t line, struct cursor *c
         const uint8_t *end = memchr(text.data + at, '\n', text.len - at);
         size_t next = end ? (size_t)(end + 1 - text.data) : text.len;
 
-        if (is_border(text, at) && cursor->line > line)
+        if (is_separator(text, at) && cursor->line > line)
             break;
-        if (is_border(text, at))
+        if (is_separator(text, at))
             from = next;
         at = next;
     }
@@ -421,8 +422,8 @@ static struct bytes source_of(struct bytes text, uint32_t line, struct cursor *c
 }
 
 /* Rejects a rule whose output matches its own input. */
-static void check_circle(struct schema_context *c, const struct yaml_node *map,
-                         const struct rule_spec *spec)
+static void check_self_loop(struct schema_context *c, const struct yaml_node *map,
+                            const struct rule_spec *spec)
 {
     struct bytes to[RULE_ROUTES_MAX + 2] = {spec->text.to, spec->text.late_to};
     uint32_t n = 2;
@@ -440,22 +441,22 @@ static void check_circle(struct schema_context *c, const struct yaml_node *map,
     }
 }
 
-static void check(struct schema_context *c, const struct yaml_node *map,
-                  const struct rule_spec *spec)
+static void check_rule(struct schema_context *c, const struct yaml_node *map,
+                       const struct rule_spec *spec)
 {
     struct rule *rule = arena_alloc(c->mem, sizeof(*rule));
     struct rule_error error;
 
     const struct rule_text *t = &spec->text;
 
-    check_circle(c, map, spec);
+    check_self_loop(c, map, spec);
     if (spec->bucket.len && (!t->folds_n || !t->key.len || yaml_get(map, "to")))
         spec_error(c->errors, map->at, "bucket: requires state and key, and replaces `to`");
     if (!t->to.len && !t->routes_n && !t->call.len && !t->words_n)
         spec_error(c->errors, map->at,
                    "to is missing: write to: shop.unpaid, or route, call or do");
     else if (rule_prepare(rule, &spec->text, c->mem, &error))
-        tell(c, map, &error);
+        report_rule_error(c, map, &error);
 }
 
 int rule_file_read(const struct rule_spec **ret, size_t *ret_n, struct bytes text,
@@ -486,7 +487,7 @@ int rule_file_read(const struct rule_spec **ret, size_t *ret_n, struct bytes tex
         }
         specs[n].source = source_of(text, document->at.line, &cursor);
         if (!errors->count)
-            check(&c, document, &specs[n++]);
+            check_rule(&c, document, &specs[n++]);
     }
     *ret = specs;
     *ret_n = n;

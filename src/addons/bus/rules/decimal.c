@@ -29,14 +29,14 @@ static const int64_t powers[PLACES + 1] = {1,
 
 /* ---- rounding ---- */
 
-static wide without(wide digits, int places) /* 0 to 18; rounds halves away from zero. */
+static wide drop_digits(wide digits, int places) /* 0 to 18; rounds halves away from zero. */
 {
     wide half = powers[places] / 2;
 
     return places ? (digits + (digits < 0 ? -half : half)) / powers[places] : digits;
 }
 
-static bool fit(struct decimal *ret, wide digits, int exponent)
+static bool round_to_fit(struct decimal *ret, wide digits, int exponent)
 {
     wide size = digits < 0 ? -digits : digits;
     int places = 0;
@@ -47,10 +47,10 @@ static bool fit(struct decimal *ret, wide digits, int exponent)
         assert(rest <= DECIMAL_DIGITS_MAX);
         while (places < PLACES && powers[places] <= rest)
             places++;
-        digits = without(digits, places);
+        digits = drop_digits(digits, places);
         exponent += places;
         if (digits > DECIMAL_DIGITS_MAX || digits < -DECIMAL_DIGITS_MAX) { /* 999...9.5 */
-            digits = without(digits, 1);
+            digits = drop_digits(digits, 1);
             exponent++;
         }
     }
@@ -61,7 +61,7 @@ static bool fit(struct decimal *ret, wide digits, int exponent)
 }
 
 /* Strips trailing zeros, which gives each number a unique form. */
-static struct decimal shortest(struct decimal d)
+static struct decimal strip_zeros(struct decimal d)
 {
     while (d.digits && d.digits % 10 == 0) {
         d.digits /= 10;
@@ -76,7 +76,7 @@ struct decimal decimal_of(int64_t n)
 {
     struct decimal ret;
 
-    fit(&ret, n, 0);
+    round_to_fit(&ret, n, 0);
     return ret;
 }
 
@@ -121,7 +121,7 @@ bool decimal_read(struct decimal *ret, struct bytes text)
         return false;
     if (at < text.len && (text.data[at] | 0x20) == 'e')
         at = read_exponent(text, at + 1, &more);
-    return at == text.len && fit(ret, negative ? -n : n, exponent + more);
+    return at == text.len && round_to_fit(ret, negative ? -n : n, exponent + more);
 }
 
 void decimal_write(struct buf *out, struct decimal d)
@@ -129,7 +129,7 @@ void decimal_write(struct buf *out, struct decimal d)
     char text[PLACES + 2];
     size_t n = 0;
 
-    d = shortest(d);
+    d = strip_zeros(d);
     uint64_t left = (uint64_t)(d.digits < 0 ? -d.digits : d.digits);
 
     if (d.digits < 0)
@@ -164,10 +164,11 @@ void decimal_write(struct buf *out, struct decimal d)
 /* ---- arithmetic ---- */
 
 /* Scales both to the smaller exponent. Returns false if their digits do not overlap. */
-static bool align(struct decimal a, struct decimal b, wide *ret_a, wide *ret_b, int *exponent)
+static bool align_exponents(struct decimal a, struct decimal b, wide *ret_a, wide *ret_b,
+                            int *exponent)
 {
     if (a.exponent < b.exponent)
-        return align(b, a, ret_b, ret_a, exponent);
+        return align_exponents(b, a, ret_b, ret_a, exponent);
     int places = a.exponent - b.exponent;
 
     *exponent = b.exponent;
@@ -186,7 +187,7 @@ int decimal_compare(struct decimal a, struct decimal b)
 
     if (a.exponent == b.exponent)
         return (a.digits > b.digits) - (a.digits < b.digits);
-    if (align(a, b, &left, &right, &exponent))
+    if (align_exponents(a, b, &left, &right, &exponent))
         return (left > right) - (left < right);
     /* The number with the larger exponent is not 0, so it has the larger magnitude. */
     const struct decimal *large = a.exponent > b.exponent ? &a : &b;
@@ -200,8 +201,8 @@ bool decimal_add(struct decimal *ret, struct decimal a, struct decimal b)
     wide left, right;
     int exponent;
 
-    if (align(a, b, &left, &right, &exponent))
-        return fit(ret, left + right, exponent);
+    if (align_exponents(a, b, &left, &right, &exponent))
+        return round_to_fit(ret, left + right, exponent);
     struct decimal large = a.exponent > b.exponent ? a : b;
     struct decimal small = a.exponent > b.exponent ? b : a;
 
@@ -210,8 +211,8 @@ bool decimal_add(struct decimal *ret, struct decimal a, struct decimal b)
     exponent = large.exponent - PLACES;
     int places = exponent - small.exponent;
 
-    right = places > PLACES ? 0 : without(small.digits, places);
-    return fit(ret, left + right, exponent);
+    right = places > PLACES ? 0 : drop_digits(small.digits, places);
+    return round_to_fit(ret, left + right, exponent);
 }
 
 struct decimal decimal_negate(struct decimal d)
@@ -221,14 +222,14 @@ struct decimal decimal_negate(struct decimal d)
 
 bool decimal_multiply(struct decimal *ret, struct decimal a, struct decimal b)
 {
-    return fit(ret, (wide)a.digits * b.digits, a.exponent + b.exponent);
+    return round_to_fit(ret, (wide)a.digits * b.digits, a.exponent + b.exponent);
 }
 
 bool decimal_divide(struct decimal *ret, struct decimal a, struct decimal b)
 {
     if (!b.digits)
         return false;
-    b = shortest(b); /* Keeps the divisor small, so that the quotient gets more digits. */
+    b = strip_zeros(b); /* Keeps the divisor small, so that the quotient gets more digits. */
     wide n = (wide)a.digits * powers[PLACES], rest = n % b.digits, q = n / b.digits;
     int exponent = a.exponent - b.exponent - PLACES;
 
@@ -237,9 +238,9 @@ bool decimal_divide(struct decimal *ret, struct decimal a, struct decimal b)
         rest = rest * 10 % b.digits;
         exponent--;
     }
-    bool fits = fit(ret, q, exponent);
+    bool fits = round_to_fit(ret, q, exponent);
 
-    *ret = shortest(*ret);
+    *ret = strip_zeros(*ret);
     return fits;
 }
 
@@ -250,8 +251,8 @@ bool decimal_remainder(struct decimal *ret, struct decimal a, struct decimal b)
 
     if (!b.digits)
         return false;
-    if (align(a, b, &left, &right, &exponent))
-        return fit(ret, left % right, exponent);
+    if (align_exponents(a, b, &left, &right, &exponent))
+        return round_to_fit(ret, left % right, exponent);
     *ret = a;
     return a.exponent < b.exponent; /* If |a| < |b|, the remainder is a. */
 }
@@ -264,7 +265,7 @@ struct decimal decimal_round(struct decimal d, int decimals)
         return d;
     if (places > PLACES)
         return (struct decimal){0};
-    return shortest((struct decimal){(int64_t)without(d.digits, places), -decimals});
+    return strip_zeros((struct decimal){(int64_t)drop_digits(d.digits, places), -decimals});
 }
 
 struct decimal decimal_floor(struct decimal d)

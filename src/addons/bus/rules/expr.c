@@ -1,38 +1,38 @@
 /* A recursive descent parser that compiles expressions to steps of a stack machine. */
-#include "addons/bus/rules/expr_words.h"
+#include "addons/bus/rules/expr_lexer.h"
 
 #include <string.h>
 
-static int expect(struct parser *p, const char *sign, const char *why)
+static int expect_symbol(struct parser *p, const char *sign, const char *why)
 {
-    return words_take(p, sign) ? 0 : words_refuse(p, why);
+    return lexer_accept(p, sign) ? 0 : lexer_error(p, why);
 }
 
 /* ---- steps ---- */
 
 /* `grows` is the step's net change of the stack height. */
-static int put(struct parser *p, struct step s, int grows)
+static int emit_step(struct parser *p, struct step s, int grows)
 {
     p->height += grows;
     if (p->height > STACK_MAX)
-        return words_refuse(p, "the expression is too complex: split it");
+        return lexer_error(p, "the expression is too complex: split it");
     if (++p->all_n > EXPR_STEPS_MAX)
-        return words_refuse(p, "it is too long: 512 names, values and operators at most");
+        return lexer_error(p, "it is too long: 512 names, values and operators at most");
     p->steps[p->steps_n++] = s;
     return 0;
 }
 
-static int put_code(struct parser *p, enum step_code code, int grows)
+static int emit_code(struct parser *p, enum step_code code, int grows)
 {
-    return put(p, (struct step){.code = code}, grows);
+    return emit_step(p, (struct step){.code = code}, grows);
 }
 
-static int put_constant(struct parser *p, struct value v)
+static int emit_constant(struct parser *p, struct value v)
 {
     struct value *copy = arena_alloc(p->scope->mem, sizeof(*copy));
 
     *copy = v;
-    return put(p, (struct step){.code = STEP_CONSTANT, .values = copy}, 1);
+    return emit_step(p, (struct step){.code = STEP_CONSTANT, .values = copy}, 1);
 }
 
 /* ---- values ---- */
@@ -49,7 +49,7 @@ static int read_number(struct parser *p, struct value *ret)
 
     *ret = value_parse_number(text, p->scope->mem);
     if (ret->kind == VALUE_NUMBER) {
-        words_next(p);
+        lexer_next(p);
         return 0;
     }
     for (size_t i = 0; i < sizeof(units) / sizeof(*units); i++) {
@@ -61,10 +61,10 @@ static int read_number(struct parser *p, struct value *ret)
             continue;
         *ret = value_number(d);
         decimal_multiply(&ret->number, d, decimal_of(units[i].ms));
-        words_next(p);
+        lexer_next(p);
         return 0;
     }
-    return words_refuse(p, "invalid number; durations are written 10ms, 5s, 15m, 2h or 1d");
+    return lexer_error(p, "invalid number; durations are written 10ms, 5s, 15m, 2h or 1d");
 }
 
 /* Returns 0, 1 on error, or -1 if the token is not a literal. */
@@ -75,11 +75,11 @@ static int read_literal(struct parser *p, struct value *ret)
         return read_number(p, ret);
     if (p->token.kind == TOKEN_QUOTED)
         *ret = value_text(p->token.text);
-    else if (words_is(p, "true") || words_is(p, "false"))
-        *ret = value_bool(words_is(p, "true"));
-    else if (!words_is(p, "null"))
+    else if (lexer_is(p, "true") || lexer_is(p, "false"))
+        *ret = value_bool(lexer_is(p, "true"));
+    else if (!lexer_is(p, "null"))
         return -1;
-    words_next(p);
+    lexer_next(p);
     return 0;
 }
 
@@ -93,7 +93,7 @@ static bool same_field(const struct json_field *a, const struct json_field *b)
 }
 
 /* Splits a path such as order.lines["unit-price"] into names. A name with @ is metadata, and gets names_n 0. */
-static int split(struct parser *p, const struct token *word, struct json_field *f)
+static int split_path(struct parser *p, const struct token *word, struct json_field *f)
 {
     struct bytes t = word->text;
     size_t at = 0;
@@ -108,7 +108,7 @@ static int split(struct parser *p, const struct token *word, struct json_field *
         size_t from = at += bracket ? 2 : 0;
 
         if (f->names_n == JSON_NAMES_MAX)
-            return words_refuse_at(p, word->at, "a field has at most 8 names");
+            return lexer_error_at(p, word->at, "a field has at most 8 names");
         while (at < t.len && (bracket ? t.data[at] != '"' : t.data[at] != '.' && t.data[at] != '['))
             at++;
         f->names[f->names_n++] = bytes_of(t.data + from, at - from);
@@ -118,7 +118,7 @@ static int split(struct parser *p, const struct token *word, struct json_field *
     return 0;
 }
 
-static bool is_one(const char *const *names, struct bytes name)
+static bool is_listed(const char *const *names, struct bytes name)
 {
     for (size_t i = 0; names && names[i]; i++) {
         if (bytes_equal_str(name, names[i]))
@@ -132,28 +132,29 @@ static int check_field(struct parser *p, const struct token *word, const struct 
     const struct expr_scope *s = p->scope;
     const char *advice = s->each ? ": in a window, choose a message, as in last(price)" : "";
 
-    if (f->names_n ? !s->names || is_one(s->names, f->names[0]) : is_one(s->about, f->names[0]))
+    if (f->names_n ? !s->names || is_listed(s->names, f->names[0])
+                   : is_listed(s->meta, f->names[0]))
         return 0;
-    return words_refuse_at(
+    return lexer_error_at(
         p, word->at,
         arena_printf(s->mem, "there is no " BYTES_FMT " here%s", BYTES_ARG(word->text), advice));
 }
 
-static int put_field(struct parser *p, const struct token *word)
+static int emit_field(struct parser *p, const struct token *word)
 {
     struct expr_scope *s = p->scope;
     struct json_field f;
     uint32_t i = 0;
 
-    if (split(p, word, &f) || check_field(p, word, &f))
+    if (split_path(p, word, &f) || check_field(p, word, &f))
         return 1;
     while (i < s->fields_n && !same_field(&s->fields[i], &f))
         i++;
     if (i == JSON_FIELDS_MAX)
-        return words_refuse_at(p, word->at, "too many fields: 64 at most");
+        return lexer_error_at(p, word->at, "too many fields: 64 at most");
     s->fields[i] = f;
     s->fields_n += i == s->fields_n;
-    return put(p, (struct step){.code = STEP_FIELD, .n = i}, 1);
+    return emit_step(p, (struct step){.code = STEP_FIELD, .n = i}, 1);
 }
 
 uint32_t expr_find(const struct expr_scope *scope, const char *name)
@@ -188,26 +189,26 @@ static int parse_whole(struct parser *p, const struct expr **ret)
 }
 
 /* The argument is evaluated for each message, in the scope `each`. */
-static int parse_tally(struct parser *p, size_t kind)
+static int parse_aggregate(struct parser *p, size_t kind)
 {
     struct parser outer = *p;
     struct expr_scope *s = p->scope;
-    struct expr_tally t = {.kind = (enum tally_kind)kind};
+    struct expr_aggregate t = {.kind = (enum agg_kind)kind};
 
-    if (s->tallies_n == EXPR_TALLIES_MAX)
-        return words_refuse(p, "a window can have at most 16 aggregates");
+    if (s->aggs_n == EXPR_AGGS_MAX)
+        return lexer_error(p, "a window can have at most 16 aggregates");
     p->scope = s->each;
-    if (!words_is(p, ")") && parse_whole(p, &t.of))
+    if (!lexer_is(p, ")") && parse_whole(p, &t.arg))
         return 1;
-    if (!t.of && t.kind != TALLY_COUNT)
-        return words_refuse(p, "an argument is missing, as in sum(price)");
+    if (!t.arg && t.kind != AGG_COUNT)
+        return lexer_error(p, "an argument is missing, as in sum(price)");
     p->scope = s;
     p->steps = outer.steps;
     p->steps_n = outer.steps_n;
     p->height = outer.height;
-    s->tallies[s->tallies_n] = t;
-    return expect(p, ")", "this parenthesis is not closed") ||
-           put(p, (struct step){.code = STEP_TALLY, .n = s->tallies_n++}, 1);
+    s->aggs[s->aggs_n] = t;
+    return expect_symbol(p, ")", "this parenthesis is not closed") ||
+           emit_step(p, (struct step){.code = STEP_AGGREGATE, .n = s->aggs_n++}, 1);
 }
 
 static int parse_arguments(struct parser *p, const struct token *name, uint32_t i)
@@ -215,36 +216,36 @@ static int parse_arguments(struct parser *p, const struct token *name, uint32_t 
     const struct expr_function *f = &expr_functions[i];
     unsigned n = 0;
 
-    while (!words_is(p, ")")) {
+    while (!lexer_is(p, ")")) {
         if (parse_or(p))
             return 1;
         n++;
-        if (!words_take(p, ","))
+        if (!lexer_accept(p, ","))
             break;
     }
-    if (expect(p, ")", "this parenthesis is not closed"))
+    if (expect_symbol(p, ")", "this parenthesis is not closed"))
         return 1;
-    if (n < f->least || n > f->most)
-        return words_refuse_at(
-            p, name->at,
-            arena_printf(p->scope->mem, "%s() takes %u to %u values", f->name, f->least, f->most));
-    for (; n < f->most; n++) {
-        if (put_constant(p, (struct value){0}))
+    if (n < f->min_args || n > f->max_args)
+        return lexer_error_at(p, name->at,
+                              arena_printf(p->scope->mem, "%s() takes %u to %u values", f->name,
+                                           f->min_args, f->max_args));
+    for (; n < f->max_args; n++) {
+        if (emit_constant(p, (struct value){0}))
             return 1;
     }
-    return put(p, (struct step){.code = STEP_CALL, .n = i}, 1 - (int)f->most);
+    return emit_step(p, (struct step){.code = STEP_CALL, .n = i}, 1 - (int)f->max_args);
 }
 
 static int parse_call(struct parser *p, const struct token *name)
 {
-    static const char *const tallies[] = {"count", "sum", "min", "max", "avg", "first", "last"};
+    static const char *const aggregates[] = {"count", "sum", "min", "max", "avg", "first", "last"};
 
-    for (size_t i = 0; i < sizeof(tallies) / sizeof(*tallies); i++) {
-        if (!bytes_equal_str(name->text, tallies[i]))
+    for (size_t i = 0; i < sizeof(aggregates) / sizeof(*aggregates); i++) {
+        if (!bytes_equal_str(name->text, aggregates[i]))
             continue;
         return p->scope->each
-                   ? parse_tally(p, i)
-                   : words_refuse_at(
+                   ? parse_aggregate(p, i)
+                   : lexer_error_at(
                          p, name->at,
                          "aggregates such as count and sum are allowed only in what a window sets");
     }
@@ -252,7 +253,7 @@ static int parse_call(struct parser *p, const struct token *name)
         if (bytes_equal_str(name->text, expr_functions[i].name))
             return parse_arguments(p, name, i);
     }
-    return words_refuse_at(
+    return lexer_error_at(
         p, name->at,
         arena_printf(p->scope->mem, "there is no function " BYTES_FMT "()", BYTES_ARG(name->text)));
 }
@@ -268,26 +269,26 @@ static int parse_operand(struct parser *p)
     int r = read_literal(p, &v);
 
     if (r >= 0)
-        return r || put_constant(p, v);
-    if (words_take(p, "("))
-        return parse_or(p) || expect(p, ")", "this parenthesis is not closed");
+        return r || emit_constant(p, v);
+    if (lexer_accept(p, "("))
+        return parse_or(p) || expect_symbol(p, ")", "this parenthesis is not closed");
     if (word.kind != TOKEN_WORD)
-        return words_refuse(p, "a value is missing");
+        return lexer_error(p, "a value is missing");
     for (size_t i = 0; reserved[i]; i++) {
-        if (words_is(p, reserved[i]))
-            return words_refuse(p, "a value is missing");
+        if (lexer_is(p, reserved[i]))
+            return lexer_error(p, "a value is missing");
     }
-    words_next(p);
-    return words_take(p, "(") ? parse_call(p, &word) : put_field(p, &word);
+    lexer_next(p);
+    return lexer_accept(p, "(") ? parse_call(p, &word) : emit_field(p, &word);
 }
 
 static int parse_sign(struct parser *p)
 {
     bool minus = false;
 
-    while (words_take(p, "-"))
+    while (lexer_accept(p, "-"))
         minus = !minus;
-    return parse_operand(p) || (minus && put_code(p, STEP_NEGATE, 0));
+    return parse_operand(p) || (minus && emit_code(p, STEP_NEGATE, 0));
 }
 
 static int parse_product(struct parser *p)
@@ -295,15 +296,15 @@ static int parse_product(struct parser *p)
     if (parse_sign(p))
         return 1;
     for (;;) {
-        enum step_code code = words_is(p, "*")   ? STEP_MULTIPLY
-                              : words_is(p, "/") ? STEP_DIVIDE
-                              : words_is(p, "%") ? STEP_REMAINDER
+        enum step_code code = lexer_is(p, "*")   ? STEP_MULTIPLY
+                              : lexer_is(p, "/") ? STEP_DIVIDE
+                              : lexer_is(p, "%") ? STEP_REMAINDER
                                                  : STEP_CONSTANT;
 
         if (code == STEP_CONSTANT)
             return 0;
-        words_next(p);
-        if (parse_sign(p) || put_code(p, code, -1))
+        lexer_next(p);
+        if (parse_sign(p) || emit_code(p, code, -1))
             return 1;
     }
 }
@@ -312,11 +313,11 @@ static int parse_sum(struct parser *p)
 {
     if (parse_product(p))
         return 1;
-    while (words_is(p, "+") || words_is(p, "-")) {
-        enum step_code code = words_is(p, "+") ? STEP_ADD : STEP_SUBTRACT;
+    while (lexer_is(p, "+") || lexer_is(p, "-")) {
+        enum step_code code = lexer_is(p, "+") ? STEP_ADD : STEP_SUBTRACT;
 
-        words_next(p);
-        if (parse_product(p) || put_code(p, code, -1))
+        lexer_next(p);
+        if (parse_product(p) || emit_code(p, code, -1))
             return 1;
     }
     return 0;
@@ -328,49 +329,49 @@ static int parse_list(struct parser *p)
     struct value *values = arena_array(p->scope->mem, EXPR_STEPS_MAX, sizeof(*values));
     uint32_t n = 0;
 
-    while (!words_is(p, "]")) {
-        bool minus = words_take(p, "-");
+    while (!lexer_is(p, "]")) {
+        bool minus = lexer_accept(p, "-");
 
         if (n == EXPR_STEPS_MAX)
-            return words_refuse(p, "a list has 512 values at most");
+            return lexer_error(p, "a list has 512 values at most");
         int r = read_literal(p, &values[n]);
 
         if (r)
             return r > 0 ? r
-                         : words_refuse(
-                               p, "list values must be separated by commas: [\"de\", \"at\"]");
+                         : lexer_error(p,
+                                       "list values must be separated by commas: [\"de\", \"at\"]");
         if (minus && values[n].kind == VALUE_NUMBER)
             values[n] = value_negate(&values[n], p->scope->mem);
         n++;
-        if (!words_take(p, ","))
+        if (!lexer_accept(p, ","))
             break;
     }
-    return expect(p, "]", "this bracket is not closed") ||
-           put(p, (struct step){.code = STEP_ONE_OF, .n = n, .values = values}, 0);
+    return expect_symbol(p, "]", "this bracket is not closed") ||
+           emit_step(p, (struct step){.code = STEP_ONE_OF, .n = n, .values = values}, 0);
 }
 
 static int parse_in(struct parser *p)
 {
     struct token t = p->token;
 
-    if (words_take(p, "["))
+    if (lexer_accept(p, "["))
         return parse_list(p);
     if (t.kind == TOKEN_WORD && t.text.data[0] == '[') { /* The lexer reads ["one"] as a field. */
         p->at = t.at + 1;
-        words_next(p);
+        lexer_next(p);
         return parse_list(p);
     }
-    return parse_sum(p) || put_code(p, STEP_IN, -1);
+    return parse_sum(p) || emit_code(p, STEP_IN, -1);
 }
 
 static int parse_is(struct parser *p, bool *negated)
 {
-    *negated = words_take(p, "not");
-    if (words_take(p, "empty"))
-        return put_code(p, STEP_EMPTY, 0);
-    return words_take(p, "null")
-               ? put_code(p, STEP_NULL, 0)
-               : words_refuse(p, "`is` must be followed by empty, null, not empty or not null");
+    *negated = lexer_accept(p, "not");
+    if (lexer_accept(p, "empty"))
+        return emit_code(p, STEP_EMPTY, 0);
+    return lexer_accept(p, "null")
+               ? emit_code(p, STEP_NULL, 0)
+               : lexer_error(p, "`is` must be followed by empty, null, not empty or not null");
 }
 
 static int parse_comparison(struct parser *p)
@@ -380,58 +381,58 @@ static int parse_comparison(struct parser *p)
         enum step_code code;
         bool negated;
     } signs[] = {{"==", STEP_EQUAL, false},      {"!=", STEP_EQUAL, true},
-                 {"<", STEP_LESS, false},        {">", STEP_MORE, false},
-                 {"<=", STEP_LESS_EQUAL, false}, {">=", STEP_MORE_EQUAL, false}};
+                 {"<", STEP_LESS, false},        {">", STEP_GREATER, false},
+                 {"<=", STEP_LESS_EQUAL, false}, {">=", STEP_GREATER_EQUAL, false}};
     bool negated = false;
     int bad = parse_sum(p);
 
     if (bad)
         return bad;
     for (size_t i = 0; i < sizeof(signs) / sizeof(*signs); i++) {
-        if (words_take(p, signs[i].sign))
-            return parse_sum(p) || put_code(p, signs[i].code, -1) ||
-                   (signs[i].negated && put_code(p, STEP_NOT, 0));
+        if (lexer_accept(p, signs[i].sign))
+            return parse_sum(p) || emit_code(p, signs[i].code, -1) ||
+                   (signs[i].negated && emit_code(p, STEP_NOT, 0));
     }
-    if (words_take(p, "is")) {
+    if (lexer_accept(p, "is")) {
         bad = parse_is(p, &negated);
     } else {
-        negated = words_take(p, "not");
-        if (words_take(p, "in"))
+        negated = lexer_accept(p, "not");
+        if (lexer_accept(p, "in"))
             bad = parse_in(p);
-        else if (words_take(p, "contains"))
-            bad = parse_sum(p) || put_code(p, STEP_CONTAINS, -1);
-        else if (words_take(p, "like"))
-            bad = parse_sum(p) || put_code(p, STEP_LIKE, -1);
+        else if (lexer_accept(p, "contains"))
+            bad = parse_sum(p) || emit_code(p, STEP_CONTAINS, -1);
+        else if (lexer_accept(p, "like"))
+            bad = parse_sum(p) || emit_code(p, STEP_LIKE, -1);
         else if (negated)
-            return words_refuse(p, "`not` must be followed by in, contains or like here");
+            return lexer_error(p, "`not` must be followed by in, contains or like here");
     }
-    return bad || (negated && put_code(p, STEP_NOT, 0));
+    return bad || (negated && emit_code(p, STEP_NOT, 0));
 }
 
 static int parse_not(struct parser *p)
 {
     bool negated = false, any = false;
 
-    for (; words_take(p, "not"); any = true)
+    for (; lexer_accept(p, "not"); any = true)
         negated = !negated;
     if (p->depth++ == EXPR_DEPTH_MAX)
-        return words_refuse(p, "it is nested too deep: 32 parentheses at most");
+        return lexer_error(p, "it is nested too deep: 32 parentheses at most");
     int bad = parse_comparison(p);
 
     p->depth--;
-    return bad || (any && (put_code(p, negated ? STEP_NOT : STEP_TRUTH, 0)));
+    return bad || (any && (emit_code(p, negated ? STEP_NOT : STEP_TRUTH, 0)));
 }
 
 /* Parses `and` or `or`, with a short-circuit jump over the right operand. */
-static int parse_join(struct parser *p, const char *word, enum step_code code,
-                      int (*inner)(struct parser *))
+static int parse_logical(struct parser *p, const char *word, enum step_code code,
+                         int (*inner)(struct parser *))
 {
     if (inner(p))
         return 1;
-    while (words_take(p, word)) {
+    while (lexer_accept(p, word)) {
         size_t jump = p->steps_n;
 
-        if (put_code(p, code, -1) || inner(p) || put_code(p, STEP_TRUTH, 0))
+        if (emit_code(p, code, -1) || inner(p) || emit_code(p, STEP_TRUTH, 0))
             return 1;
         p->steps[jump].n = (uint32_t)p->steps_n;
     }
@@ -440,12 +441,12 @@ static int parse_join(struct parser *p, const char *word, enum step_code code,
 
 static int parse_and(struct parser *p)
 {
-    return parse_join(p, "and", STEP_AND, parse_not);
+    return parse_logical(p, "and", STEP_AND, parse_not);
 }
 
 static int parse_or(struct parser *p)
 {
-    return parse_join(p, "or", STEP_OR, parse_and);
+    return parse_logical(p, "or", STEP_OR, parse_and);
 }
 
 int expr_parse(const struct expr **ret, struct bytes text, struct expr_scope *scope,
@@ -457,12 +458,12 @@ int expr_parse(const struct expr **ret, struct bytes text, struct expr_scope *sc
     *ret = NULL;
     *error = (struct expr_error){0};
     if (text.len > EXPR_BYTES_MAX)
-        return words_refuse(&p, "it is too long: 4096 bytes at most");
-    words_next(&p);
+        return lexer_error(&p, "it is too long: 4096 bytes at most");
+    lexer_next(&p);
     if (parse_whole(&p, ret))
         return 1;
     return p.token.kind == TOKEN_END
                ? 0
-               : words_refuse(&p,
-                              "a value must be followed by an operator, `and`, `or`, or the end");
+               : lexer_error(&p,
+                             "a value must be followed by an operator, `and`, `or`, or the end");
 }

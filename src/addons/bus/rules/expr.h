@@ -23,28 +23,20 @@
  */
 #include "addons/bus/rules/rule_json.h"
 
-#define EXPR_BYTES_MAX   4096
-#define EXPR_STEPS_MAX   512
-#define EXPR_DEPTH_MAX   32
-#define EXPR_TEXT_MAX    65536
-#define EXPR_TALLIES_MAX 16
+#define EXPR_BYTES_MAX 4096
+#define EXPR_STEPS_MAX 512
+#define EXPR_DEPTH_MAX 32
+#define EXPR_TEXT_MAX  65536
+#define EXPR_AGGS_MAX  16
 
 struct expr;
 
-enum tally_kind {
-    TALLY_COUNT,
-    TALLY_SUM,
-    TALLY_MIN,
-    TALLY_MAX,
-    TALLY_AVG,
-    TALLY_FIRST,
-    TALLY_LAST
-};
+enum agg_kind { AGG_COUNT, AGG_SUM, AGG_MIN, AGG_MAX, AGG_AVG, AGG_FIRST, AGG_LAST };
 
-struct expr_tally {
-    enum tally_kind kind;
+struct expr_aggregate {
+    enum agg_kind kind;
     /* The argument. For AGG_COUNT, a condition, or NULL to count all messages. */
-    const struct expr *of;
+    const struct expr *arg;
 };
 
 /* Shared by the expressions that are evaluated on the same messages. The caller sets `mem`, which holds the
@@ -54,9 +46,9 @@ struct expr_scope {
     struct json_field fields[JSON_FIELDS_MAX]; /* The fields that the expressions refer to. */
     uint32_t fields_n;
     struct expr_scope *each; /* The scope of aggregate arguments; NULL forbids aggregates. */
-    struct expr_tally tallies[EXPR_TALLIES_MAX];
-    uint32_t tallies_n;
-    const char *const *about; /* Allowed names such as @time, NULL-terminated; NULL for none. */
+    struct expr_aggregate aggs[EXPR_AGGS_MAX];
+    uint32_t aggs_n;
+    const char *const *meta;  /* Allowed names such as @time, NULL-terminated; NULL for none. */
     const char *const *names; /* Allowed fields, NULL-terminated; NULL for any. */
 };
 
@@ -78,8 +70,8 @@ uint32_t expr_find(const struct expr_scope *scope, const char *name);
 
 /* Evaluates an expression. `fields` and `aggs` are indexed as in its scope. The result may point into the inputs or
  * into `mem`. */
-struct value expr_value(const struct expr *e, const struct value *fields,
-                        const struct value *tallies, struct arena *mem);
+struct value expr_value(const struct expr *e, const struct value *fields, const struct value *aggs,
+                        struct arena *mem);
 bool expr_true(const struct expr *e, const struct value *fields, struct arena *mem);
 
 #endif

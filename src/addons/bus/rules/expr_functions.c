@@ -20,18 +20,18 @@ static struct value with_case(const struct value *v, uint8_t from, struct arena 
     return value_text(bytes_of(text, v->text.len));
 }
 
-static struct value lower(const struct value *args, struct arena *mem)
+static struct value fn_lower(const struct value *args, struct arena *mem)
 {
     return with_case(args, 'A', mem);
 }
 
-static struct value upper(const struct value *args, struct arena *mem)
+static struct value fn_upper(const struct value *args, struct arena *mem)
 {
     return with_case(args, 'a', mem);
 }
 
 /* Counts the characters of a string, the items of a list, or the members of an object. */
-static struct value length(const struct value *args, struct arena *mem)
+static struct value fn_length(const struct value *args, struct arena *mem)
 {
     struct bytes name;
     struct value item;
@@ -50,7 +50,7 @@ static struct value length(const struct value *args, struct arena *mem)
     return value_number(decimal_of(n));
 }
 
-static struct value round_to(const struct value *args, struct arena *mem)
+static struct value fn_round(const struct value *args, struct arena *mem)
 {
     int64_t places = 0;
 
@@ -63,27 +63,27 @@ static struct value round_to(const struct value *args, struct arena *mem)
     return value_number(decimal_round(args[0].number, (int)places));
 }
 
-static struct value floor_of(const struct value *args, struct arena *mem)
+static struct value fn_floor(const struct value *args, struct arena *mem)
 {
     (void)mem;
     return args->kind == VALUE_NUMBER ? value_number(decimal_floor(args->number)) : none;
 }
 
-static struct value absolute(const struct value *args, struct arena *mem)
+static struct value fn_abs(const struct value *args, struct arena *mem)
 {
     if (args->kind != VALUE_NUMBER)
         return none;
     return args->number.digits < 0 ? value_negate(args, mem) : *args;
 }
 
-static struct value number(const struct value *args, struct arena *mem)
+static struct value fn_number(const struct value *args, struct arena *mem)
 {
     if (args->kind == VALUE_TEXT)
         return value_parse_number(args->text, mem);
     return args->kind == VALUE_NUMBER ? *args : none;
 }
 
-static struct value text(const struct value *args, struct arena *mem)
+static struct value fn_text(const struct value *args, struct arena *mem)
 {
     struct buf out = {0};
 
@@ -109,7 +109,7 @@ struct value expr_time(const struct value *v)
     return v->kind == VALUE_NUMBER ? *v : none;
 }
 
-static struct value time_of(const struct value *args, struct arena *mem)
+static struct value fn_time(const struct value *args, struct arena *mem)
 {
     (void)mem;
     return expr_time(args);
@@ -118,7 +118,7 @@ static struct value time_of(const struct value *args, struct arena *mem)
 /* ---- choices ---- */
 
 /* Returns the nth dot-separated token, from 1: word(@subject, 2). */
-static struct value word(const struct value *args, struct arena *mem)
+static struct value fn_word(const struct value *args, struct arena *mem)
 {
     struct bytes t = args[0].text;
     int64_t n = 0;
@@ -139,30 +139,30 @@ static struct value word(const struct value *args, struct arena *mem)
     }
 }
 
-static struct value choose(const struct value *args, struct arena *mem)
+static struct value fn_if(const struct value *args, struct arena *mem)
 {
     (void)mem;
     return args[0].kind == VALUE_BOOL && args[0].truth ? args[1] : args[2];
 }
 
-static struct value or_else(const struct value *args, struct arena *mem)
+static struct value fn_default(const struct value *args, struct arena *mem)
 {
     (void)mem;
     return args[0].kind == VALUE_NONE ? args[1] : args[0];
 }
 
 const struct expr_function expr_functions[] = {
-    {"lower", 1, 1, lower},
-    {"upper", 1, 1, upper},
-    {"length", 1, 1, length},
-    {"round", 1, 2, round_to},
-    {"floor", 1, 1, floor_of},
-    {"abs", 1, 1, absolute},
-    {"number", 1, 1, number},
-    {"text", 1, 1, text},
-    {"time", 1, 1, time_of},
-    {"word", 2, 2, word},
-    {"if", 2, 3, choose},
-    {"default", 2, 2, or_else},
+    {"lower", 1, 1, fn_lower},
+    {"upper", 1, 1, fn_upper},
+    {"length", 1, 1, fn_length},
+    {"round", 1, 2, fn_round},
+    {"floor", 1, 1, fn_floor},
+    {"abs", 1, 1, fn_abs},
+    {"number", 1, 1, fn_number},
+    {"text", 1, 1, fn_text},
+    {"time", 1, 1, fn_time},
+    {"word", 2, 2, fn_word},
+    {"if", 2, 3, fn_if},
+    {"default", 2, 2, fn_default},
     {.name = NULL},
 };

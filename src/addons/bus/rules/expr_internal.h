@@ -4,9 +4,9 @@
 #include "addons/bus/rules/expr.h"
 
 enum step_code {
-    STEP_CONSTANT, /* Pushes values[0]. */
-    STEP_FIELD,    /* Pushes field n. */
-    STEP_TALLY,    /* Pushes aggregate n. */
+    STEP_CONSTANT,  /* Pushes values[0]. */
+    STEP_FIELD,     /* Pushes field n. */
+    STEP_AGGREGATE, /* Pushes aggregate n. */
     /* Short circuit: if the top value decides the result, jump to step n; otherwise pop it. */
     STEP_AND,
     STEP_OR,
@@ -15,8 +15,8 @@ enum step_code {
     STEP_EQUAL,
     STEP_LESS,
     STEP_LESS_EQUAL,
-    STEP_MORE,
-    STEP_MORE_EQUAL,
+    STEP_GREATER,
+    STEP_GREATER_EQUAL,
     STEP_IN,       /* Whether the left operand is in the right one. */
     STEP_CONTAINS, /* Whether the right operand is in the left one. */
     STEP_ONE_OF,   /* Whether the operand is among the n `values`. */
@@ -47,7 +47,7 @@ struct expr {
 
 struct expr_function {
     const char *name;
-    unsigned least, most;
+    unsigned min_args, max_args;
     /* Gets max_args values; omitted arguments are null. */
     struct value (*run)(const struct value *args, struct arena *mem);
 };

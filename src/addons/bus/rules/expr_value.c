@@ -12,7 +12,7 @@ static bool is_true(const struct value *v)
 /* ---- strings ---- */
 
 /* Knuth-Morris-Pratt search, in linear time. Returns the offset of `part`, or SIZE_MAX. */
-static size_t find(struct bytes text, struct bytes part, struct arena *mem)
+static size_t find_substring(struct bytes text, struct bytes part, struct arena *mem)
 {
     if (part.len > text.len)
         return SIZE_MAX;
@@ -38,7 +38,7 @@ static size_t find(struct bytes text, struct bytes part, struct arena *mem)
 
 static bool text_has(struct bytes text, struct bytes part, struct arena *mem)
 {
-    return find(text, part, mem) != SIZE_MAX;
+    return find_substring(text, part, mem) != SIZE_MAX;
 }
 
 /* `*` matches any number of bytes. */
@@ -56,7 +56,8 @@ static bool text_like(struct bytes text, struct bytes pattern, struct arena *mem
                        ? bytes_equal(text, part)
                        : text.len >= part.len &&
                              bytes_equal(bytes_of(text.data + text.len - part.len, part.len), part);
-        size_t at = first ? (bytes_starts(text, part) ? 0 : SIZE_MAX) : find(text, part, mem);
+        size_t at =
+            first ? (bytes_starts(text, part) ? 0 : SIZE_MAX) : find_substring(text, part, mem);
 
         if (at == SIZE_MAX)
             return false;
@@ -66,7 +67,7 @@ static bool text_like(struct bytes text, struct bytes pattern, struct arena *mem
     }
 }
 
-static struct value joined(const struct value *a, const struct value *b, struct arena *mem)
+static struct value concat_strings(const struct value *a, const struct value *b, struct arena *mem)
 {
     size_t len = a->text.len + b->text.len;
 
@@ -131,18 +132,18 @@ static bool is_ordered(enum step_code code, const struct value *a, const struct 
         return false;
     return code == STEP_LESS         ? order < 0
            : code == STEP_LESS_EQUAL ? order <= 0
-           : code == STEP_MORE       ? order > 0
+           : code == STEP_GREATER    ? order > 0
                                      : order >= 0;
 }
 
-static struct value compute(enum step_code code, const struct value *a, const struct value *b,
-                            struct arena *mem)
+static struct value eval_arithmetic(enum step_code code, const struct value *a,
+                                    const struct value *b, struct arena *mem)
 {
     struct value ret = {.kind = VALUE_NUMBER};
     bool done = false;
 
     if (code == STEP_ADD && a->kind == VALUE_TEXT && b->kind == VALUE_TEXT)
-        return joined(a, b, mem);
+        return concat_strings(a, b, mem);
     if (a->kind != VALUE_NUMBER || b->kind != VALUE_NUMBER)
         return (struct value){0};
     if (code == STEP_ADD)
@@ -158,8 +159,8 @@ static struct value compute(enum step_code code, const struct value *a, const st
     return done ? ret : (struct value){0};
 }
 
-static struct value join(enum step_code code, const struct value *a, const struct value *b,
-                         struct arena *mem)
+static struct value eval_binary(enum step_code code, const struct value *a, const struct value *b,
+                                struct arena *mem)
 {
     switch (code) {
     case STEP_EQUAL:
@@ -173,15 +174,15 @@ static struct value join(enum step_code code, const struct value *a, const struc
                           text_like(a->text, b->text, mem));
     case STEP_LESS:
     case STEP_LESS_EQUAL:
-    case STEP_MORE:
-    case STEP_MORE_EQUAL:
+    case STEP_GREATER:
+    case STEP_GREATER_EQUAL:
         return value_bool(is_ordered(code, a, b));
     default:
-        return compute(code, a, b, mem);
+        return eval_arithmetic(code, a, b, mem);
     }
 }
 
-static struct value change(const struct step *s, const struct value *v, struct arena *mem)
+static struct value eval_unary(const struct step *s, const struct value *v, struct arena *mem)
 {
     switch (s->code) {
     case STEP_TRUTH:
@@ -201,8 +202,8 @@ static struct value change(const struct step *s, const struct value *v, struct a
 
 /* ---- the loop ---- */
 
-struct value expr_value(const struct expr *e, const struct value *fields,
-                        const struct value *tallies, struct arena *mem)
+struct value expr_value(const struct expr *e, const struct value *fields, const struct value *aggs,
+                        struct arena *mem)
 {
     struct value stack[STACK_MAX + 1] = {{0}}, *top = stack; /* stack[0] is unused. */
 
@@ -213,9 +214,9 @@ struct value expr_value(const struct expr *e, const struct value *fields,
             *++top = s->values[0];
         } else if (s->code == STEP_FIELD) {
             *++top = fields[s->n];
-        } else if (s->code == STEP_TALLY) {
-            assert(tallies);
-            *++top = tallies[s->n];
+        } else if (s->code == STEP_AGGREGATE) {
+            assert(aggs);
+            *++top = aggs[s->n];
         } else if (s->code == STEP_AND || s->code == STEP_OR) {
             bool truth = is_true(top);
 
@@ -228,14 +229,14 @@ struct value expr_value(const struct expr *e, const struct value *fields,
         } else if (s->code == STEP_CALL) {
             const struct expr_function *f = &expr_functions[s->n];
 
-            top -= f->most - 1;
+            top -= f->max_args - 1;
             *top = f->run(top, mem);
         } else if (s->code == STEP_TRUTH || s->code == STEP_NOT || s->code == STEP_ONE_OF ||
                    s->code == STEP_EMPTY || s->code == STEP_NULL || s->code == STEP_NEGATE) {
-            *top = change(s, top, mem);
+            *top = eval_unary(s, top, mem);
         } else {
             top--;
-            *top = join(s->code, top, top + 1, mem);
+            *top = eval_binary(s->code, top, top + 1, mem);
         }
     }
     return *top;
@@ -243,7 +244,7 @@ struct value expr_value(const struct expr *e, const struct value *fields,
 
 bool expr_true(const struct expr *e, const struct value *fields, struct arena *mem)
 {
-    struct value v = expr_value(e, fields, /* tallies= */ NULL, mem);
+    struct value v = expr_value(e, fields, /* aggs= */ NULL, mem);
 
     return is_true(&v);
 }

@@ -4,7 +4,7 @@ kith_bus_rules_sources = files(
     'expr.c',
     'expr_functions.c',
     'expr_value.c',
-    'expr_words.c',
+    'expr_lexer.c',
     'numeral.c',
     'rule.c',
     'rule_fold.c',
@@ -14,7 +14,7 @@ kith_bus_rules_sources = files(
     'rule_result.c',
     'rule_run.c',
     'rule_state.c',
-    'rule_tally.c',
+    'rule_aggregate.c',
     'rule_value.c',
     'rule_window.c',
 )

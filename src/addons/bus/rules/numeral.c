@@ -1,9 +1,9 @@
 #include "addons/bus/rules/numeral.h"
 
-#define EXACT_DIGITS  18
-#define EXACT_PLACES  300 /* well within DECIMAL_EXPONENT_MAX */
-#define PLAIN_PLACES  21  /* decimal_write() uses an exponent beyond this. */
-#define EXPONENT_MOST INT64_C(1000000000000000)
+#define EXACT_DIGITS 18
+#define EXACT_PLACES 300 /* well within DECIMAL_EXPONENT_MAX */
+#define PLAIN_PLACES 21  /* decimal_write() uses an exponent beyond this. */
+#define EXPONENT_MAX INT64_C(1000000000000000)
 
 struct numeral { /* 0.DIGITS * 10^point */
     /* From the first to the last nonzero digit; may contain the decimal point. */
@@ -20,7 +20,7 @@ static int64_t read_exponent(struct bytes text, size_t at)
 
     for (; at < text.len; at++) {
         if (text.data[at] >= '0' && text.data[at] <= '9')
-            n = n < EXPONENT_MOST ? n * 10 + (text.data[at] - '0') : EXPONENT_MOST;
+            n = n < EXPONENT_MAX ? n * 10 + (text.data[at] - '0') : EXPONENT_MAX;
     }
     return negative ? -n : n;
 }

@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#define AHEAD_MS 60000
-#define IDLE_MS  10000
+#define DEFAULT_AHEAD_MS 60000
+#define DEFAULT_IDLE_MS  10000
 
 struct preparing {
     struct rule *rule;
@@ -11,22 +11,22 @@ struct preparing {
     struct rule_error *error;
 };
 
-static int refuse(const struct preparing *p, const char *key, size_t at, const char *why)
+static int set_error(const struct preparing *p, const char *key, size_t at, const char *why)
 {
     *p->error = (struct rule_error){key, at, why};
     return 1;
 }
 
 /* An empty text gives a NULL expression. */
-static int read(const struct preparing *p, const struct expr **ret, const char *key,
-                struct bytes text, struct expr_scope *scope)
+static int compile_expr(const struct preparing *p, const struct expr **ret, const char *key,
+                        struct bytes text, struct expr_scope *scope)
 {
     struct expr_error error;
 
     *ret = NULL;
     if (!text.len || !expr_parse(ret, text, scope, &error))
         return 0;
-    return refuse(p, key, error.at, error.why);
+    return set_error(p, key, error.at, error.why);
 }
 
 /* ---- mode and validation ---- */
@@ -49,19 +49,20 @@ static int check_window(const struct preparing *p)
     if (!t->every_ms)
         t->every_ms = t->size_ms;
     if (t->size_ms && t->gap_ms)
-        return refuse(p, "window", 0, "takes either a size or a gap, not both");
+        return set_error(p, "window", 0, "takes either a size or a gap, not both");
     if (t->size_ms > RULE_LONGEST_MS || t->gap_ms > RULE_LONGEST_MS ||
         t->within_ms > RULE_LONGEST_MS)
-        return refuse(p, t->within_ms ? "pattern" : "window", 0, "is longer than a year");
+        return set_error(p, t->within_ms ? "pattern" : "window", 0, "is longer than a year");
     if (t->every_ms > t->size_ms)
-        return refuse(p, "window", 0,
-                      "has `every` longer than its size: messages between windows would be lost");
+        return set_error(
+            p, "window", 0,
+            "has `every` longer than its size: messages between windows would be lost");
     if (t->every_ms && t->size_ms / t->every_ms > RULE_OVERLAP_MAX)
-        return refuse(p, "window", 0,
-                      "has `every` so short that each message is in more than 1000 windows");
+        return set_error(p, "window", 0,
+                         "has `every` so short that each message is in more than 1000 windows");
     if ((p->rule->mode == RULE_TOP || p->rule->mode == RULE_JOIN) && !window)
-        return refuse(p, p->rule->mode == RULE_TOP ? "top" : "join", 0,
-                      "needs a window, as in window: 10s");
+        return set_error(p, p->rule->mode == RULE_TOP ? "top" : "join", 0,
+                         "needs a window, as in window: 10s");
     return 0;
 }
 
@@ -71,16 +72,17 @@ static int check_pattern(const struct preparing *p)
 
     if (p->rule->mode != RULE_PATTERN)
         return t->then.len || t->without.len || t->within_ms
-                   ? refuse(p, "pattern", 0, "has no `first`")
+                   ? set_error(p, "pattern", 0, "has no `first`")
                    : 0;
     if (t->size_ms || t->gap_ms || t->top.len || t->sides[0].text.len)
-        return refuse(p, "pattern", 0, "cannot be used with window, top or join");
+        return set_error(p, "pattern", 0, "cannot be used with window, top or join");
     if (!t->then.len && !t->without.len)
-        return refuse(p, "pattern", 0, "needs either `then` or `without`");
-    return t->within_ms > 0 ? 0 : refuse(p, "pattern", 0, "needs a time limit, as in within: 15m");
+        return set_error(p, "pattern", 0, "needs either `then` or `without`");
+    return t->within_ms > 0 ? 0
+                            : set_error(p, "pattern", 0, "needs a time limit, as in within: 15m");
 }
 
-static int check(const struct preparing *p)
+static int check_rule(const struct preparing *p)
 {
     const struct rule_text *t = &p->rule->text;
 
@@ -88,20 +90,20 @@ static int check(const struct preparing *p)
         return 1;
     if (t->folds_n &&
         (t->first.len || t->size_ms || t->gap_ms || t->top.len || t->sides[0].text.len))
-        return refuse(p, "state", 0, "cannot be used with window, top, join or pattern");
+        return set_error(p, "state", 0, "cannot be used with window, top, join or pattern");
     if (p->rule->mode == RULE_JOIN && (t->top.len || !t->sides[1].text.len))
-        return refuse(p, "join", 0, "must have two sides, and cannot be used with `top`");
+        return set_error(p, "join", 0, "must have two sides, and cannot be used with `top`");
     if (p->rule->mode == RULE_WINDOW && !t->sets_n)
-        return refuse(p, "set", 0,
-                      "is missing: a window needs aggregates, as in set: {orders: count()}");
+        return set_error(p, "set", 0,
+                         "is missing: a window needs aggregates, as in set: {orders: count()}");
     if (t->late_ms < 0 || t->late_ms > RULE_LONGEST_MS || t->ahead_ms < 0 || t->idle_ms < 0)
-        return refuse(p, "late", 0, "must have durations between 0 and a year");
+        return set_error(p, "late", 0, "must have durations between 0 and a year");
     return 0;
 }
 
 /* ---- expressions ---- */
 
-static int read_messages(const struct preparing *p)
+static int compile_message_exprs(const struct preparing *p)
 {
     struct rule *r = p->rule;
     const struct rule_text *t = &r->text;
@@ -109,16 +111,18 @@ static int read_messages(const struct preparing *p)
     const char *first = arena_printf(p->mem, "join." BYTES_FMT, BYTES_ARG(t->sides[0].name));
     const char *second = arena_printf(p->mem, "join." BYTES_FMT, BYTES_ARG(t->sides[1].name));
 
-    return read(p, &r->where, "where", t->where, s) || read(p, &r->time, "time", t->time, s) ||
-           read(p, &r->key, "key", t->key, s) || read(p, &r->top, "top", t->top, s) ||
-           read(p, &r->sides[0], first, t->sides[0].text, s) ||
-           read(p, &r->sides[1], second, t->sides[1].text, s) ||
-           read(p, &r->first, "pattern.first", t->first, s) ||
-           read(p, &r->then, "pattern.then", t->then, s) ||
-           read(p, &r->without, "pattern.without", t->without, s);
+    return compile_expr(p, &r->where, "where", t->where, s) ||
+           compile_expr(p, &r->time, "time", t->time, s) ||
+           compile_expr(p, &r->key, "key", t->key, s) ||
+           compile_expr(p, &r->top, "top", t->top, s) ||
+           compile_expr(p, &r->sides[0], first, t->sides[0].text, s) ||
+           compile_expr(p, &r->sides[1], second, t->sides[1].text, s) ||
+           compile_expr(p, &r->first, "pattern.first", t->first, s) ||
+           compile_expr(p, &r->then, "pattern.then", t->then, s) ||
+           compile_expr(p, &r->without, "pattern.without", t->without, s);
 }
 
-static int read_folds(const struct preparing *p)
+static int compile_folds(const struct preparing *p)
 {
     struct rule *r = p->rule;
 
@@ -127,14 +131,14 @@ static int read_folds(const struct preparing *p)
         const char *key = arena_printf(p->mem, "state." BYTES_FMT, BYTES_ARG(fold->name));
 
         if (!fold->text.len)
-            return refuse(p, key, 0, "a value is missing");
-        if (read(p, &r->folds[i], key, fold->text, &r->messages))
+            return set_error(p, key, 0, "a value is missing");
+        if (compile_expr(p, &r->folds[i], key, fold->text, &r->messages))
             return 1;
     }
     return 0;
 }
 
-static int read_sets(const struct preparing *p)
+static int compile_sets(const struct preparing *p)
 {
     static const char *const of_windows[] = {"key", "start", "end", NULL};
     struct rule *r = p->rule;
@@ -149,16 +153,16 @@ static int read_sets(const struct preparing *p)
         const char *key = arena_printf(p->mem, "set." BYTES_FMT, BYTES_ARG(set->name));
 
         if (!set->text.len)
-            return refuse(p, key, 0, "a value is missing");
-        if (read(p, &r->sets[i], key, set->text, r->sets_of))
+            return set_error(p, key, 0, "a value is missing");
+        if (compile_expr(p, &r->sets[i], key, set->text, r->sets_of))
             return 1;
     }
     return 0;
 }
 
 /* Compiles a template such as shop.{country}.orders. */
-static int read_subject(const struct preparing *p, struct rule_target *ret, const char *key,
-                        struct bytes text)
+static int compile_template(const struct preparing *p, struct rule_target *ret, const char *key,
+                            struct bytes text)
 {
     size_t at = 0;
 
@@ -170,24 +174,24 @@ static int read_subject(const struct preparing *p, struct rule_target *ret, cons
         while (at < text.len && text.data[at] != (value ? '}' : '{'))
             at++;
         if (value && at == text.len)
-            return refuse(p, key, from, "this { is not closed");
+            return set_error(p, key, from, "this { is not closed");
         part->text = bytes_of(text.data + from, at - from);
-        if (value && read(p, &part->value, key, part->text, &p->rule->results))
-            return refuse(p, key, p->error->at + from, p->error->why);
+        if (value && compile_expr(p, &part->value, key, part->text, &p->rule->results))
+            return set_error(p, key, p->error->at + from, p->error->why);
         if (value && !part->value)
-            return refuse(p, key, from, "a field is missing, as in {country}");
+            return set_error(p, key, from, "a field is missing, as in {country}");
         at += value;
         if (ret->parts_n == RULE_PARTS_MAX && at < text.len)
-            return refuse(p, key, at, "has too many fields");
+            return set_error(p, key, at, "has too many fields");
     }
     return 0;
 }
 
-static int read_targets(const struct preparing *p)
+static int compile_targets(const struct preparing *p)
 {
     struct rule *r = p->rule;
 
-    if (read(p, &r->having, "having", r->text.having, &r->results))
+    if (compile_expr(p, &r->having, "having", r->text.having, &r->results))
         return 1;
     for (uint32_t i = 0; i < r->text.routes_n; i++) {
         const struct rule_pair *route = &r->text.routes[i];
@@ -195,18 +199,18 @@ static int read_targets(const struct preparing *p)
         struct rule_target *target = &r->targets[r->targets_n++];
 
         if (!route->text.len)
-            return refuse(p, key, 0, "a condition is missing");
-        if (read(p, &target->when, key, route->text, &r->results) ||
-            read_subject(p, target, "route", route->name))
+            return set_error(p, key, 0, "a condition is missing");
+        if (compile_expr(p, &target->when, key, route->text, &r->results) ||
+            compile_template(p, target, "route", route->name))
             return 1;
     }
     for (uint32_t i = 0; i < r->text.words_n; i++) {
-        if (read_subject(p, &r->words[i], "do", r->text.words[i]))
+        if (compile_template(p, &r->words[i], "do", r->text.words[i]))
             return 1;
     }
-    if (r->text.call.len && read_subject(p, &r->call, "call", r->text.call))
+    if (r->text.call.len && compile_template(p, &r->call, "call", r->text.call))
         return 1;
-    return r->text.to.len ? read_subject(p, &r->targets[r->targets_n++], "to", r->text.to) : 0;
+    return r->text.to.len ? compile_template(p, &r->targets[r->targets_n++], "to", r->text.to) : 0;
 }
 
 int rule_prepare(struct rule *ret, const struct rule_text *text, struct arena *mem,
@@ -220,12 +224,13 @@ int rule_prepare(struct rule *ret, const struct rule_text *text, struct arena *m
     ret->text = *text;
     ret->mode = mode_of(text);
     ret->messages.mem = ret->bases.mem = ret->results.mem = mem;
-    ret->messages.about = of_messages;
-    ret->bases.about = of_results;
-    ret->results.about = ret->mode == RULE_EACH ? NULL : of_results;
+    ret->messages.meta = of_messages;
+    ret->bases.meta = of_results;
+    ret->results.meta = ret->mode == RULE_EACH ? NULL : of_results;
     if (!text->ahead_ms)
-        ret->text.ahead_ms = AHEAD_MS;
+        ret->text.ahead_ms = DEFAULT_AHEAD_MS;
     if (!text->idle_ms)
-        ret->text.idle_ms = IDLE_MS;
-    return check(&p) || read_messages(&p) || read_folds(&p) || read_sets(&p) || read_targets(&p);
+        ret->text.idle_ms = DEFAULT_IDLE_MS;
+    return check_rule(&p) || compile_message_exprs(&p) || compile_folds(&p) || compile_sets(&p) ||
+           compile_targets(&p);
 }

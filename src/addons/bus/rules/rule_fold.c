@@ -19,19 +19,19 @@ static struct bytes with_state(struct rule_run *run, struct bytes message, const
 }
 
 /* A field that evaluates to null keeps its previous value. Otherwise one malformed message could erase a balance. */
-static struct bytes without_gaps(struct rule_run *run, struct bytes next, const struct pane *pane)
+static struct bytes fill_nulls(struct rule_run *run, struct bytes next, const struct pane *pane)
 {
-    struct bytes name, raw, former_name, former;
-    size_t at = 0, former_at = 0, copied = 0;
+    struct bytes name, raw, old_name, old;
+    size_t at = 0, old_at = 0, copied = 0;
     struct buf ret = {0};
 
     /* Both objects have the rule's fields in the same order. */
     while (pane->held && json_next_raw(next, &at, &name, &raw, &run->mem) &&
-           json_next_raw(pane->held->payload, &former_at, &former_name, &former, &run->mem)) {
-        if (!bytes_equal_str(raw, "null") || !bytes_equal(name, former_name))
+           json_next_raw(pane->held->payload, &old_at, &old_name, &old, &run->mem)) {
+        if (!bytes_equal_str(raw, "null") || !bytes_equal(name, old_name))
             continue;
         buf_append(&ret, next.data + copied, (size_t)(raw.data - next.data) - copied);
-        buf_append(&ret, former.data, former.len);
+        buf_append(&ret, old.data, old.len);
         copied = (size_t)(raw.data - next.data) + raw.len;
     }
     if (!copied)
@@ -42,23 +42,23 @@ static struct bytes without_gaps(struct rule_run *run, struct bytes next, const 
     return next;
 }
 
-void fold_take(struct rule_run *run, const struct current *c)
+void fold_on_message(struct rule_run *run, const struct current *c)
 {
     const struct rule *r = run->rule;
     struct pane *pane = panes_find(&run->panes, c->key, 0);
     struct buf state = {0};
-    struct held m = c->m;
+    struct held_message m = c->m;
 
     if (!pane)
         pane = panes_add(&run->panes, c->key, 0, INT64_MAX, c->m.origin);
     m.payload = with_state(run, c->m.payload, pane);
     message_pick(run, &m);
     object_put(run, &state, r->text.folds, r->folds, r->text.folds_n, run->fields,
-               /* tallies= */ NULL);
+               /* aggs= */ NULL);
     buf_byte(&state, '}');
-    m.payload = without_gaps(run, buf_bytes(&state), pane);
+    m.payload = fill_nulls(run, buf_bytes(&state), pane);
     pane_release(&run->panes, pane);
     pane_hold(&run->panes, pane, &m);
-    result_make(run, &(struct made_of){pane, &m, NULL}, m.payload);
+    result_make(run, &(struct result_source){pane, &m, NULL}, m.payload);
     buf_deinit(&state);
 }

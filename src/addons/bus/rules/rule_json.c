@@ -4,11 +4,11 @@
 
 #include <string.h>
 
-#define NONE SIZE_MAX /* Returned instead of an offset for invalid input. */
+#define INVALID SIZE_MAX /* Returned instead of an offset for invalid input. */
 
 /* ---- scanners: each returns the offset after its element ---- */
 
-static size_t blanks(struct bytes t, size_t at)
+static size_t skip_space(struct bytes t, size_t at)
 {
     while (at < t.len &&
            (t.data[at] == ' ' || t.data[at] == '\n' || t.data[at] == '\t' || t.data[at] == '\r'))
@@ -19,17 +19,17 @@ static size_t blanks(struct bytes t, size_t at)
 static size_t escape_end(struct bytes t, size_t at) /* `at` follows the backslash. */
 {
     if (at >= t.len || !char_in(t.data[at], "\"\\/bfnrtu"))
-        return NONE;
+        return INVALID;
     if (t.data[at] != 'u')
         return at + 1;
     for (size_t i = 1; i <= 4; i++) {
         if (at + i >= t.len || ascii_hex_value(t.data[at + i]) < 0)
-            return NONE;
+            return INVALID;
     }
     return at + 5;
 }
 
-static size_t text_end(struct bytes t, size_t at, bool *escaped) /* `at` is the opening quote. */
+static size_t string_end(struct bytes t, size_t at, bool *escaped) /* `at` is the opening quote. */
 {
     *escaped = false;
     for (at++; at < t.len; at++) {
@@ -38,19 +38,19 @@ static size_t text_end(struct bytes t, size_t at, bool *escaped) /* `at` is the 
         if (c == '"')
             return at + 1;
         if (c < ' ')
-            return NONE;
+            return INVALID;
         if (c != '\\')
             continue;
         *escaped = true;
         at = escape_end(t, at + 1);
-        if (at == NONE)
-            return NONE;
+        if (at == INVALID)
+            return INVALID;
         at--;
     }
-    return NONE;
+    return INVALID;
 }
 
-static size_t digits(struct bytes t, size_t at)
+static size_t skip_digits(struct bytes t, size_t at)
 {
     while (at < t.len && t.data[at] >= '0' && t.data[at] <= '9')
         at++;
@@ -62,22 +62,22 @@ static size_t number_end(struct bytes t, size_t at)
     at += t.data[at] == '-';
     size_t from = at;
 
-    at = digits(t, at);
+    at = skip_digits(t, at);
     if (at == from || (t.data[from] == '0' && at > from + 1))
-        return NONE;
+        return INVALID;
     if (at < t.len && t.data[at] == '.') {
         from = at + 1;
-        at = digits(t, from);
+        at = skip_digits(t, from);
         if (at == from)
-            return NONE;
+            return INVALID;
     }
     if (at < t.len && (t.data[at] | 0x20) == 'e') {
         at++;
         at += at < t.len && (t.data[at] == '+' || t.data[at] == '-');
         from = at;
-        at = digits(t, from);
+        at = skip_digits(t, from);
         if (at == from)
-            return NONE;
+            return INVALID;
     }
     return at;
 }
@@ -86,7 +86,7 @@ static size_t word_end(struct bytes t, size_t at, const char *word)
 {
     struct bytes rest = bytes_of(t.data + at, t.len - at), w = bytes_str(word);
 
-    return bytes_starts(rest, w) ? at + w.len : NONE;
+    return bytes_starts(rest, w) ? at + w.len : INVALID;
 }
 
 static size_t scalar_end(struct bytes t, size_t at)
@@ -94,10 +94,10 @@ static size_t scalar_end(struct bytes t, size_t at)
     bool escaped;
 
     if (at >= t.len)
-        return NONE;
+        return INVALID;
     switch (t.data[at]) {
     case '"':
-        return text_end(t, at, &escaped);
+        return string_end(t, at, &escaped);
     case 't':
         return word_end(t, at, "true");
     case 'f':
@@ -113,14 +113,14 @@ static size_t scalar_end(struct bytes t, size_t at)
 static size_t name_end(struct bytes t, size_t at, struct bytes *name, bool *escaped)
 {
     if (at >= t.len || t.data[at] != '"')
-        return NONE;
-    size_t end = text_end(t, at, escaped);
+        return INVALID;
+    size_t end = string_end(t, at, escaped);
 
-    if (end == NONE)
-        return NONE;
+    if (end == INVALID)
+        return INVALID;
     *name = bytes_of(t.data + at + 1, end - at - 2);
-    at = blanks(t, end);
-    return at < t.len && t.data[at] == ':' ? blanks(t, at + 1) : NONE;
+    at = skip_space(t, end);
+    return at < t.len && t.data[at] == ':' ? skip_space(t, at + 1) : INVALID;
 }
 
 /* Scans any value without recursion. One bit per nesting level distinguishes objects from lists. */
@@ -136,39 +136,39 @@ static size_t value_end(struct bytes t, size_t at)
             bool object = t.data[at] == '{';
 
             if (++depth > JSON_DEPTH_MAX)
-                return NONE;
+                return INVALID;
             objects = objects << 1 | object;
-            at = blanks(t, at + 1);
+            at = skip_space(t, at + 1);
             if (at >= t.len || t.data[at] != (object ? '}' : ']')) {
                 at = object ? name_end(t, at, &name, &escaped) : at;
-                if (at == NONE)
-                    return NONE;
+                if (at == INVALID)
+                    return INVALID;
                 continue;
             }
         } else {
             at = scalar_end(t, at);
-            if (at == NONE || !depth)
+            if (at == INVALID || !depth)
                 return at;
-            at = blanks(t, at);
+            at = skip_space(t, at);
         }
         while (at < t.len && t.data[at] == (objects & 1 ? '}' : ']')) {
             objects >>= 1;
             if (--depth == 0)
                 return at + 1;
-            at = blanks(t, at + 1);
+            at = skip_space(t, at + 1);
         }
         if (at >= t.len || t.data[at] != ',')
-            return NONE;
-        at = blanks(t, at + 1);
+            return INVALID;
+        at = skip_space(t, at + 1);
         at = objects & 1 ? name_end(t, at, &name, &escaped) : at;
-        if (at == NONE)
-            return NONE;
+        if (at == INVALID)
+            return INVALID;
     }
 }
 
 /* ---- values ---- */
 
-static uint32_t hex4(const uint8_t *s)
+static uint32_t read_hex4(const uint8_t *s)
 {
     uint32_t n = 0;
 
@@ -194,11 +194,11 @@ static size_t put_utf8(uint8_t *out, uint32_t c)
 /* An unpaired surrogate is preserved: see value_write(). */
 static size_t unescape_u(uint8_t *out, size_t *n, const uint8_t *s, size_t left)
 {
-    uint32_t c = hex4(s);
+    uint32_t c = read_hex4(s);
     size_t used = 4;
 
     if (c >= 0xd800 && c < 0xdc00 && left >= 10 && s[4] == '\\' && s[5] == 'u') {
-        uint32_t low = hex4(s + 6);
+        uint32_t low = read_hex4(s + 6);
 
         if (low >= 0xdc00 && low < 0xe000) {
             c = 0x10000 + ((c - 0xd800) << 10) + (low - 0xdc00);
@@ -209,7 +209,7 @@ static size_t unescape_u(uint8_t *out, size_t *n, const uint8_t *s, size_t left)
     return used;
 }
 
-static struct bytes unescape(struct bytes in, struct arena *mem)
+static struct bytes unescape_string(struct bytes in, struct arena *mem)
 {
     static const char from[] = "bfnrt", to[] = "\b\f\n\r\t";
     uint8_t *out = arena_alloc(mem, in.len + 1);
@@ -232,7 +232,7 @@ static struct bytes unescape(struct bytes in, struct arena *mem)
 }
 
 /* `t` must be well formed. */
-static struct value make(struct bytes t, struct arena *mem)
+static struct value make_value(struct bytes t, struct arena *mem)
 {
     struct value ret = {0};
 
@@ -240,7 +240,7 @@ static struct value make(struct bytes t, struct arena *mem)
     case '"':
         ret = value_text(bytes_of(t.data + 1, t.len - 2));
         if (memchr(ret.text.data, '\\', ret.text.len))
-            ret.text = unescape(ret.text, mem);
+            ret.text = unescape_string(ret.text, mem);
         break;
     case 't':
     case 'f':
@@ -260,30 +260,30 @@ static struct value make(struct bytes t, struct arena *mem)
 
 size_t json_value(struct value *ret, struct bytes text, struct arena *mem)
 {
-    size_t from = blanks(text, 0), end = value_end(text, from);
+    size_t from = skip_space(text, 0), end = value_end(text, from);
 
     *ret = (struct value){0};
-    if (end == NONE)
+    if (end == INVALID)
         return 0;
-    *ret = make(bytes_of(text.data + from, end - from), mem);
-    return blanks(text, end);
+    *ret = make_value(bytes_of(text.data + from, end - from), mem);
+    return skip_space(text, end);
 }
 
 bool json_next_raw(struct bytes text, size_t *at, struct bytes *name, struct bytes *raw,
                    struct arena *mem)
 {
     bool object = text.data[0] == '{', escaped = false;
-    size_t from = blanks(text, *at ? *at : 1);
+    size_t from = skip_space(text, *at ? *at : 1);
 
     if (text.data[from] == ',')
-        from = blanks(text, from + 1);
+        from = skip_space(text, from + 1);
     if (text.data[from] == '}' || text.data[from] == ']')
         return false;
     *name = (struct bytes){0};
     if (object)
         from = name_end(text, from, name, &escaped);
     if (escaped)
-        *name = unescape(*name, mem);
+        *name = unescape_string(*name, mem);
     *at = value_end(text, from);
     *raw = bytes_of(text.data + from, *at - from);
     return true;
@@ -296,7 +296,7 @@ bool json_next(struct bytes text, size_t *at, struct bytes *name, struct value *
 
     if (!json_next_raw(text, at, name, &raw, mem))
         return false;
-    *ret = make(raw, mem);
+    *ret = make_value(raw, mem);
     return true;
 }
 
@@ -309,7 +309,8 @@ struct picker {
 };
 
 /* Returns the subset of the bit mask `wanted` whose paths have `name` at this depth. */
-static uint64_t named(const struct picker *p, uint64_t wanted, unsigned depth, struct bytes name)
+static uint64_t match_fields(const struct picker *p, uint64_t wanted, unsigned depth,
+                             struct bytes name)
 {
     uint64_t ret = 0;
 
@@ -356,10 +357,10 @@ static void pick_in(const struct picker *p, uint64_t wanted, unsigned depth, str
             while (rest /= 10);
             name = bytes_of(number + n, sizeof(number) - n);
         }
-        uint64_t these = named(p, wanted, depth, name);
+        uint64_t matched = match_fields(p, wanted, depth, name);
 
-        if (these)
-            pick_one(p, these, depth + 1, &v);
+        if (matched)
+            pick_one(p, matched, depth + 1, &v);
     }
 }
 
@@ -369,28 +370,29 @@ static size_t pick_members(const struct picker *p, uint64_t wanted, struct bytes
     struct bytes name;
     bool escaped;
 
-    at = blanks(t, at + 1);
+    at = skip_space(t, at + 1);
     if (at < t.len && t.data[at] == '}')
         return at + 1;
     for (;;) {
         at = name_end(t, at, &name, &escaped);
-        size_t end = at == NONE ? NONE : value_end(t, at);
+        size_t end = at == INVALID ? INVALID : value_end(t, at);
 
-        if (end == NONE)
-            return NONE;
-        uint64_t these = named(p, wanted, 0, escaped ? unescape(name, p->mem) : name);
+        if (end == INVALID)
+            return INVALID;
+        uint64_t matched =
+            match_fields(p, wanted, 0, escaped ? unescape_string(name, p->mem) : name);
 
-        if (these) {
-            struct value v = make(bytes_of(t.data + at, end - at), p->mem);
+        if (matched) {
+            struct value v = make_value(bytes_of(t.data + at, end - at), p->mem);
 
-            pick_one(p, these, 1, &v);
+            pick_one(p, matched, 1, &v);
         }
-        at = blanks(t, end);
+        at = skip_space(t, end);
         if (at < t.len && t.data[at] == '}')
             return at + 1;
         if (at >= t.len || t.data[at] != ',')
-            return NONE;
-        at = blanks(t, at + 1);
+            return INVALID;
+        at = skip_space(t, at + 1);
     }
 }
 
@@ -398,7 +400,7 @@ bool json_pick(struct value *values, const struct json_field *fields, size_t n, 
                struct arena *mem)
 {
     struct picker p = {values, fields, mem};
-    size_t at = blanks(text, 0);
+    size_t at = skip_space(text, 0);
     uint64_t wanted = 0;
 
     memset(values, 0, n * sizeof(*values));
@@ -410,10 +412,10 @@ bool json_pick(struct value *values, const struct json_field *fields, size_t n, 
         size_t from = at;
 
         at = value_end(text, from);
-        if (at != NONE && text.data[from] == '[')
+        if (at != INVALID && text.data[from] == '[')
             pick_in(&p, wanted, 0, bytes_of(text.data + from, at - from));
     }
-    if (at != NONE && blanks(text, at) == text.len)
+    if (at != INVALID && skip_space(text, at) == text.len)
         return true;
     memset(values, 0, n * sizeof(*values));
     return false;

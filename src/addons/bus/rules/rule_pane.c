@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-static int order(int64_t a, int64_t b)
+static int compare_ms(int64_t a, int64_t b)
 {
     return (a > b) - (a < b);
 }
@@ -20,27 +20,27 @@ int panes_compare(const struct pane *a, const struct pane *b)
 {
     int r = bytes_compare(a->key, b->key);
 
-    r = r ? r : order(a->start_ms, b->start_ms);
+    r = r ? r : compare_ms(a->start_ms, b->start_ms);
     return r ? r : origin_compare(a->origin, b->origin);
 }
 
 static int compare_end(const struct pane *a, const struct pane *b)
 {
-    int r = order(a->end_ms, b->end_ms);
+    int r = compare_ms(a->end_ms, b->end_ms);
 
     return r ? r : panes_compare(a, b);
 }
 
-static int compare_time(const struct held *a, const struct held *b)
+static int compare_time(const struct held_message *a, const struct held_message *b)
 {
-    int r = order(a->at_ms, b->at_ms);
+    int r = compare_ms(a->at_ms, b->at_ms);
 
     return r ? r : origin_compare(a->origin, b->origin);
 }
 
 TREE_FUNCTIONS(panes_by_key, pane, by_key, panes_compare)
 TREE_FUNCTIONS(panes_by_end, pane, by_end, compare_end)
-TREE_FUNCTIONS(held_by_time, held, by_time, compare_time)
+TREE_FUNCTIONS(held_by_time, held_message, by_time, compare_time)
 
 /* ---- values ---- */
 
@@ -49,7 +49,7 @@ static bool has_text(const struct value *v)
     return v->kind > VALUE_NUMBER || (v->kind == VALUE_NUMBER && v->text.len);
 }
 
-void panes_keep(struct panes *p, struct value *to, const struct value *v)
+void panes_set_value(struct panes *p, struct value *to, const struct value *v)
 {
     struct value copy = *v;
 
@@ -66,14 +66,14 @@ void panes_keep(struct panes *p, struct value *to, const struct value *v)
 
 /* ---- messages ---- */
 
-static size_t size_of(const struct held *m)
+static size_t size_of(const struct held_message *m)
 {
     return sizeof(*m) + m->subject.len + m->payload.len;
 }
 
-static struct held *copy(struct panes *p, const struct held *m)
+static struct held_message *copy_message(struct panes *p, const struct held_message *m)
 {
-    struct held *ret = mem_alloc(size_of(m));
+    struct held_message *ret = mem_alloc(size_of(m));
     uint8_t *text = (uint8_t *)(ret + 1);
 
     *ret = *m;
@@ -88,39 +88,39 @@ static struct held *copy(struct panes *p, const struct held *m)
     return ret;
 }
 
-static void drop(struct panes *p, struct held *m)
+static void free_message(struct panes *p, struct held_message *m)
 {
     p->bytes -= size_of(m);
     mem_free(m);
 }
 
-void panes_wait(struct panes *p, const struct held *m)
+void panes_add_waiting(struct panes *p, const struct held_message *m)
 {
-    struct held *own = copy(p, m);
+    struct held_message *own = copy_message(p, m);
 
     if (TREE_INSERT(held_by_time, &p->waiting, own)) /* A duplicate. */
-        drop(p, own);
+        free_message(p, own);
 }
 
-struct held *panes_waiting(struct panes *p)
+struct held_message *panes_waiting(struct panes *p)
 {
     return TREE_FIRST(held_by_time, &p->waiting);
 }
 
-struct held *panes_waiting_next(struct held *m)
+struct held_message *panes_waiting_next(struct held_message *m)
 {
     return TREE_NEXT(held_by_time, NULL, m);
 }
 
-void panes_waited(struct panes *p, struct held *m)
+void panes_remove_waiting(struct panes *p, struct held_message *m)
 {
     TREE_REMOVE(held_by_time, &p->waiting, m);
-    drop(p, m);
+    free_message(p, m);
 }
 
-void pane_hold(struct panes *p, struct pane *pane, const struct held *m)
+void pane_hold(struct panes *p, struct pane *pane, const struct held_message *m)
 {
-    *pane->held_end = copy(p, m);
+    *pane->held_end = copy_message(p, m);
     pane->held_end = &(*pane->held_end)->next;
     pane->held_n++;
 }
@@ -128,10 +128,10 @@ void pane_hold(struct panes *p, struct pane *pane, const struct held *m)
 void pane_release(struct panes *p, struct pane *pane)
 {
     while (pane->held) {
-        struct held *m = pane->held;
+        struct held_message *m = pane->held;
 
         pane->held = m->next;
-        drop(p, m);
+        free_message(p, m);
     }
     pane->held_end = &pane->held;
     pane->held_n = 0;
@@ -141,17 +141,17 @@ void pane_release(struct panes *p, struct pane *pane)
 
 static size_t size_of_pane(const struct panes *p, const struct pane *pane)
 {
-    return sizeof(*pane) + p->tallies_n * sizeof(*pane->tallies) + pane->key.len;
+    return sizeof(*pane) + p->aggs_n * sizeof(*pane->aggs) + pane->key.len;
 }
 
 struct pane *panes_add(struct panes *p, struct bytes key, int64_t start_ms, int64_t end_ms,
                        struct origin origin)
 {
     struct pane *pane = mem_alloc(size_of_pane(p, &(struct pane){.key = key}));
-    uint8_t *text = (uint8_t *)(pane + 1) + p->tallies_n * sizeof(*pane->tallies);
+    uint8_t *text = (uint8_t *)(pane + 1) + p->aggs_n * sizeof(*pane->aggs);
 
     memcpy(text, key.data, key.len);
-    pane->tallies = (struct tally *)(pane + 1);
+    pane->aggs = (struct aggregate *)(pane + 1);
     pane->key = bytes_of(text, key.len);
     pane->start_ms = start_ms;
     pane->end_ms = end_ms;
@@ -168,9 +168,9 @@ void panes_remove(struct panes *p, struct pane *pane)
 {
     TREE_REMOVE(panes_by_key, &p->by_key, pane);
     TREE_REMOVE(panes_by_end, &p->by_end, pane);
-    for (uint32_t i = 0; i < p->tallies_n; i++)
-        panes_keep(p, &pane->tallies[i].value, &(struct value){0});
-    panes_keep(p, &pane->best, &(struct value){0});
+    for (uint32_t i = 0; i < p->aggs_n; i++)
+        panes_set_value(p, &pane->aggs[i].value, &(struct value){0});
+    panes_set_value(p, &pane->best, &(struct value){0});
     pane_release(p, pane);
     p->bytes -= size_of_pane(p, pane);
     p->count--;
@@ -190,12 +190,12 @@ struct pane *panes_next(struct pane *pane)
     return TREE_NEXT(panes_by_key, NULL, pane);
 }
 
-struct pane *panes_least(struct panes *p)
+struct pane *panes_first_by_key(struct panes *p)
 {
     return TREE_FIRST(panes_by_key, &p->by_key);
 }
 
-struct pane *panes_first(struct panes *p)
+struct pane *panes_first_by_end(struct panes *p)
 {
     return TREE_FIRST(panes_by_end, &p->by_end);
 }
@@ -215,10 +215,10 @@ void panes_move(struct panes *p, struct pane *pane, int64_t start_ms, int64_t en
 void panes_deinit(struct panes *p)
 {
     struct pane *pane;
-    struct held *m;
+    struct held_message *m;
 
-    while ((pane = panes_first(p)))
+    while ((pane = panes_first_by_end(p)))
         panes_remove(p, pane);
     while ((m = panes_waiting(p)))
-        panes_waited(p, m);
+        panes_remove_waiting(p, m);
 }

@@ -13,16 +13,16 @@ struct origin { /* Identifies a message uniquely. */
     uint64_t seq;
 };
 
-struct held {
-    struct held *next;
-    TREE_ENTRY(held) by_time; /* While in `waiting`. */
+struct held_message {
+    struct held_message *next;
+    TREE_ENTRY(held_message) by_time; /* While in `waiting`. */
     struct origin origin;
     int64_t at_ms;
     uint32_t side; /* The side of a join. */
     struct bytes subject, payload;
 };
 
-struct tally {
+struct aggregate {
     int64_t n;
     int64_t at_ms; /* The time of `value`, for first() and last(). */
     struct value value;
@@ -31,25 +31,25 @@ struct tally {
 struct pane {
     TREE_ENTRY(pane) by_key;
     TREE_ENTRY(pane) by_end;
-    struct bytes key;         /* as JSON */
-    int64_t start_ms, end_ms; /* The end is exclusive. */
-    struct origin origin;     /* The lowest origin of its messages. */
-    struct held *held;        /* In order of arrival. */
-    struct held **held_end;
+    struct bytes key;          /* as JSON */
+    int64_t start_ms, end_ms;  /* The end is exclusive. */
+    struct origin origin;      /* The lowest origin of its messages. */
+    struct held_message *held; /* In order of arrival. */
+    struct held_message **held_end;
     uint32_t held_n;
     struct value best; /* The greatest value so far, for `top`. */
-    struct tally *tallies;
+    struct aggregate *aggs;
 };
 
 TREE_HEAD(panes_by_key, pane);
 TREE_HEAD(panes_by_end, pane);
-TREE_HEAD(held_by_time, held);
+TREE_HEAD(held_by_time, held_message);
 
 struct panes { /* To initialize, zero it and set aggs_n. */
     struct panes_by_key by_key;
     struct panes_by_end by_end;
     struct held_by_time waiting;
-    uint32_t tallies_n;
+    uint32_t aggs_n;
     size_t count;
     size_t bytes;
 };
@@ -66,20 +66,22 @@ void panes_remove(struct panes *p, struct pane *pane);
  * also into other keys. */
 struct pane *panes_find(struct panes *p, struct bytes key, int64_t start_ms);
 struct pane *panes_next(struct pane *pane);
-struct pane *panes_least(struct panes *p);
-struct pane *panes_first(struct panes *p);
+struct pane *panes_first_by_key(struct panes *p);
+struct pane *panes_first_by_end(struct panes *p);
 /* Changes a pane's times and origin, and reindexes it. */
 void panes_move(struct panes *p, struct pane *pane, int64_t start_ms, int64_t end_ms,
                 struct origin origin);
 
-void pane_hold(struct panes *p, struct pane *pane, const struct held *m); /* Appends a copy. */
+void pane_hold(struct panes *p, struct pane *pane,
+               const struct held_message *m);          /* Appends a copy. */
 void pane_release(struct panes *p, struct pane *pane); /* Frees all of the pane's messages. */
 /* Replaces *to with an owned copy of *v. */
-void panes_keep(struct panes *p, struct value *to, const struct value *v);
+void panes_set_value(struct panes *p, struct value *to, const struct value *v);
 
-void panes_wait(struct panes *p, const struct held *m); /* Adds a copy to the reorder buffer. */
-struct held *panes_waiting(struct panes *p);            /* The earliest, or NULL. */
-struct held *panes_waiting_next(struct held *m);
-void panes_waited(struct panes *p, struct held *m); /* Frees the message. */
+void panes_add_waiting(struct panes *p,
+                       const struct held_message *m); /* Adds a copy to the reorder buffer. */
+struct held_message *panes_waiting(struct panes *p);  /* The earliest, or NULL. */
+struct held_message *panes_waiting_next(struct held_message *m);
+void panes_remove_waiting(struct panes *p, struct held_message *m); /* Frees the message. */
 
 #endif

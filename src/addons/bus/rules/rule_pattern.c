@@ -4,18 +4,18 @@
  */
 #include "addons/bus/rules/rule_run_internal.h"
 
-static void complete(struct rule_run *run, struct pane *pane, const struct held *then)
+static void emit_match(struct rule_run *run, struct pane *pane, const struct held_message *then)
 {
     struct buf base = {0};
 
     buf_printf(&base, "{\"first\": " BYTES_FMT ", \"then\": " BYTES_FMT "}",
                BYTES_ARG(pane->held->payload), BYTES_ARG(then->payload));
-    result_make(run, &(struct made_of){pane, pane->held, then}, buf_bytes(&base));
+    result_make(run, &(struct result_source){pane, pane->held, then}, buf_bytes(&base));
     buf_deinit(&base);
 }
 
 /* Ends all open matches of the message's key, and emits them if `completes`. */
-static void end_all(struct rule_run *run, const struct current *c, bool completes)
+static void end_matches(struct rule_run *run, const struct current *c, bool completes)
 {
     struct pane *next, *pane = panes_find(&run->panes, c->key, INT64_MIN);
 
@@ -24,19 +24,19 @@ static void end_all(struct rule_run *run, const struct current *c, bool complete
         if (c->m.at_ms >= pane->end_ms)
             continue;
         if (completes)
-            complete(run, pane, &c->m);
+            emit_match(run, pane, &c->m);
         panes_remove(&run->panes, pane);
     }
 }
 
-void pattern_take(struct rule_run *run, const struct current *c)
+void pattern_on_message(struct rule_run *run, const struct current *c)
 {
     const struct rule *r = run->rule;
 
     if (r->without && expr_true(r->without, run->fields, &run->mem))
-        end_all(run, c, /* completes= */ false);
+        end_matches(run, c, /* completes= */ false);
     if (r->then && expr_true(r->then, run->fields, &run->mem))
-        end_all(run, c, /* completes= */ true);
+        end_matches(run, c, /* completes= */ true);
     if (!expr_true(r->first, run->fields, &run->mem))
         return;
     struct pane *pane =
@@ -48,6 +48,6 @@ void pattern_take(struct rule_run *run, const struct current *c)
 void pattern_close(struct rule_run *run, struct pane *pane)
 {
     if (!run->rule->then)
-        result_make(run, &(struct made_of){pane, pane->held, NULL}, pane->held->payload);
+        result_make(run, &(struct result_source){pane, pane->held, NULL}, pane->held->payload);
     panes_remove(&run->panes, pane);
 }

@@ -5,7 +5,7 @@
 
 /* ---- ids ---- */
 
-static void id_part(struct buf *out, const struct held *m)
+static void id_part(struct buf *out, const struct held_message *m)
 {
     if (m)
         buf_printf(out, "%s%u.%llu", out->len ? "+" : "", m->origin.source,
@@ -13,15 +13,15 @@ static void id_part(struct buf *out, const struct held *m)
 }
 
 /* The pane and the source messages together identify a result uniquely. */
-static const char *id_of(struct rule_run *run, const struct made_of *of)
+static const char *id_of(struct rule_run *run, const struct result_source *src)
 {
     struct buf id = {0};
 
-    if (of->pane)
-        buf_printf(&id, "%u.%llu@%lld", of->pane->origin.source,
-                   (unsigned long long)of->pane->origin.seq, (long long)of->pane->start_ms);
-    id_part(&id, of->a);
-    id_part(&id, of->b);
+    if (src->pane)
+        buf_printf(&id, "%u.%llu@%lld", src->pane->origin.source,
+                   (unsigned long long)src->pane->origin.seq, (long long)src->pane->start_ms);
+    id_part(&id, src->a);
+    id_part(&id, src->b);
     const char *ret = arena_str(&run->mem, buf_bytes(&id));
 
     buf_deinit(&id);
@@ -50,10 +50,10 @@ static void put_name(struct buf *out, struct bytes name)
 
 void object_put(struct rule_run *run, struct buf *out, const struct rule_pair *names,
                 const struct expr *const *values, uint32_t n, const struct value *fields,
-                const struct value *tallies)
+                const struct value *aggs)
 {
     for (uint32_t i = 0; i < n; i++) {
-        struct value v = expr_value(values[i], fields, tallies, &run->mem);
+        struct value v = expr_value(values[i], fields, aggs, &run->mem);
 
         put_name(out, names[i].name);
         value_write(out, &v);
@@ -76,8 +76,8 @@ static void put_rest(struct rule_run *run, struct buf *out, struct bytes base)
     }
 }
 
-static void about_pane(struct rule_run *run, const struct expr_scope *s, struct value *fields,
-                       const struct pane *pane)
+static void set_pane_meta(struct rule_run *run, const struct expr_scope *s, struct value *fields,
+                          const struct pane *pane)
 {
     uint32_t key = expr_find(s, "@key"), start = expr_find(s, "@start"), end = expr_find(s, "@end");
 
@@ -90,8 +90,8 @@ static void about_pane(struct rule_run *run, const struct expr_scope *s, struct 
 }
 
 /* Returns the input of `set`: the current message's fields, or those of `base`. */
-static const struct value *sets_from(struct rule_run *run, const struct made_of *of,
-                                     struct bytes base)
+static const struct value *fields_for_sets(struct rule_run *run, const struct result_source *src,
+                                           struct bytes base)
 {
     const struct expr_scope *s = run->rule->sets_of;
 
@@ -100,25 +100,26 @@ static const struct value *sets_from(struct rule_run *run, const struct made_of 
     struct value *fields = arena_array(&run->mem, JSON_FIELDS_MAX, sizeof(*fields));
 
     json_pick(fields, s->fields, s->fields_n, base, &run->mem);
-    about_pane(run, s, fields, of->pane);
+    set_pane_meta(run, s, fields, src->pane);
     return fields;
 }
 
-static struct bytes change(struct rule_run *run, const struct made_of *of, struct bytes base)
+static struct bytes apply_sets(struct rule_run *run, const struct result_source *src,
+                               struct bytes base)
 {
     const struct rule *r = run->rule;
-    struct value *tallies = arena_array(&run->mem, EXPR_TALLIES_MAX, sizeof(*tallies));
+    struct value *aggs = arena_array(&run->mem, EXPR_AGGS_MAX, sizeof(*aggs));
 
     if (!r->text.sets_n)
         return base;
-    const struct value *fields = sets_from(run, of, base);
+    const struct value *fields = fields_for_sets(run, src, base);
 
-    for (uint32_t i = 0; i < r->bases.tallies_n; i++)
-        tallies[i] = tally_value(&r->bases.tallies[i], &of->pane->tallies[i]);
+    for (uint32_t i = 0; i < r->bases.aggs_n; i++)
+        aggs[i] = aggregate_value(&r->bases.aggs[i], &src->pane->aggs[i]);
     buf_reset(&run->object);
     if (!r->text.make)
         put_rest(run, &run->object, base);
-    object_put(run, &run->object, r->text.sets, r->sets, r->text.sets_n, fields, tallies);
+    object_put(run, &run->object, r->text.sets, r->sets, r->text.sets_n, fields, aggs);
     buf_byte(&run->object, '}');
     return buf_bytes(&run->object);
 }
@@ -140,8 +141,8 @@ static void put_word(struct buf *out, const struct value *v)
 }
 
 /* With `is_subject`, values are sanitized as subject tokens. */
-static struct bytes made_of_parts(struct rule_run *run, const struct rule_target *t,
-                                  const struct value *fields, bool is_subject)
+static struct bytes expand_template(struct rule_run *run, const struct rule_target *t,
+                                    const struct value *fields, bool is_subject)
 {
     struct buf out = {0};
 
@@ -165,7 +166,8 @@ static struct bytes made_of_parts(struct rule_run *run, const struct rule_target
     return ret;
 }
 
-static void send(struct rule_run *run, const struct made_of *of, struct bytes payload)
+static void route_and_emit(struct rule_run *run, const struct result_source *src,
+                           struct bytes payload)
 {
     const struct rule *r = run->rule;
     struct value fields[JSON_FIELDS_MAX];
@@ -173,30 +175,30 @@ static void send(struct rule_run *run, const struct made_of *of, struct bytes pa
 
     if (r->results.fields_n)
         json_pick(fields, r->results.fields, r->results.fields_n, payload, &run->mem);
-    if (of->pane)
-        about_pane(run, &r->results, fields, of->pane);
+    if (src->pane)
+        set_pane_meta(run, &r->results, fields, src->pane);
     if (r->having && !expr_true(r->having, fields, &run->mem))
         return;
     for (uint32_t i = 0; i < r->targets_n && !result.subject.len; i++) {
         if (!r->targets[i].when || expr_true(r->targets[i].when, fields, &run->mem))
-            result.subject = made_of_parts(run, &r->targets[i], fields, true);
+            result.subject = expand_template(run, &r->targets[i], fields, true);
     }
     if (r->targets_n && !result.subject.len)
         return; /* No route matches. */
-    result.call = made_of_parts(run, &r->call, fields, true);
+    result.call = expand_template(run, &r->call, fields, true);
     for (uint32_t i = 0; i < r->text.words_n; i++)
-        result.words[result.words_n++] = made_of_parts(run, &r->words[i], fields, false);
-    result.id = id_of(run, of);
+        result.words[result.words_n++] = expand_template(run, &r->words[i], fields, false);
+    result.id = id_of(run, src);
     run->counts.results++;
     run->emit(run->arg, &result);
 }
 
-void result_make(struct rule_run *run, const struct made_of *of, struct bytes base)
+void result_make(struct rule_run *run, const struct result_source *src, struct bytes base)
 {
-    send(run, of, change(run, of, base));
+    route_and_emit(run, src, apply_sets(run, src, base));
 }
 
-void result_late(struct rule_run *run, const struct held *m)
+void result_late(struct rule_run *run, const struct held_message *m)
 {
     struct rule_result result = {
         .subject = run->rule->text.late_to, .payload = m->payload, .late = true};

@@ -11,10 +11,10 @@ struct rule_run *rule_run_new(const struct rule *rule, uint32_t sources, int64_t
     run->emit = emit;
     run->arg = arg;
     run->sources_n = sources;
-    run->time_ms = INT64_MIN;
-    run->panes.tallies_n = rule->bases.tallies_n;
+    run->watermark_ms = INT64_MIN;
+    run->panes.aggs_n = rule->bases.aggs_n;
     for (uint32_t i = 0; i < sources; i++)
-        run->sources[i].heard_ms = now_ms;
+        run->sources[i].received_ms = now_ms;
     return run;
 }
 
@@ -30,7 +30,7 @@ void rule_run_free(struct rule_run *run)
 
 /* ---- messages ---- */
 
-bool message_pick(struct rule_run *run, const struct held *m)
+bool message_pick(struct rule_run *run, const struct held_message *m)
 {
     const struct expr_scope *s = &run->rule->messages;
     uint32_t subject = expr_find(s, "@subject"), time = expr_find(s, "@time");
@@ -69,12 +69,12 @@ static bool current_read(struct rule_run *run, struct current *c)
 
 static bool is_idle(const struct rule_run *run, const struct source *s, int64_t now_ms)
 {
-    return now_ms - s->heard_ms >= run->rule->text.idle_ms;
+    return now_ms - s->received_ms >= run->rule->text.idle_ms;
 }
 
 /* Returns the event time of the active source that is furthest behind. If all are idle, extrapolates from the latest
  * one by the clock. INT64_MIN if unknown. */
-static int64_t furthest(const struct rule_run *run, int64_t now_ms)
+static int64_t min_event_time(const struct rule_run *run, int64_t now_ms)
 {
     int64_t least = INT64_MAX, silent = INT64_MIN;
 
@@ -85,18 +85,18 @@ static int64_t furthest(const struct rule_run *run, int64_t now_ms)
             int64_t time = s->any ? s->time_ms : INT64_MIN;
 
             least = time < least ? time : least;
-        } else if (s->any && s->time_ms + (now_ms - s->heard_ms) > silent) {
-            silent = s->time_ms + (now_ms - s->heard_ms);
+        } else if (s->any && s->time_ms + (now_ms - s->received_ms) > silent) {
+            silent = s->time_ms + (now_ms - s->received_ms);
         }
     }
     return least == INT64_MAX ? silent : least;
 }
 
-static void close(struct rule_run *run, int64_t time_ms)
+static void close_panes(struct rule_run *run, int64_t time_ms)
 {
     struct pane *pane;
 
-    while ((pane = panes_first(&run->panes)) && pane->end_ms <= time_ms) {
+    while ((pane = panes_first_by_end(&run->panes)) && pane->end_ms <= time_ms) {
         if (run->rule->mode == RULE_PATTERN)
             pattern_close(run, pane);
         else
@@ -106,42 +106,42 @@ static void close(struct rule_run *run, int64_t time_ms)
 }
 
 /* Processes the buffered messages up to the watermark, in event-time order. */
-static void release(struct rule_run *run)
+static void release_waiting(struct rule_run *run)
 {
-    struct held *m;
+    struct held_message *m;
 
-    while ((m = panes_waiting(&run->panes)) && m->at_ms <= run->time_ms) {
+    while ((m = panes_waiting(&run->panes)) && m->at_ms <= run->watermark_ms) {
         struct current c = {.m = *m};
 
-        close(run, m->at_ms);
+        close_panes(run, m->at_ms);
         if (current_read(run, &c))
-            pattern_take(run, &c);
-        panes_waited(&run->panes, m);
+            pattern_on_message(run, &c);
+        panes_remove_waiting(&run->panes, m);
         arena_reset(&run->mem);
     }
 }
 
-static void advance(struct rule_run *run, int64_t now_ms)
+static void advance_watermark(struct rule_run *run, int64_t now_ms)
 {
-    int64_t time = furthest(run, now_ms);
+    int64_t time = min_event_time(run, now_ms);
 
-    if (time == INT64_MIN || time - run->rule->text.late_ms <= run->time_ms)
+    if (time == INT64_MIN || time - run->rule->text.late_ms <= run->watermark_ms)
         return;
-    run->time_ms = time - run->rule->text.late_ms;
-    release(run);
-    close(run, run->time_ms);
+    run->watermark_ms = time - run->rule->text.late_ms;
+    release_waiting(run);
+    close_panes(run, run->watermark_ms);
 }
 
 void rule_run_tick(struct rule_run *run, int64_t now_ms)
 {
-    advance(run, now_ms);
+    advance_watermark(run, now_ms);
     arena_reset(&run->mem);
 }
 
 int64_t rule_run_due(struct rule_run *run, int64_t now_ms)
 {
-    const struct pane *pane = panes_first(&run->panes);
-    const struct held *m = panes_waiting(&run->panes);
+    const struct pane *pane = panes_first_by_end(&run->panes);
+    const struct held_message *m = panes_waiting(&run->panes);
     int64_t first = pane ? pane->end_ms : INT64_MAX, due = INT64_MAX, ahead = INT64_MIN;
 
     first = m && m->at_ms < first ? m->at_ms : first;
@@ -151,11 +151,11 @@ int64_t rule_run_due(struct rule_run *run, int64_t now_ms)
         const struct source *s = &run->sources[i];
 
         if (!is_idle(run, s, now_ms))
-            due = s->heard_ms + run->rule->text.idle_ms < due
-                      ? s->heard_ms + run->rule->text.idle_ms
+            due = s->received_ms + run->rule->text.idle_ms < due
+                      ? s->received_ms + run->rule->text.idle_ms
                       : due;
-        else if (s->any && s->time_ms - s->heard_ms > ahead)
-            ahead = s->time_ms - s->heard_ms;
+        else if (s->any && s->time_ms - s->received_ms > ahead)
+            ahead = s->time_ms - s->received_ms;
     }
     /* All sources are idle, so the clock drives time. */
     if (due == INT64_MAX && ahead != INT64_MIN)
@@ -166,7 +166,7 @@ int64_t rule_run_due(struct rule_run *run, int64_t now_ms)
 /* ---- input ---- */
 
 /* Sets the message's event time. Returns false if it is invalid or too far in the future. */
-static bool read_time(struct rule_run *run, struct held *m, int64_t now_ms)
+static bool read_time(struct rule_run *run, struct held_message *m, int64_t now_ms)
 {
     if (!run->rule->time)
         return true;
@@ -182,31 +182,31 @@ static bool read_time(struct rule_run *run, struct held *m, int64_t now_ms)
     return m->at_ms > -RULE_LONGEST_MS && m->at_ms <= now_ms + run->rule->text.ahead_ms;
 }
 
-static void take_alone(struct rule_run *run, const struct held *m)
+static void emit_stateless(struct rule_run *run, const struct held_message *m)
 {
-    result_make(run, &(struct made_of){.a = m}, m->payload);
+    result_make(run, &(struct result_source){.a = m}, m->payload);
 }
 
 /* Returns false if the message is late, or the state is full. */
-static bool remember(struct rule_run *run, const struct current *c)
+static bool add_to_state(struct rule_run *run, const struct current *c)
 {
     if (run->panes.bytes > RULE_MEMORY_MAX) {
         run->counts.full++;
         return false;
     }
     if (run->rule->mode == RULE_STATE) {
-        fold_take(run, c);
+        fold_on_message(run, c);
         return true;
     }
     if (run->rule->mode != RULE_PATTERN)
-        return window_take(run, c);
-    if (c->m.at_ms < run->time_ms)
+        return window_on_message(run, c);
+    if (c->m.at_ms < run->watermark_ms)
         return false;
-    panes_wait(&run->panes, &c->m);
+    panes_add_waiting(&run->panes, &c->m);
     return true;
 }
 
-static void take(struct rule_run *run, const struct held *m)
+static void process_message(struct rule_run *run, const struct held_message *m)
 {
     struct current c = {.m = *m};
 
@@ -214,36 +214,36 @@ static void take(struct rule_run *run, const struct held *m)
         return;
     run->counts.matched++;
     if (run->rule->mode == RULE_EACH) {
-        take_alone(run, m);
+        emit_stateless(run, m);
     } else if (!read_key(run, &c)) {
         run->counts.no_key++;
-    } else if (!remember(run, &c)) {
+    } else if (!add_to_state(run, &c)) {
         run->counts.late++;
         result_late(run, m);
     }
 }
 
-void rule_run_take(struct rule_run *run, const struct rule_message *message, int64_t now_ms)
+void rule_run_feed(struct rule_run *run, const struct rule_message *message, int64_t now_ms)
 {
     struct source *s = &run->sources[message->source];
-    struct held m = {.origin = {message->source, message->seq},
-                     .at_ms = message->at_ms,
-                     .subject = message->subject,
-                     .payload = message->payload};
+    struct held_message m = {.origin = {message->source, message->seq},
+                             .at_ms = message->at_ms,
+                             .subject = message->subject,
+                             .payload = message->payload};
 
-    run->counts.taken++;
-    s->heard_ms = now_ms;
+    run->counts.received++;
+    s->received_ms = now_ms;
     if (!message_pick(run, &m)) {
         run->counts.no_json++;
     } else if (!read_time(run, &m, now_ms)) {
         run->counts.wrong_time++;
         result_late(run, &m);
     } else {
-        take(run, &m);
+        process_message(run, &m);
         s->time_ms = s->any && s->time_ms > m.at_ms ? s->time_ms : m.at_ms;
         s->any = true;
         if (run->rule->mode != RULE_EACH)
-            advance(run, now_ms);
+            advance_watermark(run, now_ms);
     }
     arena_reset(&run->mem);
 }

@@ -37,7 +37,7 @@ struct rule_result { /* borrowed until the next call */
 };
 
 struct rule_counts {
-    uint64_t taken, no_json, no_key, matched, results, late, wrong_time, full;
+    uint64_t received, no_json, no_key, matched, results, late, wrong_time, full;
     size_t panes, bytes; /* Current values. */
 };
 
@@ -48,7 +48,7 @@ struct rule_run *rule_run_new(const struct rule *rule, uint32_t sources, int64_t
                               void (*emit)(void *arg, const struct rule_result *r), void *arg);
 void rule_run_free(struct rule_run *run); /* Accepts NULL. */
 
-void rule_run_take(struct rule_run *run, const struct rule_message *m, int64_t now_ms);
+void rule_run_feed(struct rule_run *run, const struct rule_message *m, int64_t now_ms);
 /* Advances time without a message. Call it at rule_run_due(), which returns INT64_MAX if nothing is pending. */
 void rule_run_tick(struct rule_run *run, int64_t now_ms);
 int64_t rule_run_due(struct rule_run *run, int64_t now_ms);

@@ -6,9 +6,9 @@
 #include "addons/bus/rules/rule_run.h"
 
 struct source {
-    bool any;         /* A message with a valid time has arrived. */
-    int64_t time_ms;  /* The highest event time so far. */
-    int64_t heard_ms; /* Clock time of the last message. */
+    bool any;            /* A message with a valid time has arrived. */
+    int64_t time_ms;     /* The highest event time so far. */
+    int64_t received_ms; /* Clock time of the last message. */
 };
 
 struct rule_run {
@@ -17,7 +17,7 @@ struct rule_run {
     void *arg;
     struct source sources[RULE_SOURCES_MAX];
     uint32_t sources_n;
-    int64_t time_ms;
+    int64_t watermark_ms;
     struct panes panes;
     struct rule_counts counts;
     struct arena mem;                     /* Scratch space for one call. */
@@ -27,37 +27,37 @@ struct rule_run {
 
 /* The message being processed, whose fields are in run->fields. */
 struct current {
-    struct held m;
+    struct held_message m;
     struct bytes key;
 };
 
 /* Returns false if all of the message's windows are closed. */
-bool window_take(struct rule_run *run, const struct current *c);
+bool window_on_message(struct rule_run *run, const struct current *c);
 /* Emits the results and frees the pane. */
 void window_close(struct rule_run *run, struct pane *pane);
 
-void pattern_take(struct rule_run *run, const struct current *c);
+void pattern_on_message(struct rule_run *run, const struct current *c);
 void pattern_close(struct rule_run *run, struct pane *pane);
 
-void fold_take(struct rule_run *run, const struct current *c);
+void fold_on_message(struct rule_run *run, const struct current *c);
 /* Parses a message into run->fields. Returns false if it is not JSON. */
-bool message_pick(struct rule_run *run, const struct held *m);
+bool message_pick(struct rule_run *run, const struct held_message *m);
 
 /* Add the current message to a window's aggregates; merge those of two windows; get an aggregate's result. */
-void tally_take(struct rule_run *run, struct tally *tallies, int64_t at_ms);
-void tally_merge(struct rule_run *run, struct tally *to, const struct tally *from);
-struct value tally_value(const struct expr_tally *t, const struct tally *tally);
+void aggregates_add(struct rule_run *run, struct aggregate *aggs, int64_t at_ms);
+void aggregates_merge(struct rule_run *run, struct aggregate *to, const struct aggregate *from);
+struct value aggregate_value(const struct expr_aggregate *t, const struct aggregate *agg);
 
 /* The sources of a result. `pane` is NULL for a stateless rule. */
-struct made_of {
+struct result_source {
     const struct pane *pane;
-    const struct held *a, *b; /* may be NULL */
+    const struct held_message *a, *b; /* may be NULL */
 };
-void result_make(struct rule_run *run, const struct made_of *of, struct bytes base);
+void result_make(struct rule_run *run, const struct result_source *src, struct bytes base);
 /* Appends members to a JSON object: each name with the value of its expression. */
 void object_put(struct rule_run *run, struct buf *out, const struct rule_pair *names,
                 const struct expr *const *values, uint32_t n, const struct value *fields,
-                const struct value *tallies);
-void result_late(struct rule_run *run, const struct held *m);
+                const struct value *aggs);
+void result_late(struct rule_run *run, const struct held_message *m);
 
 #endif

@@ -9,15 +9,15 @@
 
 static uint64_t *count_of(struct rule_counts *c, size_t i)
 {
-    uint64_t *const all[COUNTS] = {&c->taken,   &c->no_json, &c->no_key,     &c->matched,
-                                   &c->results, &c->late,    &c->wrong_time, &c->full};
+    uint64_t *const all[COUNTS] = {&c->received, &c->no_json, &c->no_key,     &c->matched,
+                                   &c->results,  &c->late,    &c->wrong_time, &c->full};
 
     return all[i];
 }
 
 /* ---- writing ---- */
 
-static void put(struct buf *out, uint64_t n)
+static void put_varint(struct buf *out, uint64_t n)
 {
     for (; n > 127; n >>= 7)
         buf_byte(out, (uint8_t)(n | 128));
@@ -26,12 +26,12 @@ static void put(struct buf *out, uint64_t n)
 
 static void put_signed(struct buf *out, int64_t n)
 {
-    put(out, (uint64_t)n << 1 ^ (n < 0 ? UINT64_MAX : 0));
+    put_varint(out, (uint64_t)n << 1 ^ (n < 0 ? UINT64_MAX : 0));
 }
 
 static void put_text(struct buf *out, struct bytes text)
 {
-    put(out, text.len);
+    put_varint(out, text.len);
     buf_append(out, text.data, text.len);
 }
 
@@ -40,7 +40,7 @@ static void put_value(struct buf *out, const struct value *v)
     /* A long number is stored as text, like a huge one. */
     enum value_kind kind = v->kind == VALUE_NUMBER && v->text.len ? VALUE_HUGE : v->kind;
 
-    put(out, (uint64_t)kind << 1 | v->truth);
+    put_varint(out, (uint64_t)kind << 1 | v->truth);
     if (kind == VALUE_NUMBER) {
         put_signed(out, v->number.digits);
         put_signed(out, v->number.exponent);
@@ -51,15 +51,15 @@ static void put_value(struct buf *out, const struct value *v)
 
 static void put_origin(struct buf *out, struct origin o)
 {
-    put(out, o.source);
-    put(out, o.seq);
+    put_varint(out, o.source);
+    put_varint(out, o.seq);
 }
 
-static void put_held(struct buf *out, const struct held *m)
+static void put_held(struct buf *out, const struct held_message *m)
 {
     put_origin(out, m->origin);
     put_signed(out, m->at_ms);
-    put(out, m->side);
+    put_varint(out, m->side);
     put_text(out, m->subject);
     put_text(out, m->payload);
 }
@@ -71,13 +71,13 @@ static void put_pane(const struct panes *p, struct buf *out, const struct pane *
     put_signed(out, pane->end_ms);
     put_origin(out, pane->origin);
     put_value(out, &pane->best);
-    for (uint32_t i = 0; i < p->tallies_n; i++) {
-        put_signed(out, pane->tallies[i].n);
-        put_signed(out, pane->tallies[i].at_ms);
-        put_value(out, &pane->tallies[i].value);
+    for (uint32_t i = 0; i < p->aggs_n; i++) {
+        put_signed(out, pane->aggs[i].n);
+        put_signed(out, pane->aggs[i].at_ms);
+        put_value(out, &pane->aggs[i].value);
     }
-    put(out, pane->held_n);
-    for (const struct held *m = pane->held; m; m = m->next)
+    put_varint(out, pane->held_n);
+    for (const struct held_message *m = pane->held; m; m = m->next)
         put_held(out, m);
 }
 
@@ -85,23 +85,23 @@ void rule_run_save(struct rule_run *run, struct buf *out)
 {
     size_t waiting = 0;
 
-    put(out, VERSION);
-    put(out, run->panes.tallies_n);
-    put_signed(out, run->time_ms);
-    put(out, run->sources_n);
+    put_varint(out, VERSION);
+    put_varint(out, run->panes.aggs_n);
+    put_signed(out, run->watermark_ms);
+    put_varint(out, run->sources_n);
     for (uint32_t i = 0; i < run->sources_n; i++) {
-        put(out, run->sources[i].any);
+        put_varint(out, run->sources[i].any);
         put_signed(out, run->sources[i].time_ms);
     }
     for (size_t i = 0; i < COUNTS; i++)
-        put(out, *count_of(&run->counts, i));
-    put(out, run->panes.count);
-    for (struct pane *pane = panes_least(&run->panes); pane; pane = panes_next(pane))
+        put_varint(out, *count_of(&run->counts, i));
+    put_varint(out, run->panes.count);
+    for (struct pane *pane = panes_first_by_key(&run->panes); pane; pane = panes_next(pane))
         put_pane(&run->panes, out, pane);
-    for (struct held *m = panes_waiting(&run->panes); m; m = panes_waiting_next(m))
+    for (struct held_message *m = panes_waiting(&run->panes); m; m = panes_waiting_next(m))
         waiting++;
-    put(out, waiting);
-    for (struct held *m = panes_waiting(&run->panes); m; m = panes_waiting_next(m))
+    put_varint(out, waiting);
+    for (struct held_message *m = panes_waiting(&run->panes); m; m = panes_waiting_next(m))
         put_held(out, m);
 }
 
@@ -112,7 +112,7 @@ struct reader {
     bool bad;
 };
 
-static uint64_t get(struct reader *r)
+static uint64_t get_varint(struct reader *r)
 {
     uint64_t ret = 0;
 
@@ -133,14 +133,14 @@ static uint64_t get(struct reader *r)
 
 static int64_t get_signed(struct reader *r)
 {
-    uint64_t n = get(r);
+    uint64_t n = get_varint(r);
 
     return (int64_t)(n >> 1 ^ (n & 1 ? UINT64_MAX : 0));
 }
 
 static uint64_t get_below(struct reader *r, uint64_t end)
 {
-    uint64_t n = get(r);
+    uint64_t n = get_varint(r);
 
     r->bad |= n >= end;
     return n < end ? n : 0;
@@ -158,7 +158,7 @@ static struct bytes get_text(struct reader *r)
     return ret;
 }
 
-static bool is_whole(struct bytes json, struct arena *mem)
+static bool is_json_container(struct bytes json, struct arena *mem)
 {
     struct value v;
 
@@ -185,7 +185,7 @@ static struct value get_value(struct reader *r, struct arena *mem)
                   (ret.kind != VALUE_NUMBER && ret.kind != VALUE_HUGE);
     } else if (ret.kind > VALUE_NUMBER) {
         ret.text = get_text(r);
-        r->bad |= ret.kind != VALUE_TEXT && !is_whole(ret.text, mem);
+        r->bad |= ret.kind != VALUE_TEXT && !is_json_container(ret.text, mem);
     }
     return ret;
 }
@@ -194,12 +194,12 @@ static struct origin get_origin(const struct rule_run *run, struct reader *r)
 {
     uint32_t source = (uint32_t)get_below(r, run->sources_n);
 
-    return (struct origin){source, get(r)};
+    return (struct origin){source, get_varint(r)};
 }
 
-static struct held get_held(const struct rule_run *run, struct reader *r)
+static struct held_message get_held(const struct rule_run *run, struct reader *r)
 {
-    struct held m = {.origin = get_origin(run, r)};
+    struct held_message m = {.origin = get_origin(run, r)};
 
     m.at_ms = get_signed(r);
     m.side = (uint32_t)get_below(r, 2);
@@ -211,26 +211,27 @@ static struct held get_held(const struct rule_run *run, struct reader *r)
 /* Panes must be in ascending order. `last` is the previous pane, and is returned if this one's header is invalid. */
 static struct pane *get_pane(struct rule_run *run, struct reader *r, struct pane *last)
 {
-    struct pane says = {.key = get_text(r)};
+    struct pane header = {.key = get_text(r)};
 
-    says.start_ms = get_signed(r);
-    says.end_ms = get_signed(r);
-    says.origin = get_origin(run, r);
-    r->bad |= last && panes_compare(last, &says) >= 0;
+    header.start_ms = get_signed(r);
+    header.end_ms = get_signed(r);
+    header.origin = get_origin(run, r);
+    r->bad |= last && panes_compare(last, &header) >= 0;
     if (r->bad)
         return last;
-    struct pane *pane = panes_add(&run->panes, says.key, says.start_ms, says.end_ms, says.origin);
+    struct pane *pane =
+        panes_add(&run->panes, header.key, header.start_ms, header.end_ms, header.origin);
     struct value v = get_value(r, &run->mem);
 
-    panes_keep(&run->panes, &pane->best, &v);
-    for (uint32_t i = 0; i < run->panes.tallies_n; i++) {
-        pane->tallies[i].n = get_signed(r);
-        pane->tallies[i].at_ms = get_signed(r);
+    panes_set_value(&run->panes, &pane->best, &v);
+    for (uint32_t i = 0; i < run->panes.aggs_n; i++) {
+        pane->aggs[i].n = get_signed(r);
+        pane->aggs[i].at_ms = get_signed(r);
         v = get_value(r, &run->mem);
-        panes_keep(&run->panes, &pane->tallies[i].value, &v);
+        panes_set_value(&run->panes, &pane->aggs[i].value, &v);
     }
     for (uint64_t n = get_below(r, RULE_HELD_MAX + 1); n && !r->bad; n--) {
-        struct held m = get_held(run, r);
+        struct held_message m = get_held(run, r);
 
         pane_hold(&run->panes, pane, &m);
     }
@@ -243,24 +244,24 @@ int rule_run_load(struct rule_run *run, struct bytes in, int64_t now_ms)
     struct reader r = {.left = in};
     struct pane *last = NULL;
 
-    if (get(&r) != VERSION || get(&r) != run->panes.tallies_n)
+    if (get_varint(&r) != VERSION || get_varint(&r) != run->panes.aggs_n)
         return 1;
-    run->time_ms = get_signed(&r);
-    if (get(&r) != run->sources_n)
+    run->watermark_ms = get_signed(&r);
+    if (get_varint(&r) != run->sources_n)
         return 1;
     for (uint32_t i = 0; i < run->sources_n; i++) {
         run->sources[i].any = get_below(&r, 2);
         run->sources[i].time_ms = get_signed(&r);
-        run->sources[i].heard_ms = now_ms;
+        run->sources[i].received_ms = now_ms;
     }
     for (size_t i = 0; i < COUNTS; i++)
-        *count_of(&run->counts, i) = get(&r);
-    for (uint64_t n = get(&r); n && !r.bad; n--)
+        *count_of(&run->counts, i) = get_varint(&r);
+    for (uint64_t n = get_varint(&r); n && !r.bad; n--)
         last = get_pane(run, &r, last);
-    for (uint64_t n = get(&r); n && !r.bad; n--) {
-        struct held m = get_held(run, &r);
+    for (uint64_t n = get_varint(&r); n && !r.bad; n--) {
+        struct held_message m = get_held(run, &r);
 
-        panes_wait(&run->panes, &m);
+        panes_add_waiting(&run->panes, &m);
     }
     return r.bad || r.left.len;
 }

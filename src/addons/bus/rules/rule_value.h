@@ -26,11 +26,11 @@ struct value { /* A zeroed struct is null. */
     struct bytes text;
 };
 
-static inline bool char_in(uint8_t c, const char *these)
+static inline bool char_in(uint8_t c, const char *chars)
 {
-    while (*these && (uint8_t)*these != c)
-        these++;
-    return *these;
+    while (*chars && (uint8_t)*chars != c)
+        chars++;
+    return *chars;
 }
 
 struct value value_text(struct bytes text);

@@ -1,14 +1,14 @@
 /* Tumbling, sliding and session windows, for aggregates, `top` and joins. */
 #include "addons/bus/rules/rule_run_internal.h"
 
-static struct origin lower(struct origin a, struct origin b)
+static struct origin min_origin(struct origin a, struct origin b)
 {
     return origin_compare(a, b) <= 0 ? a : b;
 }
 
 /* ---- adding a message to one window ---- */
 
-static void take_greatest(struct rule_run *run, struct pane *pane, const struct current *c)
+static void add_to_top(struct rule_run *run, struct pane *pane, const struct current *c)
 {
     struct value v = expr_value(run->rule->top, run->fields, NULL, &run->mem);
     int order = 1;
@@ -18,15 +18,15 @@ static void take_greatest(struct rule_run *run, struct pane *pane, const struct 
         return;
     if (order > 0) {
         pane_release(&run->panes, pane);
-        panes_keep(&run->panes, &pane->best, &v);
+        panes_set_value(&run->panes, &pane->best, &v);
     }
     if (pane->held_n < RULE_HELD_MAX)
         pane_hold(&run->panes, pane, &c->m);
 }
 
-static void take_sides(struct rule_run *run, struct pane *pane, const struct current *c)
+static void add_to_join(struct rule_run *run, struct pane *pane, const struct current *c)
 {
-    struct held m = c->m;
+    struct held_message m = c->m;
 
     for (uint32_t i = 0; i < 2; i++) {
         m.side = i;
@@ -35,77 +35,78 @@ static void take_sides(struct rule_run *run, struct pane *pane, const struct cur
     }
 }
 
-static void take_into(struct rule_run *run, struct pane *pane, const struct current *c)
+static void add_to_pane(struct rule_run *run, struct pane *pane, const struct current *c)
 {
     /* No other pane has this key and time, so the tree order is unaffected. */
-    pane->origin = lower(pane->origin, c->m.origin);
+    pane->origin = min_origin(pane->origin, c->m.origin);
     if (run->rule->mode == RULE_WINDOW)
-        tally_take(run, pane->tallies, c->m.at_ms);
+        aggregates_add(run, pane->aggs, c->m.at_ms);
     else if (run->rule->mode == RULE_TOP)
-        take_greatest(run, pane, c);
+        add_to_top(run, pane, c);
     else
-        take_sides(run, pane, c);
+        add_to_join(run, pane, c);
 }
 
 /* ---- window assignment ---- */
 
 /* Adds the message to all open windows that contain its time. */
-static bool take_fixed(struct rule_run *run, const struct current *c)
+static bool add_to_fixed_windows(struct rule_run *run, const struct current *c)
 {
     int64_t size = run->rule->text.size_ms, every = run->rule->text.every_ms, at = c->m.at_ms;
     int64_t past = at % every, start = at - past - (past < 0 ? every : 0);
     bool any = false;
 
-    for (; start + size > at && start + size > run->time_ms; start -= every) {
+    for (; start + size > at && start + size > run->watermark_ms; start -= every) {
         struct pane *pane = panes_find(&run->panes, c->key, start);
 
         if (!pane || pane->start_ms != start)
             pane = panes_add(&run->panes, c->key, start, start + size, c->m.origin);
-        take_into(run, pane, c);
+        add_to_pane(run, pane, c);
         any = true;
     }
     return any;
 }
 
 /* Merges two sessions that a new message connects. */
-static void merge(struct rule_run *run, struct pane *to, struct pane *from)
+static void merge_sessions(struct rule_run *run, struct pane *to, struct pane *from)
 {
     struct panes *p = &run->panes;
     int order = 1;
 
-    tally_merge(run, to->tallies, from->tallies);
+    aggregates_merge(run, to->aggs, from->aggs);
     if (run->rule->mode == RULE_TOP && from->best.kind) {
         if (to->best.kind && !value_compare(&order, &from->best, &to->best))
             order = -1;
         if (order > 0) {
             pane_release(p, to);
-            panes_keep(p, &to->best, &from->best);
+            panes_set_value(p, &to->best, &from->best);
         }
     }
-    for (struct held *m = from->held; m && order >= 0 && to->held_n < RULE_HELD_MAX; m = m->next)
+    for (struct held_message *m = from->held; m && order >= 0 && to->held_n < RULE_HELD_MAX;
+         m = m->next)
         pane_hold(p, to, m);
     int64_t start = from->start_ms < to->start_ms ? from->start_ms : to->start_ms;
     int64_t end = from->end_ms > to->end_ms ? from->end_ms : to->end_ms;
-    struct origin origin = lower(to->origin, from->origin);
+    struct origin origin = min_origin(to->origin, from->origin);
 
     panes_remove(p, from);
     panes_move(p, to, start, end, origin);
 }
 
 /* Opens a session for the message, merging all sessions that it overlaps. */
-static bool take_session(struct rule_run *run, const struct current *c)
+static bool add_to_session(struct rule_run *run, const struct current *c)
 {
     int64_t start = c->m.at_ms, end = start + run->rule->text.gap_ms;
     struct pane *next, *other = panes_find(&run->panes, c->key, INT64_MIN), *pane = NULL;
 
-    if (end <= run->time_ms)
+    if (end <= run->watermark_ms)
         return false;
     for (; other && other->start_ms < end && bytes_equal(other->key, c->key); other = next) {
         next = panes_next(other);
         if (other->end_ms <= start)
             continue;
         if (pane)
-            merge(run, pane, other);
+            merge_sessions(run, pane, other);
         else
             pane = other;
     }
@@ -113,14 +114,14 @@ static bool take_session(struct rule_run *run, const struct current *c)
         pane = panes_add(&run->panes, c->key, start, end, c->m.origin);
     else
         panes_move(&run->panes, pane, start < pane->start_ms ? start : pane->start_ms,
-                   end > pane->end_ms ? end : pane->end_ms, lower(pane->origin, c->m.origin));
-    take_into(run, pane, c);
+                   end > pane->end_ms ? end : pane->end_ms, min_origin(pane->origin, c->m.origin));
+    add_to_pane(run, pane, c);
     return true;
 }
 
-bool window_take(struct rule_run *run, const struct current *c)
+bool window_on_message(struct rule_run *run, const struct current *c)
 {
-    return run->rule->text.gap_ms ? take_session(run, c) : take_fixed(run, c);
+    return run->rule->text.gap_ms ? add_to_session(run, c) : add_to_fixed_windows(run, c);
 }
 
 /* ---- closing ---- */
@@ -134,7 +135,7 @@ static void put_member(struct buf *out, struct bytes name, struct bytes value)
     buf_printf(out, ": " BYTES_FMT, BYTES_ARG(value));
 }
 
-static void close_counts(struct rule_run *run, const struct pane *pane)
+static void emit_aggregates(struct rule_run *run, const struct pane *pane)
 {
     struct buf base = {0};
 
@@ -142,24 +143,24 @@ static void close_counts(struct rule_run *run, const struct pane *pane)
         put_member(&base, bytes_str("key"), pane->key);
     buf_printf(&base, "%s\"start\": %lld, \"end\": %lld}", base.len ? ", " : "{",
                (long long)pane->start_ms, (long long)pane->end_ms);
-    result_make(run, &(struct made_of){.pane = pane}, buf_bytes(&base));
+    result_make(run, &(struct result_source){.pane = pane}, buf_bytes(&base));
     buf_deinit(&base);
 }
 
-static void close_pairs(struct rule_run *run, const struct pane *pane)
+static void emit_pairs(struct rule_run *run, const struct pane *pane)
 {
     const struct rule_text *t = &run->rule->text;
     struct buf base = {0};
 
-    for (const struct held *a = pane->held; a; a = a->next) {
-        for (const struct held *b = a->side ? NULL : pane->held; b; b = b->next) {
+    for (const struct held_message *a = pane->held; a; a = a->next) {
+        for (const struct held_message *b = a->side ? NULL : pane->held; b; b = b->next) {
             if (!b->side)
                 continue;
             buf_reset(&base);
             put_member(&base, t->sides[0].name, a->payload);
             put_member(&base, t->sides[1].name, b->payload);
             buf_byte(&base, '}');
-            result_make(run, &(struct made_of){pane, a, b}, buf_bytes(&base));
+            result_make(run, &(struct result_source){pane, a, b}, buf_bytes(&base));
             if (t->once) {
                 buf_deinit(&base);
                 return;
@@ -172,11 +173,11 @@ static void close_pairs(struct rule_run *run, const struct pane *pane)
 void window_close(struct rule_run *run, struct pane *pane)
 {
     if (run->rule->mode == RULE_WINDOW)
-        close_counts(run, pane);
+        emit_aggregates(run, pane);
     else if (run->rule->mode == RULE_JOIN)
-        close_pairs(run, pane);
+        emit_pairs(run, pane);
     else
-        for (const struct held *m = pane->held; m; m = m->next)
-            result_make(run, &(struct made_of){pane, m, NULL}, m->payload);
+        for (const struct held_message *m = pane->held; m; m = m->next)
+            result_make(run, &(struct result_source){pane, m, NULL}, m->payload);
     panes_remove(&run->panes, pane);
 }

@@ -34,7 +34,7 @@ const char *grow_path(struct buf *ret, const struct grow *g, const char *name, c
     return buf_cstr(ret);
 }
 
-int grow_cannot(const char *what, const char *path, int error)
+int grow_file_error(const char *what, const char *path, int error)
 {
     return kith_failed("cannot %s %s: %s", what, path, strerror(error));
 }
@@ -42,7 +42,7 @@ int grow_cannot(const char *what, const char *path, int error)
 /* ---- saving ---- */
 
 /* Saves the stream's configuration, unless an earlier attempt did, and then closes it to publishers. */
-static int park(struct grow *g, const char *name, const json_t *config)
+static int park_stream(struct grow *g, const char *name, const json_t *config)
 {
     struct buf path = {0};
     const char *first = json_string_value(json_array_get(json_object_get(config, "subjects"), 0));
@@ -59,14 +59,14 @@ static int park(struct grow *g, const char *name, const json_t *config)
         int r = file_write(buf_cstr(&path), bytes_str(text), 0600);
 
         free(text);
-        status = r ? grow_cannot("write", buf_cstr(&path), -r) : KITH_DONE;
+        status = r ? grow_file_error("write", buf_cstr(&path), -r) : KITH_DONE;
     }
     if (status == KITH_DONE && json_array_size(json_object_get(config, "subjects"))) {
         json_t *parked = json_copy((json_t *)(uintptr_t)config);
 
         json_object_set_new(parked, "subjects",
                             json_pack("[o]", json_sprintf(BUS_PARKED ".%s", name)));
-        status = bus_do(&g->bus, "STREAM.UPDATE", name, parked);
+        status = bus_api_do(&g->bus, "STREAM.UPDATE", name, parked);
     }
     buf_deinit(&path);
     return status;
@@ -88,7 +88,7 @@ static int write_chunks(struct bus_link *b, FILE *file)
             return fflush(file) == 0 && fsync(fileno(file)) == 0
                        ? KITH_DONE
                        : kith_failed("cannot write the snapshot: %s", strerror(errno));
-        r = nats_answer(b->nats, &f, clock_now_us() + GROW_WAIT_US);
+        r = nats_reply_empty(b->nats, &f, clock_now_us() + GROW_WAIT_US);
         if (r)
             return bus_failed(b, r);
     }
@@ -98,7 +98,7 @@ static int write_chunks(struct bus_link *b, FILE *file)
  * messages. The subscription must use their exact subject: servers wait 2 s for it, and ignore wildcards. */
 static int fetch_snapshot(struct grow *g, const char *name, FILE *file)
 {
-    struct ulid id = ask_fresh_id();
+    struct ulid id = connection_new_id();
     struct bus_link other = {0};
     char chunks[64];
     int status = bus_open(&other, g->conn);
@@ -109,22 +109,22 @@ static int fetch_snapshot(struct grow *g, const char *name, FILE *file)
     nats_subscribe(other.nats, chunks, "");
     int r = nats_flush(other.nats, other.until_us);
 
-    status =
-        r ? bus_failed(&other, r)
-          : bus_do(&g->bus, "STREAM.SNAPSHOT", name,
-                   json_pack("{s:s, s:i}", "deliver_subject", chunks, "chunk_size", GROW_CHUNK));
+    status = r ? bus_failed(&other, r)
+               : bus_api_do(
+                     &g->bus, "STREAM.SNAPSHOT", name,
+                     json_pack("{s:s, s:i}", "deliver_subject", chunks, "chunk_size", GROW_CHUNK));
     if (status == KITH_DONE)
         status = write_chunks(&other, file);
     bus_close(&other);
     return status;
 }
 
-static int save(struct grow *g, const char *name, const json_t *config)
+static int save_snapshot(struct grow *g, const char *name, const json_t *config)
 {
     struct buf temporary = {0}, path = {0};
     FILE *file = fopen(grow_path(&temporary, g, name, "part"), "w");
-    int status =
-        file ? fetch_snapshot(g, name, file) : grow_cannot("write", buf_cstr(&temporary), errno);
+    int status = file ? fetch_snapshot(g, name, file)
+                      : grow_file_error("write", buf_cstr(&temporary), errno);
 
     (void)config;
     if (file)
@@ -132,7 +132,7 @@ static int save(struct grow *g, const char *name, const json_t *config)
     if (status == KITH_DONE) {
         int r = file_replace(buf_cstr(&temporary), grow_path(&path, g, name, "snapshot"));
 
-        status = r ? grow_cannot("write", buf_cstr(&path), -r) : KITH_DONE;
+        status = r ? grow_file_error("write", buf_cstr(&path), -r) : KITH_DONE;
     }
     buf_deinit(&temporary);
     buf_deinit(&path);
@@ -140,7 +140,7 @@ static int save(struct grow *g, const char *name, const json_t *config)
 }
 
 /* The streams that servers create for MQTT begin with $. */
-static bool names_a_file(struct bytes name)
+static bool is_valid_file_name(struct bytes name)
 {
     bool own = name.len > 1 && name.data[0] == '$';
 
@@ -148,8 +148,8 @@ static bool names_a_file(struct bytes name)
 }
 
 /* Calls `act` for each stream, until one call fails. */
-static int for_all(struct grow *g,
-                   int (*act)(struct grow *g, const char *name, const json_t *config))
+static int for_each_stream(struct grow *g,
+                           int (*act)(struct grow *g, const char *name, const json_t *config))
 {
     json_t *all = bus_list_streams(&g->bus);
     const json_t *info;
@@ -161,9 +161,9 @@ static int for_all(struct grow *g,
         const json_t *config = json_object_get(info, "config");
         const char *name = json_string_value(json_object_get(config, "name"));
 
-        bus_renew(&g->bus);
+        bus_reset_deadline(&g->bus);
         if (status == KITH_DONE)
-            status = name && names_a_file(bytes_str(name))
+            status = name && is_valid_file_name(bytes_str(name))
                          ? act(g, name, config)
                          : kith_failed("a stream's name is not a valid file name");
     }
@@ -171,20 +171,20 @@ static int for_all(struct grow *g,
     return status;
 }
 
-static int remove_one(struct grow *g, const char *name, const json_t *config)
+static int delete_stream(struct grow *g, const char *name, const json_t *config)
 {
     (void)config;
-    return bus_do(&g->bus, "STREAM.DELETE", name, NULL);
+    return bus_api_do(&g->bus, "STREAM.DELETE", name, NULL);
 }
 
 /* Restores the stream's subjects, and removes its files. */
-static int unpark_one(struct grow *g, const char *name, const json_t *config)
+static int unpark_stream(struct grow *g, const char *name, const json_t *config)
 {
     struct buf path = {0};
-    json_t *former = json_load_file(grow_path(&path, g, name, "json"), 0, NULL);
+    json_t *original = json_load_file(grow_path(&path, g, name, "json"), 0, NULL);
 
     (void)config;
-    if (former && bus_do(&g->bus, "STREAM.UPDATE", name, former) == KITH_DONE) {
+    if (original && bus_api_do(&g->bus, "STREAM.UPDATE", name, original) == KITH_DONE) {
         unlink(buf_cstr(&path));
         unlink(grow_path(&path, g, name, "snapshot"));
         unlink(grow_path(&path, g, name, "part"));
@@ -196,22 +196,22 @@ static int unpark_one(struct grow *g, const char *name, const json_t *config)
 /* Nothing is deleted yet, so a failure reopens the streams, and publishers need not wait for a fix. */
 static int save_all(struct grow *g)
 {
-    int status = for_all(g, park);
+    int status = for_each_stream(g, park_stream);
 
     if (status == KITH_DONE)
-        status = for_all(g, save);
+        status = for_each_stream(g, save_snapshot);
     if (status == KITH_DONE)
         return status;
     bus_close(&g->bus); /* The connection may be the cause. */
-    if (bus_open(&g->bus, g->conn) == KITH_DONE && for_all(g, unpark_one) == KITH_DONE &&
+    if (bus_open(&g->bus, g->conn) == KITH_DONE && for_each_stream(g, unpark_stream) == KITH_DONE &&
         !grow_has_streams(g))
-        kith_tell("the message bus is unchanged");
+        kith_progress("the message bus is unchanged");
     return status;
 }
 
 /* ---- three servers ---- */
 
-static bool carries(const struct member_info *m)
+static bool has_bus_tag(const struct member_info *m)
 {
     for (uint32_t i = 0; i < m->tags_n; i++) {
         if (bytes_equal_str(m->tags[i].key, BUS_TAG) && bytes_equal_str(m->tags[i].value, "on"))
@@ -234,9 +234,9 @@ static int check_hosts(struct grow *g)
     for (uint32_t i = 0; i < all->members_n; i++) {
         const struct member_info *m = &all->members[i];
 
-        if (carries(m) && m->state == MEMBER_STATE_ALIVE)
+        if (has_bus_tag(m) && m->state == MEMBER_STATE_ALIVE)
             n++;
-        else if (carries(m) && m->state != MEMBER_STATE_LEFT)
+        else if (has_bus_tag(m) && m->state != MEMBER_STATE_LEFT)
             down = m->name;
     }
     if (n >= BUS_SERVERS)
@@ -252,19 +252,19 @@ static int check_hosts(struct grow *g)
 }
 
 /* Appends the cluster section to a configuration that lacks one. */
-static struct bytes joined(struct bytes conf, struct arena *mem)
+static struct bytes add_cluster_section(struct bytes conf, struct arena *mem)
 {
     struct service_spec fresh;
-    struct bytes together;
+    struct bytes clustered;
 
-    bus_service_fill(&fresh, BUS_SERVERS, /* doors= */ 0);
-    together = fresh.files[0].text;
-    const uint8_t *at = memmem(together.data, together.len, "cluster {", 9);
+    bus_service_fill(&fresh, BUS_SERVERS, /* variant= */ 0);
+    clustered = fresh.files[0].text;
+    const uint8_t *at = memmem(clustered.data, clustered.len, "cluster {", 9);
 
     if (memmem(conf.data, conf.len, "\ncluster {", 10) || !at)
         return conf;
     return bytes_str(arena_printf(mem, BYTES_FMT "\n" BYTES_FMT, BYTES_ARG(conf),
-                                  (int)(together.len - (size_t)(at - together.data)),
+                                  (int)(clustered.len - (size_t)(at - clustered.data)),
                                   (const char *)at));
 }
 
@@ -274,10 +274,10 @@ static bool replace_own(struct service_spec *spec)
 {
     struct service_spec own;
 
-    for (unsigned doors = 0; doors <= BUS_VARIANTS; doors++) {
-        bus_service_fill(&own, 1, doors);
+    for (unsigned variant = 0; variant <= BUS_VARIANTS; variant++) {
+        bus_service_fill(&own, 1, variant);
         if (spec_same_process(spec, &own)) {
-            bus_service_fill(spec, BUS_SERVERS, doors);
+            bus_service_fill(spec, BUS_SERVERS, variant);
             return true;
         }
     }
@@ -285,23 +285,23 @@ static bool replace_own(struct service_spec *spec)
 }
 
 /* Extends a customized service to three servers, keeping its changes. */
-static void extend(struct service_spec *spec, struct arena *mem)
+static void extend_custom(struct service_spec *spec, struct arena *mem)
 {
     struct file_spec *files = arena_array(mem, spec->files_n, sizeof(*files));
 
     for (uint32_t i = 0; i < spec->files_n; i++) {
         files[i] = spec->files[i];
         if (bytes_equal_str(files[i].path, "nats.conf"))
-            files[i].text = joined(files[i].text, mem);
+            files[i].text = add_cluster_section(files[i].text, mem);
     }
     spec->files = files;
     spec->count = BUS_SERVERS;
     spec->apart = true;
     if (!spec->liveness)
-        spec->liveness = bus_service_keep_grown();
+        spec->liveness = bus_service_grown_liveness();
 }
 
-static int convert(struct grow *g)
+static int convert_service(struct grow *g)
 {
     struct bytes name = bytes_str(BUS_SERVICE);
     struct arena mem = {0};
@@ -315,8 +315,8 @@ static int convert(struct grow *g)
     struct service_spec spec = *all->services[0].spec;
 
     if (!replace_own(&spec))
-        extend(&spec, &mem);
-    struct apply request = {.id = ask_fresh_id(), .specs = &spec, .specs_n = 1};
+        extend_custom(&spec, &mem);
+    struct apply request = {.id = connection_new_id(), .specs = &spec, .specs_n = 1};
 
     if (connection_request(g->conn, WIRE_APPLY, &request, WIRE_CHANGED, &status))
         status = wait_for_services(g->conn,
@@ -327,14 +327,15 @@ static int convert(struct grow *g)
 }
 
 /* MQTT devices would reconnect automatically, and find their subscriptions missing. */
-static int check_devices(struct grow *g)
+static int check_no_mqtt(struct grow *g)
 {
     int status = KITH_DONE;
-    const struct bus *says = connection_find_bus(g->conn, /* service= */ NULL, &status);
+    const struct bus *response = connection_find_bus(g->conn, /* service= */ NULL, &status);
 
-    return says && says->mqtt_n ? kith_failed("MQTT is enabled: remove mqtt from `messages:` in "
-                                              "kithd.yaml until the message bus has grown")
-                                : status;
+    return response && response->mqtt_n
+               ? kith_failed("MQTT is enabled: remove mqtt from `messages:` in "
+                             "kithd.yaml until the message bus has grown")
+               : status;
 }
 
 /* Kith's helper services must be stopped meanwhile, or they would recreate the missing streams. */
@@ -346,11 +347,11 @@ static int change_helpers(struct grow *g, enum command_kind kind)
 
     for (size_t i = 0; status == KITH_DONE && i < sizeof(names) / sizeof(*names); i++) {
         struct change request = {
-            .id = ask_fresh_id(), .kind = kind, .service = bytes_str(names[i])};
+            .id = connection_new_id(), .kind = kind, .service = bytes_str(names[i])};
 
         if (!bus_has_service(g->conn, names[i]))
             continue;
-        kith_tell("%s %s", kind == COMMAND_KIND_STOP ? "stopping" : "starting", names[i]);
+        kith_progress("%s %s", kind == COMMAND_KIND_STOP ? "stopping" : "starting", names[i]);
         if (connection_request(g->conn, WIRE_CHANGE, &request, WIRE_CHANGED, &status))
             status = wait_for_command(g->conn, &request.id, clock_now_us() + GROW_WAIT_US);
     }
@@ -362,14 +363,14 @@ static int empty_and_convert(struct grow *g)
 {
     int status = change_helpers(g, COMMAND_KIND_STOP);
 
-    bus_renew(&g->bus);
+    bus_reset_deadline(&g->bus);
     if (status == KITH_DONE)
         status = save_all(g);
     if (status == KITH_DONE)
-        status = for_all(g, remove_one);
+        status = for_each_stream(g, delete_stream);
     bus_close(&g->bus);
     if (status == KITH_DONE)
-        status = convert(g);
+        status = convert_service(g);
     if (status == KITH_DONE)
         status = bus_open(&g->bus, g->conn);
     if (status == KITH_DONE && !nats_server(g->bus.nats)->clustered)
@@ -381,8 +382,8 @@ static int empty_and_convert(struct grow *g)
 static int end_growth(struct grow *g, int status)
 {
     if (grow_has_streams(g)) {
-        kith_tell("the missing streams are saved in %s: run the same command again to continue",
-                  g->directory);
+        kith_progress("the missing streams are saved in %s: run the same command again to continue",
+                      g->directory);
         return KITH_FAILED;
     }
     int ended = grow_release(g);
@@ -392,17 +393,17 @@ static int end_growth(struct grow *g, int status)
     return status ? status : ended;
 }
 
-static int grow(struct grow *g)
+static int run_growth(struct grow *g)
 {
     int made = file_make_directory(g->directory, 0700);
-    int status = made ? grow_cannot("make", g->directory, -made) : check_hosts(g);
+    int status = made ? grow_file_error("make", g->directory, -made) : check_hosts(g);
 
     if (status == KITH_DONE)
         status = bus_open(&g->bus, g->conn);
     bool single = status == KITH_DONE && !nats_server(g->bus.nats)->clustered;
 
     if (single)
-        status = check_devices(g);
+        status = check_no_mqtt(g);
     if (status == KITH_DONE)
         status = grow_claim(g);
     if (status) {
@@ -421,5 +422,5 @@ static int grow(struct grow *g)
 
 int bus_grow(struct connection *conn, const char *directory, bool force)
 {
-    return grow(&(struct grow){.conn = conn, .directory = directory, .force = force});
+    return run_growth(&(struct grow){.conn = conn, .directory = directory, .force = force});
 }

@@ -17,7 +17,7 @@ struct grow {
 /* DIRECTORY/NAME.END. */
 const char *grow_path(struct buf *ret, const struct grow *g, const char *name, const char *end);
 /* Reports the error; returns KITH_FAILED. */
-int grow_cannot(const char *what, const char *path, int error);
+int grow_file_error(const char *what, const char *path, int error);
 
 /* Excludes other runs, and installs signal handlers that explain how to resume. This and grow_release() return an
  * exit status. */

@@ -10,25 +10,25 @@
 
 /* The description of a restored stream until the restore is finished. It distinguishes the stream from one that a
  * user created with the same name meanwhile. */
-#define MARK "is being brought back by kith messages grow"
+#define RESTORE_MARK "is being brought back by kith messages grow"
 
 /* In addition to the exit statuses. */
-enum { IS_BACK = -1, IN_THE_WAY = -2 };
+enum { ALREADY_RESTORED = -1, NAME_CONFLICT = -2 };
 
 /* Deletes an empty stream of this name, left by an interrupted attempt or created by a user. A stream with messages
  * gives ALREADY_RESTORED or NAME_CONFLICT. */
-static int make_room(struct grow *g, const char *name)
+static int free_stream_name(struct grow *g, const char *name)
 {
     struct bus_refusal refusal;
     char what[160];
 
     snprintf(what, sizeof(what), "STREAM.INFO.%s", name);
-    json_t *info = bus_try(&g->bus, what, NULL, &refusal);
+    json_t *info = bus_api_try(&g->bus, what, NULL, &refusal);
     json_int_t messages =
         json_integer_value(json_object_get(json_object_get(info, "state"), "messages"));
     const char *text =
         json_string_value(json_object_get(json_object_get(info, "config"), "description"));
-    bool ours = text && strcmp(text, MARK) == 0, queue = bus_is_queue(info);
+    bool ours = text && strcmp(text, RESTORE_MARK) == 0, queue = bus_is_queue(info);
 
     json_decref(info);
     if (!info)
@@ -36,13 +36,13 @@ static int make_room(struct grow *g, const char *name)
                    ? KITH_DONE
                    : kith_failed("%s: the message bus does not report its contents", name);
     if (!messages)
-        return bus_do(&g->bus, "STREAM.DELETE", name, NULL);
+        return bus_api_do(&g->bus, "STREAM.DELETE", name, NULL);
     if (ours)
-        return IS_BACK;
+        return ALREADY_RESTORED;
     kith_failed("%s was recreated meanwhile, and has messages. Restoring would replace them: save "
                 "the new ones with `kith receive %s`, then run `kith %s rm %s`",
                 name, name, queue ? "queue" : "stream", name);
-    return IN_THE_WAY;
+    return NAME_CONFLICT;
 }
 
 static int send_chunks(struct grow *g, const char *to, FILE *file)
@@ -89,8 +89,8 @@ static json_t *begin_restore(struct grow *g, const char *name, json_t *config)
     snprintf(what, sizeof(what), "STREAM.RESTORE.%s", name);
     snprintf(removal, sizeof(removal), "STREAM.DELETE.%s", name);
     for (;;) {
-        json_t *begun =
-            bus_try(&g->bus, what, json_pack("{s:O, s:{}}", "config", config, "state"), &refusal);
+        json_t *begun = bus_api_try(&g->bus, what,
+                                    json_pack("{s:O, s:{}}", "config", config, "state"), &refusal);
 
         if (begun || !refusal.code)
             return begun;
@@ -98,20 +98,20 @@ static json_t *begin_restore(struct grow *g, const char *name, json_t *config)
             kith_failed("%s cannot be restored: %s", name, refusal.text);
             return NULL;
         }
-        ask_pause();
-        if (make_room(g, name))
+        connection_pause();
+        if (free_stream_name(g, name))
             return NULL;
-        json_decref(bus_try(&g->bus, removal, NULL, &refusal));
+        json_decref(bus_api_try(&g->bus, removal, NULL, &refusal));
     }
 }
 
-static int restore(struct grow *g, const char *name, FILE *file)
+static int upload_snapshot(struct grow *g, const char *name, FILE *file)
 {
     json_t *config = read_config(g, name);
 
     if (!config)
         return KITH_FAILED;
-    json_object_set_new(config, "description", json_string(MARK));
+    json_object_set_new(config, "description", json_string(RESTORE_MARK));
     json_t *begun = begin_restore(g, name, config);
     const char *to = json_string_value(json_object_get(begun, "deliver_subject"));
     int status = to ? send_chunks(g, to, file) : KITH_FAILED;
@@ -121,14 +121,14 @@ static int restore(struct grow *g, const char *name, FILE *file)
     return status;
 }
 
-static bool is_everywhere(const json_t *info)
+static bool is_fully_replicated(const json_t *info)
 {
-    const json_t *others = json_object_get(json_object_get(info, "cluster"), "replicas"), *one;
+    const json_t *others = json_object_get(json_object_get(info, "cluster"), "replicas"), *replica;
     size_t i;
 
-    json_array_foreach(others, i, one)
+    json_array_foreach(others, i, replica)
     {
-        if (!json_is_true(json_object_get(one, "current")))
+        if (!json_is_true(json_object_get(replica, "current")))
             return false;
     }
     return json_array_size(others) == BUS_SERVERS - 1;
@@ -141,7 +141,7 @@ static bool has_consumers(struct grow *g, const char *name, const json_t *info)
     char what[160];
 
     snprintf(what, sizeof(what), "CONSUMER.NAMES.%s", name);
-    json_t *known = bus_try(&g->bus, what, NULL, &refusal);
+    json_t *known = bus_api_try(&g->bus, what, NULL, &refusal);
     bool ret = known && json_integer_value(json_object_get(known, "total")) >=
                             json_integer_value(
                                 json_object_get(json_object_get(info, "state"), "consumer_count"));
@@ -151,15 +151,15 @@ static bool has_consumers(struct grow *g, const char *name, const json_t *info)
 }
 
 /* Waits until the other two replicas are current, so that losing a server loses no data. */
-static int wait_for_copies(struct grow *g, const char *name)
+static int wait_for_replicas(struct grow *g, const char *name)
 {
     struct bus_refusal refusal;
     char what[160];
 
     snprintf(what, sizeof(what), "STREAM.INFO.%s", name);
     for (;;) {
-        json_t *info = bus_try(&g->bus, what, NULL, &refusal);
-        bool done = is_everywhere(info) && has_consumers(g, name, info);
+        json_t *info = bus_api_try(&g->bus, what, NULL, &refusal);
+        bool done = is_fully_replicated(info) && has_consumers(g, name, info);
 
         json_decref(info);
         if (done)
@@ -171,33 +171,33 @@ static int wait_for_copies(struct grow *g, const char *name)
             return kith_failed(
                 "%s is restored, but not on all three servers yet: its copy stays in %s", name,
                 g->directory);
-        ask_pause();
+        connection_pause();
     }
 }
 
-static int bring_back(struct grow *g, const char *name)
+static int restore_stream(struct grow *g, const char *name)
 {
     struct buf path = {0}, other = {0};
     FILE *file = fopen(grow_path(&path, g, name, "snapshot"), "r");
-    int status = file ? make_room(g, name) : grow_cannot("read", buf_cstr(&path), errno);
+    int status = file ? free_stream_name(g, name) : grow_file_error("read", buf_cstr(&path), errno);
 
     if (status == KITH_DONE)
-        status = restore(g, name, file);
-    else if (status == IS_BACK)
+        status = upload_snapshot(g, name, file);
+    else if (status == ALREADY_RESTORED)
         status = KITH_DONE;
     int r = status ? 0 : file_replace(buf_cstr(&path), grow_path(&other, g, name, "restored"));
 
     if (r)
-        status = grow_cannot("rename", buf_cstr(&path), -r);
+        status = grow_file_error("rename", buf_cstr(&path), -r);
     if (file)
         fclose(file);
     buf_deinit(&path);
     buf_deinit(&other);
     /* Its files stay, and the other streams proceed. */
-    return status == IN_THE_WAY ? KITH_DONE : status;
+    return status == NAME_CONFLICT ? KITH_DONE : status;
 }
 
-static int finish_one(struct grow *g, const char *name)
+static int finish_restore(struct grow *g, const char *name)
 {
     struct buf path = {0};
 
@@ -207,32 +207,32 @@ static int finish_one(struct grow *g, const char *name)
         return KITH_DONE;
     }
     json_t *config = read_config(g, name);
-    int status = config ? wait_for_copies(g, name) : KITH_FAILED;
+    int status = config ? wait_for_replicas(g, name) : KITH_FAILED;
 
     if (status == KITH_DONE) /* Removes RESTORE_MARK. */
-        status = bus_do(&g->bus, "STREAM.UPDATE", name, json_incref(config));
+        status = bus_api_do(&g->bus, "STREAM.UPDATE", name, json_incref(config));
     json_decref(config);
     if (status == KITH_DONE && (unlink(grow_path(&path, g, name, "json")) ||
                                 unlink(grow_path(&path, g, name, "restored"))))
-        status = grow_cannot("remove", buf_cstr(&path), errno);
+        status = grow_file_error("remove", buf_cstr(&path), errno);
     buf_deinit(&path);
     return status;
 }
 
 /* Calls `act` for each stream that has a file with this suffix in the directory, and counts them. */
-static int for_saved(struct grow *g, const char *ending,
+static int for_saved(struct grow *g, const char *suffix,
                      int (*act)(struct grow *g, const char *name), unsigned *ret_n)
 {
-    DIR *folder = opendir(g->directory);
+    DIR *dir = opendir(g->directory);
     struct dirent *e;
     int status = KITH_DONE;
 
-    if (!folder)
-        return grow_cannot("read", g->directory, errno);
-    for (*ret_n = 0; status == KITH_DONE && (e = readdir(folder));) {
+    if (!dir)
+        return grow_file_error("read", g->directory, errno);
+    for (*ret_n = 0; status == KITH_DONE && (e = readdir(dir));) {
         char *end = strchr(e->d_name, '.');
 
-        if (!end || strcmp(end, ending) != 0)
+        if (!end || strcmp(end, suffix) != 0)
             continue;
         *end = 0;
         /* New servers elect their leaders one after another. */
@@ -240,7 +240,7 @@ static int for_saved(struct grow *g, const char *ending,
         status = act(g, e->d_name);
         ++*ret_n;
     }
-    closedir(folder);
+    closedir(dir);
     return status;
 }
 
@@ -262,43 +262,43 @@ static bool is_config(const struct grow *g, const char *file, const char *end)
 
 bool grow_has_streams(const struct grow *g)
 {
-    DIR *folder = opendir(g->directory);
+    DIR *dir = opendir(g->directory);
     const struct dirent *e;
     bool ret = false;
 
-    while (folder && !ret && (e = readdir(folder))) {
+    while (dir && !ret && (e = readdir(dir))) {
         const char *end = strchr(e->d_name, '.');
 
         ret = end && (strcmp(end, ".snapshot") == 0 || strcmp(end, ".restored") == 0 ||
                       (strcmp(end, ".json") == 0 && is_config(g, e->d_name, end)));
     }
-    if (folder)
-        closedir(folder);
+    if (dir)
+        closedir(dir);
     return ret;
 }
 
 /* Restored first, because a delayed send recreates this stream as soon as its target queue exists. */
-static int bring_back_delays(struct grow *g)
+static int restore_delayed(struct grow *g)
 {
     struct buf path = {0};
     bool saved = access(grow_path(&path, g, BUS_LATER, "snapshot"), F_OK) == 0;
 
     buf_deinit(&path);
     g->bus.until_us = clock_now_us() + GROW_START_MS * KITH_MS;
-    return saved ? bring_back(g, BUS_LATER) : KITH_DONE;
+    return saved ? restore_stream(g, BUS_LATER) : KITH_DONE;
 }
 
 /* Restores all streams before waiting for any replicas, so that they accept messages sooner. */
 int grow_restore(struct grow *g)
 {
     unsigned n = 0;
-    int status = bring_back_delays(g);
+    int status = restore_delayed(g);
 
     if (status == KITH_DONE)
-        status = for_saved(g, ".snapshot", bring_back, &n);
+        status = for_saved(g, ".snapshot", restore_stream, &n);
     if (status == KITH_DONE)
-        status = for_saved(g, ".restored", finish_one, &n);
+        status = for_saved(g, ".restored", finish_restore, &n);
     if (status == KITH_DONE)
-        kith_tell("the message bus has three servers; %u streams were restored", n);
+        kith_progress("the message bus has three servers; %u streams were restored", n);
     return status;
 }

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define ANSWER_MS 2000
+#define TIMEOUT_MS 2000
 
 struct bytes bus_growing_read(struct connection *conn)
 {
@@ -14,23 +14,23 @@ struct bytes bus_growing_read(struct connection *conn)
 
     if (getenv("KITH_MESSAGES")) /* There is no daemon to query. */
         return (struct bytes){0};
-    struct ask a = connection_try(conn, WIRE_CHANGE_KEYS,
-                                  &(struct change_keys){.ops = &op, .ops_n = 1}, ANSWER_MS);
-    const struct keys_changed *says = a.answer;
+    struct conn_result a = connection_try(
+        conn, WIRE_CHANGE_KEYS, &(struct change_keys){.ops = &op, .ops_n = 1}, TIMEOUT_MS);
+    const struct keys_changed *response = a.response;
 
-    return a.result == KITH_CLIENT_OK && a.kind == WIRE_KEYS_CHANGED && says->results_n
-               ? says->results[0].value
+    return a.result == KITH_CLIENT_OK && a.kind == WIRE_KEYS_CHANGED && response->results_n
+               ? response->results[0].value
                : (struct bytes){0};
 }
 
 struct bytes bus_growing_id(struct bytes value)
 {
-    const uint8_t *blank = value.len ? memchr(value.data, ' ', value.len) : NULL;
+    const uint8_t *space = value.len ? memchr(value.data, ' ', value.len) : NULL;
 
-    return blank ? bytes_of(value.data, (size_t)(blank - value.data)) : value;
+    return space ? bytes_of(value.data, (size_t)(space - value.data)) : value;
 }
 
-struct bytes bus_growing_place(struct bytes value)
+struct bytes bus_growing_location(struct bytes value)
 {
     size_t before = bus_growing_id(value).len + 1;
 
@@ -41,8 +41,8 @@ struct bytes bus_growing_place(struct bytes value)
 void bus_growing_warn(struct bytes value)
 {
     if (value.len)
-        kith_tell(
+        kith_progress(
             "warning: the message bus is growing, so queues and streams are closed or missing. "
             "If that was interrupted, run again: kith messages grow " BYTES_FMT,
-            BYTES_ARG(bus_growing_place(value)));
+            BYTES_ARG(bus_growing_location(value)));
 }

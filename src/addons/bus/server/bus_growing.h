@@ -14,7 +14,7 @@ struct connection;
 /* Returns the value, in conn->mem; empty if the bus is not growing, or if that is unknown. Reports no errors. */
 struct bytes bus_growing_read(struct connection *conn);
 struct bytes bus_growing_id(struct bytes value);
-struct bytes bus_growing_place(struct bytes value);
+struct bytes bus_growing_location(struct bytes value);
 void bus_growing_warn(struct bytes value); /* Warns of missing streams, unless `value` is empty. */
 
 #endif

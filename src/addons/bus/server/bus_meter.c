@@ -17,7 +17,7 @@
 
 #define STEP_MS    10000 /* Interval of the metrics history, aligned to the wall clock. */
 #define AHEAD_MS   2000  /* Sample this long before an interval ends. */
-#define ASK_MS     3000
+#define REQUEST_MS 3000
 #define PAGE_MAX   (32u << 20) /* Each consumer adds about 1 KiB. */
 #define READ_BYTES 65536u
 #define KEY_MAX    65536u
@@ -25,9 +25,9 @@
 /* ---- queries ---- */
 
 /* Reads until the server closes the connection. */
-static bool read_answer(struct buf *ret, int fd)
+static bool read_response(struct buf *ret, int fd)
 {
-    kith_time until_us = clock_now_us() + ASK_MS * KITH_MS;
+    kith_time until_us = clock_now_us() + REQUEST_MS * KITH_MS;
 
     for (kith_time left_us; ret->len < PAGE_MAX && (left_us = until_us - clock_now_us()) > 0;) {
         if (poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, (int)(left_us / KITH_MS)) <= 0)
@@ -58,22 +58,22 @@ static void add_monitor_path(struct buf *out)
  * pages. */
 static json_t *get_page(const char *host, const char *port, const char *path)
 {
-    struct buf request = {0}, answer = {0};
+    struct buf request = {0}, response = {0};
     int fd = -1;
 
     buf_str(&request, "GET ");
     add_monitor_path(&request);
     buf_printf(&request, "%s HTTP/1.0\r\n\r\n", path);
-    bool whole = !nats_socket_connect(&fd, host, port, ASK_MS) &&
-                 send(fd, request.data, request.len, MSG_NOSIGNAL) == (ssize_t)request.len &&
-                 read_answer(&answer, fd);
-    const char *body = whole ? strstr(buf_cstr(&answer), "\r\n\r\n") : NULL;
+    bool complete = !nats_socket_connect(&fd, host, port, REQUEST_MS) &&
+                    send(fd, request.data, request.len, MSG_NOSIGNAL) == (ssize_t)request.len &&
+                    read_response(&response, fd);
+    const char *body = complete ? strstr(buf_cstr(&response), "\r\n\r\n") : NULL;
     json_t *page = body ? bus_metrics_page(body) : NULL;
 
     if (fd >= 0)
         close(fd);
     buf_deinit(&request);
-    buf_deinit(&answer);
+    buf_deinit(&response);
     return page;
 }
 
@@ -103,52 +103,52 @@ static struct nats *open_server(const char *host, const json_t *varz, kith_time 
     return ret;
 }
 
-struct questions {
-    struct bus_metrics *figures;
+struct jetstream_queries {
+    struct bus_metrics *metrics;
     struct bus_workers workers[BUS_METRICS_WORKERS];
     size_t workers_n; /* The request after these is about dead letters. */
 };
 
-static void take_answer(void *arg, size_t i, const struct nats_frame *answer)
+static void on_reply(void *arg, size_t i, const struct nats_frame *response)
 {
-    struct questions *q = arg;
+    struct jetstream_queries *q = arg;
     struct bus_refusal refusal;
-    json_t *info = bus_accept(answer->payload, &refusal);
+    json_t *info = bus_parse_response(response->payload, &refusal);
 
     if (i < q->workers_n)
-        bus_metrics_taken(&q->workers[i], info);
+        bus_metrics_set_inflight(&q->workers[i], info);
     else
-        bus_metrics_count_dead(q->figures, info);
+        bus_metrics_count_dead(q->metrics, info);
     json_decref(info);
 }
 
 /* Queries the values that the monitoring pages lack. Makes no connection while queues are empty and the dead letters
  * are unchanged. */
-static void ask_jetstream(struct bus_metrics *f, const char *host, json_t *jsz, const json_t *varz,
-                          struct arena *mem)
+static void query_jetstream(struct bus_metrics *f, const char *host, json_t *jsz,
+                            const json_t *varz, struct arena *mem)
 {
-    struct questions q = {.figures = f};
+    struct jetstream_queries q = {.metrics = f};
     struct nats_message requests[BUS_METRICS_WORKERS + 1];
-    kith_time until_us = clock_now_us() + ASK_MS * KITH_MS;
-    size_t count = q.workers_n = bus_metrics_lack_taken(q.workers, jsz, varz, mem);
+    kith_time until_us = clock_now_us() + REQUEST_MS * KITH_MS;
+    size_t count = q.workers_n = bus_metrics_need_inflight(q.workers, jsz, varz, mem);
 
     for (size_t i = 0; i < count; i++)
         requests[i] = (struct nats_message){.subject = bytes_str(q.workers[i].subject)};
-    if (bus_metrics_lack_dead(f, jsz))
+    if (bus_metrics_need_dead_count(f, jsz))
         requests[count++] =
             (struct nats_message){.subject = bytes_str("$JS.API.STREAM.INFO." BUS_DEAD),
                                   .payload = bytes_str("{\"subjects_filter\": \">\"}")};
     struct nats *n = count ? open_server(host, varz, until_us) : NULL;
 
     if (n) /* A missing response leaves a gap. */
-        (void)nats_request_all(n, requests, count, take_answer, &q, until_us);
+        (void)nats_request_all(n, requests, count, on_reply, &q, until_us);
     nats_close(n);
 }
 
 /* ---- output ---- */
 
 /* Replaces the file atomically, without fsync, because it is useful only for seconds. A full disk causes a gap. */
-static void leave_sample(const struct history_values *sample)
+static void write_sample(const struct history_values *sample)
 {
     struct buf out = {0};
     int fd = open(BUS_SERIES_FILE ".new", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
@@ -161,7 +161,7 @@ static void leave_sample(const struct history_values *sample)
     buf_deinit(&out);
 }
 
-static void measure(struct bus_metrics *f, const char *host, const char *port)
+static void sample_server(struct bus_metrics *f, const char *host, const char *port)
 {
     struct arena mem = {0};
     json_t *jsz = get_page(host, port, BUS_METRICS_JSZ);
@@ -169,11 +169,11 @@ static void measure(struct bus_metrics *f, const char *host, const char *port)
     json_t *varz = jsz ? get_page(host, port, BUS_METRICS_VARZ) : NULL;
 
     if (varz) {
-        ask_jetstream(f, host, jsz, varz, &mem);
+        query_jetstream(f, host, jsz, varz, &mem);
         struct history_values sample = bus_metrics_sample(f, jsz, varz, now_us, &mem);
 
         sample.from_ms = clock_wall_us() / KITH_MS;
-        leave_sample(&sample);
+        write_sample(&sample);
     }
     json_decref(jsz);
     json_decref(varz);
@@ -186,6 +186,6 @@ void bus_meter_run(const char *host, const char *port, int pidfd)
     struct pollfd server = {.fd = pidfd, .events = POLLIN};
 
     while (poll(&server, 1, (int)(STEP_MS - (clock_wall_us() / KITH_MS + AHEAD_MS) % STEP_MS)) <= 0)
-        measure(&f, host, port);
+        sample_server(&f, host, port);
     bus_metrics_deinit(&f);
 }

@@ -11,7 +11,7 @@
 #define NAME_MAX_BYTES 200    /* Keeps series names within the history's limit. */
 #define ONE            1000u  /* counts are in thousandths */
 #define EXACT_MAX      0x1p53 /* Integers up to this are exact in a double. */
-#define TAKEN          "num_ack_pending"
+#define ACK_PENDING    "num_ack_pending"
 #define DEAD_PREFIX    "dead."
 
 static json_int_t number_in(const json_t *object, const char *name)
@@ -42,10 +42,10 @@ struct stream {
     enum { STREAM_DEAD, STREAM_QUEUE, STREAM_OTHER } kind; /* In order of priority. */
 };
 
-static bool has_figures(const char *name)
+static bool has_metrics(const char *name)
 {
     return name && strlen(name) <= NAME_MAX_BYTES && subject_is_stream(bytes_str(name)) &&
-           (!bus_is_own(name) || strcmp(name, BUS_DEAD) == 0);
+           (!bus_is_internal(name) || strcmp(name, BUS_DEAD) == 0);
 }
 
 static int by_kind_and_name(const void *a, const void *b)
@@ -81,7 +81,7 @@ static struct stream *streams_of(const json_t *jsz, size_t *ret_n, struct arena 
     {
         const char *name = json_string_value(json_object_get(detail, "name"));
 
-        if (has_figures(name))
+        if (has_metrics(name))
             all[n++] = (struct stream){.name = name,
                                        .detail = detail,
                                        .state = json_object_get(detail, "state"),
@@ -94,7 +94,7 @@ static struct stream *streams_of(const json_t *jsz, size_t *ret_n, struct arena 
     return all;
 }
 
-static bool is_led(const struct stream *s)
+static bool has_leader(const struct stream *s)
 {
     const json_t *cluster = json_object_get(s->detail, "cluster");
 
@@ -103,7 +103,7 @@ static bool is_led(const struct stream *s)
 
 /* ---- dead letters ---- */
 
-bool bus_metrics_lack_dead(struct bus_metrics *f, const json_t *jsz)
+bool bus_metrics_need_dead_count(struct bus_metrics *f, const json_t *jsz)
 {
     struct arena mem = {0};
     size_t n;
@@ -155,15 +155,15 @@ static bool is_led_elsewhere(const json_t *consumer, const json_t *varz)
            !json_equal(json_object_get(cluster, "leader"), json_object_get(varz, "server_name"));
 }
 
-size_t bus_metrics_lack_taken(struct bus_workers *ret, json_t *jsz, const json_t *varz,
-                              struct arena *mem)
+size_t bus_metrics_need_inflight(struct bus_workers *ret, json_t *jsz, const json_t *varz,
+                                 struct arena *mem)
 {
     size_t n, i, count = 0;
     const struct stream *all = streams_of(jsz, &n, mem);
     json_t *consumer;
 
     for (const struct stream *s = all; s < all + n && s < all + BUS_SERIES_STREAMS; s++) {
-        if (s->kind != STREAM_QUEUE || !number_in(s->state, "messages") || !is_led(s))
+        if (s->kind != STREAM_QUEUE || !number_in(s->state, "messages") || !has_leader(s))
             continue;
         json_array_foreach(json_object_get(s->detail, "consumer_detail"), i, consumer)
         {
@@ -171,7 +171,7 @@ size_t bus_metrics_lack_taken(struct bus_workers *ret, json_t *jsz, const json_t
 
             if (!is_led_elsewhere(consumer, varz))
                 continue;
-            json_object_del(consumer, TAKEN);
+            json_object_del(consumer, ACK_PENDING);
             if (name && count < BUS_METRICS_WORKERS)
                 ret[count++] = (struct bus_workers){
                     arena_printf(mem, "$JS.API.CONSUMER.INFO.%s.%s", s->name, name), consumer};
@@ -180,10 +180,10 @@ size_t bus_metrics_lack_taken(struct bus_workers *ret, json_t *jsz, const json_t
     return count;
 }
 
-void bus_metrics_taken(const struct bus_workers *w, const json_t *info)
+void bus_metrics_set_inflight(const struct bus_workers *w, const json_t *info)
 {
-    if (json_object_get(info, TAKEN))
-        json_object_set(w->detail, TAKEN, json_object_get(info, TAKEN));
+    if (json_object_get(info, ACK_PENDING))
+        json_object_set(w->detail, ACK_PENDING, json_object_get(info, ACK_PENDING));
 }
 
 /* ---- a sample ---- */
@@ -194,7 +194,7 @@ struct sample {
     struct arena *mem;
 };
 
-static void tell(struct sample *w, const char *series, enum figure_unit unit, uint64_t value)
+static void add_series(struct sample *w, const char *series, enum figure_unit unit, uint64_t value)
 {
     uint64_t *kept = arena_alloc(w->mem, sizeof(*kept));
 
@@ -203,13 +203,13 @@ static void tell(struct sample *w, const char *series, enum figure_unit unit, ui
         .series = bytes_str(series), .unit = unit, .values = kept, .values_n = 1};
 }
 
-static void tell_of(struct sample *w, const struct stream *s, const char *figure,
-                    enum figure_unit unit, uint64_t value)
+static void add_stream_series(struct sample *w, const struct stream *s, const char *metric,
+                              enum figure_unit unit, uint64_t value)
 {
-    tell(w,
-         arena_printf(w->mem, "%s/%s/%s", s->kind == STREAM_QUEUE ? "queue" : "stream", s->name,
-                      figure),
-         unit, is_led(s) ? value : METRIC_UNKNOWN);
+    add_series(w,
+               arena_printf(w->mem, "%s/%s/%s", s->kind == STREAM_QUEUE ? "queue" : "stream",
+                            s->name, metric),
+               unit, has_leader(s) ? value : METRIC_UNKNOWN);
 }
 
 static uint64_t count_in(const json_t *object, const char *name)
@@ -218,22 +218,23 @@ static uint64_t count_in(const json_t *object, const char *name)
 }
 
 /* Every message of a queue that is not in flight counts as waiting, even without a consumer. */
-static void tell_queue(struct sample *w, const struct stream *s)
+static void add_queue_metrics(struct sample *w, const struct stream *s)
 {
-    uint64_t messages = count_in(s->state, "messages"), taken = 0;
+    uint64_t messages = count_in(s->state, "messages"), in_flight = 0;
     bool known = true;
     const json_t *consumer;
     size_t i;
 
     json_array_foreach(json_object_get(s->detail, "consumer_detail"), i, consumer)
     {
-        known = known && json_object_get(consumer, TAKEN);
-        taken += count_in(consumer, TAKEN);
+        known = known && json_object_get(consumer, ACK_PENDING);
+        in_flight += count_in(consumer, ACK_PENDING);
     }
-    if (taken > messages) /* The two counts are not read atomically. */
-        taken = messages;
-    tell_of(w, s, "waiting", FIGURE_UNIT_COUNT, known ? messages - taken : METRIC_UNKNOWN);
-    tell_of(w, s, "taken", FIGURE_UNIT_COUNT, known ? taken : METRIC_UNKNOWN);
+    if (in_flight > messages) /* The two counts are not read atomically. */
+        in_flight = messages;
+    add_stream_series(w, s, "waiting", FIGURE_UNIT_COUNT,
+                      known ? messages - in_flight : METRIC_UNKNOWN);
+    add_stream_series(w, s, "taken", FIGURE_UNIT_COUNT, known ? in_flight : METRIC_UNKNOWN);
 }
 
 /* Unknown for a new or recreated stream. */
@@ -247,30 +248,32 @@ static uint64_t rate_in(const struct bus_metrics *f, const struct stream *s, kit
                                                : METRIC_UNKNOWN;
 }
 
-static void tell_stream(struct sample *w, const struct bus_metrics *f, const struct stream *s,
-                        kith_time now_us)
+static void add_stream_metrics(struct sample *w, const struct bus_metrics *f,
+                               const struct stream *s, kith_time now_us)
 {
     if (s->kind == STREAM_QUEUE)
-        tell_queue(w, s);
+        add_queue_metrics(w, s);
     else
-        tell_of(w, s, "messages", FIGURE_UNIT_COUNT, count_in(s->state, "messages"));
+        add_stream_series(w, s, "messages", FIGURE_UNIT_COUNT, count_in(s->state, "messages"));
     if (s->kind != STREAM_DEAD)
-        tell_of(w, s, "dead", FIGURE_UNIT_COUNT,
-                f->dead ? count_in(f->dead, s->name) : METRIC_UNKNOWN);
-    tell_of(w, s, "bytes", FIGURE_UNIT_BYTES, (uint64_t)number_in(s->state, "bytes"));
-    tell_of(w, s, "in", FIGURE_UNIT_PER_SECOND, rate_in(f, s, now_us));
+        add_stream_series(w, s, "dead", FIGURE_UNIT_COUNT,
+                          f->dead ? count_in(f->dead, s->name) : METRIC_UNKNOWN);
+    add_stream_series(w, s, "bytes", FIGURE_UNIT_BYTES, (uint64_t)number_in(s->state, "bytes"));
+    add_stream_series(w, s, "in", FIGURE_UNIT_PER_SECOND, rate_in(f, s, now_us));
 }
 
-static void tell_server(struct sample *w, const json_t *jsz, const json_t *varz, size_t left_out)
+static void add_server_metrics(struct sample *w, const json_t *jsz, const json_t *varz,
+                               size_t omitted)
 {
     uint64_t used = (uint64_t)number_in(jsz, "storage");
-    uint64_t most = (uint64_t)number_in(json_object_get(jsz, "config"), "max_storage");
+    uint64_t limit = (uint64_t)number_in(json_object_get(jsz, "config"), "max_storage");
 
-    tell(w, "connections", FIGURE_UNIT_COUNT,
-         varz ? count_in(varz, "connections") : METRIC_UNKNOWN);
-    tell(w, "store", FIGURE_UNIT_BYTES, jsz ? used : METRIC_UNKNOWN);
-    tell(w, "store_used", FIGURE_UNIT_PERCENT, most ? used * 100 * ONE / most : METRIC_UNKNOWN);
-    tell(w, "left_out", FIGURE_UNIT_COUNT, jsz ? ONE * left_out : METRIC_UNKNOWN);
+    add_series(w, "connections", FIGURE_UNIT_COUNT,
+               varz ? count_in(varz, "connections") : METRIC_UNKNOWN);
+    add_series(w, "store", FIGURE_UNIT_BYTES, jsz ? used : METRIC_UNKNOWN);
+    add_series(w, "store_used", FIGURE_UNIT_PERCENT,
+               limit ? used * 100 * ONE / limit : METRIC_UNKNOWN);
+    add_series(w, "left_out", FIGURE_UNIT_COUNT, jsz ? ONE * omitted : METRIC_UNKNOWN);
 }
 
 struct history_values bus_metrics_sample(struct bus_metrics *f, const json_t *jsz,
@@ -282,10 +285,10 @@ struct history_values bus_metrics_sample(struct bus_metrics *f, const json_t *js
     const struct stream *all = streams_of(jsz, &n, mem);
     size_t kept = n < BUS_SERIES_STREAMS ? n : BUS_SERIES_STREAMS;
 
-    tell_server(&w, jsz, varz, n - kept);
+    add_server_metrics(&w, jsz, varz, n - kept);
     for (const struct stream *s = all; s < all + kept; s++) {
-        tell_stream(&w, f, s, now_us);
-        if (is_led(s)) /* Otherwise catching up would count as new messages. */
+        add_stream_metrics(&w, f, s, now_us);
+        if (has_leader(s)) /* Otherwise catching up would count as new messages. */
             json_object_set_new(stored, s->name, json_integer(number_in(s->state, "last_seq")));
     }
     json_decref(f->stored);

@@ -31,7 +31,7 @@ void bus_metrics_deinit(struct bus_metrics *f);
 json_t *bus_metrics_page(const char *text);
 
 /* Whether the dead letters must be recounted by stream, which the monitoring pages do not do. */
-bool bus_metrics_lack_dead(struct bus_metrics *f, const json_t *jsz);
+bool bus_metrics_need_dead_count(struct bus_metrics *f, const json_t *jsz);
 /* `info` is the STREAM.INFO of BUS_DEAD with all subjects, or NULL if the request failed. */
 void bus_metrics_count_dead(struct bus_metrics *f, const json_t *info);
 
@@ -46,10 +46,10 @@ struct bus_workers {     /* A consumer of a non-empty queue, led by another serv
 /* nats-server 2.9 knows the in-flight counts only of consumers that it leads. Removes the other counts from `jsz`,
  * which leaves gaps unless bus_metrics_set_inflight() fills them in. Lists those consumers in `ret`, which must hold
  * BUS_METRICS_WORKERS, and returns their number. Subjects are in mem. */
-size_t bus_metrics_lack_taken(struct bus_workers *ret, json_t *jsz, const json_t *varz,
-                              struct arena *mem);
+size_t bus_metrics_need_inflight(struct bus_workers *ret, json_t *jsz, const json_t *varz,
+                                 struct arena *mem);
 /* `info` is NULL if the request failed. */
-void bus_metrics_taken(const struct bus_workers *w, const json_t *info);
+void bus_metrics_set_inflight(const struct bus_workers *w, const json_t *info);
 
 /* Builds a sample in mem, without from_ms. `jsz` and `varz` are the monitoring pages, or NULL. `now_us` is
  * monotonic. */

@@ -35,8 +35,8 @@
 #define STEP_MS 1000
 /* Steps without a response after which the server counts as hung. They are counted, not timed, so that a pause of
  * the whole host is one step. */
-#define STILL_STEPS 4
-#define TEND_STEPS  4 /* Steps between scans of the sockets. */
+#define HANG_STEPS 4
+#define SCAN_STEPS 4 /* Steps between scans of the sockets. */
 
 struct server {
     pid_t pid;
@@ -64,7 +64,7 @@ static unsigned port_of(int fd)
 
 /* Accepted connections inherit a listener's options. MQTT and WebSocket clients may be far away, and keep the
  * kernel's default timeouts. */
-static void limit_silence(int fd, unsigned port)
+static void set_timeouts(int fd, unsigned port)
 {
     if (port != PORT_BUS_MQTT && port != PORT_BUS_WEBSOCKET)
         nats_socket_prepare(fd, NATS_SILENT_S);
@@ -114,18 +114,18 @@ static int for_sockets(const struct server *s, void (*act)(int fd, unsigned port
 }
 
 /* The root page needs no lock and no disk. A server that does not listen is starting or exiting, not hung. */
-static bool stands_still(const struct server *s)
+static bool is_hung(const struct server *s)
 {
     static const char request[] = "HEAD / HTTP/1.0\r\n\r\n";
     struct pollfd p = {.events = POLLIN};
-    bool still = !nats_socket_connect(&p.fd, s->host, s->port, STEP_MS) &&
-                 send(p.fd, request, sizeof(request) - 1, MSG_NOSIGNAL) > 0;
+    bool hung = !nats_socket_connect(&p.fd, s->host, s->port, STEP_MS) &&
+                send(p.fd, request, sizeof(request) - 1, MSG_NOSIGNAL) > 0;
 
-    for (int step = 0; still && step < STILL_STEPS; step++)
-        still = poll(&p, 1, STEP_MS) == 0;
+    for (int step = 0; hung && step < HANG_STEPS; step++)
+        hung = poll(&p, 1, STEP_MS) == 0;
     if (p.fd >= 0)
         close(p.fd);
-    return still;
+    return hung;
 }
 
 static bool has_ended(const struct server *s, int within_ms)
@@ -133,39 +133,41 @@ static bool has_ended(const struct server *s, int within_ms)
     return poll(&(struct pollfd){.fd = s->pidfd, .events = POLLIN}, 1, within_ms) > 0;
 }
 
-static void cannot(int error)
+static void warn_no_watchdog(int error)
 {
-    kith_tell("kith: cannot watch the server's connections (%s): a connection to an unresponsive "
-              "host stays open until TCP times out",
-              strerror(error));
+    kith_progress(
+        "kith: cannot watch the server's connections (%s): a connection to an unresponsive "
+        "host stays open until TCP times out",
+        strerror(error));
 }
 
-static void watch(const struct server *s)
+static void run_watchdog(const struct server *s)
 {
-    bool stood = false;
+    bool was_hung = false;
     int error = 0;
 
     for (unsigned step = 0; !error && !has_ended(s, STEP_MS); step++) {
-        bool still = stands_still(s);
+        bool hung = is_hung(s);
 
-        if (still && !stood)
-            kith_tell("kith: the server hangs: its connections are closed, so that clients and the "
-                      "other servers continue without it");
-        if (still || step % TEND_STEPS == 0)
-            error = for_sockets(s, still ? hang_up : limit_silence);
-        stood = still;
+        if (hung && !was_hung)
+            kith_progress(
+                "kith: the server hangs: its connections are closed, so that clients and the "
+                "other servers continue without it");
+        if (hung || step % SCAN_STEPS == 0)
+            error = for_sockets(s, hung ? hang_up : set_timeouts);
+        was_hung = hung;
     }
     if (error && !has_ended(s, STEP_MS))
-        cannot(error);
+        warn_no_watchdog(error);
 }
 
-static void meter(const struct server *s)
+static void run_meter(const struct server *s)
 {
     bus_meter_run(s->host, s->port, s->pidfd);
 }
 
 /* The server does not depend on its helpers. */
-static pid_t leave(const struct server *s, void (*work)(const struct server *s))
+static pid_t fork_helper(const struct server *s, void (*work)(const struct server *s))
 {
     pid_t child = s->pidfd < 0 ? -1 : spawn_fork(/* death_signal= */ 0);
 
@@ -178,14 +180,14 @@ static pid_t leave(const struct server *s, void (*work)(const struct server *s))
     return child;
 }
 
-static void leave_watcher(struct server *s)
+static void fork_watchdog(struct server *s)
 {
     s->pid = getpid();
     s->pidfd = pidfd_open(s->pid, 0);
-    pid_t watcher = leave(s, watch);
+    pid_t watcher = fork_helper(s, run_watchdog);
 
     if (watcher < 0)
-        cannot(errno);
+        warn_no_watchdog(errno);
     else
         /* Yama may otherwise allow pidfd_getfd() only to ancestors. */
         prctl(PR_SET_PTRACER, watcher);
@@ -196,10 +198,10 @@ int bus_watch(const char *address, char *const *argv)
     struct server s;
 
     if (!nats_socket_address(bytes_str(address), s.host, sizeof(s.host), &s.port))
-        return kith_misused("%s is not ADDR:PORT", address);
-    leave_watcher(&s);
-    if (leave(&s, meter) < 0)
-        kith_tell(
+        return kith_usage_error("%s is not ADDR:PORT", address);
+    fork_watchdog(&s);
+    if (fork_helper(&s, run_meter) < 0)
+        kith_progress(
             "kith: cannot monitor the server: this host has no metrics for queues and streams");
     signal(SIGPIPE, SIG_DFL);
     execvp(argv[0], argv);

@@ -28,7 +28,7 @@
 #define LEASE_MS  10000
 #define RENEW_US  (3 * KITH_SEC)
 #define FLUSH_US  (10 * KITH_SEC)
-#define TOGETHER  PUBLISH_PAYLOADS_MAX_ITEMS
+#define BATCH_MAX PUBLISH_PAYLOADS_MAX_ITEMS
 #define BYTES_MAX (1u << 20) /* Payload bytes per request to the daemon. */
 #define QUIET_US  (60 * KITH_SEC)
 
@@ -51,9 +51,10 @@ static int read_patterns(struct connection *conn, struct bus_topics topics,
         const char *word = topics.patterns[i];
 
         if (!subject_of_pattern(&subject, bytes_str(word))) {
-            status = kith_misused("%s does not map to subjects of the message bus; start with a "
-                                  "word, and use # only at the end: deploy.#",
-                                  word);
+            status =
+                kith_usage_error("%s does not map to subjects of the message bus; start with a "
+                                 "word, and use # only at the end: deploy.#",
+                                 word);
             break;
         }
         struct bytes all = arena_bytes(conn->mem, buf_bytes(&subject));
@@ -80,27 +81,28 @@ int bus_topics_join(struct connection *conn, struct bus_topics topics)
     argv[argv_n++] = bytes_str("pass");
     for (uint32_t i = 0; i < topics.count; i++)
         argv[argv_n++] = bytes_str(topics.patterns[i]);
-    return bus_run_own(conn,
-                       &(struct service_spec){
-                           .name = bytes_str(BUS_TOPICS),
-                           .user = bytes_str("root"), /* Dropped right after the start. */
-                           .partition = PARTITION_QUORUM,
-                           .stop = {.grace_ms = 2000}, /* Short, because a failover waits for it. */
-                           .env = env,
-                           .env_n = 2,
-                           .bus = {.uses = true,
-                                   .publish = subjects,
-                                   .publish_n = n,
-                                   .subscribe = subjects,
-                                   .subscribe_n = n}},
-                       argv, argv_n);
+    return bus_apply_own_service(
+        conn,
+        &(struct service_spec){
+            .name = bytes_str(BUS_TOPICS),
+            .user = bytes_str("root"), /* Dropped right after the start. */
+            .partition = PARTITION_QUORUM,
+            .stop = {.grace_ms = 2000}, /* Short, because a failover waits for it. */
+            .env = env,
+            .env_n = 2,
+            .bus = {.uses = true,
+                    .publish = subjects,
+                    .publish_n = n,
+                    .subscribe = subjects,
+                    .subscribe_n = n}},
+        argv, argv_n);
 }
 
 /* ---- forwarding ---- */
 
-int bus_own_peer(struct connection *conn)
+int bus_connect_local_daemon(struct connection *conn)
 {
-    struct ask a = connection_try(conn, WIRE_PING, &(struct ping){0}, ASK_TIMEOUT_MS);
+    struct conn_result a = connection_try(conn, WIRE_PING, &(struct ping){0}, CONN_TIMEOUT_MS);
 
     return a.result == KITH_CLIENT_OK ? KITH_DONE
                                       : kith_failed("%s", kith_client_why(conn->client));
@@ -117,19 +119,19 @@ int bus_drop_root(const char *service)
 }
 
 /* Logs a dropped message, at most once a minute. */
-static void tell_lost(const struct bytes *name, const char *why)
+static void log_dropped(const struct bytes *name, const char *why)
 {
     static kith_time next_us;
 
     if (clock_now_us() < next_us)
         return;
     next_us = clock_now_us() + QUIET_US;
-    kith_tell(BYTES_FMT " is not forwarded: %s", BYTES_ARG(*name), why);
+    kith_progress(BYTES_FMT " is not forwarded: %s", BYTES_ARG(*name), why);
 }
 
 /* ---- to the bus ---- */
 
-static void post(struct bus_link *b, const struct topic_delivery *d)
+static void forward_message(struct bus_link *b, const struct topic_delivery *d)
 {
     struct buf subject = {0}, headers = {0};
 
@@ -144,24 +146,24 @@ static void post(struct bus_link *b, const struct topic_delivery *d)
                                         .payload = d->payload},
                   /* token= */ 0);
     else
-        tell_lost(&d->topic, "a subject cannot contain spaces or quotes");
+        log_dropped(&d->topic, "a subject cannot contain spaces or quotes");
     buf_deinit(&subject);
     buf_deinit(&headers);
 }
 
 /* Returns false if a connection is lost. */
-static bool take_from_kith(struct connection *conn, struct bus_link *b, const struct ask *a,
-                           uint64_t *taken)
+static bool on_daemon_frame(struct connection *conn, struct bus_link *b,
+                            const struct conn_result *a, uint64_t *taken)
 {
     struct nats_frame f;
 
     if (a->result != KITH_CLIENT_OK && a->result != KITH_CLIENT_TIMEOUT)
         return false;
     if (a->result == KITH_CLIENT_OK && a->kind == WIRE_DELIVERY) {
-        const struct delivery *d = a->answer;
+        const struct delivery *d = a->response;
 
         for (uint32_t i = 0; i < d->messages_n; i++)
-            post(b, &d->messages[i]);
+            forward_message(b, &d->messages[i]);
         *taken += d->messages_n;
         if (nats_flush(b->nats, clock_now_us() + FLUSH_US))
             return false;
@@ -171,7 +173,7 @@ static bool take_from_kith(struct connection *conn, struct bus_link *b, const st
     return nats_next(b->nats, &f, /* until_us= */ 0) != NATS_LOST;
 }
 
-static int pass_to_bus(struct connection *conn, struct bus_topics topics, struct bus_link *b)
+static int forward_to_bus(struct connection *conn, struct bus_topics topics, struct bus_link *b)
 {
     struct bytes patterns[SUBSCRIBE_PATTERNS_MAX_ITEMS];
     struct subscribe request = {.subscription = 1,
@@ -185,17 +187,17 @@ static int pass_to_bus(struct connection *conn, struct bus_topics topics, struct
 
     for (uint32_t i = 0; i < topics.count; i++)
         patterns[i] = bytes_str(topics.patterns[i]);
-    const struct subscribed *is =
+    const struct subscribed *response =
         connection_request(conn, WIRE_SUBSCRIBE, &request, WIRE_SUBSCRIBED, &status);
 
-    if (!is)
+    if (!response)
         return status;
-    if (!is->for_bus)
+    if (!response->for_bus)
         return kith_failed("the daemon of this host is too old: messages would loop");
     for (;;) {
-        struct ask a = connection_receive(conn, renew_us);
+        struct conn_result a = connection_receive(conn, renew_us);
 
-        if (!take_from_kith(conn, b, &a, &taken))
+        if (!on_daemon_frame(conn, b, &a, &taken))
             return kith_failed("a connection was lost");
         arena_reset(conn->mem);
         if (clock_now_us() < renew_us)
@@ -209,16 +211,16 @@ static int pass_to_bus(struct connection *conn, struct bus_topics topics, struct
 
 /* ---- from the bus ---- */
 
-struct inward { /* Messages of one topic and trace, for one request to the daemon. */
+struct inbound_batch { /* Messages of one topic and trace, for one request to the daemon. */
     struct connection *conn;
     struct arena mem;
-    struct bytes topic, payloads[TOGETHER];
+    struct bytes topic, payloads[BATCH_MAX];
     struct ulid trace;
     uint32_t n;
     size_t bytes;
 };
 
-static int publish(struct inward *w)
+static int flush_inbound(struct inbound_batch *w)
 {
     struct publish request = {.topic = w->topic,
                               .payloads = w->payloads,
@@ -226,11 +228,11 @@ static int publish(struct inward *w)
                               .bus = true,
                               .trace = w->trace};
     int status = KITH_DONE;
-    const struct published *says =
+    const struct published *response =
         w->n ? connection_request(w->conn, WIRE_PUBLISH, &request, WIRE_PUBLISHED, &status) : NULL;
 
-    if (says && says->dropped)
-        tell_lost(&w->topic, "this host exceeded its publish rate limit");
+    if (response && response->dropped)
+        log_dropped(&w->topic, "this host exceeded its publish rate limit");
     w->n = 0;
     w->bytes = 0;
     arena_reset(&w->mem);
@@ -238,7 +240,7 @@ static int publish(struct inward *w)
     return status;
 }
 
-static int take_from_bus(struct inward *w, const struct nats_frame *f)
+static int on_bus_message(struct inbound_batch *w, const struct nats_frame *f)
 {
     struct ulid trace = traceparent_id(bytes_str(bus_trace_read(f).s));
     int status = KITH_DONE;
@@ -246,17 +248,17 @@ static int take_from_bus(struct inward *w, const struct nats_frame *f)
     if (nats_frame_header(nats_frame_lines(f->headers), FROM_KITH).len)
         return status;
     if (f->payload.len > PUBLISH_PAYLOADS_MAX || f->subject.len > PUBLISH_TOPIC_MAX) {
-        tell_lost(&f->subject, "a topic's messages are limited to 64 KiB");
+        log_dropped(&f->subject, "a topic's messages are limited to 64 KiB");
         return status;
     }
     /* The bus's permissions treated / as an ordinary character. */
     if (memchr(f->subject.data, '/', f->subject.len)) {
-        tell_lost(&f->subject, "a / would separate words in a topic");
+        log_dropped(&f->subject, "a / would separate words in a topic");
         return status;
     }
-    if (w->n == TOGETHER || w->bytes + f->payload.len > BYTES_MAX ||
+    if (w->n == BATCH_MAX || w->bytes + f->payload.len > BYTES_MAX ||
         (w->n && !(bytes_equal(w->topic, f->subject) && ulid_equal(&w->trace, &trace))))
-        status = publish(w);
+        status = flush_inbound(w);
     w->trace = trace;
     if (!w->n)
         w->topic = arena_bytes(&w->mem, f->subject);
@@ -265,9 +267,9 @@ static int take_from_bus(struct inward *w, const struct nats_frame *f)
     return status;
 }
 
-static int pass_from_bus(struct connection *conn, struct bus_topics topics, struct bus_link *b)
+static int forward_from_bus(struct connection *conn, struct bus_topics topics, struct bus_link *b)
 {
-    static struct inward w; /* too large for the stack */
+    static struct inbound_batch w; /* too large for the stack */
     struct bytes subjects[BUS_SPEC_SUBSCRIBE_MAX_ITEMS];
     uint32_t n;
     int status = read_patterns(conn, topics, subjects, &n);
@@ -280,9 +282,9 @@ static int pass_from_bus(struct connection *conn, struct bus_topics topics, stru
         int r = nats_next(b->nats, &f, w.n ? 0 : clock_now_us() + KITH_MIN);
 
         if (r == 0)
-            status = take_from_bus(&w, &f);
-        else if (r == NATS_LATE)
-            status = publish(&w);
+            status = on_bus_message(&w, &f);
+        else if (r == NATS_TIMEOUT)
+            status = flush_inbound(&w);
         else
             status = bus_failed(b, r);
     }
@@ -291,19 +293,20 @@ static int pass_from_bus(struct connection *conn, struct bus_topics topics, stru
 
 int bus_topics_pass(struct connection *conn, struct bus_topics topics)
 {
-    pid_t parent = getpid(), back = spawn_fork(/* death_signal= */ 0);
+    pid_t parent = getpid(), child = spawn_fork(/* death_signal= */ 0);
     struct bus_link b = {0};
-    int status = back < 0 ? kith_failed("cannot start the reverse forwarder") : bus_own_peer(conn);
+    int status = child < 0 ? kith_failed("cannot start the reverse forwarder")
+                           : bus_connect_local_daemon(conn);
 
     if (status == KITH_DONE)
         status = bus_open(&b, conn);
     if (status == KITH_DONE)
         status = bus_drop_root(BUS_TOPICS);
     /* Only now: changing the user id clears the parent-death signal. */
-    if (status == KITH_DONE && !back) {
-        status = spawn_die_with(parent, SIGKILL) ? pass_from_bus(conn, topics, &b) : KITH_FAILED;
+    if (status == KITH_DONE && !child) {
+        status = spawn_die_with(parent, SIGKILL) ? forward_from_bus(conn, topics, &b) : KITH_FAILED;
     } else if (status == KITH_DONE) {
-        status = pass_to_bus(conn, topics, &b);
+        status = forward_to_bus(conn, topics, &b);
     }
     bus_close(&b);
     return status;

@@ -13,7 +13,7 @@ static bool is_blank(uint8_t c)
     return c == ' ' || c == '\t';
 }
 
-static struct bytes trim(struct bytes text)
+static struct bytes trim_blanks(struct bytes text)
 {
     return ascii_trim(text, " \t");
 }
@@ -33,7 +33,7 @@ static struct bytes take_word(struct bytes *line)
 {
     size_t n = 0;
 
-    *line = trim(*line);
+    *line = trim_blanks(*line);
     while (n < line->len && !is_blank(line->data[n]))
         n++;
     struct bytes word = {line->data, n};
@@ -81,7 +81,7 @@ static int read_message(struct nats_frame *ret, size_t *ret_size, struct bytes l
 
     while (n < WORDS_MAX && (words[n] = take_word(&line)).len)
         n++;
-    if (trim(line).len || n < 2 + sizes || n > 3 + sizes)
+    if (trim_blanks(line).len || n < 2 + sizes || n > 3 + sizes)
         return NATS_BAD;
     if (!nats_number_read(&total, words[n - 1]) || total > NATS_BODY_MAX)
         return NATS_BAD;
@@ -101,9 +101,9 @@ static int read_message(struct nats_frame *ret, size_t *ret_size, struct bytes l
     return 0;
 }
 
-static struct bytes unquoted(struct bytes text)
+static struct bytes strip_quotes(struct bytes text)
 {
-    text = trim(text);
+    text = trim_blanks(text);
     if (text.len >= 2 && text.data[0] == '\'' && text.data[text.len - 1] == '\'')
         return bytes_of(text.data + 1, text.len - 2);
     return text;
@@ -129,7 +129,7 @@ static int read_line(struct nats_frame *ret, size_t *ret_size, struct bytes line
         if (!is_operation(word, others[i].name))
             continue;
         ret->kind = others[i].kind;
-        ret->text = ret->kind == NATS_ERROR ? unquoted(line) : trim(line);
+        ret->text = ret->kind == NATS_ERROR ? strip_quotes(line) : trim_blanks(line);
         return 0;
     }
     return NATS_BAD;
@@ -178,8 +178,8 @@ struct bytes nats_frame_header(struct bytes lines, const char *name)
 
         if (line.len && line.data[line.len - 1] == '\r')
             line.len--;
-        if (bytes_equal_str(trim(take_until(&line, ':')), name))
-            return trim(line);
+        if (bytes_equal_str(trim_blanks(take_until(&line, ':')), name))
+            return trim_blanks(line);
     }
     return (struct bytes){0};
 }

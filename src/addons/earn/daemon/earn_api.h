@@ -1,5 +1,5 @@
-#ifndef KITH_EARN_DAEMON_API_H
-#define KITH_EARN_DAEMON_API_H
+#ifndef KITH_EARN_API_H
+#define KITH_EARN_API_H
 /*
  * kith-earn's client for the HTTP API of the local daemon. All of kith-earn's state is in the key-value store, below
  * EARN_KEYS, so it needs no file and no port, and any host can take over from another:
@@ -26,16 +26,16 @@
 /* Holds secrets, kith.token and kith.url. $KITH_EARN_DIR overrides it. */
 #define EARN_DIRECTORY "/etc/kith/earn"
 
-#define API_WITHIN_US (3 * KITH_SEC)
+#define API_TIMEOUT_US (3 * KITH_SEC)
 
-struct api_place { /* all strings are borrowed */
+struct api_config { /* all strings are borrowed */
     const char *url, *token_file, *directory;
     const char *token; /* overrides token_file unless NULL */
     const char *host;  /* name of this host */
 };
 
 struct api {
-    const struct api_place *place;
+    const struct api_config *config;
     struct fetch fetch; /* holds the last response */
     char why[REMARK_SIZE];
 };
@@ -44,14 +44,14 @@ struct api {
 void api_read_line(struct buf *ret, const char *path);
 
 /* Sends a request and blocks. Returns the HTTP status, or 0 if there was no response. */
-long api_ask(struct api *a, const char *method, struct bytes body, const char *path, ...)
+long api_request(struct api *a, const char *method, struct bytes body, const char *path, ...)
     __attribute__((format(printf, 4, 5)));
 json_t *api_json(const struct api *a); /* parses the last response; NULL if it is not JSON */
 /* Like api_json(), but returns NULL unless `status` is 200. */
-json_t *api_json_if(struct api *a, long status);
+json_t *api_json_if_ok(struct api *a, long status);
 
-const char *text_in(const json_t *object, const char *name); /* "" if missing */
-int64_t number_in(const json_t *object, const char *name);
+const char *api_json_text(const json_t *object, const char *name); /* "" if missing */
+int64_t api_json_number(const json_t *object, const char *name);
 
 enum { KEY_ABSENT = 1, KEY_FAILED = 2, KEY_CHANGED = 3 };
 #define KEY_ANY UINT64_MAX
@@ -79,6 +79,6 @@ bool book_put(struct api *a, const char *name, const struct cashbook *b);
 /* Returns the names of the hosts that run kith-earn, or NULL on failure. */
 json_t *api_hosts(struct api *a);
 /* Picks the host responsible for `key` by rendezvous hashing. Returns "" if `hosts` is empty. */
-const char *host_for(const json_t *hosts, const char *what);
+const char *api_pick_host(const json_t *hosts, const char *key);
 
 #endif

@@ -17,7 +17,7 @@ static void send_request(struct fetch *f, struct http_group *group,
         .has_body = request->body.len > 0,
         .body = request->body,
         .user_agent = "kith-earn/" KITH_VERSION,
-        .timeout_us = request->within_us,
+        .timeout_us = request->timeout_us,
         .read_max_bytes = FETCH_BODY_MAX,
     };
 
@@ -35,7 +35,7 @@ static void send_request(struct fetch *f, struct http_group *group,
     } else {
         struct http_response response = http_client_send(f->client, &call, /* cancel_fd= */ -1);
 
-        fetch_ended(f, &response);
+        fetch_finish(f, &response);
     }
     if (authorization.len)
         sodium_memzero(authorization.data, authorization.len);
@@ -47,7 +47,7 @@ void fetch_start(struct fetch *f, struct http_group *group, const struct fetch_r
     send_request(f, group, request);
 }
 
-void fetch_ended(struct fetch *f, const struct http_response *response)
+void fetch_finish(struct fetch *f, const struct http_response *response)
 {
     enum http_failure failure = response->failure;
 
@@ -60,7 +60,7 @@ void fetch_ended(struct fetch *f, const struct http_response *response)
                                                  : response->summary;
 }
 
-long fetch_now(struct fetch *f, const struct fetch_request *request)
+long fetch_blocking(struct fetch *f, const struct fetch_request *request)
 {
     send_request(f, /* group= */ NULL, request);
     return f->status;

@@ -1,5 +1,5 @@
-#ifndef KITH_EARN_DAEMON_FETCH_H
-#define KITH_EARN_DAEMON_FETCH_H
+#ifndef KITH_EARN_FETCH_H
+#define KITH_EARN_FETCH_H
 /* HTTP requests of kith-earn. Sets their headers and limits, and words failures for use in an account's status. */
 #include "lib/os/http_client.h"
 
@@ -10,7 +10,7 @@ struct fetch_request {  /* borrowed until the function returns */
     const char *url;
     const char *authorization; /* NULL: none */
     struct bytes body;
-    kith_time within_us; /* for the whole transfer, including the response body */
+    kith_time timeout_us; /* for the whole transfer, including the response body */
 };
 
 struct fetch { /* zero-initialize; reuses its connection */
@@ -23,9 +23,9 @@ struct fetch { /* zero-initialize; reuses its connection */
 
 /* Starts a request. When the group returns f->client, pass the response to fetch_finish(). */
 void fetch_start(struct fetch *f, struct http_group *group, const struct fetch_request *request);
-void fetch_ended(struct fetch *f, const struct http_response *response);
+void fetch_finish(struct fetch *f, const struct http_response *response);
 /* Blocks, and returns the status. */
-long fetch_now(struct fetch *f, const struct fetch_request *request);
+long fetch_blocking(struct fetch *f, const struct fetch_request *request);
 void fetch_deinit(struct fetch *f);
 
 #endif

@@ -7,9 +7,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#define NO_ROOM "no host has room" /* prefix of the `problem` of a service that fits on no host */
-#define FIELDS  "name,count,running,spec_id,problem"
-#define LOOK_US 20000
+#define NO_CAPACITY                                                                                \
+    "no host has room" /* prefix of the `problem` of a service that fits on no host */
+#define FIELDS            "name,count,running,spec_id,problem"
+#define CHECK_INTERVAL_US 20000
 /* Time for the service's coordinator to learn of freed capacity. */
 #define PLACED_US (150 * KITH_MS)
 #define STOP_US   (2 * KITH_MIN) /* time for a pool's instances to stop */
@@ -19,7 +20,7 @@
 
 static bool can_lend(const struct pool_service *s)
 {
-    return s->there && s->claims && s->count > 0 && !s->every_host;
+    return s->exists && s->requests_resources && s->count > 0 && !s->every_host;
 }
 
 static bool is_pool(const struct terms *t, const char *service)
@@ -31,49 +32,50 @@ static bool is_pool(const struct terms *t, const char *service)
     return false;
 }
 
-static bool has_no_room(const json_t *service)
+static bool lacks_capacity(const json_t *service)
 {
-    return strncmp(text_in(service, "problem"), NO_ROOM, strlen(NO_ROOM)) == 0;
+    return strncmp(api_json_text(service, "problem"), NO_CAPACITY, strlen(NO_CAPACITY)) == 0;
 }
 
 /* Identifies a service's resource demand. With another version or count, the service may fit. */
 static json_t *demand_of(const json_t *service)
 {
-    return json_pack("[s,I]", text_in(service, "spec_id"), (json_int_t)number_in(service, "count"));
+    return json_pack("[s,I]", api_json_text(service, "spec_id"),
+                     (json_int_t)api_json_number(service, "count"));
 }
 
-bool room_is_wanted(struct room_watch *w, struct api *a, const struct terms *t,
+bool loan_is_needed(struct capacity_watch *w, struct api *a, const struct terms *t,
                     const struct pool_service pools[PROTOCOLS])
 {
-    bool some = false;
-    json_t *one;
+    bool lendable = false;
+    json_t *service;
     size_t i;
 
     for (i = 0; i < PROTOCOLS; i++)
-        some = some || can_lend(&pools[i]);
-    if (!some)
+        lendable = lendable || can_lend(&pools[i]);
+    if (!lendable)
         return false;
-    json_t *all =
-        api_json_if(a, api_ask(a, "GET", (struct bytes){0}, "/api/v1/services?fields=" FIELDS));
+    json_t *all = api_json_if_ok(
+        a, api_request(a, "GET", (struct bytes){0}, "/api/v1/services?fields=" FIELDS));
 
-    w->wanting[0] = 0;
-    json_array_foreach(all, i, one)
+    w->borrower[0] = 0;
+    json_array_foreach(all, i, service)
     {
-        const char *name = text_in(one, "name");
-        json_t *demand = has_no_room(one) && !is_pool(t, name) ? demand_of(one) : NULL;
+        const char *name = api_json_text(service, "name");
+        json_t *demand = lacks_capacity(service) && !is_pool(t, name) ? demand_of(service) : NULL;
 
-        if (demand && !json_equal(demand, json_object_get(w->in_vain, name)))
-            text_keep(w->wanting, sizeof(w->wanting), bytes_str(name));
-        else if (number_in(one, "running") >= number_in(one, "count"))
-            json_object_del(w->in_vain, name);
+        if (demand && !json_equal(demand, json_object_get(w->unsatisfiable, name)))
+            text_sanitize(w->borrower, sizeof(w->borrower), bytes_str(name));
+        else if (api_json_number(service, "running") >= api_json_number(service, "count"))
+            json_object_del(w->unsatisfiable, name);
         json_decref(demand);
     }
     json_decref(all);
-    return w->wanting[0];
+    return w->borrower[0];
 }
 
-void room_loan_begin(struct reallocation *ret, const struct room_watch *w, const struct terms *t,
-                     const struct pool_service pools[PROTOCOLS], int64_t now_s)
+void loan_begin(struct reallocation *ret, const struct capacity_watch *w, const struct terms *t,
+                const struct pool_service pools[PROTOCOLS], int64_t now_s)
 {
     char cause[REMARK_SIZE];
 
@@ -81,56 +83,56 @@ void room_loan_begin(struct reallocation *ret, const struct room_watch *w, const
     for (int64_t i = 0; i < PROTOCOLS; i++) {
         struct pool_step step = {.protocol = i, .from = pools[i].count};
 
-        text_keep(step.service, sizeof(step.service), bytes_str(t->pools[i].service));
+        text_sanitize(step.service, sizeof(step.service), bytes_str(t->pools[i].service));
         if (can_lend(&pools[i]))
             reallocation_add(ret, &step);
     }
-    text_keep_printf(cause, sizeof(cause), "to make room for %s", w->wanting);
+    text_sanitize_printf(cause, sizeof(cause), "to make room for %s", w->borrower);
     reallocation_begin(ret, cause, now_s);
     ret->begun = (int64_t)ret->steps_n;
 }
 
 static bool is_stopping(struct api *a, const char *pool)
 {
-    json_t *all =
-        api_json_if(a, api_ask(a, "GET", (struct bytes){0},
-                               "/api/v1/instances?service=%s&state=stopping&fields=id", pool));
-    bool some = json_array_size(all) > 0;
+    json_t *all = api_json_if_ok(
+        a, api_request(a, "GET", (struct bytes){0},
+                       "/api/v1/instances?service=%s&state=stopping&fields=id", pool));
+    bool stopping = json_array_size(all) > 0;
 
     json_decref(all);
-    return some;
+    return stopping;
 }
 
 /* Returns the service's JSON if it still lacks capacity, otherwise NULL. Waits until the service runs, up to a
  * timeout, because a pool that is scaled up earlier might take the capacity back. */
-static json_t *wait_for_room(const struct room_watch *w, struct api *a, const char *pool)
+static json_t *wait_for_capacity(const struct capacity_watch *w, struct api *a, const char *pool)
 {
     kith_time from_us = clock_now_us(), free_us = from_us;
 
-    for (;; usleep(LOOK_US)) {
-        json_t *s =
-            api_json_if(a, api_ask(a, "GET", (struct bytes){0}, "/api/v1/services/%s", w->wanting));
+    for (;; usleep(CHECK_INTERVAL_US)) {
+        json_t *s = api_json_if_ok(
+            a, api_request(a, "GET", (struct bytes){0}, "/api/v1/services/%s", w->borrower));
 
-        if (has_no_room(s) && clock_now_us() - from_us > PLACED_US)
+        if (lacks_capacity(s) && clock_now_us() - from_us > PLACED_US)
             return s;
-        bool runs = number_in(s, "running") >= number_in(s, "count");
+        bool runs = api_json_number(s, "running") >= api_json_number(s, "count");
 
         json_decref(s);
         if (clock_now_us() - from_us < STOP_US && is_stopping(a, pool))
             free_us = clock_now_us();
-        if (runs || clock_now_us() - free_us > START_US || earn_ends())
+        if (runs || clock_now_us() - free_us > START_US || earn_is_stopping())
             return NULL;
     }
 }
 
 /* The API does not show which instances block the service. So the pools are scaled down one after another, and the
  * number of lent instances doubles each round. */
-void room_lend(struct room_watch *w, struct api *a, const struct reallocation *loan)
+void loan_free_capacity(struct capacity_watch *w, struct api *a, const struct reallocation *loan)
 {
     json_t *waiting = NULL;
     bool more = true;
 
-    for (int64_t lent = 1; more && !earn_ends(); lent *= 2) {
+    for (int64_t lent = 1; more && !earn_is_stopping(); lent *= 2) {
         more = false;
         for (const struct pool_step *s = loan->steps; s < loan->steps + loan->steps_n; s++) {
             if (lent / 2 >= s->from)
@@ -138,12 +140,12 @@ void room_lend(struct room_watch *w, struct api *a, const struct reallocation *l
             more = true;
             json_decref(waiting);
             pool_scale(a, s->service, lent < s->from ? s->from - lent : 0, loan->cause);
-            waiting = wait_for_room(w, a, s->service);
+            waiting = wait_for_capacity(w, a, s->service);
             if (!waiting)
                 return;
         }
     }
-    w->in_vain = w->in_vain ? w->in_vain : json_object();
-    json_object_set_new(w->in_vain, w->wanting, demand_of(waiting));
+    w->unsatisfiable = w->unsatisfiable ? w->unsatisfiable : json_object();
+    json_object_set_new(w->unsatisfiable, w->borrower, demand_of(waiting));
     json_decref(waiting);
 }

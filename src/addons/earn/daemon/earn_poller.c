@@ -15,26 +15,26 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define ROUND_US   (2 * KITH_SEC)
-#define WAKE_MS    200
-#define ALL_SAY_MS 30000
-#define SECRET_MAX 8192
+#define ROUND_US               (2 * KITH_SEC)
+#define WAKE_MS                200
+#define SECRET_REPORTS_WAIT_MS 30000
+#define SECRET_MAX             8192
 
-struct flight { /* a poll in progress */
+struct poll_job { /* a poll in progress */
     struct account account;
     struct cashbook book;
     struct poll poll;
     struct fetch fetch;
     struct buf secret; /* the two lines of the secret file, each NUL-terminated */
     kith_time began_us;
-    bool landed; /* only the cashbook remains to be stored */
+    bool finished; /* only the cashbook remains to be stored */
 };
 
 struct poller {
     struct api api;
     struct http_group *requests;
-    struct flight *flights[ACCOUNTS_MAX];
-    struct terms terms;
+    struct poll_job *jobs[ACCOUNTS_MAX];
+    struct terms settings;
     struct cashbook books[ACCOUNTS_MAX];
     bool runs_here[PROTOCOLS]; /* a pool may have instances on this host */
     kith_time idle_us;         /* next check of those instances' priority */
@@ -44,16 +44,16 @@ struct poller {
 
 static void secret_path(char path[PATH_MAX], const struct poller *p, const struct account *a)
 {
-    snprintf(path, PATH_MAX, "%s/%.*s", p->api.place->directory, NAME_SIZE, a->name);
+    snprintf(path, PATH_MAX, "%s/%.*s", p->api.config->directory, NAME_SIZE, a->name);
 }
 
 /* Splits in place, dropping a BOM, spaces and CRs. Rejects anything but printable ASCII, which prevents HTTP header
  * injection. */
 static bool split_lines(struct buf *secret)
 {
-    size_t kept = 0, mark = bytes_starts(buf_bytes(secret), bytes_str("\xef\xbb\xbf")) ? 3 : 0;
+    size_t kept = 0, bom_len = bytes_starts(buf_bytes(secret), bytes_str("\xef\xbb\xbf")) ? 3 : 0;
 
-    for (size_t i = mark; i < secret->len; i++) {
+    for (size_t i = bom_len; i < secret->len; i++) {
         uint8_t c = secret->data[i];
 
         if (c != '\n' && c != '\r' && (c < ' ' || c > '~'))
@@ -67,70 +67,71 @@ static bool split_lines(struct buf *secret)
 }
 
 /* On failure, sets the poll's error message and returns false. */
-static bool read_secret(const struct poller *p, struct flight *f)
+static bool read_secret(const struct poller *p, struct poll_job *job)
 {
-    enum secrecy use = adapters[f->account.protocol]->secret;
-    const char *wrong = NULL;
+    enum secrecy use = adapters[job->account.protocol]->secret;
+    const char *problem = NULL;
     char path[PATH_MAX];
     struct stat s;
 
-    secret_path(path, p, &f->account);
+    secret_path(path, p, &job->account);
     /* No reallocation may leave a copy of the secret behind. */
-    buf_reserve(&f->secret, SECRET_MAX + 2);
+    buf_reserve(&job->secret, SECRET_MAX + 2);
     if (use == SECRET_NONE || stat(path, &s) != 0)
-        wrong = use == SECRET_NEEDED ? "does not exist" : NULL;
+        problem = use == SECRET_NEEDED ? "does not exist" : NULL;
     else if (s.st_mode & (S_IRWXG | S_IRWXO))
-        wrong = "is open to other users: give it the mode 0600";
-    else if (!S_ISREG(s.st_mode) || file_read(&f->secret, path, SECRET_MAX) != 0)
-        wrong = "cannot be read";
-    if (!wrong && !split_lines(&f->secret))
-        wrong = "has characters that are not valid in a key";
-    if (wrong)
-        text_keep_printf(f->poll.trouble, REMARK_SIZE, "its secret %s on %s %s", path,
-                         p->api.place->host, wrong);
-    return !wrong;
+        problem = "is open to other users: give it the mode 0600";
+    else if (!S_ISREG(s.st_mode) || file_read(&job->secret, path, SECRET_MAX) != 0)
+        problem = "cannot be read";
+    if (!problem && !split_lines(&job->secret))
+        problem = "has characters that are not valid in a key";
+    if (problem)
+        text_sanitize_printf(job->poll.error, REMARK_SIZE, "its secret %s on %s %s", path,
+                             p->api.config->host, problem);
+    return !problem;
 }
 
 /* Publishes which secrets this host has (+NAME) and lacks (-NAME), unless `published` is already up to date. */
-static void tell_secrets(struct poller *p, json_t *told)
+static void publish_secret_names(struct poller *p, json_t *published)
 {
     struct buf names = {0};
     char path[PATH_MAX];
 
     buf_byte(&names, ' ');
-    for (const struct account *a = p->terms.accounts; a < p->terms.accounts + p->terms.accounts_n;
-         a++) {
+    for (const struct account *a = p->settings.accounts;
+         a < p->settings.accounts + p->settings.accounts_n; a++) {
         secret_path(path, p, a);
         if (adapters[a->protocol]->secret != SECRET_NONE)
             buf_printf(&names, "%c%s ", access(path, F_OK) == 0 ? '+' : '-', a->name);
     }
-    snprintf(path, sizeof(path), "hosts/%s", p->api.place->host);
-    if (strcmp(text_in(told, p->api.place->host), buf_cstr(&names)) != 0)
+    snprintf(path, sizeof(path), "hosts/%s", p->api.config->host);
+    if (strcmp(api_json_text(published, p->api.config->host), buf_cstr(&names)) != 0)
         key_put(&p->api, path, buf_bytes(&names), KEY_ANY);
-    json_object_set_new(told, p->api.place->host, json_string(buf_cstr(&names)));
+    json_object_set_new(published, p->api.config->host, json_string(buf_cstr(&names)));
     buf_deinit(&names);
 }
 
 /* ---- one poll ---- */
 
-static void send_next(struct poller *p, struct flight *f)
+static void send_next(struct poller *p, struct poll_job *job)
 {
-    const char *key = (const char *)f->secret.data;
+    const char *key = (const char *)job->secret.data;
     struct buf path = {0}, body = {0}, url = {0}, header = {0};
-    const struct adapter_step *step = poll_request(&f->poll, &path, &body);
+    const struct adapter_step *step = poll_request(&job->poll, &path, &body);
 
-    if (step->of_chain) /* some RPC providers expect the API key in the path */
-        buf_printf(&url, "%s%s", f->account.rpc, key + strlen(key) + 1);
+    if (step->to_chain) /* some RPC providers expect the API key in the path */
+        buf_printf(&url, "%s%s", job->account.rpc, key + strlen(key) + 1);
     else
-        buf_printf(&url, "%s%s", f->account.url, buf_cstr(&path));
-    if (*key && !step->of_chain)
-        buf_printf(&header, "%s%s", adapters[f->account.protocol]->scheme, key);
-    fetch_start(&f->fetch, p->requests,
-                &(struct fetch_request){
-                    .url = buf_cstr(&url),
-                    .authorization = header.len ? buf_cstr(&header) : NULL,
-                    .body = buf_bytes(&body),
-                    .within_us = f->began_us + f->account.deadline_s * KITH_SEC - clock_now_us()});
+        buf_printf(&url, "%s%s", job->account.url, buf_cstr(&path));
+    if (*key && !step->to_chain)
+        buf_printf(&header, "%s%s", adapters[job->account.protocol]->scheme, key);
+    fetch_start(&job->fetch, p->requests,
+                &(struct fetch_request){.url = buf_cstr(&url),
+                                        .authorization = header.len ? buf_cstr(&header) : NULL,
+                                        .body = buf_bytes(&body),
+                                        .timeout_us = job->began_us +
+                                                      job->account.deadline_s * KITH_SEC -
+                                                      clock_now_us()});
     buf_deinit(&path);
     buf_deinit(&body);
     buf_deinit(&url);
@@ -138,16 +139,16 @@ static void send_next(struct poller *p, struct flight *f)
 }
 
 /* True if an older account reaches the same node through another address. Then sets the poll's error message. */
-static bool is_counted_already(const struct poller *p, struct flight *f)
+static bool is_counted_already(const struct poller *p, struct poll_job *job)
 {
-    for (size_t i = 0; i < p->terms.accounts_n && f->poll.reading.node[0]; i++) {
-        const struct account *other = &p->terms.accounts[i];
+    for (size_t i = 0; i < p->settings.accounts_n && job->poll.reading.node[0]; i++) {
+        const struct account *other = &p->settings.accounts[i];
 
-        if (other->protocol != f->account.protocol || other->id >= f->account.id ||
-            strcmp(p->books[i].last.node, f->poll.reading.node) != 0)
+        if (other->protocol != job->account.protocol || other->id >= job->account.id ||
+            strcmp(p->books[i].last.node, job->poll.reading.node) != 0)
             continue;
-        text_keep_printf(
-            f->poll.trouble, sizeof(f->poll.trouble),
+        text_sanitize_printf(
+            job->poll.error, sizeof(job->poll.error),
             "it is the same node as %s, which counts its earnings: remove one of the two",
             other->name);
         return true;
@@ -155,82 +156,84 @@ static bool is_counted_already(const struct poller *p, struct flight *f)
     return false;
 }
 
-static void land(struct poller *p, struct flight *f, bool read)
+static void finish_poll(struct poller *p, struct poll_job *job, bool succeeded)
 {
     int64_t now_s = clock_wall_us() / KITH_SEC;
-    int64_t retry_s = read ? 0 : f->fetch.retry_after_s;
+    int64_t retry_s = succeeded ? 0 : job->fetch.retry_after_s;
 
-    if (read && !is_counted_already(p, f))
-        cashbook_enter(&f->book, &f->account, &f->poll.reading, now_s);
+    if (succeeded && !is_counted_already(p, job))
+        cashbook_enter(&job->book, &job->account, &job->poll.reading, now_s);
     else
-        cashbook_fail(&f->book, f->poll.trouble, now_s);
-    if (f->book.failures == 1)
-        kith_tell("%s: %s", f->account.name, f->book.trouble);
-    cashbook_schedule(&f->book, &f->account, retry_s, randombytes_random());
-    text_keep(f->book.host, sizeof(f->book.host), bytes_str(p->api.place->host));
-    f->book.took_ms = (clock_now_us() - f->began_us) / KITH_MS;
-    f->landed = true;
+        cashbook_fail(&job->book, job->poll.error, now_s);
+    if (job->book.failures == 1)
+        kith_progress("%s: %s", job->account.name, job->book.trouble);
+    cashbook_schedule(&job->book, &job->account, retry_s, randombytes_random());
+    text_sanitize(job->book.host, sizeof(job->book.host), bytes_str(p->api.config->host));
+    job->book.took_ms = (clock_now_us() - job->began_us) / KITH_MS;
+    job->finished = true;
 }
 
-static void take_answer(struct poller *p, struct flight *f, const struct http_response *response)
+static void handle_response(struct poller *p, struct poll_job *job,
+                            const struct http_response *response)
 {
     enum poll_result result = POLL_FAILED;
 
-    fetch_ended(&f->fetch, response);
-    if (f->fetch.status)
-        result = poll_take(&f->poll, f->fetch.status, f->fetch.body);
+    fetch_finish(&job->fetch, response);
+    if (job->fetch.status)
+        result = poll_on_response(&job->poll, job->fetch.status, job->fetch.body);
     else
-        text_keep_printf(
-            f->poll.trouble, REMARK_SIZE, "%s%s",
-            adapters[f->account.protocol]->steps[f->poll.step].of_chain ? "the chain's RPC: " : "",
-            f->fetch.why);
-    if (result == POLL_GOES_ON)
-        send_next(p, f);
+        text_sanitize_printf(job->poll.error, REMARK_SIZE, "%s%s",
+                             adapters[job->account.protocol]->steps[job->poll.step].to_chain
+                                 ? "the chain's RPC: "
+                                 : "",
+                             job->fetch.why);
+    if (result == POLL_CONTINUE)
+        send_next(p, job);
     else
-        land(p, f, result == POLL_DONE);
+        finish_poll(p, job, result == POLL_DONE);
 }
 
-static void take_off(struct poller *p, const struct account *a, const struct cashbook *book)
+static void start_poll(struct poller *p, const struct account *a, const struct cashbook *book)
 {
-    struct flight **place = NULL;
+    struct poll_job **free_slot = NULL;
 
-    for (struct flight **f = p->flights; f < p->flights + ACCOUNTS_MAX; f++) {
-        if (*f && (*f)->account.id == a->id)
+    for (struct poll_job **job = p->jobs; job < p->jobs + ACCOUNTS_MAX; job++) {
+        if (*job && (*job)->account.id == a->id)
             return;
-        place = *f ? place : f;
+        free_slot = *job ? free_slot : job;
     }
-    if (!place)
+    if (!free_slot)
         return;
-    struct flight *f = *place = mem_alloc(sizeof(*f));
+    struct poll_job *job = *free_slot = mem_alloc(sizeof(*job));
 
-    f->account = *a;
-    f->book = *book;
-    f->began_us = clock_now_us();
-    poll_begin(&f->poll, &f->account, clock_wall_us() / KITH_SEC);
-    if (read_secret(p, f))
-        send_next(p, f);
+    job->account = *a;
+    job->book = *book;
+    job->began_us = clock_now_us();
+    poll_begin(&job->poll, &job->account, clock_wall_us() / KITH_SEC);
+    if (read_secret(p, job))
+        send_next(p, job);
     else
-        land(p, f, /* read= */ false);
+        finish_poll(p, job, /* succeeded= */ false);
 }
 
-static void flight_free(struct flight **f)
+static void poll_job_free(struct poll_job **job)
 {
-    fetch_deinit(&(*f)->fetch);
-    sodium_memzero((*f)->secret.data, (*f)->secret.cap);
-    buf_deinit(&(*f)->secret);
-    mem_free(*f);
-    *f = NULL;
+    fetch_deinit(&(*job)->fetch);
+    sodium_memzero((*job)->secret.data, (*job)->secret.cap);
+    buf_deinit(&(*job)->secret);
+    mem_free(*job);
+    *job = NULL;
 }
 
 /* ---- books ---- */
 
-static void keep_snapshot(struct poller *p, const struct flight *f)
+static void store_snapshot(struct poller *p, const struct poll_job *job)
 {
-    int64_t number = f->book.readings - 1;
-    json_t *snapshot = snapshot_json(&f->account, &f->book), *page = NULL;
+    int64_t number = job->book.readings - 1;
+    json_t *snapshot = snapshot_json(&job->account, &job->book), *page = NULL;
     char name[2 * NAME_SIZE];
 
-    snprintf(name, sizeof(name), "snapshots/%s/%02" PRId64, f->account.name,
+    snprintf(name, sizeof(name), "snapshots/%s/%02" PRId64, job->account.name,
              number / SNAPSHOT_PAGE % SNAPSHOT_PAGES);
     if (number % SNAPSHOT_PAGE)
         page = key_json(&p->api, name);
@@ -254,29 +257,30 @@ static bool is_still_wanted(const struct terms *t, const struct account *a)
  * meanwhile. */
 static void write_books(struct poller *p)
 {
-    for (struct flight **f = p->flights; f < p->flights + ACCOUNTS_MAX; f++) {
-        if (!*f || !(*f)->landed)
+    for (struct poll_job **job = p->jobs; job < p->jobs + ACCOUNTS_MAX; job++) {
+        if (!*job || !(*job)->finished)
             continue;
-        if (!terms_get(&p->api, &p->terms, NULL, NULL))
+        if (!earn_load_settings(&p->api, &p->settings, NULL, NULL))
             return;
-        if (is_still_wanted(&p->terms, &(*f)->account)) {
-            if (!book_put(&p->api, (*f)->account.name, &(*f)->book))
+        if (is_still_wanted(&p->settings, &(*job)->account)) {
+            if (!book_put(&p->api, (*job)->account.name, &(*job)->book))
                 return;
-            if (!(*f)->book.failures)
-                keep_snapshot(p, *f);
+            if (!(*job)->book.failures)
+                store_snapshot(p, *job);
         }
-        flight_free(f);
+        poll_job_free(job);
     }
 }
 
 /* ---- assignment of accounts to hosts ---- */
 
-static bool has_said(const json_t *secrets, const json_t *host, char sign, const struct account *a)
+static bool has_reported(const json_t *secrets, const json_t *host, char sign,
+                         const struct account *a)
 {
     char word[NAME_SIZE + 3];
 
     snprintf(word, sizeof(word), "%c%.*s ", sign, NAME_SIZE, a->name);
-    for (const char *at = text_in(secrets, json_string_value(host));
+    for (const char *at = api_json_text(secrets, json_string_value(host));
          (at = strchr(at, ' ')) != NULL;) {
         if (strncmp(++at, word, strlen(word)) == 0)
             return true;
@@ -286,45 +290,47 @@ static bool has_said(const json_t *secrets, const json_t *host, char sign, const
 
 /* Prefers hosts that have the account's secret. If none has, picks among all hosts, so that one reports the missing
  * secret. */
-static bool is_mine(const struct poller *p, const struct account *a, const json_t *hosts,
-                    const json_t *secrets)
+static bool is_assigned_here(const struct poller *p, const struct account *a, const json_t *hosts,
+                             const json_t *secrets)
 {
-    json_t *able = json_array(), *host;
-    bool all_said = true;
+    json_t *holders = json_array(), *host;
+    bool all_reported = true;
     size_t i;
 
     json_array_foreach(hosts, i, host)
     {
-        if (has_said(secrets, host, '+', a))
-            json_array_append(able, host);
-        else if (adapters[a->protocol]->secret != SECRET_NONE && !has_said(secrets, host, '-', a))
-            all_said = false;
+        if (has_reported(secrets, host, '+', a))
+            json_array_append(holders, host);
+        else if (adapters[a->protocol]->secret != SECRET_NONE &&
+                 !has_reported(secrets, host, '-', a))
+            all_reported = false;
     }
-    const char *whose =
-        a->host[0] ? a->host : host_for(json_array_size(able) ? able : hosts, a->name);
-    bool mine = strcmp(whose, p->api.place->host) == 0;
+    const char *owner =
+        a->host[0] ? a->host : api_pick_host(json_array_size(holders) ? holders : hosts, a->name);
+    bool mine = strcmp(owner, p->api.config->host) == 0;
 
-    json_decref(able);
+    json_decref(holders);
     /* For a new account, each host at first knows only of its own secret. Wait for the others' reports, so that they
      * do not all poll it. */
-    return mine && (a->host[0] || all_said || clock_wall_us() / KITH_MS - a->id > ALL_SAY_MS);
+    return mine && (a->host[0] || all_reported ||
+                    clock_wall_us() / KITH_MS - a->id > SECRET_REPORTS_WAIT_MS);
 }
 
-static void start_what_is_due(struct poller *p, const struct pool_sight sights[PROTOCOLS])
+static void start_due_polls(struct poller *p, const struct earn_pool_status observed[PROTOCOLS])
 {
     json_t *hosts = api_hosts(&p->api), *secrets = key_directory(&p->api, "hosts");
-    struct scene s = {.terms = &p->terms, .now_s = clock_wall_us() / KITH_SEC};
+    struct earn_snapshot s = {.terms = &p->settings, .now_s = clock_wall_us() / KITH_SEC};
 
-    memcpy(s.sights, sights, sizeof(s.sights));
-    if (hosts && secrets && books_get(&p->api, &p->terms, p->books)) {
-        tell_secrets(p, secrets);
-        for (size_t i = 0; i < p->terms.accounts_n; i++) {
-            const struct account *a = &p->terms.accounts[i];
+    memcpy(s.statuses, observed, sizeof(s.statuses));
+    if (hosts && secrets && books_get(&p->api, &p->settings, p->books)) {
+        publish_secret_names(p, secrets);
+        for (size_t i = 0; i < p->settings.accounts_n; i++) {
+            const struct account *a = &p->settings.accounts[i];
             /* A last attempt in the future was recorded with a wrong clock. */
             bool due = p->books[i].next_s <= s.now_s || p->books[i].tried_s > s.now_s + HOUR_S;
 
-            if (due && !scene_rests(&s, i) && is_mine(p, a, hosts, secrets))
-                take_off(p, a, &p->books[i]);
+            if (due && !snapshot_account_is_idle(&s, i) && is_assigned_here(p, a, hosts, secrets))
+                start_poll(p, a, &p->books[i]);
         }
     }
     json_decref(hosts);
@@ -334,13 +340,14 @@ static void start_what_is_due(struct poller *p, const struct pool_sight sights[P
 static void do_round(struct poller *p)
 {
     struct pool_service pools[PROTOCOLS];
-    struct pool_sight sights[PROTOCOLS];
+    struct earn_pool_status observed[PROTOCOLS];
 
-    if (!terms_get(&p->api, &p->terms, NULL, NULL) || !pools_get(&p->api, &p->terms, pools, sights))
+    if (!earn_load_settings(&p->api, &p->settings, NULL, NULL) ||
+        !pools_get(&p->api, &p->settings, pools, observed))
         return;
     for (size_t i = 0; i < PROTOCOLS; i++)
         p->runs_here[i] = p->runs_here[i] || pools[i].running;
-    start_what_is_due(p, sights);
+    start_due_polls(p, observed);
 }
 
 static void keep_pools_idle(struct poller *p)
@@ -349,45 +356,45 @@ static void keep_pools_idle(struct poller *p)
         return;
     p->idle_us = clock_now_us() + WAKE_MS * KITH_MS;
     for (size_t i = 0; i < PROTOCOLS; i++) {
-        const char *service = p->terms.pools[i].service;
+        const char *service = p->settings.pools[i].service;
 
-        p->runs_here[i] = p->runs_here[i] && *service && idle_keep(&p->api, service);
+        p->runs_here[i] = p->runs_here[i] && *service && pool_set_idle_priority(&p->api, service);
     }
 }
 
-static void take_answers(struct poller *p)
+static void handle_responses(struct poller *p)
 {
     struct http_response response;
 
     for (const struct http_client *c; (c = http_group_next(p->requests, &response)) != NULL;) {
-        struct flight **f = p->flights;
+        struct poll_job **job = p->jobs;
 
-        while (!*f || (*f)->fetch.client != c)
-            f++;
-        take_answer(p, *f, &response);
+        while (!*job || (*job)->fetch.client != c)
+            job++;
+        handle_response(p, *job, &response);
     }
 }
 
-void poller_run(const struct api_place *place)
+void poller_run(const struct api_config *config)
 {
     struct poller *p = mem_alloc(sizeof(*p));
     kith_time round_us = 0;
 
-    p->api.place = place;
+    p->api.config = config;
     p->requests = http_group_new();
-    while (!earn_ends()) {
+    while (!earn_is_stopping()) {
         if (clock_now_us() >= round_us) {
             round_us = clock_now_us() + ROUND_US;
             do_round(p);
         }
         keep_pools_idle(p);
-        take_answers(p);
+        handle_responses(p);
         write_books(p);
         (void)http_group_wait(p->requests, WAKE_MS * KITH_MS, /* fd= */ -1);
     }
-    for (struct flight **f = p->flights; f < p->flights + ACCOUNTS_MAX; f++) {
-        if (*f)
-            flight_free(f);
+    for (struct poll_job **job = p->jobs; job < p->jobs + ACCOUNTS_MAX; job++) {
+        if (*job)
+            poll_job_free(job);
     }
     http_group_free(p->requests);
     fetch_deinit(&p->api.fetch);

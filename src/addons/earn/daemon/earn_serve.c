@@ -8,14 +8,14 @@
 #include <signal.h>
 #include <stdatomic.h>
 
-static atomic_bool ending;
+static atomic_bool stopping;
 
-bool earn_ends(void)
+bool earn_is_stopping(void)
 {
-    return ending;
+    return stopping;
 }
 
-bool terms_get(struct api *a, struct terms *ret, json_t **ret_json, uint64_t *ret_index)
+bool earn_load_settings(struct api *a, struct terms *ret, json_t **ret_json, uint64_t *ret_index)
 {
     struct buf text = {0};
     char why[REMARK_SIZE] = "it is not valid JSON";
@@ -26,7 +26,7 @@ bool terms_get(struct api *a, struct terms *ret, json_t **ret_json, uint64_t *re
     bool read = settings && settings_read(ret, settings, why);
 
     if (!read && r != KEY_FAILED)
-        text_keep_printf(a->why, REMARK_SIZE, "the key kith/earn/settings is wrong: %s", why);
+        text_sanitize_printf(a->why, REMARK_SIZE, "the key kith/earn/settings is wrong: %s", why);
     if (ret_json)
         *ret_json = settings;
     else
@@ -38,24 +38,24 @@ bool terms_get(struct api *a, struct terms *ret, json_t **ret_json, uint64_t *re
 static void on_signal(int number)
 {
     (void)number;
-    ending = true;
+    stopping = true;
 }
 
-static void *poll_accounts(void *place)
+static void *poll_accounts(void *config)
 {
-    poller_run(place);
+    poller_run(config);
     return NULL;
 }
 
-int earn_serve(const struct api_place *place)
+int earn_serve(const struct api_config *config)
 {
     pthread_t poller;
 
     signal(SIGTERM, on_signal);
     signal(SIGINT, on_signal);
-    if (pthread_create(&poller, NULL, poll_accounts, (void *)place) != 0)
+    if (pthread_create(&poller, NULL, poll_accounts, (void *)config) != 0)
         return kith_failed("cannot start a thread");
-    decider_run(place);
+    decider_run(config);
     pthread_join(poller, NULL);
     return KITH_DONE;
 }

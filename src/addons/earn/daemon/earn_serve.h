@@ -1,5 +1,5 @@
-#ifndef KITH_EARN_DAEMON_SERVE_H
-#define KITH_EARN_DAEMON_SERVE_H
+#ifndef KITH_EARN_SERVE_H
+#define KITH_EARN_SERVE_H
 /*
  * The service kith-earn, which runs on every host. It has two threads, which share only the key-value store
  * (earn_api.h): one polls the accounts assigned to this host, and one makes decisions, on one host of the cluster.
@@ -7,49 +7,49 @@
 #include "addons/earn/daemon/earn_api.h"
 #include "addons/earn/notices.h"
 
-#define SNAPSHOT_PAGE  20
-#define SNAPSHOT_PAGES (BOOK_SNAPSHOTS / SNAPSHOT_PAGE + 1)
-#define WISH_LASTS_S   15
+#define SNAPSHOT_PAGE      20
+#define SNAPSHOT_PAGES     (BOOK_SNAPSHOTS / SNAPSHOT_PAGE + 1)
+#define MOVE_REQUEST_TTL_S 15
 
 /* ---- earn_serve.c ---- */
 
 /* Runs the service until SIGTERM or SIGINT. Returns the exit status. */
-int earn_serve(const struct api_place *place);
-bool earn_ends(void); /* true after SIGTERM or SIGINT */
+int earn_serve(const struct api_config *config);
+bool earn_is_stopping(void); /* true after SIGTERM or SIGINT */
 /* Loads the settings. On failure, sets a->why. `ret_json` and `ret_index` may be NULL. */
-bool terms_get(struct api *a, struct terms *ret, json_t **ret_json, uint64_t *ret_index);
+bool earn_load_settings(struct api *a, struct terms *ret, json_t **ret_json, uint64_t *ret_index);
 
 /* ---- earn_poller.c, earn_decider.c: both run until earn_is_stopping() ---- */
 
-void poller_run(const struct api_place *place);
-void decider_run(const struct api_place *place);
+void poller_run(const struct api_config *config);
+void decider_run(const struct api_config *config);
 
 /* ---- earn_idle.c ---- */
 
 /* Gives the service's local instances idle CPU and I/O priority. A stopping instance gets normal priority back;
  * otherwise it would be slowest to release its capacity just when the host is busiest. Returns false if this host
  * has no instance. */
-bool idle_keep(struct api *a, const char *service);
+bool pool_set_idle_priority(struct api *a, const char *service);
 
 /* ---- earn_pools.c ---- */
 
 struct pool_service {
     int64_t count, running, healthy, limit_millis;
-    bool there, every_host;
-    bool claims; /* it reserves capacity that other services may need */
+    bool exists, every_host;
+    bool requests_resources; /* it reserves capacity that other services may need */
 };
 
 /* Returns false if a request to the daemon fails. */
 bool pools_get(struct api *a, const struct terms *t, struct pool_service ret[PROTOCOLS],
-               struct pool_sight ret_sights[PROTOCOLS]);
+               struct earn_pool_status ret_observed[PROTOCOLS]);
 /* On failure, these set a->why. Rolling back a deleted service succeeds. */
-bool pool_put_back(struct api *a, const struct pool_step *step, const char *cause);
+bool pool_roll_back(struct api *a, const struct pool_step *step, const char *cause);
 bool pool_scale(struct api *a, const char *service, int64_t count, const char *cause);
 
 /* Resizes the pool to step->to, and waits for the change to take effect. Meanwhile it polls `abort_reason`, which
  * returns NULL to keep waiting. */
-bool pool_change(struct api *a, const struct pool_step *step, const char *cause, int64_t patience_s,
-                 const char *(*hindrance)(void *arg), void *arg);
+bool pool_change(struct api *a, const struct pool_step *step, const char *cause, int64_t timeout_s,
+                 const char *(*abort_reason)(void *arg), void *arg);
 
 /*
  * ---- earn_loan.c ----
@@ -61,28 +61,28 @@ bool pool_change(struct api *a, const struct pool_step *step, const char *cause,
 
 /* `unsatisfiable` maps each service that did not fit even with the pools empty to its version and count at that
  * time. */
-struct room_watch { /* zero-initialize */
-    json_t *in_vain;
-    char wanting[NAME_SIZE];
+struct capacity_watch { /* zero-initialize */
+    json_t *unsatisfiable;
+    char borrower[NAME_SIZE];
 };
 
 /* True if an ordinary service lacks capacity and the pools can lend some. Stores the service's name in w->borrower. */
-bool room_is_wanted(struct room_watch *w, struct api *a, const struct terms *t,
+bool loan_is_needed(struct capacity_watch *w, struct api *a, const struct terms *t,
                     const struct pool_service pools[PROTOCOLS]);
 /* Records the current counts of the pools that can lend, to be restored after the loan. */
-void room_loan_begin(struct reallocation *ret, const struct room_watch *w, const struct terms *t,
-                     const struct pool_service pools[PROTOCOLS], int64_t now_s);
-void room_lend(struct room_watch *w, struct api *a, const struct reallocation *loan);
+void loan_begin(struct reallocation *ret, const struct capacity_watch *w, const struct terms *t,
+                const struct pool_service pools[PROTOCOLS], int64_t now_s);
+void loan_free_capacity(struct capacity_watch *w, struct api *a, const struct reallocation *loan);
 
 /* ---- earn_status.c: output for users; all return new references ---- */
 
 struct overview {
-    const struct scene *scene;
+    const struct earn_snapshot *scene;
     const struct desk *desk;
     const struct proposal *proposal;
     const struct notices *notices;
     const money *rates;
-    const char *host, *rates_trouble;
+    const char *host, *rates_error;
 };
 
 json_t *status_json(const struct overview *o);

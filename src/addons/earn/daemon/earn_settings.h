@@ -1,5 +1,5 @@
-#ifndef KITH_EARN_DAEMON_SETTINGS_H
-#define KITH_EARN_DAEMON_SETTINGS_H
+#ifndef KITH_EARN_SETTINGS_H
+#define KITH_EARN_SETTINGS_H
 /*
  * Parses the key kith/earn/settings, a JSON object that holds the user's input as strings:
  *
@@ -17,7 +17,7 @@ bool settings_read(struct terms *ret, const json_t *settings, char why[REMARK_SI
  * is -1. */
 void settings_list(json_t *rows, const json_t *settings, int protocol);
 
-int protocol_named(const char *name); /* -1 if unknown */
+int protocol_by_name(const char *name); /* -1 if unknown */
 #define PROTOCOL_NAMES "golem, grass, storj or streamr"
 
 #endif

@@ -14,12 +14,12 @@ static const char *const sum_names[SUMS] = {"today",    "month",        "held", 
                                             "forecast", "forecast_low", "forecast_high", "hourly"};
 
 struct sums {
-    money of[SUMS];
+    money values[SUMS];
     bool unknown[SUMS];
-    bool silent; /* for a protocol: none of its accounts has ever responded */
+    bool no_data; /* for a protocol: none of its accounts has ever responded */
 };
 
-static json_t *taken_from(struct buf *text)
+static json_t *buf_into_json(struct buf *text)
 {
     json_t *ret = json_string(buf_cstr(text));
 
@@ -32,7 +32,7 @@ json_t *money_json(money m, unsigned scale)
     struct buf text = {0};
 
     money_write(&text, m, scale);
-    return taken_from(&text);
+    return buf_into_json(&text);
 }
 
 static json_t *time_json(int64_t at_s)
@@ -51,7 +51,7 @@ static void set_sums(json_t *object, const struct sums *s, unsigned scale)
 {
     for (size_t i = 0; i < SUMS; i++)
         json_object_set_new(object, sum_names[i],
-                            s->unknown[i] ? json_null() : money_json(s->of[i], scale));
+                            s->unknown[i] ? json_null() : money_json(s->values[i], scale));
 }
 
 /* ---- accounts ---- */
@@ -81,37 +81,38 @@ json_t *snapshot_json(const struct account *a, const struct cashbook *b)
         "health", health_name(r), "remark", r->remark);
 }
 
-static struct sums sums_of_account(const struct scene *s, size_t account)
+static struct sums sums_of_account(const struct earn_snapshot *s, size_t account)
 {
     const struct cashbook *b = &s->books[account];
     unsigned scale = adapters[s->terms->accounts[account].protocol]->currency.scale;
     struct month_forecast f = month_forecast(b, scale, s->now_s);
     money month = cashbook_month(b, month_of(s->now_s));
 
-    if (scene_rests(s, account) || (!b->at_s && b->failures)) /* no further earnings are expected */
+    if (snapshot_account_is_idle(s, account) ||
+        (!b->at_s && b->failures)) /* no further earnings are expected */
         f = (struct month_forecast){true, true, month, month, month};
     return (struct sums){
-        .of = {cashbook_day(b, s->now_s / DAY_S), month, b->last.held, b->last.owed, f.expected,
-               f.low, f.high},
+        .values = {cashbook_day(b, s->now_s / DAY_S), month, b->last.held, b->last.owed, f.expected,
+                   f.low, f.high},
         .unknown = {[EXPECTED] = !f.known, [LOW] = !f.banded, [HIGH] = !f.banded, [HOURLY] = true}};
 }
 
-static json_t *account_json(const struct scene *s, size_t account)
+static json_t *account_json(const struct earn_snapshot *s, size_t account)
 {
     const struct account *a = &s->terms->accounts[account];
     const struct cashbook *b = &s->books[account];
     const struct currency *c = &adapters[a->protocol]->currency;
-    const char *silence = account_silence(s, account);
-    const char *state = scene_rests(s, account) ? "resting"
-                        : silence               ? "disconnected"
-                        : b->at_s               ? health_name(&b->last)
-                                                : "new";
+    const char *outage = account_problem(s, account);
+    const char *state = snapshot_account_is_idle(s, account) ? "resting"
+                        : outage                             ? "disconnected"
+                        : b->at_s                            ? health_name(&b->last)
+                                                             : "new";
     struct sums sums = sums_of_account(s, account);
     json_t *ret =
         json_pack("{s:s,s:s,s:s,s:o,s:s,s:o,s:o,s:I,s:s}", "account", a->name, "protocol",
                   adapters[a->protocol]->name, "url", a->url, "host",
                   text_or_null(b->host[0] ? b->host : a->host), "state", state, "remark",
-                  text_or_null(silence ? silence : b->last.remark), "polled", time_json(b->tried_s),
+                  text_or_null(outage ? outage : b->last.remark), "polled", time_json(b->tried_s),
                   "took_ms", (json_int_t)b->took_ms, "currency", c->code);
 
     for (size_t i = 0; !b->at_s && i < SUMS; i++)
@@ -140,11 +141,11 @@ static void add_once(json_t *list, const char *text)
 /* Returns NULL if the protocol has no account. */
 static json_t *protocol_json(const struct overview *o, enum protocol protocol, struct sums *ret)
 {
-    const struct scene *s = o->scene;
+    const struct earn_snapshot *s = o->scene;
     const struct adapter *adapter = adapters[protocol];
     json_t *hosts = json_array();
     json_int_t accounts = 0;
-    bool answered = false;
+    bool responded = false;
 
     *ret = (struct sums){0};
     for (size_t i = 0; i < s->terms->accounts_n; i++) {
@@ -153,17 +154,17 @@ static json_t *protocol_json(const struct overview *o, enum protocol protocol, s
         struct sums one = sums_of_account(s, i);
 
         for (size_t k = 0; k < SUMS; k++) {
-            ret->of[k] += one.of[k];
+            ret->values[k] += one.values[k];
             ret->unknown[k] = ret->unknown[k] || one.unknown[k];
         }
         add_once(hosts, s->books[i].host);
         accounts++;
-        answered = answered || s->books[i].at_s;
+        responded = responded || s->books[i].at_s;
     }
-    for (size_t k = 0; !answered && k < SUMS; k++)
+    for (size_t k = 0; !responded && k < SUMS; k++)
         ret->unknown[k] = true;
-    ret->silent = !answered;
-    ret->unknown[HOURLY] = !gauge_hourly(&ret->of[HOURLY], &o->desk->gauges[protocol]);
+    ret->no_data = !responded;
+    ret->unknown[HOURLY] = !gauge_hourly(&ret->values[HOURLY], &o->desk->gauges[protocol]);
     json_t *object =
         json_pack("{s:s,s:I,s:o,s:o,s:s,s:o}", "protocol", adapter->name, "accounts", accounts,
                   "hosts", hosts, "service", text_or_null(s->terms->pools[protocol].service),
@@ -178,16 +179,16 @@ static json_t *protocol_json(const struct overview *o, enum protocol protocol, s
 }
 
 /* Converts `s` at `rate` and adds it to *total. Returns false, and adds nothing, if the rate is missing. */
-static bool add_worth(struct sums *total, const struct sums *s, unsigned scale, money rate)
+static bool add_converted(struct sums *total, const struct sums *s, unsigned scale, money rate)
 {
     worth values[SUMS];
 
     for (size_t k = 0; k < SUMS; k++) {
-        if (!money_worth(&values[k], s->of[k], scale, rate))
+        if (!money_worth(&values[k], s->values[k], scale, rate))
             return false;
     }
     for (size_t k = 0; k < SUMS; k++) {
-        total->of[k] += values[k];
+        total->values[k] += values[k];
         total->unknown[k] = total->unknown[k] || s->unknown[k];
     }
     return true;
@@ -196,22 +197,23 @@ static bool add_worth(struct sums *total, const struct sums *s, unsigned scale, 
 static void set_protocols(json_t *status, const struct overview *o)
 {
     json_t *all = json_array(), *missing = json_array(), *total = json_object();
-    struct sums of_all = {0}, one;
-    bool some = false;
+    struct sums totals = {0}, one;
+    bool has_total = false;
 
     for (int i = 0; i < PROTOCOLS; i++) {
         const struct currency *c = &adapters[i]->currency;
 
-        if (json_array_append_new(all, protocol_json(o, (enum protocol)i, &one)) != 0 || one.silent)
+        if (json_array_append_new(all, protocol_json(o, (enum protocol)i, &one)) != 0 ||
+            one.no_data)
             continue;
-        if (add_worth(&of_all, &one, c->scale, o->rates[i]))
-            some = true;
+        if (add_converted(&totals, &one, c->scale, o->rates[i]))
+            has_total = true;
         else
             json_array_append_new(missing, json_string(c->code));
     }
-    for (size_t k = 0; !some && k < SUMS; k++)
-        of_all.unknown[k] = true;
-    set_sums(total, &of_all, WORTH_SCALE);
+    for (size_t k = 0; !has_total && k < SUMS; k++)
+        totals.unknown[k] = true;
+    set_sums(total, &totals, WORTH_SCALE);
     json_object_set_new(status, "protocols", all);
     json_object_set_new(status, "total", total);
     json_object_set_new(status, "missing_rates", missing);
@@ -285,7 +287,7 @@ static json_t *plan_json(const struct overview *o)
 json_t *reallocation_json(const struct reallocation *r)
 {
     static const char *const states[] = {"none", "under way", "being put back", "done", "put back"};
-    static const char *const trials[] = {NULL, "not known yet", "yes", "no"};
+    static const char *const outcomes[] = {NULL, "not known yet", "yes", "no"};
     struct buf steps = {0};
 
     for (const struct pool_step *s = r->steps; s < r->steps + r->steps_n; s++)
@@ -293,8 +295,9 @@ json_t *reallocation_json(const struct reallocation *r)
                    (long long)s->from, s->by_limit ? "m" : "", (long long)s->to,
                    s->by_limit ? "m" : "");
     return json_pack("{s:o,s:s,s:o,s:s,s:o,s:o}", "at", time_json(r->at_s), "state",
-                     states[r->state], "steps", taken_from(&steps), "cause", r->cause, "came_true",
-                     text_or_null(trials[r->trial]), "failure", text_or_null(r->failure));
+                     states[r->state], "steps", buf_into_json(&steps), "cause", r->cause,
+                     "came_true", text_or_null(outcomes[r->trial]), "failure",
+                     text_or_null(r->failure));
 }
 
 json_t *notice_json(const struct notice *n)
@@ -305,12 +308,12 @@ json_t *notice_json(const struct notice *n)
 
 json_t *status_json(const struct overview *o)
 {
-    const struct scene *s = o->scene;
+    const struct earn_snapshot *s = o->scene;
     json_t *accounts = json_array(), *moves = json_array(), *alerts = json_array();
     /* The time is rounded down to a minute, because every change of the status causes a write. */
     json_t *status =
         json_pack("{s:I,s:s,s:s,s:o}", "at_s", (json_int_t)s->now_s / 60 * 60, "decider", o->host,
-                  "currency", s->terms->currency, "rates_trouble", text_or_null(o->rates_trouble));
+                  "currency", s->terms->currency, "rates_trouble", text_or_null(o->rates_error));
 
     for (size_t i = 0; i < s->terms->accounts_n; i++)
         json_array_append_new(accounts, account_json(s, i));
@@ -330,7 +333,7 @@ json_t *status_json(const struct overview *o)
 
 static void add_period(json_t *rows, const struct overview *o, bool by_month, int64_t period)
 {
-    const struct scene *s = o->scene;
+    const struct earn_snapshot *s = o->scene;
     money sums[PROTOCOLS] = {0};
 
     for (size_t i = 0; i < s->terms->accounts_n; i++)
@@ -345,7 +348,7 @@ static void add_period(json_t *rows, const struct overview *o, bool by_month, in
             continue;
         (by_month ? month_write : day_write)(&name, period);
         json_array_append_new(rows,
-                              json_pack("{s:o,s:s,s:o,s:s,s:o}", "period", taken_from(&name),
+                              json_pack("{s:o,s:s,s:o,s:s,s:o}", "period", buf_into_json(&name),
                                         "protocol", adapters[i]->name, "earned",
                                         money_json(sums[i], c->scale), "currency", c->code, "worth",
                                         money_worth(&value, sums[i], c->scale, o->rates[i])

@@ -1,6 +1,6 @@
 /* The commands for access control: roles, API tokens, whoami and can. */
 #include "client/connection/operator_dir.h"
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "cmd/kith/deploy/files.h"
 #include "cmd/kith/object.h"
 #include "core/auth/access_text.h"
@@ -24,20 +24,20 @@ int kith_role_apply(struct kith *k)
 {
     struct put_roles request = {.force = args_has(&k->args, FLAG_FORCE)};
     struct arena mem = {0}; /* the file must outlive resets of k->mem */
-    int status = ask_ack(k, &request.ack);
+    int status = cli_parse_ack(k, &request.ack);
 
     if (status == KITH_DONE)
         status = files_read_other(kith_word(k, 0), read_roles, &request, &mem,
                                   "the roles were not changed");
     if (status == KITH_DONE)
-        status = ask_and_show(k, WIRE_PUT_ROLES, &request, WIRE_DONE, VIEW_LIST);
+        status = cli_request_show(k, WIRE_PUT_ROLES, &request, WIRE_DONE, VIEW_LIST);
     arena_deinit(&mem);
     return status;
 }
 
 int kith_role_list(struct kith *k)
 {
-    return ask_and_show(k, WIRE_GET_ROLES, &(struct get_roles){0}, WIRE_ROLE_LIST, VIEW_LIST);
+    return cli_request_show(k, WIRE_GET_ROLES, &(struct get_roles){0}, WIRE_ROLE_LIST, VIEW_LIST);
 }
 
 int kith_role_show(struct kith *k)
@@ -48,13 +48,14 @@ int kith_role_show(struct kith *k)
     if (!request.name.len)
         return kith_usage(k, "NAME must be a role that `kith role list` shows");
     if (object_wanted(k))
-        return ask_and_show(k, WIRE_GET_ROLES, &request, WIRE_ROLE_LIST, VIEW_ONE);
-    const struct role_list *says = ask(k, WIRE_GET_ROLES, &request, WIRE_ROLE_LIST, &status);
+        return cli_request_show(k, WIRE_GET_ROLES, &request, WIRE_ROLE_LIST, VIEW_ONE);
+    const struct role_list *response =
+        cli_request(k, WIRE_GET_ROLES, &request, WIRE_ROLE_LIST, &status);
 
-    if (!says)
+    if (!response)
         return status;
-    for (uint32_t i = 0; i < says->roles_n; i++)
-        role_file_write(&k->out, &says->roles[i]);
+    for (uint32_t i = 0; i < response->roles_n; i++)
+        role_file_write(&k->out, &response->roles[i]);
     return kith_print(k);
 }
 
@@ -62,9 +63,9 @@ int kith_role_rm(struct kith *k)
 {
     struct drop_role request = {.name = bytes_str(kith_word(k, 0)),
                                 .force = args_has(&k->args, FLAG_FORCE)};
-    int status = ask_ack(k, &request.ack);
+    int status = cli_parse_ack(k, &request.ack);
 
-    return status ? status : ask_and_show(k, WIRE_DROP_ROLE, &request, WIRE_DONE, VIEW_LIST);
+    return status ? status : cli_request_show(k, WIRE_DROP_ROLE, &request, WIRE_DONE, VIEW_LIST);
 }
 
 /* ---- tokens ---- */
@@ -87,7 +88,7 @@ static int read_request(struct kith *k, struct put_token *ret)
                              "them");
     if (path && !args_has(&k->args, FLAG_FORCE) && access(path, F_OK) == 0)
         return kith_failed("%s already exists: use another file, or replace it with --force", path);
-    return ask_ack(k, &ret->ack);
+    return cli_parse_ack(k, &ret->ack);
 }
 
 /* Only the token goes to standard output, so that a script can capture it. */
@@ -111,11 +112,12 @@ static int show_created(struct kith *k, const struct token_row *token, struct bu
             "the token was created but not delivered; revoke it: kith token revoke " BYTES_FMT,
             BYTES_ARG(token->accessor));
     if (!object_wanted(k))
-        kith_tell("the token of " BYTES_FMT
-                  " is a secret, and is not shown again. Its accessor is " BYTES_FMT "; it %s%s",
-                  BYTES_ARG(token->name), BYTES_ARG(token->accessor),
-                  token->expires_ms ? "expires at " : "never expires",
-                  token->expires_ms ? rfc3339_text(token->expires_ms).s : "");
+        kith_progress("the token of " BYTES_FMT
+                      " is a secret, and is not shown again. Its accessor is " BYTES_FMT
+                      "; it %s%s",
+                      BYTES_ARG(token->name), BYTES_ARG(token->accessor),
+                      token->expires_ms ? "expires at " : "never expires",
+                      token->expires_ms ? rfc3339_text(token->expires_ms).s : "");
     return kith_print(k);
 }
 
@@ -130,11 +132,13 @@ int kith_token_create(struct kith *k)
         return status;
     identity_random(&secret, sizeof(secret));
     request.hash = bearer_hash(&secret);
-    const struct token_list *says = ask(k, WIRE_PUT_TOKEN, &request, WIRE_TOKEN_LIST, &status);
+    const struct token_list *response =
+        cli_request(k, WIRE_PUT_TOKEN, &request, WIRE_TOKEN_LIST, &status);
 
-    if (says && says->tokens_n) {
-        bearer_print(&text, &(struct bearer_place){says->cluster, says->ring_public}, &secret);
-        status = show_created(k, &says->tokens[0], &text);
+    if (response && response->tokens_n) {
+        bearer_print(&text, &(struct bearer_origin){response->cluster, response->ring_public},
+                     &secret);
+        status = show_created(k, &response->tokens[0], &text);
     }
     keys_wipe(&secret, sizeof(secret));
     keys_wipe(text.data, text.len);
@@ -144,29 +148,29 @@ int kith_token_create(struct kith *k)
 
 int kith_token_list(struct kith *k)
 {
-    return ask_and_show(k, WIRE_GET_TOKENS,
-                        &(struct get_tokens){.all = args_has(&k->args, FLAG_ALL)}, WIRE_TOKEN_LIST,
-                        VIEW_LIST);
+    return cli_request_show(k, WIRE_GET_TOKENS,
+                            &(struct get_tokens){.all = args_has(&k->args, FLAG_ALL)},
+                            WIRE_TOKEN_LIST, VIEW_LIST);
 }
 
 int kith_token_revoke(struct kith *k)
 {
     struct revoke_token request = {.token = bytes_str(kith_word(k, 0))};
-    int status = ask_ack(k, &request.ack);
+    int status = cli_parse_ack(k, &request.ack);
 
     if (!request.token.len)
         return kith_usage(k, "give a NAME or ACCESSOR that `kith token list` shows");
     if (bytes_starts(request.token, bytes_str(BEARER_PREFIX)) && request.token.len > 64)
         return kith_usage(k, "give its name or accessor, not the token itself: `kith whoami` with "
                              "the token in $KITH_TOKEN shows them");
-    return status ? status : ask_and_show(k, WIRE_REVOKE_TOKEN, &request, WIRE_DONE, VIEW_LIST);
+    return status ? status : cli_request_show(k, WIRE_REVOKE_TOKEN, &request, WIRE_DONE, VIEW_LIST);
 }
 
 /* ---- identity and permission checks ---- */
 
 int kith_show_identity(struct kith *k, const struct identity_told *who)
 {
-    view_answer(&k->out, WIRE_IDENTITY_TOLD, who, kith_style(k, VIEW_ONE));
+    view_response(&k->out, WIRE_IDENTITY_TOLD, who, kith_style(k, VIEW_ONE));
     return kith_print(k);
 }
 
@@ -174,7 +178,7 @@ int kith_whoami(struct kith *k)
 {
     int status;
     const struct identity_told *who =
-        ask(k, WIRE_GET_IDENTITY, &(struct get_identity){0}, WIRE_IDENTITY_TOLD, &status);
+        cli_request(k, WIRE_GET_IDENTITY, &(struct get_identity){0}, WIRE_IDENTITY_TOLD, &status);
 
     return who ? kith_show_identity(k, who) : status;
 }
@@ -185,18 +189,19 @@ int kith_can(struct kith *k)
     struct ask_may request = {.who = bytes_str(first ? kith_word(k, 0) : "")};
     const char *why = access_read_object(&request.need.on, bytes_str(kith_word(k, first + 1)));
 
-    if (!access_read_right(&request.need.may, bytes_str(kith_word(k, first))))
+    if (!access_read_permission(&request.need.may, bytes_str(kith_word(k, first))))
         return kith_usage(k, "'%s' is not a permission: use see, read, write, run or grant",
                           kith_word(k, first));
     if (why)
         return kith_usage(k, "'%s': %s", kith_word(k, first + 1), why);
-    const struct may_told *says = ask(k, WIRE_ASK_MAY, &request, WIRE_MAY_TOLD, &status);
+    const struct may_told *response =
+        cli_request(k, WIRE_ASK_MAY, &request, WIRE_MAY_TOLD, &status);
 
-    if (!says)
+    if (!response)
         return status;
     if (!object_wanted(k))
-        buf_str(&k->out, says->allowed ? "yes: " : "no: ");
-    view_answer(&k->out, WIRE_MAY_TOLD, says, kith_style(k, VIEW_ONE));
+        buf_str(&k->out, response->allowed ? "yes: " : "no: ");
+    view_response(&k->out, WIRE_MAY_TOLD, response, kith_style(k, VIEW_ONE));
     status = kith_print(k);
-    return status == KITH_DONE && !says->allowed ? KITH_FAILED : status;
+    return status == KITH_DONE && !response->allowed ? KITH_FAILED : status;
 }

@@ -13,8 +13,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define SHOWN     100u    /* without -n or --since */
-#define SHOWN_MAX 100000u /* all lines are held in memory */
+#define DEFAULT_LINES 100u    /* without -n or --since */
+#define MAX_LINES     100000u /* all lines are held in memory */
 
 static int read_filters(const struct kith *k, struct get_audit *ret)
 {
@@ -53,20 +53,20 @@ int kith_audit_heads(struct kith *k)
 {
     struct audit_hosts hosts;
     struct buf notes = {0};
-    uint32_t silent = 0;
+    uint32_t unresponsive = 0;
     int status = audit_logs_list_hosts(&hosts, &k->conn, kith_word(k, 0));
 
     for (uint32_t i = 0; status == KITH_DONE && i < hosts.count; i++) {
         buf_reset(&notes);
         if (hosts.items[i].chosen)
-            silent += audit_logs_read_heads(&notes, &k->conn, &hosts, i);
+            unresponsive += audit_logs_read_heads(&notes, &k->conn, &hosts, i);
         safe_lines(&k->out, buf_bytes(&notes));
         arena_reset(&k->mem);
         status = kith_print(k);
     }
     buf_deinit(&notes);
     mem_free(hosts.items);
-    return status || !silent ? status : KITH_FAILED;
+    return status || !unresponsive ? status : KITH_FAILED;
 }
 
 /* ---- the newest lines of all hosts ---- */
@@ -84,27 +84,27 @@ static int print_newest(struct kith *k, struct audit_newest *n, bool on)
     int status = kith_print(k);
 
     if (bad)
-        kith_tell("%zu damaged lines were omitted: see `kith audit verify`", bad);
+        kith_progress("%zu damaged lines were omitted: see `kith audit verify`", bad);
     if (n->more && !args_has(&k->args, FLAG_LIMIT))
-        kith_tell("showing the newest %zu lines: %s`kith audit export` prints all", n->count,
-                  n->count < SHOWN_MAX ? "-n or --since shows more, and " : "");
+        kith_progress("showing the newest %zu lines: %s`kith audit export` prints all", n->count,
+                      n->count < MAX_LINES ? "-n or --since shows more, and " : "");
     if (!on)
-        kith_tell("the audit log is off, so nothing is recorded: `kith audit on` turns it on");
+        kith_progress("the audit log is off, so nothing is recorded: `kith audit on` turns it on");
     return status;
 }
 
 int kith_audit(struct kith *k)
 {
     int64_t limit = args_has(&k->args, FLAG_LIMIT)   ? k->args.number[FLAG_LIMIT]
-                    : args_has(&k->args, FLAG_SINCE) ? SHOWN_MAX
-                                                     : SHOWN;
+                    : args_has(&k->args, FLAG_SINCE) ? MAX_LINES
+                                                     : DEFAULT_LINES;
     struct audit_newest n = {.wanted = (size_t)limit};
     struct audit_hosts hosts;
     uint32_t missing = 0;
 
-    if (limit < 1 || limit > SHOWN_MAX)
+    if (limit < 1 || limit > MAX_LINES)
         return kith_usage(k, "-n: expected 1 to %u lines; `kith audit export` prints all",
-                          SHOWN_MAX);
+                          MAX_LINES);
     int status = audit_logs_list_hosts(&hosts, &k->conn, kith_word(k, 0));
 
     if (status == KITH_DONE)
@@ -121,7 +121,7 @@ int kith_audit(struct kith *k)
 
 struct exporter {
     struct kith *k;
-    bool whole; /* so each host's line numbers must be consecutive */
+    bool unfiltered; /* so each host's line numbers must be consecutive */
     struct audit_gaps gaps;
 };
 
@@ -130,7 +130,7 @@ static int print_lines(void *arg, struct bytes lines)
     struct exporter *e = arg;
     struct kith *k = e->k;
 
-    if (e->whole)
+    if (e->unfiltered)
         (void)audit_gaps_add(&e->gaps, lines);
     view_log_put(&k->out, STDOUT_FILENO, lines);
     return kith_print(k);
@@ -139,9 +139,9 @@ static int print_lines(void *arg, struct bytes lines)
 int kith_audit_export(struct kith *k)
 {
     struct exporter e = {.k = k,
-                         .whole = !args_has(&k->args, FLAG_WHO) &&
-                                  !args_has(&k->args, FLAG_OBJECT) &&
-                                  !args_has(&k->args, FLAG_SINCE)};
+                         .unfiltered = !args_has(&k->args, FLAG_WHO) &&
+                                       !args_has(&k->args, FLAG_OBJECT) &&
+                                       !args_has(&k->args, FLAG_SINCE)};
     struct audit_hosts hosts;
     uint32_t missing = 0;
     int status = audit_logs_list_hosts(&hosts, &k->conn, kith_word(k, 0));
@@ -169,11 +169,11 @@ int kith_audit_residency(struct kith *k)
     if (status == KITH_DONE) {
         struct residency_report report = audit_transfers_report(transfers);
 
-        (void)view_answer(&k->out, WIRE_RESIDENCY_REPORT, &report, kith_style(k, VIEW_LIST));
+        (void)view_response(&k->out, WIRE_RESIDENCY_REPORT, &report, kith_style(k, VIEW_LIST));
         status = kith_print(k);
     }
     if (status == KITH_DONE && !hosts.on)
-        kith_tell(
+        kith_progress(
             "the audit log is off, so transfers between clusters are not counted: `kith audit "
             "on` turns it on");
     audit_transfers_free(transfers);
@@ -185,16 +185,16 @@ int kith_audit_residency(struct kith *k)
 
 static int show_verdicts(struct kith *k, const struct audit_verifier *v)
 {
-    (void)view_answer(&k->out, WIRE_AUDIT_VERDICTS,
-                      &(struct audit_verdicts){.logs = v->verdicts, .logs_n = v->verdicts_n},
-                      kith_style(k, VIEW_LIST));
+    (void)view_response(&k->out, WIRE_AUDIT_VERDICTS,
+                        &(struct audit_verdicts){.logs = v->verdicts, .logs_n = v->verdicts_n},
+                        kith_style(k, VIEW_LIST));
     int status = kith_print(k);
 
     for (uint32_t i = 0; status == KITH_DONE && i < v->verdicts_n; i++)
         status = v->verdicts[i].good ? KITH_DONE : KITH_FAILED;
     for (uint32_t i = 0; i < v->verdicts_n && !args_has(&k->args, FLAG_SINCE); i++) {
         if (v->verdicts[i].bad_line) {
-            kith_tell("lines after a bad line are not checked: use --since to start later");
+            kith_progress("lines after a bad line are not checked: use --since to start later");
             break;
         }
     }
@@ -203,17 +203,17 @@ static int show_verdicts(struct kith *k, const struct audit_verifier *v)
 
 int kith_audit_verify(struct kith *k)
 {
-    const char *what = kith_word(k, 0), *heads = kith_word(k, 1);
+    const char *target = kith_word(k, 0), *heads = kith_word(k, 1);
     struct audit_verifier v = {0};
     struct stat st;
-    bool offline =
-        what && (heads || strchr(what, '/') || strcmp(what, "-") == 0 || stat(what, &st) == 0);
+    bool offline = target && (heads || strchr(target, '/') || strcmp(target, "-") == 0 ||
+                              stat(target, &st) == 0);
     int64_t from_ms = clock_wall_us() / KITH_MS - k->args.number[FLAG_SINCE];
 
     if (args_has(&k->args, FLAG_SINCE) && from_ms > 0)
         v.check.since = audit_time_of(from_ms);
     int status =
-        offline ? audit_verify_path(&v, what, heads) : audit_verify_cluster(&v, &k->conn, what);
+        offline ? audit_verify_path(&v, target, heads) : audit_verify_cluster(&v, &k->conn, target);
 
     if (status == KITH_DONE)
         status = show_verdicts(k, &v);
@@ -225,10 +225,10 @@ int kith_audit_verify(struct kith *k)
 
 static int put_settings(struct kith *k, struct put_audit_settings request)
 {
-    int status = ask_ack(k, &request.ack);
+    int status = cli_parse_ack(k, &request.ack);
 
     return status ? status
-                  : ask_and_show(k, WIRE_PUT_AUDIT_SETTINGS, &request, WIRE_DONE, VIEW_LIST);
+                  : cli_request_show(k, WIRE_PUT_AUDIT_SETTINGS, &request, WIRE_DONE, VIEW_LIST);
 }
 
 int kith_audit_on(struct kith *k)
@@ -253,6 +253,6 @@ int kith_audit_off(struct kith *k)
 
 int kith_audit_status(struct kith *k)
 {
-    return ask_and_show(k, WIRE_GET_AUDIT_SETTINGS, &(struct get_audit_settings){0},
-                        WIRE_AUDIT_SETTINGS, VIEW_ONE);
+    return cli_request_show(k, WIRE_GET_AUDIT_SETTINGS, &(struct get_audit_settings){0},
+                            WIRE_AUDIT_SETTINGS, VIEW_ONE);
 }

@@ -1,7 +1,7 @@
 #ifndef KITH_CMD_KITH_AUDIT_H
 #define KITH_CMD_KITH_AUDIT_H
 /* The commands of the audit log. */
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 
 int kith_audit(struct kith *k);
 int kith_audit_on(struct kith *k);

@@ -1,6 +1,6 @@
 /* `kith issuer`: the commands for OpenID Connect issuers. */
 #include "api/oidc/issuer.h"
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "cmd/kith/deploy/files.h"
 #include "formats/spec/issuer_file.h"
 
@@ -37,7 +37,7 @@ int kith_issuer_apply(struct kith *k)
 {
     struct put_login request = {0};
     struct arena mem = {0}; /* the file must outlive resets of k->mem */
-    int status = ask_ack(k, &request.ack);
+    int status = cli_parse_ack(k, &request.ack);
 
     if (status == KITH_DONE)
         status = files_read_other(kith_word(k, 0), read_issuer, &request.login, &mem,
@@ -45,20 +45,21 @@ int kith_issuer_apply(struct kith *k)
     if (status == KITH_DONE)
         status = fill_keys(&request.login, &mem);
     if (status == KITH_DONE)
-        status = ask_and_show(k, WIRE_PUT_LOGIN, &request, WIRE_DONE, VIEW_LIST);
+        status = cli_request_show(k, WIRE_PUT_LOGIN, &request, WIRE_DONE, VIEW_LIST);
     arena_deinit(&mem);
     return status;
 }
 
 int kith_issuer_list(struct kith *k)
 {
-    return ask_and_show(k, WIRE_GET_LOGINS, &(struct get_logins){0}, WIRE_LOGIN_LIST, VIEW_LIST);
+    return cli_request_show(k, WIRE_GET_LOGINS, &(struct get_logins){0}, WIRE_LOGIN_LIST,
+                            VIEW_LIST);
 }
 
 int kith_issuer_rm(struct kith *k)
 {
     struct put_login request = {.login = {.name = bytes_str(kith_word(k, 0))}, .drop = true};
-    int status = ask_ack(k, &request.ack);
+    int status = cli_parse_ack(k, &request.ack);
 
-    return status ? status : ask_and_show(k, WIRE_PUT_LOGIN, &request, WIRE_DONE, VIEW_LIST);
+    return status ? status : cli_request_show(k, WIRE_PUT_LOGIN, &request, WIRE_DONE, VIEW_LIST);
 }

@@ -1,7 +1,7 @@
 /* The commands about the keys of a cluster and of its users, and `kith token new`. */
 #include "client/admin/credentials.h"
 #include "client/admin/key_rotation.h"
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "cmd/kith/object.h"
 #include "core/wire/text.h"
 #include "formats/view/rfc3339.h"
@@ -56,14 +56,14 @@ int kith_cluster_rotate(struct kith *k)
             "services that use theirs that way",
             notice))};
 
-    view_answer(&k->out, WIRE_DONE, &done, kith_style(k, VIEW_LIST));
+    view_response(&k->out, WIRE_DONE, &done, kith_style(k, VIEW_LIST));
     return kith_print(k);
 }
 
 int kith_cluster_keys(struct kith *k)
 {
-    return ask_and_show(k, WIRE_GET_ROTATION, &(struct get_rotation){0}, WIRE_ROTATION_INFO,
-                        VIEW_LIST);
+    return cli_request_show(k, WIRE_GET_ROTATION, &(struct get_rotation){0}, WIRE_ROTATION_INFO,
+                            VIEW_LIST);
 }
 
 int kith_key_new(struct kith *k)
@@ -78,7 +78,7 @@ int kith_key_renew(struct kith *k)
 
 /* ---- token new ---- */
 
-static int kind_of(const struct kith *k, enum principal_kind *ret)
+static int parse_kind(const struct kith *k, enum principal_kind *ret)
 {
     static const enum principal_kind kinds[] = {PRINCIPAL_KIND_NODE, PRINCIPAL_KIND_OPERATOR,
                                                 PRINCIPAL_KIND_CLIENT};
@@ -94,7 +94,7 @@ static int kind_of(const struct kith *k, enum principal_kind *ret)
 
 static int fill_request(struct kith *k, struct token_request *r, const struct cluster_keys *keys)
 {
-    int status = kind_of(k, &r->kind);
+    int status = parse_kind(k, &r->kind);
 
     if (status)
         return status;
@@ -159,7 +159,7 @@ static int print_token(struct kith *k, const struct token_request *r, struct byt
         status =
             operator_dir_write(&k->conn, path, buf_bytes(&text), args_has(&k->args, FLAG_FORCE));
     if (path && status == KITH_DONE)
-        kith_tell("wrote %s", path);
+        kith_progress("wrote %s", path);
     if (object_wanted(k))
         show_token(k, r, until.s, buf_bytes(&text));
     else if (!path)
@@ -187,8 +187,8 @@ int kith_token_new(struct kith *k)
     if (status == KITH_DONE)
         status = check_lists(k, &request);
     if (status == KITH_DONE && request.roles_n)
-        kith_tell("the roles of a join token are only labels and restrict nothing: for a token "
-                  "that its roles restrict, use `kith token create NAME --role ROLE`");
+        kith_progress("the roles of a join token are only labels and restrict nothing: for a token "
+                      "that its roles restrict, use `kith token create NAME --role ROLE`");
     if (status == KITH_DONE) {
         credentials_issue_token(&encoded, &keys, request);
         status = print_token(k, &request, buf_bytes(&encoded));

@@ -3,7 +3,7 @@
 #include "api/oidc/fetch.h"
 #include "client/admin/credentials.h"
 #include "client/connection/operator_dir.h"
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "core/wire/gen/access.h"
 #include "lib/os/spawn.h"
 
@@ -18,7 +18,7 @@
 
 /* ---- login ---- */
 
-static int read_given(const char *path, struct buf *ret)
+static int read_token(const char *path, struct buf *ret)
 {
     if (bytes_starts(bytes_str(path), bytes_str("kith_")) && access(path, F_OK) != 0)
         return kith_failed("give the token on standard input or in a file: other users of this "
@@ -38,7 +38,7 @@ static int read_given(const char *path, struct buf *ret)
     return KITH_DONE;
 }
 
-static int write_kept(struct kith *k, struct buf *token)
+static int save_token(struct kith *k, struct buf *token)
 {
     struct buf path = {0};
 
@@ -51,23 +51,23 @@ static int write_kept(struct kith *k, struct buf *token)
 
     buf_deinit(&path);
     if (status == KITH_DONE && getenv("KITH_TOKEN"))
-        kith_tell("$KITH_TOKEN is set, and takes precedence over this login");
+        kith_progress("$KITH_TOKEN is set, and takes precedence over this login");
     return status;
 }
 
 /* Stores the token only after a daemon has accepted it. */
-static int keep(struct kith *k, struct buf *token)
+static int verify_and_save(struct kith *k, struct buf *token)
 {
     int status;
 
     k->conn.options.token = buf_cstr(token);
     const struct identity_told *who =
-        ask(k, WIRE_GET_IDENTITY, &(struct get_identity){0}, WIRE_IDENTITY_TOLD, &status);
+        cli_request(k, WIRE_GET_IDENTITY, &(struct get_identity){0}, WIRE_IDENTITY_TOLD, &status);
 
     k->conn.options.token = NULL;
     if (!who)
         return status;
-    status = write_kept(k, token);
+    status = save_token(k, token);
     return status == KITH_DONE ? kith_show_identity(k, who) : status;
 }
 
@@ -83,15 +83,16 @@ static const json_t *choose_issuer(const json_t *all, const char *name)
     for (size_t i = 0; i < n; i++)
         buf_printf(&names, " %s", oidc_text(json_array_get(all, i), "name"));
     if (n)
-        kith_tell("name one of this cluster's issuers after the URL:%s", buf_cstr(&names));
+        kith_progress("name one of this cluster's issuers after the URL:%s", buf_cstr(&names));
     else
-        kith_tell("this cluster trusts no issuer: an admin can add one with `kith issuer apply`");
+        kith_progress(
+            "this cluster trusts no issuer: an admin can add one with `kith issuer apply`");
     buf_deinit(&names);
     return NULL;
 }
 
 /* As oidc_fetch(), but reports a failure. */
-static json_t *ask_host(const char *url, const char *body)
+static json_t *fetch_from_host(const char *url, const char *body)
 {
     struct buf why = {0};
     json_t *json = oidc_fetch(
@@ -103,28 +104,29 @@ static json_t *ask_host(const char *url, const char *body)
     return json;
 }
 
-static int trade(struct kith *k, const char *url, const json_t *request)
+static int exchange_for_token(struct kith *k, const char *url, const json_t *request)
 {
     char *body = json_dumps(request, JSON_COMPACT);
-    json_t *given = body ? ask_host(url, body) : NULL;
-    const json_t *roles = json_object_get(given, "roles");
-    struct buf token = {0}, said = {0};
+    json_t *response = body ? fetch_from_host(url, body) : NULL;
+    const json_t *roles = json_object_get(response, "roles");
+    struct buf token = {0}, role_names = {0};
 
-    buf_str(&token, oidc_text(given, "token"));
-    int status = token.len ? write_kept(k, &token)
-                 : given   ? kith_failed("%s returned no token", url)
-                           : KITH_FAILED;
+    buf_str(&token, oidc_text(response, "token"));
+    int status = token.len  ? save_token(k, &token)
+                 : response ? kith_failed("%s returned no token", url)
+                            : KITH_FAILED;
 
     for (size_t i = 0; i < json_array_size(roles); i++)
         if (json_is_string(json_array_get(roles, i)))
-            buf_printf(&said, "%s%s", i ? ", " : "", json_string_value(json_array_get(roles, i)));
+            buf_printf(&role_names, "%s%s", i ? ", " : "",
+                       json_string_value(json_array_get(roles, i)));
     if (status == KITH_DONE)
-        kith_tell("you are logged in as %s, with the roles %s", oidc_text(given, "name"),
-                  buf_cstr(&said));
+        kith_progress("you are logged in as %s, with the roles %s", oidc_text(response, "name"),
+                      buf_cstr(&role_names));
     keys_wipe(token.data, token.len);
     buf_deinit(&token);
-    buf_deinit(&said);
-    json_decref(given);
+    buf_deinit(&role_names);
+    json_decref(response);
     free(body);
     return status;
 }
@@ -135,7 +137,7 @@ static void open_browser(const char *url)
     const char *argv[] = {chosen && *chosen ? chosen : "xdg-open", url, NULL};
     pid_t pid;
 
-    kith_tell("log in with your browser; if none opens, go to\n%s", url);
+    kith_progress("log in with your browser; if none opens, go to\n%s", url);
     (void)spawn_start(&pid, &(struct spawn_plan){.argv = argv,
                                                  .fds = {SPAWN_NULL, SPAWN_NULL, SPAWN_NULL},
                                                  .fds_n = 3});
@@ -144,7 +146,7 @@ static void open_browser(const char *url)
 static json_t *log_in_with_browser(struct kith *k, const json_t *issuer)
 {
     struct buf why = {0};
-    json_t *request = browser_login_run(issuer, open_browser, ask_timeout_ms(k, BROWSER_MS), &why);
+    json_t *request = browser_login_run(issuer, open_browser, cli_timeout_ms(k, BROWSER_MS), &why);
 
     if (!request)
         kith_failed("%s", buf_cstr(&why));
@@ -152,7 +154,7 @@ static json_t *log_in_with_browser(struct kith *k, const json_t *issuer)
     return request;
 }
 
-static int by_issuer(struct kith *k, const char *peer)
+static int log_in_with_oidc(struct kith *k, const char *peer)
 {
     struct buf url = {0};
 
@@ -165,10 +167,10 @@ static int by_issuer(struct kith *k, const char *peer)
     while (url.data[url.len - 1] == '/')
         url.len--;
     buf_str(&url, "/api/v1/login");
-    json_t *all = ask_host(buf_cstr(&url), /* body= */ NULL);
+    json_t *all = fetch_from_host(buf_cstr(&url), /* body= */ NULL);
     const json_t *issuer = all ? choose_issuer(all, kith_word(k, 1)) : NULL;
     json_t *request = issuer ? log_in_with_browser(k, issuer) : NULL;
-    int status = request ? trade(k, buf_cstr(&url), request) : KITH_FAILED;
+    int status = request ? exchange_for_token(k, buf_cstr(&url), request) : KITH_FAILED;
 
     json_decref(request);
     json_decref(all);
@@ -182,13 +184,13 @@ int kith_login(struct kith *k)
     struct buf token = {0};
 
     if (strstr(from, "://"))
-        return by_issuer(k, from);
+        return log_in_with_oidc(k, from);
     if (kith_word(k, 1))
         return kith_failed("an issuer must follow the URL of a host, which begins with https://");
-    int status = read_given(from, &token);
+    int status = read_token(from, &token);
 
     if (status == KITH_DONE)
-        status = keep(k, &token);
+        status = verify_and_save(k, &token);
     keys_wipe(token.data, token.len);
     buf_deinit(&token);
     return status;
@@ -196,38 +198,38 @@ int kith_login(struct kith *k)
 
 /* ---- logout ---- */
 
-static void revoke_own(struct kith *k, struct buf *token)
+static void revoke_login(struct kith *k, struct buf *token)
 {
     int status;
 
     operator_dir_trim_token(token);
     k->conn.options.token = buf_cstr(token);
-    if (ask(k, WIRE_REVOKE_TOKEN, &(struct revoke_token){0}, WIRE_DONE, &status))
-        kith_tell("the token is revoked");
+    if (cli_request(k, WIRE_REVOKE_TOKEN, &(struct revoke_token){0}, WIRE_DONE, &status))
+        kith_progress("the token is revoked");
     else
-        kith_tell("the token was not revoked, only removed from this machine");
+        kith_progress("the token was not revoked, only removed from this machine");
     k->conn.options.token = NULL;
 }
 
 int kith_logout(struct kith *k)
 {
-    const char *given = getenv("KITH_TOKEN"); /* takes precedence over a stored login */
+    const char *env_token = getenv("KITH_TOKEN"); /* takes precedence over a stored login */
     struct buf token = {0}, path = {0};
     int status = KITH_DONE;
 
-    if (given && *given && args_has(&k->args, FLAG_REVOKE)) {
+    if (env_token && *env_token && args_has(&k->args, FLAG_REVOKE)) {
         status =
-            ask_and_show(k, WIRE_REVOKE_TOKEN, &(struct revoke_token){0}, WIRE_DONE, VIEW_LIST);
+            cli_request_show(k, WIRE_REVOKE_TOKEN, &(struct revoke_token){0}, WIRE_DONE, VIEW_LIST);
     } else if (!operator_dir_read_login(&k->conn, &token) ||
                !operator_dir_path(&k->conn, &path, OPERATOR_DIR_LOGIN_FILE)) {
-        kith_tell("you are not logged in");
+        kith_progress("you are not logged in");
     } else {
         if (args_has(&k->args, FLAG_REVOKE))
-            revoke_own(k, &token);
+            revoke_login(k, &token);
         if (unlink(buf_cstr(&path)) != 0)
             status = kith_failed("cannot remove %s: %s", buf_cstr(&path), strerror(errno));
         else
-            kith_tell("you are logged out");
+            kith_progress("you are logged out");
     }
     keys_wipe(token.data, token.len);
     buf_deinit(&token);

@@ -1,7 +1,7 @@
 /* `kith secret`. Values are encrypted here, before they are sent to a host. */
 #include "cmd/kith/access/secrets.h"
 
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "core/pki/sealed.h"
 #include "core/wire/gen/secret.h"
 #include "lib/base/name_syntax.h"
@@ -40,7 +40,7 @@ static int read_all(struct value *ret, int fd)
     return KITH_DONE;
 }
 
-static int read_typed(struct value *ret, const char *name)
+static int prompt_for_value(struct value *ret, const char *name)
 {
     char prompt[128];
 
@@ -61,7 +61,7 @@ static int read_value(struct value *ret, const struct kith *k)
     const char *path = kith_word(k, 1);
 
     if (!path || strcmp(path, "-") == 0)
-        return isatty(STDIN_FILENO) ? read_typed(ret, kith_word(k, 0))
+        return isatty(STDIN_FILENO) ? prompt_for_value(ret, kith_word(k, 0))
                                     : read_all(ret, STDIN_FILENO);
     int fd = open(path, O_RDONLY | O_CLOEXEC);
 
@@ -80,8 +80,8 @@ int secrets_set(struct kith *k, struct bytes name, struct bytes value)
 {
     int status;
     const struct secret_list *peer =
-        ask(k, WIRE_GET_SECRETS, &(struct get_secrets){0}, WIRE_SECRET_LIST, &status);
-    uint8_t box[SEALED_KEY_BYTES];
+        cli_request(k, WIRE_GET_SECRETS, &(struct get_secrets){0}, WIRE_SECRET_LIST, &status);
+    uint8_t wrapped_key[SEALED_KEY_BYTES];
     struct arena mem = {0};
     struct key32 key;
 
@@ -90,11 +90,11 @@ int secrets_set(struct kith *k, struct bytes name, struct bytes value)
     randombytes_buf(key.b, sizeof(key.b));
     struct put_secret request = {.name = name,
                                  .value = sealed_value(name, value, &key, &mem),
-                                 .key = bytes_of(box, sizeof(box))};
-    bool sealed = sealed_key(box, &key, &peer->seal_to, /* own= */ &key);
+                                 .key = bytes_of(wrapped_key, sizeof(wrapped_key))};
+    bool sealed = sealed_key(wrapped_key, &key, &peer->seal_to, /* own= */ &key);
 
     keys_wipe(&key, sizeof(key));
-    status = sealed ? ask_and_show(k, WIRE_PUT_SECRET, &request, WIRE_DONE, VIEW_LIST)
+    status = sealed ? cli_request_show(k, WIRE_PUT_SECRET, &request, WIRE_DONE, VIEW_LIST)
                     : kith_failed("the host has no key to encrypt a secret to");
     arena_deinit(&mem);
     return status;
@@ -113,7 +113,7 @@ int kith_secret_set(struct kith *k)
         status = kith_failed("the value is too long: the limit is %u KiB", SEALED_VALUE_MAX / 1024);
     if (status == KITH_DONE &&
         bytes_starts(bytes_of(value.data, value.len), bytes_str("\xef\xbb\xbf")))
-        kith_tell(
+        kith_progress(
             "warning: the value begins with a byte-order mark, which is kept as a part of it");
     if (status == KITH_DONE)
         status = secrets_set(k, bytes_str(kith_word(k, 0)), bytes_of(value.data, value.len));
@@ -125,7 +125,7 @@ int secrets_set_password(struct kith *k, struct bytes name, const char *head)
 {
     struct value password = {0};
     struct buf value = {0};
-    int status = isatty(STDIN_FILENO) ? read_typed(&password, "the password")
+    int status = isatty(STDIN_FILENO) ? prompt_for_value(&password, "the password")
                                       : read_all(&password, STDIN_FILENO);
 
     while (password.len &&
@@ -146,7 +146,8 @@ int secrets_set_password(struct kith *k, struct bytes name, const char *head)
 
 int kith_secret_list(struct kith *k)
 {
-    return ask_and_show(k, WIRE_GET_SECRETS, &(struct get_secrets){0}, WIRE_SECRET_LIST, VIEW_LIST);
+    return cli_request_show(k, WIRE_GET_SECRETS, &(struct get_secrets){0}, WIRE_SECRET_LIST,
+                            VIEW_LIST);
 }
 
 int kith_secret_rm(struct kith *k)
@@ -154,5 +155,5 @@ int kith_secret_rm(struct kith *k)
     struct drop_secret request = {.name = bytes_str(kith_word(k, 0))};
     int status = check_name(k);
 
-    return status ? status : ask_and_show(k, WIRE_DROP_SECRET, &request, WIRE_DONE, VIEW_LIST);
+    return status ? status : cli_request_show(k, WIRE_DROP_SECRET, &request, WIRE_DONE, VIEW_LIST);
 }

@@ -1,6 +1,6 @@
 /* `kith backup`, which saves the cluster state, and `kith restore --drill`. */
 #include "client/admin/drill_runner.h"
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "cmd/kith/data/drill.h"
 
 #include <errno.h>
@@ -13,24 +13,24 @@
 int kith_backup(struct kith *k)
 {
     const char *path = kith_word(k, 0);
-    char *here = path[0] == '/' ? NULL : getcwd(NULL, 0);
+    char *cwd = path[0] == '/' ? NULL : getcwd(NULL, 0);
 
-    if (path[0] != '/' && !here)
+    if (path[0] != '/' && !cwd)
         return kith_failed("cannot determine the working directory: %s; give an absolute path",
                            strerror(errno));
     if (!args_has(&k->args, FLAG_TIMEOUT)) {
         k->conn.options.has_timeout = true;
         k->conn.options.timeout_ms = BACKUP_TIMEOUT_MS;
     }
-    struct backup request = {
-        .path = bytes_str(here ? arena_printf(&k->mem, "%s/%s", here, path) : path)};
+    struct backup request = {.path =
+                                 bytes_str(cwd ? arena_printf(&k->mem, "%s/%s", cwd, path) : path)};
 
-    free(here);
+    free(cwd);
     if (!strpbrk(path, "/.")) /* it looks like the name of a service */
-        kith_tell(
+        kith_progress(
             "this command saves the cluster state. For the data of a service, use `kith backups "
             "run SERVICE`");
-    return ask_and_show(k, WIRE_BACKUP, &request, WIRE_BACKED_UP, VIEW_ONE);
+    return cli_request_show(k, WIRE_BACKUP, &request, WIRE_BACKED_UP, VIEW_ONE);
 }
 
 static volatile sig_atomic_t interrupted;
@@ -60,8 +60,8 @@ int drill_run(struct kith *k, struct restore_backup request)
         status = drill_runner_run(&d, &summary);
         handle_signals(SIG_IGN);
         if (status == KITH_DONE) {
-            (void)view_answer(&k->out, WIRE_DONE, &(struct done){.text = bytes_str(summary)},
-                              kith_style(k, VIEW_LIST));
+            (void)view_response(&k->out, WIRE_DONE, &(struct done){.text = bytes_str(summary)},
+                                kith_style(k, VIEW_LIST));
             status = kith_print(k);
         }
         if (drill_runner_clean_up(&d) != KITH_DONE)

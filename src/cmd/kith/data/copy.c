@@ -36,7 +36,7 @@ static char *directory_of(struct copy *c, const char *path)
 }
 
 /* Prefixes ./ so that the name cannot be read as an option. */
-static char *name_of(struct copy *c, const char *path)
+static char *safe_basename(struct copy *c, const char *path)
 {
     return arena_printf(&c->mem, "./%s", basename(arena_str(&c->mem, bytes_str(path))));
 }
@@ -51,7 +51,7 @@ static int run_remote(struct copy *c, const char *script, const char *first, con
 }
 
 /* The cause has been printed. A shell exits with 127 for a program that it does not find. */
-static int failed(const struct copy *c, int status)
+static int report_copy_failure(const struct copy *c, int status)
 {
     return status == 127 ? kith_failed("the copy has failed: %s needs sh and tar", c->instance)
                          : kith_failed("the copy has failed");
@@ -67,9 +67,9 @@ static int send_archive(struct copy *c, const char *directory, const char *name)
         return KITH_FAILED;
     int status = run_remote(c, "mkdir -p -- \"$1\" && exec tar -x -o -f - -C \"$1\"", c->remote,
                             NULL, tar.fd, STDOUT_FILENO);
-    int ended = local_program_end(&tar, /* abandon= */ status != 0);
+    int tar_status = local_program_end(&tar, /* abandon= */ status != 0);
 
-    return status ? failed(c, status) : ended;
+    return status ? report_copy_failure(c, status) : tar_status;
 }
 
 static int copy_in(struct copy *c)
@@ -84,10 +84,10 @@ static int copy_in(struct copy *c)
         const char *script =
             arena_printf(&c->mem, RECEIVE_FILE, (long long)st.st_size, st.st_mode & 0777);
 
-        status = run_remote(c, script, c->remote, name_of(c, c->local), fd, STDOUT_FILENO);
-        status = status ? failed(c, status) : KITH_DONE;
+        status = run_remote(c, script, c->remote, safe_basename(c, c->local), fd, STDOUT_FILENO);
+        status = status ? report_copy_failure(c, status) : KITH_DONE;
     } else if (run_remote(c, "[ -d \"$1\" ]", c->remote, NULL, -1, STDOUT_FILENO) == 0) {
-        status = send_archive(c, directory_of(c, c->local), name_of(c, c->local));
+        status = send_archive(c, directory_of(c, c->local), safe_basename(c, c->local));
     } else {
         status = send_archive(c, c->local, ".");
     }
@@ -101,24 +101,24 @@ static int unpack_into(struct copy *c, const char *staging)
     const char *archive = arena_printf(&c->mem, "%s/archive", staging),
                *files = arena_printf(&c->mem, "%s/files", staging);
     int fd = open(archive, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    struct buf said = {0};
+    struct buf output = {0};
     int status = fd < 0 || mkdir(files, 0755) != 0
                      ? kith_failed("cannot write in %s: %s", staging, strerror(errno))
                      : KITH_DONE;
 
     if (status == KITH_DONE) {
         status = run_remote(c, "exec tar -c -f - -C \"$1\" \"$2\"", directory_of(c, c->remote),
-                            name_of(c, c->remote), -1, fd);
-        status = status ? failed(c, status) : KITH_DONE;
+                            safe_basename(c, c->remote), -1, fd);
+        status = status ? report_copy_failure(c, status) : KITH_DONE;
     }
     if (fd >= 0)
         close(fd);
     if (status == KITH_DONE)
-        status = local_program_output(&said, (const char *[]){"tar", "--extract", "--force-local",
-                                                              "--no-same-owner",
-                                                              "--no-same-permissions", "--file",
-                                                              archive, "--directory", files, NULL});
-    buf_deinit(&said);
+        status = local_program_output(
+            &output, (const char *[]){"tar", "--extract", "--force-local", "--no-same-owner",
+                                      "--no-same-permissions", "--file", archive, "--directory",
+                                      files, NULL});
+    buf_deinit(&output);
     return status;
 }
 
@@ -126,14 +126,14 @@ static int unpack_into(struct copy *c, const char *staging)
  * requested name is moved out. */
 static int copy_out(struct copy *c)
 {
-    const char *name = name_of(c, c->remote);
+    const char *name = safe_basename(c, c->remote);
     bool whole = strcmp(name, "./.") == 0 || strcmp(name, ".//") == 0;
     struct stat st;
     const char *target = !whole && stat(c->local, &st) == 0 && S_ISDIR(st.st_mode)
                              ? arena_printf(&c->mem, "%s/%s", c->local, name + 2)
                              : c->local;
     char *staging = arena_printf(&c->mem, "%s/.kith-cp-XXXXXX", directory_of(c, target));
-    struct buf said = {0};
+    struct buf output = {0};
 
     if (strcmp(name, "./..") == 0)
         return kith_usage(c->k, "name the directory itself, not %s", c->remote);
@@ -144,8 +144,8 @@ static int copy_out(struct copy *c)
     if (status == KITH_DONE &&
         rename(arena_printf(&c->mem, "%s/files/%s", staging, whole ? "" : name), target) != 0)
         status = kith_failed("cannot create %s: %s", target, strerror(errno));
-    (void)local_program_output(&said, (const char *[]){"rm", "-rf", "--", staging, NULL});
-    buf_deinit(&said);
+    (void)local_program_output(&output, (const char *[]){"rm", "-rf", "--", staging, NULL});
+    buf_deinit(&output);
     return status;
 }
 

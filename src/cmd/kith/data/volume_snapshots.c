@@ -1,5 +1,5 @@
 /* The subcommands for snapshots of named volumes. */
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "cmd/kith/data/volumes.h"
 #include "core/wire/gen/snapshot.h"
 #include "lib/base/volume_names.h"
@@ -18,7 +18,7 @@ static int read_request(struct kith *k, struct change_volume_snapshot *request,
     return KITH_DONE;
 }
 
-static int submit(struct kith *k, enum snapshot_action action, const char *snapshot)
+static int submit_snapshot_change(struct kith *k, enum snapshot_action action, const char *snapshot)
 {
     struct change_volume_snapshot request = {.action = action};
     const struct volume_snapshot_list *list = NULL;
@@ -29,12 +29,12 @@ static int submit(struct kith *k, enum snapshot_action action, const char *snaps
     if (status != KITH_DONE)
         return status;
     if (!list) {
-        kith_tell("%s is removed", snapshot);
+        kith_progress("%s is removed", snapshot);
         return KITH_DONE;
     }
     if (action == SNAPSHOT_ACTION_RESTORE)
-        kith_tell("%s is restored; the previous data are kept as this snapshot:", snapshot);
-    (void)view_answer(&k->out, WIRE_VOLUME_SNAPSHOT_LIST, list, kith_style(k, VIEW_LIST));
+        kith_progress("%s is restored; the previous data are kept as this snapshot:", snapshot);
+    (void)view_response(&k->out, WIRE_VOLUME_SNAPSHOT_LIST, list, kith_style(k, VIEW_LIST));
     return kith_print(k);
 }
 
@@ -42,12 +42,13 @@ int kith_volume_snapshot(struct kith *k)
 {
     const char *remove = k->args.text[FLAG_REMOVE];
 
-    return submit(k, remove ? SNAPSHOT_ACTION_REMOVE : SNAPSHOT_ACTION_CREATE, remove);
+    return submit_snapshot_change(k, remove ? SNAPSHOT_ACTION_REMOVE : SNAPSHOT_ACTION_CREATE,
+                                  remove);
 }
 
 int kith_volume_restore(struct kith *k)
 {
-    return submit(k, SNAPSHOT_ACTION_RESTORE, kith_word(k, 1));
+    return submit_snapshot_change(k, SNAPSHOT_ACTION_RESTORE, kith_word(k, 1));
 }
 
 int kith_volume_snapshots(struct kith *k)
@@ -56,7 +57,7 @@ int kith_volume_snapshots(struct kith *k)
     int status = read_request(k, &named, /* snapshot= */ NULL);
 
     return status != KITH_DONE ? status
-                               : ask_and_show(k, WIRE_GET_VOLUME_SNAPSHOTS,
-                                              &(struct get_volume_snapshots){named.volume},
-                                              WIRE_VOLUME_SNAPSHOT_LIST, VIEW_LIST);
+                               : cli_request_show(k, WIRE_GET_VOLUME_SNAPSHOTS,
+                                                  &(struct get_volume_snapshots){named.volume},
+                                                  WIRE_VOLUME_SNAPSHOT_LIST, VIEW_LIST);
 }

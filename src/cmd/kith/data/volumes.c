@@ -3,13 +3,13 @@
 #include "client/connection/wait.h"
 #include "client/deploy/local_program.h"
 #include "client/deploy/upload.h"
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "cmd/kith/deploy/stacks.h"
 #include "lib/base/volume_names.h"
 
 #include <string.h>
 
-static struct bytes optional(const char *text)
+static struct bytes bytes_or_empty(const char *text)
 {
     return bytes_str(text ? text : "");
 }
@@ -20,12 +20,12 @@ int kith_volumes(struct kith *k)
     const char *stack = kith_word(k, 0);
     int status = KITH_DONE;
     const struct volume_list *list =
-        ask(k, WIRE_GET_VOLUMES, &(struct get_volumes){.stack = optional(stack)}, WIRE_VOLUME_LIST,
-            &status);
+        cli_request(k, WIRE_GET_VOLUMES, &(struct get_volumes){.stack = bytes_or_empty(stack)},
+                    WIRE_VOLUME_LIST, &status);
 
     if (!list || (stack && !list->volumes_n && !stacks_require(k, stack, &status)))
         return status;
-    (void)view_answer(&k->out, WIRE_VOLUME_LIST, list, kith_style(k, VIEW_LIST));
+    (void)view_response(&k->out, WIRE_VOLUME_LIST, list, kith_style(k, VIEW_LIST));
     return kith_print(k);
 }
 
@@ -35,13 +35,13 @@ static int check_name(const struct kith *k, const char *name)
                                                 : kith_usage(k, "'%s': " VOLUME_NAME_RULE, name);
 }
 
-static int show(struct kith *k, struct bytes name)
+static int show_volume(struct kith *k, struct bytes name)
 {
-    return ask_and_show(k, WIRE_GET_VOLUMES, &(struct get_volumes){.name = name}, WIRE_VOLUME_LIST,
-                        VIEW_LIST);
+    return cli_request_show(k, WIRE_GET_VOLUMES, &(struct get_volumes){.name = name},
+                            WIRE_VOLUME_LIST, VIEW_LIST);
 }
 
-static int import(struct kith *k, const char *source, struct change_volume request)
+static int import_volume(struct kith *k, const char *source, struct change_volume request)
 {
     int status = KITH_DONE;
 
@@ -80,8 +80,8 @@ int volume_import_from_docker(struct kith *k, const char *docker_volume, struct 
             "Docker's volume %s has a driver or options of its own: mount it, and import that directory",
             docker_volume);
     else if (status == KITH_DONE)
-        status = import(k, buf_cstr(&found) + strlen(plain),
-                        (struct change_volume){.name = name, .stack = stack, .host = host});
+        status = import_volume(k, buf_cstr(&found) + strlen(plain),
+                               (struct change_volume){.name = name, .stack = stack, .host = host});
     buf_deinit(&found);
     buf_deinit(&users);
     return status;
@@ -90,8 +90,8 @@ int volume_import_from_docker(struct kith *k, const char *docker_volume, struct 
 static struct change_volume new_volume(const struct kith *k)
 {
     return (struct change_volume){.name = bytes_str(kith_word(k, 0)),
-                                  .stack = optional(k->args.text[FLAG_STACK]),
-                                  .host = optional(k->args.text[FLAG_HOST])};
+                                  .stack = bytes_or_empty(k->args.text[FLAG_STACK]),
+                                  .host = bytes_or_empty(k->args.text[FLAG_HOST])};
 }
 
 int kith_volume_create(struct kith *k)
@@ -101,7 +101,7 @@ int kith_volume_create(struct kith *k)
 
     if (status == KITH_DONE)
         status = volume_create(&k->conn, request);
-    return status == KITH_DONE ? show(k, request.name) : status;
+    return status == KITH_DONE ? show_volume(k, request.name) : status;
 }
 
 int kith_volume_import(struct kith *k)
@@ -116,11 +116,11 @@ int kith_volume_import(struct kith *k)
         status = volume_import_from_docker(k, source ? source : kith_word(k, 0), request.name,
                                            request.stack, request.host);
     else if (source)
-        status = import(k, source, request);
+        status = import_volume(k, source, request);
     else
         status = kith_usage(
             k, "name a directory, a tar archive, - for standard input, or --from-docker");
-    return status == KITH_DONE ? show(k, request.name) : status;
+    return status == KITH_DONE ? show_volume(k, request.name) : status;
 }
 
 int kith_volume_move(struct kith *k)
@@ -128,8 +128,8 @@ int kith_volume_move(struct kith *k)
     struct change_volume request = {.action = args_has(&k->args, FLAG_EMPTY) ? VOLUME_ACTION_REPLACE
                                                                              : VOLUME_ACTION_MOVE,
                                     .name = bytes_str(kith_word(k, 0)),
-                                    .host = optional(kith_word(k, 1))};
-    int status = wait_refuse_converged(k);
+                                    .host = bytes_or_empty(kith_word(k, 1))};
+    int status = cli_refuse_converged(k);
 
     if (status == KITH_DONE)
         status = check_name(k, kith_word(k, 0));
@@ -137,16 +137,16 @@ int kith_volume_move(struct kith *k)
         status = volume_move(&k->conn, request);
     if (status == KITH_DONE && args_has(&k->args, FLAG_WAIT))
         status = volume_await_services(&k->conn, request.name);
-    return status == KITH_DONE ? show(k, request.name) : status;
+    return status == KITH_DONE ? show_volume(k, request.name) : status;
 }
 
 int kith_volume_promote(struct kith *k)
 {
     struct change_volume request = {.action = VOLUME_ACTION_PROMOTE,
                                     .name = bytes_str(kith_word(k, 0)),
-                                    .host = optional(kith_word(k, 1))};
+                                    .host = bytes_or_empty(kith_word(k, 1))};
     struct wire_error err;
-    int status = wait_refuse_converged(k);
+    int status = cli_refuse_converged(k);
 
     if (status == KITH_DONE)
         status = check_name(k, kith_word(k, 0));
@@ -156,7 +156,7 @@ int kith_volume_promote(struct kith *k)
         status = volume_promote(&k->conn, request, args_has(&k->args, FLAG_FORCE));
     if (status == KITH_DONE && args_has(&k->args, FLAG_WAIT))
         status = volume_await_services(&k->conn, request.name);
-    return status == KITH_DONE ? show(k, request.name) : status;
+    return status == KITH_DONE ? show_volume(k, request.name) : status;
 }
 
 int kith_volume_rm(struct kith *k)

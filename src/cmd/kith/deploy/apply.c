@@ -4,7 +4,7 @@
 #include "client/deploy/digests.h"
 #include "client/deploy/preview.h"
 #include "client/deploy/upload.h"
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "cmd/kith/deploy/batch.h"
 #include "cmd/kith/deploy/files.h"
 #include "cmd/kith/object.h"
@@ -13,9 +13,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-int files_read(struct kith *k, struct service_file *ret, struct arena *mem, const char *then)
+int files_read(struct kith *k, struct service_file *ret, struct arena *mem, const char *suffix)
 {
-    int status = service_files_read(ret, k->args.words, (size_t)k->args.words_n, mem, then);
+    int status = service_files_read(ret, k->args.words, (size_t)k->args.words_n, mem, suffix);
 
     return status == KITH_DONE ? upload_service_file(&k->uploads, ret, mem) : status;
 }
@@ -46,7 +46,7 @@ int kith_validate(struct kith *k)
 }
 
 /* Waits until every service of the file has reached its desired state. */
-static int wait_for(struct kith *k, const struct service_file *file, kith_time deadline_us)
+static int wait_for_file(struct kith *k, const struct service_file *file, kith_time deadline_us)
 {
     struct arena mem = {0};
     struct bytes *names = arena_array(&mem, file->count, sizeof(*names));
@@ -64,8 +64,8 @@ static int wait_for(struct kith *k, const struct service_file *file, kith_time d
 
 #define SERVICE_MS 1000 /* timeout for fetching a service's running version */
 
-static const struct function_spec *function_of(const struct function_spec *all, uint32_t n,
-                                               struct bytes name)
+static const struct function_spec *find_function(const struct function_spec *all, uint32_t n,
+                                                 struct bytes name)
 {
     for (uint32_t i = 0; i < n; i++) {
         if (bytes_equal(all[i].name, name))
@@ -74,7 +74,7 @@ static const struct function_spec *function_of(const struct function_spec *all, 
     return NULL;
 }
 
-static unsigned long first_number(const struct function_spec *f)
+static unsigned long major_version(const struct function_spec *f)
 {
     return strtoul((const char *)f->version.data, NULL, 10); /* stops at the first dot */
 }
@@ -85,12 +85,13 @@ static int check_function(const struct function_spec *old, const struct function
     struct buf why = {0};
     int status = KITH_DONE;
 
-    if (old && first_number(old) == first_number(next) && !function_goes_on(old, next, &why))
+    if (old && major_version(old) == major_version(next) &&
+        !function_is_compatible(old, next, &why))
         status = kith_failed(BYTES_FMT " " BYTES_FMT
                                        " would reject callers of the running version " BYTES_FMT
                                        ": %s; use version %lu.0.0, or keep it compatible",
                              BYTES_ARG(next->name), BYTES_ARG(next->version),
-                             BYTES_ARG(old->version), buf_cstr(&why), first_number(old) + 1);
+                             BYTES_ARG(old->version), buf_cstr(&why), major_version(old) + 1);
     buf_deinit(&why);
     return status;
 }
@@ -104,15 +105,15 @@ static int check_functions(struct kith *k, const struct service_file *file)
 
         if (!next->functions_n)
             continue;
-        struct ask told = ask_once(k, WIRE_GET_SERVICES,
-                                   &(struct get_services){.service = next->name}, SERVICE_MS);
+        struct conn_result reply = cli_request_once(
+            k, WIRE_GET_SERVICES, &(struct get_services){.service = next->name}, SERVICE_MS);
         const struct services *all =
-            told.result == KITH_CLIENT_OK && told.kind == WIRE_SERVICES ? told.answer : NULL;
+            reply.result == KITH_CLIENT_OK && reply.kind == WIRE_SERVICES ? reply.response : NULL;
         const struct service_spec *old = all && all->services_n ? all->services[0].spec : NULL;
 
         for (uint32_t n = 0; old && status == KITH_DONE && n < next->functions_n; n++)
             status = check_function(
-                function_of(old->functions, old->functions_n, next->functions[n].name),
+                find_function(old->functions, old->functions_n, next->functions[n].name),
                 &next->functions[n]);
     }
     return status;
@@ -120,12 +121,13 @@ static int check_functions(struct kith *k, const struct service_file *file)
 
 /* ---- apply ---- */
 
-static int apply(struct kith *k, const struct service_file *file, kith_time deadline_us)
+static int apply_file(struct kith *k, const struct service_file *file, kith_time deadline_us)
 {
-    struct apply request = {.id = ask_fresh_id(), .specs = file->specs, .specs_n = file->count};
+    struct apply request = {
+        .id = connection_new_id(), .specs = file->specs, .specs_n = file->count};
     struct arena mem = {0};
-    struct bytes *nowhere = NULL;
-    int status = ask_ack(k, &request.ack);
+    struct bytes *unschedulable = NULL;
+    int status = cli_parse_ack(k, &request.ack);
 
     if (status == KITH_DONE)
         status = check_functions(k, file);
@@ -134,36 +136,36 @@ static int apply(struct kith *k, const struct service_file *file, kith_time dead
 
     /* With --wait, the wait reports this. */
     if (status == KITH_DONE && !args_has(&k->args, FLAG_WAIT))
-        nowhere = preview_unschedulable(&k->conn, file, &mem);
-    if (status == KITH_DONE && batch_has_terms(k))
+        unschedulable = preview_unschedulable(&k->conn, file, &mem);
+    if (status == KITH_DONE && batch_has_conditions(k))
         status = batch_submit_one(
             k, (struct batch_step){.specs = file->specs, .specs_n = file->count}, &request.id);
     else if (status == KITH_DONE)
-        status = ask_and_show(k, WIRE_APPLY, &request, WIRE_CHANGED, VIEW_ONE);
-    for (uint32_t i = 0; status == KITH_DONE && nowhere && i < file->count; i++) {
-        if (nowhere[i].len)
-            kith_tell(BYTES_FMT " is not ready yet: " BYTES_FMT, BYTES_ARG(file->specs[i].name),
-                      BYTES_ARG(nowhere[i]));
+        status = cli_request_show(k, WIRE_APPLY, &request, WIRE_CHANGED, VIEW_ONE);
+    for (uint32_t i = 0; status == KITH_DONE && unschedulable && i < file->count; i++) {
+        if (unschedulable[i].len)
+            kith_progress(BYTES_FMT " is not ready yet: " BYTES_FMT, BYTES_ARG(file->specs[i].name),
+                          BYTES_ARG(unschedulable[i]));
     }
     arena_deinit(&mem);
     if (status || !args_has(&k->args, FLAG_WAIT) || request.ack.kind == ACK_KIND_CONVERGED)
         return status;
-    status = wait_for(k, file, deadline_us);
+    status = wait_for_file(k, file, deadline_us);
     if (status == KITH_DONE)
-        kith_tell("all services are healthy");
+        kith_progress("all services are healthy");
     return status;
 }
 
 int kith_apply(struct kith *k)
 {
-    kith_time deadline_us = clock_now_us() + ask_timeout_ms(k, WAIT_TIMEOUT_MS) * KITH_MS;
+    kith_time deadline_us = clock_now_us() + cli_timeout_ms(k, WAIT_TIMEOUT_MS) * KITH_MS;
     struct service_file file;
     struct arena mem = {0}; /* the file must outlive resets of k->mem */
     int status = files_read(k, &file, &mem, ": nothing was applied");
 
     if (status == KITH_DONE) {
         digests_pin(&k->conn, &file, args_has(&k->args, FLAG_PULL), &mem);
-        status = apply(k, &file, deadline_us);
+        status = apply_file(k, &file, deadline_us);
     }
     arena_deinit(&mem);
     return status;

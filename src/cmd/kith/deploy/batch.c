@@ -3,7 +3,7 @@
 
 #include "client/connection/wait.h"
 #include "client/deploy/upload.h"
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "cmd/kith/deploy/files.h"
 #include "formats/spec/batch_file.h"
 #include "formats/spec/relative_paths.h"
@@ -14,13 +14,13 @@
 
 /* ---- one command ---- */
 
-bool batch_has_terms(const struct kith *k)
+bool batch_has_conditions(const struct kith *k)
 {
     return args_has(&k->args, FLAG_EXPECT) || args_has(&k->args, FLAG_DEPENDS) ||
            args_has(&k->args, FLAG_DEADLINE);
 }
 
-static int read_terms(struct kith *k, struct batch_step *step, struct ulid *depends)
+static int read_conditions(struct kith *k, struct batch_step *step, struct ulid *depends)
 {
     const char *expect = k->args.text[FLAG_EXPECT];
     const struct bytes *ids;
@@ -52,44 +52,44 @@ static int read_terms(struct kith *k, struct batch_step *step, struct ulid *depe
 
 int batch_submit_one(struct kith *k, struct batch_step step, const struct ulid *id)
 {
-    kith_time deadline_us = clock_now_us() + ask_timeout_ms(k, WAIT_TIMEOUT_MS) * KITH_MS;
+    kith_time deadline_us = clock_now_us() + cli_timeout_ms(k, WAIT_TIMEOUT_MS) * KITH_MS;
     struct submit_batch batch = {
         .id = *id, .steps = &step, .steps_n = 1, .on_failure = ON_FAILURE_STOP};
     struct ulid depends[BATCH_STEP_DEPENDS_MAX_ITEMS];
-    int status = read_terms(k, &step, depends);
+    int status = read_conditions(k, &step, depends);
 
     if (status == KITH_DONE)
-        status = ask_ack(k, &batch.ack);
+        status = cli_parse_ack(k, &batch.ack);
     if (status)
         return status;
     if (step.depends_n && !args_has(&k->args, FLAG_WAIT))
-        return ask_and_show(k, WIRE_SUBMIT_BATCH, &batch, WIRE_CHANGED, VIEW_ONE);
+        return cli_request_show(k, WIRE_SUBMIT_BATCH, &batch, WIRE_CHANGED, VIEW_ONE);
     struct changed result;
 
-    if (!ask(k, WIRE_SUBMIT_BATCH, &batch, WIRE_CHANGED, &status))
+    if (!cli_request(k, WIRE_SUBMIT_BATCH, &batch, WIRE_CHANGED, &status))
         return status;
     if (wait_for_first_step(&k->conn, id, deadline_us, &result))
         return KITH_FAILED;
-    view_answer(&k->out, WIRE_CHANGED, &result, kith_style(k, VIEW_ONE));
+    view_response(&k->out, WIRE_CHANGED, &result, kith_style(k, VIEW_ONE));
     return kith_print(k);
 }
 
 /* ---- batch files ---- */
 
 static int read_services(struct kith *k, struct batch_step *step, struct bytes name,
-                         const char *beside, struct arena *mem)
+                         const char *batch_path, struct arena *mem)
 {
-    const char *slash = strrchr(beside, '/');
-    int folder = name.len && name.data[0] != '/' && slash ? (int)(slash + 1 - beside) : 0;
+    const char *slash = strrchr(batch_path, '/');
+    int dir_len = name.len && name.data[0] != '/' && slash ? (int)(slash + 1 - batch_path) : 0;
     struct service_file file = {.specs = step->specs, .count = step->specs_n};
     int status = KITH_DONE;
 
     if (name.len)
         status = service_files_read_one(
-            &file, arena_printf(mem, "%.*s" BYTES_FMT, folder, beside, BYTES_ARG(name)), mem,
+            &file, arena_printf(mem, "%.*s" BYTES_FMT, dir_len, batch_path, BYTES_ARG(name)), mem,
             ": nothing was done");
     else
-        beside_resolve(&file, beside, mem);
+        relative_paths_resolve(&file, batch_path, mem);
     if (status == KITH_DONE)
         status = upload_service_file(&k->uploads, &file, mem);
     step->specs = file.specs;
@@ -99,7 +99,7 @@ static int read_services(struct kith *k, struct batch_step *step, struct bytes n
 
 int kith_batch(struct kith *k)
 {
-    kith_time deadline_us = clock_now_us() + ask_timeout_ms(k, BATCH_TIMEOUT_MS) * KITH_MS;
+    kith_time deadline_us = clock_now_us() + cli_timeout_ms(k, BATCH_TIMEOUT_MS) * KITH_MS;
     const char *path = kith_word(k, 0);
     struct arena mem = {0}; /* the file must outlive resets of k->mem */
     struct batch_file file = {0};
@@ -109,13 +109,13 @@ int kith_batch(struct kith *k)
         if (!file.steps[i].change)
             status = read_services(k, &file.steps[i], file.paths[i], path, &mem);
     }
-    file.batch.id = ask_fresh_id();
+    file.batch.id = connection_new_id();
     if (status == KITH_DONE)
-        status = ask_ack(k, &file.batch.ack);
+        status = cli_parse_ack(k, &file.batch.ack);
     if (status == KITH_DONE)
         status = upload_finish(&k->uploads, &k->conn);
     if (status == KITH_DONE)
-        status = ask_and_show(k, WIRE_SUBMIT_BATCH, &file.batch, WIRE_CHANGED, VIEW_ONE);
+        status = cli_request_show(k, WIRE_SUBMIT_BATCH, &file.batch, WIRE_CHANGED, VIEW_ONE);
     if (status == KITH_DONE && args_has(&k->args, FLAG_WAIT) &&
         file.batch.ack.kind != ACK_KIND_CONVERGED)
         status = wait_for_batch(&k->conn, &file.batch.id, deadline_us);
@@ -130,24 +130,25 @@ int kith_blame(struct kith *k)
     struct get_blame request = {.service = bytes_str(kith_word(k, 0)),
                                 .limit = (uint32_t)k->args.number[FLAG_LIMIT]};
 
-    return ask_and_show(k, WIRE_GET_BLAME, &request, WIRE_BLAME, VIEW_LIST);
+    return cli_request_show(k, WIRE_GET_BLAME, &request, WIRE_BLAME, VIEW_LIST);
 }
 
 int kith_refs(struct kith *k)
 {
     const char *name = kith_word(k, 0);
 
-    return ask_and_show(k, WIRE_GET_REFS, &(struct get_refs){bytes_str(name ? name : "")},
-                        WIRE_REFS, VIEW_LIST);
+    return cli_request_show(k, WIRE_GET_REFS, &(struct get_refs){bytes_str(name ? name : "")},
+                            WIRE_REFS, VIEW_LIST);
 }
 
 int kith_registry(struct kith *k)
 {
-    return ask_and_show(k, WIRE_GET_REGISTRY, &(struct get_registry){0}, WIRE_REGISTRY, VIEW_LIST);
+    return cli_request_show(k, WIRE_GET_REGISTRY, &(struct get_registry){0}, WIRE_REGISTRY,
+                            VIEW_LIST);
 }
 
 int kith_registry_stale(struct kith *k)
 {
-    return ask_and_show(k, WIRE_GET_REGISTRY, &(struct get_registry){.stale = true},
-                        WIRE_STALE_LIST, VIEW_LIST);
+    return cli_request_show(k, WIRE_GET_REGISTRY, &(struct get_registry){.stale = true},
+                            WIRE_STALE_LIST, VIEW_LIST);
 }

@@ -5,7 +5,7 @@
 #include "core/wire/gen/batch.h"
 
 /* True if the command line has one of these flags. */
-bool batch_has_terms(const struct kith *k);
+bool batch_has_conditions(const struct kith *k);
 
 /* Submits the step under this id, waits until it has run, and prints its result. With --depends it waits only if
  * --wait is given too. Returns an exit status. */

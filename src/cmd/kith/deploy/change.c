@@ -1,6 +1,6 @@
 /* The commands that send a `change` request, such as scale, stop, rollback, move, drain and undo. */
 #include "client/connection/wait.h"
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "cmd/kith/deploy/batch.h"
 #include "cmd/kith/hosts/halt.h"
 #include "formats/spec/units.h"
@@ -9,7 +9,7 @@
 #include <string.h>
 
 /* Parses SERVICE, or also SERVICE/SLOT for restart and move. */
-static void name(struct change *request, const char *word)
+static void parse_target(struct change *request, const char *word)
 {
     const char *slash = strchr(word, '/');
 
@@ -20,24 +20,24 @@ static void name(struct change *request, const char *word)
 }
 
 /* Sends the request, with the acknowledgement level of --ack or --wait converged. */
-static int submit(struct kith *k, struct change *request)
+static int submit_change(struct kith *k, struct change *request)
 {
-    request->id = ask_fresh_id();
-    if (batch_has_terms(k))
+    request->id = connection_new_id();
+    if (batch_has_conditions(k))
         return batch_submit_one(k, (struct batch_step){.change = request}, &request->id);
-    int status = ask_ack(k, &request->ack);
+    int status = cli_parse_ack(k, &request->ack);
 
-    return status ? status : ask_and_show(k, WIRE_CHANGE, request, WIRE_CHANGED, VIEW_ONE);
+    return status ? status : cli_request_show(k, WIRE_CHANGE, request, WIRE_CHANGED, VIEW_ONE);
 }
 
 /* Changes the service in the first argument. With --wait, waits until the change is in effect. */
-static int change(struct kith *k, struct change request)
+static int change_service(struct kith *k, struct change request)
 {
-    kith_time deadline_us = clock_now_us() + ask_timeout_ms(k, WAIT_TIMEOUT_MS) * KITH_MS;
+    kith_time deadline_us = clock_now_us() + cli_timeout_ms(k, WAIT_TIMEOUT_MS) * KITH_MS;
 
-    name(&request, kith_word(k, 0));
+    parse_target(&request, kith_word(k, 0));
     request.cascade = args_has(&k->args, FLAG_CASCADE);
-    int status = submit(k, &request);
+    int status = submit_change(k, &request);
 
     if (status || !args_has(&k->args, FLAG_WAIT) || request.ack.kind == ACK_KIND_CONVERGED)
         return status;
@@ -48,11 +48,11 @@ static int change(struct kith *k, struct change request)
 
     status = wait_for_services(&k->conn, &wait, deadline_us);
     if (status == KITH_DONE)
-        kith_tell("completed");
+        kith_progress("completed");
     return status;
 }
 
-static bool needs(const struct service_graph *graph, const char *from, const char *to)
+static bool has_dependency(const struct service_graph *graph, const char *from, const char *to)
 {
     for (uint32_t i = 0; graph && i < graph->edges_n; i++) {
         if (bytes_equal_str(graph->edges[i].from, from) &&
@@ -64,23 +64,23 @@ static bool needs(const struct service_graph *graph, const char *from, const cha
 }
 
 /* A service cannot be stopped or removed while another needs it, so its dependents go first. */
-static void order_users_first(struct kith *k)
+static void order_dependents_first(struct kith *k)
 {
-    struct ask a =
-        ask_once(k, WIRE_GET_GRAPH, &(struct get_graph){0}, ask_timeout_ms(k, ASK_TIMEOUT_MS));
+    struct conn_result a = cli_request_once(k, WIRE_GET_GRAPH, &(struct get_graph){0},
+                                            cli_timeout_ms(k, CONN_TIMEOUT_MS));
     const struct service_graph *graph =
-        a.result == KITH_CLIENT_OK && a.kind == WIRE_SERVICE_GRAPH ? a.answer : NULL;
+        a.result == KITH_CLIENT_OK && a.kind == WIRE_SERVICE_GRAPH ? a.response : NULL;
     const char **words = k->args.words;
 
     for (int i = 0; i < k->args.words_n; i++) {
         /* Each swap moves to a dependent of the previous service. The graph has no cycles, so this terminates. */
         for (int j = i + 1, swaps = 0; j < k->args.words_n && swaps < k->args.words_n; j++) {
-            const char *user = words[j];
+            const char *dependent = words[j];
 
-            if (!needs(graph, user, words[i]))
+            if (!has_dependency(graph, dependent, words[i]))
                 continue;
             words[j] = words[i];
-            words[i] = user;
+            words[i] = dependent;
             j = i;
             swaps++;
         }
@@ -88,21 +88,21 @@ static void order_users_first(struct kith *k)
 }
 
 /* Submits the change for each named service, and then waits for all. A refused change does not stop the others. */
-static int change_all(struct kith *k, struct change request)
+static int change_services(struct kith *k, struct change request)
 {
-    kith_time deadline_us = clock_now_us() + ask_timeout_ms(k, WAIT_TIMEOUT_MS) * KITH_MS;
+    kith_time deadline_us = clock_now_us() + cli_timeout_ms(k, WAIT_TIMEOUT_MS) * KITH_MS;
     struct bytes names[CHANGE_NAMES_MAX];
     struct wait wait = {.names = names, .removed = request.kind == COMMAND_KIND_RM};
     int worst = KITH_DONE;
 
     if (k->args.words_n == 1)
-        return change(k, request);
+        return change_service(k, request);
     if (request.kind == COMMAND_KIND_RM || request.kind == COMMAND_KIND_STOP)
-        order_users_first(k);
+        order_dependents_first(k);
     request.cascade = args_has(&k->args, FLAG_CASCADE);
     for (int i = 0; i < k->args.words_n; i++) {
-        name(&request, kith_word(k, i));
-        int status = submit(k, &request);
+        parse_target(&request, kith_word(k, i));
+        int status = submit_change(k, &request);
 
         if (status == KITH_DONE)
             names[wait.names_n++] = request.service;
@@ -114,23 +114,23 @@ static int change_all(struct kith *k, struct change request)
     int status = wait_for_services(&k->conn, &wait, deadline_us);
 
     if (status == KITH_DONE)
-        kith_tell("completed");
+        kith_progress("completed");
     return status == KITH_DONE ? worst : status;
 }
 
 /* Submits a change for which --wait follows the command itself, rather than the state of a service. */
-static int ask_change(struct kith *k, struct change request)
+static int run_change_command(struct kith *k, struct change request)
 {
-    kith_time deadline_us = clock_now_us() + ask_timeout_ms(k, WAIT_MOVE_TIMEOUT_MS) * KITH_MS;
-    int status = submit(k, &request);
+    kith_time deadline_us = clock_now_us() + cli_timeout_ms(k, WAIT_MOVE_TIMEOUT_MS) * KITH_MS;
+    int status = submit_change(k, &request);
 
     if (status || !args_has(&k->args, FLAG_WAIT) || request.ack.kind == ACK_KIND_CONVERGED)
         return status;
     status = wait_for_command(&k->conn, &request.id, deadline_us);
     if (status == KITH_DONE)
-        kith_tell("completed");
+        kith_progress("completed");
     else if (request.kind == COMMAND_KIND_DRAIN)
-        wait_name_instances(&k->conn, request.node);
+        wait_print_instances(&k->conn, request.node);
     return status;
 }
 
@@ -138,10 +138,10 @@ int kith_scale(struct kith *k)
 {
     uint64_t count;
 
-    if (units_whole(bytes_str(kith_word(k, 1)), &count) || count > UINT32_MAX)
+    if (units_integer(bytes_str(kith_word(k, 1)), &count) || count > UINT32_MAX)
         return kith_usage(k, "'%s' is not a count: give a whole number, such as `kith scale %s 3`",
                           kith_word(k, 1), kith_word(k, 0));
-    return change(k, (struct change){.kind = COMMAND_KIND_SCALE, .count = (uint32_t)count});
+    return change_service(k, (struct change){.kind = COMMAND_KIND_SCALE, .count = (uint32_t)count});
 }
 
 int kith_stop(struct kith *k)
@@ -150,18 +150,18 @@ int kith_stop(struct kith *k)
 
     if (all == (k->args.words_n > 0))
         return kith_usage(k, "name the services to stop, or stop the whole cluster with --all");
-    if (all && batch_has_terms(k))
+    if (all && batch_has_conditions(k))
         return kith_usage(k, "--expect, --depends and --deadline cannot be used with --all");
     if (all)
         return halt_all(k);
     if (args_has(&k->args, FLAG_KEEP_DAEMONS))
         return kith_usage(k, "--keep-daemons requires --all");
-    return change_all(k, (struct change){.kind = COMMAND_KIND_STOP});
+    return change_services(k, (struct change){.kind = COMMAND_KIND_STOP});
 }
 
 int kith_start(struct kith *k)
 {
-    return change_all(k, (struct change){.kind = COMMAND_KIND_START});
+    return change_services(k, (struct change){.kind = COMMAND_KIND_START});
 }
 
 int kith_restart(struct kith *k)
@@ -170,7 +170,7 @@ int kith_restart(struct kith *k)
 
     if (empty && !strchr(kith_word(k, 0), '/'))
         return kith_usage(k, "--empty requires a single slot, such as %s/0", kith_word(k, 0));
-    return change_all(k, (struct change){.kind = COMMAND_KIND_RESTART, .empty = empty});
+    return change_services(k, (struct change){.kind = COMMAND_KIND_RESTART, .empty = empty});
 }
 
 int kith_rollback(struct kith *k)
@@ -181,44 +181,44 @@ int kith_rollback(struct kith *k)
     int status;
 
     if (!version && !request.with_data)
-        return change(k, request);
+        return change_service(k, request);
     if (version &&
         (ulid_parse(&request.version, bytes_str(version)) != 0 || ulid_is_zero(&request.version)))
         return kith_usage(k, "VERSION is an id that `kith rollout %s` lists", kith_word(k, 0));
     const struct rollout *rollout =
-        ask(k, WIRE_GET_ROLLOUT, &(struct get_rollout){bytes_str(kith_word(k, 0))}, WIRE_ROLLOUT,
-            &status);
+        cli_request(k, WIRE_GET_ROLLOUT, &(struct get_rollout){bytes_str(kith_word(k, 0))},
+                    WIRE_ROLLOUT, &status);
 
     if (rollout && request.with_data && !rollout->with_data)
         return kith_failed("this host runs a release without snapshots: upgrade it");
     if (rollout && !rollout->by_version)
         return kith_failed(
             "this host runs a release that can only roll back one version: upgrade it");
-    return rollout ? change(k, request) : status;
+    return rollout ? change_service(k, request) : status;
 }
 
 int kith_rm(struct kith *k)
 {
-    return change_all(k, (struct change){.kind = COMMAND_KIND_RM,
-                                         .force = args_has(&k->args, FLAG_FORCE),
-                                         .purge = args_has(&k->args, FLAG_PURGE)});
+    return change_services(k, (struct change){.kind = COMMAND_KIND_RM,
+                                              .force = args_has(&k->args, FLAG_FORCE),
+                                              .purge = args_has(&k->args, FLAG_PURGE)});
 }
 
 int kith_rename(struct kith *k)
 {
-    return ask_change(k, (struct change){.kind = COMMAND_KIND_RENAME,
-                                         .service = bytes_str(kith_word(k, 0)),
-                                         .name = bytes_str(kith_word(k, 1))});
+    return run_change_command(k, (struct change){.kind = COMMAND_KIND_RENAME,
+                                                 .service = bytes_str(kith_word(k, 0)),
+                                                 .name = bytes_str(kith_word(k, 1))});
 }
 
 int kith_registry_collect(struct kith *k)
 {
-    return ask_change(k, (struct change){.kind = COMMAND_KIND_COLLECT});
+    return run_change_command(k, (struct change){.kind = COMMAND_KIND_COLLECT});
 }
 
 int kith_registry_migrate(struct kith *k)
 {
-    return ask_change(k, (struct change){.kind = COMMAND_KIND_MIGRATE});
+    return run_change_command(k, (struct change){.kind = COMMAND_KIND_MIGRATE});
 }
 
 int kith_data(struct kith *k)
@@ -229,7 +229,7 @@ int kith_data(struct kith *k)
     const char *lineage = k->args.text[FLAG_REMOVE];
 
     if (!lineage)
-        return ask_and_show(k, WIRE_GET_DATA, &request, WIRE_DATA_LIST, VIEW_LIST);
+        return cli_request_show(k, WIRE_GET_DATA, &request, WIRE_DATA_LIST, VIEW_LIST);
     if (!service)
         return kith_usage(k, "name the service: `kith data SERVICE --remove LINEAGE`");
     if (ulid_parse(&drop.data, bytes_str(lineage)))
@@ -237,7 +237,7 @@ int kith_data(struct kith *k)
                           "'%s' is not a lineage: a lineage has 26 characters, as `kith data %s` "
                           "prints them",
                           lineage, service);
-    return change(k, drop);
+    return change_service(k, drop);
 }
 
 int kith_move(struct kith *k)
@@ -245,26 +245,26 @@ int kith_move(struct kith *k)
     struct change request = {.kind = COMMAND_KIND_MOVE, .empty = args_has(&k->args, FLAG_EMPTY)};
     const char *node = kith_word(k, 1);
 
-    name(&request, kith_word(k, 0));
+    parse_target(&request, kith_word(k, 0));
     request.node = bytes_str(node ? node : "");
-    return ask_change(k, request);
+    return run_change_command(k, request);
 }
 
 int kith_drain(struct kith *k)
 {
-    return ask_change(
+    return run_change_command(
         k, (struct change){.kind = COMMAND_KIND_DRAIN, .node = bytes_str(kith_word(k, 0))});
 }
 
 int kith_undrain(struct kith *k)
 {
-    return ask_change(
+    return run_change_command(
         k, (struct change){.kind = COMMAND_KIND_UNDRAIN, .node = bytes_str(kith_word(k, 0))});
 }
 
 int kith_rebalance(struct kith *k)
 {
-    return ask_change(k, (struct change){.kind = COMMAND_KIND_REBALANCE});
+    return run_change_command(k, (struct change){.kind = COMMAND_KIND_REBALANCE});
 }
 
 int kith_undo(struct kith *k)
@@ -275,7 +275,7 @@ int kith_undo(struct kith *k)
 
     request.force = args_has(&k->args, FLAG_FORCE);
     if (ulid_parse(&request.command, bytes_str(text)) == 0)
-        return ask_change(k, request);
+        return run_change_command(k, request);
     request.conflict = strtoull(text, &end, 16);
     if (strlen(text) != 16 || *end)
         return kith_usage(
@@ -283,5 +283,5 @@ int kith_undo(struct kith *k)
             "'%s' is not a command or conflict id: give one that `kith commands` or `kith "
             "conflicts` prints",
             text);
-    return ask_change(k, request);
+    return run_change_command(k, request);
 }

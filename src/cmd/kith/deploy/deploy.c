@@ -7,7 +7,7 @@
 #include "client/deploy/digests.h"
 #include "client/deploy/docker_volumes.h"
 #include "client/deploy/upload.h"
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "cmd/kith/data/volumes.h"
 #include "cmd/kith/deploy/stacks.h"
 #include "cmd/kith/object.h"
@@ -19,7 +19,7 @@
 #define NOT_DEPLOYED "nothing was deployed"
 #define LOG_LINES    20 /* shown for a failed service */
 
-struct deploying {
+struct deploy_state {
     struct arena mem; /* k->mem is reset between requests */
     struct compose_context c;
     struct compose_project project;
@@ -31,7 +31,7 @@ struct deploying {
 
 /* Everything that needs neither a registry nor a cluster comes first, so that errors in the files are reported
  * quickly. */
-static int load(struct kith *k, struct deploying *d)
+static int load_project(struct kith *k, struct deploy_state *d)
 {
     struct compose_options options = compose_options_of(k, &d->mem);
 
@@ -48,7 +48,7 @@ static int load(struct kith *k, struct deploying *d)
     return local_project_report(&d->c, NOT_DEPLOYED);
 }
 
-static int pack_local_files(struct kith *k, const struct deploying *d)
+static int pack_local_files(struct kith *k, const struct deploy_state *d)
 {
     for (const struct local_mount *m = d->services.local; m; m = m->next) {
         if (upload_mount(&k->uploads, m->mount, m->path, m->owner))
@@ -62,19 +62,19 @@ static int pack_local_files(struct kith *k, const struct deploying *d)
     return KITH_DONE;
 }
 
-static int prepare(struct kith *k, struct deploying *d)
+static int prepare_deployment(struct kith *k, struct deploy_state *d)
 {
     struct deployment *deployment = &d->request.deployment;
     int status;
     const struct stack_list *found =
-        ask(k, WIRE_GET_STACKS, &(struct get_stacks){bytes_str(d->project.name)}, WIRE_STACK_LIST,
-            &status);
+        cli_request(k, WIRE_GET_STACKS, &(struct get_stacks){bytes_str(d->project.name)},
+                    WIRE_STACK_LIST, &status);
 
     if (!found)
         return status;
     struct compose_resolver resolver = {
         .run = digests_resolve,
-        .arg = &(struct digests_for){&k->conn, bytes_str(d->project.name)},
+        .arg = &(struct digests_context){&k->conn, bytes_str(d->project.name)},
         .deployed = found->stacks_n ? found->stacks : NULL,
         .pushed = d->images.pushed,
         .now_ms = clock_wall_us() / KITH_MS,
@@ -101,34 +101,35 @@ static bool changes_reservations(const struct plan_step *step)
 }
 
 /* With -o json, a real deploy prints only its result. */
-static int show_plan(struct kith *k, const struct deploying *d)
+static int show_plan(struct kith *k, const struct deploy_state *d)
 {
     const struct tree *note;
     int status;
-    const struct deploy_plan *plan = ask(k, WIRE_GET_PLAN, &d->request, WIRE_DEPLOY_PLAN, &status);
+    const struct deploy_plan *plan =
+        cli_request(k, WIRE_GET_PLAN, &d->request, WIRE_DEPLOY_PLAN, &status);
 
     if (!plan)
         return status;
     if (!object_wanted(k) || args_has(&k->args, FLAG_DRY_RUN))
-        (void)view_answer(&k->out, WIRE_DEPLOY_PLAN, plan, kith_style(k, VIEW_LIST));
+        (void)view_response(&k->out, WIRE_DEPLOY_PLAN, plan, kith_style(k, VIEW_LIST));
     status = kith_print(k);
     TREE_EACH (note, d->services.notes)
-        kith_tell("note: %s", note->key);
+        kith_progress("note: %s", note->key);
     for (uint32_t i = 0; i < plan->steps_n; i++) {
         if (changes_reservations(&plan->steps[i]))
-            kith_tell("note: " BYTES_FMT
-                      ": running replicas may stay on their hosts, even if the new "
-                      "reservation does not fit there; `kith why` warns of overcommitted memory",
-                      BYTES_ARG(plan->steps[i].service));
+            kith_progress(
+                "note: " BYTES_FMT ": running replicas may stay on their hosts, even if the new "
+                "reservation does not fit there; `kith why` warns of overcommitted memory",
+                BYTES_ARG(plan->steps[i].service));
         if (plan->steps[i].action == PLAN_ACTION_ORPHAN)
-            kith_tell("warning: " BYTES_FMT
-                      " is no longer in the file; --remove-orphans removes it",
-                      BYTES_ARG(plan->steps[i].service));
+            kith_progress("warning: " BYTES_FMT
+                          " is no longer in the file; --remove-orphans removes it",
+                          BYTES_ARG(plan->steps[i].service));
     }
     return status;
 }
 
-static int settle_docker_volumes(struct kith *k, struct deploying *d)
+static int handle_docker_volumes(struct kith *k, struct deploy_state *d)
 {
     struct docker_volumes found;
     int status =
@@ -138,8 +139,8 @@ static int settle_docker_volumes(struct kith *k, struct deploying *d)
         const char *name = found.names[i];
 
         if (args_has(&k->args, FLAG_DRY_RUN))
-            kith_tell("note: Docker has the volume %s; a deploy needs --import-volumes or --empty",
-                      name);
+            kith_progress(
+                "note: Docker has the volume %s; a deploy needs --import-volumes or --empty", name);
         else if (args_has(&k->args, FLAG_IMPORT_VOLUMES))
             status = volume_import_from_docker(k, name, bytes_str(name),
                                                d->services.specs->stack.name, (struct bytes){0});
@@ -152,14 +153,15 @@ static int settle_docker_volumes(struct kith *k, struct deploying *d)
     return status;
 }
 
-static void tell_ingress_names(const struct service_spec *specs, uint32_t n)
+static void print_ingress_names(const struct service_spec *specs, uint32_t n)
 {
     for (uint32_t i = 0; i < n; i++) {
         for (uint32_t k = 0; k < ingress_names_count(&specs[i].mesh); k++)
-            kith_tell(BYTES_FMT " has the ingress name " BYTES_FMT
-                                "; `kith certs` shows whether it resolves and has a certificate",
-                      BYTES_ARG(specs[i].stack.service),
-                      BYTES_ARG(ingress_names_get(&specs[i].mesh, k).host));
+            kith_progress(BYTES_FMT
+                          " has the ingress name " BYTES_FMT
+                          "; `kith certs` shows whether it resolves and has a certificate",
+                          BYTES_ARG(specs[i].stack.service),
+                          BYTES_ARG(ingress_names_get(&specs[i].mesh, k).host));
     }
 }
 
@@ -173,13 +175,13 @@ static void show_output(void *conn, const struct ulid *instance, struct bytes la
     log_feed_report_last(conn, instance, label, LOG_LINES);
 }
 
-static int commit(struct kith *k, struct deploying *d)
+static int commit_deployment(struct kith *k, struct deploy_state *d)
 {
-    struct apply request = {.id = ask_fresh_id(),
+    struct apply request = {.id = connection_new_id(),
                             .specs = d->services.specs,
                             .specs_n = d->services.count,
                             .deployment = &d->request.deployment};
-    int status = ask_ack(k, &request.ack);
+    int status = cli_parse_ack(k, &request.ack);
 
     if (status == KITH_DONE)
         status = deploy_images_push(&k->conn, &d->images);
@@ -188,9 +190,9 @@ static int commit(struct kith *k, struct deploying *d)
     if (status == KITH_DONE)
         status = upload_sync(&k->uploads, sync_volume, &k->conn);
     d->images.work.interrupted = NULL; /* from here on, the deploy continues without this process */
-    if (status || !ask(k, WIRE_APPLY, &request, WIRE_CHANGED, &status))
+    if (status || !cli_request(k, WIRE_APPLY, &request, WIRE_CHANGED, &status))
         return status;
-    kith_tell("deploying the stack %s (command %s)", d->project.name, ulid_text(&request.id).s);
+    kith_progress("deploying the stack %s (command %s)", d->project.name, ulid_text(&request.id).s);
     if (args_has(&k->args, FLAG_DETACH) && !args_has(&k->args, FLAG_WAIT))
         return KITH_DONE;
     const struct stack_info *stack =
@@ -202,31 +204,31 @@ static int commit(struct kith *k, struct deploying *d)
     stacks_show_services(k, stack);
     status = kith_print(k);
     if (status == KITH_DONE)
-        tell_ingress_names(request.specs, request.specs_n);
+        print_ingress_names(request.specs, request.specs_n);
     return status;
 }
 
 int kith_deploy(struct kith *k)
 {
-    struct deploying d = {.c.mem = &d.mem,
-                          .images = {.builder = k->args.text[FLAG_BUILDER],
-                                     .dry_run = args_has(&k->args, FLAG_DRY_RUN)}};
-    int status = load(k, &d);
+    struct deploy_state d = {.c.mem = &d.mem,
+                             .images = {.builder = k->args.text[FLAG_BUILDER],
+                                        .dry_run = args_has(&k->args, FLAG_DRY_RUN)}};
+    int status = load_project(k, &d);
 
     k->uploads.can_sync = true;
     if (status == KITH_DONE)
         status = deploy_images_build(&k->conn, &d.images, bytes_str(d.project.name), &d.services);
     if (status == KITH_DONE)
-        status = prepare(k, &d);
+        status = prepare_deployment(k, &d);
     if (status == KITH_DONE)
         status = show_plan(k, &d);
     if (status == KITH_DONE && args_has(&k->args, FLAG_CLONE_FROM))
         status = stack_clone(&k->conn, d.project.name, k->args.text[FLAG_CLONE_FROM],
                              args_has(&k->args, FLAG_DRY_RUN), d.services.specs, d.services.count);
     else if (status == KITH_DONE && !args_has(&k->args, FLAG_EMPTY))
-        status = settle_docker_volumes(k, &d);
+        status = handle_docker_volumes(k, &d);
     if (status == KITH_DONE && !args_has(&k->args, FLAG_DRY_RUN))
-        status = commit(k, &d);
+        status = commit_deployment(k, &d);
     image_work_deinit(&d.images.work);
     arena_deinit(&d.mem);
     return status;

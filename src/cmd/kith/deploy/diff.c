@@ -2,7 +2,7 @@
 #include "client/deploy/digests.h"
 #include "client/deploy/preview.h"
 #include "client/deploy/upload.h"
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "cmd/kith/deploy/files.h"
 #include "cmd/kith/object.h"
 #include "formats/spec/service_write.h"
@@ -17,8 +17,9 @@ int kith_service(struct kith *k)
     int status;
 
     if (!args_has(&k->args, FLAG_FILE))
-        return ask_and_show(k, WIRE_GET_SERVICES, &request, WIRE_SERVICES, VIEW_ONE);
-    const struct services *all = ask(k, WIRE_GET_SERVICES, &request, WIRE_SERVICES, &status);
+        return cli_request_show(k, WIRE_GET_SERVICES, &request, WIRE_SERVICES, VIEW_ONE);
+    const struct services *all =
+        cli_request(k, WIRE_GET_SERVICES, &request, WIRE_SERVICES, &status);
 
     if (all)
         status = preview_write_file(&k->out, all);
@@ -27,11 +28,11 @@ int kith_service(struct kith *k)
     return status ? status : kith_print(k);
 }
 
-static const char *change_of(const struct buf *is, const struct buf *becomes)
+static const char *classify_change(const struct buf *current, const struct buf *proposed)
 {
-    if (!is->len)
+    if (!current->len)
         return "new";
-    return bytes_equal(buf_bytes(is), buf_bytes(becomes)) ? "none" : "changed";
+    return bytes_equal(buf_bytes(current), buf_bytes(proposed)) ? "none" : "changed";
 }
 
 int kith_diff(struct kith *k)
@@ -48,25 +49,25 @@ int kith_diff(struct kith *k)
 
     for (uint32_t i = 0; status == KITH_DONE && i < file.count; i++) {
         struct bytes name = file.specs[i].name;
-        struct buf is = {0}, becomes = {0};
+        struct buf current = {0}, proposed = {0};
 
-        status = preview_current_file(&k->conn, name, &is);
-        service_write(&becomes, &file.specs[i]);
-        const char *change = change_of(&is, &becomes);
+        status = preview_current_file(&k->conn, name, &current);
+        service_write(&proposed, &file.specs[i]);
+        const char *change = classify_change(&current, &proposed);
 
         if (object_wanted(k)) {
             json_array_append_new(list, json_pack("{s:o, s:s, s:o, s:o}", "service",
                                                   view_json_text(name), "change", change, "is",
-                                                  view_json_text(bytes_str(buf_cstr(&is))),
-                                                  "becomes", view_json_text(buf_bytes(&becomes))));
+                                                  view_json_text(bytes_str(buf_cstr(&current))),
+                                                  "becomes", view_json_text(buf_bytes(&proposed))));
         } else {
             buf_printf(&k->out, BYTES_FMT ": %s\n", BYTES_ARG(name),
                        strcmp(change, "none") == 0 ? "nothing changes" : change);
             if (strcmp(change, "none") != 0)
-                preview_diff(&k->out, buf_bytes(&is), buf_bytes(&becomes));
+                preview_diff(&k->out, buf_bytes(&current), buf_bytes(&proposed));
         }
-        buf_deinit(&is);
-        buf_deinit(&becomes);
+        buf_deinit(&current);
+        buf_deinit(&proposed);
         arena_reset(&k->mem);
     }
     if (object_wanted(k) && status == KITH_DONE)

@@ -6,6 +6,6 @@
 
 /* Calls service_files_read() with all positional arguments. Local files that the services mount are added to
  * k->uploads. `suffix` is appended to the error message. */
-int files_read(struct kith *k, struct service_file *ret, struct arena *mem, const char *then);
+int files_read(struct kith *k, struct service_file *ret, struct arena *mem, const char *suffix);
 
 #endif

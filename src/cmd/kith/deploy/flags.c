@@ -1,6 +1,6 @@
 /* `kith flag`: feature flags. A command that changes part of a flag fetches the flag, edits it locally, and writes
  * all of it back. */
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "cmd/kith/deploy/files.h"
 #include "core/flags/flag_check.h"
 #include "core/flags/flag_pack.h"
@@ -14,47 +14,48 @@
 
 #define STEP_MAX_MS (30 * 24 * 60 * 60 * INT64_C(1000))
 
-static bool for_people(const struct kith *k)
+static bool is_table_format(const struct kith *k)
 {
     return k->args.format == VIEW_TABLE || k->args.format == VIEW_WIDE;
 }
 
 /* Fetches all flags if `name` is NULL. */
-static const struct flag_list *fetch(struct kith *k, const char *name, int *ret_status)
+static const struct flag_list *fetch_flags(struct kith *k, const char *name, int *ret_status)
 {
     if (name && !flag_is_name(bytes_str(name))) {
         *ret_status = kith_usage(k, FLAG_NAME_RULE);
         return NULL;
     }
-    return ask(k, WIRE_GET_FLAGS, &(struct get_flags){.name = bytes_str(name ? name : "")},
-               WIRE_FLAG_LIST, ret_status);
+    return cli_request(k, WIRE_GET_FLAGS, &(struct get_flags){.name = bytes_str(name ? name : "")},
+                       WIRE_FLAG_LIST, ret_status);
 }
 
-static int show(struct kith *k, const char *name)
+static int show_flags(struct kith *k, const char *name)
 {
     int status;
-    const struct flag_list *list = fetch(k, name, &status);
+    const struct flag_list *list = fetch_flags(k, name, &status);
 
     if (!list)
         return status;
     if (args_has(&k->args, FLAG_FILE))
         flag_file_write(&k->out, list);
-    else if (for_people(k) && !list->flags_n)
-        kith_tell("there are no flags that you may read: `kith flag set NAME VALUE` creates one");
-    else if (for_people(k) && name)
+    else if (is_table_format(k) && !list->flags_n)
+        kith_progress(
+            "there are no flags that you may read: `kith flag set NAME VALUE` creates one");
+    else if (is_table_format(k) && name)
         flag_fields_show(&k->out, list->flags);
     else
-        view_answer(&k->out, WIRE_FLAG_LIST, list, kith_style(k, name ? VIEW_ONE : VIEW_LIST));
+        view_response(&k->out, WIRE_FLAG_LIST, list, kith_style(k, name ? VIEW_ONE : VIEW_LIST));
     return kith_print(k);
 }
 
 int kith_flag_show(struct kith *k)
 {
-    return show(k, kith_word(k, 0));
+    return show_flags(k, kith_word(k, 0));
 }
 
 /* Returns the value of a KEY=VALUE argument, or NULL if it has another key. */
-static const char *value_of(const char *word, const char *key)
+static const char *match_key(const char *word, const char *key)
 {
     size_t len = strlen(key);
 
@@ -63,7 +64,7 @@ static const char *value_of(const char *word, const char *key)
 
 /* ---- evaluation ---- */
 
-static int print_choice(struct kith *k, struct flag_words words, const struct flag_asker *who)
+static int print_choice(struct kith *k, struct flag_words words, const struct flag_context *who)
 {
     char text[FLAG_VALUE_TEXT_MAX + 1];
     struct flag_choice choice;
@@ -73,7 +74,7 @@ static int print_choice(struct kith *k, struct flag_words words, const struct fl
     flag_copy_text(words, &choice, text, sizeof(text));
     json_t *json = flag_fields_choice(bytes_str(kith_word(k, 0)), &choice, bytes_str(text));
 
-    if (for_people(k))
+    if (is_table_format(k))
         safe_lines(&k->out, bytes_str(text));
     else if (k->args.format == VIEW_JSON)
         view_json_write(&k->out, json, JSON_INDENT(2));
@@ -88,27 +89,27 @@ static int print_choice(struct kith *k, struct flag_words words, const struct fl
 
 int kith_flag_get(struct kith *k)
 {
-    struct flag_asker who = {.user = "", .service = "", .now_ms = clock_wall_us() / KITH_MS};
-    const char *host = NULL, *word, *text, *wrong = NULL;
+    struct flag_context who = {.user = "", .service = "", .now_ms = clock_wall_us() / KITH_MS};
+    const char *host = NULL, *word, *text, *error = NULL;
     int status;
 
     for (int i = 1; (word = kith_word(k, i)) != NULL; i++) {
-        if ((text = value_of(word, "user")) != NULL)
+        if ((text = match_key(word, "user")) != NULL)
             who.user = text;
-        else if ((text = value_of(word, "service")) != NULL)
+        else if ((text = match_key(word, "service")) != NULL)
             who.service = text;
-        else if ((text = value_of(word, "host")) != NULL)
+        else if ((text = match_key(word, "host")) != NULL)
             host = text;
-        else if ((text = value_of(word, "at")) != NULL)
-            wrong = flag_text_time(bytes_str(text), &who.now_ms);
+        else if ((text = match_key(word, "at")) != NULL)
+            error = flag_text_time(bytes_str(text), &who.now_ms);
         else
-            wrong = "expected user=ID, service=NAME, host=NAME or at=TIME";
-        if (wrong)
-            return kith_usage(k, "%s: %s", word, wrong);
+            error = "expected user=ID, service=NAME, host=NAME or at=TIME";
+        if (error)
+            return kith_usage(k, "%s: %s", word, error);
     }
     who.user_len = strlen(who.user);
     who.service_len = strlen(who.service);
-    const struct flag_list *list = fetch(k, kith_word(k, 0), &status);
+    const struct flag_list *list = fetch_flags(k, kith_word(k, 0), &status);
 
     if (!list || !list->flags_n)
         return list ? kith_failed(
@@ -124,14 +125,14 @@ int kith_flag_get(struct kith *k)
 /* ---- changes ---- */
 
 /* Loads the flag that the first argument names. If `ret_new` is NULL, the flag must exist. */
-static int load(struct kith *k, struct flag_spec *ret, bool *ret_new)
+static int load_flag(struct kith *k, struct flag_spec *ret, bool *ret_new)
 {
     struct bytes name = bytes_str(kith_word(k, 0));
     int status = KITH_DONE;
 
     if (!flag_is_name(name))
         return kith_usage(k, FLAG_NAME_RULE);
-    const struct flag_list *list = fetch(k, ret_new ? NULL : kith_word(k, 0), &status);
+    const struct flag_list *list = fetch_flags(k, ret_new ? NULL : kith_word(k, 0), &status);
 
     if (!list)
         return status;
@@ -154,29 +155,31 @@ static int load(struct kith *k, struct flag_spec *ret, bool *ret_new)
     return KITH_DONE;
 }
 
-/* `anew` restarts the flag's rollout or experiment. */
-static int put(struct kith *k, const struct flag_spec *spec, bool anew)
+/* `restart` restarts the flag's rollout or experiment. */
+static int store_flag(struct kith *k, const struct flag_spec *spec, bool restart)
 {
-    struct put_flags request = {.flags = spec, .flags_n = 1, .anew = anew};
+    struct put_flags request = {.flags = spec, .flags_n = 1, .anew = restart};
     struct wire_error err;
     int status;
 
     if (wire_check(&flag_spec_struct, spec, &err))
         return kith_usage(k, "%s: %s", err.field, err.why);
-    const char *wrong = flag_check(spec);
+    const char *error = flag_check(spec);
 
-    if (wrong)
-        return kith_usage(k, "%s", wrong);
-    return ask(k, WIRE_PUT_FLAGS, &request, WIRE_DONE, &status) ? show(k, kith_word(k, 0)) : status;
+    if (error)
+        return kith_usage(k, "%s", error);
+    return cli_request(k, WIRE_PUT_FLAGS, &request, WIRE_DONE, &status)
+               ? show_flags(k, kith_word(k, 0))
+               : status;
 }
 
 static int read_value(struct kith *k, const char *word, enum flag_kind kind, struct flag_value *ret)
 {
-    const char *wrong = kind == FLAG_KIND_OBJECT ? flag_text_fault(word, &k->mem) : NULL;
+    const char *error = kind == FLAG_KIND_OBJECT ? flag_text_syntax_error(word, &k->mem) : NULL;
 
-    if (!wrong)
-        wrong = flag_text_value(flag_text_node(word, &k->mem), kind, ret, &k->mem);
-    return wrong ? kith_usage(k, "%.60s: %s", word, wrong) : KITH_DONE;
+    if (!error)
+        error = flag_text_value(flag_text_node(word, &k->mem), kind, ret, &k->mem);
+    return error ? kith_usage(k, "%.60s: %s", word, error) : KITH_DONE;
 }
 
 /* Appends comma-separated names to the list. Returns NULL or an error message. */
@@ -207,21 +210,21 @@ static const char *read_setting(const char *word, struct flag_spec *spec, struct
 {
     const char *text;
 
-    if ((text = value_of(word, "users")) || (text = value_of(word, "user")))
+    if ((text = match_key(word, "users")) || (text = match_key(word, "user")))
         return read_names(text, &r->users, &r->users_n, mem);
-    if ((text = value_of(word, "services")) || (text = value_of(word, "service")))
+    if ((text = match_key(word, "services")) || (text = match_key(word, "service")))
         return read_names(text, &r->services, &r->services_n, mem);
-    if ((text = value_of(word, "hosts")) || (text = value_of(word, "host")))
+    if ((text = match_key(word, "hosts")) || (text = match_key(word, "host")))
         return read_names(text, &r->hosts, &r->hosts_n, mem);
-    if ((text = value_of(word, "share")))
-        return flag_text_share(bytes_str(text), &r->ppm);
-    if ((text = value_of(word, "from")))
+    if ((text = match_key(word, "share")))
+        return flag_text_percent(bytes_str(text), &r->ppm);
+    if ((text = match_key(word, "from")))
         return flag_text_time(bytes_str(text), &r->from_ms);
-    if ((text = value_of(word, "until")))
+    if ((text = match_key(word, "until")))
         return flag_text_time(bytes_str(text), &r->until_ms);
-    if ((text = value_of(word, "type")))
+    if ((text = match_key(word, "type")))
         return flag_text_kind(bytes_str(text), &spec->kind);
-    if (!(text = value_of(word, "about")))
+    if (!(text = match_key(word, "about")))
         return "expected users=, services=, hosts=, share=, from=, until=, type= or about=";
     spec->about = bytes_str(text);
     return NULL;
@@ -238,7 +241,7 @@ static bool same_names(const struct bytes *a, uint32_t a_n, const struct bytes *
 
 /* The new rule `a` replaces `b` if their other conditions are equal, and either neither has a percentage or both
  * have the same value. */
-static bool replaces(const struct flag_rule *a, const struct flag_rule *b)
+static bool is_replacement(const struct flag_rule *a, const struct flag_rule *b)
 {
     return same_names(a->users, a->users_n, b->users, b->users_n) &&
            same_names(a->services, a->services_n, b->services, b->services_n) &&
@@ -254,7 +257,7 @@ static void add_rule(struct flag_spec *spec, const struct flag_rule *rule, struc
 
     rules[n++] = *rule;
     for (uint32_t i = 0; i < spec->rules_n; i++) {
-        if (!replaces(rule, &spec->rules[i]))
+        if (!is_replacement(rule, &spec->rules[i]))
             rules[n++] = spec->rules[i];
     }
     spec->rules = rules;
@@ -266,19 +269,19 @@ int kith_flag_set(struct kith *k)
     struct flag_spec spec = {0};
     struct flag_rule rule = {0};
     bool is_new = false;
-    int status = load(k, &spec, &is_new);
+    int status = load_flag(k, &spec, &is_new);
 
     if (status)
         return status;
     if (is_new) /* so that malformed JSON is an error rather than a string */
         spec.kind = strspn(kith_word(k, 1), "{[")
                         ? FLAG_KIND_OBJECT
-                        : flag_text_guess(flag_text_node(kith_word(k, 1), &k->mem));
+                        : flag_text_infer_kind(flag_text_node(kith_word(k, 1), &k->mem));
     for (int i = 2; kith_word(k, i); i++) {
-        const char *wrong = read_setting(kith_word(k, i), &spec, &rule, &k->mem);
+        const char *error = read_setting(kith_word(k, i), &spec, &rule, &k->mem);
 
-        if (wrong)
-            return kith_usage(k, "%s: %s", kith_word(k, i), wrong);
+        if (error)
+            return kith_usage(k, "%s: %s", kith_word(k, i), error);
     }
     status = read_value(k, kith_word(k, 1), spec.kind, &rule.value);
     if (status)
@@ -293,19 +296,19 @@ int kith_flag_set(struct kith *k)
     } else {
         add_rule(&spec, &rule, &k->mem);
     }
-    return put(k, &spec, /* anew= */ false);
+    return store_flag(k, &spec, /* restart= */ false);
 }
 
 int kith_flag_reset(struct kith *k)
 {
     struct flag_spec spec = {0};
-    int status = load(k, &spec, /* ret_new= */ NULL);
+    int status = load_flag(k, &spec, /* ret_new= */ NULL);
 
     if (status == KITH_DONE && kith_word(k, 1))
         status = read_value(k, kith_word(k, 1), spec.kind, &spec.value);
     spec.rules_n = 0;
     spec.trial = (struct flag_trial){0};
-    return status ? status : put(k, &spec, /* anew= */ false);
+    return status ? status : store_flag(k, &spec, /* restart= */ false);
 }
 
 int kith_flag_rollout(struct kith *k)
@@ -313,16 +316,16 @@ int kith_flag_rollout(struct kith *k)
     uint32_t steps[FLAG_TRIAL_STEPS_MAX_ITEMS];
     struct flag_spec spec = {0};
     struct flag_value value;
-    int status = load(k, &spec, /* ret_new= */ NULL);
+    int status = load_flag(k, &spec, /* ret_new= */ NULL);
 
     if (status || (status = read_value(k, kith_word(k, 1), spec.kind, &value)) != KITH_DONE)
         return status;
     spec.trial = flag_text_rollout(&value);
     for (uint32_t n = 0; kith_word(k, (int)n + 2); spec.trial.steps_n = ++n) {
-        const char *wrong = flag_text_share(bytes_str(kith_word(k, (int)n + 2)), &steps[n]);
+        const char *error = flag_text_percent(bytes_str(kith_word(k, (int)n + 2)), &steps[n]);
 
-        if (wrong)
-            return kith_usage(k, "%s: %s", kith_word(k, (int)n + 2), wrong);
+        if (error)
+            return kith_usage(k, "%s: %s", kith_word(k, (int)n + 2), error);
         spec.trial.steps = steps;
     }
     if (k->args.number[FLAG_FOR] > STEP_MAX_MS)
@@ -331,7 +334,7 @@ int kith_flag_rollout(struct kith *k)
         spec.trial.every_ms = (uint32_t)k->args.number[FLAG_FOR];
     if (args_has(&k->args, FLAG_FORCE))
         spec.trial.reports = 0;
-    return put(k, &spec, /* anew= */ true);
+    return store_flag(k, &spec, /* restart= */ true);
 }
 
 int kith_flag_experiment(struct kith *k)
@@ -339,14 +342,14 @@ int kith_flag_experiment(struct kith *k)
     struct flag_value values[FLAG_ARMS];
     struct flag_spec spec = {0};
     uint32_t ppm = FLAG_PPM, n = 0;
-    int status = load(k, &spec, /* ret_new= */ NULL);
+    int status = load_flag(k, &spec, /* ret_new= */ NULL);
 
     for (int i = 1; status == KITH_DONE && kith_word(k, i); i++) {
-        const char *share = value_of(kith_word(k, i), "share");
-        const char *wrong = share ? flag_text_share(bytes_str(share), &ppm) : NULL;
+        const char *share = match_key(kith_word(k, i), "share");
+        const char *error = share ? flag_text_percent(bytes_str(share), &ppm) : NULL;
 
-        if (wrong)
-            return kith_usage(k, "%s: %s", kith_word(k, i), wrong);
+        if (error)
+            return kith_usage(k, "%s: %s", kith_word(k, i), error);
         if (!share && n++ < FLAG_ARMS)
             status = read_value(k, kith_word(k, i), spec.kind, &values[n - 1]);
     }
@@ -355,7 +358,7 @@ int kith_flag_experiment(struct kith *k)
     if (n < 2 || n > FLAG_ARMS)
         return kith_usage(k, "an experiment has two to four values");
     spec.trial = (struct flag_trial){.values = values, .values_n = n, .steps = &ppm, .steps_n = 1};
-    return put(k, &spec, /* anew= */ true);
+    return store_flag(k, &spec, /* restart= */ true);
 }
 
 int kith_flag_apply(struct kith *k)
@@ -364,7 +367,7 @@ int kith_flag_apply(struct kith *k)
     int status = files_read_other(kith_word(k, 0), flag_file_read, &request, &k->mem,
                                   "the flags were not changed");
 
-    return status ? status : ask_and_show(k, WIRE_PUT_FLAGS, &request, WIRE_DONE, VIEW_ONE);
+    return status ? status : cli_request_show(k, WIRE_PUT_FLAGS, &request, WIRE_DONE, VIEW_ONE);
 }
 
 int kith_flag_rm(struct kith *k)
@@ -373,5 +376,5 @@ int kith_flag_rm(struct kith *k)
 
     if (!flag_is_name(request.name))
         return kith_usage(k, FLAG_NAME_RULE);
-    return ask_and_show(k, WIRE_DROP_FLAG, &request, WIRE_DONE, VIEW_ONE);
+    return cli_request_show(k, WIRE_DROP_FLAG, &request, WIRE_DONE, VIEW_ONE);
 }

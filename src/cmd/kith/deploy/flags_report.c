@@ -1,5 +1,5 @@
 /* `kith flag report`: reports request outcomes and user scores for a feature flag, from scripts and logs. */
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "core/flags/flag_check.h"
 #include "core/flags/flag_tally.h"
 #include "formats/spec/units.h"
@@ -46,12 +46,12 @@ static const char *read_word(const char *word, struct flag_report *r, struct are
     return NULL;
 }
 
-static int send_all(struct kith *k, struct report_flag *request)
+static int send_batch(struct kith *k, struct report_flag *request)
 {
     struct wire_error err;
     int status = wire_check(&report_flag_struct, request, &err)
                      ? kith_usage(k, "%s: %s", err.field, err.why)
-                     : ask_and_show(k, WIRE_REPORT_FLAG, request, WIRE_DONE, VIEW_ONE);
+                     : cli_request_show(k, WIRE_REPORT_FLAG, request, WIRE_DONE, VIEW_ONE);
 
     request->reports_n = 0;
     arena_reset(&k->mem);
@@ -66,10 +66,10 @@ static int read_line(struct kith *k, char *line, struct flag_report *r, uint32_t
     *r = (struct flag_report){0};
     *n += word != NULL;
     for (; word; word = strtok_r(NULL, " \t\r\n", &rest)) {
-        const char *wrong = read_word(word, r, &k->mem);
+        const char *error = read_word(word, r, &k->mem);
 
-        if (wrong)
-            return kith_failed("%.60s: %s", word, wrong);
+        if (error)
+            return kith_failed("%.60s: %s", word, error);
     }
     return KITH_DONE;
 }
@@ -80,17 +80,17 @@ static int report_lines(struct kith *k, struct report_flag *request, struct flag
     struct pollfd in = {.fd = STDIN_FILENO, .events = POLLIN};
     int status = KITH_DONE;
     char *line = NULL;
-    size_t room = 0;
+    size_t capacity = 0;
 
     setvbuf(stdin, NULL, _IONBF, 0); /* so that poll() sees all unread input */
-    while (status == KITH_DONE && getline(&line, &room, stdin) >= 0) {
+    while (status == KITH_DONE && getline(&line, &capacity, stdin) >= 0) {
         status = read_line(k, line, &reports[request->reports_n], &request->reports_n);
         if (status == KITH_DONE && request->reports_n &&
             (request->reports_n == BATCH || poll(&in, 1, 0) == 0))
-            status = send_all(k, request);
+            status = send_batch(k, request);
     }
     free(line);
-    return status == KITH_DONE && request->reports_n ? send_all(k, request) : status;
+    return status == KITH_DONE && request->reports_n ? send_batch(k, request) : status;
 }
 
 int kith_flag_report(struct kith *k)
@@ -106,11 +106,11 @@ int kith_flag_report(struct kith *k)
     if (lines)
         return report_lines(k, &request, reports);
     for (int i = 1; kith_word(k, i); i++) {
-        const char *wrong = read_word(kith_word(k, i), reports, &k->mem);
+        const char *error = read_word(kith_word(k, i), reports, &k->mem);
 
-        if (wrong)
-            return kith_usage(k, "%s: %s", kith_word(k, i), wrong);
+        if (error)
+            return kith_usage(k, "%s: %s", kith_word(k, i), error);
     }
     request.reports_n = 1;
-    return send_all(k, &request);
+    return send_batch(k, &request);
 }

@@ -41,7 +41,7 @@ static void write_note(struct kith *k, const char *note)
     buf_str(&k->out, "# ");
     safe_line(&k->out, bytes_str(note));
     buf_byte(&k->out, '\n');
-    kith_tell("%s", note);
+    kith_progress("%s", note);
 }
 
 /* Parses the generated file, to report the errors that `kith apply` would find. */

@@ -1,6 +1,6 @@
 /* `kith push`: send a local image to the cluster. */
 #include "client/deploy/pushing.h"
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "cmd/kith/deploy/stacks.h"
 #include "cmd/kith/object.h"
 #include "core/wire/image_reference.h"
@@ -24,17 +24,18 @@ static int name_image(struct kith *k, const char *name, struct bytes *ret, struc
         name ? name : "", IMAGE_REFERENCE_TAG_MAX);
 }
 
-static int untag(struct kith *k, struct arena *mem)
+static int remove_tag(struct kith *k, struct arena *mem)
 {
     struct untag_image request;
     int status = name_image(k, kith_word(k, 0), &request.reference, mem);
 
-    if (status == KITH_DONE && ask(k, WIRE_UNTAG_IMAGE, &request, WIRE_DONE, &status))
-        kith_tell("removed the tag " BYTES_FMT, BYTES_ARG(request.reference));
+    if (status == KITH_DONE && cli_request(k, WIRE_UNTAG_IMAGE, &request, WIRE_DONE, &status))
+        kith_progress("removed the tag " BYTES_FMT, BYTES_ARG(request.reference));
     return status;
 }
 
-static int show(struct kith *k, struct bytes reference, struct bytes digest, uint64_t sent_bytes)
+static int show_pushed(struct kith *k, struct bytes reference, struct bytes digest,
+                       uint64_t sent_bytes)
 {
     if (object_wanted(k))
         object_show(k, json_pack("{s:o, s:o, s:I}", "image", view_json_text(reference), "digest",
@@ -44,7 +45,7 @@ static int show(struct kith *k, struct bytes reference, struct bytes digest, uin
     return kith_print(k);
 }
 
-static int push(struct kith *k, struct image_work *w)
+static int push_image(struct kith *k, struct image_work *w)
 {
     const char *source = kith_word(k, 0);
     struct get_pushed request = {.stack = text_flag(k, FLAG_STACK),
@@ -60,7 +61,7 @@ static int push(struct kith *k, struct image_work *w)
         return status;
     status = pushing_lookup(&k->conn, &request, &hosts, &w->mem);
     if (status != KITH_DONE && !request.stack.len && !request.service.len)
-        kith_tell(
+        kith_progress(
             "This was a push for the whole cluster. For your own services, use -p STACK or --service SERVICE.");
     if (status != KITH_DONE)
         return status;
@@ -75,7 +76,7 @@ static int push(struct kith *k, struct image_work *w)
     if (status != KITH_DONE)
         return status;
     pushing_note_architectures(&hosts, source, image.files.description.architecture);
-    return show(k, reference, image.files.description.facts.digest, sent_bytes);
+    return show_pushed(k, reference, image.files.description.facts.digest, sent_bytes);
 }
 
 int kith_push(struct kith *k)
@@ -89,7 +90,7 @@ int kith_push(struct kith *k)
     if ((args_has(&k->args, FLAG_STACK) || args_has(&k->args, FLAG_SERVICE)) &&
         !text_flag(k, FLAG_STACK).len && !text_flag(k, FLAG_SERVICE).len)
         return kith_usage(k, "the name of the stack or service is empty");
-    int status = args_has(&k->args, FLAG_UNTAG) ? untag(k, &w.mem) : push(k, &w);
+    int status = args_has(&k->args, FLAG_UNTAG) ? remove_tag(k, &w.mem) : push_image(k, &w);
 
     image_work_deinit(&w);
     return status;

@@ -1,7 +1,7 @@
 #include "cmd/kith/deploy/stacks.h"
 
 #include "client/connection/suggest.h"
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "cmd/kith/object.h"
 #include "cmd/kith/terminal.h"
 #include "formats/compose/deployment.h"
@@ -65,8 +65,8 @@ const struct stack_info *stacks_require(struct kith *k, const char *name, int *r
         return NULL;
     }
     const struct stack_list *all =
-        ask(k, WIRE_GET_STACKS, &(struct get_stacks){bytes_str(choice.name)}, WIRE_STACK_LIST,
-            ret_status);
+        cli_request(k, WIRE_GET_STACKS, &(struct get_stacks){bytes_str(choice.name)},
+                    WIRE_STACK_LIST, ret_status);
 
     if (all && !all->stacks_n) {
         *ret_status = kith_failed("there is no stack %s: `kith stacks` lists them", choice.name);

@@ -2,7 +2,7 @@
  * inviting cluster. */
 #include "client/admin/credentials.h"
 #include "client/connection/operator_dir.h"
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "cmd/kith/object.h"
 #include "core/pki/armor.h"
 #include "core/wire/gen/bridge.h"
@@ -10,16 +10,16 @@
 #include "formats/view/rfc3339.h"
 #include "formats/view/view_yaml.h"
 
-#define LABEL      "KITH BRIDGE"
-#define TOKEN_MS   INT64_C(3600000)
-#define TOKEN_FILE 65536 /* bytes */
+#define LABEL          "KITH BRIDGE"
+#define TOKEN_MS       INT64_C(3600000)
+#define TOKEN_FILE_MAX 65536 /* bytes */
 
 int kith_bridges(struct kith *k)
 {
     const char *name = kith_word(k, 0);
 
-    return ask_and_show(k, WIRE_GET_BRIDGES, &(struct get_bridges){bytes_str(name ? name : "")},
-                        WIRE_BRIDGE_LIST, VIEW_LIST);
+    return cli_request_show(k, WIRE_GET_BRIDGES, &(struct get_bridges){bytes_str(name ? name : "")},
+                            WIRE_BRIDGE_LIST, VIEW_LIST);
 }
 
 static int read_flags(struct kith *k, const struct bytes **exports, uint32_t *exports_n,
@@ -36,20 +36,20 @@ static int read_flags(struct kith *k, const struct bytes **exports, uint32_t *ex
 
 /* ---- new ---- */
 
-static int print_token(struct kith *k, const struct bridge_invited *says, const char *name,
+static int print_token(struct kith *k, const struct bridge_invited *response, const char *name,
                        const struct key32 *secret)
 {
-    struct bridge_token token = {.cluster = says->cluster,
-                                 .name = says->name,
-                                 .issuer = says->issuer,
-                                 .gateway = says->gateway,
-                                 .gateways = says->gateways,
-                                 .gateways_n = says->gateways_n,
+    struct bridge_token token = {.cluster = response->cluster,
+                                 .name = response->name,
+                                 .issuer = response->issuer,
+                                 .gateway = response->gateway,
+                                 .gateways = response->gateways,
+                                 .gateways_n = response->gateways_n,
                                  .secret = *secret,
-                                 .expires_ms = says->expires_ms};
+                                 .expires_ms = response->expires_ms};
     struct buf encoded = {0}, text = {0};
     const char *path = k->args.text[FLAG_OUT];
-    struct rfc3339 until = rfc3339_text(says->expires_ms);
+    struct rfc3339 until = rfc3339_text(response->expires_ms);
     int status = KITH_DONE;
 
     bridge_token_encode(&encoded, &token);
@@ -63,7 +63,7 @@ static int print_token(struct kith *k, const struct bridge_invited *says, const 
         status =
             operator_dir_write(&k->conn, path, buf_bytes(&text), args_has(&k->args, FLAG_FORCE));
     if (path && status == KITH_DONE)
-        kith_tell("wrote %s", path);
+        kith_progress("wrote %s", path);
     if (object_wanted(k))
         object_show(k, json_pack("{s:s, s:s, s:o}", "name", name, "expires", until.s,
                                  path ? "file" : "token",
@@ -81,14 +81,14 @@ static int print_token(struct kith *k, const struct bridge_invited *says, const 
 
 /* Prints the addresses that the other cluster will connect to, because a wrong one is not visible in the encoded
  * token. */
-static void tell_gateways(const struct bridge_invited *says)
+static void print_gateways(const struct bridge_invited *response)
 {
-    for (uint32_t i = 0; i < says->gateways_n; i++)
-        kith_tell("gateway " BYTES_FMT, BYTES_ARG(says->gateways[i]));
-    if (says->gateways_n == 0)
-        kith_tell("no host has a usable gateway address: give one with --gateway HOST:PORT");
-    else if (says->hidden)
-        kith_tell(
+    for (uint32_t i = 0; i < response->gateways_n; i++)
+        kith_progress("gateway " BYTES_FMT, BYTES_ARG(response->gateways[i]));
+    if (response->gateways_n == 0)
+        kith_progress("no host has a usable gateway address: give one with --gateway HOST:PORT");
+    else if (response->hidden)
+        kith_progress(
             "these are private addresses: for a cluster in another network, give a reachable one "
             "with --gateway HOST:PORT");
 }
@@ -114,12 +114,12 @@ int kith_bridge_new(struct kith *k)
     request.expires_ms =
         clock_wall_us() / KITH_MS +
         (args_has(&k->args, FLAG_EXPIRES) ? k->args.number[FLAG_EXPIRES] : TOKEN_MS);
-    const struct bridge_invited *says =
-        ask(k, WIRE_INVITE_BRIDGE, &request, WIRE_BRIDGE_INVITED, &status);
+    const struct bridge_invited *response =
+        cli_request(k, WIRE_INVITE_BRIDGE, &request, WIRE_BRIDGE_INVITED, &status);
 
-    if (says) {
-        tell_gateways(says);
-        status = print_token(k, says, name, &secret);
+    if (response) {
+        print_gateways(response);
+        status = print_token(k, response, name, &secret);
     }
     keys_wipe(&pair, sizeof(pair));
     keys_wipe(&secret, sizeof(secret));
@@ -128,7 +128,7 @@ int kith_bridge_new(struct kith *k)
 
 /* ---- join ---- */
 
-static int join(struct kith *k, struct bytes token, struct join_bridge *request)
+static int send_join_request(struct kith *k, struct bytes token, struct join_bridge *request)
 {
     int status = read_flags(k, &request->exports, &request->exports_n, &request->gateways,
                             &request->gateways_n);
@@ -140,7 +140,7 @@ static int join(struct kith *k, struct bytes token, struct join_bridge *request)
         request->name = bytes_str(k->args.text[FLAG_AS]);
     if (request->name.len > JOIN_BRIDGE_NAME_MAX)
         return kith_usage(k, "--as: up to 16 lower case letters, digits and inner hyphens");
-    return ask_and_show(k, WIRE_JOIN_BRIDGE, request, WIRE_DONE, VIEW_LIST);
+    return cli_request_show(k, WIRE_JOIN_BRIDGE, request, WIRE_DONE, VIEW_LIST);
 }
 
 int kith_bridge_join(struct kith *k)
@@ -148,13 +148,13 @@ int kith_bridge_join(struct kith *k)
     const char *path = kith_word(k, 0);
     struct buf text = {0}, token = {0};
     struct join_bridge request = {0};
-    int status = credentials_read_file(&text, path, TOKEN_FILE);
+    int status = credentials_read_file(&text, path, TOKEN_FILE_MAX);
 
     if (status == KITH_DONE &&
         (armor_read(&token, LABEL, buf_bytes(&text)) || token.len > JOIN_BRIDGE_TOKEN_MAX))
         status = kith_failed("%s is not a token from `kith bridge new`, or it is incomplete", path);
     if (status == KITH_DONE)
-        status = join(k, buf_bytes(&token), &request);
+        status = send_join_request(k, buf_bytes(&token), &request);
     keys_wipe(text.data, text.len);
     keys_wipe(token.data, token.len);
     buf_deinit(&text);
@@ -181,14 +181,14 @@ int kith_bridge_export_here(struct kith *k)
         !args_texts(&k->args, FLAG_QUEUES, EXPORT_BRIDGE_QUEUES_MAX, EXPORT_BRIDGE_QUEUES_MAX_ITEMS,
                     &request.queues, &request.queues_n, &k->mem))
         return kith_usage(k, "too many names, or the names are too long");
-    return ask_and_show(k, WIRE_EXPORT_BRIDGE, &request, WIRE_DONE, VIEW_LIST);
+    return cli_request_show(k, WIRE_EXPORT_BRIDGE, &request, WIRE_DONE, VIEW_LIST);
 }
 
 int kith_bridge_export(struct kith *k)
 {
-    bool of_bus = args_has(&k->args, FLAG_STREAMS) || args_has(&k->args, FLAG_QUEUES);
+    bool needs_bus = args_has(&k->args, FLAG_STREAMS) || args_has(&k->args, FLAG_QUEUES);
 
-    return of_bus ? kith_bus(k) : kith_bridge_export_here(k);
+    return needs_bus ? kith_bus(k) : kith_bridge_export_here(k);
 }
 
 int kith_bridge_rm(struct kith *k)
@@ -197,7 +197,7 @@ int kith_bridge_rm(struct kith *k)
 
     if (request.name.len > END_BRIDGE_NAME_MAX)
         return kith_usage(k, "NAME must be a cluster that `kith bridges` shows");
-    return ask_and_show(k, WIRE_END_BRIDGE, &request, WIRE_DONE, VIEW_LIST);
+    return cli_request_show(k, WIRE_END_BRIDGE, &request, WIRE_DONE, VIEW_LIST);
 }
 
 int kith_bridge_probe(struct kith *k)
@@ -208,14 +208,14 @@ int kith_bridge_probe(struct kith *k)
 
     if (request.name.len > PROBE_BRIDGE_NAME_MAX)
         return kith_usage(k, "@CLUSTER must be a cluster that `kith bridges` shows");
-    const struct bridge_probed *says =
-        ask(k, WIRE_PROBE_BRIDGE, &request, WIRE_BRIDGE_PROBED, &status);
+    const struct bridge_probed *response =
+        cli_request(k, WIRE_PROBE_BRIDGE, &request, WIRE_BRIDGE_PROBED, &status);
 
-    if (!says)
+    if (!response)
         return status;
-    for (uint32_t i = 0; i < says->ways_n; i++)
-        good = good && says->ways[i].reached;
-    view_answer(&k->out, WIRE_BRIDGE_PROBED, says, kith_style(k, VIEW_LIST));
+    for (uint32_t i = 0; i < response->ways_n; i++)
+        good = good && response->ways[i].reached;
+    view_response(&k->out, WIRE_BRIDGE_PROBED, response, kith_style(k, VIEW_LIST));
     status = kith_print(k);
     return status != KITH_DONE ? status : good ? KITH_DONE : KITH_FAILED;
 }

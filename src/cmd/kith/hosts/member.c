@@ -9,49 +9,50 @@ int kith_join(struct kith *k)
 {
     struct join request = {.addr = bytes_str(kith_word(k, 0))};
 
-    return ask_and_show(k, WIRE_JOIN, &request, WIRE_DONE, VIEW_ONE);
+    return cli_request_show(k, WIRE_JOIN, &request, WIRE_DONE, VIEW_ONE);
 }
 
 /* Warns about data that will be unavailable while this host is away. `kith drain` would have moved them. */
-static void say_what_stays(struct kith *k)
+static void warn_of_stranded_data(struct kith *k)
 {
-    struct ask a = ask_once(k, WIRE_GET_INFO, &(struct get_info){0}, DATA_TIMEOUT_MS);
+    struct conn_result a =
+        cli_request_once(k, WIRE_GET_INFO, &(struct get_info){0}, DATA_TIMEOUT_MS);
 
     if (a.result != KITH_CLIENT_OK || a.kind != WIRE_INFO)
         return;
-    struct ulid_text id = ulid_text(&((const struct info *)a.answer)->id);
+    struct ulid_text id = ulid_text(&((const struct info *)a.response)->id);
 
     if (shutdown_warn_of_data(&k->conn, id.s))
-        kith_tell("run `kith drain` before a host leaves, to move its data to other hosts");
+        kith_progress("run `kith drain` before a host leaves, to move its data to other hosts");
 }
 
 int kith_leave(struct kith *k)
 {
-    kith_time deadline_us = clock_now_us() + ask_timeout_ms(k, SHUTDOWN_TIMEOUT_MS) * KITH_MS;
+    kith_time deadline_us = clock_now_us() + cli_timeout_ms(k, SHUTDOWN_TIMEOUT_MS) * KITH_MS;
 
-    say_what_stays(k);
-    int status = ask_and_show(k, WIRE_LEAVE, &(struct leave){0}, WIRE_DONE, VIEW_ONE);
+    warn_of_stranded_data(k);
+    int status = cli_request_show(k, WIRE_LEAVE, &(struct leave){0}, WIRE_DONE, VIEW_ONE);
 
     if (status == KITH_DONE)
         status = shutdown_await_daemon(&k->conn, deadline_us);
     if (status == KITH_DONE)
-        kith_tell("this host has left the cluster, and its daemon has exited");
+        kith_progress("this host has left the cluster, and its daemon has exited");
     return status;
 }
 
 int halt_all(struct kith *k)
 {
-    kith_time deadline_us = clock_now_us() + ask_timeout_ms(k, SHUTDOWN_TIMEOUT_MS) * KITH_MS;
+    kith_time deadline_us = clock_now_us() + cli_timeout_ms(k, SHUTDOWN_TIMEOUT_MS) * KITH_MS;
     bool daemons = !args_has(&k->args, FLAG_KEEP_DAEMONS);
     struct change request = {
-        .id = ask_fresh_id(), .kind = COMMAND_KIND_STOP_ALL, .daemons = daemons};
+        .id = connection_new_id(), .kind = COMMAND_KIND_STOP_ALL, .daemons = daemons};
     struct shutdown_daemons others = {0};
     int status = KITH_DONE;
 
     if (daemons)
         status = shutdown_list_daemons(&others, &k->conn);
     if (status == KITH_DONE)
-        status = ask_and_show(k, WIRE_CHANGE, &request, WIRE_CHANGED, VIEW_ONE);
+        status = cli_request_show(k, WIRE_CHANGE, &request, WIRE_CHANGED, VIEW_ONE);
     if (status == KITH_DONE)
         status = shutdown_await_services(&k->conn, deadline_us);
     if (status == KITH_DONE && daemons)
@@ -62,19 +63,19 @@ int halt_all(struct kith *k)
 
 int kith_forget(struct kith *k)
 {
-    struct forget request = {.id = ask_fresh_id(),
+    struct forget request = {.id = connection_new_id(),
                              .node = bytes_str(kith_word(k, 0)),
                              .revoke = args_has(&k->args, FLAG_REVOKE)};
-    int status = ask_ack(k, &request.ack);
+    int status = cli_parse_ack(k, &request.ack);
 
     if (status == KITH_DONE)
         shutdown_warn_of_data(&k->conn, kith_word(k, 0));
-    return status ? status : ask_and_show(k, WIRE_FORGET, &request, WIRE_CHANGED, VIEW_ONE);
+    return status ? status : cli_request_show(k, WIRE_FORGET, &request, WIRE_CHANGED, VIEW_ONE);
 }
 
 int kith_voters_reset(struct kith *k)
 {
     struct reset_voters request = {.force = args_has(&k->args, FLAG_FORCE)};
 
-    return ask_and_show(k, WIRE_RESET_VOTERS, &request, WIRE_DONE, VIEW_ONE);
+    return cli_request_show(k, WIRE_RESET_VOTERS, &request, WIRE_DONE, VIEW_ONE);
 }

@@ -1,8 +1,8 @@
 /* The commands for realms: failover groups that are active in one cluster and on standby in another. */
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "core/wire/gen/bridge.h"
 
-static int bad_name(struct kith *k)
+static int report_bad_name(struct kith *k)
 {
     return kith_usage(k, "NAME must be a realm that `kith standby` shows");
 }
@@ -24,8 +24,8 @@ int kith_standby(struct kith *k)
     struct get_realms request = {.name = bytes_str(name ? name : "")};
 
     if (request.name.len > GET_REALMS_NAME_MAX)
-        return bad_name(k);
-    return ask_and_show(k, WIRE_GET_REALMS, &request, WIRE_REALM_LIST, VIEW_LIST);
+        return report_bad_name(k);
+    return cli_request_show(k, WIRE_GET_REALMS, &request, WIRE_REALM_LIST, VIEW_LIST);
 }
 
 int kith_standby_new(struct kith *k)
@@ -50,7 +50,7 @@ int kith_standby_new(struct kith *k)
     request.third = bytes_str(k->args.text[FLAG_AUTO] ? k->args.text[FLAG_AUTO] : "");
     if (request.third.len > PUT_REALM_THIRD_MAX)
         return kith_usage(k, "--auto: CLUSTER must be one that `kith bridges` shows");
-    return ask_and_show(k, WIRE_PUT_REALM, &request, WIRE_DONE, VIEW_LIST);
+    return cli_request_show(k, WIRE_PUT_REALM, &request, WIRE_DONE, VIEW_LIST);
 }
 
 int kith_standby_accept(struct kith *k)
@@ -60,7 +60,7 @@ int kith_standby_accept(struct kith *k)
     if (!read_words(k, &request.name, &request.bridge))
         return kith_usage(k, "expected NAME CLUSTER: the realm's name in that cluster, and a "
                              "cluster that `kith bridges` shows");
-    return ask_and_show(k, WIRE_PUT_REALM, &request, WIRE_DONE, VIEW_LIST);
+    return cli_request_show(k, WIRE_PUT_REALM, &request, WIRE_DONE, VIEW_LIST);
 }
 
 int kith_standby_rm(struct kith *k)
@@ -68,8 +68,8 @@ int kith_standby_rm(struct kith *k)
     struct drop_realm request = {0};
 
     if (!read_words(k, &request.name, /* bridge= */ NULL))
-        return bad_name(k);
-    return ask_and_show(k, WIRE_DROP_REALM, &request, WIRE_DONE, VIEW_LIST);
+        return report_bad_name(k);
+    return cli_request_show(k, WIRE_DROP_REALM, &request, WIRE_DONE, VIEW_LIST);
 }
 
 int kith_takeover(struct kith *k)
@@ -79,10 +79,11 @@ int kith_takeover(struct kith *k)
                                  .drill_ms = drill ? k->args.number[FLAG_DRILL] : 0};
 
     if (!read_words(k, &request.name, /* bridge= */ NULL))
-        return bad_name(k);
+        return report_bad_name(k);
     if (drill && request.drill_ms <= 0)
         return kith_usage(k, "--drill: expected a duration such as 10m");
-    return ask_and_show(k, WIRE_TAKE_REALM, &request, drill ? WIRE_CHANGED : WIRE_DONE, VIEW_LIST);
+    return cli_request_show(k, WIRE_TAKE_REALM, &request, drill ? WIRE_CHANGED : WIRE_DONE,
+                            VIEW_LIST);
 }
 
 /* Reports the clusters' latest periodic comparison, which is normally a second or two old. */
@@ -92,12 +93,13 @@ int kith_verify(struct kith *k)
     int status;
 
     if (!read_words(k, &request.name, /* bridge= */ NULL))
-        return bad_name(k);
-    const struct realm_list *says = ask(k, WIRE_GET_REALMS, &request, WIRE_REALM_LIST, &status);
+        return report_bad_name(k);
+    const struct realm_list *response =
+        cli_request(k, WIRE_GET_REALMS, &request, WIRE_REALM_LIST, &status);
 
-    if (!says || !says->realms_n)
-        return says ? KITH_FAILED : status;
-    view_answer(&k->out, WIRE_REALM_LIST, says, kith_style(k, VIEW_LIST));
+    if (!response || !response->realms_n)
+        return response ? KITH_FAILED : status;
+    view_response(&k->out, WIRE_REALM_LIST, response, kith_style(k, VIEW_LIST));
     status = kith_print(k);
-    return status != KITH_DONE ? status : says->realms[0].equal ? KITH_DONE : KITH_FAILED;
+    return status != KITH_DONE ? status : response->realms[0].equal ? KITH_DONE : KITH_FAILED;
 }

@@ -7,7 +7,7 @@
 #include "client/remote/port_check.h"
 #include "client/remote/provision.h"
 #include "client/remote/ssh_tunnel.h"
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "cmd/kith/object.h"
 #include "formats/view/safe.h"
 #include "lib/base/ipaddr.h"
@@ -30,9 +30,9 @@ struct setup {
     struct provision provision;
 };
 
-static void progress(const char *line)
+static void print_progress(const char *line)
 {
-    kith_tell("%s", line);
+    kith_progress("%s", line);
 }
 
 static const char *cluster_id(struct setup *s)
@@ -46,7 +46,7 @@ static const char *create_keys(void *user)
 
     if (credentials_create_cluster(&s->keys, &s->k->conn, (struct key_options){0}))
         return NULL;
-    kith_tell("back up %s: it has the cluster's keys", s->k->context.directory);
+    kith_progress("back up %s: it has the cluster's keys", s->k->context.directory);
     return cluster_id(s);
 }
 
@@ -65,7 +65,7 @@ static void token_for_host(void *user, struct buf *out, const struct bytes *seed
 static int load_context(struct setup *s)
 {
     struct kith *k = s->k;
-    const char *name = ask_named_context(k), *base = operator_dir_base(&k->conn, &k->mem);
+    const char *name = cli_named_context(k), *base = operator_dir_base(&k->conn, &k->mem);
 
     if (!name && base)
         name = contexts_current(base, &k->mem);
@@ -74,7 +74,7 @@ static int load_context(struct setup *s)
     if (operator_dir_load_context(&k->conn, name, &k->context, /* may_be_new= */ true))
         return KITH_FAILED;
     if (!operator_dir_has_cluster(&k->conn, k->context.directory))
-        return k->context.hosts_n || ask_named_context(k) ||
+        return k->context.hosts_n || cli_named_context(k) ||
                        !operator_dir_has_cluster(&k->conn, base)
                    ? KITH_DONE
                    : kith_failed(
@@ -120,7 +120,7 @@ static int print_result(struct kith *k, const struct provision *p, kith_time too
     return kith_print(k);
 }
 
-static int run(struct setup *s)
+static int run_provisioning(struct setup *s)
 {
     struct kith *k = s->k;
     struct provision *p = &s->provision;
@@ -148,8 +148,8 @@ static int setup_hosts(struct kith *k)
     s.provision = (struct provision){.context = &k->context,
                                      .bind = k->args.text[FLAG_BIND],
                                      .force = args_has(&k->args, FLAG_FORCE),
-                                     .health_us = ask_timeout_ms(k, HEALTH_MS) * KITH_MS,
-                                     .hooks = {progress, create_keys, token_for_host, &s}};
+                                     .health_us = cli_timeout_ms(k, HEALTH_MS) * KITH_MS,
+                                     .hooks = {print_progress, create_keys, token_for_host, &s}};
     if (args_has(&k->args, FLAG_NAME) || args_has(&k->args, FLAG_ADDR))
         return kith_usage(
             k,
@@ -160,14 +160,14 @@ static int setup_hosts(struct kith *k)
     int status = load_context(&s);
 
     if (status == KITH_DONE)
-        status = run(&s);
+        status = run_provisioning(&s);
     provision_deinit(&s.provision);
     keys_wipe(&s.keys, sizeof(s.keys));
     return status;
 }
 
 /* Distinguishes USER@HOST from a token or its file. A token has no @, and a path with an @ must also have a slash. */
-static bool names_hosts(const struct kith *k)
+static bool has_host_arguments(const struct kith *k)
 {
     const char *word = kith_word(k, 0);
 
@@ -183,7 +183,7 @@ int kith_setup(struct kith *k)
                            .name = k->args.text[FLAG_NAME],
                            .out = &k->out};
 
-    if (names_hosts(k))
+    if (has_host_arguments(k))
         return setup_hosts(k);
     if (args_has(&k->args, FLAG_PACKAGE) || args_has(&k->args, FLAG_FORCE) ||
         args_has(&k->args, FLAG_CONTEXT))
@@ -203,7 +203,7 @@ int kith_setup(struct kith *k)
 
 /* ---- `kith remote`, on a host ---- */
 
-static int dial(struct kith *k)
+static int remote_dial(struct kith *k)
 {
     const char *addresses[CONTEXTS_HOSTS_MAX];
 
@@ -220,7 +220,7 @@ static int dial(struct kith *k)
 }
 
 /* The input is described in client/remote/provision.c. */
-static int join(struct kith *k)
+static int remote_join(struct kith *k)
 {
     struct buf input = {0};
     const char *fields[3] = {0};
@@ -243,7 +243,7 @@ static int join(struct kith *k)
     return status;
 }
 
-static int ports(void)
+static int remote_ports(void)
 {
     struct buf why = {0};
     int status = port_check_serve(&why) ? KITH_DONE : kith_failed("%s", buf_cstr(&why));
@@ -257,11 +257,11 @@ int kith_remote(struct kith *k)
     const char *step = kith_word(k, 0);
 
     if (strcmp(step, "dial") == 0)
-        return dial(k);
+        return remote_dial(k);
     if (strcmp(step, "join") == 0)
-        return join(k);
+        return remote_join(k);
     if (strcmp(step, "ports") == 0)
-        return ports();
+        return remote_ports();
     if (strcmp(step, "addresses") != 0)
         return kith_usage(k, "there is no step '%s'", step);
     bind_choice_list(&k->out);

@@ -1,6 +1,6 @@
 /* `kith advise`. */
 #include "client/admin/history_query.h"
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "cmd/kith/object.h"
 #include "metrics/analysis/right_sizing.h"
 
@@ -19,30 +19,30 @@ struct advise {
 static const struct history_values *query_host(struct kith *k, struct get_history query,
                                                const struct member_info *host)
 {
-    return history_query_host(&k->conn, query, &host->id, ask_timeout_ms(k, ASK_TIMEOUT_MS));
+    return history_query_host(&k->conn, query, &host->id, cli_timeout_ms(k, CONN_TIMEOUT_MS));
 }
 
-static int apply_advice(struct advise *a, const struct right_sizing *one)
+static int apply_advice(struct advise *a, const struct right_sizing *sizing)
 {
-    struct change request = {.id = ask_fresh_id(),
-                             .kind = COMMAND_KIND_RESIZE,
-                             .service = one->service->name,
-                             .cpu_millis = one->cpu_millis == METRIC_NONE ? 0 : one->cpu_millis,
-                             .memory_bytes =
-                                 one->memory_bytes == METRIC_NONE ? 0 : one->memory_bytes,
-                             .why = bytes_str("recommended from measured usage")};
+    struct change request = {
+        .id = connection_new_id(),
+        .kind = COMMAND_KIND_RESIZE,
+        .service = sizing->service->name,
+        .cpu_millis = sizing->cpu_millis == METRIC_NONE ? 0 : sizing->cpu_millis,
+        .memory_bytes = sizing->memory_bytes == METRIC_NONE ? 0 : sizing->memory_bytes,
+        .why = bytes_str("recommended from measured usage")};
 
-    if (!right_sizing_differs(one))
+    if (!right_sizing_differs(sizing))
         return KITH_DONE;
     a->changes++;
-    return ask_and_show(a->k, WIRE_CHANGE, &request, WIRE_CHANGED, VIEW_ONE);
+    return cli_request_show(a->k, WIRE_CHANGE, &request, WIRE_CHANGED, VIEW_ONE);
 }
 
-static const struct service_info *with_spec(struct kith *k, struct bytes name)
+static const struct service_info *fetch_service(struct kith *k, struct bytes name)
 {
     const struct services *all =
         connection_query(&k->conn, WIRE_GET_SERVICES, &(struct get_services){.service = name},
-                         WIRE_SERVICES, ask_timeout_ms(k, ASK_TIMEOUT_MS));
+                         WIRE_SERVICES, cli_timeout_ms(k, CONN_TIMEOUT_MS));
 
     return all && all->services_n && all->services[0].spec ? &all->services[0] : NULL;
 }
@@ -51,7 +51,7 @@ static int find_hosts(struct advise *a)
 {
     int status = KITH_DONE;
     const struct member_list *all =
-        ask(a->k, WIRE_GET_MEMBERS, &(struct get_members){0}, WIRE_MEMBER_LIST, &status);
+        cli_request(a->k, WIRE_GET_MEMBERS, &(struct get_members){0}, WIRE_MEMBER_LIST, &status);
 
     for (uint32_t i = 0; all && i < all->members_n && a->hosts_n < HOSTS_MAX; i++) {
         if (all->members[i].state == MEMBER_STATE_ALIVE)
@@ -62,25 +62,25 @@ static int find_hosts(struct advise *a)
 
 static int advise_service(struct advise *a, const struct service_info *s, json_t *list)
 {
-    struct right_sizing one;
+    struct right_sizing sizing;
 
-    right_sizing_init(&one, s);
+    right_sizing_init(&sizing, s);
     for (uint32_t i = 0; i < a->hosts_n; i++) {
         const struct history_values *response =
-            query_host(a->k, right_sizing_query(&one, &a->k->mem), a->hosts[i]);
+            query_host(a->k, right_sizing_query(&sizing, &a->k->mem), a->hosts[i]);
 
         if (response)
-            right_sizing_add_host(&one, response);
+            right_sizing_add_host(&sizing, response);
     }
     if (args_has(&a->k->args, FLAG_APPLY))
-        return apply_advice(a, &one);
-    right_sizing_add_to_total(&a->total, &one);
+        return apply_advice(a, &sizing);
+    right_sizing_add_to_total(&a->total, &sizing);
     if (args_has(&a->k->args, FLAG_FILE))
-        right_sizing_print_file(&a->k->out, &one);
+        right_sizing_print_file(&a->k->out, &sizing);
     else if (object_wanted(a->k))
-        json_array_append_new(list, right_sizing_json(&one));
+        json_array_append_new(list, right_sizing_json(&sizing));
     else
-        right_sizing_print_row(&a->k->out, &one);
+        right_sizing_print_row(&a->k->out, &sizing);
     return KITH_DONE;
 }
 
@@ -109,7 +109,7 @@ int kith_advise(struct kith *k)
     int status = find_hosts(&a);
     struct get_services request = {.service = word ? bytes_str(word) : (struct bytes){0}};
     const struct services *all =
-        status ? NULL : ask(k, WIRE_GET_SERVICES, &request, WIRE_SERVICES, &status);
+        status ? NULL : cli_request(k, WIRE_GET_SERVICES, &request, WIRE_SERVICES, &status);
 
     if (!all)
         return status;
@@ -118,7 +118,7 @@ int kith_advise(struct kith *k)
     if (!file && !object_wanted(k))
         right_sizing_print_titles(&k->out);
     for (uint32_t i = 0; i < all->services_n; i++) {
-        const struct service_info *s = with_spec(k, all->services[i].name);
+        const struct service_info *s = fetch_service(k, all->services[i].name);
 
         if (s && s->spec->job.kind == JOB_KIND_NONE)
             status = advise_service(&a, s, list) ? KITH_FAILED : status;

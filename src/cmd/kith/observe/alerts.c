@@ -1,5 +1,5 @@
 /* `kith alerts`: alerts, silences and alert rules. */
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "cmd/kith/deploy/files.h"
 #include "formats/spec/alert_file.h"
 #include "formats/spec/units.h"
@@ -11,24 +11,26 @@
 
 /* ---- listing ---- */
 
-static int follow(struct kith *k, struct view_alerts_seen *p)
+static int follow_alerts(struct kith *k, struct view_alerts_seen *p)
 {
     static const struct get_alerts request = {.all = true};
     int status = KITH_DONE;
 
     while (status == KITH_DONE) {
         arena_reset(&k->mem);
-        ask_pause();
-        const struct alert_list *all = ask(k, WIRE_GET_ALERTS, &request, WIRE_ALERT_LIST, &status);
+        connection_pause();
+        const struct alert_list *all =
+            cli_request(k, WIRE_GET_ALERTS, &request, WIRE_ALERT_LIST, &status);
 
         if (!all)
             return status;
-        struct alert_info *news = arena_array(&k->mem, all->alerts_n, sizeof(*news));
-        struct alert_list list = {.alerts = news, .alerts_n = view_alerts_changed(p, all, news)};
+        struct alert_info *changed = arena_array(&k->mem, all->alerts_n, sizeof(*changed));
+        struct alert_list list = {.alerts = changed,
+                                  .alerts_n = view_alerts_changed(p, all, changed)};
 
         if (!list.alerts_n)
             continue;
-        view_answer(&k->out, WIRE_ALERT_LIST, &list, kith_style(k, VIEW_MORE));
+        view_response(&k->out, WIRE_ALERT_LIST, &list, kith_style(k, VIEW_MORE));
         status = kith_print(k);
     }
     return status;
@@ -40,33 +42,35 @@ int kith_alerts(struct kith *k)
     bool follows = args_has(&k->args, FLAG_FOLLOW);
     struct get_alerts request = {.all = args_has(&k->args, FLAG_ALL)};
     int status;
-    const struct alert_list *list = ask(k, WIRE_GET_ALERTS, &request, WIRE_ALERT_LIST, &status);
+    const struct alert_list *list =
+        cli_request(k, WIRE_GET_ALERTS, &request, WIRE_ALERT_LIST, &status);
 
     if (!list)
         return status;
     bool titles = k->args.format == VIEW_TABLE || k->args.format == VIEW_WIDE;
 
     if (!list->alerts_n && titles && !follows)
-        kith_tell("no alerts are firing");
+        kith_progress("no alerts are firing");
     else
-        view_answer(&k->out, WIRE_ALERT_LIST, list,
-                    kith_style(k, follows && !titles ? VIEW_MORE : VIEW_LIST));
+        view_response(&k->out, WIRE_ALERT_LIST, list,
+                      kith_style(k, follows && !titles ? VIEW_MORE : VIEW_LIST));
     status = kith_print(k);
     if (!follows || status)
         return status;
     /* Mark all existing alerts as seen, so that already resolved ones are not printed. */
-    list = ask(k, WIRE_GET_ALERTS, &(struct get_alerts){.all = true}, WIRE_ALERT_LIST, &status);
+    list = cli_request(k, WIRE_GET_ALERTS, &(struct get_alerts){.all = true}, WIRE_ALERT_LIST,
+                       &status);
     if (!list)
         return status;
     view_alerts_changed(&printed, list,
                         arena_array(&k->mem, list->alerts_n, sizeof(struct alert_info)));
-    return follow(k, &printed);
+    return follow_alerts(k, &printed);
 }
 
 /* ---- acknowledgements and silences ---- */
 
 /* Returns --by, or else the local user name. root is skipped, because it identifies no person. */
-static struct bytes own_name(const struct kith *k)
+static struct bytes operator_name(const struct kith *k)
 {
     const char *names[] = {k->args.text[FLAG_BY], getenv("SUDO_USER"), getenv("USER")};
 
@@ -78,28 +82,29 @@ static struct bytes own_name(const struct kith *k)
 }
 
 /* Sends the request, and prints the response and any warning in it. */
-static int ask_done(struct kith *k, enum wire_kind kind, const void *request)
+static int request_and_warn(struct kith *k, enum wire_kind kind, const void *request)
 {
     int status;
-    const struct done *done = ask(k, kind, request, WIRE_DONE, &status);
+    const struct done *done = cli_request(k, kind, request, WIRE_DONE, &status);
 
     if (!done)
         return status;
-    view_answer(&k->out, WIRE_DONE, done, kith_style(k, VIEW_ONE));
+    view_response(&k->out, WIRE_DONE, done, kith_style(k, VIEW_ONE));
     status = kith_print(k);
     if (done->warning.len)
-        kith_tell("but " BYTES_FMT, BYTES_ARG(done->warning));
+        kith_progress("but " BYTES_FMT, BYTES_ARG(done->warning));
     return status;
 }
 
-static int mark(struct kith *k, const struct mark_alert *request)
+static int send_mark(struct kith *k, const struct mark_alert *request)
 {
-    return ask_done(k, WIRE_MARK_ALERT, request);
+    return request_and_warn(k, WIRE_MARK_ALERT, request);
 }
 
 int kith_alerts_ack(struct kith *k)
 {
-    return mark(k, &(struct mark_alert){.ack = bytes_str(kith_word(k, 0)), .by = own_name(k)});
+    return send_mark(
+        k, &(struct mark_alert){.ack = bytes_str(kith_word(k, 0)), .by = operator_name(k)});
 }
 
 int kith_alerts_silence(struct kith *k)
@@ -107,25 +112,25 @@ int kith_alerts_silence(struct kith *k)
     const char *time = kith_word(k, 1), *why = kith_word(k, 2);
     struct mark_alert request = {.silence = bytes_str(kith_word(k, 0)),
                                  .why = why ? bytes_str(why) : (struct bytes){0},
-                                 .by = own_name(k)};
+                                 .by = operator_name(k)};
     int64_t for_us = 0;
 
     if (time && (units_duration_us(bytes_str(time), &for_us) || for_us < KITH_SEC ||
                  for_us / KITH_MS > UINT32_MAX))
         return kith_usage(k, "'%s' is not a duration: use 30m, 2h or 7d, up to 49d", time);
     request.for_ms = (uint32_t)(for_us / KITH_MS);
-    return mark(k, &request);
+    return send_mark(k, &request);
 }
 
 int kith_alerts_unsilence(struct kith *k)
 {
-    return mark(k, &(struct mark_alert){.end = bytes_str(kith_word(k, 0))});
+    return send_mark(k, &(struct mark_alert){.end = bytes_str(kith_word(k, 0))});
 }
 
 int kith_alerts_silences(struct kith *k)
 {
-    return ask_and_show(k, WIRE_GET_SILENCES, &(struct get_silences){0}, WIRE_SILENCE_LIST,
-                        VIEW_LIST);
+    return cli_request_show(k, WIRE_GET_SILENCES, &(struct get_silences){0}, WIRE_SILENCE_LIST,
+                            VIEW_LIST);
 }
 
 /* ---- rules ---- */
@@ -135,7 +140,7 @@ static int read_rules(void *ret, struct bytes text, struct arena *mem, struct sp
     return alert_file_read(ret, text, mem, errors);
 }
 
-static int load(struct kith *k, struct alert_rules *ret, struct arena *mem)
+static int load_rule_file(struct kith *k, struct alert_rules *ret, struct arena *mem)
 {
     return files_read_other(kith_word(k, 0), read_rules, ret, mem, "the rules were not changed");
 }
@@ -144,8 +149,8 @@ static int show_file(struct kith *k)
 {
     int status;
     const struct alert_rule_list *list =
-        ask(k, WIRE_GET_ALERT_RULES, &(struct get_alert_rules){.put = true}, WIRE_ALERT_RULE_LIST,
-            &status);
+        cli_request(k, WIRE_GET_ALERT_RULES, &(struct get_alert_rules){.put = true},
+                    WIRE_ALERT_RULE_LIST, &status);
 
     if (!list)
         return status;
@@ -156,12 +161,12 @@ static int show_file(struct kith *k)
 static int show_rules(struct kith *k)
 {
     int status;
-    const struct alert_rule_list *list =
-        ask(k, WIRE_GET_ALERT_RULES, &(struct get_alert_rules){0}, WIRE_ALERT_RULE_LIST, &status);
+    const struct alert_rule_list *list = cli_request(
+        k, WIRE_GET_ALERT_RULES, &(struct get_alert_rules){0}, WIRE_ALERT_RULE_LIST, &status);
 
     if (!list)
         return status;
-    view_answer(&k->out, WIRE_ALERT_RULE_LIST, list, kith_style(k, VIEW_LIST));
+    view_response(&k->out, WIRE_ALERT_RULE_LIST, list, kith_style(k, VIEW_LIST));
     status = kith_print(k);
     for (uint32_t i = 0; i < list->receivers_n && status == KITH_DONE; i++) {
         const struct alert_receiver *r = &list->receivers[i];
@@ -170,11 +175,12 @@ static int show_rules(struct kith *k)
                           : r->webhook.len ? "at"
                                            : "the Alertmanager at";
 
-        kith_tell("notifying " BYTES_FMT ", %s " BYTES_FMT "%s" BYTES_FMT, BYTES_ARG(r->name), how,
-                  BYTES_ARG(where), r->problem.len ? "; failing: " : "", BYTES_ARG(r->problem));
+        kith_progress("notifying " BYTES_FMT ", %s " BYTES_FMT "%s" BYTES_FMT, BYTES_ARG(r->name),
+                      how, BYTES_ARG(where), r->problem.len ? "; failing: " : "",
+                      BYTES_ARG(r->problem));
     }
     if (!list->receivers_n && status == KITH_DONE)
-        kith_tell("no notifications are sent: there are no receivers");
+        kith_progress("no notifications are sent: there are no receivers");
     return status;
 }
 
@@ -185,10 +191,10 @@ int kith_alerts_rules(struct kith *k)
 
     if (!kith_word(k, 0))
         return args_has(&k->args, FLAG_FILE) ? show_file(k) : show_rules(k);
-    int status = load(k, &request.rules, &mem);
+    int status = load_rule_file(k, &request.rules, &mem);
 
     if (status == KITH_DONE)
-        status = ask_done(k, WIRE_PUT_ALERT_RULES, &request);
+        status = request_and_warn(k, WIRE_PUT_ALERT_RULES, &request);
     arena_deinit(&mem);
     return status;
 }
@@ -196,7 +202,7 @@ int kith_alerts_rules(struct kith *k)
 int kith_alerts_validate(struct kith *k)
 {
     struct alert_rules rules = {0};
-    int status = load(k, &rules, &k->mem);
+    int status = load_rule_file(k, &rules, &k->mem);
 
     if (status)
         return status;

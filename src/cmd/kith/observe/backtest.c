@@ -1,7 +1,7 @@
 /* `kith scale backtest`. */
 #include "metrics/analysis/backtest.h"
 #include "client/admin/history_query.h"
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "cmd/kith/deploy/files.h"
 #include "cmd/kith/object.h"
 #include "formats/spec/units.h"
@@ -16,14 +16,14 @@ static int query_hosts(struct kith *k, struct backtest *b, int64_t from_ms)
 {
     int status;
     const struct member_list *all =
-        ask(k, WIRE_GET_MEMBERS, &(struct get_members){0}, WIRE_MEMBER_LIST, &status);
+        cli_request(k, WIRE_GET_MEMBERS, &(struct get_members){0}, WIRE_MEMBER_LIST, &status);
 
     for (uint32_t i = 0; all && i < all->members_n; i++) {
         if (all->members[i].state != MEMBER_STATE_ALIVE)
             continue;
         const struct history_values *response =
             history_query_host(&k->conn, backtest_query(b, from_ms, &k->mem), &all->members[i].id,
-                               ask_timeout_ms(k, ASK_TIMEOUT_MS));
+                               cli_timeout_ms(k, CONN_TIMEOUT_MS));
 
         if (response)
             backtest_add_host(b, response, &k->mem);
@@ -64,7 +64,8 @@ static int find_spec(struct kith *k, struct backtest *b, struct arena *mem)
             return status;
         request.service = file.specs[0].name;
     }
-    const struct services *all = ask(k, WIRE_GET_SERVICES, &request, WIRE_SERVICES, &status);
+    const struct services *all =
+        cli_request(k, WIRE_GET_SERVICES, &request, WIRE_SERVICES, &status);
 
     if (!all || !all->services_n || !all->services[0].spec)
         return all || status == KITH_DONE ? kith_failed("there is no service %s", word) : status;
@@ -73,11 +74,11 @@ static int find_spec(struct kith *k, struct backtest *b, struct arena *mem)
 }
 
 /* `kith scale backtest 3` scales a service named "backtest". Rewrites the arguments and returns true in that case. */
-static bool is_count(struct kith *k)
+static bool rewrite_as_scale(struct kith *k)
 {
     uint64_t count;
 
-    if (units_whole(bytes_str(kith_word(k, 0)), &count))
+    if (units_integer(bytes_str(kith_word(k, 0)), &count))
         return false;
     k->args.words[1] = k->args.words[0];
     k->args.words[0] = "backtest";
@@ -93,7 +94,7 @@ int kith_backtest(struct kith *k)
     struct arena mem = {0};
     int status;
 
-    if (is_count(k))
+    if (rewrite_as_scale(k))
         return kith_scale(k);
     if (since_ms > SINCE_MAX_MS)
         return kith_usage(k, "--since: the history covers at most 60d");

@@ -1,5 +1,5 @@
 /* `kith heal`: auto-remediation and its workflows. */
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "cmd/kith/deploy/files.h"
 #include "formats/spec/heal_file.h"
 
@@ -7,36 +7,37 @@ int kith_heal(struct kith *k)
 {
     struct get_heals request = {.all = args_has(&k->args, FLAG_ALL)};
     int status;
-    const struct heal_list *list = ask(k, WIRE_GET_HEALS, &request, WIRE_HEAL_LIST, &status);
+    const struct heal_list *list =
+        cli_request(k, WIRE_GET_HEALS, &request, WIRE_HEAL_LIST, &status);
 
     if (!list)
         return status;
     bool titles = k->args.format == VIEW_TABLE || k->args.format == VIEW_WIDE;
 
     if (list->heals_n || !titles)
-        view_answer(&k->out, WIRE_HEAL_LIST, list, kith_style(k, VIEW_LIST));
+        view_response(&k->out, WIRE_HEAL_LIST, list, kith_style(k, VIEW_LIST));
     status = kith_print(k);
     if (titles && !list->on)
-        kith_tell("auto-remediation is off: `kith heal on` turns it on");
+        kith_progress("auto-remediation is off: `kith heal on` turns it on");
     else if (titles && !list->heals_n)
-        kith_tell("nothing needs remediation%s",
-                  request.all ? ", and there were no earlier runs" : "");
+        kith_progress("nothing needs remediation%s",
+                      request.all ? ", and there were no earlier runs" : "");
     return status;
 }
 
-static int put(struct kith *k, const struct put_heal_flows *request)
+static int send_workflows(struct kith *k, const struct put_heal_flows *request)
 {
-    return ask_and_show(k, WIRE_PUT_HEAL_FLOWS, request, WIRE_DONE, VIEW_ONE);
+    return cli_request_show(k, WIRE_PUT_HEAL_FLOWS, request, WIRE_DONE, VIEW_ONE);
 }
 
 int kith_heal_on(struct kith *k)
 {
-    return put(k, &(struct put_heal_flows){.only_on = true, .flows = {.on = true}});
+    return send_workflows(k, &(struct put_heal_flows){.only_on = true, .flows = {.on = true}});
 }
 
 int kith_heal_off(struct kith *k)
 {
-    return put(k, &(struct put_heal_flows){.only_on = true});
+    return send_workflows(k, &(struct put_heal_flows){.only_on = true});
 }
 
 static int read_flows(void *ret, struct bytes text, struct arena *mem, struct spec_errors *errors)
@@ -44,7 +45,7 @@ static int read_flows(void *ret, struct bytes text, struct arena *mem, struct sp
     return heal_file_read(ret, text, mem, errors);
 }
 
-static int load(struct kith *k, struct heal_flows *ret, struct arena *mem)
+static int load_workflow_file(struct kith *k, struct heal_flows *ret, struct arena *mem)
 {
     return files_read_other(kith_word(k, 0), read_flows, ret, mem,
                             "the workflows were not changed");
@@ -58,28 +59,28 @@ int kith_heal_flows(struct kith *k)
     int status;
 
     if (kith_word(k, 0)) {
-        status = load(k, &request.flows, &mem);
+        status = load_workflow_file(k, &request.flows, &mem);
         if (status == KITH_DONE)
-            status = put(k, &request);
+            status = send_workflows(k, &request);
         arena_deinit(&mem);
         return status;
     }
-    const struct heal_flow_list *list =
-        ask(k, WIRE_GET_HEAL_FLOWS, &(struct get_heal_flows){0}, WIRE_HEAL_FLOW_LIST, &status);
+    const struct heal_flow_list *list = cli_request(
+        k, WIRE_GET_HEAL_FLOWS, &(struct get_heal_flows){0}, WIRE_HEAL_FLOW_LIST, &status);
 
     if (!list)
         return status;
     if (file)
         heal_file_write(&k->out, list);
     else
-        view_answer(&k->out, WIRE_HEAL_FLOW_LIST, list, kith_style(k, VIEW_LIST));
+        view_response(&k->out, WIRE_HEAL_FLOW_LIST, list, kith_style(k, VIEW_LIST));
     return kith_print(k);
 }
 
 int kith_heal_validate(struct kith *k)
 {
     struct heal_flows flows = {0};
-    int status = load(k, &flows, &k->mem);
+    int status = load_workflow_file(k, &flows, &k->mem);
 
     if (status)
         return status;

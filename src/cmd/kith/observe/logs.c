@@ -1,6 +1,6 @@
 /* `kith logs` and `kith events`. */
 #include "client/admin/log_printer.h"
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "cmd/kith/deploy/stacks.h"
 
 #include <string.h>
@@ -9,7 +9,7 @@
 /* ---- logs ---- */
 
 /* Selects the services in the arguments, or by default all services of the chosen stack. */
-static int name_services(struct kith *k, struct log_options *o, struct arena *mem)
+static int select_services(struct kith *k, struct log_options *o, struct arena *mem)
 {
     int status = KITH_DONE;
     const struct stack_info *stack = k->args.words_n ? NULL : stacks_require(k, NULL, &status);
@@ -32,7 +32,7 @@ static int read_flags(struct kith *k, struct log_options *o)
     const char *stream = a->text[FLAG_STREAM];
 
     o->follows = args_has(a, FLAG_FOLLOW);
-    o->stamped = args_has(a, FLAG_TIMESTAMPS);
+    o->timestamps = args_has(a, FLAG_TIMESTAMPS);
     o->as_json = a->format == VIEW_JSON;
     o->query.grep = bytes_str(args_has(a, FLAG_GREP) ? a->text[FLAG_GREP] : "");
     o->query.until_ms = args_time_ms(a, FLAG_UNTIL);
@@ -53,10 +53,10 @@ static int read_flags(struct kith *k, struct log_options *o)
     if (o->query.until_ms && o->query.until_ms < o->since_ms)
         return kith_usage(k, "--until is earlier than --since");
     if (o->has_tail && (o->has_lines || o->since_ms))
-        kith_tell("warning: --tail counts bytes, and has no effect with -n or --since");
+        kith_progress("warning: --tail counts bytes, and has no effect with -n or --since");
     else if (a->number[FLAG_TAIL] > 0 && isatty(STDERR_FILENO))
-        kith_tell("note: --tail counts bytes; -n %lld shows so many lines",
-                  (long long)a->number[FLAG_TAIL]);
+        kith_progress("note: --tail counts bytes; -n %lld shows so many lines",
+                      (long long)a->number[FLAG_TAIL]);
     return KITH_DONE;
 }
 
@@ -72,7 +72,7 @@ int kith_logs(struct kith *k)
     int status = read_flags(k, &options);
 
     if (status == KITH_DONE)
-        status = name_services(k, &options, &mem);
+        status = select_services(k, &options, &mem);
     if (status == KITH_DONE)
         status = log_printer_run(&k->conn, &options, (struct log_output){&k->out, flush_output, k});
     arena_deinit(&mem);
@@ -85,17 +85,17 @@ int kith_logs(struct kith *k)
 static int print_events(struct kith *k, struct get_events *request, enum view_shape shape)
 {
     int status;
-    const struct events *answer = ask(k, WIRE_GET_EVENTS, request, WIRE_EVENTS, &status);
+    const struct events *response = cli_request(k, WIRE_GET_EVENTS, request, WIRE_EVENTS, &status);
 
-    if (!answer)
+    if (!response)
         return status;
-    if (answer->dropped && request->after)
-        kith_tell("kith: skipped %llu events that this host no longer keeps",
-                  (unsigned long long)answer->dropped);
-    if (answer->events_n || shape != VIEW_MORE)
-        view_answer(&k->out, WIRE_EVENTS, answer, kith_style(k, shape));
-    if (answer->events_n)
-        request->after = answer->events[answer->events_n - 1].position;
+    if (response->dropped && request->after)
+        kith_progress("kith: skipped %llu events that this host no longer keeps",
+                      (unsigned long long)response->dropped);
+    if (response->events_n || shape != VIEW_MORE)
+        view_response(&k->out, WIRE_EVENTS, response, kith_style(k, shape));
+    if (response->events_n)
+        request->after = response->events[response->events_n - 1].position;
     return kith_print(k);
 }
 
@@ -110,7 +110,7 @@ int kith_events(struct kith *k)
     request.newest = false;
     while (follow && status == KITH_DONE) {
         arena_reset(&k->mem);
-        ask_pause();
+        connection_pause();
         status = print_events(k, &request, VIEW_MORE);
     }
     return status;

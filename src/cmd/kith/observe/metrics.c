@@ -1,6 +1,6 @@
 /* `kith plot`, `kith forecast` and `kith top`. */
 #include "client/admin/history_query.h"
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "cmd/kith/terminal.h"
 #include "formats/view/chart.h"
 #include "formats/view/view_forecast.h"
@@ -42,10 +42,10 @@ int kith_plot(struct kith *k)
 
     if (k->args.format == VIEW_YAML)
         return kith_usage(k, "-o yaml: expected table, json or csv");
-    query.forecast = k->args.format == VIEW_TABLE && terminal_is_there();
+    query.forecast = k->args.format == VIEW_TABLE && terminal_is_tty();
     query.from_ms =
         now_ms - (args_has(&k->args, FLAG_SINCE) ? k->args.number[FLAG_SINCE] : DEFAULT_SINCE_MS);
-    if (k->args.format == VIEW_TABLE && terminal_is_there()) /* a step for each column */
+    if (k->args.format == VIEW_TABLE && terminal_is_tty()) /* a step for each column */
         query.step_ms =
             (uint32_t)((now_ms - query.from_ms) / (terminal_columns() - CHART_LABEL - 1));
     int status = find_history(k, query, &all);
@@ -56,8 +56,8 @@ int kith_plot(struct kith *k)
         view_history_json(&k->out, &all);
     else if (k->args.format == VIEW_CSV)
         view_history_csv(&k->out, &all);
-    else if (terminal_is_there())
-        chart_draw(&k->out, &all, terminal_columns(), terminal_has_blocks());
+    else if (terminal_is_tty())
+        chart_draw(&k->out, &all, terminal_columns(), terminal_has_utf8());
     else
         chart_table(&k->out, &all);
     return kith_print(k);
@@ -84,8 +84,8 @@ int kith_forecast(struct kith *k)
     if (k->args.format == VIEW_JSON)
         view_history_json(&k->out, &all);
     for (uint32_t i = 0; k->args.format != VIEW_JSON && i < all.series_n; i++)
-        forecast_show(&k->out, &all.series[i], terminal_is_there() ? terminal_columns() : 0,
-                      terminal_has_blocks());
+        forecast_show(&k->out, &all.series[i], terminal_is_tty() ? terminal_columns() : 0,
+                      terminal_has_utf8());
     return kith_print(k);
 }
 
@@ -100,11 +100,12 @@ static void query_instances(struct kith *k, struct top *t)
         struct ulid_text id = ulid_text(&t->hosts[i].id);
 
         query.node = bytes_str(id.s);
-        struct ask a = ask_once(k, WIRE_GET_HISTORY, &query, ask_timeout_ms(k, ASK_TIMEOUT_MS));
+        struct conn_result a =
+            cli_request_once(k, WIRE_GET_HISTORY, &query, cli_timeout_ms(k, CONN_TIMEOUT_MS));
 
         timeouts += a.result != KITH_CLIENT_OK;
         top_add_host(t, t->hosts[i].name,
-                     !a.result && a.kind == WIRE_HISTORY_VALUES ? a.answer : NULL);
+                     !a.result && a.kind == WIRE_HISTORY_VALUES ? a.response : NULL);
     }
 }
 
@@ -138,7 +139,7 @@ static int show_top(struct kith *k, bool live)
     struct top t;
     int status;
     const struct member_list *members =
-        ask(k, WIRE_GET_MEMBERS, &(struct get_members){0}, WIRE_MEMBER_LIST, &status);
+        cli_request(k, WIRE_GET_MEMBERS, &(struct get_members){0}, WIRE_MEMBER_LIST, &status);
 
     if (!members)
         return status;
@@ -157,12 +158,12 @@ static int show_top(struct kith *k, bool live)
 
 int kith_top(struct kith *k)
 {
-    bool live = terminal_is_there() && k->args.format == VIEW_TABLE;
+    bool live = terminal_is_tty() && k->args.format == VIEW_TABLE;
     int status = show_top(k, live);
 
     while (live && status == KITH_DONE) {
         for (kith_time until_us = clock_now_us() + TOP_REFRESH_US; clock_now_us() < until_us;)
-            ask_pause();
+            connection_pause();
         status = show_top(k, live);
     }
     return status;

@@ -2,12 +2,12 @@
 #include "client/diagnose/probe_output.h"
 #include "client/libkith/address.h"
 #include "client/remote/ssh.h"
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "cmd/kith/object.h"
 
 static void diagnose_failure(struct kith *k, struct probe_peer *p, enum kith_client_result r)
 {
-    p->seen = client_seen(k->conn.client);
+    p->seen = client_get_status(k->conn.client);
     peer_probe_diagnose(p, r, arena_str(&k->mem, bytes_str(kith_client_why(k->conn.client))),
                         k->conn.options.insecure);
 }
@@ -17,8 +17,9 @@ static bool measure_round_trips(struct kith *k, struct probe_peer *p)
     for (kith_time start_us = clock_now_us();
          peer_probe_wants_ping(p, clock_now_us() - start_us);) {
         kith_time sent_wall_us = clock_wall_us(), sent_us = clock_now_us();
-        struct ask a = ask_once(k, WIRE_PING, &(struct ping){0}, ask_timeout_ms(k, ASK_TIMEOUT_MS));
-        const struct pong *pong = a.answer;
+        struct conn_result a =
+            cli_request_once(k, WIRE_PING, &(struct ping){0}, cli_timeout_ms(k, CONN_TIMEOUT_MS));
+        const struct pong *pong = a.response;
 
         if (a.result || a.kind != WIRE_PONG) {
             diagnose_failure(k, p, a.result);
@@ -29,9 +30,9 @@ static bool measure_round_trips(struct kith *k, struct probe_peer *p)
     return true;
 }
 
-static void probe_one(struct kith *k, struct probe_peer *p)
+static void probe_address(struct kith *k, struct probe_peer *p)
 {
-    int timeout_ms = ask_timeout_ms(k, ASK_TIMEOUT_MS);
+    int timeout_ms = cli_timeout_ms(k, CONN_TIMEOUT_MS);
     enum kith_client_result r =
         connection_open_address(&k->conn, p->addr, timeout_ms, /* any_version= */ true);
 
@@ -43,13 +44,13 @@ static void probe_one(struct kith *k, struct probe_peer *p)
         p->members =
             connection_query(&k->conn, WIRE_GET_MEMBERS, &(struct get_members){.all = true},
                              WIRE_MEMBER_LIST, timeout_ms);
-        p->seen = client_seen(k->conn.client);
+        p->seen = client_get_status(k->conn.client);
     }
-    ask_hang_up(k);
+    cli_disconnect(k);
 }
 
 /* Sets p->local. Reports a usage error and returns false for an invalid address. */
-static bool is_address(struct kith *k, struct probe_peer *p)
+static bool check_address(struct kith *k, struct probe_peer *p)
 {
     struct buf uri = {0};
     bool is_ssh = ssh_is_address(p->addr);
@@ -77,11 +78,11 @@ int kith_probe(struct kith *k)
         return kith_bridge_probe(k);
     for (uint32_t i = 0; i < n; i++) {
         r.peers[i].addr = k->args.words_n > 0 ? kith_word(k, (int)i) : defaults[i];
-        if (!is_address(k, &r.peers[i]))
+        if (!check_address(k, &r.peers[i]))
             return KITH_USAGE;
     }
     for (uint32_t i = 0; i < n; i++)
-        probe_one(k, &r.peers[i]);
+        probe_address(k, &r.peers[i]);
     peer_probe_compare(&r, &k->mem);
     if (object_wanted(k))
         object_show(k, probe_output_json(&r));

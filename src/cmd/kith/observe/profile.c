@@ -3,7 +3,7 @@
 #include "addons/profiler/profile_sum.h"
 #include "addons/profiler/profile_targets.h"
 #include "addons/profiler/profile_text.h"
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "formats/view/view_yaml.h"
 #include "lib/base/mem.h"
 #include "lib/os/file.h"
@@ -11,11 +11,11 @@
 #include <signal.h>
 #include <string.h>
 
-#define FOR_MS     10000
-#define FOR_MIN_MS 100
-#define FOR_MAX_MS 600000
-#define ROUND_MS   1000u /* poll interval of each target */
-#define ANSWER_MS  3000
+#define FOR_MS      10000
+#define FOR_MIN_MS  100
+#define FOR_MAX_MS  600000
+#define ROUND_MS    1000u /* poll interval of each target */
+#define RESPONSE_MS 3000
 
 static volatile sig_atomic_t interrupted;
 
@@ -30,7 +30,7 @@ static int find_targets(struct kith *k, struct profile_targets *targets)
 {
     int status;
     const struct instances *all =
-        ask(k, WIRE_GET_INSTANCES, &(struct get_instances){0}, WIRE_INSTANCES, &status);
+        cli_request(k, WIRE_GET_INSTANCES, &(struct get_instances){0}, WIRE_INSTANCES, &status);
 
     for (int i = 0; all && kith_word(k, i); i++) {
         const char *error = profile_targets_add(targets, kith_word(k, i), all);
@@ -52,9 +52,10 @@ static uint32_t poll_targets(struct kith *k, struct profile_targets *targets, ui
         t->request.wait_ms = wait_ms;
         t->request.end = interrupted != 0;
         arena_reset(&k->mem);
-        struct ask a = ask_once(k, WIRE_EXEC, &t->request, (int)wait_ms + ANSWER_MS);
+        struct conn_result a =
+            cli_request_once(k, WIRE_EXEC, &t->request, (int)wait_ms + RESPONSE_MS);
 
-        profile_target_receive(t, a.kind, a.answer);
+        profile_target_receive(t, a.kind, a.response);
         running += !t->done;
     }
     return running;
@@ -98,11 +99,11 @@ static int write_file(const char *path, const json_t *report)
     buf_deinit(&text);
     if (r)
         return kith_failed("cannot write %s: %s", path, strerror(-r));
-    kith_tell("written: %s", path);
+    kith_progress("written: %s", path);
     return KITH_DONE;
 }
 
-static int show(struct kith *k, const json_t *profiles)
+static int show_profiles(struct kith *k, const json_t *profiles)
 {
     json_t *report = profile_sum(profiles);
     int status =
@@ -128,17 +129,18 @@ static int run_profilers(struct kith *k, struct profile_targets *targets)
 
     signal(SIGINT, on_interrupt);
     signal(SIGTERM, on_interrupt);
-    uint32_t open = poll_targets(k, targets, /* wait_ms= */ 0);
+    uint32_t running = poll_targets(k, targets, /* wait_ms= */ 0);
 
-    if (open && k->args.format != VIEW_JSON)
-        kith_tell("profiling %u instance%s for %g s", open, open == 1 ? "" : "s", seconds);
-    while (open)
-        open = poll_targets(k, targets, ROUND_MS / open);
+    if (running && k->args.format != VIEW_JSON)
+        kith_progress("profiling %u instance%s for %g s", running, running == 1 ? "" : "s",
+                      seconds);
+    while (running)
+        running = poll_targets(k, targets, ROUND_MS / running);
     if (interrupted)
         return 128 + interrupted;
     json_t *profiles = collect_profiles(targets);
     size_t n = json_array_size(profiles);
-    int status = n ? show(k, profiles) : KITH_FAILED;
+    int status = n ? show_profiles(k, profiles) : KITH_FAILED;
 
     json_decref(profiles);
     return status == KITH_DONE && n < targets->count ? KITH_FAILED : status;
@@ -157,7 +159,7 @@ int kith_profile(struct kith *k)
     struct profile_targets *targets = mem_alloc(sizeof(*targets));
 
     targets->duration_ms = args_has(&k->args, FLAG_FOR) ? (uint32_t)ms : FOR_MS;
-    targets->new_session = ask_fresh_id;
+    targets->new_session = connection_new_id;
     int status = find_targets(k, targets);
 
     if (status == KITH_DONE)

@@ -1,6 +1,6 @@
 /* `kith report`: the SLO attainment of services. */
 #include "client/admin/history_query.h"
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "lib/os/file.h"
 #include "metrics/analysis/slo.h"
 
@@ -33,7 +33,7 @@ static void query_span(struct kith *k, struct slo_input *input, uint32_t span)
     }
 }
 
-static const struct service_spec *spec_of(struct kith *k, struct bytes name)
+static const struct service_spec *fetch_spec(struct kith *k, struct bytes name)
 {
     const struct services *found =
         connection_query(&k->conn, WIRE_GET_SERVICES, &(struct get_services){.service = name},
@@ -51,7 +51,8 @@ static void fill_report(struct kith *k, struct sla_report *r, const struct servi
         query_span(k, &input, span);
     for (uint32_t i = 0; i < services->services_n; i++) {
         struct bytes name = services->services[i].name;
-        const struct service_spec *spec = services->services[i].promises ? spec_of(k, name) : NULL;
+        const struct service_spec *spec =
+            services->services[i].promises ? fetch_spec(k, name) : NULL;
 
         if (spec)
             rows[r->services_n++] = slo_evaluate(&input, name, spec, &k->mem);
@@ -59,7 +60,7 @@ static void fill_report(struct kith *k, struct sla_report *r, const struct servi
     r->services = rows;
 }
 
-static bool ends(const char *path, const char *end)
+static bool ends_with(const char *path, const char *end)
 {
     size_t len = strlen(path), n = strlen(end);
 
@@ -67,15 +68,15 @@ static bool ends(const char *path, const char *end)
 }
 
 /* Writes to the named file in the format of its extension, or to stdout in the format of -o. */
-static int show(struct kith *k, const struct sla_report *r)
+static int write_report(struct kith *k, const struct sla_report *r)
 {
     const char *path = kith_word(k, 0);
 
-    if (path ? ends(path, ".html") : false)
+    if (path ? ends_with(path, ".html") : false)
         sla_report_html(&k->out, r);
-    else if (path ? ends(path, ".csv") : k->args.format == VIEW_CSV)
+    else if (path ? ends_with(path, ".csv") : k->args.format == VIEW_CSV)
         sla_report_csv(&k->out, r);
-    else if (path ? ends(path, ".json") : k->args.format == VIEW_JSON)
+    else if (path ? ends_with(path, ".json") : k->args.format == VIEW_JSON)
         sla_report_json(&k->out, r);
     else
         sla_report_table(&k->out, r);
@@ -94,15 +95,17 @@ int kith_report(struct kith *k)
     const char *path = kith_word(k, 0);
     int status;
 
-    if (path && !ends(path, ".html") && !ends(path, ".csv") && !ends(path, ".json"))
+    if (path && !ends_with(path, ".html") && !ends_with(path, ".csv") && !ends_with(path, ".json"))
         return kith_usage(k, "%s: the name must end in .html, .csv or .json", path);
     const struct services *services =
-        ask(k, WIRE_GET_SERVICES, &(struct get_services){0}, WIRE_SERVICES, &status);
+        cli_request(k, WIRE_GET_SERVICES, &(struct get_services){0}, WIRE_SERVICES, &status);
     const struct member_list *members =
-        services ? ask(k, WIRE_GET_MEMBERS, &(struct get_members){0}, WIRE_MEMBER_LIST, &status)
-                 : NULL;
+        services
+            ? cli_request(k, WIRE_GET_MEMBERS, &(struct get_members){0}, WIRE_MEMBER_LIST, &status)
+            : NULL;
     const struct instances *instances =
-        members ? ask(k, WIRE_GET_INSTANCES, &(struct get_instances){0}, WIRE_INSTANCES, &status)
+        members ? cli_request(k, WIRE_GET_INSTANCES, &(struct get_instances){0}, WIRE_INSTANCES,
+                              &status)
                 : NULL;
 
     if (!instances)
@@ -111,5 +114,5 @@ int kith_report(struct kith *k)
     if (!r.services_n)
         return kith_failed(
             "no service has an SLO: add `sla: {available: 99.9 %%}` to a service file");
-    return show(k, &r);
+    return write_report(k, &r);
 }

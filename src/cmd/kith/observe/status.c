@@ -2,7 +2,7 @@
 #include "client/deploy/local_program.h"
 #include "client/diagnose/cluster_checks.h"
 #include "client/diagnose/host_checks.h"
-#include "cmd/kith/ask.h"
+#include "cmd/kith/cli_request.h"
 #include "cmd/kith/deploy/files.h"
 #include "cmd/kith/object.h"
 
@@ -30,20 +30,21 @@ static int print_findings(struct kith *k, struct findings *f)
 
 static void run_check(struct kith *k, struct findings *f, const struct cluster_check *check)
 {
-    struct ask a =
-        ask_once(k, check->request_kind, check->request, ask_timeout_ms(k, ASK_TIMEOUT_MS));
+    struct conn_result a = cli_request_once(k, check->request_kind, check->request,
+                                            cli_timeout_ms(k, CONN_TIMEOUT_MS));
 
     if (!a.result && a.kind == check->response_kind)
-        check->evaluate(f, a.answer, clock_wall_us() / KITH_MS);
+        check->evaluate(f, a.response, clock_wall_us() / KITH_MS);
     else
-        cluster_check_failed(f, check, !a.result && a.kind == WIRE_FAILED ? a.answer : NULL);
+        cluster_check_failed(f, check, !a.result && a.kind == WIRE_FAILED ? a.response : NULL);
 }
 
 int kith_status(struct kith *k)
 {
     struct findings f = {0};
     int status;
-    const struct info *info = ask(k, WIRE_GET_INFO, &(struct get_info){0}, WIRE_INFO, &status);
+    const struct info *info =
+        cli_request(k, WIRE_GET_INFO, &(struct get_info){0}, WIRE_INFO, &status);
 
     if (!info)
         return status;

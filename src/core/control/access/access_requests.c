@@ -11,19 +11,19 @@
 
 #define ROLE_PREFIX "role:" /* selects a role when a token has the same name */
 
-void access_answer(struct access_ask *a, const struct ack *ack, enum wire_kind kind,
-                   struct buf *payload)
+void access_respond(struct access_call *a, const struct ack *ack, enum wire_kind kind,
+                    struct buf *payload)
 {
     struct confirm_rows rows = {0};
 
     if (ack->kind != ACK_KIND_HERE)
         confirm_unpushed(&rows, a->turn);
-    confirm_answer(a->context, a->turn, a->in, ack, &rows, kind, buf_bytes(payload));
+    confirm_respond(a->context, a->turn, a->in, ack, &rows, kind, buf_bytes(payload));
     confirm_rows_deinit(&rows);
     buf_deinit(payload);
 }
 
-void access_done(struct access_ask *a, const struct ack *ack, const char *format, ...)
+void access_done(struct access_call *a, const struct ack *ack, const char *format, ...)
 {
     struct buf out = {0};
     va_list args;
@@ -32,7 +32,7 @@ void access_done(struct access_ask *a, const struct ack *ack, const char *format
     done_encode(&out,
                 &(struct done){.text = wire_text_format(&a->mem, DONE_TEXT_MAX, format, args)});
     va_end(args);
-    access_answer(a, ack, WIRE_DONE, &out);
+    access_respond(a, ack, WIRE_DONE, &out);
 }
 
 int access_write(struct turn *t, enum table_id table, struct bytes name, struct bytes value)
@@ -43,51 +43,51 @@ int access_write(struct turn *t, enum table_id table, struct bytes name, struct 
                      : state_delete(t->state, table, name, major + 1);
 }
 
-static void send(struct access_ask *a, enum wire_kind kind, const void *answer)
+static void send_response(struct access_call *a, enum wire_kind kind, const void *response)
 {
     struct buf out = {0};
 
-    wire_encode(&out, frame_kind(kind)->type, answer);
+    wire_encode(&out, frame_kind(kind)->type, response);
     reply_send(a->turn, a->in, kind, &out);
     buf_deinit(&out);
 }
 
 /* ---- permission queries ---- */
 
-static const char *known_by(const struct incoming *in)
+static const char *auth_method_name(const struct incoming *in)
 {
-    if (in->rights->token)
+    if (in->permissions->token)
         return "token";
     if (in->socket == SOCKET_LOCAL)
         return in->who.kind == PRINCIPAL_KIND_LOCAL ? "socket" : "nothing";
     return "key";
 }
 
-static void identity(struct access_ask *a, const void *request)
+static void handle_get_identity(struct access_call *a, const void *request)
 {
-    const struct authority_subject *who = a->in->rights;
+    const struct authority_subject *who = a->in->permissions;
     struct role_row *roles = arena_array(&a->mem, who->roles_n, sizeof(*roles));
-    struct identity_told says = {.name = who->name,
-                                 .by = bytes_str(known_by(a->in)),
-                                 .roles = roles,
-                                 .roles_n = who->roles_n,
-                                 .limits = who->limits};
+    struct identity_told response = {.name = who->name,
+                                     .by = bytes_str(auth_method_name(a->in)),
+                                     .roles = roles,
+                                     .roles_n = who->roles_n,
+                                     .limits = who->limits};
 
     (void)request;
     for (uint32_t i = 0; i < who->roles_n; i++)
-        roles[i] = authority_role_shown(&who->roles[i], &a->mem);
+        roles[i] = authority_describe_role(&who->roles[i], &a->mem);
     if (who->token) {
-        says.accessor = who->token->accessor;
-        says.expires_ms = who->token->expires_ms;
+        response.accessor = who->token->accessor;
+        response.expires_ms = who->token->expires_ms;
     }
-    send(a, WIRE_IDENTITY_TOLD, &says);
+    send_response(a, WIRE_IDENTITY_TOLD, &response);
 }
 
 /* Finds a token by accessor, or else the newest valid token with that name. */
-static const struct rolebook_entry *find_token(const struct access_ask *a, struct bytes who)
+static const struct rolebook_entry *find_token(const struct access_call *a, struct bytes who)
 {
     const struct rolebook *r = &a->context->rolebook;
-    const struct rolebook_entry *found = rolebook_accessor(r, who);
+    const struct rolebook_entry *found = rolebook_find_accessor(r, who);
 
     if (found)
         return found;
@@ -101,7 +101,7 @@ static const struct rolebook_entry *find_token(const struct access_ask *a, struc
 }
 
 /* Sends an error response and returns false if no token or role has that name, or the token is invalid. */
-static bool find_subject(struct access_ask *a, struct bytes name, struct authority_subject *ret)
+static bool find_subject(struct access_call *a, struct bytes name, struct authority_subject *ret)
 {
     const struct rolebook *r = &a->context->rolebook;
     const struct rolebook_entry *e = find_token(a, name);
@@ -120,7 +120,7 @@ static bool find_subject(struct access_ask *a, struct bytes name, struct authori
     }
     if (bytes_starts(name, prefix))
         name = bytes_of(name.data + prefix.len, name.len - prefix.len);
-    if (rolebook_knows_role(r, name))
+    if (rolebook_has_role(r, name))
         return rolebook_subject(r, name, &name, 1, ret);
     turn_fail(a->turn, a->in, FAIL_CODE_NOT_FOUND,
               "there is no valid token or role " BYTES_FMT
@@ -130,14 +130,14 @@ static bool find_subject(struct access_ask *a, struct bytes name, struct authori
 }
 
 /* Sends an error response and returns false if the query cannot be evaluated. */
-static bool judge_bridge(struct access_ask *a, const struct ask_may *r,
-                         struct authority_verdict *ret, struct buf *text)
+static bool evaluate_bridge_query(struct access_call *a, const struct ask_may *r,
+                                  struct authority_verdict *ret, struct buf *text)
 {
     size_t skip = sizeof(ROLEBOOK_BRIDGE) - 1;
     struct bytes name = bytes_of(r->who.data + skip, r->who.len - skip);
-    struct bridge of;
+    struct bridge bridge;
 
-    if (!bridge_rows_find(a->turn, name, &of, &a->mem)) {
+    if (!bridge_rows_find(a->turn, name, &bridge, &a->mem)) {
         turn_fail(a->turn, a->in, FAIL_CODE_NOT_FOUND,
                   "there is no bridge " BYTES_FMT ": `kith bridges` lists them", BYTES_ARG(name));
         return false;
@@ -148,42 +148,43 @@ static bool judge_bridge(struct access_ask *a, const struct ask_may *r,
                   "for another cluster, give a single name without a *");
         return false;
     }
-    bridge_permissions_explain(a->context, a->turn, &of, &r->need, ret, text);
+    bridge_permissions_explain(a->context, a->turn, &bridge, &r->need, ret, text);
     return true;
 }
 
 /* Sends an error response and returns false if the query cannot be evaluated. */
-static bool judge(struct access_ask *a, const struct ask_may *r, struct authority_verdict *ret,
-                  struct buf *text)
+static bool evaluate_query(struct access_call *a, const struct ask_may *r,
+                           struct authority_verdict *ret, struct buf *text)
 {
-    const struct authority_subject *who = a->in->rights;
+    const struct authority_subject *who = a->in->permissions;
     struct authority_subject other;
 
     if (bytes_starts(r->who, bytes_str(ROLEBOOK_BRIDGE)) && !find_token(a, r->who))
-        return judge_bridge(a, r, ret, text);
+        return evaluate_bridge_query(a, r, ret, text);
     if (r->who.len && !find_subject(a, r->who, &other))
         return false;
     if (r->who.len)
         who = &other;
-    may(who, r->need.may, r->need.on, ret);
+    authority_allows(who, r->need.may, r->need.on, ret);
     access_explain(text, who, &r->need, ret);
     return true;
 }
 
-static void ask_may(struct access_ask *a, const void *request)
+static void handle_permission_query(struct access_call *a, const void *request)
 {
     struct authority_verdict verdict;
     struct buf text = {0}, rule = {0};
 
-    if (!judge(a, request, &verdict, &text))
+    if (!evaluate_query(a, request, &verdict, &text))
         return;
     if (verdict.role.len)
         access_print_rule(&rule, &verdict.rule);
-    send(a, WIRE_MAY_TOLD,
-         &(struct may_told){.allowed = verdict.allowed,
-                            .role = verdict.role,
-                            .rule = wire_text_make(&a->mem, buf_bytes(&rule), MAY_TOLD_RULE_MAX),
-                            .text = wire_text_make(&a->mem, buf_bytes(&text), MAY_TOLD_TEXT_MAX)});
+    send_response(
+        a, WIRE_MAY_TOLD,
+        &(struct may_told){.allowed = verdict.allowed,
+                           .role = verdict.role,
+                           .rule = wire_text_make(&a->mem, buf_bytes(&rule), MAY_TOLD_RULE_MAX),
+                           .text = wire_text_make(&a->mem, buf_bytes(&text), MAY_TOLD_TEXT_MAX)});
     buf_deinit(&text);
     buf_deinit(&rule);
 }
@@ -191,29 +192,30 @@ static void ask_may(struct access_ask *a, const void *request)
 /* ---- logins ---- */
 
 /* Returns the first role of the login that does not exist; empty if all exist. */
-static struct bytes unknown_role(const struct rolebook *rolebook, const struct login_row *login)
+static struct bytes find_unknown_role(const struct rolebook *rolebook,
+                                      const struct login_row *login)
 {
     for (uint32_t i = 0; i < login->claims_n; i++) {
         for (uint32_t k = 0; k < login->claims[i].roles_n; k++) {
-            if (!rolebook_knows_role(rolebook, login->claims[i].roles[k]))
+            if (!rolebook_has_role(rolebook, login->claims[i].roles[k]))
                 return login->claims[i].roles[k];
         }
     }
     return (struct bytes){0};
 }
 
-static void put_login(struct access_ask *a, const void *request)
+static void put_login(struct access_call *a, const void *request)
 {
     const struct put_login *r = request;
     const struct rolebook *rolebook = &a->context->rolebook;
-    struct bytes name = r->login.name, unknown = unknown_role(rolebook, &r->login);
+    struct bytes name = r->login.name, unknown = find_unknown_role(rolebook, &r->login);
     struct bytes secret = r->login.client_secret;
-    bool there = rolebook_find(rolebook, TABLE_ID_LOGIN, name) != NULL;
+    bool exists = rolebook_find(rolebook, TABLE_ID_LOGIN, name) != NULL;
     struct buf value = {0};
 
     if (!r->drop)
         login_row_encode(&value, &r->login);
-    if (r->drop && !there)
+    if (r->drop && !exists)
         turn_fail(a->turn, a->in, FAIL_CODE_NOT_FOUND, "there is no issuer " BYTES_FMT,
                   BYTES_ARG(name));
     else if (unknown.len)
@@ -224,7 +226,7 @@ static void put_login(struct access_ask *a, const void *request)
         turn_fail(
             a->turn, a->in, FAIL_CODE_REJECTED,
             "client_secret_from: there is no secret of that name: create it with `kith secret set`");
-    else if (!there && rolebook->logins_n >= LOGINS_MAX)
+    else if (!exists && rolebook->logins_n >= LOGINS_MAX)
         turn_fail(a->turn, a->in, FAIL_CODE_REJECTED, "a cluster has %u issuers at most",
                   LOGINS_MAX);
     else if (access_write(a->turn, TABLE_ID_LOGIN, name, buf_bytes(&value)) != 0)
@@ -237,27 +239,27 @@ static void put_login(struct access_ask *a, const void *request)
     buf_deinit(&value);
 }
 
-static void logins(struct access_ask *a, const void *request)
+static void handle_get_logins(struct access_call *a, const void *request)
 {
     struct login_row items[LOGINS_MAX];
-    struct login_list says = {.logins = items};
+    struct login_list response = {.logins = items};
 
     (void)request;
     for (const struct rolebook_entry *e = rolebook_first(&a->context->rolebook, TABLE_ID_LOGIN);
-         e && says.logins_n < LOGINS_MAX; e = rolebook_next(e))
-        items[says.logins_n++] = e->login;
-    send(a, WIRE_LOGIN_LIST, &says);
+         e && response.logins_n < LOGINS_MAX; e = rolebook_next(e))
+        items[response.logins_n++] = e->login;
+    send_response(a, WIRE_LOGIN_LIST, &response);
 }
 
-static void open_client_secret(struct access_ask *a, const void *request)
+static void open_client_secret(struct access_call *a, const void *request)
 {
     const struct get_client_secret *r = request;
     const struct rolebook_entry *e = rolebook_find(&a->context->rolebook, TABLE_ID_LOGIN, r->login);
-    struct client_secret says = {0};
+    struct client_secret response = {0};
 
     /* The socket's owner can read this host's key anyway. No role gives access to the value. */
     if (a->in->socket != SOCKET_LOCAL || a->in->who.kind != PRINCIPAL_KIND_LOCAL ||
-        a->in->rights->token) {
+        a->in->permissions->token) {
         turn_fail(a->turn, a->in, FAIL_CODE_NOT_ALLOWED,
                   "only the daemon itself reads a client secret");
         return;
@@ -267,14 +269,14 @@ static void open_client_secret(struct access_ask *a, const void *request)
         return;
     }
     const char *why =
-        sealing_open(&says.value, a->context, a->turn->state, e->login.client_secret, &a->mem);
+        sealing_open(&response.value, a->context, a->turn->state, e->login.client_secret, &a->mem);
 
     if (why)
         turn_fail(a->turn, a->in, FAIL_CODE_NOT_READY, "the issuer's client secret %s", why);
     else
-        send(a, WIRE_CLIENT_SECRET, &says);
-    if (says.value.len)
-        keys_wipe((void *)(uintptr_t)says.value.data, says.value.len);
+        send_response(a, WIRE_CLIENT_SECRET, &response);
+    if (response.value.len)
+        keys_wipe((void *)(uintptr_t)response.value.data, response.value.len);
 }
 
 /* ---- dispatch ---- */
@@ -282,18 +284,18 @@ static void open_client_secret(struct access_ask *a, const void *request)
 static const struct {
     enum wire_kind kind;
     bool writes;
-    void (*answer)(struct access_ask *a, const void *request);
+    void (*handle)(struct access_call *a, const void *request);
 } requests[] = {
-    {WIRE_GET_IDENTITY, false, identity},
-    {WIRE_ASK_MAY, false, ask_may},
-    {WIRE_GET_ROLES, false, roles_answer},
+    {WIRE_GET_IDENTITY, false, handle_get_identity},
+    {WIRE_ASK_MAY, false, handle_permission_query},
+    {WIRE_GET_ROLES, false, roles_get},
     {WIRE_PUT_ROLES, true, roles_put},
     {WIRE_DROP_ROLE, true, roles_drop},
-    {WIRE_GET_TOKENS, false, tokens_answer},
+    {WIRE_GET_TOKENS, false, tokens_get},
     {WIRE_PUT_TOKEN, true, tokens_put},
     {WIRE_REVOKE_TOKEN, false, tokens_revoke},
-    {WIRE_GET_BUS_KEY, true, bus_holders_answer},
-    {WIRE_GET_LOGINS, false, logins},
+    {WIRE_GET_BUS_KEY, true, bus_holders_get_key},
+    {WIRE_GET_LOGINS, false, handle_get_logins},
     {WIRE_PUT_LOGIN, true, put_login},
     {WIRE_GET_CLIENT_SECRET, false, open_client_secret},
 };
@@ -301,12 +303,12 @@ static const struct {
 bool access_receive(struct context *c, struct turn *t, const struct incoming *in)
 {
     size_t i = 0, n = sizeof(requests) / sizeof(requests[0]);
-    struct access_ask a = {.context = c, .turn = t, .in = in};
+    struct access_call a = {.context = c, .turn = t, .in = in};
     struct wire_error err;
 
     while (i < n && requests[i].kind != in->envelope->kind)
         i++;
-    if (i == n || !in->rights)
+    if (i == n || !in->permissions)
         return false;
     const struct wire_struct *type = frame_kind(requests[i].kind)->type;
     void *request = arena_alloc(&a.mem, type->size);
@@ -320,7 +322,7 @@ bool access_receive(struct context *c, struct turn *t, const struct incoming *in
             t, in, FAIL_CODE_REJECTED,
             "some hosts run a version without roles: upgrade them first (`kith members -o wide` shows the versions)");
     else
-        requests[i].answer(&a, request);
+        requests[i].handle(&a, request);
     arena_deinit(&a.mem);
     return true;
 }

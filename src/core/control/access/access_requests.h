@@ -20,7 +20,7 @@ bool access_receive(struct context *c, struct turn *t, const struct incoming *in
 
 /* -- shared by the request handlers -- */
 
-struct access_ask {
+struct access_call {
     struct context *context;
     struct turn *turn;
     const struct incoming *in;
@@ -28,26 +28,27 @@ struct access_ask {
 };
 
 /* Responds with `done` once this step's writes are replicated as `ack` requires. */
-void access_done(struct access_ask *a, const struct ack *ack, const char *format, ...)
+void access_done(struct access_call *a, const struct ack *ack, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* Like access_done(), with any response. Frees `payload`. */
-void access_answer(struct access_ask *a, const struct ack *ack, enum wire_kind kind,
-                   struct buf *payload);
+void access_respond(struct access_call *a, const struct ack *ack, enum wire_kind kind,
+                    struct buf *payload);
 /* Writes a role or login row, or deletes it if `value` is empty. Returns the same codes as state_put(). */
 int access_write(struct turn *t, enum table_id table, struct bytes name, struct bytes value);
 
 /* Request handlers. `request` is the decoded message. */
-void roles_put(struct access_ask *a, const void *request);
-void roles_drop(struct access_ask *a, const void *request);
-void roles_answer(struct access_ask *a, const void *request);
-void tokens_put(struct access_ask *a, const void *request);
-void tokens_revoke(struct access_ask *a, const void *request);
-void tokens_answer(struct access_ask *a, const void *request);
+void roles_put(struct access_call *a, const void *request);
+void roles_drop(struct access_call *a, const void *request);
+void roles_get(struct access_call *a, const void *request);
+void tokens_put(struct access_call *a, const void *request);
+void tokens_revoke(struct access_call *a, const void *request);
+void tokens_get(struct access_call *a, const void *request);
 /* Returns whether the token is valid and has the `grant` permission, given the role definitions in `roles`. */
-bool token_grants(const struct token_row *token, const struct rolebook *roles, kith_time wall_us);
+bool token_can_grant(const struct token_row *token, const struct rolebook *roles,
+                     kith_time wall_us);
 /* Revokes the tokens that were issued through a login, and returns their number. */
-uint32_t tokens_revoke_login(struct access_ask *a, struct bytes login);
+uint32_t tokens_revoke_login(struct access_call *a, struct bytes login);
 /* Removes the role from the tokens that have it. Returns the number of valid tokens affected. */
-uint32_t tokens_take_role(struct access_ask *a, struct bytes role);
+uint32_t tokens_remove_role(struct access_call *a, struct bytes role);
 
 #endif

@@ -12,7 +12,7 @@
 #include "lib/base/mem.h"
 
 /* The state of authorizing one request. */
-struct visit {
+struct admission {
     struct control *control;
     struct turn *turn;
     struct incoming *in;
@@ -38,47 +38,48 @@ void authorizer_start(struct control *c, const struct turn *t)
         struct row row = {0};
 
         while (state_walk(t->state, tables[i], &row))
-            rolebook_take(&c->context.rolebook, row.table, row.key, row.value);
+            rolebook_apply_row(&c->context.rolebook, row.table, row.key, row.value);
     }
 }
 
 void authorizer_row(struct control *c, const struct turn *t, const struct row *row)
 {
-    rolebook_take(&c->context.rolebook, row->table, row->key, row->value);
+    rolebook_apply_row(&c->context.rolebook, row->table, row->key, row->value);
     keyfeed_touch(&c->store.keyfeed, row->table, row->key);
-    subscriptions_doubt(&c->door.subscriptions);
-    bus_holders_row(&c->door.bus, &c->context, t, row);
+    subscriptions_recheck(&c->authorizer.subscriptions);
+    bus_holders_row(&c->authorizer.bus, &c->context, t, row);
 }
 
 /* ---- recording decisions ---- */
 
-static void log_bad_token(struct authorizer *d, struct turn *t, const struct access_decision *says)
+static void log_bad_token(struct authorizer *d, struct turn *t,
+                          const struct access_decision *decision)
 {
-    d->unlogged += says->more;
-    if (t->now_us < d->quiet_us) {
+    d->unlogged += decision->more;
+    if (t->now_us < d->next_log_us) {
         d->unlogged++;
         return;
     }
     effect_log(t->out, LOG_WARN_,
                "refused a request from " BYTES_FMT ": " BYTES_FMT
                " (%llu more since the last such line; the next one comes in a minute or later)",
-               BYTES_ARG(says->from.len ? says->from : bytes_str("this host")),
-               BYTES_ARG(says->why), (unsigned long long)d->unlogged);
-    d->quiet_us = t->now_us + AUTHORIZER_QUIET;
+               BYTES_ARG(decision->from.len ? decision->from : bytes_str("this host")),
+               BYTES_ARG(decision->why), (unsigned long long)d->unlogged);
+    d->next_log_us = t->now_us + AUTHORIZER_LOG_INTERVAL;
     d->unlogged = 0;
 }
 
 /* Every change and every refusal passes through here. `in` is the request or, for a refusal by the HTTP server, the
  * message that reports it. */
-static void door_decided(struct control *c, struct turn *t, const struct incoming *in,
-                         const struct access_decision *says)
+static void record_decision(struct control *c, struct turn *t, const struct incoming *in,
+                            const struct access_decision *decision)
 {
-    recording_take(&c->door.recording, c->context.audit, t, in, says);
-    if (says->allowed)
+    recording_add_decision(&c->authorizer.recording, c->context.audit, t, in, decision);
+    if (decision->allowed)
         return;
-    c->context.counts.access_refused += 1 + says->more;
-    if (says->bad_token)
-        log_bad_token(&c->door, t, says);
+    c->context.counts.access_refused += 1 + decision->more;
+    if (decision->bad_token)
+        log_bad_token(&c->authorizer, t, decision);
 }
 
 static struct access_decision decision_of(const struct incoming *in,
@@ -93,132 +94,135 @@ static struct access_decision decision_of(const struct incoming *in,
 }
 
 /* Refuses the request for a reason other than a rule. Always returns false. */
-static bool refuse(const struct visit *v, enum fail_code code, const char *why, bool bad_token)
+static bool refuse_request(const struct admission *adm, enum fail_code code, const char *why,
+                           bool bad_token)
 {
-    struct access_decision says = decision_of(v->in, v->who);
+    struct access_decision decision = decision_of(adm->in, adm->who);
 
-    says.why = wire_text_clip(bytes_str(why), ACCESS_DECISION_WHY_MAX);
-    says.bad_token = bad_token;
-    door_decided(v->control, v->turn, v->in, &says);
-    turn_fail(v->turn, v->in, code, "%s", why);
+    decision.why = wire_text_clip(bytes_str(why), ACCESS_DECISION_WHY_MAX);
+    decision.bad_token = bad_token;
+    record_decision(adm->control, adm->turn, adm->in, &decision);
+    turn_fail(adm->turn, adm->in, code, "%s", why);
     return false;
 }
 
 /* Refuses a permitted request that would exceed a quota. Always returns false. */
-static bool refuse_excess(const struct visit *v, const struct needs *n, const char *why)
+static bool refuse_over_quota(const struct admission *adm, const struct needs *n, const char *why)
 {
-    struct access_decision says = decision_of(v->in, v->who);
+    struct access_decision decision = decision_of(adm->in, adm->who);
 
-    says.why = wire_text_clip(bytes_str(why), ACCESS_DECISION_WHY_MAX);
-    says.needs = n->items;
-    says.needs_n = n->count < AUDIT_LINE_OBJECTS ? n->count : AUDIT_LINE_OBJECTS;
-    door_decided(v->control, v->turn, v->in, &says);
-    turn_fail(v->turn, v->in, FAIL_CODE_REJECTED, "%s", why);
+    decision.why = wire_text_clip(bytes_str(why), ACCESS_DECISION_WHY_MAX);
+    decision.needs = n->items;
+    decision.needs_n = n->count < AUDIT_LINE_OBJECTS ? n->count : AUDIT_LINE_OBJECTS;
+    record_decision(adm->control, adm->turn, adm->in, &decision);
+    turn_fail(adm->turn, adm->in, FAIL_CODE_REJECTED, "%s", why);
     return false;
 }
 
-static void tell_verdict(const struct visit *v, const struct access_rule *needs, uint32_t n,
-                         const struct authority_verdict *verdict)
+static void record_verdict(const struct admission *adm, const struct access_rule *needs, uint32_t n,
+                           const struct authority_verdict *verdict)
 {
-    struct access_decision says = decision_of(v->in, v->who);
+    struct access_decision decision = decision_of(adm->in, adm->who);
 
-    says.allowed = verdict->allowed;
-    says.needs = needs;
-    says.needs_n = n;
-    says.role = verdict->role;
-    says.rule = verdict->rule;
-    door_decided(v->control, v->turn, v->in, &says);
+    decision.allowed = verdict->allowed;
+    decision.needs = needs;
+    decision.needs_n = n;
+    decision.role = verdict->role;
+    decision.rule = verdict->rule;
+    record_decision(adm->control, adm->turn, adm->in, &decision);
 }
 
-static bool refuse_need(const struct visit *v, const struct access_rule *need,
-                        const struct need_cause *cause, const struct authority_verdict *verdict)
+static bool refuse_permission(const struct admission *adm, const struct access_rule *need,
+                              const struct need_cause *cause,
+                              const struct authority_verdict *verdict)
 {
-    bool hidden = cause->is_owner && !may(v->who, ACCESS_RIGHT_SEE, need->on, /* why= */ NULL);
+    bool hidden =
+        cause->is_owner && !authority_allows(adm->who, ACCESS_RIGHT_SEE, need->on, /* why= */ NULL);
     struct access_rule shown = *need;
     struct buf text = {0};
 
-    tell_verdict(v, need, 1, verdict);
+    record_verdict(adm, need, 1, verdict);
     if (hidden)
         shown.on.name = bytes_str("<owner>");
-    access_explain(&text, v->who, &shown, verdict);
+    access_explain(&text, adm->who, &shown, verdict);
     if (cause->what)
         buf_printf(&text, "; " BYTES_FMT " needs that for %s", BYTES_ARG(cause->service),
                    cause->what);
     if (hidden)
         buf_str(&text, "; you may not see the owner, so ask an administrator");
-    turn_fail(v->turn, v->in, FAIL_CODE_NOT_ALLOWED, "Permission denied: %s", buf_cstr(&text));
+    turn_fail(adm->turn, adm->in, FAIL_CODE_NOT_ALLOWED, "Permission denied: %s", buf_cstr(&text));
     buf_deinit(&text);
     return false;
 }
 
-void control_turned_away(struct control *c, struct turn *t, const struct incoming *in)
+void control_record_refusal(struct control *c, struct turn *t, const struct incoming *in)
 {
     if (in->envelope->lane != WIRE_LANE_CLIENT || in->who.kind == PRINCIPAL_KIND_NODE ||
         in->who.kind == PRINCIPAL_KIND_NOBODY)
         return;
-    struct access_decision says = decision_of(in, /* who= */ NULL);
+    struct access_decision decision = decision_of(in, /* who= */ NULL);
 
-    says.why = bytes_str("this kind of key may not make that request");
-    door_decided(c, t, in, &says);
+    decision.why = bytes_str("this kind of key may not make that request");
+    record_decision(c, t, in, &decision);
 }
 
-static void take_decision(struct control *c, struct turn *t, const struct incoming *in)
+static void record_http_refusal(struct control *c, struct turn *t, const struct incoming *in)
 {
     struct arena mem = {0};
-    struct access_decision says;
+    struct access_decision decision;
     struct wire_error err;
 
-    if (access_decision_decode(&says, in->payload, &mem, &err) == 0 && !says.allowed)
-        door_decided(c, t, in, &says);
+    if (access_decision_decode(&decision, in->payload, &mem, &err) == 0 && !decision.allowed)
+        record_decision(c, t, in, &decision);
     arena_deinit(&mem);
 }
 
 /* ---- authentication ---- */
 
-static void by_key(const struct visit *v)
+static void authenticate_key(const struct admission *adm)
 {
     struct bytes role =
-        bytes_str(v->in->who.kind == PRINCIPAL_KIND_CLIENT ? ROLEBOOK_CLIENT : ROLEBOOK_ADMIN);
+        bytes_str(adm->in->who.kind == PRINCIPAL_KIND_CLIENT ? ROLEBOOK_CLIENT : ROLEBOOK_ADMIN);
 
-    rolebook_subject(&v->control->context.rolebook, v->in->who.name, &role, 1, v->who);
+    rolebook_subject(&adm->control->context.rolebook, adm->in->who.name, &role, 1, adm->who);
 }
 
-static enum bearer_problem by_token(struct visit *v, const struct bearing *b)
+static enum bearer_problem authenticate_token(struct admission *adm, const struct bearing *b)
 {
-    struct rolebook *rolebook = &v->control->context.rolebook;
+    struct rolebook *rolebook = &adm->control->context.rolebook;
     enum bearer_problem problem = BEARER_GOOD;
 
-    if (v->by_http && b->anonymous) {
+    if (adm->by_http && b->anonymous) {
         struct bytes viewer = bytes_str("viewer");
 
         if (rolebook->anonymous)
-            rolebook_anonymous(rolebook, v->who);
+            rolebook_anonymous(rolebook, adm->who);
         else /* see http_auth_wrap() */
-            rolebook_subject(rolebook, bytes_str(ROLEBOOK_ANONYMOUS), &viewer, 1, v->who);
+            rolebook_subject(rolebook, bytes_str(ROLEBOOK_ANONYMOUS), &viewer, 1, adm->who);
         return BEARER_GOOD;
     }
-    if (v->by_http)
-        v->hash = b->holder;
+    if (adm->by_http)
+        adm->hash = b->holder;
     else
-        problem = bearer_hash_text(&v->hash, b->token, &v->turn->post->cluster);
+        problem = bearer_hash_text(&adm->hash, b->token, &adm->turn->post->cluster);
     if (!problem)
-        return rolebook_holder(rolebook, &v->hash, v->turn->wall_us, v->who);
-    rolebook_subject(rolebook, (struct bytes){0}, /* roles= */ NULL, 0, v->who);
+        return rolebook_token_subject(rolebook, &adm->hash, adm->turn->wall_us, adm->who);
+    rolebook_subject(rolebook, (struct bytes){0}, /* roles= */ NULL, 0, adm->who);
     return problem;
 }
 
 /* Replaces a `bearing` message with the request that it wraps, and authenticates the caller. Returns false if the
  * request is refused. */
-static bool unwrap(struct visit *v)
+static bool unwrap_request(struct admission *adm)
 {
-    struct incoming *in = v->in;
-    struct authorizer *d = &v->control->door;
+    struct incoming *in = adm->in;
+    struct authorizer *d = &adm->control->authorizer;
     bool local = in->who.kind == PRINCIPAL_KIND_LOCAL;
     struct wire_error err;
     struct bearing b;
 
     if (bearing_decode(&b, in->payload, /* mem= */ NULL, &err)) {
-        reply_bad(v->turn, in, &err);
+        reply_bad(adm->turn, in, &err);
         return false;
     }
     d->envelope = *in->envelope;
@@ -227,29 +231,29 @@ static bool unwrap(struct visit *v)
     in->payload = b.payload;
     if (local && b.from.len)
         in->from = b.from;
-    v->by_http = local && (b.anonymous || !key32_is_zero(&b.holder));
-    v->by_roles = !local || v->by_http || b.token.len > 0;
-    if (!v->by_roles) {
-        by_key(v);
+    adm->by_http = local && (b.anonymous || !key32_is_zero(&b.holder));
+    adm->by_roles = !local || adm->by_http || b.token.len > 0;
+    if (!adm->by_roles) {
+        authenticate_key(adm);
         return true;
     }
-    enum bearer_problem problem = by_token(v, &b);
+    enum bearer_problem problem = authenticate_token(adm, &b);
 
-    in->who = (struct principal){PRINCIPAL_KIND_OPERATOR, in->who.id, v->who->name};
-    if (!in->who.name.len && v->who->token)
-        in->who.name = v->who->token->accessor;
-    return !problem ||
-           refuse(v, FAIL_CODE_NOT_ALLOWED, bearer_problem_text(problem), /* bad_token= */ true);
+    in->who = (struct principal){PRINCIPAL_KIND_OPERATOR, in->who.id, adm->who->name};
+    if (!in->who.name.len && adm->who->token)
+        in->who.name = adm->who->token->accessor;
+    return !problem || refuse_request(adm, FAIL_CODE_NOT_ALLOWED, bearer_problem_text(problem),
+                                      /* bad_token= */ true);
 }
 
 /* Applies to an unwrapped request the protocol checks that a plain frame must pass. */
-static bool is_request(const struct incoming *in)
+static bool is_valid_inner_request(const struct incoming *in)
 {
     const struct wire_kind_info *info = frame_kind(in->envelope->kind);
     enum authority_verb verb = authority_verb_of(in->envelope->kind);
 
     return info && in->payload.len <= info->max_bytes && verb != AUTHORITY_HELLO &&
-           info->kind != WIRE_ACCESS_DECISION && authority_sends(in->who.kind, verb);
+           info->kind != WIRE_ACCESS_DECISION && authority_may_send(in->who.kind, verb);
 }
 
 /* ---- authorization ---- */
@@ -272,110 +276,115 @@ static bool needs_to_write(const struct needs *n, const struct incoming *in)
     return i < n->count || (!bus && authority_verb_of(in->envelope->kind) != AUTHORITY_KEYS);
 }
 
-static bool lacks_room(const struct visit *v)
+static bool is_blocked_by_audit(const struct admission *adm)
 {
-    const struct audit *a = v->control->context.audit;
-    uint16_t kind = v->in->envelope->kind;
+    const struct audit *a = adm->control->context.audit;
+    uint16_t kind = adm->in->envelope->kind;
 
-    return audit_is_full(a) && recording_wants(a, kind) && kind != WIRE_PUT_AUDIT_SETTINGS;
+    return audit_is_full(a) && recording_is_audited(a, kind) && kind != WIRE_PUT_AUDIT_SETTINGS;
 }
 
-static bool judge(const struct visit *v, struct needs *n, bool changes)
+static bool check_permissions(const struct admission *adm, struct needs *n, bool changes)
 {
     struct authority_verdict first = {.allowed = true}, verdict;
     struct wire_error err;
-    enum needs_result found = needs_find(n, v->in, &err);
+    enum needs_result found = needs_find(n, adm->in, &err);
 
     if (found == NEEDS_UNREADABLE) {
-        if (v->by_roles)
-            reply_bad(v->turn, v->in, &err);
-        return !v->by_roles; /* the request's handler reports the same error */
+        if (adm->by_roles)
+            reply_bad(adm->turn, adm->in, &err);
+        return !adm->by_roles; /* the request's handler reports the same error */
     }
-    if (found == NEEDS_UNTAUGHT && v->in->who.kind == PRINCIPAL_KIND_CLIENT)
+    if (found == NEEDS_UNDECLARED && adm->in->who.kind == PRINCIPAL_KIND_CLIENT)
         return true; /* a client key may do whatever the protocol check lets it send */
     for (uint32_t i = 0; i < n->count; i++) {
-        if (!may(v->who, n->items[i].may, n->items[i].on, &verdict))
-            return refuse_need(v, &n->items[i], &n->causes[i], &verdict);
+        if (!authority_allows(adm->who, n->items[i].may, n->items[i].on, &verdict))
+            return refuse_permission(adm, &n->items[i], &n->causes[i], &verdict);
         if (i == 0)
             first = verdict;
     }
-    const char *excess = quotas_excess(&v->control->context, v->turn, v->in, v->who, &n->mem);
+    const char *excess =
+        quotas_check(&adm->control->context, adm->turn, adm->in, adm->who, &n->mem);
 
     if (excess)
-        return refuse_excess(v, n, excess);
-    if (!changes || !needs_to_write(n, v->in))
+        return refuse_over_quota(adm, n, excess);
+    if (!changes || !needs_to_write(n, adm->in))
         return true;
-    if (lacks_room(v))
-        return refuse(
-            v, FAIL_CODE_NOT_READY,
+    if (is_blocked_by_audit(adm))
+        return refuse_request(
+            adm, FAIL_CODE_NOT_READY,
             "this host cannot write its audit log, so it refuses changes: see its log, use another host, or run `kith audit off`",
             /* bad_token= */ false);
-    tell_verdict(v, n->items, n->count, &first);
+    record_verdict(adm, n->items, n->count, &first);
     return true;
 }
 
 /* Enforces the request rate limit of the caller's roles. Returns false if the request is refused. */
-static bool pass_limits(const struct visit *v)
+static bool check_rate_limit(const struct admission *adm)
 {
-    uint16_t kind = v->in->envelope->kind;
-    bool answered = kind != WIRE_TAKEN && kind != WIRE_UNSUBSCRIBE;
+    uint16_t kind = adm->in->envelope->kind;
+    bool has_response = kind != WIRE_TAKEN && kind != WIRE_UNSUBSCRIBE;
 
-    return v->by_http || !answered || authority_keeps_pace(v->who, v->turn->now_us) ||
-           refuse(v, FAIL_CODE_BUSY,
-                  "this token exceeds the request rate limit of its roles: slow down",
-                  /* bad_token= */ false);
+    return adm->by_http || !has_response || authority_count_request(adm->who, adm->turn->now_us) ||
+           refuse_request(adm, FAIL_CODE_BUSY,
+                          "this token exceeds the request rate limit of its roles: slow down",
+                          /* bad_token= */ false);
 }
 
 /* Closes the exec session that a refused request continues, because a caller that lost the permission cannot close
  * it. Always returns false. */
-static bool end_exec(const struct visit *v)
+static bool close_exec_session(const struct admission *adm)
 {
-    struct incoming end = *v->in;
+    struct incoming end = *adm->in;
     struct arena mem = {0};
     struct buf payload = {0};
     struct wire_error err;
-    struct exec asked;
+    struct exec request;
 
-    if (end.envelope->kind == WIRE_EXEC && v->who->token &&
-        exec_decode(&asked, end.payload, &mem, &err) == 0 && !asked.argv_n && !asked.profile_ms) {
-        exec_encode(&payload, &(struct exec){.instance = asked.instance,
-                                             .session = asked.session,
+    if (end.envelope->kind == WIRE_EXEC && adm->who->token &&
+        exec_decode(&request, end.payload, &mem, &err) == 0 && !request.argv_n &&
+        !request.profile_ms) {
+        exec_encode(&payload, &(struct exec){.instance = request.instance,
+                                             .session = request.session,
                                              .end = true,
-                                             .daemon = asked.daemon,
-                                             .node = asked.node});
+                                             .daemon = request.daemon,
+                                             .node = request.node});
         end.payload = buf_bytes(&payload);
         end.route = 0; /* discard any pending output */
-        exec_ask(&v->control->reads, &v->control->context, v->turn, &end, /* forwarded= */ false);
+        exec_on_request(&adm->control->reads, &adm->control->context, adm->turn, &end,
+                        /* forwarded= */ false);
     }
     buf_deinit(&payload);
     arena_deinit(&mem);
     return false;
 }
 
-static bool admit(struct visit *v)
+static bool authorize_request(struct admission *adm)
 {
-    struct incoming *in = v->in;
+    struct incoming *in = adm->in;
     bool changes =
         may_change(authority_verb_of(in->envelope->kind)) || in->envelope->kind == WIRE_GET_BUS_KEY;
-    bool admin = authority_is_admin(v->who);
-    struct needs n = {.control = v->control, .turn = v->turn, .who = v->who};
+    bool admin = authority_is_admin(adm->who);
+    struct needs n = {.control = adm->control, .turn = adm->turn, .who = adm->who};
 
-    in->rights = v->who;
-    if (v->by_roles && !pass_limits(v))
+    in->permissions = adm->who;
+    if (adm->by_roles && !check_rate_limit(adm))
         return false;
-    if (v->by_roles && !v->by_http && !admin)
-        in->sift = response_filter_apply;
+    if (adm->by_roles && !adm->by_http && !admin)
+        in->filter = response_filter_apply;
     /* An admin's change is examined only for its audit line and for role quotas. */
-    bool matters =
-        changes && (v->by_roles || recording_wants(v->control->context.audit, in->envelope->kind));
-    bool good = (admin && !matters) || judge(v, &n, changes);
+    bool must_examine =
+        changes &&
+        (adm->by_roles || recording_is_audited(adm->control->context.audit, in->envelope->kind));
+    bool allowed = (admin && !must_examine) || check_permissions(adm, &n, changes);
 
     arena_deinit(&n.mem);
-    if (good && v->by_roles && !v->by_http && in->envelope->kind == WIRE_SUBSCRIBE &&
-        !subscriptions_note(&v->control->door.subscriptions, in, &v->hash, v->turn->now_us))
-        return refuse(v, FAIL_CODE_BUSY, "this host has too many subscriptions",
-                      /* bad_token= */ false);
-    return good || end_exec(v);
+    if (allowed && adm->by_roles && !adm->by_http && in->envelope->kind == WIRE_SUBSCRIBE &&
+        !subscriptions_track(&adm->control->authorizer.subscriptions, in, &adm->hash,
+                             adm->turn->now_us))
+        return refuse_request(adm, FAIL_CODE_BUSY, "this host has too many subscriptions",
+                              /* bad_token= */ false);
+    return allowed || close_exec_session(adm);
 }
 
 bool control_admit(struct control *c, struct turn *t, struct incoming *in)
@@ -386,24 +395,25 @@ bool control_admit(struct control *c, struct turn *t, struct incoming *in)
         (in->who.kind == PRINCIPAL_KIND_NODE && kind != WIRE_BEARING))
         return true;
     if (kind == WIRE_ACCESS_DECISION) {
-        take_decision(c, t, in);
+        record_http_refusal(c, t, in);
         return false;
     }
-    if (!c->door.who)
-        c->door.who = mem_alloc(sizeof(*c->door.who));
-    struct visit v = {.control = c, .turn = t, .in = in, .who = c->door.who};
+    if (!c->authorizer.who)
+        c->authorizer.who = mem_alloc(sizeof(*c->authorizer.who));
+    struct admission adm = {.control = c, .turn = t, .in = in, .who = c->authorizer.who};
 
     if (kind != WIRE_BEARING)
-        by_key(&v);
-    else if (!unwrap(&v))
-        return end_exec(&v);
-    else if (!is_request(in))
-        return refuse(&v, FAIL_CODE_NOT_ALLOWED, "this request cannot be made with a token",
-                      /* bad_token= */ false);
-    return admit(&v);
+        authenticate_key(&adm);
+    else if (!unwrap_request(&adm))
+        return close_exec_session(&adm);
+    else if (!is_valid_inner_request(in))
+        return refuse_request(&adm, FAIL_CODE_NOT_ALLOWED,
+                              "this request cannot be made with a token",
+                              /* bad_token= */ false);
+    return authorize_request(&adm);
 }
 
 bool control_take_unsubscribe(struct control *c, struct turn *t, struct incoming *ret)
 {
-    return subscriptions_take_end(&c->door.subscriptions, &c->context.rolebook, t, ret);
+    return subscriptions_pop_revoked(&c->authorizer.subscriptions, &c->context.rolebook, t, ret);
 }

@@ -17,7 +17,7 @@
 #include "core/control/access/subscriptions.h"
 #include "core/state/turn.h"
 
-#define AUTHORIZER_QUIET KITH_MIN /* minimum time between log lines about invalid tokens */
+#define AUTHORIZER_LOG_INTERVAL KITH_MIN /* minimum time between log lines about invalid tokens */
 
 struct control;
 struct row;
@@ -28,10 +28,10 @@ struct authorizer { /* zero-initialize before use */
     struct envelope envelope; /* of the request unwrapped from a `bearing` */
     struct subscriptions subscriptions;
     struct bus_holders bus;
-    bool suspends; /* some instance tokens are suspended (lost_tokens.h) */
+    bool has_suspended; /* some instance tokens are suspended (lost_tokens.h) */
     struct recording recording;
-    kith_time quiet_us; /* invalid tokens are not logged before this time */
-    uint64_t unlogged;  /* invalid tokens since the last log line */
+    kith_time next_log_us; /* invalid tokens are not logged before this time */
+    uint64_t unlogged;     /* invalid tokens since the last log line */
 };
 
 void authorizer_deinit(struct authorizer *d);

@@ -12,30 +12,30 @@
 /* A token holder as a user of the bus servers. */
 struct holder {
     struct bus_user user;
-    struct bytes edition;
+    struct bytes revision;
 };
 
-static struct holder describe(const struct authority_subject *who, struct bytes hash,
-                              const struct bus_holder_row *row, struct arena *mem)
+static struct holder build_holder(const struct authority_subject *who, struct bytes hash,
+                                  const struct bus_holder_row *row, struct arena *mem)
 {
     /* The $ avoids collisions with service names. The accessor is not used, because a later token may reuse it. */
     struct holder h = {.user.name = bytes_str(arena_printf(mem, "$%s", bearer_uuid(hash).s))};
     struct arena scratch = {0};
-    struct bus_permissions rights;
+    struct bus_permissions permissions;
 
-    bus_permissions_find(&rights, who, row->named, row->named_n, &scratch);
-    h.edition = bus_user_describe(&h.user, &rights, mem);
+    bus_permissions_find(&permissions, who, row->named, row->named_n, &scratch);
+    h.revision = bus_user_describe(&h.user, &permissions, mem);
     arena_deinit(&scratch);
     return h;
 }
 
-static bool is_good(struct context *c, const struct turn *t, struct bytes key,
-                    struct authority_subject *ret)
+static bool is_valid_token(struct context *c, const struct turn *t, struct bytes key,
+                           struct authority_subject *ret)
 {
     struct key32 hash;
 
     memcpy(hash.b, key.data, sizeof(hash.b));
-    return rolebook_holder(&c->rolebook, &hash, t->wall_us, ret) == BEARER_GOOD;
+    return rolebook_token_subject(&c->rolebook, &hash, t->wall_us, ret) == BEARER_GOOD;
 }
 
 static struct bus_holder_row read_row(struct bytes value, struct arena *mem)
@@ -52,41 +52,41 @@ void bus_holders_row(struct bus_holders *h, struct context *c, const struct turn
                      const struct row *row)
 {
     size_t skip = row->table == TABLE_ID_APP_TOKEN ? sizeof(struct ulid) : 0;
-    struct row held;
-    bool matters = row->table == TABLE_ID_BUS_HOLDER;
+    struct row stored;
+    bool relevant = row->table == TABLE_ID_BUS_HOLDER;
 
     if (row->table == TABLE_ID_ROLE || row->table == TABLE_ID_LOGIN)
-        matters = c->catalog.bus_users.count > 0;
-    else if (!matters)
-        matters = state_look(t->state, TABLE_ID_BUS_HOLDER,
-                             bytes_of(row->key.data + skip, row->key.len - skip), &held);
-    if (!matters)
+        relevant = c->catalog.bus_users.count > 0;
+    else if (!relevant)
+        relevant = state_get_into(t->state, TABLE_ID_BUS_HOLDER,
+                                  bytes_of(row->key.data + skip, row->key.len - skip), &stored);
+    if (!relevant)
         return;
-    h->made = false;
+    h->up_to_date = false;
     c->dirty = true;
 }
 
-static void make(struct bus_holders *h, struct context *c, const struct turn *t)
+static void rebuild_users(struct bus_holders *h, struct context *c, const struct turn *t)
 {
     struct bus_users *all = &c->catalog.bus_users;
     struct authority_subject who;
-    uint32_t room = 0;
+    uint32_t capacity = 0;
 
     for (struct row row = {0}; state_walk(t->state, TABLE_ID_BUS_HOLDER, &row);)
-        room++;
+        capacity++;
     arena_deinit(&all->mem);
     *all = (struct bus_users){0};
-    *h = (struct bus_holders){.made = true};
-    if (!room)
+    *h = (struct bus_holders){.up_to_date = true};
+    if (!capacity)
         return;
-    all->items = arena_array(&all->mem, room, sizeof(*all->items));
+    all->items = arena_array(&all->mem, capacity, sizeof(*all->items));
     for (struct row row = {0}; state_walk(t->state, TABLE_ID_BUS_HOLDER, &row);) {
-        if (!is_good(c, t, row.key, &who))
+        if (!is_valid_token(c, t, row.key, &who))
             continue;
-        struct bus_holder_row says = read_row(row.value, &all->mem);
+        struct bus_holder_row decoded = read_row(row.value, &all->mem);
         int64_t expires_ms = who.token->expires_ms;
 
-        all->items[all->count++] = describe(&who, row.key, &says, &all->mem).user;
+        all->items[all->count++] = build_holder(&who, row.key, &decoded, &all->mem).user;
         if (expires_ms && (!h->until_ms || expires_ms < h->until_ms))
             h->until_ms = expires_ms;
     }
@@ -95,53 +95,54 @@ static void make(struct bus_holders *h, struct context *c, const struct turn *t)
 kith_time bus_holders_settle(struct bus_holders *h, struct context *c, const struct turn *t)
 {
     if (h->until_ms && h->until_ms <= t->wall_us / KITH_MS) {
-        h->made = false;
+        h->up_to_date = false;
         c->dirty = true;
     }
-    if (!h->made)
-        make(h, c, t);
+    if (!h->up_to_date)
+        rebuild_users(h, c, t);
     return h->until_ms ? t->now_us + (h->until_ms * KITH_MS - t->wall_us) : KITH_NEVER;
 }
 
 /* ---- key requests ---- */
 
 /* Returns the hash of the caller's token; empty if it has none. */
-static struct bytes hash_of_token(const struct access_ask *a)
+static struct bytes hash_of_token(const struct access_call *a)
 {
-    const struct token_row *token = a->in->rights->token;
+    const struct token_row *token = a->in->permissions->token;
 
     return token ? rolebook_hash_of(token) : (struct bytes){0};
 }
 
 /* Adds to *row each requested object that changes the holder's permissions, evicting the oldest beyond NAMED_MAX.
  * Returns the updated holder. */
-static struct holder add_named(struct access_ask *a, const struct get_bus_key *r, struct bytes hash,
-                               struct bus_holder_row *row)
+static struct holder add_named(struct access_call *a, const struct get_bus_key *r,
+                               struct bytes hash, struct bus_holder_row *row)
 {
     struct access_object *all = arena_array(&a->mem, row->named_n + r->needs_n, sizeof(*all));
-    struct holder h = describe(a->in->rights, hash, row, &a->mem);
+    struct holder h = build_holder(a->in->permissions, hash, row, &a->mem);
     uint32_t n = row->named_n;
 
     for (uint32_t i = 0; i < n; i++)
         all[i] = row->named[i];
     for (uint32_t i = 0; i < r->needs_n; i++) {
-        uint32_t gone = n >= NAMED_MAX ? n + 1 - NAMED_MAX : 0;
+        uint32_t evicted = n >= NAMED_MAX ? n + 1 - NAMED_MAX : 0;
 
         all[n] = r->needs[i].on;
-        struct holder more = describe(
-            a->in->rights, hash, &(struct bus_holder_row){.named = all, .named_n = n + 1}, &a->mem);
+        struct holder more =
+            build_holder(a->in->permissions, hash,
+                         &(struct bus_holder_row){.named = all, .named_n = n + 1}, &a->mem);
 
-        if (bytes_equal(more.edition, h.edition))
+        if (bytes_equal(more.revision, h.revision))
             continue;
-        *row = (struct bus_holder_row){.named = all + gone, .named_n = ++n - gone};
+        *row = (struct bus_holder_row){.named = all + evicted, .named_n = ++n - evicted};
         h = more;
     }
-    return describe(a->in->rights, hash, row, &a->mem);
+    return build_holder(a->in->permissions, hash, row, &a->mem);
 }
 
 /* Deletes the rows of invalid tokens. Returns whether there is capacity for more permissions and, if `is_new`, for
  * another holder. */
-static bool make_room(struct access_ask *a, bool for_another)
+static bool reclaim_capacity(struct access_call *a, bool is_new)
 {
     const struct bus_users *all = &a->context->catalog.bus_users;
     struct authority_subject who;
@@ -150,25 +151,25 @@ static bool make_room(struct access_ask *a, bool for_another)
     for (const struct row *row =
              state_first(a->turn->state, TABLE_ID_BUS_HOLDER, (struct bytes){0});
          row; row = state_next(a->turn->state, row, (struct bytes){0})) {
-        if (!is_good(a->context, a->turn, row->key, &who))
+        if (!is_valid_token(a->context, a->turn, row->key, &who))
             (void)state_delete(a->turn->state, TABLE_ID_BUS_HOLDER, row->key, /* major= */ 0);
     }
     for (uint32_t i = 0; i < all->count; i++)
-        bytes += all->items[i].rights.len;
-    return bytes < BUS_HOLDERS_BYTES && (!for_another || all->count < BUS_HOLDERS_MAX);
+        bytes += all->items[i].permissions.len;
+    return bytes < BUS_HOLDERS_BYTES && (!is_new || all->count < BUS_HOLDERS_MAX);
 }
 
 /* Stores the row if it changed. On failure, sends an error response and returns false. */
-static bool keep(struct access_ask *a, struct bytes hash, const struct row *held,
-                 const struct bus_holder_row *row)
+static bool store_holder(struct access_call *a, struct bytes hash, const struct row *stored,
+                         const struct bus_holder_row *row)
 {
     struct buf value = {0};
     const char *why = NULL;
 
     bus_holder_row_encode(&value, row);
-    bool changes = !held || !bytes_equal(held->value, buf_bytes(&value));
+    bool changes = !stored || !bytes_equal(stored->value, buf_bytes(&value));
 
-    if (changes && !make_room(a, /* for_another= */ !held))
+    if (changes && !reclaim_capacity(a, /* is_new= */ !stored))
         why =
             "the message bus has no capacity for more tokens or permissions: revoke some tokens that use it";
     else if (changes && state_put(a->turn->state, TABLE_ID_BUS_HOLDER, hash, buf_bytes(&value),
@@ -180,7 +181,7 @@ static bool keep(struct access_ask *a, struct bytes hash, const struct row *held
     return !why;
 }
 
-void bus_holders_answer(struct access_ask *a, const void *request)
+void bus_holders_get_key(struct access_call *a, const void *request)
 {
     struct bytes hash = hash_of_token(a);
 
@@ -188,17 +189,18 @@ void bus_holders_answer(struct access_ask *a, const void *request)
         turn_fail(a->turn, a->in, FAIL_CODE_BAD_REQUEST, "the request has no token");
         return;
     }
-    if (!bus_permissions_any(a->in->rights)) {
+    if (!bus_permissions_any(a->in->permissions)) {
         turn_fail(a->turn, a->in, FAIL_CODE_NOT_ALLOWED,
                   "Permission denied: the roles of " BYTES_FMT
                   " grant no permission on any topic or stream",
                   BYTES_ARG(a->in->who.name));
         return;
     }
-    const struct row *held = state_get(a->turn->state, TABLE_ID_BUS_HOLDER, hash);
-    struct bus_holder_row row = held ? read_row(held->value, &a->mem) : (struct bus_holder_row){0};
+    const struct row *stored = state_get(a->turn->state, TABLE_ID_BUS_HOLDER, hash);
+    struct bus_holder_row row =
+        stored ? read_row(stored->value, &a->mem) : (struct bus_holder_row){0};
     struct holder h = add_named(a, request, hash, &row);
 
-    if (keep(a, hash, held, &row))
-        bus_tell(a->context, a->turn, a->in, h.user.name, h.edition);
+    if (store_holder(a, hash, stored, &row))
+        bus_send_details(a->context, a->turn, a->in, h.user.name, h.revision);
 }

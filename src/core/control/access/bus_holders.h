@@ -15,7 +15,7 @@
 #define BUS_HOLDERS_BYTES (96u << 10)
 
 struct bus_holders {  /* zero-initialize before use */
-    bool made;        /* the catalog's bus_users match the current rows and roles */
+    bool up_to_date;  /* the catalog's bus_users match the current rows and roles */
     int64_t until_ms; /* wall-clock time when the first of their tokens expires; 0 if none does */
 };
 
@@ -26,6 +26,6 @@ void bus_holders_row(struct bus_holders *h, struct context *c, const struct turn
 kith_time bus_holders_settle(struct bus_holders *h, struct context *c, const struct turn *t);
 
 /* Handles a decoded get_bus_key request. */
-void bus_holders_answer(struct access_ask *a, const void *request);
+void bus_holders_get_key(struct access_call *a, const void *request);
 
 #endif

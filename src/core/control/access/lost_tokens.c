@@ -4,7 +4,7 @@
 #include "core/control/control_internal.h"
 #include "core/control/host/app_token.h"
 
-static bool has_its_slot(const struct catalog *c, const struct ulid *node, const struct row *row)
+static bool is_still_placed(const struct catalog *c, const struct ulid *node, const struct row *row)
 {
     struct ulid id;
     int64_t made_ms;
@@ -20,8 +20,8 @@ static bool has_its_slot(const struct catalog *c, const struct ulid *node, const
 }
 
 /* Returns true if any token of the host's instances is suspended. */
-static bool look_at_host(struct control *c, const struct turn *t, const struct ulid *node,
-                         bool lives)
+static bool update_host_tokens(struct control *c, const struct turn *t, const struct ulid *node,
+                               bool alive)
 {
     struct bytes own = ulid_bytes(node);
     bool any = false;
@@ -29,30 +29,30 @@ static bool look_at_host(struct control *c, const struct turn *t, const struct u
     for (const struct row *row = state_first(t->state, TABLE_ID_APP_TOKEN, own); row;
          row = state_next(t->state, row, own)) {
         struct bytes hash = bytes_of(row->key.data + own.len, row->key.len - own.len);
-        bool is_good = rolebook_find(&c->context.rolebook, TABLE_ID_APP_TOKEN, hash) != NULL;
-        bool counts = lives || has_its_slot(&c->context.catalog, node, row);
+        bool is_accepted = rolebook_find(&c->context.rolebook, TABLE_ID_APP_TOKEN, hash) != NULL;
+        bool should_accept = alive || is_still_placed(&c->context.catalog, node, row);
 
-        if (counts != is_good)
-            authorizer_row(c, t,
-                           counts ? row : &(struct row){.table = row->table, .key = row->key});
-        any = any || !counts;
+        if (should_accept != is_accepted)
+            authorizer_row(
+                c, t, should_accept ? row : &(struct row){.table = row->table, .key = row->key});
+        any = any || !should_accept;
     }
     return any;
 }
 
-void lost_tokens_look(struct control *c, const struct turn *t)
+void lost_tokens_update(struct control *c, const struct turn *t)
 {
     const struct catalog *all = &c->context.catalog;
-    bool suspended = c->door.suspends;
+    bool suspended = c->authorizer.has_suspended;
 
     if (!suspended && !c->context.rolebook.app_tokens_n)
         return;
-    c->door.suspends = false;
+    c->authorizer.has_suspended = false;
     for (const struct member *m = members_first(all->members); m;
          m = members_next(all->members, m)) {
-        bool lives = node_lives(all, &m->id);
+        bool alive = node_is_alive(all, &m->id);
 
-        if ((suspended || !lives) && look_at_host(c, t, &m->id, lives))
-            c->door.suspends = true;
+        if ((suspended || !alive) && update_host_tokens(c, t, &m->id, alive))
+            c->authorizer.has_suspended = true;
     }
 }

@@ -10,6 +10,6 @@
 struct control;
 
 /* Suspends and restores the tokens. Call once a second. */
-void lost_tokens_look(struct control *c, const struct turn *t);
+void lost_tokens_update(struct control *c, const struct turn *t);
 
 #endif

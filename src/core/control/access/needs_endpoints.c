@@ -7,15 +7,15 @@
 #include "core/control/requests/find_instance.h"
 
 /* A script check runs on the host with the daemon's privileges. */
-static void plan_needs(struct needs *n, const struct check_plan *plan)
+static void require_for_check(struct needs *n, const struct check_plan *plan)
 {
     if (plan && plan->kind == RUN_KIND_SCRIPT)
-        needs_here(n, ACCESS_RIGHT_RUN, OBJECT_KIND_NODE);
+        needs_this_host(n, ACCESS_RIGHT_RUN, OBJECT_KIND_NODE);
 }
 
 /* A registration belongs to a service, to an external host, or to both. With neither, it holds this host's own
  * checks. */
-static void row_needs(struct needs *n, const struct registration_row *row)
+static void require_for_row(struct needs *n, const struct registration_row *row)
 {
     struct bytes host = registration_meta(row, LOOKUP_META_HOST);
 
@@ -24,17 +24,17 @@ static void row_needs(struct needs *n, const struct registration_row *row)
     if (host.len)
         needs_add(n, ACCESS_RIGHT_WRITE, authority_one(OBJECT_KIND_NODE, host));
     if (!row->service.len && !host.len)
-        needs_here(n, ACCESS_RIGHT_WRITE, OBJECT_KIND_NODE);
+        needs_this_host(n, ACCESS_RIGHT_WRITE, OBJECT_KIND_NODE);
 }
 
 /* A missing registration needs no permission: the handler reports that it does not exist. */
-static void held_needs(struct needs *n, const struct registration *held)
+static void require_for_existing(struct needs *n, const struct registration *existing)
 {
-    if (held)
-        row_needs(n, registration_says(held, &n->mem));
+    if (existing)
+        require_for_row(n, registration_read(existing, &n->mem));
 }
 
-static const struct registration *named(const struct needs *n, struct bytes name)
+static const struct registration *find_registration(const struct needs *n, struct bytes name)
 {
     struct ulid id = registrar_id(name);
 
@@ -44,19 +44,20 @@ static const struct registration *named(const struct needs *n, struct bytes name
 void needs_register(struct needs *n, const void *request)
 {
     const struct register_endpoint *r = request;
-    struct registration_row row = {.service = r->service,
-                                   .addr = r->addr.len ? r->addr
-                                                       : bytes_str(n->control->context.host.reach),
-                                   .ports = r->ports,
-                                   .ports_n = r->ports_n,
-                                   .meta = r->meta,
-                                   .meta_n = r->meta_n};
+    struct registration_row row = {
+        .service = r->service,
+        .addr = r->addr.len ? r->addr : bytes_str(n->control->context.host.advertised),
+        .ports = r->ports,
+        .ports_n = r->ports_n,
+        .meta = r->meta,
+        .meta_n = r->meta_n};
 
-    row_needs(n, &row);
+    require_for_row(n, &row);
     for (uint32_t i = 0; i < r->checks_n; i++)
-        plan_needs(n, r->checks[i].plan);
+        require_for_check(n, r->checks[i].plan);
     if (!authority_is_admin(n->who)) /* an admin may replace anything, so skip the lookup */
-        held_needs(n, named(n, r->name.len ? r->name : registrar_name(&row, &n->mem)));
+        require_for_existing(
+            n, find_registration(n, r->name.len ? r->name : registrar_name(&row, &n->mem)));
 }
 
 void needs_register_all(struct needs *n, const void *request)
@@ -80,14 +81,15 @@ void needs_deregister(struct needs *n, const void *request)
 {
     const struct deregister_endpoint *r = request;
 
-    held_needs(n, named(n, r->name));
+    require_for_existing(n, find_registration(n, r->name));
 }
 
 void needs_report(struct needs *n, const void *request)
 {
     const struct report_endpoint *r = request;
 
-    held_needs(n, registrar_meant(&n->control->endpoints, &n->control->context, r->name, r->check));
+    require_for_existing(
+        n, registrar_resolve(&n->control->endpoints, &n->control->context, r->name, r->check));
 }
 
 void needs_check(struct needs *n, const void *request)
@@ -95,11 +97,11 @@ void needs_check(struct needs *n, const void *request)
     const struct check_endpoint *r = request;
 
     if (!r->name.len && (r->ttl_ms || r->plan))
-        needs_here(n, ACCESS_RIGHT_WRITE, OBJECT_KIND_NODE);
+        needs_this_host(n, ACCESS_RIGHT_WRITE, OBJECT_KIND_NODE);
     else
-        held_needs(
-            n, registrar_meant(&n->control->endpoints, &n->control->context, r->name, r->check));
-    plan_needs(n, r->plan);
+        require_for_existing(
+            n, registrar_resolve(&n->control->endpoints, &n->control->context, r->name, r->check));
+    require_for_check(n, r->plan);
 }
 
 void needs_maintain(struct needs *n, const void *request)
@@ -107,20 +109,20 @@ void needs_maintain(struct needs *n, const void *request)
     const struct maintain *r = request;
 
     if (!r->name.len) {
-        needs_here(n, ACCESS_RIGHT_WRITE, OBJECT_KIND_NODE);
+        needs_this_host(n, ACCESS_RIGHT_WRITE, OBJECT_KIND_NODE);
         return;
     }
-    const struct registration *held = named(n, r->name);
-    const struct instance *i = held ? NULL : find_instance(&n->control->context, r->name);
+    const struct registration *existing = find_registration(n, r->name);
+    const struct instance *i = existing ? NULL : find_instance(&n->control->context, r->name);
 
-    if (held)
-        held_needs(n, held);
+    if (existing)
+        require_for_existing(n, existing);
     else
         needs_add(n, ACCESS_RIGHT_WRITE,
                   authority_one(OBJECT_KIND_SERVICE, i ? i->service->row.name : r->name));
 }
 
-static void query_needs(struct needs *n, const struct ulid *id)
+static void require_for_query(struct needs *n, const struct ulid *id)
 {
     needs_add(n, ACCESS_RIGHT_WRITE,
               authority_one(OBJECT_KIND_QUERY, queries_name(n->turn, id, &n->mem)));
@@ -135,10 +137,10 @@ void needs_put_query(struct needs *n, const void *request)
     if (!q->template)
         needs_add(n, ACCESS_RIGHT_SEE, authority_one(OBJECT_KIND_SERVICE, q->service));
     if (!ulid_is_zero(&q->id))
-        query_needs(n, &q->id);
+        require_for_query(n, &q->id);
 }
 
 void needs_drop_query(struct needs *n, const void *request)
 {
-    query_needs(n, &((const struct drop_query *)request)->id);
+    require_for_query(n, &((const struct drop_query *)request)->id);
 }

@@ -8,7 +8,7 @@
 
 /* ---- keys and sessions ---- */
 
-static void key_op_needs(struct needs *n, const struct key_op *op)
+static void require_for_key_op(struct needs *n, const struct key_op *op)
 {
     switch (op->kind) {
     case KEY_OP_KIND_GET_TREE: /* the response is filtered instead */
@@ -42,7 +42,7 @@ void needs_keys(struct needs *n, const void *request)
     const struct change_keys *r = request;
 
     for (uint32_t i = 0; i < r->ops_n; i++)
-        key_op_needs(n, &r->ops[i]);
+        require_for_key_op(n, &r->ops[i]);
     if (r->records_n)
         NEED_ALL(GRANT, ANY);
 }
@@ -55,7 +55,7 @@ void needs_remote_keys(struct needs *n, const void *request)
         NEED(READ, KEY, r->key);
 }
 
-static void session_needs(struct needs *n, const struct ulid *id)
+static void require_for_session(struct needs *n, const struct ulid *id)
 {
     struct context *c = &n->control->context;
     struct session_row row;
@@ -64,17 +64,17 @@ static void session_needs(struct needs *n, const struct ulid *id)
     if (sessions_read(&n->control->store, c, n->turn, id, &node, &row, &n->mem))
         NEED(WRITE, SESSION, node_name(&c->catalog, &node));
     else
-        needs_here(n, ACCESS_RIGHT_WRITE, OBJECT_KIND_SESSION);
+        needs_this_host(n, ACCESS_RIGHT_WRITE, OBJECT_KIND_SESSION);
 }
 
 void needs_renew_session(struct needs *n, const void *request)
 {
-    session_needs(n, &((const struct renew_session *)request)->id);
+    require_for_session(n, &((const struct renew_session *)request)->id);
 }
 
 void needs_end_session(struct needs *n, const void *request)
 {
-    session_needs(n, &((const struct end_session *)request)->id);
+    require_for_session(n, &((const struct end_session *)request)->id);
 }
 
 /* ---- topics ---- */
@@ -98,7 +98,7 @@ void needs_subscribe(struct needs *n, const void *request)
 
     for (uint32_t i = 0; i < r->patterns_n; i++) {
         struct access_object both[2];
-        uint32_t count = authority_heard(r->patterns[i], both);
+        uint32_t count = authority_subscribed_topics(r->patterns[i], both);
 
         for (uint32_t k = 0; k < count; k++)
             needs_add(n, ACCESS_RIGHT_READ, both[k]);

@@ -20,7 +20,7 @@
 
 /* ---- networks: joining one gives access to every port of the services on it ---- */
 
-static const struct network_use *find(const struct network_attachment *a, struct bytes name)
+static const struct network_use *find_network(const struct network_attachment *a, struct bytes name)
 {
     for (uint32_t k = 0; k < a->networks_n; k++) {
         if (bytes_equal(a->networks[k].name, name))
@@ -46,7 +46,7 @@ void needs_network_name(struct needs *n, struct bytes stack, const struct networ
 
 /* The owners of a network are the services that list it without `external`. A network with only external users
  * belongs to the cluster. */
-static void join_needs(struct needs *n, struct bytes stack, const struct network_use *use)
+static void require_for_join(struct needs *n, struct bytes stack, const struct network_use *use)
 {
     const struct catalog *c = &n->control->context.catalog;
     bool owned = false, shared = use->external;
@@ -54,10 +54,10 @@ static void join_needs(struct needs *n, struct bytes stack, const struct network
 
     SERVICES_FOREACH(s, c)
     {
-        if (!s->networked || !service_kept(c, s) || !spec_is_private(service_spec(c, s)))
+        if (!s->networked || !service_exists(c, s) || !spec_is_private(service_spec(c, s)))
             continue;
         struct network_attachment theirs = attachment_of(service_spec(c, s), &n->mem);
-        const struct network_use *same = find(&theirs, use->name);
+        const struct network_use *same = find_network(&theirs, use->name);
 
         if (!same || !attachment_is_on(&theirs, stack, use))
             continue;
@@ -83,10 +83,10 @@ void needs_networks(struct needs *n, const struct service_spec *spec)
     if (spec_is_private(before) && bytes_equal(before->stack.name, spec->stack.name))
         had = attachment_of(before, &n->mem);
     for (uint32_t k = 0; k < wanted.networks_n; k++) {
-        const struct network_use *granted = find(&had, wanted.networks[k].name);
+        const struct network_use *granted = find_network(&had, wanted.networks[k].name);
 
         if (!granted || granted->external != wanted.networks[k].external)
-            join_needs(n, wanted.stack, &wanted.networks[k]);
+            require_for_join(n, wanted.stack, &wanted.networks[k]);
     }
 }
 
@@ -94,7 +94,7 @@ void needs_networks(struct needs *n, const struct service_spec *spec)
 
 /* Returns the first port of `p` that is reserved for Kith, or 0. The ingress ports count even while closed, because
  * the ingress opens them only on first use. */
-static unsigned own_port(struct needs *n, const struct published_port *p)
+static unsigned find_reserved_port(struct needs *n, const struct published_port *p)
 {
     struct ingress_settings ingress = ingress_effective(n->turn->state, &n->mem);
     bool off = ingress.hosts_n == 1 && bytes_equal_str(ingress.hosts[0], INGRESS_NONE);
@@ -117,7 +117,7 @@ void needs_ports(struct needs *n, const struct service *s, const struct service_
 
     for (uint32_t k = 0; k < wanted.count; k++) {
         const struct published_port *p = &wanted.items[k];
-        unsigned port = port_claims_same(had, p) ? 0 : own_port(n, p);
+        unsigned port = port_claims_same(had, p) ? 0 : find_reserved_port(n, p);
 
         if (!port)
             continue;
@@ -125,8 +125,8 @@ void needs_ports(struct needs *n, const struct service *s, const struct service_
             arena_printf(&n->mem, "port %u, which is reserved for Kith or its ingress", port);
         NEED_ALL(RUN, NODE);
     }
-    if (!wanted.count ||
-        may(n->who, ACCESS_RIGHT_RUN, authority_all(OBJECT_KIND_SERVICE), /* why= */ NULL))
+    if (!wanted.count || authority_allows(n->who, ACCESS_RIGHT_RUN,
+                                          authority_all(OBJECT_KIND_SERVICE), /* why= */ NULL))
         return;
     SERVICES_FOREACH(other, c)
     {
@@ -157,7 +157,7 @@ void needs_ingress(struct needs *n, const struct service *s, const struct servic
                                   ingress_route_of(spec, 0, &n->mem).path};
     const struct ingress_claim *owner = ingress_claims_owner(c, route), *covered = NULL;
 
-    if (ingress_claims_kept(c, s, route))
+    if (ingress_claims_held(c, s, route))
         return;
     n->cause.what = arena_printf(&n->mem, "the ingress name " BYTES_FMT, BYTES_ARG(route.name));
     if (owner)
@@ -165,7 +165,7 @@ void needs_ingress(struct needs *n, const struct service *s, const struct servic
     /* A wildcard's certificate is valid for the names that it covers, and it would receive their requests once their
      * owners release them. */
     while ((covered = ingress_claims_next_covered(c, route.name, covered)) != NULL) {
-        if (!validate_may(n->who, ACCESS_RIGHT_RUN, covered->service->row.name)) {
+        if (!validate_is_allowed(n->who, ACCESS_RIGHT_RUN, covered->service->row.name)) {
             needs_owner(n, OBJECT_KIND_SERVICE, covered->service->row.name);
             return;
         }
@@ -209,7 +209,7 @@ void needs_address(struct needs *n, struct bytes host)
 
 /* Hosts that confine services refuse IPv4 loopback addresses at connect time, as they do when a DNS name or a
  * redirect leads to one. */
-static bool is_left_to_hosts(const struct needs *n, struct bytes host)
+static bool is_checked_on_connect(const struct needs *n, struct bytes host)
 {
     uint32_t address;
 
@@ -223,13 +223,13 @@ void needs_url(struct needs *n, struct bytes url)
                   : bytes_starts(url, bytes_str("https://")) ? 8
                                                              : 0;
     size_t end = from, to;
-    unsigned logins = 0;
+    unsigned at_signs = 0;
 
     for (; from && end < url.len && !is_one_of(url.data[end], "/?#"); end++) {
-        if (url.data[end] == '@' && !logins++)
+        if (url.data[end] == '@' && !at_signs++)
             from = end + 1;
     }
-    if (!from || logins > 1) {
+    if (!from || at_signs > 1) {
         NEED_ALL(RUN, NODE);
         return;
     }
@@ -238,7 +238,7 @@ void needs_url(struct needs *n, struct bytes url)
     from += brackets;
     for (to = from; to < end && url.data[to] != (brackets ? ']' : ':');)
         to++;
-    if (!is_left_to_hosts(n, bytes_of(url.data + from, to - from)))
+    if (!is_checked_on_connect(n, bytes_of(url.data + from, to - from)))
         needs_address(n, bytes_of(url.data + from, to - from));
 }
 
@@ -261,7 +261,7 @@ void needs_forward(struct needs *n, struct bytes instance, uint16_t port)
         return;
     const struct service_spec *spec =
         version_spec(n->turn->state, &i->service->id, instance_spec(i), &n->mem);
-    const struct instance_row *row = instance_says(i, &n->mem);
+    const struct instance_row *row = instance_decode(i, &n->mem);
     bool own = spec && has_own_network(&c->catalog, spec);
 
     for (uint32_t k = 0; k < row->ports_n; k++)

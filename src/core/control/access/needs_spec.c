@@ -19,13 +19,13 @@
 /* These kinds depend on more than the field's value, and do their own comparison with the current version. */
 #define CLAIM_KINDS (KIND(NETWORK) | KIND(INGRESS) | KIND(PORT))
 
-struct check {
+struct spec_check {
     struct needs *needs;
     const struct apply *request;
     const struct service_spec *spec;
     const struct service *service; /* NULL if the service is new */
     /* Mask of the kinds that need no permission if the service already has the value. */
-    unsigned kept;
+    unsigned exempt;
     bool ports_done;
 };
 
@@ -74,14 +74,14 @@ void needs_pushed_image(struct needs *n, struct bytes reference)
 }
 
 /* Adds the permissions for the service itself, regardless of its fields. */
-static void own_needs(struct needs *n, const struct service_spec *spec)
+static void require_for_service(struct needs *n, const struct service_spec *spec)
 {
     struct access_object service = authority_one(OBJECT_KIND_SERVICE, spec->name);
     struct authority_verdict verdict = {0};
 
     if (spec->stack.name.len) {
         NEED(RUN, STACK, spec->stack.name);
-        (void)may(n->who, ACCESS_RIGHT_RUN, service, &verdict);
+        (void)authority_allows(n->who, ACCESS_RIGHT_RUN, service, &verdict);
     }
     /* A stack rule does not cover the name of a service that does not exist yet, but a `deny` on the name still
      * applies. */
@@ -119,44 +119,47 @@ static bool reaches_host(const struct service_spec *spec, const struct spec_valu
 
 /* Adds the permission only if the caller lacks it: the audit log lists the objects that a request changes, not those
  * that it refers to. */
-static void reference_needs(const struct check *of, enum access_right right, struct bytes name)
+static void require_for_reference(const struct spec_check *check, enum access_right permission,
+                                  struct bytes name)
 {
-    struct needs *n = of->needs;
+    struct needs *n = check->needs;
     const struct service *s = catalog_find(&n->control->context.catalog, name);
-    struct bytes present = s ? s->row.name : name, stack = of->spec->stack.name;
+    struct bytes current = s ? s->row.name : name, stack = check->spec->stack.name;
 
-    if (validate_may(n->who, right, present) || spec_claims_requested(of->request, name))
+    if (validate_is_allowed(n->who, permission, current) ||
+        spec_claims_requested(check->request, name))
         return;
     /* No rule covers a service of the same stack that is not deployed yet. */
-    if (right == ACCESS_RIGHT_SEE && !s && stack.len &&
-        bytes_starts(name,
-                     bytes_of(of->spec->name.data,
-                              stack.len < of->spec->name.len ? stack.len + 1 : of->spec->name.len)))
+    if (permission == ACCESS_RIGHT_SEE && !s && stack.len &&
+        bytes_starts(name, bytes_of(check->spec->name.data, stack.len < check->spec->name.len
+                                                                ? stack.len + 1
+                                                                : check->spec->name.len)))
         return;
-    n->cause.is_owner = !bytes_equal(present, name);
-    needs_add(n, right, authority_one(OBJECT_KIND_SERVICE, present));
+    n->cause.is_owner = !bytes_equal(current, name);
+    needs_add(n, permission, authority_one(OBJECT_KIND_SERVICE, current));
 }
 
-static void claim_needs(struct check *of, const struct spec_value *value)
+static void require_for_claim(struct spec_check *check, const struct spec_value *value)
 {
-    struct needs *n = of->needs;
+    struct needs *n = check->needs;
 
     if (value->field->rule.needs == WIRE_NEEDS_INGRESS) {
-        needs_ingress(n, of->service, of->spec, *value->text);
+        needs_ingress(n, check->service, check->spec, *value->text);
     } else if (value->field->rule.needs == WIRE_NEEDS_PORT) {
-        if (!of->ports_done)
-            needs_ports(n, of->service, of->spec);
-        of->ports_done = true;
+        if (!check->ports_done)
+            needs_ports(n, check->service, check->spec);
+        check->ports_done = true;
     } else if (value->text) {
-        needs_network_name(n, of->spec->stack.name, value->owner);
+        needs_network_name(n, check->spec->stack.name, value->owner);
     } else {
-        needs_networks(n, of->spec);
+        needs_networks(n, check->spec);
     }
 }
 
-static void value_needs(struct check *of, const struct spec_value *value, struct bytes text)
+static void require_for_value(struct spec_check *check, const struct spec_value *value,
+                              struct bytes text)
 {
-    struct needs *n = of->needs;
+    struct needs *n = check->needs;
 
     switch (value->field->rule.needs) {
     case WIRE_NEEDS_NONE:
@@ -166,11 +169,11 @@ static void value_needs(struct check *of, const struct spec_value *value, struct
     case WIRE_NEEDS_HOST_CAPABILITY:
     case WIRE_NEEDS_HOST_SCORE:
     case WIRE_NEEDS_HOST_LIMIT:
-        if (reaches_host(of->spec, value, text))
+        if (reaches_host(check->spec, value, text))
             NEED_ALL(RUN, NODE);
         break;
     case WIRE_NEEDS_HOST_IMAGE:
-        if (reaches_host(of->spec, value, text))
+        if (reaches_host(check->spec, value, text))
             NEED_ALL(RUN, NODE);
         needs_pushed_image(n, text);
         break;
@@ -195,23 +198,23 @@ static void value_needs(struct check *of, const struct spec_value *value, struct
         NEED(READ, STREAM, text);
         break;
     case WIRE_NEEDS_VOLUME:
-        if (spec_mounts_volume(of->spec, text))
-            needs_volume(n, text, of->spec->stack.name);
+        if (spec_mounts_volume(check->spec, text))
+            needs_volume(n, text, check->spec->stack.name);
         break;
     case WIRE_NEEDS_STACK: /* require_for_service() has added the stack itself */
-        if (!of->service)
-            needs_longer_stacks(n, text, of->spec->name, '-');
+        if (!check->service)
+            needs_longer_stacks(n, text, check->spec->name, '-');
         break;
     case WIRE_NEEDS_SEE:
-        reference_needs(of, ACCESS_RIGHT_SEE, text);
+        require_for_reference(check, ACCESS_RIGHT_SEE, text);
         break;
     /* A name that is not a service is a tag, and remains one (commands/spec_claims.h). */
     case WIRE_NEEDS_SHARE:
         if (catalog_find(&n->control->context.catalog, text))
-            reference_needs(of, ACCESS_RIGHT_RUN, text);
+            require_for_reference(check, ACCESS_RIGHT_RUN, text);
         break;
     case WIRE_NEEDS_SERVICE:
-        reference_needs(of, ACCESS_RIGHT_RUN, text);
+        require_for_reference(check, ACCESS_RIGHT_RUN, text);
         break;
     case WIRE_NEEDS_ALL_SERVICES:
         NEED_ALL(RUN, SERVICE);
@@ -219,14 +222,14 @@ static void value_needs(struct check *of, const struct spec_value *value, struct
     case WIRE_NEEDS_NETWORK:
     case WIRE_NEEDS_INGRESS:
     case WIRE_NEEDS_PORT:
-        claim_needs(of, value);
+        require_for_claim(check, value);
         break;
     }
 }
 
 /* ---- a specification ---- */
 
-static bool differs(void *arg, const struct spec_value *other)
+static bool is_different_value(void *arg, const struct spec_value *other)
 {
     const struct spec_value *value = arg;
 
@@ -236,13 +239,14 @@ static bool differs(void *arg, const struct spec_value *other)
 }
 
 /* Returns whether the current version has this value too, and needs the same permission for it. */
-static bool is_kept(const struct check *of, struct spec_value value, struct bytes text)
+static bool is_already_granted(const struct spec_check *check, struct spec_value value,
+                               struct bytes text)
 {
-    const struct catalog *c = &of->needs->control->context.catalog;
-    const struct service_spec *present = of->service ? service_spec(c, of->service) : NULL;
+    const struct catalog *c = &check->needs->control->context.catalog;
+    const struct service_spec *current = check->service ? service_spec(c, check->service) : NULL;
 
-    return present && (of->kept >> value.field->rule.needs & 1) &&
-           reaches_host(present, &value, text) && !spec_walk(present, differs, &value);
+    return current && (check->exempt >> value.field->rule.needs & 1) &&
+           reaches_host(current, &value, text) && !spec_walk(current, is_different_value, &value);
 }
 
 /* Names the cause in the terms of a service file, which differ from some field names. */
@@ -277,40 +281,40 @@ static const char *cause_of(const struct spec_value *value, struct bytes text, s
                : arena_printf(mem, "%s.%s", value->top->name, value->field->name);
 }
 
-static bool visit(void *arg, const struct spec_value *value)
+static bool visit_value(void *arg, const struct spec_value *value)
 {
-    struct check *of = arg;
-    struct needs *n = of->needs;
+    struct spec_check *check = arg;
+    struct needs *n = check->needs;
     struct bytes text = value->text ? *value->text : (struct bytes){0};
     uint32_t before = n->count;
 
     if (value->field->rule.needs == WIRE_NEEDS_NONE)
         return true;
     n->cause =
-        (struct need_cause){.service = of->spec->name, .what = cause_of(value, text, &n->mem)};
-    value_needs(of, value, text);
-    if (n->count > before && is_kept(of, *value, text))
+        (struct need_cause){.service = check->spec->name, .what = cause_of(value, text, &n->mem)};
+    require_for_value(check, value, text);
+    if (n->count > before && is_already_granted(check, *value, text))
         n->count = before;
     n->cause = (struct need_cause){0};
     return true;
 }
 
-static void spec_needs(struct needs *n, const struct apply *request,
-                       const struct service_spec *spec, unsigned kept)
+static void require_for_spec(struct needs *n, const struct apply *request,
+                             const struct service_spec *spec, unsigned exempt)
 {
     const struct service *s = catalog_named(&n->control->context.catalog, spec->name);
 
-    spec_walk(
-        spec, visit,
-        &(struct check){.needs = n, .request = request, .spec = spec, .service = s, .kept = kept});
+    spec_walk(spec, visit_value,
+              &(struct spec_check){
+                  .needs = n, .request = request, .spec = spec, .service = s, .exempt = exempt});
 }
 
 /* A reference that the service already has reveals nothing new, so it needs no `see` permission. */
 void needs_apply(struct needs *n, const struct apply *request)
 {
     for (uint32_t i = 0; i < request->specs_n; i++) {
-        own_needs(n, &request->specs[i]);
-        spec_needs(n, request, &request->specs[i], KIND(SEE));
+        require_for_service(n, &request->specs[i]);
+        require_for_spec(n, request, &request->specs[i], KIND(SEE));
     }
 }
 
@@ -321,12 +325,13 @@ static bool is_unconfined(const struct service_spec *spec)
 
 /* Returns whether a rollback to `previous` would remove the service's isolation. The rollback keeps the user id and
  * the confinement of `kept`, which may be NULL. A container may have neither. */
-static bool ends_isolation(const struct service_spec *present, const struct service_spec *kept,
-                           const struct service_spec *former)
+static bool removes_isolation(const struct service_spec *current, const struct service_spec *kept,
+                              const struct service_spec *previous)
 {
-    return (own_users_is_shared(former) && !own_users_is_shared(present) &&
+    return (own_users_is_shared(previous) && !own_users_is_shared(current) &&
             !(kept && kept->own_user)) ||
-           (is_unconfined(former) && !is_unconfined(present) && !(kept && kept->network.confined));
+           (is_unconfined(previous) && !is_unconfined(current) &&
+            !(kept && kept->network.confined));
 }
 
 /* A rollback must not restore a field that an administrator has removed. In a batch, the version that it replaces is
@@ -335,23 +340,23 @@ void needs_rollback(struct needs *n, struct bytes service, const struct ulid *ve
 {
     const struct catalog *c = &n->control->context.catalog;
     const struct service *s = catalog_named(c, service);
-    const struct service_spec *present = s ? service_spec(c, s) : NULL;
+    const struct service_spec *current = s ? service_spec(c, s) : NULL;
 
-    if (!present || (!n->in_batch && revise_only_confirms(s, version)))
+    if (!current || (!n->in_batch && revise_only_confirms(s, version)))
         return;
     struct draft r = {.control = n->control, .turn = n->turn};
-    const struct service_spec *former = revise_former(&r, s, version);
+    const struct service_spec *previous = revise_previous(&r, s, version);
 
-    if (former) {
+    if (previous) {
         struct service_spec *spec = arena_alloc(&n->mem, sizeof(*spec));
 
-        wire_copy(&n->mem, &service_spec_struct, spec, former);
+        wire_copy(&n->mem, &service_spec_struct, spec, previous);
         spec->name = service;
-        spec_needs(n, &(struct apply){0}, spec, ~CLAIM_KINDS);
+        require_for_spec(n, &(struct apply){0}, spec, ~CLAIM_KINDS);
         n->cause = (struct need_cause){
             .service = service,
             .what = "a version that was not isolated from other teams: apply its file instead"};
-        if (ends_isolation(present, n->in_batch ? NULL : present, spec))
+        if (removes_isolation(current, n->in_batch ? NULL : current, spec))
             NEED_ALL(RUN, NODE);
         n->cause = (struct need_cause){0};
     }
@@ -360,11 +365,11 @@ void needs_rollback(struct needs *n, struct bytes service, const struct ulid *ve
 
 static bool visit_bus(void *arg, const struct spec_value *value)
 {
-    return !(BUS_KINDS >> value->field->rule.needs & 1) || visit(arg, value);
+    return !(BUS_KINDS >> value->field->rule.needs & 1) || visit_value(arg, value);
 }
 
 void needs_bus_key(struct needs *n, const struct service_spec *spec)
 {
-    own_needs(n, spec);
-    spec_walk(spec, visit_bus, &(struct check){.needs = n, .spec = spec});
+    require_for_service(n, spec);
+    spec_walk(spec, visit_bus, &(struct spec_check){.needs = n, .spec = spec});
 }

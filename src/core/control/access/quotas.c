@@ -29,10 +29,10 @@ static bool is_first_of_key(const struct change_keys *request, uint32_t at)
 }
 
 /* An upper bound: deletions and repeated writes within the transaction are not subtracted. */
-static struct usage growth(const struct turn *t, const struct change_keys *request,
-                           struct arena *mem)
+static struct usage estimate_growth(const struct turn *t, const struct change_keys *request,
+                                    struct arena *mem)
 {
-    struct usage more = {0};
+    struct usage added = {0};
 
     for (uint32_t i = 0; i < request->ops_n; i++) {
         const struct key_op *op = &request->ops[i];
@@ -40,25 +40,25 @@ static struct usage growth(const struct turn *t, const struct change_keys *reque
         if (op->kind != KEY_OP_KIND_SET && op->kind != KEY_OP_KIND_CAS &&
             op->kind != KEY_OP_KIND_LOCK && op->kind != KEY_OP_KIND_UNLOCK)
             continue;
-        const struct row *held = state_get(t->state, TABLE_ID_KEY, op->key);
+        const struct row *stored = state_get(t->state, TABLE_ID_KEY, op->key);
 
-        more.keys += !held;
-        more.bytes += (int64_t)(op->key.len + op->value.len);
-        if (held && is_first_of_key(request, i))
-            more.bytes -= size_of(held, mem);
+        added.keys += !stored;
+        added.bytes += (int64_t)(op->key.len + op->value.len);
+        if (stored && is_first_of_key(request, i))
+            added.bytes -= size_of(stored, mem);
     }
-    return more;
+    return added;
 }
 
 /* Lists the keys and prefixes that the principal's rules allow it to write. They may overlap. */
-static uint32_t list_places(const struct authority_subject *who, struct access_object **ret,
-                            struct arena *mem)
+static uint32_t list_writable_scopes(const struct authority_subject *who,
+                                     struct access_object **ret, struct arena *mem)
 {
-    uint32_t most = 0, n = 0;
+    uint32_t capacity = 0, n = 0;
 
     for (uint32_t i = 0; i < who->roles_n; i++)
-        most += who->roles[i].row ? who->roles[i].row->rules_n : 0;
-    *ret = arena_array(mem, most, sizeof(**ret));
+        capacity += who->roles[i].row ? who->roles[i].row->rules_n : 0;
+    *ret = arena_array(mem, capacity, sizeof(**ret));
     for (uint32_t i = 0; i < who->roles_n; i++) {
         const struct role_row *role = who->roles[i].row;
 
@@ -74,29 +74,30 @@ static uint32_t list_places(const struct authority_subject *who, struct access_o
     return n;
 }
 
-static bool has_key(const struct access_object *place, struct bytes key)
+static bool has_key(const struct access_object *scope, struct bytes key)
 {
-    return place->prefix ? bytes_starts(key, place->name) : bytes_equal(key, place->name);
+    return scope->prefix ? bytes_starts(key, scope->name) : bytes_equal(key, scope->name);
 }
 
 /* Each key is counted only in the first scope that contains it. */
 static struct usage usage_of(const struct turn *t, const struct authority_subject *who,
                              struct arena *mem)
 {
-    struct access_object *places;
-    uint32_t n = list_places(who, &places, mem);
+    struct access_object *scopes;
+    uint32_t n = list_writable_scopes(who, &scopes, mem);
     struct usage used = {0};
 
     for (uint32_t i = 0; i < n; i++) {
-        const struct row *row = state_first(t->state, TABLE_ID_KEY, places[i].name);
+        const struct row *row = state_first(t->state, TABLE_ID_KEY, scopes[i].name);
 
-        for (; row && has_key(&places[i], row->key);
-             row = state_next(t->state, row, places[i].name)) {
+        for (; row && has_key(&scopes[i], row->key);
+             row = state_next(t->state, row, scopes[i].name)) {
             uint32_t first = 0;
 
-            while (!has_key(&places[first], row->key))
+            while (!has_key(&scopes[first], row->key))
                 first++;
-            if (first < i || !may(who, ACCESS_RIGHT_WRITE, authority_one(OBJECT_KIND_KEY, row->key),
+            if (first < i ||
+                !authority_allows(who, ACCESS_RIGHT_WRITE, authority_one(OBJECT_KIND_KEY, row->key),
                                   /* why= */ NULL))
                 continue;
             used.keys++;
@@ -106,8 +107,8 @@ static struct usage usage_of(const struct turn *t, const struct authority_subjec
     return used;
 }
 
-static const char *keys_excess(const struct turn *t, struct bytes payload,
-                               const struct authority_subject *who, struct arena *mem)
+static const char *check_key_quotas(const struct turn *t, struct bytes payload,
+                                    const struct authority_subject *who, struct arena *mem)
 {
     const struct access_limits *limits = &who->limits;
     struct change_keys request;
@@ -115,19 +116,19 @@ static const char *keys_excess(const struct turn *t, struct bytes payload,
 
     if (change_keys_decode(&request, payload, mem, &err))
         return NULL;
-    struct usage more = growth(t, &request, mem);
-    bool by_keys = limits->keys && more.keys, by_bytes = limits->bytes && more.bytes > 0;
+    struct usage added = estimate_growth(t, &request, mem);
+    bool by_keys = limits->keys && added.keys, by_bytes = limits->bytes && added.bytes > 0;
     struct usage used = by_keys || by_bytes ? usage_of(t, who, mem) : (struct usage){0};
 
-    if (by_keys && used.keys + more.keys > limits->keys)
+    if (by_keys && used.keys + added.keys > limits->keys)
         return arena_printf(
             mem, "the roles of this token allow %u keys, and there are %llu: delete some",
             (unsigned)limits->keys, (unsigned long long)used.keys);
-    if (by_bytes && (uint64_t)(used.bytes + more.bytes) > limits->bytes)
+    if (by_bytes && (uint64_t)(used.bytes + added.bytes) > limits->bytes)
         return arena_printf(
             mem,
             "the roles of this token allow %llu bytes of keys and values, and this would make %lld",
-            (unsigned long long)limits->bytes, (long long)used.bytes + more.bytes);
+            (unsigned long long)limits->bytes, (long long)used.bytes + added.bytes);
     return NULL;
 }
 
@@ -135,14 +136,14 @@ static const char *keys_excess(const struct turn *t, struct bytes payload,
 
 static uint32_t count_new(const struct catalog *all, const struct service_spec *specs, uint32_t n)
 {
-    uint32_t more = 0;
+    uint32_t added = 0;
 
     for (uint32_t i = 0; i < n; i++) {
         const struct service *s = catalog_named(all, specs[i].name);
 
-        more += !s || !service_kept(all, s);
+        added += !s || !service_exists(all, s);
     }
-    return more;
+    return added;
 }
 
 /* An upper bound: services that a batch removes or applies twice are not subtracted. */
@@ -152,7 +153,7 @@ static uint32_t count_created(const struct catalog *all, const struct incoming *
     struct submit_batch batch;
     struct apply apply;
     struct wire_error err;
-    uint32_t more = 0;
+    uint32_t added = 0;
 
     if (in->envelope->kind == WIRE_APPLY)
         return apply_decode(&apply, in->payload, mem, &err)
@@ -161,37 +162,38 @@ static uint32_t count_created(const struct catalog *all, const struct incoming *
     if (submit_batch_decode(&batch, in->payload, mem, &err))
         return 0;
     for (uint32_t i = 0; i < batch.steps_n; i++)
-        more += count_new(all, batch.steps[i].specs, batch.steps[i].specs_n);
-    return more;
+        added += count_new(all, batch.steps[i].specs, batch.steps[i].specs_n);
+    return added;
 }
 
-static const char *services_excess(const struct catalog *all, const struct incoming *in,
-                                   const struct authority_subject *who, struct arena *mem)
+static const char *check_service_quota(const struct catalog *all, const struct incoming *in,
+                                       const struct authority_subject *who, struct arena *mem)
 {
-    uint32_t more = count_created(all, in, mem), used = 0;
+    uint32_t added = count_created(all, in, mem), used = 0;
     const struct service *s;
 
-    if (!more)
+    if (!added)
         return NULL;
     SERVICES_FOREACH(s, all)
     {
-        used += service_kept(all, s) &&
-                may(who, ACCESS_RIGHT_RUN, authority_one(OBJECT_KIND_SERVICE, s->row.name),
-                    /* why= */ NULL);
+        used +=
+            service_exists(all, s) &&
+            authority_allows(who, ACCESS_RIGHT_RUN, authority_one(OBJECT_KIND_SERVICE, s->row.name),
+                             /* why= */ NULL);
     }
-    if (used + more <= who->limits.services)
+    if (used + added <= who->limits.services)
         return NULL;
     return arena_printf(mem, "the roles of this token allow %u services, and this would make %u",
-                        (unsigned)who->limits.services, (unsigned)(used + more));
+                        (unsigned)who->limits.services, (unsigned)(used + added));
 }
 
-const char *quotas_excess(const struct context *c, const struct turn *t, const struct incoming *in,
-                          const struct authority_subject *who, struct arena *mem)
+const char *quotas_check(const struct context *c, const struct turn *t, const struct incoming *in,
+                         const struct authority_subject *who, struct arena *mem)
 {
     if (in->envelope->kind == WIRE_CHANGE_KEYS && (who->limits.keys || who->limits.bytes))
-        return keys_excess(t, in->payload, who, mem);
+        return check_key_quotas(t, in->payload, who, mem);
     if ((in->envelope->kind == WIRE_APPLY || in->envelope->kind == WIRE_SUBMIT_BATCH) &&
         who->limits.services)
-        return services_excess(&c->catalog, in, who, mem);
+        return check_service_quota(&c->catalog, in, who, mem);
     return NULL;
 }

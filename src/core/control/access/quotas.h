@@ -8,7 +8,7 @@
 #include "core/control/common/context.h"
 
 /* Returns NULL if the request is within the quotas, or an error message in `mem`. */
-const char *quotas_excess(const struct context *c, const struct turn *t, const struct incoming *in,
-                          const struct authority_subject *who, struct arena *mem);
+const char *quotas_check(const struct context *c, const struct turn *t, const struct incoming *in,
+                         const struct authority_subject *who, struct arena *mem);
 
 #endif

@@ -18,7 +18,7 @@ void recording_deinit(struct recording *r)
     arena_deinit(&r->mem);
 }
 
-bool recording_wants(const struct audit *a, uint16_t kind)
+bool recording_is_audited(const struct audit *a, uint16_t kind)
 {
     enum authority_verb verb = authority_verb_of(kind);
 
@@ -44,7 +44,7 @@ bool recording_wants(const struct audit *a, uint16_t kind)
 
 /* ---- fields from the decision ---- */
 
-static struct bytes kept(struct recording *r, struct buf *text)
+static struct bytes move_to_arena(struct recording *r, struct buf *text)
 {
     struct bytes ret = arena_bytes(&r->mem, buf_bytes(text));
 
@@ -60,37 +60,38 @@ static void add_object(struct recording *r, struct buf *text)
     while (at < r->objects_n && !bytes_equal(r->objects[at], buf_bytes(text)))
         at++;
     if (at == r->objects_n)
-        r->objects[r->objects_n++] = kept(r, text);
+        r->objects[r->objects_n++] = move_to_arena(r, text);
     buf_reset(text);
 }
 
-static void take_needs(struct recording *r, const struct access_decision *says, uint32_t room)
+static void add_permission_objects(struct recording *r, const struct access_decision *decision,
+                                   uint32_t extra)
 {
     struct buf text = {0};
 
-    r->objects = arena_array(&r->mem, says->needs_n + room, sizeof(*r->objects));
+    r->objects = arena_array(&r->mem, decision->needs_n + extra, sizeof(*r->objects));
     r->objects_n = 0;
-    for (uint32_t i = 0; i < says->needs_n; i++) {
-        const struct access_rule *need = &says->needs[i];
+    for (uint32_t i = 0; i < decision->needs_n; i++) {
+        const struct access_rule *need = &decision->needs[i];
 
-        if (says->allowed && need->on.kind == OBJECT_KIND_KEY && need->may < ACCESS_RIGHT_WRITE)
+        if (decision->allowed && need->on.kind == OBJECT_KIND_KEY && need->may < ACCESS_RIGHT_WRITE)
             continue; /* the transaction only read this key */
         if (!r->objects_n)
-            r->entry.right = bytes_str(access_right_name(need->may));
+            r->entry.permission = bytes_str(access_right_name(need->may));
         access_print_object(&text, &need->on);
         add_object(r, &text);
     }
     r->needed_n = r->objects_n;
-    if (says->role.len) {
-        buf_printf(&text, BYTES_FMT ": ", BYTES_ARG(says->role));
-        access_print_rule(&text, &says->rule);
-        r->entry.rule = kept(r, &text);
+    if (decision->role.len) {
+        buf_printf(&text, BYTES_FMT ": ", BYTES_ARG(decision->role));
+        access_print_rule(&text, &decision->rule);
+        r->entry.rule = move_to_arena(r, &text);
     }
     buf_deinit(&text);
 }
 
 /* Formats the caller's address. For the daemon's socket, ZeroMQ reports localhost:UID:GID:PID. */
-static struct bytes place_of(struct recording *r, struct bytes from)
+static struct bytes format_origin(struct recording *r, struct bytes from)
 {
     struct bytes numbers[3] = {{0}}, prefix = bytes_str("localhost:");
     size_t n = 0;
@@ -109,26 +110,27 @@ static struct bytes place_of(struct recording *r, struct bytes from)
                                   BYTES_ARG(numbers[0]), BYTES_ARG(numbers[2])));
 }
 
-static void begin(struct recording *r, const struct incoming *in,
-                  const struct access_decision *says)
+static void begin_entry(struct recording *r, const struct incoming *in,
+                        const struct access_decision *decision)
 {
     arena_reset(&r->mem);
-    r->entry = (struct audit_entry){.trace = ulid_is_zero(&says->trace) ? in->envelope->trace
-                                                                        : says->trace,
-                                    .verb = arena_bytes(&r->mem, says->verb),
-                                    .who = arena_bytes(&r->mem, says->who),
-                                    .accessor = arena_bytes(&r->mem, says->accessor),
-                                    .from = place_of(r, says->from),
-                                    .result = bytes_str(says->allowed ? "allowed" : "refused"),
-                                    .why = says->why};
-    take_needs(r, says, in->envelope->kind == WIRE_PUT_ROLES ? NAMED_MAX : NAMED_FEW);
+    r->entry = (struct audit_entry){.trace = ulid_is_zero(&decision->trace) ? in->envelope->trace
+                                                                            : decision->trace,
+                                    .verb = arena_bytes(&r->mem, decision->verb),
+                                    .who = arena_bytes(&r->mem, decision->who),
+                                    .accessor = arena_bytes(&r->mem, decision->accessor),
+                                    .from = format_origin(r, decision->from),
+                                    .result = bytes_str(decision->allowed ? "allowed" : "refused"),
+                                    .why = decision->why};
+    add_permission_objects(r, decision,
+                           in->envelope->kind == WIRE_PUT_ROLES ? NAMED_MAX : NAMED_FEW);
 }
 
 /* The holder of a key chooses its own name, so the key's id is logged in place of a token's accessor. */
-static void name_key(struct recording *r, const struct incoming *in,
-                     const struct access_decision *says)
+static void set_key_accessor(struct recording *r, const struct incoming *in,
+                             const struct access_decision *decision)
 {
-    if (!says->accessor.len && !says->bad_token && in->who.kind != PRINCIPAL_KIND_LOCAL &&
+    if (!decision->accessor.len && !decision->bad_token && in->who.kind != PRINCIPAL_KIND_LOCAL &&
         !ulid_is_zero(&in->who.id))
         r->entry.accessor = arena_bytes(&r->mem, bytes_str(ulid_text(&in->who.id).s));
 }
@@ -150,26 +152,26 @@ static void write_lines(struct recording *r, struct audit *a, struct turn *t)
 
 /* ---- fields from the request ---- */
 
-struct telling {
-    struct recording *to;
+struct description {
+    struct recording *recording;
     bool by_host; /* the caller is the daemon itself or the owner of its socket */
     struct buf detail;
 };
 
-static void name(struct telling *x, const char *kind, struct bytes text)
+static void add_named_object(struct description *x, const char *kind, struct bytes text)
 {
     struct buf object = {0};
 
     buf_printf(&object, "%s:" BYTES_FMT, kind, BYTES_ARG(text));
     if (text.len)
-        add_object(x->to, &object);
+        add_object(x->recording, &object);
     buf_deinit(&object);
 }
 
-static void tell_change(struct telling *x, const struct change *request)
+static void describe_change(struct description *x, const struct change *request)
 {
-    x->to->entry.verb = bytes_str(command_kind_name(request->kind));
-    x->to->entry.command = request->id;
+    x->recording->entry.verb = bytes_str(command_kind_name(request->kind));
+    x->recording->entry.command = request->id;
     if (request->kind == COMMAND_KIND_SCALE)
         buf_printf(&x->detail, "to %u", (unsigned)request->count);
     else if (request->kind == COMMAND_KIND_UNDO && !ulid_is_zero(&request->command))
@@ -180,9 +182,9 @@ static void tell_change(struct telling *x, const struct change *request)
         buf_printf(&x->detail, "%s" BYTES_FMT, x->detail.len ? ", " : "", BYTES_ARG(request->why));
 }
 
-static void tell_batch(struct telling *x, const struct submit_batch *request)
+static void describe_batch(struct description *x, const struct submit_batch *request)
 {
-    x->to->entry.command = request->id;
+    x->recording->entry.command = request->id;
     for (uint32_t i = 0; i < request->steps_n; i++) {
         const struct change *change = request->steps[i].change;
 
@@ -192,77 +194,78 @@ static void tell_batch(struct telling *x, const struct submit_batch *request)
 }
 
 /* The request needs a permission on everything, but affects one stream. */
-static void tell_bus_change(struct telling *x, const struct bus_change *request)
+static void describe_bus_change(struct description *x, const struct bus_change *request)
 {
-    x->to->entry.verb = bytes_str(bus_change_kind_name(request->kind));
-    x->to->objects_n = 0;
-    name(x, "stream", request->name);
-    x->to->needed_n = x->to->objects_n;
+    x->recording->entry.verb = bytes_str(bus_change_kind_name(request->kind));
+    x->recording->objects_n = 0;
+    add_named_object(x, "stream", request->name);
+    x->recording->needed_n = x->recording->objects_n;
 }
 
-static void tell_keys(struct telling *x, const struct change_keys *request)
+static void describe_keys(struct description *x, const struct change_keys *request)
 {
-    uint64_t told = 0;
+    uint64_t seen = 0;
 
     for (uint32_t i = 0; i < request->ops_n; i++) {
         uint64_t bit = UINT64_C(1) << ((unsigned)request->ops[i].kind % 64);
 
-        if (!(told & bit))
-            buf_printf(&x->detail, "%s%s", told ? ", " : "",
+        if (!(seen & bit))
+            buf_printf(&x->detail, "%s%s", seen ? ", " : "",
                        key_op_kind_name(request->ops[i].kind));
-        told |= bit;
+        seen |= bit;
     }
 }
 
-static void tell_roles(struct telling *x, const struct put_roles *request)
+static void describe_roles(struct description *x, const struct put_roles *request)
 {
     for (uint32_t i = 0; i < request->roles_n; i++)
-        name(x, "role", request->roles[i].name);
+        add_named_object(x, "role", request->roles[i].name);
 }
 
 /* The daemon creates the token for a sign-in, but the line is attributed to the user. */
-static void tell_sign_in(struct telling *x, const struct token_row *token, struct bytes accessor)
+static void describe_sign_in(struct description *x, const struct token_row *token,
+                             struct bytes accessor)
 {
-    struct audit_entry *entry = &x->to->entry;
+    struct audit_entry *entry = &x->recording->entry;
 
-    name(x, "issuer", token->login);
+    add_named_object(x, "issuer", token->login);
     entry->verb = bytes_str("login");
     entry->who = token->name;
     entry->accessor = accessor;
-    entry->right = entry->rule = (struct bytes){0};
+    entry->permission = entry->rule = (struct bytes){0};
 }
 
-static void tell_token(struct telling *x, const struct put_token *request)
+static void describe_token(struct description *x, const struct put_token *request)
 {
     const struct token_row *token = &request->token;
     struct bytes accessor = token->accessor,
                  hash = bytes_of(request->hash.b, sizeof(request->hash.b));
 
     if (!accessor.len && !request->change)
-        accessor = arena_bytes(&x->to->mem, bytes_str(bearer_uuid(hash).s));
-    name(x, "token", token->name);
-    name(x, "token", accessor);
+        accessor = arena_bytes(&x->recording->mem, bytes_str(bearer_uuid(hash).s));
+    add_named_object(x, "token", token->name);
+    add_named_object(x, "token", accessor);
     if (x->by_host && token->login.len && !request->change)
-        tell_sign_in(x, token, accessor);
+        describe_sign_in(x, token, accessor);
     for (uint32_t i = 0; i < token->roles_n; i++)
         buf_printf(&x->detail, "%s" BYTES_FMT, i ? ", " : "roles ", BYTES_ARG(token->roles[i]));
 }
 
-static void tell_revocation(struct telling *x, const struct revoke_token *request)
+static void describe_revocation(struct description *x, const struct revoke_token *request)
 {
-    name(x, "token", request->token.len ? request->token : x->to->entry.who);
+    add_named_object(x, "token", request->token.len ? request->token : x->recording->entry.who);
     if (!request->token.len)
-        name(x, "token", x->to->entry.accessor);
+        add_named_object(x, "token", x->recording->entry.accessor);
 }
 
-static void tell_settings(struct telling *x, const struct put_audit_settings *request)
+static void describe_settings(struct description *x, const struct put_audit_settings *request)
 {
-    x->to->entry.verb = bytes_str(request->on ? "audit_on" : "audit_off");
+    x->recording->entry.verb = bytes_str(request->on ? "audit_on" : "audit_off");
     if (request->on)
         audit_print_settings(&x->detail, request->size_bytes, request->age_ms, request->all);
 }
 
-static void tell_residency(struct telling *x, const struct put_residency *request)
+static void describe_residency(struct description *x, const struct put_residency *request)
 {
     if (request->place)
         buf_str(&x->detail, "the cluster's place");
@@ -271,7 +274,7 @@ static void tell_residency(struct telling *x, const struct put_residency *reques
 }
 
 /* Lists the destinations, unless the settings are invalid: a rejected URL may contain a password. */
-static void tell_telemetry(struct telling *x, const struct telemetry_settings *s)
+static void describe_telemetry(struct description *x, const struct telemetry_settings *s)
 {
     uint32_t sinks = telemetry_rules_sinks(s);
     struct buf why = {0};
@@ -292,15 +295,15 @@ static void tell_telemetry(struct telling *x, const struct telemetry_settings *s
     }
 }
 
-static void tell_login(struct telling *x, const struct put_login *request)
+static void describe_login(struct description *x, const struct put_login *request)
 {
-    name(x, "issuer", request->login.name);
+    add_named_object(x, "issuer", request->login.name);
     buf_str(&x->detail, request->drop ? "removed" : "");
 }
 
 /* Logs only the program name, because arguments may contain passwords. Returns false if the request continues an
  * existing session. */
-static bool tell_exec(struct telling *x, const struct exec *request)
+static bool describe_exec(struct description *x, const struct exec *request)
 {
     struct bytes program = request->argv_n ? request->argv[0] : bytes_str("the profiler");
     size_t len = 0;
@@ -313,56 +316,56 @@ static bool tell_exec(struct telling *x, const struct exec *request)
 }
 
 /* Returns false if the request should not be logged. */
-static bool tell(struct telling *x, enum wire_kind kind, const void *request)
+static bool describe_by_kind(struct description *x, enum wire_kind kind, const void *request)
 {
     if (kind == WIRE_CHANGE)
-        tell_change(x, request);
+        describe_change(x, request);
     else if (kind == WIRE_APPLY)
-        x->to->entry.command = ((const struct apply *)request)->id;
+        x->recording->entry.command = ((const struct apply *)request)->id;
     else if (kind == WIRE_SUBMIT_BATCH)
-        tell_batch(x, request);
+        describe_batch(x, request);
     else if (kind == WIRE_MAINTAIN)
         buf_str(&x->detail, ((const struct maintain *)request)->on ? "on" : "off");
     else if (kind == WIRE_BUS_CHANGE)
-        tell_bus_change(x, request);
+        describe_bus_change(x, request);
     else if (kind == WIRE_CHANGE_KEYS)
-        tell_keys(x, request);
+        describe_keys(x, request);
     else if (kind == WIRE_PUT_ROLES)
-        tell_roles(x, request);
+        describe_roles(x, request);
     else if (kind == WIRE_DROP_ROLE)
-        name(x, "role", ((const struct drop_role *)request)->name);
+        add_named_object(x, "role", ((const struct drop_role *)request)->name);
     else if (kind == WIRE_PUT_TOKEN)
-        tell_token(x, request);
+        describe_token(x, request);
     else if (kind == WIRE_REVOKE_TOKEN)
-        tell_revocation(x, request);
+        describe_revocation(x, request);
     else if (kind == WIRE_PUT_LOGIN)
-        tell_login(x, request);
+        describe_login(x, request);
     else if (kind == WIRE_FORGET)
-        name(x, "node", ((const struct forget *)request)->node);
+        add_named_object(x, "node", ((const struct forget *)request)->node);
     else if (kind == WIRE_PUT_REALM)
-        name(x, "realm", ((const struct put_realm *)request)->name);
+        add_named_object(x, "realm", ((const struct put_realm *)request)->name);
     else if (kind == WIRE_DROP_REALM)
-        name(x, "realm", ((const struct drop_realm *)request)->name);
+        add_named_object(x, "realm", ((const struct drop_realm *)request)->name);
     else if (kind == WIRE_TAKE_REALM)
-        name(x, "realm", ((const struct take_realm *)request)->name);
+        add_named_object(x, "realm", ((const struct take_realm *)request)->name);
     else if (kind == WIRE_PUT_AUDIT_SETTINGS)
-        tell_settings(x, request);
+        describe_settings(x, request);
     else if (kind == WIRE_PUT_TELEMETRY)
-        tell_telemetry(x, &((const struct put_telemetry *)request)->settings);
+        describe_telemetry(x, &((const struct put_telemetry *)request)->settings);
     else if (kind == WIRE_PUT_RESIDENCY)
-        tell_residency(x, request);
+        describe_residency(x, request);
     else if (kind == WIRE_PUT_HEAL_FLOWS)
         buf_str(&x->detail, ((const struct put_heal_flows *)request)->flows.on ? "on" : "off");
     else if (kind == WIRE_GET_BUS)
         /* With a token and no service, it only queries the servers' addresses. */
-        return ((const struct get_bus *)request)->service.len || !x->to->entry.accessor.len;
-    return kind != WIRE_EXEC || tell_exec(x, request);
+        return ((const struct get_bus *)request)->service.len || !x->recording->entry.accessor.len;
+    return kind != WIRE_EXEC || describe_exec(x, request);
 }
 
-static bool describe(struct recording *r, const struct incoming *in)
+static bool describe_request(struct recording *r, const struct incoming *in)
 {
     const struct wire_kind_info *info = frame_kind(in->envelope->kind);
-    struct telling x = {.to = r, .by_host = in->who.kind == PRINCIPAL_KIND_LOCAL};
+    struct description x = {.recording = r, .by_host = in->who.kind == PRINCIPAL_KIND_LOCAL};
     struct wire_error err;
     bool wanted = true;
 
@@ -372,45 +375,46 @@ static bool describe(struct recording *r, const struct incoming *in)
     void *request = arena_alloc(&r->mem, info->type->size);
 
     if (wire_decode(request, info->type, in->payload, &r->mem, &err) == 0)
-        wanted = tell(&x, info->kind, request);
-    r->entry.detail = kept(r, &x.detail);
+        wanted = describe_by_kind(&x, info->kind, request);
+    r->entry.detail = move_to_arena(r, &x.detail);
     buf_deinit(&x.detail);
     return wanted;
 }
 
 /* ---- refusals ---- */
 
-static void take_refusal(struct audit *a, struct turn *t, const struct incoming *in,
-                         const struct access_decision *says)
+static void record_refusal(struct audit *a, struct turn *t, const struct incoming *in,
+                           const struct access_decision *decision)
 {
     struct recording r = {0};
 
-    audit_refusals_omit(&a->refusals, t->now_us, says->more + audit_is_full(a));
+    audit_refusals_omit(&a->refusals, t->now_us, decision->more + audit_is_full(a));
     if (audit_is_full(a) ||
-        !(says->bad_token ? audit_refusals_admit_token(&a->refusals, t->now_us, says->accessor)
-                          : audit_refusals_admit(&a->refusals, t->now_us, says->accessor.len > 0)))
+        !(decision->bad_token
+              ? audit_refusals_admit_token(&a->refusals, t->now_us, decision->accessor)
+              : audit_refusals_admit(&a->refusals, t->now_us, decision->accessor.len > 0)))
         return;
-    begin(&r, in, says);
+    begin_entry(&r, in, decision);
     if (in->envelope->kind == WIRE_CHANGE || in->envelope->kind == WIRE_CHANGE_KEYS ||
         in->envelope->kind == WIRE_BUS_CHANGE)
-        (void)describe(&r, in);
+        (void)describe_request(&r, in);
     r.entry.command = (struct ulid){{0}}; /* no command was created */
-    name_key(&r, in, says);
+    set_key_accessor(&r, in, decision);
     write_lines(&r, a, t);
     recording_deinit(&r);
 }
 
-void recording_take(struct recording *r, struct audit *a, struct turn *t, const struct incoming *in,
-                    const struct access_decision *says)
+void recording_add_decision(struct recording *r, struct audit *a, struct turn *t,
+                            const struct incoming *in, const struct access_decision *decision)
 {
-    if (!says->allowed && a->settings.on)
-        take_refusal(a, t, in, says);
-    if (!says->allowed || !recording_wants(a, in->envelope->kind))
+    if (!decision->allowed && a->settings.on)
+        record_refusal(a, t, in, decision);
+    if (!decision->allowed || !recording_is_audited(a, in->envelope->kind))
         return;
     recording_finish(r, a, t);
-    begin(r, in, says);
-    r->open = describe(r, in);
-    name_key(r, in, says);
+    begin_entry(r, in, decision);
+    r->open = describe_request(r, in);
+    set_key_accessor(r, in, decision);
     r->route = in->route;
     r->correlation = in->envelope->correlation;
     r->effects_from = t->out->count;
@@ -420,7 +424,7 @@ void recording_take(struct recording *r, struct audit *a, struct turn *t, const 
 
 /* Returns the failure code of the response sent in this step, or 0 if there is no response or no failure. Also
  * records the command id from the response. */
-static enum fail_code read_answer(struct recording *r, const struct turn *t)
+static enum fail_code read_response(struct recording *r, const struct turn *t)
 {
     struct wire_error err;
     struct changed changed;
@@ -460,9 +464,9 @@ void recording_finish(struct recording *r, struct audit *a, struct turn *t)
 {
     if (!r->open)
         return;
-    enum fail_code code = read_answer(r, t);
+    enum fail_code code = read_response(r, t);
     /* Clients retry these, so they are rate limited. */
-    bool again = code == FAIL_CODE_NOT_READY || code == FAIL_CODE_BUSY;
+    bool retryable = code == FAIL_CODE_NOT_READY || code == FAIL_CODE_BUSY;
 
     r->open = false;
     if (code) {
@@ -473,7 +477,7 @@ void recording_finish(struct recording *r, struct audit *a, struct turn *t)
         r->objects_n = r->needed_n;
     }
     if (code &&
-        (!a->settings.on || (again && !audit_refusals_admit(&a->refusals, t->now_us, true))))
+        (!a->settings.on || (retryable && !audit_refusals_admit(&a->refusals, t->now_us, true))))
         return;
     write_lines(r, a, t);
     if (!code)

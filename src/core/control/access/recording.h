@@ -30,11 +30,11 @@ struct recording { /* zero-initialize before use */
 void recording_deinit(struct recording *r);
 
 /* Returns whether a change with this message kind is audited. */
-bool recording_wants(const struct audit *a, uint16_t kind);
+bool recording_is_audited(const struct audit *a, uint16_t kind);
 /* Logs a refusal, or begins to record a change. `in` is the request or, for a refusal by the HTTP server, the
  * message that reports it. */
-void recording_take(struct recording *r, struct audit *a, struct turn *t, const struct incoming *in,
-                    const struct access_decision *says);
+void recording_add_decision(struct recording *r, struct audit *a, struct turn *t,
+                            const struct incoming *in, const struct access_decision *decision);
 /* Writes the lines of the change in progress. Call after the request has been handled in this step. */
 void recording_finish(struct recording *r, struct audit *a, struct turn *t);
 

@@ -25,37 +25,37 @@
 
 #include <string.h>
 
-static void add(struct needs *n, enum access_right right, struct access_object object)
+static void append_need(struct needs *n, enum access_right permission, struct access_object object)
 {
-    if (n->count == n->room) {
-        struct access_rule *former = n->items;
+    if (n->count == n->capacity) {
+        struct access_rule *previous = n->items;
         struct need_cause *causes = n->causes;
 
-        n->room = n->room ? 4 * n->room : 4;
-        n->items = arena_array(&n->mem, n->room, sizeof(*n->items));
-        n->causes = arena_array(&n->mem, n->room, sizeof(*n->causes));
-        if (former) {
-            memcpy(n->items, former, n->count * sizeof(*former));
+        n->capacity = n->capacity ? 4 * n->capacity : 4;
+        n->items = arena_array(&n->mem, n->capacity, sizeof(*n->items));
+        n->causes = arena_array(&n->mem, n->capacity, sizeof(*n->causes));
+        if (previous) {
+            memcpy(n->items, previous, n->count * sizeof(*previous));
             memcpy(n->causes, causes, n->count * sizeof(*causes));
         }
     }
     n->causes[n->count] = n->cause;
-    n->items[n->count++] = (struct access_rule){right, object};
+    n->items[n->count++] = (struct access_rule){permission, object};
 }
 
 /* For `read` and `run`, also requires the permission on the service's current name, so that a previous name or an id
  * cannot bypass its rules. `write` is exempt, because instances keep reporting under the name that they were started
  * with. */
-void needs_add(struct needs *n, enum access_right right, struct access_object object)
+void needs_add(struct needs *n, enum access_right permission, struct access_object object)
 {
     bool guarded = object.kind == OBJECT_KIND_SERVICE && !object.prefix &&
-                   (right == ACCESS_RIGHT_READ || right == ACCESS_RIGHT_RUN);
+                   (permission == ACCESS_RIGHT_READ || permission == ACCESS_RIGHT_RUN);
     const struct service *s =
-        guarded ? catalog_meant(&n->control->context.catalog, object.name) : NULL;
+        guarded ? catalog_resolve(&n->control->context.catalog, object.name) : NULL;
 
-    add(n, right, object);
+    append_need(n, permission, object);
     if (s && !bytes_equal(s->row.name, object.name))
-        add(n, right, authority_one(OBJECT_KIND_SERVICE, s->row.name));
+        append_need(n, permission, authority_one(OBJECT_KIND_SERVICE, s->row.name));
 }
 
 void needs_owner(struct needs *n, enum object_kind kind, struct bytes name)
@@ -65,11 +65,11 @@ void needs_owner(struct needs *n, enum object_kind kind, struct bytes name)
     n->cause.is_owner = false;
 }
 
-void needs_here(struct needs *n, enum access_right right, enum object_kind kind)
+void needs_this_host(struct needs *n, enum access_right permission, enum object_kind kind)
 {
     const struct context *c = &n->control->context;
 
-    needs_add(n, right, authority_one(kind, node_name(&c->catalog, &c->self)));
+    needs_add(n, permission, authority_one(kind, node_name(&c->catalog, &c->self)));
 }
 
 /* ---- resolving user-supplied names ---- */
@@ -125,7 +125,7 @@ static void plan(struct needs *n, const void *request)
 }
 
 /* A snapshot includes all volumes of the copy set. */
-static void copy_set_needs(struct needs *n, const struct volume *v)
+static void require_for_copy_set(struct needs *n, const struct volume *v)
 {
     const struct volumes *all = &n->control->context.catalog.volumes;
 
@@ -135,7 +135,7 @@ static void copy_set_needs(struct needs *n, const struct volume *v)
     }
 }
 
-static void rollback_data_needs(struct needs *n, struct bytes service)
+static void require_for_data_rollback(struct needs *n, struct bytes service)
 {
     const struct catalog *c = &n->control->context.catalog;
     const struct service *s = catalog_find(c, service);
@@ -143,7 +143,7 @@ static void rollback_data_needs(struct needs *n, struct bytes service)
     if (n->in_batch) /* earlier steps of the batch may change the volumes */
         NEED_ALL(RUN, ANY);
     else if (s)
-        copy_set_needs(n, snapshot_volume_of(c, service_spec(c, s)));
+        require_for_copy_set(n, snapshot_volume_of(c, service_spec(c, s)));
 }
 
 static void change(struct needs *n, const void *request)
@@ -173,7 +173,7 @@ static void change(struct needs *n, const void *request)
         if (r->kind == COMMAND_KIND_ROLLBACK)
             needs_rollback(n, r->service, &r->version);
         if (r->with_data)
-            rollback_data_needs(n, r->service);
+            require_for_data_rollback(n, r->service);
         return;
     case COMMAND_KIND_RENAME:
         NEED(RUN, SERVICE, r->service);
@@ -188,7 +188,7 @@ static void change(struct needs *n, const void *request)
 
 /* The service gets this name only during the batch, so the fields that the rollback would restore cannot be checked
  * now. */
-static void unbound_rollback(struct needs *n, struct bytes service)
+static void require_for_late_rollback(struct needs *n, struct bytes service)
 {
     n->cause = (struct need_cause){
         .service = service,
@@ -211,7 +211,7 @@ static void batch(struct needs *n, const void *request)
             apply(n, &(struct apply){.specs = step->specs, .specs_n = step->specs_n});
         if (step->change && step->change->kind == COMMAND_KIND_ROLLBACK &&
             !batch_service(&n->control->context.catalog, r, i))
-            unbound_rollback(n, step->change->service);
+            require_for_late_rollback(n, step->change->service);
     }
     if (!r->steps_n)
         NEED_ALL(RUN, SERVICE);
@@ -227,7 +227,7 @@ static void commands(struct needs *n, const void *request)
     if (command_read(n->turn->state, &r->id, &row, &n->mem) && row.kind == COMMAND_KIND_MOVE &&
         row.services_n == 1)
         s = catalog_get(&n->control->context.catalog, &row.services[0]);
-    if (s && s->known && validate_may(n->who, ACCESS_RIGHT_RUN, s->row.name))
+    if (s && s->known && validate_is_allowed(n->who, ACCESS_RIGHT_RUN, s->row.name))
         NEED(RUN, SERVICE, s->row.name);
     else
         NEED_ALL(SEE, CLUSTER);
@@ -285,7 +285,7 @@ static void check_now(struct needs *n, const void *request)
 static void services(struct needs *n, const void *request)
 {
     struct bytes name = ((const struct get_services *)request)->service;
-    const struct service *s = catalog_meant(&n->control->context.catalog, name);
+    const struct service *s = catalog_resolve(&n->control->context.catalog, name);
 
     if (name.len)
         NEED(SEE, SERVICE, s ? s->row.name : name);
@@ -300,12 +300,12 @@ static void why(struct needs *n, const void *request)
 static void health(struct needs *n, const void *request)
 {
     const struct catalog *all = &n->control->context.catalog;
-    struct bytes of = ((const struct get_health *)request)->of;
+    struct bytes subject = ((const struct get_health *)request)->of;
 
-    if (!of.len || (!catalog_find(all, of) && members_find(all->members, of)))
+    if (!subject.len || (!catalog_find(all, subject) && members_find(all->members, subject)))
         NEED_ALL(SEE, CLUSTER);
     else
-        NEED(SEE, SERVICE, service_of(n, of));
+        NEED(SEE, SERVICE, service_of(n, subject));
 }
 
 static void history(struct needs *n, const void *request)
@@ -314,11 +314,13 @@ static void history(struct needs *n, const void *request)
 
     for (uint32_t i = 0; i < r->series_n; i++) {
         struct bytes rest, kind = first_part(r->series[i], &rest), name = first_part(rest, &rest);
-        bool bus = bus_series_is(r->series[i]), one = name.len && !memchr(name.data, '*', name.len);
-        enum object_kind of = bus ? OBJECT_KIND_STREAM : OBJECT_KIND_SERVICE;
+        bool bus = bus_series_matches(r->series[i]),
+             is_exact = name.len && !memchr(name.data, '*', name.len);
+        enum object_kind object_kind = bus ? OBJECT_KIND_STREAM : OBJECT_KIND_SERVICE;
 
         if (bus || bytes_equal_str(kind, "service") || bytes_equal_str(kind, "instance"))
-            needs_add(n, ACCESS_RIGHT_SEE, one ? authority_one(of, name) : authority_all(of));
+            needs_add(n, ACCESS_RIGHT_SEE,
+                      is_exact ? authority_one(object_kind, name) : authority_all(object_kind));
         else
             NEED_ALL(SEE, CLUSTER);
         if (bytes_equal_str(kind, "*") &&
@@ -369,7 +371,7 @@ static void change_volume_snapshot(struct needs *n, const void *request)
     const struct change_volume_snapshot *r = request;
 
     needs_volume(n, r->volume, (struct bytes){0});
-    copy_set_needs(n, volumes_find(&n->control->context.catalog.volumes, r->volume));
+    require_for_copy_set(n, volumes_find(&n->control->context.catalog.volumes, r->volume));
 }
 
 static void get_volume_snapshots(struct needs *n, const void *request)
@@ -395,29 +397,29 @@ static void get_backups(struct needs *n, const void *request)
 
 /* A previous name resolves to the service's current name. `from` is checked as given, because the repository uses
  * that name. */
-static void backup_source_needs(struct needs *n, enum access_right right, struct bytes service,
-                                struct bytes from)
+static void require_for_backup_source(struct needs *n, enum access_right permission,
+                                      struct bytes service, struct bytes from)
 {
     const struct catalog *c = &n->control->context.catalog;
     const struct service *s = catalog_find(c, service);
     struct bytes origin = restore_drill_origin(s ? service_spec(c, s) : NULL);
 
-    needs_add(n, right, authority_one(OBJECT_KIND_SERVICE, s ? s->row.name : service));
+    needs_add(n, permission, authority_one(OBJECT_KIND_SERVICE, s ? s->row.name : service));
     if (origin.len) /* a restore drill may use the backup target and password of its origin */
-        needs_add(n, right, authority_one(OBJECT_KIND_SERVICE, arena_bytes(&n->mem, origin)));
+        needs_add(n, permission, authority_one(OBJECT_KIND_SERVICE, arena_bytes(&n->mem, origin)));
     if (from.len)
-        needs_add(n, right, authority_one(OBJECT_KIND_SERVICE, from));
+        needs_add(n, permission, authority_one(OBJECT_KIND_SERVICE, from));
 }
 
 static void get_snapshots(struct needs *n, const void *request)
 {
     const struct get_snapshots *r = request;
 
-    backup_source_needs(n, ACCESS_RIGHT_READ, r->service, r->from);
+    require_for_backup_source(n, ACCESS_RIGHT_READ, r->service, r->from);
 }
 
 /* Other services that mount the same volumes are paused or stopped. */
-static void backup_volume_needs(struct needs *n, struct bytes service)
+static void require_for_backup_volumes(struct needs *n, struct bytes service)
 {
     const struct catalog *c = &n->control->context.catalog;
     const struct service *s = catalog_find(c, service);
@@ -435,16 +437,16 @@ static void start_backup(struct needs *n, const void *request)
 {
     const struct start_backup *r = request;
 
-    backup_source_needs(n, ACCESS_RIGHT_RUN, r->service, (struct bytes){0});
-    backup_volume_needs(n, r->service);
+    require_for_backup_source(n, ACCESS_RIGHT_RUN, r->service, (struct bytes){0});
+    require_for_backup_volumes(n, r->service);
 }
 
 static void restore_backup(struct needs *n, const void *request)
 {
     const struct restore_backup *r = request;
 
-    backup_source_needs(n, ACCESS_RIGHT_RUN, r->service, r->from);
-    backup_volume_needs(n, r->service);
+    require_for_backup_source(n, ACCESS_RIGHT_RUN, r->service, r->from);
+    require_for_backup_volumes(n, r->service);
 }
 
 static void put_blob(struct needs *n, const void *request)
@@ -481,7 +483,7 @@ static void get_pushed(struct needs *n, const void *request)
 }
 
 /* A cluster-wide tag determines the image for the services of every team. */
-static void change_pushed(struct needs *n, struct bytes reference)
+static void require_for_image_change(struct needs *n, struct bytes reference)
 {
     if (image_reference_owner(reference).name.len) {
         needs_pushed_image(n, reference);
@@ -493,17 +495,17 @@ static void change_pushed(struct needs *n, struct bytes reference)
 
 static void push_image(struct needs *n, const void *request)
 {
-    change_pushed(n, ((const struct push_image *)request)->reference);
+    require_for_image_change(n, ((const struct push_image *)request)->reference);
 }
 
 static void put_layer(struct needs *n, const void *request)
 {
-    change_pushed(n, ((const struct put_layer *)request)->reference);
+    require_for_image_change(n, ((const struct put_layer *)request)->reference);
 }
 
 static void untag_image(struct needs *n, const void *request)
 {
-    change_pushed(n, ((const struct untag_image *)request)->reference);
+    require_for_image_change(n, ((const struct untag_image *)request)->reference);
 }
 
 /* ---- other requests ---- */
@@ -554,7 +556,7 @@ static void revoke_token(struct needs *n, const void *request)
 struct request_permission {
     enum wire_kind kind;
     enum { SCOPE_NONE, SCOPE_ALL, SCOPE_HOST, SCOPE_NAMED, SCOPE_FUNCTION } scope;
-    enum access_right right;
+    enum access_right permission;
     enum object_kind object;
     size_t name_at; /* SCOPE_NAMED: the offset of the field that names the object */
     void (*find)(struct needs *n, const void *request); /* SCOPE_FUNCTION */
@@ -573,7 +575,8 @@ static enum needs_result read_request(struct needs *n, const struct request_perm
     if (p->scope == SCOPE_FUNCTION)
         p->find(n, request);
     else
-        needs_add(n, p->right, authority_one(p->object, wire_load_bytes(request + p->name_at)));
+        needs_add(n, p->permission,
+                  authority_one(p->object, wire_load_bytes(request + p->name_at)));
     return NEEDS_FOUND;
 }
 
@@ -586,12 +589,12 @@ enum needs_result needs_find(struct needs *n, const struct incoming *in, struct 
         p++;
     if (p == end) {
         NEED_ALL(GRANT, ANY);
-        return NEEDS_UNTAUGHT;
+        return NEEDS_UNDECLARED;
     }
     if (p->scope == SCOPE_ALL)
-        needs_add(n, p->right, authority_all(p->object));
+        needs_add(n, p->permission, authority_all(p->object));
     else if (p->scope == SCOPE_HOST)
-        needs_here(n, p->right, p->object);
+        needs_this_host(n, p->permission, p->object);
     else if (p->scope != SCOPE_NONE)
         return read_request(n, p, in, err);
     return NEEDS_FOUND;

@@ -1,5 +1,5 @@
-#ifndef KITH_CONTROL_REQUEST_NEEDS_H
-#define KITH_CONTROL_REQUEST_NEEDS_H
+#ifndef KITH_CONTROL_REQUIRED_PERMISSIONS_H
+#define KITH_CONTROL_REQUIRED_PERMISSIONS_H
 /*
  * The permissions that each request needs, and on which objects. The `permission` of a message in proto/
  * declares them, or names a function of this module that derives them from the request. A message that users cannot
@@ -30,12 +30,12 @@ struct needs {
     struct access_rule *items; /* in `mem`; their names are in `mem` or borrowed from the request */
     struct need_cause *causes; /* one per item */
     struct need_cause cause;   /* the cause given to the items that are added next */
-    uint32_t count, room;
+    uint32_t count, capacity;
     bool in_batch;
     struct arena mem;
 };
 
-enum needs_result { NEEDS_FOUND, NEEDS_UNTAUGHT, NEEDS_UNREADABLE };
+enum needs_result { NEEDS_FOUND, NEEDS_UNDECLARED, NEEDS_UNREADABLE };
 
 enum needs_result needs_find(struct needs *n, const struct incoming *in, struct wire_error *err);
 
@@ -49,11 +49,11 @@ enum needs_result needs_find(struct needs *n, const struct incoming *in, struct 
     needs_add(n, ACCESS_RIGHT_##right, authority_one(OBJECT_KIND_##kind, name))
 #define NEED_ALL(right, kind) needs_add(n, ACCESS_RIGHT_##right, authority_all(OBJECT_KIND_##kind))
 
-void needs_add(struct needs *n, enum access_right right, struct access_object object);
+void needs_add(struct needs *n, enum access_right permission, struct access_object object);
 /* Requires `run` on the service or stack that owns an object named in the request. */
 void needs_owner(struct needs *n, enum object_kind kind, struct bytes name);
 /* Requires a permission on this host, as an object of kind node, agent or session. */
-void needs_here(struct needs *n, enum access_right right, enum object_kind kind);
+void needs_this_host(struct needs *n, enum access_right permission, enum object_kind kind);
 
 /* needs_spec.c: the permissions for the fields of specifications, from `needs` in proto/service.toml. */
 void needs_apply(struct needs *n, const struct apply *request);

@@ -14,7 +14,7 @@ static bool some_token_grants(const struct rolebook *tokens, const struct rolebo
 {
     for (const struct rolebook_entry *e = rolebook_first(tokens, TABLE_ID_TOKEN); e;
          e = rolebook_next(e)) {
-        if (token_grants(&e->token, roles, wall_us))
+        if (token_can_grant(&e->token, roles, wall_us))
             return true;
     }
     return false;
@@ -26,49 +26,49 @@ struct role_change {
     struct bytes value; /* empty to remove the role */
 };
 
-static bool takes_last_grant(const struct access_ask *a, const struct role_change *changes,
-                             uint32_t n)
+static bool removes_last_grant(const struct access_call *a, const struct role_change *changes,
+                               uint32_t n)
 {
     const struct rolebook *now = &a->context->rolebook;
-    struct rolebook then = {0};
+    struct rolebook after = {0};
     struct row row = {0};
 
     if (!some_token_grants(now, now, a->turn->wall_us))
         return false;
     while (state_walk(a->turn->state, TABLE_ID_ROLE, &row))
-        rolebook_take(&then, TABLE_ID_ROLE, row.key, row.value);
+        rolebook_apply_row(&after, TABLE_ID_ROLE, row.key, row.value);
     for (uint32_t i = 0; i < n; i++)
-        rolebook_take(&then, TABLE_ID_ROLE, changes[i].name, changes[i].value);
-    bool takes = !some_token_grants(now, &then, a->turn->wall_us);
+        rolebook_apply_row(&after, TABLE_ID_ROLE, changes[i].name, changes[i].value);
+    bool removes = !some_token_grants(now, &after, a->turn->wall_us);
 
-    rolebook_deinit(&then);
-    return takes;
+    rolebook_deinit(&after);
+    return removes;
 }
 
 /* Refuses to change a role of a standby realm, because the next replication would overwrite it. Returns true after
  * sending an error response. */
-static bool is_copy(struct access_ask *a, struct bytes role)
+static bool refuse_standby_role(struct access_call *a, struct bytes role)
 {
-    struct realm of;
+    struct realm realm;
 
-    if (!realm_rows_rest_role(a->turn->state, role, &of, &a->mem))
+    if (!realm_rows_standby_role(a->turn->state, role, &realm, &a->mem))
         return false;
     turn_fail(a->turn, a->in, FAIL_CODE_REJECTED,
               "the role " BYTES_FMT " belongs to the realm " BYTES_FMT
               ", which is not active here: change it in " BYTES_FMT ", or see `kith standby`",
-              BYTES_ARG(role), BYTES_ARG(of.name), BYTES_ARG(of.row.bridge));
+              BYTES_ARG(role), BYTES_ARG(realm.name), BYTES_ARG(realm.row.bridge));
     return true;
 }
 
 /* On failure, sends an error response and returns false. */
-static bool write_changes(struct access_ask *a, const struct role_change *changes, uint32_t n,
+static bool write_changes(struct access_call *a, const struct role_change *changes, uint32_t n,
                           bool force)
 {
     for (uint32_t i = 0; i < n; i++) {
-        if (is_copy(a, changes[i].name))
+        if (refuse_standby_role(a, changes[i].name))
             return false;
     }
-    if ((!force || a->in->rights->token) && takes_last_grant(a, changes, n)) {
+    if ((!force || a->in->permissions->token) && removes_last_grant(a, changes, n)) {
         turn_fail(
             a->turn, a->in, FAIL_CODE_REJECTED,
             "no token would be left with the grant permission: give it to another token first. With an operator's key or at the daemon's socket, --force overrides this");
@@ -88,8 +88,8 @@ static bool write_changes(struct access_ask *a, const struct role_change *change
 
 /* Returns NULL if the role is valid, or an error message. `requested` indexes the first role of each name in the
  * request. */
-static const char *vet(struct access_ask *a, const struct name_index *requested,
-                       const struct role_row *role)
+static const char *validate_role(struct access_call *a, const struct name_index *requested,
+                                 const struct role_row *role)
 {
     const char *why = access_check_role_name(role->name);
 
@@ -101,7 +101,7 @@ static const char *vet(struct access_ask *a, const struct name_index *requested,
             why = "hosts with an earlier version of Kith do not support stacks: upgrade them first";
     }
     for (uint32_t i = 0; !why && i < role->includes_n; i++) {
-        if (!rolebook_knows_role(&a->context->rolebook, role->includes[i]) &&
+        if (!rolebook_has_role(&a->context->rolebook, role->includes[i]) &&
             !name_index_find(requested, role->includes[i]))
             why = arena_printf(&a->mem, "there is no role " BYTES_FMT " to include",
                                BYTES_ARG(role->includes[i]));
@@ -109,22 +109,22 @@ static const char *vet(struct access_ask *a, const struct name_index *requested,
     return why ? why : name_rules_validate(&a->context->catalog, role, &a->mem);
 }
 
-static struct bytes value_of(struct access_ask *a, struct role_row role)
+static struct bytes encode_role(struct access_call *a, struct role_row role)
 {
-    const struct rolebook_entry *held =
+    const struct rolebook_entry *existing =
         rolebook_find(&a->context->rolebook, TABLE_ID_ROLE, role.name);
     struct buf value = {0};
 
     role.changed_ms = a->turn->wall_us / KITH_MS;
-    role.made_ms = held ? held->role.made_ms : role.changed_ms;
+    role.made_ms = existing ? existing->role.made_ms : role.changed_ms;
     role_row_encode(&value, &role);
-    struct bytes kept = arena_bytes(&a->mem, buf_bytes(&value));
+    struct bytes encoded = arena_bytes(&a->mem, buf_bytes(&value));
 
     buf_deinit(&value);
-    return kept;
+    return encoded;
 }
 
-void roles_put(struct access_ask *a, const void *request)
+void roles_put(struct access_call *a, const void *request)
 {
     const struct put_roles *r = request;
     struct role_change *changes = arena_array(&a->mem, r->roles_n, sizeof(*changes));
@@ -134,14 +134,14 @@ void roles_put(struct access_ask *a, const void *request)
     for (uint32_t i = 0; i < r->roles_n; i++)
         (void)name_index_add(&requested, r->roles[i].name, &r->roles[i], &a->mem);
     for (uint32_t i = 0; i < r->roles_n; i++) {
-        const char *why = vet(a, &requested, &r->roles[i]);
+        const char *why = validate_role(a, &requested, &r->roles[i]);
 
         if (why) {
             turn_fail(a->turn, a->in, FAIL_CODE_REJECTED, "role " BYTES_FMT ": %s",
                       BYTES_ARG(r->roles[i].name), why);
             return;
         }
-        changes[i] = (struct role_change){r->roles[i].name, value_of(a, r->roles[i])};
+        changes[i] = (struct role_change){r->roles[i].name, encode_role(a, r->roles[i])};
         count += !rolebook_find(&a->context->rolebook, TABLE_ID_ROLE, changes[i].name);
     }
     if (!r->roles_n)
@@ -158,7 +158,7 @@ void roles_put(struct access_ask *a, const void *request)
 
 /* ---- remove and list ---- */
 
-static void not_found(struct access_ask *a, struct bytes name)
+static void reply_not_found(struct access_call *a, struct bytes name)
 {
     turn_fail(a->turn, a->in, FAIL_CODE_NOT_FOUND,
               "there is no role " BYTES_FMT ": `kith role list` lists them", BYTES_ARG(name));
@@ -166,10 +166,10 @@ static void not_found(struct access_ask *a, struct bytes name)
 
 /* Otherwise the tokens would inherit any later role with this name. app:NAME and host:NAME exist without a row, so
  * tokens keep them. */
-static void take_from_holders(struct access_ask *a, const struct drop_role *r)
+static void remove_from_tokens(struct access_call *a, const struct drop_role *r)
 {
-    bool stays = rolebook_knows_role(&(struct rolebook){0}, r->name);
-    uint32_t n = stays ? 0 : tokens_take_role(a, r->name);
+    bool stays = rolebook_has_role(&(struct rolebook){0}, r->name);
+    uint32_t n = stays ? 0 : tokens_remove_role(a, r->name);
 
     access_done(
         a, &r->ack, "the role " BYTES_FMT " is removed%s", BYTES_ARG(r->name),
@@ -177,58 +177,58 @@ static void take_from_holders(struct access_ask *a, const struct drop_role *r)
           : "");
 }
 
-void roles_drop(struct access_ask *a, const void *request)
+void roles_drop(struct access_call *a, const void *request)
 {
     const struct drop_role *r = request;
 
-    if (rolebook_ready_made_named(r->name))
+    if (rolebook_find_builtin(r->name))
         turn_fail(a->turn, a->in, FAIL_CODE_REJECTED, "role " BYTES_FMT ": %s", BYTES_ARG(r->name),
                   access_check_role_name(r->name));
     else if (!rolebook_find(&a->context->rolebook, TABLE_ID_ROLE, r->name))
-        not_found(a, r->name);
+        reply_not_found(a, r->name);
     else if (write_changes(a, &(struct role_change){.name = r->name}, 1, r->force))
-        take_from_holders(a, r);
+        remove_from_tokens(a, r);
 }
 
-static uint32_t list_all(const struct rolebook *rolebook, struct role_row *ret, uint32_t room)
+static uint32_t list_all(const struct rolebook *rolebook, struct role_row *ret, uint32_t capacity)
 {
     uint32_t n = 0;
 
-    for (; rolebook_ready_made(n); n++)
-        ret[n] = *rolebook_ready_made(n);
-    for (const struct rolebook_entry *e = rolebook_first(rolebook, TABLE_ID_ROLE); e && n < room;
-         e = rolebook_next(e)) {
+    for (; rolebook_builtin(n); n++)
+        ret[n] = *rolebook_builtin(n);
+    for (const struct rolebook_entry *e = rolebook_first(rolebook, TABLE_ID_ROLE);
+         e && n < capacity; e = rolebook_next(e)) {
         ret[n] = e->role;
         ret[n++].source = (struct bytes){0}; /* redundant with the rules */
     }
     return n;
 }
 
-void roles_answer(struct access_ask *a, const void *request)
+void roles_get(struct access_call *a, const void *request)
 {
     const struct get_roles *r = request;
     const struct rolebook *rolebook = &a->context->rolebook;
-    uint32_t room = rolebook->roles_n + ROLEBOOK_READY_MADE;
+    uint32_t capacity = rolebook->roles_n + ROLEBOOK_BUILTIN_ROLES;
     struct authority_subject who;
     struct buf out = {0};
 
-    if (room > ROLE_LIST_ROLES_MAX_ITEMS)
-        room = ROLE_LIST_ROLES_MAX_ITEMS;
-    if (r->name.len && !rolebook_knows_role(rolebook, r->name)) {
-        not_found(a, r->name);
+    if (capacity > ROLE_LIST_ROLES_MAX_ITEMS)
+        capacity = ROLE_LIST_ROLES_MAX_ITEMS;
+    if (r->name.len && !rolebook_has_role(rolebook, r->name)) {
+        reply_not_found(a, r->name);
         return;
     }
-    struct role_row *items = arena_array(&a->mem, room, sizeof(*items));
-    struct role_list says = {.roles = items, .roles_n = 1};
+    struct role_row *items = arena_array(&a->mem, capacity, sizeof(*items));
+    struct role_list response = {.roles = items, .roles_n = 1};
 
     if (r->name.len) {
         rolebook_subject(rolebook, r->name, &r->name, 1, &who);
         items[0] =
-            who.roles[0].row ? *who.roles[0].row : authority_role_shown(&who.roles[0], &a->mem);
+            who.roles[0].row ? *who.roles[0].row : authority_describe_role(&who.roles[0], &a->mem);
     } else {
-        says.roles_n = list_all(rolebook, items, room);
+        response.roles_n = list_all(rolebook, items, capacity);
     }
-    role_list_encode(&out, &says);
+    role_list_encode(&out, &response);
     reply_send(a->turn, a->in, WIRE_ROLE_LIST, &out);
     buf_deinit(&out);
 }

@@ -9,28 +9,28 @@
 #include "core/state/turn.h"
 
 /* Above the peer's own limit, because closed subscriptions linger here. */
-#define SUBSCRIPTIONS_MAX  4096u
-#define SUBSCRIPTIONS_LAST KITH_MIN /* the longest lease */
+#define SUBSCRIPTIONS_MAX 4096u
+#define SUBSCRIPTIONS_TTL KITH_MIN /* the longest lease */
 
 struct subscription;
 
 struct subscriptions { /* zero-initialize before use */
     struct subscription *items;
-    uint32_t count, room;
-    uint32_t doubted;         /* this many leading items must be authorized again */
+    uint32_t count, capacity;
+    uint32_t unchecked;       /* this many leading items must be authorized again */
     struct envelope envelope; /* of the last generated `unsubscribe` */
     struct buf payload;
 };
 
 void subscriptions_deinit(struct subscriptions *s);
 /* Tracks a `subscribe` request that the token with this hash was allowed. Returns false if the table is full. */
-bool subscriptions_note(struct subscriptions *s, const struct incoming *in,
-                        const struct key32 *hash, kith_time now_us);
+bool subscriptions_track(struct subscriptions *s, const struct incoming *in,
+                         const struct key32 *hash, kith_time now_us);
 /* Marks all subscriptions to be authorized again. */
-void subscriptions_doubt(struct subscriptions *s);
+void subscriptions_recheck(struct subscriptions *s);
 /* Produces an `unsubscribe` request for a subscription that has expired or is no longer permitted. *ret is valid
  * until the next call. Returns false if there is none. */
-bool subscriptions_take_end(struct subscriptions *s, struct rolebook *rolebook,
-                            const struct turn *t, struct incoming *ret);
+bool subscriptions_pop_revoked(struct subscriptions *s, struct rolebook *rolebook,
+                               const struct turn *t, struct incoming *ret);
 
 #endif

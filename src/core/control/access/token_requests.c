@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 /* Major versions of a token's row. A later state wins over concurrent writes of an earlier one. */
-enum { MAJOR_GOOD, MAJOR_REVOKED, MAJOR_GONE };
+enum { MAJOR_VALID, MAJOR_REVOKED, MAJOR_DELETED };
 
 #define UUID_LEN (sizeof(struct bearer_uuid) - 1)
 
@@ -16,28 +16,28 @@ static int write_token(struct turn *t, struct bytes hash, const struct token_row
 
     token_row_encode(&value, token);
     int r = state_put(t->state, TABLE_ID_TOKEN, hash, buf_bytes(&value),
-                      token->revoked_ms ? MAJOR_REVOKED : MAJOR_GOOD,
+                      token->revoked_ms ? MAJOR_REVOKED : MAJOR_VALID,
                       token->expires_ms ? token->expires_ms + TOKEN_KEPT_MS : 0);
 
     buf_deinit(&value);
     return r;
 }
 
-static void encode_list(struct access_ask *a, const struct token_row *tokens, uint32_t n,
+static void encode_list(struct access_call *a, const struct token_row *tokens, uint32_t n,
                         struct buf *out)
 {
-    struct token_list says = {.tokens = tokens,
-                              .tokens_n = n,
-                              .cluster = a->context->place.cluster,
-                              .ring_public = a->context->place.ring_public};
+    struct token_list response = {.tokens = tokens,
+                                  .tokens_n = n,
+                                  .cluster = a->context->token_scope.cluster,
+                                  .ring_public = a->context->token_scope.ring_public};
 
-    token_list_encode(out, &says);
+    token_list_encode(out, &response);
 }
 
 /* ---- create and change ---- */
 
 /* At TOKENS_MAX, deletes the revoked and expired tokens. Returns whether another token fits. */
-static bool make_room(struct access_ask *a)
+static bool reclaim_capacity(struct access_call *a)
 {
     const struct rolebook *rolebook = &a->context->rolebook;
     uint32_t count = rolebook->tokens_n;
@@ -47,19 +47,19 @@ static bool make_room(struct access_ask *a)
     for (const struct rolebook_entry *e = rolebook_first(rolebook, TABLE_ID_TOKEN); e;
          e = rolebook_next(e)) {
         if (rolebook_token_state(&e->token, a->turn->wall_us) != BEARER_GOOD)
-            count -= state_delete(a->turn->state, TABLE_ID_TOKEN, e->key, MAJOR_GONE) == 0;
+            count -= state_delete(a->turn->state, TABLE_ID_TOKEN, e->key, MAJOR_DELETED) == 0;
     }
     return count < TOKENS_MAX;
 }
 
 /* Returns NULL if the token's roles are valid, or an error message. */
-static const char *vet_roles(struct access_ask *a, const struct token_row *token)
+static const char *validate_roles(struct access_call *a, const struct token_row *token)
 {
     const struct rolebook *rolebook = &a->context->rolebook;
     struct authority_subject who;
 
     for (uint32_t i = 0; i < token->roles_n; i++) {
-        if (!rolebook_knows_role(rolebook, token->roles[i]))
+        if (!rolebook_has_role(rolebook, token->roles[i]))
             return arena_printf(&a->mem,
                                 "there is no role " BYTES_FMT ": `kith role list` lists them",
                                 BYTES_ARG(token->roles[i]));
@@ -70,7 +70,7 @@ static const char *vet_roles(struct access_ask *a, const struct token_row *token
 }
 
 /* Builds the row of a new token. Returns NULL on success, or an error message. */
-static const char *fill_new(struct access_ask *a, const struct put_token *r, struct token_row *ret)
+static const char *fill_new(struct access_call *a, const struct put_token *r, struct token_row *ret)
 {
     struct bytes hash = bytes_of(r->hash.b, sizeof(r->hash.b));
     int64_t now_ms = a->turn->wall_us / KITH_MS;
@@ -84,27 +84,27 @@ static const char *fill_new(struct access_ask *a, const struct put_token *r, str
     if (!ret->accessor.len)
         ret->accessor = arena_bytes(&a->mem, bytes_str(bearer_uuid(hash).s));
     else if (ret->accessor.len != UUID_LEN ||
-             rolebook_accessor(&a->context->rolebook, ret->accessor))
+             rolebook_find_accessor(&a->context->rolebook, ret->accessor))
         return "its accessor is not a UUID, or belongs to another token";
     if (ret->expires_ms && ret->expires_ms <= now_ms)
         return "it would have expired already";
     if (state_held(a->turn->state, TABLE_ID_TOKEN, hash) ||
         rolebook_find(&a->context->rolebook, TABLE_ID_APP_TOKEN, hash))
         return "a current or previous token has this secret";
-    if (!make_room(a))
+    if (!reclaim_capacity(a))
         return arena_printf(&a->mem, "a cluster has %u tokens at most: revoke some", TOKENS_MAX);
     return NULL;
 }
 
-static const char *fill_changed(const struct access_ask *a, const struct put_token *r,
-                                const struct rolebook_entry *held, struct token_row *ret)
+static const char *fill_changed(const struct access_call *a, const struct put_token *r,
+                                const struct rolebook_entry *existing, struct token_row *ret)
 {
     enum bearer_problem problem =
-        held ? rolebook_token_state(&held->token, a->turn->wall_us) : BEARER_UNKNOWN;
+        existing ? rolebook_token_state(&existing->token, a->turn->wall_us) : BEARER_UNKNOWN;
 
     if (problem)
         return bearer_problem_text(problem);
-    *ret = held->token;
+    *ret = existing->token;
     ret->name = r->token.name;
     ret->description = r->token.description;
     ret->roles = r->token.roles;
@@ -113,17 +113,18 @@ static const char *fill_changed(const struct access_ask *a, const struct put_tok
     return NULL;
 }
 
-void tokens_put(struct access_ask *a, const void *request)
+void tokens_put(struct access_call *a, const void *request)
 {
     const struct put_token *r = request;
     struct bytes hash = bytes_of(r->hash.b, sizeof(r->hash.b));
-    const struct rolebook_entry *held = rolebook_find(&a->context->rolebook, TABLE_ID_TOKEN, hash);
-    const char *why = vet_roles(a, &r->token);
+    const struct rolebook_entry *existing =
+        rolebook_find(&a->context->rolebook, TABLE_ID_TOKEN, hash);
+    const char *why = validate_roles(a, &r->token);
     struct token_row token = {0};
     struct buf out = {0};
 
     if (!why)
-        why = r->change ? fill_changed(a, r, held, &token) : fill_new(a, r, &token);
+        why = r->change ? fill_changed(a, r, existing, &token) : fill_new(a, r, &token);
     if (!why && write_token(a->turn, hash, &token) != 0)
         why = "this change cannot be stored";
     if (why) {
@@ -131,10 +132,10 @@ void tokens_put(struct access_ask *a, const void *request)
         return;
     }
     encode_list(a, &token, 1, &out);
-    access_answer(a, &r->ack, WIRE_TOKEN_LIST, &out);
+    access_respond(a, &r->ack, WIRE_TOKEN_LIST, &out);
 }
 
-uint32_t tokens_take_role(struct access_ask *a, struct bytes role)
+uint32_t tokens_remove_role(struct access_call *a, struct bytes role)
 {
     struct bytes others[TOKEN_ROW_ROLES_MAX_ITEMS];
     uint32_t n = 0;
@@ -159,7 +160,7 @@ uint32_t tokens_take_role(struct access_ask *a, struct bytes role)
 
 /* ---- revoke ---- */
 
-static bool revoke(struct access_ask *a, const struct rolebook_entry *e)
+static bool mark_revoked(struct access_call *a, const struct rolebook_entry *e)
 {
     struct token_row token = e->token;
 
@@ -167,45 +168,47 @@ static bool revoke(struct access_ask *a, const struct rolebook_entry *e)
     return !e->token.revoked_ms && write_token(a->turn, e->key, &token) == 0;
 }
 
-uint32_t tokens_revoke_login(struct access_ask *a, struct bytes login)
+uint32_t tokens_revoke_login(struct access_call *a, struct bytes login)
 {
     uint32_t n = 0;
 
     for (const struct rolebook_entry *e = rolebook_first(&a->context->rolebook, TABLE_ID_TOKEN); e;
          e = rolebook_next(e))
-        n += bytes_equal(e->token.login, login) && revoke(a, e);
+        n += bytes_equal(e->token.login, login) && mark_revoked(a, e);
     return n;
 }
 
-bool token_grants(const struct token_row *token, const struct rolebook *roles, kith_time wall_us)
+bool token_can_grant(const struct token_row *token, const struct rolebook *roles, kith_time wall_us)
 {
     struct authority_subject who;
 
     if (rolebook_token_state(token, wall_us) != BEARER_GOOD)
         return false;
     rolebook_subject(roles, token->name, token->roles, token->roles_n, &who);
-    return may(&who, ACCESS_RIGHT_GRANT, authority_all(OBJECT_KIND_ACCESS), /* why= */ NULL);
+    return authority_allows(&who, ACCESS_RIGHT_GRANT, authority_all(OBJECT_KIND_ACCESS),
+                            /* why= */ NULL);
 }
 
 /* The last token with `grant` can be revoked like any other, since it may have been stolen. */
-void tokens_revoke(struct access_ask *a, const void *request)
+void tokens_revoke(struct access_call *a, const void *request)
 {
     const struct revoke_token *r = request;
     const struct rolebook *rolebook = &a->context->rolebook;
-    const struct token_row *own = a->in->rights->token;
+    const struct token_row *own = a->in->permissions->token;
     struct bytes which = r->token.len || !own ? r->token : own->accessor;
-    const struct rolebook_entry *one = which.len ? rolebook_accessor(rolebook, which) : NULL;
+    const struct rolebook_entry *by_accessor =
+        which.len ? rolebook_find_accessor(rolebook, which) : NULL;
     uint32_t found = 0, n = 0;
     bool granted = false, others_grant = false;
 
     for (const struct rolebook_entry *e = rolebook_first(rolebook, TABLE_ID_TOKEN); e && which.len;
          e = rolebook_next(e)) {
-        if (one ? e == one : bytes_equal(e->token.name, which)) {
+        if (by_accessor ? e == by_accessor : bytes_equal(e->token.name, which)) {
             found++;
-            granted = granted || token_grants(&e->token, rolebook, a->turn->wall_us);
-            n += revoke(a, e);
+            granted = granted || token_can_grant(&e->token, rolebook, a->turn->wall_us);
+            n += mark_revoked(a, e);
         } else {
-            others_grant = others_grant || token_grants(&e->token, rolebook, a->turn->wall_us);
+            others_grant = others_grant || token_can_grant(&e->token, rolebook, a->turn->wall_us);
         }
     }
     const char *warning =
@@ -215,7 +218,7 @@ void tokens_revoke(struct access_ask *a, const void *request)
 
     if (!which.len)
         turn_fail(a->turn, a->in, FAIL_CODE_BAD_REQUEST, "the request has no token: specify one");
-    else if (one && !found)
+    else if (by_accessor && !found)
         turn_fail(
             a->turn, a->in, FAIL_CODE_REJECTED,
             "the token of an instance is valid until its process exits: `kith restart SERVICE` issues a new one");
@@ -233,7 +236,7 @@ void tokens_revoke(struct access_ask *a, const void *request)
 
 /* ---- list ---- */
 
-static int compare_made(const void *a, const void *b)
+static int compare_by_creation(const void *a, const void *b)
 {
     const struct token_row *x = a, *y = b;
 
@@ -242,12 +245,12 @@ static int compare_made(const void *a, const void *b)
     return bytes_compare(x->accessor, y->accessor);
 }
 
-void tokens_answer(struct access_ask *a, const void *request)
+void tokens_get(struct access_call *a, const void *request)
 {
     const struct get_tokens *r = request;
     const struct rolebook *rolebook = &a->context->rolebook;
-    uint32_t room = rolebook->tokens_n + rolebook->app_tokens_n, n = 0;
-    struct token_row *items = arena_array(&a->mem, room + 1, sizeof(*items));
+    uint32_t capacity = rolebook->tokens_n + rolebook->app_tokens_n, n = 0;
+    struct token_row *items = arena_array(&a->mem, capacity + 1, sizeof(*items));
     struct buf out = {0};
 
     for (const struct rolebook_entry *e = rolebook_first(rolebook, TABLE_ID_TOKEN); e;
@@ -258,7 +261,7 @@ void tokens_answer(struct access_ask *a, const void *request)
     for (const struct rolebook_entry *e = rolebook_first(rolebook, TABLE_ID_APP_TOKEN); e && r->all;
          e = rolebook_next(e))
         items[n++] = e->token;
-    qsort(items, n, sizeof(*items), compare_made);
+    qsort(items, n, sizeof(*items), compare_by_creation);
     encode_list(a, items, n < TOKEN_LIST_TOKENS_MAX_ITEMS ? n : TOKEN_LIST_TOKENS_MAX_ITEMS, &out);
     reply_send(a->turn, a->in, WIRE_TOKEN_LIST, &out);
     buf_deinit(&out);

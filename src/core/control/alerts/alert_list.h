@@ -7,7 +7,7 @@
 const struct silence_info *alert_silences(const struct turn *t, struct arena *mem, uint32_t *ret_n);
 
 /* The result borrows strings from `alert`. */
-struct alert_info alert_list_info(const struct turn *t, const struct alert *one,
+struct alert_info alert_list_info(const struct turn *t, const struct alert *alert,
                                   const struct silence_info *silences, uint32_t silences_n,
                                   struct arena *mem);
 

@@ -15,7 +15,7 @@
 
 /* ---- queries ---- */
 
-static int by_gravity(const void *a, const void *b)
+static int compare_by_severity(const void *a, const void *b)
 {
     const struct alert_info *x = a, *y = b;
 
@@ -29,7 +29,7 @@ static int by_gravity(const void *a, const void *b)
 }
 
 /* Returns one summary entry for the alerts over the limit, which are only counted. */
-static struct alert_info sum_up(const struct turn *t, uint32_t more, struct arena *mem)
+static struct alert_info summarize_overflow(const struct turn *t, uint32_t more, struct arena *mem)
 {
     return (struct alert_info){
         .id = bytes_str("more"),
@@ -53,11 +53,11 @@ static void fill_list(struct alert_list *ret, const struct turn *t, bool all, st
             infos[ret->alerts_n++] = alert_list_info(t, &rows[i], silences, silences_n, mem);
     }
     if (ret->alerts_n)
-        qsort(infos, ret->alerts_n, sizeof(*infos), by_gravity);
+        qsort(infos, ret->alerts_n, sizeof(*infos), compare_by_severity);
     ret->alerts = infos;
-    ret->more = alert_rows_more(t->state, mem);
+    ret->more = alert_rows_overflow(t->state, mem);
     if (ret->more)
-        infos[ret->alerts_n++] = sum_up(t, ret->more, mem);
+        infos[ret->alerts_n++] = summarize_overflow(t, ret->more, mem);
 }
 
 void alert_answer(struct turn *t, const struct incoming *in)
@@ -93,7 +93,7 @@ void alert_answer_silences(struct turn *t, const struct incoming *in)
 }
 
 /* Reduces a URL to its host and port, which is enough to recognize it. The path and query often contain credentials. */
-static struct bytes without_secrets(struct bytes url)
+static struct bytes redact_url(struct bytes url)
 {
     size_t len = 0, slashes = 0, from = 0;
 
@@ -126,13 +126,13 @@ void alert_answer_rules(struct turn *t, const struct incoming *in)
     rules_load(&set, t->state);
     for (uint32_t i = 0; i < set.receivers_n; i++) {
         receivers[i] = set.receivers[i];
-        receivers[i].webhook = without_secrets(receivers[i].webhook);
-        receivers[i].alertmanager = without_secrets(receivers[i].alertmanager);
+        receivers[i].webhook = redact_url(receivers[i].webhook);
+        receivers[i].alertmanager = redact_url(receivers[i].alertmanager);
         receivers[i].problem = receivers_problem(t, receivers[i].name, &set.mem);
     }
     alert_rule_list_encode(
         &out, &(struct alert_rule_list){.rules = set.rules,
-                                        .rules_n = request.put ? set.put_n : set.rules_n,
+                                        .rules_n = request.put ? set.applied_n : set.rules_n,
                                         .receivers = receivers,
                                         .receivers_n = set.receivers_n,
                                         .no_defaults = set.no_defaults});
@@ -144,17 +144,18 @@ void alert_answer_rules(struct turn *t, const struct incoming *in)
 /* ---- changes ---- */
 
 /* Responds once the change is on disk, or with an error if `write_error` is set. `warning` may be empty. */
-static void reply(struct turn *t, const struct incoming *in, int wrong, struct bytes warning,
-                  const char *format, ...) __attribute__((format(printf, 5, 6)));
+static void reply_when_stored(struct turn *t, const struct incoming *in, int write_error,
+                              struct bytes warning, const char *format, ...)
+    __attribute__((format(printf, 5, 6)));
 
-static void reply(struct turn *t, const struct incoming *in, int wrong, struct bytes warning,
-                  const char *format, ...)
+static void reply_when_stored(struct turn *t, const struct incoming *in, int write_error,
+                              struct bytes warning, const char *format, ...)
 {
     struct arena mem = {0};
     struct buf out = {0};
     va_list args;
 
-    if (wrong) {
+    if (write_error) {
         turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot store the change now");
         return;
     }
@@ -168,7 +169,8 @@ static void reply(struct turn *t, const struct incoming *in, int wrong, struct b
 }
 
 /* Refuses the request while some members are too old to replicate alert rows. */
-static bool is_ready(const struct context *c, struct turn *t, const struct incoming *in)
+static bool check_cluster_version(const struct context *c, struct turn *t,
+                                  const struct incoming *in)
 {
     if (members_feature(c->catalog.members) >= FEATURE_ALERTS)
         return true;
@@ -177,18 +179,19 @@ static bool is_ready(const struct context *c, struct turn *t, const struct incom
 }
 
 /* Returns the alert whose id has this prefix, or NULL if there is none or more than one. */
-static const struct alert *find(const struct turn *t, struct bytes what, struct arena *mem)
+static const struct alert *find_by_id_prefix(const struct turn *t, struct bytes what,
+                                             struct arena *mem)
 {
     uint32_t n;
     const struct alert *rows = alert_rows(t->state, mem, &n), *found = NULL;
-    uint64_t begins;
+    uint64_t prefix;
 
-    if (!alert_id_read(what, &begins))
+    if (!alert_id_read(what, &prefix))
         return NULL;
-    unsigned behind = 64 - 4 * (unsigned)what.len;
+    unsigned shift = 64 - 4 * (unsigned)what.len;
 
     for (uint32_t i = 0; i < n; i++) {
-        if (rows[i].id >> behind != begins)
+        if (rows[i].id >> shift != prefix)
             continue;
         if (found)
             return NULL;
@@ -199,35 +202,37 @@ static const struct alert *find(const struct turn *t, struct bytes what, struct 
 
 /* Returns the name to record for the caller. A key has its own name. Callers on the local socket, which the
  * dashboard and the HTTP API use, are indistinguishable, so they supply a name. */
-static struct bytes speaker(const struct incoming *in, struct bytes says, struct arena *mem)
+static struct bytes caller_name(const struct incoming *in, struct bytes claimed, struct arena *mem)
 {
     bool nameless = in->who.kind == PRINCIPAL_KIND_LOCAL;
 
-    return wire_text_make(mem, nameless ? says : in->who.name, ALERT_ACK_ROW_BY_MAX);
+    return wire_text_make(mem, nameless ? claimed : in->who.name, ALERT_ACK_ROW_BY_MAX);
 }
 
-static void acknowledge(struct turn *t, const struct incoming *in, const struct mark_alert *request,
-                        struct arena *mem)
+static void acknowledge_alert(struct turn *t, const struct incoming *in,
+                              const struct mark_alert *request, struct arena *mem)
 {
     struct bytes what = request->ack;
-    const struct alert *one = find(t, what, mem);
-    struct alert_ack_row row = {.by = speaker(in, request->by, mem), .at_ms = t->wall_us / KITH_MS};
+    const struct alert *alert = find_by_id_prefix(t, what, mem);
+    struct alert_ack_row row = {.by = caller_name(in, request->by, mem),
+                                .at_ms = t->wall_us / KITH_MS};
 
-    if (!one) {
+    if (!alert) {
         turn_fail(t, in, FAIL_CODE_NOT_FOUND,
                   "no alert, or more than one, has an id that begins with " BYTES_FMT
                   ": `kith alerts` lists them",
                   BYTES_ARG(what));
         return;
     }
-    if (row.at_ms < one->row.since_ms) /* since_ms may come from another host's clock */
-        row.at_ms = one->row.since_ms;
-    reply(t, in,
-          alert_row_put(t, alert_key(ALERT_PREFIX_ACK, one->id, mem), &alert_ack_row_struct, &row,
-                        ALERT_KEEP),
-          /* warning= */ (struct bytes){0},
-          "acknowledged%s" BYTES_FMT ": " BYTES_FMT " of " BYTES_FMT, row.by.len ? " by " : "",
-          BYTES_ARG(row.by), BYTES_ARG(one->row.rule), BYTES_ARG(one->row.subject));
+    if (row.at_ms < alert->row.since_ms) /* since_ms may come from another host's clock */
+        row.at_ms = alert->row.since_ms;
+    reply_when_stored(t, in,
+                      alert_row_put(t, alert_key(ALERT_PREFIX_ACK, alert->id, mem),
+                                    &alert_ack_row_struct, &row, ALERT_ROW_TTL),
+                      /* warning= */ (struct bytes){0},
+                      "acknowledged%s" BYTES_FMT ": " BYTES_FMT " of " BYTES_FMT,
+                      row.by.len ? " by " : "", BYTES_ARG(row.by), BYTES_ARG(alert->row.rule),
+                      BYTES_ARG(alert->row.subject));
 }
 
 static struct bytes silence_key(struct bytes id, struct arena *mem)
@@ -235,16 +240,16 @@ static struct bytes silence_key(struct bytes id, struct arena *mem)
     return bytes_str(arena_printf(mem, "%s" BYTES_FMT, ALERT_PREFIX_SILENCE, BYTES_ARG(id)));
 }
 
-static void silence(const struct context *c, struct turn *t, const struct incoming *in,
-                    const struct mark_alert *request, struct arena *mem)
+static void add_silence(const struct context *c, struct turn *t, const struct incoming *in,
+                        const struct mark_alert *request, struct arena *mem)
 {
     kith_time for_us = request->for_ms ? request->for_ms * KITH_MS : ALERT_SILENCE_TIME;
     struct ulid id = turn_ulid(t);
     struct alert_silence_row row = {.what = request->silence,
                                     .until_ms = (t->wall_us + for_us) / KITH_MS,
-                                    .by = speaker(in, request->by, mem),
+                                    .by = caller_name(in, request->by, mem),
                                     .why = request->why};
-    struct buf lasts = {0};
+    struct buf duration = {0};
     uint32_t n;
 
     (void)alert_silences(t, mem, &n);
@@ -252,14 +257,14 @@ static void silence(const struct context *c, struct turn *t, const struct incomi
         turn_fail(t, in, FAIL_CODE_REJECTED, "the limit of %u silences is reached: remove some", n);
         return;
     }
-    duration_print(&lasts, for_us);
-    reply(t, in,
-          alert_row_put(t, silence_key(bytes_str(ulid_text(&id).s), mem), &alert_silence_row_struct,
-                        &row, for_us),
-          misnamed_silence(c, t->state, row.what, mem),
-          BYTES_FMT " is silenced for %s; `kith alerts unsilence %s` ends the silence",
-          BYTES_ARG(row.what), buf_cstr(&lasts), ulid_text(&id).s);
-    buf_deinit(&lasts);
+    duration_print(&duration, for_us);
+    reply_when_stored(t, in,
+                      alert_row_put(t, silence_key(bytes_str(ulid_text(&id).s), mem),
+                                    &alert_silence_row_struct, &row, for_us),
+                      misnamed_silence(c, t->state, row.what, mem),
+                      BYTES_FMT " is silenced for %s; `kith alerts unsilence %s` ends the silence",
+                      BYTES_ARG(row.what), buf_cstr(&duration), ulid_text(&id).s);
+    buf_deinit(&duration);
 }
 
 static void end_silence(struct turn *t, const struct incoming *in, struct bytes id,
@@ -270,8 +275,8 @@ static void end_silence(struct turn *t, const struct incoming *in, struct bytes 
     if (!state_get(t->state, TABLE_ID_ALERT, key))
         turn_fail(t, in, FAIL_CODE_NOT_FOUND, "there is no silence " BYTES_FMT, BYTES_ARG(id));
     else
-        reply(t, in, state_delete(t->state, TABLE_ID_ALERT, key, /* major= */ 0),
-              /* warning= */ (struct bytes){0}, "the silence has ended");
+        reply_when_stored(t, in, state_delete(t->state, TABLE_ID_ALERT, key, /* major= */ 0),
+                          /* warning= */ (struct bytes){0}, "the silence has ended");
 }
 
 void alert_mark(struct context *c, struct turn *t, const struct incoming *in)
@@ -282,12 +287,12 @@ void alert_mark(struct context *c, struct turn *t, const struct incoming *in)
 
     if (mark_alert_decode(&request, in->payload, &mem, &err))
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
-    else if (!is_ready(c, t, in))
+    else if (!check_cluster_version(c, t, in))
         ; /* the error response has been sent */
     else if (request.ack.len)
-        acknowledge(t, in, &request, &mem);
+        acknowledge_alert(t, in, &request, &mem);
     else if (request.silence.len)
-        silence(c, t, in, &request, &mem);
+        add_silence(c, t, in, &request, &mem);
     else if (request.end.len)
         end_silence(t, in, request.end, &mem);
     else
@@ -296,8 +301,8 @@ void alert_mark(struct context *c, struct turn *t, const struct incoming *in)
 }
 
 /* Catches mistakes that a YAML file cannot contain, but an API client can send. Returns NULL or an error message. */
-static const char *what_is_wrong(const struct context *c, const struct alert_rules *rules,
-                                 struct arena *mem)
+static const char *validate_rules(const struct context *c, const struct alert_rules *rules,
+                                  struct arena *mem)
 {
     struct name_index names = {0};
 
@@ -328,8 +333,8 @@ static const char *what_is_wrong(const struct context *c, const struct alert_rul
 
 /* Fills in the stored address of each receiver marked `kept`, because clients never see the full address
  * (redact_url()). Returns the name of such a receiver that does not exist; otherwise empty. */
-static struct bytes keep_receivers(const struct turn *t, struct alert_rules *rules,
-                                   struct arena *mem)
+static struct bytes fill_kept_receivers(const struct turn *t, struct alert_rules *rules,
+                                        struct arena *mem)
 {
     struct alert_receiver *all = arena_array(mem, rules->receivers_n, sizeof(*all));
     struct rule_set set = {0};
@@ -364,21 +369,22 @@ void alert_put_rules(struct context *c, struct turn *t, const struct incoming *i
     struct bytes missing;
     struct put_alert_rules request;
     struct wire_error err;
-    const char *wrong = NULL;
+    const char *error = NULL;
 
     if (put_alert_rules_decode(&request, in->payload, &mem, &err))
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
-    else if ((missing = keep_receivers(t, &request.rules, &mem)).len)
+    else if ((missing = fill_kept_receivers(t, &request.rules, &mem)).len)
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST,
                   "there is no receiver " BYTES_FMT " to keep: give its address",
                   BYTES_ARG(missing));
-    else if ((wrong = what_is_wrong(c, &request.rules, &mem)))
-        turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s", wrong);
-    else if (is_ready(c, t, in))
-        reply(t, in,
-              alert_row_put(t, bytes_str(ALERT_KEY_RULES), &alert_rules_struct, &request.rules,
-                            /* keep_us= */ 0),
-              misnamed_rules(c, &request.rules, &mem), "%u rules and %u receivers, on all hosts",
-              request.rules.rules_n, request.rules.receivers_n);
+    else if ((error = validate_rules(c, &request.rules, &mem)))
+        turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s", error);
+    else if (check_cluster_version(c, t, in))
+        reply_when_stored(
+            t, in,
+            alert_row_put(t, bytes_str(ALERT_KEY_RULES), &alert_rules_struct, &request.rules,
+                          /* keep_us= */ 0),
+            misnamed_rules(c, &request.rules, &mem), "%u rules and %u receivers, on all hosts",
+            request.rules.rules_n, request.rules.receivers_n);
     arena_deinit(&mem);
 }

@@ -29,7 +29,7 @@ struct bytes alert_key(const char *prefix, uint64_t id, struct arena *mem)
     return bytes_str(arena_printf(mem, "%s%016llx", prefix, (unsigned long long)id));
 }
 
-static bool read(const struct row *row, struct alert *ret, struct arena *mem)
+static bool decode_alert(const struct row *row, struct alert *ret, struct arena *mem)
 {
     const size_t skip = strlen(ALERT_PREFIX);
     struct wire_error err;
@@ -45,15 +45,15 @@ struct alert *alert_rows(const struct state *state, struct arena *mem, uint32_t 
 {
     const struct bytes prefix = bytes_str(ALERT_PREFIX);
     struct alert *list = NULL;
-    uint32_t n = 0, room = 0;
+    uint32_t n = 0, capacity = 0;
 
     for (const struct row *row = state_first(state, TABLE_ID_ALERT, prefix); row;
          row = state_next(state, row, prefix)) {
-        if (n == room) {
-            room = room * 2 + 16;
-            list = mem_grow(list, room, sizeof(*list));
+        if (n == capacity) {
+            capacity = capacity * 2 + 16;
+            list = mem_grow(list, capacity, sizeof(*list));
         }
-        n += read(row, &list[n], mem);
+        n += decode_alert(row, &list[n], mem);
     }
     struct alert *ret = arena_array(mem, n, sizeof(*ret));
 
@@ -70,7 +70,7 @@ bool alert_row_get(const struct state *state, struct bytes key, const struct wir
     struct wire_error err;
     struct row row;
 
-    return state_look(state, TABLE_ID_ALERT, key, &row) &&
+    return state_get_into(state, TABLE_ID_ALERT, key, &row) &&
            wire_decode(ret, type, arena_bytes(mem, row.value), mem, &err) == 0;
 }
 
@@ -87,9 +87,9 @@ int alert_row_put(struct turn *t, struct bytes key, const struct wire_struct *ty
     return r;
 }
 
-uint32_t alert_rows_more(const struct state *state, struct arena *mem)
+uint32_t alert_rows_overflow(const struct state *state, struct arena *mem)
 {
-    const struct bytes prefix = bytes_str(ALERT_PREFIX_MORE);
+    const struct bytes prefix = bytes_str(ALERT_PREFIX_OVERFLOW);
     struct alert_more_row more;
     struct wire_error err;
     uint32_t all = 0;

@@ -17,15 +17,15 @@
 #include "core/state/turn.h"
 #include "core/wire/gen/alert.h"
 
-#define ALERT_PREFIX         "alert/"
-#define ALERT_PREFIX_TOLD    "told/"
-#define ALERT_PREFIX_ACK     "ack/"
-#define ALERT_PREFIX_SILENCE "silence/"
-#define ALERT_PREFIX_MORE    "more/"
-#define ALERT_PREFIX_TURN    "turn/"
+#define ALERT_PREFIX          "alert/"
+#define ALERT_PREFIX_NOTIFIED "told/"
+#define ALERT_PREFIX_ACK      "ack/"
+#define ALERT_PREFIX_SILENCE  "silence/"
+#define ALERT_PREFIX_OVERFLOW "more/"
+#define ALERT_PREFIX_SENDER   "turn/"
 
 /* Row lifetime; an active alert is rewritten before it expires. */
-#define ALERT_KEEP (7 * 24 * KITH_HOUR)
+#define ALERT_ROW_TTL (7 * 24 * KITH_HOUR)
 
 struct alert {
     uint64_t id;
@@ -48,6 +48,6 @@ int alert_row_put(struct turn *t, struct bytes key, const struct wire_struct *ty
                   const void *value, kith_time keep_us);
 
 /* Returns the number of alerts over the limit, which have no rows. */
-uint32_t alert_rows_more(const struct state *state, struct arena *mem);
+uint32_t alert_rows_overflow(const struct state *state, struct arena *mem);
 
 #endif

@@ -16,20 +16,21 @@
 #include "core/control/alerts/receivers.h"
 #include "core/control/alerts/rules.h"
 
-#define ALERTS_MAX   1000u
-#define ALERTS_STEP  (5 * KITH_SEC)
-#define ALERTS_FIRST (10 * KITH_SEC)  /* delay after a start, until members and metrics are known */
-#define ALERTS_OVER  (24 * KITH_HOUR) /* how long a resolved alert is listed */
-#define ALERTS_SHORT (5 * KITH_MIN)   /* the same, with more than ALERTS_MANY rows */
-#define ALERTS_MANY  (ALERTS_MAX * 3 / 4)
+#define ALERTS_MAX  1000u
+#define ALERTS_STEP (5 * KITH_SEC)
+#define ALERTS_START_DELAY                                                                         \
+    (10 * KITH_SEC) /* delay after a start, until members and metrics are known */
+#define ALERTS_RESOLVED_TTL (24 * KITH_HOUR) /* how long a resolved alert is listed */
+#define ALERTS_SHORT_TTL    (5 * KITH_MIN)   /* the same, with more than ALERTS_MANY rows */
+#define ALERTS_MANY         (ALERTS_MAX * 3 / 4)
 
 struct alerts { /* zero-initialize before use */
-    struct evaluator judge;
+    struct evaluator evaluator;
     struct facts facts;
     struct rule_set rules;
-    bool rules_known;
+    bool rules_loaded;
     struct receivers receivers;
-    uint32_t more; /* the last published count of alerts over the limit */
+    uint32_t overflow; /* the last published count of alerts over the limit */
     kith_time next_us;
     kith_time steady_us; /* start of this host's uninterrupted evaluation */
     int64_t minority_ms; /* wall-clock time when this host lost the majority; 0 while it has one */
@@ -40,6 +41,6 @@ void alerts_deinit(struct alerts *a);
 /* Call when a row of table alert has changed. */
 void alerts_row(struct alerts *a, struct turn *t, const struct row *row);
 /* Call about once a second. Evaluates the rules when a pass is due, and sets no deadline of its own. */
-void alerts_look(struct alerts *a, struct context *c, struct turn *t);
+void alerts_tick(struct alerts *a, struct context *c, struct turn *t);
 
 #endif

@@ -6,14 +6,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-void evaluator_deinit(struct evaluator *j)
+void evaluator_deinit(struct evaluator *e)
 {
-    mem_free(j->items);
-    mem_free(j->taken);
-    *j = (struct evaluator){0};
+    mem_free(e->items);
+    mem_free(e->adopted);
+    *e = (struct evaluator){0};
 }
 
-bool evaluator_is_own(struct bytes series)
+bool evaluator_is_per_host(struct bytes series)
 {
     return bytes_starts(series, bytes_str("host/")) || bytes_starts(series, bytes_str("kith/")) ||
            bytes_starts(series, bytes_str("instance/"));
@@ -22,19 +22,19 @@ bool evaluator_is_own(struct bytes series)
 uint64_t evaluator_id(struct bytes rule, struct bytes series, const struct ulid *node)
 {
     uint64_t both[2] = {hash64_pair(rule, series),
-                        evaluator_is_own(series) ? hash64(ulid_bytes(node)) : 0};
+                        evaluator_is_per_host(series) ? hash64(ulid_bytes(node)) : 0};
 
     return hash64(bytes_of(both, sizeof(both)));
 }
 
-static int by_since_id(const void *a, const void *b)
+static int compare_since_ids(const void *a, const void *b)
 {
     const struct evaluator_since *x = a, *y = b;
 
     return x->id < y->id ? -1 : x->id > y->id;
 }
 
-static int by_id(const void *a, const void *b)
+static int compare_finding_ids(const void *a, const void *b)
 {
     const struct finding *x = a, *y = b;
 
@@ -46,80 +46,80 @@ static const struct evaluator_since *find_in(const struct evaluator_since *items
 {
     struct evaluator_since wanted = {.id = id};
 
-    return n ? bsearch(&wanted, items, n, sizeof(wanted), by_since_id) : NULL;
+    return n ? bsearch(&wanted, items, n, sizeof(wanted), compare_since_ids) : NULL;
 }
 
-static const struct evaluator_since *find_since(const struct evaluator *j, uint64_t id)
+static const struct evaluator_since *find_since(const struct evaluator *e, uint64_t id)
 {
-    return find_in(j->items, j->count, id);
+    return find_in(e->items, e->count, id);
 }
 
-void evaluator_take_over(struct evaluator *j, const uint64_t *lasting, uint32_t n, kith_time now_us)
+void evaluator_adopt(struct evaluator *e, const uint64_t *active, uint32_t n, kith_time now_us)
 {
-    struct evaluator_since *taken = n ? mem_alloc(n * sizeof(*taken)) : NULL;
+    struct evaluator_since *adopted = n ? mem_alloc(n * sizeof(*adopted)) : NULL;
     uint32_t count = 0;
 
     for (uint32_t i = 0; i < n; i++) {
-        const struct evaluator_since *before = find_in(j->taken, j->taken_n, lasting[i]);
+        const struct evaluator_since *before = find_in(e->adopted, e->adopted_n, active[i]);
 
-        if (!find_since(j, lasting[i]))
-            taken[count++] =
-                (struct evaluator_since){lasting[i], before ? before->since_us : now_us};
+        if (!find_since(e, active[i]))
+            adopted[count++] =
+                (struct evaluator_since){active[i], before ? before->since_us : now_us};
     }
-    mem_free(j->taken);
-    j->taken = taken;
-    j->taken_n = count;
+    mem_free(e->adopted);
+    e->adopted = adopted;
+    e->adopted_n = count;
 }
 
-bool evaluator_is_sure(const struct evaluator *j, uint64_t id, kith_time now_us)
+bool evaluator_can_resolve(const struct evaluator *e, uint64_t id, kith_time now_us)
 {
-    const struct evaluator_since *taken = find_in(j->taken, j->taken_n, id);
+    const struct evaluator_since *adopted = find_in(e->adopted, e->adopted_n, id);
 
-    return !taken || now_us - taken->since_us >= EVALUATOR_SURE;
+    return !adopted || now_us - adopted->since_us >= EVALUATOR_GRACE;
 }
 
 /* An unknown value keeps the condition's previous state. */
-static bool is_true(const struct evaluator *j, const struct alert_rule *rule,
-                    const struct metric_value *figure, uint64_t id)
+static bool is_condition_true(const struct evaluator *e, const struct alert_rule *rule,
+                              const struct metric_value *metric, uint64_t id)
 {
-    if (figure->value == METRIC_UNKNOWN)
-        return find_since(j, id) || find_in(j->taken, j->taken_n, id);
-    return rule->below ? figure->value < rule->value : figure->value > rule->value;
+    if (metric->value == METRIC_UNKNOWN)
+        return find_since(e, id) || find_in(e->adopted, e->adopted_n, id);
+    return rule->below ? metric->value < rule->value : metric->value > rule->value;
 }
 
 struct findings {
     struct finding *items;
-    uint32_t count, room;
+    uint32_t count, capacity;
 };
 
-static void add(struct findings *f, const struct finding *one)
+static void add_finding(struct findings *f, const struct finding *finding)
 {
-    if (f->count == f->room) {
-        f->room = f->room * 2 + 16;
-        f->items = mem_grow(f->items, f->room, sizeof(*f->items));
+    if (f->count == f->capacity) {
+        f->capacity = f->capacity * 2 + 16;
+        f->items = mem_grow(f->items, f->capacity, sizeof(*f->items));
     }
-    f->items[f->count++] = *one;
+    f->items[f->count++] = *finding;
 }
 
 /* Replaces the tracked conditions with `found`, keeping their start times, and sets `firing`. */
-static void remember(struct evaluator *j, struct findings *found, kith_time now_us)
+static void track_durations(struct evaluator *e, struct findings *found, kith_time now_us)
 {
     struct evaluator_since *items = found->count ? mem_alloc(found->count * sizeof(*items)) : NULL;
 
     for (uint32_t i = 0; i < found->count; i++) {
         struct finding *f = &found->items[i];
-        const struct evaluator_since *before = find_since(j, f->id);
+        const struct evaluator_since *before = find_since(e, f->id);
 
         items[i] = (struct evaluator_since){f->id, before ? before->since_us : now_us};
-        f->holds = now_us - items[i].since_us >= f->rule->for_ms * KITH_MS;
+        f->firing = now_us - items[i].since_us >= f->rule->for_ms * KITH_MS;
     }
-    mem_free(j->items);
-    j->items = items;
-    j->count = found->count;
+    mem_free(e->items);
+    e->items = items;
+    e->count = found->count;
 }
 
 /* Keeps one finding per id. Duplicates occur only if a faulty application reports a series twice. */
-static void drop_doubles(struct findings *f)
+static void drop_duplicates(struct findings *f)
 {
     uint32_t kept = 0;
 
@@ -130,27 +130,28 @@ static void drop_doubles(struct findings *f)
     f->count = kept;
 }
 
-const struct finding *evaluator_step(struct evaluator *j, const struct alert_rule *rules,
-                                     uint32_t rules_n, const struct metric_value *figures,
-                                     uint32_t figures_n, const struct ulid *node, kith_time now_us,
+const struct finding *evaluator_step(struct evaluator *e, const struct alert_rule *rules,
+                                     uint32_t rules_n, const struct metric_value *metrics,
+                                     uint32_t metrics_n, const struct ulid *node, kith_time now_us,
                                      struct arena *mem, uint32_t *ret_n)
 {
     struct findings found = {0};
 
     for (uint32_t r = 0; r < rules_n; r++) {
-        for (uint32_t i = 0; i < figures_n && !rules[r].off; i++) {
-            if (!metric_matches(rules[r].series, figures[i].series))
+        for (uint32_t i = 0; i < metrics_n && !rules[r].off; i++) {
+            if (!metric_matches(rules[r].series, metrics[i].series))
                 continue;
-            uint64_t id = evaluator_id(rules[r].name, figures[i].series, node);
+            uint64_t id = evaluator_id(rules[r].name, metrics[i].series, node);
 
-            if (is_true(j, &rules[r], &figures[i], id))
-                add(&found, &(struct finding){.id = id, .rule = &rules[r], .figure = &figures[i]});
+            if (is_condition_true(e, &rules[r], &metrics[i], id))
+                add_finding(&found,
+                            &(struct finding){.id = id, .rule = &rules[r], .metric = &metrics[i]});
         }
     }
     if (found.count)
-        qsort(found.items, found.count, sizeof(*found.items), by_id);
-    drop_doubles(&found);
-    remember(j, &found, now_us);
+        qsort(found.items, found.count, sizeof(*found.items), compare_finding_ids);
+    drop_duplicates(&found);
+    track_durations(e, &found, now_us);
     struct finding *ret = arena_array(mem, found.count, sizeof(*ret));
 
     if (found.count)

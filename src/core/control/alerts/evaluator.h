@@ -8,7 +8,7 @@
  * Durations count from when this host first saw the condition, so they start again after a restart.
  *
  * An alert that is active when this host starts to evaluate it, after a start or a takeover, stays active while its
- * value is unknown, and is not resolved before EVALUATOR_SURE has passed.
+ * value is unknown, and is not resolved before EVALUATOR_GRACE has passed.
  */
 #include "core/wire/gen/alert.h"
 #include "core/wire/wire_metric.h"
@@ -21,41 +21,40 @@ struct evaluator_since { /* the time since which an alert has been in its curren
     kith_time since_us;
 };
 
-#define EVALUATOR_SURE (30 * KITH_SEC)
+#define EVALUATOR_GRACE (30 * KITH_SEC)
 
 struct evaluator {                 /* zero-initialize before use */
     struct evaluator_since *items; /* the conditions that are true, sorted by id */
     uint32_t count;
     /* Adopted alerts whose condition this host has not yet seen true, sorted by id. */
-    struct evaluator_since *taken;
-    uint32_t taken_n;
+    struct evaluator_since *adopted;
+    uint32_t adopted_n;
 };
 
 struct finding { /* a rule whose condition is true for a series */
     uint64_t id; /* the alert's id */
     const struct alert_rule *rule;
-    const struct metric_value *figure;
-    bool holds; /* true for the rule's whole duration; otherwise the alert is pending */
+    const struct metric_value *metric;
+    bool firing; /* true for the rule's whole duration; otherwise the alert is pending */
 };
 
-void evaluator_deinit(struct evaluator *j);
+void evaluator_deinit(struct evaluator *e);
 
 /* Call before each step, with the sorted ids of the active alerts that this host evaluates. */
-void evaluator_take_over(struct evaluator *j, const uint64_t *lasting, uint32_t n,
-                         kith_time now_us);
+void evaluator_adopt(struct evaluator *e, const uint64_t *active, uint32_t n, kith_time now_us);
 /* Returns whether an alert without a finding may be resolved: it was not adopted within EVALUATOR_GRACE. */
-bool evaluator_is_sure(const struct evaluator *j, uint64_t id, kith_time now_us);
+bool evaluator_can_resolve(const struct evaluator *e, uint64_t id, kith_time now_us);
 
 /* Returns the current findings, sorted by id, in `mem`. They point into `rules` and `metrics`. `node` is the host
  * that the per-host metrics belong to. */
-const struct finding *evaluator_step(struct evaluator *j, const struct alert_rule *rules,
-                                     uint32_t rules_n, const struct metric_value *figures,
-                                     uint32_t figures_n, const struct ulid *node, kith_time now_us,
+const struct finding *evaluator_step(struct evaluator *e, const struct alert_rule *rules,
+                                     uint32_t rules_n, const struct metric_value *metrics,
+                                     uint32_t metrics_n, const struct ulid *node, kith_time now_us,
                                      struct arena *mem, uint32_t *ret_n);
 
 /* Returns true if each host has this series and evaluates it itself. Other series are cluster-wide, and one host
  * evaluates them. */
-bool evaluator_is_own(struct bytes series);
+bool evaluator_is_per_host(struct bytes series);
 
 /* Returns an alert's id. All hosts compute the same id, so both sides of a partition raise the same alert. */
 uint64_t evaluator_id(struct bytes rule, struct bytes series, const struct ulid *node);

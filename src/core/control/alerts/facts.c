@@ -21,20 +21,20 @@
 
 #include <string.h>
 
-#define ONE             1000u /* counts are in thousandths */
-#define OF_SERVICE      11u   /* maximum number of metrics */
-#define OF_DAEMON       8u
-#define OF_VOLUME       3u
-#define OF_BUS          1u
-#define UNMENDED_MAX    64u
-#define SERIES_UNSTORED "kith/unstored"
-#define SERIES_CLOCK    "kith/clock_off"
-#define SERIES_MESH     "kith/mesh_out"
-#define SERIES_NETWORK  "kith/network_out"
-#define SERIES_TAKEN    "kith/ports_taken"
-#define SERIES_MAJORITY "kith/no_majority"
-#define SERIES_AUDIT    "kith/audit_unwritten"
-#define SERIES_INGRESS  "kith/ingress_certificate_bad"
+#define ONE                1000u /* counts are in thousandths */
+#define PER_SERVICE        11u   /* maximum number of metrics */
+#define PER_DAEMON         8u
+#define PER_VOLUME         3u
+#define PER_BUS            1u
+#define FAILED_REPAIRS_MAX 64u
+#define SERIES_UNSTORED    "kith/unstored"
+#define SERIES_CLOCK       "kith/clock_off"
+#define SERIES_MESH        "kith/mesh_out"
+#define SERIES_NETWORK     "kith/network_out"
+#define SERIES_TAKEN       "kith/ports_taken"
+#define SERIES_MAJORITY    "kith/no_majority"
+#define SERIES_AUDIT       "kith/audit_unwritten"
+#define SERIES_INGRESS     "kith/ingress_certificate_bad"
 
 /* The zero id. Its coordinator evaluates the cluster-wide series. */
 static const struct ulid cluster;
@@ -46,48 +46,49 @@ void facts_deinit(struct facts *f)
     *f = (struct facts){0};
 }
 
-void facts_add(struct facts *f, const struct metric_value *figures, uint32_t n)
+void facts_add(struct facts *f, const struct metric_value *metrics, uint32_t n)
 {
     if (!n)
         return;
-    if (f->measured_n + n > f->room) {
-        f->room = f->measured_n + n;
-        f->measured = mem_grow(f->measured, f->room, sizeof(*f->measured));
+    if (f->measured_n + n > f->capacity) {
+        f->capacity = f->measured_n + n;
+        f->measured = mem_grow(f->measured, f->capacity, sizeof(*f->measured));
     }
     for (uint32_t i = 0; i < n; i++) {
-        f->measured[f->measured_n] = figures[i];
-        f->measured[f->measured_n].why = arena_bytes(&f->mem, figures[i].why);
-        f->measured[f->measured_n++].series = arena_bytes(&f->mem, figures[i].series);
+        f->measured[f->measured_n] = metrics[i];
+        f->measured[f->measured_n].why = arena_bytes(&f->mem, metrics[i].why);
+        f->measured[f->measured_n++].series = arena_bytes(&f->mem, metrics[i].series);
     }
 }
 
-void facts_begin(struct facts *f, const struct metric_value *figures, uint32_t n, kith_time now_us)
+void facts_begin(struct facts *f, const struct metric_value *metrics, uint32_t n, kith_time now_us)
 {
     arena_reset(&f->mem);
     f->measured_n = 0;
     f->at_us = now_us;
-    facts_add(f, figures, n);
+    facts_add(f, metrics, n);
 }
 
 static bool is_fresh(const struct facts *f, const struct turn *t)
 {
-    return f->at_us && t->now_us - f->at_us < FACTS_FRESH;
+    return f->at_us && t->now_us - f->at_us < FACTS_MAX_AGE;
 }
 
-struct gathering {
-    struct metric_value *figures;
+struct metric_batch {
+    struct metric_value *metrics;
     uint32_t count;
     struct arena *mem;
 };
 
-static void tell(struct gathering *g, const char *series, uint64_t value, enum figure_unit unit)
+static void add_metric(struct metric_batch *out, const char *series, uint64_t value,
+                       enum figure_unit unit)
 {
-    g->figures[g->count++] =
+    out->metrics[out->count++] =
         (struct metric_value){.series = bytes_str(series), .value = value, .unit = unit};
 }
 
 /* Counts the wanted slots that have no host. */
-static uint32_t unplaced(const struct catalog *c, const struct service *s)
+static uint32_t count_unplaced(const struct catalog *c, const struct service *s)
 {
     uint32_t placed = 0, wanted = service_wanted(c, s);
     struct placement *p;
@@ -97,21 +98,22 @@ static uint32_t unplaced(const struct catalog *c, const struct service *s)
     return placed < wanted ? wanted - placed : 0;
 }
 
-static void tell_service(struct gathering *g, const struct catalog *c, const struct service *s)
+static void collect_service(struct metric_batch *out, const struct catalog *c,
+                            const struct service *s)
 {
     uint32_t healthy = service_healthy(c, s), wanted = service_wanted(c, s);
-    uint32_t filled = healthy + service_finished(s, /* well= */ true);
+    uint32_t filled = healthy + service_count_done(s, /* succeeded= */ true);
     struct bytes name = s->row.name;
 
-    tell(g, arena_printf(g->mem, "service/" BYTES_FMT "/missing", BYTES_ARG(name)),
-         filled < wanted ? (uint64_t)ONE * (wanted - filled) : 0, FIGURE_UNIT_COUNT);
-    tell(g, arena_printf(g->mem, "service/" BYTES_FMT "/healthy", BYTES_ARG(name)),
-         (uint64_t)ONE * healthy, FIGURE_UNIT_COUNT);
-    tell(g, arena_printf(g->mem, "service/" BYTES_FMT "/wanted", BYTES_ARG(name)),
-         (uint64_t)ONE * wanted, FIGURE_UNIT_COUNT);
+    add_metric(out, arena_printf(out->mem, "service/" BYTES_FMT "/missing", BYTES_ARG(name)),
+               filled < wanted ? (uint64_t)ONE * (wanted - filled) : 0, FIGURE_UNIT_COUNT);
+    add_metric(out, arena_printf(out->mem, "service/" BYTES_FMT "/healthy", BYTES_ARG(name)),
+               (uint64_t)ONE * healthy, FIGURE_UNIT_COUNT);
+    add_metric(out, arena_printf(out->mem, "service/" BYTES_FMT "/wanted", BYTES_ARG(name)),
+               (uint64_t)ONE * wanted, FIGURE_UNIT_COUNT);
     if (s->scaled)
-        tell(g, arena_printf(g->mem, "service/" BYTES_FMT "/unplaced", BYTES_ARG(name)),
-             (uint64_t)ONE * unplaced(c, s), FIGURE_UNIT_COUNT);
+        add_metric(out, arena_printf(out->mem, "service/" BYTES_FMT "/unplaced", BYTES_ARG(name)),
+                   (uint64_t)ONE * count_unplaced(c, s), FIGURE_UNIT_COUNT);
 }
 
 /* Returns whether the job's last run failed or was lost with its host. */
@@ -123,147 +125,155 @@ static bool has_failed(const struct catalog *c, const struct service *s)
 
     INSTANCES_FOREACH (i, service_instances(s)) {
         struct arena mem = {0};
-        const struct instance_row *says = instance_says(i, &mem);
-        bool lost = instance_state_runs(says->state) && !node_lives(c, instance_node(i)) &&
-                    !node_restarts(c, instance_node(i));
+        const struct instance_row *row = instance_decode(i, &mem);
+        bool lost = instance_state_has_process(row->state) && !node_is_alive(c, instance_node(i)) &&
+                    !node_is_restarting(c, instance_node(i));
 
-        if (says->run_ms > last_ms && (says->done || lost)) {
-            last_ms = says->run_ms;
-            failed = lost || says->exit_status != 0;
+        if (row->run_ms > last_ms && (row->done || lost)) {
+            last_ms = row->run_ms;
+            failed = lost || row->exit_status != 0;
         }
         arena_deinit(&mem);
     }
     return failed;
 }
 
-static void tell_job(struct gathering *g, const struct catalog *c, const struct service *s)
+static void collect_job(struct metric_batch *out, const struct catalog *c, const struct service *s)
 {
     struct ulid holder;
 
-    tell(g, arena_printf(g->mem, "service/" BYTES_FMT "/failed", BYTES_ARG(s->row.name)),
-         has_failed(c, s) || runs_wait_for_data(c, s, &holder) ? ONE : 0, FIGURE_UNIT_COUNT);
+    add_metric(out, arena_printf(out->mem, "service/" BYTES_FMT "/failed", BYTES_ARG(s->row.name)),
+               has_failed(c, s) || runs_wait_for_data(c, s, &holder) ? ONE : 0, FIGURE_UNIT_COUNT);
 }
 
-static void tell_trial(struct gathering *g, const struct catalog *c, const struct state *state,
-                       const struct service *s)
+static void collect_canary(struct metric_batch *out, const struct catalog *c,
+                           const struct state *state, const struct service *s)
 {
     const struct service_spec *spec = service_spec(c, s);
     struct trial_row row;
 
-    if (spec && mesh_canaries_get(state, s, spec, &row, g->mem) && row.withdrawn)
-        tell(g,
-             arena_printf(g->mem, "service/" BYTES_FMT "/trial_withdrawn", BYTES_ARG(s->row.name)),
-             ONE, FIGURE_UNIT_COUNT);
+    if (spec && mesh_canaries_get(state, s, spec, &row, out->mem) && row.withdrawn)
+        add_metric(
+            out,
+            arena_printf(out->mem, "service/" BYTES_FMT "/trial_withdrawn", BYTES_ARG(s->row.name)),
+            ONE, FIGURE_UNIT_COUNT);
 }
 
 /* Reports the worst certificate among the service's names. */
-static void tell_certificates(struct gathering *g, const struct catalog *c, const struct turn *t,
-                              const struct service *s)
+static void collect_certificates(struct metric_batch *out, const struct catalog *c,
+                                 const struct turn *t, const struct service *s)
 {
     struct certificate_age age;
 
     if (!certificate_age_of(&age, c, t->state, s, t->wall_us / KITH_MS))
         return;
-    tell(g, arena_printf(g->mem, "service/" BYTES_FMT "/https_left", BYTES_ARG(s->row.name)),
-         (uint64_t)age.left_ms * KITH_MS, FIGURE_UNIT_MS);
-    tell(g, arena_printf(g->mem, "service/" BYTES_FMT "/https_used", BYTES_ARG(s->row.name)),
-         (uint64_t)age.used_permille * (ONE / 10), FIGURE_UNIT_PERCENT);
+    add_metric(out,
+               arena_printf(out->mem, "service/" BYTES_FMT "/https_left", BYTES_ARG(s->row.name)),
+               (uint64_t)age.left_ms * KITH_MS, FIGURE_UNIT_MS);
+    add_metric(out,
+               arena_printf(out->mem, "service/" BYTES_FMT "/https_used", BYTES_ARG(s->row.name)),
+               (uint64_t)age.used_permille * (ONE / 10), FIGURE_UNIT_PERCENT);
 }
 
 /* Reports the worst among the service's slots. */
-static void tell_backups(struct gathering *g, const struct catalog *c, const struct turn *t,
-                         const struct service *s)
+static void collect_backups(struct metric_batch *out, const struct catalog *c, const struct turn *t,
+                            const struct service *s)
 {
     struct backup_risk risk = data_risks_backup(c, t, s);
     const char *prefix =
-        arena_printf(g->mem, "service/" BYTES_FMT "/backup", BYTES_ARG(s->row.name));
+        arena_printf(out->mem, "service/" BYTES_FMT "/backup", BYTES_ARG(s->row.name));
 
-    tell(g, arena_printf(g->mem, "%s_age", prefix), risk.age_ms * ONE, FIGURE_UNIT_MS);
-    tell(g, arena_printf(g->mem, "%s_failed", prefix), (uint64_t)risk.failed * ONE,
-         FIGURE_UNIT_COUNT);
-    tell(g, arena_printf(g->mem, "%s_overdue", prefix), risk.overdue ? ONE : 0, FIGURE_UNIT_COUNT);
+    add_metric(out, arena_printf(out->mem, "%s_age", prefix), risk.age_ms * ONE, FIGURE_UNIT_MS);
+    add_metric(out, arena_printf(out->mem, "%s_failed", prefix), (uint64_t)risk.failed * ONE,
+               FIGURE_UNIT_COUNT);
+    add_metric(out, arena_printf(out->mem, "%s_overdue", prefix), risk.overdue ? ONE : 0,
+               FIGURE_UNIT_COUNT);
 }
 
-static void tell_services(struct gathering *g, const struct catalog *c, const struct turn *t)
+static void collect_services(struct metric_batch *out, const struct catalog *c,
+                             const struct turn *t)
 {
     const struct service *s;
 
     SERVICES_FOREACH(s, c)
     {
-        if (s->backed_up && service_kept(c, s) && place_coordinates(c, &s->id))
-            tell_backups(g, c, t, s);
+        if (s->backed_up && service_exists(c, s) && place_coordinates(c, &s->id))
+            collect_backups(out, c, t, s);
         if (!service_active(c, s) || !place_coordinates(c, &s->id))
             continue;
         if (s->job) {
-            tell_job(g, c, s);
+            collect_job(out, c, s);
         } else {
-            tell_service(g, c, s);
-            tell_trial(g, c, t->state, s);
-            tell_certificates(g, c, t, s);
+            collect_service(out, c, s);
+            collect_canary(out, c, t->state, s);
+            collect_certificates(out, c, t, s);
         }
     }
 }
 
-static void tell_volumes(struct gathering *g, const struct catalog *c, const struct turn *t)
+static void collect_volumes(struct metric_batch *out, const struct catalog *c, const struct turn *t)
 {
     const struct volume_risk *risks;
 
     if (!place_coordinates(c, &cluster))
         return;
-    for (uint32_t k = 0, n = data_risks_volumes(&risks, c, t, g->mem); k < n; k++) {
+    for (uint32_t k = 0, n = data_risks_volumes(&risks, c, t, out->mem); k < n; k++) {
         const struct volume_risk *risk = &risks[k];
-        char *name = arena_str(g->mem, risk->volume->name), *slash = strchr(name, '/');
+        char *name = arena_str(out->mem, risk->volume->name), *slash = strchr(name, '/');
 
         if (slash) /* a slash would separate the parts of the series name */
             *slash = ':';
-        const char *prefix = arena_printf(g->mem, "volume/%.*s/", VOLUME_NAME_LONGEST, name);
+        const char *prefix = arena_printf(out->mem, "volume/%.*s/", VOLUME_NAME_LONGEST, name);
 
-        tell(g, arena_printf(g->mem, "%sunavailable", prefix), risk->unavailable ? ONE : 0,
-             FIGURE_UNIT_COUNT);
-        g->figures[g->count - 1].why = risk->why;
-        tell(g, arena_printf(g->mem, "%sdegraded", prefix), risk->degraded ? ONE : 0,
-             FIGURE_UNIT_COUNT);
-        g->figures[g->count - 1].why = risk->why;
+        add_metric(out, arena_printf(out->mem, "%sunavailable", prefix),
+                   risk->unavailable ? ONE : 0, FIGURE_UNIT_COUNT);
+        out->metrics[out->count - 1].why = risk->why;
+        add_metric(out, arena_printf(out->mem, "%sdegraded", prefix), risk->degraded ? ONE : 0,
+                   FIGURE_UNIT_COUNT);
+        out->metrics[out->count - 1].why = risk->why;
         if (risk->has_copy)
-            tell(g, arena_printf(g->mem, "%scopy_age", prefix), risk->copy_age_ms * ONE,
-                 FIGURE_UNIT_MS);
+            add_metric(out, arena_printf(out->mem, "%scopy_age", prefix), risk->copy_age_ms * ONE,
+                       FIGURE_UNIT_MS);
     }
 }
 
 /* Includes stopped services, whose data is just as exposed. */
-static void tell_shared_users(struct gathering *g, const struct context *c)
+static void collect_shared_users(struct metric_batch *out, const struct context *c)
 {
-    struct teams teams = shared_user_teams(&c->catalog, &c->rolebook, g->mem);
+    struct teams teams = shared_user_teams(&c->catalog, &c->rolebook, out->mem);
     const struct service *s;
 
     if (!teams.roles_n)
         return;
     SERVICES_FOREACH(s, &c->catalog)
     {
-        if (service_kept(&c->catalog, s) && place_coordinates(&c->catalog, &s->id) &&
+        if (service_exists(&c->catalog, s) && place_coordinates(&c->catalog, &s->id) &&
             shared_user_is_exposed(&teams, &c->catalog, s))
-            tell(g,
-                 arena_printf(g->mem, "service/" BYTES_FMT "/shared_user", BYTES_ARG(s->row.name)),
-                 ONE, FIGURE_UNIT_COUNT);
+            add_metric(
+                out,
+                arena_printf(out->mem, "service/" BYTES_FMT "/shared_user", BYTES_ARG(s->row.name)),
+                ONE, FIGURE_UNIT_COUNT);
     }
 }
 
-static void tell_growth(struct gathering *g, const struct catalog *c, const struct state *state)
+static void collect_bus_growth(struct metric_batch *out, const struct catalog *c,
+                               const struct state *state)
 {
     const struct service *s = catalog_find(c, bytes_str(BUS_SERVICE));
 
     if (s && place_coordinates(c, &s->id) &&
         state_get(state, TABLE_ID_KEY, bytes_str(BUS_GROWING_KEY)))
-        tell(g, "service/" BUS_SERVICE "/growing", ONE, FIGURE_UNIT_COUNT);
+        add_metric(out, "service/" BUS_SERVICE "/growing", ONE, FIGURE_UNIT_COUNT);
 }
 
 /* Reports the services and hosts for which auto-remediation has failed. */
-static void tell_unmended(struct gathering *g, const struct catalog *c, const struct state *state)
+static void collect_failed_repairs(struct metric_batch *out, const struct catalog *c,
+                                   const struct state *state)
 {
     uint32_t n;
-    const struct heal *rows = heal_rows(state, g->mem, &n);
+    const struct heal *rows = heal_rows(state, out->mem, &n);
 
-    for (uint32_t i = 0; i < n && i < UNMENDED_MAX; i++) {
+    for (uint32_t i = 0; i < n && i < FAILED_REPAIRS_MAX; i++) {
         const struct heal_row *row = &rows[i].row;
         bool host = ulid_is_zero(&row->service);
         const struct service *s = host ? NULL : catalog_get(c, &row->service);
@@ -271,25 +281,27 @@ static void tell_unmended(struct gathering *g, const struct catalog *c, const st
         if (row->state != HEAL_STATE_FAILED || row->over_ms || (!host && !s) ||
             !place_coordinates(c, host ? &cluster : &s->id))
             continue;
-        tell(g,
-             arena_printf(g->mem, "%s/" BYTES_FMT "/unmended", host ? "member" : "service",
-                          BYTES_ARG(host ? row->subject : s->row.name)),
-             ONE, FIGURE_UNIT_COUNT);
+        add_metric(out,
+                   arena_printf(out->mem, "%s/" BYTES_FMT "/unmended", host ? "member" : "service",
+                                BYTES_ARG(host ? row->subject : s->row.name)),
+                   ONE, FIGURE_UNIT_COUNT);
     }
 }
 
-static void tell_members(struct gathering *g, const struct catalog *c)
+static void collect_members(struct metric_batch *out, const struct catalog *c)
 {
     if (!place_coordinates(c, &cluster))
         return;
     for (const struct member *m = members_first(c->members); m; m = members_next(c->members, m)) {
         if (m->state == MEMBER_STATE_DEAD && !m->restarting && !m->forgotten && m->row)
-            tell(g, arena_printf(g->mem, "member/" BYTES_FMT "/gone", BYTES_ARG(m->row->name)), ONE,
-                 FIGURE_UNIT_COUNT);
+            add_metric(out,
+                       arena_printf(out->mem, "member/" BYTES_FMT "/gone", BYTES_ARG(m->row->name)),
+                       ONE, FIGURE_UNIT_COUNT);
     }
 }
 
-static void tell_breaks(struct gathering *g, const struct context *c, const struct turn *t)
+static void collect_audit_breaks(struct metric_batch *out, const struct context *c,
+                                 const struct turn *t)
 {
     const struct breaks *all = &c->audit->breaks;
 
@@ -297,49 +309,51 @@ static void tell_breaks(struct gathering *g, const struct context *c, const stru
         const struct member *m = members_get(c->catalog.members, &all->items[i].node);
 
         if (m && m->row && breaks_is_recent(&all->items[i], t->wall_us))
-            tell(g,
-                 arena_printf(g->mem, "member/" BYTES_FMT "/audit_broken", BYTES_ARG(m->row->name)),
-                 ONE, FIGURE_UNIT_COUNT);
+            add_metric(out,
+                       arena_printf(out->mem, "member/" BYTES_FMT "/audit_broken",
+                                    BYTES_ARG(m->row->name)),
+                       ONE, FIGURE_UNIT_COUNT);
     }
 }
 
 /* Reports how long each realm's two clusters have been out of sync. */
-static void tell_realms(struct gathering *g, const struct context *c, const struct turn *t)
+static void collect_realms(struct metric_batch *out, const struct context *c, const struct turn *t)
 {
     struct row row = {0};
-    struct realm of;
+    struct realm realm;
 
     if (!place_coordinates(&c->catalog, &cluster))
         return;
-    for (uint32_t n = 0; n < REALMS_MAX && realm_rows_next(t->state, &row, &of, g->mem); n++) {
-        kith_time since_us = t->wall_us - of.row.since_ms * KITH_MS;
+    for (uint32_t n = 0; n < REALMS_MAX && realm_rows_next(t->state, &row, &realm, out->mem); n++) {
+        kith_time since_us = t->wall_us - realm.row.since_ms * KITH_MS;
 
-        tell(g, arena_printf(g->mem, "realm/" BYTES_FMT "/behind", BYTES_ARG(of.name)),
-             of.row.equal || since_us < 0 ? 0 : (uint64_t)since_us, FIGURE_UNIT_MS);
+        add_metric(out, arena_printf(out->mem, "realm/" BYTES_FMT "/behind", BYTES_ARG(realm.name)),
+                   realm.row.equal || since_us < 0 ? 0 : (uint64_t)since_us, FIGURE_UNIT_MS);
     }
 }
 
-static void tell_receivers(struct gathering *g, const struct catalog *c, const struct turn *t)
+static void collect_receivers(struct metric_batch *out, const struct catalog *c,
+                              const struct turn *t)
 {
     struct rule_set set = {0};
 
     if (!place_coordinates(c, &cluster) ||
-        !state_first(t->state, TABLE_ID_ALERT, bytes_str(ALERT_PREFIX_TURN)))
+        !state_first(t->state, TABLE_ID_ALERT, bytes_str(ALERT_PREFIX_SENDER)))
         return;
     rules_load(&set, t->state);
     for (uint32_t i = 0; i < set.receivers_n; i++) {
-        struct bytes name = set.receivers[i].name, why = receivers_problem(t, name, g->mem);
+        struct bytes name = set.receivers[i].name, why = receivers_problem(t, name, out->mem);
 
-        tell(g, arena_printf(g->mem, "receiver/" BYTES_FMT "/failing", BYTES_ARG(name)),
-             why.len ? ONE : 0, FIGURE_UNIT_COUNT);
-        g->figures[g->count - 1].why = why;
+        add_metric(out, arena_printf(out->mem, "receiver/" BYTES_FMT "/failing", BYTES_ARG(name)),
+                   why.len ? ONE : 0, FIGURE_UNIT_COUNT);
+        out->metrics[out->count - 1].why = why;
     }
     rules_deinit(&set);
 }
 
 bool facts_is_minority(const struct catalog *c)
 {
-    return c->voters.n && !quorum_lives(quorum_of(c));
+    return c->voters.n && !quorum_has_majority(quorum_of(c));
 }
 
 /* True on only one host of each minority side of a partition. */
@@ -348,47 +362,49 @@ static bool lacks_majority(const struct catalog *c)
     return place_coordinates(c, &cluster) && facts_is_minority(c);
 }
 
-static bool speaks_for_bus(const struct context *c)
+static bool is_bus_reporter(const struct context *c)
 {
     const struct ulid *host = bus_series_host(&c->catalog);
 
     return host && ulid_equal(host, &c->self);
 }
 
-const struct metric_value *facts_now(const struct facts *f, const struct context *c,
-                                     const struct turn *t, struct arena *mem, uint32_t *ret_n)
+const struct metric_value *facts_collect(const struct facts *f, const struct context *c,
+                                         const struct turn *t, struct arena *mem, uint32_t *ret_n)
 {
     uint32_t measured = is_fresh(f, t) ? f->measured_n : 0;
-    size_t room = measured + OF_DAEMON + OF_BUS + UNMENDED_MAX + REALMS_MAX + RECEIVERS_MAX +
-                  c->audit->breaks.count + OF_SERVICE * (size_t)c->catalog.known +
-                  OF_VOLUME * (size_t)c->catalog.volumes.count + members_dead(c->catalog.members);
-    struct gathering g = {.figures = arena_array(mem, room, sizeof(*g.figures)), .mem = mem};
-    kith_time off_us = state_clock_off(t->state);
-    bool for_bus = speaks_for_bus(c);
+    size_t capacity =
+        measured + PER_DAEMON + PER_BUS + FAILED_REPAIRS_MAX + REALMS_MAX + RECEIVERS_MAX +
+        c->audit->breaks.count + PER_SERVICE * (size_t)c->catalog.known +
+        PER_VOLUME * (size_t)c->catalog.volumes.count + members_dead(c->catalog.members);
+    struct metric_batch out = {.metrics = arena_array(mem, capacity, sizeof(*out.metrics)),
+                               .mem = mem};
+    kith_time off_us = state_clock_skew(t->state);
+    bool for_bus = is_bus_reporter(c);
 
     for (uint32_t i = 0; i < measured; i++) {
-        if (for_bus || !bus_series_is(f->measured[i].series))
-            g.figures[g.count++] = f->measured[i];
+        if (for_bus || !bus_series_matches(f->measured[i].series))
+            out.metrics[out.count++] = f->measured[i];
     }
-    tell(&g, SERIES_UNSTORED, ONE * state_behind(t->state), FIGURE_UNIT_COUNT);
-    tell(&g, SERIES_CLOCK, (uint64_t)(off_us < 0 ? -off_us : off_us), FIGURE_UNIT_MS);
-    tell(&g, SERIES_MESH, f->mesh_out ? ONE : 0, FIGURE_UNIT_COUNT);
-    tell(&g, SERIES_NETWORK, f->network_out ? ONE : 0, FIGURE_UNIT_COUNT);
-    tell(&g, SERIES_TAKEN, (uint64_t)ONE * f->ports_taken, FIGURE_UNIT_COUNT);
-    tell(&g, SERIES_INGRESS, f->ingress_bad ? ONE : 0, FIGURE_UNIT_COUNT);
-    tell(&g, SERIES_AUDIT, c->audit->failing ? ONE : 0, FIGURE_UNIT_COUNT);
-    tell(&g, SERIES_MAJORITY, lacks_majority(&c->catalog) ? ONE : 0, FIGURE_UNIT_COUNT);
-    tell_breaks(&g, c, t);
-    tell_services(&g, &c->catalog, t);
-    tell_volumes(&g, &c->catalog, t);
-    tell_shared_users(&g, c);
-    tell_growth(&g, &c->catalog, t->state);
-    tell_members(&g, &c->catalog);
-    tell_unmended(&g, &c->catalog, t->state);
-    tell_realms(&g, c, t);
-    tell_receivers(&g, &c->catalog, t);
-    *ret_n = g.count;
-    return g.figures;
+    add_metric(&out, SERIES_UNSTORED, ONE * state_store_backlog(t->state), FIGURE_UNIT_COUNT);
+    add_metric(&out, SERIES_CLOCK, (uint64_t)(off_us < 0 ? -off_us : off_us), FIGURE_UNIT_MS);
+    add_metric(&out, SERIES_MESH, f->mesh_down ? ONE : 0, FIGURE_UNIT_COUNT);
+    add_metric(&out, SERIES_NETWORK, f->network_down ? ONE : 0, FIGURE_UNIT_COUNT);
+    add_metric(&out, SERIES_TAKEN, (uint64_t)ONE * f->ports_taken, FIGURE_UNIT_COUNT);
+    add_metric(&out, SERIES_INGRESS, f->ingress_bad ? ONE : 0, FIGURE_UNIT_COUNT);
+    add_metric(&out, SERIES_AUDIT, c->audit->failing ? ONE : 0, FIGURE_UNIT_COUNT);
+    add_metric(&out, SERIES_MAJORITY, lacks_majority(&c->catalog) ? ONE : 0, FIGURE_UNIT_COUNT);
+    collect_audit_breaks(&out, c, t);
+    collect_services(&out, &c->catalog, t);
+    collect_volumes(&out, &c->catalog, t);
+    collect_shared_users(&out, c);
+    collect_bus_growth(&out, &c->catalog, t->state);
+    collect_members(&out, &c->catalog);
+    collect_failed_repairs(&out, &c->catalog, t->state);
+    collect_realms(&out, c, t);
+    collect_receivers(&out, &c->catalog, t);
+    *ret_n = out.count;
+    return out.metrics;
 }
 
 /* Returns the service of a series service/NAME/..., or NULL for another series or a removed service. */
@@ -405,26 +421,26 @@ static const struct service *service_of(const struct catalog *c, struct bytes se
     return catalog_find(c, name);
 }
 
-static bool is_gone_for_good(const struct members *members, const struct ulid *node)
+static bool is_permanently_gone(const struct members *members, const struct ulid *node)
 {
     const struct member *m = members_get(members, node);
 
     return !m || m->forgotten || m->state == MEMBER_STATE_LEFT || m->state == MEMBER_STATE_UNKNOWN;
 }
 
-bool facts_judges(const struct facts *f, const struct context *c, const struct turn *t,
-                  struct bytes series, const struct ulid *node)
+bool facts_is_evaluated_here(const struct facts *f, const struct context *c, const struct turn *t,
+                             struct bytes series, const struct ulid *node)
 {
     const struct service *s;
 
-    if (bus_series_is(series) && catalog_find(&c->catalog, bytes_str(BUS_SERVICE)))
-        return speaks_for_bus(c) && is_fresh(f, t);
-    if (!evaluator_is_own(series)) {
+    if (bus_series_matches(series) && catalog_find(&c->catalog, bytes_str(BUS_SERVICE)))
+        return is_bus_reporter(c) && is_fresh(f, t);
+    if (!evaluator_is_per_host(series)) {
         s = service_of(&c->catalog, series);
         return place_coordinates(&c->catalog, s ? &s->id : &cluster);
     }
     if (!ulid_equal(node, &c->self))
-        return is_gone_for_good(c->catalog.members, node) &&
+        return is_permanently_gone(c->catalog.members, node) &&
                place_coordinates(&c->catalog, &cluster);
     return is_fresh(f, t) || bytes_equal_str(series, SERIES_UNSTORED) ||
            bytes_equal_str(series, SERIES_CLOCK) || bytes_equal_str(series, SERIES_MESH) ||

@@ -8,34 +8,34 @@
 #include "core/control/common/context.h"
 #include "core/wire/wire_metric.h"
 
-#define FACTS_FRESH (25 * KITH_SEC) /* older metrics are ignored */
+#define FACTS_MAX_AGE (25 * KITH_SEC) /* older metrics are ignored */
 
 struct facts { /* zero-initialize before use */
     struct arena mem;
     struct metric_value *measured;
-    uint32_t measured_n, room;
+    uint32_t measured_n, capacity;
     kith_time at_us;      /* time of the measurement; 0 if there was none */
-    bool mesh_out;        /* this host has services in the mesh, but the mesh does not work */
-    bool network_out;     /* private networks do not work on this host */
+    bool mesh_down;       /* this host has services in the mesh, but the mesh does not work */
+    bool network_down;    /* private networks do not work on this host */
     uint32_t ports_taken; /* number of published ports that other programs occupy on this host */
     bool ingress_bad;     /* the ingress certificates cannot be used */
 };
 
 void facts_deinit(struct facts *f);
 /* facts_begin() replaces the previous measurement, and facts_add() extends it. Both copy the metrics. */
-void facts_begin(struct facts *f, const struct metric_value *figures, uint32_t n, kith_time now_us);
-void facts_add(struct facts *f, const struct metric_value *figures, uint32_t n);
+void facts_begin(struct facts *f, const struct metric_value *metrics, uint32_t n, kith_time now_us);
+void facts_add(struct facts *f, const struct metric_value *metrics, uint32_t n);
 
 /* Returns all metrics that this host currently evaluates, in `mem`. */
-const struct metric_value *facts_now(const struct facts *f, const struct context *c,
-                                     const struct turn *t, struct arena *mem, uint32_t *ret_n);
+const struct metric_value *facts_collect(const struct facts *f, const struct context *c,
+                                         const struct turn *t, struct arena *mem, uint32_t *ret_n);
 
 /* Whether the cluster has voters, and this host sees no majority of them. */
 bool facts_is_minority(const struct catalog *c);
 
 /* Returns whether this host is responsible for the series and can evaluate it now. `node` is the owner of a per-host
  * series (evaluator.h). */
-bool facts_judges(const struct facts *f, const struct context *c, const struct turn *t,
-                  struct bytes series, const struct ulid *node);
+bool facts_is_evaluated_here(const struct facts *f, const struct context *c, const struct turn *t,
+                             struct bytes series, const struct ulid *node);
 
 #endif

@@ -8,7 +8,7 @@
 
 #define DIGITS 16u
 
-static bool read(const struct row *row, struct heal *ret, struct arena *mem)
+static bool decode_heal(const struct row *row, struct heal *ret, struct arena *mem)
 {
     const size_t skip = strlen(HEAL_PREFIX);
     struct wire_error err;
@@ -21,16 +21,16 @@ static bool read(const struct row *row, struct heal *ret, struct arena *mem)
 struct heal *heal_rows(const struct state *state, struct arena *mem, uint32_t *ret_n)
 {
     const struct bytes prefix = bytes_str(HEAL_PREFIX);
-    uint32_t n = 0, room = 0;
+    uint32_t n = 0, capacity = 0;
 
     for (const struct row *row = state_first(state, TABLE_ID_ALERT, prefix); row;
          row = state_next(state, row, prefix))
-        room++;
-    struct heal *ret = arena_array(mem, room, sizeof(*ret));
+        capacity++;
+    struct heal *ret = arena_array(mem, capacity, sizeof(*ret));
 
     for (const struct row *row = state_first(state, TABLE_ID_ALERT, prefix); row;
          row = state_next(state, row, prefix))
-        n += read(row, &ret[n], mem);
+        n += decode_heal(row, &ret[n], mem);
     *ret_n = n;
     return ret;
 }
@@ -55,11 +55,11 @@ uint64_t heal_id(struct bytes subject)
     return hash64_pair(bytes_str("heal"), subject);
 }
 
-void heal_row_write(struct turn *t, const struct heal *one)
+void heal_row_write(struct turn *t, const struct heal *heal)
 {
     struct arena mem = {0};
 
-    (void)alert_row_put(t, alert_key(HEAL_PREFIX, one->id, &mem), &heal_row_struct, &one->row,
-                        HEAL_KEPT_MS * KITH_MS);
+    (void)alert_row_put(t, alert_key(HEAL_PREFIX, heal->id, &mem), &heal_row_struct, &heal->row,
+                        HEAL_ROW_TTL_MS * KITH_MS);
     arena_deinit(&mem);
 }

@@ -15,9 +15,9 @@
 #include "core/state/turn.h"
 #include "core/wire/gen/heal.h"
 
-#define HEAL_KEPT_MS     (7 * 24 * 3600000ll) /* how long a row is retained */
-#define HEAL_PREFIX      "heal/"
-#define HEAL_PREFIX_REST RESTING_PREFIX
+#define HEAL_ROW_TTL_MS        (7 * 24 * 3600000ll) /* how long a row is retained */
+#define HEAL_PREFIX            "heal/"
+#define HEAL_PREFIX_QUARANTINE QUARANTINE_PREFIX
 
 struct heal {
     uint64_t id;
@@ -29,6 +29,6 @@ struct heal *heal_rows(const struct state *state, struct arena *mem, uint32_t *r
 struct heal *heal_rows_find(struct heal *rows, uint32_t n, uint64_t id);
 /* `subject` is SERVICE/SLOT or a host. A remediation for an alert uses the alert's id instead. */
 uint64_t heal_id(struct bytes subject);
-void heal_row_write(struct turn *t, const struct heal *one);
+void heal_row_write(struct turn *t, const struct heal *heal);
 
 #endif

@@ -13,20 +13,20 @@
 /* A list of known names. */
 struct names {
     const char **items;
-    uint32_t count, room;
+    uint32_t count, capacity;
     struct arena *mem;
 };
 
-static void add(struct names *n, struct bytes name)
+static void add_name(struct names *n, struct bytes name)
 {
-    if (n->count == n->room) {
-        uint32_t room = n->room * 2 + 16;
-        const char **items = arena_array(n->mem, room, sizeof(*items));
+    if (n->count == n->capacity) {
+        uint32_t capacity = n->capacity * 2 + 16;
+        const char **items = arena_array(n->mem, capacity, sizeof(*items));
 
         if (n->count)
             memcpy(items, n->items, n->count * sizeof(*items));
         n->items = items;
-        n->room = room;
+        n->capacity = capacity;
     }
     n->items[n->count++] = arena_str(n->mem, name);
 }
@@ -38,7 +38,7 @@ static void add_services(struct names *n, const struct context *c)
     SERVICES_FOREACH(s, &c->catalog)
     {
         if (s->known)
-            add(n, s->row.name);
+            add_name(n, s->row.name);
     }
 }
 
@@ -47,24 +47,24 @@ static void add_hosts(struct names *n, const struct context *c)
     for (const struct member *m = members_first(c->catalog.members); m;
          m = members_next(c->catalog.members, m)) {
         if (m->row && !m->forgotten)
-            add(n, m->row->name);
+            add_name(n, m->row->name);
     }
 }
 
 static void add_volumes(struct names *n, const struct context *c)
 {
     for (uint32_t i = 0; i < c->catalog.volumes.count; i++)
-        add(n, c->catalog.volumes.items[i].name);
+        add_name(n, c->catalog.volumes.items[i].name);
 }
 
 static void add_rules(struct names *n, const struct rule_set *set)
 {
     for (uint32_t i = 0; i < set->rules_n; i++)
-        add(n, set->rules[i].name);
+        add_name(n, set->rules[i].name);
 }
 
 /* Returns whether `part` matches any name. A * always matches. */
-static bool has(const struct names *n, struct bytes part)
+static bool has_match(const struct names *n, struct bytes part)
 {
     for (uint32_t i = 0; i < n->count; i++) {
         if (metric_matches(part, bytes_str(n->items[i])))
@@ -73,7 +73,7 @@ static bool has(const struct names *n, struct bytes part)
     return bytes_equal_str(part, "*");
 }
 
-static void suggest(struct buf *out, const struct names *n, struct bytes name)
+static void print_suggestion(struct buf *out, const struct names *n, struct bytes name)
 {
     const char *near = nearest(name, n->items, n->count);
 
@@ -83,13 +83,14 @@ static void suggest(struct buf *out, const struct names *n, struct bytes name)
         buf_str(out, " now");
 }
 
-static void complain(struct buf *out, const struct names *n, const char *kind, struct bytes name)
+static void print_unknown_name(struct buf *out, const struct names *n, const char *kind,
+                               struct bytes name)
 {
     buf_printf(out, "there is no %s " BYTES_FMT, kind, BYTES_ARG(name));
-    suggest(out, n, name);
+    print_suggestion(out, n, name);
 }
 
-static struct bytes said(const struct buf *out, struct arena *mem)
+static struct bytes make_warning(const struct buf *out, struct arena *mem)
 {
     return wire_text_make(mem, buf_bytes(out), TEXT_MAX);
 }
@@ -101,7 +102,7 @@ static struct bytes first_part(struct bytes what)
     return slash ? bytes_of(what.data, (size_t)(slash - what.data)) : what;
 }
 
-static struct bytes behind(struct bytes what, struct bytes part)
+static struct bytes text_after(struct bytes what, struct bytes part)
 {
     size_t skip = part.len < what.len ? part.len + 1 : part.len;
 
@@ -114,7 +115,7 @@ struct bytes misnamed_silence(const struct context *c, const struct state *state
                               struct arena *mem)
 {
     struct names rules = {.mem = mem}, subjects = {.mem = mem}, all = {.mem = mem};
-    struct bytes first = first_part(what), rest = behind(what, first);
+    struct bytes first = first_part(what), rest = text_after(what, first);
     struct rule_set set = {0};
     struct buf out = {0};
 
@@ -125,20 +126,20 @@ struct bytes misnamed_silence(const struct context *c, const struct state *state
     add_hosts(&subjects, c);
     add_volumes(&subjects, c);
     for (uint32_t i = 0; i < rules.count; i++)
-        add(&all, bytes_str(rules.items[i]));
+        add_name(&all, bytes_str(rules.items[i]));
     for (uint32_t i = 0; i < subjects.count; i++)
-        add(&all, bytes_str(subjects.items[i]));
+        add_name(&all, bytes_str(subjects.items[i]));
 
-    if (has(&subjects, first) ||
-        (has(&rules, first) && (!rest.len || has(&subjects, first_part(rest)))))
+    if (has_match(&subjects, first) ||
+        (has_match(&rules, first) && (!rest.len || has_match(&subjects, first_part(rest)))))
         ; /* all names exist */
-    else if (has(&rules, first))
-        complain(&out, &subjects, "service or host", first_part(rest));
-    else if (rest.len && has(&subjects, first_part(rest)))
-        complain(&out, &rules, "rule", first);
+    else if (has_match(&rules, first))
+        print_unknown_name(&out, &subjects, "service or host", first_part(rest));
+    else if (rest.len && has_match(&subjects, first_part(rest)))
+        print_unknown_name(&out, &rules, "rule", first);
     else
-        complain(&out, &all, "rule, service or host", first);
-    struct bytes ret = said(&out, mem);
+        print_unknown_name(&out, &all, "rule, service or host", first);
+    struct bytes ret = make_warning(&out, mem);
 
     buf_deinit(&out);
     return ret;
@@ -147,45 +148,45 @@ struct bytes misnamed_silence(const struct context *c, const struct state *state
 /* ---- rules ---- */
 
 /* Returns whether the rule turns off a default rule that does not exist. */
-static bool switches_nothing(const struct alert_rule *rule, const struct names *defaults)
+static bool disables_unknown_rule(const struct alert_rule *rule, const struct names *defaults)
 {
-    return rule->off && !rule->series.len && !has(defaults, rule->name);
+    return rule->off && !rule->series.len && !has_match(defaults, rule->name);
 }
 
-static void look_at(struct buf *out, const struct alert_rule *rule, const struct names *services,
-                    const struct names *hosts, const struct names *defaults)
+static void check_rule(struct buf *out, const struct alert_rule *rule, const struct names *services,
+                       const struct names *hosts, const struct names *defaults)
 {
-    struct bytes of = first_part(rule->series), name = first_part(behind(rule->series, of));
-    bool is_host = bytes_equal_str(of, "member");
-    bool named = is_host || bytes_equal_str(of, "service") || bytes_equal_str(of, "instance");
-    const struct names *there = is_host ? hosts : services;
+    struct bytes kind = first_part(rule->series), name = first_part(text_after(rule->series, kind));
+    bool is_host = bytes_equal_str(kind, "member");
+    bool named = is_host || bytes_equal_str(kind, "service") || bytes_equal_str(kind, "instance");
+    const struct names *known = is_host ? hosts : services;
 
-    if (!switches_nothing(rule, defaults) && (!named || has(there, name)))
+    if (!disables_unknown_rule(rule, defaults) && (!named || has_match(known, name)))
         return;
     buf_printf(out, "%s" BYTES_FMT ": ", out->len ? "; " : "", BYTES_ARG(rule->name));
-    if (switches_nothing(rule, defaults)) {
+    if (disables_unknown_rule(rule, defaults)) {
         buf_str(out, "there is no rule of this name to turn off");
-        suggest(out, defaults, rule->name);
+        print_suggestion(out, defaults, rule->name);
     } else {
-        complain(out, there, is_host ? "host" : "service", name);
+        print_unknown_name(out, known, is_host ? "host" : "service", name);
     }
 }
 
-struct bytes misnamed_rules(const struct context *c, const struct alert_rules *put,
+struct bytes misnamed_rules(const struct context *c, const struct alert_rules *applied,
                             struct arena *mem)
 {
     struct names services = {.mem = mem}, hosts = {.mem = mem}, defaults = {.mem = mem};
     struct buf out = {0};
     uint32_t n;
-    const struct alert_rule *without_file = rules_defaults(&n);
+    const struct alert_rule *default_rules = rules_defaults(&n);
 
     add_services(&services, c);
     add_hosts(&hosts, c);
     for (uint32_t i = 0; i < n; i++)
-        add(&defaults, without_file[i].name);
-    for (uint32_t i = 0; i < put->rules_n; i++)
-        look_at(&out, &put->rules[i], &services, &hosts, &defaults);
-    struct bytes ret = said(&out, mem);
+        add_name(&defaults, default_rules[i].name);
+    for (uint32_t i = 0; i < applied->rules_n; i++)
+        check_rule(&out, &applied->rules[i], &services, &hosts, &defaults);
+    struct bytes ret = make_warning(&out, mem);
 
     buf_deinit(&out);
     return ret;
@@ -193,8 +194,8 @@ struct bytes misnamed_rules(const struct context *c, const struct alert_rules *p
 
 /* ---- remediation workflows ---- */
 
-struct bytes misnamed_flows(const struct state *state, const struct heal_flows *put,
-                            const struct heal_flow *ready, uint32_t ready_n, struct arena *mem)
+struct bytes misnamed_flows(const struct state *state, const struct heal_flows *applied,
+                            const struct heal_flow *builtin, uint32_t builtin_n, struct arena *mem)
 {
     struct names flows = {.mem = mem}, rules = {.mem = mem};
     struct rule_set set = {0};
@@ -203,24 +204,24 @@ struct bytes misnamed_flows(const struct state *state, const struct heal_flows *
     rules_load(&set, state);
     add_rules(&rules, &set);
     rules_deinit(&set);
-    for (uint32_t i = 0; i < ready_n; i++)
-        add(&flows, ready[i].name);
-    for (uint32_t i = 0; i < put->flows_n; i++) {
-        const struct heal_flow *f = &put->flows[i];
-        bool no_flow = f->off && !has(&flows, f->name);
-        bool no_rule = !f->off && f->trouble == HEAL_TROUBLE_ALERT && !has(&rules, f->rule);
+    for (uint32_t i = 0; i < builtin_n; i++)
+        add_name(&flows, builtin[i].name);
+    for (uint32_t i = 0; i < applied->flows_n; i++) {
+        const struct heal_flow *f = &applied->flows[i];
+        bool no_flow = f->off && !has_match(&flows, f->name);
+        bool no_rule = !f->off && f->trouble == HEAL_TROUBLE_ALERT && !has_match(&rules, f->rule);
 
         if (!no_flow && !no_rule)
             continue;
         buf_printf(&out, "%s" BYTES_FMT ": ", out.len ? "; " : "", BYTES_ARG(f->name));
         if (no_flow) {
             buf_str(&out, "there is no flow of this name to turn off");
-            suggest(&out, &flows, f->name);
+            print_suggestion(&out, &flows, f->name);
         } else {
-            complain(&out, &rules, "alert rule", f->rule);
+            print_unknown_name(&out, &rules, "alert rule", f->rule);
         }
     }
-    struct bytes ret = said(&out, mem);
+    struct bytes ret = make_warning(&out, mem);
 
     buf_deinit(&out);
     return ret;

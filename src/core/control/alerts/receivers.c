@@ -13,13 +13,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-static void drop_list(struct told_list *l)
+static void drop_list(struct notification_list *l)
 {
     mem_free(l->items);
-    *l = (struct told_list){0};
+    *l = (struct notification_list){0};
 }
 
-static void reset(struct receiver *r)
+static void reset_receiver(struct receiver *r)
 {
     drop_list(&r->seen);
     drop_list(&r->sent);
@@ -31,28 +31,29 @@ static void reset(struct receiver *r)
 void receivers_deinit(struct receivers *n)
 {
     for (uint32_t i = 0; i < RECEIVERS_MAX; i++)
-        reset(&n->items[i]);
+        reset_receiver(&n->items[i]);
 }
 
 /* ---- choosing the sender ---- */
 
-static struct bytes turn_key(struct bytes receiver, struct arena *mem)
+static struct bytes sender_key(struct bytes receiver, struct arena *mem)
 {
-    return bytes_str(arena_printf(mem, "%s" BYTES_FMT, ALERT_PREFIX_TURN, BYTES_ARG(receiver)));
+    return bytes_str(arena_printf(mem, "%s" BYTES_FMT, ALERT_PREFIX_SENDER, BYTES_ARG(receiver)));
 }
 
-static struct alert_turn_row turn_of(const struct turn *t, struct bytes receiver, struct arena *mem)
+static struct alert_turn_row read_sender_row(const struct turn *t, struct bytes receiver,
+                                             struct arena *mem)
 {
     struct alert_turn_row row;
 
-    if (!alert_row_get(t->state, turn_key(receiver, mem), &alert_turn_row_struct, &row, mem))
+    if (!alert_row_get(t->state, sender_key(receiver, mem), &alert_turn_row_struct, &row, mem))
         row = (struct alert_turn_row){0};
     return row;
 }
 
 struct bytes receivers_problem(const struct turn *t, struct bytes receiver, struct arena *mem)
 {
-    struct alert_turn_row row = turn_of(t, receiver, mem);
+    struct alert_turn_row row = read_sender_row(t, receiver, mem);
 
     /* Earlier versions record no reason. */
     return row.failed && !row.why.len ? bytes_str("the last notification failed") : row.why;
@@ -67,8 +68,8 @@ static bool is_backing_off(const struct turn *t, const struct alert_turn_row *ro
     return row->failed >= hosts && t->wall_us / KITH_MS - pause_us / KITH_MS < row->at_ms;
 }
 
-static bool is_my_turn(const struct context *c, const struct turn *t, struct bytes receiver,
-                       const struct alert_turn_row *row)
+static bool is_sender(const struct context *c, const struct turn *t, struct bytes receiver,
+                      const struct alert_turn_row *row)
 {
     const struct members *members = c->catalog.members;
     uint64_t own = hash64_pair(receiver, ulid_bytes(&c->self));
@@ -85,7 +86,8 @@ static bool is_my_turn(const struct context *c, const struct turn *t, struct byt
 
 /* ---- pending notifications ---- */
 
-static const struct alert_told *told_to(const struct alert_told_row *row, struct bytes receiver)
+static const struct alert_told *find_delivery(const struct alert_told_row *row,
+                                              struct bytes receiver)
 {
     for (uint32_t i = 0; i < row->told_n; i++) {
         if (bytes_equal(row->told[i].receiver, receiver))
@@ -96,42 +98,43 @@ static const struct alert_told *told_to(const struct alert_told_row *row, struct
 
 enum due {
     DUE_NOTHING,
-    DUE_NEWS,   /* send the alert, and record the delivery */
+    DUE_SEND,   /* send the alert, and record the delivery */
     DUE_REPEAT, /* Alertmanager has the alert, and needs it repeated periodically */
 };
 
 /* An acknowledged alert is not announced. A resolution goes to the receivers that got the alert. */
-static enum due due_to(const struct turn *t, const struct alert_receiver *to,
-                       const struct alert *one, const struct alert_info *info, struct arena *mem)
+static enum due classify_alert(const struct turn *t, const struct alert_receiver *to,
+                               const struct alert *alert, const struct alert_info *info,
+                               struct arena *mem)
 {
-    struct bytes key = alert_key(ALERT_PREFIX_TOLD, one->id, mem);
+    struct bytes key = alert_key(ALERT_PREFIX_NOTIFIED, alert->id, mem);
     struct alert_told_row row = {0};
 
     if (info->severity < to->severity)
         return DUE_NOTHING;
     (void)alert_row_get(t->state, key, &alert_told_row_struct, &row, mem);
-    const struct alert_told *told = told_to(&row, to->name);
+    const struct alert_told *delivery = find_delivery(&row, to->name);
 
-    if (!told || told->over)
-        return info->over_ms || info->silenced_ms || info->acked_by.len ? DUE_NOTHING : DUE_NEWS;
+    if (!delivery || delivery->over)
+        return info->over_ms || info->silenced_ms || info->acked_by.len ? DUE_NOTHING : DUE_SEND;
     if (!to->alertmanager.len)
-        return info->over_ms && !info->silenced_ms ? DUE_NEWS : DUE_NOTHING;
+        return info->over_ms && !info->silenced_ms ? DUE_SEND : DUE_NOTHING;
     /* Renew the record before it expires, or an acknowledged alert would no longer be repeated. */
     int64_t left_ms = state_get(t->state, TABLE_ID_ALERT, key)->expires_ms - t->wall_us / KITH_MS;
 
-    return info->over_ms || left_ms < ALERT_KEEP / KITH_MS / 2 ? DUE_NEWS : DUE_REPEAT;
+    return info->over_ms || left_ms < ALERT_ROW_TTL / KITH_MS / 2 ? DUE_SEND : DUE_REPEAT;
 }
 
-struct unheard {
+struct pending_alerts {
     struct alert_info *infos; /* one for each item of `list` */
-    struct told_list list;
+    struct notification_list list;
     struct alert_info *repeats;
     uint32_t repeats_n;
     struct arena mem;
 };
 
-static void gather(struct unheard *ret, const struct turn *t, const struct alert_receiver *to,
-                   bool repeat)
+static void collect_pending(struct pending_alerts *ret, const struct turn *t,
+                            const struct alert_receiver *to, bool repeat)
 {
     uint32_t n, silences_n;
     const struct alert *rows = alert_rows(t->state, &ret->mem, &n);
@@ -143,32 +146,32 @@ static void gather(struct unheard *ret, const struct turn *t, const struct alert
     for (uint32_t i = 0; i < n && ret->list.count + ret->repeats_n < ALERT_LIST_ALERTS_MAX_ITEMS;
          i++) {
         struct alert_info info = alert_list_info(t, &rows[i], silences, silences_n, &ret->mem);
-        enum due due = due_to(t, to, &rows[i], &info, &ret->mem);
+        enum due due = classify_alert(t, to, &rows[i], &info, &ret->mem);
 
         if (due == DUE_REPEAT && repeat)
             ret->repeats[ret->repeats_n++] = info;
-        if (due != DUE_NEWS)
+        if (due != DUE_SEND)
             continue;
         ret->infos[ret->list.count] = info;
         ret->list.items[ret->list.count++] =
-            (struct told_item){.id = rows[i].id, .over = info.over_ms != 0};
+            (struct notification){.id = rows[i].id, .resolved = info.over_ms != 0};
     }
 }
 
-static int by_id(const void *a, const void *b)
+static int compare_ids(const void *a, const void *b)
 {
-    const struct told_item *x = a, *y = b;
+    const struct notification *x = a, *y = b;
 
     return x->id < y->id ? -1 : x->id > y->id;
 }
 
-static bool was_seen(const struct told_list *seen, const struct told_item *item)
+static bool was_seen(const struct notification_list *seen, const struct notification *item)
 {
     assert(item);
-    const struct told_item *found =
-        seen->items ? bsearch(item, seen->items, seen->count, sizeof(*item), by_id) : NULL;
+    const struct notification *found =
+        seen->items ? bsearch(item, seen->items, seen->count, sizeof(*item), compare_ids) : NULL;
 
-    return found && found->over == item->over;
+    return found && found->resolved == item->resolved;
 }
 
 /* ---- delivery records ---- */
@@ -182,34 +185,35 @@ static bool is_receiver(const struct rule_set *rules, struct bytes name)
     return false;
 }
 
-static void mark(const struct rule_set *rules, struct turn *t, struct bytes receiver,
-                 const struct told_item *item)
+static void record_delivery(const struct rule_set *rules, struct turn *t, struct bytes receiver,
+                            const struct notification *item)
 {
-    struct alert_told told[RECEIVERS_MAX];
-    struct alert_told_row before = {0}, now = {.told = told};
+    struct alert_told deliveries[RECEIVERS_MAX];
+    struct alert_told_row before = {0}, now = {.told = deliveries};
     struct arena mem = {0};
-    struct bytes key = alert_key(ALERT_PREFIX_TOLD, item->id, &mem);
+    struct bytes key = alert_key(ALERT_PREFIX_NOTIFIED, item->id, &mem);
 
     (void)alert_row_get(t->state, key, &alert_told_row_struct, &before, &mem);
-    told[now.told_n++] = (struct alert_told){.receiver = receiver, .over = item->over};
+    deliveries[now.told_n++] = (struct alert_told){.receiver = receiver, .over = item->resolved};
     for (uint32_t i = 0; i < before.told_n && now.told_n < RECEIVERS_MAX; i++) {
         if (!bytes_equal(before.told[i].receiver, receiver) &&
             is_receiver(rules, before.told[i].receiver))
-            told[now.told_n++] = before.told[i];
+            deliveries[now.told_n++] = before.told[i];
     }
-    (void)alert_row_put(t, key, &alert_told_row_struct, &now, ALERT_KEEP);
+    (void)alert_row_put(t, key, &alert_told_row_struct, &now, ALERT_ROW_TTL);
     arena_deinit(&mem);
 }
 
-static bool is_recorded(const struct turn *t, struct bytes receiver, const struct told_item *item)
+static bool is_recorded(const struct turn *t, struct bytes receiver,
+                        const struct notification *item)
 {
     struct alert_told_row row = {0};
     struct arena mem = {0};
 
-    (void)alert_row_get(t->state, alert_key(ALERT_PREFIX_TOLD, item->id, &mem),
+    (void)alert_row_get(t->state, alert_key(ALERT_PREFIX_NOTIFIED, item->id, &mem),
                         &alert_told_row_struct, &row, &mem);
-    const struct alert_told *told = told_to(&row, receiver);
-    bool recorded = told && told->over == item->over;
+    const struct alert_told *delivery = find_delivery(&row, receiver);
+    bool recorded = delivery && delivery->over == item->resolved;
 
     arena_deinit(&mem);
     return recorded;
@@ -219,61 +223,63 @@ static void restore_records(struct receiver *r, const struct rule_set *rules, st
 {
     for (uint32_t i = 0; i < r->recorded.count; i++) {
         if (!is_recorded(t, r->name, &r->recorded.items[i]))
-            mark(rules, t, r->name, &r->recorded.items[i]);
+            record_delivery(rules, t, r->name, &r->recorded.items[i]);
     }
 }
 
 /* ---- sending ---- */
 
-static bool is_about_a_host_itself(const struct alert_info *info)
+static bool is_host_alert(const struct alert_info *info)
 {
-    return !info->over_ms && evaluator_is_own(info->series);
+    return !info->over_ms && evaluator_is_per_host(info->series);
 }
 
-static bool has_alert_of_a_host_itself(const struct unheard *news)
+static bool has_host_alert(const struct pending_alerts *pending)
 {
     uint32_t i = 0;
 
-    while (i < news->list.count && !is_about_a_host_itself(&news->infos[i]))
+    while (i < pending->list.count && !is_host_alert(&pending->infos[i]))
         i++;
-    return i < news->list.count;
+    return i < pending->list.count;
 }
 
 /* Returns whether this new alert or resolution must wait for a later pass. */
-static bool waits(const struct receivers *n, const struct receiver *r, const struct unheard *news,
-                  uint32_t index, kith_time now_us)
+static bool must_wait(const struct receivers *n, const struct receiver *r,
+                      const struct pending_alerts *pending, uint32_t index, kith_time now_us)
 {
-    const struct told_item *item = &news->list.items[index];
+    const struct notification *item = &pending->list.items[index];
 
     if (!was_seen(&r->seen, item))
         return true;
-    return !item->over && (now_us < n->settled_us ||
-                           (r->held_back && !is_about_a_host_itself(&news->infos[index])));
+    return !item->resolved &&
+           (now_us < n->settled_us || (r->held_back && !is_host_alert(&pending->infos[index])));
 }
 
-static void send(struct receivers *n, struct receiver *r, const struct alert_receiver *to,
-                 const struct unheard *news, struct turn *t)
+static void send_notifications(struct receivers *n, struct receiver *r,
+                               const struct alert_receiver *to,
+                               const struct pending_alerts *pending, struct turn *t)
 {
     struct arena mem = {0};
     struct alert_info *infos =
-        arena_array(&mem, news->list.count + news->repeats_n, sizeof(*infos));
-    struct alert_list list = {.alerts = infos, .more = alert_rows_more(t->state, &mem)};
+        arena_array(&mem, pending->list.count + pending->repeats_n, sizeof(*infos));
+    struct alert_list list = {.alerts = infos, .more = alert_rows_overflow(t->state, &mem)};
     struct buf out = {0};
 
-    r->sent.items = news->list.count ? mem_alloc(news->list.count * sizeof(*r->sent.items)) : NULL;
-    for (uint32_t i = 0; i < news->list.count; i++) {
-        if (waits(n, r, news, i, t->now_us))
+    r->sent.items =
+        pending->list.count ? mem_alloc(pending->list.count * sizeof(*r->sent.items)) : NULL;
+    for (uint32_t i = 0; i < pending->list.count; i++) {
+        if (must_wait(n, r, pending, i, t->now_us))
             continue;
-        infos[list.alerts_n++] = news->infos[i];
-        r->sent.items[r->sent.count++] = news->list.items[i];
+        infos[list.alerts_n++] = pending->infos[i];
+        r->sent.items[r->sent.count++] = pending->list.items[i];
     }
-    for (uint32_t i = 0; i < news->repeats_n; i++)
-        infos[list.alerts_n++] = news->repeats[i];
-    if (news->repeats_n)
+    for (uint32_t i = 0; i < pending->repeats_n; i++)
+        infos[list.alerts_n++] = pending->repeats[i];
+    if (pending->repeats_n)
         r->resend_us = t->now_us + RECEIVERS_RESEND;
     if (list.alerts_n) {
         alert_list_encode(&out, &list);
-        r->number = ++n->last;
+        r->number = ++n->last_number;
         r->until_us = t->now_us + RECEIVERS_TIMEOUT;
         effects_add(t->out, &(struct effect){.kind = EFFECT_NOTIFY,
                                              .notify = {.number = r->number,
@@ -289,36 +295,37 @@ static void send(struct receivers *n, struct receiver *r, const struct alert_rec
     arena_deinit(&mem);
 }
 
-static void step(struct receivers *n, const struct rule_set *rules, uint32_t index,
-                 struct context *c, struct turn *t)
+static void step_receiver(struct receivers *n, const struct rule_set *rules, uint32_t index,
+                          struct context *c, struct turn *t)
 {
     const struct alert_receiver *to = &rules->receivers[index];
     struct receiver *r = &n->items[index];
-    struct unheard news = {0};
-    struct alert_turn_row row = turn_of(t, to->name, &news.mem);
+    struct pending_alerts pending = {0};
+    struct alert_turn_row row = read_sender_row(t, to->name, &pending.mem);
 
     if (!bytes_equal(r->name, to->name)) { /* the list of receivers has changed */
-        reset(r);
+        reset_receiver(r);
         r->name = bytes_of(mem_copy(to->name.data, to->name.len), to->name.len);
     }
     if (r->number && t->now_us >= r->until_us) {
         r->number = 0;
         drop_list(&r->sent);
     }
-    bool sends = is_my_turn(c, t, to->name, &row);
+    bool sends = is_sender(c, t, to->name, &row);
 
     if (!sends || t->now_us >= r->recheck_us) /* the next sender's records are newer */
         drop_list(&r->recorded);
     restore_records(r, rules, t);
     if (!r->number && sends) {
-        gather(&news, t, to, to->alertmanager.len && (row.failed || t->now_us >= r->resend_us));
-        r->held_back = facts_is_minority(&c->catalog) && has_alert_of_a_host_itself(&news);
-        if (news.list.count || news.repeats_n)
-            send(n, r, to, &news, t);
+        collect_pending(&pending, t, to,
+                        to->alertmanager.len && (row.failed || t->now_us >= r->resend_us));
+        r->held_back = facts_is_minority(&c->catalog) && has_host_alert(&pending);
+        if (pending.list.count || pending.repeats_n)
+            send_notifications(n, r, to, &pending, t);
     }
     drop_list(&r->seen);
-    r->seen = news.list;
-    arena_deinit(&news.mem);
+    r->seen = pending.list;
+    arena_deinit(&pending.mem);
 }
 
 void receivers_step(struct receivers *n, const struct rule_set *rules, struct context *c,
@@ -333,30 +340,30 @@ void receivers_step(struct receivers *n, const struct rule_set *rules, struct co
     }
     n->dead = dead;
     for (uint32_t i = 0; i < rules->receivers_n && i < RECEIVERS_MAX; i++)
-        step(n, rules, i, c, t);
+        step_receiver(n, rules, i, c, t);
 }
 
 /* ---- delivery results ---- */
 
-static void take_turn(struct turn *t, struct bytes receiver, struct bytes why)
+static void record_outcome(struct turn *t, struct bytes receiver, struct bytes why)
 {
     bool failed = why.len > 0;
     struct arena mem = {0};
-    struct alert_turn_row row = turn_of(t, receiver, &mem);
+    struct alert_turn_row row = read_sender_row(t, receiver, &mem);
 
     if (failed || row.failed) {
         row.turn += failed;
         row.failed = failed ? row.failed + 1 : 0;
         row.at_ms = t->wall_us / KITH_MS;
         row.why = wire_text_make(&mem, why, ALERT_TURN_ROW_WHY_MAX);
-        (void)alert_row_put(t, turn_key(receiver, &mem), &alert_turn_row_struct, &row,
+        (void)alert_row_put(t, sender_key(receiver, &mem), &alert_turn_row_struct, &row,
                             /* keep_us= */ 0);
     }
     arena_deinit(&mem);
 }
 
-void receivers_answered(struct receivers *n, const struct rule_set *rules, struct context *c,
-                        struct turn *t, const struct event_notified *e)
+void receivers_handle_result(struct receivers *n, const struct rule_set *rules, struct context *c,
+                             struct turn *t, const struct event_notified *e)
 {
     struct receiver *r = n->items;
 
@@ -368,16 +375,16 @@ void receivers_answered(struct receivers *n, const struct rule_set *rules, struc
         effect_log(t->out, LOG_WARN_, "cannot notify the receiver " BYTES_FMT ": " BYTES_FMT,
                    BYTES_ARG(r->name), BYTES_ARG(e->why));
     for (uint32_t i = 0; i < r->sent.count && !e->why.len; i++)
-        mark(rules, t, r->name, &r->sent.items[i]);
+        record_delivery(rules, t, r->name, &r->sent.items[i]);
     if (!e->why.len && r->sent.count) {
         drop_list(&r->recorded);
         r->recorded = r->sent;
-        r->sent = (struct told_list){0};
+        r->sent = (struct notification_list){0};
         r->recheck_us = t->now_us + RECEIVERS_RECHECK;
     }
     if (!e->why.len && r->held_back)
         n->settled_us = t->now_us + RECEIVERS_SETTLE;
-    take_turn(t, r->name, e->why);
+    record_outcome(t, r->name, e->why);
     r->number = 0;
     drop_list(&r->sent);
     c->counts.alerts_sent += !e->why.len;

@@ -8,7 +8,7 @@
  *
  * A host that cannot reach the receiver records why, and passes the turn to the next one. Once all hosts have failed,
  * the pause between attempts doubles from RECEIVERS_RETRY_MIN to RECEIVERS_RETRY_MAX. An alert that stays active is
- * sent again after ALERT_KEEP.
+ * sent again after ALERT_ROW_TTL.
  *
  * Alertmanager resolves an alert that is not repeated. So it gets its firing alerts every RECEIVERS_RESEND, and an
  * acknowledgement or a silence only holds back an alert that it does not have yet.
@@ -42,20 +42,20 @@
 struct context;
 struct rule_set;
 
-struct told_item {
+struct notification {
     uint64_t id;
-    bool over;
+    bool resolved;
 };
 
-struct told_list {
-    struct told_item *items; /* sorted by id */
+struct notification_list {
+    struct notification *items; /* sorted by id */
     uint32_t count;
 };
 
 struct receiver {
-    struct told_list seen;     /* notifications that were due in the previous pass */
-    struct told_list sent;     /* in flight while `number` is not 0 */
-    struct told_list recorded; /* delivered by this host, and checked until recheck_us */
+    struct notification_list seen;     /* notifications that were due in the previous pass */
+    struct notification_list sent;     /* in flight while `number` is not 0 */
+    struct notification_list recorded; /* delivered by this host, and checked until recheck_us */
     kith_time recheck_us;
     struct bytes name; /* owned */
     uint64_t number;
@@ -66,7 +66,7 @@ struct receiver {
 
 struct receivers { /* zero-initialize before use */
     struct receiver items[RECEIVERS_MAX];
-    uint64_t last;
+    uint64_t last_number;
     size_t dead;           /* number of dead hosts in the previous pass */
     kith_time returned_us; /* when the return of a host last delayed the alerts; 0: never */
     kith_time settled_us;  /* no new alert is sent before this time */
@@ -77,7 +77,7 @@ void receivers_deinit(struct receivers *n);
 struct bytes receivers_problem(const struct turn *t, struct bytes receiver, struct arena *mem);
 void receivers_step(struct receivers *n, const struct rule_set *rules, struct context *c,
                     struct turn *t);
-void receivers_answered(struct receivers *n, const struct rule_set *rules, struct context *c,
-                        struct turn *t, const struct event_notified *e);
+void receivers_handle_result(struct receivers *n, const struct rule_set *rules, struct context *c,
+                             struct turn *t, const struct event_notified *e);
 
 #endif

@@ -228,10 +228,10 @@ static const struct alert_rule defaults[] = {
      .advice = TEXT("Check that time is synchronised there: `timedatectl`.")},
 };
 
-static bool names(const struct alert_rules *put, struct bytes name)
+static bool has_rule_named(const struct alert_rules *applied, struct bytes name)
 {
-    for (uint32_t i = 0; i < put->rules_n; i++) {
-        if (bytes_equal(put->rules[i].name, name))
+    for (uint32_t i = 0; i < applied->rules_n; i++) {
+        if (bytes_equal(applied->rules[i].name, name))
             return true;
     }
     return false;
@@ -275,27 +275,28 @@ const struct bytes *rules_anomaly_series(const struct rule_set *r, struct arena 
 
 void rules_load(struct rule_set *r, const struct state *state)
 {
-    struct alert_rules put = {0};
+    struct alert_rules applied = {0};
     struct wire_error err;
     struct row row;
 
     rules_deinit(r);
-    if (state_look(state, TABLE_ID_ALERT, bytes_str(ALERT_KEY_RULES), &row) &&
-        alert_rules_decode(&put, arena_bytes(&r->mem, row.value), &r->mem, &err) != 0)
-        put = (struct alert_rules){0};
-    struct alert_rule *rules = arena_array(&r->mem, put.rules_n + COUNT(defaults), sizeof(*rules));
+    if (state_get_into(state, TABLE_ID_ALERT, bytes_str(ALERT_KEY_RULES), &row) &&
+        alert_rules_decode(&applied, arena_bytes(&r->mem, row.value), &r->mem, &err) != 0)
+        applied = (struct alert_rules){0};
+    struct alert_rule *rules =
+        arena_array(&r->mem, applied.rules_n + COUNT(defaults), sizeof(*rules));
 
-    for (uint32_t i = 0; i < put.rules_n; i++)
-        rules[r->rules_n++] = put.rules[i];
-    for (uint32_t i = 0; i < COUNT(defaults) && !put.no_defaults; i++) {
-        if (!names(&put, defaults[i].name))
+    for (uint32_t i = 0; i < applied.rules_n; i++)
+        rules[r->rules_n++] = applied.rules[i];
+    for (uint32_t i = 0; i < COUNT(defaults) && !applied.no_defaults; i++) {
+        if (!has_rule_named(&applied, defaults[i].name))
             rules[r->rules_n++] = defaults[i];
     }
     r->rules = rules;
-    r->put_n = put.rules_n;
-    r->no_defaults = put.no_defaults;
-    r->receivers = put.receivers;
-    r->receivers_n = put.receivers_n;
+    r->applied_n = applied.rules_n;
+    r->no_defaults = applied.no_defaults;
+    r->receivers = applied.receivers;
+    r->receivers_n = applied.receivers_n;
 }
 
 void rules_deinit(struct rule_set *r)

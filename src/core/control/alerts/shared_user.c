@@ -7,7 +7,7 @@ static bool may_run(const struct rolebook *book, struct bytes role, struct acces
     struct authority_subject who;
 
     return rolebook_subject(book, role, &role, 1, &who) &&
-           may(&who, ACCESS_RIGHT_RUN, object, /* why= */ NULL);
+           authority_allows(&who, ACCESS_RIGHT_RUN, object, /* why= */ NULL);
 }
 
 static bool has_run_rule(const struct role_row *role)

@@ -7,7 +7,7 @@
 
 #define SUBJECT "{subject}"
 
-static struct bytes cut_last(struct bytes series)
+static struct bytes strip_last_part(struct bytes series)
 {
     while (series.len && series.data[series.len - 1] != '/')
         series.len--;
@@ -15,9 +15,9 @@ static struct bytes cut_last(struct bytes series)
     return series;
 }
 
-static struct bytes figure_of(struct bytes series)
+static struct bytes last_part_of(struct bytes series)
 {
-    struct bytes rest = cut_last(series);
+    struct bytes rest = strip_last_part(series);
     size_t skip = rest.len ? rest.len + 1 : 0;
 
     return bytes_of(series.data + skip, series.len - skip);
@@ -25,13 +25,13 @@ static struct bytes figure_of(struct bytes series)
 
 struct bytes wording_subject(struct bytes series, struct bytes host, struct arena *mem)
 {
-    struct bytes of = cut_last(series);
-    const uint8_t *slash = of.len ? memchr(of.data, '/', of.len) : NULL;
+    struct bytes subject = strip_last_part(series);
+    const uint8_t *slash = subject.len ? memchr(subject.data, '/', subject.len) : NULL;
 
     if (!slash)
         return wire_text_make(mem, host, ALERT_ROW_SUBJECT_MAX);
-    of = bytes_of(slash + 1, of.len - (size_t)(slash + 1 - of.data));
-    return wire_text_make(mem, of, ALERT_ROW_SUBJECT_MAX);
+    subject = bytes_of(slash + 1, subject.len - (size_t)(slash + 1 - subject.data));
+    return wire_text_make(mem, subject, ALERT_ROW_SUBJECT_MAX);
 }
 
 /* Prints one decimal place, unless it is 0. */
@@ -108,20 +108,20 @@ void wording_fill(struct alert_row *ret, const struct finding *f, struct bytes h
                   struct arena *mem)
 {
     struct buf text = {0}, advice = {0};
-    struct bytes figure = figure_of(f->figure->series);
+    struct bytes metric = last_part_of(f->metric->series);
 
     ret->rule = f->rule->name;
-    ret->series = f->figure->series;
+    ret->series = f->metric->series;
     ret->severity = f->rule->severity;
-    ret->subject = wording_subject(f->figure->series, host, mem);
+    ret->subject = wording_subject(f->metric->series, host, mem);
     put_text(&text, f->rule->says, ret->subject);
     if (text.len)
         buf_str(&text, ": ");
-    if (f->figure->why.len) {
-        buf_printf(&text, BYTES_FMT ", ", BYTES_ARG(f->figure->why));
-    } else if (f->figure->value != METRIC_UNKNOWN) {
-        buf_printf(&text, BYTES_FMT " is ", BYTES_ARG(figure));
-        wording_value(&text, f->figure->value, f->figure->unit);
+    if (f->metric->why.len) {
+        buf_printf(&text, BYTES_FMT ", ", BYTES_ARG(f->metric->why));
+    } else if (f->metric->value != METRIC_UNKNOWN) {
+        buf_printf(&text, BYTES_FMT " is ", BYTES_ARG(metric));
+        wording_value(&text, f->metric->value, f->metric->unit);
         buf_str(&text, ", ");
     }
     buf_printf(&text, "the rule is " BYTES_FMT, BYTES_ARG(f->rule->when));

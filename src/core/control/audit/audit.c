@@ -5,8 +5,8 @@
 
 #include <stdlib.h>
 
-#define LOCAL_LINE  "audit/line/" /* followed by the line number */
-#define LOCAL_FILED "audit/filed" /* the last line that was flushed to the files */
+#define LOCAL_LINE    "audit/line/" /* followed by the line number */
+#define LOCAL_FLUSHED "audit/filed" /* the last line that was flushed to the files */
 
 struct audit *audit_new(const struct members *members)
 {
@@ -18,7 +18,7 @@ struct audit *audit_new(const struct members *members)
 
 void audit_free(struct audit *a)
 {
-    buf_deinit(&a->unfiled);
+    buf_deinit(&a->unflushed);
     buf_deinit(&a->why);
     outflow_deinit(&a->outflow);
     witness_deinit(&a->witness);
@@ -40,18 +40,19 @@ static void put_line(struct turn *t, uint64_t number, struct bytes line)
 void audit_write(struct audit *a, struct turn *t, struct audit_entry entry)
 {
     const struct member *self = members_get(a->members, &a->self);
-    size_t before = a->unfiled.len;
+    size_t before = a->unflushed.len;
 
     entry.wall_ms = t->wall_us / KITH_MS;
     entry.node = a->self;
     if (self && self->row)
         entry.host = self->row->name;
-    audit_line_write(&a->unfiled, &a->chain, &entry);
-    put_line(t, a->chain.number, bytes_of(a->unfiled.data + before, a->unfiled.len - before));
+    audit_line_write(&a->unflushed, &a->chain, &entry);
+    put_line(t, a->chain.number, bytes_of(a->unflushed.data + before, a->unflushed.len - before));
 }
 
 /* Writes a line for an action of the daemon itself. */
-static void write_own(struct audit *a, struct turn *t, const char *verb, struct audit_entry entry)
+static void write_daemon_line(struct audit *a, struct turn *t, const char *verb,
+                              struct audit_entry entry)
 {
     entry.verb = bytes_str(verb);
     entry.who = bytes_str("kithd");
@@ -61,7 +62,7 @@ static void write_own(struct audit *a, struct turn *t, const char *verb, struct 
 
 bool audit_is_full(const struct audit *a)
 {
-    return a->unfiled.len >= AUDIT_BACKLOG;
+    return a->unflushed.len >= AUDIT_BACKLOG;
 }
 
 /* ---- settings ---- */
@@ -72,7 +73,7 @@ struct audit_settings audit_settings_now(const struct state *state)
     struct wire_error err;
     struct row row;
 
-    if (state_look(state, TABLE_ID_AUDIT, bytes_str(AUDIT_SETTINGS), &row))
+    if (state_get_into(state, TABLE_ID_AUDIT, bytes_str(AUDIT_SETTINGS), &row))
         (void)audit_settings_decode(&ret, row.value, /* mem= */ NULL, &err);
     if (ret.size_bytes < AUDIT_SIZE_MIN)
         ret.size_bytes = AUDIT_SIZE;
@@ -82,7 +83,7 @@ struct audit_settings audit_settings_now(const struct state *state)
 }
 
 struct unit {
-    uint64_t worth;
+    uint64_t factor;
     const char *name;
 };
 
@@ -90,10 +91,10 @@ struct unit {
 static void print_amount(struct buf *out, const char *what, uint64_t amount,
                          const struct unit *unit)
 {
-    while (amount % unit->worth)
+    while (amount % unit->factor)
         unit++;
     if (amount)
-        buf_printf(out, "%s %llu%s, ", what, (unsigned long long)(amount / unit->worth),
+        buf_printf(out, "%s %llu%s, ", what, (unsigned long long)(amount / unit->factor),
                    unit->name);
 }
 
@@ -118,20 +119,20 @@ static void write_settings(struct audit *a, struct turn *t, const struct audit_s
         buf_str(&detail, ": ");
         audit_print_settings(&detail, now->size_bytes, now->age_ms, now->all);
     }
-    write_own(a, t, now->on ? "audit_on" : "audit_off",
-              (struct audit_entry){.detail = buf_bytes(&detail)});
+    write_daemon_line(a, t, now->on ? "audit_on" : "audit_off",
+                      (struct audit_entry){.detail = buf_bytes(&detail)});
     buf_deinit(&detail);
 }
 
 /* Every host logs each change of the settings and its author. On the host that took the request, the request's own
  * line does that. */
-static void take_settings(struct audit *a, struct turn *t, const struct row *row)
+static void apply_settings(struct audit *a, struct turn *t, const struct row *row)
 {
     struct audit_settings now = audit_settings_now(t->state);
-    bool keeps_otherwise = now.size_bytes != a->settings.size_bytes ||
+    bool options_changed = now.size_bytes != a->settings.size_bytes ||
                            now.age_ms != a->settings.age_ms || now.all != a->settings.all;
 
-    if ((now.on != a->settings.on || (now.on && keeps_otherwise)) &&
+    if ((now.on != a->settings.on || (now.on && options_changed)) &&
         !ulid_equal(&row->origin, &a->self))
         write_settings(a, t, &now);
     a->settings = now;
@@ -141,8 +142,8 @@ static void take_settings(struct audit *a, struct turn *t, const struct row *row
 /* ---- breaks ---- */
 
 /* Other hosts learn of the break from the head that follows this line. */
-static void tell_break(struct audit *a, struct turn *t, const struct ulid *node, uint64_t line,
-                       const char *what)
+static void report_break(struct audit *a, struct turn *t, const struct ulid *node, uint64_t line,
+                         const char *what)
 {
     const struct member *m = members_get(a->members, node);
     struct ulid_text id = ulid_text(node);
@@ -157,46 +158,47 @@ static void tell_break(struct audit *a, struct turn *t, const struct ulid *node,
                "`",
                BYTES_ARG(host), text, BYTES_ARG(host));
     journal_add(t->journal, t->wall_us / KITH_MS, "audit-broken", host, "%s", text);
-    write_own(a, t, "audit_broken",
-              (struct audit_entry){.objects = &object, .objects_n = 1, .detail = bytes_str(text)});
+    write_daemon_line(
+        a, t, "audit_broken",
+        (struct audit_entry){.objects = &object, .objects_n = 1, .detail = bytes_str(text)});
     arena_deinit(&mem);
 }
 
 /* Processes a head row. A host whose data directory was restored from a copy receives its own, newer row. */
-static void take_head(struct audit *a, struct turn *t, const struct row *row)
+static void apply_head_row(struct audit *a, struct turn *t, const struct row *row)
 {
     int64_t from_ms = t->wall_us / KITH_MS - (int64_t)a->settings.age_ms;
-    struct audit_head_row says;
+    struct audit_head_row decoded;
     struct audit_head head;
     struct arena mem = {0};
     struct wire_error err;
     uint64_t lost = 0;
 
-    if (row->value.len && audit_head_row_decode(&says, row->value, &mem, &err) == 0 &&
-        audit_head_read(&head, says.note) && bytes_equal(ulid_bytes(&head.node), row->key)) {
-        breaks_add(&a->breaks, says.breaks, says.breaks_n, t->wall_us);
+    if (row->value.len && audit_head_row_decode(&decoded, row->value, &mem, &err) == 0 &&
+        audit_head_read(&head, decoded.note) && bytes_equal(ulid_bytes(&head.node), row->key)) {
+        breaks_add(&a->breaks, decoded.breaks, decoded.breaks_n, t->wall_us);
         if (!ulid_equal(&head.node, &a->self))
-            lost = witness_take(&a->witness, t, &says, &head, from_ms);
-        else if (head.of.number > a->chain.number)
-            lost = head.of.number;
+            lost = witness_record(&a->witness, t, &decoded, &head, from_ms);
+        else if (head.chain.number > a->chain.number)
+            lost = head.chain.number;
     }
     if (lost)
-        tell_break(a, t, &head.node, lost,
-                   "was signed, and the log continues from an earlier line");
+        report_break(a, t, &head.node, lost,
+                     "was signed, and the log continues from an earlier line");
     arena_deinit(&mem);
 }
 
 void audit_row(struct audit *a, struct turn *t, const struct row *row)
 {
     if (row->table == TABLE_ID_AUDIT)
-        take_settings(a, t, row);
+        apply_settings(a, t, row);
     else
-        take_head(a, t, row);
+        apply_head_row(a, t, row);
 }
 
 /* ---- start ---- */
 
-static int by_number(const void *a, const void *b)
+static int compare_line_numbers(const void *a, const void *b)
 {
     const struct audit_line *x = a, *y = b;
 
@@ -208,19 +210,19 @@ static int by_number(const void *a, const void *b)
 static void load_lines(struct audit *a, const struct event_start *start)
 {
     struct audit_line *lines = mem_alloc((start->locals_n + 1) * sizeof(*lines)), last;
-    struct bytes filed = start->audit_last;
+    struct bytes flushed = start->audit_last;
     size_t n = 0;
 
     for (size_t i = 0; i < start->locals_n; i++) {
-        if (bytes_equal_str(start->locals[i].name, LOCAL_FILED))
-            filed = start->locals[i].value;
+        if (bytes_equal_str(start->locals[i].name, LOCAL_FLUSHED))
+            flushed = start->locals[i].value;
         else if (bytes_starts(start->locals[i].name, bytes_str(LOCAL_LINE)))
             n += audit_line_read(&lines[n], start->locals[i].value);
     }
-    qsort(lines, n, sizeof(*lines), by_number);
+    qsort(lines, n, sizeof(*lines), compare_line_numbers);
     for (size_t i = 0; i < n; i++)
-        buf_append(&a->unfiled, lines[i].text.data, lines[i].text.len);
-    if (audit_line_read(&last, n ? lines[n - 1].text : filed)) {
+        buf_append(&a->unflushed, lines[i].text.data, lines[i].text.len);
+    if (audit_line_read(&last, n ? lines[n - 1].text : flushed)) {
         a->chain = audit_line_chain(&last);
         a->signed_to = bytes_equal_str(last.verb, AUDIT_VERB_HEAD) ? last.number : 0;
     }
@@ -249,7 +251,7 @@ void audit_start(struct audit *a, struct turn *t, const struct event_start *star
     audit_head_pair(&a->pair, bytes_of(start->sign_secret, sizeof(start->sign_secret)), &a->self);
     a->settings = audit_settings_now(t->state);
     a->settings.changed_by = (struct bytes){0};
-    a->filed_us = t->now_us - AUDIT_FILING;
+    a->flushed_us = t->now_us - AUDIT_FLUSH_INTERVAL;
     load_heads(a, t);
     load_lines(a, start);
     a->resumed = a->chain.number;
@@ -270,7 +272,7 @@ static void publish_head(struct audit *a, struct turn *t)
     struct buf note = {0}, value = {0};
 
     audit_sign(a, t, &note);
-    write_own(a, t, AUDIT_VERB_HEAD, (struct audit_entry){.note = buf_bytes(&note)});
+    write_daemon_line(a, t, AUDIT_VERB_HEAD, (struct audit_entry){.note = buf_bytes(&note)});
     audit_head_row_encode(&value, &(struct audit_head_row){.note = buf_bytes(&note),
                                                            .at_ms = a->signed_ms,
                                                            .boot = t->post->boot,
@@ -280,70 +282,72 @@ static void publish_head(struct audit *a, struct turn *t)
     (void)state_put(t->state, TABLE_ID_AUDIT_HEAD, ulid_bytes(&a->self), buf_bytes(&value),
                     /* major= */ 0, /* expires_ms= */ 0);
     a->signed_to = a->chain.number;
-    a->sign_us = t->now_us + AUDIT_SIGNING;
+    a->sign_us = t->now_us + AUDIT_SIGN_INTERVAL;
     buf_deinit(&note);
     buf_deinit(&value);
 }
 
 /* ---- files ---- */
 
-static void ask_files(struct turn *t, const struct effect_audit *e)
+static void request_file_io(struct turn *t, const struct effect_audit *e)
 {
     effects_add(t->out, &(struct effect){
                             .kind = EFFECT_AUDIT, .wait = state_unstored(t->state), .audit = *e});
 }
 
 /* While auditing is off, no retention limit applies, so the existing files are kept. */
-static void file(struct audit *a, struct turn *t, uint64_t request, struct bytes question)
+static void flush_lines(struct audit *a, struct turn *t, uint64_t request, struct bytes query)
 {
     struct buf head = {0};
 
     audit_sign(a, t, &head);
-    ask_files(t, &(struct effect_audit){.lines = buf_bytes(&a->unfiled),
-                                        .head = buf_bytes(&head),
-                                        .kept_from = a->kept_from,
-                                        .size_bytes = a->settings.on ? a->settings.size_bytes : 0,
-                                        .age_ms = a->settings.on ? a->settings.age_ms : 0,
-                                        .request = request,
-                                        .question = question});
-    a->filings++;
-    a->filed_us = t->now_us;
+    request_file_io(
+        t, &(struct effect_audit){.lines = buf_bytes(&a->unflushed),
+                                  .head = buf_bytes(&head),
+                                  .kept_from = a->kept_from,
+                                  .size_bytes = a->settings.on ? a->settings.size_bytes : 0,
+                                  .age_ms = a->settings.on ? a->settings.age_ms : 0,
+                                  .request = request,
+                                  .question = query});
+    a->flushes++;
+    a->flushed_us = t->now_us;
     buf_deinit(&head);
 }
 
-void audit_read(struct audit *a, struct turn *t, uint64_t request, struct bytes question)
+void audit_read(struct audit *a, struct turn *t, uint64_t request, struct bytes query)
 {
-    if (a->unfiled.len && !a->failing)
-        file(a, t, request, question);
+    if (a->unflushed.len && !a->failing)
+        flush_lines(a, t, request, query);
     else /* flushes in flight complete before the read */
         effects_add(t->out, &(struct effect){.kind = EFFECT_AUDIT,
-                                             .audit = {.request = request, .question = question}});
+                                             .audit = {.request = request, .question = query}});
 }
 
-static void drop_rows(struct audit *a, struct turn *t, uint64_t filed)
+static void drop_rows(struct audit *a, struct turn *t, uint64_t flushed)
 {
-    struct bytes rest = buf_bytes(&a->unfiled), kept = rest, text, last = {0};
-    struct buf unfiled = {0};
+    struct bytes rest = buf_bytes(&a->unflushed), kept = rest, text, last = {0};
+    struct buf unflushed = {0};
     struct audit_line line;
 
-    while (audit_line_next(&rest, &text) && audit_line_read(&line, text) && line.number <= filed) {
+    while (audit_line_next(&rest, &text) && audit_line_read(&line, text) &&
+           line.number <= flushed) {
         put_line(t, line.number, (struct bytes){0});
         last = text;
         kept = rest;
     }
     if (!last.len)
         return;
-    state_put_local(t->state, bytes_str(LOCAL_FILED), last);
-    buf_append(&unfiled, kept.data, kept.len);
-    buf_deinit(&a->unfiled);
-    a->unfiled = unfiled;
+    state_put_local(t->state, bytes_str(LOCAL_FLUSHED), last);
+    buf_append(&unflushed, kept.data, kept.len);
+    buf_deinit(&a->unflushed);
+    a->unflushed = unflushed;
 }
 
-void audit_filed(struct audit *a, struct turn *t, const struct event_audited *e)
+void audit_flush_done(struct audit *a, struct turn *t, const struct event_audited *e)
 {
     if (!e->filing)
         return;
-    a->filings--;
+    a->flushes--;
     if (e->why.len && !a->failing)
         effect_log(t->out, LOG_ERROR_,
                    "cannot write the files of the audit log: " BYTES_FMT
@@ -356,27 +360,30 @@ void audit_filed(struct audit *a, struct turn *t, const struct event_audited *e)
     buf_append(&a->why, e->why.data, e->why.len);
     drop_rows(a, t, e->filed);
     if (e->astray)
-        tell_break(a, t, &a->self, e->astray, "does not follow the last one in its files");
+        report_break(a, t, &a->self, e->astray, "does not follow the last one in its files");
     if (e->kept_from <= a->kept_from)
         return;
     a->kept_from = e->kept_from;
-    write_own(a, t, AUDIT_VERB_ROTATE, (struct audit_entry){.kept_from = a->kept_from});
+    write_daemon_line(a, t, AUDIT_VERB_ROTATE, (struct audit_entry){.kept_from = a->kept_from});
 }
 
 /* ---- timers ---- */
 
-static kith_time filing_due(const struct audit *a)
+static kith_time flush_deadline(const struct audit *a)
 {
-    kith_time look_us = kith_time_min(KITH_HOUR, (kith_time)a->settings.age_ms * KITH_MS / 8);
+    kith_time expiry_interval_us =
+        kith_time_min(KITH_HOUR, (kith_time)a->settings.age_ms * KITH_MS / 8);
 
-    if (a->filings || (!a->unfiled.len && !(a->settings.on && a->chain.number)))
+    if (a->flushes || (!a->unflushed.len && !(a->settings.on && a->chain.number)))
         return KITH_NEVER;
-    if (!a->unfiled.len)
-        return a->filed_us + look_us; /* files must expire even without new lines */
-    return a->unfiled.len >= AUDIT_BATCH_BYTES && !a->failing ? 0 : a->filed_us + AUDIT_FILING;
+    if (!a->unflushed.len)
+        return a->flushed_us + expiry_interval_us; /* files must expire even without new lines */
+    return a->unflushed.len >= AUDIT_BATCH_BYTES && !a->failing
+               ? 0
+               : a->flushed_us + AUDIT_FLUSH_INTERVAL;
 }
 
-static kith_time signing_due(const struct audit *a)
+static kith_time sign_deadline(const struct audit *a)
 {
     return a->signed_to < a->chain.number ? a->sign_us : KITH_NEVER;
 }
@@ -386,7 +393,7 @@ kith_time audit_deadline(const struct audit *a)
     if (!a->chain.number && !a->settings.on)
         return KITH_NEVER;
     return kith_time_min(
-        kith_time_min(filing_due(a), signing_due(a)),
+        kith_time_min(flush_deadline(a), sign_deadline(a)),
         kith_time_min(audit_refusals_deadline(&a->refusals), outflow_deadline(&a->outflow)));
 }
 
@@ -406,7 +413,7 @@ void audit_write_outflow(struct audit *a, struct turn *t)
 {
     struct audit_entry entry;
 
-    while (outflow_take(&a->outflow, &entry)) {
+    while (outflow_pop(&a->outflow, &entry)) {
         if (!audit_is_full(a))
             audit_write(a, t, entry);
     }
@@ -420,12 +427,12 @@ bool audit_settle(struct audit *a, struct turn *t)
         write_omitted(a, t);
     if (t->now_us >= outflow_deadline(&a->outflow))
         audit_write_outflow(a, t);
-    bool signs = t->now_us >= signing_due(a);
+    bool signs = t->now_us >= sign_deadline(a);
 
     if (signs)
         publish_head(a, t);
-    if (t->now_us >= filing_due(a)) {
-        file(a, t, /* request= */ 0, (struct bytes){0});
+    if (t->now_us >= flush_deadline(a)) {
+        flush_lines(a, t, /* request= */ 0, (struct bytes){0});
         witness_forget(&a->witness, t, t->wall_us / KITH_MS - (int64_t)a->settings.age_ms);
     }
     return signs;
@@ -434,8 +441,8 @@ bool audit_settle(struct audit *a, struct turn *t)
 /* Flush first. After new lines the flush would have to wait for the disk, and the daemon exits without waiting. */
 void audit_stop(struct audit *a, struct turn *t)
 {
-    if (a->unfiled.len)
-        file(a, t, /* request= */ 0, (struct bytes){0});
+    if (a->unflushed.len)
+        flush_lines(a, t, /* request= */ 0, (struct bytes){0});
     write_omitted(a, t);
     audit_write_outflow(a, t);
     a->sign_us = 0;

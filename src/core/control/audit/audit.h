@@ -24,9 +24,9 @@
 #define AUDIT_AGE      (KITH_HOUR * 24 * 90)
 #define AUDIT_AGE_MIN  KITH_MIN
 
-#define AUDIT_SIGNING     KITH_MIN   /* minimum time between heads */
-#define AUDIT_FILING      KITH_SEC   /* time between flushes */
-#define AUDIT_BATCH_BYTES (1u << 20) /* this many pending bytes are flushed early */
+#define AUDIT_SIGN_INTERVAL  KITH_MIN   /* minimum time between heads */
+#define AUDIT_FLUSH_INTERVAL KITH_SEC   /* time between flushes */
+#define AUDIT_BATCH_BYTES    (1u << 20) /* this many pending bytes are flushed early */
 /* With this many unflushed bytes, changes are refused, because no change may happen without its line. */
 #define AUDIT_BACKLOG (32u << 20)
 
@@ -36,16 +36,16 @@ struct audit {
     struct ulid self;
     struct sign_pair pair;
     struct audit_chain chain;
-    uint64_t resumed;   /* number of the last line when this daemon started */
-    struct buf unfiled; /* the lines that so far exist only as local rows */
-    uint32_t filings;   /* flushes in flight */
-    bool failing;       /* the last flush failed */
-    struct buf why;     /* the error of the last flush */
-    kith_time filed_us; /* start of the last flush */
-    uint64_t kept_from; /* first retained line, as in the last `rotate` line */
-    uint64_t signed_to; /* number of the line that holds the last head */
-    kith_time sign_us;  /* earliest time for the next head */
-    int64_t signed_ms;  /* time of the latest head; never decreases */
+    uint64_t resumed;     /* number of the last line when this daemon started */
+    struct buf unflushed; /* the lines that so far exist only as local rows */
+    uint32_t flushes;     /* flushes in flight */
+    bool failing;         /* the last flush failed */
+    struct buf why;       /* the error of the last flush */
+    kith_time flushed_us; /* start of the last flush */
+    uint64_t kept_from;   /* first retained line, as in the last `rotate` line */
+    uint64_t signed_to;   /* number of the line that holds the last head */
+    kith_time sign_us;    /* earliest time for the next head */
+    int64_t signed_ms;    /* time of the latest head; never decreases */
     struct audit_refusals refusals;
     struct outflow outflow;
     struct witness witness;
@@ -75,8 +75,8 @@ bool audit_is_full(const struct audit *a);
 void audit_sign(struct audit *a, const struct turn *t, struct buf *out);
 
 /* Requests a read of the files, after flushing pending lines if possible. `query` is an encoded get_audit. */
-void audit_read(struct audit *a, struct turn *t, uint64_t request, struct bytes question);
-void audit_filed(struct audit *a, struct turn *t, const struct event_audited *e);
+void audit_read(struct audit *a, struct turn *t, uint64_t request, struct bytes query);
+void audit_flush_done(struct audit *a, struct turn *t, const struct event_audited *e);
 
 /* Runs the work that is due. Returns true if it wrote a replicated row. */
 bool audit_settle(struct audit *a, struct turn *t);

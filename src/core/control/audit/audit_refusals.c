@@ -5,17 +5,17 @@
 void audit_refusals_omit(struct audit_refusals *r, kith_time now_us, uint64_t count)
 {
     if (!r->omitted)
-        r->tell_us = now_us + AUDIT_REFUSALS_QUIET;
+        r->report_us = now_us + AUDIT_REFUSALS_INTERVAL;
     r->omitted += count;
 }
 
 bool audit_refusals_admit(struct audit_refusals *r, kith_time now_us, bool known)
 {
     static const struct token_rate rate = {AUDIT_REFUSALS_PER_SECOND, AUDIT_REFUSALS_BURST};
-    bool gets = token_bucket_take(&r->pace, rate, now_us, 1, known ? 0 : 500);
+    bool admitted = token_bucket_take(&r->bucket, rate, now_us, 1, known ? 0 : 500);
 
-    audit_refusals_omit(r, now_us, !gets);
-    return gets;
+    audit_refusals_omit(r, now_us, !admitted);
+    return admitted;
 }
 
 static bool admit_unknown(struct audit_refusals *r, kith_time now_us)
@@ -24,38 +24,39 @@ static bool admit_unknown(struct audit_refusals *r, kith_time now_us)
         r->unknown = true;
         return false;
     }
-    r->unknown_us = now_us + AUDIT_REFUSALS_QUIET;
+    r->unknown_us = now_us + AUDIT_REFUSALS_INTERVAL;
     return true;
 }
 
-static bool admit_ended(struct audit_refusals *r, kith_time now_us, uint64_t hash)
+static bool admit_invalid(struct audit_refusals *r, kith_time now_us, uint64_t hash)
 {
     uint32_t free_at = AUDIT_REFUSALS_TOKENS;
 
     for (uint32_t i = 0; i < AUDIT_REFUSALS_TOKENS; i++) {
-        if (now_us >= r->ended[i].until_us)
+        if (now_us >= r->invalid[i].until_us)
             free_at = i;
-        else if (r->ended[i].hash == hash)
+        else if (r->invalid[i].hash == hash)
             return false;
     }
     if (free_at == AUDIT_REFUSALS_TOKENS)
         return false;
-    r->ended[free_at].hash = hash;
-    r->ended[free_at].until_us = now_us + AUDIT_REFUSALS_QUIET;
+    r->invalid[free_at].hash = hash;
+    r->invalid[free_at].until_us = now_us + AUDIT_REFUSALS_INTERVAL;
     return true;
 }
 
 bool audit_refusals_admit_token(struct audit_refusals *r, kith_time now_us, struct bytes accessor)
 {
-    bool gets = accessor.len ? admit_ended(r, now_us, hash64(accessor)) : admit_unknown(r, now_us);
+    bool admitted =
+        accessor.len ? admit_invalid(r, now_us, hash64(accessor)) : admit_unknown(r, now_us);
 
-    audit_refusals_omit(r, now_us, !gets);
-    return gets;
+    audit_refusals_omit(r, now_us, !admitted);
+    return admitted;
 }
 
 kith_time audit_refusals_deadline(const struct audit_refusals *r)
 {
-    return r->omitted ? r->tell_us : KITH_NEVER;
+    return r->omitted ? r->report_us : KITH_NEVER;
 }
 
 uint64_t audit_refusals_take_omitted(struct audit_refusals *r, kith_time now_us)
@@ -63,7 +64,7 @@ uint64_t audit_refusals_take_omitted(struct audit_refusals *r, kith_time now_us)
     uint64_t count = r->omitted;
 
     if (r->unknown)
-        r->unknown_us = now_us + AUDIT_REFUSALS_QUIET;
+        r->unknown_us = now_us + AUDIT_REFUSALS_INTERVAL;
     r->omitted = 0;
     r->unknown = false;
     return count;

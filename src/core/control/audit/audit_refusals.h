@@ -10,21 +10,21 @@
 #include "lib/base/bytes.h"
 #include "lib/base/token_bucket.h"
 
-#define AUDIT_REFUSALS_QUIET      KITH_MIN
+#define AUDIT_REFUSALS_INTERVAL   KITH_MIN
 #define AUDIT_REFUSALS_PER_SECOND 10u
 #define AUDIT_REFUSALS_BURST      1000u
 #define AUDIT_REFUSALS_TOKENS     16u /* expired or revoked tokens that get a line per minute */
 
 struct audit_refusals { /* zero-initialize before use */
-    struct token_bucket pace;
+    struct token_bucket bucket;
     kith_time unknown_us; /* unknown tokens get no line before this time */
     struct {
         uint64_t hash; /* of the token's accessor */
         kith_time until_us;
-    } ended[AUDIT_REFUSALS_TOKENS];
+    } invalid[AUDIT_REFUSALS_TOKENS];
     uint64_t omitted;
-    bool unknown;      /* some omitted refusals had an unknown token */
-    kith_time tell_us; /* when to log the omitted count */
+    bool unknown;        /* some omitted refusals had an unknown token */
+    kith_time report_us; /* when to log the omitted count */
 };
 
 /* Return whether a refusal gets its own line. If not, it is counted as omitted. `accessor` is empty for an unknown

@@ -1,23 +1,23 @@
 #include "core/control/audit/outflow.h"
 
 struct outflow_sum {
-    TREE_ENTRY(outflow_sum) by_thing;
+    TREE_ENTRY(outflow_sum) by_key;
     struct bytes cluster, place, object, rule;
-    bool held;
+    bool withheld;
     uint64_t count, bytes;
 };
 
-static int compare(const struct outflow_sum *a, const struct outflow_sum *b)
+static int compare_sums(const struct outflow_sum *a, const struct outflow_sum *b)
 {
     int order = bytes_compare(a->object, b->object);
 
     order = order ? order : bytes_compare(a->cluster, b->cluster);
     order = order ? order : bytes_compare(a->place, b->place);
     order = order ? order : bytes_compare(a->rule, b->rule);
-    return order ? order : (int)a->held - (int)b->held;
+    return order ? order : (int)a->withheld - (int)b->withheld;
 }
 
-TREE_FUNCTIONS(outflow_sums, outflow_sum, by_thing, compare)
+TREE_FUNCTIONS(outflow_sums, outflow_sum, by_key, compare_sums)
 
 void outflow_deinit(struct outflow *o)
 {
@@ -25,40 +25,42 @@ void outflow_deinit(struct outflow *o)
 }
 
 static struct outflow_sum *begin_sum(struct outflow *o, kith_time now_us,
-                                     const struct outflow_sum *like)
+                                     const struct outflow_sum *key)
 {
     struct outflow_sum *sum = arena_alloc(&o->mem, sizeof(*sum));
 
-    *sum = (struct outflow_sum){.cluster = arena_bytes(&o->mem, like->cluster),
-                                .place = arena_bytes(&o->mem, like->place),
-                                .object = arena_bytes(&o->mem, like->object),
-                                .rule = arena_bytes(&o->mem, like->rule),
-                                .held = like->held};
+    *sum = (struct outflow_sum){.cluster = arena_bytes(&o->mem, key->cluster),
+                                .place = arena_bytes(&o->mem, key->place),
+                                .object = arena_bytes(&o->mem, key->object),
+                                .rule = arena_bytes(&o->mem, key->rule),
+                                .withheld = key->withheld};
     TREE_INSERT(outflow_sums, &o->sums, sum);
     if (o->count++ == 0)
-        o->due_us = now_us + OUTFLOW_EVERY;
+        o->due_us = now_us + OUTFLOW_INTERVAL;
     return sum;
 }
 
 void outflow_add(struct outflow *o, kith_time now_us, const struct outflow_item *item)
 {
-    struct outflow_sum like = {
-        .cluster = item->cluster, .place = item->place, .rule = item->rule, .held = item->held};
+    struct outflow_sum key = {.cluster = item->cluster,
+                              .place = item->place,
+                              .rule = item->rule,
+                              .withheld = item->withheld};
     struct buf object = {0};
 
     buf_printf(&object, "%s:", item->kind);
     buf_append(&object, item->name.data, item->name.len);
-    like.object = buf_bytes(&object);
-    struct outflow_sum *sum = TREE_FIND(outflow_sums, &o->sums, &like);
+    key.object = buf_bytes(&object);
+    struct outflow_sum *sum = TREE_FIND(outflow_sums, &o->sums, &key);
 
     if (!sum && o->count >= OUTFLOW_MAX) {
         object.len -= item->name.len;
         buf_byte(&object, '*');
-        like.object = buf_bytes(&object);
-        sum = TREE_FIND(outflow_sums, &o->sums, &like);
+        key.object = buf_bytes(&object);
+        sum = TREE_FIND(outflow_sums, &o->sums, &key);
     }
     if (!sum)
-        sum = begin_sum(o, now_us, &like);
+        sum = begin_sum(o, now_us, &key);
     sum->count += item->count ? item->count : 1;
     sum->bytes += item->bytes;
     buf_deinit(&object);
@@ -69,7 +71,7 @@ kith_time outflow_deadline(const struct outflow *o)
     return o->count ? o->due_us : KITH_NEVER;
 }
 
-bool outflow_take(struct outflow *o, struct audit_entry *ret)
+bool outflow_pop(struct outflow *o, struct audit_entry *ret)
 {
     struct outflow_sum *sum = TREE_FIRST(outflow_sums, &o->sums);
 
@@ -85,7 +87,7 @@ bool outflow_take(struct outflow *o, struct audit_entry *ret)
                                 .objects = &sum->object,
                                 .objects_n = 1,
                                 .rule = sum->rule,
-                                .result = bytes_str(sum->held ? "held" : "left"),
+                                .result = bytes_str(sum->withheld ? "held" : "left"),
                                 .place = sum->place,
                                 .count = sum->count,
                                 .bytes = sum->bytes};

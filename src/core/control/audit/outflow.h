@@ -9,15 +9,15 @@
 #include "lib/base/arena.h"
 #include "lib/base/tree.h"
 
-#define OUTFLOW_EVERY KITH_MIN
-#define OUTFLOW_MAX   1024u
+#define OUTFLOW_INTERVAL KITH_MIN
+#define OUTFLOW_MAX      1024u
 
 struct outflow_item {
     struct bytes cluster, place; /* the destination cluster and its location */
     const char *kind;            /* service, key, topic, stream, queue or role */
     struct bytes name;
     struct bytes rule; /* the rule that allowed or withheld the transfer */
-    bool held;
+    bool withheld;
     uint32_t count; /* number of messages; 0 means 1 */
     uint64_t bytes;
 };
@@ -36,6 +36,6 @@ void outflow_deinit(struct outflow *o);
 void outflow_add(struct outflow *o, kith_time now_us, const struct outflow_item *item);
 kith_time outflow_deadline(const struct outflow *o);
 /* Removes one aggregate and returns it as an audit entry, valid until the next call. Returns false if none is left. */
-bool outflow_take(struct outflow *o, struct audit_entry *ret);
+bool outflow_pop(struct outflow *o, struct audit_entry *ret);
 
 #endif

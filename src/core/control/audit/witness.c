@@ -19,7 +19,7 @@ void witness_deinit(struct witness *w)
     mem_free(w->items);
 }
 
-static struct witnessed *find(const struct witness *w, const struct ulid *node)
+static struct witnessed *find_log(const struct witness *w, const struct ulid *node)
 {
     for (size_t i = 0; i < w->count; i++) {
         if (ulid_equal(&w->items[i].node, node))
@@ -28,29 +28,29 @@ static struct witnessed *find(const struct witness *w, const struct ulid *node)
     return NULL;
 }
 
-static struct witnessed *add(struct witness *w, const struct ulid *node)
+static struct witnessed *add_log(struct witness *w, const struct ulid *node)
 {
     w->items = mem_grow(w->items, w->count + 1, sizeof(*w->items));
     w->items[w->count] = (struct witnessed){.node = *node};
     return &w->items[w->count++];
 }
 
-static struct audit_heads_seen seen_of(const struct witnessed *one, struct arena *mem)
+static struct audit_heads_seen decode_heads(const struct witnessed *item, struct arena *mem)
 {
     struct audit_heads_seen ret = {0};
     struct wire_error err;
 
-    if (one && one->seen.len)
-        (void)audit_heads_seen_decode(&ret, buf_bytes(&one->seen), mem, &err);
+    if (item && item->seen.len)
+        (void)audit_heads_seen_decode(&ret, buf_bytes(&item->seen), mem, &err);
     return ret;
 }
 
-static void store(struct turn *t, const struct witnessed *one)
+static void store_log(struct turn *t, const struct witnessed *item)
 {
     struct buf name = {0};
 
-    buf_printf(&name, LOCAL "%s", ulid_text(&one->node).s);
-    state_put_local(t->state, buf_bytes(&name), buf_bytes(&one->seen));
+    buf_printf(&name, LOCAL "%s", ulid_text(&item->node).s);
+    state_put_local(t->state, buf_bytes(&name), buf_bytes(&item->seen));
     buf_deinit(&name);
 }
 
@@ -66,19 +66,19 @@ void witness_start(struct witness *w, const struct event_start *start)
         if (!bytes_starts(row->name, bytes_str(LOCAL)) ||
             ulid_parse(&node, bytes_of(row->name.data + prefix, row->name.len - prefix)) != 0)
             continue;
-        struct witnessed *one = add(w, &node);
+        struct witnessed *item = add_log(w, &node);
 
-        buf_append(&one->seen, row->value.data, row->value.len);
-        struct audit_heads_seen seen = seen_of(one, &mem);
+        buf_append(&item->seen, row->value.data, row->value.len);
+        struct audit_heads_seen seen = decode_heads(item, &mem);
 
-        one->last_ms = seen.heads_n ? seen.heads[seen.heads_n - 1].at_ms : 0;
+        item->last_ms = seen.heads_n ? seen.heads[seen.heads_n - 1].at_ms : 0;
     }
     arena_deinit(&mem);
 }
 
 /* Returns the head whose removal leaves the smallest gap relative to its age. Never the first, the last or a
  * contradicted head. */
-static uint32_t least_missed(const struct audit_head_seen *heads, uint32_t n)
+static uint32_t pick_head_to_drop(const struct audit_head_seen *heads, uint32_t n)
 {
     int64_t least = INT64_MAX;
     uint32_t at = 1;
@@ -96,48 +96,50 @@ static uint32_t least_missed(const struct audit_head_seen *heads, uint32_t n)
     return at;
 }
 
-static void keep(struct witnessed *one, struct turn *t, struct audit_head_seen *heads, uint32_t n)
+static void thin_and_store(struct witnessed *item, struct turn *t, struct audit_head_seen *heads,
+                           uint32_t n)
 {
     struct buf out = {0};
 
     while (n > WITNESS_HEADS) {
-        uint32_t at = least_missed(heads, n--);
+        uint32_t at = pick_head_to_drop(heads, n--);
 
         memmove(heads + at, heads + at + 1, (n - at) * sizeof(*heads));
     }
     audit_heads_seen_encode(&out, &(struct audit_heads_seen){.heads = heads, .heads_n = n});
-    buf_deinit(&one->seen);
-    one->seen = out;
-    one->last_ms = t->wall_us / KITH_MS;
-    store(t, one);
+    buf_deinit(&item->seen);
+    item->seen = out;
+    item->last_ms = t->wall_us / KITH_MS;
+    store_log(t, item);
 }
 
-enum sequel { SEQUEL_GOES_ON, SEQUEL_REPEATS, SEQUEL_CONTRADICTS };
+enum head_relation { HEAD_CONTINUES, HEAD_REPEATS, HEAD_CONTRADICTS };
 
 /* An earlier head that is not newer is only a repeat: a host whose cluster state was restored from a backup
  * publishes an old row again, although its log is intact. */
-static enum sequel sequel_of(const struct audit_head *last, const struct ulid *last_boot,
-                             const struct audit_head *next, const struct audit_head_row *row)
+static enum head_relation relate_heads(const struct audit_head *last, const struct ulid *last_boot,
+                                       const struct audit_head *next,
+                                       const struct audit_head_row *row)
 {
     bool is_later = bytes_compare(bytes_str(next->time.s), bytes_str(last->time.s)) > 0;
     bool restarted = !ulid_is_zero(&row->boot) && !ulid_equal(&row->boot, last_boot);
 
-    if (next->of.number < last->of.number)
-        return is_later ? SEQUEL_CONTRADICTS : SEQUEL_REPEATS;
-    if (next->of.number == last->of.number)
-        return keys_equal(&next->of.hash, &last->of.hash) ? SEQUEL_REPEATS : SEQUEL_CONTRADICTS;
-    return restarted && row->resumed < last->of.number ? SEQUEL_CONTRADICTS : SEQUEL_GOES_ON;
+    if (next->chain.number < last->chain.number)
+        return is_later ? HEAD_CONTRADICTS : HEAD_REPEATS;
+    if (next->chain.number == last->chain.number)
+        return keys_equal(&next->chain.hash, &last->chain.hash) ? HEAD_REPEATS : HEAD_CONTRADICTS;
+    return restarted && row->resumed < last->chain.number ? HEAD_CONTRADICTS : HEAD_CONTINUES;
 }
 
-uint64_t witness_take(struct witness *w, struct turn *t, const struct audit_head_row *row,
-                      const struct audit_head *head, int64_t from_ms)
+uint64_t witness_record(struct witness *w, struct turn *t, const struct audit_head_row *row,
+                        const struct audit_head *head, int64_t from_ms)
 {
     struct audit_head_seen heads[AUDIT_HEADS_SEEN_HEADS_MAX_ITEMS + 1];
-    struct witnessed *one = find(w, &head->node);
+    struct witnessed *item = find_log(w, &head->node);
     struct arena mem = {0};
-    struct audit_heads_seen seen = seen_of(one, &mem);
+    struct audit_heads_seen seen = decode_heads(item, &mem);
     struct audit_head last = {0};
-    enum sequel sequel = SEQUEL_GOES_ON;
+    enum head_relation relation = HEAD_CONTINUES;
     uint32_t n = 0, proofs = 0;
 
     for (; n < seen.heads_n; n++) {
@@ -146,23 +148,23 @@ uint64_t witness_take(struct witness *w, struct turn *t, const struct audit_head
         proofs += heads[n].contradicted;
     }
     if (n && audit_head_read(&last, heads[n - 1].note))
-        sequel = sequel_of(&last, &heads[n - 1].boot, head, row);
-    bool proves = n && sequel == SEQUEL_CONTRADICTS && proofs < WITNESS_PROOFS;
+        relation = relate_heads(&last, &heads[n - 1].boot, head, row);
+    bool proves = n && relation == HEAD_CONTRADICTS && proofs < WITNESS_PROOFS;
 
     if (proves)
         heads[n - 1].contradicted = true;
     heads[n++] = (struct audit_head_seen){
         .note = row->note, .at_ms = t->wall_us / KITH_MS, .boot = row->boot};
-    if (sequel != SEQUEL_REPEATS)
-        keep(one ? one : add(w, &head->node), t, heads, n);
+    if (relation != HEAD_REPEATS)
+        thin_and_store(item ? item : add_log(w, &head->node), t, heads, n);
     arena_deinit(&mem);
-    return proves ? last.of.number : 0;
+    return proves ? last.chain.number : 0;
 }
 
 struct audit_heads witness_heads(const struct witness *w, const struct ulid *node, int64_t from_ms,
                                  struct arena *mem)
 {
-    struct audit_heads_seen seen = seen_of(find(w, node), mem);
+    struct audit_heads_seen seen = decode_heads(find_log(w, node), mem);
     struct bytes *notes = arena_array(mem, seen.heads_n, sizeof(*notes));
     struct audit_heads ret = {.notes = notes};
 
@@ -176,47 +178,47 @@ struct audit_heads witness_heads(const struct witness *w, const struct ulid *nod
 void witness_forget(struct witness *w, struct turn *t, int64_t before_ms)
 {
     for (size_t i = w->count; i-- > 0;) {
-        struct witnessed *one = &w->items[i];
+        struct witnessed *item = &w->items[i];
 
-        if (one->last_ms >= before_ms)
+        if (item->last_ms >= before_ms)
             continue;
-        buf_reset(&one->seen);
-        store(t, one);
-        buf_deinit(&one->seen);
-        *one = w->items[--w->count];
+        buf_reset(&item->seen);
+        store_log(t, item);
+        buf_deinit(&item->seen);
+        *item = w->items[--w->count];
     }
 }
 
 /* ---- recent breaks ---- */
 
 /* The clock of the host that found the break may be ahead. */
-bool breaks_is_recent(const struct audit_break *one, kith_time wall_us)
+bool breaks_is_recent(const struct audit_break *item, kith_time wall_us)
 {
-    kith_time age_us = wall_us - one->at_ms * KITH_MS;
+    kith_time age_us = wall_us - item->at_ms * KITH_MS;
 
-    return age_us < BREAKS_KEPT && age_us > -BREAKS_KEPT;
+    return age_us < BREAKS_TTL && age_us > -BREAKS_TTL;
 }
 
-static void add_one(struct breaks *b, const struct audit_break *one)
+static void add_break(struct breaks *b, const struct audit_break *item)
 {
     uint32_t at = 0;
 
-    while (at < b->count && !ulid_equal(&b->items[at].node, &one->node))
+    while (at < b->count && !ulid_equal(&b->items[at].node, &item->node))
         at++;
     if (at == b->count && at < AUDIT_HEAD_ROW_BREAKS_MAX_ITEMS)
-        b->items[b->count++] = *one;
-    else if (at < b->count && b->items[at].at_ms < one->at_ms)
-        b->items[at] = *one;
+        b->items[b->count++] = *item;
+    else if (at < b->count && b->items[at].at_ms < item->at_ms)
+        b->items[at] = *item;
 }
 
-void breaks_add(struct breaks *b, const struct audit_break *more, uint32_t n, kith_time wall_us)
+void breaks_add(struct breaks *b, const struct audit_break *added, uint32_t n, kith_time wall_us)
 {
     for (uint32_t i = b->count; i-- > 0;) {
         if (!breaks_is_recent(&b->items[i], wall_us))
             b->items[i] = b->items[--b->count];
     }
     for (uint32_t i = 0; i < n; i++) {
-        if (breaks_is_recent(&more[i], wall_us))
-            add_one(b, &more[i]);
+        if (breaks_is_recent(&added[i], wall_us))
+            add_break(b, &added[i]);
     }
 }

@@ -29,8 +29,8 @@ void witness_start(struct witness *w, const struct event_start *start);
 
 /* Records another host's row of table audit_head; `head` is its parsed note. Contradicted heads received before
  * `from_ms` lose their protection. Returns the line number of the head that is newly marked as contradicted, or 0. */
-uint64_t witness_take(struct witness *w, struct turn *t, const struct audit_head_row *row,
-                      const struct audit_head *head, int64_t from_ms);
+uint64_t witness_record(struct witness *w, struct turn *t, const struct audit_head_row *row,
+                        const struct audit_head *head, int64_t from_ms);
 /* Returns one log's heads received at or after `from_ms`, oldest first. The list is in `mem`, and the notes are
  * valid until `w` changes. */
 struct audit_heads witness_heads(const struct witness *w, const struct ulid *node, int64_t from_ms,
@@ -47,15 +47,15 @@ void witness_forget(struct witness *w, struct turn *t, int64_t before_ms);
  */
 
 /* Duration of the alert; the contradicted head has its own retention. */
-#define BREAKS_KEPT (24 * KITH_HOUR)
+#define BREAKS_TTL (24 * KITH_HOUR)
 
 struct breaks { /* zero-initialize before use */
     struct audit_break items[AUDIT_HEAD_ROW_BREAKS_MAX_ITEMS];
     uint32_t count;
 };
 
-bool breaks_is_recent(const struct audit_break *one, kith_time wall_us);
+bool breaks_is_recent(const struct audit_break *item, kith_time wall_us);
 /* Drops expired breaks, then adds the recent ones of `added`, one per host, as capacity allows. */
-void breaks_add(struct breaks *b, const struct audit_break *more, uint32_t n, kith_time wall_us);
+void breaks_add(struct breaks *b, const struct audit_break *added, uint32_t n, kith_time wall_us);
 
 #endif

@@ -7,7 +7,7 @@
 #include "core/control/services/bus.h"
 #include "lib/base/url.h"
 
-static bool any_carries(const struct members *all)
+static bool has_eligible_host(const struct members *all)
 {
     for (const struct member *m = members_first(all); m; m = members_next(all, m)) {
         for (uint32_t k = 0; m->row && k < m->row->tags_n; k++) {
@@ -18,32 +18,33 @@ static bool any_carries(const struct members *all)
     return false;
 }
 
-static struct bytes problem(const struct context *c, const struct service *s, uint32_t servers)
+static struct bytes describe_problem(const struct context *c, const struct service *s,
+                                     uint32_t servers)
 {
     if (servers)
         return (struct bytes){0};
     if (s)
         return bytes_str("no server is healthy: `kith why " BUS_SERVICE "` shows the reason");
-    if (members_feature(c->catalog.members) < FEATURE_BUS && any_carries(c->catalog.members))
+    if (members_feature(c->catalog.members) < FEATURE_BUS && has_eligible_host(c->catalog.members))
         return bytes_str(
             "it starts once all hosts run a version that supports it: `kith -o wide members` shows the versions");
-    if (any_carries(c->catalog.members))
+    if (has_eligible_host(c->catalog.members))
         return bytes_str("it starts once the set of eligible hosts has been stable for 10 s");
     return bytes_str("no host runs it: set `messages: on` in kithd.yaml on one host or on three");
 }
 
-static const struct bound_port *port_named(const struct instance_row *says, const char *name)
+static const struct bound_port *port_named(const struct instance_row *row, const char *name)
 {
-    for (uint32_t k = 0; k < says->ports_n; k++) {
-        if (bytes_equal_str(says->ports[k].name, name))
-            return &says->ports[k];
+    for (uint32_t k = 0; k < row->ports_n; k++) {
+        if (bytes_equal_str(row->ports[k].name, name))
+            return &row->ports[k];
     }
     return NULL;
 }
 
 /* Lists the addresses of the serving instances for the named port, each preceded by `scheme`. */
 static uint32_t list_servers(const struct context *c, const struct service *s, const char *port,
-                             const char *before, struct bytes *ret, struct arena *mem)
+                             const char *scheme, struct bytes *ret, struct arena *mem)
 {
     struct buf text = {0};
     struct instance *i;
@@ -52,14 +53,14 @@ static uint32_t list_servers(const struct context *c, const struct service *s, c
     if (!s)
         return 0;
     INSTANCES_FOREACH (i, service_instances(s)) {
-        const struct instance_row *says = instance_says(i, mem);
-        const struct bound_port *at = port_named(says, port);
+        const struct instance_row *row = instance_decode(i, mem);
+        const struct bound_port *at = port_named(row, port);
 
-        if (n == BUS_SERVERS_MAX_ITEMS || !instance_serves(&c->catalog, i) || !at)
+        if (n == BUS_SERVERS_MAX_ITEMS || !instance_is_serving(&c->catalog, i) || !at)
             continue;
         buf_reset(&text);
-        buf_str(&text, before);
-        hostport_print(&text, says->addr, at->port);
+        buf_str(&text, scheme);
+        hostport_print(&text, row->addr, at->port);
         ret[n++] = arena_bytes(mem, buf_bytes(&text));
     }
     buf_deinit(&text);
@@ -77,43 +78,44 @@ static bool is_user(const struct context *c, struct bytes service)
 
 static bool is_holder(const struct incoming *in)
 {
-    return in->rights && in->rights->token;
+    return in->permissions && in->permissions->token;
 }
 
-void bus_tell(const struct context *c, struct turn *t, const struct incoming *in, struct bytes user,
-              struct bytes edition)
+void bus_send_details(const struct context *c, struct turn *t, const struct incoming *in,
+                      struct bytes user, struct bytes revision)
 {
     const struct service *s = catalog_find(&c->catalog, bytes_str(BUS_SERVICE));
     struct bytes servers[BUS_SERVERS_MAX_ITEMS], mqtt[BUS_MQTT_MAX_ITEMS],
         websocket[BUS_WEBSOCKET_MAX_ITEMS];
     struct arena mem = {0};
-    struct buf out = {0}, key = {0}, password = {0}, authority = {0};
-    struct bus says = {.servers = servers,
-                       .servers_n = list_servers(c, s, "client", "tls://", servers, &mem),
-                       .mqtt = mqtt,
-                       .mqtt_n = list_servers(c, s, BUS_MQTT, "", mqtt, &mem),
-                       .websocket = websocket,
-                       .websocket_n = list_servers(c, s, BUS_WEBSOCKET, "wss://", websocket, &mem),
-                       .user = user,
-                       .holder = is_holder(in),
-                       .edition = edition};
+    struct buf out = {0}, key = {0}, password = {0}, ca = {0};
+    struct bus response = {.servers = servers,
+                           .servers_n = list_servers(c, s, "client", "tls://", servers, &mem),
+                           .mqtt = mqtt,
+                           .mqtt_n = list_servers(c, s, BUS_MQTT, "", mqtt, &mem),
+                           .websocket = websocket,
+                           .websocket_n =
+                               list_servers(c, s, BUS_WEBSOCKET, "wss://", websocket, &mem),
+                           .user = user,
+                           .holder = is_holder(in),
+                           .edition = revision};
 
     if (user.len && !key32_is_zero(&c->bus)) {
         bus_keys_seed(&key, &c->bus, user);
         bus_keys_password(&password, &c->bus, user);
-        bus_keys_authority(&authority, &c->bus);
+        bus_keys_ca(&ca, &c->bus);
     }
-    says.problem = problem(c, s, says.servers_n);
-    says.key = buf_bytes(&key);
-    says.password = buf_bytes(&password);
-    says.authority = buf_bytes(&authority);
-    bus_encode(&out, &says);
+    response.problem = describe_problem(c, s, response.servers_n);
+    response.key = buf_bytes(&key);
+    response.password = buf_bytes(&password);
+    response.authority = buf_bytes(&ca);
+    bus_encode(&out, &response);
     reply_send(t, in, WIRE_BUS, &out);
     keys_wipe(key.data, key.len);
     keys_wipe(password.data, password.len);
     buf_deinit(&key);
     buf_deinit(&password);
-    buf_deinit(&authority);
+    buf_deinit(&ca);
     buf_deinit(&out);
     arena_deinit(&mem);
 }
@@ -127,10 +129,10 @@ void bus_answer(const struct context *c, struct turn *t, const struct incoming *
     if (get_bus_decode(&request, in->payload, &mem, &err))
         reply_bad(t, in, &err);
     else if (!request.service.len)
-        bus_tell(c, t, in, bytes_str(is_holder(in) ? "" : BUS_OPERATOR),
-                 /* edition= */ (struct bytes){0});
+        bus_send_details(c, t, in, bytes_str(is_holder(in) ? "" : BUS_OPERATOR),
+                         /* revision= */ (struct bytes){0});
     else if (is_user(c, request.service))
-        bus_tell(c, t, in, request.service, /* edition= */ (struct bytes){0});
+        bus_send_details(c, t, in, request.service, /* revision= */ (struct bytes){0});
     else
         turn_fail(t, in, FAIL_CODE_NOT_FOUND,
                   "no service " BYTES_FMT " has `messages:` in its file, so it has no key",

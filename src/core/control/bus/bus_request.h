@@ -5,7 +5,7 @@
 
 void bus_answer(const struct context *c, struct turn *t, const struct incoming *in);
 /* Sends the `bus` response with the credentials of `user`, or without credentials if `user` is empty. */
-void bus_tell(const struct context *c, struct turn *t, const struct incoming *in, struct bytes user,
-              struct bytes edition);
+void bus_send_details(const struct context *c, struct turn *t, const struct incoming *in,
+                      struct bytes user, struct bytes revision);
 
 #endif

@@ -13,8 +13,8 @@
 
 /* Single and clustered servers use separate store directories. A clustered server with older single-server messages
  * would serve them until another server became the leader. */
-#define ALONE    "alone"
-#define TOGETHER "together"
+#define SINGLE_DIR    "alone"
+#define CLUSTERED_DIR "together"
 
 #define CONF(folder)                                                                               \
     "server_name: \"kith-nats-${slot}\"\n"                                                         \
@@ -43,7 +43,7 @@
     "}\n"
 
 /* An optional listener, included only if a host requests it. */
-#define DOOR(name)                                                                                 \
+#define LISTENER(name)                                                                             \
     name                                                                                           \
         " {\n"                                                                                     \
         "  host: \"${addr}\"\n"                                                                    \
@@ -64,17 +64,18 @@ static const struct bytes argv[] = {
     {                                                                                              \
         TEXT("sh"), TEXT(BUS_STORE_FILE), TEXT(verb), TEXT("${data}/" folder)                      \
     }
-#define STORE_WORDS 4
-static const struct bytes prepare_alone[] = STORE("prepare", ALONE),
-                          prepare_together[] = STORE("prepare", TOGETHER),
-                          keep_alone[] = STORE("keep", ALONE),
-                          keep_together[] = STORE("keep", TOGETHER);
-#define KEEP(words)                                                                                \
+#define STORE_ARGC 4
+static const struct bytes prepare_single[] = STORE("prepare", SINGLE_DIR),
+                          prepare_clustered[] = STORE("prepare", CLUSTERED_DIR),
+                          keep_single[] = STORE("keep", SINGLE_DIR),
+                          keep_clustered[] = STORE("keep", CLUSTERED_DIR);
+#define STORE_CHECK(words)                                                                         \
     {                                                                                              \
-        .kind = CHECK_KIND_EXEC, .argv = (words), .argv_n = STORE_WORDS, .every_ms = 2000,         \
+        .kind = CHECK_KIND_EXEC, .argv = (words), .argv_n = STORE_ARGC, .every_ms = 2000,          \
         .timeout_ms = 20000, .fail = 2, .pass = 1                                                  \
     }
-static const struct check_spec keeps_alone = KEEP(keep_alone), keeps_together = KEEP(keep_together);
+static const struct check_spec liveness_single = STORE_CHECK(keep_single),
+                               liveness_clustered = STORE_CHECK(keep_clustered);
 #define PORTS                                                                                      \
     {.name = TEXT("client"), .port = PORT_BUS}, {.name = TEXT("route")},                           \
     {                                                                                              \
@@ -85,13 +86,13 @@ static const struct port_spec ports[] = {PORTS,
                                          {.name = TEXT(BUS_WEBSOCKET), .port = PORT_BUS_WEBSOCKET}};
 static const struct port_spec ports_websocket[] = {
     PORTS, {.name = TEXT(BUS_WEBSOCKET), .port = PORT_BUS_WEBSOCKET}};
-#define PORTS_CLOSED 3u
+#define BASE_PORTS 3u
 static const struct pair require[] = {{.key = TEXT(BUS_TAG), .value = TEXT("on")}};
-static const struct bytes meter_sees[] = {TEXT("DEAD")};
+static const struct bytes metered_streams[] = {TEXT("DEAD")};
 static const uint32_t backoff_ms[] = {1000, 2000, 5000};
 
 /* The other files. The server reloads accounts.conf on SIGHUP. */
-#define REST                                                                                       \
+#define COMMON_FILES                                                                               \
     {.path = TEXT("accounts.conf"),                                                                \
      .text = TEXT("${messages.accounts}"),                                                         \
      .mode = 0600,                                                                                 \
@@ -111,21 +112,21 @@ static const uint32_t backoff_ms[] = {1000, 2000, 5000};
 #define FILES_N 7
 #define FILES(conf)                                                                                \
     {                                                                                              \
-        {.path = TEXT("nats.conf"), .text = TEXT(conf)}, REST,                                     \
+        {.path = TEXT("nats.conf"), .text = TEXT(conf)}, COMMON_FILES,                             \
         {                                                                                          \
             .path = TEXT(BUS_MONITOR_FILE),                                                        \
             .text = TEXT("http_base_path: \"" MONITOR_PATH "\"\n"), .mode = 0600                   \
         }                                                                                          \
     }
-#define BY_DOORS(conf)                                                                             \
-    FILES(conf), FILES(conf DOOR(BUS_MQTT)), FILES(conf DOOR(BUS_WEBSOCKET)),                      \
-        FILES(conf DOOR(BUS_MQTT) DOOR(BUS_WEBSOCKET))
+#define BY_LISTENERS(conf)                                                                         \
+    FILES(conf), FILES(conf LISTENER(BUS_MQTT)), FILES(conf LISTENER(BUS_WEBSOCKET)),              \
+        FILES(conf LISTENER(BUS_MQTT) LISTENER(BUS_WEBSOCKET))
 #define VARIANTS(conf)                                                                             \
     {                                                                                              \
-        BY_DOORS(MONITOR conf), BY_DOORS(conf)                                                     \
+        BY_LISTENERS(MONITOR conf), BY_LISTENERS(conf)                                             \
     }
-static const struct file_spec alone[][FILES_N] = VARIANTS(CONF(ALONE)),
-                              together[][FILES_N] = VARIANTS(CONF(TOGETHER) CLUSTER);
+static const struct file_spec single_files[][FILES_N] = VARIANTS(CONF(SINGLE_DIR)),
+                              clustered_files[][FILES_N] = VARIANTS(CONF(CLUSTERED_DIR) CLUSTER);
 
 #define COUNT(items) (sizeof(items) / sizeof(*(items)))
 
@@ -150,16 +151,16 @@ unsigned bus_listeners_read(struct bytes tag)
     return ret;
 }
 
-static void open_ports(struct service_spec *ret, unsigned doors)
+static void open_ports(struct service_spec *ret, unsigned listeners)
 {
-    ret->ports = doors == BUS_LISTENER_WEBSOCKET ? ports_websocket : ports;
-    ret->ports_n = PORTS_CLOSED + (doors & BUS_LISTENER_MQTT ? 1 : 0) +
-                   (doors & BUS_LISTENER_WEBSOCKET ? 1 : 0);
+    ret->ports = listeners == BUS_LISTENER_WEBSOCKET ? ports_websocket : ports;
+    ret->ports_n = BASE_PORTS + (listeners & BUS_LISTENER_MQTT ? 1 : 0) +
+                   (listeners & BUS_LISTENER_WEBSOCKET ? 1 : 0);
 }
 
-void bus_service_fill(struct service_spec *ret, uint32_t servers, unsigned doors)
+void bus_service_fill(struct service_spec *ret, uint32_t servers, unsigned variant)
 {
-    bool open = doors & BUS_OPEN_MONITOR;
+    bool open = variant & BUS_OPEN_MONITOR;
 
     *ret = (struct service_spec){
         .name = bytes_str(BUS_SERVICE),
@@ -178,23 +179,23 @@ void bus_service_fill(struct service_spec *ret, uint32_t servers, unsigned doors
                     .per_ms = 600000,
                     .unhealthy_ms = UNHEALTHY_MS},
         .stop = {.grace_ms = 60000},
-        .before_start = {.argv = servers > 1 ? prepare_together : prepare_alone,
-                         .argv_n = STORE_WORDS},
-        .liveness = servers > 1 ? &keeps_together : NULL,
+        .before_start = {.argv = servers > 1 ? prepare_clustered : prepare_single,
+                         .argv_n = STORE_ARGC},
+        .liveness = servers > 1 ? &liveness_clustered : NULL,
         .data = DATA_KIND_STATE,
-        .files = servers > 1 ? together[doors] : alone[doors],
+        .files = servers > 1 ? clustered_files[variant] : single_files[variant],
         .files_n = open ? FILES_N - 1 : FILES_N,
-        .bus = {.uses = true, .streams = meter_sees, .streams_n = COUNT(meter_sees)},
+        .bus = {.uses = true, .streams = metered_streams, .streams_n = COUNT(metered_streams)},
         .require = require,
         .require_n = COUNT(require),
         .apart = true,
     };
-    open_ports(ret, doors & BUS_LISTENERS);
+    open_ports(ret, variant & BUS_LISTENERS);
 }
 
-const struct check_spec *bus_service_keep_grown(void)
+const struct check_spec *bus_service_grown_liveness(void)
 {
-    return &keeps_alone;
+    return &liveness_single;
 }
 
 /* The process is root only until it has connected to the daemon's socket. Two concurrent instances would deliver

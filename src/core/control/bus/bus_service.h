@@ -33,10 +33,10 @@ unsigned bus_listener_named(struct bytes name); /* 0 for an unknown name */
 unsigned bus_listeners_read(struct bytes tag);  /* ignores unknown names */
 
 /* `variant` is a mask within BUS_VARIANTS. *ret points to static data. */
-void bus_service_fill(struct service_spec *ret, uint32_t servers, unsigned doors);
+void bus_service_fill(struct service_spec *ret, uint32_t servers, unsigned variant);
 /* Returns the liveness check for a bus that grew from one server to three, whose stores are still in the
  * single-server directory (bus_store.h). */
-const struct check_spec *bus_service_keep_grown(void);
+const struct check_spec *bus_service_grown_liveness(void);
 /* The service BUS_BRIDGE, which moves messages to and from other clusters. *ret points to static data. */
 void bus_service_fill_bridge(struct service_spec *ret);
 

@@ -8,9 +8,9 @@
 #include "core/control/services/bus.h"
 
 #define AUTHOR       "messages"
-#define BRIDGE_AGAIN (3 * KITH_SEC)
+#define BRIDGE_RETRY (3 * KITH_SEC)
 
-static bool carries(const struct member *host)
+static bool is_eligible(const struct member *host)
 {
     return host && bytes_equal_str(tags_value(host, bytes_str(BUS_TAG)), "on");
 }
@@ -22,10 +22,10 @@ static uint32_t count_hosts(const struct context *c)
     const struct members *all = c->catalog.members;
     uint32_t n = 0;
 
-    if (!carries(members_get(all, &c->self)) || members_feature(all) < FEATURE_BUS)
+    if (!is_eligible(members_get(all, &c->self)) || members_feature(all) < FEATURE_BUS)
         return 0;
     for (const struct member *m = members_first(all); m; m = members_next(all, m)) {
-        if (m->state != MEMBER_STATE_ALIVE || !carries(m))
+        if (m->state != MEMBER_STATE_ALIVE || !is_eligible(m))
             continue;
         if (!n++ && !ulid_equal(&m->id, &c->self))
             return 0;
@@ -34,32 +34,32 @@ static uint32_t count_hosts(const struct context *c)
 }
 
 /* Includes the listeners that dead hosts request, so that a host failure closes none. */
-static unsigned find_doors(const struct context *c)
+static unsigned wanted_variant(const struct context *c)
 {
     const struct members *all = c->catalog.members;
     unsigned ret = members_feature(all) < BUS_MONITOR_LEVEL ? BUS_OPEN_MONITOR : 0;
 
     for (const struct member *m = members_first(all); m; m = members_next(all, m)) {
-        if (m->state != MEMBER_STATE_LEFT && m->row && carries(m))
+        if (m->state != MEMBER_STATE_LEFT && m->row && is_eligible(m))
             ret |= bus_listeners_read(tags_value(m, bytes_str(BUS_LISTENERS_TAG)));
     }
     return ret;
 }
 
 /* Returns whether the servers run Kith's unmodified specification, but in a different variant. */
-static bool has_other_doors(const struct service_spec *is, unsigned doors)
+static bool is_other_variant(const struct service_spec *current, unsigned variant)
 {
-    for (unsigned other = 0; is && other <= BUS_VARIANTS; other++) {
+    for (unsigned other = 0; current && other <= BUS_VARIANTS; other++) {
         struct service_spec spec;
 
-        bus_service_fill(&spec, is->count, other);
-        if (other != doors && spec_same_process(is, &spec))
+        bus_service_fill(&spec, current->count, other);
+        if (other != variant && spec_same_process(current, &spec))
             return true;
     }
     return false;
 }
 
-static void apply(struct control *c, struct turn *t, const struct service_spec *spec)
+static void apply_service(struct control *c, struct turn *t, const struct service_spec *spec)
 {
     struct buf payload = {0};
     struct incoming in = {.who = {.kind = PRINCIPAL_KIND_NODE, .name = bytes_str(AUTHOR)}};
@@ -74,37 +74,42 @@ static void start_bridge(struct bus_start *b, struct control *c, struct turn *t)
 {
     struct service_spec spec;
 
-    if (t->now_us < b->bridge_us || !replication_lack_service(&c->bridges.parcels, &c->context, t))
+    if (t->now_us < b->bridge_us ||
+        !replication_needs_service(&c->bridges.replication, &c->context, t))
         return;
-    b->bridge_us = t->now_us + BRIDGE_AGAIN;
+    b->bridge_us = t->now_us + BRIDGE_RETRY;
     bus_service_fill_bridge(&spec);
-    apply(c, t, &spec);
+    apply_service(c, t, &spec);
 }
 
-void bus_start_look(struct bus_start *b, struct control *c, struct turn *t)
+void bus_start_tick(struct bus_start *b, struct control *c, struct turn *t)
 {
     const struct context *x = &c->context;
     uint32_t hosts = x->leaving || x->halting ? 0 : count_hosts(x);
 
-    unsigned doors = hosts ? find_doors(x) : 0;
+    unsigned variant = hosts ? wanted_variant(x) : 0;
 
     if (c->bridges.links && !x->leaving && !x->halting)
         start_bridge(b, c, t);
-    if (hosts != b->hosts || doors != b->doors) {
+    if (hosts != b->hosts || variant != b->variant) {
         b->hosts = hosts;
-        b->doors = doors;
+        b->variant = variant;
         b->since_us = t->now_us;
     }
     if (!hosts || t->now_us - b->since_us < BUS_SETTLE)
         return;
     const struct service *s = catalog_find(&x->catalog, bytes_str(BUS_SERVICE));
-    const struct service_spec *is = s ? service_spec(&x->catalog, s) : NULL;
+    const struct service_spec *current = s ? service_spec(&x->catalog, s) : NULL;
 
-    if (s && !has_other_doors(is, doors))
+    if (s && !is_other_variant(current, variant))
         return;
     b->since_us = t->now_us; /* wait again, even if the apply fails */
     struct service_spec spec;
 
-    bus_service_fill(&spec, is ? is->count : hosts >= BUS_SERVERS ? BUS_SERVERS : 1, doors);
-    apply(c, t, &spec);
+    bus_service_fill(&spec,
+                     current                ? current->count
+                     : hosts >= BUS_SERVERS ? BUS_SERVERS
+                                            : 1,
+                     variant);
+    apply_service(c, t, &spec);
 }

@@ -17,12 +17,12 @@ struct control;
 
 struct bus_start { /* zero-initialize before use */
     uint32_t hosts;
-    unsigned doors;
+    unsigned variant;
     kith_time since_us;
     kith_time bridge_us; /* BUS_BRIDGE is not applied again before this time */
 };
 
 /* Call once a second. */
-void bus_start_look(struct bus_start *b, struct control *c, struct turn *t);
+void bus_start_tick(struct bus_start *b, struct control *c, struct turn *t);
 
 #endif

@@ -70,7 +70,7 @@ static bool read_row(void *ret, const struct wire_struct *type, const struct sta
     struct wire_error err;
     struct row row;
 
-    return state_look(state, TABLE_ID_BACKUP, bytes_of(key.b, key.len), &row) &&
+    return state_get_into(state, TABLE_ID_BACKUP, bytes_of(key.b, key.len), &row) &&
            wire_decode(ret, type, arena_bytes(mem, row.value), mem, &err) == 0;
 }
 

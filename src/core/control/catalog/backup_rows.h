@@ -16,8 +16,8 @@
 #define BACKUP_REQUEST   'r'
 #define BACKUP_ACCEPT_MS (60 * 1000) /* a request expires after this time */
 /* A restore is cancelled if its host cannot reach the client's host for this long before the download completes. */
-#define BACKUP_SILENCE  (10 * KITH_SEC)
-#define BACKUP_GRACE_MS (5 * 60 * 1000)
+#define BACKUP_CLIENT_TIMEOUT (10 * KITH_SEC)
+#define BACKUP_GRACE_MS       (5 * 60 * 1000)
 
 /* Returns whether the service's slots have persistent data directories. Only those have a lineage. */
 bool backup_has_directory(const struct service_spec *spec);

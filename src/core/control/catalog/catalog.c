@@ -19,11 +19,11 @@
  * treated as stopped. */
 struct service_rows {
     struct row service, spec, count;
-    struct service_row says;
+    struct service_row decoded;
     struct count_row counts;
-    const struct service_spec *spec_says; /* in the caller's arena */
-    struct ulid runs;
-    bool has_service, unread, has_count, decided;
+    const struct service_spec *decoded_spec; /* in the caller's arena */
+    struct ulid in_effect;
+    bool has_service, undecodable, has_count, has_verdict;
 };
 
 static void service_rows_read(const struct state *state, const struct ulid *id, struct arena *mem,
@@ -32,40 +32,41 @@ static void service_rows_read(const struct state *state, const struct ulid *id, 
     struct wire_error err;
 
     *ret = (struct service_rows){0};
-    bool there = state_look(state, TABLE_ID_SERVICE, ulid_bytes(id), &ret->service);
+    bool exists = state_get_into(state, TABLE_ID_SERVICE, ulid_bytes(id), &ret->service);
 
-    ret->has_service = there && !service_row_decode(&ret->says, ret->service.value, mem, &err);
-    ret->unread = there && !ret->has_service;
-    ret->has_count = state_look(state, TABLE_ID_COUNT, ulid_bytes(id), &ret->count) &&
+    ret->has_service = exists && !service_row_decode(&ret->decoded, ret->service.value, mem, &err);
+    ret->undecodable = exists && !ret->has_service;
+    ret->has_count = state_get_into(state, TABLE_ID_COUNT, ulid_bytes(id), &ret->count) &&
                      !count_row_decode(&ret->counts, ret->count.value, mem, &err);
     if (!ret->has_service) {
-        ret->says = (struct service_row){0};
+        ret->decoded = (struct service_row){0};
         return;
     }
     struct version_row verdict;
     struct realm realm;
 
-    if (ret->says.desired == DESIRED_RUNNING && realm_rows_rest(state, ret->says.name, &realm, mem))
-        ret->says.desired = DESIRED_STOPPED;
-    ret->runs = version_in_effect(state, id, &ret->says.spec);
-    ret->decided = version_verdict(state, id, &ret->runs, &verdict, mem);
-    struct ulid key[2] = {*id, ret->runs};
+    if (ret->decoded.desired == DESIRED_RUNNING &&
+        realm_rows_standby_service(state, ret->decoded.name, &realm, mem))
+        ret->decoded.desired = DESIRED_STOPPED;
+    ret->in_effect = version_in_effect(state, id, &ret->decoded.spec);
+    ret->has_verdict = version_verdict(state, id, &ret->in_effect, &verdict, mem);
+    struct ulid key[2] = {*id, ret->in_effect};
 
-    if (state_look(state, TABLE_ID_SPEC, bytes_of(key, sizeof(key)), &ret->spec))
-        ret->spec_says = specs_decode(content_of(&ret->spec), mem);
+    if (state_get_into(state, TABLE_ID_SPEC, bytes_of(key, sizeof(key)), &ret->spec))
+        ret->decoded_spec = specs_decode(content_of(&ret->spec), mem);
 }
 
 /* ---- instance counts ---- */
 
 /* Returns whether another instance of the same slot is running, according to its row. */
-static bool has_double(const struct instance *i)
+static bool has_running_sibling(const struct instance *i)
 {
     const struct sorted_list *all = &i->service->instances;
     struct slot slot = instance_slot(i);
-    struct sorted_list_place at = instances_of_slot(all, &slot);
+    struct sorted_list_pos at = instances_of_slot(all, &slot);
     const struct instance *other;
 
-    while ((other = sorted_list_at(all, at)) != NULL && instance_is_of(other, &slot)) {
+    while ((other = sorted_list_at(all, at)) != NULL && instance_is_in_slot(other, &slot)) {
         if (other != i && other->state == INSTANCE_STATE_RUNNING)
             return true;
         at = sorted_list_next(all, at);
@@ -75,15 +76,15 @@ static bool has_double(const struct instance *i)
 
 /* Updates the service's instance counts, and marks the slot as due. Call after adding the instance, or before
  * removing it. */
-static void service_count(const struct instance *i, bool there)
+static void update_instance_counts(const struct instance *i, bool present)
 {
     struct service *s = i->service;
     struct slot slot = instance_slot(i);
     uint32_t proven = (i->state == INSTANCE_STATE_RUNNING && !i->young) || i->succeeded;
-    uint32_t spare = i->state == INSTANCE_STATE_RUNNING && has_double(i);
+    uint32_t spare = i->state == INSTANCE_STATE_RUNNING && has_running_sibling(i);
 
-    s->proven = there ? s->proven + proven : s->proven - proven;
-    s->spare = there ? s->spare + spare : s->spare - spare;
+    s->proven = present ? s->proven + proven : s->proven - proven;
+    s->spare = present ? s->spare + spare : s->spare - spare;
     slots_due_row(s->due, &slot);
 }
 
@@ -99,9 +100,9 @@ void catalog_init(struct catalog *c, const struct members *members, const struct
                           .lookups = lookups};
 }
 
-void catalog_rest(struct catalog *c)
+void catalog_trim_cache(struct catalog *c)
 {
-    specs_rest(c->specs);
+    specs_trim(c->specs);
 }
 
 const struct service_spec *service_spec(const struct catalog *c, const struct service *s)
@@ -118,38 +119,38 @@ static int compare_ids(const void *element, const void *key)
     return ulid_compare(&s->id, key);
 }
 
-static const struct sorted_list_rule by_id = {.compare = compare_ids};
+static const struct sorted_list_ops by_id = {.compare = compare_ids};
 
 void catalog_touch(struct catalog *c, struct service *s)
 {
     if (s->touched)
         return;
     s->touched = true;
-    sorted_list_put(&c->touched, &by_id, sorted_list_from(&c->touched, &by_id, &s->id), s);
+    sorted_list_insert(&c->touched, &by_id, sorted_list_from(&c->touched, &by_id, &s->id), s);
 }
 
 /* Like catalog_touch(), and marks all slots as due. */
 static void touch_all(struct catalog *c, struct service *s)
 {
-    slots_due_all(s->due, /* at_once= */ true);
+    slots_due_all(s->due, /* immediately= */ true);
     catalog_touch(c, s);
 }
 
-static void untouch(struct catalog *c, struct service *s)
+static void clear_touched(struct catalog *c, struct service *s)
 {
     s->touched = false;
-    sorted_list_take(&c->touched, &by_id, sorted_list_from(&c->touched, &by_id, &s->id));
+    sorted_list_remove(&c->touched, &by_id, sorted_list_from(&c->touched, &by_id, &s->id));
 }
 
-struct service *catalog_take_touched(struct catalog *c, const struct ulid *after)
+struct service *catalog_pop_touched(struct catalog *c, const struct ulid *after)
 {
-    struct sorted_list_place place = sorted_list_from(&c->touched, &by_id, after);
+    struct sorted_list_pos place = sorted_list_from(&c->touched, &by_id, after);
     struct service *s = sorted_list_at(&c->touched, place);
 
     if (s && ulid_equal(&s->id, after))
         s = sorted_list_at(&c->touched, sorted_list_next(&c->touched, place));
     if (s)
-        untouch(c, s);
+        clear_touched(c, s);
     return s;
 }
 
@@ -179,15 +180,15 @@ static void placement_drop(struct catalog *c, struct service *s, struct placemen
     placement_free(p);
 }
 
-static void leave_all(struct catalog *c, const struct instance *i)
+static void unindex_instance(struct catalog *c, const struct instance *i)
 {
-    struct sorted_list_place place;
+    struct sorted_list_pos place;
     const struct instance *found =
         instances_find(&c->instances, instance_node(i), instance_id(i), &place);
 
     assert(found == i);
     (void)found;
-    sorted_list_take(&c->instances, &instances_by_hash, place);
+    sorted_list_remove(&c->instances, &instances_by_hash, place);
 }
 
 static void service_free(struct catalog *c, struct service *s)
@@ -198,18 +199,18 @@ static void service_free(struct catalog *c, struct service *s)
     TREE_FOREACH_SAFE(p, placement_tree, &s->placements, p_next)
     placement_drop(c, s, p);
     INSTANCES_FOREACH (i, &s->instances) {
-        leave_all(c, i);
+        unindex_instance(c, i);
         instance_free(i);
     }
     sorted_list_deinit(&s->instances);
-    sorted_list_take(&c->services, &by_id, sorted_list_from(&c->services, &by_id, &s->id));
+    sorted_list_remove(&c->services, &by_id, sorted_list_from(&c->services, &by_id, &s->id));
     ulid_index_remove(&c->by_id, &s->id);
     c->known -= s->known;
     c->scaled -= s->scaled;
     c->backed_up -= s->backed_up;
     c->copied -= s->copied;
     if (s->touched)
-        untouch(c, s);
+        clear_touched(c, s);
     mentions_clear(c, s);
     specs_forget(c->specs, s->contents[1]);
     content_release(s->contents[0]);
@@ -223,7 +224,7 @@ void catalog_deinit(struct catalog *c)
 {
     struct service *s;
 
-    while ((s = sorted_list_at(&c->services, (struct sorted_list_place){0})) != NULL)
+    while ((s = sorted_list_at(&c->services, (struct sorted_list_pos){0})) != NULL)
         service_free(c, s);
     ingress_claims_free(c->ingress);
     sorted_list_deinit(&c->services);
@@ -254,7 +255,7 @@ struct placement *catalog_placement(const struct service *s, const struct slot *
 struct instance *catalog_instance(const struct catalog *c, const struct ulid *node,
                                   const struct ulid *id)
 {
-    struct sorted_list_place place;
+    struct sorted_list_pos place;
 
     return instances_find(&c->instances, node, id, &place);
 }
@@ -266,13 +267,13 @@ struct instance *catalog_instance_of(const struct catalog *c, const struct row *
     return instance_key(row->key, &node, &id) ? catalog_instance(c, &node, &id) : NULL;
 }
 
-struct instance *catalog_placed(const struct catalog *c, const struct placement *p)
+struct instance *catalog_placed_instance(const struct catalog *c, const struct placement *p)
 {
     return catalog_instance(c, &p->row.node, &p->row.instance);
 }
 
 /* Other rows may refer to a service before its own row arrives. */
-static struct service *need_service(struct catalog *c, const struct ulid *id)
+static struct service *find_or_add_service(struct catalog *c, const struct ulid *id)
 {
     struct service *s = catalog_get(c, id);
 
@@ -280,7 +281,7 @@ static struct service *need_service(struct catalog *c, const struct ulid *id)
         return s;
     s = mem_alloc(sizeof(*s));
     s->id = *id;
-    sorted_list_put(&c->services, &by_id, sorted_list_from(&c->services, &by_id, id), s);
+    sorted_list_insert(&c->services, &by_id, sorted_list_from(&c->services, &by_id, id), s);
     ulid_index_add(&c->by_id, &s->id);
     return s;
 }
@@ -292,59 +293,60 @@ static void drop_if_empty(struct catalog *c, struct service *s)
 }
 
 /* Queues the service's current and previous names for a lookup update. */
-static void stir(const struct catalog *c, struct service *s)
+static void queue_lookup_update(const struct catalog *c, struct service *s)
 {
     uint64_t round = c->lookups ? c->lookups->round + 1 : 0;
 
-    if (!s->known || (s->stirred && s->stirred == round))
+    if (!s->known || (s->queued_round && s->queued_round == round))
         return;
-    struct bytes former = {0};
+    struct bytes previous = {0};
 
     lookup_changes_service(c->lookups, s->row.name);
-    while (names_next_former(c, &s->id, &former))
-        lookup_changes_service(c->lookups, former);
-    s->stirred = round;
+    while (names_next_of_renamed(c, &s->id, &previous))
+        lookup_changes_service(c->lookups, previous);
+    s->queued_round = round;
 }
 
 /* Call when a name refers to a different service, or to none. */
-static void name_moved(struct catalog *c, struct bytes name)
+static void name_owner_changed(struct catalog *c, struct bytes name)
 {
     for (const struct mention *m = mentions_first(c, name); m; m = mentions_next(m)) {
-        mentions_edges(c, m->service);
+        mentions_update_edges(c, m->service);
         ingress_claims_touch(c, m->service);
         touch_all(c, m->service);
     }
 }
 
-static void take_name(struct catalog *c, const struct row *row)
+static void apply_name_row(struct catalog *c, const struct row *row)
 {
-    c->given++;
-    names_take(c, row);
+    c->placement_version++;
+    names_apply_row(c, row);
     lookup_changes_service(c->lookups, row->key);
-    name_moved(c, row->key);
+    name_owner_changed(c, row->key);
 }
 
 static void hold_content(struct content **place, struct content *c)
 {
-    struct content *former = *place;
+    struct content *previous = *place;
 
     *place = c ? content_reference(c) : NULL;
-    content_release(former);
+    content_release(previous);
 }
 
 /* Updates the service from its own rows. */
-static void take_rows(struct catalog *c, struct service *s, const struct service_rows *rows)
+static void apply_service_rows(struct catalog *c, struct service *s,
+                               const struct service_rows *rows)
 {
-    const struct service_spec *spec = rows->spec_says;
+    const struct service_spec *spec = rows->decoded_spec;
 
-    s->counted = rows->has_count;
+    s->has_count = rows->has_count;
     s->count = (struct service_count){rows->counts.count, rows->counts.every_host};
     c->known += (uint32_t)rows->has_service - (uint32_t)s->known;
     s->known = rows->has_service;
-    s->unread = rows->unread;
-    s->row = rows->says;
-    s->row.spec = rows->runs;
-    s->decided = rows->decided;
+    s->undecodable = rows->undecodable;
+    s->row = rows->decoded;
+    s->row.spec = rows->in_effect;
+    s->has_verdict = rows->has_verdict;
     s->job = spec && spec->job.kind != JOB_KIND_NONE;
     c->scaled += (uint32_t)(spec && spec->scale.max) - (uint32_t)s->scaled;
     s->scaled = spec && spec->scale.max;
@@ -354,8 +356,8 @@ static void take_rows(struct catalog *c, struct service *s, const struct service
     s->copied = spec && spec->copies;
     if (spec && spec->network.mode == NETWORK_MODE_PRIVATE)
         s->networked = c->networked = true;
-    s->stirred = 0; /* its name may have changed */
-    s->stated =
+    s->queued_round = 0; /* its name may have changed */
+    s->spec_count =
         spec ? (struct service_count){spec->count, spec->every_host} : (struct service_count){0};
     specs_forget(c->specs, s->contents[1]);
     hold_content(&s->contents[0], s->known ? content_of(&rows->service) : NULL);
@@ -366,25 +368,25 @@ static void take_rows(struct catalog *c, struct service *s, const struct service
 }
 
 /* Reads the service's own rows from the state again. */
-static void reload(struct catalog *c, const struct state *state, const struct ulid *id)
+static void reload_service(struct catalog *c, const struct state *state, const struct ulid *id)
 {
-    struct service *s = need_service(c, id);
+    struct service *s = find_or_add_service(c, id);
     struct service_rows rows;
 
-    c->given++;
-    stir(c, s);
+    c->placement_version++;
+    queue_lookup_update(c, s);
     mentions_clear(c, s);
     arena_reset(&c->scratch);
     service_rows_read(state, id, &c->scratch, &rows);
-    take_rows(c, s, &rows);
+    apply_service_rows(c, s, &rows);
     mentions_put(c, s);
-    mentions_edges(c, s);
+    mentions_update_edges(c, s);
     touch_all(c, s);
-    stir(c, s);
+    queue_lookup_update(c, s);
     drop_if_empty(c, s);
 }
 
-static void take_placement(struct catalog *c, const struct row *row)
+static void apply_placement_row(struct catalog *c, const struct row *row)
 {
     struct placement *p = NULL, *old;
     struct ulid id;
@@ -392,15 +394,15 @@ static void take_placement(struct catalog *c, const struct row *row)
 
     if (!placement_key(row->key, &id, &slot))
         return;
-    struct service *s = need_service(c, &id);
+    struct service *s = find_or_add_service(c, &id);
 
     old = catalog_placement(s, &slot);
     if (old && old->hash == row->hash)
         return;
     if (!(row->flags & ROW_TOMBSTONE))
         p = placement_new(row);
-    c->is_here = (old && is_here(c, old)) || (p && is_here(c, p));
-    c->given += !old || !p || !ulid_equal(&old->row.node, &p->row.node);
+    c->last_row_local = (old && is_here(c, old)) || (p && is_here(c, p));
+    c->placement_version += !old || !p || !ulid_equal(&old->row.node, &p->row.node);
     if (old)
         placement_drop(c, s, old);
     if (p) {
@@ -410,81 +412,82 @@ static void take_placement(struct catalog *c, const struct row *row)
     }
     slots_due_placed(s->due, &slot);
     catalog_touch(c, s);
-    stir(c, s);
+    queue_lookup_update(c, s);
     drop_if_empty(c, s);
 }
 
-static void let_go(struct catalog *c, struct instance *i, kith_time now_us)
+static void remove_instance(struct catalog *c, struct instance *i, kith_time now_us)
 {
     struct sorted_list *all = &i->service->instances;
 
     if (i->state == INSTANCE_STATE_RUNNING)
         i->service->healthy_changed_us = now_us;
-    service_count(i, /* there= */ false);
-    leave_all(c, i);
-    sorted_list_take(all, &instances_by_slot, instances_place(all, i));
+    update_instance_counts(i, /* present= */ false);
+    unindex_instance(c, i);
+    sorted_list_remove(all, &instances_by_slot, instances_position(all, i));
     instance_free(i);
 }
 
-static void hold(struct catalog *c, struct instance *i, kith_time healthy_changed_us)
+static void insert_instance(struct catalog *c, struct instance *i, kith_time healthy_changed_us)
 {
     struct sorted_list *all = &i->service->instances;
-    struct sorted_list_place place;
+    struct sorted_list_pos place;
 
     (void)instances_find(&c->instances, instance_node(i), instance_id(i), &place);
-    sorted_list_put(&c->instances, &instances_by_hash, place, i);
-    sorted_list_put(all, &instances_by_slot, instances_place(all, i), i);
-    service_count(i, /* there= */ true);
+    sorted_list_insert(&c->instances, &instances_by_hash, place, i);
+    sorted_list_insert(all, &instances_by_slot, instances_position(all, i), i);
+    update_instance_counts(i, /* present= */ true);
     i->service->healthy_changed_us = healthy_changed_us;
-    c->taken = i;
+    c->last_instance = i;
 }
 
-static void take_instance(struct catalog *c, const struct row *row, kith_time now_us)
+static void apply_instance_row(struct catalog *c, const struct row *row, kith_time now_us)
 {
     struct instance *i = NULL, *old;
     struct ulid node, id, service;
-    kith_time kept_us = 0;
+    kith_time changed_us = 0;
 
     if (!instance_key(row->key, &node, &id))
         return;
     old = catalog_instance(c, &node, &id);
-    c->taken_before = old ? (int)old->state : CATALOG_UNKNOWN;
+    c->previous_state = old ? (int)old->state : CATALOG_UNKNOWN;
     if (old && !(row->flags & ROW_TOMBSTONE) && old->content->digest.hash == row->hash)
         return;
     if (!(row->flags & ROW_TOMBSTONE))
         i = instance_new(row, &service);
-    struct service *former = old ? old->service : NULL, *now = i ? need_service(c, &service) : NULL;
+    struct service *previous = old ? old->service : NULL,
+                   *current = i ? find_or_add_service(c, &service) : NULL;
 
     if (i) {
         bool was_healthy = old && old->state == INSTANCE_STATE_RUNNING;
         bool same = was_healthy == (i->state == INSTANCE_STATE_RUNNING);
 
-        kept_us = same ? now->healthy_changed_us : now_us;
-        i->service = now;
+        changed_us = same ? current->healthy_changed_us : now_us;
+        i->service = current;
     }
-    c->is_here = (old && is_slot_here(c, old)) || (i && is_slot_here(c, i));
+    c->last_row_local = (old && is_slot_here(c, old)) || (i && is_slot_here(c, i));
     if (old)
-        let_go(c, old, now_us);
+        remove_instance(c, old, now_us);
     if (i)
-        hold(c, i, kept_us);
-    if (former && former != now) {
-        catalog_touch(c, former);
-        stir(c, former);
-        drop_if_empty(c, former);
+        insert_instance(c, i, changed_us);
+    if (previous && previous != current) {
+        catalog_touch(c, previous);
+        queue_lookup_update(c, previous);
+        drop_if_empty(c, previous);
     }
-    if (now) {
-        catalog_touch(c, now);
-        stir(c, now);
+    if (current) {
+        catalog_touch(c, current);
+        queue_lookup_update(c, current);
     }
 }
 
-void catalog_row(struct catalog *c, const struct state *state, const struct row *row,
-                 kith_time now_us)
+void catalog_apply_row(struct catalog *c, const struct state *state, const struct row *row,
+                       kith_time now_us)
 {
     struct ulid id;
 
-    c->taken = NULL;
-    c->is_here = c->is_nothing = false;
+    c->last_instance = NULL;
+    c->last_row_local = c->last_row_irrelevant = false;
     switch (row->table) {
     case TABLE_ID_SERVICE:
     case TABLE_ID_COUNT:
@@ -494,25 +497,26 @@ void catalog_row(struct catalog *c, const struct state *state, const struct row 
         if (row->key.len < sizeof(id.b))
             return;
         memcpy(id.b, row->key.data, sizeof(id.b));
-        reload(c, state, &id);
+        reload_service(c, state, &id);
         return;
     case TABLE_ID_NAME:
-        take_name(c, row);
+        apply_name_row(c, row);
         return;
     case TABLE_ID_PLACEMENT:
-        take_placement(c, row);
+        apply_placement_row(c, row);
         return;
     case TABLE_ID_INSTANCE:
-        take_instance(c, row, now_us);
+        apply_instance_row(c, row, now_us);
         return;
     default:
         if (row->table == TABLE_ID_LEASE)
-            c->is_nothing = leases_row(&c->leases, &c->self, row, now_us);
+            c->last_row_irrelevant = leases_row(&c->leases, &c->self, row, now_us);
         voters_row(&c->voters, row);
     }
 }
 
-void catalog_doubt(struct catalog *c, const struct state *state, const struct ulid *node, bool on)
+void catalog_set_unconfirmed(struct catalog *c, const struct state *state, const struct ulid *node,
+                             bool on)
 {
     const struct row *row = state_first(state, TABLE_ID_INSTANCE, ulid_bytes(node));
     const struct member *host = members_get(c->members, node);
@@ -526,38 +530,39 @@ void catalog_doubt(struct catalog *c, const struct state *state, const struct ul
                     ulid_equal(&p->row.instance, instance_id(i));
 
         if (i)
-            i->doubted = on && !used;
+            i->unconfirmed = on && !used;
     }
 }
 
-void catalog_linger(struct catalog *c, const struct ulid *node, const struct ulid *id, bool on)
+void catalog_set_lingering(struct catalog *c, const struct ulid *node, const struct ulid *id,
+                           bool on)
 {
     struct instance *i = catalog_instance(c, node, id);
 
-    if (!i || i->lingers == on)
+    if (!i || i->lingering == on)
         return;
-    i->lingers = on;
-    stir(c, i->service);
+    i->lingering = on;
+    queue_lookup_update(c, i->service);
 }
 
-void catalog_deciders(struct catalog *c)
+void catalog_reset_coordinators(struct catalog *c)
 {
     struct service *s;
 
     SERVICES_FOREACH(s, c)
     {
-        s->decides = 0;
-        slots_due_all(s->due, /* at_once= */ false);
+        s->coordinates = 0;
+        slots_due_all(s->due, /* immediately= */ false);
         catalog_touch(c, s);
     }
 }
 
-void catalog_member(struct catalog *c, const struct state *state, const struct ulid *node,
-                    kith_time now_us)
+void catalog_member_changed(struct catalog *c, const struct state *state, const struct ulid *node,
+                            kith_time now_us)
 {
     const struct row *row = state_first(state, TABLE_ID_INSTANCE, ulid_bytes(node));
 
-    c->given++;
+    c->placement_version++;
     for (; row; row = state_next(state, row, ulid_bytes(node))) {
         const struct instance *i = catalog_instance_of(c, row);
 
@@ -565,7 +570,7 @@ void catalog_member(struct catalog *c, const struct state *state, const struct u
             continue;
         if (i->state == INSTANCE_STATE_RUNNING)
             i->service->healthy_changed_us = now_us;
-        stir(c, i->service);
+        queue_lookup_update(c, i->service);
     }
-    catalog_deciders(c);
+    catalog_reset_coordinators(c);
 }

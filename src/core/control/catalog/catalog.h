@@ -45,26 +45,26 @@ struct service {
     struct ulid id; /* must be first: the id index points here */
     /* Borrows from `contents`; row.spec is the version in effect (versions.h). */
     struct service_row row;
-    struct service_count count;  /* from its count row */
-    struct service_count stated; /* from its specification */
+    struct service_count count;      /* from its count row */
+    struct service_count spec_count; /* from its specification */
     struct mention *mentions; /* its name and dependencies, followed by `rules_n` affinity rules */
     uint16_t mentions_n, rules_n;
     /* Instance counts that depend only on rows, so that callers can skip scanning thousands of instances. `proven`
      * counts those that are running and not `young`, or exited successfully. `spare` counts the running ones beyond
      * one per slot. */
     uint32_t proven, spare;
-    bool known : 1;     /* has a service row; otherwise only other rows refer to it */
-    bool unread : 1;    /* its row is from a newer release, so the service is left untouched */
-    bool counted : 1;   /* has a count row */
-    bool decided : 1;   /* the version in effect has a verdict (version_check.h) */
-    bool job : 1;       /* is a job (runs.h) */
-    bool scaled : 1;    /* has `scale:` */
-    bool backed_up : 1; /* has `backup:` */
-    bool copied : 1;    /* has `data: {copies: N}` */
-    bool networked : 1; /* has or had a private network; control/network clears the flag */
-    bool touched : 1;   /* changed since place.h last examined it */
-    uint8_t decides;    /* caches whether this peer is its coordinator (place.h); 0 if unknown */
-    uint64_t stirred;   /* 1 + the lookup_changes.h round in which it was queued; 0 if never */
+    bool known : 1;        /* has a service row; otherwise only other rows refer to it */
+    bool undecodable : 1;  /* its row is from a newer release, so the service is left untouched */
+    bool has_count : 1;    /* has a count row */
+    bool has_verdict : 1;  /* the version in effect has a verdict (version_check.h) */
+    bool job : 1;          /* is a job (runs.h) */
+    bool scaled : 1;       /* has `scale:` */
+    bool backed_up : 1;    /* has `backup:` */
+    bool copied : 1;       /* has `data: {copies: N}` */
+    bool networked : 1;    /* has or had a private network; control/network clears the flag */
+    bool touched : 1;      /* changed since place.h last examined it */
+    uint8_t coordinates;   /* caches whether this peer is its coordinator (place.h); 0 if unknown */
+    uint64_t queued_round; /* 1 + the lookup_changes.h round in which it was queued; 0 if never */
     struct content *contents[2]; /* references to its service row and spec row, or NULL */
     struct placement_tree placements;
     struct sorted_list instances; /* sorted by slot; see INSTANCES_FOREACH */
@@ -88,7 +88,7 @@ TREE_FUNCTIONS(mention_tree, mention, by_name, mention_compare)
 struct bus_users { /* zero-initialize before use */
     struct arena mem;
     struct bus_user {
-        struct bytes name, rights, mqtt_rights; /* set by bus_user_describe() */
+        struct bytes name, permissions, mqtt_permissions; /* set by bus_user_describe() */
     } * items;
     uint32_t count;
 };
@@ -97,7 +97,7 @@ struct catalog {
     const struct members *members;
     const struct lost *lost; /* lost.h; borrowed */
     struct ulid self;
-    struct stills stills;
+    struct stalled_nodes stalled;
     struct sorted_list services; /* by id; see SERVICES_FOREACH */
     struct ulid_index by_id;
     uint32_t known, scaled, backed_up, copied; /* number of services with each flag */
@@ -110,8 +110,8 @@ struct catalog {
     struct here_tree here;        /* placements on this host, and of slots that move to it */
     struct leases leases;
     struct ingress_claims *ingress; /* NULL until a service has an ingress name */
-    /* Incremented by each change that may affect what is placed on hosts; see tally_keep(). */
-    uint64_t given;
+    /* Incremented by each change that may affect what is placed on hosts; see tally_revalidate(). */
+    uint64_t placement_version;
     struct voters voters;
     struct volumes volumes;
     struct bus_users bus_users;
@@ -121,10 +121,10 @@ struct catalog {
     struct arena scratch; /* scratch space for one call; reused to avoid heap fragmentation */
     /* If the last applied row added or updated an instance: that instance, and its previous state or
      * CATALOG_UNKNOWN. */
-    const struct instance *taken;
-    int taken_before;
-    bool is_here;    /* the last row concerned a slot that this host has, had or will have */
-    bool is_nothing; /* the last row affects no decision; see leases_row() */
+    const struct instance *last_instance;
+    int previous_state;
+    bool last_row_local; /* the last row concerned a slot that this host has, had or will have */
+    bool last_row_irrelevant; /* the last row affects no decision; see leases_row() */
 };
 #define CATALOG_UNKNOWN (-1)
 
@@ -145,7 +145,7 @@ static inline const struct sorted_list *service_instances(const struct service *
 
 static inline struct instance *service_first_instance(const struct service *s)
 {
-    return sorted_list_at(&s->instances, (struct sorted_list_place){0});
+    return sorted_list_at(&s->instances, (struct sorted_list_pos){0});
 }
 
 /* Returns the first placement, for iterating over placement_tree. */
@@ -162,22 +162,24 @@ void catalog_deinit(struct catalog *c);
 void catalog_touch(struct catalog *c, struct service *s);
 /* Dequeues the touched service with the lowest id above `after`, which is zero to start. Returns NULL if there is
  * none. */
-struct service *catalog_take_touched(struct catalog *c, const struct ulid *after);
+struct service *catalog_pop_touched(struct catalog *c, const struct ulid *after);
 
 /* Applies a changed or initially loaded row, as the state holds it. Rows of unrelated tables are ignored. */
-void catalog_row(struct catalog *c, const struct state *state, const struct row *row,
-                 kith_time now_us);
+void catalog_apply_row(struct catalog *c, const struct state *state, const struct row *row,
+                       kith_time now_us);
 /* Sets or clears `unconfirmed` on the instances of a lost host that returned with a new daemon. They do not count as
  * running until the daemon rewrites their rows or the flag is cleared. Instances that stayed in use are exempt. */
-void catalog_doubt(struct catalog *c, const struct state *state, const struct ulid *node, bool on);
+void catalog_set_unconfirmed(struct catalog *c, const struct state *state, const struct ulid *node,
+                             bool on);
 /* Marks a local instance that was removed from lookups and is waiting for `stop.after`. The next change of its row
  * also clears the mark. */
-void catalog_linger(struct catalog *c, const struct ulid *node, const struct ulid *id, bool on);
+void catalog_set_lingering(struct catalog *c, const struct ulid *node, const struct ulid *id,
+                           bool on);
 /* Call when the coordinators of services may have changed. */
-void catalog_deciders(struct catalog *c);
+void catalog_reset_coordinators(struct catalog *c);
 /* Call when a member's state has changed, which determines whether its instances count. */
-void catalog_member(struct catalog *c, const struct state *state, const struct ulid *node,
-                    kith_time now_us);
+void catalog_member_changed(struct catalog *c, const struct state *state, const struct ulid *node,
+                            kith_time now_us);
 
 struct service *catalog_get(const struct catalog *c, const struct ulid *id); /* `known` or not */
 /* Returns the `known` service that owns this current or previous name (references.h), or NULL. */
@@ -185,14 +187,14 @@ struct service *catalog_find(const struct catalog *c, struct bytes name);
 /* Like catalog_find(), but only by the current name. */
 struct service *catalog_named(const struct catalog *c, struct bytes name);
 /* Resolves user input: like catalog_find(), or by service id. */
-struct service *catalog_meant(const struct catalog *c, struct bytes word);
+struct service *catalog_resolve(const struct catalog *c, struct bytes word);
 struct placement *catalog_placement(const struct service *s, const struct slot *slot);
 struct instance *catalog_instance(const struct catalog *c, const struct ulid *node,
                                   const struct ulid *id);
 /* Returns the instance for a row, or NULL if the row could not be decoded. */
 struct instance *catalog_instance_of(const struct catalog *c, const struct row *row);
 /* Returns the instance that a placement names, or NULL if its host has not reported it yet. */
-struct instance *catalog_placed(const struct catalog *c, const struct placement *p);
+struct instance *catalog_placed_instance(const struct catalog *c, const struct placement *p);
 /* Returns whether the specification's row has arrived and can be decoded. */
 static inline bool service_has_spec(const struct service *s)
 {
@@ -203,7 +205,7 @@ static inline bool service_has_spec(const struct service *s)
  * service changes. */
 const struct service_spec *service_spec(const struct catalog *c, const struct service *s);
 /* May free the decoded specifications. Call at the start of each step's decisions. */
-void catalog_rest(struct catalog *c);
+void catalog_trim_cache(struct catalog *c);
 
 /* Returns whether another service, created with the same name, owns that name. */
 bool service_is_alias(const struct catalog *c, const struct service *s);

@@ -18,7 +18,7 @@ static struct https_settings certificate_settings(const struct state *state, str
     struct wire_error err;
     struct row row;
 
-    if (!state_look(state, TABLE_ID_CLUSTER, bytes_str(HTTPS_KEY), &row) ||
+    if (!state_get_into(state, TABLE_ID_CLUSTER, bytes_str(HTTPS_KEY), &row) ||
         https_settings_decode(&s, arena_bytes(mem, row.value), mem, &err))
         return (struct https_settings){0};
     return s;
@@ -44,7 +44,7 @@ static bool has_rows(const struct state *state)
 bool certificates_are_used(const struct catalog *c, const struct state *state)
 {
     return ingress_claims_have_certificates(c) || has_rows(state) ||
-           state_look(state, TABLE_ID_CLUSTER, bytes_str(HTTPS_KEY), &(struct row){0});
+           state_get_into(state, TABLE_ID_CLUSTER, bytes_str(HTTPS_KEY), &(struct row){0});
 }
 
 /* Users choose the names, so the hash has to resist collisions. */
@@ -66,7 +66,7 @@ struct certificate_row certificate_row_get(const struct state *state, const stru
     struct wire_error err;
     struct row row;
 
-    if (!state_look(state, TABLE_ID_CERTIFICATE, ulid_bytes(id), &row) ||
+    if (!state_get_into(state, TABLE_ID_CERTIFICATE, ulid_bytes(id), &row) ||
         certificate_row_decode(&ret, arena_bytes(mem, row.value), mem, &err))
         return (struct certificate_row){0};
     return ret;
@@ -166,9 +166,11 @@ static void choose_challenge(struct site_certificate *cert, const struct https_s
         cert->source = CERTIFICATE_DNS;
 }
 
-static struct site_certificate of_claim(const struct catalog *c, const struct state *state,
-                                        const struct https_settings *s,
-                                        const struct ingress_claim *claim, struct arena *mem)
+static struct site_certificate certificate_for_claim(const struct catalog *c,
+                                                     const struct state *state,
+                                                     const struct https_settings *s,
+                                                     const struct ingress_claim *claim,
+                                                     struct arena *mem)
 {
     struct site_certificate cert = {.name = claim->route.name,
                                     .service = claim->service,
@@ -209,7 +211,7 @@ struct certificates certificates_list(const struct catalog *c, const struct stat
         count++;
     all.items = arena_array(mem, count, sizeof(*all.items));
     while ((claim = ingress_claims_next_name(c, claim)) != NULL)
-        all.items[all.n++] = of_claim(c, state, &all.settings, claim, mem);
+        all.items[all.n++] = certificate_for_claim(c, state, &all.settings, claim, mem);
     return all;
 }
 
@@ -240,8 +242,8 @@ bool certificate_is_served(const struct site_certificate *cert, int64_t now_ms)
     return cert->source != CERTIFICATE_NONE || now_ms < row->not_after_ms;
 }
 
-static void take_age(struct certificate_age *worst, const struct certificate_row *row,
-                     int64_t now_ms)
+static void update_worst_age(struct certificate_age *worst, const struct certificate_row *row,
+                             int64_t now_ms)
 {
     int64_t life_ms = row->not_after_ms - row->not_before_ms;
     int64_t left_ms = row->not_after_ms > now_ms ? row->not_after_ms - now_ms : 0;
@@ -269,10 +271,10 @@ bool certificate_age_of(struct certificate_age *ret, const struct catalog *c,
 
         if (!claim || ingress_claims_winner(c, s, i))
             continue;
-        struct site_certificate cert = of_claim(c, state, &settings, claim, &mem);
+        struct site_certificate cert = certificate_for_claim(c, state, &settings, claim, &mem);
 
         if (certificate_is_served(&cert, now_ms))
-            take_age(ret, &cert.row, now_ms);
+            update_worst_age(ret, &cert.row, now_ms);
     }
     arena_deinit(&mem);
     return ret->left_ms != INT64_MAX;

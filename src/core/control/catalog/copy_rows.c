@@ -35,7 +35,7 @@ const struct volume *copy_set_first(const struct volumes *all, const struct ulid
     return NULL;
 }
 
-static bool contains(const struct ulid *ids, uint32_t n, const struct ulid *id)
+static bool contains_id(const struct ulid *ids, uint32_t n, const struct ulid *id)
 {
     for (uint32_t k = 0; k < n; k++) {
         if (ulid_equal(&ids[k], id))
@@ -46,12 +46,12 @@ static bool contains(const struct ulid *ids, uint32_t n, const struct ulid *id)
 
 bool copy_is_standby(const struct volume *v, const struct ulid *node)
 {
-    return contains(v->pool.standbys, v->pool.standbys_n, node);
+    return contains_id(v->pool.standbys, v->pool.standbys_n, node);
 }
 
 bool copy_has_volume(const struct copy_snapshot *snapshot, const struct ulid *volume)
 {
-    return contains(snapshot->volumes, snapshot->volumes_n, volume);
+    return contains_id(snapshot->volumes, snapshot->volumes_n, volume);
 }
 
 bool copy_is_complete(const struct volumes *all, const struct volume *first,
@@ -83,8 +83,8 @@ struct copy_row copy_row_for(const struct state *state, const struct ulid *node,
     return row;
 }
 
-uint32_t copy_aside_hosts(const struct ulid **ret, const struct state *state,
-                          const struct ulid *volume, struct arena *mem)
+uint32_t copy_retaining_hosts(const struct ulid **ret, const struct state *state,
+                              const struct ulid *volume, struct arena *mem)
 {
     struct ulid *hosts = arena_array(mem, VOLUME_INFO_ASIDE_MAX_ITEMS, sizeof(*hosts));
     struct row row = {0};
@@ -97,8 +97,8 @@ uint32_t copy_aside_hosts(const struct ulid **ret, const struct state *state,
 
         memcpy(hosts[n].b, row.key.data, sizeof(hosts[n].b));
         n += copy_row_decode(&copy, row.value, &scratch, &err) == 0 &&
-             contains(copy.aside_volumes, copy.aside_volumes_n, volume) &&
-             !contains(hosts, n, &hosts[n]);
+             contains_id(copy.aside_volumes, copy.aside_volumes_n, volume) &&
+             !contains_id(hosts, n, &hosts[n]);
         arena_deinit(&scratch);
     }
     *ret = hosts;
@@ -146,7 +146,7 @@ struct ulid copy_lease_id(const struct ulid *node)
     return leases_name_id(bytes_of(name, sizeof(name)));
 }
 
-const struct lease_known *copy_lease_of(const struct catalog *c, const struct ulid *node)
+const struct observed_lease *copy_lease_of(const struct catalog *c, const struct ulid *node)
 {
     struct ulid id = copy_lease_id(node);
     struct slot slot = slot_ordinal(0);
@@ -156,7 +156,7 @@ const struct lease_known *copy_lease_of(const struct catalog *c, const struct ul
 
 uint64_t copy_fence_of(const struct catalog *c, const struct ulid *node)
 {
-    const struct lease_known *lease = copy_lease_of(c, node);
+    const struct observed_lease *lease = copy_lease_of(c, node);
 
     return lease ? lease->row.fence : 0;
 }

@@ -14,7 +14,7 @@
 #define COPIES_LATE_MS     30000 /* a copy is behind after twice `every` plus this time */
 #define COPY_VOTERS        3     /* minimum for automatic failover */
 
-struct lease_known;
+struct observed_lease;
 
 struct copy_key {
     uint8_t b[2 * sizeof(struct ulid)];
@@ -52,8 +52,8 @@ static inline bool copy_is_before_restore(const struct copy_row *home,
 }
 
 /* Lists, in `mem`, the hosts that retain data of the volume from before a failover. Returns their number. */
-uint32_t copy_aside_hosts(const struct ulid **ret, const struct state *state,
-                          const struct ulid *volume, struct arena *mem);
+uint32_t copy_retaining_hosts(const struct ulid **ret, const struct state *state,
+                              const struct ulid *volume, struct arena *mem);
 uint64_t copy_age_ms(const struct copy_snapshot *snapshot, int64_t now_ms);
 bool copy_is_behind(const struct copies_spec *policy, uint64_t age_ms);
 
@@ -68,7 +68,7 @@ struct copies_spec copy_policy_of(const struct catalog *c, const struct volume_g
 /* Returns the id that represents a host in the keys of table lease (storage/write_lease.h). */
 struct ulid copy_lease_id(const struct ulid *node);
 /* Returns a host's write lease, or NULL if it never had one. */
-const struct lease_known *copy_lease_of(const struct catalog *c, const struct ulid *node);
+const struct observed_lease *copy_lease_of(const struct catalog *c, const struct ulid *node);
 uint64_t copy_fence_of(const struct catalog *c, const struct ulid *node);
 
 #endif

@@ -8,7 +8,7 @@ bool copy_status_can_serve(const struct catalog *c, const struct turn *t, const 
 {
     struct arena mem = {0};
     struct copy_row row = copy_row_of(t->state, node, &v->pool.set, &mem);
-    bool can = copy_is_standby(v, node) && node_lives(c, node) &&
+    bool can = copy_is_standby(v, node) && node_is_alive(c, node) &&
                copy_is_complete(&c->volumes, v, &row.snapshot);
 
     /* A host that is listed as a leftover is about to delete its link to the volume. */
@@ -53,8 +53,8 @@ bool copy_status_best(const struct catalog *c, const struct turn *t, const struc
     return found;
 }
 
-static const struct volume *find_outsider(const struct catalog *c, const struct volume *v,
-                                          struct arena *mem)
+static const struct volume *find_uncopied_volume(const struct catalog *c, const struct volume *v,
+                                                 struct arena *mem)
 {
     struct volume_group group = volumes_group(c, v->name, mem);
 
@@ -71,11 +71,11 @@ static const struct volume *find_outsider(const struct catalog *c, const struct 
 static const char *find_gap(const struct catalog *c, const struct turn *t, const struct volume *v,
                             struct ulid *ret, struct arena *mem)
 {
-    const struct volume *outsider = find_outsider(c, v, mem);
+    const struct volume *uncopied = find_uncopied_volume(c, v, mem);
 
-    if (outsider)
+    if (uncopied)
         return arena_printf(mem, "the copies lack the volume " BYTES_FMT,
-                            BYTES_ARG(outsider->name));
+                            BYTES_ARG(uncopied->name));
     if (!copy_status_best(c, t, v, ret))
         return v->pool.standbys_n ? "no live standby has a copy" : "no other host can be a standby";
     struct copy_snapshot copy = copy_row_for(t->state, ret, v, mem).snapshot;
@@ -141,7 +141,7 @@ static void describe_hosts(struct volume_info *info, const struct catalog *c, co
 
         copies[info->copies_n++] =
             (struct copy_info){.host = node_name(c, node),
-                               .up = node_lives(c, node),
+                               .up = node_is_alive(c, node),
                                .time_ms = has ? row.snapshot.time_ms : 0,
                                .age_ms = has ? copy_age_ms(&row.snapshot, t->wall_us / KITH_MS) : 0,
                                .error = row.error};
@@ -165,15 +165,15 @@ static void describe_fallback(struct volume_info *info, const struct catalog *c,
 }
 
 /* Data retained from before a failover remains even after the volume leaves its set. */
-static void describe_aside(struct volume_info *info, const struct catalog *c, const struct turn *t,
-                           const struct volume *v, struct arena *mem)
+static void describe_retained(struct volume_info *info, const struct catalog *c,
+                              const struct turn *t, const struct volume *v, struct arena *mem)
 {
     const struct ulid *hosts;
-    uint32_t n = copy_aside_hosts(&hosts, t->state, &v->id, mem);
+    uint32_t n = copy_retaining_hosts(&hosts, t->state, &v->id, mem);
     struct bytes *names = arena_array(mem, n + 1, sizeof(*names));
 
     for (uint32_t k = 0; k < n; k++)
-        names[k] = node_called(c, &hosts[k]);
+        names[k] = node_display_name(c, &hosts[k]);
     info->aside = names;
     info->aside_n = n;
 }
@@ -211,9 +211,9 @@ static const char *find_problem(const struct volume_info *info, const struct cat
     const char *why;
     struct ulid best;
 
-    if (!node_lives(c, &v->home)) {
+    if (!node_is_alive(c, &v->home)) {
         why = copy_status_obstacle(c, t, v, &best, mem);
-        if (!why && !quorum_lives(quorum_of(c)))
+        if (!why && !quorum_has_majority(quorum_of(c)))
             why = "there is no majority of the voters";
         if (!why)
             return arena_printf(mem, BYTES_FMT " takes over when the lease of its host has expired",
@@ -233,7 +233,7 @@ void copy_status_describe(struct volume_info *info, const struct catalog *c, con
     const char *problem = wanted ? "it has no standby copies yet" : NULL;
 
     info->copies_wanted = wanted;
-    describe_aside(info, c, t, v, mem);
+    describe_retained(info, c, t, v, mem);
     if (wanted && v->conversion_failed)
         problem = arena_str(mem, v->note);
     if (volume_is_pooled(v))

@@ -10,13 +10,13 @@ struct bytes flag_rows_key(struct bytes name, struct arena *mem)
     return bytes_str(arena_printf(mem, FLAG_ROWS_FLAG BYTES_FMT, BYTES_ARG(name)));
 }
 
-struct bytes flag_rows_trial_key(struct bytes name, const struct ulid *round, struct arena *mem)
+struct bytes flag_rows_canary_key(struct bytes name, const struct ulid *round, struct arena *mem)
 {
     struct ulid_text text = {""};
 
     if (round)
         text = ulid_text(round);
-    return bytes_str(arena_printf(mem, FLAG_ROWS_TRIAL BYTES_FMT "/%s", BYTES_ARG(name), text.s));
+    return bytes_str(arena_printf(mem, FLAG_ROWS_CANARY BYTES_FMT "/%s", BYTES_ARG(name), text.s));
 }
 
 struct bytes flag_rows_name(struct bytes key)
@@ -37,12 +37,14 @@ bool flag_rows_get(const struct state *state, struct bytes name, struct flag_sta
     struct row row;
 
     *ret = (struct flag_state){0};
-    if (!flag_is_name(name) || !state_look(state, TABLE_ID_FLAG, flag_rows_key(name, mem), &row) ||
+    if (!flag_is_name(name) ||
+        !state_get_into(state, TABLE_ID_FLAG, flag_rows_key(name, mem), &row) ||
         flag_row_decode(&ret->row, arena_bytes(mem, row.value), mem, &err) ||
         flag_check(&ret->row.spec))
         return false;
     if (flag_arms(&ret->row.spec) &&
-        state_look(state, TABLE_ID_FLAG, flag_rows_trial_key(name, &ret->row.round, mem), &row) &&
+        state_get_into(state, TABLE_ID_FLAG, flag_rows_canary_key(name, &ret->row.round, mem),
+                       &row) &&
         flag_progress_decode(&ret->progress, arena_bytes(mem, row.value), mem, &err))
         ret->progress = (struct flag_progress){0};
     return true;
@@ -66,7 +68,7 @@ void flag_rows_touch_all(struct lookup_changes *l, const struct state *state)
         flag_rows_touch(l, flag_rows_name(row.key));
 }
 
-bool flag_rows_has(struct bytes name)
+bool flag_rows_is_flag(struct bytes name)
 {
     return bytes_starts(name, bytes_str(MARK));
 }
@@ -82,9 +84,9 @@ void flag_rows_fill(const struct state *state, struct bytes host, struct lookup_
     if (ret->gone)
         return;
     struct flag_words words = flag_pack(&flag.row.spec, &flag.progress, host, mem);
-    struct pair *says = arena_alloc(mem, sizeof(*says));
+    struct pair *meta = arena_alloc(mem, sizeof(*meta));
 
-    says->value = bytes_of(words.at, words.n * sizeof(*words.at));
-    ret->meta = says;
+    meta->value = bytes_of(words.at, words.n * sizeof(*words.at));
+    ret->meta = meta;
     ret->meta_n = 1;
 }

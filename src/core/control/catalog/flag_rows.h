@@ -11,8 +11,8 @@
 #include "core/control/catalog/lookup_changes.h"
 #include "core/state/state.h"
 
-#define FLAG_ROWS_FLAG  "flag/"
-#define FLAG_ROWS_TRIAL "trial/"
+#define FLAG_ROWS_FLAG   "flag/"
+#define FLAG_ROWS_CANARY "trial/"
 
 /* Major versions of a canary's row. During a rollout, the major version is the step number. */
 #define FLAG_MAJOR_WITHDRAWN 100u
@@ -25,7 +25,7 @@ struct flag_state {
 
 struct bytes flag_rows_key(struct bytes name, struct arena *mem);
 /* If `round` is NULL, returns the key prefix of all the flag's canaries. */
-struct bytes flag_rows_trial_key(struct bytes name, const struct ulid *round, struct arena *mem);
+struct bytes flag_rows_canary_key(struct bytes name, const struct ulid *round, struct arena *mem);
 /* Returns the flag's name from a key of either kind. */
 struct bytes flag_rows_name(struct bytes key);
 
@@ -39,7 +39,7 @@ bool flag_rows_get(const struct state *state, struct bytes name, struct flag_sta
 void flag_rows_touch(struct lookup_changes *l, struct bytes name);
 void flag_rows_touch_all(struct lookup_changes *l, const struct state *state);
 /* Returns whether a name queued in lookup_changes.h denotes a flag. */
-bool flag_rows_has(struct bytes name);
+bool flag_rows_is_flag(struct bytes name);
 /* `host` is this host's name. */
 void flag_rows_fill(const struct state *state, struct bytes host, struct lookup_service *ret,
                     struct arena *mem);

@@ -71,40 +71,41 @@ static struct ingress_claim *claim_of(const struct catalog *c, const struct serv
 
 /* Returns the first claim on `name`, starting at `at`. Skips aliases: services that lost their name to another
  * service. */
-static struct ingress_claim *counted(const struct catalog *c, struct ingress_claim *at,
-                                     struct bytes name)
+static struct ingress_claim *skip_aliases(const struct catalog *c, struct ingress_claim *at,
+                                          struct bytes name)
 {
     while (at && bytes_equal(at->route.name, name) && service_is_alias(c, at->service))
         at = TREE_NEXT(route_tree, /* tree= */ NULL, at);
     return at && bytes_equal(at->route.name, name) ? at : NULL;
 }
 
-static struct ingress_claim *first(const struct catalog *c, struct ingress_claim key)
+static struct ingress_claim *first_claim_from(const struct catalog *c, struct ingress_claim key)
 {
-    return c->ingress ? counted(c, TREE_FROM(route_tree, &c->ingress->routes, &key), key.route.name)
-                      : NULL;
+    return c->ingress
+               ? skip_aliases(c, TREE_FROM(route_tree, &c->ingress->routes, &key), key.route.name)
+               : NULL;
 }
 
-static struct ingress_claim *first_of(const struct catalog *c, struct bytes name)
+static struct ingress_claim *first_claim_on(const struct catalog *c, struct bytes name)
 {
-    return first(c, (struct ingress_claim){.route.name = name});
+    return first_claim_from(c, (struct ingress_claim){.route.name = name});
 }
 
-static struct ingress_claim *next(const struct catalog *c, struct ingress_claim *at)
+static struct ingress_claim *next_claim(const struct catalog *c, struct ingress_claim *at)
 {
-    return counted(c, TREE_NEXT(route_tree, /* tree= */ NULL, at), at->route.name);
+    return skip_aliases(c, TREE_NEXT(route_tree, /* tree= */ NULL, at), at->route.name);
 }
 
 /* Returns the first claim on a name other than `skipped`, starting at `at`. Skips aliases. */
-static struct ingress_claim *other_name(const struct catalog *c, struct ingress_claim *at,
-                                        struct bytes skipped)
+static struct ingress_claim *skip_to_next_name(const struct catalog *c, struct ingress_claim *at,
+                                               struct bytes skipped)
 {
     while (at && (bytes_equal(at->route.name, skipped) || service_is_alias(c, at->service)))
         at = TREE_NEXT(route_tree, /* tree= */ NULL, at);
     return at;
 }
 
-static struct ingress_claim *unconst(const struct ingress_claim *claim)
+static struct ingress_claim *cast_away_const(const struct ingress_claim *claim)
 {
     return (struct ingress_claim *)(uintptr_t)claim;
 }
@@ -116,11 +117,11 @@ const struct ingress_claim *ingress_claims_next_covered(const struct catalog *c,
     if (!c->ingress || !ingress_name_is_wildcard(wildcard))
         return NULL;
     const struct ingress_claim *at =
-        after ? other_name(c, unconst(after), after->route.name)
-              : other_name(c,
-                           TREE_FROM(route_tree, &c->ingress->routes,
-                                     &(struct ingress_claim){.route.name = wildcard}),
-                           wildcard);
+        after ? skip_to_next_name(c, cast_away_const(after), after->route.name)
+              : skip_to_next_name(c,
+                                  TREE_FROM(route_tree, &c->ingress->routes,
+                                            &(struct ingress_claim){.route.name = wildcard}),
+                                  wildcard);
 
     return at && bytes_equal(ingress_name_parent(at->route.name), ingress_name_parent(wildcard))
                ? at
@@ -129,7 +130,7 @@ const struct ingress_claim *ingress_claims_next_covered(const struct catalog *c,
 
 static void touch_services(const struct catalog *c, struct bytes name)
 {
-    for (struct ingress_claim *at = first_of(c, name); at; at = next(c, at))
+    for (struct ingress_claim *at = first_claim_on(c, name); at; at = next_claim(c, at))
         lookup_changes_service(c->lookups, at->service->row.name);
 }
 
@@ -192,7 +193,7 @@ static struct ingress_claim *claim_new(const struct service *s, const struct ser
 }
 
 /* `old` and `claim` may be NULL. Takes ownership of `claim`. */
-static void replace(struct catalog *c, struct ingress_claim *old, struct ingress_claim *claim)
+static void replace_claim(struct catalog *c, struct ingress_claim *old, struct ingress_claim *claim)
 {
     if (old && claim && compare_routes(old, claim) == 0 &&
         bytes_equal(old->author, claim->author) &&
@@ -224,7 +225,7 @@ void ingress_claims_set(struct catalog *c, const struct service *s, const struct
 
         if (!old && !claim)
             return;
-        replace(c, old, claim);
+        replace_claim(c, old, claim);
     }
 }
 
@@ -258,19 +259,19 @@ static bool shares_name(const struct ingress_claim *a, const struct ingress_clai
 static struct ingress_claim *oldest_for(const struct catalog *c, struct bytes name)
 {
     struct bytes parent = ingress_name_parent(name);
-    struct ingress_claim *exact = first_of(c, name), *wildcard = NULL;
+    struct ingress_claim *exact = first_claim_on(c, name), *wildcard = NULL;
     uint8_t text[MESH_SPEC_HOST_MAX + 2] = {'*', '.'};
 
     if (parent.len && parent.len <= MESH_SPEC_HOST_MAX) {
         memcpy(text + 2, parent.data, parent.len);
-        wildcard = first_of(c, bytes_of(text, parent.len + 2));
+        wildcard = first_claim_on(c, bytes_of(text, parent.len + 2));
     }
     return wildcard && (!exact || ulid_compare(&wildcard->name_claim, &exact->name_claim) < 0)
                ? wildcard
                : exact;
 }
 
-const struct ingress_claim *ingress_claims_kept(const struct catalog *c, const struct service *s,
+const struct ingress_claim *ingress_claims_held(const struct catalog *c, const struct service *s,
                                                 struct ingress_route route)
 {
     const struct ingress_claim *own;
@@ -283,7 +284,7 @@ const struct ingress_claim *ingress_claims_kept(const struct catalog *c, const s
 }
 
 /* /shop covers /shop and /shop/cart, but not /shops. */
-static bool covers(struct bytes path, struct bytes below)
+static bool path_covers(struct bytes path, struct bytes below)
 {
     return bytes_starts(below, path) && (below.len == path.len || below.data[path.len] == '/');
 }
@@ -294,8 +295,8 @@ const struct ingress_claim *ingress_claims_owner(const struct catalog *c,
     struct ingress_claim *oldest = oldest_for(c, route.name);
     const struct ingress_claim *longest = NULL;
 
-    for (struct ingress_claim *at = oldest; shares_name(at, oldest); at = next(c, at)) {
-        if (covers(at->route.path, route.path) &&
+    for (struct ingress_claim *at = oldest; shares_name(at, oldest); at = next_claim(c, at)) {
+        if (path_covers(at->route.path, route.path) &&
             (!longest || at->route.path.len > longest->route.path.len))
             longest = at;
         if (ulid_compare(&at->path_claim, &oldest->path_claim) < 0)
@@ -311,10 +312,10 @@ const struct ingress_claim *ingress_claims_winner(const struct catalog *c, const
 
     if (!own)
         return NULL;
-    if (!ingress_claims_kept(c, s, own->route))
+    if (!ingress_claims_held(c, s, own->route))
         return ingress_claims_owner(c, own->route);
-    const struct ingress_claim *best =
-        first(c, (struct ingress_claim){.route = own->route, .name_claim = own->name_claim});
+    const struct ingress_claim *best = first_claim_from(
+        c, (struct ingress_claim){.route = own->route, .name_claim = own->name_claim});
 
     return best == own ? NULL : best;
 }
@@ -334,18 +335,19 @@ const struct ingress_claim *ingress_claims_next_name(const struct catalog *c,
     if (!c->ingress)
         return NULL;
     struct ingress_claim *at =
-        after ? other_name(c, unconst(after), after->route.name)
-              : other_name(c, TREE_FIRST(route_tree, &c->ingress->routes), (struct bytes){0});
+        after
+            ? skip_to_next_name(c, cast_away_const(after), after->route.name)
+            : skip_to_next_name(c, TREE_FIRST(route_tree, &c->ingress->routes), (struct bytes){0});
 
     while (at && oldest_for(c, at->route.name) != at)
-        at = other_name(c, at, at->route.name);
+        at = skip_to_next_name(c, at, at->route.name);
     return at;
 }
 
 const struct ingress_claim *ingress_claims_next_sharer(const struct catalog *c,
                                                        const struct ingress_claim *after)
 {
-    const struct ingress_claim *at = next(c, unconst(after));
+    const struct ingress_claim *at = next_claim(c, cast_away_const(after));
 
     return shares_name(at, after) ? at : NULL;
 }

@@ -100,15 +100,15 @@ void instance_key_put(struct buf *out, const struct ulid *node, const struct uli
 static bool decode_exactly(void *ret, const struct wire_struct *type, struct bytes value,
                            struct arena *mem)
 {
-    struct arena trial = {0};
+    struct arena sizing = {0};
     struct wire_error err;
-    bool ok = wire_decode(ret, type, value, &trial, &err) == 0;
+    bool ok = wire_decode(ret, type, value, &sizing, &err) == 0;
 
-    if (ok && trial.used_bytes > 0) {
-        arena_reserve(mem, trial.used_bytes);
+    if (ok && sizing.used_bytes > 0) {
+        arena_reserve(mem, sizing.used_bytes);
         ok = wire_decode(ret, type, value, mem, &err) == 0;
     }
-    arena_deinit(&trial);
+    arena_deinit(&sizing);
     return ok;
 }
 
@@ -171,7 +171,7 @@ struct slot instance_slot(const struct instance *i)
 }
 
 /* The search key for instances_by_slot. */
-struct wanted {
+struct search_key {
     struct bytes slot;
     const struct ulid *id;
 };
@@ -179,19 +179,19 @@ struct wanted {
 static int compare_slots(const void *element, const void *key)
 {
     const struct instance *i = element;
-    const struct wanted *wanted = key;
+    const struct search_key *wanted = key;
     int order = bytes_compare(slot_view(i), wanted->slot);
 
     return order ? order : ulid_compare(instance_id(i), wanted->id);
 }
 
 /* Ids are unique, so the node is not needed as a tie-breaker. */
-const struct sorted_list_rule instances_by_slot = {.compare = compare_slots};
+const struct sorted_list_ops instances_by_slot = {.compare = compare_slots};
 
-struct sorted_list_place instances_place(const struct sorted_list *all, const struct instance *i)
+struct sorted_list_pos instances_position(const struct sorted_list *all, const struct instance *i)
 {
-    struct wanted wanted = {slot_view(i), instance_id(i)};
-    struct sorted_list_place place = sorted_list_from(all, &instances_by_slot, &wanted);
+    struct search_key wanted = {slot_view(i), instance_id(i)};
+    struct sorted_list_pos place = sorted_list_from(all, &instances_by_slot, &wanted);
 
     while (sorted_list_at(all, place) && sorted_list_at(all, place) != i &&
            compare_slots(sorted_list_at(all, place), &wanted) == 0)
@@ -199,15 +199,15 @@ struct sorted_list_place instances_place(const struct sorted_list *all, const st
     return place;
 }
 
-struct sorted_list_place instances_of_slot(const struct sorted_list *all, const struct slot *slot)
+struct sorted_list_pos instances_of_slot(const struct sorted_list *all, const struct slot *slot)
 {
     static const struct ulid before_all;
-    struct wanted wanted = {slot_bytes(slot), &before_all};
+    struct search_key wanted = {slot_bytes(slot), &before_all};
 
     return sorted_list_from(all, &instances_by_slot, &wanted);
 }
 
-bool instance_is_of(const struct instance *i, const struct slot *slot)
+bool instance_is_in_slot(const struct instance *i, const struct slot *slot)
 {
     return bytes_equal(slot_view(i), slot_bytes(slot));
 }
@@ -219,10 +219,10 @@ static uint64_t key_hash(const void *element)
     return i->content->digest.key_hash;
 }
 
-const struct sorted_list_rule instances_by_hash = {.order = key_hash};
+const struct sorted_list_ops instances_by_hash = {.order = key_hash};
 
 struct instance *instances_find(const struct sorted_list *all, const struct ulid *node,
-                                const struct ulid *id, struct sorted_list_place *ret)
+                                const struct ulid *id, struct sorted_list_pos *ret)
 {
     struct ulid pair[2] = {*node, *id};
     struct bytes key = bytes_of(pair, sizeof(pair));
@@ -269,7 +269,7 @@ struct instance *instance_new(const struct row *row, struct ulid *ret_service)
         if (spec_at <= UINT16_MAX && slot_at <= UINT16_MAX) { /* true for rows that kithd writes */
             struct content *c = content_reference(content_of(row));
 
-            i = content_note(c, sizeof(*i));
+            i = content_alloc_extra(c, sizeof(*i));
             i->content = c;
             i->spec_at = spec_at < row->value.len ? (uint16_t)spec_at : 0;
             i->slot_at = (uint16_t)slot_at;
@@ -289,11 +289,11 @@ struct instance *instance_new(const struct row *row, struct ulid *ret_service)
     return i;
 }
 
-const struct instance_row *instance_says(const struct instance *i, struct arena *mem)
+const struct instance_row *instance_decode(const struct instance *i, struct arena *mem)
 {
     struct instance_row *row = arena_alloc(mem, sizeof(*row));
 
-    wire_decode_again(row, &instance_row_struct, content_value(i->content), mem);
+    wire_decode_trusted(row, &instance_row_struct, content_value(i->content), mem);
     return row;
 }
 
@@ -303,11 +303,11 @@ void instance_free(struct instance *i)
         return;
     struct content *c = i->content;
 
-    content_unnote(c, i, sizeof(*i));
+    content_free_extra(c, i, sizeof(*i));
     content_release(c);
 }
 
-bool instance_state_runs(enum instance_state state)
+bool instance_state_has_process(enum instance_state state)
 {
     return state == INSTANCE_STATE_STARTING || state == INSTANCE_STATE_RUNNING ||
            state == INSTANCE_STATE_UNHEALTHY || state == INSTANCE_STATE_STOPPING;

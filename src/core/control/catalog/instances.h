@@ -55,14 +55,14 @@ struct instance {
     bool given_up : 1, yields : 1, young : 1, renews : 1;
     /* Exited on its own and is not restarted; likewise, with status 0. */
     bool done : 1, succeeded : 1;
-    uint8_t doubted : 1; /* local state; see catalog_set_unconfirmed() */
-    uint8_t lingers : 1; /* local state; see catalog_set_lingering() */
+    uint8_t unconfirmed : 1; /* local state; see catalog_set_unconfirmed() */
+    uint8_t lingering : 1;   /* local state; see catalog_set_lingering() */
 };
 
 _Static_assert(sizeof(struct instance) <= 24, "there are hundreds of thousands");
 
 /* Returns whether the slot is being moved to another host. */
-static inline bool placement_moves(const struct placement *p)
+static inline bool placement_is_moving(const struct placement *p)
 {
     return !ulid_is_zero(&p->row.to) && !ulid_equal(&p->row.to, &p->row.node);
 }
@@ -102,26 +102,26 @@ const struct ulid *instance_id(const struct instance *i);
 const struct ulid *instance_spec(const struct instance *i);
 struct slot instance_slot(const struct instance *i);
 /* Decodes the whole row into `mem`. Strings are borrowed, and valid as long as the instance. */
-const struct instance_row *instance_says(const struct instance *i, struct arena *mem);
+const struct instance_row *instance_decode(const struct instance *i, struct arena *mem);
 
 /* The orders of instance lists. One service's instances are sorted by slot and id. The global list is sorted by key
  * hash: a joining host receives rows in that order, and it makes single lookups fastest. */
-extern const struct sorted_list_rule instances_by_slot, instances_by_hash;
-struct sorted_list_place instances_place(const struct sorted_list *all, const struct instance *i);
+extern const struct sorted_list_ops instances_by_slot, instances_by_hash;
+struct sorted_list_pos instances_position(const struct sorted_list *all, const struct instance *i);
 /* Returns the position of the slot's first instance, if it has one. */
-struct sorted_list_place instances_of_slot(const struct sorted_list *all, const struct slot *slot);
-bool instance_is_of(const struct instance *i, const struct slot *slot);
+struct sorted_list_pos instances_of_slot(const struct sorted_list *all, const struct slot *slot);
+bool instance_is_in_slot(const struct instance *i, const struct slot *slot);
 /* Returns NULL if there is no such instance. Sets *ret to its position or insertion point. */
 struct instance *instances_find(const struct sorted_list *all, const struct ulid *node,
-                                const struct ulid *id, struct sorted_list_place *ret);
+                                const struct ulid *id, struct sorted_list_pos *ret);
 
 /* Iterates over an instance list. `i` is the caller's variable. */
 #define INSTANCES_FOREACH(i, list)                                                                 \
-    for (struct sorted_list_place place_of_##i = {0};                                              \
+    for (struct sorted_list_pos place_of_##i = {0};                                                \
          ((i) = sorted_list_at((list), place_of_##i)) != NULL;                                     \
          place_of_##i = sorted_list_next((list), place_of_##i))
 
 /* Returns whether an instance in this state has a process, regardless of whether its host is alive. */
-bool instance_state_runs(enum instance_state state);
+bool instance_state_has_process(enum instance_state state);
 
 #endif

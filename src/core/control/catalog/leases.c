@@ -8,21 +8,21 @@
 
 #define NAME_ID_MARK 0xff /* first byte of an id; no real ULID has such a timestamp */
 
-static void drop(struct leases *l, struct lease_known *one)
+static void drop_lease(struct leases *l, struct observed_lease *lease)
 {
-    TREE_REMOVE(lease_tree, &l->tree, one);
-    mem_free(one);
+    TREE_REMOVE(lease_tree, &l->tree, lease);
+    mem_free(lease);
 }
 
 void leases_deinit(struct leases *l)
 {
-    struct lease_known *one, *next;
+    struct observed_lease *lease, *next;
 
-    TREE_FOREACH_SAFE(one, lease_tree, &l->tree, next)
-    drop(l, one);
+    TREE_FOREACH_SAFE(lease, lease_tree, &l->tree, next)
+    drop_lease(l, lease);
 }
 
-static struct lease_known *find(const struct leases *l, struct lease_known *key)
+static struct observed_lease *find_lease(const struct leases *l, struct observed_lease *key)
 {
     return TREE_FIND(lease_tree, (struct lease_tree *)(uintptr_t)&l->tree, key);
 }
@@ -36,34 +36,35 @@ static bool is_renewed(const struct lease_row *before, const struct lease_row *n
 
 bool leases_row(struct leases *l, const struct ulid *self, const struct row *row, kith_time now_us)
 {
-    struct lease_known says = {.since_us = now_us}, *one;
-    bool elsewhere = false;
+    struct observed_lease decoded = {.since_us = now_us}, *lease;
+    bool remote_renewal = false;
     struct arena mem = {0};
     struct wire_error err;
-    size_t slot_len = row->key.len - sizeof(says.service.b);
+    size_t slot_len = row->key.len - sizeof(decoded.service.b);
 
-    if (row->key.len <= sizeof(says.service.b) || slot_len > sizeof(says.slot.b))
+    if (row->key.len <= sizeof(decoded.service.b) || slot_len > sizeof(decoded.slot.b))
         return false;
-    memcpy(says.service.b, row->key.data, sizeof(says.service.b));
-    memcpy(says.slot.b, row->key.data + sizeof(says.service.b), slot_len);
-    says.slot.len = (uint8_t)slot_len;
-    one = find(l, &says);
-    if ((row->flags & ROW_TOMBSTONE) || lease_row_decode(&says.row, row->value, &mem, &err)) {
-        if (one)
-            drop(l, one);
-    } else if (!one) {
-        one = mem_alloc(sizeof(*one));
-        *one = says;
-        TREE_INSERT(lease_tree, &l->tree, one);
-        leases_expect_expiry(l, lease_over_us(one));
-    } else if (one->row.number != says.row.number) {
-        elsewhere = is_renewed(&one->row, &says.row) && !ulid_equal(&says.row.node, self);
-        one->row = says.row;
-        one->since_us = now_us;
-        leases_expect_expiry(l, lease_over_us(one));
+    memcpy(decoded.service.b, row->key.data, sizeof(decoded.service.b));
+    memcpy(decoded.slot.b, row->key.data + sizeof(decoded.service.b), slot_len);
+    decoded.slot.len = (uint8_t)slot_len;
+    lease = find_lease(l, &decoded);
+    if ((row->flags & ROW_TOMBSTONE) || lease_row_decode(&decoded.row, row->value, &mem, &err)) {
+        if (lease)
+            drop_lease(l, lease);
+    } else if (!lease) {
+        lease = mem_alloc(sizeof(*lease));
+        *lease = decoded;
+        TREE_INSERT(lease_tree, &l->tree, lease);
+        leases_expect_expiry(l, lease_expiry_us(lease));
+    } else if (lease->row.number != decoded.row.number) {
+        remote_renewal =
+            is_renewed(&lease->row, &decoded.row) && !ulid_equal(&decoded.row.node, self);
+        lease->row = decoded.row;
+        lease->since_us = now_us;
+        leases_expect_expiry(l, lease_expiry_us(lease));
     }
     arena_deinit(&mem);
-    return elsewhere;
+    return remote_renewal;
 }
 
 struct ulid leases_name_id(struct bytes name)
@@ -87,15 +88,15 @@ void leases_expect_expiry(struct leases *l, kith_time at_us)
         l->expiry_us = at_us;
 }
 
-const struct lease_known *leases_find(const struct leases *l, const struct ulid *service,
-                                      const struct slot *slot)
+const struct observed_lease *leases_find(const struct leases *l, const struct ulid *service,
+                                         const struct slot *slot)
 {
-    struct lease_known key = {.service = *service, .slot = *slot};
+    struct observed_lease key = {.service = *service, .slot = *slot};
 
-    return find(l, &key);
+    return find_lease(l, &key);
 }
 
-kith_time lease_over_us(const struct lease_known *lease)
+kith_time lease_expiry_us(const struct observed_lease *lease)
 {
     kith_time lasts_us = lease && !lease->row.ended ? lease->row.lasts_ms * KITH_MS : 0;
 

@@ -14,23 +14,24 @@
 
 struct row;
 
-struct lease_known {
-    TREE_ENTRY(lease_known) by_slot;
+struct observed_lease {
+    TREE_ENTRY(observed_lease) by_slot;
     struct ulid service;
     struct slot slot;
     struct lease_row row;
     kith_time since_us;
 };
 
-static inline int lease_known_compare(const struct lease_known *a, const struct lease_known *b)
+static inline int observed_lease_compare(const struct observed_lease *a,
+                                         const struct observed_lease *b)
 {
     int order = ulid_compare(&a->service, &b->service);
 
     return order ? order : slot_compare(&a->slot, &b->slot);
 }
 
-TREE_HEAD(lease_tree, lease_known);
-TREE_FUNCTIONS(lease_tree, lease_known, by_slot, lease_known_compare)
+TREE_HEAD(lease_tree, observed_lease);
+TREE_FUNCTIONS(lease_tree, observed_lease, by_slot, observed_lease_compare)
 
 struct leases { /* zero-initialize before use */
     struct lease_tree tree;
@@ -47,9 +48,9 @@ bool leases_is_name_id(const struct ulid *id);
 /* Lowers expiry_us to `at_us`, unless that is 0. */
 void leases_expect_expiry(struct leases *l, kith_time at_us);
 /* Returns NULL if the lease has no row. */
-const struct lease_known *leases_find(const struct leases *l, const struct ulid *service,
-                                      const struct slot *slot);
+const struct observed_lease *leases_find(const struct leases *l, const struct ulid *service,
+                                         const struct slot *slot);
 /* Returns when everything that ran under the lease has certainly stopped, or 0 if the lease is NULL or released. */
-kith_time lease_over_us(const struct lease_known *lease);
+kith_time lease_expiry_us(const struct observed_lease *lease);
 
 #endif

@@ -9,20 +9,20 @@
 
 void lost_deinit(struct lost *l)
 {
-    struct knock *k, *next;
+    struct lost_probe *k, *next;
 
-    TREE_FOREACH_SAFE(k, knock_tree, &l->knocks, next)
+    TREE_FOREACH_SAFE(k, knock_tree, &l->probes, next)
     {
-        TREE_REMOVE(knock_tree, &l->knocks, k);
+        TREE_REMOVE(knock_tree, &l->probes, k);
         mem_free(k);
     }
     mem_free(l->hosts);
-    mem_free(l->backs);
+    mem_free(l->returned);
 }
 
 /* ---- hosts ---- */
 
-static size_t place_of(const struct lost *l, const struct ulid *id)
+static size_t host_index(const struct lost *l, const struct ulid *id)
 {
     size_t k = 0;
 
@@ -33,20 +33,20 @@ static size_t place_of(const struct lost *l, const struct ulid *id)
 
 const struct lost_host *lost_find(const struct lost *l, const struct ulid *host)
 {
-    size_t k = place_of(l, host);
+    size_t k = host_index(l, host);
 
     return k < l->hosts_n ? &l->hosts[k] : NULL;
 }
 
 static bool same_address(const struct member *a, const struct member *b)
 {
-    struct bytes uri = a && a->row ? member_uri_of_way(a, ADDR_ROLE_PROBE, 0) : (struct bytes){0};
+    struct bytes uri = a && a->row ? member_uri_of_path(a, ADDR_ROLE_PROBE, 0) : (struct bytes){0};
 
-    return uri.len && b && b->row && bytes_equal(uri, member_uri_of_way(b, ADDR_ROLE_PROBE, 0));
+    return uri.len && b && b->row && bytes_equal(uri, member_uri_of_path(b, ADDR_ROLE_PROBE, 0));
 }
 
 /* Marks the lost hosts whose address the live member `m` has. A replacement machine often reuses the old address. */
-static void look_at_successor(struct lost *l, const struct members *members, const struct member *m)
+static void mark_replaced_by(struct lost *l, const struct members *members, const struct member *m)
 {
     if (!m || m->state != MEMBER_STATE_ALIVE)
         return;
@@ -58,10 +58,10 @@ static void look_at_successor(struct lost *l, const struct members *members, con
     }
 }
 
-static void look_at_all(struct lost *l, const struct members *members)
+static void mark_all_replaced(struct lost *l, const struct members *members)
 {
     for (const struct member *m = members_first(members); m; m = members_next(members, m))
-        look_at_successor(l, members, m);
+        mark_replaced_by(l, members, m);
 }
 
 static void add_host(struct lost *l, const struct ulid *id, kith_time lost_us)
@@ -71,7 +71,7 @@ static void add_host(struct lost *l, const struct ulid *id, kith_time lost_us)
 }
 
 /* Returns whether the member is dead and may return. Members that left or were forgotten do not count. */
-static bool is_missed(const struct member *m)
+static bool is_lost(const struct member *m)
 {
     return m && m->state == MEMBER_STATE_DEAD && !m->forgotten;
 }
@@ -79,45 +79,46 @@ static bool is_missed(const struct member *m)
 void lost_member(struct lost *l, const struct members *members, const struct ulid *node,
                  kith_time now_us)
 {
-    size_t k = place_of(l, node);
-    bool missed = is_missed(members_get(members, node));
+    size_t k = host_index(l, node);
+    bool is_down = is_lost(members_get(members, node));
 
-    if (missed && k == l->hosts_n) {
+    if (is_down && k == l->hosts_n) {
         add_host(l, node, now_us);
         l->hosts[k].fresh = true;
         /* The replacement may have joined before this host was declared dead. */
-        look_at_all(l, members);
-    } else if (!missed && k < l->hosts_n) {
+        mark_all_replaced(l, members);
+    } else if (!is_down && k < l->hosts_n) {
         const struct member *m = members_get(members, node);
 
         l->hosts[k] = l->hosts[--l->hosts_n];
         if (m && m->state == MEMBER_STATE_ALIVE)
-            l->found_us = now_us;
+            l->last_return_us = now_us;
     }
-    look_at_successor(l, members, members_get(members, node));
+    mark_replaced_by(l, members, members_get(members, node));
 }
 
 void lost_returned(struct lost *l, const struct ulid *node, kith_time now_us)
 {
-    l->backs = mem_grow(l->backs, l->backs_n + 1, sizeof(*l->backs));
-    l->backs[l->backs_n++] = (struct lost_back){.id = *node, .until_us = now_us + LOST_BACK};
+    l->returned = mem_grow(l->returned, l->returned_n + 1, sizeof(*l->returned));
+    l->returned[l->returned_n++] =
+        (struct returned_host){.id = *node, .until_us = now_us + LOST_RETURN_GRACE};
 }
 
-bool lost_settled(struct lost *l, kith_time now_us, kith_time *at_us, struct ulid *ret)
+bool lost_pop_returned(struct lost *l, kith_time now_us, kith_time *at_us, struct ulid *ret)
 {
-    for (size_t k = 0; k < l->backs_n; k++) {
-        if (now_us >= l->backs[k].until_us) {
-            *ret = l->backs[k].id;
-            l->backs[k] = l->backs[--l->backs_n];
+    for (size_t k = 0; k < l->returned_n; k++) {
+        if (now_us >= l->returned[k].until_us) {
+            *ret = l->returned[k].id;
+            l->returned[k] = l->returned[--l->returned_n];
             return true;
         }
-        *at_us = kith_time_min(*at_us, l->backs[k].until_us);
+        *at_us = kith_time_min(*at_us, l->returned[k].until_us);
     }
     return false;
 }
 
 /* Uses the clock of the host that wrote the verdict. A time in the future is treated as now. */
-static kith_time lost_when(const struct turn *t, const struct ulid *node)
+static kith_time time_of_loss(const struct turn *t, const struct ulid *node)
 {
     const struct row *row = state_get(t->state, TABLE_ID_VERDICT, ulid_bytes(node));
     struct verdict_row verdict;
@@ -134,30 +135,30 @@ static kith_time lost_when(const struct turn *t, const struct ulid *node)
 void lost_start(struct lost *l, const struct members *members, const struct turn *t)
 {
     for (const struct member *m = members_first(members); m; m = members_next(members, m)) {
-        if (is_missed(m))
-            add_host(l, &m->id, lost_when(t, &m->id));
+        if (is_lost(m))
+            add_host(l, &m->id, time_of_loss(t, &m->id));
     }
     if (l->hosts_n)
-        look_at_all(l, members);
+        mark_all_replaced(l, members);
 }
 
 /* ---- ports ---- */
 
-static struct knock *find_knock(struct lost *l, const struct ulid *node, uint16_t port)
+static struct lost_probe *find_probe(struct lost *l, const struct ulid *node, uint16_t port)
 {
-    struct knock key = {.node = *node, .port = port};
+    struct lost_probe key = {.node = *node, .port = port};
 
-    return TREE_FIND(knock_tree, &l->knocks, &key);
+    return TREE_FIND(knock_tree, &l->probes, &key);
 }
 
-static struct knock *add_knock(struct lost *l, const struct ulid *node, uint16_t port)
+static struct lost_probe *add_probe(struct lost *l, const struct ulid *node, uint16_t port)
 {
-    struct knock *k = mem_alloc(sizeof(*k));
+    struct lost_probe *k = mem_alloc(sizeof(*k));
 
     k->node = *node;
     k->port = port;
-    TREE_INSERT(knock_tree, &l->knocks, k);
-    l->knocks_n++;
+    TREE_INSERT(knock_tree, &l->probes, k);
+    l->probes_n++;
     return k;
 }
 
@@ -189,10 +190,11 @@ static bool uri_port(struct bytes uri, struct bytes *ret_addr, uint16_t *ret_por
     return true;
 }
 
-static void knock(struct lost *l, struct turn *t, struct knock *k, struct bytes addr, uint16_t port)
+static void send_probe(struct lost *l, struct turn *t, struct lost_probe *k, struct bytes addr,
+                       uint16_t port)
 {
-    k->number = ++l->last;
-    k->asked_us = t->now_us;
+    k->number = ++l->last_number;
+    k->sent_us = t->now_us;
     effects_add(t->out, &(struct effect){
                             .kind = EFFECT_CHECK,
                             .check = {.number = k->number,
@@ -203,74 +205,78 @@ static void knock(struct lost *l, struct turn *t, struct knock *k, struct bytes 
                         });
 }
 
-enum answer lost_ask(struct lost *l, struct turn *t, const struct member *host, struct bytes addr,
-                     uint16_t port, kith_time *at_us)
+enum port_reach lost_probe_port(struct lost *l, struct turn *t, const struct member *host,
+                                struct bytes addr, uint16_t port, kith_time *at_us)
 {
-    const struct lost_host *one = lost_find(l, &host->id);
-    struct knock *k = find_knock(l, &host->id, port);
+    const struct lost_host *entry = lost_find(l, &host->id);
+    struct lost_probe *k = find_probe(l, &host->id, port);
     uint16_t at_port = port;
 
-    if (one && one->replaced)
-        return ANSWER_REFUSES;
+    if (entry && entry->replaced)
+        return REACH_REFUSED;
     if (port == 0 && !uri_port(member_uri(host, ADDR_ROLE_BULK), &addr, &at_port))
-        return ANSWER_SILENCE;
-    if (!k && l->knocks_n == LOST_KNOCKS)
-        return ANSWER_AWAITED;
+        return REACH_NO_RESPONSE;
+    if (!k && l->probes_n == LOST_PROBES_MAX)
+        return REACH_PENDING;
     if (!k)
-        k = add_knock(l, &host->id, port);
-    k->wanted_us = t->now_us;
-    if (!k->number && t->now_us >= k->asked_us + 2 * LOST_AGAIN)
-        k->answer = ANSWER_AWAITED; /* the result was not queried for a while, and is stale */
-    if (!k->number && (k->answer == ANSWER_AWAITED || t->now_us >= k->asked_us + LOST_AGAIN))
-        knock(l, t, k, addr, at_port);
+        k = add_probe(l, &host->id, port);
+    k->queried_us = t->now_us;
+    if (!k->number && t->now_us >= k->sent_us + 2 * LOST_PROBE_INTERVAL)
+        k->result = REACH_PENDING; /* the result was not queried for a while, and is stale */
+    if (!k->number && (k->result == REACH_PENDING || t->now_us >= k->sent_us + LOST_PROBE_INTERVAL))
+        send_probe(l, t, k, addr, at_port);
     /* If the daemon was too busy to deliver a result, treat the probe as unanswered. */
-    if (k->number && t->now_us >= k->asked_us + 2 * LOST_AGAIN) {
+    if (k->number && t->now_us >= k->sent_us + 2 * LOST_PROBE_INTERVAL) {
         k->number = 0;
-        k->answer = ANSWER_SILENCE;
+        k->result = REACH_NO_RESPONSE;
     }
-    *at_us = kith_time_min(*at_us, k->asked_us + (k->number ? 2 * LOST_AGAIN : LOST_AGAIN));
-    return k->answer;
+    *at_us = kith_time_min(*at_us, k->sent_us +
+                                       (k->number ? 2 * LOST_PROBE_INTERVAL : LOST_PROBE_INTERVAL));
+    return k->result;
 }
 
 bool lost_accepts(const struct lost *l, const struct ulid *host, uint16_t port)
 {
-    struct knock key = {.node = *host, .port = port};
-    const struct knock *k = TREE_FIND(knock_tree, (struct knock_tree *)(uintptr_t)&l->knocks, &key);
-    const struct lost_host *one = lost_find(l, host);
+    struct lost_probe key = {.node = *host, .port = port};
+    const struct lost_probe *k =
+        TREE_FIND(knock_tree, (struct knock_tree *)(uintptr_t)&l->probes, &key);
+    const struct lost_host *entry = lost_find(l, host);
 
-    return k && k->answer == ANSWER_ACCEPTS && !(one && one->replaced);
+    return k && k->result == REACH_ACCEPTED && !(entry && entry->replaced);
 }
 
-bool lost_checked(struct lost *l, const struct event_checked *e, struct ulid *ret_news)
+bool lost_checked(struct lost *l, const struct event_checked *e, struct ulid *ret_changed)
 {
-    enum answer answer = e->ok ? ANSWER_ACCEPTS : e->refused ? ANSWER_REFUSES : ANSWER_SILENCE;
-    struct knock *k;
+    enum port_reach result = e->ok        ? REACH_ACCEPTED
+                             : e->refused ? REACH_REFUSED
+                                          : REACH_NO_RESPONSE;
+    struct lost_probe *k;
 
-    *ret_news = (struct ulid){0};
+    *ret_changed = (struct ulid){0};
     if (!ulid_is_zero(&e->instance))
         return false;
-    TREE_FOREACH (k, knock_tree, &l->knocks) {
+    TREE_FOREACH (k, knock_tree, &l->probes) {
         if (k->number != e->number)
             continue;
         k->number = 0;
-        if (k->answer != answer)
-            *ret_news = k->node;
-        k->answer = answer;
+        if (k->result != result)
+            *ret_changed = k->node;
+        k->result = result;
         break;
     }
     return true;
 }
 
-void lost_time(struct lost *l, kith_time now_us)
+void lost_expire_results(struct lost *l, kith_time now_us)
 {
-    struct knock *k, *next;
+    struct lost_probe *k, *next;
 
-    TREE_FOREACH_SAFE(k, knock_tree, &l->knocks, next)
+    TREE_FOREACH_SAFE(k, knock_tree, &l->probes, next)
     {
-        if (now_us < k->wanted_us + LOST_FORGET)
+        if (now_us < k->queried_us + LOST_RESULT_TTL)
             continue;
-        TREE_REMOVE(knock_tree, &l->knocks, k);
-        l->knocks_n--;
+        TREE_REMOVE(knock_tree, &l->probes, k);
+        l->probes_n--;
         mem_free(k);
     }
 }
@@ -290,16 +296,16 @@ bool lost_watch(struct lost *l, struct turn *t, const struct members *members, k
         }
         if (h->fresh)
             *at_us = kith_time_min(*at_us, fresh_until_us);
-        if (h->replaced && !h->told) {
-            h->told = true;
+        if (h->replaced && !h->reported) {
+            h->reported = true;
             *ret = h->id;
             return true;
         }
         if (!m || !m->restarting)
             continue;
-        enum answer answer = lost_ask(l, t, m, (struct bytes){0}, /* port= */ 0, at_us);
+        enum port_reach result = lost_probe_port(l, t, m, (struct bytes){0}, /* port= */ 0, at_us);
 
-        if (answer == ANSWER_AWAITED || (answer == ANSWER_SILENCE) == h->silent)
+        if (result == REACH_PENDING || (result == REACH_NO_RESPONSE) == h->silent)
             continue;
         h->silent = !h->silent;
         *ret = h->id;
@@ -324,7 +330,7 @@ bool lost_is_fresh(const struct lost *l, const struct ulid *host)
 
 /* ---- partition size ---- */
 
-size_t lost_since(const struct lost *l, kith_time since_us)
+size_t lost_count_since(const struct lost *l, kith_time since_us)
 {
     size_t count = 0;
 
@@ -333,25 +339,26 @@ size_t lost_since(const struct lost *l, kith_time since_us)
     return count;
 }
 
-bool lost_is_half(struct lost *l, struct turn *t, const struct members *members,
-                  const struct ulid *host, kith_time *at_us)
+bool lost_is_half_alive(struct lost *l, struct turn *t, const struct members *members,
+                        const struct ulid *host, kith_time *at_us)
 {
-    const struct lost_host *one = lost_find(l, host);
+    const struct lost_host *entry = lost_find(l, host);
     size_t alive = members_alive(members), silent = 0;
 
-    if (one && l->found_us > one->lost_us && t->now_us < l->found_us + LOST_REUNION) {
-        *at_us = kith_time_min(*at_us, l->found_us + LOST_REUNION);
+    if (entry && l->last_return_us > entry->lost_us &&
+        t->now_us < l->last_return_us + LOST_HEAL_WINDOW) {
+        *at_us = kith_time_min(*at_us, l->last_return_us + LOST_HEAL_WINDOW);
         return false;
     }
     for (size_t k = 0; k < l->hosts_n; k++) {
         const struct lost_host *h = &l->hosts[k];
         const struct member *m = members_get(members, &h->id);
 
-        if (!m || !m->row || (one && h->lost_us <= one->lost_us - LOST_WINDOW))
+        if (!m || !m->row || (entry && h->lost_us <= entry->lost_us - LOST_WINDOW))
             continue;
-        enum answer answer = lost_ask(l, t, m, (struct bytes){0}, /* port= */ 0, at_us);
+        enum port_reach result = lost_probe_port(l, t, m, (struct bytes){0}, /* port= */ 0, at_us);
 
-        silent += answer == ANSWER_SILENCE || answer == ANSWER_AWAITED;
+        silent += result == REACH_NO_RESPONSE || result == REACH_PENDING;
     }
     return alive >= silent;
 }

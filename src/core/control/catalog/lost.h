@@ -13,22 +13,23 @@
 #include "core/state/turn.h"
 #include "lib/base/tree.h"
 
-#define LOST_TIMEOUT (500 * KITH_MS) /* connect timeout */
-#define LOST_AGAIN   (1 * KITH_SEC)
-#define LOST_FORGET  (10 * KITH_SEC) /* a result that is not queried for this long is dropped */
-#define LOST_KNOCKS  4096u
-#define LOST_FRESH   (1 * KITH_SEC)
-#define LOST_BACK    (5 * KITH_SEC) /* how long a returned host's instances stay unconfirmed at most */
+#define LOST_TIMEOUT        (500 * KITH_MS) /* connect timeout */
+#define LOST_PROBE_INTERVAL (1 * KITH_SEC)
+#define LOST_RESULT_TTL     (10 * KITH_SEC) /* a result that is not queried for this long is dropped */
+#define LOST_PROBES_MAX     4096u
+#define LOST_FRESH          (1 * KITH_SEC)
+#define LOST_RETURN_GRACE                                                                          \
+    (5 * KITH_SEC) /* how long a returned host's instances stay unconfirmed at most */
 /* When a partition heals, its hosts are expected to reappear within this time of each other. */
-#define LOST_REUNION (3 * KITH_SEC)
+#define LOST_HEAL_WINDOW (3 * KITH_SEC)
 /* lost_is_half_alive() ignores hosts that were lost this long before the host in question. */
 #define LOST_WINDOW (10 * KITH_MIN)
 
-enum answer {
-    ANSWER_AWAITED, /* no current result yet */
-    ANSWER_ACCEPTS, /* the port accepts connections */
-    ANSWER_REFUSES, /* the host is up, but the port is closed */
-    ANSWER_SILENCE,
+enum port_reach {
+    REACH_PENDING,  /* no current result yet */
+    REACH_ACCEPTED, /* the port accepts connections */
+    REACH_REFUSED,  /* the host is up, but the port is closed */
+    REACH_NO_RESPONSE,
 };
 
 struct lost_host {
@@ -37,44 +38,44 @@ struct lost_host {
     bool silent;   /* its daemon announced a restart, but the whole host is unreachable */
     bool fresh;    /* lost less than LOST_FRESH ago; its ports are still being probed */
     bool replaced; /* another member has its address, so responses are not from this host */
-    bool told;     /* lost_watch() has reported `replaced` */
+    bool reported; /* lost_watch() has reported `replaced` */
 };
 
 /* The probe state of one port of one host. */
-struct knock {
-    TREE_ENTRY(knock) by_port;
+struct lost_probe {
+    TREE_ENTRY(lost_probe) by_port;
     struct ulid node;
     uint16_t port;
     uint64_t number; /* id of the probe in flight; 0 if none */
-    enum answer answer;
-    kith_time asked_us, wanted_us;
+    enum port_reach result;
+    kith_time sent_us, queried_us;
 };
 
-static inline int knock_compare(const struct knock *a, const struct knock *b)
+static inline int lost_probe_compare(const struct lost_probe *a, const struct lost_probe *b)
 {
     int order = ulid_compare(&a->node, &b->node);
 
     return order ? order : (int)a->port - (int)b->port;
 }
 
-TREE_HEAD(knock_tree, knock);
-TREE_FUNCTIONS(knock_tree, knock, by_port, knock_compare)
+TREE_HEAD(knock_tree, lost_probe);
+TREE_FUNCTIONS(knock_tree, lost_probe, by_port, lost_probe_compare)
 
 /* A host that has returned, but whose new daemon may not have reported its instances yet. */
-struct lost_back {
+struct returned_host {
     struct ulid id;
     kith_time until_us;
 };
 
 struct lost { /* zero-initialize before use */
-    struct lost_back *backs;
-    size_t backs_n;
+    struct returned_host *returned;
+    size_t returned_n;
     struct lost_host *hosts;
     size_t hosts_n;
-    kith_time found_us; /* when a lost host last came back; 0 if never */
-    struct knock_tree knocks;
-    uint32_t knocks_n;
-    uint64_t last; /* the last probe id issued */
+    kith_time last_return_us; /* when a lost host last came back; 0 if never */
+    struct knock_tree probes;
+    uint32_t probes_n;
+    uint64_t last_number; /* the last probe id issued */
 };
 
 void lost_deinit(struct lost *l);
@@ -87,7 +88,7 @@ void lost_member(struct lost *l, const struct members *members, const struct uli
 /* lost_returned() records that a lost host is back with a new daemon. lost_pop_returned() returns true for each host
  * *ret whose LOST_RETURN_GRACE has expired; call it until it returns false. */
 void lost_returned(struct lost *l, const struct ulid *node, kith_time now_us);
-bool lost_settled(struct lost *l, kith_time now_us, kith_time *at_us, struct ulid *ret);
+bool lost_pop_returned(struct lost *l, kith_time now_us, kith_time *at_us, struct ulid *ret);
 
 /* Returns NULL if the host is not lost. */
 const struct lost_host *lost_find(const struct lost *l, const struct ulid *host);
@@ -104,20 +105,20 @@ bool lost_accepts(const struct lost *l, const struct ulid *host, uint16_t port);
 
 /* Returns the latest result for a port of a host, and starts a probe if one is due. Port 0 means the daemon's port.
  * Lowers *at_us to when the result may change. Beyond LOST_PROBES_MAX ports, new ones stay REACH_PENDING. */
-enum answer lost_ask(struct lost *l, struct turn *t, const struct member *host, struct bytes addr,
-                     uint16_t port, kith_time *at_us);
+enum port_reach lost_probe_port(struct lost *l, struct turn *t, const struct member *host,
+                                struct bytes addr, uint16_t port, kith_time *at_us);
 /* Applies a probe result. Returns false if the event belongs to a health check. Sets *ret_changed to the host whose
  * result changed, or to zero. */
-bool lost_checked(struct lost *l, const struct event_checked *e, struct ulid *ret_news);
-void lost_time(struct lost *l, kith_time now_us); /* drops unused results */
+bool lost_checked(struct lost *l, const struct event_checked *e, struct ulid *ret_changed);
+void lost_expire_results(struct lost *l, kith_time now_us); /* drops unused results */
 
 /* Counts the currently lost hosts that were lost after `since_us`. */
-size_t lost_since(const struct lost *l, kith_time since_us);
+size_t lost_count_since(const struct lost *l, kith_time since_us);
 
 /* Returns whether this peer is not in a minority partition: at least half of the hosts that were alive LOST_WINDOW
  * before `host` was lost are still alive. Hosts that left, or that still respond to probes, are not counted. Returns
  * false for LOST_HEAL_WINDOW after another lost host returned, since `host` may be about to return too. */
-bool lost_is_half(struct lost *l, struct turn *t, const struct members *members,
-                  const struct ulid *host, kith_time *at_us);
+bool lost_is_half_alive(struct lost *l, struct turn *t, const struct members *members,
+                        const struct ulid *host, kith_time *at_us);
 
 #endif

@@ -56,15 +56,15 @@ static void drop_if_alone(struct catalog *c, const struct ulid *id, struct arena
         graph_remove_node(c->graph, id);
 }
 
-void mentions_edges(struct catalog *c, const struct service *s)
+void mentions_update_edges(struct catalog *c, const struct service *s)
 {
-    bool states = s->known && service_has_spec(s) && !service_is_alias(c, s);
+    bool has_edges = s->known && service_has_spec(s) && !service_is_alias(c, s);
     struct ulid to[SERVICE_SPEC_NEEDS_MAX_ITEMS];
     struct arena mem = {0};
     struct row spec = {0};
     size_t count = 0;
 
-    for (uint32_t k = 1; states && k < s->mentions_n; k++) { /* index 0 is its own name */
+    for (uint32_t k = 1; has_edges && k < s->mentions_n; k++) { /* index 0 is its own name */
         if (names_find(&c->names, s->mentions[k].name, &to[count]) &&
             !ulid_equal(&to[count], &s->id))
             count++;
@@ -73,7 +73,7 @@ void mentions_edges(struct catalog *c, const struct service *s)
         return; /* most services have no edges, and need no node then */
     struct graph_ids before = graph_dependencies(c->graph, &s->id, &mem);
 
-    if (states)
+    if (has_edges)
         content_read(s->contents[1], &spec);
     (void)graph_set_edges(c->graph, &s->id, to, count,
                           (struct graph_rank){.major = spec.version.major,
@@ -122,12 +122,12 @@ const struct mention *mentions_next(const struct mention *m)
     return next && bytes_equal(next->name, m->name) ? next : NULL;
 }
 
-bool mentions_relate(const struct catalog *c, const struct service *s)
+bool mentions_has_relations(const struct catalog *c, const struct service *s)
 {
     const struct mention *m = mentions_first(c, s->row.name);
 
     /* Another service may depend on a renamed service by a previous name. */
-    if (s->mentions_n > 1 || names_next_former(c, &s->id, &(struct bytes){0}))
+    if (s->mentions_n > 1 || names_next_of_renamed(c, &s->id, &(struct bytes){0}))
         return true;
     return m && (m->service != s || mentions_next(m));
 }

@@ -13,7 +13,7 @@ void mentions_put(struct catalog *c, struct service *s);
 void mentions_clear(struct catalog *c, struct service *s);
 
 /* Updates the graph edges from the service to its existing dependencies. */
-void mentions_edges(struct catalog *c, const struct service *s);
+void mentions_update_edges(struct catalog *c, const struct service *s);
 
 /* Iterate over the mentions of one name, by service id. Return NULL at the end. */
 const struct mention *mentions_first(const struct catalog *c, struct bytes name);
@@ -26,6 +26,6 @@ const struct mention *mentions_all_rules(const struct catalog *c);
 const struct mention *mentions_after(const struct mention *m);
 
 /* Returns whether the service has dependencies, or may be a dependency of another service. */
-bool mentions_relate(const struct catalog *c, const struct service *s);
+bool mentions_has_relations(const struct catalog *c, const struct service *s);
 
 #endif

@@ -9,7 +9,7 @@ static int compare_name(const void *element, const void *key)
     return bytes_compare(content_key(element), *(const struct bytes *)key);
 }
 
-static const struct sorted_list_rule by_name = {.compare = compare_name};
+static const struct sorted_list_ops by_name = {.compare = compare_name};
 
 /* Extracts the service id from a name row. This is a hot path, so the encoding that kithd writes is parsed without
  * the codec. */
@@ -37,7 +37,7 @@ static bool read_name(struct bytes value, struct ulid *ret)
 
 /* Returns the name's row or NULL, and sets *ret to its position or insertion point. */
 static struct content *name_at(const struct sorted_list *names, struct bytes name,
-                               struct sorted_list_place *ret)
+                               struct sorted_list_pos *ret)
 {
     *ret = sorted_list_from(names, &by_name, &name);
     struct content *n = sorted_list_at(names, *ret);
@@ -47,43 +47,44 @@ static struct content *name_at(const struct sorted_list *names, struct bytes nam
 
 bool names_find(const struct sorted_list *names, struct bytes name, struct ulid *ret)
 {
-    struct sorted_list_place place;
+    struct sorted_list_pos place;
     const struct content *n = name_at(names, name, &place);
 
     return n && read_name(content_value(n), ret);
 }
 
-static void take(struct sorted_list *names, const struct row *row, bool belongs)
+static void update_list(struct sorted_list *names, const struct row *row, bool belongs)
 {
-    struct sorted_list_place place;
-    struct content *former = name_at(names, row->key, &place);
+    struct sorted_list_pos place;
+    struct content *previous = name_at(names, row->key, &place);
     struct ulid id;
 
     if (!belongs) {
-        if (!former)
+        if (!previous)
             return;
-        sorted_list_take(names, &by_name, place);
-        content_release(former);
+        sorted_list_remove(names, &by_name, place);
+        content_release(previous);
     } else if (read_name(row->value, &id)) {
         struct content *now = content_reference(content_of(row));
 
-        if (former)
+        if (previous)
             sorted_list_replace(names, &by_name, place, now);
         else
-            sorted_list_put(names, &by_name, place, now);
-        content_release(former);
+            sorted_list_insert(names, &by_name, place, now);
+        content_release(previous);
     }
 }
 
-void names_take(struct catalog *c, const struct row *row)
+void names_apply_row(struct catalog *c, const struct row *row)
 {
-    bool there = !(row->flags & ROW_TOMBSTONE);
-    struct name_row says;
+    bool exists = !(row->flags & ROW_TOMBSTONE);
+    struct name_row decoded;
     struct wire_error err;
 
-    take(&c->names, row, there);
-    take(&c->renamed, row,
-         there && !name_row_decode(&says, row->value, &c->scratch, &err) && says.renamed);
+    update_list(&c->names, row, exists);
+    update_list(&c->renamed, row,
+                exists && !name_row_decode(&decoded, row->value, &c->scratch, &err) &&
+                    decoded.renamed);
 }
 
 void names_deinit(struct sorted_list *names)
@@ -95,7 +96,7 @@ void names_deinit(struct sorted_list *names)
     sorted_list_deinit(names);
 }
 
-bool names_next_former(const struct catalog *c, const struct ulid *service, struct bytes *name)
+bool names_next_of_renamed(const struct catalog *c, const struct ulid *service, struct bytes *name)
 {
     const struct sorted_list *all = &c->renamed;
     const struct content *n;
@@ -103,7 +104,7 @@ bool names_next_former(const struct catalog *c, const struct ulid *service, stru
 
     if (!all->count)
         return false;
-    for (struct sorted_list_place place = sorted_list_from(all, &by_name, name);
+    for (struct sorted_list_pos place = sorted_list_from(all, &by_name, name);
          (n = sorted_list_at(all, place)) != NULL; place = sorted_list_next(all, place)) {
         if (!bytes_equal(content_key(n), *name) && read_name(content_value(n), &id) &&
             ulid_equal(&id, service)) {
@@ -131,7 +132,7 @@ struct service *catalog_named(const struct catalog *c, struct bytes name)
     return s && bytes_equal(s->row.name, name) ? s : NULL;
 }
 
-struct service *catalog_meant(const struct catalog *c, struct bytes word)
+struct service *catalog_resolve(const struct catalog *c, struct bytes word)
 {
     struct service *s = catalog_find(c, word);
     struct ulid id;

@@ -11,8 +11,8 @@ void names_deinit(struct sorted_list *names);
 bool names_find(const struct sorted_list *names, struct bytes name, struct ulid *ret);
 /* Iterates over all names of a renamed service, including the current one. Start with an empty *name. Returns false
  * at the end, and immediately for a service that was never renamed. */
-bool names_next_former(const struct catalog *c, const struct ulid *service, struct bytes *name);
+bool names_next_of_renamed(const struct catalog *c, const struct ulid *service, struct bytes *name);
 /* Applies a row of table name, as the state holds it. */
-void names_take(struct catalog *c, const struct row *row);
+void names_apply_row(struct catalog *c, const struct row *row);
 
 #endif

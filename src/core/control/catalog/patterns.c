@@ -1,6 +1,6 @@
 #include "core/control/catalog/patterns.h"
 
-static bool matches(struct bytes pattern, struct bytes name)
+static bool matches_pattern(struct bytes pattern, struct bytes name)
 {
     if (pattern.len && pattern.data[pattern.len - 1] == '*')
         return bytes_starts(name, bytes_of(pattern.data, pattern.len - 1));
@@ -11,7 +11,7 @@ bool patterns_match(const struct bytes *patterns, uint32_t n, struct bytes name)
 {
     uint32_t i = 0;
 
-    while (i < n && !matches(patterns[i], name))
+    while (i < n && !matches_pattern(patterns[i], name))
         i++;
     return i < n;
 }

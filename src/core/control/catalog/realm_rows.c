@@ -26,11 +26,11 @@ bool realm_rows_find(const struct state *state, struct bytes name, struct realm 
 {
     struct row row;
 
-    return name.len && name.len <= STATE_KEY_MAX && state_look(state, TABLE_ID_REALM, name, &row) &&
-           read_row(&row, ret, mem);
+    return name.len && name.len <= STATE_KEY_MAX &&
+           state_get_into(state, TABLE_ID_REALM, name, &row) && read_row(&row, ret, mem);
 }
 
-bool realm_drills(const struct realm_row *r, struct bytes service)
+bool realm_is_drill_service(const struct realm_row *r, struct bytes service)
 {
     const size_t prefix = sizeof(REALM_DRILL_SERVICES) - 1;
 
@@ -39,9 +39,10 @@ bool realm_drills(const struct realm_row *r, struct bytes service)
                           bytes_of(service.data + prefix, service.len - prefix));
 }
 
-bool realm_has(const struct realm_row *r, struct bytes service)
+bool realm_has_service(const struct realm_row *r, struct bytes service)
 {
-    return patterns_match(r->services, r->services_n, service) && !realm_drills(r, service);
+    return patterns_match(r->services, r->services_n, service) &&
+           !realm_is_drill_service(r, service);
 }
 
 bool realm_has_role(const struct realm_row *r, struct bytes role)
@@ -51,52 +52,52 @@ bool realm_has_role(const struct realm_row *r, struct bytes role)
            !bytes_starts(role, bytes_str(ROLEBOOK_BRIDGE));
 }
 
-bool realm_is_here(const struct realm_row *r)
+bool realm_is_active_here(const struct realm_row *r)
 {
     return r->active && !r->yields && !r->waits && !r->lapsed;
 }
 
-static bool find_resting(const struct state *state,
+static bool find_standby(const struct state *state,
                          bool (*has)(const struct realm_row *, struct bytes), struct bytes name,
                          struct realm *ret, struct arena *mem)
 {
     struct row row = {0};
 
     while (realm_rows_next(state, &row, ret, mem)) {
-        if (!realm_is_here(&ret->row) && has(&ret->row, name))
+        if (!realm_is_active_here(&ret->row) && has(&ret->row, name))
             return true;
     }
     return false;
 }
 
-bool realm_rows_rest(const struct state *state, struct bytes service, struct realm *ret,
-                     struct arena *mem)
+bool realm_rows_standby_service(const struct state *state, struct bytes service, struct realm *ret,
+                                struct arena *mem)
 {
-    return find_resting(state, realm_has, service, ret, mem);
+    return find_standby(state, realm_has_service, service, ret, mem);
 }
 
-bool realm_rows_rest_role(const struct state *state, struct bytes role, struct realm *ret,
-                          struct arena *mem)
+bool realm_rows_standby_role(const struct state *state, struct bytes role, struct realm *ret,
+                             struct arena *mem)
 {
-    return find_resting(state, realm_has_role, role, ret, mem);
+    return find_standby(state, realm_has_role, role, ret, mem);
 }
 
 uint64_t realm_rows_fence(const struct state *state, struct bytes service)
 {
     struct arena mem = {0};
     struct row row = {0};
-    struct realm of;
-    uint64_t most = 0;
+    struct realm realm;
+    uint64_t highest = 0;
 
-    while (realm_rows_next(state, &row, &of, &mem)) {
-        if (realm_has(&of.row, service) && of.row.fence > most)
-            most = of.row.fence;
+    while (realm_rows_next(state, &row, &realm, &mem)) {
+        if (realm_has_service(&realm.row, service) && realm.row.fence > highest)
+            highest = realm.row.fence;
     }
     arena_deinit(&mem);
-    return most;
+    return highest;
 }
 
-static bool any_begins(const struct realm_row *r, struct bytes tree)
+static bool has_key_under(const struct realm_row *r, struct bytes tree)
 {
     uint32_t i = 0;
 
@@ -105,14 +106,15 @@ static bool any_begins(const struct realm_row *r, struct bytes tree)
     return i < r->keys_n;
 }
 
-bool realm_rows_rest_key(const struct state *state, struct bytes key, bool tree, struct realm *ret,
-                         struct arena *mem)
+bool realm_rows_standby_key(const struct state *state, struct bytes key, bool tree,
+                            struct realm *ret, struct arena *mem)
 {
     struct row row = {0};
 
     while (realm_rows_next(state, &row, ret, mem)) {
-        if (!realm_is_here(&ret->row) && (prefixes_match(ret->row.keys, ret->row.keys_n, key) ||
-                                          (tree && any_begins(&ret->row, key))))
+        if (!realm_is_active_here(&ret->row) &&
+            (prefixes_match(ret->row.keys, ret->row.keys_n, key) ||
+             (tree && has_key_under(&ret->row, key))))
             return true;
     }
     return false;

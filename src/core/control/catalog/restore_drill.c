@@ -9,7 +9,7 @@
 #define NAME_MARK  "-drill-"
 #define SHORTENED  60 /* minimum length of a name that stack_full_name() has shortened */
 
-bool restore_drill_may_be(struct bytes name, struct arena *mem)
+bool restore_drill_name_matches(struct bytes name, struct arena *mem)
 {
     return name.len >= SHORTENED || strstr(arena_str(mem, name), NAME_MARK);
 }
@@ -31,36 +31,37 @@ struct bytes restore_drill_prefix(const struct service_spec *scratch, struct are
                                   stack.len ? "_" : "", BYTES_ARG(restore_drill_origin(scratch))));
 }
 
-static bool is_backed_up(const struct service_spec *of, struct bytes volume)
+static bool is_backed_up(const struct service_spec *source, struct bytes volume)
 {
-    VOLUME_MOUNTS_FOREACH (m, of) {
+    VOLUME_MOUNTS_FOREACH (m, source) {
         if (!m->read_only && bytes_equal(m->volume, volume))
             return true;
     }
     return false;
 }
 
-static void set_mounts(struct service_spec *spec, const struct service_spec *of, struct arena *mem)
+static void set_mounts(struct service_spec *spec, const struct service_spec *source,
+                       struct arena *mem)
 {
-    const struct container_spec *from = &of->container;
-    struct volume_spec *folders = arena_array(mem, from->volumes_n + 1, sizeof(*folders));
+    const struct container_spec *from = &source->container;
+    struct volume_spec *dirs = arena_array(mem, from->volumes_n + 1, sizeof(*dirs));
     struct mount_spec *mounts = arena_array(mem, from->mounts_n + 1, sizeof(*mounts));
     struct container_spec *to = &spec->container;
 
-    to->volumes = folders;
+    to->volumes = dirs;
     to->mounts = mounts;
     to->volumes_n = to->mounts_n = 0;
     for (uint32_t k = 0; k < from->volumes_n; k++) {
         if (!from->volumes[k].host.len || from->volumes[k].read_only)
-            folders[to->volumes_n++] = from->volumes[k];
+            dirs[to->volumes_n++] = from->volumes[k];
     }
     for (uint32_t k = 0; k < from->mounts_n; k++) {
         struct mount_spec m = from->mounts[k];
 
-        if (m.kind == MOUNT_KIND_VOLUME && is_backed_up(of, m.volume)) {
+        if (m.kind == MOUNT_KIND_VOLUME && is_backed_up(source, m.volume)) {
             m.volume =
                 bytes_str(arena_printf(mem, "%s%s", arena_str(mem, restore_drill_prefix(spec, mem)),
-                                       arena_str(mem, backup_volume_part(of, m.volume, mem))));
+                                       arena_str(mem, backup_volume_part(source, m.volume, mem))));
             m.must_exist = false;
             m.seed = (struct bytes){0};
         } else if (m.kind == MOUNT_KIND_VOLUME ||
@@ -72,80 +73,81 @@ static void set_mounts(struct service_spec *spec, const struct service_spec *of,
 }
 
 /* The host checks a port at the container's address, so a service with ports gets its own internal network. */
-static void set_network(struct service_spec *spec, const struct service_spec *of, struct arena *mem)
+static void set_network(struct service_spec *spec, const struct service_spec *source,
+                        struct arena *mem)
 {
-    struct port_spec *ports = arena_array(mem, of->ports_n + 1, sizeof(*ports));
+    struct port_spec *ports = arena_array(mem, source->ports_n + 1, sizeof(*ports));
     struct network_use *own = arena_alloc(mem, sizeof(*own));
 
     spec->network.mode = NETWORK_MODE_NONE;
-    if (!of->ports_n)
+    if (!source->ports_n)
         return;
-    for (uint32_t k = 0; k < of->ports_n; k++) {
-        ports[k] = of->ports[k];
+    for (uint32_t k = 0; k < source->ports_n; k++) {
+        ports[k] = source->ports[k];
         ports[k].port = ports[k].port && ports[k].inside ? ports[k].inside : ports[k].port;
     }
     own->name =
         bytes_str(arena_printf(mem, "%snetwork", arena_str(mem, restore_drill_prefix(spec, mem))));
     own->internal = true;
     spec->ports = ports;
-    spec->ports_n = of->ports_n;
+    spec->ports_n = source->ports_n;
     spec->network =
         (struct network_spec){.mode = NETWORK_MODE_PRIVATE, .networks = own, .networks_n = 1};
 }
 
-static void set_names(struct service_spec *spec, const struct service_spec *of,
+static void set_names(struct service_spec *spec, const struct service_spec *source,
                       const struct ulid *id, struct arena *mem)
 {
     struct pair *origin = arena_alloc(mem, sizeof(*origin));
-    struct bytes name =
-        bytes_str(arena_printf(mem, "%.48s" NAME_MARK "%02x%02x%02x",
-                               arena_str(mem, of->stack.name.len ? of->stack.service : of->name),
-                               id->b[13], id->b[14], id->b[15]));
+    struct bytes name = bytes_str(
+        arena_printf(mem, "%.48s" NAME_MARK "%02x%02x%02x",
+                     arena_str(mem, source->stack.name.len ? source->stack.service : source->name),
+                     id->b[13], id->b[14], id->b[15]));
 
-    *origin = (struct pair){.key = bytes_str(ORIGIN_KEY), .value = of->name};
+    *origin = (struct pair){.key = bytes_str(ORIGIN_KEY), .value = source->name};
     spec->meta = origin;
     spec->meta_n = 1;
     spec->name = name;
-    if (!of->stack.name.len)
+    if (!source->stack.name.len)
         return;
-    spec->stack = of->stack;
+    spec->stack = source->stack;
     spec->stack.service = name;
     spec->name = stack_full_name(mem, spec->stack.name, spec->stack.service);
 }
 
-const char *restore_drill_spec(struct service_spec *ret, const struct service_spec *of,
+const char *restore_drill_spec(struct service_spec *ret, const struct service_spec *source,
                                const struct ulid *id, struct arena *mem)
 {
-    const struct container_spec *container = &of->container;
+    const struct container_spec *container = &source->container;
 
     if (!container->image.len)
         return "it is a plain process, which cannot be kept from the host's files and network";
     if (container->privileged || container->devices_n || container->host_pid || container->host_ipc)
         return "it is privileged, or has devices or namespaces of its host";
-    if (of->job.kind != JOB_KIND_NONE)
+    if (source->job.kind != JOB_KIND_NONE)
         return "it is a job, and a drill runs no jobs";
     *ret = (struct service_spec){.count = 1,
                                  .container = *container,
-                                 .sealed = of->sealed,
-                                 .user = of->user,
-                                 .data = of->data,
-                                 .check = of->check,
-                                 .startup = of->startup,
-                                 .liveness = of->liveness,
-                                 .min_up_ms = of->min_up_ms,
-                                 .restart = of->restart,
-                                 .stop = of->stop,
-                                 .resources = of->resources,
-                                 .limits = of->limits};
-#define SAME_LIST(field) (ret->field = of->field, ret->field##_n = of->field##_n)
+                                 .sealed = source->sealed,
+                                 .user = source->user,
+                                 .data = source->data,
+                                 .check = source->check,
+                                 .startup = source->startup,
+                                 .liveness = source->liveness,
+                                 .min_up_ms = source->min_up_ms,
+                                 .restart = source->restart,
+                                 .stop = source->stop,
+                                 .resources = source->resources,
+                                 .limits = source->limits};
+#define SAME_LIST(field) (ret->field = source->field, ret->field##_n = source->field##_n)
     SAME_LIST(argv);
     SAME_LIST(env);
     SAME_LIST(secrets);
     SAME_LIST(files);
     SAME_LIST(require);
 #undef SAME_LIST
-    set_names(ret, of, id, mem);
-    set_mounts(ret, of, mem);
-    set_network(ret, of, mem);
+    set_names(ret, source, id, mem);
+    set_mounts(ret, source, mem);
+    set_network(ret, source, mem);
     return NULL;
 }

@@ -12,10 +12,10 @@
 
 /* Returns NULL, or why the service cannot be isolated. *ret borrows from `source` and `mem`. Its name ends with a
  * part of `id`, because the name of an earlier drill would bind it to data that is being deleted. */
-const char *restore_drill_spec(struct service_spec *ret, const struct service_spec *of,
+const char *restore_drill_spec(struct service_spec *ret, const struct service_spec *source,
                                const struct ulid *id, struct arena *mem);
 /* Returns false if no scratch service can have this name. */
-bool restore_drill_may_be(struct bytes name, struct arena *mem);
+bool restore_drill_name_matches(struct bytes name, struct arena *mem);
 /* Returns the name of the service that `spec` tests; empty if it is not a scratch service. `spec` may be NULL. */
 struct bytes restore_drill_origin(const struct service_spec *spec);
 /* Returns, in `mem`, the prefix of the scratch volumes' names, which is the same for every drill of a service. The

@@ -3,7 +3,7 @@
 #include "core/control/catalog/lost.h"
 #include "core/control/catalog/tags.h"
 
-bool node_lives(const struct catalog *c, const struct ulid *node)
+bool node_is_alive(const struct catalog *c, const struct ulid *node)
 {
     if (ulid_equal(node, &c->self))
         return true;
@@ -12,7 +12,7 @@ bool node_lives(const struct catalog *c, const struct ulid *node)
     return m && m->state == MEMBER_STATE_ALIVE && !m->forgotten;
 }
 
-bool node_restarts(const struct catalog *c, const struct ulid *node)
+bool node_is_restarting(const struct catalog *c, const struct ulid *node)
 {
     const struct member *m = members_get(c->members, node);
 
@@ -26,17 +26,17 @@ struct bytes node_name(const struct catalog *c, const struct ulid *node)
     return m && m->row ? m->row->name : bytes_str("?");
 }
 
-struct bytes node_called(const struct catalog *c, const struct ulid *node)
+struct bytes node_display_name(const struct catalog *c, const struct ulid *node)
 {
     const struct member *m = members_get(c->members, node);
 
     return m && m->row ? m->row->name : bytes_str("a host that was forgotten");
 }
 
-bool instance_runs(const struct catalog *c, const struct instance *i)
+bool instance_is_running(const struct catalog *c, const struct instance *i)
 {
-    return instance_state_runs((enum instance_state)i->state) && !i->doubted &&
-           node_lives(c, instance_node(i));
+    return instance_state_has_process((enum instance_state)i->state) && !i->unconfirmed &&
+           node_is_alive(c, instance_node(i));
 }
 
 /* Returns the placement that names this instance, or NULL. */
@@ -61,23 +61,23 @@ bool instance_done(const struct instance *i)
 {
     struct arena mem = {0};
     bool done = i->done && ulid_equal(instance_spec(i), &i->service->row.spec) &&
-                instance_says(i, &mem)->restart_stamp == i->service->row.restart_stamp;
+                instance_decode(i, &mem)->restart_stamp == i->service->row.restart_stamp;
 
     arena_deinit(&mem);
     return done;
 }
 
-uint32_t service_finished(const struct service *s, bool well)
+uint32_t service_count_done(const struct service *s, bool succeeded)
 {
     struct instance *i;
     uint32_t count = 0;
 
     INSTANCES_FOREACH (i, service_instances(s))
-        count += (well ? i->succeeded : i->done) && placement_of(i) && instance_done(i);
+        count += (succeeded ? i->succeeded : i->done) && placement_of(i) && instance_done(i);
     return count;
 }
 
-bool placement_answers(const struct catalog *c, const struct placement *p)
+bool placement_is_responding(const struct catalog *c, const struct placement *p)
 {
     const struct member *host = members_get(c->members, &p->row.node);
 
@@ -89,14 +89,14 @@ bool instance_healthy(const struct catalog *c, const struct instance *i)
 {
     const struct placement *p;
 
-    if (i->state != INSTANCE_STATE_RUNNING || i->yields || i->doubted)
+    if (i->state != INSTANCE_STATE_RUNNING || i->yields || i->unconfirmed)
         return false;
-    return node_lives(c, instance_node(i)) ||
+    return node_is_alive(c, instance_node(i)) ||
            ((p = placement_of(i)) != NULL &&
-            (node_restarts(c, instance_node(i)) || placement_answers(c, p)));
+            (node_is_restarting(c, instance_node(i)) || placement_is_responding(c, p)));
 }
 
-bool instance_may_answer(const struct catalog *c, const struct instance *i)
+bool instance_is_being_probed(const struct catalog *c, const struct instance *i)
 {
     return i->state == INSTANCE_STATE_RUNNING && !i->yields &&
            lost_is_fresh(c->lost, instance_node(i)) && placement_of(i) != NULL;
@@ -107,13 +107,13 @@ bool instance_may_answer(const struct catalog *c, const struct instance *i)
 int64_t instance_started_ms(const struct instance *i)
 {
     struct arena mem = {0};
-    int64_t ms = instance_says(i, &mem)->started_ms;
+    int64_t ms = instance_decode(i, &mem)->started_ms;
 
     arena_deinit(&mem);
     return ms;
 }
 
-static bool precedes(const struct instance *a, const struct instance *b)
+static bool ranks_before(const struct instance *a, const struct instance *b)
 {
     bool healthy_a = a->state == INSTANCE_STATE_RUNNING;
 
@@ -131,15 +131,15 @@ static bool precedes(const struct instance *a, const struct instance *b)
 
 /* Returns the slot's best instance among those that satisfy `matches`, or NULL. */
 static const struct instance *
-first_that(const struct catalog *c, const struct service *s, const struct slot *slot,
-           bool (*is)(const struct catalog *, const struct instance *))
+best_matching(const struct catalog *c, const struct service *s, const struct slot *slot,
+              bool (*matches)(const struct catalog *, const struct instance *))
 {
-    struct sorted_list_place at = instances_of_slot(service_instances(s), slot);
+    struct sorted_list_pos at = instances_of_slot(service_instances(s), slot);
     const struct instance *i, *first = NULL;
 
-    for (; (i = sorted_list_at(service_instances(s), at)) != NULL && instance_is_of(i, slot);
+    for (; (i = sorted_list_at(service_instances(s), at)) != NULL && instance_is_in_slot(i, slot);
          at = sorted_list_next(service_instances(s), at)) {
-        if (is(c, i) && (!first || precedes(i, first)))
+        if (matches(c, i) && (!first || ranks_before(i, first)))
             first = i;
     }
     return first;
@@ -147,13 +147,13 @@ first_that(const struct catalog *c, const struct service *s, const struct slot *
 
 static bool is_staying(const struct catalog *c, const struct instance *i)
 {
-    return i->state != INSTANCE_STATE_STOPPING && instance_runs(c, i);
+    return i->state != INSTANCE_STATE_STOPPING && instance_is_running(c, i);
 }
 
-const struct instance *slot_first(const struct catalog *c, const struct service *s,
-                                  const struct slot *slot)
+const struct instance *slot_best_instance(const struct catalog *c, const struct service *s,
+                                          const struct slot *slot)
 {
-    return first_that(c, s, slot, is_staying);
+    return best_matching(c, s, slot, is_staying);
 }
 
 static bool is_proven(const struct catalog *c, const struct instance *i)
@@ -161,24 +161,24 @@ static bool is_proven(const struct catalog *c, const struct instance *i)
     return !i->young && instance_healthy(c, i);
 }
 
-bool instance_serves(const struct catalog *c, const struct instance *i)
+bool instance_is_serving(const struct catalog *c, const struct instance *i)
 {
     struct slot slot = instance_slot(i);
     const struct placement *p = catalog_placement(i->service, &slot);
 
     if (!instance_healthy(c, i) || !p || ulid_is_zero(&p->row.node))
         return false;
-    const struct instance *placed = catalog_placed(c, p), *proven = NULL;
+    const struct instance *placed = catalog_placed_instance(c, p), *proven = NULL;
 
     if (placed && instance_healthy(c, placed)) {
         if (placed->young)
-            proven = first_that(c, i->service, &slot, is_proven);
+            proven = best_matching(c, i->service, &slot, is_proven);
         return i == (proven ? proven : placed);
     }
-    return first_that(c, i->service, &slot, instance_healthy) == i;
+    return best_matching(c, i->service, &slot, instance_healthy) == i;
 }
 
-bool service_kept(const struct catalog *c, const struct service *s)
+bool service_exists(const struct catalog *c, const struct service *s)
 {
     return s->known && service_has_spec(s) && s->row.desired != DESIRED_REMOVED &&
            !service_is_alias(c, s);
@@ -186,10 +186,11 @@ bool service_kept(const struct catalog *c, const struct service *s)
 
 bool service_active(const struct catalog *c, const struct service *s)
 {
-    return s->row.desired == DESIRED_RUNNING && service_kept(c, s);
+    return s->row.desired == DESIRED_RUNNING && service_exists(c, s);
 }
 
-bool service_holds(const struct catalog *c, const struct service *user, const struct service *s)
+bool service_blocks_stop(const struct catalog *c, const struct service *user,
+                         const struct service *s)
 {
     const struct service_spec *spec = service_needs(c, user, s) ? service_spec(c, user) : NULL;
 
@@ -214,7 +215,7 @@ bool service_is_placed_on(const struct service *s, const struct ulid *node)
 
 bool service_every_host(const struct service *s)
 {
-    return s->counted ? s->count.every_host : s->stated.every_host;
+    return s->has_count ? s->count.every_host : s->spec_count.every_host;
 }
 
 uint32_t service_wanted(const struct catalog *c, const struct service *s)
@@ -224,11 +225,11 @@ uint32_t service_wanted(const struct catalog *c, const struct service *s)
     if (!service_active(c, s) || s->job)
         return 0;
     if (!service_every_host(s))
-        return s->counted ? s->count.count : s->stated.count;
+        return s->has_count ? s->count.count : s->spec_count.count;
     const struct service_spec *spec = service_spec(c, s);
 
     for (const struct member *m = members_first(c->members); m; m = members_next(c->members, m))
-        alive += node_lives(c, &m->id) && tags_allow(m, spec);
+        alive += node_is_alive(c, &m->id) && tags_allow(m, spec);
     return alive;
 }
 
@@ -241,33 +242,33 @@ bool service_wants_slot(const struct catalog *c, const struct service *s, const 
     return slot->len == SLOT_ORDINAL_LEN && slot_number(slot) < service_wanted(c, s);
 }
 
-static uint32_t how_many(const struct catalog *c, const struct service *s,
-                         bool (*is)(const struct catalog *, const struct instance *))
+static uint32_t count_matching(const struct catalog *c, const struct service *s,
+                               bool (*matches)(const struct catalog *, const struct instance *))
 {
     struct instance *i;
     uint32_t count = 0;
 
     INSTANCES_FOREACH (i, service_instances(s))
-        count += is(c, i);
+        count += matches(c, i);
     return count;
 }
 
 uint32_t service_healthy(const struct catalog *c, const struct service *s)
 {
-    return how_many(c, s, instance_healthy);
+    return count_matching(c, s, instance_healthy);
 }
 
 uint32_t service_serving(const struct catalog *c, const struct service *s)
 {
-    return how_many(c, s, instance_serves);
+    return count_matching(c, s, instance_is_serving);
 }
 
 uint32_t service_running(const struct catalog *c, const struct service *s)
 {
-    return how_many(c, s, instance_runs);
+    return count_matching(c, s, instance_is_running);
 }
 
-bool service_works(const struct catalog *c, const struct service *s)
+bool service_is_one_shot(const struct catalog *c, const struct service *s)
 {
     const struct service_spec *spec = service_has_spec(s) ? service_spec(c, s) : NULL;
 
@@ -276,11 +277,12 @@ bool service_works(const struct catalog *c, const struct service *s)
            spec->check.kind == CHECK_KIND_NONE;
 }
 
-bool service_can_be_lost(const struct catalog *c, const struct service *s)
+bool service_must_keep_serving(const struct catalog *c, const struct service *s)
 {
-    bool sleeps = s->scaled && service_active(c, s) && !service_wanted(c, s);
+    bool scaled_to_zero = s->scaled && service_active(c, s) && !service_wanted(c, s);
 
-    return !s->job && !sleeps && !service_works(c, s) && !service_finished(s, /* well= */ true);
+    return !s->job && !scaled_to_zero && !service_is_one_shot(c, s) &&
+           !service_count_done(s, /* succeeded= */ true);
 }
 
 bool service_succeeded(const struct service *s)
@@ -298,8 +300,8 @@ bool service_ready(const struct catalog *c, const struct service *s, kith_time n
 {
     if (s->job)
         return service_succeeded(s);
-    uint32_t serving =
-        service_finished(s, /* well= */ true) + (service_works(c, s) ? 0 : service_serving(c, s));
+    uint32_t serving = service_count_done(s, /* succeeded= */ true) +
+                       (service_is_one_shot(c, s) ? 0 : service_serving(c, s));
     kith_time at_us = s->healthy_changed_us + SERVICE_SETTLE;
 
     if (!serving)
@@ -320,6 +322,6 @@ struct ulid service_applied(const struct service *s)
 {
     struct service_row row;
 
-    wire_decode_again(&row, &service_row_struct, content_value(s->contents[0]), /* mem= */ NULL);
+    wire_decode_trusted(&row, &service_row_struct, content_value(s->contents[0]), /* mem= */ NULL);
     return row.spec;
 }

@@ -12,20 +12,20 @@
 #define SERVICE_SETTLE (3 * KITH_SEC)
 
 /* True for a live member and for this host. */
-bool node_lives(const struct catalog *c, const struct ulid *node);
+bool node_is_alive(const struct catalog *c, const struct ulid *node);
 /* Returns whether the daemon announced a restart and its host still responds, so that its instances stay in use. */
-bool node_restarts(const struct catalog *c, const struct ulid *node);
+bool node_is_restarting(const struct catalog *c, const struct ulid *node);
 struct bytes node_name(const struct catalog *c, const struct ulid *node); /* "?" when unknown */
 /* Like node_name(), for use in a sentence: "a host that was forgotten" when unknown. */
-struct bytes node_called(const struct catalog *c, const struct ulid *node);
+struct bytes node_display_name(const struct catalog *c, const struct ulid *node);
 
 /* Returns whether the instance has a process and its host is alive. */
-bool instance_runs(const struct catalog *c, const struct instance *i);
+bool instance_is_running(const struct catalog *c, const struct instance *i);
 /* Returns whether the instance is healthy and usable. Its host must be alive, or only the daemon is down, according
  * to the member row or the placement. It must not be about to stop in favour of another instance of its slot. */
 bool instance_healthy(const struct catalog *c, const struct instance *i);
 /* Returns whether the instance was healthy when its host was lost just now, and is still being probed. */
-bool instance_may_answer(const struct catalog *c, const struct instance *i);
+bool instance_is_being_probed(const struct catalog *c, const struct instance *i);
 /* Returns whether its slot's placement names this instance. */
 bool instance_placed(const struct catalog *c, const struct instance *i);
 /* Returns the start time of its process, by its host's wall clock. Decodes the instance's row. */
@@ -35,31 +35,32 @@ int64_t instance_started_ms(const struct instance *i);
  * since. Its slot counts as filled. */
 bool instance_done(const struct instance *i);
 /* Counts the placed instances that are done; with `succeeded`, only those with exit status 0. */
-uint32_t service_finished(const struct service *s, bool well);
+uint32_t service_count_done(const struct service *s, bool succeeded);
 /* Returns whether any run of the job's current version has succeeded. */
 bool service_succeeded(const struct service *s);
 
 /* Returns whether the placed instance responded after its host's daemon went down, and the daemon has not returned
  * since. */
-bool placement_answers(const struct catalog *c, const struct placement *p);
+bool placement_is_responding(const struct catalog *c, const struct placement *p);
 
 /* Returns whether the instance is healthy and is the one that clients of its slot should use. That is the placed
  * instance. While that one is unhealthy, or has no check and has not been up for min_up, the best other instance
  * serves, so clients switch only once. */
-bool instance_serves(const struct catalog *c, const struct instance *i);
+bool instance_is_serving(const struct catalog *c, const struct instance *i);
 
 /* Chooses the instance to keep among those of a slot that run on live hosts and are not stopping. Those marked
  * `given_up` rank last, then healthy ones are preferred, then the oldest process (the newest if both have `renews`).
  * Returns NULL if there is none. */
-const struct instance *slot_first(const struct catalog *c, const struct service *s,
-                                  const struct slot *slot);
+const struct instance *slot_best_instance(const struct catalog *c, const struct service *s,
+                                          const struct slot *slot);
 
 /* Returns whether the service has its rows, is not removed and is not an alias. It may be stopped. */
-bool service_kept(const struct catalog *c, const struct service *s);
+bool service_exists(const struct catalog *c, const struct service *s);
 /* Returns whether the service exists and is not stopped. */
 bool service_active(const struct catalog *c, const struct service *s);
 /* Returns whether stopping `s` must wait for `user`: `user` depends on `s`, and its author may run `s`. */
-bool service_holds(const struct catalog *c, const struct service *user, const struct service *s);
+bool service_blocks_stop(const struct catalog *c, const struct service *user,
+                         const struct service *s);
 /* Returns whether any slot of the service is placed on `node`. */
 bool service_is_placed_on(const struct service *s, const struct ulid *node);
 bool service_every_host(const struct service *s);
@@ -76,7 +77,7 @@ bool service_ready(const struct catalog *c, const struct service *s, kith_time n
                    kith_time *ret_at_us);
 
 /* Returns whether dependants expect the service to keep serving: it is not a job, a one-shot task or scaled to zero. */
-bool service_can_be_lost(const struct catalog *c, const struct service *s);
+bool service_must_keep_serving(const struct catalog *c, const struct service *s);
 
 /* Returns whether `from` depends on `to`, and the edge was not excluded to break a cycle. */
 bool service_needs(const struct catalog *c, const struct service *from, const struct service *to);
@@ -85,6 +86,6 @@ bool service_needs(const struct catalog *c, const struct service *from, const st
 struct ulid service_applied(const struct service *s);
 
 /* Returns whether the service is a task that is complete when it exits, such as a migration. */
-bool service_works(const struct catalog *c, const struct service *s);
+bool service_is_one_shot(const struct catalog *c, const struct service *s);
 
 #endif

@@ -10,14 +10,14 @@
 #include "core/control/catalog/instances.h"
 
 struct slots_due {
-    kith_time looked_us; /* when the waiting slots were last examined; 0 to examine them now */
+    kith_time examined_us; /* when the waiting slots were last examined; 0 to examine them now */
     /* Since when the service has waited for a service that it has affinity with to be placed. */
-    kith_time awaits_us;
+    kith_time affinity_wait_us;
     uint32_t n;        /* number of slots */
     bool all;          /* a change affects every slot */
-    bool beyond;       /* a placement outside slots 0 to n - 1 changed */
+    bool out_of_range; /* a placement outside slots 0 to n - 1 changed */
     uint64_t *changed; /* bitmaps with one bit per slot */
-    uint64_t *waits;
+    uint64_t *waiting;
 };
 
 struct slots_due *slots_due_new(void); /* all slots start as due */
@@ -26,14 +26,14 @@ void slots_due_free(struct slots_due *d);
 /* Mark a slot as due after a change of an instance row or of its placement, or mark all slots. `d` may be NULL. */
 void slots_due_row(struct slots_due *d, const struct slot *slot);
 void slots_due_placed(struct slots_due *d, const struct slot *slot);
-void slots_due_all(struct slots_due *d, bool at_once);
+void slots_due_all(struct slots_due *d, bool immediately);
 
 /* Sets the number of slots. If it changed or `all` is set, every slot becomes waiting. */
-void slots_due_count(struct slots_due *d, uint32_t n);
+void slots_due_resize(struct slots_due *d, uint32_t n);
 /* Finds and clears the first slot at or after `from` that has changed or, with `waiting_too`, is waiting. Returns
  * false if there is none. */
-bool slots_due_take(struct slots_due *d, uint32_t from, bool waiting_too, uint32_t *ret);
+bool slots_due_pop(struct slots_due *d, uint32_t from, bool waiting_too, uint32_t *ret);
 void slots_due_wait(struct slots_due *d, uint32_t slot);
-bool slots_due_any_waits(const struct slots_due *d);
+bool slots_due_has_waiting(const struct slots_due *d);
 
 #endif

@@ -59,33 +59,33 @@ static bool has_volume(const struct volume_snapshot *s, const struct ulid *volum
 
 static int compare_times(const void *a, const void *b)
 {
-    const struct volume_snapshot *x = ((const struct snapshot_place *)a)->snapshot;
-    const struct volume_snapshot *y = ((const struct snapshot_place *)b)->snapshot;
+    const struct volume_snapshot *x = ((const struct snapshot_location *)a)->snapshot;
+    const struct volume_snapshot *y = ((const struct snapshot_location *)b)->snapshot;
 
     if (x->time_ms != y->time_ms)
         return x->time_ms < y->time_ms ? -1 : 1;
     return ulid_compare(&x->id, &y->id);
 }
 
-uint32_t snapshots_of_volume(const struct snapshot_place **ret, const struct state *state,
+uint32_t snapshots_of_volume(const struct snapshot_location **ret, const struct state *state,
                              const struct ulid *volume, struct arena *mem)
 {
     struct buf found = {0};
-    struct snapshot_place place;
-    struct snapshot_row says;
+    struct snapshot_location place;
+    struct snapshot_row decoded;
 
     for (struct row row = {0}; state_walk(state, TABLE_ID_SNAPSHOT, &row);) {
         memcpy(place.node.b, row.key.data, sizeof(place.node.b));
         memcpy(place.set.b, row.key.data + sizeof(place.node.b), sizeof(place.set.b));
-        (void)snapshot_row_of(&says, state, &place.node, &place.set, mem);
-        for (uint32_t k = 0; k < says.snapshots_n; k++) {
-            place.snapshot = &says.snapshots[k];
+        (void)snapshot_row_of(&decoded, state, &place.node, &place.set, mem);
+        for (uint32_t k = 0; k < decoded.snapshots_n; k++) {
+            place.snapshot = &decoded.snapshots[k];
             if (has_volume(place.snapshot, volume))
                 buf_append(&found, &place, sizeof(place));
         }
     }
     uint32_t count = (uint32_t)(found.len / sizeof(place));
-    struct snapshot_place *all = arena_array(mem, count + 1, sizeof(*all));
+    struct snapshot_location *all = arena_array(mem, count + 1, sizeof(*all));
 
     if (count)
         memcpy(all, found.data, found.len);
@@ -98,14 +98,14 @@ uint32_t snapshots_of_volume(const struct snapshot_place **ret, const struct sta
 /* ---- obstacles ---- */
 
 const char *snapshot_unavailable(const struct catalog *c, const struct volume *v,
-                                 const struct snapshot_place *place, struct arena *mem)
+                                 const struct snapshot_location *place, struct arena *mem)
 {
     if (!volume_is_pooled(v) || !ulid_equal(&v->pool.set, &place->set))
         return "the volume has left the copy set that the snapshot is of";
     if (!ulid_equal(&v->home, &place->node))
         return arena_printf(mem, "it is on " BYTES_FMT ", and the volume is on " BYTES_FMT,
-                            BYTES_ARG(node_called(c, &place->node)),
-                            BYTES_ARG(node_called(c, &v->home)));
+                            BYTES_ARG(node_display_name(c, &place->node)),
+                            BYTES_ARG(node_display_name(c, &v->home)));
     return NULL;
 }
 
@@ -113,7 +113,7 @@ static const char *source_obstacle(const struct catalog *c, const struct state *
                                    const struct volume *v, const struct ulid *source,
                                    struct arena *mem)
 {
-    const struct snapshot_place *all;
+    const struct snapshot_location *all;
 
     for (uint32_t k = 0, n = snapshots_of_volume(&all, state, &v->id, mem); k < n; k++) {
         const struct volume_snapshot *s = all[k].snapshot;
@@ -136,8 +136,8 @@ static const char *source_obstacle(const struct catalog *c, const struct state *
                         ulid_text(source).s);
 }
 
-static const char *room_obstacle(const struct state *state, const struct volume *v,
-                                 struct arena *mem)
+static const char *capacity_obstacle(const struct state *state, const struct volume *v,
+                                     struct arena *mem)
 {
     struct snapshot_row row;
     uint32_t pinned = 0;
@@ -162,9 +162,9 @@ const char *snapshot_obstacle(const struct catalog *c, const struct state *state
                             BYTES_FMT " is not in the pool: give a service that mounts it "
                                       "`data: {snapshots: N}`",
                             BYTES_ARG(v->name));
-    if (!node_lives(c, &v->home))
+    if (!node_is_alive(c, &v->home))
         return arena_printf(mem, BYTES_FMT " is on " BYTES_FMT ", which is down",
-                            BYTES_ARG(v->name), BYTES_ARG(node_called(c, &v->home)));
+                            BYTES_ARG(v->name), BYTES_ARG(node_display_name(c, &v->home)));
     const char *why = source ? source_obstacle(c, state, v, source, mem) : NULL;
 
     for (uint32_t k = 0; !why && k < c->volumes.count; k++) {
@@ -175,7 +175,7 @@ const char *snapshot_obstacle(const struct catalog *c, const struct state *state
                 arena_printf(mem, BYTES_FMT " is %s: wait until it is ready", BYTES_ARG(tied->name),
                              tied->incoming.len ? "being synced" : volume_state_name(tied->state));
     }
-    return why ? why : room_obstacle(state, v, mem);
+    return why ? why : capacity_obstacle(state, v, mem);
 }
 
 /* ---- versions ---- */
@@ -194,7 +194,7 @@ const struct volume *snapshot_volume_of(const struct catalog *c, const struct se
 struct ulid snapshot_of_rollback(const struct state *state, const struct service *s,
                                  kith_time after_us)
 {
-    struct ulid first = version_first_alike(state, &s->id, &s->row.spec, /* checks= */ false);
+    struct ulid first = version_oldest_equivalent(state, &s->id, &s->row.spec, /* checks= */ false);
     struct ulid at = s->row.spec, snapshot = {0}, before;
 
     while (version_applied_us(state, &s->id, &at) > after_us) {
@@ -207,8 +207,8 @@ struct ulid snapshot_of_rollback(const struct state *state, const struct service
     return snapshot;
 }
 
-const char *snapshot_awaits(const struct state *state, const struct volume *v,
-                            const struct service *s, struct arena *mem)
+const char *snapshot_wait_reason(const struct state *state, const struct volume *v,
+                                 const struct service *s, struct arena *mem)
 {
     struct snapshot_row row;
 

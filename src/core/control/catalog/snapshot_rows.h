@@ -24,20 +24,20 @@ const struct data_version *snapshot_version_of(const struct snapshot_row *row,
 const struct volume_snapshot *snapshot_creating(const struct snapshot_row *row);
 
 /* A snapshot with the host and the set of its row. */
-struct snapshot_place {
+struct snapshot_location {
     struct ulid node, set;
     const struct volume_snapshot *snapshot;
 };
 
 /* Lists, in `mem`, the snapshots of this volume on all hosts, oldest first. Returns their number. */
-uint32_t snapshots_of_volume(const struct snapshot_place **ret, const struct state *state,
+uint32_t snapshots_of_volume(const struct snapshot_location **ret, const struct state *state,
                              const struct ulid *volume, struct arena *mem);
 
 /* The next two functions return a message in `mem`, or NULL if there is no obstacle. */
 
 /* Why the volume's home cannot read this snapshot. */
 const char *snapshot_unavailable(const struct catalog *c, const struct volume *v,
-                                 const struct snapshot_place *place, struct arena *mem);
+                                 const struct snapshot_location *place, struct arena *mem);
 /* Why the volume's home cannot take a snapshot on request now, or restore `source`, which may be NULL. */
 const char *snapshot_obstacle(const struct catalog *c, const struct state *state,
                               const struct volume *v, const struct ulid *source, struct arena *mem);
@@ -52,7 +52,7 @@ struct ulid snapshot_of_rollback(const struct state *state, const struct service
 
 /* For the volume's home: returns why this version may not start on the volume yet, or NULL if it may. The text is in
  * `mem`, and continues "waits for the volume NAME". */
-const char *snapshot_awaits(const struct state *state, const struct volume *v,
-                            const struct service *s, struct arena *mem);
+const char *snapshot_wait_reason(const struct state *state, const struct volume *v,
+                                 const struct service *s, struct arena *mem);
 
 #endif

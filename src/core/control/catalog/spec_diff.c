@@ -38,30 +38,30 @@ static bool same_check(const struct check_spec *a, const struct check_spec *b)
     return a && b ? wire_equal(&check_spec_struct, a, b) : a == b;
 }
 
-bool spec_same_check(const struct service_spec *of, const struct service_spec *with)
+bool spec_same_check(const struct service_spec *a, const struct service_spec *b)
 {
-    return same_check(&of->check, &with->check) && same_check(of->liveness, with->liveness);
+    return same_check(&a->check, &b->check) && same_check(a->liveness, b->liveness);
 }
 
-static bool is_alike(const struct state *state, const struct ulid *service, const struct ulid *one,
-                     const struct ulid *other, bool checks)
+static bool is_equivalent(const struct state *state, const struct ulid *service,
+                          const struct ulid *one, const struct ulid *other, bool checks)
 {
     struct arena mem = {0};
     const struct service_spec *a = version_spec(state, service, one, &mem);
     const struct service_spec *b = version_spec(state, service, other, &mem);
-    bool is = a && b && spec_same_process(a, b) && (!checks || spec_same_check(a, b));
+    bool same = a && b && spec_same_process(a, b) && (!checks || spec_same_check(a, b));
 
     arena_deinit(&mem);
-    return is;
+    return same;
 }
 
-struct ulid version_first_alike(const struct state *state, const struct ulid *service,
-                                const struct ulid *spec, bool checks)
+struct ulid version_oldest_equivalent(const struct state *state, const struct ulid *service,
+                                      const struct ulid *spec, bool checks)
 {
     struct ulid first = *spec, before;
 
     while (version_before(state, service, &first, &before) &&
-           is_alike(state, service, &before, spec, checks))
+           is_equivalent(state, service, &before, spec, checks))
         first = before;
     return first;
 }

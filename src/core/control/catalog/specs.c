@@ -5,10 +5,10 @@
 #include "lib/base/variables.h"
 
 #define SLOTS_FIRST 64u
-#define KEPT_MAX    65536u /* cached bytes that survive from one step to the next */
+#define CACHE_MAX   65536u /* cached bytes that survive from one step to the next */
 
 struct decoded {
-    const struct content *of;        /* NULL if the slot is free */
+    const struct content *content;   /* NULL if the slot is free */
     const struct service_spec *spec; /* NULL if not decoded yet */
 };
 
@@ -16,7 +16,7 @@ struct specs {
     struct decoded *slots; /* in mem; a hash table by address, at most half full */
     size_t slots_n, used_n;
     struct arena mem;
-    const struct service_spec *lent;
+    const struct service_spec *placeholder;
 };
 
 struct specs *specs_new(void)
@@ -31,71 +31,71 @@ void specs_free(struct specs *s)
 }
 
 /* Returns the content's slot, or the free slot where it belongs. */
-static struct decoded *find(const struct specs *s, const struct content *of)
+static struct decoded *find_slot(const struct specs *s, const struct content *content)
 {
-    size_t k = (size_t)((uint64_t)(uintptr_t)of * UINT64_C(0x9e3779b97f4a7c15) >> 32);
+    size_t k = (size_t)((uint64_t)(uintptr_t)content * UINT64_C(0x9e3779b97f4a7c15) >> 32);
 
-    for (k &= s->slots_n - 1; s->slots[k].of && s->slots[k].of != of;)
+    for (k &= s->slots_n - 1; s->slots[k].content && s->slots[k].content != content;)
         k = (k + 1) & (s->slots_n - 1);
     return &s->slots[k];
 }
 
-static void grow(struct specs *s)
+static void grow_table(struct specs *s)
 {
-    const struct decoded *former = s->slots;
-    size_t former_n = s->slots_n;
+    const struct decoded *previous = s->slots;
+    size_t previous_n = s->slots_n;
 
-    s->slots_n = former_n ? 2 * former_n : SLOTS_FIRST;
+    s->slots_n = previous_n ? 2 * previous_n : SLOTS_FIRST;
     s->slots = arena_array(&s->mem, s->slots_n, sizeof(*s->slots));
-    for (size_t k = 0; k < former_n; k++) {
-        if (former[k].of)
-            *find(s, former[k].of) = former[k];
+    for (size_t k = 0; k < previous_n; k++) {
+        if (previous[k].content)
+            *find_slot(s, previous[k].content) = previous[k];
     }
 }
 
-void specs_forget(struct specs *s, const struct content *of)
+void specs_forget(struct specs *s, const struct content *content)
 {
-    if (of && s->slots_n)
-        find(s, of)->spec = NULL;
+    if (content && s->slots_n)
+        find_slot(s, content)->spec = NULL;
 }
 
-void specs_rest(struct specs *s)
+void specs_trim(struct specs *s)
 {
-    if (s->mem.used_bytes <= KEPT_MAX)
+    if (s->mem.used_bytes <= CACHE_MAX)
         return;
     s->slots = NULL;
     s->slots_n = s->used_n = 0;
     arena_deinit(&s->mem);
 }
 
-const struct service_spec *specs_decode(const struct content *of, struct arena *mem)
+const struct service_spec *specs_decode(const struct content *content, struct arena *mem)
 {
     struct spec_row *value = arena_alloc(mem, sizeof(*value));
     struct wire_error err;
 
-    return spec_row_decode(value, content_value(of), mem, &err) ? NULL : &value->spec;
+    return spec_row_decode(value, content_value(content), mem, &err) ? NULL : &value->spec;
 }
 
-const struct service_spec *specs_get(struct specs *s, const struct content *of)
+const struct service_spec *specs_get(struct specs *s, const struct content *content)
 {
-    if ((const void *)of == &s->lent)
-        return s->lent;
+    if ((const void *)content == &s->placeholder)
+        return s->placeholder;
     if (2 * s->used_n >= s->slots_n)
-        grow(s);
-    struct decoded *slot = find(s, of);
+        grow_table(s);
+    struct decoded *slot = find_slot(s, content);
 
-    s->used_n += !slot->of;
-    slot->of = of;
+    s->used_n += !slot->content;
+    slot->content = content;
     if (!slot->spec)
-        slot->spec = specs_decode(of, &s->mem);
+        slot->spec = specs_decode(content, &s->mem);
     return slot->spec;
 }
 
-struct content *specs_lend(struct specs *s, const struct service_spec *spec)
+struct content *specs_placeholder(struct specs *s, const struct service_spec *spec)
 {
-    s->lent = spec;
+    s->placeholder = spec;
     /* Never dereferenced; only the address is compared. */
-    return (struct content *)(void *)&s->lent;
+    return (struct content *)(void *)&s->placeholder;
 }
 
 struct sought {
@@ -130,7 +130,7 @@ static bool mounts_slot_data(const struct container_spec *container)
     return false;
 }
 
-bool spec_uses_of(const struct service_spec *spec, const char *variable, struct bytes arg)
+bool spec_uses_with_arg(const struct service_spec *spec, const char *variable, struct bytes arg)
 {
     if (bytes_equal_str(bytes_str(variable), "data") && mounts_slot_data(&spec->container))
         return true;
@@ -140,5 +140,5 @@ bool spec_uses_of(const struct service_spec *spec, const char *variable, struct 
 
 bool spec_uses(const struct service_spec *spec, const char *variable)
 {
-    return spec_uses_of(spec, variable, (struct bytes){0});
+    return spec_uses_with_arg(spec, variable, (struct bytes){0});
 }

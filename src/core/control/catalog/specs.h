@@ -15,25 +15,25 @@ void specs_free(struct specs *s);
 
 /* Returns the decoded specification of a spec row, or NULL if it is malformed. Valid until specs_trim(), provided
  * that the content stays referenced. */
-const struct service_spec *specs_get(struct specs *s, const struct content *of);
+const struct service_spec *specs_get(struct specs *s, const struct content *content);
 
 /* Call before releasing a content, because its address may be reused. `content` may be NULL. */
-void specs_forget(struct specs *s, const struct content *of);
+void specs_forget(struct specs *s, const struct content *content);
 
 /* Call between steps. Empties the cache if it has grown too large. */
-void specs_rest(struct specs *s);
+void specs_trim(struct specs *s);
 
 /* Like specs_get(), without caching. The result borrows from `mem` and the content. */
-const struct service_spec *specs_decode(const struct content *of, struct arena *mem);
+const struct service_spec *specs_decode(const struct content *content, struct arena *mem);
 
 /* Returns whether the specification uses ${VARIABLE} or ${VARIABLE.ARG} in any field that expands variables. */
 bool spec_uses(const struct service_spec *spec, const char *variable);
 /* Returns whether it uses exactly ${VARIABLE.ARG}. */
-bool spec_uses_of(const struct service_spec *spec, const char *variable, struct bytes arg);
+bool spec_uses_with_arg(const struct service_spec *spec, const char *variable, struct bytes arg);
 
 /* For a hypothetical service without a row: returns a placeholder content for which specs_get() yields `spec`, until
  * the next call. `spec` may be NULL. */
-struct content *specs_lend(struct specs *s, const struct service_spec *spec);
+struct content *specs_placeholder(struct specs *s, const struct service_spec *spec);
 
 /* Returns the name under which the service's instances run and store their data. A service with data keeps this name
  * when it is renamed. */

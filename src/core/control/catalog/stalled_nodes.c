@@ -1,6 +1,6 @@
 #include "core/control/catalog/stalled_nodes.h"
 
-static uint32_t find(const struct stills *s, const struct ulid *node)
+static uint32_t find_index(const struct stalled_nodes *s, const struct ulid *node)
 {
     uint32_t i = 0;
 
@@ -9,34 +9,35 @@ static uint32_t find(const struct stills *s, const struct ulid *node)
     return i;
 }
 
-bool stills_have(const struct stills *s, const struct members *members, const struct ulid *node)
+bool stalled_nodes_has(const struct stalled_nodes *s, const struct members *members,
+                       const struct ulid *node)
 {
-    return s->n > 0 && find(s, node) < s->n && s->n < members_alive(members);
+    return s->n > 0 && find_index(s, node) < s->n && s->n < members_alive(members);
 }
 
-static bool says_so(const struct members *members, const struct loads *loads,
-                    const struct ulid *node, kith_time now_us)
+static bool reports_stall(const struct members *members, const struct loads *loads,
+                          const struct ulid *node, kith_time now_us)
 {
     const struct member *m = members_get(members, node);
 
-    return m && m->state == MEMBER_STATE_ALIVE && loads_host_is_still(loads, node, now_us);
+    return m && m->state == MEMBER_STATE_ALIVE && loads_host_is_stalled(loads, node, now_us);
 }
 
-bool stills_look(struct stills *s, const struct members *members, const struct loads *loads,
-                 kith_time now_us, struct ulid *ret)
+bool stalled_nodes_update(struct stalled_nodes *s, const struct members *members,
+                          const struct loads *loads, kith_time now_us, struct ulid *ret)
 {
     for (uint32_t i = 0; i < s->n; i++) {
-        if (says_so(members, loads, &s->nodes[i], now_us))
+        if (reports_stall(members, loads, &s->nodes[i], now_us))
             continue;
         *ret = s->nodes[i];
         s->nodes[i] = s->nodes[--s->n];
         return true;
     }
-    if (!loads_any_still(loads, now_us))
+    if (!loads_any_stalled(loads, now_us))
         return false;
-    for (const struct member *m = members_first(members); m && s->n < STILLS_MAX;
+    for (const struct member *m = members_first(members); m && s->n < STALLED_NODES_MAX;
          m = members_next(members, m)) {
-        if (find(s, &m->id) < s->n || !says_so(members, loads, &m->id, now_us))
+        if (find_index(s, &m->id) < s->n || !reports_stall(members, loads, &m->id, now_us))
             continue;
         *ret = s->nodes[s->n++] = m->id;
         return true;

@@ -22,13 +22,13 @@ struct stop_policy stopping_policy(const struct service_spec *spec)
 const struct instance *stopping_find(const struct catalog *c, const struct service *s,
                                      const struct slot *slot)
 {
-    struct sorted_list_place at = instances_of_slot(service_instances(s), slot);
+    struct sorted_list_pos at = instances_of_slot(service_instances(s), slot);
     const struct instance *i;
 
-    for (; (i = sorted_list_at(service_instances(s), at)) != NULL && instance_is_of(i, slot);
+    for (; (i = sorted_list_at(service_instances(s), at)) != NULL && instance_is_in_slot(i, slot);
          at = sorted_list_next(service_instances(s), at)) {
         if (i->state == INSTANCE_STATE_STOPPING && !i->given_up &&
-            ulid_equal(instance_spec(i), &s->row.spec) && node_lives(c, instance_node(i)))
+            ulid_equal(instance_spec(i), &s->row.spec) && node_is_alive(c, instance_node(i)))
             return i;
     }
     return NULL;

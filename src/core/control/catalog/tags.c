@@ -3,7 +3,7 @@
 #include "lib/base/ascii.h"
 #include "lib/base/name_syntax.h"
 
-bool tags_are_said(const struct service_spec *spec)
+bool tags_are_specified(const struct service_spec *spec)
 {
     return spec->require_n || spec->prefer_n || spec->over.len || spec->container.architectures_n;
 }
@@ -17,21 +17,21 @@ struct bytes tags_value(const struct member *host, struct bytes name)
     return host->row && bytes_equal_str(name, HOST_NAME_TAG) ? host->row->name : (struct bytes){0};
 }
 
-static bool has(const struct member *host, const struct pair *tag)
+static bool has_tag(const struct member *host, const struct pair *tag)
 {
     return bytes_equal(tags_value(host, tag->key), tag->value);
 }
 
 bool tags_allow_image(const struct member *host, const struct service_spec *spec)
 {
-    const struct container_spec *box = &spec->container;
+    const struct container_spec *container = &spec->container;
     const struct member_row *row = host ? host->row : NULL;
-    bool runs = !box->architectures_n || !row || !row->architecture.len;
+    bool runs = !container->architectures_n || !row || !row->architecture.len;
 
-    for (uint32_t k = 0; !runs && k < box->architectures_n; k++) {
-        runs = bytes_equal(box->architectures[k], row->architecture);
+    for (uint32_t k = 0; !runs && k < container->architectures_n; k++) {
+        runs = bytes_equal(container->architectures[k], row->architecture);
         for (uint32_t e = 0; !runs && e < row->emulates_n; e++)
-            runs = bytes_equal(box->architectures[k], row->emulates[e]);
+            runs = bytes_equal(container->architectures[k], row->emulates[e]);
     }
     return runs;
 }
@@ -40,17 +40,17 @@ bool tags_allow(const struct member *host, const struct service_spec *spec)
 {
     uint32_t k = 0;
 
-    while (k < spec->require_n && has(host, &spec->require[k]))
+    while (k < spec->require_n && has_tag(host, &spec->require[k]))
         k++;
     return k == spec->require_n && tags_allow_image(host, spec);
 }
 
-uint32_t tags_liked(const struct member *host, const struct service_spec *spec)
+uint32_t tags_count_preferred(const struct member *host, const struct service_spec *spec)
 {
     uint32_t n = 0;
 
     for (uint32_t k = 0; k < spec->prefer_n; k++)
-        n += has(host, &spec->prefer[k]);
+        n += has_tag(host, &spec->prefer[k]);
     return n;
 }
 

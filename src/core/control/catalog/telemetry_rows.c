@@ -6,7 +6,7 @@ struct telemetry_settings telemetry_rows_settings(const struct state *state, str
     struct wire_error err;
     struct row row;
 
-    if (!state_look(state, TABLE_ID_CLUSTER, bytes_str(TELEMETRY_KEY), &row) ||
+    if (!state_get_into(state, TABLE_ID_CLUSTER, bytes_str(TELEMETRY_KEY), &row) ||
         telemetry_settings_decode(&s, arena_bytes(mem, row.value), mem, &err))
         return (struct telemetry_settings){0};
     return s;

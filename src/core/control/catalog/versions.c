@@ -14,7 +14,7 @@ void version_key(struct buf *out, const struct ulid *service, const struct ulid 
 bool version_find_failed(const struct state *state, struct bytes id, struct failed_instance *ret)
 {
     struct row row = {0};
-    struct version_row says;
+    struct version_row decoded;
     struct arena mem = {0};
     struct wire_error err;
     bool found = false;
@@ -22,10 +22,10 @@ bool version_find_failed(const struct state *state, struct bytes id, struct fail
     if (ulid_parse(&ret->id, id) != 0 || ulid_is_zero(&ret->id))
         return false;
     while (!found && state_walk(state, TABLE_ID_VERSION, &row))
-        found = version_row_decode(&says, row.value, &mem, &err) == 0 &&
-                ulid_equal(&says.instance, &ret->id);
+        found = version_row_decode(&decoded, row.value, &mem, &err) == 0 &&
+                ulid_equal(&decoded.instance, &ret->id);
     if (found) {
-        ret->node = says.node;
+        ret->node = decoded.node;
         memcpy(ret->service.b, row.key.data, sizeof(ret->service.b));
     }
     arena_deinit(&mem);
@@ -39,7 +39,7 @@ bool version_verdict(const struct state *state, const struct ulid *service, cons
     struct wire_error err;
     struct row row;
 
-    return state_look(state, TABLE_ID_VERSION, bytes_of(key, sizeof(key)), &row) &&
+    return state_get_into(state, TABLE_ID_VERSION, bytes_of(key, sizeof(key)), &row) &&
            version_row_decode(ret, row.value, mem, &err) == 0;
 }
 
@@ -59,13 +59,13 @@ bool version_before(const struct state *state, const struct ulid *service, const
     struct ulid key[2] = {*service, *spec}, id;
     struct bytes all = ulid_bytes(service);
     uint64_t newest = 0;
-    struct row than;
+    struct row start;
 
-    if (!state_look(state, TABLE_ID_SPEC, bytes_of(key, sizeof(key)), &than))
+    if (!state_get_into(state, TABLE_ID_SPEC, bytes_of(key, sizeof(key)), &start))
         return false;
     for (const struct row *row = state_first(state, TABLE_ID_SPEC, all); row;
          row = state_next(state, row, all)) {
-        if (row->version.minor >= than.version.minor || row->version.minor <= newest)
+        if (row->version.minor >= start.version.minor || row->version.minor <= newest)
             continue;
         memcpy(id.b, row->key.data + sizeof(id.b), sizeof(id.b));
         if (is_bad(state, service, &id))
@@ -107,14 +107,14 @@ struct ulid version_command(const struct state *state, const struct ulid *servic
 {
     struct ulid key[2] = {*service, *spec};
     struct arena mem = {0};
-    struct spec_row says;
+    struct spec_row decoded;
     struct wire_error err;
     struct row row;
-    bool known = state_look(state, TABLE_ID_SPEC, bytes_of(key, sizeof(key)), &row) &&
-                 !spec_row_decode(&says, row.value, &mem, &err);
+    bool known = state_get_into(state, TABLE_ID_SPEC, bytes_of(key, sizeof(key)), &row) &&
+                 !spec_row_decode(&decoded, row.value, &mem, &err);
 
     arena_deinit(&mem);
-    return known ? says.command : (struct ulid){0};
+    return known ? decoded.command : (struct ulid){0};
 }
 
 struct ulid version_snapshot(const struct state *state, const struct ulid *service,
@@ -122,14 +122,14 @@ struct ulid version_snapshot(const struct state *state, const struct ulid *servi
 {
     struct ulid key[2] = {*service, *spec};
     struct arena mem = {0};
-    struct spec_row says;
+    struct spec_row decoded;
     struct wire_error err;
     struct row row;
-    bool known = state_look(state, TABLE_ID_SPEC, bytes_of(key, sizeof(key)), &row) &&
-                 !spec_row_decode(&says, row.value, &mem, &err);
+    bool known = state_get_into(state, TABLE_ID_SPEC, bytes_of(key, sizeof(key)), &row) &&
+                 !spec_row_decode(&decoded, row.value, &mem, &err);
 
     arena_deinit(&mem);
-    return known ? says.snapshot : (struct ulid){0};
+    return known ? decoded.snapshot : (struct ulid){0};
 }
 
 struct last_change version_last_change(const struct state *state, const struct ulid *service)
@@ -138,7 +138,7 @@ struct last_change version_last_change(const struct state *state, const struct u
     const struct row *count = state_held(state, TABLE_ID_COUNT, ulid_bytes(service));
     struct last_change ret = {0};
     struct arena mem = {0};
-    struct service_row says;
+    struct service_row decoded;
     struct count_row counts;
     struct wire_error err;
 
@@ -148,8 +148,8 @@ struct last_change version_last_change(const struct state *state, const struct u
             ret.command = counts.command;
     } else if (own) {
         ret.stamp = own->version.minor;
-        if (!service_row_decode(&says, own->value, &mem, &err))
-            ret.command = says.command;
+        if (!service_row_decode(&decoded, own->value, &mem, &err))
+            ret.command = decoded.command;
     }
     arena_deinit(&mem);
     return ret;
@@ -164,8 +164,8 @@ kith_time version_applied_us(const struct state *state, const struct ulid *servi
     return row ? hlc_wall_us(row->version.minor) : 0;
 }
 
-void version_tell(struct buf *out, const struct state *state, const struct ulid *service,
-                  const struct ulid *spec)
+void version_describe(struct buf *out, const struct state *state, const struct ulid *service,
+                      const struct ulid *spec)
 {
     kith_time at_us = version_applied_us(state, service, spec);
 

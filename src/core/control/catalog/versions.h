@@ -47,8 +47,8 @@ struct last_change version_last_change(const struct state *state, const struct u
 kith_time version_applied_us(const struct state *state, const struct ulid *service,
                              const struct ulid *spec);
 /* Describes a version by when it was applied: "the version of 2026-12-24 03:00:00 UTC". */
-void version_tell(struct buf *out, const struct state *state, const struct ulid *service,
-                  const struct ulid *spec);
+void version_describe(struct buf *out, const struct state *state, const struct ulid *service,
+                      const struct ulid *spec);
 
 void version_key(struct buf *out, const struct ulid *service, const struct ulid *spec);
 

@@ -125,9 +125,9 @@ bool spec_pools_directory(const struct service_spec *spec)
     return spec && spec->copies && backup_has_directory(spec);
 }
 
-struct bytes volume_directory_name(struct bytes folder, struct arena *mem)
+struct bytes volume_directory_name(struct bytes dir, struct arena *mem)
 {
-    return bytes_str(arena_printf(mem, BYTES_FMT "/" VOLUME_DIRECTORY_SLOT, BYTES_ARG(folder)));
+    return bytes_str(arena_printf(mem, BYTES_FMT "/" VOLUME_DIRECTORY_SLOT, BYTES_ARG(dir)));
 }
 
 const struct volume *volumes_directory_of(const struct volumes *all,

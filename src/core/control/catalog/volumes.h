@@ -97,7 +97,7 @@ bool spec_mounts_volume(const struct service_spec *spec, struct bytes name);
 /* Returns whether the service requests copies or snapshots, and has a data directory that they must cover. */
 bool spec_pools_directory(const struct service_spec *spec);
 /* Returns the volume name for a data directory, in `mem`. */
-struct bytes volume_directory_name(struct bytes folder, struct arena *mem);
+struct bytes volume_directory_name(struct bytes dir, struct arena *mem);
 /* Returns NULL if the service's data directory is not a volume. */
 const struct volume *volumes_directory_of(const struct volumes *all,
                                           const struct service_spec *spec);

@@ -9,15 +9,15 @@
 void voters_row(struct voters *v, const struct row *row)
 {
     struct arena mem = {0};
-    struct voters_row says;
+    struct voters_row decoded;
     struct wire_error err;
 
     if (row->table == TABLE_ID_VOTERS && bytes_equal_str(row->key, VOTERS_KEY) &&
-        !voters_row_decode(&says, row->value, &mem, &err)) {
+        !voters_row_decode(&decoded, row->value, &mem, &err)) {
         v->stamp = row->version.minor;
-        v->number = says.number;
-        v->n = says.voters_n;
-        memcpy(v->list, says.voters, says.voters_n * sizeof(*v->list));
+        v->number = decoded.number;
+        v->n = decoded.voters_n;
+        memcpy(v->list, decoded.voters, decoded.voters_n * sizeof(*v->list));
         memset(v->scores, 0, sizeof(v->scores));
     }
     arena_deinit(&mem);
@@ -38,7 +38,7 @@ enum first_start_stage voters_stage(const struct catalog *c)
                                                      : FIRST_START_OVER;
 }
 
-bool voters_have(const struct catalog *c, const struct ulid *node)
+bool voters_can_vote(const struct catalog *c, const struct ulid *node)
 {
     const struct member *m = members_get(c->members, node);
     uint32_t at = voters_find(&c->voters, node);
@@ -72,7 +72,7 @@ static const struct ulid *next_of_all(const struct catalog *c, const struct memb
 {
     do
         *m = *m ? members_next(c->members, *m) : members_first(c->members);
-    while (*m && !voters_have(c, &(*m)->id));
+    while (*m && !voters_can_vote(c, &(*m)->id));
     return *m ? &(*m)->id : NULL;
 }
 
@@ -81,25 +81,25 @@ struct voter_walk {
     const struct member *member;
 };
 
-static const struct ulid *next(const struct catalog *c, struct voter_walk *w)
+static const struct ulid *next_voter(const struct catalog *c, struct voter_walk *w)
 {
     return c->voters.stamp ? next_of_set(c, &w->at) : next_of_all(c, &w->member);
 }
 
-static bool is_there(const struct catalog *c, const struct ulid *node)
+static bool is_live_voter(const struct catalog *c, const struct ulid *node)
 {
-    return node_lives(c, node) && voters_have(c, node);
+    return node_is_alive(c, node) && voters_can_vote(c, node);
 }
 
 struct quorum quorum_of(const struct catalog *c)
 {
     struct voter_walk w = {0};
-    struct quorum q = {.waits = voters_stage(c) != FIRST_START_OVER};
+    struct quorum q = {.waiting = voters_stage(c) != FIRST_START_OVER};
     const struct ulid *node;
 
-    while ((node = next(c, &w)) != NULL) {
+    while ((node = next_voter(c, &w)) != NULL) {
         q.known++;
-        q.alive += is_there(c, node);
+        q.alive += is_live_voter(c, node);
     }
     return q;
 }
@@ -108,46 +108,47 @@ struct quorum quorum_of(const struct catalog *c)
 
 #define NAMED_MAX 8u /* names per list; the rest are only counted */
 
-static void say_those(struct buf *out, const struct catalog *c, bool live, const char *before)
+static void print_voters(struct buf *out, const struct catalog *c, bool live, const char *before)
 {
     struct voter_walk w = {0};
     const struct ulid *node;
     uint32_t n = 0;
 
-    while ((node = next(c, &w)) != NULL) {
-        if (is_there(c, node) != live || ++n > NAMED_MAX)
+    while ((node = next_voter(c, &w)) != NULL) {
+        if (is_live_voter(c, node) != live || ++n > NAMED_MAX)
             continue;
-        buf_printf(out, "%s" BYTES_FMT, n == 1 ? before : ", ", BYTES_ARG(node_called(c, node)));
-        if (!live && node_lives(c, node))
+        buf_printf(out, "%s" BYTES_FMT, n == 1 ? before : ", ",
+                   BYTES_ARG(node_display_name(c, node)));
+        if (!live && node_is_alive(c, node))
             buf_str(out, " (back, but without its vote)");
     }
     if (n > NAMED_MAX)
         buf_printf(out, " and %u more", n - NAMED_MAX);
 }
 
-static void say_first_start(struct buf *out, const struct first_start *f)
+static void print_first_start(struct buf *out, const struct first_start *f)
 {
     buf_str(out, "this host started empty and has no voter set yet");
     if (f->silent.len)
         buf_printf(out, ": it waits for its seeds " BYTES_FMT, BYTES_ARG(buf_bytes(&f->silent)));
 }
 
-const char *quorum_say(struct arena *mem, const struct catalog *c, const char *before,
-                       const char *after)
+const char *quorum_describe(struct arena *mem, const struct catalog *c, const char *before,
+                            const char *after)
 {
     struct quorum q = quorum_of(c);
     struct buf text = {0};
 
     if (!q.known) {
         buf_str(&text, "this host has not joined its cluster yet");
-    } else if (q.waits) {
-        say_first_start(&text, c->voters.first_start);
+    } else if (q.waiting) {
+        print_first_start(&text, c->voters.first_start);
     } else {
         buf_printf(&text, "%u of %u voters are alive", q.alive, q.known);
-        say_those(&text, c, /* live= */ true, ": ");
-        say_those(&text, c, /* live= */ false, "; unreachable: ");
+        print_voters(&text, c, /* live= */ true, ": ");
+        print_voters(&text, c, /* live= */ false, "; unreachable: ");
     }
-    if (q.known && !quorum_lives(q))
+    if (q.known && !quorum_has_majority(q))
         buf_str(&text, " (if hosts are permanently lost, see `kith voters reset`)");
     const char *ret = arena_printf(mem, "%s%s%s", before, buf_cstr(&text), after);
 

@@ -22,7 +22,7 @@ struct member;
 struct row;
 
 struct voter_score { /* a member's cached score in the coordinator election (placement/place.c) */
-    struct ulid elects; /* the id that the election is for; zero if nothing is cached */
+    struct ulid election; /* the id that the election is for; zero if nothing is cached */
     uint64_t score;
     uint32_t weight; /* the weight that the score was computed with */
 };
@@ -44,22 +44,22 @@ uint32_t voters_find(const struct voters *v, const struct ulid *node);
 /* FIRST_START_OVER once there is a set. */
 enum first_start_stage voters_stage(const struct catalog *c);
 /* Returns whether the node can vote. */
-bool voters_have(const struct catalog *c, const struct ulid *node);
+bool voters_can_vote(const struct catalog *c, const struct ulid *node);
 
 struct quorum { /* the number of voters, and of those alive as seen from this host */
     uint32_t known, alive;
-    bool waits; /* this host started empty and may not decide yet */
+    bool waiting; /* this host started empty and may not decide yet */
 };
 
 struct quorum quorum_of(const struct catalog *c);
-static inline bool quorum_lives(struct quorum q)
+static inline bool quorum_has_majority(struct quorum q)
 {
-    return !q.waits && q.alive > q.known / 2;
+    return !q.waiting && q.alive > q.known / 2;
 }
 
 /* Returns, in `mem`, a description of the quorum between `before` and `after`: "2 of 5 voters are alive: a, b;
  * unreachable: c, d, e". */
-const char *quorum_say(struct arena *mem, const struct catalog *c, const char *before,
-                       const char *after);
+const char *quorum_describe(struct arena *mem, const struct catalog *c, const char *before,
+                            const char *after);
 
 #endif

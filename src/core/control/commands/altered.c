@@ -10,7 +10,7 @@ void altered_deinit(struct altered *a)
     arena_deinit(&a->mem);
 }
 
-static struct alteration *find(const struct altered *a, const struct alteration *like)
+static struct alteration *find_alteration(const struct altered *a, const struct alteration *like)
 {
     for (uint32_t k = 0; k < a->count; k++) {
         if (a->items[k].aspect == like->aspect && ulid_equal(&a->items[k].of, &like->of))
@@ -19,32 +19,32 @@ static struct alteration *find(const struct altered *a, const struct alteration 
     return NULL;
 }
 
-void altered_add(struct altered *a, const struct alteration *one)
+void altered_add(struct altered *a, const struct alteration *change)
 {
-    struct alteration *held = find(a, one);
+    struct alteration *entry = find_alteration(a, change);
 
-    if ((!held && a->count == COMMAND_ROW_ALTERED_MAX_ITEMS) ||
-        a->bytes + one->removed.len > ALTERED_BYTES_MAX) {
-        a->lasting = "it made more changes than the command history records";
+    if ((!entry && a->count == COMMAND_ROW_ALTERED_MAX_ITEMS) ||
+        a->bytes + change->removed.len > ALTERED_BYTES_MAX) {
+        a->irreversible = "it made more changes than the command history records";
         return;
     }
-    if (!held) {
+    if (!entry) {
         a->items = mem_grow(a->items, a->count + 1, sizeof(*a->items));
-        held = &a->items[a->count++];
-        *held = *one;
-        held->from.text = arena_bytes(&a->mem, one->from.text);
+        entry = &a->items[a->count++];
+        *entry = *change;
+        entry->from.text = arena_bytes(&a->mem, change->from.text);
     }
-    held->to = one->to;
-    held->to.text = arena_bytes(&a->mem, one->to.text);
-    held->removed = arena_bytes(&a->mem, one->removed);
-    a->bytes += one->removed.len;
+    entry->to = change->to;
+    entry->to.text = arena_bytes(&a->mem, change->to.text);
+    entry->removed = arena_bytes(&a->mem, change->removed);
+    a->bytes += change->removed.len;
 }
 
 uint32_t altered_count_of(const struct service *s)
 {
-    struct service_count is = s->counted ? s->count : s->stated;
+    struct service_count current = s->has_count ? s->count : s->spec_count;
 
-    return is.every_host ? ALTERED_EVERY_HOST : is.count;
+    return current.every_host ? ALTERED_EVERY_HOST : current.count;
 }
 
 void altered_count(struct altered *a, const struct service *s, uint32_t count, bool every_host)
@@ -58,37 +58,38 @@ void altered_count(struct altered *a, const struct service *s, uint32_t count, b
                                             .to = {.number = to}});
 }
 
-static void note_desired(struct altered *a, const struct catalog *c, const struct service *s,
-                         enum desired desired)
+static void record_desired(struct altered *a, const struct catalog *c, const struct service *s,
+                           enum desired desired)
 {
     const struct service_spec *spec = service_spec(c, s);
-    struct alteration one = {.of = s->id,
-                             .aspect = ASPECT_DESIRED,
-                             .from = {.number = s->row.desired},
-                             .to = {.number = desired}};
-    struct buf whole = {0};
+    struct alteration change = {.of = s->id,
+                                .aspect = ASPECT_DESIRED,
+                                .from = {.number = s->row.desired},
+                                .to = {.number = desired}};
+    struct buf encoded = {0};
 
     if (desired == DESIRED_REMOVED)
-        one.from.text = s->row.name;
+        change.from.text = s->row.name;
     if (desired == DESIRED_REMOVED && !spec) {
-        a->lasting = "it removed a service whose specification was unknown";
+        a->irreversible = "it removed a service whose specification was unknown";
     } else if (desired == DESIRED_REMOVED && spec->data == DATA_KIND_STATE) {
-        a->lasting = "it removed a service with data, and its slots might not get that data back";
+        a->irreversible =
+            "it removed a service with data, and its slots might not get that data back";
     } else if (desired == DESIRED_REMOVED) {
         /* Replace references to previous names: such a name is deleted with its service, which the same command may
          * remove. */
-        struct service_spec kept = rename_reworded(c, spec, &a->mem);
+        struct service_spec kept = rename_update_references(c, spec, &a->mem);
         struct wire_error err;
 
         if (wire_check(&service_spec_struct, &kept, &err))
             kept = *spec;
         kept.name = s->row.name;
-        kept.count = s->counted ? s->count.count : spec->count;
-        service_spec_encode(&whole, &kept);
-        one.removed = buf_bytes(&whole);
+        kept.count = s->has_count ? s->count.count : spec->count;
+        service_spec_encode(&encoded, &kept);
+        change.removed = buf_bytes(&encoded);
     }
-    altered_add(a, &one);
-    buf_deinit(&whole);
+    altered_add(a, &change);
+    buf_deinit(&encoded);
 }
 
 void altered_service(struct altered *a, const struct catalog *c, const struct ulid *id,
@@ -114,5 +115,5 @@ void altered_service(struct altered *a, const struct catalog *c, const struct ul
                                             .from = {.text = s->row.name},
                                             .to = {.text = row->name}});
     if (s->row.desired != row->desired)
-        note_desired(a, c, s, row->desired);
+        record_desired(a, c, s, row->desired);
 }

@@ -14,14 +14,14 @@ struct altered { /* A zeroed struct is valid and empty. */
     struct alteration *items;
     uint32_t count;
     size_t bytes;
-    const char *lasting; /* Why the command cannot be undone; NULL if it can. */
+    const char *irreversible; /* Why the command cannot be undone; NULL if it can. */
     struct arena mem;
 };
 
 void altered_deinit(struct altered *a);
 /* Records a change, copying its strings. A second change of the same object and aspect updates the first record. If
  * a size limit is exceeded, the command is marked irreversible instead. */
-void altered_add(struct altered *a, const struct alteration *one);
+void altered_add(struct altered *a, const struct alteration *change);
 
 /* Record how a new count row or service row differs from the catalog. Call these before writing the row. */
 void altered_count(struct altered *a, const struct service *s, uint32_t count, bool every_host);

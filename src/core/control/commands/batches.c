@@ -16,7 +16,7 @@ bool batch_read(const struct state *state, const struct ulid *id, struct batch_r
     struct wire_error err;
     struct row row;
 
-    return state_look(state, TABLE_ID_BATCH, ulid_bytes(id), &row) &&
+    return state_get_into(state, TABLE_ID_BATCH, ulid_bytes(id), &row) &&
            !batch_row_decode(ret, row.value, mem, &err);
 }
 
@@ -33,12 +33,12 @@ const char *batch_step_name(const struct submit_batch *batch, uint32_t k, struct
 {
     const struct batch_step *step = &batch->steps[k];
     const struct change *change = step->change;
-    struct bytes of = change          ? change->service.len ? change->service : change->node
-                      : step->specs_n ? step->specs[0].name
-                                      : (struct bytes){0};
+    struct bytes target = change          ? change->service.len ? change->service : change->node
+                          : step->specs_n ? step->specs[0].name
+                                          : (struct bytes){0};
     const char *what =
         arena_printf(mem, "%s%s" BYTES_FMT, change ? command_kind_name(change->kind) : "apply",
-                     of.len ? " " : "", BYTES_ARG(of));
+                     target.len ? " " : "", BYTES_ARG(target));
 
     if (step->name.len)
         return arena_printf(mem, BYTES_FMT " (%s)", BYTES_ARG(step->name), what);
@@ -55,7 +55,7 @@ int64_t batch_deadline_ms(const struct batch_row *row, uint32_t k)
 
 /* ---- validation ---- */
 
-static bool can_wait(const struct change *change)
+static bool is_batchable(const struct change *change)
 {
     switch (change->kind) {
     case COMMAND_KIND_SCALE:
@@ -74,14 +74,14 @@ static bool can_wait(const struct change *change)
 }
 
 /* Returns why step k is invalid, or NULL. Adds the step's name to `earlier`. */
-static const char *fault_of(const struct submit_batch *batch, uint32_t k,
-                            struct name_index *earlier, struct arena *mem)
+static const char *find_step_error(const struct submit_batch *batch, uint32_t k,
+                                   struct name_index *earlier, struct arena *mem)
 {
     const struct batch_step *step = &batch->steps[k];
 
     if (!step->change == !step->specs_n)
         return "it must be either an apply or a change";
-    if (step->change && !can_wait(step->change))
+    if (step->change && !is_batchable(step->change))
         return "a batch can contain only apply, scale, start, stop, restart, rollback, rename and rm of whole services, drain, undrain and undo";
     if (step->expects && (step->change ? !step->change->service.len : step->specs_n != 1))
         return "only a command for a single service can expect a version";
@@ -103,7 +103,7 @@ static const char *fault_of(const struct submit_batch *batch, uint32_t k,
     return NULL;
 }
 
-static bool vet(struct draft *r, const struct submit_batch *batch)
+static bool validate_batch(struct draft *r, const struct submit_batch *batch)
 {
     struct name_index earlier = {0};
     struct row row = {0};
@@ -120,7 +120,7 @@ static bool vet(struct draft *r, const struct submit_batch *batch)
     else if (open >= BATCHES_MAX)
         buf_printf(&r->text, "%u batches are still in progress: wait for one to finish", open);
     for (uint32_t k = 0; k < batch->steps_n && !r->text.len; k++) {
-        const char *fault = fault_of(batch, k, &earlier, &r->mem);
+        const char *fault = find_step_error(batch, k, &earlier, &r->mem);
 
         if (fault)
             buf_printf(&r->text, "%s: %s", batch_step_name(batch, k, &r->mem), fault);
@@ -131,7 +131,7 @@ static bool vet(struct draft *r, const struct submit_batch *batch)
 /* ---- binding names to service ids ---- */
 
 /* Whether a step before k renames a service from or to this name. */
-static bool is_contested(const struct submit_batch *batch, uint32_t k, struct bytes name)
+static bool is_renamed_earlier(const struct submit_batch *batch, uint32_t k, struct bytes name)
 {
     for (uint32_t j = 0; j < k; j++) {
         const struct change *c = batch->steps[j].change;
@@ -148,8 +148,9 @@ const struct service *batch_service(const struct catalog *c, const struct submit
 {
     const struct change *change = batch->steps[k].change;
 
-    return change && !is_contested(batch, k, change->service) ? catalog_named(c, change->service)
-                                                              : NULL;
+    return change && !is_renamed_earlier(batch, k, change->service)
+               ? catalog_named(c, change->service)
+               : NULL;
 }
 
 static void bind_names(struct draft *r, struct submit_batch *batch)
@@ -157,7 +158,7 @@ static void bind_names(struct draft *r, struct submit_batch *batch)
     struct batch_step *steps = arena_array(&r->mem, batch->steps_n, sizeof(*steps));
     struct spec_claims claiming = {.catalog = &r->control->context.catalog,
                                    .turn = r->turn,
-                                   .who = r->in->rights,
+                                   .who = r->in->permissions,
                                    .mem = &r->mem};
 
     for (uint32_t k = 0; k < batch->steps_n; k++) {
@@ -175,16 +176,16 @@ static void bind_names(struct draft *r, struct submit_batch *batch)
 /* ---- dry run of all-or-nothing batches ---- */
 
 /* Returns an unfinished command outside the batch that a step depends on, or NULL. */
-static const struct ulid *awaited(struct draft *r, const struct submit_batch *batch,
-                                  bool *ret_known)
+static const struct ulid *find_pending_dependency(struct draft *r, const struct submit_batch *batch,
+                                                  bool *ret_known)
 {
     for (uint32_t k = 0; k < batch->steps_n; k++) {
         for (uint32_t j = 0; j < batch->steps[k].depends_n; j++) {
             struct arena mem = {0};
             struct command_info info;
 
-            *ret_known = command_look(&r->control->context, r->turn->state,
-                                      &batch->steps[k].depends[j], &info, &mem);
+            *ret_known = command_read_info(&r->control->context, r->turn->state,
+                                           &batch->steps[k].depends[j], &info, &mem);
             arena_deinit(&mem);
             if (!*ret_known || info.state != COMMAND_STATE_DONE)
                 return &batch->steps[k].depends[j];
@@ -194,12 +195,12 @@ static const struct ulid *awaited(struct draft *r, const struct submit_batch *ba
 }
 
 /* Deletes the services that a step removes immediately, so that later steps do not see them. */
-static void finish_removals(struct dry_run *play, const struct command_row *step)
+static void finish_removals(struct dry_run *run, const struct command_row *step)
 {
-    struct draft r = {.control = play->control, .turn = &play->turn};
+    struct draft r = {.control = run->control, .turn = &run->turn};
 
     for (uint32_t k = 0; k < step->services_n; k++) {
-        const struct service *s = catalog_get(&play->control->context.catalog, &step->services[k]);
+        const struct service *s = catalog_get(&run->control->context.catalog, &step->services[k]);
 
         if (s && s->known && s->row.desired == DESIRED_REMOVED)
             desire_remove_now(&r, s);
@@ -207,7 +208,7 @@ static void finish_removals(struct dry_run *play, const struct command_row *step
     draft_deinit(&r);
 }
 
-static bool rehearse_step(struct draft *r, struct dry_run *play, const struct batch_row *row,
+static bool simulate_step(struct draft *r, struct dry_run *run, const struct batch_row *row,
                           uint32_t k)
 {
     struct ulid id = draft_derive(&r->id, DERIVED_STEP, k);
@@ -215,8 +216,7 @@ static bool rehearse_step(struct draft *r, struct dry_run *play, const struct ba
     struct command_row step;
     struct bytes text;
 
-    if (!dry_run_step(play, row, k, &text) ||
-        !command_read(play->turn.state, &id, &step, &r->mem)) {
+    if (!dry_run_step(run, row, k, &text) || !command_read(run->turn.state, &id, &step, &r->mem)) {
         buf_printf(&r->text, "nothing was done, since %s would be refused: " BYTES_FMT, name,
                    BYTES_ARG(text));
         return false;
@@ -228,25 +228,25 @@ static bool rehearse_step(struct draft *r, struct dry_run *play, const struct ba
                    name, BYTES_ARG(step.lasting));
         return false;
     }
-    finish_removals(play, &step);
+    finish_removals(run, &step);
     return true;
 }
 
-static bool rehearse(struct draft *r, const struct batch_row *row)
+static bool simulate_batch(struct draft *r, const struct batch_row *row)
 {
-    struct dry_run play;
+    struct dry_run run;
     uint32_t k = 0;
 
-    dry_run_init(&play, &r->control->context, r->turn);
-    while (k < row->batch.steps_n && rehearse_step(r, &play, row, k))
+    dry_run_init(&run, &r->control->context, r->turn);
+    while (k < row->batch.steps_n && simulate_step(r, &run, row, k))
         k++;
-    dry_run_deinit(&play);
+    dry_run_deinit(&run);
     return k == row->batch.steps_n;
 }
 
 /* ---- submission ---- */
 
-static void record(struct draft *r, const struct batch_row *row)
+static void write_batch_row(struct draft *r, const struct batch_row *row)
 {
     struct buf value = {0};
 
@@ -259,7 +259,7 @@ static void record(struct draft *r, const struct batch_row *row)
                r->steps == 1 ? "" : "s");
 }
 
-static void take(struct draft *r, const struct submit_batch *batch)
+static void admit_batch(struct draft *r, const struct submit_batch *batch)
 {
     struct batch_row row = {.batch = *batch,
                             .author_kind = r->in->who.kind,
@@ -269,19 +269,20 @@ static void take(struct draft *r, const struct submit_batch *batch)
     bool known = true;
 
     row.batch.id = r->id;
-    if (!vet(r, &row.batch)) { /* Not recorded: older versions could not read the command row. */
+    if (!validate_batch(
+            r, &row.batch)) { /* Not recorded: older versions could not read the command row. */
         turn_fail(r->turn, r->in, FAIL_CODE_REJECTED, "%s", buf_cstr(&r->text));
         return;
     }
     bind_names(r, &row.batch);
-    const struct ulid *other = awaited(r, batch, &known);
+    const struct ulid *other = find_pending_dependency(r, batch, &known);
 
     /* Skip the dry run while a dependency is pending, because it may create what the steps need. */
-    if (batch->on_failure == ON_FAILURE_UNDO && !other && !rehearse(r, &row)) {
+    if (batch->on_failure == ON_FAILURE_UNDO && !other && !simulate_batch(r, &row)) {
         draft_reject(r, (struct bytes){0});
         return;
     }
-    record(r, &row);
+    write_batch_row(r, &row);
     if (other && !known)
         buf_printf(&r->text, "; warning: it waits for the command %s, which is not known here",
                    ulid_text(other).s);
@@ -301,18 +302,19 @@ void batch_submit(struct control *c, struct turn *t, const struct incoming *in)
         return;
     }
     draft_begin(&r, c, t, in, &batch.id, COMMAND_KIND_BATCH, &batch.ack, /* max= */ 0);
-    r.terms.cause = batch.cause;
+    r.meta.cause = batch.cause;
     if (batch.name.len)
         draft_arg(&r, "name", batch.name);
     draft_arg(&r, "on_failure", bytes_str(on_failure_name(batch.on_failure)));
-    if (!draft_is_open(&r))
+    if (!draft_admit(&r))
         ; /* The response has been sent. */
-    else if (!quorum_lives(quorum_of(&c->context.catalog)))
-        turn_fail(t, in, FAIL_CODE_NO_MAJORITY, "%s",
-                  quorum_say(&mem, &c->context.catalog,
-                             "a command with conditions needs a majority of the voters: ", ""));
+    else if (!quorum_has_majority(quorum_of(&c->context.catalog)))
+        turn_fail(
+            t, in, FAIL_CODE_NO_MAJORITY, "%s",
+            quorum_describe(&mem, &c->context.catalog,
+                            "a command with conditions needs a majority of the voters: ", ""));
     else
-        take(&r, &batch);
+        admit_batch(&r, &batch);
     draft_deinit(&r);
     arena_deinit(&mem);
 }

@@ -2,6 +2,7 @@
 
 #include "core/control/commands/deploy.h"
 #include "core/control/commands/desire.h"
+#include "core/control/commands/relocation.h"
 #include "core/control/commands/rename.h"
 #include "core/control/commands/resize.h"
 #include "core/control/commands/restart_instance.h"
@@ -9,7 +10,6 @@
 #include "core/control/commands/revise.h"
 #include "core/control/commands/spec_claims.h"
 #include "core/control/commands/stale.h"
-#include "core/control/commands/stay.h"
 #include "core/control/commands/undo.h"
 #include "core/control/commands/validate.h"
 #include "core/control/common/reply.h"
@@ -25,32 +25,35 @@
 /* -- apply -- */
 
 /* Returns the count to apply. An autoscaled service keeps its current count, clamped to the new bounds. */
-static uint32_t count_of(const struct service *s, const struct service_spec *spec)
+static uint32_t count_to_apply(const struct service *s, const struct service_spec *spec)
 {
-    uint32_t is = s->counted ? s->count.count : spec->count;
+    uint32_t current = s->has_count ? s->count.count : spec->count;
 
     if (!spec->scale.max)
         return spec->count;
-    return is < spec->scale.min ? spec->scale.min : is > spec->scale.max ? spec->scale.max : is;
+    return current < spec->scale.min   ? spec->scale.min
+           : current > spec->scale.max ? spec->scale.max
+                                       : current;
 }
 
-static void change_spec(struct draft *r, const struct service *s, const struct service_spec *asked,
-                        const struct ulid *spec_id)
+static void change_spec(struct draft *r, const struct service *s,
+                        const struct service_spec *requested, const struct ulid *spec_id)
 {
-    const struct service_spec *is = service_spec(&r->control->context.catalog, s);
-    struct service_spec sized = revise_kept(r, s, asked), *spec = &sized;
-    uint32_t count = count_of(s, spec);
-    bool counted = s->counted && s->count.count == count && s->count.every_host == spec->every_host;
-    bool same = is && revise_same(is, spec);
+    const struct service_spec *current = service_spec(&r->control->context.catalog, s);
+    struct service_spec sized = revise_inherit(r, s, requested), *spec = &sized;
+    uint32_t count = count_to_apply(s, spec);
+    bool counted =
+        s->has_count && s->count.count == count && s->count.every_host == spec->every_host;
+    bool same = current && revise_same(current, spec);
     struct ulid id = s->id, applied = service_applied(s);
     struct service_row row = s->row;
 
-    draft_say(r, same && counted ? "unchanged" : "changed", spec->name);
+    draft_report(r, same && counted ? "unchanged" : "changed", spec->name);
     if (!counted)
         draft_put_count(r, &id, count, spec->every_host);
     row.name = spec->name;
     if (!same)
-        revise(r, s, spec, spec_id);
+        revise_service(r, s, spec, spec_id);
     else if (!ulid_equal(&applied, &row.spec))
         /* The running version is the result of an automatic rollback. */
         draft_put_service(r, &id, &row);
@@ -71,10 +74,10 @@ static void apply_all(struct draft *r, const struct apply *request)
 }
 
 /* Returns false, with the reason in r->text, if one of the service names is unavailable. */
-static bool may_have_names(struct draft *r, const struct apply *request)
+static bool are_names_available(struct draft *r, const struct apply *request)
 {
     for (uint32_t k = 0; k < request->specs_n; k++) {
-        if (draft_elsewhere(r, request->specs[k].name) ||
+        if (draft_is_remote(r, request->specs[k].name) ||
             !rename_is_free(r, request->specs[k].name, /* taker= */ NULL))
             return false;
     }
@@ -82,13 +85,14 @@ static bool may_have_names(struct draft *r, const struct apply *request)
 }
 
 /* Warns about a reference to a renamed or missing service. Returns true if it added a warning. */
-static bool warn_of(struct draft *r, const struct service_spec *spec, const struct reference *ref)
+static bool warn_of_reference(struct draft *r, const struct service_spec *spec,
+                              const struct reference *ref)
 {
     const struct catalog *c = &r->control->context.catalog;
     const struct service *to = catalog_find(c, ref->name);
 
     if (to ? bytes_equal(to->row.name, ref->name) ||
-                 !validate_may(r->in->rights, ACCESS_RIGHT_SEE, to->row.name)
+                 !validate_is_allowed(r->in->permissions, ACCESS_RIGHT_SEE, to->row.name)
            : ref->optional)
         return false;
     buf_printf(&r->text, "; warning: " BYTES_FMT " has " BYTES_FMT " under `%s:`, which ",
@@ -101,19 +105,19 @@ static bool warn_of(struct draft *r, const struct service_spec *spec, const stru
 
     buf_str(&r->text, "does not exist yet");
     if (near.len && !bytes_equal(near, spec->name) &&
-        validate_may(r->in->rights, ACCESS_RIGHT_SEE, near))
+        validate_is_allowed(r->in->permissions, ACCESS_RIGHT_SEE, near))
         buf_printf(&r->text, " (did you mean " BYTES_FMT "?)", BYTES_ARG(near));
     return true;
 }
 
 /* Warns about a dependency that is ignored. Returns true if it added a warning. */
-static bool warn_of_held(struct draft *r, const struct service *s, struct edge_view e)
+static bool warn_of_ignored_edge(struct draft *r, const struct service *s, struct edge_view e)
 {
     if (!e.held)
         return false;
     buf_printf(&r->text, "; warning: the dependency of " BYTES_FMT " on " BYTES_FMT " is ignored: ",
                BYTES_ARG(s->row.name), BYTES_ARG(e.name));
-    edges_tell_held(&r->text, &r->control->context.catalog, s, e.to);
+    edges_explain_held(&r->text, &r->control->context.catalog, s, e.to);
     return true;
 }
 
@@ -129,19 +133,19 @@ static void warn_of_references(struct draft *r, const struct apply *request)
         uint32_t at = 0;
 
         while (warnings < WARNINGS_MAX && references_next(spec, &at, &ref))
-            warnings += warn_of(r, spec, &ref);
+            warnings += warn_of_reference(r, spec, &ref);
         for (uint32_t j = 0; s && warnings < WARNINGS_MAX && j < spec->needs_n; j++)
-            warnings += warn_of_held(r, s, edges_at(c, s, spec, j));
+            warnings += warn_of_ignored_edge(r, s, edges_at(c, s, spec, j));
     }
 }
 
-static void carry_out_apply(struct draft *r, const struct apply *request)
+static void execute_apply(struct draft *r, const struct apply *request)
 {
     struct validate_error why = {0};
     struct deploy d = {0};
 
-    if (may_have_names(r, request) &&
-        deploy_prepare(&d, &r->control->context, r->turn, r->in->rights, request, r->services,
+    if (are_names_available(r, request) &&
+        deploy_prepare(&d, &r->control->context, r->turn, r->in->permissions, request, r->services,
                        &r->mem, &why) &&
         deploy_write_stacks(r, &d, &why)) {
         apply_all(r, &d.request);
@@ -159,22 +163,22 @@ static void carry_out_apply(struct draft *r, const struct apply *request)
     buf_deinit(&why.text);
 }
 
-static void set_terms(struct draft *r, const struct command_terms *terms, const struct ulid *cause)
+static void set_meta(struct draft *r, const struct command_meta *meta, const struct ulid *cause)
 {
-    r->terms = *terms;
-    if (ulid_is_zero(&terms->cause))
-        r->terms.cause = *cause;
-    if (terms->step.len)
-        draft_arg(r, "step", terms->step);
+    r->meta = *meta;
+    if (ulid_is_zero(&meta->cause))
+        r->meta.cause = *cause;
+    if (meta->step.len)
+        draft_arg(r, "step", meta->step);
 }
 
-void command_take_apply(struct control *c, struct turn *t, const struct incoming *in,
-                        const struct apply *request, const struct command_terms *terms)
+void command_run_apply(struct control *c, struct turn *t, const struct incoming *in,
+                       const struct apply *request, const struct command_meta *meta)
 {
     struct draft r;
 
     draft_begin(&r, c, t, in, &request->id, COMMAND_KIND_APPLY, &request->ack, request->specs_n);
-    set_terms(&r, terms, &request->cause);
+    set_meta(&r, meta, &request->cause);
     if (request->deployment)
         draft_arg(&r, "stack", request->deployment->stack);
     for (uint32_t k = 0; k < request->specs_n; k++) {
@@ -194,10 +198,10 @@ void command_take_apply(struct control *c, struct turn *t, const struct incoming
         confining_apply(&c->context.catalog, t, in, request->specs, request->specs_n, &r.mem);
     confined.specs = spec_claims_apply(
         &(struct spec_claims){
-            .catalog = &c->context.catalog, .turn = t, .who = in->rights, .mem = &r.mem},
+            .catalog = &c->context.catalog, .turn = t, .who = in->permissions, .mem = &r.mem},
         confined.specs, confined.specs_n);
-    if (draft_is_open(&r))
-        carry_out_apply(&r, &confined);
+    if (draft_admit(&r))
+        execute_apply(&r, &confined);
     draft_deinit(&r);
 }
 
@@ -210,14 +214,14 @@ void command_apply(struct control *c, struct turn *t, const struct incoming *in)
     if (apply_decode(&request, in->payload, &mem, &err))
         reply_bad(t, in, &err);
     else
-        command_take_apply(c, t, in, &request, &(struct command_terms){0});
+        command_run_apply(c, t, in, &request, &(struct command_meta){0});
     arena_deinit(&mem);
 }
 
 /* -- change -- */
 
 /* Returns the service's autoscaling settings, or NULL if its count is fixed. */
-static const struct scale_spec *scaled_by(const struct draft *r, const struct service *s)
+static const struct scale_spec *autoscaling_of(const struct draft *r, const struct service *s)
 {
     const struct service_spec *spec = service_spec(&r->control->context.catalog, s);
 
@@ -232,9 +236,9 @@ static bool has_directory_volume(const struct draft *r, const struct service *s)
     return spec_pools_directory(spec) || volumes_directory_of(&c->volumes, spec);
 }
 
-static bool scale(struct draft *r, const struct service *s, const struct change *request)
+static bool scale_service(struct draft *r, const struct service *s, const struct change *request)
 {
-    const struct scale_spec *by = scaled_by(r, s);
+    const struct scale_spec *scaling = autoscaling_of(r, s);
     struct ulid id = s->id;
 
     if (service_every_host(s)) {
@@ -251,30 +255,30 @@ static bool scale(struct draft *r, const struct service *s, const struct change 
             "its data directory has copies or snapshots, which support only one replica: remove those keys first");
         return false;
     }
-    if (by && (request->count < by->min || request->count > by->max)) {
+    if (scaling && (request->count < scaling->min || request->count > scaling->max)) {
         buf_printf(
             &r->text,
             "`scale:` in its file allows %u to %u instances, so autoscaling would revert a count of %u",
-            by->min, by->max, request->count);
+            scaling->min, scaling->max, request->count);
         return false;
     }
     buf_printf(&r->text, BYTES_FMT ": from %u to %u", BYTES_ARG(request->service),
-               s->counted ? s->count.count : 0, request->count);
+               s->has_count ? s->count.count : 0, request->count);
     if (request->why.len)
         buf_printf(&r->text, ", " BYTES_FMT, BYTES_ARG(request->why));
-    else if (by)
+    else if (scaling)
         buf_str(&r->text, "; autoscaling continues from this count");
     draft_put_count(r, &id, request->count, /* every_host= */ false);
     return true;
 }
 
-static bool restart(struct draft *r, const struct service *s, const struct change *request)
+static bool restart_service(struct draft *r, const struct service *s, const struct change *request)
 {
     struct ulid id = s->id;
     struct service_row row = s->row;
 
     if (request->slot.len)
-        return again_slot(r, s, request);
+        return restart_instance_in_slot(r, s, request);
     if (s->row.desired != DESIRED_RUNNING) {
         buf_str(&r->text, "it is stopped: start it");
         return false;
@@ -282,18 +286,19 @@ static bool restart(struct draft *r, const struct service *s, const struct chang
     row.name = request->service;
     row.spec = service_applied(s);
     row.served = revise_served(r, s);
-    row.restart_stamp = desire_stamp(r, s);
+    row.restart_stamp = desire_restart_stamp(r, s);
     draft_put_service(r, &id, &row);
-    draft_say(r, "restarts", request->service);
+    draft_report(r, "restarts", request->service);
     return true;
 }
 
-static bool start(struct draft *r, const struct service *s, const struct change *request)
+static bool start_service(struct draft *r, const struct service *s, const struct change *request)
 {
     const struct service_spec *spec = service_spec(&r->control->context.catalog, s);
     struct ulid id = s->id;
 
-    draft_say(r, s->row.desired == DESIRED_RUNNING ? "not stopped:" : "starts", request->service);
+    draft_report(r, s->row.desired == DESIRED_RUNNING ? "not stopped:" : "starts",
+                 request->service);
     for (uint32_t k = 0; spec && k < spec->needs_n; k++) {
         const struct service *need = catalog_find(&r->control->context.catalog, spec->needs[k]);
 
@@ -307,14 +312,14 @@ static bool start(struct draft *r, const struct service *s, const struct change 
 
 static bool change_service(struct draft *r, const struct service *s, const struct change *request)
 {
-    bool insists = request->kind == COMMAND_KIND_RM && (request->force || request->purge);
+    bool forced = request->kind == COMMAND_KIND_RM && (request->force || request->purge);
 
     if (!bytes_equal(s->row.name, request->service)) {
         buf_printf(&r->text, BYTES_FMT " was renamed to " BYTES_FMT ": use that name",
                    BYTES_ARG(request->service), BYTES_ARG(s->row.name));
         return false;
     }
-    if (s->row.desired == DESIRED_REMOVED && !insists) {
+    if (s->row.desired == DESIRED_REMOVED && !forced) {
         buf_str(&r->text, "it is being removed");
         return false;
     }
@@ -324,23 +329,23 @@ static bool change_service(struct draft *r, const struct service *s, const struc
     }
     switch (request->kind) {
     case COMMAND_KIND_SCALE:
-        return scale(r, s, request);
+        return scale_service(r, s, request);
     case COMMAND_KIND_STOP:
     case COMMAND_KIND_RM:
-        return desire_end(r, s, request);
+        return desire_stop_or_remove(r, s, request);
     case COMMAND_KIND_START:
-        return start(r, s, request);
+        return start_service(r, s, request);
     case COMMAND_KIND_RESTART:
-        return restart(r, s, request);
+        return restart_service(r, s, request);
     case COMMAND_KIND_ROLLBACK:
-        return revise_back(r, s, &request->version, request->with_data);
+        return revise_roll_back(r, s, &request->version, request->with_data);
     case COMMAND_KIND_RENAME:
         if (!rename_validate(r, s, request->name))
             return false;
         rename_service(r, s, request->name);
         return true;
     case COMMAND_KIND_RESIZE:
-        return resize(r, s, request);
+        return resize_service(r, s, request);
     default:
         buf_str(&r->text, "this operation does not apply to a service");
         return false;
@@ -383,7 +388,7 @@ static void stop_all(struct draft *r, const struct change *request)
 }
 
 /* Returns false, without executing the request, if change_service() is responsible for it. */
-static bool carry_out_other(struct draft *r, const struct change *request)
+static bool execute_cluster_change(struct draft *r, const struct change *request)
 {
     switch (request->kind) {
     case COMMAND_KIND_STOP_ALL:
@@ -392,9 +397,9 @@ static bool carry_out_other(struct draft *r, const struct change *request)
         return true;
     case COMMAND_KIND_UNDO:
         if (ulid_is_zero(&request->command))
-            undo(r, request->conflict);
+            undo_conflict(r, request->conflict);
         else
-            revert(r, &request->command, request->force);
+            revert_command(r, &request->command, request->force);
         return true;
     case COMMAND_KIND_COLLECT:
         stale_collect(r);
@@ -403,17 +408,17 @@ static bool carry_out_other(struct draft *r, const struct change *request)
         rename_migrate(r);
         return true;
     default:
-        return stay_carry_out(r, request);
+        return relocation_execute(r, request);
     }
 }
 
-static void carry_out(struct draft *r, const struct change *request)
+static void execute_change(struct draft *r, const struct change *request)
 {
     const struct service *s = catalog_find(&r->control->context.catalog, request->service);
 
-    if (carry_out_other(r, request))
+    if (execute_cluster_change(r, request))
         return;
-    if (!s && request->kind == COMMAND_KIND_RM && desire_end_remains(r, request)) {
+    if (!s && request->kind == COMMAND_KIND_RM && desire_remove_leftovers(r, request)) {
         draft_accept(r);
         return;
     }
@@ -423,27 +428,27 @@ static void carry_out(struct draft *r, const struct change *request)
         return;
     }
     draft_service(r, &s->id);
-    if (!draft_elsewhere(r, request->service) && change_service(r, s, request))
+    if (!draft_is_remote(r, request->service) && change_service(r, s, request))
         draft_accept(r);
     else
         draft_reject(r, request->service);
 }
 
-static void note_id(struct draft *r, const char *name, const struct ulid *id)
+static void record_id_arg(struct draft *r, const char *name, const struct ulid *id)
 {
     draft_arg(r, name, arena_bytes(&r->mem, bytes_str(ulid_text(id).s)));
 }
 
-static void note_args(struct draft *r, const struct change *request)
+static void record_args(struct draft *r, const struct change *request)
 {
     if (request->service.len)
         draft_arg(r, "service", request->service);
     if (request->kind == COMMAND_KIND_SCALE)
         draft_arg(r, "count", bytes_str(arena_printf(&r->mem, "%u", request->count)));
     if (request->kind == COMMAND_KIND_UNDO && ulid_is_zero(&request->command))
-        draft_arg(r, "conflict", undo_id(&r->mem, request->conflict));
+        draft_arg(r, "conflict", undo_format_id(&r->mem, request->conflict));
     if (!ulid_is_zero(&request->command))
-        note_id(r, "command", &request->command);
+        record_id_arg(r, "command", &request->command);
     if (request->name.len)
         draft_arg(r, "name", request->name);
     if (request->slot.len)
@@ -453,7 +458,7 @@ static void note_args(struct draft *r, const struct change *request)
     if (request->empty)
         draft_arg(r, "empty", bytes_str("true"));
     if (request->kind == COMMAND_KIND_DROP_DATA)
-        note_id(r, "data", &request->data);
+        record_id_arg(r, "data", &request->data);
     if (request->cascade)
         draft_arg(r, "cascade", bytes_str("true"));
     if (request->force)
@@ -475,8 +480,8 @@ static enum command_kind recorded_kind(enum command_kind kind, uint32_t feature)
     return is_apply ? COMMAND_KIND_APPLY : kind;
 }
 
-void command_take_change(struct control *c, struct turn *t, const struct incoming *in,
-                         const struct change *request, const struct command_terms *terms)
+void command_run_change(struct control *c, struct turn *t, const struct incoming *in,
+                        const struct change *request, const struct command_meta *meta)
 {
     uint32_t feature = members_feature(c->context.catalog.members);
     enum command_kind kind = recorded_kind(request->kind, feature);
@@ -488,10 +493,10 @@ void command_take_change(struct control *c, struct turn *t, const struct incomin
         return;
     }
     draft_begin(&r, c, t, in, &request->id, kind, &request->ack, COMMAND_ROW_SERVICES_MAX_ITEMS);
-    set_terms(&r, terms, &request->cause);
-    note_args(&r, request);
-    if (draft_is_open(&r))
-        carry_out(&r, request);
+    set_meta(&r, meta, &request->cause);
+    record_args(&r, request);
+    if (draft_admit(&r))
+        execute_change(&r, request);
     draft_deinit(&r);
 }
 
@@ -504,6 +509,6 @@ void command_change(struct control *c, struct turn *t, const struct incoming *in
     if (change_decode(&request, in->payload, &mem, &err))
         reply_bad(t, in, &err);
     else
-        command_take_change(c, t, in, &request, &(struct command_terms){0});
+        command_run_change(c, t, in, &request, &(struct command_meta){0});
     arena_deinit(&mem);
 }

@@ -21,13 +21,13 @@
 struct control;
 
 /* Metadata that is recorded with a command in addition to its request. A zeroed struct is valid. */
-struct command_terms {
+struct command_meta {
     struct ulid cause; /* If zero, the request's cause is used. */
     const struct ulid *depends;
     uint32_t depends_n;
     struct bytes step; /* The command's name within a batch. */
     /* PROPOSED: execute the command. Otherwise skip it, and record this final state. */
-    enum command_state passed;
+    enum command_state skip_state;
     struct bytes why; /* The reason for skipping it. */
 };
 
@@ -35,9 +35,9 @@ struct command_terms {
 void command_apply(struct control *c, struct turn *t, const struct incoming *in);
 void command_change(struct control *c, struct turn *t, const struct incoming *in);
 /* As above, for requests that are already decoded. */
-void command_take_apply(struct control *c, struct turn *t, const struct incoming *in,
-                        const struct apply *request, const struct command_terms *terms);
-void command_take_change(struct control *c, struct turn *t, const struct incoming *in,
-                         const struct change *request, const struct command_terms *terms);
+void command_run_apply(struct control *c, struct turn *t, const struct incoming *in,
+                       const struct apply *request, const struct command_meta *meta);
+void command_run_change(struct control *c, struct turn *t, const struct incoming *in,
+                        const struct change *request, const struct command_meta *meta);
 
 #endif

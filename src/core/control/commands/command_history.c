@@ -102,20 +102,20 @@ bool command_read(const struct state *state, const struct ulid *id, struct comma
     struct wire_error err;
     struct row row;
 
-    return state_look(state, TABLE_ID_COMMAND, ulid_bytes(id), &row) &&
+    return state_get_into(state, TABLE_ID_COMMAND, ulid_bytes(id), &row) &&
            !command_row_decode(ret, row.value, mem, &err);
 }
 
-bool command_look(const struct context *c, const struct state *state, const struct ulid *id,
-                  struct command_info *ret, struct arena *mem)
+bool command_read_info(const struct context *c, const struct state *state, const struct ulid *id,
+                       struct command_info *ret, struct arena *mem)
 {
     struct row row;
 
-    return state_look(state, TABLE_ID_COMMAND, ulid_bytes(id), &row) &&
+    return state_get_into(state, TABLE_ID_COMMAND, ulid_bytes(id), &row) &&
            read_command(c, state, &row, ret, mem);
 }
 
-struct bytes command_last_word(const struct command_info *info)
+struct bytes command_state_reason(const struct command_info *info)
 {
     for (uint32_t k = info->history_n; k-- > 0;) {
         if (info->history[k].state == info->state)
@@ -144,10 +144,10 @@ static void describe_waiting(const struct submit_batch *batch, uint32_t k, struc
     buf_deinit(&text);
 }
 
-static void describe_begun(const struct command_info *step, struct command_part *ret,
-                           struct arena *mem)
+static void describe_started(const struct command_info *step, struct command_part *ret,
+                             struct arena *mem)
 {
-    struct bytes why = command_last_word(step);
+    struct bytes why = command_state_reason(step);
 
     ret->state = step->state == COMMAND_STATE_ACCEPTED ? COMMAND_STATE_RUNNING : step->state;
     for (uint32_t k = 0; k < step->history_n && step->state == COMMAND_STATE_DONE; k++) {
@@ -176,8 +176,8 @@ static void read_steps(const struct context *c, const struct state *state,
         struct command_info step;
 
         parts[k].id = draft_derive(&info->id, DERIVED_STEP, k);
-        if (command_look(c, state, &parts[k].id, &step, &scratch))
-            describe_begun(&step, &parts[k], mem);
+        if (command_read_info(c, state, &parts[k].id, &step, &scratch))
+            describe_started(&step, &parts[k], mem);
         else if (open && k < row.batch.steps_n)
             describe_waiting(&row.batch, k, &parts[k], mem);
         arena_reset(&scratch);
@@ -191,7 +191,7 @@ static void read_steps(const struct context *c, const struct state *state,
 
 /* Reads the newest commands, newest first. Ids begin with a timestamp, so these are at the end of the table. */
 static void read_newest(const struct context *c, const struct state *state, uint32_t limit,
-                        struct commands *answer, struct arena *mem)
+                        struct commands *response, struct arena *mem)
 {
     struct bytes all = {0};
     struct command_info *items;
@@ -203,34 +203,34 @@ static void read_newest(const struct context *c, const struct state *state, uint
     if (!limit || limit > COMMANDS_COMMANDS_MAX_ITEMS)
         limit = COMMANDS_LIMIT;
     items = arena_array(mem, limit, sizeof(*items));
-    answer->commands = items;
+    response->commands = items;
     for (const struct row *row = state_first(state, TABLE_ID_COMMAND, all); row;
          row = state_next(state, row, all)) {
         struct command_info info;
 
         if (at++ + limit < count || !read_command(c, state, row, &info, mem))
             continue;
-        for (uint32_t k = answer->commands_n++; k > 0; k--)
+        for (uint32_t k = response->commands_n++; k > 0; k--)
             items[k] = items[k - 1];
         items[0] = info;
     }
 }
 
-static void read_one(const struct context *c, const struct state *state, const struct ulid *id,
-                     struct commands *answer, struct arena *mem)
+static void read_by_id(const struct context *c, const struct state *state, const struct ulid *id,
+                       struct commands *response, struct arena *mem)
 {
     struct command_info *info = arena_alloc(mem, sizeof(*info));
 
-    answer->commands = info;
-    answer->commands_n = command_look(c, state, id, info, mem);
-    if (answer->commands_n && info->kind == COMMAND_KIND_BATCH)
+    response->commands = info;
+    response->commands_n = command_read_info(c, state, id, info, mem);
+    if (response->commands_n && info->kind == COMMAND_KIND_BATCH)
         read_steps(c, state, info, mem);
 }
 
 void answer_commands(struct context *c, struct turn *t, const struct incoming *in)
 {
     struct get_commands request;
-    struct commands answer = {0};
+    struct commands response = {0};
     struct arena mem = {0};
     struct buf out = {0};
     struct wire_error err;
@@ -241,13 +241,13 @@ void answer_commands(struct context *c, struct turn *t, const struct incoming *i
         return;
     }
     if (ulid_is_zero(&request.id))
-        read_newest(c, t->state, request.limit, &answer, &mem);
+        read_newest(c, t->state, request.limit, &response, &mem);
     else
-        read_one(c, t->state, &request.id, &answer, &mem);
-    if (!ulid_is_zero(&request.id) && !answer.commands_n) {
+        read_by_id(c, t->state, &request.id, &response, &mem);
+    if (!ulid_is_zero(&request.id) && !response.commands_n) {
         turn_fail(t, in, FAIL_CODE_NOT_FOUND, "there is no command %s", ulid_text(&request.id).s);
     } else {
-        commands_encode(&out, &answer);
+        commands_encode(&out, &response);
         reply_send(t, in, WIRE_COMMANDS, &out);
     }
     buf_deinit(&out);

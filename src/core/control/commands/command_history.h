@@ -10,10 +10,10 @@
  * false if this host does not know the command. */
 bool command_read(const struct state *state, const struct ulid *id, struct command_row *ret,
                   struct arena *mem);
-bool command_look(const struct context *c, const struct state *state, const struct ulid *id,
-                  struct command_info *ret, struct arena *mem);
+bool command_read_info(const struct context *c, const struct state *state, const struct ulid *id,
+                       struct command_info *ret, struct arena *mem);
 /* Returns the reason that was recorded with the command's current state. */
-struct bytes command_last_word(const struct command_info *info);
+struct bytes command_state_reason(const struct command_info *info);
 
 void answer_commands(struct context *c, struct turn *t, const struct incoming *in);
 

@@ -36,7 +36,7 @@ static bool is_recent(const struct service_stamp *s, const struct turn *t)
     return at_us + STAMP_KEEP > t->wall_us && at_us / KITH_MS > state_collected(t->state);
 }
 
-bool decision_is_unseen(const struct decision_row *d, const struct turn *t)
+bool decision_lacks_rows(const struct decision_row *d, const struct turn *t)
 {
     for (uint32_t k = 0; k < d->stamps_n; k++) {
         const struct service_stamp *s = &d->stamps[k];
@@ -110,13 +110,13 @@ void decision_propose(struct key_store *store, struct context *c, struct turn *t
         .kind = KEY_OP_KIND_DECIDE, .key = bytes_str(DECISION_KEY), .value = buf_bytes(&value)};
 
     change_keys_encode(&payload, &(struct change_keys){.ops = &op, .ops_n = 1});
-    proposer_take(store, c, t, /* in= */ NULL, /* forwarded= */ false, buf_bytes(&payload));
+    proposer_submit(store, c, t, /* in= */ NULL, /* forwarded= */ false, buf_bytes(&payload));
     buf_deinit(&value);
     buf_deinit(&payload);
     arena_deinit(&mem);
 }
 
-void decision_take(const struct context *c, struct turn *t)
+void decision_apply(const struct context *c, struct turn *t)
 {
     struct arena mem = {0};
     struct decision_row d = decision_read(t->state, &mem);
@@ -124,6 +124,7 @@ void decision_take(const struct context *c, struct turn *t)
     bool own = ulid_equal(&d.node, &c->self);
 
     for (uint32_t k = 0; k < d.records_n; k++)
-        (void)(own ? state_enter(t->state, d.records[k]) : state_merge(t->state, d.records[k]));
+        (void)(own ? state_commit_draft(t->state, d.records[k])
+                   : state_merge(t->state, d.records[k]));
     arena_deinit(&mem);
 }

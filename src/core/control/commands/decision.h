@@ -25,7 +25,7 @@ struct decision_row decision_read(const struct state *state, struct arena *mem);
 const struct batch_progress *decision_progress(const struct decision_row *d,
                                                const struct ulid *batch);
 /* Whether this host still lacks service rows from recent decisions, and would thus decide on stale state. */
-bool decision_is_unseen(const struct decision_row *d, const struct turn *t);
+bool decision_lacks_rows(const struct decision_row *d, const struct turn *t);
 
 /* Proposes the successor of `last`. `progress` may be NULL. There is no response: success shows as a new decision
  * row. */
@@ -34,6 +34,6 @@ void decision_propose(struct key_store *store, struct context *c, struct turn *t
                       const struct bytes *records, uint32_t records_n);
 
 /* Merges the records of a decision row that has just arrived. */
-void decision_take(const struct context *c, struct turn *t);
+void decision_apply(const struct context *c, struct turn *t);
 
 #endif

@@ -1,8 +1,8 @@
 #include "core/control/commands/deploy.h"
 
 #include "core/control/commands/desire.h"
+#include "core/control/commands/relocation.h"
 #include "core/control/commands/spec_claims.h"
-#include "core/control/commands/stay.h"
 #include "core/control/commands/validate_network.h"
 #include "core/control/commands/validate_secrets.h"
 #include "core/control/commands/validate_volumes.h"
@@ -27,10 +27,11 @@ struct preparation {
     struct validate_error *err;
 };
 
-static bool refuse(const struct preparation *p, struct bytes service, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
+static bool refuse_deploy(const struct preparation *p, struct bytes service, const char *format,
+                          ...) __attribute__((format(printf, 3, 4)));
 
-static bool refuse(const struct preparation *p, struct bytes service, const char *format, ...)
+static bool refuse_deploy(const struct preparation *p, struct bytes service, const char *format,
+                          ...)
 {
     va_list args;
 
@@ -54,23 +55,25 @@ static struct bytes project_of(const struct service_spec *spec)
 
 /* `current` is the specification of the service that has this full name now. */
 static bool may_replace(const struct preparation *p, const struct service_spec *spec,
-                        const struct service_spec *is)
+                        const struct service_spec *current)
 {
-    struct bytes from = project_of(is), to = project_of(spec);
+    struct bytes from = project_of(current), to = project_of(spec);
 
-    if (is->stack.name.len && !bytes_equal(is->stack.name, spec->stack.name))
-        return refuse(p, spec->name,
-                      "this name belongs to the stack " BYTES_FMT ": choose another name",
-                      BYTES_ARG(is->stack.name));
-    if (spec->stack.name.len && !is->stack.name.len)
-        return refuse(p, spec->name,
-                      "a service outside the stack has this name: rename or remove it, or choose "
-                      "another name for the stack");
+    if (current->stack.name.len && !bytes_equal(current->stack.name, spec->stack.name))
+        return refuse_deploy(p, spec->name,
+                             "this name belongs to the stack " BYTES_FMT ": choose another name",
+                             BYTES_ARG(current->stack.name));
+    if (spec->stack.name.len && !current->stack.name.len)
+        return refuse_deploy(
+            p, spec->name,
+            "a service outside the stack has this name: rename or remove it, or choose "
+            "another name for the stack");
     if (from.len && to.len && !bytes_equal(from, to))
-        return refuse(p, spec->name,
-                      "it was imported from the project " BYTES_FMT ", and would be replaced by "
-                      "that of " BYTES_FMT ": use `kith deploy`, which keeps projects apart",
-                      BYTES_ARG(from), BYTES_ARG(to));
+        return refuse_deploy(p, spec->name,
+                             "it was imported from the project " BYTES_FMT
+                             ", and would be replaced by "
+                             "that of " BYTES_FMT ": use `kith deploy`, which keeps projects apart",
+                             BYTES_ARG(from), BYTES_ARG(to));
     return true;
 }
 
@@ -85,15 +88,15 @@ static bool may_use_volumes(const struct preparation *p, const struct service_sp
         struct bytes owner = stack_volume_owner(&p->c->catalog, p->t->state, m->volume, p->mem);
 
         if (owner.len && !bytes_equal(owner, spec->stack.name))
-            return refuse(p, spec->name,
-                          "the volume " BYTES_FMT " belongs to the stack " BYTES_FMT
-                          ": give it another name, or declare it external to share it",
-                          BYTES_ARG(m->volume), BYTES_ARG(owner));
+            return refuse_deploy(p, spec->name,
+                                 "the volume " BYTES_FMT " belongs to the stack " BYTES_FMT
+                                 ": give it another name, or declare it external to share it",
+                                 BYTES_ARG(m->volume), BYTES_ARG(owner));
     }
     return true;
 }
 
-static struct stack_row *stack_of(const struct preparation *p, struct bytes name)
+static struct stack_row *find_or_add_stack(const struct preparation *p, struct bytes name)
 {
     struct deploy *d = p->deploy;
 
@@ -111,28 +114,29 @@ static struct stack_row *stack_of(const struct preparation *p, struct bytes name
 /* ---- one service ---- */
 
 /* Keeps the present bundle if it has the same contents, so that an unchanged service is not restarted. */
-static bool seal(const struct preparation *p, struct service_spec *spec,
-                 const struct service_spec *is, const struct bundle *bundle)
+static bool seal_bundle(const struct preparation *p, struct service_spec *spec,
+                        const struct service_spec *current, const struct bundle *bundle)
 {
     struct deploy *d = p->deploy;
-    struct bundle former = {0};
+    struct bundle previous = {0};
 
     spec->sealed = (struct sealed_bundle){0};
     if (wire_is_zero(&bundle_struct, bundle))
         return true;
-    bool same = is && !bundles_open(&former, p->c, p->t->state, is, p->mem) &&
-                wire_equal(&bundle_struct, &former, bundle);
+    bool same = current && !bundles_open(&previous, p->c, p->t->state, current, p->mem) &&
+                wire_equal(&bundle_struct, &previous, bundle);
 
-    bundles_wipe(&former);
+    bundles_wipe(&previous);
     if (same) {
-        wire_copy(p->mem, &sealed_bundle_struct, &spec->sealed, &is->sealed);
+        wire_copy(p->mem, &sealed_bundle_struct, &spec->sealed, &current->sealed);
         return true;
     }
     if (!d->key.name.len)
         d->key = bundles_key(p->c, p->t, &d->stacks[0], p->mem);
     return bundles_seal(&spec->sealed, p->t, &d->key, spec->stack.name, bundle, p->mem) ||
-           refuse(p, spec->name, "its environment, arguments and secrets exceed %u KiB together",
-                  SEALED_BUNDLE_MAX / 1024);
+           refuse_deploy(p, spec->name,
+                         "its environment, arguments and secrets exceed %u KiB together",
+                         SEALED_BUNDLE_MAX / 1024);
 }
 
 static bool fits_a_row(const struct wire_struct *type, const void *value)
@@ -147,55 +151,57 @@ static bool fits_a_row(const struct wire_struct *type, const void *value)
 }
 
 static bool join_stack(const struct preparation *p, struct service_spec *spec,
-                       const struct service_spec *is, const struct bundle *bundle)
+                       const struct service_spec *current, const struct bundle *bundle)
 {
     if (!stack_name_ok(spec->stack.name))
-        return refuse(p, spec->name, STACK_NAME_RULE);
+        return refuse_deploy(p, spec->name, STACK_NAME_RULE);
     if (!spec->stack.service.len ||
         !bytes_equal(spec->name, stack_full_name(p->mem, spec->stack.name, spec->stack.service)))
-        return refuse(p, spec->name, "the name of a stack's service must be STACK-SERVICE");
+        return refuse_deploy(p, spec->name, "the name of a stack's service must be STACK-SERVICE");
     /* Two sides of a partition may each have created the stack. A service stays with the id that it has. */
-    const struct stack_row *stack = stack_of(p, spec->stack.name);
+    const struct stack_row *stack = find_or_add_stack(p, spec->stack.name);
 
-    spec->stack.id = is ? is->stack.id : stack->id;
+    spec->stack.id = current ? current->stack.id : stack->id;
     spec->folder = stack_data_name(spec->name, &spec->stack.id, p->mem);
-    if (bundle && !seal(p, spec, is, bundle))
+    if (bundle && !seal_bundle(p, spec, current, bundle))
         return false;
-    if (!bundle && is && !spec->sealed.value.len) /* a service file cannot state the bundle */
-        wire_copy(p->mem, &sealed_bundle_struct, &spec->sealed, &is->sealed);
+    if (!bundle && current && !spec->sealed.value.len) /* a service file cannot state the bundle */
+        wire_copy(p->mem, &sealed_bundle_struct, &spec->sealed, &current->sealed);
     return fits_a_row(&service_spec_struct, spec) ||
-           refuse(p, spec->name, "its specification exceeds %u KiB", STATE_VALUE_MAX / 1024);
+           refuse_deploy(p, spec->name, "its specification exceeds %u KiB", STATE_VALUE_MAX / 1024);
 }
 
 /* A batch or the HTTP API sends a file without resolving its tag. That must neither unpin nor restart the service. */
-static void keep_digest(struct container_spec *next, const struct container_spec *is,
+static void keep_digest(struct container_spec *next, const struct container_spec *current,
                         struct arena *mem)
 {
-    if (!next->digest.len && bytes_equal(next->image, is->image) &&
+    if (!next->digest.len && bytes_equal(next->image, current->image) &&
         !image_reference_is_layout(next->image))
-        next->digest = arena_bytes(mem, is->digest);
+        next->digest = arena_bytes(mem, current->digest);
 }
 
 static bool prepare_service(const struct preparation *p, struct service_spec *spec,
                             const struct bundle *bundle)
 {
     const struct service *s = catalog_named(&p->c->catalog, spec->name);
-    const struct service_spec *is = s ? service_spec(&p->c->catalog, s) : NULL;
+    const struct service_spec *current = s ? service_spec(&p->c->catalog, s) : NULL;
 
-    if (s && !is && spec->stack.name.len)
-        return refuse(p, spec->name, "this host is still receiving its specification: try again");
-    if ((is && !may_replace(p, spec, is)) || !may_use_volumes(p, spec))
+    if (s && !current && spec->stack.name.len)
+        return refuse_deploy(p, spec->name,
+                             "this host is still receiving its specification: try again");
+    if ((current && !may_replace(p, spec, current)) || !may_use_volumes(p, spec))
         return false;
     pushed_tags_pin(p->t->state, spec, p->mem);
-    if (is)
-        keep_digest(&spec->container, &is->container, p->mem);
+    if (current)
+        keep_digest(&spec->container, &current->container, p->mem);
     if (image_reference_is_pushed(spec->container.image) && !spec->container.digest.len &&
         !image_reference_digest(spec->container.image).len)
-        return refuse(p, spec->name, "there is no image " BYTES_FMT ": push it with `kith push`",
-                      BYTES_ARG(spec->container.image));
+        return refuse_deploy(p, spec->name,
+                             "there is no image " BYTES_FMT ": push it with `kith push`",
+                             BYTES_ARG(spec->container.image));
     if (spec->stack.name.len)
-        return join_stack(p, spec, is, bundle);
-    return !spec->sealed.value.len || refuse(p, spec->name, "a sealed bundle needs a stack");
+        return join_stack(p, spec, current, bundle);
+    return !spec->sealed.value.len || refuse_deploy(p, spec->name, "a sealed bundle needs a stack");
 }
 
 /* ---- the deployment ---- */
@@ -216,9 +222,9 @@ static bool is_listed(const struct apply *request, struct bytes name, struct are
 }
 
 /* Returns the stack's services that are not being removed, except those that `request` (may be NULL) lists. */
-static struct stack_names members_of(const struct context *c, const struct turn *t,
-                                     struct bytes stack, const struct apply *request,
-                                     struct arena *mem)
+static struct stack_names list_stack_services(const struct context *c, const struct turn *t,
+                                              struct bytes stack, const struct apply *request,
+                                              struct arena *mem)
 {
     struct stack_names all = stack_owned(t->state, STACK_SERVICE, stack, mem), ret = {all.items, 0};
 
@@ -240,14 +246,14 @@ static bool may_remove(const struct catalog *c, const struct authority_subject *
 {
     for (uint32_t k = 0; k < names.count; k++) {
         const struct service *s = catalog_named(c, names.items[k]);
-        struct graph_ids users = validate_users(c, s, /* remove= */ true, mem);
+        struct graph_ids users = validate_dependents(c, s, /* remove= */ true, mem);
 
         for (size_t j = 0; j < users.count; j++) {
             const struct service *user = catalog_get(c, &users.ids[j]);
             const struct service_spec *spec = service_spec(c, user);
 
             if ((spec && bytes_equal(spec->stack.name, stack)) ||
-                !validate_user_blocks(c, who, user, s))
+                !validate_dependent_blocks(c, who, user, s))
                 continue;
             buf_printf(why, BYTES_FMT " needs " BYTES_FMT ": remove it first, or change its needs",
                        BYTES_ARG(user->row.name), BYTES_ARG(names.items[k]));
@@ -260,27 +266,28 @@ static bool may_remove(const struct catalog *c, const struct authority_subject *
 static bool prepare_deployment(const struct preparation *p, const struct apply *request)
 {
     const struct deployment *d = request->deployment;
-    struct stack_row *row = stack_of(p, d->stack);
+    struct stack_row *row = find_or_add_stack(p, d->stack);
     struct bytes none = {0};
 
     for (uint32_t k = 0; k < request->specs_n; k++) {
         if (!d->stack.len || !bytes_equal(request->specs[k].stack.name, d->stack))
-            return refuse(p, request->specs[k].name, "it is not in the stack that is deployed");
+            return refuse_deploy(p, request->specs[k].name,
+                                 "it is not in the stack that is deployed");
     }
     if (d->bundles_n != request->specs_n)
-        return refuse(p, none, "a deployment needs one bundle for each service");
+        return refuse_deploy(p, none, "a deployment needs one bundle for each service");
     if (!d->adopt && row->origin.len && !bytes_equal(row->origin, d->origin))
-        return refuse(p, none,
-                      "the stack " BYTES_FMT " was deployed from " BYTES_FMT
-                      ", and this is " BYTES_FMT
-                      ": choose another name with -p, or replace that stack with --adopt",
-                      BYTES_ARG(d->stack), BYTES_ARG(row->origin), BYTES_ARG(d->origin));
+        return refuse_deploy(p, none,
+                             "the stack " BYTES_FMT " was deployed from " BYTES_FMT
+                             ", and this is " BYTES_FMT
+                             ": choose another name with -p, or replace that stack with --adopt",
+                             BYTES_ARG(d->stack), BYTES_ARG(row->origin), BYTES_ARG(d->origin));
     row->origin = d->origin;
     row->images = d->images;
     row->images_n = d->images_n;
     if (!fits_a_row(&stack_row_struct, row))
-        return refuse(p, none, "the stack has too many images: split it");
-    p->deploy->orphans = members_of(p->c, p->t, d->stack, request, p->mem);
+        return refuse_deploy(p, none, "the stack has too many images: split it");
+    p->deploy->orphans = list_stack_services(p->c, p->t, d->stack, request, p->mem);
     return !d->remove_orphans ||
            may_remove(&p->c->catalog, p->who, d->stack, p->deploy->orphans, p->mem, &p->err->text);
 }
@@ -292,7 +299,7 @@ static bool has_no_cycle(const struct preparation *p, const struct apply *reques
     const struct service_spec *spec = &request->specs[k];
 
     if (marks[k])
-        return marks[k] == 2 || refuse(p, spec->name, "its depends_on leads back to it");
+        return marks[k] == 2 || refuse_deploy(p, spec->name, "its depends_on leads back to it");
     marks[k] = 1;
     for (uint32_t d = 0; d < spec->depends_on_n; d++) {
         for (uint32_t j = 0; j < request->specs_n; j++) {
@@ -339,7 +346,7 @@ void deploy_deinit(struct deploy *d)
 
 /* ---- writing ---- */
 
-static void claim(struct draft *r, const struct service_spec *spec)
+static void write_ownership(struct draft *r, const struct service_spec *spec)
 {
     struct context *c = &r->control->context;
     struct stack_row owner = {.name = spec->stack.name};
@@ -381,7 +388,7 @@ bool deploy_write_stacks(struct draft *r, struct deploy *d, struct validate_erro
         stack_row_put(c, r->turn, STACK_ITSELF, row->name, row);
     }
     for (uint32_t k = 0; k < d->request.specs_n; k++)
-        claim(r, &d->request.specs[k]);
+        write_ownership(r, &d->request.specs[k]);
     return true;
 }
 
@@ -393,10 +400,10 @@ bool deploy_revives(const struct service *s)
     INSTANCES_FOREACH (i, service_instances(s))
         failed |= i->state == INSTANCE_STATE_FAILED && ulid_equal(instance_spec(i), &s->row.spec);
     return s->row.desired == DESIRED_STOPPED ||
-           (!s->job && (failed || service_finished(s, /* well= */ false)));
+           (!s->job && (failed || service_count_done(s, /* succeeded= */ false)));
 }
 
-static void revive(struct draft *r, const struct service *s)
+static void revive_service(struct draft *r, const struct service *s)
 {
     struct service_row row = s->row;
     struct ulid id = s->id;
@@ -404,8 +411,8 @@ static void revive(struct draft *r, const struct service *s)
     row.name = arena_bytes(&r->mem, s->row.name);
     row.spec = service_applied(s);
     row.desired = DESIRED_RUNNING;
-    row.restart_stamp = desire_stamp(r, s);
-    draft_say(r, "starts", row.name);
+    row.restart_stamp = desire_restart_stamp(r, s);
+    draft_report(r, "starts", row.name);
     draft_put_service(r, &id, &row);
 }
 
@@ -416,13 +423,13 @@ static void remove_services(struct draft *r, struct stack_names names)
 
         if (r->kind == COMMAND_KIND_RM && r->services_n < COMMAND_ROW_SERVICES_MAX_ITEMS)
             draft_service(r, &id);
-        draft_say(r, "removes", names.items[k]);
+        draft_report(r, "removes", names.items[k]);
         desire_set(r, &id, DESIRED_REMOVED);
     }
 }
 
 /* Parses the slot of a data row. Returns UINT32_MAX unless it is a number below `count`. */
-static uint32_t slot_below(struct bytes text, uint32_t count)
+static uint32_t parse_slot(struct bytes text, uint32_t count)
 {
     uint64_t number;
 
@@ -432,7 +439,8 @@ static uint32_t slot_below(struct bytes text, uint32_t count)
 
 /* After `kith down` the data of a service's slots are still on their hosts. Each slot begins with a placement that
  * names them, so that it waits for that host instead of starting empty on another (placement/hold.h). */
-static void return_to_data(struct draft *r, const struct ulid *id, const struct service_spec *spec)
+static void bind_slots_to_data(struct draft *r, const struct ulid *id,
+                               const struct service_spec *spec)
 {
     struct placement_row *slots = arena_array(&r->mem, spec->count, sizeof(*slots));
 
@@ -443,9 +451,9 @@ static void return_to_data(struct draft *r, const struct ulid *id, const struct 
 
         if (data_row_decode(&data, row.value, &r->mem, &err) || data.aside || data.arrives ||
             !bytes_equal(data.service, spec->folder) ||
-            slot_below(data.slot, spec->count) == UINT32_MAX)
+            parse_slot(data.slot, spec->count) == UINT32_MAX)
             continue;
-        struct placement_row *slot = &slots[slot_below(data.slot, spec->count)];
+        struct placement_row *slot = &slots[parse_slot(data.slot, spec->count)];
 
         memcpy(lineage.b, row.key.data + sizeof(lineage.b), sizeof(lineage.b));
         if (ulid_compare(&lineage, &slot->data) > 0) { /* The newest lineage wins. */
@@ -476,7 +484,7 @@ void deploy_finish(struct draft *r, const struct deploy *d)
 
         if (spec->stack.name.len && spec->data == DATA_KIND_STATE && !spec->every_host && s &&
             !service_placements(s))
-            return_to_data(r, &r->services[k], spec);
+            bind_slots_to_data(r, &r->services[k], spec);
     }
     if (!d->request.deployment)
         return;
@@ -484,7 +492,7 @@ void deploy_finish(struct draft *r, const struct deploy *d)
         const struct service *s = catalog_get(&r->control->context.catalog, &r->services[k]);
 
         if (s && s->known && deploy_revives(s))
-            revive(r, s);
+            revive_service(r, s);
     }
     if (d->request.deployment->remove_orphans)
         remove_services(r, d->orphans);
@@ -493,7 +501,7 @@ void deploy_finish(struct draft *r, const struct deploy *d)
 /* ---- down ---- */
 
 /* Counts the data directories of the stack's slots, and drops them if `drop` is set. */
-static uint32_t slot_data(struct draft *r, const struct ulid *stack_id, bool drop)
+static uint32_t count_or_drop_data(struct draft *r, const struct ulid *stack_id, bool drop)
 {
     struct buf names = {0};
     uint32_t count = 0;
@@ -512,14 +520,14 @@ static uint32_t slot_data(struct draft *r, const struct ulid *stack_id, bool dro
     for (size_t at = 0; drop && at < names.len;) {
         struct bytes name = bytes_str((const char *)names.data + at);
 
-        (void)stay_drop_all(r, name);
+        (void)relocation_drop_all(r, name);
         at += name.len + 1;
     }
     buf_deinit(&names);
     return count;
 }
 
-static void release(struct draft *r, enum stack_row_kind kind, struct bytes stack)
+static void release_ownership(struct draft *r, enum stack_row_kind kind, struct bytes stack)
 {
     struct stack_names names = stack_owned(r->turn->state, kind, stack, &r->mem);
 
@@ -544,21 +552,21 @@ static bool has_volumes(const struct catalog *c, struct bytes stack)
 static void take_down(struct draft *r, const struct stack_row *stack, bool volumes)
 {
     struct context *c = &r->control->context;
-    struct stack_names members = members_of(c, r->turn, stack->name, NULL, &r->mem);
+    struct stack_names members = list_stack_services(c, r->turn, stack->name, NULL, &r->mem);
 
-    if (!may_remove(&c->catalog, r->in->rights, stack->name, members, &r->mem, &r->text)) {
+    if (!may_remove(&c->catalog, r->in->permissions, stack->name, members, &r->mem, &r->text)) {
         draft_reject(r, (struct bytes){0});
         return;
     }
     remove_services(r, members);
-    uint32_t slots = slot_data(r, &stack->id, volumes);
+    uint32_t slots = count_or_drop_data(r, &stack->id, volumes);
     bool keeps = (slots && !volumes) || has_volumes(&c->catalog, stack->name);
 
     if (volumes && slots)
-        r->altered.lasting = "it removed data";
+        r->altered.irreversible = "it removed data";
     if (!members.count) {
-        release(r, STACK_NETWORK, stack->name);
-        draft_say(r, keeps ? "removed the services of" : "removed the stack", stack->name);
+        release_ownership(r, STACK_NETWORK, stack->name);
+        draft_report(r, keeps ? "removed the services of" : "removed the stack", stack->name);
     }
     if (!members.count && keeps)
         buf_printf(&r->text,
@@ -566,7 +574,7 @@ static void take_down(struct draft *r, const struct stack_row *stack, bool volum
                    " --volumes` deletes it",
                    BYTES_ARG(stack->name));
     if (!members.count && !keeps) {
-        release(r, STACK_VOLUME, stack->name);
+        release_ownership(r, STACK_VOLUME, stack->name);
         bundles_delete_keys(r->turn, stack->name);
         stack_row_delete(c, r->turn, STACK_ITSELF, stack->name);
     }
@@ -589,7 +597,7 @@ void deploy_remove(struct control *c, struct turn *t, const struct incoming *in)
     draft_arg(&r, "stack", request.stack);
     if (request.volumes)
         draft_arg(&r, "volumes", bytes_str("true"));
-    if (!draft_is_open(&r))
+    if (!draft_admit(&r))
         ; /* The response has been sent. */
     else if (stack_row_get(t->state, STACK_ITSELF, request.stack, &stack, &r.mem))
         take_down(&r, &stack, request.volumes);

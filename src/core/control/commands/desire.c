@@ -2,13 +2,13 @@
 
 #include "core/control/catalog/mentions.h"
 #include "core/control/catalog/names.h"
-#include "core/control/commands/stay.h"
+#include "core/control/commands/relocation.h"
 #include "core/control/commands/validate.h"
 #include "core/control/control_internal.h"
 #include "core/control/placement/hold.h"
 #include "core/control/placement/removal.h"
 
-uint64_t desire_stamp(const struct draft *r, const struct service *s)
+uint64_t desire_restart_stamp(const struct draft *r, const struct service *s)
 {
     uint64_t stamp = 0;
 
@@ -25,7 +25,7 @@ void desire_set(struct draft *r, const struct ulid *id, enum desired desired)
     row.name = arena_bytes(&r->mem, s->row.name);
     row.spec = service_applied(s);
     if (desired == DESIRED_RUNNING && row.desired != DESIRED_RUNNING)
-        row.restart_stamp = desire_stamp(r, s);
+        row.restart_stamp = desire_restart_stamp(r, s);
     row.desired = desired;
     draft_put_service(r, id, &row);
 }
@@ -43,156 +43,158 @@ void desire_create(struct draft *r, const struct service_spec *spec, const struc
     draft_put_count(r, id, spec->count, spec->every_host);
     draft_put_name(r, spec->name, id, /* renamed= */ false);
     draft_put_service(r, id, &row);
-    draft_say(r, "created", spec->name);
+    draft_report(r, "created", spec->name);
 }
 
 /* ---- stop and remove ---- */
 
 /* Returns the number of data directories dropped. */
-static uint32_t purge(struct draft *r, struct bytes name)
+static uint32_t purge_data(struct draft *r, struct bytes name)
 {
-    uint32_t folders = stay_drop_all(r, name);
+    uint32_t dirs = relocation_drop_all(r, name);
 
-    if (folders) {
-        buf_printf(&r->text, " with %u data director%s", folders, folders == 1 ? "y" : "ies");
-        r->altered.lasting = "it removed data";
+    if (dirs) {
+        buf_printf(&r->text, " with %u data director%s", dirs, dirs == 1 ? "y" : "ies");
+        r->altered.irreversible = "it removed data";
     }
-    return folders;
+    return dirs;
 }
 
 /* Returns a service that was created with the same name during a partition and lost the name, or NULL. Services that
  * were renamed to this name are excluded, because they have their own history. */
-static const struct service *twin_of(const struct catalog *c, struct bytes name)
+static const struct service *find_duplicate(const struct catalog *c, struct bytes name)
 {
     const struct mention *m = mentions_first(c, name);
 
     while (m && !(bytes_equal(m->service->row.name, name) && service_is_alias(c, m->service) &&
-                  !names_next_former(c, &m->service->id, &(struct bytes){0})))
+                  !names_next_of_renamed(c, &m->service->id, &(struct bytes){0})))
         m = mentions_next(m);
     return m ? m->service : NULL;
 }
 
 /* The duplicates would become active once the name is free. */
-static void remove_twins(struct draft *r, struct bytes name)
+static void remove_duplicates(struct draft *r, struct bytes name)
 {
     const struct catalog *c = &r->control->context.catalog;
 
-    for (const struct service *twin = twin_of(c, name), *next; twin; twin = next) {
-        desire_remove_now(r, twin);
-        next = twin_of(c, name);
-        if (next == twin) /* nothing can be deleted while the clock is ahead */
+    for (const struct service *duplicate = find_duplicate(c, name), *next; duplicate;
+         duplicate = next) {
+        desire_remove_now(r, duplicate);
+        next = find_duplicate(c, name);
+        if (next == duplicate) /* nothing can be deleted while the clock is ahead */
             break;
     }
 }
 
 /* Tells the user where a renamed service's data stays. After the removal, the data cannot be found by the service's
  * last name. */
-static void say_folder(struct draft *r, const struct ulid *id, struct bytes name)
+static void report_data_dir(struct draft *r, const struct ulid *id, struct bytes name)
 {
     const struct catalog *c = &r->control->context.catalog;
     const struct service_spec *spec = service_spec(c, catalog_get(c, id));
 
-    if (spec && hold_counts(spec) && !spec->stack.name.len &&
+    if (spec && hold_tracks_data(spec) && !spec->stack.name.len &&
         !bytes_equal(spec_data_dir(spec), name))
         buf_printf(&r->text,
                    " (its data stays under its original name: `kith rm --purge " BYTES_FMT "`)",
                    BYTES_ARG(spec_data_dir(spec)));
 }
 
-static void end_one(struct draft *r, struct ulid id, const struct change *request)
+static void stop_or_remove_one(struct draft *r, struct ulid id, const struct change *request)
 {
     struct context *c = &r->control->context;
     struct bytes name = arena_bytes(&r->mem, catalog_get(&c->catalog, &id)->row.name);
     bool remove = request->kind == COMMAND_KIND_RM;
 
-    draft_say(r, remove ? "removes" : "stops", name);
+    draft_report(r, remove ? "removes" : "stops", name);
     if (remove && request->purge)
-        (void)purge(r, name);
+        (void)purge_data(r, name);
     else if (remove)
-        say_folder(r, &id, name);
+        report_data_dir(r, &id, name);
     if (remove)
-        remove_twins(r, name);
+        remove_duplicates(r, name);
     desire_set(r, &id, remove ? DESIRED_REMOVED : DESIRED_STOPPED);
     if (remove && request->force)
         removal_now(c, r->turn, &id, name);
 }
 
-static void say_users(struct draft *r, struct graph_ids users)
+static void print_dependents(struct draft *r, struct graph_ids dependents)
 {
     size_t named = 0;
 
-    for (size_t k = 0; k < users.count; k++) {
-        struct bytes name = catalog_get(&r->control->context.catalog, &users.ids[k])->row.name;
+    for (size_t k = 0; k < dependents.count; k++) {
+        struct bytes name = catalog_get(&r->control->context.catalog, &dependents.ids[k])->row.name;
 
-        if (validate_may(r->in->rights, ACCESS_RIGHT_SEE, name))
+        if (validate_is_allowed(r->in->permissions, ACCESS_RIGHT_SEE, name))
             buf_printf(&r->text, "%s " BYTES_FMT, named++ ? "," : "", BYTES_ARG(name));
     }
-    if (named < users.count)
+    if (named < dependents.count)
         buf_printf(&r->text, "%s services that you may not see", named ? " and" : "");
 }
 
-static bool is_blocked(const struct draft *r, const struct service *s, struct graph_ids users)
+static bool is_blocked(const struct draft *r, const struct service *s, struct graph_ids dependents)
 {
     const struct catalog *c = &r->control->context.catalog;
 
-    for (size_t k = 0; k < users.count; k++) {
-        if (validate_user_blocks(c, r->in->rights, catalog_get(c, &users.ids[k]), s))
+    for (size_t k = 0; k < dependents.count; k++) {
+        if (validate_dependent_blocks(c, r->in->permissions, catalog_get(c, &dependents.ids[k]), s))
             return true;
     }
     return false;
 }
 
-bool desire_end(struct draft *r, const struct service *s, const struct change *request)
+bool desire_stop_or_remove(struct draft *r, const struct service *s, const struct change *request)
 {
     bool remove = request->kind == COMMAND_KIND_RM;
-    struct graph_ids users = validate_users(&r->control->context.catalog, s, remove, &r->mem);
+    struct graph_ids dependents =
+        validate_dependents(&r->control->context.catalog, s, remove, &r->mem);
     struct ulid id = s->id;
 
-    if (!request->cascade && !(remove && request->force) && is_blocked(r, s, users)) {
+    if (!request->cascade && !(remove && request->force) && is_blocked(r, s, dependents)) {
         buf_str(&r->text, "needed by");
-        say_users(r, users);
+        print_dependents(r, dependents);
         buf_str(&r->text, ": stop or remove these first, or include them with --cascade");
         return false;
     }
-    for (size_t k = 0; request->cascade && k < users.count; k++) {
+    for (size_t k = 0; request->cascade && k < dependents.count; k++) {
         if (r->services_n + 1 < COMMAND_ROW_SERVICES_MAX_ITEMS)
-            draft_service(r, &users.ids[k]);
-        end_one(r, users.ids[k], request);
+            draft_service(r, &dependents.ids[k]);
+        stop_or_remove_one(r, dependents.ids[k], request);
     }
-    end_one(r, id, request);
-    if (users.count && !request->cascade) {
+    stop_or_remove_one(r, id, request);
+    if (dependents.count && !request->cascade) {
         buf_str(&r->text, "; warning: it is still needed by");
-        say_users(r, users);
+        print_dependents(r, dependents);
     }
     return true;
 }
 
 /* Deletes a duplicate service, a name without a service, or rows that this version cannot read. */
-static bool force_remains(struct draft *r, struct bytes word)
+static bool force_remove_leftovers(struct draft *r, struct bytes name_or_id)
 {
     struct context *c = &r->control->context;
     struct ulid id;
-    bool named = names_find(&c->catalog.names, word, &id);
+    bool named = names_find(&c->catalog.names, name_or_id, &id);
 
-    if (!named && (ulid_parse(&id, word) || !catalog_get(&c->catalog, &id)))
+    if (!named && (ulid_parse(&id, name_or_id) || !catalog_get(&c->catalog, &id)))
         return false;
     const struct service *s = catalog_get(&c->catalog, &id);
-    struct bytes name = s && s->known ? arena_bytes(&r->mem, s->row.name) : word;
+    struct bytes name = s && s->known ? arena_bytes(&r->mem, s->row.name) : name_or_id;
 
     draft_service(r, &id);
-    draft_say(r, "removes all remaining rows of", word);
-    r->altered.lasting = "it removed rows that belonged to no valid service";
+    draft_report(r, "removes all remaining rows of", name_or_id);
+    r->altered.irreversible = "it removed rows that belonged to no valid service";
     removal_now(c, r->turn, &id, name);
     return true;
 }
 
-bool desire_end_remains(struct draft *r, const struct change *request)
+bool desire_remove_leftovers(struct draft *r, const struct change *request)
 {
-    bool forced = request->force && force_remains(r, request->service);
+    bool forced = request->force && force_remove_leftovers(r, request->service);
 
     if (!forced)
-        draft_say(r, "removes what is left of", request->service);
-    return (request->purge && purge(r, request->service) > 0) || forced;
+        draft_report(r, "removes what is left of", request->service);
+    return (request->purge && purge_data(r, request->service) > 0) || forced;
 }
 
 void desire_remove_now(struct draft *r, const struct service *s)

@@ -12,7 +12,7 @@
 
 /* Returns a restart stamp that is later than the service's. It derives from the command id, so every host computes
  * the same value. */
-uint64_t desire_stamp(const struct draft *r, const struct service *s);
+uint64_t desire_restart_stamp(const struct draft *r, const struct service *s);
 void desire_set(struct draft *r, const struct ulid *id, enum desired desired);
 void desire_create(struct draft *r, const struct service_spec *spec, const struct ulid *id,
                    const struct ulid *spec_id, enum desired desired);
@@ -21,9 +21,9 @@ void desire_create(struct draft *r, const struct service_spec *spec, const struc
 void desire_remove_now(struct draft *r, const struct service *s);
 /* Stops or removes a service, and with `cascade` its dependents. Returns false, with the reason in r->text, if
  * dependents prevent that. */
-bool desire_end(struct draft *r, const struct service *s, const struct change *request);
+bool desire_stop_or_remove(struct draft *r, const struct service *s, const struct change *request);
 /* Applies `force` and `purge` to a name or id that has no valid service. Returns false if there is nothing to
  * remove. */
-bool desire_end_remains(struct draft *r, const struct change *request);
+bool desire_remove_leftovers(struct draft *r, const struct change *request);
 
 #endif

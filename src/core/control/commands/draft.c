@@ -6,14 +6,14 @@
 #include "core/state/hash.h"
 #include "core/state/journal.h"
 #include "core/state/merge.h"
-#include "core/wire/later.h"
 #include "core/wire/text.h"
+#include "core/wire/unknown_fields.h"
 #include "lib/base/plant.h"
 
 #include <string.h>
 
-#define KNOWN      "host/known"
-#define NAME_WAITS (60 * KITH_SEC) /* How long a service row may lag behind its name row. */
+#define REPEAT_KEY "host/known"
+#define NAME_GRACE (60 * KITH_SEC) /* How long a service row may lag behind its name row. */
 
 struct ulid draft_derive(const struct ulid *command, enum derived what, uint32_t index)
 {
@@ -62,18 +62,18 @@ void draft_service(struct draft *r, const struct ulid *id)
     r->services[r->services_n++] = *id;
 }
 
-void draft_say(struct draft *r, const char *what, struct bytes name)
+void draft_report(struct draft *r, const char *what, struct bytes name)
 {
     buf_printf(&r->text, "%s%s " BYTES_FMT, r->text.len ? ", " : "", what, BYTES_ARG(name));
 }
 
 /* Preserves fields of the existing row that only later versions of Kith know. Frees `value`. */
-static void put(struct draft *r, enum table_id table, struct bytes key, struct buf *value)
+static void put_row(struct draft *r, enum table_id table, struct bytes key, struct buf *value)
 {
-    const struct row *held = state_get(r->turn->state, table, key);
+    const struct row *existing = state_get(r->turn->state, table, key);
 
-    if (held)
-        wire_keep_later(value, table_value(table), held->value);
+    if (existing)
+        wire_keep_unknown_fields(value, table_value(table), existing->value);
     (void)context_put(&r->control->context, r->turn, table, key, buf_bytes(value), /* major= */ 0);
     buf_deinit(value);
 }
@@ -86,7 +86,7 @@ void draft_put_service(struct draft *r, const struct ulid *id, const struct serv
     copy.command = r->id;
     altered_service(&r->altered, &r->control->context.catalog, id, row);
     service_row_encode(&value, &copy);
-    put(r, TABLE_ID_SERVICE, ulid_bytes(id), &value);
+    put_row(r, TABLE_ID_SERVICE, ulid_bytes(id), &value);
 }
 
 void draft_put_count(struct draft *r, const struct ulid *id, uint32_t count, bool every_host)
@@ -96,7 +96,7 @@ void draft_put_count(struct draft *r, const struct ulid *id, uint32_t count, boo
 
     altered_count(&r->altered, catalog_get(&r->control->context.catalog, id), count, every_host);
     count_row_encode(&value, &row);
-    put(r, TABLE_ID_COUNT, ulid_bytes(id), &value);
+    put_row(r, TABLE_ID_COUNT, ulid_bytes(id), &value);
 }
 
 void draft_put_spec(struct draft *r, const struct ulid *id, const struct ulid *spec_id,
@@ -108,39 +108,39 @@ void draft_put_spec(struct draft *r, const struct ulid *id, const struct ulid *s
     buf_append(&key, id->b, sizeof(id->b));
     buf_append(&key, spec_id->b, sizeof(spec_id->b));
     spec_row_encode(&value, &row);
-    put(r, TABLE_ID_SPEC, buf_bytes(&key), &value);
+    put_row(r, TABLE_ID_SPEC, buf_bytes(&key), &value);
     buf_deinit(&key);
 }
 
 /* Whether the name row outlived its service. Unless deleted, it would keep winning merges by its lower ULID. */
-static bool is_left_over(struct draft *r, struct bytes name)
+static bool is_orphaned_name(struct draft *r, struct bytes name)
 {
     const struct state *state = r->turn->state;
-    const struct row *held = state_get(state, TABLE_ID_NAME, name);
+    const struct row *existing = state_get(state, TABLE_ID_NAME, name);
     struct name_row row;
     struct wire_error err;
 
-    if (!held || name_row_decode(&row, held->value, &r->mem, &err))
+    if (!existing || name_row_decode(&row, existing->value, &r->mem, &err))
         return false;
     struct bytes service = ulid_bytes(&row.service);
 
     return state_is_deleted(state, TABLE_ID_SERVICE, service) ||
            (!state_get(state, TABLE_ID_SERVICE, service) &&
-            hlc_wall_us(held->version.minor) + NAME_WAITS < r->turn->wall_us);
+            hlc_wall_us(existing->version.minor) + NAME_GRACE < r->turn->wall_us);
 }
 
 void draft_put_name(struct draft *r, struct bytes name, const struct ulid *id, bool renamed)
 {
     const struct service *owner = catalog_find(&r->control->context.catalog, name);
-    bool is_former = owner && !ulid_equal(&owner->id, id) && !bytes_equal(owner->row.name, name);
+    bool is_previous = owner && !ulid_equal(&owner->id, id) && !bytes_equal(owner->row.name, name);
     struct name_row row = {.service = *id, .renamed = renamed};
     struct buf value = {0};
 
-    if (is_former || is_left_over(r, name))
+    if (is_previous || is_orphaned_name(r, name))
         (void)context_delete(&r->control->context, r->turn, TABLE_ID_NAME, name, /* major= */ 0);
 
     name_row_encode(&value, &row);
-    put(r, TABLE_ID_NAME, name, &value);
+    put_row(r, TABLE_ID_NAME, name, &value);
 }
 
 void draft_event(struct context *c, struct turn *t, const struct ulid *command, uint32_t number,
@@ -174,12 +174,12 @@ static void write_command(struct draft *r)
         .services = r->services,
         .services_n = r->services_n,
         .at_ms = r->turn->wall_us / KITH_MS,
-        .cause = r->terms.cause,
-        .depends = r->terms.depends,
-        .depends_n = r->terms.depends_n,
+        .cause = r->meta.cause,
+        .depends = r->meta.depends,
+        .depends_n = r->meta.depends_n,
         .altered = r->altered.items,
         .altered_n = r->altered.count,
-        .lasting = bytes_str(r->altered.lasting ? r->altered.lasting : ""),
+        .lasting = bytes_str(r->altered.irreversible ? r->altered.irreversible : ""),
         .steps = r->steps,
         .trace = r->trace,
     };
@@ -193,7 +193,7 @@ static void write_command(struct draft *r)
                 (struct bytes){0});
 }
 
-static struct bytes clipped(const struct buf *text)
+static struct bytes clip_text(const struct buf *text)
 {
     return wire_text_clip(buf_bytes(text), CHANGED_TEXT_MAX);
 }
@@ -234,11 +234,11 @@ static void gather_rows(const struct draft *r, struct confirm_rows *rows)
     confirm_unpushed(rows, t);
 }
 
-bool draft_elsewhere(struct draft *r, struct bytes service)
+bool draft_is_remote(struct draft *r, struct bytes service)
 {
     struct realm realm;
 
-    if (!realm_rows_rest(r->turn->state, service, &realm, &r->mem))
+    if (!realm_rows_standby_service(r->turn->state, service, &realm, &r->mem))
         return false;
     buf_printf(&r->text,
                BYTES_FMT " belongs to the realm " BYTES_FMT ", which runs in " BYTES_FMT
@@ -247,7 +247,7 @@ bool draft_elsewhere(struct draft *r, struct bytes service)
     return true;
 }
 
-static void answer(struct draft *r, struct bytes text)
+static void respond_changed(struct draft *r, struct bytes text)
 {
     struct changed reply = {.command = r->id, .text = text};
     struct confirm_rows rows = {0};
@@ -260,15 +260,15 @@ static void answer(struct draft *r, struct bytes text)
         if (r->ack.kind != ACK_KIND_HERE || r->kind == COMMAND_KIND_STOP_ALL)
             gather_rows(r, &rows);
         if (r->kind == COMMAND_KIND_STOP_ALL)
-            confirm_tell(&r->control->context, r->turn, &rows);
-        confirm_answer(&r->control->context, r->turn, r->in, &r->ack, &rows, WIRE_CHANGED,
-                       buf_bytes(&out));
+            confirm_send_unacked(&r->control->context, r->turn, &rows);
+        confirm_respond(&r->control->context, r->turn, r->in, &r->ack, &rows, WIRE_CHANGED,
+                        buf_bytes(&out));
     }
     confirm_rows_deinit(&rows);
     buf_deinit(&out);
 }
 
-static void answer_failed(struct draft *r, struct bytes text, struct bytes service, uint64_t wait)
+static void respond_failed(struct draft *r, struct bytes text, struct bytes service, uint64_t wait)
 {
     struct failed reply = {.code = FAIL_CODE_REJECTED,
                            .text = text,
@@ -297,8 +297,8 @@ void draft_accept(struct draft *r)
     r->control->context.dirty = true;
     journal_add(r->turn->journal, r->turn->wall_us / KITH_MS, "command",
                 bytes_str(command_kind_name(r->kind)), BYTES_FMT ": " BYTES_FMT,
-                BYTES_ARG(r->in->who.name), BYTES_ARG(clipped(&r->text)));
-    answer(r, clipped(&r->text));
+                BYTES_ARG(r->in->who.name), BYTES_ARG(clip_text(&r->text)));
+    respond_changed(r, clip_text(&r->text));
 }
 
 void draft_reject(struct draft *r, struct bytes service)
@@ -308,8 +308,8 @@ void draft_reject(struct draft *r, struct bytes service)
     draft_event(&r->control->context, r->turn, &r->id, 1, COMMAND_STATE_REJECTED,
                 buf_bytes(&r->text));
     journal_add(r->turn->journal, r->turn->wall_us / KITH_MS, "command-rejected",
-                bytes_str(command_kind_name(r->kind)), BYTES_FMT, BYTES_ARG(clipped(&r->text)));
-    answer_failed(r, clipped(&r->text), service, state_token(r->turn->state));
+                bytes_str(command_kind_name(r->kind)), BYTES_FMT, BYTES_ARG(clip_text(&r->text)));
+    respond_failed(r, clip_text(&r->text), service, state_token(r->turn->state));
 }
 
 bool draft_verdict(const struct state *state, const struct ulid *id, struct arena *mem,
@@ -330,33 +330,33 @@ bool draft_verdict(const struct state *state, const struct ulid *id, struct aren
 }
 
 /* If a command with this id already exists, sends the response and returns true. */
-static bool answer_known(struct draft *r)
+static bool respond_if_repeated(struct draft *r)
 {
     struct state *state = r->turn->state;
     const struct row *row = state_get(state, TABLE_ID_COMMAND, ulid_bytes(&r->id));
     struct command_event_row verdict = {0};
-    struct command_row former;
+    struct command_row original;
     struct wire_error err;
 
     if (!row)
         return false;
     /* The original command may not be on disk yet. Force a later write, and let the response wait for that. */
-    state_put_local(state, bytes_str(KNOWN), ulid_bytes(&r->id));
+    state_put_local(state, bytes_str(REPEAT_KEY), ulid_bytes(&r->id));
     uint64_t stored = state_token(state);
 
-    if (command_row_decode(&former, row->value, &r->mem, &err) || former.kind != r->kind) {
+    if (command_row_decode(&original, row->value, &r->mem, &err) || original.kind != r->kind) {
         buf_str(&r->text, "this command id was used for a different command: use a new one");
-        answer_failed(r, clipped(&r->text), (struct bytes){0}, stored);
+        respond_failed(r, clip_text(&r->text), (struct bytes){0}, stored);
         return true;
     }
     (void)draft_verdict(state, &r->id, &r->mem, &verdict);
     r->services_n = 0;
-    for (uint32_t k = 0; k < former.services_n; k++)
-        draft_service(r, &former.services[k]);
+    for (uint32_t k = 0; k < original.services_n; k++)
+        draft_service(r, &original.services[k]);
     if (verdict.state == COMMAND_STATE_REJECTED)
-        answer_failed(r, verdict.why, (struct bytes){0}, stored);
+        respond_failed(r, verdict.why, (struct bytes){0}, stored);
     else
-        answer(r, verdict.why);
+        respond_changed(r, verdict.why);
     return true;
 }
 
@@ -378,14 +378,14 @@ static bool can_write(struct context *c, struct turn *t, const struct incoming *
     return false;
 }
 
-bool draft_is_open(struct draft *r)
+bool draft_admit(struct draft *r)
 {
-    if (!can_write(&r->control->context, r->turn, r->in) || answer_known(r))
+    if (!can_write(&r->control->context, r->turn, r->in) || respond_if_repeated(r))
         return false;
-    if (r->terms.passed == COMMAND_STATE_PROPOSED)
+    if (r->meta.skip_state == COMMAND_STATE_PROPOSED)
         return true;
     r->services_n = 0;
     write_command(r);
-    draft_event(&r->control->context, r->turn, &r->id, 1, r->terms.passed, r->terms.why);
+    draft_event(&r->control->context, r->turn, &r->id, 1, r->meta.skip_state, r->meta.why);
     return false;
 }

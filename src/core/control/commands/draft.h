@@ -23,7 +23,7 @@ struct draft {
     struct ulid snapshot; /* Stored in the spec_row of the version that the command writes. */
     enum command_kind kind;
     struct ack ack;
-    struct command_terms terms;
+    struct command_meta meta;
     struct altered altered;
     uint32_t steps; /* Number of steps, if the command is a batch. */
     struct pair args[COMMAND_ROW_ARGS_MAX_ITEMS];
@@ -43,7 +43,7 @@ void draft_deinit(struct draft *r);
 void draft_arg(struct draft *r, const char *name, struct bytes value);
 void draft_service(struct draft *r, const struct ulid *id);
 /* Appends a phrase such as "created web" to r->text. */
-void draft_say(struct draft *r, const char *what, struct bytes name);
+void draft_report(struct draft *r, const char *what, struct bytes name);
 /* These write rows on behalf of the command. Changes of the service row and the count are recorded for undo. */
 void draft_put_service(struct draft *r, const struct ulid *id, const struct service_row *row);
 void draft_put_count(struct draft *r, const struct ulid *id, uint32_t count, bool every_host);
@@ -58,10 +58,10 @@ bool draft_verdict(const struct state *state, const struct ulid *id, struct aren
                    struct command_event_row *ret);
 /* Returns false if the command must not be executed. Either this host cannot write now or the id is already known,
  * and the response has been sent; or r->meta requests a skip, which has been recorded. */
-bool draft_is_open(struct draft *r);
+bool draft_admit(struct draft *r);
 /* Whether the service belongs to a realm that is active in another cluster (catalog/realm_rows.h), and must be
  * changed there. If so, explains that in r->text. */
-bool draft_elsewhere(struct draft *r, struct bytes service);
+bool draft_is_remote(struct draft *r, struct bytes service);
 /* Write the command and its history, and respond once they are stored. */
 void draft_accept(struct draft *r);
 void draft_reject(struct draft *r, struct bytes service);

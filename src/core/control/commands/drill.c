@@ -10,45 +10,45 @@
 
 #include <string.h>
 
-#define LONGEST (24 * KITH_HOUR / KITH_MS)
-#define NAME(service, mem)                                                                         \
+#define DURATION_MAX_MS (24 * KITH_HOUR / KITH_MS)
+#define DRILL_NAME(service, mem)                                                                   \
     bytes_str(arena_printf(mem, REALM_DRILL_SERVICES BYTES_FMT, BYTES_ARG(service)))
 
 /* Names of the realm's services that take part in the drill. */
-struct troupe {
+struct participants {
     const struct bytes *names;
     uint32_t count;
     struct arena *mem;
 };
 
-static bool is_in(const struct troupe *of, struct bytes service)
+static bool is_participant(const struct participants *set, struct bytes service)
 {
-    return patterns_match(of->names, of->count, service);
+    return patterns_match(set->names, set->count, service);
 }
 
 /* ---- the drill's services and keys ---- */
 
 /* Redirects references to participating services to their drill copies. */
-static struct bytes name_in_drill(const void *troupe, struct bytes name)
+static struct bytes name_in_drill(const void *arg, struct bytes name)
 {
-    const struct troupe *of = troupe;
+    const struct participants *set = arg;
 
-    return is_in(of, name) ? NAME(name, of->mem) : name;
+    return is_participant(set, name) ? DRILL_NAME(name, set->mem) : name;
 }
 
-static struct service_spec write_spec(const struct troupe *of, const struct service_spec *from,
-                                      uint32_t count)
+static struct service_spec make_drill_spec(const struct participants *set,
+                                           const struct service_spec *from, uint32_t count)
 {
-    struct rewording how = {.name_of = name_in_drill, .arg = of, .mem = of->mem};
-    struct service_spec spec = reword_spec(&how, from);
-    struct pair *env = arena_array(of->mem, spec.env_n + 1, sizeof(*env));
+    struct name_mapping how = {.name_of = name_in_drill, .arg = set, .mem = set->mem};
+    struct service_spec spec = rewrite_references(&how, from);
+    struct pair *env = arena_array(set->mem, spec.env_n + 1, sizeof(*env));
 
     for (uint32_t i = 0; i < spec.env_n; i++)
         env[i] = spec.env[i];
     if (spec.env_n < SERVICE_SPEC_ENV_MAX_ITEMS)
         env[spec.env_n++] = (struct pair){bytes_str("KITH_DRILL"), bytes_str("1")};
     spec.env = env;
-    spec.name = NAME(from->name, of->mem);
+    spec.name = DRILL_NAME(from->name, set->mem);
     spec.count = count;
     ingress_names_set(&spec.mesh, NULL, 0);
     spec.mesh.path = spec.mesh.certificate = (struct bytes){0};
@@ -58,14 +58,14 @@ static struct service_spec write_spec(const struct troupe *of, const struct serv
 }
 
 /* Builds a drill copy of each service of the realm, except jobs and stopped services. */
-static void write_specs(struct control *c, struct turn *t, const struct realm *of,
-                        struct apply *ret, struct arena *mem)
+static void make_drill_specs(struct control *c, struct turn *t, const struct realm *realm,
+                             struct apply *ret, struct arena *mem)
 {
     const struct catalog *catalog = &c->context.catalog;
     struct service_spec *specs = arena_array(mem, APPLY_SPECS_MAX_ITEMS, sizeof(*specs));
     struct bytes *names = arena_array(mem, APPLY_SPECS_MAX_ITEMS, sizeof(*names));
     uint32_t *counts = arena_array(mem, APPLY_SPECS_MAX_ITEMS, sizeof(*counts)), n = 0;
-    struct service_row says;
+    struct service_row decoded;
     struct wire_error err;
     struct service *s;
 
@@ -75,25 +75,27 @@ static void write_specs(struct control *c, struct turn *t, const struct realm *o
         const struct service_spec *spec = service_spec(catalog, s);
 
         if (!row || !spec || s->job || n == APPLY_SPECS_MAX_ITEMS ||
-            !realm_has(&of->row, s->row.name) || service_row_decode(&says, row->value, mem, &err) ||
-            says.desired != DESIRED_RUNNING)
+            !realm_has_service(&realm->row, s->row.name) ||
+            service_row_decode(&decoded, row->value, mem, &err) ||
+            decoded.desired != DESIRED_RUNNING)
             continue;
         specs[n] = *spec;
         names[n] = spec->name;
-        counts[n++] = s->counted ? s->count.count : spec->count;
+        counts[n++] = s->has_count ? s->count.count : spec->count;
     }
-    struct troupe all = {.names = names, .count = n, .mem = mem};
+    struct participants all = {.names = names, .count = n, .mem = mem};
 
     for (uint32_t i = 0; i < n; i++)
-        specs[i] = write_spec(&all, &specs[i], counts[i]);
+        specs[i] = make_drill_spec(&all, &specs[i], counts[i]);
     ret->specs = specs;
     ret->specs_n = n;
 }
 
-static void copy_keys(struct context *c, struct turn *t, const struct realm *of, struct arena *mem)
+static void copy_keys(struct context *c, struct turn *t, const struct realm *realm,
+                      struct arena *mem)
 {
-    for (uint32_t i = 0; i < of->row.keys_n; i++) {
-        struct bytes prefix = of->row.keys[i];
+    for (uint32_t i = 0; i < realm->row.keys_n; i++) {
+        struct bytes prefix = realm->row.keys[i];
 
         for (const struct row *row = state_first(t->state, TABLE_ID_KEY, prefix); row;
              row = state_next(t->state, row, prefix)) {
@@ -110,26 +112,26 @@ static void copy_keys(struct context *c, struct turn *t, const struct realm *of,
 /* ---- requests ---- */
 
 /* Returns an error message if a service name or key prefix that the drill needs is in use, or NULL. */
-static const char *taken(struct control *c, struct turn *t, const struct realm *of,
-                         struct arena *mem)
+static const char *find_name_conflict(struct control *c, struct turn *t, const struct realm *realm,
+                                      struct arena *mem)
 {
-    struct realm_row during = of->row;
+    struct realm_row during = realm->row;
     struct service *s;
 
     during.drill_until_ms = 1;
     SERVICES_FOREACH(s, &c->context.catalog)
     {
-        if (s->known && realm_drills(&during, s->row.name))
+        if (s->known && realm_is_drill_service(&during, s->row.name))
             return arena_printf(mem,
                                 "the drill needs the service name " BYTES_FMT ", which is in use",
                                 BYTES_ARG(s->row.name));
     }
-    for (uint32_t i = 0; i < of->row.keys_n; i++) {
+    for (uint32_t i = 0; i < realm->row.keys_n; i++) {
         struct bytes prefix =
-            bytes_str(arena_printf(mem, REALM_DRILL_KEYS BYTES_FMT, BYTES_ARG(of->row.keys[i])));
+            bytes_str(arena_printf(mem, REALM_DRILL_KEYS BYTES_FMT, BYTES_ARG(realm->row.keys[i])));
 
         if (state_first(t->state, TABLE_ID_KEY, prefix) ||
-            prefixes_match(of->row.keys, of->row.keys_n, prefix))
+            prefixes_match(realm->row.keys, realm->row.keys_n, prefix))
             return arena_printf(mem,
                                 "the drill needs the key prefix " BYTES_FMT ", which is in use",
                                 BYTES_ARG(prefix));
@@ -137,89 +139,90 @@ static const char *taken(struct control *c, struct turn *t, const struct realm *
     return NULL;
 }
 
-static const char *refusal(struct control *c, struct turn *t, const struct take_realm *request,
-                           const struct realm *of, struct arena *mem)
+static const char *find_request_error(struct control *c, struct turn *t,
+                                      const struct take_realm *request, const struct realm *realm,
+                                      struct arena *mem)
 {
     if (request->lost)
         return "a drill is not a takeover: omit --lost";
-    if (request->drill_ms < 0 || request->drill_ms > LONGEST)
+    if (request->drill_ms < 0 || request->drill_ms > DURATION_MAX_MS)
         return "a drill lasts at most one day";
-    if (of->row.active)
+    if (realm->row.active)
         return arena_printf(
             mem, "the realm is active here: run the drill in the standby cluster " BYTES_FMT,
-            BYTES_ARG(of->row.bridge));
-    if (!of->row.epoch)
+            BYTES_ARG(realm->row.bridge));
+    if (!realm->row.epoch)
         return "this cluster has no copy of the realm yet";
-    return of->row.drill_until_ms ? NULL : taken(c, t, of, mem);
+    return realm->row.drill_until_ms ? NULL : find_name_conflict(c, t, realm, mem);
 }
 
-static void begin(struct control *c, struct turn *t, const struct incoming *in, struct realm *of,
-                  const struct take_realm *request, struct arena *mem)
+static void start_drill(struct control *c, struct turn *t, const struct incoming *in,
+                        struct realm *realm, const struct take_realm *request, struct arena *mem)
 {
     struct apply all = {0};
     struct incoming apply = *in;
     struct buf payload = {0};
     int64_t now_ms = t->wall_us / KITH_MS;
 
-    write_specs(c, t, of, &all, mem);
+    make_drill_specs(c, t, realm, &all, mem);
     if (!all.specs_n) {
         turn_fail(t, in, FAIL_CODE_REJECTED, "it has no services that could be started");
         return;
     }
-    of->row.drill_ms = now_ms;
-    of->row.drill_until_ms = now_ms + request->drill_ms;
-    of->row.drill_took_ms = 0;
-    of->row.drill_behind_ms = of->row.equal ? 0 : (uint64_t)(now_ms - of->row.since_ms);
-    (void)realms_put(&c->context, t, of); /* Reserves the names for the drill. */
-    copy_keys(&c->context, t, of, mem);
+    realm->row.drill_ms = now_ms;
+    realm->row.drill_until_ms = now_ms + request->drill_ms;
+    realm->row.drill_took_ms = 0;
+    realm->row.drill_behind_ms = realm->row.equal ? 0 : (uint64_t)(now_ms - realm->row.since_ms);
+    (void)realms_put(&c->context, t, realm); /* Reserves the names for the drill. */
+    copy_keys(&c->context, t, realm, mem);
     apply_encode(&payload, &all);
     apply.payload = buf_bytes(&payload);
     command_apply(c, t, &apply);
     buf_deinit(&payload);
     if (catalog_find(&c->context.catalog, all.specs[0].name))
         return;
-    drills_drop_keys(&c->context, t, of); /* The apply was refused. */
-    of->row.drill_ms = of->row.drill_until_ms = 0;
-    (void)realms_put(&c->context, t, of);
+    drills_drop_keys(&c->context, t, realm); /* The apply was refused. */
+    realm->row.drill_ms = realm->row.drill_until_ms = 0;
+    (void)realms_put(&c->context, t, realm);
 }
 
 /* Shortens or extends a running drill. */
-static void prolong(struct control *c, struct turn *t, const struct incoming *in, struct realm *of,
-                    const struct take_realm *request, struct arena *mem)
+static void set_drill_end(struct control *c, struct turn *t, const struct incoming *in,
+                          struct realm *realm, const struct take_realm *request, struct arena *mem)
 {
-    struct changed says = {.command = turn_ulid(t)};
+    struct changed response = {.command = turn_ulid(t)};
     struct buf out = {0};
 
-    of->row.drill_until_ms = t->wall_us / KITH_MS + request->drill_ms;
-    says.text = bytes_str(
+    realm->row.drill_until_ms = t->wall_us / KITH_MS + request->drill_ms;
+    response.text = bytes_str(
         arena_printf(mem, "the drill ends in %lld s", (long long)(request->drill_ms + 999) / 1000));
-    changed_encode(&out, &says);
-    if (realms_put(&c->context, t, of))
+    changed_encode(&out, &response);
+    if (realms_put(&c->context, t, realm))
         turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot store the change now");
     else
         turn_reply(t, in, WIRE_CHANGED, buf_bytes(&out), state_unstored(t->state));
     buf_deinit(&out);
 }
 
-bool drill_take(struct control *c, struct turn *t, const struct incoming *in)
+bool drill_handle_request(struct control *c, struct turn *t, const struct incoming *in)
 {
     struct arena mem = {0};
     struct take_realm request;
     struct wire_error err;
-    struct realm of;
-    bool drills = !take_realm_decode(&request, in->payload, &mem, &err) && request.drill_ms &&
-                  realm_rows_find(t->state, request.name, &of, &mem);
+    struct realm realm;
+    bool is_drill = !take_realm_decode(&request, in->payload, &mem, &err) && request.drill_ms &&
+                    realm_rows_find(t->state, request.name, &realm, &mem);
 
-    if (drills) {
-        const char *why = refusal(c, t, &request, &of, &mem);
+    if (is_drill) {
+        const char *why = find_request_error(c, t, &request, &realm, &mem);
 
         if (why)
             turn_fail(t, in, FAIL_CODE_REJECTED, "%s", why);
-        else if (of.row.drill_until_ms)
-            prolong(c, t, in, &of, &request, &mem);
+        else if (realm.row.drill_until_ms)
+            set_drill_end(c, t, in, &realm, &request, &mem);
         else
-            begin(c, t, in, &of, &request, &mem);
+            start_drill(c, t, in, &realm, &request, &mem);
     }
     arena_deinit(&mem);
-    return drills;
+    return is_drill;
 }

@@ -12,6 +12,6 @@
 #include "core/control/commands/command.h"
 
 /* Handles a take_realm request. Returns false, without responding, unless it requests a drill of a known realm. */
-bool drill_take(struct control *c, struct turn *t, const struct incoming *in);
+bool drill_handle_request(struct control *c, struct turn *t, const struct incoming *in);
 
 #endif

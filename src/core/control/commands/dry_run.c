@@ -4,7 +4,7 @@
 #include "core/control/commands/batches.h"
 #include "core/control/commands/command_history.h"
 #include "core/control/commands/draft.h"
-#include "core/control/commands/stay.h"
+#include "core/control/commands/relocation.h"
 #include "core/control/control_internal.h"
 #include "core/state/cordon_rows.h"
 #include "core/state/journal.h"
@@ -22,7 +22,7 @@ static void copy_table(struct dry_run *r, enum table_id table)
 }
 
 /* Includes tombstones, because a rewritten row must get a higher version than its tombstone. */
-static void copy_held(struct dry_run *r, enum table_id table, const char *prefix)
+static void copy_with_tombstones(struct dry_run *r, enum table_id table, const char *prefix)
 {
     const struct row *row = state_first_held(r->real_state, table, bytes_str(prefix));
 
@@ -30,20 +30,20 @@ static void copy_held(struct dry_run *r, enum table_id table, const char *prefix
         (void)state_load(r->turn.state, row->record);
 }
 
-static void read_copy(struct dry_run *r)
+static void index_copy(struct dry_run *r)
 {
     struct context *c = &r->control->context;
     struct state *state = r->turn.state;
     struct row row = {0};
 
     while (state_walk(state, TABLE_ID_NAME, &row))
-        catalog_row(&c->catalog, state, &row, r->turn.now_us);
+        catalog_apply_row(&c->catalog, state, &row, r->turn.now_us);
     for (row = (struct row){0}; state_walk(state, TABLE_ID_SERVICE, &row);)
-        catalog_row(&c->catalog, state, &row, r->turn.now_us);
+        catalog_apply_row(&c->catalog, state, &row, r->turn.now_us);
     for (row = (struct row){0}; state_walk(state, TABLE_ID_CLUSTER, &row);)
-        stay_row(r->control, &r->turn, &row);
+        relocation_on_row(r->control, &r->turn, &row);
     for (row = (struct row){0}; state_walk(state, TABLE_ID_ALERT, &row);)
-        rests_row(&c->resting, state, row.key);
+        quarantines_on_row(&c->quarantines, state, row.key);
 }
 
 void dry_run_init(struct dry_run *r, const struct context *real, const struct turn *t)
@@ -65,10 +65,10 @@ void dry_run_init(struct dry_run *r, const struct context *real, const struct tu
     state_clock(r->turn.state, t->wall_us, t->now_us);
     for (size_t k = 0; k < sizeof(tables) / sizeof(tables[0]); k++)
         copy_table(r, tables[k]);
-    copy_held(r, TABLE_ID_NAME, "");
-    copy_held(r, TABLE_ID_CLUSTER, DRAINED_PREFIX);
-    copy_held(r, TABLE_ID_ALERT, RESTING_PREFIX);
-    read_copy(r);
+    copy_with_tombstones(r, TABLE_ID_NAME, "");
+    copy_with_tombstones(r, TABLE_ID_CLUSTER, DRAINED_PREFIX);
+    copy_with_tombstones(r, TABLE_ID_ALERT, QUARANTINE_PREFIX);
+    index_copy(r);
 }
 
 void dry_run_deinit(struct dry_run *r)
@@ -88,8 +88,8 @@ static void copy_row(struct dry_run *r, struct content *content)
     content_read(content, &row);
     if (state_held(r->turn.state, row.table, row.key) || state_load(r->turn.state, row.record))
         return;
-    catalog_row(&r->control->context.catalog, r->turn.state,
-                state_get(r->turn.state, row.table, row.key), r->turn.now_us);
+    catalog_apply_row(&r->control->context.catalog, r->turn.state,
+                      state_get(r->turn.state, row.table, row.key), r->turn.now_us);
 }
 
 /* Copies a service's placements and instances. With `host`, copies only the placements on that host. */
@@ -145,7 +145,7 @@ static void copy_for_change(struct dry_run *r, const struct change *change)
 /* ---- commands ---- */
 
 /* Consumes the response to the last command. Returns true if the command was accepted. */
-static bool take_answer(struct dry_run *r, struct bytes *ret_text)
+static bool consume_response(struct dry_run *r, struct bytes *ret_text)
 {
     const struct effect *e = r->out.count ? &r->out.items[r->out.count - 1] : NULL;
     struct changed changed;
@@ -167,8 +167,9 @@ static bool take_answer(struct dry_run *r, struct bytes *ret_text)
     return done;
 }
 
-static void submit(struct dry_run *r, const struct batch_row *batch, const struct batch_step *step,
-                   const struct ulid *id, const struct command_terms *terms)
+static void submit_step(struct dry_run *r, const struct batch_row *batch,
+                        const struct batch_step *step, const struct ulid *id,
+                        const struct command_meta *meta)
 {
     struct incoming in = {.who = {.kind = batch->author_kind, .name = batch->author},
                           .envelope = &r->envelope,
@@ -180,20 +181,21 @@ static void submit(struct dry_run *r, const struct batch_row *batch, const struc
 
         change.id = *id;
         change.ack = (struct ack){0};
-        command_take_change(r->control, &r->turn, &in, &change, terms);
+        command_run_change(r->control, &r->turn, &in, &change, meta);
     } else {
         struct apply apply = {.id = *id, .specs = step->specs, .specs_n = step->specs_n};
 
-        command_take_apply(r->control, &r->turn, &in, &apply, terms);
+        command_run_apply(r->control, &r->turn, &in, &apply, meta);
     }
 }
 
 /* Converts the step names under `after` to command ids. */
-static struct command_terms terms_of(struct dry_run *r, const struct batch_row *batch, uint32_t k)
+static struct command_meta make_step_meta(struct dry_run *r, const struct batch_row *batch,
+                                          uint32_t k)
 {
     const struct batch_step *step = &batch->batch.steps[k];
     struct ulid *depends = arena_array(&r->mem, step->after_n + step->depends_n, sizeof(*depends));
-    struct command_terms ret = {.cause = batch->batch.id, .depends = depends, .step = step->name};
+    struct command_meta ret = {.cause = batch->batch.id, .depends = depends, .step = step->name};
 
     for (uint32_t j = 0; j < step->after_n; j++)
         depends[ret.depends_n++] =
@@ -204,7 +206,7 @@ static struct command_terms terms_of(struct dry_run *r, const struct batch_row *
 }
 
 /* Returns the step with the current name of its service. If the service is gone, the submitted name stays. */
-static struct batch_step bound(struct dry_run *r, const struct batch_step *step)
+static struct batch_step resolve_step_service(struct dry_run *r, const struct batch_step *step)
 {
     const struct service *s = catalog_get(&r->control->context.catalog, &step->service);
     struct batch_step ret = *step;
@@ -220,31 +222,32 @@ static struct batch_step bound(struct dry_run *r, const struct batch_step *step)
 }
 
 /* Returns an error message if the service does not have the expected version; otherwise an empty string. */
-static struct bytes unexpected(struct dry_run *r, const struct batch_step *step)
+static struct bytes check_expected_version(struct dry_run *r, const struct batch_step *step)
 {
     struct bytes name = step->change ? step->change->service : step->specs[0].name;
     const struct service *s = catalog_named(&r->control->context.catalog, name);
-    struct ulid is = s ? version_last_change(r->turn.state, &s->id).command : (struct ulid){0};
+    struct ulid current = s ? version_last_change(r->turn.state, &s->id).command : (struct ulid){0};
 
-    if (!step->expects ||
-        (s ? ulid_equal(&is, &step->version) && !ulid_is_zero(&is) : ulid_is_zero(&step->version)))
+    if (!step->expects || (s ? ulid_equal(&current, &step->version) && !ulid_is_zero(&current)
+                             : ulid_is_zero(&step->version)))
         return (struct bytes){0};
     if (!s)
         return bytes_str(arena_printf(&r->mem, "there is no service " BYTES_FMT, BYTES_ARG(name)));
-    return bytes_str(arena_printf(
-        &r->mem, BYTES_FMT " has the version %s, and %s was expected", BYTES_ARG(name),
-        ulid_text(&is).s, ulid_is_zero(&step->version) ? "none" : ulid_text(&step->version).s));
+    return bytes_str(
+        arena_printf(&r->mem, BYTES_FMT " has the version %s, and %s was expected", BYTES_ARG(name),
+                     ulid_text(&current).s,
+                     ulid_is_zero(&step->version) ? "none" : ulid_text(&step->version).s));
 }
 
-void dry_run_pass(struct dry_run *r, const struct batch_row *batch, uint32_t k,
+void dry_run_skip(struct dry_run *r, const struct batch_row *batch, uint32_t k,
                   enum command_state state, struct bytes why)
 {
     struct ulid id = draft_derive(&batch->batch.id, DERIVED_STEP, k);
-    struct command_terms terms = terms_of(r, batch, k);
+    struct command_meta meta = make_step_meta(r, batch, k);
 
-    terms.passed = state;
-    terms.why = why;
-    submit(r, batch, &batch->batch.steps[k], &id, &terms);
+    meta.skip_state = state;
+    meta.why = why;
+    submit_step(r, batch, &batch->batch.steps[k], &id, &meta);
     effects_reset(&r->out);
 }
 
@@ -252,22 +255,22 @@ bool dry_run_step(struct dry_run *r, const struct batch_row *batch, uint32_t k,
                   struct bytes *ret_text)
 {
     struct ulid id = draft_derive(&batch->batch.id, DERIVED_STEP, k);
-    struct batch_step step = bound(r, &batch->batch.steps[k]);
-    struct command_terms terms = terms_of(r, batch, k);
+    struct batch_step step = resolve_step_service(r, &batch->batch.steps[k]);
+    struct command_meta meta = make_step_meta(r, batch, k);
 
     if (step.change)
         copy_for_change(r, step.change);
     for (uint32_t j = 0; j < step.specs_n; j++)
         copy_for_change(r, &(struct change){.service = step.specs[j].name});
-    *ret_text = unexpected(r, &step);
+    *ret_text = check_expected_version(r, &step);
     if (!ret_text->len) {
-        submit(r, batch, &step, &id, &terms);
-        if (take_answer(r, ret_text))
+        submit_step(r, batch, &step, &id, &meta);
+        if (consume_response(r, ret_text))
             return true;
     }
     /* Failures such as "not found" write no command row. */
     if (!state_get(r->turn.state, TABLE_ID_COMMAND, ulid_bytes(&id)))
-        dry_run_pass(r, batch, k, COMMAND_STATE_REJECTED, *ret_text);
+        dry_run_skip(r, batch, k, COMMAND_STATE_REJECTED, *ret_text);
     return false;
 }
 
@@ -277,8 +280,8 @@ bool dry_run_undo(struct dry_run *r, const struct batch_row *batch, struct bytes
     struct ulid id = draft_derive(&batch->batch.id, DERIVED_UNDO, 0);
 
     copy_for_change(r, &change);
-    submit(r, batch, &(struct batch_step){.change = &change}, &id, &(struct command_terms){0});
-    return take_answer(r, ret_text);
+    submit_step(r, batch, &(struct batch_step){.change = &change}, &id, &(struct command_meta){0});
+    return consume_response(r, ret_text);
 }
 
 uint32_t dry_run_records(struct dry_run *r, const struct bytes **ret, size_t *ret_bytes)

@@ -30,7 +30,7 @@ void dry_run_deinit(struct dry_run *r);
 bool dry_run_step(struct dry_run *r, const struct batch_row *batch, uint32_t k,
                   struct bytes *ret_text);
 /* Records that step k ends in `state` without being executed. */
-void dry_run_pass(struct dry_run *r, const struct batch_row *batch, uint32_t k,
+void dry_run_skip(struct dry_run *r, const struct batch_row *batch, uint32_t k,
                   enum command_state state, struct bytes why);
 /* Undoes the executed steps; returns false if that is refused. *ret_text is as for dry_run_step(). */
 bool dry_run_undo(struct dry_run *r, const struct batch_row *batch, struct bytes *ret_text);

@@ -12,15 +12,15 @@
 #include <string.h>
 
 /* Once the records reach this size, further steps wait for the next decision. */
-#define FULL_BYTES  65536u
-#define EVENT_ENDED 2u /* Event number; 0 is proposed and 1 is accepted. */
-#define TOO_MUCH    "it makes more changes than a batch allows"
+#define FULL_BYTES       65536u
+#define EVENT_ENDED      2u /* Event number; 0 is proposed and 1 is accepted. */
+#define TOO_MANY_CHANGES "it makes more changes than a batch allows"
 /* Starts the reason of a step that ends because another step failed. */
-#define LEFT_OUT "left out: "
+#define SKIPPED_PREFIX "left out: "
 
 /* A failure found in a dry run that is then discarded. The second attempt records it before any other step starts. */
-struct setback {
-    bool there;
+struct early_failure {
+    bool found;
     uint32_t step; /* steps_n stands for the undo. */
     enum command_state state;
     struct bytes why;
@@ -32,36 +32,36 @@ struct execution {
     const struct batch_row *row;
     const struct submit_batch *batch;
     uint8_t states[SUBMIT_BATCH_STEPS_MAX_ITEMS];
-    struct dry_run play;
-    bool plays; /* The dry run is initialized, so there is something to decide. */
-    bool began; /* A step was executed in the dry run. */
-    bool over;
-    struct setback setback;
+    struct dry_run run;
+    bool has_run;      /* The dry run is initialized, so there is something to decide. */
+    bool started_step; /* A step was executed in the dry run. */
+    bool finished;
+    struct early_failure failure;
     struct arena *mem;
 };
 
-static struct dry_run *play(struct execution *x)
+static struct dry_run *ensure_dry_run(struct execution *x)
 {
-    if (!x->plays)
-        dry_run_init(&x->play, x->context, x->turn);
-    x->plays = true;
-    return &x->play;
+    if (!x->has_run)
+        dry_run_init(&x->run, x->context, x->turn);
+    x->has_run = true;
+    return &x->run;
 }
 
-static size_t written(struct execution *x)
+static size_t bytes_written(struct execution *x)
 {
     const struct bytes *records;
     size_t bytes = 0;
 
-    if (x->plays && dry_run_records(&x->play, &records, &bytes) > DECISION_ROW_RECORDS_MAX_ITEMS)
+    if (x->has_run && dry_run_records(&x->run, &records, &bytes) > DECISION_ROW_RECORDS_MAX_ITEMS)
         return SIZE_MAX;
     return bytes;
 }
 
-static void end(struct execution *x, const struct ulid *id, enum command_state state,
-                struct bytes why)
+static void record_final_state(struct execution *x, const struct ulid *id, enum command_state state,
+                               struct bytes why)
 {
-    struct dry_run *r = play(x);
+    struct dry_run *r = ensure_dry_run(x);
 
     draft_event(&r->control->context, &r->turn, id, EVENT_ENDED, state, why);
 }
@@ -81,7 +81,7 @@ static uint32_t first_failure(const struct execution *x)
     return k;
 }
 
-static bool is_undone(const struct execution *x)
+static bool needs_undo(const struct execution *x)
 {
     return x->batch->on_failure == ON_FAILURE_UNDO && first_failure(x) < x->batch->steps_n;
 }
@@ -89,64 +89,66 @@ static bool is_undone(const struct execution *x)
 /* ---- running steps ---- */
 
 /* A step that applies a run-once service is done only when that service has completed, as for its dependents. */
-static enum command_state state_of_work(const struct execution *x, const struct batch_step *step,
-                                        struct bytes *why)
+static enum command_state run_once_state(const struct execution *x, const struct batch_step *step,
+                                         struct bytes *why)
 {
     const struct catalog *c = &x->context->catalog;
 
     for (uint32_t k = 0; k < step->specs_n; k++) {
         const struct service *s = catalog_named(c, step->specs[k].name);
 
-        if (!s || s->job || !service_works(c, s))
+        if (!s || s->job || !service_is_one_shot(c, s))
             continue;
-        if (service_finished(s, /* well= */ false) > service_finished(s, /* well= */ true)) {
+        if (service_count_done(s, /* succeeded= */ false) >
+            service_count_done(s, /* succeeded= */ true)) {
             *why = bytes_str("its one-time run has failed");
             return COMMAND_STATE_FAILED;
         }
-        if (service_finished(s, /* well= */ true) < service_wanted(c, s))
+        if (service_count_done(s, /* succeeded= */ true) < service_wanted(c, s))
             return COMMAND_STATE_RUNNING;
     }
     return COMMAND_STATE_DONE;
 }
 
-static void follow(struct execution *x, uint32_t k)
+static void track_running_step(struct execution *x, uint32_t k)
 {
     struct ulid id = draft_derive(&x->batch->id, DERIVED_STEP, k);
     struct bytes why;
     enum command_state state = watch_outcome(x->context, x->turn->state, &id, &why);
 
     if (state == COMMAND_STATE_DONE || state == COMMAND_STATE_RUNNING) {
-        enum command_state work = state_of_work(x, &x->batch->steps[k], &why);
+        enum command_state work = run_once_state(x, &x->batch->steps[k], &why);
 
         state = work == COMMAND_STATE_DONE ? state : work;
     }
-    bool hopeless = false;
-    struct bytes obstacle = state == COMMAND_STATE_RUNNING
-                                ? watch_obstacle(x->context, x->turn->state, &id, &hopeless, x->mem)
-                                : (struct bytes){0};
+    bool permanent = false;
+    struct bytes obstacle =
+        state == COMMAND_STATE_RUNNING
+            ? watch_obstacle(x->context, x->turn->state, &id, &permanent, x->mem)
+            : (struct bytes){0};
 
-    if (hopeless)
+    if (permanent)
         why = obstacle;
     else if (state == COMMAND_STATE_RUNNING && is_late(x, k))
         why = bytes_str(
             arena_printf(x->mem, "it started, but did not take effect by its deadline%s" BYTES_FMT,
                          obstacle.len ? ": " : "", BYTES_ARG(obstacle)));
-    else if (state == COMMAND_STATE_RUNNING && is_undone(x))
-        why = bytes_str(LEFT_OUT "it had started when another command failed");
+    else if (state == COMMAND_STATE_RUNNING && needs_undo(x))
+        why = bytes_str(SKIPPED_PREFIX "it had started when another command failed");
     else if (state == COMMAND_STATE_RUNNING)
         return;
     x->states[k] = (uint8_t)(state == COMMAND_STATE_DONE ? state : COMMAND_STATE_FAILED);
-    end(x, &id, x->states[k], why);
+    record_final_state(x, &id, x->states[k], why);
 }
 
 /* ---- waiting steps ---- */
 
-static enum command_state state_of_other(const struct execution *x, const struct ulid *id)
+static enum command_state external_command_state(const struct execution *x, const struct ulid *id)
 {
     struct arena mem = {0};
     struct command_info info;
     struct bytes why;
-    bool known = command_look(x->context, x->turn->state, id, &info, &mem);
+    bool known = command_read_info(x->context, x->turn->state, id, &info, &mem);
 
     arena_deinit(&mem);
     if (!known)
@@ -159,7 +161,7 @@ static enum command_state state_of_other(const struct execution *x, const struct
 
 /* Returns DONE if all dependencies of step k are done. Otherwise returns the state and name of one that is not,
  * preferring a failed one. */
-static enum command_state dependencies(struct execution *x, uint32_t k, const char **ret_name)
+static enum command_state dependency_state(struct execution *x, uint32_t k, const char **ret_name)
 {
     const struct batch_step *step = &x->batch->steps[k];
     enum command_state ret = COMMAND_STATE_DONE;
@@ -167,7 +169,7 @@ static enum command_state dependencies(struct execution *x, uint32_t k, const ch
     for (uint32_t j = 0; j < step->after_n + step->depends_n && ret <= COMMAND_STATE_DONE; j++) {
         const struct ulid *other = j < step->after_n ? NULL : &step->depends[j - step->after_n];
         uint32_t own = other ? 0 : batch_find(x->batch, step->after[j]);
-        enum command_state state = other ? state_of_other(x, other) : x->states[own];
+        enum command_state state = other ? external_command_state(x, other) : x->states[own];
 
         if (state == COMMAND_STATE_DONE)
             continue;
@@ -178,75 +180,77 @@ static enum command_state dependencies(struct execution *x, uint32_t k, const ch
     return ret;
 }
 
-static void set_back(struct execution *x, uint32_t k, enum command_state state, struct bytes why)
+static void set_early_failure(struct execution *x, uint32_t k, enum command_state state,
+                              struct bytes why)
 {
-    x->setback = (struct setback){true, k, state, arena_bytes(x->mem, why)};
+    x->failure = (struct early_failure){true, k, state, arena_bytes(x->mem, why)};
 }
 
 /* In an all-or-nothing batch, discards the steps started in this decision, so that they need no undo. */
-static void note_failure(struct execution *x, uint32_t k, enum command_state state,
-                         struct bytes why)
+static void record_failure(struct execution *x, uint32_t k, enum command_state state,
+                           struct bytes why)
 {
     x->states[k] = (uint8_t)state;
-    if (x->began && x->batch->on_failure == ON_FAILURE_UNDO)
-        set_back(x, k, state, why);
+    if (x->started_step && x->batch->on_failure == ON_FAILURE_UNDO)
+        set_early_failure(x, k, state, why);
 }
 
-static void pass(struct execution *x, uint32_t k, enum command_state state, const char *why)
+static void skip_step(struct execution *x, uint32_t k, enum command_state state, const char *why)
 {
-    dry_run_pass(play(x), x->row, k, state, bytes_str(why));
-    note_failure(x, k, state, bytes_str(why));
+    dry_run_skip(ensure_dry_run(x), x->row, k, state, bytes_str(why));
+    record_failure(x, k, state, bytes_str(why));
 }
 
-static void carry_out(struct execution *x, uint32_t k)
+static void execute_step(struct execution *x, uint32_t k)
 {
     struct bytes text;
 
-    if (!dry_run_step(play(x), x->row, k, &text)) {
-        note_failure(x, k, COMMAND_STATE_REJECTED, text);
+    if (!dry_run_step(ensure_dry_run(x), x->row, k, &text)) {
+        record_failure(x, k, COMMAND_STATE_REJECTED, text);
         return;
     }
     x->states[k] = COMMAND_STATE_RUNNING;
-    x->began = true;
-    if (written(x) > DECISION_BYTES_MAX)
-        set_back(x, k, COMMAND_STATE_REJECTED, bytes_str(TOO_MUCH));
+    x->started_step = true;
+    if (bytes_written(x) > DECISION_BYTES_MAX)
+        set_early_failure(x, k, COMMAND_STATE_REJECTED, bytes_str(TOO_MANY_CHANGES));
 }
 
-static void consider(struct execution *x, uint32_t k)
+static void advance_waiting_step(struct execution *x, uint32_t k)
 {
     const char *other = NULL;
-    enum command_state needed = dependencies(x, k, &other);
+    enum command_state needed = dependency_state(x, k, &other);
     uint32_t failure = first_failure(x);
 
     if (needed > COMMAND_STATE_DONE)
-        pass(x, k, COMMAND_STATE_REJECTED,
-             arena_printf(x->mem, "%sit depends on %s, which did not take effect",
-                          failure < x->batch->steps_n ? LEFT_OUT : "", other));
+        skip_step(x, k, COMMAND_STATE_REJECTED,
+                  arena_printf(x->mem, "%sit depends on %s, which did not take effect",
+                               failure < x->batch->steps_n ? SKIPPED_PREFIX : "", other));
     else if (failure < x->batch->steps_n && x->batch->on_failure != ON_FAILURE_CONTINUE)
-        pass(x, k, COMMAND_STATE_REJECTED, LEFT_OUT "another command in its batch failed");
+        skip_step(x, k, COMMAND_STATE_REJECTED,
+                  SKIPPED_PREFIX "another command in its batch failed");
     else if (is_late(x, k))
-        pass(x, k, COMMAND_STATE_EXPIRED,
-             other ? arena_printf(x->mem, "its deadline passed while it waited for %s", other)
-                   : "its deadline passed before an executor with a majority could start it");
+        skip_step(x, k, COMMAND_STATE_EXPIRED,
+                  other ? arena_printf(x->mem, "its deadline passed while it waited for %s", other)
+                        : "its deadline passed before an executor with a majority could start it");
     else if (needed == COMMAND_STATE_DONE)
-        carry_out(x, k);
+        execute_step(x, k);
 }
 
 /* ---- finishing the batch ---- */
 
 /* Appends the reason of the first step that failed on its own account, and returns that step's state. */
-static enum command_state say_failure(struct execution *x, struct buf *text)
+static enum command_state print_failure(struct execution *x, struct buf *text)
 {
     for (uint32_t k = first_failure(x); k < x->batch->steps_n; k++) {
         struct ulid id = draft_derive(&x->batch->id, DERIVED_STEP, k);
         struct command_info info;
 
         if (x->states[k] <= COMMAND_STATE_DONE ||
-            !command_look(x->context, x->turn->state, &id, &info, x->mem))
+            !command_read_info(x->context, x->turn->state, &id, &info, x->mem))
             continue;
-        struct bytes why = command_last_word(&info);
+        struct bytes why = command_state_reason(&info);
 
-        if (!bytes_starts(why, bytes_str(LEFT_OUT))) {
+        if (!bytes_starts(why, bytes_str(SKIPPED_PREFIX))) {
             buf_printf(text, "%s: " BYTES_FMT, batch_step_name(x->batch, k, x->mem),
                        BYTES_ARG(why));
             return x->states[k];
@@ -256,7 +260,7 @@ static enum command_state say_failure(struct execution *x, struct buf *text)
     return COMMAND_STATE_FAILED;
 }
 
-static uint32_t count_begun(const struct execution *x)
+static uint32_t count_started(const struct execution *x)
 {
     uint32_t count = 0;
 
@@ -265,51 +269,52 @@ static uint32_t count_begun(const struct execution *x)
     return count;
 }
 
-static void undo_all(struct execution *x, const struct setback *known, struct buf *text)
+static void undo_all(struct execution *x, const struct early_failure *known, struct buf *text)
 {
-    struct bytes said = known->why;
-    bool done = !known->there && dry_run_undo(play(x), x->row, &said);
-    const uint8_t *list_end =
-        bytes_starts(said, bytes_str(REVERT_BUT)) ? memchr(said.data, ';', said.len) : NULL;
+    struct bytes outcome = known->why;
+    bool done = !known->found && dry_run_undo(ensure_dry_run(x), x->row, &outcome);
+    const uint8_t *list_end = bytes_starts(outcome, bytes_str(REVERT_EXCEPT))
+                                  ? memchr(outcome.data, ';', outcome.len)
+                                  : NULL;
 
     if (done && list_end)
-        buf_printf(text, "; the batch was undone, %.*s", (int)(list_end - said.data),
-                   (const char *)said.data);
+        buf_printf(text, "; the batch was undone, %.*s", (int)(list_end - outcome.data),
+                   (const char *)outcome.data);
     else if (done)
         buf_str(text, "; the whole batch was undone");
-    else if (bytes_starts(said, bytes_str(REVERT_NOTHING)))
+    else if (bytes_starts(outcome, bytes_str(REVERT_NOTHING)))
         buf_str(text, "; nothing has changed");
     else
-        buf_printf(text, "; the batch could NOT be undone: " BYTES_FMT, BYTES_ARG(said));
-    if (written(x) > DECISION_BYTES_MAX)
-        set_back(x, x->batch->steps_n, COMMAND_STATE_FAILED, bytes_str(TOO_MUCH));
+        buf_printf(text, "; the batch could NOT be undone: " BYTES_FMT, BYTES_ARG(outcome));
+    if (bytes_written(x) > DECISION_BYTES_MAX)
+        set_early_failure(x, x->batch->steps_n, COMMAND_STATE_FAILED, bytes_str(TOO_MANY_CHANGES));
 }
 
-static void finish(struct execution *x, const struct setback *known)
+static void finish_batch(struct execution *x, const struct early_failure *known)
 {
     enum command_state state = COMMAND_STATE_DONE;
-    uint32_t begun = count_begun(x);
+    uint32_t started = count_started(x);
     struct buf text = {0};
 
     /* A higher major, so that the deletion also wins if a partitioned host accepts the same batch later. */
-    (void)state_delete(play(x)->turn.state, TABLE_ID_BATCH, ulid_bytes(&x->batch->id),
+    (void)state_delete(ensure_dry_run(x)->turn.state, TABLE_ID_BATCH, ulid_bytes(&x->batch->id),
                        /* major= */ 1);
     if (first_failure(x) == x->batch->steps_n) {
         buf_str(&text, "all of its commands are in effect");
     } else {
-        bool expired = say_failure(x, &text) == COMMAND_STATE_EXPIRED && !begun;
+        bool expired = print_failure(x, &text) == COMMAND_STATE_EXPIRED && !started;
 
         state = expired ? COMMAND_STATE_EXPIRED : COMMAND_STATE_FAILED;
-        if (!begun)
+        if (!started)
             buf_str(&text, "; nothing was done");
-        else if (is_undone(x))
+        else if (needs_undo(x))
             undo_all(x, known, &text);
         else
-            buf_printf(&text, "; %u of %u were executed, and remain in effect", begun,
+            buf_printf(&text, "; %u of %u were executed, and remain in effect", started,
                        x->batch->steps_n);
     }
-    end(x, &x->batch->id, state, buf_bytes(&text));
-    x->over = true;
+    record_final_state(x, &x->batch->id, state, buf_bytes(&text));
+    x->finished = true;
     buf_deinit(&text);
 }
 
@@ -328,30 +333,31 @@ static bool has_all_rows(const struct execution *x)
     return true;
 }
 
-static void attempt(struct execution *x, const struct setback *known)
+static void advance_batch(struct execution *x, const struct early_failure *known)
 {
     uint32_t n = x->batch->steps_n, ended = 0;
 
-    if (known->there && known->step < n) {
-        dry_run_pass(play(x), x->row, known->step, known->state, known->why);
+    if (known->found && known->step < n) {
+        dry_run_skip(ensure_dry_run(x), x->row, known->step, known->state, known->why);
         x->states[known->step] = (uint8_t)known->state;
         return;
     }
     for (uint32_t k = 0; k < n; k++) {
         if (x->states[k] == COMMAND_STATE_RUNNING)
-            follow(x, k);
+            track_running_step(x, k);
     }
-    for (uint32_t k = 0; k < n && !x->setback.there; k++) {
-        if (x->states[k] == COMMAND_STATE_PROPOSED && written(x) < FULL_BYTES)
-            consider(x, k);
+    for (uint32_t k = 0; k < n && !x->failure.found; k++) {
+        if (x->states[k] == COMMAND_STATE_PROPOSED && bytes_written(x) < FULL_BYTES)
+            advance_waiting_step(x, k);
         ended += x->states[k] >= COMMAND_STATE_DONE;
     }
-    if (ended == n && !x->plays && has_all_rows(x))
-        finish(x, known);
+    if (ended == n && !x->has_run && has_all_rows(x))
+        finish_batch(x, known);
 }
 
-static bool propose(struct control *c, struct turn *t, const struct decision_row *last,
-                    const struct batch_row *row, struct setback *setback, struct arena *mem)
+static bool try_propose(struct control *c, struct turn *t, const struct decision_row *last,
+                        const struct batch_row *row, struct early_failure *failure,
+                        struct arena *mem)
 {
     const struct batch_progress *so_far = decision_progress(last, &row->batch.id);
     struct execution x = {
@@ -359,33 +365,33 @@ static bool propose(struct control *c, struct turn *t, const struct decision_row
 
     if (so_far)
         memcpy(x.states, so_far->states.data, so_far->states.len);
-    attempt(&x, setback);
-    *setback = x.setback;
-    if (x.plays && !x.setback.there) {
+    advance_batch(&x, failure);
+    *failure = x.failure;
+    if (x.has_run && !x.failure.found) {
         struct batch_progress progress = {row->batch.id,
-                                          bytes_of(x.states, x.over ? 0 : row->batch.steps_n)};
+                                          bytes_of(x.states, x.finished ? 0 : row->batch.steps_n)};
         const struct bytes *records;
         size_t bytes;
-        uint32_t records_n = dry_run_records(&x.play, &records, &bytes);
+        uint32_t records_n = dry_run_records(&x.run, &records, &bytes);
 
         decision_propose(&c->store, &c->context, t, last, &progress, records, records_n);
     }
-    if (x.plays)
-        dry_run_deinit(&x.play);
-    return x.plays && !x.setback.there;
+    if (x.has_run)
+        dry_run_deinit(&x.run);
+    return x.has_run && !x.failure.found;
 }
 
 bool execution_propose(struct control *c, struct turn *t, const struct decision_row *last,
                        const struct ulid *batch)
 {
-    struct setback setback = {0};
+    struct early_failure failure = {0};
     struct arena mem = {0};
     struct batch_row row;
     bool proposed =
-        batch_read(t->state, batch, &row, &mem) && propose(c, t, last, &row, &setback, &mem);
+        batch_read(t->state, batch, &row, &mem) && try_propose(c, t, last, &row, &failure, &mem);
 
-    if (setback.there)
-        proposed = propose(c, t, last, &row, &setback, &mem);
+    if (failure.found)
+        proposed = try_propose(c, t, last, &row, &failure, &mem);
     arena_deinit(&mem);
     return proposed;
 }

@@ -9,7 +9,7 @@
 
 #define HOLD_MAX (10 * KITH_SEC) /* Limits the pause when members keep joining. */
 
-void executor_row(struct control *c, struct turn *t, const struct row *row)
+void executor_on_row(struct control *c, struct turn *t, const struct row *row)
 {
     struct executor *e = &c->executor;
 
@@ -18,16 +18,16 @@ void executor_row(struct control *c, struct turn *t, const struct row *row)
     if (row->table == TABLE_ID_DECISION || e->idle)
         e->at_us = t->now_us + 1;
     if (row->table == TABLE_ID_DECISION)
-        decision_take(&c->context, t);
+        decision_apply(&c->context, t);
     e->idle = false;
     c->context.dirty = true;
 }
 
 static bool is_executor(const struct context *c)
 {
-    struct ulid keeper;
+    struct ulid proposer;
 
-    return control_keys_keeper(c, &keeper) && ulid_equal(&keeper, &c->self);
+    return control_keys_proposer(c, &proposer) && ulid_equal(&proposer, &c->self);
 }
 
 /* Lists up to BATCHES_MAX unfinished batches in order of id. Returns their number. */
@@ -47,8 +47,8 @@ static uint32_t list_open(const struct state *state, const struct decision_row *
 }
 
 /* Returns true if a decision was proposed. */
-static bool propose(struct control *c, struct turn *t, const struct decision_row *last,
-                    const struct ulid *open, uint32_t n)
+static bool propose_next(struct control *c, struct turn *t, const struct decision_row *last,
+                         const struct ulid *open, uint32_t n)
 {
     uint32_t first = 0;
 
@@ -74,8 +74,8 @@ static bool may_decide(const struct control *c, const struct turn *t,
     kith_time held_us =
         kith_time_min(c->place.joined_us + EXECUTOR_HOLD, c->place.joining_from_us + HOLD_MAX);
 
-    return t->now_us >= held_us && !x->halting && quorum_lives(quorum_of(&x->catalog)) &&
-           !state_clock_ahead(t->state) && !decision_is_unseen(last, t);
+    return t->now_us >= held_us && !x->halting && quorum_has_majority(quorum_of(&x->catalog)) &&
+           !state_clock_ahead(t->state) && !decision_lacks_rows(last, t);
 }
 
 kith_time executor_settle(struct control *c, struct turn *t)
@@ -95,11 +95,11 @@ kith_time executor_settle(struct control *c, struct turn *t)
     if (e->idle)
         ;
     else if (!is_executor(&c->context))
-        e->at_us = t->now_us + 5 * EXECUTOR_LOOK;
-    else if (may_decide(c, t, &last) && propose(c, t, &last, open, n))
-        e->at_us = t->now_us + PROPOSER_TIME; /* Earlier if the decision row arrives. */
+        e->at_us = t->now_us + 5 * EXECUTOR_INTERVAL;
+    else if (may_decide(c, t, &last) && propose_next(c, t, &last, open, n))
+        e->at_us = t->now_us + PROPOSER_TIMEOUT; /* Earlier if the decision row arrives. */
     else
-        e->at_us = t->now_us + EXECUTOR_LOOK;
+        e->at_us = t->now_us + EXECUTOR_INTERVAL;
     arena_deinit(&mem);
     return e->idle ? KITH_NEVER : e->at_us;
 }

@@ -12,8 +12,8 @@
 #include "core/state/state.h"
 #include "core/state/turn.h"
 
-#define EXECUTOR_LOOK (200 * KITH_MS)  /* How often waiting and running steps are checked. */
-#define EXECUTOR_HOLD (1500 * KITH_MS) /* Pause after a member joins. */
+#define EXECUTOR_INTERVAL (200 * KITH_MS)  /* How often waiting and running steps are checked. */
+#define EXECUTOR_HOLD     (1500 * KITH_MS) /* Pause after a member joins. */
 
 struct control;
 
@@ -24,7 +24,7 @@ struct executor {     /* A zeroed struct is valid. */
 };
 
 /* Handles a changed row of table batch or decision. */
-void executor_row(struct control *c, struct turn *t, const struct row *row);
+void executor_on_row(struct control *c, struct turn *t, const struct row *row);
 /* Proposes the next decision if one is due. Returns the time of the next call. */
 kith_time executor_settle(struct control *c, struct turn *t);
 

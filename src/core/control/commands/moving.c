@@ -1,15 +1,15 @@
 #include "core/control/commands/moving.h"
 
 #include "core/control/alerts/alert_rows.h"
-#include "core/control/commands/stay.h"
+#include "core/control/commands/relocation.h"
 #include "core/control/control_internal.h"
-#include "core/control/host/handing.h"
+#include "core/control/host/slot_handover.h"
 #include "core/control/placement/hold.h"
 #include "core/state/cordon_rows.h"
 #include "core/wire/gen/heal.h"
 #include "lib/base/ascii.h"
 
-static bool refuse(struct draft *r, struct bytes service, const char *why)
+static bool refuse_move(struct draft *r, struct bytes service, const char *why)
 {
     buf_str(&r->text, why);
     draft_reject(r, service);
@@ -32,17 +32,17 @@ static bool find_node(struct draft *r, struct bytes name, struct ulid *ret)
 
 /* ---- moving one slot ---- */
 
-struct mover {
+struct slot_move {
     struct service *service;
     struct slot slot;
-    const struct placement *is;
-    struct holding data;
-    bool counts;
+    const struct placement *current;
+    struct data_location data;
+    bool has_data;
     struct ulid to;   /* The requested host; zero for any host. */
     struct bytes why; /* Empty if a user requested the move. */
 };
 
-static bool find_slot(struct draft *r, const struct change *request, struct mover *m)
+static bool find_slot(struct draft *r, const struct change *request, struct slot_move *m)
 {
     uint32_t wanted =
         m->service->job ? 1 : service_wanted(&r->control->context.catalog, m->service);
@@ -52,7 +52,7 @@ static bool find_slot(struct draft *r, const struct change *request, struct move
     const struct volume *anchor = volumes_anchor(c, service_spec(c, m->service));
 
     if (anchor && request->empty && volume_is_directory(anchor->name))
-        return refuse(
+        return refuse_move(
             r, request->service,
             arena_printf(&r->mem,
                          "its data directory is a volume: `kith volume promote " BYTES_FMT
@@ -60,13 +60,15 @@ static bool find_slot(struct draft *r, const struct change *request, struct move
                          " --empty` continues without data",
                          BYTES_ARG(anchor->name), BYTES_ARG(anchor->name)));
     if (anchor && !request->empty)
-        return refuse(r, request->service,
-                      arena_printf(&r->mem,
-                                   "it runs where its volumes are: `kith volume move " BYTES_FMT
-                                   "` moves it with them",
-                                   BYTES_ARG(anchor->name)));
+        return refuse_move(
+            r, request->service,
+            arena_printf(&r->mem,
+                         "it runs where its volumes are: `kith volume move " BYTES_FMT
+                         "` moves it with them",
+                         BYTES_ARG(anchor->name)));
     if (service_every_host(m->service))
-        return refuse(r, request->service, "it runs once on every host: there is nowhere to move");
+        return refuse_move(r, request->service,
+                           "it runs once on every host: there is nowhere to move");
     if (!request->slot.len && wanted != 1) {
         buf_printf(&r->text, "it has %u slots: specify one, such as " BYTES_FMT "/0", wanted,
                    BYTES_ARG(request->service));
@@ -76,36 +78,36 @@ static bool find_slot(struct draft *r, const struct change *request, struct move
     if (request->slot.len && !ascii_read_number(request->slot, UINT32_MAX, &number))
         number = wanted;
     m->slot = slot_ordinal((uint32_t)number);
-    m->is = number < wanted ? catalog_placement(m->service, &m->slot) : NULL;
+    m->current = number < wanted ? catalog_placement(m->service, &m->slot) : NULL;
     if (number >= wanted)
-        return refuse(
+        return refuse_move(
             r, request->service,
             arena_printf(&r->mem, "there is no such slot: it has %u, numbered from 0", wanted));
-    if (!m->is)
-        return refuse(r, request->service,
-                      "that slot has no host yet: `kith why` shows the reason");
-    m->data = hold_of(&r->control->context.catalog, m->is);
-    m->counts = hold_counts(service_spec(&r->control->context.catalog, m->service));
+    if (!m->current)
+        return refuse_move(r, request->service,
+                           "that slot has no host yet: `kith why` shows the reason");
+    m->data = hold_locate(&r->control->context.catalog, m->current);
+    m->has_data = hold_tracks_data(service_spec(&r->control->context.catalog, m->service));
     return true;
 }
 
-static void say_where(struct draft *r, const struct mover *m, const struct ulid *to)
+static void print_destination(struct draft *r, const struct slot_move *m, const struct ulid *to)
 {
     struct buf slot = {0};
 
     slot_print(&slot, &m->slot);
     buf_printf(&r->text, BYTES_FMT "/%s", BYTES_ARG(m->service->row.name), buf_cstr(&slot));
-    if (ulid_equal(to, &m->is->row.node))
+    if (ulid_equal(to, &m->current->row.node))
         buf_str(&r->text, " stays");
     else
         buf_str(&r->text, " moves");
     if (!ulid_is_zero(to))
-        buf_printf(&r->text, " %s " BYTES_FMT, ulid_equal(to, &m->is->row.node) ? "on" : "to",
+        buf_printf(&r->text, " %s " BYTES_FMT, ulid_equal(to, &m->current->row.node) ? "on" : "to",
                    BYTES_ARG(node_name(&r->control->context.catalog, to)));
     buf_deinit(&slot);
 }
 
-static void write(struct draft *r, const struct mover *m, struct placement_row *row)
+static void write_placement(struct draft *r, const struct slot_move *m, struct placement_row *row)
 {
     struct bytes reason = m->why.len ? m->why : bytes_str("a user requested the move");
 
@@ -115,58 +117,58 @@ static void write(struct draft *r, const struct mover *m, struct placement_row *
     if (place_write(&r->control->context, r->turn, m->service, &m->slot, row))
         draft_accept(r);
     else
-        (void)refuse(r, m->service->row.name, "its placement could not be written");
+        (void)refuse_move(r, m->service->row.name, "its placement could not be written");
 }
 
 /* Moves the slot without its data, which stays on the dead host. */
-static void move_empty(struct draft *r, struct mover *m)
+static void move_empty(struct draft *r, struct slot_move *m)
 {
     const struct catalog *c = &r->control->context.catalog;
     const struct ulid *data =
-        ulid_is_zero(&m->data.lineage) ? &m->is->row.instance : &m->data.lineage;
+        ulid_is_zero(&m->data.lineage) ? &m->current->row.instance : &m->data.lineage;
     struct placement_row row = {
-        .data = r->id, .data_from = *data, .to = m->to, .run_ms = m->is->row.run_ms};
+        .data = r->id, .data_from = *data, .to = m->to, .run_ms = m->current->row.run_ms};
 
-    if (!m->counts || ulid_is_zero(&m->data.node)) {
-        (void)refuse(r, m->service->row.name,
-                     "it has no data to leave behind: move it without --empty");
+    if (!m->has_data || ulid_is_zero(&m->data.node)) {
+        (void)refuse_move(r, m->service->row.name,
+                          "it has no data to leave behind: move it without --empty");
         return;
     }
-    if (node_lives(c, &m->data.node)) {
-        (void)refuse(r, m->service->row.name,
-                     "its data is on a live host and moves with it: omit --empty");
+    if (node_is_alive(c, &m->data.node)) {
+        (void)refuse_move(r, m->service->row.name,
+                          "its data is on a live host and moves with it: omit --empty");
         return;
     }
-    say_where(r, m, &m->to);
+    print_destination(r, m, &m->to);
     buf_printf(&r->text, ", and starts without the data on " BYTES_FMT,
-               BYTES_ARG(node_called(c, &m->data.node)));
-    write(r, m, &row);
+               BYTES_ARG(node_display_name(c, &m->data.node)));
+    write_placement(r, m, &row);
 }
 
-static void move_whole(struct draft *r, struct mover *m)
+static void move_with_data(struct draft *r, struct slot_move *m)
 {
     struct control *c = r->control;
-    struct placement_row row = {.node = m->is->row.node, .instance = m->is->row.instance};
+    struct placement_row row = {.node = m->current->row.node, .instance = m->current->row.instance};
     const struct ulid *wanted = ulid_is_zero(&m->to) ? NULL : &m->to;
 
-    if (m->counts && !node_lives(&c->context.catalog, &m->data.node)) {
+    if (m->has_data && !node_is_alive(&c->context.catalog, &m->data.node)) {
         buf_printf(
             &r->text,
             "its data is on " BYTES_FMT
             ", which is down: wait for that host, or use --empty to start the slot without the data",
-            BYTES_ARG(node_called(&c->context.catalog, &m->data.node)));
+            BYTES_ARG(node_display_name(&c->context.catalog, &m->data.node)));
         draft_reject(r, m->service->row.name);
         return;
     }
-    if (m->counts && ulid_is_zero(&row.node)) {
-        (void)refuse(
+    if (m->has_data && ulid_is_zero(&row.node)) {
+        (void)refuse_move(
             r, m->service->row.name,
             "data can move only while its slot is placed, and this slot is waiting for its host: see `kith why`");
         return;
     }
     if (service_spec(&c->context.catalog, m->service)->partition == PARTITION_OWNER &&
-        !ulid_is_zero(&row.node) && !node_lives(&c->context.catalog, &row.node)) {
-        (void)refuse(
+        !ulid_is_zero(&row.node) && !node_is_alive(&c->context.catalog, &row.node)) {
+        (void)refuse_move(
             r, m->service->row.name,
             "its owner is unreachable, and may still run it: wait for that host, or `kith forget` it");
         return;
@@ -175,43 +177,44 @@ static void move_whole(struct draft *r, struct mover *m)
         row.to = row.node;
     } else if (!place_target(&c->place, &c->context, r->turn, m->service, &m->slot, wanted,
                              &row.to)) {
-        (void)refuse(r, m->service->row.name,
-                     wanted ? "that host is down, or cannot run it: `kith why-not` shows the reason"
-                            : "no other host can run it: `kith why-not` shows the reason");
+        (void)refuse_move(
+            r, m->service->row.name,
+            wanted ? "that host is down, or cannot run it: `kith why-not` shows the reason"
+                   : "no other host can run it: `kith why-not` shows the reason");
         return;
     }
-    say_where(r, m, &row.to);
-    if (m->counts && !ulid_equal(&row.to, &row.node))
+    print_destination(r, m, &row.to);
+    if (m->has_data && !ulid_equal(&row.to, &row.node))
         buf_str(&r->text, " with its data");
     const struct mount_spec *path = hold_host_path(service_spec(&c->context.catalog, m->service));
 
     if (path && !ulid_equal(&row.to, &row.node))
         buf_printf(&r->text, "; warning: the files in " BYTES_FMT " do not move",
                    BYTES_ARG(path->host));
-    write(r, m, &row);
+    write_placement(r, m, &row);
 }
 
-static void move_job(struct draft *r, struct mover *m)
+static void move_job(struct draft *r, struct slot_move *m)
 {
     struct control *c = r->control;
     const struct ulid *wanted = ulid_is_zero(&m->to) ? NULL : &m->to;
     struct ulid to = m->to;
     const char *why = NULL;
 
-    if (!m->counts || ulid_is_zero(&m->data.node))
+    if (!m->has_data || ulid_is_zero(&m->data.node))
         why = "it is a job without data: each run is placed separately";
     else if (members_feature(c->context.catalog.members) < FEATURE_STORAGE)
         why = "some hosts run a version that cannot move the data of a job: upgrade them first";
-    else if (!node_lives(&c->context.catalog, &m->data.node))
+    else if (!node_is_alive(&c->context.catalog, &m->data.node))
         why =
             "its data is on a host that is down: wait for that host, or use --empty to run without the data";
     else if (!ulid_equal(&to, &m->data.node) &&
              !place_target(&c->place, &c->context, r->turn, m->service, &m->slot, wanted, &to))
         why = "no matching host can run it: `kith why-not` shows the reason";
-    else if (!handing_send_job(&c->context, r->turn, m->service, &to, &r->id))
+    else if (!slot_handover_send_job(&c->context, r->turn, m->service, &to, &r->id))
         why = "its placement could not be written";
     if (why) {
-        (void)refuse(r, m->service->row.name, why);
+        (void)refuse_move(r, m->service->row.name, why);
         return;
     }
     buf_printf(&r->text, "the data of " BYTES_FMT " %s " BYTES_FMT, BYTES_ARG(m->service->row.name),
@@ -221,16 +224,16 @@ static void move_job(struct draft *r, struct mover *m)
 }
 
 /* An instance that is moved to a drained host would be stopped twice, and end up on another host. */
-static bool is_sent_to_drained(const struct context *c, const struct mover *m)
+static bool is_sent_to_drained(const struct context *c, const struct slot_move *m)
 {
-    return drains_has(&c->drains, &m->to) && !ulid_equal(&m->to, &m->is->row.node) &&
+    return drains_has(&c->drains, &m->to) && !ulid_equal(&m->to, &m->current->row.node) &&
            !ulid_equal(&m->to, &m->data.node);
 }
 
 void moving_move(struct draft *r, const struct change *request)
 {
-    struct mover m = {.service = catalog_find(&r->control->context.catalog, request->service),
-                      .why = request->why};
+    struct slot_move m = {.service = catalog_find(&r->control->context.catalog, request->service),
+                          .why = request->why};
 
     if (!m.service) {
         turn_fail(r->turn, r->in, FAIL_CODE_NOT_FOUND, "there is no service " BYTES_FMT,
@@ -239,22 +242,23 @@ void moving_move(struct draft *r, const struct change *request)
     }
     draft_service(r, &m.service->id);
     if (members_feature(r->control->context.catalog.members) < MOVING_LEVEL) {
-        (void)refuse(r, request->service, "some hosts run an earlier version: upgrade them first");
+        (void)refuse_move(r, request->service,
+                          "some hosts run an earlier version: upgrade them first");
         return;
     }
     if ((request->node.len && !find_node(r, request->node, &m.to)) || !find_slot(r, request, &m))
         return;
     if (is_sent_to_drained(&r->control->context, &m))
-        (void)refuse(r, request->service,
-                     arena_printf(&r->mem,
-                                  BYTES_FMT " is drained: run `kith undrain " BYTES_FMT "` first",
-                                  BYTES_ARG(request->node), BYTES_ARG(request->node)));
+        (void)refuse_move(
+            r, request->service,
+            arena_printf(&r->mem, BYTES_FMT " is drained: run `kith undrain " BYTES_FMT "` first",
+                         BYTES_ARG(request->node), BYTES_ARG(request->node)));
     else if (request->empty)
         move_empty(r, &m);
     else if (m.service->job)
         move_job(r, &m);
     else
-        move_whole(r, &m);
+        move_with_data(r, &m);
 }
 
 /* ---- draining a host ---- */
@@ -278,7 +282,7 @@ static uint32_t count_slots(struct draft *r, const struct ulid *node)
     return count;
 }
 
-static void say_drained(struct draft *r, const struct ulid *node, struct bytes name)
+static void report_drain(struct draft *r, const struct ulid *node, struct bytes name)
 {
     const struct catalog *c = &r->control->context.catalog;
     uint32_t slots = count_slots(r, node);
@@ -288,7 +292,8 @@ static void say_drained(struct draft *r, const struct ulid *node, struct bytes n
                slots == 1 ? " moves" : "s move");
     SERVICES_FOREACH(s, c)
     {
-        struct holding data = s->job ? hold_of(c, service_placements(s)) : (struct holding){0};
+        struct data_location data =
+            s->job ? hold_locate(c, service_placements(s)) : (struct data_location){0};
 
         if (s->job && service_spec(c, s)->data == DATA_KIND_STATE && ulid_equal(&data.node, node) &&
             members_feature(c->members) < FEATURE_STORAGE)
@@ -304,13 +309,13 @@ static void say_drained(struct draft *r, const struct ulid *node, struct bytes n
 }
 
 /* An undrain overrides the quarantine that auto-remediation imposed. Earlier failures on the host no longer count. */
-static void end_rest(struct draft *r, const struct ulid *node)
+static void end_quarantine(struct draft *r, const struct ulid *node)
 {
     const struct heal_rest_row row = {.until_ms = r->turn->wall_us / KITH_MS};
-    struct bytes key = bytes_str(arena_printf(&r->mem, RESTING_PREFIX "%s", ulid_text(node).s));
+    struct bytes key = bytes_str(arena_printf(&r->mem, QUARANTINE_PREFIX "%s", ulid_text(node).s));
 
-    if (!alert_row_put(r->turn, key, &heal_rest_row_struct, &row, RESTS_REMEMBERED))
-        rests_row(&r->control->context.resting, r->turn->state, key);
+    if (!alert_row_put(r->turn, key, &heal_rest_row_struct, &row, QUARANTINE_LIFT_KEEP))
+        quarantines_on_row(&r->control->context.quarantines, r->turn->state, key);
 }
 
 void moving_drain(struct draft *r, const struct change *request, bool on)
@@ -323,25 +328,27 @@ void moving_drain(struct draft *r, const struct change *request, bool on)
     struct bytes name = node_name(&c->context.catalog, &node);
 
     if (on && members_feature(c->context.catalog.members) < MOVING_LEVEL) {
-        (void)refuse(r, (struct bytes){0}, "some hosts run an earlier version: upgrade them first");
+        (void)refuse_move(r, (struct bytes){0},
+                          "some hosts run an earlier version: upgrade them first");
         return;
     }
-    bool rests = !on && rests_has(&c->context.resting, &node, r->turn->wall_us / KITH_MS);
+    bool quarantined =
+        !on && quarantines_has(&c->context.quarantines, &node, r->turn->wall_us / KITH_MS);
 
-    if (rests)
-        end_rest(r, &node);
-    if (drains_has(&c->context.drains, &node) == on && !rests)
+    if (quarantined)
+        end_quarantine(r, &node);
+    if (drains_has(&c->context.drains, &node) == on && !quarantined)
         buf_printf(&r->text, BYTES_FMT " is already %s", BYTES_ARG(name),
                    on ? "drained" : "schedulable");
     else if (on)
-        say_drained(r, &node, name);
+        report_drain(r, &node, name);
     else
         buf_printf(&r->text, BYTES_FMT " is schedulable again", BYTES_ARG(name));
-    stay_drain(r, &node, on);
+    relocation_set_drain(r, &node, on);
     draft_accept(r);
 }
 
-bool moving_is_over(const struct context *c, const struct ulid *service)
+bool moving_is_done(const struct context *c, const struct ulid *service)
 {
     const struct service *s = catalog_get(&c->catalog, service);
     struct placement *p;
@@ -350,14 +357,14 @@ bool moving_is_over(const struct context *c, const struct ulid *service)
     if (!s)
         return true;
     INSTANCES_FOREACH (i, service_instances(s)) {
-        if (instance_runs(&c->catalog, i) && !instance_placed(&c->catalog, i))
+        if (instance_is_running(&c->catalog, i) && !instance_placed(&c->catalog, i))
             return false; /* The old instance has not stopped yet. */
     }
 
     TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
     {
         if (p->slot.len != SLOT_NODE_LEN && service_wants_slot(&c->catalog, s, &p->slot) &&
-            (placement_moves(p) || drains_has(&c->drains, &p->row.node)))
+            (placement_is_moving(p) || drains_has(&c->drains, &p->row.node)))
             return false;
     }
     return true;

@@ -2,7 +2,8 @@
 #define KITH_CONTROL_MOVING_H
 /*
  * The commands move, drain and undrain. A move is recorded as a request in the slot's placement, and a drain as a row
- * of table cluster (stay.h). The coordinator and the two hosts decide the rest (core/control/host/handing.h).
+ * of table cluster (relocation.h). The coordinator and the two hosts decide the rest
+ * (core/control/host/slot_handover.h).
  */
 #include "core/control/commands/draft.h"
 #include "core/control/placement/balance.h"
@@ -14,6 +15,6 @@ void moving_move(struct draft *r, const struct change *request);
 void moving_drain(struct draft *r, const struct change *request, bool on);
 
 /* Whether all moves of the service's slots are complete, in this host's view. */
-bool moving_is_over(const struct context *c, const struct ulid *service);
+bool moving_is_done(const struct context *c, const struct ulid *service);
 
 #endif

@@ -28,7 +28,7 @@ bool rename_is_free(struct draft *r, struct bytes name, const struct service *ta
 
     buf_printf(&r->text, BYTES_FMT " is a previous name of " BYTES_FMT, BYTES_ARG(name),
                BYTES_ARG(owner->row.name));
-    if (spec && hold_counts(spec) && bytes_equal(spec_data_dir(spec), name))
+    if (spec && hold_tracks_data(spec) && bytes_equal(spec_data_dir(spec), name))
         buf_printf(&r->text,
                    ", whose data is stored under it: write " BYTES_FMT ", or choose another name",
                    BYTES_ARG(owner->row.name));
@@ -49,7 +49,7 @@ static bool is_among(const struct bytes *names, uint32_t n, struct bytes name)
     return n > 0;
 }
 
-static bool vet_allowed(struct draft *r, const struct service *s, struct bytes name)
+static bool validate_allow_lists(struct draft *r, const struct service *s, struct bytes name)
 {
     const struct catalog *c = &r->control->context.catalog;
     const struct service *other;
@@ -65,7 +65,7 @@ static bool vet_allowed(struct draft *r, const struct service *s, struct bytes n
                 "it has `allow:`, and its callers' addresses depend on its name: apply it without `allow:` first");
             return false;
         }
-        if (m && validate_may(r->in->rights, ACCESS_RIGHT_RUN, other->row.name) &&
+        if (m && validate_is_allowed(r->in->permissions, ACCESS_RIGHT_RUN, other->row.name) &&
             is_among(m->allow, m->allow_n, s->row.name) && !is_among(m->allow, m->allow_n, name)) {
             buf_printf(&r->text,
                        BYTES_FMT " allows it by its name: add " BYTES_FMT " to that list first",
@@ -76,51 +76,51 @@ static bool vet_allowed(struct draft *r, const struct service *s, struct bytes n
     return true;
 }
 
-static bool vet_realms(struct draft *r, const struct service *s, struct bytes name)
+static bool validate_realms(struct draft *r, const struct service *s, struct bytes name)
 {
     struct row row = {0};
-    struct realm of;
+    struct realm realm;
 
-    while (realm_rows_next(r->turn->state, &row, &of, &r->mem)) {
-        if (!realm_has(&of.row, s->row.name) && !realm_has(&of.row, name))
+    while (realm_rows_next(r->turn->state, &row, &realm, &r->mem)) {
+        if (!realm_has_service(&realm.row, s->row.name) && !realm_has_service(&realm.row, name))
             continue;
         buf_printf(&r->text, "the realm " BYTES_FMT " shares it with another cluster by its name",
-                   BYTES_ARG(of.name));
+                   BYTES_ARG(realm.name));
         return false;
     }
     return true;
 }
 
-static bool vet_roles(struct draft *r, const struct service *s, struct bytes name)
+static bool validate_roles(struct draft *r, const struct service *s, struct bytes name)
 {
-    struct authority_verdict by;
+    struct authority_verdict verdict;
     struct arena mem = {0};
     struct role_row role;
     struct wire_error err;
-    bool held = false, by_new = false;
+    bool restricted = false, by_new = false;
 
-    for (struct row row = {0}; !held && state_walk(r->turn->state, TABLE_ID_ROLE, &row);) {
+    for (struct row row = {0}; !restricted && state_walk(r->turn->state, TABLE_ID_ROLE, &row);) {
         arena_reset(&mem);
-        held = role_row_decode(&role, row.value, &mem, &err) == 0 &&
-               (name_rules_escape(&role, s->row.name, name, &by) ||
-                (by_new = name_rules_escape(&role, name, s->row.name, &by)));
+        restricted = role_row_decode(&role, row.value, &mem, &err) == 0 &&
+                     (name_rules_is_bypassed(&role, s->row.name, name, &verdict) ||
+                      (by_new = name_rules_is_bypassed(&role, name, s->row.name, &verdict)));
     }
-    if (held) {
+    if (restricted) {
         buf_printf(&r->text, "the role " BYTES_FMT " restricts it by its %sname (",
-                   BYTES_ARG(by.role), by_new ? "new " : "");
-        access_print_rule(&r->text, &by.rule);
+                   BYTES_ARG(verdict.role), by_new ? "new " : "");
+        access_print_rule(&r->text, &verdict.rule);
         buf_printf(&r->text, "): give that role the same rule for service:" BYTES_FMT " first",
                    BYTES_ARG(by_new ? s->row.name : name));
     }
     arena_deinit(&mem);
-    return !held;
+    return !restricted;
 }
 
 bool rename_validate(struct draft *r, const struct service *s, struct bytes name)
 {
     const struct catalog *c = &r->control->context.catalog;
     const struct service_spec *spec = service_spec(c, s);
-    size_t said = r->text.len;
+    size_t text_len = r->text.len;
 
     if (!label_ok(name))
         buf_str(&r->text, VALIDATE_NAME_RULE);
@@ -145,46 +145,46 @@ bool rename_validate(struct draft *r, const struct service *s, struct bytes name
                    "a service in its place.with waits for a service " BYTES_FMT
                    ": that would be a cycle",
                    BYTES_ARG(name));
-    return r->text.len == said && rename_is_free(r, name, s) && vet_realms(r, s, name) &&
-           vet_allowed(r, s, name) && vet_roles(r, s, name);
+    return r->text.len == text_len && rename_is_free(r, name, s) && validate_realms(r, s, name) &&
+           validate_allow_lists(r, s, name) && validate_roles(r, s, name);
 }
 
 void rename_service(struct draft *r, const struct service *s, struct bytes name)
 {
-    struct bytes former = arena_bytes(&r->mem, s->row.name);
+    struct bytes previous = arena_bytes(&r->mem, s->row.name);
     struct service_row row = s->row;
     struct ulid id = s->id;
     bool is_new = catalog_find(&r->control->context.catalog, name) != s;
 
     row.name = name;
     row.spec = service_applied(s);
-    draft_put_name(r, former, &id, /* renamed= */ true);
+    draft_put_name(r, previous, &id, /* renamed= */ true);
     draft_put_name(r, name, &id, /* renamed= */ true);
     draft_put_service(r, &id, &row);
     if (is_new)
         altered_add(&r->altered,
                     &(struct alteration){.of = id,
                                          .aspect = ASPECT_NAME,
-                                         .from = {.text = former},
+                                         .from = {.text = previous},
                                          .to = {.text = name, .number = RENAME_NEW_NAME}});
     buf_printf(&r->text, "%s" BYTES_FMT " is renamed to " BYTES_FMT, r->text.len ? ", " : "",
-               BYTES_ARG(former), BYTES_ARG(name));
+               BYTES_ARG(previous), BYTES_ARG(name));
 }
 
 /* ---- migrate ---- */
 
-static struct bytes present_name(const void *catalog, struct bytes name)
+static struct bytes current_name(const void *catalog, struct bytes name)
 {
     const struct service *s = catalog_find(catalog, name);
 
     return s ? s->row.name : name;
 }
 
-struct service_spec rename_reworded(const struct catalog *c, const struct service_spec *spec,
-                                    struct arena *mem)
+struct service_spec rename_update_references(const struct catalog *c,
+                                             const struct service_spec *spec, struct arena *mem)
 {
-    struct service_spec ret =
-        reword_spec(&(struct rewording){.name_of = present_name, .arg = c, .mem = mem}, spec);
+    struct service_spec ret = rewrite_references(
+        &(struct name_mapping){.name_of = current_name, .arg = c, .mem = mem}, spec);
 
     ret.mesh.allow = spec->mesh.allow; /* `allow:` matches the name that a caller runs under. */
     return ret;
@@ -197,44 +197,45 @@ static bool runs_once(const struct service_spec *spec)
            (spec->job.kind == JOB_KIND_NONE && spec->on_exit != ON_EXIT_RESTART);
 }
 
-static void migrate_one(struct draft *r, const struct service *s, struct buf *left)
+static void migrate_service(struct draft *r, const struct service *s, struct buf *skipped)
 {
     const struct catalog *c = &r->control->context.catalog;
-    const struct service_spec *is = service_spec(c, s);
-    struct service_spec reworded = rename_reworded(c, is, &r->mem);
-    struct service_spec spec = revise_kept(r, s, &reworded);
+    const struct service_spec *current = service_spec(c, s);
+    struct service_spec updated = rename_update_references(c, current, &r->mem);
+    struct service_spec spec = revise_inherit(r, s, &updated);
     struct ulid spec_id = draft_derive(&r->id, DERIVED_SPEC, r->services_n);
     struct wire_error err;
     struct realm realm;
 
-    if (revise_same(is, &spec) || realm_rows_rest(r->turn->state, s->row.name, &realm, &r->mem))
+    if (revise_same(current, &spec) ||
+        realm_rows_standby_service(r->turn->state, s->row.name, &realm, &r->mem))
         return;
-    if (runs_once(is) || wire_check(&service_spec_struct, &spec, &err) ||
+    if (runs_once(current) || wire_check(&service_spec_struct, &spec, &err) ||
         r->services_n == COMMAND_ROW_SERVICES_MAX_ITEMS) {
-        buf_printf(left, "%s" BYTES_FMT, left->len ? ", " : "", BYTES_ARG(s->row.name));
+        buf_printf(skipped, "%s" BYTES_FMT, skipped->len ? ", " : "", BYTES_ARG(s->row.name));
         return;
     }
     draft_service(r, &s->id);
-    draft_say(r, "changed", s->row.name);
-    revise(r, s, &spec, &spec_id);
+    draft_report(r, "changed", s->row.name);
+    revise_service(r, s, &spec, &spec_id);
 }
 
 void rename_migrate(struct draft *r)
 {
     const struct catalog *c = &r->control->context.catalog;
     const struct service *s;
-    struct buf left = {0};
+    struct buf skipped = {0};
 
     SERVICES_FOREACH(s, c)
     {
-        if (c->renamed.count && service_kept(c, s))
-            migrate_one(r, s, &left);
+        if (c->renamed.count && service_exists(c, s))
+            migrate_service(r, s, &skipped);
     }
     if (!r->services_n)
-        buf_str(&r->text, left.len ? "nothing was changed" : "no service uses a previous name");
-    if (left.len)
+        buf_str(&r->text, skipped.len ? "nothing was changed" : "no service uses a previous name");
+    if (skipped.len)
         buf_printf(&r->text, "; apply these yourself, since a new version would run them again: %s",
-                   buf_cstr(&left));
-    buf_deinit(&left);
+                   buf_cstr(&skipped));
+    buf_deinit(&skipped);
     draft_accept(r);
 }

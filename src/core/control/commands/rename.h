@@ -24,7 +24,7 @@ void rename_migrate(struct draft *r);
 
 /* Returns a copy in mem that refers to services by their current names. The copy may exceed the wire format's
  * limits. */
-struct service_spec rename_reworded(const struct catalog *c, const struct service_spec *spec,
-                                    struct arena *mem);
+struct service_spec rename_update_references(const struct catalog *c,
+                                             const struct service_spec *spec, struct arena *mem);
 
 #endif

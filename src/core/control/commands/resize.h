@@ -11,10 +11,11 @@
 
 /* A value of 0 in the request leaves that resource unchanged. Returns false, with the reason in r->text, if the
  * request is refused. */
-bool resize(struct draft *r, const struct service *s, const struct change *request);
+bool resize_service(struct draft *r, const struct service *s, const struct change *request);
 
 /* Returns `spec` with the autoscaled size of `current`, clamped to the new bounds. Strings and lists are shared with
  * `spec`. */
-struct service_spec resize_kept(const struct service_spec *is, const struct service_spec *spec);
+struct service_spec resize_inherit(const struct service_spec *current,
+                                   const struct service_spec *spec);
 
 #endif

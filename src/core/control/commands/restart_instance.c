@@ -5,8 +5,8 @@
 #include "core/control/placement/place.h"
 
 /* Finds a placed slot by its number or, for a service on every host, by the host's name or id. */
-static const struct placement *find(const struct draft *r, const struct service *s,
-                                    struct bytes name)
+static const struct placement *find_placement(const struct draft *r, const struct service *s,
+                                              struct bytes name)
 {
     const struct catalog *c = &r->control->context.catalog;
     const struct member *m = service_every_host(s) ? members_find(c->members, name) : NULL;
@@ -17,42 +17,43 @@ static const struct placement *find(const struct draft *r, const struct service 
         struct buf text = {0};
 
         slot_print(&text, &p->slot);
-        bool is = m ? ulid_equal(&p->row.node, &m->id) : bytes_equal(buf_bytes(&text), name);
+        bool matches = m ? ulid_equal(&p->row.node, &m->id) : bytes_equal(buf_bytes(&text), name);
 
         buf_deinit(&text);
-        if (is && !ulid_is_zero(&p->row.node))
+        if (matches && !ulid_is_zero(&p->row.node))
             return p;
     }
     return NULL;
 }
 
 /* Only a cache may restart empty. Its old directory is retained, so nothing is lost. */
-static bool may_be_empty(struct draft *r, const struct service *s)
+static bool may_restart_empty(struct draft *r, const struct service *s)
 {
     const struct service_spec *spec = service_spec(&r->control->context.catalog, s);
 
-    if (spec && spec->data == DATA_KIND_CACHE && hold_counts(spec))
+    if (spec && spec->data == DATA_KIND_CACHE && hold_tracks_data(spec))
         return true;
     buf_str(&r->text,
             "it has no cache directory (data: cache, and ${data}): restart it without --empty");
     return false;
 }
 
-bool again_slot(struct draft *r, const struct service *s, const struct change *request)
+bool restart_instance_in_slot(struct draft *r, const struct service *s,
+                              const struct change *request)
 {
     const struct catalog *c = &r->control->context.catalog;
-    const struct placement *p = find(r, s, request->slot);
-    const struct instance *i = p ? catalog_placed(c, p) : NULL;
-    int64_t started_ms = i ? instance_says(i, &r->mem)->started_ms : 0;
+    const struct placement *p = find_placement(r, s, request->slot);
+    const struct instance *i = p ? catalog_placed_instance(c, p) : NULL;
+    int64_t started_ms = i ? instance_decode(i, &r->mem)->started_ms : 0;
 
     if (s->row.desired != DESIRED_RUNNING)
         buf_str(&r->text, "it is stopped: start it");
     else if (!p)
         buf_str(&r->text, "there is no such slot, or it has no host yet");
-    else if (!started_ms || !node_lives(c, &p->row.node))
+    else if (!started_ms || !node_is_alive(c, &p->row.node))
         buf_printf(&r->text, "it has not started on " BYTES_FMT " yet, or that host is down",
-                   BYTES_ARG(node_called(c, &p->row.node)));
-    if (r->text.len || (request->empty && !may_be_empty(r, s)))
+                   BYTES_ARG(node_display_name(c, &p->row.node)));
+    if (r->text.len || (request->empty && !may_restart_empty(r, s)))
         return false;
     struct slot slot = p->slot; /* Copied, because writing the row invalidates `p`. */
     struct bytes reason =
@@ -66,7 +67,7 @@ bool again_slot(struct draft *r, const struct service *s, const struct change *r
 
     if (request->empty) {
         row.data = r->id;
-        row.data_from = hold_of(c, p).lineage;
+        row.data_from = hold_locate(c, p).lineage;
     }
 
     buf_printf(&r->text, BYTES_FMT "/" BYTES_FMT " restarts on " BYTES_FMT "%s",

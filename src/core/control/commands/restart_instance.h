@@ -1,5 +1,5 @@
-#ifndef KITH_CONTROL_AGAIN_H
-#define KITH_CONTROL_AGAIN_H
+#ifndef KITH_CONTROL_RESTART_INSTANCE_H
+#define KITH_CONTROL_RESTART_INSTANCE_H
 /*
  * `kith restart SERVICE/SLOT`: restarts one instance immediately on its host, and leaves the others unchanged. The
  * slot's placement identifies the process by its start time, so nothing is restarted twice.
@@ -9,6 +9,7 @@
 struct service;
 
 /* Returns true if the caller should accept the command. Otherwise r->text has the reason. */
-bool again_slot(struct draft *r, const struct service *s, const struct change *request);
+bool restart_instance_in_slot(struct draft *r, const struct service *s,
+                              const struct change *request);
 
 #endif

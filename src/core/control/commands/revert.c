@@ -3,9 +3,9 @@
 #include "core/control/catalog/versions.h"
 #include "core/control/commands/command_history.h"
 #include "core/control/commands/desire.h"
+#include "core/control/commands/relocation.h"
 #include "core/control/commands/rename.h"
 #include "core/control/commands/revise.h"
-#include "core/control/commands/stay.h"
 #include "core/control/commands/validate.h"
 #include "core/control/control_internal.h"
 #include "core/control/services/references.h"
@@ -15,17 +15,17 @@ struct reverting {
     const struct catalog *catalog;
     struct altered all;
     bool force;
-    bool spares; /* Skip values that were changed again since the command. */
+    bool skip_changed; /* Skip values that were changed again since the command. */
     const struct command_row *command;
 };
 
 /* The state of a value that the command changed: as the command set it, back at the old value, or neither. */
-enum standing { STANDS_AS_LEFT, STANDS_BACK, STANDS_CHANGED };
+enum value_state { VALUE_AS_SET, VALUE_REVERTED, VALUE_CHANGED };
 
 /* ---- collecting the changes ---- */
 
 /* Returns false, with the reason in the draft's text, if the command cannot be undone. */
-static bool gather(struct reverting *v, const struct command_row *command)
+static bool collect_changes(struct reverting *v, const struct command_row *command)
 {
     if (command->lasting.len) {
         buf_printf(&v->draft->text, "it cannot be undone: " BYTES_FMT, BYTES_ARG(command->lasting));
@@ -33,13 +33,13 @@ static bool gather(struct reverting *v, const struct command_row *command)
     }
     for (uint32_t k = 0; k < command->altered_n; k++)
         altered_add(&v->all, &command->altered[k]);
-    if (v->all.lasting)
-        buf_printf(&v->draft->text, "it cannot be undone: %s", v->all.lasting);
-    return !v->all.lasting;
+    if (v->all.irreversible)
+        buf_printf(&v->draft->text, "it cannot be undone: %s", v->all.irreversible);
+    return !v->all.irreversible;
 }
 
 /* Collects the steps' changes in order of execution, which may differ from their order in the batch. */
-static bool gather_steps(struct reverting *v, const struct ulid *batch, uint32_t count)
+static bool collect_step_changes(struct reverting *v, const struct ulid *batch, uint32_t count)
 {
     struct draft *r = v->draft;
     struct command_row *steps = arena_array(&r->mem, count, sizeof(*steps));
@@ -57,14 +57,14 @@ static bool gather_steps(struct reverting *v, const struct ulid *batch, uint32_t
         steps[at] = step;
     }
     for (uint32_t k = 0; k < n; k++) {
-        if (!gather(v, &steps[k]))
+        if (!collect_changes(v, &steps[k]))
             return false;
     }
     return true;
 }
 
-static const struct alteration *find(const struct reverting *v, const struct ulid *of,
-                                     enum aspect aspect)
+static const struct alteration *find_alteration(const struct reverting *v, const struct ulid *of,
+                                                enum aspect aspect)
 {
     for (uint32_t k = 0; k < v->all.count; k++) {
         if (v->all.items[k].aspect == aspect && ulid_equal(&v->all.items[k].of, of))
@@ -91,90 +91,94 @@ static bool is_covered(const struct reverting *v, const struct alteration *a)
 {
     if (a->aspect == ASPECT_CREATED || a->aspect == ASPECT_DRAINED)
         return false;
-    return find(v, &a->of, ASPECT_CREATED) ||
+    return find_alteration(v, &a->of, ASPECT_CREATED) ||
            ((a->aspect == ASPECT_COUNT || a->aspect == ASPECT_NAME) && !service_of(v, a) &&
-            is_removal(find(v, &a->of, ASPECT_DESIRED)));
+            is_removal(find_alteration(v, &a->of, ASPECT_DESIRED)));
 }
 
 /* ---- comparing with the current state ---- */
 
-static bool runs_like(const struct reverting *v, const struct service *s,
-                      const struct ulid *version)
+static bool runs_same_spec(const struct reverting *v, const struct service *s,
+                           const struct ulid *version)
 {
     const struct service_spec *spec =
         version_spec(v->draft->turn->state, &s->id, version, &v->draft->mem);
 
-    return spec && service_has_spec(s) && revise_says_the_same(v->draft, s, spec);
+    return spec && service_has_spec(s) && revise_matches_current(v->draft, s, spec);
 }
 
 /* Whether the version is running or was rolled back automatically, so that no different one was applied since. */
-static bool is_left_at(const struct reverting *v, const struct service *s,
-                       const struct ulid *version)
+static bool is_last_applied(const struct reverting *v, const struct service *s,
+                            const struct ulid *version)
 {
     struct ulid applied = service_applied(s);
 
-    return ulid_equal(&applied, version) || runs_like(v, s, version);
+    return ulid_equal(&applied, version) || runs_same_spec(v, s, version);
 }
 
-static enum standing standing(bool is_back, bool is_as_left)
+static enum value_state classify_value(bool is_reverted, bool is_as_set)
 {
-    return is_back ? STANDS_BACK : is_as_left ? STANDS_AS_LEFT : STANDS_CHANGED;
+    return is_reverted ? VALUE_REVERTED : is_as_set ? VALUE_AS_SET : VALUE_CHANGED;
 }
 
-static enum standing stands(const struct reverting *v, const struct alteration *a)
+static enum value_state value_state_of(const struct reverting *v, const struct alteration *a)
 {
     const struct service *s = service_of(v, a);
 
     if (a->aspect == ASPECT_DRAINED)
-        return standing(drains_has(&v->draft->control->context.drains, &a->of) == a->from.number,
-                        /* is_as_left= */ true);
+        return classify_value(drains_has(&v->draft->control->context.drains, &a->of) ==
+                                  a->from.number,
+                              /* is_as_set= */ true);
     if (!s)
-        return standing(a->aspect == ASPECT_CREATED, is_removal(a));
-    const struct alteration *later = find(v, &a->of, ASPECT_VERSION);
+        return classify_value(a->aspect == ASPECT_CREATED, is_removal(a));
+    const struct alteration *later = find_alteration(v, &a->of, ASPECT_VERSION);
 
     switch (a->aspect) {
     case ASPECT_CREATED:
-        return standing(s->row.desired == DESIRED_REMOVED,
-                        runs_like(v, s, &a->to.id) || (later && is_left_at(v, s, &later->to.id)));
+        return classify_value(s->row.desired == DESIRED_REMOVED,
+                              runs_same_spec(v, s, &a->to.id) ||
+                                  (later && is_last_applied(v, s, &later->to.id)));
     case ASPECT_COUNT:
-        return standing(altered_count_of(s) == a->from.number, altered_count_of(s) == a->to.number);
+        return classify_value(altered_count_of(s) == a->from.number,
+                              altered_count_of(s) == a->to.number);
     case ASPECT_DESIRED:
-        return standing(s->row.desired == a->from.number, s->row.desired == a->to.number);
+        return classify_value(s->row.desired == a->from.number, s->row.desired == a->to.number);
     case ASPECT_VERSION:
-        return standing(runs_like(v, s, &a->from.id), is_left_at(v, s, &a->to.id));
+        return classify_value(runs_same_spec(v, s, &a->from.id), is_last_applied(v, s, &a->to.id));
     default:
-        return standing(bytes_equal(s->row.name, a->from.text),
-                        bytes_equal(s->row.name, a->to.text));
+        return classify_value(bytes_equal(s->row.name, a->from.text),
+                              bytes_equal(s->row.name, a->to.text));
     }
 }
 
-static bool is_spared(const struct reverting *v, const struct alteration *a)
+static bool is_skipped(const struct reverting *v, const struct alteration *a)
 {
-    return v->spares && service_of(v, a) && !is_covered(v, a) && stands(v, a) == STANDS_CHANGED;
+    return v->skip_changed && service_of(v, a) && !is_covered(v, a) &&
+           value_state_of(v, a) == VALUE_CHANGED;
 }
 
-static bool is_due(const struct reverting *v, const struct alteration *a)
+static bool needs_revert(const struct reverting *v, const struct alteration *a)
 {
-    return !is_covered(v, a) && stands(v, a) != STANDS_BACK && !is_spared(v, a);
+    return !is_covered(v, a) && value_state_of(v, a) != VALUE_REVERTED && !is_skipped(v, a);
 }
 
 /* ---- validation ---- */
 
 /* Without `force`, a service may be stopped or removed only if this undo also reverts all of its dependents. */
-static bool may_end(const struct reverting *v, const struct service *s, bool remove)
+static bool may_stop_or_remove(const struct reverting *v, const struct service *s, bool remove)
 {
-    struct graph_ids users = validate_users(v->catalog, s, remove, &v->draft->mem);
+    struct graph_ids dependents = validate_dependents(v->catalog, s, remove, &v->draft->mem);
 
-    for (size_t k = 0; k < users.count && !v->force; k++) {
-        const struct ulid *user = &users.ids[k];
+    for (size_t k = 0; k < dependents.count && !v->force; k++) {
+        const struct ulid *dependent = &dependents.ids[k];
 
-        if (find(v, user, ASPECT_CREATED) ||
-            find(v, user, remove ? ASPECT_VERSION : ASPECT_DESIRED))
+        if (find_alteration(v, dependent, ASPECT_CREATED) ||
+            find_alteration(v, dependent, remove ? ASPECT_VERSION : ASPECT_DESIRED))
             continue;
         buf_printf(&v->draft->text,
                    BYTES_FMT " is needed by " BYTES_FMT
                              ": stop or remove that first, or use --force",
-                   BYTES_ARG(s->row.name), BYTES_ARG(catalog_get(v->catalog, user)->row.name));
+                   BYTES_ARG(s->row.name), BYTES_ARG(catalog_get(v->catalog, dependent)->row.name));
         return false;
     }
     return true;
@@ -187,7 +191,7 @@ static bool may_have_name(const struct reverting *v, struct bytes name)
 
     if (!other)
         return rename_is_free(v->draft, name, /* taker= */ NULL);
-    if (other->row.desired == DESIRED_REMOVED || find(v, &other->id, ASPECT_CREATED))
+    if (other->row.desired == DESIRED_REMOVED || find_alteration(v, &other->id, ASPECT_CREATED))
         return true;
     buf_printf(&v->draft->text,
                "the name " BYTES_FMT " belongs to another service now: was this already undone?",
@@ -196,9 +200,9 @@ static bool may_have_name(const struct reverting *v, struct bytes name)
 }
 
 /* Returns the original name of a removed service, which the same batch may have renamed first. */
-static struct bytes first_name(const struct reverting *v, const struct alteration *removal)
+static struct bytes original_name(const struct reverting *v, const struct alteration *removal)
 {
-    const struct alteration *renamed = find(v, &removal->of, ASPECT_NAME);
+    const struct alteration *renamed = find_alteration(v, &removal->of, ASPECT_NAME);
 
     return (renamed ? renamed : removal)->from.text;
 }
@@ -206,7 +210,8 @@ static struct bytes first_name(const struct reverting *v, const struct alteratio
 static bool may_revert_gone(const struct reverting *v, const struct alteration *a)
 {
     if (is_removal(a))
-        return may_have_name(v, first_name(v, a)) && !draft_elsewhere(v->draft, first_name(v, a));
+        return may_have_name(v, original_name(v, a)) &&
+               !draft_is_remote(v->draft, original_name(v, a));
     buf_printf(&v->draft->text, "the service %s that it changed has been removed",
                ulid_text(&a->of).s);
     return false;
@@ -221,13 +226,14 @@ static bool may_revert(const struct reverting *v, const struct alteration *a)
         return true;
     if (!s)
         return may_revert_gone(v, a);
-    if (draft_elsewhere(r, s->row.name))
+    if (draft_is_remote(r, s->row.name))
         return false;
-    if (s->row.desired == DESIRED_REMOVED && !is_removal(find(v, &a->of, ASPECT_DESIRED))) {
+    if (s->row.desired == DESIRED_REMOVED &&
+        !is_removal(find_alteration(v, &a->of, ASPECT_DESIRED))) {
         buf_printf(&r->text, BYTES_FMT " is being removed", BYTES_ARG(s->row.name));
         return false;
     }
-    if (stands(v, a) == STANDS_CHANGED && !v->force) {
+    if (value_state_of(v, a) == VALUE_CHANGED && !v->force) {
         struct ulid last = version_last_change(r->turn->state, &s->id).command;
 
         buf_printf(&r->text,
@@ -245,12 +251,12 @@ static bool may_revert(const struct reverting *v, const struct alteration *a)
         return catalog_find(v->catalog, a->from.text) == s ? rename_validate(r, s, a->from.text)
                                                            : may_have_name(v, a->from.text);
     if (a->aspect == ASPECT_CREATED)
-        return may_end(v, s, /* remove= */ true);
+        return may_stop_or_remove(v, s, /* remove= */ true);
     return a->aspect != ASPECT_DESIRED || a->from.number != DESIRED_STOPPED ||
-           may_end(v, s, /* remove= */ false);
+           may_stop_or_remove(v, s, /* remove= */ false);
 }
 
-static bool may_have_edges(const struct reverting *v)
+static bool stays_acyclic(const struct reverting *v)
 {
     struct draft *r = v->draft;
     struct service_spec *specs = arena_array(&r->mem, v->all.count, sizeof(*specs));
@@ -260,17 +266,18 @@ static bool may_have_edges(const struct reverting *v)
     for (uint32_t k = 0; k < v->all.count; k++) {
         const struct alteration *a = &v->all.items[k];
         const struct service *s = service_of(v, a);
-        const struct service_spec *former = NULL;
+        const struct service_spec *previous = NULL;
 
-        if (!s || !is_due(v, a) || (a->aspect != ASPECT_VERSION && a->aspect != ASPECT_CREATED))
+        if (!s || !needs_revert(v, a) ||
+            (a->aspect != ASPECT_VERSION && a->aspect != ASPECT_CREATED))
             continue;
         if (a->aspect == ASPECT_VERSION)
-            former = version_spec(r->turn->state, &s->id, &a->from.id, &r->mem);
-        specs[n] = former ? *former : (struct service_spec){0};
+            previous = version_spec(r->turn->state, &s->id, &a->from.id, &r->mem);
+        specs[n] = previous ? *previous : (struct service_spec){0};
         specs[n].name = s->row.name;
         ids[n++] = s->id;
     }
-    return v->force || revise_keeps_order(r, specs, ids, n);
+    return v->force || revise_is_acyclic(r, specs, ids, n);
 }
 
 /* ---- reverting ---- */
@@ -285,12 +292,12 @@ static void free_name(const struct reverting *v, struct bytes name, const struct
 }
 
 /* The service's rows are deleted, so this creates a new service from the recorded specification. */
-static void create_again(struct reverting *v, const struct alteration *a, uint32_t number)
+static void recreate_service(struct reverting *v, const struct alteration *a, uint32_t number)
 {
     struct draft *r = v->draft;
     struct ulid id = draft_derive(&r->id, DERIVED_SERVICE, number);
     struct ulid spec_id = draft_derive(&r->id, DERIVED_SPEC, number);
-    const struct alteration *count = find(v, &a->of, ASPECT_COUNT);
+    const struct alteration *count = find_alteration(v, &a->of, ASPECT_COUNT);
     struct service_spec spec;
     struct wire_error err;
 
@@ -298,22 +305,22 @@ static void create_again(struct reverting *v, const struct alteration *a, uint32
         return;
     if (count && count->from.number != ALTERED_EVERY_HOST)
         spec.count = count->from.number;
-    spec.name = first_name(v, a);
+    spec.name = original_name(v, a);
     free_name(v, spec.name, &id);
     draft_service(r, &id);
     desire_create(r, &spec, &id, &spec_id, (enum desired)a->from.number);
 }
 
-static void apply_again(struct draft *r, const struct service *s, const struct ulid *version,
-                        uint32_t number)
+static void reapply_version(struct draft *r, const struct service *s, const struct ulid *version,
+                            uint32_t number)
 {
-    const struct service_spec *former = version_spec(r->turn->state, &s->id, version, &r->mem);
+    const struct service_spec *previous = version_spec(r->turn->state, &s->id, version, &r->mem);
     struct ulid spec_id = draft_derive(&r->id, DERIVED_SPEC, number);
 
-    if (former) {
-        struct service_spec spec = revise_kept(r, s, former);
+    if (previous) {
+        struct service_spec spec = revise_inherit(r, s, previous);
 
-        revise(r, s, &spec, &spec_id);
+        revise_service(r, s, &spec, &spec_id);
     }
 }
 
@@ -322,7 +329,7 @@ static void revert_count(struct draft *r, const struct service *s, uint32_t coun
     struct ulid id = s->id;
     bool every_host = count == ALTERED_EVERY_HOST;
 
-    draft_say(r, "scales", s->row.name);
+    draft_report(r, "scales", s->row.name);
     buf_printf(&r->text, every_host ? " back to one on every host" : " back to %u", count);
     draft_put_count(r, &id, every_host ? 0 : count, every_host);
 }
@@ -335,18 +342,18 @@ static void revert_desired(struct draft *r, const struct service *s, const struc
     /* The coordinator may be deleting the rows. Rewritten rows survive that (removal.h). */
     if (is_removal(a)) {
         draft_put_count(r, &id, s->count.count, s->count.every_host);
-        apply_again(r, s, &version, number);
+        reapply_version(r, s, &version, number);
     }
-    draft_say(r,
-              is_removal(a)                       ? "keeps"
-              : a->from.number == DESIRED_RUNNING ? "starts"
-                                                  : "stops",
-              s->row.name);
+    draft_report(r,
+                 is_removal(a)                       ? "keeps"
+                 : a->from.number == DESIRED_RUNNING ? "starts"
+                                                     : "stops",
+                 s->row.name);
     desire_set(r, &id, (enum desired)a->from.number);
 }
 
 /* Whether a version that was applied after the command refers to this name. */
-static bool is_adopted(const struct reverting *v, struct bytes name)
+static bool is_referenced_since(const struct reverting *v, struct bytes name)
 {
     const struct service *s;
 
@@ -371,7 +378,7 @@ static void revert_name(const struct reverting *v, const struct service *s,
     free_name(v, a->from.text, &a->of);
     rename_service(r, s, a->from.text);
     if (a->to.number == RENAME_NEW_NAME && catalog_find(v->catalog, a->to.text) == s &&
-        !is_adopted(v, a->to.text))
+        !is_referenced_since(v, a->to.text))
         (void)context_delete(&r->control->context, r->turn, TABLE_ID_NAME, a->to.text,
                              /* major= */ 0);
 }
@@ -382,18 +389,19 @@ static void revert_one(struct reverting *v, const struct alteration *a, uint32_t
     const struct service *s = service_of(v, a);
 
     if (a->aspect == ASPECT_DRAINED) {
-        draft_say(r, a->from.number ? "drains" : "undrains", node_called(v->catalog, &a->of));
-        stay_drain(r, &a->of, a->from.number);
+        draft_report(r, a->from.number ? "drains" : "undrains",
+                     node_display_name(v->catalog, &a->of));
+        relocation_set_drain(r, &a->of, a->from.number);
         return;
     }
     if (!s) {
-        create_again(v, a, number);
+        recreate_service(v, a, number);
         return;
     }
     draft_service(r, &a->of);
     switch (a->aspect) {
     case ASPECT_CREATED:
-        draft_say(r, "removes", s->row.name);
+        draft_report(r, "removes", s->row.name);
         desire_set(r, &a->of, DESIRED_REMOVED);
         break;
     case ASPECT_COUNT:
@@ -403,10 +411,10 @@ static void revert_one(struct reverting *v, const struct alteration *a, uint32_t
         revert_desired(r, s, a, number);
         break;
     case ASPECT_VERSION:
-        draft_say(r, "takes", s->row.name);
+        draft_report(r, "takes", s->row.name);
         buf_str(&r->text, " back to ");
-        version_tell(&r->text, r->turn->state, &s->id, &a->from.id);
-        apply_again(r, s, &a->from.id, number);
+        version_describe(&r->text, r->turn->state, &s->id, &a->from.id);
+        reapply_version(r, s, &a->from.id, number);
         break;
     default:
         revert_name(v, s, a);
@@ -414,23 +422,23 @@ static void revert_one(struct reverting *v, const struct alteration *a, uint32_t
 }
 
 /* Skips values that were changed since, unless nothing would be left to undo: then the refusal is more informative. */
-static void spare(struct reverting *v)
+static void enable_skipping(struct reverting *v)
 {
     bool some = false;
 
-    v->spares = true;
+    v->skip_changed = true;
     for (uint32_t k = 0; k < v->all.count; k++)
-        some = some || is_due(v, &v->all.items[k]);
-    v->spares = some;
+        some = some || needs_revert(v, &v->all.items[k]);
+    v->skip_changed = some;
 }
 
-static void say_spared(const struct reverting *v)
+static void print_skipped(const struct reverting *v)
 {
     struct buf *text = &v->draft->text;
 
     for (uint32_t k = 0; k < v->all.count; k++) {
-        if (is_spared(v, &v->all.items[k]))
-            buf_printf(text, "%s " BYTES_FMT, text->len ? "," : REVERT_BUT,
+        if (is_skipped(v, &v->all.items[k]))
+            buf_printf(text, "%s " BYTES_FMT, text->len ? "," : REVERT_EXCEPT,
                        BYTES_ARG(service_of(v, &v->all.items[k])->row.name));
     }
     if (text->len)
@@ -440,14 +448,14 @@ static void say_spared(const struct reverting *v)
 /* Returns false, with the reason in the draft's text, if the undo is refused. */
 static bool revert_all(struct reverting *v, const struct command_row *command)
 {
-    struct ulid own = draft_derive(&v->draft->terms.cause, DERIVED_UNDO, 0);
+    struct ulid own = draft_derive(&v->draft->meta.cause, DERIVED_UNDO, 0);
     uint32_t due = 0;
 
     v->command = command;
     if (ulid_equal(&v->draft->id, &own))
-        spare(v);
+        enable_skipping(v);
     for (uint32_t k = 0; k < v->all.count; k++) {
-        if (!is_due(v, &v->all.items[k]))
+        if (!needs_revert(v, &v->all.items[k]))
             continue;
         if (!may_revert(v, &v->all.items[k]))
             return false;
@@ -462,17 +470,17 @@ static bool revert_all(struct reverting *v, const struct command_row *command)
                        command_kind_name(command->kind));
         return false;
     }
-    if (!may_have_edges(v))
+    if (!stays_acyclic(v))
         return false;
-    say_spared(v);
+    print_skipped(v);
     for (uint32_t k = v->all.count; k-- > 0;) {
-        if (is_due(v, &v->all.items[k]))
+        if (needs_revert(v, &v->all.items[k]))
             revert_one(v, &v->all.items[k], k);
     }
     return true;
 }
 
-void revert(struct draft *r, const struct ulid *id, bool force)
+void revert_command(struct draft *r, const struct ulid *id, bool force)
 {
     struct reverting v = {.draft = r, .catalog = &r->control->context.catalog, .force = force};
     struct command_row command;
@@ -485,11 +493,11 @@ void revert(struct draft *r, const struct ulid *id, bool force)
     }
     bool open = state_get(r->turn->state, TABLE_ID_BATCH, ulid_bytes(id)) != NULL;
 
-    r->terms.cause = *id;
+    r->meta.cause = *id;
     if (open)
         buf_str(&r->text,
                 "the batch is still in progress: it finishes by its deadline at the latest");
-    if (!open && gather(&v, &command) && gather_steps(&v, id, command.steps) &&
+    if (!open && collect_changes(&v, &command) && collect_step_changes(&v, id, command.steps) &&
         revert_all(&v, &command))
         draft_accept(r);
     else

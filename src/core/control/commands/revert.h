@@ -11,11 +11,11 @@
 #include "core/control/commands/draft.h"
 
 /* Undoes the command if possible, and sends the response. */
-void revert(struct draft *r, const struct ulid *command, bool force);
+void revert_command(struct draft *r, const struct ulid *command, bool force);
 
 /* Starts the response if there was nothing to revert. */
 #define REVERT_NOTHING "nothing to undo"
 /* Starts the response if services were skipped because of later changes. A semicolon ends their list. */
-#define REVERT_BUT "except for what was changed since:"
+#define REVERT_EXCEPT "except for what was changed since:"
 
 #endif

@@ -28,12 +28,12 @@ uint32_t revise_served(const struct draft *r, const struct service *s)
 {
     struct progress p;
 
-    progress_look(&r->control->context.catalog, s, &p);
-    return p.next && s->row.served > p.well + 1 ? s->row.served : p.well + 1;
+    progress_compute(&r->control->context.catalog, s, &p);
+    return p.next && s->row.served > p.healthy + 1 ? s->row.served : p.healthy + 1;
 }
 
-void revise(struct draft *r, const struct service *s, const struct service_spec *spec,
-            const struct ulid *spec_id)
+void revise_service(struct draft *r, const struct service *s, const struct service_spec *spec,
+                    const struct ulid *spec_id)
 {
     struct service_row row = s->row;
     struct ulid id = s->id;
@@ -45,54 +45,56 @@ void revise(struct draft *r, const struct service *s, const struct service_spec 
     draft_put_service(r, &id, &row);
 }
 
-struct service_spec revise_kept(struct draft *r, const struct service *s,
-                                const struct service_spec *spec)
+struct service_spec revise_inherit(struct draft *r, const struct service *s,
+                                   const struct service_spec *spec)
 {
-    const struct service_spec *is = service_spec(&r->control->context.catalog, s);
-    struct service_spec ret = is ? resize_kept(is, spec) : *spec;
-    bool has_data = is && (is->folder.len || hold_counts(is));
+    const struct service_spec *current = service_spec(&r->control->context.catalog, s);
+    struct service_spec ret = current ? resize_inherit(current, spec) : *spec;
+    bool has_data = current && (current->folder.len || hold_tracks_data(current));
 
     ret.name = arena_bytes(&r->mem, s->row.name);
-    if (is && !ret.container.architectures_n &&
-        bytes_equal(is->container.image, ret.container.image) &&
-        bytes_equal(is->container.digest, ret.container.digest)) {
-        struct container_spec kept = {.architectures = is->container.architectures,
-                                      .architectures_n = is->container.architectures_n},
+    if (current && !ret.container.architectures_n &&
+        bytes_equal(current->container.image, ret.container.image) &&
+        bytes_equal(current->container.digest, ret.container.digest)) {
+        struct container_spec kept = {.architectures = current->container.architectures,
+                                      .architectures_n = current->container.architectures_n},
                               copy;
 
         wire_copy(&r->mem, &container_spec_struct, &copy, &kept);
         ret.container.architectures = copy.architectures;
         ret.container.architectures_n = copy.architectures_n;
     }
-    if (is)
-        ret.own_user = own_users_kept(is, spec);
-    ret.folder = has_data && !bytes_equal(spec_data_dir(is), ret.name)
-                     ? arena_bytes(&r->mem, spec_data_dir(is))
+    if (current)
+        ret.own_user = own_users_inherit(current, spec);
+    ret.folder = has_data && !bytes_equal(spec_data_dir(current), ret.name)
+                     ? arena_bytes(&r->mem, spec_data_dir(current))
                      : (struct bytes){0};
     return ret;
 }
 
-bool revise_says_the_same(struct draft *r, const struct service *s, const struct service_spec *spec)
+bool revise_matches_current(struct draft *r, const struct service *s,
+                            const struct service_spec *spec)
 {
-    struct service_spec is = revise_kept(r, s, service_spec(&r->control->context.catalog, s));
-    struct service_spec other = revise_kept(r, s, spec);
+    struct service_spec current =
+        revise_inherit(r, s, service_spec(&r->control->context.catalog, s));
+    struct service_spec other = revise_inherit(r, s, spec);
 
-    return revise_same(&is, &other);
+    return revise_same(&current, &other);
 }
 
 /* Returns the newest earlier version that differs from the current one, in r->mem, and its id; NULL if there is
  * none. */
-static const struct service_spec *former(struct draft *r, const struct service *s,
-                                         struct ulid *ret_id)
+static const struct service_spec *find_previous(struct draft *r, const struct service *s,
+                                                struct ulid *ret_id)
 {
-    const struct service_spec *is = service_spec(&r->control->context.catalog, s);
+    const struct service_spec *current = service_spec(&r->control->context.catalog, s);
     const struct state *state = r->turn->state;
     struct ulid at = s->row.spec, before;
 
-    while (is && version_before(state, &s->id, &at, &before)) {
+    while (current && version_before(state, &s->id, &at, &before)) {
         const struct service_spec *spec = version_spec(state, &s->id, &before, &r->mem);
 
-        if (spec && !revise_says_the_same(r, s, spec)) {
+        if (spec && !revise_matches_current(r, s, spec)) {
             *ret_id = before;
             return spec;
         }
@@ -108,17 +110,17 @@ bool revise_only_confirms(const struct service *s, const struct ulid *version)
     return ulid_is_zero(version) && !ulid_equal(&applied, &s->row.spec);
 }
 
-const struct service_spec *revise_former(struct draft *r, const struct service *s,
-                                         const struct ulid *version)
+const struct service_spec *revise_previous(struct draft *r, const struct service *s,
+                                           const struct ulid *version)
 {
     struct ulid id;
 
-    return ulid_is_zero(version) ? former(r, s, &id)
+    return ulid_is_zero(version) ? find_previous(r, s, &id)
                                  : version_spec(r->turn->state, &s->id, version, &r->mem);
 }
 
-bool revise_keeps_order(struct draft *r, const struct service_spec *specs, const struct ulid *ids,
-                        uint32_t count)
+bool revise_is_acyclic(struct draft *r, const struct service_spec *specs, const struct ulid *ids,
+                       uint32_t count)
 {
     struct validate_error why = {0};
     bool ok = validate_cycles(&r->control->context.catalog,
@@ -132,7 +134,7 @@ bool revise_keeps_order(struct draft *r, const struct service_spec *specs, const
 }
 
 /* The user may not have seen the automatic rollback, so going back further could undo a good version. */
-static void confirm_back(struct draft *r, const struct service *s, const struct ulid *applied)
+static void confirm_rollback(struct draft *r, const struct service *s, const struct ulid *applied)
 {
     struct service_row row = s->row;
     struct ulid id = s->id, further;
@@ -140,12 +142,12 @@ static void confirm_back(struct draft *r, const struct service *s, const struct 
     row.name = arena_bytes(&r->mem, s->row.name);
     buf_printf(&r->text, BYTES_FMT " was already rolled back automatically, because ",
                BYTES_ARG(row.name));
-    version_tell(&r->text, r->turn->state, &id, applied);
+    version_describe(&r->text, r->turn->state, &id, applied);
     buf_str(&r->text, " failed. It keeps ");
-    version_tell(&r->text, r->turn->state, &id, &row.spec);
-    if (former(r, s, &further)) {
+    version_describe(&r->text, r->turn->state, &id, &row.spec);
+    if (find_previous(r, s, &further)) {
         buf_str(&r->text, ", and nothing restarts. Repeat the command to roll back to ");
-        version_tell(&r->text, r->turn->state, &id, &further);
+        version_describe(&r->text, r->turn->state, &id, &further);
     } else {
         buf_str(&r->text, ", and nothing restarts. There is no earlier version");
     }
@@ -153,11 +155,11 @@ static void confirm_back(struct draft *r, const struct service *s, const struct 
 }
 
 /* Another service may have taken a name or port since the previous version released it. */
-static bool claim_again(struct draft *r, struct service_spec *spec)
+static bool renew_claims(struct draft *r, struct service_spec *spec)
 {
     const struct catalog *c = &r->control->context.catalog;
     struct spec_claims claiming = {
-        .catalog = c, .turn = r->turn, .who = r->in->rights, .mem = &r->mem};
+        .catalog = c, .turn = r->turn, .who = r->in->permissions, .mem = &r->mem};
     struct apply request = {.specs = spec, .specs_n = 1};
     struct validate_error why = {0};
 
@@ -171,48 +173,49 @@ static bool claim_again(struct draft *r, struct service_spec *spec)
     return ok;
 }
 
-bool revise_back(struct draft *r, const struct service *s, const struct ulid *version,
-                 bool with_data)
+bool revise_roll_back(struct draft *r, const struct service *s, const struct ulid *version,
+                      bool with_data)
 {
     struct ulid applied = service_applied(s), spec_id = draft_derive(&r->id, DERIVED_SPEC, 0);
-    const struct service_spec *is = service_spec(&r->control->context.catalog, s);
+    const struct service_spec *current = service_spec(&r->control->context.catalog, s);
     bool confirms = revise_only_confirms(s, version);
     struct ulid before = confirms ? s->row.spec : *version;
     bool named = !ulid_is_zero(&before);
 
     if (confirms && !with_data) {
-        confirm_back(r, s, &applied);
+        confirm_rollback(r, s, &applied);
         return true;
     }
-    const struct service_spec *spec = named ? revise_former(r, s, &before) : former(r, s, &before);
+    const struct service_spec *spec =
+        named ? revise_previous(r, s, &before) : find_previous(r, s, &before);
 
-    if (!spec || !is) {
+    if (!spec || !current) {
         buf_str(&r->text, named ? "it has no such version: `kith rollout` lists those that are kept"
                                 : "it has no other version to roll back to");
         return false;
     }
-    struct service_spec sized = revise_kept(r, s, spec);
+    struct service_spec sized = revise_inherit(r, s, spec);
 
-    if (is->network.confined) /* Only an apply can lift the confinement. */
+    if (current->network.confined) /* Only an apply can lift the confinement. */
         sized.network.confined = sized.network.mode == NETWORK_MODE_HOST;
     if (validate_becomes_job(s, &sized)) {
         buf_str(&r->text, VALIDATE_BECOMES_JOB);
         return false;
     }
-    if (!revise_keeps_order(r, &sized, &s->id, 1) || !claim_again(r, &sized) ||
+    if (!revise_is_acyclic(r, &sized, &s->id, 1) || !renew_claims(r, &sized) ||
         (with_data && !rollback_data_find(r, s, &before, &sized, &r->snapshot)))
         return false;
     buf_printf(&r->text, BYTES_FMT ": back to ", BYTES_ARG(s->row.name));
-    version_tell(&r->text, r->turn->state, &s->id, &before);
+    version_describe(&r->text, r->turn->state, &s->id, &before);
     if (with_data) {
         buf_printf(&r->text, ", with the data of the snapshot %s", ulid_text(&r->snapshot).s);
-        r->altered.lasting = "it has replaced data: use `kith rollback --with-data` again";
+        r->altered.irreversible = "it has replaced data: use `kith rollback --with-data` again";
         rollback_data_pin(r, &s->id, &spec_id);
     }
-    if (is->copies && is->copies->count && !(sized.copies && sized.copies->count))
+    if (current->copies && current->copies->count && !(sized.copies && sized.copies->count))
         buf_str(&r->text, "; warning: that version has no standby copies, so they are removed");
-    if (is->backup && !sized.backup)
+    if (current->backup && !sized.backup)
         buf_str(&r->text, "; warning: that version makes no backups");
-    revise(r, s, &sized, &spec_id);
+    revise_service(r, s, &sized, &spec_id);
     return true;
 }

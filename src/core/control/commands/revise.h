@@ -9,31 +9,31 @@
 bool revise_same(const struct service_spec *a, const struct service_spec *b);
 /* Returns `spec` with the properties that a service keeps across versions: its current name, its data directory, its
  * user id, and its autoscaled size (resize.h). Lists are shared with `spec`. */
-struct service_spec revise_kept(struct draft *r, const struct service *s,
-                                const struct service_spec *spec);
+struct service_spec revise_inherit(struct draft *r, const struct service *s,
+                                   const struct service_spec *spec);
 /* Whether `spec` equals the service's current specification, apart from those properties. The current specification
  * must be present. */
-bool revise_says_the_same(struct draft *r, const struct service *s,
-                          const struct service_spec *spec);
+bool revise_matches_current(struct draft *r, const struct service *s,
+                            const struct service_spec *spec);
 /* Returns the value for service_row.served: 1 + the number of healthy slots, now or before a rollout in progress,
  * whichever is higher. */
 uint32_t revise_served(const struct draft *r, const struct service *s);
-void revise(struct draft *r, const struct service *s, const struct service_spec *spec,
-            const struct ulid *spec_id);
+void revise_service(struct draft *r, const struct service *s, const struct service_spec *spec,
+                    const struct ulid *spec_id);
 /* Applies `version` again or, if that is zero, the newest earlier version that differs from the running one and is
  * not marked bad. The count is unchanged. Returns false, with the reason in r->text, if that is not possible.
  * For `with_data` see rollback_data.h. After an automatic rollback, `with_data` applies the running version again. */
-bool revise_back(struct draft *r, const struct service *s, const struct ulid *version,
-                 bool with_data);
+bool revise_roll_back(struct draft *r, const struct service *s, const struct ulid *version,
+                      bool with_data);
 /* Whether revise_roll_back() would only confirm an automatic rollback, and apply nothing. */
 bool revise_only_confirms(const struct service *s, const struct ulid *version);
 /* Returns the version that revise_roll_back() would apply otherwise, in r->mem, or NULL. */
-const struct service_spec *revise_former(struct draft *r, const struct service *s,
-                                         const struct ulid *version);
+const struct service_spec *revise_previous(struct draft *r, const struct service *s,
+                                           const struct ulid *version);
 
 /* Checks that giving the services `ids` these previous versions creates no dependency cycle. Otherwise returns
  * false, and describes the cycle in r->text. */
-bool revise_keeps_order(struct draft *r, const struct service_spec *specs, const struct ulid *ids,
-                        uint32_t count);
+bool revise_is_acyclic(struct draft *r, const struct service_spec *specs, const struct ulid *ids,
+                       uint32_t count);
 
 #endif

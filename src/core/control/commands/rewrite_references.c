@@ -4,7 +4,7 @@
 #include "lib/base/variables.h"
 
 /* Rewrites ${endpoint.SERVICE} and ${mesh.SERVICE}. */
-static struct bytes reword(const struct rewording *how, struct bytes text)
+static struct bytes rewrite_variables(const struct name_mapping *map, struct bytes text)
 {
     struct variable v = {0};
     struct buf out = {0};
@@ -15,7 +15,7 @@ static struct bytes reword(const struct rewording *how, struct bytes text)
             !(bytes_equal_str(v.name, "endpoint") || bytes_equal_str(v.name, "mesh")))
             continue;
         size_t at = (size_t)(v.arg.data - text.data);
-        struct bytes name = how->name_of(how->arg, v.arg);
+        struct bytes name = map->name_of(map->arg, v.arg);
 
         buf_append(&out, text.data + copied, at - copied);
         buf_append(&out, name.data, name.len);
@@ -24,28 +24,29 @@ static struct bytes reword(const struct rewording *how, struct bytes text)
     if (!copied)
         return text;
     buf_append(&out, text.data + copied, text.len - copied);
-    struct bytes ret = arena_bytes(how->mem, buf_bytes(&out));
+    struct bytes ret = arena_bytes(map->mem, buf_bytes(&out));
 
     buf_deinit(&out);
     return ret;
 }
 
-static bool reword_value(void *arg, const struct spec_value *value)
+static bool rewrite_value(void *arg, const struct spec_value *value)
 {
-    const struct rewording *how = arg;
+    const struct name_mapping *map = arg;
 
     *value->text = value->field->rule.names == WIRE_NAMES_SERVICE
-                       ? how->name_of(how->arg, *value->text)
-                       : reword(how, *value->text);
+                       ? map->name_of(map->arg, *value->text)
+                       : rewrite_variables(map, *value->text);
     return true;
 }
 
-struct service_spec reword_spec(const struct rewording *how, const struct service_spec *from)
+struct service_spec rewrite_references(const struct name_mapping *map,
+                                       const struct service_spec *from)
 {
-    struct rewording context = *how;
+    struct name_mapping context = *map;
     struct service_spec spec;
 
-    service_spec_copy(how->mem, &spec, from);
-    spec_walk_names(&spec, SPEC_NAMES(SERVICE) | SPEC_NAMES(VARIABLES), reword_value, &context);
+    service_spec_copy(map->mem, &spec, from);
+    spec_walk_names(&spec, SPEC_NAMES(SERVICE) | SPEC_NAMES(VARIABLES), rewrite_value, &context);
     return spec;
 }

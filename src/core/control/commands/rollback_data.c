@@ -9,25 +9,26 @@
 /* Returns when the successor of `previous` was applied: the first later version that was not rolled back, or else
  * the newest version. */
 static kith_time successor_us(const struct state *state, const struct service *s,
-                              const struct ulid *former)
+                              const struct ulid *previous)
 {
-    kith_time former_us = version_applied_us(state, &s->id, former);
+    kith_time previous_us = version_applied_us(state, &s->id, previous);
     struct ulid at = service_applied(s), before;
 
     while (version_before(state, &s->id, &at, &before) &&
-           version_applied_us(state, &s->id, &before) > former_us)
+           version_applied_us(state, &s->id, &before) > previous_us)
         at = before;
     return version_applied_us(state, &s->id, &at);
 }
 
 /* Skips snapshots taken for earlier, failed updates: they lack the data that `previous` wrote afterwards. */
-static const struct volume_snapshot *find_match(struct draft *r, const struct service *s,
-                                                const struct volume *v, const struct ulid *former)
+static const struct volume_snapshot *find_snapshot(struct draft *r, const struct service *s,
+                                                   const struct volume *v,
+                                                   const struct ulid *previous)
 {
     const struct state *state = r->turn->state;
-    struct ulid first = version_first_alike(state, &s->id, former, /* checks= */ false);
-    kith_time since_us = successor_us(state, s, former);
-    const struct snapshot_place *all;
+    struct ulid first = version_oldest_equivalent(state, &s->id, previous, /* checks= */ false);
+    kith_time since_us = successor_us(state, s, previous);
+    const struct snapshot_location *all;
 
     for (uint32_t k = snapshots_of_volume(&all, state, &v->id, &r->mem); k-- > 0;) {
         const struct volume_snapshot *snapshot = all[k].snapshot;
@@ -37,7 +38,7 @@ static const struct volume_snapshot *find_match(struct draft *r, const struct se
              snapshot->state != SNAPSHOT_STATE_READY) ||
             version_applied_us(state, &s->id, &snapshot->next_version) < since_us)
             continue;
-        struct ulid own = version_first_alike(state, &s->id, &snapshot->version, false);
+        struct ulid own = version_oldest_equivalent(state, &s->id, &snapshot->version, false);
 
         if (ulid_equal(&own, &first))
             return snapshot;
@@ -51,7 +52,7 @@ static bool has_snapshots(const struct service_spec *spec)
 }
 
 static const char *find_obstacle(struct draft *r, const struct service *s,
-                                 const struct ulid *former, const struct service_spec *next,
+                                 const struct ulid *previous, const struct service_spec *next,
                                  struct ulid *ret)
 {
     const struct catalog *c = &r->control->context.catalog;
@@ -64,9 +65,9 @@ static const char *find_obstacle(struct draft *r, const struct service *s,
         return "the previous version mounts other volumes";
     if (has_snapshots(present) && !has_snapshots(next))
         return "the previous version has no snapshots: use `kith volume restore`";
-    if (!ulid_equal(former, &s->row.spec) && spec_same_process(present, next))
+    if (!ulid_equal(previous, &s->row.spec) && spec_same_process(present, next))
         return "the previous version starts the same process, so no snapshot was taken between them";
-    const struct volume_snapshot *snapshot = find_match(r, s, later, former);
+    const struct volume_snapshot *snapshot = find_snapshot(r, s, later, previous);
 
     if (!snapshot)
         return "no snapshot is left from the end of the previous version: `kith volume snapshots` lists those that exist";
@@ -74,10 +75,10 @@ static const char *find_obstacle(struct draft *r, const struct service *s,
     return snapshot_obstacle(c, r->turn->state, later, ret, &r->mem);
 }
 
-bool rollback_data_find(struct draft *r, const struct service *s, const struct ulid *former,
+bool rollback_data_find(struct draft *r, const struct service *s, const struct ulid *previous,
                         const struct service_spec *next, struct ulid *ret)
 {
-    const char *why = find_obstacle(r, s, former, next, ret);
+    const char *why = find_obstacle(r, s, previous, next, ret);
 
     if (why)
         buf_printf(&r->text, "its data cannot be rolled back, and nothing has changed: %s", why);

@@ -5,7 +5,7 @@
 
 /* Finds the snapshot that was taken when the version `previous` ended. `next` is that version as it would be applied
  * again. Returns false, with the reason in r->text, if no such snapshot can be restored now. */
-bool rollback_data_find(struct draft *r, const struct service *s, const struct ulid *former,
+bool rollback_data_find(struct draft *r, const struct service *s, const struct ulid *previous,
                         const struct service_spec *next, struct ulid *ret);
 
 /* Declares the new version good. An automatic rollback would start the other version on the restored data. */

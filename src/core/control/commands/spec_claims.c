@@ -18,129 +18,131 @@ const struct service_spec *spec_claims_requested(const struct apply *request, st
 /* ---- recording ---- */
 
 /* Identifies the author by roles, because a team has many tokens. Empty for an administrator. */
-static struct bytes author_of(const struct spec_claims *by)
+static struct bytes author_of(const struct spec_claims *claims)
 {
     struct buf text = {0};
 
-    if (may(by->who, ACCESS_RIGHT_RUN, authority_all(OBJECT_KIND_CLUSTER), /* why= */ NULL))
+    if (authority_allows(claims->who, ACCESS_RIGHT_RUN, authority_all(OBJECT_KIND_CLUSTER),
+                         /* why= */ NULL))
         return (struct bytes){0};
-    for (uint32_t k = 0; k < by->who->roles_n; k++)
-        buf_printf(&text, "%s" BYTES_FMT, k ? "," : "", BYTES_ARG(by->who->roles[k].name));
-    struct bytes author =
-        wire_text_make(by->mem, text.len ? buf_bytes(&text) : bytes_str("-"), MESH_SPEC_AUTHOR_MAX);
+    for (uint32_t k = 0; k < claims->who->roles_n; k++)
+        buf_printf(&text, "%s" BYTES_FMT, k ? "," : "", BYTES_ARG(claims->who->roles[k].name));
+    struct bytes author = wire_text_make(claims->mem, text.len ? buf_bytes(&text) : bytes_str("-"),
+                                         MESH_SPEC_AUTHOR_MAX);
 
     buf_deinit(&text);
     return author;
 }
 
 /* A new wildcard's claim is never older than that of a name that it covers, even with clock skew. */
-static struct ulid new_name_claim(const struct spec_claims *by, struct bytes name)
+static struct ulid new_name_claim(const struct spec_claims *claims, struct bytes name)
 {
     const struct ingress_claim *at = NULL;
-    struct ulid claim = by->now;
+    struct ulid claim = claims->now;
 
-    while ((at = ingress_claims_next_covered(by->catalog, name, at)) != NULL) {
+    while ((at = ingress_claims_next_covered(claims->catalog, name, at)) != NULL) {
         if (ulid_compare(&at->name_claim, &claim) > 0)
             claim = at->name_claim;
     }
     return claim;
 }
 
-static void claim_name(struct spec_claims *by, const struct service *s, struct ingress_route route,
-                       struct ingress_name *name)
+static void claim_name(struct spec_claims *claims, const struct service *s,
+                       struct ingress_route route, struct ingress_name *name)
 {
-    const struct ingress_claim *kept = ingress_claims_kept(by->catalog, s, route);
+    const struct ingress_claim *kept = ingress_claims_held(claims->catalog, s, route);
 
-    name->author = author_of(by);
+    name->author = author_of(claims);
     if (kept) {
         name->name_claim = kept->name_claim;
         name->path_claim = kept->path_claim;
         if (name->author.len)
-            name->author = arena_bytes(by->mem, kept->author);
+            name->author = arena_bytes(claims->mem, kept->author);
         return;
     }
-    const struct ingress_claim *owner = ingress_claims_owner(by->catalog, route);
+    const struct ingress_claim *owner = ingress_claims_owner(claims->catalog, route);
 
-    if (ulid_is_zero(&by->now)) /* not the command's id, whose time the client chooses */
-        by->now = turn_ulid(by->turn);
-    name->name_claim = owner ? owner->name_claim : new_name_claim(by, route.name);
-    name->path_claim = by->now;
+    if (ulid_is_zero(&claims->now)) /* not the command's id, whose time the client chooses */
+        claims->now = turn_ulid(claims->turn);
+    name->name_claim = owner ? owner->name_claim : new_name_claim(claims, route.name);
+    name->path_claim = claims->now;
 }
 
-static void claim_ingress(struct spec_claims *by, const struct service *s,
+static void claim_ingress(struct spec_claims *claims, const struct service *s,
                           struct service_spec *spec)
 {
     uint32_t count = 1 + spec->mesh.more_names_n;
-    struct ingress_name *names = arena_array(by->mem, count, sizeof(*names));
+    struct ingress_name *names = arena_array(claims->mem, count, sizeof(*names));
 
     for (uint32_t k = 0; k < count; k++) {
-        struct ingress_route route = ingress_route_of(spec, k, by->mem);
+        struct ingress_route route = ingress_route_of(spec, k, claims->mem);
 
         names[k].host = ingress_names_get(&spec->mesh, k).host;
         if (route.name.len)
-            claim_name(by, s, route, &names[k]);
+            claim_name(claims, s, route, &names[k]);
     }
     ingress_names_set(&spec->mesh, names, count);
 }
 
-static void claim_ports(const struct spec_claims *by, const struct service *s,
+static void claim_ports(const struct spec_claims *claims, const struct service *s,
                         struct network_spec *network)
 {
     if (!network->publish_n)
         return;
-    struct published_port *ports = arena_array(by->mem, network->publish_n, sizeof(*ports));
-    struct port_claims had = port_claims_published(by->catalog, s);
+    struct published_port *ports = arena_array(claims->mem, network->publish_n, sizeof(*ports));
+    struct port_claims had = port_claims_published(claims->catalog, s);
 
     for (uint32_t k = 0; k < network->publish_n; k++) {
         const struct published_port *kept = port_claims_same(had, &network->publish[k]);
 
         ports[k] = network->publish[k];
-        ports[k].claimed_ms = kept ? kept->claimed_ms : by->turn->wall_us / KITH_MS;
+        ports[k].claimed_ms = kept ? kept->claimed_ms : claims->turn->wall_us / KITH_MS;
     }
     network->publish = ports;
 }
 
-static bool is_foreign(const struct spec_claims *by, const struct apply *request, struct bytes name)
+static bool is_foreign(const struct spec_claims *claims, const struct apply *request,
+                       struct bytes name)
 {
-    const struct service *s = catalog_find(by->catalog, name);
+    const struct service *s = catalog_find(claims->catalog, name);
 
-    return !validate_may(by->who, ACCESS_RIGHT_RUN, s ? s->row.name : name) &&
+    return !validate_is_allowed(claims->who, ACCESS_RIGHT_RUN, s ? s->row.name : name) &&
            !spec_claims_requested(request, name);
 }
 
-static void mark_foreign(const struct spec_claims *by, const struct apply *request,
+static void mark_foreign(const struct spec_claims *claims, const struct apply *request,
                          struct service_spec *spec)
 {
     spec->foreign_needs = 0;
     for (uint32_t k = 0; k < spec->needs_n; k++)
-        spec->foreign_needs |= (uint64_t)is_foreign(by, request, spec->needs[k]) << k;
+        spec->foreign_needs |= (uint64_t)is_foreign(claims, request, spec->needs[k]) << k;
     if (!spec->mesh.traffic_n)
         return;
-    struct mesh_share *shares = arena_array(by->mem, spec->mesh.traffic_n, sizeof(*shares));
+    struct mesh_share *shares = arena_array(claims->mem, spec->mesh.traffic_n, sizeof(*shares));
 
     for (uint32_t k = 0; k < spec->mesh.traffic_n; k++) {
         shares[k] = spec->mesh.traffic[k];
-        shares[k].tag_only = is_foreign(by, request, shares[k].tag);
+        shares[k].tag_only = is_foreign(claims, request, shares[k].tag);
     }
     spec->mesh.traffic = shares;
 }
 
 _Static_assert(SERVICE_SPEC_NEEDS_MAX_ITEMS <= 64, "foreign_needs has a bit for each");
 
-const struct service_spec *spec_claims_apply(struct spec_claims *by,
+const struct service_spec *spec_claims_apply(struct spec_claims *claims,
                                              const struct service_spec *specs, uint32_t n)
 {
-    if (!by->who || !n)
+    if (!claims->who || !n)
         return specs;
-    struct service_spec *copy = arena_array(by->mem, n, sizeof(*copy));
+    struct service_spec *copy = arena_array(claims->mem, n, sizeof(*copy));
 
     for (uint32_t k = 0; k < n; k++) {
-        const struct service *s = catalog_named(by->catalog, specs[k].name);
+        const struct service *s = catalog_named(claims->catalog, specs[k].name);
 
         copy[k] = specs[k];
-        claim_ingress(by, s, &copy[k]);
-        claim_ports(by, s, &copy[k].network);
-        mark_foreign(by, &(struct apply){.specs = specs, .specs_n = n}, &copy[k]);
+        claim_ingress(claims, s, &copy[k]);
+        claim_ports(claims, s, &copy[k].network);
+        mark_foreign(claims, &(struct apply){.specs = specs, .specs_n = n}, &copy[k]);
     }
     return copy;
 }
@@ -191,7 +193,7 @@ static struct bytes find_rival(const struct catalog *c, const struct apply *requ
 {
     const struct wanted_route *w = &all[k];
 
-    if (!w->route.name.len || ingress_claims_kept(c, catalog_named(c, w->spec->name), w->route))
+    if (!w->route.name.len || ingress_claims_held(c, catalog_named(c, w->spec->name), w->route))
         return (struct bytes){0};
     if (k > 0 && ingress_route_equal(all[k - 1].route, w->route))
         return all[k - 1].spec->name;

@@ -19,7 +19,7 @@ struct spec_claims {
 
 /* Returns a copy in mem with the claim fields set. If `who` is NULL, returns `specs` unchanged: a batch got its
  * claims when it was submitted. */
-const struct service_spec *spec_claims_apply(struct spec_claims *by,
+const struct service_spec *spec_claims_apply(struct spec_claims *claims,
                                              const struct service_spec *specs, uint32_t n);
 
 /* Returns false if another service has an ingress name and path that the request claims. */

@@ -19,8 +19,8 @@ struct search {
     struct arena mem; /* Reset after each row. */
 };
 
-static void tell(struct search *s, const struct row *row, struct bytes subject, const char *why,
-                 const char *remedy)
+static void report_stale(struct search *s, const struct row *row, struct bytes subject,
+                         const char *why, const char *remedy)
 {
     s->found(s->arg, &(struct stale){row, subject, why, remedy});
 }
@@ -46,19 +46,19 @@ static bool is_older(const struct search *s, const struct row *row, kith_time th
 
 /* ---- references from commands ---- */
 
-static int by_id(const void *a, const void *b)
+static int compare_ids(const void *a, const void *b)
 {
     return ulid_compare(a, b);
 }
 
-static void keep(struct search *s, const struct ulid *id)
+static void keep_id(struct search *s, const struct ulid *id)
 {
     if (!(s->kept_n & (s->kept_n - 1))) /* The capacity doubles at each power of two. */
         s->kept = mem_grow(s->kept, s->kept_n ? 2 * s->kept_n : 1, sizeof(*s->kept));
     s->kept[s->kept_n++] = *id;
 }
 
-static void look_at_command(struct search *s, const struct row *row)
+static void scan_command(struct search *s, const struct row *row)
 {
     struct command_row command;
     struct wire_error err;
@@ -69,11 +69,11 @@ static void look_at_command(struct search *s, const struct row *row)
         const struct alteration *a = &command.altered[k];
 
         if (a->aspect == ASPECT_NAME)
-            keep(s, &a->of);
+            keep_id(s, &a->of);
         if (a->aspect == ASPECT_VERSION)
-            keep(s, &a->from.id);
+            keep_id(s, &a->from.id);
         if (a->aspect == ASPECT_VERSION || a->aspect == ASPECT_CREATED)
-            keep(s, &a->to.id);
+            keep_id(s, &a->to.id);
     }
 }
 
@@ -98,15 +98,15 @@ static bool is_absent(const struct search *s, const struct ulid *id)
 {
     const struct service *service = catalog_get(s->catalog, id);
 
-    return !service || (!service->known && !service->unread && !service->instances.count);
+    return !service || (!service->known && !service->undecodable && !service->instances.count);
 }
 
-static void look_at_part(struct search *s, const struct row *row)
+static void check_service_part(struct search *s, const struct row *row)
 {
     struct ulid id = id_at(row->key, 0);
 
     if (is_absent(s, &id) && is_older(s, row, STALE_AFTER))
-        tell(s, row, text_of(s, &id), "its service does not exist", NULL);
+        report_stale(s, row, text_of(s, &id), "its service does not exist", NULL);
 }
 
 static bool is_in_use(const struct search *s, const struct service *service,
@@ -133,19 +133,19 @@ static bool is_in_use(const struct search *s, const struct service *service,
 }
 
 /* Rows of the tables spec and version. */
-static void look_at_version(struct search *s, const struct row *row)
+static void check_version(struct search *s, const struct row *row)
 {
     struct ulid id = id_at(row->key, 0), version = id_at(row->key, sizeof(id.b));
     const struct service *service = catalog_get(s->catalog, &id);
 
     if (!service || !service->known)
-        look_at_part(s, row);
+        check_service_part(s, row);
     else if (service_has_spec(service) && is_older(s, row, STALE_AFTER) &&
              !is_in_use(s, service, &version))
-        tell(s, row, service->row.name, "old versions that nothing refers to", NULL);
+        report_stale(s, row, service->row.name, "old versions that nothing refers to", NULL);
 }
 
-static void look_at_service(struct search *s, const struct row *row)
+static void check_service(struct search *s, const struct row *row)
 {
     struct ulid id = id_at(row->key, 0);
     const struct service *service = catalog_get(s->catalog, &id);
@@ -154,7 +154,7 @@ static void look_at_service(struct search *s, const struct row *row)
     if (!service || !service->known)
         return;
     if (service_is_alias(s->catalog, service) &&
-        names_next_former(s->catalog, &id, &(struct bytes){0}))
+        names_next_of_renamed(s->catalog, &id, &(struct bytes){0}))
         why =
             "another service took its new name during a network partition: to keep it, `kith undo` its rename";
     else if (service_is_alias(s->catalog, service))
@@ -164,12 +164,12 @@ static void look_at_service(struct search *s, const struct row *row)
     else if (!service_has_spec(service) && is_older(s, row, STALE_AFTER))
         why = "its specification is missing";
     if (why)
-        tell(s, row, service->row.name, why,
-             arena_printf(&s->mem, "kith rm --force %s", ulid_text(&id).s));
+        report_stale(s, row, service->row.name, why,
+                     arena_printf(&s->mem, "kith rm --force %s", ulid_text(&id).s));
 }
 
 /* Whether an instance still runs an older version that refers to this name. */
-static bool is_run_with(struct search *s, struct bytes name)
+static bool is_used_by_instance(struct search *s, struct bytes name)
 {
     const struct instance *i;
 
@@ -182,7 +182,7 @@ static bool is_run_with(struct search *s, struct bytes name)
     return false;
 }
 
-static void look_at_name(struct search *s, const struct row *row)
+static void check_name(struct search *s, const struct row *row)
 {
     const struct service *service = catalog_find(s->catalog, row->key);
     const char *key;
@@ -191,26 +191,26 @@ static void look_at_name(struct search *s, const struct row *row)
     if (!names_find(&s->catalog->names, row->key, &id) || !is_older(s, row, STALE_AFTER))
         return;
     if (is_absent(s, &id))
-        tell(s, row, row->key, "its service does not exist", NULL);
+        report_stale(s, row, row->key, "its service does not exist", NULL);
     else if (service && !bytes_equal(service->row.name, row->key) && !is_kept(s, &id) &&
-             !references_holder(s->catalog, row->key, &key) && !is_run_with(s, row->key))
-        tell(s, row, row->key, "a previous name that nothing refers to", NULL);
+             !references_holder(s->catalog, row->key, &key) && !is_used_by_instance(s, row->key))
+        report_stale(s, row, row->key, "a previous name that nothing refers to", NULL);
 }
 
 /* ---- hosts ---- */
 
-static void look_at_own(struct search *s, const struct row *row)
+static void check_host_row(struct search *s, const struct row *row)
 {
     struct ulid node = id_at(row->key, 0);
     const struct member *m = members_get(s->catalog->members, &node);
 
     if (m && m->row && !m->forgotten && !m->restarting && m->state == MEMBER_STATE_DEAD)
-        tell(s, row, m->row->name,
-             "its host is dead: forget it only if it and its data will not come back",
-             arena_printf(&s->mem, "kith forget " BYTES_FMT, BYTES_ARG(m->row->name)));
+        report_stale(s, row, m->row->name,
+                     "its host is dead: forget it only if it and its data will not come back",
+                     arena_printf(&s->mem, "kith forget " BYTES_FMT, BYTES_ARG(m->row->name)));
 }
 
-static void look_at_data(struct search *s, const struct row *row)
+static void check_data(struct search *s, const struct row *row)
 {
     struct ulid lineage = id_at(row->key, sizeof(lineage.b));
     struct data_row data;
@@ -219,21 +219,21 @@ static void look_at_data(struct search *s, const struct row *row)
     if (data_row_decode(&data, row->value, &s->mem, &err))
         return;
     if (!references_data_owner(s->catalog, data.service))
-        tell(s, row, data.service, "data of a service that was removed",
-             arena_printf(&s->mem, "kith rm --purge " BYTES_FMT, BYTES_ARG(data.service)));
+        report_stale(s, row, data.service, "data of a service that was removed",
+                     arena_printf(&s->mem, "kith rm --purge " BYTES_FMT, BYTES_ARG(data.service)));
     else if (data.aside)
-        tell(s, row, data.service, "orphaned data that its slot no longer uses",
-             arena_printf(&s->mem, "kith data " BYTES_FMT " --remove %s", BYTES_ARG(data.service),
-                          ulid_text(&lineage).s));
+        report_stale(s, row, data.service, "orphaned data that its slot no longer uses",
+                     arena_printf(&s->mem, "kith data " BYTES_FMT " --remove %s",
+                                  BYTES_ARG(data.service), ulid_text(&lineage).s));
 }
 
-static void walk(struct search *s, enum table_id table,
-                 void (*look_at)(struct search *s, const struct row *row))
+static void walk_table(struct search *s, enum table_id table,
+                       void (*visit)(struct search *s, const struct row *row))
 {
     struct row row = {0};
 
     while (state_walk(s->turn->state, table, &row)) {
-        look_at(s, &row);
+        visit(s, &row);
         arena_reset(&s->mem);
     }
 }
@@ -242,23 +242,23 @@ void stale_walk(const struct context *c, const struct turn *t, stale_fn *found, 
 {
     struct search s = {.catalog = &c->catalog, .turn = t, .found = found, .arg = arg};
 
-    walk(&s, TABLE_ID_COMMAND, look_at_command);
+    walk_table(&s, TABLE_ID_COMMAND, scan_command);
     if (s.kept_n)
-        qsort(s.kept, s.kept_n, sizeof(*s.kept), by_id);
-    walk(&s, TABLE_ID_MEMBER, look_at_own);
-    walk(&s, TABLE_ID_INSTANCE, look_at_own);
-    walk(&s, TABLE_ID_REGISTRATION, look_at_own);
-    walk(&s, TABLE_ID_SESSION, look_at_own);
-    walk(&s, TABLE_ID_SERVICE, look_at_service);
-    walk(&s, TABLE_ID_DATA, look_at_data);
-    walk(&s, TABLE_ID_NAME, look_at_name);
+        qsort(s.kept, s.kept_n, sizeof(*s.kept), compare_ids);
+    walk_table(&s, TABLE_ID_MEMBER, check_host_row);
+    walk_table(&s, TABLE_ID_INSTANCE, check_host_row);
+    walk_table(&s, TABLE_ID_REGISTRATION, check_host_row);
+    walk_table(&s, TABLE_ID_SESSION, check_host_row);
+    walk_table(&s, TABLE_ID_SERVICE, check_service);
+    walk_table(&s, TABLE_ID_DATA, check_data);
+    walk_table(&s, TABLE_ID_NAME, check_name);
     /* Specifications first: a bad version would count as good if its verdict were deleted before it. */
-    walk(&s, TABLE_ID_SPEC, look_at_version);
-    walk(&s, TABLE_ID_VERSION, look_at_version);
-    walk(&s, TABLE_ID_COUNT, look_at_part);
-    walk(&s, TABLE_ID_PLACEMENT, look_at_part);
-    walk(&s, TABLE_ID_TRIAL, look_at_part);
-    walk(&s, TABLE_ID_SERVICE_ADDRESS, look_at_part);
+    walk_table(&s, TABLE_ID_SPEC, check_version);
+    walk_table(&s, TABLE_ID_VERSION, check_version);
+    walk_table(&s, TABLE_ID_COUNT, check_service_part);
+    walk_table(&s, TABLE_ID_PLACEMENT, check_service_part);
+    walk_table(&s, TABLE_ID_TRIAL, check_service_part);
+    walk_table(&s, TABLE_ID_SERVICE_ADDRESS, check_service_part);
     mem_free(s.kept);
     arena_deinit(&s.mem);
 }
@@ -270,24 +270,24 @@ struct collection {
         enum table_id table;
         struct bytes key;
         uint64_t major;
-    } rows[STALE_COLLECTS];
+    } rows[STALE_COLLECT_MAX];
     uint32_t count, left;
     struct arena *mem;
 };
 
-static void gather(void *arg, const struct stale *one)
+static void add_collectable(void *arg, const struct stale *item)
 {
     struct collection *all = arg;
 
-    if (one->remedy)
+    if (item->remedy)
         return;
-    if (all->count == STALE_COLLECTS) {
+    if (all->count == STALE_COLLECT_MAX) {
         all->left++;
         return;
     }
-    all->rows[all->count].table = one->row->table;
-    all->rows[all->count].key = arena_bytes(all->mem, one->row->key);
-    all->rows[all->count++].major = one->row->version.major + 1;
+    all->rows[all->count].table = item->row->table;
+    all->rows[all->count].key = arena_bytes(all->mem, item->row->key);
+    all->rows[all->count++].major = item->row->version.major + 1;
 }
 
 void stale_collect(struct draft *r)
@@ -296,14 +296,14 @@ void stale_collect(struct draft *r)
     struct collection *all = arena_alloc(&r->mem, sizeof(*all));
 
     /* The other side of a partition may refer to rows that are unreferenced here. */
-    if (!quorum_lives(quorum_of(&c->catalog))) {
-        turn_fail(
-            r->turn, r->in, FAIL_CODE_NO_MAJORITY, "%s",
-            quorum_say(&r->mem, &c->catalog, "collecting needs a majority of the voters: ", ""));
+    if (!quorum_has_majority(quorum_of(&c->catalog))) {
+        turn_fail(r->turn, r->in, FAIL_CODE_NO_MAJORITY, "%s",
+                  quorum_describe(&r->mem, &c->catalog,
+                                  "collecting needs a majority of the voters: ", ""));
         return;
     }
     all->mem = &r->mem;
-    stale_walk(c, r->turn, gather, all);
+    stale_walk(c, r->turn, add_collectable, all);
     for (uint32_t k = 0; k < all->count; k++)
         (void)context_delete(c, r->turn, all->rows[k].table, all->rows[k].key, all->rows[k].major);
     if (all->count)
@@ -312,6 +312,6 @@ void stale_collect(struct draft *r)
         buf_str(&r->text, "there is nothing to collect");
     if (all->left)
         buf_printf(&r->text, "; %u more remain for the next run", all->left);
-    r->altered.lasting = all->count ? "it deleted rows" : NULL;
+    r->altered.irreversible = all->count ? "it deleted rows" : NULL;
     draft_accept(r);
 }

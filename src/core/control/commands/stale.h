@@ -16,9 +16,9 @@
 
 #define STALE_VERSIONS 5u
 /* Until then, the other rows of a service may still be in transit. */
-#define STALE_AFTER    (1 * KITH_HOUR)
-#define STALE_REMOVAL  (10 * KITH_MIN)
-#define STALE_COLLECTS 4096u /* Rows deleted by one command. */
+#define STALE_AFTER       (1 * KITH_HOUR)
+#define STALE_REMOVAL     (10 * KITH_MIN)
+#define STALE_COLLECT_MAX 4096u /* Rows deleted by one command. */
 
 struct stale { /* Valid only during the callback. */
     const struct row *row;
@@ -27,7 +27,7 @@ struct stale { /* Valid only during the callback. */
     const char *remedy; /* The command that removes the row; NULL if stale_collect() does. */
 };
 
-typedef void stale_fn(void *arg, const struct stale *one);
+typedef void stale_fn(void *arg, const struct stale *item);
 
 /* Calls `found` for each stale row, by table and key. Scans the tables in full. */
 void stale_walk(const struct context *c, const struct turn *t, stale_fn *found, void *arg);

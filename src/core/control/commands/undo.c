@@ -14,7 +14,7 @@
 
 #include <string.h>
 
-struct bytes undo_id(struct arena *mem, uint64_t conflict)
+struct bytes undo_format_id(struct arena *mem, uint64_t conflict)
 {
     return bytes_str(arena_printf(mem, "%016llx", (unsigned long long)conflict));
 }
@@ -29,7 +29,7 @@ static int64_t written_ms(const struct row *row)
     return hlc_wall_us(row->version.minor) / KITH_MS;
 }
 
-static struct bytes writer(const struct context *c, const struct row *row, struct arena *mem)
+static struct bytes writer_name(const struct context *c, const struct row *row, struct arena *mem)
 {
     const struct member *m = members_get(c->catalog.members, &row->origin);
 
@@ -62,7 +62,7 @@ static struct bytes service_text(const struct state *state, const struct row *ro
     memcpy(id.b, row->key.data, row->key.len < sizeof(id.b) ? row->key.len : sizeof(id.b));
     buf_printf(&out, "desired state %s as " BYTES_FMT ", at ", desired_name(v.desired),
                BYTES_ARG(v.name));
-    version_tell(&out, state, &id, &v.spec);
+    version_describe(&out, state, &id, &v.spec);
     struct bytes ret = arena_bytes(mem, buf_bytes(&out));
 
     buf_deinit(&out);
@@ -113,7 +113,8 @@ static struct bytes flag_text(const struct row *row, struct arena *mem)
     return wire_text_make(mem, bytes_str(text), CONFLICT_INFO_LOST_MAX);
 }
 
-static struct bytes in_words(const struct state *state, const struct row *row, struct arena *mem)
+static struct bytes describe_value(const struct state *state, const struct row *row,
+                                   struct arena *mem)
 {
     if (!row)
         return bytes_str("nothing");
@@ -152,7 +153,7 @@ static struct service *service_of(const struct context *c, const struct row *row
     return s && s->known ? s : NULL;
 }
 
-static struct bytes about(const struct context *c, const struct row *row, struct arena *mem)
+static struct bytes subject_name(const struct context *c, const struct row *row, struct arena *mem)
 {
     const struct service *s = service_of(c, row);
     struct ulid id = {{0}};
@@ -172,24 +173,25 @@ static struct bytes about(const struct context *c, const struct row *row, struct
 
 /* Names the writer of the winning value. A realm's value that came from the other cluster is attributed to that
  * cluster, because the local host only copied it. */
-static struct bytes held_by(const struct context *c, const struct turn *t, const struct row *lost,
-                            const struct row *held, struct arena *mem)
+static struct bytes winner_name(const struct context *c, const struct turn *t,
+                                const struct row *lost, const struct row *winner, struct arena *mem)
 {
     const struct service *s = service_of(c, lost);
     struct bytes name = s ? s->row.name : lost->key;
     struct row row = {0};
-    struct realm of;
+    struct realm realm;
     bool is_local = lost->table == TABLE_ID_SECRET || lost->table == TABLE_ID_FLAG;
 
-    while (!is_local && realm_rows_next(t->state, &row, &of, mem)) {
-        bool is_in = lost->table == TABLE_ID_KEY
-                         ? prefixes_match(of.row.keys, of.row.keys_n, lost->key)
-                         : realm_has(&of.row, name);
+    while (!is_local && realm_rows_next(t->state, &row, &realm, mem)) {
+        bool in_realm = lost->table == TABLE_ID_KEY
+                            ? prefixes_match(realm.row.keys, realm.row.keys_n, lost->key)
+                            : realm_has_service(&realm.row, name);
 
-        if (is_in && (!realm_is_here(&of.row) || (held && held->flags & ROW_UNSEEN)))
-            return bytes_str(arena_printf(mem, "cluster " BYTES_FMT, BYTES_ARG(of.row.bridge)));
+        if (in_realm &&
+            (!realm_is_active_here(&realm.row) || (winner && winner->flags & ROW_UNSEEN)))
+            return bytes_str(arena_printf(mem, "cluster " BYTES_FMT, BYTES_ARG(realm.row.bridge)));
     }
-    return held ? writer(c, held, mem) : (struct bytes){0};
+    return winner ? writer_name(c, winner, mem) : (struct bytes){0};
 }
 
 static bool can_undo(const struct context *c, const struct row *lost)
@@ -198,21 +200,22 @@ static bool can_undo(const struct context *c, const struct row *lost)
            table_schema(lost->table)->conflicts == CONFLICTS_UNDOABLE;
 }
 
-static void describe(const struct context *c, const struct turn *t, const struct conflict *from,
-                     struct conflict_info *ret, struct arena *mem)
+static void describe_conflict(const struct context *c, const struct turn *t,
+                              const struct conflict *from, struct conflict_info *ret,
+                              struct arena *mem)
 {
-    const struct row *lost = from->row, *held = state_get(t->state, lost->table, lost->key);
+    const struct row *lost = from->row, *winner = state_get(t->state, lost->table, lost->key);
 
     *ret = (struct conflict_info){
         .id = lost->hash,
         .table = lost->table,
-        .about = about(c, lost, mem),
-        .lost = in_words(t->state, lost, mem),
-        .lost_by = writer(c, lost, mem),
+        .about = subject_name(c, lost, mem),
+        .lost = describe_value(t->state, lost, mem),
+        .lost_by = writer_name(c, lost, mem),
         .lost_ms = written_ms(lost),
-        .held = in_words(t->state, held, mem),
-        .held_by = held_by(c, t, lost, held, mem),
-        .held_ms = held ? written_ms(held) : 0,
+        .held = describe_value(t->state, winner, mem),
+        .held_by = winner_name(c, t, lost, winner, mem),
+        .held_ms = winner ? written_ms(winner) : 0,
         .kept_ms = from->kept_ms,
         .can_undo = can_undo(c, lost),
     };
@@ -227,7 +230,7 @@ void undo_answer(struct context *c, struct turn *t, const struct incoming *in)
     struct conflict_info *list = arena_array(&mem, n, sizeof(*list));
 
     for (size_t i = 0; i < n; i++)
-        describe(c, t, &kept[i], &list[i], &mem);
+        describe_conflict(c, t, &kept[i], &list[i], &mem);
     conflict_list_encode(&out,
                          &(struct conflict_list){.conflicts = list, .conflicts_n = (uint32_t)n});
     reply_send(t, in, WIRE_CONFLICT_LIST, &out);
@@ -237,7 +240,7 @@ void undo_answer(struct context *c, struct turn *t, const struct incoming *in)
 
 /* ---- restoring ---- */
 
-static const struct row *find(const struct state *state, uint64_t conflict)
+static const struct row *find_conflict(const struct state *state, uint64_t conflict)
 {
     const struct conflict *kept;
     size_t n = state_conflicts(state, &kept);
@@ -249,7 +252,7 @@ static const struct row *find(const struct state *state, uint64_t conflict)
     return NULL;
 }
 
-static void bring_back_count(struct draft *r, const struct service *s, const struct row *lost)
+static void restore_count(struct draft *r, const struct service *s, const struct row *lost)
 {
     struct count_row row;
     struct wire_error err;
@@ -259,7 +262,7 @@ static void bring_back_count(struct draft *r, const struct service *s, const str
         draft_put_count(r, &id, row.count, row.every_host);
 }
 
-static void bring_back_service(struct draft *r, const struct service *s, const struct row *lost)
+static void restore_service(struct draft *r, const struct service *s, const struct row *lost)
 {
     struct service_row row;
     struct wire_error err;
@@ -269,19 +272,19 @@ static void bring_back_service(struct draft *r, const struct service *s, const s
         draft_put_service(r, &id, &row);
 }
 
-void undo(struct draft *r, uint64_t conflict)
+void undo_conflict(struct draft *r, uint64_t conflict)
 {
     struct control *c = r->control;
-    const struct row *lost = find(r->turn->state, conflict);
+    const struct row *lost = find_conflict(r->turn->state, conflict);
 
     if (!lost) {
         turn_fail(r->turn, r->in, FAIL_CODE_NOT_FOUND,
                   "this host has no conflict " BYTES_FMT ": `kith conflicts` lists them",
-                  BYTES_ARG(undo_id(&r->mem, conflict)));
+                  BYTES_ARG(undo_format_id(&r->mem, conflict)));
         return;
     }
     const struct service *s = service_of(&c->context, lost);
-    struct bytes name = arena_bytes(&r->mem, about(&c->context, lost, &r->mem));
+    struct bytes name = arena_bytes(&r->mem, subject_name(&c->context, lost, &r->mem));
 
     if (!can_undo(&c->context, lost)) {
         buf_printf(&r->text, "an overwritten %s cannot be restored: only counts and services can",
@@ -290,15 +293,15 @@ void undo(struct draft *r, uint64_t conflict)
         return;
     }
     draft_service(r, &s->id);
-    if (draft_elsewhere(r, name)) {
+    if (draft_is_remote(r, name)) {
         draft_reject(r, name);
         return;
     }
     buf_printf(&r->text, "restored " BYTES_FMT ": " BYTES_FMT, BYTES_ARG(name),
-               BYTES_ARG(in_words(r->turn->state, lost, &r->mem)));
+               BYTES_ARG(describe_value(r->turn->state, lost, &r->mem)));
     if (lost->table == TABLE_ID_COUNT)
-        bring_back_count(r, s, lost);
+        restore_count(r, s, lost);
     else
-        bring_back_service(r, s, lost);
+        restore_service(r, s, lost);
     draft_accept(r);
 }

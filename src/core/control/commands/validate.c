@@ -19,13 +19,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SIGNAL_MAX   64
-#define VET_FILE_MAX 32768u
+#define SIGNAL_MAX    64
+#define FILE_TEXT_MAX 32768u
 
-static bool bad(struct validate_error *err, struct bytes service, const char *format, ...)
+static bool set_error(struct validate_error *err, struct bytes service, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-static bool bad(struct validate_error *err, struct bytes service, const char *format, ...)
+static bool set_error(struct validate_error *err, struct bytes service, const char *format, ...)
 {
     va_list args;
 
@@ -36,7 +36,7 @@ static bool bad(struct validate_error *err, struct bytes service, const char *fo
     return false;
 }
 
-static bool has(const struct bytes *names, uint32_t n, struct bytes name)
+static bool has_name(const struct bytes *names, uint32_t n, struct bytes name)
 {
     for (uint32_t k = 0; k < n; k++) {
         if (bytes_equal(names[k], name))
@@ -54,7 +54,7 @@ static bool has_port(const struct service_spec *spec, struct bytes name)
     return false;
 }
 
-static bool is_known(const struct service_spec *spec, const struct variable *v)
+static bool is_known_variable(const struct service_spec *spec, const struct variable *v)
 {
     static const char *const plain[] = {"addr",    "instance", "slot", "data",
                                         "devices", "token",    "$"};
@@ -78,17 +78,18 @@ static bool is_known(const struct service_spec *spec, const struct variable *v)
     if (bytes_equal_str(v->name, "messages"))
         return bus_value_known(spec, v->arg);
     return (bytes_equal_str(v->name, "endpoint") || bytes_equal_str(v->name, "mesh")) &&
-           (has(spec->needs, spec->needs_n, v->arg) || has(spec->wants, spec->wants_n, v->arg));
+           (has_name(spec->needs, spec->needs_n, v->arg) ||
+            has_name(spec->wants, spec->wants_n, v->arg));
 }
 
-static bool vet_variables(const struct service_spec *spec, struct bytes text,
-                          struct validate_error *err)
+static bool validate_variables(const struct service_spec *spec, struct bytes text,
+                               struct validate_error *err)
 {
     struct variable v = {0};
 
     while (variable_next(text, v.end, &v)) {
-        if (!is_known(spec, &v))
-            return bad(
+        if (!is_known_variable(spec, &v))
+            return set_error(
                 err, spec->name,
                 "unknown variable " BYTES_FMT
                 ": use addr, instance, slot, data, port.NAME for its ports, or endpoint.NAME and mesh.NAME for a service in needs or wants",
@@ -97,44 +98,45 @@ static bool vet_variables(const struct service_spec *spec, struct bytes text,
     return true;
 }
 
-struct vetting {
+struct value_check {
     const struct service_spec *spec;
     struct validate_error *err;
 };
 
-static bool vet_value(void *arg, const struct spec_value *value)
+static bool validate_value(void *arg, const struct spec_value *value)
 {
-    const struct vetting *v = arg;
+    const struct value_check *v = arg;
 
-    return vet_variables(v->spec, *value->text, v->err);
+    return validate_variables(v->spec, *value->text, v->err);
 }
 
-static bool vet_all_variables(const struct service_spec *spec, struct validate_error *err)
+static bool validate_all_variables(const struct service_spec *spec, struct validate_error *err)
 {
-    return spec_walk_names(spec, SPEC_NAMES(VARIABLES), vet_value, &(struct vetting){spec, err});
+    return spec_walk_names(spec, SPEC_NAMES(VARIABLES), validate_value,
+                           &(struct value_check){spec, err});
 }
 
-static bool vet_files(const struct service_spec *spec, struct validate_error *err)
+static bool validate_files(const struct service_spec *spec, struct validate_error *err)
 {
-    bool boxed = spec->container.image.len != 0;
+    bool in_container = spec->container.image.len != 0;
 
     for (uint32_t k = 0; k < spec->files_n; k++) {
         const struct file_spec *f = &spec->files[k];
-        bool rooted = f->path.len && f->path.data[0] == '/';
+        bool absolute = f->path.len && f->path.data[0] == '/';
 
-        if (rooted != boxed || f->mode > 0777 || f->signal > SIGNAL_MAX ||
-            !relpath_ok(bytes_of(f->path.data + rooted, f->path.len - rooted)))
-            return bad(err, spec->name,
-                       "its file " BYTES_FMT " has an invalid path, mode or signal",
-                       BYTES_ARG(f->path));
-        if (f->text.len > VET_FILE_MAX)
-            return bad(err, spec->name, "its file " BYTES_FMT " is over %u KiB", BYTES_ARG(f->path),
-                       VET_FILE_MAX / 1024);
+        if (absolute != in_container || f->mode > 0777 || f->signal > SIGNAL_MAX ||
+            !relpath_ok(bytes_of(f->path.data + absolute, f->path.len - absolute)))
+            return set_error(err, spec->name,
+                             "its file " BYTES_FMT " has an invalid path, mode or signal",
+                             BYTES_ARG(f->path));
+        if (f->text.len > FILE_TEXT_MAX)
+            return set_error(err, spec->name, "its file " BYTES_FMT " is over %u KiB",
+                             BYTES_ARG(f->path), FILE_TEXT_MAX / 1024);
     }
     return true;
 }
 
-static bool vet_artifact(const struct service_spec *spec, struct validate_error *err)
+static bool validate_artifact(const struct service_spec *spec, struct validate_error *err)
 {
     const struct artifact_spec *a = &spec->artifact;
     bool good = a->sha256.len == 64 && !spec->container.image.len;
@@ -145,101 +147,105 @@ static bool vet_artifact(const struct service_spec *spec, struct validate_error 
         good = good && ascii_lower_hex_value(ch) >= 0;
     }
     if (a->url.len && !good)
-        return bad(
+        return set_error(
             err, spec->name,
             "its artifact needs a checksum of 64 hexadecimal digits, and cannot be used with a container");
     return true;
 }
 
-static bool vet_check(const struct service_spec *spec, const struct check_spec *check,
-                      struct validate_error *err)
+static bool validate_check(const struct service_spec *spec, const struct check_spec *check,
+                           struct validate_error *err)
 {
     if (!check)
         return true;
     if (check->kind == CHECK_KIND_NONE && check != &spec->check)
-        return bad(err, spec->name, "its startup or liveness check has no type");
+        return set_error(err, spec->name, "its startup or liveness check has no type");
     if (check->kind == CHECK_KIND_EXEC && !check->argv_n)
-        return bad(err, spec->name, "its check has no command");
+        return set_error(err, spec->name, "its check has no command");
     if ((check->kind == CHECK_KIND_HTTP || check->kind == CHECK_KIND_TCP) &&
         !(check->port.len ? has_port(spec, check->port) : spec->ports_n))
-        return bad(err, spec->name, "its check uses port " BYTES_FMT ", which it does not declare",
-                   BYTES_ARG(check->port));
+        return set_error(err, spec->name,
+                         "its check uses port " BYTES_FMT ", which it does not declare",
+                         BYTES_ARG(check->port));
     return true;
 }
 
-static bool vet_ports(const struct service_spec *spec, struct validate_error *err)
+static bool validate_ports(const struct service_spec *spec, struct validate_error *err)
 {
     for (uint32_t k = 0; k < spec->ports_n; k++) {
         for (uint32_t j = 0; j < k; j++) {
             if (bytes_equal(spec->ports[j].name, spec->ports[k].name))
-                return bad(err, spec->name, "port " BYTES_FMT " is declared twice",
-                           BYTES_ARG(spec->ports[k].name));
+                return set_error(err, spec->name, "port " BYTES_FMT " is declared twice",
+                                 BYTES_ARG(spec->ports[k].name));
         }
     }
     return true;
 }
 
-static bool vet_scale(const struct service_spec *spec, struct validate_error *err)
+static bool validate_scale(const struct service_spec *spec, struct validate_error *err)
 {
     const struct scale_spec *s = &spec->scale;
 
     if (!s->max && !s->min)
         return true;
     if (s->min > s->max)
-        return bad(err, spec->name, "scale.min %u is greater than scale.max %u", s->min, s->max);
+        return set_error(err, spec->name, "scale.min %u is greater than scale.max %u", s->min,
+                         s->max);
     if (s->max > VALIDATE_COUNT_MAX)
-        return bad(err, spec->name, "scale.max %u exceeds the limit of %u", s->max,
-                   VALIDATE_COUNT_MAX);
+        return set_error(err, spec->name, "scale.max %u exceeds the limit of %u", s->max,
+                         VALIDATE_COUNT_MAX);
     if (spec->every_host || spec->job.kind != JOB_KIND_NONE)
-        return bad(
+        return set_error(
             err, spec->name,
             "scale needs a service with a count: it does not apply to jobs or to `count: every`");
     if (s->cpu_min > s->cpu_max || s->memory_min > s->memory_max)
-        return bad(err, spec->name, "scale.cpu and scale.memory: min is greater than max");
+        return set_error(err, spec->name, "scale.cpu and scale.memory: min is greater than max");
     if (s->cpu_max && s->by == SCALE_BY_CPU && s->min < s->max)
-        return bad(
+        return set_error(
             err, spec->name,
             "scale.cpu: the instance count already scales by CPU: use by: requests, or set min equal to max");
     if (!s->min && (s->by == SCALE_BY_CPU || spec->mesh.kind == MESH_KIND_NONE))
-        return bad(
+        return set_error(
             err, spec->name,
             "scale.min 0 requires `mesh:` and by: requests, so that the mesh can detect incoming requests");
     if (s->by == SCALE_BY_LATENCY && !spec->sla.latency_p95_ms)
-        return bad(err, spec->name,
-                   "scaling by latency requires an objective: sla: {latency_p95: 200ms}");
+        return set_error(err, spec->name,
+                         "scaling by latency requires an objective: sla: {latency_p95: 200ms}");
     return true;
 }
 
-static bool vet_spec(const struct service_spec *spec, struct validate_error *err)
+static bool validate_spec(const struct service_spec *spec, struct validate_error *err)
 {
     if (!label_ok(spec->name))
-        return bad(err, spec->name, VALIDATE_NAME_RULE);
+        return set_error(err, spec->name, VALIDATE_NAME_RULE);
     if (!spec->container.image.len && (!spec->argv_n || !spec->argv[0].len))
-        return bad(err, spec->name, "it has nothing to run");
+        return set_error(err, spec->name, "it has nothing to run");
     if (!spec->every_host && spec->count > VALIDATE_COUNT_MAX)
-        return bad(err, spec->name, "count %u exceeds the limit of %u", spec->count,
-                   VALIDATE_COUNT_MAX);
-    if (!vet_scale(spec, err))
+        return set_error(err, spec->name, "count %u exceeds the limit of %u", spec->count,
+                         VALIDATE_COUNT_MAX);
+    if (!validate_scale(spec, err))
         return false;
-    if (spec->job.kind != JOB_KIND_NONE && schedule_problem(&spec->job))
-        return bad(err, spec->name, "its job: %s", schedule_problem(&spec->job));
+    if (spec->job.kind != JOB_KIND_NONE && schedule_validate(&spec->job))
+        return set_error(err, spec->name, "its job: %s", schedule_validate(&spec->job));
     if (spec->job.kind != JOB_KIND_NONE &&
         (spec->count || spec->every_host || spec->on_exit == ON_EXIT_RESTART))
-        return bad(err, spec->name, "a job has no count, and must exit");
+        return set_error(err, spec->name, "a job has no count, and must exit");
     if (spec->job.kind != JOB_KIND_NONE && spec->partition == PARTITION_OWNER)
-        return bad(err, spec->name,
-                   "a job has no owner: a majority of the hosts decides where each run starts");
-    if (has(spec->needs, spec->needs_n, spec->name))
-        return bad(err, spec->name, "it needs itself");
+        return set_error(
+            err, spec->name,
+            "a job has no owner: a majority of the hosts decides where each run starts");
+    if (has_name(spec->needs, spec->needs_n, spec->name))
+        return set_error(err, spec->name, "it needs itself");
     if (spec->stop.signal > SIGNAL_MAX)
-        return bad(err, spec->name, "there is no signal %u", spec->stop.signal);
+        return set_error(err, spec->name, "there is no signal %u", spec->stop.signal);
     if (!container_rules_settings(spec, &err->text) || !config_rules_check(spec, &err->text)) {
         err->service = spec->name;
         return false;
     }
-    return vet_ports(spec, err) && vet_check(spec, &spec->check, err) &&
-           vet_check(spec, spec->startup, err) && vet_check(spec, spec->liveness, err) &&
-           vet_files(spec, err) && vet_artifact(spec, err) && vet_all_variables(spec, err);
+    return validate_ports(spec, err) && validate_check(spec, &spec->check, err) &&
+           validate_check(spec, spec->startup, err) && validate_check(spec, spec->liveness, err) &&
+           validate_files(spec, err) && validate_artifact(spec, err) &&
+           validate_all_variables(spec, err);
 }
 
 static const struct ulid *find_id(const struct catalog *c, const struct apply *request,
@@ -295,14 +301,14 @@ static struct bytes name_of(const struct catalog *c, const struct apply *request
     return s && s->known ? s->row.name : bytes_str("?");
 }
 
-static bool say_cycle(const struct catalog *c, const struct apply *request, const struct ulid *ids,
-                      const struct graph *g, const struct ulid *from, const struct ulid *to,
-                      struct validate_error *err)
+static bool report_cycle(const struct catalog *c, const struct apply *request,
+                         const struct ulid *ids, const struct graph *g, const struct ulid *from,
+                         const struct ulid *to, struct validate_error *err)
 {
     struct arena mem = {0};
     struct graph_ids path = graph_cycle_path(g, from, to, &mem);
 
-    bad(err, name_of(c, request, ids, from), "its dependencies form a cycle: ");
+    set_error(err, name_of(c, request, ids, from), "its dependencies form a cycle: ");
     for (size_t k = 0; k < path.count; k++)
         buf_printf(&err->text, "%s" BYTES_FMT, k ? " needs " : "",
                    BYTES_ARG(name_of(c, request, ids, &path.ids[k])));
@@ -344,11 +350,11 @@ bool validate_cycles(const struct catalog *c, const struct apply *request, const
             struct graph_rank last = {.major = UINT64_MAX, .minor = UINT64_MAX, .id = ids[k]};
 
             if (to && ulid_equal(to, &ids[k]))
-                ok = bad(err, spec->name, "it needs itself, by its previous name " BYTES_FMT,
-                         BYTES_ARG(spec->needs[j]));
+                ok = set_error(err, spec->name, "it needs itself, by its previous name " BYTES_FMT,
+                               BYTES_ARG(spec->needs[j]));
             else if (to && graph_edge_state(c->graph, &ids[k], to) != GRAPH_HELD &&
                      graph_set_edge(g, &ids[k], to, last) == GRAPH_HELD)
-                ok = say_cycle(c, request, ids, g, &ids[k], to, err);
+                ok = report_cycle(c, request, ids, g, &ids[k], to, err);
         }
     }
     graph_free(g);
@@ -372,7 +378,7 @@ static bool is_understood(void *arg, const struct spec_value *value)
     return false;
 }
 
-bool validate_unknown_at(const struct service_spec *spec, uint32_t feature, struct buf *what)
+bool validate_is_unsupported(const struct service_spec *spec, uint32_t feature, struct buf *what)
 {
     /* Values that are newer than their fields, and one case that deserves a more specific message. */
     const struct {
@@ -401,15 +407,15 @@ bool validate_unknown_at(const struct service_spec *spec, uint32_t feature, stru
     return !spec_walk(spec, is_understood, &(struct level_check){feature ? feature : 1, what});
 }
 
-static bool vet_level(const struct catalog *c, const struct service_spec *spec,
-                      struct validate_error *err)
+static bool validate_feature_level(const struct catalog *c, const struct service_spec *spec,
+                                   struct validate_error *err)
 {
     struct buf what = {0};
-    bool unknown = validate_unknown_at(spec, members_feature(c->members), &what);
+    bool unknown = validate_is_unsupported(spec, members_feature(c->members), &what);
 
     if (unknown)
-        bad(err, spec->name, "hosts with an earlier version of Kith %s: upgrade them first",
-            buf_cstr(&what));
+        set_error(err, spec->name, "hosts with an earlier version of Kith %s: upgrade them first",
+                  buf_cstr(&what));
     buf_deinit(&what);
     return !unknown;
 }
@@ -424,7 +430,7 @@ static int compare_names(const void *a, const void *b)
     return bytes_compare(*(const struct bytes *)a, *(const struct bytes *)b);
 }
 
-static bool vet_unique(const struct apply *request, struct validate_error *err)
+static bool validate_unique_names(const struct apply *request, struct validate_error *err)
 {
     struct arena mem = {0};
     struct bytes *names = arena_array(&mem, request->specs_n, sizeof(*names));
@@ -434,7 +440,8 @@ static bool vet_unique(const struct apply *request, struct validate_error *err)
         names[k] = request->specs[k].name;
     qsort(names, request->specs_n, sizeof(*names), compare_names);
     for (uint32_t k = 1; ok && k < request->specs_n; k++)
-        ok = !bytes_equal(names[k - 1], names[k]) || bad(err, names[k], "it is defined twice");
+        ok =
+            !bytes_equal(names[k - 1], names[k]) || set_error(err, names[k], "it is defined twice");
     arena_deinit(&mem);
     return ok;
 }
@@ -443,18 +450,18 @@ bool validate_apply(const struct catalog *c, const struct apply *request, const 
                     struct validate_error *err)
 {
     if (!request->specs_n)
-        return bad(err, (struct bytes){0}, "the request has no services");
-    if (!vet_unique(request, err))
+        return set_error(err, (struct bytes){0}, "the request has no services");
+    if (!validate_unique_names(request, err))
         return false;
     for (uint32_t k = 0; k < request->specs_n; k++) {
         const struct service_spec *spec = &request->specs[k];
         const struct service *s = catalog_named(c, spec->name);
 
         if (s && s->row.desired == DESIRED_REMOVED)
-            return bad(err, spec->name, "it is being removed: apply again when it is gone");
+            return set_error(err, spec->name, "it is being removed: apply again when it is gone");
         if (validate_becomes_job(s, spec))
-            return bad(err, spec->name, VALIDATE_BECOMES_JOB);
-        if (!vet_level(c, spec, err) || !vet_spec(spec, err))
+            return set_error(err, spec->name, VALIDATE_BECOMES_JOB);
+        if (!validate_feature_level(c, spec, err) || !validate_spec(spec, err))
             return false;
         if (!validate_mesh(c, request, spec, &err->text) ||
             !validate_network(c, request, spec, &err->text)) {
@@ -479,36 +486,37 @@ bool validate_closes_cycle(const struct catalog *c, const struct service *s, str
     return closes;
 }
 
-struct graph_ids validate_users(const struct catalog *c, const struct service *s, bool remove,
-                                struct arena *mem)
+struct graph_ids validate_dependents(const struct catalog *c, const struct service *s, bool remove,
+                                     struct arena *mem)
 {
     struct graph_ids all = graph_impact(c->graph, &s->id, mem);
     struct ulid *kept = arena_array(mem, all.count, sizeof(*kept));
     size_t count = 0;
 
     for (size_t k = all.count; k-- > 0;) {
-        const struct service *user = catalog_get(c, &all.ids[k]);
+        const struct service *dependent = catalog_get(c, &all.ids[k]);
 
-        if (user && user->known &&
-            (remove ? user->row.desired != DESIRED_REMOVED : service_active(c, user)))
+        if (dependent && dependent->known &&
+            (remove ? dependent->row.desired != DESIRED_REMOVED : service_active(c, dependent)))
             kept[count++] = all.ids[k];
     }
     return (struct graph_ids){.ids = kept, .count = count};
 }
 
-bool validate_may(const struct authority_subject *who, enum access_right right,
-                  struct bytes service)
+bool validate_is_allowed(const struct authority_subject *who, enum access_right permission,
+                         struct bytes service)
 {
-    return !who || may(who, right, authority_one(OBJECT_KIND_SERVICE, service), /* why= */ NULL);
+    return !who || authority_allows(who, permission, authority_one(OBJECT_KIND_SERVICE, service),
+                                    /* why= */ NULL);
 }
 
-bool validate_user_blocks(const struct catalog *c, const struct authority_subject *who,
-                          const struct service *user, const struct service *s)
+bool validate_dependent_blocks(const struct catalog *c, const struct authority_subject *who,
+                               const struct service *dependent, const struct service *s)
 {
-    const struct service_spec *spec = service_spec(c, user);
+    const struct service_spec *spec = service_spec(c, dependent);
 
     if (who)
-        return validate_may(who, ACCESS_RIGHT_RUN, user->row.name);
+        return validate_is_allowed(who, ACCESS_RIGHT_RUN, dependent->row.name);
     /* A batch runs without its author's roles, so the permissions of the dependent's author decide. */
-    return !spec || service_holds(c, user, s);
+    return !spec || service_blocks_stop(c, dependent, s);
 }

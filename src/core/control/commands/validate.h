@@ -33,21 +33,21 @@ bool validate_becomes_job(const struct service *s, const struct service_spec *sp
     "it is a long-running service, and cannot become a job: `kith rm` it first, or choose another name"
 /* Whether hosts of this feature level (members.h) would run the specification incorrectly. If so, appends the
  * missing feature to *what. */
-bool validate_unknown_at(const struct service_spec *spec, uint32_t feature, struct buf *what);
+bool validate_is_unsupported(const struct service_spec *spec, uint32_t feature, struct buf *what);
 /* Whether renaming the service to `name` creates a cycle, because one of its dependencies waits for a service of
  * that name. */
 bool validate_closes_cycle(const struct catalog *c, const struct service *s, struct bytes name);
 /* Returns the direct and indirect dependents of a service, in mem, each before the services that it needs. Lists
  * only active ones or, with `remove`, all that are not being removed. */
-struct graph_ids validate_users(const struct catalog *c, const struct service *s, bool remove,
-                                struct arena *mem);
+struct graph_ids validate_dependents(const struct catalog *c, const struct service *s, bool remove,
+                                     struct arena *mem);
 /* Whether the caller has this permission on a service. A NULL `who` is Kith itself or a batch, and has all
  * permissions. */
-bool validate_may(const struct authority_subject *who, enum access_right right,
-                  struct bytes service);
+bool validate_is_allowed(const struct authority_subject *who, enum access_right permission,
+                         struct bytes service);
 /* Whether `dependent`, one of validate_dependents() of `s`, keeps the caller from stopping or removing `s`. Another
  * team's service does not. */
-bool validate_user_blocks(const struct catalog *c, const struct authority_subject *who,
-                          const struct service *user, const struct service *s);
+bool validate_dependent_blocks(const struct catalog *c, const struct authority_subject *who,
+                               const struct service *dependent, const struct service *s);
 
 #endif

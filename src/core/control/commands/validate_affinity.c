@@ -4,7 +4,7 @@
 #include "core/control/services/affinity.h"
 
 /* Returns a tag for which the two services require different values, or an empty string. */
-static struct bytes disputed_tag(const struct service_spec *a, const struct service_spec *b)
+static struct bytes conflicting_tag(const struct service_spec *a, const struct service_spec *b)
 {
     for (uint32_t k = 0; k < a->require_n; k++) {
         for (uint32_t j = 0; j < b->require_n; j++) {
@@ -16,10 +16,10 @@ static struct bytes disputed_tag(const struct service_spec *a, const struct serv
     return (struct bytes){0};
 }
 
-static bool may_share(const struct catalog *c, const struct service_spec *a,
-                      const struct service_spec *b, struct buf *why)
+static bool may_share_host(const struct catalog *c, const struct service_spec *a,
+                           const struct service_spec *b, struct buf *why)
 {
-    struct bytes tag = disputed_tag(a, b);
+    struct bytes tag = conflicting_tag(a, b);
 
     if (!tag.len && !affinity_clash(c, a, b))
         return true;
@@ -28,30 +28,30 @@ static bool may_share(const struct catalog *c, const struct service_spec *a,
     if (tag.len)
         buf_printf(why, "they require different values of the tag " BYTES_FMT, BYTES_ARG(tag));
     else
-        buf_printf(
-            why, "place.not_with of " BYTES_FMT " forbids that",
-            BYTES_ARG(affinity_says(c, a, AFFINITY_KIND_NOT_WITH, b->name) ? a->name : b->name));
+        buf_printf(why, "place.not_with of " BYTES_FMT " forbids that",
+                   BYTES_ARG(affinity_has_rule(c, a, AFFINITY_KIND_NOT_WITH, b->name) ? a->name
+                                                                                      : b->name));
     return false;
 }
 
-static bool is_possible(const struct catalog *c, const struct affinity_group *g, struct buf *why)
+static bool is_satisfiable(const struct catalog *c, const struct affinity_group *g, struct buf *why)
 {
     if (g->too_many) {
         buf_printf(why, "place.with would tie more than %u services to one host",
                    AFFINITY_GROUP_MAX);
         return false;
     }
-    if (g->circle.len) {
+    if (g->cycle.len) {
         buf_printf(
             why,
             "place.with forms a cycle through " BYTES_FMT
             ", so each would wait for the other: set it in only one of them, or use place.near",
-            BYTES_ARG(g->circle));
+            BYTES_ARG(g->cycle));
         return false;
     }
     for (uint32_t k = 0; k < g->count; k++) {
         for (uint32_t j = k + 1; j < g->count; j++) {
-            if (!may_share(c, g->members[k], g->members[j], why))
+            if (!may_share_host(c, g->members[k], g->members[j], why))
                 return false;
         }
     }
@@ -60,7 +60,7 @@ static bool is_possible(const struct catalog *c, const struct affinity_group *g,
 
 /* Whether the group has a service of the request. Conflicts among other services, created on two sides of a
  * partition, are no reason to refuse it. */
-static bool is_concerned(const struct affinity_view *v, const struct affinity_group *g)
+static bool is_affected(const struct affinity_view *v, const struct affinity_group *g)
 {
     for (uint32_t k = 0; k < g->count; k++) {
         for (uint32_t j = 0; j < v->applied_n; j++) {
@@ -71,13 +71,13 @@ static bool is_concerned(const struct affinity_view *v, const struct affinity_gr
     return false;
 }
 
-static bool vet_group(const struct affinity_view *v, const struct service_spec *spec,
-                      struct validate_error *err)
+static bool validate_group(const struct affinity_view *v, const struct service_spec *spec,
+                           struct validate_error *err)
 {
     struct affinity_group g;
 
     affinity_group(v, spec, &g);
-    if (!is_concerned(v, &g) || is_possible(v->catalog, &g, &err->text))
+    if (!is_affected(v, &g) || is_satisfiable(v->catalog, &g, &err->text))
         return true;
     err->service = spec->name;
     return false;
@@ -85,12 +85,12 @@ static bool vet_group(const struct affinity_view *v, const struct service_spec *
 
 /* The parser of service files reports these errors with a line number. This covers other clients, and references by
  * a previous name. */
-static const char *fault_of(const struct catalog *c, const struct service_spec *spec)
+static const char *find_rule_error(const struct catalog *c, const struct service_spec *spec)
 {
     for (uint32_t k = 0; k < spec->affinity_n; k++) {
         if (spec->every_host)
             return "with `count: every` there is no host to choose: use place.require";
-        if (affinity_says(c, spec, spec->affinity[k].kind, spec->name))
+        if (affinity_has_rule(c, spec, spec->affinity[k].kind, spec->name))
             return "`place` names the service itself";
     }
     return NULL;
@@ -103,20 +103,20 @@ bool validate_affinity(const struct catalog *c, const struct apply *request,
 
     for (uint32_t k = 0; k < request->specs_n; k++) {
         const struct service_spec *spec = &request->specs[k];
-        const char *fault = fault_of(c, spec);
+        const char *fault = find_rule_error(c, spec);
 
         if (fault) {
             err->service = spec->name;
             buf_str(&err->text, fault);
             return false;
         }
-        if (spec->affinity_n && !vet_group(&v, spec, err))
+        if (spec->affinity_n && !validate_group(&v, spec, err))
             return false;
     }
     for (const struct mention *m = mentions_all_rules(c); m; m = mentions_after(m)) {
         const struct service_spec *spec = affinity_find(&v, m->service->row.name);
 
-        if (spec && !vet_group(&v, spec, err))
+        if (spec && !validate_group(&v, spec, err))
             return false;
     }
     return true;
@@ -129,7 +129,7 @@ bool validate_affinity_closes_cycle(const struct catalog *c, const struct servic
     uint32_t k = 0;
 
     affinity_group(&(struct affinity_view){.catalog = c}, spec, &g);
-    while (k < g.count && !affinity_says(c, g.members[k], AFFINITY_KIND_WITH, name))
+    while (k < g.count && !affinity_has_rule(c, g.members[k], AFFINITY_KIND_WITH, name))
         k++;
     return k < g.count;
 }

@@ -1,8 +1,8 @@
 #include "core/control/commands/validate_mesh.h"
 
 /* Returns the named service's specification as it will be after the request, or NULL. */
-static const struct service_spec *find(const struct catalog *c, const struct apply *request,
-                                       struct bytes name)
+static const struct service_spec *find_spec(const struct catalog *c, const struct apply *request,
+                                            struct bytes name)
 {
     for (uint32_t k = 0; k < request->specs_n; k++) {
         if (bytes_equal(request->specs[k].name, name))
@@ -19,32 +19,34 @@ static const char *kind_name(enum mesh_kind kind)
 }
 
 /* Returns the named service if it exists and its mesh kind differs from that of `spec`; otherwise NULL. */
-static const struct service_spec *other_kind(const struct catalog *c, const struct apply *request,
-                                             const struct service_spec *spec, struct bytes name)
+static const struct service_spec *find_kind_mismatch(const struct catalog *c,
+                                                     const struct apply *request,
+                                                     const struct service_spec *spec,
+                                                     struct bytes name)
 {
-    const struct service_spec *other = name.len ? find(c, request, name) : NULL;
+    const struct service_spec *other = name.len ? find_spec(c, request, name) : NULL;
 
     return other && other->mesh.kind != spec->mesh.kind ? other : NULL;
 }
 
-static bool vet_names(const struct catalog *c, const struct apply *request,
-                      const struct service_spec *spec, struct buf *why)
+static bool validate_targets(const struct catalog *c, const struct apply *request,
+                             const struct service_spec *spec, struct buf *why)
 {
     const struct mesh_spec *m = &spec->mesh;
     const char *kind = kind_name(m->kind);
 
-    if (m->fallback.len && !find(c, request, m->fallback)) {
+    if (m->fallback.len && !find_spec(c, request, m->fallback)) {
         buf_printf(why, "its fallback " BYTES_FMT " is neither in this request nor in the cluster",
                    BYTES_ARG(m->fallback));
         return false;
     }
-    if (other_kind(c, request, spec, m->fallback)) {
+    if (find_kind_mismatch(c, request, spec, m->fallback)) {
         buf_printf(why, "its fallback " BYTES_FMT " has no `mesh: %s`", BYTES_ARG(m->fallback),
                    kind);
         return false;
     }
     for (uint32_t k = 0; k < m->traffic_n; k++) {
-        if (!other_kind(c, request, spec, m->traffic[k].tag))
+        if (!find_kind_mismatch(c, request, spec, m->traffic[k].tag))
             continue;
         buf_printf(why, "traffic: the service " BYTES_FMT " has no `mesh: %s`",
                    BYTES_ARG(m->traffic[k].tag), kind);
@@ -53,14 +55,15 @@ static bool vet_names(const struct catalog *c, const struct apply *request,
     return true;
 }
 
-static bool vet_used(const struct catalog *c, const struct apply *request,
-                     const struct service_spec *spec, const struct bytes *names, uint32_t n,
-                     struct buf *why)
+static bool validate_mesh_variables(const struct catalog *c, const struct apply *request,
+                                    const struct service_spec *spec, const struct bytes *names,
+                                    uint32_t n, struct buf *why)
 {
     for (uint32_t k = 0; k < n; k++) {
-        const struct service_spec *other = find(c, request, names[k]);
+        const struct service_spec *other = find_spec(c, request, names[k]);
 
-        if (!other || other->mesh.kind != MESH_KIND_NONE || !spec_uses_of(spec, "mesh", names[k]))
+        if (!other || other->mesh.kind != MESH_KIND_NONE ||
+            !spec_uses_with_arg(spec, "mesh", names[k]))
             continue;
         buf_printf(why,
                    "${mesh." BYTES_FMT "} leads nowhere: " BYTES_FMT
@@ -74,7 +77,7 @@ static bool vet_used(const struct catalog *c, const struct apply *request,
 bool validate_mesh(const struct catalog *c, const struct apply *request,
                    const struct service_spec *spec, struct buf *why)
 {
-    return (spec->mesh.kind == MESH_KIND_NONE || vet_names(c, request, spec, why)) &&
-           vet_used(c, request, spec, spec->needs, spec->needs_n, why) &&
-           vet_used(c, request, spec, spec->wants, spec->wants_n, why);
+    return (spec->mesh.kind == MESH_KIND_NONE || validate_targets(c, request, spec, why)) &&
+           validate_mesh_variables(c, request, spec, spec->needs, spec->needs_n, why) &&
+           validate_mesh_variables(c, request, spec, spec->wants, spec->wants_n, why);
 }

@@ -15,9 +15,10 @@
 #define PORT_REMEDY                                                                                \
     "choose another port, or publish it only where its instances run (`local`, or `mode: host` in Compose)"
 
-static bool refuse(struct buf *why, const char *format, ...) __attribute__((format(printf, 2, 3)));
+static bool append_error(struct buf *why, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
 
-static bool refuse(struct buf *why, const char *format, ...)
+static bool append_error(struct buf *why, const char *format, ...)
 {
     va_list args;
 
@@ -44,42 +45,46 @@ static bool is_placed_with(const struct service_spec *spec, struct bytes name)
     return false;
 }
 
-static bool vet_mode(const struct service_spec *spec, struct buf *why)
+static bool validate_mode(const struct service_spec *spec, struct buf *why)
 {
     const struct network_spec *n = &spec->network;
 
     if (!spec->container.image.len &&
         (n->mode != NETWORK_MODE_HOST || n->dns_n || n->dns_search_n || n->dns_options_n))
-        return refuse(why, "only a container has network settings; write run: {image: NAME}");
+        return append_error(why, "only a container has network settings; write run: {image: NAME}");
     if (!spec_is_private(spec) && (n->networks_n || n->publish_n || n->links_n))
-        return refuse(why, "networks, publish and links need a private network; remove them, or "
-                           "use mode private");
+        return append_error(why,
+                            "networks, publish and links need a private network; remove them, or "
+                            "use mode private");
     if (n->mode == NETWORK_MODE_NONE &&
         (spec->ports_n || needs_address(&spec->check) || needs_address(spec->startup) ||
          needs_address(spec->liveness)))
-        return refuse(why, "nothing can reach the ports of a container without a network; remove "
-                           "them, and use an exec check");
+        return append_error(why,
+                            "nothing can reach the ports of a container without a network; remove "
+                            "them, and use an exec check");
     if (n->mode == NETWORK_MODE_SERVICE && bytes_equal(n->service, spec->name))
-        return refuse(why, "it cannot share its own network");
+        return append_error(why, "it cannot share its own network");
     if (n->mode == NETWORK_MODE_SERVICE && !is_placed_with(spec, n->service))
-        return refuse(why,
-                      "it shares the network of " BYTES_FMT ", so it has to run on the same host; "
-                      "add place: {with: [" BYTES_FMT "]}",
-                      BYTES_ARG(n->service), BYTES_ARG(n->service));
+        return append_error(why,
+                            "it shares the network of " BYTES_FMT
+                            ", so it has to run on the same host; "
+                            "add place: {with: [" BYTES_FMT "]}",
+                            BYTES_ARG(n->service), BYTES_ARG(n->service));
     for (uint32_t k = 0; k < spec->ports_n && n->mode != NETWORK_MODE_HOST; k++) {
         const struct port_spec *p = &spec->ports[k];
 
         if (p->port && p->inside && p->port != p->inside)
-            return refuse(why,
-                          "port " BYTES_FMT " is a port of the container only; remove `port`, and "
-                          "add \"%u:%u\" to network.publish",
-                          BYTES_ARG(p->name), p->port, p->inside);
+            return append_error(why,
+                                "port " BYTES_FMT
+                                " is a port of the container only; remove `port`, and "
+                                "add \"%u:%u\" to network.publish",
+                                BYTES_ARG(p->name), p->port, p->inside);
     }
     return true;
 }
 
 /* These strings go into /etc/hosts and /etc/resolv.conf. */
-static bool vet_words(const struct bytes *words, uint32_t n, const char *what, struct buf *why)
+static bool validate_words(const struct bytes *words, uint32_t n, const char *what, struct buf *why)
 {
     for (uint32_t k = 0; k < n; k++) {
         bool good = words[k].len > 0;
@@ -90,34 +95,34 @@ static bool vet_words(const struct bytes *words, uint32_t n, const char *what, s
             good = good && (ascii_is_alnum(c) || (c && strchr("-_.:", c)));
         }
         if (!good)
-            return refuse(
+            return append_error(
                 why, "%s \"" BYTES_FMT "\" is not valid; use letters, digits, '-', '_' and '.'",
                 what, BYTES_ARG(words[k]));
     }
     return true;
 }
 
-static bool vet_names(const struct network_spec *n, struct buf *why)
+static bool validate_names(const struct network_spec *n, struct buf *why)
 {
-    bool ok = vet_words(n->dns, n->dns_n, "the DNS server", why) &&
-              vet_words(n->dns_search, n->dns_search_n, "the search domain", why) &&
-              vet_words(n->dns_options, n->dns_options_n, "the DNS option", why);
+    bool ok = validate_words(n->dns, n->dns_n, "the DNS server", why) &&
+              validate_words(n->dns_search, n->dns_search_n, "the search domain", why) &&
+              validate_words(n->dns_options, n->dns_options_n, "the DNS option", why);
 
     for (uint32_t k = 0; ok && k < n->dns_n; k++) {
         if (ipaddr_scope(n->dns[k]) == IPADDR_INVALID)
-            ok = refuse(why, "the DNS server \"" BYTES_FMT "\" is not an IP address",
-                        BYTES_ARG(n->dns[k]));
+            ok = append_error(why, "the DNS server \"" BYTES_FMT "\" is not an IP address",
+                              BYTES_ARG(n->dns[k]));
     }
     for (uint32_t k = 0; ok && k < n->networks_n; k++)
-        ok = vet_words(n->networks[k].aliases, n->networks[k].aliases_n, "the alias", why);
+        ok = validate_words(n->networks[k].aliases, n->networks[k].aliases_n, "the alias", why);
     for (uint32_t k = 0; ok && k < n->links_n; k++)
-        ok = vet_words(&n->links[k].key, 1, "the link", why);
+        ok = validate_words(&n->links[k].key, 1, "the link", why);
     return ok;
 }
 
 /* ---- ports ---- */
 
-static bool vet_published(const struct network_spec *n, struct buf *why)
+static bool validate_published(const struct network_spec *n, struct buf *why)
 {
     uint32_t count = 0, address;
 
@@ -125,21 +130,24 @@ static bool vet_published(const struct network_spec *n, struct buf *why)
         const struct published_port *p = &n->publish[k];
 
         if (!p->inside || p->inside + p->more > UINT16_MAX || p->port + p->more > UINT16_MAX)
-            return refuse(why, "a published port is a number from 1 to 65535");
+            return append_error(why, "a published port is a number from 1 to 65535");
         if (p->address.len && !ipv4_parse(&address, p->address))
-            return refuse(
+            return append_error(
                 why, "ports are published on IPv4 addresses only, and \"" BYTES_FMT "\" is not one",
                 BYTES_ARG(p->address));
         if (!p->port && p->more > PORT_PUBLISHED_LAST - PORT_PUBLISHED_FIRST)
-            return refuse(why, "no range of %u free ports can be chosen; give the host's ports",
-                          p->more + 1u);
+            return append_error(why,
+                                "no range of %u free ports can be chosen; give the host's ports",
+                                p->more + 1u);
         if ((count += p->more + 1u) > VALIDATE_PUBLISHED_MAX)
-            return refuse(why, "it publishes more than %u ports; use the host's network instead",
-                          VALIDATE_PUBLISHED_MAX);
+            return append_error(why,
+                                "it publishes more than %u ports; use the host's network instead",
+                                VALIDATE_PUBLISHED_MAX);
         for (uint32_t j = 0; j < k; j++) {
             if (port_overlap(p, &n->publish[j]))
-                return refuse(why, "it publishes port %u/%s twice", port_overlap(p, &n->publish[j]),
-                              port_protocol_name(p->protocol));
+                return append_error(why, "it publishes port %u/%s twice",
+                                    port_overlap(p, &n->publish[j]),
+                                    port_protocol_name(p->protocol));
         }
     }
     return true;
@@ -147,7 +155,7 @@ static bool vet_published(const struct network_spec *n, struct buf *why)
 
 /* Returns a port of `wanted` that `spec` publishes, or uses as a fixed port on the host's network; 0 if there is
  * none. */
-static unsigned holds(const struct service_spec *spec, const struct published_port *wanted)
+static unsigned find_used_port(const struct service_spec *spec, const struct published_port *wanted)
 {
     unsigned port = 0;
 
@@ -161,8 +169,8 @@ static unsigned holds(const struct service_spec *spec, const struct published_po
 }
 
 /* Whether the service published this port before the other service did, and thus keeps it. */
-static bool keeps(const struct catalog *c, const struct service_spec *spec,
-                  const struct service_spec *other, const struct published_port *p)
+static bool has_older_claim(const struct catalog *c, const struct service_spec *spec,
+                            const struct service_spec *other, const struct published_port *p)
 {
     const struct service *s = catalog_named(c, spec->name), *rival = catalog_named(c, other->name);
     const struct published_port *mine = port_claims_same(port_claims_published(c, s), p);
@@ -171,29 +179,30 @@ static bool keeps(const struct catalog *c, const struct service_spec *spec,
     return mine && theirs && port_claim_is_older(mine, s, theirs, rival);
 }
 
-static bool vet_pair(const struct catalog *c, const struct service_spec *spec,
-                     const struct service_spec *other, struct buf *why)
+static bool validate_pair(const struct catalog *c, const struct service_spec *spec,
+                          const struct service_spec *other, struct buf *why)
 {
     for (uint32_t k = 0; k < spec->network.publish_n; k++) {
         const struct published_port *p = &spec->network.publish[k];
-        unsigned port = holds(other, p);
+        unsigned port = find_used_port(other, p);
 
-        if (!port || keeps(c, spec, other, p))
+        if (!port || has_older_claim(c, spec, other, p))
             continue;
-        refuse(why, "port %u/%s is in use by the service " BYTES_FMT, port,
-               port_protocol_name(p->protocol), BYTES_ARG(other->name));
+        append_error(why, "port %u/%s is in use by the service " BYTES_FMT, port,
+                     port_protocol_name(p->protocol), BYTES_ARG(other->name));
         if (other->stack.name.len)
-            refuse(why, " of the stack " BYTES_FMT, BYTES_ARG(other->stack.name));
-        return refuse(why, "; %s", spec_is_private(other) ? "choose another port" : PORT_REMEDY);
+            append_error(why, " of the stack " BYTES_FMT, BYTES_ARG(other->stack.name));
+        return append_error(why, "; %s",
+                            spec_is_private(other) ? "choose another port" : PORT_REMEDY);
     }
     for (uint32_t k = 0; k < other->network.publish_n && !spec_is_private(spec); k++) {
-        unsigned port = holds(spec, &other->network.publish[k]);
+        unsigned port = find_used_port(spec, &other->network.publish[k]);
 
         if (port)
-            return refuse(why,
-                          "port %u is published on every host by the service " BYTES_FMT
-                          "; choose another port",
-                          port, BYTES_ARG(other->name));
+            return append_error(why,
+                                "port %u is published on every host by the service " BYTES_FMT
+                                "; choose another port",
+                                port, BYTES_ARG(other->name));
     }
     return true;
 }
@@ -207,23 +216,23 @@ static bool is_requested(const struct apply *request, struct bytes name)
     return false;
 }
 
-static bool vet_others(const struct catalog *c, const struct apply *request,
-                       const struct service_spec *spec, struct buf *why)
+static bool validate_against_others(const struct catalog *c, const struct apply *request,
+                                    const struct service_spec *spec, struct buf *why)
 {
     bool publishes = spec->network.publish_n > 0;
     const struct service *s;
 
     for (uint32_t k = 0; k < request->specs_n && publishes; k++) {
         if (!bytes_equal(request->specs[k].name, spec->name) &&
-            !vet_pair(c, spec, &request->specs[k], why))
+            !validate_pair(c, spec, &request->specs[k], why))
             return false;
     }
     if (!publishes && !(c->networked && spec->ports_n))
         return true;
     SERVICES_FOREACH(s, c)
     {
-        if ((publishes || s->networked) && service_kept(c, s) &&
-            !is_requested(request, s->row.name) && !vet_pair(c, spec, service_spec(c, s), why))
+        if ((publishes || s->networked) && service_exists(c, s) &&
+            !is_requested(request, s->row.name) && !validate_pair(c, spec, service_spec(c, s), why))
             return false;
     }
     return true;
@@ -232,30 +241,33 @@ static bool vet_others(const struct catalog *c, const struct apply *request,
 bool validate_network(const struct catalog *c, const struct apply *request,
                       const struct service_spec *spec, struct buf *why)
 {
-    return vet_mode(spec, why) && vet_names(&spec->network, why) &&
-           vet_published(&spec->network, why) && vet_others(c, request, spec, why);
+    return validate_mode(spec, why) && validate_names(&spec->network, why) &&
+           validate_published(&spec->network, why) &&
+           validate_against_others(c, request, spec, why);
 }
 
-static bool vet_host(const struct catalog *c, const struct host_claim *host,
-                     const struct service_spec *spec, const struct service_spec *before,
-                     struct buf *why)
+static bool validate_against_host(const struct catalog *c, const struct host_claim *host,
+                                  const struct service_spec *spec,
+                                  const struct service_spec *before, struct buf *why)
 {
     for (uint32_t k = 0; k < host->row.listeners.items_n; k++) {
         const struct port_listener *l = &host->row.listeners.items[k];
         struct ipv4_text address = ipv4_text(l->at.address);
-        struct published_port has = {
+        struct published_port in_use = {
             .port = l->at.port, .protocol = l->at.protocol, .address = bytes_str(address.s)};
 
         for (uint32_t j = 0; j < spec->network.publish_n; j++) {
-            if (spec->network.publish[j].local || !port_overlap(&spec->network.publish[j], &has) ||
-                (before && holds(before, &has)))
+            if (spec->network.publish[j].local ||
+                !port_overlap(&spec->network.publish[j], &in_use) ||
+                (before && find_used_port(before, &in_use)))
                 continue;
-            return refuse(why,
-                          "port %u/%s is in use by " BYTES_FMT " on host " BYTES_FMT
-                          "; stop that program, " PORT_REMEDY,
-                          has.port, port_protocol_name(has.protocol),
-                          BYTES_ARG(l->program.len ? l->program : bytes_str("another program")),
-                          BYTES_ARG(node_name(c, &host->node)));
+            return append_error(
+                why,
+                "port %u/%s is in use by " BYTES_FMT " on host " BYTES_FMT
+                "; stop that program, " PORT_REMEDY,
+                in_use.port, port_protocol_name(in_use.protocol),
+                BYTES_ARG(l->program.len ? l->program : bytes_str("another program")),
+                BYTES_ARG(node_name(c, &host->node)));
         }
     }
     return true;
@@ -278,8 +290,9 @@ bool validate_listeners(const struct catalog *c, const struct state *state,
         if (!hosts.items) /* Address blocks do not matter here, so any range will do. */
             hosts = host_claims_read(c, state, RANGE_DEFAULT, &mem);
         for (uint32_t j = 0; j < hosts.count && ok; j++)
-            ok = !node_lives(c, &hosts.items[j].node) ||
-                 vet_host(c, &hosts.items[j], spec, s ? service_spec(c, s) : NULL, &err->text);
+            ok = !node_is_alive(c, &hosts.items[j].node) ||
+                 validate_against_host(c, &hosts.items[j], spec, s ? service_spec(c, s) : NULL,
+                                       &err->text);
         if (!ok)
             err->service = spec->name;
     }

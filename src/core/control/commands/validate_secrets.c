@@ -3,7 +3,8 @@
 #include "lib/base/backup_target.h"
 #include "lib/base/name_syntax.h"
 
-static bool vet_use(const struct state *state, const struct secret_use *use, struct buf *why)
+static bool validate_secret_use(const struct state *state, const struct secret_use *use,
+                                struct buf *why)
 {
     if (!label_is_variable(use->variable))
         buf_printf(why, BYTES_FMT " is not a valid variable name", BYTES_ARG(use->variable));
@@ -17,7 +18,8 @@ static bool vet_use(const struct state *state, const struct secret_use *use, str
     return false;
 }
 
-static bool vet_backup(const struct state *state, const struct backup_spec *backup, struct buf *why)
+static bool validate_backup_secrets(const struct state *state, const struct backup_spec *backup,
+                                    struct buf *why)
 {
     struct secret_use use = {.variable = bytes_str("_"), .name = backup->password};
 
@@ -26,10 +28,10 @@ static bool vet_backup(const struct state *state, const struct backup_spec *back
         buf_str(why, "backups need a password: run `kith backups init` first");
         return false;
     }
-    if (!vet_use(state, &use, why))
+    if (!validate_secret_use(state, &use, why))
         return false;
     use.name = backup->credentials;
-    return !use.name.len || vet_use(state, &use, why);
+    return !use.name.len || validate_secret_use(state, &use, why);
 }
 
 bool validate_secrets(const struct state *state, const struct apply *request,
@@ -39,17 +41,17 @@ bool validate_secrets(const struct state *state, const struct apply *request,
         const struct service_spec *spec = &request->specs[k];
 
         for (uint32_t j = 0; j < spec->secrets_n; j++) {
-            if (!vet_use(state, &spec->secrets[j], &err->text)) {
+            if (!validate_secret_use(state, &spec->secrets[j], &err->text)) {
                 err->service = spec->name;
                 return false;
             }
         }
-        if (spec->backup && !vet_backup(state, spec->backup, &err->text)) {
+        if (spec->backup && !validate_backup_secrets(state, spec->backup, &err->text)) {
             err->service = spec->name;
             return false;
         }
         if (spec->mesh.certificate.len &&
-            !vet_use(
+            !validate_secret_use(
                 state,
                 &(struct secret_use){.variable = bytes_str("_"), .name = spec->mesh.certificate},
                 &err->text)) {
@@ -62,7 +64,7 @@ bool validate_secrets(const struct state *state, const struct apply *request,
 
             if (m->kind == MOUNT_KIND_SECRET &&
                 !bytes_starts(m->secret, bytes_str(SEALED_FILE_PREFIX)) &&
-                !vet_use(state, &use, &err->text)) {
+                !validate_secret_use(state, &use, &err->text)) {
                 err->service = spec->name;
                 return false;
             }

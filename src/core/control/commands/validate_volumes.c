@@ -5,7 +5,7 @@
 #include "lib/base/copy_limits.h"
 #include "lib/base/volume_names.h"
 
-static bool vet_digests(const struct service_spec *spec, struct buf *why)
+static bool validate_digests(const struct service_spec *spec, struct buf *why)
 {
     for (uint32_t k = 0; k < spec->container.mounts_n && !why->len; k++) {
         const struct mount_spec *m = &spec->container.mounts[k];
@@ -20,8 +20,8 @@ static bool vet_digests(const struct service_spec *spec, struct buf *why)
     return !why->len;
 }
 
-static bool vet_mounts(const struct catalog *c, const struct service_spec *spec, uint32_t *new_n,
-                       struct buf *why)
+static bool validate_mounts(const struct catalog *c, const struct service_spec *spec,
+                            uint32_t *new_n, struct buf *why)
 {
     const struct service *s = catalog_find(c, spec->name);
     const struct volume *first = volumes_directory_of(&c->volumes, s ? service_spec(c, s) : spec);
@@ -50,23 +50,24 @@ static bool vet_mounts(const struct catalog *c, const struct service_spec *spec,
             buf_printf(why,
                        "it mounts " BYTES_FMT " on " BYTES_FMT " and " BYTES_FMT " on " BYTES_FMT
                        ": bring them to one host with `kith volume move`",
-                       BYTES_ARG(first->name), BYTES_ARG(node_called(c, volume_destination(first))),
-                       BYTES_ARG(v->name), BYTES_ARG(node_called(c, volume_destination(v))));
+                       BYTES_ARG(first->name),
+                       BYTES_ARG(node_display_name(c, volume_destination(first))),
+                       BYTES_ARG(v->name), BYTES_ARG(node_display_name(c, volume_destination(v))));
         if (why->len)
             return false;
     }
     return true;
 }
 
-static bool vet_backup(const struct service_spec *spec, struct buf *why)
+static bool validate_backup(const struct service_spec *spec, struct buf *why)
 {
     struct bytes names[BACKUP_PARTS_MAX];
     struct backup_target target;
-    const char *wrong = backup_target_parse(&target, spec->backup->to);
+    const char *error = backup_target_parse(&target, spec->backup->to);
     uint32_t volumes_n = backup_volume_names(spec, names);
 
-    if (wrong)
-        buf_printf(why, "backup.to %s", wrong);
+    if (error)
+        buf_printf(why, "backup.to %s", error);
     else if (spec->backup->every_ms < BACKUP_EVERY_MIN_MS)
         buf_printf(why, "backup.every is at least %u ms", BACKUP_EVERY_MIN_MS);
     else if (volumes_n > BACKUP_VOLUMES_MAX)
@@ -91,7 +92,7 @@ static struct bytes find_host_mount(const struct container_spec *container)
     return (struct bytes){0};
 }
 
-static bool vet_standbys(const struct service_spec *spec, struct buf *why)
+static bool validate_standbys(const struct service_spec *spec, struct buf *why)
 {
     const struct copies_spec *copies = spec->copies;
     struct bytes local = find_host_mount(&spec->container);
@@ -112,15 +113,15 @@ static bool vet_standbys(const struct service_spec *spec, struct buf *why)
     return !why->len;
 }
 
-static bool vet_copies(const struct service_spec *spec, struct buf *why)
+static bool validate_copies(const struct service_spec *spec, struct buf *why)
 {
     const char *key = spec->copies->count ? "data.copies" : "data.snapshots";
 
     if (!spec->copies->count && !spec->copies->snapshots)
         buf_str(why, "data.copies or data.snapshots is at least 1");
-    else if (spec->copies->count && !vet_standbys(spec, why))
+    else if (spec->copies->count && !validate_standbys(spec, why))
         return false;
-    else if (spec->data_wait_ms || (hold_counts(spec) && !spec_pools_directory(spec)))
+    else if (spec->data_wait_ms || (hold_tracks_data(spec) && !spec_pools_directory(spec)))
         buf_printf(why, "%s needs a data directory that is kept for as long as its service", key);
     else if (!spec_has_volumes(spec) && !spec_pools_directory(spec))
         buf_printf(why, "%s needs a volume, and it mounts none", key);
@@ -129,7 +130,8 @@ static bool vet_copies(const struct service_spec *spec, struct buf *why)
 
 /* Replicas with data directories of their own replicate among themselves, and one that returns with older data can
  * make them lose acknowledged writes. */
-static bool vet_replicas(const struct catalog *c, const struct service_spec *spec, struct buf *why)
+static bool validate_replicas(const struct catalog *c, const struct service_spec *spec,
+                              struct buf *why)
 {
     const struct service *s = catalog_find(c, spec->name);
     const struct volume *directory =
@@ -158,9 +160,10 @@ bool validate_volumes(const struct catalog *c, const struct apply *request,
     for (uint32_t k = 0; k < request->specs_n; k++) {
         const struct service_spec *spec = &request->specs[k];
 
-        if (!vet_digests(spec, &err->text) || !vet_mounts(c, spec, &new_n, &err->text) ||
-            (spec->backup && !vet_backup(spec, &err->text)) ||
-            (spec->copies && !vet_copies(spec, &err->text)) || !vet_replicas(c, spec, &err->text)) {
+        if (!validate_digests(spec, &err->text) || !validate_mounts(c, spec, &new_n, &err->text) ||
+            (spec->backup && !validate_backup(spec, &err->text)) ||
+            (spec->copies && !validate_copies(spec, &err->text)) ||
+            !validate_replicas(c, spec, &err->text)) {
             err->service = spec->name;
             return false;
         }

@@ -45,7 +45,7 @@ static bool in_effect(const struct context *c, const struct ulid *id)
     /* Fast path while instances are still starting. */
     if (s->proven < service_wanted(&c->catalog, s))
         return false;
-    progress_look(&c->catalog, s, &p);
+    progress_compute(&c->catalog, s, &p);
     return progress_settled(&c->catalog, s, &p);
 }
 
@@ -66,7 +66,8 @@ static bool has_volumes(const struct volumes *all, const struct ulid *node)
 
 /* Whether a drain is complete. Checks all instances, because runs of jobs do not move and the command's row lists a
  * limited number of services. */
-static bool is_emptied(const struct context *c, const struct state *state, const struct watched *w)
+static bool is_drain_done(const struct context *c, const struct state *state,
+                          const struct watched *w)
 {
     struct arena mem = {0};
     struct command_row command;
@@ -87,15 +88,15 @@ static bool is_emptied(const struct context *c, const struct state *state, const
         return false;
     SERVICES_FOREACH(s, &c->catalog)
     {
-        struct holding data =
-            s->job ? hold_of(&c->catalog, service_placements(s)) : (struct holding){.node = {{0}}};
+        struct data_location data = s->job ? hold_locate(&c->catalog, service_placements(s))
+                                           : (struct data_location){.node = {{0}}};
 
         if (ulid_equal(&data.node, &host->id) && service_active(&c->catalog, s) &&
             service_spec(&c->catalog, s)->data == DATA_KIND_STATE)
             return false;
         INSTANCES_FOREACH (i, service_instances(s)) {
             if (!service_every_host(s) && ulid_equal(instance_node(i), &host->id) &&
-                instance_runs(&c->catalog, i))
+                instance_is_running(&c->catalog, i))
                 return false;
         }
     }
@@ -109,11 +110,11 @@ static bool is_done(const struct context *c, const struct state *state, const st
     for (uint32_t k = 0; k < w->services_n; k++) {
         if (!in_effect(c, &w->services[k]) ||
             ((w->kind == COMMAND_KIND_MOVE || w->kind == COMMAND_KIND_DRAIN) &&
-             !moving_is_over(c, &w->services[k])))
+             !moving_is_done(c, &w->services[k])))
             return false;
     }
     if (w->kind == COMMAND_KIND_DRAIN)
-        return is_emptied(c, state, w);
+        return is_drain_done(c, state, w);
     if (w->kind != COMMAND_KIND_STOP_ALL)
         return true;
     SERVICES_FOREACH(s, &c->catalog)
@@ -125,7 +126,7 @@ static bool is_done(const struct context *c, const struct state *state, const st
 }
 
 /* Whether a version that the command applied was rolled back automatically. */
-static bool went_back(const struct context *c, const struct watched *w)
+static bool was_rolled_back(const struct context *c, const struct watched *w)
 {
     for (uint32_t k = 0; k < w->services_n; k++) {
         const struct service *s = catalog_get(&c->catalog, &w->services[k]);
@@ -141,36 +142,37 @@ static bool went_back(const struct context *c, const struct watched *w)
 }
 
 /* Whether a later command reverted this apply. Reaching the desired state is then no success of this command. */
-static bool was_taken_back(const struct context *c, const struct state *state,
-                           const struct watched *w)
+static bool was_reverted(const struct context *c, const struct state *state,
+                         const struct watched *w)
 {
     struct arena mem = {0};
     /* A command row lists all its services, so avoid decoding it again for each service. */
     struct ulid seen = w->id;
     struct command_row own = {0}, last;
-    bool was = false, has_own = false;
+    bool reverted = false, has_own = false;
 
-    for (uint32_t k = 0; w->kind == COMMAND_KIND_APPLY && k < w->services_n && !was; k++) {
+    for (uint32_t k = 0; w->kind == COMMAND_KIND_APPLY && k < w->services_n && !reverted; k++) {
         const struct service *s = catalog_get(&c->catalog, &w->services[k]);
 
         if (!s || !s->known) {
-            was = state_is_deleted(state, TABLE_ID_SERVICE, ulid_bytes(&w->services[k]));
+            reverted = state_is_deleted(state, TABLE_ID_SERVICE, ulid_bytes(&w->services[k]));
         } else if (!ulid_equal(&s->row.command, &w->id) && !ulid_equal(&s->row.command, &seen)) {
             seen = s->row.command;
             has_own = has_own || command_read(state, &w->id, &own, &mem);
-            was = has_own && command_read(state, &seen, &last, &mem) && last.at_ms > own.at_ms &&
-                  (last.kind == COMMAND_KIND_ROLLBACK || last.kind == COMMAND_KIND_UNDO ||
-                   last.kind == COMMAND_KIND_STOP || last.kind == COMMAND_KIND_RM);
+            reverted = has_own && command_read(state, &seen, &last, &mem) &&
+                       last.at_ms > own.at_ms &&
+                       (last.kind == COMMAND_KIND_ROLLBACK || last.kind == COMMAND_KIND_UNDO ||
+                        last.kind == COMMAND_KIND_STOP || last.kind == COMMAND_KIND_RM);
         }
     }
     arena_deinit(&mem);
-    return was;
+    return reverted;
 }
 
-static enum command_state outcome(const struct context *c, const struct state *state,
-                                  const struct watched *w, struct bytes *ret_why)
+static enum command_state compute_outcome(const struct context *c, const struct state *state,
+                                          const struct watched *w, struct bytes *ret_why)
 {
-    if (went_back(c, w)) {
+    if (was_rolled_back(c, w)) {
         *ret_why =
             bytes_str("the new version did not become healthy: the previous version is running");
         return COMMAND_STATE_FAILED;
@@ -178,7 +180,7 @@ static enum command_state outcome(const struct context *c, const struct state *s
     *ret_why = bytes_str("in effect, as seen from this host");
     if (!is_done(c, state, w))
         return COMMAND_STATE_RUNNING;
-    if (!was_taken_back(c, state, w))
+    if (!was_reverted(c, state, w))
         return COMMAND_STATE_DONE;
     *ret_why = bytes_str("another command reverted it before it took effect");
     return COMMAND_STATE_FAILED;
@@ -203,26 +205,26 @@ enum command_state watch_outcome(const struct context *c, const struct state *st
     if (command_read(state, id, &command, &mem)) {
         struct watched w = watched_of(id, &command);
 
-        ret = outcome(c, state, &w, ret_why);
+        ret = compute_outcome(c, state, &w, ret_why);
     }
     arena_deinit(&mem);
     return ret;
 }
 
 /* Between two crashes an instance reports only that it is starting, or nothing. */
-static struct bytes problem_of(const struct instance_row *says, struct arena *mem)
+static struct bytes problem_of(const struct instance_row *status, struct arena *mem)
 {
-    bool is_up = says->state == INSTANCE_STATE_RUNNING;
+    bool is_up = status->state == INSTANCE_STATE_RUNNING;
 
-    if (says->ends && !says->fails &&
-        (says->state == INSTANCE_STATE_STARTING || (is_up && says->young)))
+    if (status->ends && !status->fails &&
+        (status->state == INSTANCE_STATE_STARTING || (is_up && status->young)))
         return bytes_str(arena_printf(mem,
                                       "it has exited %u time%s, and `kith logs` shows its output",
-                                      (unsigned)says->ends, says->ends == 1 ? "" : "s"));
-    return is_up ? (struct bytes){0} : says->reason;
+                                      (unsigned)status->ends, status->ends == 1 ? "" : "s"));
+    return is_up ? (struct bytes){0} : status->reason;
 }
 
-static struct bytes obstacle_of(const struct service *s, bool *ret_hopeless, struct arena *mem)
+static struct bytes obstacle_of(const struct service *s, bool *ret_permanent, struct arena *mem)
 {
     const struct instance *i;
     struct bytes reason = {0};
@@ -231,34 +233,34 @@ static struct bytes obstacle_of(const struct service *s, bool *ret_hopeless, str
     INSTANCES_FOREACH (i, service_instances(s)) {
         if (i->state == INSTANCE_STATE_STOPPED)
             continue;
-        const struct instance_row *says = instance_says(i, mem);
-        bool current = ulid_equal(&says->spec, &s->row.spec);
+        const struct instance_row *status = instance_decode(i, mem);
+        bool current = ulid_equal(&status->spec, &s->row.spec);
 
-        possible = possible || !current || !says->impossible;
-        if (current && (!reason.len || says->impossible))
-            reason = problem_of(says, mem);
+        possible = possible || !current || !status->impossible;
+        if (current && (!reason.len || status->impossible))
+            reason = problem_of(status, mem);
     }
-    *ret_hopeless = reason.len && !possible;
+    *ret_permanent = reason.len && !possible;
     return reason.len ? bytes_str(arena_printf(mem, BYTES_FMT ": " BYTES_FMT,
                                                BYTES_ARG(s->row.name), BYTES_ARG(reason)))
                       : reason;
 }
 
 struct bytes watch_obstacle(const struct context *c, const struct state *state,
-                            const struct ulid *id, bool *ret_hopeless, struct arena *mem)
+                            const struct ulid *id, bool *ret_permanent, struct arena *mem)
 {
     struct command_row command;
     struct bytes ret = {0};
 
-    *ret_hopeless = false;
+    *ret_permanent = false;
     if (!command_read(state, id, &command, mem))
         return ret;
-    for (uint32_t k = 0; k < command.services_n && !*ret_hopeless; k++) {
+    for (uint32_t k = 0; k < command.services_n && !*ret_permanent; k++) {
         const struct service *s = catalog_get(&c->catalog, &command.services[k]);
         bool runs = s && s->known && !s->job && service_active(&c->catalog, s);
-        struct bytes one = runs ? obstacle_of(s, ret_hopeless, mem) : (struct bytes){0};
+        struct bytes obstacle = runs ? obstacle_of(s, ret_permanent, mem) : (struct bytes){0};
 
-        ret = *ret_hopeless || !ret.len ? one : ret;
+        ret = *ret_permanent || !ret.len ? obstacle : ret;
     }
     return ret;
 }
@@ -270,7 +272,7 @@ void watch_settle(struct watch *watch, struct context *c, struct turn *t)
     for (uint32_t k = 0; k < watch->count; k++) {
         struct watched *w = &watch->items[k];
         struct bytes why;
-        enum command_state state = outcome(c, t->state, w, &why);
+        enum command_state state = compute_outcome(c, t->state, w, &why);
 
         if (state == COMMAND_STATE_RUNNING) {
             watch->items[kept++] = *w;
@@ -297,7 +299,7 @@ static void take_over(struct watch *watch, const struct context *c, const struct
     if (command_read(t->state, id, &command, &mem) && command.kind != COMMAND_KIND_BATCH &&
         command.at_ms + TAKE_OVER_MS > t->wall_us / KITH_MS &&
         !state_get(t->state, TABLE_ID_BATCH, ulid_bytes(&command.cause)) &&
-        command_look(c, t->state, id, &info, &mem) && info.state == COMMAND_STATE_ACCEPTED) {
+        command_read_info(c, t->state, id, &info, &mem) && info.state == COMMAND_STATE_ACCEPTED) {
         struct watched w = watched_of(id, &command);
 
         watch_add(watch, &w);
@@ -326,12 +328,12 @@ void watch_take_over(struct watch *watch, const struct context *c, const struct 
     }
 }
 
-void watch_event(struct watch *watch, struct context *c, const struct turn *t,
-                 const struct row *row)
+void watch_on_event_row(struct watch *watch, struct context *c, const struct turn *t,
+                        const struct row *row)
 {
     struct ulid id;
 
-    if (row->flags & ROW_TOMBSTONE || node_lives(&c->catalog, &row->origin))
+    if (row->flags & ROW_TOMBSTONE || node_is_alive(&c->catalog, &row->origin))
         return;
     memcpy(id.b, row->key.data + sizeof(id.b), sizeof(id.b));
     if (!place_coordinates(&c->catalog, &id))

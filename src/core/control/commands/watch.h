@@ -33,8 +33,8 @@ void watch_settle(struct watch *watch, struct context *c, struct turn *t);
 void watch_take_over(struct watch *watch, const struct context *c, const struct turn *t,
                      const struct ulid *node);
 /* Handles a row of table command_event, which may arrive after its host was lost. */
-void watch_event(struct watch *watch, struct context *c, const struct turn *t,
-                 const struct row *row);
+void watch_on_event_row(struct watch *watch, struct context *c, const struct turn *t,
+                        const struct row *row);
 
 /* Returns the outcome of an accepted command: DONE or FAILED, with a static string in *ret_why, or RUNNING. */
 enum command_state watch_outcome(const struct context *c, const struct state *state,
@@ -44,6 +44,6 @@ enum command_state watch_outcome(const struct context *c, const struct state *st
  * problem. Allocated in mem. Sets *ret_permanent if no instance of that service can start, and waiting would not
  * help. */
 struct bytes watch_obstacle(const struct context *c, const struct state *state,
-                            const struct ulid *id, bool *ret_hopeless, struct arena *mem);
+                            const struct ulid *id, bool *ret_permanent, struct arena *mem);
 
 #endif

@@ -14,8 +14,9 @@ struct bytes check_text_result(struct bytes text, unsigned parts)
 
 bool check_text_may_read(const struct incoming *in, struct bytes service)
 {
-    return !in->rights || may(in->rights, ACCESS_RIGHT_READ,
-                              authority_one(OBJECT_KIND_SERVICE, service), /* why= */ NULL);
+    return !in->permissions ||
+           authority_allows(in->permissions, ACCESS_RIGHT_READ,
+                            authority_one(OBJECT_KIND_SERVICE, service), /* why= */ NULL);
 }
 
 void check_text_filter_report(struct buf *out, struct bytes report)

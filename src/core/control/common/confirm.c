@@ -18,8 +18,8 @@
 
 struct confirmer { /* One member's progress. */
     struct ulid node;
-    uint64_t parts;     /* Bit mask of the confirmed parts. */
-    kith_time asked_us; /* KITH_NEVER if nothing was sent yet. */
+    uint64_t parts;    /* Bit mask of the confirmed parts. */
+    kith_time sent_us; /* KITH_NEVER if nothing was sent yet. */
 };
 
 struct confirmation {
@@ -140,7 +140,7 @@ static bool make_parts(struct confirmation *w, const struct confirm_rows *rows)
 
 /* ---- counting confirmations ---- */
 
-static bool has_all(const struct confirmation *w, const struct confirmer *m)
+static bool has_all_parts(const struct confirmation *w, const struct confirmer *m)
 {
     uint64_t all = w->parts_n == CONFIRM_PARTS ? UINT64_MAX : (UINT64_C(1) << w->parts_n) - 1;
 
@@ -156,7 +156,7 @@ static struct confirmer *find_member(struct confirmation *w, const struct ulid *
     return NULL;
 }
 
-static struct confirmer *need_member(struct confirmation *w, const struct ulid *node)
+static struct confirmer *find_or_add_member(struct confirmation *w, const struct ulid *node)
 {
     struct confirmer *m = find_member(w, node);
 
@@ -166,7 +166,7 @@ static struct confirmer *need_member(struct confirmation *w, const struct ulid *
         w->members_cap = w->members_cap ? 2 * w->members_cap : 16;
         w->members = mem_grow(w->members, w->members_cap, sizeof(*w->members));
     }
-    w->members[w->members_n] = (struct confirmer){.node = *node, .asked_us = KITH_NEVER};
+    w->members[w->members_n] = (struct confirmer){.node = *node, .sent_us = KITH_NEVER};
     return &w->members[w->members_n++];
 }
 
@@ -175,7 +175,7 @@ struct tally {
     uint32_t have, wanted;
 };
 
-static struct tally count(const struct context *c, struct confirmation *w)
+static struct tally count_confirmations(const struct context *c, struct confirmation *w)
 {
     struct tally t = {.have = 1};
     uint32_t live = 1, known = 1;
@@ -184,12 +184,12 @@ static struct tally count(const struct context *c, struct confirmation *w)
          m = members_next(c->catalog.members, m)) {
         if (ulid_equal(&m->id, &c->self) || m->forgotten)
             continue;
-        const struct confirmer *said = find_member(w, &m->id);
+        const struct confirmer *acks = find_member(w, &m->id);
         bool lives = m->state == MEMBER_STATE_ALIVE;
 
         live += lives;
         known += lives || m->state == MEMBER_STATE_DEAD;
-        t.have += said && has_all(w, said) && (lives || w->ack.kind != ACK_KIND_CONVERGED);
+        t.have += acks && has_all_parts(w, acks) && (lives || w->ack.kind != ACK_KIND_CONVERGED);
     }
     t.wanted = w->ack.kind == ACK_KIND_COUNT      ? w->ack.count
                : w->ack.kind == ACK_KIND_MAJORITY ? known / 2 + 1
@@ -205,9 +205,9 @@ static bool all_live_have(const struct context *c, struct confirmation *w)
          m = members_next(c->catalog.members, m)) {
         if (ulid_equal(&m->id, &c->self) || m->forgotten || m->state != MEMBER_STATE_ALIVE)
             continue;
-        const struct confirmer *said = find_member(w, &m->id);
+        const struct confirmer *acks = find_member(w, &m->id);
 
-        if (!said || !has_all(w, said))
+        if (!acks || !has_all_parts(w, acks))
             return false;
     }
     return true;
@@ -216,18 +216,19 @@ static bool all_live_have(const struct context *c, struct confirmation *w)
 /* Hosts that left do not count as members, but their votes do: they may be back behind a partition. */
 static bool most_voters_have(const struct context *c, struct confirmation *w)
 {
-    uint32_t have = voters_have(&c->catalog, &c->self);
+    uint32_t have = voters_can_vote(&c->catalog, &c->self);
 
     for (uint32_t k = 0; k < w->members_n; k++)
-        have += has_all(w, &w->members[k]) && voters_have(&c->catalog, &w->members[k].node);
+        have +=
+            has_all_parts(w, &w->members[k]) && voters_can_vote(&c->catalog, &w->members[k].node);
     struct quorum q = quorum_of(&c->catalog);
 
-    return !q.waits && have > q.known / 2;
+    return !q.waiting && have > q.known / 2;
 }
 
 static bool is_enough(const struct context *c, struct confirmation *w)
 {
-    struct tally t = count(c, w);
+    struct tally t = count_confirmations(c, w);
 
     if (w->ack.kind == ACK_KIND_ALL || w->ack.kind == ACK_KIND_CONVERGED)
         return all_live_have(c, w);
@@ -236,7 +237,8 @@ static bool is_enough(const struct context *c, struct confirmation *w)
 
 /* ---- sending ---- */
 
-static void ask(struct turn *t, struct confirmation *w, struct confirmer *m, struct bytes uri)
+static void send_parts(struct turn *t, struct confirmation *w, struct confirmer *m,
+                       struct bytes uri)
 {
     uint64_t before = effects_wait(t->out, w->token);
 
@@ -246,59 +248,59 @@ static void ask(struct turn *t, struct confirmation *w, struct confirmer *m, str
                       w->number + k);
     }
     effects_wait(t->out, before);
-    m->asked_us = t->now_us;
+    m->sent_us = t->now_us;
 }
 
 /* Sends the unconfirmed parts to live members that were not contacted within CONFIRM_RETRY, up to the window size. */
-static void ask_all(struct context *c, struct turn *t, struct confirmation *w)
+static void send_to_members(struct context *c, struct turn *t, struct confirmation *w)
 {
-    uint32_t under_way = 0;
+    uint32_t in_flight = 0;
 
     for (uint32_t k = 0; k < w->members_n; k++)
-        under_way += !has_all(w, &w->members[k]) &&
-                     t->now_us - w->members[k].asked_us < CONFIRM_RETRY &&
-                     w->members[k].asked_us != KITH_NEVER;
+        in_flight += !has_all_parts(w, &w->members[k]) &&
+                     t->now_us - w->members[k].sent_us < CONFIRM_RETRY &&
+                     w->members[k].sent_us != KITH_NEVER;
     for (const struct member *m = members_first(c->catalog.members);
-         m && under_way < CONFIRM_WINDOW; m = members_next(c->catalog.members, m)) {
+         m && in_flight < CONFIRM_WINDOW; m = members_next(c->catalog.members, m)) {
         struct bytes uri = member_uri(m, ADDR_ROLE_BULK);
 
         if (ulid_equal(&m->id, &c->self) || m->forgotten || m->state != MEMBER_STATE_ALIVE ||
             !uri.len)
             continue;
-        struct confirmer *said = need_member(w, &m->id);
+        struct confirmer *acks = find_or_add_member(w, &m->id);
 
-        if (has_all(w, said) ||
-            (said->asked_us != KITH_NEVER && t->now_us - said->asked_us < CONFIRM_RETRY))
+        if (has_all_parts(w, acks) ||
+            (acks->sent_us != KITH_NEVER && t->now_us - acks->sent_us < CONFIRM_RETRY))
             continue;
-        ask(t, w, said, uri);
-        under_way++;
+        send_parts(t, w, acks, uri);
+        in_flight++;
     }
 }
 
 /* ---- completion ---- */
 
-static struct incoming asker(const struct confirmation *w)
+static struct incoming client_request(const struct confirmation *w)
 {
     return (struct incoming){.who = w->who, .envelope = &w->envelope, .route = w->route};
 }
 
-static void drop(struct confirms *c, uint32_t index)
+static void remove_confirmation(struct confirms *c, uint32_t index)
 {
     confirm_free(c->items[index]);
     c->items[index] = c->items[--c->count];
 }
 
 /* Appends the names of the members that have not confirmed, and returns their number. */
-static uint32_t say_missing(const struct context *c, struct confirmation *w, struct buf *out)
+static uint32_t print_missing(const struct context *c, struct confirmation *w, struct buf *out)
 {
     uint32_t missing = 0;
 
     for (const struct member *m = members_first(c->catalog.members); m;
          m = members_next(c->catalog.members, m)) {
-        const struct confirmer *said = find_member(w, &m->id);
+        const struct confirmer *acks = find_member(w, &m->id);
 
         if (ulid_equal(&m->id, &c->self) || m->forgotten || m->state == MEMBER_STATE_LEFT ||
-            (said && has_all(w, said)))
+            (acks && has_all_parts(w, acks)))
             continue;
         if (missing++ < NAMES_SHOWN)
             buf_printf(out, "%s" BYTES_FMT "%s", missing > 1 ? ", " : "",
@@ -314,48 +316,50 @@ static uint32_t say_missing(const struct context *c, struct confirmation *w, str
 
 /* `all` does not wait for hosts that are considered dead, but such a host may only be partitioned, and keep running
  * without the change. Lists these hosts in a `done` response. */
-static void name_the_absent(const struct context *c, struct confirmation *w)
+static void append_missing_hosts(const struct context *c, struct confirmation *w)
 {
     struct buf missing = {0};
     struct arena mem = {0};
     struct wire_error err;
-    struct done says;
+    struct done response;
 
-    if (say_missing(c, w, &missing) && !done_decode(&says, buf_bytes(&w->payload), &mem, &err)) {
+    if (print_missing(c, w, &missing) &&
+        !done_decode(&response, buf_bytes(&w->payload), &mem, &err)) {
         const char *text = arena_printf(
             &mem,
             BYTES_FMT
             ", but not yet on %s: a partitioned host continues without this change until the partition heals",
-            BYTES_ARG(says.text), buf_cstr(&missing));
+            BYTES_ARG(response.text), buf_cstr(&missing));
 
-        says.text = wire_text_clip(bytes_str(text), DONE_TEXT_MAX);
+        response.text = wire_text_clip(bytes_str(text), DONE_TEXT_MAX);
         buf_reset(&w->payload);
-        done_encode(&w->payload, &says);
+        done_encode(&w->payload, &response);
     }
     buf_deinit(&missing);
     arena_deinit(&mem);
 }
 
-static void succeed(const struct context *c, struct turn *t, struct confirmation *w)
+static void respond_confirmed(const struct context *c, struct turn *t, struct confirmation *w)
 {
-    struct incoming in = asker(w);
+    struct incoming in = client_request(w);
 
     if (w->ack.kind == ACK_KIND_ALL && w->kind == WIRE_DONE)
-        name_the_absent(c, w);
+        append_missing_hosts(c, w);
     turn_reply(t, &in, w->kind, buf_bytes(&w->payload), w->token);
 }
 
-static void give_up(const struct context *c, struct turn *t, struct confirmation *w)
+static void respond_timed_out(const struct context *c, struct turn *t, struct confirmation *w)
 {
-    struct tally now = count(c, w);
-    struct incoming in = asker(w);
+    struct tally now = count_confirmations(c, w);
+    struct incoming in = client_request(w);
     struct buf missing = {0};
     struct arena mem = {0};
 
-    say_missing(c, w, &missing);
+    print_missing(c, w, &missing);
     if (w->ack.kind == ACK_KIND_MAJORITY && now.have >= now.wanted)
-        turn_fail(t, &in, FAIL_CODE_UNCONFIRMED, "%s",
-                  quorum_say(&mem, &c->catalog, "done here, but not on most voters' disks: ", ""));
+        turn_fail(
+            t, &in, FAIL_CODE_UNCONFIRMED, "%s",
+            quorum_describe(&mem, &c->catalog, "done here, but not on most voters' disks: ", ""));
     else
         turn_fail(
             t, &in, FAIL_CODE_UNCONFIRMED,
@@ -376,13 +380,13 @@ kith_time confirm_settle(struct context *c, struct turn *t)
         struct confirmation *w = all->items[k];
 
         if (is_enough(c, w)) {
-            succeed(c, t, w);
-            drop(all, k);
+            respond_confirmed(c, t, w);
+            remove_confirmation(all, k);
         } else if (t->now_us >= w->until_us) {
-            give_up(c, t, w);
-            drop(all, k);
+            respond_timed_out(c, t, w);
+            remove_confirmation(all, k);
         } else {
-            ask_all(c, t, w);
+            send_to_members(c, t, w);
             at_us = kith_time_min(at_us, kith_time_min(w->until_us, t->now_us + CONFIRM_RETRY));
         }
     }
@@ -394,20 +398,21 @@ kith_time confirm_settle(struct context *c, struct turn *t)
 #define REPORT_TIME (500 * KITH_MS)
 
 /* Returns a timeout that leaves time for the list of missing hosts to reach the client. */
-static kith_time time_of(const struct incoming *in)
+static kith_time timeout_of(const struct incoming *in)
 {
     uint64_t ms = in->envelope->deadline_ms;
 
     if (ms == 0 || ms > INT32_MAX)
-        return CONFIRM_TIME;
+        return CONFIRM_TIMEOUT;
     kith_time timeout_us = (kith_time)ms * KITH_MS;
     kith_time least_us = kith_time_min(timeout_us / 2, REPORT_TIME);
 
     return timeout_us - (timeout_us / 10 > least_us ? timeout_us / 10 : least_us);
 }
 
-static struct confirmation *begin(const struct turn *t, const struct incoming *in,
-                                  const struct ack *ack, enum wire_kind kind, struct bytes payload)
+static struct confirmation *new_confirmation(const struct turn *t, const struct incoming *in,
+                                             const struct ack *ack, enum wire_kind kind,
+                                             struct bytes payload)
 {
     struct confirmation *w = mem_alloc(sizeof(*w));
 
@@ -418,13 +423,13 @@ static struct confirmation *begin(const struct turn *t, const struct incoming *i
     w->kind = kind;
     buf_append(&w->payload, payload.data, payload.len);
     w->token = state_unstored(t->state);
-    w->until_us = t->now_us + time_of(in);
+    w->until_us = t->now_us + timeout_of(in);
     return w;
 }
 
-void confirm_answer(struct context *c, struct turn *t, const struct incoming *in,
-                    const struct ack *ack, const struct confirm_rows *rows, enum wire_kind kind,
-                    struct bytes payload)
+void confirm_respond(struct context *c, struct turn *t, const struct incoming *in,
+                     const struct ack *ack, const struct confirm_rows *rows, enum wire_kind kind,
+                     struct bytes payload)
 {
     struct confirms *all = &c->confirms;
 
@@ -437,7 +442,7 @@ void confirm_answer(struct context *c, struct turn *t, const struct incoming *in
                   "done here, but too many commands are waiting for confirmation from other hosts");
         return;
     }
-    struct confirmation *w = begin(t, in, ack, kind, payload);
+    struct confirmation *w = new_confirmation(t, in, ack, kind, payload);
 
     if (!make_parts(w, rows)) {
         turn_fail(t, in, FAIL_CODE_UNCONFIRMED,
@@ -445,20 +450,20 @@ void confirm_answer(struct context *c, struct turn *t, const struct incoming *in
         confirm_free(w);
         return;
     }
-    w->number = all->last + 1;
-    all->last += CONFIRM_PARTS;
+    w->number = all->last_number + 1;
+    all->last_number += CONFIRM_PARTS;
     all->items[all->count++] = w;
     c->dirty = true;
 }
 
-void confirm_tell(struct context *c, struct turn *t, const struct confirm_rows *rows)
+void confirm_send_unacked(struct context *c, struct turn *t, const struct confirm_rows *rows)
 {
     struct confirmation *w = mem_alloc(sizeof(*w));
 
     w->ack.kind = ACK_KIND_CONVERGED;
     w->token = state_unstored(t->state);
     if (make_parts(w, rows))
-        ask_all(c, t, w);
+        send_to_members(c, t, w);
     confirm_free(w);
 }
 
@@ -475,7 +480,7 @@ void confirm_receive(struct turn *t, const struct incoming *in)
     for (uint32_t k = 0; good && k < request.records_n; k++) {
         int r = state_merge(t->state, request.records[k]);
 
-        good = r == STATE_DONE || r == STATE_OLD || r == STATE_FROZEN;
+        good = r == STATE_DONE || r == STATE_OLD || r == STATE_IMMUTABLE;
     }
     if (good) { /* On failure send nothing, so that the sender reports this host as missing. */
         confirmed_encode(&out, &(struct confirmed){0});

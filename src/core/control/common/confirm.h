@@ -25,11 +25,11 @@
 #include "core/state/turn.h"
 #include "core/wire/gen/client.h"
 
-#define CONFIRMS_MAX   64u
-#define CONFIRM_PARTS  64u
-#define CONFIRM_WINDOW 64u
-#define CONFIRM_RETRY  (500 * KITH_MS)
-#define CONFIRM_TIME   (4 * KITH_SEC) /* Used if the client sets no timeout. */
+#define CONFIRMS_MAX    64u
+#define CONFIRM_PARTS   64u
+#define CONFIRM_WINDOW  64u
+#define CONFIRM_RETRY   (500 * KITH_MS)
+#define CONFIRM_TIMEOUT (4 * KITH_SEC) /* Used if the client sets no timeout. */
 
 struct context;
 struct confirmation;
@@ -37,7 +37,7 @@ struct confirmation;
 struct confirms { /* A zeroed struct is valid and empty. */
     struct confirmation *items[CONFIRMS_MAX];
     uint32_t count;
-    uint64_t last;
+    uint64_t last_number;
 };
 
 void confirms_deinit(struct confirms *c);
@@ -61,13 +61,13 @@ void confirm_prefix(struct confirm_rows *r, const struct turn *t, enum table_id 
 void confirm_unpushed(struct confirm_rows *r, const struct turn *t);
 
 /* Sends `payload` as the response once the rows are confirmed as `ack` requires, or else sends `failed`. */
-void confirm_answer(struct context *c, struct turn *t, const struct incoming *in,
-                    const struct ack *ack, const struct confirm_rows *rows, enum wire_kind kind,
-                    struct bytes payload);
+void confirm_respond(struct context *c, struct turn *t, const struct incoming *in,
+                     const struct ack *ack, const struct confirm_rows *rows, enum wire_kind kind,
+                     struct bytes payload);
 
 /* Sends the rows directly to at most CONFIRM_WINDOW members, without waiting for confirmation. For changes that must
  * spread although this host is about to exit. */
-void confirm_tell(struct context *c, struct turn *t, const struct confirm_rows *rows);
+void confirm_send_unacked(struct context *c, struct turn *t, const struct confirm_rows *rows);
 
 /* Handle the peer messages `confirm_ask` and `confirmed`, respectively. */
 void confirm_receive(struct turn *t, const struct incoming *in);

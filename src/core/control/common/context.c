@@ -4,7 +4,7 @@
 #include "lib/base/mem.h"
 
 /* Smaller differences arise from normal drift within minutes. */
-#define CLOCK_MOVED (100 * KITH_MS)
+#define CLOCK_STEP_MIN (100 * KITH_MS)
 
 #define HALT_KEY "halt"
 
@@ -14,7 +14,7 @@ void context_deinit(struct context *c)
     keys_wipe(&c->own_key, sizeof(c->own_key));
     rolebook_deinit(&c->rolebook);
     drains_deinit(&c->drains);
-    rests_deinit(&c->resting);
+    quarantines_deinit(&c->quarantines);
     zones_deinit(&c->zones);
     mesh_addresses_free(c->mesh);
     confirms_deinit(&c->confirms);
@@ -24,7 +24,7 @@ void context_deinit(struct context *c)
     mem_free((void *)(uintptr_t)c->cluster_name.data);
 }
 
-static void take_halt(struct context *c, struct turn *t, const struct row *row)
+static void on_halt_row(struct context *c, struct turn *t, const struct row *row)
 {
     struct halt_row halt;
     struct arena mem = {0};
@@ -40,21 +40,21 @@ static void take_halt(struct context *c, struct turn *t, const struct row *row)
     arena_deinit(&mem);
 }
 
-static void note_end(struct ends *e, const struct catalog *c)
+static void record_exit(struct recent_exits *e, const struct catalog *c)
 {
-    const struct instance *i = c->taken;
+    const struct instance *i = c->last_instance;
 
-    if (!i || e->count == ENDS_MAX || i->service->job ||
+    if (!i || e->count == RECENT_EXITS_MAX || i->service->job ||
         (i->state != INSTANCE_STATE_PENDING && i->state != INSTANCE_STATE_FAILED) ||
-        c->taken_before == CATALOG_UNKNOWN || c->taken_before == INSTANCE_STATE_STOPPING ||
-        !instance_state_runs((enum instance_state)c->taken_before))
+        c->previous_state == CATALOG_UNKNOWN || c->previous_state == INSTANCE_STATE_STOPPING ||
+        !instance_state_has_process((enum instance_state)c->previous_state))
         return;
     e->node[e->count] = *instance_node(i);
     e->instance[e->count++] = *instance_id(i);
 }
 
 /* A realm row can change which services are on standby (catalog/realm_rows.h), so all services are reloaded. */
-static void take_realm(struct context *c, struct turn *t)
+static void on_realm_row(struct context *c, struct turn *t)
 {
     struct service *s;
 
@@ -63,68 +63,69 @@ static void take_realm(struct context *c, struct turn *t)
         struct ulid id = s->id;
 
         if (s->known)
-            catalog_row(&c->catalog, t->state,
-                        &(struct row){.table = TABLE_ID_SERVICE, .key = ulid_bytes(&id)},
-                        t->now_us);
+            catalog_apply_row(&c->catalog, t->state,
+                              &(struct row){.table = TABLE_ID_SERVICE, .key = ulid_bytes(&id)},
+                              t->now_us);
     }
     c->dirty = c->dirty_elsewhere = true;
 }
 
-void context_row(struct context *c, struct turn *t, const struct row *row)
+void context_on_row(struct context *c, struct turn *t, const struct row *row)
 {
     bool elsewhere;
 
     if (row->table == TABLE_ID_REALM) {
-        take_realm(c, t);
+        on_realm_row(c, t);
         return;
     }
 
     if (row->table == TABLE_ID_CLUSTER) {
         c->dirty = true;
-        take_halt(c, t, row);
+        on_halt_row(c, t, row);
         return;
     }
-    service_events_row(c, t, row);
-    catalog_row(&c->catalog, t->state, row, t->now_us);
-    service_events_taken(c, t);
-    if (c->ends.on && row->table == TABLE_ID_INSTANCE)
-        note_end(&c->ends, &c->catalog);
-    if (c->catalog.is_nothing)
+    service_events_before(c, t, row);
+    catalog_apply_row(&c->catalog, t->state, row, t->now_us);
+    service_events_after(c, t);
+    if (c->exits.on && row->table == TABLE_ID_INSTANCE)
+        record_exit(&c->exits, &c->catalog);
+    if (c->catalog.last_row_irrelevant)
         return;
-    elsewhere = c->rests && !c->catalog.is_here &&
+    elsewhere = c->locals_steady && !c->catalog.last_row_local &&
                 (row->table == TABLE_ID_PLACEMENT || row->table == TABLE_ID_INSTANCE);
     c->dirty = c->dirty || !elsewhere;
     c->dirty_elsewhere = true;
 }
 
-void context_place(struct context *c, const struct turn *t)
+void context_update_token_scope(struct context *c, const struct turn *t)
 {
     struct curve_pair ring;
 
-    c->place.cluster = t->post->cluster;
+    c->token_scope.cluster = t->post->cluster;
     if (t->ring && !key32_is_zero(&t->ring->latest)) {
-        c->place.ring_public = t->ring->latest;
+        c->token_scope.ring_public = t->ring->latest;
         return;
     }
-    if (!t->ring || key32_compare(&c->place_ring, &t->ring->secret) == 0)
+    if (!t->ring || key32_compare(&c->token_scope_ring, &t->ring->secret) == 0)
         return;
-    c->place_ring = t->ring->secret;
-    keys_curve_pair_from_secret(&ring, &c->place_ring);
-    c->place.ring_public = ring.public_key;
+    c->token_scope_ring = t->ring->secret;
+    keys_curve_pair_from_secret(&ring, &c->token_scope_ring);
+    c->token_scope.ring_public = ring.public_key;
     keys_wipe(&ring, sizeof(ring));
 }
 
 int context_put(struct context *c, struct turn *t, enum table_id table, struct bytes key,
                 struct bytes value, uint64_t major)
 {
-    const struct row *held = state_get(t->state, table, key);
+    const struct row *existing = state_get(t->state, table, key);
 
-    if (held && bytes_equal(held->value, value) && (!major || held->version.major == major))
+    if (existing && bytes_equal(existing->value, value) &&
+        (!major || existing->version.major == major))
         return 0;
     int result = state_put(t->state, table, key, value, major, /* expires_ms= */ 0);
 
     if (!result)
-        context_row(c, t, state_get(t->state, table, key));
+        context_on_row(c, t, state_get(t->state, table, key));
     return result;
 }
 
@@ -135,7 +136,7 @@ int context_replace(struct context *c, struct turn *t, enum table_id table, stru
     int result = state_replace(t->state, table, key, value);
 
     if (!result)
-        context_row(c, t, value.len ? state_get(t->state, table, key) : &gone);
+        context_on_row(c, t, value.len ? state_get(t->state, table, key) : &gone);
     return result;
 }
 
@@ -149,16 +150,16 @@ int context_delete(struct context *c, struct turn *t, enum table_id table, struc
     int result = state_delete(t->state, table, key, major);
 
     if (!result)
-        context_row(c, t, &gone);
+        context_on_row(c, t, &gone);
     return result;
 }
 
 bool context_clocks_moved(struct context *c, const struct turn *t)
 {
     kith_time wall_us = t->wall_us - t->now_us, boot_us = t->boot_us - t->now_us;
-    bool moved = wall_us > c->wall_ahead_us + CLOCK_MOVED ||
-                 wall_us < c->wall_ahead_us - CLOCK_MOVED ||
-                 boot_us > c->boot_ahead_us + CLOCK_MOVED;
+    bool moved = wall_us > c->wall_ahead_us + CLOCK_STEP_MIN ||
+                 wall_us < c->wall_ahead_us - CLOCK_STEP_MIN ||
+                 boot_us > c->boot_ahead_us + CLOCK_STEP_MIN;
 
     if (moved) {
         c->wall_ahead_us = wall_us;

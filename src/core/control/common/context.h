@@ -23,10 +23,10 @@ struct network;
 
 /* Instances that exited unexpectedly since auto-remediation last ran. They are recorded because they may be running
  * again by its next run. */
-#define ENDS_MAX 64u
-struct ends {
+#define RECENT_EXITS_MAX 64u
+struct recent_exits {
     bool on; /* Auto-remediation is enabled. */
-    struct ulid node[ENDS_MAX], instance[ENDS_MAX];
+    struct ulid node[RECENT_EXITS_MAX], instance[RECENT_EXITS_MAX];
     uint32_t count;
 };
 
@@ -36,20 +36,20 @@ struct context {
     struct mesh_addresses *mesh; /* The mesh addresses of services on this host. */
     struct network *network;     /* this host's part in the private networks (network/network.h) */
     struct key32 bus;            /* bus_keys_derive() of the key ring's secret; zero until known. */
-    bool mesh_asked;             /* Check now whether the mesh is in use, and check its CAs. */
+    bool mesh_check_due;         /* Check now whether the mesh is in use, and check its CAs. */
     struct rolebook rolebook;    /* Roles and their permissions. */
-    struct bearer_place place;   /* Identifies this cluster in tokens. */
-    struct key32 place_ring;     /* The ring secret that `token_scope` was derived from. */
-    struct key32 token_key;      /* This host's key for deriving its instances' tokens. */
+    struct bearer_origin token_scope; /* Identifies this cluster in tokens. */
+    struct key32 token_scope_ring;    /* The ring secret that `token_scope` was derived from. */
+    struct key32 token_key;           /* This host's key for deriving its instances' tokens. */
     struct ulid self;
     struct curve_pair own_key; /* Secrets for this host are sealed to this key. */
     struct hostaddr host;
     struct bytes cluster_name; /* Owned. */
     struct resources capacity;
-    struct resources claims; /* The most that instances may reserve: tally_most(). */
+    struct resources allocatable; /* The most that instances may reserve: tally_allocatable(). */
     kith_time started_us;
     int64_t started_ms; /* wall clock */
-    bool awake;         /* Control has settled at least once since the start. */
+    bool has_settled;   /* Control has settled at least once since the start. */
     bool caught_up;     /* see control_caught_up() */
     bool leaving;
     kith_time leaving_us; /* When `leaving` was set. */
@@ -58,7 +58,8 @@ struct context {
     /* Like `dirty`, but also for changes that do not affect this host: see context_on_row(). */
     bool dirty_elsewhere;
     bool keys_dirty; /* Only the consensus on KV keys needs to be settled. */
-    bool rests;      /* The local instances depend only on their own slots and services (host.h). */
+    bool
+        locals_steady; /* The local instances depend only on their own slots and services (host.h). */
     kith_time deadline_us; /* Next deadline of all parts except the consensus on keys. */
     kith_time keys_us;     /* Next deadline of the consensus on keys. */
     kith_time wall_ahead_us, boot_ahead_us; /* Offsets from the monotonic clock. */
@@ -66,17 +67,17 @@ struct context {
     struct drains drains; /* Hosts that are excluded from placement. */
     struct data_lock data_lock;
     struct pool_access pool;
-    struct ends ends;
-    struct rests resting;     /* Hosts that placement uses only as a last resort. */
-    struct zones zones;       /* Time zones of jobs. */
-    struct confirms confirms; /* commands that wait for other peers */
+    struct recent_exits exits;
+    struct quarantines quarantines; /* Hosts that placement uses only as a last resort. */
+    struct zones zones;             /* Time zones of jobs. */
+    struct confirms confirms;       /* commands that wait for other peers */
     struct control_counts counts;
 };
 
 void context_deinit(struct context *c);
 
 /* Updates `token_scope`. Call it when the cluster id or the key ring may have changed. */
-void context_place(struct context *c, const struct turn *t);
+void context_update_token_scope(struct context *c, const struct turn *t);
 
 /* Writes a row and updates the catalog. An unchanged value is not written again. Returns as state_put(). */
 int context_put(struct context *c, struct turn *t, enum table_id table, struct bytes key,
@@ -89,7 +90,7 @@ int context_delete(struct context *c, struct turn *t, enum table_id table, struc
                    uint64_t major);
 /* Applies a changed row, local or replicated, to the catalog. Most rows of a large service concern other hosts.
  * While `locals_steady` is set, these set only `dirty_elsewhere`. */
-void context_row(struct context *c, struct turn *t, const struct row *row);
+void context_on_row(struct context *c, struct turn *t, const struct row *row);
 /* Whether the wall clock was stepped or the host was suspended since this last returned true. Deadlines based on
  * those clocks must then be recomputed. */
 bool context_clocks_moved(struct context *c, const struct turn *t);

@@ -10,7 +10,7 @@ void drains_deinit(struct drains *d)
     mem_free(d->items);
 }
 
-static uint32_t find(const struct drains *d, const struct ulid *node)
+static uint32_t find_drain(const struct drains *d, const struct ulid *node)
 {
     uint32_t k = 0;
 
@@ -21,12 +21,12 @@ static uint32_t find(const struct drains *d, const struct ulid *node)
 
 bool drains_has(const struct drains *d, const struct ulid *node)
 {
-    return find(d, node) < d->count;
+    return find_drain(d, node) < d->count;
 }
 
 bool drains_set(struct drains *d, const struct ulid *node, bool on)
 {
-    uint32_t k = find(d, node);
+    uint32_t k = find_drain(d, node);
 
     if ((k < d->count) == on)
         return false;
@@ -41,44 +41,44 @@ bool drains_set(struct drains *d, const struct ulid *node, bool on)
 
 /* ---- quarantined hosts ---- */
 
-void rests_deinit(struct rests *r)
+void quarantines_deinit(struct quarantines *r)
 {
     mem_free(r->items);
-    *r = (struct rests){0};
+    *r = (struct quarantines){0};
 }
 
-void rests_row(struct rests *r, const struct state *state, struct bytes key)
+void quarantines_on_row(struct quarantines *r, const struct state *state, struct bytes key)
 {
-    const struct bytes prefix = bytes_str(RESTING_PREFIX);
-    struct rest one;
+    const struct bytes prefix = bytes_str(QUARANTINE_PREFIX);
+    struct quarantine entry;
     uint32_t k = 0;
 
     if (!bytes_starts(key, prefix) ||
-        ulid_parse(&one.node, bytes_of(key.data + prefix.len, key.len - prefix.len)) != 0)
+        ulid_parse(&entry.node, bytes_of(key.data + prefix.len, key.len - prefix.len)) != 0)
         return;
-    one.until_ms = resting_until(state, key, &one.ended);
-    while (k < r->count && !ulid_equal(&r->items[k].node, &one.node))
+    entry.until_ms = cordon_read_quarantine(state, key, &entry.lifted);
+    while (k < r->count && !ulid_equal(&r->items[k].node, &entry.node))
         k++;
     if (k == r->count) {
-        if (!one.until_ms)
+        if (!entry.until_ms)
             return;
         r->items = mem_grow(r->items, ++r->count, sizeof(*r->items));
     }
-    r->items[k] = one;
-    if (!one.until_ms)
+    r->items[k] = entry;
+    if (!entry.until_ms)
         r->items[k] = r->items[--r->count];
 }
 
-int64_t rests_ended(const struct rests *r, const struct ulid *node)
+int64_t quarantines_lifted_ms(const struct quarantines *r, const struct ulid *node)
 {
     for (uint32_t k = 0; k < r->count; k++) {
-        if (ulid_equal(&r->items[k].node, node) && r->items[k].ended)
+        if (ulid_equal(&r->items[k].node, node) && r->items[k].lifted)
             return r->items[k].until_ms;
     }
     return 0;
 }
 
-bool rests_has(const struct rests *r, const struct ulid *node, int64_t now_ms)
+bool quarantines_has(const struct quarantines *r, const struct ulid *node, int64_t now_ms)
 {
     for (uint32_t k = 0; k < r->count; k++) {
         if (ulid_equal(&r->items[k].node, node))

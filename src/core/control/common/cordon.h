@@ -25,24 +25,25 @@ bool drains_has(const struct drains *d, const struct ulid *node);
 
 /* Hosts with too many failures (healing/healing.h). They get new work only if no other host can take it. */
 
-#define RESTS_REMEMBERED KITH_HOUR /* How long a user's lifting of a quarantine is remembered. */
+#define QUARANTINE_LIFT_KEEP                                                                       \
+    KITH_HOUR /* How long a user's lifting of a quarantine is remembered. */
 
-struct rest {
+struct quarantine {
     struct ulid node;
     int64_t until_ms;
-    bool ended; /* A user lifted the quarantine at until_ms. */
+    bool lifted; /* A user lifted the quarantine at until_ms. */
 };
 
-struct rests { /* A zeroed struct is valid and empty. */
-    struct rest *items;
+struct quarantines { /* A zeroed struct is valid and empty. */
+    struct quarantine *items;
     uint32_t count;
 };
 
-void rests_deinit(struct rests *r);
+void quarantines_deinit(struct quarantines *r);
 /* Handles a row that changed or was loaded at startup. Ignores keys that are not quarantine rows. */
-void rests_row(struct rests *r, const struct state *state, struct bytes key);
+void quarantines_on_row(struct quarantines *r, const struct state *state, struct bytes key);
 /* Returns when a user lifted the host's quarantine, or 0. */
-int64_t rests_ended(const struct rests *r, const struct ulid *node);
-bool rests_has(const struct rests *r, const struct ulid *node, int64_t now_ms);
+int64_t quarantines_lifted_ms(const struct quarantines *r, const struct ulid *node);
+bool quarantines_has(const struct quarantines *r, const struct ulid *node, int64_t now_ms);
 
 #endif

@@ -7,17 +7,17 @@
 
 void hostaddr_start(struct hostaddr *h, const struct event_start *start)
 {
-    h->reach = bytes_to_str(start->host);
+    h->advertised = bytes_to_str(start->host);
     h->name = bytes_to_str(start->hostname);
     h->interfaces_n = start->interfaces_n;
     h->interfaces = mem_alloc((start->interfaces_n + 1) * sizeof(*h->interfaces));
     for (uint32_t i = 0; i < start->interfaces_n; i++) {
-        struct bytes one = start->interfaces[i];
+        struct bytes address = start->interfaces[i];
 
-        h->interfaces[i] = bytes_of(mem_copy(one.data, one.len), one.len);
+        h->interfaces[i] = bytes_of(mem_copy(address.data, address.len), address.len);
     }
-    bool translated = start->interfaces_n && start->bind.len && !hostaddr_has(h, start->host);
-    h->bind = bytes_to_str(translated ? start->bind : start->host);
+    bool behind_nat = start->interfaces_n && start->bind.len && !hostaddr_has(h, start->host);
+    h->bind = bytes_to_str(behind_nat ? start->bind : start->host);
 }
 
 void hostaddr_deinit(struct hostaddr *h)
@@ -25,7 +25,7 @@ void hostaddr_deinit(struct hostaddr *h)
     for (uint32_t i = 0; i < h->interfaces_n; i++)
         mem_free((void *)(uintptr_t)h->interfaces[i].data);
     mem_free(h->interfaces);
-    mem_free(h->reach);
+    mem_free(h->advertised);
     mem_free(h->name);
     mem_free(h->bind);
     *h = (struct hostaddr){0};
@@ -42,7 +42,7 @@ bool hostaddr_has(const struct hostaddr *h, struct bytes address)
     return false;
 }
 
-struct bytes hostaddr_here(const struct hostaddr *h)
+struct bytes hostaddr_local(const struct hostaddr *h)
 {
     struct bytes bind = bytes_str(h->bind);
 

@@ -9,9 +9,9 @@
 #include "lib/base/bytes.h"
 
 struct hostaddr {
-    char *reach; /* The address that other hosts use. */
-    char *bind;  /* ${addr}; may be a wildcard */
-    char *name;  /* The host name; may be empty. */
+    char *advertised; /* The address that other hosts use. */
+    char *bind;       /* ${addr}; may be a wildcard */
+    char *name;       /* The host name; may be empty. */
     struct bytes *interfaces;
     uint32_t interfaces_n;
 };
@@ -22,6 +22,6 @@ void hostaddr_deinit(struct hostaddr *h);
 /* Whether this host has the address. Loopback addresses always count, although `interfaces` omits them. */
 bool hostaddr_has(const struct hostaddr *h, struct bytes address);
 /* Returns the address for connecting to local services: `bind`, or the loopback address if that is a wildcard. */
-struct bytes hostaddr_here(const struct hostaddr *h);
+struct bytes hostaddr_local(const struct hostaddr *h);
 
 #endif

@@ -24,7 +24,7 @@ static bool read_row(const struct turn *t, const struct ulid *node, struct bytes
     struct wire_error err;
     struct row row;
 
-    return state_look(t->state, TABLE_ID_IMAGE, key_of(key, node, reference), &row) &&
+    return state_get_into(t->state, TABLE_ID_IMAGE, key_of(key, node, reference), &row) &&
            image_row_decode(ret, arena_bytes(mem, row.value), mem, &err) == 0 &&
            bytes_equal(ret->reference, reference);
 }
@@ -34,7 +34,7 @@ bool image_rows_has(const struct state *state, const struct ulid *node, struct b
     uint8_t key[KEY_BYTES];
     struct row row;
 
-    return state_look(state, TABLE_ID_IMAGE, key_of(key, node, reference), &row);
+    return state_get_into(state, TABLE_ID_IMAGE, key_of(key, node, reference), &row);
 }
 
 bool image_rows_find(const struct catalog *c, const struct turn *t, struct bytes reference,

@@ -7,8 +7,8 @@
 void reply_send(struct turn *t, const struct incoming *in, enum wire_kind kind,
                 const struct buf *payload);
 /* Responds to a client or, if `forwarded`, to the peer that forwarded the client's request. */
-void reply_either(struct turn *t, uint64_t route, uint64_t correlation, bool forwarded,
-                  enum wire_kind kind, const struct buf *payload);
+void reply_to_origin(struct turn *t, uint64_t route, uint64_t correlation, bool forwarded,
+                     enum wire_kind kind, const struct buf *payload);
 /* Fails a request that cannot be decoded. */
 void reply_bad(struct turn *t, const struct incoming *in, const struct wire_error *err);
 
@@ -26,11 +26,11 @@ static inline struct waiter waiter_of(const struct incoming *in)
 }
 
 void waiter_fail(const struct waiter *w, struct turn *t, enum fail_code code, struct bytes why);
-void waiter_answer(const struct waiter *w, struct turn *t, enum wire_kind kind,
-                   struct bytes payload);
+void waiter_respond(const struct waiter *w, struct turn *t, enum wire_kind kind,
+                    struct bytes payload);
 /* These two respond only after all writes so far are on disk. */
-void waiter_answer_stored(const struct waiter *w, struct turn *t, enum wire_kind kind,
-                          struct bytes payload);
+void waiter_respond_stored(const struct waiter *w, struct turn *t, enum wire_kind kind,
+                           struct bytes payload);
 void waiter_done(const struct waiter *w, struct turn *t, struct bytes text);
 
 #endif

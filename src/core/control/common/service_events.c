@@ -30,7 +30,7 @@ static void service_events_instance(struct context *c, struct turn *t, const str
                 service_name_of(c, &now->service->id), "%s on " BYTES_FMT ": " BYTES_FMT,
                 ulid_text(instance_id(now)).s,
                 BYTES_ARG(node_name(&c->catalog, instance_node(now))),
-                BYTES_ARG(instance_says(now, &mem)->reason));
+                BYTES_ARG(instance_decode(now, &mem)->reason));
     arena_deinit(&mem);
     buf_deinit(&what);
 }
@@ -46,10 +46,10 @@ static void service_events_placement(struct context *c, struct turn *t, const st
         return;
     (void)placement_key(row->key, &service, &slot);
     const struct service *s = catalog_get(&c->catalog, &service);
-    const struct placement *held = s ? catalog_placement(s, &slot) : NULL;
+    const struct placement *existing = s ? catalog_placement(s, &slot) : NULL;
 
     /* An identical row was written locally and is already reported. */
-    if ((s && s->job) || (held && held->hash == p->hash)) {
+    if ((s && s->job) || (existing && existing->hash == p->hash)) {
         placement_free(p);
         return;
     }
@@ -66,7 +66,7 @@ static void service_events_placement(struct context *c, struct turn *t, const st
     placement_free(p);
 }
 
-static bool applied_other(const struct service *was, const struct ulid *spec)
+static bool is_new_version(const struct service *was, const struct ulid *spec)
 {
     struct ulid applied = service_applied(was);
 
@@ -97,7 +97,7 @@ static void service_events_service(struct context *c, struct turn *t, struct byt
     } else if (was->row.desired != now.desired)
         journal_add(t->journal, t->wall_us / KITH_MS, "service-desired", now.name, "should be %s",
                     desired_name(now.desired));
-    else if (applied_other(was, &now.spec))
+    else if (is_new_version(was, &now.spec))
         journal_add(t->journal, t->wall_us / KITH_MS, "service-changed", now.name,
                     "new specification");
     else if (was->row.restart_stamp != now.restart_stamp)
@@ -110,18 +110,18 @@ static void service_events_service(struct context *c, struct turn *t, struct byt
 static bool is_failing(const struct instance *i)
 {
     struct arena mem = {0};
-    bool is = i->state == INSTANCE_STATE_STARTING && instance_says(i, &mem)->fails;
+    bool failing = i->state == INSTANCE_STATE_STARTING && instance_decode(i, &mem)->fails;
 
     arena_deinit(&mem);
-    return is;
+    return failing;
 }
 
-void service_events_taken(struct context *c, struct turn *t)
+void service_events_after(struct context *c, struct turn *t)
 {
-    const struct instance *i = c->catalog.taken;
+    const struct instance *i = c->catalog.last_instance;
 
-    if (!i || ((int)i->state == c->catalog.taken_before && !is_failing(i)) ||
-        (c->catalog.taken_before == CATALOG_UNKNOWN && is_snapshot(t)))
+    if (!i || ((int)i->state == c->catalog.previous_state && !is_failing(i)) ||
+        (c->catalog.previous_state == CATALOG_UNKNOWN && is_snapshot(t)))
         return;
     service_events_instance(c, t, i);
 }
@@ -129,7 +129,7 @@ void service_events_taken(struct context *c, struct turn *t)
 /* Reports a rollback when the current version is marked bad. */
 static void service_events_version(struct context *c, struct turn *t, const struct row *row)
 {
-    struct version_row says;
+    struct version_row decoded;
     struct arena mem = {0};
     struct wire_error err;
     struct ulid id[2];
@@ -140,14 +140,14 @@ static void service_events_version(struct context *c, struct turn *t, const stru
     const struct service *s = catalog_get(&c->catalog, &id[0]);
 
     if (s && s->known && ulid_equal(&s->row.spec, &id[1]) &&
-        !version_row_decode(&says, row->value, &mem, &err) && says.bad)
+        !version_row_decode(&decoded, row->value, &mem, &err) && decoded.bad)
         journal_add(t->journal, t->wall_us / KITH_MS, "service-back", s->row.name,
                     "to the previous version: the new one did not become healthy, " BYTES_FMT,
-                    BYTES_ARG(says.why));
+                    BYTES_ARG(decoded.why));
     arena_deinit(&mem);
 }
 
-void service_events_row(struct context *c, struct turn *t, const struct row *row)
+void service_events_before(struct context *c, struct turn *t, const struct row *row)
 {
     switch (row->table) {
     case TABLE_ID_PLACEMENT:

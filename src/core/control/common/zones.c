@@ -2,7 +2,7 @@
 
 #include "lib/base/mem.h"
 
-static void drop(struct zone *zone)
+static void free_zone(struct zone *zone)
 {
     tz_free(zone->tz);
     mem_free((void *)(uintptr_t)zone->name.data);
@@ -11,11 +11,11 @@ static void drop(struct zone *zone)
 void zones_deinit(struct zones *z)
 {
     for (uint32_t k = 0; k < z->count; k++)
-        drop(&z->items[k]);
+        free_zone(&z->items[k]);
     mem_free(z->items);
 }
 
-static struct zone *find(const struct zones *z, struct bytes name)
+static struct zone *find_zone(const struct zones *z, struct bytes name)
 {
     for (uint32_t k = 0; k < z->count; k++) {
         if (bytes_equal(z->items[k].name, name))
@@ -24,10 +24,10 @@ static struct zone *find(const struct zones *z, struct bytes name)
     return NULL;
 }
 
-static struct zone *add(struct zones *z, struct bytes name)
+static struct zone *add_zone(struct zones *z, struct bytes name)
 {
     if (z->count == ZONES_MAX) { /* Evict the first entry. */
-        drop(&z->items[0]);
+        free_zone(&z->items[0]);
         z->items[0] = z->items[--z->count];
     }
     z->items = mem_grow(z->items, z->count + 1, sizeof(*z->items));
@@ -35,28 +35,28 @@ static struct zone *add(struct zones *z, struct bytes name)
     return &z->items[z->count++];
 }
 
-enum zones_answer zones_get(struct zones *z, struct turn *t, struct bytes name,
+enum zones_result zones_get(struct zones *z, struct turn *t, struct bytes name,
                             const struct tz **ret)
 {
-    struct zone *zone = name.len ? find(z, name) : NULL;
+    struct zone *zone = name.len ? find_zone(z, name) : NULL;
 
     *ret = NULL;
     if (!name.len)
         return ZONES_KNOWN;
-    if (!zone || t->now_us >= zone->asked_us + ZONES_AGAIN) {
-        zone = zone ? zone : add(z, name);
-        zone->asked_us = t->now_us;
+    if (!zone || t->now_us >= zone->requested_us + ZONES_REFRESH) {
+        zone = zone ? zone : add_zone(z, name);
+        zone->requested_us = t->now_us;
         effects_add(t->out, &(struct effect){.kind = EFFECT_READ_ZONE, .read_zone = name});
     }
     *ret = zone->tz;
     if (zone->tz)
         return ZONES_KNOWN;
-    return zone->known ? ZONES_NONE : ZONES_ASKED;
+    return zone->known ? ZONES_NONE : ZONES_PENDING;
 }
 
 void zones_read(struct zones *z, struct turn *t, const struct event_zone_read *e)
 {
-    struct zone *zone = find(z, e->name);
+    struct zone *zone = find_zone(z, e->name);
     struct tz *tz = zone && e->data.len ? tz_new(e->data) : NULL;
 
     if (!zone)

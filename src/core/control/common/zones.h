@@ -7,14 +7,14 @@
 #include "core/state/turn.h"
 #include "lib/calendar/tz.h"
 
-#define ZONES_AGAIN KITH_HOUR
-#define ZONES_MAX   64u /* Beyond this, zones are evicted and must be read again. */
+#define ZONES_REFRESH KITH_HOUR
+#define ZONES_MAX     64u /* Beyond this, zones are evicted and must be read again. */
 
 struct zone {
     struct bytes name; /* owned */
     struct tz *tz;     /* NULL if not loaded yet, or if the zone does not exist. */
     bool known;        /* A read has completed, successfully or not. */
-    kith_time asked_us;
+    kith_time requested_us;
 };
 
 struct zones { /* A zeroed struct is valid and empty. */
@@ -24,14 +24,14 @@ struct zones { /* A zeroed struct is valid and empty. */
 
 void zones_deinit(struct zones *z);
 
-enum zones_answer {
+enum zones_result {
     ZONES_KNOWN,
-    ZONES_ASKED, /* A read is in progress; retry in a later turn. */
-    ZONES_NONE,  /* this host has no such zone */
+    ZONES_PENDING, /* A read is in progress; retry in a later turn. */
+    ZONES_NONE,    /* this host has no such zone */
 };
 
 /* *ret is valid for this turn. An empty name means UTC, for which *ret is NULL. */
-enum zones_answer zones_get(struct zones *z, struct turn *t, struct bytes name,
+enum zones_result zones_get(struct zones *z, struct turn *t, struct bytes name,
                             const struct tz **ret);
 void zones_read(struct zones *z, struct turn *t, const struct event_zone_read *e);
 

@@ -12,7 +12,7 @@ struct check_ttl_entry {
     TREE_ENTRY(check_ttl_entry) by_id, by_time;
     kith_time at_us; /* KITH_NEVER if the entry is not in `times`. */
     struct ulid registration;
-    uint32_t within_ms; /* The TTL or reap time from which at_us was computed. */
+    uint32_t timeout_ms; /* The TTL or reap time from which at_us was computed. */
     bool critical;
     struct bytes id; /* Stored right after the struct. */
 };
@@ -34,34 +34,34 @@ TREE_FUNCTIONS(check_ttl_times, check_ttl_entry, by_time, compare_times)
 
 /* ---- entries ---- */
 
-static struct check_ttl_entry *find(const struct endpoint_set *ep, struct bytes id)
+static struct check_ttl_entry *find_entry(const struct endpoint_set *ep, struct bytes id)
 {
     struct check_ttl_entry key = {.id = id};
 
-    return TREE_FIND(check_ttl_ids, (struct check_ttl_ids *)(uintptr_t)&ep->roll.ids, &key);
+    return TREE_FIND(check_ttl_ids, (struct check_ttl_ids *)(uintptr_t)&ep->ttl.ids, &key);
 }
 
 static void set_time(struct endpoint_set *ep, struct context *c, struct check_ttl_entry *e,
                      kith_time at_us)
 {
     if (e->at_us != KITH_NEVER)
-        TREE_REMOVE(check_ttl_times, &ep->roll.times, e);
+        TREE_REMOVE(check_ttl_times, &ep->ttl.times, e);
     e->at_us = at_us;
     if (at_us == KITH_NEVER)
         return;
-    TREE_INSERT(check_ttl_times, &ep->roll.times, e);
+    TREE_INSERT(check_ttl_times, &ep->ttl.times, e);
     c->deadline_us = kith_time_min(c->deadline_us, at_us);
 }
 
-static void drop(struct endpoint_set *ep, struct context *c, struct check_ttl_entry *e)
+static void remove_entry(struct endpoint_set *ep, struct context *c, struct check_ttl_entry *e)
 {
     set_time(ep, c, e, KITH_NEVER);
-    TREE_REMOVE(check_ttl_ids, &ep->roll.ids, e);
+    TREE_REMOVE(check_ttl_ids, &ep->ttl.ids, e);
     mem_free(e);
 }
 
-static struct check_ttl_entry *add(struct endpoint_set *ep, const struct ulid *registration,
-                                   struct bytes id)
+static struct check_ttl_entry *add_entry(struct endpoint_set *ep, const struct ulid *registration,
+                                         struct bytes id)
 {
     struct check_ttl_entry *e = mem_alloc(sizeof(*e) + id.len);
 
@@ -69,7 +69,7 @@ static struct check_ttl_entry *add(struct endpoint_set *ep, const struct ulid *r
     e->id = bytes_of(e + 1, id.len);
     e->registration = *registration;
     e->at_us = KITH_NEVER;
-    TREE_INSERT(check_ttl_ids, &ep->roll.ids, e);
+    TREE_INSERT(check_ttl_ids, &ep->ttl.ids, e);
     return e;
 }
 
@@ -93,7 +93,7 @@ static bool is_watched(const struct endpoint_check *check)
     return check->ttl_ms || check->plan;
 }
 
-static bool has(const struct registration_row *row, struct bytes id)
+static bool has_watched_check(const struct registration_row *row, struct bytes id)
 {
     for (uint32_t i = 0; row && i < row->checks_n; i++) {
         if (bytes_equal(row->checks[i].id, id) && is_watched(&row->checks[i]))
@@ -102,54 +102,56 @@ static bool has(const struct registration_row *row, struct bytes id)
     return false;
 }
 
-static void begin(struct endpoint_set *ep, struct context *c, const struct turn *t,
-                  struct check_ttl_entry *e, const struct endpoint_check *check)
+static void start_timer(struct endpoint_set *ep, struct context *c, const struct turn *t,
+                        struct check_ttl_entry *e, const struct endpoint_check *check)
 {
     e->critical = check->health == ENDPOINT_HEALTH_CRITICAL;
-    e->within_ms = e->critical ? check->reap_ms : check->ttl_ms;
-    set_time(ep, c, e, e->within_ms ? t->now_us + e->within_ms * KITH_MS : KITH_NEVER);
+    e->timeout_ms = e->critical ? check->reap_ms : check->ttl_ms;
+    set_time(ep, c, e, e->timeout_ms ? t->now_us + e->timeout_ms * KITH_MS : KITH_NEVER);
 }
 
-static void take_one(struct endpoint_set *ep, struct context *c, const struct turn *t,
-                     const struct ulid *registration, const struct endpoint_check *check)
+static void update_entry(struct endpoint_set *ep, struct context *c, const struct turn *t,
+                         const struct ulid *registration, const struct endpoint_check *check)
 {
     bool critical = check->health == ENDPOINT_HEALTH_CRITICAL;
-    struct check_ttl_entry *e = find(ep, check->id);
+    struct check_ttl_entry *e = find_entry(ep, check->id);
 
     if (!e)
-        begin(ep, c, t, add(ep, registration, check->id), check);
-    else if (e->critical != critical || e->within_ms != (critical ? check->reap_ms : check->ttl_ms))
-        begin(ep, c, t, e, check);
+        start_timer(ep, c, t, add_entry(ep, registration, check->id), check);
+    else if (e->critical != critical ||
+             e->timeout_ms != (critical ? check->reap_ms : check->ttl_ms))
+        start_timer(ep, c, t, e, check);
 }
 
-void check_ttl_take(struct endpoint_set *ep, struct context *c, const struct turn *t,
-                    const struct ulid *registration, const struct registration_row *was,
-                    const struct registration_row *is)
+void check_ttl_update(struct endpoint_set *ep, struct context *c, const struct turn *t,
+                      const struct ulid *registration, const struct registration_row *was,
+                      const struct registration_row *now)
 {
     for (uint32_t i = 0; was && i < was->checks_n; i++) {
-        struct check_ttl_entry *e = has(is, was->checks[i].id) ? NULL : find(ep, was->checks[i].id);
+        struct check_ttl_entry *e =
+            has_watched_check(now, was->checks[i].id) ? NULL : find_entry(ep, was->checks[i].id);
 
         if (e && ulid_equal(&e->registration, registration))
-            drop(ep, c, e);
+            remove_entry(ep, c, e);
     }
-    for (uint32_t i = 0; is && i < is->checks_n; i++) {
-        if (is_watched(&is->checks[i]))
-            take_one(ep, c, t, registration, &is->checks[i]);
+    for (uint32_t i = 0; now && i < now->checks_n; i++) {
+        if (is_watched(&now->checks[i]))
+            update_entry(ep, c, t, registration, &now->checks[i]);
     }
 }
 
 void check_ttl_renew(struct endpoint_set *ep, struct context *c, const struct turn *t,
                      const struct endpoint_check *check)
 {
-    struct check_ttl_entry *e = find(ep, check->id);
+    struct check_ttl_entry *e = find_entry(ep, check->id);
 
     if (e && check->ttl_ms && check->health != ENDPOINT_HEALTH_CRITICAL)
-        begin(ep, c, t, e, check);
+        start_timer(ep, c, t, e, check);
 }
 
 const struct ulid *check_ttl_find(const struct endpoint_set *ep, struct bytes id)
 {
-    const struct check_ttl_entry *e = find(ep, id);
+    const struct check_ttl_entry *e = find_entry(ep, id);
 
     return e ? &e->registration : NULL;
 }
@@ -157,23 +159,23 @@ const struct ulid *check_ttl_find(const struct endpoint_set *ep, struct bytes id
 /* ---- expiry ---- */
 
 /* The registration that holds a host's checks has no name. */
-static struct bytes called(const struct registration_row *row)
+static struct bytes display_name(const struct registration_row *row)
 {
     return row->name.len ? row->name : bytes_str("the host");
 }
 
-static void end(struct endpoint_set *ep, struct context *c, struct turn *t,
-                const struct check_ttl_entry *e, const struct registration_row *row)
+static void reap_registration(struct endpoint_set *ep, struct context *c, struct turn *t,
+                              const struct check_ttl_entry *e, const struct registration_row *row)
 {
     struct ulid id = e->registration;
 
     journal_add(t->journal, t->wall_us / KITH_MS, "registration-lapsed", row->service,
-                BYTES_FMT " was critical for %u ms by " BYTES_FMT, BYTES_ARG(called(row)),
-                e->within_ms, BYTES_ARG(e->id));
-    (void)registrations_end(ep, c, t, &id);
+                BYTES_FMT " was critical for %u ms by " BYTES_FMT, BYTES_ARG(display_name(row)),
+                e->timeout_ms, BYTES_ARG(e->id));
+    (void)registrations_delete(ep, c, t, &id);
 }
 
-static void call_critical(struct endpoint_set *ep, struct context *c, struct turn *t,
+static void mark_critical(struct endpoint_set *ep, struct context *c, struct turn *t,
                           const struct check_ttl_entry *e, const struct registration *r,
                           struct registration_row *row, struct arena *mem)
 {
@@ -183,8 +185,8 @@ static void call_critical(struct endpoint_set *ep, struct context *c, struct tur
     if (!check)
         return;
     journal_add(t->journal, t->wall_us / KITH_MS, "registration-lapsed", row->service,
-                BYTES_FMT " was not renewed within %u ms by " BYTES_FMT, BYTES_ARG(called(row)),
-                e->within_ms, BYTES_ARG(e->id));
+                BYTES_FMT " was not renewed within %u ms by " BYTES_FMT,
+                BYTES_ARG(display_name(row)), e->timeout_ms, BYTES_ARG(e->id));
     check->health = ENDPOINT_HEALTH_CRITICAL;
     check->output = bytes_str("TTL expired");
     checklist_put(row, &list, mem);
@@ -192,20 +194,20 @@ static void call_critical(struct endpoint_set *ep, struct context *c, struct tur
 }
 
 /* Rearms the timer first, so that a failed write (the clock is ahead) is retried after the same timeout. */
-static void lapse(struct endpoint_set *ep, struct context *c, struct turn *t,
-                  struct check_ttl_entry *e)
+static void expire_entry(struct endpoint_set *ep, struct context *c, struct turn *t,
+                         struct check_ttl_entry *e)
 {
     const struct registration *r = registrations_find(ep, c, &e->registration);
     struct arena mem = {0};
 
-    set_time(ep, c, e, t->now_us + e->within_ms * KITH_MS);
+    set_time(ep, c, e, t->now_us + e->timeout_ms * KITH_MS);
     if (r) {
-        struct registration_row row = *registration_says(r, &mem);
+        struct registration_row row = *registration_read(r, &mem);
 
         if (e->critical)
-            end(ep, c, t, e, &row);
+            reap_registration(ep, c, t, e, &row);
         else
-            call_critical(ep, c, t, e, r, &row, &mem);
+            mark_critical(ep, c, t, e, r, &row, &mem);
     }
     arena_deinit(&mem);
 }
@@ -214,7 +216,7 @@ kith_time check_ttl_settle(struct endpoint_set *ep, struct context *c, struct tu
 {
     struct check_ttl_entry *e;
 
-    while ((e = TREE_FIRST(check_ttl_times, &ep->roll.times)) != NULL && e->at_us <= t->now_us)
-        lapse(ep, c, t, e);
+    while ((e = TREE_FIRST(check_ttl_times, &ep->ttl.times)) != NULL && e->at_us <= t->now_us)
+        expire_entry(ep, c, t, e);
     return e ? e->at_us : KITH_NEVER;
 }

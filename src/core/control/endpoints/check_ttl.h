@@ -28,9 +28,9 @@ void check_ttl_deinit(struct check_ttl *r);
 
 /* Updates the timers after a local registration changed from `was` to `now`. Either may be NULL. Unchanged checks
  * keep their deadlines. */
-void check_ttl_take(struct endpoint_set *ep, struct context *c, const struct turn *t,
-                    const struct ulid *registration, const struct registration_row *was,
-                    const struct registration_row *is);
+void check_ttl_update(struct endpoint_set *ep, struct context *c, const struct turn *t,
+                      const struct ulid *registration, const struct registration_row *was,
+                      const struct registration_row *now);
 /* Restarts the TTL of a check that was reported or registered again, unless it is critical. */
 void check_ttl_renew(struct endpoint_set *ep, struct context *c, const struct turn *t,
                      const struct endpoint_check *check);

@@ -22,37 +22,37 @@ struct endpoint_check *checklist_find(const struct checklist *list, struct bytes
 
 struct endpoint_check *checklist_add(struct checklist *list, const struct endpoint_check *check)
 {
-    struct endpoint_check *there = checklist_find(list, check->id);
+    struct endpoint_check *entry = checklist_find(list, check->id);
 
-    if (!there && list->n == CHECKLIST_MAX)
+    if (!entry && list->n == CHECKLIST_MAX)
         return NULL;
-    if (!there)
-        there = &list->items[list->n++];
-    *there = *check;
-    return there;
+    if (!entry)
+        entry = &list->items[list->n++];
+    *entry = *check;
+    return entry;
 }
 
 void checklist_remove(struct checklist *list, struct bytes id)
 {
-    struct endpoint_check *there = checklist_find(list, id);
+    struct endpoint_check *entry = checklist_find(list, id);
 
-    if (!there)
+    if (!entry)
         return;
-    size_t behind = list->n - (size_t)(there - list->items) - 1;
+    size_t tail = list->n - (size_t)(entry - list->items) - 1;
 
-    memmove(there, there + 1, behind * sizeof(*there));
+    memmove(entry, entry + 1, tail * sizeof(*entry));
     list->n--;
 }
 
-void checklist_keep(struct checklist *list, const struct checklist *was, bool all)
+void checklist_keep_results(struct checklist *list, const struct checklist *was, bool all)
 {
     for (uint32_t i = 0; i < list->n; i++) {
-        const struct endpoint_check *former = checklist_find(was, list->items[i].id);
+        const struct endpoint_check *previous = checklist_find(was, list->items[i].id);
 
-        if (!former || (!all && !list->items[i].ttl_ms && !list->items[i].plan))
+        if (!previous || (!all && !list->items[i].ttl_ms && !list->items[i].plan))
             continue;
-        list->items[i].health = former->health;
-        list->items[i].output = former->output;
+        list->items[i].health = previous->health;
+        list->items[i].output = previous->output;
     }
 }
 
@@ -73,7 +73,7 @@ bool checklist_is_plain(const struct registration_row *row)
     return !row->checks_n && !named_in_meta(row).len;
 }
 
-static bool has_one(const struct registration_row *row)
+static bool has_implicit_check(const struct registration_row *row)
 {
     return row->keep || row->health != ENDPOINT_HEALTH_PASSING || row->output.len;
 }
@@ -85,7 +85,7 @@ struct checklist checklist_of(const struct registration_row *row, struct arena *
 
     for (uint32_t i = 0; i < row->checks_n && i < CHECKLIST_MAX; i++)
         list.items[list.n++] = row->checks[i];
-    if (list.n || !has_one(row))
+    if (list.n || !has_implicit_check(row))
         return list;
     list.items[list.n++] = (struct endpoint_check){
         .id = named.len ? named : checklist_own_id(row->name, mem),
@@ -110,14 +110,15 @@ static const struct endpoint_check *worst_of(const struct checklist *list)
 }
 
 /* Returns the only check if the row's scalar fields can represent it; otherwise NULL. */
-static const struct endpoint_check *plain_one(const struct registration_row *row,
-                                              const struct checklist *list, struct arena *mem)
+static const struct endpoint_check *find_plain_check(const struct registration_row *row,
+                                                     const struct checklist *list,
+                                                     struct arena *mem)
 {
-    const struct endpoint_check *one = list->items;
+    const struct endpoint_check *first = list->items;
 
-    return list->n == 1 && row->name.len && !one->name.len && !one->notes.len && !one->plan &&
-                   bytes_equal(one->id, checklist_own_id(row->name, mem))
-               ? one
+    return list->n == 1 && row->name.len && !first->name.len && !first->notes.len && !first->plan &&
+                   bytes_equal(first->id, checklist_own_id(row->name, mem))
+               ? first
                : NULL;
 }
 
@@ -136,7 +137,7 @@ static void drop_meta(struct registration_row *row, struct arena *mem)
 
 void checklist_put(struct registration_row *row, const struct checklist *list, struct arena *mem)
 {
-    const struct endpoint_check *worst = worst_of(list), *plain = plain_one(row, list, mem);
+    const struct endpoint_check *worst = worst_of(list), *plain = find_plain_check(row, list, mem);
     bool timed = plain && (row->keep || plain->ttl_ms || plain->reap_ms);
 
     if (row->keep || timed) { /* Otherwise the TTL belongs to the registration itself. */

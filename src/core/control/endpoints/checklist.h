@@ -34,7 +34,7 @@ struct endpoint_check *checklist_add(struct checklist *list, const struct endpoi
 void checklist_remove(struct checklist *list, struct bytes id); /* Ignores an unknown ID. */
 /* Copies health and output from the checks in `was` that have the same IDs. Skips checks with neither TTL nor plan,
  * unless `all` is set. */
-void checklist_keep(struct checklist *list, const struct checklist *was, bool all);
+void checklist_keep_results(struct checklist *list, const struct checklist *was, bool all);
 /* Replaces the row's checks. The row then points to the list's items. */
 void checklist_put(struct registration_row *row, const struct checklist *list, struct arena *mem);
 

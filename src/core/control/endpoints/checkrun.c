@@ -18,9 +18,9 @@ struct checkrun_entry {
     /* The next run, or when the pending result counts as lost. KITH_NEVER if not in `times`. */
     kith_time at_us;
     kith_time due_us; /* Scheduled time of the last run. */
-    kith_time said_us;
-    uint64_t number;              /* Sequence number of the pending run, or 0. */
-    uint32_t every_ms, good, bad; /* The counts are of consecutive results. */
+    kith_time written_us;
+    uint64_t number;                        /* Sequence number of the pending run, or 0. */
+    uint32_t every_ms, successes, failures; /* The counts are of consecutive results. */
     bool alias;
     struct ulid registration;
     struct bytes id; /* Stored right after the struct. */
@@ -43,7 +43,7 @@ TREE_FUNCTIONS(checkrun_times, checkrun_entry, by_time, compare_times)
 
 /* ---- entries ---- */
 
-static struct checkrun_entry *find(const struct endpoint_set *ep, struct bytes id)
+static struct checkrun_entry *find_entry(const struct endpoint_set *ep, struct bytes id)
 {
     struct checkrun_entry key = {.id = id};
 
@@ -62,7 +62,7 @@ static void set_time(struct endpoint_set *ep, struct context *c, struct checkrun
     c->deadline_us = kith_time_min(c->deadline_us, at_us);
 }
 
-static void drop(struct endpoint_set *ep, struct context *c, struct checkrun_entry *e)
+static void remove_entry(struct endpoint_set *ep, struct context *c, struct checkrun_entry *e)
 {
     set_time(ep, c, e, KITH_NEVER);
     TREE_REMOVE(checkrun_ids, &ep->run.ids, e);
@@ -93,15 +93,15 @@ static const struct check_plan *plan_in(const struct registration_row *row, stru
     return NULL;
 }
 
-static uint32_t every_of(const struct check_plan *plan)
+static uint32_t interval_ms_of(const struct check_plan *plan)
 {
-    uint32_t every_ms = plan->every_ms ? plan->every_ms : (uint32_t)(CHECKRUN_EVERY / KITH_MS);
+    uint32_t every_ms = plan->every_ms ? plan->every_ms : (uint32_t)(CHECKRUN_INTERVAL / KITH_MS);
 
-    return every_ms < CHECKRUN_EVERY_MS ? CHECKRUN_EVERY_MS : every_ms;
+    return every_ms < CHECKRUN_INTERVAL_MIN_MS ? CHECKRUN_INTERVAL_MIN_MS : every_ms;
 }
 
-static void add(struct endpoint_set *ep, struct context *c, const struct turn *t,
-                const struct ulid *registration, const struct endpoint_check *check)
+static void add_entry(struct endpoint_set *ep, struct context *c, const struct turn *t,
+                      const struct ulid *registration, const struct endpoint_check *check)
 {
     struct checkrun_entry *e = mem_alloc(sizeof(*e) + check->id.len);
     kith_time first_us = t->now_us;
@@ -109,11 +109,11 @@ static void add(struct endpoint_set *ep, struct context *c, const struct turn *t
     memcpy(e + 1, check->id.data, check->id.len);
     e->id = bytes_of(e + 1, check->id.len);
     e->registration = *registration;
-    e->every_ms = every_of(check->plan);
+    e->every_ms = interval_ms_of(check->plan);
     e->alias = check->plan->kind == RUN_KIND_ALIAS;
     e->at_us = KITH_NEVER;
     ep->run.aliases += e->alias;
-    if (!c->awake)
+    if (!c->has_settled)
         first_us += (kith_time)(hash64(e->id) % e->every_ms) * KITH_MS;
     e->due_us = first_us - e->every_ms * KITH_MS;
     TREE_INSERT(checkrun_ids, &ep->run.ids, e);
@@ -136,50 +136,50 @@ static bool same_plan(const struct check_plan *a, const struct check_plan *b)
 }
 
 /* A check whose plan changed runs immediately. */
-static void take_one(struct endpoint_set *ep, struct context *c, const struct turn *t,
-                     const struct ulid *registration, const struct endpoint_check *check,
-                     const struct registration_row *was)
+static void update_entry(struct endpoint_set *ep, struct context *c, const struct turn *t,
+                         const struct ulid *registration, const struct endpoint_check *check,
+                         const struct registration_row *was)
 {
-    struct checkrun_entry *e = find(ep, check->id);
+    struct checkrun_entry *e = find_entry(ep, check->id);
 
     if (e && same_plan(check->plan, plan_in(was, check->id)))
         return;
     if (e)
-        drop(ep, c, e);
-    add(ep, c, t, registration, check);
+        remove_entry(ep, c, e);
+    add_entry(ep, c, t, registration, check);
 }
 
-void checkrun_take(struct endpoint_set *ep, struct context *c, const struct turn *t,
-                   const struct ulid *registration, const struct registration_row *was,
-                   const struct registration_row *is)
+void checkrun_update(struct endpoint_set *ep, struct context *c, const struct turn *t,
+                     const struct ulid *registration, const struct registration_row *was,
+                     const struct registration_row *now)
 {
     for (uint32_t i = 0; was && i < was->checks_n; i++) {
         struct checkrun_entry *e =
-            plan_in(is, was->checks[i].id) ? NULL : find(ep, was->checks[i].id);
+            plan_in(now, was->checks[i].id) ? NULL : find_entry(ep, was->checks[i].id);
 
         if (e && ulid_equal(&e->registration, registration))
-            drop(ep, c, e);
+            remove_entry(ep, c, e);
     }
-    for (uint32_t i = 0; is && i < is->checks_n; i++) {
-        if (is->checks[i].plan)
-            take_one(ep, c, t, registration, &is->checks[i], was);
+    for (uint32_t i = 0; now && i < now->checks_n; i++) {
+        if (now->checks[i].plan)
+            update_entry(ep, c, t, registration, &now->checks[i], was);
     }
 }
 
-void checkrun_look(struct endpoint_set *ep, struct context *c)
+void checkrun_touch_aliases(struct endpoint_set *ep, struct context *c)
 {
-    ep->run.look = ep->run.look || ep->run.aliases;
-    c->dirty = c->dirty || ep->run.look;
+    ep->run.aliases_dirty = ep->run.aliases_dirty || ep->run.aliases;
+    c->dirty = c->dirty || ep->run.aliases_dirty;
 }
 
 /* ---- permitted checks ---- */
 
 /* Whether `host` is an address or the name of this host. */
-static bool is_here(const struct context *c, struct bytes host)
+static bool is_this_host(const struct context *c, struct bytes host)
 {
     struct bytes name = node_name(&c->catalog, &c->self);
 
-    return checktarget_is_loopback(host) || bytes_equal_str(host, c->host.reach) ||
+    return checktarget_is_loopback(host) || bytes_equal_str(host, c->host.advertised) ||
            hostaddr_has(&c->host, host) || bytes_equal(host, name);
 }
 
@@ -198,7 +198,7 @@ const char *checkrun_refusal(const struct endpoint_set *ep, const struct context
                                : "checks that run programs need kithd --check-scripts at this host";
     if (checktarget_read(&target, plan, &why))
         return why;
-    if (ep->run.other_hosts || is_here(c, target.host) ||
+    if (ep->run.other_hosts || is_this_host(c, target.host) ||
         (bytes_equal(target.host, addr) && !checktarget_is_link_local(target.host)))
         return NULL;
     return "a check must target the service's own host; other targets need kithd --check-other-hosts on this host";
@@ -206,29 +206,30 @@ const char *checkrun_refusal(const struct endpoint_set *ep, const struct context
 
 /* ---- results ---- */
 
-static void say(struct endpoint_set *ep, struct context *c, struct turn *t,
-                struct checkrun_entry *e, enum endpoint_health health, struct bytes text)
+static void write_result(struct endpoint_set *ep, struct context *c, struct turn *t,
+                         struct checkrun_entry *e, enum endpoint_health health, struct bytes text)
 {
     const struct registration *r = registrations_find(ep, c, &e->registration);
     struct arena mem = {0};
 
     if (!r)
         return;
-    struct registration_row row = *registration_says(r, &mem);
+    struct registration_row row = *registration_read(r, &mem);
     struct checklist list = checklist_of(&row, &mem);
     struct endpoint_check *check = checklist_find(&list, e->id);
     /* "exit status 1" has one part, "HTTP GET URL: 503" has two. */
     bool script = !check || !check->plan || check->plan->kind == RUN_KIND_SCRIPT;
     struct bytes result = check_text_result(text, script ? 1 : 2);
     struct bytes output = wire_text_clip(result, ENDPOINT_CHECK_OUTPUT_MAX);
-    bool says_else = check && !bytes_equal(check->output, output);
+    bool new_output = check && !bytes_equal(check->output, output);
 
     if (check && (check->health != health ||
-                  (says_else && (!check->output.len || t->now_us >= e->said_us + CHECKRUN_SAY)))) {
+                  (new_output &&
+                   (!check->output.len || t->now_us >= e->written_us + CHECKRUN_OUTPUT_SYNC)))) {
         if (result.len < text.len)
             effect_log(t->out, LOG_INFO_, "check " BYTES_FMT ": " BYTES_FMT, BYTES_ARG(e->id),
                        BYTES_ARG(text));
-        e->said_us = t->now_us;
+        e->written_us = t->now_us;
         check->health = health;
         check->output = output;
         checklist_put(&row, &list, &mem);
@@ -237,25 +238,25 @@ static void say(struct endpoint_set *ep, struct context *c, struct turn *t,
     arena_deinit(&mem);
 }
 
-static uint32_t threshold(uint32_t n)
+static uint32_t threshold_or_one(uint32_t n)
 {
     return n ? n : 1;
 }
 
 /* A warning counts as a success, as in Consul. */
-static void count(struct endpoint_set *ep, struct context *c, struct turn *t,
-                  struct checkrun_entry *e, const struct check_plan *plan,
-                  const struct event_checked *found)
+static void count_result(struct endpoint_set *ep, struct context *c, struct turn *t,
+                         struct checkrun_entry *e, const struct check_plan *plan,
+                         const struct event_checked *result)
 {
-    bool good = found->ok || found->warning;
+    bool good = result->ok || result->warning;
 
-    e->good = good ? e->good + 1 : 0;
-    e->bad = good ? 0 : e->bad + 1;
-    if (good && e->good >= threshold(plan->pass))
-        say(ep, c, t, e, found->ok ? ENDPOINT_HEALTH_PASSING : ENDPOINT_HEALTH_WARNING,
-            found->text);
-    else if (!good && e->bad >= threshold(plan->fail))
-        say(ep, c, t, e, ENDPOINT_HEALTH_CRITICAL, found->text);
+    e->successes = good ? e->successes + 1 : 0;
+    e->failures = good ? 0 : e->failures + 1;
+    if (good && e->successes >= threshold_or_one(plan->pass))
+        write_result(ep, c, t, e, result->ok ? ENDPOINT_HEALTH_PASSING : ENDPOINT_HEALTH_WARNING,
+                     result->text);
+    else if (!good && e->failures >= threshold_or_one(plan->fail))
+        write_result(ep, c, t, e, ENDPOINT_HEALTH_CRITICAL, result->text);
 }
 
 /* Returns the time of the next run. Missed runs are skipped. */
@@ -266,26 +267,26 @@ static kith_time next_time(const struct checkrun_entry *e, kith_time now_us)
     return next_us > now_us ? next_us : now_us;
 }
 
-bool checkrun_checked(struct endpoint_set *ep, struct context *c, struct turn *t,
-                      const struct event_checked *found)
+bool checkrun_on_result(struct endpoint_set *ep, struct context *c, struct turn *t,
+                        const struct event_checked *result)
 {
-    bool host = ulid_equal(&found->instance, &c->self);
-    const struct ulid id = host ? (struct ulid){0} : found->instance;
+    bool host = ulid_equal(&result->instance, &c->self);
+    const struct ulid id = host ? (struct ulid){0} : result->instance;
     const struct registration *r = TREE_EMPTY(&ep->run.ids) ? NULL : registrations_find(ep, c, &id);
     struct arena mem = {0};
 
     if (!r)
         return false;
-    const struct registration_row *row = registration_says(r, &mem);
+    const struct registration_row *row = registration_read(r, &mem);
 
     for (uint32_t i = 0; i < row->checks_n; i++) {
-        struct checkrun_entry *e = row->checks[i].plan ? find(ep, row->checks[i].id) : NULL;
+        struct checkrun_entry *e = row->checks[i].plan ? find_entry(ep, row->checks[i].id) : NULL;
 
-        if (!e || !e->number || e->number != found->number)
+        if (!e || !e->number || e->number != result->number)
             continue;
         e->number = 0;
         set_time(ep, c, e, next_time(e, t->now_us));
-        count(ep, c, t, e, row->checks[i].plan, found);
+        count_result(ep, c, t, e, row->checks[i].plan, result);
         break;
     }
     arena_deinit(&mem);
@@ -295,14 +296,14 @@ bool checkrun_checked(struct endpoint_set *ep, struct context *c, struct turn *t
 /* ---- aliases ---- */
 
 /* Returns the health of the aliased registration and its host, or only of the host if the plan has no target. */
-static enum endpoint_health health_of(struct endpoint_set *ep, struct context *c,
-                                      const struct turn *t, const struct check_plan *plan,
-                                      const char **ret_text)
+static enum endpoint_health alias_health(struct endpoint_set *ep, struct context *c,
+                                         const struct turn *t, const struct check_plan *plan,
+                                         const char **ret_text)
 {
     const struct member *m =
         members_find(c->catalog.members, plan->node.len ? plan->node : ulid_bytes(&c->self));
     struct ulid key[2] = {c->self, registrar_id(plan->target)};
-    struct registration_row says = {0};
+    struct registration_row target = {0};
     struct arena mem = {0};
     struct wire_error err;
 
@@ -316,14 +317,14 @@ static enum endpoint_health health_of(struct endpoint_set *ep, struct context *c
         plan->target.len ? state_get(t->state, TABLE_ID_REGISTRATION, bytes_of(key, sizeof(key)))
                          : NULL;
     bool missing =
-        plan->target.len && (!row || registration_row_decode(&says, row->value, &mem, &err) != 0);
+        plan->target.len && (!row || registration_row_decode(&target, row->value, &mem, &err) != 0);
 
     *ret_text = "All checks passing.";
     if (missing) {
         *ret_text = "the aliased service is not registered there";
         worst = ENDPOINT_HEALTH_CRITICAL;
     } else {
-        worst = says.health > worst ? says.health : worst;
+        worst = target.health > worst ? target.health : worst;
         if (worst != ENDPOINT_HEALTH_PASSING)
             *ret_text = "a check of the aliased service, or of its host, is not passing";
     }
@@ -331,11 +332,11 @@ static enum endpoint_health health_of(struct endpoint_set *ep, struct context *c
     return worst;
 }
 
-static void look_at_aliases(struct endpoint_set *ep, struct context *c)
+static void schedule_aliases(struct endpoint_set *ep, struct context *c)
 {
     struct checkrun_entry *e;
 
-    ep->run.look = false;
+    ep->run.aliases_dirty = false;
     TREE_FOREACH (e, checkrun_ids, &ep->run.ids) {
         if (e->alias)
             set_time(ep, c, e, 0);
@@ -344,9 +345,9 @@ static void look_at_aliases(struct endpoint_set *ep, struct context *c)
 
 /* ---- running ---- */
 
-static void run(struct endpoint_set *ep, struct context *c, struct turn *t,
-                struct checkrun_entry *e, const struct registration_row *row,
-                const struct check_plan *plan)
+static void start_check(struct endpoint_set *ep, struct context *c, struct turn *t,
+                        struct checkrun_entry *e, const struct registration_row *row,
+                        const struct check_plan *plan)
 {
     const char *why = checkrun_refusal(ep, c, plan, row->addr);
     kith_time timeout_us = plan->timeout_ms ? plan->timeout_ms * KITH_MS : CHECKRUN_TIMEOUT;
@@ -357,7 +358,7 @@ static void run(struct endpoint_set *ep, struct context *c, struct turn *t,
     e->due_us = e->at_us;
     if (why) { /* The daemon was restarted with stricter flags. */
         set_time(ep, c, e, next_time(e, t->now_us));
-        say(ep, c, t, e, ENDPOINT_HEALTH_CRITICAL, bytes_str(why));
+        write_result(ep, c, t, e, ENDPOINT_HEALTH_CRITICAL, bytes_str(why));
         return;
     }
     e->number = ++ep->run.last;
@@ -372,12 +373,12 @@ static void run(struct endpoint_set *ep, struct context *c, struct turn *t,
                         });
 }
 
-static void look(struct endpoint_set *ep, struct context *c, struct turn *t,
-                 struct checkrun_entry *e)
+static void on_timer(struct endpoint_set *ep, struct context *c, struct turn *t,
+                     struct checkrun_entry *e)
 {
     const struct registration *r = registrations_find(ep, c, &e->registration);
     struct arena mem = {0};
-    const struct registration_row *row = r ? registration_says(r, &mem) : NULL;
+    const struct registration_row *row = r ? registration_read(r, &mem) : NULL;
     const struct check_plan *plan = plan_in(row, e->id);
     const char *text;
 
@@ -385,15 +386,15 @@ static void look(struct endpoint_set *ep, struct context *c, struct turn *t,
         set_time(ep, c, e, KITH_NEVER);
     } else if (e->alias) {
         set_time(ep, c, e, KITH_NEVER);
-        enum endpoint_health health = health_of(ep, c, t, plan, &text);
+        enum endpoint_health health = alias_health(ep, c, t, plan, &text);
 
-        say(ep, c, t, e, health, bytes_str(text));
+        write_result(ep, c, t, e, health, bytes_str(text));
     } else if (e->number) { /* The result was lost. */
         e->number = 0;
         set_time(ep, c, e, next_time(e, t->now_us));
-        count(ep, c, t, e, plan, &(struct event_checked){.text = bytes_str("no response")});
+        count_result(ep, c, t, e, plan, &(struct event_checked){.text = bytes_str("no response")});
     } else {
-        run(ep, c, t, e, row, plan);
+        start_check(ep, c, t, e, row, plan);
     }
     arena_deinit(&mem);
 }
@@ -402,9 +403,9 @@ kith_time checkrun_settle(struct endpoint_set *ep, struct context *c, struct tur
 {
     struct checkrun_entry *e;
 
-    if (ep->run.look)
-        look_at_aliases(ep, c);
+    if (ep->run.aliases_dirty)
+        schedule_aliases(ep, c);
     while ((e = TREE_FIRST(checkrun_times, &ep->run.times)) != NULL && e->at_us <= t->now_us)
-        look(ep, c, t, e);
+        on_timer(ep, c, t, e);
     return e ? e->at_us : KITH_NEVER;
 }

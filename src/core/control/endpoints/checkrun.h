@@ -3,7 +3,8 @@
 /*
  * Runs the checks of this host's registrations that have a plan (endpoint_check.plan). It schedules each check, has it
  * run (EFFECT_CHECK), and interprets the results: passing after `pass` consecutive successes, critical after `fail`
- * failures. The row is written when the check's health changes. Its output is written with that, or after CHECKRUN_SAY.
+ * failures. The row is written when the check's health changes. Its output is written with that, or after
+ * CHECKRUN_OUTPUT_SYNC.
  *
  * An alias mirrors the registration that it names, and that one's host. It is evaluated when either changes, and runs
  * nothing.
@@ -21,11 +22,11 @@
 #include "lib/base/tree.h"
 
 /* Default interval. This and the next two values are Consul's. */
-#define CHECKRUN_EVERY    (10 * KITH_SEC)
-#define CHECKRUN_TIMEOUT  (10 * KITH_SEC)
-#define CHECKRUN_SAY      (5 * KITH_MIN)
-#define CHECKRUN_EVERY_MS 1000u
-#define CHECKRUN_LOST     (5 * KITH_SEC) /* After the timeout plus this, the result counts as lost. */
+#define CHECKRUN_INTERVAL        (10 * KITH_SEC)
+#define CHECKRUN_TIMEOUT         (10 * KITH_SEC)
+#define CHECKRUN_OUTPUT_SYNC     (5 * KITH_MIN)
+#define CHECKRUN_INTERVAL_MIN_MS 1000u
+#define CHECKRUN_LOST            (5 * KITH_SEC) /* After the timeout plus this, the result counts as lost. */
 
 struct checkrun_entry;
 struct context;
@@ -37,9 +38,9 @@ TREE_HEAD(checkrun_times, checkrun_entry);
 struct checkrun { /* A zeroed struct is valid and empty. */
     struct checkrun_ids ids;
     struct checkrun_times times;
-    uint64_t last;    /* Sequence number of the last run. */
-    uint32_t aliases; /* Number of alias checks. */
-    bool look;        /* The target of an alias may have changed. */
+    uint64_t last;      /* Sequence number of the last run. */
+    uint32_t aliases;   /* Number of alias checks. */
+    bool aliases_dirty; /* The target of an alias may have changed. */
     bool scripts, other_hosts;
 };
 
@@ -51,14 +52,14 @@ const char *checkrun_refusal(const struct endpoint_set *ep, const struct context
 
 /* Updates the schedule after a local registration changed from `was` to `now`. Either may be NULL. Unchanged checks
  * keep their schedule. */
-void checkrun_take(struct endpoint_set *ep, struct context *c, const struct turn *t,
-                   const struct ulid *registration, const struct registration_row *was,
-                   const struct registration_row *is);
+void checkrun_update(struct endpoint_set *ep, struct context *c, const struct turn *t,
+                     const struct ulid *registration, const struct registration_row *was,
+                     const struct registration_row *now);
 /* Call when any registration or member has changed. */
-void checkrun_look(struct endpoint_set *ep, struct context *c);
+void checkrun_touch_aliases(struct endpoint_set *ep, struct context *c);
 /* Handles a check result. Returns false if the result is not for this module. */
-bool checkrun_checked(struct endpoint_set *ep, struct context *c, struct turn *t,
-                      const struct event_checked *e);
+bool checkrun_on_result(struct endpoint_set *ep, struct context *c, struct turn *t,
+                        const struct event_checked *e);
 /* Starts the checks that are due. Returns the next deadline. */
 kith_time checkrun_settle(struct endpoint_set *ep, struct context *c, struct turn *t);
 

@@ -9,30 +9,30 @@
 #define WHY_TCP  "TCP is HOST:PORT, such as 127.0.0.1:6379"
 #define WHY_GRPC "GRPC is HOST:PORT or HOST:PORT/SERVICE"
 
-static uint8_t lower(uint8_t b)
+static uint8_t to_lower(uint8_t b)
 {
     return b >= 'A' && b <= 'Z' ? b + ('a' - 'A') : b;
 }
 
 static bool is_letter(uint8_t b, uint8_t last)
 {
-    return lower(b) >= 'a' && lower(b) <= last;
+    return to_lower(b) >= 'a' && to_lower(b) <= last;
 }
 
-static bool is_one_of(uint8_t b, const char *these)
+static bool is_one_of(uint8_t b, const char *chars)
 {
-    struct bytes all = bytes_str(these);
+    struct bytes all = bytes_str(chars);
 
     return memchr(all.data, b, all.len) != NULL;
 }
 
 /* `prefix` must be in lower case. */
-static bool begins(struct bytes text, const char *with)
+static bool has_prefix_nocase(struct bytes text, const char *prefix)
 {
-    struct bytes all = bytes_str(with);
+    struct bytes all = bytes_str(prefix);
 
     for (size_t i = 0; i < all.len && i < text.len; i++) {
-        if (lower(text.data[i]) != all.data[i])
+        if (to_lower(text.data[i]) != all.data[i])
             return false;
     }
     return text.len >= all.len;
@@ -91,7 +91,7 @@ static size_t authority_len(struct bytes text)
     return len;
 }
 
-static bool is_plain(struct bytes text)
+static bool has_only_safe_chars(struct bytes text)
 {
     for (size_t i = 0; i < text.len; i++) {
         if (text.data[i] <= ' ' || text.data[i] == 0x7f || text.data[i] == '\\')
@@ -108,7 +108,9 @@ int checktarget_read(struct checktarget *ret, const struct check_plan *plan, con
     *ret = (struct checktarget){0};
     if (plan->kind == RUN_KIND_HTTP) {
         *why = WHY_URL;
-        scheme = begins(text, "http://") ? 7 : begins(text, "https://") ? 8 : 0;
+        scheme = has_prefix_nocase(text, "http://")    ? 7
+                 : has_prefix_nocase(text, "https://") ? 8
+                                                       : 0;
         if (!scheme)
             return 1;
     } else if (plan->kind == RUN_KIND_TCP || plan->kind == RUN_KIND_GRPC) {
@@ -120,7 +122,7 @@ int checktarget_read(struct checktarget *ret, const struct check_plan *plan, con
     struct bytes rest = bytes_of(text.data + scheme, text.len - scheme);
     size_t len = plan->kind == RUN_KIND_TCP ? rest.len : authority_len(rest);
 
-    if (!is_plain(text) || !read_authority(ret, bytes_of(rest.data, len)))
+    if (!has_only_safe_chars(text) || !read_authority(ret, bytes_of(rest.data, len)))
         return 1;
     return !scheme && !ret->port;
 }

@@ -13,8 +13,9 @@
 
 struct endpoint_set {                   /* A zeroed struct is valid and empty. */
     struct registrations registrations; /* endpoints that Kith did not start */
-    kith_time bereft_us; /* Next probe of dead hosts' registrations (orphaned_registrations.h). */
-    struct check_ttl roll;
+    kith_time
+        orphan_probe_us; /* Next probe of dead hosts' registrations (orphaned_registrations.h). */
+    struct check_ttl ttl;
     struct checkrun run; /* Runs the checks of registrations. */
     struct maintenance maintenance;
     struct lookups lookups;   /* Publishes endpoints to applications. */

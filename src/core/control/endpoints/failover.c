@@ -9,28 +9,28 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define BUSY_PARTS 250u /* The value for 100 % CPU in loads.h. */
+#define FULL_LOAD 250u /* The value for 100 % CPU in loads.h. */
 
-struct failing {
+struct failover_service {
     struct bytes name;
     bool down, busy;
     /* Since when the condition for a state change has held; 0 if it does not. */
-    kith_time turns_us;
+    kith_time pending_since_us;
 };
 
 void failover_deinit(struct failover *f)
 {
     arena_deinit(&f->mem);
-    arena_deinit(&f->others);
+    arena_deinit(&f->peers_mem);
     *f = (struct failover){0};
 }
 
-static int by_trip(const void *a, const void *b)
+static int compare_rtt(const void *a, const void *b)
 {
     const struct failover_peer *x = a, *y = b;
 
-    if (x->trip_us != y->trip_us)
-        return x->trip_us < y->trip_us ? -1 : 1;
+    if (x->rtt_us != y->rtt_us)
+        return x->rtt_us < y->rtt_us ? -1 : 1;
     return bytes_compare(x->name, y->name);
 }
 
@@ -38,12 +38,12 @@ static bool is_known(const struct failover *f, const struct failover_peer *peer)
 {
     for (uint32_t i = 0; i < f->peers_n; i++) {
         if (bytes_equal(f->peers[i].name, peer->name))
-            return f->peers[i].trip_us == peer->trip_us && f->peers[i].free == peer->free;
+            return f->peers[i].rtt_us == peer->rtt_us && f->peers[i].free == peer->free;
     }
     return false;
 }
 
-void failover_peers(struct failover *f, const struct failover_peer *list, uint32_t n)
+void failover_set_peers(struct failover *f, const struct failover_peer *list, uint32_t n)
 {
     uint32_t known = 0;
 
@@ -51,21 +51,21 @@ void failover_peers(struct failover *f, const struct failover_peer *list, uint32
         known++;
     if (known == n && n == f->peers_n)
         return;
-    f->news = true;
-    arena_reset(&f->others);
-    f->peers = arena_array(&f->others, n, sizeof(*f->peers));
+    f->peers_changed = true;
+    arena_reset(&f->peers_mem);
+    f->peers = arena_array(&f->peers_mem, n, sizeof(*f->peers));
     f->peers_n = n;
     for (uint32_t i = 0; i < n; i++) {
         f->peers[i] = list[i];
-        f->peers[i].name = arena_bytes(&f->others, list[i].name);
+        f->peers[i].name = arena_bytes(&f->peers_mem, list[i].name);
     }
     if (n > 1)
-        qsort(f->peers, n, sizeof(*f->peers), by_trip);
+        qsort(f->peers, n, sizeof(*f->peers), compare_rtt);
 }
 
 /* ---- services with failover ---- */
 
-static struct failing *find(const struct failover *f, struct bytes name)
+static struct failover_service *find_service(const struct failover *f, struct bytes name)
 {
     for (uint32_t i = 0; i < f->count; i++) {
         if (bytes_equal(f->items[i].name, name))
@@ -81,53 +81,54 @@ static const struct service_spec *spec_of(const struct context *c, struct bytes 
     return s ? service_spec(&c->catalog, s) : NULL;
 }
 
-static void read_files(struct failover *f, const struct context *c)
+static void load_services(struct failover *f, const struct context *c)
 {
     struct failover now = {0};
     struct service *s;
-    uint32_t most = 0;
+    uint32_t capacity = 0;
 
     SERVICES_FOREACH(s, &c->catalog)
-    most++;
-    now.items = arena_array(&now.mem, most, sizeof(*now.items));
+    capacity++;
+    now.items = arena_array(&now.mem, capacity, sizeof(*now.items));
     SERVICES_FOREACH(s, &c->catalog)
     {
         const struct service_spec *spec = service_spec(&c->catalog, s);
-        const struct failing *was = spec ? find(f, spec->name) : NULL;
+        const struct failover_service *was = spec ? find_service(f, spec->name) : NULL;
 
-        if (!spec || !spec->abroad.failover_n || !service_kept(&c->catalog, s))
+        if (!spec || !spec->abroad.failover_n || !service_exists(&c->catalog, s))
             continue;
-        struct failing *one = &now.items[now.count++];
+        struct failover_service *item = &now.items[now.count++];
 
         if (was)
-            *one = *was;
-        one->name = arena_bytes(&now.mem, spec->name);
+            *item = *was;
+        item->name = arena_bytes(&now.mem, spec->name);
     }
     arena_deinit(&f->mem);
     f->mem = now.mem;
     f->items = now.items;
     f->count = now.count;
-    f->read = true;
+    f->loaded = true;
 }
 
 /* ---- health and load ---- */
 
-static bool is_well(const struct endpoint_set *ep, const struct context *c, struct bytes name)
+static bool has_healthy_endpoint(const struct endpoint_set *ep, const struct context *c,
+                                 struct bytes name)
 {
     const struct service *s = catalog_find(&c->catalog, name);
     struct registrations_walk registered = registrations_of(ep, c, name);
     const struct registration *r;
     struct arena mem = {0};
-    bool well = s && service_healthy(&c->catalog, s) > 0;
+    bool healthy = s && service_healthy(&c->catalog, s) > 0;
 
-    while (!well && (r = registrations_next(&registered)) != NULL)
-        well = registration_says(r, &mem)->health != ENDPOINT_HEALTH_CRITICAL;
+    while (!healthy && (r = registrations_next(&registered)) != NULL)
+        healthy = registration_read(r, &mem)->health != ENDPOINT_HEALTH_CRITICAL;
     arena_deinit(&mem);
-    return well;
+    return healthy;
 }
 
 /* Returns the mean free CPU, in percent, of the hosts of the healthy instances. */
-static uint32_t free_of(const struct context *c, const struct turn *t, struct bytes name)
+static uint32_t free_cpu_percent(const struct context *c, const struct turn *t, struct bytes name)
 {
     const struct service *s = catalog_find(&c->catalog, name);
     uint32_t hosts = 0, busy = 0;
@@ -145,51 +146,52 @@ static uint32_t free_of(const struct context *c, const struct turn *t, struct by
     }
     uint32_t part = hosts ? busy / hosts : 0;
 
-    return part < BUSY_PARTS ? 100 - 100 * part / BUSY_PARTS : 0;
+    return part < FULL_LOAD ? 100 - 100 * part / FULL_LOAD : 0;
 }
 
 /* Hysteresis: returns true once `condition` has held continuously for for_us. */
-static bool turns(struct failing *one, bool other, kith_time now_us, kith_time for_us)
+static bool has_held_for(struct failover_service *item, bool condition, kith_time now_us,
+                         kith_time for_us)
 {
-    if (!other)
-        one->turns_us = 0;
-    else if (!one->turns_us)
-        one->turns_us = now_us;
-    if (!other || now_us < one->turns_us + for_us)
+    if (!condition)
+        item->pending_since_us = 0;
+    else if (!item->pending_since_us)
+        item->pending_since_us = now_us;
+    if (!condition || now_us < item->pending_since_us + for_us)
         return false;
-    one->turns_us = 0;
+    item->pending_since_us = 0;
     return true;
 }
 
 /* Returns the time of the next evaluation. */
-static kith_time judge(const struct endpoint_set *ep, const struct context *c, const struct turn *t,
-                       struct failing *one)
+static kith_time update_state(const struct endpoint_set *ep, const struct context *c,
+                              const struct turn *t, struct failover_service *item)
 {
-    const struct service_spec *spec = spec_of(c, one->name);
-    bool well = is_well(ep, c, one->name);
+    const struct service_spec *spec = spec_of(c, item->name);
+    bool healthy = has_healthy_endpoint(ep, c, item->name);
 
-    if (!well) {
-        one->down = true;
-        one->busy = false;
-        one->turns_us = 0;
+    if (!healthy) {
+        item->down = true;
+        item->busy = false;
+        item->pending_since_us = 0;
         return KITH_NEVER;
     }
-    if (one->down) {
-        if (!turns(one, /* other= */ true, t->now_us, FAILOVER_BACK))
-            return one->turns_us + FAILOVER_BACK;
-        one->down = false;
+    if (item->down) {
+        if (!has_held_for(item, /* condition= */ true, t->now_us, FAILOVER_FAILBACK))
+            return item->pending_since_us + FAILOVER_FAILBACK;
+        item->down = false;
     }
     if (!spec || !spec->abroad.busy) {
-        one->busy = false;
+        item->busy = false;
         return KITH_NEVER;
     }
-    uint32_t free = free_of(c, t, one->name);
+    uint32_t free = free_cpu_percent(c, t, item->name);
 
-    if (!one->busy && turns(one, free < FAILOVER_FULL, t->now_us, FAILOVER_FULL_FOR))
-        one->busy = true;
-    else if (one->busy && turns(one, free >= FAILOVER_CALM, t->now_us, FAILOVER_CALM_FOR))
-        one->busy = false;
-    return t->now_us + FAILOVER_LOOK;
+    if (!item->busy && has_held_for(item, free < FAILOVER_FULL, t->now_us, FAILOVER_FULL_FOR))
+        item->busy = true;
+    else if (item->busy && has_held_for(item, free >= FAILOVER_CALM, t->now_us, FAILOVER_CALM_FOR))
+        item->busy = false;
+    return t->now_us + FAILOVER_INTERVAL;
 }
 
 kith_time failover_settle(struct endpoint_set *ep, struct context *c, const struct turn *t)
@@ -199,39 +201,39 @@ kith_time failover_settle(struct endpoint_set *ep, struct context *c, const stru
 
     if (!f->peers_n)
         return KITH_NEVER;
-    if (!f->read)
-        read_files(f, c);
+    if (!f->loaded)
+        load_services(f, c);
     for (uint32_t i = 0; i < f->count; i++) {
-        struct failing was = f->items[i];
+        struct failover_service was = f->items[i];
 
-        at_us = kith_time_min(at_us, judge(ep, c, t, &f->items[i]));
-        if (was.down != f->items[i].down || was.busy != f->items[i].busy || f->news)
+        at_us = kith_time_min(at_us, update_state(ep, c, t, &f->items[i]));
+        if (was.down != f->items[i].down || was.busy != f->items[i].busy || f->peers_changed)
             lookup_changes_service(&ep->lookups.changes, was.name);
     }
-    f->news = false;
+    f->peers_changed = false;
     return at_us;
 }
 
 /* ---- choosing a cluster ---- */
 
-static struct bytes name_at(struct bytes service, struct bytes bridge, struct arena *mem)
+static struct bytes remote_name(struct bytes service, struct bytes bridge, struct arena *mem)
 {
     return bytes_str(
         arena_printf(mem, BYTES_FMT "@" BYTES_FMT, BYTES_ARG(service), BYTES_ARG(bridge)));
 }
 
 /* Whether the cluster has endpoints of the service, and at least min_free percent of its CPU free. */
-static bool can_answer(const struct turn *t, const struct failover_peer *peer, uint32_t gives,
-                       struct bytes name, struct arena *mem)
+static bool can_serve(const struct turn *t, const struct failover_peer *peer, uint32_t min_free,
+                      struct bytes name, struct arena *mem)
 {
     struct lookup_service s = {.name = name};
 
-    return (!gives || peer->free > gives) && remotes_fill(t, &s, mem) && s.endpoints_n > 0;
+    return (!min_free || peer->free > min_free) && remotes_fill(t, &s, mem) && s.endpoints_n > 0;
 }
 
-static const struct failover_peer *choose(const struct failover *f, const struct turn *t,
-                                          const struct service_spec *spec, uint32_t gives,
-                                          struct arena *mem)
+static const struct failover_peer *choose_cluster(const struct failover *f, const struct turn *t,
+                                                  const struct service_spec *spec,
+                                                  uint32_t min_free, struct arena *mem)
 {
     for (uint32_t i = 0; i < spec->abroad.failover_n; i++) {
         struct bytes wanted = spec->abroad.failover[i];
@@ -241,7 +243,7 @@ static const struct failover_peer *choose(const struct failover *f, const struct
             const struct failover_peer *peer = &f->peers[k];
 
             if ((near || bytes_equal(peer->name, wanted)) &&
-                can_answer(t, peer, gives, name_at(spec->name, peer->name, mem), mem))
+                can_serve(t, peer, min_free, remote_name(spec->name, peer->name, mem), mem))
                 return peer;
         }
     }
@@ -251,34 +253,35 @@ static const struct failover_peer *choose(const struct failover *f, const struct
 struct bytes failover_first(const struct endpoint_set *ep, const struct turn *t,
                             const struct service_spec *spec, struct arena *mem)
 {
-    const struct failover_peer *peer = choose(&ep->failover, t, spec, /* gives= */ 0, mem);
+    const struct failover_peer *peer =
+        choose_cluster(&ep->failover, t, spec, /* min_free= */ 0, mem);
 
-    return peer ? name_at(spec->name, peer->name, mem) : (struct bytes){0};
+    return peer ? remote_name(spec->name, peer->name, mem) : (struct bytes){0};
 }
 
-struct bytes failover_instead(const struct endpoint_set *ep, const struct context *c,
-                              const struct turn *t, struct bytes service, struct arena *mem)
+struct bytes failover_replacement(const struct endpoint_set *ep, const struct context *c,
+                                  const struct turn *t, struct bytes service, struct arena *mem)
 {
-    const struct failing *one = find(&ep->failover, service);
-    const struct service_spec *spec = one && one->down ? spec_of(c, service) : NULL;
+    const struct failover_service *item = find_service(&ep->failover, service);
+    const struct service_spec *spec = item && item->down ? spec_of(c, service) : NULL;
 
     return spec ? failover_first(ep, t, spec, mem) : (struct bytes){0};
 }
 
-struct bytes failover_beside(const struct endpoint_set *ep, const struct context *c,
-                             const struct turn *t, struct bytes service, struct arena *mem)
+struct bytes failover_overflow(const struct endpoint_set *ep, const struct context *c,
+                               const struct turn *t, struct bytes service, struct arena *mem)
 {
-    const struct failing *one = find(&ep->failover, service);
-    const struct service_spec *spec = one && one->busy ? spec_of(c, service) : NULL;
+    const struct failover_service *item = find_service(&ep->failover, service);
+    const struct service_spec *spec = item && item->busy ? spec_of(c, service) : NULL;
     const struct failover_peer *peer =
-        spec ? choose(&ep->failover, t, spec, FAILOVER_GIVES, mem) : NULL;
+        spec ? choose_cluster(&ep->failover, t, spec, FAILOVER_REMOTE_FREE, mem) : NULL;
 
-    return peer ? name_at(service, peer->name, mem) : (struct bytes){0};
+    return peer ? remote_name(service, peer->name, mem) : (struct bytes){0};
 }
 
 /* Appends the remote endpoints, each weighted by half of the remote cluster's free CPU percentage. */
-static void add_beside(struct lookup_service *ret, const struct lookup_service *other,
-                       uint32_t free, struct arena *mem)
+static void append_remote(struct lookup_service *ret, const struct lookup_service *other,
+                          uint32_t free, struct arena *mem)
 {
     uint32_t n = ret->endpoints_n;
     struct lookup_endpoint *list = arena_array(mem, n + other->endpoints_n, sizeof(*list));
@@ -296,19 +299,20 @@ static void add_beside(struct lookup_service *ret, const struct lookup_service *
 void failover_fill(const struct endpoint_set *ep, const struct context *c, const struct turn *t,
                    struct lookup_service *ret, struct arena *mem)
 {
-    const struct failing *one = find(&ep->failover, ret->name);
+    const struct failover_service *item = find_service(&ep->failover, ret->name);
     const struct service_spec *spec =
-        one && (one->down || one->busy) ? spec_of(c, ret->name) : NULL;
-    uint32_t gives = one && one->busy ? FAILOVER_GIVES : 0;
-    const struct failover_peer *peer = spec ? choose(&ep->failover, t, spec, gives, mem) : NULL;
+        item && (item->down || item->busy) ? spec_of(c, ret->name) : NULL;
+    uint32_t min_free = item && item->busy ? FAILOVER_REMOTE_FREE : 0;
+    const struct failover_peer *peer =
+        spec ? choose_cluster(&ep->failover, t, spec, min_free, mem) : NULL;
 
     if (!peer)
         return;
-    struct lookup_service other = {.name = name_at(ret->name, peer->name, mem)};
+    struct lookup_service other = {.name = remote_name(ret->name, peer->name, mem)};
 
     (void)remotes_fill(t, &other, mem);
-    if (gives) {
-        add_beside(ret, &other, peer->free - 1, mem);
+    if (min_free) {
+        append_remote(ret, &other, peer->free - 1, mem);
         return;
     }
     ret->endpoints = other.endpoints;

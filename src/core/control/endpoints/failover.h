@@ -17,50 +17,50 @@
 #include "core/wire/effect.h"
 #include "lib/base/arena.h"
 
-#define FAILOVER_BACK     (5 * KITH_SEC)
-#define FAILOVER_FULL     10u
-#define FAILOVER_FULL_FOR (10 * KITH_SEC)
-#define FAILOVER_CALM     25u
-#define FAILOVER_CALM_FOR (30 * KITH_SEC)
-#define FAILOVER_GIVES    20u
-#define FAILOVER_LOOK     (1 * KITH_SEC) /* Between checks of the CPU load. */
-#define FAILOVER_NEAR     "near"         /* In the list, stands for all clusters, nearest first. */
+#define FAILOVER_FAILBACK    (5 * KITH_SEC)
+#define FAILOVER_FULL        10u
+#define FAILOVER_FULL_FOR    (10 * KITH_SEC)
+#define FAILOVER_CALM        25u
+#define FAILOVER_CALM_FOR    (30 * KITH_SEC)
+#define FAILOVER_REMOTE_FREE 20u
+#define FAILOVER_INTERVAL    (1 * KITH_SEC) /* Between checks of the CPU load. */
+#define FAILOVER_NEAR        "near" /* In the list, stands for all clusters, nearest first. */
 
 struct context;
 struct endpoint_set;
-struct failing;
+struct failover_service;
 struct turn;
 
 struct failover_peer { /* A remote cluster. */
     struct bytes name; /* The name of its bridge. */
-    uint32_t trip_us;  /* UINT32_MAX if unknown. */
+    uint32_t rtt_us;   /* UINT32_MAX if unknown. */
     uint32_t free;     /* Free CPU in percent, plus 1; 0 if unknown. */
 };
 
 struct failover {     /* A zeroed struct is valid and empty. */
     struct arena mem; /* Holds `items` and their names. */
-    struct failing *items;
+    struct failover_service *items;
     uint32_t count;
-    bool read;                   /* `items` reflects the current specifications. */
-    struct arena others;         /* Holds `peers`. */
+    bool loaded;                 /* `items` reflects the current specifications. */
+    struct arena peers_mem;      /* Holds `peers`. */
     struct failover_peer *peers; /* the nearest first */
     uint32_t peers_n;
-    bool news;
+    bool peers_changed;
 };
 
 void failover_deinit(struct failover *f);
 
 /* Sets the list of remote clusters, which may be in any order. */
-void failover_peers(struct failover *f, const struct failover_peer *list, uint32_t n);
+void failover_set_peers(struct failover *f, const struct failover_peer *list, uint32_t n);
 /* Updates which services are down or busy. Returns the time of the next call. */
 kith_time failover_settle(struct endpoint_set *ep, struct context *c, const struct turn *t);
 
 /* Returns the SERVICE@CLUSTER that replaces a service that is down, in mem; empty if there is none. */
-struct bytes failover_instead(const struct endpoint_set *ep, const struct context *c,
-                              const struct turn *t, struct bytes service, struct arena *mem);
+struct bytes failover_replacement(const struct endpoint_set *ep, const struct context *c,
+                                  const struct turn *t, struct bytes service, struct arena *mem);
 /* Likewise for a busy service, whose local endpoints stay in use. */
-struct bytes failover_beside(const struct endpoint_set *ep, const struct context *c,
-                             const struct turn *t, struct bytes service, struct arena *mem);
+struct bytes failover_overflow(const struct endpoint_set *ep, const struct context *c,
+                               const struct turn *t, struct bytes service, struct arena *mem);
 /* Returns what failover_replacement() would if the service were down. */
 struct bytes failover_first(const struct endpoint_set *ep, const struct turn *t,
                             const struct service_spec *spec, struct arena *mem);

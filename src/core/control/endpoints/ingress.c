@@ -42,7 +42,7 @@ struct ingress_settings ingress_effective(const struct state *state, struct aren
     return s;
 }
 
-static bool matches(struct bytes selector, const struct member *host)
+static bool matches_selector(struct bytes selector, const struct member *host)
 {
     struct pair tag = ingress_selector_tag(selector);
 
@@ -54,7 +54,7 @@ static bool matches(struct bytes selector, const struct member *host)
 bool ingress_selects(const struct ingress_settings *s, const struct member *host)
 {
     for (uint32_t i = 0; host && host->row && i < s->hosts_n; i++) {
-        if (matches(s->hosts[i], host))
+        if (matches_selector(s->hosts[i], host))
             return true;
     }
     return false;
@@ -93,7 +93,8 @@ static void put_note(struct context *c, struct turn *t, struct bytes key, struct
     buf_deinit(&value);
 }
 
-static void report(struct context *c, struct turn *t, struct bytes problem, struct arena *mem)
+static void report_problem(struct context *c, struct turn *t, struct bytes problem,
+                           struct arena *mem)
 {
     struct bytes key = problem_key(&c->self, mem);
 
@@ -111,7 +112,7 @@ static bool has_names(const struct context *c)
 
     SERVICES_FOREACH(s, &c->catalog)
     {
-        if (service_kept(&c->catalog, s) && service_spec(&c->catalog, s)->mesh.host.len)
+        if (service_exists(&c->catalog, s) && service_spec(&c->catalog, s)->mesh.host.len)
             return true;
     }
     return false;
@@ -154,7 +155,7 @@ static void send_effect(struct ingress *in, struct turn *t, const struct effect_
     effects_add(t->out, &(struct effect){.kind = EFFECT_INGRESS, .ingress = *e});
 }
 
-void ingress_look(struct ingress *in, struct endpoint_set *ep, struct context *c, struct turn *t,
+void ingress_tick(struct ingress *in, struct endpoint_set *ep, struct context *c, struct turn *t,
                   struct bytes problem)
 {
     const struct members *members = c->catalog.members;
@@ -188,6 +189,6 @@ void ingress_look(struct ingress *in, struct endpoint_set *ep, struct context *c
     ep->lookups.ingress = e.listens;
     if (e.listens || listened)
         send_effect(in, t, &e);
-    report(c, t, e.listens ? problem : (struct bytes){0}, &mem);
+    report_problem(c, t, e.listens ? problem : (struct bytes){0}, &mem);
     arena_deinit(&mem);
 }

@@ -32,7 +32,7 @@ struct ingress {   /* A zeroed struct is valid. */
 /* Call after the stored rows are loaded. */
 void ingress_start(struct ingress *in, const struct context *c, bool flags);
 /* Call once a second. `problem` is why a port cannot be opened here, or empty. Sets lookups.ingress. */
-void ingress_look(struct ingress *in, struct endpoint_set *ep, struct context *c, struct turn *t,
+void ingress_tick(struct ingress *in, struct endpoint_set *ep, struct context *c, struct turn *t,
                   struct bytes problem);
 
 /* Return the settings as stored, and with defaults filled in, respectively. Allocated in mem. */

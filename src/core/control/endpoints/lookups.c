@@ -18,11 +18,11 @@ void lookups_deinit(struct lookups *l)
     lookup_changes_deinit(&l->changes);
 }
 
-uint64_t lookups_promise(struct lookups *l, const struct incoming *in)
+uint64_t lookups_barrier(struct lookups *l, const struct incoming *in)
 {
     if (!l->changes.on || !(in->envelope->flags & FRAME_READS))
         return 0;
-    l->promised = true;
+    l->awaited = true;
     return l->number + 1;
 }
 
@@ -33,8 +33,8 @@ void lookups_begin(struct endpoint_set *ep, struct context *c, const struct turn
     const struct member *m;
     const struct content *n;
 
-    l->anew = true;
-    l->whole = false;
+    l->reset = true;
+    l->complete = false;
     l->after_us = at_us;
     NAMES_FOREACH(n, &c->catalog)
     lookup_changes_service(&l->changes, content_key(n));
@@ -52,7 +52,7 @@ static uint32_t distance_us(const struct context *c, const struct ulid *node)
     return ulid_equal(node, &c->self) ? 0 : LOOKUP_FAR;
 }
 
-static struct lookup_endpoint at_node(const struct context *c, const struct ulid *node)
+static struct lookup_endpoint endpoint_on(const struct context *c, const struct ulid *node)
 {
     return (struct lookup_endpoint){
         .node = *node,
@@ -63,7 +63,7 @@ static struct lookup_endpoint at_node(const struct context *c, const struct ulid
 }
 
 /* An endpoint is no healthier than its host. */
-static void shade(const struct endpoint_set *ep, struct lookup_endpoint *e)
+static void apply_host_health(const struct endpoint_set *ep, struct lookup_endpoint *e)
 {
     enum endpoint_health host = registrations_host_health(ep, &e->node);
 
@@ -75,12 +75,12 @@ static void shade(const struct endpoint_set *ep, struct lookup_endpoint *e)
 }
 
 /* Adds one endpoint for each port, or a single one if there are no ports. Returns their number. */
-static uint32_t add_ports(const struct lookup_endpoint *one, const struct bound_port *ports,
+static uint32_t add_ports(const struct lookup_endpoint *endpoint, const struct bound_port *ports,
                           uint32_t ports_n, struct lookup_endpoint *list)
 {
-    list[0] = *one;
+    list[0] = *endpoint;
     for (uint32_t k = 0; k < ports_n; k++) {
-        list[k] = *one;
+        list[k] = *endpoint;
         list[k].port_name = ports[k].name;
         list[k].port = ports[k].port;
     }
@@ -88,8 +88,8 @@ static uint32_t add_ports(const struct lookup_endpoint *one, const struct bound_
 }
 
 /* Publishes the fencing token, so that clients can distinguish this instance from one that lost its lease. */
-static void add_fence(struct lookup_endpoint *one, const struct service_spec *spec, uint64_t fence,
-                      struct arena *mem)
+static void add_fence(struct lookup_endpoint *endpoint, const struct service_spec *spec,
+                      uint64_t fence, struct arena *mem)
 {
     struct pair *meta = arena_array(mem, spec->meta_n + 1, sizeof(*meta));
 
@@ -98,18 +98,18 @@ static void add_fence(struct lookup_endpoint *one, const struct service_spec *sp
     meta[spec->meta_n] =
         (struct pair){.key = bytes_str(LOOKUP_META_FENCE),
                       .value = bytes_str(arena_printf(mem, "%llu", (unsigned long long)fence))};
-    one->own_tags = true;
-    one->tags = spec->tags;
-    one->tags_n = spec->tags_n;
-    one->meta = meta;
-    one->meta_n = spec->meta_n + 1;
+    endpoint->own_tags = true;
+    endpoint->tags = spec->tags;
+    endpoint->tags_n = spec->tags_n;
+    endpoint->meta = meta;
+    endpoint->meta_n = spec->meta_n + 1;
 }
 
 /* Whether a local instance is changing health, which other hosts and this host's HAProxy learn at different times. */
 static bool is_in_transition(const struct context *c, const struct instance *i)
 {
     return ulid_equal(instance_node(i), &c->self) &&
-           (i->state == INSTANCE_STATE_STARTING || i->lingers ||
+           (i->state == INSTANCE_STATE_STARTING || i->lingering ||
             (i->state == INSTANCE_STATE_RUNNING && i->yields));
 }
 
@@ -117,28 +117,28 @@ static uint32_t add_instance(const struct endpoint_set *ep, const struct context
                              const struct instance *i, struct lookup_endpoint *list,
                              struct arena *mem)
 {
-    struct lookup_endpoint one = at_node(c, instance_node(i));
-    const struct instance_row *says = instance_says(i, mem);
+    struct lookup_endpoint endpoint = endpoint_on(c, instance_node(i));
+    const struct instance_row *row = instance_decode(i, mem);
 
-    one.instance = *instance_id(i);
-    one.version = *instance_spec(i);
-    one.tunneled = says->network.address != 0;
-    one.in_transition = is_in_transition(c, i);
-    one.addr = says->addr;
-    if (says->fence && service_spec(&c->catalog, i->service))
-        add_fence(&one, service_spec(&c->catalog, i->service), says->fence, mem);
-    if (!instance_healthy(&c->catalog, i) && !instance_may_answer(&c->catalog, i)) {
-        one.health = ENDPOINT_HEALTH_CRITICAL;
-        one.output = says->reason;
+    endpoint.instance = *instance_id(i);
+    endpoint.version = *instance_spec(i);
+    endpoint.tunneled = row->network.address != 0;
+    endpoint.in_transition = is_in_transition(c, i);
+    endpoint.addr = row->addr;
+    if (row->fence && service_spec(&c->catalog, i->service))
+        add_fence(&endpoint, service_spec(&c->catalog, i->service), row->fence, mem);
+    if (!instance_healthy(&c->catalog, i) && !instance_is_being_probed(&c->catalog, i)) {
+        endpoint.health = ENDPOINT_HEALTH_CRITICAL;
+        endpoint.output = row->reason;
     }
-    shade(ep, &one);
-    maintenance_shade(ep, &one, mem);
-    return add_ports(&one, says->ports, says->ports_n, list);
+    apply_host_health(ep, &endpoint);
+    maintenance_apply(ep, &endpoint, mem);
+    return add_ports(&endpoint, row->ports, row->ports_n, list);
 }
 
-static uint32_t weight_of(const struct registration_row *says)
+static uint32_t weight_of(const struct registration_row *row)
 {
-    struct bytes text = registration_meta(says, LOOKUP_META_WEIGHTS);
+    struct bytes text = registration_meta(row, LOOKUP_META_WEIGHTS);
     uint32_t numbers[2] = {0};
     unsigned at = 0;
 
@@ -148,7 +148,7 @@ static uint32_t weight_of(const struct registration_row *says)
         else if (ascii_is_digit(text.data[i]) && numbers[at] <= UINT16_MAX)
             numbers[at] = 10 * numbers[at] + (uint32_t)(text.data[i] - '0');
     }
-    return !text.len ? LOOKUP_WEIGHT : numbers[says->health == ENDPOINT_HEALTH_WARNING];
+    return !text.len ? LOOKUP_WEIGHT : numbers[row->health == ENDPOINT_HEALTH_WARNING];
 }
 
 /* Publishes only the kind of each check plan, because its headers may contain secrets. */
@@ -168,49 +168,49 @@ static uint32_t add_registration(const struct endpoint_set *ep, const struct con
                                  const struct registration *r, struct lookup_endpoint *list,
                                  struct arena *mem)
 {
-    struct lookup_endpoint one = at_node(c, registration_node(r));
-    const struct registration_row *says = registration_says(r, mem);
+    struct lookup_endpoint endpoint = endpoint_on(c, registration_node(r));
+    const struct registration_row *row = registration_read(r, mem);
 
-    one.instance = *registration_id(r);
-    one.addr = says->addr;
-    one.own_tags = true;
-    one.tags = says->tags;
-    one.tags_n = says->tags_n;
-    one.meta = says->meta;
-    one.meta_n = says->meta_n;
-    one.health = says->health;
-    one.weight = weight_of(says);
-    one.registration = says->name;
-    one.ttl_ms = says->ttl_ms;
-    one.output = says->output;
-    if (!checklist_is_plain(says) || maintenance_of(ep, &one.node, &one.instance)) {
-        struct checklist checks = checklist_of(says, mem);
+    endpoint.instance = *registration_id(r);
+    endpoint.addr = row->addr;
+    endpoint.own_tags = true;
+    endpoint.tags = row->tags;
+    endpoint.tags_n = row->tags_n;
+    endpoint.meta = row->meta;
+    endpoint.meta_n = row->meta_n;
+    endpoint.health = row->health;
+    endpoint.weight = weight_of(row);
+    endpoint.registration = row->name;
+    endpoint.ttl_ms = row->ttl_ms;
+    endpoint.output = row->output;
+    if (!checklist_is_plain(row) || maintenance_of(ep, &endpoint.node, &endpoint.instance)) {
+        struct checklist checks = checklist_of(row, mem);
 
         hide_plans(&checks, mem);
-        one.checks = checks.items;
-        one.checks_n = checks.n;
+        endpoint.checks = checks.items;
+        endpoint.checks_n = checks.n;
     }
-    if (!registration_is_foreign(says))
-        shade(ep, &one);
-    maintenance_shade(ep, &one, mem);
-    return add_ports(&one, says->ports, says->ports_n, list);
+    if (!registration_is_foreign(row))
+        apply_host_health(ep, &endpoint);
+    maintenance_apply(ep, &endpoint, mem);
+    return add_ports(&endpoint, row->ports, row->ports_n, list);
 }
 
-struct near { /* `number` is the original index, which makes the sort stable. */
+struct sort_key { /* `number` is the original index, which makes the sort stable. */
     uint32_t distance_us, number;
 };
 
-static int compare_near(const void *a, const void *b)
+static int compare_distance(const void *a, const void *b)
 {
-    const struct near *x = a, *y = b;
+    const struct sort_key *x = a, *y = b;
 
     if (x->distance_us != y->distance_us)
         return x->distance_us < y->distance_us ? -1 : 1;
     return x->number < y->number ? -1 : x->number > y->number;
 }
 
-static const struct lookup_endpoint *near_first(const struct lookup_endpoint *list, uint32_t count,
-                                                struct arena *mem)
+static const struct lookup_endpoint *sort_by_distance(const struct lookup_endpoint *list,
+                                                      uint32_t count, struct arena *mem)
 {
     uint32_t in_order = 1;
 
@@ -218,12 +218,12 @@ static const struct lookup_endpoint *near_first(const struct lookup_endpoint *li
         in_order++;
     if (in_order >= count)
         return list;
-    struct near *order = arena_array(mem, count, sizeof(*order));
+    struct sort_key *order = arena_array(mem, count, sizeof(*order));
     struct lookup_endpoint *sorted = arena_array(mem, count, sizeof(*sorted));
 
     for (uint32_t k = 0; k < count; k++)
-        order[k] = (struct near){.distance_us = list[k].distance_us, .number = k};
-    qsort(order, count, sizeof(*order), compare_near);
+        order[k] = (struct sort_key){.distance_us = list[k].distance_us, .number = k};
+    qsort(order, count, sizeof(*order), compare_distance);
     for (uint32_t k = 0; k < count; k++)
         sorted[k] = list[order[k].number];
     return sorted;
@@ -241,7 +241,7 @@ static size_t endpoints_max(const struct service *s, struct registrations_walk r
     struct instance *i;
     size_t max = 0;
 
-    registered.unsure = true;
+    registered.just_lost = true;
     while ((r = registrations_next(&registered)) != NULL)
         max += entries_of(r->ports_n);
     if (!s)
@@ -257,8 +257,8 @@ static bool is_failing(const struct lookup_endpoint *e)
 }
 
 /* Separates failing from usable endpoints, preserving their order. The usable ones, usually all, stay in `list`. */
-static void split(struct lookup_service *ret, struct lookup_endpoint *list, uint32_t count,
-                  struct arena *mem)
+static void split_by_health(struct lookup_service *ret, struct lookup_endpoint *list,
+                            uint32_t count, struct arena *mem)
 {
     struct lookup_endpoint *failing = NULL;
 
@@ -271,24 +271,24 @@ static void split(struct lookup_service *ret, struct lookup_endpoint *list, uint
             failing = arena_array(mem, count - k, sizeof(*failing));
         failing[ret->failing_n++] = list[k];
     }
-    ret->endpoints = near_first(list, ret->endpoints_n, mem);
+    ret->endpoints = sort_by_distance(list, ret->endpoints_n, mem);
     ret->failing = failing;
 }
 
 /* Lists the instances of `s` (may be NULL) and the registrations under its name. `just_lost` includes those on hosts
  * that were lost a moment ago. Returns their number. */
 static uint32_t list_all(const struct endpoint_set *ep, const struct context *c,
-                         const struct service *s, struct registrations_walk registered, bool unsure,
-                         struct lookup_endpoint *list, struct arena *mem)
+                         const struct service *s, struct registrations_walk registered,
+                         bool just_lost, struct lookup_endpoint *list, struct arena *mem)
 {
     const struct registration *r;
     struct instance *i;
     uint32_t count = 0;
 
-    registered.unsure = unsure;
+    registered.just_lost = just_lost;
     INSTANCES_FOREACH (i, service_instances(s)) {
-        if (instance_healthy(&c->catalog, i) || instance_runs(&c->catalog, i) ||
-            (unsure && instance_may_answer(&c->catalog, i)))
+        if (instance_healthy(&c->catalog, i) || instance_is_running(&c->catalog, i) ||
+            (just_lost && instance_is_being_probed(&c->catalog, i)))
             count += add_instance(ep, c, i, list + count, mem);
     }
     while ((r = registrations_next(&registered)) != NULL)
@@ -296,7 +296,7 @@ static uint32_t list_all(const struct endpoint_set *ep, const struct context *c,
     return count;
 }
 
-static bool any_good(const struct lookup_endpoint *list, uint32_t count)
+static bool has_usable(const struct lookup_endpoint *list, uint32_t count)
 {
     uint32_t k = 0;
 
@@ -316,17 +316,17 @@ static void add_mesh(struct lookup_service *ret, struct bytes address, struct ar
     ret->meta = meta;
 }
 
-static void fill(const struct endpoint_set *ep, const struct context *c, const struct service *s,
-                 struct lookup_service *ret, struct arena *mem)
+static void fill_service(const struct endpoint_set *ep, const struct context *c,
+                         const struct service *s, struct lookup_service *ret, struct arena *mem)
 {
     struct registrations_walk registered = registrations_of(ep, c, ret->name);
     struct lookup_endpoint *list = arena_array(mem, endpoints_max(s, registered), sizeof(*list));
     const struct service_spec *spec = s ? service_spec(&c->catalog, s) : NULL;
-    uint32_t count = list_all(ep, c, s, registered, /* unsure= */ false, list, mem);
+    uint32_t count = list_all(ep, c, s, registered, /* just_lost= */ false, list, mem);
 
     /* A lost host may have lost only its daemon. Until that is known, its endpoints are better than none. */
-    if (!any_good(list, count))
-        count = list_all(ep, c, s, registered, /* unsure= */ true, list, mem);
+    if (!has_usable(list, count))
+        count = list_all(ep, c, s, registered, /* just_lost= */ true, list, mem);
     if (spec) {
         ret->tags = spec->tags;
         ret->tags_n = spec->tags_n;
@@ -336,22 +336,23 @@ static void fill(const struct endpoint_set *ep, const struct context *c, const s
     if (spec && spec->mesh.kind != MESH_KIND_NONE)
         add_mesh(ret, mesh_address_of(c->mesh, ret->name, mem), mem);
     ret->gone = !s && count == 0;
-    split(ret, list, count, mem);
+    split_by_health(ret, list, count, mem);
 }
 
 bool lookups_find(const struct endpoint_set *ep, const struct context *c, struct bytes name,
                   struct lookup_service *ret, struct arena *mem)
 {
     *ret = (struct lookup_service){.space = bytes_str(LOOKUPS_SPACE), .name = name};
-    fill(ep, c, catalog_find(&c->catalog, name), ret, mem);
+    fill_service(ep, c, catalog_find(&c->catalog, name), ret, mem);
     return !ret->gone;
 }
 
 /* Describes an external host. For an unknown host, returns only the id. */
-static struct lookup_member about_other(const struct endpoint_set *ep, const struct context *c,
-                                        const struct ulid *id, struct arena *mem)
+static struct lookup_member describe_external_host(const struct endpoint_set *ep,
+                                                   const struct context *c, const struct ulid *id,
+                                                   struct arena *mem)
 {
-    const struct registration_row *row = registrations_elsewhere(ep, c, id, mem);
+    const struct registration_row *row = registrations_external_host(ep, c, id, mem);
 
     if (!row || ulid_is_zero(id))
         return (struct lookup_member){.id = *id};
@@ -372,40 +373,40 @@ static struct lookup_member about_other(const struct endpoint_set *ep, const str
                                   .host = registration_meta(row, LOOKUP_META_ADDRESS)};
 }
 
-static struct lookup_member about_member(const struct endpoint_set *ep, const struct context *c,
-                                         const struct ulid *id, struct arena *mem)
+static struct lookup_member describe_member(const struct endpoint_set *ep, const struct context *c,
+                                            const struct ulid *id, struct arena *mem)
 {
     const struct registration_row *host = registrations_host(ep, id, mem);
     const struct member *m = members_get(c->catalog.members, id);
-    struct lookup_member about = {.id = *id};
+    struct lookup_member info = {.id = *id};
 
     if (!m)
-        return about_other(ep, c, id, mem);
+        return describe_external_host(ep, c, id, mem);
     if (m->forgotten || !m->row)
-        return about;
-    about.state = m->state;
-    about.restarting = node_restarts(&c->catalog, id);
-    about.incarnation = m->incarnation;
-    about.name = m->row->name;
-    about.host = m->row->host;
-    about.version = m->row->version;
-    about.tags = m->row->tags;
-    about.tags_n = m->row->tags_n;
+        return info;
+    info.state = m->state;
+    info.restarting = node_is_restarting(&c->catalog, id);
+    info.incarnation = m->incarnation;
+    info.name = m->row->name;
+    info.host = m->row->host;
+    info.version = m->row->version;
+    info.tags = m->row->tags;
+    info.tags_n = m->row->tags_n;
     if (host) {
         struct checklist checks = checklist_of(host, mem);
 
         hide_plans(&checks, mem);
-        about.checks = checks.items;
-        about.checks_n = checks.n;
+        info.checks = checks.items;
+        info.checks_n = checks.n;
     }
-    maintenance_shade_member(ep, &about, mem);
-    return about;
+    maintenance_apply_member(ep, &info, mem);
+    return info;
 }
 
 /* Fills in the first LOOKUPS_BATCH changed services. Their names stay queued until the effect is emitted. Returns
  * true if more remain. */
-static bool take_services(struct endpoint_set *ep, struct context *c, const struct turn *t,
-                          struct effect_lookup *e, struct arena *mem)
+static bool collect_services(struct endpoint_set *ep, struct context *c, const struct turn *t,
+                             struct effect_lookup *e, struct arena *mem)
 {
     struct lookup_service *list = arena_array(mem, LOOKUPS_BATCH, sizeof(*list));
     struct changed_name *n;
@@ -418,12 +419,12 @@ static bool take_services(struct endpoint_set *ep, struct context *c, const stru
             return true;
         list[e->services_n] =
             (struct lookup_service){.space = bytes_str(LOOKUPS_SPACE), .name = n->name};
-        if (queries_has(n->name))
+        if (queries_is_name(n->name))
             queries_fill(t, &list[e->services_n], mem);
-        else if (flag_rows_has(n->name))
+        else if (flag_rows_is_flag(n->name))
             flag_rows_fill(t->state, node_name(&c->catalog, &c->self), &list[e->services_n], mem);
         else if (!remotes_fill(t, &list[e->services_n], mem)) {
-            fill(ep, c, s, &list[e->services_n], mem);
+            fill_service(ep, c, s, &list[e->services_n], mem);
             failover_fill(ep, c, t, &list[e->services_n], mem);
         }
         e->services_n++;
@@ -431,8 +432,8 @@ static bool take_services(struct endpoint_set *ep, struct context *c, const stru
     return false;
 }
 
-static void take_members(struct endpoint_set *ep, struct context *c, struct effect_lookup *e,
-                         struct arena *mem)
+static void collect_members(struct endpoint_set *ep, struct context *c, struct effect_lookup *e,
+                            struct arena *mem)
 {
     struct changed_member *m, *next;
 
@@ -445,12 +446,12 @@ static void take_members(struct endpoint_set *ep, struct context *c, struct effe
     {
         if (e->members_n == LOOKUPS_BATCH)
             break;
-        list[e->members_n++] = about_member(ep, c, &m->id, mem);
+        list[e->members_n++] = describe_member(ep, c, &m->id, mem);
         lookup_changes_drop_member(&ep->lookups.changes, m);
     }
 }
 
-void lookups_tell(struct endpoint_set *ep, struct context *c, struct turn *t)
+void lookups_publish(struct endpoint_set *ep, struct context *c, struct turn *t)
 {
     struct lookups *l = &ep->lookups;
     struct effect effect = {.kind = EFFECT_LOOKUP};
@@ -458,27 +459,27 @@ void lookups_tell(struct endpoint_set *ep, struct context *c, struct turn *t)
 
     if (!l->changes.on || t->now_us < lookups_deadline(l))
         return;
-    bool more = take_services(ep, c, t, &effect.lookup, &mem);
+    bool more = collect_services(ep, c, t, &effect.lookup, &mem);
 
-    take_members(ep, c, &effect.lookup, &mem);
+    collect_members(ep, c, &effect.lookup, &mem);
     effect.lookup.mesh_used = l->mesh_used;
     if (l->mesh_used)
         lookups_fill_mesh(ep, c, t, &effect.lookup, &mem);
-    effect.lookup.anew = l->anew;
+    effect.lookup.anew = l->reset;
     bool all = !more && TREE_EMPTY(&l->changes.members);
-    effect.lookup.whole = !l->whole && all;
-    if (all && l->promised) {
+    effect.lookup.whole = !l->complete && all;
+    if (all && l->awaited) {
         l->number++;
-        l->promised = false;
+        l->awaited = false;
     }
     effect.lookup.number = l->number;
     effects_add(t->out, &effect);
     l->changes.round++;
     for (uint32_t k = 0; k < effect.lookup.services_n; k++)
         lookup_changes_drop_name(&l->changes, TREE_FIRST(changed_names, &l->changes.names));
-    l->anew = false;
-    l->flood = l->whole && (l->flood || more);
-    l->whole = l->whole || all;
+    l->reset = false;
+    l->flood = l->complete && (l->flood || more);
+    l->complete = l->complete || all;
     if (all) {
         l->after_us = t->now_us + (l->flood ? LOOKUPS_FLOOD : LOOKUPS_GATHER);
         l->flood = false;
@@ -488,8 +489,8 @@ void lookups_tell(struct endpoint_set *ep, struct context *c, struct turn *t)
 
 kith_time lookups_deadline(const struct lookups *l)
 {
-    if (l->changes.on && l->whole && l->promised)
+    if (l->changes.on && l->complete && l->awaited)
         return 0;
-    return l->changes.on && (!l->whole || !lookup_changes_empty(&l->changes)) ? l->after_us
-                                                                              : KITH_NEVER;
+    return l->changes.on && (!l->complete || !lookup_changes_empty(&l->changes)) ? l->after_us
+                                                                                 : KITH_NEVER;
 }

@@ -29,10 +29,10 @@ struct endpoint_set;
 
 struct lookups {                   /* A zeroed struct is valid, with publishing disabled. */
     struct lookup_changes changes; /* Not published yet. */
-    bool promised;                 /* A client waits for the pending changes to be published. */
+    bool awaited;                  /* A client waits for the pending changes to be published. */
     uint64_t number;   /* Incremented when all changes that clients wait for are published. */
-    bool anew;         /* The next effect starts a full publication. */
-    bool whole;        /* The full publication is complete. */
+    bool reset;        /* The next effect starts a full publication. */
+    bool complete;     /* The full publication is complete. */
     bool ingress;      /* this host listens for requests from outside */
     bool mesh_used;    /* see host/mesh_use.h */
     kith_time mesh_us; /* When the mesh was last in use. */
@@ -46,7 +46,7 @@ void lookups_deinit(struct lookups *l);
 /* Read-your-writes: returns the effect_lookup number from which local readers see this request's changes, and has
  * them published at the end of this step, without the usual delay. Returns 0 if the client does not read lookups on
  * this host. */
-uint64_t lookups_promise(struct lookups *l, const struct incoming *in);
+uint64_t lookups_barrier(struct lookups *l, const struct incoming *in);
 
 /* Schedules a full publication for at_us: at startup, or after a failed write. */
 void lookups_begin(struct endpoint_set *ep, struct context *c, const struct turn *t,
@@ -56,7 +56,7 @@ void lookups_begin(struct endpoint_set *ep, struct context *c, const struct turn
 bool lookups_find(const struct endpoint_set *ep, const struct context *c, struct bytes name,
                   struct lookup_service *ret, struct arena *mem);
 /* Publishes one batch of changes, if due. */
-void lookups_tell(struct endpoint_set *ep, struct context *c, struct turn *t);
+void lookups_publish(struct endpoint_set *ep, struct context *c, struct turn *t);
 kith_time lookups_deadline(const struct lookups *l); /* When lookups_publish() is next due. */
 
 #endif

@@ -17,11 +17,11 @@
  * their addresses.
  */
 
-static bool is_behind(const struct catalog *c, const struct service *caller)
+static bool has_outdated_instance(const struct catalog *c, const struct service *caller)
 {
     const struct service_spec *spec = service_spec(c, caller);
     struct instance *i;
-    bool behind = false;
+    bool outdated = false;
 
     if (!spec || spec->on_change == ON_CHANGE_IGNORE || !spec_uses(spec, "mesh"))
         return false;
@@ -30,21 +30,22 @@ static bool is_behind(const struct catalog *c, const struct service *caller)
     INSTANCES_FOREACH (i, service_instances(caller)) {
         struct arena mem = {0};
 
-        behind = behind || (instance_runs(c, i) && instance_says(i, &mem)->values_hash != values);
+        outdated = outdated ||
+                   (instance_is_running(c, i) && instance_decode(i, &mem)->values_hash != values);
         arena_deinit(&mem);
     }
-    return behind;
+    return outdated;
 }
 
 /* Whether an allowed caller still has an instance with outdated values, which is going to restart. */
-static bool allowing_waits(const struct catalog *c, const struct service_spec *spec)
+static bool is_allow_pending(const struct catalog *c, const struct service_spec *spec)
 {
     bool waits = false;
 
     for (uint32_t i = 0; i < spec->mesh.allow_n && !waits; i++) {
         const struct service *caller = catalog_find(c, spec->mesh.allow[i]);
 
-        waits = caller && is_behind(c, caller);
+        waits = caller && has_outdated_instance(c, caller);
     }
     return waits;
 }
@@ -91,14 +92,14 @@ void lookups_fill_mesh(struct endpoint_set *ep, const struct context *c, const s
         relayed_fallback(ep, c, t, spec, m, mem);
         m->callers = mesh_callers(c->mesh, spec, &m->callers_n, mem);
         mesh_canaries_fill(m, t->state, s, spec, mem);
-        if (allowing_waits(&c->catalog, spec)) {
+        if (is_allow_pending(&c->catalog, spec)) {
             m->spec.allow_n = 0;
             ep->lookups.mesh_open = true;
         }
     }
 }
 
-void lookups_close_mesh(struct lookups *l, const struct catalog *c)
+void lookups_recheck_allow(struct lookups *l, const struct catalog *c)
 {
     const struct service *s;
 

@@ -11,6 +11,6 @@ void lookups_fill_mesh(struct endpoint_set *ep, const struct context *c, const s
                        struct effect_lookup *e, struct arena *mem);
 
 /* Call once a second. While some `allow:` list is not enforced yet, has all such lists evaluated again. */
-void lookups_close_mesh(struct lookups *l, const struct catalog *c);
+void lookups_recheck_allow(struct lookups *l, const struct catalog *c);
 
 #endif

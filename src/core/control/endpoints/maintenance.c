@@ -15,16 +15,16 @@ struct maintenance_mark {
     struct bytes service, reason; /* owned */
 };
 
-static inline int compare(const struct maintenance_mark *a, const struct maintenance_mark *b)
+static inline int compare_marks(const struct maintenance_mark *a, const struct maintenance_mark *b)
 {
     int order = ulid_compare(&a->node, &b->node);
 
     return order ? order : ulid_compare(&a->id, &b->id);
 }
 
-TREE_FUNCTIONS(maintenance_tree, maintenance_mark, by_key, compare)
+TREE_FUNCTIONS(maintenance_tree, maintenance_mark, by_key, compare_marks)
 
-static struct bytes own(struct bytes b)
+static struct bytes copy_bytes(struct bytes b)
 {
     return b.len ? bytes_of(mem_copy(b.data, b.len), b.len) : (struct bytes){0};
 }
@@ -47,8 +47,8 @@ void maintenance_deinit(struct maintenance *m)
     }
 }
 
-static struct maintenance_mark *find(const struct endpoint_set *ep, const struct ulid *node,
-                                     const struct ulid *id)
+static struct maintenance_mark *find_mark(const struct endpoint_set *ep, const struct ulid *node,
+                                          const struct ulid *id)
 {
     struct maintenance_mark key = {.node = *node, .id = *id};
 
@@ -59,7 +59,8 @@ static struct maintenance_mark *find(const struct endpoint_set *ep, const struct
 /* ---- rows ---- */
 
 /* Schedules the affected lookups for publication. A mark on a whole host may affect any service. */
-static void touch(struct endpoint_set *ep, struct context *c, const struct maintenance_mark *k)
+static void touch_lookups(struct endpoint_set *ep, struct context *c,
+                          const struct maintenance_mark *k)
 {
     const struct content *n;
 
@@ -69,31 +70,33 @@ static void touch(struct endpoint_set *ep, struct context *c, const struct maint
     }
     NAMES_FOREACH(n, &c->catalog)
     lookup_changes_service(&ep->lookups.changes, content_key(n));
-    registrations_member(ep, c, &k->node);
+    registrations_touch_node(ep, c, &k->node);
     lookup_changes_member(&ep->lookups.changes, &k->node);
 }
 
-static void drop(struct endpoint_set *ep, struct context *c, struct maintenance_mark *k)
+static void remove_mark(struct endpoint_set *ep, struct context *c, struct maintenance_mark *k)
 {
-    touch(ep, c, k);
-    ep->maintenance.here -= ulid_equal(&k->node, &c->self);
+    touch_lookups(ep, c, k);
+    ep->maintenance.local_n -= ulid_equal(&k->node, &c->self);
     TREE_REMOVE(maintenance_tree, &ep->maintenance.marks, k);
     free_mark(k);
 }
 
-static void add(struct endpoint_set *ep, struct context *c, const struct ulid *node,
-                const struct ulid *id, const struct maintenance_row *row)
+static void add_mark(struct endpoint_set *ep, struct context *c, const struct ulid *node,
+                     const struct ulid *id, const struct maintenance_row *row)
 {
     struct maintenance_mark *k = mem_alloc(sizeof(*k));
 
-    *k = (struct maintenance_mark){
-        .node = *node, .id = *id, .service = own(row->service), .reason = own(row->reason)};
+    *k = (struct maintenance_mark){.node = *node,
+                                   .id = *id,
+                                   .service = copy_bytes(row->service),
+                                   .reason = copy_bytes(row->reason)};
     TREE_INSERT(maintenance_tree, &ep->maintenance.marks, k);
-    ep->maintenance.here += ulid_equal(node, &c->self);
-    touch(ep, c, k);
+    ep->maintenance.local_n += ulid_equal(node, &c->self);
+    touch_lookups(ep, c, k);
 }
 
-void maintenance_row(struct endpoint_set *ep, struct context *c, const struct row *row)
+void maintenance_on_row(struct endpoint_set *ep, struct context *c, const struct row *row)
 {
     struct arena mem = {0};
     struct maintenance_row value;
@@ -102,13 +105,13 @@ void maintenance_row(struct endpoint_set *ep, struct context *c, const struct ro
 
     if (!instance_key(row->key, &node, &id))
         return;
-    struct maintenance_mark *held = find(ep, &node, &id);
+    struct maintenance_mark *existing = find_mark(ep, &node, &id);
 
-    if (held)
-        drop(ep, c, held);
+    if (existing)
+        remove_mark(ep, c, existing);
     if (!(row->flags & ROW_TOMBSTONE) &&
         maintenance_row_decode(&value, row->value, &mem, &err) == 0)
-        add(ep, c, &node, &id, &value);
+        add_mark(ep, c, &node, &id, &value);
     c->dirty = true;
     arena_deinit(&mem);
 }
@@ -122,10 +125,10 @@ const struct bytes *maintenance_of(const struct endpoint_set *ep, const struct u
 
     if (TREE_EMPTY(&ep->maintenance.marks))
         return NULL;
-    const struct maintenance_mark *k = find(ep, node, id);
+    const struct maintenance_mark *k = find_mark(ep, node, id);
 
     if (!k)
-        k = find(ep, node, &all);
+        k = find_mark(ep, node, &all);
     return k ? &k->reason : NULL;
 }
 
@@ -156,7 +159,7 @@ static void add_check(const struct endpoint_check **list, uint32_t *n, struct by
     ++*n;
 }
 
-void maintenance_shade_member(const struct endpoint_set *ep, struct lookup_member *m,
+void maintenance_apply_member(const struct endpoint_set *ep, struct lookup_member *m,
                               struct arena *mem)
 {
     const struct bytes *reason = maintenance_of(ep, &m->id, &(struct ulid){{0}});
@@ -165,7 +168,7 @@ void maintenance_shade_member(const struct endpoint_set *ep, struct lookup_membe
         add_check(&m->checks, &m->checks_n, (struct bytes){0}, *reason, mem);
 }
 
-void maintenance_shade(const struct endpoint_set *ep, struct lookup_endpoint *e, struct arena *mem)
+void maintenance_apply(const struct endpoint_set *ep, struct lookup_endpoint *e, struct arena *mem)
 {
     const struct bytes *reason = maintenance_of(ep, &e->node, &e->instance);
 
@@ -176,30 +179,30 @@ void maintenance_shade(const struct endpoint_set *ep, struct lookup_endpoint *e,
     e->output = output_of(*reason, mem);
     if (e->registration.len)
         add_check(&e->checks, &e->checks_n,
-                  find(ep, &e->node, &e->instance) ? e->registration : (struct bytes){0}, *reason,
-                  mem);
+                  find_mark(ep, &e->node, &e->instance) ? e->registration : (struct bytes){0},
+                  *reason, mem);
 }
 
 /* ---- this host's marks ---- */
 
-static int end_mark(struct endpoint_set *ep, struct context *c, struct turn *t,
-                    const struct ulid *id)
+static int delete_mark_row(struct endpoint_set *ep, struct context *c, struct turn *t,
+                           const struct ulid *id)
 {
     struct buf key = registrations_key(c, id);
     struct row gone = {
         .table = TABLE_ID_MAINTENANCE, .key = buf_bytes(&key), .flags = ROW_TOMBSTONE};
     int result = 0;
 
-    if (find(ep, &c->self, id))
+    if (find_mark(ep, &c->self, id))
         result = state_delete(t->state, TABLE_ID_MAINTENANCE, buf_bytes(&key), /* major= */ 0);
     if (result == 0)
-        maintenance_row(ep, c, &gone);
+        maintenance_on_row(ep, c, &gone);
     buf_deinit(&key);
     return result;
 }
 
-static int put_mark(struct endpoint_set *ep, struct context *c, struct turn *t,
-                    const struct ulid *id, const struct maintenance_row *row)
+static int put_mark_row(struct endpoint_set *ep, struct context *c, struct turn *t,
+                        const struct ulid *id, const struct maintenance_row *row)
 {
     struct buf key = registrations_key(c, id), value = {0};
 
@@ -208,7 +211,7 @@ static int put_mark(struct endpoint_set *ep, struct context *c, struct turn *t,
                            /* major= */ 0, /* expires_ms= */ 0);
 
     if (result == 0)
-        maintenance_row(ep, c, state_get(t->state, TABLE_ID_MAINTENANCE, buf_bytes(&key)));
+        maintenance_on_row(ep, c, state_get(t->state, TABLE_ID_MAINTENANCE, buf_bytes(&key)));
     buf_deinit(&key);
     buf_deinit(&value);
     return result;
@@ -223,7 +226,7 @@ void maintenance_settle(struct endpoint_set *ep, struct context *c, struct turn 
 {
     struct maintenance_mark key = {.node = c->self}, *k, *next;
 
-    if (!ep->maintenance.here)
+    if (!ep->maintenance.local_n)
         return;
     for (k = TREE_FROM(maintenance_tree, &ep->maintenance.marks, &key);
          k && ulid_equal(&k->node, &c->self); k = next) {
@@ -232,7 +235,7 @@ void maintenance_settle(struct endpoint_set *ep, struct context *c, struct turn 
             !find_instance(c, &k->id)) {
             struct ulid id = k->id;
 
-            (void)end_mark(ep, c, t, &id); /* A failed write is retried later. */
+            (void)delete_mark_row(ep, c, t, &id); /* A failed write is retried later. */
         }
     }
 }
@@ -240,7 +243,7 @@ void maintenance_settle(struct endpoint_set *ep, struct context *c, struct turn 
 /* ---- requests ---- */
 
 /* Resolves `name` to a local registration or instance; an empty name is the host. Returns 0, or 1 if not found. */
-static int find_wanted(const struct endpoint_set *ep, const struct context *c, struct bytes name,
+static int find_target(const struct endpoint_set *ep, const struct context *c, struct bytes name,
                        struct ulid *ret_id, struct maintenance_row *row)
 {
     *ret_id = (struct ulid){0};
@@ -264,41 +267,43 @@ static int find_wanted(const struct endpoint_set *ep, const struct context *c, s
     return 0;
 }
 
-static void done(struct endpoint_set *ep, struct context *c, struct turn *t,
-                 const struct incoming *in, const struct maintain *request, const struct ulid *id)
+static void send_response(struct endpoint_set *ep, struct context *c, struct turn *t,
+                          const struct incoming *in, const struct maintain *request,
+                          const struct ulid *id)
 {
     struct buf key = registrations_key(c, id), out = {0};
     struct confirm_rows rows = {0};
 
     registered_encode(&out, &(struct registered){.instance = *id,
                                                  .name = request->name,
-                                                 .told = lookups_promise(&ep->lookups, in)});
+                                                 .told = lookups_barrier(&ep->lookups, in)});
     if (request->ack.kind != ACK_KIND_HERE)
         confirm_row(&rows, t, TABLE_ID_MAINTENANCE, buf_bytes(&key));
-    confirm_answer(c, t, in, &request->ack, &rows, WIRE_REGISTERED, buf_bytes(&out));
+    confirm_respond(c, t, in, &request->ack, &rows, WIRE_REGISTERED, buf_bytes(&out));
     confirm_rows_deinit(&rows);
     buf_deinit(&key);
     buf_deinit(&out);
 }
 
-static void maintain(struct endpoint_set *ep, struct context *c, struct turn *t,
-                     const struct incoming *in, const struct maintain *request)
+static void set_maintenance(struct endpoint_set *ep, struct context *c, struct turn *t,
+                            const struct incoming *in, const struct maintain *request)
 {
     struct maintenance_row row = {.reason = request->reason};
     struct ulid id;
 
-    if (find_wanted(ep, c, request->name, &id, &row))
+    if (find_target(ep, c, request->name, &id, &row))
         turn_fail(t, in, FAIL_CODE_NOT_FOUND,
                   "nothing named " BYTES_FMT
                   " is registered here: use the host that it was registered with",
                   BYTES_ARG(request->name));
-    else if (request->on && ep->maintenance.here >= MAINTENANCE_MAX && !find(ep, &c->self, &id))
+    else if (request->on && ep->maintenance.local_n >= MAINTENANCE_MAX &&
+             !find_mark(ep, &c->self, &id))
         turn_fail(t, in, FAIL_CODE_REJECTED,
                   "this host has reached its limit of maintenance entries");
-    else if (request->on ? put_mark(ep, c, t, &id, &row) : end_mark(ep, c, t, &id))
+    else if (request->on ? put_mark_row(ep, c, t, &id, &row) : delete_mark_row(ep, c, t, &id))
         turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot store the change now");
     else
-        done(ep, c, t, in, request, &id);
+        send_response(ep, c, t, in, request, &id);
 }
 
 void maintenance_answer(struct endpoint_set *ep, struct context *c, struct turn *t,
@@ -313,6 +318,6 @@ void maintenance_answer(struct endpoint_set *ep, struct context *c, struct turn 
     else if (ulid_is_zero(&t->post->cluster))
         turn_fail(t, in, FAIL_CODE_NOT_READY, "this host has not joined a cluster yet");
     else
-        maintain(ep, c, t, in, &request);
+        set_maintenance(ep, c, t, in, &request);
     arena_deinit(&mem);
 }

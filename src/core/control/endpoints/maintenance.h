@@ -24,21 +24,21 @@ TREE_HEAD(maintenance_tree, maintenance_mark);
 
 struct maintenance { /* A zeroed struct is valid and empty. */
     struct maintenance_tree marks;
-    uint32_t here; /* Number of this host's marks. */
+    uint32_t local_n; /* Number of this host's marks. */
 };
 
 void maintenance_deinit(struct maintenance *m);
 
 /* Handles a row of table maintenance that changed or was loaded at startup. */
-void maintenance_row(struct endpoint_set *ep, struct context *c, const struct row *row);
+void maintenance_on_row(struct endpoint_set *ep, struct context *c, const struct row *row);
 
 /* Returns the reason if the object or its host is in maintenance; otherwise NULL. Valid until a row changes. */
 const struct bytes *maintenance_of(const struct endpoint_set *ep, const struct ulid *node,
                                    const struct ulid *id);
 /* Sets the endpoint to critical if it is in maintenance. */
-void maintenance_shade(const struct endpoint_set *ep, struct lookup_endpoint *e, struct arena *mem);
+void maintenance_apply(const struct endpoint_set *ep, struct lookup_endpoint *e, struct arena *mem);
 /* Adds a critical check to a host that is marked as a whole. */
-void maintenance_shade_member(const struct endpoint_set *ep, struct lookup_member *m,
+void maintenance_apply_member(const struct endpoint_set *ep, struct lookup_member *m,
                               struct arena *mem);
 
 /* Deletes this host's marks on objects that no longer exist. */

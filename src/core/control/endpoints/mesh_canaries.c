@@ -26,7 +26,8 @@ bool mesh_canaries_get(const struct state *state, const struct service *s,
     struct wire_error err;
     struct row row;
 
-    return spec->mesh.traffic_n && state_look(state, TABLE_ID_TRIAL, ulid_bytes(&s->id), &row) &&
+    return spec->mesh.traffic_n &&
+           state_get_into(state, TABLE_ID_TRIAL, ulid_bytes(&s->id), &row) &&
            trial_row_decode(ret, arena_bytes(mem, row.value), mem, &err) == 0 &&
            ret->about == hash_of(&spec->mesh);
 }
@@ -51,7 +52,7 @@ void mesh_canaries_fill(struct lookup_mesh *ret, const struct state *state, cons
 }
 
 /* Doubles the traffic of a healthy canary after each period. Returns true if the row changed. */
-static bool promote(const struct mesh_spec *m, int64_t now_ms, struct trial_row *row)
+static bool promote_canary(const struct mesh_spec *m, int64_t now_ms, struct trial_row *row)
 {
     if (!row->ppm) { /* The first period starts now. */
         row->ppm = m->traffic[0].ppm;
@@ -65,7 +66,7 @@ static bool promote(const struct mesh_spec *m, int64_t now_ms, struct trial_row 
     return true;
 }
 
-static void look(struct context *c, struct turn *t, const struct mesh_info *info)
+static void update_verdict(struct context *c, struct turn *t, const struct mesh_info *info)
 {
     const struct service *s = catalog_find(&c->catalog, info->service);
     const struct service_spec *spec = s ? service_spec(&c->catalog, s) : NULL;
@@ -77,17 +78,17 @@ static void look(struct context *c, struct turn *t, const struct mesh_info *info
         return;
     if (!mesh_canaries_get(t->state, s, spec, &row, &mem))
         row = (struct trial_row){.about = hash_of(&spec->mesh)};
-    bool news = (info->withdrawn_trials & ~row.withdrawn) != 0;
+    bool changed = (info->withdrawn_trials & ~row.withdrawn) != 0;
 
-    if (news) {
+    if (changed) {
         row.withdrawn |= info->withdrawn_trials;
         row.why = info->withdrawn;
     } else if (info->does_well && !row.withdrawn && spec->mesh.promote_ms &&
                spec->mesh.traffic[0].ppm) {
-        news = promote(&spec->mesh, t->wall_us / KITH_MS, &row);
+        changed = promote_canary(&spec->mesh, t->wall_us / KITH_MS, &row);
     }
     row.node = c->self;
-    if (news) {
+    if (changed) {
         trial_row_encode(&value, &row);
         (void)context_put(c, t, TABLE_ID_TRIAL, ulid_bytes(&s->id), buf_bytes(&value),
                           /* major= */ 0);
@@ -96,21 +97,21 @@ static void look(struct context *c, struct turn *t, const struct mesh_info *info
     arena_deinit(&mem);
 }
 
-void mesh_canaries_look(struct context *c, struct turn *t, const struct mesh_status *status)
+void mesh_canaries_tick(struct context *c, struct turn *t, const struct mesh_status *status)
 {
     if (members_feature(c->catalog.members) < FEATURE_MESH)
         return;
     for (uint32_t i = 0; i < status->services_n; i++) {
         if (status->services[i].withdrawn_trials || status->services[i].does_well)
-            look(c, t, &status->services[i]);
+            update_verdict(c, t, &status->services[i]);
     }
 }
 
-void mesh_canaries_row(struct lookup_changes *l, const struct context *c, struct turn *t,
-                       const struct row *row)
+void mesh_canaries_on_row(struct lookup_changes *l, const struct context *c, struct turn *t,
+                          const struct row *row)
 {
     struct arena mem = {0};
-    struct trial_row says;
+    struct trial_row verdict;
     struct ulid id;
 
     memcpy(id.b, row->key.data, sizeof(id.b));
@@ -120,17 +121,17 @@ void mesh_canaries_row(struct lookup_changes *l, const struct context *c, struct
     if (!spec)
         return;
     lookup_changes_service(l, s->row.name);
-    if (mesh_canaries_get(t->state, s, spec, &says, &mem)) {
-        struct bytes node = node_name(&c->catalog, &says.node);
+    if (mesh_canaries_get(t->state, s, spec, &verdict, &mem)) {
+        struct bytes node = node_name(&c->catalog, &verdict.node);
 
-        if (says.withdrawn)
+        if (verdict.withdrawn)
             journal_add_once(t->journal, t->wall_us / KITH_MS, "trial-withdrawn", s->row.name,
-                             BYTES_FMT " (seen by " BYTES_FMT ")", BYTES_ARG(says.why),
+                             BYTES_FMT " (seen by " BYTES_FMT ")", BYTES_ARG(verdict.why),
                              BYTES_ARG(node));
-        else if (says.ppm > spec->mesh.traffic[0].ppm)
+        else if (verdict.ppm > spec->mesh.traffic[0].ppm)
             journal_add_once(t->journal, t->wall_us / KITH_MS, "trial-promoted", s->row.name,
                              BYTES_FMT " now gets %u %% of the requests",
-                             BYTES_ARG(spec->mesh.traffic[0].tag), (unsigned)(says.ppm / 10000));
+                             BYTES_ARG(spec->mesh.traffic[0].tag), (unsigned)(verdict.ppm / 10000));
     }
     arena_deinit(&mem);
 }

@@ -23,10 +23,10 @@ void mesh_canaries_fill(struct lookup_mesh *ret, const struct state *state, cons
                         const struct service_spec *spec, struct arena *mem);
 
 /* Writes the verdicts of this host's mesh to their rows. Call once a second. */
-void mesh_canaries_look(struct context *c, struct turn *t, const struct mesh_status *status);
+void mesh_canaries_tick(struct context *c, struct turn *t, const struct mesh_status *status);
 
 /* Handles a changed row of table trial. */
-void mesh_canaries_row(struct lookup_changes *l, const struct context *c, struct turn *t,
-                       const struct row *row);
+void mesh_canaries_on_row(struct lookup_changes *l, const struct context *c, struct turn *t,
+                          const struct row *row);
 
 #endif

@@ -4,9 +4,9 @@
 static uint16_t port_of(const struct member *host, const struct registration *r)
 {
     struct arena mem = {0};
-    const struct registration_row *says = registration_says(r, &mem);
-    bool here = host->row && bytes_equal(says->addr, host->row->host);
-    uint16_t port = here && says->ports_n ? says->ports[0].port : 0;
+    const struct registration_row *row = registration_read(r, &mem);
+    bool on_host = host->row && bytes_equal(row->addr, host->row->host);
+    uint16_t port = on_host && row->ports_n ? row->ports[0].port : 0;
 
     arena_deinit(&mem);
     return port;
@@ -20,8 +20,8 @@ static const struct member *find_dead(const struct context *c, const struct ulid
     return m && m->state == MEMBER_STATE_DEAD && !m->forgotten && !m->restarting ? m : NULL;
 }
 
-static void ask(struct endpoint_set *ep, const struct member *m, struct lost *lost,
-                kith_time lost_us, struct turn *t)
+static void probe_registrations(struct endpoint_set *ep, const struct member *m, struct lost *lost,
+                                kith_time lost_us, struct turn *t)
 {
     const struct registration *r = registrations_first(ep, &m->id);
     kith_time ignored_us = KITH_NEVER; /* All ports share one timer. */
@@ -29,40 +29,40 @@ static void ask(struct endpoint_set *ep, const struct member *m, struct lost *lo
     for (; r; r = registrations_after(ep, r)) {
         uint16_t port = port_of(m, r);
 
-        if (port && (t->now_us < lost_us + BEREFT_TIMEOUT || lost_accepts(lost, &m->id, port)))
-            (void)lost_ask(lost, t, m, m->row->host, port, &ignored_us);
+        if (port && (t->now_us < lost_us + ORPHANED_TIMEOUT || lost_accepts(lost, &m->id, port)))
+            (void)lost_probe_port(lost, t, m, m->row->host, port, &ignored_us);
     }
 }
 
-void bereft_settle(struct endpoint_set *ep, const struct context *c, struct lost *lost,
-                   struct turn *t, kith_time *at_us)
+void orphaned_settle(struct endpoint_set *ep, const struct context *c, struct lost *lost,
+                     struct turn *t, kith_time *at_us)
 {
-    kith_time every_us = (kith_time)members_alive(c->catalog.members) * BEREFT_EVERY / 10;
+    kith_time every_us = (kith_time)members_alive(c->catalog.members) * ORPHANED_INTERVAL / 10;
     bool any = false;
 
-    if (every_us < BEREFT_EVERY)
-        every_us = BEREFT_EVERY;
+    if (every_us < ORPHANED_INTERVAL)
+        every_us = ORPHANED_INTERVAL;
     for (size_t k = 0; k < lost->hosts_n; k++) {
         const struct member *m = find_dead(c, &lost->hosts[k].id);
 
         if (!m || !registrations_first(ep, &m->id))
             continue;
         any = true;
-        if (t->now_us >= ep->bereft_us)
-            ask(ep, m, lost, lost->hosts[k].lost_us, t);
+        if (t->now_us >= ep->orphan_probe_us)
+            probe_registrations(ep, m, lost, lost->hosts[k].lost_us, t);
     }
-    if (t->now_us >= ep->bereft_us)
-        ep->bereft_us = t->now_us + kith_time_min(every_us, BEREFT_EVERY_MAX);
+    if (t->now_us >= ep->orphan_probe_us)
+        ep->orphan_probe_us = t->now_us + kith_time_min(every_us, ORPHANED_INTERVAL_MAX);
     if (any)
-        *at_us = kith_time_min(*at_us, ep->bereft_us);
+        *at_us = kith_time_min(*at_us, ep->orphan_probe_us);
 }
 
-bool bereft_answers(const struct context *c, const struct registration *r, bool unsure)
+bool orphaned_is_reachable(const struct context *c, const struct registration *r, bool just_lost)
 {
     const struct ulid *node = registration_node(r);
     const struct member *m = find_dead(c, node);
     uint16_t port = m ? port_of(m, r) : 0;
 
     return port && (lost_accepts(c->catalog.lost, node, port) ||
-                    (unsure && lost_is_fresh(c->catalog.lost, node)));
+                    (just_lost && lost_is_fresh(c->catalog.lost, node)));
 }

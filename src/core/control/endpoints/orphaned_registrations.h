@@ -1,5 +1,5 @@
-#ifndef KITH_CONTROL_BEREFT_H
-#define KITH_CONTROL_BEREFT_H
+#ifndef KITH_CONTROL_ORPHANED_REGISTRATIONS_H
+#define KITH_CONTROL_ORPHANED_REGISTRATIONS_H
 /*
  * Registrations whose daemon is dead. Their endpoints may still work, so each host probes their ports itself, and those
  * that respond stay in lookups. It connects only to the address of the dead daemon's own host, so that a registration
@@ -10,16 +10,16 @@
 #include "core/control/common/context.h"
 #include "core/control/endpoints/endpoint_set.h"
 
-#define BEREFT_TIMEOUT KITH_MIN
-#define BEREFT_EVERY   (1 * KITH_SEC) /* Probe interval in a small cluster. */
+#define ORPHANED_TIMEOUT  KITH_MIN
+#define ORPHANED_INTERVAL (1 * KITH_SEC) /* Probe interval in a small cluster. */
 /* The interval grows with the cluster, because all hosts probe the same ports. */
-#define BEREFT_EVERY_MAX (5 * KITH_SEC)
+#define ORPHANED_INTERVAL_MAX (5 * KITH_SEC)
 
 /* Sends the probes that are due. Lowers *at_us to the time of the next call. */
-void bereft_settle(struct endpoint_set *ep, const struct context *c, struct lost *lost,
-                   struct turn *t, kith_time *at_us);
+void orphaned_settle(struct endpoint_set *ep, const struct context *c, struct lost *lost,
+                     struct turn *t, kith_time *at_us);
 /* Whether the registration's daemon is dead but its endpoint responds. `just_lost` also accepts a host that was lost
  * a moment ago, while probes are pending. */
-bool bereft_answers(const struct context *c, const struct registration *r, bool unsure);
+bool orphaned_is_reachable(const struct context *c, const struct registration *r, bool just_lost);
 
 #endif

@@ -79,7 +79,7 @@ static bool find_by_name(const struct turn *t, struct bytes name, struct prepare
 /* ---- publishing ---- */
 
 /* Schedules a query for publication under its lookup name. Unnamed queries are not published. */
-static void touch(struct lookup_changes *l, struct bytes key)
+static void touch_query(struct lookup_changes *l, struct bytes key)
 {
     size_t len = key.len - strlen(PREFIX);
     struct buf name = {0};
@@ -92,42 +92,42 @@ static void touch(struct lookup_changes *l, struct bytes key)
     buf_deinit(&name);
 }
 
-bool queries_has(struct bytes name)
+bool queries_is_name(struct bytes name)
 {
     return bytes_starts(name, bytes_str(LOOKUP_QUERY_MARK));
 }
 
-void queries_row(struct lookup_changes *l, const struct row *row)
+void queries_on_row(struct lookup_changes *l, const struct row *row)
 {
     if (bytes_starts(row->key, bytes_str(PREFIX)))
-        touch(l, row->key);
+        touch_query(l, row->key);
 }
 
 void queries_touch_all(struct lookup_changes *l, const struct turn *t)
 {
     for (const struct row *row = next_row(t, NULL); row; row = next_row(t, row))
-        touch(l, row->key);
+        touch_query(l, row->key);
 }
 
 void queries_fill(const struct turn *t, struct lookup_service *ret, struct arena *mem)
 {
     struct bytes key = key_of_name(bytes_of(ret->name.data + 1, ret->name.len - 1), mem);
     const struct row *row = state_get(t->state, TABLE_ID_CLUSTER, key);
-    struct pair *says = arena_alloc(mem, sizeof(*says));
+    struct pair *meta = arena_alloc(mem, sizeof(*meta));
 
     ret->space = bytes_str(LOOKUP_QUERIES);
     ret->gone = !row;
     if (!row)
         return;
-    *says = (struct pair){bytes_str(LOOKUP_QUERIES), arena_bytes(mem, row->value)};
-    ret->meta = says;
+    *meta = (struct pair){bytes_str(LOOKUP_QUERIES), arena_bytes(mem, row->value)};
+    ret->meta = meta;
     ret->meta_n = 1;
 }
 
 /* ---- requests ---- */
 
-static void tell(struct context *c, struct turn *t, const struct incoming *in,
-                 const struct prepared_query *q)
+static void send_response(struct context *c, struct turn *t, const struct incoming *in,
+                          const struct prepared_query *q)
 {
     struct query_list list = {.queries = q, .queries_n = q != NULL};
     struct ack here = {.kind = ACK_KIND_HERE};
@@ -135,7 +135,7 @@ static void tell(struct context *c, struct turn *t, const struct incoming *in,
     struct buf out = {0};
 
     query_list_encode(&out, &list);
-    confirm_answer(c, t, in, &here, &none, WIRE_QUERY_LIST, buf_bytes(&out));
+    confirm_respond(c, t, in, &here, &none, WIRE_QUERY_LIST, buf_bytes(&out));
     buf_deinit(&out);
 }
 
@@ -143,7 +143,7 @@ static int drop_row(struct endpoint_set *ep, struct context *c, struct turn *t, 
 {
     int result = context_delete(c, t, TABLE_ID_CLUSTER, key, /* major= */ 0);
 
-    touch(&ep->lookups.changes, key);
+    touch_query(&ep->lookups.changes, key);
     return result;
 }
 
@@ -155,7 +155,7 @@ static int put_row(struct endpoint_set *ep, struct context *c, struct turn *t, s
     prepared_query_encode(&value, q);
     int result = context_put(c, t, TABLE_ID_CLUSTER, key, buf_bytes(&value), /* major= */ 0);
 
-    touch(&ep->lookups.changes, key);
+    touch_query(&ep->lookups.changes, key);
     buf_deinit(&value);
     return result;
 }
@@ -169,8 +169,8 @@ static bool is_full(const struct turn *t)
     return n >= QUERIES_MAX;
 }
 
-static void put(struct endpoint_set *ep, struct context *c, struct turn *t,
-                const struct incoming *in, struct prepared_query *q, struct arena *mem)
+static void store_query(struct endpoint_set *ep, struct context *c, struct turn *t,
+                        const struct incoming *in, struct prepared_query *q, struct arena *mem)
 {
     struct prepared_query was = {0}, other;
     bool new = ulid_is_zero(&q->id);
@@ -200,7 +200,7 @@ static void put(struct endpoint_set *ep, struct context *c, struct turn *t,
              put_row(ep, c, t, key, q))
         turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot store the change now");
     else
-        tell(c, t, in, q);
+        send_response(c, t, in, q);
 }
 
 void queries_put(struct endpoint_set *ep, struct context *c, struct turn *t,
@@ -213,7 +213,7 @@ void queries_put(struct endpoint_set *ep, struct context *c, struct turn *t,
     if (put_query_decode(&request, in->payload, &mem, &err))
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
     else
-        put(ep, c, t, in, &request.query, &mem);
+        store_query(ep, c, t, in, &request.query, &mem);
     arena_deinit(&mem);
 }
 
@@ -232,12 +232,12 @@ void queries_drop(struct endpoint_set *ep, struct context *c, struct turn *t,
     else if (drop_row(ep, c, t, key_of(&q, &mem)))
         turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot store the change now");
     else
-        tell(c, t, in, /* q= */ NULL);
+        send_response(c, t, in, /* q= */ NULL);
     arena_deinit(&mem);
 }
 
-static void find_wanted(const struct turn *t, const struct get_queries *request,
-                        struct query_list *ret, struct arena *mem)
+static void find_requested(const struct turn *t, const struct get_queries *request,
+                           struct query_list *ret, struct arena *mem)
 {
     struct prepared_query *list = arena_array(mem, QUERIES_MAX, sizeof(*list));
 
@@ -264,7 +264,7 @@ void queries_answer(struct turn *t, const struct incoming *in)
     if (get_queries_decode(&request, in->payload, &mem, &err)) {
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
     } else {
-        find_wanted(t, &request, &list, &mem);
+        find_requested(t, &request, &list, &mem);
         query_list_encode(&out, &list);
         turn_reply(t, in, WIRE_QUERY_LIST, buf_bytes(&out), /* wait= */ 0);
     }

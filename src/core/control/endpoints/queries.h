@@ -34,10 +34,10 @@ void queries_answer(struct turn *t, const struct incoming *in);
 /* ---- for lookups.h: a query is published as a service in namespace LOOKUP_QUERIES (core/wire/effect.h) ---- */
 
 /* Handles a changed row of table cluster. Ignores rows that are not queries. */
-void queries_row(struct lookup_changes *l, const struct row *row);
+void queries_on_row(struct lookup_changes *l, const struct row *row);
 void queries_touch_all(struct lookup_changes *l, const struct turn *t);
 /* Whether a lookup name denotes a query. */
-bool queries_has(struct bytes name);
+bool queries_is_name(struct bytes name);
 void queries_fill(const struct turn *t, struct lookup_service *ret, struct arena *mem);
 
 #endif

@@ -25,15 +25,15 @@ struct ulid registrar_id(struct bytes name)
 
 /* ---- validation of checks ---- */
 
-static struct refusal bad(const char *why)
+static struct refusal bad_request(const char *why)
 {
     return (struct refusal){FAIL_CODE_BAD_REQUEST, why};
 }
 
 /* Whether `check` is "service:NAME" of another registration, and would be mistaken for that registration's own
  * check. */
-static bool is_others(const struct endpoint_set *ep, const struct context *c, const struct ulid *id,
-                      struct bytes check)
+static bool is_reserved_check_id(const struct endpoint_set *ep, const struct context *c,
+                                 const struct ulid *id, struct bytes check)
 {
     struct bytes own = bytes_str(CHECKLIST_OWN);
 
@@ -45,15 +45,15 @@ static bool is_others(const struct endpoint_set *ep, const struct context *c, co
 }
 
 /* The ID of a check that receives results must be unique on this host. */
-static bool is_taken(const struct endpoint_set *ep, const struct context *c, const struct ulid *id,
-                     struct bytes check)
+static bool is_check_id_in_use(const struct endpoint_set *ep, const struct context *c,
+                               const struct ulid *id, struct bytes check)
 {
-    const struct ulid *has = check_ttl_find(ep, check);
+    const struct ulid *owner = check_ttl_find(ep, check);
 
-    return (has && !ulid_equal(has, id)) || is_others(ep, c, id, check);
+    return (owner && !ulid_equal(owner, id)) || is_reserved_check_id(ep, c, id, check);
 }
 
-static bool is_twice(const struct registration_row *row, uint32_t i)
+static bool is_duplicate_check(const struct registration_row *row, uint32_t i)
 {
     for (uint32_t k = 0; k < i; k++) {
         if (bytes_equal(row->checks[k].id, row->checks[i].id))
@@ -63,29 +63,29 @@ static bool is_twice(const struct registration_row *row, uint32_t i)
 }
 
 /* Validates the checks of the registration `id`. */
-static struct refusal registrar_refuse_checks(const struct endpoint_set *ep,
-                                              const struct context *c, const struct ulid *id,
-                                              const struct registration_row *row, struct arena *mem)
+static struct refusal validate_checks(const struct endpoint_set *ep, const struct context *c,
+                                      const struct ulid *id, const struct registration_row *row,
+                                      struct arena *mem)
 {
     for (uint32_t i = 0; i < row->checks_n; i++) {
         const struct endpoint_check *check = &row->checks[i];
 
         if (!check->id.len)
-            return bad("a check in a list needs an id");
+            return bad_request("a check in a list needs an id");
         if (check->ttl_ms && check->ttl_ms < REGISTRATION_TTL_MIN_MS)
-            return bad("a TTL must be at least 500 ms");
-        if (is_twice(row, i))
-            return bad("two checks have the same id");
-        if ((check->ttl_ms || check->plan) && is_taken(ep, c, id, check->id))
-            return bad("another registration has a check of that id");
+            return bad_request("a TTL must be at least 500 ms");
+        if (is_duplicate_check(row, i))
+            return bad_request("two checks have the same id");
+        if ((check->ttl_ms || check->plan) && is_check_id_in_use(ep, c, id, check->id))
+            return bad_request("another registration has a check of that id");
         const char *why = check->plan ? checkrun_refusal(ep, c, check->plan, row->addr) : NULL;
 
         if (why)
-            return bad(why);
+            return bad_request(why);
     }
-    if (row->keep && !TREE_EMPTY(&ep->roll.ids) &&
-        is_taken(ep, c, id, checklist_own_id(row->name, mem)))
-        return bad("another registration has a check with the id of this one's own check");
+    if (row->keep && !TREE_EMPTY(&ep->ttl.ids) &&
+        is_check_id_in_use(ep, c, id, checklist_own_id(row->name, mem)))
+        return bad_request("another registration has a check with the id of this one's own check");
     return (struct refusal){0};
 }
 
@@ -112,8 +112,8 @@ static void confirm_one(struct context *c, struct confirm_rows *rows, struct tur
     buf_deinit(&key);
 }
 
-static void answer(struct context *c, struct turn *t, const struct incoming *in,
-                   const struct ack *ack, const struct registered *reply)
+static void send_response(struct context *c, struct turn *t, const struct incoming *in,
+                          const struct ack *ack, const struct registered *reply)
 {
     struct confirm_rows rows = {0};
     struct buf out = {0};
@@ -121,13 +121,13 @@ static void answer(struct context *c, struct turn *t, const struct incoming *in,
     registered_encode(&out, reply);
     if (ack->kind != ACK_KIND_HERE)
         confirm_one(c, &rows, t, &reply->instance);
-    confirm_answer(c, t, in, ack, &rows, WIRE_REGISTERED, buf_bytes(&out));
+    confirm_respond(c, t, in, ack, &rows, WIRE_REGISTERED, buf_bytes(&out));
     confirm_rows_deinit(&rows);
     buf_deinit(&out);
 }
 
-static struct bytes say(struct arena *mem, struct bytes service, const char *what,
-                        struct bytes name)
+static struct bytes describe_change(struct arena *mem, struct bytes service, const char *what,
+                                    struct bytes name)
 {
     if (!service.len)
         return bytes_str(name.len ? "the host is changed" : "the checks of this host are changed");
@@ -136,9 +136,10 @@ static struct bytes say(struct arena *mem, struct bytes service, const char *wha
                           REGISTERED_TEXT_MAX);
 }
 
-static struct refusal registrar_refusal(const struct endpoint_set *ep, const struct context *c,
-                                        const struct turn *t, const struct registration_row *row,
-                                        const struct registration *held, uint32_t more)
+static struct refusal validate_registration(const struct endpoint_set *ep, const struct context *c,
+                                            const struct turn *t,
+                                            const struct registration_row *row,
+                                            const struct registration *existing, uint32_t more)
 {
     if (c->leaving || c->halting)
         return (struct refusal){FAIL_CODE_NOT_READY, "this host is leaving: register with another"};
@@ -146,7 +147,7 @@ static struct refusal registrar_refusal(const struct endpoint_set *ep, const str
         return (struct refusal){FAIL_CODE_NOT_READY, "this host has not joined a cluster yet"};
     if (row->ttl_ms && row->ttl_ms < REGISTRATION_TTL_MIN_MS)
         return (struct refusal){FAIL_CODE_BAD_REQUEST, "a TTL must be at least 500 ms"};
-    if (!held && ep->registrations.here + more > REGISTRATIONS_MAX)
+    if (!existing && ep->registrations.local_n + more > REGISTRATIONS_MAX)
         return (struct refusal){FAIL_CODE_BUSY, "this host has reached its limit of registrations"};
     return (struct refusal){0};
 }
@@ -171,8 +172,8 @@ static struct registration_row row_of(const struct context *c,
     struct registration_row row = {
         .service = request->service,
         .name = request->name,
-        .addr = request->addr.len ? request->addr : bytes_str(c->host.reach),
-        .fixed = bytes_equal_str(request->addr, c->host.reach),
+        .addr = request->addr.len ? request->addr : bytes_str(c->host.advertised),
+        .fixed = bytes_equal_str(request->addr, c->host.advertised),
         .ports = request->ports,
         .ports_n = request->ports_n,
         .tags = request->tags,
@@ -196,28 +197,30 @@ static struct registration_row row_of(const struct context *c,
 struct registrant {
     struct registration_row row;
     struct ulid id;
-    struct registration *held; /* The registration that it replaces, or NULL. */
+    struct registration *existing; /* The registration that it replaces, or NULL. */
 };
 
 /* Carries the results of existing checks over to the new row, and restarts the TTLs of the requested checks. With
  * `add`, also keeps existing checks that the request omits. Returns an error message, or NULL. */
 static const char *keep_checks(struct endpoint_set *ep, struct context *c, const struct turn *t,
-                               struct registrant *one, bool add, struct arena *mem)
+                               struct registrant *entry, bool add, struct arena *mem)
 {
-    const struct registration_row *was = one->held ? registration_says(one->held, mem) : NULL;
-    struct registration_row *row = &one->row;
+    const struct registration_row *was =
+        entry->existing ? registration_read(entry->existing, mem) : NULL;
+    struct registration_row *row = &entry->row;
 
     if (!row->checks_n && !(was && (row->keep || add))) /* The common case. */
         return NULL;
-    struct checklist list = checklist_of(row, mem), former = {0};
+    struct checklist list = checklist_of(row, mem), previous = {0};
 
     if (was)
-        former = checklist_of(was, mem);
-    checklist_keep(&list, &former, /* all= */ was && row->keep && was->keep);
+        previous = checklist_of(was, mem);
+    checklist_keep_results(&list, &previous, /* all= */ was && row->keep && was->keep);
     for (uint32_t i = 0; i < list.n; i++)
         check_ttl_renew(ep, c, t, &list.items[i]);
-    for (uint32_t i = 0; i < former.n && add; i++) {
-        if (!checklist_find(&list, former.items[i].id) && !checklist_add(&list, &former.items[i]))
+    for (uint32_t i = 0; i < previous.n && add; i++) {
+        if (!checklist_find(&list, previous.items[i].id) &&
+            !checklist_add(&list, &previous.items[i]))
             return CHECKLIST_FULL;
     }
     checklist_put(row, &list, mem);
@@ -226,40 +229,43 @@ static const char *keep_checks(struct endpoint_set *ep, struct context *c, const
 
 /* Builds and validates the row of a request, including its checks. `more` is the number of registrations requested
  * together. */
-static struct refusal settle(struct endpoint_set *ep, struct context *c, const struct turn *t,
-                             const struct register_endpoint *request, uint32_t more,
-                             struct registrant *ret, struct arena *mem)
+static struct refusal prepare_registration(struct endpoint_set *ep, struct context *c,
+                                           const struct turn *t,
+                                           const struct register_endpoint *request, uint32_t more,
+                                           struct registrant *ret, struct arena *mem)
 {
     ret->row = row_of(c, request, mem);
     ret->id = registrar_id(ret->row.name);
-    ret->held = find_known(ep, c, t, &ret->id);
-    struct refusal no = registrar_refusal(ep, c, t, &ret->row, ret->held, more);
+    ret->existing = find_known(ep, c, t, &ret->id);
+    struct refusal error = validate_registration(ep, c, t, &ret->row, ret->existing, more);
 
-    if (!no.why && !ret->row.service.len && !registration_is_foreign(&ret->row))
-        no =
+    if (!error.why && !ret->row.service.len && !registration_is_foreign(&ret->row))
+        error =
             (struct refusal){FAIL_CODE_BAD_REQUEST, "a registration needs the name of its service"};
-    if (!no.why)
-        no = registrar_refuse_checks(ep, c, &ret->id, &ret->row, mem);
-    if (!no.why)
-        no = (struct refusal){FAIL_CODE_BAD_REQUEST, keep_checks(ep, c, t, ret, request->add, mem)};
-    return no;
+    if (!error.why)
+        error = validate_checks(ep, c, &ret->id, &ret->row, mem);
+    if (!error.why)
+        error =
+            (struct refusal){FAIL_CODE_BAD_REQUEST, keep_checks(ep, c, t, ret, request->add, mem)};
+    return error;
 }
 
 /* Writes the row, or only renews its TTL if it is unchanged. The index is updated later, with all other changed
  * rows. */
-static int put(struct endpoint_set *ep, struct context *c, struct turn *t, const struct ulid *id,
-               const struct registration_row *row, struct registration *held, bool *ret_changed)
+static int put_or_renew(struct endpoint_set *ep, struct context *c, struct turn *t,
+                        const struct ulid *id, const struct registration_row *row,
+                        struct registration *existing, bool *ret_changed)
 {
     struct buf key = registrations_key(c, id), value = {0};
     int result = 0;
 
     registration_row_encode(&value, row);
     const struct row *now =
-        held ? state_get(t->state, TABLE_ID_REGISTRATION, buf_bytes(&key)) : NULL;
+        existing ? state_get(t->state, TABLE_ID_REGISTRATION, buf_bytes(&key)) : NULL;
 
     if (now && bytes_equal(now->value, buf_bytes(&value))) {
         if (!registration_is_lapsed(row))
-            registrations_renew(ep, c, t, held);
+            registrations_renew(ep, c, t, existing);
     } else if (value.len > STATE_VALUE_MAX) {
         result = STATE_BAD;
     } else {
@@ -275,11 +281,11 @@ static int put(struct endpoint_set *ep, struct context *c, struct turn *t, const
 /* Writes the registration and responds. `what` describes the change in the response. */
 static void registrar_write(struct endpoint_set *ep, struct context *c, struct turn *t,
                             const struct incoming *in, const struct ack *ack, const struct ulid *id,
-                            const struct registration_row *row, struct registration *held,
+                            const struct registration_row *row, struct registration *existing,
                             const char *what, struct arena *mem)
 {
     bool changed = false;
-    int result = put(ep, c, t, id, row, held, &changed);
+    int result = put_or_renew(ep, c, t, id, row, existing, &changed);
 
     if (result == STATE_BAD)
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST,
@@ -287,11 +293,12 @@ static void registrar_write(struct endpoint_set *ep, struct context *c, struct t
     else if (result != 0)
         turn_fail(t, in, FAIL_CODE_REJECTED, "this host cannot store the change now");
     else
-        answer(c, t, in, ack,
-               &(struct registered){.instance = *id,
-                                    .name = row->name,
-                                    .told = changed ? lookups_promise(&ep->lookups, in) : 0,
-                                    .text = say(mem, row->service, what, row->name)});
+        send_response(
+            c, t, in, ack,
+            &(struct registered){.instance = *id,
+                                 .name = row->name,
+                                 .told = changed ? lookups_barrier(&ep->lookups, in) : 0,
+                                 .text = describe_change(mem, row->service, what, row->name)});
 }
 
 void registrar_register(struct endpoint_set *ep, struct context *c, struct turn *t,
@@ -306,21 +313,21 @@ void registrar_register(struct endpoint_set *ep, struct context *c, struct turn 
         arena_deinit(&mem);
         return;
     }
-    struct registrant one;
-    struct refusal no = settle(ep, c, t, &request, /* more= */ 1, &one, &mem);
+    struct registrant entry;
+    struct refusal error = prepare_registration(ep, c, t, &request, /* more= */ 1, &entry, &mem);
 
-    if (no.why)
-        turn_fail(t, in, no.code, "%s", no.why);
+    if (error.why)
+        turn_fail(t, in, error.code, "%s", error.why);
     else
-        registrar_write(ep, c, t, in, &request.ack, &one.id, &one.row, one.held, "is registered as",
-                        &mem);
+        registrar_write(ep, c, t, in, &request.ack, &entry.id, &entry.row, entry.existing,
+                        "is registered as", &mem);
     arena_deinit(&mem);
 }
 
 /* Prepares one entry of a bulk request. Returns 0, or 1 after sending an error response. */
-static int look_at(struct endpoint_set *ep, struct context *c, struct turn *t,
-                   const struct incoming *in, struct bytes encoded, uint32_t more,
-                   struct registrant *ret, struct arena *mem)
+static int prepare_bulk_entry(struct endpoint_set *ep, struct context *c, struct turn *t,
+                              const struct incoming *in, struct bytes encoded, uint32_t more,
+                              struct registrant *ret, struct arena *mem)
 {
     struct register_endpoint request;
     struct wire_error err;
@@ -329,20 +336,20 @@ static int look_at(struct endpoint_set *ep, struct context *c, struct turn *t,
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
         return 1;
     }
-    struct refusal no = settle(ep, c, t, &request, more, ret, mem);
+    struct refusal error = prepare_registration(ep, c, t, &request, more, ret, mem);
 
-    if (no.why)
-        turn_fail(t, in, no.code, BYTES_FMT ": %s", BYTES_ARG(ret->row.name), no.why);
-    return no.why != NULL;
+    if (error.why)
+        turn_fail(t, in, error.code, BYTES_FMT ": %s", BYTES_ARG(ret->row.name), error.why);
+    return error.why != NULL;
 }
 
-static void answer_all(struct endpoint_set *ep, struct context *c, struct turn *t,
-                       const struct incoming *in, const struct ack *ack,
-                       const struct registrant *all, uint32_t n, struct arena *mem)
+static void send_bulk_response(struct endpoint_set *ep, struct context *c, struct turn *t,
+                               const struct incoming *in, const struct ack *ack,
+                               const struct registrant *all, uint32_t n, struct arena *mem)
 {
     struct registered_info *infos = arena_array(mem, n, sizeof(*infos));
     struct registered_endpoints reply = {
-        .registered = infos, .registered_n = n, .told = lookups_promise(&ep->lookups, in)};
+        .registered = infos, .registered_n = n, .told = lookups_barrier(&ep->lookups, in)};
     struct confirm_rows rows = {0};
     struct buf out = {0};
 
@@ -350,12 +357,12 @@ static void answer_all(struct endpoint_set *ep, struct context *c, struct turn *
         infos[i] = (struct registered_info){
             .instance = all[i].id,
             .name = all[i].row.name,
-            .text = say(mem, all[i].row.service, "is registered as", all[i].row.name)};
+            .text = describe_change(mem, all[i].row.service, "is registered as", all[i].row.name)};
         if (ack->kind != ACK_KIND_HERE)
             confirm_one(c, &rows, t, &all[i].id);
     }
     registered_endpoints_encode(&out, &reply);
-    confirm_answer(c, t, in, ack, &rows, WIRE_REGISTERED_ENDPOINTS, buf_bytes(&out));
+    confirm_respond(c, t, in, ack, &rows, WIRE_REGISTERED_ENDPOINTS, buf_bytes(&out));
     confirm_rows_deinit(&rows);
     buf_deinit(&out);
 }
@@ -368,20 +375,20 @@ static void register_all(struct endpoint_set *ep, struct context *c, struct turn
     struct registrant *all = arena_array(mem, n, sizeof(*all));
 
     for (uint32_t i = 0; i < n; i++) {
-        if (look_at(ep, c, t, in, request->endpoints[i], n, &all[i], mem))
+        if (prepare_bulk_entry(ep, c, t, in, request->endpoints[i], n, &all[i], mem))
             return;
     }
     bool changed = false;
 
     for (uint32_t i = 0; i < n; i++) {
-        if (put(ep, c, t, &all[i].id, &all[i].row, all[i].held, &changed) == 0)
+        if (put_or_renew(ep, c, t, &all[i].id, &all[i].row, all[i].existing, &changed) == 0)
             continue;
         turn_fail(t, in, FAIL_CODE_REJECTED,
                   BYTES_FMT " and the entries after it cannot be registered now",
                   BYTES_ARG(all[i].row.name));
         return;
     }
-    answer_all(ep, c, t, in, &request->ack, all, n, mem);
+    send_bulk_response(ep, c, t, in, &request->ack, all, n, mem);
 }
 
 void registrar_register_all(struct endpoint_set *ep, struct context *c, struct turn *t,
@@ -403,32 +410,32 @@ static struct registration *registrar_find(struct endpoint_set *ep, struct conte
                                            struct turn *t, const struct incoming *in,
                                            const struct ulid *id, struct bytes name)
 {
-    struct registration *held = registrations_find(ep, c, id);
+    struct registration *existing = registrations_find(ep, c, id);
 
-    if (!held)
+    if (!existing)
         turn_fail(t, in, FAIL_CODE_NOT_FOUND,
                   "nothing is registered with this host as " BYTES_FMT
                   ": use the host that it was registered with",
                   BYTES_ARG(name));
-    return held;
+    return existing;
 }
 
 /* Deletes the registration and responds. */
-static void registrar_end(struct endpoint_set *ep, struct context *c, struct turn *t,
-                          const struct incoming *in, const struct ack *ack,
-                          const struct registration *held, struct arena *mem)
+static void registrar_delete(struct endpoint_set *ep, struct context *c, struct turn *t,
+                             const struct incoming *in, const struct ack *ack,
+                             const struct registration *existing, struct arena *mem)
 {
-    const struct registration_row *row = registration_says(held, mem);
-    struct registered reply = {.instance = *registration_id(held),
-                               .name = row->name,
-                               .told = lookups_promise(&ep->lookups, in),
-                               .text =
-                                   say(mem, row->service, "is no longer registered as", row->name)};
+    const struct registration_row *row = registration_read(existing, mem);
+    struct registered reply = {
+        .instance = *registration_id(existing),
+        .name = row->name,
+        .told = lookups_barrier(&ep->lookups, in),
+        .text = describe_change(mem, row->service, "is no longer registered as", row->name)};
 
-    if (registrations_end(ep, c, t, &reply.instance) != 0)
+    if (registrations_delete(ep, c, t, &reply.instance) != 0)
         turn_fail(t, in, FAIL_CODE_REJECTED, "this cannot be deregistered now");
     else
-        answer(c, t, in, ack, &reply);
+        send_response(c, t, in, ack, &reply);
 }
 
 void registrar_deregister(struct endpoint_set *ep, struct context *c, struct turn *t,
@@ -444,18 +451,18 @@ void registrar_deregister(struct endpoint_set *ep, struct context *c, struct tur
         return;
     }
     struct ulid id = registrar_id(request.name);
-    const struct registration *held = registrar_find(ep, c, t, in, &id, request.name);
+    const struct registration *existing = registrar_find(ep, c, t, in, &id, request.name);
 
-    if (held)
-        registrar_end(ep, c, t, in, &request.ack, held, &mem);
+    if (existing)
+        registrar_delete(ep, c, t, in, &request.ack, existing, &mem);
     arena_deinit(&mem);
 }
 
 /* ---- finding a check ---- */
 
-struct wanted { /* The registration and check that a request refers to. */
+struct check_ref { /* The registration and check that a request refers to. */
     struct ulid id;
-    struct registration *held;
+    struct registration *existing;
     struct registration_row row;
     struct bytes check; /* The check's ID. */
     struct checklist list;
@@ -470,31 +477,31 @@ static struct bytes name_in(struct bytes check)
                                     : (struct bytes){0};
 }
 
-const struct registration *registrar_meant(const struct endpoint_set *ep, const struct context *c,
-                                           struct bytes name, struct bytes check)
+const struct registration *registrar_resolve(const struct endpoint_set *ep, const struct context *c,
+                                             struct bytes name, struct bytes check)
 {
-    const struct ulid *has = name.len ? NULL : check_ttl_find(ep, check);
-    struct ulid id = has ? *has : registrar_id(name.len ? name : name_in(check));
+    const struct ulid *owner = name.len ? NULL : check_ttl_find(ep, check);
+    struct ulid id = owner ? *owner : registrar_id(name.len ? name : name_in(check));
 
     return registrations_find(ep, c, &id);
 }
 
-static int find(struct endpoint_set *ep, struct context *c, struct turn *t,
-                const struct incoming *in, struct bytes name, struct bytes check,
-                struct wanted *ret, struct arena *mem)
+static int resolve_check(struct endpoint_set *ep, struct context *c, struct turn *t,
+                         const struct incoming *in, struct bytes name, struct bytes check,
+                         struct check_ref *ret, struct arena *mem)
 {
-    const struct ulid *has = name.len ? NULL : check_ttl_find(ep, check);
+    const struct ulid *owner = name.len ? NULL : check_ttl_find(ep, check);
 
-    if (!name.len && !has && !name_in(check).len) {
+    if (!name.len && !owner && !name_in(check).len) {
         turn_fail(t, in, FAIL_CODE_NOT_FOUND, "this host has no check " BYTES_FMT,
                   BYTES_ARG(check));
         return 1;
     }
-    ret->id = has ? *has : registrar_id(name.len ? name : name_in(check));
-    ret->held = registrar_find(ep, c, t, in, &ret->id, name.len ? name : check);
-    if (!ret->held)
+    ret->id = owner ? *owner : registrar_id(name.len ? name : name_in(check));
+    ret->existing = registrar_find(ep, c, t, in, &ret->id, name.len ? name : check);
+    if (!ret->existing)
         return 1;
-    ret->row = *registration_says(ret->held, mem);
+    ret->row = *registration_read(ret->existing, mem);
     ret->check = check.len ? check : checklist_own_id(ret->row.name, mem);
     ret->list = checklist_of(&ret->row, mem);
     return 0;
@@ -504,8 +511,8 @@ static int find(struct endpoint_set *ep, struct context *c, struct turn *t,
 
 /* Returns the reported check. A registration without checks gets its own check with the first report. If there is no
  * such check, sends an error response and returns NULL. */
-static struct endpoint_check *reported(struct turn *t, const struct incoming *in, struct wanted *w,
-                                       struct arena *mem)
+static struct endpoint_check *find_reported_check(struct turn *t, const struct incoming *in,
+                                                  struct check_ref *w, struct arena *mem)
 {
     struct endpoint_check *check = checklist_find(&w->list, w->check);
 
@@ -517,15 +524,15 @@ static struct endpoint_check *reported(struct turn *t, const struct incoming *in
     return check;
 }
 
-static void report(struct endpoint_set *ep, struct context *c, struct turn *t,
-                   const struct incoming *in, const struct report_endpoint *request,
-                   struct arena *mem)
+static void apply_report(struct endpoint_set *ep, struct context *c, struct turn *t,
+                         const struct incoming *in, const struct report_endpoint *request,
+                         struct arena *mem)
 {
-    struct wanted w;
+    struct check_ref w;
 
-    if (find(ep, c, t, in, request->name, request->check, &w, mem))
+    if (resolve_check(ep, c, t, in, request->name, request->check, &w, mem))
         return;
-    struct endpoint_check *check = reported(t, in, &w, mem);
+    struct endpoint_check *check = find_reported_check(t, in, &w, mem);
 
     if (!check)
         return;
@@ -538,7 +545,7 @@ static void report(struct endpoint_set *ep, struct context *c, struct turn *t,
     check->output = request->output;
     check_ttl_renew(ep, c, t, check);
     checklist_put(&w.row, &w.list, mem);
-    registrar_write(ep, c, t, in, &request->ack, &w.id, &w.row, w.held,
+    registrar_write(ep, c, t, in, &request->ack, &w.id, &w.row, w.existing,
                     endpoint_health_name(request->health), mem);
 }
 
@@ -552,14 +559,14 @@ void registrar_report(struct endpoint_set *ep, struct context *c, struct turn *t
     if (report_endpoint_decode(&request, in->payload, &mem, &err))
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
     else
-        report(ep, c, t, in, &request, &mem);
+        apply_report(ep, c, t, in, &request, &mem);
     arena_deinit(&mem);
 }
 
 /* ---- adding and removing checks ---- */
 
 /* Adds or replaces the check, keeping the results of a replaced one. Returns false if the list is full. */
-static bool put_check(struct wanted *w, const struct check_endpoint *request)
+static bool put_check(struct check_ref *w, const struct check_endpoint *request)
 {
     const struct endpoint_check *was = checklist_find(&w->list, w->check);
     struct endpoint_check check = {
@@ -576,9 +583,9 @@ static bool put_check(struct wanted *w, const struct check_endpoint *request)
     return checklist_add(&w->list, &check) != NULL;
 }
 
-static void take_away(struct endpoint_set *ep, struct context *c, struct turn *t,
-                      const struct incoming *in, const struct check_endpoint *request,
-                      struct wanted *w, struct arena *mem)
+static void remove_check(struct endpoint_set *ep, struct context *c, struct turn *t,
+                         const struct incoming *in, const struct check_endpoint *request,
+                         struct check_ref *w, struct arena *mem)
 {
     if (!checklist_find(&w->list, w->check)) {
         turn_fail(t, in, FAIL_CODE_NOT_FOUND, BYTES_FMT " has no check " BYTES_FMT,
@@ -587,58 +594,59 @@ static void take_away(struct endpoint_set *ep, struct context *c, struct turn *t
     }
     checklist_remove(&w->list, w->check);
     if (!w->row.service.len && !w->list.n) {
-        registrar_end(ep, c, t, in, &request->ack, w->held, mem);
+        registrar_delete(ep, c, t, in, &request->ack, w->existing, mem);
         return;
     }
     checklist_put(&w->row, &w->list, mem);
-    registrar_write(ep, c, t, in, &request->ack, &w->id, &w->row, w->held,
+    registrar_write(ep, c, t, in, &request->ack, &w->id, &w->row, w->existing,
                     "is no longer checked as", mem);
 }
 
 /* Selects this host's list of checks, which may not exist yet. Host checks have no reap time. */
 static void find_host(const struct endpoint_set *ep, const struct context *c,
-                      const struct check_endpoint *request, struct wanted *ret, struct arena *mem)
+                      const struct check_endpoint *request, struct check_ref *ret,
+                      struct arena *mem)
 {
-    *ret = (struct wanted){.check = request->check};
-    ret->held = registrations_find(ep, c, &ret->id);
-    if (ret->held)
-        ret->row = *registration_says(ret->held, mem);
+    *ret = (struct check_ref){.check = request->check};
+    ret->existing = registrations_find(ep, c, &ret->id);
+    if (ret->existing)
+        ret->row = *registration_read(ret->existing, mem);
     ret->list = checklist_of(&ret->row, mem);
 }
 
-static void check(struct endpoint_set *ep, struct context *c, struct turn *t,
-                  const struct incoming *in, const struct check_endpoint *request,
-                  struct arena *mem)
+static void apply_check_request(struct endpoint_set *ep, struct context *c, struct turn *t,
+                                const struct incoming *in, const struct check_endpoint *request,
+                                struct arena *mem)
 {
     bool gone = !request->ttl_ms && !request->plan;
-    struct refusal no = {0};
-    struct wanted w;
+    struct refusal error = {0};
+    struct check_ref w;
 
     if (!request->name.len && !gone)
         find_host(ep, c, request, &w, mem);
-    else if (find(ep, c, t, in, request->name, request->check, &w, mem))
+    else if (resolve_check(ep, c, t, in, request->name, request->check, &w, mem))
         return;
     if (gone) {
-        take_away(ep, c, t, in, request, &w, mem);
+        remove_check(ep, c, t, in, request, &w, mem);
         return;
     }
     if (put_check(&w, request)) {
         checklist_put(&w.row, &w.list, mem);
-        no = registrar_refusal(ep, c, t, &w.row, w.held, /* more= */ 1);
+        error = validate_registration(ep, c, t, &w.row, w.existing, /* more= */ 1);
     } else {
-        no = bad(CHECKLIST_FULL);
+        error = bad_request(CHECKLIST_FULL);
     }
-    if (!no.why)
-        no = registrar_refuse_checks(ep, c, &w.id, &w.row, mem);
-    if (no.why) {
-        turn_fail(t, in, no.code, "%s", no.why);
+    if (!error.why)
+        error = validate_checks(ep, c, &w.id, &w.row, mem);
+    if (error.why) {
+        turn_fail(t, in, error.code, "%s", error.why);
         return;
     }
     for (uint32_t i = 0; i < w.row.checks_n; i++) {
         if (bytes_equal(w.row.checks[i].id, w.check))
             check_ttl_renew(ep, c, t, &w.row.checks[i]);
     }
-    registrar_write(ep, c, t, in, &request->ack, &w.id, &w.row, w.held, "is checked as", mem);
+    registrar_write(ep, c, t, in, &request->ack, &w.id, &w.row, w.existing, "is checked as", mem);
 }
 
 void registrar_check(struct endpoint_set *ep, struct context *c, struct turn *t,
@@ -651,43 +659,43 @@ void registrar_check(struct endpoint_set *ep, struct context *c, struct turn *t,
     if (check_endpoint_decode(&request, in->payload, &mem, &err))
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
     else
-        check(ep, c, t, in, &request, &mem);
+        apply_check_request(ep, c, t, in, &request, &mem);
     arena_deinit(&mem);
 }
 
 /* ---- a change of this host's address ---- */
 
 /* Returns the address that this host advertised before; empty if there was none or it is unchanged. */
-static struct bytes former_address(const struct context *c)
+static struct bytes previous_address(const struct context *c)
 {
     const struct member *m = members_get(c->catalog.members, &c->self);
 
-    if (!m || !m->row || bytes_equal_str(m->row->host, c->host.reach))
+    if (!m || !m->row || bytes_equal_str(m->row->host, c->host.advertised))
         return (struct bytes){0};
     return m->row->host;
 }
 
-static bool goes_along(const struct context *c, const struct registration_row *row,
-                       struct bytes former)
+static bool follows_host_address(const struct context *c, const struct registration_row *row,
+                                 struct bytes previous)
 {
-    return row->service.len && bytes_equal(row->addr, former) && !registration_is_foreign(row) &&
-           !(row->fixed && hostaddr_has(&c->host, former));
+    return row->service.len && bytes_equal(row->addr, previous) && !registration_is_foreign(row) &&
+           !(row->fixed && hostaddr_has(&c->host, previous));
 }
 
 /* Regenerates a default name, which contains the address, so that the client's next identical request finds the
  * registration. */
-static void move(struct endpoint_set *ep, struct context *c, struct turn *t, const struct ulid *id,
-                 struct registration_row *row, struct arena *mem)
+static void update_address(struct endpoint_set *ep, struct context *c, struct turn *t,
+                           const struct ulid *id, struct registration_row *row, struct arena *mem)
 {
     bool named = !bytes_equal(row->name, registrar_name(row, mem));
     struct buf value = {0};
     struct ulid to = *id;
 
-    row->addr = bytes_str(c->host.reach);
+    row->addr = bytes_str(c->host.advertised);
     if (!named) {
         row->name = registrar_name(row, mem);
         to = registrar_id(row->name);
-        (void)registrations_end(ep, c, t, id);
+        (void)registrations_delete(ep, c, t, id);
     }
     struct buf key = registrations_key(c, &to);
 
@@ -701,27 +709,27 @@ static void move(struct endpoint_set *ep, struct context *c, struct turn *t, con
 /* Collects the ids first, because writing and deleting rows invalidates the iteration. */
 void registrar_move(struct endpoint_set *ep, struct context *c, struct turn *t)
 {
-    struct bytes former = former_address(c), self = ulid_bytes(&c->self);
+    struct bytes previous = previous_address(c), self = ulid_bytes(&c->self);
     struct arena mem = {0};
     uint32_t n = 0;
 
-    if (!former.len || !ep->registrations.here)
+    if (!previous.len || !ep->registrations.local_n)
         return;
-    struct ulid *ids = arena_array(&mem, ep->registrations.here, sizeof(*ids));
+    struct ulid *ids = arena_array(&mem, ep->registrations.local_n, sizeof(*ids));
     const struct row *row = state_first(t->state, TABLE_ID_REGISTRATION, self);
 
-    for (; row && n < ep->registrations.here; row = state_next(t->state, row, self)) {
+    for (; row && n < ep->registrations.local_n; row = state_next(t->state, row, self)) {
         struct ulid node;
 
         n += instance_key(row->key, &node, &ids[n]);
     }
     for (uint32_t i = 0; i < n; i++) {
         const struct registration *r = registrations_find(ep, c, &ids[i]);
-        struct registration_row says =
-            r ? *registration_says(r, &mem) : (struct registration_row){0};
+        struct registration_row decoded =
+            r ? *registration_read(r, &mem) : (struct registration_row){0};
 
-        if (goes_along(c, &says, former))
-            move(ep, c, t, &ids[i], &says, &mem);
+        if (follows_host_address(c, &decoded, previous))
+            update_address(ep, c, t, &ids[i], &decoded, &mem);
     }
     arena_deinit(&mem);
 }

@@ -19,8 +19,8 @@ struct ulid registrar_id(struct bytes name);
 struct bytes registrar_name(const struct registration_row *row, struct arena *mem);
 /* Finds a local registration by name or, if `name` is empty, by the ID of one of its checks. Returns NULL if there
  * is none. */
-const struct registration *registrar_meant(const struct endpoint_set *ep, const struct context *c,
-                                           struct bytes name, struct bytes check);
+const struct registration *registrar_resolve(const struct endpoint_set *ep, const struct context *c,
+                                             struct bytes name, struct bytes check);
 
 void registrar_register(struct endpoint_set *ep, struct context *c, struct turn *t,
                         const struct incoming *in);

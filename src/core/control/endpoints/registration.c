@@ -33,11 +33,11 @@ struct bytes registration_service(const struct registration *r)
     return bytes_of(content_value(r->content).data + r->service_at, r->service_len);
 }
 
-const struct registration_row *registration_says(const struct registration *r, struct arena *mem)
+const struct registration_row *registration_read(const struct registration *r, struct arena *mem)
 {
     struct registration_row *row = arena_alloc(mem, sizeof(*row));
 
-    wire_decode_again(row, &registration_row_struct, content_value(r->content), mem);
+    wire_decode_trusted(row, &registration_row_struct, content_value(r->content), mem);
     return row;
 }
 
@@ -58,19 +58,19 @@ static kith_time due_of(const struct registration *r)
     return r->due ? r->due->at_us : KITH_NEVER;
 }
 
-static void free_one(struct registration *r)
+static void free_registration(struct registration *r)
 {
     struct content *c = r->content;
 
     mem_free(r->due);
-    content_unnote(c, r, sizeof(*r));
+    content_free_extra(c, r, sizeof(*r));
     content_release(c);
 }
 
-static struct sorted_list_place place_in_service(const struct registrations *all,
-                                                 const struct registration *r)
+static struct sorted_list_pos place_in_service(const struct registrations *all,
+                                               const struct registration *r)
 {
-    struct registration_wanted wanted = {.order = registration_order_of_hash(r->service_hash),
+    struct registration_search wanted = {.order = registration_order_of_hash(r->service_hash),
                                          .service = registration_service(r),
                                          .key = content_key(r->content)};
 
@@ -83,7 +83,7 @@ static bool is_host(const struct registration *r)
 }
 
 /* Schedules the registration's service for publication, or its host if it has no service. */
-static void touch(struct endpoint_set *ep, const struct registration *r)
+static void touch_lookups(struct endpoint_set *ep, const struct registration *r)
 {
     if (r->service_len)
         lookup_changes_service(&ep->lookups.changes, registration_service(r));
@@ -93,30 +93,31 @@ static void touch(struct endpoint_set *ep, const struct registration *r)
 }
 
 /* `place` is the position from find_key(). */
-static void add(struct registrations *all, struct registration *r, struct sorted_list_place place)
+static void index_add(struct registrations *all, struct registration *r,
+                      struct sorted_list_pos place)
 {
     all->hosts += is_host(r);
-    sorted_list_put(&all->all, &registrations_by_key, place, r);
-    sorted_list_put(&all->services, &registrations_by_service, place_in_service(all, r), r);
+    sorted_list_insert(&all->all, &registrations_by_key, place, r);
+    sorted_list_insert(&all->services, &registrations_by_service, place_in_service(all, r), r);
 }
 
-static void drop(struct registrations *all, struct registration *r, struct sorted_list_place place,
-                 const struct ulid *self)
+static void index_remove(struct registrations *all, struct registration *r,
+                         struct sorted_list_pos place, const struct ulid *self)
 {
-    sorted_list_take(&all->all, &registrations_by_key, place);
-    sorted_list_take(&all->services, &registrations_by_service, place_in_service(all, r));
+    sorted_list_remove(&all->all, &registrations_by_key, place);
+    sorted_list_remove(&all->services, &registrations_by_service, place_in_service(all, r));
     if (r->due)
         TREE_REMOVE(due_tree, &all->due, r->due);
-    all->here -= ulid_equal(registration_node(r), self);
+    all->local_n -= ulid_equal(registration_node(r), self);
     all->hosts -= is_host(r);
-    free_one(r);
+    free_registration(r);
 }
 
 void registrations_deinit(struct registrations *r)
 {
     for (uint32_t i = 0; i < r->all.n; i++) {
-        for (uint32_t k = 0; k < r->all.sheets[i].n; k++)
-            free_one(r->all.sheets[i].at[k]);
+        for (uint32_t k = 0; k < r->all.chunks[i].n; k++)
+            free_registration(r->all.chunks[i].items[k]);
     }
     sorted_list_deinit(&r->all);
     sorted_list_deinit(&r->services);
@@ -125,10 +126,10 @@ void registrations_deinit(struct registrations *r)
 
 /* The key is node and id. */
 static struct registration *find_key(const struct endpoint_set *ep, struct bytes key,
-                                     struct sorted_list_place *ret_place)
+                                     struct sorted_list_pos *ret_place)
 {
     const struct sorted_list *all = &ep->registrations.all;
-    struct registration_wanted wanted = {.order = registration_order_of_key(key), .key = key};
+    struct registration_search wanted = {.order = registration_order_of_key(key), .key = key};
 
     *ret_place = sorted_list_from(all, &registrations_by_key, &wanted);
     struct registration *r = sorted_list_at(all, *ret_place);
@@ -140,34 +141,34 @@ struct registration *registrations_find(const struct endpoint_set *ep, const str
                                         const struct ulid *id)
 {
     struct ulid key[2] = {c->self, *id};
-    struct sorted_list_place place;
+    struct sorted_list_pos place;
 
     return find_key(ep, bytes_of(key, sizeof(key)), &place);
 }
 
 /* Returns NULL if the row is malformed. */
-static struct registration *new_one(const struct row *row, struct registration_row *ret_says,
-                                    struct arena *mem)
+static struct registration *
+new_registration(const struct row *row, struct registration_row *ret_decoded, struct arena *mem)
 {
     struct ulid node, id;
 
     if (!instance_key(row->key, &node, &id))
         return NULL;
-    wire_decode_again(ret_says, &registration_row_struct, row->value, mem);
-    const struct bytes service = ret_says->service;
+    wire_decode_trusted(ret_decoded, &registration_row_struct, row->value, mem);
+    const struct bytes service = ret_decoded->service;
     size_t at = service.len ? (size_t)(service.data - row->value.data) : 0;
 
     if (at > UINT16_MAX) /* Possible only if large unknown fields precede the name. */
         return NULL;
     struct content *c = content_reference(content_of(row));
-    struct registration *r = content_note(c, sizeof(*r));
+    struct registration *r = content_alloc_extra(c, sizeof(*r));
 
     r->content = c;
     r->service_at = (uint16_t)at;
-    r->service_len = (uint8_t)ret_says->service.len;
-    r->service_hash = registration_hash(ret_says->service) & INT32_MAX;
-    r->ports_n = (uint8_t)ret_says->ports_n;
-    r->listed = ret_says->checks_n > 0;
+    r->service_len = (uint8_t)ret_decoded->service.len;
+    r->service_hash = registration_hash(ret_decoded->service) & INT32_MAX;
+    r->ports_n = (uint8_t)ret_decoded->ports_n;
+    r->has_check_list = ret_decoded->checks_n > 0;
     return r;
 }
 
@@ -179,7 +180,7 @@ bool registration_is_lapsed(const struct registration_row *row)
 static bool has_lapsed(const struct registration *r)
 {
     struct arena mem = {0};
-    bool lapsed = registration_is_lapsed(registration_says(r, &mem));
+    bool lapsed = registration_is_lapsed(registration_read(r, &mem));
 
     arena_deinit(&mem);
     return lapsed;
@@ -205,12 +206,12 @@ static void set_due(struct endpoint_set *ep, struct context *c, struct registrat
     c->deadline_us = kith_time_min(c->deadline_us, at_us);
 }
 
-static void renew(struct endpoint_set *ep, struct context *c, const struct turn *t,
-                  struct registration *r, const struct registration_row *says)
+static void restart_timer(struct endpoint_set *ep, struct context *c, const struct turn *t,
+                          struct registration *r, const struct registration_row *decoded)
 {
-    uint32_t within_ms = registration_is_lapsed(says) ? says->reap_ms : says->ttl_ms;
+    uint32_t timeout_ms = registration_is_lapsed(decoded) ? decoded->reap_ms : decoded->ttl_ms;
 
-    set_due(ep, c, r, within_ms ? t->now_us + within_ms * KITH_MS : KITH_NEVER);
+    set_due(ep, c, r, timeout_ms ? t->now_us + timeout_ms * KITH_MS : KITH_NEVER);
 }
 
 void registrations_renew(struct endpoint_set *ep, struct context *c, const struct turn *t,
@@ -218,20 +219,20 @@ void registrations_renew(struct endpoint_set *ep, struct context *c, const struc
 {
     struct arena mem = {0};
 
-    renew(ep, c, t, r, registration_says(r, &mem));
+    restart_timer(ep, c, t, r, registration_read(r, &mem));
     arena_deinit(&mem);
 }
 
 /* Starts the timer of a local registration. If it was and still is critical, it keeps its reap deadline. */
-static void take_own(struct endpoint_set *ep, struct context *c, const struct turn *t,
-                     struct registration *r, const struct registration_row *says,
-                     const kith_time *reap_us)
+static void track_local(struct endpoint_set *ep, struct context *c, const struct turn *t,
+                        struct registration *r, const struct registration_row *decoded,
+                        const kith_time *reap_us)
 {
-    ep->registrations.here++;
-    if (reap_us && registration_is_lapsed(says))
+    ep->registrations.local_n++;
+    if (reap_us && registration_is_lapsed(decoded))
         set_due(ep, c, r, *reap_us);
     else
-        renew(ep, c, t, r, says);
+        restart_timer(ep, c, t, r, decoded);
 }
 
 static bool is_own(const struct context *c, const struct registration *r)
@@ -239,32 +240,32 @@ static bool is_own(const struct context *c, const struct registration *r)
     return ulid_equal(registration_node(r), &c->self);
 }
 
-static void take_both(struct endpoint_set *ep, struct context *c, const struct turn *t,
-                      const struct ulid *id, const struct registration_row *was,
-                      const struct registration_row *is)
+static void update_check_timers(struct endpoint_set *ep, struct context *c, const struct turn *t,
+                                const struct ulid *id, const struct registration_row *was,
+                                const struct registration_row *now)
 {
-    check_ttl_take(ep, c, t, id, was, is);
-    checkrun_take(ep, c, t, id, was, is);
+    check_ttl_update(ep, c, t, id, was, now);
+    checkrun_update(ep, c, t, id, was, now);
 }
 
 /* Updates the timers of a local registration's check list. */
-static void take_checks(struct endpoint_set *ep, struct context *c, const struct turn *t,
-                        const struct registration *old, const struct registration *r)
+static void update_checks(struct endpoint_set *ep, struct context *c, const struct turn *t,
+                          const struct registration *old, const struct registration *r)
 {
     struct arena mem = {0};
 
-    if (old && is_own(c, old) && old->listed)
-        take_both(ep, c, t, registration_id(old), registration_says(old, &mem),
-                  r ? registration_says(r, &mem) : NULL);
-    else if (r && is_own(c, r) && r->listed)
-        take_both(ep, c, t, registration_id(r), NULL, registration_says(r, &mem));
+    if (old && is_own(c, old) && old->has_check_list)
+        update_check_timers(ep, c, t, registration_id(old), registration_read(old, &mem),
+                            r ? registration_read(r, &mem) : NULL);
+    else if (r && is_own(c, r) && r->has_check_list)
+        update_check_timers(ep, c, t, registration_id(r), NULL, registration_read(r, &mem));
     arena_deinit(&mem);
 }
 
 static enum endpoint_health health_of(const struct registration *r)
 {
     struct arena mem = {0};
-    enum endpoint_health health = r ? registration_says(r, &mem)->health : ENDPOINT_HEALTH_PASSING;
+    enum endpoint_health health = r ? registration_read(r, &mem)->health : ENDPOINT_HEALTH_PASSING;
 
     arena_deinit(&mem);
     return health;
@@ -280,52 +281,52 @@ static void touch_host(struct endpoint_set *ep, struct context *c, const struct 
         return;
     NAMES_FOREACH(n, &c->catalog)
     lookup_changes_service(&ep->lookups.changes, content_key(n));
-    registrations_member(ep, c, node);
+    registrations_touch_node(ep, c, node);
 }
 
 /* Removes the previous version of a registration, at `place`. Returns its deadline. */
-static kith_time take_old(struct endpoint_set *ep, struct context *c, struct registration *old,
-                          struct sorted_list_place place, bool *ret_lapsed)
+static kith_time remove_old(struct endpoint_set *ep, struct context *c, struct registration *old,
+                            struct sorted_list_pos place, bool *ret_lapsed)
 {
     kith_time due_us = due_of(old);
 
     *ret_lapsed = is_own(c, old) && has_lapsed(old);
-    touch(ep, old);
-    drop(&ep->registrations, old, place, &c->self);
+    touch_lookups(ep, old);
+    index_remove(&ep->registrations, old, place, &c->self);
     return due_us;
 }
 
-void registrations_row(struct endpoint_set *ep, struct context *c, const struct turn *t,
-                       const struct row *row)
+void registrations_on_row(struct endpoint_set *ep, struct context *c, const struct turn *t,
+                          const struct row *row)
 {
     struct arena mem = {0};
-    struct registration_row says;
-    struct sorted_list_place place;
+    struct registration_row decoded;
+    struct sorted_list_pos place;
     struct registration *r, *old = find_key(ep, row->key, &place);
     bool lapsed = false;
 
     if (old && !(row->flags & ROW_TOMBSTONE) && old->content->digest.hash == row->hash)
         return;
-    r = row->flags & ROW_TOMBSTONE ? NULL : new_one(row, &says, &mem);
-    take_checks(ep, c, t, old, r);
+    r = row->flags & ROW_TOMBSTONE ? NULL : new_registration(row, &decoded, &mem);
+    update_checks(ep, c, t, old, r);
     if ((old && is_host(old)) || (r && is_host(r)))
         touch_host(ep, c, registration_node(old ? old : r), old, r);
-    kith_time due_us = old ? take_old(ep, c, old, place, &lapsed) : KITH_NEVER;
+    kith_time due_us = old ? remove_old(ep, c, old, place, &lapsed) : KITH_NEVER;
 
     if (r && old)
         (void)find_key(ep, row->key, &place); /* The removal may have invalidated `place`. */
     if (r) {
-        add(&ep->registrations, r, place);
-        touch(ep, r);
+        index_add(&ep->registrations, r, place);
+        touch_lookups(ep, r);
     }
     if (r && is_own(c, r))
-        take_own(ep, c, t, r, &says, lapsed ? &due_us : NULL);
-    checkrun_look(ep, c);
+        track_local(ep, c, t, r, &decoded, lapsed ? &due_us : NULL);
+    checkrun_touch_aliases(ep, c);
     arena_deinit(&mem);
 }
 
-static const struct registration *of_node(const struct endpoint_set *ep, const struct ulid *node,
-                                          struct sorted_list_place place)
+static const struct registration *
+next_of_node(const struct endpoint_set *ep, const struct ulid *node, struct sorted_list_pos place)
 {
     const struct sorted_list *all = &ep->registrations.all;
     uint64_t order = registration_order_of_key(ulid_bytes(node)) >> 32;
@@ -341,11 +342,11 @@ static const struct registration *of_node(const struct endpoint_set *ep, const s
 const struct registration *registrations_first(const struct endpoint_set *ep,
                                                const struct ulid *node)
 {
-    struct registration_wanted first = {.order = registration_order_of_key(ulid_bytes(node)),
+    struct registration_search first = {.order = registration_order_of_key(ulid_bytes(node)),
                                         .key = ulid_bytes(node)};
 
-    return of_node(ep, node,
-                   sorted_list_from(&ep->registrations.all, &registrations_by_key, &first));
+    return next_of_node(ep, node,
+                        sorted_list_from(&ep->registrations.all, &registrations_by_key, &first));
 }
 
 const struct registration *registrations_after(const struct endpoint_set *ep,
@@ -353,19 +354,20 @@ const struct registration *registrations_after(const struct endpoint_set *ep,
 {
     const struct sorted_list *all = &ep->registrations.all;
     struct bytes key = content_key(r->content);
-    struct registration_wanted wanted = {.order = registration_order_of_key(key), .key = key};
+    struct registration_search wanted = {.order = registration_order_of_key(key), .key = key};
 
-    return of_node(ep, registration_node(r),
-                   sorted_list_next(all, sorted_list_from(all, &registrations_by_key, &wanted)));
+    return next_of_node(
+        ep, registration_node(r),
+        sorted_list_next(all, sorted_list_from(all, &registrations_by_key, &wanted)));
 }
 
-void registrations_member(struct endpoint_set *ep, struct context *c, const struct ulid *node)
+void registrations_touch_node(struct endpoint_set *ep, struct context *c, const struct ulid *node)
 {
     const struct registration *r = registrations_first(ep, node);
 
     for (; r; r = registrations_after(ep, r))
-        touch(ep, r);
-    checkrun_look(ep, c);
+        touch_lookups(ep, r);
+    checkrun_touch_aliases(ep, c);
 }
 
 void registrations_touch_all(struct endpoint_set *ep)
@@ -373,15 +375,15 @@ void registrations_touch_all(struct endpoint_set *ep)
     const struct sorted_list *all = &ep->registrations.services;
     const struct registration *r;
 
-    for (struct sorted_list_place place = {0}; (r = sorted_list_at(all, place)) != NULL;
+    for (struct sorted_list_pos place = {0}; (r = sorted_list_at(all, place)) != NULL;
          place = sorted_list_next(all, place))
-        touch(ep, r);
+        touch_lookups(ep, r);
 }
 
 struct registrations_walk registrations_of(const struct endpoint_set *ep, const struct context *c,
                                            struct bytes service)
 {
-    struct registration_wanted wanted = {
+    struct registration_search wanted = {
         .order = registration_order_of_hash(registration_hash(service)), .service = service};
     struct registrations_walk walk = {.ep = ep, .c = c, .service = service};
 
@@ -397,9 +399,9 @@ const struct registration *registrations_next(struct registrations_walk *walk)
     while ((r = sorted_list_at(all, walk->next)) != NULL &&
            bytes_equal(registration_service(r), walk->service)) {
         walk->next = sorted_list_next(all, walk->next);
-        if (node_lives(&walk->c->catalog, registration_node(r)) ||
-            node_restarts(&walk->c->catalog, registration_node(r)) ||
-            bereft_answers(walk->c, r, walk->unsure))
+        if (node_is_alive(&walk->c->catalog, registration_node(r)) ||
+            node_is_restarting(&walk->c->catalog, registration_node(r)) ||
+            orphaned_is_reachable(walk->c, r, walk->just_lost))
             return r;
     }
     return NULL;
@@ -418,7 +420,7 @@ bool registrations_any(const struct endpoint_set *ep, const struct context *c, s
 static const struct registration *find_host(const struct endpoint_set *ep, const struct ulid *node)
 {
     struct ulid key[2] = {*node};
-    struct sorted_list_place place;
+    struct sorted_list_pos place;
 
     return ep->registrations.hosts ? find_key(ep, bytes_of(key, sizeof(key)), &place) : NULL;
 }
@@ -428,7 +430,7 @@ const struct registration_row *registrations_host(const struct endpoint_set *ep,
 {
     const struct registration *r = find_host(ep, node);
 
-    return r ? registration_says(r, mem) : NULL;
+    return r ? registration_read(r, mem) : NULL;
 }
 
 enum endpoint_health registrations_host_health(const struct endpoint_set *ep,
@@ -437,16 +439,16 @@ enum endpoint_health registrations_host_health(const struct endpoint_set *ep,
     return health_of(find_host(ep, node));
 }
 
-const struct registration_row *registrations_elsewhere(const struct endpoint_set *ep,
-                                                       const struct context *c,
-                                                       const struct ulid *id, struct arena *mem)
+const struct registration_row *registrations_external_host(const struct endpoint_set *ep,
+                                                           const struct context *c,
+                                                           const struct ulid *id, struct arena *mem)
 {
     struct registrations_walk walk = registrations_of(ep, c, (struct bytes){0});
     const struct registration *r = registrations_next(&walk);
 
     while (r && !ulid_equal(registration_id(r), id))
         r = registrations_next(&walk);
-    return r ? registration_says(r, mem) : NULL;
+    return r ? registration_read(r, mem) : NULL;
 }
 
 struct bytes registration_meta(const struct registration_row *row, const char *name)
@@ -466,11 +468,11 @@ bool registration_is_foreign(const struct registration_row *row)
 /* ---- expiry ---- */
 
 /* Deletes a registration whose timer expired, or marks it critical. */
-static void lapse(struct endpoint_set *ep, struct context *c, struct turn *t,
-                  struct registration *r)
+static void expire_registration(struct endpoint_set *ep, struct context *c, struct turn *t,
+                                struct registration *r)
 {
     struct arena mem = {0};
-    struct registration_row row = *registration_says(r, &mem);
+    struct registration_row row = *registration_read(r, &mem);
     struct ulid id = *registration_id(r);
     bool reaped = registration_is_lapsed(&row);
 
@@ -480,7 +482,7 @@ static void lapse(struct endpoint_set *ep, struct context *c, struct turn *t,
     row.health = ENDPOINT_HEALTH_CRITICAL;
     row.output = bytes_str("TTL expired");
     if (!row.keep || reaped)
-        (void)registrations_end(ep, c, t, &id);
+        (void)registrations_delete(ep, c, t, &id);
     else if (registrations_rewrite(ep, c, t, r, &row) != 0)
         registrations_renew(ep, c, t, r); /* The clock is ahead: retry after another TTL. */
     arena_deinit(&mem);
@@ -491,7 +493,7 @@ kith_time registrations_settle(struct endpoint_set *ep, struct context *c, struc
     struct registration_due *due;
 
     while ((due = TREE_FIRST(due_tree, &ep->registrations.due)) != NULL && due->at_us <= t->now_us)
-        lapse(ep, c, t, due->registration);
+        expire_registration(ep, c, t, due->registration);
     return due ? due->at_us : KITH_NEVER;
 }
 
@@ -505,8 +507,8 @@ struct buf registrations_key(const struct context *c, const struct ulid *id)
     return key;
 }
 
-int registrations_end(struct endpoint_set *ep, struct context *c, struct turn *t,
-                      const struct ulid *id)
+int registrations_delete(struct endpoint_set *ep, struct context *c, struct turn *t,
+                         const struct ulid *id)
 {
     struct buf key = registrations_key(c, id);
     struct row gone = {
@@ -514,7 +516,7 @@ int registrations_end(struct endpoint_set *ep, struct context *c, struct turn *t
     int result = state_delete(t->state, TABLE_ID_REGISTRATION, buf_bytes(&key), /* major= */ 0);
 
     if (result == 0)
-        registrations_row(ep, c, t, &gone);
+        registrations_on_row(ep, c, t, &gone);
     buf_deinit(&key);
     return result;
 }
@@ -529,7 +531,7 @@ int registrations_rewrite(struct endpoint_set *ep, struct context *c, struct tur
                            /* major= */ 0, /* expires_ms= */ 0);
 
     if (result == 0)
-        registrations_row(ep, c, t, state_get(t->state, TABLE_ID_REGISTRATION, buf_bytes(&key)));
+        registrations_on_row(ep, c, t, state_get(t->state, TABLE_ID_REGISTRATION, buf_bytes(&key)));
     buf_deinit(&key);
     buf_deinit(&value);
     return result;

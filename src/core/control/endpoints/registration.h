@@ -48,8 +48,8 @@ struct registration {
     uint16_t service_at;          /* Offset of the service's name in the row's value. */
     uint8_t service_len;
     uint8_t ports_n;
-    uint32_t service_hash : 31; /* Hash of the service's name. */
-    uint32_t listed : 1;        /* The row has a list of checks. */
+    uint32_t service_hash : 31;  /* Hash of the service's name. */
+    uint32_t has_check_list : 1; /* The row has a list of checks. */
 };
 
 TREE_HEAD(due_tree, registration_due);
@@ -58,7 +58,7 @@ struct registrations {           /* A zeroed struct is valid and empty. */
     struct sorted_list all;      /* Grouped by node. */
     struct sorted_list services; /* Grouped by service, then sorted by node and id. */
     struct due_tree due;         /* Timers of local registrations. */
-    uint32_t here;               /* Number of this host's registrations. */
+    uint32_t local_n;            /* Number of this host's registrations. */
     uint32_t hosts;              /* Number of registrations that hold a member's host checks. */
 };
 
@@ -66,15 +66,15 @@ const struct ulid *registration_node(const struct registration *r); /* The respo
 const struct ulid *registration_id(const struct registration *r);   /* A hash of its name. */
 /* Decodes the row, with its lists in mem. Strings stay valid while the registration exists, and for the rest of the
  * step. */
-const struct registration_row *registration_says(const struct registration *r, struct arena *mem);
+const struct registration_row *registration_read(const struct registration *r, struct arena *mem);
 
 void registrations_deinit(struct registrations *r);
 
 /* Handles a row of table registration that changed or was loaded at startup. */
-void registrations_row(struct endpoint_set *ep, struct context *c, const struct turn *t,
-                       const struct row *row);
+void registrations_on_row(struct endpoint_set *ep, struct context *c, const struct turn *t,
+                          const struct row *row);
 /* Schedules a member's registrations for publication, for example after it joined or was lost. */
-void registrations_member(struct endpoint_set *ep, struct context *c, const struct ulid *node);
+void registrations_touch_node(struct endpoint_set *ep, struct context *c, const struct ulid *node);
 /* Schedules all registrations for publication. */
 void registrations_touch_all(struct endpoint_set *ep);
 /* Deletes this host's expired registrations, or marks them critical. Returns the next deadline. */
@@ -89,11 +89,11 @@ const struct registration *registrations_after(const struct endpoint_set *ep,
 /* Iterates over the visible registrations of a service, in order of node and id. No registration may be added or
  * removed meanwhile. */
 struct registrations_walk {
-    bool unsure; /* Include those whose host was lost a moment ago. */
+    bool just_lost; /* Include those whose host was lost a moment ago. */
     const struct endpoint_set *ep;
     const struct context *c;
     struct bytes service;
-    struct sorted_list_place next;
+    struct sorted_list_pos next;
 };
 
 struct registrations_walk registrations_of(const struct endpoint_set *ep, const struct context *c,
@@ -110,9 +110,10 @@ const struct registration_row *registrations_host(const struct endpoint_set *ep,
 enum endpoint_health registrations_host_health(const struct endpoint_set *ep,
                                                const struct ulid *node);
 /* Returns the visible registration of an external (non-member) host with this id, decoded into mem, or NULL. */
-const struct registration_row *registrations_elsewhere(const struct endpoint_set *ep,
-                                                       const struct context *c,
-                                                       const struct ulid *id, struct arena *mem);
+const struct registration_row *registrations_external_host(const struct endpoint_set *ep,
+                                                           const struct context *c,
+                                                           const struct ulid *id,
+                                                           struct arena *mem);
 /* Returns a value of the row's meta; empty if the key is absent. */
 struct bytes registration_meta(const struct registration_row *row, const char *name);
 /* Whether the registration is for an external host, to which the responsible member's host checks do not apply. */
@@ -135,7 +136,7 @@ struct buf registrations_key(const struct context *c, const struct ulid *id);
 int registrations_rewrite(struct endpoint_set *ep, struct context *c, struct turn *t,
                           const struct registration *r, const struct registration_row *row);
 /* Deletes a registration. Returns as state_delete(). */
-int registrations_end(struct endpoint_set *ep, struct context *c, struct turn *t,
-                      const struct ulid *id);
+int registrations_delete(struct endpoint_set *ep, struct context *c, struct turn *t,
+                         const struct ulid *id);
 
 #endif

@@ -46,19 +46,19 @@ static uint64_t service_order(const void *element)
 static int compare_keys(const void *element, const void *key)
 {
     const struct registration *r = element;
-    const struct registration_wanted *wanted = key;
+    const struct registration_search *wanted = key;
 
     return bytes_compare(content_key(r->content), wanted->key);
 }
 
 static int compare_services(const void *element, const void *key)
 {
-    const struct registration_wanted *wanted = key;
+    const struct registration_search *wanted = key;
     int order = bytes_compare(registration_service(element), wanted->service);
 
     return order ? order : compare_keys(element, key);
 }
 
-const struct sorted_list_rule registrations_by_key = {.compare = compare_keys, .order = key_order};
-const struct sorted_list_rule registrations_by_service = {.compare = compare_services,
-                                                          .order = service_order};
+const struct sorted_list_ops registrations_by_key = {.compare = compare_keys, .order = key_order};
+const struct sorted_list_ops registrations_by_service = {.compare = compare_services,
+                                                         .order = service_order};

@@ -7,13 +7,13 @@
 #include "core/control/endpoints/registration.h"
 
 /* A search key for either list. */
-struct registration_wanted {
+struct registration_search {
     /* Must be the first member: the list compares this number before calling `compare`. */
     uint64_t order;
     struct bytes service, key;
 };
 
-extern const struct sorted_list_rule registrations_by_key, registrations_by_service;
+extern const struct sorted_list_ops registrations_by_key, registrations_by_service;
 
 /* The upper 32 bits depend only on the node. */
 uint64_t registration_order_of_key(struct bytes key);

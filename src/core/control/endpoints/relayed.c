@@ -15,7 +15,7 @@ void relayed_deinit(struct relayed *r)
     *r = (struct relayed){0};
 }
 
-static int by_name(const void *a, const void *b)
+static int compare_names(const void *a, const void *b)
 {
     const struct bytes *x = a, *y = b;
 
@@ -24,20 +24,21 @@ static int by_name(const void *a, const void *b)
 
 static bool is_served(const struct relayed *r, struct bytes name)
 {
-    return r->served_n && bsearch(&name, r->served, r->served_n, sizeof(name), by_name);
+    return r->served_n && bsearch(&name, r->served, r->served_n, sizeof(name), compare_names);
 }
 
-static const struct relayed_way *way_of(const struct relayed *r, struct bytes bridge)
+static const struct relayed_route *find_route(const struct relayed *r, struct bytes bridge)
 {
     uint32_t i = 0;
 
-    while (i < r->ways_n && !bytes_equal(r->ways[i].bridge, bridge))
+    while (i < r->routes_n && !bytes_equal(r->routes[i].bridge, bridge))
         i++;
-    return i < r->ways_n ? &r->ways[i] : NULL;
+    return i < r->routes_n ? &r->routes[i] : NULL;
 }
 
 /* Returns SERVICE.TO.gate.TO.mesh.kith, as defined in src/core/mesh/mesh_relay.h. */
-static struct bytes asked_name(struct bytes service, const struct ulid *to, struct arena *mem)
+static struct bytes relay_server_name(struct bytes service, const struct ulid *to,
+                                      struct arena *mem)
 {
     struct buf text = {0};
 
@@ -50,37 +51,38 @@ static struct bytes asked_name(struct bytes service, const struct ulid *to, stru
     return ret;
 }
 
-static const struct lookup_endpoint *list_gates(const struct relayed_way *way, struct arena *mem)
+static const struct lookup_endpoint *list_gateways(const struct relayed_route *route,
+                                                   struct arena *mem)
 {
-    struct lookup_endpoint *list = arena_array(mem, way->gates_n, sizeof(*list));
+    struct lookup_endpoint *list = arena_array(mem, route->gateways_n, sizeof(*list));
 
-    for (uint32_t i = 0; i < way->gates_n; i++)
-        list[i] = (struct lookup_endpoint){.instance = way->gates[i].node,
-                                           .addr = way->gates[i].host,
+    for (uint32_t i = 0; i < route->gateways_n; i++)
+        list[i] = (struct lookup_endpoint){.instance = route->gateways[i].node,
+                                           .addr = route->gateways[i].host,
                                            .port = PORT_RELAY,
                                            .weight = LOOKUP_WEIGHT,
-                                           .registration = way->bridge};
+                                           .registration = route->bridge};
     return list;
 }
 
 /* The service is not in the mesh on its own hosts, so its endpoints are treated like registrations. */
-static const struct lookup_endpoint *list_bare(const struct lookup_service *about,
-                                               struct arena *mem)
+static const struct lookup_endpoint *list_unmeshed(const struct lookup_service *entry,
+                                                   struct arena *mem)
 {
-    struct lookup_endpoint *list = arena_array(mem, about->endpoints_n, sizeof(*list));
+    struct lookup_endpoint *list = arena_array(mem, entry->endpoints_n, sizeof(*list));
 
-    for (uint32_t i = 0; i < about->endpoints_n; i++) {
-        list[i] = about->endpoints[i];
-        list[i].registration = about->name;
+    for (uint32_t i = 0; i < entry->endpoints_n; i++) {
+        list[i] = entry->endpoints[i];
+        list[i].registration = entry->name;
     }
     return list;
 }
 
 bool relayed_mesh(const struct endpoint_set *ep, const struct context *c, const struct turn *t,
-                  const struct lookup_service *about, struct lookup_mesh *ret, struct arena *mem)
+                  const struct lookup_service *entry, struct lookup_mesh *ret, struct arena *mem)
 {
     const struct relayed *r = &ep->relayed;
-    struct bytes name = about->name;
+    struct bytes name = entry->name;
     const uint8_t *at = name.len ? memchr(name.data, '@', name.len) : NULL;
 
     *ret = (struct lookup_mesh){.service = name, .spec = {.kind = MESH_KIND_TCP}};
@@ -88,20 +90,20 @@ bool relayed_mesh(const struct endpoint_set *ep, const struct context *c, const 
         if (!is_served(r, name))
             return false;
         ret->address = mesh_address_of(c->mesh, name, mem);
-        ret->gates = list_bare(about, mem);
-        ret->gates_n = about->endpoints_n;
+        ret->gates = list_unmeshed(entry, mem);
+        ret->gates_n = entry->endpoints_n;
         return true;
     }
     struct bytes service = bytes_of(name.data, (size_t)(at - name.data));
-    const struct relayed_way *way = way_of(r, bytes_of(at + 1, name.len - service.len - 1));
+    const struct relayed_route *route = find_route(r, bytes_of(at + 1, name.len - service.len - 1));
 
-    if (!way || !mesh_has_number(c->mesh, name))
+    if (!route || !mesh_has_number(c->mesh, name))
         return false;
     ret->address = mesh_address_of(c->mesh, name, mem);
-    ret->relay = asked_name(service, &way->cluster, mem);
-    ret->gates = list_gates(way, mem);
-    ret->gates_n = way->gates_n;
-    if (remotes_speaks(t, name) == MESH_KIND_HTTP)
+    ret->relay = relay_server_name(service, &route->cluster, mem);
+    ret->gates = list_gateways(route, mem);
+    ret->gates_n = route->gateways_n;
+    if (remotes_mesh_kind(t, name) == MESH_KIND_HTTP)
         ret->spec.kind = MESH_KIND_HTTP;
     return true;
 }
@@ -112,11 +114,11 @@ static void list_own(const struct endpoint_set *ep, const struct context *c,
                      struct lookup_mesh *ret, struct arena *mem)
 {
     /* A placeholder: without a port, it yields no server. */
-    static const struct lookup_endpoint nowhere;
+    static const struct lookup_endpoint placeholder;
     struct lookup_service own;
 
     (void)lookups_find(ep, c, ret->service, &own, mem);
-    ret->gates = own.endpoints_n ? own.endpoints : &nowhere;
+    ret->gates = own.endpoints_n ? own.endpoints : &placeholder;
     ret->gates_n = own.endpoints_n ? own.endpoints_n : 1;
 }
 
@@ -151,7 +153,7 @@ void relayed_touch(struct endpoint_set *ep, const struct context *c)
         lookup_changes_service(&ep->lookups.changes, ep->relayed.served[i]);
 }
 
-bool relayed_begin(struct endpoint_set *ep, const struct context *c)
+bool relayed_touch_new(struct endpoint_set *ep, const struct context *c)
 {
     struct bytes name = {0};
     bool any = false;

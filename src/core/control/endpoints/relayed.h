@@ -12,25 +12,25 @@ struct context;
 struct endpoint_set;
 struct turn;
 
-#define RELAYED_VIA 4u
+#define RELAYED_GATEWAYS_MAX 4u
 
-struct relayed_gate {
+struct relayed_gateway {
     struct ulid node;
     struct bytes host;
 };
 
-struct relayed_way {
+struct relayed_route {
     struct bytes bridge;
     struct ulid cluster;
-    struct relayed_gate gates[RELAYED_VIA];
-    uint32_t gates_n;
+    struct relayed_gateway gateways[RELAYED_GATEWAYS_MAX];
+    uint32_t gateways_n;
 };
 
-struct relayed {  /* A zeroed struct is valid and empty. */
-    bool carries; /* This host relays calls, so HAProxy must run. */
+struct relayed {   /* A zeroed struct is valid and empty. */
+    bool is_relay; /* This host relays calls, so HAProxy must run. */
     struct arena mem;
-    struct relayed_way *ways;
-    uint32_t ways_n;
+    struct relayed_route *routes;
+    uint32_t routes_n;
     struct bytes *served; /* Services that other clusters call through this host, sorted by name. */
     uint32_t served_n;
 };
@@ -40,7 +40,7 @@ void relayed_deinit(struct relayed *r);
 /* Builds the mesh entry for a cross-cluster service. Returns false if the service is called neither from nor through
  * this host. */
 bool relayed_mesh(const struct endpoint_set *ep, const struct context *c, const struct turn *t,
-                  const struct lookup_service *about, struct lookup_mesh *ret, struct arena *mem);
+                  const struct lookup_service *entry, struct lookup_mesh *ret, struct arena *mem);
 /* For a local service with `failover:` and no fallback, makes the first available remote cluster its mesh fallback. */
 void relayed_fallback(const struct endpoint_set *ep, const struct context *c, const struct turn *t,
                       const struct service_spec *spec, struct lookup_mesh *ret, struct arena *mem);
@@ -48,6 +48,6 @@ void relayed_fallback(const struct endpoint_set *ep, const struct context *c, co
 void relayed_touch(struct endpoint_set *ep, const struct context *c);
 /* After new mesh addresses were assigned, schedules the remote services for publication. Returns true if there are
  * any. */
-bool relayed_begin(struct endpoint_set *ep, const struct context *c);
+bool relayed_touch_new(struct endpoint_set *ep, const struct context *c);
 
 #endif

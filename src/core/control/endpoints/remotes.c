@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-void remotes_row(struct lookup_changes *l, const struct row *row)
+void remotes_on_row(struct lookup_changes *l, const struct row *row)
 {
     const uint8_t *slash = memchr(row->key.data, '/', row->key.len);
     size_t bridge = slash ? (size_t)(slash - row->key.data) : row->key.len;
@@ -28,14 +28,14 @@ void remotes_touch_all(struct lookup_changes *l, const struct turn *t)
     struct row row = {0};
 
     while (state_walk(t->state, TABLE_ID_REMOTE, &row))
-        remotes_row(l, &row);
+        remotes_on_row(l, &row);
     row = (struct row){0};
     while (state_walk(t->state, TABLE_ID_BRIDGE, &row))
-        remotes_row(l, &row);
+        remotes_on_row(l, &row);
 }
 
 /* Returns the offset after the last '@', or 0 if there is none. */
-static size_t behind_at(struct bytes name)
+static size_t bridge_offset(struct bytes name)
 {
     size_t i = name.len;
 
@@ -47,7 +47,7 @@ static size_t behind_at(struct bytes name)
 static bool read_service(const struct turn *t, struct bytes name, struct remote_service *ret,
                          struct arena *mem)
 {
-    size_t bridge = behind_at(name);
+    size_t bridge = bridge_offset(name);
     struct wire_error err;
     struct buf key = {0};
 
@@ -78,14 +78,14 @@ static void add_meta(struct lookup_service *ret, const struct remote_service *s,
 static bool is_joined(const struct turn *t, struct bytes bridge, struct arena *mem)
 {
     const struct row *row = state_get(t->state, TABLE_ID_BRIDGE, bridge);
-    struct bridge_row says;
+    struct bridge_row decoded;
     struct wire_error err;
 
-    return row && bridge_row_decode(&says, row->value, mem, &err) == 0 && !says.ended_ms &&
-           !ulid_is_zero(&says.cluster);
+    return row && bridge_row_decode(&decoded, row->value, mem, &err) == 0 && !decoded.ended_ms &&
+           !ulid_is_zero(&decoded.cluster);
 }
 
-static struct lookup_endpoint shown(const struct remote_endpoint *e)
+static struct lookup_endpoint to_lookup_endpoint(const struct remote_endpoint *e)
 {
     return (struct lookup_endpoint){.instance = e->instance,
                                     .node = e->node,
@@ -105,7 +105,7 @@ static struct lookup_endpoint shown(const struct remote_endpoint *e)
 
 bool remotes_fill(const struct turn *t, struct lookup_service *ret, struct arena *mem)
 {
-    size_t at = behind_at(ret->name);
+    size_t at = bridge_offset(ret->name);
     struct bytes bridge = bytes_of(ret->name.data + at, ret->name.len - at);
     struct remote_service s = {0};
 
@@ -122,14 +122,14 @@ bool remotes_fill(const struct turn *t, struct lookup_service *ret, struct arena
     ret->failing = failing;
     for (uint32_t i = 0; i < s.endpoints_n; i++) {
         if (s.endpoints[i].health == ENDPOINT_HEALTH_CRITICAL)
-            failing[ret->failing_n++] = shown(&s.endpoints[i]);
+            failing[ret->failing_n++] = to_lookup_endpoint(&s.endpoints[i]);
         else
-            list[ret->endpoints_n++] = shown(&s.endpoints[i]);
+            list[ret->endpoints_n++] = to_lookup_endpoint(&s.endpoints[i]);
     }
     return true;
 }
 
-enum mesh_kind remotes_speaks(const struct turn *t, struct bytes name)
+enum mesh_kind remotes_mesh_kind(const struct turn *t, struct bytes name)
 {
     struct remote_service s = {0};
     struct arena mem = {0};

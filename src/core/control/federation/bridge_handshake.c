@@ -9,9 +9,9 @@
 
 #include <string.h>
 
-#define GREETING_CONTEXT "kith bridge"
+#define SIGNATURE_CONTEXT "kith bridge"
 /* By then an invitation has reached all gateways of its cluster. */
-#define GREETING_SPREADS (2 * KITH_SEC)
+#define INVITE_SPREAD (2 * KITH_SEC)
 
 /* Builds the message that the token's key signs for a join. */
 static void write_claim(struct buf *out, const struct ulid *cluster, const struct key32 *issuer,
@@ -23,18 +23,18 @@ static void write_claim(struct buf *out, const struct ulid *cluster, const struc
 }
 
 /* Returns this cluster's gateway addresses: the configured ones, or else the members' own. */
-static uint32_t own_gateways(const struct context *c, const struct bridge *of,
+static uint32_t own_gateways(const struct context *c, const struct bridge *bridge,
                              const struct bytes **ret, struct arena *mem)
 {
-    if (!of->row.own_n)
+    if (!bridge->row.own_n)
         return gateways_own(c->catalog.members, ret, mem);
-    *ret = of->row.own;
-    return of->row.own_n;
+    *ret = bridge->row.own;
+    return bridge->row.own_n;
 }
 
 static struct bytes own_certificate(struct bridges *b, struct turn *t, struct arena *mem)
 {
-    struct admission_row says;
+    struct admission_row admission;
     struct wire_error err;
 
     if (key32_is_zero(&b->curve) && keys_curve_public(&b->curve, &b->identity))
@@ -42,35 +42,36 @@ static struct bytes own_certificate(struct bridges *b, struct turn *t, struct ar
     const struct row *row =
         state_get(t->state, TABLE_ID_ADMISSION, bytes_of(b->curve.b, sizeof(b->curve.b)));
 
-    return row && admission_row_decode(&says, row->value, mem, &err) == 0 ? says.certificate
-                                                                          : (struct bytes){0};
+    return row && admission_row_decode(&admission, row->value, mem, &err) == 0
+               ? admission.certificate
+               : (struct bytes){0};
 }
 
-bool greeting_say(struct bridges *b, struct context *c, struct turn *t, const struct bridge *of,
-                  struct bridge_link *k)
+bool bridge_handshake_start(struct bridges *b, struct context *c, struct turn *t,
+                            const struct bridge *bridge, struct bridge_link *k)
 {
     uint8_t proof[KEYS_SIGNATURE_BYTES];
     struct arena mem = {0};
     struct curve_pair gate;
     struct buf out = {0};
     struct bridge_hello hello = {.certificate = own_certificate(b, t, &mem)};
-    bool can = hello.certificate.len && bridges_gate(b, t, &gate);
+    bool ready = hello.certificate.len && bridges_gateway_keys(b, t, &gate);
 
     struct residency_row own;
 
-    if (can) {
+    if (ready) {
         residency_read(t, &own, &mem);
         hello.place = own.place;
         hello.relay = relays_authority(b, t, &mem);
         hello.issuer = t->ring->issuer;
         hello.gateway = gate.public_key;
-        hello.gateways_n = own_gateways(c, of, &hello.gateways, &mem);
-        if (!key32_is_zero(&of->row.secret)) {
+        hello.gateways_n = own_gateways(c, bridge, &hello.gateways, &mem);
+        if (!key32_is_zero(&bridge->row.secret)) {
             struct sign_pair pair;
 
-            keys_sign_pair(&pair, &of->row.secret);
+            keys_sign_pair(&pair, &bridge->row.secret);
             write_claim(&out, &t->post->cluster, &hello.issuer, &hello.gateway);
-            keys_sign(proof, GREETING_CONTEXT, buf_bytes(&out), &pair);
+            keys_sign(proof, SIGNATURE_CONTEXT, buf_bytes(&out), &pair);
             hello.invite = pair.public_key;
             hello.proof = bytes_of(proof, sizeof(proof));
             buf_reset(&out);
@@ -82,7 +83,7 @@ bool greeting_say(struct bridges *b, struct context *c, struct turn *t, const st
     }
     buf_deinit(&out);
     arena_deinit(&mem);
-    return can;
+    return ready;
 }
 
 /* ---- the accepting side ---- */
@@ -99,33 +100,33 @@ static void send_refusal(struct turn *t, const struct event_frame *e,
     buf_deinit(&out);
 }
 
-void greeting_refuse(struct turn *t, const struct event_frame *e, bool final, bool ended,
-                     const char *why)
+void bridge_handshake_refuse(struct turn *t, const struct event_frame *e, bool final, bool ended,
+                             const char *why)
 {
     send_refusal(t, e,
                  &(struct bridge_refused){.why = bytes_str(why), .final = final, .ended = ended});
 }
 
-static bool proves(const struct bridge_hello *hello, const struct ulid *cluster)
+static bool has_valid_proof(const struct bridge_hello *hello, const struct ulid *cluster)
 {
     struct buf claim = {0};
 
     write_claim(&claim, cluster, &hello->issuer, &hello->gateway);
-    bool good = keys_verify(hello->proof, GREETING_CONTEXT, buf_bytes(&claim), &hello->invite);
+    bool good = keys_verify(hello->proof, SIGNATURE_CONTEXT, buf_bytes(&claim), &hello->invite);
 
     buf_deinit(&claim);
     return good;
 }
 
 /* Returns why the cluster may not join with this invitation, or NULL. */
-static const char *what_speaks_against(const struct turn *t, const struct bridge *b,
-                                       const struct bridge_hello *hello, const struct ulid *cluster)
+static const char *find_invite_error(const struct turn *t, const struct bridge *b,
+                                     const struct bridge_hello *hello, const struct ulid *cluster)
 {
     if (!ulid_is_zero(&b->row.cluster))
         return "this token has been used: create another one with `kith bridge new`";
     if (b->row.expires_ms < t->wall_us / KITH_MS)
         return "this token has expired: create another one with `kith bridge new`";
-    return proves(hello, cluster) ? NULL : "this is not the token's key";
+    return has_valid_proof(hello, cluster) ? NULL : "this is not the token's key";
 }
 
 /* Finds the bridge for a hello: an existing bridge to that cluster, or a valid invitation. Otherwise sends a refusal
@@ -141,8 +142,8 @@ static bool find_bridge(struct turn *t, const struct event_frame *e,
     if (known && key32_compare(&ret->row.invite, &hello->invite) == 0)
         return true; /* The welcome was lost, or a second gateway of that cluster is joining. */
     if (known) {
-        greeting_refuse(t, e, /* final= */ true, /* ended= */ false,
-                        "there is a bridge between these two clusters already");
+        bridge_handshake_refuse(t, e, /* final= */ true, /* ended= */ false,
+                                "there is a bridge between these two clusters already");
         return false;
     }
     if (key32_is_zero(&hello->invite) || !bridge_rows_of_invite(t, &hello->invite, ret, mem)) {
@@ -157,10 +158,10 @@ static bool find_bridge(struct turn *t, const struct event_frame *e,
                                               .unknown = !key32_is_zero(&hello->invite)});
         return false;
     }
-    const char *why = what_speaks_against(t, ret, hello, cluster);
+    const char *why = find_invite_error(t, ret, hello, cluster);
 
     if (why)
-        greeting_refuse(t, e, /* final= */ true, /* ended= */ false, why);
+        bridge_handshake_refuse(t, e, /* final= */ true, /* ended= */ false, why);
     return !why;
 }
 
@@ -187,21 +188,21 @@ static bool same_texts(const struct bytes *a, uint32_t a_n, const struct bytes *
 }
 
 /* Stores the other side's advertised gateways. The address in use (`used`, may be NULL) stays in the list. */
-static void learn_gateways(struct bridge *b, const struct bytes *told, uint32_t told_n,
+static void learn_gateways(struct bridge *b, const struct bytes *advertised, uint32_t advertised_n,
                            const char *used, struct arena *mem)
 {
     struct bytes *list = arena_array(mem, BRIDGE_ROW_GATEWAYS_MAX_ITEMS, sizeof(*list));
     uint32_t n = 0;
-    bool has = !used;
+    bool has_used = !used;
 
-    for (uint32_t i = 0; i < told_n && n + 1 < BRIDGE_ROW_GATEWAYS_MAX_ITEMS; i++) {
-        struct bytes uri = gateways_uri(told[i], mem);
+    for (uint32_t i = 0; i < advertised_n && n + 1 < BRIDGE_ROW_GATEWAYS_MAX_ITEMS; i++) {
+        struct bytes uri = gateways_uri(advertised[i], mem);
 
         if (uri.len)
             list[n++] = uri;
-        has = has || (used && bytes_equal_str(uri, used));
+        has_used = has_used || (used && bytes_equal_str(uri, used));
     }
-    if (!has)
+    if (!has_used)
         list[n++] = bytes_str(used);
     if (n == 0 || same_texts(list, n, b->row.gateways, b->row.gateways_n))
         return;
@@ -217,7 +218,7 @@ static const struct mesh_authority_row *checked_relay(const struct mesh_authorit
     return row && mesh_authority_check(row, cluster, cluster, &row->key) ? row : NULL;
 }
 
-static void drop_former(struct bridge_links *l, const struct ulid *node, const char *name)
+static void drop_previous_links(struct bridge_links *l, const struct ulid *node, const char *name)
 {
     for (uint32_t i = l->count; i-- > 0;) {
         if (l->items[i].from && ulid_equal(&l->items[i].node, node) &&
@@ -226,20 +227,20 @@ static void drop_former(struct bridge_links *l, const struct ulid *node, const c
     }
 }
 
-static void welcome(struct bridges *b, struct context *c, struct turn *t,
-                    const struct event_frame *e, const struct envelope *from,
-                    const struct bridge *of, struct arena *mem)
+static void accept_link(struct bridges *b, struct context *c, struct turn *t,
+                        const struct event_frame *e, const struct envelope *from,
+                        const struct bridge *bridge, struct arena *mem)
 {
-    struct bridge_welcome says = {0};
+    struct bridge_welcome msg = {0};
     struct buf out = {0};
-    char *name = arena_str(mem, of->name);
+    char *name = arena_str(mem, bridge->name);
 
-    drop_former(b->links, &from->sender, name);
-    struct bridge_link *k = bridge_links_add(b->links, of);
+    drop_previous_links(b->links, &from->sender, name);
+    struct bridge_link *k = bridge_links_add(b->links, bridge);
 
     if (!k) {
-        greeting_refuse(t, e, /* final= */ false, /* ended= */ false,
-                        "this gateway has too many connections");
+        bridge_handshake_refuse(t, e, /* final= */ false, /* ended= */ false,
+                                "this gateway has too many connections");
         return;
     }
     k->node = from->sender;
@@ -247,79 +248,83 @@ static void welcome(struct bridges *b, struct context *c, struct turn *t,
     k->route = e->route;
     k->key = e->key;
     k->up = true;
-    k->made_us = k->heard_us = t->now_us;
-    says.gateways_n = own_gateways(c, of, &says.gateways, mem);
+    k->created_us = k->received_us = t->now_us;
+    msg.gateways_n = own_gateways(c, bridge, &msg.gateways, mem);
     struct residency_row own;
 
     residency_read(t, &own, mem);
-    says.place = own.place;
-    says.relay = relays_authority(b, t, mem);
-    bridge_welcome_encode(&out, &says);
+    msg.place = own.place;
+    msg.relay = relays_authority(b, t, mem);
+    bridge_welcome_encode(&out, &msg);
     bridge_link_send(t, k, WIRE_BRIDGE_WELCOME, &out);
     buf_deinit(&out);
 }
 
 /* Hellos are rate limited, because each costs signature checks. */
-static bool is_read(struct bridges *b, const struct turn *t)
+static bool is_within_hello_limit(struct bridges *b, const struct turn *t)
 {
     if (t->now_us >= b->hellos_us + KITH_SEC) {
         b->hellos_us = t->now_us;
         b->hellos = 0;
     }
-    return b->hellos++ < BRIDGES_HELLOS;
+    return b->hellos++ < BRIDGES_HELLOS_PER_SEC;
 }
 
 /* Proposes to assign the unused invitation to the joining cluster. That is decided only once, regardless of which
  * gateways receive hellos. A repeated hello then finds the updated row. */
-static void let_in(struct key_store *store, struct context *c, struct turn *t,
-                   const struct event_frame *e, const struct bridge *of)
+static void propose_join(struct key_store *store, struct context *c, struct turn *t,
+                         const struct event_frame *e, const struct bridge *bridge)
 {
-    if (joining_ask(store, c, t, of->name, &of->row))
+    if (joining_propose(store, c, t, bridge->name, &bridge->row))
         effect_log(t->out, LOG_INFO_, "cluster %s wants to join as " BYTES_FMT,
-                   ulid_text(&of->row.cluster).s, BYTES_ARG(of->name));
+                   ulid_text(&bridge->row.cluster).s, BYTES_ARG(bridge->name));
     else
-        greeting_refuse(t, e, /* final= */ false, /* ended= */ false,
-                        "too few hosts are alive to admit a cluster: the join will be retried");
+        bridge_handshake_refuse(
+            t, e, /* final= */ false, /* ended= */ false,
+            "too few hosts are alive to admit a cluster: the join will be retried");
 }
 
-void greeting_hear(struct bridges *b, struct key_store *store, struct context *c, struct turn *t,
-                   const struct event_frame *e, const struct frame *frame)
+void bridge_handshake_on_hello(struct bridges *b, struct key_store *store, struct context *c,
+                               struct turn *t, const struct event_frame *e,
+                               const struct frame *frame)
 {
     const struct envelope *from = &frame->envelope;
     struct arena mem = {0};
     struct bridge_hello hello;
     struct wire_error err;
-    struct bridge of;
+    struct bridge bridge;
 
-    if (!e->route || !is_read(b, t) || bridge_hello_decode(&hello, frame->payload, &mem, &err))
+    if (!e->route || !is_within_hello_limit(b, t) ||
+        bridge_hello_decode(&hello, frame->payload, &mem, &err))
         ;
     else if (ulid_equal(&from->cluster, &t->post->cluster))
-        greeting_refuse(t, e, /* final= */ true, /* ended= */ false,
-                        "this is the same cluster: a bridge joins two");
-    else if (find_bridge(t, e, &hello, &from->cluster, &of, &mem)) {
-        bool joins = ulid_is_zero(&of.row.cluster);
+        bridge_handshake_refuse(t, e, /* final= */ true, /* ended= */ false,
+                                "this is the same cluster: a bridge joins two");
+    else if (find_bridge(t, e, &hello, &from->cluster, &bridge, &mem)) {
+        bool joins = ulid_is_zero(&bridge.row.cluster);
 
-        if (!is_certified(e, from, &hello, joins ? &hello.issuer : &of.row.issuer, &mem)) {
-            greeting_refuse(
+        if (!is_certified(e, from, &hello, joins ? &hello.issuer : &bridge.row.issuer, &mem)) {
+            bridge_handshake_refuse(
                 t, e, /* final= */ false, /* ended= */ false,
                 "the certificate was not issued by that cluster, or does not match the sender's key");
-        } else if (revoked_has(&of, &from->sender)) {
-            greeting_refuse(t, e, /* final= */ false, /* ended= */ false,
-                            "this host's key was revoked by its cluster");
+        } else if (revoked_has(&bridge, &from->sender)) {
+            bridge_handshake_refuse(t, e, /* final= */ false, /* ended= */ false,
+                                    "this host's key was revoked by its cluster");
         } else {
-            of.row.cluster = from->cluster;
+            bridge.row.cluster = from->cluster;
             /* Pinned at the join, so that no single node can change its cluster's issuer later. */
             if (joins)
-                of.row.issuer = hello.issuer;
-            of.row.gateway = hello.gateway;
-            of.row.relay = checked_relay(hello.relay, &from->cluster);
-            of.row.place = residency_place(hello.place, &from->cluster, &of.row.issuer, &mem);
-            learn_gateways(&of, hello.gateways, hello.gateways_n, /* used= */ NULL, &mem);
+                bridge.row.issuer = hello.issuer;
+            bridge.row.gateway = hello.gateway;
+            bridge.row.relay = checked_relay(hello.relay, &from->cluster);
+            bridge.row.place =
+                residency_place(hello.place, &from->cluster, &bridge.row.issuer, &mem);
+            learn_gateways(&bridge, hello.gateways, hello.gateways_n, /* used= */ NULL, &mem);
             if (joins) {
-                let_in(store, c, t, e, &of);
+                propose_join(store, c, t, e, &bridge);
             } else {
-                bridge_rows_put(c, t, &of); /* Usually unchanged. */
-                welcome(b, c, t, e, from, &of, &mem);
+                bridge_rows_put(c, t, &bridge); /* Usually unchanged. */
+                accept_link(b, c, t, e, from, &bridge, &mem);
             }
         }
     }
@@ -328,24 +333,24 @@ void greeting_hear(struct bridges *b, struct key_store *store, struct context *c
 
 /* ---- responses to a hello ---- */
 
-void greeting_welcomed(struct context *c, struct turn *t, struct bridge_link *k,
-                       struct bytes payload)
+void bridge_handshake_on_welcome(struct context *c, struct turn *t, struct bridge_link *k,
+                                 struct bytes payload)
 {
     struct arena mem = {0};
-    struct bridge_welcome says;
+    struct bridge_welcome msg;
     struct wire_error err;
     struct bridge b;
 
-    if (k->uri && !bridge_welcome_decode(&says, payload, &mem, &err) &&
+    if (k->uri && !bridge_welcome_decode(&msg, payload, &mem, &err) &&
         bridge_rows_find(t, bytes_str(k->name), &b, &mem)) {
         k->up = true;
-        k->trip_us = t->now_us - k->hello_us;
+        k->rtt_us = t->now_us - k->hello_us;
         k->beat_us = 0;
         b.row.secret = (struct key32){{0}};
         b.row.why = (struct bytes){0};
-        b.row.relay = checked_relay(says.relay, &k->cluster);
-        b.row.place = residency_place(says.place, &b.row.cluster, &b.row.issuer, &mem);
-        learn_gateways(&b, says.gateways, says.gateways_n, k->uri, &mem);
+        b.row.relay = checked_relay(msg.relay, &k->cluster);
+        b.row.place = residency_place(msg.place, &b.row.cluster, &b.row.issuer, &mem);
+        learn_gateways(&b, msg.gateways, msg.gateways_n, k->uri, &mem);
         bridge_rows_put(c, t, &b); /* Usually unchanged. */
     }
     arena_deinit(&mem);
@@ -353,45 +358,45 @@ void greeting_welcomed(struct context *c, struct turn *t, struct bridge_link *k,
 
 /* Whether the other side still does not know its own token after INVITE_SPREAD. Hellos continue, in case it needs
  * longer. */
-static bool is_lost(const struct turn *t, const struct bridge *of,
-                    const struct bridge_refused *says)
+static bool is_token_unknown(const struct turn *t, const struct bridge *bridge,
+                             const struct bridge_refused *msg)
 {
-    return says->unknown && !key32_is_zero(&of->row.secret) &&
-           t->wall_us / KITH_MS > of->row.made_ms + GREETING_SPREADS / KITH_MS;
+    return msg->unknown && !key32_is_zero(&bridge->row.secret) &&
+           t->wall_us / KITH_MS > bridge->row.made_ms + INVITE_SPREAD / KITH_MS;
 }
 
-void greeting_refused(struct bridges *b, struct context *c, struct turn *t, struct bridge_link *k,
-                      struct bytes payload)
+void bridge_handshake_on_refused(struct bridges *b, struct context *c, struct turn *t,
+                                 struct bridge_link *k, struct bytes payload)
 {
     struct arena mem = {0};
-    struct bridge_refused says;
+    struct bridge_refused msg;
     struct wire_error err;
-    struct bridge of;
+    struct bridge bridge;
     /* If the link was up, the remote gateway has lost it and needs a new hello. */
-    bool greets = !k->up;
+    bool in_handshake = !k->up;
 
     k->up = false;
-    if (k->uri && !bridge_refused_decode(&says, payload, &mem, &err) &&
-        bridge_rows_find(t, bytes_str(k->name), &of, &mem)) {
-        if (says.ended)
-            bridge_rows_end(c, t, &of);
-        else if (greets && !k->refused)
+    if (k->uri && !bridge_refused_decode(&msg, payload, &mem, &err) &&
+        bridge_rows_find(t, bytes_str(k->name), &bridge, &mem)) {
+        if (msg.ended)
+            bridge_rows_end(c, t, &bridge);
+        else if (in_handshake && !k->refused)
             effect_log(t->out, LOG_WARN_, "bridge %s: the remote cluster reports: " BYTES_FMT,
-                       k->name, BYTES_ARG(says.why));
-        k->refused = k->refused || greets;
-        bool lost = is_lost(t, &of, &says);
+                       k->name, BYTES_ARG(msg.why));
+        k->refused = k->refused || in_handshake;
+        bool lost = is_token_unknown(t, &bridge, &msg);
 
-        if ((says.final || lost) && !says.ended) {
-            of.row.why =
+        if ((msg.final || lost) && !msg.ended) {
+            bridge.row.why =
                 lost
                     ? bytes_str(
                           "that cluster does not know this token: it was used or withdrawn; create another one with `kith bridge new`")
-                    : says.why;
-            if (says.final)
-                of.row.secret = (struct key32){{0}};
-            bridge_rows_put(c, t, &of);
+                    : msg.why;
+            if (msg.final)
+                bridge.row.secret = (struct key32){{0}};
+            bridge_rows_put(c, t, &bridge);
         }
-        b->fresh = true;
+        b->dirty = true;
     }
     arena_deinit(&mem);
 }

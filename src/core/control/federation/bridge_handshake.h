@@ -1,5 +1,5 @@
-#ifndef KITH_CONTROL_GREETING_H
-#define KITH_CONTROL_GREETING_H
+#ifndef KITH_CONTROL_BRIDGE_HANDSHAKE_H
+#define KITH_CONTROL_BRIDGE_HANDSHAKE_H
 /*
  * The handshake that attaches a connection between gateways to a bridge. The initiator sends hello with its node
  * certificate and, when joining, a proof that it has the token. It identifies the other side by the key of its
@@ -10,18 +10,19 @@
 #include "core/control/federation/bridges.h"
 
 /* Sends a hello. Returns false if this host has no certificate or keys yet. */
-bool greeting_say(struct bridges *b, struct context *c, struct turn *t, const struct bridge *of,
-                  struct bridge_link *k);
+bool bridge_handshake_start(struct bridges *b, struct context *c, struct turn *t,
+                            const struct bridge *bridge, struct bridge_link *k);
 /* Handles bridge_hello: creates a link for the connection, starts a join, or refuses. */
-void greeting_hear(struct bridges *b, struct key_store *store, struct context *c, struct turn *t,
-                   const struct event_frame *e, const struct frame *frame);
+void bridge_handshake_on_hello(struct bridges *b, struct key_store *store, struct context *c,
+                               struct turn *t, const struct event_frame *e,
+                               const struct frame *frame);
 /* Handle bridge_welcome and bridge_refused on an outgoing link. */
-void greeting_welcomed(struct context *c, struct turn *t, struct bridge_link *k,
-                       struct bytes payload);
-void greeting_refused(struct bridges *b, struct context *c, struct turn *t, struct bridge_link *k,
-                      struct bytes payload);
+void bridge_handshake_on_welcome(struct context *c, struct turn *t, struct bridge_link *k,
+                                 struct bytes payload);
+void bridge_handshake_on_refused(struct bridges *b, struct context *c, struct turn *t,
+                                 struct bridge_link *k, struct bytes payload);
 /* Sends bridge_refused in response to the frame, if it came over an incoming connection. */
-void greeting_refuse(struct turn *t, const struct event_frame *e, bool final, bool ended,
-                     const char *why);
+void bridge_handshake_refuse(struct turn *t, const struct event_frame *e, bool final, bool ended,
+                             const char *why);
 
 #endif

@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-static void clear(struct bridge_link *k)
+static void clear_link(struct bridge_link *k)
 {
     mem_free(k->uri);
     mem_free(k->from);
@@ -14,7 +14,7 @@ static void clear(struct bridge_link *k)
 void bridge_links_free(struct bridge_links *l)
 {
     for (uint32_t i = 0; l && i < l->count; i++)
-        clear(&l->items[i]);
+        clear_link(&l->items[i]);
     mem_free(l);
 }
 
@@ -31,7 +31,7 @@ struct bridge_link *bridge_links_add(struct bridge_links *l, const struct bridge
 
 void bridge_links_drop(struct bridge_links *l, struct bridge_link *k)
 {
-    clear(k);
+    clear_link(k);
     *k = l->items[--l->count];
     l->items[l->count] = (struct bridge_link){0};
 }
@@ -52,7 +52,7 @@ struct bridge_link *bridge_links_find(struct bridge_links *l, const struct event
     return i < l->count ? &l->items[i] : NULL;
 }
 
-struct bridge_link *bridge_links_made(struct bridge_links *l, struct bytes name)
+struct bridge_link *bridge_links_outgoing(struct bridge_links *l, struct bytes name)
 {
     uint32_t i = 0;
 
@@ -76,7 +76,7 @@ bool bridge_links_relay(const struct bridge_links *l, struct bytes name)
 
     for (uint32_t i = 0; i < l->count; i++)
         any = any ||
-              (l->items[i].up && l->items[i].relays && bytes_equal_str(name, l->items[i].name));
+              (l->items[i].up && l->items[i].calls_in && bytes_equal_str(name, l->items[i].name));
     return any;
 }
 
@@ -84,7 +84,8 @@ void bridge_link_send(struct turn *t, const struct bridge_link *k, enum wire_kin
                       const struct buf *payload)
 {
     if (k->uri)
-        post_send_remote(t->post, t->out, bytes_str(k->uri), &k->gate, kind, buf_bytes(payload));
+        post_send_remote(t->post, t->out, bytes_str(k->uri), &k->gateway_key, kind,
+                         buf_bytes(payload));
     else
         post_reply(t->post, t->out, k->route, kind, buf_bytes(payload), /* correlation= */ 0);
 }

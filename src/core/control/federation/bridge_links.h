@@ -16,24 +16,24 @@ struct bridge_link {
     char *from;                     /* Incoming link: the source address. Otherwise NULL. */
     uint64_t route;                 /* Incoming link: the route for replies. */
     struct key32 key;               /* Incoming link: the sender's key. */
-    struct key32 gate;              /* Outgoing link: the remote CURVE public key. */
+    struct key32 gateway_key;       /* Outgoing link: the remote CURVE public key. */
     bool up;                        /* The handshake is complete. */
     bool refused;                   /* A refusal was logged. */
-    kith_time made_us;
-    kith_time hello_us;     /* When the last hello was sent. */
-    kith_time trip_us;      /* From hello to welcome. */
-    kith_time heard_us;     /* When the last frame arrived. */
-    kith_time beat_us;      /* When the last heartbeat was sent. */
-    uint64_t told, offered; /* Of the exports, from the last heartbeats. */
-    uint32_t offered_n;
+    kith_time created_us;
+    kith_time hello_us;                  /* When the last hello was sent. */
+    kith_time rtt_us;                    /* From hello to welcome. */
+    kith_time received_us;               /* When the last frame arrived. */
+    kith_time beat_us;                   /* When the last heartbeat was sent. */
+    uint64_t sent_digest, remote_digest; /* Of the exports, from the last heartbeats. */
+    uint32_t remote_count;
     /* Whether calls pass through gateways, according to the last heartbeat sent and received. */
-    bool calls, relays;
-    uint32_t free;      /* The remote cluster's free CPU, as in bridge_state_row. */
-    uint32_t revoked_n; /* Length of the revocation list last sent. */
-    uint64_t wants;     /* Hash of the topic patterns last sent (crossing.h). */
+    bool calls_out, calls_in;
+    uint32_t free;       /* The remote cluster's free CPU, as in bridge_state_row. */
+    uint32_t revoked_n;  /* Length of the revocation list last sent. */
+    uint64_t wants_hash; /* Hash of the topic patterns last sent (crossing.h). */
     kith_time wants_us;
     kith_time differs_us; /* Since when the imports differ from remote_digest; otherwise 0. */
-    kith_time asked_us;
+    kith_time pulled_us;
 };
 
 struct bridge_links { /* A zeroed struct is valid and empty. */
@@ -51,7 +51,7 @@ void bridge_links_drop(struct bridge_links *l, struct bridge_link *k);
 /* Returns the link that a frame arrived on, or NULL. */
 struct bridge_link *bridge_links_find(struct bridge_links *l, const struct event_frame *e);
 /* Returns this host's outgoing link for the bridge, or NULL. */
-struct bridge_link *bridge_links_made(struct bridge_links *l, struct bytes name);
+struct bridge_link *bridge_links_outgoing(struct bridge_links *l, struct bytes name);
 /* Returns any established link of the bridge, or NULL. */
 const struct bridge_link *bridge_links_up(const struct bridge_links *l, struct bytes name);
 

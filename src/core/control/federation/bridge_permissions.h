@@ -19,16 +19,16 @@
 #include "core/auth/rolebook.h"
 #include "core/control/federation/bridge_rows.h"
 
-bool bridge_may(const struct rolebook *roles, struct bytes bridge, enum access_right right,
+bool bridge_may(const struct rolebook *roles, struct bytes bridge, enum access_right permission,
                 enum object_kind kind, struct bytes name);
 /* As bridge_may(), for the other cluster's own object NAME@CLUSTER. */
-bool bridge_may_own(const struct rolebook *roles, struct bytes bridge, enum access_right right,
+bool bridge_may_own(const struct rolebook *roles, struct bytes bridge, enum access_right permission,
                     enum object_kind kind, struct bytes name);
 
 /* For `kith can`: evaluates realms, the role, exports and residency rules together. `need` must name a single
  * object. Appends one sentence to `text`. *ret names a role only if one of its rules decided. */
 void bridge_permissions_explain(const struct context *c, const struct turn *t,
-                                const struct bridge *of, const struct access_rule *need,
+                                const struct bridge *bridge, const struct access_rule *need,
                                 struct authority_verdict *ret, struct buf *text);
 
 #endif

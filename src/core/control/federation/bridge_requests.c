@@ -5,19 +5,19 @@
 #include "core/control/federation/gateways.h"
 #include "core/control/services/bus.h"
 
-#define TOKEN_LASTS (60 * KITH_MIN)
+#define DEFAULT_TOKEN_TTL (60 * KITH_MIN)
 
-static void not_now(struct turn *t, const struct incoming *in)
+static void fail_not_stored(struct turn *t, const struct incoming *in)
 {
     turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot store the change now");
 }
 
 /* Fails the request and returns false if this cluster cannot have bridges. */
-static bool is_able(struct bridges *b, const struct context *c, struct turn *t,
-                    const struct incoming *in)
+static bool check_bridge_support(struct bridges *b, const struct context *c, struct turn *t,
+                                 const struct incoming *in)
 {
     struct curve_pair gate;
-    bool keys = bridges_gate(b, t, &gate);
+    bool keys = bridges_gateway_keys(b, t, &gate);
 
     if (!keys)
         turn_fail(t, in, FAIL_CODE_REJECTED,
@@ -73,17 +73,17 @@ static bool read_lists(struct turn *t, const struct incoming *in, const struct b
 }
 
 /* Whether the other side has refused the token, or has not accepted it yet. */
-static bool only_tries(const struct bridge *b)
+static bool is_join_incomplete(const struct bridge *b)
 {
     return b->row.why.len || !key32_is_zero(&b->row.secret);
 }
 
 /* A name is available if it is unused, or belongs to an unused invitation, a refused join, or an incomplete join of
  * `cluster` (may be NULL). Otherwise fails the request. */
-static bool is_free(struct turn *t, const struct incoming *in, struct bytes name,
-                    const struct ulid *cluster, struct arena *mem)
+static bool check_name_available(struct turn *t, const struct incoming *in, struct bytes name,
+                                 const struct ulid *cluster, struct arena *mem)
 {
-    struct bridge held;
+    struct bridge existing;
 
     if (!bridge_name_ok(name))
         turn_fail(
@@ -91,9 +91,10 @@ static bool is_free(struct turn *t, const struct incoming *in, struct bytes name
             "\"" BYTES_FMT
             "\" is not a valid cluster name: use 1 to %u lower case letters, digits and inner hyphens",
             BYTES_ARG(name), BRIDGE_NAME_MAX);
-    else if (bridge_rows_find(t, name, &held, mem) && !ulid_is_zero(&held.row.cluster) &&
-             !held.row.why.len &&
-             !(cluster && ulid_equal(cluster, &held.row.cluster) && only_tries(&held)))
+    else if (bridge_rows_find(t, name, &existing, mem) && !ulid_is_zero(&existing.row.cluster) &&
+             !existing.row.why.len &&
+             !(cluster && ulid_equal(cluster, &existing.row.cluster) &&
+               is_join_incomplete(&existing)))
         turn_fail(t, in, FAIL_CODE_REJECTED,
                   "the bridge " BYTES_FMT
                   " already exists: remove it with `kith bridge rm " BYTES_FMT
@@ -117,38 +118,39 @@ static bool is_full(const struct turn *t)
     return n >= BRIDGES_MAX;
 }
 
-static void invite(struct bridges *b, struct context *c, struct turn *t, const struct incoming *in,
-                   const struct invite_bridge *request, struct arena *mem)
+static void create_invitation(struct bridges *b, struct context *c, struct turn *t,
+                              const struct incoming *in, const struct invite_bridge *request,
+                              struct arena *mem)
 {
-    struct bridge of = {.name = request->name};
-    struct bridge_invited says = {.cluster = t->post->cluster, .issuer = t->ring->issuer};
+    struct bridge bridge = {.name = request->name};
+    struct bridge_invited response = {.cluster = t->post->cluster, .issuer = t->ring->issuer};
     struct curve_pair gate;
     struct buf out = {0};
 
-    of.row.invite = request->invite;
-    of.row.made_ms = t->wall_us / KITH_MS;
-    of.row.expires_ms =
-        request->expires_ms ? request->expires_ms : of.row.made_ms + TOKEN_LASTS / KITH_MS;
+    bridge.row.invite = request->invite;
+    bridge.row.made_ms = t->wall_us / KITH_MS;
+    bridge.row.expires_ms = request->expires_ms ? request->expires_ms
+                                                : bridge.row.made_ms + DEFAULT_TOKEN_TTL / KITH_MS;
     if (!read_lists(t, in, request->exports, request->exports_n, request->gateways,
-                    request->gateways_n, &of.row, mem))
+                    request->gateways_n, &bridge.row, mem))
         return;
-    if (bridge_rows_put(c, t, &of)) {
-        not_now(t, in);
+    if (bridge_rows_put(c, t, &bridge)) {
+        fail_not_stored(t, in);
         return;
     }
-    (void)bridges_gate(b, t, &gate);
-    says.gateway = gate.public_key;
-    says.expires_ms = of.row.expires_ms;
+    (void)bridges_gateway_keys(b, t, &gate);
+    response.gateway = gate.public_key;
+    response.expires_ms = bridge.row.expires_ms;
     if (bridge_name_ok(c->cluster_name))
-        says.name = c->cluster_name;
-    says.gateways = of.row.own;
-    says.gateways_n = of.row.own_n;
-    if (!says.gateways_n)
-        says.gateways_n = gateways_own(c->catalog.members, &says.gateways, mem);
-    says.hidden = says.gateways_n > 0;
-    for (uint32_t i = 0; i < says.gateways_n; i++)
-        says.hidden = says.hidden && gateways_is_private(says.gateways[i]);
-    bridge_invited_encode(&out, &says);
+        response.name = c->cluster_name;
+    response.gateways = bridge.row.own;
+    response.gateways_n = bridge.row.own_n;
+    if (!response.gateways_n)
+        response.gateways_n = gateways_own(c->catalog.members, &response.gateways, mem);
+    response.hidden = response.gateways_n > 0;
+    for (uint32_t i = 0; i < response.gateways_n; i++)
+        response.hidden = response.hidden && gateways_is_private(response.gateways[i]);
+    bridge_invited_encode(&out, &response);
     turn_reply(t, in, WIRE_BRIDGE_INVITED, buf_bytes(&out), state_unstored(t->state));
     buf_deinit(&out);
 }
@@ -161,7 +163,8 @@ void bridge_invite(struct bridges *b, struct context *c, struct turn *t, const s
 
     if (invite_bridge_decode(&request, in->payload, &mem, &err))
         reply_bad(t, in, &err);
-    else if (!is_able(b, c, t, in) || !is_free(t, in, request.name, /* cluster= */ NULL, &mem))
+    else if (!check_bridge_support(b, c, t, in) ||
+             !check_name_available(t, in, request.name, /* cluster= */ NULL, &mem))
         ; /* The error response has been sent. */
     else if (bytes_equal(request.name, c->cluster_name))
         turn_fail(t, in, FAIL_CODE_REJECTED,
@@ -170,23 +173,24 @@ void bridge_invite(struct bridges *b, struct context *c, struct turn *t, const s
     else if (is_full(t))
         turn_fail(t, in, FAIL_CODE_REJECTED, "the limit of %u bridges is reached", BRIDGES_MAX);
     else
-        invite(b, c, t, in, &request, &mem);
+        create_invitation(b, c, t, in, &request, &mem);
     arena_deinit(&mem);
 }
 
-static void done(struct turn *t, const struct incoming *in, const char *text)
+static void respond_done(struct turn *t, const struct incoming *in, const char *text)
 {
-    struct done says = {.text = bytes_str(text)};
+    struct done response = {.text = bytes_str(text)};
     struct buf out = {0};
 
-    done_encode(&out, &says);
+    done_encode(&out, &response);
     turn_reply(t, in, WIRE_DONE, buf_bytes(&out), state_unstored(t->state));
     buf_deinit(&out);
 }
 
 /* Returns why the token cannot be used in this cluster, or NULL. */
-static const char *refusal(const struct context *c, const struct turn *t,
-                           const struct bridge_token *token, struct bytes name, struct arena *mem)
+static const char *find_token_error(const struct context *c, const struct turn *t,
+                                    const struct bridge_token *token, struct bytes name,
+                                    struct arena *mem)
 {
     struct bridge other;
 
@@ -194,7 +198,7 @@ static const char *refusal(const struct context *c, const struct turn *t,
         return "this token was created by this cluster: use it in the other cluster";
     if (token->expires_ms < t->wall_us / KITH_MS)
         return "this token has expired: create another one with `kith bridge new`";
-    if (bridge_rows_of_cluster(t, &token->cluster, &other, mem) && !only_tries(&other))
+    if (bridge_rows_of_cluster(t, &token->cluster, &other, mem) && !is_join_incomplete(&other))
         return "there is a bridge to that cluster already: see `kith bridges`";
     if (name.len == 0)
         return "choose a local name for the other cluster: --as NAME";
@@ -203,43 +207,44 @@ static const char *refusal(const struct context *c, const struct turn *t,
     return NULL;
 }
 
-static void join(struct context *c, struct turn *t, const struct incoming *in,
-                 const struct join_bridge *request, const struct bridge_token *token,
-                 struct arena *mem)
+static void start_join(struct context *c, struct turn *t, const struct incoming *in,
+                       const struct join_bridge *request, const struct bridge_token *token,
+                       struct arena *mem)
 {
     struct bytes name = request->name.len ? request->name : token->name;
-    const char *why = refusal(c, t, token, name, mem);
-    struct bridge of = {.name = name,
-                        .row = {.cluster = token->cluster,
-                                .issuer = token->issuer,
-                                .gateway = token->gateway,
-                                .gateways = token->gateways,
-                                .gateways_n = token->gateways_n,
-                                .secret = token->secret,
-                                .expires_ms = token->expires_ms,
-                                .made_ms = t->wall_us / KITH_MS,
-                                .dials = true}};
+    const char *why = find_token_error(c, t, token, name, mem);
+    struct bridge bridge = {.name = name,
+                            .row = {.cluster = token->cluster,
+                                    .issuer = token->issuer,
+                                    .gateway = token->gateway,
+                                    .gateways = token->gateways,
+                                    .gateways_n = token->gateways_n,
+                                    .secret = token->secret,
+                                    .expires_ms = token->expires_ms,
+                                    .made_ms = t->wall_us / KITH_MS,
+                                    .dials = true}};
 
     if (why) {
         turn_fail(t, in, FAIL_CODE_REJECTED, "%s", why);
         return;
     }
-    if (!is_free(t, in, name, &token->cluster, mem) ||
+    if (!check_name_available(t, in, name, &token->cluster, mem) ||
         !read_lists(t, in, request->exports, request->exports_n, request->gateways,
-                    request->gateways_n, &of.row, mem))
+                    request->gateways_n, &bridge.row, mem))
         return;
-    struct bridge former;
+    struct bridge previous;
 
-    if (bridge_rows_of_cluster(t, &token->cluster, &former, mem) && !bytes_equal(former.name, name))
-        (void)bridge_rows_end(c, t, &former);
-    if (bridge_rows_put(c, t, &of))
-        not_now(t, in);
+    if (bridge_rows_of_cluster(t, &token->cluster, &previous, mem) &&
+        !bytes_equal(previous.name, name))
+        (void)bridge_rows_end(c, t, &previous);
+    if (bridge_rows_put(c, t, &bridge))
+        fail_not_stored(t, in);
     else
-        done(t, in,
-             arena_printf(mem,
-                          "joining " BYTES_FMT ": its services are SERVICE@" BYTES_FMT
-                          " here; `kith bridge " BYTES_FMT "` shows the progress",
-                          BYTES_ARG(name), BYTES_ARG(name), BYTES_ARG(name)));
+        respond_done(t, in,
+                     arena_printf(mem,
+                                  "joining " BYTES_FMT ": its services are SERVICE@" BYTES_FMT
+                                  " here; `kith bridge " BYTES_FMT "` shows the progress",
+                                  BYTES_ARG(name), BYTES_ARG(name), BYTES_ARG(name)));
 }
 
 void bridge_join(struct bridges *b, struct context *c, struct turn *t, const struct incoming *in)
@@ -254,12 +259,12 @@ void bridge_join(struct bridges *b, struct context *c, struct turn *t, const str
     else if (bridge_token_decode(&token, request.token, &mem, &err))
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "this is not a token from `kith bridge new`: %s",
                   err.why);
-    else if (!is_able(b, c, t, in))
+    else if (!check_bridge_support(b, c, t, in))
         ; /* The error response has been sent. */
     else if (is_full(t))
         turn_fail(t, in, FAIL_CODE_REJECTED, "the limit of %u bridges is reached", BRIDGES_MAX);
     else
-        join(c, t, in, &request, &token, &mem);
+        start_join(c, t, in, &request, &token, &mem);
     arena_deinit(&mem);
 }
 
@@ -268,28 +273,29 @@ void bridge_finish(struct context *c, struct turn *t, const struct incoming *in)
     struct arena mem = {0};
     struct end_bridge request;
     struct wire_error err;
-    struct bridge of;
+    struct bridge bridge;
 
     if (end_bridge_decode(&request, in->payload, &mem, &err))
         reply_bad(t, in, &err);
-    else if (!bridge_rows_find(t, request.name, &of, &mem))
+    else if (!bridge_rows_find(t, request.name, &bridge, &mem))
         turn_fail(t, in, FAIL_CODE_NOT_FOUND, "there is no bridge " BYTES_FMT,
                   BYTES_ARG(request.name));
-    else if (bridge_rows_end(c, t, &of))
-        not_now(t, in);
+    else if (bridge_rows_end(c, t, &bridge))
+        fail_not_stored(t, in);
     else
-        done(t, in, arena_printf(&mem, "removed the bridge " BYTES_FMT, BYTES_ARG(request.name)));
+        respond_done(t, in,
+                     arena_printf(&mem, "removed the bridge " BYTES_FMT, BYTES_ARG(request.name)));
     arena_deinit(&mem);
 }
 
-static const char *bad_streams(const struct bytes *list, uint32_t n, const char *what,
-                               struct arena *mem)
+static const char *find_stream_error(const struct bytes *list, uint32_t n, const char *what,
+                                     struct arena *mem)
 {
     for (uint32_t i = 0; i < n; i++) {
         struct bytes name = list[i];
 
         name.len -= name.len && name.data[name.len - 1] == '*';
-        if (!list[i].len || (name.len && !bus_stream_may_cross(name)))
+        if (!list[i].len || (name.len && !bus_stream_is_exportable(name)))
             return arena_printf(
                 mem,
                 "\"" BYTES_FMT
@@ -300,7 +306,7 @@ static const char *bad_streams(const struct bytes *list, uint32_t n, const char 
 }
 
 /* Returns an error message for the first invalid name or pattern, or NULL. */
-static const char *bad_export(const struct export_bridge *request, struct arena *mem)
+static const char *find_export_error(const struct export_bridge *request, struct arena *mem)
 {
     struct pattern pattern;
 
@@ -313,15 +319,15 @@ static const char *bad_export(const struct export_bridge *request, struct arena 
     for (uint32_t i = 0; i < request->topics_n; i++) {
         int bad = pattern_parse(&pattern, request->topics[i]);
 
-        if (bad || pattern.at)
+        if (bad || pattern.cluster_offset)
             return arena_printf(mem, "\"" BYTES_FMT "\" is not a valid topic pattern: %s",
                                 BYTES_ARG(request->topics[i]),
-                                bad ? pattern_problem(bad)
+                                bad ? pattern_strerror(bad)
                                     : "imports from other clusters cannot be exported again");
     }
-    const char *why = bad_streams(request->streams, request->streams_n, "stream", mem);
+    const char *why = find_stream_error(request->streams, request->streams_n, "stream", mem);
 
-    return why ? why : bad_streams(request->queues, request->queues_n, "queue", mem);
+    return why ? why : find_stream_error(request->queues, request->queues_n, "queue", mem);
 }
 
 void bridge_export(struct context *c, struct turn *t, const struct incoming *in)
@@ -329,41 +335,42 @@ void bridge_export(struct context *c, struct turn *t, const struct incoming *in)
     struct arena mem = {0};
     struct export_bridge request;
     struct wire_error err;
-    struct bridge of;
+    struct bridge bridge;
     const char *why;
 
     if (export_bridge_decode(&request, in->payload, &mem, &err)) {
         reply_bad(t, in, &err);
-    } else if (!bridge_rows_find(t, request.name, &of, &mem) || of.row.ended_ms) {
+    } else if (!bridge_rows_find(t, request.name, &bridge, &mem) || bridge.row.ended_ms) {
         turn_fail(t, in, FAIL_CODE_NOT_FOUND, "there is no bridge " BYTES_FMT,
                   BYTES_ARG(request.name));
-    } else if (members_feature(c->catalog.members) < FEATURE_CROSSING &&
+    } else if (members_feature(c->catalog.members) < FEATURE_REMOTE_TOPICS &&
                request.keys_n + request.topics_n + request.streams_n + request.queues_n) {
         turn_fail(
             t, in, FAIL_CODE_NOT_READY,
             "some hosts run a version that cannot export keys and topics: upgrade them first");
-    } else if ((why = bad_export(&request, &mem))) {
+    } else if ((why = find_export_error(&request, &mem))) {
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s", why);
     } else {
-        of.row.exports = request.services;
-        of.row.exports_n = request.services_n;
-        of.row.keys = request.keys;
-        of.row.keys_n = request.keys_n;
-        of.row.topics = request.topics;
-        of.row.topics_n = request.topics_n;
-        of.row.streams = request.streams;
-        of.row.streams_n = request.streams_n;
-        of.row.queues = request.queues;
-        of.row.queues_n = request.queues_n;
-        if (bridge_rows_put(c, t, &of))
-            not_now(t, in);
+        bridge.row.exports = request.services;
+        bridge.row.exports_n = request.services_n;
+        bridge.row.keys = request.keys;
+        bridge.row.keys_n = request.keys_n;
+        bridge.row.topics = request.topics;
+        bridge.row.topics_n = request.topics_n;
+        bridge.row.streams = request.streams;
+        bridge.row.streams_n = request.streams_n;
+        bridge.row.queues = request.queues;
+        bridge.row.queues_n = request.queues_n;
+        if (bridge_rows_put(c, t, &bridge))
+            fail_not_stored(t, in);
         else
-            done(t, in,
-                 arena_printf(&mem,
-                              "the exports to " BYTES_FMT
-                              " now list %u services, %u keys, %u topics, %u streams and %u queues",
-                              BYTES_ARG(of.name), request.services_n, request.keys_n,
-                              request.topics_n, request.streams_n, request.queues_n));
+            respond_done(
+                t, in,
+                arena_printf(&mem,
+                             "the exports to " BYTES_FMT
+                             " now list %u services, %u keys, %u topics, %u streams and %u queues",
+                             BYTES_ARG(bridge.name), request.services_n, request.keys_n,
+                             request.topics_n, request.streams_n, request.queues_n));
     }
     arena_deinit(&mem);
 }

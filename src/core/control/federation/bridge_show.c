@@ -30,18 +30,18 @@ static void add_carriers(const struct context *c, const struct turn *t, struct b
                          struct arena *mem)
 {
     struct bytes *list = arena_array(mem, BRIDGE_INFO_CARRIERS_MAX_ITEMS, sizeof(*list));
-    struct bridge_state_row says;
+    struct bridge_state_row status;
 
     ret->carriers = list;
     for (const struct member *m = members_first(c->catalog.members);
          m && ret->carriers_n < BRIDGE_INFO_CARRIERS_MAX_ITEMS;
          m = members_next(c->catalog.members, m)) {
-        if (!bridge_state_of(t, m, ret->name, &says, mem))
+        if (!bridge_state_of(t, m, ret->name, &status, mem))
             continue;
-        if (says.up)
+        if (status.up)
             list[ret->carriers_n++] = node_name(&c->catalog, &m->id);
-        if (says.up == (ret->carriers_n > 0) && says.since_ms > ret->since_ms)
-            ret->since_ms = says.since_ms;
+        if (status.up == (ret->carriers_n > 0) && status.since_ms > ret->since_ms)
+            ret->since_ms = status.since_ms;
     }
 }
 
@@ -77,9 +77,9 @@ static void add_exports(const struct context *c, const struct bridge *b, struct 
 }
 
 /* Lists withheld streams or queues by their export patterns, because only the message bus knows which of them exist. */
-static void add_held_messages(const struct bridge *b, const struct residency_row *rules,
-                              const struct bytes *names, uint32_t n, struct bytes *held,
-                              uint32_t *held_n, struct arena *mem)
+static void add_withheld_streams(const struct bridge *b, const struct residency_row *rules,
+                                 const struct bytes *names, uint32_t n, struct bytes *held,
+                                 uint32_t *held_n, struct arena *mem)
 {
     for (uint32_t i = 0; i < n && *held_n < BRIDGE_INFO_HELD_MAX_ITEMS; i++) {
         struct bytes rule = may_leave_messages_rule(names[i], b, rules);
@@ -92,9 +92,9 @@ static void add_held_messages(const struct bridge *b, const struct residency_row
 }
 
 /* Lists remote queues that this cluster may not send to, because a rule names them as QUEUE@CLUSTER. */
-static void add_held_abroad(const struct bridge *b, const struct residency_row *rules,
-                            const struct residency_rule *rule, struct bytes *held, uint32_t *held_n,
-                            struct arena *mem)
+static void add_blocked_remote_queues(const struct bridge *b, const struct residency_row *rules,
+                                      const struct residency_rule *rule, struct bytes *held,
+                                      uint32_t *held_n, struct arena *mem)
 {
     for (uint32_t i = 0; i < rule->queues_n + rule->streams_n; i++) {
         struct bytes pattern =
@@ -108,13 +108,14 @@ static void add_held_abroad(const struct bridge *b, const struct residency_row *
 
         if (patterns_match(&pattern, 1, name) &&
             bytes_equal(may_leave_messages_rule(name, b, rules), rule->name))
-            add_held_messages(b, rules, &name, 1, held, held_n, mem);
+            add_withheld_streams(b, rules, &name, 1, held, held_n, mem);
     }
 }
 
 /* Lists the exports that a residency rule or the other cluster's role withholds. */
-static void add_held(const struct endpoint_set *ep, const struct context *c, const struct turn *t,
-                     const struct bridge *b, struct bridge_info *ret, struct arena *mem)
+static void add_withheld(const struct endpoint_set *ep, const struct context *c,
+                         const struct turn *t, const struct bridge *b, struct bridge_info *ret,
+                         struct arena *mem)
 {
     struct residency_row rules;
     struct authority_subject who;
@@ -126,19 +127,20 @@ static void add_held(const struct endpoint_set *ep, const struct context *c, con
     exports_make(&all, ep, c, b, &rules);
     struct bytes *held = arena_array(mem, BRIDGE_INFO_HELD_MAX_ITEMS, sizeof(*held));
 
-    for (uint32_t i = 0; i < all.held_n; i++)
-        held[i] = arena_bytes(mem, all.held[i]);
+    for (uint32_t i = 0; i < all.withheld_n; i++)
+        held[i] = arena_bytes(mem, all.withheld_texts[i]);
     ret->held = held;
-    ret->held_n = all.held_n;
+    ret->held_n = all.withheld_n;
     exports_deinit(&all);
-    add_held_messages(b, &rules, b->row.streams, b->row.streams_n, held, &ret->held_n, mem);
-    add_held_messages(b, &rules, b->row.queues, b->row.queues_n, held, &ret->held_n, mem);
+    add_withheld_streams(b, &rules, b->row.streams, b->row.streams_n, held, &ret->held_n, mem);
+    add_withheld_streams(b, &rules, b->row.queues, b->row.queues_n, held, &ret->held_n, mem);
     for (uint32_t i = 0; i < rules.rules_n; i++)
-        add_held_abroad(b, &rules, &rules.rules[i], held, &ret->held_n, mem);
+        add_blocked_remote_queues(b, &rules, &rules.rules[i], held, &ret->held_n, mem);
 }
 
-static struct bridge_info about(const struct endpoint_set *ep, const struct context *c,
-                                const struct turn *t, const struct bridge *b, struct arena *mem)
+static struct bridge_info describe_bridge(const struct endpoint_set *ep, const struct context *c,
+                                          const struct turn *t, const struct bridge *b,
+                                          struct arena *mem)
 {
     struct bridge_info ret = {.name = b->name,
                               .cluster = b->row.cluster,
@@ -156,7 +158,7 @@ static struct bridge_info about(const struct endpoint_set *ep, const struct cont
                               .why = b->row.why};
 
     add_exports(c, b, &ret, mem);
-    add_held(ep, c, t, b, &ret, mem);
+    add_withheld(ep, c, t, b, &ret, mem);
     add_services(t, &ret, mem);
     add_carriers(c, t, &ret, mem);
     ret.phase = phase_of(&b->row, ret.carriers_n);
@@ -184,7 +186,7 @@ void bridge_answer(const struct endpoint_set *ep, const struct context *c, struc
         list.bridges = items;
         while (list.bridges_n < BRIDGES_MAX && bridge_rows_next(t, &row, &b, &mem)) {
             if (!b.row.ended_ms && (!request.name.len || bytes_equal(b.name, request.name)))
-                items[list.bridges_n++] = about(ep, c, t, &b, &mem);
+                items[list.bridges_n++] = describe_bridge(ep, c, t, &b, &mem);
         }
         bridge_list_encode(&out, &list);
         if (request.name.len && !list.bridges_n)

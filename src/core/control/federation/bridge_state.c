@@ -29,10 +29,10 @@ bool bridge_state_of(const struct turn *t, const struct member *m, struct bytes 
 bool bridge_state_any(const struct turn *t, const struct members *members, struct bytes bridge)
 {
     const struct member *m = members_first(members);
-    struct bridge_state_row says;
+    struct bridge_state_row status;
     struct arena mem = {0};
 
-    while (m && !(bridge_state_of(t, m, bridge, &says, &mem) && says.up))
+    while (m && !(bridge_state_of(t, m, bridge, &status, &mem) && status.up))
         m = members_next(members, m);
     arena_deinit(&mem);
     return m != NULL;
@@ -42,11 +42,11 @@ bool bridge_state_carrier(const struct turn *t, const struct members *members, s
                           const struct ulid *self, struct ulid *ret)
 {
     const struct member *m = members_first(members);
-    struct bridge_state_row says;
+    struct bridge_state_row status;
     struct arena mem = {0};
 
-    while (m &&
-           !(!ulid_equal(&m->id, self) && bridge_state_of(t, m, bridge, &says, &mem) && says.up))
+    while (m && !(!ulid_equal(&m->id, self) && bridge_state_of(t, m, bridge, &status, &mem) &&
+                  status.up))
         m = members_next(members, m);
     if (m)
         *ret = m->id;
@@ -54,16 +54,16 @@ bool bridge_state_carrier(const struct turn *t, const struct members *members, s
     return m != NULL;
 }
 
-bool bridge_state_first(const struct turn *t, const struct members *members, struct bytes bridge,
-                        const struct ulid *self)
+bool bridge_state_is_first(const struct turn *t, const struct members *members, struct bytes bridge,
+                           const struct ulid *self)
 {
     const struct member *first = NULL;
     uint32_t first_rank = 0;
-    struct bridge_state_row says;
+    struct bridge_state_row status;
     struct arena mem = {0};
 
     for (const struct member *m = members_first(members); m; m = members_next(members, m)) {
-        if (!bridge_state_of(t, m, bridge, &says, &mem) || !says.up)
+        if (!bridge_state_of(t, m, bridge, &status, &mem) || !status.up)
             continue;
         uint32_t rank = gateways_rank(members, bridge, &m->id);
 
@@ -79,38 +79,40 @@ bool bridge_state_first(const struct turn *t, const struct members *members, str
 }
 
 /* Smaller changes of the free CPU percentage are not written. */
-#define STEP 10u
+#define FREE_CPU_STEP 10u
 
-static bool differs(uint32_t a, uint32_t b)
+static bool differs_enough(uint32_t a, uint32_t b)
 {
-    return !a != !b || a >= b + STEP || b >= a + STEP;
+    return !a != !b || a >= b + FREE_CPU_STEP || b >= a + FREE_CPU_STEP;
 }
 
-void bridge_state_say(struct context *c, struct turn *t, struct bytes bridge,
-                      const struct bridge_link *up, bool relays)
+void bridge_state_publish(struct context *c, struct turn *t, struct bytes bridge,
+                          const struct bridge_link *up, bool relays)
 {
-    struct bridge_state_row held = {0}, says = {.up = up != NULL, .since_ms = t->wall_us / KITH_MS};
+    struct bridge_state_row stored = {0},
+                            status = {.up = up != NULL, .since_ms = t->wall_us / KITH_MS};
     struct buf key = {0}, value = {0};
     struct arena mem = {0};
     struct wire_error err;
     const struct row *row = row_of(t, &c->self, bridge, &key);
-    bool was = row && bridge_state_row_decode(&held, row->value, &mem, &err) == 0 && held.up;
+    bool was_up = row && bridge_state_row_decode(&stored, row->value, &mem, &err) == 0 && stored.up;
 
     if (up)
-        says.with = bytes_str(up->uri ? up->uri : up->from);
-    if (was == says.up)
-        says.since_ms = held.since_ms;
-    says.relays = up ? relays : held.relays && t->wall_us < says.since_ms * KITH_MS + RELAYS_SILENT;
-    if (was != says.up)
+        status.with = bytes_str(up->uri ? up->uri : up->from);
+    if (was_up == status.up)
+        status.since_ms = stored.since_ms;
+    status.relays =
+        up ? relays : stored.relays && t->wall_us < status.since_ms * KITH_MS + RELAYS_LINGER;
+    if (was_up != status.up)
         effect_log(t->out, LOG_INFO_, "bridge " BYTES_FMT ": %s" BYTES_FMT, BYTES_ARG(bridge),
-                   up ? "connected with " : "not connected any more", BYTES_ARG(says.with));
-    says.trip_us =
-        up && up->trip_us ? (uint32_t)kith_time_min(up->trip_us, UINT32_MAX - 1) : held.trip_us;
-    says.free = up ? up->free : held.free;
-    if (was == says.up && !differs(says.free, held.free))
-        says.free = held.free;
-    if (was != says.up || held.relays != says.relays || says.free != held.free) {
-        bridge_state_row_encode(&value, &says);
+                   up ? "connected with " : "not connected any more", BYTES_ARG(status.with));
+    status.trip_us =
+        up && up->rtt_us ? (uint32_t)kith_time_min(up->rtt_us, UINT32_MAX - 1) : stored.trip_us;
+    status.free = up ? up->free : stored.free;
+    if (was_up == status.up && !differs_enough(status.free, stored.free))
+        status.free = stored.free;
+    if (was_up != status.up || stored.relays != status.relays || status.free != stored.free) {
+        bridge_state_row_encode(&value, &status);
         context_put(c, t, TABLE_ID_BRIDGE_STATE, buf_bytes(&key), buf_bytes(&value),
                     /* major= */ 0);
     }
@@ -119,7 +121,7 @@ void bridge_state_say(struct context *c, struct turn *t, struct bytes bridge,
     arena_deinit(&mem);
 }
 
-uint32_t bridge_state_free(const struct turn *t, const struct members *members)
+uint32_t bridge_state_free_cpu(const struct turn *t, const struct members *members)
 {
     uint32_t hosts = 0, busy = 0;
     struct load_value load;
@@ -141,19 +143,19 @@ void bridge_state_peers(struct endpoint_set *ep, const struct context *c, const 
 {
     struct arena mem = {0};
     struct failover_peer *peers = arena_array(&mem, n, sizeof(*peers));
-    struct bridge_state_row says;
+    struct bridge_state_row status;
 
     for (uint32_t i = 0; i < n; i++) {
-        peers[i] = (struct failover_peer){.name = list[i].name, .trip_us = UINT32_MAX};
+        peers[i] = (struct failover_peer){.name = list[i].name, .rtt_us = UINT32_MAX};
         for (const struct member *m = members_first(c->catalog.members); m;
              m = members_next(c->catalog.members, m)) {
-            if (!bridge_state_of(t, m, list[i].name, &says, &mem) || !says.up)
+            if (!bridge_state_of(t, m, list[i].name, &status, &mem) || !status.up)
                 continue;
-            if (says.trip_us && says.trip_us < peers[i].trip_us)
-                peers[i].trip_us = says.trip_us;
-            peers[i].free = says.free > peers[i].free ? says.free : peers[i].free;
+            if (status.trip_us && status.trip_us < peers[i].rtt_us)
+                peers[i].rtt_us = status.trip_us;
+            peers[i].free = status.free > peers[i].free ? status.free : peers[i].free;
         }
     }
-    failover_peers(&ep->failover, peers, n);
+    failover_set_peers(&ep->failover, peers, n);
     arena_deinit(&mem);
 }

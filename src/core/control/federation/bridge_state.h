@@ -15,8 +15,8 @@ struct context;
 
 /* Updates this host's row. `up` is NULL if it is not connected. `relays` means that the other side calls services
  * through this host; the flag stays set for RELAYS_LINGER after a disconnect. */
-void bridge_state_say(struct context *c, struct turn *t, struct bytes bridge,
-                      const struct bridge_link *up, bool relays);
+void bridge_state_publish(struct context *c, struct turn *t, struct bytes bridge,
+                          const struct bridge_link *up, bool relays);
 /* Reads a member's row. Returns false if it has none or is not alive. */
 bool bridge_state_of(const struct turn *t, const struct member *m, struct bytes bridge,
                      struct bridge_state_row *ret, struct arena *mem);
@@ -26,11 +26,11 @@ bool bridge_state_any(const struct turn *t, const struct members *members, struc
 bool bridge_state_carrier(const struct turn *t, const struct members *members, struct bytes bridge,
                           const struct ulid *self, struct ulid *ret);
 /* Whether `self` ranks first among the connected members. */
-bool bridge_state_first(const struct turn *t, const struct members *members, struct bytes bridge,
-                        const struct ulid *self);
+bool bridge_state_is_first(const struct turn *t, const struct members *members, struct bytes bridge,
+                           const struct ulid *self);
 
 /* Returns this cluster's free CPU in percent, plus 1; 0 if unknown. */
-uint32_t bridge_state_free(const struct turn *t, const struct members *members);
+uint32_t bridge_state_free_cpu(const struct turn *t, const struct members *members);
 /* Passes the round-trip time and free CPU of the remote clusters to failover.h. */
 void bridge_state_peers(struct endpoint_set *ep, const struct context *c, const struct turn *t,
                         const struct bridge *list, uint32_t n);

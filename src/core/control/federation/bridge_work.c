@@ -8,9 +8,9 @@
 #include "core/control/federation/residency.h"
 #include "core/state/hash.h"
 
-static uint32_t add_held(struct outflow_item *list, uint32_t n, const char *kind,
-                         const struct bytes *names, uint32_t names_n, const struct bridge *to,
-                         const struct residency_row *rules)
+static uint32_t add_withheld(struct outflow_item *list, uint32_t n, const char *kind,
+                             const struct bytes *names, uint32_t names_n, const struct bridge *to,
+                             const struct residency_row *rules)
 {
     for (uint32_t i = 0; i < names_n; i++) {
         list[n] = (struct outflow_item){
@@ -21,95 +21,97 @@ static uint32_t add_held(struct outflow_item *list, uint32_t n, const char *kind
 }
 
 /* Records the exported services, streams and queues that a rule withholds in the audit log. */
-static void tell_held(struct bridge_work *w, const struct context *c, const struct turn *t,
-                      const struct bridge *of, const struct residency_row *rules, struct arena *mem)
+static void audit_withheld(struct bridge_work *w, const struct context *c, const struct turn *t,
+                           const struct bridge *bridge, const struct residency_row *rules,
+                           struct arena *mem)
 {
-    const struct bridge_row *row = &of->row;
+    const struct bridge_row *row = &bridge->row;
     struct outflow_item *list =
-        arena_array(mem, w->exports.held_n + row->streams_n + row->queues_n, sizeof(*list));
+        arena_array(mem, w->exports.withheld_n + row->streams_n + row->queues_n, sizeof(*list));
     uint64_t digest = 0;
     uint32_t n = 0;
 
-    for (; n < w->exports.held_n; n++)
-        list[n] = (struct outflow_item){
-            .kind = "service", .name = w->exports.kept[n].service, .rule = w->exports.kept[n].rule};
-    n = add_held(list, n, "stream", row->streams, row->streams_n, of, rules);
-    n = add_held(list, n, "queue", row->queues, row->queues_n, of, rules);
+    for (; n < w->exports.withheld_n; n++)
+        list[n] = (struct outflow_item){.kind = "service",
+                                        .name = w->exports.withheld[n].service,
+                                        .rule = w->exports.withheld[n].rule};
+    n = add_withheld(list, n, "stream", row->streams, row->streams_n, bridge, rules);
+    n = add_withheld(list, n, "queue", row->queues, row->queues_n, bridge, rules);
     for (uint32_t i = 0; i < n; i++) {
-        list[i].held = true;
+        list[i].withheld = true;
         digest += hash64_pair(list[i].name, list[i].rule);
     }
-    if (!egress_audit_is_due(&w->held, c, t, digest))
+    if (!egress_audit_is_due(&w->withheld, c, t, digest))
         return;
     for (uint32_t i = 0; i < n; i++)
-        egress_audit_tell(c, t, of, list[i]);
+        egress_audit_record(c, t, bridge, list[i]);
 }
 
-void bridge_work_make(struct bridge_work *w, const struct endpoint_set *ep, const struct context *c,
-                      const struct turn *t, const struct bridge *of)
+void bridge_work_rebuild(struct bridge_work *w, const struct endpoint_set *ep,
+                         const struct context *c, const struct turn *t, const struct bridge *bridge)
 {
     struct residency_row rules;
     struct arena mem = {0};
 
     residency_read(t, &rules, &mem);
-    exports_make(&w->exports, ep, c, of, &rules);
-    crossing_make(&w->crossing, t, of, &rules);
+    exports_make(&w->exports, ep, c, bridge, &rules);
+    crossing_rebuild(&w->crossing, t, bridge, &rules);
     if (w->crossing.sends && egress_audit_is_on(c))
-        tell_held(w, c, t, of, &rules, &mem);
+        audit_withheld(w, c, t, bridge, &rules, &mem);
     arena_deinit(&mem);
     w->revoked_n = revoked_own(t, w->revoked);
-    w->made_us = t->now_us;
+    w->built_us = t->now_us;
 }
 
-void bridge_work_beat(struct turn *t, struct bridge_link *k, const struct bridge_work *w)
+void bridge_work_heartbeat(struct turn *t, struct bridge_link *k, const struct bridge_work *w)
 {
-    struct bridge_beat says = {.digest = w->exports.digest,
-                               .count = w->exports.items_n,
-                               .relays = w->calls,
-                               .free = w->free};
+    struct bridge_beat msg = {.digest = w->exports.digest,
+                              .count = w->exports.items_n,
+                              .relays = w->calls,
+                              .free = w->free};
     struct buf out = {0};
 
     if (k->revoked_n != w->revoked_n) { /* The list only grows, so comparing lengths is enough. */
-        says.revoked = w->revoked;
-        k->revoked_n = says.revoked_n = w->revoked_n;
+        msg.revoked = w->revoked;
+        k->revoked_n = msg.revoked_n = w->revoked_n;
     }
 
-    bridge_beat_encode(&out, &says);
+    bridge_beat_encode(&out, &msg);
     bridge_link_send(t, k, WIRE_BRIDGE_BEAT, &out);
     buf_deinit(&out);
     k->beat_us = t->now_us;
-    k->told = w->exports.digest;
-    k->calls = w->calls;
+    k->sent_digest = w->exports.digest;
+    k->calls_out = w->calls;
 }
 
 bool bridge_link_differs(const struct turn *t, const struct bridge_link *k)
 {
-    struct import_sum held = imports_sum(t, bytes_str(k->name));
+    struct import_sum stored = imports_sum(t, bytes_str(k->name));
 
-    return held.digest != k->offered || held.count != k->offered_n;
+    return stored.digest != k->remote_digest || stored.count != k->remote_count;
 }
 
-void bridge_link_ask(struct turn *t, struct bridge_link *k)
+void bridge_link_pull(struct turn *t, struct bridge_link *k)
 {
     struct arena mem = {0};
     uint64_t *have;
-    struct bridge_ask says = {0};
+    struct bridge_ask msg = {0};
     struct buf out = {0};
 
-    says.have_n = imports_hashes(t, bytes_str(k->name), &have, &mem);
-    says.have = have;
-    bridge_ask_encode(&out, &says);
+    msg.have_n = imports_hashes(t, bytes_str(k->name), &have, &mem);
+    msg.have = have;
+    bridge_ask_encode(&out, &msg);
     bridge_link_send(t, k, WIRE_BRIDGE_ASK, &out);
-    k->asked_us = t->now_us;
+    k->pulled_us = t->now_us;
     buf_deinit(&out);
     arena_deinit(&mem);
 }
 
-kith_time bridge_link_ask_at(const struct context *c, const struct bridge_link *k)
+kith_time bridge_link_pull_at(const struct context *c, const struct bridge_link *k)
 {
     bool first = gateways_rank(c->catalog.members, bytes_str(k->name), &c->self) == 0;
-    kith_time at_us = k->differs_us + (first ? 0 : BRIDGES_LATER + c->self.b[15] * KITH_MS);
-    kith_time again_us = k->asked_us ? k->asked_us + BRIDGES_AGAIN : 0;
+    kith_time at_us = k->differs_us + (first ? 0 : BRIDGES_PULL_DELAY + c->self.b[15] * KITH_MS);
+    kith_time retry_us = k->pulled_us ? k->pulled_us + BRIDGES_RETRY : 0;
 
-    return at_us > again_us ? at_us : again_us;
+    return at_us > retry_us ? at_us : retry_us;
 }

@@ -13,12 +13,12 @@
 struct bridge_work {
     struct bytes name; /* owned */
     struct exports exports;
-    kith_time made_us;  /* When `exports` was built; 0 if never. */
-    uint32_t tries;     /* Connection attempts; selects the next address. */
-    kith_time alone_us; /* Since when no member is connected; otherwise 0. */
+    kith_time built_us;      /* When `exports` was built; 0 if never. */
+    uint32_t attempts;       /* Connection attempts; selects the next address. */
+    kith_time down_since_us; /* Since when no member is connected; otherwise 0. */
     struct silence silence;
     struct crossing crossing;
-    struct egress_audit_standing held;
+    struct egress_audit_mark withheld;
     uint32_t free; /* This cluster's free CPU, as in bridge_state_row. */
     bool calls;    /* services of this cluster call the other one's through gateways */
     struct ulid revoked[REVOKED_MAX];
@@ -26,15 +26,16 @@ struct bridge_work {
 };
 
 /* Rebuilds the exports, the topic filters and the revocation list. */
-void bridge_work_make(struct bridge_work *w, const struct endpoint_set *ep, const struct context *c,
-                      const struct turn *t, const struct bridge *of);
+void bridge_work_rebuild(struct bridge_work *w, const struct endpoint_set *ep,
+                         const struct context *c, const struct turn *t,
+                         const struct bridge *bridge);
 /* Sends a heartbeat with the digest of the exports. */
-void bridge_work_beat(struct turn *t, struct bridge_link *k, const struct bridge_work *w);
+void bridge_work_heartbeat(struct turn *t, struct bridge_link *k, const struct bridge_work *w);
 
 /* Whether the stored imports differ from the digest that the other side announced. */
 bool bridge_link_differs(const struct turn *t, const struct bridge_link *k);
-void bridge_link_ask(struct turn *t, struct bridge_link *k); /* Requests the differences. */
+void bridge_link_pull(struct turn *t, struct bridge_link *k); /* Requests the differences. */
 /* Returns when this host may pull: the first carrier immediately, other hosts after a staggered delay. */
-kith_time bridge_link_ask_at(const struct context *c, const struct bridge_link *k);
+kith_time bridge_link_pull_at(const struct context *c, const struct bridge_link *k);
 
 #endif

@@ -5,10 +5,10 @@
  * discover (exports.h), and stores what it receives in its own rows (imports.h), which lookups show as SERVICE@CLUSTER.
  *
  * The gateways (gateways.h) of the joining side connect to two gateways of the other side, and the connections work in
- * both directions. The other side connects only after BRIDGES_ALONE without a connection. Each side sends a digest of
- * its exports every second, and immediately after a change. A gateway whose state differs requests the difference: the
- * first carrier immediately, the others a moment later if it still differs. So no election is needed, duplicate work is
- * harmless, and any loss is repaired within seconds.
+ * both directions. The other side connects only after BRIDGES_DIAL_BACK without a connection. Each side sends a digest
+ * of its exports every second, and immediately after a change. A gateway whose state differs requests the difference:
+ * the first carrier immediately, the others a moment later if it still differs. So no election is needed, duplicate
+ * work is harmless, and any loss is repaired within seconds.
  *
  * Trust: a token (bridge_token) is valid for one join, by the key in it. From then on each side knows the other's
  * issuer key and the key of its gateways, which derives from the ring's secret: no ring key leaves its cluster. Only
@@ -25,26 +25,28 @@
 
 #define BRIDGES_BEAT (1 * KITH_SEC)
 /* A link is dead after this plus three round trips of silence. */
-#define BRIDGES_SILENT (3 * KITH_SEC)
-#define BRIDGES_AGAIN  (1 * KITH_SEC) /* Retry interval of hellos and pulls. */
+#define BRIDGES_LINK_TIMEOUT (3 * KITH_SEC)
+#define BRIDGES_RETRY        (1 * KITH_SEC) /* Retry interval of hellos and pulls. */
 /* Retry interval of a hello while its join is being decided. */
-#define BRIDGES_JOIN   (250 * KITH_MS)
-#define BRIDGES_GATHER (200 * KITH_MS) /* Minimum time between rebuilds of the exports. */
-#define BRIDGES_LOOK   (10 * KITH_SEC) /* The exports are rebuilt this often even without changes. */
-#define BRIDGES_ALONE  (5 * KITH_SEC)
+#define BRIDGES_JOIN_RETRY (250 * KITH_MS)
+#define BRIDGES_DEBOUNCE   (200 * KITH_MS) /* Minimum time between rebuilds of the exports. */
+#define BRIDGES_REFRESH                                                                            \
+    (10 * KITH_SEC) /* The exports are rebuilt this often even without changes. */
+#define BRIDGES_DIAL_BACK (5 * KITH_SEC)
 /* Connections are accepted for this long after a bridge's removal, so that the other side learns of it. */
-#define BRIDGES_REMEMBERED (24 * KITH_HOUR)
-#define BRIDGES_LATER      (300 * KITH_MS) /* Lets the first carrier pull first. */
-#define BRIDGES_HELLOS     20u             /* Each hello costs three signature checks. */
+#define BRIDGES_LINGER         (24 * KITH_HOUR)
+#define BRIDGES_PULL_DELAY     (300 * KITH_MS) /* Lets the first carrier pull first. */
+#define BRIDGES_HELLOS_PER_SEC 20u             /* Each hello costs three signature checks. */
 
 struct bridges {                  /* A zeroed struct is valid and empty. */
     struct key32 identity, curve; /* This host's public keys; `curve` is derived on first use. */
-    struct curve_pair gate; /* Shared by this cluster's gateways; derived from the secret `ring`. */
+    struct curve_pair
+        gateway_keys; /* Shared by this cluster's gateways; derived from the secret `ring`. */
     struct key32 ring;
-    uint64_t place; /* Hash of the location that was sent in handshakes. */
-    bool open;      /* The gateway socket is listening. */
-    bool fresh;     /* bridges_settle() must run. */
-    bool stale;     /* The exports may have changed. */
+    uint64_t location_hash; /* Hash of the location that was sent in handshakes. */
+    bool open;              /* The gateway socket is listening. */
+    bool dirty;             /* bridges_settle() must run. */
+    bool stale;             /* The exports may have changed. */
     kith_time at_us;
     struct bridge_work *works;
     uint32_t works_n;
@@ -53,9 +55,9 @@ struct bridges {                  /* A zeroed struct is valid and empty. */
     struct probing probing;
     struct realms realms;
     struct key_store *store; /* Borrowed; runs the consensus on realm votes. */
-    struct crossing_arrived arrived;
-    struct reading reading;
-    struct replication parcels;
+    struct crossing_inbox inbox;
+    struct remote_kv remote_kv;
+    struct replication replication;
     kith_time hellos_us;
     uint32_t hellos;
 };
@@ -64,11 +66,11 @@ void bridges_deinit(struct bridges *b);
 void bridges_start(struct bridges *b, const struct event_start *start);
 
 /* Call for every changed row. Returns true if bridges_settle() has work. */
-bool bridges_row(struct bridges *b, const struct row *row, kith_time now_us);
+bool bridges_on_row(struct bridges *b, const struct row *row, kith_time now_us);
 /* Drops an outgoing link whose connection went down, so that another gateway is tried immediately. */
-void bridges_link(struct bridges *b, const struct event_link *link);
+void bridges_on_link(struct bridges *b, const struct event_link *link);
 /* Handles a check result. Returns false if it belongs to another module. */
-bool bridges_checked(struct bridges *b, const struct event_checked *e);
+bool bridges_on_check_result(struct bridges *b, const struct event_checked *e);
 /* Does the work that is due on all bridges. Returns the time of the next call. */
 kith_time bridges_settle(struct bridges *b, struct endpoint_set *ep, struct key_store *store,
                          struct context *c, struct turn *t);
@@ -80,6 +82,6 @@ const struct exports *bridges_exports(struct bridges *b, struct bytes name);
 
 /* Gets the key pair of this cluster's gateways. Returns false if the cluster has no keys, or this host has not
  * joined it yet. */
-bool bridges_gate(struct bridges *b, const struct turn *t, struct curve_pair *ret);
+bool bridges_gateway_keys(struct bridges *b, const struct turn *t, struct curve_pair *ret);
 
 #endif

@@ -13,8 +13,8 @@
 
 static const struct token_rate rate = {CROSSING_RATE, CROSSING_RATE},
                                bytes_rate = {CROSSING_BYTES, CROSSING_BYTES},
-                               one_rate = {CROSSING_RATE / 2, CROSSING_RATE / 2},
-                               one_bytes_rate = {CROSSING_BYTES / 2, CROSSING_BYTES / 2},
+                               topic_rate = {CROSSING_RATE / 2, CROSSING_RATE / 2},
+                               topic_bytes_rate = {CROSSING_BYTES / 2, CROSSING_BYTES / 2},
                                in_rate = {CROSSING_RATE * 2, CROSSING_RATE * 2},
                                in_bytes_rate = {CROSSING_BYTES * 2, CROSSING_BYTES * 2};
 
@@ -22,10 +22,10 @@ void crossing_deinit(struct crossing *x)
 {
     arena_deinit(&x->mem);
     arena_deinit(&x->theirs_mem);
-    mem_free(x->shares);
+    mem_free(x->limits);
 }
 
-void crossing_arrived_deinit(struct crossing_arrived *a)
+void crossing_inbox_deinit(struct crossing_inbox *a)
 {
     arena_deinit(&a->mem);
     mem_free(a->items);
@@ -33,7 +33,7 @@ void crossing_arrived_deinit(struct crossing_arrived *a)
 
 /* ---- wanted patterns ---- */
 
-static uint32_t add(struct bytes *list, uint32_t n, struct bytes text)
+static uint32_t add_pattern(struct bytes *list, uint32_t n, struct bytes text)
 {
     uint32_t i = 0;
 
@@ -50,18 +50,18 @@ static uint32_t add(struct bytes *list, uint32_t n, struct bytes text)
 static void find_wants(struct crossing *x, const struct turn *t, struct bytes cluster)
 {
     struct row row = {0};
-    struct interest_row says;
+    struct interest_row msg;
     struct wire_error err;
     struct buf all = {0};
     struct bytes pattern;
 
     x->wants_n = 0;
     while (state_walk(t->state, TABLE_ID_INTEREST, &row)) {
-        if (interest_row_decode(&says, arena_bytes(&x->mem, row.value), &x->mem, &err))
+        if (interest_row_decode(&msg, arena_bytes(&x->mem, row.value), &x->mem, &err))
             continue;
-        for (uint32_t i = 0; i < says.patterns_n; i++) {
-            if (pattern_of_cluster(says.patterns[i], cluster, &pattern))
-                x->wants_n = add(x->wants, x->wants_n, pattern);
+        for (uint32_t i = 0; i < msg.patterns_n; i++) {
+            if (pattern_of_cluster(msg.patterns[i], cluster, &pattern))
+                x->wants_n = add_pattern(x->wants, x->wants_n, pattern);
         }
     }
     for (uint32_t i = 0; i < x->wants_n; i++)
@@ -70,53 +70,53 @@ static void find_wants(struct crossing *x, const struct turn *t, struct bytes cl
     buf_deinit(&all);
 }
 
-void crossing_make(struct crossing *x, const struct turn *t, const struct bridge *of,
-                   const struct residency_row *rules)
+void crossing_rebuild(struct crossing *x, const struct turn *t, const struct bridge *bridge,
+                      const struct residency_row *rules)
 {
     arena_reset(&x->mem);
-    may_leave_topics(of, rules, &x->out, &x->mem);
-    find_wants(x, t, of->name);
+    may_leave_topics(bridge, rules, &x->out, &x->mem);
+    find_wants(x, t, bridge->name);
 }
 
-kith_time crossing_say(const struct crossing *x, struct turn *t, struct bridge_link *k)
+kith_time crossing_send_wants(const struct crossing *x, struct turn *t, struct bridge_link *k)
 {
-    bool again = x->wants_n && t->now_us >= k->wants_us + CROSSING_AGAIN;
+    bool again = x->wants_n && t->now_us >= k->wants_us + CROSSING_RESEND;
 
-    if (k->wants != x->wants_hash || again) {
+    if (k->wants_hash != x->wants_hash || again) {
         struct buf out = {0};
 
         bridge_wants_encode(&out,
                             &(struct bridge_wants){.patterns = x->wants, .patterns_n = x->wants_n});
         bridge_link_send(t, k, WIRE_BRIDGE_WANTS, &out);
         buf_deinit(&out);
-        k->wants = x->wants_hash;
+        k->wants_hash = x->wants_hash;
         k->wants_us = t->now_us;
     }
-    return x->wants_n ? k->wants_us + CROSSING_AGAIN : KITH_NEVER;
+    return x->wants_n ? k->wants_us + CROSSING_RESEND : KITH_NEVER;
 }
 
-void crossing_wanted(struct bridges *b, struct turn *t, const struct bridge_link *from,
-                     struct bytes payload)
+void crossing_on_wants(struct bridges *b, struct turn *t, const struct bridge_link *from,
+                       struct bytes payload)
 {
     struct crossing *x = &bridges_work(b, bytes_str(from->name))->crossing;
-    struct bridge_wants says;
+    struct bridge_wants msg;
     struct wire_error err;
 
     (void)t;
     arena_reset(&x->theirs_mem);
     x->theirs_n = 0;
-    if (bridge_wants_decode(&says, arena_bytes(&x->theirs_mem, payload), &x->theirs_mem, &err))
+    if (bridge_wants_decode(&msg, arena_bytes(&x->theirs_mem, payload), &x->theirs_mem, &err))
         return;
-    x->patterns = arena_array(&x->theirs_mem, says.patterns_n, sizeof(*x->patterns));
-    for (uint32_t i = 0; i < says.patterns_n; i++) {
-        if (!pattern_parse(&x->patterns[x->theirs_n], says.patterns[i]))
-            x->theirs[x->theirs_n++] = says.patterns[i];
+    x->patterns = arena_array(&x->theirs_mem, msg.patterns_n, sizeof(*x->patterns));
+    for (uint32_t i = 0; i < msg.patterns_n; i++) {
+        if (!pattern_parse(&x->patterns[x->theirs_n], msg.patterns[i]))
+            x->theirs[x->theirs_n++] = msg.patterns[i];
     }
 }
 
 /* ---- sending ---- */
 
-uint32_t crossing_listens(struct bridges *b, const struct bytes **ret, struct arena *mem)
+uint32_t crossing_subscriptions(struct bridges *b, const struct bytes **ret, struct arena *mem)
 {
     struct bytes *list = arena_array(mem, CROSSING_WANTS, sizeof(*list));
     uint32_t n = 0;
@@ -125,41 +125,41 @@ uint32_t crossing_listens(struct bridges *b, const struct bytes **ret, struct ar
     for (uint32_t i = 0; i < b->works_n; i++) {
         const struct crossing *x = &b->works[i].crossing;
 
-        if (!x->theirs_n || !x->out.out_n || !x->sends)
+        if (!x->theirs_n || !x->out.exported_n || !x->sends)
             continue;
         for (uint32_t k = 0; k < x->theirs_n; k++)
-            n = add(list, n, x->theirs[k]);
+            n = add_pattern(list, n, x->theirs[k]);
     }
     return n;
 }
 
-static struct crossing_share *share_of(struct crossing *x, uint64_t topic)
+static struct crossing_limit *topic_limit_of(struct crossing *x, uint64_t topic)
 {
     uint32_t oldest = 0;
 
-    if (!x->shares)
-        x->shares = mem_alloc(CROSSING_TOPICS * sizeof(*x->shares));
+    if (!x->limits)
+        x->limits = mem_alloc(CROSSING_TOPICS * sizeof(*x->limits));
     for (uint32_t i = 0; i < CROSSING_TOPICS; i++) {
-        if (x->shares[i].topic == topic)
-            return &x->shares[i];
-        if (x->shares[i].used_us < x->shares[oldest].used_us)
+        if (x->limits[i].topic == topic)
+            return &x->limits[i];
+        if (x->limits[i].used_us < x->limits[oldest].used_us)
             oldest = i;
     }
-    x->shares[oldest] = (struct crossing_share){.topic = topic};
-    return &x->shares[oldest];
+    x->limits[oldest] = (struct crossing_limit){.topic = topic};
+    return &x->limits[oldest];
 }
 
-static bool has_room(struct crossing *x, const struct topic_message *m, uint32_t cost,
-                     kith_time now_us)
+static bool take_rate_tokens(struct crossing *x, const struct topic_message *m, uint32_t cost,
+                             kith_time now_us)
 {
-    struct crossing_share *one = share_of(x, hash64(m->topic));
+    struct crossing_limit *limit = topic_limit_of(x, hash64(m->topic));
 
-    one->used_us = now_us;
+    limit->used_us = now_us;
     return token_bucket_has(&x->messages, rate, now_us, 1, 0) &&
            token_bucket_has(&x->bytes, bytes_rate, now_us, cost, 0) &&
-           token_bucket_has(&one->bytes, one_bytes_rate, now_us, cost, 0) &&
-           token_bucket_take(&one->messages, one_rate, now_us, 1, 0) &&
-           token_bucket_take(&one->bytes, one_bytes_rate, now_us, cost, 0) &&
+           token_bucket_has(&limit->bytes, topic_bytes_rate, now_us, cost, 0) &&
+           token_bucket_take(&limit->messages, topic_rate, now_us, 1, 0) &&
+           token_bucket_take(&limit->bytes, topic_bytes_rate, now_us, cost, 0) &&
            token_bucket_take(&x->messages, rate, now_us, 1, 0) &&
            token_bucket_take(&x->bytes, bytes_rate, now_us, cost, 0);
 }
@@ -173,20 +173,21 @@ static bool is_wanted(const struct crossing *x, const struct topic *topic)
     return i < x->theirs_n;
 }
 
-static void flush(struct turn *t, const struct bridge_link *to, struct bridge_messages *says)
+static void flush_messages(struct turn *t, const struct bridge_link *to,
+                           struct bridge_messages *msg)
 {
     struct buf out = {0};
 
-    if (says->messages_n) {
-        bridge_messages_encode(&out, says);
+    if (msg->messages_n) {
+        bridge_messages_encode(&out, msg);
         bridge_link_send(t, to, WIRE_BRIDGE_MESSAGES, &out);
     }
     buf_deinit(&out);
-    says->messages_n = 0;
+    msg->messages_n = 0;
 }
 
 /* Data for the audit log, read once for many messages. */
-struct border {
+struct audit_scope {
     bool logged;
     struct bridge to;
     struct residency_row rules;
@@ -194,7 +195,7 @@ struct border {
 
 /* Whether a wanted message may be exported. Withheld messages are recorded in the audit log. */
 static bool may_cross(const struct crossing *x, const struct context *c, const struct turn *t,
-                      const struct border *b, const struct topic_message *m,
+                      const struct audit_scope *b, const struct topic_message *m,
                       const struct topic *topic)
 {
     bool leaves = may_leave_topic(&x->out, topic);
@@ -203,58 +204,58 @@ static bool may_cross(const struct crossing *x, const struct context *c, const s
         bridge_may(&c->rolebook, b->to.name, ACCESS_RIGHT_READ, OBJECT_KIND_TOPIC, m->topic))
         return true;
     if (b->logged)
-        egress_audit_tell(
+        egress_audit_record(
             c, t, &b->to,
             (struct outflow_item){.kind = "topic",
                                   .name = m->topic,
                                   .rule = leaves ? bytes_str(EGRESS_AUDIT_ROLE)
                                                  : may_leave_topic_rule(topic, &b->to, &b->rules),
-                                  .held = true,
+                                  .withheld = true,
                                   .bytes = m->payload.len});
     return false;
 }
 
-static void send_by(struct crossing *x, struct context *c, struct turn *t,
-                    const struct bridge_link *to, const struct topic_message *messages, uint32_t n)
+static void send_on_link(struct crossing *x, struct context *c, struct turn *t,
+                         const struct bridge_link *to, const struct topic_message *messages,
+                         uint32_t n)
 {
     struct arena mem = {0};
     struct topic_message *list =
         arena_array(&mem, BRIDGE_MESSAGES_MESSAGES_MAX_ITEMS, sizeof(*list));
-    struct bridge_messages says = {.messages = list};
+    struct bridge_messages msg = {.messages = list};
     struct topic topic;
-    struct border border = {0};
+    struct audit_scope scope = {0};
     size_t bytes = 0;
 
-    border.logged =
-        egress_audit_is_on(c) && bridge_rows_find(t, bytes_str(to->name), &border.to, &mem);
-    border.to.name = bytes_str(to->name);
-    if (border.logged)
-        residency_read(t, &border.rules, &mem);
+    scope.logged =
+        egress_audit_is_on(c) && bridge_rows_find(t, bytes_str(to->name), &scope.to, &mem);
+    scope.to.name = bytes_str(to->name);
+    if (scope.logged)
+        residency_read(t, &scope.rules, &mem);
     for (uint32_t i = 0; i < n; i++) {
         uint32_t cost = (uint32_t)(messages[i].topic.len + messages[i].payload.len) + OVERHEAD;
 
         if (topic_split(&topic, messages[i].topic) || !is_wanted(x, &topic) ||
-            !may_cross(x, c, t, &border, &messages[i], &topic))
+            !may_cross(x, c, t, &scope, &messages[i], &topic))
             continue;
-        if (!has_room(x, &messages[i], cost, t->now_us)) {
+        if (!take_rate_tokens(x, &messages[i], cost, t->now_us)) {
             c->counts.topics_dropped++;
             continue;
         }
-        if (bytes + cost > CROSSING_FRAME ||
-            says.messages_n == BRIDGE_MESSAGES_MESSAGES_MAX_ITEMS) {
-            flush(t, to, &says);
+        if (bytes + cost > CROSSING_FRAME || msg.messages_n == BRIDGE_MESSAGES_MESSAGES_MAX_ITEMS) {
+            flush_messages(t, to, &msg);
             bytes = 0;
         }
         bytes += cost;
-        list[says.messages_n++] = messages[i];
+        list[msg.messages_n++] = messages[i];
         c->counts.topics_out++;
-        egress_audit_tell(c, t, &border.to,
-                          (struct outflow_item){.kind = "topic",
-                                                .name = messages[i].topic,
-                                                .rule = bytes_str("export"),
-                                                .bytes = messages[i].payload.len});
+        egress_audit_record(c, t, &scope.to,
+                            (struct outflow_item){.kind = "topic",
+                                                  .name = messages[i].topic,
+                                                  .rule = bytes_str("export"),
+                                                  .bytes = messages[i].payload.len});
     }
-    flush(t, to, &says);
+    flush_messages(t, to, &msg);
     arena_deinit(&mem);
 }
 
@@ -266,26 +267,26 @@ void crossing_send(struct bridges *b, struct context *c, struct turn *t,
         const struct bridge_link *up =
             b->links ? bridge_links_up(b->links, b->works[i].name) : NULL;
 
-        if (up && x->theirs_n && x->out.out_n && x->sends)
-            send_by(x, c, t, up, messages, n);
+        if (up && x->theirs_n && x->out.exported_n && x->sends)
+            send_on_link(x, c, t, up, messages, n);
     }
 }
 
 /* ---- receiving ---- */
 
-void crossing_heard(struct bridges *b, const struct context *c, struct turn *t,
-                    const struct bridge_link *from, struct bytes payload)
+void crossing_on_messages(struct bridges *b, const struct context *c, struct turn *t,
+                          const struct bridge_link *from, struct bytes payload)
 {
     struct crossing *x = &bridges_work(b, bytes_str(from->name))->crossing;
-    struct crossing_arrived *a = &b->arrived;
-    struct bridge_messages says;
+    struct crossing_inbox *a = &b->inbox;
+    struct bridge_messages msg;
     struct wire_error err;
 
-    if (members_feature(c->catalog.members) < FEATURE_CROSSING ||
-        bridge_messages_decode(&says, arena_bytes(&a->mem, payload), &a->mem, &err))
+    if (members_feature(c->catalog.members) < FEATURE_REMOTE_TOPICS ||
+        bridge_messages_decode(&msg, arena_bytes(&a->mem, payload), &a->mem, &err))
         return;
-    for (uint32_t i = 0; i < says.messages_n; i++) {
-        const struct topic_message *m = &says.messages[i];
+    for (uint32_t i = 0; i < msg.messages_n; i++) {
+        const struct topic_message *m = &msg.messages[i];
         uint32_t cost = (uint32_t)(m->topic.len + m->payload.len) + OVERHEAD;
 
         if (!token_bucket_take(&x->in, in_rate, t->now_us, 1, 0) ||
@@ -294,15 +295,15 @@ void crossing_heard(struct bridges *b, const struct context *c, struct turn *t,
         if (!bridge_may_own(&c->rolebook, bytes_str(from->name), ACCESS_RIGHT_WRITE,
                             OBJECT_KIND_TOPIC, m->topic))
             continue;
-        if (a->count == a->room)
-            a->items = mem_grow(a->items, a->room = 2 * a->room + 16, sizeof(*a->items));
-        a->items[a->count++] = (struct crossing_one){
+        if (a->count == a->capacity)
+            a->items = mem_grow(a->items, a->capacity = 2 * a->capacity + 16, sizeof(*a->items));
+        a->items[a->count++] = (struct crossing_item){
             .message = *m, .cluster = arena_bytes(&a->mem, bytes_str(from->name))};
     }
 }
 
-bool crossing_take(struct crossing_arrived *a, const struct topic_message **ret,
-                   struct bytes *ret_cluster)
+bool crossing_inbox_pop(struct crossing_inbox *a, const struct topic_message **ret,
+                        struct bytes *ret_cluster)
 {
     if (a->at == a->count) {
         if (a->count)

@@ -21,12 +21,12 @@
 #define CROSSING_BYTES  (4u << 20)
 #define CROSSING_FRAME  (512u << 10)
 #define CROSSING_TOPICS 64u /* Topics with their own rate limit; evicted in LRU order. */
-#define CROSSING_AGAIN  (10 * KITH_SEC) /* The wanted patterns are resent in case they were lost. */
+#define CROSSING_RESEND (10 * KITH_SEC) /* The wanted patterns are resent in case they were lost. */
 
 struct bridges;
 struct context;
 
-struct crossing_share {
+struct crossing_limit {
     uint64_t topic; /* Hash of the topic. */
     struct token_bucket messages, bytes;
     kith_time used_us;
@@ -45,41 +45,41 @@ struct crossing { /* A zeroed struct is valid and empty. */
     struct pattern *patterns;            /* `theirs`, parsed; in theirs_mem. */
     uint32_t theirs_n;
     struct token_bucket messages, bytes, in, in_bytes;
-    struct crossing_share *shares; /* Owned; NULL until the first message is sent. */
+    struct crossing_limit *limits; /* Owned; NULL until the first message is sent. */
 };
 
 /* Received messages, queued until control_take_topic(). */
-struct crossing_arrived { /* A zeroed struct is valid and empty. */
+struct crossing_inbox { /* A zeroed struct is valid and empty. */
     struct arena mem;
-    struct crossing_one {
+    struct crossing_item {
         struct topic_message message;
         struct bytes cluster;
     } * items; /* owned */
-    uint32_t count, at, room;
+    uint32_t count, at, capacity;
 };
 
 void crossing_deinit(struct crossing *x);
-void crossing_arrived_deinit(struct crossing_arrived *a);
+void crossing_inbox_deinit(struct crossing_inbox *a);
 
 /* Returns the next received message, or false if the queue is empty. */
-bool crossing_take(struct crossing_arrived *a, const struct topic_message **ret,
-                   struct bytes *ret_cluster);
+bool crossing_inbox_pop(struct crossing_inbox *a, const struct topic_message **ret,
+                        struct bytes *ret_cluster);
 
 /* Rebuilds the export filter and the wanted patterns. */
-void crossing_make(struct crossing *x, const struct turn *t, const struct bridge *of,
-                   const struct residency_row *rules);
+void crossing_rebuild(struct crossing *x, const struct turn *t, const struct bridge *bridge,
+                      const struct residency_row *rules);
 /* Sends the wanted patterns if they changed or are due again. Returns the time of the next call. */
-kith_time crossing_say(const struct crossing *x, struct turn *t, struct bridge_link *k);
+kith_time crossing_send_wants(const struct crossing *x, struct turn *t, struct bridge_link *k);
 
 /* Handle bridge_wants and bridge_messages from the other side. */
-void crossing_wanted(struct bridges *b, struct turn *t, const struct bridge_link *from,
-                     struct bytes payload);
-void crossing_heard(struct bridges *b, const struct context *c, struct turn *t,
-                    const struct bridge_link *from, struct bytes payload);
+void crossing_on_wants(struct bridges *b, struct turn *t, const struct bridge_link *from,
+                       struct bytes payload);
+void crossing_on_messages(struct bridges *b, const struct context *c, struct turn *t,
+                          const struct bridge_link *from, struct bytes payload);
 
 /* Lists the patterns that this member must subscribe to for other clusters, in mem. Returns their number, at most
  * CROSSING_WANTS. */
-uint32_t crossing_listens(struct bridges *b, const struct bytes **ret, struct arena *mem);
+uint32_t crossing_subscriptions(struct bridges *b, const struct bytes **ret, struct arena *mem);
 /* Forwards messages from those subscriptions to the clusters that want them. */
 void crossing_send(struct bridges *b, struct context *c, struct turn *t,
                    const struct topic_message *messages, uint32_t n);

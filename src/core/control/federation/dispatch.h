@@ -1,5 +1,5 @@
-#ifndef KITH_CONTROL_HEARING_H
-#define KITH_CONTROL_HEARING_H
+#ifndef KITH_CONTROL_DISPATCH_H
+#define KITH_CONTROL_DISPATCH_H
 /* Dispatches each frame from another cluster to the module that handles it. */
 #include "core/state/turn.h"
 
@@ -8,7 +8,8 @@ struct context;
 struct endpoint_set;
 struct key_store;
 
-void hearing_receive(struct bridges *b, const struct endpoint_set *ep, struct key_store *store,
-                     struct context *c, struct turn *t, const struct event_frame *e);
+void dispatch_bridge_frame(struct bridges *b, const struct endpoint_set *ep,
+                           struct key_store *store, struct context *c, struct turn *t,
+                           const struct event_frame *e);
 
 #endif

@@ -8,26 +8,26 @@ bool egress_audit_is_on(const struct context *c)
     return c->audit->settings.on;
 }
 
-bool egress_audit_is_due(struct egress_audit_standing *s, const struct context *c,
-                         const struct turn *t, uint64_t digest)
+bool egress_audit_is_due(struct egress_audit_mark *s, const struct context *c, const struct turn *t,
+                         uint64_t digest)
 {
     int64_t settings_ms = c->audit->settings.changed_ms;
 
     if (!egress_audit_is_on(c) ||
         (s->digest == digest && s->settings_ms == settings_ms && t->now_us < s->until_us))
         return false;
-    *s = (struct egress_audit_standing){digest, settings_ms, t->now_us + EGRESS_AUDIT_AGAIN};
+    *s = (struct egress_audit_mark){digest, settings_ms, t->now_us + EGRESS_AUDIT_REPEAT};
     return true;
 }
 
-void egress_audit_tell(const struct context *c, const struct turn *t, const struct bridge *to,
-                       struct outflow_item item)
+void egress_audit_record(const struct context *c, const struct turn *t, const struct bridge *to,
+                         struct outflow_item item)
 {
     struct buf rule = {0};
 
     if (!egress_audit_is_on(c))
         return;
-    if (item.held && !bytes_equal_str(item.rule, EGRESS_AUDIT_ROLE)) {
+    if (item.withheld && !bytes_equal_str(item.rule, EGRESS_AUDIT_ROLE)) {
         buf_str(&rule, item.rule.len ? "residency " : "not exported");
         buf_append(&rule, item.rule.data, item.rule.len);
         item.rule = buf_bytes(&rule);

@@ -10,14 +10,14 @@
 #include "core/control/audit/outflow.h"
 #include "core/control/federation/bridge_rows.h"
 
-#define EGRESS_AUDIT_AGAIN (24 * KITH_HOUR)
+#define EGRESS_AUDIT_REPEAT (24 * KITH_HOUR)
 /* Replaces the rule name if the other cluster's role withholds an item (bridge_permissions.h). */
 #define EGRESS_AUDIT_ROLE "its role"
 
 struct context;
 
 /* When continuously withheld items were last recorded. Zeroed is valid. */
-struct egress_audit_standing {
+struct egress_audit_mark {
     uint64_t digest;
     int64_t settings_ms;
     kith_time until_us;
@@ -25,12 +25,12 @@ struct egress_audit_standing {
 
 bool egress_audit_is_on(const struct context *c);
 /* Whether the withheld items with this digest must be recorded now. If so, updates *s. */
-bool egress_audit_is_due(struct egress_audit_standing *s, const struct context *c,
-                         const struct turn *t, uint64_t digest);
+bool egress_audit_is_due(struct egress_audit_mark *s, const struct context *c, const struct turn *t,
+                         uint64_t digest);
 
 /* Records an item, filling in its cluster and location. For a withheld item, `rule` is the name of a residency rule,
  * EGRESS_AUDIT_ROLE, or empty if the item is not exported. */
-void egress_audit_tell(const struct context *c, const struct turn *t, const struct bridge *to,
-                       struct outflow_item item);
+void egress_audit_record(const struct context *c, const struct turn *t, const struct bridge *to,
+                         struct outflow_item item);
 
 #endif

@@ -17,7 +17,7 @@ static void add_registered(const struct endpoint_set *ep, struct lookup_changes 
     const struct sorted_list *all = &ep->registrations.services;
     const struct registration *r;
 
-    for (struct sorted_list_place place = {0}; (r = sorted_list_at(all, place)) != NULL;
+    for (struct sorted_list_pos place = {0}; (r = sorted_list_at(all, place)) != NULL;
          place = sorted_list_next(all, place))
         lookup_changes_service(names, registration_service(r));
 }
@@ -31,8 +31,8 @@ static const struct service_spec *spec_of(const struct context *c, struct bytes 
 
 /* Collects the candidate names: all services if a pattern has a *, and otherwise the listed names and the services
  * that export themselves. */
-static void gather(const struct endpoint_set *ep, const struct context *c, const struct bridge *b,
-                   struct lookup_changes *names)
+static void collect_candidates(const struct endpoint_set *ep, const struct context *c,
+                               const struct bridge *b, struct lookup_changes *names)
 {
     const struct content *n;
     bool all = false;
@@ -80,7 +80,7 @@ static const struct pair *public_meta(const struct pair *meta, uint32_t n, uint3
     return kept;
 }
 
-static struct remote_endpoint told(const struct lookup_endpoint *e, struct arena *mem)
+static struct remote_endpoint to_remote_endpoint(const struct lookup_endpoint *e, struct arena *mem)
 {
     struct remote_endpoint ret = {.instance = e->instance,
                                   .node = e->node,
@@ -99,7 +99,7 @@ static struct remote_endpoint told(const struct lookup_endpoint *e, struct arena
 }
 
 /* Halves the number of endpoints until the row fits, so that large meta does not prevent the export. */
-static struct bytes encode(struct remote_service *s, struct arena *mem)
+static struct bytes encode_to_fit(struct remote_service *s, struct arena *mem)
 {
     struct buf row = {0};
 
@@ -116,7 +116,7 @@ static struct bytes encode(struct remote_service *s, struct arena *mem)
 }
 
 /* The specification's list of exported ports does not apply to registered endpoints. */
-static bool is_told(const struct service_spec *spec, const struct lookup_endpoint *e)
+static bool is_endpoint_exported(const struct service_spec *spec, const struct lookup_endpoint *e)
 {
     uint32_t i = 0;
 
@@ -139,15 +139,15 @@ static struct bytes make_row(const struct lookup_service *from, const struct ser
                                .mesh = spec ? spec->mesh.kind : MESH_KIND_NONE};
 
     for (uint32_t i = 0; i < from->endpoints_n; i++) {
-        if (is_told(spec, &from->endpoints[i]))
-            list[s.endpoints_n++] = told(&from->endpoints[i], &scratch);
+        if (is_endpoint_exported(spec, &from->endpoints[i]))
+            list[s.endpoints_n++] = to_remote_endpoint(&from->endpoints[i], &scratch);
     }
     if (s.endpoints_n)
         qsort(list, s.endpoints_n, sizeof(*list), compare_endpoints);
     if (s.endpoints_n > EXPORTS_ENDPOINTS)
         s.endpoints_n = EXPORTS_ENDPOINTS;
     s.meta = public_meta(from->meta, from->meta_n, &s.meta_n, &scratch);
-    struct bytes row = encode(&s, mem);
+    struct bytes row = encode_to_fit(&s, mem);
 
     arena_deinit(&scratch);
     return row;
@@ -159,23 +159,23 @@ void exports_deinit(struct exports *e)
     *e = (struct exports){0};
 }
 
-static void add(struct exports *ret, const struct leaving *l, const struct service_spec *spec,
-                const struct lookup_service *says)
+static void add_export(struct exports *ret, const struct leaving *l,
+                       const struct service_spec *spec, const struct lookup_service *entry)
 {
     struct export *e = &ret->items[ret->items_n++];
 
     e->name = arena_bytes(&ret->mem, leaving_service(l));
-    e->row = make_row(says, spec, &ret->mem);
+    e->row = make_row(entry, spec, &ret->mem);
     e->hash = hash64_pair(e->name, e->row);
     e->name_hash = hash64(e->name);
     ret->digest ^= e->hash;
 }
 
-static void keep(struct exports *ret, struct bytes name, struct bytes rule)
+static void add_withheld(struct exports *ret, struct bytes name, struct bytes rule)
 {
-    ret->kept[ret->held_n] =
-        (struct export_kept){arena_bytes(&ret->mem, name), arena_bytes(&ret->mem, rule)};
-    ret->held[ret->held_n++] = bytes_str(
+    ret->withheld[ret->withheld_n] =
+        (struct export_withheld){arena_bytes(&ret->mem, name), arena_bytes(&ret->mem, rule)};
+    ret->withheld_texts[ret->withheld_n++] = bytes_str(
         arena_printf(&ret->mem, BYTES_FMT " (" BYTES_FMT ")", BYTES_ARG(name), BYTES_ARG(rule)));
 }
 
@@ -189,25 +189,25 @@ void exports_make(struct exports *ret, const struct endpoint_set *ep, const stru
     struct bytes rule;
 
     exports_deinit(ret);
-    gather(ep, c, b, &names);
+    collect_candidates(ep, c, b, &names);
     ret->items = arena_array(&ret->mem, EXPORTS_MAX, sizeof(*ret->items));
-    ret->held = arena_array(&ret->mem, EXPORTS_MAX, sizeof(*ret->held));
-    ret->kept = arena_array(&ret->mem, EXPORTS_MAX, sizeof(*ret->kept));
+    ret->withheld_texts = arena_array(&ret->mem, EXPORTS_MAX, sizeof(*ret->withheld_texts));
+    ret->withheld = arena_array(&ret->mem, EXPORTS_MAX, sizeof(*ret->withheld));
     TREE_FOREACH (n, changed_names, &names.names) {
         const struct service_spec *spec = spec_of(c, n->name);
         const struct leaving *l = may_leave(n->name, spec, b, rules, &rule, &scratch);
 
-        if (ret->items_n == EXPORTS_MAX || ret->held_n == EXPORTS_MAX)
+        if (ret->items_n == EXPORTS_MAX || ret->withheld_n == EXPORTS_MAX)
             break;
-        bool is_there = l && lookups_find(ep, c, n->name, &s, &scratch);
+        bool exists = l && lookups_find(ep, c, n->name, &s, &scratch);
 
-        if (is_there &&
+        if (exists &&
             bridge_may(&c->rolebook, b->name, ACCESS_RIGHT_SEE, OBJECT_KIND_SERVICE, n->name))
-            add(ret, l, spec, &s);
-        else if (is_there)
-            keep(ret, n->name, bytes_str(EGRESS_AUDIT_ROLE));
+            add_export(ret, l, spec, &s);
+        else if (exists)
+            add_withheld(ret, n->name, bytes_str(EGRESS_AUDIT_ROLE));
         else if (rule.len)
-            keep(ret, n->name, rule);
+            add_withheld(ret, n->name, rule);
         arena_reset(&scratch);
     }
     arena_deinit(&scratch);
@@ -222,25 +222,25 @@ struct exports_why exports_explain(const struct endpoint_set *ep, const struct c
     struct exports_why ret = {0};
     struct lookup_service s;
 
-    ret.may = may_leave(service, spec, b, rules, &ret.rule, mem) != NULL;
-    if (ret.may && lookups_find(ep, c, service, &s, mem)) {
+    ret.allowed = may_leave(service, spec, b, rules, &ret.rule, mem) != NULL;
+    if (ret.allowed && lookups_find(ep, c, service, &s, mem)) {
         for (uint32_t i = 0; i < s.endpoints_n; i++)
-            ret.told += is_told(spec, &s.endpoints[i]);
+            ret.endpoints_n += is_endpoint_exported(spec, &s.endpoints[i]);
     }
     return ret;
 }
 
-static bool has(const struct bridge_ask *ask, uint64_t hash)
+static bool has_hash(const struct bridge_ask *request, uint64_t hash)
 {
     uint32_t i = 0;
 
-    while (i < ask->have_n && ask->have[i] != hash)
+    while (i < request->have_n && request->have[i] != hash)
         i++;
-    return i < ask->have_n;
+    return i < request->have_n;
 }
 
-void exports_answer(const struct exports *e, const struct bridge_ask *ask, struct bridge_told *ret,
-                    struct arena *mem)
+void exports_diff(const struct exports *e, const struct bridge_ask *request,
+                  struct bridge_told *ret, struct arena *mem)
 {
     struct bridge_item *items = arena_array(mem, e->items_n, sizeof(*items));
     uint64_t *names = arena_array(mem, e->items_n, sizeof(*names));
@@ -251,7 +251,7 @@ void exports_answer(const struct exports *e, const struct bridge_ask *ask, struc
         const struct export *x = &e->items[i];
 
         names[i] = x->name_hash;
-        if (has(ask, x->hash) || (bytes && bytes + x->row.len > EXPORTS_FRAME))
+        if (has_hash(request, x->hash) || (bytes && bytes + x->row.len > EXPORTS_FRAME))
             continue;
         bytes += x->row.len;
         items[ret->items_n++] = (struct bridge_item){.name = x->name, .row = x->row};

@@ -27,11 +27,11 @@ struct exports { /* A zeroed struct is valid and empty. */
     struct arena mem;
     struct export *items; /* in order of name */
     /* "SERVICE (RULE)" for each export that a residency rule or the role withholds. */
-    struct bytes *held;
-    struct export_kept { /* The same entries, as separate fields. */
+    struct bytes *withheld_texts;
+    struct export_withheld { /* The same entries, as separate fields. */
         struct bytes service, rule;
-    } * kept;
-    uint32_t items_n, held_n;
+    } * withheld;
+    uint32_t items_n, withheld_n;
     uint64_t digest;
 };
 
@@ -42,16 +42,16 @@ void exports_deinit(struct exports *e);
 
 /* The export status of one service. */
 struct exports_why {
-    bool may;
-    struct bytes rule; /* The residency rule that withholds it, or empty. */
-    uint32_t told;     /* Number of exported endpoints. */
+    bool allowed;
+    struct bytes rule;    /* The residency rule that withholds it, or empty. */
+    uint32_t endpoints_n; /* Number of exported endpoints. */
 };
 struct exports_why exports_explain(const struct endpoint_set *ep, const struct context *c,
                                    const struct bridge *b, const struct residency_row *rules,
                                    struct bytes service, struct arena *mem);
 
 /* Builds the response to a pull: the name hashes of all exports, and the rows whose hashes the request lacks. */
-void exports_answer(const struct exports *e, const struct bridge_ask *ask, struct bridge_told *ret,
-                    struct arena *mem);
+void exports_diff(const struct exports *e, const struct bridge_ask *request,
+                  struct bridge_told *ret, struct arena *mem);
 
 #endif

@@ -29,14 +29,14 @@ static bool any_tagged(const struct members *members)
     return m != NULL;
 }
 
-bool gateways_is_one(const struct members *members, const struct ulid *node)
+bool gateways_is_candidate(const struct members *members, const struct ulid *node)
 {
     const struct member *m = members_get(members, node);
 
     return m && m->state == MEMBER_STATE_ALIVE && (has_tag(m) || !any_tagged(members));
 }
 
-static uint32_t level(const struct member *m)
+static uint32_t feature_level(const struct member *m)
 {
     return m->row ? m->row->feature : 0;
 }
@@ -47,15 +47,15 @@ uint32_t gateways_rank(const struct members *members, struct bytes bridge, const
     bool tagged = any_tagged(members);
     uint32_t before = 0;
 
-    if (!gateways_is_one(members, node))
+    if (!gateways_is_candidate(members, node))
         return GATEWAYS_CARRIERS;
-    uint32_t own_level = level(members_get(members, node));
+    uint32_t own_level = feature_level(members_get(members, node));
 
     for (const struct member *m = members_first(members); m && before < GATEWAYS_CARRIERS;
          m = members_next(members, m)) {
         if (m->state == MEMBER_STATE_ALIVE && (!tagged || has_tag(m)))
-            before += level(m) == own_level ? hash64_pair(bridge, ulid_bytes(&m->id)) > own
-                                            : level(m) > own_level;
+            before += feature_level(m) == own_level ? hash64_pair(bridge, ulid_bytes(&m->id)) > own
+                                                    : feature_level(m) > own_level;
     }
     return before;
 }
@@ -78,19 +78,19 @@ static uint32_t port_of(struct bytes uri, size_t *ret_host_len)
 
 uint32_t gateways_own(const struct members *members, const struct bytes **ret, struct arena *mem)
 {
-    struct bytes *list = arena_array(mem, GATEWAYS_TOLD, sizeof(*list));
+    struct bytes *list = arena_array(mem, GATEWAYS_ADVERTISED_MAX, sizeof(*list));
     uint32_t n = 0;
 
     *ret = list;
-    for (const struct member *m = members_first(members); m && n < GATEWAYS_TOLD;
+    for (const struct member *m = members_first(members); m && n < GATEWAYS_ADVERTISED_MAX;
          m = members_next(members, m)) {
-        struct bytes uri = member_uri_of_way(m, ADDR_ROLE_PROBE, 0);
+        struct bytes uri = member_uri_of_path(m, ADDR_ROLE_PROBE, 0);
         size_t host = 0;
         uint32_t port = port_of(uri, &host);
 
-        if (port && bytes_starts(uri, bytes_str(TCP)) && gateways_is_one(members, &m->id))
+        if (port && bytes_starts(uri, bytes_str(TCP)) && gateways_is_candidate(members, &m->id))
             list[n++] = bytes_str(arena_printf(mem, "%.*s:%u", (int)host, (const char *)uri.data,
-                                               port + GATEWAYS_ABOVE));
+                                               port + GATEWAYS_PORT_OFFSET));
     }
     return n;
 }

@@ -11,12 +11,12 @@
 #include "lib/base/arena.h"
 #include "lib/base/default_ports.h"
 
-#define GATEWAYS_CARRIERS 2u
-#define GATEWAYS_ABOVE    ((unsigned)PORT_OFFSET(PORT_BRIDGE))
-#define GATEWAYS_TOLD     8u /* Member addresses that are sent to another cluster. */
+#define GATEWAYS_CARRIERS       2u
+#define GATEWAYS_PORT_OFFSET    ((unsigned)PORT_OFFSET(PORT_BRIDGE))
+#define GATEWAYS_ADVERTISED_MAX 8u /* Member addresses that are sent to another cluster. */
 
 /* Whether the member may carry bridges. */
-bool gateways_is_one(const struct members *members, const struct ulid *node);
+bool gateways_is_candidate(const struct members *members, const struct ulid *node);
 /* Returns the member's rank among the bridge's carriers, from 0; GATEWAYS_CARRIERS if it is not a carrier. */
 uint32_t gateways_rank(const struct members *members, struct bytes bridge, const struct ulid *node);
 

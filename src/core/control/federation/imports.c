@@ -49,7 +49,7 @@ uint32_t imports_hashes(const struct turn *t, struct bytes bridge, uint64_t **re
 }
 
 /* Whether the name is usable in a key, and the row can be decoded. */
-static bool is_good(const struct bridge_item *item, struct arena *mem)
+static bool is_valid_item(const struct bridge_item *item, struct arena *mem)
 {
     struct remote_service s;
     struct wire_error err;
@@ -68,8 +68,8 @@ static bool has_name(const struct bridge_told *rows, struct bytes name)
     return i < rows->names_n;
 }
 
-void imports_take(struct context *c, struct turn *t, struct bytes bridge,
-                  const struct bridge_told *rows)
+void imports_apply(struct context *c, struct turn *t, struct bytes bridge,
+                   const struct bridge_told *rows)
 {
     struct arena mem = {0};
     struct bytes prefix = prefix_of(bridge, &mem);
@@ -77,7 +77,7 @@ void imports_take(struct context *c, struct turn *t, struct bytes bridge,
     for (uint32_t i = 0; i < rows->items_n; i++) {
         const struct bridge_item *item = &rows->items[i];
 
-        if (!is_good(item, &mem))
+        if (!is_valid_item(item, &mem))
             continue;
         const char *key =
             arena_printf(&mem, BYTES_FMT "/" BYTES_FMT, BYTES_ARG(bridge), BYTES_ARG(item->name));
@@ -94,5 +94,5 @@ void imports_take(struct context *c, struct turn *t, struct bytes bridge,
 
 void imports_drop(struct context *c, struct turn *t, struct bytes bridge)
 {
-    imports_take(c, t, bridge, &(struct bridge_told){0});
+    imports_apply(c, t, bridge, &(struct bridge_told){0});
 }

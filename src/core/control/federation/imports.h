@@ -21,8 +21,8 @@ struct import_sum imports_sum(const struct turn *t, struct bytes bridge);
 uint32_t imports_hashes(const struct turn *t, struct bytes bridge, uint64_t **ret,
                         struct arena *mem);
 /* Writes the received rows, and deletes those that are no longer exported. */
-void imports_take(struct context *c, struct turn *t, struct bytes bridge,
-                  const struct bridge_told *rows);
+void imports_apply(struct context *c, struct turn *t, struct bytes bridge,
+                   const struct bridge_told *rows);
 /* Deletes all imports of the bridge. */
 void imports_drop(struct context *c, struct turn *t, struct bytes bridge);
 

@@ -11,17 +11,17 @@ struct leaving {
 };
 
 /* EU/DE is in EU; EUROPE is not. */
-static bool is_in(struct bytes place, struct bytes region)
+static bool is_in_region(struct bytes place, struct bytes region)
 {
     return region.len && bytes_starts(place, region) &&
            (place.len == region.len || place.data[region.len] == '/');
 }
 
-static bool lets_go(const struct residency_rule *rule, struct bytes place)
+static bool allows_location(const struct residency_rule *rule, struct bytes place)
 {
     uint32_t i = 0;
 
-    while (i < rule->stay_n && !is_in(place, rule->stay[i]))
+    while (i < rule->stay_n && !is_in_region(place, rule->stay[i]))
         i++;
     return i < rule->stay_n;
 }
@@ -60,7 +60,7 @@ const struct leaving *may_leave(struct bytes service, const struct service_spec 
         const struct residency_rule *rule = &rules->rules[i];
 
         if (patterns_match(rule->services, rule->services_n, service) &&
-            !lets_go(rule, to->row.place)) {
+            !allows_location(rule, to->row.place)) {
             *ret_rule = rule->name;
             return NULL;
         }
@@ -76,10 +76,10 @@ struct bytes may_leave_copy_rule(struct bytes service, struct bytes key, const s
 {
     for (uint32_t i = 0; i < rules->rules_n; i++) {
         const struct residency_rule *rule = &rules->rules[i];
-        bool about = service.len ? patterns_match(rule->services, rule->services_n, service)
-                                 : prefixes_match(rule->keys, rule->keys_n, key);
+        bool applies = service.len ? patterns_match(rule->services, rule->services_n, service)
+                                   : prefixes_match(rule->keys, rule->keys_n, key);
 
-        if (about && !lets_go(rule, to->row.place))
+        if (applies && !allows_location(rule, to->row.place))
             return rule->name;
     }
     return (struct bytes){0};
@@ -106,7 +106,7 @@ struct bytes may_leave_messages_rule(struct bytes name, const struct bridge *to,
 
         if ((patterns_match(rule->streams, rule->streams_n, name) ||
              patterns_match(rule->queues, rule->queues_n, name)) &&
-            !lets_go(rule, to->row.place))
+            !allows_location(rule, to->row.place))
             return rule->name;
     }
     return (struct bytes){0};
@@ -115,7 +115,7 @@ struct bytes may_leave_messages_rule(struct bytes name, const struct bridge *to,
 bool may_leave_messages(struct bytes name, bool queue, const struct bridge *to,
                         const struct residency_row *rules)
 {
-    return bus_stream_may_cross(name) &&
+    return bus_stream_is_exportable(name) &&
            (queue ? patterns_match(to->row.queues, to->row.queues_n, name)
                   : patterns_match(to->row.streams, to->row.streams_n, name)) &&
            !may_leave_messages_rule(name, to, rules).len;
@@ -139,12 +139,12 @@ void may_leave_topics(const struct bridge *to, const struct residency_row *rules
     *ret = (struct leaving_topics){0};
     if (!to->row.topics_n)
         return;
-    add_patterns(&ret->out, &ret->out_n, to->row.topics, to->row.topics_n, mem);
+    add_patterns(&ret->exported, &ret->exported_n, to->row.topics, to->row.topics_n, mem);
     for (uint32_t i = 0; i < rules->rules_n; i++) {
         const struct residency_rule *rule = &rules->rules[i];
 
-        if (rule->topics_n && !lets_go(rule, to->row.place))
-            add_patterns(&ret->kept, &ret->kept_n, rule->topics, rule->topics_n, mem);
+        if (rule->topics_n && !allows_location(rule, to->row.place))
+            add_patterns(&ret->withheld, &ret->withheld_n, rule->topics, rule->topics_n, mem);
     }
 }
 
@@ -159,7 +159,8 @@ static bool any_match(const struct pattern *list, uint32_t n, const struct topic
 
 bool may_leave_topic(const struct leaving_topics *l, const struct topic *topic)
 {
-    return any_match(l->out, l->out_n, topic) && !any_match(l->kept, l->kept_n, topic);
+    return any_match(l->exported, l->exported_n, topic) &&
+           !any_match(l->withheld, l->withheld_n, topic);
 }
 
 struct bytes may_leave_topic_rule(const struct topic *topic, const struct bridge *to,
@@ -170,7 +171,7 @@ struct bytes may_leave_topic_rule(const struct topic *topic, const struct bridge
     for (uint32_t i = 0; i < rules->rules_n; i++) {
         const struct residency_rule *rule = &rules->rules[i];
 
-        for (uint32_t k = 0; k < rule->topics_n && !lets_go(rule, to->row.place); k++) {
+        for (uint32_t k = 0; k < rule->topics_n && !allows_location(rule, to->row.place); k++) {
             if (!pattern_parse(&pattern, rule->topics[k]) && pattern_match(&pattern, topic))
                 return rule->name;
         }

@@ -36,8 +36,8 @@ bool may_leave_messages(struct bytes name, bool queue, const struct bridge *to,
                         const struct residency_row *rules);
 /* The parsed topic patterns of a bridge, built once for many messages. */
 struct leaving_topics { /* A zeroed struct allows nothing. */
-    struct pattern *out, *kept;
-    uint32_t out_n, kept_n;
+    struct pattern *exported, *withheld;
+    uint32_t exported_n, withheld_n;
 };
 void may_leave_topics(const struct bridge *to, const struct residency_row *rules,
                       struct leaving_topics *ret, struct arena *mem);

@@ -8,25 +8,25 @@
 
 #include <string.h>
 
-#define WAYS_MAX (2 * BRIDGE_ROW_GATEWAYS_MAX_ITEMS)
+#define PATHS_MAX (2 * BRIDGE_ROW_GATEWAYS_MAX_ITEMS)
 /* Above the numbers of all other checks, which count up from 1 or lie in the range of silence.c. */
-#define NUMBERS (UINT64_C(3) << 62)
+#define CHECK_NUMBER_BASE (UINT64_C(3) << 62)
 
 struct probing_task {
     struct arena mem;
     char bridge[BRIDGE_NAME_MAX + 1];
-    uint64_t first;         /* number of the first check */
-    struct probe_way *ways; /* Paths tested from this host; in mem, with their strings. */
+    uint64_t first;          /* number of the first check */
+    struct probe_way *paths; /* Paths tested from this host; in mem, with their strings. */
     const struct probe_way *theirs;
-    uint32_t ways_n, answered, theirs_n;
-    bool waits;       /* The other side's results are pending. */
-    struct ulid node; /* The remote gateway that requested the probe, or zero. */
-    uint64_t number;  /* The number of that gateway's request. */
-    struct asker who; /* The requesting client, if `node` is zero. */
+    uint32_t paths_n, results_n, theirs_n;
+    bool waits;           /* The other side's results are pending. */
+    struct ulid node;     /* The remote gateway that requested the probe, or zero. */
+    uint64_t number;      /* The number of that gateway's request. */
+    struct requester who; /* The requesting client, if `node` is zero. */
     kith_time until_us;
 };
 
-static void clear(struct probing *p, uint32_t i)
+static void remove_task(struct probing *p, uint32_t i)
 {
     arena_deinit(&p->tasks[i].mem);
     p->tasks[i] = p->tasks[--p->count];
@@ -35,14 +35,14 @@ static void clear(struct probing *p, uint32_t i)
 void probing_deinit(struct probing *p)
 {
     while (p->count)
-        clear(p, p->count - 1);
+        remove_task(p, p->count - 1);
     mem_free(p->tasks);
 }
 
 /* ---- probes from this host ---- */
 
-static void knock(struct probing_task *task, const struct context *c, struct turn *t,
-                  struct bytes to)
+static void probe_address(struct probing_task *task, const struct context *c, struct turn *t,
+                          struct bytes to)
 {
     struct effect effect = {.kind = EFFECT_CHECK};
     size_t colon = to.len;
@@ -52,22 +52,23 @@ static void knock(struct probing_task *task, const struct context *c, struct tur
         colon--;
     for (size_t i = colon; i < to.len; i++)
         port = 10 * port + (uint32_t)(to.data[i] - '0');
-    if (!colon || task->ways_n == WAYS_MAX)
+    if (!colon || task->paths_n == PATHS_MAX)
         return;
-    effect.check = (struct effect_check){.number = task->first + task->ways_n,
-                                         .kind = CHECK_KIND_TCP,
-                                         .addr = bytes_of(to.data, colon - 1),
-                                         .port = (uint16_t)port,
-                                         .timeout_ms = (uint32_t)(PROBING_WAIT / KITH_MS)};
+    effect.check =
+        (struct effect_check){.number = task->first + task->paths_n,
+                              .kind = CHECK_KIND_TCP,
+                              .addr = bytes_of(to.data, colon - 1),
+                              .port = (uint16_t)port,
+                              .timeout_ms = (uint32_t)(PROBING_CONNECT_TIMEOUT / KITH_MS)};
     effects_add(t->out, &effect);
-    task->ways[task->ways_n++] = (struct probe_way){
+    task->paths[task->paths_n++] = (struct probe_way){
         .from = arena_bytes(&task->mem, node_name(&c->catalog, &c->self)), .to = to};
 }
 
 /* Probes each remote gateway, and its relay port if this cluster makes calls. Returns NULL if too many probes are
  * running. */
-static struct probing_task *begin(struct bridges *b, struct context *c, struct turn *t,
-                                  const struct bridge *of)
+static struct probing_task *start_task(struct bridges *b, struct context *c, struct turn *t,
+                                       const struct bridge *bridge)
 {
     struct probing *p = &b->probing;
     static const char tcp[] = "tcp://";
@@ -78,40 +79,41 @@ static struct probing_task *begin(struct bridges *b, struct context *c, struct t
         p->tasks = mem_alloc(PROBING_MAX * sizeof(*p->tasks));
     struct probing_task *task = &p->tasks[p->count++];
 
-    *task = (struct probing_task){.first = NUMBERS + (p->last += WAYS_MAX),
-                                  .until_us = t->now_us + PROBING_TIME};
-    memcpy(task->bridge, of->name.data, of->name.len);
-    task->ways = arena_array(&task->mem, WAYS_MAX, sizeof(*task->ways));
-    for (uint32_t i = 0; i < of->row.gateways_n; i++) {
-        struct bytes uri = arena_bytes(&task->mem, of->row.gateways[i]);
+    *task = (struct probing_task){.first = CHECK_NUMBER_BASE + (p->last += PATHS_MAX),
+                                  .until_us = t->now_us + PROBING_TIMEOUT};
+    memcpy(task->bridge, bridge->name.data, bridge->name.len);
+    task->paths = arena_array(&task->mem, PATHS_MAX, sizeof(*task->paths));
+    for (uint32_t i = 0; i < bridge->row.gateways_n; i++) {
+        struct bytes uri = arena_bytes(&task->mem, bridge->row.gateways[i]);
 
         if (!bytes_starts(uri, bytes_str(tcp)))
             continue;
-        knock(task, c, t, bytes_of(uri.data + strlen(tcp), uri.len - strlen(tcp)));
-        if (relays_calls(&b->relays, c, of->name))
-            knock(task, c, t, gateways_relay(uri, &task->mem));
+        probe_address(task, c, t, bytes_of(uri.data + strlen(tcp), uri.len - strlen(tcp)));
+        if (relays_calls(&b->relays, c, bridge->name))
+            probe_address(task, c, t, gateways_relay(uri, &task->mem));
     }
-    b->fresh = c->dirty = true;
+    b->dirty = c->dirty = true;
     return task;
 }
 
-bool probing_checked(struct probing *p, const struct event_checked *e)
+bool probing_on_check_result(struct probing *p, const struct event_checked *e)
 {
     for (uint32_t i = 0; i < p->count; i++) {
         struct probing_task *task = &p->tasks[i];
 
-        if (e->number < task->first || e->number >= task->first + task->ways_n)
+        if (e->number < task->first || e->number >= task->first + task->paths_n)
             continue;
-        task->ways[e->number - task->first].reached = e->ok;
-        task->answered++;
+        task->paths[e->number - task->first].reached = e->ok;
+        task->results_n++;
         return true;
     }
-    return e->number >= NUMBERS; /* A late result. */
+    return e->number >= CHECK_NUMBER_BASE; /* A late result. */
 }
 
 /* ---- the other side ---- */
 
-static void ask_there(struct probing_task *task, struct turn *t, const struct bridge_link *k)
+static void request_remote_probe(struct probing_task *task, struct turn *t,
+                                 const struct bridge_link *k)
 {
     struct buf out = {0};
 
@@ -121,56 +123,56 @@ static void ask_there(struct probing_task *task, struct turn *t, const struct br
     task->waits = true;
 }
 
-void probing_asked(struct bridges *b, struct context *c, struct turn *t,
-                   const struct bridge_link *from, struct bytes payload)
+void probing_on_request(struct bridges *b, struct context *c, struct turn *t,
+                        const struct bridge_link *from, struct bytes payload)
 {
     struct arena mem = {0};
-    struct bridge_probe asks;
+    struct bridge_probe request;
     struct wire_error err;
-    struct bridge of;
+    struct bridge bridge;
 
-    if (!bridge_probe_decode(&asks, payload, &mem, &err) &&
-        bridge_rows_find(t, bytes_str(from->name), &of, &mem)) {
-        struct probing_task *task = begin(b, c, t, &of);
+    if (!bridge_probe_decode(&request, payload, &mem, &err) &&
+        bridge_rows_find(t, bytes_str(from->name), &bridge, &mem)) {
+        struct probing_task *task = start_task(b, c, t, &bridge);
 
         if (task) {
             task->node = from->node;
-            task->number = asks.number;
+            task->number = request.number;
         }
     }
     arena_deinit(&mem);
 }
 
-void probing_told(struct bridges *b, struct turn *t, const struct bridge_link *from,
-                  struct bytes payload)
+void probing_on_response(struct bridges *b, struct turn *t, const struct bridge_link *from,
+                         struct bytes payload)
 {
     struct probing *p = &b->probing;
-    struct bridge_probe_told says;
+    struct bridge_probe_told response;
     struct arena mem = {0};
     struct wire_error err;
     uint32_t i = 0;
 
     (void)t;
-    if (!bridge_probe_told_decode(&says, payload, &mem, &err)) {
-        while (i < p->count && !(p->tasks[i].waits && p->tasks[i].first == says.number &&
+    if (!bridge_probe_told_decode(&response, payload, &mem, &err)) {
+        while (i < p->count && !(p->tasks[i].waits && p->tasks[i].first == response.number &&
                                  bytes_equal_str(bytes_str(p->tasks[i].bridge), from->name)))
             i++;
         if (i < p->count) {
             struct probing_task *task = &p->tasks[i];
-            struct probe_way *list = arena_array(&task->mem, says.ways_n, sizeof(*list));
+            struct probe_way *list = arena_array(&task->mem, response.ways_n, sizeof(*list));
 
-            for (uint32_t k = 0; k < says.ways_n; k++) {
+            for (uint32_t k = 0; k < response.ways_n; k++) {
                 const char *who = arena_printf(&task->mem, "%.63s@%s",
-                                               arena_str(&mem, says.ways[k].from), from->name);
+                                               arena_str(&mem, response.ways[k].from), from->name);
 
                 list[k] = (struct probe_way){.from = bytes_str(who),
-                                             .to = arena_bytes(&task->mem, says.ways[k].to),
-                                             .reached = says.ways[k].reached};
+                                             .to = arena_bytes(&task->mem, response.ways[k].to),
+                                             .reached = response.ways[k].reached};
             }
             task->theirs = list;
-            task->theirs_n = says.ways_n;
+            task->theirs_n = response.ways_n;
             task->waits = false;
-            b->fresh = true;
+            b->dirty = true;
         }
     }
     arena_deinit(&mem);
@@ -178,57 +180,58 @@ void probing_told(struct bridges *b, struct turn *t, const struct bridge_link *f
 
 /* ---- requests and responses ---- */
 
-void probing_ask(struct bridges *b, struct key_store *store, struct context *c, struct turn *t,
-                 const struct incoming *in, bool forwarded)
+void probing_start(struct bridges *b, struct key_store *store, struct context *c, struct turn *t,
+                   const struct incoming *in, bool forwarded)
 {
-    struct asker who = asker_of(in, forwarded);
+    struct requester who = requester_of(in, forwarded);
     struct arena mem = {0};
-    struct probe_bridge asks;
+    struct probe_bridge request;
     struct wire_error err;
-    struct bridge of;
+    struct bridge bridge;
 
-    if (probe_bridge_decode(&asks, in->payload, &mem, &err)) {
-        asker_refuse(t, &who, FAIL_CODE_BAD_REQUEST, err.why);
-    } else if (asking_finds(b, store, c, t, in, &who, asks.name, &of, &mem)) {
-        struct probing_task *task = begin(b, c, t, &of);
-        const struct bridge_link *up = asking_link(b, of.name);
+    if (probe_bridge_decode(&request, in->payload, &mem, &err)) {
+        requester_fail(t, &who, FAIL_CODE_BAD_REQUEST, err.why);
+    } else if (remote_request_route(b, store, c, t, in, &who, request.name, &bridge, &mem)) {
+        struct probing_task *task = start_task(b, c, t, &bridge);
+        const struct bridge_link *up = remote_request_link(b, bridge.name);
 
         if (task)
             task->who = who;
         else
-            asker_refuse(t, &who, FAIL_CODE_BUSY, "another probe is in progress: try again");
+            requester_fail(t, &who, FAIL_CODE_BUSY, "another probe is in progress: try again");
         if (task && up)
-            ask_there(task, t, up);
+            request_remote_probe(task, t, up);
     }
     arena_deinit(&mem);
 }
 
-static void tell_person(struct turn *t, struct probing_task *task)
+static void respond_to_client(struct turn *t, struct probing_task *task)
 {
-    struct probe_way *all = arena_array(&task->mem, task->ways_n + task->theirs_n, sizeof(*all));
+    struct probe_way *all = arena_array(&task->mem, task->paths_n + task->theirs_n, sizeof(*all));
     struct buf out = {0};
 
-    if (task->ways_n)
-        memcpy(all, task->ways, task->ways_n * sizeof(*all));
+    if (task->paths_n)
+        memcpy(all, task->paths, task->paths_n * sizeof(*all));
     if (task->theirs_n)
-        memcpy(all + task->ways_n, task->theirs, task->theirs_n * sizeof(*all));
+        memcpy(all + task->paths_n, task->theirs, task->theirs_n * sizeof(*all));
     bridge_probed_encode(
-        &out, &(struct bridge_probed){.ways = all, .ways_n = task->ways_n + task->theirs_n});
-    asker_tell(t, &task->who, WIRE_BRIDGE_PROBED, &out);
+        &out, &(struct bridge_probed){.ways = all, .ways_n = task->paths_n + task->theirs_n});
+    requester_respond(t, &task->who, WIRE_BRIDGE_PROBED, &out);
     buf_deinit(&out);
 }
 
-static void tell_there(const struct bridges *b, struct turn *t, const struct probing_task *task)
+static void respond_to_gateway(const struct bridges *b, struct turn *t,
+                               const struct probing_task *task)
 {
-    struct bridge_probe_told says = {
-        .number = task->number, .ways = task->ways, .ways_n = task->ways_n};
+    struct bridge_probe_told response = {
+        .number = task->number, .ways = task->paths, .ways_n = task->paths_n};
     struct buf out = {0};
     uint32_t i = 0;
 
     while (b->links && i < b->links->count && !ulid_equal(&b->links->items[i].node, &task->node))
         i++;
     if (b->links && i < b->links->count) {
-        bridge_probe_told_encode(&out, &says);
+        bridge_probe_told_encode(&out, &response);
         bridge_link_send(t, &b->links->items[i], WIRE_BRIDGE_PROBE_TOLD, &out);
     }
     buf_deinit(&out);
@@ -242,15 +245,15 @@ kith_time probing_settle(struct bridges *b, struct turn *t)
     for (uint32_t i = p->count; i-- > 0;) {
         struct probing_task *task = &p->tasks[i];
 
-        if (t->now_us < task->until_us && (task->answered < task->ways_n || task->waits)) {
+        if (t->now_us < task->until_us && (task->results_n < task->paths_n || task->waits)) {
             at_us = kith_time_min(at_us, task->until_us);
             continue;
         }
         if (ulid_is_zero(&task->node))
-            tell_person(t, task);
+            respond_to_client(t, task);
         else
-            tell_there(b, t, task);
-        clear(p, i);
+            respond_to_gateway(b, t, task);
+        remove_task(p, i);
     }
     return at_us;
 }

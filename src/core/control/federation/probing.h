@@ -5,11 +5,11 @@
  * them, and has the other side do the same. If no member is connected to the other side, the result covers only this
  * side.
  */
-#include "core/control/federation/asking.h"
+#include "core/control/federation/remote_request.h"
 
-#define PROBING_MAX  16u /* Concurrent probes. */
-#define PROBING_WAIT (1000 * KITH_MS)
-#define PROBING_TIME (3 * KITH_SEC) /* For the whole probe. */
+#define PROBING_MAX             16u /* Concurrent probes. */
+#define PROBING_CONNECT_TIMEOUT (1000 * KITH_MS)
+#define PROBING_TIMEOUT         (3 * KITH_SEC) /* For the whole probe. */
 
 struct probing_task;
 
@@ -22,15 +22,15 @@ struct probing { /* A zeroed struct is valid and empty. */
 void probing_deinit(struct probing *p);
 
 /* Handles a probe_bridge request. */
-void probing_ask(struct bridges *b, struct key_store *store, struct context *c, struct turn *t,
-                 const struct incoming *in, bool forwarded);
+void probing_start(struct bridges *b, struct key_store *store, struct context *c, struct turn *t,
+                   const struct incoming *in, bool forwarded);
 /* Handle bridge_probe and bridge_probe_told from the other side. */
-void probing_asked(struct bridges *b, struct context *c, struct turn *t,
-                   const struct bridge_link *from, struct bytes payload);
-void probing_told(struct bridges *b, struct turn *t, const struct bridge_link *from,
-                  struct bytes payload);
+void probing_on_request(struct bridges *b, struct context *c, struct turn *t,
+                        const struct bridge_link *from, struct bytes payload);
+void probing_on_response(struct bridges *b, struct turn *t, const struct bridge_link *from,
+                         struct bytes payload);
 /* Handles a check result. Returns false if it belongs to another module. */
-bool probing_checked(struct probing *p, const struct event_checked *e);
+bool probing_on_check_result(struct probing *p, const struct event_checked *e);
 /* Responds to the probes that completed or timed out. Returns the next deadline. */
 kith_time probing_settle(struct bridges *b, struct turn *t);
 

@@ -21,7 +21,7 @@ void relays_deinit(struct relays *r)
 
 /* ---- calls in specifications ---- */
 
-static bool has(const struct bytes *list, uint32_t n, struct bytes name)
+static bool has_name(const struct bytes *list, uint32_t n, struct bytes name)
 {
     uint32_t i = 0;
 
@@ -32,7 +32,7 @@ static bool has(const struct bytes *list, uint32_t n, struct bytes name)
 
 static void add_call(struct relays *r, struct bytes bridge)
 {
-    if (!has(r->calls, r->calls_n, bridge) && r->calls_n < BRIDGES_MAX)
+    if (!has_name(r->calls, r->calls_n, bridge) && r->calls_n < BRIDGES_MAX)
         r->calls[r->calls_n++] = arena_bytes(&r->mem, bridge);
 }
 
@@ -69,7 +69,7 @@ bool relays_calls(struct relays *r, const struct context *c, struct bytes bridge
 {
     struct service *s;
 
-    if (!r->read) {
+    if (!r->loaded) {
         arena_reset(&r->mem);
         r->calls = arena_array(&r->mem, BRIDGES_MAX, sizeof(*r->calls));
         r->calls_n = 0;
@@ -79,12 +79,13 @@ bool relays_calls(struct relays *r, const struct context *c, struct bytes bridge
 
             if (spec && service_active(&c->catalog, s))
                 read_spec(r, spec);
-            if (spec && service_kept(&c->catalog, s))
+            if (spec && service_exists(&c->catalog, s))
                 read_failover(r, spec);
         }
-        r->read = true;
+        r->loaded = true;
     }
-    return has(r->calls, r->calls_n, bridge) || has(r->calls, r->calls_n, bytes_str(FAILOVER_NEAR));
+    return has_name(r->calls, r->calls_n, bridge) ||
+           has_name(r->calls, r->calls_n, bytes_str(FAILOVER_NEAR));
 }
 
 /* ---- the relay CA ---- */
@@ -93,7 +94,7 @@ static void open_authority(struct mesh_authority *ret, struct bridges *b, const 
 {
     struct curve_pair gate;
 
-    (void)bridges_gate(b, t, &gate); /* Refreshes b->ring. */
+    (void)bridges_gateway_keys(b, t, &gate); /* Refreshes b->ring. */
     mesh_authority_derive(ret, &t->post->cluster, &b->ring);
     keys_wipe(&gate, sizeof(gate));
 }
@@ -105,7 +106,7 @@ const struct mesh_authority_row *relays_authority(struct bridges *b, const struc
     struct mesh_authority own;
 
     open_authority(&own, b, t);
-    mesh_authority_tell(row, &own, &t->post->cluster, &own.pair, mem);
+    mesh_authority_make_row(row, &own, &t->post->cluster, &own.pair, mem);
     keys_wipe(&own, sizeof(own));
     return row;
 }
@@ -126,32 +127,32 @@ static bool is_called_here(const struct context *c, struct bytes bridge)
 }
 
 /* Lists this cluster's connected gateways that support relaying. */
-static void find_gates(struct relayed_way *way, const struct context *c, const struct turn *t,
-                       struct arena *mem)
+static void find_local_gateways(struct relayed_route *route, const struct context *c,
+                                const struct turn *t, struct arena *mem)
 {
-    struct bridge_state_row says;
+    struct bridge_state_row status;
 
     for (const struct member *m = members_first(c->catalog.members);
-         m && way->gates_n < RELAYED_VIA; m = members_next(c->catalog.members, m)) {
+         m && route->gateways_n < RELAYED_GATEWAYS_MAX; m = members_next(c->catalog.members, m)) {
         if (m->row && m->row->feature >= FEATURE_RELAYS &&
-            bridge_state_of(t, m, way->bridge, &says, mem) && says.up)
-            way->gates[way->gates_n++] =
-                (struct relayed_gate){.node = m->id, .host = arena_bytes(mem, m->row->host)};
+            bridge_state_of(t, m, route->bridge, &status, mem) && status.up)
+            route->gateways[route->gateways_n++] =
+                (struct relayed_gateway){.node = m->id, .host = arena_bytes(mem, m->row->host)};
     }
 }
 
-static void add_gateways(struct relay_way *way, const struct bridge *of, struct arena *mem)
+static void add_gateways(struct relay_way *route, const struct bridge *bridge, struct arena *mem)
 {
-    struct bytes *list = arena_array(mem, of->row.gateways_n, sizeof(*list));
+    struct bytes *list = arena_array(mem, bridge->row.gateways_n, sizeof(*list));
 
-    way->gateways = list;
-    for (uint32_t i = 0; i < of->row.gateways_n; i++) {
-        list[way->gateways_n] = gateways_relay(of->row.gateways[i], mem);
-        way->gateways_n += list[way->gateways_n].len > 0;
+    route->gateways = list;
+    for (uint32_t i = 0; i < bridge->row.gateways_n; i++) {
+        list[route->gateways_n] = gateways_relay(bridge->row.gateways[i], mem);
+        route->gateways_n += list[route->gateways_n].len > 0;
     }
 }
 
-static int by_name(const void *a, const void *b)
+static int compare_names(const void *a, const void *b)
 {
     const struct bytes *x = a, *y = b;
 
@@ -159,8 +160,8 @@ static int by_name(const void *a, const void *b)
 }
 
 /* Adds the exports that the cluster may call. r->served is the union over all clusters. */
-static void serve(struct relayed *r, struct relay_way *way, const struct context *c,
-                  struct bytes bridge, const struct exports *e)
+static void add_served(struct relayed *r, struct relay_way *route, const struct context *c,
+                       struct bytes bridge, const struct exports *e)
 {
     struct bytes *list = arena_array(&r->mem, e->items_n, sizeof(*list));
     struct bytes *all = arena_array(&r->mem, r->served_n + e->items_n, sizeof(*all));
@@ -168,66 +169,68 @@ static void serve(struct relayed *r, struct relay_way *way, const struct context
     if (r->served_n)
         memcpy(all, r->served, r->served_n * sizeof(*all));
     r->served = all;
-    way->services = list;
+    route->services = list;
     for (uint32_t i = 0; i < e->items_n; i++) {
         struct bytes name = arena_bytes(&r->mem, e->items[i].name);
 
         if (!bridge_may(&c->rolebook, bridge, ACCESS_RIGHT_WRITE, OBJECT_KIND_SERVICE, name))
             continue;
-        list[way->services_n++] = name;
-        if (!has(all, r->served_n, name))
+        list[route->services_n++] = name;
+        if (!has_name(all, r->served_n, name))
             all[r->served_n++] = name;
     }
     if (r->served_n > 1)
-        qsort(all, r->served_n, sizeof(*all), by_name);
+        qsort(all, r->served_n, sizeof(*all), compare_names);
 }
 
 /* Builds the relay configuration of one bridge. Returns true if this host's mesh needs it. */
-static bool look_at(struct bridges *b, struct relayed *r, struct relay_way *way, struct context *c,
-                    const struct turn *t, const struct bridge *of)
+static bool configure_bridge(struct bridges *b, struct relayed *r, struct relay_way *route,
+                             struct context *c, const struct turn *t, const struct bridge *bridge)
 {
-    bool gateway = gateways_rank(c->catalog.members, of->name, &c->self) < GATEWAYS_CARRIERS;
-    bool called = is_called_here(c, of->name);
-    struct bridge_state_row says = {0};
+    bool gateway = gateways_rank(c->catalog.members, bridge->name, &c->self) < GATEWAYS_CARRIERS;
+    bool called = is_called_here(c, bridge->name);
+    struct bridge_state_row status = {0};
     const struct member *self = members_get(c->catalog.members, &c->self);
 
-    if (!of->row.relay || ulid_is_zero(&of->row.cluster))
+    if (!bridge->row.relay || ulid_is_zero(&bridge->row.cluster))
         return false;
-    *way = (struct relay_way){.cluster = of->row.cluster, .authority = *of->row.relay};
-    if (gateway && relays_calls(&b->relays, c, of->name))
-        add_gateways(way, of, &r->mem);
-    if (self && bridge_state_of(t, self, of->name, &says, &r->mem) && says.relays)
-        serve(r, way, c, of->name, bridges_exports(b, of->name));
+    *route = (struct relay_way){.cluster = bridge->row.cluster, .authority = *bridge->row.relay};
+    if (gateway && relays_calls(&b->relays, c, bridge->name))
+        add_gateways(route, bridge, &r->mem);
+    if (self && bridge_state_of(t, self, bridge->name, &status, &r->mem) && status.relays)
+        add_served(r, route, c, bridge->name, bridges_exports(b, bridge->name));
     if (called) {
-        struct relayed_way *to = &r->ways[r->ways_n++];
+        struct relayed_route *to = &r->routes[r->routes_n++];
 
-        *to = (struct relayed_way){.bridge = arena_bytes(&r->mem, of->name),
-                                   .cluster = of->row.cluster};
-        find_gates(to, c, t, &r->mem);
+        *to = (struct relayed_route){.bridge = arena_bytes(&r->mem, bridge->name),
+                                     .cluster = bridge->row.cluster};
+        find_local_gateways(to, c, t, &r->mem);
     }
-    return called || way->gateways_n || says.relays;
+    return called || route->gateways_n || status.relays;
 }
 
-static void tell(struct bridges *b, struct endpoint_set *ep, struct context *c, struct turn *t,
-                 struct relayed *now, const struct effect_mesh_relay *says)
+static void publish_config(struct bridges *b, struct endpoint_set *ep, struct context *c,
+                           struct turn *t, struct relayed *now,
+                           const struct effect_mesh_relay *config)
 {
-    struct effect effect = {.kind = EFFECT_MESH_RELAY, .mesh_relay = *says};
+    struct effect effect = {.kind = EFFECT_MESH_RELAY, .mesh_relay = *config};
     struct buf text = {0};
 
-    effect_mesh_relay_encode(&text, says);
-    for (uint32_t i = 0; i < now->ways_n; i++) {
-        for (uint32_t k = 0; k < now->ways[i].gates_n; k++)
-            buf_append(&text, now->ways[i].gates[k].host.data, now->ways[i].gates[k].host.len);
+    effect_mesh_relay_encode(&text, config);
+    for (uint32_t i = 0; i < now->routes_n; i++) {
+        for (uint32_t k = 0; k < now->routes[i].gateways_n; k++)
+            buf_append(&text, now->routes[i].gateways[k].host.data,
+                       now->routes[i].gateways[k].host.len);
     }
     uint64_t hash = hash64(buf_bytes(&text));
 
     keys_wipe(text.data, text.len);
     buf_deinit(&text);
-    if (hash == b->relays.told) {
+    if (hash == b->relays.sent_hash) {
         relayed_deinit(now);
         return;
     }
-    b->relays.told = hash;
+    b->relays.sent_hash = hash;
     /* Does not wait for the store, like the lookups that refer to it. */
     uint64_t before = effects_wait(t->out, 0);
 
@@ -244,31 +247,31 @@ void relays_settle(struct bridges *b, struct endpoint_set *ep, struct context *c
 {
     struct relayed now = {0};
     struct relay_way *ways = arena_array(&now.mem, n, sizeof(*ways));
-    struct effect_mesh_relay says = {.ways = ways};
+    struct effect_mesh_relay config = {.ways = ways};
     struct mesh_authority own;
     bool gateway = false;
 
-    now.ways = arena_array(&now.mem, n, sizeof(*now.ways));
+    now.routes = arena_array(&now.mem, n, sizeof(*now.routes));
     for (uint32_t i = 0; i < n; i++) {
-        struct relay_way *way = &ways[says.ways_n];
+        struct relay_way *route = &ways[config.ways_n];
 
-        if (!look_at(b, &now, way, c, t, &list[i]))
+        if (!configure_bridge(b, &now, route, c, t, &list[i]))
             continue;
-        says.ways_n++;
-        gateway = gateway || way->gateways_n || way->services_n;
+        config.ways_n++;
+        gateway = gateway || route->gateways_n || route->services_n;
     }
-    now.carries = says.ways_n > 0;
-    if (!now.carries && !ep->relayed.carries) {
+    now.is_relay = config.ways_n > 0;
+    if (!now.is_relay && !ep->relayed.is_relay) {
         relayed_deinit(&now);
         return;
     }
     open_authority(&own, b, t);
-    says.cluster = t->post->cluster;
-    says.secret = own.seed;
-    says.port = PORT_RELAY;
+    config.cluster = t->post->cluster;
+    config.secret = own.seed;
+    config.port = PORT_RELAY;
     if (gateway)
-        says.bind = bytes_str(c->host.bind);
-    tell(b, ep, c, t, &now, &says);
+        config.bind = bytes_str(c->host.bind);
+    publish_config(b, ep, c, t, &now, &config);
     keys_wipe(&own, sizeof(own));
-    keys_wipe(&says, sizeof(says));
+    keys_wipe(&config, sizeof(config));
 }

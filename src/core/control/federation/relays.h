@@ -16,14 +16,14 @@ struct context;
 struct endpoint_set;
 
 /* A gateway keeps accepting relayed calls for this long after its link goes down. */
-#define RELAYS_SILENT (60 * KITH_SEC)
+#define RELAYS_LINGER (60 * KITH_SEC)
 
 struct relays { /* A zeroed struct is valid and empty. */
     struct arena mem;
     struct bytes *calls; /* bridges that service files call through */
     uint32_t calls_n;
-    bool read;     /* `calls` reflects the current specifications. */
-    uint64_t told; /* Hash of the last configuration sent to the daemon. */
+    bool loaded;        /* `calls` reflects the current specifications. */
+    uint64_t sent_hash; /* Hash of the last configuration sent to the daemon. */
 };
 
 void relays_deinit(struct relays *r);

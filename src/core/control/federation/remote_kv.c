@@ -10,50 +10,51 @@
 
 #include <string.h>
 
-#define SILENT       "that cluster does not respond"
-#define ANSWER_BYTES (512u << 10) /* A gateway accepts frames of 1 MiB. */
+#define NO_RESPONSE        "that cluster does not respond"
+#define RESPONSE_BYTES_MAX (512u << 10) /* A gateway accepts frames of 1 MiB. */
 
-struct reading_task {
-    struct asker who;
+struct remote_kv_task {
+    struct requester who;
     uint64_t number;
     char bridge[BRIDGE_NAME_MAX + 1];
     kith_time until_us;
 };
 
-void reading_deinit(struct reading *r)
+void remote_kv_deinit(struct remote_kv *r)
 {
     mem_free(r->tasks);
 }
 
 /* ---- serving the other side ---- */
 
-static void add(struct turn *t, struct bytes key, struct bridge_read_told *says,
-                struct key_info *list, size_t *bytes, struct arena *mem)
+static void add_key(struct turn *t, struct bytes key, struct bridge_read_told *response,
+                    struct key_info *list, size_t *bytes, struct arena *mem)
 {
     struct key_view view = key_view_read(t, key, mem);
 
-    if (!view.there)
+    if (!view.exists)
         return;
     size_t size = key.len + view.row.value.len + 64;
 
-    says->more = says->keys_n == BRIDGE_READ_TOLD_KEYS_MAX_ITEMS ||
-                 (says->keys_n && *bytes + size > ANSWER_BYTES);
-    if (says->more)
+    response->more = response->keys_n == BRIDGE_READ_TOLD_KEYS_MAX_ITEMS ||
+                     (response->keys_n && *bytes + size > RESPONSE_BYTES_MAX);
+    if (response->more)
         return;
     *bytes += size;
-    list[says->keys_n++] = key_view_info(&view, /* value= */ true);
+    list[response->keys_n++] = key_view_info(&view, /* value= */ true);
     /* Sessions are meaningless in another cluster. */
-    list[says->keys_n - 1].session = (struct ulid){{0}};
+    list[response->keys_n - 1].session = (struct ulid){{0}};
 }
 
 /* Whether the requested key, or any key with that prefix in a tree read, may be exported. */
-static bool is_open(const struct bridge *to, const struct bridge_read *asks,
-                    const struct residency_row *rules)
+static bool covers_exported_keys(const struct bridge *to, const struct bridge_read *request,
+                                 const struct residency_row *rules)
 {
-    if (may_leave_key(asks->key, to, rules))
+    if (may_leave_key(request->key, to, rules))
         return true;
-    for (uint32_t i = 0; i < to->row.keys_n && asks->tree; i++) {
-        if (bytes_starts(to->row.keys[i], asks->key) && may_leave_key(to->row.keys[i], to, rules))
+    for (uint32_t i = 0; i < to->row.keys_n && request->tree; i++) {
+        if (bytes_starts(to->row.keys[i], request->key) &&
+            may_leave_key(to->row.keys[i], to, rules))
             return true;
     }
     return false;
@@ -65,61 +66,63 @@ static bool may_read(const struct context *c, const struct bridge *to, struct by
 }
 
 /* Audits only existing keys, because the other side can request arbitrary names. */
-static void tell_customs(const struct context *c, const struct turn *t, const struct bridge *to,
-                         const struct residency_row *rules, const struct bridge_read *asks,
-                         const struct bridge_read_told *says)
+static void audit_key_read(const struct context *c, const struct turn *t, const struct bridge *to,
+                           const struct residency_row *rules, const struct bridge_read *request,
+                           const struct bridge_read_told *response)
 {
-    const struct row *row = asks->tree ? state_first(t->state, TABLE_ID_KEY, asks->key)
-                                       : state_get(t->state, TABLE_ID_KEY, asks->key);
+    const struct row *row = request->tree ? state_first(t->state, TABLE_ID_KEY, request->key)
+                                          : state_get(t->state, TABLE_ID_KEY, request->key);
 
-    for (uint32_t i = 0; i < says->keys_n; i++)
-        egress_audit_tell(c, t, to,
-                          (struct outflow_item){.kind = "key",
-                                                .name = says->keys[i].key,
-                                                .rule = bytes_str("export"),
-                                                .bytes = says->keys[i].value.len});
+    for (uint32_t i = 0; i < response->keys_n; i++)
+        egress_audit_record(c, t, to,
+                            (struct outflow_item){.kind = "key",
+                                                  .name = response->keys[i].key,
+                                                  .rule = bytes_str("export"),
+                                                  .bytes = response->keys[i].value.len});
     for (uint32_t n = 0; row && n < BRIDGE_READ_TOLD_KEYS_MAX_ITEMS; n++) {
-        struct outflow_item item = {.kind = "key", .name = row->key, .held = true};
+        struct outflow_item item = {.kind = "key", .name = row->key, .withheld = true};
         bool leaves = may_leave_key(row->key, to, rules);
 
         item.rule = leaves ? bytes_str(EGRESS_AUDIT_ROLE)
                            : may_leave_copy_rule(bytes_str(""), row->key, to, rules);
         if (!leaves || !may_read(c, to, row->key))
-            egress_audit_tell(c, t, to, item);
-        row = asks->tree ? state_next(t->state, row, asks->key) : NULL;
+            egress_audit_record(c, t, to, item);
+        row = request->tree ? state_next(t->state, row, request->key) : NULL;
     }
 }
 
-void reading_asked(const struct context *c, struct turn *t, const struct bridge_link *from,
-                   struct bytes payload)
+void remote_kv_on_request(const struct context *c, struct turn *t, const struct bridge_link *from,
+                          struct bytes payload)
 {
     struct arena mem = {0};
     struct residency_row rules;
-    struct bridge_read asks;
+    struct bridge_read request;
     struct wire_error err;
     struct buf out = {0};
     struct bridge to;
     size_t bytes = 0;
 
-    if (!bridge_read_decode(&asks, payload, &mem, &err) &&
+    if (!bridge_read_decode(&request, payload, &mem, &err) &&
         bridge_rows_find(t, bytes_str(from->name), &to, &mem)) {
         struct key_info *list = arena_array(&mem, BRIDGE_READ_TOLD_KEYS_MAX_ITEMS, sizeof(*list));
-        struct bridge_read_told says = {.number = asks.number, .keys = list};
+        struct bridge_read_told response = {.number = request.number, .keys = list};
 
         residency_read(t, &rules, &mem);
-        says.refused = !is_open(&to, &asks, &rules) || (!asks.tree && !may_read(c, &to, asks.key));
-        if (!says.refused && !asks.tree)
-            add(t, asks.key, &says, list, &bytes, &mem);
-        const struct row *row =
-            says.refused || !asks.tree ? NULL : state_first(t->state, TABLE_ID_KEY, asks.key);
+        response.refused = !covers_exported_keys(&to, &request, &rules) ||
+                           (!request.tree && !may_read(c, &to, request.key));
+        if (!response.refused && !request.tree)
+            add_key(t, request.key, &response, list, &bytes, &mem);
+        const struct row *row = response.refused || !request.tree
+                                    ? NULL
+                                    : state_first(t->state, TABLE_ID_KEY, request.key);
 
-        for (; row && !says.more; row = state_next(t->state, row, asks.key)) {
+        for (; row && !response.more; row = state_next(t->state, row, request.key)) {
             if (may_leave_key(row->key, &to, &rules) && may_read(c, &to, row->key))
-                add(t, row->key, &says, list, &bytes, &mem);
+                add_key(t, row->key, &response, list, &bytes, &mem);
         }
         if (egress_audit_is_on(c))
-            tell_customs(c, t, &to, &rules, &asks, &says);
-        bridge_read_told_encode(&out, &says);
+            audit_key_read(c, t, &to, &rules, &request, &response);
+        bridge_read_told_encode(&out, &response);
         bridge_link_send(t, from, WIRE_BRIDGE_READ_TOLD, &out);
     }
     buf_deinit(&out);
@@ -128,95 +131,98 @@ void reading_asked(const struct context *c, struct turn *t, const struct bridge_
 
 /* ---- requests of clients ---- */
 
-static void ask_there(struct bridges *b, struct turn *t, const struct bridge_link *k,
-                      const struct read_abroad *asks, const struct asker *who)
+static void send_read(struct bridges *b, struct turn *t, const struct bridge_link *k,
+                      const struct read_abroad *request, const struct requester *who)
 {
-    struct reading *r = &b->reading;
+    struct remote_kv *r = &b->remote_kv;
     struct buf out = {0};
 
-    if (r->count == READING_MAX) {
-        asker_refuse(t, who, FAIL_CODE_BUSY,
-                     "too many requests to that cluster are in flight: try again");
+    if (r->count == REMOTE_KV_MAX) {
+        requester_fail(t, who, FAIL_CODE_BUSY,
+                       "too many requests to that cluster are in flight: try again");
         return;
     }
     if (!r->tasks)
-        r->tasks = mem_alloc(READING_MAX * sizeof(*r->tasks));
-    struct reading_task *task = &r->tasks[r->count++];
+        r->tasks = mem_alloc(REMOTE_KV_MAX * sizeof(*r->tasks));
+    struct remote_kv_task *task = &r->tasks[r->count++];
 
-    *task = (struct reading_task){
-        .who = *who, .number = ++r->last, .until_us = t->now_us + READING_TIME};
+    *task = (struct remote_kv_task){
+        .who = *who, .number = ++r->last, .until_us = t->now_us + REMOTE_KV_TIMEOUT};
     memcpy(task->bridge, k->name, sizeof(task->bridge));
     bridge_read_encode(
-        &out, &(struct bridge_read){.number = task->number, .key = asks->key, .tree = asks->tree});
+        &out,
+        &(struct bridge_read){.number = task->number, .key = request->key, .tree = request->tree});
     bridge_link_send(t, k, WIRE_BRIDGE_READ, &out);
     buf_deinit(&out);
-    b->fresh = true;
+    b->dirty = true;
 }
 
-void reading_ask(struct bridges *b, struct key_store *store, struct context *c, struct turn *t,
-                 const struct incoming *in, bool forwarded)
+void remote_kv_start_read(struct bridges *b, struct key_store *store, struct context *c,
+                          struct turn *t, const struct incoming *in, bool forwarded)
 {
-    struct asker who = asker_of(in, forwarded);
+    struct requester who = requester_of(in, forwarded);
     struct arena mem = {0};
-    struct read_abroad asks;
+    struct read_abroad request;
     struct wire_error err;
-    struct bridge of;
+    struct bridge bridge;
 
-    if (read_abroad_decode(&asks, in->payload, &mem, &err)) {
-        asker_refuse(t, &who, FAIL_CODE_BAD_REQUEST, err.why);
-    } else if (asking_finds(b, store, c, t, in, &who, asks.name, &of, &mem)) {
-        const struct bridge_link *up = asking_link(b, of.name);
+    if (read_abroad_decode(&request, in->payload, &mem, &err)) {
+        requester_fail(t, &who, FAIL_CODE_BAD_REQUEST, err.why);
+    } else if (remote_request_route(b, store, c, t, in, &who, request.name, &bridge, &mem)) {
+        const struct bridge_link *up = remote_request_link(b, bridge.name);
 
         if (up)
-            ask_there(b, t, up, &asks, &who);
+            send_read(b, t, up, &request, &who);
         else
-            asker_refuse(t, &who, FAIL_CODE_NOT_READY, SILENT);
+            requester_fail(t, &who, FAIL_CODE_NOT_READY, NO_RESPONSE);
     }
     arena_deinit(&mem);
 }
 
-static void answer(struct turn *t, const struct asker *who, const struct bridge_read_told *says)
+static void respond_to_client(struct turn *t, const struct requester *who,
+                              const struct bridge_read_told *response)
 {
-    struct keys_changed changed = {.done = true, .results = says->keys, .results_n = says->keys_n};
+    struct keys_changed changed = {
+        .done = true, .results = response->keys, .results_n = response->keys_n};
     struct buf out = {0};
 
-    if (says->refused) {
-        asker_refuse(t, who, FAIL_CODE_NOT_ALLOWED,
-                     "that cluster does not let this one read such keys");
-    } else if (says->more) {
-        asker_refuse(t, who, FAIL_CODE_REJECTED,
-                     "the result is too large for one response: request fewer keys");
+    if (response->refused) {
+        requester_fail(t, who, FAIL_CODE_NOT_ALLOWED,
+                       "that cluster does not let this one read such keys");
+    } else if (response->more) {
+        requester_fail(t, who, FAIL_CODE_REJECTED,
+                       "the result is too large for one response: request fewer keys");
     } else {
         keys_changed_encode(&out, &changed);
-        asker_tell(t, who, WIRE_KEYS_CHANGED, &out);
+        requester_respond(t, who, WIRE_KEYS_CHANGED, &out);
     }
     buf_deinit(&out);
 }
 
-void reading_told(struct bridges *b, struct turn *t, const struct bridge_link *from,
-                  struct bytes payload)
+void remote_kv_on_response(struct bridges *b, struct turn *t, const struct bridge_link *from,
+                           struct bytes payload)
 {
-    struct reading *r = &b->reading;
-    struct bridge_read_told says;
+    struct remote_kv *r = &b->remote_kv;
+    struct bridge_read_told response;
     struct arena mem = {0};
     struct wire_error err;
     uint32_t i = 0;
 
-    if (!bridge_read_told_decode(&says, payload, &mem, &err)) {
-        while (i < r->count && !(r->tasks[i].number == says.number &&
+    if (!bridge_read_told_decode(&response, payload, &mem, &err)) {
+        while (i < r->count && !(r->tasks[i].number == response.number &&
                                  bytes_equal_str(bytes_str(from->name), r->tasks[i].bridge)))
             i++;
         if (i < r->count) {
-            answer(t, &r->tasks[i].who, &says);
+            respond_to_client(t, &r->tasks[i].who, &response);
             r->tasks[i] = r->tasks[--r->count];
         }
     }
     arena_deinit(&mem);
 }
 
-kith_time reading_settle(struct bridges *b, struct turn *t)
+kith_time remote_kv_settle(struct bridges *b, struct turn *t)
 {
-    struct reading *r = &b->reading;
+    struct remote_kv *r = &b->remote_kv;
     kith_time at_us = KITH_NEVER;
 
     for (uint32_t i = r->count; i-- > 0;) {
@@ -224,7 +230,7 @@ kith_time reading_settle(struct bridges *b, struct turn *t)
             at_us = kith_time_min(at_us, r->tasks[i].until_us);
             continue;
         }
-        asker_refuse(t, &r->tasks[i].who, FAIL_CODE_NOT_READY, SILENT);
+        requester_fail(t, &r->tasks[i].who, FAIL_CODE_NOT_READY, NO_RESPONSE);
         r->tasks[i] = r->tasks[--r->count];
     }
     return at_us;

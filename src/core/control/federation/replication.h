@@ -31,17 +31,17 @@ struct replication {    /* A zeroed struct is valid. */
 };
 
 /* Handles carry_parcel, from the service. */
-void replication_carry(struct bridges *b, const struct context *c, struct turn *t,
-                       const struct incoming *in);
+void replication_send_batch(struct bridges *b, const struct context *c, struct turn *t,
+                            const struct incoming *in);
 /* Handles pass_parcel, from another member. */
-void replication_passed(struct bridges *b, const struct context *c, struct turn *t,
-                        struct bytes payload);
+void replication_on_relayed(struct bridges *b, const struct context *c, struct turn *t,
+                            struct bytes payload);
 /* Handles bridge_parcel, from the other side. */
-void replication_heard(struct bridges *b, const struct context *c, struct turn *t,
-                       const struct bridge_link *from, struct bytes payload);
+void replication_on_batch(struct bridges *b, const struct context *c, struct turn *t,
+                          const struct bridge_link *from, struct bytes payload);
 
 /* Whether this member should apply the service BUS_BRIDGE, because it is missing and there is data to replicate. */
-bool replication_lack_service(const struct replication *p, const struct context *c,
-                              const struct turn *t);
+bool replication_needs_service(const struct replication *p, const struct context *c,
+                               const struct turn *t);
 
 #endif

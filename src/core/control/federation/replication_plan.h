@@ -15,8 +15,9 @@ enum replication_verdict {
 
 /* Decides for both directions of a lane. `home` means that this cluster owns the stream or queue. */
 enum replication_verdict replication_plan_evaluate(const struct context *c, const struct turn *t,
-                                                   const struct bridge *with, enum parcel_lane lane,
-                                                   struct bytes name, bool home);
+                                                   const struct bridge *bridge,
+                                                   enum parcel_lane lane, struct bytes name,
+                                                   bool home);
 
 /* Whether any stream or queue is exported, or belongs to a realm. */
 bool replication_plan_wanted(const struct turn *t);

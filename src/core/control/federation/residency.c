@@ -16,13 +16,13 @@ void residency_read(const struct turn *t, struct residency_row *ret, struct aren
 struct bytes residency_place(const struct signed_part *place, const struct ulid *cluster,
                              const struct key32 *issuer, struct arena *mem)
 {
-    struct place_body says;
+    struct place_body body;
     struct wire_error err;
 
     if (!place || !keys_verify(place->signature, RESIDENCY_CONTEXT, place->body, issuer) ||
-        place_body_decode(&says, place->body, mem, &err) || !ulid_equal(&says.cluster, cluster))
+        place_body_decode(&body, place->body, mem, &err) || !ulid_equal(&body.cluster, cluster))
         return (struct bytes){0};
-    return says.place;
+    return body.place;
 }
 
 void residency_answer(struct turn *t, const struct incoming *in)
@@ -32,11 +32,11 @@ void residency_answer(struct turn *t, const struct incoming *in)
     struct buf out = {0};
 
     residency_read(t, &row, &mem);
-    struct residency says = {.rules = row.rules, .rules_n = row.rules_n};
+    struct residency response = {.rules = row.rules, .rules_n = row.rules_n};
 
     if (t->ring)
-        says.place = residency_place(row.place, &t->post->cluster, &t->ring->issuer, &mem);
-    residency_encode(&out, &says);
+        response.place = residency_place(row.place, &t->post->cluster, &t->ring->issuer, &mem);
+    residency_encode(&out, &response);
     reply_send(t, in, WIRE_RESIDENCY, &out);
     buf_deinit(&out);
     arena_deinit(&mem);
@@ -67,13 +67,13 @@ void residency_put(struct context *c, struct turn *t, const struct incoming *in)
             row.rules_n = request.rules_n;
         }
         residency_row_encode(&value, &row);
-        struct done says = {
+        struct done response = {
             .text = bytes_str(
                 request.place
                     ? "other clusters receive this cluster's location"
                     : "exports that the residency rules forbid are now withdrawn from other clusters")};
 
-        done_encode(&out, &says);
+        done_encode(&out, &response);
         if (context_put(c, t, TABLE_ID_CLUSTER, bytes_str(RESIDENCY_KEY), buf_bytes(&value),
                         /* major= */ 0))
             turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot store the change now");

@@ -4,16 +4,16 @@
 
 uint32_t revoked_own(const struct turn *t, struct ulid *ret)
 {
-    struct admission_row says;
+    struct admission_row admission;
     struct arena mem = {0};
     struct wire_error err;
     struct row row = {0};
     uint32_t n = 0;
 
     while (n < REVOKED_MAX && state_walk(t->state, TABLE_ID_ADMISSION, &row)) {
-        if (admission_row_decode(&says, row.value, &mem, &err) == 0 && says.revoked &&
-            says.kind == PRINCIPAL_KIND_NODE)
-            ret[n++] = says.id;
+        if (admission_row_decode(&admission, row.value, &mem, &err) == 0 && admission.revoked &&
+            admission.kind == PRINCIPAL_KIND_NODE)
+            ret[n++] = admission.id;
         arena_reset(&mem);
     }
     arena_deinit(&mem);
@@ -29,24 +29,24 @@ bool revoked_has(const struct bridge *b, const struct ulid *node)
     return i < b->row.revoked_n;
 }
 
-void revoked_take(struct context *c, struct turn *t, struct bytes bridge, const struct ulid *nodes,
-                  uint32_t n)
+void revoked_merge(struct context *c, struct turn *t, struct bytes bridge, const struct ulid *nodes,
+                   uint32_t n)
 {
     struct arena mem = {0};
     struct bridge b;
 
     if (n && bridge_rows_find(t, bridge, &b, &mem)) {
         struct ulid *list = arena_array(&mem, REVOKED_MAX, sizeof(*list));
-        uint32_t was = b.row.revoked_n;
+        uint32_t old_n = b.row.revoked_n;
 
-        for (uint32_t i = 0; i < was; i++)
+        for (uint32_t i = 0; i < old_n; i++)
             list[i] = b.row.revoked[i];
         b.row.revoked = list;
         for (uint32_t i = 0; i < n && b.row.revoked_n < REVOKED_MAX; i++) {
             if (!revoked_has(&b, &nodes[i]))
                 list[b.row.revoked_n++] = nodes[i];
         }
-        if (b.row.revoked_n > was)
+        if (b.row.revoked_n > old_n)
             bridge_rows_put(c, t, &b);
     }
     arena_deinit(&mem);

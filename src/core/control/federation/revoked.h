@@ -14,7 +14,7 @@ uint32_t revoked_own(const struct turn *t, struct ulid *ret);
 
 bool revoked_has(const struct bridge *b, const struct ulid *node);
 /* Adds the nodes that the other side reports as revoked to the bridge's row. */
-void revoked_take(struct context *c, struct turn *t, struct bytes bridge, const struct ulid *nodes,
-                  uint32_t n);
+void revoked_merge(struct context *c, struct turn *t, struct bytes bridge, const struct ulid *nodes,
+                   uint32_t n);
 
 #endif

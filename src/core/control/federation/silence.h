@@ -8,19 +8,19 @@
  */
 #include "core/state/turn.h"
 
-#define SILENCE_TIMEOUT (30 * KITH_SEC)
-#define SILENCE_AGAIN   (10 * KITH_SEC)
-#define SILENCE_GONE    (24 * KITH_HOUR)
-#define SILENCE_WAIT    (1500 * KITH_MS) /* How long a round waits for its probes. */
-#define SILENCE_KNOCKS  1024u            /* Per round; further endpoints keep their health. */
+#define SILENCE_TIMEOUT    (30 * KITH_SEC)
+#define SILENCE_INTERVAL   (10 * KITH_SEC)
+#define SILENCE_EXPIRY     (24 * KITH_HOUR)
+#define SILENCE_WAIT       (1500 * KITH_MS) /* How long a round waits for its probes. */
+#define SILENCE_PROBES_MAX 1024u            /* Per round; further endpoints keep their health. */
 
 struct context;
 
 struct silence { /* A zeroed struct is valid and empty. */
-    struct silence_knock *knocks;
-    uint32_t count, answered;
+    struct silence_probe *probes;
+    uint32_t count, results_n;
     uint64_t first;     /* Check number of the round's first probe. */
-    kith_time asked_us; /* Start of the current round; 0 if none is running. */
+    kith_time round_us; /* Start of the current round; 0 if none is running. */
     kith_time next_us;
 };
 
@@ -29,6 +29,6 @@ void silence_deinit(struct silence *s);
 kith_time silence_settle(struct silence *s, struct context *c, struct turn *t, struct bytes bridge,
                          kith_time since_us);
 /* Handles a check result. Returns false if it is not part of the current round. */
-bool silence_checked(struct silence *s, const struct event_checked *e);
+bool silence_on_check_result(struct silence *s, const struct event_checked *e);
 
 #endif

@@ -6,34 +6,34 @@
 
 #include <string.h>
 
-struct flag_counted {
-    struct flag_counted *next;
+struct flag_counts {
+    struct flag_counts *next;
     char name[FLAG_SPEC_NAME_MAX + 1];
     struct ulid round;
     uint32_t step, arms_n;
     struct flag_tally arms[FLAG_ARMS];
     bool unwritten;
-    kith_time write_us, fade_us; /* earliest times for the next write and decay */
+    kith_time write_us, decay_us; /* earliest times for the next write and decay */
 };
 
-static void drop(struct flag_counted **at)
+static void remove_counts(struct flag_counts **at)
 {
-    struct flag_counted *one = *at;
+    struct flag_counts *counts = *at;
 
-    *at = one->next;
-    mem_free(one);
+    *at = counts->next;
+    mem_free(counts);
 }
 
 void flag_reports_deinit(struct flag_reports *r)
 {
     while (r->first)
-        drop(&r->first);
+        remove_counts(&r->first);
 }
 
 /* Returns the link that points to the flag's entry, or the end of the list. */
-static struct flag_counted **find(struct flag_reports *r, struct bytes name)
+static struct flag_counts **find_counts(struct flag_reports *r, struct bytes name)
 {
-    struct flag_counted **at = &r->first;
+    struct flag_counts **at = &r->first;
 
     while (*at && !bytes_equal_str(name, (*at)->name))
         at = &(*at)->next;
@@ -51,7 +51,7 @@ static struct bytes key_of(const struct ulid *node, struct bytes name, struct ar
     return bytes_of(key, sizeof(node->b) + name.len);
 }
 
-static bool is_present(const struct ulid *round, uint32_t step, const struct flag_state *flag)
+static bool is_current_step(const struct ulid *round, uint32_t step, const struct flag_state *flag)
 {
     return flag && ulid_equal(round, &flag->row.round) && step == flag->progress.step;
 }
@@ -62,7 +62,7 @@ static bool read_row(const struct turn *t, struct bytes key, struct flag_tally_r
     struct wire_error err;
     struct row row;
 
-    return state_look(t->state, TABLE_ID_FLAG_TALLY, key, &row) &&
+    return state_get_into(t->state, TABLE_ID_FLAG_TALLY, key, &row) &&
            flag_tally_row_decode(ret, row.value, mem, &err) == 0;
 }
 
@@ -73,7 +73,7 @@ static void add_row(const struct turn *t, const struct ulid *node, const struct 
     struct flag_tally_row row;
 
     if (read_row(t, key_of(node, flag->row.spec.name, &mem), &row, &mem) &&
-        is_present(&row.round, row.step, flag)) {
+        is_current_step(&row.round, row.step, flag)) {
         for (uint32_t i = 0; i < row.arms_n; i++)
             flag_tally_add(&arms[i], &row.arms[i]);
     }
@@ -90,22 +90,22 @@ void flag_reports_sum(const struct context *c, const struct turn *t, const struc
         add_row(t, &m->id, flag, ret);
 }
 
-static void write_row(struct flag_counted *one, struct context *c, struct turn *t)
+static void write_row(struct flag_counts *counts, struct context *c, struct turn *t)
 {
     struct flag_arm arms[FLAG_ARMS];
     struct flag_tally_row row = {
-        .round = one->round, .step = one->step, .arms = arms, .arms_n = one->arms_n};
-    kith_time apart_us = (kith_time)members_alive(c->catalog.members) * FLAG_REPORTS_PER_HOST;
+        .round = counts->round, .step = counts->step, .arms = arms, .arms_n = counts->arms_n};
+    kith_time interval_us = (kith_time)members_alive(c->catalog.members) * FLAG_REPORTS_PER_HOST;
     struct arena mem = {0};
     struct buf value = {0};
 
-    for (uint32_t i = 0; i < one->arms_n; i++)
-        arms[i] = flag_tally_arm(&one->arms[i]);
+    for (uint32_t i = 0; i < counts->arms_n; i++)
+        arms[i] = flag_tally_arm(&counts->arms[i]);
     flag_tally_row_encode(&value, &row);
-    one->unwritten =
-        state_put(t->state, TABLE_ID_FLAG_TALLY, key_of(&c->self, bytes_str(one->name), &mem),
+    counts->unwritten =
+        state_put(t->state, TABLE_ID_FLAG_TALLY, key_of(&c->self, bytes_str(counts->name), &mem),
                   buf_bytes(&value), /* major= */ 0, /* expires_ms= */ 0) != 0;
-    one->write_us = t->now_us + (apart_us > FLAG_REPORTS_APART ? apart_us : 0);
+    counts->write_us = t->now_us + (interval_us > FLAG_REPORTS_INTERVAL ? interval_us : 0);
     buf_deinit(&value);
     arena_deinit(&mem);
 }
@@ -113,18 +113,18 @@ static void write_row(struct flag_counted *one, struct context *c, struct turn *
 /* ---- counting ---- */
 
 /* Resumes from this host's row if the daemon was restarted during this step. */
-static struct flag_counted *begin(const struct context *c, const struct turn *t,
-                                  const struct flag_state *flag)
+static struct flag_counts *create_counts(const struct context *c, const struct turn *t,
+                                         const struct flag_state *flag)
 {
-    struct flag_counted *one = mem_alloc(sizeof(*one));
+    struct flag_counts *counts = mem_alloc(sizeof(*counts));
 
-    memcpy(one->name, flag->row.spec.name.data, flag->row.spec.name.len);
-    one->round = flag->row.round;
-    one->step = flag->progress.step;
-    one->arms_n = flag_arms(&flag->row.spec);
-    one->fade_us = t->now_us + FLAG_REPORTS_FADE;
-    add_row(t, &c->self, flag, one->arms);
-    return one;
+    memcpy(counts->name, flag->row.spec.name.data, flag->row.spec.name.len);
+    counts->round = flag->row.round;
+    counts->step = flag->progress.step;
+    counts->arms_n = flag_arms(&flag->row.spec);
+    counts->decay_us = t->now_us + FLAG_REPORTS_HALF_LIFE;
+    add_row(t, &c->self, flag, counts->arms);
+    return counts;
 }
 
 uint32_t flag_reports_count(struct flag_reports *r, const struct context *c, const struct turn *t,
@@ -135,19 +135,19 @@ uint32_t flag_reports_count(struct flag_reports *r, const struct context *c, con
     struct arena mem = {0};
     struct flag_words words =
         flag_pack(&flag->row.spec, &flag->progress, node_name(&c->catalog, &c->self), &mem);
-    struct flag_counted **at = find(r, flag->row.spec.name);
+    struct flag_counts **at = find_counts(r, flag->row.spec.name);
     uint32_t counted = 0;
 
     if (!*at)
-        *at = begin(c, t, flag);
+        *at = create_counts(c, t, flag);
     for (uint32_t i = 0; i < request->reports_n; i++) {
         const struct flag_report *report = &request->reports[i];
-        struct flag_asker who = {(const char *)report->user.data,
-                                 (const char *)report->service.data, report->user.len,
-                                 report->service.len, t->wall_us / KITH_MS};
+        struct flag_context who = {(const char *)report->user.data,
+                                   (const char *)report->service.data, report->user.len,
+                                   report->service.len, t->wall_us / KITH_MS};
         struct flag_choice choice;
 
-        if (flag_choose(words, &who, &choice) && choice.reason == FLAG_REASON_TRIAL) {
+        if (flag_choose(words, &who, &choice) && choice.reason == FLAG_REASON_SPLIT) {
             flag_tally_count(&(*at)->arms[choice.number], report);
             (*at)->unwritten = true;
             counted++;
@@ -158,39 +158,39 @@ uint32_t flag_reports_count(struct flag_reports *r, const struct context *c, con
 }
 
 /* Halves all arms or none, so that they cover the same period. */
-static void fade(struct flag_counted *one, kith_time now_us)
+static void decay_counts(struct flag_counts *counts, kith_time now_us)
 {
-    one->fade_us = now_us + FLAG_REPORTS_FADE;
-    for (uint32_t i = 0; i < one->arms_n; i++) {
-        if (one->arms[i].requests < FLAG_REPORTS_BUSY)
+    counts->decay_us = now_us + FLAG_REPORTS_HALF_LIFE;
+    for (uint32_t i = 0; i < counts->arms_n; i++) {
+        if (counts->arms[i].requests < FLAG_REPORTS_BUSY)
             return;
     }
-    for (uint32_t i = 0; i < one->arms_n; i++)
-        flag_tally_fade(&one->arms[i]);
+    for (uint32_t i = 0; i < counts->arms_n; i++)
+        flag_tally_decay(&counts->arms[i]);
 }
 
-void flag_reports_look(struct flag_reports *r, struct context *c, struct turn *t)
+void flag_reports_flush(struct flag_reports *r, struct context *c, struct turn *t)
 {
-    for (struct flag_counted *one = r->first; one; one = one->next) {
-        if (!one->unwritten || t->now_us < one->write_us)
+    for (struct flag_counts *counts = r->first; counts; counts = counts->next) {
+        if (!counts->unwritten || t->now_us < counts->write_us)
             continue;
-        if (t->now_us >= one->fade_us)
-            fade(one, t->now_us);
-        write_row(one, c, t);
+        if (t->now_us >= counts->decay_us)
+            decay_counts(counts, t->now_us);
+        write_row(counts, c, t);
     }
 }
 
 void flag_reports_changed(struct flag_reports *r, struct context *c, struct turn *t,
                           struct bytes name, const struct flag_state *flag)
 {
-    struct flag_counted **at = find(r, name);
+    struct flag_counts **at = find_counts(r, name);
     struct arena mem = {0};
     struct bytes key = key_of(&c->self, name, &mem);
     struct flag_tally_row row;
 
-    if (*at && !is_present(&(*at)->round, (*at)->step, flag))
-        drop(at);
-    if (read_row(t, key, &row, &mem) && !is_present(&row.round, row.step, flag))
+    if (*at && !is_current_step(&(*at)->round, (*at)->step, flag))
+        remove_counts(at);
+    if (read_row(t, key, &row, &mem) && !is_current_step(&row.round, row.step, flag))
         (void)state_delete(t->state, TABLE_ID_FLAG_TALLY, key, /* major= */ 0);
     arena_deinit(&mem);
 }

@@ -2,26 +2,27 @@
 #define KITH_CONTROL_FLAG_REPORTS_H
 /*
  * The reports that applications send to this host about the users of a flag's canary. They are counted in memory, and
- * written to a row of table flag_tally at most every FLAG_REPORTS_APART, or less often in a large cluster. So a report
- * costs no write, and a killed daemon loses the last seconds of reports. Each step of a rollout counts from zero.
+ * written to a row of table flag_tally at most every FLAG_REPORTS_INTERVAL, or less often in a large cluster. So a
+ * report costs no write, and a killed daemon loses the last seconds of reports. Each step of a rollout counts from
+ * zero.
  */
 #include "core/control/catalog/flag_rows.h"
 #include "core/control/common/context.h"
 #include "core/flags/flag_tally.h"
 #include "core/flags/flag_words.h"
 
-#define FLAG_REPORTS_APART KITH_SEC
+#define FLAG_REPORTS_INTERVAL KITH_SEC
 #define FLAG_REPORTS_PER_HOST                                                                      \
     (50 * KITH_MS) /* all hosts together write 20 rows a second for a flag */
 /* The request counts of a busy canary are halved this often, so that a long healthy history cannot hide recent
  * errors. */
-#define FLAG_REPORTS_FADE (5 * KITH_MIN)
-#define FLAG_REPORTS_BUSY 4000u /* requests in each arm (variant) */
+#define FLAG_REPORTS_HALF_LIFE (5 * KITH_MIN)
+#define FLAG_REPORTS_BUSY      4000u /* requests in each arm (variant) */
 
-struct flag_counted;
+struct flag_counts;
 
 struct flag_reports { /* valid and empty when zeroed */
-    struct flag_counted *first;
+    struct flag_counts *first;
 };
 
 void flag_reports_deinit(struct flag_reports *r);
@@ -30,7 +31,7 @@ void flag_reports_deinit(struct flag_reports *r);
 uint32_t flag_reports_count(struct flag_reports *r, const struct context *c, const struct turn *t,
                             const struct flag_state *flag, const struct report_flag *request);
 /* Writes the counts that are due. Call about once a second. */
-void flag_reports_look(struct flag_reports *r, struct context *c, struct turn *t);
+void flag_reports_flush(struct flag_reports *r, struct context *c, struct turn *t);
 /* Discards the counts of an earlier step or canary after a flag has changed. `flag` is NULL if it was removed. */
 void flag_reports_changed(struct flag_reports *r, struct context *c, struct turn *t,
                           struct bytes name, const struct flag_state *flag);

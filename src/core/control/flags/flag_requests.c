@@ -15,7 +15,7 @@ struct request {
     struct arena mem;
 };
 
-static void say_done(struct request *r, const char *text, uint64_t wait)
+static void reply_success(struct request *r, const char *text, uint64_t wait)
 {
     struct buf out = {0};
 
@@ -25,7 +25,7 @@ static void say_done(struct request *r, const char *text, uint64_t wait)
 }
 
 /* Replies with an error and returns false if the flag does not exist. */
-static bool need(struct request *r, struct bytes name, struct flag_state *ret)
+static bool find_or_fail(struct request *r, struct bytes name, struct flag_state *ret)
 {
     if (flag_rows_get(r->t->state, name, ret, &r->mem))
         return true;
@@ -65,7 +65,7 @@ static bool same_spec(const struct flag_spec *a, const struct flag_spec *b)
     return same;
 }
 
-static bool same_trial(const struct flag_spec *a, const struct flag_spec *b)
+static bool same_canary(const struct flag_spec *a, const struct flag_spec *b)
 {
     struct flag_spec x = {.name = a->name, .kind = a->kind, .value = a->value, .trial = a->trial};
     struct flag_spec y = {.name = b->name, .kind = b->kind, .value = b->value, .trial = b->trial};
@@ -76,9 +76,9 @@ static bool same_trial(const struct flag_spec *a, const struct flag_spec *b)
     return same_spec(&x, &y);
 }
 
-static void remove_trials(struct request *r, struct bytes name)
+static void remove_canaries(struct request *r, struct bytes name)
 {
-    struct bytes prefix = flag_rows_trial_key(name, /* round= */ NULL, &r->mem);
+    struct bytes prefix = flag_rows_canary_key(name, /* round= */ NULL, &r->mem);
     struct state *state = r->t->state;
 
     for (const struct row *row = state_first(state, TABLE_ID_FLAG, prefix); row;
@@ -87,34 +87,35 @@ static void remove_trials(struct request *r, struct bytes name)
 }
 
 /* Returns the result of state_put(). Increments *changed if the flag changes. */
-static int put_one(struct request *r, const struct flag_spec *spec, bool anew, uint32_t *changed)
+static int store_flag(struct request *r, const struct flag_spec *spec, bool restart,
+                      uint32_t *changed)
 {
     struct flag_row row = {.spec = *spec,
                            .changed_ms = r->t->wall_us / KITH_MS,
                            .by = wire_text_clip(r->in->who.name, FLAG_ROW_BY_MAX)};
-    struct flag_state was;
+    struct flag_state previous;
     struct buf value = {0};
-    bool goes_on = flag_rows_get(r->t->state, spec->name, &was, &r->mem) && !anew &&
-                   same_trial(spec, &was.row.spec);
+    bool continues = flag_rows_get(r->t->state, spec->name, &previous, &r->mem) && !restart &&
+                     same_canary(spec, &previous.row.spec);
 
-    if (goes_on && same_spec(spec, &was.row.spec))
+    if (continues && same_spec(spec, &previous.row.spec))
         return 0;
     if (flag_arms(spec))
-        row.round = goes_on ? was.row.round : turn_ulid(r->t);
+        row.round = continues ? previous.row.round : turn_ulid(r->t);
     flag_row_encode(&value, &row);
     int result = state_put(r->t->state, TABLE_ID_FLAG, flag_rows_key(spec->name, &r->mem),
                            buf_bytes(&value), /* major= */ 0, /* expires_ms= */ 0);
 
     buf_deinit(&value);
     (*changed)++;
-    if (result || goes_on)
+    if (result || continues)
         return result;
-    remove_trials(r, spec->name);
+    remove_canaries(r, spec->name);
     return flag_arms(spec) ? flag_rollouts_step(r->t, &row, /* step= */ 0) : 0;
 }
 
 /* Returns NULL, or the reason for rejecting the whole request. */
-static const char *vet(struct request *r, const struct put_flags *request)
+static const char *validate_put(struct request *r, const struct put_flags *request)
 {
     uint32_t count = count_flags(r->t);
 
@@ -122,61 +123,61 @@ static const char *vet(struct request *r, const struct put_flags *request)
         return "some hosts run a version without flags: upgrade them first";
     for (uint32_t i = 0; i < request->flags_n; i++) {
         const struct flag_spec *spec = &request->flags[i];
-        const char *wrong = flag_check(spec);
-        struct flag_state was;
+        const char *error = flag_check(spec);
+        struct flag_state previous;
 
-        if (wrong)
-            return arena_printf(&r->mem, BYTES_FMT ": %s", BYTES_ARG(spec->name), wrong);
-        if (!flag_rows_get(r->t->state, spec->name, &was, &r->mem))
+        if (error)
+            return arena_printf(&r->mem, BYTES_FMT ": %s", BYTES_ARG(spec->name), error);
+        if (!flag_rows_get(r->t->state, spec->name, &previous, &r->mem))
             count++;
-        else if (was.row.spec.kind != spec->kind)
+        else if (previous.row.spec.kind != spec->kind)
             return arena_printf(
                 &r->mem,
                 BYTES_FMT
                 " is of type %s, which its readers rely on: remove it first to give it type %s",
-                BYTES_ARG(spec->name), flag_kind_name(was.row.spec.kind),
+                BYTES_ARG(spec->name), flag_kind_name(previous.row.spec.kind),
                 flag_kind_name(spec->kind));
     }
     return count > FLAG_REQUESTS_FLAGS_MAX ? "a cluster has at most 1024 flags: remove some" : NULL;
 }
 
-static void put(struct request *r, const struct put_flags *request)
+static void handle_put(struct request *r, const struct put_flags *request)
 {
-    const char *wrong = vet(r, request);
+    const char *error = validate_put(r, request);
     uint32_t changed = 0;
 
-    if (wrong) {
-        turn_fail(r->t, r->in, FAIL_CODE_REJECTED, "%s", wrong);
+    if (error) {
+        turn_fail(r->t, r->in, FAIL_CODE_REJECTED, "%s", error);
         return;
     }
     for (uint32_t i = 0; i < request->flags_n; i++) {
-        if (put_one(r, &request->flags[i], request->anew, &changed)) {
+        if (store_flag(r, &request->flags[i], request->anew, &changed)) {
             turn_fail(r->t, r->in, FAIL_CODE_NOT_READY, "this host cannot store the change now");
             return;
         }
     }
-    say_done(r,
-             arena_printf(&r->mem, "%u of %u flags changed", (unsigned)changed,
-                          (unsigned)request->flags_n),
-             state_unstored(r->t->state));
+    reply_success(r,
+                  arena_printf(&r->mem, "%u of %u flags changed", (unsigned)changed,
+                               (unsigned)request->flags_n),
+                  state_unstored(r->t->state));
 }
 
-static void drop(struct request *r, const struct drop_flag *request)
+static void handle_drop(struct request *r, const struct drop_flag *request)
 {
     struct flag_state flag;
 
-    if (!need(r, request->name, &flag))
+    if (!find_or_fail(r, request->name, &flag))
         return;
     if (state_delete(r->t->state, TABLE_ID_FLAG, flag_rows_key(request->name, &r->mem),
                      /* major= */ 0)) {
         turn_fail(r->t, r->in, FAIL_CODE_NOT_READY, "this host cannot store the change now");
         return;
     }
-    remove_trials(r, request->name);
-    say_done(r,
-             arena_printf(&r->mem, BYTES_FMT " is removed: applications use their own default",
-                          BYTES_ARG(request->name)),
-             state_unstored(r->t->state));
+    remove_canaries(r, request->name);
+    reply_success(r,
+                  arena_printf(&r->mem, BYTES_FMT " is removed: applications use their own default",
+                               BYTES_ARG(request->name)),
+                  state_unstored(r->t->state));
 }
 
 /* ---- queries and reports ---- */
@@ -201,7 +202,7 @@ static struct flag_info info_of(struct request *r, const struct flag_state *flag
     return info;
 }
 
-static void get(struct request *r, const struct get_flags *request)
+static void handle_get(struct request *r, const struct get_flags *request)
 {
     struct flag_info *infos = arena_array(&r->mem, count_flags(r->t) + 1, sizeof(*infos));
     struct flag_list list = {.flags = infos, .host = node_name(&r->c->catalog, &r->c->self)};
@@ -209,7 +210,7 @@ static void get(struct request *r, const struct get_flags *request)
     struct buf out = {0};
 
     if (request->name.len) {
-        if (!need(r, request->name, &flag))
+        if (!find_or_fail(r, request->name, &flag))
             return;
         infos[list.flags_n++] = info_of(r, &flag);
     }
@@ -223,8 +224,8 @@ static void get(struct request *r, const struct get_flags *request)
     buf_deinit(&out);
 }
 
-static void report(struct request *r, struct flag_reports *reports,
-                   const struct report_flag *request)
+static void handle_report(struct request *r, struct flag_reports *reports,
+                          const struct report_flag *request)
 {
     struct flag_state flag;
 
@@ -238,14 +239,14 @@ static void report(struct request *r, struct flag_reports *reports,
             return;
         }
     }
-    if (!need(r, request->name, &flag))
+    if (!find_or_fail(r, request->name, &flag))
         return;
     uint32_t counted = flag_reports_count(reports, r->c, r->t, &flag, request);
 
-    say_done(r,
-             arena_printf(&r->mem, "%u of %u reports are about users of a running canary",
-                          (unsigned)counted, (unsigned)request->reports_n),
-             /* wait= */ 0);
+    reply_success(r,
+                  arena_printf(&r->mem, "%u of %u reports are about users of a running canary",
+                               (unsigned)counted, (unsigned)request->reports_n),
+                  /* wait= */ 0);
 }
 
 void flag_requests_receive(struct flag_reports *reports, struct context *c, struct turn *t,
@@ -260,12 +261,12 @@ void flag_requests_receive(struct flag_reports *reports, struct context *c, stru
     if (wire_decode(message, type, in->payload, &r.mem, &err))
         reply_bad(t, in, &err);
     else if (kind == WIRE_PUT_FLAGS)
-        put(&r, message);
+        handle_put(&r, message);
     else if (kind == WIRE_DROP_FLAG)
-        drop(&r, message);
+        handle_drop(&r, message);
     else if (kind == WIRE_GET_FLAGS)
-        get(&r, message);
+        handle_get(&r, message);
     else
-        report(&r, reports, message);
+        handle_report(&r, reports, message);
     arena_deinit(&r.mem);
 }

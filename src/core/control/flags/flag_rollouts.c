@@ -9,17 +9,18 @@
 #define VALUE_SHOWN 40u /* bytes */
 #define ROUND_TEXT  26u
 
-static int put(struct turn *t, const struct flag_row *flag, const struct flag_progress *progress)
+static int store_progress(struct turn *t, const struct flag_row *flag,
+                          const struct flag_progress *progress)
 {
     bool withdrawn = progress->phase == FLAG_PHASE_WITHDRAWN;
     struct arena mem = {0};
     struct buf value = {0};
 
     flag_progress_encode(&value, progress);
-    int result =
-        state_put(t->state, TABLE_ID_FLAG, flag_rows_trial_key(flag->spec.name, &flag->round, &mem),
-                  buf_bytes(&value), withdrawn ? FLAG_MAJOR_WITHDRAWN : progress->step,
-                  /* expires_ms= */ 0);
+    int result = state_put(t->state, TABLE_ID_FLAG,
+                           flag_rows_canary_key(flag->spec.name, &flag->round, &mem),
+                           buf_bytes(&value), withdrawn ? FLAG_MAJOR_WITHDRAWN : progress->step,
+                           /* expires_ms= */ 0);
 
     buf_deinit(&value);
     arena_deinit(&mem);
@@ -30,15 +31,16 @@ int flag_rollouts_step(struct turn *t, const struct flag_row *flag, uint32_t ste
 {
     bool all = !flag_is_experiment(&flag->spec) && flag_step_ppm(&flag->spec, step) == FLAG_PPM;
 
-    return put(t, flag,
-               &(struct flag_progress){.phase = all ? FLAG_PHASE_COMPLETE : FLAG_PHASE_RUNNING,
-                                       .step = step,
-                                       .since_ms = t->wall_us / KITH_MS});
+    return store_progress(
+        t, flag,
+        &(struct flag_progress){.phase = all ? FLAG_PHASE_COMPLETE : FLAG_PHASE_RUNNING,
+                                .step = step,
+                                .since_ms = t->wall_us / KITH_MS});
 }
 
 /* Withdraws the canary if this arm (variant) performs worse than arm 0, the control. */
-static enum flag_verdict guard(struct turn *t, const struct flag_state *flag,
-                               const struct flag_tally *arms, uint32_t arm)
+static enum flag_verdict guard_arm(struct turn *t, const struct flag_state *flag,
+                                   const struct flag_tally *arms, uint32_t arm)
 {
     struct bytes value = wire_text_clip(flag_arm_value(&flag->row.spec, arm)->text, VALUE_SHOWN);
     struct buf why = {0};
@@ -47,7 +49,7 @@ static enum flag_verdict guard(struct turn *t, const struct flag_state *flag,
     enum flag_verdict verdict = flag_guard(&arms[arm], &arms[0], &why);
 
     if (verdict == FLAG_VERDICT_WORSE)
-        (void)put(
+        (void)store_progress(
             t, &flag->row,
             &(struct flag_progress){.phase = FLAG_PHASE_WITHDRAWN,
                                     .step = flag->progress.step,
@@ -57,35 +59,35 @@ static enum flag_verdict guard(struct turn *t, const struct flag_state *flag,
     return verdict;
 }
 
-static void judge(const struct context *c, struct turn *t, const struct flag_state *flag)
+static void evaluate_canary(const struct context *c, struct turn *t, const struct flag_state *flag)
 {
-    const struct flag_trial *trial = &flag->row.spec.trial;
+    const struct flag_trial *canary = &flag->row.spec.trial;
     struct flag_tally arms[FLAG_ARMS];
     bool fine = true;
 
     flag_reports_sum(c, t, flag, arms);
     for (uint32_t i = 1; i < flag_arms(&flag->row.spec); i++) {
-        enum flag_verdict verdict = guard(t, flag, arms, i);
+        enum flag_verdict verdict = guard_arm(t, flag, arms, i);
 
         if (verdict == FLAG_VERDICT_WORSE)
             return;
         fine = fine && verdict == FLAG_VERDICT_FINE;
     }
-    if (fine && flag->progress.step + 1 < trial->steps_n && arms[1].requests >= trial->reports &&
-        t->wall_us / KITH_MS - trial->every_ms >= flag->progress.since_ms)
+    if (fine && flag->progress.step + 1 < canary->steps_n && arms[1].requests >= canary->reports &&
+        t->wall_us / KITH_MS - canary->every_ms >= flag->progress.since_ms)
         (void)flag_rollouts_step(t, &flag->row, flag->progress.step + 1);
 }
 
 /* Parses the id of a canary's round from its key. Returns false for other keys. */
 static bool round_of(struct bytes key, struct ulid *ret)
 {
-    return bytes_starts(key, bytes_str(FLAG_ROWS_TRIAL)) && key.len > ROUND_TEXT &&
+    return bytes_starts(key, bytes_str(FLAG_ROWS_CANARY)) && key.len > ROUND_TEXT &&
            ulid_parse(ret, bytes_of(key.data + key.len - ROUND_TEXT, ROUND_TEXT)) == 0;
 }
 
-void flag_rollouts_look(struct context *c, struct turn *t)
+void flag_rollouts_tick(struct context *c, struct turn *t)
 {
-    struct bytes prefix = bytes_str(FLAG_ROWS_TRIAL);
+    struct bytes prefix = bytes_str(FLAG_ROWS_CANARY);
 
     for (const struct row *row = state_first(t->state, TABLE_ID_FLAG, prefix); row;
          row = state_next(t->state, row, prefix)) {
@@ -97,12 +99,12 @@ void flag_rollouts_look(struct context *c, struct turn *t)
             place_coordinates(&c->catalog, &round) &&
             flag_rows_get(t->state, flag_rows_name(row->key), &flag, &mem) &&
             ulid_equal(&round, &flag.row.round) && flag.progress.phase == FLAG_PHASE_RUNNING)
-            judge(c, t, &flag);
+            evaluate_canary(c, t, &flag);
         arena_deinit(&mem);
     }
 }
 
-static void tell(struct turn *t, const struct flag_state *flag)
+static void journal_progress(struct turn *t, const struct flag_state *flag)
 {
     const struct flag_progress *p = &flag->progress;
     uint32_t ppm = flag_step_ppm(&flag->row.spec, p->step);
@@ -123,11 +125,11 @@ void flag_rollouts_row(struct flag_reports *r, struct lookup_changes *l, struct 
     struct arena mem = {0};
     struct flag_state flag;
     struct ulid round;
-    bool there = flag_rows_get(t->state, name, &flag, &mem);
+    bool exists = flag_rows_get(t->state, name, &flag, &mem);
 
     flag_rows_touch(l, name);
-    flag_reports_changed(r, c, t, name, there ? &flag : NULL);
-    if (there && round_of(row->key, &round) && ulid_equal(&round, &flag.row.round))
-        tell(t, &flag);
+    flag_reports_changed(r, c, t, name, exists ? &flag : NULL);
+    if (exists && round_of(row->key, &round) && ulid_equal(&round, &flag.row.round))
+        journal_progress(t, &flag);
     arena_deinit(&mem);
 }

@@ -14,7 +14,7 @@
 int flag_rollouts_step(struct turn *t, const struct flag_row *flag, uint32_t step);
 
 /* Evaluates the running canaries that this host coordinates. Call about once a second. */
-void flag_rollouts_look(struct context *c, struct turn *t);
+void flag_rollouts_tick(struct context *c, struct turn *t);
 
 /* A row of table flag changed. */
 void flag_rollouts_row(struct flag_reports *r, struct lookup_changes *l, struct context *c,

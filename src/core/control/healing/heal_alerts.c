@@ -1,10 +1,10 @@
 #include "core/control/alerts/alert_rows.h"
-#include "core/control/healing/heal_look.h"
+#include "core/control/healing/heal_pass.h"
 
 #include <string.h>
 
-#define RULE_GONE    "member/"
-#define RULE_NO_ROOM "no-room"
+#define MEMBER_SERIES_PREFIX "member/"
+#define RULE_NO_CAPACITY     "no-room"
 
 static const struct heal_flow *flow_of(const struct flow_set *flows, struct bytes rule)
 {
@@ -18,7 +18,7 @@ static const struct heal_flow *flow_of(const struct flow_set *flows, struct byte
 }
 
 /* Returns component `number` (from 0) of a slash-separated series name; empty if there is none. */
-static struct bytes part_of(struct bytes series, unsigned number)
+static struct bytes series_component(struct bytes series, unsigned number)
 {
     struct bytes rest = series;
 
@@ -35,11 +35,11 @@ static struct bytes part_of(struct bytes series, unsigned number)
 }
 
 /* For a series instance/SERVICE/SLOT/METRIC, sets the row's service and slot, which restart and move steps need. */
-static void name_slot(struct heal_look *l, struct bytes series, struct heal_row *ret)
+static void resolve_slot(struct heal_pass *pass, struct bytes series, struct heal_row *ret)
 {
-    const struct catalog *c = &l->c->context.catalog;
-    const struct service *s = catalog_find(c, part_of(series, 1));
-    struct bytes name = part_of(series, 2);
+    const struct catalog *c = &pass->c->context.catalog;
+    const struct service *s = catalog_find(c, series_component(series, 1));
+    struct bytes name = series_component(series, 2);
     struct placement *p;
 
     if (!s || !bytes_starts(series, bytes_str("instance/")))
@@ -51,14 +51,14 @@ static void name_slot(struct heal_look *l, struct bytes series, struct heal_row 
         slot_print(&text, &p->slot);
         if (bytes_equal(buf_bytes(&text), name)) {
             ret->service = s->id;
-            ret->slot = arena_bytes(&l->mem, slot_bytes(&p->slot));
+            ret->slot = arena_bytes(&pass->mem, slot_bytes(&p->slot));
         }
         buf_deinit(&text);
     }
 }
 
 /* Counts the members that are alive and not drained. */
-static uint32_t in_use(const struct context *c)
+static uint32_t count_usable_hosts(const struct context *c)
 {
     uint32_t n = 0;
 
@@ -69,57 +69,58 @@ static uint32_t in_use(const struct context *c)
 }
 
 /* A lost host counts as replaced once the number of usable hosts has recovered, even if that host never returns. */
-static void look_at_gone(const struct heal_look *l, const struct heal *known, struct patient *p)
+static void check_lost_host(const struct heal_pass *pass, const struct heal *known,
+                            struct heal_target *p)
 {
-    uint32_t now = in_use(&l->c->context);
+    uint32_t now = count_usable_hosts(&pass->c->context);
 
-    p->names.hosts = now + 1;
+    p->problem.hosts = now + 1;
     if (known && known->row.hosts && now >= known->row.hosts)
-        p->sight = (struct heal_sight){.how = HEAL_HEALTHY};
+        p->observed = (struct heal_observation){.health = HEAL_HEALTHY};
 }
 
 /* Whether a lost host is being replaced, which will add capacity. */
-static bool host_comes(const struct heal_look *l)
+static bool is_replacing_host(const struct heal_pass *pass)
 {
     uint32_t i = 0;
 
-    while (i < l->rows_n && (l->rows[i].row.state != HEAL_STATE_WORKING ||
-                             !bytes_equal_str(l->rows[i].row.flow, "host-gone")))
+    while (i < pass->rows_n && (pass->rows[i].row.state != HEAL_STATE_WORKING ||
+                                !bytes_equal_str(pass->rows[i].row.flow, "host-gone")))
         i++;
-    return i < l->rows_n;
+    return i < pass->rows_n;
 }
 
-static void look_at_alert(struct heal_look *l, const struct alert *one,
-                          const struct heal_flow *flow)
+static void check_alert(struct heal_pass *pass, const struct alert *alert,
+                        const struct heal_flow *flow)
 {
-    const struct alert_row *row = &one->row;
-    const struct heal *known = heal_rows_find(l->rows, l->rows_n, one->id);
-    struct patient p = {.id = one->id, .flow = flow};
+    const struct alert_row *row = &alert->row;
+    const struct heal *known = heal_rows_find(pass->rows, pass->rows_n, alert->id);
+    struct heal_target p = {.id = alert->id, .flow = flow};
 
     if (row->over_ms && (!known || known->row.over_ms))
         return;
-    p.names = (struct heal_row){.subject = row->subject, .node = row->node, .text = row->text};
-    p.sight = (struct heal_sight){.how = row->over_ms ? HEAL_HEALTHY : HEAL_UNHEALTHY,
-                                  .since_ms = row->over_ms};
-    name_slot(l, row->series, &p.names);
-    if (bytes_starts(row->series, bytes_str(RULE_GONE)))
-        look_at_gone(l, known, &p);
-    if (bytes_equal_str(row->rule, RULE_NO_ROOM))
-        p.sight.waits = host_comes(l);
-    heal_look_at(l, &p);
+    p.problem = (struct heal_row){.subject = row->subject, .node = row->node, .text = row->text};
+    p.observed = (struct heal_observation){.health = row->over_ms ? HEAL_HEALTHY : HEAL_UNHEALTHY,
+                                           .since_ms = row->over_ms};
+    resolve_slot(pass, row->series, &p.problem);
+    if (bytes_starts(row->series, bytes_str(MEMBER_SERIES_PREFIX)))
+        check_lost_host(pass, known, &p);
+    if (bytes_equal_str(row->rule, RULE_NO_CAPACITY))
+        p.observed.blocked = is_replacing_host(pass);
+    heal_advance(pass, &p);
 }
 
-void heal_alerts(struct heal_look *l)
+void heal_alerts(struct heal_pass *pass)
 {
-    const struct control *c = l->c;
+    const struct control *c = pass->c;
     uint32_t n;
-    const struct alert *all = alert_rows(l->t->state, &l->mem, &n);
+    const struct alert *all = alert_rows(pass->t->state, &pass->mem, &n);
 
     for (uint32_t i = 0; i < n; i++) {
         const struct heal_flow *flow = flow_of(&c->healing.flows, all[i].row.rule);
 
-        if (flow &&
-            facts_judges(&c->alerts.facts, &c->context, l->t, all[i].row.series, &all[i].row.node))
-            look_at_alert(l, &all[i], flow);
+        if (flow && facts_is_evaluated_here(&c->alerts.facts, &c->context, pass->t,
+                                            all[i].row.series, &all[i].row.node))
+            check_alert(pass, &all[i], flow);
     }
 }

@@ -54,7 +54,7 @@ static const struct heal_step more_hosts[] = {
 };
 #define ALERT(rule_name) .trouble = HEAL_TROUBLE_ALERT, .rule = TEXT(rule_name)
 
-static const struct heal_flow ready[] = {
+static const struct heal_flow builtin_flows[] = {
     {.name = TEXT("crash-loop"),
      .trouble = HEAL_TROUBLE_CRASH_LOOP,
      STEPS(crashes),
@@ -96,7 +96,8 @@ static const struct heal_flow ready[] = {
     {.name = TEXT("no-room"), ALERT("no-room"), STEPS(more_hosts), .budget = 4, .per_ms = HOUR_MS},
 };
 
-static const struct heal_flow *find(const struct heal_flow *flows, uint32_t n, struct bytes name)
+static const struct heal_flow *find_flow(const struct heal_flow *flows, uint32_t n,
+                                         struct bytes name)
 {
     for (uint32_t i = 0; i < n; i++) {
         if (bytes_equal(flows[i].name, name))
@@ -105,33 +106,34 @@ static const struct heal_flow *find(const struct heal_flow *flows, uint32_t n, s
     return NULL;
 }
 
-const struct heal_flow *flows_ready(uint32_t *ret_n)
+const struct heal_flow *flows_builtin(uint32_t *ret_n)
 {
-    *ret_n = COUNT(ready);
-    return ready;
+    *ret_n = COUNT(builtin_flows);
+    return builtin_flows;
 }
 
 void flows_load(struct flow_set *f, const struct state *state)
 {
-    struct heal_flows put = {0};
+    struct heal_flows applied = {0};
     struct wire_error err;
     struct row row;
 
     flows_deinit(f);
-    if (!state_look(state, TABLE_ID_ALERT, bytes_str(HEAL_KEY_FLOWS), &row) ||
-        heal_flows_decode(&put, arena_bytes(&f->mem, row.value), &f->mem, &err) != 0)
+    if (!state_get_into(state, TABLE_ID_ALERT, bytes_str(HEAL_KEY_FLOWS), &row) ||
+        heal_flows_decode(&applied, arena_bytes(&f->mem, row.value), &f->mem, &err) != 0)
         return;
-    struct heal_flow *flows = arena_array(&f->mem, put.flows_n + COUNT(ready), sizeof(*flows));
+    struct heal_flow *flows =
+        arena_array(&f->mem, applied.flows_n + COUNT(builtin_flows), sizeof(*flows));
 
-    for (uint32_t i = 0; i < put.flows_n; i++)
-        flows[f->flows_n++] = put.flows[i];
-    for (uint32_t i = 0; i < COUNT(ready); i++) {
-        if (!find(put.flows, put.flows_n, ready[i].name))
-            flows[f->flows_n++] = ready[i];
+    for (uint32_t i = 0; i < applied.flows_n; i++)
+        flows[f->flows_n++] = applied.flows[i];
+    for (uint32_t i = 0; i < COUNT(builtin_flows); i++) {
+        if (!find_flow(applied.flows, applied.flows_n, builtin_flows[i].name))
+            flows[f->flows_n++] = builtin_flows[i];
     }
     f->flows = flows;
-    f->put_n = put.flows_n;
-    f->on = put.on;
+    f->applied_n = applied.flows_n;
+    f->on = applied.on;
 }
 
 void flows_deinit(struct flow_set *f)
@@ -151,5 +153,5 @@ const struct heal_flow *flows_for(const struct flow_set *f, enum heal_trouble tr
 
 const struct heal_flow *flows_named(const struct flow_set *f, struct bytes name)
 {
-    return find(f->flows, f->flows_n, name);
+    return find_flow(f->flows, f->flows_n, name);
 }

@@ -12,12 +12,12 @@
 struct flow_set { /* empty when zeroed; free with flows_deinit() */
     struct arena mem;
     const struct heal_flow *flows;
-    uint32_t flows_n, put_n; /* the first applied_n flows are the user's */
+    uint32_t flows_n, applied_n; /* the first applied_n flows are the user's */
     bool on;
 };
 
 /* Returns the built-in workflows. */
-const struct heal_flow *flows_ready(uint32_t *ret_n);
+const struct heal_flow *flows_builtin(uint32_t *ret_n);
 
 /* Reloads the set from its row. Without a row the set is empty and off. */
 void flows_load(struct flow_set *f, const struct state *state);

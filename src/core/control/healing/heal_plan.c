@@ -3,7 +3,7 @@
 #include <string.h>
 
 /* Returns the last step of the current remediation, or NULL if none has run yet. */
-static const struct heal_try *last_try(const struct heal_row *row)
+static const struct heal_try *last_attempt(const struct heal_row *row)
 {
     const struct heal_try *last = row->tries_n ? &row->tries[row->tries_n - 1] : NULL;
 
@@ -12,9 +12,9 @@ static const struct heal_try *last_try(const struct heal_row *row)
 
 void heal_begin(struct heal_row *row, const struct heal_flow *flow, int64_t now_ms)
 {
-    bool lasted = row->state != HEAL_STATE_MENDED || now_ms - row->over_ms >= HEAL_LASTS_MS;
+    bool fix_lasted = row->state != HEAL_STATE_MENDED || now_ms - row->over_ms >= HEAL_RELAPSE_MS;
 
-    if (lasted || !bytes_equal(row->flow, flow->name) || row->step >= flow->steps_n)
+    if (fix_lasted || !bytes_equal(row->flow, flow->name) || row->step >= flow->steps_n)
         row->step = 0;
     row->flow = flow->name;
     row->state = HEAL_STATE_WORKING;
@@ -22,28 +22,29 @@ void heal_begin(struct heal_row *row, const struct heal_flow *flow, int64_t now_
     row->over_ms = 0;
 }
 
-static enum heal_next become(struct heal_row *row, enum heal_state state)
+static enum heal_next set_state(struct heal_row *row, enum heal_state state)
 {
-    enum heal_next next = row->state == state ? HEAL_STAYS : HEAL_TELLS;
+    enum heal_next next = row->state == state ? HEAL_NO_CHANGE : HEAL_ROW_CHANGED;
 
     row->state = state;
     return next;
 }
 
-static enum heal_next end(struct heal_row *row, int64_t now_ms)
+static enum heal_next close_remediation(struct heal_row *row, int64_t now_ms)
 {
     if (row->over_ms)
-        return HEAL_STAYS;
-    row->state =
-        row->state == HEAL_STATE_WORKING && last_try(row) ? HEAL_STATE_MENDED : HEAL_STATE_PASSED;
+        return HEAL_NO_CHANGE;
+    row->state = row->state == HEAL_STATE_WORKING && last_attempt(row) ? HEAL_STATE_MENDED
+                                                                       : HEAL_STATE_PASSED;
     row->over_ms = now_ms;
-    return HEAL_TELLS;
+    return HEAL_ROW_CHANGED;
 }
 
 /* Whether the previous step still has time to take effect. */
-static bool is_given_time(const struct heal_flow *flow, const struct heal_row *row, int64_t now_ms)
+static bool is_step_pending(const struct heal_flow *flow, const struct heal_row *row,
+                            int64_t now_ms)
 {
-    const struct heal_try *last = last_try(row);
+    const struct heal_try *last = last_attempt(row);
     uint32_t step = row->step ? row->step - 1 : 0;
 
     return last && !last->refused && step < flow->steps_n &&
@@ -51,31 +52,32 @@ static bool is_given_time(const struct heal_flow *flow, const struct heal_row *r
 }
 
 enum heal_next heal_decide(const struct heal_flow *flow, struct heal_row *row,
-                           const struct heal_sight *sight, uint32_t spent, int64_t now_ms)
+                           const struct heal_observation *observed, uint32_t spent, int64_t now_ms)
 {
-    const struct heal_try *last = last_try(row);
+    const struct heal_try *last = last_attempt(row);
 
-    if (sight->how == HEAL_HEALTHY && now_ms - sight->since_ms >= HEAL_SETTLE_MS)
-        return end(row, now_ms);
-    if (sight->how != HEAL_UNHEALTHY || row->over_ms || is_given_time(flow, row, now_ms))
-        return HEAL_STAYS;
-    if (row->step >= flow->steps_n && last && now_ms >= last->at_ms + HEAL_AGAIN_MS)
+    if (observed->health == HEAL_HEALTHY && now_ms - observed->since_ms >= HEAL_SETTLE_MS)
+        return close_remediation(row, now_ms);
+    if (observed->health != HEAL_UNHEALTHY || row->over_ms || is_step_pending(flow, row, now_ms))
+        return HEAL_NO_CHANGE;
+    if (row->step >= flow->steps_n && last && now_ms >= last->at_ms + HEAL_RETRY_MS)
         row->step = 0;
     if (row->step >= flow->steps_n)
-        return become(row, HEAL_STATE_FAILED);
-    if (sight->waits || spent >= flow->budget)
-        return become(row, HEAL_STATE_HELD);
-    return HEAL_ACTS;
+        return set_state(row, HEAL_STATE_FAILED);
+    if (observed->blocked || spent >= flow->budget)
+        return set_state(row, HEAL_STATE_HELD);
+    return HEAL_RUN_STEP;
 }
 
-void heal_took(struct heal_row *row, const struct heal_try *try, struct heal_try *room)
+void heal_record_step(struct heal_row *row, const struct heal_try *attempt,
+                      struct heal_try *storage)
 {
     uint32_t skip = row->tries_n == HEAL_ROW_TRIES_MAX_ITEMS, n = row->tries_n - skip;
 
     if (n)
-        memmove(room, row->tries + skip, n * sizeof(*room));
-    room[n] = *try;
-    row->tries = room;
+        memmove(storage, row->tries + skip, n * sizeof(*storage));
+    storage[n] = *attempt;
+    row->tries = storage;
     row->tries_n = n + 1;
     row->step++;
     row->state = HEAL_STATE_WORKING;

@@ -15,20 +15,20 @@
 
 #include <stdbool.h>
 
-#define HEAL_SETTLE_MS (20 * 1000)
-#define HEAL_LASTS_MS  (60 * 60 * 1000)
-#define HEAL_AGAIN_MS  (30 * 60 * 1000) /* counted from the last step */
+#define HEAL_SETTLE_MS  (20 * 1000)
+#define HEAL_RELAPSE_MS (60 * 60 * 1000)
+#define HEAL_RETRY_MS   (30 * 60 * 1000) /* counted from the last step */
 
-struct heal_sight { /* the target's health as observed by this host */
-    enum { HEAL_UNSURE, HEAL_UNHEALTHY, HEAL_HEALTHY } how;
+struct heal_observation { /* the target's health as observed by this host */
+    enum { HEAL_UNSURE, HEAL_UNHEALTHY, HEAL_HEALTHY } health;
     int64_t since_ms; /* for HEAL_HEALTHY: healthy since then */
-    bool waits;       /* a dependency is unhealthy and must recover first */
+    bool blocked;     /* a dependency is unhealthy and must recover first */
 };
 
 enum heal_next {
-    HEAL_STAYS,
-    HEAL_TELLS, /* the row has changed and must be stored */
-    HEAL_ACTS,  /* run step row->step, then call heal_record_step() */
+    HEAL_NO_CHANGE,
+    HEAL_ROW_CHANGED, /* the row has changed and must be stored */
+    HEAL_RUN_STEP,    /* run step row->step, then call heal_record_step() */
 };
 
 /* Starts a remediation. `row` is the target's previous row, or is zeroed except for the fields that identify the
@@ -37,11 +37,12 @@ void heal_begin(struct heal_row *row, const struct heal_flow *flow, int64_t now_
 
 /* `spent` is the sum of heal_spent() over all rows. */
 enum heal_next heal_decide(const struct heal_flow *flow, struct heal_row *row,
-                           const struct heal_sight *sight, uint32_t spent, int64_t now_ms);
+                           const struct heal_observation *observed, uint32_t spent, int64_t now_ms);
 
 /* Appends an executed or refused step to the row. `storage` becomes row->tries, and must hold
  * HEAL_ROW_TRIES_MAX_ITEMS entries. */
-void heal_took(struct heal_row *row, const struct heal_try *try, struct heal_try *room);
+void heal_record_step(struct heal_row *row, const struct heal_try *attempt,
+                      struct heal_try *storage);
 
 /* Returns how many steps in this row currently count against the workflow's budget. */
 uint32_t heal_spent(const struct heal_flow *flow, const struct heal_row *row, int64_t now_ms);

@@ -20,21 +20,21 @@ static const char *action_text(uint32_t action)
 
 /* Formats one line per step, such as "after 20s: restart: web/0 restarts on h2". Omits the steps of earlier
  * remediations. Returns the number of lines. */
-static uint32_t tried(const struct heal_row *row, struct bytes *ret, struct arena *mem)
+static uint32_t format_attempts(const struct heal_row *row, struct bytes *ret, struct arena *mem)
 {
     uint32_t n = 0;
 
     for (uint32_t i = 0; i < row->tries_n; i++) {
-        const struct heal_try *try = &row->tries[i];
+        const struct heal_try *attempt = &row->tries[i];
         struct buf after = {0};
 
-        if (try->at_ms < row->since_ms)
+        if (attempt->at_ms < row->since_ms)
             continue;
-        duration_print(&after, (try->at_ms - row->since_ms) / 1000 * KITH_SEC);
+        duration_print(&after, (attempt->at_ms - row->since_ms) / 1000 * KITH_SEC);
         ret[n++] = wire_text_clip(
-            bytes_str(arena_printf(mem, "after %s: %s%s" BYTES_FMT, buf_cstr(&after),
-                                   action_text(try->action), try->refused ? " could not: " : ": ",
-                                   BYTES_ARG(try->text))),
+            bytes_str(arena_printf(
+                mem, "after %s: %s%s" BYTES_FMT, buf_cstr(&after), action_text(attempt->action),
+                attempt->refused ? " could not: " : ": ", BYTES_ARG(attempt->text))),
             HEAL_INFO_TRIED_MAX);
         buf_deinit(&after);
     }
@@ -54,13 +54,13 @@ static struct heal_info info_of(const struct heal *one, struct arena *mem)
         .since_ms = row->since_ms,
         .over_ms = row->over_ms,
         .text = row->text,
-        .tried_n = tried(row, lines, mem),
+        .tried_n = format_attempts(row, lines, mem),
         .tried = lines,
     };
 }
 
 /* Open remediations first, then newest first. */
-static int by_time(const void *a, const void *b)
+static int compare_heals(const void *a, const void *b)
 {
     const struct heal_info *x = a, *y = b;
 
@@ -71,7 +71,7 @@ static int by_time(const void *a, const void *b)
     return bytes_compare(x->id, y->id);
 }
 
-void heal_answer(struct turn *t, const struct incoming *in)
+void heal_reply_list(struct turn *t, const struct incoming *in)
 {
     struct arena mem = {0};
     struct get_heals request;
@@ -94,7 +94,7 @@ void heal_answer(struct turn *t, const struct incoming *in)
             infos[list.heals_n++] = info_of(&rows[i], &mem);
     }
     if (list.heals_n)
-        qsort(infos, list.heals_n, sizeof(*infos), by_time);
+        qsort(infos, list.heals_n, sizeof(*infos), compare_heals);
     list.heals = infos;
     flows_load(&flows, t->state);
     list.on = flows.on;
@@ -121,12 +121,12 @@ uint32_t heal_explain(const struct turn *t, const struct ulid *service, struct b
         const struct heal_row *row = &rows[i].row;
 
         if (!ulid_equal(&row->service, service) || row->state > HEAL_STATE_HELD ||
-            (row->over_ms && t->wall_us / KITH_MS - row->over_ms > HEAL_TOLD_MS))
+            (row->over_ms && t->wall_us / KITH_MS - row->over_ms > HEAL_EXPLAIN_MS))
             continue;
         lines[count++] = bytes_str(arena_printf(mem, BYTES_FMT " %s (" BYTES_FMT "): " BYTES_FMT,
                                                 BYTES_ARG(row->subject), how[row->state],
                                                 BYTES_ARG(row->flow), BYTES_ARG(row->text)));
-        uint32_t tried_n = tried(row, steps, mem);
+        uint32_t tried_n = format_attempts(row, steps, mem);
 
         for (uint32_t k = 0; k < tried_n && count < max; k++)
             lines[count++] = bytes_str(arena_printf(mem, "  " BYTES_FMT, BYTES_ARG(steps[k])));
@@ -136,7 +136,7 @@ uint32_t heal_explain(const struct turn *t, const struct ulid *service, struct b
 
 /* ---- flows ---- */
 
-void heal_answer_flows(struct turn *t, const struct incoming *in)
+void heal_reply_flows(struct turn *t, const struct incoming *in)
 {
     struct flow_set set = {0};
     struct get_heal_flows request;
@@ -148,17 +148,17 @@ void heal_answer_flows(struct turn *t, const struct incoming *in)
         return;
     }
     flows_load(&set, t->state);
-    heal_flow_list_encode(&out,
-                          &(struct heal_flow_list){.flows = set.flows,
-                                                   .flows_n = request.put ? set.put_n : set.flows_n,
-                                                   .on = set.on});
+    heal_flow_list_encode(
+        &out, &(struct heal_flow_list){.flows = set.flows,
+                                       .flows_n = request.put ? set.applied_n : set.flows_n,
+                                       .on = set.on});
     turn_reply(t, in, WIRE_HEAL_FLOW_LIST, buf_bytes(&out), /* wait= */ 0);
     buf_deinit(&out);
     flows_deinit(&set);
 }
 
 /* Catches errors that the YAML parser prevents but an API client can make. Returns a message, or NULL. */
-static const char *what_is_wrong(const struct heal_flows *flows)
+static const char *validate_flows(const struct heal_flows *flows)
 {
     for (uint32_t i = 0; i < flows->flows_n; i++) {
         const struct heal_flow *f = &flows->flows[i];
@@ -174,7 +174,7 @@ static const char *what_is_wrong(const struct heal_flows *flows)
     return NULL;
 }
 
-static struct bytes said_of(const struct put_heal_flows *request, struct arena *mem)
+static struct bytes describe_change(const struct put_heal_flows *request, struct arena *mem)
 {
     const struct heal_flows *flows = &request->flows;
 
@@ -187,23 +187,23 @@ static struct bytes said_of(const struct put_heal_flows *request, struct arena *
         flows->flows_n));
 }
 
-static void put(struct turn *t, const struct incoming *in, const struct put_heal_flows *request,
-                struct arena *mem)
+static void store_flows(struct turn *t, const struct incoming *in,
+                        const struct put_heal_flows *request, struct arena *mem)
 {
     const struct heal_flows *flows = &request->flows;
-    uint32_t ready_n;
-    const struct heal_flow *ready = flows_ready(&ready_n);
+    uint32_t builtin_n;
+    const struct heal_flow *builtin = flows_builtin(&builtin_n);
     struct buf out = {0};
 
     if (alert_row_put(t, bytes_str(HEAL_KEY_FLOWS), &heal_flows_struct, flows, /* keep_us= */ 0)) {
         turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot store the change now");
         return;
     }
-    done_encode(&out,
-                &(struct done){.text = said_of(request, mem),
-                               .warning = request->only_on ? (struct bytes){0}
-                                                           : misnamed_flows(t->state, flows, ready,
-                                                                            ready_n, mem)});
+    done_encode(&out, &(struct done){.text = describe_change(request, mem),
+                                     .warning = request->only_on
+                                                    ? (struct bytes){0}
+                                                    : misnamed_flows(t->state, flows, builtin,
+                                                                     builtin_n, mem)});
     turn_reply(t, in, WIRE_DONE, buf_bytes(&out), state_unstored(t->state));
     buf_deinit(&out);
 }
@@ -214,7 +214,7 @@ void heal_put_flows(struct context *c, struct turn *t, const struct incoming *in
     struct put_heal_flows request;
     struct flow_set set = {0};
     struct wire_error err;
-    const char *wrong = NULL;
+    const char *error = NULL;
 
     flows_load(&set, t->state);
     if (put_heal_flows_decode(&request, in->payload, &mem, &err)) {
@@ -222,14 +222,14 @@ void heal_put_flows(struct context *c, struct turn *t, const struct incoming *in
     } else if (members_feature(c->catalog.members) < FEATURE_ALERTS) {
         turn_fail(t, in, FAIL_CODE_REJECTED,
                   "some hosts run an earlier version: upgrade them first");
-    } else if ((wrong = what_is_wrong(&request.flows))) {
-        turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s", wrong);
+    } else if ((error = validate_flows(&request.flows))) {
+        turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s", error);
     } else {
         if (request.only_on) {
             request.flows.flows = set.flows;
-            request.flows.flows_n = set.put_n;
+            request.flows.flows_n = set.applied_n;
         }
-        put(t, in, &request, &mem);
+        store_flows(t, in, &request, &mem);
     }
     flows_deinit(&set);
     arena_deinit(&mem);

@@ -5,10 +5,10 @@
 
 struct context;
 
-#define HEAL_TOLD_MS (24 * 3600 * 1000) /* `kith why` shows a finished remediation this long */
+#define HEAL_EXPLAIN_MS (24 * 3600 * 1000) /* `kith why` shows a finished remediation this long */
 
-void heal_answer(struct turn *t, const struct incoming *in);       /* get_heals */
-void heal_answer_flows(struct turn *t, const struct incoming *in); /* get_heal_flows */
+void heal_reply_list(struct turn *t, const struct incoming *in);  /* get_heals */
+void heal_reply_flows(struct turn *t, const struct incoming *in); /* get_heal_flows */
 void heal_put_flows(struct context *c, struct turn *t, const struct incoming *in);
 /* Describes a service's remediations for `kith why`, in up to `max` lines allocated in mem. Returns the number of
  * lines. */

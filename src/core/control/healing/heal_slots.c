@@ -1,11 +1,11 @@
-#include "core/control/healing/heal_look.h"
+#include "core/control/healing/heal_pass.h"
 #include "core/control/placement/hold.h"
 #include "core/wire/text.h"
 
 #include <string.h>
 
 /* Whether a dependency has no healthy instance. Fixing the dependency comes first, and should fix this service too. */
-static bool relies_on_ill(const struct catalog *c, const struct service_spec *spec)
+static bool has_unhealthy_dependency(const struct catalog *c, const struct service_spec *spec)
 {
     const struct bytes *names[] = {spec->needs, spec->wants};
     const uint32_t count[] = {spec->needs_n, spec->wants_n};
@@ -15,7 +15,7 @@ static bool relies_on_ill(const struct catalog *c, const struct service_spec *sp
             const struct service *s = catalog_find(c, names[k][i]);
 
             if (s && !s->job && service_wanted(c, s) && !service_healthy(c, s) &&
-                !service_finished(s, /* well= */ true))
+                !service_count_done(s, /* succeeded= */ true))
                 return true;
         }
     }
@@ -42,102 +42,104 @@ static struct bytes subject_of(const struct catalog *c, const struct service *s,
     return ret;
 }
 
-static bool is_well(const struct catalog *c, const struct instance *i)
+static bool is_healthy(const struct catalog *c, const struct instance *i)
 {
     return (i->state == INSTANCE_STATE_RUNNING && !i->young && instance_healthy(c, i)) ||
            instance_done(i);
 }
 
-static struct slot_now now_of(const struct catalog *c, const struct service *s,
-                              const struct slot *slot, const struct instance *i,
-                              const struct instance_row *says)
+static struct slot_sample sample_slot(const struct catalog *c, const struct service *s,
+                                      const struct slot *slot, const struct instance *i,
+                                      const struct instance_row *row)
 {
     const struct placement *p = catalog_placement(s, slot);
 
-    return (struct slot_now){.service = s->id,
-                             .instance = *instance_id(i),
-                             .slot = *slot,
-                             .ends = says->ends,
-                             .failed = p && p->row.failed,
-                             .state = (enum instance_state)i->state,
-                             .well = is_well(c, i),
-                             .cut = !ulid_is_zero(&says->unreached),
-                             .slow = service_spec(c, s)->data == DATA_KIND_STATE,
-                             .waits = says->waits_n > 0 ||
-                                      (!is_well(c, i) && relies_on_ill(c, service_spec(c, s)))};
+    return (struct slot_sample){
+        .service = s->id,
+        .instance = *instance_id(i),
+        .slot = *slot,
+        .exits = row->ends,
+        .failed = p && p->row.failed,
+        .state = (enum instance_state)i->state,
+        .healthy = is_healthy(c, i),
+        .partitioned = !ulid_is_zero(&row->unreached),
+        .slow = service_spec(c, s)->data == DATA_KIND_STATE,
+        .blocked = row->waits_n > 0 ||
+                   (!is_healthy(c, i) && has_unhealthy_dependency(c, service_spec(c, s)))};
 }
 
 /* Prefers the workflow for the specific problem if `is_specific`, unless it is disabled. */
-static const struct heal_flow *flow_of(const struct heal_look *l, bool special,
-                                       enum heal_trouble more, enum heal_trouble less)
+static const struct heal_flow *pick_flow(const struct heal_pass *pass, bool is_specific,
+                                         enum heal_trouble specific, enum heal_trouble general)
 {
-    const struct flow_set *flows = &l->c->healing.flows;
-    const struct heal_flow *flow = special ? flows_for(flows, more) : NULL;
+    const struct flow_set *flows = &pass->c->healing.flows;
+    const struct heal_flow *flow = is_specific ? flows_for(flows, specific) : NULL;
 
-    return flow ? flow : flows_for(flows, less);
+    return flow ? flow : flows_for(flows, general);
 }
 
-static const struct heal_flow *flow_for(const struct heal_look *l, const struct service_spec *spec,
-                                        const struct slot_watch *w, const struct instance_row *says)
+static const struct heal_flow *flow_for(const struct heal_pass *pass,
+                                        const struct service_spec *spec, const struct slot_watch *w,
+                                        const struct instance_row *row)
 {
     if (slot_watch_crashes(w))
-        return flow_of(l, spec->data == DATA_KIND_CACHE && hold_counts(spec),
-                       HEAL_TROUBLE_STALE_DATA, HEAL_TROUBLE_CRASH_LOOP);
-    const struct heal_flow *flow =
-        flow_of(l, !ulid_is_zero(&says->unreached), HEAL_TROUBLE_UNREACHABLE, HEAL_TROUBLE_HUNG);
-    kith_time for_us = flow && flow->for_ms ? flow->for_ms * KITH_MS : SLOT_WATCH_ILL;
+        return pick_flow(pass, spec->data == DATA_KIND_CACHE && hold_tracks_data(spec),
+                         HEAL_TROUBLE_STALE_DATA, HEAL_TROUBLE_CRASH_LOOP);
+    const struct heal_flow *flow = pick_flow(pass, !ulid_is_zero(&row->unreached),
+                                             HEAL_TROUBLE_UNREACHABLE, HEAL_TROUBLE_HUNG);
+    kith_time for_us = flow && flow->for_ms ? flow->for_ms * KITH_MS : SLOT_WATCH_HUNG_AFTER;
 
-    return flow && slot_watch_hangs(w, for_us, l->t->now_us) ? flow : NULL;
+    return flow && slot_watch_hangs(w, for_us, pass->t->now_us) ? flow : NULL;
 }
 
 /* Uses the reason that the instance's host reported. */
-static struct bytes what_is_wrong(struct heal_look *l, const struct placement *p,
-                                  const struct instance_row *says)
+static struct bytes describe_problem(struct heal_pass *pass, const struct placement *p,
+                                     const struct instance_row *row)
 {
-    const struct catalog *c = &l->c->context.catalog;
-    const struct service *cut =
-        ulid_is_zero(&says->unreached) ? NULL : catalog_get(c, &says->unreached);
+    const struct catalog *c = &pass->c->context.catalog;
+    const struct service *unreachable =
+        ulid_is_zero(&row->unreached) ? NULL : catalog_get(c, &row->unreached);
     struct buf text = {0};
 
     buf_printf(&text, "on " BYTES_FMT ": " BYTES_FMT, BYTES_ARG(node_name(c, &p->row.node)),
-               BYTES_ARG(says->reason));
-    if (cut && cut->known)
-        buf_printf(&text, "; its host does not reach " BYTES_FMT, BYTES_ARG(cut->row.name));
-    struct bytes ret = arena_bytes(&l->mem, wire_text_clip(buf_bytes(&text), HEAL_ROW_TEXT_MAX));
+               BYTES_ARG(row->reason));
+    if (unreachable && unreachable->known)
+        buf_printf(&text, "; its host does not reach " BYTES_FMT, BYTES_ARG(unreachable->row.name));
+    struct bytes ret = arena_bytes(&pass->mem, wire_text_clip(buf_bytes(&text), HEAL_ROW_TEXT_MAX));
 
     buf_deinit(&text);
     return ret;
 }
 
-static struct patient patient_of(struct heal_look *l, const struct service *s,
-                                 const struct placement *p, const struct slot_watch *w,
-                                 const struct instance_row *says)
+static struct heal_target make_target(struct heal_pass *pass, const struct service *s,
+                                      const struct placement *p, const struct slot_watch *w,
+                                      const struct instance_row *row)
 {
-    const struct catalog *c = &l->c->context.catalog;
+    const struct catalog *c = &pass->c->context.catalog;
     const struct service_spec *spec = service_spec(c, s);
-    struct patient ret = {.flow = flow_for(l, spec, w, says)};
+    struct heal_target ret = {.flow = flow_for(pass, spec, w, row)};
 
-    ret.names = (struct heal_row){
-        .subject = subject_of(c, s, &p->slot, &l->mem),
+    ret.problem = (struct heal_row){
+        .subject = subject_of(c, s, &p->slot, &pass->mem),
         .service = s->id,
-        .slot = arena_bytes(&l->mem, slot_bytes(&p->slot)),
+        .slot = arena_bytes(&pass->mem, slot_bytes(&p->slot)),
         .node = p->row.node,
-        .text = what_is_wrong(l, p, says),
+        .text = describe_problem(pass, p, row),
     };
-    ret.id = heal_id(ret.names.subject);
-    ret.sight = (struct heal_sight){
-        .how = slot_watch_is_healthy(w, l->t->now_us) ? HEAL_HEALTHY : HEAL_UNHEALTHY,
-        .since_ms = l->now_ms - (l->t->now_us - w->well_us) / KITH_MS,
-        .waits = l->t->now_us < w->waits_us,
+    ret.id = heal_id(ret.problem.subject);
+    ret.observed = (struct heal_observation){
+        .health = slot_watch_is_healthy(w, pass->t->now_us) ? HEAL_HEALTHY : HEAL_UNHEALTHY,
+        .since_ms = pass->now_ms - (pass->t->now_us - w->healthy_us) / KITH_MS,
+        .blocked = pass->t->now_us < w->blocked_until_us,
     };
     return ret;
 }
 
 /* Whether the slot has an open remediation. */
-static bool is_open(const struct heal_look *l, const struct service *s, const struct slot *slot)
+static bool is_open(const struct heal_pass *pass, const struct service *s, const struct slot *slot)
 {
-    for (uint32_t k = 0; k < l->rows_n; k++) {
-        const struct heal_row *row = &l->rows[k].row;
+    for (uint32_t k = 0; k < pass->rows_n; k++) {
+        const struct heal_row *row = &pass->rows[k].row;
 
         if (!row->over_ms && ulid_equal(&row->service, &s->id) &&
             bytes_equal(row->slot, slot_bytes(slot)))
@@ -147,69 +149,70 @@ static bool is_open(const struct heal_look *l, const struct service *s, const st
 }
 
 /* Counts the unexpected exits since the last pass. */
-static void take_ends(struct heal_look *l)
+static void record_exits(struct heal_pass *pass)
 {
-    struct ends *ends = &l->c->context.ends;
-    const struct catalog *c = &l->c->context.catalog;
+    struct recent_exits *exits = &pass->c->context.exits;
+    const struct catalog *c = &pass->c->context.catalog;
 
-    for (uint32_t k = 0; k < ends->count; k++) {
-        const struct instance *i = catalog_instance(c, &ends->node[k], &ends->instance[k]);
+    for (uint32_t k = 0; k < exits->count; k++) {
+        const struct instance *i = catalog_instance(c, &exits->node[k], &exits->instance[k]);
 
         /* A failed instance may already have lost its slot to another host. Its exit still counts against the slot. */
         if (!i || (!instance_placed(c, i) && i->state != INSTANCE_STATE_FAILED) ||
             !place_coordinates(c, &i->service->id))
             continue;
         struct slot slot = instance_slot(i);
-        struct slot_now now = now_of(c, i->service, &slot, i, instance_says(i, &l->mem));
+        struct slot_sample sample =
+            sample_slot(c, i->service, &slot, i, instance_decode(i, &pass->mem));
 
-        slot_watch_ended(&l->c->healing.watches, &now, l->t->now_us);
+        slot_watch_exited(&pass->c->healing.watches, &sample, pass->t->now_us);
     }
-    ends->count = 0;
+    exits->count = 0;
 }
 
-struct patients { /* collected before any step runs, because steps change placements */
-    struct patient *items;
+struct target_list { /* collected before any step runs, because steps change placements */
+    struct heal_target *items;
     uint32_t count;
 };
 
-static void look_at_slot(struct heal_look *l, const struct service *s, const struct placement *p,
-                         struct patients *ret)
+static void check_slot(struct heal_pass *pass, const struct service *s, const struct placement *p,
+                       struct target_list *ret)
 {
-    const struct catalog *c = &l->c->context.catalog;
-    struct slot_watches *watches = &l->c->healing.watches;
-    const struct instance *i = catalog_placed(c, p);
-    bool open = is_open(l, s, &p->slot);
+    const struct catalog *c = &pass->c->context.catalog;
+    struct slot_watches *watches = &pass->c->healing.watches;
+    const struct instance *i = catalog_placed_instance(c, p);
+    bool open = is_open(pass, s, &p->slot);
 
-    if (!i || !node_lives(c, &p->row.node) || !service_wants_slot(c, s, &p->slot) ||
-        (is_well(c, i) && !open && !slot_watch_has(watches, &s->id, &p->slot)))
+    if (!i || !node_is_alive(c, &p->row.node) || !service_wants_slot(c, s, &p->slot) ||
+        (is_healthy(c, i) && !open && !slot_watch_has(watches, &s->id, &p->slot)))
         return;
-    const struct instance_row *says = instance_says(i, &l->mem);
-    struct slot_now now = now_of(c, s, &p->slot, i, says);
-    const struct slot_watch *w = slot_watch_look(watches, &now, open, l->t->now_us);
+    const struct instance_row *row = instance_decode(i, &pass->mem);
+    struct slot_sample sample = sample_slot(c, s, &p->slot, i, row);
+    const struct slot_watch *w = slot_watch_update(watches, &sample, open, pass->t->now_us);
 
     if (!w || ret->count == SLOT_WATCH_MAX)
         return;
-    ret->items[ret->count] = patient_of(l, s, p, w, says);
+    ret->items[ret->count] = make_target(pass, s, p, w, row);
     ret->count += open || ret->items[ret->count].flow;
 }
 
-void heal_slots(struct heal_look *l)
+void heal_slots(struct heal_pass *pass)
 {
-    const struct catalog *c = &l->c->context.catalog;
-    struct patients all = {.items = arena_array(&l->mem, SLOT_WATCH_MAX, sizeof(*all.items))};
+    const struct catalog *c = &pass->c->context.catalog;
+    struct target_list all = {.items = arena_array(&pass->mem, SLOT_WATCH_MAX, sizeof(*all.items))};
     const struct service *s;
     struct placement *p;
 
-    take_ends(l);
+    record_exits(pass);
     SERVICES_FOREACH(s, c)
     {
         if (s->job || !service_has_spec(s) || !service_active(c, s) ||
             !place_coordinates(c, &s->id))
             continue;
         TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
-        look_at_slot(l, s, p, &all);
+        check_slot(pass, s, p, &all);
     }
-    slot_watch_sweep(&l->c->healing.watches, l->t->now_us);
+    slot_watch_sweep(&pass->c->healing.watches, pass->t->now_us);
     for (uint32_t k = 0; k < all.count; k++)
-        heal_look_at(l, &all.items[k]);
+        heal_advance(pass, &all.items[k]);
 }

@@ -12,15 +12,15 @@
 #define AUTHOR    "healing"
 #define SPARE_TAG "spare"
 
-static void refuse(struct heal_try *ret, const char *why)
+static void refuse_step(struct heal_try *ret, const char *why)
 {
     ret->refused = true;
     ret->text = bytes_str(why);
 }
 
 /* Submits a command as a user would, and copies its verdict to *ret. */
-static void command(struct control *c, struct turn *t, struct change *request, struct heal_try *ret,
-                    struct arena *mem)
+static void submit_command(struct control *c, struct turn *t, struct change *request,
+                           struct heal_try *ret, struct arena *mem)
 {
     struct incoming in = {.who = {.kind = PRINCIPAL_KIND_NODE, .name = bytes_str(AUTHOR)}};
     struct command_event_row verdict;
@@ -32,25 +32,25 @@ static void command(struct control *c, struct turn *t, struct change *request, s
     command_change(c, t, &in);
     buf_deinit(&payload);
     if (!draft_verdict(t->state, &request->id, mem, &verdict)) {
-        refuse(ret, "this host accepts no commands now");
+        refuse_step(ret, "this host accepts no commands now");
         return;
     }
     ret->refused = verdict.state != COMMAND_STATE_ACCEPTED;
     ret->text = wire_text_clip(arena_bytes(mem, verdict.why), HEAL_TRY_TEXT_MAX);
 }
 
-static void take_slot(struct control *c, struct turn *t, enum heal_action action,
-                      const struct heal_row *about, struct heal_try *ret, struct arena *mem)
+static void run_slot_step(struct control *c, struct turn *t, enum heal_action action,
+                          const struct heal_row *problem, struct heal_try *ret, struct arena *mem)
 {
     const struct catalog *all = &c->context.catalog;
-    const struct service *s = catalog_get(all, &about->service);
+    const struct service *s = catalog_get(all, &problem->service);
     struct slot slot;
     const struct placement *p =
-        s && slot_from(&slot, about->slot) ? catalog_placement(s, &slot) : NULL;
+        s && slot_from(&slot, problem->slot) ? catalog_placement(s, &slot) : NULL;
     struct buf text = {0};
 
     if (!p || !service_has_spec(s)) {
-        refuse(ret, "it concerns no slot that has a host now");
+        refuse_step(ret, "it concerns no slot that has a host now");
         return;
     }
     const struct service_spec *spec = service_spec(all, s);
@@ -60,49 +60,49 @@ static void take_slot(struct control *c, struct turn *t, enum heal_action action
         .kind = action == HEAL_ACTION_MOVE ? COMMAND_KIND_MOVE : COMMAND_KIND_RESTART,
         .service = arena_bytes(mem, s->row.name),
         .slot = arena_bytes(mem, buf_bytes(&text)),
-        .why = bytes_str(arena_printf(mem, "healing (" BYTES_FMT ")", BYTES_ARG(about->flow)))};
+        .why = bytes_str(arena_printf(mem, "healing (" BYTES_FMT ")", BYTES_ARG(problem->flow)))};
 
     buf_deinit(&text);
     if (action == HEAL_ACTION_MOVE && spec->data == DATA_KIND_STATE) {
-        refuse(ret, "its data is on its host, so it cannot move");
+        refuse_step(ret, "its data is on its host, so it cannot move");
         return;
     }
-    if (action == HEAL_ACTION_FRESH && (spec->data == DATA_KIND_STATE || !hold_counts(spec))) {
-        refuse(ret, "it has no cache data");
+    if (action == HEAL_ACTION_FRESH && (spec->data == DATA_KIND_STATE || !hold_tracks_data(spec))) {
+        refuse_step(ret, "it has no cache data");
         return;
     }
     request.empty = action == HEAL_ACTION_FRESH;
     if (action == HEAL_ACTION_MOVE)
         avoid_host(&c->place.avoids, p, AVOID_FAILED, t->now_us);
-    command(c, t, &request, ret, mem);
+    submit_command(c, t, &request, ret, mem);
 }
 
 /* The host gets no new instances that could run elsewhere. Its current instances stay. */
-static void take_rest(struct control *c, struct turn *t, const struct heal_row *about,
-                      struct heal_try *ret, struct arena *mem)
+static void quarantine_host(struct control *c, struct turn *t, const struct heal_row *problem,
+                            struct heal_try *ret, struct arena *mem)
 {
     struct bytes key =
-        bytes_str(arena_printf(mem, HEAL_PREFIX_REST "%s", ulid_text(&about->node).s));
+        bytes_str(arena_printf(mem, HEAL_PREFIX_QUARANTINE "%s", ulid_text(&problem->node).s));
     struct heal_rest_row row = {0};
-    struct buf lasts = {0};
+    struct buf duration = {0};
 
     (void)alert_row_get(t->state, key, &heal_rest_row_struct, &row, mem);
-    uint32_t times = row.times < HEAL_RESTS ? row.times : HEAL_RESTS;
-    kith_time for_us = (kith_time)(HEAL_REST_MS * KITH_MS) << times;
+    uint32_t times = row.times < HEAL_DOUBLINGS_MAX ? row.times : HEAL_DOUBLINGS_MAX;
+    kith_time for_us = (kith_time)(HEAL_QUARANTINE_MS * KITH_MS) << times;
 
     row = (struct heal_rest_row){.until_ms = (t->wall_us + for_us) / KITH_MS,
-                                 .why = wire_text_clip(about->text, HEAL_REST_ROW_WHY_MAX),
+                                 .why = wire_text_clip(problem->text, HEAL_REST_ROW_WHY_MAX),
                                  .times = times + 1};
     /* The row lives twice as long as the quarantine, so that a host that fails again is quarantined longer. */
     if (alert_row_put(t, key, &heal_rest_row_struct, &row, 2 * for_us) != 0) {
-        refuse(ret, "this host cannot store the change now");
+        refuse_step(ret, "this host cannot store the change now");
         return;
     }
-    rests_row(&c->context.resting, t->state, key);
-    duration_print(&lasts, for_us);
+    quarantines_on_row(&c->context.quarantines, t->state, key);
+    duration_print(&duration, for_us);
     ret->text = bytes_str(arena_printf(
-        mem, "for %s it gets only new instances that no other host can run", buf_cstr(&lasts)));
-    buf_deinit(&lasts);
+        mem, "for %s it gets only new instances that no other host can run", buf_cstr(&duration)));
+    buf_deinit(&duration);
 }
 
 /* A spare is a live, drained member with the tag `spare`. */
@@ -115,7 +115,8 @@ static bool is_spare(const struct context *c, const struct member *m)
     return tagged && m->state == MEMBER_STATE_ALIVE && drains_has(&c->drains, &m->id);
 }
 
-static void take_spare(struct control *c, struct turn *t, struct heal_try *ret, struct arena *mem)
+static void activate_spare(struct control *c, struct turn *t, struct heal_try *ret,
+                           struct arena *mem)
 {
     const struct members *members = c->context.catalog.members;
     const struct member *m = members_first(members);
@@ -123,32 +124,33 @@ static void take_spare(struct control *c, struct turn *t, struct heal_try *ret, 
     while (m && !is_spare(&c->context, m))
         m = members_next(members, m);
     if (!m) {
-        refuse(ret, "there is no spare host: one that is drained and has a tag " SPARE_TAG);
+        refuse_step(ret, "there is no spare host: one that is drained and has a tag " SPARE_TAG);
         return;
     }
     struct change request = {.kind = COMMAND_KIND_UNDRAIN,
                              .node = bytes_str(arena_printf(mem, "%s", ulid_text(&m->id).s))};
 
-    command(c, t, &request, ret, mem);
+    submit_command(c, t, &request, ret, mem);
 }
 
 /* Runs the step in a helper program on this host, which reports its result when it exits. */
-static void take_own(struct turn *t, const struct heal_step *step, const struct heal_row *about,
-                     struct heal_try *ret, uint64_t *ret_number)
+static void start_local_step(struct turn *t, const struct heal_step *step,
+                             const struct heal_row *problem, struct heal_try *ret,
+                             uint64_t *ret_number)
 {
     *ret_number = rng_u64(t->rng) | 1;
     ret->text = bytes_str("begun");
     effects_add(t->out, &(struct effect){.kind = EFFECT_REMEDIATE,
                                          .mend = {.number = *ret_number,
                                                   .hook = step->action == HEAL_ACTION_HOOK,
-                                                  .flow = about->flow,
-                                                  .subject = about->subject,
+                                                  .flow = problem->flow,
+                                                  .subject = problem->subject,
                                                   .timeout_ms = step->within_ms}});
 }
 
-void heal_step_take(struct control *c, struct turn *t, const struct heal_step *step,
-                    const struct heal_row *about, struct heal_try *ret, uint64_t *ret_number,
-                    struct arena *mem)
+void heal_step_run(struct control *c, struct turn *t, const struct heal_step *step,
+                   const struct heal_row *problem, struct heal_try *ret, uint64_t *ret_number,
+                   struct arena *mem)
 {
     *ret = (struct heal_try){.action = step->action, .at_ms = t->wall_us / KITH_MS};
     *ret_number = 0;
@@ -156,18 +158,18 @@ void heal_step_take(struct control *c, struct turn *t, const struct heal_step *s
     case HEAL_ACTION_RESTART:
     case HEAL_ACTION_MOVE:
     case HEAL_ACTION_FRESH:
-        take_slot(c, t, step->action, about, ret, mem);
+        run_slot_step(c, t, step->action, problem, ret, mem);
         return;
     case HEAL_ACTION_REST:
-        take_rest(c, t, about, ret, mem);
+        quarantine_host(c, t, problem, ret, mem);
         return;
     case HEAL_ACTION_SPARE:
-        take_spare(c, t, ret, mem);
+        activate_spare(c, t, ret, mem);
         return;
     case HEAL_ACTION_CLEAN:
     case HEAL_ACTION_HOOK:
-        take_own(t, step, about, ret, ret_number);
+        start_local_step(t, step, problem, ret, ret_number);
         return;
     }
-    refuse(ret, "this host runs an earlier version, which does not support this step");
+    refuse_step(ret, "this host runs an earlier version, which does not support this step");
 }

@@ -9,14 +9,14 @@
 struct control;
 struct turn;
 
-#define HEAL_REST_MS (60 * 60 * 1000) /* a host's first quarantine; each repeat doubles it */
-#define HEAL_RESTS   5u
+#define HEAL_QUARANTINE_MS (60 * 60 * 1000) /* a host's first quarantine; each repeat doubles it */
+#define HEAL_DOUBLINGS_MAX 5u
 
 /* Runs a step and describes the result in *ret, with its text in mem. A local step (clean or hook) completes
  * asynchronously, and healing_remediated() then receives the number in *ret_number. For other steps that number is
  * 0. */
-void heal_step_take(struct control *c, struct turn *t, const struct heal_step *step,
-                    const struct heal_row *about, struct heal_try *ret, uint64_t *ret_number,
-                    struct arena *mem);
+void heal_step_run(struct control *c, struct turn *t, const struct heal_step *step,
+                   const struct heal_row *problem, struct heal_try *ret, uint64_t *ret_number,
+                   struct arena *mem);
 
 #endif

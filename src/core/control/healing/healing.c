@@ -1,13 +1,13 @@
 #include "core/control/healing/healing.h"
 
 #include "core/control/alerts/alert_rows.h"
-#include "core/control/healing/heal_look.h"
+#include "core/control/healing/heal_pass.h"
 #include "core/control/healing/heal_steps.h"
 #include "core/state/journal.h"
 
 #include <string.h>
 
-#define NEWS_MS 60000 /* an older change was received late, and causes no event */
+#define RECENT_MS 60000 /* an older change was received late, and causes no event */
 
 void healing_deinit(struct healing *h)
 {
@@ -17,121 +17,126 @@ void healing_deinit(struct healing *h)
 
 /* ---- one remediation ---- */
 
-static uint32_t spent(const struct heal_look *l, const struct heal_flow *flow)
+static uint32_t budget_spent(const struct heal_pass *pass, const struct heal_flow *flow)
 {
     uint32_t ret = 0;
 
-    for (uint32_t i = 0; i < l->rows_n; i++)
-        ret += heal_spent(flow, &l->rows[i].row, l->now_ms);
+    for (uint32_t i = 0; i < pass->rows_n; i++)
+        ret += heal_spent(flow, &pass->rows[i].row, pass->now_ms);
     return ret;
 }
 
 /* Evicts the oldest entry. Its result is then ignored, and its step times out. */
-static void remember(struct healing *h, uint64_t number, uint64_t heal)
+static void track_local_step(struct healing *h, uint64_t number, uint64_t heal)
 {
     if (!number)
         return;
-    memmove(h->own + 1, h->own, (HEALING_OWN_MAX - 1) * sizeof(*h->own));
-    h->own[0] = (struct own_step){number, heal};
+    memmove(h->local_steps + 1, h->local_steps, (HEALING_LOCAL_MAX - 1) * sizeof(*h->local_steps));
+    h->local_steps[0] = (struct local_step){number, heal};
 }
 
 void healing_remediated(struct control *c, struct turn *t, const struct event_remediated *e)
 {
-    struct own_step *own = c->healing.own;
+    struct local_step *steps = c->healing.local_steps;
     struct arena mem = {0};
     uint32_t n, k = 0;
 
-    while (k < HEALING_OWN_MAX && own[k].number != e->number)
+    while (k < HEALING_LOCAL_MAX && steps[k].number != e->number)
         k++;
     struct heal *rows = heal_rows(t->state, &mem, &n);
-    struct heal *one = k < HEALING_OWN_MAX ? heal_rows_find(rows, n, own[k].heal) : NULL;
+    struct heal *entry = k < HEALING_LOCAL_MAX ? heal_rows_find(rows, n, steps[k].heal) : NULL;
 
-    if (one && one->row.tries_n) {
-        struct heal_try *tries = arena_array(&mem, one->row.tries_n, sizeof(*tries));
+    if (entry && entry->row.tries_n) {
+        struct heal_try *tries = arena_array(&mem, entry->row.tries_n, sizeof(*tries));
 
-        memcpy(tries, one->row.tries, one->row.tries_n * sizeof(*tries));
-        tries[one->row.tries_n - 1].text = e->text;
-        tries[one->row.tries_n - 1].refused = e->refused;
-        one->row.tries = tries;
-        heal_row_write(t, one);
+        memcpy(tries, entry->row.tries, entry->row.tries_n * sizeof(*tries));
+        tries[entry->row.tries_n - 1].text = e->text;
+        tries[entry->row.tries_n - 1].refused = e->refused;
+        entry->row.tries = tries;
+        heal_row_write(t, entry);
     }
-    if (k < HEALING_OWN_MAX)
-        own[k] = (struct own_step){0};
+    if (k < HEALING_LOCAL_MAX)
+        steps[k] = (struct local_step){0};
     arena_deinit(&mem);
 }
 
 /* Runs steps until one needs time to take effect. After a refused step the next follows immediately. */
-static void go_on(struct heal_look *l, struct heal *one, const struct heal_flow *flow,
-                  const struct heal_sight *sight, bool told)
+static void run_steps(struct heal_pass *pass, struct heal *entry, const struct heal_flow *flow,
+                      const struct heal_observation *observed, bool changed)
 {
     enum heal_next next;
-    struct heal_try try;
+    struct heal_try attempt;
     uint64_t number;
 
-    while ((next = heal_decide(flow, &one->row, sight, spent(l, flow), l->now_ms)) == HEAL_ACTS) {
-        struct heal_try *room = arena_array(&l->mem, HEAL_ROW_TRIES_MAX_ITEMS, sizeof(*room));
+    while ((next = heal_decide(flow, &entry->row, observed, budget_spent(pass, flow),
+                               pass->now_ms)) == HEAL_RUN_STEP) {
+        struct heal_try *storage =
+            arena_array(&pass->mem, HEAL_ROW_TRIES_MAX_ITEMS, sizeof(*storage));
 
-        heal_step_take(l->c, l->t, &flow->steps[one->row.step], &one->row, &try, &number, &l->mem);
-        heal_took(&one->row, &try, room);
-        remember(&l->c->healing, number, one->id);
-        told = true;
+        heal_step_run(pass->c, pass->t, &flow->steps[entry->row.step], &entry->row, &attempt,
+                      &number, &pass->mem);
+        heal_record_step(&entry->row, &attempt, storage);
+        track_local_step(&pass->c->healing, number, entry->id);
+        changed = true;
     }
-    if (told || next == HEAL_TELLS)
-        heal_row_write(l->t, one);
+    if (changed || next == HEAL_ROW_CHANGED)
+        heal_row_write(pass->t, entry);
 }
 
-void heal_look_at(struct heal_look *l, const struct patient *p)
+void heal_advance(struct heal_pass *pass, const struct heal_target *p)
 {
-    struct heal *known = heal_rows_find(l->rows, l->rows_n, p->id), anew = {.id = p->id};
-    struct heal *one = known ? known : &anew;
-    const struct heal_flow *flow =
-        known && !known->row.over_ms ? flows_named(&l->c->healing.flows, known->row.flow) : p->flow;
-    bool begins = p->flow && p->sight.how == HEAL_UNHEALTHY && (!known || known->row.over_ms);
+    struct heal *known = heal_rows_find(pass->rows, pass->rows_n, p->id), fresh = {.id = p->id};
+    struct heal *entry = known ? known : &fresh;
+    const struct heal_flow *flow = known && !known->row.over_ms
+                                       ? flows_named(&pass->c->healing.flows, known->row.flow)
+                                       : p->flow;
+    bool begins = p->flow && p->observed.health == HEAL_UNHEALTHY && (!known || known->row.over_ms);
 
     if (!flow || (!begins && (!known || known->row.over_ms)))
         return;
     if (begins) {
-        struct heal_row names = p->names;
+        struct heal_row problem = p->problem;
 
-        names.flow = one->row.flow;
-        names.state = one->row.state;
-        names.over_ms = one->row.over_ms;
-        names.step = one->row.step;
-        names.tries = one->row.tries;
-        names.tries_n = one->row.tries_n;
-        one->row = names;
-        heal_begin(&one->row, flow, l->now_ms);
-    } else if (p->sight.how == HEAL_UNHEALTHY) {
-        one->row.node = p->names.node; /* the slot may have moved */
-        one->row.text = p->names.text;
+        problem.flow = entry->row.flow;
+        problem.state = entry->row.state;
+        problem.over_ms = entry->row.over_ms;
+        problem.step = entry->row.step;
+        problem.tries = entry->row.tries;
+        problem.tries_n = entry->row.tries_n;
+        entry->row = problem;
+        heal_begin(&entry->row, flow, pass->now_ms);
+    } else if (p->observed.health == HEAL_UNHEALTHY) {
+        entry->row.node = p->problem.node; /* the slot may have moved */
+        entry->row.text = p->problem.text;
     }
-    go_on(l, one, flow, &p->sight, begins);
+    run_steps(pass, entry, flow, &p->observed, begins);
 }
 
 /* Whether a user removed or disabled the workflow, or removed the alert's rule. Nothing else would close the row. */
-static bool is_void(const struct heal_look *l, const struct heal *one, const struct alert *alerts,
-                    uint32_t alerts_n)
+static bool is_obsolete(const struct heal_pass *pass, const struct heal *entry,
+                        const struct alert *alerts, uint32_t alerts_n)
 {
-    const struct heal_flow *flow = flows_named(&l->c->healing.flows, one->row.flow);
+    const struct heal_flow *flow = flows_named(&pass->c->healing.flows, entry->row.flow);
     uint32_t i = 0;
 
     if (!flow || flow->off || flow->trouble != HEAL_TROUBLE_ALERT)
         return !flow || flow->off;
-    while (i < alerts_n && alerts[i].id != one->id)
+    while (i < alerts_n && alerts[i].id != entry->id)
         i++;
-    return i == alerts_n && l->now_ms - one->row.since_ms > NEWS_MS;
+    return i == alerts_n && pass->now_ms - entry->row.since_ms > RECENT_MS;
 }
 
 /* Closes the remediations that are obsolete, or whose service or slot is no longer wanted. */
-static void end_unwanted(struct heal_look *l)
+static void close_unwanted(struct heal_pass *pass)
 {
-    const struct catalog *c = &l->c->context.catalog;
+    const struct catalog *c = &pass->c->context.catalog;
     static const struct ulid cluster;
     uint32_t alerts_n = 0;
-    const struct alert *alerts = l->rows_n ? alert_rows(l->t->state, &l->mem, &alerts_n) : NULL;
+    const struct alert *alerts =
+        pass->rows_n ? alert_rows(pass->t->state, &pass->mem, &alerts_n) : NULL;
 
-    for (uint32_t k = 0; k < l->rows_n; k++) {
-        struct heal_row *row = &l->rows[k].row;
+    for (uint32_t k = 0; k < pass->rows_n; k++) {
+        struct heal_row *row = &pass->rows[k].row;
         const struct service *s = catalog_get(c, &row->service);
         struct slot slot;
 
@@ -141,17 +146,17 @@ static void end_unwanted(struct heal_look *l)
                       (s && service_active(c, s) && slot_from(&slot, row->slot) &&
                        service_wants_slot(c, s, &slot));
 
-        if (wanted && !is_void(l, &l->rows[k], alerts, alerts_n))
+        if (wanted && !is_obsolete(pass, &pass->rows[k], alerts, alerts_n))
             continue;
         row->state = HEAL_STATE_PASSED;
-        row->over_ms = l->now_ms;
-        heal_row_write(l->t, &l->rows[k]);
+        row->over_ms = pass->now_ms;
+        heal_row_write(pass->t, &pass->rows[k]);
     }
 }
 
 /* ---- periodic pass ---- */
 
-void healing_look(struct control *c, struct turn *t)
+void healing_tick(struct control *c, struct turn *t)
 {
     struct healing *h = &c->healing;
     const struct context *x = &c->context;
@@ -159,27 +164,27 @@ void healing_look(struct control *c, struct turn *t)
     if (t->now_us < h->next_us || x->leaving || x->halting ||
         members_feature(x->catalog.members) < FEATURE_ALERTS)
         return;
-    h->next_us = t->now_us + HEALING_STEP;
+    h->next_us = t->now_us + HEALING_INTERVAL;
     if (!h->flows_known)
         flows_load(&h->flows, t->state);
     h->flows_known = true;
-    c->context.ends.on = h->flows.on;
+    c->context.exits.on = h->flows.on;
     if (!h->flows.on)
         return;
-    struct heal_look l = {.c = c, .t = t, .now_ms = t->wall_us / KITH_MS};
+    struct heal_pass pass = {.c = c, .t = t, .now_ms = t->wall_us / KITH_MS};
 
-    l.rows = heal_rows(t->state, &l.mem, &l.rows_n);
-    reaching_look(&h->reaching, &c->locals, &c->context, t);
-    heal_slots(&l);
-    heal_hosts(&l);
-    heal_alerts(&l);
-    end_unwanted(&l);
-    arena_deinit(&l.mem);
+    pass.rows = heal_rows(t->state, &pass.mem, &pass.rows_n);
+    reachability_tick(&h->reachability, &c->locals, &c->context, t);
+    heal_slots(&pass);
+    heal_hosts(&pass);
+    heal_alerts(&pass);
+    close_unwanted(&pass);
+    arena_deinit(&pass.mem);
 }
 
 /* ---- for `kith events` ---- */
 
-static void tell_event(struct turn *t, const struct row *row)
+static void journal_heal(struct turn *t, const struct row *row)
 {
     static const char *const names[] = {[HEAL_STATE_WORKING] = "healing",
                                         [HEAL_STATE_MENDED] = "healed",
@@ -188,18 +193,18 @@ static void tell_event(struct turn *t, const struct row *row)
                                         [HEAL_STATE_HELD] = "healing-held"};
     int64_t now_ms = t->wall_us / KITH_MS;
     struct arena mem = {0};
-    struct heal_row says;
+    struct heal_row heal;
     struct wire_error err;
 
-    if (heal_row_decode(&says, row->value, &mem, &err) == 0 && says.state <= HEAL_STATE_HELD) {
-        const struct heal_try *last = says.tries_n ? &says.tries[says.tries_n - 1] : NULL;
-        bool acted = last && last->at_ms >= says.since_ms;
-        int64_t at_ms = says.over_ms ? says.over_ms : acted ? last->at_ms : says.since_ms;
+    if (heal_row_decode(&heal, row->value, &mem, &err) == 0 && heal.state <= HEAL_STATE_HELD) {
+        const struct heal_try *last = heal.tries_n ? &heal.tries[heal.tries_n - 1] : NULL;
+        bool acted = last && last->at_ms >= heal.since_ms;
+        int64_t at_ms = heal.over_ms ? heal.over_ms : acted ? last->at_ms : heal.since_ms;
 
-        if (now_ms - at_ms < NEWS_MS || says.state == HEAL_STATE_FAILED)
-            journal_add(t->journal, now_ms, names[says.state], says.subject,
-                        BYTES_FMT ": " BYTES_FMT, BYTES_ARG(says.flow),
-                        BYTES_ARG(acted ? last->text : says.text));
+        if (now_ms - at_ms < RECENT_MS || heal.state == HEAL_STATE_FAILED)
+            journal_add(t->journal, now_ms, names[heal.state], heal.subject,
+                        BYTES_FMT ": " BYTES_FMT, BYTES_ARG(heal.flow),
+                        BYTES_ARG(acted ? last->text : heal.text));
     }
     arena_deinit(&mem);
 }
@@ -209,7 +214,7 @@ void healing_row(struct control *c, struct turn *t, const struct row *row)
     if (bytes_equal_str(row->key, HEAL_KEY_FLOWS))
         c->healing.flows_known = false;
     else if (bytes_starts(row->key, bytes_str(HEAL_PREFIX)) && !(row->flags & ROW_TOMBSTONE))
-        tell_event(t, row);
+        journal_heal(t, row);
     else
-        rests_row(&c->context.resting, t->state, row->key);
+        quarantines_on_row(&c->context.quarantines, t->state, row->key);
 }

@@ -8,32 +8,33 @@
  * Every second it checks the slots (slot_watch.h), then plans the next steps (heal_plan.h). While auto-remediation is
  * off, nothing is checked.
  *
- * If HEALING_BAD slots become healthy by leaving a host within HEALING_SPAN, that host is quarantined for a while.
+ * If HEALING_BAD_HOST_SLOTS slots become healthy by leaving a host within HEALING_SPAN, that host is quarantined for a
+ * while.
  */
 #include "core/control/healing/heal_flows.h"
-#include "core/control/healing/reaching.h"
+#include "core/control/healing/reachability.h"
 #include "core/control/healing/slot_watch.h"
 #include "core/state/turn.h"
 
-#define HEALING_STEP (1 * KITH_SEC)
-#define HEALING_BAD  3u
-#define HEALING_SPAN (1 * KITH_HOUR)
+#define HEALING_INTERVAL       (1 * KITH_SEC)
+#define HEALING_BAD_HOST_SLOTS 3u
+#define HEALING_SPAN           (1 * KITH_HOUR)
 
 struct control;
 
 /* A local step in progress (heal_steps.h). */
-struct own_step {
+struct local_step {
     uint64_t number; /* 0: none */
     uint64_t heal;   /* id of its remediation row */
 };
-#define HEALING_OWN_MAX 8u
+#define HEALING_LOCAL_MAX 8u
 
 struct healing { /* valid and empty when zeroed */
     struct flow_set flows;
     bool flows_known;
     struct slot_watches watches;
-    struct reaching reaching;
-    struct own_step own[HEALING_OWN_MAX];
+    struct reachability reachability;
+    struct local_step local_steps[HEALING_LOCAL_MAX];
     kith_time next_us;
 };
 
@@ -42,6 +43,6 @@ void healing_deinit(struct healing *h);
 void healing_row(struct control *c, struct turn *t, const struct row *row);
 void healing_remediated(struct control *c, struct turn *t, const struct event_remediated *e);
 /* Call about once a second. */
-void healing_look(struct control *c, struct turn *t);
+void healing_tick(struct control *c, struct turn *t);
 
 #endif

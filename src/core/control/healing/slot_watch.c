@@ -8,8 +8,8 @@ void slot_watches_deinit(struct slot_watches *w)
     *w = (struct slot_watches){0};
 }
 
-static struct slot_watch *find(const struct slot_watches *w, const struct ulid *service,
-                               const struct slot *slot)
+static struct slot_watch *find_watch(const struct slot_watches *w, const struct ulid *service,
+                                     const struct slot *slot)
 {
     for (uint32_t i = 0; i < w->count; i++) {
         if (ulid_equal(&w->items[i].service, service) && slot_compare(&w->items[i].slot, slot) == 0)
@@ -21,111 +21,115 @@ static struct slot_watch *find(const struct slot_watches *w, const struct ulid *
 bool slot_watch_has(const struct slot_watches *w, const struct ulid *service,
                     const struct slot *slot)
 {
-    return find(w, service, slot) != NULL;
+    return find_watch(w, service, slot) != NULL;
 }
 
 /* Returns NULL if SLOT_WATCH_MAX slots are tracked already. */
-static struct slot_watch *add(struct slot_watches *w, const struct slot_now *now)
+static struct slot_watch *add_watch(struct slot_watches *w, const struct slot_sample *sample)
 {
     if (w->count == SLOT_WATCH_MAX)
         return NULL;
-    if (!w->items || w->count == w->room) {
-        w->room = w->room * 2 + 8;
-        w->items = mem_grow(w->items, w->room, sizeof(*w->items));
+    if (!w->items || w->count == w->capacity) {
+        w->capacity = w->capacity * 2 + 8;
+        w->items = mem_grow(w->items, w->capacity, sizeof(*w->items));
     }
-    w->items[w->count] = (struct slot_watch){.service = now->service, .slot = now->slot};
+    w->items[w->count] = (struct slot_watch){.service = sample->service, .slot = sample->slot};
     return &w->items[w->count++];
 }
 
 /* The exits of a newly seen instance may be old. One is counted, and only if the instance is down now. */
-static void count_ends(struct slot_watch *w, const struct slot_now *now, kith_time now_us)
+static void count_exits(struct slot_watch *w, const struct slot_sample *sample, kith_time now_us)
 {
-    uint32_t ends = 0;
+    uint32_t exits = 0;
 
-    if (!ulid_equal(&w->instance, &now->instance))
-        ends = now->ends &&
-               (now->state == INSTANCE_STATE_PENDING || now->state == INSTANCE_STATE_FAILED);
-    else if (now->ends > w->told)
-        ends = now->ends - w->told;
-    if (now_us - w->end_us > SLOT_WATCH_WINDOW)
-        w->ends = 0;
-    if (ends)
-        w->end_us = now_us;
-    w->ends += ends;
-    w->instance = now->instance;
-    w->told = now->ends;
+    if (!ulid_equal(&w->instance, &sample->instance))
+        exits = sample->exits &&
+                (sample->state == INSTANCE_STATE_PENDING || sample->state == INSTANCE_STATE_FAILED);
+    else if (sample->exits > w->reported_exits)
+        exits = sample->exits - w->reported_exits;
+    if (now_us - w->last_exit_us > SLOT_WATCH_WINDOW)
+        w->exits = 0;
+    if (exits)
+        w->last_exit_us = now_us;
+    w->exits += exits;
+    w->instance = sample->instance;
+    w->reported_exits = sample->exits;
 }
 
-void slot_watch_ended(struct slot_watches *w, const struct slot_now *now, kith_time now_us)
+void slot_watch_exited(struct slot_watches *w, const struct slot_sample *sample, kith_time now_us)
 {
-    struct slot_watch *one = find(w, &now->service, &now->slot);
+    struct slot_watch *watch = find_watch(w, &sample->service, &sample->slot);
 
-    if (!one)
-        one = add(w, now);
-    if (!one)
+    if (!watch)
+        watch = add_watch(w, sample);
+    if (!watch)
         return;
-    bool known = ulid_equal(&one->instance, &now->instance);
+    bool known = ulid_equal(&watch->instance, &sample->instance);
 
-    count_ends(one, now, now_us);
+    count_exits(watch, sample, now_us);
     /* Count the exit even if the instance is up again, or its host's version does not report exits. */
-    if ((!known || !now->ends) && one->end_us != now_us) {
-        one->ends++;
-        one->end_us = now_us;
+    if ((!known || !sample->exits) && watch->last_exit_us != now_us) {
+        watch->exits++;
+        watch->last_exit_us = now_us;
     }
-    one->well_us = 0;
-    one->seen = true;
+    watch->healthy_us = 0;
+    watch->seen = true;
 }
 
-static void keep_since(kith_time *since_us, bool is, kith_time now_us)
+static void track_since(kith_time *since_us, bool condition, kith_time now_us)
 {
-    if (!is)
+    if (!condition)
         *since_us = 0;
     else if (!*since_us)
         *since_us = now_us;
 }
 
-static bool is_sick(const struct slot_now *now)
+static bool is_failing(const struct slot_sample *sample)
 {
-    return now->state == INSTANCE_STATE_UNHEALTHY ||
-           (now->cut && now->state == INSTANCE_STATE_STARTING);
+    return sample->state == INSTANCE_STATE_UNHEALTHY ||
+           (sample->partitioned && sample->state == INSTANCE_STATE_STARTING);
 }
 
 /* An exit or a move does not clear the failure: the next process must first become healthy. */
-static void look_at_checks(struct slot_watch *one, const struct slot_now *now, kith_time now_us)
+static void update_failing(struct slot_watch *watch, const struct slot_sample *sample,
+                           kith_time now_us)
 {
-    bool starts = now->state == INSTANCE_STATE_PENDING || now->state == INSTANCE_STATE_STARTING;
-    bool trouble = one->sick_us || one->again_us || one->ends || now->ends || now->failed;
-    bool again = starts && !now->slow && !is_sick(now) && trouble;
+    bool starts =
+        sample->state == INSTANCE_STATE_PENDING || sample->state == INSTANCE_STATE_STARTING;
+    bool trouble = watch->failing_us || watch->restarting_us || watch->exits || sample->exits ||
+                   sample->failed;
+    bool restarting = starts && !sample->slow && !is_failing(sample) && trouble;
 
-    keep_since(&one->again_us, again, now_us);
-    if (!again)
-        keep_since(&one->sick_us, is_sick(now), now_us);
+    track_since(&watch->restarting_us, restarting, now_us);
+    if (!restarting)
+        track_since(&watch->failing_us, is_failing(sample), now_us);
 }
 
-const struct slot_watch *slot_watch_look(struct slot_watches *w, const struct slot_now *now,
-                                         bool keep, kith_time now_us)
+const struct slot_watch *slot_watch_update(struct slot_watches *w, const struct slot_sample *sample,
+                                           bool keep, kith_time now_us)
 {
-    struct slot_watch *one = find(w, &now->service, &now->slot);
-    bool ends = now->state == INSTANCE_STATE_STOPPING || now->state == INSTANCE_STATE_STOPPED;
+    struct slot_watch *watch = find_watch(w, &sample->service, &sample->slot);
+    bool stopping =
+        sample->state == INSTANCE_STATE_STOPPING || sample->state == INSTANCE_STATE_STOPPED;
 
-    if (!one && !keep && (now->well || now->waits || ends))
+    if (!watch && !keep && (sample->healthy || sample->blocked || stopping))
         return NULL;
-    if (!one)
-        one = add(w, now);
-    if (!one)
+    if (!watch)
+        watch = add_watch(w, sample);
+    if (!watch)
         return NULL;
-    count_ends(one, now, now_us);
-    keep_since(&one->well_us, now->well, now_us);
-    bool settled = one->well_us && now_us - one->well_us >= SLOT_WATCH_SETTLE;
+    count_exits(watch, sample, now_us);
+    track_since(&watch->healthy_us, sample->healthy, now_us);
+    bool settled = watch->healthy_us && now_us - watch->healthy_us >= SLOT_WATCH_SETTLE;
 
-    keep_since(&one->ill_us, !settled, now_us);
-    if (now->state != INSTANCE_STATE_RUNNING ||
-        (one->well_us && now_us - one->well_us >= SLOT_WATCH_CALM))
-        look_at_checks(one, now, now_us);
-    if (now->waits)
-        one->waits_us = now_us + SLOT_WATCH_FOLLOWS;
-    one->seen = true;
-    return one;
+    track_since(&watch->unhealthy_us, !settled, now_us);
+    if (sample->state != INSTANCE_STATE_RUNNING ||
+        (watch->healthy_us && now_us - watch->healthy_us >= SLOT_WATCH_CALM))
+        update_failing(watch, sample, now_us);
+    if (sample->blocked)
+        watch->blocked_until_us = now_us + SLOT_WATCH_GRACE;
+    watch->seen = true;
+    return watch;
 }
 
 void slot_watch_sweep(struct slot_watches *w, kith_time now_us)
@@ -133,15 +137,15 @@ void slot_watch_sweep(struct slot_watches *w, kith_time now_us)
     uint32_t kept = 0;
 
     for (uint32_t i = 0; i < w->count; i++) {
-        struct slot_watch *one = &w->items[i];
-        bool over = one->well_us && now_us - one->well_us >= SLOT_WATCH_KEPT &&
-                    (!one->ends || now_us - one->end_us > SLOT_WATCH_WINDOW);
+        struct slot_watch *watch = &w->items[i];
+        bool recovered = watch->healthy_us && now_us - watch->healthy_us >= SLOT_WATCH_TTL &&
+                         (!watch->exits || now_us - watch->last_exit_us > SLOT_WATCH_WINDOW);
 
         /* The slot may have no host now. */
-        bool moves = one->ends && now_us - one->end_us <= SLOT_WATCH_WINDOW;
+        bool exited_recently = watch->exits && now_us - watch->last_exit_us <= SLOT_WATCH_WINDOW;
 
-        if ((one->seen || moves) && !over)
-            w->items[kept++] = *one;
+        if ((watch->seen || exited_recently) && !recovered)
+            w->items[kept++] = *watch;
     }
     w->count = kept;
     for (uint32_t i = 0; i < kept; i++)
@@ -150,16 +154,17 @@ void slot_watch_sweep(struct slot_watches *w, kith_time now_us)
 
 bool slot_watch_is_healthy(const struct slot_watch *w, kith_time now_us)
 {
-    return w->well_us && (w->ends < SLOT_WATCH_ENDS || now_us - w->end_us >= SLOT_WATCH_SETTLE);
+    return w->healthy_us &&
+           (w->exits < SLOT_WATCH_EXITS || now_us - w->last_exit_us >= SLOT_WATCH_SETTLE);
 }
 
 bool slot_watch_crashes(const struct slot_watch *w)
 {
-    return w->ends >= SLOT_WATCH_ENDS && w->ill_us;
+    return w->exits >= SLOT_WATCH_EXITS && w->unhealthy_us;
 }
 
 bool slot_watch_hangs(const struct slot_watch *w, kith_time for_us, kith_time now_us)
 {
-    return w->again_us ? now_us - w->again_us >= SLOT_WATCH_START
-                       : w->sick_us && now_us - w->sick_us >= for_us;
+    return w->restarting_us ? now_us - w->restarting_us >= SLOT_WATCH_START
+                            : w->failing_us && now_us - w->failing_us >= for_us;
 }

@@ -13,46 +13,46 @@
 #include "core/control/catalog/instances.h"
 #include "lib/base/time.h"
 
-#define SLOT_WATCH_ENDS   3u
-#define SLOT_WATCH_WINDOW (5 * KITH_MIN)
-#define SLOT_WATCH_ILL    (20 * KITH_SEC)
-#define SLOT_WATCH_SETTLE (10 * KITH_SEC) /* a shorter healthy period is not a recovery */
-#define SLOT_WATCH_CALM   (5 * KITH_SEC)  /* healthy for this long ends a run of failed checks */
-#define SLOT_WATCH_START  (5 * KITH_MIN)  /* start timeout after an earlier problem */
-#define SLOT_WATCH_FOLLOWS                                                                         \
+#define SLOT_WATCH_EXITS      3u
+#define SLOT_WATCH_WINDOW     (5 * KITH_MIN)
+#define SLOT_WATCH_HUNG_AFTER (20 * KITH_SEC)
+#define SLOT_WATCH_SETTLE     (10 * KITH_SEC) /* a shorter healthy period is not a recovery */
+#define SLOT_WATCH_CALM       (5 * KITH_SEC) /* healthy for this long ends a run of failed checks */
+#define SLOT_WATCH_START      (5 * KITH_MIN) /* start timeout after an earlier problem */
+#define SLOT_WATCH_GRACE                                                                           \
     (15 * KITH_SEC) /* time for a slot to recover unaided after its dependency has */
-#define SLOT_WATCH_KEPT (1 * KITH_MIN) /* a slot is forgotten when healthy for this long */
+#define SLOT_WATCH_TTL (1 * KITH_MIN) /* a slot is forgotten when healthy for this long */
 #define SLOT_WATCH_MAX                                                                             \
     1024u /* Further slots are not tracked: so many failures have a common cause. */
 
-struct slot_now { /* a slot's current state, from the rows */
+struct slot_sample { /* a slot's current state, from the rows */
     struct ulid service, instance;
     struct slot slot;
-    uint32_t ends; /* unexpected exits of this instance so far */
-    bool failed;   /* the slot's previous instance failed on another host */
+    uint32_t exits; /* unexpected exits of this instance so far */
+    bool failed;    /* the slot's previous instance failed on another host */
     enum instance_state state;
-    bool well;  /* healthy, and up for long enough */
-    bool cut;   /* its host cannot reach one of its dependencies */
-    bool waits; /* it waits for a dependency, or a dependency is unhealthy */
-    bool slow;  /* stateful, so recovery at start may take any time */
+    bool healthy;     /* healthy, and up for long enough */
+    bool partitioned; /* its host cannot reach one of its dependencies */
+    bool blocked;     /* it waits for a dependency, or a dependency is unhealthy */
+    bool slow;        /* stateful, so recovery at start may take any time */
 };
 
 struct slot_watch {
     struct ulid service, instance;
     struct slot slot;
-    uint32_t told, ends; /* the count in the instance's row; the slot's recent exits */
-    kith_time end_us;
-    kith_time ill_us;   /* not stably healthy since then; otherwise 0 */
-    kith_time sick_us;  /* running with failing checks since then; otherwise 0 */
-    kith_time again_us; /* starting after an earlier problem since then; otherwise 0 */
-    kith_time well_us;  /* healthy since then; otherwise 0 */
-    kith_time waits_us; /* a dependency is unhealthy, or was recently */
+    uint32_t reported_exits, exits; /* the count in the instance's row; the slot's recent exits */
+    kith_time last_exit_us;
+    kith_time unhealthy_us;     /* not stably healthy since then; otherwise 0 */
+    kith_time failing_us;       /* running with failing checks since then; otherwise 0 */
+    kith_time restarting_us;    /* starting after an earlier problem since then; otherwise 0 */
+    kith_time healthy_us;       /* healthy since then; otherwise 0 */
+    kith_time blocked_until_us; /* a dependency is unhealthy, or was recently */
     bool seen;
 };
 
 struct slot_watches { /* valid and empty when zeroed */
     struct slot_watch *items;
-    uint32_t count, room;
+    uint32_t count, capacity;
 };
 
 void slot_watches_deinit(struct slot_watches *w);
@@ -60,14 +60,14 @@ bool slot_watch_has(const struct slot_watches *w, const struct ulid *service,
                     const struct slot *slot);
 /* Records a sample. `keep`: track the slot even if it is healthy. Returns NULL if the slot is not tracked. The
  * result is valid until the watches next change. */
-const struct slot_watch *slot_watch_look(struct slot_watches *w, const struct slot_now *now,
-                                         bool keep, kith_time now_us);
+const struct slot_watch *slot_watch_update(struct slot_watches *w, const struct slot_sample *sample,
+                                           bool keep, kith_time now_us);
 /* Call after each pass. Forgets the slots that were not sampled or have long been healthy, unless they exited
  * recently. */
 void slot_watch_sweep(struct slot_watches *w, kith_time now_us);
 
 /* Records an unexpected exit, which the next sample might no longer show. */
-void slot_watch_ended(struct slot_watches *w, const struct slot_now *now, kith_time now_us);
+void slot_watch_exited(struct slot_watches *w, const struct slot_sample *sample, kith_time now_us);
 
 /* A slot in a crash loop counts as healthy only SLOT_WATCH_SETTLE after its last exit. */
 bool slot_watch_is_healthy(const struct slot_watch *w, kith_time now_us);

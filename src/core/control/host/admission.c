@@ -25,7 +25,7 @@ struct resources admission_used(const struct locals *locals, const struct local 
     return used;
 }
 
-bool admission_devices(const struct locals *locals, const struct context *c, struct local *i)
+bool admission_assign_devices(const struct locals *locals, const struct context *c, struct local *i)
 {
     const struct resources *want = &i->spec->resources;
     struct device_kinds kinds = {0};
@@ -46,41 +46,41 @@ bool admission_devices(const struct locals *locals, const struct context *c, str
         if (!admission_counts(other, i) || !other->devices)
             continue;
         theirs = devices_wanted(&kinds, &other->spec->resources);
-        devices_take(&left, &theirs, other->devices);
+        devices_reserve(&left, &theirs, other->devices);
     }
     i->devices = devices_choose(&left, &demand);
     if (i->devices)
         return true;
     devices_print_amount(&amount, want->device, want->devices);
-    local_say(i, "needs " BYTES_FMT ", which this host lacks or has already reserved",
-              BYTES_ARG(buf_bytes(&amount)));
+    local_set_reason(i, "needs " BYTES_FMT ", which this host lacks or has already reserved",
+                     BYTES_ARG(buf_bytes(&amount)));
     buf_deinit(&amount);
     return false;
 }
 
 /* The current version's rules apply, even if the process runs an earlier version. */
-static const struct service_spec *present_spec(const struct catalog *c, const struct local *i)
+static const struct service_spec *current_spec(const struct catalog *c, const struct local *i)
 {
     const struct service *s = catalog_get(c, &i->service);
 
     return s && service_has_spec(s) ? service_spec(c, s) : i->spec;
 }
 
-bool admission_neighbours(const struct locals *locals, const struct context *c, struct local *i)
+bool admission_affinity_ok(const struct locals *locals, const struct context *c, struct local *i)
 {
     struct local *other;
 
     if (!affinity_is_used(&c->catalog))
         return true;
-    const struct service_spec *spec = present_spec(&c->catalog, i);
+    const struct service_spec *spec = current_spec(&c->catalog, i);
 
     TREE_FOREACH_FROM(other, local_tree, locals_first(locals))
     {
         if (!admission_counts(other, i) ||
-            !affinity_clash(&c->catalog, spec, present_spec(&c->catalog, other)))
+            !affinity_clash(&c->catalog, spec, current_spec(&c->catalog, other)))
             continue;
-        local_say(i, BYTES_FMT " is here, and place.not_with keeps the two apart",
-                  BYTES_ARG(other->spec->name));
+        local_set_reason(i, BYTES_FMT " is here, and place.not_with keeps the two apart",
+                         BYTES_ARG(other->spec->name));
         return false;
     }
     return true;
@@ -91,20 +91,20 @@ bool admission_admit(const struct locals *locals, const struct context *c, struc
     const struct resources used = admission_used(locals, i), *want = &i->spec->resources;
     const struct {
         const char *what;
-        uint64_t want, used, most;
+        uint64_t want, used, limit;
     } all[] = {
-        {"cpu_millis", want->cpu_millis, used.cpu_millis, c->claims.cpu_millis},
-        {"bytes of memory", want->memory_bytes, used.memory_bytes, c->claims.memory_bytes},
-        {"bytes of disk", want->disk_bytes, used.disk_bytes, c->claims.disk_bytes},
+        {"cpu_millis", want->cpu_millis, used.cpu_millis, c->allocatable.cpu_millis},
+        {"bytes of memory", want->memory_bytes, used.memory_bytes, c->allocatable.memory_bytes},
+        {"bytes of disk", want->disk_bytes, used.disk_bytes, c->allocatable.disk_bytes},
     };
 
     for (size_t k = 0; k < sizeof(all) / sizeof(all[0]); k++) {
-        if (!all[k].most || all[k].used + all[k].want <= all[k].most)
+        if (!all[k].limit || all[k].used + all[k].want <= all[k].limit)
             continue;
-        local_say(i, "needs %llu %s, but %llu of %llu are reserved",
-                  (unsigned long long)all[k].want, all[k].what, (unsigned long long)all[k].used,
-                  (unsigned long long)all[k].most);
+        local_set_reason(i, "needs %llu %s, but %llu of %llu are reserved",
+                         (unsigned long long)all[k].want, all[k].what,
+                         (unsigned long long)all[k].used, (unsigned long long)all[k].limit);
         return false;
     }
-    return admission_devices(locals, c, i);
+    return admission_assign_devices(locals, c, i);
 }

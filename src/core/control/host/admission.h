@@ -12,10 +12,11 @@ bool admission_counts(const struct local *i, const struct local *except);
 struct resources admission_used(const struct locals *locals, const struct local *except);
 
 /* Whether anti-affinity (place.not_with) allows the instance here. Priority does not override this. */
-bool admission_neighbours(const struct locals *locals, const struct context *c, struct local *i);
+bool admission_affinity_ok(const struct locals *locals, const struct context *c, struct local *i);
 bool admission_admit(const struct locals *locals, const struct context *c, struct local *i);
 /* Assigns the requested devices; false if they are not available. Call before each start, since the specification
  * may have changed. */
-bool admission_devices(const struct locals *locals, const struct context *c, struct local *i);
+bool admission_assign_devices(const struct locals *locals, const struct context *c,
+                              struct local *i);
 
 #endif

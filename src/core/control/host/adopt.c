@@ -13,18 +13,19 @@
 
 #define SIGNAL_KILL 9
 
-static bool intended(const struct event_start *start, const struct ulid *id)
+static bool has_start_intent(const struct event_start *start, const struct ulid *id)
 {
     struct ulid other;
 
     for (size_t k = 0; k < start->locals_n; k++) {
-        if (local_intent(start->locals[k].name, &other) && ulid_equal(&other, id))
+        if (local_parse_intent(start->locals[k].name, &other) && ulid_equal(&other, id))
             return true;
     }
     return false;
 }
 
-static const struct found_instance *find(const struct event_start *start, const struct ulid *id)
+static const struct found_instance *find_on_disk(const struct event_start *start,
+                                                 const struct ulid *id)
 {
     for (uint32_t k = 0; k < start->found_n; k++) {
         if (ulid_equal(&start->found[k].instance, id))
@@ -34,29 +35,29 @@ static const struct found_instance *find(const struct event_start *start, const 
 }
 
 /* The health recorded by the previous daemon holds until the first checks complete. */
-static void go_on(struct locals *locals, struct context *c, struct turn *t, struct local *i,
-                  const struct found_instance *found, const struct instance_row *says)
+static void adopt_running(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                          const struct found_instance *found, const struct instance_row *row)
 {
     i->phase = PHASE_UP;
     i->pid = found->pid;
     i->started_ms = found->started_ms;
     local_set_ports(i, found->ports, found->ports_n);
     for (uint32_t k = 0; k < i->ports_n && !attaching_has_namespace(i->spec); k++)
-        (void)ports_hold(&locals->ports, i->ports[k].port, &i->id, t->now_us);
-    local_set_waits(i, says->waits, says->waits_n);
+        (void)ports_reserve(&locals->ports, i->ports[k].port, &i->id, t->now_us);
+    local_set_waits(i, row->waits, row->waits_n);
     checking_resume(i, t->now_us);
-    rebind_take_up(c, t, i, says);
+    rebind_adopt(c, t, i, row);
     launch_resolve(c, i);
     if (found->told) {
-        lifecycle_await_end(c, t, i);
+        lifecycle_await_exit(c, t, i);
         return;
     }
-    local_say(i, "adopted by a restarted daemon");
+    local_set_reason(i, "adopted by a restarted daemon");
     local_write(c, t, i);
 }
 
-static void take_end(struct locals *locals, struct context *c, struct turn *t, struct local *i,
-                     const struct found_instance *found)
+static void adopt_exited(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                         const struct found_instance *found)
 {
     i->phase = i->state == INSTANCE_STATE_STOPPING ? PHASE_ENDING : PHASE_UP;
     lifecycle_exited(locals, c, t, i,
@@ -65,30 +66,31 @@ static void take_end(struct locals *locals, struct context *c, struct turn *t, s
                                             .lapsed = found->lapsed});
 }
 
-static void take_lost(struct locals *locals, struct context *c, struct turn *t, struct local *i)
+static void adopt_missing(struct locals *locals, struct context *c, struct turn *t, struct local *i)
 {
-    local_intend_no_more(t, i);
+    local_delete_intent(t, i);
     i->exit_status = INT64_MIN;
     if (i->spec && i->spec->on_exit == ON_EXIT_NEVER) {
-        exits_ended(locals, c, t, i, "was gone when the daemon started");
+        exits_apply_policy(locals, c, t, i, "was gone when the daemon started");
         return;
     }
     if (i->state == INSTANCE_STATE_STOPPING) {
-        local_say(i, "was gone when the daemon started");
-        lifecycle_rest(locals, c, t, i, INSTANCE_STATE_STOPPED);
+        local_set_reason(i, "was gone when the daemon started");
+        lifecycle_set_idle(locals, c, t, i, INSTANCE_STATE_STOPPED);
         return;
     }
     i->state = INSTANCE_STATE_PENDING;
     i->pid = 0;
-    local_say(i, "was gone when the daemon started; will be restarted");
+    local_set_reason(i, "was gone when the daemon started; will be restarted");
     local_write(c, t, i);
 }
 
-static void take_up(struct locals *locals, struct context *c, struct turn *t,
-                    const struct event_start *start, const struct instance *row)
+static void adopt_instance(struct locals *locals, struct context *c, struct turn *t,
+                           const struct event_start *start, const struct instance *row)
 {
     const struct ulid *id = instance_id(row);
-    const struct found_instance *found = intended(start, id) ? find(start, id) : NULL;
+    const struct found_instance *found =
+        has_start_intent(start, id) ? find_on_disk(start, id) : NULL;
     struct local *i = local_new(locals, id);
     bool given_up = row->given_up;
 
@@ -98,16 +100,16 @@ static void take_up(struct locals *locals, struct context *c, struct turn *t,
     if (i->run_ms && !i->started_ms)
         i->ended_us = t->now_us;
     if (found && found->running && i->spec)
-        go_on(locals, c, t, i, found, instance_says(row, &t->out->mem));
+        adopt_running(locals, c, t, i, found, instance_decode(row, &t->out->mem));
     else if (found && !found->running && i->spec)
-        take_end(locals, c, t, i, found);
-    else if (instance_state_runs(i->state))
-        take_lost(locals, c, t, i);
+        adopt_exited(locals, c, t, i, found);
+    else if (instance_state_has_process(i->state))
+        adopt_missing(locals, c, t, i);
     else if (given_up)
         local_write(c, t, i);
 }
 
-static void drop_stranger(struct turn *t, const struct found_instance *found)
+static void drop_orphan(struct turn *t, const struct found_instance *found)
 {
     effect_log(t->out, LOG_WARN_, "instance %s is orphaned: %s", ulid_text(&found->instance).s,
                found->running ? "it is killed" : "its files are cleaned up");
@@ -129,8 +131,8 @@ void adopt_disown(const struct locals *locals, struct context *c, struct turn *t
         (void)context_delete(c, t, TABLE_ID_INSTANCE, row->key, /* major= */ 0);
 }
 
-void adopt(struct locals *locals, struct context *c, struct turn *t,
-           const struct event_start *start)
+void adopt_instances(struct locals *locals, struct context *c, struct turn *t,
+                     const struct event_start *start)
 {
     struct bytes self = ulid_bytes(&c->self);
     const struct row *row;
@@ -139,15 +141,15 @@ void adopt(struct locals *locals, struct context *c, struct turn *t,
         const struct found_instance *found = &start->found[k];
         const struct instance *held = catalog_instance(&c->catalog, &c->self, &found->instance);
 
-        if (!held || !intended(start, &found->instance) ||
+        if (!held || !has_start_intent(start, &found->instance) ||
             !version_spec(t->state, &held->service->id, instance_spec(held), &t->out->mem))
-            drop_stranger(t, found);
+            drop_orphan(t, found);
     }
     row = state_first(t->state, TABLE_ID_INSTANCE, self);
     for (; row; row = state_next(t->state, row, self)) {
         const struct instance *i = catalog_instance_of(&c->catalog, row);
 
         if (i)
-            take_up(locals, c, t, start, i);
+            adopt_instance(locals, c, t, start, i);
     }
 }

@@ -15,7 +15,8 @@ void app_token_start(struct context *c, const struct event_start *start)
 
 /* After a rename of the service the token has the roles of both names: the process may still use the name in its
  * specification. */
-static void give(const struct context *c, struct turn *t, const struct local *i, struct bytes key)
+static void write_token(const struct context *c, struct turn *t, const struct local *i,
+                        struct bytes key)
 {
     struct ulid_text id = ulid_text(&i->id);
     struct arena mem = {0};
@@ -47,7 +48,7 @@ static struct token_key key_of(const struct context *c, const struct local *i)
     return key;
 }
 
-static void end(const struct context *c, struct turn *t, const struct local *i)
+static void revoke_own_token(const struct context *c, struct turn *t, const struct local *i)
 {
     if (!i->token_ms)
         return;
@@ -60,7 +61,7 @@ void app_token_renew(const struct context *c, struct turn *t, struct local *i)
 {
     int64_t now_ms = t->wall_us / KITH_MS;
 
-    end(c, t, i);
+    revoke_own_token(c, t, i);
     if (spec_uses(i->spec, "token"))
         i->token_ms = now_ms > i->token_ms ? now_ms : i->token_ms + 1;
 }
@@ -68,21 +69,21 @@ void app_token_renew(const struct context *c, struct turn *t, struct local *i)
 void app_token_recall(const struct context *c, struct local *i)
 {
     const struct rolebook_entry *e =
-        rolebook_accessor(&c->rolebook, bytes_str(ulid_text(&i->id).s));
+        rolebook_find_accessor(&c->rolebook, bytes_str(ulid_text(&i->id).s));
 
     i->token_ms = e ? e->token.made_ms : 0;
 }
 
-void app_token_follow(const struct context *c, struct turn *t, const struct local *i)
+void app_token_sync(const struct context *c, struct turn *t, const struct local *i)
 {
     if (i->phase == PHASE_IDLE)
-        end(c, t, i);
+        revoke_own_token(c, t, i);
     if (i->phase != PHASE_STARTING || !i->spec || !spec_uses(i->spec, "token"))
         return;
     struct token_key key = key_of(c, i);
 
     if (!state_get(t->state, TABLE_ID_APP_TOKEN, bytes_of(&key, sizeof(key))))
-        give(c, t, i, bytes_of(&key, sizeof(key)));
+        write_token(c, t, i, bytes_of(&key, sizeof(key)));
 }
 
 bool app_token_read(const struct row *row, struct ulid *ret_instance, int64_t *ret_made_ms)

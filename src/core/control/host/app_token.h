@@ -14,7 +14,7 @@ void app_token_renew(const struct context *c, struct turn *t, struct local *i);
 /* Recovers the token's time for an instance adopted from the previous daemon. */
 void app_token_recall(const struct context *c, struct local *i);
 /* Call when the phase may have changed. Writes the token's row while starting, and deletes it when idle. */
-void app_token_follow(const struct context *c, struct turn *t, const struct local *i);
+void app_token_sync(const struct context *c, struct turn *t, const struct local *i);
 /* Decodes the instance and creation time from a row of table app_token. Returns false if the row is invalid. */
 bool app_token_read(const struct row *row, struct ulid *ret_instance, int64_t *ret_made_ms);
 /* Revokes this host's tokens that have no process, for example after a power loss. */

@@ -22,7 +22,8 @@ static const struct placement *placement_of(const struct context *c, const struc
 
 /* ---- progress and requests ---- */
 
-static void tell(struct context *c, struct turn *t, const struct arrival *a, const char *note)
+static void report_progress(struct context *c, struct turn *t, const struct arrival *a,
+                            const char *note)
 {
     const struct service *s = catalog_get(&c->catalog, &a->service);
     const struct service_spec *spec = service_spec(&c->catalog, s);
@@ -31,7 +32,8 @@ static void tell(struct context *c, struct turn *t, const struct arrival *a, con
                      bytes_str(note));
 }
 
-static void ask(struct context *c, struct turn *t, const struct arrival *a, enum hand_step step)
+static void send_handover_step(struct context *c, struct turn *t, const struct arrival *a,
+                               enum hand_step step)
 {
     const struct member *m = members_get(c->catalog.members, &a->source);
     struct bytes uri = m ? member_uri(m, ADDR_ROLE_BULK) : (struct bytes){0};
@@ -51,7 +53,7 @@ static void ask(struct context *c, struct turn *t, const struct arrival *a, enum
 
 /* ---- steps ---- */
 
-static void bring(struct context *c, struct turn *t, struct arrival *a, enum data_pass pass)
+static void start_pass(struct context *c, struct turn *t, struct arrival *a, enum data_pass pass)
 {
     const struct service *s = catalog_get(&c->catalog, &a->service);
     const struct service_spec *spec = service_spec(&c->catalog, s);
@@ -80,7 +82,7 @@ static void bring(struct context *c, struct turn *t, struct arrival *a, enum dat
     buf_deinit(&slot);
 }
 
-static void begin_again(struct arrival *a, kith_time at_us)
+static void restart_move(struct arrival *a, kith_time at_us)
 {
     a->step = ARRIVAL_PROBE;
     a->number = 0;
@@ -88,22 +90,22 @@ static void begin_again(struct arrival *a, kith_time at_us)
     a->next_us = at_us;
 }
 
-static void fail(struct context *c, struct turn *t, struct arrival *a, struct bytes why)
+static void fail_move(struct context *c, struct turn *t, struct arrival *a, struct bytes why)
 {
     const struct service *s = catalog_get(&c->catalog, &a->service);
     struct arena mem = {0};
     const char *note = arena_printf(&mem, "%.200s; retries in %lld s", arena_str(&mem, why),
-                                    (long long)(a->pause_us / KITH_SEC));
+                                    (long long)(a->backoff_us / KITH_SEC));
 
     if (a->step > ARRIVAL_LIVE)
-        ask(c, t, a, HAND_STEP_GO_ON);
-    begin_again(a, t->now_us + a->pause_us);
-    a->pause_us = kith_time_min(2 * a->pause_us, ARRIVAL_PAUSE_MAX);
+        send_handover_step(c, t, a, HAND_STEP_GO_ON);
+    restart_move(a, t->now_us + a->backoff_us);
+    a->backoff_us = kith_time_min(2 * a->backoff_us, ARRIVAL_BACKOFF_MAX);
     journal_add(t->journal, t->wall_us / KITH_MS, "data-stay", s->row.name,
                 "from " BYTES_FMT " to " BYTES_FMT ": %s",
                 BYTES_ARG(node_name(&c->catalog, &a->source)),
                 BYTES_ARG(node_name(&c->catalog, &c->self)), note);
-    tell(c, t, a, note);
+    report_progress(c, t, a, note);
     arena_deinit(&mem);
 }
 
@@ -121,32 +123,33 @@ static bool awaits_volumes(const struct context *c, const struct arrival *a)
     return anchor && !ulid_equal(&anchor->home, &c->self);
 }
 
-static void step(struct context *c, struct turn *t, struct arrival *a)
+static void run_step(struct context *c, struct turn *t, struct arrival *a)
 {
     if (t->now_us < a->next_us)
         return;
     switch (a->step) {
     case ARRIVAL_PROBE:
         a->next_us = KITH_NEVER;
-        a->number = preflight_ask(c, t, spec_of(c, a));
+        a->number = preflight_start(c, t, spec_of(c, a));
         break;
     case ARRIVAL_LIVE:
         a->next_us = KITH_NEVER;
         if (!a->number) {
-            tell(c, t, a, "the data is being transferred");
-            bring(c, t, a, DATA_PASS_LIVE);
+            report_progress(c, t, a, "the data is being transferred");
+            start_pass(c, t, a, DATA_PASS_LIVE);
         }
         break;
     case ARRIVAL_END:
     case ARRIVAL_LAST:
-        a->next_us = t->now_us + (a->step == ARRIVAL_END && !a->job ? ARRIVAL_ASK : ARRIVAL_HOLD);
+        a->next_us =
+            t->now_us + (a->step == ARRIVAL_END && !a->job ? ARRIVAL_POLL : ARRIVAL_KEEPALIVE);
         if (!awaits_volumes(c, a))
-            ask(c, t, a, HAND_STEP_END);
+            send_handover_step(c, t, a, HAND_STEP_END);
         break;
     case ARRIVAL_GIVE:
-        a->next_us = t->now_us + ARRIVAL_ASK;
+        a->next_us = t->now_us + ARRIVAL_POLL;
         a->may_be_given = true;
-        ask(c, t, a, HAND_STEP_GIVE);
+        send_handover_step(c, t, a, HAND_STEP_GIVE);
         break;
     }
 }
@@ -161,11 +164,11 @@ static bool is_coming(const struct context *c, const struct placement *p)
     const struct service *s = catalog_get(&c->catalog, &p->service);
 
     return s && s->known && (s->job || !ulid_is_zero(&p->row.node)) && !c->leaving && !c->halting &&
-           service_active(&c->catalog, s) && hold_counts(service_spec(&c->catalog, s)) &&
+           service_active(&c->catalog, s) && hold_tracks_data(service_spec(&c->catalog, s)) &&
            !hold_volume(&c->catalog, p);
 }
 
-static struct arrival *find(const struct arrivals *all, const struct placement *p)
+static struct arrival *find_arrival(const struct arrivals *all, const struct placement *p)
 {
     for (uint32_t k = 0; k < all->count; k++) {
         struct arrival *a = &all->items[k];
@@ -176,22 +179,22 @@ static struct arrival *find(const struct arrivals *all, const struct placement *
     return NULL;
 }
 
-static void take_new(struct arrivals *all, struct context *c, struct turn *t)
+static void add_new_arrivals(struct arrivals *all, struct context *c, struct turn *t)
 {
     struct placement *p;
 
     TREE_FOREACH (p, here_tree, &c->catalog.here) {
         if (!is_coming(c, p)) /* a cheap test first, since this runs on every change */
             continue;
-        struct holding is = hold_of(&c->catalog, p);
+        struct data_location holding = hold_locate(&c->catalog, p);
 
         bool job = catalog_get(&c->catalog, &p->service)->job;
 
-        if (job ? ulid_is_zero(&is.lineage) : !ulid_equal(&is.node, &p->row.node))
+        if (job ? ulid_is_zero(&holding.lineage) : !ulid_equal(&holding.node, &p->row.node))
             continue;
-        struct arrival *a = find(all, p);
+        struct arrival *a = find_arrival(all, p);
 
-        if (a && !a->over)
+        if (a && !a->abandoned)
             continue;
         bool may_be_given = a && a->may_be_given;
 
@@ -201,13 +204,13 @@ static void take_new(struct arrivals *all, struct context *c, struct turn *t)
         }
         *a = (struct arrival){
             .service = p->service,
-            .source = is.node,
+            .source = holding.node,
             .job = job,
             .slot = p->slot,
-            .instance = job ? is.lineage : p->row.instance,
+            .instance = job ? holding.lineage : p->row.instance,
             .successor = turn_ulid(t),
-            .data = ulid_is_zero(&is.lineage) ? p->row.instance : is.lineage,
-            .pause_us = ARRIVAL_PAUSE,
+            .data = ulid_is_zero(&holding.lineage) ? p->row.instance : holding.lineage,
+            .backoff_us = ARRIVAL_BACKOFF,
             .may_be_given = may_be_given,
         };
     }
@@ -218,12 +221,12 @@ static void take_new(struct arrivals *all, struct context *c, struct turn *t)
 /* Whether no instance can start from the local copy any more. */
 static bool is_useless(const struct context *c, const struct placement *p)
 {
-    const struct instance *successor = p ? catalog_placed(&c->catalog, p) : NULL;
-    struct holding is = hold_of(&c->catalog, p);
+    const struct instance *successor = p ? catalog_placed_instance(&c->catalog, p) : NULL;
+    struct data_location holding = hold_locate(&c->catalog, p);
 
     if (!p)
         return true; /* its service is gone */
-    return !ulid_equal(&is.node, &c->self) && !ulid_equal(&p->row.node, &c->self) &&
+    return !ulid_equal(&holding.node, &c->self) && !ulid_equal(&p->row.node, &c->self) &&
            (ulid_is_zero(&p->row.node) || (successor && instance_healthy(&c->catalog, successor)));
 }
 
@@ -246,13 +249,13 @@ static const struct placement *placement_by_text(const struct context *c, struct
 }
 
 /* Finds the copies that were arriving when the daemon restarted. Only their rows are known. */
-static void look_for_left_over(struct arrivals *all, struct context *c, struct turn *t)
+static void collect_leftovers(struct arrivals *all, struct context *c, struct turn *t)
 {
     struct ulid *found;
     struct arena mem = {0};
     uint32_t count = data_dirs_arriving(c, t, &found, &mem);
 
-    all->looked = true;
+    all->scanned = true;
     for (uint32_t k = 0; k < count; k++) {
         struct data_row row;
 
@@ -261,7 +264,7 @@ static void look_for_left_over(struct arrivals *all, struct context *c, struct t
         const struct placement *p = placement_by_text(c, row.service, row.slot);
 
         if (!p) {
-            data_dirs_leave(c, t, &found[k]);
+            data_dirs_cancel_arrival(c, t, &found[k]);
             continue;
         }
         all->items = mem_grow(all->items, all->count + 1, sizeof(*all->items));
@@ -271,29 +274,30 @@ static void look_for_left_over(struct arrivals *all, struct context *c, struct t
                              .data = found[k],
                              .job = catalog_get(&c->catalog, &p->service)->job,
                              .may_be_given = true,
-                             .over = true};
+                             .abandoned = true};
     }
     arena_deinit(&mem);
 }
 
 /* Abandons the move. Returns false instead if the move has already succeeded. */
-static bool give_up(struct context *c, struct turn *t, struct arrival *a, const struct placement *p)
+static bool abandon_move(struct context *c, struct turn *t, struct arrival *a,
+                         const struct placement *p)
 {
     const struct service *s = catalog_get(&c->catalog, &a->service);
 
     if (p && ulid_equal(&p->row.node, &c->self) && ulid_equal(&p->row.instance, &a->successor))
         return false;
-    struct holding is = hold_of(&c->catalog, p);
+    struct data_location holding = hold_locate(&c->catalog, p);
 
-    if (a->job && ulid_equal(&is.node, &c->self) && spec_of(c, a)) {
+    if (a->job && ulid_equal(&holding.node, &c->self) && spec_of(c, a)) {
         data_dirs_arrived(c, t, spec_data_dir(spec_of(c, a)), &a->slot, &a->data);
         return false;
     }
     if (a->step > ARRIVAL_LIVE)
-        ask(c, t, a, HAND_STEP_GO_ON);
+        send_handover_step(c, t, a, HAND_STEP_GO_ON);
     if (s && s->known && service_spec(&c->catalog, s))
-        bring(c, t, a, DATA_PASS_GIVE_UP);
-    a->over = true;
+        start_pass(c, t, a, DATA_PASS_GIVE_UP);
+    a->abandoned = true;
     a->next_us = t->now_us;
     return true;
 }
@@ -303,20 +307,20 @@ static bool give_up(struct context *c, struct turn *t, struct arrival *a, const 
 static kith_time ask_whether_given(struct context *c, struct turn *t, struct arrival *a,
                                    const struct placement *p)
 {
-    struct ulid holder = hold_of(&c->catalog, p).node;
+    struct ulid holder = hold_locate(&c->catalog, p).node;
 
-    if (!node_lives(&c->catalog, &holder) || (!a->job && ulid_is_zero(&p->row.node)))
+    if (!node_is_alive(&c->catalog, &holder) || (!a->job && ulid_is_zero(&p->row.node)))
         return KITH_NEVER;
     if (t->now_us >= a->next_us) {
         a->source = holder;
         a->instance = a->job ? a->data : p->row.instance;
-        a->next_us = t->now_us + ARRIVAL_HOLD;
-        ask(c, t, a, HAND_STEP_GO_ON);
+        a->next_us = t->now_us + ARRIVAL_KEEPALIVE;
+        send_handover_step(c, t, a, HAND_STEP_GO_ON);
     }
     return a->next_us;
 }
 
-static void drop(struct arrivals *all, uint32_t k)
+static void remove_arrival(struct arrivals *all, uint32_t k)
 {
     all->items[k] = all->items[--all->count];
 }
@@ -326,41 +330,41 @@ kith_time arrivals_settle(struct arrivals *all, const struct locals *locals, str
 {
     kith_time at_us = KITH_NEVER;
 
-    if (!all->looked)
-        look_for_left_over(all, c, t);
-    take_new(all, c, t);
+    if (!all->scanned)
+        collect_leftovers(all, c, t);
+    add_new_arrivals(all, c, t);
     for (uint32_t k = all->count; k-- > 0;) {
         struct arrival *a = &all->items[k];
         const struct placement *p = placement_of(c, a);
 
-        if (!a->over &&
+        if (!a->abandoned &&
             (!p || !is_coming(c, p) || (!a->job && !ulid_equal(&p->row.instance, &a->instance))) &&
-            !give_up(c, t, a, p)) {
-            drop(all, k);
+            !abandon_move(c, t, a, p)) {
+            remove_arrival(all, k);
             continue;
         }
-        if (a->over) {
+        if (a->abandoned) {
             if (!is_useless(c, p) || data_dirs_are_used(locals, &a->service, &a->slot))
                 continue;
             if (p && a->may_be_given) {
                 at_us = kith_time_min(at_us, ask_whether_given(c, t, a, p));
                 continue;
             }
-            data_dirs_leave(c, t, &a->data);
-            drop(all, k);
+            data_dirs_cancel_arrival(c, t, &a->data);
+            remove_arrival(all, k);
             continue;
         }
         /* A pass takes the copy that is here as its starting point. */
-        if (!node_lives(&c->catalog, &a->source) ||
+        if (!node_is_alive(&c->catalog, &a->source) ||
             data_dirs_are_used(locals, &a->service, &a->slot)) {
-            begin_again(a, t->now_us);
+            restart_move(a, t->now_us);
             continue;
         }
         if (a->may_be_given && a->step == ARRIVAL_PROBE) {
             at_us = kith_time_min(at_us, ask_whether_given(c, t, a, p));
             continue;
         }
-        step(c, t, a);
+        run_step(c, t, a);
         at_us = kith_time_min(at_us, a->next_us);
     }
     return at_us;
@@ -373,7 +377,7 @@ void arrivals_moved(struct arrivals *all, struct locals *locals, struct context 
 {
     uint32_t k = 0;
 
-    while (k < all->count && (all->items[k].over || all->items[k].number != e->number))
+    while (k < all->count && (all->items[k].abandoned || all->items[k].number != e->number))
         k++;
     if (k == all->count)
         return;
@@ -382,16 +386,16 @@ void arrivals_moved(struct arrivals *all, struct locals *locals, struct context 
     a->number = 0;
     a->next_us = t->now_us;
     if (!ulid_is_zero(&e->aside) && !ulid_equal(&e->aside, &a->data) && spec_of(c, a))
-        data_dirs_keep_aside(locals, c, t, spec_of(c, a), &a->slot, &e->aside);
+        data_dirs_retain(locals, c, t, spec_of(c, a), &a->slot, &e->aside);
     if (e->why.len) {
-        fail(c, t, a, e->why);
+        fail_move(c, t, a, e->why);
     } else if (a->step == ARRIVAL_PROBE) {
         a->step = ARRIVAL_LIVE;
     } else if (a->step == ARRIVAL_LAST) {
         a->step = ARRIVAL_GIVE;
     } else if (a->step == ARRIVAL_LIVE) {
         /* Also stop when passes no longer shrink: with very many files, the file list alone is large. */
-        bool enough = e->bytes < ARRIVAL_LITTLE || e->bytes > a->bytes / 2;
+        bool enough = e->bytes < ARRIVAL_SMALL_PASS || e->bytes > a->bytes / 2;
 
         if ((a->passes++ > 0 && enough) || a->passes == ARRIVAL_PASSES)
             a->step = ARRIVAL_END;
@@ -399,33 +403,36 @@ void arrivals_moved(struct arrivals *all, struct locals *locals, struct context 
     }
 }
 
-void arrivals_handed(struct arrivals *all, struct context *c, struct turn *t,
-                     const struct incoming *in)
+void arrivals_on_handover(struct arrivals *all, struct context *c, struct turn *t,
+                          const struct incoming *in)
 {
-    struct slot_handed answer;
+    struct slot_handed response;
     struct arena mem = {0};
     struct wire_error err;
 
-    if (slot_handed_decode(&answer, in->payload, &mem, &err) == 0) {
+    if (slot_handed_decode(&response, in->payload, &mem, &err) == 0) {
         for (uint32_t k = 0; k < all->count; k++) {
             struct arrival *a = &all->items[k];
 
-            if (!ulid_equal(&a->instance, &answer.instance) || !ulid_equal(&a->source, &in->who.id))
+            if (!ulid_equal(&a->instance, &response.instance) ||
+                !ulid_equal(&a->source, &in->who.id))
                 continue;
-            if (a->over || a->step == ARRIVAL_PROBE) {
-                if (answer.step == HAND_STEP_GO_ON && !answer.given)
+            if (a->abandoned || a->step == ARRIVAL_PROBE) {
+                if (response.step == HAND_STEP_GO_ON && !response.given)
                     a->may_be_given = false;
-            } else if (a->step == ARRIVAL_END && answer.ended) {
+            } else if (a->step == ARRIVAL_END && response.ended) {
                 a->step = ARRIVAL_LAST;
-                a->started_ms = answer.started_ms;
-                a->next_us = t->now_us + ARRIVAL_HOLD;
-                bring(c, t, a, DATA_PASS_LAST);
-            } else if (a->step == ARRIVAL_GIVE && answer.step == HAND_STEP_GIVE && !answer.given) {
-                fail(c, t, a,
-                     bytes_str(
-                         a->job
-                             ? "a run started in the meantime"
-                             : "it runs on its original host again, after the transfer timed out"));
+                a->started_ms = response.started_ms;
+                a->next_us = t->now_us + ARRIVAL_KEEPALIVE;
+                start_pass(c, t, a, DATA_PASS_LAST);
+            } else if (a->step == ARRIVAL_GIVE && response.step == HAND_STEP_GIVE &&
+                       !response.given) {
+                fail_move(
+                    c, t, a,
+                    bytes_str(
+                        a->job
+                            ? "a run started in the meantime"
+                            : "it runs on its original host again, after the transfer timed out"));
             }
         }
         c->dirty = true;

@@ -5,7 +5,7 @@
  *
  *   probe   this host checks that it could start the instance, and fetches its image (preflight.h)
  *   live    the data is copied while the instance still runs at the source, repeatedly until a pass changes little
- *   end     the source is asked to stop the instance (handing.h)
+ *   end     the source is asked to stop the instance (slot_handover.h)
  *   last    the remaining changes are copied; the source is asked to keep waiting
  *   give    the source is asked to name the successor, which then starts here like any other instance
  *
@@ -22,12 +22,13 @@
 #include "core/state/turn.h"
 
 #define ARRIVAL_PASSES 5 /* maximum number of live passes */
-#define ARRIVAL_LITTLE                                                                             \
+#define ARRIVAL_SMALL_PASS                                                                         \
     (UINT64_C(4) << 20) /* After a live pass of fewer bytes, the last pass will be short. */
-#define ARRIVAL_ASK       (50 * KITH_MS) /* request interval while the service waits for the handover */
-#define ARRIVAL_HOLD      (2 * KITH_SEC) /* request interval otherwise, such as during the last pass */
-#define ARRIVAL_PAUSE     (10 * KITH_SEC) /* after the first failure */
-#define ARRIVAL_PAUSE_MAX (10 * KITH_MIN)
+#define ARRIVAL_POLL (50 * KITH_MS) /* request interval while the service waits for the handover */
+#define ARRIVAL_KEEPALIVE                                                                          \
+    (2 * KITH_SEC) /* request interval otherwise, such as during the last pass */
+#define ARRIVAL_BACKOFF     (10 * KITH_SEC) /* after the first failure */
+#define ARRIVAL_BACKOFF_MAX (10 * KITH_MIN)
 
 struct context;
 struct locals;
@@ -44,16 +45,16 @@ struct arrival {
     unsigned passes;
     uint64_t bytes;     /* of the last pass */
     int64_t started_ms; /* start time of the instance that was stopped at the source */
-    kith_time next_us, pause_us;
+    kith_time next_us, backoff_us;
     bool job;          /* `instance` is the lineage, since no instance runs during the move */
     bool may_be_given; /* the source may have handed the slot over; see above */
-    bool over;         /* the copy is left over; only service, slot and data are reliable */
+    bool abandoned;    /* the copy is left over; only service, slot and data are reliable */
 };
 
 struct arrivals { /* valid and empty when zeroed */
     struct arrival *items;
     uint32_t count;
-    bool looked; /* the copies left by the previous daemon have been collected */
+    bool scanned; /* the copies left by the previous daemon have been collected */
 };
 
 void arrivals_deinit(struct arrivals *a);
@@ -62,7 +63,7 @@ kith_time arrivals_settle(struct arrivals *arrivals, const struct locals *locals
 void arrivals_moved(struct arrivals *arrivals, struct locals *locals, struct context *c,
                     struct turn *t, const struct event_data_moved *e);
 /* Message slot_handed. */
-void arrivals_handed(struct arrivals *arrivals, struct context *c, struct turn *t,
-                     const struct incoming *in);
+void arrivals_on_handover(struct arrivals *arrivals, struct context *c, struct turn *t,
+                          const struct incoming *in);
 
 #endif

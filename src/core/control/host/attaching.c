@@ -22,20 +22,20 @@ void attaching_load(struct local *i, const struct network_attachment *from)
     i->address = copy.address ? ipv4_text(copy.address) : (struct ipv4_text){{0}};
 }
 
-static bool refuse(struct locals *locals, struct context *c, struct turn *t, struct local *i,
-                   struct bytes why)
+static bool refuse_instance(struct locals *locals, struct context *c, struct turn *t,
+                            struct local *i, struct bytes why)
 {
-    local_say(i, "host " BYTES_FMT " cannot connect it to a private network: " BYTES_FMT,
-              BYTES_ARG(node_name(&c->catalog, &c->self)), BYTES_ARG(why));
+    local_set_reason(i, "host " BYTES_FMT " cannot connect it to a private network: " BYTES_FMT,
+                     BYTES_ARG(node_name(&c->catalog, &c->self)), BYTES_ARG(why));
     attaching_load(i, &(struct network_attachment){0});
-    lifecycle_rest(locals, c, t, i, INSTANCE_STATE_REFUSED);
+    lifecycle_set_idle(locals, c, t, i, INSTANCE_STATE_REFUSED);
     return true;
 }
 
 /* ---- mode private ---- */
 
 /* 0: the block is full. */
-static uint32_t free_address(struct locals *locals, struct network *n, struct turn *t)
+static uint32_t next_free_address(struct locals *locals, struct network *n, struct turn *t)
 {
     bool used[256] = {false};
     struct local *other;
@@ -88,16 +88,17 @@ static void release_finished(struct locals *locals, struct context *c, struct tu
 }
 
 /* False: the block is full. */
-static bool attach(struct locals *locals, struct context *c, struct turn *t, struct local *i)
+static bool assign_address(struct locals *locals, struct context *c, struct turn *t,
+                           struct local *i)
 {
     struct arena mem = {0};
     struct network_attachment wanted = attachment_of(i->spec, &mem);
     bool done = i->network.group && block_of(i->network.address) == c->network->plan.block &&
                 attachments_match(&i->network, &wanted);
 
-    if (!done && !(wanted.address = free_address(locals, c->network, t))) {
+    if (!done && !(wanted.address = next_free_address(locals, c->network, t))) {
         release_finished(locals, c, t);
-        wanted.address = free_address(locals, c->network, t);
+        wanted.address = next_free_address(locals, c->network, t);
     }
     if (wanted.address) {
         struct network_use *networks = arena_array(&mem, wanted.networks_n, sizeof(*networks));
@@ -109,7 +110,7 @@ static bool attach(struct locals *locals, struct context *c, struct turn *t, str
         wanted.networks = networks;
         wanted.group = group_for(locals, &wanted);
         attaching_load(i, &wanted);
-        local_say(i, "waits until this host has set up its network");
+        local_set_reason(i, "waits until this host has set up its network");
         local_write(c, t, i);
     }
     arena_deinit(&mem);
@@ -121,12 +122,12 @@ static bool awaits_plan(struct locals *locals, struct context *c, struct turn *t
     const struct network *n = c->network;
 
     if (n->problem.len)
-        return refuse(locals, c, t, i, buf_bytes(&n->problem));
+        return refuse_instance(locals, c, t, i, buf_bytes(&n->problem));
     if (!n->plan.block)
         return true;
-    if (!attach(locals, c, t, i))
-        return refuse(locals, c, t, i,
-                      bytes_str("all 253 addresses of its block are in use; add a host"));
+    if (!assign_address(locals, c, t, i))
+        return refuse_instance(locals, c, t, i,
+                               bytes_str("all 253 addresses of its block are in use; add a host"));
     const struct plan_container *planned = network_names_container(&n->plan, i->network.address);
 
     if (!planned || planned->group != i->network.group) {
@@ -134,9 +135,10 @@ static bool awaits_plan(struct locals *locals, struct context *c, struct turn *t
         return true;
     }
     if (!planned->service)
-        return refuse(locals, c, t, i,
-                      bytes_str("no service address is free; start every kithd with a larger "
-                                "--network-range"));
+        return refuse_instance(
+            locals, c, t, i,
+            bytes_str("no service address is free; start every kithd with a larger "
+                      "--network-range"));
     if (!i->network_plan)
         i->network_plan = n->plan.number;
     return n->status.number < i->network_plan || n->status.problem.len;
@@ -155,7 +157,7 @@ static bool awaits_owner(struct locals *locals, struct context *c, struct turn *
             continue;
         if (!attaching_has_namespace(
                 owner->spec)) /* it would have capabilities meant for a network of its own */
-            return refuse(
+            return refuse_instance(
                 locals, c, t, i,
                 bytes_str("the service whose network it shares is on the host's; use mode host"));
         attaching_load(i, &(struct network_attachment){.address = owner->network.address,
@@ -163,8 +165,8 @@ static bool awaits_owner(struct locals *locals, struct context *c, struct turn *
                                                        .joined_pid = owner->pid});
         return false;
     }
-    local_say(i, "waits until " BYTES_FMT ", whose network it shares, runs on this host",
-              BYTES_ARG(i->spec->network.service));
+    local_set_reason(i, "waits until " BYTES_FMT ", whose network it shares, runs on this host",
+                     BYTES_ARG(i->spec->network.service));
     local_write(c, t, i);
     return true;
 }
@@ -202,8 +204,8 @@ bool attaching_awaits(struct locals *locals, struct context *c, struct turn *t, 
     return false;
 }
 
-const char *attaching_is_lost(const struct locals *locals, const struct context *c,
-                              const struct local *i)
+const char *attaching_lost_reason(const struct locals *locals, const struct context *c,
+                                  const struct local *i)
 {
     const struct network_plan *plan = &c->network->plan;
 
@@ -231,7 +233,7 @@ struct network_start attaching_start(const struct context *c, const struct local
         .joined = i->network.joined,
         .mark = i->network.mark,
         .mark_required = i->network.mark && c->network->active,
-        .host_address = hostaddr_here(&c->host),
+        .host_address = hostaddr_local(&c->host),
         .dns = spec->dns,
         .dns_n = spec->dns_n,
         .dns_search = spec->dns_search,

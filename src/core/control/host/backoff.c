@@ -13,7 +13,7 @@ static void forget_old(struct restarts *r, kith_time before_us)
     r->count = kept;
 }
 
-static void remember(struct restarts *r, kith_time now_us)
+static void record_exit(struct restarts *r, kith_time now_us)
 {
     if (r->count == RESTARTS_KEPT) {
         for (uint32_t i = 1; i < RESTARTS_KEPT; i++)
@@ -23,8 +23,8 @@ static void remember(struct restarts *r, kith_time now_us)
     r->at_us[r->count++] = now_us;
 }
 
-bool restart_again(struct restarts *r, const struct restart_policy *policy, bool well,
-                   kith_time now_us, kith_time *ret_wait_us)
+bool restart_on_exit(struct restarts *r, const struct restart_policy *policy, bool started_ok,
+                     kith_time now_us, kith_time *ret_wait_us)
 {
     uint32_t max = policy->max < RESTARTS_KEPT ? policy->max : RESTARTS_KEPT;
 
@@ -32,14 +32,14 @@ bool restart_again(struct restarts *r, const struct restart_policy *policy, bool
         forget_old(r, now_us - policy->per_ms * KITH_MS);
     if (max && r->count >= max)
         return false;
-    if (well || r->quick > r->count)
-        r->quick = well ? 0 : r->count;
+    if (started_ok || r->streak > r->count)
+        r->streak = started_ok ? 0 : r->count;
     uint32_t n = policy->backoff_ms_n;
-    uint32_t index = r->quick < n ? r->quick : n - 1;
+    uint32_t index = r->streak < n ? r->streak : n - 1;
 
-    r->quick++;
+    r->streak++;
     *ret_wait_us = n ? policy->backoff_ms[index] * KITH_MS : RESTART_WAIT;
-    remember(r, now_us);
+    record_exit(r, now_us);
     return true;
 }
 
@@ -54,7 +54,7 @@ uint32_t flap_hold(const struct flap *f)
 {
     uint32_t hold = FLAP_HOLD;
 
-    for (uint32_t falls = FLAP_FALLS; falls < f->falls && hold < FLAP_HOLD_MOST; falls++)
+    for (uint32_t falls = FLAP_FALLS; falls < f->falls && hold < FLAP_HOLD_MAX; falls++)
         hold *= 2;
     return hold;
 }
@@ -66,7 +66,7 @@ void flap_note(struct flap *f, bool was_healthy, bool healthy)
         return;
     }
     if (!was_healthy)
-        f->damped = flap_flaps(f);
+        f->damped = flap_is_flapping(f);
     else if (f->falls)
         f->steady++;
     if (f->steady >= flap_hold(f))

@@ -23,13 +23,13 @@
 struct restarts { /* valid and empty when zeroed */
     kith_time at_us[RESTARTS_KEPT];
     uint32_t count;
-    uint32_t quick; /* exits since the last successful start; indexes the delays */
+    uint32_t streak; /* exits since the last successful start; indexes the delays */
 };
 
 /* Records an exit. `started_ok`: the process had started successfully. Returns true to restart it after
  * *ret_wait_us, or false if the instance has failed. */
-bool restart_again(struct restarts *r, const struct restart_policy *policy, bool well,
-                   kith_time now_us, kith_time *ret_wait_us);
+bool restart_on_exit(struct restarts *r, const struct restart_policy *policy, bool started_ok,
+                     kith_time now_us, kith_time *ret_wait_us);
 void restart_forget(struct restarts *r); /* after a new specification or a manual restart */
 
 /* ---- flap damping ---- */
@@ -40,10 +40,10 @@ void restart_forget(struct restarts *r); /* after a new specification or a manua
  * whether the service can do without a damped instance.
  */
 
-#define FLAP_FALLS     3u  /* falls from which an instance counts as flapping */
-#define FLAP_HOLD      10u /* checks for which it is then damped; doubles with each further fall */
-#define FLAP_HOLD_MOST 40u
-#define FLAP_CALM      60u /* healthy checks after which the falls are forgotten */
+#define FLAP_FALLS    3u  /* falls from which an instance counts as flapping */
+#define FLAP_HOLD     10u /* checks for which it is then damped; doubles with each further fall */
+#define FLAP_HOLD_MAX 40u
+#define FLAP_CALM     60u /* healthy checks after which the falls are forgotten */
 
 struct flap {        /* valid when zeroed */
     uint32_t falls;  /* transitions from healthy to unhealthy */
@@ -55,7 +55,7 @@ struct flap {        /* valid when zeroed */
 void flap_note(struct flap *f, bool was_healthy, bool healthy);
 uint32_t flap_hold(const struct flap *f); /* the damping period, in checks */
 
-static inline bool flap_flaps(const struct flap *f)
+static inline bool flap_is_flapping(const struct flap *f)
 {
     return f->falls >= FLAP_FALLS;
 }

@@ -21,7 +21,7 @@ struct check_entry {
     bool ok;
 };
 
-static void release(struct output *o)
+static void unref_output(struct output *o)
 {
     if (o && !--o->references)
         mem_free(o);
@@ -30,7 +30,7 @@ static void release(struct output *o)
 void check_log_deinit(struct check_log *l)
 {
     for (uint32_t k = 0; k < l->count; k++)
-        release(l->entries[k].output);
+        unref_output(l->entries[k].output);
     mem_free(l->entries);
     *l = (struct check_log){0};
 }
@@ -41,7 +41,7 @@ static const struct check_entry *entry_back(const struct check_log *l, uint32_t 
     return &l->entries[(l->next + CHECK_LOG_KEPT - 1 - back) % CHECK_LOG_KEPT];
 }
 
-static struct output *share(const struct check_log *l, struct bytes text)
+static struct output *intern_output(const struct check_log *l, struct bytes text)
 {
     struct output *o;
 
@@ -62,11 +62,12 @@ static struct output *share(const struct check_log *l, struct bytes text)
 
 void check_log_add(struct check_log *l, const struct check_record *record)
 {
-    struct output *output = share(l, wire_text_clip(record->output, CHECK_RECORD_OUTPUT_MAX));
+    struct output *output =
+        intern_output(l, wire_text_clip(record->output, CHECK_RECORD_OUTPUT_MAX));
 
     if (!l->entries)
         l->entries = mem_alloc(CHECK_LOG_KEPT * sizeof(*l->entries));
-    release(l->entries[l->next].output);
+    unref_output(l->entries[l->next].output);
     l->entries[l->next] = (struct check_entry){
         .at_ms = record->at_ms,
         .output = output,

@@ -12,7 +12,7 @@
 #include <string.h>
 
 /* Set in the numbers of startup and liveness checks, which never run at the same time and share i->vital. */
-#define VITAL (UINT64_C(1) << 48)
+#define VITAL_FLAG (UINT64_C(1) << 48)
 
 static bool has_readiness(const struct local *i)
 {
@@ -22,17 +22,17 @@ static bool has_readiness(const struct local *i)
 /* Returns the startup or liveness check, whichever applies now, or NULL. */
 static const struct check_spec *vital_check(const struct local *i)
 {
-    return i->starts_up ? i->spec->startup : i->spec->liveness;
+    return i->in_startup ? i->spec->startup : i->spec->liveness;
 }
 
 /* ---- instance state ---- */
 
 static bool is_ready(const struct local *i)
 {
-    return !i->starts_up && (has_readiness(i) ? i->health.healthy : i->rebind != REBIND_LOST);
+    return !i->in_startup && (has_readiness(i) ? i->health.healthy : i->rebind != REBIND_LOST);
 }
 
-static bool waits(const struct local *i)
+static bool awaits_dependency(const struct local *i)
 {
     for (uint32_t k = 0; k < i->waits_n; k++) {
         if (edges_on_loss_of(i->spec, i->waits[k]) == ON_LOSS_WAIT)
@@ -44,35 +44,37 @@ static bool waits(const struct local *i)
 static enum instance_state state_of(const struct local *i)
 {
     if (is_ready(i))
-        return waits(i) || i->flap.damped ? INSTANCE_STATE_UNHEALTHY : INSTANCE_STATE_RUNNING;
+        return awaits_dependency(i) || i->flap.damped ? INSTANCE_STATE_UNHEALTHY
+                                                      : INSTANCE_STATE_RUNNING;
     return i->state == INSTANCE_STATE_STARTING ? INSTANCE_STATE_STARTING : INSTANCE_STATE_UNHEALTHY;
 }
 
-void checking_review(struct context *c, struct turn *t, struct local *i)
+void checking_update_state(struct context *c, struct turn *t, struct local *i)
 {
     i->state = state_of(i);
     local_write(c, t, i);
 }
 
-bool checking_excuses(const struct local *i)
+bool checking_is_excused(const struct local *i)
 {
-    return i->starts_up || i->flap.damped || waits(i);
+    return i->in_startup || i->flap.damped || awaits_dependency(i);
 }
 
-static bool has_lived(const struct local *i)
+static bool has_passed_liveness(const struct local *i)
 {
-    return !i->starts_up && (!i->spec->liveness || i->lived);
+    return !i->in_startup && (!i->spec->liveness || i->liveness_passed);
 }
 
 /* Sets i->started_ok once the start has succeeded. Returns true on that transition only. */
-static bool lasts(struct local *i, kith_time now_us)
+static bool confirm_start(struct local *i, kith_time now_us)
 {
-    bool well = has_readiness(i) ? i->health.healthy && i->health.passes >= i->spec->check.pass
-                                 : now_us >= i->lasts_us && !listening_is_awaited(&i->listening);
+    bool healthy = has_readiness(i)
+                       ? i->health.healthy && i->health.passes >= i->spec->check.pass
+                       : now_us >= i->min_up_at_us && !listening_is_awaited(&i->listening);
 
-    if (i->lasted || !well || !has_lived(i))
+    if (i->started_ok || !healthy || !has_passed_liveness(i))
         return false;
-    i->lasted = true;
+    i->started_ok = true;
     return true;
 }
 
@@ -82,18 +84,18 @@ static void begin_checks(struct local *i, kith_time now_us)
 {
     i->health.salt = hash64(ulid_bytes(&i->id)) | 1;
     i->vital.salt = i->health.salt + 2;
-    i->vital.number |= VITAL;
+    i->vital.number |= VITAL_FLAG;
     health_begin(&i->vital, now_us);
-    if (!i->starts_up)
+    if (!i->in_startup)
         health_begin(&i->health, now_us);
-    i->lasts_us = now_us + min_up_us(i->spec);
+    i->min_up_at_us = now_us + min_up_us(i->spec);
 }
 
 void checking_begin(struct local *i, kith_time now_us)
 {
-    i->starts_up = i->spec->startup != NULL;
-    i->lived = false;
-    i->said_us = now_us;
+    i->in_startup = i->spec->startup != NULL;
+    i->liveness_passed = false;
+    i->reported_us = now_us;
     begin_checks(i, now_us);
     i->state = INSTANCE_STATE_STARTING;
     i->state = state_of(i);
@@ -107,26 +109,26 @@ void checking_resume(struct local *i, kith_time now_us)
         checking_begin(i, now_us);
         return;
     }
-    i->starts_up = false;
-    i->lived = i->lasted;
+    i->in_startup = false;
+    i->liveness_passed = i->started_ok;
     begin_checks(i, now_us);
     i->health.healthy = was_running;
 }
 
 static void end_startup(struct local *i, kith_time now_us)
 {
-    i->starts_up = false;
+    i->in_startup = false;
     begin_checks(i, now_us);
 }
 
 void checking_renew(struct local *i, bool other_check, kith_time now_us)
 {
-    if (i->starts_up && !i->spec->startup)
+    if (i->in_startup && !i->spec->startup)
         end_startup(i, now_us);
     if (i->state == INSTANCE_STATE_RUNNING) /* even if the readiness check is new */
         i->health.healthy = true;
     if (other_check) {
-        i->lasted = i->lived = false;
+        i->started_ok = i->liveness_passed = false;
         health_renew(&i->health, now_us);
         health_renew(&i->vital, now_us);
     }
@@ -134,7 +136,8 @@ void checking_renew(struct local *i, bool other_check, kith_time now_us)
         i->listening = (struct listening){0};
     } else {
         i->flap = (struct flap){0};
-        i->lasted = i->lasted || (has_lived(i) && !listening_is_awaited(&i->listening));
+        i->started_ok =
+            i->started_ok || (has_passed_liveness(i) && !listening_is_awaited(&i->listening));
     }
     i->state = state_of(i);
 }
@@ -150,25 +153,26 @@ void checking_end(struct local *i)
 void checking_pause(struct local *i, bool paused, kith_time now_us)
 {
     i->paused = paused;
-    i->health.asked = i->vital.asked = false;
-    health_soon(&i->health, now_us);
-    health_soon(&i->vital, now_us);
+    i->health.pending = i->vital.pending = false;
+    health_expedite(&i->health, now_us);
+    health_expedite(&i->vital, now_us);
 }
 
 /* ---- results ---- */
 
 /* Records why a starting instance is not healthy. The row is written only after a delay, and only for a new reason. */
-static void say_failing(struct context *c, struct turn *t, struct local *i, struct bytes why)
+static void report_failing(struct context *c, struct turn *t, struct local *i, struct bytes why)
 {
-    local_say(i, "not %s yet: " BYTES_FMT, i->starts_up ? "started up" : "healthy", BYTES_ARG(why));
+    local_set_reason(i, "not %s yet: " BYTES_FMT, i->in_startup ? "started up" : "healthy",
+                     BYTES_ARG(why));
     uint64_t hash = hash64(buf_bytes(&i->reason));
 
-    if ((i->fails && hash == i->said) ||
-        t->now_us < i->said_us + (i->fails ? CHECKING_SAY_AGAIN : CHECKING_SAY_FIRST))
+    if ((i->fails && hash == i->reported_hash) ||
+        t->now_us < i->reported_us + (i->fails ? CHECKING_REPORT_AGAIN : CHECKING_REPORT_FIRST))
         return;
-    i->said = hash;
-    i->said_us = t->now_us;
-    i->fails = i->starts_up ? i->vital.fails : i->health.fails;
+    i->reported_hash = hash;
+    i->reported_us = t->now_us;
+    i->fails = i->in_startup ? i->vital.fails : i->health.fails;
     local_write(c, t, i);
 }
 
@@ -177,30 +181,30 @@ static bool others_serve(const struct context *c, const struct local *i)
     const struct instance *other;
 
     INSTANCES_FOREACH (other, service_instances(catalog_get(&c->catalog, &i->service))) {
-        if (!ulid_equal(instance_id(other), &i->id) && instance_serves(&c->catalog, other))
+        if (!ulid_equal(instance_id(other), &i->id) && instance_is_serving(&c->catalog, other))
             return true;
     }
     return false;
 }
 
-static void say_readiness(struct local *i, struct bytes output)
+static void set_readiness_reason(struct local *i, struct bytes output)
 {
-    const char *flaps = flap_flaps(&i->flap) ? " (flapping)" : "";
+    const char *flaps = flap_is_flapping(&i->flap) ? " (flapping)" : "";
 
     if (!i->health.healthy)
-        local_say(i, "unhealthy%s: " BYTES_FMT, flaps, BYTES_ARG(output));
+        local_set_reason(i, "unhealthy%s: " BYTES_FMT, flaps, BYTES_ARG(output));
     else if (i->flap.damped)
-        local_say(i,
-                  "it is flapping, and gets traffic again once it has been healthy for %u checks",
-                  flap_hold(&i->flap));
-    else if (waits(i))
-        local_say(i, "passes its check, and waits for " BYTES_FMT, BYTES_ARG(i->waits[0]));
+        local_set_reason(
+            i, "it is flapping, and gets traffic again once it has been healthy for %u checks",
+            flap_hold(&i->flap));
+    else if (awaits_dependency(i))
+        local_set_reason(i, "passes its check, and waits for " BYTES_FMT, BYTES_ARG(i->waits[0]));
     else
-        local_say(i, "healthy%s: " BYTES_FMT, flaps, BYTES_ARG(output));
+        local_set_reason(i, "healthy%s: " BYTES_FMT, flaps, BYTES_ARG(output));
 }
 
-static bool take_readiness(struct context *c, struct turn *t, struct local *i,
-                           const struct event_checked *e)
+static bool apply_readiness(struct context *c, struct turn *t, struct local *i,
+                            const struct event_checked *e)
 {
     bool starting = i->state == INSTANCE_STATE_STARTING, was = i->health.healthy;
     struct flap before = i->flap;
@@ -213,16 +217,16 @@ static bool take_readiness(struct context *c, struct turn *t, struct local *i,
     }
     flap_note(&i->flap, was, i->health.healthy);
     i->flap.damped = i->flap.damped && others_serve(c, i);
-    changed =
-        changed || before.damped != i->flap.damped || flap_flaps(&before) != flap_flaps(&i->flap);
+    changed = changed || before.damped != i->flap.damped ||
+              flap_is_flapping(&before) != flap_is_flapping(&i->flap);
     if (changed)
-        say_readiness(i, e->text);
-    if (lasts(i, t->now_us) || changed) {
-        checking_review(c, t, i);
+        set_readiness_reason(i, e->text);
+    if (confirm_start(i, t->now_us) || changed) {
+        checking_update_state(c, t, i);
         return true;
     }
     if (starting && !e->ok)
-        say_failing(c, t, i, e->text);
+        report_failing(c, t, i, e->text);
     return starting && !e->ok;
 }
 
@@ -231,18 +235,18 @@ static bool has_failed(const struct local *i)
     return i->vital.fails && i->vital.fails >= vital_check(i)->fail;
 }
 
-static bool take_startup(struct context *c, struct turn *t, struct local *i,
-                         const struct event_checked *e)
+static bool apply_startup(struct context *c, struct turn *t, struct local *i,
+                          const struct event_checked *e)
 {
     if (i->vital.healthy) {
         end_startup(i, t->now_us);
         i->fails = 0;
-        local_say(i, "started up: " BYTES_FMT, BYTES_ARG(e->text));
-        checking_review(c, t, i);
+        local_set_reason(i, "started up: " BYTES_FMT, BYTES_ARG(e->text));
+        checking_update_state(c, t, i);
     } else if (has_failed(i)) {
         exits_check_failed(c, t, i, e->text);
     } else if (!e->ok) {
-        say_failing(c, t, i, e->text);
+        report_failing(c, t, i, e->text);
     }
     return true;
 }
@@ -250,28 +254,29 @@ static bool take_startup(struct context *c, struct turn *t, struct local *i,
 /* Whether liveness failures count: a check has passed, or min_up has elapsed. */
 static bool is_past_start(const struct local *i, kith_time now_us)
 {
-    return i->spec->startup || i->lived ||
-           (has_readiness(i) ? i->state != INSTANCE_STATE_STARTING : now_us >= i->lasts_us);
+    return i->spec->startup || i->liveness_passed ||
+           (has_readiness(i) ? i->state != INSTANCE_STATE_STARTING : now_us >= i->min_up_at_us);
 }
 
-static bool take_liveness(struct context *c, struct turn *t, struct local *i,
-                          const struct event_checked *e)
+static bool apply_liveness(struct context *c, struct turn *t, struct local *i,
+                           const struct event_checked *e)
 {
-    i->lived = i->lived || e->ok;
+    i->liveness_passed = i->liveness_passed || e->ok;
     if (!is_past_start(i, t->now_us) ||
-        (!i->lived && t->now_us < i->vital.began_us + i->spec->liveness->start_period_ms * KITH_MS))
+        (!i->liveness_passed &&
+         t->now_us < i->vital.began_us + i->spec->liveness->start_period_ms * KITH_MS))
         i->vital.fails = 0;
     if (has_failed(i))
         exits_check_failed(c, t, i, e->text);
-    else if (lasts(i, t->now_us))
+    else if (confirm_start(i, t->now_us))
         local_write(c, t, i);
     else
         return false;
     return true;
 }
 
-static void count(struct context *c, const struct turn *t, struct local *i, enum check_role role,
-                  const struct event_checked *e)
+static void record_result(struct context *c, const struct turn *t, struct local *i,
+                          enum check_role role, const struct event_checked *e)
 {
     uint64_t took_us = e->took_us > 0 ? (uint64_t)e->took_us : 0;
 
@@ -279,9 +284,9 @@ static void count(struct context *c, const struct turn *t, struct local *i, enum
         c->counts.checks_passed++;
     else
         c->counts.checks_failed++;
-    i->figures.checks++;
-    i->figures.passed += e->ok;
-    i->figures.took_us += took_us;
+    i->metrics.checks++;
+    i->metrics.passed += e->ok;
+    i->metrics.took_us += took_us;
     check_log_add(&i->results, &(struct check_record){.at_ms = t->wall_us / KITH_MS,
                                                       .role = role,
                                                       .ok = e->ok,
@@ -292,7 +297,7 @@ static void count(struct context *c, const struct turn *t, struct local *i, enum
 /* NULL: the service no longer has the check. */
 static const struct check_spec *check_of(const struct local *i, const struct event_checked *e)
 {
-    return !i->spec ? NULL : e->number & VITAL ? vital_check(i) : &i->spec->check;
+    return !i->spec ? NULL : e->number & VITAL_FLAG ? vital_check(i) : &i->spec->check;
 }
 
 struct bytes checking_redact(const struct local *i, const struct event_checked *e,
@@ -325,22 +330,22 @@ static struct bytes public_text(struct bytes text)
 bool checking_result(struct context *c, struct turn *t, struct local *i,
                      const struct event_checked *e)
 {
-    const struct health *h = e->number & VITAL ? &i->vital : &i->health;
+    const struct health *h = e->number & VITAL_FLAG ? &i->vital : &i->health;
     struct event_checked result = *e;
 
-    if (i->phase != PHASE_UP || i->paused || !h->asked || h->number != e->number)
+    if (i->phase != PHASE_UP || i->paused || !h->pending || h->number != e->number)
         return false;
     result.text = public_text(e->text);
     if (h == &i->health) {
-        count(c, t, i, CHECK_ROLE_READINESS, e);
-        return has_readiness(i) && take_readiness(c, t, i, &result);
+        record_result(c, t, i, CHECK_ROLE_READINESS, e);
+        return has_readiness(i) && apply_readiness(c, t, i, &result);
     }
     if (!vital_check(i))
         return false; /* the service no longer has this check */
-    count(c, t, i, i->starts_up ? CHECK_ROLE_STARTUP : CHECK_ROLE_LIVENESS, e);
+    record_result(c, t, i, i->in_startup ? CHECK_ROLE_STARTUP : CHECK_ROLE_LIVENESS, e);
     (void)health_result(&i->vital, vital_check(i), e->number, e->ok, /* starting= */ false,
                         t->now_us);
-    return i->starts_up ? take_startup(c, t, i, &result) : take_liveness(c, t, i, &result);
+    return i->in_startup ? apply_startup(c, t, i, &result) : apply_liveness(c, t, i, &result);
 }
 
 /* ---- running checks ---- */
@@ -354,19 +359,19 @@ static uint16_t port_of(const struct local *i, const struct check_spec *spec)
     return i->ports_n ? i->ports[0].port : 0;
 }
 
-static void ask(struct context *c, struct turn *t, struct local *i, struct health *h,
-                const struct check_spec *spec)
+static void start_check_if_due(struct context *c, struct turn *t, struct local *i, struct health *h,
+                               const struct check_spec *spec)
 {
-    uint64_t number = health_ask(h, spec, t->now_us);
+    uint64_t number = health_start_check(h, spec, t->now_us);
 
     if (!number)
         return;
     struct arena mem = {0};
     struct values v = {.catalog = &c->catalog,
                        .mesh = c->mesh,
-                       .mesh_at = launch_values(c, i).mesh_at,
+                       .mesh_ipv4 = launch_values(c, i).mesh_ipv4,
                        .service = i->spec->name,
-                       .addr = rebind_given(c, i),
+                       .addr = rebind_bound_addr(c, i),
                        .ports = i->ports,
                        .ports_n = i->ports_n,
                        .instance = i->id,
@@ -381,7 +386,7 @@ static void ask(struct context *c, struct turn *t, struct local *i, struct healt
                             .check = {.instance = i->id,
                                       .number = number,
                                       .kind = spec->kind,
-                                      .addr = rebind_here(c, i),
+                                      .addr = rebind_local_addr(c, i),
                                       .port = port_of(i, spec),
                                       .path = values_resolve(&v, spec->path, &mem),
                                       .argv = argv,
@@ -394,21 +399,21 @@ static void ask(struct context *c, struct turn *t, struct local *i, struct healt
     arena_deinit(&mem);
 }
 
-void checking_time(struct context *c, struct turn *t, struct local *i)
+void checking_tick(struct context *c, struct turn *t, struct local *i)
 {
     if (i->paused)
         return;
     if (has_readiness(i))
-        ask(c, t, i, &i->health, &i->spec->check);
+        start_check_if_due(c, t, i, &i->health, &i->spec->check);
     if (vital_check(i))
-        ask(c, t, i, &i->vital, vital_check(i));
+        start_check_if_due(c, t, i, &i->vital, vital_check(i));
     if (i->flap.damped && !others_serve(c, i)) {
         i->flap.damped = false;
-        local_say(i, "healthy: it is flapping, but no other instance is serving");
-        checking_review(c, t, i);
+        local_set_reason(i, "healthy: it is flapping, but no other instance is serving");
+        checking_update_state(c, t, i);
     }
-    listening_time(c, t, i);
-    if (!has_readiness(i) && lasts(i, t->now_us))
+    listening_tick(c, t, i);
+    if (!has_readiness(i) && confirm_start(i, t->now_us))
         local_write(c, t, i);
 }
 
@@ -422,15 +427,15 @@ kith_time checking_deadline(const struct local *i)
         return kith_time_min(at_us, health_deadline(&i->health));
     if (listening_is_awaited(&i->listening))
         return kith_time_min(at_us, i->listening.next_us);
-    return !i->lasted && has_lived(i) ? kith_time_min(at_us, i->lasts_us) : at_us;
+    return !i->started_ok && has_passed_liveness(i) ? kith_time_min(at_us, i->min_up_at_us) : at_us;
 }
 
 uint64_t checking_now(struct context *c, struct turn *t, struct local *i, bool *ret_shared)
 {
     uint64_t before = i->health.number;
 
-    health_soon(&i->health, t->now_us);
-    ask(c, t, i, &i->health, &i->spec->check);
+    health_expedite(&i->health, t->now_us);
+    start_check_if_due(c, t, i, &i->health, &i->spec->check);
     *ret_shared = i->health.number == before;
     return i->health.number;
 }

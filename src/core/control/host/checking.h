@@ -20,8 +20,8 @@
 struct local;
 
 /* Delay before the row first shows why a starting instance is not healthy, and before it shows a changed reason. */
-#define CHECKING_SAY_FIRST (1 * KITH_SEC)
-#define CHECKING_SAY_AGAIN (5 * KITH_SEC)
+#define CHECKING_REPORT_FIRST (1 * KITH_SEC)
+#define CHECKING_REPORT_AGAIN (5 * KITH_SEC)
 
 /* Call when a new process is up. This and the next two functions leave writing the row to the caller. */
 void checking_begin(struct local *i, kith_time now_us);
@@ -39,13 +39,13 @@ void checking_pause(struct local *i, bool paused, kith_time now_us);
 bool checking_result(struct context *c, struct turn *t, struct local *i,
                      const struct event_checked *e);
 /* Recomputes the state and writes the row. Call after changing i->waits and the reason. */
-void checking_review(struct context *c, struct turn *t, struct local *i);
+void checking_update_state(struct context *c, struct turn *t, struct local *i);
 /* Whether the instance is out of service for a reason other than a failing readiness check: it is starting up, is
  * damped, or waits for a dependency. */
-bool checking_excuses(const struct local *i);
+bool checking_is_excused(const struct local *i);
 
 /* For PHASE_UP. Starts the checks that are due. */
-void checking_time(struct context *c, struct turn *t, struct local *i);
+void checking_tick(struct context *c, struct turn *t, struct local *i);
 kith_time checking_deadline(const struct local *i);
 /* For PHASE_UP, once readiness checks have begun. Runs the readiness check now, or sets *ret_shared if one is
  * already in flight. Returns the check's number (health.h). */

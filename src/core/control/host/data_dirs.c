@@ -7,8 +7,8 @@
 
 #include <string.h>
 
-#define LEVEL      2              /* the first members_feature() level that has table data */
-#define TELL_AGAIN (1 * KITH_MIN) /* while some members lack that table */
+#define DATA_TABLE_LEVEL 2              /* the first members_feature() level that has table data */
+#define PUBLISH_RETRY    (1 * KITH_MIN) /* while some members lack that table */
 
 struct key {
     uint8_t b[32];
@@ -59,11 +59,12 @@ static void write_row(struct context *c, struct turn *t, const struct ulid *data
     buf_deinit(&value);
 }
 
-void data_dirs_want(const struct context *c, const struct local *i, struct effect_start *run)
+void data_dirs_prepare_start(const struct context *c, const struct local *i,
+                             struct effect_start *run)
 {
-    const struct placement *p = local_named(c, i);
+    const struct placement *p = local_own_placement(c, i);
 
-    run->data_counts = hold_counts(i->spec);
+    run->data_counts = hold_tracks_data(i->spec);
     run->state = i->spec->data == DATA_KIND_STATE;
     const struct volume *volume = hold_volume(&c->catalog, p);
 
@@ -116,7 +117,7 @@ bool data_dirs_find(const struct context *c, const struct turn *t, struct bytes 
     return found;
 }
 
-static void remove_folder(struct turn *t, const struct ulid *data, const struct data_row *row)
+static void remove_data_dir(struct turn *t, const struct ulid *data, const struct data_row *row)
 {
     effects_add(t->out, &(struct effect){.kind = EFFECT_MOVE_DATA,
                                          .move_data = {.pass = DATA_PASS_REMOVE,
@@ -139,10 +140,10 @@ bool data_dirs_are_dropped(const struct turn *t, const struct ulid *data)
     struct buf key = {0};
 
     buf_printf(&key, DATA_DIRS_DROP "%s", ulid_text(data).s);
-    bool is = state_get(t->state, TABLE_ID_CLUSTER, buf_bytes(&key)) != NULL;
+    bool dropped = state_get(t->state, TABLE_ID_CLUSTER, buf_bytes(&key)) != NULL;
 
     buf_deinit(&key);
-    return is;
+    return dropped;
 }
 
 /* Only the last directory of a cache is useful, and older ones would fill the disk. */
@@ -165,14 +166,14 @@ static void drop_older(struct context *c, struct turn *t, const struct data_row 
         arena_deinit(&mem);
     }
     for (uint32_t k = 0; k < count; k++) {
-        remove_folder(t, &older[k], last);
+        remove_data_dir(t, &older[k], last);
         data_dirs_forget(c, t, &older[k]);
     }
 }
 
-void data_dirs_keep_aside(struct locals *locals, struct context *c, struct turn *t,
-                          const struct service_spec *spec, const struct slot *slot,
-                          const struct ulid *data)
+void data_dirs_retain(struct locals *locals, struct context *c, struct turn *t,
+                      const struct service_spec *spec, const struct slot *slot,
+                      const struct ulid *data)
 {
     struct arena mem = {0};
     struct data_row row = {0};
@@ -192,7 +193,7 @@ void data_dirs_keep_aside(struct locals *locals, struct context *c, struct turn 
     effect_log(t->out, LOG_INFO_,
                BYTES_FMT "/" BYTES_FMT " continues without the data %s, which is retained",
                BYTES_ARG(row.service), BYTES_ARG(row.slot), ulid_text(data).s);
-    if (members_feature(c->catalog.members) >= LEVEL) {
+    if (members_feature(c->catalog.members) >= DATA_TABLE_LEVEL) {
         write_row(c, t, data, &row);
         if (spec->data == DATA_KIND_CACHE)
             drop_older(c, t, &row);
@@ -209,7 +210,7 @@ void data_dirs_started(struct locals *locals, struct context *c, struct turn *t,
         i->data_us = 0;
     i->data = e->data;
     if (!ulid_is_zero(&e->aside))
-        data_dirs_keep_aside(locals, c, t, i->spec, &i->slot, &e->aside);
+        data_dirs_retain(locals, c, t, i->spec, &i->slot, &e->aside);
 }
 
 /* ---- publishing ---- */
@@ -218,22 +219,22 @@ void data_dirs_started(struct locals *locals, struct context *c, struct turn *t,
 static bool is_outdated(const struct context *c, const struct local *i)
 {
     const struct placement *p = local_placement(c, i);
-    struct holding is = hold_of(&c->catalog, p);
+    struct data_location holding = hold_locate(&c->catalog, p);
 
-    return i->phase == PHASE_IDLE && !local_named(c, i) && !ulid_is_zero(&is.node) &&
-           !ulid_equal(&is.node, &c->self) && !ulid_is_zero(&is.lineage) &&
-           !ulid_equal(&is.lineage, &i->data);
+    return i->phase == PHASE_IDLE && !local_own_placement(c, i) && !ulid_is_zero(&holding.node) &&
+           !ulid_equal(&holding.node, &c->self) && !ulid_is_zero(&holding.lineage) &&
+           !ulid_equal(&holding.lineage, &i->data);
 }
 
 /* Whether the slot has moved to another host with a copy of this data, and is healthy there. */
 static bool is_copied(const struct context *c, const struct local *i)
 {
     const struct placement *p = local_placement(c, i);
-    const struct instance *successor = p ? catalog_placed(&c->catalog, p) : NULL;
-    struct holding is = hold_of(&c->catalog, p);
+    const struct instance *successor = p ? catalog_placed_instance(&c->catalog, p) : NULL;
+    struct data_location holding = hold_locate(&c->catalog, p);
 
-    return i->phase == PHASE_IDLE && !local_named(c, i) && successor &&
-           !ulid_equal(&is.node, &c->self) && ulid_equal(&is.lineage, &i->data) &&
+    return i->phase == PHASE_IDLE && !local_own_placement(c, i) && successor &&
+           !ulid_equal(&holding.node, &c->self) && ulid_equal(&holding.lineage, &i->data) &&
            instance_healthy(&c->catalog, successor);
 }
 
@@ -245,7 +246,7 @@ static void drop_copy(struct context *c, struct turn *t, struct local *i)
 
     /* If the slot is moving back, its directory may have the latest data already (arrival.h). */
     if (!data_dirs_read(c, t, &i->data, &held, &mem) || !held.arrives) {
-        remove_folder(t, &i->data, &row);
+        remove_data_dir(t, &i->data, &row);
         data_dirs_forget(c, t, &i->data);
     }
     i->data = (struct ulid){0};
@@ -253,7 +254,7 @@ static void drop_copy(struct context *c, struct turn *t, struct local *i)
     arena_deinit(&mem);
 }
 
-void data_dirs_time(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+void data_dirs_tick(struct locals *locals, struct context *c, struct turn *t, struct local *i,
                     kith_time *at_us)
 {
     struct arena mem = {0};
@@ -270,16 +271,16 @@ void data_dirs_time(struct locals *locals, struct context *c, struct turn *t, st
     if (is_copied(c, i) && !data_dirs_are_used(locals, &i->service, &i->slot)) {
         drop_copy(c, t, i);
     } else if (is_outdated(c, i)) {
-        data_dirs_keep_aside(locals, c, t, i->spec, &i->slot, &i->data);
+        data_dirs_retain(locals, c, t, i->spec, &i->slot, &i->data);
         i->data = (struct ulid){0};
         i->data_us = KITH_NEVER;
-    } else if (t->now_us >= i->data_us && members_feature(c->catalog.members) >= LEVEL) {
+    } else if (t->now_us >= i->data_us && members_feature(c->catalog.members) >= DATA_TABLE_LEVEL) {
         write_row(c, t, &i->data,
                   &(struct data_row){.service = spec_data_dir(i->spec),
                                      .slot = slot_text(&i->slot, &mem)});
         i->data_us = KITH_NEVER;
     } else if (t->now_us >= i->data_us) {
-        i->data_us = t->now_us + TELL_AGAIN;
+        i->data_us = t->now_us + PUBLISH_RETRY;
     }
     *at_us = kith_time_min(*at_us, i->data_us);
     arena_deinit(&mem);
@@ -306,7 +307,7 @@ void data_dirs_arrived(struct context *c, struct turn *t, struct bytes service,
     arena_deinit(&mem);
 }
 
-void data_dirs_leave(struct context *c, struct turn *t, const struct ulid *data)
+void data_dirs_cancel_arrival(struct context *c, struct turn *t, const struct ulid *data)
 {
     struct arena mem = {0};
     struct data_row row;
@@ -317,7 +318,7 @@ void data_dirs_leave(struct context *c, struct turn *t, const struct ulid *data)
                                                            .service = row.service,
                                                            .slot = row.slot,
                                                            .data = *data}});
-        remove_folder(t, data, &row);
+        remove_data_dir(t, data, &row);
         data_dirs_forget(c, t, data);
     }
     arena_deinit(&mem);
@@ -327,12 +328,12 @@ uint32_t data_dirs_arriving(const struct context *c, const struct turn *t, struc
                             struct arena *mem)
 {
     struct bytes self = ulid_bytes(&c->self);
-    uint32_t count = 0, room = 0;
+    uint32_t count = 0, capacity = 0;
 
     for (const struct row *row = state_first(t->state, TABLE_ID_DATA, self); row;
          row = state_next(t->state, row, self))
-        room++;
-    *ret = arena_array(mem, room, sizeof(**ret));
+        capacity++;
+    *ret = arena_array(mem, capacity, sizeof(**ret));
     for (const struct row *row = state_first(t->state, TABLE_ID_DATA, self); row;
          row = state_next(t->state, row, self)) {
         struct data_row data;
@@ -353,7 +354,7 @@ static bool is_used(const struct locals *locals, const struct context *c, const 
 
     TREE_FOREACH_FROM(i, local_tree, locals_first(locals))
     {
-        if (ulid_equal(&i->data, data) && (i->phase != PHASE_IDLE || local_named(c, i)))
+        if (ulid_equal(&i->data, data) && (i->phase != PHASE_IDLE || local_own_placement(c, i)))
             return true;
     }
     return false;
@@ -367,7 +368,7 @@ void data_dirs_drop(struct locals *locals, struct context *c, struct turn *t,
 
     if (data_dirs_read(c, t, data, &row, &mem) && !is_used(locals, c, data) &&
         !volumes_get(&c->catalog.volumes, data)) {
-        remove_folder(t, data, &row);
+        remove_data_dir(t, data, &row);
         data_dirs_forget(c, t, data);
         effect_log(t->out, LOG_INFO_, "the data %s of " BYTES_FMT "/" BYTES_FMT " is removed",
                    ulid_text(data).s, BYTES_ARG(row.service), BYTES_ARG(row.slot));
@@ -399,6 +400,6 @@ bool data_dirs_are_used(const struct locals *locals, const struct ulid *service,
 bool data_dirs_are_shared(const struct local *other, const struct local *i)
 {
     return ulid_equal(&other->service, &i->service) ||
-           (other->phase == PHASE_ENDING && other->spec && i->spec && hold_counts(i->spec) &&
+           (other->phase == PHASE_ENDING && other->spec && i->spec && hold_tracks_data(i->spec) &&
             bytes_equal(spec_data_dir(other->spec), spec_data_dir(i->spec)));
 }

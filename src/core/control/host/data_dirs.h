@@ -14,20 +14,21 @@ struct context;
 #define DATA_DIRS_DROP "drop/"
 
 /* Fills in the data fields of a start effect. */
-void data_dirs_want(const struct context *c, const struct local *i, struct effect_start *run);
+void data_dirs_prepare_start(const struct context *c, const struct local *i,
+                             struct effect_start *run);
 
 /* Records which data the instance's directory holds, after a successful or failed start. */
 void data_dirs_started(struct locals *locals, struct context *c, struct turn *t, struct local *i,
                        const struct event_started *e);
 
 /* Marks `data` as retained, because the slot continues with other data. */
-void data_dirs_keep_aside(struct locals *locals, struct context *c, struct turn *t,
-                          const struct service_spec *spec, const struct slot *slot,
-                          const struct ulid *data);
+void data_dirs_retain(struct locals *locals, struct context *c, struct turn *t,
+                      const struct service_spec *spec, const struct slot *slot,
+                      const struct ulid *data);
 
 /* Publishes the instance's data row, or removes or retains data that the slot has left behind. Lowers *at_us to when
  * to call again. */
-void data_dirs_time(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+void data_dirs_tick(struct locals *locals, struct context *c, struct turn *t, struct local *i,
                     kith_time *at_us);
 
 /* Writes the row for data that is being transferred to this host. */
@@ -37,7 +38,7 @@ void data_dirs_arrive(struct context *c, struct turn *t, struct bytes service,
 void data_dirs_arrived(struct context *c, struct turn *t, struct bytes service,
                        const struct slot *slot, const struct ulid *data);
 /* Cancels an incoming transfer, and removes its directory and row. */
-void data_dirs_leave(struct context *c, struct turn *t, const struct ulid *data);
+void data_dirs_cancel_arrival(struct context *c, struct turn *t, const struct ulid *data);
 /* Lists the lineages that this host's rows show as arriving, allocated in `mem`. Returns their number. */
 uint32_t data_dirs_arriving(const struct context *c, const struct turn *t, struct ulid **ret,
                             struct arena *mem);

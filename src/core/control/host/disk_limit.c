@@ -4,7 +4,7 @@
 #include "core/control/host/local.h"
 #include "core/state/journal.h"
 
-kith_time disk_limit_time(struct turn *t, struct local *i)
+kith_time disk_limit_tick(struct turn *t, struct local *i)
 {
     struct disk_watch *d = &i->disk;
 
@@ -23,23 +23,23 @@ kith_time disk_limit_time(struct turn *t, struct local *i)
     return KITH_NEVER;
 }
 
-static void say(struct context *c, struct turn *t, struct local *i, uint64_t bytes)
+static void report_usage(struct context *c, struct turn *t, struct local *i, uint64_t bytes)
 {
-    local_say(i, "its directory uses %llu of the %llu MiB that resources.limits.disk allows",
-              (unsigned long long)(bytes >> 20),
-              (unsigned long long)(i->spec->limits.disk_bytes >> 20));
+    local_set_reason(i, "its directory uses %llu of the %llu MiB that resources.limits.disk allows",
+                     (unsigned long long)(bytes >> 20),
+                     (unsigned long long)(i->spec->limits.disk_bytes >> 20));
     local_write(c, t, i);
     journal_add(t->journal, t->wall_us / KITH_MS, "disk-limit", i->spec->name, BYTES_FMT,
                 BYTES_ARG(buf_bytes(&i->reason)));
 }
 
-static void end(struct context *c, struct turn *t, struct local *i)
+static void stop_as_failed(struct context *c, struct turn *t, struct local *i)
 {
     struct buf why = {0};
 
     buf_printf(&why, "stops: " BYTES_FMT, BYTES_ARG(buf_bytes(&i->reason)));
     lifecycle_stop(c, t, i, /* again= */ false, buf_cstr(&why));
-    i->ends_as = INSTANCE_STATE_FAILED;
+    i->final_state = INSTANCE_STATE_FAILED;
     buf_deinit(&why);
 }
 
@@ -49,18 +49,18 @@ void disk_limit_sized(struct context *c, struct turn *t, struct local *i, uint64
 
     if (i->phase != PHASE_UP || !d->asked_us)
         return;
-    uint64_t most = i->spec->limits.disk_bytes;
+    uint64_t limit = i->spec->limits.disk_bytes;
     kith_time took_us = t->now_us - d->asked_us;
-    kith_time wait_us = bytes >= most / 2 ? DISK_LIMIT_NEAR : DISK_LIMIT_LOOK;
+    kith_time wait_us = bytes >= limit / 2 ? DISK_LIMIT_NEAR : DISK_LIMIT_INTERVAL;
 
     d->asked_us = 0;
     d->next_us =
         t->now_us + (took_us * DISK_LIMIT_SHARE > wait_us ? took_us * DISK_LIMIT_SHARE : wait_us);
-    bool much = bytes >= most / 100 * DISK_LIMIT_WARN;
+    bool near_limit = bytes >= limit / 100 * DISK_LIMIT_WARN;
 
-    if (much && (!d->warned || bytes > most))
-        say(c, t, i, bytes);
-    d->warned = much;
-    if (bytes > most)
-        end(c, t, i);
+    if (near_limit && (!d->warned || bytes > limit))
+        report_usage(c, t, i, bytes);
+    d->warned = near_limit;
+    if (bytes > limit)
+        stop_as_failed(c, t, i);
 }

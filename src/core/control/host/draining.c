@@ -6,17 +6,17 @@
 #include "core/control/placement/hold.h"
 #include "core/control/services/values.h"
 
-#define NUMBER (UINT64_C(1) << 56) /* higher than any number that checking.c uses */
+#define DRAIN_CHECK_NUMBER (UINT64_C(1) << 56) /* higher than any number that checking.c uses */
 
 /* Whether an instance of the service has left the lookups but still runs, as during a move. Dependents may have been
  * started with its address. */
-static bool has_former(const struct context *c, const struct service *s)
+static bool has_outgoing_instance(const struct context *c, const struct service *s)
 {
     struct instance *i;
 
     INSTANCES_FOREACH (i, service_instances(s)) {
-        if (instance_runs(&c->catalog, i) && i->state == INSTANCE_STATE_RUNNING &&
-            !instance_serves(&c->catalog, i))
+        if (instance_is_running(&c->catalog, i) && i->state == INSTANCE_STATE_RUNNING &&
+            !instance_is_serving(&c->catalog, i))
             return true;
     }
     return false;
@@ -31,14 +31,14 @@ static bool is_outdated(const struct context *c, const struct local *i)
     for (uint32_t k = 0; k < i->spec->needs_n; k++) {
         const struct service *need = catalog_find(&c->catalog, i->spec->needs[k]);
 
-        if (need && has_former(c, need))
+        if (need && has_outgoing_instance(c, need))
             return false;
     }
     return true;
 }
 
 /* Draining helps only if lookups can return another instance of the service. */
-static bool helps(const struct context *c, const struct local *i)
+static bool is_worth_draining(const struct context *c, const struct local *i)
 {
     const struct service *s = catalog_get(&c->catalog, &i->service);
     struct instance *other;
@@ -47,7 +47,7 @@ static bool helps(const struct context *c, const struct local *i)
         i->state != INSTANCE_STATE_RUNNING || is_outdated(c, i))
         return false;
     INSTANCES_FOREACH (other, service_instances(s)) {
-        if (!ulid_equal(instance_id(other), &i->id) && instance_serves(&c->catalog, other))
+        if (!ulid_equal(instance_id(other), &i->id) && instance_is_serving(&c->catalog, other))
             return true;
     }
     return false;
@@ -63,15 +63,15 @@ kith_time draining_begin(const struct context *c, const struct turn *t, struct l
     struct stop_policy stop = stopping_policy(i->spec);
 
     i->drain_us = 0;
-    if (!stop.after_ms || !helps(c, i))
+    if (!stop.after_ms || !is_worth_draining(c, i))
         return t->now_us;
-    kith_time tell_us = t->now_us + (i->yield.shown ? 0 : stop.after_ms * KITH_MS);
+    kith_time signal_us = t->now_us + (i->yield.published ? 0 : stop.after_ms * KITH_MS);
 
     /* A successor may be waiting for a lease. The replicas of a database stay connected until one of them stops. */
     if (i->ports_n && i->spec->partition == PARTITION_AVAILABLE &&
-        (is_proxied(i) || !hold_counts(i->spec)))
-        i->drain_us = tell_us + stop.grace_ms * KITH_MS;
-    return tell_us;
+        (is_proxied(i) || !hold_tracks_data(i->spec)))
+        i->drain_us = signal_us + stop.grace_ms * KITH_MS;
+    return signal_us;
 }
 
 bool draining_waits(struct turn *t, struct local *i)
@@ -87,10 +87,10 @@ bool draining_waits(struct turn *t, struct local *i)
         stopping_policy(i->spec).grace_ms - (uint32_t)((i->drain_us - t->now_us) / KITH_MS);
     effects_add(t->out, &(struct effect){.kind = EFFECT_CHECK,
                                          .check = {.instance = i->id,
-                                                   .number = NUMBER,
+                                                   .number = DRAIN_CHECK_NUMBER,
                                                    .timeout_ms = DRAINING_POLL / KITH_MS,
                                                    .requests = requests}});
-    i->tell_us = kith_time_min(t->now_us + DRAINING_POLL, i->drain_us);
+    i->signal_us = kith_time_min(t->now_us + DRAINING_POLL, i->drain_us);
     return true;
 }
 
@@ -99,15 +99,15 @@ bool draining_counted(struct context *c, struct turn *t, struct local *i,
 {
     static const char waits[] = "waits for its requests before it stops";
 
-    if (e->number != NUMBER)
+    if (e->number != DRAIN_CHECK_NUMBER)
         return false;
-    if (i->phase != PHASE_ENDING || !i->tell_us)
+    if (i->phase != PHASE_ENDING || !i->signal_us)
         return true;
     if (e->ok) {
         i->drain_us = 0;
-        i->tell_us = t->now_us;
+        i->signal_us = t->now_us;
     } else if (!bytes_starts(buf_bytes(&i->reason), bytes_str(waits))) {
-        local_say(i, "%s: " BYTES_FMT, waits, BYTES_ARG(e->text));
+        local_set_reason(i, "%s: " BYTES_FMT, waits, BYTES_ARG(e->text));
         local_write(c, t, i);
     }
     return true;

@@ -17,33 +17,33 @@ void exits_print(struct buf *out, const struct local *i)
         buf_printf(out, "killed by signal %lld", (long long)-exit_status);
     else
         buf_printf(out, "exited with status %lld", (long long)exit_status);
-    if (i->ran_out)
+    if (i->out_of_memory)
         buf_str(out, ": it needed more memory than resources.limits allow");
 }
 
-static void finish(struct locals *locals, struct context *c, struct turn *t, struct local *i)
+static void mark_done(struct locals *locals, struct context *c, struct turn *t, struct local *i)
 {
     i->done = true;
     i->ended_ms = t->wall_us / KITH_MS;
-    lifecycle_rest(locals, c, t, i, INSTANCE_STATE_STOPPED);
+    lifecycle_set_idle(locals, c, t, i, INSTANCE_STATE_STOPPED);
 }
 
-void exits_again(struct locals *locals, struct context *c, struct turn *t, struct local *i,
-                 const char *how)
+void exits_restart(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                   const char *how)
 {
     static const struct restart_policy none = {.max = 1};
     kith_time wait_us;
 
     i->phase = PHASE_IDLE;
     i->pid = 0;
-    i->ends++;
-    if (!restart_again(&i->history, i->spec ? &i->spec->restart : &none, i->lasted, t->now_us,
-                       &wait_us)) {
-        local_say(i, "%s; failed: no restarts left", how);
+    i->exits++;
+    if (!restart_on_exit(&i->history, i->spec ? &i->spec->restart : &none, i->started_ok, t->now_us,
+                         &wait_us)) {
+        local_set_reason(i, "%s; failed: no restarts left", how);
         if (i->run_ms) /* no other host retries a run: it is recorded as finished */
-            finish(locals, c, t, i);
+            mark_done(locals, c, t, i);
         else
-            lifecycle_rest(locals, c, t, i, INSTANCE_STATE_FAILED);
+            lifecycle_set_idle(locals, c, t, i, INSTANCE_STATE_FAILED);
         return;
     }
     i->state = INSTANCE_STATE_PENDING;
@@ -51,12 +51,12 @@ void exits_again(struct locals *locals, struct context *c, struct turn *t, struc
     i->retry_us = t->now_us + wait_us;
     bool whole = wait_us >= KITH_SEC && wait_us % KITH_SEC == 0;
 
-    local_say(i, "%s" VERSION_CHECK_RESTART_TEXT "%lld %s", how,
-              (long long)(wait_us / (whole ? KITH_SEC : KITH_MS)), whole ? "s" : "ms");
+    local_set_reason(i, "%s" VERSION_CHECK_RESTART_TEXT "%lld %s", how,
+                     (long long)(wait_us / (whole ? KITH_SEC : KITH_MS)), whole ? "s" : "ms");
     local_write(c, t, i);
 }
 
-static bool is_the_end(const struct local *i)
+static bool is_final_exit(const struct local *i)
 {
     if (i->spec && i->spec->stack.name.len && !i->run_ms && i->exit_status == INT64_MIN)
         return false; /* it did not exit: its host went down while it ran */
@@ -64,101 +64,101 @@ static bool is_the_end(const struct local *i)
                        (i->spec->on_exit == ON_EXIT_ON_FAILURE && i->exit_status == 0));
 }
 
-void exits_ended(struct locals *locals, struct context *c, struct turn *t, struct local *i,
-                 const char *how)
+void exits_apply_policy(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                        const char *how)
 {
-    if (!is_the_end(i)) {
-        exits_again(locals, c, t, i, how);
+    if (!is_final_exit(i)) {
+        exits_restart(locals, c, t, i, how);
         return;
     }
-    local_say(i, "%s", how);
-    finish(locals, c, t, i);
+    local_set_reason(i, "%s", how);
+    mark_done(locals, c, t, i);
 }
 
-void exits_cut_short(struct locals *locals, struct context *c, struct turn *t, struct local *i)
+void exits_aborted(struct locals *locals, struct context *c, struct turn *t, struct local *i)
 {
     struct buf how = {0};
 
-    buf_printf(&how, "%s: ", i->ill);
+    buf_printf(&how, "%s: ", i->abort_reason);
     exits_print(&how, i);
     if (i->run_ms && i->exit_status == 0)
         i->exit_status = -SIGNAL_TERM; /* a clean exit after the stop signal is not a success */
     if (i->run_ms)
-        exits_ended(locals, c, t, i, buf_cstr(&how));
+        exits_apply_policy(locals, c, t, i, buf_cstr(&how));
     else
-        exits_again(locals, c, t, i, buf_cstr(&how));
+        exits_restart(locals, c, t, i, buf_cstr(&how));
     buf_deinit(&how);
 }
 
-static void cut_short(struct context *c, struct turn *t, struct local *i, const char *what,
-                      kith_time most_us)
+static void abort_on_timeout(struct context *c, struct turn *t, struct local *i, const char *what,
+                             kith_time limit_us)
 {
     struct buf why = {0};
 
-    buf_printf(&why, "stops: it %s %lld ms", what, (long long)(most_us / KITH_MS));
+    buf_printf(&why, "stops: it %s %lld ms", what, (long long)(limit_us / KITH_MS));
     lifecycle_stop(c, t, i, /* again= */ true, buf_cstr(&why));
-    i->ill = i->run_ms ? "took too long" : "was not healthy for too long";
+    i->abort_reason = i->run_ms ? "took too long" : "was not healthy for too long";
     buf_deinit(&why);
 }
 
 void exits_check_failed(struct context *c, struct turn *t, struct local *i, struct bytes output)
 {
-    const char *what = i->starts_up ? "failed its startup check" : "failed its liveness check";
+    const char *what = i->in_startup ? "failed its startup check" : "failed its liveness check";
     struct buf why = {0};
 
     buf_printf(&why, "stops: it %s (%u in a row): " BYTES_FMT, what, i->vital.fails,
                BYTES_ARG(output));
     lifecycle_stop(c, t, i, /* again= */ true, buf_cstr(&why));
-    i->ill = what;
+    i->abort_reason = what;
     buf_deinit(&why);
 }
 
-static bool is_ill(const struct local *i)
+static bool is_unhealthy(const struct local *i)
 {
     return i->phase == PHASE_UP && i->spec->check.kind != CHECK_KIND_NONE &&
-           i->state != INSTANCE_STATE_RUNNING && !checking_excuses(i);
+           i->state != INSTANCE_STATE_RUNNING && !checking_is_excused(i);
 }
 
-static kith_time look_at_health(struct context *c, struct turn *t, struct local *i)
+static kith_time check_unhealthy_timeout(struct context *c, struct turn *t, struct local *i)
 {
-    kith_time most_us = i->spec ? i->spec->restart.unhealthy_ms * KITH_MS : 0;
+    kith_time limit_us = i->spec ? i->spec->restart.unhealthy_ms * KITH_MS : 0;
 
-    if (!most_us || !is_ill(i)) {
-        i->ill_us = 0;
+    if (!limit_us || !is_unhealthy(i)) {
+        i->unhealthy_us = 0;
         return KITH_NEVER;
     }
-    if (!i->ill_us)
-        i->ill_us = t->now_us;
-    if (t->now_us < i->ill_us + most_us)
-        return i->ill_us + most_us;
-    i->ill_us = 0;
-    cut_short(c, t, i, "has not been healthy for", most_us);
+    if (!i->unhealthy_us)
+        i->unhealthy_us = t->now_us;
+    if (t->now_us < i->unhealthy_us + limit_us)
+        return i->unhealthy_us + limit_us;
+    i->unhealthy_us = 0;
+    abort_on_timeout(c, t, i, "has not been healthy for", limit_us);
     return KITH_NEVER;
 }
 
 /* A run that a new daemon adopted has already used part of its time. */
-static kith_time look_at_run(struct context *c, struct turn *t, struct local *i)
+static kith_time check_run_timeout(struct context *c, struct turn *t, struct local *i)
 {
-    int64_t most_ms = i->run_ms && i->spec ? (int64_t)i->spec->job.timeout_ms : 0;
+    int64_t limit_ms = i->run_ms && i->spec ? (int64_t)i->spec->job.timeout_ms : 0;
 
-    if (!most_ms || i->phase != PHASE_UP) {
+    if (!limit_ms || i->phase != PHASE_UP) {
         i->run_until_us = 0;
         return KITH_NEVER;
     }
     if (!i->run_until_us) {
-        int64_t had_ms = t->wall_us / KITH_MS - i->started_ms;
+        int64_t elapsed_ms = t->wall_us / KITH_MS - i->started_ms;
 
-        had_ms = had_ms < 0 ? 0 : had_ms > most_ms ? most_ms : had_ms;
-        i->run_until_us = t->now_us + (most_ms - had_ms) * KITH_MS;
+        elapsed_ms = elapsed_ms < 0 ? 0 : elapsed_ms > limit_ms ? limit_ms : elapsed_ms;
+        i->run_until_us = t->now_us + (limit_ms - elapsed_ms) * KITH_MS;
     }
     if (t->now_us < i->run_until_us)
         return i->run_until_us;
     i->run_until_us = 0;
-    cut_short(c, t, i, "has run for", most_ms * KITH_MS);
+    abort_on_timeout(c, t, i, "has run for", limit_ms * KITH_MS);
     return KITH_NEVER;
 }
 
-kith_time exits_time(struct context *c, struct turn *t, struct local *i)
+kith_time exits_tick(struct context *c, struct turn *t, struct local *i)
 {
-    return kith_time_min(look_at_health(c, t, i), look_at_run(c, t, i));
+    return kith_time_min(check_unhealthy_timeout(c, t, i), check_run_timeout(c, t, i));
 }

@@ -19,20 +19,20 @@ struct locals;
 void exits_print(struct buf *out, const struct local *i);
 
 /* Applies `on_exit` to the exit in i->exit_status. `how` describes the exit for users. */
-void exits_ended(struct locals *locals, struct context *c, struct turn *t, struct local *i,
-                 const char *how);
+void exits_apply_policy(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                        const char *how);
 /* Schedules a restart after the next backoff delay, regardless of `on_exit`. The instance fails if it has no
  * restarts left. */
-void exits_again(struct locals *locals, struct context *c, struct turn *t, struct local *i,
-                 const char *how);
+void exits_restart(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                   const char *how);
 
 /* For PHASE_UP. Stops the instance because its startup or liveness check reached the failure threshold. */
 void exits_check_failed(struct context *c, struct turn *t, struct local *i, struct bytes output);
 /* Handles the exit of a process that was stopped for i->abort_reason. */
-void exits_cut_short(struct locals *locals, struct context *c, struct turn *t, struct local *i);
+void exits_aborted(struct locals *locals, struct context *c, struct turn *t, struct local *i);
 
 /* Stops an instance that has been unhealthy for too long, or a job's run that exceeds its timeout. Returns the next
  * such deadline, or KITH_NEVER. */
-kith_time exits_time(struct context *c, struct turn *t, struct local *i);
+kith_time exits_tick(struct context *c, struct turn *t, struct local *i);
 
 #endif

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-static const struct volume *pooled(const struct context *c, const struct mount_spec *m)
+static const struct volume *find_pooled_volume(const struct context *c, const struct mount_spec *m)
 {
     const struct volume *v = volumes_find(&c->catalog.volumes, m->volume);
 
@@ -15,7 +15,7 @@ static const struct volume *pooled(const struct context *c, const struct mount_s
 bool fencing_applies(const struct context *c, const struct local *i)
 {
     VOLUME_USES_FOREACH (m, &c->catalog.volumes, c->catalog.volumes.pooled ? i->spec : NULL) {
-        if (pooled(c, m))
+        if (find_pooled_volume(c, m))
             return true;
     }
     return false;
@@ -40,7 +40,7 @@ static bool is_fenced(const struct volume *v)
 }
 
 /* Returns when this host's write lease for the volume expires; 0 if it has no valid lease. */
-static kith_time limit_of(const struct context *c, const struct volume *v)
+static kith_time volume_expiry_us(const struct context *c, const struct volume *v)
 {
     if (!ulid_equal(&v->home, &c->self))
         return 0;
@@ -53,7 +53,7 @@ const char *fencing_awaits(const struct context *c, const struct turn *t, const 
 {
     if (!fencing_is_open(c, v))
         return ", whose pool is being opened; if that fails, `kith volumes` shows why";
-    if (is_fenced(v) && limit_of(c, v) - t->boot_us < LEASE_TERM - LEASE_FRESH)
+    if (is_fenced(v) && volume_expiry_us(c, v) - t->boot_us < LEASE_TERM - LEASE_FRESH)
         return ", which needs a lease from a majority of the voters";
     return NULL;
 }
@@ -65,19 +65,19 @@ bool fencing_forbids(const struct context *c, const struct turn *t, const struct
     /* After a daemon restart, kith-run enforces the previous lease until a new one is granted. */
     if (!c->pool.until_us && t->now_us < c->started_us + LEASE_TERM)
         return false;
-    return t->boot_us >= limit_of(c, v) - LEASE_LAST;
+    return t->boot_us >= volume_expiry_us(c, v) - LEASE_STOP_MARGIN;
 }
 
 /* Returns the earliest expiry of the instance's leases; 0 if one is unknown. */
-static kith_time until_of(const struct context *c, const struct local *i)
+static kith_time instance_expiry_us(const struct context *c, const struct local *i)
 {
     kith_time until_us = lease_is_needed(i) ? i->lease.until_us : LEASE_UNLIMITED;
 
     VOLUME_USES_FOREACH (m, &c->catalog.volumes, i->spec) {
-        const struct volume *v = pooled(c, m);
+        const struct volume *v = find_pooled_volume(c, m);
 
         if (v)
-            until_us = kith_time_min(until_us, limit_of(c, v));
+            until_us = kith_time_min(until_us, volume_expiry_us(c, v));
     }
     return until_us;
 }
@@ -89,26 +89,26 @@ void fencing_begin(const struct context *c, struct local *i)
     i->run.lease_us = lease_is_needed(i) ? i->lease.until_us : 0;
     i->run.lease_grace_ms = applies ? FENCING_GRACE / KITH_MS : 0;
     if (applies) /* a lease lost during the port check gives a time in the past */
-        i->run.lease_us = until_of(c, i) ? until_of(c, i) : 1;
-    i->lease.told_us = i->run.lease_us;
-    i->lease.told_running = false;
+        i->run.lease_us = instance_expiry_us(c, i) ? instance_expiry_us(c, i) : 1;
+    i->lease.sent_until_us = i->run.lease_us;
+    i->lease.sent_while_running = false;
 }
 
 void fencing_settle(const struct context *c, struct turn *t, struct local *i, kith_time *at_us)
 {
     if (i->phase == PHASE_IDLE || i->phase == PHASE_CLAIMING || !fencing_applies(c, i))
         return;
-    kith_time until_us = until_of(c, i);
+    kith_time until_us = instance_expiry_us(c, i);
     bool running = i->phase != PHASE_STARTING;
 
     if (!c->pool.until_us && t->now_us < c->started_us + LEASE_TERM)
         *at_us = kith_time_min(*at_us, c->started_us + LEASE_TERM);
-    if (until_us != LEASE_UNLIMITED && t->boot_us < until_us - LEASE_LAST)
-        *at_us = kith_time_min(*at_us, t->now_us + until_us - LEASE_LAST - t->boot_us);
-    if (!until_us || (until_us == i->lease.told_us && running == i->lease.told_running))
+    if (until_us != LEASE_UNLIMITED && t->boot_us < until_us - LEASE_STOP_MARGIN)
+        *at_us = kith_time_min(*at_us, t->now_us + until_us - LEASE_STOP_MARGIN - t->boot_us);
+    if (!until_us || (until_us == i->lease.sent_until_us && running == i->lease.sent_while_running))
         return;
-    i->lease.told_us = until_us;
-    i->lease.told_running = running;
+    i->lease.sent_until_us = until_us;
+    i->lease.sent_while_running = running;
     effects_add(t->out, &(struct effect){.kind = EFFECT_LEASE,
                                          .lease = {.instance = i->id, .until_us = until_us}});
 }

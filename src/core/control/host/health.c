@@ -13,9 +13,9 @@ void health_end(struct health *h)
     *h = (struct health){.number = h->number, .salt = h->salt};
 }
 
-void health_soon(struct health *h, kith_time now_us)
+void health_expedite(struct health *h, kith_time now_us)
 {
-    if (h->began && !h->asked)
+    if (h->began && !h->pending)
         h->next_us = kith_time_min(h->next_us, now_us);
 }
 
@@ -27,14 +27,14 @@ uint32_t health_timeout_ms(const struct check_spec *check)
 void health_renew(struct health *h, kith_time now_us)
 {
     h->passes = h->fails = 0;
-    health_soon(h, now_us);
+    health_expedite(h, now_us);
 }
 
-uint64_t health_ask(struct health *h, const struct check_spec *check, kith_time now_us)
+uint64_t health_start_check(struct health *h, const struct check_spec *check, kith_time now_us)
 {
     if (!h->began || now_us < h->next_us)
         return 0;
-    h->asked = true;
+    h->pending = true;
     h->next_us = now_us + health_timeout_ms(check) * KITH_MS + HEALTH_LOST;
     return ++h->number;
 }
@@ -44,7 +44,7 @@ kith_time health_deadline(const struct health *h)
     return h->began ? h->next_us : KITH_NEVER;
 }
 
-static uint32_t threshold(uint32_t n)
+static uint32_t at_least_one(uint32_t n)
 {
     return n ? n : 1;
 }
@@ -57,12 +57,12 @@ static kith_time interval_us(const struct check_spec *check)
 bool health_is_overdue(const struct health *h, const struct check_spec *check, kith_time now_us)
 {
     return (check->start_period_ms || check->start_every_ms) &&
-           h->fails >= threshold(check->fail) &&
+           h->fails >= at_least_one(check->fail) &&
            now_us >= h->began_us + check->start_period_ms * KITH_MS +
-                         threshold(check->fail) * interval_us(check);
+                         at_least_one(check->fail) * interval_us(check);
 }
 
-static kith_time jitter(const struct health *h, kith_time every_us)
+static kith_time jitter_us(const struct health *h, kith_time every_us)
 {
     struct rng rng;
 
@@ -78,20 +78,20 @@ bool health_result(struct health *h, const struct check_spec *check, uint64_t nu
     kith_time every_us = interval_us(check);
     bool was = h->healthy;
 
-    if (!h->began || !h->asked || number != h->number)
+    if (!h->began || !h->pending || number != h->number)
         return false;
-    h->asked = false;
+    h->pending = false;
     h->passes = ok ? h->passes + 1 : 0;
     h->fails = ok ? 0 : h->fails + 1;
-    if (h->passes >= threshold(check->pass))
+    if (h->passes >= at_least_one(check->pass))
         h->healthy = true;
-    else if (h->fails >= threshold(check->fail))
+    else if (h->fails >= at_least_one(check->fail))
         h->healthy = false;
     if (starting && !h->healthy)
         every_us = kith_time_min(every_us, check->start_every_ms ? check->start_every_ms * KITH_MS
                                                                  : HEALTH_QUICK);
     else
-        every_us += jitter(h, every_us);
+        every_us += jitter_us(h, every_us);
     h->next_us = now_us + every_us;
     return h->healthy != was;
 }

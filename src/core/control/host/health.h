@@ -22,7 +22,7 @@
 struct health {      /* zeroed: no process */
     uint64_t number; /* of the last check started */
     uint64_t salt;   /* set by the owner, and kept across processes; 0: no jitter */
-    bool asked;      /* the last check has no result yet */
+    bool pending;    /* the last check has no result yet */
     bool healthy;
     bool began;
     kith_time began_us;
@@ -35,9 +35,9 @@ void health_end(struct health *h);
 /* Call when the check has been replaced. Resets the counters, so that the new check must reach its own thresholds. */
 void health_renew(struct health *h, kith_time now_us);
 /* Makes the next check due now, unless one is pending. */
-void health_soon(struct health *h, kith_time now_us);
+void health_expedite(struct health *h, kith_time now_us);
 /* If a check is due, marks it as pending and returns its number. Otherwise returns 0. */
-uint64_t health_ask(struct health *h, const struct check_spec *check, kith_time now_us);
+uint64_t health_start_check(struct health *h, const struct check_spec *check, kith_time now_us);
 kith_time health_deadline(const struct health *h); /* KITH_NEVER: no process */
 uint32_t health_timeout_ms(const struct check_spec *check);
 /* Whether a check with a start period has failed for so long since the start that the instance is unhealthy. */

@@ -6,7 +6,6 @@
 #include "core/control/host/disk_limit.h"
 #include "core/control/host/exits.h"
 #include "core/control/host/fencing.h"
-#include "core/control/host/handing.h"
 #include "core/control/host/host_needs.h"
 #include "core/control/host/host_order.h"
 #include "core/control/host/lease.h"
@@ -20,6 +19,7 @@
 #include "core/control/host/rolling.h"
 #include "core/control/host/run_here.h"
 #include "core/control/host/singleton.h"
+#include "core/control/host/slot_handover.h"
 #include "core/control/host/unsealing.h"
 #include "core/control/host/yield.h"
 #include "core/control/placement/hold.h"
@@ -46,17 +46,17 @@ static bool is_surplus(const struct context *c, const struct service *s, const s
 
 /* On a leaving host: whether another host can take the slot over before the instance stops. That is impossible for a
  * slot with local data or a per-host slot. */
-static bool hands_over(const struct context *c, const struct service *s, const struct local *i,
-                       kith_time now_us)
+static bool can_hand_over(const struct context *c, const struct service *s, const struct local *i,
+                          kith_time now_us)
 {
     return i->phase == PHASE_UP && i->state == INSTANCE_STATE_RUNNING && s &&
            service_active(&c->catalog, s) && service_wants_slot(&c->catalog, s, &i->slot) &&
-           i->slot.len == SLOT_ORDINAL_LEN && !hold_ties(i->spec) &&
+           i->slot.len == SLOT_ORDINAL_LEN && !hold_is_stateful(i->spec) &&
            members_alive(c->catalog.members) > 1 && now_us < c->leaving_us + HOST_HANDOVER;
 }
 
-static enum fate fate(const struct context *c, const struct turn *t, const struct local *i,
-                      const char **ret_why)
+static enum fate decide_fate(const struct context *c, const struct turn *t, const struct local *i,
+                             const char **ret_why)
 {
     const struct service *s = catalog_get(&c->catalog, &i->service);
 
@@ -66,11 +66,11 @@ static enum fate fate(const struct context *c, const struct turn *t, const struc
     }
     if (c->leaving) {
         *ret_why = "its host is leaving";
-        if (!hands_over(c, s, i, t->now_us))
+        if (!can_hand_over(c, s, i, t->now_us))
             return FATE_STOP_IN_ORDER;
-        return local_named(c, i) ? FATE_RUN : FATE_YIELD;
+        return local_own_placement(c, i) ? FATE_RUN : FATE_YIELD;
     }
-    if (s && s->unread)
+    if (s && s->undecodable)
         return FATE_RUN;
     if (!s || !s->known) { /* the service was known at admission, so it has been deleted */
         *ret_why = "its service is removed";
@@ -87,24 +87,24 @@ static enum fate fate(const struct context *c, const struct turn *t, const struc
     }
     if (i->run_ms) {
         *ret_why = "the run is assigned to another host";
-        return run_here_is_over(c, t, i) ? FATE_STOP : FATE_RUN;
+        return run_here_is_withdrawn(c, t, i) ? FATE_STOP : FATE_RUN;
     }
     if (is_surplus(c, s, i)) {
         *ret_why = "exceeds the service's count";
         return FATE_STOP;
     }
     *ret_why = "another instance serves its slot";
-    return local_named(c, i) ? FATE_RUN : FATE_YIELD;
+    return local_own_placement(c, i) ? FATE_RUN : FATE_YIELD;
 }
 
 /* Another instance of this slot that has a process here: they would share a data directory. NULL: none. */
-static const struct local *neighbour(const struct locals *locals, const struct local *i)
+static const struct local *find_slot_sibling(const struct locals *locals, const struct local *i)
 {
     struct local *other;
 
     TREE_FOREACH_FROM(other, local_tree, locals_first(locals))
     {
-        if (other != i && !other->renews && other->phase != PHASE_IDLE &&
+        if (other != i && !other->being_replaced && other->phase != PHASE_IDLE &&
             data_dirs_are_shared(other, i) && slot_compare(&other->slot, &i->slot) == 0)
             return other;
     }
@@ -113,24 +113,25 @@ static const struct local *neighbour(const struct locals *locals, const struct l
 
 /* Refuses the instance if another one of its slot is up here: the placement should name that one. An instance that
  * is stopping is waited for instead. */
-static bool refuse_beside(struct locals *locals, struct context *c, struct turn *t, struct local *i)
+static bool refuse_duplicate(struct locals *locals, struct context *c, struct turn *t,
+                             struct local *i)
 {
-    const struct local *other = neighbour(locals, i);
+    const struct local *other = find_slot_sibling(locals, i);
 
     if (!other || other->phase != PHASE_UP)
         return false;
-    local_say(i, "another instance of its slot runs here: %s", ulid_text(&other->id).s);
-    lifecycle_rest(locals, c, t, i, INSTANCE_STATE_REFUSED);
+    local_set_reason(i, "another instance of its slot runs here: %s", ulid_text(&other->id).s);
+    lifecycle_set_idle(locals, c, t, i, INSTANCE_STATE_REFUSED);
     return true;
 }
 
-static void take_up(struct locals *locals, struct context *c, struct turn *t,
-                    const struct service *s, const struct placement *p)
+static void admit_placement(struct locals *locals, struct context *c, struct turn *t,
+                            const struct service *s, const struct placement *p)
 {
     struct local *i = local_find(locals, &p->row.instance);
 
     if (i) {
-        if (slot_compare(&i->slot, &p->slot) != 0 && !local_named(c, i)) {
+        if (slot_compare(&i->slot, &p->slot) != 0 && !local_own_placement(c, i)) {
             i->slot = p->slot; /* the instance is reassigned to this slot (spare.h) */
             local_write(c, t, i);
         }
@@ -150,23 +151,23 @@ static void take_up(struct locals *locals, struct context *c, struct turn *t,
     i->epoch = p->epoch;
     i->run_ms = p->row.run_ms;
     i->run_attempt = i->run_ms ? claims_new_series(t->rng) : 0;
-    (void)local_take_spec(c, t, i);
+    (void)local_load_spec(c, t, i);
     if (c->leaving)
-        local_say(i, "this host is leaving");
-    if (c->leaving || !admission_neighbours(locals, c, i) ||
+        local_set_reason(i, "this host is leaving");
+    if (c->leaving || !admission_affinity_ok(locals, c, i) ||
         (!admission_admit(locals, c, i) && !preempting_begin(locals, c, t, i))) {
         i->given_up = c->leaving;
-        lifecycle_rest(locals, c, t, i, INSTANCE_STATE_REFUSED);
+        lifecycle_set_idle(locals, c, t, i, INSTANCE_STATE_REFUSED);
         return;
     }
-    if (refuse_beside(locals, c, t, i))
+    if (refuse_duplicate(locals, c, t, i))
         return;
     i->state = INSTANCE_STATE_PENDING;
-    local_say(i, "admitted");
+    local_set_reason(i, "admitted");
     local_write(c, t, i);
 }
 
-static void take_up_all(struct locals *locals, struct context *c, struct turn *t)
+static void admit_placements(struct locals *locals, struct context *c, struct turn *t)
 {
     struct placement *p;
 
@@ -174,16 +175,16 @@ static void take_up_all(struct locals *locals, struct context *c, struct turn *t
         const struct service *s = catalog_get(&c->catalog, &p->service);
 
         if (s->known && ulid_equal(&p->row.node, &c->self))
-            take_up(locals, c, t, s, p);
+            admit_placement(locals, c, t, s, p);
     }
 }
 
 /* Cancels the restart backoff after a new specification or a manual restart. */
-static void forget_wait(const struct context *c, const struct turn *t, struct local *i)
+static void reset_backoff(const struct context *c, const struct turn *t, struct local *i)
 {
     const struct service *s = catalog_get(&c->catalog, &i->service);
 
-    if (t->now_us >= i->retry_us || !service_has_spec(s) || !rolling_has_news(c, s, i))
+    if (t->now_us >= i->retry_us || !service_has_spec(s) || !rolling_has_update(c, s, i))
         return;
     restart_forget(&i->history);
     i->retry_us = t->now_us;
@@ -195,11 +196,11 @@ static bool awaits_cluster_state(struct context *c, struct turn *t, struct local
     const struct members *members = c->catalog.members;
     kith_time until_us = c->started_us + HOST_CATCH_UP;
 
-    if (c->caught_up || t->now_us >= until_us || !i->known_at_start || !hold_ties(i->spec) ||
+    if (c->caught_up || t->now_us >= until_us || !i->known_at_start || !hold_is_stateful(i->spec) ||
         members_alive(members) + members_dead(members) <= 1)
         return false;
     *at_us = kith_time_min(*at_us, until_us);
-    local_say(i, "waits until another host confirms that its data is still current");
+    local_set_reason(i, "waits until another host confirms that its data is still current");
     local_write(c, t, i);
     return true;
 }
@@ -211,52 +212,52 @@ static void try_start(struct place *place, struct locals *locals, struct context
 
     if (i->known_at_start && c->started_us + HOST_HOLD > from_us)
         from_us = c->started_us + HOST_HOLD;
-    if (handing_holds(c, i, t->now_us, &from_us) || t->now_us < from_us) {
+    if (slot_handover_holds(c, i, t->now_us, &from_us) || t->now_us < from_us) {
         *at_us = kith_time_min(*at_us, from_us);
         return;
     }
     struct ulid before;
 
-    if (!local_take_spec(c, t, i))
+    if (!local_load_spec(c, t, i))
         return;
-    if (rolling_proven(c, t, i, &before)) {
-        local_take_version(t, i, &before);
-        i->proven = true;
+    if (rolling_fallback_version(c, t, i, &before)) {
+        local_load_version(t, i, &before);
+        i->on_fallback = true;
     }
-    if (!i->spec || mounting_awaits(locals, c, t, i) || !host_needs_are_there(c, t, i, at_us) ||
+    if (!i->spec || mounting_awaits(locals, c, t, i) || !host_needs_are_met(c, t, i, at_us) ||
         mesh_use_awaits(c, t, i, at_us))
         return;
     if (awaits_cluster_state(c, t, i, at_us))
         return;
-    if (unsealing_awaits(c, t, i) || refuse_beside(locals, c, t, i))
+    if (unsealing_awaits(c, t, i) || refuse_duplicate(locals, c, t, i))
         return;
     if (attaching_awaits(locals, c, t, i))
         return;
-    if (neighbour(locals, i)) {
-        local_say(i, "waits until the previous instance of its slot has exited");
+    if (find_slot_sibling(locals, i)) {
+        local_set_reason(i, "waits until the previous instance of its slot has exited");
         local_write(c, t, i);
         return;
     }
     if (i->run_ms) {
-        if (run_here_may_start(locals, c, t, i) && sole_may_start(locals, c, t, i, at_us))
+        if (run_here_may_start(locals, c, t, i) && singleton_may_start(locals, c, t, i, at_us))
             lifecycle_begin(locals, c, t, i);
         return;
     }
     if (preempting_awaits(locals, c, t, i))
         return;
     if (yield_awaits(&place->lost, c, t, i, at_us)) {
-        local_say(
+        local_set_reason(
             i, "waits while the previous instance of its slot still responds without its daemon");
         local_write(c, t, i);
         return;
     }
-    if (sole_may_start(locals, c, t, i, at_us))
+    if (singleton_may_start(locals, c, t, i, at_us))
         lifecycle_begin(locals, c, t, i);
 }
 
 /* A stopped or failed instance is started again after a start of its service, a new specification or a manual
  * restart. */
-static bool has_new_chance(const struct context *c, const struct turn *t, const struct local *i)
+static bool may_start_again(const struct context *c, const struct turn *t, const struct local *i)
 {
     const struct service *s = catalog_get(&c->catalog, &i->service);
 
@@ -265,40 +266,41 @@ static bool has_new_chance(const struct context *c, const struct turn *t, const 
     if (i->given_up || i->state == INSTANCE_STATE_REFUSED || !service_has_spec(s))
         return false;
     if (i->run_ms)
-        return run_here_has_chance(c, t, i);
-    return (i->state == INSTANCE_STATE_STOPPED && !i->done) || rolling_has_news(c, s, i);
+        return run_here_may_retry(c, t, i);
+    return (i->state == INSTANCE_STATE_STOPPED && !i->done) || rolling_has_update(c, s, i);
 }
 
-static void run_idle(struct place *place, struct locals *locals, struct context *c, struct turn *t,
-                     struct local *i, kith_time *at_us)
+static void reconcile_idle(struct place *place, struct locals *locals, struct context *c,
+                           struct turn *t, struct local *i, kith_time *at_us)
 {
-    if (!has_new_chance(c, t, i))
+    if (!may_start_again(c, t, i))
         return;
     if (i->state != INSTANCE_STATE_PENDING) {
-        if (!local_take_spec(c, t, i))
+        if (!local_load_spec(c, t, i))
             return;
         i->done = false; /* or the last exit would count as the result of the next process */
         restart_forget(&i->history);
         i->retry_us = t->now_us;
-        if (!admission_neighbours(locals, c, i) || !admission_admit(locals, c, i)) {
-            lifecycle_rest(locals, c, t, i, INSTANCE_STATE_REFUSED);
+        if (!admission_affinity_ok(locals, c, i) || !admission_admit(locals, c, i)) {
+            lifecycle_set_idle(locals, c, t, i, INSTANCE_STATE_REFUSED);
             return;
         }
         i->state = INSTANCE_STATE_PENDING;
-        local_say(i, "will be restarted");
+        local_set_reason(i, "will be restarted");
         local_write(c, t, i);
     }
-    forget_wait(c, t, i);
+    reset_backoff(c, t, i);
     try_start(place, locals, c, t, i, at_us);
 }
 
-static void renew(struct context *c, struct turn *t, struct local *i, bool renews)
+static void set_being_replaced(struct context *c, struct turn *t, struct local *i, bool replaced)
 {
-    if (i->renews == renews)
+    if (i->being_replaced == replaced)
         return;
-    i->renews = renews;
-    i->renews_us = t->now_us;
-    local_say(i, renews ? "keeps running until its replacement is healthy" : "keeps running");
+    i->being_replaced = replaced;
+    i->being_replaced_us = t->now_us;
+    local_set_reason(i,
+                     replaced ? "keeps running until its replacement is healthy" : "keeps running");
     local_write(c, t, i);
 }
 
@@ -311,31 +313,31 @@ static bool is_successor_ready(struct context *c, struct turn *t, struct local *
             mounting_is_ready(c, t, service_spec(&c->catalog, s)));
 }
 
-static void run_up(struct context *c, struct turn *t, struct local *i, kith_time *at_us)
+static void reconcile_running(struct context *c, struct turn *t, struct local *i, kith_time *at_us)
 {
     const char *why = "";
 
-    if (!host_needs_follow(c, t, i, at_us))
+    if (!host_needs_enforce(c, t, i, at_us))
         return;
-    switch (rolling_turn(c, t, i, &why, at_us)) {
-    case ROLLING_RENEW:
-        renew(c, t, i, true);
+    switch (rolling_decide(c, t, i, &why, at_us)) {
+    case ROLLING_REPLACE:
+        set_being_replaced(c, t, i, true);
         break;
     case ROLLING_RESTART:
         if (!is_successor_ready(c, t, i, at_us))
             break;
-        i->renews = false;
+        i->being_replaced = false;
         restart_forget(&i->history);
         lifecycle_stop(c, t, i, /* again= */ true, why);
         break;
     case ROLLING_SIGNAL:
         i->values_hash = values_hash(&c->catalog, i->spec);
-        local_say(i, "notified of new endpoints");
+        local_set_reason(i, "notified of new endpoints");
         local_write(c, t, i);
         lifecycle_signal(t, &i->id, /* SIGHUP */ 1);
         break;
     case ROLLING_CURRENT:
-        renew(c, t, i, false);
+        set_being_replaced(c, t, i, false);
         break;
     case ROLLING_WAITS:
         break;
@@ -346,16 +348,16 @@ static void run_up(struct context *c, struct turn *t, struct local *i, kith_time
     log_source_settle(c, t, i);
 }
 
-static void stop(struct locals *locals, struct context *c, struct turn *t, struct local *i,
-                 bool in_order, const char *why)
+static void stop_instance(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                          bool in_order, const char *why)
 {
     const struct service *s = catalog_get(&c->catalog, &i->service);
 
     switch (i->phase) {
     case PHASE_IDLE:
         if (i->state == INSTANCE_STATE_PENDING) {
-            local_say(i, "%s", why);
-            lifecycle_rest(locals, c, t, i, INSTANCE_STATE_STOPPED);
+            local_set_reason(i, "%s", why);
+            lifecycle_set_idle(locals, c, t, i, INSTANCE_STATE_STOPPED);
         } else if (i->done && s && s->row.desired == DESIRED_STOPPED) {
             i->done = false; /* it runs again when the service is started */
             local_write(c, t, i);
@@ -369,7 +371,7 @@ static void stop(struct locals *locals, struct context *c, struct turn *t, struc
         i->again = false;
         break;
     case PHASE_STARTING:
-        fetching_end(t, i);
+        fetching_cancel(t, i);
         break;
     case PHASE_CLAIMING:
         break; /* the port check ends soon, and the phase changes */
@@ -377,22 +379,22 @@ static void stop(struct locals *locals, struct context *c, struct turn *t, struc
 }
 
 /* For an instance that its slot's placement does not name. */
-static void yield(struct locals *locals, struct context *c, struct turn *t, struct local *i,
-                  const char *why, kith_time *at_us)
+static void yield_slot(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                       const char *why, kith_time *at_us)
 {
     const struct placement *p = local_placement(c, i);
     bool placed = p && !ulid_is_zero(&p->row.node);
 
-    if (i->phase == PHASE_UP && i->renews && rolling_is_current(c, t, i))
+    if (i->phase == PHASE_UP && i->being_replaced && rolling_is_current(c, t, i))
         /* The replacement never became healthy, and this version is wanted again. */
-        renew(c, t, i, false);
+        set_being_replaced(c, t, i, false);
     if (i->phase != PHASE_UP)
-        stop(locals, c, t, i, /* in_order= */ false, why);
+        stop_instance(locals, c, t, i, /* in_order= */ false, why);
     else if (!placed)
-        yield_stay(c, t, i);
-    else if (sole_gives_way(c, i, p))
+        yield_cancel(c, t, i);
+    else if (singleton_must_yield(c, i, p))
         lifecycle_stop(c, t, i, /* again= */ false, "its slot moves to another host");
-    else if ((ulid_equal(&p->row.node, &c->self) ? yield_beside(locals, c, t, i, p, at_us)
+    else if ((ulid_equal(&p->row.node, &c->self) ? yield_settle_local(locals, c, t, i, p, at_us)
                                                  : yield_settle(c, t, i, p, at_us)) ||
              PLANTED(PLANT_ROWS_DECIDE))
         lifecycle_stop(c, t, i, /* again= */ false, why);
@@ -404,18 +406,18 @@ static bool has_copy(const struct context *c, const struct local *i)
 {
     const struct placement *p = local_placement(c, i);
 
-    return !ulid_is_zero(&i->data) && hold_counts(i->spec) && p && !ulid_is_zero(&p->row.node);
+    return !ulid_is_zero(&i->data) && hold_tracks_data(i->spec) && p && !ulid_is_zero(&p->row.node);
 }
 
 /* Deletes a finished instance whose record is no longer needed. Returns true if `i` was freed. */
-static bool retire(struct locals *locals, struct context *c, struct turn *t, struct local *i,
-                   kith_time *at_us)
+static bool retire_instance(struct locals *locals, struct context *c, struct turn *t,
+                            struct local *i, kith_time *at_us)
 {
     const struct service *s = catalog_get(&c->catalog, &i->service);
     kith_time until_us = i->ended_us + HOST_RETAIN;
 
-    if (i->phase != PHASE_IDLE || i->state == INSTANCE_STATE_PENDING || local_named(c, i) ||
-        i->lease.ends || c->leaving ||
+    if (i->phase != PHASE_IDLE || i->state == INSTANCE_STATE_PENDING || local_own_placement(c, i) ||
+        i->lease.releasing || c->leaving ||
         (s && s->known &&
          (run_here_is_kept(locals, i) || run_here_is_witness(locals, c, t, i) || has_copy(c, i))))
         return false;
@@ -432,59 +434,59 @@ static bool retire(struct locals *locals, struct context *c, struct turn *t, str
 }
 
 /* `given_up` asks the coordinator to place a replacement before this instance stops. */
-static void give_up(struct context *c, struct turn *t, struct local *i)
+static void update_given_up(struct context *c, struct turn *t, struct local *i)
 {
-    bool goes = (c->leaving && !c->halting) || handing_leaves(c, i);
+    bool leaving = (c->leaving && !c->halting) || slot_handover_is_leaving(c, i);
 
-    if (i->given_up == goes || i->run_ms)
+    if (i->given_up == leaving || i->run_ms)
         return;
-    i->given_up = goes;
+    i->given_up = leaving;
     local_write(c, t, i);
 }
 
-static enum fate look_at(struct place *place, struct locals *locals, struct context *c,
-                         struct turn *t, struct local *i, kith_time *at_us)
+static enum fate reconcile_instance(struct place *place, struct locals *locals, struct context *c,
+                                    struct turn *t, struct local *i, kith_time *at_us)
 {
     const char *why = "";
 
-    give_up(c, t, i);
+    update_given_up(c, t, i);
     if (!i->run_ms)
-        handing_offer(place, c, t, i, at_us);
-    enum fate is = fate(c, t, i, &why);
+        slot_handover_offer(place, c, t, i, at_us);
+    enum fate outcome = decide_fate(c, t, i, &why);
 
     const char *forbidden = i->phase != PHASE_IDLE ? mounting_forbids(locals, c, t, i) : NULL;
 
     if (forbidden && i->phase == PHASE_UP)
         lifecycle_stop(c, t, i, /* again= */ false, forbidden);
     else if (forbidden && i->phase == PHASE_STARTING)
-        fetching_end(t, i);
-    else if (!forbidden && (is == FATE_RUN || is == FATE_YIELD))
-        lifecycle_keep(c, t, i);
-    switch (is) {
+        fetching_cancel(t, i);
+    else if (!forbidden && (outcome == FATE_RUN || outcome == FATE_YIELD))
+        lifecycle_cancel_stop(c, t, i);
+    switch (outcome) {
     case FATE_RUN:
-        yield_stay(c, t, i);
-        if (i->phase == PHASE_UP && (why = attaching_is_lost(locals, c, i)) != NULL)
+        yield_cancel(c, t, i);
+        if (i->phase == PHASE_UP && (why = attaching_lost_reason(locals, c, i)) != NULL)
             lifecycle_restart_now(c, t, i, why);
         if (i->phase == PHASE_IDLE)
-            run_idle(place, locals, c, t, i, at_us);
+            reconcile_idle(place, locals, c, t, i, at_us);
         else if (i->phase == PHASE_UP && !i->run_ms)
-            run_up(c, t, i, at_us);
+            reconcile_running(c, t, i, at_us);
         else if (i->phase == PHASE_STARTING)
-            fetching_review(c, t, i);
+            fetching_cancel_if_stale(c, t, i);
         break;
     case FATE_YIELD:
-        yield(locals, c, t, i, why, at_us);
+        yield_slot(locals, c, t, i, why, at_us);
         break;
     case FATE_STOP:
-        stop(locals, c, t, i, /* in_order= */ false, why);
+        stop_instance(locals, c, t, i, /* in_order= */ false, why);
         break;
     case FATE_STOP_IN_ORDER:
-        stop(locals, c, t, i, /* in_order= */ true, why);
+        stop_instance(locals, c, t, i, /* in_order= */ true, why);
         break;
     }
     lease_settle(locals, c, t, i, at_us);
     fencing_settle(c, t, i, at_us);
-    return is;
+    return outcome;
 }
 
 /* Returns false if `i` was freed. */
@@ -492,42 +494,42 @@ static bool settle_one(struct place *place, struct locals *locals, struct contex
                        struct turn *t, struct local *i)
 {
     kith_time at_us = KITH_NEVER;
-    enum fate is = look_at(place, locals, c, t, i, &at_us);
+    enum fate outcome = reconcile_instance(place, locals, c, t, i, &at_us);
 
     run_here_review(locals, c, t, i);
-    if (retire(locals, c, t, i, &at_us))
+    if (retire_instance(locals, c, t, i, &at_us))
         return false;
-    data_dirs_time(locals, c, t, i, &at_us);
-    at_us = kith_time_min(at_us, exits_time(c, t, i));
-    at_us = kith_time_min(at_us, disk_limit_time(t, i));
-    lifecycle_time(c, t, i);
+    data_dirs_tick(locals, c, t, i, &at_us);
+    at_us = kith_time_min(at_us, exits_tick(c, t, i));
+    at_us = kith_time_min(at_us, disk_limit_tick(t, i));
+    lifecycle_tick(c, t, i);
     i->at_us = kith_time_min(at_us, lifecycle_deadline(i));
-    i->rests = local_rests(c, i, is == FATE_RUN);
+    i->stable = local_is_stable(c, i, outcome == FATE_RUN);
     return true;
 }
 
 void host_settle(struct place *place, struct locals *locals, struct context *c, struct turn *t,
                  bool all)
 {
-    kith_time handed_us = c->leaving_us + HOST_HANDOVER;
-    kith_time at_us = c->leaving && t->now_us < handed_us ? handed_us : KITH_NEVER;
-    bool goes = c->leaving || c->halting;
-    bool all_rest = !goes && !drains_has(&c->drains, &c->self);
+    kith_time handover_end_us = c->leaving_us + HOST_HANDOVER;
+    kith_time at_us = c->leaving && t->now_us < handover_end_us ? handover_end_us : KITH_NEVER;
+    bool leaving = c->leaving || c->halting;
+    bool all_stable = !leaving && !drains_has(&c->drains, &c->self);
     struct local *i, *next;
 
-    c->rests = false;
+    c->locals_steady = false;
     if (all) {
-        take_up_all(locals, c, t);
-        handing_offer_jobs(place, c, t);
+        admit_placements(locals, c, t);
+        slot_handover_offer_jobs(place, c, t);
     }
     for (i = locals_first(locals); i; i = next) {
         next = TREE_NEXT(local_tree, &locals->tree, i);
-        if ((all || goes || t->now_us >= i->at_us) && !settle_one(place, locals, c, t, i))
+        if ((all || leaving || t->now_us >= i->at_us) && !settle_one(place, locals, c, t, i))
             continue;
         at_us = kith_time_min(at_us, i->at_us);
-        all_rest = all_rest && i->rests;
+        all_stable = all_stable && i->stable;
     }
-    c->rests = all_rest;
+    c->locals_steady = all_stable;
     locals->at_us = at_us;
 }
 
@@ -537,7 +539,7 @@ bool host_idle(const struct locals *locals)
 
     TREE_FOREACH_FROM(i, local_tree, locals_first(locals))
     {
-        if (i->phase != PHASE_IDLE || i->lease.ends)
+        if (i->phase != PHASE_IDLE || i->lease.releasing)
             return false;
     }
     return true;

@@ -9,19 +9,20 @@
 #include "core/control/services/edges.h"
 #include "core/control/stacks/start_order.h"
 
-static void say_waits(struct local *i, const char *before)
+static void set_wait_reason(struct local *i, const char *before)
 {
     struct buf names = {0};
 
     for (uint32_t k = 0; k < i->waits_n; k++)
         buf_printf(&names, "%s" BYTES_FMT, k ? ", " : "", BYTES_ARG(i->waits[k]));
-    local_say(i, "%s %s", before, buf_cstr(&names));
+    local_set_reason(i, "%s %s", before, buf_cstr(&names));
     buf_deinit(&names);
 }
 
 /* The dependency (depends_on) that this start has to wait for; NULL: none. */
-static const struct start_dependency *awaited(const struct context *c, const struct turn *t,
-                                              const struct local *i, kith_time *at_us)
+static const struct start_dependency *unmet_dependency(const struct context *c,
+                                                       const struct turn *t, const struct local *i,
+                                                       kith_time *at_us)
 {
     const struct service *s = catalog_get(&c->catalog, &i->service);
     kith_time cold_until_us = c->started_us + START_ORDER_COLD;
@@ -39,16 +40,15 @@ static const struct start_dependency *awaited(const struct context *c, const str
     return start_order_unmet(&c->catalog, i->spec);
 }
 
-static bool dependencies_are_there(struct context *c, struct turn *t, struct local *i,
-                                   kith_time *at_us)
+static bool check_depends_on(struct context *c, struct turn *t, struct local *i, kith_time *at_us)
 {
-    const struct start_dependency *d = awaited(c, t, i, at_us);
+    const struct start_dependency *d = unmet_dependency(c, t, i, at_us);
     const struct service *s = catalog_get(&c->catalog, &i->service);
 
     if (d) {
         local_set_waits(i, &d->service, 1);
-        local_say(i, "waits for " BYTES_FMT " %s", BYTES_ARG(d->service),
-                  start_order_goal(d->condition));
+        local_set_reason(i, "waits for " BYTES_FMT " %s", BYTES_ARG(d->service),
+                         start_order_goal(d->condition));
         local_write(c, t, i);
     } else if (s) {
         i->ordered_spec = i->spec_id;
@@ -57,21 +57,21 @@ static bool dependencies_are_there(struct context *c, struct turn *t, struct loc
     return !d;
 }
 
-bool host_needs_are_there(struct context *c, struct turn *t, struct local *i, kith_time *at_us)
+bool host_needs_are_met(struct context *c, struct turn *t, struct local *i, kith_time *at_us)
 {
     arena_reset(&i->waits_mem);
     i->waits_n = host_order_waits(c, i->spec, t->now_us, &i->waits_mem, &i->waits, at_us);
     if (i->waits_n) {
-        say_waits(i, "waits for");
+        set_wait_reason(i, "waits for");
         local_write(c, t, i);
     }
-    return i->waits_n == 0 && dependencies_are_there(c, t, i, at_us);
+    return i->waits_n == 0 && check_depends_on(c, t, i, at_us);
 }
 
-enum standing { STANDING_THERE, STANDING_UNSURE, STANDING_LOST };
+enum need_status { NEED_AVAILABLE, NEED_UNCERTAIN, NEED_LOST };
 
 /* Ignores an instance whose slot was given to another host: it is gone, however soon its successor serves. */
-static bool any_says_it_runs(const struct catalog *c, const struct service *s)
+static bool has_running_row(const struct catalog *c, const struct service *s)
 {
     const struct instance *i;
 
@@ -82,24 +82,24 @@ static bool any_says_it_runs(const struct catalog *c, const struct service *s)
     return false;
 }
 
-static enum standing standing_of(const struct context *c, const struct edge_view *e,
-                                 kith_time now_us, kith_time *at_us)
+static enum need_status status_of_need(const struct context *c, const struct edge_view *e,
+                                       kith_time now_us, kith_time *at_us)
 {
     /* Until then, rows of other hosts may be missing. */
     kith_time sure_us = c->started_us + HOST_HOLD;
 
-    if (e->held || (e->to && (!service_can_be_lost(&c->catalog, e->to) ||
+    if (e->held || (e->to && (!service_must_keep_serving(&c->catalog, e->to) ||
                               service_ready(&c->catalog, e->to, now_us, at_us))))
-        return STANDING_THERE;
+        return NEED_AVAILABLE;
     if (e->to && service_serving(&c->catalog, e->to))
-        return STANDING_UNSURE;
-    if (e->to && any_says_it_runs(&c->catalog, e->to) &&
+        return NEED_UNCERTAIN;
+    if (e->to && has_running_row(&c->catalog, e->to) &&
         e->to->healthy_changed_us + SERVICE_SETTLE > sure_us)
         sure_us = e->to->healthy_changed_us + SERVICE_SETTLE;
     if (now_us >= sure_us)
-        return STANDING_LOST;
+        return NEED_LOST;
     *at_us = kith_time_min(*at_us, sure_us);
-    return STANDING_UNSURE;
+    return NEED_UNCERTAIN;
 }
 
 static bool waited_for(const struct local *i, struct bytes name)
@@ -123,32 +123,33 @@ static bool could_start(const struct context *c, const struct local *i, kith_tim
     return count == 0;
 }
 
-struct lacks {
+struct missing_needs {
     struct bytes names[SERVICE_SPEC_NEEDS_MAX_ITEMS];
     uint32_t count;
-    bool news;              /* one of them was not missing before */
+    bool has_new;           /* one of them was not missing before */
     struct bytes stops_for; /* empty: none */
     struct bytes restarts_for;
 };
 
-static void look_at_need(const struct context *c, const struct turn *t, const struct local *i,
-                         const struct edge_view *e, struct lacks *ret, kith_time *at_us)
+static void check_need(const struct context *c, const struct turn *t, const struct local *i,
+                       const struct edge_view *e, struct missing_needs *ret, kith_time *at_us)
 {
-    enum standing is = standing_of(c, e, t->now_us, at_us);
+    enum need_status status = status_of_need(c, e, t->now_us, at_us);
     bool waited = waited_for(i, e->name);
     bool restarts = waited && e->on_loss == ON_LOSS_RESTART;
 
-    if (!restarts && is != STANDING_LOST && !(waited && is == STANDING_UNSURE))
+    if (!restarts && status != NEED_LOST && !(waited && status == NEED_UNCERTAIN))
         return;
     ret->names[ret->count++] = e->name;
-    ret->news = ret->news || !waited;
+    ret->has_new = ret->has_new || !waited;
     if (e->on_loss == ON_LOSS_STOP)
         ret->stops_for = e->name;
-    if (restarts && is == STANDING_THERE && could_start(c, i, t->now_us, at_us))
+    if (restarts && status == NEED_AVAILABLE && could_start(c, i, t->now_us, at_us))
         ret->restarts_for = e->name;
 }
 
-static void end_for(struct context *c, struct turn *t, struct local *i, const struct lacks *m)
+static void stop_for_need(struct context *c, struct turn *t, struct local *i,
+                          const struct missing_needs *m)
 {
     struct buf why = {0};
 
@@ -160,32 +161,32 @@ static void end_for(struct context *c, struct turn *t, struct local *i, const st
     buf_deinit(&why);
 }
 
-bool host_needs_follow(struct context *c, struct turn *t, struct local *i, kith_time *at_us)
+bool host_needs_enforce(struct context *c, struct turn *t, struct local *i, kith_time *at_us)
 {
     if (!i->spec->on_loss_n && !i->waits_n)
         return true;
     const struct service *s = catalog_get(&c->catalog, &i->service);
-    struct lacks m = {0};
+    struct missing_needs m = {0};
 
     for (uint32_t k = 0; k < i->spec->needs_n; k++) {
         struct edge_view e = edges_at(&c->catalog, s, i->spec, k);
 
         if (e.on_loss != ON_LOSS_IGNORE)
-            look_at_need(c, t, i, &e, &m, at_us);
+            check_need(c, t, i, &e, &m, at_us);
     }
-    bool changed = m.news || m.count != i->waits_n;
+    bool changed = m.has_new || m.count != i->waits_n;
 
     if (changed)
         local_set_waits(i, m.names, m.count);
     if (m.stops_for.len || m.restarts_for.len) {
-        end_for(c, t, i, &m);
+        stop_for_need(c, t, i, &m);
         return false;
     }
     if (changed && m.count)
-        say_waits(i, "waits for the return of");
+        set_wait_reason(i, "waits for the return of");
     else if (changed)
-        local_say(i, "its dependencies are back");
+        local_set_reason(i, "its dependencies are back");
     if (changed)
-        checking_review(c, t, i);
+        checking_update_state(c, t, i);
     return true;
 }

@@ -17,8 +17,8 @@ struct local;
 
 /* For PHASE_IDLE. Returns true if all dependencies are available; otherwise the row shows which are missing. Both
  * functions lower *at_us to when the result may change without an event. */
-bool host_needs_are_there(struct context *c, struct turn *t, struct local *i, kith_time *at_us);
+bool host_needs_are_met(struct context *c, struct turn *t, struct local *i, kith_time *at_us);
 /* For PHASE_UP. Applies `on_loss`. Returns false if it has begun to stop the instance. */
-bool host_needs_follow(struct context *c, struct turn *t, struct local *i, kith_time *at_us);
+bool host_needs_enforce(struct context *c, struct turn *t, struct local *i, kith_time *at_us);
 
 #endif

@@ -26,18 +26,18 @@ uint32_t host_order_waits(const struct context *c, const struct service_spec *sp
 }
 
 /* Whether the dependent service has a running instance that must stop. */
-static bool is_ending(const struct context *c, const struct service *user)
+static bool is_stopping(const struct context *c, const struct service *dependent)
 {
-    bool all = c->halting || c->leaving || !service_active(&c->catalog, user);
+    bool all = c->halting || c->leaving || !service_active(&c->catalog, dependent);
     struct instance *i;
 
-    INSTANCES_FOREACH (i, service_instances(user)) {
-        if (!instance_runs(&c->catalog, i) ||
+    INSTANCES_FOREACH (i, service_instances(dependent)) {
+        if (!instance_is_running(&c->catalog, i) ||
             (c->leaving && !c->halting && !ulid_equal(instance_node(i), &c->self)))
             continue;
         struct slot slot = instance_slot(i);
 
-        if (all || i->yields || !service_wants_slot(&c->catalog, user, &slot))
+        if (all || i->yields || !service_wants_slot(&c->catalog, dependent, &slot))
             return true;
     }
     return false;
@@ -45,11 +45,12 @@ static bool is_ending(const struct context *c, const struct service *user)
 
 bool host_order_may_stop(const struct context *c, const struct service *s)
 {
-    struct service *user;
+    struct service *dependent;
 
-    SERVICES_FOREACH(user, &c->catalog)
+    SERVICES_FOREACH(dependent, &c->catalog)
     {
-        if (user != s && service_holds(&c->catalog, user, s) && is_ending(c, user))
+        if (dependent != s && service_blocks_stop(&c->catalog, dependent, s) &&
+            is_stopping(c, dependent))
             return false;
     }
     return true;

@@ -24,16 +24,16 @@ static uint16_t choose_port(struct locals *locals, const struct turn *t, const s
                             const struct port_spec *spec)
 {
     struct ports *ports = &locals->ports;
-    const struct bound_port *former = launch_port(i, spec->name);
+    const struct bound_port *previous = launch_port(i, spec->name);
 
     if (attaching_has_namespace(i->spec) && (spec->inside || spec->port))
         return spec->inside ? spec->inside : spec->port;
     if (spec->port)
-        return ports_hold(ports, spec->port, &i->id, t->now_us) ? spec->port : 0;
-    if (former && former->port >= ports->low && former->port <= ports->high &&
-        ports_hold(ports, former->port, &i->id, t->now_us))
-        return former->port;
-    return ports_take(ports, &i->id, t->now_us);
+        return ports_reserve(ports, spec->port, &i->id, t->now_us) ? spec->port : 0;
+    if (previous && previous->port >= ports->low && previous->port <= ports->high &&
+        ports_reserve(ports, previous->port, &i->id, t->now_us))
+        return previous->port;
+    return ports_allocate(ports, &i->id, t->now_us);
 }
 
 bool launch_choose_ports(struct locals *locals, const struct turn *t, struct local *i)
@@ -47,8 +47,8 @@ bool launch_choose_ports(struct locals *locals, const struct turn *t, struct loc
         ports[k].name = i->spec->ports[k].name;
         ports[k].port = choose_port(locals, t, i, &i->spec->ports[k]);
         if (!ports[k].port) {
-            local_say(i, "this host has no free port for " BYTES_FMT,
-                      BYTES_ARG(i->spec->ports[k].name));
+            local_set_reason(i, "this host has no free port for " BYTES_FMT,
+                             BYTES_ARG(i->spec->ports[k].name));
             ok = false;
         }
     }
@@ -63,13 +63,13 @@ struct values launch_values(const struct context *c, const struct local *i)
     return (struct values){
         .catalog = &c->catalog,
         .mesh = c->mesh,
-        .mesh_at = i->network.address ? range_mesh(c->network->range) : 0,
+        .mesh_ipv4 = i->network.address ? range_mesh(c->network->range) : 0,
         .bus = &c->bus,
-        .place = &c->place,
+        .place = &c->token_scope,
         .token_key = &c->token_key,
         .token_ms = i->token_ms,
         .service = i->spec ? i->spec->name : (struct bytes){0},
-        .addr = rebind_given(c, i),
+        .addr = rebind_bound_addr(c, i),
         .ports = i->ports,
         .ports_n = i->ports_n,
         .instance = i->id,

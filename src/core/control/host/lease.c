@@ -16,16 +16,17 @@ bool lease_is_needed(const struct local *i)
 
 /* ---- the lease row ---- */
 
-struct held { /* the row as known on this host; number 0: there is none */
+struct lease_view { /* the row as known on this host; number 0: there is none */
     struct lease_row row;
-    kith_time over_us; /* by then the holder has certainly stopped */
-    bool ours;         /* the row names this instance, and is not released */
+    kith_time expired_us; /* by then the holder has certainly stopped */
+    bool ours;            /* the row names this instance, and is not released */
 };
 
-static struct held look_at(const struct context *c, const struct local *i, const struct ulid *id)
+static struct lease_view read_lease(const struct context *c, const struct local *i,
+                                    const struct ulid *id)
 {
-    const struct lease_known *lease = leases_find(&c->catalog.leases, id, &i->slot);
-    struct held ret = {.over_us = lease_over_us(lease)};
+    const struct observed_lease *lease = leases_find(&c->catalog.leases, id, &i->slot);
+    struct lease_view ret = {.expired_us = lease_expiry_us(lease)};
 
     if (!lease)
         return ret;
@@ -42,7 +43,7 @@ static bool uses_names(const struct context *c)
 }
 
 /* Reads the second row, which is keyed by the service's name and outlasts the removal of the service. */
-static struct held look_at_name(const struct context *c, struct local *i)
+static struct lease_view read_name_lease(const struct context *c, struct local *i)
 {
     const struct service *s = catalog_get(&c->catalog, &i->service);
 
@@ -50,82 +51,85 @@ static struct held look_at_name(const struct context *c, struct local *i)
         i->lease.name = leases_name_id(s->row.name);
     else if (ulid_is_zero(&i->lease.name))
         i->lease.name = leases_name_id(i->spec->name);
-    return uses_names(c) ? look_at(c, i, &i->lease.name) : (struct held){0};
+    return uses_names(c) ? read_lease(c, i, &i->lease.name) : (struct lease_view){0};
 }
 
-static uint64_t next_name_number(const struct context *c, const struct held *named)
+static uint64_t next_name_number(const struct context *c, const struct lease_view *named)
 {
     return uses_names(c) ? named->row.number + 1 : 0;
 }
 
 /* Whether another instance may still be running under this lease. */
-static bool is_taken(const struct turn *t, const struct held *held)
+static bool is_held_by_other(const struct turn *t, const struct lease_view *held)
 {
-    return !held->ours && t->now_us < held->over_us && !PLANTED(PLANT_LEASE_TAKEN);
+    return !held->ours && t->now_us < held->expired_us && !PLANTED(PLANT_LEASE_TAKEN);
 }
 
 /* An unanswered request is repeated unchanged, so that its timestamp identifies the grant whichever copy succeeds.
  * After LEASE_FRESH the request gets a new timestamp. */
-static void ask(struct locals *locals, const struct turn *t, struct local *i, enum lease_step step,
-                const struct lease_row *row, uint64_t name_number, kith_time *at_us)
+static void request_lease(struct locals *locals, const struct turn *t, struct local *i,
+                          enum lease_step step, const struct lease_row *row, uint64_t name_number,
+                          kith_time *at_us)
 {
     struct lease *l = &i->lease;
 
-    if (l->step != step || l->ask.number != row->number || l->name_number != name_number ||
-        t->boot_us >= l->ask.asked_us + LEASE_FRESH) {
+    if (l->step != step || l->request.number != row->number || l->name_number != name_number ||
+        t->boot_us >= l->request.asked_us + LEASE_FRESH) {
         if (l->step != step)
             l->since_us = t->now_us;
         l->step = step;
-        l->ask = *row;
+        l->request = *row;
         l->name_number = name_number;
-        l->ask.asked_us = t->boot_us;
-        l->again_us = t->now_us;
+        l->request.asked_us = t->boot_us;
+        l->retry_us = t->now_us;
     }
-    if (t->now_us >= l->again_us) {
-        l->again_us = t->now_us + LEASE_AGAIN;
-        l->sends = locals->claims = true;
+    if (t->now_us >= l->retry_us) {
+        l->retry_us = t->now_us + LEASE_RETRY;
+        l->send_due = locals->claims = true;
     }
-    kith_time old_us = t->now_us + l->ask.asked_us + LEASE_FRESH - t->boot_us;
+    kith_time old_us = t->now_us + l->request.asked_us + LEASE_FRESH - t->boot_us;
 
-    *at_us = kith_time_min(*at_us, kith_time_min(l->again_us, old_us));
+    *at_us = kith_time_min(*at_us, kith_time_min(l->retry_us, old_us));
 }
 
 /* ---- start ---- */
 
-static bool is_granted(const struct turn *t, const struct lease *l, const struct held *held)
+static bool is_granted(const struct turn *t, const struct lease *l, const struct lease_view *held)
 {
-    return l->step == LEASE_STARTS && held->ours && held->row.number == l->ask.number &&
-           held->row.asked_us == l->ask.asked_us && held->row.fence == l->ask.fence &&
-           t->boot_us < l->ask.asked_us + LEASE_FRESH;
+    return l->step == LEASE_ACQUIRING && held->ours && held->row.number == l->request.number &&
+           held->row.asked_us == l->request.asked_us && held->row.fence == l->request.fence &&
+           t->boot_us < l->request.asked_us + LEASE_FRESH;
 }
 
-static void say_votes(const struct context *c, struct local *i)
+static void set_quorum_reason(const struct context *c, struct local *i)
 {
     struct arena mem = {0};
 
-    local_say(i, "%s",
-              quorum_say(&mem, &c->catalog,
-                         "waits for its lease, which a majority of the voters must grant: ", ""));
+    local_set_reason(
+        i, "%s",
+        quorum_describe(&mem, &c->catalog,
+                        "waits for its lease, which a majority of the voters must grant: ", ""));
     arena_deinit(&mem);
 }
 
-static void say_wait(struct context *c, struct turn *t, struct local *i, const struct held *held)
+static void report_wait(struct context *c, struct turn *t, struct local *i,
+                        const struct lease_view *held)
 {
     if (i->lease.awaits)
-        local_say(i,
-                  "waits until the previous instance of its slot on " BYTES_FMT
-                  " has exited, or its lease has expired",
-                  BYTES_ARG(node_name(&c->catalog, &held->row.node)));
+        local_set_reason(i,
+                         "waits until the previous instance of its slot on " BYTES_FMT
+                         " has exited, or its lease has expired",
+                         BYTES_ARG(node_name(&c->catalog, &held->row.node)));
     else if (t->now_us >= i->lease.since_us + LEASE_QUIET)
-        say_votes(c, i);
+        set_quorum_reason(c, i);
     else
         return; /* a grant usually takes milliseconds, which is not worth a row write */
     local_write(c, t, i);
 }
 
 /* Higher than any earlier fencing number, including those of a removed service of the same name. */
-static uint64_t next_fence(const struct turn *t, const struct local *i, const struct held *held,
-                           const struct held *named)
+static uint64_t next_fence(const struct turn *t, const struct local *i,
+                           const struct lease_view *held, const struct lease_view *named)
 {
     uint64_t now_ms = t->wall_us > 0 ? (uint64_t)(t->wall_us / KITH_MS) : 0;
     uint64_t from = now_ms + realm_rows_fence(t->state, i->spec->name);
@@ -135,9 +139,10 @@ static uint64_t next_fence(const struct turn *t, const struct local *i, const st
 }
 
 /* The time from a request until all processes of the instance have certainly been killed. */
-static uint32_t lasts_ms(const struct service_spec *spec)
+static uint32_t max_lifetime_ms(const struct service_spec *spec)
 {
-    uint64_t ms = (uint64_t)(LEASE_TERM + LEASE_SPARE) / KITH_MS + stopping_policy(spec).grace_ms;
+    uint64_t ms =
+        (uint64_t)(LEASE_TERM + LEASE_KILL_MARGIN) / KITH_MS + stopping_policy(spec).grace_ms;
 
     return ms < UINT32_MAX ? (uint32_t)ms : UINT32_MAX;
 }
@@ -146,37 +151,37 @@ bool lease_may_start(struct locals *locals, struct context *c, struct turn *t, s
                      kith_time *at_us)
 {
     struct lease *l = &i->lease;
-    struct held held = look_at(c, i, &i->service), named = look_at_name(c, i);
-    const struct held *awaited = is_taken(t, &held) ? &held : &named;
+    struct lease_view held = read_lease(c, i, &i->service), named = read_name_lease(c, i);
+    const struct lease_view *awaited = is_held_by_other(t, &held) ? &held : &named;
 
     if (is_granted(t, l, &held)) {
-        l->step = LEASE_RESTS; /* a grant is good for one start */
+        l->step = LEASE_IDLE; /* a grant is good for one start */
         l->awaits = l->lapsed = false;
         l->until_us = held.row.asked_us + LEASE_TERM;
         l->fence = held.row.fence;
         return true;
     }
     /* This instance has no process, so only another holder must be waited for. */
-    l->awaits = is_taken(t, awaited);
+    l->awaits = is_held_by_other(t, awaited);
     if (l->awaits) {
-        *at_us = kith_time_min(*at_us, awaited->over_us);
+        *at_us = kith_time_min(*at_us, awaited->expired_us);
     } else {
         struct lease_row want = {.node = c->self,
                                  .instance = i->id,
                                  .number = held.row.number + 1,
                                  .fence = next_fence(t, i, &held, &named),
-                                 .lasts_ms = lasts_ms(i->spec)};
+                                 .lasts_ms = max_lifetime_ms(i->spec)};
 
-        ask(locals, t, i, LEASE_STARTS, &want, next_name_number(c, &named), at_us);
+        request_lease(locals, t, i, LEASE_ACQUIRING, &want, next_name_number(c, &named), at_us);
     }
-    say_wait(c, t, i, awaited);
+    report_wait(c, t, i, awaited);
     return false;
 }
 
 /* ---- renewal ---- */
 
-static void extend(const struct context *c, struct turn *t, struct local *i,
-                   const struct lease_row *row)
+static void extend_term(const struct context *c, struct turn *t, struct local *i,
+                        const struct lease_row *row)
 {
     kith_time until_us = row->asked_us + LEASE_TERM;
 
@@ -193,78 +198,79 @@ static void extend(const struct context *c, struct turn *t, struct local *i,
                         });
 }
 
-static void renew(struct locals *locals, const struct context *c, struct turn *t, struct local *i,
-                  const struct lease_row *row, kith_time *at_us)
+static void renew_lease(struct locals *locals, const struct context *c, struct turn *t,
+                        struct local *i, const struct lease_row *row, kith_time *at_us)
 {
     kith_time left_us = row->asked_us + LEASE_RENEW - t->boot_us;
     struct lease_row want = *row;
 
-    extend(c, t, i, row);
+    extend_term(c, t, i, row);
     if (left_us > 0 && left_us <= LEASE_RENEW) {
         *at_us = kith_time_min(*at_us, t->now_us + left_us);
         return;
     }
-    struct held named = look_at_name(c, i);
+    struct lease_view named = read_name_lease(c, i);
 
     want.number++;
-    if (is_taken(t, &named))
-        *at_us = kith_time_min(*at_us, named.over_us);
+    if (is_held_by_other(t, &named))
+        *at_us = kith_time_min(*at_us, named.expired_us);
     else
-        ask(locals, t, i, LEASE_KEEPS, &want, next_name_number(c, &named), at_us);
+        request_lease(locals, t, i, LEASE_RENEWING, &want, next_name_number(c, &named), at_us);
 }
 
 /* A run of a job that is stopped for its lease has failed. */
-static void stop(struct context *c, struct turn *t, struct local *i, const char *why)
+static void stop_for_lease(struct context *c, struct turn *t, struct local *i, const char *why)
 {
     lifecycle_stop(c, t, i, /* again= */ i->run_ms != 0, why);
     if (i->run_ms)
-        i->ill = EXITS_LEASE_LOST;
+        i->abort_reason = EXITS_LEASE_LOST;
 }
 
-static void keep(struct locals *locals, struct context *c, struct turn *t, struct local *i,
-                 kith_time *at_us)
+static void maintain_lease(struct locals *locals, struct context *c, struct turn *t,
+                           struct local *i, kith_time *at_us)
 {
     struct lease *l = &i->lease;
-    struct held held = look_at(c, i, &i->service);
+    struct lease_view held = read_lease(c, i, &i->service);
 
     if (l->lapsed) /* final, since kith-run may be stopping the process too */
         return;
     if (held.row.number && !held.ours) {
         if (i->phase == PHASE_UP)
-            stop(c, t, i, "another instance holds the lease of its slot");
+            stop_for_lease(c, t, i, "another instance holds the lease of its slot");
         return;
     }
     if (held.ours)
-        renew(locals, c, t, i, &held.row, at_us);
+        renew_lease(locals, c, t, i, &held.row, at_us);
     if (i->phase != PHASE_UP || !l->until_us)
         return;
-    kith_time left_us = l->until_us - LEASE_LAST - t->boot_us;
+    kith_time left_us = l->until_us - LEASE_STOP_MARGIN - t->boot_us;
 
     if (left_us > 0)
         *at_us = kith_time_min(*at_us, t->now_us + left_us);
     if (left_us > 0)
         return;
     l->lapsed = true;
-    stop(c, t, i, "its lease has expired: a majority of the voters must renew it");
+    stop_for_lease(c, t, i, "its lease has expired: a majority of the voters must renew it");
 }
 /* ---- release ---- */
 
-static void give_back(struct locals *locals, struct context *c, struct turn *t, struct local *i,
-                      kith_time *at_us)
+static void release_lease(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                          kith_time *at_us)
 {
     struct lease *l = &i->lease;
-    struct held held = look_at(c, i, &i->service), named = look_at_name(c, i);
+    struct lease_view held = read_lease(c, i, &i->service), named = read_name_lease(c, i);
     struct lease_row want = held.ours ? held.row : named.row;
 
     if (!held.ours && !named.ours) {
-        l->step = LEASE_RESTS;
-        l->ends = false;
+        l->step = LEASE_IDLE;
+        l->releasing = false;
         return;
     }
     want.number = held.ours ? want.number + 1 : 0; /* the first row is deleted with its service */
     want.ended = true;
-    ask(locals, t, i, LEASE_ENDS, &want, named.ours ? named.row.number + 1 : 0, at_us);
-    l->ends = t->now_us < l->since_us + LEASE_ENDED;
+    request_lease(locals, t, i, LEASE_RELEASING, &want, named.ours ? named.row.number + 1 : 0,
+                  at_us);
+    l->releasing = t->now_us < l->since_us + LEASE_RELEASE_TIMEOUT;
 }
 
 void lease_settle(struct locals *locals, struct context *c, struct turn *t, struct local *i,
@@ -273,10 +279,10 @@ void lease_settle(struct locals *locals, struct context *c, struct turn *t, stru
     if (!lease_is_needed(i))
         return;
     if (i->phase != PHASE_IDLE) {
-        keep(locals, c, t, i, at_us);
+        maintain_lease(locals, c, t, i, at_us);
     } else if (i->state != INSTANCE_STATE_PENDING) {
         i->lease.awaits = false;
         i->lease.until_us = 0;
-        give_back(locals, c, t, i, at_us);
+        release_lease(locals, c, t, i, at_us);
     }
 }

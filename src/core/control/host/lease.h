@@ -7,8 +7,8 @@
  *
  *     start   a process starts when its host is granted the lease, with a higher fencing number each time
  *     keep    its host renews the lease every LEASE_RENEW. It lasts LEASE_TERM from the time of the request
- *     lapse   the instance stops when the lease expires: this host signals it LEASE_LAST before, and kith-run stops it
- *             independently of the daemon
+ *     lapse   the instance stops when the lease expires: this host signals it LEASE_STOP_MARGIN before, and kith-run
+ *             stops it independently of the daemon
  *     end     once it has exited, its host releases the lease, and another host may take it immediately
  *
  * Another host may take an unrenewed lease when it has certainly expired: the holder counts from its request, and the
@@ -26,15 +26,15 @@
 struct local;
 struct locals;
 
-#define LEASE_TERM  (12 * KITH_SEC) /* longer than a daemon restart takes */
-#define LEASE_RENEW (3 * KITH_SEC)
-#define LEASE_FRESH (4 * KITH_SEC)  /* a grant for an older request does not allow a start */
-#define LEASE_AGAIN (500 * KITH_MS) /* interval for repeating an unanswered request */
-#define LEASE_LAST  (200 * KITH_MS) /* the instance is stopped this long before the expiry */
-#define LEASE_QUIET (1 * KITH_SEC)  /* a shorter wait is not shown in the instance's row */
-#define LEASE_SPARE (1 * KITH_SEC)  /* time to kill all processes after the grace period */
+#define LEASE_TERM        (12 * KITH_SEC) /* longer than a daemon restart takes */
+#define LEASE_RENEW       (3 * KITH_SEC)
+#define LEASE_FRESH       (4 * KITH_SEC)  /* a grant for an older request does not allow a start */
+#define LEASE_RETRY       (500 * KITH_MS) /* interval for repeating an unanswered request */
+#define LEASE_STOP_MARGIN (200 * KITH_MS) /* the instance is stopped this long before the expiry */
+#define LEASE_QUIET       (1 * KITH_SEC)  /* a shorter wait is not shown in the instance's row */
+#define LEASE_KILL_MARGIN (1 * KITH_SEC)  /* time to kill all processes after the grace period */
 /* A stopping daemon waits this long for a release to be decided. */
-#define LEASE_ENDED (3 * KITH_SEC)
+#define LEASE_RELEASE_TIMEOUT (3 * KITH_SEC)
 
 bool lease_is_needed(const struct local *i);
 /* For PHASE_IDLE, as the last precondition of a start. Requests the lease, and returns true once it is granted. */

@@ -37,8 +37,8 @@ void lifecycle_clean(struct turn *t, const struct ulid *id)
                             .kind = EFFECT_CLEAN, .wait = state_token(t->state), .clean = *id});
 }
 
-void lifecycle_rest(struct locals *locals, struct context *c, struct turn *t, struct local *i,
-                    enum instance_state state)
+void lifecycle_set_idle(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                        enum instance_state state)
 {
     ports_release(&locals->ports, &i->id);
     i->phase = PHASE_IDLE;
@@ -50,7 +50,7 @@ void lifecycle_rest(struct locals *locals, struct context *c, struct turn *t, st
     local_write(c, t, i);
 }
 
-static void start(struct context *c, struct turn *t, struct local *i)
+static void start_process(struct context *c, struct turn *t, struct local *i)
 {
     struct arena mem = {0};
 
@@ -63,29 +63,29 @@ static void start(struct context *c, struct turn *t, struct local *i)
     }
     rendering_begin(c, i, &mem);
     log_source_begin(c, i);
-    data_dirs_want(c, i, &i->run);
+    data_dirs_prepare_start(c, i, &i->run);
     mounting_resolve(c, i);
     if (i->run.container.in_stack && !i->run_ms)
         i->run.version =
-            version_first_alike(t->state, &i->service, &i->spec_id, /* checks= */ false);
+            version_oldest_equivalent(t->state, &i->service, &i->spec_id, /* checks= */ false);
     i->run.ports = i->ports;
     i->run.ports_n = i->ports_n;
     fencing_begin(c, i);
     i->values_hash = values_hash(&c->catalog, i->spec);
     i->phase = PHASE_STARTING;
-    i->fetching = FETCHING_NOT;
+    i->fetching = FETCHING_NONE;
     i->state = INSTANCE_STATE_STARTING;
     i->pid = 0;
     i->started_ms = t->wall_us / KITH_MS;
     i->waits_n = 0;
-    i->behind = (struct behind){0};
-    i->lasted = false;
+    i->rollout_wait = (struct rollout_wait){0};
+    i->started_ok = false;
     i->fails = 0;
-    i->impossible = false;
+    i->unstartable = false;
     i->done = false;
-    local_say(i, "starts");
+    local_set_reason(i, "starts");
     local_write(c, t, i);
-    local_intend(t, i);
+    local_put_intent(t, i);
     effects_add(t->out, &(struct effect){
                             .kind = EFFECT_START, .wait = state_token(t->state), .start = i->run});
     i->run.files_n = 0; /* the files are allocated in mem */
@@ -93,7 +93,7 @@ static void start(struct context *c, struct turn *t, struct local *i)
     arena_deinit(&mem);
 }
 
-static void claim(struct context *c, struct turn *t, struct local *i)
+static void check_ports(struct context *c, struct turn *t, struct local *i)
 {
     i->phase = PHASE_CLAIMING;
     effects_add(t->out, &(struct effect){
@@ -107,13 +107,13 @@ static void claim(struct context *c, struct turn *t, struct local *i)
 
 void lifecycle_begin(struct locals *locals, struct context *c, struct turn *t, struct local *i)
 {
-    if (!admission_devices(locals, c, i) || !launch_choose_ports(locals, t, i))
-        lifecycle_rest(locals, c, t, i, INSTANCE_STATE_REFUSED);
+    if (!admission_assign_devices(locals, c, i) || !launch_choose_ports(locals, t, i))
+        lifecycle_set_idle(locals, c, t, i, INSTANCE_STATE_REFUSED);
     else if (i->ports_n && !attaching_has_namespace(i->spec) && !PLANTED(PLANT_PORT_TWICE))
         /* The port check would mask the injected fault. */
-        claim(c, t, i);
+        check_ports(c, t, i);
     else
-        start(c, t, i);
+        start_process(c, t, i);
 }
 
 static bool is_fixed(const struct local *i, uint16_t port)
@@ -133,28 +133,29 @@ void lifecycle_claimed(struct locals *locals, struct context *c, struct turn *t,
     i->phase = PHASE_IDLE;
     for (uint32_t k = 0; k < e->ports_n; k++) {
         if (is_fixed(i, e->ports[k].port)) {
-            local_say(i, "port %u of this host is in use by another program", e->ports[k].port);
-            lifecycle_rest(locals, c, t, i, INSTANCE_STATE_REFUSED);
+            local_set_reason(i, "port %u of this host is in use by another program",
+                             e->ports[k].port);
+            lifecycle_set_idle(locals, c, t, i, INSTANCE_STATE_REFUSED);
             return;
         }
         ports_avoid(&locals->ports, e->ports[k].port, t->now_us);
     }
     if (!e->ports_n && i->state == INSTANCE_STATE_PENDING && !c->leaving && !c->halting &&
         !mounting_awaits(locals, c, t, i))
-        start(c, t, i);
+        start_process(c, t, i);
     /* Otherwise host_settle() decides again. */
 }
 
 /* Includes how the previous process exited, which would otherwise be visible only between two starts. */
-static void say_up(struct local *i, const char *how)
+static void set_started_reason(struct local *i, const char *how)
 {
     struct buf before = {0};
 
     exits_print(&before, i);
     if (i->history.count)
-        local_say(i, "%s; before that it %s", how, buf_cstr(&before));
+        local_set_reason(i, "%s; before that it %s", how, buf_cstr(&before));
     else
-        local_say(i, "%s", how);
+        local_set_reason(i, "%s", how);
     buf_deinit(&before);
 }
 
@@ -175,45 +176,45 @@ static bool runs_elsewhere(const struct context *c, const struct local *i)
 }
 
 /* If this host is the cause, the instance is refused, so that another host takes the slot. */
-static void not_started(struct locals *locals, struct context *c, struct turn *t, struct local *i,
-                        const struct event_started *e)
+static void handle_start_failure(struct locals *locals, struct context *c, struct turn *t,
+                                 struct local *i, const struct event_started *e)
 {
     struct buf how = {0};
 
     buf_printf(&how, "could not be started: " BYTES_FMT, BYTES_ARG(e->why));
-    local_intend_no_more(t, i);
-    if (i->fetching == FETCHING_ENDS) {
+    local_delete_intent(t, i);
+    if (i->fetching == FETCHING_CANCELLED) {
         i->started_ms = 0;
-        local_say(i, "was stopped while its image or artifact was being fetched");
-        lifecycle_rest(locals, c, t, i, INSTANCE_STATE_STOPPED);
+        local_set_reason(i, "was stopped while its image or artifact was being fetched");
+        lifecycle_set_idle(locals, c, t, i, INSTANCE_STATE_STOPPED);
     } else if (e->hook_status) {
         i->exit_status = e->hook_status;
-        exits_ended(locals, c, t, i, buf_cstr(&how));
-    } else if (i->run_ms && (!e->by_host || run_here_is_hopeless(t, i))) {
+        exits_apply_policy(locals, c, t, i, buf_cstr(&how));
+    } else if (i->run_ms && (!e->by_host || run_here_must_fail(t, i))) {
         i->exit_status = NOT_STARTED;
-        exits_ended(locals, c, t, i, buf_cstr(&how));
+        exits_apply_policy(locals, c, t, i, buf_cstr(&how));
     } else if (e->by_host || runs_elsewhere(c, i)) {
         i->run_retried = true;
         if (ulid_is_zero(&i->data))
             i->started_ms = 0; /* it never ran here, so nothing binds its slot to this host */
-        local_say(i, "%s", buf_cstr(&how));
+        local_set_reason(i, "%s", buf_cstr(&how));
         effect_log(t->out, LOG_WARN_, "instance %s of " BYTES_FMT " %s", ulid_text(&i->id).s,
                    BYTES_ARG(i->spec->name), buf_cstr(&how));
-        lifecycle_rest(locals, c, t, i, INSTANCE_STATE_REFUSED);
+        lifecycle_set_idle(locals, c, t, i, INSTANCE_STATE_REFUSED);
     } else {
-        i->impossible = true;
-        exits_again(locals, c, t, i, buf_cstr(&how));
+        i->unstartable = true;
+        exits_restart(locals, c, t, i, buf_cstr(&how));
     }
     buf_deinit(&how);
 }
 
 /* Handles an EVENT_STARTED that only reports the progress of a fetch. */
-static void fetching_say(struct context *c, struct turn *t, struct local *i,
-                         const struct event_started *e)
+static void report_fetching(struct context *c, struct turn *t, struct local *i,
+                            const struct event_started *e)
 {
-    if (i->fetching == FETCHING_NOT)
+    if (i->fetching == FETCHING_NONE)
         i->fetching = FETCHING;
-    local_say(i, BYTES_FMT, BYTES_ARG(e->why));
+    local_set_reason(i, BYTES_FMT, BYTES_ARG(e->why));
     local_write(c, t, i);
 }
 
@@ -223,13 +224,13 @@ void lifecycle_started(struct locals *locals, struct context *c, struct turn *t,
     if (i->phase != PHASE_STARTING)
         return;
     if (e->fetches) {
-        fetching_say(c, t, i, e);
+        report_fetching(c, t, i, e);
         return;
     }
     if (!e->by_host || !ulid_is_zero(&e->aside))
         data_dirs_started(locals, c, t, i, e);
     if (!e->pid) {
-        not_started(locals, c, t, i, e);
+        handle_start_failure(locals, c, t, i, e);
         return;
     }
     c->counts.instances_started++;
@@ -238,7 +239,8 @@ void lifecycle_started(struct locals *locals, struct context *c, struct turn *t,
     i->started_ms = e->started_ms;
     checking_begin(i, t->now_us);
     listening_begin(locals, i);
-    say_up(i, i->state == INSTANCE_STATE_RUNNING ? "runs" : "started, waits for its first checks");
+    set_started_reason(
+        i, i->state == INSTANCE_STATE_RUNNING ? "runs" : "started, waits for its first checks");
     local_write(c, t, i);
 }
 
@@ -251,21 +253,21 @@ void lifecycle_exited(struct locals *locals, struct context *c, struct turn *t, 
     if (was == PHASE_IDLE || was == PHASE_CLAIMING)
         return;
     i->exit_status = e->exit_status;
-    i->ran_out = e->ran_out;
+    i->out_of_memory = e->ran_out;
     checking_end(i);
-    local_intend_no_more(t, i);
+    local_delete_intent(t, i);
     exits_print(&how, i);
     if (was != PHASE_ENDING && e->lapsed && i->run_ms) {
-        i->ill = EXITS_LEASE_LOST;
-        exits_cut_short(locals, c, t, i);
+        i->abort_reason = EXITS_LEASE_LOST;
+        exits_aborted(locals, c, t, i);
     } else if (was != PHASE_ENDING && e->lapsed) {
-        local_say(i, "its lease expired while this daemon was down");
-        lifecycle_rest(locals, c, t, i, INSTANCE_STATE_STOPPED);
+        local_set_reason(i, "its lease expired while this daemon was down");
+        lifecycle_set_idle(locals, c, t, i, INSTANCE_STATE_STOPPED);
     } else if (was != PHASE_ENDING) {
         c->counts.instances_ended++;
-        exits_ended(locals, c, t, i, buf_cstr(&how));
-    } else if (i->again && i->ill) {
-        exits_cut_short(locals, c, t, i);
+        exits_apply_policy(locals, c, t, i, buf_cstr(&how));
+    } else if (i->again && i->abort_reason) {
+        exits_aborted(locals, c, t, i);
     } else if (i->again) {
         i->phase = PHASE_IDLE;
         i->again = false;
@@ -275,9 +277,10 @@ void lifecycle_exited(struct locals *locals, struct context *c, struct turn *t, 
         i->retry_us = t->now_us;
         local_write(c, t, i);
     } else {
-        if (!i->killed && !i->ends_as) /* otherwise the current reason is more informative */
-            local_say(i, "%s", buf_cstr(&how));
-        lifecycle_rest(locals, c, t, i, i->ends_as ? i->ends_as : INSTANCE_STATE_STOPPED);
+        if (!i->killed && !i->final_state) /* otherwise the current reason is more informative */
+            local_set_reason(i, "%s", buf_cstr(&how));
+        lifecycle_set_idle(locals, c, t, i,
+                           i->final_state ? i->final_state : INSTANCE_STATE_STOPPED);
     }
     lifecycle_clean(t, &i->id);
     buf_deinit(&how);
@@ -290,92 +293,93 @@ static uint32_t hook_ms(const struct local *i)
 }
 
 /* The grace period counts from the actual signal, even if this host stalled before sending it. */
-static void tell_end(struct turn *t, struct local *i)
+static void send_stop_signal(struct turn *t, struct local *i)
 {
     struct stop_policy stop = stopping_policy(i->spec);
 
-    i->tell_us = 0;
+    i->signal_us = 0;
     i->kill_us = t->now_us + (stop.grace_ms + hook_ms(i)) * KITH_MS;
     lifecycle_signal(t, &i->id, stop.signal);
 }
 
 /* Cancels a stop whose signal has not been sent. */
-static void go_on(struct context *c, struct turn *t, struct local *i, const char *why)
+static void resume_running(struct context *c, struct turn *t, struct local *i, const char *why)
 {
     i->phase = PHASE_UP;
     i->state = INSTANCE_STATE_RUNNING; /* only a running instance has its signal delayed */
-    i->again = i->leaves = false;
-    i->tell_us = 0;
+    i->again = i->unwanted = false;
+    i->signal_us = 0;
     checking_resume(i, t->now_us);
-    local_say(i, "keeps running: %s", why);
+    local_set_reason(i, "keeps running: %s", why);
     local_write(c, t, i);
 }
 
-void lifecycle_keep(struct context *c, struct turn *t, struct local *i)
+void lifecycle_cancel_stop(struct context *c, struct turn *t, struct local *i)
 {
-    if (i->phase == PHASE_ENDING && i->leaves && i->tell_us && rolling_is_current(c, t, i))
-        go_on(c, t, i, "its slot is wanted again");
+    if (i->phase == PHASE_ENDING && i->unwanted && i->signal_us && rolling_is_current(c, t, i))
+        resume_running(c, t, i, "its slot is wanted again");
 }
 
 /* Cancels a pending restart that should no longer happen. Returns whether it did. */
-static bool is_kept(struct context *c, struct turn *t, struct local *i)
+static bool try_cancel_restart(struct context *c, struct turn *t, struct local *i)
 {
-    const char *why = i->again && !i->ill && !i->waits_n ? rolling_is_off(c, t, i) : NULL;
+    const char *why =
+        i->again && !i->abort_reason && !i->waits_n ? rolling_cancel_reason(c, t, i) : NULL;
 
     if (why)
-        go_on(c, t, i, why);
+        resume_running(c, t, i, why);
     return why != NULL;
 }
 
 void lifecycle_stop(struct context *c, struct turn *t, struct local *i, bool again, const char *why)
 {
     struct stop_policy stop = stopping_policy(i->spec);
-    kith_time tell_us = draining_begin(c, t, i);
+    kith_time signal_us = draining_begin(c, t, i);
 
     i->phase = PHASE_ENDING;
     i->state = INSTANCE_STATE_STOPPING;
     i->again = again;
-    i->ill = NULL;
-    i->leaves = false;
-    i->ends_as = 0;
+    i->abort_reason = NULL;
+    i->unwanted = false;
+    i->final_state = 0;
     i->killed = false;
-    i->tell_us = tell_us;
-    i->kill_us = (i->drain_us ? i->drain_us : tell_us) + (stop.grace_ms + hook_ms(i)) * KITH_MS;
+    i->signal_us = signal_us;
+    i->kill_us = (i->drain_us ? i->drain_us : signal_us) + (stop.grace_ms + hook_ms(i)) * KITH_MS;
     checking_end(i);
-    local_say(i, "%s", why);
+    local_set_reason(i, "%s", why);
     local_write(c, t, i);
-    catalog_linger(&c->catalog, &c->self, &i->id, /* on= */ tell_us > t->now_us);
-    if (tell_us == t->now_us && !draining_waits(t, i))
-        tell_end(t, i);
+    catalog_set_lingering(&c->catalog, &c->self, &i->id, /* on= */ signal_us > t->now_us);
+    if (signal_us == t->now_us && !draining_waits(t, i))
+        send_stop_signal(t, i);
 }
 
 void lifecycle_restart_now(struct context *c, struct turn *t, struct local *i, const char *why)
 {
     lifecycle_stop(c, t, i, /* again= */ true, why);
-    catalog_linger(&c->catalog, &c->self, &i->id, /* on= */ false);
-    if (i->tell_us)
-        tell_end(t, i);
+    catalog_set_lingering(&c->catalog, &c->self, &i->id, /* on= */ false);
+    if (i->signal_us)
+        send_stop_signal(t, i);
 }
 
 void lifecycle_leave(struct context *c, struct turn *t, struct local *i, const char *why)
 {
     lifecycle_stop(c, t, i, /* again= */ false, why);
-    i->leaves = true;
+    i->unwanted = true;
 }
 
-void lifecycle_await_end(struct context *c, struct turn *t, struct local *i)
+void lifecycle_await_exit(struct context *c, struct turn *t, struct local *i)
 {
     i->phase = PHASE_ENDING;
     i->state = INSTANCE_STATE_STOPPING;
-    i->ends_as = 0;
+    i->final_state = 0;
     i->kill_us = t->now_us + stopping_policy(i->spec).grace_ms * KITH_MS;
     checking_end(i);
-    local_say(i, "was signalled to stop before its daemon restarted");
+    local_set_reason(i, "was signalled to stop before its daemon restarted");
     local_write(c, t, i);
 }
 
 /* Sends SIGKILL after the grace period. Only the first attempt is reported. */
-static void kill_it(struct context *c, struct turn *t, struct local *i)
+static void kill_process(struct context *c, struct turn *t, struct local *i)
 {
     struct stop_policy stop = stopping_policy(i->spec);
 
@@ -384,24 +388,24 @@ static void kill_it(struct context *c, struct turn *t, struct local *i)
     if (i->killed)
         return;
     i->killed = true;
-    local_say(i, "killed: it had not exited %u ms after signal %u", (unsigned)stop.grace_ms,
-              stop.signal);
+    local_set_reason(i, "killed: it had not exited %u ms after signal %u", (unsigned)stop.grace_ms,
+                     stop.signal);
     local_write(c, t, i);
     effect_log(t->out, LOG_WARN_, "instance %s of " BYTES_FMT " is " BYTES_FMT, ulid_text(&i->id).s,
                BYTES_ARG(i->spec->name), BYTES_ARG(buf_bytes(&i->reason)));
 }
 
-void lifecycle_time(struct context *c, struct turn *t, struct local *i)
+void lifecycle_tick(struct context *c, struct turn *t, struct local *i)
 {
-    if (i->phase == PHASE_ENDING && i->tell_us && t->now_us >= i->tell_us) {
-        catalog_linger(&c->catalog, &c->self, &i->id, /* on= */ false);
-        if (!is_kept(c, t, i) && !draining_waits(t, i))
-            tell_end(t, i);
+    if (i->phase == PHASE_ENDING && i->signal_us && t->now_us >= i->signal_us) {
+        catalog_set_lingering(&c->catalog, &c->self, &i->id, /* on= */ false);
+        if (!try_cancel_restart(c, t, i) && !draining_waits(t, i))
+            send_stop_signal(t, i);
     }
     if (i->phase == PHASE_ENDING && t->now_us >= i->kill_us)
-        kill_it(c, t, i);
+        kill_process(c, t, i);
     if (i->phase == PHASE_UP)
-        checking_time(c, t, i);
+        checking_tick(c, t, i);
     if (i->state == INSTANCE_STATE_STOPPED) /* an intended stop is not an outage */
         uptime_deinit(&i->uptime);
     else
@@ -411,7 +415,7 @@ void lifecycle_time(struct context *c, struct turn *t, struct local *i)
 kith_time lifecycle_deadline(const struct local *i)
 {
     if (i->phase == PHASE_ENDING)
-        return i->tell_us ? i->tell_us : i->kill_us;
+        return i->signal_us ? i->signal_us : i->kill_us;
     return i->phase == PHASE_UP ? checking_deadline(i) : KITH_NEVER;
 }
 
@@ -419,22 +423,22 @@ kith_time lifecycle_deadline(const struct local *i)
 
 #define SIGNAL_KILL 9
 
-void fetching_end(struct turn *t, struct local *i)
+void fetching_cancel(struct turn *t, struct local *i)
 {
     if (i->fetching != FETCHING)
         return;
-    i->fetching = FETCHING_ENDS;
+    i->fetching = FETCHING_CANCELLED;
     lifecycle_signal(t, &i->id, SIGNAL_KILL);
 }
 
-void fetching_review(struct context *c, struct turn *t, struct local *i)
+void fetching_cancel_if_stale(struct context *c, struct turn *t, struct local *i)
 {
     const struct service *s = catalog_get(&c->catalog, &i->service);
     const struct service_spec *spec = s ? service_spec(&c->catalog, s) : NULL;
 
-    if (i->fetching == FETCHING && !i->proven && spec &&
+    if (i->fetching == FETCHING && !i->on_fallback && spec &&
         (!bytes_equal(spec->container.image, i->spec->container.image) ||
          !bytes_equal(spec->artifact.url, i->spec->artifact.url) ||
          !bytes_equal(spec->artifact.sha256, i->spec->artifact.sha256)))
-        fetching_end(t, i);
+        fetching_cancel(t, i);
 }

@@ -37,14 +37,14 @@ void lifecycle_leave(struct context *c, struct turn *t, struct local *i, const c
 /* Restarts without draining, so the restart cannot be cancelled. */
 void lifecycle_restart_now(struct context *c, struct turn *t, struct local *i, const char *why);
 /* Cancels lifecycle_leave() if the stop signal has not been sent and the instance is up to date. */
-void lifecycle_keep(struct context *c, struct turn *t, struct local *i);
+void lifecycle_cancel_stop(struct context *c, struct turn *t, struct local *i);
 /* Waits for the exit of a process that the previous daemon signalled to stop. */
-void lifecycle_await_end(struct context *c, struct turn *t, struct local *i);
+void lifecycle_await_exit(struct context *c, struct turn *t, struct local *i);
 /* Puts an instance that has no process into PHASE_IDLE with the final `state`, and releases its ports. */
-void lifecycle_rest(struct locals *locals, struct context *c, struct turn *t, struct local *i,
-                    enum instance_state state);
+void lifecycle_set_idle(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                        enum instance_state state);
 /* Runs the checks (checking.h) and sends the signals that are due. */
-void lifecycle_time(struct context *c, struct turn *t, struct local *i);
+void lifecycle_tick(struct context *c, struct turn *t, struct local *i);
 kith_time lifecycle_deadline(const struct local *i);
 void lifecycle_signal(struct turn *t, const struct ulid *id, int signal);
 /* Runs after this turn's writes are stored. */
@@ -60,8 +60,8 @@ void lifecycle_clean(struct turn *t, const struct ulid *id);
 struct local;
 
 /* Cancels the fetch. The start is then reported as failed in the usual way. */
-void fetching_end(struct turn *t, struct local *i);
+void fetching_cancel(struct turn *t, struct local *i);
 /* Cancels the fetch if the service now specifies another image or artifact. */
-void fetching_review(struct context *c, struct turn *t, struct local *i);
+void fetching_cancel_if_stale(struct context *c, struct turn *t, struct local *i);
 
 #endif

@@ -17,13 +17,13 @@ static bool has_known_sockets(const struct local *i)
     return i->ports_n || attaching_has_namespace(i->spec);
 }
 
-static const struct local *predecessor(const struct locals *locals, const struct local *i)
+static const struct local *find_predecessor(const struct locals *locals, const struct local *i)
 {
     struct local *other;
 
     TREE_FOREACH_FROM(other, local_tree, locals_first(locals))
     {
-        if (other != i && other->renews && other->phase == PHASE_UP &&
+        if (other != i && other->being_replaced && other->phase == PHASE_UP &&
             ulid_equal(&other->service, &i->service) && slot_compare(&other->slot, &i->slot) == 0)
             return has_known_sockets(other) ? other : NULL;
     }
@@ -35,20 +35,20 @@ void listening_begin(const struct locals *locals, struct local *i)
     bool checked = i->spec->check.kind != CHECK_KIND_NONE || i->spec->startup || i->spec->liveness;
 
     i->listening = (struct listening){0};
-    if (!checked && has_known_sockets(i) && predecessor(locals, i))
-        i->listening.next_us = i->lasts_us;
+    if (!checked && has_known_sockets(i) && find_predecessor(locals, i))
+        i->listening.next_us = i->min_up_at_us;
 }
 
-static void look_at_sockets(const struct context *c, struct turn *t, const struct local *i,
-                            const struct local *of, uint64_t number)
+static void poll_sockets(const struct context *c, struct turn *t, const struct local *i,
+                         const struct local *target, uint64_t number)
 {
-    struct open_requests sockets = {.ports = of->ports,
-                                    .ports_n = of->ports_n,
-                                    .pid = attaching_has_namespace(of->spec) ? of->pid : 0,
+    struct open_requests sockets = {.ports = target->ports,
+                                    .ports_n = target->ports_n,
+                                    .pid = attaching_has_namespace(target->spec) ? target->pid : 0,
                                     .listeners = true};
 
     if (!sockets.pid)
-        sockets.addr = rebind_here(c, of);
+        sockets.addr = rebind_local_addr(c, target);
     effects_add(t->out, &(struct effect){.kind = EFFECT_CHECK,
                                          .check = {.instance = i->id,
                                                    .number = number,
@@ -56,18 +56,18 @@ static void look_at_sockets(const struct context *c, struct turn *t, const struc
                                                    .requests = sockets}});
 }
 
-void listening_time(const struct context *c, struct turn *t, struct local *i)
+void listening_tick(const struct context *c, struct turn *t, struct local *i)
 {
     if (!listening_is_awaited(&i->listening) || t->now_us < i->listening.next_us)
         return;
     i->listening.next_us = t->now_us + LISTENING_POLL;
-    look_at_sockets(c, t, i, i, OWN_SOCKETS);
+    poll_sockets(c, t, i, i, OWN_SOCKETS);
 }
 
 static void end_wait(struct local *i)
 {
     if (i->listening.reported)
-        local_say(i, "runs");
+        local_set_reason(i, "runs");
     i->listening = (struct listening){0};
 }
 
@@ -77,17 +77,18 @@ void listening_result(const struct locals *locals, struct context *c, struct tur
     if (i->phase != PHASE_UP || !listening_is_awaited(&i->listening))
         return;
     if (e->number == OWN_SOCKETS) {
-        const struct local *other = e->ok ? NULL : predecessor(locals, i);
+        const struct local *other = e->ok ? NULL : find_predecessor(locals, i);
 
         if (other)
-            look_at_sockets(c, t, i, other, PREDECESSOR_SOCKETS);
+            poll_sockets(c, t, i, other, PREDECESSOR_SOCKETS);
         else
             end_wait(i);
     } else if (e->number == PREDECESSOR_SOCKETS && !e->ok) {
         end_wait(i);
     } else if (e->number == PREDECESSOR_SOCKETS && !i->listening.reported) {
         i->listening.reported = true;
-        local_say(i, "does not listen on a port yet; the previous instance serves until it does");
+        local_set_reason(
+            i, "does not listen on a port yet; the previous instance serves until it does");
         local_write(c, t, i);
     }
 }

@@ -29,7 +29,7 @@ static inline bool listening_is_awaited(const struct listening *l)
 void listening_begin(const struct locals *locals, struct local *i);
 
 /* For PHASE_UP. Polls the instance's sockets when due. */
-void listening_time(const struct context *c, struct turn *t, struct local *i);
+void listening_tick(const struct context *c, struct turn *t, struct local *i);
 
 /* Ignores the results of other checks. */
 void listening_result(const struct locals *locals, struct context *c, struct turn *t,

@@ -46,7 +46,7 @@ void local_free(struct locals *l, struct local *i)
     buf_deinit(&i->reason);
     check_log_deinit(&i->results);
     uptime_deinit(&i->uptime);
-    mem_free(i->former);
+    mem_free(i->previous_addr);
     mem_free(i);
 }
 
@@ -66,7 +66,7 @@ const struct placement *local_placement(const struct context *c, const struct lo
     return s ? catalog_placement(s, &i->slot) : NULL;
 }
 
-const struct placement *local_named(const struct context *c, const struct local *i)
+const struct placement *local_own_placement(const struct context *c, const struct local *i)
 {
     const struct placement *p = local_placement(c, i);
 
@@ -102,7 +102,7 @@ void local_set_waits(struct local *i, const struct bytes *names, uint32_t names_
 void local_load(struct local *i, const struct instance *row, const struct state *state)
 {
     struct arena mem = {0};
-    const struct instance_row *r = instance_says(row, &mem);
+    const struct instance_row *r = instance_decode(row, &mem);
 
     i->service = r->service;
     i->slot = instance_slot(row);
@@ -117,7 +117,7 @@ void local_load(struct local *i, const struct instance *row, const struct state 
     i->restart_stamp = r->restart_stamp;
     local_set_ports(i, r->ports, r->ports_n);
     i->pid = r->pid;
-    i->lasted = r->state == INSTANCE_STATE_RUNNING && !r->young;
+    i->started_ok = r->state == INSTANCE_STATE_RUNNING && !r->young;
     i->started_ms = r->started_ms;
     i->exit_status = r->exit_status;
     i->done = r->done;
@@ -125,38 +125,38 @@ void local_load(struct local *i, const struct instance *row, const struct state 
     i->run_attempt = r->attempt;
     i->ended_ms = r->ended_ms;
     i->restarts = r->restarts;
-    i->ends = r->ends;
-    i->figures.restarts = r->restarts;
+    i->exits = r->ends;
+    i->metrics.restarts = r->restarts;
     i->data = r->data;
     i->devices = r->devices;
     i->lease.fence = r->fence;
     attaching_load(i, &r->network);
-    local_say(i, BYTES_FMT, BYTES_ARG(r->reason));
+    local_set_reason(i, BYTES_FMT, BYTES_ARG(r->reason));
     arena_deinit(&mem);
 }
 
-bool local_take_spec(struct context *c, struct turn *t, struct local *i)
+bool local_load_spec(struct context *c, struct turn *t, struct local *i)
 {
     const struct service *s = catalog_get(&c->catalog, &i->service);
 
     if (!s || !s->known || !service_has_spec(s))
         return false;
     i->restart_stamp = s->row.restart_stamp;
-    i->proven = false;
+    i->on_fallback = false;
     if (!i->spec || !ulid_equal(&i->spec_id, &s->row.spec))
-        local_take_version(t, i, &s->row.spec);
+        local_load_version(t, i, &s->row.spec);
     return i->spec != NULL;
 }
 
-void local_take_version(struct turn *t, struct local *i, const struct ulid *spec)
+void local_load_version(struct turn *t, struct local *i, const struct ulid *spec)
 {
     arena_reset(&i->spec_mem);
-    i->impossible = false; /* that applied to the previous version */
+    i->unstartable = false; /* that applied to the previous version */
     i->spec_id = *spec;
     i->spec = version_spec(t->state, &i->service, spec, &i->spec_mem);
 }
 
-void local_say(struct local *i, const char *format, ...)
+void local_set_reason(struct local *i, const char *format, ...)
 {
     struct arena mem = {0};
     va_list args;
@@ -169,13 +169,13 @@ void local_say(struct local *i, const char *format, ...)
     arena_deinit(&mem);
 }
 
-bool local_rests(const struct context *c, const struct local *i, bool runs)
+bool local_is_stable(const struct context *c, const struct local *i, bool runs)
 {
     const struct service *s = catalog_get(&c->catalog, &i->service);
 
-    if (!s || s->unread || mentions_relate(&c->catalog, s) || !i->spec || i->run_ms ||
-        i->given_up || i->renews || i->flap.damped || !ulid_is_zero(&i->data) ||
-        i->spec->partition != PARTITION_AVAILABLE || hold_ties(i->spec) ||
+    if (!s || s->undecodable || mentions_has_relations(&c->catalog, s) || !i->spec || i->run_ms ||
+        i->given_up || i->being_replaced || i->flap.damped || !ulid_is_zero(&i->data) ||
+        i->spec->partition != PARTITION_AVAILABLE || hold_is_stateful(i->spec) ||
         spec_uses(i->spec, "endpoint") || (i->spec->files_n && spec_uses(i->spec, "slot")))
         return false;
     if (i->phase == PHASE_IDLE)
@@ -184,22 +184,22 @@ bool local_rests(const struct context *c, const struct local *i, bool runs)
            ulid_equal(&i->spec_id, &s->row.spec) && i->restart_stamp == s->row.restart_stamp;
 }
 
-static void encode(struct buf *out, const struct context *c, const struct local *i)
+static void encode_row(struct buf *out, const struct context *c, const struct local *i)
 {
-    struct bytes given = rebind_given(c, i), told = rebind_told(c, i);
+    struct bytes bound = rebind_bound_addr(c, i), advertised = rebind_advertised_addr(c, i);
     struct instance_row row = {
         .service = i->service,
         .slot = slot_bytes(&i->slot),
         .spec = i->spec_id,
         .state = i->state,
-        .addr = told,
-        .bound = bytes_equal(given, told) ? (struct bytes){0} : given,
+        .addr = advertised,
+        .bound = bytes_equal(bound, advertised) ? (struct bytes){0} : bound,
         .ports = i->ports,
         .ports_n = i->ports_n,
         .pid = i->pid,
         .started_ms = i->started_ms,
         .restarts = i->restarts,
-        .ends = i->ends,
+        .ends = i->exits,
         .epoch = i->epoch,
         .values_hash = i->values_hash,
         .restart_stamp = i->restart_stamp,
@@ -207,13 +207,13 @@ static void encode(struct buf *out, const struct context *c, const struct local 
         .exit_status = i->exit_status,
         .waits = i->waits,
         .waits_n = i->waits_n,
-        .given_up = i->given_up || i->renews,
-        .renews = i->renews,
-        .young = i->state == INSTANCE_STATE_RUNNING && !i->lasted,
+        .given_up = i->given_up || i->being_replaced,
+        .renews = i->being_replaced,
+        .young = i->state == INSTANCE_STATE_RUNNING && !i->started_ok,
         .fails = i->state == INSTANCE_STATE_STARTING ? i->fails : 0,
-        .flaps = flap_flaps(&i->flap),
-        .yields = i->yield.shown,
-        .impossible = i->impossible,
+        .flaps = flap_is_flapping(&i->flap),
+        .yields = i->yield.published,
+        .impossible = i->unstartable,
         .done = i->done,
         .run_ms = i->run_ms,
         .attempt = i->run_attempt,
@@ -234,11 +234,11 @@ void local_write(struct context *c, struct turn *t, const struct local *i)
     struct buf key = {0}, value = {0};
 
     instance_key_put(&key, &c->self, &i->id);
-    encode(&value, c, i);
+    encode_row(&value, c, i);
     (void)context_put(c, t, TABLE_ID_INSTANCE, buf_bytes(&key), buf_bytes(&value), /* major= */ 0);
     buf_deinit(&key);
     buf_deinit(&value);
-    app_token_follow(c, t, i);
+    app_token_sync(c, t, i);
 }
 
 void local_delete_row(struct context *c, struct turn *t, const struct local *i)
@@ -256,7 +256,7 @@ static void intent_name(struct buf *out, const struct ulid *id)
     buf_str(out, ulid_text(id).s);
 }
 
-void local_intend(struct turn *t, const struct local *i)
+void local_put_intent(struct turn *t, const struct local *i)
 {
     struct buf name = {0};
 
@@ -265,7 +265,7 @@ void local_intend(struct turn *t, const struct local *i)
     buf_deinit(&name);
 }
 
-void local_intend_no_more(struct turn *t, const struct local *i)
+void local_delete_intent(struct turn *t, const struct local *i)
 {
     struct buf name = {0};
 
@@ -274,7 +274,7 @@ void local_intend_no_more(struct turn *t, const struct local *i)
     buf_deinit(&name);
 }
 
-bool local_intent(struct bytes name, struct ulid *ret_instance)
+bool local_parse_intent(struct bytes name, struct ulid *ret_instance)
 {
     struct bytes prefix = bytes_str(INTENT);
 

@@ -26,38 +26,38 @@ enum phase {
 };
 
 /* Whether the image or artifact is being fetched (lifecycle.h). */
-enum fetching { FETCHING_NOT, FETCHING, FETCHING_ENDS };
+enum fetching { FETCHING_NONE, FETCHING, FETCHING_CANCELLED };
 
 /* For a process that was started with a previous address of its host (rebind.h). */
 enum rebind {
     REBIND_NONE,
-    REBIND_ASKS,   /* testing whether it also listens on the current address */
-    REBIND_BEHIND, /* it does not, or has no port to test */
-    REBIND_LOST,   /* stale, and the host no longer has the previous address */
+    REBIND_PROBING, /* testing whether it also listens on the current address */
+    REBIND_STALE,   /* it does not, or has no port to test */
+    REBIND_LOST,    /* stale, and the host no longer has the previous address */
 };
 
 /* For an instance that its slot's placement does not name (yield.h). */
 enum yield_step {
-    YIELD_ASKS,       /* waiting for the named instance's host to confirm */
-    YIELD_LEAVES,     /* confirmed: this instance is removed from lookups */
-    YIELD_ASKS_AGAIN, /* waiting for the second confirmation */
+    YIELD_CONFIRMING,   /* waiting for the named instance's host to confirm */
+    YIELD_DRAINING,     /* confirmed: this instance is removed from lookups */
+    YIELD_RECONFIRMING, /* waiting for the second confirmation */
 };
-enum yield_answer { YIELD_NOTHING, YIELD_YES, YIELD_NO };
+enum yield_response { YIELD_NOTHING, YIELD_YES, YIELD_NO };
 
 struct yield {          /* zeroed: not yielding */
     uint64_t placement; /* hash of the placement that caused the yield */
     enum yield_step step;
-    enum yield_answer answer;
-    bool shown;        /* the instance's row has `yields` set */
+    enum yield_response response;
+    bool published;    /* the instance's row has `yields` set */
     unsigned timeouts; /* of the second confirmation */
     kith_time next_us;
 };
 
 /* Observations of an outdated instance while it waits for its turn to restart (rolling.h). */
-struct behind {        /* zeroed: not outdated */
-    uint32_t most;     /* the most slots that were healthy at the same time */
-    kith_time lost_us; /* since when slots have no host; 0: all have one */
-    kith_time sick_us; /* since when other instances are unhealthy; 0: none is */
+struct rollout_wait {       /* zeroed: not outdated */
+    uint32_t peak_healthy;  /* the most slots that were healthy at the same time */
+    kith_time lost_us;      /* since when slots have no host; 0: all have one */
+    kith_time unhealthy_us; /* since when other instances are unhealthy; 0: none is */
 };
 
 /* An instance's counters since the last sample for the metrics history. */
@@ -81,21 +81,21 @@ struct disk_watch {     /* zeroed: not measured yet */
 };
 
 /* The kind of the last lease request (lease.h). */
-enum lease_step { LEASE_RESTS, LEASE_STARTS, LEASE_KEEPS, LEASE_ENDS };
+enum lease_step { LEASE_IDLE, LEASE_ACQUIRING, LEASE_RENEWING, LEASE_RELEASING };
 
-struct lease {         /* zeroed: no lease */
-    kith_time told_us; /* the expiry that fencing.h last sent to kith-run */
-    bool told_running; /* kith-run was running then, so it has certainly received it */
+struct lease {               /* zeroed: no lease */
+    kith_time sent_until_us; /* the expiry that fencing.h last sent to kith-run */
+    bool sent_while_running; /* kith-run was running then, so it has certainly received it */
     enum lease_step step;
-    struct lease_row ask; /* the requested row; number 0: not requested */
-    struct ulid name;     /* leases_name_id() of the service's name */
-    uint64_t name_number; /* requested number of the name's row; 0: not requested */
-    kith_time since_us;   /* when `step` last changed */
-    kith_time again_us;   /* when the request is repeated */
-    bool sends;           /* the request must be sent now */
-    bool ends;            /* the daemon must not exit before the release is decided */
-    bool lapsed;          /* the instance is stopping because the lease was not renewed */
-    bool awaits;          /* the slot's previous instance may still run */
+    struct lease_row request; /* the requested row; number 0: not requested */
+    struct ulid name;         /* leases_name_id() of the service's name */
+    uint64_t name_number;     /* requested number of the name's row; 0: not requested */
+    kith_time since_us;       /* when `step` last changed */
+    kith_time retry_us;       /* when the request is repeated */
+    bool send_due;            /* the request must be sent now */
+    bool releasing;           /* the daemon must not exit before the release is decided */
+    bool lapsed;              /* the instance is stopping because the lease was not renewed */
+    bool awaits;              /* the slot's previous instance may still run */
     uint64_t fence;
     kith_time until_us; /* the expiry, on the clock of turn.boot_us; 0: not known */
 };
@@ -114,11 +114,11 @@ struct local {
     TREE_ENTRY(local) by_id;
     struct ulid service;
     struct slot slot;
-    int64_t run_ms;         /* the scheduled time of a job's run; 0: not a job */
-    struct ulid run_former; /* the host that was granted the run before, and did not start it */
-    uint64_t run_former_attempt;
+    int64_t run_ms;           /* the scheduled time of a job's run; 0: not a job */
+    struct ulid run_previous; /* the host that was granted the run before, and did not start it */
+    uint64_t run_previous_attempt;
     uint64_t run_attempt; /* see catalog/claims.h; 0: admitted by an older version */
-    bool run_looked;      /* the run's grant has been read once */
+    bool run_grant_seen;  /* the run's grant has been read once */
     bool run_retried;     /* a host has failed to start it before */
     bool run_superseded;  /* the run was granted and will not start, which has been reported */
     kith_time claim_us;   /* when the claim for the run is repeated */
@@ -128,23 +128,23 @@ struct local {
     enum phase phase;
     bool known_at_start;    /* was here before this daemon started */
     bool again;             /* PHASE_ENDING: restart after the exit */
-    bool leaves;            /* PHASE_ENDING: no longer wanted, so the stop may be cancelled */
+    bool unwanted;          /* PHASE_ENDING: no longer wanted, so the stop may be cancelled */
     bool killed;            /* PHASE_ENDING: SIGKILL was sent after the grace period */
     enum fetching fetching; /* PHASE_STARTING */
     bool given_up;          /* it must leave this host, and needs a replacement */
     bool done;              /* PHASE_IDLE: it exited, and is not restarted (exits.h) */
     bool claims;            /* a job: it waits to be granted this run (run_here.h) */
     /* PHASE_ENDING: the state after the exit, unless restarted; 0: stopped. */
-    enum instance_state ends_as;
-    bool displaces; /* PHASE_IDLE: preempted instances are still stopping (preempting.h) */
+    enum instance_state final_state;
+    bool preempts; /* PHASE_IDLE: preempted instances are still stopping (preempting.h) */
     /* PHASE_ENDING: static text if the stop counts as a failure (exits.h); else NULL. */
-    const char *ill;
+    const char *abort_reason;
     struct ulid spec_id;             /* of `spec` */
     const struct service_spec *spec; /* of the current or next process; in spec_mem */
     struct arena spec_mem;
     uint64_t values_hash;
     uint64_t files_hash;  /* of the values in its files when they were last rendered */
-    bool files_told;      /* this daemon has rendered the files */
+    bool files_rendered;  /* this daemon has rendered the files */
     uint64_t names_hash;  /* of the private names last written to its /etc/hosts */
     uint64_t source_hash; /* of the last label of its output (log_source.h) */
     uint64_t restart_stamp;
@@ -155,7 +155,7 @@ struct local {
     uint64_t ordered_stamp;
     const struct bound_port *ports; /* in ports_mem */
     uint32_t ports_n;
-    char *former; /* owned: the address given to its process; NULL: the host's current one */
+    char *previous_addr; /* owned: the address given to its process; NULL: the host's current one */
     struct network_attachment network; /* in network_mem; see attaching.h */
     struct arena network_mem;
     struct ipv4_text address; /* network.address as text; empty: it uses the host's */
@@ -172,50 +172,52 @@ struct local {
     int64_t started_ms;
     int64_t token_ms; /* when the token of its last process was made, see app_token.h */
     int64_t exit_status;
-    bool impossible;         /* the start failed for a reason that is not specific to this host */
-    uint32_t devices;        /* bitmask of the host's devices assigned to it */
-    bool ran_out;            /* the last exit was an OOM kill */
-    uint32_t restarts, ends; /* `exits` counts only unexpected exits */
+    bool unstartable;         /* the start failed for a reason that is not specific to this host */
+    uint32_t devices;         /* bitmask of the host's devices assigned to it */
+    bool out_of_memory;       /* the last exit was an OOM kill */
+    uint32_t restarts, exits; /* `exits` counts only unexpected exits */
     struct buf reason;
     struct health health; /* state of the readiness check (checking.h) */
     struct health vital;  /* state of the startup check, then of the liveness check */
     bool paused;          /* for a backup, so it is not checked */
-    bool starts_up;       /* its startup check has not passed yet */
-    bool lived;
+    bool in_startup;      /* its startup check has not passed yet */
+    bool liveness_passed;
     struct flap flap;
     struct check_log results;
     struct uptime uptime;
-    struct control_metrics_since figures;
+    struct control_metrics_since metrics;
     struct local_usage usage;
     struct restarts history;
     kith_time at_us;        /* when host_settle() must visit it even without a change */
-    bool rests;             /* local_is_stable() at the last visit */
+    bool stable;            /* local_is_stable() at the last visit */
     kith_time retry_us;     /* PHASE_IDLE: the earliest time for a start */
-    kith_time tell_us;      /* PHASE_ENDING: when to send the stop signal; 0: already sent */
+    kith_time signal_us;    /* PHASE_ENDING: when to send the stop signal; 0: already sent */
     kith_time drain_us;     /* PHASE_ENDING: deadline for in-flight requests (draining.h) */
     kith_time kill_us;      /* PHASE_ENDING: when to send SIGKILL */
     kith_time ended_us;     /* PHASE_IDLE: when it became idle */
     kith_time run_until_us; /* PHASE_UP: when a job's run times out; 0: not computed yet */
-    kith_time ill_us;   /* PHASE_UP: unhealthy since then; 0: healthy, or no restart.unhealthy */
-    bool lasted;        /* the process became healthy, or was up for min_up */
-    kith_time lasts_us; /* when the process will have been up for min_up */
-    kith_time said_us;  /* when the row last got a reason for not being healthy yet */
-    uint64_t said;      /* hash of that reason */
-    uint32_t fails;     /* failed checks at that time */
+    kith_time
+        unhealthy_us; /* PHASE_UP: unhealthy since then; 0: healthy, or no restart.unhealthy */
+    bool started_ok;  /* the process became healthy, or was up for min_up */
+    kith_time min_up_at_us; /* when the process will have been up for min_up */
+    kith_time reported_us;  /* when the row last got a reason for not being healthy yet */
+    uint64_t reported_hash; /* hash of that reason */
+    uint32_t fails;         /* failed checks at that time */
     struct disk_watch disk;
     struct yield yield;
     struct listening listening;
     struct probed probed;
     struct lease lease;
-    struct ulid unreached; /* an unreachable dependency (healing/reaching.h); zero: none */
-    struct behind behind;
-    kith_time handed_until_us; /* it stays stopped until then, while another host copies its data */
-    kith_time offered_us;      /* the last search for a host to move to */
-    struct ulid data;          /* lineage of its data; zero: not known */
-    kith_time data_us;         /* when to publish the data's row; KITH_NEVER: done */
-    bool proven;               /* it uses the previous version; see rolling_fallback_version() */
-    bool renews;         /* it runs until its replacement in the same slot is healthy (rolling.h) */
-    kith_time renews_us; /* when `being_replaced` last changed */
+    struct ulid unreached; /* an unreachable dependency (healing/reachability.h); zero: none */
+    struct rollout_wait rollout_wait;
+    kith_time
+        handover_until_us; /* it stays stopped until then, while another host copies its data */
+    kith_time offered_us;  /* the last search for a host to move to */
+    struct ulid data;      /* lineage of its data; zero: not known */
+    kith_time data_us;     /* when to publish the data's row; KITH_NEVER: done */
+    bool on_fallback;      /* it uses the previous version; see rolling_fallback_version() */
+    bool being_replaced; /* it runs until its replacement in the same slot is healthy (rolling.h) */
+    kith_time being_replaced_us; /* when `being_replaced` last changed */
 };
 
 static inline int local_compare(const struct local *a, const struct local *b)
@@ -241,28 +243,29 @@ struct local *locals_first(const struct locals *l);
 
 /* Whether rows of other slots cannot affect the instance while its service is unchanged. `runs`: it is meant to keep
  * running. An idle instance that is not pending depends only on its own placement and on time. */
-bool local_rests(const struct context *c, const struct local *i, bool runs);
+bool local_is_stable(const struct context *c, const struct local *i, bool runs);
 /* Both return the placement of the instance's slot, or NULL. The second returns it only if it names this instance. */
 const struct placement *local_placement(const struct context *c, const struct local *i);
-const struct placement *local_named(const struct context *c, const struct local *i);
+const struct placement *local_own_placement(const struct context *c, const struct local *i);
 
 /* Restores the record from the row that the previous daemon wrote. */
 void local_load(struct local *i, const struct instance *row, const struct state *state);
 void local_set_ports(struct local *i, const struct bound_port *ports, uint32_t ports_n);
 void local_set_waits(struct local *i, const struct bytes *names, uint32_t names_n);
 /* Loads the service's current specification for the next start. Returns false if this host has not received it yet. */
-bool local_take_spec(struct context *c, struct turn *t, struct local *i);
+bool local_load_spec(struct context *c, struct turn *t, struct local *i);
 /* Loads a specific version of the specification. */
-void local_take_version(struct turn *t, struct local *i, const struct ulid *spec);
-void local_say(struct local *i, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void local_load_version(struct turn *t, struct local *i, const struct ulid *spec);
+void local_set_reason(struct local *i, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
 /* Writes the instance's row if it has changed. */
 void local_write(struct context *c, struct turn *t, const struct local *i);
 void local_delete_row(struct context *c, struct turn *t, const struct local *i);
 
 /* Write and delete the start intent: the local row host/INSTANCE, which exists as long as there may be a process. */
-void local_intend(struct turn *t, const struct local *i);
-void local_intend_no_more(struct turn *t, const struct local *i);
+void local_put_intent(struct turn *t, const struct local *i);
+void local_delete_intent(struct turn *t, const struct local *i);
 /* Parses the name of an intent row. Returns false for other names. */
-bool local_intent(struct bytes name, struct ulid *ret_instance);
+bool local_parse_intent(struct bytes name, struct ulid *ret_instance);
 
 #endif

@@ -12,7 +12,7 @@ void mesh_trust_deinit(struct mesh_trust *m)
 
 void mesh_trust_start(struct mesh_trust *m, const struct event_start *start)
 {
-    m->keys = !start->insecure;
+    m->has_keys = !start->insecure;
     m->identity.public_key = start->sign_public;
     memcpy(m->identity.secret, start->sign_secret, sizeof(m->identity.secret));
 }
@@ -22,24 +22,24 @@ bool mesh_trust_row(struct mesh_trust *m, const struct row *row)
     if (row->table == TABLE_ID_MESH_AUTHORITY || row->table == TABLE_ID_ADMISSION ||
         row->table == TABLE_ID_MEMBER || row->table == TABLE_ID_VERDICT)
         m->changed = true;
-    return m->told && row->table == TABLE_ID_MESH_AUTHORITY;
+    return m->sent && row->table == TABLE_ID_MESH_AUTHORITY;
 }
 
 /* ---- this host's CA ---- */
 
-static void derive(struct mesh_trust *m, const struct context *c, const struct turn *t)
+static void derive_own_ca(struct mesh_trust *m, const struct context *c, const struct turn *t)
 {
     struct key32 seed;
 
     /* The secret key begins with its seed (keys.h). */
     memcpy(seed.b, m->identity.secret, sizeof(seed.b));
     mesh_authority_derive(&m->authority, &c->self, &seed);
-    mesh_authority_tell(&m->own, &m->authority, &t->post->cluster, &m->identity, &m->mem);
+    mesh_authority_make_row(&m->own, &m->authority, &t->post->cluster, &m->identity, &m->mem);
     keys_wipe(&seed, sizeof(seed));
-    m->known = true;
+    m->derived = true;
 }
 
-static void say(struct mesh_trust *m, struct context *c, struct turn *t, bool shut)
+static void publish_own_ca(struct mesh_trust *m, struct context *c, struct turn *t, bool shut)
 {
     struct buf value = {0};
 
@@ -68,15 +68,15 @@ static int by_node(const void *a, const void *b)
 }
 
 /* Returns the members with the keys that they were admitted with, sorted by node. */
-static struct mesh_peer *admitted(const struct context *c, const struct turn *t, uint32_t *ret_n,
-                                  struct arena *mem)
+static struct mesh_peer *list_admitted(const struct context *c, const struct turn *t,
+                                       uint32_t *ret_n, struct arena *mem)
 {
     struct row row = {0};
-    uint32_t n = 0, most = 0;
+    uint32_t n = 0, capacity = 0;
 
     while (state_walk(t->state, TABLE_ID_ADMISSION, &row))
-        most++;
-    struct mesh_peer *all = arena_array(mem, most, sizeof(*all));
+        capacity++;
+    struct mesh_peer *all = arena_array(mem, capacity, sizeof(*all));
 
     for (row = (struct row){0}; state_walk(t->state, TABLE_ID_ADMISSION, &row);) {
         struct admission_row ad;
@@ -93,25 +93,27 @@ static struct mesh_peer *admitted(const struct context *c, const struct turn *t,
 }
 
 /* If a node has two keys, the genuine one is unknown, so neither is trusted. */
-static bool is_alone(const struct mesh_peer *all, uint32_t n, uint32_t k)
+static bool has_unique_key(const struct mesh_peer *all, uint32_t n, uint32_t k)
 {
     return (k == 0 || !ulid_equal(&all[k - 1].node, &all[k].node)) &&
            (k + 1 == n || !ulid_equal(&all[k + 1].node, &all[k].node));
 }
 
-static void tell(const struct mesh_trust *m, const struct context *c, struct turn *t, bool is_new)
+static void emit_trusted_cas(const struct mesh_trust *m, const struct context *c, struct turn *t,
+                             bool is_new)
 {
     struct effect effect = {.kind = EFFECT_MESH_TRUST};
     struct arena mem = {0};
     uint32_t n, kept = 0;
-    struct mesh_peer *all = admitted(c, t, &n, &mem), *peers = arena_array(&mem, n, sizeof(*peers));
+    struct mesh_peer *all = list_admitted(c, t, &n, &mem),
+                     *peers = arena_array(&mem, n, sizeof(*peers));
 
     for (uint32_t k = 0; k < n; k++) {
         const struct row *row =
             state_get(t->state, TABLE_ID_MESH_AUTHORITY, ulid_bytes(&all[k].node));
         struct wire_error err;
 
-        if (!is_alone(all, n, k))
+        if (!has_unique_key(all, n, k))
             continue;
         peers[kept] = all[k];
         if (ulid_equal(&all[k].node, &c->self))
@@ -125,7 +127,7 @@ static void tell(const struct mesh_trust *m, const struct context *c, struct tur
         .self = c->self,
         .secret = m->authority.seed,
         .bind = bytes_str(c->host.bind),
-        .here = hostaddr_here(&c->host),
+        .here = hostaddr_local(&c->host),
         .peers = peers,
         .peers_n = kept,
         .notice_ms = is_new && kept > 1 ? MESH_TRUST_NOTICE_MS : 0,
@@ -134,31 +136,31 @@ static void tell(const struct mesh_trust *m, const struct context *c, struct tur
     arena_deinit(&mem);
 }
 
-void mesh_trust_follow(struct mesh_trust *m, struct context *c, struct turn *t, bool used,
-                       enum mesh_trust_works works)
+void mesh_trust_sync(struct mesh_trust *m, struct context *c, struct turn *t, bool used,
+                     enum mesh_trust_status status)
 {
-    if (!m->keys || !used || members_feature(c->catalog.members) < FEATURE_MESH) {
-        m->told = false;
+    if (!m->has_keys || !used || members_feature(c->catalog.members) < FEATURE_MESH) {
+        m->sent = false;
         return;
     }
-    if (!m->known)
-        derive(m, c, t);
+    if (!m->derived)
+        derive_own_ca(m, c, t);
     bool is_new = !state_get(t->state, TABLE_ID_MESH_AUTHORITY, ulid_bytes(&c->self));
 
-    if (works == MESH_TRUST_WORKS)
-        say(m, c, t, /* shut= */ false);
-    else if (works == MESH_TRUST_SHUT || is_new || m->failed >= MESH_TRUST_TIMEOUT)
-        say(m, c, t, /* shut= */ true);
-    if (m->told && !m->changed)
+    if (status == MESH_TRUST_WORKS)
+        publish_own_ca(m, c, t, /* shut= */ false);
+    else if (status == MESH_TRUST_SHUT || is_new || m->failed >= MESH_TRUST_FAILURES_MAX)
+        publish_own_ca(m, c, t, /* shut= */ true);
+    if (m->sent && !m->changed)
         return;
-    tell(m, c, t, is_new && !m->told);
+    emit_trusted_cas(m, c, t, is_new && !m->sent);
     m->changed = false;
-    m->told = true;
+    m->sent = true;
 }
 
-void mesh_trust_look(struct mesh_trust *m, struct context *c, struct turn *t, bool used,
-                     enum mesh_trust_works works)
+void mesh_trust_tick(struct mesh_trust *m, struct context *c, struct turn *t, bool used,
+                     enum mesh_trust_status status)
 {
-    m->failed = used && works == MESH_TRUST_FAILS ? m->failed + 1 : 0;
-    mesh_trust_follow(m, c, t, used, works);
+    m->failed = used && status == MESH_TRUST_FAILS ? m->failed + 1 : 0;
+    mesh_trust_sync(m, c, t, used, status);
 }

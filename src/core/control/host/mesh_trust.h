@@ -14,14 +14,14 @@
 #include "core/control/common/context.h"
 #include "core/pki/mesh_authority.h"
 
-#define MESH_TRUST_TIMEOUT   5
-#define MESH_TRUST_NOTICE_MS 1000
+#define MESH_TRUST_FAILURES_MAX 5
+#define MESH_TRUST_NOTICE_MS    1000
 
 struct mesh_trust { /* valid when zeroed, with no keys */
     struct sign_pair identity;
-    bool keys;
-    bool known;      /* `authority` and `own` are set */
-    bool told;       /* the daemon has received the list of CAs */
+    bool has_keys;
+    bool derived;    /* `authority` and `own` are set */
+    bool sent;       /* the daemon has received the list of CAs */
     bool changed;    /* a CA, member or key has changed since then */
     unsigned failed; /* consecutive MESH_TRUST_FAILS */
     struct mesh_authority authority;
@@ -35,7 +35,7 @@ void mesh_trust_start(struct mesh_trust *m, const struct event_start *start);
 /* Call for any changed row; irrelevant tables are ignored. Returns true if mesh_trust_sync() is due immediately. */
 bool mesh_trust_row(struct mesh_trust *m, const struct row *row);
 
-enum mesh_trust_works {
+enum mesh_trust_status {
     MESH_TRUST_UNKNOWN, /* also while HAProxy starts */
     MESH_TRUST_WORKS,
     MESH_TRUST_SHUT, /* HAProxy works, but accepts no connections from other hosts */
@@ -44,11 +44,11 @@ enum mesh_trust_works {
 
 /* Updates this host's row, and sends changes to the daemon. `used`: this host calls or runs services in the mesh.
  * `status`: whether other hosts can reach them. */
-void mesh_trust_follow(struct mesh_trust *m, struct context *c, struct turn *t, bool used,
-                       enum mesh_trust_works works);
+void mesh_trust_sync(struct mesh_trust *m, struct context *c, struct turn *t, bool used,
+                     enum mesh_trust_status status);
 /* Like mesh_trust_sync(), for the call once a second. After MESH_TRUST_FAILURES_MAX consecutive failures this host's
  * row has `shut` set, and other hosts connect to its instances without TLS. */
-void mesh_trust_look(struct mesh_trust *m, struct context *c, struct turn *t, bool used,
-                     enum mesh_trust_works works);
+void mesh_trust_tick(struct mesh_trust *m, struct context *c, struct turn *t, bool used,
+                     enum mesh_trust_status status);
 
 #endif

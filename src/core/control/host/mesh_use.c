@@ -34,15 +34,15 @@ static bool is_used(const struct context *c, const struct locals *locals)
     return false;
 }
 
-void mesh_use_look(struct endpoint_set *ep, const struct context *c, const struct locals *locals,
-                   kith_time now_us)
+void mesh_use_update(struct endpoint_set *ep, const struct context *c, const struct locals *locals,
+                     kith_time now_us)
 {
     struct lookups *l = &ep->lookups;
     struct bytes name = mesh_addresses_next(c->mesh, (struct bytes){0});
 
-    bool relays = ep->relayed.carries;
+    bool relays = ep->relayed.is_relay;
 
-    lookups_close_mesh(l, &c->catalog);
+    lookups_recheck_allow(l, &c->catalog);
 
     if (!name.len && !relays) /* no service has an address */
         return;
@@ -61,8 +61,8 @@ void mesh_use_look(struct endpoint_set *ep, const struct context *c, const struc
 
 /* Returns the first of `names` that is in the mesh but not yet reachable at its mesh address; empty if there is
  * none. */
-static struct bytes silent(const struct context *c, struct bytes caller, const struct bytes *names,
-                           uint32_t n)
+static struct bytes first_unrouted(const struct context *c, struct bytes caller,
+                                   const struct bytes *names, uint32_t n)
 {
     for (uint32_t k = 0; k < n; k++) {
         const struct service *s = catalog_find(&c->catalog, names[k]);
@@ -71,7 +71,7 @@ static struct bytes silent(const struct context *c, struct bytes caller, const s
         if (!spec || spec->mesh.kind == MESH_KIND_NONE)
             continue;
         (void)mesh_number_for(c->mesh, spec, caller);
-        if (!mesh_answers(c->mesh, names[k]))
+        if (!mesh_address_is_ready(c->mesh, names[k]))
             return names[k];
     }
     return (struct bytes){0};
@@ -79,10 +79,10 @@ static struct bytes silent(const struct context *c, struct bytes caller, const s
 
 bool mesh_use_awaits(struct context *c, struct turn *t, struct local *i, kith_time *at_us)
 {
-    struct bytes name = silent(c, i->spec->name, i->spec->needs, i->spec->needs_n);
+    struct bytes name = first_unrouted(c, i->spec->name, i->spec->needs, i->spec->needs_n);
 
     if (!name.len)
-        name = silent(c, i->spec->name, i->spec->wants, i->spec->wants_n);
+        name = first_unrouted(c, i->spec->name, i->spec->wants, i->spec->wants_n);
     if (!name.len)
         return false;
     if (!i->mesh_us)
@@ -90,8 +90,8 @@ bool mesh_use_awaits(struct context *c, struct turn *t, struct local *i, kith_ti
     if (t->now_us >= i->mesh_us)
         return false;
     *at_us = kith_time_min(*at_us, i->mesh_us);
-    c->mesh_asked = true;
-    local_say(i, "waits until the mesh of its host routes to " BYTES_FMT, BYTES_ARG(name));
+    c->mesh_check_due = true;
+    local_set_reason(i, "waits until the mesh of its host routes to " BYTES_FMT, BYTES_ARG(name));
     local_write(c, t, i);
     return true;
 }

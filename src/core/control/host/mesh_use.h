@@ -15,8 +15,8 @@
 struct endpoint_set;
 
 /* Call once a second, and when an instance is about to start. */
-void mesh_use_look(struct endpoint_set *ep, const struct context *c, const struct locals *locals,
-                   kith_time now_us);
+void mesh_use_update(struct endpoint_set *ep, const struct context *c, const struct locals *locals,
+                     kith_time now_us);
 
 /* Whether the start must wait, because nothing listens yet at the mesh address of a service that the instance needs
  * or wants. */

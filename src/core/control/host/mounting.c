@@ -52,7 +52,8 @@ bool mounting_is_used(const struct locals *locals, struct bytes name)
     return false;
 }
 
-static bool has_run(const struct locals *locals, const struct context *c, const struct ulid *move)
+static bool has_job_run(const struct locals *locals, const struct context *c,
+                        const struct ulid *move)
 {
     struct local *i;
 
@@ -74,7 +75,7 @@ static bool is_frozen(const struct locals *locals, const struct context *c, cons
 {
     if (v->state != VOLUME_STATE_STOPPING)
         return v->state == VOLUME_STATE_STOPPED;
-    return (i->run_ms && i->phase == PHASE_IDLE) || !has_run(locals, c, &v->move);
+    return (i->run_ms && i->phase == PHASE_IDLE) || !has_job_run(locals, c, &v->move);
 }
 
 bool mounting_is_locked(const struct context *c, const struct data_lock *lock,
@@ -195,31 +196,33 @@ bool mounting_is_ready(const struct context *c, const struct turn *t,
     return !missing_content(c, t, spec);
 }
 
-/* Whether the slot's own data is here. That data must first follow the volumes (handing.h). */
+/* Whether the slot's own data is here. That data must first follow the volumes (slot_handover.h). */
 static bool has_slot_data(const struct context *c, const struct local *i)
 {
-    const struct placement *p = local_named(c, i);
-    struct holding data = hold_of(&c->catalog, p);
+    const struct placement *p = local_own_placement(c, i);
+    struct data_location data = hold_locate(&c->catalog, p);
 
-    return p && !i->run_ms && hold_counts(i->spec) && ulid_equal(&data.node, &c->self);
+    return p && !i->run_ms && hold_tracks_data(i->spec) && ulid_equal(&data.node, &c->self);
 }
 
-static void say_wait(const struct context *c, struct local *i, const struct mount_spec *m,
-                     const struct volume *v)
+static void set_wait_reason(const struct context *c, struct local *i, const struct mount_spec *m,
+                            const struct volume *v)
 {
     if (!v && m->must_exist)
-        local_say(i,
-                  "waits for the volume " BYTES_FMT
-                  ", which does not exist: `kith volume create` makes it",
-                  BYTES_ARG(m->volume));
+        local_set_reason(i,
+                         "waits for the volume " BYTES_FMT
+                         ", which does not exist: `kith volume create` makes it",
+                         BYTES_ARG(m->volume));
     else if (!v)
-        local_say(i, "waits until a majority of the voters has created the volume " BYTES_FMT,
-                  BYTES_ARG(m->volume));
+        local_set_reason(i,
+                         "waits until a majority of the voters has created the volume " BYTES_FMT,
+                         BYTES_ARG(m->volume));
     else
-        local_say(i, "waits for the volume " BYTES_FMT ", which is %s on " BYTES_FMT "%s" BYTES_FMT,
-                  BYTES_ARG(m->volume), volume_state_name(v->state),
-                  BYTES_ARG(node_called(&c->catalog, &v->home)), v->note.len ? ": " : "",
-                  BYTES_ARG(v->note));
+        local_set_reason(
+            i, "waits for the volume " BYTES_FMT ", which is %s on " BYTES_FMT "%s" BYTES_FMT,
+            BYTES_ARG(m->volume), volume_state_name(v->state),
+            BYTES_ARG(node_display_name(&c->catalog, &v->home)), v->note.len ? ": " : "",
+            BYTES_ARG(v->note));
 }
 
 static bool awaits_snapshot(struct context *c, struct turn *t, struct local *i)
@@ -227,10 +230,10 @@ static bool awaits_snapshot(struct context *c, struct turn *t, struct local *i)
     const struct volume *v = snapshot_volume_of(&c->catalog, i->spec);
     const struct service *s = catalog_get(&c->catalog, &i->service);
     struct arena mem = {0};
-    const char *why = v && s ? snapshot_awaits(t->state, v, s, &mem) : NULL;
+    const char *why = v && s ? snapshot_wait_reason(t->state, v, s, &mem) : NULL;
 
     if (why) {
-        local_say(i, "waits for the volume " BYTES_FMT "%s", BYTES_ARG(v->name), why);
+        local_set_reason(i, "waits for the volume " BYTES_FMT "%s", BYTES_ARG(v->name), why);
         local_write(c, t, i);
     }
     arena_deinit(&mem);
@@ -243,12 +246,14 @@ static bool awaits_directory(struct context *c, struct turn *t, struct local *i)
 {
     bool unlisted = spec_pools_directory(i->spec) && slot_number(&i->slot) == 0 &&
                     !volumes_directory_of(&c->catalog.volumes, i->spec);
-    struct holding data = hold_of(&c->catalog, unlisted ? local_named(c, i) : NULL);
+    struct data_location data =
+        hold_locate(&c->catalog, unlisted ? local_own_placement(c, i) : NULL);
 
     if (loses_directory(c, i->spec))
-        local_say(i, "waits until its previous data directory is deleted");
+        local_set_reason(i, "waits until its previous data directory is deleted");
     else if (unlisted && ulid_is_zero(&data.node))
-        local_say(i, "waits until a majority of the voters has made its data directory a volume");
+        local_set_reason(
+            i, "waits until a majority of the voters has made its data directory a volume");
     else
         return false;
     local_write(c, t, i);
@@ -261,13 +266,13 @@ bool mounting_awaits(struct locals *locals, struct context *c, struct turn *t, s
     const struct mount_spec *content = missing_content(c, t, i->spec);
 
     if (anchor && !ulid_equal(&anchor->home, &c->self) && !has_slot_data(c, i)) {
-        local_say(i, "the volume " BYTES_FMT " is on " BYTES_FMT, BYTES_ARG(anchor->name),
-                  BYTES_ARG(node_called(&c->catalog, &anchor->home)));
-        lifecycle_rest(locals, c, t, i, INSTANCE_STATE_REFUSED);
+        local_set_reason(i, "the volume " BYTES_FMT " is on " BYTES_FMT, BYTES_ARG(anchor->name),
+                         BYTES_ARG(node_display_name(&c->catalog, &anchor->home)));
+        lifecycle_set_idle(locals, c, t, i, INSTANCE_STATE_REFUSED);
         return true;
     }
     if (mounting_is_locked(c, &c->data_lock, i)) {
-        local_say(i, "waits for a backup or a restore of its data");
+        local_set_reason(i, "waits for a backup or a restore of its data");
         local_write(c, t, i);
         return true;
     }
@@ -278,19 +283,19 @@ bool mounting_awaits(struct locals *locals, struct context *c, struct turn *t, s
         const char *pool = deferred || is_usable(c, v) ? pool_awaits(c, t, i, v) : NULL;
 
         if (pool)
-            local_say(i, "waits for the volume " BYTES_FMT "%s", BYTES_ARG(m->volume), pool);
+            local_set_reason(i, "waits for the volume " BYTES_FMT "%s", BYTES_ARG(m->volume), pool);
         else if (deferred || is_usable(c, v))
             continue;
         else
-            say_wait(c, i, m, v);
+            set_wait_reason(c, i, m, v);
         local_write(c, t, i);
         return true;
     }
     if (content) {
-        local_say(i,
-                  "waits for the files of " BYTES_FMT
-                  " from another host; if none has them, deploy again",
-                  BYTES_ARG(content->at));
+        local_set_reason(i,
+                         "waits for the files of " BYTES_FMT
+                         " from another host; if none has them, deploy again",
+                         BYTES_ARG(content->at));
         local_write(c, t, i);
     }
     return content != NULL || awaits_directory(c, t, i) || awaits_snapshot(c, t, i);

@@ -13,7 +13,7 @@ void ports_deinit(struct ports *p)
     mem_free(p->uses);
 }
 
-static struct port_use *find(const struct ports *p, uint16_t port)
+static struct port_use *find_use(const struct ports *p, uint16_t port)
 {
     for (size_t i = 0; i < p->count; i++) {
         if (p->uses[i].port == port)
@@ -22,7 +22,7 @@ static struct port_use *find(const struct ports *p, uint16_t port)
     return NULL;
 }
 
-static void drop(struct ports *p, size_t index)
+static void remove_use(struct ports *p, size_t index)
 {
     p->uses[index] = p->uses[--p->count];
 }
@@ -31,17 +31,17 @@ static void forget_avoided(struct ports *p, kith_time now_us)
 {
     for (size_t i = p->count; i-- > 0;) {
         if (ulid_is_zero(&p->uses[i].instance) && p->uses[i].until_us <= now_us)
-            drop(p, i);
+            remove_use(p, i);
     }
 }
 
-static void add(struct ports *p, struct port_use use)
+static void add_use(struct ports *p, struct port_use use)
 {
     p->uses = mem_grow(p->uses, p->count + 1, sizeof(*p->uses));
     p->uses[p->count++] = use;
 }
 
-uint16_t ports_take(struct ports *p, const struct ulid *instance, kith_time now_us)
+uint16_t ports_allocate(struct ports *p, const struct ulid *instance, kith_time now_us)
 {
     if (!p->low || p->high < p->low)
         return 0;
@@ -52,29 +52,29 @@ uint16_t ports_take(struct ports *p, const struct ulid *instance, kith_time now_
         uint16_t port = p->next;
 
         p->next = port == p->high ? p->low : (uint16_t)(port + 1);
-        if (find(p, port))
+        if (find_use(p, port))
             continue;
-        add(p, (struct port_use){.port = port, .instance = *instance});
+        add_use(p, (struct port_use){.port = port, .instance = *instance});
         return port;
     }
     return 0;
 }
 
-bool ports_hold(struct ports *p, uint16_t port, const struct ulid *instance, kith_time now_us)
+bool ports_reserve(struct ports *p, uint16_t port, const struct ulid *instance, kith_time now_us)
 {
     const struct port_use *use;
 
     forget_avoided(p, now_us);
-    use = find(p, port);
+    use = find_use(p, port);
     if (use)
         return ulid_equal(&use->instance, instance);
-    add(p, (struct port_use){.port = port, .instance = *instance});
+    add_use(p, (struct port_use){.port = port, .instance = *instance});
     return true;
 }
 
 void ports_avoid(struct ports *p, uint16_t port, kith_time now_us)
 {
-    struct port_use *use = find(p, port);
+    struct port_use *use = find_use(p, port);
 
     if (use)
         *use = (struct port_use){.port = port, .until_us = now_us + PORT_AVOID};
@@ -84,6 +84,6 @@ void ports_release(struct ports *p, const struct ulid *instance)
 {
     for (size_t i = p->count; i-- > 0;) {
         if (ulid_equal(&p->uses[i].instance, instance))
-            drop(p, i);
+            remove_use(p, i);
     }
 }

@@ -26,10 +26,10 @@ void ports_init(struct ports *p, uint16_t low, uint16_t high);
 void ports_deinit(struct ports *p);
 
 /* Reserves the next free port of the range. Returns 0 if there is none. */
-uint16_t ports_take(struct ports *p, const struct ulid *instance, kith_time now_us);
+uint16_t ports_allocate(struct ports *p, const struct ulid *instance, kith_time now_us);
 /* Reserves a specific port: a fixed one, or the instance's previous one. Returns false if another instance has it,
  * or it is avoided. */
-bool ports_hold(struct ports *p, uint16_t port, const struct ulid *instance, kith_time now_us);
+bool ports_reserve(struct ports *p, uint16_t port, const struct ulid *instance, kith_time now_us);
 /* Another program uses this reserved port: takes it from its instance, and skips it for PORT_AVOID. */
 void ports_avoid(struct ports *p, uint16_t port, kith_time now_us);
 void ports_release(struct ports *p, const struct ulid *instance);

@@ -10,10 +10,11 @@
 #include "core/state/journal.h"
 
 /* Lists the instances that `i` may preempt. */
-static struct displaceable *list_lower(const struct locals *locals, const struct catalog *c,
-                                       const struct local *i, uint32_t *ret_n, struct arena *mem)
+static struct preempt_candidate *list_candidates(const struct locals *locals,
+                                                 const struct catalog *c, const struct local *i,
+                                                 uint32_t *ret_n, struct arena *mem)
 {
-    struct displaceable *all;
+    struct preempt_candidate *all;
     struct affinity_group group;
     struct local *other;
     uint32_t n = 0;
@@ -30,16 +31,16 @@ static struct displaceable *list_lower(const struct locals *locals, const struct
         if (admission_counts(other, i) && ready && !other->run_ms &&
             other->spec->priority < i->spec->priority &&
             !affinity_group_has(c, &group, other->spec->name))
-            all[(*ret_n)++] = (struct displaceable){.id = other->id,
-                                                    .priority = other->spec->priority,
-                                                    .stays = hold_ties(other->spec),
-                                                    .uses = other->spec->resources};
+            all[(*ret_n)++] = (struct preempt_candidate){.id = other->id,
+                                                         .priority = other->spec->priority,
+                                                         .stateful = hold_is_stateful(other->spec),
+                                                         .uses = other->spec->resources};
     }
     return all;
 }
 
-static void end(struct locals *locals, struct context *c, struct turn *t, struct local *other,
-                const struct local *i)
+static void evict_instance(struct locals *locals, struct context *c, struct turn *t,
+                           struct local *other, const struct local *i)
 {
     struct buf why = {0};
 
@@ -49,43 +50,43 @@ static void end(struct locals *locals, struct context *c, struct turn *t, struct
                 ulid_text(&other->id).s, buf_cstr(&why));
     if (other->phase == PHASE_UP) {
         lifecycle_stop(c, t, other, /* again= */ false, buf_cstr(&why));
-        other->ends_as = INSTANCE_STATE_REFUSED;
+        other->final_state = INSTANCE_STATE_REFUSED;
     } else {
-        local_say(other, "%s", buf_cstr(&why));
-        lifecycle_rest(locals, c, t, other, INSTANCE_STATE_REFUSED);
+        local_set_reason(other, "%s", buf_cstr(&why));
+        lifecycle_set_idle(locals, c, t, other, INSTANCE_STATE_REFUSED);
     }
     buf_deinit(&why);
 }
 
 bool preempting_begin(struct locals *locals, struct context *c, struct turn *t, struct local *i)
 {
-    const struct placement *p = local_named(c, i);
+    const struct placement *p = local_own_placement(c, i);
     struct resources used = admission_used(locals, i);
-    struct resources lack = preempt_lack(&c->claims, &used, &i->spec->resources);
+    struct resources lack = preempt_shortfall(&c->allocatable, &used, &i->spec->resources);
     struct arena mem = {0};
     uint32_t n;
 
     if (!p || !p->row.displaces)
         return false;
-    struct displaceable *all = list_lower(locals, &c->catalog, i, &n, &mem);
+    struct preempt_candidate *all = list_candidates(locals, &c->catalog, i, &n, &mem);
 
-    i->displaces = preempt_choose(all, n, &lack) > 0;
-    for (uint32_t k = 0; k < n && i->displaces; k++) {
+    i->preempts = preempt_choose(all, n, &lack) > 0;
+    for (uint32_t k = 0; k < n && i->preempts; k++) {
         if (all[k].chosen)
-            end(locals, c, t, local_find(locals, &all[k].id), i);
+            evict_instance(locals, c, t, local_find(locals, &all[k].id), i);
     }
     arena_deinit(&mem);
-    return i->displaces;
+    return i->preempts;
 }
 
 bool preempting_awaits(const struct locals *locals, struct context *c, struct turn *t,
                        struct local *i)
 {
-    if (!i->displaces || admission_admit(locals, c, i)) {
-        i->displaces = false;
+    if (!i->preempts || admission_admit(locals, c, i)) {
+        i->preempts = false;
         return false;
     }
-    local_say(i, "waits until the preempted instances have exited");
+    local_set_reason(i, "waits until the preempted instances have exited");
     local_write(c, t, i);
     return true;
 }

@@ -12,7 +12,7 @@ static bool needs_mark(const struct context *c, const struct service_spec *spec)
     return spec->network.confined && c->network->active;
 }
 
-uint64_t preflight_ask(struct context *c, struct turn *t, const struct service_spec *spec)
+uint64_t preflight_start(struct context *c, struct turn *t, const struct service_spec *spec)
 {
     struct buf encoded = {0};
     struct bytes login = {0};
@@ -47,12 +47,12 @@ static bool must_pass(const struct service_spec *next)
     return next->stack.name.len || spec_has_volumes(next);
 }
 
-static bool has_other_image(const struct service_spec *is, const struct service_spec *next)
+static bool has_other_image(const struct service_spec *current, const struct service_spec *next)
 {
     return next->container.image.len &&
-           (!bytes_equal(is->container.image, next->container.image) ||
-            !bytes_equal(is->container.digest, next->container.digest) ||
-            !bytes_equal(is->container.login, next->container.login));
+           (!bytes_equal(current->container.image, next->container.image) ||
+            !bytes_equal(current->container.digest, next->container.digest) ||
+            !bytes_equal(current->container.login, next->container.login));
 }
 
 bool preflight_allows(struct context *c, struct turn *t, struct local *i, const struct service *s,
@@ -67,14 +67,14 @@ bool preflight_allows(struct context *c, struct turn *t, struct local *i, const 
     if (!ulid_equal(&p->version, &s->row.spec))
         *p = (struct probed){.version = s->row.spec, .strict = must_pass(next)};
     if (!p->passed && !p->number && t->now_us >= p->retry_us)
-        p->number = preflight_ask(c, t, next);
+        p->number = preflight_start(c, t, next);
     if (!p->passed && !p->number)
         *at_us = kith_time_min(*at_us, p->retry_us);
     return p->passed;
 }
 
-void preflight_answered(struct locals *locals, struct context *c, struct turn *t,
-                        const struct event_data_moved *e)
+void preflight_on_result(struct locals *locals, struct context *c, struct turn *t,
+                         const struct event_data_moved *e)
 {
     struct local *i;
 
@@ -88,8 +88,8 @@ void preflight_answered(struct locals *locals, struct context *c, struct turn *t
         i->probed.passed = !e->why.len || (!i->probed.strict && !e->by_host);
         i->probed.retry_us = t->now_us + PREFLIGHT_RETRY;
         if (!i->probed.passed) {
-            local_say(i, PREFLIGHT_FAILED_FORMAT BYTES_FMT, ulid_text(&i->probed.version).s,
-                      BYTES_ARG(e->why));
+            local_set_reason(i, PREFLIGHT_FAILED_FORMAT BYTES_FMT, ulid_text(&i->probed.version).s,
+                             BYTES_ARG(e->why));
             local_write(c, t, i);
         }
     }

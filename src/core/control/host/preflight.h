@@ -15,13 +15,13 @@ struct context;
 
 /* Starts a check. Returns the number that its EVENT_DATA_MOVED will carry. With a NULL `spec` nothing is checked,
  * and the event only confirms that all current rows are on disk. */
-uint64_t preflight_ask(struct context *c, struct turn *t, const struct service_spec *spec);
+uint64_t preflight_start(struct context *c, struct turn *t, const struct service_spec *spec);
 
 /* Whether the running instance may be stopped for the service's current version. Starts the check if needed. After a
  * failure, lowers *at_us to the time of the retry. */
 bool preflight_allows(struct context *c, struct turn *t, struct local *i, const struct service *s,
                       kith_time *at_us);
-void preflight_answered(struct locals *locals, struct context *c, struct turn *t,
-                        const struct event_data_moved *e);
+void preflight_on_result(struct locals *locals, struct context *c, struct turn *t,
+                         const struct event_data_moved *e);
 
 #endif

@@ -14,8 +14,8 @@
 struct local;
 
 /* Call for a process that was found running at daemon start. `row` is its stored row. */
-void rebind_take_up(struct context *c, struct turn *t, struct local *i,
-                    const struct instance_row *says);
+void rebind_adopt(struct context *c, struct turn *t, struct local *i,
+                  const struct instance_row *row);
 /* Handles the result of the port test that rebind_adopt() started. Returns false if no such test is pending. */
 bool rebind_claimed(struct context *c, struct turn *t, struct local *i,
                     const struct event_claimed *e);
@@ -23,17 +23,17 @@ bool rebind_claimed(struct context *c, struct turn *t, struct local *i,
 void rebind_begin(struct local *i);
 
 /* The address that the process was given as ${addr}. */
-struct bytes rebind_given(const struct context *c, const struct local *i);
+struct bytes rebind_bound_addr(const struct context *c, const struct local *i);
 /* The address at which this host reaches the instance, for checks. */
-struct bytes rebind_here(const struct context *c, const struct local *i);
+struct bytes rebind_local_addr(const struct context *c, const struct local *i);
 /* The address at which other hosts reach the instance. */
-struct bytes rebind_told(const struct context *c, const struct local *i);
+struct bytes rebind_advertised_addr(const struct context *c, const struct local *i);
 
 /* Whether the instance is unreachable, and must be restarted immediately. */
 bool rebind_is_lost(const struct local *i);
 /* Whether the instance needs a rolling restart. False until HOST_HOLD after the daemon's start, so that other hosts
  * can report their affected instances; *at_us is lowered to that time. */
-bool rebind_is_behind(const struct context *c, const struct turn *t, const struct local *i,
-                      kith_time *at_us);
+bool rebind_is_stale(const struct context *c, const struct turn *t, const struct local *i,
+                     kith_time *at_us);
 
 #endif

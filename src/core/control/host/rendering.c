@@ -32,8 +32,8 @@ static void print_own_name(struct buf *out, const struct context *c, const struc
         return;
     buf_printf(out, BYTES_FMT " ",
                BYTES_ARG(i->network.address || i->spec->network.mode == NETWORK_MODE_NONE
-                             ? rebind_given(c, i)
-                             : hostaddr_here(&c->host)));
+                             ? rebind_bound_addr(c, i)
+                             : hostaddr_local(&c->host)));
     if (domain.len)
         buf_printf(out, BYTES_FMT "." BYTES_FMT " ", BYTES_ARG(name), BYTES_ARG(domain));
     buf_printf(out, BYTES_FMT "\n", BYTES_ARG(name));
@@ -58,7 +58,7 @@ static struct file_spec hosts_file(const struct context *c, const struct local *
     for (uint32_t k = 0; k < container->hosts_n; k++)
         hosts_text_add(&text, FILE_SPEC_TEXT_MAX, container->hosts[k].key,
                        bytes_equal_str(container->hosts[k].value, HOST_GATEWAY)
-                           ? hostaddr_here(&c->host)
+                           ? hostaddr_local(&c->host)
                            : values_resolve(v, container->hosts[k].value, mem));
     if (planned)
         network_names_write_hosts(&text, &c->network->plan, planned, FILE_SPEC_TEXT_MAX);
@@ -70,8 +70,8 @@ static struct file_spec hosts_file(const struct context *c, const struct local *
 }
 
 /* Returns all files with the current values of their variables. */
-static const struct file_spec *resolve(const struct context *c, const struct local *i,
-                                       uint32_t *ret_n, struct arena *mem)
+static const struct file_spec *render_files(const struct context *c, const struct local *i,
+                                            uint32_t *ret_n, struct arena *mem)
 {
     const struct service_spec *spec = i->spec;
     struct file_spec *files = arena_array(mem, spec->files_n + 1, sizeof(*files));
@@ -90,10 +90,10 @@ static const struct file_spec *resolve(const struct context *c, const struct loc
 
 void rendering_begin(const struct context *c, struct local *i, struct arena *mem)
 {
-    i->run.files = resolve(c, i, &i->run.files_n, mem);
-    i->files_hash = values_of_files(&c->catalog, i->spec);
+    i->run.files = render_files(c, i, &i->run.files_n, mem);
+    i->files_hash = values_files_hash(&c->catalog, i->spec);
     i->names_hash = names_hash(c, i);
-    i->files_told = true;
+    i->files_rendered = true;
 }
 
 void rendering_settle(struct context *c, struct turn *t, struct local *i, kith_time *at_us)
@@ -103,19 +103,19 @@ void rendering_settle(struct context *c, struct turn *t, struct local *i, kith_t
 
     if (!i->spec->files_n && !has_hosts(i->spec))
         return;
-    uint64_t hash = values_of_files(&c->catalog, i->spec);
+    uint64_t hash = values_files_hash(&c->catalog, i->spec);
 
-    if ((i->files_told && i->files_hash == hash && i->names_hash == names_hash(c, i)) ||
+    if ((i->files_rendered && i->files_hash == hash && i->names_hash == names_hash(c, i)) ||
         !values_files_settled(&c->catalog, i->spec, t->now_us, at_us))
         return;
-    files.files.files = resolve(c, i, &files.files.files_n, &mem);
+    files.files.files = render_files(c, i, &files.files.files_n, &mem);
     effects_add(t->out, &files);
-    if (i->files_told && i->files_hash != hash) {
-        local_say(i, "has new files: an endpoint that they name has changed");
+    if (i->files_rendered && i->files_hash != hash) {
+        local_set_reason(i, "has new files: an endpoint that they name has changed");
         local_write(c, t, i);
     }
     i->files_hash = hash;
     i->names_hash = names_hash(c, i);
-    i->files_told = true;
+    i->files_rendered = true;
     arena_deinit(&mem);
 }

@@ -13,11 +13,12 @@
 
 /* Applies a new specification to the running process. A changed check must pass here before other instances adopt
  * it. */
-static void take_spec(struct context *c, struct turn *t, struct local *i, bool other_check)
+static void apply_spec_in_place(struct context *c, struct turn *t, struct local *i,
+                                bool other_check)
 {
     uint64_t stamp = i->restart_stamp;
 
-    (void)local_take_spec(c, t, i);
+    (void)local_load_spec(c, t, i);
     i->restart_stamp = stamp;
     checking_renew(i, other_check, t->now_us);
     local_write(c, t, i);
@@ -25,8 +26,8 @@ static void take_spec(struct context *c, struct turn *t, struct local *i, bool o
 
 /* Returns how many slots without a host are no longer waited for. After ROLLING_TIMEOUT it is assumed that no host
  * can take them. */
-static uint32_t without_host(const struct turn *t, struct behind *b, const struct progress *p,
-                             kith_time *at_us)
+static uint32_t count_unplaceable(const struct turn *t, struct rollout_wait *b,
+                                  const struct progress *p, kith_time *at_us)
 {
     if (!p->lost) {
         b->lost_us = 0;
@@ -41,37 +42,37 @@ static uint32_t without_host(const struct turn *t, struct behind *b, const struc
 }
 
 /* Whether as many slots are healthy as before the rollout. */
-static bool all_are_back(const struct turn *t, const struct service *s, struct behind *b,
-                         const struct progress *p, kith_time *at_us)
+static bool has_health_recovered(const struct turn *t, const struct service *s,
+                                 struct rollout_wait *b, const struct progress *p, kith_time *at_us)
 {
     uint32_t before = s->row.served ? s->row.served - 1 : 0;
 
-    if (before > b->most)
-        b->most = before;
-    if (p->well > b->most)
-        b->most = p->well;
-    before = b->most < p->wanted ? b->most : p->wanted;
-    return p->well + without_host(t, b, p, at_us) >= before;
+    if (before > b->peak_healthy)
+        b->peak_healthy = before;
+    if (p->healthy > b->peak_healthy)
+        b->peak_healthy = p->healthy;
+    before = b->peak_healthy < p->wanted ? b->peak_healthy : p->wanted;
+    return p->healthy + count_unplaceable(t, b, p, at_us) >= before;
 }
 
 /* Whether no instance is unhealthy, or the unhealthy ones have had ROLLING_TIMEOUT to recover. */
-static bool is_calm(const struct turn *t, struct behind *b, const struct progress *p,
-                    kith_time *at_us)
+static bool is_recovery_wait_over(const struct turn *t, struct rollout_wait *b,
+                                  const struct progress *p, kith_time *at_us)
 {
-    if (!p->sick) {
-        b->sick_us = 0;
+    if (!p->unhealthy) {
+        b->unhealthy_us = 0;
         return true;
     }
-    if (!b->sick_us)
-        b->sick_us = t->now_us;
-    if (t->now_us >= b->sick_us + ROLLING_TIMEOUT)
+    if (!b->unhealthy_us)
+        b->unhealthy_us = t->now_us;
+    if (t->now_us >= b->unhealthy_us + ROLLING_TIMEOUT)
         return true;
-    *at_us = kith_time_min(*at_us, b->sick_us + ROLLING_TIMEOUT);
+    *at_us = kith_time_min(*at_us, b->unhealthy_us + ROLLING_TIMEOUT);
     return false;
 }
 
-static bool needs_are_there(const struct context *c, const struct turn *t, const struct service *s,
-                            kith_time *at_us)
+static bool are_needs_met(const struct context *c, const struct turn *t, const struct service *s,
+                          kith_time *at_us)
 {
     struct arena mem = {0};
     const struct bytes *names;
@@ -94,8 +95,8 @@ static bool is_added(const struct context *c, const struct turn *t, const struct
 
     if (!spec || spec->data != DATA_KIND_STATE || number >= spec->count)
         return false;
-    const struct service_spec *former = version_spec(t->state, &s->id, before, &mem);
-    bool added = former && number >= former->count;
+    const struct service_spec *previous = version_spec(t->state, &s->id, before, &mem);
+    bool added = previous && number >= previous->count;
 
     arena_deinit(&mem);
     return added;
@@ -104,26 +105,26 @@ static bool is_added(const struct context *c, const struct turn *t, const struct
 /* Whether the instance replaces one of the previous version that still serves. */
 static bool has_predecessor(const struct catalog *c, const struct service *s, const struct local *i)
 {
-    const struct instance *first = slot_first(c, s, &i->slot);
+    const struct instance *first = slot_best_instance(c, s, &i->slot);
 
     return first && first->renews;
 }
 
-bool rolling_proven(const struct context *c, const struct turn *t, const struct local *i,
-                    struct ulid *ret)
+bool rolling_fallback_version(const struct context *c, const struct turn *t, const struct local *i,
+                              struct ulid *ret)
 {
     const struct service *s = catalog_get(&c->catalog, &i->service);
     struct progress p;
 
-    if (!s || s->decided || !s->row.served || i->started_ms ||
+    if (!s || s->has_verdict || !s->row.served || i->started_ms ||
         !version_before(t->state, &s->id, &s->row.spec, ret) || is_added(c, t, s, i, ret) ||
         has_predecessor(&c->catalog, s, i))
         return false;
-    progress_look(&c->catalog, s, &p);
-    return p.tries && !p.changed && !ulid_equal(instance_id(p.tries), &i->id);
+    progress_compute(&c->catalog, s, &p);
+    return p.unhealthy_new && !p.updated && !ulid_equal(instance_id(p.unhealthy_new), &i->id);
 }
 
-static uint32_t parallelism(const struct context *c, const struct service *s)
+static uint32_t batch_size(const struct context *c, const struct service *s)
 {
     const struct service_spec *spec = service_spec(&c->catalog, s);
 
@@ -134,61 +135,63 @@ static uint32_t parallelism(const struct context *c, const struct service *s)
 static bool is_in_batch(const struct context *c, const struct service *s, const struct local *i,
                         const struct progress *p, bool starts_first)
 {
-    uint32_t most = parallelism(c, s), down = p->wanted > p->well ? p->wanted - p->well : 0;
-    uint32_t rank = most > 1 ? progress_rank(&c->catalog, s, &i->id) : PROGRESS_NO_RANK;
+    uint32_t limit = batch_size(c, s), down = p->wanted > p->healthy ? p->wanted - p->healthy : 0;
+    uint32_t rank = limit > 1 ? progress_rank(&c->catalog, s, &i->id) : PROGRESS_NO_RANK;
 
-    return rank != PROGRESS_NO_RANK && rank + down < most &&
-           (starts_first || p->changed || rank + 1 < p->well);
+    return rank != PROGRESS_NO_RANK && rank + down < limit &&
+           (starts_first || p->updated || rank + 1 < p->healthy);
 }
 
 /* Whether this is the only healthy instance of several, and no instance has been healthy with the new version. */
-static bool is_last_one(const struct context *c, const struct service *s, const struct local *i)
+static bool is_last_healthy(const struct context *c, const struct service *s, const struct local *i)
 {
     struct progress p;
 
     if (i->state != INSTANCE_STATE_RUNNING || ulid_equal(&i->spec_id, &s->row.spec))
         return false;
-    progress_look(&c->catalog, s, &p);
-    return progress_hangs_on_one(&p) && ulid_equal(instance_id(p.next), &i->id);
+    progress_compute(&c->catalog, s, &p);
+    return progress_is_last_healthy(&p) && ulid_equal(instance_id(p.next), &i->id);
 }
 
 /* For an instance whose replacement fits on no host. The rest of its batch may be stopping for the same reason, so
  * the last healthy instance must wait. */
-static bool ends_the_batch(const struct context *c, const struct service *s, const struct local *i)
+static bool is_last_of_batch(const struct context *c, const struct service *s,
+                             const struct local *i)
 {
     struct progress p;
 
-    progress_look(&c->catalog, s, &p);
-    return p.wanted > 1 && !p.changed && progress_rank(&c->catalog, s, &i->id) + 1 == p.well;
+    progress_compute(&c->catalog, s, &p);
+    return p.wanted > 1 && !p.updated && progress_rank(&c->catalog, s, &i->id) + 1 == p.healthy;
 }
 
-static bool its_turn(const struct context *c, const struct turn *t, const struct service *s,
-                     struct local *i, bool starts_first, kith_time *at_us)
+static bool is_next_to_update(const struct context *c, const struct turn *t,
+                              const struct service *s, struct local *i, bool starts_first,
+                              kith_time *at_us)
 {
     struct progress p;
 
-    if (PLANTED(PLANT_ALL_CHANGE) || (i->state != INSTANCE_STATE_RUNNING && !i->proven))
+    if (PLANTED(PLANT_ALL_CHANGE) || (i->state != INSTANCE_STATE_RUNNING && !i->on_fallback))
         return true;
-    progress_look(&c->catalog, s, &p);
+    progress_compute(&c->catalog, s, &p);
     if (i->state != INSTANCE_STATE_RUNNING)
-        return p.changed > 0;
+        return p.updated > 0;
     /* Also updates the peak of healthy slots. */
-    bool back = all_are_back(t, s, &i->behind, &p, at_us);
+    bool back = has_health_recovered(t, s, &i->rollout_wait, &p, at_us);
 
     bool next = back && p.next && ulid_equal(instance_id(p.next), &i->id) &&
-                is_calm(t, &i->behind, &p, at_us);
+                is_recovery_wait_over(t, &i->rollout_wait, &p, at_us);
 
-    return (next || is_in_batch(c, s, i, &p, starts_first)) && needs_are_there(c, t, s, at_us);
+    return (next || is_in_batch(c, s, i, &p, starts_first)) && are_needs_met(c, t, s, at_us);
 }
 
 /* How an instance differs from its desired state. */
 enum difference {
-    DIFFERS_NOT,
-    DIFFERS_SOON, /* a change that has not settled yet */
-    DIFFERS_VALUES,
+    DIFF_NONE,
+    DIFF_UNSETTLED, /* a change that has not settled yet */
+    DIFF_VALUES,
     /* Only the check has changed. That needs no restart, but a wrong check would fail on all instances together. */
-    DIFFERS_CHECK,
-    DIFFERS,
+    DIFF_CHECK,
+    DIFF_PROCESS,
 };
 
 /* Compares the specifications, and immediately applies a change that needs no rollout. */
@@ -198,63 +201,65 @@ static enum difference follow_spec(struct context *c, struct turn *t, struct loc
     const struct service_spec *spec;
 
     if (ulid_equal(&i->spec_id, &s->row.spec)) /* fast path: decoding a specification is slow */
-        return DIFFERS_NOT;
+        return DIFF_NONE;
     spec = service_spec(&c->catalog, s);
     if (!spec || !spec_same_process(i->spec, spec))
-        return DIFFERS;
+        return DIFF_PROCESS;
     if (i->state == INSTANCE_STATE_RUNNING &&
         (spec->check.kind != CHECK_KIND_NONE || spec->liveness) && !spec_same_check(i->spec, spec))
-        return DIFFERS_CHECK;
-    take_spec(c, t, i, /* other_check= */ false);
-    return DIFFERS_NOT;
+        return DIFF_CHECK;
+    apply_spec_in_place(c, t, i, /* other_check= */ false);
+    return DIFF_NONE;
 }
 
 /* Whether a restart of this specific process was requested. */
-static bool is_asked(const struct context *c, const struct local *i)
+static bool is_restart_requested(const struct context *c, const struct local *i)
 {
-    const struct placement *p = local_named(c, i);
+    const struct placement *p = local_own_placement(c, i);
 
     return p && p->row.again_ms && p->row.again_ms == i->started_ms;
 }
 
-static enum difference difference(struct context *c, struct turn *t, struct local *i,
-                                  const struct service *s, const char **ret_why, kith_time *at_us)
+static enum difference find_difference(struct context *c, struct turn *t, struct local *i,
+                                       const struct service *s, const char **ret_why,
+                                       kith_time *at_us)
 {
     bool values, moved;
     enum difference spec = follow_spec(c, t, i, s);
 
     *ret_why = "restarts with a new specification";
-    if (spec != DIFFERS_NOT)
+    if (spec != DIFF_NONE)
         return spec;
-    if (i->restart_stamp != s->row.restart_stamp || is_asked(c, i)) {
+    if (i->restart_stamp != s->row.restart_stamp || is_restart_requested(c, i)) {
         *ret_why = "restarts by a command";
-        return DIFFERS;
+        return DIFF_PROCESS;
     }
     values = i->spec->on_change != ON_CHANGE_IGNORE &&
              i->values_hash != values_hash(&c->catalog, i->spec);
     if (values && values_settled(&c->catalog, i->spec, t->now_us, at_us)) {
         *ret_why = "restarts with new endpoints";
-        return DIFFERS_VALUES;
+        return DIFF_VALUES;
     }
-    moved = i->spec->on_change == ON_CHANGE_RESTART && i->rebind == REBIND_BEHIND;
-    if (moved && rebind_is_behind(c, t, i, at_us)) {
+    moved = i->spec->on_change == ON_CHANGE_RESTART && i->rebind == REBIND_STALE;
+    if (moved && rebind_is_stale(c, t, i, at_us)) {
         *ret_why = "restarts at the new address of its host";
-        return DIFFERS;
+        return DIFF_PROCESS;
     }
-    return values || moved ? DIFFERS_SOON : DIFFERS_NOT;
+    return values || moved ? DIFF_UNSETTLED : DIFF_NONE;
 }
 
 /* The number of healthy slots must be recorded before the first instance restarts. */
-static void look_around(const struct context *c, const struct service *s, struct behind *b)
+static void record_peak_healthy(const struct context *c, const struct service *s,
+                                struct rollout_wait *b)
 {
-    uint32_t well = progress_healthy(&c->catalog, s);
+    uint32_t healthy = progress_healthy(&c->catalog, s);
 
-    if (well > b->most)
-        b->most = well;
+    if (healthy > b->peak_healthy)
+        b->peak_healthy = healthy;
 }
 
 /* An instance without ports on the host's network may listen on a port that Kith does not know, or be a singleton. */
-static bool takes_any_port(const struct service_spec *spec, enum update_order order)
+static bool has_no_port_conflict(const struct service_spec *spec, enum update_order order)
 {
     for (uint32_t k = 0; k < spec->ports_n; k++) {
         if (spec->ports[k].port)
@@ -282,19 +287,19 @@ static bool is_known_by_address(const struct catalog *c, const struct service *s
 /* Whether a writable mount needs a single writer: two database servers in separate namespaces do not see each
  * other's lock. Replicas that share a named volume are designed for sharing, but each may expect exclusive use of a
  * host path. */
-static bool writes_alone(const struct service_spec *spec, bool several)
+static bool needs_single_writer(const struct service_spec *spec, bool several)
 {
-    const struct container_spec *box = &spec->container;
+    const struct container_spec *container = &spec->container;
 
-    for (uint32_t k = 0; k < box->mounts_n; k++) {
-        const struct mount_spec *m = &box->mounts[k];
+    for (uint32_t k = 0; k < container->mounts_n; k++) {
+        const struct mount_spec *m = &container->mounts[k];
 
         if (!m->read_only && (m->kind == MOUNT_KIND_HOST || m->kind == MOUNT_KIND_DEVICE ||
                               (m->kind == MOUNT_KIND_VOLUME && !several)))
             return true;
     }
-    for (uint32_t k = 0; k < box->volumes_n; k++) {
-        if (!box->volumes[k].read_only)
+    for (uint32_t k = 0; k < container->volumes_n; k++) {
+        if (!container->volumes[k].read_only)
             return true;
     }
     return false;
@@ -312,7 +317,7 @@ static bool may_start_first(const struct context *c, const struct service *s, co
         return next->order == UPDATE_ORDER_START_FIRST;
     if (several && (ulid_equal(&i->spec_id, &s->row.spec) || spec_uses(next, "slot")))
         return false;
-    return !writes_alone(i->spec, shares) && !writes_alone(next, shares);
+    return !needs_single_writer(i->spec, shares) && !needs_single_writer(next, shares);
 }
 
 /* Whether two instances of the slot can briefly run side by side. */
@@ -320,31 +325,31 @@ static bool may_overlap(const struct context *c, const struct service *s, const 
 {
     const struct service_spec *next = service_spec(&c->catalog, s);
 
-    return i->state == INSTANCE_STATE_RUNNING && !i->former && !service_every_host(s) &&
-           takes_any_port(i->spec, next->order) && takes_any_port(next, next->order) &&
-           may_start_first(c, s, i, next) && !next->apart && !hold_counts(i->spec) &&
-           !hold_counts(next) && i->spec->partition == PARTITION_AVAILABLE &&
+    return i->state == INSTANCE_STATE_RUNNING && !i->previous_addr && !service_every_host(s) &&
+           has_no_port_conflict(i->spec, next->order) && has_no_port_conflict(next, next->order) &&
+           may_start_first(c, s, i, next) && !next->apart && !hold_tracks_data(i->spec) &&
+           !hold_tracks_data(next) && i->spec->partition == PARTITION_AVAILABLE &&
            next->partition == PARTITION_AVAILABLE && !is_known_by_address(&c->catalog, s);
 }
 
 /* Whether there is still time for a replacement to be placed. */
-static bool renews_in_time(const struct turn *t, const struct local *i, kith_time *at_us)
+static bool awaits_replacement(const struct turn *t, const struct local *i, kith_time *at_us)
 {
-    kith_time until_us = i->renews_us + ROLLING_ROOM;
+    kith_time until_us = i->being_replaced_us + ROLLING_PLACE_TIMEOUT;
 
     if (t->now_us < until_us)
         *at_us = kith_time_min(*at_us, until_us);
     return t->now_us < until_us;
 }
 
-bool rolling_has_news(const struct context *c, const struct service *s, const struct local *i)
+bool rolling_has_update(const struct context *c, const struct service *s, const struct local *i)
 {
     return !ulid_equal(&i->spec_id, &s->row.spec) || i->restart_stamp != s->row.restart_stamp ||
-           is_asked(c, i);
+           is_restart_requested(c, i);
 }
 
-enum rolling rolling_turn(struct context *c, struct turn *t, struct local *i, const char **ret_why,
-                          kith_time *at_us)
+enum rolling rolling_decide(struct context *c, struct turn *t, struct local *i,
+                            const char **ret_why, kith_time *at_us)
 {
     const struct service *s = catalog_get(&c->catalog, &i->service);
 
@@ -354,38 +359,41 @@ enum rolling rolling_turn(struct context *c, struct turn *t, struct local *i, co
         *ret_why = "restarts at the new address of its host, which no longer has the previous one";
         return ROLLING_RESTART;
     }
-    enum difference differs = difference(c, t, i, s, ret_why, at_us);
+    enum difference differs = find_difference(c, t, i, s, ret_why, at_us);
 
-    if (is_asked(c, i)) /* a restart of one instance does not wait for its turn */
+    if (is_restart_requested(c, i)) /* a restart of one instance does not wait for its turn */
         return ROLLING_RESTART;
 
     switch (differs) {
-    case DIFFERS_NOT:
-        i->behind = (struct behind){0};
+    case DIFF_NONE:
+        i->rollout_wait = (struct rollout_wait){0};
         return ROLLING_CURRENT;
-    case DIFFERS_SOON:
-        look_around(c, s, &i->behind);
+    case DIFF_UNSETTLED:
+        record_peak_healthy(c, s, &i->rollout_wait);
         return ROLLING_CURRENT;
-    case DIFFERS_VALUES:
+    case DIFF_VALUES:
         if (i->spec->on_change == ON_CHANGE_SIGNAL)
             return ROLLING_SIGNAL;
         break;
-    case DIFFERS_CHECK:
-        if (!its_turn(c, t, s, i, /* starts_first= */ false, at_us) || is_last_one(c, s, i))
+    case DIFF_CHECK:
+        if (!is_next_to_update(c, t, s, i, /* starts_first= */ false, at_us) ||
+            is_last_healthy(c, s, i))
             return ROLLING_WAITS;
-        take_spec(c, t, i, /* other_check= */ true);
+        apply_spec_in_place(c, t, i, /* other_check= */ true);
         return ROLLING_CURRENT;
-    case DIFFERS:
+    case DIFF_PROCESS:
         break;
     }
-    bool starts_first = !i->renews && differs == DIFFERS && may_overlap(c, s, i);
+    bool starts_first = !i->being_replaced && differs == DIFF_PROCESS && may_overlap(c, s, i);
 
-    if (i->renews ? renews_in_time(t, i, at_us) : !its_turn(c, t, s, i, starts_first, at_us))
+    if (i->being_replaced ? awaits_replacement(t, i, at_us)
+                          : !is_next_to_update(c, t, s, i, starts_first, at_us))
         return ROLLING_WAITS;
     if (starts_first)
-        return ROLLING_RENEW;
-    return is_last_one(c, s, i) || (i->renews && ends_the_batch(c, s, i)) ? ROLLING_WAITS
-                                                                          : ROLLING_RESTART;
+        return ROLLING_REPLACE;
+    return is_last_healthy(c, s, i) || (i->being_replaced && is_last_of_batch(c, s, i))
+               ? ROLLING_WAITS
+               : ROLLING_RESTART;
 }
 
 bool rolling_is_current(struct context *c, struct turn *t, struct local *i)
@@ -394,31 +402,33 @@ bool rolling_is_current(struct context *c, struct turn *t, struct local *i)
     kith_time at_us = KITH_NEVER;
     const char *why;
 
-    return !s || !service_has_spec(s) || difference(c, t, i, s, &why, &at_us) == DIFFERS_NOT;
+    return !s || !service_has_spec(s) || find_difference(c, t, i, s, &why, &at_us) == DIFF_NONE;
 }
 
 /* Whether another instance of the service became unhealthy after this one left the lookups. */
-static bool is_missed(const struct context *c, const struct turn *t, const struct service *s,
-                      struct local *i)
+static bool is_still_needed(const struct context *c, const struct turn *t, const struct service *s,
+                            struct local *i)
 {
     struct progress p;
     kith_time at_us = KITH_NEVER;
 
-    if (rebind_is_lost(i) || is_asked(c, i))
+    if (rebind_is_lost(i) || is_restart_requested(c, i))
         return false;
-    progress_look(&c->catalog, s, &p);
-    if (!p.well && p.wanted > 1 && !ulid_equal(&i->spec_id, &s->row.spec))
+    progress_compute(&c->catalog, s, &p);
+    if (!p.healthy && p.wanted > 1 && !ulid_equal(&i->spec_id, &s->row.spec))
         return true;
-    p.well++; /* count this instance */
+    p.healthy++; /* count this instance */
     /* Otherwise the others are just part of the same batch. */
-    return !all_are_back(t, s, &i->behind, &p, &at_us) && p.well + parallelism(c, s) <= p.wanted;
+    return !has_health_recovered(t, s, &i->rollout_wait, &p, &at_us) &&
+           p.healthy + batch_size(c, s) <= p.wanted;
 }
 
-const char *rolling_is_off(struct context *c, struct turn *t, struct local *i)
+const char *rolling_cancel_reason(struct context *c, struct turn *t, struct local *i)
 {
     const struct service *s = catalog_get(&c->catalog, &i->service);
 
     if (rolling_is_current(c, t, i))
         return "the restart is no longer needed";
-    return is_missed(c, t, s, i) ? "another instance became unhealthy, and restarts first" : NULL;
+    return is_still_needed(c, t, s, i) ? "another instance became unhealthy, and restarts first"
+                                       : NULL;
 }

@@ -36,28 +36,28 @@ struct local;
 
 #define ROLLING_TIMEOUT (30 * KITH_SEC)
 /* If no replacement is placed in this time, the instance restarts in place. */
-#define ROLLING_ROOM (5 * KITH_SEC)
+#define ROLLING_PLACE_TIMEOUT (5 * KITH_SEC)
 
 enum rolling {
     ROLLING_CURRENT, /* nothing to do */
     ROLLING_WAITS,   /* outdated, but not its turn yet */
     ROLLING_RESTART,
-    ROLLING_RENEW,  /* start a replacement in the same slot first */
-    ROLLING_SIGNAL, /* only values changed, and the service wants a SIGHUP for that */
+    ROLLING_REPLACE, /* start a replacement in the same slot first */
+    ROLLING_SIGNAL,  /* only values changed, and the service wants a SIGHUP for that */
 };
 
 /* Decides for an instance whose process is up. *ret_why is static text. Lowers *at_us to when to call again. */
-enum rolling rolling_turn(struct context *c, struct turn *t, struct local *i, const char **ret_why,
-                          kith_time *at_us);
+enum rolling rolling_decide(struct context *c, struct turn *t, struct local *i,
+                            const char **ret_why, kith_time *at_us);
 /* Before an instance's first start: returns true, with the previous version in *ret, while the current version is
  * still being tried on another instance. */
-bool rolling_proven(const struct context *c, const struct turn *t, const struct local *i,
-                    struct ulid *ret);
+bool rolling_fallback_version(const struct context *c, const struct turn *t, const struct local *i,
+                              struct ulid *ret);
 /* Whether there is a new specification or a restart request since the instance's last start. */
-bool rolling_has_news(const struct context *c, const struct service *s, const struct local *i);
+bool rolling_has_update(const struct context *c, const struct service *s, const struct local *i);
 /* Whether the instance is up to date, and needs no replacement. */
 bool rolling_is_current(struct context *c, struct turn *t, struct local *i);
 /* For an instance that is about to restart: returns a reason to cancel the restart, or NULL. */
-const char *rolling_is_off(struct context *c, struct turn *t, struct local *i);
+const char *rolling_cancel_reason(struct context *c, struct turn *t, struct local *i);
 
 #endif

@@ -24,7 +24,7 @@ static bool is_refused(const struct context *c, const struct job_run *grant)
     const struct instance *i = catalog_instance(&c->catalog, &grant->node, &grant->id);
     struct arena mem = {0};
     const struct instance_row *row =
-        i && i->state == INSTANCE_STATE_REFUSED ? instance_says(i, &mem) : NULL;
+        i && i->state == INSTANCE_STATE_REFUSED ? instance_decode(i, &mem) : NULL;
     bool refused = row && !row->started_ms &&
                    (!grant->attempt || (claims_same_series(row->attempt, grant->attempt) &&
                                         row->attempt >= grant->attempt));
@@ -33,42 +33,43 @@ static bool is_refused(const struct context *c, const struct job_run *grant)
     return refused;
 }
 
-static bool is_here(const struct context *c, const struct job_run *grant)
+static bool is_granted_here(const struct context *c, const struct job_run *grant)
 {
     return ulid_equal(&grant->node, &c->self);
 }
 
 /* Whether another host has the grant, and may start the run. */
-static bool is_taken(const struct context *c, const struct job_run *grant)
+static bool is_granted_elsewhere(const struct context *c, const struct job_run *grant)
 {
-    return !ulid_is_zero(&grant->node) && !is_here(c, grant) && !is_refused(c, grant);
+    return !ulid_is_zero(&grant->node) && !is_granted_here(c, grant) && !is_refused(c, grant);
 }
 
 /* Whether this host was granted the run before it lost or dropped its record. The run may have started then. */
 static bool is_forgotten(const struct context *c, const struct job_run *grant,
                          const struct local *i)
 {
-    return is_here(c, grant) && grant->attempt &&
+    return is_granted_here(c, grant) && grant->attempt &&
            !claims_same_series(grant->attempt, i->run_attempt);
 }
 
-bool run_here_has_chance(const struct context *c, const struct turn *t, const struct local *i)
+bool run_here_may_retry(const struct context *c, const struct turn *t, const struct local *i)
 {
-    if (i->state != INSTANCE_STATE_STOPPED || i->started_ms || i->done || !local_named(c, i))
+    if (i->state != INSTANCE_STATE_STOPPED || i->started_ms || i->done ||
+        !local_own_placement(c, i))
         return false;
     struct job_run grant = grant_of(t, i);
 
-    return !is_taken(c, &grant);
+    return !is_granted_elsewhere(c, &grant);
 }
 
 /* Names the missing voters only if there is no quorum. With a quorum the wait takes milliseconds. */
-static void say_wait(const struct context *c, struct local *i)
+static void set_wait_reason(const struct context *c, struct local *i)
 {
     struct arena mem = {0};
-    bool enough = quorum_lives(quorum_of(&c->catalog));
+    bool enough = quorum_has_majority(quorum_of(&c->catalog));
 
-    local_say(i, "waits until a majority of the voters knows that it runs here%s",
-              enough ? "" : quorum_say(&mem, &c->catalog, ": ", ""));
+    local_set_reason(i, "waits until a majority of the voters knows that it runs here%s",
+                     enough ? "" : quorum_describe(&mem, &c->catalog, ": ", ""));
     arena_deinit(&mem);
 }
 
@@ -76,22 +77,22 @@ bool run_here_may_start(struct locals *locals, struct context *c, struct turn *t
 {
     struct job_run grant = grant_of(t, i);
 
-    if (!i->run_looked)
+    if (!i->run_grant_seen)
         i->run_retried = !ulid_is_zero(&grant.node);
-    i->run_looked = true;
-    if (is_here(c, &grant) && (!grant.attempt || grant.attempt == i->run_attempt))
+    i->run_grant_seen = true;
+    if (is_granted_here(c, &grant) && (!grant.attempt || grant.attempt == i->run_attempt))
         return true;
     if (is_forgotten(c, &grant, i))
         return false; /* run_here_review() ends it */
-    if (is_taken(c, &grant)) {
-        local_say(i, "another host runs it");
-        lifecycle_rest(locals, c, t, i, INSTANCE_STATE_STOPPED);
+    if (is_granted_elsewhere(c, &grant)) {
+        local_set_reason(i, "another host runs it");
+        lifecycle_set_idle(locals, c, t, i, INSTANCE_STATE_STOPPED);
         return false;
     }
-    i->run_former = grant.node;
-    i->run_former_attempt = grant.attempt;
+    i->run_previous = grant.node;
+    i->run_previous_attempt = grant.attempt;
     locals->claims = i->claims = true;
-    say_wait(c, i);
+    set_wait_reason(c, i);
     local_write(c, t, i);
     return false;
 }
@@ -106,7 +107,7 @@ static bool is_unstarted(const struct local *i)
 
 static void report_superseded(const struct context *c, struct turn *t, struct local *i)
 {
-    if (!is_unstarted(i) || i->run_superseded || local_named(c, i) || !i->spec)
+    if (!is_unstarted(i) || i->run_superseded || local_own_placement(c, i) || !i->spec)
         return;
     struct arena mem = {0};
     struct job_row row = claims_read(t->state, &i->service, &mem);
@@ -134,11 +135,11 @@ void run_here_review(struct locals *locals, struct context *c, struct turn *t, s
         journal_add(t->journal, t->wall_us / KITH_MS, "job-lost", i->spec->name,
                     "this host has no record of how run %s ended: it is not repeated",
                     ulid_text(&i->id).s);
-    local_say(i, "it may have run here before, and is not repeated");
+    local_set_reason(i, "it may have run here before, and is not repeated");
     i->exit_status = INT64_MIN;
     i->done = true;
     i->ended_ms = t->wall_us / KITH_MS;
-    lifecycle_rest(locals, c, t, i, INSTANCE_STATE_STOPPED);
+    lifecycle_set_idle(locals, c, t, i, INSTANCE_STATE_STOPPED);
 }
 
 /* The run's claim may still be in flight, or may have been granted while this host was down. */
@@ -168,22 +169,22 @@ bool run_here_is_witness(const struct locals *locals, const struct context *c, c
     struct job_run grant = grant_of(t, i);
     bool may_have_claimed = i->state == INSTANCE_STATE_STOPPED || i->claim_us;
 
-    return is_here(c, &grant) ||
+    return is_granted_here(c, &grant) ||
            (is_unstarted(i) && may_have_claimed && may_be_granted(locals, t, i));
 }
 
-bool run_here_is_hopeless(const struct turn *t, const struct local *i)
+bool run_here_must_fail(const struct turn *t, const struct local *i)
 {
     return i->run_retried && t->wall_us >= i->run_ms * KITH_MS + RUNS_AVOID;
 }
 
-bool run_here_is_over(const struct context *c, const struct turn *t, const struct local *i)
+bool run_here_is_withdrawn(const struct context *c, const struct turn *t, const struct local *i)
 {
-    if (i->phase != PHASE_IDLE || i->state != INSTANCE_STATE_PENDING || local_named(c, i))
+    if (i->phase != PHASE_IDLE || i->state != INSTANCE_STATE_PENDING || local_own_placement(c, i))
         return false;
     struct job_run grant = grant_of(t, i);
 
-    return !is_here(c, &grant);
+    return !is_granted_here(c, &grant);
 }
 
 bool run_here_is_kept(const struct locals *locals, const struct local *i)

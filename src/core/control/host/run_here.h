@@ -16,9 +16,9 @@ struct locals;
  * must not run here. */
 bool run_here_may_start(struct locals *locals, struct context *c, struct turn *t, struct local *i);
 /* For PHASE_IDLE. Whether a run that was stopped before it started should run here after all. */
-bool run_here_has_chance(const struct context *c, const struct turn *t, const struct local *i);
+bool run_here_may_retry(const struct context *c, const struct turn *t, const struct local *i);
 /* Whether a pending run is neither placed on this host nor granted to it. */
-bool run_here_is_over(const struct context *c, const struct turn *t, const struct local *i);
+bool run_here_is_withdrawn(const struct context *c, const struct turn *t, const struct local *i);
 /* For PHASE_IDLE. Whether this is one of the job's last RUN_HERE_KEPT finished runs. */
 bool run_here_is_kept(const struct locals *locals, const struct local *i);
 
@@ -31,6 +31,6 @@ bool run_here_is_witness(const struct locals *locals, const struct context *c, c
                          const struct local *i);
 /* Whether a run that this host could not start must fail instead of moving on, because other hosts have had their
  * chance. */
-bool run_here_is_hopeless(const struct turn *t, const struct local *i);
+bool run_here_must_fail(const struct turn *t, const struct local *i);
 
 #endif

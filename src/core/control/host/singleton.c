@@ -6,28 +6,28 @@
 
 /* An instance on an unreachable host may still be running. If the host is unknown, it was forgotten and the row
  * arrived late. */
-static bool may_run(const struct context *c, const struct instance *i)
+static bool may_be_running(const struct context *c, const struct instance *i)
 {
     const struct member *host = members_get(c->catalog.members, instance_node(i));
 
-    return instance_state_runs((enum instance_state)i->state) && host && !host->forgotten &&
+    return instance_state_has_process((enum instance_state)i->state) && host && !host->forgotten &&
            host->state != MEMBER_STATE_LEFT && host->state != MEMBER_STATE_UNKNOWN;
 }
 
 /* Returns an instance of the same slot that may be running on another host, or NULL. */
-static const struct instance *former(const struct context *c, const struct local *i)
+static const struct instance *find_previous(const struct context *c, const struct local *i)
 {
     const struct service *s = catalog_get(&c->catalog, &i->service);
-    struct sorted_list_place at;
+    struct sorted_list_pos at;
     const struct instance *other;
 
     if (!s)
         return NULL;
     at = instances_of_slot(service_instances(s), &i->slot);
     for (; (other = sorted_list_at(service_instances(s), at)) != NULL &&
-           instance_is_of(other, &i->slot);
+           instance_is_in_slot(other, &i->slot);
          at = sorted_list_next(service_instances(s), at)) {
-        if (!ulid_equal(instance_node(other), &c->self) && may_run(c, other))
+        if (!ulid_equal(instance_node(other), &c->self) && may_be_running(c, other))
             return other;
     }
     return NULL;
@@ -35,34 +35,34 @@ static const struct instance *former(const struct context *c, const struct local
 
 static bool owner_may_start(struct context *c, struct turn *t, struct local *i)
 {
-    const struct instance *other = former(c, i);
+    const struct instance *other = find_previous(c, i);
 
     i->lease.awaits = other != NULL;
     if (!other)
         return true;
-    local_say(i, "waits until the previous instance of its slot on " BYTES_FMT " has exited",
-              BYTES_ARG(node_name(&c->catalog, instance_node(other))));
+    local_set_reason(i, "waits until the previous instance of its slot on " BYTES_FMT " has exited",
+                     BYTES_ARG(node_name(&c->catalog, instance_node(other))));
     local_write(c, t, i);
     return false;
 }
 
-bool sole_may_start(struct locals *locals, struct context *c, struct turn *t, struct local *i,
-                    kith_time *at_us)
+bool singleton_may_start(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                         kith_time *at_us)
 {
     if (lease_is_needed(i))
         return lease_may_start(locals, c, t, i, at_us);
     return i->spec->partition != PARTITION_OWNER || owner_may_start(c, t, i);
 }
 
-bool sole_gives_way(const struct context *c, const struct local *i, const struct placement *p)
+bool singleton_must_yield(const struct context *c, const struct local *i, const struct placement *p)
 {
-    const struct instance *next = catalog_placed(&c->catalog, p);
+    const struct instance *next = catalog_placed_instance(&c->catalog, p);
     struct arena mem = {0};
 
     if (!i->given_up || !i->spec || i->spec->partition == PARTITION_AVAILABLE || !next ||
-        !node_lives(&c->catalog, &p->row.node))
+        !node_is_alive(&c->catalog, &p->row.node))
         return false;
-    bool awaits = instance_says(next, &mem)->awaits;
+    bool awaits = instance_decode(next, &mem)->awaits;
 
     arena_deinit(&mem);
     return awaits;

@@ -1,5 +1,5 @@
-#ifndef KITH_CONTROL_SOLE_H
-#define KITH_CONTROL_SOLE_H
+#ifndef KITH_CONTROL_SINGLETON_H
+#define KITH_CONTROL_SINGLETON_H
 /*
  * Services that a network partition must not duplicate: `partition: quorum` and `partition: owner`. A slot's next
  * instance starts only after the previous one has exited, also in a manual move.
@@ -16,10 +16,11 @@ struct local;
 struct locals;
 
 /* For PHASE_IDLE, as the last precondition of a start. Returns false while the instance must wait. */
-bool sole_may_start(struct locals *locals, struct context *c, struct turn *t, struct local *i,
-                    kith_time *at_us);
+bool singleton_may_start(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                         kith_time *at_us);
 /* For PHASE_UP, when the placement names another instance. Whether this instance must stop so that the other can
  * start. */
-bool sole_gives_way(const struct context *c, const struct local *i, const struct placement *p);
+bool singleton_must_yield(const struct context *c, const struct local *i,
+                          const struct placement *p);
 
 #endif

@@ -39,7 +39,8 @@ static bool add_secret(const struct context *c, const struct turn *t, struct loc
 
     one->use = use;
     if (why)
-        local_say(i, "waits for the secret " BYTES_FMT ", which %s", BYTES_ARG(use.name), why);
+        local_set_reason(i, "waits for the secret " BYTES_FMT ", which %s", BYTES_ARG(use.name),
+                         why);
     else
         i->run.secrets_n++;
     return !why;
@@ -60,7 +61,7 @@ bool unsealing_begin(struct context *c, struct turn *t, struct local *i, struct 
     i->run.secrets = all;
     i->run.secrets_n = 0;
     if (why)
-        local_say(i, "waits for its sealed environment: %s", why);
+        local_set_reason(i, "waits for its sealed environment: %s", why);
     add_bundle(all, &i->run.secrets_n, &b);
     for (uint32_t k = 0; opened && k < spec->secrets_n; k++)
         opened = add_secret(c, t, i, all, spec->secrets[k], mem);

@@ -4,22 +4,22 @@
 #include "core/control/common/context.h"
 
 /* Sets `yields` in the instance's row, which removes it from lookups. */
-static void show(struct context *c, struct turn *t, struct local *i, bool yields)
+static void publish_yield(struct context *c, struct turn *t, struct local *i, bool yields)
 {
-    if (i->yield.shown == yields)
+    if (i->yield.published == yields)
         return;
-    i->yield.shown = yields;
+    i->yield.published = yields;
     local_write(c, t, i);
 }
 
-void yield_stay(struct context *c, struct turn *t, struct local *i)
+void yield_cancel(struct context *c, struct turn *t, struct local *i)
 {
-    show(c, t, i, false);
+    publish_yield(c, t, i, false);
     i->yield = (struct yield){0};
 }
 
-static void ask(const struct context *c, struct turn *t, const struct local *i,
-                const struct placement *p)
+static void request_confirmation(const struct context *c, struct turn *t, const struct local *i,
+                                 const struct placement *p)
 {
     const struct member *host = members_get(c->catalog.members, &p->row.node);
     struct bytes uri = host ? member_uri(host, ADDR_ROLE_BULK) : (struct bytes){0};
@@ -41,11 +41,11 @@ static bool is_needed(const struct context *c, const struct service *s, const st
     uint32_t others = 0;
 
     /* An outdated instance cannot fill another slot. */
-    if (i->state != INSTANCE_STATE_RUNNING || i->renews)
+    if (i->state != INSTANCE_STATE_RUNNING || i->being_replaced)
         return false;
     INSTANCES_FOREACH (other, service_instances(s))
         others += instance_healthy(&c->catalog, other) && !ulid_equal(instance_id(other), &i->id) &&
-                  !node_restarts(&c->catalog, instance_node(other));
+                  !node_is_restarting(&c->catalog, instance_node(other));
     return others < service_wanted(&c->catalog, s);
 }
 
@@ -53,25 +53,25 @@ static bool is_needed(const struct context *c, const struct service *s, const st
 static bool is_worth_asking(const struct context *c, const struct local *i,
                             const struct placement *p)
 {
-    const struct instance *other = catalog_placed(&c->catalog, p);
+    const struct instance *other = catalog_placed_instance(&c->catalog, p);
 
-    return other && node_lives(&c->catalog, &p->row.node) && instance_healthy(&c->catalog, other) &&
-           !is_needed(c, other->service, i);
+    return other && node_is_alive(&c->catalog, &p->row.node) &&
+           instance_healthy(&c->catalog, other) && !is_needed(c, other->service, i);
 }
 
-static void take_answer(struct context *c, struct turn *t, struct local *i)
+static void apply_response(struct context *c, struct turn *t, struct local *i)
 {
     struct yield *y = &i->yield;
 
-    if (y->answer == YIELD_YES) {
-        show(c, t, i, true);
-        y->step = YIELD_LEAVES;
+    if (y->response == YIELD_YES) {
+        publish_yield(c, t, i, true);
+        y->step = YIELD_DRAINING;
         y->next_us = t->now_us + YIELD_AFTER;
-    } else if (y->answer == YIELD_NO) {
-        show(c, t, i, false);
-        y->step = YIELD_ASKS;
+    } else if (y->response == YIELD_NO) {
+        publish_yield(c, t, i, false);
+        y->step = YIELD_CONFIRMING;
     }
-    y->answer = YIELD_NOTHING;
+    y->response = YIELD_NOTHING;
 }
 
 bool yield_settle(struct context *c, struct turn *t, struct local *i, const struct placement *p,
@@ -82,22 +82,22 @@ bool yield_settle(struct context *c, struct turn *t, struct local *i, const stru
     bool worth = is_worth_asking(c, i, p);
 
     if (y->placement != p->hash || !worth) {
-        yield_stay(c, t, i);
+        yield_cancel(c, t, i);
         if (!worth)
             return false;
         y->placement = p->hash;
     }
-    if (y->step == YIELD_ASKS_AGAIN && y->answer == YIELD_YES)
+    if (y->step == YIELD_RECONFIRMING && y->response == YIELD_YES)
         return true;
-    take_answer(c, t, i);
+    apply_response(c, t, i);
     if (t->now_us >= y->next_us) {
-        if (y->step == YIELD_ASKS_AGAIN) { /* the second confirmation timed out */
-            show(c, t, i, false);
+        if (y->step == YIELD_RECONFIRMING) { /* the second confirmation timed out */
+            publish_yield(c, t, i, false);
             y->timeouts += y->timeouts < YIELD_DOUBLINGS_MAX;
         }
-        y->step = y->step == YIELD_LEAVES ? YIELD_ASKS_AGAIN : YIELD_ASKS;
-        y->next_us = t->now_us + (YIELD_AGAIN << y->timeouts);
-        ask(c, t, i, p);
+        y->step = y->step == YIELD_DRAINING ? YIELD_RECONFIRMING : YIELD_CONFIRMING;
+        y->next_us = t->now_us + (YIELD_RETRY << y->timeouts);
+        request_confirmation(c, t, i, p);
     }
     *at_us = kith_time_min(*at_us, y->next_us);
     return false;
@@ -105,36 +105,37 @@ bool yield_settle(struct context *c, struct turn *t, struct local *i, const stru
 
 /* Whether another instance may stop in favour of `i`. A given-up instance may replace another given-up one, since it
  * keeps running until it has a successor itself. */
-static bool is_well(const struct local *i, bool other_given_up)
+static bool can_replace(const struct local *i, bool other_given_up)
 {
-    return i->phase == PHASE_UP && i->state == INSTANCE_STATE_RUNNING && i->lasted &&
-           (!i->given_up || other_given_up) && !i->renews;
+    return i->phase == PHASE_UP && i->state == INSTANCE_STATE_RUNNING && i->started_ok &&
+           (!i->given_up || other_given_up) && !i->being_replaced;
 }
 
 /* Whether the local instance has priority over the other, healthy one. The older instance wins. */
-static bool precedes(const struct local *i, const struct slot_told *other)
+static bool has_priority(const struct local *i, const struct slot_told *other)
 {
-    if (i->given_up || i->renews || i->state != INSTANCE_STATE_RUNNING)
+    if (i->given_up || i->being_replaced || i->state != INSTANCE_STATE_RUNNING)
         return false;
     return i->started_ms != other->started_ms ? i->started_ms < other->started_ms
                                               : ulid_compare(&i->id, &other->instance) < 0;
 }
 
-bool yield_beside(struct locals *locals, struct context *c, struct turn *t, struct local *i,
-                  const struct placement *p, kith_time *at_us)
+bool yield_settle_local(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                        const struct placement *p, kith_time *at_us)
 {
     const struct local *other = local_find(locals, &p->row.instance);
     struct yield *y = &i->yield;
 
-    if (!other || !is_well(other, i->given_up) ||
+    if (!other || !can_replace(other, i->given_up) ||
         is_needed(c, catalog_get(&c->catalog, &i->service), i) ||
-        precedes(i, &(struct slot_told){.instance = other->id, .started_ms = other->started_ms})) {
-        yield_stay(c, t, i);
+        has_priority(i,
+                     &(struct slot_told){.instance = other->id, .started_ms = other->started_ms})) {
+        yield_cancel(c, t, i);
         return false;
     }
-    if (y->step != YIELD_LEAVES) {
-        show(c, t, i, true);
-        y->step = YIELD_LEAVES;
+    if (y->step != YIELD_DRAINING) {
+        publish_yield(c, t, i, true);
+        y->step = YIELD_DRAINING;
         y->next_us = t->now_us + YIELD_AFTER;
     }
     *at_us = kith_time_min(*at_us, y->next_us);
@@ -143,25 +144,25 @@ bool yield_beside(struct locals *locals, struct context *c, struct turn *t, stru
 
 /* ---- messages ---- */
 
-void yield_asked(struct locals *locals, struct context *c, struct turn *t,
-                 const struct incoming *in)
+void yield_on_request(struct locals *locals, struct context *c, struct turn *t,
+                      const struct incoming *in)
 {
     struct slot_ask request;
-    struct slot_told answer;
+    struct slot_told response;
     struct arena mem = {0};
     struct buf out = {0};
     struct wire_error err;
 
     if (!slot_ask_decode(&request, in->payload, &mem, &err)) {
         const struct local *i = local_find(locals, &request.instance);
-        const struct placement *p = i ? local_named(c, i) : NULL;
+        const struct placement *p = i ? local_own_placement(c, i) : NULL;
 
-        answer = (struct slot_told){.instance = request.instance, .placement = request.placement};
-        if (p && p->hash == request.placement && is_well(i, request.given_up) && !c->leaving) {
-            answer.healthy = true;
-            answer.started_ms = i->started_ms;
+        response = (struct slot_told){.instance = request.instance, .placement = request.placement};
+        if (p && p->hash == request.placement && can_replace(i, request.given_up) && !c->leaving) {
+            response.healthy = true;
+            response.started_ms = i->started_ms;
         }
-        slot_told_encode(&out, &answer);
+        slot_told_encode(&out, &response);
         post_reply(t->post, t->out, in->route, WIRE_SLOT_TOLD, buf_bytes(&out),
                    in->envelope->correlation);
     }
@@ -169,22 +170,23 @@ void yield_asked(struct locals *locals, struct context *c, struct turn *t,
     arena_deinit(&mem);
 }
 
-void yield_told(struct locals *locals, struct context *c, const struct incoming *in)
+void yield_on_response(struct locals *locals, struct context *c, const struct incoming *in)
 {
-    struct slot_told answer;
+    struct slot_told response;
     struct arena mem = {0};
     struct wire_error err;
     struct local *i;
 
-    if (!slot_told_decode(&answer, in->payload, &mem, &err)) {
+    if (!slot_told_decode(&response, in->payload, &mem, &err)) {
         TREE_FOREACH_FROM(i, local_tree, locals_first(locals))
         {
             const struct placement *p = local_placement(c, i);
 
-            if (p && i->yield.placement == answer.placement && p->hash == answer.placement &&
-                ulid_equal(&p->row.instance, &answer.instance) &&
+            if (p && i->yield.placement == response.placement && p->hash == response.placement &&
+                ulid_equal(&p->row.instance, &response.instance) &&
                 ulid_equal(&p->row.node, &in->who.id))
-                i->yield.answer = answer.healthy && !precedes(i, &answer) ? YIELD_YES : YIELD_NO;
+                i->yield.response =
+                    response.healthy && !has_priority(i, &response) ? YIELD_YES : YIELD_NO;
         }
         c->dirty = true;
     }
@@ -193,8 +195,8 @@ void yield_told(struct locals *locals, struct context *c, const struct incoming 
 
 /* ---- before a start ---- */
 
-static bool still_answers(struct lost *lost, const struct context *c, struct turn *t,
-                          const struct instance *i, kith_time *at_us)
+static bool still_responds(struct lost *lost, const struct context *c, struct turn *t,
+                           const struct instance *i, kith_time *at_us)
 {
     const struct member *host = members_get(c->catalog.members, instance_node(i));
     struct arena mem = {0};
@@ -205,11 +207,11 @@ static bool still_answers(struct lost *lost, const struct context *c, struct tur
         return true; /* the host is back, and the placement will name its instance */
     if (host->state != MEMBER_STATE_DEAD || !i->ports_n)
         return false;
-    const struct instance_row *says = instance_says(i, &mem);
-    enum answer answer = lost_ask(lost, t, host, says->addr, says->ports[0].port, at_us);
+    const struct instance_row *row = instance_decode(i, &mem);
+    enum port_reach response = lost_probe_port(lost, t, host, row->addr, row->ports[0].port, at_us);
 
     arena_deinit(&mem);
-    return answer == ANSWER_ACCEPTS || answer == ANSWER_AWAITED;
+    return response == REACH_ACCEPTED || response == REACH_PENDING;
 }
 
 bool yield_awaits(struct lost *lost, const struct context *c, struct turn *t, const struct local *i,
@@ -220,14 +222,14 @@ bool yield_awaits(struct lost *lost, const struct context *c, struct turn *t, co
     const struct member *by = p ? members_get(c->catalog.members, &p->row.coordinator) : NULL;
     const struct instance *other;
 
-    if (!s || !by || !by->row || by->row->feature >= FEATURE_ASKS)
+    if (!s || !by || !by->row || by->row->feature >= FEATURE_HOST_QUERY)
         return false;
-    struct sorted_list_place at = instances_of_slot(service_instances(s), &i->slot);
+    struct sorted_list_pos at = instances_of_slot(service_instances(s), &i->slot);
 
     for (; (other = sorted_list_at(service_instances(s), at)) != NULL &&
-           instance_is_of(other, &i->slot);
+           instance_is_in_slot(other, &i->slot);
          at = sorted_list_next(service_instances(s), at)) {
-        if (still_answers(lost, c, t, other, at_us))
+        if (still_responds(lost, c, t, other, at_us))
             return true;
     }
     return false;

@@ -18,7 +18,7 @@ struct context;
 struct lost;
 
 #define YIELD_AFTER (1 * KITH_SEC) /* time out of lookups before the instance is stopped */
-#define YIELD_AGAIN (1 * KITH_SEC) /* interval for repeating the request to the other host */
+#define YIELD_RETRY (1 * KITH_SEC) /* interval for repeating the request to the other host */
 /* YIELD_RETRY doubles whenever the second confirmation times out. A slow host would otherwise never confirm in time,
  * and the instance would leave and enter the lookups forever, which adds to the load of all hosts. */
 #define YIELD_DOUBLINGS_MAX 5
@@ -28,10 +28,10 @@ struct lost;
 bool yield_settle(struct context *c, struct turn *t, struct local *i, const struct placement *p,
                   kith_time *at_us);
 /* Like yield_settle(), when `p` names a replacement on this host. */
-bool yield_beside(struct locals *locals, struct context *c, struct turn *t, struct local *i,
-                  const struct placement *p, kith_time *at_us);
+bool yield_settle_local(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                        const struct placement *p, kith_time *at_us);
 /* Cancels any yield. Call when the placement names this instance or none. */
-void yield_stay(struct context *c, struct turn *t, struct local *i);
+void yield_cancel(struct context *c, struct turn *t, struct local *i);
 
 /* Whether a start must wait because the slot's previous instance still responds or is being probed. This applies to
  * placements by an earlier release, which assumes that instances stop with their daemon. */
@@ -39,8 +39,8 @@ bool yield_awaits(struct lost *lost, const struct context *c, struct turn *t, co
                   kith_time *at_us);
 
 /* Handle slot_ask and slot_told from other hosts. */
-void yield_asked(struct locals *locals, struct context *c, struct turn *t,
-                 const struct incoming *in);
-void yield_told(struct locals *locals, struct context *c, const struct incoming *in);
+void yield_on_request(struct locals *locals, struct context *c, struct turn *t,
+                      const struct incoming *in);
+void yield_on_response(struct locals *locals, struct context *c, const struct incoming *in);
 
 #endif

@@ -24,7 +24,7 @@ const char *certificate_status_obstacle(const struct context *c, const struct st
         return NULL;
     if (members_feature(c->catalog.members) < FEATURE_HTTPS)
         return "some hosts run a version without automatic HTTPS: upgrade them";
-    if (!quorum_lives(quorum_of(&c->catalog)))
+    if (!quorum_has_majority(quorum_of(&c->catalog)))
         return "nothing is ordered without a majority of the voters: bring back the missing hosts";
     if (ordering_lacks_lego(c, state))
         return "lego is not installed on any host: run `apt install lego` on the ingress hosts";
@@ -34,7 +34,7 @@ const char *certificate_status_obstacle(const struct context *c, const struct st
     return NULL;
 }
 
-static const char *remedy(const struct site_certificate *cert)
+static const char *remedy_text(const struct site_certificate *cert)
 {
     switch (cert->row.outcome) {
     case ACME_OUTCOME_RATE_LIMITED:
@@ -51,23 +51,23 @@ static const char *remedy(const struct site_certificate *cert)
     }
 }
 
-static void add(struct buf *out, struct bytes sentence)
+static void add_sentence(struct buf *out, struct bytes sentence)
 {
     if (sentence.len)
         buf_printf(out, "%s" BYTES_FMT, out->len ? ". " : "", BYTES_ARG(sentence));
 }
 
-static void explain(struct buf *out, const struct site_certificate *cert, int64_t now_ms)
+static void add_explanation(struct buf *out, const struct site_certificate *cert, int64_t now_ms)
 {
     const struct certificate_row *row = &cert->row;
 
     if (cert->source == CERTIFICATE_NONE) {
-        add(out, bytes_str(cert->why_none));
+        add_sentence(out, bytes_str(cert->why_none));
     } else if (cert->source != CERTIFICATE_SECRET) {
-        add(out, row->problem);
-        add(out, row->error);
+        add_sentence(out, row->problem);
+        add_sentence(out, row->error);
         if (row->error.len)
-            add(out, bytes_str(remedy(cert)));
+            add_sentence(out, bytes_str(remedy_text(cert)));
     } else if (certificate_status_is_failing(cert, now_ms) ||
                (row->source == cert->version && now_ms >= row->not_after_ms)) {
         buf_printf(
@@ -83,7 +83,7 @@ static void explain(struct buf *out, const struct site_certificate *cert, int64_
 static const char *state_of(const struct context *c, const struct site_certificate *cert,
                             bool blocked, int64_t now_ms)
 {
-    const struct lease_known *lease = ordering_unfinished(&c->catalog, cert);
+    const struct observed_lease *lease = ordering_unfinished(&c->catalog, cert);
     bool served = certificate_is_served(cert, now_ms);
 
     if (served && now_ms >= cert->row.not_after_ms)
@@ -115,14 +115,15 @@ struct certificate_info certificate_status(const struct context *c, const struct
     struct buf message = {0};
 
     if (blocked) {
-        add(&message, bytes_str(obstacle));
+        add_sentence(&message, bytes_str(obstacle));
     } else if (served && certificate_store_try(c, t->state, cert)) {
         blocked = true;
-        add(&message,
+        add_sentence(
+            &message,
             bytes_str(
                 "this host cannot open the certificate yet: if that lasts, run `kith certs retry NAME --force`"));
     }
-    explain(&message, cert, now_ms);
+    add_explanation(&message, cert, now_ms);
     struct certificate_info info = {
         .name = cert->name,
         .service = cert->service->row.name,

@@ -33,11 +33,11 @@ int certificate_store_put(struct turn *t, const struct ulid *id, struct certific
 
 /* Deletes the secret `previous`, and any older than an hour, which lost a race. A newer secret may belong to a row
  * that has not arrived yet. */
-static void delete_secrets(struct turn *t, const struct ulid *id, const struct ulid *former)
+static void delete_secrets(struct turn *t, const struct ulid *id, const struct ulid *previous)
 {
     struct arena mem = {0};
     struct bytes prefix = secret_name(id, /* stored= */ NULL, &mem),
-                 name = secret_name(id, former, &mem);
+                 name = secret_name(id, previous, &mem);
 
     for (const struct row *row = state_first(t->state, TABLE_ID_SECRET, prefix); row;
          row = state_next(t->state, row, prefix)) {
@@ -48,8 +48,8 @@ static void delete_secrets(struct turn *t, const struct ulid *id, const struct u
     arena_deinit(&mem);
 }
 
-static int seal(const struct context *c, struct turn *t, struct bytes name, struct bytes value,
-                struct arena *mem)
+static int store_sealed(const struct context *c, struct turn *t, struct bytes name,
+                        struct bytes value, struct arena *mem)
 {
     struct key32 key;
 
@@ -66,7 +66,7 @@ static int seal(const struct context *c, struct turn *t, struct bytes name, stru
 int certificate_store_replace(const struct context *c, struct turn *t, const struct ulid *id,
                               struct certificate_row row, const struct acme_result *result)
 {
-    struct ulid former = row.stored;
+    struct ulid previous = row.stored;
     struct arena mem = {0};
 
     row.stored = turn_ulid(t);
@@ -74,11 +74,11 @@ int certificate_store_replace(const struct context *c, struct turn *t, const str
     row.not_after_ms = result->not_after_ms;
     row.issuer = result->issuer;
     row.thumbprint = result->thumbprint;
-    int r = seal(c, t, secret_name(id, &row.stored, &mem), result->pem, &mem);
+    int r = store_sealed(c, t, secret_name(id, &row.stored, &mem), result->pem, &mem);
 
     r = r ? r : certificate_store_put(t, id, row);
     if (r == 0)
-        delete_secrets(t, id, &former);
+        delete_secrets(t, id, &previous);
     arena_deinit(&mem);
     return r;
 }

@@ -8,13 +8,13 @@ void https_deinit(struct https *h)
     serving_deinit(&h->serving);
 }
 
-static void wake(struct https *h, struct context *c, const struct turn *t)
+static void schedule_now(struct https *h, struct context *c, const struct turn *t)
 {
     h->at_us = t->now_us;
     c->deadline_us = kith_time_min(c->deadline_us, t->now_us);
 }
 
-static bool concerns(const struct row *row)
+static bool is_relevant(const struct row *row)
 {
     if (row->table == TABLE_ID_LEASE) /* only those of certificate orders */
         return row->key.len && row->key.data[0] == CERTIFICATE_ID_MARK;
@@ -23,8 +23,8 @@ static bool concerns(const struct row *row)
 
 void https_row(struct https *h, struct context *c, const struct turn *t, const struct row *row)
 {
-    if (concerns(row) && (h->used || certificates_are_used(&c->catalog, t->state)))
-        wake(h, c, t);
+    if (is_relevant(row) && (h->used || certificates_are_used(&c->catalog, t->state)))
+        schedule_now(h, c, t);
 }
 
 void https_listen(struct https *h, const struct context *c, struct turn *t, bool listens)
@@ -41,18 +41,18 @@ void https_listen(struct https *h, const struct context *c, struct turn *t, bool
     arena_deinit(&mem);
 }
 
-void https_answered(struct https *h, struct context *c, struct turn *t,
-                    const struct acme_result *result)
+void https_on_result(struct https *h, struct context *c, struct turn *t,
+                     const struct acme_result *result)
 {
     struct arena mem = {0};
     struct certificates all = certificates_list(&c->catalog, t->state, &mem);
 
-    ordering_answered(&h->ordering, c, t, &all, result);
+    ordering_on_result(&h->ordering, c, t, &all, result);
     arena_deinit(&mem);
-    wake(h, c, t);
+    schedule_now(h, c, t);
 }
 
-static struct https_totals add_up(const struct certificates *all, int64_t now_ms)
+static struct https_totals count_totals(const struct certificates *all, int64_t now_ms)
 {
     struct https_totals totals = {0};
 
@@ -77,13 +77,13 @@ kith_time https_settle(struct https *h, struct key_store *store, struct context 
     if (t->now_us < h->at_us)
         return h->at_us;
     h->used = certificates_are_used(&c->catalog, t->state);
-    h->at_us = h->used ? t->now_us + HTTPS_LOOK : KITH_NEVER;
+    h->at_us = h->used ? t->now_us + HTTPS_POLL : KITH_NEVER;
     if (!h->used && !was_used)
         return h->at_us;
     struct certificates all = certificates_list(&c->catalog, t->state, &mem);
 
     serving_update(&h->serving, c, t, &all, h->listens);
-    h->totals = add_up(&all, t->wall_us / KITH_MS);
+    h->totals = count_totals(&all, t->wall_us / KITH_MS);
     h->at_us = kith_time_min(h->at_us, ordering_settle(&h->ordering, store, c, t, &all));
     arena_deinit(&mem);
     return h->at_us;

@@ -2,12 +2,12 @@
 #define KITH_CONTROL_HTTPS_H
 /*
  * Automatic HTTPS on this host: it calls ordering.h and serving.h when a row that concerns them changes, when one of
- * their timers expires, and every HTTPS_LOOK. In a cluster without certificates it has no timer and no memory.
+ * their timers expires, and every HTTPS_POLL. In a cluster without certificates it has no timer and no memory.
  */
 #include "core/control/https/ordering.h"
 #include "core/control/https/serving.h"
 
-#define HTTPS_LOOK (1 * KITH_MIN) /* the wall clock may have been set */
+#define HTTPS_POLL (1 * KITH_MIN) /* the wall clock may have been set */
 
 struct https { /* valid when zeroed */
     struct ordering ordering;
@@ -27,8 +27,8 @@ void https_row(struct https *h, struct context *c, const struct turn *t, const s
 /* Sets whether this host's ingress listens. Its certificates are sent immediately, before HAProxy is configured. */
 void https_listen(struct https *h, const struct context *c, struct turn *t, bool listens);
 /* Handles EVENT_ACME. */
-void https_answered(struct https *h, struct context *c, struct turn *t,
-                    const struct acme_result *result);
+void https_on_result(struct https *h, struct context *c, struct turn *t,
+                     const struct acme_result *result);
 /* Returns when to call it again. */
 kith_time https_settle(struct https *h, struct key_store *store, struct context *c, struct turn *t);
 

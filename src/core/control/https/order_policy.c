@@ -3,15 +3,15 @@
 #include "core/state/hash.h"
 #include "lib/calendar/civil.h"
 
-#define RECENT_MAX CERTIFICATE_ROW_ORDERED_MS_MAX_ITEMS
-#define PACE_MS    (3 * ORDER_HOUR_MS)
+#define RECENT_MAX        CERTIFICATE_ROW_ORDERED_MS_MAX_ITEMS
+#define CLUSTER_WINDOW_MS (3 * ORDER_HOUR_MS)
 
-static int64_t least(int64_t a, int64_t b)
+static int64_t smaller_ms(int64_t a, int64_t b)
 {
     return a < b ? a : b;
 }
 
-static int64_t most(int64_t a, int64_t b)
+static int64_t larger_ms(int64_t a, int64_t b)
 {
     return a > b ? a : b;
 }
@@ -19,16 +19,16 @@ static int64_t most(int64_t a, int64_t b)
 /* 0 without a failure. */
 static int64_t backoff_ms(int64_t first_ms, uint64_t failures, int64_t max_ms)
 {
-    return failures ? least(first_ms << (failures < 16 ? failures - 1 : 15), max_ms) : 0;
+    return failures ? smaller_ms(first_ms << (failures < 16 ? failures - 1 : 15), max_ms) : 0;
 }
 
 /* ---- scheduling ---- */
 
 /* Renewal is due after two thirds of the lifetime. The jitter spreads names that were issued together. */
-static int64_t wanted_ms(const struct site_certificate *cert)
+static int64_t renewal_due_ms(const struct site_certificate *cert)
 {
     const struct certificate_row *row = &cert->row;
-    int64_t life_ms = most(row->not_after_ms - row->not_before_ms, 0);
+    int64_t life_ms = larger_ms(row->not_after_ms - row->not_before_ms, 0);
 
     if (ulid_is_zero(&row->stored) || row->imported || row->issued_by != row->directory)
         return 0;
@@ -47,7 +47,7 @@ int64_t order_policy_due_ms(const struct site_certificate *cert, const struct ht
         return row->source == cert->version && !row->retry ? ORDER_NEVER : 0;
     case CERTIFICATE_HTTP:
     case CERTIFICATE_DNS:
-        return row->retry ? row->next_ms : most(wanted_ms(cert), row->next_ms);
+        return row->retry ? row->next_ms : larger_ms(renewal_due_ms(cert), row->next_ms);
     default:
         return ORDER_NEVER;
     }
@@ -62,7 +62,7 @@ int64_t order_policy_takeover_ms(const struct site_certificate *cert, uint64_t u
     if (unfinished > 1)
         return backoff_ms(ORDER_BACKOFF_MS, unfinished - 1, ORDER_DAY_MS);
     return certificate_is_served(cert, now_ms)
-               ? least(most(cert->row.not_after_ms - now_ms, 0) / 10, ORDER_HOUR_MS)
+               ? smaller_ms(larger_ms(cert->row.not_after_ms - now_ms, 0) / 10, ORDER_HOUR_MS)
                : 0;
 }
 
@@ -86,9 +86,9 @@ bool order_policy_checked(struct certificate_row *row, const struct acme_result 
     int64_t since_ms = now_ms - row->unreachable_ms;
 
     row->retry = CERTIFICATE_RETRY_NONE;
-    row->next_ms =
-        now_ms + (since_ms > ORDER_HOUR_MS ? 5 * ORDER_MINUTE_MS
-                                           : least(most(since_ms / 4, 1000), ORDER_MINUTE_MS));
+    row->next_ms = now_ms + (since_ms > ORDER_HOUR_MS
+                                 ? 5 * ORDER_MINUTE_MS
+                                 : smaller_ms(larger_ms(since_ms / 4, 1000), ORDER_MINUTE_MS));
     return false;
 }
 
@@ -97,10 +97,10 @@ struct budget {
     int64_t free_ms; /* when the oldest use ends */
 };
 
-static void spend(struct budget *b, int64_t until_ms, int64_t now_ms)
+static void count_use(struct budget *b, int64_t until_ms, int64_t now_ms)
 {
     if (until_ms > now_ms)
-        b->free_ms = b->used++ ? least(b->free_ms, until_ms) : until_ms;
+        b->free_ms = b->used++ ? smaller_ms(b->free_ms, until_ms) : until_ms;
 }
 
 struct budgets {
@@ -120,19 +120,20 @@ static struct budgets count_budgets(const struct site_certificate *cert, const s
         if (certificate_row_decode(&other, row.value, &mem, &err))
             continue;
         for (uint32_t i = 0; i < other.ordered_ms_n; i++)
-            spend(&b.cluster, least(other.ordered_ms[i], now_ms) + PACE_MS, now_ms);
+            count_use(&b.cluster, smaller_ms(other.ordered_ms[i], now_ms) + CLUSTER_WINDOW_MS,
+                      now_ms);
         if (!other.author.len || bytes_equal(other.name, cert->name))
             continue;
-        spend(&b.limited, other.new_ms + ORDER_WEEK_MS, now_ms);
+        count_use(&b.limited, other.new_ms + ORDER_WEEK_MS, now_ms);
         if (bytes_equal(other.author, cert->author))
-            spend(&b.author, other.new_ms + ORDER_WEEK_MS, now_ms);
+            count_use(&b.author, other.new_ms + ORDER_WEEK_MS, now_ms);
     }
     arena_deinit(&mem);
     return b;
 }
 
-static bool is_within(struct certificate_row *row, struct budget b, uint32_t max, const char *what,
-                      const char *remedy, struct arena *mem)
+static bool check_budget(struct certificate_row *row, struct budget b, uint32_t max,
+                         const char *what, const char *remedy, struct arena *mem)
 {
     if (b.used < max)
         return true;
@@ -146,18 +147,18 @@ static bool is_within(struct certificate_row *row, struct budget b, uint32_t max
 static bool fits_budgets(struct site_certificate *cert, const struct state *state, int64_t now_ms,
                          struct arena *mem)
 {
-    static const char ask[] = "wait, or have an administrator run `kith certs retry`";
+    static const char advice[] = "wait, or have an administrator run `kith certs retry`";
     struct budgets b = count_budgets(cert, state, now_ms);
     struct certificate_row *row = &cert->row;
 
     if (cert->author.len && !row->issued_by && !row->retry &&
-        (!is_within(row, b.author, ORDER_AUTHOR_MAX, "new names in a week for one team", ask,
-                    mem) ||
-         !is_within(row, b.limited, ORDER_LIMITED_MAX, "new names in a week for all teams", ask,
-                    mem)))
+        (!check_budget(row, b.author, ORDER_AUTHOR_MAX, "new names in a week for one team", advice,
+                       mem) ||
+         !check_budget(row, b.limited, ORDER_LIMITED_MAX, "new names in a week for all teams",
+                       advice, mem)))
         return false;
-    return is_within(row, b.cluster, ORDER_CLUSTER_MAX, "orders in 3 hours",
-                     "Kith waits until the next attempt", mem);
+    return check_budget(row, b.cluster, ORDER_CLUSTER_MAX, "orders in 3 hours",
+                        "Kith waits until the next attempt", mem);
 }
 
 bool order_policy_begin(struct site_certificate *cert, const struct state *state, int64_t now_ms,
@@ -187,7 +188,8 @@ bool order_policy_begin(struct site_certificate *cert, const struct state *state
 /* The wait after the CA has issued a certificate, usable or not: at most 4 a week for a name. 0 if it issued none. */
 static int64_t issued_wait_ms(const struct acme_result *result)
 {
-    return least(most(result->not_after_ms - result->not_before_ms, 0) / 4, 2 * ORDER_DAY_MS);
+    return smaller_ms(larger_ms(result->not_after_ms - result->not_before_ms, 0) / 4,
+                      2 * ORDER_DAY_MS);
 }
 
 static int64_t failure_wait_ms(const struct certificate_row *row, const struct acme_result *result,
@@ -204,13 +206,15 @@ static int64_t failure_wait_ms(const struct certificate_row *row, const struct a
     case ACME_OUTCOME_RATE_LIMITED:
         if (result->retry_ms <= now_ms)
             return ORDER_DAY_MS;
-        return most(least(result->retry_ms - now_ms, ORDER_WEEK_MS) + ORDER_MINUTE_MS, wait_ms);
+        return larger_ms(smaller_ms(result->retry_ms - now_ms, ORDER_WEEK_MS) + ORDER_MINUTE_MS,
+                         wait_ms);
     default:
-        return most(issued_wait_ms(result), wait_ms);
+        return larger_ms(issued_wait_ms(result), wait_ms);
     }
 }
 
-static void fail(struct certificate_row *row, const struct acme_result *result, int64_t now_ms)
+static void record_failure(struct certificate_row *row, const struct acme_result *result,
+                           int64_t now_ms)
 {
     row->failures++;
     int64_t wait_ms = failure_wait_ms(row, result, now_ms);
@@ -221,9 +225,9 @@ static void fail(struct certificate_row *row, const struct acme_result *result, 
     if (!row->unreachable_ms)
         return;
     /* The reachability check continues, so that a corrected DNS record takes effect soon. */
-    row->unchecked_ms = now_ms + most(wait_ms, ORDER_HOUR_MS);
+    row->unchecked_ms = now_ms + larger_ms(wait_ms, ORDER_HOUR_MS);
     if (result->outcome != ACME_OUTCOME_RATE_LIMITED && !issued_wait_ms(result))
-        row->next_ms = now_ms + least(wait_ms, ORDER_BACKOFF_MS);
+        row->next_ms = now_ms + smaller_ms(wait_ms, ORDER_BACKOFF_MS);
 }
 
 void order_policy_ended(struct certificate_row *row, const struct acme_result *result,
@@ -233,7 +237,7 @@ void order_policy_ended(struct certificate_row *row, const struct acme_result *r
     row->outcome = result->outcome;
     row->error = result->error;
     if (result->outcome != ACME_OUTCOME_DONE) {
-        fail(row, result, now_ms);
+        record_failure(row, result, now_ms);
         return;
     }
     row->failures = 0;
@@ -247,7 +251,7 @@ void order_policy_ended(struct certificate_row *row, const struct acme_result *r
 
 /* ---- kith certs retry ---- */
 
-static const char *until(const char *text, int64_t at_ms, struct arena *mem)
+static const char *with_timestamp(const char *text, int64_t at_ms, struct arena *mem)
 {
     struct buf time = {0};
 
@@ -264,15 +268,16 @@ static const char *why_no_order(const struct site_certificate *cert, bool force,
     const struct certificate_row *row = &cert->row;
 
     if (row->ordered_ms_n == RECENT_MAX && row->ordered_ms[0] > now_ms - ORDER_HOUR_MS)
-        return until(
+        return with_timestamp(
             "it was ordered 4 times within an hour, close to the CA's limit: try again after",
-            least(row->ordered_ms[0], now_ms) + ORDER_HOUR_MS, mem);
+            smaller_ms(row->ordered_ms[0], now_ms) + ORDER_HOUR_MS, mem);
     if (force)
         return NULL;
-    if (now_ms < wanted_ms(cert))
+    if (now_ms < renewal_due_ms(cert))
         return "its certificate is not due for renewal: add --force to replace it";
     if (row->outcome == ACME_OUTCOME_RATE_LIMITED && row->next_ms > now_ms)
-        return until("the CA has limited the rate: add --force, or wait until", row->next_ms, mem);
+        return with_timestamp("the CA has limited the rate: add --force, or wait until",
+                              row->next_ms, mem);
     return NULL;
 }
 

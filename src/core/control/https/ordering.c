@@ -9,10 +9,10 @@
 #include "core/wire/ingress_names.h"
 #include "core/wire/text.h"
 
-#define ASK_AGAIN   (1 * KITH_SEC)
-#define CLAIM_TIME  (10 * KITH_SEC)
-#define RESUME_WAIT (2 * KITH_SEC) /* the row with the result may arrive after the lease */
-#define WRITE_PAUSE (5 * KITH_SEC) /* after a write that failed */
+#define LEASE_REQUEST_RETRY (1 * KITH_SEC)
+#define CLAIM_TIMEOUT       (10 * KITH_SEC)
+#define RESUME_WAIT         (2 * KITH_SEC) /* the row with the result may arrive after the lease */
+#define WRITE_PAUSE         (5 * KITH_SEC) /* after a write that failed */
 
 struct pass {
     struct ordering *o;
@@ -39,21 +39,21 @@ static kith_time from_wall(const struct pass *p, int64_t at_ms)
                                             : p->t->now_us + (at_ms - p->now_ms) * KITH_MS;
 }
 
-static bool wrote(struct pass *p, int result)
+static bool check_write(struct pass *p, int result)
 {
     if (result != 0)
         p->o->pause_us = p->t->now_us + WRITE_PAUSE;
     return result == 0;
 }
 
-static void send(struct pass *p, const struct order_task *task, struct effect_acme e)
+static void emit_task(struct pass *p, const struct order_task *task, struct effect_acme e)
 {
     e.id = task->id;
     effects_add(p->t->out, &(struct effect){.kind = EFFECT_ACME, .acme = e});
 }
 
 /* The task's files stay until the result is on this host's disk. */
-static void release(struct pass *p, struct order_task *task)
+static void release_task(struct pass *p, struct order_task *task)
 {
     effects_add(p->t->out, &(struct effect){.kind = EFFECT_ACME,
                                             .wait = state_unstored(p->t->state),
@@ -63,19 +63,19 @@ static void release(struct pass *p, struct order_task *task)
 
 /* ---- choosing the ordering host ---- */
 
-static struct ulid note_id(const struct ulid *node, struct arena *mem)
+static struct ulid no_lego_row_id(const struct ulid *node, struct arena *mem)
 {
     return certificate_id(bytes_str(arena_printf(mem, "no lego on %s", ulid_text(node).s)));
 }
 
 struct orderer {
     const struct member *host;
-    int64_t lacks_ms; /* when it last found no lego; 0: it never did */
+    int64_t no_lego_ms; /* when it last found no lego; 0: it never did */
     bool selected;
 };
 
 /* Hosts without lego take turns, so that an installation on any of them is noticed. */
-static struct orderer elect(const struct context *c, const struct state *state)
+static struct orderer elect_orderer(const struct context *c, const struct state *state)
 {
     const struct members *members = c->catalog.members;
     struct arena mem = {0};
@@ -84,14 +84,14 @@ static struct orderer elect(const struct context *c, const struct state *state)
 
     for (const struct member *m = members_first(members); m; m = members_next(members, m)) {
         if (!m->row || m->row->feature < FEATURE_HTTPS || m->state != MEMBER_STATE_ALIVE ||
-            stills_have(&c->catalog.stills, members, &m->id))
+            stalled_nodes_has(&c->catalog.stalled, members, &m->id))
             continue;
-        struct ulid note = note_id(&m->id, &mem);
+        struct ulid note = no_lego_row_id(&m->id, &mem);
         struct orderer one = {m, certificate_row_get(state, &note, &mem).changed_ms,
                               ingress_selects(&ingress, m)};
 
-        if (!best.host || one.lacks_ms < best.lacks_ms ||
-            (one.lacks_ms == best.lacks_ms && one.selected && !best.selected))
+        if (!best.host || one.no_lego_ms < best.no_lego_ms ||
+            (one.no_lego_ms == best.no_lego_ms && one.selected && !best.selected))
             best = one;
     }
     arena_deinit(&mem);
@@ -100,16 +100,16 @@ static struct orderer elect(const struct context *c, const struct state *state)
 
 bool ordering_lacks_lego(const struct context *c, const struct state *state)
 {
-    return elect(c, state).lacks_ms != 0;
+    return elect_orderer(c, state).no_lego_ms != 0;
 }
 
 static void note_lego(struct pass *p, bool missing)
 {
-    struct ulid id = note_id(&p->c->self, &p->mem);
+    struct ulid id = no_lego_row_id(&p->c->self, &p->mem);
     const struct row *row = state_get(p->t->state, TABLE_ID_CERTIFICATE, ulid_bytes(&id));
 
     if (missing)
-        (void)wrote(p, certificate_store_put(p->t, &id, (struct certificate_row){0}));
+        (void)check_write(p, certificate_store_put(p->t, &id, (struct certificate_row){0}));
     else if (row)
         (void)state_delete(p->t->state, TABLE_ID_CERTIFICATE, ulid_bytes(&id),
                            row->version.major + 1);
@@ -117,17 +117,17 @@ static void note_lego(struct pass *p, bool missing)
 
 /* ---- leases ---- */
 
-static const struct lease_known *lease_of(const struct catalog *c, const struct ulid *subject)
+static const struct observed_lease *lease_of(const struct catalog *c, const struct ulid *subject)
 {
     struct slot slot = slot_ordinal(0);
 
     return leases_find(&c->leases, subject, &slot);
 }
 
-const struct lease_known *ordering_unfinished(const struct catalog *c,
-                                              const struct site_certificate *cert)
+const struct observed_lease *ordering_unfinished(const struct catalog *c,
+                                                 const struct site_certificate *cert)
 {
-    const struct lease_known *lease = lease_of(c, &cert->id);
+    const struct observed_lease *lease = lease_of(c, &cert->id);
 
     return lease && lease->row.fence > cert->row.fence && cert->source != CERTIFICATE_SECRET &&
                    cert->source != CERTIFICATE_NONE
@@ -135,60 +135,61 @@ const struct lease_known *ordering_unfinished(const struct catalog *c,
                : NULL;
 }
 
-static bool holds(const struct pass *p, const struct order_task *task)
+static bool holds_lease(const struct pass *p, const struct order_task *task)
 {
-    const struct lease_known *lease = lease_of(&p->c->catalog, &task->subject);
+    const struct observed_lease *lease = lease_of(&p->c->catalog, &task->subject);
 
     return lease && ulid_equal(&lease->row.node, &p->c->self) &&
            ulid_equal(&lease->row.instance, &task->id);
 }
 
-static void prepare_ask(const struct pass *p, struct order_task *task, uint64_t fence,
-                        kith_time at_us)
+static void prepare_request(const struct pass *p, struct order_task *task, uint64_t fence,
+                            kith_time at_us)
 {
-    const struct lease_known *lease = lease_of(&p->c->catalog, &task->subject);
+    const struct observed_lease *lease = lease_of(&p->c->catalog, &task->subject);
 
-    task->ask = (struct lease_row){.node = p->c->self,
-                                   .instance = task->id,
-                                   .number = (lease ? lease->row.number : 0) + 1,
-                                   .fence = fence,
-                                   .lasts_ms = ORDERING_LEASE / KITH_MS};
-    task->ask_us = at_us;
+    task->request = (struct lease_row){.node = p->c->self,
+                                       .instance = task->id,
+                                       .number = (lease ? lease->row.number : 0) + 1,
+                                       .fence = fence,
+                                       .lasts_ms = ORDERING_LEASE / KITH_MS};
+    task->request_us = at_us;
 }
 
-static void claim(struct pass *p, struct order_task *task, uint64_t fence)
+static void begin_claim(struct pass *p, struct order_task *task, uint64_t fence)
 {
-    prepare_ask(p, task, fence, p->t->now_us);
+    prepare_request(p, task, fence, p->t->now_us);
     task->phase = ORDER_CLAIMING;
-    task->give_up_us = p->t->now_us + CLAIM_TIME;
+    task->give_up_us = p->t->now_us + CLAIM_TIMEOUT;
 }
 
 static void claim_next(struct pass *p, struct order_task *task, const struct site_certificate *cert)
 {
-    const struct lease_known *lease = lease_of(&p->c->catalog, &cert->id);
+    const struct observed_lease *lease = lease_of(&p->c->catalog, &cert->id);
 
-    claim(p, task,
-          (lease && lease->row.fence > cert->row.fence ? lease->row.fence : cert->row.fence) + 1);
+    begin_claim(p, task,
+                (lease && lease->row.fence > cert->row.fence ? lease->row.fence : cert->row.fence) +
+                    1);
 }
 
-static void ask(struct pass *p, struct order_task *task)
+static void request_lease(struct pass *p, struct order_task *task)
 {
     struct slot slot = slot_ordinal(0);
     struct buf key = {0};
 
-    if (!is_due(p, task->ask_us))
+    if (!is_due(p, task->request_us))
         return;
     placement_key_put(&key, &task->subject, &slot);
-    claiming_lease(p->store, p->c, p->t, buf_bytes(&key), &task->ask);
+    claiming_lease(p->store, p->c, p->t, buf_bytes(&key), &task->request);
     buf_deinit(&key);
-    task->ask_us = p->t->now_us + ASK_AGAIN;
-    (void)is_due(p, task->ask_us);
+    task->request_us = p->t->now_us + LEASE_REQUEST_RETRY;
+    (void)is_due(p, task->request_us);
 }
 
 /* ---- results ---- */
 
-static void imported(struct pass *p, struct site_certificate *cert,
-                     const struct acme_result *result)
+static void handle_import_result(struct pass *p, struct site_certificate *cert,
+                                 const struct acme_result *result)
 {
     struct certificate_row row = cert->row;
 
@@ -196,17 +197,17 @@ static void imported(struct pass *p, struct site_certificate *cert,
     row.refusal = result->error;
     row.retry = CERTIFICATE_RETRY_NONE;
     if (result->outcome != ACME_OUTCOME_DONE) {
-        (void)wrote(p, certificate_store_put(p->t, &cert->id, row));
+        (void)check_write(p, certificate_store_put(p->t, &cert->id, row));
         return;
     }
     row.imported = true;
     row.name_claim = cert->name_claim;
-    (void)wrote(p, certificate_store_replace(p->c, p->t, &cert->id, row, result));
+    (void)check_write(p, certificate_store_replace(p->c, p->t, &cert->id, row, result));
 }
 
 static kith_time due_us(const struct pass *p, const struct site_certificate *cert)
 {
-    const struct lease_known *lease = ordering_unfinished(&p->c->catalog, cert);
+    const struct observed_lease *lease = ordering_unfinished(&p->c->catalog, cert);
     kith_time at_us = from_wall(p, order_policy_due_ms(cert, &p->all->settings));
 
     if (!lease)
@@ -214,14 +215,14 @@ static kith_time due_us(const struct pass *p, const struct site_certificate *cer
     if (ulid_equal(&lease->row.node, &p->c->self)) /* left to resume_task() */
         return KITH_NEVER;
     kith_time free_us =
-        lease_over_us(lease) +
+        lease_expiry_us(lease) +
         order_policy_takeover_ms(cert, lease->row.fence - cert->row.fence, p->now_ms) * KITH_MS;
 
     return at_us > free_us ? at_us : free_us;
 }
 
-static void checked(struct pass *p, struct order_task *task, struct site_certificate *cert,
-                    const struct acme_result *result)
+static void handle_check_result(struct pass *p, struct order_task *task,
+                                struct site_certificate *cert, const struct acme_result *result)
 {
     note_lego(p, result->outcome == ACME_OUTCOME_NO_LEGO);
     if (result->outcome == ACME_OUTCOME_NO_LEGO || due_us(p, cert) > p->t->now_us)
@@ -229,7 +230,7 @@ static void checked(struct pass *p, struct order_task *task, struct site_certifi
     bool orders = order_policy_checked(&cert->row, result, p->now_ms) &&
                   order_policy_begin(cert, p->t->state, p->now_ms, &p->mem);
 
-    if (wrote(p, certificate_store_put(p->t, &cert->id, cert->row)) && orders)
+    if (check_write(p, certificate_store_put(p->t, &cert->id, cert->row)) && orders)
         claim_next(p, task, cert);
 }
 
@@ -245,8 +246,9 @@ static void log_result(struct pass *p, struct bytes name, const struct acme_resu
 
 /* `cert` NULL: the name was removed meanwhile. It may come back, so the result is kept. A service may also have named
  * its own certificate meanwhile. The order counts then too, or a team could repeat that to order without a limit. */
-static void ordered(struct pass *p, struct order_task *task, const struct site_certificate *cert,
-                    const struct acme_result *result)
+static void handle_order_result(struct pass *p, struct order_task *task,
+                                const struct site_certificate *cert,
+                                const struct acme_result *result)
 {
     struct certificate_row row =
         cert ? cert->row : certificate_row_get(p->t->state, &task->subject, &p->mem);
@@ -255,11 +257,11 @@ static void ordered(struct pass *p, struct order_task *task, const struct site_c
     int r;
 
     task->phase = ORDER_FREE;
-    if (!holds(p, task)) {
-        release(p, task);
+    if (!holds_lease(p, task)) {
+        release_task(p, task);
         return;
     }
-    row.fence = task->ask.fence;
+    row.fence = task->request.fence;
     if (!obsolete)
         order_policy_ended(&row, result, &p->all->settings, p->now_ms);
     if (obsolete || has_own || result->outcome != ACME_OUTCOME_DONE) {
@@ -269,15 +271,15 @@ static void ordered(struct pass *p, struct order_task *task, const struct site_c
         row.source = 0;
         r = certificate_store_replace(p->c, p->t, &task->subject, row, result);
     }
-    if (!wrote(p, r)) /* resume_task() fetches the result again */
+    if (!check_write(p, r)) /* resume_task() fetches the result again */
         return;
     if (!obsolete && !has_own)
         log_result(p, row.name, result);
-    release(p, task);
+    release_task(p, task);
 }
 
-void ordering_answered(struct ordering *o, struct context *c, struct turn *t,
-                       struct certificates *all, const struct acme_result *result)
+void ordering_on_result(struct ordering *o, struct context *c, struct turn *t,
+                        struct certificates *all, const struct acme_result *result)
 {
     struct pass p = {.o = o, .c = c, .t = t, .all = all, .now_ms = t->wall_us / KITH_MS};
 
@@ -290,11 +292,11 @@ void ordering_answered(struct ordering *o, struct context *c, struct turn *t,
 
         task->phase = ORDER_FREE;
         if (phase == ORDER_RUNNING)
-            ordered(&p, task, cert, result);
+            handle_order_result(&p, task, cert, result);
         else if (phase == ORDER_CHECKING && cert && certificate_is_ordered(cert))
-            checked(&p, task, cert, result);
+            handle_check_result(&p, task, cert, result);
         else if (phase == ORDER_IMPORTING && cert && cert->version == task->version)
-            imported(&p, cert, result);
+            handle_import_result(&p, cert, result);
     }
     arena_deinit(&p.mem);
 }
@@ -321,7 +323,8 @@ static const char *open_secrets(struct pass *p, struct effect_acme *e)
     return NULL;
 }
 
-static void run(struct pass *p, struct order_task *task, const struct site_certificate *cert)
+static void start_order(struct pass *p, struct order_task *task,
+                        const struct site_certificate *cert)
 {
     struct effect_acme e = {
         .task = ACME_TASK_ORDER, .name = cert->name, .settings = p->all->settings};
@@ -329,7 +332,7 @@ static void run(struct pass *p, struct order_task *task, const struct site_certi
     task->phase = ORDER_RUNNING;
     task->version = cert->row.directory;
     if (cert->source == CERTIFICATE_ACCOUNT) {
-        send(p, task, (struct effect_acme){.task = ACME_TASK_ACCOUNT});
+        emit_task(p, task, (struct effect_acme){.task = ACME_TASK_ACCOUNT});
         return;
     }
     if (cert->source != CERTIFICATE_DNS)
@@ -337,12 +340,12 @@ static void run(struct pass *p, struct order_task *task, const struct site_certi
     const char *why = open_secrets(p, &e);
 
     if (why)
-        ordered(p, task, cert,
-                &(struct acme_result){
-                    .outcome = ACME_OUTCOME_NOT_STARTED,
-                    .error = wire_text_make(&p->mem, bytes_str(why), ACME_RESULT_ERROR_MAX)});
+        handle_order_result(p, task, cert,
+                            &(struct acme_result){.outcome = ACME_OUTCOME_NOT_STARTED,
+                                                  .error = wire_text_make(&p->mem, bytes_str(why),
+                                                                          ACME_RESULT_ERROR_MAX)});
     else
-        send(p, task, e);
+        emit_task(p, task, e);
     certificate_store_wipe(e.pem);
     for (uint32_t i = 0; i < e.credentials_n; i++)
         certificate_store_wipe(e.credentials[i]);
@@ -350,13 +353,13 @@ static void run(struct pass *p, struct order_task *task, const struct site_certi
 
 /* A grant that arrives after the task has given up is handled by resume_task(). So lego never starts on an old
  * grant. */
-static void advance(struct pass *p, struct order_task *task)
+static void advance_task(struct pass *p, struct order_task *task)
 {
-    const struct lease_known *lease = lease_of(&p->c->catalog, &task->subject);
-    bool decided = lease && lease->row.number >= task->ask.number;
+    const struct observed_lease *lease = lease_of(&p->c->catalog, &task->subject);
+    bool decided = lease && lease->row.number >= task->request.number;
 
-    if (decided && !holds(p, task)) {
-        release(p, task);
+    if (decided && !holds_lease(p, task)) {
+        release_task(p, task);
         return;
     }
     if (task->phase == ORDER_CLAIMING) {
@@ -366,18 +369,18 @@ static void advance(struct pass *p, struct order_task *task)
             (decided && (!cert || !ordering_unfinished(&p->c->catalog, cert))))
             task->phase = ORDER_FREE;
         else if (decided)
-            run(p, task, cert);
+            start_order(p, task, cert);
     }
     if (task->phase == ORDER_FREE)
         return;
     if (decided)
-        prepare_ask(p, task, task->ask.fence, p->t->now_us + ORDERING_LEASE / 4);
-    ask(p, task);
+        prepare_request(p, task, task->request.fence, p->t->now_us + ORDERING_LEASE / 4);
+    request_lease(p, task);
 }
 
 /* ---- new tasks ---- */
 
-static struct order_task *free_task(struct ordering *o)
+static struct order_task *find_free_task(struct ordering *o)
 {
     for (struct order_task *task = o->tasks; task < o->tasks + ORDERING_TASKS; task++) {
         if (task->phase == ORDER_FREE)
@@ -400,38 +403,38 @@ static bool has_account(const struct pass *p)
     return p->all->settings.account && p->all->account.row.account == p->all->settings.account;
 }
 
-static void resume(struct pass *p, const struct site_certificate *cert)
+static void resume_task(struct pass *p, const struct site_certificate *cert)
 {
-    const struct lease_known *lease = ordering_unfinished(&p->c->catalog, cert);
-    struct order_task *task = free_task(p->o);
+    const struct observed_lease *lease = ordering_unfinished(&p->c->catalog, cert);
+    struct order_task *task = find_free_task(p->o);
 
     if (!lease || !task || !ulid_equal(&lease->row.node, &p->c->self) ||
         has_task(p->o, &cert->id) || (certificate_is_ordered(cert) && !has_account(p)) ||
         !is_due(p, lease->since_us + RESUME_WAIT))
         return;
     *task = (struct order_task){.id = lease->row.instance, .subject = cert->id};
-    claim(p, task, lease->row.fence);
+    begin_claim(p, task, lease->row.fence);
 }
 
 /* A secret that cannot be opened yet is tried again when secrets change. */
 static void start_import(struct pass *p, const struct site_certificate *cert)
 {
     struct effect_acme e = {.task = ACME_TASK_IMPORT, .name = cert->name};
-    struct order_task *task = free_task(p->o);
+    struct order_task *task = find_free_task(p->o);
 
     if (!task || has_task(p->o, &cert->id) || due_us(p, cert) > p->t->now_us ||
         sealing_open(&e.pem, p->c, p->t->state, cert->secret, &p->mem))
         return;
     *task =
         (struct order_task){ORDER_IMPORTING, turn_ulid(p->t), cert->id, .version = cert->version};
-    send(p, task, e);
+    emit_task(p, task, e);
     certificate_store_wipe(e.pem);
 }
 
 static void start_account(struct pass *p)
 {
     const struct site_certificate *account = &p->all->account;
-    struct order_task *task = free_task(p->o);
+    struct order_task *task = find_free_task(p->o);
 
     if (!task || has_task(p->o, &account->id) || !is_due(p, due_us(p, account)))
         return;
@@ -478,7 +481,7 @@ static const struct site_certificate *next_due(struct pass *p)
 
 /* Until the CA has issued a certificate to this account, orders run one at a time: parallel first orders would each
  * register the account. */
-static bool has_room(const struct pass *p)
+static bool may_start_order(const struct pass *p)
 {
     bool busy = false;
 
@@ -491,27 +494,28 @@ static bool has_room(const struct pass *p)
     return !busy;
 }
 
-static void start_checks(struct pass *p, int64_t lacks_ms)
+static void start_checks(struct pass *p, int64_t no_lego_ms)
 {
     const struct site_certificate *cert;
     struct order_task *task;
 
-    while ((task = free_task(p->o)) != NULL && has_room(p) && (cert = next_due(p)) != NULL &&
-           is_due(p, from_wall(p, lacks_ms + ORDERING_LEGO / KITH_MS)) &&
+    while ((task = find_free_task(p->o)) != NULL && may_start_order(p) &&
+           (cert = next_due(p)) != NULL &&
+           is_due(p, from_wall(p, no_lego_ms + ORDERING_LEGO_POLL / KITH_MS)) &&
            !certificate_store_try(p->c, p->t->state, &p->all->account)) {
         bool fetches =
             cert->source == CERTIFICATE_HTTP && cert->row.retry != CERTIFICATE_RETRY_FORCE;
 
         *task = (struct order_task){ORDER_CHECKING, turn_ulid(p->t), .subject = cert->id};
-        send(p, task,
-             (struct effect_acme){.task = ACME_TASK_CHECK,
-                                  .name = cert->name,
-                                  .thumbprint = fetches ? p->all->account.row.thumbprint
-                                                        : (struct bytes){0}});
+        emit_task(p, task,
+                  (struct effect_acme){.task = ACME_TASK_CHECK,
+                                       .name = cert->name,
+                                       .thumbprint = fetches ? p->all->account.row.thumbprint
+                                                             : (struct bytes){0}});
     }
 }
 
-static void prune(struct pass *p)
+static void prune_if_due(struct pass *p)
 {
     if (p->t->now_us < p->c->started_us + KITH_HOUR || p->t->now_us < p->o->prune_us)
         return;
@@ -521,26 +525,26 @@ static void prune(struct pass *p)
 
 static void start_tasks(struct pass *p)
 {
-    bool majority = quorum_lives(quorum_of(&p->c->catalog));
-    struct orderer orderer = elect(p->c, p->t->state);
+    bool majority = quorum_has_majority(quorum_of(&p->c->catalog));
+    struct orderer orderer = elect_orderer(p->c, p->t->state);
     bool elected = orderer.host && ulid_equal(&orderer.host->id, &p->c->self);
 
     if (majority)
-        resume(p, &p->all->account);
+        resume_task(p, &p->all->account);
     for (const struct site_certificate *cert = p->all->items; cert < p->all->items + p->all->n;
          cert++) {
         if (majority)
-            resume(p, cert);
+            resume_task(p, cert);
         if (elected && cert->source == CERTIFICATE_SECRET)
             start_import(p, cert);
     }
     if (!elected || !majority)
         return;
     if (has_account(p))
-        start_checks(p, orderer.lacks_ms);
+        start_checks(p, orderer.no_lego_ms);
     else
         start_account(p);
-    prune(p);
+    prune_if_due(p);
 }
 
 kith_time ordering_settle(struct ordering *o, struct key_store *store, struct context *c,
@@ -554,9 +558,9 @@ kith_time ordering_settle(struct ordering *o, struct key_store *store, struct co
     for (struct order_task *task = o->tasks; task < o->tasks + ORDERING_TASKS; task++) {
         if (task->phase != ORDER_CLAIMING && task->phase != ORDER_RUNNING)
             continue;
-        advance(&p, task);
+        advance_task(&p, task);
         if (task->phase == ORDER_FREE) /* another task can start */
-            (void)is_due(&p, t->now_us + CLAIMING_AGAIN);
+            (void)is_due(&p, t->now_us + CLAIMING_RETRY);
     }
     arena_deinit(&p.mem);
     return p.at_us;

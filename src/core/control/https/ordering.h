@@ -21,9 +21,9 @@
 #include "core/control/catalog/certificate_rows.h"
 #include "core/control/common/context.h"
 
-#define ORDERING_TASKS 4u
-#define ORDERING_LEASE (30 * KITH_SEC)
-#define ORDERING_LEGO  (15 * KITH_SEC) /* between two checks for a missing lego */
+#define ORDERING_TASKS     4u
+#define ORDERING_LEASE     (30 * KITH_SEC)
+#define ORDERING_LEGO_POLL (15 * KITH_SEC) /* between two checks for a missing lego */
 
 struct key_store;
 
@@ -38,8 +38,8 @@ struct order_task {
     struct ulid id;
     struct ulid subject; /* certificate_id() */
     uint64_t version;    /* of the secret that is imported, or the hash of the CA's URL */
-    struct lease_row ask;
-    kith_time ask_us, give_up_us;
+    struct lease_row request;
+    kith_time request_us, give_up_us;
 };
 
 struct ordering { /* valid and idle when zeroed */
@@ -51,12 +51,12 @@ struct ordering { /* valid and idle when zeroed */
 /* Returns when to call it again. */
 kith_time ordering_settle(struct ordering *o, struct key_store *store, struct context *c,
                           struct turn *t, struct certificates *all);
-void ordering_answered(struct ordering *o, struct context *c, struct turn *t,
-                       struct certificates *all, const struct acme_result *result);
+void ordering_on_result(struct ordering *o, struct context *c, struct turn *t,
+                        struct certificates *all, const struct acme_result *result);
 
 /* The lease of an order that has no result yet, or NULL. */
-const struct lease_known *ordering_unfinished(const struct catalog *c,
-                                              const struct site_certificate *cert);
+const struct observed_lease *ordering_unfinished(const struct catalog *c,
+                                                 const struct site_certificate *cert);
 /* Whether every live host has reported that it has no lego. */
 bool ordering_lacks_lego(const struct context *c, const struct state *state);
 

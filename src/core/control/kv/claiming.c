@@ -7,13 +7,13 @@
 #include "core/control/kv/paxos/proposer.h"
 
 /* There is no response: the requester learns the result from the row. */
-static void propose(struct key_store *store, struct context *c, struct turn *t,
-                    const struct key_op *ops, uint32_t ops_n)
+static void propose_ops(struct key_store *store, struct context *c, struct turn *t,
+                        const struct key_op *ops, uint32_t ops_n)
 {
     struct buf payload = {0};
 
     change_keys_encode(&payload, &(struct change_keys){.ops = ops, .ops_n = ops_n});
-    proposer_take(store, c, t, /* in= */ NULL, /* forwarded= */ false, buf_bytes(&payload));
+    proposer_submit(store, c, t, /* in= */ NULL, /* forwarded= */ false, buf_bytes(&payload));
     buf_deinit(&payload);
 }
 
@@ -23,11 +23,11 @@ static void propose_run(struct key_store *store, struct context *c, struct turn 
     struct buf run = {0};
 
     job_run_encode(&run, &claim->run);
-    propose(store, c, t,
-            &(struct key_op){.kind = KEY_OP_KIND_CLAIM,
-                             .key = ulid_bytes(&claim->service),
-                             .value = buf_bytes(&run)},
-            1);
+    propose_ops(store, c, t,
+                &(struct key_op){.kind = KEY_OP_KIND_CLAIM,
+                                 .key = ulid_bytes(&claim->service),
+                                 .value = buf_bytes(&run)},
+                1);
     buf_deinit(&run);
 }
 
@@ -44,7 +44,7 @@ static void propose_lease(struct key_store *store, struct context *c, struct tur
         {.kind = KEY_OP_KIND_LEASE, .key = claim->key, .value = buf_bytes(&values[0])},
         {.kind = KEY_OP_KIND_LEASE, .key = claim->name_key, .value = buf_bytes(&values[1])}};
 
-    propose(store, c, t, ops, claim->name_key.len ? 2 : 1);
+    propose_ops(store, c, t, ops, claim->name_key.len ? 2 : 1);
     buf_deinit(&values[0]);
     buf_deinit(&values[1]);
 }
@@ -75,52 +75,53 @@ void claiming_receive_lease(struct key_store *store, struct context *c, struct t
 }
 
 /* Returns the host that is the proposer, or NULL if this host must propose. */
-static const struct member *keeper_of(const struct context *c)
+static const struct member *remote_proposer(const struct context *c)
 {
-    struct ulid keeper;
+    struct ulid proposer;
 
-    return control_keys_keeper(c, &keeper) && !ulid_equal(&keeper, &c->self)
-               ? members_get(c->catalog.members, &keeper)
+    return control_keys_proposer(c, &proposer) && !ulid_equal(&proposer, &c->self)
+               ? members_get(c->catalog.members, &proposer)
                : NULL;
 }
 
-static void send(struct turn *t, const struct member *keeper, enum wire_kind kind,
-                 const struct buf *payload)
+static void send_to_proposer(struct turn *t, const struct member *proposer, enum wire_kind kind,
+                             const struct buf *payload)
 {
-    post_send(t->post, t->out, member_uri(keeper, ADDR_ROLE_BULK), kind, buf_bytes(payload),
+    post_send(t->post, t->out, member_uri(proposer, ADDR_ROLE_BULK), kind, buf_bytes(payload),
               /* correlation= */ 0);
 }
 
-static void ask(struct key_store *store, struct context *c, struct turn *t, const struct local *i)
+static void request_run(struct key_store *store, struct context *c, struct turn *t,
+                        const struct local *i)
 {
     struct claim_run claim = {.service = i->service,
                               .run = {.id = i->id,
                                       .node = c->self,
                                       .run_ms = i->run_ms,
-                                      .former = i->run_former,
+                                      .former = i->run_previous,
                                       .attempt = i->run_attempt,
-                                      .former_attempt = i->run_former_attempt}};
-    const struct member *keeper = keeper_of(c);
+                                      .former_attempt = i->run_previous_attempt}};
+    const struct member *proposer = remote_proposer(c);
     struct buf out = {0};
 
-    if (!keeper) {
+    if (!proposer) {
         propose_run(store, c, t, &claim);
         return;
     }
     claim_run_encode(&out, &claim);
-    send(t, keeper, WIRE_CLAIM_RUN, &out);
+    send_to_proposer(t, proposer, WIRE_CLAIM_RUN, &out);
     buf_deinit(&out);
 }
 
 static void send_lease(struct key_store *store, struct context *c, struct turn *t,
                        const struct claim_lease *claim)
 {
-    const struct member *keeper = keeper_of(c);
+    const struct member *proposer = remote_proposer(c);
     struct buf out = {0};
 
-    if (keeper) {
+    if (proposer) {
         claim_lease_encode(&out, claim);
-        send(t, keeper, WIRE_CLAIM_LEASE, &out);
+        send_to_proposer(t, proposer, WIRE_CLAIM_LEASE, &out);
     } else {
         propose_lease(store, c, t, claim);
     }
@@ -133,17 +134,17 @@ void claiming_lease(struct key_store *store, struct context *c, struct turn *t, 
     send_lease(store, c, t, &(struct claim_lease){.key = key, .row = *row});
 }
 
-static void ask_lease(struct key_store *store, struct context *c, struct turn *t,
-                      const struct local *i)
+static void request_lease(struct key_store *store, struct context *c, struct turn *t,
+                          const struct local *i)
 {
     const struct lease *l = &i->lease;
-    struct claim_lease claim = {.row = l->ask};
+    struct claim_lease claim = {.row = l->request};
     struct buf key = {0}, name_key = {0};
 
     placement_key_put(&key, &i->service, &i->slot);
     placement_key_put(&name_key, &l->name, &i->slot);
-    claim.key = buf_bytes(l->ask.number ? &key : &name_key);
-    if (!l->ask.number) {
+    claim.key = buf_bytes(l->request.number ? &key : &name_key);
+    if (!l->request.number) {
         claim.row.number = l->name_number;
     } else if (l->name_number) {
         claim.name_key = buf_bytes(&name_key);
@@ -165,15 +166,15 @@ kith_time claiming_settle(struct key_store *store, struct locals *locals, struct
     locals->claims = false;
     TREE_FOREACH_FROM(i, local_tree, locals_first(locals))
     {
-        if (i->lease.sends)
-            ask_lease(store, c, t, i);
-        i->lease.sends = false;
+        if (i->lease.send_due)
+            request_lease(store, c, t, i);
+        i->lease.send_due = false;
         if (!i->claims)
             continue;
         i->claims = false; /* host_settle() sets it again at each visit */
         if (t->now_us >= i->claim_us) {
-            i->claim_us = t->now_us + CLAIMING_AGAIN;
-            ask(store, c, t, i);
+            i->claim_us = t->now_us + CLAIMING_RETRY;
+            request_run(store, c, t, i);
         }
         i->at_us = kith_time_min(i->at_us, i->claim_us);
         at_us = kith_time_min(at_us, i->claim_us);

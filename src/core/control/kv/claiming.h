@@ -3,13 +3,13 @@
 /*
  * Requests the job runs that this host is to start (catalog/claims.h) from the proposer for keys, which decides with a
  * majority of the voters (proposer.h). The response is the row, which replicates to every host. Until it arrives, the
- * request is repeated every CLAIMING_AGAIN; a duplicate request for a run leaves the row unchanged. Leases
+ * request is repeated every CLAIMING_RETRY; a duplicate request for a run leaves the row unchanged. Leases
  * (host/lease.h) are requested in the same way, at the times that their module chooses.
  */
 #include "core/state/turn.h"
 #include "core/wire/gen/service.h"
 
-#define CLAIMING_AGAIN (250 * KITH_MS)
+#define CLAIMING_RETRY (250 * KITH_MS)
 
 struct context;
 struct key_store;

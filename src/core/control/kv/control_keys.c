@@ -18,7 +18,7 @@
 
 /* The proposer is the first live voter by rendezvous hashing of this id. All keys share one id, so that any
  * transaction is a single decision. */
-static const struct ulid keeper_id = {.b = "keys and locks  "};
+static const struct ulid proposer_id = {.b = "keys and locks  "};
 
 struct key_lock {
     struct bytes key; /* owned */
@@ -27,14 +27,14 @@ struct key_lock {
     TREE_ENTRY(key_lock) by_key;
 };
 
-static inline int compare(const struct key_lock *a, const struct key_lock *b)
+static inline int compare_locks(const struct key_lock *a, const struct key_lock *b)
 {
     return bytes_compare(a->key, b->key);
 }
 
-TREE_FUNCTIONS(key_locks, key_lock, by_key, compare)
+TREE_FUNCTIONS(key_locks, key_lock, by_key, compare_locks)
 
-static void drop(struct control_keys *k, struct key_lock *l)
+static void remove_lock(struct control_keys *k, struct key_lock *l)
 {
     TREE_REMOVE(key_locks, &k->locks, l);
     mem_free((void *)(uintptr_t)l->key.data);
@@ -46,12 +46,12 @@ void control_keys_deinit(struct control_keys *k)
     struct key_lock *l, *next;
 
     TREE_FOREACH_SAFE(l, key_locks, &k->locks, next)
-    drop(k, l);
+    remove_lock(k, l);
 }
 
 /* ---- the index of locks ---- */
 
-static void take_lock(struct control_keys *k, const struct row *row)
+static void index_lock(struct control_keys *k, const struct row *row)
 {
     struct key_lock wanted = {.key = row->key};
     struct key_lock *held = TREE_FIND(key_locks, &k->locks, &wanted);
@@ -62,7 +62,7 @@ static void take_lock(struct control_keys *k, const struct row *row)
 
     if (bad || ulid_is_zero(&value.session)) {
         if (held)
-            drop(k, held);
+            remove_lock(k, held);
     } else {
         if (!held) {
             held = mem_alloc(sizeof(*held));
@@ -83,14 +83,14 @@ void control_keys_row(struct key_store *store, struct context *c, struct turn *t
     size_t bytes = row->value.len + row->key.len;
 
     if (row->table == TABLE_ID_LOCK)
-        take_lock(k, row);
+        index_lock(k, row);
     else {
-        k->room -= k->room > 0;
-        k->room_bytes -= bytes < k->room_bytes ? bytes : k->room_bytes;
+        k->free_keys -= k->free_keys > 0;
+        k->free_bytes -= bytes < k->free_bytes ? bytes : k->free_bytes;
     }
     acceptor_row(store, t);
     keyfeed_touch(&store->keyfeed, TABLE_ID_KEY, row->key);
-    k->look = c->dirty = true;
+    k->dirty = c->dirty = true;
 }
 
 void control_keys_start(struct key_store *store, struct turn *t)
@@ -98,8 +98,8 @@ void control_keys_start(struct key_store *store, struct turn *t)
     struct row row = {0};
 
     while (state_walk(t->state, TABLE_ID_LOCK, &row))
-        take_lock(&store->keys, &row);
-    store->keys.look = true;
+        index_lock(&store->keys, &row);
+    store->keys.dirty = true;
     if (store->keyfeed.on)
         keyfeed_begin(store, t);
 }
@@ -110,25 +110,25 @@ void control_keys_member(struct key_store *store, struct turn *t, const struct u
 
     for (; row; row = state_next(t->state, row, ulid_bytes(node)))
         keyfeed_touch(&store->keyfeed, TABLE_ID_SESSION, row->key);
-    store->keys.look = store->sessions.look = true;
-    store->voting.looked = false;
+    store->keys.dirty = store->sessions.dirty = true;
+    store->voting.up_to_date = false;
 }
 
 /* ---- locks whose session has ended ---- */
 
-static bool has_ended(struct key_store *store, struct context *c, struct turn *t,
-                      struct key_lock *l)
+static bool has_session_ended(struct key_store *store, struct context *c, struct turn *t,
+                              struct key_lock *l)
 {
     struct buf key = {0};
     struct session_row value;
     struct ulid node;
-    const struct session_place *counts =
-        session_places_find(&store->sessions.places, &l->session, &c->self).counts;
+    const struct session_place *winner =
+        session_index_find(&store->sessions.places, &l->session, &c->self).winner;
 
     /* The voters need a row that ends the session. It follows soon after the death of the session's host
      * (orphans.h). */
     if (sessions_valid(store, c, t, &l->session, &node, &value) ||
-        (counts && !counts->ended && renewals_are_confirmed(c))) {
+        (winner && !winner->ended && renewals_are_confirmed(c))) {
         l->unknown_us = KITH_NEVER;
         return false;
     }
@@ -140,25 +140,25 @@ static bool has_ended(struct key_store *store, struct context *c, struct turn *t
         return true;
     if (l->unknown_us == KITH_NEVER)
         l->unknown_us = t->now_us;
-    return t->now_us >= l->unknown_us + SESSION_UNKNOWN;
+    return t->now_us >= l->unknown_us + SESSION_UNKNOWN_GRACE;
 }
 
-bool control_keys_is_keeper(const struct context *c)
+bool control_keys_is_proposer(const struct context *c)
 {
     struct ulid node;
 
-    return c->catalog.voters.stamp ? control_keys_keeper(c, &node) && ulid_equal(&node, &c->self)
-                                   : place_coordinates(&c->catalog, &keeper_id);
+    return c->catalog.voters.stamp ? control_keys_proposer(c, &node) && ulid_equal(&node, &c->self)
+                                   : place_coordinates(&c->catalog, &proposer_id);
 }
 
-bool control_keys_keeper(const struct context *c, struct ulid *ret)
+bool control_keys_proposer(const struct context *c, struct ulid *ret)
 {
-    return place_voter(&c->catalog, &keeper_id, ret);
+    return place_voter(&c->catalog, &proposer_id, ret);
 }
 
 /* The request carries the rows that prove to the voters that the session has ended (renewals.h). */
-static void end_lock(struct key_store *store, struct context *c, struct turn *t,
-                     const struct key_lock *l)
+static void propose_release(struct key_store *store, struct context *c, struct turn *t,
+                            const struct key_lock *l)
 {
     struct key_op op = {.kind = KEY_OP_KIND_END_LOCK, .key = l->key, .session = l->session};
     struct bytes records[2];
@@ -176,7 +176,7 @@ static void end_lock(struct key_store *store, struct context *c, struct turn *t,
             records[request.records_n++] = rows[i]->record;
     }
     change_keys_encode(&payload, &request);
-    proposer_take(store, c, t, /* in= */ NULL, /* forwarded= */ false, buf_bytes(&payload));
+    proposer_submit(store, c, t, /* in= */ NULL, /* forwarded= */ false, buf_bytes(&payload));
     buf_deinit(&payload);
     buf_deinit(&key);
 }
@@ -189,30 +189,30 @@ kith_time control_keys_settle(struct key_store *store, struct context *c, struct
 
     if (TREE_EMPTY(&k->locks))
         return KITH_NEVER;
-    if (!k->look && t->now_us < k->look_us)
-        return k->look_us;
+    if (!k->dirty && t->now_us < k->check_us)
+        return k->check_us;
     /* Do not propose a pending release again for every row that arrives. */
-    if (t->now_us < k->look_us && k->look_us != KITH_NEVER)
-        return k->look_us;
-    k->look = false;
-    k->look_us = KITH_NEVER;
-    if (!control_keys_is_keeper(c))
+    if (t->now_us < k->check_us && k->check_us != KITH_NEVER)
+        return k->check_us;
+    k->dirty = false;
+    k->check_us = KITH_NEVER;
+    if (!control_keys_is_proposer(c))
         return KITH_NEVER;
     TREE_FOREACH (l, key_locks, &k->locks) {
-        if (has_ended(store, c, t, l)) {
-            end_lock(store, c, t, l);
+        if (has_session_ended(store, c, t, l)) {
+            propose_release(store, c, t, l);
             again = true;
         }
         again = again || l->unknown_us != KITH_NEVER;
     }
     if (again)
-        k->look_us = t->now_us + KEYS_LOOK;
-    return k->look_us;
+        k->check_us = t->now_us + KEYS_RELEASE_RETRY;
+    return k->check_us;
 }
 
 /* ---- capacity ---- */
 
-static void count_room(struct key_store *store, struct turn *t)
+static void count_capacity(struct key_store *store, struct turn *t)
 {
     struct row row = {0};
     uint32_t keys = 0;
@@ -222,12 +222,12 @@ static void count_room(struct key_store *store, struct turn *t)
         keys++;
         bytes += row.value.len + row.key.len;
     }
-    store->keys.room = keys < KEYS_MAX ? KEYS_MAX - keys : 0;
-    store->keys.room_bytes = bytes < KEYS_BYTES_MAX ? KEYS_BYTES_MAX - bytes : 0;
+    store->keys.free_keys = keys < KEYS_MAX ? KEYS_MAX - keys : 0;
+    store->keys.free_bytes = bytes < KEYS_BYTES_MAX ? KEYS_BYTES_MAX - bytes : 0;
     store->keys.counted_us = t->now_us;
 }
 
-static bool has_room(struct key_store *store, struct turn *t, const struct change_keys *request)
+static bool has_capacity(struct key_store *store, struct turn *t, const struct change_keys *request)
 {
     struct control_keys *k = &store->keys;
     size_t bytes = 0;
@@ -242,24 +242,24 @@ static bool has_room(struct key_store *store, struct turn *t, const struct chang
     }
     if (!adds)
         return true;
-    bool fits = k->room > request->ops_n && k->room_bytes > bytes;
+    bool fits = k->free_keys > request->ops_n && k->free_bytes > bytes;
 
-    if (!fits && (k->counted_us == 0 || t->now_us >= k->counted_us + KEYS_COUNT)) {
-        count_room(store, t);
-        fits = k->room > request->ops_n && k->room_bytes > bytes;
+    if (!fits && (k->counted_us == 0 || t->now_us >= k->counted_us + KEYS_RECOUNT)) {
+        count_capacity(store, t);
+        fits = k->free_keys > request->ops_n && k->free_bytes > bytes;
     }
     return fits;
 }
 
 /* ---- plain writes ---- */
 
-static int put(struct turn *t, const struct key_op *op, struct arena *mem)
+static int write_key(struct turn *t, const struct key_op *op, struct arena *mem)
 {
     struct key_view held = key_view_read(t, op->key, mem);
     struct key_row row = {.value = op->value, .flags = op->flags};
     struct buf value = {0};
 
-    if (held.there)
+    if (held.exists)
         row.created = held.row.created ? held.row.created : held.stamp;
     key_row_encode(&value, &row);
     int r = state_put(t->state, TABLE_ID_KEY, op->key, buf_bytes(&value), /* major= */ 0,
@@ -270,7 +270,7 @@ static int put(struct turn *t, const struct key_op *op, struct arena *mem)
 }
 
 /* Also deletes a key that this host lacks: an earlier write of it may not have arrived yet. */
-static int erase(struct turn *t, struct bytes key)
+static int erase_key(struct turn *t, struct bytes key)
 {
     if (PLANTED(PLANT_DELETE_SKIPPED) && !state_get(t->state, TABLE_ID_KEY, key))
         return 0;
@@ -284,31 +284,31 @@ static int erase_tree(struct turn *t, struct bytes prefix)
 
     for (; r == 0 && row; row = next) {
         next = state_next(t->state, row, prefix); /* a deleted row cannot continue the iteration */
-        r = erase(t, row->key);
+        r = erase_key(t, row->key);
     }
     return r;
 }
 
-static int write(struct turn *t, const struct key_op *op, struct arena *mem)
+static int apply_plain_op(struct turn *t, const struct key_op *op, struct arena *mem)
 {
     switch (op->kind) {
     case KEY_OP_KIND_SET:
-        return put(t, op, mem);
+        return write_key(t, op, mem);
     case KEY_OP_KIND_DELETE:
-        return erase(t, op->key);
+        return erase_key(t, op->key);
     default:
         return erase_tree(t, op->key);
     }
 }
 
-static void write_here(struct key_store *store, struct turn *t, const struct incoming *in,
-                       const struct key_op *op, struct arena *mem)
+static void write_locally(struct key_store *store, struct turn *t, const struct incoming *in,
+                          const struct key_op *op, struct arena *mem)
 {
-    struct keys_changed changed = {.done = true, .told = keys_fed(store)};
+    struct keys_changed changed = {.done = true, .told = keyfeed_promise_next(store)};
     struct buf out = {0};
     struct key_info info;
 
-    if (write(t, op, mem) != 0) {
+    if (apply_plain_op(t, op, mem) != 0) {
         turn_fail(
             t, in, FAIL_CODE_NOT_READY,
             "this host cannot write now (is its clock ahead?): try again, or use another host");
@@ -352,12 +352,12 @@ static bool is_plain(const struct key_store *store, const struct change_keys *re
 }
 
 /* Returns an error message, or NULL if the request is valid. */
-static const char *refusal(const struct context *c, const struct change_keys *request)
+static const char *validate_request(const struct context *c, const struct change_keys *request)
 {
     size_t bytes = 0, value_max = KEY_OP_VALUE_MAX;
 
     if (members_feature(c->catalog.members) < FEATURE_VALUES)
-        value_max = KEYS_VALUE_EARLIER;
+        value_max = KEYS_VALUE_MAX_LEGACY;
 
     for (uint32_t i = 0; i < request->ops_n; i++) {
         const struct key_op *op = &request->ops[i];
@@ -380,8 +380,8 @@ static const char *refusal(const struct context *c, const struct change_keys *re
 
 /* Returns an error message if the request writes a key of a realm that is not active here (catalog/realm_rows.h), or
  * NULL. */
-static const char *elsewhere(const struct turn *t, const struct change_keys *request,
-                             struct arena *mem)
+static const char *check_realm_active(const struct turn *t, const struct change_keys *request,
+                                      struct arena *mem)
 {
     struct realm realm;
 
@@ -389,8 +389,8 @@ static const char *elsewhere(const struct turn *t, const struct change_keys *req
         const struct key_op *op = &request->ops[i];
         bool reads = op->kind >= KEY_OP_KIND_GET && op->kind <= KEY_OP_KIND_CHECK_NOT_EXISTS;
 
-        if (!reads && realm_rows_rest_key(t->state, op->key, op->kind == KEY_OP_KIND_DELETE_TREE,
-                                          &realm, mem))
+        if (!reads && realm_rows_standby_key(t->state, op->key, op->kind == KEY_OP_KIND_DELETE_TREE,
+                                             &realm, mem))
             return arena_printf(mem,
                                 "these keys belong to the realm " BYTES_FMT
                                 ", which is now active in the cluster " BYTES_FMT,
@@ -400,8 +400,8 @@ static const char *elsewhere(const struct turn *t, const struct change_keys *req
 }
 
 /* The proposer may not yet have the row of a session that was just opened. */
-static void name_sessions(struct key_store *store, struct context *c, struct turn *t,
-                          struct change_keys *request, struct arena *mem)
+static void attach_session_rows(struct key_store *store, struct context *c, struct turn *t,
+                                struct change_keys *request, struct arena *mem)
 {
     struct bytes *records = arena_array(mem, request->ops_n, sizeof(*records));
 
@@ -421,7 +421,7 @@ static void name_sessions(struct key_store *store, struct context *c, struct tur
 }
 
 /* A proposer of an older release accepts indexes only as raw HLC timestamps. */
-static void name_stamps(struct turn *t, struct change_keys *request, struct arena *mem)
+static void convert_indexes(struct turn *t, struct change_keys *request, struct arena *mem)
 {
     struct key_op *ops = arena_array(mem, request->ops_n, sizeof(*ops));
 
@@ -438,27 +438,28 @@ static void name_stamps(struct turn *t, struct change_keys *request, struct aren
     request->ops = ops;
 }
 
-static void to_keeper(struct key_store *store, struct context *c, struct turn *t,
-                      const struct incoming *in, struct change_keys *request, struct arena *mem)
+static void send_to_proposer(struct key_store *store, struct context *c, struct turn *t,
+                             const struct incoming *in, struct change_keys *request,
+                             struct arena *mem)
 {
     struct buf payload = {0};
     struct ulid node;
 
-    name_sessions(store, c, t, request, mem);
-    name_stamps(t, request, mem);
+    attach_session_rows(store, c, t, request, mem);
+    convert_indexes(t, request, mem);
     change_keys_encode(&payload, request);
     /* Only the founder can name the seeds that the cluster waits for. */
     bool founding = voters_stage(&c->catalog) == FIRST_START_WAITS && t->first_start->founder;
 
-    if (founding || !control_keys_keeper(c, &node) || ulid_equal(&node, &c->self))
-        proposer_take(store, c, t, in, /* forwarded= */ false, buf_bytes(&payload));
+    if (founding || !control_keys_proposer(c, &node) || ulid_equal(&node, &c->self))
+        proposer_submit(store, c, t, in, /* forwarded= */ false, buf_bytes(&payload));
     else
         forwarding_send(store, c, t, in, &node, WIRE_CHANGE_KEYS, buf_bytes(&payload));
     buf_deinit(&payload);
 }
 
-static void fail(struct turn *t, const struct incoming *in, bool forwarded, enum fail_code code,
-                 const char *text)
+static void fail_request(struct turn *t, const struct incoming *in, bool forwarded,
+                         enum fail_code code, const char *text)
 {
     proposer_fail_one(t, in->route, in->envelope->correlation, forwarded, code, text);
 }
@@ -472,20 +473,22 @@ void control_keys_change(struct key_store *store, struct context *c, struct turn
     const char *why = NULL;
 
     if (change_keys_decode(&request, in->payload, &mem, &err))
-        fail(t, in, forwarded, FAIL_CODE_BAD_REQUEST, err.field);
-    else if ((why = refusal(c, &request)) != NULL)
-        fail(t, in, forwarded, FAIL_CODE_BAD_REQUEST, why);
+        fail_request(t, in, forwarded, FAIL_CODE_BAD_REQUEST, err.field);
+    else if ((why = validate_request(c, &request)) != NULL)
+        fail_request(t, in, forwarded, FAIL_CODE_BAD_REQUEST, why);
     else if (ulid_is_zero(&t->post->cluster))
-        fail(t, in, forwarded, FAIL_CODE_NOT_READY, "this host has not joined a cluster yet");
-    else if ((why = elsewhere(t, &request, &mem)) != NULL)
-        fail(t, in, forwarded, FAIL_CODE_REJECTED, why);
-    else if (!has_room(store, t, &request))
-        fail(t, in, forwarded, FAIL_CODE_REJECTED, "the key-value store is full: delete some keys");
+        fail_request(t, in, forwarded, FAIL_CODE_NOT_READY,
+                     "this host has not joined a cluster yet");
+    else if ((why = check_realm_active(t, &request, &mem)) != NULL)
+        fail_request(t, in, forwarded, FAIL_CODE_REJECTED, why);
+    else if (!has_capacity(store, t, &request))
+        fail_request(t, in, forwarded, FAIL_CODE_REJECTED,
+                     "the key-value store is full: delete some keys");
     else if (forwarded)
-        proposer_take(store, c, t, in, forwarded, in->payload);
+        proposer_submit(store, c, t, in, forwarded, in->payload);
     else if (is_plain(store, &request))
-        write_here(store, t, in, request.ops, &mem);
+        write_locally(store, t, in, request.ops, &mem);
     else
-        to_keeper(store, c, t, in, &request, &mem);
+        send_to_proposer(store, c, t, in, &request, &mem);
     arena_deinit(&mem);
 }

@@ -5,19 +5,19 @@
  * which go to the proposer (proposer.h). It enforces the size limits, and has the proposer find and release the locks
  * of ended sessions.
  *
- * Limits: KEY_ROW_VALUE_MAX bytes for a value (KEYS_VALUE_EARLIER until all members support more), and KEY_OP_KEY_MAX
- * bytes of UTF-8 for a key. The totals are KEYS_MAX keys and KEYS_BYTES_MAX bytes, by this host's view: concurrent
- * writes on many hosts can exceed them somewhat.
+ * Limits: KEY_ROW_VALUE_MAX bytes for a value (KEYS_VALUE_MAX_LEGACY until all members support more), and
+ * KEY_OP_KEY_MAX bytes of UTF-8 for a key. The totals are KEYS_MAX keys and KEYS_BYTES_MAX bytes, by this host's view:
+ * concurrent writes on many hosts can exceed them somewhat.
  */
 #include "core/state/turn.h"
 #include "lib/base/tree.h"
 
-#define KEYS_VALUE_EARLIER 65536u /* value size limit of earlier versions, in bytes */
-#define KEYS_MAX           65536u
-#define KEYS_BYTES_MAX     (32u << 20)
-#define KEYS_COUNT         KITH_SEC /* minimum interval between recounts while the store is full */
+#define KEYS_VALUE_MAX_LEGACY 65536u /* value size limit of earlier versions, in bytes */
+#define KEYS_MAX              65536u
+#define KEYS_BYTES_MAX        (32u << 20)
+#define KEYS_RECOUNT          KITH_SEC /* minimum interval between recounts while the store is full */
 /* Interval at which the proposer retries the release of locks whose session has ended. */
-#define KEYS_LOOK KITH_SEC
+#define KEYS_RELEASE_RETRY KITH_SEC
 
 struct context;
 struct key_store;
@@ -28,10 +28,10 @@ TREE_HEAD(key_locks, key_lock);
 
 struct control_keys {       /* valid and empty when zeroed */
     struct key_locks locks; /* owned: the locks that a session holds */
-    bool look;              /* a key, lock, session or member has changed */
-    kith_time look_us;      /* the next check of the locks */
-    uint32_t room;          /* lower bounds of the free capacity; both 0: not counted */
-    size_t room_bytes;
+    bool dirty;             /* a key, lock, session or member has changed */
+    kith_time check_us;     /* the next check of the locks */
+    uint32_t free_keys;     /* lower bounds of the free capacity; both 0: not counted */
+    size_t free_bytes;
     kith_time counted_us;
 };
 
@@ -45,9 +45,9 @@ void control_keys_member(struct key_store *store, struct turn *t, const struct u
 kith_time control_keys_settle(struct key_store *store, struct context *c, struct turn *t);
 
 /* Whether this host is the proposer, in its own view. */
-bool control_keys_is_keeper(const struct context *c);
+bool control_keys_is_proposer(const struct context *c);
 /* Finds the proposer's host. Returns false if no voter is alive. */
-bool control_keys_keeper(const struct context *c, struct ulid *ret);
+bool control_keys_proposer(const struct context *c, struct ulid *ret);
 
 /* Handles change_keys, from a client or forwarded by another host. */
 void control_keys_change(struct key_store *store, struct context *c, struct turn *t,

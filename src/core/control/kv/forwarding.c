@@ -25,7 +25,7 @@ void forwarding_send(struct key_store *store, struct context *c, struct turn *t,
                      const struct incoming *in, const struct ulid *node, enum wire_kind kind,
                      struct bytes payload)
 {
-    struct forwardings *h = &store->handovers;
+    struct forwardings *h = &store->forwardings;
     const struct member *m = members_get(c->catalog.members, node);
     struct bytes uri = m ? member_uri(m, ADDR_ROLE_BULK) : (struct bytes){0};
     struct forward request = {
@@ -36,14 +36,14 @@ void forwarding_send(struct key_store *store, struct context *c, struct turn *t,
     };
     struct buf out = {0};
 
-    if (!uri.len || h->count == HANDOVERS_MAX) {
+    if (!uri.len || h->count == FORWARDINGS_MAX) {
         turn_fail(t, in, uri.len ? FAIL_CODE_BUSY : FAIL_CODE_NOT_READY,
                   uri.len ? "too many requests are waiting for other hosts: try again"
                           : "the host that coordinates this is unreachable");
         return;
     }
     if (!h->items) {
-        h->items = mem_alloc(HANDOVERS_MAX * sizeof(*h->items));
+        h->items = mem_alloc(FORWARDINGS_MAX * sizeof(*h->items));
         h->last = forwarding_first(t);
     }
     h->items[h->count++] = (struct forwarding){.number = FORWARDING_FIRST + ++h->last,
@@ -51,7 +51,7 @@ void forwarding_send(struct key_store *store, struct context *c, struct turn *t,
                                                .kind = kind,
                                                .route = in->route,
                                                .correlation = in->envelope->correlation,
-                                               .until_us = t->now_us + FORWARDING_TIME};
+                                               .until_us = t->now_us + FORWARDING_TIMEOUT};
     forward_encode(&out, &request);
     uint64_t before = effects_wait(t->out, state_unstored(t->state));
 
@@ -64,8 +64,8 @@ void forwarding_send(struct key_store *store, struct context *c, struct turn *t,
 /* ---- responses ---- */
 
 /* No need to wait for the local disk: the hosts that decided the result have stored it. */
-static void reply(struct turn *t, const struct forwarding *h, enum wire_kind kind,
-                  struct bytes payload)
+static void reply_to_client(struct turn *t, const struct forwarding *h, enum wire_kind kind,
+                            struct bytes payload)
 {
     struct envelope envelope = {.correlation = h->correlation};
     struct incoming in = {.envelope = &envelope, .route = h->route};
@@ -86,10 +86,10 @@ static void reply_changed(struct key_store *store, struct turn *t, const struct 
     if (keys_changed_decode(&changed, payload, &mem, &err) == 0) {
         for (uint32_t i = 0; i < changed.records_n; i++)
             (void)state_merge(t->state, changed.records[i]);
-        changed.told = keys_fed(store);
+        changed.told = keyfeed_promise_next(store);
         changed.records_n = 0;
         keys_changed_encode(&out, &changed);
-        reply(t, h, WIRE_KEYS_CHANGED, buf_bytes(&out));
+        reply_to_client(t, h, WIRE_KEYS_CHANGED, buf_bytes(&out));
     }
     buf_deinit(&out);
     arena_deinit(&mem);
@@ -99,10 +99,10 @@ static void reply_as_is(struct turn *t, const struct forwarding *h, uint32_t kin
                         struct bytes payload)
 {
     if (kind == WIRE_FAILED || kind == WIRE_SESSION_TOLD || kind == WIRE_BRIDGE_PROBED)
-        reply(t, h, (enum wire_kind)kind, payload);
+        reply_to_client(t, h, (enum wire_kind)kind, payload);
 }
 
-static uint32_t find(const struct forwardings *h, uint64_t number)
+static uint32_t find_forwarding(const struct forwardings *h, uint64_t number)
 {
     uint32_t k = 0;
 
@@ -113,9 +113,9 @@ static uint32_t find(const struct forwardings *h, uint64_t number)
 
 bool forwarding_receive(struct key_store *store, struct turn *t, const struct incoming *in)
 {
-    struct forwardings *h = &store->handovers;
-    uint32_t k = find(h, in->envelope->correlation);
-    struct forwarded answer;
+    struct forwardings *h = &store->forwardings;
+    uint32_t k = find_forwarding(h, in->envelope->correlation);
+    struct forwarded response;
     struct arena mem = {0};
     struct wire_error err;
 
@@ -123,14 +123,14 @@ bool forwarding_receive(struct key_store *store, struct turn *t, const struct in
         return false;
     if (k < h->count && in->who.kind == PRINCIPAL_KIND_NODE &&
         ulid_equal(&in->who.id, &h->items[k].node) &&
-        forwarded_decode(&answer, in->payload, &mem, &err) == 0) {
+        forwarded_decode(&response, in->payload, &mem, &err) == 0) {
         struct forwarding one = h->items[k];
 
         h->items[k] = h->items[--h->count];
-        if (answer.kind == WIRE_KEYS_CHANGED)
-            reply_changed(store, t, &one, answer.payload);
+        if (response.kind == WIRE_KEYS_CHANGED)
+            reply_changed(store, t, &one, response.payload);
         else
-            reply_as_is(t, &one, answer.kind, answer.payload);
+            reply_as_is(t, &one, response.kind, response.payload);
     }
     arena_deinit(&mem);
     return true;
@@ -139,15 +139,16 @@ bool forwarding_receive(struct key_store *store, struct turn *t, const struct in
 void forwarding_member(struct key_store *store, struct context *c, const struct turn *t,
                        const struct ulid *node)
 {
-    struct forwardings *h = &store->handovers;
+    struct forwardings *h = &store->forwardings;
 
-    for (uint32_t k = 0; k < h->count && !node_lives(&c->catalog, node); k++) {
+    for (uint32_t k = 0; k < h->count && !node_is_alive(&c->catalog, node); k++) {
         if (ulid_equal(&h->items[k].node, node))
-            h->items[k].until_us = kith_time_min(h->items[k].until_us, t->now_us + FORWARDING_LAST);
+            h->items[k].until_us =
+                kith_time_min(h->items[k].until_us, t->now_us + FORWARDING_LINGER);
     }
 }
 
-static void give_up(struct turn *t, const struct forwarding *h)
+static void fail_timed_out(struct turn *t, const struct forwarding *h)
 {
     struct envelope envelope = {.correlation = h->correlation};
     struct incoming in = {.envelope = &envelope, .route = h->route};
@@ -163,7 +164,7 @@ static void give_up(struct turn *t, const struct forwarding *h)
 
 kith_time forwarding_settle(struct key_store *store, struct turn *t)
 {
-    struct forwardings *h = &store->handovers;
+    struct forwardings *h = &store->forwardings;
     kith_time at_us = KITH_NEVER;
 
     for (uint32_t k = h->count; k-- > 0;) {
@@ -171,7 +172,7 @@ kith_time forwarding_settle(struct key_store *store, struct turn *t)
             at_us = kith_time_min(at_us, h->items[k].until_us);
             continue;
         }
-        give_up(t, &h->items[k]);
+        fail_timed_out(t, &h->items[k]);
         h->items[k] = h->items[--h->count];
     }
     return at_us;

@@ -4,14 +4,15 @@
  * Forwards a client's request about keys or a session to the host that coordinates it, and relays the response. The
  * rows in the response are merged first, so that the client finds them on the host that it asked.
  *
- * Bounds: HANDOVERS_MAX at a time. Without a response after FORWARDING_TIME, or FORWARDING_LAST after that host has
- * gone, the client learns that the outcome is unknown. For a renewal, which is idempotent, it is asked to retry.
+ * Bounds: FORWARDINGS_MAX at a time. Without a response after FORWARDING_TIMEOUT, or FORWARDING_LINGER after that host
+ * has gone, the client learns that the outcome is unknown. For a renewal, which is idempotent, it is asked to retry.
  */
 #include "core/state/turn.h"
 
-#define HANDOVERS_MAX   512u
-#define FORWARDING_TIME (5 * KITH_SEC)  /* longer than the proposer's timeout */
-#define FORWARDING_LAST (500 * KITH_MS) /* a host that shuts down still answers pending requests */
+#define FORWARDINGS_MAX    512u
+#define FORWARDING_TIMEOUT (5 * KITH_SEC) /* longer than the proposer's timeout */
+#define FORWARDING_LINGER                                                                          \
+    (500 * KITH_MS) /* a host that shuts down still answers pending requests */
 /* The correlation numbers that logs.h uses are lower. */
 #define FORWARDING_FIRST (UINT64_C(1) << 62)
 

@@ -6,8 +6,8 @@
 
 #include <string.h>
 
-static const char *claim(struct grants *g, struct turn *t, const struct key_op *op,
-                         struct arena *mem)
+static const char *grant_run(struct grants *g, struct turn *t, const struct key_op *op,
+                             struct arena *mem)
 {
     struct job_run run;
     struct wire_error err;
@@ -19,23 +19,23 @@ static const char *claim(struct grants *g, struct turn *t, const struct key_op *
     if (!g->claims_read)
         g->claims = claims_read(t->state, &service, mem);
     g->claims_read = true;
-    if (claims_take(&g->claims, &run, t->wall_us / KITH_MS, mem))
+    if (claims_grant(&g->claims, &run, t->wall_us / KITH_MS, mem))
         g->claims_changed = true;
     return NULL;
 }
 
 /* Compare-and-set: the requested number must follow that of the current row. */
-static const char *take_lease(struct grants *g, struct turn *t, const struct key_op *op,
-                              struct arena *mem)
+static const char *grant_lease(struct grants *g, struct turn *t, const struct key_op *op,
+                               struct arena *mem)
 {
     const struct row *row = state_get(t->state, TABLE_ID_LEASE, op->key);
-    struct lease_row want, is = {0};
+    struct lease_row want, current = {0};
     struct wire_error err;
 
     if (lease_row_decode(&want, op->value, mem, &err) ||
-        (row && lease_row_decode(&is, row->value, mem, &err)))
+        (row && lease_row_decode(&current, row->value, mem, &err)))
         return "that is not a valid lease";
-    if (want.number != is.number + 1) /* an error, so that the claim's other row stays too */
+    if (want.number != current.number + 1) /* an error, so that the claim's other row stays too */
         return "the lease has changed";
     g->lease = want;
     g->lease_changed = true;
@@ -43,17 +43,18 @@ static const char *take_lease(struct grants *g, struct turn *t, const struct key
 }
 
 /* Only the first cluster that uses an invitation joins. */
-static const char *join(struct grants *g, struct turn *t, const struct key_op *op,
-                        struct arena *mem)
+static const char *grant_invitation(struct grants *g, struct turn *t, const struct key_op *op,
+                                    struct arena *mem)
 {
     const struct row *row = state_get(t->state, TABLE_ID_BRIDGE, op->key);
-    struct bridge_row want, is;
+    struct bridge_row want, current;
     struct wire_error err;
 
     if (bridge_row_decode(&want, op->value, mem, &err))
         return "that is not a valid bridge";
-    if (g->joined || !row || bridge_row_decode(&is, row->value, mem, &err) || is.ended_ms ||
-        !ulid_is_zero(&is.cluster) || key32_compare(&is.invite, &want.invite) != 0)
+    if (g->joined || !row || bridge_row_decode(&current, row->value, mem, &err) ||
+        current.ended_ms || !ulid_is_zero(&current.cluster) ||
+        key32_compare(&current.invite, &want.invite) != 0)
         return NULL;
     g->bridge = want;
     g->joined = true;
@@ -61,33 +62,33 @@ static const char *join(struct grants *g, struct turn *t, const struct key_op *o
 }
 
 /* Accepts an executor's decision only if its number follows that of the current row. */
-static const char *decide(struct grants *g, struct turn *t, const struct key_op *op,
-                          struct arena *mem)
+static const char *grant_decision(struct grants *g, struct turn *t, const struct key_op *op,
+                                  struct arena *mem)
 {
     const struct row *row = state_get(t->state, TABLE_ID_DECISION, op->key);
-    struct decision_row want, is = {0};
+    struct decision_row want, current = {0};
     struct wire_error err;
 
     if (decision_row_decode(&want, op->value, mem, &err) ||
-        (row && decision_row_decode(&is, row->value, mem, &err)))
+        (row && decision_row_decode(&current, row->value, mem, &err)))
         return "that is not a valid decision";
-    if (want.number == is.number + 1 && !g->decision.len)
+    if (want.number == current.number + 1 && !g->decision.len)
         g->decision = arena_bytes(mem, op->value);
     return NULL;
 }
 
-const char *grants_take(struct grants *g, struct turn *t, const struct key_op *op,
-                        struct arena *mem)
+const char *grants_apply(struct grants *g, struct turn *t, const struct key_op *op,
+                         struct arena *mem)
 {
     switch (op->kind) {
     case KEY_OP_KIND_CLAIM:
-        return claim(g, t, op, mem);
+        return grant_run(g, t, op, mem);
     case KEY_OP_KIND_LEASE:
-        return take_lease(g, t, op, mem);
+        return grant_lease(g, t, op, mem);
     case KEY_OP_KIND_DECIDE:
-        return decide(g, t, op, mem);
+        return grant_decision(g, t, op, mem);
     default:
-        return join(g, t, op, mem);
+        return grant_invitation(g, t, op, mem);
     }
 }
 

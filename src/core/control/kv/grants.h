@@ -29,8 +29,8 @@ struct grant_row { /* a row to write under the requested key */
 
 /* Applies an operation of one of the four kinds above. A denied request changes nothing. Returns an error for a
  * malformed request or an outdated lease, otherwise NULL. */
-const char *grants_take(struct grants *g, struct turn *t, const struct key_op *op,
-                        struct arena *mem);
+const char *grants_apply(struct grants *g, struct turn *t, const struct key_op *op,
+                         struct arena *mem);
 uint32_t grants_changed(const struct grants *g); /* number of rows to write; 0 for NULL */
 uint32_t grants_rows(const struct grants *g, struct grant_row ret[GRANTS_ROWS]);
 

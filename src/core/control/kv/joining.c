@@ -4,8 +4,8 @@
 #include "core/control/kv/control_keys.h"
 #include "core/control/kv/key_store.h"
 
-static void propose(struct key_store *store, struct context *c, struct turn *t,
-                    const struct claim_bridge *claim)
+static void propose_join(struct key_store *store, struct context *c, struct turn *t,
+                         const struct claim_bridge *claim)
 {
     struct buf row = {0}, payload = {0};
 
@@ -13,26 +13,27 @@ static void propose(struct key_store *store, struct context *c, struct turn *t,
     struct key_op op = {.kind = KEY_OP_KIND_JOIN, .key = claim->name, .value = buf_bytes(&row)};
 
     change_keys_encode(&payload, &(struct change_keys){.ops = &op, .ops_n = 1});
-    proposer_take(store, c, t, /* in= */ NULL, /* forwarded= */ false, buf_bytes(&payload));
+    proposer_submit(store, c, t, /* in= */ NULL, /* forwarded= */ false, buf_bytes(&payload));
     buf_deinit(&row);
     buf_deinit(&payload);
 }
 
-bool joining_ask(struct key_store *store, struct context *c, struct turn *t, struct bytes name,
-                 const struct bridge_row *row)
+bool joining_propose(struct key_store *store, struct context *c, struct turn *t, struct bytes name,
+                     const struct bridge_row *row)
 {
     struct claim_bridge claim = {.name = name, .row = *row};
     struct buf out = {0};
-    struct ulid keeper;
+    struct ulid proposer;
 
-    if (!quorum_lives(quorum_of(&c->catalog)) || !control_keys_keeper(c, &keeper))
+    if (!quorum_has_majority(quorum_of(&c->catalog)) || !control_keys_proposer(c, &proposer))
         return false;
-    if (ulid_equal(&keeper, &c->self)) {
-        propose(store, c, t, &claim);
+    if (ulid_equal(&proposer, &c->self)) {
+        propose_join(store, c, t, &claim);
         return true;
     }
     claim_bridge_encode(&out, &claim);
-    post_send(t->post, t->out, member_uri(members_get(c->catalog.members, &keeper), ADDR_ROLE_BULK),
+    post_send(t->post, t->out,
+              member_uri(members_get(c->catalog.members, &proposer), ADDR_ROLE_BULK),
               WIRE_CLAIM_BRIDGE, buf_bytes(&out), /* correlation= */ 0);
     buf_deinit(&out);
     return true;
@@ -46,6 +47,6 @@ void joining_receive(struct key_store *store, struct context *c, struct turn *t,
     struct wire_error err;
 
     if (claim_bridge_decode(&claim, in->payload, &mem, &err) == 0 && claim.name.len)
-        propose(store, c, t, &claim);
+        propose_join(store, c, t, &claim);
     arena_deinit(&mem);
 }

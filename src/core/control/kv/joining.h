@@ -12,8 +12,8 @@ struct context;
 struct key_store;
 
 /* Proposes the bridge's row. Returns false if no majority is alive. */
-bool joining_ask(struct key_store *store, struct context *c, struct turn *t, struct bytes name,
-                 const struct bridge_row *row);
+bool joining_propose(struct key_store *store, struct context *c, struct turn *t, struct bytes name,
+                     const struct bridge_row *row);
 /* Handles claim_bridge from another gateway. */
 void joining_receive(struct key_store *store, struct context *c, struct turn *t,
                      const struct incoming *in);

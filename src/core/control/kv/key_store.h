@@ -13,12 +13,12 @@
 struct key_store { /* valid and empty when zeroed */
     struct control_keys keys;
     struct keyfeed keyfeed;
-    struct proposer keeper;
+    struct proposer proposer;
     struct voting voting; /* changes of the voter set */
-    struct acceptor holder;
+    struct acceptor acceptor;
     struct sessions sessions;
     struct renewals renewals;
-    struct forwardings handovers; /* requests forwarded to other hosts */
+    struct forwardings forwardings; /* requests forwarded to other hosts */
 };
 
 #endif

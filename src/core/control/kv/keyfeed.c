@@ -15,7 +15,7 @@ struct keyfeed_name {
     TREE_ENTRY(keyfeed_name) by_key;
 };
 
-static inline int compare(const struct keyfeed_name *a, const struct keyfeed_name *b)
+static inline int compare_names(const struct keyfeed_name *a, const struct keyfeed_name *b)
 {
     if (rolebook_has_table(a->table) != rolebook_has_table(b->table))
         return rolebook_has_table(a->table) ? -1 : 1;
@@ -24,9 +24,9 @@ static inline int compare(const struct keyfeed_name *a, const struct keyfeed_nam
     return bytes_compare(a->key, b->key);
 }
 
-TREE_FUNCTIONS(keyfeed_names, keyfeed_name, by_key, compare)
+TREE_FUNCTIONS(keyfeed_names, keyfeed_name, by_key, compare_names)
 
-static void drop(struct keyfeed *f, struct keyfeed_name *n)
+static void remove_name(struct keyfeed *f, struct keyfeed_name *n)
 {
     TREE_REMOVE(keyfeed_names, &f->names, n);
     mem_free((void *)(uintptr_t)n->key.data);
@@ -38,7 +38,7 @@ void keyfeed_deinit(struct keyfeed *f)
     struct keyfeed_name *n, *next;
 
     TREE_FOREACH_SAFE(n, keyfeed_names, &f->names, next)
-    drop(f, n);
+    remove_name(f, n);
 }
 
 void keyfeed_touch(struct keyfeed *f, enum table_id table, struct bytes key)
@@ -61,8 +61,8 @@ void keyfeed_begin(struct key_store *store, struct turn *t)
                                            TABLE_ID_SESSION};
     struct keyfeed *f = &store->keyfeed;
 
-    f->anew = true;
-    f->whole = false;
+    f->reset = true;
+    f->snapshot_sent = false;
     for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++) {
         struct row row = {0};
 
@@ -71,38 +71,38 @@ void keyfeed_begin(struct key_store *store, struct turn *t)
     }
 }
 
-static struct told_key tell_key(struct turn *t, struct bytes key, struct arena *mem)
+static struct told_key make_key_update(struct turn *t, struct bytes key, struct arena *mem)
 {
     struct key_view v = key_view_read(t, key, mem);
 
-    return (struct told_key){.gone = !v.there, .info = key_view_info(&v, /* value= */ true)};
+    return (struct told_key){.gone = !v.exists, .info = key_view_info(&v, /* value= */ true)};
 }
 
-static struct told_session tell_session(struct key_store *store, struct context *c, struct turn *t,
-                                        struct bytes key, struct arena *mem)
+static struct told_session make_session_update(struct key_store *store, struct context *c,
+                                               struct turn *t, struct bytes key, struct arena *mem)
 {
     struct told_session s = {.gone = true};
 
     memcpy(s.id.b, key.data + sizeof(s.node.b), sizeof(s.id.b));
     if (sessions_read(store, c, t, &s.id, &s.node, &s.session, mem))
-        s.gone = !session_lives(c, &s.node, &s.session);
+        s.gone = !session_is_alive(c, &s.node, &s.session);
     return s;
 }
 
 /* The token of an instance on a lost host may be invalid although its row still exists. */
-static struct told_access tell_access(const struct context *c, const struct turn *t,
-                                      const struct keyfeed_name *n)
+static struct told_access make_access_update(const struct context *c, const struct turn *t,
+                                             const struct keyfeed_name *n)
 {
     size_t node = sizeof(struct ulid);
     struct row row = {0};
 
     if (n->table != TABLE_ID_APP_TOKEN ||
         rolebook_find(&c->rolebook, n->table, bytes_of(n->key.data + node, n->key.len - node)))
-        (void)state_look(t->state, n->table, n->key, &row);
+        (void)state_get_into(t->state, n->table, n->key, &row);
     return (struct told_access){.table = n->table, .key = n->key, .value = row.value};
 }
 
-void keyfeed_tell(struct key_store *store, struct context *c, struct turn *t)
+void keyfeed_flush(struct key_store *store, struct context *c, struct turn *t)
 {
     struct keyfeed *f = &store->keyfeed;
     struct arena mem = {0};
@@ -116,7 +116,7 @@ void keyfeed_tell(struct key_store *store, struct context *c, struct turn *t)
     struct told_access *access = NULL;
     struct effect e = {.kind = EFFECT_KEYS,
                        .keys = {.number = ++f->number,
-                                .anew = f->anew,
+                                .anew = f->reset,
                                 .keys = keys,
                                 .sessions = sessions,
                                 .cluster = t->post->cluster}};
@@ -125,30 +125,30 @@ void keyfeed_tell(struct key_store *store, struct context *c, struct turn *t)
         if (count++ == KEYFEED_BATCH)
             break;
         if (n->table == TABLE_ID_KEY) {
-            keys[e.keys.keys_n++] = tell_key(t, n->key, &mem);
+            keys[e.keys.keys_n++] = make_key_update(t, n->key, &mem);
         } else if (n->table == TABLE_ID_SESSION) {
-            sessions[e.keys.sessions_n++] = tell_session(store, c, t, n->key, &mem);
+            sessions[e.keys.sessions_n++] = make_session_update(store, c, t, n->key, &mem);
         } else {
             if (!access)
                 e.keys.access = access = arena_array(&mem, KEYFEED_BATCH, sizeof(*access));
-            access[e.keys.access_n++] = tell_access(c, t, n);
+            access[e.keys.access_n++] = make_access_update(c, t, n);
         }
     }
-    e.keys.whole = !f->whole && count <= KEYFEED_BATCH;
+    e.keys.whole = !f->snapshot_sent && count <= KEYFEED_BATCH;
     effects_add(t->out, &e);
     for (uint32_t i = 0; i < e.keys.keys_n + e.keys.sessions_n + e.keys.access_n; i++)
-        drop(f, TREE_FIRST(keyfeed_names, &f->names));
-    f->anew = f->promised = false;
-    f->whole = f->whole || e.keys.whole;
+        remove_name(f, TREE_FIRST(keyfeed_names, &f->names));
+    f->reset = f->promised = false;
+    f->snapshot_sent = f->snapshot_sent || e.keys.whole;
     arena_deinit(&mem);
 }
 
 bool keyfeed_is_due(const struct keyfeed *f)
 {
-    return f->on && (!f->whole || f->promised || !TREE_EMPTY(&f->names));
+    return f->on && (!f->snapshot_sent || f->promised || !TREE_EMPTY(&f->names));
 }
 
-uint64_t keys_fed(struct key_store *store)
+uint64_t keyfeed_promise_next(struct key_store *store)
 {
     store->keyfeed.promised = store->keyfeed.on;
     return store->keyfeed.on ? store->keyfeed.number + 1 : 0;

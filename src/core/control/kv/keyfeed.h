@@ -17,7 +17,7 @@ struct keyfeed_name;
 TREE_HEAD(keyfeed_names, keyfeed_name);
 
 struct keyfeed { /* valid and off when zeroed */
-    bool on, anew, whole;
+    bool on, reset, snapshot_sent;
     bool promised;   /* a client was given the next number, so that update must be sent */
     uint64_t number; /* of the last update sent */
     struct keyfeed_names names;
@@ -28,11 +28,11 @@ void keyfeed_deinit(struct keyfeed *f);
 void keyfeed_begin(struct key_store *store, struct turn *t);
 /* A key or its lock (table key), a session (table session, by its row's key) or a row of the rolebook has changed. */
 void keyfeed_touch(struct keyfeed *f, enum table_id table, struct bytes key);
-void keyfeed_tell(struct key_store *store, struct context *c, struct turn *t);
+void keyfeed_flush(struct key_store *store, struct context *c, struct turn *t);
 bool keyfeed_is_due(const struct keyfeed *f);
 
 /* Returns the number of the next update to the HTTP server, and ensures that it is sent even if empty. Returns 0 if
  * the feed is off. */
-uint64_t keys_fed(struct key_store *store);
+uint64_t keyfeed_promise_next(struct key_store *store);
 
 #endif

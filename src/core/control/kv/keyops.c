@@ -16,9 +16,9 @@ static uint64_t key_view_index(const struct key_view *v)
 
 bool key_view_has_index(const struct key_view *v, uint64_t index)
 {
-    uint64_t is = key_view_index(v);
+    uint64_t current = key_view_index(v);
 
-    return v->there && (index == is || index == hlc_index(is));
+    return v->exists && (index == current || index == hlc_index(current));
 }
 
 struct key_info key_view_info(const struct key_view *v, bool value)
@@ -40,7 +40,7 @@ struct key_view key_view_read(struct turn *t, struct bytes key, struct arena *me
     const struct row *lock = state_get(t->state, TABLE_ID_LOCK, key);
 
     if (row && key_row_decode(&v.row, row->value, mem, &err) == 0) {
-        v.there = true;
+        v.exists = true;
         v.stamp = row->version.minor;
     }
     if (lock && lock_row_decode(&v.lock, lock->value, mem, &err) == 0) {
@@ -50,7 +50,7 @@ struct key_view key_view_read(struct turn *t, struct bytes key, struct arena *me
     return v;
 }
 
-static struct key_view *find(const struct keyops *o, struct bytes key)
+static struct key_view *find_view(const struct keyops *o, struct bytes key)
 {
     for (uint32_t i = 0; i < o->views_n; i++) {
         if (bytes_equal(o->views[i].key, key))
@@ -62,7 +62,7 @@ static struct key_view *find(const struct keyops *o, struct bytes key)
 /* Pointers to views are valid until the next view is added. */
 static struct key_view *view_of(struct keyops *o, struct bytes key)
 {
-    struct key_view *v = find(o, key);
+    struct key_view *v = find_view(o, key);
 
     if (v)
         return v;
@@ -104,26 +104,26 @@ bool keyops_touches(const struct keyops *o, const struct key_op *ops, uint32_t n
 
 /* ---- one operation ---- */
 
-struct doing {
+struct op_context {
     struct keyops *o;
     const struct key_op *op;
     uint32_t number;
     struct keyops_outcome *out;
 };
 
-static void fail(struct doing *d, const char *text)
+static void fail_op(struct op_context *d, const char *text)
 {
     d->out->errors[d->out->errors_n++] =
         (struct key_error){.op = d->number, .text = bytes_str(text)};
 }
 
-static void show(struct doing *d, const struct key_view *v, bool value)
+static void add_result(struct op_context *d, const struct key_view *v, bool value)
 {
     struct keyops_outcome *out = d->out;
 
     out->values += value ? v->row.value.len : 0;
     if (out->results_n == KEYS_CHANGED_RESULTS_MAX_ITEMS || out->values > KEYOPS_VALUES_MAX) {
-        fail(d, "these keys are too many, or too long, for one transaction");
+        fail_op(d, "these keys are too many, or too long, for one transaction");
         return;
     }
     if (out->results_n == out->results_cap) {
@@ -139,52 +139,52 @@ static void show(struct doing *d, const struct key_view *v, bool value)
         (struct key_result){.view = (uint32_t)(v - d->o->views), .value = value};
 }
 
-static void set(struct doing *d, struct key_view *v)
+static void set_key(struct op_context *d, struct key_view *v)
 {
     uint64_t created = 0;
 
-    if (v->there)
+    if (v->exists)
         created = v->row.created ? v->row.created : v->stamp;
     v->row = (struct key_row){
         .value = arena_bytes(d->o->mem, d->op->value), .flags = d->op->flags, .created = created};
-    v->there = v->changed = true;
-    show(d, v, /* value= */ false);
+    v->exists = v->changed = true;
+    add_result(d, v, /* value= */ false);
 }
 
-static void erase(struct key_view *v)
+static void erase_key(struct key_view *v)
 {
-    v->changed = v->changed || v->there;
-    v->there = false;
+    v->changed = v->changed || v->exists;
+    v->exists = false;
     v->row = (struct key_row){0};
     v->lock_changed = v->lock_changed || v->has_lock;
     v->has_lock = false;
     v->lock = (struct lock_row){0};
 }
 
-static bool has_index(const struct doing *d, const struct key_view *v)
+static bool has_index(const struct op_context *d, const struct key_view *v)
 {
     if (d->op->index == 0)
-        return !v->there;
+        return !v->exists;
     return !v->changed && key_view_has_index(v, d->op->index);
 }
 
-static void lock(struct doing *d, struct key_view *v)
+static void acquire_lock(struct op_context *d, struct key_view *v)
 {
     struct session_row session;
     struct ulid node;
 
     if (!sessions_valid(d->o->store, d->o->context, d->o->turn, &d->op->session, &node, &session)) {
-        fail(d, "there is no such session");
+        fail_op(d, "there is no such session");
         d->out->errors[d->out->errors_n - 1].no_session = true;
         return;
     }
     if (!ulid_is_zero(&v->lock.session) && !ulid_equal(&v->lock.session, &d->op->session)) {
-        fail(d, "another session holds the lock");
+        fail_op(d, "another session holds the lock");
         return;
     }
     if (ulid_is_zero(&v->lock.session)) {
         if (v->lock.free_ms > d->o->turn->wall_us / KITH_MS) {
-            fail(d, "the lock is in its lock delay: the session that held it has just ended");
+            fail_op(d, "the lock is in its lock delay: the session that held it has just ended");
             return;
         }
         v->lock = (struct lock_row){.session = d->op->session,
@@ -194,27 +194,27 @@ static void lock(struct doing *d, struct key_view *v)
                                     .delay_ms = session.delay_ms};
         v->has_lock = v->lock_changed = true;
     }
-    set(d, v);
+    set_key(d, v);
 }
 
-static bool has_lock(const struct doing *d, const struct key_view *v)
+static bool has_lock(const struct op_context *d, const struct key_view *v)
 {
     return !ulid_is_zero(&d->op->session) && ulid_equal(&v->lock.session, &d->op->session);
 }
 
-static void unlock(struct doing *d, struct key_view *v)
+static void release_lock(struct op_context *d, struct key_view *v)
 {
     if (!has_lock(d, v)) {
-        fail(d, "this session does not hold the lock");
+        fail_op(d, "this session does not hold the lock");
         return;
     }
     v->lock.session = v->lock.node = (struct ulid){0};
     v->lock_changed = true;
-    set(d, v);
+    set_key(d, v);
 }
 
 /* Releases the lock of an ended session. The lock stays unavailable for the session's lock delay. */
-static void end_lock(struct doing *d, struct key_view *v)
+static void end_lock(struct op_context *d, struct key_view *v)
 {
     bool deletes = v->lock.deletes;
 
@@ -223,25 +223,25 @@ static void end_lock(struct doing *d, struct key_view *v)
     v->lock.session = v->lock.node = (struct ulid){0};
     v->lock.free_ms = d->o->turn->wall_us / KITH_MS + v->lock.delay_ms;
     v->lock_changed = true;
-    if (!deletes || !v->there)
+    if (!deletes || !v->exists)
         return;
-    v->there = false;
+    v->exists = false;
     v->row = (struct key_row){0};
     v->changed = true;
 }
 
 /* Modifies a copy of the grants, since a failed transaction restores the previous view. */
-static void grant(struct doing *d, struct key_view *v)
+static void apply_grant(struct op_context *d, struct key_view *v)
 {
     struct grants *all = arena_alloc(d->o->mem, sizeof(*all));
 
     if (v->grants)
         *all = *v->grants;
     v->grants = all;
-    const char *why = grants_take(all, d->o->turn, d->op, d->o->mem);
+    const char *why = grants_apply(all, d->o->turn, d->op, d->o->mem);
 
     if (why)
-        fail(d, why);
+        fail_op(d, why);
 }
 
 /* ---- trees ---- */
@@ -256,92 +256,92 @@ static void view_tree(struct keyops *o, struct bytes prefix)
         (void)view_of(o, row->key);
 }
 
-static void get_tree(struct doing *d)
+static void get_tree(struct op_context *d)
 {
     view_tree(d->o, d->op->key);
     for (uint32_t i = 0; i < d->o->views_n; i++) {
         const struct key_view *v = &d->o->views[i];
 
-        if (v->there && bytes_starts(v->key, d->op->key) && !d->out->errors_n)
-            show(d, v, /* value= */ true);
+        if (v->exists && bytes_starts(v->key, d->op->key) && !d->out->errors_n)
+            add_result(d, v, /* value= */ true);
     }
 }
 
-static void delete_tree(struct doing *d)
+static void delete_tree(struct op_context *d)
 {
     view_tree(d->o, d->op->key);
     for (uint32_t i = 0; i < d->o->views_n; i++) {
         struct key_view *v = &d->o->views[i];
 
-        if (v->there && bytes_starts(v->key, d->op->key))
-            erase(v);
+        if (v->exists && bytes_starts(v->key, d->op->key))
+            erase_key(v);
     }
 }
 
 /* ---- transactions ---- */
 
-static void set_if(struct doing *d, struct key_view *v)
+static void set_if(struct op_context *d, struct key_view *v)
 {
     if (has_index(d, v))
-        set(d, v);
+        set_key(d, v);
     else
-        fail(d, "the key's index does not match");
+        fail_op(d, "the key's index does not match");
 }
 
-static void delete_if(struct doing *d, struct key_view *v)
+static void delete_if(struct op_context *d, struct key_view *v)
 {
-    if (!v->there)
+    if (!v->exists)
         return; /* succeeds, as in Consul */
     if (has_index(d, v))
-        erase(v);
+        erase_key(v);
     else
-        fail(d, "the key's index does not match");
+        fail_op(d, "the key's index does not match");
 }
 
-static void get(struct doing *d, const struct key_view *v)
+static void get_key(struct op_context *d, const struct key_view *v)
 {
-    if (v->there)
-        show(d, v, /* value= */ true);
+    if (v->exists)
+        add_result(d, v, /* value= */ true);
     else if (d->op->kind == KEY_OP_KIND_GET)
-        fail(d, "there is no such key");
+        fail_op(d, "there is no such key");
 }
 
-static void check(struct doing *d, const struct key_view *v)
+static void check_condition(struct op_context *d, const struct key_view *v)
 {
     if (d->op->kind == KEY_OP_KIND_CHECK_NOT_EXISTS) {
-        if (v->there)
-            fail(d, "the key exists");
+        if (v->exists)
+            fail_op(d, "the key exists");
         return;
     }
     bool good =
-        d->op->kind == KEY_OP_KIND_CHECK_INDEX ? v->there && has_index(d, v) : has_lock(d, v);
+        d->op->kind == KEY_OP_KIND_CHECK_INDEX ? v->exists && has_index(d, v) : has_lock(d, v);
 
-    if (!v->there)
-        fail(d, "there is no such key");
+    if (!v->exists)
+        fail_op(d, "there is no such key");
     else if (!good)
-        fail(d, d->op->kind == KEY_OP_KIND_CHECK_INDEX ? "the key's index does not match"
-                                                       : "this session does not hold the lock");
+        fail_op(d, d->op->kind == KEY_OP_KIND_CHECK_INDEX ? "the key's index does not match"
+                                                          : "this session does not hold the lock");
     else
-        show(d, v, /* value= */ false);
+        add_result(d, v, /* value= */ false);
 }
 
-static void one_key(struct doing *d, struct key_view *v)
+static void apply_to_key(struct op_context *d, struct key_view *v)
 {
     switch (d->op->kind) {
     case KEY_OP_KIND_SET:
-        set(d, v);
+        set_key(d, v);
         break;
     case KEY_OP_KIND_CAS:
         set_if(d, v);
         break;
     case KEY_OP_KIND_LOCK:
-        lock(d, v);
+        acquire_lock(d, v);
         break;
     case KEY_OP_KIND_UNLOCK:
-        unlock(d, v);
+        release_lock(d, v);
         break;
     case KEY_OP_KIND_DELETE:
-        erase(v);
+        erase_key(v);
         break;
     case KEY_OP_KIND_DELETE_CAS:
         delete_if(d, v);
@@ -353,43 +353,44 @@ static void one_key(struct doing *d, struct key_view *v)
     case KEY_OP_KIND_LEASE:
     case KEY_OP_KIND_DECIDE:
     case KEY_OP_KIND_JOIN:
-        grant(d, v);
+        apply_grant(d, v);
         break;
     case KEY_OP_KIND_GET:
     case KEY_OP_KIND_GET_OR_EMPTY:
-        get(d, v);
+        get_key(d, v);
         break;
     default:
-        check(d, v);
+        check_condition(d, v);
     }
 }
 
-static void do_one(struct doing *d)
+static void apply_op(struct op_context *d)
 {
     if (d->op->kind == KEY_OP_KIND_GET_TREE)
         get_tree(d);
     else if (d->op->kind == KEY_OP_KIND_DELETE_TREE)
         delete_tree(d);
     else
-        one_key(d, view_of(d->o, d->op->key));
+        apply_to_key(d, view_of(d->o, d->op->key));
 }
 
-struct kept { /* for rolling back a failed transaction */
-    const struct kept *next;
+struct saved_view { /* for rolling back a failed transaction */
+    const struct saved_view *next;
     uint32_t at;
     struct key_view view;
 };
 
-static const struct kept *keep(const struct keyops *o, const struct key_op *ops, uint32_t n)
+static const struct saved_view *save_views(const struct keyops *o, const struct key_op *ops,
+                                           uint32_t n)
 {
-    struct kept *first = NULL;
+    struct saved_view *first = NULL;
 
     for (uint32_t i = 0; i < o->views_n; i++) {
         if (!is_touched(&o->views[i], ops, n))
             continue;
-        struct kept *one = arena_alloc(o->mem, sizeof(*one));
+        struct saved_view *one = arena_alloc(o->mem, sizeof(*one));
 
-        *one = (struct kept){.next = first, .at = i, .view = o->views[i]};
+        *one = (struct saved_view){.next = first, .at = i, .view = o->views[i]};
         first = one;
     }
     return first;
@@ -399,13 +400,13 @@ void keyops_apply(struct keyops *o, const struct key_op *ops, uint32_t n,
                   struct keyops_outcome *ret)
 {
     uint32_t before_n = o->views_n;
-    const struct kept *before = keep(o, ops, n);
+    const struct saved_view *before = save_views(o, ops, n);
 
     *ret = (struct keyops_outcome){0};
     for (uint32_t i = 0; i < n && !ret->errors_n; i++) {
-        struct doing d = {.o = o, .op = &ops[i], .number = i, .out = ret};
+        struct op_context d = {.o = o, .op = &ops[i], .number = i, .out = ret};
 
-        do_one(&d);
+        apply_op(&d);
     }
     if (!ret->errors_n)
         return;
@@ -424,8 +425,8 @@ struct drafting {
 };
 
 /* An empty value deletes the row. Returns the draft's timestamp in *ret_stamp. */
-static int draft(struct drafting *d, enum table_id table, struct bytes key, const struct buf *value,
-                 uint64_t *ret_stamp)
+static int draft_row(struct drafting *d, enum table_id table, struct bytes key,
+                     const struct buf *value, uint64_t *ret_stamp)
 {
     struct buf out = {0};
     struct record record;
@@ -454,7 +455,7 @@ static int draft_grants(struct drafting *d, const struct key_view *v)
 
     for (uint32_t i = 0; i < n; i++) {
         if (r == 0)
-            r = draft(d, rows[i].table, v->key, &rows[i].value, &stamp);
+            r = draft_row(d, rows[i].table, v->key, &rows[i].value, &stamp);
         buf_deinit(&rows[i].value);
     }
     return r;
@@ -465,14 +466,14 @@ static int draft_view(struct drafting *d, struct key_view *v)
     struct buf value = {0}, lock_value = {0};
     int r = 0;
 
-    if (v->there)
+    if (v->exists)
         key_row_encode(&value, &v->row);
     if (v->has_lock)
         lock_row_encode(&lock_value, &v->lock);
     if (v->changed)
-        r = draft(d, TABLE_ID_KEY, v->key, &value, &v->stamp);
+        r = draft_row(d, TABLE_ID_KEY, v->key, &value, &v->stamp);
     if (r == 0 && v->lock_changed)
-        r = draft(d, TABLE_ID_LOCK, v->key, &lock_value, &v->lock_stamp);
+        r = draft_row(d, TABLE_ID_LOCK, v->key, &lock_value, &v->lock_stamp);
     buf_deinit(&value);
     buf_deinit(&lock_value);
     if (r == 0)
@@ -482,9 +483,9 @@ static int draft_view(struct drafting *d, struct key_view *v)
 
 int keyops_draft(struct keyops *o, struct bytes **ret, uint32_t *ret_n)
 {
-    size_t most = 2 + GRANTS_ROWS; /* rows per view */
+    size_t max_rows = 2 + GRANTS_ROWS; /* rows per view */
     struct drafting d = {.o = o,
-                         .records = arena_array(o->mem, most * o->views_n, sizeof(*d.records))};
+                         .records = arena_array(o->mem, max_rows * o->views_n, sizeof(*d.records))};
     int r = 0;
 
     for (uint32_t i = 0; i < o->views_n && r == 0; i++)

@@ -18,7 +18,7 @@ struct key_store;
 
 struct key_view { /* a key as it is after the operations so far */
     struct bytes key;
-    bool there;
+    bool exists;
     struct key_row row;
     uint64_t stamp; /* HLC timestamp of the key's row; 0: no row */
     bool has_lock;  /* a lock row exists, whether or not a session holds it */

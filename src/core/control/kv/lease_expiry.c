@@ -4,13 +4,13 @@
 #include "core/control/kv/claiming.h"
 
 /* The table also has the votes between clusters, which follow other rules (federation/standby/ballot.h). */
-static bool is_of_service(const struct catalog *c, const struct lease_known *lease)
+static bool is_of_service(const struct catalog *c, const struct observed_lease *lease)
 {
     return leases_is_name_id(&lease->service) || catalog_get(c, &lease->service);
 }
 
 static void mark_ended(struct key_store *store, struct context *c, struct turn *t,
-                       const struct lease_known *lease)
+                       const struct observed_lease *lease)
 {
     struct lease_row ended = lease->row;
     struct buf key = {0};
@@ -25,16 +25,16 @@ static void mark_ended(struct key_store *store, struct context *c, struct turn *
 kith_time lease_expiry_settle(struct key_store *store, struct context *c, struct turn *t)
 {
     struct leases *leases = &c->catalog.leases;
-    struct lease_known *lease;
+    struct observed_lease *lease;
 
-    if (!leases->expiry_us || !voters_have(&c->catalog, &c->self) ||
-        !quorum_lives(quorum_of(&c->catalog)))
+    if (!leases->expiry_us || !voters_can_vote(&c->catalog, &c->self) ||
+        !quorum_has_majority(quorum_of(&c->catalog)))
         return KITH_NEVER;
     if (t->now_us < leases->expiry_us)
         return leases->expiry_us;
     leases->expiry_us = 0;
     TREE_FOREACH (lease, lease_tree, &leases->tree) {
-        kith_time over_us = lease_over_us(lease);
+        kith_time over_us = lease_expiry_us(lease);
 
         if (!over_us || !is_of_service(&c->catalog, lease))
             continue;

@@ -5,7 +5,7 @@
  * long as a majority of the voters is alive (catalog/voters.h):
  *
  *     a client renews it    that host takes the session over, in its own row with one more move, and counts its TTL.
- *                           If the takeover turns out to be void (session_places.h), the session ends
+ *                           If the takeover turns out to be void (session_index.h), the session ends
  *     a client ends it      it ends
  *     its TTL expires       likewise; the TTL starts again when this host becomes responsible
  *     its node is considered dead, is not restarting, and it is not `unwatched`: likewise, immediately
@@ -16,7 +16,7 @@
  */
 #include "core/state/turn.h"
 
-#define SESSIONS_MOVE_FROM 2 /* feature level */
+#define SESSIONS_TAKEOVER_LEVEL 2 /* feature level */
 
 struct context;
 struct key_store;
@@ -26,9 +26,9 @@ bool orphans_others_may_decide(const struct context *c);
 
 /* Handles a request for a session whose host is down. Returns true if this host has taken the session over, with
  * *row updated. Otherwise the request was forwarded or refused. */
-bool orphans_take(struct key_store *store, struct context *c, struct turn *t,
-                  const struct incoming *in, bool forwarded, const struct ulid *id,
-                  struct session_row *row);
+bool orphans_take_over(struct key_store *store, struct context *c, struct turn *t,
+                       const struct incoming *in, bool forwarded, const struct ulid *id,
+                       struct session_row *row);
 
 /* Ends the orphaned sessions that are due, and deletes obsolete rows. Returns when to call again. */
 kith_time orphans_settle(struct key_store *store, struct context *c, struct turn *t);

@@ -54,40 +54,40 @@ static void merge_session(struct key_store *store, struct turn *t, struct bytes 
         const struct row *row = state_held(t->state, TABLE_ID_SESSION, record.key);
 
         if (row)
-            session_places_row(&store->sessions.places, row);
+            session_index_row(&store->sessions.places, row);
     }
     arena_deinit(&mem);
 }
 
 /* Confirms that `node` may renew the session, unless this voter's rows show that it has ended or moved. A voter that
  * has accepted a proposed voter set abstains, because that set may already be in effect. */
-static bool confirm(struct key_store *store, struct context *c, struct turn *t,
-                    const struct ulid *session, const struct ulid *node, uint64_t set)
+static bool confirm_as_voter(struct key_store *store, struct context *c, struct turn *t,
+                             const struct ulid *session, const struct ulid *node, uint64_t set)
 {
-    struct session_group g = session_places_find(&store->sessions.places, session, &c->self);
-    struct session_place *p = g.counts;
+    struct session_group g = session_index_find(&store->sessions.places, session, &c->self);
+    struct session_place *p = g.winner;
 
-    if (set != c->catalog.voters.stamp || !voters_have(&c->catalog, &c->self) ||
-        acceptor_holds_set(&store->holder) || !p || !ulid_equal(&p->node, node) ||
-        !session_lives(c, node,
-                       &(struct session_row){.ended = p->ended, .unwatched = p->unwatched}) ||
+    if (set != c->catalog.voters.stamp || !voters_can_vote(&c->catalog, &c->self) ||
+        acceptor_has_pending_set(&store->acceptor) || !p || !ulid_equal(&p->node, node) ||
+        !session_is_alive(c, node,
+                          &(struct session_row){.ended = p->ended, .unwatched = p->unwatched}) ||
         session_takeover_is_void(&g))
         return false;
     p->confirmed_us = t->now_us;
     return true;
 }
 
-void renewals_receive_question(struct key_store *store, struct context *c, struct turn *t,
-                               const struct incoming *in)
+void renewals_on_request(struct key_store *store, struct context *c, struct turn *t,
+                         const struct incoming *in)
 {
-    struct confirm_renewal question;
+    struct confirm_renewal request;
     struct wire_error err;
     struct arena mem = {0};
     struct buf out = {0};
 
-    if (confirm_renewal_decode(&question, in->payload, &mem, &err) == 0) {
-        merge_session(store, t, question.record);
-        if (confirm(store, c, t, &question.session, &in->who.id, question.set)) {
+    if (confirm_renewal_decode(&request, in->payload, &mem, &err) == 0) {
+        merge_session(store, t, request.record);
+        if (confirm_as_voter(store, c, t, &request.session, &in->who.id, request.set)) {
             renewal_confirmed_encode(&out, &(struct renewal_confirmed){0});
             turn_reply(t, in, WIRE_RENEWAL_CONFIRMED, buf_bytes(&out), state_unstored(t->state));
         }
@@ -96,7 +96,7 @@ void renewals_receive_question(struct key_store *store, struct context *c, struc
     arena_deinit(&mem);
 }
 
-static bool carries(const struct keys_ask *ask, const struct row *row)
+static bool carries_row(const struct keys_ask *ask, const struct row *row)
 {
     for (uint32_t i = 0; row && i < ask->records_n; i++) {
         if (bytes_equal(ask->records[i], row->record))
@@ -110,18 +110,18 @@ static bool carries(const struct keys_ask *ask, const struct row *row)
 static bool may_be_in_use(struct key_store *store, struct context *c, struct turn *t,
                           const struct keys_ask *ask, const struct ulid *session)
 {
-    struct session_group g = session_places_find(&store->sessions.places, session, &c->self);
+    struct session_group g = session_index_find(&store->sessions.places, session, &c->self);
 
-    if (!g.counts || !g.counts->ended)
-        return g.counts != NULL;
-    bool all_store_the_end = carries(ask, sessions_find(store, c, t, session));
+    if (!g.winner || !g.winner->ended)
+        return g.winner != NULL;
+    bool all_store_the_end = carries_row(ask, sessions_find(store, c, t, session));
 
     for (struct session_place *p = g.first; p != g.next;
          p = TREE_NEXT(session_places, /* tree= */ NULL, p)) {
         kith_time since_us = store->renewals.set_us;
 
         since_us = p->confirmed_us > since_us ? p->confirmed_us : since_us;
-        bool recent = g.counts->expired && t->now_us < since_us + p->ttl_ms * KITH_MS;
+        bool recent = g.winner->expired && t->now_us < since_us + p->ttl_ms * KITH_MS;
 
         if (!p->ended && (recent || !all_store_the_end))
             return true;
@@ -173,134 +173,138 @@ void renewals_begin(struct key_store *store, struct context *c, struct turn *t,
     c->keys_dirty = true;
 }
 
-static bool has_confirmed(const struct renewal *one, const struct ulid *node)
+static bool has_confirmed(const struct renewal *renewal, const struct ulid *node)
 {
-    for (uint32_t i = 0; i < one->voters_n; i++) {
-        if (ulid_equal(&one->voters[i], node))
+    for (uint32_t i = 0; i < renewal->voters_n; i++) {
+        if (ulid_equal(&renewal->voters[i], node))
             return true;
     }
     return false;
 }
 
-static void count(struct renewal *one, const struct ulid *node)
+static void add_confirmation(struct renewal *renewal, const struct ulid *node)
 {
-    if (has_confirmed(one, node))
+    if (has_confirmed(renewal, node))
         return;
-    one->voters = mem_grow(one->voters, one->voters_n + 1, sizeof(*one->voters));
-    one->voters[one->voters_n++] = *node;
+    renewal->voters = mem_grow(renewal->voters, renewal->voters_n + 1, sizeof(*renewal->voters));
+    renewal->voters[renewal->voters_n++] = *node;
 }
 
-void renewals_receive_answer(struct key_store *store, struct context *c, const struct incoming *in)
+void renewals_on_response(struct key_store *store, struct context *c, const struct incoming *in)
 {
     for (uint32_t i = 0; i < store->renewals.count; i++) {
-        struct renewal *one = &store->renewals.items[i];
+        struct renewal *renewal = &store->renewals.items[i];
 
-        if (one->number == in->envelope->correlation && voters_have(&c->catalog, &in->who.id)) {
-            count(one, &in->who.id);
+        if (renewal->number == in->envelope->correlation &&
+            voters_can_vote(&c->catalog, &in->who.id)) {
+            add_confirmation(renewal, &in->who.id);
             c->keys_dirty = true;
         }
     }
 }
 
-static struct session_place *own_place(struct key_store *store, const struct context *c,
+static struct session_place *own_entry(struct key_store *store, const struct context *c,
                                        const struct ulid *session)
 {
-    return session_places_find(&store->sessions.places, session, &c->self).own;
+    return session_index_find(&store->sessions.places, session, &c->self).own;
 }
 
 void renewals_prove(struct key_store *store, const struct context *c, const struct ulid *session)
 {
-    struct session_place *own = own_place(store, c, session);
+    struct session_place *own = own_entry(store, c, session);
 
     if (own)
         own->proven_set = c->catalog.voters.stamp;
 }
 
 static bool is_confirmed(struct key_store *store, const struct context *c,
-                         const struct renewal *one)
+                         const struct renewal *renewal)
 {
-    const struct session_place *own = own_place(store, c, &one->session);
+    const struct session_place *own = own_entry(store, c, &renewal->session);
     struct quorum q = quorum_of(&c->catalog);
-    bool half_suffices = own && own->proven_set == one->set;
+    bool half_suffices = own && own->proven_set == renewal->set;
 
-    return !q.waits && q.known > 0 && 2 * one->voters_n + half_suffices > q.known;
+    return !q.waiting && q.known > 0 && 2 * renewal->voters_n + half_suffices > q.known;
 }
 
-static void ask(struct key_store *store, struct context *c, struct turn *t, struct renewal *one)
+static void request_confirmations(struct key_store *store, struct context *c, struct turn *t,
+                                  struct renewal *renewal)
 {
     struct buf payload = {0};
 
-    one->ask_us = t->now_us + RENEWALS_RETRY;
-    struct session_place *own = own_place(store, c, &one->session);
+    renewal->ask_us = t->now_us + RENEWALS_RETRY;
+    struct session_place *own = own_entry(store, c, &renewal->session);
 
     if (own) /* even on a non-voter, which must keep its row just as long (orphans.c) */
         own->confirmed_us = t->now_us;
-    if (confirm(store, c, t, &one->session, &c->self, one->set))
-        count(one, &c->self);
-    if (is_confirmed(store, c, one))
+    if (confirm_as_voter(store, c, t, &renewal->session, &c->self, renewal->set))
+        add_confirmation(renewal, &c->self);
+    if (is_confirmed(store, c, renewal))
         return;
     owners_sign(t->state);
-    const struct row *row = sessions_find(store, c, t, &one->session);
+    const struct row *row = sessions_find(store, c, t, &renewal->session);
     uint64_t before = effects_wait(t->out, state_row_token(t->state, row));
 
-    confirm_renewal_encode(
-        &payload,
-        &(struct confirm_renewal){.session = one->session, .record = row->record, .set = one->set});
+    confirm_renewal_encode(&payload, &(struct confirm_renewal){.session = renewal->session,
+                                                               .record = row->record,
+                                                               .set = renewal->set});
     for (const struct member *m = members_first(c->catalog.members); m;
          m = members_next(c->catalog.members, m)) {
         struct bytes uri = member_uri(m, ADDR_ROLE_BULK);
 
         if (m->state == MEMBER_STATE_ALIVE && uri.len && !ulid_equal(&m->id, &c->self) &&
-            voters_have(&c->catalog, &m->id) && !has_confirmed(one, &m->id))
-            post_send(t->post, t->out, uri, WIRE_CONFIRM_RENEWAL, buf_bytes(&payload), one->number);
+            voters_can_vote(&c->catalog, &m->id) && !has_confirmed(renewal, &m->id))
+            post_send(t->post, t->out, uri, WIRE_CONFIRM_RENEWAL, buf_bytes(&payload),
+                      renewal->number);
     }
     effects_wait(t->out, before);
     buf_deinit(&payload);
 }
 
 /* Confirmations by different voter sets do not add up. A new number makes late responses recognizable. */
-static void restart(struct renewals *r, const struct context *c, struct renewal *one)
+static void restart_renewal(struct renewals *r, const struct context *c, struct renewal *renewal)
 {
-    one->number = ++r->last;
-    one->set = c->catalog.voters.stamp;
-    one->voters_n = 0;
-    one->ask_us = 0;
+    renewal->number = ++r->last;
+    renewal->set = c->catalog.voters.stamp;
+    renewal->voters_n = 0;
+    renewal->ask_us = 0;
 }
 
 /* Returns true once the request has been answered. */
-static bool advance(struct key_store *store, struct context *c, struct turn *t, struct renewal *one)
+static bool advance_renewal(struct key_store *store, struct context *c, struct turn *t,
+                            struct renewal *renewal)
 {
-    struct envelope envelope = {.correlation = one->correlation};
-    struct incoming in = {.envelope = &envelope, .route = one->route};
+    struct envelope envelope = {.correlation = renewal->correlation};
+    struct incoming in = {.envelope = &envelope, .route = renewal->route};
     struct arena mem = {0};
     struct session_row row;
     struct ulid node;
-    bool lives = sessions_read(store, c, t, &one->session, &node, &row, &mem) &&
-                 session_lives(c, &node, &row);
+    bool lives = sessions_read(store, c, t, &renewal->session, &node, &row, &mem) &&
+                 session_is_alive(c, &node, &row);
     bool own = lives && ulid_equal(&node, &c->self), answered = true;
 
-    if (one->set != c->catalog.voters.stamp)
-        restart(&store->renewals, c, one);
-    if (own && t->now_us >= one->ask_us)
-        ask(store, c, t, one);
-    bool confirmed = own && is_confirmed(store, c, one);
+    if (renewal->set != c->catalog.voters.stamp)
+        restart_renewal(&store->renewals, c, renewal);
+    if (own && t->now_us >= renewal->ask_us)
+        request_confirmations(store, c, t, renewal);
+    bool confirmed = own && is_confirmed(store, c, renewal);
 
     if (confirmed)
-        renewals_prove(store, c, &one->session);
+        renewals_prove(store, c, &renewal->session);
     if (confirmed && !ulid_is_zero(&row.taken_from)) { /* the replaced row can be deleted now */
         row.taken_from = (struct ulid){0};
-        (void)sessions_write(store, c, t, &one->session, &row);
+        (void)sessions_write(store, c, t, &renewal->session, &row);
     }
     if (!own)
-        proposer_fail_one(t, one->route, one->correlation, one->forwarded,
+        proposer_fail_one(t, renewal->route, renewal->correlation, renewal->forwarded,
                           lives ? FAIL_CODE_NOT_READY : FAIL_CODE_NOT_FOUND,
                           lives ? "another host has taken the session over: try again"
                                 : "there is no such session: it has ended");
     else if (confirmed)
-        sessions_tell(store, c, t, &in, one->forwarded, &one->session, &row);
-    else if (t->now_us >= one->until_us)
+        sessions_reply(store, c, t, &in, renewal->forwarded, &renewal->session, &row);
+    else if (t->now_us >= renewal->until_us)
         proposer_fail_one(
-            t, one->route, one->correlation, one->forwarded, FAIL_CODE_NO_MAJORITY,
+            t, renewal->route, renewal->correlation, renewal->forwarded, FAIL_CODE_NO_MAJORITY,
             "too few voters confirmed the renewal, and the others may have ended the session: try again, or use another host");
     else
         answered = false;
@@ -316,14 +320,14 @@ kith_time renewals_settle(struct key_store *store, struct context *c, struct tur
 
     follow_set(r, c, t);
     for (uint32_t i = 0; i < r->count; i++) {
-        struct renewal *one = &r->items[i];
+        struct renewal *renewal = &r->items[i];
 
-        if (advance(store, c, t, one)) {
-            mem_free(one->voters);
+        if (advance_renewal(store, c, t, renewal)) {
+            mem_free(renewal->voters);
             continue;
         }
-        at_us = kith_time_min(at_us, kith_time_min(one->ask_us, one->until_us));
-        r->items[kept++] = *one;
+        at_us = kith_time_min(at_us, kith_time_min(renewal->ask_us, renewal->until_us));
+        r->items[kept++] = *renewal;
     }
     r->count = kept;
     return at_us;

@@ -47,9 +47,9 @@ void renewals_begin(struct key_store *store, struct context *c, struct turn *t,
 /* Records that no earlier voter set can have released the locks of this local session. */
 void renewals_prove(struct key_store *store, const struct context *c, const struct ulid *session);
 /* Messages confirm_renewal and renewal_confirmed. */
-void renewals_receive_question(struct key_store *store, struct context *c, struct turn *t,
-                               const struct incoming *in);
-void renewals_receive_answer(struct key_store *store, struct context *c, const struct incoming *in);
+void renewals_on_request(struct key_store *store, struct context *c, struct turn *t,
+                         const struct incoming *in);
+void renewals_on_response(struct key_store *store, struct context *c, const struct incoming *in);
 /* Returns when to call it again. */
 kith_time renewals_settle(struct key_store *store, struct context *c, struct turn *t);
 

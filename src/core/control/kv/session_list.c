@@ -7,7 +7,7 @@
 
 #include <stdlib.h>
 
-static int compare(const void *id, const void *info)
+static int compare_session_id(const void *id, const void *info)
 {
     return ulid_compare(id, &((const struct session_info *)info)->id);
 }
@@ -22,8 +22,8 @@ static void list_sessions(struct key_store *store, struct context *c, struct tur
         struct session_row row;
         struct ulid id = p->id, node;
 
-        p = session_places_group(p, &c->self).next;
-        if (!sessions_read(store, c, t, &id, &node, &row, mem) || !session_lives(c, &node, &row))
+        p = session_index_group(p, &c->self).next;
+        if (!sessions_read(store, c, t, &id, &node, &row, mem) || !session_is_alive(c, &node, &row))
             continue;
         items[ret->sessions_n++] = (struct session_info){
             .id = id,
@@ -49,7 +49,8 @@ static void add_locks(struct turn *t, struct session_info *items, uint32_t n, st
 
         if (lock_row_decode(&lock, row.value, mem, &err) != 0)
             continue;
-        struct session_info *info = bsearch(&lock.session, items, n, sizeof(*items), compare);
+        struct session_info *info =
+            bsearch(&lock.session, items, n, sizeof(*items), compare_session_id);
 
         if (!info)
             continue;
@@ -64,8 +65,8 @@ static void add_locks(struct turn *t, struct session_info *items, uint32_t n, st
     }
 }
 
-void session_list_answer(struct key_store *store, struct context *c, struct turn *t,
-                         const struct incoming *in)
+void session_list_reply(struct key_store *store, struct context *c, struct turn *t,
+                        const struct incoming *in)
 {
     struct session_list list = {0};
     struct session_place *p;

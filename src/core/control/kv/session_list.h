@@ -6,7 +6,7 @@
 struct context;
 struct key_store;
 
-void session_list_answer(struct key_store *store, struct context *c, struct turn *t,
-                         const struct incoming *in);
+void session_list_reply(struct key_store *store, struct context *c, struct turn *t,
+                        const struct incoming *in);
 
 #endif

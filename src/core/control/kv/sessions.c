@@ -14,7 +14,7 @@
 void sessions_deinit(struct sessions *s)
 {
     mem_free(s->own);
-    session_places_deinit(&s->places);
+    session_index_deinit(&s->places);
 }
 
 /* ---- lookup ---- */
@@ -28,7 +28,7 @@ static struct buf key_of(const struct ulid *node, const struct ulid *id)
 }
 
 /* A row written in this turn is not in the index yet. */
-static const struct row *find_new(struct turn *t, const struct ulid *id)
+static const struct row *find_unindexed(struct turn *t, const struct ulid *id)
 {
     struct row row = {0};
 
@@ -42,21 +42,22 @@ static const struct row *find_new(struct turn *t, const struct ulid *id)
 const struct row *sessions_find(struct key_store *store, struct context *c, struct turn *t,
                                 const struct ulid *id)
 {
-    struct session_group g = session_places_find(&store->sessions.places, id, &c->self);
+    struct session_group g = session_index_find(&store->sessions.places, id, &c->self);
 
-    if (!g.counts)
-        return find_new(t, id);
-    struct buf key = key_of(&g.counts->node, id);
+    if (!g.winner)
+        return find_unindexed(t, id);
+    struct buf key = key_of(&g.winner->node, id);
     const struct row *row = state_get(t->state, TABLE_ID_SESSION, buf_bytes(&key));
 
     buf_deinit(&key);
     return row;
 }
 
-bool session_lives(const struct context *c, const struct ulid *node, const struct session_row *row)
+bool session_is_alive(const struct context *c, const struct ulid *node,
+                      const struct session_row *row)
 {
-    return !row->ended &&
-           (row->unwatched || node_lives(&c->catalog, node) || node_restarts(&c->catalog, node));
+    return !row->ended && (row->unwatched || node_is_alive(&c->catalog, node) ||
+                           node_is_restarting(&c->catalog, node));
 }
 
 bool sessions_read(struct key_store *store, struct context *c, struct turn *t,
@@ -77,7 +78,7 @@ bool sessions_valid(struct key_store *store, struct context *c, struct turn *t,
 {
     struct arena mem = {0};
     bool valid =
-        sessions_read(store, c, t, id, ret_node, ret, &mem) && session_lives(c, ret_node, ret);
+        sessions_read(store, c, t, id, ret_node, ret, &mem) && session_is_alive(c, ret_node, ret);
 
     ret->name = (struct bytes){0}; /* would dangle once mem is freed */
     arena_deinit(&mem);
@@ -95,8 +96,8 @@ static struct session_due *find_own(struct sessions *s, const struct ulid *id)
     return NULL;
 }
 
-static void renew(struct key_store *store, struct context *c, struct turn *t, const struct ulid *id,
-                  uint32_t ttl_ms)
+static void restart_ttl(struct key_store *store, struct context *c, struct turn *t,
+                        const struct ulid *id, uint32_t ttl_ms)
 {
     struct sessions *s = &store->sessions;
     struct session_due *due = find_own(s, id);
@@ -113,7 +114,7 @@ static void renew(struct key_store *store, struct context *c, struct turn *t, co
     c->dirty = true;
 }
 
-static void forget(struct sessions *s, const struct ulid *id)
+static void cancel_ttl(struct sessions *s, const struct ulid *id)
 {
     struct session_due *due = find_own(s, id);
 
@@ -129,18 +130,18 @@ static bool is_own(const struct context *c, struct bytes key)
 /* A session must not revive when the row that ended it is deleted before its other rows. That happens if the row's
  * host was forgotten, or did not know of them. So every host that sees this writes an ending row of its own. */
 static void keep_ended(struct key_store *store, struct context *c, struct turn *t,
-                       const struct session_place *was)
+                       const struct session_place *previous)
 {
     struct arena mem = {0};
     struct session_row row;
     struct ulid node;
 
-    if (session_places_find(&store->sessions.places, &was->id, &c->self).counts &&
-        sessions_read(store, c, t, &was->id, &node, &row, &mem) && !row.ended &&
-        row.moves <= was->moves) {
-        row.moves = row.moves < was->moves ? was->moves : row.moves + 1;
+    if (session_index_find(&store->sessions.places, &previous->id, &c->self).winner &&
+        sessions_read(store, c, t, &previous->id, &node, &row, &mem) && !row.ended &&
+        row.moves <= previous->moves) {
+        row.moves = row.moves < previous->moves ? previous->moves : row.moves + 1;
         row.ended = row.expired = true;
-        (void)sessions_write(store, c, t, &was->id, &row);
+        (void)sessions_write(store, c, t, &previous->id, &row);
     }
     arena_deinit(&mem);
 }
@@ -151,13 +152,13 @@ static void index_row(struct key_store *store, struct context *c, struct turn *t
     struct ulid id;
 
     memcpy(id.b, row->key.data + sizeof(id.b), sizeof(id.b));
-    const struct session_place *counts =
-        session_places_find(&store->sessions.places, &id, &c->self).counts;
-    struct session_place was = counts ? *counts : (struct session_place){0};
+    const struct session_place *winner =
+        session_index_find(&store->sessions.places, &id, &c->self).winner;
+    struct session_place previous = winner ? *winner : (struct session_place){0};
 
-    session_places_row(&store->sessions.places, row);
-    if (was.ended && !state_get(t->state, TABLE_ID_SESSION, row->key))
-        keep_ended(store, c, t, &was);
+    session_index_row(&store->sessions.places, row);
+    if (previous.ended && !state_get(t->state, TABLE_ID_SESSION, row->key))
+        keep_ended(store, c, t, &previous);
 }
 
 void sessions_row(struct key_store *store, struct context *c, struct turn *t, const struct row *row)
@@ -169,15 +170,15 @@ void sessions_row(struct key_store *store, struct context *c, struct turn *t, co
 
     keyfeed_touch(&store->keyfeed, TABLE_ID_SESSION, row->key);
     index_row(store, c, t, row);
-    store->sessions.look = store->keys.look = c->dirty = true;
+    store->sessions.dirty = store->keys.dirty = c->dirty = true;
     if (!is_own(c, row->key))
         return;
     memcpy(id.b, row->key.data + sizeof(id.b), sizeof(id.b));
     if (row->flags & ROW_TOMBSTONE)
-        forget(&store->sessions, &id);
+        cancel_ttl(&store->sessions, &id);
     else if (session_row_decode(&value, row->value, &mem, &err) == 0 && !value.ended &&
              !find_own(&store->sessions, &id))
-        renew(store, c, t, &id, value.ttl_ms);
+        restart_ttl(store, c, t, &id, value.ttl_ms);
     arena_deinit(&mem);
 }
 
@@ -199,9 +200,9 @@ int sessions_write(struct key_store *store, struct context *c, struct turn *t,
                       /* major= */ 0, /* expires_ms= */ 0);
 
     if (r == 0 && row->ended)
-        forget(&store->sessions, id);
+        cancel_ttl(&store->sessions, id);
     else if (r == 0)
-        renew(store, c, t, id, row->ttl_ms);
+        restart_ttl(store, c, t, id, row->ttl_ms);
     buf_deinit(&key);
     buf_deinit(&value);
     return r;
@@ -213,16 +214,17 @@ void sessions_drop(struct key_store *store, struct context *c, struct turn *t,
     struct buf key = key_of(&c->self, id);
 
     if (state_delete(t->state, TABLE_ID_SESSION, buf_bytes(&key), /* major= */ 0) == 0) {
-        forget(&store->sessions, id);
+        cancel_ttl(&store->sessions, id);
         c->dirty = true;
     }
     buf_deinit(&key);
 }
 
 /* While another host has a row for the session, this host's row is marked as ended instead of being deleted. */
-static void end(struct key_store *store, struct context *c, struct turn *t, const struct ulid *id)
+static void end_own_session(struct key_store *store, struct context *c, struct turn *t,
+                            const struct ulid *id)
 {
-    struct session_group g = session_places_find(&store->sessions.places, id, &c->self);
+    struct session_group g = session_index_find(&store->sessions.places, id, &c->self);
     struct buf key = key_of(&c->self, id);
     const struct row *own = state_get(t->state, TABLE_ID_SESSION, buf_bytes(&key));
     bool others = g.n > (g.own != NULL);
@@ -231,7 +233,7 @@ static void end(struct key_store *store, struct context *c, struct turn *t, cons
     struct wire_error err;
 
     if (others && own && session_row_decode(&row, own->value, &mem, &err) == 0 &&
-        row.moves >= g.counts->moves) {
+        row.moves >= g.winner->moves) {
         row.ended = true;
         (void)sessions_write(store, c, t, id, &row);
     } else {
@@ -254,13 +256,13 @@ static void end_watched(struct key_store *store, struct context *c, struct turn 
         struct wire_error err;
 
         if (row && session_row_decode(&value, row->value, &mem, &err) == 0 && !value.unwatched)
-            end(store, c, t, &id);
+            end_own_session(store, c, t, &id);
         arena_deinit(&mem);
         buf_deinit(&key);
     }
 }
 
-static bool is_held_for_dead(const struct context *c)
+static bool is_considered_dead(const struct context *c)
 {
     const struct member *self = members_get(c->catalog.members, &c->self);
 
@@ -272,7 +274,7 @@ kith_time sessions_settle(struct key_store *store, struct context *c, struct tur
     struct sessions *s = &store->sessions;
     kith_time at_us = KITH_NEVER;
 
-    if (s->own_n && is_held_for_dead(c))
+    if (s->own_n && is_considered_dead(c))
         end_watched(store, c, t);
     for (uint32_t i = s->own_n; i-- > 0;) {
         struct ulid id = s->own[i].id;
@@ -280,22 +282,24 @@ kith_time sessions_settle(struct key_store *store, struct context *c, struct tur
         if (s->own[i].at_us > t->now_us)
             at_us = kith_time_min(at_us, s->own[i].at_us);
         else
-            end(store, c, t, &id);
+            end_own_session(store, c, t, &id);
     }
     return at_us;
 }
 
 /* ---- requests ---- */
 
-void sessions_tell(struct key_store *store, struct context *c, struct turn *t,
-                   const struct incoming *in, bool forwarded, const struct ulid *id,
-                   const struct session_row *row)
+void sessions_reply(struct key_store *store, struct context *c, struct turn *t,
+                    const struct incoming *in, bool forwarded, const struct ulid *id,
+                    const struct session_row *row)
 {
-    struct session_told told = {
-        .id = *id, .node = c->self, .session = *row, .told = forwarded ? 0 : keys_fed(store)};
+    struct session_told response = {.id = *id,
+                                    .node = c->self,
+                                    .session = *row,
+                                    .told = forwarded ? 0 : keyfeed_promise_next(store)};
     struct buf payload = {0}, out = {0};
 
-    session_told_encode(&payload, &told);
+    session_told_encode(&payload, &response);
     forwarded_encode(
         &out, &(struct forwarded){.kind = WIRE_SESSION_TOLD, .payload = buf_bytes(&payload)});
     turn_reply(t, in, forwarded ? WIRE_FORWARDED : WIRE_SESSION_TOLD,
@@ -304,8 +308,8 @@ void sessions_tell(struct key_store *store, struct context *c, struct turn *t,
     buf_deinit(&out);
 }
 
-static const char *refusal(const struct key_store *store, const struct context *c,
-                           const struct turn *t, const struct session_row *row)
+static const char *validate_open(const struct key_store *store, const struct context *c,
+                                 const struct turn *t, const struct session_row *row)
 {
     if (c->leaving || c->halting)
         return "this host is leaving the cluster: use another host";
@@ -320,16 +324,16 @@ static const char *refusal(const struct key_store *store, const struct context *
     return NULL;
 }
 
-static void tell_opened(struct key_store *store, struct context *c, struct turn *t,
-                        const struct incoming *in, const struct ulid *id,
-                        const struct session_row *row)
+static void reply_opened(struct key_store *store, struct context *c, struct turn *t,
+                         const struct incoming *in, const struct ulid *id,
+                         const struct session_row *row)
 {
     struct buf key = key_of(&c->self, id);
 
-    session_places_row(&store->sessions.places,
-                       state_get(t->state, TABLE_ID_SESSION, buf_bytes(&key)));
+    session_index_row(&store->sessions.places,
+                      state_get(t->state, TABLE_ID_SESSION, buf_bytes(&key)));
     renewals_prove(store, c, id);
-    sessions_tell(store, c, t, in, /* forwarded= */ false, id, row);
+    sessions_reply(store, c, t, in, /* forwarded= */ false, id, row);
     buf_deinit(&key);
 }
 
@@ -345,7 +349,7 @@ void sessions_open(struct key_store *store, struct context *c, struct turn *t,
         arena_deinit(&mem);
         return;
     }
-    const char *why = refusal(store, c, t, &request.session);
+    const char *why = validate_open(store, c, t, &request.session);
     struct ulid id = turn_ulid(t);
 
     request.session.opened = hlc_from_wall(t->wall_us);
@@ -357,31 +361,33 @@ void sessions_open(struct key_store *store, struct context *c, struct turn *t,
     else if (sessions_write(store, c, t, &id, &request.session) != 0)
         turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot store the change now");
     else
-        tell_opened(store, c, t, in, &id, &request.session);
+        reply_opened(store, c, t, in, &id, &request.session);
     arena_deinit(&mem);
 }
 
-static void fail(struct turn *t, const struct incoming *in, bool forwarded, enum fail_code code,
-                 const char *text)
+static void fail_request(struct turn *t, const struct incoming *in, bool forwarded,
+                         enum fail_code code, const char *text)
 {
     proposer_fail_one(t, in->route, in->envelope->correlation, forwarded, code, text);
 }
 
 /* Returns true with the session's row if this host is responsible for it. Otherwise forwards or refuses the request. */
-static bool find_here(struct key_store *store, struct context *c, struct turn *t,
-                      const struct incoming *in, bool forwarded, const struct ulid *id,
-                      struct session_row *ret, struct arena *mem)
+static bool find_or_forward(struct key_store *store, struct context *c, struct turn *t,
+                            const struct incoming *in, bool forwarded, const struct ulid *id,
+                            struct session_row *ret, struct arena *mem)
 {
     struct ulid node;
 
-    if (!sessions_read(store, c, t, id, &node, ret, mem) || !session_lives(c, &node, ret)) {
-        fail(t, in, forwarded, FAIL_CODE_NOT_FOUND, "there is no such session: it has ended");
+    if (!sessions_read(store, c, t, id, &node, ret, mem) || !session_is_alive(c, &node, ret)) {
+        fail_request(t, in, forwarded, FAIL_CODE_NOT_FOUND,
+                     "there is no such session: it has ended");
     } else if (ulid_equal(&node, &c->self)) {
         return true;
-    } else if (!node_lives(&c->catalog, &node)) {
-        return orphans_take(store, c, t, in, forwarded, id, ret);
+    } else if (!node_is_alive(&c->catalog, &node)) {
+        return orphans_take_over(store, c, t, in, forwarded, id, ret);
     } else if (forwarded) {
-        fail(t, in, forwarded, FAIL_CODE_NOT_READY, "another host owns the session now: try again");
+        fail_request(t, in, forwarded, FAIL_CODE_NOT_READY,
+                     "another host owns the session now: try again");
     } else {
         forwarding_send(store, c, t, in, &node, (enum wire_kind)in->envelope->kind, in->payload);
     }
@@ -398,18 +404,18 @@ void sessions_renew(struct key_store *store, struct context *c, struct turn *t,
 
     if (renew_session_decode(&request, in->payload, &mem, &err)) {
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
-    } else if (!find_here(store, c, t, in, forwarded, &request.id, &row, &mem)) {
+    } else if (!find_or_forward(store, c, t, in, forwarded, &request.id, &row, &mem)) {
         ; /* already forwarded or refused */
     } else if (orphans_others_may_decide(c)) {
-        fail(
+        fail_request(
             t, in, forwarded, FAIL_CODE_NO_MAJORITY,
             "this host is on the minority side of a partition: the other side may have ended the session");
     } else {
-        renew(store, c, t, &request.id, row.ttl_ms);
+        restart_ttl(store, c, t, &request.id, row.ttl_ms);
         if (renewals_are_confirmed(c))
             renewals_begin(store, c, t, in, forwarded, &request.id);
         else
-            sessions_tell(store, c, t, in, forwarded, &request.id, &row);
+            sessions_reply(store, c, t, in, forwarded, &request.id, &row);
     }
     arena_deinit(&mem);
 }
@@ -424,9 +430,9 @@ void sessions_end(struct key_store *store, struct context *c, struct turn *t,
 
     if (end_session_decode(&request, in->payload, &mem, &err)) {
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
-    } else if (find_here(store, c, t, in, forwarded, &request.id, &row, &mem)) {
-        end(store, c, t, &request.id);
-        sessions_tell(store, c, t, in, forwarded, &request.id, &row);
+    } else if (find_or_forward(store, c, t, in, forwarded, &request.id, &row, &mem)) {
+        end_own_session(store, c, t, &request.id);
+        sessions_reply(store, c, t, in, forwarded, &request.id, &row);
     }
     arena_deinit(&mem);
 }

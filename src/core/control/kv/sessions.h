@@ -11,7 +11,7 @@
  *
  * A host has at most SESSIONS_MAX sessions.
  */
-#include "core/control/kv/session_places.h"
+#include "core/control/kv/session_index.h"
 #include "core/state/turn.h"
 
 #define SESSIONS_MAX         4096u
@@ -19,7 +19,7 @@
 #define SESSION_TTL_MAX_MS   86400000u /* a day, as in Consul */
 #define SESSION_DELAY_MAX_MS 60000u    /* a minute, as in Consul */
 /* A lock whose session's row has not arrived is kept this long. */
-#define SESSION_UNKNOWN (10 * KITH_SEC)
+#define SESSION_UNKNOWN_GRACE (10 * KITH_SEC)
 
 struct context;
 struct key_store;
@@ -34,7 +34,7 @@ struct sessions {            /* valid and empty when zeroed */
     struct session_due *own; /* owned */
     uint32_t own_n, own_cap;
     struct session_places places;
-    bool look;            /* rows or members have changed, so orphans.h must rescan */
+    bool dirty;           /* rows or members have changed, so orphans.h must rescan */
     kith_time orphans_us; /* when the next orphaned session expires */
 };
 
@@ -66,12 +66,13 @@ bool sessions_read(struct key_store *store, struct context *c, struct turn *t,
 bool sessions_valid(struct key_store *store, struct context *c, struct turn *t,
                     const struct ulid *id, struct ulid *ret_node, struct session_row *ret);
 /* Whether the session has not ended, and is `unwatched` or its node is alive or restarting. */
-bool session_lives(const struct context *c, const struct ulid *node, const struct session_row *row);
+bool session_is_alive(const struct context *c, const struct ulid *node,
+                      const struct session_row *row);
 
 /* Answers a request with the session. */
-void sessions_tell(struct key_store *store, struct context *c, struct turn *t,
-                   const struct incoming *in, bool forwarded, const struct ulid *id,
-                   const struct session_row *row);
+void sessions_reply(struct key_store *store, struct context *c, struct turn *t,
+                    const struct incoming *in, bool forwarded, const struct ulid *id,
+                    const struct session_row *row);
 
 /* ---- this host's own row of a session, for orphans.h ---- */
 

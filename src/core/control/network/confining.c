@@ -9,9 +9,10 @@ const struct service_spec *confining_apply(const struct catalog *c, struct turn 
                                            const struct service_spec *specs, uint32_t n,
                                            struct arena *mem)
 {
-    bool limited = in && in->rights && members_feature(c->members) >= FEATURE_NETWORKS &&
-                   !may(in->rights, ACCESS_RIGHT_RUN, authority_all(OBJECT_KIND_NODE),
-                        /* why= */ NULL);
+    bool limited =
+        in && in->permissions && members_feature(c->members) >= FEATURE_NETWORKS &&
+        !authority_allows(in->permissions, ACCESS_RIGHT_RUN, authority_all(OBJECT_KIND_NODE),
+                          /* why= */ NULL);
     struct service_spec *copy = arena_array(mem, n, sizeof(*copy));
 
     for (uint32_t k = 0; k < n; k++) {

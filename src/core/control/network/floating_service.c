@@ -10,7 +10,7 @@
 #define STARTUP_FAILS   90
 #define RESTARTS_PER_MS 60000
 
-static struct bytes name_of(const char *address, struct arena *mem)
+static struct bytes make_service_name(const char *address, struct arena *mem)
 {
     char *name = arena_printf(mem, "kith-address-%s%s", address,
                               address[strlen(address) - 1] == ':' ? "0" : "");
@@ -23,7 +23,7 @@ static struct bytes name_of(const char *address, struct arena *mem)
 }
 
 /* Builds an argument list. Each dollar sign is escaped as ${$}, so that it does not start a variable. */
-static const struct bytes *words(const char *const *list, uint32_t n, struct arena *mem)
+static const struct bytes *escape_args(const char *const *list, uint32_t n, struct arena *mem)
 {
     struct bytes *all = arena_array(mem, n, sizeof(*all));
 
@@ -40,49 +40,50 @@ static const struct bytes *words(const char *const *list, uint32_t n, struct are
 
 /* Steers the service to ingress hosts, because any other host would delay a failover. `require` cannot express
  * alternatives, so several selectors become `prefer`. */
-static void place(struct service_spec *spec, const struct floating_order *order, struct arena *mem)
+static void set_host_constraints(struct service_spec *spec, const struct floating_options *options,
+                                 struct arena *mem)
 {
-    struct pair *tags = arena_array(mem, order->hosts_n, sizeof(*tags));
+    struct pair *tags = arena_array(mem, options->hosts_n, sizeof(*tags));
 
-    for (uint32_t k = 0; k < order->hosts_n; k++)
-        tags[k] = ingress_selector_tag(order->hosts[k]);
-    if (order->hosts_n > 1) {
+    for (uint32_t k = 0; k < options->hosts_n; k++)
+        tags[k] = ingress_selector_tag(options->hosts[k]);
+    if (options->hosts_n > 1) {
         spec->prefer = tags;
-        spec->prefer_n = order->hosts_n;
-    } else if (order->hosts_n && !bytes_equal_str(order->hosts[0], INGRESS_ALL)) {
+        spec->prefer_n = options->hosts_n;
+    } else if (options->hosts_n && !bytes_equal_str(options->hosts[0], INGRESS_ALL)) {
         spec->require = tags;
         spec->require_n = 1;
     }
 }
 
-void floating_service_fill(struct service_spec *ret, const struct floating_order *order,
+void floating_service_fill(struct service_spec *ret, const struct floating_options *options,
                            struct arena *mem)
 {
     static const char *const is_held[] = {"sh", "-c", "test -e " FLOATING_HELD_FILE "$KITH_FENCE"};
-    const char *const argv[] = {"kith-run",       "address",
-                                order->address,   arena_printf(mem, "%u", order->port),
-                                order->interface, order->hook};
-    struct secret_use *secrets = arena_array(mem, order->secrets_n, sizeof(*secrets));
+    const char *const argv[] = {"kith-run",         "address",
+                                options->address,   arena_printf(mem, "%u", options->port),
+                                options->interface, options->hook};
+    struct secret_use *secrets = arena_array(mem, options->secrets_n, sizeof(*secrets));
     struct check_spec *startup = arena_alloc(mem, sizeof(*startup));
 
-    for (uint32_t k = 0; k < order->secrets_n; k++)
-        secrets[k] =
-            (struct secret_use){.variable = order->secrets[k].key, .name = order->secrets[k].value};
+    for (uint32_t k = 0; k < options->secrets_n; k++)
+        secrets[k] = (struct secret_use){.variable = options->secrets[k].key,
+                                         .name = options->secrets[k].value};
     *startup = (struct check_spec){.kind = CHECK_KIND_EXEC,
-                                   .argv = words(is_held, 3, mem),
+                                   .argv = escape_args(is_held, 3, mem),
                                    .argv_n = 3,
                                    .every_ms = STARTUP_MS,
                                    .timeout_ms = STARTUP_MS,
                                    .fail = STARTUP_FAILS,
                                    .pass = 1};
     *ret = (struct service_spec){
-        .name = name_of(order->address, mem),
+        .name = make_service_name(options->address, mem),
         .count = 1,
-        .argv = words(argv, 6, mem),
+        .argv = escape_args(argv, 6, mem),
         .argv_n = 6,
         .user = bytes_str("root"),
         .secrets = secrets,
-        .secrets_n = order->secrets_n,
+        .secrets_n = options->secrets_n,
         .startup = startup,
         .partition = PARTITION_QUORUM,
         /* Hosts of an earlier release lack the program, and refuse this key. */
@@ -90,5 +91,5 @@ void floating_service_fill(struct service_spec *ret, const struct floating_order
         .restart = {.max = 1, .per_ms = RESTARTS_PER_MS},
         .stop = {.grace_ms = GRACE_MS},
     };
-    place(ret, order, mem);
+    set_host_constraints(ret, options, mem);
 }

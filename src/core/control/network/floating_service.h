@@ -11,7 +11,7 @@
 /* The program creates this file, with $KITH_FENCE appended, once traffic arrives at its host. */
 #define FLOATING_HELD_FILE "held-"
 
-struct floating_order {
+struct floating_options {
     const char *address;          /* as inet_ntop() writes it */
     const char *interface, *hook; /* may be empty */
     uint16_t port;                /* the ingress's HTTP port */
@@ -22,7 +22,7 @@ struct floating_order {
 };
 
 /* *ret borrows from `options` and from `mem`. */
-void floating_service_fill(struct service_spec *ret, const struct floating_order *order,
+void floating_service_fill(struct service_spec *ret, const struct floating_options *options,
                            struct arena *mem);
 
 #endif

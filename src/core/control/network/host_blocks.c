@@ -3,7 +3,7 @@
 #include "core/network/network_range.h"
 #include "core/state/hash.h"
 
-static uint32_t number_of(struct network_range range, uint32_t block)
+static uint32_t block_index(struct network_range range, uint32_t block)
 {
     return (block - range.base) / 256;
 }
@@ -21,7 +21,7 @@ struct host_claims host_claims_read(const struct catalog *c, const struct state 
         struct row row;
 
         if (!m->row || m->forgotten ||
-            !state_look(state, TABLE_ID_NETWORK, ulid_bytes(&m->id), &row) ||
+            !state_get_into(state, TABLE_ID_NETWORK, ulid_bytes(&m->id), &row) ||
             network_row_decode(&claim->row, row.value, mem, &err) != 0)
             continue;
         claim->node = m->id;
@@ -29,7 +29,7 @@ struct host_claims host_claims_read(const struct catalog *c, const struct state 
         if (!range_equal(claim->row.range, range) || claim->row.block % 256 ||
             !range_is_container(range, claim->row.block + BLOCK_FIRST))
             continue;
-        struct host_claim **holder = &holders[number_of(range, claim->row.block)];
+        struct host_claim **holder = &holders[block_index(range, claim->row.block)];
 
         if (*holder && (*holder)->row.claimed_ms <= claim->row.claimed_ms)
             continue;
@@ -60,7 +60,7 @@ const struct host_claim *host_claims_find(const struct host_claims *all, const s
 }
 
 /* Reserves a block by linear probing from the node's hash. Returns its index, or `count` if all are taken. */
-static uint32_t take_free(bool *taken, uint32_t count, const struct ulid *node)
+static uint32_t reserve_free_block(bool *taken, uint32_t count, const struct ulid *node)
 {
     uint32_t first = (uint32_t)(hash64(ulid_bytes(node)) % count);
 
@@ -75,33 +75,33 @@ static uint32_t take_free(bool *taken, uint32_t count, const struct ulid *node)
     return count;
 }
 
-static uint32_t deal(const struct host_claims *all, const struct catalog *c,
-                     struct network_range range, bool to_absent, struct arena *mem)
+static uint32_t pick_block(const struct host_claims *all, const struct catalog *c,
+                           struct network_range range, bool include_absent, struct arena *mem)
 {
     uint32_t count = range_blocks(range);
     bool *taken = arena_array(mem, count, sizeof(*taken));
 
     for (uint32_t k = 0; k < all->count; k++) {
         if (all->items[k].valid)
-            taken[number_of(range, all->items[k].row.block)] = true;
+            taken[block_index(range, all->items[k].row.block)] = true;
     }
     for (const struct member *m = members_first(c->members);
          m && ulid_compare(&m->id, &c->self) < 0; m = members_next(c->members, m)) {
         const struct host_claim *claim = host_claims_find(all, &m->id);
 
         if (m->row && !m->forgotten && !(claim && claim->valid) &&
-            (to_absent || m->state == MEMBER_STATE_ALIVE))
-            (void)take_free(taken, count, &m->id);
+            (include_absent || m->state == MEMBER_STATE_ALIVE))
+            (void)reserve_free_block(taken, count, &m->id);
     }
-    uint32_t number = take_free(taken, count, &c->self);
+    uint32_t number = reserve_free_block(taken, count, &c->self);
 
     return number < count ? range.base + 256 * number : 0;
 }
 
-uint32_t host_claims_deal(const struct host_claims *all, const struct catalog *c,
-                          struct network_range range, struct arena *mem)
+uint32_t host_claims_pick_block(const struct host_claims *all, const struct catalog *c,
+                                struct network_range range, struct arena *mem)
 {
-    uint32_t block = deal(all, c, range, /* to_absent= */ true, mem);
+    uint32_t block = pick_block(all, c, range, /* include_absent= */ true, mem);
 
-    return block ? block : deal(all, c, range, /* to_absent= */ false, mem);
+    return block ? block : pick_block(all, c, range, /* include_absent= */ false, mem);
 }

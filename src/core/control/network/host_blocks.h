@@ -26,7 +26,7 @@ struct host_claims host_claims_read(const struct catalog *c, const struct state 
 /* Returns NULL if the node has no network row. */
 const struct host_claim *host_claims_find(const struct host_claims *all, const struct ulid *node);
 /* Returns the block that this host should claim, or 0 if none is free. */
-uint32_t host_claims_deal(const struct host_claims *all, const struct catalog *c,
-                          struct network_range range, struct arena *mem);
+uint32_t host_claims_pick_block(const struct host_claims *all, const struct catalog *c,
+                                struct network_range range, struct arena *mem);
 
 #endif

@@ -21,7 +21,7 @@ void network_start(struct network *n, struct context *c, const struct turn *t,
     n->range = start->network_range.bits ? start->network_range : RANGE_DEFAULT;
     n->port = start->network_port ? start->network_port : PORT_WIREGUARD;
     memcpy(n->seed.b, start->sign_secret, sizeof(n->seed.b));
-    n->at_us = KITH_NEVER;
+    n->replan_at_us = KITH_NEVER;
     n->dirty = true;
     n->active =
         row && network_row_decode(&own, row->value, &n->listeners_mem, &err) == 0 && own.range.bits;
@@ -47,7 +47,7 @@ void network_touch(struct network *n, struct context *c)
 {
     n->dirty = true;
     if (n->active || c->catalog.networked)
-        c->deadline_us = kith_time_min(c->deadline_us, n->after_us);
+        c->deadline_us = kith_time_min(c->deadline_us, n->not_before_us);
 }
 
 void network_row_changed(struct network *n, struct context *c, const struct row *row)
@@ -66,19 +66,19 @@ void network_applied(struct network *n, struct context *c, const struct network_
 
 /* ---- whether the cluster has private networks ---- */
 
-static bool has_attached(const struct catalog *c, const struct service *s)
+static bool has_attached_instance(const struct catalog *c, const struct service *s)
 {
     const struct instance *i;
     struct arena mem = {0};
     bool has = false;
 
     INSTANCES_FOREACH (i, service_instances(s))
-        has = has || (instance_runs(c, i) && instance_says(i, &mem)->network.group);
+        has = has || (instance_is_running(c, i) && instance_decode(i, &mem)->network.group);
     arena_deinit(&mem);
     return has;
 }
 
-static bool is_used(struct catalog *c)
+static bool refresh_networked_flags(struct catalog *c)
 {
     struct service *s;
 
@@ -86,7 +86,7 @@ static bool is_used(struct catalog *c)
     SERVICES_FOREACH(s, c)
     {
         if (s->networked)
-            s->networked = spec_is_private(service_spec(c, s)) || has_attached(c, s);
+            s->networked = spec_is_private(service_spec(c, s)) || has_attached_instance(c, s);
         c->networked = c->networked || s->networked;
     }
     return c->networked;
@@ -139,7 +139,7 @@ static void compare_ranges(const struct network *n, const struct catalog *c,
         const struct host_claim *h = &hosts->items[k];
         bool equal = range_equal(h->row.range, n->range);
 
-        if (!h->row.range.bits || ulid_equal(&h->node, &c->self) || !node_lives(c, &h->node))
+        if (!h->row.range.bits || ulid_equal(&h->node, &c->self) || !node_is_alive(c, &h->node))
             continue;
         same += equal;
         different += !equal;
@@ -157,14 +157,14 @@ static void compare_ranges(const struct network *n, const struct catalog *c,
 
 static void put_row(struct network *n, struct context *c, struct turn *t, struct network_row row)
 {
-    const struct row *held = state_get(t->state, TABLE_ID_NETWORK, ulid_bytes(&c->self));
+    const struct row *stored = state_get(t->state, TABLE_ID_NETWORK, ulid_bytes(&c->self));
     struct buf value = {0};
 
     row.listeners = n->listeners;
     network_row_encode(&value, &row);
     if (!row.range.bits && !row.listeners.items_n)
         (void)state_delete(t->state, TABLE_ID_NETWORK, ulid_bytes(&c->self), /* major= */ 0);
-    else if (!held || !bytes_equal(held->value, buf_bytes(&value)))
+    else if (!stored || !bytes_equal(stored->value, buf_bytes(&value)))
         (void)state_put(t->state, TABLE_ID_NETWORK, ulid_bytes(&c->self), buf_bytes(&value),
                         /* major= */ 0, /* expires_ms= */ 0);
     buf_deinit(&value);
@@ -181,8 +181,8 @@ void network_listeners(struct network *n, struct context *c, struct turn *t,
         put_row(n, c, t, (struct network_row){0});
 }
 
-static void write_row(struct network *n, struct context *c, struct turn *t,
-                      const struct network_row *row)
+static void put_row_and_log(struct network *n, struct context *c, struct turn *t,
+                            const struct network_row *row)
 {
     put_row(n, c, t, *row);
     if (bytes_equal(row->problem, buf_bytes(&n->problem)))
@@ -198,7 +198,7 @@ static void write_row(struct network *n, struct context *c, struct turn *t,
 }
 
 /* Keeps or claims a block and updates this host's row. Returns the block, or 0 if there is none. */
-static uint32_t claim(struct network *n, struct context *c, struct turn *t, struct arena *mem)
+static uint32_t claim_block(struct network *n, struct context *c, struct turn *t, struct arena *mem)
 {
     struct host_claims hosts = host_claims_read(&c->catalog, t->state, n->range, mem);
     const struct host_claim *own = host_claims_find(&hosts, &c->self);
@@ -214,7 +214,7 @@ static uint32_t claim(struct network *n, struct context *c, struct turn *t, stru
         row.block = own->row.block;
         row.claimed_ms = own->row.claimed_ms;
     } else if (!inside) {
-        row.block = host_claims_deal(&hosts, &c->catalog, n->range, mem);
+        row.block = host_claims_pick_block(&hosts, &c->catalog, n->range, mem);
         row.claimed_ms = row.block ? t->wall_us / KITH_MS : 0;
         if (own && own->row.block && range_equal(own->row.range, n->range))
             effect_log(t->out, LOG_WARN_,
@@ -226,7 +226,7 @@ static uint32_t claim(struct network *n, struct context *c, struct turn *t, stru
     if (!problem.len)
         compare_ranges(n, &c->catalog, &hosts, row.claimed_ms, &problem);
     row.problem = buf_bytes(&problem);
-    write_row(n, c, t, &row);
+    put_row_and_log(n, c, t, &row);
     buf_deinit(&problem);
     return row.block;
 }
@@ -263,7 +263,7 @@ static void send_plan(struct network *n, struct context *c, struct turn *t,
     network_plan_copy(&n->plan_mem, &n->plan, plan);
     n->plan_hash = hash;
     n->names_hash = hash_names(plan);
-    n->after_us = t->now_us + NETWORK_GATHER_US + plan->running_n * KITH_MS / 100;
+    n->not_before_us = t->now_us + NETWORK_DEBOUNCE_US + plan->running_n * KITH_MS / 100;
     plan->secret = n->key.secret;
     effects_add(t->out, &(struct effect){.kind = EFFECT_NETWORK, .network = *plan});
     keys_wipe(&plan->secret, sizeof(plan->secret));
@@ -279,19 +279,19 @@ static void derive_key(struct network *n)
     keys_wipe(&secret, sizeof(secret));
 }
 
-static void update(struct network *n, struct planning *p)
+static void update_plan(struct network *n, struct planning *p)
 {
     struct context *c = p->context;
     struct network_plan plan = {
         .range = n->range,
         .port = n->port,
-        .behind_nat = !hostaddr_has(&c->host, bytes_str(c->host.reach)),
+        .behind_nat = !hostaddr_has(&c->host, bytes_str(c->host.advertised)),
     };
 
     if (key32_is_zero(&n->key.public_key))
         derive_key(n);
     n->active = true;
-    plan.block = claim(n, c, p->turn, p->mem);
+    plan.block = claim_block(n, c, p->turn, p->mem);
     struct host_claims hosts = host_claims_read(&c->catalog, p->turn->state, n->range, p->mem);
     struct private_services services =
         private_services_read(&c->catalog, p->turn, n->range, p->mem);
@@ -303,14 +303,14 @@ static void update(struct network *n, struct planning *p)
         planning_fill(p, &plan);
     p->hosts = NULL;
     p->services = NULL;
-    n->at_us = p->at_us;
-    c->mesh_asked = c->mesh_asked || p->uses_mesh != n->uses_mesh;
+    n->replan_at_us = p->at_us;
+    c->mesh_check_due = c->mesh_check_due || p->uses_mesh != n->uses_mesh;
     n->uses_mesh = p->uses_mesh;
     send_plan(n, c, p->turn, &plan);
 }
 
 /* The row changes last, so that a restarted daemon knows that there is something to remove. */
-static void retire(struct network *n, struct context *c, struct turn *t)
+static void tear_down_network(struct network *n, struct context *c, struct turn *t)
 {
     send_plan(n, c, t, &(struct network_plan){.range = n->range});
     n->uses_mesh = false;
@@ -326,23 +326,23 @@ kith_time network_settle(struct network *n, struct lost *lost, const struct endp
 {
     if (!n->active && !c->catalog.networked)
         return KITH_NEVER;
-    if (!n->dirty && t->now_us < n->at_us)
-        return n->at_us;
-    if (t->now_us < n->after_us)
-        return n->after_us;
+    if (!n->dirty && t->now_us < n->replan_at_us)
+        return n->replan_at_us;
+    if (t->now_us < n->not_before_us)
+        return n->not_before_us;
     struct arena mem = {0};
 
     n->dirty = false;
-    n->at_us = KITH_NEVER;
-    if (is_used(&c->catalog))
-        update(n, &(struct planning){.context = c,
-                                     .turn = t,
-                                     .lost = lost,
-                                     .endpoints = endpoints,
-                                     .mem = &mem,
-                                     .at_us = KITH_NEVER});
+    n->replan_at_us = KITH_NEVER;
+    if (refresh_networked_flags(&c->catalog))
+        update_plan(n, &(struct planning){.context = c,
+                                          .turn = t,
+                                          .lost = lost,
+                                          .endpoints = endpoints,
+                                          .mem = &mem,
+                                          .at_us = KITH_NEVER});
     else if (n->active)
-        retire(n, c, t);
+        tear_down_network(n, c, t);
     arena_deinit(&mem);
-    return n->at_us;
+    return n->replan_at_us;
 }

@@ -12,7 +12,7 @@
 #include "core/control/common/context.h"
 
 /* Minimum interval between plans, plus 1 ms per 100 containers. */
-#define NETWORK_GATHER_US (5 * KITH_MS)
+#define NETWORK_DEBOUNCE_US (5 * KITH_MS)
 
 struct endpoint_set;
 
@@ -23,8 +23,8 @@ struct network {
     struct curve_pair key;    /* zero until the first use */
     bool active;              /* this host has a row, or the daemon has something to remove */
     bool dirty;               /* a row that the plan depends on has changed */
-    kith_time after_us;       /* earliest time of the next plan */
-    kith_time at_us;          /* when to replan even if no row has changed */
+    kith_time not_before_us;  /* earliest time of the next plan */
+    kith_time replan_at_us;   /* when to replan even if no row has changed */
     struct network_plan plan; /* latest plan, allocated in plan_mem */
     struct arena plan_mem;
     uint64_t plan_hash;

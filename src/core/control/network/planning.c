@@ -14,7 +14,7 @@
 #define MESH_BASE 0x7f4d0000u /* 127.77.0.0, see mesh_addresses.h */
 
 /* Classes of backends, best first. */
-enum rank { RANK_SERVES, RANK_HEALTHY, RANK_RUNS, RANK_STOPS, RANK_UNATTENDED, RANK_NONE };
+enum rank { RANK_SERVING, RANK_HEALTHY, RANK_RUNNING, RANK_STOPPING, RANK_DAEMON_DOWN, RANK_NONE };
 
 struct container {
     const struct instance *instance;
@@ -34,7 +34,7 @@ struct builder {
 #define PUSH(list, ...) buf_append((list), &(__VA_ARGS__), sizeof(__VA_ARGS__))
 
 /* Moves a list into the arena. */
-static void *finish(struct builder *b, struct buf *list, size_t item_size, uint32_t *ret_n)
+static void *finish_list(struct builder *b, struct buf *list, size_t item_size, uint32_t *ret_n)
 {
     struct bytes copy = arena_bytes(b->in->mem, buf_bytes(list));
 
@@ -43,7 +43,7 @@ static void *finish(struct builder *b, struct buf *list, size_t item_size, uint3
     return (void *)(uintptr_t)copy.data;
 }
 
-static bool is_here(const struct builder *b, const struct container *c)
+static bool is_local_container(const struct builder *b, const struct container *c)
 {
     return block_of(c->row->network.address) == b->plan->block;
 }
@@ -61,23 +61,23 @@ static bool may_still_run(struct builder *b, const struct instance *i)
         return false;
     if (p->turn->now_us >= lost->lost_us + PLANNING_PROBE_US)
         return instance_placed(b->catalog, i);
-    return lost_ask(p->lost, p->turn, host, (struct bytes){0}, /* port= */ 0, &p->at_us) !=
-           ANSWER_SILENCE;
+    return lost_probe_port(p->lost, p->turn, host, (struct bytes){0}, /* port= */ 0, &p->at_us) !=
+           REACH_NO_RESPONSE;
 }
 
 static enum rank rank_of(struct builder *b, const struct instance *i)
 {
-    if (!instance_state_runs((enum instance_state)i->state))
+    if (!instance_state_has_process((enum instance_state)i->state))
         return RANK_NONE;
     if (instance_healthy(b->catalog, i)) {
         if (maintenance_of(b->in->endpoints, instance_node(i), instance_id(i)))
-            return RANK_STOPS;
-        return instance_serves(b->catalog, i) ? RANK_SERVES : RANK_HEALTHY;
+            return RANK_STOPPING;
+        return instance_is_serving(b->catalog, i) ? RANK_SERVING : RANK_HEALTHY;
     }
-    if (instance_runs(b->catalog, i))
-        return i->state == INSTANCE_STATE_STOPPING || i->yields ? RANK_STOPS : RANK_RUNS;
-    return node_lives(b->catalog, instance_node(i)) || may_still_run(b, i) ? RANK_UNATTENDED
-                                                                           : RANK_NONE;
+    if (instance_is_running(b->catalog, i))
+        return i->state == INSTANCE_STATE_STOPPING || i->yields ? RANK_STOPPING : RANK_RUNNING;
+    return node_is_alive(b->catalog, instance_node(i)) || may_still_run(b, i) ? RANK_DAEMON_DOWN
+                                                                              : RANK_NONE;
 }
 
 static void find_containers(struct builder *b)
@@ -90,7 +90,7 @@ static void find_containers(struct builder *b)
     {
         INSTANCES_FOREACH (i, service_instances(s->networked ? s : NULL)) {
             const struct host_claim *host = host_claims_find(b->in->hosts, instance_node(i));
-            struct container c = {i, instance_says(i, b->in->mem), RANK_NONE};
+            struct container c = {i, instance_decode(i, b->in->mem), RANK_NONE};
             const struct network_attachment *a = &c.row->network;
 
             if (!a->group || !host || !host->valid || block_of(a->address) != host->row.block ||
@@ -103,12 +103,12 @@ static void find_containers(struct builder *b)
             PUSH(c.rank == RANK_NONE ? &pending : &running, a->address);
         }
     }
-    b->containers = finish(b, &all, sizeof(struct container), &b->containers_n);
-    uint32_t *list = finish(b, &running, sizeof(*list), &b->plan->running_n);
+    b->containers = finish_list(b, &all, sizeof(struct container), &b->containers_n);
+    uint32_t *list = finish_list(b, &running, sizeof(*list), &b->plan->running_n);
 
     ipv4_sort(list, b->plan->running_n);
     b->plan->running = list;
-    list = finish(b, &pending, sizeof(*list), &b->plan->pending_n);
+    list = finish_list(b, &pending, sizeof(*list), &b->plan->pending_n);
     ipv4_sort(list, b->plan->pending_n);
     b->plan->pending = list;
 }
@@ -120,14 +120,14 @@ struct backends {
     uint32_t n;
 };
 
-static struct backends best_of(struct builder *b, const struct container *list, uint32_t n,
-                               bool only_here)
+static struct backends select_backends(struct builder *b, const struct container *list, uint32_t n,
+                                       bool only_local)
 {
     struct backends ret = {arena_array(b->in->mem, n, sizeof(uint32_t)), 0};
-    enum rank best = RANK_UNATTENDED;
+    enum rank best = RANK_DAEMON_DOWN;
 
     for (uint32_t k = 0; k < n; k++) {
-        if (list[k].rank > best || (only_here && !is_here(b, &list[k])))
+        if (list[k].rank > best || (only_local && !is_local_container(b, &list[k])))
             continue;
         ret.n = list[k].rank < best ? 0 : ret.n;
         best = list[k].rank;
@@ -137,7 +137,7 @@ static struct backends best_of(struct builder *b, const struct container *list, 
     return ret;
 }
 
-static struct backends prefer_here(const struct builder *b, struct backends all)
+static struct backends prefer_local(const struct builder *b, struct backends all)
 {
     struct backends here = {0};
 
@@ -155,8 +155,8 @@ struct ordered_port {
     uint32_t order;
 };
 
-static void publish(struct builder *b, const struct private_service *s, struct backends anywhere,
-                    struct backends here)
+static void add_published_ports(struct builder *b, const struct private_service *s,
+                                struct backends anywhere, struct backends here)
 {
     if (!anywhere.n && !service_active(b->catalog, s->service))
         return; /* a stopped service frees its ports */
@@ -202,7 +202,7 @@ static int compare_ports(const void *a, const void *b)
 }
 
 /* Whether `at` conflicts with an older claim. Those on the same port number are at the end of `ports`. */
-static bool is_taken(const struct plan_port *ports, uint32_t n, const struct host_port *at)
+static bool is_port_taken(const struct plan_port *ports, uint32_t n, const struct host_port *at)
 {
     for (; n && ports[n - 1].at.port == at->port && ports[n - 1].at.protocol == at->protocol; n--) {
         if (!at->address || !ports[n - 1].at.address || ports[n - 1].at.address == at->address)
@@ -214,13 +214,13 @@ static bool is_taken(const struct plan_port *ports, uint32_t n, const struct hos
 static void finish_ports(struct builder *b)
 {
     uint32_t n, kept = 0;
-    struct ordered_port *all = finish(b, &b->ports, sizeof(*all), &n);
+    struct ordered_port *all = finish_list(b, &b->ports, sizeof(*all), &n);
     struct plan_port *ports = arena_array(b->in->mem, n, sizeof(*ports));
 
     if (n > 1)
         qsort(all, n, sizeof(*all), compare_claims);
     for (uint32_t k = 0; k < n; k++) {
-        if (!is_taken(ports, kept, &all[k].port.at))
+        if (!is_port_taken(ports, kept, &all[k].port.at))
             ports[kept++] = all[k].port;
     }
     if (kept > 1)
@@ -245,11 +245,11 @@ static struct plan_service *fill_services(struct builder *b)
         for (to = from; to < b->containers_n && b->containers[to].instance->service == s;)
             to++;
         const struct container *own = to > from ? &b->containers[from] : NULL;
-        struct backends best = best_of(b, own, to - from, /* only_here= */ false);
+        struct backends best = select_backends(b, own, to - from, /* only_local= */ false);
 
         list[k] = (struct plan_service){all->items[k].address, best.addresses, best.n};
-        publish(b, &all->items[k], prefer_here(b, best),
-                best_of(b, own, to - from, /* only_here= */ true));
+        add_published_ports(b, &all->items[k], prefer_local(b, best),
+                            select_backends(b, own, to - from, /* only_local= */ true));
     }
     finish_ports(b);
     return list;
@@ -347,7 +347,7 @@ static int compare_names(const void *a, const void *b)
 static void finish_names(struct builder *b)
 {
     uint32_t n, kept = 0;
-    struct ranked_name *all = finish(b, &b->names, sizeof(*all), &n);
+    struct ranked_name *all = finish_list(b, &b->names, sizeof(*all), &n);
     struct plan_name *names = arena_array(b->in->mem, n, sizeof(*names));
     const struct ranked_name *last = NULL;
 
@@ -368,8 +368,9 @@ static void finish_names(struct builder *b)
 /* ---- links and mesh redirects per container ---- */
 
 /* Returns NULL if there is no such private service, or the container shares no network with it. */
-static const struct private_service *
-reachable(const struct builder *b, const struct network_attachment *from, struct bytes name)
+static const struct private_service *find_reachable_service(const struct builder *b,
+                                                            const struct network_attachment *from,
+                                                            struct bytes name)
 {
     const struct service *s = catalog_find(b->catalog, name);
     const struct private_service *found = s ? private_services_find(b->in->services, &s->id) : NULL;
@@ -381,7 +382,7 @@ static void add_links(struct builder *b, const struct network_attachment *from,
                       const struct network_spec *spec)
 {
     for (uint32_t k = 0; k < spec->links_n; k++) {
-        const struct private_service *to = reachable(b, from, spec->links[k].value);
+        const struct private_service *to = find_reachable_service(b, from, spec->links[k].value);
 
         if (to)
             add_name(b,
@@ -390,8 +391,8 @@ static void add_links(struct builder *b, const struct network_attachment *from,
     }
 }
 
-static void redirect(struct builder *b, const struct container *c, const struct service_spec *to,
-                     uint32_t address, uint16_t port)
+static void add_redirect(struct builder *b, const struct container *c,
+                         const struct service_spec *to, uint32_t address, uint16_t port)
 {
     uint16_t number = mesh_number_for(b->in->context->mesh, to, c->instance->service->row.name);
     struct plan_redirect one = {c->row->network.address, address, port ? port : number,
@@ -402,17 +403,17 @@ static void redirect(struct builder *b, const struct container *c, const struct 
 }
 
 /* Adds the redirects behind ${mesh.NAME} for the container's `needs` or `wants`. */
-static void redirect_named(struct builder *b, const struct container *c, const struct bytes *names,
-                           uint32_t n)
+static void redirect_dependencies(struct builder *b, const struct container *c,
+                                  const struct bytes *names, uint32_t n)
 {
     for (uint32_t k = 0; k < n; k++) {
         const struct service *s = catalog_find(b->catalog, names[k]);
         const struct service_spec *to = s ? service_spec(b->catalog, s) : NULL;
 
         if (to && to->mesh.kind != MESH_KIND_NONE &&
-            (spec_is_private(to) ? reachable(b, &c->row->network, names[k]) != NULL
+            (spec_is_private(to) ? find_reachable_service(b, &c->row->network, names[k]) != NULL
                                  : !attachment_is_internal(&c->row->network)))
-            redirect(b, c, to, range_mesh(b->plan->range), /* port= */ 0);
+            add_redirect(b, c, to, range_mesh(b->plan->range), /* port= */ 0);
     }
 }
 
@@ -436,8 +437,8 @@ static void redirect_neighbours(struct builder *b, const struct container *c)
             !attachments_share(&c->row->network, &s->networks))
             continue;
         b->in->uses_mesh = true;
-        if (s->spec->mesh.allow_n || mesh_answers(b->in->context->mesh, s->spec->name))
-            redirect(b, c, s->spec, s->address, mesh_port(s->spec));
+        if (s->spec->mesh.allow_n || mesh_address_is_ready(b->in->context->mesh, s->spec->name))
+            add_redirect(b, c, s->spec, s->address, mesh_port(s->spec));
     }
 }
 
@@ -459,8 +460,8 @@ static struct plan_container fill_container(struct builder *b, const struct cont
     ret.dns = spec->network.dns;
     ret.dns_n = spec->network.dns_n;
     add_links(b, a, &spec->network);
-    redirect_named(b, c, spec->needs, spec->needs_n);
-    redirect_named(b, c, spec->wants, spec->wants_n);
+    redirect_dependencies(b, c, spec->needs, spec->needs_n);
+    redirect_dependencies(b, c, spec->wants, spec->wants_n);
     return ret;
 }
 
@@ -471,7 +472,7 @@ static void fill_containers(struct builder *b, const struct plan_service *backen
     uint32_t n = 0;
 
     for (uint32_t k = 0; k < b->containers_n; k++) {
-        if (is_here(b, &b->containers[k]))
+        if (is_local_container(b, &b->containers[k]))
             by_address[b->containers[k].row->network.address % 256] = &b->containers[k];
     }
     for (uint32_t k = 0; k < 256; k++) {
@@ -515,7 +516,7 @@ static const struct guarded *fill_guarded(struct builder *b)
 
         PUSH(&all, one);
     }
-    const struct guarded *list = finish(b, &all, sizeof(*list), &b->plan->guarded_n);
+    const struct guarded *list = finish_list(b, &all, sizeof(*list), &b->plan->guarded_n);
     uint32_t *addresses = arena_array(b->in->mem, b->plan->guarded_n, sizeof(*addresses));
 
     for (uint32_t k = 0; k < b->plan->guarded_n; k++)
@@ -524,8 +525,8 @@ static const struct guarded *fill_guarded(struct builder *b)
     return list;
 }
 
-static void allow(struct builder *b, const struct network_attachment *from, struct bytes stack,
-                  uint32_t address)
+static void allow_same_stack(struct builder *b, const struct network_attachment *from,
+                             struct bytes stack, uint32_t address)
 {
     struct plan_member member = {from->mark, address};
 
@@ -542,21 +543,22 @@ static void fill_confined(struct builder *b)
     for (const struct row *row = state_first(state, TABLE_ID_INSTANCE, self); row;
          row = state_next(state, row, self)) {
         const struct instance *i = catalog_instance_of(b->catalog, row);
-        const struct network_attachment *from = i ? &instance_says(i, b->in->mem)->network : NULL;
+        const struct network_attachment *from = i ? &instance_decode(i, b->in->mem)->network : NULL;
 
         if (!from || from->mark <= RULESET_CONFINED || !from->stack.len ||
-            !instance_state_runs((enum instance_state)i->state))
+            !instance_state_has_process((enum instance_state)i->state))
             continue;
         for (uint32_t k = 0; k < b->containers_n; k++)
-            allow(b, from, b->containers[k].row->network.stack,
-                  b->containers[k].row->network.address);
+            allow_same_stack(b, from, b->containers[k].row->network.stack,
+                             b->containers[k].row->network.address);
         for (uint32_t k = 0; k < b->in->services->count; k++)
-            allow(b, from, b->in->services->items[k].networks.stack,
-                  b->in->services->items[k].address);
+            allow_same_stack(b, from, b->in->services->items[k].networks.stack,
+                             b->in->services->items[k].address);
         for (uint32_t k = 0; k < b->plan->guarded_n; k++)
-            allow(b, from, guarded[k].stack, guarded[k].address);
+            allow_same_stack(b, from, guarded[k].stack, guarded[k].address);
     }
-    b->plan->confined = finish(b, &b->confined, sizeof(*b->plan->confined), &b->plan->confined_n);
+    b->plan->confined =
+        finish_list(b, &b->confined, sizeof(*b->plan->confined), &b->plan->confined_n);
 }
 
 /* ---- peers ---- */
@@ -600,6 +602,6 @@ void planning_fill(struct planning *p, struct network_plan *plan)
     fill_confined(&b);
     finish_services(&b, services);
     finish_names(&b);
-    plan->members = finish(&b, &b.members, sizeof(*plan->members), &plan->members_n);
-    plan->redirects = finish(&b, &b.redirects, sizeof(*plan->redirects), &plan->redirects_n);
+    plan->members = finish_list(&b, &b.members, sizeof(*plan->members), &plan->members_n);
+    plan->redirects = finish_list(&b, &b.redirects, sizeof(*plan->redirects), &plan->redirects_n);
 }

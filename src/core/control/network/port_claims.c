@@ -21,7 +21,7 @@ unsigned port_overlap(const struct published_port *a, const struct published_por
     return !address_of(a) || !address_of(b) || address_of(a) == address_of(b) ? first : 0;
 }
 
-static struct port_claims published(const struct service_spec *spec)
+static struct port_claims published_claims(const struct service_spec *spec)
 {
     return (struct port_claims){spec->network.publish, spec->network.publish_n};
 }
@@ -32,7 +32,7 @@ struct port_claims port_claims_of(const struct service_spec *spec, struct arena 
     uint32_t count = 0;
 
     if (spec->network.mode != NETWORK_MODE_HOST)
-        return published(spec);
+        return published_claims(spec);
     for (uint32_t k = 0; k < spec->ports_n; k++) {
         if (!spec->ports[k].port)
             continue;
@@ -44,8 +44,8 @@ struct port_claims port_claims_of(const struct service_spec *spec, struct arena 
 
 struct port_claims port_claims_published(const struct catalog *c, const struct service *s)
 {
-    return s && s->networked && service_kept(c, s) ? published(service_spec(c, s))
-                                                   : (struct port_claims){0};
+    return s && s->networked && service_exists(c, s) ? published_claims(service_spec(c, s))
+                                                     : (struct port_claims){0};
 }
 
 struct port_claims port_claims_held(const struct catalog *c, const struct state *state,
@@ -55,22 +55,23 @@ struct port_claims port_claims_held(const struct catalog *c, const struct state 
     struct wire_error err;
     struct row row;
 
-    if (!s || !service_kept(c, s))
+    if (!s || !service_exists(c, s))
         return (struct port_claims){0};
-    struct port_claims asked = port_claims_of(service_spec(c, s), mem);
+    struct port_claims requested = port_claims_of(service_spec(c, s), mem);
 
-    if (!asked.count || !state_look(state, TABLE_ID_SERVICE_ADDRESS, ulid_bytes(&s->id), &row) ||
+    if (!requested.count ||
+        !state_get_into(state, TABLE_ID_SERVICE_ADDRESS, ulid_bytes(&s->id), &row) ||
         service_address_row_decode(&chosen, row.value, mem, &err) != 0)
-        return asked;
-    struct published_port *all = arena_array(mem, asked.count + chosen.ports_n, sizeof(*all));
+        return requested;
+    struct published_port *all = arena_array(mem, requested.count + chosen.ports_n, sizeof(*all));
 
-    for (uint32_t k = 0; k < asked.count; k++)
-        all[k] = asked.items[k];
+    for (uint32_t k = 0; k < requested.count; k++)
+        all[k] = requested.items[k];
     for (uint32_t k = 0; k < chosen.ports_n; k++)
-        all[asked.count + k] = (struct published_port){.port = chosen.ports[k].port,
-                                                       .more = chosen.ports[k].more,
-                                                       .protocol = chosen.ports[k].protocol};
-    return (struct port_claims){all, asked.count + chosen.ports_n};
+        all[requested.count + k] = (struct published_port){.port = chosen.ports[k].port,
+                                                           .more = chosen.ports[k].more,
+                                                           .protocol = chosen.ports[k].protocol};
+    return (struct port_claims){all, requested.count + chosen.ports_n};
 }
 
 const struct published_port *port_claims_find(struct port_claims all,

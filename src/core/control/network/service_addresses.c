@@ -19,7 +19,7 @@ struct pool {
     struct arena *mem;
 };
 
-static bool take_index(struct pool *p, uint32_t index)
+static bool reserve_index(struct pool *p, uint32_t index)
 {
     if (!range_is_service_index(p->range, index) || p->indexes[index / 8] >> index % 8 & 1)
         return false;
@@ -35,7 +35,7 @@ static void mark_ports(struct pool *p, const struct published_port *want, uint32
     }
 }
 
-static bool take_ports(struct pool *p, const struct published_port *want, uint32_t first)
+static bool reserve_ports(struct pool *p, const struct published_port *want, uint32_t first)
 {
     if (first < PORT_PUBLISHED_FIRST || first + want->more > PORT_PUBLISHED_LAST)
         return false;
@@ -50,24 +50,24 @@ static bool take_ports(struct pool *p, const struct published_port *want, uint32
 /* Reserves the address and ports recorded in the service's row, unless they are already reserved. */
 static void keep_claims(struct pool *p, struct private_service *s, uint16_t *ports)
 {
-    if (!take_index(p, s->row.index))
+    if (!reserve_index(p, s->row.index))
         s->row.index = 0;
     for (uint32_t k = 0; k < s->spec->network.publish_n; k++) {
         const struct published_port *want = &s->spec->network.publish[k];
 
         for (uint32_t j = 0; j < s->row.ports_n && !ports[k]; j++) {
-            const struct assigned_port *had = &s->row.ports[j];
+            const struct assigned_port *recorded = &s->row.ports[j];
 
-            if (had->inside == want->inside && had->protocol == want->protocol &&
-                take_ports(p, want, had->port))
-                ports[k] = had->port;
+            if (recorded->inside == want->inside && recorded->protocol == want->protocol &&
+                reserve_ports(p, want, recorded->port))
+                ports[k] = recorded->port;
         }
     }
 }
 
 /* Assigns the address and ports that are still missing. A new address claim gets the current time, so it never wins
  * against one that this host has not received yet. */
-static void claim_rest(struct pool *p, struct private_service *s, uint16_t *ports)
+static void claim_missing(struct pool *p, struct private_service *s, uint16_t *ports)
 {
     const struct network_spec *spec = &s->spec->network;
     struct assigned_port *assigned = arena_array(p->mem, spec->publish_n, sizeof(*assigned));
@@ -75,7 +75,7 @@ static void claim_rest(struct pool *p, struct private_service *s, uint16_t *port
     uint32_t count = range_services(p->range);
 
     for (uint32_t k = 0; k < count && !s->row.index; k++) {
-        if (take_index(p, (uint32_t)((hash + k) % count))) {
+        if (reserve_index(p, (uint32_t)((hash + k) % count))) {
             s->row.index = (uint32_t)((hash + k) % count);
             s->row.claimed_ms = p->now_ms;
         }
@@ -89,7 +89,7 @@ static void claim_rest(struct pool *p, struct private_service *s, uint16_t *port
         for (uint32_t j = 0; j < ASSIGNED_PORTS && !ports[k]; j++) {
             uint32_t port = PORT_PUBLISHED_FIRST + (uint32_t)((hash + j) % ASSIGNED_PORTS);
 
-            ports[k] = take_ports(p, want, port) ? (uint16_t)port : 0;
+            ports[k] = reserve_ports(p, want, port) ? (uint16_t)port : 0;
         }
         if (!want->port && ports[k])
             assigned[s->row.ports_n++] =
@@ -102,7 +102,7 @@ struct claim {
     uint16_t *ports;
 };
 
-static int by_age(const void *a, const void *b)
+static int compare_claim_age(const void *a, const void *b)
 {
     const struct private_service *x = ((const struct claim *)a)->service;
     const struct private_service *y = ((const struct claim *)b)->service;
@@ -112,7 +112,7 @@ static int by_age(const void *a, const void *b)
     return ulid_compare(&x->service->id, &y->service->id);
 }
 
-static void assign(struct pool *p, const struct private_services *all)
+static void assign_addresses(struct pool *p, const struct private_services *all)
 {
     struct claim *claims = arena_array(p->mem, all->count, sizeof(*claims));
 
@@ -129,11 +129,11 @@ static void assign(struct pool *p, const struct private_services *all)
         claims[k] = (struct claim){&all->items[k], ports};
     }
     if (all->count > 1)
-        qsort(claims, all->count, sizeof(*claims), by_age);
+        qsort(claims, all->count, sizeof(*claims), compare_claim_age);
     for (uint32_t k = 0; k < all->count; k++)
         keep_claims(p, claims[k].service, claims[k].ports);
     for (uint32_t k = 0; k < all->count; k++)
-        claim_rest(p, claims[k].service, claims[k].ports);
+        claim_missing(p, claims[k].service, claims[k].ports);
 }
 
 struct private_services private_services_read(const struct catalog *c, const struct turn *t,
@@ -141,14 +141,14 @@ struct private_services private_services_read(const struct catalog *c, const str
 {
     struct private_services all = {0};
     const struct service *s;
-    uint32_t most = 0;
+    uint32_t capacity = 0;
 
     SERVICES_FOREACH(s, c)
-    most += s->networked;
-    all.items = arena_array(mem, most, sizeof(*all.items));
+    capacity += s->networked;
+    all.items = arena_array(mem, capacity, sizeof(*all.items));
     SERVICES_FOREACH(s, c)
     {
-        if (!s->networked || !service_kept(c, s) || !spec_is_private(service_spec(c, s)))
+        if (!s->networked || !service_exists(c, s) || !spec_is_private(service_spec(c, s)))
             continue;
         struct private_service *one = &all.items[all.count++];
         struct wire_error err;
@@ -157,7 +157,7 @@ struct private_services private_services_read(const struct catalog *c, const str
         one->service = s;
         one->spec = service_spec(c, s);
         one->networks = attachment_of(one->spec, mem);
-        if (!state_look(t->state, TABLE_ID_SERVICE_ADDRESS, ulid_bytes(&s->id), &row) ||
+        if (!state_get_into(t->state, TABLE_ID_SERVICE_ADDRESS, ulid_bytes(&s->id), &row) ||
             service_address_row_decode(&one->row, row.value, mem, &err) != 0)
             one->row = (struct service_address_row){0};
     }
@@ -166,7 +166,7 @@ struct private_services private_services_read(const struct catalog *c, const str
                         .now_ms = t->wall_us / KITH_MS,
                         .mem = mem};
 
-    assign(&pool, &all);
+    assign_addresses(&pool, &all);
     return all;
 }
 
@@ -196,13 +196,13 @@ void private_services_record(const struct private_services *all, struct context 
     for (uint32_t k = 0; k < all->count; k++) {
         const struct ulid *id = &all->items[k].service->id;
         struct ulid coordinator;
-        struct row held;
+        struct row stored;
 
         buf_reset(&value);
         service_address_row_encode(&value, &all->items[k].row);
         if (!all->items[k].address ||
-            (state_look(t->state, TABLE_ID_SERVICE_ADDRESS, ulid_bytes(id), &held) &&
-             bytes_equal(held.value, buf_bytes(&value))))
+            (state_get_into(t->state, TABLE_ID_SERVICE_ADDRESS, ulid_bytes(id), &stored) &&
+             bytes_equal(stored.value, buf_bytes(&value))))
             continue;
         if (place_coordinator(&c->catalog, id, &coordinator) && ulid_equal(&coordinator, &c->self))
             (void)state_put(t->state, TABLE_ID_SERVICE_ADDRESS, ulid_bytes(id), buf_bytes(&value),

@@ -17,7 +17,7 @@ struct avoid {
     struct ulid service, node, instance; /* the instance that was refused or failed */
     struct slot slot;
     kith_time until_us;
-    uint32_t tries;
+    uint32_t attempts;
 };
 
 struct avoids { /* zero-initialize for an empty set */
@@ -27,13 +27,13 @@ struct avoids { /* zero-initialize for an empty set */
 
 void avoids_deinit(struct avoids *a);
 /* Drops entries whose backoff ended at least AVOID_LONGEST ago. */
-void avoids_forget(struct avoids *a, kith_time now_us);
+void avoids_expire(struct avoids *a, kith_time now_us);
 
 /* Starts a backoff for the placement's host and slot, with `wait_us` as the initial delay. Repeated calls for the
  * same instance are ignored. */
 void avoid_host(struct avoids *a, const struct placement *p, kith_time wait_us, kith_time now_us);
 /* Clears the backoff of `node` for the slot. Used when the slot's volumes have moved there. */
-void avoid_pardon(struct avoids *a, const struct placement *p, const struct ulid *node);
+void avoid_clear(struct avoids *a, const struct placement *p, const struct ulid *node);
 /* The entries of one slot, collected once so that checking thousands of hosts is cheap. */
 #define AVOIDED_MAX 16
 struct avoided {

@@ -2,8 +2,8 @@
 
 #include "core/control/placement/hold.h"
 
-static struct backup_scope begin(const struct slot *slot, struct backup_part *parts,
-                                 struct arena *mem)
+static struct backup_scope make_scope(const struct slot *slot, struct backup_part *parts,
+                                      struct arena *mem)
 {
     struct buf name = {0};
 
@@ -21,7 +21,7 @@ static bool add_directory(struct backup_scope *scope, struct backup_part *parts,
                           const struct placement *p)
 {
     const struct volume *v = hold_volume(c, p);
-    struct holding data = hold_of(c, p);
+    struct data_location data = hold_locate(c, p);
 
     if (ulid_is_zero(&data.node) || ulid_is_zero(&data.lineage) ||
         (v && v->state == VOLUME_STATE_CREATING))
@@ -57,11 +57,11 @@ static bool add_volumes(struct backup_scope *scope, struct backup_part *parts,
 }
 
 /* Uses the configured count: a stopped service wants no slots, but its data still needs backups. */
-static bool is_counted(const struct service *s, const struct slot *slot)
+static bool is_within_count(const struct service *s, const struct slot *slot)
 {
     if (service_every_host(s))
         return slot->len == SLOT_NODE_LEN;
-    return slot_number(slot) < (s->counted ? s->count.count : s->stated.count);
+    return slot_number(slot) < (s->has_count ? s->count.count : s->spec_count.count);
 }
 
 uint32_t backup_scopes(const struct backup_scope **ret, const struct catalog *c,
@@ -71,24 +71,24 @@ uint32_t backup_scopes(const struct backup_scope **ret, const struct catalog *c,
     const struct slot first = slot_ordinal(0);
     bool directories = spec && backup_has_directory(spec);
     struct placement *p;
-    uint32_t most = 1, n = 0;
+    uint32_t capacity = 1, n = 0;
 
     TREE_FOREACH_FROM(p, placement_tree, directories ? service_placements(s) : NULL)
-    most++;
-    struct backup_scope *all = arena_array(mem, most, sizeof(*all));
+    capacity++;
+    struct backup_scope *all = arena_array(mem, capacity, sizeof(*all));
     struct backup_part *parts = arena_array(mem, BACKUP_PARTS_MAX, sizeof(*parts));
 
     *ret = all;
-    all[0] = begin(&first, parts, mem);
+    all[0] = make_scope(&first, parts, mem);
     if (spec && !service_every_host(s) &&
         (!directories || add_directory(all, parts, c, spec, catalog_placement(s, &first))))
         n += add_volumes(all, parts, c, spec, mem) && all[0].parts_n;
     TREE_FOREACH_FROM(p, placement_tree, directories ? service_placements(s) : NULL)
     {
-        if (slot_compare(&p->slot, &first) == 0 || !is_counted(s, &p->slot))
+        if (slot_compare(&p->slot, &first) == 0 || !is_within_count(s, &p->slot))
             continue;
         parts = arena_alloc(mem, sizeof(*parts));
-        all[n] = begin(&p->slot, parts, mem);
+        all[n] = make_scope(&p->slot, parts, mem);
         n += add_directory(&all[n], parts, c, spec, p);
     }
     return n;

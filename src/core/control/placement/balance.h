@@ -18,26 +18,26 @@
 
 #define BALANCE_QUIET (5 * KITH_MIN)
 #define BALANCE_EVERY (20 * KITH_MIN)
-#define BALANCE_LOOK  (1 * KITH_MIN) /* health poll interval; 1 s after `kith rebalance` */
+#define BALANCE_POLL  (1 * KITH_MIN) /* health poll interval; 1 s after `kith rebalance` */
 
 struct context;
 struct place;
 
-/* Key of the row in the cluster table that requests an immediate rebalance (core/control/commands/stay.h). The row
- * is deleted on completion. */
+/* Key of the row in the cluster table that requests an immediate rebalance (core/control/commands/relocation.h). The
+ * row is deleted on completion. */
 #define BALANCE_ROW "rebalance/00000000000000000000000000"
 
-struct balance {                /* valid when zeroed */
-    kith_time well_from_us;     /* 0 if the cluster was unhealthy at the last poll */
-    kith_time look_us, move_us; /* earliest times of the next poll and move */
+struct balance {                          /* valid when zeroed */
+    kith_time healthy_since_us;           /* 0 if the cluster was unhealthy at the last poll */
+    kith_time next_poll_us, next_move_us; /* earliest times of the next poll and move */
     /* The latest request and the latest completed one, by the wall clock of the host that accepted them. */
-    int64_t asked_ms, done_ms;
+    int64_t requested_ms, done_ms;
 };
 
 /* Requests an immediate rebalance. */
-void balance_ask(struct balance *b, int64_t asked_ms);
+void balance_request_now(struct balance *b, int64_t requested_ms);
 /* Call on any membership change, which may make this host the rebalancer. */
-void balance_member(struct balance *b);
+void balance_member_changed(struct balance *b);
 /* Moves one instance if a move is due. Returns the next deadline. */
 kith_time balance_settle(struct place *place, struct balance *balance, struct context *c,
                          struct turn *t);

@@ -5,7 +5,7 @@
 #include "core/control/placement/hold.h"
 #include "core/wire/image_reference.h"
 
-bool choice_is_alone(const struct service_spec *spec)
+bool choice_is_one_per_host(const struct service_spec *spec)
 {
     if (spec->apart)
         return true;
@@ -24,22 +24,24 @@ struct rules {
     const struct vacancy *vacancy;
     const struct ulid *holder;
     const struct service_spec *spec;
-    bool alone;
-    bool runs; /* an instance of the slot is running somewhere */
+    bool one_per_host;
+    bool running; /* an instance of the slot is running somewhere */
     struct avoided avoided;
     struct bytes image; /* the image reference; set only for the failover of a container */
 };
 
 /* Whether an instance of the slot runs on `node` (anywhere if NULL), even one that was given up. A second instance
  * there would share its data and fail with it. */
-static bool has_one(const struct catalog *c, const struct vacancy *v, const struct ulid *node)
+static bool is_slot_running(const struct catalog *c, const struct vacancy *v,
+                            const struct ulid *node)
 {
     const struct sorted_list *all = service_instances(v->service);
-    struct sorted_list_place at = instances_of_slot(all, &v->slot);
+    struct sorted_list_pos at = instances_of_slot(all, &v->slot);
     const struct instance *i;
 
-    while ((i = sorted_list_at(all, at)) != NULL && instance_is_of(i, &v->slot)) {
-        if ((!node || ulid_equal(instance_node(i), node)) && instance_runs(c, i) && !i->renews)
+    while ((i = sorted_list_at(all, at)) != NULL && instance_is_in_slot(i, &v->slot)) {
+        if ((!node || ulid_equal(instance_node(i), node)) && instance_is_running(c, i) &&
+            !i->renews)
             return true;
         at = sorted_list_next(all, at);
     }
@@ -58,19 +60,19 @@ static struct rules rules_of(struct place *place, const struct context *c, const
         .vacancy = v,
         .holder = holder,
         .spec = spec,
-        .alone = choice_is_alone(spec),
-        .runs = has_one(&c->catalog, v, /* node= */ NULL),
+        .one_per_host = choice_is_one_per_host(spec),
+        .running = is_slot_running(&c->catalog, v, /* node= */ NULL),
         .avoided = avoids_of_slot(&place->avoids, &v->service->id, &v->slot),
     };
 }
 
 /* Checks the one-per-host limit. The slot's own previous instance may still be in the tally, and does not count. */
-static bool has_another(const struct rules *r, const struct tally_host *h)
+static bool has_other_instance(const struct rules *r, const struct tally_host *h)
 {
-    const struct placement *former = r->vacancy->former;
-    bool own = former && ulid_equal(&former->row.node, &h->node);
+    const struct placement *previous = r->vacancy->previous;
+    bool own = previous && ulid_equal(&previous->row.node, &h->node);
 
-    return r->alone && h->of_service > (own ? 1 : 0);
+    return r->one_per_host && h->service_count > (own ? 1 : 0);
 }
 
 /* A cheap prefilter for is_avoided(): most slots avoid few hosts or none. */
@@ -85,65 +87,67 @@ static bool may_be_avoided(const struct rules *r, const struct tally_host *h)
     return a->count > AVOIDED_MAX;
 }
 
-static enum choice judge(const struct rules *r, const struct tally_host *h)
+static enum choice evaluate_host(const struct rules *r, const struct tally_host *h)
 {
     const struct vacancy *v = r->vacancy;
-    bool every = v->slot.len == SLOT_NODE_LEN;
+    bool per_host_slot = v->slot.len == SLOT_NODE_LEN;
 
-    if (every && !bytes_equal(slot_bytes(&v->slot), ulid_bytes(&h->node)))
+    if (per_host_slot && !bytes_equal(slot_bytes(&v->slot), ulid_bytes(&h->node)))
         return CHOICE_OTHERS_SLOT;
     if (r->context->leaving && ulid_equal(&h->node, &r->context->self))
         return CHOICE_LEAVING;
-    if (!every && !r->holder && drains_has(&r->context->drains, &h->node))
+    if (!per_host_slot && !r->holder && drains_has(&r->context->drains, &h->node))
         return CHOICE_DRAINED;
     if (r->holder && !ulid_equal(&h->node, r->holder))
         return CHOICE_DATA;
     if (h->barred)
         return CHOICE_TAGS;
-    if (h->objection.other.len)
-        return CHOICE_NEIGHBOURS;
+    if (h->conflict.other.len)
+        return CHOICE_AFFINITY;
     if (!tally_fits(h, r->spec))
-        return CHOICE_ROOM;
-    if (has_another(r, h))
-        return CHOICE_PORT;
-    if (r->runs && has_one(&r->context->catalog, v, &h->node))
-        return CHOICE_HAS_ONE;
-    if (stills_have(&r->context->catalog.stills, r->context->catalog.members, &h->node))
-        return CHOICE_STILL;
+        return CHOICE_NO_CAPACITY;
+    if (has_other_instance(r, h))
+        return CHOICE_ONE_PER_HOST;
+    if (r->running && is_slot_running(&r->context->catalog, v, &h->node))
+        return CHOICE_ALREADY_RUNNING;
+    if (stalled_nodes_has(&r->context->catalog.stalled, r->context->catalog.members, &h->node))
+        return CHOICE_STALLED;
     if (may_be_avoided(r, h) && is_avoided(&r->place->avoids, &v->service->id, &v->slot, &h->node,
                                            r->turn->now_us, &r->place->at_us))
         return CHOICE_AVOIDED;
     return CHOICE_FITS;
 }
 
-enum choice choice_of(struct place *place, const struct context *c, const struct turn *t,
-                      const struct vacancy *v, const struct tally_host *h,
-                      const struct ulid *holder)
+enum choice choice_evaluate(struct place *place, const struct context *c, const struct turn *t,
+                            const struct vacancy *v, const struct tally_host *h,
+                            const struct ulid *holder)
 {
     struct rules rules = rules_of(place, c, t, v, holder);
 
-    return judge(&rules, h);
+    return evaluate_host(&rules, h);
 }
 
-bool choice_renews(const struct catalog *c, const struct vacancy *v)
+bool choice_is_renewal(const struct catalog *c, const struct vacancy *v)
 {
-    const struct instance *i = v->former ? catalog_placed(c, v->former) : NULL;
+    const struct instance *i = v->previous ? catalog_placed_instance(c, v->previous) : NULL;
 
-    return i && i->renews && instance_runs(c, i);
+    return i && i->renews && instance_is_running(c, i);
 }
 
 /* Like tally_order(), but quarantined hosts always come last. In a failover, having the image outweighs load. */
-static int compare(const struct rules *r, const struct tally_host *a, const struct tally_host *b)
+static int compare_hosts(const struct rules *r, const struct tally_host *a,
+                         const struct tally_host *b)
 {
-    const struct rests *rests = &r->context->resting;
+    const struct quarantines *quarantine = &r->context->quarantines;
     int64_t now_ms = r->turn->wall_us / KITH_MS;
-    bool a_rests = rests->count && rests_has(rests, &a->node, now_ms);
-    bool b_rests = rests->count && rests_has(rests, &b->node, now_ms);
+    bool a_quarantined = quarantine->count && quarantines_has(quarantine, &a->node, now_ms);
+    bool b_quarantined = quarantine->count && quarantines_has(quarantine, &b->node, now_ms);
 
-    if (a_rests != b_rests)
-        return a_rests ? 1 : -1;
-    if (r->image.len && a->of_service == b->of_service && a->of_place == b->of_place &&
-        a->liked == b->liked && tally_crowds(a, r->spec) == tally_crowds(b, r->spec)) {
+    if (a_quarantined != b_quarantined)
+        return a_quarantined ? 1 : -1;
+    if (r->image.len && a->service_count == b->service_count &&
+        a->domain_count == b->domain_count && a->preferences == b->preferences &&
+        tally_overcommits(a, r->spec) == tally_overcommits(b, r->spec)) {
         bool a_has = image_rows_has(r->turn->state, &a->node, r->image);
 
         if (a_has != image_rows_has(r->turn->state, &b->node, r->image))
@@ -154,9 +158,9 @@ static int compare(const struct rules *r, const struct tally_host *a, const stru
 
 /* An explicit move overrides the backoff. If an instance of the slot is still stopping on the target, the new one
  * waits for it. */
-static bool may_be_sent(enum choice there)
+static bool is_valid_move_target(enum choice verdict)
 {
-    return there == CHOICE_FITS || there == CHOICE_AVOIDED || there == CHOICE_HAS_ONE;
+    return verdict == CHOICE_FITS || verdict == CHOICE_AVOIDED || verdict == CHOICE_ALREADY_RUNNING;
 }
 
 const struct tally_host *choice_best(struct place *place, const struct context *c,
@@ -164,30 +168,30 @@ const struct tally_host *choice_best(struct place *place, const struct context *
                                      const struct tally *tally, uint32_t *ret_fitting)
 {
     const struct tally_host *best = NULL;
-    struct ulid holder, to = v->former ? v->former->row.to : (struct ulid){0};
-    bool bound =
-        hold_binds(&c->catalog, &place->lost, t, v->service, v->former, &holder, &place->at_us);
+    struct ulid holder, to = v->previous ? v->previous->row.to : (struct ulid){0};
+    bool bound = hold_bound_host(&c->catalog, &place->lost, t, v->service, v->previous, &holder,
+                                 &place->at_us);
 
     struct rules rules = rules_of(place, c, t, v, bound ? &holder : NULL);
-    bool renews = choice_renews(&c->catalog, v);
+    bool renews = choice_is_renewal(&c->catalog, v);
     uint64_t best_score = 0; /* 0 until computed */
 
-    if (rules.spec->container.image.len && v->former && !ulid_is_zero(&v->former->row.node) &&
-        !node_lives(&c->catalog, &v->former->row.node))
+    if (rules.spec->container.image.len && v->previous && !ulid_is_zero(&v->previous->row.node) &&
+        !node_is_alive(&c->catalog, &v->previous->row.node))
         rules.image = image_reference_of(&rules.spec->container, &t->out->mem);
     *ret_fitting = 0;
     for (size_t k = 0; k < tally->count; k++) {
         const struct tally_host *h = &tally->hosts[k];
-        enum choice is = judge(&rules, h);
+        enum choice verdict = evaluate_host(&rules, h);
 
-        *ret_fitting += is == CHOICE_FITS;
-        if (ulid_equal(&h->node, &to) && may_be_sent(is))
+        *ret_fitting += verdict == CHOICE_FITS;
+        if (ulid_equal(&h->node, &to) && is_valid_move_target(verdict))
             return h;
-        if (is != CHOICE_FITS)
+        if (verdict != CHOICE_FITS)
             continue;
-        if (renews && ulid_equal(&h->node, &v->former->row.node))
+        if (renews && ulid_equal(&h->node, &v->previous->row.node))
             return h; /* a replacement stays on its host */
-        int order = best ? compare(&rules, h, best) : -1;
+        int order = best ? compare_hosts(&rules, h, best) : -1;
         uint64_t score = order ? 0 : tally_score(v->service, &v->slot, h);
 
         if (!order && !best_score)

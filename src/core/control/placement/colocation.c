@@ -5,15 +5,15 @@
 #include "core/control/services/affinity.h"
 #include "core/control/services/references.h"
 
-#define REASONS_SAID 3
+#define REASONS_PRINTED_MAX 3
 
-struct supposed {
+struct assumed_placement {
     const struct service_spec *spec;
     struct ulid node;
-    struct supposed *next;
+    struct assumed_placement *next;
 };
 
-struct counting {
+struct affinity_pass {
     struct tally *tally;
     struct affinity_view view;
     const struct service *service;
@@ -21,65 +21,68 @@ struct counting {
     uint64_t rank;
 };
 
-void colocation_suppose(struct tally *t, const struct service_spec *spec, const struct ulid *node)
+void colocation_assume(struct tally *t, const struct service_spec *spec, const struct ulid *node)
 {
-    struct supposed *one = arena_alloc(t->mem, sizeof(*one));
+    struct assumed_placement *one = arena_alloc(t->mem, sizeof(*one));
 
-    *one = (struct supposed){.spec = spec, .node = *node, .next = t->supposed};
-    t->supposed = one;
+    *one = (struct assumed_placement){.spec = spec, .node = *node, .next = t->assumed};
+    t->assumed = one;
 }
 
 /* ---- locating the other service ---- */
 
-static bool meet(const struct tally *t, const struct ulid *node)
+static bool count_on_host(const struct tally *t, const struct ulid *node)
 {
     struct tally_host *h = tally_find(t, node);
 
     if (h)
-        h->met++;
+        h->other_count++;
     return h != NULL;
 }
 
 /* The instance neither runs nor will start, although its placement remains until another host is found. */
-static bool is_over(const struct instance *i)
+static bool is_terminated(const struct instance *i)
 {
     return i && (i->state == INSTANCE_STATE_REFUSED || i->state == INSTANCE_STATE_FAILED ||
                  instance_done(i));
 }
 
 /* Counts the slot on the host that has its data, since it will restart there. */
-static bool meet_data(const struct counting *n, const struct service *other,
-                      const struct placement *p)
+static bool count_data_host(const struct affinity_pass *n, const struct service *other,
+                            const struct placement *p)
 {
     const struct catalog *c = n->view.catalog;
-    uint32_t count = other->job ? 1 : other->counted ? other->count.count : other->stated.count;
+    uint32_t count = other->job         ? 1
+                     : other->has_count ? other->count.count
+                                        : other->spec_count.count;
 
-    if (!hold_counts(service_spec(c, other)) || p->slot.len == SLOT_NODE_LEN ||
+    if (!hold_tracks_data(service_spec(c, other)) || p->slot.len == SLOT_NODE_LEN ||
         slot_number(&p->slot) >= count)
         return false;
-    struct holding data = hold_of(c, p);
+    struct data_location data = hold_locate(c, p);
 
-    return meet(n->tally, &data.node);
+    return count_on_host(n->tally, &data.node);
 }
 
 /* Counts one slot of the other service. For affinity, its host must have accepted the instance; for anti-affinity, a
  * planned location is enough. Returns true if there is no need to wait for this slot to be placed. */
-static bool meet_slot(const struct counting *n, const struct service *other,
-                      const struct placement *p, bool draws)
+static bool count_slot(const struct affinity_pass *n, const struct service *other,
+                       const struct placement *p, bool attracts)
 {
     const struct catalog *c = n->view.catalog;
-    const struct instance *i = catalog_placed(c, p);
+    const struct instance *i = catalog_placed_instance(c, p);
     bool wanted = other->job ? service_active(c, other) : service_wants_slot(c, other, &p->slot);
-    bool met = wanted && !is_over(i) && (i || !draws) && meet(n->tally, &p->row.node);
+    bool counted =
+        wanted && !is_terminated(i) && (i || !attracts) && count_on_host(n->tally, &p->row.node);
 
-    if (!draws && !met)
-        (void)meet_data(n, other, p);
-    if (!draws && wanted && placement_moves(p))
-        (void)meet(n->tally, &p->row.to);
-    return met || (wanted && is_over(i));
+    if (!attracts && !counted)
+        (void)count_data_host(n, other, p);
+    if (!attracts && wanted && placement_is_moving(p))
+        (void)count_on_host(n->tally, &p->row.to);
+    return counted || (wanted && is_terminated(i));
 }
 
-static bool goes_first(const struct counting *n, const struct service *other)
+static bool is_placed_first(const struct affinity_pass *n, const struct service *other)
 {
     const struct catalog *c = n->view.catalog;
     uint64_t rank = affinity_rank(&n->view, service_spec(c, other), service_wanted(c, other));
@@ -88,7 +91,7 @@ static bool goes_first(const struct counting *n, const struct service *other)
 }
 
 /* Sets `other_count` of each host to the number of slots that service `name` has there. */
-static void meet_all(const struct counting *n, struct bytes name, bool draws)
+static void locate_service(const struct affinity_pass *n, struct bytes name, bool attracts)
 {
     const struct catalog *c = n->view.catalog;
     const struct service *other = catalog_find(c, name);
@@ -97,52 +100,55 @@ static void meet_all(const struct counting *n, struct bytes name, bool draws)
     uint32_t settled = 0;
 
     for (size_t k = 0; k < t->count; k++)
-        t->hosts[k].met = 0;
-    for (const struct supposed *one = t->supposed; one; one = one->next) {
-        if (references_are_one(c, one->spec->name, name))
-            (void)meet(t, &one->node);
+        t->hosts[k].other_count = 0;
+    for (const struct assumed_placement *one = t->assumed; one; one = one->next) {
+        if (references_same_service(c, one->spec->name, name))
+            (void)count_on_host(t, &one->node);
     }
-    if (!other || !service_kept(c, other))
+    if (!other || !service_exists(c, other))
         return;
     TREE_FOREACH_FROM(p, placement_tree, service_placements(other))
-    settled += meet_slot(n, other, p, draws);
-    if (settled < service_wanted(c, other) && goes_first(n, other))
-        t->awaits = true;
+    settled += count_slot(n, other, p, attracts);
+    if (settled < service_wanted(c, other) && is_placed_first(n, other))
+        t->awaits_other = true;
 }
 
 /* ---- applying the rules ---- */
 
-static bool draws(enum affinity_kind kind)
+static bool is_attracting(enum affinity_kind kind)
 {
     return kind == AFFINITY_KIND_WITH || kind == AFFINITY_KIND_NEAR;
 }
 
-static void prefer(const struct counting *n, enum affinity_kind kind, struct bytes other)
+static void apply_soft_rule(const struct affinity_pass *n, enum affinity_kind kind,
+                            struct bytes other)
 {
-    meet_all(n, other, draws(kind));
+    locate_service(n, other, is_attracting(kind));
     for (size_t k = 0; k < n->tally->count; k++)
-        n->tally->hosts[k].liked += (n->tally->hosts[k].met > 0) == draws(kind);
+        n->tally->hosts[k].preferences +=
+            (n->tally->hosts[k].other_count > 0) == is_attracting(kind);
 }
 
-static void insist(const struct counting *n, struct objection rule)
+static void apply_hard_rule(const struct affinity_pass *n, struct affinity_exclusion rule)
 {
-    meet_all(n, rule.other, draws(rule.kind));
+    locate_service(n, rule.other, is_attracting(rule.kind));
     for (size_t k = 0; k < n->tally->count; k++) {
         struct tally_host *h = &n->tally->hosts[k];
 
-        if ((h->met > 0) != draws(rule.kind) && !h->objection.other.len)
-            h->objection = rule;
-        h->shunned += draws(rule.kind) ? 0 : h->met;
+        if ((h->other_count > 0) != is_attracting(rule.kind) && !h->conflict.other.len)
+            h->conflict = rule;
+        h->blockers += is_attracting(rule.kind) ? 0 : h->other_count;
     }
 }
 
-static bool binds(enum affinity_kind kind)
+static bool is_hard_rule(enum affinity_kind kind)
 {
     return kind == AFFINITY_KIND_WITH || kind == AFFINITY_KIND_NOT_WITH;
 }
 
 /* `follower` must run with this service, so prefer hosts that also suit the follower. */
-static void suit(const struct counting *n, const struct service_spec *follower)
+static void prefer_follower_hosts(const struct affinity_pass *n,
+                                  const struct service_spec *follower)
 {
     const struct catalog *c = n->view.catalog;
     struct service_spec both = {.resources = follower->resources};
@@ -150,35 +156,36 @@ static void suit(const struct counting *n, const struct service_spec *follower)
     for (uint32_t k = 0; k < follower->affinity_n; k++) {
         const struct affinity_rule *rule = &follower->affinity[k];
 
-        if (binds(rule->kind) && !references_are_one(c, rule->service, n->spec->name))
-            prefer(n, rule->kind, rule->service);
+        if (is_hard_rule(rule->kind) && !references_same_service(c, rule->service, n->spec->name))
+            apply_soft_rule(n, rule->kind, rule->service);
     }
     both.resources.cpu_millis += n->spec->resources.cpu_millis;
     both.resources.memory_bytes += n->spec->resources.memory_bytes;
-    meet_all(n, follower->name, /* draws= */ true);
+    locate_service(n, follower->name, /* attracts= */ true);
     for (size_t k = 0; k < n->tally->count; k++) {
         struct tally_host *h = &n->tally->hosts[k];
         const struct member *m = members_get(c->members, &h->node);
 
-        h->liked += h->met > 0;
-        h->liked += m && tags_allow(m, follower) && (h->met || !tally_crowds(h, &both)) &&
-                    (h->capacity.devices || !follower->resources.devices);
+        h->preferences += h->other_count > 0;
+        h->preferences += m && tags_allow(m, follower) &&
+                          (h->other_count || !tally_overcommits(h, &both)) &&
+                          (h->capacity.devices || !follower->resources.devices);
     }
 }
 
-static void heed(const struct counting *n, const struct service_spec *other)
+static void apply_reverse_rules(const struct affinity_pass *n, const struct service_spec *other)
 {
     for (uint32_t k = 0; other && k < other->affinity_n; k++) {
         enum affinity_kind kind = other->affinity[k].kind;
 
-        if (!references_are_one(n->view.catalog, other->affinity[k].service, n->spec->name))
+        if (!references_same_service(n->view.catalog, other->affinity[k].service, n->spec->name))
             continue;
         if (kind == AFFINITY_KIND_WITH)
-            suit(n, other);
+            prefer_follower_hosts(n, other);
         else if (kind == AFFINITY_KIND_NOT_WITH)
-            insist(n, (struct objection){.other = other->name, .kind = kind});
+            apply_hard_rule(n, (struct affinity_exclusion){.other = other->name, .kind = kind});
         else
-            prefer(n, kind, other->name);
+            apply_soft_rule(n, kind, other->name);
     }
 }
 
@@ -193,30 +200,31 @@ static bool is_applied(const struct affinity_view *v, const struct service *s)
 
 void colocation_count(struct tally *t, const struct catalog *c, const struct service *s)
 {
-    struct counting n = {t, {c, t->applied, t->applied_n}, s, service_spec(c, s), 0};
-    struct affinity_namers namers = {.name = s->row.name};
+    struct affinity_pass n = {t, {c, t->applied, t->applied_n}, s, service_spec(c, s), 0};
+    struct affinity_referrers namers = {.name = s->row.name};
     const struct service *other;
 
     n.rank = affinity_rank(&n.view, n.spec, service_wanted(c, s));
     for (uint32_t k = 0; k < n.spec->affinity_n; k++) {
         const struct affinity_rule *rule = &n.spec->affinity[k];
 
-        if (binds(rule->kind))
-            insist(&n, (struct objection){.other = rule->service, .kind = rule->kind, .own = true});
+        if (is_hard_rule(rule->kind))
+            apply_hard_rule(&n, (struct affinity_exclusion){
+                                    .other = rule->service, .kind = rule->kind, .own = true});
         else
-            prefer(&n, rule->kind, rule->service);
+            apply_soft_rule(&n, rule->kind, rule->service);
     }
-    while ((other = affinity_next_namer(c, &namers)) != NULL) {
+    while ((other = affinity_next_referrer(c, &namers)) != NULL) {
         if (!is_applied(&n.view, other))
-            heed(&n, service_spec(c, other));
+            apply_reverse_rules(&n, service_spec(c, other));
     }
     for (uint32_t k = 0; k < t->applied_n; k++)
-        heed(&n, &t->applied[k]);
+        apply_reverse_rules(&n, &t->applied[k]);
 }
 
 /* ---- messages ---- */
 
-void colocation_print(struct buf *out, const struct objection *o)
+void colocation_print(struct buf *out, const struct affinity_exclusion *o)
 {
     if (o->kind == AFFINITY_KIND_WITH)
         buf_printf(out, "has no " BYTES_FMT ", which place.with names", BYTES_ARG(o->other));
@@ -226,43 +234,43 @@ void colocation_print(struct buf *out, const struct objection *o)
                           : "whose place.not_with names this service");
 }
 
-static bool is_ruled_out_alike(const struct tally_host *a, const struct tally_host *b)
+static bool has_same_exclusion(const struct tally_host *a, const struct tally_host *b)
 {
     return a->barred == b->barred &&
-           (a->barred || bytes_equal(a->objection.other, b->objection.other));
+           (a->barred || bytes_equal(a->conflict.other, b->conflict.other));
 }
 
-static void print_alike(struct buf *out, const struct catalog *c, const struct tally *t,
-                        const struct tally_host *h)
+static void print_exclusion(struct buf *out, const struct catalog *c, const struct tally *t,
+                            const struct tally_host *h)
 {
-    uint32_t alike = 0;
+    uint32_t matches = 0;
 
     for (size_t k = 0; k < t->count; k++)
-        alike += is_ruled_out_alike(h, &t->hosts[k]);
+        matches += has_same_exclusion(h, &t->hosts[k]);
     buf_printf(out, BYTES_FMT " ", BYTES_ARG(node_name(c, &h->node)));
-    if (alike > 1)
-        buf_printf(out, "(and %u more) ", alike - 1);
+    if (matches > 1)
+        buf_printf(out, "(and %u more) ", matches - 1);
     if (h->barred)
         buf_str(out, "lacks a tag that place.require names");
     else
-        colocation_print(out, &h->objection);
+        colocation_print(out, &h->conflict);
 }
 
 void colocation_print_hosts(struct buf *out, const struct catalog *c, const struct tally *t)
 {
-    const struct tally_host *said[REASONS_SAID];
+    const struct tally_host *printed[REASONS_PRINTED_MAX];
     uint32_t n = 0;
 
-    for (size_t k = 0; k < t->count && n < REASONS_SAID; k++) {
+    for (size_t k = 0; k < t->count && n < REASONS_PRINTED_MAX; k++) {
         const struct tally_host *h = &t->hosts[k];
         uint32_t before = 0;
 
-        while (before < n && !is_ruled_out_alike(h, said[before]))
+        while (before < n && !has_same_exclusion(h, printed[before]))
             before++;
-        if (before < n || (!h->barred && !h->objection.other.len))
+        if (before < n || (!h->barred && !h->conflict.other.len))
             continue;
         buf_str(out, n ? "; " : "");
-        print_alike(out, c, t, h);
-        said[n++] = h;
+        print_exclusion(out, c, t, h);
+        printed[n++] = h;
     }
 }

@@ -16,11 +16,11 @@
 void colocation_count(struct tally *t, const struct catalog *c, const struct service *s);
 
 /* For dry runs: assumes that an instance of `spec` is on `node`. Borrows `spec`. */
-void colocation_suppose(struct tally *t, const struct service_spec *spec, const struct ulid *node);
+void colocation_assume(struct tally *t, const struct service_spec *spec, const struct ulid *node);
 
 /* Prints why the `place` rules exclude hosts: "h1 (and 2 more) has no cache, ...; h4 lacks a tag ...". */
 void colocation_print_hosts(struct buf *out, const struct catalog *c, const struct tally *t);
 /* Prints a conflict, to follow a host's name: "has no cache, which place.with names". */
-void colocation_print(struct buf *out, const struct objection *o);
+void colocation_print(struct buf *out, const struct affinity_exclusion *o);
 
 #endif

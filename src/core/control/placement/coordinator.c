@@ -4,7 +4,7 @@
 #include "core/control/placement/rank.h"
 
 /* Other hosts consider this one dead, and decide without it until it is alive again. */
-static bool is_held_for_dead(const struct catalog *c)
+static bool is_declared_dead(const struct catalog *c)
 {
     const struct member *self = members_get(c->members, &c->self);
 
@@ -14,8 +14,8 @@ static bool is_held_for_dead(const struct catalog *c)
 /* Whether the node may be a coordinator. */
 static bool is_eligible(const struct catalog *c, const struct ulid *node)
 {
-    return node_lives(c, node) && !stills_have(&c->stills, c->members, node) &&
-           !(ulid_equal(node, &c->self) && is_held_for_dead(c));
+    return node_is_alive(c, node) && !stalled_nodes_has(&c->stalled, c->members, node) &&
+           !(ulid_equal(node, &c->self) && is_declared_dead(c));
 }
 
 static uint64_t score_of(const struct ulid *service, const struct member *m)
@@ -35,7 +35,8 @@ struct election { /* the highest score so far; the first candidate wins a tie */
     bool found;
 };
 
-static void stand(struct election *e, const struct member *m, uint64_t score, struct ulid *ret)
+static void consider_candidate(struct election *e, const struct member *m, uint64_t score,
+                               struct ulid *ret)
 {
     if (e->found && score <= e->best)
         return;
@@ -50,7 +51,7 @@ bool place_next_coordinator(const struct catalog *c, const struct ulid *service,
 
     for (const struct member *m = members_first(c->members); m; m = members_next(c->members, m)) {
         if (is_eligible(c, &m->id) && !is_among(&m->id, lost, lost_n))
-            stand(&e, m, score_of(service, m), ret);
+            consider_candidate(&e, m, score_of(service, m), ret);
     }
     return e.found;
 }
@@ -64,13 +65,13 @@ bool place_coordinator(const struct catalog *c, const struct ulid *service, stru
 static uint64_t score_of_voter(const struct catalog *c, uint32_t i, const struct ulid *service,
                                const struct member *m)
 {
-    struct voter_score *noted = (struct voter_score *)(uintptr_t)&c->voters.scores[i];
+    struct voter_score *cached = (struct voter_score *)(uintptr_t)&c->voters.scores[i];
     uint32_t weight = rank_weight(m);
 
-    if (noted->weight != weight || !ulid_equal(&noted->elects, service))
-        *noted = (struct voter_score){
-            .elects = *service, .score = rank_score(service, &m->id, weight), .weight = weight};
-    return noted->score;
+    if (cached->weight != weight || !ulid_equal(&cached->election, service))
+        *cached = (struct voter_score){
+            .election = *service, .score = rank_score(service, &m->id, weight), .weight = weight};
+    return cached->score;
 }
 
 bool place_voter(const struct catalog *c, const struct ulid *service, struct ulid *ret)
@@ -85,8 +86,8 @@ bool place_voter(const struct catalog *c, const struct ulid *service, struct uli
         /* Skip hosts of an older version that returned after the voter set was created. They would propose without
          * the set, and every voter would reject that. */
         if (m && m->row && m->row->feature >= FEATURE_VOTERS && is_eligible(c, &m->id) &&
-            voters_have(c, &m->id))
-            stand(&e, m, score_of_voter(c, i, service, m), ret);
+            voters_can_vote(c, &m->id))
+            consider_candidate(&e, m, score_of_voter(c, i, service, m), ret);
     }
     return e.found;
 }

@@ -12,7 +12,7 @@ struct volume_use {
 static bool has_lost_volume(const struct catalog *c)
 {
     for (uint32_t k = 0; k < c->volumes.count; k++) {
-        if (!node_lives(c, &c->volumes.items[k].home))
+        if (!node_is_alive(c, &c->volumes.items[k].home))
             return true;
     }
     return false;
@@ -31,7 +31,7 @@ static const struct volume_use *find_uses(const struct catalog *c, struct arena 
     SERVICES_FOREACH(s, c)
     {
         const struct service_spec *spec =
-            (any_lost || s->copied) && service_kept(c, s) ? service_spec(c, s) : NULL;
+            (any_lost || s->copied) && service_exists(c, s) ? service_spec(c, s) : NULL;
 
         if (!spec)
             continue;
@@ -48,19 +48,20 @@ static const struct volume_use *find_uses(const struct catalog *c, struct arena 
     return uses;
 }
 
-static uint64_t age_on(const struct turn *t, const struct volume *v, const struct ulid *node,
-                       struct arena *mem)
+static uint64_t copy_age_on_host(const struct turn *t, const struct volume *v,
+                                 const struct ulid *node, struct arena *mem)
 {
     struct copy_row row = copy_row_of(t->state, node, &v->pool.set, mem);
 
     return copy_age_ms(&row.snapshot, t->wall_us / KITH_MS);
 }
 
-static struct volume_risk assess(const struct catalog *c, const struct turn *t,
-                                 const struct volume *v, struct volume_use use, struct arena *mem)
+static struct volume_risk assess_volume(const struct catalog *c, const struct turn *t,
+                                        const struct volume *v, struct volume_use use,
+                                        struct arena *mem)
 {
     struct volume_risk risk = {.volume = v,
-                               .unavailable = use.mounted && !node_lives(c, &v->home),
+                               .unavailable = use.mounted && !node_is_alive(c, &v->home),
                                .copied =
                                    use.copies || (volume_is_pooled(v) && v->pool.policy.count)};
     struct volume_info info = {.host = node_name(c, &v->home)};
@@ -71,10 +72,11 @@ static struct volume_risk assess(const struct catalog *c, const struct turn *t,
     risk.why = info.problem;
     if (risk.unavailable)
         risk.why = bytes_str(arena_printf(
-            mem, "its host " BYTES_FMT " is down; " BYTES_FMT, BYTES_ARG(node_called(c, &v->home)),
+            mem, "its host " BYTES_FMT " is down; " BYTES_FMT,
+            BYTES_ARG(node_display_name(c, &v->home)),
             BYTES_ARG(info.problem.len ? info.problem : bytes_str("it has no standby copies"))));
     risk.has_copy = volume_is_pooled(v) && copy_status_best(c, t, v, &best);
-    risk.copy_age_ms = risk.has_copy ? age_on(t, v, &best, mem) : 0;
+    risk.copy_age_ms = risk.has_copy ? copy_age_on_host(t, v, &best, mem) : 0;
     return risk;
 }
 
@@ -86,7 +88,7 @@ uint32_t data_risks_volumes(const struct volume_risk **ret, const struct catalog
     uint32_t n = 0;
 
     for (uint32_t k = 0; k < c->volumes.count; k++) {
-        risks[n] = assess(c, t, &c->volumes.items[k], uses[k], mem);
+        risks[n] = assess_volume(c, t, &c->volumes.items[k], uses[k], mem);
         n += risks[n].copied || risks[n].unavailable;
     }
     *ret = risks;
@@ -126,31 +128,31 @@ static bool keeps_majority(const struct catalog *c, const struct ulid *lost, uin
     struct quorum votes = quorum_of(c);
 
     for (uint32_t k = 0; k < lost_n; k++)
-        votes.alive -=
-            !is_among(&lost[k], lost, k) && voters_have(c, &lost[k]) && node_lives(c, &lost[k]);
-    return quorum_lives(votes);
+        votes.alive -= !is_among(&lost[k], lost, k) && voters_can_vote(c, &lost[k]) &&
+                       node_is_alive(c, &lost[k]);
+    return quorum_has_majority(votes);
 }
 
-struct failover_outlook data_risks_failover(const struct catalog *c, const struct turn *t,
-                                            const struct volume *v, const struct ulid *lost,
-                                            uint32_t lost_n, struct arena *mem)
+struct failover_prediction data_risks_failover(const struct catalog *c, const struct turn *t,
+                                               const struct volume *v, const struct ulid *lost,
+                                               uint32_t lost_n, struct arena *mem)
 {
-    struct ulid *left = arena_array(mem, v->pool.standbys_n + 1, sizeof(*left));
-    struct failover_outlook outlook = {.obstacle = "it has no standby copies"};
+    struct ulid *survivors = arena_array(mem, v->pool.standbys_n + 1, sizeof(*survivors));
+    struct failover_prediction prediction = {.obstacle = "it has no standby copies"};
     struct volume after = *v;
 
     if (!volume_is_pooled(v))
-        return outlook;
-    after.pool.standbys = left;
+        return prediction;
+    after.pool.standbys = survivors;
     after.pool.standbys_n = 0;
     for (uint32_t k = 0; k < v->pool.standbys_n; k++) {
         if (!is_among(&v->pool.standbys[k], lost, lost_n))
-            left[after.pool.standbys_n++] = v->pool.standbys[k];
+            survivors[after.pool.standbys_n++] = v->pool.standbys[k];
     }
-    outlook.obstacle = copy_status_obstacle(c, t, &after, &outlook.standby, mem);
-    if (!outlook.obstacle && !keeps_majority(c, lost, lost_n))
-        outlook.obstacle = "no majority of the voters would be left";
-    outlook.has_copy = copy_status_best(c, t, &after, &outlook.standby);
-    outlook.age_ms = outlook.has_copy ? age_on(t, v, &outlook.standby, mem) : 0;
-    return outlook;
+    prediction.obstacle = copy_status_obstacle(c, t, &after, &prediction.standby, mem);
+    if (!prediction.obstacle && !keeps_majority(c, lost, lost_n))
+        prediction.obstacle = "no majority of the voters would be left";
+    prediction.has_copy = copy_status_best(c, t, &after, &prediction.standby);
+    prediction.age_ms = prediction.has_copy ? copy_age_on_host(t, v, &prediction.standby, mem) : 0;
+    return prediction;
 }

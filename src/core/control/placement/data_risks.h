@@ -24,11 +24,11 @@ struct backup_risk { /* the worst case over a service's slots */
     bool overdue;
 };
 
-/* Requires service_kept() and a specification with `backup`. */
+/* Requires service_exists() and a specification with `backup`. */
 struct backup_risk data_risks_backup(const struct catalog *c, const struct turn *t,
                                      const struct service *s);
 
-struct failover_outlook {
+struct failover_prediction {
     bool has_copy; /* a surviving standby has a copy; `standby` and `age_ms` describe it */
     struct ulid standby;
     uint64_t age_ms;
@@ -36,8 +36,8 @@ struct failover_outlook {
 };
 
 /* Predicts the failover if the volume's host and the `lost` hosts failed now. Allocates in `mem`. */
-struct failover_outlook data_risks_failover(const struct catalog *c, const struct turn *t,
-                                            const struct volume *v, const struct ulid *lost,
-                                            uint32_t lost_n, struct arena *mem);
+struct failover_prediction data_risks_failover(const struct catalog *c, const struct turn *t,
+                                               const struct volume *v, const struct ulid *lost,
+                                               uint32_t lost_n, struct arena *mem);
 
 #endif

@@ -36,7 +36,7 @@ struct leftover devices_of(struct device_kinds *kinds, const struct resources *c
     return ret;
 }
 
-static bool is_allowed(const struct resources *wants, struct bytes model)
+static bool is_model_allowed(const struct resources *wants, struct bytes model)
 {
     bool ret = !wants->models_n;
 
@@ -53,7 +53,7 @@ struct device_demand devices_wanted(const struct device_kinds *kinds, const stru
 
     for (uint32_t k = 0; wants->devices && k < kinds->n; k++) {
         if (bytes_equal(kinds->items[k]->device, wants->device) &&
-            is_allowed(wants, model_of(kinds->items[k])))
+            is_model_allowed(wants, model_of(kinds->items[k])))
             ret.models |= UINT64_C(1) << k;
     }
     if (wants->devices && !ret.models)
@@ -69,11 +69,11 @@ uint32_t devices_choose(const struct leftover *left, const struct device_demand 
     uint32_t units = 0;
 
     if (want->devices && leftover_fits(&copy, &devices))
-        (void)fragment_take(&copy, &devices, &none, &units);
+        (void)fragment_reserve(&copy, &devices, &none, &units);
     return units;
 }
 
-void devices_take(struct leftover *left, const struct device_demand *want, uint32_t units)
+void devices_reserve(struct leftover *left, const struct device_demand *want, uint32_t units)
 {
     uint32_t each = want->devices < DEVICE_WHOLE ? want->devices : DEVICE_WHOLE;
 
@@ -86,7 +86,7 @@ void devices_take(struct leftover *left, const struct device_demand *want, uint3
     }
 }
 
-void devices_return(struct leftover *left, const struct device_demand *want)
+void devices_release(struct leftover *left, const struct device_demand *want)
 {
     uint32_t each = want->devices < DEVICE_WHOLE ? want->devices : DEVICE_WHOLE;
     uint32_t n = (want->devices + DEVICE_WHOLE - 1) / DEVICE_WHOLE;

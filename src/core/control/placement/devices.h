@@ -24,9 +24,9 @@ struct device_demand devices_wanted(const struct device_kinds *kinds,
 
 /* Picks free devices for an instance. Returns them as a bit mask, or 0 if too few are free. */
 uint32_t devices_choose(const struct leftover *left, const struct device_demand *want);
-void devices_take(struct leftover *left, const struct device_demand *want, uint32_t units);
+void devices_reserve(struct leftover *left, const struct device_demand *want, uint32_t units);
 /* Undoes devices_reserve() when the mask of the reserved devices is no longer known. */
-void devices_return(struct leftover *left, const struct device_demand *want);
+void devices_release(struct leftover *left, const struct device_demand *want);
 
 /* Prints, for example, "0.50 gpu" or "2 gpu". */
 void devices_print_amount(struct buf *out, struct bytes name, uint64_t devices);

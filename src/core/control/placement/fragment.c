@@ -5,12 +5,12 @@ static bool same_kind(const struct device_demand *a, const struct device_demand 
     return a->cpu_millis == b->cpu_millis && a->devices == b->devices && a->models == b->models;
 }
 
-void demand_mix_add(struct demand_mix *mix, const struct device_demand *one, uint32_t count)
+void demand_mix_add(struct demand_mix *mix, const struct device_demand *demand, uint32_t count)
 {
     uint32_t rarest = 0;
 
     for (uint32_t k = 0; k < mix->n; k++) {
-        if (same_kind(&mix->kinds[k], one)) {
+        if (same_kind(&mix->kinds[k], demand)) {
             mix->counts[k] += count;
             return;
         }
@@ -22,7 +22,7 @@ void demand_mix_add(struct demand_mix *mix, const struct device_demand *one, uin
     else
         /* Inherit the count, or a frequent kind that arrives in small batches would always be evicted again. */
         count += mix->counts[rarest];
-    mix->kinds[rarest] = *one;
+    mix->kinds[rarest] = *demand;
     mix->counts[rarest] = count;
 }
 
@@ -32,7 +32,7 @@ static bool model_fits(const struct leftover *host, const struct device_demand *
 }
 
 /* Counts the devices that have at least `devices` thousandths free. */
-static uint32_t units_with(const struct leftover *host, uint32_t devices)
+static uint32_t count_free_units(const struct leftover *host, uint32_t devices)
 {
     uint32_t n = 0;
 
@@ -44,8 +44,10 @@ static uint32_t units_with(const struct leftover *host, uint32_t devices)
 static bool devices_fit(const struct leftover *host, const struct device_demand *want)
 {
     if (want->devices <= DEVICE_WHOLE)
-        return !want->devices || (model_fits(host, want) && units_with(host, want->devices) > 0);
-    return model_fits(host, want) && units_with(host, DEVICE_WHOLE) >= want->devices / DEVICE_WHOLE;
+        return !want->devices ||
+               (model_fits(host, want) && count_free_units(host, want->devices) > 0);
+    return model_fits(host, want) &&
+           count_free_units(host, DEVICE_WHOLE) >= want->devices / DEVICE_WHOLE;
 }
 
 bool leftover_fits(const struct leftover *host, const struct device_demand *want)
@@ -55,56 +57,56 @@ bool leftover_fits(const struct leftover *host, const struct device_demand *want
 }
 
 /* A summary of a host's free devices, computed once for all kinds of demand. */
-struct units {
-    uint32_t all, most; /* free thousandths: the sum, and the maximum on one device */
+struct device_summary {
+    uint32_t total, largest; /* free thousandths: the sum, and the maximum on one device */
     uint32_t whole;
-    uint32_t begun_n;
-    uint16_t begun[FRAGMENT_UNITS_MAX]; /* free thousandths of partly reserved devices */
+    uint32_t partial_n;
+    uint16_t partial[FRAGMENT_UNITS_MAX]; /* free thousandths of partly reserved devices */
 };
 
-static struct units look_at(const struct leftover *host)
+static struct device_summary summarize_devices(const struct leftover *host)
 {
-    struct units ret = {0};
+    struct device_summary ret = {0};
 
     for (uint32_t k = 0; k < host->units_n; k++) {
         uint16_t left = host->units[k];
 
-        ret.all += left;
-        ret.most = left > ret.most ? left : ret.most;
+        ret.total += left;
+        ret.largest = left > ret.largest ? left : ret.largest;
         if (left == DEVICE_WHOLE)
             ret.whole++;
         else if (left > 0)
-            ret.begun[ret.begun_n++] = left;
+            ret.partial[ret.partial_n++] = left;
     }
     return ret;
 }
 
 /* Thousandths that this kind cannot use. */
-static uint32_t lost_for(const struct leftover *host, const struct units *units,
-                         const struct device_demand *kind)
+static uint32_t count_unusable(const struct leftover *host, const struct device_summary *units,
+                               const struct device_demand *kind)
 {
-    bool share = kind->devices < DEVICE_WHOLE;
+    bool fractional = kind->devices < DEVICE_WHOLE;
     uint32_t lost = 0;
 
     if (!kind->devices || host->cpu_millis < kind->cpu_millis || !model_fits(host, kind) ||
-        (share ? units->most < kind->devices : units->whole < kind->devices / DEVICE_WHOLE))
-        return units->all;
-    for (uint32_t k = 0; k < units->begun_n; k++) {
-        if (!share || units->begun[k] < kind->devices)
-            lost += units->begun[k];
+        (fractional ? units->largest < kind->devices : units->whole < kind->devices / DEVICE_WHOLE))
+        return units->total;
+    for (uint32_t k = 0; k < units->partial_n; k++) {
+        if (!fractional || units->partial[k] < kind->devices)
+            lost += units->partial[k];
     }
     return lost;
 }
 
 uint64_t fragment_of(const struct leftover *host, const struct demand_mix *mix)
 {
-    struct units units = look_at(host);
+    struct device_summary units = summarize_devices(host);
     uint64_t sum = 0;
 
-    if (!units.all)
+    if (!units.total)
         return 0;
     for (uint32_t k = 0; k < mix->n; k++)
-        sum += (uint64_t)lost_for(host, &units, &mix->kinds[k]) * mix->counts[k];
+        sum += (uint64_t)count_unusable(host, &units, &mix->kinds[k]) * mix->counts[k];
     return sum;
 }
 
@@ -118,8 +120,8 @@ static bool is_repeated(const struct leftover *host, uint32_t unit)
 }
 
 /* Reserves a fraction of the device that leaves the least fragmentation. */
-static uint64_t take_share(struct leftover *host, const struct device_demand *want,
-                           const struct demand_mix *mix, uint32_t *ret_units)
+static uint64_t reserve_fraction(struct leftover *host, const struct device_demand *want,
+                                 const struct demand_mix *mix, uint32_t *ret_units)
 {
     uint64_t least = 0;
     uint32_t best = FRAGMENT_UNITS_MAX;
@@ -144,8 +146,8 @@ static uint64_t take_share(struct leftover *host, const struct device_demand *wa
     return least;
 }
 
-uint64_t fragment_take(struct leftover *host, const struct device_demand *want,
-                       const struct demand_mix *mix, uint32_t *ret_units)
+uint64_t fragment_reserve(struct leftover *host, const struct device_demand *want,
+                          const struct demand_mix *mix, uint32_t *ret_units)
 {
     uint32_t whole = want->devices / DEVICE_WHOLE;
 
@@ -153,7 +155,7 @@ uint64_t fragment_take(struct leftover *host, const struct device_demand *want,
     host->memory_bytes -= want->memory_bytes;
     *ret_units = 0;
     if (want->devices % DEVICE_WHOLE)
-        return take_share(host, want, mix, ret_units);
+        return reserve_fraction(host, want, mix, ret_units);
     for (uint32_t k = 0; whole > 0 && k < host->units_n; k++) {
         if (host->units[k] < DEVICE_WHOLE)
             continue;
@@ -164,7 +166,7 @@ uint64_t fragment_take(struct leftover *host, const struct device_demand *want,
     return fragment_of(host, mix);
 }
 
-void fragment_give_back(struct leftover *host, const struct device_demand *want, uint32_t units)
+void fragment_release(struct leftover *host, const struct device_demand *want, uint32_t units)
 {
     uint32_t each = want->devices < DEVICE_WHOLE ? want->devices : DEVICE_WHOLE;
 

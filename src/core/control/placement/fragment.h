@@ -41,7 +41,7 @@ struct demand_mix {
 
 /* Adds `count` occurrences of a demand. If the table is full, a new kind replaces the rarest (the Space-Saving
  * algorithm). */
-void demand_mix_add(struct demand_mix *mix, const struct device_demand *one, uint32_t count);
+void demand_mix_add(struct demand_mix *mix, const struct device_demand *demand, uint32_t count);
 
 bool leftover_fits(const struct leftover *host, const struct device_demand *want);
 
@@ -51,10 +51,10 @@ uint64_t fragment_of(const struct leftover *host, const struct demand_mix *mix);
 
 /* Reserves `want`, which must fit, on the devices that minimize fragmentation. Stores their bit mask in *ret_units,
  * and returns the new fragment_of(). */
-uint64_t fragment_take(struct leftover *host, const struct device_demand *want,
-                       const struct demand_mix *mix, uint32_t *ret_units);
+uint64_t fragment_reserve(struct leftover *host, const struct device_demand *want,
+                          const struct demand_mix *mix, uint32_t *ret_units);
 /* Undoes fragment_reserve(). */
-void fragment_give_back(struct leftover *host, const struct device_demand *want, uint32_t units);
+void fragment_release(struct leftover *host, const struct device_demand *want, uint32_t units);
 
 /* The cost of changing a host's fragmentation from `before` to `after`; lower is better. The absolute fragmentation
  * has a small weight too, because growth alone would leave many hosts partly used. */

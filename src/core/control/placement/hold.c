@@ -2,14 +2,14 @@
 
 #include "core/control/services/references.h"
 
-bool hold_counts(const struct service_spec *spec)
+bool hold_tracks_data(const struct service_spec *spec)
 {
     return spec && (spec->data == DATA_KIND_STATE || spec_uses(spec, "data"));
 }
 
-bool hold_ties(const struct service_spec *spec)
+bool hold_is_stateful(const struct service_spec *spec)
 {
-    return hold_counts(spec) || spec_has_volumes(spec);
+    return hold_tracks_data(spec) || spec_has_volumes(spec);
 }
 
 const struct mount_spec *hold_host_path(const struct service_spec *spec)
@@ -23,21 +23,22 @@ const struct mount_spec *hold_host_path(const struct service_spec *spec)
     return NULL;
 }
 
-struct holding hold_as_placed(const struct catalog *c, const struct placement *p)
+struct data_location hold_as_placed(const struct catalog *c, const struct placement *p)
 {
-    const struct instance *i = p ? catalog_placed(c, p) : NULL;
-    struct holding ret = {0};
+    const struct instance *i = p ? catalog_placed_instance(c, p) : NULL;
+    struct data_location ret = {0};
     struct arena mem = {0};
 
     if (!p)
         return ret;
-    const struct instance_row *says = i ? instance_says(i, &mem) : NULL;
+    const struct instance_row *reported = i ? instance_decode(i, &mem) : NULL;
 
-    if (says && !ulid_is_zero(&says->data))
-        ret = (struct holding){.node = *instance_node(i), .lineage = says->data};
+    if (reported && !ulid_is_zero(&reported->data))
+        ret = (struct data_location){.node = *instance_node(i), .lineage = reported->data};
     else if (!ulid_is_zero(&p->row.data_node))
-        ret = (struct holding){.node = p->row.data_node, .lineage = p->row.data};
-    else if (!says || says->started_ms) /* a host that has not reported may have started it */
+        ret = (struct data_location){.node = p->row.data_node, .lineage = p->row.data};
+    else if (!reported ||
+             reported->started_ms) /* a host that has not reported may have started it */
         ret.node = p->row.node;
     arena_deinit(&mem);
     return ret;
@@ -53,16 +54,17 @@ const struct volume *hold_volume(const struct catalog *c, const struct placement
     return volumes_directory_of(&c->volumes, service_spec(c, s));
 }
 
-struct holding hold_of(const struct catalog *c, const struct placement *p)
+struct data_location hold_locate(const struct catalog *c, const struct placement *p)
 {
     const struct volume *v = hold_volume(c, p);
 
-    return v ? (struct holding){.node = v->home, .lineage = v->id} : hold_as_placed(c, p);
+    return v ? (struct data_location){.node = v->home, .lineage = v->id} : hold_as_placed(c, p);
 }
 
 /* Whether the host has been lost for longer than the service waits for its data. */
-static bool is_over(const struct lost *lost, const struct turn *t, const struct service_spec *spec,
-                    const struct ulid *node, kith_time *at_us)
+static bool has_data_wait_expired(const struct lost *lost, const struct turn *t,
+                                  const struct service_spec *spec, const struct ulid *node,
+                                  kith_time *at_us)
 {
     const struct lost_host *host = lost_find(lost, node);
 
@@ -76,38 +78,39 @@ static bool is_over(const struct lost *lost, const struct turn *t, const struct 
 }
 
 /* The instance may still run on its dead host, and a partition must not create a second one. */
-static bool waits_for_owner(const struct catalog *c, const struct placement *former)
+static bool waits_for_owner(const struct catalog *c, const struct placement *previous)
 {
-    const struct member *host = members_get(c->members, &former->row.node);
-    const struct instance *i = catalog_placed(c, former);
+    const struct member *host = members_get(c->members, &previous->row.node);
+    const struct instance *i = catalog_placed_instance(c, previous);
 
     if (!host || host->state != MEMBER_STATE_DEAD || host->forgotten)
         return false;
     return !i || (i->state != INSTANCE_STATE_REFUSED && i->state != INSTANCE_STATE_FAILED &&
-                  (!i->given_up || instance_state_runs((enum instance_state)i->state)));
+                  (!i->given_up || instance_state_has_process((enum instance_state)i->state)));
 }
 
-static bool slot_binds(const struct catalog *c, const struct lost *lost, const struct turn *t,
-                       const struct service_spec *spec, const struct placement *former,
-                       struct ulid *ret, kith_time *at_us)
+static bool is_slot_bound(const struct catalog *c, const struct lost *lost, const struct turn *t,
+                          const struct service_spec *spec, const struct placement *previous,
+                          struct ulid *ret, kith_time *at_us)
 {
-    *ret = former->row.node;
-    if (spec->partition == PARTITION_OWNER && waits_for_owner(c, former))
+    *ret = previous->row.node;
+    if (spec->partition == PARTITION_OWNER && waits_for_owner(c, previous))
         return true;
     if (spec->data != DATA_KIND_STATE)
         return false;
-    *ret = hold_of(c, former).node;
-    return !ulid_is_zero(ret) && (node_lives(c, ret) || !is_over(lost, t, spec, ret, at_us));
+    *ret = hold_locate(c, previous).node;
+    return !ulid_is_zero(ret) &&
+           (node_is_alive(c, ret) || !has_data_wait_expired(lost, t, spec, ret, at_us));
 }
 
-bool hold_binds(const struct catalog *c, const struct lost *lost, const struct turn *t,
-                const struct service *s, const struct placement *former, struct ulid *ret,
-                kith_time *at_us)
+bool hold_bound_host(const struct catalog *c, const struct lost *lost, const struct turn *t,
+                     const struct service *s, const struct placement *previous, struct ulid *ret,
+                     kith_time *at_us)
 {
     const struct service_spec *spec = service_spec(c, s);
 
-    if (spec && former && !hold_volume(c, former) &&
-        slot_binds(c, lost, t, spec, former, ret, at_us))
+    if (spec && previous && !hold_volume(c, previous) &&
+        is_slot_bound(c, lost, t, spec, previous, ret, at_us))
         return true;
     const struct volume *anchor = volumes_anchor(c, spec);
 
@@ -118,44 +121,44 @@ bool hold_binds(const struct catalog *c, const struct lost *lost, const struct t
 
 /* Whether the row names an existing instance, which keeps its data. Copies the reported lineage to row->data. The
  * host reports it only after the start; until then it is zero, which requires no particular lineage. */
-static bool has_data(const struct catalog *c, struct placement_row *row)
+static bool adopt_instance_data(const struct catalog *c, struct placement_row *row)
 {
     const struct instance *i = catalog_instance(c, &row->node, &row->instance);
     struct arena mem = {0};
     bool ret = false;
 
     if (i) {
-        const struct instance_row *says = instance_says(i, &mem);
+        const struct instance_row *reported = instance_decode(i, &mem);
 
-        row->data = says->data;
-        ret = !ulid_is_zero(&says->data) || i->state != INSTANCE_STATE_PENDING;
+        row->data = reported->data;
+        ret = !ulid_is_zero(&reported->data) || i->state != INSTANCE_STATE_PENDING;
     }
     arena_deinit(&mem);
     return ret;
 }
 
-void hold_next(const struct catalog *c, const struct service *s, const struct placement *former,
-               struct placement_row *row)
+void hold_fill_placement(const struct catalog *c, const struct service *s,
+                         const struct placement *previous, struct placement_row *row)
 {
-    struct holding is = hold_of(c, former);
+    struct data_location current = hold_locate(c, previous);
 
-    if (!former || !hold_counts(service_spec(c, s)))
+    if (!previous || !hold_tracks_data(service_spec(c, s)))
         return;
-    row->data_from = former->row.data_from;
-    if (!ulid_is_zero(&row->node) && has_data(c, row)) {
+    row->data_from = previous->row.data_from;
+    if (!ulid_is_zero(&row->node) && adopt_instance_data(c, row)) {
         row->data_node = row->node;
-        if (ulid_is_zero(&row->data) && ulid_equal(&row->instance, &former->row.instance))
-            row->data = former->row.data; /* the lineage it is starting with */
-        if (!ulid_is_zero(&row->data) && !ulid_equal(&row->data, &is.lineage))
-            row->data_from = is.lineage;
-    } else if (ulid_is_zero(&is.node)) { /* no data yet: keep a request for a new lineage */
-        row->data = ulid_is_zero(&former->row.data) ? former->row.data : row->instance;
-    } else if (ulid_is_zero(&row->node) || ulid_equal(&row->node, &is.node)) {
-        row->data = is.lineage;
-        row->data_node = is.node;
+        if (ulid_is_zero(&row->data) && ulid_equal(&row->instance, &previous->row.instance))
+            row->data = previous->row.data; /* the lineage it is starting with */
+        if (!ulid_is_zero(&row->data) && !ulid_equal(&row->data, &current.lineage))
+            row->data_from = current.lineage;
+    } else if (ulid_is_zero(&current.node)) { /* no data yet: keep a request for a new lineage */
+        row->data = ulid_is_zero(&previous->row.data) ? previous->row.data : row->instance;
+    } else if (ulid_is_zero(&row->node) || ulid_equal(&row->node, &current.node)) {
+        row->data = current.lineage;
+        row->data_node = current.node;
     } else {
         row->data = row->instance;
-        row->data_from = ulid_is_zero(&is.lineage) ? former->row.instance : is.lineage;
+        row->data_from = ulid_is_zero(&current.lineage) ? previous->row.instance : current.lineage;
     }
 }
 
@@ -164,9 +167,9 @@ bool hold_has_moved_on(const struct placement *p, const struct instance *i)
     if (!p || p->epoch < HOLD_HANDOVER_EPOCHS || ulid_equal(&p->row.instance, instance_id(i)))
         return false;
     struct arena mem = {0};
-    const struct instance_row *says = instance_says(i, &mem);
-    bool moved =
-        says->epoch <= p->epoch - HOLD_HANDOVER_EPOCHS && ulid_equal(&says->data, &p->row.data);
+    const struct instance_row *reported = instance_decode(i, &mem);
+    bool moved = reported->epoch <= p->epoch - HOLD_HANDOVER_EPOCHS &&
+                 ulid_equal(&reported->data, &p->row.data);
 
     arena_deinit(&mem);
     return moved;
@@ -194,8 +197,8 @@ bool hold_is_current(const struct catalog *c, const struct data_row *row, const 
                      const struct ulid *lineage)
 {
     const struct service *s = references_data_owner(c, row->service);
-    struct holding is = hold_of(c, s ? placement_named(s, row->slot) : NULL);
+    struct data_location current = hold_locate(c, s ? placement_named(s, row->slot) : NULL);
 
-    return !row->aside && ulid_equal(&is.node, node) &&
-           (ulid_is_zero(&is.lineage) || ulid_equal(&is.lineage, lineage));
+    return !row->aside && ulid_equal(&current.node, node) &&
+           (ulid_is_zero(&current.lineage) || ulid_equal(&current.lineage, lineage));
 }

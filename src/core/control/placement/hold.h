@@ -24,25 +24,25 @@
 
 #define HOLD_HANDOVER_EPOCHS 10000u /* epochs that a placement skips when its data has moved */
 
-struct holding {
+struct data_location {
     struct ulid node;    /* the host that has the data; zero if there is no data yet */
     struct ulid lineage; /* zero if unknown, as for data that predates lineages */
 };
 
 /* Whether the service's slots have a data directory whose lineage is tracked. */
-bool hold_counts(const struct service_spec *spec);
+bool hold_tracks_data(const struct service_spec *spec);
 
 /* Whether instances cannot simply start on another host, because they have tracked data or mount a named volume. */
-bool hold_ties(const struct service_spec *spec);
+bool hold_is_stateful(const struct service_spec *spec);
 
 /* Returns a writable host path that a `data: state` service mounts, or NULL. Kith cannot move such state, so a drain
  * skips the service. */
 const struct mount_spec *hold_host_path(const struct service_spec *spec);
 
 /* Locates the data of the placement's slot. Returns zeros if `p` is NULL. */
-struct holding hold_of(const struct catalog *c, const struct placement *p);
+struct data_location hold_locate(const struct catalog *c, const struct placement *p);
 /* Like hold_locate(), but uses only the placement and its instance, and ignores volumes. */
-struct holding hold_as_placed(const struct catalog *c, const struct placement *p);
+struct data_location hold_as_placed(const struct catalog *c, const struct placement *p);
 /* Returns the volume that serves as the slot's data directory, or NULL. */
 const struct volume *hold_volume(const struct catalog *c, const struct placement *p);
 
@@ -52,13 +52,13 @@ bool hold_is_current(const struct catalog *c, const struct data_row *row, const 
 
 /* Stores the host that the slot is bound to in *ret, or returns false if it is unbound. Lowers *at_us to when the
  * binding times out. */
-bool hold_binds(const struct catalog *c, const struct lost *lost, const struct turn *t,
-                const struct service *s, const struct placement *former, struct ulid *ret,
-                kith_time *at_us);
+bool hold_bound_host(const struct catalog *c, const struct lost *lost, const struct turn *t,
+                     const struct service *s, const struct placement *previous, struct ulid *ret,
+                     kith_time *at_us);
 
 /* Fills in the data fields of a slot's next placement. row->node and row->instance must be set. */
-void hold_next(const struct catalog *c, const struct service *s, const struct placement *former,
-               struct placement_row *row);
+void hold_fill_placement(const struct catalog *c, const struct service *s,
+                         const struct placement *previous, struct placement_row *row);
 
 /* Whether the instance's data has since moved to another host. If so, a row that shows the instance as running is
  * stale. */

@@ -21,7 +21,7 @@ struct impact_list impact_of_service(struct impact *all, const struct service *l
                                      struct arena *mem);
 /* The permanent impact of `loss`. With `transient`, lists instead the services that are affected more severely until
  * the moved slots have started elsewhere. */
-struct impact_list impact_of_hosts(struct impact *all, const struct what_if *loss, bool meanwhile,
+struct impact_list impact_of_hosts(struct impact *all, const struct what_if *loss, bool transient,
                                    struct arena *mem);
 
 #endif

@@ -17,26 +17,26 @@
 #include "lib/base/plant.h"
 
 /* Limits the slots placed in one turn, because frames and probes wait until the turn ends. */
-#define FILLED_MOST  500
-#define FILLED_PAUSE (1 * KITH_MS)
-#define LOOK_MANY                                                                                  \
+#define FILLS_PER_TURN_MAX 500
+#define FILL_PAUSE         (1 * KITH_MS)
+#define RESCAN_THROTTLE_SLOTS                                                                      \
     200 /* With this many slots or more, a service's waiting slots are not rescanned on every change. */
-#define LOOK_SLOT                                                                                  \
+#define RESCAN_PER_SLOT                                                                            \
     (100 * KITH_US) /* The rescan interval per slot: 100 times the cost of checking it. */
-#define LOOK_MOST (1 * KITH_SEC)
+#define RESCAN_INTERVAL_MAX (1 * KITH_SEC)
 /* How long to wait for a service related by affinity to be placed first. */
-#define AWAIT_MOST (1 * KITH_SEC)
-#define AWAIT_LOOK (50 * KITH_MS)
+#define AFFINITY_WAIT_MAX  (1 * KITH_SEC)
+#define AFFINITY_WAIT_POLL (50 * KITH_MS)
 /* Minimum interval between such waits, since the other service may never find a host. */
-#define AWAIT_AGAIN (10 * KITH_SEC)
-#define FRUITLESS_MOST                                                                             \
+#define AFFINITY_WAIT_COOLDOWN (10 * KITH_SEC)
+#define FAILED_FILLS_MAX                                                                           \
     32 /* After this many consecutive slots find no host, the remaining ones are assumed to fail too. */
 
 void place_deinit(struct place *p)
 {
     avoids_deinit(&p->avoids);
     lost_deinit(&p->lost);
-    canaries_deinit(&p->trials);
+    canaries_deinit(&p->canaries);
     arena_deinit(&p->tally_mem);
     mem_free(p->contests);
 }
@@ -52,77 +52,82 @@ void place_start(struct place *p, const struct members *members, const struct tu
 
 /* Describes why the slot needs a host. Quotes the previous host's reason if the instance was refused or failed
  * there. */
-static struct bytes explain_former(const struct context *c, const struct vacancy *v,
-                                   struct arena *mem)
+static struct bytes explain_vacancy(const struct context *c, const struct vacancy *v,
+                                    struct arena *mem)
 {
-    if (v->former && placement_moves(v->former) && v->former->row.reasons_n)
-        return v->former->row.reasons[0]; /* the reason given for the move */
-    const struct instance *i = v->former ? catalog_placed(&c->catalog, v->former) : NULL;
-    bool says = i && (i->state == INSTANCE_STATE_REFUSED || i->state == INSTANCE_STATE_FAILED);
+    if (v->previous && placement_is_moving(v->previous) && v->previous->row.reasons_n)
+        return v->previous->row.reasons[0]; /* the reason given for the move */
+    const struct instance *i =
+        v->previous ? catalog_placed_instance(&c->catalog, v->previous) : NULL;
+    bool has_reason =
+        i && (i->state == INSTANCE_STATE_REFUSED || i->state == INSTANCE_STATE_FAILED);
 
-    if (!v->former_name.len)
+    if (!v->previous_host.len)
         return bytes_str(v->why);
-    const char *text = arena_printf(
-        mem, "%s (" BYTES_FMT ")%s" BYTES_FMT, v->why, BYTES_ARG(v->former_name), says ? ": " : "",
-        BYTES_ARG(says ? instance_says(i, mem)->reason : (struct bytes){0}));
+    const char *text =
+        arena_printf(mem, "%s (" BYTES_FMT ")%s" BYTES_FMT, v->why, BYTES_ARG(v->previous_host),
+                     has_reason ? ": " : "",
+                     BYTES_ARG(has_reason ? instance_decode(i, mem)->reason : (struct bytes){0}));
 
     return wire_text_clip(bytes_str(text), PLACEMENT_ROW_REASONS_MAX);
 }
 
-static uint32_t explain(struct context *c, const struct vacancy *v, const struct tally_host *h,
-                        uint32_t fitting, struct arena *mem, struct bytes *lines)
+static uint32_t explain_placement(struct context *c, const struct vacancy *v,
+                                  const struct tally_host *h, uint32_t fitting, struct arena *mem,
+                                  struct bytes *lines)
 {
     const struct service_spec *spec = service_spec(&c->catalog, v->service);
     uint32_t n = 0;
 
-    lines[n++] = explain_former(c, v, mem);
+    lines[n++] = explain_vacancy(c, v, mem);
     if (v->slot.len == SLOT_NODE_LEN) {
         lines[n++] = bytes_str("one instance per host");
         return n;
     }
     lines[n++] = bytes_str(arena_printf(
         mem, "%s: %u of this service there, %u placements, %u permille reserved",
-        strategy_name(spec->strategy), h->of_service, h->placements, tally_permille(h, spec)));
-    if (h->liked)
+        strategy_name(spec->strategy), h->service_count, h->placements, tally_permille(h, spec)));
+    if (h->preferences)
         lines[n++] = bytes_str(arena_printf(
             mem,
             "it meets %u of the preferences for tags and for other services, its own and theirs",
-            h->liked));
+            h->preferences));
     lines[n++] = bytes_str(arena_printf(mem, "%u of %zu live hosts were eligible", fitting,
                                         members_alive(c->catalog.members)));
     return n;
 }
 
-static bool follows_failure(const struct catalog *c, const struct placement *former)
+static bool follows_failure(const struct catalog *c, const struct placement *previous)
 {
-    const struct instance *i = former ? catalog_placed(c, former) : NULL;
+    const struct instance *i = previous ? catalog_placed_instance(c, previous) : NULL;
 
     return i && (i->state == INSTANCE_STATE_FAILED ||
-                 (former->row.failed && i->state != INSTANCE_STATE_RUNNING));
+                 (previous->row.failed && i->state != INSTANCE_STATE_RUNNING));
 }
 
-static bool write_ahead(struct context *c, struct turn *t, const struct service *s,
-                        const struct slot *slot, struct placement_row *row, uint64_t epochs)
+static bool write_placement(struct context *c, struct turn *t, const struct service *s,
+                            const struct slot *slot, struct placement_row *row, uint64_t epochs)
 {
-    const struct placement *former = catalog_placement(s, slot);
+    const struct placement *previous = catalog_placement(s, slot);
     const struct service_spec *spec = service_spec(&c->catalog, s);
-    struct fared fared[PLACEMENT_ROW_FARED_MAX_ITEMS];
+    struct fared history[PLACEMENT_ROW_FARED_MAX_ITEMS];
     struct placement_move moves[PLACEMENT_ROW_MOVES_MAX_ITEMS];
     struct buf key = {0}, value = {0};
     uint64_t epoch;
 
     row->coordinator = c->self;
-    slot_moves_next(c, t, s, former, row, moves);
-    row->failed = follows_failure(&c->catalog, former);
+    slot_moves_next(c, t, s, previous, row, moves);
+    row->failed = follows_failure(&c->catalog, previous);
     if (ulid_is_zero(&row->data))
-        hold_next(&c->catalog, s, former, row);
-    if (former && ulid_is_zero(&row->to) && (s->job || ulid_equal(&row->node, &former->row.node)))
-        row->to = former->row.to;
+        hold_fill_placement(&c->catalog, s, previous, row);
+    if (previous && ulid_is_zero(&row->to) &&
+        (s->job || ulid_equal(&row->node, &previous->row.node)))
+        row->to = previous->row.to;
     if (s->job && ulid_equal(&row->to, &row->data_node)) /* the data has arrived */
         row->to = (struct ulid){0};
     if (spec && spec->strategy == STRATEGY_ADAPTIVE) {
-        row->fared_n = fared_next(&c->catalog, former, &row->node, fared);
-        row->fared = fared;
+        row->fared_n = placement_history_next(&c->catalog, previous, &row->node, history);
+        row->fared = history;
     }
     placement_key_put(&key, &s->id, slot);
     placement_row_encode(&value, row);
@@ -141,21 +146,21 @@ static bool write_ahead(struct context *c, struct turn *t, const struct service 
 bool place_write(struct context *c, struct turn *t, const struct service *s,
                  const struct slot *slot, struct placement_row *row)
 {
-    return write_ahead(c, t, s, slot, row, 1);
+    return write_placement(c, t, s, slot, row, 1);
 }
 
 bool place_hand_over(struct context *c, struct turn *t, const struct service *s,
                      const struct slot *slot, struct placement_row *row)
 {
-    return write_ahead(c, t, s, slot, row,
-                       PLANTED(PLANT_HANDOVER_UNDONE) ? 1 : HOLD_HANDOVER_EPOCHS);
+    return write_placement(c, t, s, slot, row,
+                           PLANTED(PLANT_HANDOVER_UNDONE) ? 1 : HOLD_HANDOVER_EPOCHS);
 }
 
 void place_confirm(struct context *c, struct turn *t, const struct vacancy *v)
 {
-    const struct instance *i = v->kind == VACANCY_RUNS || v->kind == VACANCY_FREE
-                                   ? v->runs
-                                   : catalog_placed(&c->catalog, v->former);
+    const struct instance *i = v->kind == VACANCY_RUNNING || v->kind == VACANCY_FREE
+                                   ? v->running
+                                   : catalog_placed_instance(&c->catalog, v->previous);
     struct bytes reason = bytes_str(v->why);
     struct placement_row row = {
         .node = *instance_node(i),
@@ -164,12 +169,13 @@ void place_confirm(struct context *c, struct turn *t, const struct vacancy *v)
         .reasons_n = 1,
     };
 
-    if (v->kind == VACANCY_ANSWERS)
+    if (v->kind == VACANCY_RESPONDING)
         row.answers = members_get(c->catalog.members, &row.node)->incarnation;
     (void)place_write(c, t, v->service, &v->slot, &row);
 }
 
-static void come_again(struct place *place, struct context *c, struct service *s, kith_time at_us)
+static void schedule_retry(struct place *place, struct context *c, struct service *s,
+                           kith_time at_us)
 {
     place->at_us = kith_time_min(place->at_us, at_us);
     catalog_touch(&c->catalog, s);
@@ -180,17 +186,17 @@ static void come_again(struct place *place, struct context *c, struct service *s
 static bool is_crowded_out(const struct context *c, const struct vacancy *v,
                            const struct tally *tally)
 {
-    const struct instance *i = catalog_placed(&c->catalog, v->former);
-    const struct tally_host *h = tally_find(tally, &v->former->row.node);
+    const struct instance *i = catalog_placed_instance(&c->catalog, v->previous);
+    const struct tally_host *h = tally_find(tally, &v->previous->row.node);
 
     return i && i->state == INSTANCE_STATE_REFUSED && v->slot.len != SLOT_NODE_LEN && h &&
            !tally_fits(h, service_spec(&c->catalog, v->service));
 }
 
-static void unplace(struct context *c, struct turn *t, const struct vacancy *v)
+static void clear_placement(struct context *c, struct turn *t, const struct vacancy *v)
 {
     struct arena mem = {0};
-    struct bytes reason = explain_former(c, v, &mem);
+    struct bytes reason = explain_vacancy(c, v, &mem);
 
     (void)place_write(c, t, v->service, &v->slot,
                       &(struct placement_row){.reasons = &reason, .reasons_n = 1});
@@ -198,22 +204,22 @@ static void unplace(struct context *c, struct turn *t, const struct vacancy *v)
 }
 
 /* Delays placement briefly for services related by affinity, whose coordinators decide concurrently. */
-static bool awaits_neighbour(struct place *place, struct context *c, const struct turn *t,
-                             struct service *s, struct tally *tally)
+static bool wait_for_affinity(struct place *place, struct context *c, const struct turn *t,
+                              struct service *s, struct tally *tally)
 {
     tally_service(tally, &c->catalog, s);
-    if (!tally->awaits)
+    if (!tally->awaits_other)
         return false;
-    if (!s->due->awaits_us || t->now_us >= s->due->awaits_us + AWAIT_AGAIN)
-        s->due->awaits_us = t->now_us;
-    if (t->now_us >= s->due->awaits_us + AWAIT_MOST)
+    if (!s->due->affinity_wait_us || t->now_us >= s->due->affinity_wait_us + AFFINITY_WAIT_COOLDOWN)
+        s->due->affinity_wait_us = t->now_us;
+    if (t->now_us >= s->due->affinity_wait_us + AFFINITY_WAIT_MAX)
         return false;
-    come_again(place, c, s, t->now_us + AWAIT_LOOK);
+    schedule_retry(place, c, s, t->now_us + AFFINITY_WAIT_POLL);
     return true;
 }
 
-static void fill(struct place *place, struct context *c, struct turn *t, struct vacancy *v,
-                 struct tally *tally)
+static void fill_slot(struct place *place, struct context *c, struct turn *t, struct vacancy *v,
+                      struct tally *tally)
 {
     const struct service_spec *spec = service_spec(&c->catalog, v->service);
     struct bytes lines[PLACEMENT_ROW_REASONS_MAX_ITEMS];
@@ -222,44 +228,44 @@ static void fill(struct place *place, struct context *c, struct turn *t, struct 
 
     tally_service(tally, &c->catalog, v->service);
     /* Release the previous reservation, so that the slot itself can reuse it. */
-    bool leaves = v->former && !choice_renews(&c->catalog, v);
+    bool leaves = v->previous && !choice_is_renewal(&c->catalog, v);
 
     if (leaves)
-        tally_remove(tally, &v->former->row.node, spec);
+        tally_remove(tally, &v->previous->row.node, spec);
     const struct tally_host *h = choice_best(place, c, t, v, tally, &fitting);
-    uint32_t displaces = 0;
+    uint32_t victims = 0;
 
     if (!h)
-        h = preempt_best(place, c, t, v, tally, &displaces);
+        h = preempt_best(place, c, t, v, tally, &victims);
     if (!h) {
-        place->fruitless++;
+        place->failed_fills++;
         if (leaves && is_crowded_out(c, v, tally))
-            unplace(c, t, v);
+            clear_placement(c, t, v);
         else if (leaves)
-            tally_add(tally, &v->former->row.node, spec);
-        come_again(place, c, v->service, t->now_us + PLACE_RETRY);
+            tally_add(tally, &v->previous->row.node, spec);
+        schedule_retry(place, c, v->service, t->now_us + PLACE_RETRY);
         return;
     }
     struct placement_row row = {
         .node = h->node,
         .instance = turn_ulid(t),
         .reasons = lines,
-        .reasons_n = explain(c, v, h, fitting, &mem, lines),
-        .displaces = displaces,
+        .reasons_n = explain_placement(c, v, h, fitting, &mem, lines),
+        .displaces = victims,
     };
 
-    row.reasons_n += fared_explain(spec, tally, h, &mem, &lines[row.reasons_n]);
-    if (displaces)
+    row.reasons_n += placement_history_explain(spec, tally, h, &mem, &lines[row.reasons_n]);
+    if (victims)
         lines[row.reasons_n++] =
-            bytes_str(arena_printf(&mem, "it preempts %u with a lower priority there", displaces));
+            bytes_str(arena_printf(&mem, "it preempts %u with a lower priority there", victims));
 
     place->filled++;
-    place->fruitless = 0;
+    place->failed_fills = 0;
     tally_add(tally, &h->node, spec);
-    bool counted = !v->former || leaves;
+    bool counted = !v->previous || leaves;
 
     if (place_write(c, t, v->service, &v->slot, &row) && counted)
-        tally->given++;
+        tally->generation++;
     c->counts.placements_written++;
     arena_deinit(&mem);
 }
@@ -268,47 +274,47 @@ static void fill(struct place *place, struct context *c, struct turn *t, struct 
 static bool is_filled(const struct catalog *c, const struct vacancy *v)
 {
     const struct instance *i =
-        v->kind == VACANCY_NONE && v->former ? catalog_placed(c, v->former) : NULL;
+        v->kind == VACANCY_NONE && v->previous ? catalog_placed_instance(c, v->previous) : NULL;
 
-    return i && instance_is_of(i, &v->slot) && node_lives(c, instance_node(i));
+    return i && instance_is_in_slot(i, &v->slot) && node_is_alive(c, instance_node(i));
 }
 
 /* Returns false if the slot must be rechecked even if none of its rows changes. */
-static bool look_at(struct place *place, struct context *c, struct turn *t, struct service *s,
-                    const struct slot *slot, struct tally *tally)
+static bool reconcile_slot(struct place *place, struct context *c, struct turn *t,
+                           struct service *s, const struct slot *slot, struct tally *tally)
 {
-    struct vacancy v = {.service = s, .slot = *slot, .former = catalog_placement(s, slot)};
+    struct vacancy v = {.service = s, .slot = *slot, .previous = catalog_placement(s, slot)};
     kith_time others_us = place->at_us;
 
     place->at_us = KITH_NEVER;
-    vacancy_look(place, &c->catalog, t, &v);
+    vacancy_evaluate(place, &c->catalog, t, &v);
     bool settled = place->at_us == KITH_NEVER && is_filled(&c->catalog, &v);
 
     place->at_us = kith_time_min(place->at_us, others_us);
     switch (v.kind) {
     case VACANCY_NONE:
         break;
-    case VACANCY_RUNS:
+    case VACANCY_RUNNING:
         vacancy_contest(place, &v);
         place_confirm(c, t, &v);
         break;
     case VACANCY_SILENT:
-    case VACANCY_ANSWERS:
+    case VACANCY_RESPONDING:
         place_confirm(c, t, &v);
         break;
     case VACANCY_FREE:
-        if (place->fruitless >= FRUITLESS_MOST)
+        if (place->failed_fills >= FAILED_FILLS_MAX)
             break;
-        if (!v.runs && !place->spareless) { /* spare_find() scans all instances */
-            v.runs = spare_find(&c->catalog, s, /* from= */ NULL);
-            place->spareless = !v.runs;
+        if (!v.running && !place->no_spare) { /* spare_find() scans all instances */
+            v.running = spare_find(&c->catalog, s, /* from= */ NULL);
+            place->no_spare = !v.running;
         }
-        if (v.runs)
+        if (v.running)
             place_confirm(c, t, &v);
-        else if (place->filled >= FILLED_MOST)
-            come_again(place, c, s, t->now_us + FILLED_PAUSE);
-        else if (!awaits_neighbour(place, c, t, s, tally))
-            fill(place, c, t, &v, tally);
+        else if (place->filled >= FILLS_PER_TURN_MAX)
+            schedule_retry(place, c, s, t->now_us + FILL_PAUSE);
+        else if (!wait_for_affinity(place, c, t, s, tally))
+            fill_slot(place, c, t, &v, tally);
         break;
     }
     return settled;
@@ -339,86 +345,86 @@ bool place_target(struct place *place, struct context *c, struct turn *t, struct
 
 /* -- one service -- */
 
-static void fill_hosts(struct place *place, struct context *c, struct turn *t, struct service *s,
-                       struct tally *tally)
+static void fill_per_host_slots(struct place *place, struct context *c, struct turn *t,
+                                struct service *s, struct tally *tally)
 {
     tally_service(tally, &c->catalog, s);
     for (size_t k = 0; k < tally->count; k++) {
         struct slot slot = slot_node(&tally->hosts[k].node);
 
         if (!tally->hosts[k].barred)
-            (void)look_at(place, c, t, s, &slot, tally);
+            (void)reconcile_slot(place, c, t, s, &slot, tally);
     }
 }
 
 /* Rescanning the waiting slots on every row change would saturate the coordinator of a service with thousands of
  * slots. Slots whose own rows changed are always checked. */
-static bool is_looked_at_too_often(const struct turn *t, const struct slots_due *due,
-                                   kith_time *ret_again_us)
+static bool is_rescan_throttled(const struct turn *t, const struct slots_due *due,
+                                kith_time *ret_again_us)
 {
-    *ret_again_us = due->looked_us + kith_time_min(due->n * LOOK_SLOT, LOOK_MOST);
-    return due->n >= LOOK_MANY && due->looked_us && t->now_us < *ret_again_us &&
-           t->now_us != due->looked_us;
+    *ret_again_us = due->examined_us + kith_time_min(due->n * RESCAN_PER_SLOT, RESCAN_INTERVAL_MAX);
+    return due->n >= RESCAN_THROTTLE_SLOTS && due->examined_us && t->now_us < *ret_again_us &&
+           t->now_us != due->examined_us;
 }
 
 /* Returns true if the waiting slots were rescanned too. */
-static bool fill_numbers(struct place *place, struct context *c, struct turn *t, struct service *s,
-                         struct tally *tally)
+static bool fill_numbered_slots(struct place *place, struct context *c, struct turn *t,
+                                struct service *s, struct tally *tally)
 {
     struct slots_due *due = s->due;
     uint32_t k = 0;
     kith_time again_us;
 
-    slots_due_count(due, service_wanted(&c->catalog, s));
-    bool often = is_looked_at_too_often(t, due, &again_us);
+    slots_due_resize(due, service_wanted(&c->catalog, s));
+    bool throttled = is_rescan_throttled(t, due, &again_us);
 
-    while (slots_due_take(due, k, /* waiting_too= */ !often, &k)) {
+    while (slots_due_pop(due, k, /* waiting_too= */ !throttled, &k)) {
         struct slot slot = slot_ordinal(k);
 
-        if (!look_at(place, c, t, s, &slot, tally))
+        if (!reconcile_slot(place, c, t, s, &slot, tally))
             slots_due_wait(due, k);
         k++;
     }
-    if (!often)
-        due->looked_us = place->filled < FILLED_MOST ? t->now_us : 0;
-    else if (slots_due_any_waits(due))
-        come_again(place, c, s, again_us);
-    return !often;
+    if (!throttled)
+        due->examined_us = place->filled < FILLS_PER_TURN_MAX ? t->now_us : 0;
+    else if (slots_due_has_waiting(due))
+        schedule_retry(place, c, s, again_us);
+    return !throttled;
 }
 
 /* Returns false if the scan was throttled, and so did not cover the whole service. */
 static bool fill_all(struct place *place, struct context *c, struct turn *t, struct service *s,
                      struct tally *tally)
 {
-    place->fruitless = 0;
-    place->spareless = false;
+    place->failed_fills = 0;
+    place->no_spare = false;
     if (!service_every_host(s))
-        return fill_numbers(place, c, t, s, tally);
-    fill_hosts(place, c, t, s, tally);
+        return fill_numbered_slots(place, c, t, s, tally);
+    fill_per_host_slots(place, c, t, s, tally);
     return true;
 }
 
 /* Whether this host coordinates the service. Cached until a member changes, because every row change needs it. Also
  * allocates or frees s->due. */
-static bool coordinates(const struct context *c, struct service *s)
+static bool check_coordinator(const struct context *c, struct service *s)
 {
-    enum { UNKNOWN, DOES, DOES_NOT };
+    enum { UNKNOWN, IS_SELF, IS_OTHER };
 
-    if (s->decides == UNKNOWN)
-        s->decides = place_coordinates(&c->catalog, &s->id) ? DOES : DOES_NOT;
-    if (s->decides == DOES && !s->due) {
+    if (s->coordinates == UNKNOWN)
+        s->coordinates = place_coordinates(&c->catalog, &s->id) ? IS_SELF : IS_OTHER;
+    if (s->coordinates == IS_SELF && !s->due) {
         s->due = slots_due_new();
-    } else if (s->decides == DOES_NOT && s->due) {
+    } else if (s->coordinates == IS_OTHER && s->due) {
         slots_due_free(s->due);
         s->due = NULL;
     }
-    return s->decides == DOES;
+    return s->coordinates == IS_SELF;
 }
 
-static void decide(struct place *place, struct context *c, struct turn *t, struct service *s,
-                   struct tally *tally)
+static void reconcile_service(struct place *place, struct context *c, struct turn *t,
+                              struct service *s, struct tally *tally)
 {
-    if (!coordinates(c, s) || removal_settle(place, c, t, s))
+    if (!check_coordinator(c, s) || removal_settle(place, c, t, s))
         return;
     if (service_is_alias(&c->catalog, s)) {
         surplus_withdraw_all(c, t, s, "another service of this name is in effect");
@@ -426,7 +432,7 @@ static void decide(struct place *place, struct context *c, struct turn *t, struc
         if (service_active(&c->catalog, s))
             runs_settle(place, c, t, s);
     } else if (service_active(&c->catalog, s)) {
-        if (s->due->beyond || service_every_host(s))
+        if (s->due->out_of_range || service_every_host(s))
             surplus_withdraw(c, t, s);
         if (fill_all(place, c, t, s, tally))
             version_check_settle(place, c, t, s, &place->at_us);
@@ -456,8 +462,8 @@ kith_time place_settle(struct place *place, struct context *c, struct turn *t)
         place->filled = 0; /* this function runs several times per turn */
     place->filled_us = t->now_us;
     if (again) {
-        avoids_forget(&place->avoids, t->now_us);
-        lost_time(&place->lost, t->now_us);
+        avoids_expire(&place->avoids, t->now_us);
+        lost_expire_results(&place->lost, t->now_us);
         place->at_us = KITH_NEVER;
         SERVICES_FOREACH(s, &c->catalog)
         catalog_touch(&c->catalog, s);
@@ -467,10 +473,10 @@ kith_time place_settle(struct place *place, struct context *c, struct turn *t)
         touch_jobs(&c->catalog);
     }
     place->tally.mem = &place->tally_mem;
-    tally_keep(&place->tally, &c->catalog);
-    while ((s = catalog_take_touched(&c->catalog, &after)) != NULL) {
+    tally_revalidate(&place->tally, &c->catalog);
+    while ((s = catalog_pop_touched(&c->catalog, &after)) != NULL) {
         after = s->id;
-        decide(place, c, t, s, &place->tally);
+        reconcile_service(place, c, t, s, &place->tally);
     }
     return kith_time_min(place->at_us, place->runs_us);
 }

@@ -1,5 +1,5 @@
-#ifndef KITH_CONTROL_FARED_H
-#define KITH_CONTROL_FARED_H
+#ifndef KITH_CONTROL_PLACEMENT_HISTORY_H
+#define KITH_CONTROL_PLACEMENT_HISTORY_H
 /*
  * The record of a service's instances on each host, for `place: {strategy: adaptive}`. It is derived from rows that
  * every host has, so every coordinator gets the same result:
@@ -8,24 +8,26 @@
  *   instances    count as one start each, and one more for each restart, which implies an early exit
  *
  * A start is bad if it exited early, was refused, failed, is unhealthy, or was lost with its host. A host's score is
- * its fraction of bad starts, in quarters, so that one accident does not decide. With fewer than FARED_LEAST starts in
- * total, the service is placed as with `spread`.
+ * its fraction of bad starts, in quarters, so that one accident does not decide. With fewer than HISTORY_STARTS_MIN
+ * starts in total, the service is placed as with `spread`.
  */
 #include "core/control/placement/rank.h"
 
-#define FARED_LEAST 10u
-#define FARED_MOST                                                                                 \
+#define HISTORY_STARTS_MIN 10u
+#define HISTORY_STARTS_MAX                                                                         \
     32u /* At this many starts of a slot on a host, both counts are halved, so that old results decay. */
 
 /* Adds the service's start history to the hosts of the tally. */
-void fared_count(struct tally *t, const struct service *s);
+void placement_history_count(struct tally *t, const struct service *s);
 /* Computes the per-host start counts (`struct fared`) for a slot's next placement, on `node`. Returns the number of
  * entries. */
-uint32_t fared_next(const struct catalog *c, const struct placement *former,
-                    const struct ulid *node, struct fared ret[PLACEMENT_ROW_FARED_MAX_ITEMS]);
+uint32_t placement_history_next(const struct catalog *c, const struct placement *previous,
+                                const struct ulid *node,
+                                struct fared ret[PLACEMENT_ROW_FARED_MAX_ITEMS]);
 /* Explains the choice of `h` by the adaptive or cheap strategy, in at most PLACEMENT_ROW_REASONS_MAX bytes. Returns
  * the number of lines stored: 0 or 1. */
-uint32_t fared_explain(const struct service_spec *spec, const struct tally *tally,
-                       const struct tally_host *h, struct arena *mem, struct bytes *ret);
+uint32_t placement_history_explain(const struct service_spec *spec, const struct tally *tally,
+                                   const struct tally_host *h, struct arena *mem,
+                                   struct bytes *ret);
 
 #endif

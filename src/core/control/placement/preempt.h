@@ -11,24 +11,25 @@
  */
 #include "core/control/placement/choice.h"
 
-#define PREEMPT_MOST 4u /* instances preempted for one slot */
+#define PREEMPT_VICTIMS_MAX 4u /* instances preempted for one slot */
 
 /* An instance that may be preempted. */
-struct displaceable {
+struct preempt_candidate {
     struct ulid id;
     uint32_t priority;
-    bool stays; /* has data on its host */
+    bool stateful; /* has data on its host */
     struct resources uses;
     bool chosen;
 };
 
 /* Sorts `all` and sets `chosen` on a minimal set of the least important candidates that covers `shortfall`. Returns
  * their number, or 0 if there is no such set or it exceeds PREEMPT_VICTIMS_MAX. */
-uint32_t preempt_choose(struct displaceable *all, uint32_t n, const struct resources *lack);
+uint32_t preempt_choose(struct preempt_candidate *all, uint32_t n,
+                        const struct resources *shortfall);
 
 /* The amount by which `want` exceeds the free resources. */
-struct resources preempt_lack(const struct resources *most, const struct resources *used,
-                              const struct resources *want);
+struct resources preempt_shortfall(const struct resources *limit, const struct resources *used,
+                                   const struct resources *want);
 
 /* Picks the host where preemption for the slot costs least, and stores the number of victims in *ret_n. Returns NULL
  * if there is none, or while another slot of the service is starting. */

@@ -10,11 +10,11 @@
 
 uint32_t rank_weight(const struct member *m)
 {
-    uint64_t processors = m->row ? m->row->capacity.cpu_millis / 1000 : 0;
+    uint64_t cpus = m->row ? m->row->capacity.cpu_millis / 1000 : 0;
 
-    if (processors < 1)
+    if (cpus < 1)
         return 1;
-    return processors < RANK_WEIGHT_MAX ? (uint32_t)processors : RANK_WEIGHT_MAX;
+    return cpus < RANK_WEIGHT_MAX ? (uint32_t)cpus : RANK_WEIGHT_MAX;
 }
 
 uint64_t rank_score(const struct ulid *service, const struct ulid *node, uint32_t weight)
@@ -24,8 +24,8 @@ uint64_t rank_score(const struct ulid *service, const struct ulid *node, uint32_
 
     for (size_t k = 0; k < sizeof(node->b); k++)
         key[k] = node->b[k];
-    for (uint32_t draw = 0; draw < weight; draw++) {
-        key[sizeof(node->b)] = (uint8_t)draw;
+    for (uint32_t replica = 0; replica < weight; replica++) {
+        key[sizeof(node->b)] = (uint8_t)replica;
         uint64_t score = hash64_pair(ulid_bytes(service), bytes_of(key, sizeof(key)));
 
         if (score > best)
@@ -39,7 +39,7 @@ struct tally_devices {
     struct demand_mix mix;     /* the requests of all placements */
     struct device_demand want; /* the request of the service being placed */
     struct leftover *left;     /* free resources per host */
-    uint64_t *lost;            /* fragment_of() per host */
+    uint64_t *fragmentation;   /* fragment_of() per host */
 };
 
 struct tally_host *tally_find(const struct tally *t, const struct ulid *node)
@@ -71,12 +71,12 @@ static void add_resources(struct resources *r, const struct resources *more)
 static uint32_t units_of(const struct catalog *c, const struct placement *p,
                          const struct leftover *left, const struct device_demand *want)
 {
-    const struct instance *i = want->devices ? catalog_placed(c, p) : NULL;
+    const struct instance *i = want->devices ? catalog_placed_instance(c, p) : NULL;
     struct arena mem = {0};
-    uint32_t told = i ? instance_says(i, &mem)->devices : 0;
+    uint32_t reported = i ? instance_decode(i, &mem)->devices : 0;
 
     arena_deinit(&mem);
-    return told ? told : devices_choose(left, want);
+    return reported ? reported : devices_choose(left, want);
 }
 
 static void count_devices(struct tally *t, const struct catalog *c, const struct placement *p,
@@ -85,12 +85,12 @@ static void count_devices(struct tally *t, const struct catalog *c, const struct
     struct device_demand want = devices_wanted(&t->devices->kinds, resources);
     struct leftover *left = &t->devices->left[h - t->hosts];
 
-    devices_take(left, &want, units_of(c, p, left, &want));
+    devices_reserve(left, &want, units_of(c, p, left, &want));
     demand_mix_add(&t->devices->mix, &want, 1);
 }
 
 /* Sets the host's `no_devices` and `cost` for the service being placed. */
-static void look_at_devices(const struct tally *t, struct tally_host *h)
+static void evaluate_devices(const struct tally *t, struct tally_host *h)
 {
     const struct tally_devices *d = t->devices;
     struct leftover after = d->left[h - t->hosts];
@@ -99,11 +99,11 @@ static void look_at_devices(const struct tally *t, struct tally_host *h)
     h->no_devices = d->want.devices && !devices_choose(&after, &d->want);
     h->cost = 0;
     if (!h->no_devices && leftover_fits(&after, &d->want))
-        h->cost =
-            fragment_cost(d->lost[h - t->hosts], fragment_take(&after, &d->want, &d->mix, &units));
+        h->cost = fragment_cost(d->fragmentation[h - t->hosts],
+                                fragment_reserve(&after, &d->want, &d->mix, &units));
 }
 
-static void begin_devices(struct tally *t)
+static void init_devices(struct tally *t)
 {
     bool any = false;
 
@@ -113,28 +113,28 @@ static void begin_devices(struct tally *t)
         return;
     t->devices = arena_alloc(t->mem, sizeof(*t->devices));
     t->devices->left = arena_array(t->mem, t->count, sizeof(*t->devices->left));
-    t->devices->lost = arena_array(t->mem, t->count, sizeof(*t->devices->lost));
+    t->devices->fragmentation = arena_array(t->mem, t->count, sizeof(*t->devices->fragmentation));
     for (size_t k = 0; k < t->count; k++)
         t->devices->left[k] = devices_of(&t->devices->kinds, &t->hosts[k].capacity);
 }
 
 /* Selects the slots that reserve resources, like a precomputed service_wants_slot(). A job's run always reserves
  * them, although a job wants no slot between runs. */
-struct given {
+struct slot_filter {
     bool all, hosts;
     uint32_t n;
 };
 
-static struct given given_of(const struct catalog *c, const struct service *s)
+static struct slot_filter make_slot_filter(const struct catalog *c, const struct service *s)
 {
     bool hosts = service_every_host(s);
 
-    return (struct given){.all = s->job,
-                          .hosts = hosts && service_active(c, s),
-                          .n = hosts ? 0 : service_wanted(c, s)};
+    return (struct slot_filter){.all = s->job,
+                                .hosts = hosts && service_active(c, s),
+                                .n = hosts ? 0 : service_wanted(c, s)};
 }
 
-static bool is_given(const struct given *g, const struct placement *p)
+static bool reserves_resources(const struct slot_filter *g, const struct placement *p)
 {
     return g->all ||
            (p->slot.len == SLOT_NODE_LEN ? g->hosts : !g->hosts && slot_number(&p->slot) < g->n);
@@ -143,12 +143,12 @@ static bool is_given(const struct given *g, const struct placement *p)
 static void count_service(struct tally *t, const struct catalog *c, const struct service *s)
 {
     const struct resources *needs = &service_spec(c, s)->resources;
-    struct given given = given_of(c, s);
+    struct slot_filter filter = make_slot_filter(c, s);
     struct placement *p;
 
     TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
     {
-        struct tally_host *h = is_given(&given, p) ? tally_find(t, &p->row.node) : NULL;
+        struct tally_host *h = reserves_resources(&filter, p) ? tally_find(t, &p->row.node) : NULL;
 
         if (!h)
             continue;
@@ -163,53 +163,53 @@ static void count_all(struct tally *t, const struct catalog *c)
 {
     struct service *s;
 
-    t->given = c->given;
+    t->generation = c->placement_version;
     t->hosts = arena_array(t->mem, members_count(c->members), sizeof(*t->hosts));
     for (const struct member *m = members_first(c->members); m; m = members_next(c->members, m)) {
-        if (!node_lives(c, &m->id) || !m->row)
+        if (!node_is_alive(c, &m->id) || !m->row)
             continue;
-        t->hosts[t->count++] =
-            (struct tally_host){.node = m->id,
-                                .capacity = m->row->capacity,
-                                .most = tally_most(&m->row->capacity, &m->row->claims)};
+        t->hosts[t->count++] = (struct tally_host){
+            .node = m->id,
+            .capacity = m->row->capacity,
+            .allocatable = tally_allocatable(&m->row->capacity, &m->row->claims)};
     }
-    begin_devices(t);
+    init_devices(t);
     SERVICES_FOREACH(s, c)
     {
         if (service_active(c, s))
             count_service(t, c, s);
     }
     for (size_t k = 0; t->devices && k < t->count; k++)
-        t->devices->lost[k] = fragment_of(&t->devices->left[k], &t->devices->mix);
+        t->devices->fragmentation[k] = fragment_of(&t->devices->left[k], &t->devices->mix);
 }
 
 /* Adds `delta` to the domain_count of every host in the same domain as `at`. */
-static void count_place(const struct tally *t, const struct tally_host *at, uint32_t more)
+static void add_domain_count(const struct tally *t, const struct tally_host *at, uint32_t delta)
 {
     for (size_t k = 0; k < t->count; k++) {
-        if (bytes_equal(t->hosts[k].place, at->place))
-            t->hosts[k].of_place += more;
+        if (bytes_equal(t->hosts[k].domain, at->domain))
+            t->hosts[k].domain_count += delta;
     }
 }
 
-static void look_at_tags(const struct tally *t, const struct service_spec *spec)
+static void evaluate_tags(const struct tally *t, const struct service_spec *spec)
 {
     for (size_t k = 0; k < t->count; k++) {
         struct tally_host *h = &t->hosts[k];
         const struct member *m = members_get(t->tags->members, &h->node);
 
         h->barred = !m || !tags_allow(m, spec);
-        h->liked = m ? tags_liked(m, spec) : 0;
-        h->place = m ? tags_value(m, spec->over) : (struct bytes){0};
+        h->preferences = m ? tags_count_preferred(m, spec) : 0;
+        h->domain = m ? tags_value(m, spec->over) : (struct bytes){0};
     }
     for (size_t k = 0; spec->over.len && k < t->count; k++) {
-        if (t->hosts[k].of_service)
-            count_place(t, &t->hosts[k], t->hosts[k].of_service);
+        if (t->hosts[k].service_count)
+            add_domain_count(t, &t->hosts[k], t->hosts[k].service_count);
     }
 }
 
 /* Computes the inputs of the cheap and adaptive strategies. */
-static void look_at_strategy(struct tally *t, const struct catalog *c, const struct service *s)
+static void evaluate_strategy(struct tally *t, const struct catalog *c, const struct service *s)
 {
     enum strategy strategy = service_spec(c, s)->strategy;
 
@@ -218,18 +218,18 @@ static void look_at_strategy(struct tally *t, const struct catalog *c, const str
         const struct member *m =
             strategy == STRATEGY_CHEAP ? members_get(c->members, &h->node) : NULL;
 
-        h->starts = h->bad = h->badly = 0;
+        h->starts = h->bad = h->bad_quarters = 0;
         h->price = m ? tags_cost(m) : 0;
     }
     if (strategy == STRATEGY_ADAPTIVE)
-        fared_count(t, s);
+        placement_history_count(t, s);
 }
 
-void tally_keep(struct tally *t, const struct catalog *c)
+void tally_revalidate(struct tally *t, const struct catalog *c)
 {
     if (affinity_is_used(c)) /* `generation` misses changes of related services' instances */
         t->service = (struct ulid){0};
-    if (t->given == c->given && !t->devices && !t->learns)
+    if (t->generation == c->placement_version && !t->devices && !t->uses_history)
         return;
     arena_reset(t->mem);
     *t = (struct tally){.mem = t->mem};
@@ -243,50 +243,50 @@ void tally_service(struct tally *t, const struct catalog *c, const struct servic
         count_all(t, c);
     if (ulid_equal(&t->service, &s->id))
         return; /* tally_add() and tally_remove() have kept it current */
-    struct given given = given_of(c, s);
+    struct slot_filter filter = make_slot_filter(c, s);
 
     t->service = s->id;
     for (size_t k = 0; k < t->count; k++)
-        t->hosts[k].of_service = 0;
+        t->hosts[k].service_count = 0;
     TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
     {
-        struct tally_host *h = is_given(&given, p) ? tally_find(t, &p->row.node) : NULL;
+        struct tally_host *h = reserves_resources(&filter, p) ? tally_find(t, &p->row.node) : NULL;
 
         if (h)
-            h->of_service++;
+            h->service_count++;
     }
-    t->tags = tags_are_said(service_spec(c, s)) ? c : NULL;
+    t->tags = tags_are_specified(service_spec(c, s)) ? c : NULL;
     for (size_t k = 0; k < t->count; k++) {
-        t->hosts[k].of_place = t->hosts[k].liked = t->hosts[k].barred = 0;
-        t->hosts[k].objection = (struct objection){0};
-        t->hosts[k].shunned = 0;
+        t->hosts[k].domain_count = t->hosts[k].preferences = t->hosts[k].barred = 0;
+        t->hosts[k].conflict = (struct affinity_exclusion){0};
+        t->hosts[k].blockers = 0;
     }
     if (t->tags)
-        look_at_tags(t, service_spec(c, s));
-    t->awaits = false;
+        evaluate_tags(t, service_spec(c, s));
+    t->awaits_other = false;
     if (affinity_is_used(c) || t->applied_n)
         colocation_count(t, c, s);
-    look_at_strategy(t, c, s);
+    evaluate_strategy(t, c, s);
     if (t->devices)
         t->devices->want = devices_wanted(&t->devices->kinds, &service_spec(c, s)->resources);
     for (size_t k = 0; t->devices && k < t->count; k++)
-        look_at_devices(t, &t->hosts[k]);
+        evaluate_devices(t, &t->hosts[k]);
 }
 
 /* Reserves or releases the devices of one instance of the service being placed. */
 static void change_devices(const struct tally *t, struct tally_host *h,
-                           const struct service_spec *spec, bool more)
+                           const struct service_spec *spec, bool reserve)
 {
     struct tally_devices *d = t->devices;
     struct leftover *left = &d->left[h - t->hosts];
     struct device_demand want = devices_wanted(&d->kinds, &spec->resources);
 
-    if (more)
-        devices_take(left, &want, devices_choose(left, &want));
+    if (reserve)
+        devices_reserve(left, &want, devices_choose(left, &want));
     else
-        devices_return(left, &want);
-    d->lost[h - t->hosts] = fragment_of(left, &d->mix);
-    look_at_devices(t, h);
+        devices_release(left, &want);
+    d->fragmentation[h - t->hosts] = fragment_of(left, &d->mix);
+    evaluate_devices(t, h);
 }
 
 void tally_add(struct tally *t, const struct ulid *node, const struct service_spec *spec)
@@ -296,12 +296,12 @@ void tally_add(struct tally *t, const struct ulid *node, const struct service_sp
     if (!h)
         return;
     h->placements++;
-    h->of_service++;
+    h->service_count++;
     add_resources(&h->used, &spec->resources);
     if (t->tags && spec->over.len)
-        count_place(t, h, 1);
+        add_domain_count(t, h, 1);
     if (t->devices)
-        change_devices(t, h, spec, /* more= */ true);
+        change_devices(t, h, spec, /* reserve= */ true);
 }
 
 void tally_remove(struct tally *t, const struct ulid *node, const struct service_spec *spec)
@@ -311,17 +311,17 @@ void tally_remove(struct tally *t, const struct ulid *node, const struct service
     if (!h)
         return;
     h->placements--;
-    h->of_service--;
+    h->service_count--;
     h->used.cpu_millis -= spec->resources.cpu_millis;
     h->used.memory_bytes -= spec->resources.memory_bytes;
     h->used.disk_bytes -= spec->resources.disk_bytes;
     if (t->tags && spec->over.len)
-        count_place(t, h, UINT32_MAX); /* wraps to subtract 1 */
+        add_domain_count(t, h, UINT32_MAX); /* wraps to subtract 1 */
     if (t->devices)
-        change_devices(t, h, spec, /* more= */ false);
+        change_devices(t, h, spec, /* reserve= */ false);
 }
 
-struct resources tally_most(const struct resources *capacity, const struct resources *claims)
+struct resources tally_allocatable(const struct resources *capacity, const struct resources *claims)
 {
     return (struct resources){
         .cpu_millis = claims->cpu_millis ? claims->cpu_millis : capacity->cpu_millis,
@@ -330,31 +330,31 @@ struct resources tally_most(const struct resources *capacity, const struct resou
     };
 }
 
-static bool has_room(uint64_t most, uint64_t used, uint64_t want)
+static bool fits_limit(uint64_t limit, uint64_t used, uint64_t want)
 {
-    return !most || used + want <= most;
+    return !limit || used + want <= limit;
 }
 
 bool tally_fits(const struct tally_host *h, const struct service_spec *spec)
 {
     const struct resources *want = &spec->resources;
 
-    return !h->barred && !h->objection.other.len &&
+    return !h->barred && !h->conflict.other.len &&
            (h->capacity.devices ? !h->no_devices : !want->devices) &&
-           has_room(h->most.cpu_millis, h->used.cpu_millis, want->cpu_millis) &&
-           has_room(h->most.memory_bytes, h->used.memory_bytes, want->memory_bytes) &&
-           has_room(h->most.disk_bytes, h->used.disk_bytes, want->disk_bytes);
+           fits_limit(h->allocatable.cpu_millis, h->used.cpu_millis, want->cpu_millis) &&
+           fits_limit(h->allocatable.memory_bytes, h->used.memory_bytes, want->memory_bytes) &&
+           fits_limit(h->allocatable.disk_bytes, h->used.disk_bytes, want->disk_bytes);
 }
 
-bool tally_crowds(const struct tally_host *h, const struct service_spec *spec)
+bool tally_overcommits(const struct tally_host *h, const struct service_spec *spec)
 {
     const struct resources *want = &spec->resources;
 
-    return !has_room(h->capacity.cpu_millis, h->used.cpu_millis, want->cpu_millis) ||
-           !has_room(h->capacity.memory_bytes, h->used.memory_bytes, want->memory_bytes);
+    return !fits_limit(h->capacity.cpu_millis, h->used.cpu_millis, want->cpu_millis) ||
+           !fits_limit(h->capacity.memory_bytes, h->used.memory_bytes, want->memory_bytes);
 }
 
-static uint32_t permille(uint64_t used, uint64_t of)
+static uint32_t to_permille(uint64_t used, uint64_t of)
 {
     if (!of)
         return 0;
@@ -364,32 +364,32 @@ static uint32_t permille(uint64_t used, uint64_t of)
 uint32_t tally_permille(const struct tally_host *h, const struct service_spec *spec)
 {
     uint32_t cpu =
-        permille(h->used.cpu_millis + spec->resources.cpu_millis, h->capacity.cpu_millis);
+        to_permille(h->used.cpu_millis + spec->resources.cpu_millis, h->capacity.cpu_millis);
     uint32_t memory =
-        permille(h->used.memory_bytes + spec->resources.memory_bytes, h->capacity.memory_bytes);
+        to_permille(h->used.memory_bytes + spec->resources.memory_bytes, h->capacity.memory_bytes);
 
     return cpu > memory ? cpu : memory;
 }
 
-static int more_first(int64_t a, int64_t b)
+static int compare_descending(int64_t a, int64_t b)
 {
     return (a < b) - (a > b);
 }
 
-static int less_first(int64_t a, int64_t b)
+static int compare_ascending(int64_t a, int64_t b)
 {
-    return more_first(b, a);
+    return compare_descending(b, a);
 }
 
 static int pack_order(const struct service_spec *spec, const struct tally_host *a,
                       const struct tally_host *b)
 {
-    int order = more_first(a->liked, b->liked);
+    int order = compare_descending(a->preferences, b->preferences);
 
-    order = order ? order : less_first(a->of_place, b->of_place);
-    order = order ? order : less_first(a->cost, b->cost);
-    order = order ? order : more_first(tally_permille(a, spec), tally_permille(b, spec));
-    return order ? order : more_first(a->placements, b->placements);
+    order = order ? order : compare_ascending(a->domain_count, b->domain_count);
+    order = order ? order : compare_ascending(a->cost, b->cost);
+    order = order ? order : compare_descending(tally_permille(a, spec), tally_permille(b, spec));
+    return order ? order : compare_descending(a->placements, b->placements);
 }
 
 /* Each satisfied preference offsets only one instance. Otherwise all instances would land on one host, and fail with
@@ -397,30 +397,32 @@ static int pack_order(const struct service_spec *spec, const struct tally_host *
 static int spread_order(const struct service_spec *spec, const struct tally_host *a,
                         const struct tally_host *b)
 {
-    int64_t liked = (int64_t)a->liked - b->liked;
-    int order = a->of_place || b->of_place ? less_first(a->of_place, b->of_place + liked) : 0;
+    int64_t bonus = (int64_t)a->preferences - b->preferences;
+    int order = a->domain_count || b->domain_count
+                    ? compare_ascending(a->domain_count, b->domain_count + bonus)
+                    : 0;
 
-    order = order ? order : less_first(a->of_service, b->of_service + liked);
+    order = order ? order : compare_ascending(a->service_count, b->service_count + bonus);
     if (!order && spec->resources.devices)
-        order = less_first(a->cost, b->cost);
-    order = order ? order : less_first(tally_permille(a, spec), tally_permille(b, spec));
-    return order ? order : less_first(a->placements, b->placements);
+        order = compare_ascending(a->cost, b->cost);
+    order = order ? order : compare_ascending(tally_permille(a, spec), tally_permille(b, spec));
+    return order ? order : compare_ascending(a->placements, b->placements);
 }
 
 int tally_order(const struct service_spec *spec, const struct tally_host *a,
                 const struct tally_host *b)
 {
-    bool crowds = tally_crowds(a, spec);
+    bool overcommits = tally_overcommits(a, spec);
 
     if (PLANTED(PLANT_UNORDERED_ITERATION))
         return (int)(((uintptr_t)a ^ (uintptr_t)spec) >> 4) % 7 -
                (int)(((uintptr_t)b ^ (uintptr_t)spec) >> 4) % 7;
-    if (crowds != tally_crowds(b, spec))
-        return crowds ? 1 : -1;
+    if (overcommits != tally_overcommits(b, spec))
+        return overcommits ? 1 : -1;
     if (spec->strategy == STRATEGY_CHEAP && a->price != b->price)
-        return less_first(a->price, b->price);
-    if (a->badly != b->badly)
-        return less_first(a->badly, b->badly);
+        return compare_ascending(a->price, b->price);
+    if (a->bad_quarters != b->bad_quarters)
+        return compare_ascending(a->bad_quarters, b->bad_quarters);
     return spec->strategy == STRATEGY_PACK || spec->strategy == STRATEGY_CHEAP
                ? pack_order(spec, a, b)
                : spread_order(spec, a, b);

@@ -15,10 +15,11 @@ uint32_t rank_weight(const struct member *m);
 
 /* The CPU, memory and disk that may be reserved on a host, from its member row. 0 means unknown, and is not
  * enforced. Older hosts report no `claims`, and offer their whole capacity and unlimited disk. */
-struct resources tally_most(const struct resources *capacity, const struct resources *claims);
+struct resources tally_allocatable(const struct resources *capacity,
+                                   const struct resources *claims);
 
 /* An affinity rule that excludes a host for the service being placed (colocation.h). */
-struct objection {
+struct affinity_exclusion {
     struct bytes other; /* the other service's name, borrowed; empty if there is no conflict */
     enum affinity_kind kind;
     bool own; /* this service declares the rule, not the other one */
@@ -27,23 +28,23 @@ struct objection {
 /* One live host. The fields from `service_count` on refer to the service being placed. */
 struct tally_host {
     struct ulid node;
-    struct resources capacity; /* 0 if unknown */
-    struct resources most;     /* see tally_allocatable() */
+    struct resources capacity;    /* 0 if unknown */
+    struct resources allocatable; /* see tally_allocatable() */
     struct resources used;
     uint32_t placements;
-    uint32_t of_service; /* the service's placements on this host */
-    struct bytes place;  /* value of the tag to spread over; borrowed from the member row */
-    uint32_t of_place;   /* the service's placements on all hosts of this domain */
-    uint32_t liked;      /* satisfied tag and affinity preferences */
-    bool barred;         /* fails the service's requirements, see tags_allow() */
-    struct objection objection;
-    uint32_t shunned; /* instances here that conflict under place.not_with */
-    uint32_t met;     /* scratch for colocation_count() */
-    bool no_devices;  /* too few free devices */
-    int64_t cost;     /* device fragmentation cost (fragment.h) */
-    int64_t price;    /* strategy cheap: tags_cost() */
+    uint32_t service_count; /* the service's placements on this host */
+    struct bytes domain;    /* value of the tag to spread over; borrowed from the member row */
+    uint32_t domain_count;  /* the service's placements on all hosts of this domain */
+    uint32_t preferences;   /* satisfied tag and affinity preferences */
+    bool barred;            /* fails the service's requirements, see tags_allow() */
+    struct affinity_exclusion conflict;
+    uint32_t blockers;    /* instances here that conflict under place.not_with */
+    uint32_t other_count; /* scratch for colocation_count() */
+    bool no_devices;      /* too few free devices */
+    int64_t cost;         /* device fragmentation cost (fragment.h) */
+    int64_t price;        /* strategy cheap: tags_cost() */
     uint32_t starts, bad,
-        badly; /* strategy adaptive (placement_history.h); bad_quarters is 4 * bad / starts */
+        bad_quarters; /* strategy adaptive (placement_history.h); bad_quarters is 4 * bad / starts */
 };
 
 /* Computed lazily, because that walks all placements and most checks of a service find no slot to fill. */
@@ -54,18 +55,18 @@ struct tally {                /* to initialize, zero everything and set `mem` */
     struct ulid service;           /* the service being placed */
     struct tally_devices *devices; /* NULL if no host has devices */
     const struct catalog *tags;    /* for tag lookups; NULL if the service has no tag rules */
-    uint64_t given;  /* the value of the catalog's change counter that the tally reflects */
-    bool learns;     /* the tally includes start history, which depends on instances */
-    uint32_t starts; /* the service's starts on all hosts */
-    bool awaits;     /* a related service that must be placed first has no host yet */
+    uint64_t generation; /* the value of the catalog's change counter that the tally reflects */
+    bool uses_history;   /* the tally includes start history, which depends on instances */
+    uint32_t starts;     /* the service's starts on all hosts */
+    bool awaits_other;   /* a related service that must be placed first has no host yet */
     const struct service_spec *applied; /* for dry runs: specifications to treat as applied */
     uint32_t applied_n;
-    struct supposed *supposed; /* for dry runs: see colocation_assume() */
+    struct assumed_placement *assumed; /* for dry runs: see colocation_assume() */
 };
 
 /* Lets a coordinator reuse the tally across turns: call at the start of a turn, to discard it if it is stale. To
  * keep it valid, increment `generation` for each written placement that tally_add() has accounted for. */
-void tally_keep(struct tally *t, const struct catalog *c);
+void tally_revalidate(struct tally *t, const struct catalog *c);
 /* Selects the service to place. Computes the totals on first use, and the per-service fields when the service
  * differs from the last call. */
 void tally_service(struct tally *t, const struct catalog *c, const struct service *s);
@@ -74,7 +75,7 @@ void tally_remove(struct tally *t, const struct ulid *node, const struct service
 struct tally_host *tally_find(const struct tally *t, const struct ulid *node); /* NULL if absent */
 bool tally_fits(const struct tally_host *h, const struct service_spec *spec);
 /* Whether one more instance would exceed the host's physical CPU or memory. */
-bool tally_crowds(const struct tally_host *h, const struct service_spec *spec);
+bool tally_overcommits(const struct tally_host *h, const struct service_spec *spec);
 /* The reserved fraction of CPU or memory, whichever is higher, with one more instance. */
 uint32_t tally_permille(const struct tally_host *h, const struct service_spec *spec);
 /* Compares hosts for the service, regardless of the slot. Negative if `a` is better. In a tie, the higher

@@ -13,17 +13,17 @@
 
 struct context;
 
-#define REGROUP_LOOK (1 * KITH_SEC) /* minimum time between checks */
+#define REGROUP_INTERVAL (1 * KITH_SEC) /* minimum time between checks */
 
-struct regroup {    /* valid when zeroed */
-    uint64_t given; /* the catalog's change counter at the last check */
-    bool broken;    /* the last check found a violated rule, or a service that runs nowhere */
-    kith_time look_us;
+struct regroup {         /* valid when zeroed */
+    uint64_t generation; /* the catalog's change counter at the last check */
+    bool violated;       /* the last check found a violated rule, or a service that runs nowhere */
+    kith_time next_check_us;
 };
 
 /* Whether the service may be moved automatically. Jobs and per-host, stateful and `partition: owner` services are
  * left to the operator. */
-bool regroup_moves(const struct service_spec *spec);
+bool regroup_can_move(const struct service_spec *spec);
 /* Returns the next deadline. */
 kith_time regroup_settle(struct place *place, struct regroup *r, struct context *c, struct turn *t);
 

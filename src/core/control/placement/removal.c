@@ -8,8 +8,8 @@
 
 #include <string.h>
 
-struct doomed {
-    struct doomed *next;
+struct pending_delete {
+    struct pending_delete *next;
     struct bytes key;
     uint64_t major;
 };
@@ -19,17 +19,18 @@ struct doomed {
 static void delete_rows(struct context *c, struct turn *t, enum table_id table, struct bytes prefix)
 {
     struct arena mem = {0};
-    struct doomed *first = NULL, **end = &first;
+    struct pending_delete *first = NULL, **end = &first;
 
     for (const struct row *row = state_first(t->state, table, prefix); row;
          row = state_next(t->state, row, prefix)) {
-        struct doomed *d = arena_array(&mem, 1, sizeof(*d));
+        struct pending_delete *d = arena_array(&mem, 1, sizeof(*d));
 
-        *d = (struct doomed){.key = arena_bytes(&mem, row->key), .major = row->version.major + 1};
+        *d = (struct pending_delete){.key = arena_bytes(&mem, row->key),
+                                     .major = row->version.major + 1};
         *end = d;
         end = &d->next;
     }
-    for (const struct doomed *d = first; d; d = d->next) {
+    for (const struct pending_delete *d = first; d; d = d->next) {
         if (context_delete(c, t, table, d->key, d->major))
             break;
     }
@@ -37,7 +38,7 @@ static void delete_rows(struct context *c, struct turn *t, enum table_id table, 
 }
 
 /* Deletes the rows whose keys start with the service's id. */
-static void delete_parts(struct context *c, struct turn *t, struct bytes id)
+static void delete_child_rows(struct context *c, struct turn *t, struct bytes id)
 {
     delete_rows(c, t, TABLE_ID_PLACEMENT, id);
     delete_rows(c, t, TABLE_ID_COUNT, id);
@@ -60,20 +61,20 @@ static void delete_name(struct context *c, struct turn *t, const struct ulid *id
 void removal_now(struct context *c, struct turn *t, const struct ulid *id, struct bytes name)
 {
     const struct service *s = catalog_get(&c->catalog, id);
-    struct bytes former = {0};
+    struct bytes old_name = {0};
     struct arena mem = {0};
 
     if (s && s->known)
-        edge_history_keep(&c->catalog, t, s);
+        edge_history_archive(&c->catalog, t, s);
     if (s && catalog_named(&c->catalog, name) == s)
         stack_row_delete(c, t, STACK_SERVICE, name);
     delete_name(c, t, id, name);
-    while (names_next_former(&c->catalog, id, &former)) {
-        former = arena_bytes(&mem, former);
-        delete_name(c, t, id, former);
+    while (names_next_of_renamed(&c->catalog, id, &old_name)) {
+        old_name = arena_bytes(&mem, old_name);
+        delete_name(c, t, id, old_name);
     }
     (void)context_delete(c, t, TABLE_ID_SERVICE, ulid_bytes(id), /* major= */ 0);
-    delete_parts(c, t, ulid_bytes(id));
+    delete_child_rows(c, t, ulid_bytes(id));
     arena_deinit(&mem);
 }
 
@@ -100,7 +101,7 @@ static bool is_remnant(const struct turn *t, const struct service *s)
 }
 
 /* Marks the service as removed again, so that its instances stop in order. */
-static void condemn(struct context *c, struct turn *t, const struct service *s)
+static void mark_removed(struct context *c, struct turn *t, const struct service *s)
 {
     struct service_row row = s->row;
     struct buf value = {0};
@@ -114,7 +115,7 @@ static void condemn(struct context *c, struct turn *t, const struct service *s)
 }
 
 /* Restores a name that was deleted by a removal concurrent with the current specification. */
-static void take_name_again(struct context *c, struct turn *t, const struct service *s)
+static void restore_name(struct context *c, struct turn *t, const struct service *s)
 {
     struct name_row row = {.service = s->id};
     struct buf value = {0};
@@ -133,11 +134,11 @@ bool removal_settle(struct place *place, struct context *c, struct turn *t, stru
 
     if (!s->known) {
         if (state_is_deleted(t->state, TABLE_ID_SERVICE, ulid_bytes(&id)))
-            delete_parts(c, t, ulid_bytes(&id));
+            delete_child_rows(c, t, ulid_bytes(&id));
         return true;
     }
     if (s->row.desired != DESIRED_REMOVED && !is_remnant(t, s)) {
-        take_name_again(c, t, s);
+        restore_name(c, t, s);
         return false;
     }
     if (state_clock_ahead(t->state)) /* nothing can be deleted yet */
@@ -145,6 +146,6 @@ bool removal_settle(struct place *place, struct context *c, struct turn *t, stru
     else if (!service_running(&c->catalog, s))
         remove_all(c, t, s);
     else if (s->row.desired != DESIRED_REMOVED)
-        condemn(c, t, s);
+        mark_removed(c, t, s);
     return true;
 }

@@ -14,7 +14,7 @@
 /* A snapshot of one job's state. */
 struct job {
     struct service *service;
-    const struct job_spec *says;
+    const struct job_spec *spec;
     struct slot slot;
     const struct placement *placed; /* NULL if never placed */
     struct job_row claims;          /* its lists are allocated in `mem` */
@@ -23,26 +23,27 @@ struct job {
     int64_t next_ms; /* scheduled time after the run being placed; 0 if none or unknown */
 };
 
-static void look_at(struct job *j, const struct context *c, const struct turn *t, struct service *s)
+static void load_job(struct job *j, const struct context *c, const struct turn *t,
+                     struct service *s)
 {
     *j = (struct job){.service = s,
-                      .says = &service_spec(&c->catalog, s)->job,
+                      .spec = &service_spec(&c->catalog, s)->job,
                       .slot = slot_ordinal(0),
                       .now_ms = t->wall_us / KITH_MS};
     j->placed = catalog_placement(s, &j->slot);
     j->claims = claims_read(t->state, &s->id, &j->mem);
 }
 
-static void come_again(struct place *place, const struct turn *t, kith_time in_us)
+static void schedule_check(struct place *place, const struct turn *t, kith_time in_us)
 {
-    place->runs_us = kith_time_min(place->runs_us, t->now_us + kith_time_min(in_us, RUNS_LOOK));
+    place->runs_us = kith_time_min(place->runs_us, t->now_us + kith_time_min(in_us, RUNS_POLL));
 }
 
 /* ---- the job's slot ---- */
 
 /* Empties the slot, and marks all runs scheduled up to `until_ms` as handled. */
-static void withdraw(struct context *c, struct turn *t, struct job *j, int64_t until_ms,
-                     const char *why)
+static void withdraw_run(struct context *c, struct turn *t, struct job *j, int64_t until_ms,
+                         const char *why)
 {
     struct bytes reason = bytes_str(why);
     struct placement_row row = {.reasons = &reason, .reasons_n = 1, .run_ms = until_ms};
@@ -51,17 +52,17 @@ static void withdraw(struct context *c, struct turn *t, struct job *j, int64_t u
 }
 
 /* Records in the placement that the run waits for capacity, for other coordinators to see. */
-static void tell_waiting(struct context *c, struct turn *t, struct job *j, int64_t run_ms)
+static void publish_waiting(struct context *c, struct turn *t, struct job *j, int64_t run_ms)
 {
-    const struct placement_row *is = j->placed ? &j->placed->row : NULL;
+    const struct placement_row *current = j->placed ? &j->placed->row : NULL;
     struct bytes reason = bytes_str("no host has room for its run");
     struct placement_row row = {.reasons = &reason,
                                 .reasons_n = 1,
-                                .run_ms = is ? is->run_ms : 0,
+                                .run_ms = current ? current->run_ms : 0,
                                 .waits_ms = run_ms,
                                 .next_ms = j->next_ms};
 
-    if (!is || (ulid_is_zero(&is->node) && is->waits_ms != run_ms))
+    if (!current || (ulid_is_zero(&current->node) && current->waits_ms != run_ms))
         (void)place_write(c, t, j->service, &j->slot, &row);
 }
 
@@ -69,15 +70,15 @@ static void tell_waiting(struct context *c, struct turn *t, struct job *j, int64
 static bool place_run(struct place *place, struct context *c, struct turn *t, struct job *j,
                       const struct ulid *run, int64_t run_ms, const char *why)
 {
-    struct vacancy v = {.service = j->service, .slot = j->slot, .former = j->placed};
+    struct vacancy v = {.service = j->service, .slot = j->slot, .previous = j->placed};
     struct tally tally = {.mem = &j->mem};
     struct bytes reason = bytes_str(why);
     uint32_t fitting;
 
-    struct wait_place own = {.service = j->service->id,
-                             .priority = service_spec(&c->catalog, j->service)->priority,
-                             .next_ms = j->next_ms,
-                             .since_ms = run_ms};
+    struct waiting_run own = {.service = j->service->id,
+                              .priority = service_spec(&c->catalog, j->service)->priority,
+                              .next_ms = j->next_ms,
+                              .since_ms = run_ms};
 
     tally_service(&tally, &c->catalog, j->service);
     waiting_reserve(place, c, t, &own, &tally);
@@ -87,9 +88,9 @@ static bool place_run(struct place *place, struct context *c, struct turn *t, st
     const struct tally_host *h = choice_best(place, c, t, &v, &tally, &fitting);
 
     if (!h) {
-        if (j->says->kind != JOB_KIND_MANUAL)
-            tell_waiting(c, t, j, run_ms);
-        come_again(place, t, PLACE_RETRY);
+        if (j->spec->kind != JOB_KIND_MANUAL)
+            publish_waiting(c, t, j, run_ms);
+        schedule_check(place, t, PLACE_RETRY);
         return false;
     }
     struct placement_row row = {
@@ -119,7 +120,7 @@ static int64_t ready_ms(const struct job *j, const struct turn *t, int64_t run_m
 {
     int64_t free_ms = j->placed ? j->now_ms - age_us(t, j->placed) / KITH_MS : 0;
 
-    return j->says->overlap == OVERLAP_QUEUE && free_ms > run_ms ? free_ms : run_ms;
+    return j->spec->overlap == OVERLAP_QUEUE && free_ms > run_ms ? free_ms : run_ms;
 }
 
 static bool is_late(const struct job *j, int64_t run_ms)
@@ -129,59 +130,60 @@ static bool is_late(const struct job *j, int64_t run_ms)
 
 static bool is_missed(const struct job *j, int64_t run_ms)
 {
-    return j->says->missed == MISSED_SKIP && is_late(j, run_ms);
+    return j->spec->missed == MISSED_SKIP && is_late(j, run_ms);
 }
 
-static void tell_missed(const struct turn *t, const struct job *j)
+static void journal_missed_run(const struct turn *t, const struct job *j)
 {
     journal_add(t->journal, j->now_ms, "job-missed", j->service->row.name,
                 "no host could start it in time%s",
-                j->says->missed == MISSED_SKIP ? "" : ": it runs now");
+                j->spec->missed == MISSED_SKIP ? "" : ": it runs now");
 }
 
 /* ---- a run that was placed ---- */
 
-enum run_course {
-    RUN_GOES_ON, /* or about to start */
+enum run_progress {
+    RUN_IN_PROGRESS, /* or about to start */
     RUN_OVER,
-    RUN_FREE, /* its host will not start it */
+    RUN_NEEDS_HOST, /* its host will not start it */
 };
 
 /* The run may go to another host, or to the same one after RUNS_AVOID. */
-static enum run_course refused(struct place *place, const struct turn *t, const struct placement *p)
+static enum run_progress handle_refusal(struct place *place, const struct turn *t,
+                                        const struct placement *p)
 {
     avoid_host(&place->avoids, p, RUNS_AVOID, t->now_us);
-    return RUN_FREE;
+    return RUN_NEEDS_HOST;
 }
 
 /* Checks a run that has not been granted to any host yet. */
-static enum run_course unclaimed(struct place *place, struct context *c, struct turn *t,
-                                 struct job *j)
+static enum run_progress check_unclaimed_run(struct place *place, struct context *c, struct turn *t,
+                                             struct job *j)
 {
     const struct placement *p = j->placed;
-    const struct instance *i = catalog_placed(&c->catalog, p);
+    const struct instance *i = catalog_placed_instance(&c->catalog, p);
 
     if (p->row.run_ms <= j->claims.floor_ms)
         return RUN_OVER;
     if (is_missed(j, ready_ms(j, t, p->row.run_ms))) {
-        tell_missed(t, j);
+        journal_missed_run(t, j);
         return RUN_OVER;
     }
-    come_again(place, t, RUNS_LOOK);
-    if (!node_lives(&c->catalog, &p->row.node))
-        return RUN_FREE;
-    kith_time wait_us = vacancy_unheard_wait(place, age_us(t, p), t->now_us);
+    schedule_check(place, t, RUNS_POLL);
+    if (!node_is_alive(&c->catalog, &p->row.node))
+        return RUN_NEEDS_HOST;
+    kith_time wait_us = vacancy_report_wait(place, age_us(t, p), t->now_us);
 
     if (i ? i->state == INSTANCE_STATE_REFUSED : wait_us == 0)
-        return refused(place, t, p);
+        return handle_refusal(place, t, p);
     if (!i)
-        come_again(place, t, wait_us);
-    return RUN_GOES_ON;
+        schedule_check(place, t, wait_us);
+    return RUN_IN_PROGRESS;
 }
 
 /* The run may still be executing on an unreachable host. */
-static enum run_course silent(struct place *place, const struct context *c, const struct turn *t,
-                              const struct ulid *node)
+static enum run_progress check_lost_host(struct place *place, const struct context *c,
+                                         const struct turn *t, const struct ulid *node)
 {
     const struct lost_host *lost = lost_find(&place->lost, node);
     const struct member *m = members_get(c->catalog.members, node);
@@ -189,8 +191,8 @@ static enum run_course silent(struct place *place, const struct context *c, cons
 
     if (!m || m->state == MEMBER_STATE_LEFT || t->now_us >= until_us)
         return RUN_OVER;
-    come_again(place, t, until_us - t->now_us);
-    return RUN_GOES_ON;
+    schedule_check(place, t, until_us - t->now_us);
+    return RUN_IN_PROGRESS;
 }
 
 /* The host withdrew the run before the grant arrived, and will start it when the placement names that host again. */
@@ -198,7 +200,7 @@ static bool awaits_placement(const struct instance *i)
 {
     struct arena mem = {0};
     bool awaits = i && i->state == INSTANCE_STATE_STOPPED && !i->done &&
-                  !instance_says(i, &mem)->started_ms && !PLANTED(PLANT_UNSTARTED_RUN_OVER);
+                  !instance_decode(i, &mem)->started_ms && !PLANTED(PLANT_UNSTARTED_RUN_OVER);
 
     arena_deinit(&mem);
     return awaits;
@@ -218,29 +220,30 @@ static void place_at_holder(struct context *c, struct turn *t, struct job *j,
 }
 
 /* Checks a granted run, which run->node has started or will start. */
-static enum run_course claimed(struct place *place, struct context *c, struct turn *t,
-                               struct job *j, const struct job_run *run)
+static enum run_progress check_claimed_run(struct place *place, struct context *c, struct turn *t,
+                                           struct job *j, const struct job_run *run)
 {
     const struct instance *i = catalog_instance(&c->catalog, &run->node, &run->id);
     struct arena mem = {0};
 
-    if (!node_lives(&c->catalog, &run->node))
-        return i && i->done ? RUN_OVER : silent(place, c, t, &run->node);
+    if (!node_is_alive(&c->catalog, &run->node))
+        return i && i->done ? RUN_OVER : check_lost_host(place, c, t, &run->node);
     if (!i) { /* the instance row is in transit, or was deleted long ago */
-        come_again(place, t, RUNS_LOOK);
-        return j->now_ms > run->run_ms + RUNS_LATE / KITH_MS ? RUN_OVER : RUN_GOES_ON;
+        schedule_check(place, t, RUNS_POLL);
+        return j->now_ms > run->run_ms + RUNS_LATE / KITH_MS ? RUN_OVER : RUN_IN_PROGRESS;
     }
-    if (i->state == INSTANCE_STATE_PENDING || instance_state_runs((enum instance_state)i->state) ||
-        awaits_placement(i))
-        return RUN_GOES_ON;
-    bool never = i->state == INSTANCE_STATE_REFUSED && !instance_says(i, &mem)->started_ms;
+    if (i->state == INSTANCE_STATE_PENDING ||
+        instance_state_has_process((enum instance_state)i->state) || awaits_placement(i))
+        return RUN_IN_PROGRESS;
+    bool never_started =
+        i->state == INSTANCE_STATE_REFUSED && !instance_decode(i, &mem)->started_ms;
 
     arena_deinit(&mem);
-    return never ? refused(place, t, j->placed) : RUN_OVER;
+    return never_started ? handle_refusal(place, t, j->placed) : RUN_OVER;
 }
 
-static void tell_end(struct context *c, struct turn *t, const struct job *j,
-                     const struct job_run *run)
+static void journal_lost_run(struct context *c, struct turn *t, const struct job *j,
+                             const struct job_run *run)
 {
     const struct instance *i = run ? catalog_instance(&c->catalog, &run->node, &run->id) : NULL;
 
@@ -255,26 +258,26 @@ static void tell_end(struct context *c, struct turn *t, const struct job *j,
                     ulid_text(&run->id).s, BYTES_ARG(node_name(&c->catalog, &run->node)));
 }
 
-static void follow(struct place *place, struct context *c, struct turn *t, struct job *j)
+static void track_placed_run(struct place *place, struct context *c, struct turn *t, struct job *j)
 {
     const struct placement *p = j->placed;
     const struct job_run *run = claims_find(&j->claims, &p->row.instance);
     struct ulid id = p->row.instance;
 
-    switch (run ? claimed(place, c, t, j, run) : unclaimed(place, c, t, j)) {
+    switch (run ? check_claimed_run(place, c, t, j, run) : check_unclaimed_run(place, c, t, j)) {
     case RUN_OVER:
-        tell_end(c, t, j, run);
-        withdraw(c, t, j, j->says->overlap == OVERLAP_QUEUE ? p->row.run_ms : j->now_ms,
-                 "the run has finished");
+        journal_lost_run(c, t, j, run);
+        withdraw_run(c, t, j, j->spec->overlap == OVERLAP_QUEUE ? p->row.run_ms : j->now_ms,
+                     "the run has finished");
         break;
-    case RUN_FREE:
+    case RUN_NEEDS_HOST:
         /* Otherwise two coordinators with different views of the hosts would overwrite each other in a tight loop. */
         if (age_us(t, p) < PLACE_RETRY)
-            come_again(place, t, PLACE_RETRY - age_us(t, p));
+            schedule_check(place, t, PLACE_RETRY - age_us(t, p));
         else
             (void)place_run(place, c, t, j, &id, p->row.run_ms, "its host did not start it");
         break;
-    case RUN_GOES_ON:
+    case RUN_IN_PROGRESS:
         if (run && !ulid_equal(&run->node, &p->row.node))
             place_at_holder(c, t, j, run);
         break;
@@ -293,21 +296,21 @@ static int64_t changed_ms(const struct service *s)
 }
 
 /* Raises *last_ms to `ms`. Future times are ignored, because they come from a clock that was ahead. */
-static void reach(int64_t *last_ms, int64_t ms, int64_t now_ms)
+static void advance_watermark(int64_t *last_ms, int64_t ms, int64_t now_ms)
 {
     if (ms > *last_ms && ms <= now_ms)
         *last_ms = ms;
 }
 
 /* Runs scheduled at or before the returned time must not start. */
-static int64_t settled_ms(const struct job *j)
+static int64_t watermark_ms(const struct job *j)
 {
     int64_t last_ms = 0;
 
-    reach(&last_ms, changed_ms(j->service), j->now_ms);
-    reach(&last_ms, j->placed ? j->placed->row.run_ms : 0, j->now_ms);
+    advance_watermark(&last_ms, changed_ms(j->service), j->now_ms);
+    advance_watermark(&last_ms, j->placed ? j->placed->row.run_ms : 0, j->now_ms);
     for (uint32_t k = 0; k < j->claims.runs_n; k++)
-        reach(&last_ms, j->claims.runs[k].run_ms, j->now_ms);
+        advance_watermark(&last_ms, j->claims.runs[k].run_ms, j->now_ms);
     return last_ms;
 }
 
@@ -316,23 +319,23 @@ static bool is_due_once(const struct job *j, struct ulid *ret, int64_t *ret_ms)
 {
     *ret_ms = ulid_ms(&j->service->row.spec);
     *ret = claims_run_id(&j->service->id, *ret_ms);
-    return j->says->kind == JOB_KIND_ONCE && !claims_find(&j->claims, ret) &&
+    return j->spec->kind == JOB_KIND_ONCE && !claims_find(&j->claims, ret) &&
            *ret_ms > j->claims.floor_ms;
 }
 
 /* The run of a `once` job was granted, but the placement that named its host has lost against an empty one. */
 static bool resume_once(struct context *c, struct turn *t, struct job *j, const struct ulid *id)
 {
-    const struct job_run *run = j->says->kind == JOB_KIND_ONCE ? claims_find(&j->claims, id) : NULL;
+    const struct job_run *run = j->spec->kind == JOB_KIND_ONCE ? claims_find(&j->claims, id) : NULL;
 
-    if (!run || !node_lives(&c->catalog, &run->node) ||
+    if (!run || !node_is_alive(&c->catalog, &run->node) ||
         !awaits_placement(catalog_instance(&c->catalog, &run->node, id)))
         return false;
     place_at_holder(c, t, j, run);
     return true;
 }
 
-static void begin(struct place *place, struct context *c, struct turn *t, struct job *j)
+static void start_due_run(struct place *place, struct context *c, struct turn *t, struct job *j)
 {
     struct schedule schedule;
     const struct tz *tz;
@@ -343,12 +346,12 @@ static void begin(struct place *place, struct context *c, struct turn *t, struct
         (void)place_run(place, c, t, j, &run, run_ms, "it was applied");
         return;
     }
-    if (resume_once(c, t, j, &run) || zones_get(&c->zones, t, j->says->zone, &tz) != ZONES_KNOWN)
+    if (resume_once(c, t, j, &run) || zones_get(&c->zones, t, j->spec->zone, &tz) != ZONES_KNOWN)
         return;
-    schedule_look(j->says, tz, ulid_ms(&j->service->id), settled_ms(j), j->now_ms, &schedule);
+    schedule_compute(j->spec, tz, ulid_ms(&j->service->id), watermark_ms(j), j->now_ms, &schedule);
     if (schedule.next_ms != INT64_MAX) {
         j->next_ms = schedule.next_ms;
-        come_again(place, t, schedule.next_ms * KITH_MS - t->wall_us);
+        schedule_check(place, t, schedule.next_ms * KITH_MS - t->wall_us);
     }
     run = claims_run_id(&j->service->id, schedule.due_ms);
     if (!schedule.due_ms || claims_find(&j->claims, &run))
@@ -356,9 +359,9 @@ static void begin(struct place *place, struct context *c, struct turn *t, struct
     int64_t since_ms = ready_ms(j, t, schedule.due_ms);
 
     if (is_late(j, since_ms))
-        tell_missed(t, j);
+        journal_missed_run(t, j);
     if (is_missed(j, since_ms))
-        withdraw(c, t, j, j->now_ms, "its scheduled time had passed");
+        withdraw_run(c, t, j, j->now_ms, "its scheduled time had passed");
     else
         (void)place_run(place, c, t, j, &run, schedule.due_ms, "its scheduled time has come");
 }
@@ -367,13 +370,13 @@ void runs_settle(struct place *place, struct context *c, struct turn *t, struct 
 {
     struct job j;
 
-    look_at(&j, c, t, s);
+    load_job(&j, c, t, s);
     if (j.placed && !ulid_is_zero(&j.placed->row.node))
-        follow(place, c, t, &j);
+        track_placed_run(place, c, t, &j);
     else if (!service_running(&c->catalog, s))
-        begin(place, c, t, &j);
+        start_due_run(place, c, t, &j);
     else
-        come_again(place, t, RUNS_LOOK);
+        schedule_check(place, t, RUNS_POLL);
     arena_deinit(&j.mem);
 }
 
@@ -385,8 +388,8 @@ int64_t runs_next_ms(struct context *c, struct turn *t, const struct service *s)
 
     if (spec && service_active(&c->catalog, s) &&
         zones_get(&c->zones, t, spec->job.zone, &tz) == ZONES_KNOWN)
-        schedule_look(&spec->job, tz, ulid_ms(&s->id), /* after_ms= */ INT64_MAX,
-                      t->wall_us / KITH_MS, &schedule);
+        schedule_compute(&spec->job, tz, ulid_ms(&s->id), /* after_ms= */ INT64_MAX,
+                         t->wall_us / KITH_MS, &schedule);
     return schedule.next_ms == INT64_MAX ? 0 : schedule.next_ms;
 }
 
@@ -394,15 +397,15 @@ bool runs_wait_for_data(const struct catalog *c, const struct service *s, struct
 {
     const struct placement *p = service_placements(s);
 
-    *ret = hold_of(c, p).node;
+    *ret = hold_locate(c, p).node;
     return p && p->row.waits_ms && service_spec(c, s)->data == DATA_KIND_STATE &&
-           !ulid_is_zero(ret) && !node_lives(c, ret);
+           !ulid_is_zero(ret) && !node_is_alive(c, ret);
 }
 
 /* The host has reported the run as finished, so the coordinator is about to withdraw it. */
 static bool has_ended(const struct context *c, const struct job *j)
 {
-    const struct instance *i = catalog_placed(&c->catalog, j->placed);
+    const struct instance *i = catalog_placed_instance(&c->catalog, j->placed);
 
     return i && i->done;
 }
@@ -413,8 +416,8 @@ const char *runs_start(struct place *place, struct context *c, struct turn *t, s
     const char *why = NULL;
     struct job j;
 
-    look_at(&j, c, t, s);
-    int64_t last_ms = settled_ms(&j), run_ms = j.now_ms > last_ms ? j.now_ms : last_ms + 1;
+    load_job(&j, c, t, s);
+    int64_t last_ms = watermark_ms(&j), run_ms = j.now_ms > last_ms ? j.now_ms : last_ms + 1;
 
     *ret = claims_run_id(&s->id, run_ms);
     if ((j.placed && !ulid_is_zero(&j.placed->row.node) && !has_ended(c, &j)) ||

@@ -14,14 +14,14 @@
  *   the host that has the grant is lost  the run may continue there: the slot is free after RUNS_LOST, and the run is
  *                                        not repeated
  *
- * Schedules use the wall clock, which may be changed, so it is checked every RUNS_LOOK.
+ * Schedules use the wall clock, which may be changed, so it is checked every RUNS_POLL.
  */
 #include "core/control/placement/vacancy.h"
 
 #define RUNS_LATE  (60 * KITH_SEC)
 #define RUNS_AVOID (10 * KITH_SEC) /* backoff for a host that did not start a run */
-#define RUNS_LOST  VACANCY_BACK
-#define RUNS_LOOK  (30 * KITH_SEC)
+#define RUNS_LOST  VACANCY_RETURN_WAIT
+#define RUNS_POLL  (30 * KITH_SEC)
 
 struct context;
 

@@ -16,10 +16,10 @@ static struct placement_move move_of(const struct placement_row *row, int64_t at
 
 struct placement_move slot_moves_first(const struct placement *p)
 {
-    struct row held;
+    struct row stored;
 
-    content_read(p->content, &held);
-    return move_of(&p->row, hlc_wall_us(held.version.minor) / KITH_MS);
+    content_read(p->content, &stored);
+    return move_of(&p->row, hlc_wall_us(stored.version.minor) / KITH_MS);
 }
 
 static struct ulid drain_command(const struct state *state, const struct ulid *node)
@@ -27,53 +27,53 @@ static struct ulid drain_command(const struct state *state, const struct ulid *n
     struct arena mem = {0};
     const char *key = arena_printf(&mem, DRAINED_PREFIX "%s", ulid_text(node).s);
     const struct row *row = state_get(state, TABLE_ID_CLUSTER, bytes_str(key));
-    struct stay_row says;
+    struct stay_row drain;
     struct wire_error err;
-    bool there = row && !stay_row_decode(&says, row->value, &mem, &err);
+    bool found = row && !stay_row_decode(&drain, row->value, &mem, &err);
 
     arena_deinit(&mem);
-    return there ? says.command : (struct ulid){0};
+    return found ? drain.command : (struct ulid){0};
 }
 
 /* Returns the id of the command that caused the placement, or zero for another cause, such as the loss of a host. */
 static struct ulid cause_of(const struct context *c, const struct turn *t, const struct service *s,
-                            const struct placement *former, const struct placement_row *row)
+                            const struct placement *previous, const struct placement_row *row)
 {
-    if (former && placement_moves(former))
-        return former->row.cause;
-    if (!former || ulid_is_zero(&former->row.node) || ulid_is_zero(&row->node))
+    if (previous && placement_is_moving(previous))
+        return previous->row.cause;
+    if (!previous || ulid_is_zero(&previous->row.node) || ulid_is_zero(&row->node))
         return version_last_change(t->state, &s->id).command;
-    if (drains_has(&c->drains, &former->row.node))
-        return drain_command(t->state, &former->row.node);
-    if (ulid_equal(&former->row.instance, &row->instance))
-        return former->row.cause;
-    const struct instance *i = catalog_placed(&c->catalog, former);
+    if (drains_has(&c->drains, &previous->row.node))
+        return drain_command(t->state, &previous->row.node);
+    if (ulid_equal(&previous->row.instance, &row->instance))
+        return previous->row.cause;
+    const struct instance *i = catalog_placed_instance(&c->catalog, previous);
     struct arena mem = {0};
-    bool renews = i && instance_says(i, &mem)->renews;
+    bool renews = i && instance_decode(i, &mem)->renews;
 
     arena_deinit(&mem);
     return renews ? s->row.command : (struct ulid){0};
 }
 
 void slot_moves_next(const struct context *c, const struct turn *t, const struct service *s,
-                     const struct placement *former, struct placement_row *row,
-                     struct placement_move room[PLACEMENT_ROW_MOVES_MAX_ITEMS])
+                     const struct placement *previous, struct placement_row *row,
+                     struct placement_move storage[PLACEMENT_ROW_MOVES_MAX_ITEMS])
 {
     if (ulid_is_zero(&row->cause))
-        row->cause = s->job ? s->row.command : cause_of(c, t, s, former, row);
-    if (!former || s->job)
+        row->cause = s->job ? s->row.command : cause_of(c, t, s, previous, row);
+    if (!previous || s->job)
         return;
-    const struct placement_row *was = &former->row;
-    bool stays = ulid_equal(&was->node, &row->node);
+    const struct placement_row *old = &previous->row;
+    bool stays = ulid_equal(&old->node, &row->node);
     uint32_t n = 0;
 
-    if (!was->moves_n) /* preserve the first placement, whose row is being overwritten */
-        room[n++] = slot_moves_first(former);
-    for (uint32_t k = !stays && was->moves_n == PLACEMENT_ROW_MOVES_MAX_ITEMS; k < was->moves_n;
+    if (!old->moves_n) /* preserve the first placement, whose row is being overwritten */
+        storage[n++] = slot_moves_first(previous);
+    for (uint32_t k = !stays && old->moves_n == PLACEMENT_ROW_MOVES_MAX_ITEMS; k < old->moves_n;
          k++)
-        room[n++] = was->moves[k];
+        storage[n++] = old->moves[k];
     if (!stays)
-        room[n++] = move_of(row, t->wall_us / KITH_MS);
-    row->moves = room;
+        storage[n++] = move_of(row, t->wall_us / KITH_MS);
+    row->moves = storage;
     row->moves_n = n;
 }

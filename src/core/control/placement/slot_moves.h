@@ -8,8 +8,8 @@
 
 /* Sets row->cause unless it is already set, and row->moves, which then points into `storage`. */
 void slot_moves_next(const struct context *c, const struct turn *t, const struct service *s,
-                     const struct placement *former, struct placement_row *row,
-                     struct placement_move room[PLACEMENT_ROW_MOVES_MAX_ITEMS]);
+                     const struct placement *previous, struct placement_row *row,
+                     struct placement_move storage[PLACEMENT_ROW_MOVES_MAX_ITEMS]);
 
 /* Synthesizes the first history entry for a placement that has no list. */
 struct placement_move slot_moves_first(const struct placement *p);

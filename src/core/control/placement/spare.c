@@ -3,9 +3,9 @@
 #include "core/control/placement/hold.h"
 
 /* Whether the instance is healthy and could take over any numbered slot. */
-static bool is_fit(const struct catalog *c, const struct instance *i)
+static bool is_reassignable(const struct catalog *c, const struct instance *i)
 {
-    return instance_healthy(c, i) && node_lives(c, instance_node(i)) && !i->given_up &&
+    return instance_healthy(c, i) && node_is_alive(c, instance_node(i)) && !i->given_up &&
            i->slot_len == SLOT_ORDINAL_LEN;
 }
 
@@ -14,20 +14,20 @@ static bool is_spare(const struct catalog *c, const struct instance *i)
 {
     struct slot slot = instance_slot(i);
     const struct placement *p = catalog_placement(i->service, &slot);
-    const struct instance *other = p ? catalog_placed(c, p) : NULL;
+    const struct instance *other = p ? catalog_placed_instance(c, p) : NULL;
 
-    return is_fit(c, i) && other && other != i && instance_healthy(c, other);
+    return is_reassignable(c, i) && other && other != i && instance_healthy(c, other);
 }
 
-static const struct instance *first_of(const struct catalog *c, const struct service *s,
-                                       const struct slot *slot)
+static const struct instance *first_reassignable(const struct catalog *c, const struct service *s,
+                                                 const struct slot *slot)
 {
     const struct sorted_list *all = service_instances(s);
-    struct sorted_list_place at = instances_of_slot(all, slot);
+    struct sorted_list_pos at = instances_of_slot(all, slot);
     const struct instance *i;
 
-    while ((i = sorted_list_at(all, at)) != NULL && instance_is_of(i, slot)) {
-        if (is_fit(c, i))
+    while ((i = sorted_list_at(all, at)) != NULL && instance_is_in_slot(i, slot)) {
+        if (is_reassignable(c, i))
             return i;
         at = sorted_list_next(all, at);
     }
@@ -40,11 +40,11 @@ const struct instance *spare_find(const struct catalog *c, const struct service 
     const struct service_spec *spec = service_spec(c, s);
     const struct instance *i;
 
-    if (spec_uses(spec, "slot") || hold_ties(spec) ||
+    if (spec_uses(spec, "slot") || hold_is_stateful(spec) ||
         (spec && spec->partition != PARTITION_AVAILABLE))
         return NULL;
     if (from)
-        return first_of(c, s, from);
+        return first_reassignable(c, s, from);
     if (!s->spare)
         return NULL;
     INSTANCES_FOREACH (i, service_instances(s)) {
@@ -57,18 +57,18 @@ const struct instance *spare_find(const struct catalog *c, const struct service 
 static bool is_done(const struct catalog *c, const struct service *s, const struct slot *slot)
 {
     const struct placement *p = catalog_placement(s, slot);
-    const struct instance *i = p ? catalog_placed(c, p) : NULL;
+    const struct instance *i = p ? catalog_placed_instance(c, p) : NULL;
 
     return i && instance_done(i);
 }
 
-bool spare_wanted(const struct catalog *c, const struct service *s, struct slot *ret)
+bool spare_find_target(const struct catalog *c, const struct service *s, struct slot *ret)
 {
     uint32_t wanted = service_every_host(s) ? 0 : service_wanted(c, s);
 
     for (uint32_t k = 0; k < wanted; k++) {
         *ret = slot_ordinal(k);
-        const struct instance *i = slot_first(c, s, ret);
+        const struct instance *i = slot_best_instance(c, s, ret);
 
         if (!is_done(c, s, ret) && (!i || i->state != INSTANCE_STATE_RUNNING))
             return true;

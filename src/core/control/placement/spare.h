@@ -12,6 +12,6 @@
 const struct instance *spare_find(const struct catalog *c, const struct service *s,
                                   const struct slot *from);
 /* Finds the lowest wanted slot that has not completed and has no healthy instance. Returns false if there is none. */
-bool spare_wanted(const struct catalog *c, const struct service *s, struct slot *ret);
+bool spare_find_target(const struct catalog *c, const struct service *s, struct slot *ret);
 
 #endif

@@ -4,8 +4,8 @@
 #include "core/control/placement/place.h"
 #include "core/control/placement/spare.h"
 
-static bool withdraw(struct context *c, struct turn *t, const struct service *s,
-                     const struct slot *slot, const char *why)
+static bool withdraw_slot(struct context *c, struct turn *t, const struct service *s,
+                          const struct slot *slot, const char *why)
 {
     struct bytes reason = bytes_str(why);
     struct placement_row row = {.reasons = &reason, .reasons_n = 1};
@@ -15,16 +15,17 @@ static bool withdraw(struct context *c, struct turn *t, const struct service *s,
 }
 
 /* Reassigns a healthy instance of `from` to a lower slot that lacks one. Returns false if no slot lacks one. */
-static bool hand_down(struct context *c, struct turn *t, struct service *s, const struct slot *from)
+static bool reassign_to_lower_slot(struct context *c, struct turn *t, struct service *s,
+                                   const struct slot *from)
 {
     struct vacancy v = {.service = s,
-                        .kind = VACANCY_RUNS,
+                        .kind = VACANCY_RUNNING,
                         .why = "the instance of a higher slot takes it over here"};
 
-    if (!spare_wanted(&c->catalog, s, &v.slot))
+    if (!spare_find_target(&c->catalog, s, &v.slot))
         return false;
-    v.runs = spare_find(&c->catalog, s, from);
-    if (v.runs)
+    v.running = spare_find(&c->catalog, s, from);
+    if (v.running)
         place_confirm(c, t, &v);
     return true;
 }
@@ -41,14 +42,14 @@ static struct placement *highest_surplus(const struct catalog *c, const struct s
 void surplus_withdraw(struct context *c, struct turn *t, struct service *s)
 {
     struct placement *p = TREE_LAST(placement_tree, &s->placements);
-    bool done = true, lacks = true;
+    bool written = true, has_gaps = true;
 
-    s->due->beyond = false;
-    while (done && (p = highest_surplus(&c->catalog, s, p)) != NULL) {
+    s->due->out_of_range = false;
+    while (written && (p = highest_surplus(&c->catalog, s, p)) != NULL) {
         struct slot slot = p->slot;
 
-        lacks = lacks && hand_down(c, t, s, &slot);
-        done = withdraw(c, t, s, &slot, "exceeds the service's count");
+        has_gaps = has_gaps && reassign_to_lower_slot(c, t, s, &slot);
+        written = withdraw_slot(c, t, s, &slot, "exceeds the service's count");
         p = catalog_placement(s, &slot); /* the write has replaced the placement */
     }
 }
@@ -62,6 +63,6 @@ void surplus_withdraw_all(struct context *c, struct turn *t, struct service *s, 
         struct slot slot = p->slot;
 
         if (!ulid_is_zero(&p->row.node))
-            (void)withdraw(c, t, s, &slot, why);
+            (void)withdraw_slot(c, t, s, &slot, why);
     }
 }

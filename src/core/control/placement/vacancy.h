@@ -3,26 +3,27 @@
 /*
  * Whether a slot needs a decision. Healthy instances are never disturbed: a slot is filled again only when nothing
  * serves it and nothing is going to. If several of its instances run after a partition, the one that stays is the first
- * in an order that every host uses (slot_first() in service_status.h): healthy ones first, then by the start of the
- * process. Rows never decide between running copies, since an isolated host writes rows too.
+ * in an order that every host uses (slot_best_instance() in service_status.h): healthy ones first, then by the start of
+ * the process. Rows never decide between running copies, since an isolated host writes rows too.
  *
  * Let W be the instance that the slot's placement names. Consider the slot's instances that run on live hosts and are
  * not stopping:
  *
- *   some run        the placement names the first of them, or else the next epoch does. Another host's decision is
- *                   left alone for a period that doubles each time this host has replaced a decision for the slot
+ *   some run        the placement names the first of them, or else the next epoch does. Another host's decision is left
+ *                   alone for a period that doubles each time this host has replaced a decision for the slot
  *   none runs       if W's host is alive, it starts W. If it refused W, failed to run it, or gives it up: free
- *                   immediately. If it reports nothing about W: free after VACANCY_UNHEARD. During a surge of
+ *                   immediately. If it reports nothing about W: free after VACANCY_REPORT_WAIT. During a surge of
  *                   starts its report may only be late, and placing W again would add to the load: free
- *                   VACANCY_UNHEARD after the surge's end, and at the latest after VACANCY_UNHEARD_SURGE
+ *                   VACANCY_REPORT_WAIT after the surge's end, and at the latest after VACANCY_SURGE_WAIT
  *   W's host left   free immediately
  *   W's host is silent (lost.h probes it):
- *     W's port accepts     not free: W serves, and only its daemon is down. The placement then records that, unless
- *                          the daemon has announced a restart
+ *     W's port accepts     not free: W serves, and only its daemon is down. The placement then records that, unless the
+ *                          daemon has announced a restart
  *     W's port refuses     free immediately. If W has no port or was not healthy yet, the refusal shows only that the
- *                          daemon is down: free after VACANCY_BACK, or when the daemon misses its announced return
- *     nothing responds     free immediately on the larger side of a partition (lost_is_half()), and after
- *                          VACANCY_ALONE on a smaller side
+ *                          daemon is down: free after VACANCY_RETURN_WAIT, or when the daemon misses its announced
+ *                          return
+ *     nothing responds     free immediately on the larger side of a partition (lost_is_half_alive()), and after
+ *                          VACANCY_MINORITY_WAIT on a smaller side
  *
  * With `partition: quorum` the slot is free at the latest when its lease expires, since nothing runs under it then.
  *
@@ -48,12 +49,12 @@
 #define PLACE_CONTEST         (1 * KITH_SEC)
 #define CONTEST_MAX           6 /* doublings of PLACE_CONTEST, to 64 s */
 #define CONTESTS_MAX          1024
-#define VACANCY_BACK          (60 * KITH_SEC)
-#define VACANCY_ALONE         (30 * KITH_SEC) /* partition: available */
-#define VACANCY_UNHEARD       (15 * KITH_SEC)
-#define VACANCY_UNHEARD_SURGE (5 * KITH_MIN)
-#define VACANCY_NEWS          (1 * KITH_SEC)  /* round trip of a placement to its host */
-#define VACANCY_HEARD         (250 * KITH_MS) /* time for a placement to reach its host */
+#define VACANCY_RETURN_WAIT   (60 * KITH_SEC)
+#define VACANCY_MINORITY_WAIT (30 * KITH_SEC) /* partition: available */
+#define VACANCY_REPORT_WAIT   (15 * KITH_SEC)
+#define VACANCY_SURGE_WAIT    (5 * KITH_MIN)
+#define VACANCY_ROUND_TRIP    (1 * KITH_SEC)  /* round trip of a placement to its host */
+#define VACANCY_PROPAGATION   (250 * KITH_MS) /* time for a placement to reach its host */
 
 /* How often this host has overridden other coordinators' decisions for a slot. */
 struct contest {
@@ -66,7 +67,7 @@ struct contest {
 struct place { /* valid when zeroed */
     struct avoids avoids;
     struct lost lost;
-    struct canaries trials;
+    struct canaries canaries;
     struct tally tally; /* cached across turns, allocated in tally_mem */
     struct arena tally_mem;
     struct contest *contests;
@@ -79,35 +80,35 @@ struct place { /* valid when zeroed */
     kith_time surge_until_us;  /* see control_surge() */
     kith_time filled_us;       /* time of the turn that `filled` refers to */
     uint32_t filled;           /* slots that got a host in this turn */
-    uint32_t fruitless;        /* consecutive slots of the current service that found no host */
-    bool spareless;            /* the current service has no spare instance */
+    uint32_t failed_fills;     /* consecutive slots of the current service that found no host */
+    bool no_spare;             /* the current service has no spare instance */
 };
 
 /* How much longer a live host has to report on an instance that was placed `age_us` ago; 0 after the timeout. */
-kith_time vacancy_unheard_wait(const struct place *p, kith_time age_us, kith_time now_us);
+kith_time vacancy_report_wait(const struct place *p, kith_time age_us, kith_time now_us);
 
 enum vacancy_kind {
-    VACANCY_NONE,    /* the slot is filled, or must wait */
-    VACANCY_RUNS,    /* record a running instance in the placement */
-    VACANCY_SILENT,  /* record that the instance has stopped responding, but keep waiting */
-    VACANCY_ANSWERS, /* record that the instance responds although its daemon is down */
-    VACANCY_FREE,    /* the slot needs a host */
+    VACANCY_NONE,       /* the slot is filled, or must wait */
+    VACANCY_RUNNING,    /* record a running instance in the placement */
+    VACANCY_SILENT,     /* record that the instance has stopped responding, but keep waiting */
+    VACANCY_RESPONDING, /* record that the instance responds although its daemon is down */
+    VACANCY_FREE,       /* the slot needs a host */
 };
 
 struct vacancy {
     struct service *service;
     struct slot slot;
-    const struct placement *former; /* NULL if never placed */
+    const struct placement *previous; /* NULL if never placed */
     enum vacancy_kind kind;
     /* VACANCY_RUNNING: the instance to record. VACANCY_FREE: an instance that can take over the slot immediately, or
      * NULL. */
-    const struct instance *runs;
-    const char *why;          /* static text */
-    struct bytes former_name; /* name of the host being left; may be empty */
+    const struct instance *running;
+    const char *why;            /* static text */
+    struct bytes previous_host; /* name of the host being left; may be empty */
 };
 
 /* Fills in *v. The caller sets `service`, `slot` and `previous`. */
-void vacancy_look(struct place *p, const struct catalog *c, struct turn *t, struct vacancy *v);
+void vacancy_evaluate(struct place *p, const struct catalog *c, struct turn *t, struct vacancy *v);
 /* Call before overriding another coordinator's decision for a filled slot, to increase the backoff. */
 void vacancy_contest(struct place *p, const struct vacancy *v);
 

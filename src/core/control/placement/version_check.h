@@ -31,7 +31,7 @@
 #include "lib/base/time.h"
 
 #define VERSION_CHECK_ROLLBACK (5 * KITH_MIN) /* default of `rollback` */
-#define TRIAL_PAUSE                                                                                \
+#define CANARY_IDLE_RESET                                                                          \
     (10 *                                                                                          \
      KITH_SEC) /* If no instance tries the version for this long, its rollback timer restarts. */
 #define VERSION_CHECK_EXITS 7u /* about 10 s with the backoff of Compose services */
@@ -45,17 +45,17 @@ struct context;
 struct place;
 
 /* The rollback timer of a version that an instance runs without being healthy. */
-struct trial {
+struct version_canary {
     struct ulid service, spec;
-    uint32_t changed;     /* the most slots that have been healthy with this version */
-    struct ulid instance; /* the instance that is trying the version */
-    uint32_t ends;        /* its exit count when first seen */
+    uint32_t changed;       /* the most slots that have been healthy with this version */
+    struct ulid instance;   /* the instance that is trying the version */
+    uint32_t initial_exits; /* its exit count when first seen */
     kith_time since_us;
-    kith_time gone_us; /* since when no instance tries the version; 0 while one does */
+    kith_time idle_since_us; /* since when no instance tries the version; 0 while one does */
 };
 
 struct canaries { /* zero-initialize for an empty set */
-    struct trial *items;
+    struct version_canary *items;
     uint32_t count;
 };
 
@@ -64,7 +64,7 @@ void canaries_deinit(struct canaries *all);
 void version_check_settle(struct place *place, struct context *c, struct turn *t,
                           const struct service *s, kith_time *at_us);
 /* Rolls back new versions that this host's mesh reports as bad. Called once a second. */
-void version_check_called(const struct place *place, struct context *c, struct turn *t,
-                          const struct mesh_status *status);
+void version_check_mesh_report(const struct place *place, struct context *c, struct turn *t,
+                               const struct mesh_status *status);
 
 #endif

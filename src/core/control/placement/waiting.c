@@ -4,9 +4,9 @@
 
 #include <stdlib.h>
 
-static int by_turn(const void *a, const void *b)
+static int compare_queue_order(const void *a, const void *b)
 {
-    const struct wait_place *x = a, *y = b;
+    const struct waiting_run *x = a, *y = b;
     int64_t next_x = x->next_ms ? x->next_ms : INT64_MAX,
             next_y = y->next_ms ? y->next_ms : INT64_MAX;
 
@@ -20,24 +20,25 @@ static int by_turn(const void *a, const void *b)
 }
 
 /* Returns false if the service has no waiting run. */
-static bool read_place(const struct catalog *c, const struct service *s, struct wait_place *ret)
+static bool read_waiting_run(const struct catalog *c, const struct service *s,
+                             struct waiting_run *ret)
 {
     struct slot slot = slot_ordinal(0);
     const struct placement *p = s->job ? catalog_placement(s, &slot) : NULL;
 
     if (!p || !p->row.waits_ms || !ulid_is_zero(&p->row.node) || !service_active(c, s))
         return false;
-    *ret = (struct wait_place){.service = s->id,
-                               .priority = service_spec(c, s)->priority,
-                               .next_ms = p->row.next_ms,
-                               .since_ms = p->row.waits_ms};
+    *ret = (struct waiting_run){.service = s->id,
+                                .priority = service_spec(c, s)->priority,
+                                .next_ms = p->row.next_ms,
+                                .since_ms = p->row.waits_ms};
     return true;
 }
 
-static struct wait_place *list_before(const struct catalog *c, const struct wait_place *own,
-                                      uint32_t *ret_n, struct arena *mem)
+static struct waiting_run *list_runs_ahead(const struct catalog *c, const struct waiting_run *own,
+                                           uint32_t *ret_n, struct arena *mem)
 {
-    struct wait_place *all, one;
+    struct waiting_run *all, run;
     struct service *s;
     uint32_t n = 0;
 
@@ -47,20 +48,20 @@ static struct wait_place *list_before(const struct catalog *c, const struct wait
     *ret_n = 0;
     SERVICES_FOREACH(s, c)
     {
-        if (read_place(c, s, &one) && !ulid_equal(&one.service, &own->service) &&
-            by_turn(&one, own) < 0)
-            all[(*ret_n)++] = one;
+        if (read_waiting_run(c, s, &run) && !ulid_equal(&run.service, &own->service) &&
+            compare_queue_order(&run, own) < 0)
+            all[(*ret_n)++] = run;
     }
     if (*ret_n)
-        qsort(all, *ret_n, sizeof(*all), by_turn);
+        qsort(all, *ret_n, sizeof(*all), compare_queue_order);
     return all;
 }
 
 void waiting_reserve(struct place *place, const struct context *c, const struct turn *t,
-                     const struct wait_place *own, struct tally *tally)
+                     const struct waiting_run *own, struct tally *tally)
 {
     uint32_t n, fitting;
-    const struct wait_place *all = list_before(&c->catalog, own, &n, tally->mem);
+    const struct waiting_run *all = list_runs_ahead(&c->catalog, own, &n, tally->mem);
 
     for (uint32_t k = 0; k < n; k++) {
         struct vacancy v = {.service = catalog_get(&c->catalog, &all[k].service),

@@ -7,7 +7,7 @@
  */
 #include "core/control/placement/choice.h"
 
-struct wait_place { /* a run's sort key in the queue */
+struct waiting_run { /* a run's sort key in the queue */
     struct ulid service;
     uint32_t priority;
     int64_t next_ms; /* next scheduled time; 0 if none */
@@ -16,6 +16,6 @@ struct wait_place { /* a run's sort key in the queue */
 
 /* Reserves in `tally` the capacity that the runs ahead of `own` would get. */
 void waiting_reserve(struct place *place, const struct context *c, const struct turn *t,
-                     const struct wait_place *own, struct tally *tally);
+                     const struct waiting_run *own, struct tally *tally);
 
 #endif

@@ -17,18 +17,18 @@ struct decision {
     uint64_t rank; /* affinity_rank(); 0 if no affinity rule involves the service */
 };
 
-struct look {
+struct loss_simulation {
     struct place *place;
     struct context *context;
     const struct turn *turn;
     const struct ulid *lost;
     uint32_t lost_n;
     struct tally tally;
-    uint32_t given; /* index of the current coordinator's first entry in ret->slots */
+    uint32_t first_own; /* index of the current coordinator's first entry in ret->slots */
     struct what_if *ret;
 };
 
-static bool is_lost(const struct look *l, const struct ulid *node)
+static bool is_lost(const struct loss_simulation *l, const struct ulid *node)
 {
     for (uint32_t k = 0; k < l->lost_n; k++) {
         if (ulid_equal(&l->lost[k], node))
@@ -37,7 +37,7 @@ static bool is_lost(const struct look *l, const struct ulid *node)
     return false;
 }
 
-static void leave_out_lost(struct look *l)
+static void exclude_lost_hosts(struct loss_simulation *l)
 {
     size_t kept = 0;
 
@@ -49,7 +49,8 @@ static void leave_out_lost(struct look *l)
 }
 
 /* Whether the service is bound only by volumes, and those would fail over automatically. */
-static bool fails_over(const struct look *l, const struct service *s, struct ulid *ret_to)
+static bool fails_over(const struct loss_simulation *l, const struct service *s,
+                       struct ulid *ret_to)
 {
     const struct catalog *c = &l->context->catalog;
     const struct service_spec *spec = service_spec(c, s);
@@ -58,36 +59,37 @@ static bool fails_over(const struct look *l, const struct service *s, struct uli
     if (!anchor || (!volume_is_directory(anchor->name) &&
                     (spec->data == DATA_KIND_STATE || spec->partition == PARTITION_OWNER)))
         return false;
-    struct failover_outlook outlook =
+    struct failover_prediction prediction =
         data_risks_failover(c, l->turn, anchor, l->lost, l->lost_n, l->tally.mem);
 
-    *ret_to = outlook.standby;
-    return !outlook.obstacle;
+    *ret_to = prediction.standby;
+    return !prediction.obstacle;
 }
 
-static enum what_if_end move_to(struct look *l, const struct service *s, const struct ulid *node)
+static enum what_if_outcome move_to(struct loss_simulation *l, const struct service *s,
+                                    const struct ulid *node)
 {
     const struct service_spec *spec = service_spec(&l->context->catalog, s);
 
     tally_add(&l->tally, node, spec);
-    colocation_suppose(&l->tally, spec, node);
+    colocation_assume(&l->tally, spec, node);
     return WHAT_IF_MOVES;
 }
 
-static enum what_if_end end_of(struct look *l, struct service *s, const struct placement *p,
-                               struct ulid *ret_to)
+static enum what_if_outcome predict_outcome(struct loss_simulation *l, struct service *s,
+                                            const struct placement *p, struct ulid *ret_to)
 {
     const struct catalog *c = &l->context->catalog;
-    struct vacancy v = {.service = s, .slot = p->slot, .former = p};
+    struct vacancy v = {.service = s, .slot = p->slot, .previous = p};
     struct ulid holder;
-    uint32_t fitting, displaced;
+    uint32_t fitting, victims;
 
     if (p->slot.len == SLOT_NODE_LEN)
-        return WHAT_IF_ENDS;
-    if (!quorum_lives(l->ret->votes) && service_spec(c, s) &&
+        return WHAT_IF_DROPPED;
+    if (!quorum_has_majority(l->ret->votes) && service_spec(c, s) &&
         service_spec(c, s)->partition == PARTITION_QUORUM)
-        return WHAT_IF_VOTES;
-    if (hold_binds(c, &l->place->lost, l->turn, s, p, &holder, &l->place->at_us) &&
+        return WHAT_IF_NO_QUORUM;
+    if (hold_bound_host(c, &l->place->lost, l->turn, s, p, &holder, &l->place->at_us) &&
         is_lost(l, &holder))
         return fails_over(l, s, ret_to) ? move_to(l, s, ret_to) : WHAT_IF_WAITS;
     if (service_spec(c, s) && service_spec(c, s)->partition == PARTITION_OWNER)
@@ -96,9 +98,9 @@ static enum what_if_end end_of(struct look *l, struct service *s, const struct p
         choice_best(l->place, l->context, l->turn, &v, &l->tally, &fitting);
 
     if (!h)
-        h = preempt_best(l->place, l->context, l->turn, &v, &l->tally, &displaced);
+        h = preempt_best(l->place, l->context, l->turn, &v, &l->tally, &victims);
     if (!h)
-        return WHAT_IF_NONE;
+        return WHAT_IF_NO_HOST;
     *ret_to = h->node;
     return move_to(l, s, ret_to);
 }
@@ -108,12 +110,12 @@ static enum what_if_end end_of(struct look *l, struct service *s, const struct p
 static struct ulid job_holder(const struct catalog *c, const struct service *s,
                               const struct placement *p)
 {
-    bool keeps = s->job && service_active(c, s) && service_spec(c, s)->data == DATA_KIND_STATE;
+    bool stateful = s->job && service_active(c, s) && service_spec(c, s)->data == DATA_KIND_STATE;
 
-    return keeps ? hold_of(c, p).node : (struct ulid){0};
+    return stateful ? hold_locate(c, p).node : (struct ulid){0};
 }
 
-static uint32_t count_slots(const struct look *l)
+static uint32_t count_slots(const struct loss_simulation *l)
 {
     const struct catalog *c = &l->context->catalog;
     struct service *s;
@@ -129,17 +131,17 @@ static uint32_t count_slots(const struct look *l)
 }
 
 /* Removes the current coordinator's placements from the tally, since the next coordinator would not know them yet. */
-static void take_back(struct look *l)
+static void undo_placements(struct loss_simulation *l)
 {
-    for (; l->given < l->ret->count; l->given++) {
-        const struct what_if_slot *slot = &l->ret->slots[l->given];
+    for (; l->first_own < l->ret->count; l->first_own++) {
+        const struct what_if_slot *slot = &l->ret->slots[l->first_own];
 
-        if (slot->end == WHAT_IF_MOVES)
+        if (slot->outcome == WHAT_IF_MOVES)
             tally_remove(&l->tally, &slot->to, service_spec(&l->context->catalog, slot->service));
     }
 }
 
-static int by_coordinator(const void *a, const void *b)
+static int compare_decisions(const void *a, const void *b)
 {
     const struct decision *x = a, *y = b;
     int order = x->rank ? 0 : ulid_compare(&x->coordinator, &y->coordinator);
@@ -159,7 +161,8 @@ static uint64_t rank_of(const struct catalog *c, const struct service *s)
 
 /* Lists the active services, grouped by coordinator. Services with affinity rules wait for each other, so they come
  * last, in rank order. */
-static struct decision *list_decisions(const struct look *l, uint32_t *ret_n, struct arena *mem)
+static struct decision *list_decisions(const struct loss_simulation *l, uint32_t *ret_n,
+                                       struct arena *mem)
 {
     const struct catalog *c = &l->context->catalog;
     struct decision *all;
@@ -182,11 +185,11 @@ static struct decision *list_decisions(const struct look *l, uint32_t *ret_n, st
         }
     }
     if (*ret_n)
-        qsort(all, *ret_n, sizeof(*all), by_coordinator);
+        qsort(all, *ret_n, sizeof(*all), compare_decisions);
     return all;
 }
 
-static void look_at(struct look *l, struct service *s)
+static void simulate_service(struct loss_simulation *l, struct service *s)
 {
     const struct catalog *c = &l->context->catalog;
     bool counted = false;
@@ -194,13 +197,13 @@ static void look_at(struct look *l, struct service *s)
 
     TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
     {
-        const struct instance *i = catalog_placed(c, p);
+        const struct instance *i = catalog_placed_instance(c, p);
         struct ulid holder = job_holder(c, s, p);
 
         if (is_lost(l, &holder)) {
             l->ret->slots[l->ret->count++] = (struct what_if_slot){
-                .service = s, .slot = p->slot, .from = holder, .end = WHAT_IF_WAITS};
-            l->ret->ends[WHAT_IF_WAITS]++;
+                .service = s, .slot = p->slot, .from = holder, .outcome = WHAT_IF_WAITS};
+            l->ret->outcomes[WHAT_IF_WAITS]++;
             continue;
         }
         if (!is_lost(l, &p->row.node) || !service_wants_slot(c, s, &p->slot) ||
@@ -208,40 +211,41 @@ static void look_at(struct look *l, struct service *s)
             continue;
         if (!counted) {
             tally_service(&l->tally, c, s);
-            leave_out_lost(l);
+            exclude_lost_hosts(l);
             counted = true;
         }
         struct what_if_slot *slot = &l->ret->slots[l->ret->count++];
 
         *slot = (struct what_if_slot){.service = s, .slot = p->slot, .from = p->row.node};
-        slot->end = end_of(l, s, p, &slot->to);
-        l->ret->ends[slot->end]++;
+        slot->outcome = predict_outcome(l, s, p, &slot->to);
+        l->ret->outcomes[slot->outcome]++;
     }
 }
 
 void what_if_lost(struct place *place, struct context *c, const struct turn *t,
                   const struct ulid *lost, uint32_t lost_n, struct what_if *ret, struct arena *mem)
 {
-    struct look l = {.place = place,
-                     .context = c,
-                     .turn = t,
-                     .lost = lost,
-                     .lost_n = lost_n,
-                     .tally.mem = mem,
-                     .ret = ret};
+    struct loss_simulation l = {.place = place,
+                                .context = c,
+                                .turn = t,
+                                .lost = lost,
+                                .lost_n = lost_n,
+                                .tally.mem = mem,
+                                .ret = ret};
     kith_time at_us = place->at_us; /* a simulation must not change the scheduler's deadline */
     uint32_t n;
 
     *ret = (struct what_if){.votes = quorum_of(&c->catalog)};
     for (uint32_t k = 0; k < lost_n; k++)
-        ret->votes.alive -= voters_have(&c->catalog, &lost[k]) && node_lives(&c->catalog, &lost[k]);
+        ret->votes.alive -=
+            voters_can_vote(&c->catalog, &lost[k]) && node_is_alive(&c->catalog, &lost[k]);
     ret->slots = arena_array(mem, count_slots(&l), sizeof(*ret->slots));
     const struct decision *all = list_decisions(&l, &n, mem);
 
     for (uint32_t k = 0; k < n; k++) {
         if (k && !all[k - 1].rank && !ulid_equal(&all[k].coordinator, &all[k - 1].coordinator))
-            take_back(&l);
-        look_at(&l, all[k].service);
+            undo_placements(&l);
+        simulate_service(&l, all[k].service);
     }
     place->at_us = at_us;
 }

@@ -7,26 +7,26 @@
  */
 #include "core/control/placement/choice.h"
 
-enum what_if_end {
-    WHAT_IF_MOVES, /* moves to another host */
-    WHAT_IF_WAITS, /* waits for the host that has its data or owns it */
-    WHAT_IF_NONE,  /* no other host can run it */
-    WHAT_IF_VOTES, /* cannot start without a majority of voters */
-    WHAT_IF_ENDS,  /* a per-host slot, which disappears with its host */
+enum what_if_outcome {
+    WHAT_IF_MOVES,     /* moves to another host */
+    WHAT_IF_WAITS,     /* waits for the host that has its data or owns it */
+    WHAT_IF_NO_HOST,   /* no other host can run it */
+    WHAT_IF_NO_QUORUM, /* cannot start without a majority of voters */
+    WHAT_IF_DROPPED,   /* a per-host slot, which disappears with its host */
 };
 
 struct what_if_slot {
     const struct service *service;
     struct slot slot;
     struct ulid from, to; /* `to` is valid for WHAT_IF_MOVES */
-    enum what_if_end end;
+    enum what_if_outcome outcome;
 };
 
 struct what_if {
     struct what_if_slot *slots; /* allocated in `mem`, grouped by service */
     uint32_t count;
-    uint32_t ends[WHAT_IF_ENDS + 1]; /* number of slots per outcome */
-    struct quorum votes;             /* the quorum after the loss */
+    uint32_t outcomes[WHAT_IF_DROPPED + 1]; /* number of slots per outcome */
+    struct quorum votes;                    /* the quorum after the loss */
 };
 
 /* Simulates the simultaneous and permanent loss of the `lost` hosts. */

@@ -9,18 +9,19 @@
 #include "core/control/placement/choice.h"
 
 enum what_if_place {
-    WHAT_IF_STAYS,     /* keeps its host; `why` names a violated rule, if any */
-    WHAT_IF_STARTS,    /* starts on `host` */
-    WHAT_IF_DISPLACES, /* starts on `host` by preempting other instances */
-    WHAT_IF_NOWHERE,   /* no host is eligible; `why` has the reason */
+    WHAT_IF_STAYS,    /* keeps its host; `why` names a violated rule, if any */
+    WHAT_IF_STARTS,   /* starts on `host` */
+    WHAT_IF_PREEMPTS, /* starts on `host` by preempting other instances */
+    WHAT_IF_NOWHERE,  /* no host is eligible; `why` has the reason */
 };
 
 /* Called for each slot, numbered or per-host. `why` is valid only during the call. */
-typedef void what_if_say(void *arg, struct bytes service, const struct slot *slot,
-                         enum what_if_place place, const struct ulid *host, struct bytes why);
+typedef void what_if_report_fn(void *arg, struct bytes service, const struct slot *slot,
+                               enum what_if_place place, const struct ulid *host, struct bytes why);
 
 /* The specifications must have been validated. */
 void what_if_applied(struct place *place, struct context *c, const struct turn *t,
-                     const struct service_spec *specs, uint32_t n, what_if_say *say, void *arg);
+                     const struct service_spec *specs, uint32_t n, what_if_report_fn *report,
+                     void *arg);
 
 #endif

@@ -21,15 +21,15 @@
 
 #define EVENTS_LIMIT 1000u
 
-static void no_service(struct turn *t, const struct incoming *in, struct bytes name)
+static void fail_unknown_service(struct turn *t, const struct incoming *in, struct bytes name)
 {
     turn_fail(t, in, FAIL_CODE_NOT_FOUND, "there is no service " BYTES_FMT, BYTES_ARG(name));
 }
 
 /* -- services -- */
 
-static void list_held(const struct context *c, const struct service *s, struct service_info *info,
-                      struct arena *mem)
+static void list_ignored_needs(const struct context *c, const struct service *s,
+                               struct service_info *info, struct arena *mem)
 {
     const struct service_spec *spec = service_spec(&c->catalog, s);
     struct bytes *held = arena_array(mem, spec ? spec->needs_n : 0, sizeof(*held));
@@ -71,18 +71,20 @@ static uint32_t count_registered(const struct endpoint_set *ep, const struct con
 }
 
 /* Returns the cluster that runs the service while this cluster is its standby, or an empty name. */
-static struct bytes runs_in(const struct turn *t, const struct service *s, struct arena *mem)
+static struct bytes find_primary_cluster(const struct turn *t, const struct service *s,
+                                         struct arena *mem)
 {
-    struct realm of;
+    struct realm realm;
 
-    if (s->row.desired != DESIRED_STOPPED || !realm_rows_rest(t->state, s->row.name, &of, mem))
+    if (s->row.desired != DESIRED_STOPPED ||
+        !realm_rows_standby_service(t->state, s->row.name, &realm, mem))
         return (struct bytes){0};
-    return of.row.bridge;
+    return realm.row.bridge;
 }
 
 static void fill_service(const struct endpoint_set *ep, const struct place *place,
                          const struct context *c, const struct turn *t, const struct service *s,
-                         const struct get_services *asked, struct service_info *info,
+                         const struct get_services *request, struct service_info *info,
                          struct tally *tally)
 {
     struct arena *mem = tally->mem;
@@ -90,17 +92,17 @@ static void fill_service(const struct endpoint_set *ep, const struct place *plac
     *info = (struct service_info){
         .id = s->id,
         .name = s->row.name,
-        .count = s->counted ? s->count.count : 0,
+        .count = s->has_count ? s->count.count : 0,
         .every_host = service_every_host(s),
         .running = service_running(&c->catalog, s),
         .healthy = service_healthy(&c->catalog, s),
         .desired = s->row.desired,
         .spec_id = s->row.spec,
         .version = version_last_change(t->state, &s->id).command,
-        .spec = asked->service.len ? references_spec(&c->catalog, s, mem) : NULL,
+        .spec = request->service.len ? references_spec(&c->catalog, s, mem) : NULL,
         .problem = explain_problem(place, c, s, tally),
         .registered = count_registered(ep, c, s->row.name),
-        .runs_in = runs_in(t, s, mem),
+        .runs_in = find_primary_cluster(t, s, mem),
     };
     const struct service_spec *spec = service_spec(&c->catalog, s);
 
@@ -111,7 +113,7 @@ static void fill_service(const struct endpoint_set *ep, const struct place *plac
         info->digest = spec->container.digest;
     }
     info->promises = spec && (spec->sla.available_ppm || spec->sla.latency_p95_ms);
-    if (spec && asked->functions) {
+    if (spec && request->functions) {
         info->functions = spec->functions;
         info->functions_n = spec->functions_n;
     }
@@ -119,15 +121,15 @@ static void fill_service(const struct endpoint_set *ep, const struct place *plac
         info->count = service_wanted(&c->catalog, s);
     if (place_coordinator(&c->catalog, &s->id, &info->coordinator))
         info->coordinator_name = node_name(&c->catalog, &info->coordinator);
-    list_held(c, s, info, mem);
+    list_ignored_needs(c, s, info, mem);
     list_aliases(c, s, info, mem);
 }
 
 /* Walks the names in order. Each resolves to the service in effect, whose entry also lists its aliases. */
-void answer_services(struct endpoint_set *ep, struct place *place, const struct mesh_told *mesh,
+void answer_services(struct endpoint_set *ep, struct place *place, const struct mesh_report *mesh,
                      struct context *c, struct turn *t, const struct incoming *in)
 {
-    struct services answer = {0};
+    struct services response = {0};
     struct service_info *items, registered = {0};
     struct get_services request;
     const struct content *n;
@@ -144,7 +146,7 @@ void answer_services(struct endpoint_set *ep, struct place *place, const struct 
     NAMES_FOREACH(n, &c->catalog)
     count++;
     items = arena_array(&mem, count, sizeof(*items));
-    answer.services = items;
+    response.services = items;
     NAMES_FOREACH(n, &c->catalog)
     {
         const struct service *s = request.service.len ? catalog_find(&c->catalog, content_key(n))
@@ -152,20 +154,20 @@ void answer_services(struct endpoint_set *ep, struct place *place, const struct 
 
         if (!s || (request.service.len && !bytes_equal(content_key(n), request.service)))
             continue;
-        fill_service(ep, place, c, t, s, &request, &items[answer.services_n], &tally);
-        answer.services_n++;
+        fill_service(ep, place, c, t, s, &request, &items[response.services_n], &tally);
+        response.services_n++;
     }
-    if (request.service.len && answer.services_n)
-        items[0].mesh = mesh_told_of(mesh, c, items[0].spec, &mem);
-    if (request.service.len && !answer.services_n &&
+    if (request.service.len && response.services_n)
+        items[0].mesh = mesh_report_service(mesh, c, items[0].spec, &mem);
+    if (request.service.len && !response.services_n &&
         (registered.registered = count_registered(ep, c, request.service)) > 0) {
         registered.name = request.service;
-        answer = (struct services){.services = &registered, .services_n = 1};
+        response = (struct services){.services = &registered, .services_n = 1};
     }
-    if (request.service.len && !answer.services_n) {
-        no_service(t, in, request.service);
+    if (request.service.len && !response.services_n) {
+        fail_unknown_service(t, in, request.service);
     } else {
-        services_encode(&out, &answer);
+        services_encode(&out, &response);
         reply_send(t, in, WIRE_SERVICES, &out);
     }
     buf_deinit(&out);
@@ -178,7 +180,7 @@ static void fill_instance(const struct context *c, const struct service *s,
                           const struct instance *i, struct instance_info *info, struct arena *mem)
 {
     const struct member *m = members_get(c->catalog.members, instance_node(i));
-    const struct instance_row *says = instance_says(i, mem);
+    const struct instance_row *reported = instance_decode(i, mem);
     struct buf slot = {0};
 
     struct slot at = instance_slot(i);
@@ -190,36 +192,36 @@ static void fill_instance(const struct context *c, const struct service *s,
         .node_name = node_name(&c->catalog, instance_node(i)),
         .state = i->state,
         .healthy = instance_healthy(&c->catalog, i),
-        .addr = says->addr,
-        .ports = says->ports,
-        .ports_n = says->ports_n,
-        .pid = says->pid,
-        .restarts = says->restarts,
+        .addr = reported->addr,
+        .ports = reported->ports,
+        .ports_n = reported->ports_n,
+        .pid = reported->pid,
+        .restarts = reported->restarts,
         .slot = arena_bytes(mem, buf_bytes(&slot)),
-        .started_ms = says->started_ms,
-        .epoch = says->epoch,
-        .fence = says->fence,
-        .reason = says->reason,
-        .waits = says->waits,
-        .waits_n = says->waits_n,
+        .started_ms = reported->started_ms,
+        .epoch = reported->epoch,
+        .fence = reported->fence,
+        .reason = reported->reason,
+        .waits = reported->waits,
+        .waits_n = reported->waits_n,
         .node_state = m ? m->state : MEMBER_STATE_UNKNOWN,
-        .node_restarting = node_restarts(&c->catalog, instance_node(i)),
+        .node_restarting = node_is_restarting(&c->catalog, instance_node(i)),
     };
     buf_deinit(&slot);
 }
 
-static bool shown(const struct context *c, const struct instance *i, bool all)
+static bool is_instance_listed(const struct context *c, const struct instance *i, bool all)
 {
     if (all)
         return true;
-    return (node_lives(&c->catalog, instance_node(i)) || instance_healthy(&c->catalog, i)) &&
+    return (node_is_alive(&c->catalog, instance_node(i)) || instance_healthy(&c->catalog, i)) &&
            i->state != INSTANCE_STATE_REFUSED &&
            (i->state != INSTANCE_STATE_STOPPED || instance_placed(&c->catalog, i));
 }
 
 void answer_instances(struct context *c, struct turn *t, const struct incoming *in)
 {
-    struct instances answer = {0};
+    struct instances response = {0};
     struct instance_info *items;
     struct get_instances request;
     struct arena mem = {0};
@@ -235,18 +237,18 @@ void answer_instances(struct context *c, struct turn *t, const struct incoming *
     const struct service *only = catalog_find(&c->catalog, request.service);
 
     items = arena_array(&mem, c->catalog.instances.count, sizeof(*items));
-    answer.instances = items;
+    response.instances = items;
     SERVICES_FOREACH(s, &c->catalog)
     {
         INSTANCES_FOREACH (i, service_instances(s)) {
-            if ((!only || s == only) && shown(c, i, request.all))
-                fill_instance(c, s, i, &items[answer.instances_n++], &mem);
+            if ((!only || s == only) && is_instance_listed(c, i, request.all))
+                fill_instance(c, s, i, &items[response.instances_n++], &mem);
         }
     }
     if (request.service.len && !only) {
-        no_service(t, in, request.service);
+        fail_unknown_service(t, in, request.service);
     } else {
-        instances_encode(&out, &answer);
+        instances_encode(&out, &response);
         reply_send(t, in, WIRE_INSTANCES, &out);
     }
     buf_deinit(&out);
@@ -263,7 +265,7 @@ static void add_load(const struct turn *t, const struct instance *i, struct endp
     if (!loads_endpoint(t->loads, instance_node(i), instance_id(i), t->now_us, &v))
         return;
     ret->latency_us = 100u * v.value;
-    ret->load_age_ms = (uint64_t)((t->now_us - v.taken_us) / KITH_MS);
+    ret->load_age_ms = (uint64_t)((t->now_us - v.measured_us) / KITH_MS);
 }
 
 static uint32_t count_ports(const struct endpoint_set *ep, const struct context *c,
@@ -287,18 +289,18 @@ static void add_instance(const struct endpoint_set *ep, const struct context *c,
 {
     struct endpoint_info *items = (struct endpoint_info *)(uintptr_t)ret->endpoints;
     const struct service_spec *spec = service_spec(&c->catalog, s);
-    const struct instance_row *says = instance_says(i, mem);
+    const struct instance_row *reported = instance_decode(i, mem);
 
     if (!instance_healthy(&c->catalog, i) || maintenance_of(ep, instance_node(i), instance_id(i)) ||
         registrations_host_health(ep, instance_node(i)) == ENDPOINT_HEALTH_CRITICAL)
         return;
-    for (uint32_t k = 0; k < says->ports_n; k++) {
+    for (uint32_t k = 0; k < reported->ports_n; k++) {
         items[ret->endpoints_n] = (struct endpoint_info){
             .instance = *instance_id(i),
             .node = *instance_node(i),
-            .addr = says->addr,
-            .port_name = says->ports[k].name,
-            .port = says->ports[k].port,
+            .addr = reported->addr,
+            .port_name = reported->ports[k].name,
+            .port = reported->ports[k].port,
             .tags = spec ? spec->tags : NULL,
             .tags_n = spec ? spec->tags_n : 0,
         };
@@ -309,27 +311,28 @@ static void add_instance(const struct endpoint_set *ep, const struct context *c,
 static void add_registration(const struct endpoint_set *ep, const struct registration *r,
                              struct endpoints *ret, struct arena *mem)
 {
-    const struct registration_row *says = registration_says(r, mem);
+    const struct registration_row *reported = registration_read(r, mem);
     struct endpoint_info *items = (struct endpoint_info *)(uintptr_t)ret->endpoints;
     struct endpoint_info one = {
         .instance = *registration_id(r),
         .node = *registration_node(r),
-        .addr = says->addr,
-        .tags = says->tags,
-        .tags_n = says->tags_n,
-        .registration = says->name,
+        .addr = reported->addr,
+        .tags = reported->tags,
+        .tags_n = reported->tags_n,
+        .registration = reported->name,
     };
 
-    if (says->health == ENDPOINT_HEALTH_CRITICAL || maintenance_of(ep, &one.node, &one.instance) ||
+    if (reported->health == ENDPOINT_HEALTH_CRITICAL ||
+        maintenance_of(ep, &one.node, &one.instance) ||
         (registrations_host_health(ep, &one.node) == ENDPOINT_HEALTH_CRITICAL &&
-         !registration_is_foreign(says)))
+         !registration_is_foreign(reported)))
         return;
-    for (uint32_t k = 0; k < says->ports_n; k++) {
+    for (uint32_t k = 0; k < reported->ports_n; k++) {
         items[ret->endpoints_n] = one;
-        items[ret->endpoints_n].port_name = says->ports[k].name;
-        items[ret->endpoints_n++].port = says->ports[k].port;
+        items[ret->endpoints_n].port_name = reported->ports[k].name;
+        items[ret->endpoints_n++].port = reported->ports[k].port;
     }
-    if (says->ports_n == 0)
+    if (reported->ports_n == 0)
         items[ret->endpoints_n++] = one;
 }
 
@@ -351,13 +354,14 @@ static void list_endpoints(const struct endpoint_set *ep, const struct context *
 }
 
 /* Appends the endpoints of a remote cluster that takes overflow while the service's own hosts are busy. */
-static void add_beside(const struct endpoint_set *ep, const struct context *c, const struct turn *t,
-                       struct bytes name, struct endpoints *ret, struct arena *mem)
+static void add_overflow_endpoints(const struct endpoint_set *ep, const struct context *c,
+                                   const struct turn *t, struct bytes name, struct endpoints *ret,
+                                   struct arena *mem)
 {
-    struct bytes beside = failover_beside(ep, c, t, name, mem);
+    struct bytes overflow = failover_overflow(ep, c, t, name, mem);
     struct endpoints others = {0};
 
-    if (!beside.len || !remotes_list(t, beside, &others, mem) || !others.endpoints_n)
+    if (!overflow.len || !remotes_list(t, overflow, &others, mem) || !others.endpoints_n)
         return;
     struct endpoint_info *all =
         arena_array(mem, ret->endpoints_n + others.endpoints_n, sizeof(*all));
@@ -372,7 +376,7 @@ static void add_beside(const struct endpoint_set *ep, const struct context *c, c
 void answer_endpoints(struct endpoint_set *ep, struct context *c, struct turn *t,
                       const struct incoming *in)
 {
-    struct endpoints answer = {0};
+    struct endpoints response = {0};
     struct get_endpoints request;
     struct arena mem = {0};
     struct buf out = {0};
@@ -380,20 +384,20 @@ void answer_endpoints(struct endpoint_set *ep, struct context *c, struct turn *t
 
     if (get_endpoints_decode(&request, in->payload, &mem, &err)) {
         reply_bad(t, in, &err);
-    } else if (remotes_list(t, request.service, &answer, &mem)) {
-        endpoints_encode(&out, &answer);
+    } else if (remotes_list(t, request.service, &response, &mem)) {
+        endpoints_encode(&out, &response);
         reply_send(t, in, WIRE_ENDPOINTS, &out);
     } else if (!catalog_find(&c->catalog, request.service) &&
                !registrations_any(ep, c, request.service)) {
-        no_service(t, in, request.service);
+        fail_unknown_service(t, in, request.service);
     } else {
-        struct bytes instead = failover_instead(ep, c, t, request.service, &mem);
+        struct bytes failover = failover_replacement(ep, c, t, request.service, &mem);
 
-        if (!instead.len || !remotes_list(t, instead, &answer, &mem)) {
-            list_endpoints(ep, c, t, request.service, &answer, &mem);
-            add_beside(ep, c, t, request.service, &answer, &mem);
+        if (!failover.len || !remotes_list(t, failover, &response, &mem)) {
+            list_endpoints(ep, c, t, request.service, &response, &mem);
+            add_overflow_endpoints(ep, c, t, request.service, &response, &mem);
         }
-        endpoints_encode(&out, &answer);
+        endpoints_encode(&out, &response);
         reply_send(t, in, WIRE_ENDPOINTS, &out);
     }
     buf_deinit(&out);
@@ -405,7 +409,7 @@ void answer_endpoints(struct endpoint_set *ep, struct context *c, struct turn *t
 void answer_events(struct turn *t, const struct incoming *in)
 {
     struct get_events request;
-    struct events answer = {0};
+    struct events response = {0};
     struct arena mem = {0};
     struct buf out = {0};
     struct wire_error err;
@@ -417,8 +421,8 @@ void answer_events(struct turn *t, const struct incoming *in)
             request.limit && request.limit < EVENTS_EVENTS_MAX_ITEMS ? request.limit : EVENTS_LIMIT;
 
         (request.newest ? journal_read_newest : journal_read)(t->journal, request.after, limit,
-                                                              &answer, &mem);
-        events_encode(&out, &answer);
+                                                              &response, &mem);
+        events_encode(&out, &response);
         reply_send(t, in, WIRE_EVENTS, &out);
     }
     buf_deinit(&out);

@@ -8,10 +8,10 @@
 #include "core/control/common/context.h"
 
 struct endpoint_set;
-struct mesh_told;
+struct mesh_report;
 struct place;
 
-void answer_services(struct endpoint_set *ep, struct place *place, const struct mesh_told *mesh,
+void answer_services(struct endpoint_set *ep, struct place *place, const struct mesh_report *mesh,
                      struct context *c, struct turn *t, const struct incoming *in);
 void answer_instances(struct context *c, struct turn *t, const struct incoming *in);
 void answer_endpoints(struct endpoint_set *ep, struct context *c, struct turn *t,

@@ -9,7 +9,7 @@
 static const struct {
     const char *name;
     enum figure_unit unit;
-} figures[APP_METRICS_EACH] = {
+} series_defs[APP_METRICS_SERIES] = {
     {"requests", FIGURE_UNIT_PER_SECOND}, {"errors", FIGURE_UNIT_PERCENT},
     {"latency_p50", FIGURE_UNIT_MS},      {"latency_p95", FIGURE_UNIT_MS},
     {"latency_p99", FIGURE_UNIT_MS},
@@ -17,16 +17,16 @@ static const struct {
 
 #define P95 3 /* index of latency_p95 */
 
-static void drop(struct app_metrics *a, uint32_t i)
+static void remove_app(struct app_metrics *a, uint32_t i)
 {
-    mem_free((void *)(uintptr_t)a->items[i].of.data);
+    mem_free((void *)(uintptr_t)a->items[i].prefix.data);
     a->items[i] = a->items[--a->count];
 }
 
 void app_metrics_deinit(struct app_metrics *a)
 {
     while (a->count)
-        drop(a, 0);
+        remove_app(a, 0);
 }
 
 /* ---- identifying the application ---- */
@@ -58,30 +58,32 @@ static bool find_slot(const struct locals *locals, const struct catalog *c,
     return found || !by_id;
 }
 
-static struct app_metric *take(struct app_metrics *a, struct bytes of, kith_time now_us)
+static struct app_metric *find_or_add_app(struct app_metrics *a, struct bytes prefix,
+                                          kith_time now_us)
 {
     uint32_t i = 0;
 
-    while (i < a->count && !bytes_equal(a->items[i].of, of))
+    while (i < a->count && !bytes_equal(a->items[i].prefix, prefix))
         i++;
     if (i == APP_METRICS_MAX)
         return NULL;
     if (i == a->count)
-        a->items[a->count++] = (struct app_metric){
-            .of = bytes_of(mem_copy(of.data, of.len), of.len), .at_us = now_us - APP_METRICS_FIRST};
+        a->items[a->count++] =
+            (struct app_metric){.prefix = bytes_of(mem_copy(prefix.data, prefix.len), prefix.len),
+                                .at_us = now_us - APP_METRICS_FIRST_INTERVAL};
     return &a->items[i];
 }
 
 /* ---- reports ---- */
 
-static void note(struct app_metric *f, const struct give_figures *g, kith_time now_us)
+static void record_report(struct app_metric *f, const struct give_figures *g, kith_time now_us)
 {
-    uint64_t apart_us = now_us > f->at_us ? (uint64_t)(now_us - f->at_us) : 1;
+    uint64_t interval_us = now_us > f->at_us ? (uint64_t)(now_us - f->at_us) : 1;
     uint64_t none = METRIC_UNKNOWN;
 
-    f->apart_us = (kith_time)apart_us;
+    f->interval_us = (kith_time)interval_us;
     f->at_us = now_us;
-    f->values[0] = g->requests * 1000 * 1000000 / apart_us;
+    f->values[0] = g->requests * 1000 * 1000000 / interval_us;
     f->values[1] = g->requests
                        ? (g->errors < g->requests ? g->errors : g->requests) * 100000 / g->requests
                        : 0;
@@ -91,7 +93,7 @@ static void note(struct app_metric *f, const struct give_figures *g, kith_time n
 }
 
 /* Whether `text` is valid as a component of a series name. */
-static bool is_part(struct bytes text)
+static bool is_series_component(struct bytes text)
 {
     for (size_t i = 0; i < text.len; i++) {
         if (text.data[i] <= ' ' || text.data[i] == '/' || text.data[i] == '*' ||
@@ -101,28 +103,28 @@ static bool is_part(struct bytes text)
     return true;
 }
 
-static const char *accept(struct app_metrics *a, const struct context *c,
-                          const struct locals *locals, const struct turn *t,
-                          const struct give_figures *g, struct arena *mem)
+static const char *accept_report(struct app_metrics *a, const struct context *c,
+                                 const struct locals *locals, const struct turn *t,
+                                 const struct give_figures *g, struct arena *mem)
 {
     struct buf slot = {0};
     struct app_metric *f = NULL;
     struct ulid id;
 
-    if (!is_part(g->service) || !is_part(g->instance))
+    if (!is_series_component(g->service) || !is_series_component(g->instance))
         return "names must not contain spaces, / or *";
     if (g->instance.len && ulid_parse(&id, g->instance))
         buf_append(&slot, g->instance.data, g->instance.len);
     else if (!find_slot(locals, &c->catalog, g, &slot))
         return "specify the instance: its id (${instance} in its environment) or its slot";
-    const char *of =
+    const char *prefix =
         arena_printf(mem, "instance/" BYTES_FMT "/%s", BYTES_ARG(g->service), buf_cstr(&slot));
 
     buf_deinit(&slot);
-    f = take(a, bytes_str(of), t->now_us);
+    f = find_or_add_app(a, bytes_str(prefix), t->now_us);
     if (!f)
         return "too many applications on this host report metrics";
-    note(f, g, t->now_us);
+    record_report(f, g, t->now_us);
     return NULL;
 }
 
@@ -137,7 +139,7 @@ void app_metrics_receive(struct app_metrics *a, const struct context *c,
     if (give_figures_decode(&g, in->payload, &mem, &err)) {
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
     } else {
-        const char *why = accept(a, c, locals, t, &g, &mem);
+        const char *why = accept_report(a, c, locals, t, &g, &mem);
 
         if (why) {
             turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s", why);
@@ -152,20 +154,20 @@ void app_metrics_receive(struct app_metrics *a, const struct context *c,
 
 static bool is_late(const struct app_metric *f, kith_time now_us)
 {
-    return now_us - f->at_us > f->apart_us + APP_METRICS_LATE;
+    return now_us - f->at_us > f->interval_us + APP_METRICS_GRACE;
 }
 
-uint64_t app_metrics_p95(const struct app_metrics *a, struct bytes of, kith_time now_us)
+uint64_t app_metrics_p95(const struct app_metrics *a, struct bytes prefix, kith_time now_us)
 {
     for (uint32_t i = 0; i < a->count; i++) {
-        if (bytes_equal(a->items[i].of, of))
+        if (bytes_equal(a->items[i].prefix, prefix))
             return is_late(&a->items[i], now_us) ? METRIC_UNKNOWN : a->items[i].values[P95];
     }
     return METRIC_UNKNOWN;
 }
 
-uint32_t app_metrics_tell(struct app_metrics *a, kith_time now_us, struct metric_value *ret,
-                          struct arena *mem)
+uint32_t app_metrics_collect(struct app_metrics *a, kith_time now_us, struct metric_value *ret,
+                             struct arena *mem)
 {
     uint32_t n = 0;
 
@@ -173,16 +175,16 @@ uint32_t app_metrics_tell(struct app_metrics *a, kith_time now_us, struct metric
         const struct app_metric *f = &a->items[i];
         bool late = is_late(f, now_us);
 
-        if (now_us - f->at_us > f->apart_us + APP_METRICS_GONE) {
-            drop(a, i);
+        if (now_us - f->at_us > f->interval_us + APP_METRICS_EXPIRY) {
+            remove_app(a, i);
             continue;
         }
-        for (unsigned k = 0; k < APP_METRICS_EACH; k++)
-            ret[n++] =
-                (struct metric_value){.series = bytes_str(arena_printf(
-                                          mem, BYTES_FMT "/%s", BYTES_ARG(f->of), figures[k].name)),
-                                      .value = late ? METRIC_UNKNOWN : f->values[k],
-                                      .unit = figures[k].unit};
+        for (unsigned k = 0; k < APP_METRICS_SERIES; k++)
+            ret[n++] = (struct metric_value){
+                .series = bytes_str(
+                    arena_printf(mem, BYTES_FMT "/%s", BYTES_ARG(f->prefix), series_defs[k].name)),
+                .value = late ? METRIC_UNKNOWN : f->values[k],
+                .unit = series_defs[k].unit};
     }
     return n;
 }

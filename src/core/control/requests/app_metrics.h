@@ -11,18 +11,18 @@
 #include "core/control/host/local.h"
 #include "core/wire/wire_metric.h"
 
-#define APP_METRICS_MAX  64u
-#define APP_METRICS_EACH 5u /* series per application */
+#define APP_METRICS_MAX    64u
+#define APP_METRICS_SERIES 5u /* series per application */
 /* A report is stale this long after the next one was due, judging by the last interval. */
-#define APP_METRICS_LATE (10 * KITH_SEC)
-#define APP_METRICS_FIRST                                                                          \
+#define APP_METRICS_GRACE (10 * KITH_SEC)
+#define APP_METRICS_FIRST_INTERVAL                                                                 \
     (10 * KITH_SEC) /* the interval assumed for an application's first report */
-#define APP_METRICS_GONE (10 * KITH_MIN) /* an application overdue by this much is dropped */
+#define APP_METRICS_EXPIRY (10 * KITH_MIN) /* an application overdue by this much is dropped */
 
 struct app_metric {
-    struct bytes of; /* prefix of the series names; owned */
-    kith_time at_us, apart_us;
-    uint64_t values[APP_METRICS_EACH];
+    struct bytes prefix; /* prefix of the series names; owned */
+    kith_time at_us, interval_us;
+    uint64_t values[APP_METRICS_SERIES];
 };
 
 struct app_metrics { /* zero-initialize for an empty set */
@@ -36,9 +36,9 @@ void app_metrics_receive(struct app_metrics *a, const struct context *c,
                          const struct locals *locals, struct turn *t, const struct incoming *in);
 /* Writes the current values to `ret`, which must hold APP_METRICS_MAX * APP_METRICS_SERIES entries, and drops
  * expired applications. Allocates names in `mem`. Returns the count. */
-uint32_t app_metrics_tell(struct app_metrics *a, kith_time now_us, struct metric_value *ret,
-                          struct arena *mem);
+uint32_t app_metrics_collect(struct app_metrics *a, kith_time now_us, struct metric_value *ret,
+                             struct arena *mem);
 /* The p95 latency in microseconds of the instance with this series prefix; METRIC_UNKNOWN if it is missing or stale. */
-uint64_t app_metrics_p95(const struct app_metrics *a, struct bytes of, kith_time now_us);
+uint64_t app_metrics_p95(const struct app_metrics *a, struct bytes prefix, kith_time now_us);
 
 #endif

@@ -7,7 +7,7 @@
 #include "core/wire/frame.h"
 #include "core/wire/text.h"
 
-struct inquiry {
+struct request_ctx {
     struct reads *reads;
     struct context *context;
     struct turn *turn;
@@ -17,7 +17,7 @@ struct inquiry {
 
 /* ---- settings ---- */
 
-static void get_settings(const struct inquiry *q)
+static void get_settings(const struct request_ctx *q)
 {
     struct audit_settings now = audit_settings_now(q->turn->state);
     struct buf out = {0};
@@ -28,7 +28,7 @@ static void get_settings(const struct inquiry *q)
 }
 
 /* Returns an error message, or NULL if the settings are valid. */
-static const char *why_not(const struct context *c, const struct audit_settings *wanted)
+static const char *validate_settings(const struct context *c, const struct audit_settings *wanted)
 {
     struct wire_error err;
 
@@ -43,7 +43,8 @@ static const char *why_not(const struct context *c, const struct audit_settings 
     return NULL;
 }
 
-static void confirm(const struct inquiry *q, const struct put_audit_settings *request)
+static void reply_settings_stored(const struct request_ctx *q,
+                                  const struct put_audit_settings *request)
 {
     struct audit_settings now = audit_settings_now(q->turn->state);
     struct confirm_rows rows = {0};
@@ -60,12 +61,12 @@ static void confirm(const struct inquiry *q, const struct put_audit_settings *re
     buf_deinit(&text);
     if (request->ack.kind != ACK_KIND_HERE)
         confirm_unpushed(&rows, q->turn);
-    confirm_answer(q->context, q->turn, q->in, &request->ack, &rows, WIRE_DONE, buf_bytes(&out));
+    confirm_respond(q->context, q->turn, q->in, &request->ack, &rows, WIRE_DONE, buf_bytes(&out));
     confirm_rows_deinit(&rows);
     buf_deinit(&out);
 }
 
-static void put_settings(const struct inquiry *q, const struct put_audit_settings *request)
+static void put_settings(const struct request_ctx *q, const struct put_audit_settings *request)
 {
     struct turn *t = q->turn;
     struct audit_settings wanted = audit_settings_now(t->state);
@@ -77,7 +78,7 @@ static void put_settings(const struct inquiry *q, const struct put_audit_setting
     wanted.age_ms = request->age_ms ? request->age_ms : wanted.age_ms;
     wanted.changed_ms = t->wall_us / KITH_MS;
     wanted.changed_by = wire_text_clip(q->in->who.name, AUDIT_SETTINGS_CHANGED_BY_MAX);
-    const char *why = why_not(q->context, &wanted);
+    const char *why = validate_settings(q->context, &wanted);
 
     if (why) {
         turn_fail(t, q->in, FAIL_CODE_REJECTED, "%s", why);
@@ -88,14 +89,14 @@ static void put_settings(const struct inquiry *q, const struct put_audit_setting
                   /* major= */ 0, /* expires_ms= */ 0) != 0)
         turn_fail(t, q->in, FAIL_CODE_NOT_READY, "this host cannot store the change now");
     else
-        confirm(q, request);
+        reply_settings_stored(q, request);
     buf_deinit(&value);
 }
 
 /* ---- lines and heads ---- */
 
 /* An empty name means this host. If there is no such host, fails the request and returns NULL. */
-static const struct member *find_host(struct inquiry *q, struct bytes name)
+static const struct member *find_host(struct request_ctx *q, struct bytes name)
 {
     const struct members *all = q->context->catalog.members;
     const struct member *m =
@@ -109,7 +110,7 @@ static const struct member *find_host(struct inquiry *q, struct bytes name)
 }
 
 /* Returns false if the request has been forwarded or failed instead. */
-static bool is_for_this_host(struct inquiry *q, struct bytes name, enum wire_kind kind)
+static bool is_for_this_host(struct request_ctx *q, struct bytes name, enum wire_kind kind)
 {
     if (q->wait.forwarded || !name.len)
         return true;
@@ -121,11 +122,11 @@ static bool is_for_this_host(struct inquiry *q, struct bytes name, enum wire_kin
     if (m->row && m->row->feature < FEATURE_AUDIT)
         reads_fail(q->turn, &q->wait, FAIL_CODE_NOT_FOUND, "its version of kithd has no audit log");
     else
-        reads_hand_on(q->reads, q->context, q->turn, q->in, &q->wait, kind);
+        reads_forward(q->reads, q->context, q->turn, q->in, &q->wait, kind);
     return false;
 }
 
-static void get_page(struct inquiry *q, const struct get_audit *request)
+static void get_page(struct request_ctx *q, const struct get_audit *request)
 {
     struct audit *a = q->context->audit;
 
@@ -137,7 +138,8 @@ static void get_page(struct inquiry *q, const struct get_audit *request)
     audit_read(a, q->turn, q->wait.number, q->in->payload);
 }
 
-static void get_heads(struct inquiry *q, const struct get_audit_heads *request, struct arena *mem)
+static void get_heads(struct request_ctx *q, const struct get_audit_heads *request,
+                      struct arena *mem)
 {
     struct audit *a = q->context->audit;
     struct turn *t = q->turn;
@@ -145,19 +147,20 @@ static void get_heads(struct inquiry *q, const struct get_audit_heads *request, 
 
     if (!is_for_this_host(q, request->node, WIRE_GET_AUDIT_HEADS))
         return;
-    const struct member *of = find_host(q, request->of);
+    const struct member *subject = find_host(q, request->of);
 
-    if (!of)
+    if (!subject)
         return;
-    struct audit_heads says = witness_heads(
-        &a->witness, &of->id, t->wall_us / KITH_MS - (int64_t)a->settings.age_ms, mem);
+    struct audit_heads witnessed = witness_heads(
+        &a->witness, &subject->id, t->wall_us / KITH_MS - (int64_t)a->settings.age_ms, mem);
 
-    if (ulid_equal(&of->id, &a->self) && a->chain.number)
+    if (ulid_equal(&subject->id, &a->self) && a->chain.number)
         audit_sign(a, t, &note);
     struct bytes own = buf_bytes(&note);
     uint64_t before = effects_wait(t->out, own.len ? state_unstored(t->state) : 0);
 
-    audit_heads_encode(&out, own.len ? &(struct audit_heads){.notes = &own, .notes_n = 1} : &says);
+    audit_heads_encode(&out,
+                       own.len ? &(struct audit_heads){.notes = &own, .notes_n = 1} : &witnessed);
     reads_reply(t, &q->wait, WIRE_AUDIT_HEADS, buf_bytes(&out));
     effects_wait(t->out, before);
     buf_deinit(&note);
@@ -165,7 +168,7 @@ static void get_heads(struct inquiry *q, const struct get_audit_heads *request, 
 }
 
 /* Only acknowledges. The authorizer writes the audit line, and holds this response until the line is on disk. */
-static void take_bus_change(const struct inquiry *q)
+static void ack_bus_change(const struct request_ctx *q)
 {
     struct buf out = {0};
 
@@ -177,7 +180,7 @@ static void take_bus_change(const struct inquiry *q)
 void audit_requests_receive(struct reads *r, struct context *c, struct turn *t,
                             const struct incoming *in, uint32_t kind, bool forwarded)
 {
-    struct inquiry q = {r, c, t, in, reads_begin(r, in, forwarded)};
+    struct request_ctx q = {r, c, t, in, reads_begin(r, in, forwarded)};
     const struct wire_struct *type = frame_kind(kind)->type;
     struct arena mem = {0};
     void *request = arena_alloc(&mem, type->size);
@@ -192,13 +195,13 @@ void audit_requests_receive(struct reads *r, struct context *c, struct turn *t,
     else if (kind == WIRE_GET_AUDIT_SETTINGS)
         get_settings(&q);
     else if (kind == WIRE_BUS_CHANGE)
-        take_bus_change(&q);
+        ack_bus_change(&q);
     else
         put_settings(&q, request);
     arena_deinit(&mem);
 }
 
-void audit_requests_answered(struct reads *r, struct context *c, struct turn *t,
+void audit_requests_complete(struct reads *r, struct context *c, struct turn *t,
                              const struct event_audited *e)
 {
     struct audit_page page;
@@ -206,7 +209,7 @@ void audit_requests_answered(struct reads *r, struct context *c, struct turn *t,
     struct buf out = {0};
     struct read_wait w;
 
-    audit_filed(c->audit, t, e);
+    audit_flush_done(c->audit, t, e);
     if (!e->request || !reads_take(r, e->request, &w))
         return;
     if (e->unread.len || audit_page_decode(&page, e->answer, /* mem= */ NULL, &err) != 0) {

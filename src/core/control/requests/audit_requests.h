@@ -8,7 +8,7 @@
 
 void audit_requests_receive(struct reads *r, struct context *c, struct turn *t,
                             const struct incoming *in, uint32_t kind, bool forwarded);
-void audit_requests_answered(struct reads *r, struct context *c, struct turn *t,
+void audit_requests_complete(struct reads *r, struct context *c, struct turn *t,
                              const struct event_audited *e);
 
 #endif

@@ -5,7 +5,7 @@
 #include "core/wire/text.h"
 #include "lib/base/mem.h"
 
-static void drop(struct backups *b, uint32_t index)
+static void remove_wait(struct backups *b, uint32_t index)
 {
     mem_free((void *)(uintptr_t)b->waits[index].path.data);
     b->waits[index] = b->waits[--b->count];
@@ -14,12 +14,12 @@ static void drop(struct backups *b, uint32_t index)
 void backups_deinit(struct backups *b)
 {
     while (b->count)
-        drop(b, 0);
+        remove_wait(b, 0);
 }
 
 /* The backup starts once all acknowledged writes, and those of this step, are on disk. */
-static void begin(struct backups *backups, struct turn *t, const struct incoming *in,
-                  struct bytes path)
+static void request_backup(struct backups *backups, struct turn *t, const struct incoming *in,
+                           struct bytes path)
 {
     struct backup_wait *w = &backups->waits[backups->count++];
     uint64_t before = effects_wait(t->out, state_unstored(t->state));
@@ -50,11 +50,12 @@ void backup_receive(struct backups *backups, struct turn *t, const struct incomi
     else if (backups->count == BACKUPS_MAX)
         turn_fail(t, in, FAIL_CODE_BUSY, "other backups are being written: try again");
     else
-        begin(backups, t, in, request.path);
+        request_backup(backups, t, in, request.path);
     arena_deinit(&mem);
 }
 
-static void answer(struct turn *t, const struct incoming *in, struct bytes path, uint64_t bytes)
+static void reply_backed_up(struct turn *t, const struct incoming *in, struct bytes path,
+                            uint64_t bytes)
 {
     struct buf text = {0}, out = {0};
 
@@ -81,10 +82,10 @@ void backup_done(struct backups *b, struct turn *t, const struct event_backed_up
             turn_fail(t, &in, FAIL_CODE_REJECTED, "no backup was made: " BYTES_FMT,
                       BYTES_ARG(e->why));
         else
-            answer(t, &in, b->waits[k].path, e->bytes);
+            reply_backed_up(t, &in, b->waits[k].path, e->bytes);
         journal_add(t->journal, t->wall_us / KITH_MS, e->why.len ? "backup-failed" : "backup",
                     b->waits[k].path, BYTES_FMT, BYTES_ARG(e->why));
-        drop(b, k);
+        remove_wait(b, k);
         return;
     }
 }

@@ -17,7 +17,7 @@
 
 #define READERS_MAX 4u /* restic needs about 100 MiB to derive its key */
 
-struct asking {
+struct request_ctx {
     struct reads *reads;
     struct context *c;
     struct turn *t;
@@ -28,14 +28,14 @@ struct asking {
 
 #define REFUSE(a, code, ...) (reads_fail((a)->t, &(a)->wait, FAIL_CODE_##code, __VA_ARGS__), false)
 
-static bool find_service(struct asking *a, struct bytes name, const struct service **ret)
+static bool find_service(struct request_ctx *a, struct bytes name, const struct service **ret)
 {
     *ret = catalog_find(&a->c->catalog, name);
-    return (*ret && service_kept(&a->c->catalog, *ret)) ||
+    return (*ret && service_exists(&a->c->catalog, *ret)) ||
            REFUSE(a, NOT_FOUND, "there is no service " BYTES_FMT, BYTES_ARG(name));
 }
 
-static bool has_no_backups(struct asking *a, const struct service *s)
+static bool fail_no_backups(struct request_ctx *a, const struct service *s)
 {
     return REFUSE(a, REJECTED, BYTES_FMT " has no backups: add `backup: {to: URL}` to it",
                   BYTES_ARG(s->row.name));
@@ -43,7 +43,7 @@ static bool has_no_backups(struct asking *a, const struct service *s)
 
 /* Locates the repository of `from`, by default that of `s`. For a removed service it uses the backup settings of `s`
  * or, if `s` is a restore drill, of the drill's original service. */
-static bool find_source(struct asking *a, const struct service *s, struct bytes from,
+static bool find_source(struct request_ctx *a, const struct service *s, struct bytes from,
                         struct backup_source *ret)
 {
     const struct service *owner = from.len ? catalog_named(&a->c->catalog, from) : s;
@@ -56,7 +56,7 @@ static bool find_source(struct asking *a, const struct service *s, struct bytes 
         return REFUSE(a, REJECTED, "\"" BYTES_FMT "\" is not the name of a service",
                       BYTES_ARG(from));
     if (!keys->backed_up)
-        return has_no_backups(a, owner ? owner : s);
+        return fail_no_backups(a, owner ? owner : s);
     *ret = backup_source_of(service_spec(&a->c->catalog, keys)->backup,
                             from.len ? from : s->row.name, &a->mem);
     return true;
@@ -64,20 +64,20 @@ static bool find_source(struct asking *a, const struct service *s, struct bytes 
 
 /* ---- backups and restores ---- */
 
-static bool may_ask(struct asking *a, const struct service *s, const struct backup_scope *scope,
-                    const struct ulid *id)
+static bool check_slot_ready(struct request_ctx *a, const struct service *s,
+                             const struct backup_scope *scope, const struct ulid *id)
 {
     struct backup_status_row status = backup_status_of(a->t->state, &s->id, &scope->slot, &a->mem);
     struct backup_request_row other;
 
     if (ulid_equal(&status.request, id))
         return true;
-    if (!node_lives(&a->c->catalog, &scope->node))
+    if (!node_is_alive(&a->c->catalog, &scope->node))
         return REFUSE(a, REJECTED,
                       "the data of " BYTES_FMT "/" BYTES_FMT " is on " BYTES_FMT
                       ", which is down. To restore it on another host, first run `kith %s --empty`",
                       BYTES_ARG(s->row.name), BYTES_ARG(scope->slot_name),
-                      BYTES_ARG(node_called(&a->c->catalog, &scope->node)),
+                      BYTES_ARG(node_display_name(&a->c->catalog, &scope->node)),
                       scope->parts[0].directory.len ? "move SERVICE/SLOT" : "volume move VOLUME");
     if (scope->moving)
         return REFUSE(a, REJECTED, "the data of " BYTES_FMT " is moving: wait until that is done",
@@ -92,7 +92,7 @@ static bool may_ask(struct asking *a, const struct service *s, const struct back
     return true;
 }
 
-static bool put_request(struct asking *a, const struct service *s, const struct slot *slot,
+static bool put_request(struct request_ctx *a, const struct service *s, const struct slot *slot,
                         const struct backup_request_row *request)
 {
     struct backup_key key = backup_key(BACKUP_REQUEST, &s->id, slot);
@@ -107,8 +107,8 @@ static bool put_request(struct asking *a, const struct service *s, const struct 
 }
 
 /* Clients retry after NOT_READY, which covers the moment in which a service starts on a new host. */
-static bool has_no_data(struct asking *a, const struct service *s, struct bytes slot,
-                        uint32_t slots_n)
+static bool fail_no_data(struct request_ctx *a, const struct service *s, struct bytes slot,
+                         uint32_t slots_n)
 {
     const struct service_spec *spec = service_spec(&a->c->catalog, s);
     struct bytes names[BACKUP_PARTS_MAX];
@@ -127,8 +127,8 @@ static bool has_no_data(struct asking *a, const struct service *s, struct bytes 
 }
 
 /* Checks all selected slots before it writes a request row for any of them. */
-static bool ask_hosts(struct asking *a, const struct service *s, struct bytes slot,
-                      struct backup_request_row request)
+static bool submit_requests(struct request_ctx *a, const struct service *s, struct bytes slot,
+                            struct backup_request_row request)
 {
     const struct backup_scope *all;
     uint32_t n = backup_scopes(&all, &a->c->catalog, s, &a->mem), first = 0;
@@ -140,14 +140,14 @@ static bool ask_hosts(struct asking *a, const struct service *s, struct bytes sl
     while (slot.len && first < n && !bytes_equal(all[first].slot_name, slot))
         first++;
     if (first == n)
-        return has_no_data(a, s, slot, n);
+        return fail_no_data(a, s, slot, n);
     if (slot.len)
         n = first + 1;
     if (request.snapshot.len && n - first > 1)
         return REFUSE(a, REJECTED, "a snapshot has the data of one slot: write " BYTES_FMT "/SLOT",
                       BYTES_ARG(s->row.name));
     for (uint32_t k = first; k < n; k++) {
-        if (!may_ask(a, s, &all[k], &request.id))
+        if (!check_slot_ready(a, s, &all[k], &request.id))
             return false;
     }
     for (uint32_t k = first; k < n; k++) {
@@ -163,22 +163,24 @@ static bool ask_hosts(struct asking *a, const struct service *s, struct bytes sl
     return true;
 }
 
-static bool start(struct asking *a, const struct start_backup *r)
+static bool handle_start_backup(struct request_ctx *a, const struct start_backup *r)
 {
     const struct service *s;
 
-    return find_service(a, r->service, &s) && (s->backed_up || has_no_backups(a, s)) &&
-           ask_hosts(a, s, r->slot, (struct backup_request_row){.id = r->id, .force = r->force});
+    return find_service(a, r->service, &s) && (s->backed_up || fail_no_backups(a, s)) &&
+           submit_requests(a, s, r->slot,
+                           (struct backup_request_row){.id = r->id, .force = r->force});
 }
 
 /* Restoring into a copy of a service must not overwrite a volume that the original uses. */
-static bool shares_no_volume(struct asking *a, const struct service *s, struct bytes from)
+static bool shares_no_volume(struct request_ctx *a, const struct service *s, struct bytes from)
 {
     const struct service *owner = from.len ? catalog_named(&a->c->catalog, from) : NULL;
     struct bytes names[BACKUP_PARTS_MAX];
     uint32_t n = backup_volume_names(service_spec(&a->c->catalog, s), names);
 
-    for (uint32_t k = 0; owner && owner != s && service_kept(&a->c->catalog, owner) && k < n; k++) {
+    for (uint32_t k = 0; owner && owner != s && service_exists(&a->c->catalog, owner) && k < n;
+         k++) {
         if (spec_mounts_volume(service_spec(&a->c->catalog, owner), names[k]))
             return REFUSE(a, REJECTED,
                           "the restore would replace the volume " BYTES_FMT ", which " BYTES_FMT
@@ -188,7 +190,7 @@ static bool shares_no_volume(struct asking *a, const struct service *s, struct b
     return true;
 }
 
-static bool restore(struct asking *a, const struct restore_backup *r)
+static bool handle_restore(struct request_ctx *a, const struct restore_backup *r)
 {
     struct backup_request_row request = {
         .id = r->id, .restore = true, .snapshot = r->snapshot, .at_ms = r->at_ms};
@@ -197,34 +199,34 @@ static bool restore(struct asking *a, const struct restore_backup *r)
     if (r->snapshot.len && r->at_ms)
         return REFUSE(a, REJECTED, "give a snapshot or a time, not both");
     return find_service(a, r->service, &s) && find_source(a, s, r->from, &request.source) &&
-           shares_no_volume(a, s, r->from) && ask_hosts(a, s, r->slot, request);
+           shares_no_volume(a, s, r->from) && submit_requests(a, s, r->slot, request);
 }
 
 /* ---- reading a repository ---- */
 
-static bool read_repository(struct asking *a, enum backup_task task,
+static bool read_repository(struct request_ctx *a, enum backup_task task,
                             const struct backup_source *source)
 {
     struct backup_order order = {.task = task};
     uint32_t readers = 0;
 
     for (uint32_t k = 0; k < a->reads->count; k++)
-        readers += a->reads->waits[k].patience_us == BACKUP_READ_TIME &&
+        readers += a->reads->waits[k].timeout_us == BACKUP_READ_TIMEOUT &&
                    ulid_is_zero(&a->reads->waits[k].node);
     if (readers >= READERS_MAX)
         return REFUSE(a, BUSY, "this host is reading too many repositories: try again");
-    const char *wrong = backup_order_open(&order, a->c, a->t, source, &a->mem);
+    const char *error = backup_order_open(&order, a->c, a->t, source, &a->mem);
 
-    if (!wrong && reads_add(a->reads, a->c, a->t, &a->wait))
+    if (!error && reads_add(a->reads, a->c, a->t, &a->wait))
         backup_order_send(a->t, &order,
                           a->wait.number |
                               (task == BACKUP_TASK_LIST ? LISTS_SNAPSHOTS : READS_SECRETS));
     backup_order_wipe(&order);
-    return !wrong || REFUSE(a, REJECTED, "cannot open the repository: %s", wrong);
+    return !error || REFUSE(a, REJECTED, "cannot open the repository: %s", error);
 }
 
 /* Prefers the host that has the data, since a repository in a local directory may exist only there. */
-static bool list_snapshots(struct asking *a, const struct get_snapshots *r)
+static bool list_snapshots(struct request_ctx *a, const struct get_snapshots *r)
 {
     const struct backup_scope *scopes;
     struct backup_source source;
@@ -233,46 +235,47 @@ static bool list_snapshots(struct asking *a, const struct get_snapshots *r)
     if (!find_service(a, r->service, &s) || !find_source(a, s, r->from, &source))
         return false;
     if (a->wait.forwarded || !backup_scopes(&scopes, &a->c->catalog, s, &a->mem) ||
-        ulid_equal(&scopes->node, &a->c->self) || !node_lives(&a->c->catalog, &scopes->node))
+        ulid_equal(&scopes->node, &a->c->self) || !node_is_alive(&a->c->catalog, &scopes->node))
         return read_repository(a, BACKUP_TASK_LIST, &source);
     a->wait.node = scopes->node;
-    reads_hand_on(a->reads, a->c, a->t, a->in, &a->wait, WIRE_GET_SNAPSHOTS);
+    reads_forward(a->reads, a->c, a->t, a->in, &a->wait, WIRE_GET_SNAPSHOTS);
     return true;
 }
 
-static bool read_secrets(struct asking *a, const struct restore_secrets *r)
+static bool read_secrets(struct request_ctx *a, const struct restore_secrets *r)
 {
     struct backup_source source = {
         r->repository, r->password.len ? r->password : bytes_str(BACKUP_PASSWORD_SECRET),
         r->credentials};
     struct backup_target target;
-    const char *wrong = backup_target_parse(&target, r->repository);
+    const char *error = backup_target_parse(&target, r->repository);
 
-    if (wrong)
-        return REFUSE(a, REJECTED, "the repository %s", wrong);
+    if (error)
+        return REFUSE(a, REJECTED, "the repository %s", error);
     return read_repository(a, BACKUP_TASK_SECRETS, &source);
 }
 
 void backup_request_receive(struct reads *r, struct context *c, struct turn *t,
                             const struct incoming *in, uint32_t kind)
 {
-    struct asking a = {r, c, t, in, reads_begin(r, in, in->envelope->kind == WIRE_FORWARD), {0}};
+    struct request_ctx a = {r,  c, t, in, reads_begin(r, in, in->envelope->kind == WIRE_FORWARD),
+                            {0}};
     const struct wire_struct *type = frame_kind((enum wire_kind)kind)->type;
     void *request = arena_alloc(&a.mem, type->size);
     struct wire_error err;
 
-    a.wait.patience_us = BACKUP_READ_TIME;
+    a.wait.timeout_us = BACKUP_READ_TIMEOUT;
     if (kind == WIRE_GET_BACKUPS)
-        backup_list_answer(c, t, in);
+        backup_list_respond(c, t, in);
     else if (wire_decode(request, type, in->payload, &a.mem, &err) != 0)
         reads_fail(t, &a.wait, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
     else if (members_feature(c->catalog.members) < FEATURE_BACKUPS)
         reads_fail(t, &a.wait, FAIL_CODE_REJECTED,
                    "some hosts run a version without backups: upgrade them first");
     else if (kind == WIRE_START_BACKUP)
-        (void)start(&a, request);
+        (void)handle_start_backup(&a, request);
     else if (kind == WIRE_RESTORE_BACKUP)
-        (void)restore(&a, request);
+        (void)handle_restore(&a, request);
     else if (kind == WIRE_GET_SNAPSHOTS)
         (void)list_snapshots(&a, request);
     else
@@ -331,7 +334,7 @@ static void set_secrets(const struct context *c, struct turn *t, const struct re
     arena_deinit(&mem);
 }
 
-bool backup_request_answered(struct reads *r, struct context *c, struct turn *t,
+bool backup_request_complete(struct reads *r, struct context *c, struct turn *t,
                              const struct event_data_moved *e)
 {
     const uint64_t marks = LISTS_SNAPSHOTS | READS_SECRETS;

@@ -7,13 +7,13 @@
 #include "core/control/common/context.h"
 #include "core/control/requests/reads.h"
 
-#define BACKUP_READ_TIME (100 * KITH_SEC)
+#define BACKUP_READ_TIMEOUT (100 * KITH_SEC)
 
 /* `kind` is that of the message, which may be inside a `forward`. */
 void backup_request_receive(struct reads *r, struct context *c, struct turn *t,
                             const struct incoming *in, uint32_t kind);
 /* Returns false if the event does not belong to a pending repository read. */
-bool backup_request_answered(struct reads *r, struct context *c, struct turn *t,
+bool backup_request_complete(struct reads *r, struct context *c, struct turn *t,
                              const struct event_data_moved *e);
 
 #endif

@@ -13,14 +13,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define LIMIT 100u
+#define DEFAULT_LIMIT 100u
 
 struct finding {
     struct blame_entry entry;
     uint64_t stamp; /* the row's HLC timestamp; orders entries within one millisecond */
 };
 
-struct inquiry {
+struct blame_query {
     const struct context *context;
     const struct state *state;
     struct ulid service;
@@ -29,14 +29,14 @@ struct inquiry {
     struct arena *mem;
 };
 
-static void add(struct inquiry *q, const struct blame_entry *entry, uint64_t stamp)
+static void add_finding(struct blame_query *q, const struct blame_entry *entry, uint64_t stamp)
 {
     if (!(q->count & (q->count - 1))) /* double the capacity at each power of two */
         q->found = mem_grow(q->found, q->count ? 2 * q->count : 1, sizeof(*q->found));
     q->found[q->count++] = (struct finding){*entry, stamp};
 }
 
-static struct bytes keep(struct inquiry *q, struct buf *text)
+static struct bytes move_to_arena(struct blame_query *q, struct buf *text)
 {
     struct bytes ret = wire_text_make(q->mem, buf_bytes(text), BLAME_ENTRY_WHAT_MAX);
 
@@ -55,7 +55,7 @@ static bool names_service(const struct command_row *command, const struct ulid *
     return k < command->services_n;
 }
 
-static void say_alteration(struct buf *out, const struct alteration *a)
+static void print_alteration(struct buf *out, const struct alteration *a)
 {
     buf_str(out, out->len ? ", " : "");
     if (a->aspect == ASPECT_CREATED)
@@ -71,20 +71,20 @@ static void say_alteration(struct buf *out, const struct alteration *a)
 }
 
 /* Describes what the command did to this service. Empty if it did nothing. */
-static struct bytes what_of(struct inquiry *q, const struct command_row *command,
-                            const struct command_info *info)
+static struct bytes describe_change(struct blame_query *q, const struct command_row *command,
+                                    const struct command_info *info)
 {
     struct buf text = {0};
 
     /* An apply of several services has only one generic summary, so list this service's alterations instead. */
-    bool plain =
+    bool itemize =
         command->kind == COMMAND_KIND_APPLY && command->altered_n && command->services_n > 1;
 
-    for (uint32_t k = 0; plain && k < command->altered_n; k++) {
+    for (uint32_t k = 0; itemize && k < command->altered_n; k++) {
         if (ulid_equal(&command->altered[k].of, &q->service))
-            say_alteration(&text, &command->altered[k]);
+            print_alteration(&text, &command->altered[k]);
     }
-    for (uint32_t k = 0; !plain && k < info->history_n && !text.len; k++) {
+    for (uint32_t k = 0; !itemize && k < info->history_n && !text.len; k++) {
         struct bytes why = info->history[k].why;
 
         if (info->history[k].state == COMMAND_STATE_ACCEPTED &&
@@ -93,10 +93,10 @@ static struct bytes what_of(struct inquiry *q, const struct command_row *command
     }
     if (!info->history_n) /* the history was deleted when its host was forgotten */
         buf_str(&text, command_kind_name(command->kind));
-    return keep(q, &text);
+    return move_to_arena(q, &text);
 }
 
-static void add_command(struct inquiry *q, const struct row *row, struct arena *scratch)
+static void add_command(struct blame_query *q, const struct row *row, struct arena *scratch)
 {
     struct command_row command;
     struct command_info info;
@@ -104,20 +104,20 @@ static void add_command(struct inquiry *q, const struct row *row, struct arena *
 
     memcpy(id.b, row->key.data, sizeof(id.b));
     if (!command_read(q->state, &id, &command, scratch) || !names_service(&command, &q->service) ||
-        !command_look(q->context, q->state, &id, &info, scratch))
+        !command_read_info(q->context, q->state, &id, &info, scratch))
         return;
     struct blame_entry entry = {.at_ms = command.at_ms,
                                 .by = arena_bytes(q->mem, command.author),
                                 .kind = bytes_str(command_kind_name(command.kind)),
-                                .what = what_of(q, &command, &info),
+                                .what = describe_change(q, &command, &info),
                                 .command = id,
                                 .cause = command.cause};
 
     if (entry.what.len)
-        add(q, &entry, /* stamp= */ row->version.minor);
+        add_finding(q, &entry, /* stamp= */ row->version.minor);
 }
 
-static void add_commands(struct inquiry *q)
+static void add_commands(struct blame_query *q)
 {
     struct arena scratch = {0};
     struct row row = {0};
@@ -131,7 +131,7 @@ static void add_commands(struct inquiry *q)
 
 /* ---- rollbacks and placements ---- */
 
-static void add_rollbacks(struct inquiry *q)
+static void add_rollbacks(struct blame_query *q)
 {
     struct bytes all = ulid_bytes(&q->service);
 
@@ -146,17 +146,17 @@ static void add_rollbacks(struct inquiry *q)
             continue;
         buf_printf(&text, "rolled back to the previous version: " BYTES_FMT,
                    BYTES_ARG(verdict.why));
-        add(q,
-            &(struct blame_entry){.at_ms = verdict.at_ms,
-                                  .by = bytes_str("rollback"),
-                                  .kind = bytes_str("rollback"),
-                                  .what = keep(q, &text),
-                                  .cause = version_command(q->state, &q->service, &spec)},
-            row->version.minor);
+        add_finding(q,
+                    &(struct blame_entry){.at_ms = verdict.at_ms,
+                                          .by = bytes_str("rollback"),
+                                          .kind = bytes_str("rollback"),
+                                          .what = move_to_arena(q, &text),
+                                          .cause = version_command(q->state, &q->service, &spec)},
+                    row->version.minor);
     }
 }
 
-static void add_move(struct inquiry *q, const struct placement *p,
+static void add_move(struct blame_query *q, const struct placement *p,
                      const struct placement_move *move)
 {
     struct buf text = {0};
@@ -167,19 +167,19 @@ static void add_move(struct inquiry *q, const struct placement *p,
         buf_str(&text, " is withdrawn");
     else
         buf_printf(&text, " moves to " BYTES_FMT,
-                   BYTES_ARG(node_called(&q->context->catalog, &move->node)));
+                   BYTES_ARG(node_display_name(&q->context->catalog, &move->node)));
     buf_printf(&text, ": " BYTES_FMT, BYTES_ARG(move->why));
     /* Sorts after its cause, in insertion order. */
-    add(q,
-        &(struct blame_entry){.at_ms = move->at_ms,
-                              .by = bytes_str("placement"),
-                              .kind = bytes_str("placement"),
-                              .what = keep(q, &text),
-                              .cause = move->cause},
-        /* stamp= */ UINT64_MAX - (UINT32_MAX - q->count));
+    add_finding(q,
+                &(struct blame_entry){.at_ms = move->at_ms,
+                                      .by = bytes_str("placement"),
+                                      .kind = bytes_str("placement"),
+                                      .what = move_to_arena(q, &text),
+                                      .cause = move->cause},
+                /* stamp= */ UINT64_MAX - (UINT32_MAX - q->count));
 }
 
-static void add_placements(struct inquiry *q, const struct service *s)
+static void add_placements(struct blame_query *q, const struct service *s)
 {
     struct placement *p;
     uint32_t slots = 0;
@@ -199,7 +199,7 @@ static void add_placements(struct inquiry *q, const struct service *s)
 
 /* ---- the response ---- */
 
-static void add_chain(struct inquiry *q, struct blame_entry *entry)
+static void add_cause_chain(struct blame_query *q, struct blame_entry *entry)
 {
     struct bytes *chain = arena_array(q->mem, BLAME_ENTRY_CHAIN_MAX_ITEMS, sizeof(*chain));
     struct ulid id = entry->cause;
@@ -219,7 +219,7 @@ static void add_chain(struct inquiry *q, struct blame_entry *entry)
     arena_deinit(&scratch);
 }
 
-static int by_time(const void *a, const void *b)
+static int compare_by_time(const void *a, const void *b)
 {
     const struct finding *x = a, *y = b;
 
@@ -229,17 +229,18 @@ static int by_time(const void *a, const void *b)
                                 : ulid_compare(&x->entry.command, &y->entry.command);
 }
 
-static void answer(struct inquiry *q, struct turn *t, const struct incoming *in, uint32_t limit)
+static void send_findings(struct blame_query *q, struct turn *t, const struct incoming *in,
+                          uint32_t limit)
 {
     uint32_t n = q->count < limit ? (uint32_t)q->count : limit;
     struct blame_entry *entries = arena_array(q->mem, n, sizeof(*entries));
     struct buf out = {0};
 
     if (q->count)
-        qsort(q->found, q->count, sizeof(*q->found), by_time);
+        qsort(q->found, q->count, sizeof(*q->found), compare_by_time);
     for (uint32_t k = 0; k < n; k++) {
         entries[k] = q->found[q->count - n + k].entry;
-        add_chain(q, &entries[k]);
+        add_cause_chain(q, &entries[k]);
     }
     blame_encode(&out, &(struct blame){.entries = entries, .entries_n = n});
     reply_send(t, in, WIRE_BLAME, &out);
@@ -273,11 +274,11 @@ static bool find_removed(const struct state *state, struct bytes name, struct ul
     return found;
 }
 
-static void inquire(struct inquiry *q, struct turn *t, const struct incoming *in,
-                    const struct get_blame *request)
+static void run_blame_query(struct blame_query *q, struct turn *t, const struct incoming *in,
+                            const struct get_blame *request)
 {
-    const struct service *s = catalog_meant(&q->context->catalog, request->service);
-    uint32_t limit = request->limit ? request->limit : LIMIT;
+    const struct service *s = catalog_resolve(&q->context->catalog, request->service);
+    uint32_t limit = request->limit ? request->limit : DEFAULT_LIMIT;
 
     if (s) {
         q->service = s->id;
@@ -290,20 +291,20 @@ static void inquire(struct inquiry *q, struct turn *t, const struct incoming *in
     add_rollbacks(q);
     if (s)
         add_placements(q, s);
-    answer(q, t, in, limit < BLAME_ENTRIES_MAX_ITEMS ? limit : BLAME_ENTRIES_MAX_ITEMS);
+    send_findings(q, t, in, limit < BLAME_ENTRIES_MAX_ITEMS ? limit : BLAME_ENTRIES_MAX_ITEMS);
 }
 
 void blame_answer(const struct context *c, struct turn *t, const struct incoming *in)
 {
     struct arena mem = {0};
-    struct inquiry q = {.context = c, .state = t->state, .mem = &mem};
+    struct blame_query q = {.context = c, .state = t->state, .mem = &mem};
     struct get_blame request;
     struct wire_error err;
 
     if (get_blame_decode(&request, in->payload, &mem, &err))
         reply_bad(t, in, &err);
     else
-        inquire(&q, t, in, &request);
+        run_blame_query(&q, t, in, &request);
     mem_free(q.found);
     arena_deinit(&mem);
 }

@@ -8,40 +8,42 @@
  *
  * The response is sent when every check has finished and their changes are on this host's disk. A local check finishes
  * when it has run, is lost (HEALTH_LOST), or its process is gone. A remote check finishes when its host has responded,
- * is no longer alive, or is silent for longer than a local check can take plus CHECK_NOW_WAY. So no request waits
- * forever. At most CHECK_ASKS_MAX requests wait at a time.
+ * is no longer alive, or is silent for longer than a local check can take plus CHECK_NOW_ROUND_TRIP. So no request
+ * waits forever. At most CHECK_REQUESTS_MAX requests wait at a time.
  */
 #include "core/state/turn.h"
 
-#define CHECK_ASKS_MAX 64u /* requests in flight */
+#define CHECK_REQUESTS_MAX 64u /* requests in flight */
 /* Checks per request; the limit of check_results in proto/client.toml. */
-#define CHECK_TARGETS_MAX 256u
-#define CHECK_NOW_WAY     (2 * KITH_SEC)
+#define CHECK_TARGETS_MAX    256u
+#define CHECK_NOW_ROUND_TRIP (2 * KITH_SEC)
 /* Base of the correlation ids of forwarded checks. forwarding.h uses higher ids, and reads.h lower ones. */
-#define CHECK_NOW_FIRST (UINT64_C(1) << 61)
+#define CHECK_NOW_ID_BASE (UINT64_C(1) << 61)
 
 struct context;
 struct control;
 struct locals;
-struct check_ask;
+struct check_request;
 
-struct check_asks {          /* zero-initialize for an empty set */
-    struct check_ask *items; /* owned */
+struct check_requests {          /* zero-initialize for an empty set */
+    struct check_request *items; /* owned */
     uint32_t count;
     uint64_t last;
 };
 
-void check_asks_deinit(struct check_asks *a);
+void check_requests_deinit(struct check_requests *a);
 
 /* Handles an authorized check_now. `forwarded` is set if it arrived inside a `forward` message. */
-void check_now_ask(struct control *c, struct turn *t, const struct incoming *in, bool forwarded);
+void check_now_on_request(struct control *c, struct turn *t, const struct incoming *in,
+                          bool forwarded);
 /* Call when a local check has finished, after its result has been applied to the instance. */
-void check_now_checked(struct locals *locals, struct check_asks *check_asks, struct turn *t,
+void check_now_checked(struct locals *locals, struct check_requests *requests, struct turn *t,
                        const struct event_checked *e);
 /* Handles a `forwarded` response. Returns false if the correlation id is below this module's range. */
-bool check_now_forwarded(struct check_asks *check_asks, struct turn *t, const struct incoming *in);
+bool check_now_forwarded(struct check_requests *requests, struct turn *t,
+                         const struct incoming *in);
 /* Fails the checks that can no longer finish. Returns the next deadline. */
-kith_time check_now_settle(struct locals *locals, struct check_asks *check_asks, struct context *c,
-                           struct turn *t);
+kith_time check_now_settle(struct locals *locals, struct check_requests *requests,
+                           struct context *c, struct turn *t);
 
 #endif

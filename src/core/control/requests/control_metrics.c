@@ -10,32 +10,33 @@
 
 #include <string.h>
 
-#define INSTANCE_SERIES 4 /* series that this file adds per instance */
-#define SERVICE_SERIES  3
-#define SIZED_MAX       64u     /* series patterns for vertical autoscaling */
-#define ALL_OF_IT       100000u /* in thousandths of a percent */
+#define INSTANCE_SERIES     4 /* series that this file adds per instance */
+#define SERVICE_SERIES      3
+#define RESIZE_PATTERNS_MAX 64u     /* series patterns for vertical autoscaling */
+#define HUNDRED_PERCENT     100000u /* in thousandths of a percent */
 
 /* ---- collection ---- */
 
-struct telling {
+struct collector {
     const struct context *c;
     const struct locals *locals;
     struct arena mem;
-    struct metric_value *figures;
+    struct metric_value *metrics;
     struct metric_process *processes;
-    uint32_t figures_n, processes_n;
+    uint32_t metrics_n, processes_n;
     const struct app_metrics *apps;
     kith_time now_us;
 };
 
-static void tell(struct telling *w, const char *series, uint64_t value, enum figure_unit unit,
-                 bool adds_up)
+static void add_metric(struct collector *w, const char *series, uint64_t value,
+                       enum figure_unit unit, bool additive)
 {
-    w->figures[w->figures_n++] = (struct metric_value){
-        .series = bytes_str(series), .value = value, .unit = unit, .adds_up = adds_up};
+    w->metrics[w->metrics_n++] = (struct metric_value){
+        .series = bytes_str(series), .value = value, .unit = unit, .adds_up = additive};
 }
 
-static struct bytes name_of(struct telling *w, const struct local *i, const struct service *s)
+static struct bytes instance_prefix(struct collector *w, const struct local *i,
+                                    const struct service *s)
 {
     struct buf slot = {0};
 
@@ -48,8 +49,8 @@ static struct bytes name_of(struct telling *w, const struct local *i, const stru
 }
 
 /* Records whether the instance meets its latency SLO, by the application's p95 or else by the mean check latency. */
-static void tell_in_time(struct telling *w, const struct service *s, struct bytes name,
-                         uint64_t checks_us)
+static void add_latency_slo(struct collector *w, const struct service *s, struct bytes name,
+                            uint64_t checks_us)
 {
     const struct service_spec *spec = service_spec(&w->c->catalog, s);
     uint64_t p95_us = app_metrics_p95(w->apps, name, w->now_us);
@@ -58,51 +59,53 @@ static void tell_in_time(struct telling *w, const struct service *s, struct byte
         return;
     p95_us = p95_us == METRIC_UNKNOWN ? checks_us : p95_us;
     if (p95_us != METRIC_UNKNOWN)
-        p95_us = p95_us <= spec->sla.latency_p95_ms * 1000ull ? ALL_OF_IT : 0;
-    tell(w, arena_printf(&w->mem, BYTES_FMT "/in_time", BYTES_ARG(name)), p95_us,
-         FIGURE_UNIT_PERCENT, /* adds_up= */ false);
+        p95_us = p95_us <= spec->sla.latency_p95_ms * 1000ull ? HUNDRED_PERCENT : 0;
+    add_metric(w, arena_printf(&w->mem, BYTES_FMT "/in_time", BYTES_ARG(name)), p95_us,
+               FIGURE_UNIT_PERCENT, /* additive= */ false);
 }
 
-static void count_starting(struct telling *w, const struct service *s)
+static void count_starting(struct collector *w, const struct service *s)
 {
     const char *series =
         arena_printf(&w->mem, "service/" BYTES_FMT "/" METRIC_STARTING, BYTES_ARG(s->row.name));
 
-    for (uint32_t i = 0; i < w->figures_n; i++) {
-        if (bytes_equal_str(w->figures[i].series, series)) {
-            w->figures[i].value += 1000;
+    for (uint32_t i = 0; i < w->metrics_n; i++) {
+        if (bytes_equal_str(w->metrics[i].series, series)) {
+            w->metrics[i].value += 1000;
             return;
         }
     }
-    tell(w, series, 1000, FIGURE_UNIT_COUNT, /* adds_up= */ false);
+    add_metric(w, series, 1000, FIGURE_UNIT_COUNT, /* additive= */ false);
 }
 
-static void tell_instance(struct telling *w, struct local *i, const struct service *s)
+static void collect_instance(struct collector *w, struct local *i, const struct service *s)
 {
-    struct control_metrics_since *since = &i->figures;
-    struct bytes name = name_of(w, i, s);
+    struct control_metrics_since *since = &i->metrics;
+    struct bytes name = instance_prefix(w, i, s);
     uint64_t none = UINT64_MAX;
 
-    tell(w, arena_printf(&w->mem, BYTES_FMT "/restarts", BYTES_ARG(name)),
-         1000ull * (i->restarts - since->restarts), FIGURE_UNIT_COUNT, /* adds_up= */ true);
-    tell(w, arena_printf(&w->mem, BYTES_FMT "/checks", BYTES_ARG(name)),
-         since->checks ? 100000ull * since->passed / since->checks : none, FIGURE_UNIT_PERCENT,
-         /* adds_up= */ false);
-    tell(w, arena_printf(&w->mem, BYTES_FMT "/check_latency", BYTES_ARG(name)),
-         since->checks ? since->took_us / since->checks : none, FIGURE_UNIT_MS,
-         /* adds_up= */ false);
-    tell_in_time(w, s, name, since->checks ? since->took_us / since->checks : none);
-    bool starting = !i->run_ms && (!i->lasted || since->ready_pid != i->pid); /* never for jobs */
+    add_metric(w, arena_printf(&w->mem, BYTES_FMT "/restarts", BYTES_ARG(name)),
+               1000ull * (i->restarts - since->restarts), FIGURE_UNIT_COUNT, /* additive= */ true);
+    add_metric(w, arena_printf(&w->mem, BYTES_FMT "/checks", BYTES_ARG(name)),
+               since->checks ? 100000ull * since->passed / since->checks : none,
+               FIGURE_UNIT_PERCENT,
+               /* additive= */ false);
+    add_metric(w, arena_printf(&w->mem, BYTES_FMT "/check_latency", BYTES_ARG(name)),
+               since->checks ? since->took_us / since->checks : none, FIGURE_UNIT_MS,
+               /* additive= */ false);
+    add_latency_slo(w, s, name, since->checks ? since->took_us / since->checks : none);
+    bool starting =
+        !i->run_ms && (!i->started_ok || since->ready_pid != i->pid); /* never for jobs */
 
     w->processes[w->processes_n++] =
         (struct metric_process){.of = name, .pid = i->pid, .instance = i->id, .starting = starting};
     if (starting)
         count_starting(w, s);
     *since = (struct control_metrics_since){.restarts = i->restarts,
-                                            .ready_pid = i->lasted ? i->pid : 0};
+                                            .ready_pid = i->started_ok ? i->pid : 0};
 }
 
-static void tell_instances(struct telling *w)
+static void collect_instances(struct collector *w)
 {
     struct local *i;
 
@@ -111,11 +114,11 @@ static void tell_instances(struct telling *w)
         const struct service *s = catalog_get(&w->c->catalog, &i->service);
 
         if (s && s->row.name.len && i->phase != PHASE_IDLE)
-            tell_instance(w, i, s);
+            collect_instance(w, i, s);
     }
 }
 
-static bool runs_here(const struct telling *w, const struct service *s)
+static bool runs_here(const struct collector *w, const struct service *s)
 {
     struct local *i;
 
@@ -127,17 +130,19 @@ static bool runs_here(const struct telling *w, const struct service *s)
     return false;
 }
 
-static void tell_available(struct telling *w, const struct service *s)
+static void add_availability(struct collector *w, const struct service *s)
 {
     const struct catalog *c = &w->c->catalog;
     const struct service_spec *spec = service_spec(c, s);
 
     if (spec && spec->sla.available_ppm && service_wanted(c, s))
-        tell(w, arena_printf(&w->mem, "service/" BYTES_FMT "/available", BYTES_ARG(s->row.name)),
-             service_healthy(c, s) ? ALL_OF_IT : 0, FIGURE_UNIT_PERCENT, /* adds_up= */ false);
+        add_metric(w,
+                   arena_printf(&w->mem, "service/" BYTES_FMT "/available", BYTES_ARG(s->row.name)),
+                   service_healthy(c, s) ? HUNDRED_PERCENT : 0, FIGURE_UNIT_PERCENT,
+                   /* additive= */ false);
 }
 
-static void tell_services(struct telling *w, bool here, uint32_t *left)
+static void collect_services(struct collector *w, bool here, uint32_t *left)
 {
     const struct context *c = w->c;
     const struct service *s;
@@ -147,16 +152,18 @@ static void tell_services(struct telling *w, bool here, uint32_t *left)
         if (!s->row.name.len || !service_has_spec(s) || *left == 0 || runs_here(w, s) != here)
             continue;
         (*left)--;
-        tell(w, arena_printf(&w->mem, "service/" BYTES_FMT "/healthy", BYTES_ARG(s->row.name)),
-             1000ull * service_healthy(&c->catalog, s), FIGURE_UNIT_COUNT, /* adds_up= */ false);
-        tell(w, arena_printf(&w->mem, "service/" BYTES_FMT "/wanted", BYTES_ARG(s->row.name)),
-             1000ull * service_wanted(&c->catalog, s), FIGURE_UNIT_COUNT, /* adds_up= */ false);
-        tell_available(w, s);
+        add_metric(
+            w, arena_printf(&w->mem, "service/" BYTES_FMT "/healthy", BYTES_ARG(s->row.name)),
+            1000ull * service_healthy(&c->catalog, s), FIGURE_UNIT_COUNT, /* additive= */ false);
+        add_metric(w, arena_printf(&w->mem, "service/" BYTES_FMT "/wanted", BYTES_ARG(s->row.name)),
+                   1000ull * service_wanted(&c->catalog, s), FIGURE_UNIT_COUNT,
+                   /* additive= */ false);
+        add_availability(w, s);
     }
 }
 
 /* Returns the CPU and memory series patterns of the local services with vertical autoscaling. */
-static const struct bytes *sized_here(struct telling *w, uint32_t *ret_n)
+static const struct bytes *list_resize_patterns(struct collector *w, uint32_t *ret_n)
 {
     struct bytes *ret = w->c->catalog.scaled
                             ? arena_array(&w->mem, 2 * (size_t)w->c->catalog.known, sizeof(*ret))
@@ -168,9 +175,10 @@ static const struct bytes *sized_here(struct telling *w, uint32_t *ret_n)
         return NULL;
     SERVICES_FOREACH(s, &w->c->catalog)
     {
-        const struct scale_spec *scale = demand_scales(&w->c->catalog, s);
+        const struct scale_spec *scale = demand_scale_spec(&w->c->catalog, s);
 
-        if (!scale || !resizing_bounded(scale) || !runs_here(w, s) || *ret_n + 2 > SIZED_MAX)
+        if (!scale || !resizing_is_enabled(scale) || !runs_here(w, s) ||
+            *ret_n + 2 > RESIZE_PATTERNS_MAX)
             continue;
         ret[(*ret_n)++] = bytes_str(
             arena_printf(&w->mem, "instance/" BYTES_FMT "/*/cpu", BYTES_ARG(s->row.name)));
@@ -180,7 +188,7 @@ static const struct bytes *sized_here(struct telling *w, uint32_t *ret_n)
     return ret;
 }
 
-static uint32_t count_locals(const struct telling *w)
+static uint32_t count_locals(const struct collector *w)
 {
     struct local *i;
     uint32_t n = 0;
@@ -190,42 +198,43 @@ static uint32_t count_locals(const struct telling *w)
     return n;
 }
 
-void control_metrics_measure(struct control_metrics *f, struct mesh_told *mesh, struct context *c,
+void control_metrics_measure(struct control_metrics *f, struct mesh_report *mesh, struct context *c,
                              const struct locals *all, struct alerts *alerts,
                              struct scaling *scaling, struct turn *t)
 {
-    struct telling w = {.c = c, .locals = all, .apps = &f->apps, .now_us = t->now_us};
+    struct collector w = {.c = c, .locals = all, .apps = &f->apps, .now_us = t->now_us};
     uint32_t locals = count_locals(&w), left = CONTROL_METRICS_SERVICES_MAX;
     uint64_t commands = c->counts.commands_accepted + c->counts.commands_rejected;
-    uint32_t odd_n;
-    const struct bytes *odd = rules_anomaly_series(&alerts->rules, &w.mem, &odd_n);
+    uint32_t anomaly_series_n;
+    const struct bytes *anomaly_series =
+        rules_anomaly_series(&alerts->rules, &w.mem, &anomaly_series_n);
     uint32_t needs_n;
-    const struct bytes *needs = sized_here(&w, &needs_n);
+    const struct bytes *needs = list_resize_patterns(&w, &needs_n);
 
-    w.figures =
-        arena_array(&w.mem,
-                    1 + locals * (INSTANCE_SERIES + 1) + APP_METRICS_MAX * APP_METRICS_EACH +
-                        SERVICE_SERIES * left + MESH_TOLD_SERVICES * MESH_TOLD_EACH + SCALING_MAX,
-                    sizeof(*w.figures));
+    w.metrics = arena_array(&w.mem,
+                            1 + locals * (INSTANCE_SERIES + 1) +
+                                APP_METRICS_MAX * APP_METRICS_SERIES + SERVICE_SERIES * left +
+                                MESH_REPORT_SERVICES * MESH_REPORT_SERIES + SCALING_MAX,
+                            sizeof(*w.metrics));
     w.processes = arena_array(&w.mem, locals, sizeof(*w.processes));
-    tell(&w, "kith/commands", 1000 * (commands - f->commands_told), FIGURE_UNIT_COUNT,
-         /* adds_up= */ true);
-    f->commands_told = commands;
-    tell_instances(&w);
-    w.figures_n += app_metrics_tell(&f->apps, t->now_us, w.figures + w.figures_n, &w.mem);
-    w.figures_n += mesh_told_metrics(mesh, t->now_us, w.figures + w.figures_n, &w.mem);
-    facts_add(&alerts->facts, w.figures, w.figures_n);
+    add_metric(&w, "kith/commands", 1000 * (commands - f->commands_reported), FIGURE_UNIT_COUNT,
+               /* additive= */ true);
+    f->commands_reported = commands;
+    collect_instances(&w);
+    w.metrics_n += app_metrics_collect(&f->apps, t->now_us, w.metrics + w.metrics_n, &w.mem);
+    w.metrics_n += mesh_report_metrics(mesh, t->now_us, w.metrics + w.metrics_n, &w.mem);
+    facts_add(&alerts->facts, w.metrics, w.metrics_n);
     demand_measure(&scaling->demand, c, &alerts->facts, &mesh->status, t);
-    w.figures_n += scaling_metrics(scaling, c, t->now_us, w.figures + w.figures_n, &w.mem);
-    tell_services(&w, /* here= */ true, &left);
-    tell_services(&w, /* here= */ false, &left);
+    w.metrics_n += scaling_metrics(scaling, c, t->now_us, w.metrics + w.metrics_n, &w.mem);
+    collect_services(&w, /* here= */ true, &left);
+    collect_services(&w, /* here= */ false, &left);
     effects_add(t->out, &(struct effect){.kind = EFFECT_METRICS,
-                                         .figures = {.figures = w.figures,
-                                                     .figures_n = w.figures_n,
+                                         .figures = {.figures = w.metrics,
+                                                     .figures_n = w.metrics_n,
                                                      .processes = w.processes,
                                                      .processes_n = w.processes_n,
-                                                     .odd = odd,
-                                                     .odd_n = odd_n,
+                                                     .odd = anomaly_series,
+                                                     .odd_n = anomaly_series_n,
                                                      .needs = needs,
                                                      .needs_n = needs_n}});
     arena_deinit(&w.mem);
@@ -252,17 +261,17 @@ static bool is_slot(const struct instance *i, struct bytes name)
     struct slot own = instance_slot(i);
 
     slot_print(&slot, &own);
-    bool is = bytes_equal(buf_bytes(&slot), name);
+    bool equal = bytes_equal(buf_bytes(&slot), name);
 
     buf_deinit(&slot);
-    return is;
+    return equal;
 }
 
 /* Returns the host that records a series: the slot's host for instance/SERVICE/SLOT/..., or a bus server's host for
  * a queue or stream. NULL for other series, or if nothing runs. */
-static const struct ulid *host_of(const struct context *c, struct bytes series)
+static const struct ulid *find_series_host(const struct context *c, struct bytes series)
 {
-    if (bus_series_is(series))
+    if (bus_series_matches(series))
         return bus_series_host(&c->catalog);
     struct bytes kind = next_part(&series), service = next_part(&series), slot = next_part(&series);
     const struct service *s =
@@ -272,7 +281,7 @@ static const struct ulid *host_of(const struct context *c, struct bytes series)
     if (!s)
         return NULL;
     INSTANCES_FOREACH (i, service_instances(s)) {
-        if (instance_runs(&c->catalog, i) && is_slot(i, slot))
+        if (instance_is_running(&c->catalog, i) && is_slot(i, slot))
             return instance_node(i);
     }
     return NULL;
@@ -292,7 +301,7 @@ static bool choose_node(const struct context *c, const struct get_history *reque
             *ret = m->id;
         return m;
     }
-    host = request->series_n ? host_of(c, request->series[0]) : NULL;
+    host = request->series_n ? find_series_host(c, request->series[0]) : NULL;
     if (host)
         *ret = *host;
     return true;
@@ -308,7 +317,7 @@ static bool has_history(const struct context *c, const struct ulid *node)
 static void read_here(const struct control_metrics *f, struct reads *r, struct context *c,
                       struct turn *t, const struct incoming *in, struct read_wait *w)
 {
-    if (!f->kept)
+    if (!f->enabled)
         reads_fail(t, w, FAIL_CODE_NOT_FOUND,
                    "this host keeps no history: it was started with --history off");
     else if (reads_add(r, c, t, w))
@@ -341,7 +350,7 @@ void control_metrics_get(const struct control_metrics *f, struct reads *r, struc
         reads_fail(t, &w, FAIL_CODE_NOT_FOUND, "its version of kithd keeps no history");
     } else {
         w.node = node;
-        reads_hand_on(r, c, t, in, &w, WIRE_GET_HISTORY);
+        reads_forward(r, c, t, in, &w, WIRE_GET_HISTORY);
     }
     arena_deinit(&mem);
 }

@@ -14,9 +14,9 @@
  * this host have priority. */
 #define CONTROL_METRICS_SERVICES_MAX 100u
 
-struct control_metrics {    /* valid when zeroed */
-    bool kept;              /* this host keeps a history */
-    uint64_t commands_told; /* the command count at the previous sample */
+struct control_metrics {        /* valid when zeroed */
+    bool enabled;               /* this host keeps a history */
+    uint64_t commands_reported; /* the command count at the previous sample */
     struct app_metrics apps;
 };
 
@@ -24,7 +24,7 @@ struct alerts;
 struct scaling;
 
 /* Emits EFFECT_METRICS. The host-local metrics also feed the alert rules and autoscaling. */
-void control_metrics_measure(struct control_metrics *f, struct mesh_told *mesh, struct context *c,
+void control_metrics_measure(struct control_metrics *f, struct mesh_report *mesh, struct context *c,
                              const struct locals *locals, struct alerts *alerts,
                              struct scaling *scaling, struct turn *t);
 

@@ -9,7 +9,7 @@
 
 #define ITEMS_MAX DATA_LIST_DATA_MAX_ITEMS
 
-static int by_slot(const void *a, const void *b)
+static int compare_data_info(const void *a, const void *b)
 {
     const struct data_info *x = a, *y = b;
     int order = bytes_compare(x->service, y->service);
@@ -27,24 +27,25 @@ static int by_slot(const void *a, const void *b)
     return order ? order : ulid_compare(&x->node, &y->node);
 }
 
-static void fill(const struct context *c, const struct row *row, const struct data_row *says,
-                 struct data_info *ret, struct arena *mem)
+static void fill_data_info(const struct context *c, const struct row *row,
+                           const struct data_row *reported, struct data_info *ret,
+                           struct arena *mem)
 {
     memcpy(ret->node.b, row->key.data, sizeof(ret->node.b));
     memcpy(ret->lineage.b, row->key.data + sizeof(ret->node.b), sizeof(ret->lineage.b));
     const struct member *m = members_get(c->catalog.members, &ret->node);
 
-    ret->service = arena_bytes(mem, says->service);
-    ret->slot = arena_bytes(mem, says->slot);
+    ret->service = arena_bytes(mem, reported->service);
+    ret->slot = arena_bytes(mem, reported->slot);
     ret->node_name = node_name(&c->catalog, &ret->node);
     ret->node_state = m ? m->state : MEMBER_STATE_UNKNOWN;
-    ret->current = hold_is_current(&c->catalog, says, &ret->node, &ret->lineage);
-    ret->ended_ms = says->ended_ms;
-    ret->note = arena_bytes(mem, says->note);
+    ret->current = hold_is_current(&c->catalog, reported, &ret->node, &ret->lineage);
+    ret->ended_ms = reported->ended_ms;
+    ret->note = arena_bytes(mem, reported->note);
 }
 
-static struct data_list list(const struct context *c, const struct turn *t, struct bytes service,
-                             struct arena *mem)
+static struct data_list list_data(const struct context *c, const struct turn *t,
+                                  struct bytes service, struct arena *mem)
 {
     struct data_info *items = NULL;
     struct data_list ret = {0};
@@ -56,13 +57,13 @@ static struct data_list list(const struct context *c, const struct turn *t, stru
         ret.data_n = 0;
         while (state_walk(t->state, TABLE_ID_DATA, &row) && ret.data_n < ITEMS_MAX) {
             struct arena scratch = {0};
-            struct data_row says;
+            struct data_row reported;
             struct wire_error err;
 
-            if (row.key.len == 32 && !data_row_decode(&says, row.value, &scratch, &err) &&
-                (!service.len || references_are_one(&c->catalog, says.service, service))) {
+            if (row.key.len == 32 && !data_row_decode(&reported, row.value, &scratch, &err) &&
+                (!service.len || references_same_service(&c->catalog, reported.service, service))) {
                 if (pass)
-                    fill(c, &row, &says, &items[ret.data_n], mem);
+                    fill_data_info(c, &row, &reported, &items[ret.data_n], mem);
                 ret.data_n++;
             }
             arena_deinit(&scratch);
@@ -70,7 +71,7 @@ static struct data_list list(const struct context *c, const struct turn *t, stru
         row = (struct row){0};
     }
     if (ret.data_n)
-        qsort(items, ret.data_n, sizeof(*items), by_slot);
+        qsort(items, ret.data_n, sizeof(*items), compare_data_info);
     ret.data = items;
     return ret;
 }
@@ -87,14 +88,14 @@ void data_answer(struct context *c, struct turn *t, const struct incoming *in)
         arena_deinit(&mem);
         return;
     }
-    struct data_list answer = list(c, t, request.service, &mem);
+    struct data_list response = list_data(c, t, request.service, &mem);
 
-    if (request.service.len && !answer.data_n && !catalog_find(&c->catalog, request.service)) {
+    if (request.service.len && !response.data_n && !catalog_find(&c->catalog, request.service)) {
         turn_fail(t, in, FAIL_CODE_NOT_FOUND,
                   "there is no service " BYTES_FMT ", and no data under that name",
                   BYTES_ARG(request.service));
     } else {
-        data_list_encode(&out, &answer);
+        data_list_encode(&out, &response);
         reply_send(t, in, WIRE_DATA_LIST, &out);
     }
     buf_deinit(&out);

@@ -2,24 +2,24 @@
 
 #include "core/control/common/context.h"
 
-#define DAEMON_PREFIX (sizeof("kithd/") - 1)
+#define DAEMON_PREFIX_LEN (sizeof("kithd/") - 1)
 
-static void ask_here(struct reads *r, struct context *c, struct turn *t, struct read_wait *w,
-                     struct bytes question)
+static void exec_locally(struct reads *r, struct context *c, struct turn *t, struct read_wait *w,
+                         struct bytes payload)
 {
     if (reads_add(r, c, t, w))
         effects_add(t->out, &(struct effect){.kind = EFFECT_EXEC,
                                              .exec = {.request = w->number,
                                                       .instance = w->instance,
-                                                      .question = question,
+                                                      .question = payload,
                                                       .node = c->self}});
 }
 
 /* Like reads_route_instance(), for `what` of the form kithd or kithd/HOST. w->instance stays zero. */
-static bool daemon_is_here(struct reads *r, struct context *c, struct turn *t,
-                           const struct incoming *in, struct read_wait *w, struct bytes what)
+static bool route_to_daemon(struct reads *r, struct context *c, struct turn *t,
+                            const struct incoming *in, struct read_wait *w, struct bytes what)
 {
-    size_t skip = what.len > DAEMON_PREFIX ? DAEMON_PREFIX : what.len;
+    size_t skip = what.len > DAEMON_PREFIX_LEN ? DAEMON_PREFIX_LEN : what.len;
     struct bytes host = bytes_of(what.data + skip, what.len - skip);
     const struct member *m = host.len ? members_find(c->catalog.members, host) : NULL;
 
@@ -30,36 +30,35 @@ static bool daemon_is_here(struct reads *r, struct context *c, struct turn *t,
     if (!m || w->forwarded || ulid_equal(&m->id, &c->self))
         return true;
     w->node = m->id;
-    reads_hand_on(r, c, t, in, w, WIRE_EXEC);
+    reads_forward(r, c, t, in, w, WIRE_EXEC);
     return false;
 }
 
 /* Like reads_route_instance(), for a request that continues a session. w->instance stays zero, since nothing is
  * started. */
-static bool session_is_here(struct reads *r, struct context *c, struct turn *t,
-                            const struct incoming *in, struct read_wait *w,
-                            const struct exec *request)
+static bool route_to_session(struct reads *r, struct context *c, struct turn *t,
+                             const struct incoming *in, struct read_wait *w,
+                             const struct exec *request)
 {
     if (request->argv_n || request->profile_ms || request->connect || request->attach) {
         reads_fail(t, w, FAIL_CODE_BAD_REQUEST, "node: only later requests of a session have it");
         return false;
     }
-    return reads_is_this_host(r, c, t, in, w, &request->node, WIRE_EXEC);
+    return reads_route_host(r, c, t, in, w, &request->node, WIRE_EXEC);
 }
 
-static bool target_is_here(struct reads *r, struct context *c, struct turn *t,
-                           const struct incoming *in, struct read_wait *w,
-                           const struct exec *request)
+static bool route_exec(struct reads *r, struct context *c, struct turn *t,
+                       const struct incoming *in, struct read_wait *w, const struct exec *request)
 {
     if (!ulid_is_zero(&request->node))
-        return session_is_here(r, c, t, in, w, request);
+        return route_to_session(r, c, t, in, w, request);
     if (request->daemon)
-        return daemon_is_here(r, c, t, in, w, request->instance);
-    return reads_is_here(r, c, t, in, w, request->instance, WIRE_EXEC);
+        return route_to_daemon(r, c, t, in, w, request->instance);
+    return reads_route_instance(r, c, t, in, w, request->instance, WIRE_EXEC);
 }
 
-void exec_ask(struct reads *r, struct context *c, struct turn *t, const struct incoming *in,
-              bool forwarded)
+void exec_on_request(struct reads *r, struct context *c, struct turn *t, const struct incoming *in,
+                     bool forwarded)
 {
     struct read_wait w = reads_begin(r, in, forwarded);
     struct exec request;
@@ -71,12 +70,12 @@ void exec_ask(struct reads *r, struct context *c, struct turn *t, const struct i
     else if (request.daemon && (request.argv_n || request.connect || request.attach ||
                                 !bytes_starts(request.instance, bytes_str("kithd"))))
         reads_fail(t, &w, FAIL_CODE_BAD_REQUEST, "a daemon can only be profiled, as kithd/HOST");
-    else if (target_is_here(r, c, t, in, &w, &request))
-        ask_here(r, c, t, &w, in->payload);
+    else if (route_exec(r, c, t, in, &w, &request))
+        exec_locally(r, c, t, &w, in->payload);
     arena_deinit(&mem);
 }
 
-void exec_said(struct reads *r, struct turn *t, const struct event_exec_said *e)
+void exec_relay_output(struct reads *r, struct turn *t, const struct event_exec_said *e)
 {
     struct read_wait w;
 

@@ -10,9 +10,9 @@
  */
 #include "core/control/requests/reads.h"
 
-void exec_ask(struct reads *r, struct context *c, struct turn *t, const struct incoming *in,
-              bool forwarded);
+void exec_on_request(struct reads *r, struct context *c, struct turn *t, const struct incoming *in,
+                     bool forwarded);
 /* Relays a session's output, or its error, to the waiting client. */
-void exec_said(struct reads *r, struct turn *t, const struct event_exec_said *e);
+void exec_relay_output(struct reads *r, struct turn *t, const struct event_exec_said *e);
 
 #endif

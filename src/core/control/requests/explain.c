@@ -8,9 +8,9 @@
 #include "core/control/healing/heal_requests.h"
 #include "core/control/placement/colocation.h"
 #include "core/control/placement/hold.h"
+#include "core/control/placement/host_fit.h"
 #include "core/control/placement/place.h"
 #include "core/control/placement/regroup.h"
-#include "core/control/placement/room.h"
 #include "core/control/requests/find_instance.h"
 #include "core/control/requests/https_requests.h"
 #include "core/control/requests/ingress_requests.h"
@@ -26,12 +26,12 @@
 #include "core/wire/image_reference.h"
 #include "core/wire/text.h"
 
-#define HEALED_MOST 24
+#define REMEDIATION_LINES_MAX 24
 
 /* ---- images ---- */
 
 /* Whether `path` is the directory `at` or lies below it. */
-static bool covers(struct bytes at, struct bytes path)
+static bool contains_path(struct bytes at, struct bytes path)
 {
     while (at.len && at.data[at.len - 1] == '/')
         at.len--;
@@ -43,9 +43,9 @@ static bool is_mounted(const struct container_spec *container, struct bytes path
     bool found = false;
 
     for (uint32_t k = 0; k < container->volumes_n; k++)
-        found = found || covers(container->volumes[k].at, path);
+        found = found || contains_path(container->volumes[k].at, path);
     for (uint32_t k = 0; k < container->mounts_n; k++)
-        found = found || covers(container->mounts[k].at, path);
+        found = found || contains_path(container->mounts[k].at, path);
     return found;
 }
 
@@ -74,8 +74,8 @@ static void why_image(struct lines *l, const struct context *c, const struct tur
 
 /* ---- explanations ---- */
 
-static const struct placement *bad_slot(const struct context *c, const struct service *s,
-                                        const struct instance **ret)
+static const struct placement *find_unhealthy_slot(const struct context *c, const struct service *s,
+                                                   const struct instance **ret)
 {
     struct placement *p;
 
@@ -83,7 +83,7 @@ static const struct placement *bad_slot(const struct context *c, const struct se
     {
         if (!service_wants_slot(&c->catalog, s, &p->slot) || ulid_is_zero(&p->row.node))
             continue;
-        *ret = catalog_placed(&c->catalog, p);
+        *ret = catalog_placed_instance(&c->catalog, p);
         if (!*ret || !instance_healthy(&c->catalog, *ret))
             return p;
     }
@@ -98,8 +98,8 @@ static bool explain_data(struct buf *text, const struct place *place, const stru
     struct ulid holder;
     kith_time at_us = KITH_NEVER;
 
-    if (!hold_binds(&c->catalog, &place->lost, &now, s, p, &holder, &at_us) ||
-        node_lives(&c->catalog, &holder))
+    if (!hold_bound_host(&c->catalog, &place->lost, &now, s, p, &holder, &at_us) ||
+        node_is_alive(&c->catalog, &holder))
         return false;
     const struct volume *volume = volumes_anchor(&c->catalog, service_spec(&c->catalog, s));
     struct buf slot = {0};
@@ -110,7 +110,7 @@ static bool explain_data(struct buf *text, const struct place *place, const stru
             "the volume " BYTES_FMT " is on " BYTES_FMT ", which is down: `kith volumes` shows "
             "whether a standby takes over, and what its copy lacks. If none does, `kith volume promote " BYTES_FMT
             "` continues with the newest copy",
-            BYTES_ARG(volume->name), BYTES_ARG(node_called(&c->catalog, &holder)),
+            BYTES_ARG(volume->name), BYTES_ARG(node_display_name(&c->catalog, &holder)),
             BYTES_ARG(volume->name));
         return true;
     }
@@ -119,7 +119,7 @@ static bool explain_data(struct buf *text, const struct place *place, const stru
                    "the volume " BYTES_FMT " is on " BYTES_FMT
                    ", which is down: it waits for that host. `kith volume move " BYTES_FMT
                    " --empty` starts it elsewhere with an empty volume",
-                   BYTES_ARG(volume->name), BYTES_ARG(node_called(&c->catalog, &holder)),
+                   BYTES_ARG(volume->name), BYTES_ARG(node_display_name(&c->catalog, &holder)),
                    BYTES_ARG(volume->name));
         return true;
     }
@@ -132,11 +132,12 @@ static bool explain_data(struct buf *text, const struct place *place, const stru
         return true;
     }
     slot_print(&slot, &p->slot);
-    buf_printf(
-        text,
-        "its data is on " BYTES_FMT ", which is down: it waits for that host. `kith move " BYTES_FMT
-        "/%s --empty` starts it elsewhere without the data",
-        BYTES_ARG(node_called(&c->catalog, &holder)), BYTES_ARG(s->row.name), buf_cstr(&slot));
+    buf_printf(text,
+               "its data is on " BYTES_FMT
+               ", which is down: it waits for that host. `kith move " BYTES_FMT
+               "/%s --empty` starts it elsewhere without the data",
+               BYTES_ARG(node_display_name(&c->catalog, &holder)), BYTES_ARG(s->row.name),
+               buf_cstr(&slot));
     buf_deinit(&slot);
     return true;
 }
@@ -147,7 +148,7 @@ static void explain_host(struct buf *text, const struct context *c, const struct
     const struct member *host = members_get(c->catalog.members, &p->row.node);
 
     if (host && host->restarting) {
-        int day_s = (int)(members_back_us(c->catalog.members, host) / KITH_SEC % 86400);
+        int day_s = (int)(members_restart_deadline(c->catalog.members, host) / KITH_SEC % 86400);
 
         buf_printf(
             text,
@@ -157,17 +158,17 @@ static void explain_host(struct buf *text, const struct context *c, const struct
         buf_printf(
             text,
             "the host does not respond: another host takes the slot once this one is confirmed dead, or in %d s at the latest",
-            (int)(VACANCY_BACK / KITH_SEC));
+            (int)(VACANCY_RETURN_WAIT / KITH_SEC));
     } else {
         buf_str(text, "the host is gone: another host is about to take the slot");
     }
 }
 
-static void explain_nowhere(struct buf *text, const struct catalog *c, const struct service *s,
-                            struct tally *tally)
+static void explain_no_other_host(struct buf *text, const struct catalog *c,
+                                  const struct service *s, struct tally *tally)
 {
     buf_str(text, "the host does not respond, and ");
-    room_explain(text, c, s, tally);
+    host_fit_explain(text, c, s, tally);
 }
 
 /* A job wants no slot between runs, so nothing else would reveal that no host can run it. */
@@ -180,10 +181,10 @@ static struct bytes explain_job(const struct catalog *c, const struct service *s
 
     if (!service_active(c, s) || (p && !ulid_is_zero(&p->row.node)) ||
         (service_spec(c, s)->job.kind == JOB_KIND_ONCE && p && !p->row.waits_ms) ||
-        room_anywhere(c, s, tally))
+        host_fit_exists(c, s, tally))
         return (struct bytes){0};
     buf_str(&text, "no run can start: ");
-    room_explain(&text, c, s, tally);
+    host_fit_explain(&text, c, s, tally);
     struct bytes ret =
         arena_bytes(tally->mem, wire_text_clip(buf_bytes(&text), SERVICE_INFO_PROBLEM_MAX));
 
@@ -202,28 +203,29 @@ struct bytes explain_problem(const struct place *place, const struct context *c,
 
     if (s->row.desired == DESIRED_REMOVED)
         return bytes_str("is being removed");
-    if (service_serving(&c->catalog, s) + service_finished(s, /* well= */ true) >= wanted)
+    if (service_serving(&c->catalog, s) + service_count_done(s, /* succeeded= */ true) >= wanted)
         return s->job ? explain_job(&c->catalog, s, tally) : (struct bytes){0};
-    p = bad_slot(c, s, &i);
+    p = find_unhealthy_slot(c, s, &i);
     if (!p) {
-        room_explain(&text, &c->catalog, s, tally);
+        host_fit_explain(&text, &c->catalog, s, tally);
     } else {
         slot_print(&slot, &p->slot);
         buf_printf(&text, "slot %s on " BYTES_FMT ": ", buf_cstr(&slot),
-                   BYTES_ARG(node_called(&c->catalog, &p->row.node)));
-        if (placement_answers(&c->catalog, p))
+                   BYTES_ARG(node_display_name(&c->catalog, &p->row.node)));
+        if (placement_is_responding(&c->catalog, p))
             buf_str(&text, "responds, but its host's daemon is down");
         else if (explain_data(&text, place, c, s, p))
             ;
-        else if (!node_lives(&c->catalog, &p->row.node) && !room_anywhere(&c->catalog, s, tally))
-            explain_nowhere(&text, &c->catalog, s, tally);
-        else if (!node_lives(&c->catalog, &p->row.node))
+        else if (!node_is_alive(&c->catalog, &p->row.node) &&
+                 !host_fit_exists(&c->catalog, s, tally))
+            explain_no_other_host(&text, &c->catalog, s, tally);
+        else if (!node_is_alive(&c->catalog, &p->row.node))
             explain_host(&text, c, p);
         else if (!i)
             buf_str(&text, "placed, the host has not responded yet");
         else
             buf_printf(&text, "%s, " BYTES_FMT, instance_state_name((enum instance_state)i->state),
-                       BYTES_ARG(instance_says(i, mem)->reason));
+                       BYTES_ARG(instance_decode(i, mem)->reason));
     }
     struct bytes ret = wire_text_make(mem, buf_bytes(&text), SERVICE_INFO_PROBLEM_MAX);
 
@@ -245,11 +247,11 @@ struct bytes explain_broken_rule(const struct catalog *c, const struct service *
     {
         const struct tally_host *h = tally_find(tally, &p->row.node);
 
-        if (text.len || !h || !h->objection.other.len || !service_wants_slot(c, s, &p->slot))
+        if (text.len || !h || !h->conflict.other.len || !service_wants_slot(c, s, &p->slot))
             continue;
         buf_printf(&text, "violates a placement rule: " BYTES_FMT " ",
                    BYTES_ARG(node_name(c, &h->node)));
-        colocation_print(&text, &h->objection);
+        colocation_print(&text, &h->conflict);
     }
     struct bytes ret = arena_bytes(tally->mem, buf_bytes(&text));
 
@@ -267,8 +269,8 @@ static void why_placement(struct lines *l, const struct context *c, const struct
                   (unsigned long long)p->epoch);
     else
         lines_add(l, "slot %s is placed on " BYTES_FMT " by " BYTES_FMT ", epoch %llu",
-                  buf_cstr(&slot), BYTES_ARG(node_called(&c->catalog, &p->row.node)),
-                  BYTES_ARG(node_called(&c->catalog, &p->row.coordinator)),
+                  buf_cstr(&slot), BYTES_ARG(node_display_name(&c->catalog, &p->row.node)),
+                  BYTES_ARG(node_display_name(&c->catalog, &p->row.coordinator)),
                   (unsigned long long)p->epoch);
     for (uint32_t k = 0; k < p->row.reasons_n; k++)
         lines_add(l, "  because: " BYTES_FMT, BYTES_ARG(p->row.reasons[k]));
@@ -280,8 +282,8 @@ static void why_placement(struct lines *l, const struct context *c, const struct
 /* The row shows the instance as running, but its host, the only writer of that row, is unreachable. */
 static bool is_unconfirmed(const struct catalog *c, const struct instance *i)
 {
-    return instance_state_runs((enum instance_state)i->state) && !node_lives(c, instance_node(i)) &&
-           !instance_healthy(c, i);
+    return instance_state_has_process((enum instance_state)i->state) &&
+           !node_is_alive(c, instance_node(i)) && !instance_healthy(c, i);
 }
 
 static const char *state_text(const struct catalog *c, const struct instance *i)
@@ -292,42 +294,43 @@ static const char *state_text(const struct catalog *c, const struct instance *i)
 
 static const char *reason_text(struct lines *l, const struct catalog *c, const struct instance *i)
 {
-    struct bytes reason = instance_says(i, &l->mem)->reason;
+    struct bytes reason = instance_decode(i, &l->mem)->reason;
 
     if (!is_unconfirmed(c, i))
         return arena_str(&l->mem, reason);
     return arena_printf(&l->mem,
                         BYTES_FMT " does not respond; its last report was \"%s: " BYTES_FMT "\"",
-                        BYTES_ARG(node_called(c, instance_node(i))),
+                        BYTES_ARG(node_display_name(c, instance_node(i))),
                         instance_state_name((enum instance_state)i->state), BYTES_ARG(reason));
 }
 
 static void why_instance(struct lines *l, const struct context *c, const struct instance *i)
 {
-    const struct instance_row *says = instance_says(i, &l->mem);
+    const struct instance_row *reported = instance_decode(i, &l->mem);
     const struct service *s = i->service;
     struct slot slot = instance_slot(i);
     const struct placement *p = catalog_placement(s, &slot);
 
     lines_add(l, "instance %s of " BYTES_FMT " on " BYTES_FMT " is %s", ulid_text(instance_id(i)).s,
               BYTES_ARG(s && s->known ? s->row.name : bytes_str("?")),
-              BYTES_ARG(node_called(&c->catalog, instance_node(i))), state_text(&c->catalog, i));
+              BYTES_ARG(node_display_name(&c->catalog, instance_node(i))),
+              state_text(&c->catalog, i));
     if (is_unconfirmed(&c->catalog, i))
         lines_add(l, "%s", reason_text(l, &c->catalog, i));
-    else if (!node_lives(&c->catalog, instance_node(i)))
+    else if (!node_is_alive(&c->catalog, instance_node(i)))
         lines_add(l, instance_healthy(&c->catalog, i)
                          ? "its host's daemon is down, but the instance responds"
                          : "its host does not respond, so it does not count as healthy");
     if (!is_unconfirmed(&c->catalog, i))
-        lines_add(l, "its host reports: " BYTES_FMT, BYTES_ARG(says->reason));
+        lines_add(l, "its host reports: " BYTES_FMT, BYTES_ARG(reported->reason));
     else if (s && s->known)
         lines_add(l,
                   "it does not count as healthy: `kith why " BYTES_FMT "` shows what happens next",
                   BYTES_ARG(s->row.name));
-    for (uint32_t k = 0; k < says->waits_n; k++)
-        lines_add(l, "it waits for " BYTES_FMT, BYTES_ARG(says->waits[k]));
-    if (says->restarts)
-        lines_add(l, "it was restarted %u times", says->restarts);
+    for (uint32_t k = 0; k < reported->waits_n; k++)
+        lines_add(l, "it waits for " BYTES_FMT, BYTES_ARG(reported->waits[k]));
+    if (reported->restarts)
+        lines_add(l, "it was restarted %u times", reported->restarts);
     if (p && !instance_placed(&c->catalog, i))
         lines_add(l, "its slot was reassigned:");
     if (p)
@@ -336,12 +339,12 @@ static void why_instance(struct lines *l, const struct context *c, const struct 
         lines_add(l, "it no longer has a placement");
 }
 
-static void why_held(struct lines *l, const struct catalog *c, const struct service *s,
-                     const struct service *need)
+static void why_ignored_need(struct lines *l, const struct catalog *c, const struct service *s,
+                             const struct service *need)
 {
     struct buf why = {0};
 
-    edges_tell_held(&why, c, s, need);
+    edges_explain_held(&why, c, s, need);
     lines_add(l, "needs " BYTES_FMT ": ignored, %s", BYTES_ARG(need->row.name), buf_cstr(&why));
     buf_deinit(&why);
 }
@@ -356,7 +359,7 @@ static void why_needs(struct lines *l, const struct context *c, const struct ser
         if (!need)
             lines_add(l, "needs " BYTES_FMT ", which does not exist", BYTES_ARG(spec->needs[k]));
         else if (graph_edge_state(c->catalog.graph, &s->id, &need->id) == GRAPH_HELD)
-            why_held(l, &c->catalog, s, need);
+            why_ignored_need(l, &c->catalog, s, need);
         else if (need->job)
             lines_add(l, "needs a successful run of " BYTES_FMT ": %s", BYTES_ARG(need->row.name),
                       service_succeeded(need) ? "one has succeeded" : "none has succeeded yet");
@@ -382,13 +385,13 @@ static void why_allowed(struct lines *l, const struct context *c, const struct s
 static void why_count(struct lines *l, struct context *c, struct turn *t, const struct service *s)
 {
     struct arena mem = {0};
-    struct realm of;
+    struct realm realm;
 
-    if (realm_rows_rest(t->state, s->row.name, &of, &mem))
+    if (realm_rows_standby_service(t->state, s->row.name, &realm, &mem))
         lines_add(l,
                   "it belongs to the realm " BYTES_FMT ", which runs in " BYTES_FMT
                   " (`kith standby`)",
-                  BYTES_ARG(of.name), BYTES_ARG(of.row.bridge));
+                  BYTES_ARG(realm.name), BYTES_ARG(realm.row.bridge));
     arena_deinit(&mem);
     if (s->job) {
         lines_add(l, "job " BYTES_FMT " should be %s", BYTES_ARG(s->row.name),
@@ -402,21 +405,21 @@ static void why_count(struct lines *l, struct context *c, struct turn *t, const 
 }
 
 /* Adds a line if the placement violates an affinity rule. */
-static void why_objected(struct lines *l, const struct catalog *c, const struct service *s,
-                         const struct placement *p, struct tally *tally)
+static void why_rule_violated(struct lines *l, const struct catalog *c, const struct service *s,
+                              const struct placement *p, struct tally *tally)
 {
-    if (!affinity_concerns(c, s) || !service_wants_slot(c, s, &p->slot) || placement_moves(p))
+    if (!affinity_concerns(c, s) || !service_wants_slot(c, s, &p->slot) || placement_is_moving(p))
         return;
     tally_service(tally, c, s);
     const struct tally_host *h = tally_find(tally, &p->row.node);
     struct buf why = {0};
 
-    if (!h || !h->objection.other.len)
+    if (!h || !h->conflict.other.len)
         return;
-    colocation_print(&why, &h->objection);
+    colocation_print(&why, &h->conflict);
     lines_add(l, "  violates a placement rule: that host %s; %s", buf_cstr(&why),
-              regroup_moves(service_spec(c, s)) ? "it moves as soon as another host can run it"
-                                                : "it stays until `kith move` moves it");
+              regroup_can_move(service_spec(c, s)) ? "it moves as soon as another host can run it"
+                                                   : "it stays until `kith move` moves it");
     buf_deinit(&why);
 }
 
@@ -434,13 +437,15 @@ static void why_overcommitted(struct lines *l, const struct catalog *c, const st
     {
         const struct tally_host *h = tally_find(tally, &p->row.node);
 
-        if (!h || !h->most.memory_bytes || h->used.memory_bytes <= h->most.memory_bytes)
+        if (!h || !h->allocatable.memory_bytes ||
+            h->used.memory_bytes <= h->allocatable.memory_bytes)
             continue;
         lines_add(
             l,
             "warning: " BYTES_FMT " has %llu MiB of memory, and %llu MiB are reserved there; "
             "an instance that stops may not start again: lower a reservation, or move a service",
-            BYTES_ARG(node_called(c, &h->node)), (unsigned long long)(h->most.memory_bytes >> 20),
+            BYTES_ARG(node_display_name(c, &h->node)),
+            (unsigned long long)(h->allocatable.memory_bytes >> 20),
             (unsigned long long)(h->used.memory_bytes >> 20));
         return;
     }
@@ -452,21 +457,21 @@ static void why_service(struct lines *l, const struct place *place, struct conte
     struct arena mem = {0};
     struct tally tally = {.mem = &mem};
     struct bytes problem = explain_problem(place, c, s, &tally);
-    struct bytes back = rollout_back(t->state, s, &mem);
+    struct bytes rollback = rollout_rollback_reason(t->state, s, &mem);
     struct placement *p;
     struct ulid coordinator;
     uint32_t withdrawn = 0;
 
     why_count(l, c, t, s);
-    if (back.len)
+    if (rollback.len)
         lines_add(l, "the last applied version was rolled back: " BYTES_FMT " (`kith rollout`)",
-                  BYTES_ARG(back));
+                  BYTES_ARG(rollback));
     if (problem.len)
         lines_add(l, "%s" BYTES_FMT,
                   s->job ? "" : "not at its desired count: ", BYTES_ARG(problem));
     if (place_coordinator(&c->catalog, &s->id, &coordinator))
         lines_add(l, BYTES_FMT " decides its placement",
-                  BYTES_ARG(node_called(&c->catalog, &coordinator)));
+                  BYTES_ARG(node_display_name(&c->catalog, &coordinator)));
     if (!ulid_is_zero(&s->row.command))
         lines_add(l, "last changed by command %s", ulid_text(&s->row.command).s);
     why_overcommitted(l, &c->catalog, s, &tally);
@@ -475,13 +480,13 @@ static void why_service(struct lines *l, const struct place *place, struct conte
     why_image(l, c, t, s);
     TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
     {
-        const struct instance *i = catalog_placed(&c->catalog, p);
+        const struct instance *i = catalog_placed_instance(&c->catalog, p);
 
         /* A job's slot is empty between runs. */
         if (ulid_is_zero(&p->row.node) && (s->job || withdrawn++))
             continue;
         why_placement(l, c, p);
-        why_objected(l, &c->catalog, s, p, &tally);
+        why_rule_violated(l, &c->catalog, s, p, &tally);
         if (i)
             lines_add(l, "  %s is %s: %s", ulid_text(instance_id(i)).s, state_text(&c->catalog, i),
                       reason_text(l, &c->catalog, i));
@@ -508,11 +513,11 @@ static bool count_verdict(const struct state *state, const struct service *s, st
 static void why_scaled(struct lines *l, const struct scaling *scaling, const struct context *c,
                        const struct turn *t, const struct service *s)
 {
-    const struct scale_spec *spec = demand_scales(&c->catalog, s);
-    const struct scaled *known = spec ? scaling_of(scaling, &s->id) : NULL;
-    struct command_event_row said;
+    const struct scale_spec *spec = demand_scale_spec(&c->catalog, s);
+    const struct scaled_service *known = spec ? scaling_of(scaling, &s->id) : NULL;
+    struct command_event_row verdict;
     struct buf text = {0};
-    struct ulid decides;
+    struct ulid coordinator;
 
     if (!spec)
         return;
@@ -523,32 +528,32 @@ static void why_scaled(struct lines *l, const struct scaling *scaling, const str
         lines_add(l, "  " BYTES_FMT, BYTES_ARG(buf_bytes(&text)));
     } else if (place_coordinates(&c->catalog, &s->id)) {
         lines_add(l, "  its load is not known yet");
-    } else if (place_coordinator(&c->catalog, &s->id, &decides)) {
+    } else if (place_coordinator(&c->catalog, &s->id, &coordinator)) {
         lines_add(l,
                   "  " BYTES_FMT " makes the scaling decisions: run `kith why` there for details",
-                  BYTES_ARG(node_called(&c->catalog, &decides)));
+                  BYTES_ARG(node_display_name(&c->catalog, &coordinator)));
     }
-    if (resizing_bounded(spec)) {
+    if (resizing_is_enabled(spec)) {
         buf_reset(&text);
         scaling_print_size(&text, known, service_spec(&c->catalog, s));
         lines_add(l, "  " BYTES_FMT, BYTES_ARG(buf_bytes(&text)));
     }
-    if (count_verdict(t->state, s, &l->mem, &said))
-        lines_add(l, "  last: " BYTES_FMT, BYTES_ARG(said.why));
+    if (count_verdict(t->state, s, &l->mem, &verdict))
+        lines_add(l, "  last: " BYTES_FMT, BYTES_ARG(verdict.why));
     buf_deinit(&text);
 }
 
 /* Shows the actions of auto-remediation. */
 static void why_healed(struct lines *l, const struct turn *t, const struct service *s)
 {
-    struct bytes lines[HEALED_MOST];
-    uint32_t n = heal_explain(t, &s->id, lines, HEALED_MOST, &l->mem);
+    struct bytes lines[REMEDIATION_LINES_MAX];
+    uint32_t n = heal_explain(t, &s->id, lines, REMEDIATION_LINES_MAX, &l->mem);
 
     for (uint32_t i = 0; i < n; i++)
         lines_add(l, BYTES_FMT, BYTES_ARG(lines[i]));
 }
 
-static void why_off_the_bus(struct lines *l, const struct catalog *c, const struct service *s)
+static void why_no_bus_access(struct lines *l, const struct catalog *c, const struct service *s)
 {
     struct buf why = {0};
 
@@ -575,11 +580,11 @@ void explain_why(struct control *control, struct turn *t, const struct incoming 
 
     if (s) {
         why_service(&l, &control->place, c, t, s);
-        why_claims(&l, &c->catalog, in->rights, s);
+        why_claims(&l, &c->catalog, in->permissions, s);
         why_scaled(&l, &control->scaling, c, t, s);
         why_healed(&l, t, s);
-        why_off_the_bus(&l, &c->catalog, s);
-        mesh_told_explain(&l, &control->mesh, c, t->state, service_spec(&c->catalog, s));
+        why_no_bus_access(&l, &c->catalog, s);
+        mesh_report_explain(&l, &control->mesh, c, t->state, service_spec(&c->catalog, s));
         ingress_explain(&l, c, t->state, service_spec(&c->catalog, s));
         https_explain(&l, c, t, s);
     } else if (i) {
@@ -588,7 +593,7 @@ void explain_why(struct control *control, struct turn *t, const struct incoming 
     if (!s && !i) {
         turn_fail(t, in, FAIL_CODE_NOT_FOUND, "%s", find_instance_failure(c, request.what, &mem));
     } else {
-        why_output_answer(control, t, in, &l, s, i);
+        why_output_respond(control, t, in, &l, s, i);
     }
     lines_deinit(&l);
     arena_deinit(&mem);

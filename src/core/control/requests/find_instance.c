@@ -13,14 +13,14 @@ static uint32_t count_running(const struct context *c, const struct service *s,
 
     *ret = NULL;
     INSTANCES_FOREACH (i, service_instances(s)) {
-        if (instance_runs(&c->catalog, i) && !count++)
+        if (instance_is_running(&c->catalog, i) && !count++)
             *ret = i;
     }
     return count;
 }
 
 /* During an update or a move, one slot has two instances. Its placement then decides, as for SERVICE/SLOT. */
-static const struct instance *only_one_of(const struct context *c, const struct service *s)
+static const struct instance *find_only_instance(const struct context *c, const struct service *s)
 {
     const struct instance *found;
     struct instance *i;
@@ -32,7 +32,7 @@ static const struct instance *only_one_of(const struct context *c, const struct 
     INSTANCES_FOREACH (i, service_instances(s)) {
         struct slot other = instance_slot(i);
 
-        if (!instance_runs(&c->catalog, i))
+        if (!instance_is_running(&c->catalog, i))
             continue;
         if (slot_compare(&slot, &other) != 0)
             return NULL;
@@ -43,7 +43,7 @@ static const struct instance *only_one_of(const struct context *c, const struct 
 }
 
 /* Case-insensitive, as Crockford's base32 is. `text` is in upper case. */
-static bool same_start(const char *text, struct bytes prefix)
+static bool has_id_prefix(const char *text, struct bytes prefix)
 {
     for (size_t k = 0; k < prefix.len; k++) {
         uint8_t ch = prefix.data[k];
@@ -66,7 +66,7 @@ static size_t find_slash(struct bytes what)
 }
 
 /* Resolves SERVICE/SLOT. */
-static const struct instance *find_of_slot(const struct context *c, struct bytes what)
+static const struct instance *find_by_slot(const struct context *c, struct bytes what)
 {
     size_t at = find_slash(what);
     const struct service *s =
@@ -84,10 +84,10 @@ static const struct instance *find_of_slot(const struct context *c, struct bytes
     buf_deinit(&text);
     if (!p)
         return NULL;
-    const struct instance *placed = catalog_placed(&c->catalog, p);
+    const struct instance *placed = catalog_placed_instance(&c->catalog, p);
 
     /* A placement names its new instance before that instance's host has reported it. */
-    return placed ? placed : slot_first(&c->catalog, s, &p->slot);
+    return placed ? placed : slot_best_instance(&c->catalog, s, &p->slot);
 }
 
 const struct instance *find_instance(const struct context *c, struct bytes what)
@@ -97,13 +97,13 @@ const struct instance *find_instance(const struct context *c, struct bytes what)
     struct instance *i;
 
     if (s)
-        return only_one_of(c, s);
+        return find_only_instance(c, s);
     if (what.len && memchr(what.data, '/', what.len))
-        return find_of_slot(c, what);
+        return find_by_slot(c, what);
     if (!what.len || what.len > ULID_TEXT_LEN)
         return NULL;
     INSTANCES_FOREACH (i, &c->catalog.instances) {
-        if (!same_start(ulid_text(instance_id(i)).s, what))
+        if (!has_id_prefix(ulid_text(instance_id(i)).s, what))
             continue;
         if (found && !ulid_equal(instance_id(found), instance_id(i)))
             return NULL;
@@ -115,7 +115,7 @@ const struct instance *find_instance(const struct context *c, struct bytes what)
 static bool has_process(const struct catalog *c, const struct instance *i)
 {
     struct arena mem = {0};
-    bool ret = instance_runs(c, i) && instance_says(i, &mem)->pid != 0;
+    bool ret = instance_is_running(c, i) && instance_decode(i, &mem)->pid != 0;
 
     arena_deinit(&mem);
     return ret;
@@ -132,7 +132,7 @@ const struct instance *find_instance_for_exec(const struct context *c, struct by
     struct instance *i;
 
     INSTANCES_FOREACH (i, service_instances(found->service)) {
-        if (instance_is_of(i, &slot) && has_process(&c->catalog, i) &&
+        if (instance_is_in_slot(i, &slot) && has_process(&c->catalog, i) &&
             !instance_healthy(&c->catalog, found))
             found = i;
     }
@@ -145,8 +145,8 @@ static const struct instance *find_unreachable(const struct context *c, const st
     struct instance *i;
 
     INSTANCES_FOREACH (i, service_instances(s)) {
-        if (instance_state_runs((enum instance_state)i->state) && instance_placed(&c->catalog, i) &&
-            !node_lives(&c->catalog, instance_node(i)))
+        if (instance_state_has_process((enum instance_state)i->state) &&
+            instance_placed(&c->catalog, i) && !node_is_alive(&c->catalog, instance_node(i)))
             return i;
     }
     return NULL;

@@ -18,7 +18,7 @@ struct layered {
     uint32_t layer;
 };
 
-static int by_id(const void *a, const void *b)
+static int compare_ids(const void *a, const void *b)
 {
     return ulid_compare(a, b);
 }
@@ -34,7 +34,7 @@ static const struct layered *list_layers(const struct graph *g, struct arena *me
         for (size_t j = 0; j < layers.layers[k].count; j++)
             all[n++] = (struct layered){layers.layers[k].ids[j], (uint32_t)k};
     }
-    qsort(all, n, sizeof(*all), by_id);
+    qsort(all, n, sizeof(*all), compare_ids);
     return all;
 }
 
@@ -42,7 +42,7 @@ static struct node_info node_of(const struct catalog *c, const struct service *s
                                 const struct layered *layers)
 {
     const struct layered *at =
-        bsearch(&s->id, layers, graph_node_count(c->graph), sizeof(*layers), by_id);
+        bsearch(&s->id, layers, graph_node_count(c->graph), sizeof(*layers), compare_ids);
 
     return (struct node_info){.name = s->row.name,
                               .layer = at ? at->layer : 0,
@@ -63,7 +63,7 @@ static struct edge_info edge_of(const struct catalog *c, const struct service *s
     struct buf why = {0};
 
     if (e.held) {
-        edges_tell_held(&why, c, s, e.to);
+        edges_explain_held(&why, c, s, e.to);
         info.why = wire_text_make(mem, buf_bytes(&why), EDGE_INFO_WHY_MAX);
     }
     buf_deinit(&why);
@@ -90,9 +90,9 @@ static void list_graph(const struct catalog *c, struct service_graph *ret, struc
     }
 }
 
-static void answer_graph(struct context *c, struct turn *t, const struct incoming *in)
+static void handle_get_graph(struct context *c, struct turn *t, const struct incoming *in)
 {
-    struct service_graph answer = {0};
+    struct service_graph response = {0};
     struct arena mem = {0};
     struct buf out = {0};
     const struct content *n;
@@ -101,19 +101,19 @@ static void answer_graph(struct context *c, struct turn *t, const struct incomin
     {
         const struct service *s = catalog_find(&c->catalog, content_key(n));
 
-        answer.nodes_n++;
-        answer.edges_n += s ? edges_count(service_spec(&c->catalog, s)) : 0;
+        response.nodes_n++;
+        response.edges_n += s ? edges_count(service_spec(&c->catalog, s)) : 0;
     }
-    if (answer.nodes_n > SERVICE_GRAPH_NODES_MAX_ITEMS ||
-        answer.edges_n > SERVICE_GRAPH_EDGES_MAX_ITEMS) {
+    if (response.nodes_n > SERVICE_GRAPH_NODES_MAX_ITEMS ||
+        response.edges_n > SERVICE_GRAPH_EDGES_MAX_ITEMS) {
         turn_fail(
             t, in, FAIL_CODE_BAD_REQUEST,
             "a graph of %u services and %u edges is too large to show: use `kith why NAME` or `kith impact NAME` for one service",
-            answer.nodes_n, answer.edges_n);
+            response.nodes_n, response.edges_n);
         return;
     }
-    list_graph(&c->catalog, &answer, &mem);
-    service_graph_encode(&out, &answer);
+    list_graph(&c->catalog, &response, &mem);
+    service_graph_encode(&out, &response);
     reply_send(t, in, WIRE_SERVICE_GRAPH, &out);
     buf_deinit(&out);
     arena_deinit(&mem);
@@ -150,7 +150,7 @@ static void count_edges(const struct edge_history *h, struct graph_version *vers
     }
 }
 
-static void answer_versions(struct context *c, struct turn *t, const struct incoming *in)
+static void handle_get_versions(struct context *c, struct turn *t, const struct incoming *in)
 {
     struct edge_history h;
     struct buf out = {0};
@@ -197,8 +197,8 @@ static bool find_version(const struct edge_history *h, struct bytes text, uint32
     return true;
 }
 
-static void no_version(struct turn *t, const struct incoming *in, const struct edge_history *h,
-                       struct bytes text)
+static void fail_unknown_version(struct turn *t, const struct incoming *in,
+                                 const struct edge_history *h, struct bytes text)
 {
     turn_fail(t, in, FAIL_CODE_NOT_FOUND,
               "the graph has no version \"" BYTES_FMT
@@ -210,30 +210,31 @@ static void no_version(struct turn *t, const struct incoming *in, const struct e
 static void send_diff(struct turn *t, const struct incoming *in, struct edge_history *h,
                       const struct get_graph_diff *request)
 {
-    struct graph_diff answer = {.to = edge_history_newest(h)};
+    struct graph_diff response = {.to = edge_history_newest(h)};
     struct buf out = {0};
 
-    if (!find_version(h, request->to, &answer.to)) {
-        no_version(t, in, h, request->to);
+    if (!find_version(h, request->to, &response.to)) {
+        fail_unknown_version(t, in, h, request->to);
         return;
     }
-    answer.from = answer.to ? answer.to - 1 : 0;
-    if (!find_version(h, request->from, &answer.from)) {
-        no_version(t, in, h, request->from);
+    response.from = response.to ? response.to - 1 : 0;
+    if (!find_version(h, request->from, &response.from)) {
+        fail_unknown_version(t, in, h, request->from);
         return;
     }
-    answer.changes = edge_history_diff(h, answer.from, answer.to, &h->mem, &answer.changes_n);
-    if (answer.changes_n > GRAPH_DIFF_CHANGES_MAX_ITEMS) {
+    response.changes =
+        edge_history_diff(h, response.from, response.to, &h->mem, &response.changes_n);
+    if (response.changes_n > GRAPH_DIFF_CHANGES_MAX_ITEMS) {
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST,
-                  "these versions differ in %u edges, too many to show", answer.changes_n);
+                  "these versions differ in %u edges, too many to show", response.changes_n);
         return;
     }
-    graph_diff_encode(&out, &answer);
+    graph_diff_encode(&out, &response);
     reply_send(t, in, WIRE_GRAPH_DIFF, &out);
     buf_deinit(&out);
 }
 
-static void answer_diff(struct context *c, struct turn *t, const struct incoming *in)
+static void handle_get_diff(struct context *c, struct turn *t, const struct incoming *in)
 {
     struct get_graph_diff request;
     struct edge_history h;
@@ -250,8 +251,8 @@ static void answer_diff(struct context *c, struct turn *t, const struct incoming
 
 /* ---- impact analysis ---- */
 
-static void answer_impact(struct place *place, struct context *c, struct turn *t,
-                          const struct incoming *in)
+static void handle_get_impact(struct place *place, struct context *c, struct turn *t,
+                              const struct incoming *in)
 {
     struct get_impact request;
     struct wire_error err;
@@ -275,10 +276,10 @@ static void answer_impact(struct place *place, struct context *c, struct turn *t
 
     if (!s)
         what_if_lost(place, c, t, &m->id, 1, &loss, &mem);
-    struct impact_list answer = s ? impact_of_service(all, s, &mem)
-                                  : impact_of_hosts(all, &loss, /* meanwhile= */ false, &mem);
+    struct impact_list response = s ? impact_of_service(all, s, &mem)
+                                    : impact_of_hosts(all, &loss, /* transient= */ false, &mem);
 
-    impact_list_encode(&out, &answer);
+    impact_list_encode(&out, &response);
     reply_send(t, in, WIRE_IMPACT_LIST, &out);
     buf_deinit(&out);
     arena_deinit(&mem);
@@ -287,11 +288,11 @@ static void answer_impact(struct place *place, struct context *c, struct turn *t
 void graph_answer(struct place *place, struct context *c, struct turn *t, const struct incoming *in)
 {
     if (in->envelope->kind == WIRE_GET_GRAPH)
-        answer_graph(c, t, in);
+        handle_get_graph(c, t, in);
     else if (in->envelope->kind == WIRE_GET_GRAPH_VERSIONS)
-        answer_versions(c, t, in);
+        handle_get_versions(c, t, in);
     else if (in->envelope->kind == WIRE_GET_GRAPH_DIFF)
-        answer_diff(c, t, in);
+        handle_get_diff(c, t, in);
     else
-        answer_impact(place, c, t, in);
+        handle_get_impact(place, c, t, in);
 }

@@ -10,27 +10,28 @@
 #include <string.h>
 
 struct report {
-    struct score_sight by;
+    struct score_inputs inputs;
     struct score score;
-    struct health_report says;
+    struct health_report response;
     struct health_item *items;
 };
 
-static void begin(struct report *r, enum health_subject kind, struct bytes name, size_t items_most)
+static void init_report(struct report *r, enum health_subject kind, struct bytes name,
+                        size_t items_max)
 {
-    r->says.kind = kind;
-    r->says.name = name;
-    r->says.items = r->items = arena_array(r->by.mem, items_most + 1, sizeof(*r->items));
+    r->response.kind = kind;
+    r->response.name = name;
+    r->response.items = r->items = arena_array(r->inputs.mem, items_max + 1, sizeof(*r->items));
 }
 
 static void add_item(struct report *r, enum health_subject kind, struct bytes name,
                      struct score score)
 {
-    r->items[r->says.items_n++] = score_item(&score, kind, name);
+    r->items[r->response.items_n++] = score_item(&score, kind, name);
 }
 
 /* Returns SERVICE/SLOT, which a follow-up request can use. */
-static struct bytes name_of(const struct instance *i, struct arena *mem)
+static struct bytes format_instance_name(const struct instance *i, struct arena *mem)
 {
     struct slot slot = instance_slot(i);
     struct buf text = {0};
@@ -51,77 +52,79 @@ static void add_instances(struct report *r, const struct sorted_list *all, const
 
     INSTANCES_FOREACH (i, all) {
         if ((!node || ulid_equal(instance_node(i), node)) &&
-            score_counts(&r->by.context->catalog, i))
-            add_item(r, HEALTH_SUBJECT_INSTANCE, name_of(i, r->by.mem), score_instance(&r->by, i));
+            score_includes(&r->inputs.context->catalog, i))
+            add_item(r, HEALTH_SUBJECT_INSTANCE, format_instance_name(i, r->inputs.mem),
+                     score_instance(&r->inputs, i));
     }
 }
 
-static void of_cluster(struct report *r)
+static void report_cluster(struct report *r)
 {
-    const struct catalog *c = &r->by.context->catalog;
+    const struct catalog *c = &r->inputs.context->catalog;
     const struct service *s;
 
-    begin(r, HEALTH_SUBJECT_CLUSTER, r->by.context->cluster_name,
-          members_count(c->members) + c->services.count);
+    init_report(r, HEALTH_SUBJECT_CLUSTER, r->inputs.context->cluster_name,
+                members_count(c->members) + c->services.count);
     for (const struct member *m = members_first(c->members); m; m = members_next(c->members, m)) {
         if (m->row && !m->forgotten && m->state != MEMBER_STATE_LEFT)
-            add_item(r, HEALTH_SUBJECT_HOST, m->row->name, score_host(&r->by, m));
+            add_item(r, HEALTH_SUBJECT_HOST, m->row->name, score_host(&r->inputs, m));
     }
     SERVICES_FOREACH(s, c)
     {
-        if (service_kept(c, s))
-            add_item(r, HEALTH_SUBJECT_SERVICE, s->row.name, score_service(&r->by, s));
+        if (service_exists(c, s))
+            add_item(r, HEALTH_SUBJECT_SERVICE, s->row.name, score_service(&r->inputs, s));
     }
-    r->score = score_cluster(&r->by, r->items, r->says.items_n);
+    r->score = score_cluster(&r->inputs, r->items, r->response.items_n);
 }
 
-static void of_service(struct report *r, const struct service *s)
+static void report_service(struct report *r, const struct service *s)
 {
-    begin(r, HEALTH_SUBJECT_SERVICE, s->row.name, s->instances.count);
+    init_report(r, HEALTH_SUBJECT_SERVICE, s->row.name, s->instances.count);
     add_instances(r, service_instances(s), NULL);
-    r->score = score_service(&r->by, s);
+    r->score = score_service(&r->inputs, s);
 }
 
-static void of_host(struct report *r, const struct member *m)
+static void report_host(struct report *r, const struct member *m)
 {
-    const struct catalog *c = &r->by.context->catalog;
+    const struct catalog *c = &r->inputs.context->catalog;
 
-    begin(r, HEALTH_SUBJECT_HOST, node_name(c, &m->id), c->instances.count);
+    init_report(r, HEALTH_SUBJECT_HOST, node_name(c, &m->id), c->instances.count);
     add_instances(r, &c->instances, &m->id);
-    r->score = score_host(&r->by, m);
+    r->score = score_host(&r->inputs, m);
 }
 
-static void add_uptime(struct report *r, const struct local *here)
+static void add_uptime(struct report *r, const struct local *local)
 {
     static const kith_time windows_us[] = {5 * KITH_MIN, KITH_HOUR, 24 * KITH_HOUR,
                                            24 * KITH_HOUR * 7};
     const uint32_t n = sizeof(windows_us) / sizeof(windows_us[0]);
-    struct uptime_info *all = arena_array(r->by.mem, n, sizeof(*all));
+    struct uptime_info *all = arena_array(r->inputs.mem, n, sizeof(*all));
 
     for (uint32_t k = 0; k < n; k++) {
-        struct uptime_share share = uptime_of(&here->uptime, windows_us[k], r->by.turn->now_us);
+        struct uptime_share share =
+            uptime_of(&local->uptime, windows_us[k], r->inputs.turn->now_us);
 
         all[k] = (struct uptime_info){.window_ms = (uint64_t)(windows_us[k] / KITH_MS),
                                       .observed_ms = (uint64_t)(share.observed_us / KITH_MS),
                                       .ready_ms = (uint64_t)(share.ready_us / KITH_MS)};
     }
-    r->says.uptime = all;
-    r->says.uptime_n = n;
+    r->response.uptime = all;
+    r->response.uptime_n = n;
 }
 
 /* `local` is NULL if the instance's host cannot be queried. The report then uses only the replicated rows. */
-static void of_instance(struct report *r, const struct instance *i, const struct local *here)
+static void report_instance(struct report *r, const struct instance *i, const struct local *local)
 {
-    begin(r, HEALTH_SUBJECT_INSTANCE, name_of(i, r->by.mem), 0);
-    r->score = score_instance(&r->by, i);
-    if (!here)
+    init_report(r, HEALTH_SUBJECT_INSTANCE, format_instance_name(i, r->inputs.mem), 0);
+    r->score = score_instance(&r->inputs, i);
+    if (!local)
         return;
-    add_uptime(r, here);
-    r->says.results = check_log_read(&here->results, r->by.mem);
-    r->says.results_n = here->results.count;
+    add_uptime(r, local);
+    r->response.results = check_log_read(&local->results, r->inputs.mem);
+    r->response.results_n = local->results.count;
 }
 
-static int worst_first(const void *a, const void *b)
+static int compare_worst_first(const void *a, const void *b)
 {
     const struct health_item *x = a, *y = b;
 
@@ -134,51 +137,51 @@ static int worst_first(const void *a, const void *b)
 
 static void send_report(struct turn *t, const struct read_wait *w, struct report *r)
 {
-    struct health_report *says = &r->says;
+    struct health_report *response = &r->response;
     struct buf out = {0};
 
-    qsort(r->items, says->items_n, sizeof(*r->items), worst_first);
-    if (says->items_n > HEALTH_REPORT_ITEMS_MAX_ITEMS)
-        says->more = says->items_n - HEALTH_REPORT_ITEMS_MAX_ITEMS;
-    says->items_n -= says->more;
-    says->state = r->score.state;
-    says->score = r->score.points;
-    says->parts = r->score.parts;
-    says->parts_n = r->score.parts_n;
-    health_report_encode(&out, says);
+    qsort(r->items, response->items_n, sizeof(*r->items), compare_worst_first);
+    if (response->items_n > HEALTH_REPORT_ITEMS_MAX_ITEMS)
+        response->more = response->items_n - HEALTH_REPORT_ITEMS_MAX_ITEMS;
+    response->items_n -= response->more;
+    response->state = r->score.state;
+    response->score = r->score.points;
+    response->parts = r->score.parts;
+    response->parts_n = r->score.parts_n;
+    health_report_encode(&out, response);
     reads_reply(t, w, WIRE_HEALTH_REPORT, buf_bytes(&out));
     buf_deinit(&out);
 }
 
-static bool can_be_asked(const struct context *c, const struct ulid *node)
+static bool can_forward_to(const struct context *c, const struct ulid *node)
 {
     const struct member *m = members_get(c->catalog.members, node);
 
-    return !ulid_equal(node, &c->self) && node_lives(&c->catalog, node) && m->row &&
+    return !ulid_equal(node, &c->self) && node_is_alive(&c->catalog, node) && m->row &&
            m->row->feature >= FEATURE_HEALTH;
 }
 
 /* Shorter than READS_TIMEOUT: no file is read, and `kith` should get the error before its own timeout. */
-#define PATIENCE (4 * KITH_SEC)
+#define HEALTH_FORWARD_TIMEOUT (4 * KITH_SEC)
 
 /* Returns false if the request has been forwarded or failed instead. */
-static bool look_for_instance(struct control *c, struct turn *t, const struct incoming *in,
+static bool report_or_forward(struct control *c, struct turn *t, const struct incoming *in,
                               struct read_wait *w, struct bytes what, struct report *r)
 {
     const struct instance *i = find_instance(&c->context, what);
 
     w->hides_output = i && !check_text_may_read(in, i->service->row.name);
-    if (i && !w->forwarded && can_be_asked(&c->context, instance_node(i))) {
+    if (i && !w->forwarded && can_forward_to(&c->context, instance_node(i))) {
         w->node = *instance_node(i);
-        w->patience_us = PATIENCE;
-        reads_hand_on(&c->reads, &c->context, t, in, w, WIRE_GET_HEALTH);
+        w->timeout_us = HEALTH_FORWARD_TIMEOUT;
+        reads_forward(&c->reads, &c->context, t, in, w, WIRE_GET_HEALTH);
         return false;
     }
     if (i)
-        of_instance(r, i, local_find(&c->locals, instance_id(i)));
+        report_instance(r, i, local_find(&c->locals, instance_id(i)));
     else if (memchr(what.data, '/', what.len))
         reads_fail(t, w, FAIL_CODE_NOT_FOUND, "%s",
-                   find_instance_failure(&c->context, what, r->by.mem));
+                   find_instance_failure(&c->context, what, r->inputs.mem));
     else
         reads_fail(t, w, FAIL_CODE_NOT_FOUND, "there is no service, host or instance " BYTES_FMT,
                    BYTES_ARG(what));
@@ -190,7 +193,7 @@ void health_request_answer(struct control *c, struct turn *t, const struct incom
 {
     struct read_wait w = reads_begin(&c->reads, in, forwarded);
     struct arena mem = {0};
-    struct report r = {.by = {&c->context, &c->endpoints, t, &mem}};
+    struct report r = {.inputs = {&c->context, &c->endpoints, t, &mem}};
     struct get_health request;
     struct wire_error err;
 
@@ -203,13 +206,13 @@ void health_request_answer(struct control *c, struct turn *t, const struct incom
     bool found = true;
 
     if (!request.of.len)
-        of_cluster(&r);
+        report_cluster(&r);
     else if (s)
-        of_service(&r, s);
+        report_service(&r, s);
     else if (m)
-        of_host(&r, m);
+        report_host(&r, m);
     else
-        found = look_for_instance(c, t, in, &w, request.of, &r);
+        found = report_or_forward(c, t, in, &w, request.of, &r);
     if (found)
         send_report(t, &w, &r);
     arena_deinit(&mem);

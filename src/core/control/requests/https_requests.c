@@ -26,17 +26,17 @@ struct call {
 
 /* ---- queries ---- */
 
-static void list(struct call *x)
+static void list_certificates(struct call *x)
 {
     const char *obstacle = certificate_status_obstacle(x->c, x->t->state, &x->all);
     struct certificate_info *infos = arena_array(&x->mem, x->all.n, sizeof(*infos));
-    struct certificate_list answer = {.certificates = infos};
+    struct certificate_list response = {.certificates = infos};
     struct buf out = {0};
 
     for (uint32_t i = 0; i < x->all.n && i < CERTIFICATE_LIST_CERTIFICATES_MAX_ITEMS; i++)
-        infos[answer.certificates_n++] =
+        infos[response.certificates_n++] =
             certificate_status(x->c, x->t, &x->all, &x->all.items[i], obstacle, &x->mem);
-    certificate_list_encode(&out, &answer);
+    certificate_list_encode(&out, &response);
     reply_send(x->t, x->in, WIRE_CERTIFICATE_LIST, &out);
     buf_deinit(&out);
 }
@@ -83,17 +83,17 @@ void https_explain(struct lines *l, const struct context *c, const struct turn *
 
 /* ---- changes ---- */
 
-static void refuse(struct call *x, const char *why)
+static void reject_request(struct call *x, const char *why)
 {
     turn_fail(x->t, x->in, FAIL_CODE_REJECTED, "%s", why);
 }
 
-static void answer(struct call *x, int written, const char *text)
+static void reply_after_write(struct call *x, int write_result, const char *text)
 {
     struct buf out = {0};
 
     done_encode(&out, &(struct done){.text = bytes_str(text)});
-    if (written != 0)
+    if (write_result != 0)
         turn_fail(x->t, x->in, FAIL_CODE_NOT_READY,
                   "this host cannot store the change now; try again");
     else
@@ -114,20 +114,20 @@ static int store_settings(struct call *x)
 }
 
 /* Returns the length of the prefix that consists of letters, digits and characters in `extra`. */
-static size_t span(struct bytes text, const char *signs)
+static size_t span_alnum(struct bytes text, const char *extra)
 {
     size_t n = 0;
 
     for (; n < text.len; n++) {
         uint8_t c = text.data[n];
 
-        if (!ascii_is_alnum(c) && !(c && strchr(signs, c)))
+        if (!ascii_is_alnum(c) && !(c && strchr(extra, c)))
             break;
     }
     return n;
 }
 
-static struct bytes after(struct bytes text, size_t n)
+static struct bytes skip_bytes(struct bytes text, size_t n)
 {
     return bytes_of(text.data + n, text.len - n);
 }
@@ -135,21 +135,21 @@ static struct bytes after(struct bytes text, size_t n)
 /* Validation is strict because lego uses the e-mail address and the URL's host as directory names. */
 static bool is_email(struct bytes text)
 {
-    size_t at = span(text, ".+-_");
+    size_t at = span_alnum(text, ".+-_");
 
-    return span(text, "") && at + 1 < text.len && text.data[at] == '@' &&
-           span(after(text, at + 1), ".-") == text.len - at - 1 &&
-           ingress_name_parent(after(text, at + 1)).len;
+    return span_alnum(text, "") && at + 1 < text.len && text.data[at] == '@' &&
+           span_alnum(skip_bytes(text, at + 1), ".-") == text.len - at - 1 &&
+           ingress_name_parent(skip_bytes(text, at + 1)).len;
 }
 
-static bool is_directory(struct bytes url)
+static bool is_acme_directory_url(struct bytes url)
 {
     if (!bytes_starts(url, bytes_str(SCHEME)))
         return false;
-    struct bytes rest = after(url, strlen(SCHEME));
-    size_t host = span(rest, ".-:[]");
+    struct bytes rest = skip_bytes(url, strlen(SCHEME));
+    size_t host = span_alnum(rest, ".-:[]");
 
-    return span(rest, "[") && host < rest.len && config_rules_is_path(after(rest, host));
+    return span_alnum(rest, "[") && host < rest.len && config_rules_is_path(skip_bytes(rest, host));
 }
 
 static bool is_ca_bundle(struct bytes text)
@@ -161,7 +161,7 @@ static bool is_ca_bundle(struct bytes text)
     return valid;
 }
 
-static void enable(struct call *x, const struct enable_https *r)
+static void handle_enable(struct call *x, const struct enable_https *r)
 {
     struct https_settings *s = &x->all.settings;
 
@@ -171,24 +171,25 @@ static void enable(struct call *x, const struct enable_https *r)
     if (!s->account)
         s->account = rng_u64(x->t->rng) | 1;
     if (!r->accept_terms)
-        refuse(
+        reject_request(
             x,
             r->directory.len
                 ? "the CA issues only under its terms of service: read them, and add --accept-terms"
                 : "Let's Encrypt issues only under its terms: read https://letsencrypt.org/repository/, and add --accept-terms");
     else if (!is_email(r->email))
-        refuse(x, "the CA needs an e-mail address, such as ops@shop.example");
-    else if (!is_directory(s->directory))
-        refuse(x,
-               "--ca is the URL of an ACME directory, such as https://ca.example/acme/directory");
+        reject_request(x, "the CA needs an e-mail address, such as ops@shop.example");
+    else if (!is_acme_directory_url(s->directory))
+        reject_request(
+            x, "--ca is the URL of an ACME directory, such as https://ca.example/acme/directory");
     else if (r->ca_certificates.len && !is_ca_bundle(r->ca_certificates))
-        refuse(x, "--ca-cert has no certificate in PEM: give the CA's root certificate");
+        reject_request(x, "--ca-cert has no certificate in PEM: give the CA's root certificate");
     else
-        answer(x, store_settings(x),
-               "automatic HTTPS is on; `kith certs` shows the certificates as they are issued");
+        reply_after_write(
+            x, store_settings(x),
+            "automatic HTTPS is on; `kith certs` shows the certificates as they are issued");
 }
 
-static void disable(struct call *x)
+static void handle_disable(struct call *x)
 {
     const struct site_certificate *account = &x->all.account;
     int r = 0;
@@ -199,8 +200,9 @@ static void disable(struct call *x)
     }
     if (r == 0 && !ulid_is_zero(&account->row.stored))
         r = certificate_store_clear(x->t, &account->id, account->row);
-    answer(x, r,
-           "automatic HTTPS is off; certificates that were ordered are served until they expire");
+    reply_after_write(
+        x, r,
+        "automatic HTTPS is off; certificates that were ordered are served until they expire");
 }
 
 static const char *check_variables(struct call *x, const struct pair *pairs, uint32_t n,
@@ -229,7 +231,7 @@ static const char *check_dns(struct call *x, const struct https_dns *dns)
     if (!dns->provider.len)
         return wire_is_zero(&https_dns_struct, dns) ? NULL
                                                     : "the provider `none` takes no other settings";
-    if (!span(dns->provider, "") || span(dns->provider, "-") != dns->provider.len ||
+    if (!span_alnum(dns->provider, "") || span_alnum(dns->provider, "-") != dns->provider.len ||
         bytes_equal_str(dns->provider, "manual"))
         return "the provider is one that `lego dnshelp` lists, except manual";
     for (uint32_t i = 0; i < dns->zones_n; i++) {
@@ -237,8 +239,8 @@ static const char *check_dns(struct call *x, const struct https_dns *dns)
             return "--zone is a domain, such as shop.example";
     }
     for (uint32_t i = 0; i < dns->resolvers_n; i++) {
-        if (!span(dns->resolvers[i], "[") ||
-            span(dns->resolvers[i], ".-:[]") != dns->resolvers[i].len)
+        if (!span_alnum(dns->resolvers[i], "[") ||
+            span_alnum(dns->resolvers[i], ".-:[]") != dns->resolvers[i].len)
             return "--resolver is an address and a port, such as 192.0.2.53:53";
     }
     const char *why = check_variables(x, dns->variables, dns->variables_n, /* secrets= */ false);
@@ -256,9 +258,9 @@ static void put_dns(struct call *x, const struct https_dns *dns)
     x->all.settings.dns = *dns;
     x->all.settings.dns.zones = zones;
     if (why)
-        refuse(x, why);
+        reject_request(x, why);
     else
-        answer(
+        reply_after_write(
             x, store_settings(x),
             "the DNS settings are stored; `kith certs retry` applies them to names that are failing");
 }
@@ -277,10 +279,10 @@ static void retry_one(struct call *x, struct bytes name, bool force)
     const char *why = order_policy_retry(cert, force, x->t->wall_us / KITH_MS, &x->mem);
 
     if (why)
-        refuse(x, arena_printf(&x->mem, BYTES_FMT ": %s", BYTES_ARG(cert->name), why));
+        reject_request(x, arena_printf(&x->mem, BYTES_FMT ": %s", BYTES_ARG(cert->name), why));
     else
-        answer(x, certificate_store_put(x->t, &id, cert->row),
-               "it is being retried; `kith certs` shows the result");
+        reply_after_write(x, certificate_store_put(x->t, &id, cert->row),
+                          "it is being retried; `kith certs` shows the result");
 }
 
 static void retry_failing(struct call *x)
@@ -306,35 +308,36 @@ static void retry_failing(struct call *x)
                                waiting)
                 : "";
 
-    answer(x, r, arena_printf(&x->mem, "failing names that are being retried: %u%s", tried, rest));
+    reply_after_write(
+        x, r, arena_printf(&x->mem, "failing names that are being retried: %u%s", tried, rest));
 }
 
-static void retry(struct call *x, const struct retry_certificates *r)
+static void handle_retry(struct call *x, const struct retry_certificates *r)
 {
     if (r->name.len)
         retry_one(x, r->name, r->force);
     else if (r->force)
-        refuse(x, "--force needs a name, because it counts against the CA's limits");
+        reject_request(x, "--force needs a name, because it counts against the CA's limits");
     else
         retry_failing(x);
 }
 
-static void dispatch(struct call *x, uint32_t kind, const void *request)
+static void dispatch_request(struct call *x, uint32_t kind, const void *request)
 {
     if (kind == WIRE_GET_CERTIFICATES)
-        list(x);
+        list_certificates(x);
     else if (kind == WIRE_GET_HTTPS)
         show_settings(x);
     else if (members_feature(x->c->catalog.members) < FEATURE_HTTPS)
-        refuse(x, "some hosts run a version without automatic HTTPS: upgrade them first");
+        reject_request(x, "some hosts run a version without automatic HTTPS: upgrade them first");
     else if (kind == WIRE_ENABLE_HTTPS)
-        enable(x, request);
+        handle_enable(x, request);
     else if (kind == WIRE_DISABLE_HTTPS)
-        disable(x);
+        handle_disable(x);
     else if (kind == WIRE_PUT_HTTPS_DNS)
         put_dns(x, &((const struct put_https_dns *)request)->dns);
     else
-        retry(x, request);
+        handle_retry(x, request);
 }
 
 void https_answer(struct context *c, struct turn *t, const struct incoming *in)
@@ -348,6 +351,6 @@ void https_answer(struct context *c, struct turn *t, const struct incoming *in)
     if (wire_decode(request, type, in->payload, &x.mem, &err))
         reply_bad(t, in, &err);
     else
-        dispatch(&x, in->envelope->kind, request);
+        dispatch_request(&x, in->envelope->kind, request);
     arena_deinit(&x.mem);
 }

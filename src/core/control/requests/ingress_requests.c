@@ -6,8 +6,8 @@
 
 #include <string.h>
 
-static struct ingress_info describe(const struct context *c, const struct state *state,
-                                    struct arena *mem)
+static struct ingress_info describe_ingress(const struct context *c, const struct state *state,
+                                            struct arena *mem)
 {
     const struct members *members = c->catalog.members;
     struct ingress_settings s = ingress_effective(state, mem);
@@ -39,7 +39,7 @@ static struct ingress_info describe(const struct context *c, const struct state 
 void ingress_answer_get(const struct context *c, struct turn *t, const struct incoming *in)
 {
     struct arena mem = {0};
-    struct ingress_info info = describe(c, t->state, &mem);
+    struct ingress_info info = describe_ingress(c, t->state, &mem);
     struct buf out = {0};
 
     ingress_info_encode(&out, &info);
@@ -53,7 +53,7 @@ void ingress_explain(struct lines *l, const struct context *c, const struct stat
 {
     if (!spec || !spec->mesh.host.len)
         return;
-    struct ingress_info info = describe(c, state, &l->mem);
+    struct ingress_info info = describe_ingress(c, state, &l->mem);
 
     if (!info.selected_n)
         lines_add(l,
@@ -93,17 +93,17 @@ static const char *check_selector(const struct context *c, struct bytes text, bo
 }
 
 /* Applies the request to *s. Returns an error message, or NULL. */
-static const char *change(struct ingress_settings *s, const struct put_ingress *r,
-                          const struct context *c, const struct ingress_settings *now,
-                          struct arena *mem)
+static const char *merge_settings(struct ingress_settings *s, const struct put_ingress *r,
+                                  const struct context *c, const struct ingress_settings *effective,
+                                  struct arena *mem)
 {
     bool clears = r->trusted_proxies_n == 1 && bytes_equal_str(r->trusted_proxies[0], INGRESS_NONE);
     const char *why = NULL;
 
     if (members_feature(c->catalog.members) < FEATURE_INGRESS)
         return "some hosts run a version without ingress settings: upgrade them first";
-    if ((r->http_port ? r->http_port : now->http_port) ==
-        (r->https_port ? r->https_port : now->https_port))
+    if ((r->http_port ? r->http_port : effective->http_port) ==
+        (r->https_port ? r->https_port : effective->https_port))
         return "HTTP and HTTPS need different ports";
     for (uint32_t i = 0; i < r->hosts_n && !why; i++)
         why = check_selector(c, r->hosts[i], r->hosts_n == 1, mem);
@@ -127,29 +127,29 @@ static const char *change(struct ingress_settings *s, const struct put_ingress *
     return why;
 }
 
-static void confirm(struct context *c, struct turn *t, const struct incoming *in,
-                    const struct ack *ack, struct arena *mem)
+static void reply_settings_stored(struct context *c, struct turn *t, const struct incoming *in,
+                                  const struct ack *ack, struct arena *mem)
 {
     struct confirm_rows rows = {0};
     struct buf out = {0};
     const char *text = arena_printf(
         mem, "the ingress settings are stored; they select %u of %zu live hosts",
-        (unsigned)describe(c, t->state, mem).selected_n, members_alive(c->catalog.members));
+        (unsigned)describe_ingress(c, t->state, mem).selected_n, members_alive(c->catalog.members));
 
     done_encode(&out, &(struct done){.text = bytes_str(text)});
     if (ack->kind != ACK_KIND_HERE)
         confirm_unpushed(&rows, t);
-    confirm_answer(c, t, in, ack, &rows, WIRE_DONE, buf_bytes(&out));
+    confirm_respond(c, t, in, ack, &rows, WIRE_DONE, buf_bytes(&out));
     confirm_rows_deinit(&rows);
     buf_deinit(&out);
 }
 
-static void put(struct context *c, struct turn *t, const struct incoming *in,
-                const struct put_ingress *request, struct arena *mem)
+static void put_settings(struct context *c, struct turn *t, const struct incoming *in,
+                         const struct put_ingress *request, struct arena *mem)
 {
     struct ingress_settings s = ingress_stored(t->state, mem),
-                            now = ingress_effective(t->state, mem);
-    const char *why = change(&s, request, c, &now, mem);
+                            effective = ingress_effective(t->state, mem);
+    const char *why = merge_settings(&s, request, c, &effective, mem);
     struct buf value = {0};
 
     ingress_settings_encode(&value, &s);
@@ -159,7 +159,7 @@ static void put(struct context *c, struct turn *t, const struct incoming *in,
                          /* major= */ 0))
         turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot store the settings now; try again");
     else
-        confirm(c, t, in, &request->ack, mem);
+        reply_settings_stored(c, t, in, &request->ack, mem);
     buf_deinit(&value);
 }
 
@@ -172,6 +172,6 @@ void ingress_answer_put(struct context *c, struct turn *t, const struct incoming
     if (put_ingress_decode(&request, in->payload, &mem, &err))
         reply_bad(t, in, &err);
     else
-        put(c, t, in, &request, &mem);
+        put_settings(c, t, in, &request, &mem);
     arena_deinit(&mem);
 }

@@ -8,7 +8,7 @@
 
 #include <stdlib.h>
 
-static struct job_info about(struct context *c, struct turn *t, const struct service *s)
+static struct job_info describe_job(struct context *c, struct turn *t, const struct service *s)
 {
     return (struct job_info){.service = s->row.name,
                              .job = service_spec(&c->catalog, s)->job,
@@ -19,34 +19,35 @@ static struct job_info about(struct context *c, struct turn *t, const struct ser
 static void add_run(const struct context *c, const struct instance *i, struct arena *mem,
                     struct job_info *ret)
 {
-    const struct instance_row *says = instance_says(i, mem);
+    const struct instance_row *reported = instance_decode(i, mem);
     const struct ulid *node = instance_node(i);
 
     ret->id = *instance_id(i);
     ret->node = *node;
     ret->node_name = node_name(&c->catalog, node);
-    ret->run_ms = says->run_ms;
-    ret->started_ms = says->started_ms;
-    ret->ended_ms = says->ended_ms;
-    ret->state = says->state;
-    ret->exit_status = says->exit_status;
-    ret->reason = says->reason;
-    ret->lost = !says->done && instance_state_runs(says->state) && !node_lives(&c->catalog, node) &&
-                !node_restarts(&c->catalog, node);
+    ret->run_ms = reported->run_ms;
+    ret->started_ms = reported->started_ms;
+    ret->ended_ms = reported->ended_ms;
+    ret->state = reported->state;
+    ret->exit_status = reported->exit_status;
+    ret->reason = reported->reason;
+    ret->lost = !reported->done && instance_state_has_process(reported->state) &&
+                !node_is_alive(&c->catalog, node) && !node_is_restarting(&c->catalog, node);
 }
 
 /* False for an instance that was placed on a host but never started there, unless it is still pending. */
-static bool is_run(const struct instance *i)
+static bool is_actual_run(const struct instance *i)
 {
     struct arena mem = {0};
-    const struct instance_row *says = instance_says(i, &mem);
-    bool is = says->run_ms && (says->started_ms || says->state == INSTANCE_STATE_PENDING);
+    const struct instance_row *reported = instance_decode(i, &mem);
+    bool result =
+        reported->run_ms && (reported->started_ms || reported->state == INSTANCE_STATE_PENDING);
 
     arena_deinit(&mem);
-    return is;
+    return result;
 }
 
-static int newest_first(const void *a, const void *b)
+static int compare_newest_first(const void *a, const void *b)
 {
     const struct job_info *x = a, *y = b;
 
@@ -59,19 +60,19 @@ static int newest_first(const void *a, const void *b)
 static uint32_t list_runs(struct context *c, struct turn *t, const struct service *s,
                           struct arena *mem, struct job_info **ret)
 {
-    struct job_info base = about(c, t, s);
+    struct job_info base = describe_job(c, t, s);
     struct job_info *items = arena_array(mem, s->instances.count + 1, sizeof(*items));
     struct instance *i;
     uint32_t n = 0;
 
     INSTANCES_FOREACH (i, service_instances(s)) {
-        if (!is_run(i))
+        if (!is_actual_run(i))
             continue;
         items[n] = base;
         add_run(c, i, mem, &items[n++]);
     }
     if (n)
-        qsort(items, n, sizeof(*items), newest_first);
+        qsort(items, n, sizeof(*items), compare_newest_first);
     else
         items[n++] = base;
     *ret = items;
@@ -146,7 +147,7 @@ static void explain_no_time(struct lines *l, struct context *c, struct turn *t,
                   " (install tzdata, and use a name such as Europe/Berlin)",
                   BYTES_ARG(zone));
         break;
-    case ZONES_ASKED:
+    case ZONES_PENDING:
         lines_add(l, "its next run is not known yet: the time zone " BYTES_FMT " is being loaded",
                   BYTES_ARG(zone));
         break;
@@ -172,7 +173,7 @@ void jobs_explain(struct lines *l, struct context *c, struct turn *t, const stru
         lines_add(l,
                   "no run can start: its data is on " BYTES_FMT
                   ", which is down; `kith move " BYTES_FMT " --empty` continues without the data",
-                  BYTES_ARG(node_called(&c->catalog, &holder)), BYTES_ARG(s->row.name));
+                  BYTES_ARG(node_display_name(&c->catalog, &holder)), BYTES_ARG(s->row.name));
     else if (s->row.desired != DESIRED_RUNNING)
         lines_add(l, "no run starts while it is stopped");
     else if (runs[0].next_ms)
@@ -206,8 +207,8 @@ static struct job_list list_all(struct context *c, struct turn *t, struct arena 
 }
 
 /* If `name` is not a job, fails the request and returns NULL. */
-static struct service *find(struct context *c, struct turn *t, const struct incoming *in,
-                            struct bytes name)
+static struct service *find_job(struct context *c, struct turn *t, const struct incoming *in,
+                                struct bytes name)
 {
     struct service *s = catalog_find(&c->catalog, name);
 
@@ -229,21 +230,21 @@ void jobs_answer(struct context *c, struct turn *t, const struct incoming *in)
     struct buf out = {0};
     struct wire_error err;
     struct job_info *runs;
-    struct job_list answer = {0};
+    struct job_list response = {0};
 
     if (get_jobs_decode(&request, in->payload, &mem, &err)) {
         reply_bad(t, in, &err);
     } else if (!request.service.len) {
-        answer = list_all(c, t, &mem);
-        job_list_encode(&out, &answer);
+        response = list_all(c, t, &mem);
+        job_list_encode(&out, &response);
         reply_send(t, in, WIRE_JOB_LIST, &out);
     } else {
-        const struct service *s = find(c, t, in, request.service);
+        const struct service *s = find_job(c, t, in, request.service);
 
         if (s) {
-            answer.jobs_n = list_runs(c, t, s, &mem, &runs);
-            answer.jobs = runs;
-            job_list_encode(&out, &answer);
+            response.jobs_n = list_runs(c, t, s, &mem, &runs);
+            response.jobs = runs;
+            job_list_encode(&out, &response);
             reply_send(t, in, WIRE_JOB_LIST, &out);
         }
     }
@@ -251,10 +252,10 @@ void jobs_answer(struct context *c, struct turn *t, const struct incoming *in)
     arena_deinit(&mem);
 }
 
-static void begin(struct place *place, struct context *c, struct turn *t, const struct incoming *in,
-                  struct service *s)
+static void start_manual_run(struct place *place, struct context *c, struct turn *t,
+                             const struct incoming *in, struct service *s)
 {
-    struct job_begun answer = {.service = s->row.name};
+    struct job_begun response = {.service = s->row.name};
     struct buf out = {0};
 
     if (!service_active(&c->catalog, s)) {
@@ -262,13 +263,13 @@ static void begin(struct place *place, struct context *c, struct turn *t, const 
                   BYTES_ARG(s->row.name));
         return;
     }
-    const char *why = runs_start(place, c, t, s, &answer.id);
+    const char *why = runs_start(place, c, t, s, &response.id);
 
     if (why) {
         turn_fail(t, in, FAIL_CODE_BUSY, "%s", why);
         return;
     }
-    job_begun_encode(&out, &answer);
+    job_begun_encode(&out, &response);
     turn_reply(t, in, WIRE_JOB_BEGUN, buf_bytes(&out), state_unstored(t->state));
     buf_deinit(&out);
 }
@@ -282,10 +283,10 @@ void jobs_run(struct place *place, struct context *c, struct turn *t, const stru
     if (run_job_decode(&request, in->payload, &mem, &err)) {
         reply_bad(t, in, &err);
     } else {
-        struct service *s = find(c, t, in, request.service);
+        struct service *s = find_job(c, t, in, request.service);
 
         if (s)
-            begin(place, c, t, in, s);
+            start_manual_run(place, c, t, in, s);
     }
     arena_deinit(&mem);
 }

@@ -24,12 +24,12 @@ void lines_add(struct lines *l, const char *format, ...)
     buf_deinit(&text);
 }
 
-void lines_answer(const struct lines *l, struct turn *t, const struct incoming *in)
+void lines_send(const struct lines *l, struct turn *t, const struct incoming *in)
 {
-    struct why answer = {.lines = l->items, .lines_n = l->count};
+    struct why response = {.lines = l->items, .lines_n = l->count};
     struct buf out = {0};
 
-    why_encode(&out, &answer);
+    why_encode(&out, &response);
     reply_send(t, in, WIRE_WHY, &out);
     buf_deinit(&out);
 }

@@ -13,7 +13,7 @@ struct lines { /* zero-initialize for an empty list */
 void lines_deinit(struct lines *l);
 void lines_add(struct lines *l, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Sends the lines as the response to `in`. */
-void lines_answer(const struct lines *l, struct turn *t, const struct incoming *in);
+void lines_send(const struct lines *l, struct turn *t, const struct incoming *in);
 
 /* Formats a slot, in l->mem. */
 const char *lines_slot(struct lines *l, const struct slot *slot);

@@ -25,7 +25,7 @@ struct log_survey {
     struct bytes service, slot;
     struct ulid instance;
     struct surveyed_host *hosts;
-    uint32_t hosts_n, asked, done;
+    uint32_t hosts_n, queried, done;
     struct buf logs; /* array of struct log_info */
     struct pair missing[LOG_LIST_MISSING_MAX_ITEMS];
     uint32_t missing_hosts, omitted;
@@ -51,7 +51,7 @@ struct bytes log_list_service(const struct context *c, struct bytes of, struct b
     struct bytes name = bytes_of(of.data, slash ? (size_t)(slash - of.data) : of.len);
 
     *ret_slot = slash ? bytes_of(slash + 1, of.len - name.len - 1) : (struct bytes){0};
-    if (!slash && !catalog_meant(&c->catalog, of) && ulid_parse(ret_instance, of) == 0)
+    if (!slash && !catalog_resolve(&c->catalog, of) && ulid_parse(ret_instance, of) == 0)
         return (struct bytes){0};
     *ret_instance = (struct ulid){0};
     return logs_service_name(&c->catalog, name);
@@ -81,7 +81,7 @@ static void add_log(struct log_survey *s, const struct context *c, const struct 
 static struct surveyed_host *finish_host(struct log_survey *s, struct context *c, uint64_t number,
                                          const struct ulid *node)
 {
-    for (struct surveyed_host *h = s->hosts; h < s->hosts + s->asked; h++) {
+    for (struct surveyed_host *h = s->hosts; h < s->hosts + s->queried; h++) {
         if (h->done || h->number != number || !ulid_equal(&h->node, node))
             continue;
         h->done = true;
@@ -159,7 +159,7 @@ bool log_list_forwarded(struct log_lists *l, struct context *c, const struct inc
     return true;
 }
 
-static int most_recent_first(const void *a, const void *b)
+static int compare_newest_first(const void *a, const void *b)
 {
     const struct log_info *x = a, *y = b;
 
@@ -179,7 +179,7 @@ static void respond_with_list(struct log_survey *s, const struct context *c, str
             add_missing(s, c, &s->hosts[k].node, "did not respond in time");
     }
     if (count)
-        qsort(s->logs.data, count, sizeof(struct log_info), most_recent_first);
+        qsort(s->logs.data, count, sizeof(struct log_info), compare_newest_first);
     struct log_list list = {
         .logs = (const void *)s->logs.data,
         .logs_n = count < LOG_LIST_LOGS_MAX_ITEMS ? count : LOG_LIST_LOGS_MAX_ITEMS,
@@ -196,8 +196,8 @@ static void respond_with_list(struct log_survey *s, const struct context *c, str
 
 /* ---- queries ---- */
 
-static void ask_host(struct log_survey *s, struct surveyed_host *h, const struct context *c,
-                     struct turn *t)
+static void query_host(struct log_survey *s, struct surveyed_host *h, const struct context *c,
+                       struct turn *t)
 {
     const struct member *m = members_get(c->catalog.members, &h->node);
     const struct service *service = catalog_named(&c->catalog, s->service);
@@ -223,9 +223,9 @@ static void ask_host(struct log_survey *s, struct surveyed_host *h, const struct
 static void choose_hosts(struct log_survey *s, const struct context *c)
 {
     const struct members *all = c->catalog.members;
-    size_t room = members_alive(all) + 1;
+    size_t capacity = members_alive(all) + 1;
 
-    s->hosts = arena_array(&s->mem, room, sizeof(*s->hosts));
+    s->hosts = arena_array(&s->mem, capacity, sizeof(*s->hosts));
     s->hosts[s->hosts_n++].node = c->self;
     for (const struct member *m = members_first(all); m && !s->client.forwarded;
          m = members_next(all, m)) {
@@ -233,7 +233,7 @@ static void choose_hosts(struct log_survey *s, const struct context *c)
             continue;
         if (m->state == MEMBER_STATE_ALIVE && m->row && m->row->feature < FEATURE_LOG_LISTS)
             add_missing(s, c, &m->id, OLDER_RELEASE);
-        else if (m->state == MEMBER_STATE_ALIVE && s->hosts_n < room)
+        else if (m->state == MEMBER_STATE_ALIVE && s->hosts_n < capacity)
             s->hosts[s->hosts_n++].node = m->id;
         else if (m->state == MEMBER_STATE_DEAD || m->state == MEMBER_STATE_LEFT)
             add_missing(s, c, &m->id,
@@ -243,8 +243,8 @@ static void choose_hosts(struct log_survey *s, const struct context *c)
     }
 }
 
-void log_list_ask(struct log_lists *l, struct reads *r, struct context *c, struct turn *t,
-                  const struct incoming *in, bool forwarded)
+void log_list_on_request(struct log_lists *l, struct reads *r, struct context *c, struct turn *t,
+                         const struct incoming *in, bool forwarded)
 {
     struct log_survey *s = mem_alloc(sizeof(*s));
     struct list_logs request;
@@ -283,10 +283,10 @@ kith_time log_list_settle(struct log_lists *l, struct reads *r, const struct con
             survey_free(s);
             continue;
         }
-        for (; s->asked < s->hosts_n && s->asked - s->done < LOG_LIST_WINDOW; s->asked++) {
+        for (; s->queried < s->hosts_n && s->queried - s->done < LOG_LIST_WINDOW; s->queried++) {
             /* Shares the id space of `reads`, which also receive `forwarded` responses. */
-            s->hosts[s->asked].number = ++r->last;
-            ask_host(s, &s->hosts[s->asked], c, t);
+            s->hosts[s->queried].number = ++r->last;
+            query_host(s, &s->hosts[s->queried], c, t);
         }
         at_us = kith_time_min(at_us, s->client.until_us);
         link = &s->next;

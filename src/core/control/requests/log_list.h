@@ -24,8 +24,8 @@ struct bytes log_list_service(const struct context *c, struct bytes of, struct b
                               struct ulid *ret_instance);
 
 /* Handles an authorized list_logs. A forwarded request covers only this host. */
-void log_list_ask(struct log_lists *l, struct reads *r, struct context *c, struct turn *t,
-                  const struct incoming *in, bool forwarded);
+void log_list_on_request(struct log_lists *l, struct reads *r, struct context *c, struct turn *t,
+                         const struct incoming *in, bool forwarded);
 
 /* Both return false if the event or message belongs to no pending search. */
 bool log_list_read(struct log_lists *l, struct context *c, const struct event_log_read *e);

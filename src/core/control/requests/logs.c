@@ -7,7 +7,7 @@
 
 struct bytes logs_service_name(const struct catalog *c, struct bytes name)
 {
-    const struct service *s = catalog_meant(c, name);
+    const struct service *s = catalog_resolve(c, name);
 
     return s ? s->row.name : name;
 }
@@ -41,15 +41,15 @@ static void read_here(struct reads *r, struct context *c, struct turn *t, struct
 }
 
 /* Like reads_route_instance(), for a request that names the host. */
-static bool is_named_host(struct reads *r, struct context *c, struct turn *t,
-                          const struct incoming *in, struct read_wait *w,
-                          const struct get_logs *request)
+static bool route_to_named_host(struct reads *r, struct context *c, struct turn *t,
+                                const struct incoming *in, struct read_wait *w,
+                                const struct get_logs *request)
 {
     if (ulid_parse(&w->instance, request->instance) != 0) {
         reads_fail(t, w, FAIL_CODE_BAD_REQUEST, "with a host, the instance must be a complete id");
         return false;
     }
-    if (!reads_is_this_host(r, c, t, in, w, &request->node, WIRE_GET_LOGS))
+    if (!reads_route_host(r, c, t, in, w, &request->node, WIRE_GET_LOGS))
         return false;
     if (request->service.len)
         memcpy(w->service, request->service.data, request->service.len);
@@ -67,14 +67,14 @@ void logs_get(struct reads *r, struct context *c, struct turn *t, const struct i
     if (get_logs_decode(&request, in->payload, &mem, &err))
         reads_fail(t, &w, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
     else if (ulid_is_zero(&request.node)
-                 ? reads_is_here(r, c, t, in, &w, request.instance, WIRE_GET_LOGS)
-                 : is_named_host(r, c, t, in, &w, &request))
+                 ? reads_route_instance(r, c, t, in, &w, request.instance, WIRE_GET_LOGS)
+                 : route_to_named_host(r, c, t, in, &w, &request))
         read_here(r, c, t, &w, &request);
     arena_deinit(&mem);
 }
 
 /* A pending or starting instance may have no log yet, which is not an error. */
-static bool is_to_start(const struct context *c, const struct ulid *id)
+static bool is_starting(const struct context *c, const struct ulid *id)
 {
     const struct instance *i = catalog_instance(&c->catalog, &c->self, id);
 
@@ -89,7 +89,7 @@ void logs_read(struct reads *r, struct context *c, struct turn *t, const struct 
 
     if (!reads_take(r, e->request, &w))
         return;
-    struct logs answer = {
+    struct logs response = {
         .instance = w.instance,
         .offset = e->offset,
         .next = e->next,
@@ -103,12 +103,12 @@ void logs_read(struct reads *r, struct context *c, struct turn *t, const struct 
         reads_fail(t, &w, FAIL_CODE_NOT_FOUND, "this host has no output of that instance");
     } else if (e->bad_query) {
         reads_fail(t, &w, FAIL_CODE_BAD_REQUEST, BYTES_FMT, BYTES_ARG(e->why));
-    } else if (e->why.len && !is_to_start(c, &w.instance)) {
+    } else if (e->why.len && !is_starting(c, &w.instance)) {
         reads_fail(t, &w, FAIL_CODE_NOT_FOUND, BYTES_FMT, BYTES_ARG(e->why));
     } else {
         if (e->why.len)
-            answer = (struct logs){.instance = w.instance, .page = &empty};
-        logs_encode(&out, &answer);
+            response = (struct logs){.instance = w.instance, .page = &empty};
+        logs_encode(&out, &response);
         reads_reply(t, &w, WIRE_LOGS, buf_bytes(&out));
     }
     buf_deinit(&out);

@@ -6,20 +6,20 @@
 #include "core/state/journal.h"
 #include "lib/base/mem.h"
 
-static void forget(struct mesh_counts *c)
+static void free_counts(struct mesh_counts *c)
 {
     for (uint32_t i = 0; i < c->n; i++)
         mem_free((void *)(uintptr_t)c->items[i].service.data);
 }
 
-void mesh_told_deinit(struct mesh_told *m)
+void mesh_report_deinit(struct mesh_report *m)
 {
-    forget(&m->history);
-    forget(&m->lately);
+    free_counts(&m->history);
+    free_counts(&m->recent);
     arena_deinit(&m->mem);
 }
 
-static const struct mesh_info *find(const struct mesh_status *in, struct bytes service)
+static const struct mesh_info *find_service_info(const struct mesh_status *in, struct bytes service)
 {
     for (uint32_t i = 0; i < in->services_n; i++) {
         if (bytes_equal(in->services[i].service, service))
@@ -29,22 +29,22 @@ static const struct mesh_info *find(const struct mesh_status *in, struct bytes s
 }
 
 /* Journals each service whose fallback became active or inactive. */
-static void note_fallbacks(const struct mesh_status *old, const struct mesh_status *now,
-                           const struct turn *t)
+static void journal_fallbacks(const struct mesh_status *old, const struct mesh_status *now,
+                              const struct turn *t)
 {
     for (uint32_t i = 0; i < now->services_n; i++) {
         const struct mesh_info *m = &now->services[i];
-        const struct mesh_info *was = m->falls_back ? find(old, m->service) : m;
+        const struct mesh_info *previous = m->falls_back ? find_service_info(old, m->service) : m;
 
-        if (m->falls_back && (!was || !was->falls_back))
+        if (m->falls_back && (!previous || !previous->falls_back))
             journal_add(t->journal, t->wall_us / KITH_MS, "falls-back", m->service,
                         "no endpoint is healthy: its fallback answers on this host");
     }
     for (uint32_t i = 0; i < old->services_n; i++) {
         const struct mesh_info *m = &old->services[i];
-        const struct mesh_info *is = m->falls_back ? find(now, m->service) : m;
+        const struct mesh_info *current = m->falls_back ? find_service_info(now, m->service) : m;
 
-        if (m->falls_back && (!is || !is->falls_back))
+        if (m->falls_back && (!current || !current->falls_back))
             journal_add(t->journal, t->wall_us / KITH_MS, "answers-again", m->service,
                         "its fallback no longer answers on this host");
     }
@@ -59,41 +59,41 @@ static uint32_t count_limited(const struct mesh_info *info)
     return n;
 }
 
-static void note_limits(const struct mesh_status *old, const struct mesh_status *now,
-                        const struct turn *t)
+static void journal_load_shedding(const struct mesh_status *old, const struct mesh_status *now,
+                                  const struct turn *t)
 {
     for (uint32_t i = 0; i < now->services_n; i++) {
         const struct mesh_info *m = &now->services[i];
 
-        if (count_limited(m) && !count_limited(find(old, m->service)))
+        if (count_limited(m) && !count_limited(find_service_info(old, m->service)))
             journal_add(
                 t->journal, t->wall_us / KITH_MS, "sheds-load", m->service,
                 "it is overloaded: this host limits its concurrent requests, and refuses the rest");
     }
 }
 
-void mesh_told_take(struct mesh_told *m, struct bytes status, const struct turn *t)
+void mesh_report_update(struct mesh_report *m, struct bytes status, const struct turn *t)
 {
     struct mesh_status old = m->status;
-    struct arena of_old = m->mem;
+    struct arena old_mem = m->mem;
     struct wire_error err;
 
-    if (t->now_us - m->said_us > MESH_TOLD_LATELY)
+    if (t->now_us - m->received_us > MESH_REPORT_RECENT)
         /* Report the first request after a pause immediately. */
-        m->lately.at_us = t->now_us - MESH_TOLD_LATELY;
-    m->said_us = t->now_us;
+        m->recent.at_us = t->now_us - MESH_REPORT_RECENT;
+    m->received_us = t->now_us;
     m->mem = (struct arena){0};
     if (mesh_status_decode(&m->status, arena_bytes(&m->mem, status), &m->mem, &err))
         m->status = (struct mesh_status){0};
-    m->heard = true;
-    note_fallbacks(&old, &m->status, t);
-    note_limits(&old, &m->status, t);
-    arena_deinit(&of_old);
+    m->received = true;
+    journal_fallbacks(&old, &m->status, t);
+    journal_load_shedding(&old, &m->status, t);
+    arena_deinit(&old_mem);
 }
 
-enum mesh_trust_works mesh_told_works(const struct mesh_told *m)
+enum mesh_trust_status mesh_report_state(const struct mesh_report *m)
 {
-    if (!m->heard)
+    if (!m->received)
         return MESH_TRUST_UNKNOWN;
     if (m->status.problem.len)
         return MESH_TRUST_FAILS;
@@ -102,18 +102,18 @@ enum mesh_trust_works mesh_told_works(const struct mesh_told *m)
     return m->status.entry.len ? MESH_TRUST_SHUT : MESH_TRUST_WORKS;
 }
 
-const struct mesh_info *mesh_told_of(const struct mesh_told *m, const struct context *c,
-                                     const struct service_spec *spec, struct arena *mem)
+const struct mesh_info *mesh_report_service(const struct mesh_report *m, const struct context *c,
+                                            const struct service_spec *spec, struct arena *mem)
 {
-    const struct mesh_info *said = spec ? find(&m->status, spec->name) : NULL;
+    const struct mesh_info *reported = spec ? find_service_info(&m->status, spec->name) : NULL;
     struct mesh_info *info;
     struct buf address = {0};
 
     if (!spec || spec->mesh.kind == MESH_KIND_NONE)
         return NULL;
     info = arena_alloc(mem, sizeof(*info));
-    if (said)
-        *info = *said;
+    if (reported)
+        *info = *reported;
     else
         info->problem = bytes_str(
             "nothing on this host uses it: no running instance here uses ${mesh.NAME}, or lists it in needs or wants");
@@ -126,8 +126,8 @@ const struct mesh_info *mesh_told_of(const struct mesh_told *m, const struct con
     return info;
 }
 
-static void explain_trial(struct lines *l, const struct context *c, const struct state *state,
-                          const struct service_spec *spec)
+static void explain_canary(struct lines *l, const struct context *c, const struct state *state,
+                           const struct service_spec *spec)
 {
     const struct service *s = catalog_find(&c->catalog, spec->name);
     struct trial_row row;
@@ -153,10 +153,10 @@ static void explain_trial(struct lines *l, const struct context *c, const struct
                   BYTES_ARG(tag), (unsigned)(row.ppm / 10000));
 }
 
-void mesh_told_explain(struct lines *l, const struct mesh_told *m, const struct context *c,
-                       const struct state *state, const struct service_spec *spec)
+void mesh_report_explain(struct lines *l, const struct mesh_report *m, const struct context *c,
+                         const struct state *state, const struct service_spec *spec)
 {
-    const struct mesh_info *info = mesh_told_of(m, c, spec, &l->mem);
+    const struct mesh_info *info = mesh_report_service(m, c, spec, &l->mem);
 
     if (!info)
         return;
@@ -190,7 +190,7 @@ void mesh_told_explain(struct lines *l, const struct mesh_told *m, const struct 
                   : spec->mesh.answer.stale_ms ? "a stale response, or its static text"
                                                : "its static text",
                   BYTES_ARG(spec->mesh.fallback));
-    explain_trial(l, c, state, spec);
+    explain_canary(l, c, state, spec);
     for (uint32_t i = 0; i < info->endpoints_n && !info->panic; i++) {
         const struct mesh_endpoint *e = &info->endpoints[i];
 
@@ -211,13 +211,13 @@ void mesh_told_explain(struct lines *l, const struct mesh_told *m, const struct 
 /* ---- metrics ---- */
 
 /* Finds or adds the service's baseline. Returns NULL if the table is full. */
-static struct mesh_count *count_of(struct mesh_counts *c, struct bytes service)
+static struct mesh_count *get_baseline(struct mesh_counts *c, struct bytes service)
 {
     uint32_t i = 0;
 
     while (i < c->n && !bytes_equal(c->items[i].service, service))
         i++;
-    if (i == MESH_TOLD_SERVICES)
+    if (i == MESH_REPORT_SERVICES)
         return NULL;
     if (i == c->n)
         c->items[c->n++] = (struct mesh_count){
@@ -225,8 +225,8 @@ static struct mesh_count *count_of(struct mesh_counts *c, struct bytes service)
     return &c->items[i];
 }
 
-static uint32_t tell_service(const struct mesh_info *s, struct mesh_count *c, uint64_t apart_us,
-                             struct metric_value *ret, struct arena *mem)
+static uint32_t collect_service(const struct mesh_info *s, struct mesh_count *c,
+                                uint64_t interval_us, struct metric_value *ret, struct arena *mem)
 {
     if (s->requests < c->requests) /* a new mesh thread counts from 0 */
         c->requests = c->errors = 0;
@@ -235,15 +235,15 @@ static uint32_t tell_service(const struct mesh_info *s, struct mesh_count *c, ui
         const char *name;
         uint64_t value;
         enum figure_unit unit;
-    } all[MESH_TOLD_EACH] = {
-        {"requests", requests * 1000 * 1000000 / apart_us, FIGURE_UNIT_PER_SECOND},
+    } all[MESH_REPORT_SERIES] = {
+        {"requests", requests * 1000 * 1000000 / interval_us, FIGURE_UNIT_PER_SECOND},
         {"errors", requests ? errors * 100000 / requests : 0, FIGURE_UNIT_PERCENT},
         {"latency_p50", s->p50_us ? s->p50_us : METRIC_UNKNOWN, FIGURE_UNIT_MS},
         {"latency_p95", s->p95_us ? s->p95_us : METRIC_UNKNOWN, FIGURE_UNIT_MS},
         {"latency_p99", s->p99_us ? s->p99_us : METRIC_UNKNOWN, FIGURE_UNIT_MS},
     };
 
-    for (unsigned k = 0; k < MESH_TOLD_EACH; k++)
+    for (unsigned k = 0; k < MESH_REPORT_SERIES; k++)
         ret[k] = (struct metric_value){
             .series = bytes_str(
                 arena_printf(mem, "service/" BYTES_FMT "/%s", BYTES_ARG(s->service), all[k].name)),
@@ -251,7 +251,7 @@ static uint32_t tell_service(const struct mesh_info *s, struct mesh_count *c, ui
             .unit = all[k].unit};
     c->requests = s->requests;
     c->errors = s->errors;
-    return MESH_TOLD_EACH;
+    return MESH_REPORT_SERIES;
 }
 
 /* Returns a copy of `s` that uses the last known latencies if the current window has none. */
@@ -268,34 +268,36 @@ static struct mesh_info with_latency(const struct mesh_info *s, struct mesh_coun
     return ret;
 }
 
-static uint32_t tell(const struct mesh_told *m, struct mesh_counts *since, kith_time now_us,
-                     struct metric_value *ret, struct arena *mem)
+static uint32_t collect_metrics(const struct mesh_report *m, struct mesh_counts *since,
+                                kith_time now_us, struct metric_value *ret, struct arena *mem)
 {
-    uint64_t apart_us = now_us > since->at_us ? (uint64_t)(now_us - since->at_us) : 1;
+    uint64_t interval_us = now_us > since->at_us ? (uint64_t)(now_us - since->at_us) : 1;
     uint32_t n = 0;
 
     for (uint32_t i = 0; i < m->status.services_n; i++) {
         const struct mesh_info *s = &m->status.services[i];
-        struct mesh_count *c = s->requests ? count_of(since, s->service) : NULL;
+        struct mesh_count *c = s->requests ? get_baseline(since, s->service) : NULL;
 
         if (!c)
             continue;
         const struct mesh_info known = with_latency(s, c);
 
-        n += tell_service(since == &m->lately ? &known : s, c, apart_us, ret + n, mem);
+        n += collect_service(since == &m->recent ? &known : s, c, interval_us, ret + n, mem);
     }
     since->at_us = now_us;
     return n;
 }
 
-uint32_t mesh_told_metrics(struct mesh_told *m, kith_time now_us, struct metric_value *ret,
-                           struct arena *mem)
+uint32_t mesh_report_metrics(struct mesh_report *m, kith_time now_us, struct metric_value *ret,
+                             struct arena *mem)
 {
-    return tell(m, &m->history, now_us, ret, mem);
+    return collect_metrics(m, &m->history, now_us, ret, mem);
 }
 
-uint32_t mesh_told_lately(struct mesh_told *m, kith_time now_us, struct metric_value *ret,
-                          struct arena *mem)
+uint32_t mesh_report_recent(struct mesh_report *m, kith_time now_us, struct metric_value *ret,
+                            struct arena *mem)
 {
-    return now_us - m->lately.at_us < MESH_TOLD_LATELY ? 0 : tell(m, &m->lately, now_us, ret, mem);
+    return now_us - m->recent.at_us < MESH_REPORT_RECENT
+               ? 0
+               : collect_metrics(m, &m->recent, now_us, ret, mem);
 }

@@ -1,5 +1,5 @@
-#ifndef KITH_CONTROL_MESH_TOLD_H
-#define KITH_CONTROL_MESH_TOLD_H
+#ifndef KITH_CONTROL_MESH_REPORT_H
+#define KITH_CONTROL_MESH_REPORT_H
 /*
  * Keeps a copy of the latest status from this host's mesh thread. It serves local requests about services, and yields
  * the request metrics for the history.
@@ -9,9 +9,9 @@
 #include "core/control/host/mesh_trust.h"
 #include "core/wire/wire_metric.h"
 
-#define MESH_TOLD_SERVICES 20u /* maximum number of services with metrics */
-#define MESH_TOLD_EACH     5u  /* series per service */
-#define MESH_TOLD_LATELY   (1500 * KITH_MS)
+#define MESH_REPORT_SERVICES 20u /* maximum number of services with metrics */
+#define MESH_REPORT_SERIES   5u  /* series per service */
+#define MESH_REPORT_RECENT   (1500 * KITH_MS)
 
 struct mesh_count {
     struct bytes service; /* owned */
@@ -20,47 +20,47 @@ struct mesh_count {
 };
 
 struct mesh_counts { /* counters at `at_us`, the baseline for rates */
-    struct mesh_count items[MESH_TOLD_SERVICES];
+    struct mesh_count items[MESH_REPORT_SERVICES];
     uint32_t n;
     kith_time at_us;
 };
 
-struct mesh_told { /* valid when zeroed */
+struct mesh_report { /* valid when zeroed */
     struct mesh_status status;
-    bool heard;
+    bool received;
     struct arena mem;
     /* Baselines of mesh_report_metrics() and mesh_report_recent(). */
-    struct mesh_counts history, lately;
-    kith_time said_us;
+    struct mesh_counts history, recent;
+    kith_time received_us;
 };
 
 struct lines;
 
-void mesh_told_deinit(struct mesh_told *m);
+void mesh_report_deinit(struct mesh_report *m);
 /* Stores an encoded struct mesh_status. Reports arrive once a second while something changes, so after a pause all
  * changes count as recent. Journals the start and end of fallbacks, and the start of load shedding. */
-void mesh_told_take(struct mesh_told *m, struct bytes status, const struct turn *t);
+void mesh_report_update(struct mesh_report *m, struct bytes status, const struct turn *t);
 
 /* Whether services are reachable through this host's mesh. */
-enum mesh_trust_works mesh_told_works(const struct mesh_told *m);
+enum mesh_trust_status mesh_report_state(const struct mesh_report *m);
 
 /* Returns a service's mesh status, or the reason why it is unreachable on this host; NULL if it has no `mesh:`.
  * Allocates in `mem`, and borrows from `m` and `spec`. */
-const struct mesh_info *mesh_told_of(const struct mesh_told *m, const struct context *c,
-                                     const struct service_spec *spec, struct arena *mem);
+const struct mesh_info *mesh_report_service(const struct mesh_report *m, const struct context *c,
+                                            const struct service_spec *spec, struct arena *mem);
 
 /* Adds mesh problems and canary status to `kith why`. */
-void mesh_told_explain(struct lines *l, const struct mesh_told *m, const struct context *c,
-                       const struct state *state, const struct service_spec *spec);
+void mesh_report_explain(struct lines *l, const struct mesh_report *m, const struct context *c,
+                         const struct state *state, const struct service_spec *spec);
 
 /* Writes service/NAME/requests, errors, latency_p50, p95 and p99 since the last call, for the first
  * MESH_REPORT_SERVICES services that received requests here. `ret` must hold MESH_REPORT_SERIES entries for each.
  * Allocates names in `mem`. Returns the count. */
-uint32_t mesh_told_metrics(struct mesh_told *m, kith_time now_us, struct metric_value *ret,
-                           struct arena *mem);
+uint32_t mesh_report_metrics(struct mesh_report *m, kith_time now_us, struct metric_value *ret,
+                             struct arena *mem);
 /* Like mesh_report_metrics(), with its own baseline and the last known latencies. Returns 0 until MESH_REPORT_RECENT
  * has passed since the previous sample. */
-uint32_t mesh_told_lately(struct mesh_told *m, kith_time now_us, struct metric_value *ret,
-                          struct arena *mem);
+uint32_t mesh_report_recent(struct mesh_report *m, kith_time now_us, struct metric_value *ret,
+                            struct arena *mem);
 
 #endif

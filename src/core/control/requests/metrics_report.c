@@ -17,7 +17,7 @@
 #define REPORT_BYTES_MAX (FRAME_MAX_BYTES - 4096u)
 #define PER_THOUSAND     1000u /* the history stores counts in thousandths */
 
-struct reporting {
+struct report_builder {
     struct control *control;
     const struct catalog *catalog;
     struct turn *t;
@@ -25,7 +25,7 @@ struct reporting {
     struct arena mem;
 };
 
-static struct bytes stack_of(const struct reporting *r, const struct service *s)
+static struct bytes stack_of(const struct report_builder *r, const struct service *s)
 {
     const struct service_spec *spec = s ? service_spec(r->catalog, s) : NULL;
 
@@ -34,7 +34,7 @@ static struct bytes stack_of(const struct reporting *r, const struct service *s)
 
 /* ---- the cluster ---- */
 
-static void list_services(struct reporting *r)
+static void list_services(struct report_builder *r)
 {
     const struct catalog *c = r->catalog;
     struct context *x = &r->control->context;
@@ -48,7 +48,7 @@ static void list_services(struct reporting *r)
     r->report.backups = backups;
     SERVICES_FOREACH(s, c)
     {
-        if (!service_kept(c, s) || catalog_named(c, s->row.name) != s)
+        if (!service_exists(c, s) || catalog_named(c, s->row.name) != s)
             continue;
         if (s->backed_up)
             backups[r->report.backups_n++] = backup_list_metrics(x, r->t, s);
@@ -63,11 +63,11 @@ static void list_services(struct reporting *r)
                                      .desired = service_wanted(c, s),
                                      .running = service_running(c, s),
                                      .healthy = service_healthy(c, s),
-                                     .completed = service_finished(s, /* well= */ true)};
+                                     .completed = service_count_done(s, /* succeeded= */ true)};
     }
 }
 
-static void list_certificates(struct reporting *r)
+static void list_certificates(struct report_builder *r)
 {
     const struct context *c = &r->control->context;
 
@@ -93,7 +93,7 @@ static void list_certificates(struct reporting *r)
     }
 }
 
-static void list_cluster(struct reporting *r)
+static void list_cluster(struct report_builder *r)
 {
     struct volume_metrics *volumes;
 
@@ -107,7 +107,7 @@ static void list_cluster(struct reporting *r)
 static bool read_queue(struct queue_metrics *ret, const struct metric_value *v)
 {
     const uint8_t *first =
-        bus_series_is(v->series) ? memchr(v->series.data, '/', v->series.len) : NULL;
+        bus_series_matches(v->series) ? memchr(v->series.data, '/', v->series.len) : NULL;
 
     if (!first || v->value == METRIC_UNKNOWN)
         return false;
@@ -126,13 +126,13 @@ static bool read_queue(struct queue_metrics *ret, const struct metric_value *v)
            wire_text_ok(v->series);
 }
 
-static void list_queues(struct reporting *r)
+static void list_queues(struct report_builder *r)
 {
     const struct facts *f = &r->control->alerts.facts;
     struct queue_metrics *list = arena_array(&r->mem, BUS_SERIES_MAX, sizeof(*list));
 
     r->report.queues = list;
-    if (r->t->now_us - f->at_us >= FACTS_FRESH)
+    if (r->t->now_us - f->at_us >= FACTS_MAX_AGE)
         return;
     for (uint32_t i = 0; i < f->measured_n && r->report.queues_n < BUS_SERIES_MAX; i++)
         r->report.queues_n += read_queue(&list[r->report.queues_n], &f->measured[i]);
@@ -140,7 +140,7 @@ static void list_queues(struct reporting *r)
 
 /* ---- this host ---- */
 
-static struct instance_metrics describe_instance(struct reporting *r, const struct local *i,
+static struct instance_metrics describe_instance(struct report_builder *r, const struct local *i,
                                                  const struct service *s)
 {
     bool runs = i->phase == PHASE_UP || i->phase == PHASE_ENDING;
@@ -170,7 +170,7 @@ static int compare_slots(const struct instance_metrics *x, const struct instance
     return order ? order : bytes_compare(x->slot, y->slot);
 }
 
-static int newest_first(const void *a, const void *b)
+static int compare_slot_then_newest(const void *a, const void *b)
 {
     const struct instance_metrics *x = a, *y = b;
     int order = compare_slots(x, y);
@@ -179,7 +179,7 @@ static int newest_first(const void *a, const void *b)
 }
 
 /* During a rollout a slot has two instances, and a series may appear only once. */
-static void list_instances(struct reporting *r)
+static void list_instances(struct report_builder *r)
 {
     struct local *i;
     uint32_t n = 0;
@@ -196,7 +196,7 @@ static void list_instances(struct reporting *r)
         if (s && s->row.name.len && !i->done && i->state != INSTANCE_STATE_STOPPED)
             list[n++] = describe_instance(r, i, s);
     }
-    qsort(list, n, sizeof(*list), newest_first);
+    qsort(list, n, sizeof(*list), compare_slot_then_newest);
     r->report.instances = list;
     for (uint32_t k = 0; k < n; k++) {
         if (!k || compare_slots(&list[k], &list[r->report.instances_n - 1]) != 0)
@@ -204,7 +204,7 @@ static void list_instances(struct reporting *r)
     }
 }
 
-static void list_mesh(struct reporting *r)
+static void list_mesh(struct report_builder *r)
 {
     const struct mesh_status *status = &r->control->mesh.status;
     struct mesh_metrics *mesh = arena_array(&r->mem, status->services_n + 1, sizeof(*mesh));
@@ -230,7 +230,7 @@ static void list_mesh(struct reporting *r)
     r->report.traffic_n = status->traffic_n;
 }
 
-void metrics_report_take_usage(struct control *c, const struct event_measure *e)
+void metrics_report_add_usage(struct control *c, const struct event_measure *e)
 {
     for (uint32_t k = 0; k < e->usages_n; k++) {
         struct local *i = local_find(&c->locals, &e->usages[k].instance);
@@ -246,10 +246,10 @@ void metrics_report_take_usage(struct control *c, const struct event_measure *e)
 /* ---- the report ---- */
 
 /* Truncates each list to its maximum length divided by `divisor`. */
-static void shorten_lists(struct metrics_report *r, uint32_t part)
+static void shorten_lists(struct metrics_report *r, uint32_t divisor)
 {
     const struct {
-        uint32_t *n, most;
+        uint32_t *n, limit;
     } lists[] = {
         {&r->services_n, METRICS_REPORT_SERVICES_MAX_ITEMS},
         {&r->instances_n, METRICS_REPORT_INSTANCES_MAX_ITEMS},
@@ -262,25 +262,25 @@ static void shorten_lists(struct metrics_report *r, uint32_t part)
     };
 
     for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
-        uint32_t most = lists[i].most / part;
+        uint32_t limit = lists[i].limit / divisor;
 
-        if (*lists[i].n <= most)
+        if (*lists[i].n <= limit)
             continue;
-        r->omitted += *lists[i].n - most;
-        *lists[i].n = most;
+        r->omitted += *lists[i].n - limit;
+        *lists[i].n = limit;
     }
 }
 
 static void write_report(struct buf *out, struct control *c, struct turn *t, bool cluster,
                          bool queues)
 {
-    struct reporting r = {.control = c,
-                          .catalog = &c->context.catalog,
-                          .t = t,
-                          .report = {.started_ms = c->context.started_ms,
-                                     .at_ms = t->wall_us / KITH_MS,
-                                     .exports = c->exporting.status.exports,
-                                     .exports_n = c->exporting.status.exports_n}};
+    struct report_builder r = {.control = c,
+                               .catalog = &c->context.catalog,
+                               .t = t,
+                               .report = {.started_ms = c->context.started_ms,
+                                          .at_ms = t->wall_us / KITH_MS,
+                                          .exports = c->exporting.status.exports,
+                                          .exports_n = c->exporting.status.exports_n}};
 
     list_instances(&r);
     list_mesh(&r);
@@ -288,8 +288,8 @@ static void write_report(struct buf *out, struct control *c, struct turn *t, boo
         list_cluster(&r);
     if (queues)
         list_queues(&r);
-    for (uint32_t part = 1; part == 1 || out->len > REPORT_BYTES_MAX; part *= 2) {
-        shorten_lists(&r.report, part);
+    for (uint32_t divisor = 1; divisor == 1 || out->len > REPORT_BYTES_MAX; divisor *= 2) {
+        shorten_lists(&r.report, divisor);
         buf_reset(out);
         metrics_report_encode(out, &r.report);
     }

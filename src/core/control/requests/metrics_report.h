@@ -19,6 +19,6 @@ void metrics_report_answer(struct control *c, struct turn *t, const struct incom
 void metrics_report_push(struct control *c, struct turn *t);
 
 /* Adds the CPU and memory usage that the daemon measured to the local instances. */
-void metrics_report_take_usage(struct control *c, const struct event_measure *e);
+void metrics_report_add_usage(struct control *c, const struct event_measure *e);
 
 #endif

@@ -9,7 +9,8 @@
 #include "core/wire/text.h"
 #include "lib/base/default_ports.h"
 
-static struct bytes holder_of(const struct network_row *host, const struct host_port *port)
+static struct bytes find_listening_program(const struct network_row *host,
+                                           const struct host_port *port)
 {
     for (uint32_t k = 0; k < host->listeners.items_n; k++) {
         const struct port_listener *l = &host->listeners.items[k];
@@ -31,7 +32,8 @@ static void describe_host(struct buf *out, struct bytes name, const struct netwo
         if (taken->protocol == p->protocol && taken->port >= p->port &&
             taken->port <= p->port + p->more) {
             buf_printf(out, "%s" BYTES_FMT ": " BYTES_FMT " has port %u", separator,
-                       BYTES_ARG(name), BYTES_ARG(holder_of(host, taken)), taken->port);
+                       BYTES_ARG(name), BYTES_ARG(find_listening_program(host, taken)),
+                       taken->port);
             return;
         }
     }
@@ -40,9 +42,9 @@ static void describe_host(struct buf *out, struct bytes name, const struct netwo
                    BYTES_ARG(host->problem));
 }
 
-static struct port_info describe(const struct catalog *c, const struct host_claims *hosts,
-                                 const struct private_service *s, uint32_t number,
-                                 struct arena *mem)
+static struct port_info describe_port(const struct catalog *c, const struct host_claims *hosts,
+                                      const struct private_service *s, uint32_t number,
+                                      struct arena *mem)
 {
     struct port_info info = {.service = s->service->row.name,
                              .stack = s->spec->stack.name,
@@ -56,7 +58,7 @@ static struct port_info describe(const struct catalog *c, const struct host_clai
         buf_printf(&problem, "no port from %d to %d is free", PORT_PUBLISHED_FIRST,
                    PORT_PUBLISHED_LAST);
     for (uint32_t k = 0; k < hosts->count; k++) {
-        if (node_lives(c, &hosts->items[k].node))
+        if (node_is_alive(c, &hosts->items[k].node))
             describe_host(&problem, node_name(c, &hosts->items[k].node), &hosts->items[k].row,
                           &info.published);
     }
@@ -80,7 +82,7 @@ void port_report_answer(struct context *c, struct turn *t, const struct incoming
     n = 0;
     for (uint32_t k = 0; k < all.count; k++) {
         for (uint32_t j = 0; j < all.items[k].spec->network.publish_n; j++)
-            ports[n++] = describe(&c->catalog, &hosts, &all.items[k], j, &mem);
+            ports[n++] = describe_port(&c->catalog, &hosts, &all.items[k], j, &mem);
     }
     if (n > PORT_LIST_PORTS_MAX_ITEMS) {
         turn_fail(t, in, FAIL_CODE_REJECTED, "there are more than %u published ports to list",

@@ -14,7 +14,7 @@ struct read_wait reads_begin(struct reads *r, const struct incoming *in, bool fo
     return (struct read_wait){.route = in->route,
                               .correlation = in->envelope->correlation,
                               .forwarded = forwarded,
-                              .patience_us = READS_TIMEOUT,
+                              .timeout_us = READS_TIMEOUT,
                               .number = ++r->last};
 }
 
@@ -36,9 +36,9 @@ void reads_reply(struct turn *t, const struct read_wait *w, enum wire_kind kind,
         buf_deinit(&out);
         return;
     }
-    struct forwarded answer = {.kind = (uint16_t)kind, .payload = payload};
+    struct forwarded response = {.kind = (uint16_t)kind, .payload = payload};
 
-    forwarded_encode(&out, &answer);
+    forwarded_encode(&out, &response);
     post_reply(t->post, t->out, w->route, WIRE_FORWARDED, buf_bytes(&out), w->correlation);
     buf_deinit(&out);
 }
@@ -51,10 +51,10 @@ void reads_fail(struct turn *t, const struct read_wait *w, enum fail_code code, 
     va_list args;
 
     va_start(args, format);
-    struct failed answer = {.code = code,
-                            .text = wire_text_format(&mem, FAILED_TEXT_MAX, format, args)};
+    struct failed response = {.code = code,
+                              .text = wire_text_format(&mem, FAILED_TEXT_MAX, format, args)};
     va_end(args);
-    failed_encode(&out, &answer);
+    failed_encode(&out, &response);
     reads_reply(t, w, WIRE_FAILED, buf_bytes(&out));
     arena_deinit(&mem);
     buf_deinit(&out);
@@ -68,13 +68,13 @@ bool reads_add(struct reads *r, struct context *c, struct turn *t, struct read_w
         reads_fail(t, w, FAIL_CODE_BUSY, "too many file reads are in flight: try again");
         return false;
     }
-    w->until_us = t->now_us + w->patience_us;
+    w->until_us = t->now_us + w->timeout_us;
     r->waits[r->count++] = *w;
     c->dirty = true; /* recompute the deadline */
     return true;
 }
 
-void reads_hand_on(struct reads *r, struct context *c, struct turn *t, const struct incoming *in,
+void reads_forward(struct reads *r, struct context *c, struct turn *t, const struct incoming *in,
                    struct read_wait *w, enum wire_kind kind)
 {
     const struct member *m = members_get(c->catalog.members, &w->node);
@@ -87,7 +87,7 @@ void reads_hand_on(struct reads *r, struct context *c, struct turn *t, const str
     };
     struct buf out = {0};
 
-    if (!uri.len || !node_lives(&c->catalog, &w->node)) {
+    if (!uri.len || !node_is_alive(&c->catalog, &w->node)) {
         reads_fail(t, w, FAIL_CODE_NOT_READY, "its host, " BYTES_FMT ", is unreachable",
                    BYTES_ARG(node_name(&c->catalog, &w->node)));
         return;
@@ -99,12 +99,12 @@ void reads_hand_on(struct reads *r, struct context *c, struct turn *t, const str
     buf_deinit(&out);
 }
 
-static void drop(struct reads *r, uint32_t index)
+static void remove_wait(struct reads *r, uint32_t index)
 {
     r->waits[index] = r->waits[--r->count];
 }
 
-static uint32_t find(const struct reads *r, uint64_t number)
+static uint32_t find_wait(const struct reads *r, uint64_t number)
 {
     uint32_t k = 0;
 
@@ -115,33 +115,33 @@ static uint32_t find(const struct reads *r, uint64_t number)
 
 bool reads_take(struct reads *r, uint64_t number, struct read_wait *ret)
 {
-    uint32_t k = find(r, number);
+    uint32_t k = find_wait(r, number);
 
     if (k == r->count)
         return false;
     *ret = r->waits[k];
-    drop(r, k);
+    remove_wait(r, k);
     return true;
 }
 
-void reads_forwarded(struct reads *r, struct turn *t, const struct incoming *in)
+void reads_relay_response(struct reads *r, struct turn *t, const struct incoming *in)
 {
-    uint32_t k = find(r, in->envelope->correlation);
-    struct forwarded answer;
+    uint32_t k = find_wait(r, in->envelope->correlation);
+    struct forwarded response;
     struct arena mem = {0};
     struct wire_error err;
 
     if (k < r->count && in->who.kind == PRINCIPAL_KIND_NODE &&
         ulid_equal(&in->who.id, &r->waits[k].node) &&
-        !forwarded_decode(&answer, in->payload, &mem, &err)) {
+        !forwarded_decode(&response, in->payload, &mem, &err)) {
         struct read_wait w = r->waits[k];
 
-        drop(r, k);
-        if (answer.kind == WIRE_LOGS || answer.kind == WIRE_HISTORY_VALUES ||
-            answer.kind == WIRE_EXEC_SAID || answer.kind == WIRE_HEALTH_REPORT ||
-            answer.kind == WIRE_AUDIT_PAGE || answer.kind == WIRE_AUDIT_HEADS ||
-            answer.kind == WIRE_SNAPSHOT_LIST || answer.kind == WIRE_FAILED)
-            reads_reply(t, &w, (enum wire_kind)answer.kind, answer.payload);
+        remove_wait(r, k);
+        if (response.kind == WIRE_LOGS || response.kind == WIRE_HISTORY_VALUES ||
+            response.kind == WIRE_EXEC_SAID || response.kind == WIRE_HEALTH_REPORT ||
+            response.kind == WIRE_AUDIT_PAGE || response.kind == WIRE_AUDIT_HEADS ||
+            response.kind == WIRE_SNAPSHOT_LIST || response.kind == WIRE_FAILED)
+            reads_reply(t, &w, (enum wire_kind)response.kind, response.payload);
     }
     arena_deinit(&mem);
 }
@@ -157,15 +157,16 @@ kith_time reads_settle(struct reads *r, const struct context *c, struct turn *t)
             at_us = kith_time_min(at_us, w.until_us);
             continue;
         }
-        drop(r, k);
+        remove_wait(r, k);
         reads_fail(t, &w, FAIL_CODE_NOT_READY, "its host, " BYTES_FMT ", did not respond in time",
                    BYTES_ARG(node_name(&c->catalog, ulid_is_zero(&w.node) ? &c->self : &w.node)));
     }
     return at_us;
 }
 
-bool reads_is_here(struct reads *r, struct context *c, struct turn *t, const struct incoming *in,
-                   struct read_wait *w, struct bytes what, enum wire_kind kind)
+bool reads_route_instance(struct reads *r, struct context *c, struct turn *t,
+                          const struct incoming *in, struct read_wait *w, struct bytes what,
+                          enum wire_kind kind)
 {
     const struct instance *i =
         kind == WIRE_EXEC ? find_instance_for_exec(c, what) : find_instance(c, what);
@@ -184,14 +185,13 @@ bool reads_is_here(struct reads *r, struct context *c, struct turn *t, const str
         reads_fail(t, w, FAIL_CODE_NOT_FOUND, "this instance is not on the host that was asked");
     } else {
         w->node = found.node;
-        reads_hand_on(r, c, t, in, w, kind);
+        reads_forward(r, c, t, in, w, kind);
     }
     return false;
 }
 
-bool reads_is_this_host(struct reads *r, struct context *c, struct turn *t,
-                        const struct incoming *in, struct read_wait *w, const struct ulid *node,
-                        enum wire_kind kind)
+bool reads_route_host(struct reads *r, struct context *c, struct turn *t, const struct incoming *in,
+                      struct read_wait *w, const struct ulid *node, enum wire_kind kind)
 {
     if (ulid_equal(node, &c->self))
         return true;
@@ -199,7 +199,7 @@ bool reads_is_this_host(struct reads *r, struct context *c, struct turn *t,
         reads_fail(t, w, FAIL_CODE_NOT_FOUND, "there is no host %s", ulid_text(node).s);
     } else {
         w->node = *node;
-        reads_hand_on(r, c, t, in, w, kind);
+        reads_forward(r, c, t, in, w, kind);
     }
     return false;
 }

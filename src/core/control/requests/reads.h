@@ -20,9 +20,9 @@ struct read_wait {
     struct ulid node;                       /* the host forwarded to; zero for a local read */
     uint64_t route;                         /* return route to the requester */
     uint64_t correlation;
-    bool forwarded;        /* the requester is another host, acting for its client */
-    bool hides_output;     /* the client may not read health check output (common/check_text.h) */
-    kith_time patience_us; /* READS_TIMEOUT; may be changed before reads_add() */
+    bool forwarded;       /* the requester is another host, acting for its client */
+    bool hides_output;    /* the client may not read health check output (common/check_text.h) */
+    kith_time timeout_us; /* READS_TIMEOUT; may be changed before reads_add() */
     kith_time until_us;
 };
 
@@ -45,22 +45,22 @@ void reads_fail(struct turn *t, const struct read_wait *w, enum fail_code code, 
  * false. */
 bool reads_add(struct reads *r, struct context *c, struct turn *t, struct read_wait *w);
 /* Registers the wait and forwards the request to w->node, or fails the request. */
-void reads_hand_on(struct reads *r, struct context *c, struct turn *t, const struct incoming *in,
+void reads_forward(struct reads *r, struct context *c, struct turn *t, const struct incoming *in,
                    struct read_wait *w, enum wire_kind kind);
 
 /* Resolves `what` (find_instance.h). If the instance is local, sets w->instance and returns true. Otherwise forwards
  * the request as `kind`, or fails it, and returns false. */
-bool reads_is_here(struct reads *r, struct context *c, struct turn *t, const struct incoming *in,
-                   struct read_wait *w, struct bytes what, enum wire_kind kind);
+bool reads_route_instance(struct reads *r, struct context *c, struct turn *t,
+                          const struct incoming *in, struct read_wait *w, struct bytes what,
+                          enum wire_kind kind);
 /* Returns true if `node` is this host. Otherwise forwards or fails the request. */
-bool reads_is_this_host(struct reads *r, struct context *c, struct turn *t,
-                        const struct incoming *in, struct read_wait *w, const struct ulid *node,
-                        enum wire_kind kind);
+bool reads_route_host(struct reads *r, struct context *c, struct turn *t, const struct incoming *in,
+                      struct read_wait *w, const struct ulid *node, enum wire_kind kind);
 
 /* Removes a wait and copies it to *ret. Returns false if it is unknown, as after a timeout. */
 bool reads_take(struct reads *r, uint64_t number, struct read_wait *ret);
 /* Relays the response to a forwarded request. */
-void reads_forwarded(struct reads *r, struct turn *t, const struct incoming *in);
+void reads_relay_response(struct reads *r, struct turn *t, const struct incoming *in);
 /* Fails expired requests. Returns the next deadline. */
 kith_time reads_settle(struct reads *r, const struct context *c, struct turn *t);
 

@@ -17,9 +17,9 @@
 
 /* ---- tables ---- */
 
-static void count_stale(void *counts, const struct stale *one)
+static void count_stale(void *counts, const struct stale *entry)
 {
-    ((uint64_t *)counts)[one->row->table]++;
+    ((uint64_t *)counts)[entry->row->table]++;
 }
 
 static struct bytes table_name(enum table_id table, struct arena *mem)
@@ -29,8 +29,8 @@ static struct bytes table_name(enum table_id table, struct arena *mem)
     return bytes_str(name && name[0] != '?' ? name : arena_printf(mem, "table %u", table));
 }
 
-static void answer_tables(const struct context *c, struct turn *t, const struct incoming *in,
-                          struct arena *mem)
+static void send_tables(const struct context *c, struct turn *t, const struct incoming *in,
+                        struct arena *mem)
 {
     struct table_info *tables = arena_array(mem, TABLES + 1, sizeof(*tables));
     uint64_t stale[TABLES] = {0};
@@ -38,14 +38,14 @@ static void answer_tables(const struct context *c, struct turn *t, const struct 
     uint32_t n = 0;
 
     stale_walk(c, t, count_stale, stale);
-    for (uint32_t k = 1; k < TABLES && !table_is_none((enum table_id)k); k++) {
-        struct table_info one = {.table = table_name((enum table_id)k, mem), .stale = stale[k]};
+    for (uint32_t k = 1; k < TABLES && !table_is_invalid((enum table_id)k); k++) {
+        struct table_info entry = {.table = table_name((enum table_id)k, mem), .stale = stale[k]};
         struct row row = {0};
 
-        for (; state_walk(t->state, (enum table_id)k, &row); one.rows++)
-            one.bytes += row.record.len;
-        if (one.rows)
-            tables[n++] = one;
+        for (; state_walk(t->state, (enum table_id)k, &row); entry.rows++)
+            entry.bytes += row.record.len;
+        if (entry.rows)
+            tables[n++] = entry;
     }
     tables[n++] =
         (struct table_info){.table = bytes_str("(deleted)"), .rows = state_tombstones(t->state)};
@@ -63,14 +63,14 @@ struct listing {
 };
 
 /* Rows with the same table, subject and remedy share one entry. */
-static void list_stale(void *arg, const struct stale *one)
+static void list_stale(void *arg, const struct stale *entry)
 {
     struct listing *l = arg;
-    struct bytes table = table_name(one->row->table, l->mem);
-    struct bytes remedy = bytes_str(one->remedy ? one->remedy : "kith registry collect");
+    struct bytes table = table_name(entry->row->table, l->mem);
+    struct bytes remedy = bytes_str(entry->remedy ? entry->remedy : "kith registry collect");
 
     for (uint32_t k = l->count; k-- > 0 && bytes_equal(l->items[k].table, table);) {
-        if (bytes_equal(l->items[k].subject, one->subject) &&
+        if (bytes_equal(l->items[k].subject, entry->subject) &&
             bytes_equal(l->items[k].remedy, remedy)) {
             l->items[k].rows++;
             return;
@@ -79,14 +79,14 @@ static void list_stale(void *arg, const struct stale *one)
     if (l->count < STALE_LIST_STALE_MAX_ITEMS)
         l->items[l->count++] = (struct stale_info){
             .table = table,
-            .subject = wire_text_make(l->mem, one->subject, STALE_INFO_SUBJECT_MAX),
+            .subject = wire_text_make(l->mem, entry->subject, STALE_INFO_SUBJECT_MAX),
             .rows = 1,
-            .why = bytes_str(one->why),
+            .why = bytes_str(entry->why),
             .remedy = arena_bytes(l->mem, remedy)};
 }
 
-static void answer_stale(const struct context *c, struct turn *t, const struct incoming *in,
-                         struct arena *mem)
+static void send_stale_rows(const struct context *c, struct turn *t, const struct incoming *in,
+                            struct arena *mem)
 {
     struct listing *l = arena_alloc(mem, sizeof(*l));
     struct buf out = {0};
@@ -108,15 +108,15 @@ void registry_answer(struct control *control, struct turn *t, const struct incom
     if (get_registry_decode(&request, in->payload, &mem, &err))
         reply_bad(t, in, &err);
     else if (request.stale)
-        answer_stale(c, t, in, &mem);
+        send_stale_rows(c, t, in, &mem);
     else
-        answer_tables(c, t, in, &mem);
+        send_tables(c, t, in, &mem);
     arena_deinit(&mem);
 }
 
 /* ---- references ---- */
 
-struct referring {
+struct refs_query {
     const struct catalog *catalog;
     struct bytes name;             /* the requested name; empty for all */
     const struct service *service; /* the service that `name` resolves to, or NULL */
@@ -125,29 +125,31 @@ struct referring {
     struct arena *mem;
 };
 
-static void add_ref(struct referring *r, const struct service *from, const struct reference *ref)
+static void add_ref(struct refs_query *r, const struct service *from, const struct reference *ref)
 {
     const struct service *to = catalog_find(r->catalog, ref->name);
-    bool asked = !r->name.len || bytes_equal(ref->name, r->name) ||
-                 (r->service && (from == r->service || to == r->service));
+    bool matches = !r->name.len || bytes_equal(ref->name, r->name) ||
+                   (r->service && (from == r->service || to == r->service));
 
-    if (!asked || (!to && ref->optional) || r->count == REFS_REFS_MAX_ITEMS)
+    if (!matches || (!to && ref->optional) || r->count == REFS_REFS_MAX_ITEMS)
         return;
-    struct ref_info *one = &r->items[r->count++];
+    struct ref_info *entry = &r->items[r->count++];
 
-    *one = (struct ref_info){.from = from->row.name, .key = bytes_str(ref->key), .name = ref->name};
+    *entry =
+        (struct ref_info){.from = from->row.name, .key = bytes_str(ref->key), .name = ref->name};
     if (to) {
-        one->state = bytes_equal(to->row.name, ref->name) ? REF_STATE_RESOLVED : REF_STATE_RENAMED;
-        one->id = to->id;
-        one->to = to->row.name;
+        entry->state =
+            bytes_equal(to->row.name, ref->name) ? REF_STATE_RESOLVED : REF_STATE_RENAMED;
+        entry->id = to->id;
+        entry->to = to->row.name;
         return;
     }
-    one->state = REF_STATE_MISSING;
+    entry->state = REF_STATE_MISSING;
     if (r->missing++ < NEAREST_MAX)
-        one->nearest = references_nearest(r->catalog, ref->name, r->mem);
+        entry->nearest = references_nearest(r->catalog, ref->name, r->mem);
 }
 
-static void add_refs(struct referring *r, const struct service *s)
+static void add_refs(struct refs_query *r, const struct service *s)
 {
     const struct service_spec *spec = service_spec(r->catalog, s);
     struct reference ref;
@@ -160,7 +162,7 @@ static void add_refs(struct referring *r, const struct service *s)
         add_ref(r, s, &ref);
 }
 
-static void answer_refs(struct referring *r, struct turn *t, const struct incoming *in)
+static void send_refs(struct refs_query *r, struct turn *t, const struct incoming *in)
 {
     const struct content *n;
     struct buf out = {0};
@@ -194,10 +196,10 @@ void registry_answer_refs(struct control *control, struct turn *t, const struct 
     if (get_refs_decode(&request, in->payload, &mem, &err))
         reply_bad(t, in, &err);
     else
-        answer_refs(&(struct referring){.catalog = &c->catalog,
-                                        .name = request.service,
-                                        .service = catalog_meant(&c->catalog, request.service),
-                                        .mem = &mem},
-                    t, in);
+        send_refs(&(struct refs_query){.catalog = &c->catalog,
+                                       .name = request.service,
+                                       .service = catalog_resolve(&c->catalog, request.service),
+                                       .mem = &mem},
+                  t, in);
     arena_deinit(&mem);
 }

@@ -20,7 +20,7 @@
 #include "core/control/federation/standby/realm_requests.h"
 #include "core/control/flags/flag_requests.h"
 #include "core/control/healing/heal_requests.h"
-#include "core/control/host/handing.h"
+#include "core/control/host/slot_handover.h"
 #include "core/control/host/yield.h"
 #include "core/control/kv/claiming.h"
 #include "core/control/kv/joining.h"
@@ -39,11 +39,11 @@
 #include "core/control/requests/ingress_requests.h"
 #include "core/control/requests/jobs.h"
 #include "core/control/requests/metrics_report.h"
-#include "core/control/requests/outlook.h"
 #include "core/control/requests/port_report.h"
 #include "core/control/requests/rollout.h"
 #include "core/control/requests/stack_requests.h"
 #include "core/control/requests/telemetry_requests.h"
+#include "core/control/requests/what_if_requests.h"
 #include "core/control/requests/why_not.h"
 #include "core/control/secrets/secret_requests.h"
 #include "core/control/storage/volume_list.h"
@@ -61,9 +61,9 @@ static struct handler handler_of(uint32_t kind);
 
 /* Checks the sender's kind, and fails the request if it is not allowed. control_admit() has already checked its
  * roles. */
-static bool allowed(struct turn *t, const struct incoming *in, enum authority_verb verb)
+static bool authorize_sender(struct turn *t, const struct incoming *in, enum authority_verb verb)
 {
-    if (authority_sends(in->who.kind, verb))
+    if (authority_may_send(in->who.kind, verb))
         return true;
     turn_fail(t, in, FAIL_CODE_NOT_ALLOWED, "a %s may not do this",
               principal_kind_name(in->who.kind));
@@ -81,26 +81,26 @@ static void receive_change(struct control *c, struct turn *t, const struct incom
         !change_decode(&request, in->payload, &mem, &err) && request.kind == COMMAND_KIND_STOP_ALL;
 
     arena_deinit(&mem);
-    if (!halts || allowed(t, in, AUTHORITY_HALT))
+    if (!halts || authorize_sender(t, in, AUTHORITY_HALT))
         command_change(c, t, in);
 }
 
 static void receive_app_metrics(struct control *c, struct turn *t, const struct incoming *in)
 {
-    app_metrics_receive(&c->figures.apps, &c->context, &c->locals, t, in);
-    control_hurry(c, t);
+    app_metrics_receive(&c->metrics.apps, &c->context, &c->locals, t, in);
+    control_check_demand(c, t);
 }
 
 static void receive_volume_change(struct control *c, struct turn *t, const struct incoming *in)
 {
-    volume_requests_take(&c->storage.requests, &c->context, t, in);
+    volume_requests_receive(&c->storage.requests, &c->context, t, in);
     c->context.dirty = true;
 }
 
 static void take_realm_or_drill(struct control *c, struct turn *t, const struct incoming *in)
 {
-    if (!drill_take(c, t, in))
-        realm_take(&c->context, t, in);
+    if (!drill_handle_request(c, t, in))
+        realm_take_over(&c->context, t, in);
 }
 
 /* Handles a request that another host sends on behalf of its client. That client must be allowed to send the inner
@@ -120,7 +120,7 @@ static void receive_forward(struct control *c, struct turn *t, const struct inco
         inner.payload = request.payload;
         inner.who =
             (struct principal){.kind = request.principal_kind, .name = request.principal_name};
-        if (!allowed(t, &inner, authority_verb_of(request.kind)))
+        if (!authorize_sender(t, &inner, authority_verb_of(request.kind)))
             ; /* the refusal has been sent */
         else if (handler.forwardable)
             handler.call(c, t, &inner, /* forwarded= */ true);
@@ -133,10 +133,10 @@ static void receive_forward(struct control *c, struct turn *t, const struct inco
 /* Passes the response to a `forward` to the module that waits for it. */
 static void receive_forwarded(struct control *c, struct turn *t, const struct incoming *in)
 {
-    if (!forwarding_receive(&c->store, t, in) && !check_now_forwarded(&c->check_asks, t, in) &&
+    if (!forwarding_receive(&c->store, t, in) && !check_now_forwarded(&c->check_waiters, t, in) &&
         !why_output_forwarded(&c->why_waits, t, in) &&
         !log_list_forwarded(&c->log_lists, &c->context, in))
-        reads_forwarded(&c->reads, t, in);
+        reads_relay_response(&c->reads, t, in);
 }
 
 /* ---- dispatch ---- */
@@ -158,7 +158,7 @@ bool request_receive(struct control *c, struct turn *t, const struct incoming *i
 
     if (!handler.call)
         return false;
-    if (allowed(t, in, authority_verb_of(in->envelope->kind)) &&
+    if (authorize_sender(t, in, authority_verb_of(in->envelope->kind)) &&
         !(handler.ignore_forgotten && is_from_forgotten_host(c, in)))
         handler.call(c, t, in, /* forwarded= */ false);
     return true;

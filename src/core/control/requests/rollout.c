@@ -13,7 +13,7 @@
 
 /* ---- reasons for waiting ---- */
 
-static void print_place(struct buf *out, const struct context *c, const struct instance *i)
+static void print_location(struct buf *out, const struct context *c, const struct instance *i)
 {
     struct slot slot = instance_slot(i);
 
@@ -51,7 +51,7 @@ static void print_run(struct buf *out, const struct service *s)
         last = ulid_equal(instance_spec(i), &s->row.spec) ? i : last;
     buf_str(out, last ? "its run: " : "it has not run yet");
     if (last)
-        buf_printf(out, BYTES_FMT, BYTES_ARG(instance_says(last, &mem)->reason));
+        buf_printf(out, BYTES_FMT, BYTES_ARG(instance_decode(last, &mem)->reason));
     arena_deinit(&mem);
 }
 
@@ -66,30 +66,30 @@ void rollout_print_waits(struct buf *out, const struct place *place, const struc
         print_run(out, s);
     } else if (problem.len) {
         buf_append(out, problem.data, problem.len);
-    } else if (p->sick) {
-        print_place(out, c, p->sick);
-        if (p->sick->state == INSTANCE_STATE_RUNNING)
+    } else if (p->unhealthy) {
+        print_location(out, c, p->unhealthy);
+        if (p->unhealthy->state == INSTANCE_STATE_RUNNING)
             buf_str(out, " has not been up for min_up, or does not listen yet");
         else
             buf_printf(out, ": %s, " BYTES_FMT,
-                       instance_state_name((enum instance_state)p->sick->state),
-                       BYTES_ARG(instance_says(p->sick, &mem)->reason));
+                       instance_state_name((enum instance_state)p->unhealthy->state),
+                       BYTES_ARG(instance_decode(p->unhealthy, &mem)->reason));
     } else if (p->next) {
-        print_place(out, c, p->next);
+        print_location(out, c, p->next);
         buf_str(out, " is next");
     } else {
         buf_printf(out, "running instances: %u", service_running(&c->catalog, s));
     }
     arena_deinit(&mem);
-    if (p->next && p->sick)
+    if (p->next && p->unhealthy)
         buf_str(out, "; the update waits for it");
-    else if (progress_hangs_on_one(p) && !p->next->renews)
+    else if (progress_is_last_healthy(p) && !p->next->renews)
         buf_str(
             out,
             "; the last healthy instance does not stop for an untested version: free capacity for another instance, or scale to 1");
     if (p->next)
         print_needs(out, c, t, s);
-    if (p->tries && members_feature(c->catalog.members) < FEATURE_VERSIONS)
+    if (p->unhealthy_new && members_feature(c->catalog.members) < FEATURE_VERSIONS)
         buf_str(out, "; automatic rollback is off while a host runs an earlier release");
 }
 
@@ -117,8 +117,8 @@ static void fill_version(const struct state *state, const struct service *s, con
 
 /* The first version never gets a verdict. It is shown as good while it runs and has settled, and after it is
  * replaced, since it is then the rollback target. */
-static void judge_first(const struct state *state, const struct service *s, struct rollout *r,
-                        struct version_info *versions)
+static void mark_implicitly_good(const struct state *state, const struct service *s,
+                                 struct rollout *r, struct version_info *versions)
 {
     struct ulid before;
 
@@ -150,11 +150,12 @@ static void list_versions(const struct state *state, const struct service *s, st
         if (ret->versions_n < ROLLOUT_VERSIONS_MAX_ITEMS)
             ret->versions_n++;
     }
-    judge_first(state, s, ret, items);
+    mark_implicitly_good(state, s, ret, items);
     ret->versions = items;
 }
 
-struct bytes rollout_back(const struct state *state, const struct service *s, struct arena *mem)
+struct bytes rollout_rollback_reason(const struct state *state, const struct service *s,
+                                     struct arena *mem)
 {
     struct ulid applied = service_applied(s);
     struct version_row verdict;
@@ -186,21 +187,21 @@ void rollout_answer(struct place *place, struct context *c, struct turn *t,
         arena_deinit(&mem);
         return;
     }
-    progress_look(&c->catalog, s, &p);
-    struct rollout answer = {.service = s->row.name,
-                             .settled = progress_settled(&c->catalog, s, &p),
-                             .wanted = p.wanted,
-                             .well = p.well,
-                             .changed = p.changed,
-                             .by_version = true,
-                             .with_data = true,
-                             .back = rollout_back(t->state, s, &mem)};
+    progress_compute(&c->catalog, s, &p);
+    struct rollout response = {.service = s->row.name,
+                               .settled = progress_settled(&c->catalog, s, &p),
+                               .wanted = p.wanted,
+                               .well = p.healthy,
+                               .changed = p.updated,
+                               .by_version = true,
+                               .with_data = true,
+                               .back = rollout_rollback_reason(t->state, s, &mem)};
 
-    if (!answer.settled)
+    if (!response.settled)
         rollout_print_waits(&waits, place, c, t, s, &p);
-    answer.waits = wire_text_clip(buf_bytes(&waits), ROLLOUT_WAITS_MAX);
-    list_versions(t->state, s, &answer, &mem);
-    rollout_encode(&out, &answer);
+    response.waits = wire_text_clip(buf_bytes(&waits), ROLLOUT_WAITS_MAX);
+    list_versions(t->state, s, &response, &mem);
+    rollout_encode(&out, &response);
     reply_send(t, in, WIRE_ROLLOUT, &out);
     buf_deinit(&waits);
     buf_deinit(&out);

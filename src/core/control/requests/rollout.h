@@ -12,7 +12,8 @@ void rollout_answer(struct place *place, struct context *c, struct turn *t,
                     const struct incoming *in);
 
 /* Returns why the last applied version was rolled back; empty if it was not. The text is in `mem`, or static. */
-struct bytes rollout_back(const struct state *state, const struct service *s, struct arena *mem);
+struct bytes rollout_rollback_reason(const struct state *state, const struct service *s,
+                                     struct arena *mem);
 
 struct progress;
 

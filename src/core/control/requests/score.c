@@ -9,41 +9,37 @@
 #define FULL 100u
 
 enum { SERVICE_READY = 60, SERVICE_STEADY = 20, SERVICE_DEPENDENCIES = 20 };
-enum {
-    HOST_INSTANCES = 50,
-    HOST_DISK = 15,
-    HOST_MEMORY = 15,
-    HOST_PROCESSOR = 10,
-    HOST_CHECKS = 10
-};
+enum { HOST_INSTANCES = 50, HOST_DISK = 15, HOST_MEMORY = 15, HOST_CPU = 10, HOST_CHECKS = 10 };
 enum { CLUSTER_SERVICES = 60, CLUSTER_HOSTS = 25, CLUSTER_MAJORITY = 15 };
 
-#define LOAD_WHOLE 250u /* 100 % in the units of core/state/loads.h */
-#define LOAD_FREE  90u  /* utilization up to this percentage costs no points */
+#define LOAD_WHOLE      250u /* 100 % in the units of core/state/loads.h */
+#define LOAD_OK_PERCENT 90u  /* utilization up to this percentage costs no points */
 
-struct share { /* 0 of 0 earns full points */
-    uint64_t has, of;
+struct ratio { /* 0 of 0 earns full points */
+    uint64_t count, total;
 };
 
-static const struct share all_of_it = {1, 1}, none_of_it = {0, 1};
+static const struct ratio full_ratio = {1, 1}, zero_ratio = {0, 1};
 
-static void add(const struct score_sight *by, struct score *s, const char *name, uint32_t most,
-                struct share share, const char *why)
+static void add_part(const struct score_inputs *inputs, struct score *s, const char *name,
+                     uint32_t max_points, struct ratio ratio, const char *why)
 {
-    uint32_t points = share.has >= share.of ? most : (uint32_t)(most * share.has / share.of);
+    uint32_t points = ratio.count >= ratio.total
+                          ? max_points
+                          : (uint32_t)(max_points * ratio.count / ratio.total);
 
     s->parts[s->parts_n++] = (struct health_part){
         .name = bytes_str(name),
         .points = points,
-        .most = most,
-        .why = wire_text_make(by->mem, bytes_str(why), HEALTH_PART_WHY_MAX),
+        .most = max_points,
+        .why = wire_text_make(inputs->mem, bytes_str(why), HEALTH_PART_WHY_MAX),
     };
     s->points += points;
     s->state = s->points == FULL ? HEALTH_STATE_HEALTHY : HEALTH_STATE_DEGRADED;
 }
 
 /* A subject that is not serving gets no points in any part. */
-static void take_down(struct score *s)
+static void mark_down(struct score *s)
 {
     for (uint32_t k = 0; k < s->parts_n; k++) {
         if (k > 0 && s->parts[k].points == s->parts[k].most)
@@ -57,11 +53,11 @@ static void take_down(struct score *s)
 struct health_item score_item(const struct score *s, enum health_subject kind, struct bytes name)
 {
     struct health_item item = {.kind = kind, .name = name, .state = s->state, .score = s->points};
-    uint32_t most = 0;
+    uint32_t worst_loss = 0;
 
     for (uint32_t k = 0; k < s->parts_n; k++) {
-        if (s->parts[k].most - s->parts[k].points > most) {
-            most = s->parts[k].most - s->parts[k].points;
+        if (s->parts[k].most - s->parts[k].points > worst_loss) {
+            worst_loss = s->parts[k].most - s->parts[k].points;
             item.why = s->parts[k].why;
         }
     }
@@ -70,7 +66,7 @@ struct health_item score_item(const struct score *s, enum health_subject kind, s
 
 /* ---- instances and services ---- */
 
-bool score_counts(const struct catalog *c, const struct instance *i)
+bool score_includes(const struct catalog *c, const struct instance *i)
 {
     struct slot slot = instance_slot(i);
 
@@ -79,48 +75,48 @@ bool score_counts(const struct catalog *c, const struct instance *i)
 
 static bool is_ready(const struct catalog *c, const struct instance *i)
 {
-    return instance_serves(c, i) || (i->succeeded && instance_placed(c, i) && instance_done(i));
+    return instance_is_serving(c, i) || (i->succeeded && instance_placed(c, i) && instance_done(i));
 }
 
 /* Returns NULL if the instance is steady. */
-static const char *unsteady(const struct score_sight *by, const struct instance *i)
+static const char *unsteady_reason(const struct score_inputs *inputs, const struct instance *i)
 {
     struct arena mem = {0};
-    const struct instance_row *says = instance_says(i, &mem);
-    bool lately = by->turn->wall_us / KITH_MS - says->started_ms < SCORE_STEADY / KITH_MS;
+    const struct instance_row *reported = instance_decode(i, &mem);
+    bool recent = inputs->turn->wall_us / KITH_MS - reported->started_ms < SCORE_STEADY / KITH_MS;
     const char *why = NULL;
 
-    if (says->flaps)
+    if (reported->flaps)
         why = "flaps";
-    else if (says->ends && !i->done && (lately || !instance_state_runs(says->state)))
+    else if (reported->ends && !i->done && (recent || !instance_state_has_process(reported->state)))
         why = "exited recently";
     arena_deinit(&mem);
     return why;
 }
 
-static bool is_there(const struct catalog *c, const struct service *s)
+static bool is_dependency_up(const struct catalog *c, const struct service *s)
 {
-    return s && (service_can_be_lost(c, s) ? service_serving(c, s) > 0
-                 : s->job                  ? service_succeeded(s)
-                                           : service_active(c, s));
+    return s && (service_must_keep_serving(c, s) ? service_serving(c, s) > 0
+                 : s->job                        ? service_succeeded(s)
+                                                 : service_active(c, s));
 }
 
 /* `needs` weigh twice as much as `wants`. An ignored edge counts as unavailable. */
-static void add_dependencies(const struct score_sight *by, struct score *ret,
+static void add_dependencies(const struct score_inputs *inputs, struct score *ret,
                              const struct service *s)
 {
-    const struct catalog *c = &by->context->catalog;
+    const struct catalog *c = &inputs->context->catalog;
     const struct service_spec *spec = service_spec(c, s);
-    struct share share = {0};
+    struct ratio ratio = {0};
     struct buf why = {0};
 
     for (uint32_t k = 0; k < edges_count(spec); k++) {
         struct edge_view e = edges_at(c, s, spec, k);
         uint32_t weight = e.optional ? 1 : 2;
 
-        share.of += weight;
-        if (!e.held && is_there(c, e.to))
-            share.has += weight;
+        ratio.total += weight;
+        if (!e.held && is_dependency_up(c, e.to))
+            ratio.count += weight;
         else
             buf_printf(&why, "%sit %s " BYTES_FMT ", %s", why.len ? "; " : "",
                        e.optional ? "wants" : "needs", BYTES_ARG(e.name),
@@ -129,35 +125,35 @@ static void add_dependencies(const struct score_sight *by, struct score *ret,
                               : "which does not exist");
     }
     if (!why.len)
-        buf_str(&why, share.of ? "all of its dependencies are available" : "it has none");
-    add(by, ret, "dependencies", SERVICE_DEPENDENCIES, share, buf_cstr(&why));
+        buf_str(&why, ratio.total ? "all of its dependencies are available" : "it has none");
+    add_part(inputs, ret, "dependencies", SERVICE_DEPENDENCIES, ratio, buf_cstr(&why));
     buf_deinit(&why);
 }
 
-struct score score_instance(const struct score_sight *by, const struct instance *i)
+struct score score_instance(const struct score_inputs *inputs, const struct instance *i)
 {
-    const struct catalog *c = &by->context->catalog;
-    const char *fault = unsteady(by, i);
+    const struct catalog *c = &inputs->context->catalog;
+    const char *fault = unsteady_reason(inputs, i);
     bool ready = is_ready(c, i) || instance_healthy(c, i);
     struct score ret = {0};
 
-    add(by, &ret, "ready", SERVICE_READY, all_of_it,
-        ready || node_lives(c, instance_node(i))
-            ? arena_str(by->mem, instance_says(i, by->mem)->reason)
-            : "its host does not respond");
-    add(by, &ret, "steady", SERVICE_STEADY, fault ? none_of_it : all_of_it,
-        fault ? arena_printf(by->mem, "it %s", fault)
-              : "it is not flapping, and has not exited recently");
-    add_dependencies(by, &ret, i->service);
+    add_part(inputs, &ret, "ready", SERVICE_READY, full_ratio,
+             ready || node_is_alive(c, instance_node(i))
+                 ? arena_str(inputs->mem, instance_decode(i, inputs->mem)->reason)
+                 : "its host does not respond");
+    add_part(inputs, &ret, "steady", SERVICE_STEADY, fault ? zero_ratio : full_ratio,
+             fault ? arena_printf(inputs->mem, "it %s", fault)
+                   : "it is not flapping, and has not exited recently");
+    add_dependencies(inputs, &ret, i->service);
     if (!ready)
-        take_down(&ret);
+        mark_down(&ret);
     return ret;
 }
 
-struct score score_service(const struct score_sight *by, const struct service *s)
+struct score score_service(const struct score_inputs *inputs, const struct service *s)
 {
-    const struct catalog *c = &by->context->catalog;
-    uint32_t wanted = service_wanted(c, s), ready = 0, shaky = 0;
+    const struct catalog *c = &inputs->context->catalog;
+    uint32_t wanted = service_wanted(c, s), ready = 0, unsteady_n = 0;
     const char *fault = NULL;
     const struct instance *i;
     struct score ret = {0};
@@ -165,118 +161,121 @@ struct score score_service(const struct score_sight *by, const struct service *s
     if (!wanted)
         return ret;
     INSTANCES_FOREACH (i, service_instances(s)) {
-        const char *one = score_counts(c, i) ? unsteady(by, i) : NULL;
+        const char *one = score_includes(c, i) ? unsteady_reason(inputs, i) : NULL;
 
         ready += is_ready(c, i) && ready < wanted;
-        shaky += one && shaky < wanted;
+        unsteady_n += one && unsteady_n < wanted;
         fault = one ? one : fault;
     }
-    add(by, &ret, "ready", SERVICE_READY, (struct share){ready, wanted},
-        arena_printf(by->mem, "%u of %u instances are ready", ready, wanted));
-    add(by, &ret, "steady", SERVICE_STEADY, (struct share){wanted - shaky, wanted},
-        fault ? arena_printf(by->mem, "%u of %u instances are not steady: one %s", shaky, wanted,
-                             fault)
-              : "no instance is flapping or has exited recently");
-    add_dependencies(by, &ret, s);
+    add_part(inputs, &ret, "ready", SERVICE_READY, (struct ratio){ready, wanted},
+             arena_printf(inputs->mem, "%u of %u instances are ready", ready, wanted));
+    add_part(inputs, &ret, "steady", SERVICE_STEADY, (struct ratio){wanted - unsteady_n, wanted},
+             fault ? arena_printf(inputs->mem, "%u of %u instances are not steady: one %s",
+                                  unsteady_n, wanted, fault)
+                   : "no instance is flapping or has exited recently");
+    add_dependencies(inputs, &ret, s);
     if (!ready)
-        take_down(&ret);
+        mark_down(&ret);
     return ret;
 }
 
 /* ---- hosts ---- */
 
-static void add_instances(const struct score_sight *by, struct score *ret, const struct ulid *node)
+static void add_instances(const struct score_inputs *inputs, struct score *ret,
+                          const struct ulid *node)
 {
-    const struct catalog *c = &by->context->catalog;
-    const struct state *state = by->turn->state;
+    const struct catalog *c = &inputs->context->catalog;
+    const struct state *state = inputs->turn->state;
     uint32_t ready = 0, placed = 0;
 
     for (const struct row *row = state_first(state, TABLE_ID_INSTANCE, ulid_bytes(node)); row;
          row = state_next(state, row, ulid_bytes(node))) {
         const struct instance *i = catalog_instance_of(c, row);
 
-        if (i && score_counts(c, i)) {
+        if (i && score_includes(c, i)) {
             placed++;
             ready += is_ready(c, i) || instance_healthy(c, i);
         }
     }
-    add(by, ret, "instances", HOST_INSTANCES, (struct share){ready, placed},
-        arena_printf(by->mem, "%u of its %u instances are ready", ready, placed));
+    add_part(inputs, ret, "instances", HOST_INSTANCES, (struct ratio){ready, placed},
+             arena_printf(inputs->mem, "%u of its %u instances are ready", ready, placed));
 }
 
-static void add_load(const struct score_sight *by, struct score *ret, const char *name,
-                     uint32_t most, const uint32_t *used)
+static void add_load(const struct score_inputs *inputs, struct score *ret, const char *name,
+                     uint32_t max_points, const uint32_t *used)
 {
     uint32_t percent = used ? (*used < LOAD_WHOLE ? *used : LOAD_WHOLE) * FULL / LOAD_WHOLE : 0;
 
-    add(by, ret, name, most, (struct share){FULL - percent, FULL - LOAD_FREE},
-        used ? arena_printf(by->mem, "%u %% of its %s is in use", percent, name)
-             : "it has not reported its load recently");
+    add_part(inputs, ret, name, max_points, (struct ratio){FULL - percent, FULL - LOAD_OK_PERCENT},
+             used ? arena_printf(inputs->mem, "%u %% of its %s is in use", percent, name)
+                  : "it has not reported its load recently");
 }
 
-struct score score_host(const struct score_sight *by, const struct member *m)
+struct score score_host(const struct score_inputs *inputs, const struct member *m)
 {
-    const struct turn *t = by->turn;
-    enum endpoint_health checks = registrations_host_health(by->endpoints, &m->id);
-    bool still = loads_host_is_still(t->loads, &m->id, t->now_us);
+    const struct turn *t = inputs->turn;
+    enum endpoint_health checks = registrations_host_health(inputs->endpoints, &m->id);
+    bool stalled = loads_host_is_stalled(t->loads, &m->id, t->now_us);
     struct load_value load = {0};
-    bool known = !still && loads_host(t->loads, &m->id, t->now_us, &load);
-    uint32_t processor = load.value >> 8, memory = load.value & 0xffu;
+    bool known = !stalled && loads_host(t->loads, &m->id, t->now_us, &load);
+    uint32_t cpu = load.value >> 8, memory = load.value & 0xffu;
     struct score ret = {0};
 
-    if (!node_lives(&by->context->catalog, &m->id)) {
-        add(by, &ret, "alive", FULL, none_of_it,
-            m->restarting ? "its daemon is restarting" : "its daemon does not respond");
-        take_down(&ret);
+    if (!node_is_alive(&inputs->context->catalog, &m->id)) {
+        add_part(inputs, &ret, "alive", FULL, zero_ratio,
+                 m->restarting ? "its daemon is restarting" : "its daemon does not respond");
+        mark_down(&ret);
         return ret;
     }
-    add_instances(by, &ret, &m->id);
-    add(by, &ret, "disk", HOST_DISK, still ? none_of_it : all_of_it,
-        still ? "its disk is not writable" : "its disk is writable");
-    add_load(by, &ret, "memory", HOST_MEMORY, known ? &memory : NULL);
-    add_load(by, &ret, "processor", HOST_PROCESSOR, known ? &processor : NULL);
-    add(by, &ret, "checks", HOST_CHECKS,
-        (struct share){ENDPOINT_HEALTH_CRITICAL - checks, ENDPOINT_HEALTH_CRITICAL},
-        checks == ENDPOINT_HEALTH_PASSING
-            ? "no check of the host itself fails"
-            : arena_printf(by->mem, "a check of the host itself is %s",
-                           endpoint_health_name(checks)));
+    add_instances(inputs, &ret, &m->id);
+    add_part(inputs, &ret, "disk", HOST_DISK, stalled ? zero_ratio : full_ratio,
+             stalled ? "its disk is not writable" : "its disk is writable");
+    add_load(inputs, &ret, "memory", HOST_MEMORY, known ? &memory : NULL);
+    add_load(inputs, &ret, "processor", HOST_CPU, known ? &cpu : NULL);
+    add_part(inputs, &ret, "checks", HOST_CHECKS,
+             (struct ratio){ENDPOINT_HEALTH_CRITICAL - checks, ENDPOINT_HEALTH_CRITICAL},
+             checks == ENDPOINT_HEALTH_PASSING
+                 ? "no check of the host itself fails"
+                 : arena_printf(inputs->mem, "a check of the host itself is %s",
+                                endpoint_health_name(checks)));
     return ret;
 }
 
 /* ---- the cluster ---- */
 
 /* Adds the mean score of the non-idle items of `kind`. Returns true if there are such items and all are down. */
-static bool add_mean(const struct score_sight *by, struct score *ret, enum health_subject kind,
+static bool add_mean(const struct score_inputs *inputs, struct score *ret, enum health_subject kind,
                      const struct health_item *items, uint32_t n)
 {
     uint32_t states[HEALTH_STATE_DOWN + 1] = {0};
     bool hosts = kind == HEALTH_SUBJECT_HOST;
-    struct share share = {0};
+    struct ratio ratio = {0};
 
     for (uint32_t k = 0; k < n; k++) {
         if (items[k].kind != kind || items[k].state == HEALTH_STATE_IDLE)
             continue;
         states[items[k].state]++;
-        share.has += items[k].score;
-        share.of += FULL;
+        ratio.count += items[k].score;
+        ratio.total += FULL;
     }
-    add(by, ret, hosts ? "hosts" : "services", hosts ? CLUSTER_HOSTS : CLUSTER_SERVICES, share,
-        arena_printf(by->mem, "%u healthy, %u degraded, %u down", states[HEALTH_STATE_HEALTHY],
+    add_part(
+        inputs, ret, hosts ? "hosts" : "services", hosts ? CLUSTER_HOSTS : CLUSTER_SERVICES, ratio,
+        arena_printf(inputs->mem, "%u healthy, %u degraded, %u down", states[HEALTH_STATE_HEALTHY],
                      states[HEALTH_STATE_DEGRADED], states[HEALTH_STATE_DOWN]));
-    return share.of && !share.has;
+    return ratio.total && !ratio.count;
 }
 
-struct score score_cluster(const struct score_sight *by, const struct health_item *items,
+struct score score_cluster(const struct score_inputs *inputs, const struct health_item *items,
                            uint32_t n)
 {
-    struct quorum votes = quorum_of(&by->context->catalog);
+    struct quorum votes = quorum_of(&inputs->context->catalog);
     struct score ret = {0};
-    bool down = add_mean(by, &ret, HEALTH_SUBJECT_SERVICE, items, n);
+    bool down = add_mean(inputs, &ret, HEALTH_SUBJECT_SERVICE, items, n);
 
-    (void)add_mean(by, &ret, HEALTH_SUBJECT_HOST, items, n);
-    add(by, &ret, "majority", CLUSTER_MAJORITY, quorum_lives(votes) ? all_of_it : none_of_it,
-        arena_printf(by->mem, "%u of %u voters are alive", votes.alive, votes.known));
+    (void)add_mean(inputs, &ret, HEALTH_SUBJECT_HOST, items, n);
+    add_part(inputs, &ret, "majority", CLUSTER_MAJORITY,
+             quorum_has_majority(votes) ? full_ratio : zero_ratio,
+             arena_printf(inputs->mem, "%u of %u voters are alive", votes.alive, votes.known));
     if (down)
         ret.state = HEALTH_STATE_DOWN;
     return ret;

@@ -21,23 +21,23 @@ struct score {
     uint32_t parts_n;
 };
 
-struct score_sight {
+struct score_inputs {
     const struct context *context;
     const struct endpoint_set *endpoints;
     const struct turn *turn;
     struct arena *mem; /* for the reason strings */
 };
 
-struct score score_instance(const struct score_sight *by, const struct instance *i);
-struct score score_service(const struct score_sight *by, const struct service *s);
-struct score score_host(const struct score_sight *by, const struct member *m);
+struct score score_instance(const struct score_inputs *inputs, const struct instance *i);
+struct score score_service(const struct score_inputs *inputs, const struct service *s);
+struct score score_host(const struct score_inputs *inputs, const struct member *m);
 /* Combines the scores of the hosts and services in `items`. */
-struct score score_cluster(const struct score_sight *by, const struct health_item *items,
+struct score score_cluster(const struct score_inputs *inputs, const struct health_item *items,
                            uint32_t n);
 
 /* Summarizes a score, with the reason of the part that loses the most points. */
 struct health_item score_item(const struct score *s, enum health_subject kind, struct bytes name);
 /* Whether the instance should be serving now, and so affects the scores of its host and service. */
-bool score_counts(const struct catalog *c, const struct instance *i);
+bool score_includes(const struct catalog *c, const struct instance *i);
 
 #endif

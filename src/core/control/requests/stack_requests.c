@@ -9,7 +9,7 @@
 #include "core/control/network/confining.h"
 #include "core/control/placement/choice.h"
 #include "core/control/placement/hold.h"
-#include "core/control/placement/room.h"
+#include "core/control/placement/host_fit.h"
 #include "core/control/requests/rollout.h"
 #include "core/control/services/progress.h"
 #include "core/wire/ingress_names.h"
@@ -29,41 +29,45 @@ struct listing {
 /* ---- the state of a service ---- */
 
 /* Whether this instance will not become healthy without a change. */
-static bool has_failed(const struct instance *i, const struct instance_row *says)
+static bool has_failed(const struct instance *i, const struct instance_row *reported)
 {
-    return says->impossible || i->state == INSTANCE_STATE_FAILED ||
+    return reported->impossible || i->state == INSTANCE_STATE_FAILED ||
            i->state == INSTANCE_STATE_UNHEALTHY || (i->done && !i->succeeded);
 }
 
 static void find_failure(const struct listing *l, const struct service *s,
                          struct stack_service *ret)
 {
-    struct bytes back = rollout_back(l->t->state, s, l->mem);
+    struct bytes rollback = rollout_rollback_reason(l->t->state, s, l->mem);
     struct ulid applied = service_applied(s);
     struct version_row verdict;
     const struct instance *i;
 
-    if (back.len)
-        ret->failure = bytes_str(arena_printf(l->mem, "rolled back: " BYTES_FMT, BYTES_ARG(back)));
-    if (back.len && version_verdict(l->t->state, &s->id, &applied, &verdict, l->mem))
+    if (rollback.len)
+        ret->failure =
+            bytes_str(arena_printf(l->mem, "rolled back: " BYTES_FMT, BYTES_ARG(rollback)));
+    if (rollback.len && version_verdict(l->t->state, &s->id, &applied, &verdict, l->mem))
         ret->instance = verdict.instance;
-    INSTANCES_FOREACH (i, service_instances(ret->settled && !back.len ? NULL : s)) {
-        const struct instance_row *says = instance_says(i, l->mem);
+    INSTANCES_FOREACH (i, service_instances(ret->settled && !rollback.len ? NULL : s)) {
+        const struct instance_row *reported = instance_decode(i, l->mem);
 
-        if (!ulid_equal(&says->spec, &applied) || says->restart_stamp != s->row.restart_stamp ||
-            i->succeeded || (!back.len && !instance_placed(&l->c->catalog, i)))
+        if (!ulid_equal(&reported->spec, &applied) ||
+            reported->restart_stamp != s->row.restart_stamp || i->succeeded ||
+            (!rollback.len && !instance_placed(&l->c->catalog, i)))
             continue;
-        if (ulid_is_zero(&ret->instance) || says->ends > ret->exits || has_failed(i, says)) {
+        if (ulid_is_zero(&ret->instance) || reported->ends > ret->exits ||
+            has_failed(i, reported)) {
             ret->instance = *instance_id(i);
-            ret->exits = says->ends;
+            ret->exits = reported->ends;
         }
-        if (!has_failed(i, says))
+        if (!has_failed(i, reported))
             continue;
-        if (!back.len)
-            ret->failure = bytes_str(arena_printf(
-                l->mem, "%s on " BYTES_FMT ": " BYTES_FMT,
-                i->state == INSTANCE_STATE_UNHEALTHY ? "unhealthy" : "failed",
-                BYTES_ARG(node_name(&l->c->catalog, instance_node(i))), BYTES_ARG(says->reason)));
+        if (!rollback.len)
+            ret->failure = bytes_str(
+                arena_printf(l->mem, "%s on " BYTES_FMT ": " BYTES_FMT,
+                             i->state == INSTANCE_STATE_UNHEALTHY ? "unhealthy" : "failed",
+                             BYTES_ARG(node_name(&l->c->catalog, instance_node(i))),
+                             BYTES_ARG(reported->reason)));
         return;
     }
 }
@@ -72,7 +76,7 @@ static void find_failure(const struct listing *l, const struct service *s,
 static struct bytes refusal_of(const struct listing *l, const struct service *s,
                                const struct instance *i)
 {
-    struct bytes reason = instance_says(i, l->mem)->reason;
+    struct bytes reason = instance_decode(i, l->mem)->reason;
     struct bytes probe =
         bytes_str(arena_printf(l->mem, PREFLIGHT_FAILED_FORMAT, ulid_text(&s->row.spec).s));
 
@@ -86,14 +90,14 @@ static const struct ulid *awaited_host(const struct catalog *c, const struct ser
 {
     struct placement *p;
 
-    if (!hold_ties(service_spec(c, s)))
+    if (!hold_is_stateful(service_spec(c, s)))
         return NULL;
     TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
     {
         const struct ulid *node = &p->row.node;
 
-        if (service_wants_slot(c, s, &p->slot) && !ulid_is_zero(node) && !node_lives(c, node) &&
-            !node_restarts(c, node))
+        if (service_wants_slot(c, s, &p->slot) && !ulid_is_zero(node) && !node_is_alive(c, node) &&
+            !node_is_restarting(c, node))
             return node;
     }
     return NULL;
@@ -101,7 +105,7 @@ static const struct ulid *awaited_host(const struct catalog *c, const struct ser
 
 /* Prints why the service cannot progress: its data is on a host that is down, a host refused a slot, or no host
  * fits. The coordinator keeps trying. */
-static void print_block(struct buf *out, const struct listing *l, const struct service *s)
+static void print_blocker(struct buf *out, const struct listing *l, const struct service *s)
 {
     const struct catalog *c = &l->c->catalog;
     const struct ulid *down = awaited_host(c, s);
@@ -117,7 +121,7 @@ static void print_block(struct buf *out, const struct listing *l, const struct s
     {
         if (!service_wants_slot(c, s, &p->slot) || ulid_is_zero(&p->row.node))
             continue;
-        const struct instance *i = catalog_placed(c, p);
+        const struct instance *i = catalog_placed_instance(c, p);
         struct bytes refusal = i ? refusal_of(l, s, i) : (struct bytes){0};
 
         if (refusal.len) {
@@ -128,16 +132,16 @@ static void print_block(struct buf *out, const struct listing *l, const struct s
         placed += !(i && i->renews);
     }
     if (placed < service_wanted(c, s) &&
-        (choice_is_alone(service_spec(c, s)) || !room_anywhere(c, s, l->tally)))
-        room_explain(out, c, s, l->tally);
+        (choice_is_one_per_host(service_spec(c, s)) || !host_fit_exists(c, s, l->tally)))
+        host_fit_explain(out, c, s, l->tally);
 }
 
-static struct bytes find_block(const struct listing *l, const struct service *s)
+static struct bytes find_blocker(const struct listing *l, const struct service *s)
 {
     struct buf text = {0};
 
     if (!s->job && service_active(&l->c->catalog, s))
-        print_block(&text, l, s);
+        print_blocker(&text, l, s);
     struct bytes ret = wire_text_make(l->mem, buf_bytes(&text), STACK_SERVICE_BLOCKED_MAX);
 
     buf_deinit(&text);
@@ -151,16 +155,16 @@ static const char *state_of(const struct catalog *c, const struct service *s,
     if (s->row.desired != DESIRED_RUNNING)
         return s->row.desired == DESIRED_STOPPED ? "stopped" : "removing";
     if (!info->settled && info->failure.len)
-        return p->well ? "degraded" : "failed";
+        return p->healthy ? "degraded" : "failed";
     if (!info->settled && !s->job && awaited_host(c, s))
-        return p->well ? "degraded" : "down";
+        return p->healthy ? "degraded" : "down";
     if (!info->settled)
-        return p->well > p->changed ? "updating" : "starting";
+        return p->healthy > p->updated ? "updating" : "starting";
     if (s->job)
         return "scheduled";
     if (!p->wanted)
         return "stopped";
-    if (service_finished(s, /* well= */ true) == p->wanted)
+    if (service_count_done(s, /* succeeded= */ true) == p->wanted)
         return "completed";
     return spec->check.kind == CHECK_KIND_NONE ? "running" : "healthy";
 }
@@ -178,7 +182,7 @@ static void list_hosts(const struct listing *l, const struct service *s, struct 
         while (k < ret->hosts_n && !bytes_equal(hosts[k], name))
             k++;
         if (k == ret->hosts_n && k < STACK_SERVICE_HOSTS_MAX_ITEMS &&
-            instance_runs(&l->c->catalog, i))
+            instance_is_running(&l->c->catalog, i))
             hosts[ret->hosts_n++] = name;
     }
 }
@@ -198,7 +202,7 @@ static uint16_t assigned_port(const struct listing *l, const struct service *s,
     struct wire_error err;
     struct row row;
 
-    if (!state_look(l->t->state, TABLE_ID_SERVICE_ADDRESS, ulid_bytes(&s->id), &row) ||
+    if (!state_get_into(l->t->state, TABLE_ID_SERVICE_ADDRESS, ulid_bytes(&s->id), &row) ||
         service_address_row_decode(&address, row.value, l->mem, &err))
         return 0;
     for (uint32_t k = 0; k < address.ports_n; k++) {
@@ -236,18 +240,18 @@ static struct stack_service describe_service(const struct listing *l, const stru
     struct buf waits = {0};
     struct progress p;
 
-    progress_look(&l->c->catalog, s, &p);
+    progress_compute(&l->c->catalog, s, &p);
     struct stack_service info = {.service = s->row.name,
                                  .name = spec->stack.service,
                                  .image = spec->container.image,
                                  .digest = spec->container.digest,
                                  .wanted = p.wanted,
-                                 .ready = p.well,
+                                 .ready = p.healthy,
                                  .settled = progress_settled(&l->c->catalog, s, &p)};
 
     if (l->detailed && !info.settled) {
         rollout_print_waits(&waits, l->place, l->c, l->t, s, &p);
-        info.blocked = find_block(l, s);
+        info.blocked = find_blocker(l, s);
     }
     info.waits = wire_text_make(l->mem, buf_bytes(&waits), STACK_SERVICE_WAITS_MAX);
     buf_deinit(&waits);
@@ -304,14 +308,14 @@ void stack_requests_list(const struct place *place, const struct context *c, str
                                    ? (struct stack_names){&request.stack, 1}
                                    : stack_owned(t->state, STACK_ITSELF, request.stack, &mem);
     struct stack_info *stacks = arena_array(&mem, names.count, sizeof(*stacks));
-    struct stack_list answer = {.stacks = stacks};
+    struct stack_list response = {.stacks = stacks};
     struct stack_row row;
 
-    for (uint32_t k = 0; k < names.count && answer.stacks_n < STACK_LIST_STACKS_MAX_ITEMS; k++) {
+    for (uint32_t k = 0; k < names.count && response.stacks_n < STACK_LIST_STACKS_MAX_ITEMS; k++) {
         if (stack_row_get(t->state, STACK_ITSELF, names.items[k], &row, &mem))
-            stacks[answer.stacks_n++] = describe_stack(&l, &row);
+            stacks[response.stacks_n++] = describe_stack(&l, &row);
     }
-    stack_list_encode(&out, &answer);
+    stack_list_encode(&out, &response);
     reply_send(t, in, WIRE_STACK_LIST, &out);
     buf_deinit(&out);
     arena_deinit(&mem);
@@ -326,7 +330,7 @@ struct changes {
     uint32_t count;
 };
 
-static void note(struct changes *all, const char *what)
+static void add_change(struct changes *all, const char *what)
 {
     if (all->count < PLAN_STEP_CHANGES_MAX_ITEMS)
         all->items[all->count++] = bytes_str(what);
@@ -334,36 +338,36 @@ static void note(struct changes *all, const char *what)
         all->items[all->count - 1] = bytes_str("and more");
 }
 
-static void compare_fields(struct changes *all, const struct wire_struct *type, const void *is,
+static void compare_fields(struct changes *all, const struct wire_struct *type, const void *current,
                            const void *next)
 {
     for (uint32_t k = 0; k < type->fields_n; k++) {
         const struct wire_field *f = &type->fields[k];
 
-        if (f->sub == &sealed_bundle_struct || wire_field_equal(f, is, next))
+        if (f->sub == &sealed_bundle_struct || wire_field_equal(f, current, next))
             continue;
         if (f->sub == &container_spec_struct || f->sub == &network_spec_struct)
-            compare_fields(all, f->sub, wire_field_at(f, is), wire_field_at(f, next));
+            compare_fields(all, f->sub, wire_field_at(f, current), wire_field_at(f, next));
         else if (type != &bundle_struct || strcmp(f->name, "env") != 0)
-            note(all, f->name);
+            add_change(all, f->name);
     }
 }
 
-static void compare_variables(struct changes *all, const struct bundle *is,
+static void compare_variables(struct changes *all, const struct bundle *current,
                               const struct bundle *next, struct arena *mem)
 {
-    for (uint32_t a = 0, b = 0; a < is->env_n || b < next->env_n;) {
-        int order = a == is->env_n     ? 1
-                    : b == next->env_n ? -1
-                                       : bytes_compare(is->env[a].name, next->env[b].name);
-        struct bytes name = order < 0 ? is->env[a].name : next->env[b].name;
+    for (uint32_t a = 0, b = 0; a < current->env_n || b < next->env_n;) {
+        int order = a == current->env_n ? 1
+                    : b == next->env_n  ? -1
+                                        : bytes_compare(current->env[a].name, next->env[b].name);
+        struct bytes name = order < 0 ? current->env[a].name : next->env[b].name;
 
-        if (order || !bytes_equal(is->env[a].value, next->env[b].value))
-            note(all, arena_printf(mem, "%s$" BYTES_FMT,
-                                   order < 0 ? "-"
-                                   : order   ? "+"
-                                             : "",
-                                   BYTES_ARG(name)));
+        if (order || !bytes_equal(current->env[a].value, next->env[b].value))
+            add_change(all, arena_printf(mem, "%s$" BYTES_FMT,
+                                         order < 0 ? "-"
+                                         : order   ? "+"
+                                                   : "",
+                                         BYTES_ARG(name)));
         a += order <= 0;
         b += order >= 0;
     }
@@ -371,10 +375,10 @@ static void compare_variables(struct changes *all, const struct bundle *is,
 
 /* A new seed changes a volume's files, not the mount. Reports that change, and resets the seed in `next` so that
  * compare_fields() ignores it. */
-static void compare_seeds(struct changes *all, const struct container_spec *is,
+static void compare_seeds(struct changes *all, const struct container_spec *current,
                           struct container_spec *next, struct arena *mem)
 {
-    if (!next->mounts_n || next->mounts_n != is->mounts_n)
+    if (!next->mounts_n || next->mounts_n != current->mounts_n)
         return;
     struct mount_spec *mounts = arena_array(mem, next->mounts_n, sizeof(*mounts));
     struct bytes noted = {0};
@@ -383,13 +387,14 @@ static void compare_seeds(struct changes *all, const struct container_spec *is,
         struct mount_spec *m = &mounts[k];
 
         *m = next->mounts[k];
-        if (!m->seed.len || !bytes_equal(m->volume, is->mounts[k].volume) ||
-            bytes_equal(m->seed, is->mounts[k].seed))
+        if (!m->seed.len || !bytes_equal(m->volume, current->mounts[k].volume) ||
+            bytes_equal(m->seed, current->mounts[k].seed))
             continue;
-        m->seed = is->mounts[k].seed;
+        m->seed = current->mounts[k].seed;
         if (!bytes_equal(noted, m->volume))
-            note(all, arena_printf(mem, "files in " BYTES_FMT,
-                                   BYTES_ARG(wire_text_clip(m->volume, PLAN_VOLUME_NAME_MAX))));
+            add_change(all,
+                       arena_printf(mem, "files in " BYTES_FMT,
+                                    BYTES_ARG(wire_text_clip(m->volume, PLAN_VOLUME_NAME_MAX))));
         noted = m->volume;
     }
     next->mounts = mounts;
@@ -405,15 +410,15 @@ static bool has_ingress_name(const struct mesh_spec *mesh, struct bytes host)
 }
 
 /* Dropping an ingress name takes a site offline, which the generic change "mesh" would not reveal. */
-static void note_dropped_names(struct changes *all, const struct mesh_spec *is,
-                               const struct mesh_spec *next, struct arena *mem)
+static void add_dropped_names(struct changes *all, const struct mesh_spec *current,
+                              const struct mesh_spec *next, struct arena *mem)
 {
-    for (uint32_t k = 0; k < ingress_names_count(is); k++) {
-        struct bytes host = ingress_names_get(is, k).host;
+    for (uint32_t k = 0; k < ingress_names_count(current); k++) {
+        struct bytes host = ingress_names_get(current, k).host;
 
         if (!has_ingress_name(next, host))
-            note(all, arena_printf(mem, "stops serving " BYTES_FMT,
-                                   BYTES_ARG(wire_text_clip(host, PLAN_VOLUME_NAME_MAX))));
+            add_change(all, arena_printf(mem, "stops serving " BYTES_FMT,
+                                         BYTES_ARG(wire_text_clip(host, PLAN_VOLUME_NAME_MAX))));
     }
 }
 
@@ -424,25 +429,26 @@ static struct plan_step plan_service(const struct context *c, const struct turn 
     const struct service *s = catalog_named(&c->catalog, spec->name);
     struct plan_step step = {.service = spec->stack.service, .action = PLAN_ACTION_CREATE};
     struct changes *all = arena_alloc(mem, sizeof(*all));
-    struct bundle former;
+    struct bundle previous;
 
     if (!s)
         return step;
-    const struct service_spec *is = service_spec(&c->catalog, s);
-    struct service_spec next = resize_kept(is, spec);
+    const struct service_spec *current = service_spec(&c->catalog, s);
+    struct service_spec next = resize_inherit(current, spec);
 
-    compare_seeds(all, &is->container, &next.container, mem);
-    compare_fields(all, &service_spec_struct, is, &next);
-    if (is->count == next.count && s->counted && s->count.count != next.count && !next.scale.max)
-        note(all, "count");
-    if (bundles_open(&former, c, t->state, is, mem)) {
-        note(all, "environment");
+    compare_seeds(all, &current->container, &next.container, mem);
+    compare_fields(all, &service_spec_struct, current, &next);
+    if (current->count == next.count && s->has_count && s->count.count != next.count &&
+        !next.scale.max)
+        add_change(all, "count");
+    if (bundles_open(&previous, c, t->state, current, mem)) {
+        add_change(all, "environment");
     } else {
-        compare_fields(all, &bundle_struct, &former, bundle);
-        compare_variables(all, &former, bundle, mem);
-        bundles_wipe(&former);
+        compare_fields(all, &bundle_struct, &previous, bundle);
+        compare_variables(all, &previous, bundle, mem);
+        bundles_wipe(&previous);
     }
-    note_dropped_names(all, &is->mesh, &spec->mesh, mem);
+    add_dropped_names(all, &current->mesh, &spec->mesh, mem);
     step.changes = all->items;
     step.changes_n = all->count;
     step.action = all->count          ? PLAN_ACTION_UPDATE
@@ -451,22 +457,23 @@ static struct plan_step plan_service(const struct context *c, const struct turn 
     return step;
 }
 
-static void answer_plan(const struct context *c, struct turn *t, const struct incoming *in,
-                        const struct deploy *d, struct arena *mem)
+static void send_plan(const struct context *c, struct turn *t, const struct incoming *in,
+                      const struct deploy *d, struct arena *mem)
 {
-    const struct deployment *asked = d->request.deployment;
+    const struct deployment *deployment = d->request.deployment;
     struct plan_step *steps =
         arena_array(mem, d->request.specs_n + d->orphans.count, sizeof(*steps));
     struct deploy_plan plan = {.steps = steps};
     struct buf out = {0};
 
     for (uint32_t k = 0; k < d->request.specs_n; k++)
-        steps[plan.steps_n++] = plan_service(c, t, &d->request.specs[k], &asked->bundles[k], mem);
+        steps[plan.steps_n++] =
+            plan_service(c, t, &d->request.specs[k], &deployment->bundles[k], mem);
     for (uint32_t k = 0; k < d->orphans.count && plan.steps_n < DEPLOY_PLAN_STEPS_MAX_ITEMS; k++)
         steps[plan.steps_n++] = (struct plan_step){
             .service = service_spec(&c->catalog, catalog_named(&c->catalog, d->orphans.items[k]))
                            ->stack.service,
-            .action = asked->remove_orphans ? PLAN_ACTION_REMOVE : PLAN_ACTION_ORPHAN};
+            .action = deployment->remove_orphans ? PLAN_ACTION_REMOVE : PLAN_ACTION_ORPHAN};
     deploy_plan_encode(&out, &plan);
     reply_send(t, in, WIRE_DEPLOY_PLAN, &out);
     buf_deinit(&out);
@@ -497,10 +504,11 @@ void stack_requests_plan(const struct context *c, struct turn *t, const struct i
         ids[k] = s ? s->id : turn_ulid(t);
     }
     apply.specs = spec_claims_apply(
-        &(struct spec_claims){.catalog = &c->catalog, .turn = t, .who = in->rights, .mem = &mem},
+        &(struct spec_claims){
+            .catalog = &c->catalog, .turn = t, .who = in->permissions, .mem = &mem},
         apply.specs, apply.specs_n);
-    if (deploy_prepare(&d, c, t, in->rights, &apply, ids, &mem, &why))
-        answer_plan(c, t, in, &d, &mem);
+    if (deploy_prepare(&d, c, t, in->permissions, &apply, ids, &mem, &why))
+        send_plan(c, t, in, &d, &mem);
     else
         turn_fail(t, in, FAIL_CODE_REJECTED, BYTES_FMT "%s%s", BYTES_ARG(why.service),
                   why.service.len ? ": " : "", buf_cstr(&why.text));

@@ -33,7 +33,7 @@ static struct export_info describe_export(const struct telemetry_status *status,
     return (struct export_info){.host = host, .sink = sink, .state = bytes_str("unknown")};
 }
 
-static int failing_first(const void *a, const void *b)
+static int compare_failing_first(const void *a, const void *b)
 {
     const struct export_info *x = a, *y = b;
     int order = !x->failing_ms - !y->failing_ms;
@@ -52,7 +52,7 @@ static void list_exports(struct telemetry_info *info, const struct exporting *e,
         arena_array(mem, members_count(members) * TELEMETRY_SINKS, sizeof(*all));
 
     for (const struct member *m = members_first(members); m; m = members_next(members, m)) {
-        if (!sinks || !node_lives(&c->catalog, &m->id))
+        if (!sinks || !node_is_alive(&c->catalog, &m->id))
             continue;
         struct telemetry_status status = e->status;
 
@@ -66,7 +66,7 @@ static void list_exports(struct telemetry_info *info, const struct exporting *e,
         }
     }
     if (n)
-        qsort(all, n, sizeof(*all), failing_first);
+        qsort(all, n, sizeof(*all), compare_failing_first);
     info->exports = all;
     info->exports_n = n < TELEMETRY_INFO_EXPORTS_MAX_ITEMS ? n : TELEMETRY_INFO_EXPORTS_MAX_ITEMS;
     info->more = n - info->exports_n;

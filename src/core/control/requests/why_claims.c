@@ -6,8 +6,8 @@
 
 static struct bytes shown_name(const struct authority_subject *who, const struct service *s)
 {
-    return validate_may(who, ACCESS_RIGHT_SEE, s->row.name) ? s->row.name
-                                                            : bytes_str("another service");
+    return validate_is_allowed(who, ACCESS_RIGHT_SEE, s->row.name) ? s->row.name
+                                                                   : bytes_str("another service");
 }
 
 static void why_ports(struct lines *l, const struct catalog *c, const struct authority_subject *who,

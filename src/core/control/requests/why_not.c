@@ -10,18 +10,18 @@
 
 #include <string.h>
 
-static void compare(struct lines *l, const struct context *c, const struct service *s,
-                    const char *head, const struct tally_host *h)
+static void describe_host_load(struct lines *l, const struct context *c, const struct service *s,
+                               const char *head, const struct tally_host *h)
 {
     lines_add(l, "%s" BYTES_FMT ": %u of this service there, %u placements, %u permille reserved",
-              head, BYTES_ARG(node_name(&c->catalog, &h->node)), h->of_service, h->placements,
+              head, BYTES_ARG(node_name(&c->catalog, &h->node)), h->service_count, h->placements,
               tally_permille(h, service_spec(&c->catalog, s)));
 }
 
 /* The host is eligible, but another one ranks higher or already has the slot. */
-static void others_better(struct lines *l, struct place *place, const struct context *c,
-                          const struct turn *t, const struct vacancy *v, const struct tally *tally,
-                          const struct tally_host *h)
+static void explain_ranking(struct lines *l, struct place *place, const struct context *c,
+                            const struct turn *t, const struct vacancy *v,
+                            const struct tally *tally, const struct tally_host *h)
 {
     uint32_t fitting;
     const struct tally_host *best = choice_best(place, c, t, v, tally, &fitting);
@@ -39,14 +39,14 @@ static void others_better(struct lines *l, struct place *place, const struct con
               best && !tally_order(service_spec(&c->catalog, v->service), best, h)
                   ? "equally good, and wins the random tie-break"
                   : "better");
-    if (best && best->liked > h->liked)
+    if (best && best->preferences > h->preferences)
         lines_add(l, "that host has more of the tags and neighbours that the service prefers");
-    compare(l, c, v->service, "this one, ", h);
+    describe_host_load(l, c, v->service, "this one, ", h);
     if (best)
-        compare(l, c, v->service, "the best, ", best);
+        describe_host_load(l, c, v->service, "the best, ", best);
 }
 
-static void say_objection(struct lines *l, const struct objection *o)
+static void explain_affinity(struct lines *l, const struct affinity_exclusion *o)
 {
     struct buf why = {0};
 
@@ -55,7 +55,8 @@ static void say_objection(struct lines *l, const struct objection *o)
     buf_deinit(&why);
 }
 
-static void say_tags(struct lines *l, const struct service_spec *spec, const struct member *host)
+static void explain_tags(struct lines *l, const struct service_spec *spec,
+                         const struct member *host)
 {
     if (host && !tags_allow_image(host, spec))
         lines_add(l,
@@ -67,7 +68,8 @@ static void say_tags(struct lines *l, const struct service_spec *spec, const str
         lines_add(l, "it lacks a tag that place.require names (`kithd --tag`)");
 }
 
-static void say_room(struct lines *l, const struct service_spec *spec, const struct tally_host *h)
+static void explain_capacity(struct lines *l, const struct service_spec *spec,
+                             const struct tally_host *h)
 {
     if (spec->resources.devices && (h->no_devices || !h->capacity.devices)) {
         lines_add(l, "it has too few free devices of the kind or model that the service requests");
@@ -79,27 +81,29 @@ static void say_room(struct lines *l, const struct service_spec *spec, const str
         (unsigned long long)spec->resources.cpu_millis,
         (unsigned long long)(spec->resources.memory_bytes >> 20),
         (unsigned long long)h->used.cpu_millis, (unsigned long long)(h->used.memory_bytes >> 20),
-        (unsigned long long)h->most.cpu_millis, (unsigned long long)(h->most.memory_bytes >> 20));
+        (unsigned long long)h->allocatable.cpu_millis,
+        (unsigned long long)(h->allocatable.memory_bytes >> 20));
 }
 
-static void say_choice(struct lines *l, struct place *place, const struct context *c,
-                       const struct turn *t, const struct vacancy *v, struct tally *tally,
-                       const struct tally_host *h)
+static void explain_choice(struct lines *l, struct place *place, const struct context *c,
+                           const struct turn *t, const struct vacancy *v, struct tally *tally,
+                           const struct tally_host *h)
 {
     const struct service_spec *spec = service_spec(&c->catalog, v->service);
     kith_time at_us = KITH_NEVER;
     struct ulid holder;
-    bool bound = hold_binds(&c->catalog, &place->lost, t, v->service, v->former, &holder, &at_us);
+    bool bound =
+        hold_bound_host(&c->catalog, &place->lost, t, v->service, v->previous, &holder, &at_us);
 
-    switch (choice_of(place, c, t, v, h, bound ? &holder : NULL)) {
+    switch (choice_evaluate(place, c, t, v, h, bound ? &holder : NULL)) {
     case CHOICE_FITS:
-        if (rests_has(&c->resting, &h->node, t->wall_us / KITH_MS))
+        if (quarantines_has(&c->quarantines, &h->node, t->wall_us / KITH_MS))
             lines_add(
                 l,
                 "it is quarantined after repeated failures, so other hosts come first: see `kith heal --all`; `kith undrain " BYTES_FMT
                 "` ends that",
                 BYTES_ARG(node_name(&c->catalog, &h->node)));
-        others_better(l, place, c, t, v, tally, h);
+        explain_ranking(l, place, c, t, v, tally, h);
         break;
     case CHOICE_OTHERS_SLOT:
         lines_add(l, "its slot there is withdrawn, or about to be placed");
@@ -130,23 +134,23 @@ static void say_choice(struct lines *l, struct place *place, const struct contex
                   v->service->job ? "" : "; `kith move` moves the data too");
         break;
     case CHOICE_TAGS:
-        say_tags(l, spec, members_get(c->catalog.members, &h->node));
+        explain_tags(l, spec, members_get(c->catalog.members, &h->node));
         break;
-    case CHOICE_NEIGHBOURS:
-        say_objection(l, &h->objection);
+    case CHOICE_AFFINITY:
+        explain_affinity(l, &h->conflict);
         break;
-    case CHOICE_ROOM:
-        say_room(l, spec, h);
+    case CHOICE_NO_CAPACITY:
+        explain_capacity(l, spec, h);
         break;
-    case CHOICE_PORT:
+    case CHOICE_ONE_PER_HOST:
         lines_add(
             l,
             "another instance of the service is there: with `place: {apart: true}` or a fixed port, a host runs only one");
         break;
-    case CHOICE_HAS_ONE:
+    case CHOICE_ALREADY_RUNNING:
         lines_add(l, "an instance of slot %s runs there already", lines_slot(l, &v->slot));
         break;
-    case CHOICE_STILL:
+    case CHOICE_STALLED:
         lines_add(l, "its disk is not writable (is it full, or does it hang?)");
         break;
     case CHOICE_AVOIDED:
@@ -168,12 +172,12 @@ static struct vacancy slot_to_explain(const struct context *c, struct service *s
         struct slot slot = slot_ordinal(k);
         const struct placement *p = catalog_placement(s, &slot);
 
-        if (!p || !catalog_placed(&c->catalog, p)) {
+        if (!p || !catalog_placed_instance(&c->catalog, p)) {
             v.slot = slot;
             break;
         }
     }
-    v.former = catalog_placement(s, &v.slot);
+    v.previous = catalog_placement(s, &v.slot);
     return v;
 }
 
@@ -189,25 +193,25 @@ static void why_not(struct lines *l, struct place *place, const struct context *
 
     lines_add(l, BYTES_FMT " should have %u instances, and " BYTES_FMT " has %u of them",
               BYTES_ARG(s->row.name), service_wanted(&c->catalog, s),
-              BYTES_ARG(node_name(&c->catalog, &m->id)), h ? h->of_service : 0);
+              BYTES_ARG(node_name(&c->catalog, &m->id)), h ? h->service_count : 0);
     if (!service_active(&c->catalog, s))
         lines_add(l, "it should not be running now");
     else if (!h)
         lines_add(l, "the host is not alive");
-    else if (service_every_host(s) && h->of_service)
+    else if (service_every_host(s) && h->service_count)
         lines_add(l, "it runs once on every host, including that one");
     else
-        say_choice(l, place, c, t, &v, &tally, h);
+        explain_choice(l, place, c, t, &v, &tally, h);
     place->at_us = at_us;
 }
 
-static void why_not_abroad(struct lines *l, const struct endpoint_set *ep, const struct context *c,
+static void why_not_remote(struct lines *l, const struct endpoint_set *ep, const struct context *c,
                            struct turn *t, const struct incoming *in, struct bytes name, size_t at)
 {
     struct bytes bridge = bytes_of(name.data + at + 1, name.len - at - 1);
 
     if (why_remote(l, ep, c, t, bytes_of(name.data, at), bridge))
-        lines_answer(l, t, in);
+        lines_send(l, t, in);
     else
         turn_fail(t, in, FAIL_CODE_NOT_FOUND, "there is no bridge " BYTES_FMT, BYTES_ARG(bridge));
 }
@@ -228,7 +232,7 @@ void why_not_answer(const struct endpoint_set *ep, struct place *place, struct c
         request.service.len ? memchr(request.service.data, '@', request.service.len) : NULL;
 
     if (at) {
-        why_not_abroad(&l, ep, c, t, in, request.service, (size_t)(at - request.service.data));
+        why_not_remote(&l, ep, c, t, in, request.service, (size_t)(at - request.service.data));
         lines_deinit(&l);
         return;
     }
@@ -240,7 +244,7 @@ void why_not_answer(const struct endpoint_set *ep, struct place *place, struct c
                   BYTES_ARG(request.service));
     } else if (m) {
         why_not(&l, place, c, t, s, m);
-        lines_answer(&l, t, in);
+        lines_send(&l, t, in);
     }
     lines_deinit(&l);
 }

@@ -56,7 +56,7 @@ static void add_missing(struct why_wait *w, const struct source *s, const char *
               ulid_text(&s->instance).s, BYTES_ARG(s->node_name), why);
 }
 
-static void respond(struct why_wait *w, struct turn *t)
+static void respond_and_free(struct why_wait *w, struct turn *t)
 {
     struct buf out = {0};
 
@@ -65,14 +65,14 @@ static void respond(struct why_wait *w, struct turn *t)
             add_missing(w, &w->sources[k], "which did not respond in time");
     }
     why_encode(&out, &(struct why){.lines = w->lines.items, .lines_n = w->lines.count});
-    reply_either(t, w->route, w->correlation, /* forwarded= */ false, WIRE_WHY, &out);
+    reply_to_origin(t, w->route, w->correlation, /* forwarded= */ false, WIRE_WHY, &out);
     buf_deinit(&out);
     wait_free(w);
 }
 
 /* ---- requests ---- */
 
-static bool is_program(const struct check_spec *check)
+static bool is_exec_check(const struct check_spec *check)
 {
     return check && check->kind == CHECK_KIND_EXEC;
 }
@@ -82,13 +82,13 @@ static bool may_have_output(struct control *c, struct turn *t, const struct inst
 {
     const struct catalog *all = &c->context.catalog;
 
-    if (!i->service || !node_lives(all, instance_node(i)))
+    if (!i->service || !node_is_alive(all, instance_node(i)))
         return false;
     const struct service_spec *spec =
         version_spec(t->state, &i->service->id, instance_spec(i), mem);
 
-    return spec &&
-           (is_program(&spec->check) || is_program(spec->startup) || is_program(spec->liveness));
+    return spec && (is_exec_check(&spec->check) || is_exec_check(spec->startup) ||
+                    is_exec_check(spec->liveness));
 }
 
 static void request_report(struct control *c, struct turn *t, const struct incoming *in,
@@ -112,7 +112,7 @@ static void add_source(struct control *c, struct turn *t, const struct incoming 
                        struct why_wait *w, const struct instance *i)
 {
     const struct catalog *all = &c->context.catalog;
-    const struct local *here = local_find(&c->locals, instance_id(i));
+    const struct local *local = local_find(&c->locals, instance_id(i));
     const struct member *host = members_get(all->members, instance_node(i));
     struct bytes uri = host ? member_uri(host, ADDR_ROLE_BULK) : (struct bytes){0};
     struct source *s = &w->sources[w->sources_n++];
@@ -120,8 +120,8 @@ static void add_source(struct control *c, struct turn *t, const struct incoming 
     *s = (struct source){.instance = *instance_id(i),
                          .node = *instance_node(i),
                          .node_name = arena_bytes(&w->lines.mem, node_name(all, instance_node(i)))};
-    if (here) {
-        add_output(w, s, check_log_read(&here->results, &w->lines.mem), here->results.count);
+    if (local) {
+        add_output(w, s, check_log_read(&local->results, &w->lines.mem), local->results.count);
     } else if (c->why_waits.count == WHY_OUTPUT_WAITS) {
         add_missing(w, s, "and too many requests for it are in flight: try again");
     } else if (uri.len && host->row && host->row->feature >= FEATURE_HEALTH &&
@@ -150,14 +150,14 @@ static void add_sources(struct control *c, struct turn *t, const struct incoming
         lines_add(&w->lines, "`kith why INSTANCE` shows the check output of the other %u", more);
 }
 
-void why_output_answer(struct control *c, struct turn *t, const struct incoming *in,
-                       const struct lines *lines, const struct service *s,
-                       const struct instance *one)
+void why_output_respond(struct control *c, struct turn *t, const struct incoming *in,
+                        const struct lines *lines, const struct service *s,
+                        const struct instance *instance)
 {
-    const struct service *of = s ? s : one->service;
+    const struct service *service = s ? s : instance->service;
 
-    if (!of || !of->known || !check_text_may_read(in, of->row.name)) {
-        lines_answer(lines, t, in);
+    if (!service || !service->known || !check_text_may_read(in, service->row.name)) {
+        lines_send(lines, t, in);
         return;
     }
     struct why_wait *w = mem_alloc(sizeof(*w));
@@ -169,10 +169,10 @@ void why_output_answer(struct control *c, struct turn *t, const struct incoming 
         lines_add(&w->lines, BYTES_FMT, BYTES_ARG(lines->items[k]));
     if (s)
         add_sources(c, t, in, w, s);
-    else if (may_have_output(c, t, one, &w->lines.mem))
-        add_source(c, t, in, w, one);
+    else if (may_have_output(c, t, instance, &w->lines.mem))
+        add_source(c, t, in, w, instance);
     if (!w->pending) {
-        lines_answer(&w->lines, t, in);
+        lines_send(&w->lines, t, in);
         wait_free(w);
         return;
     }
@@ -184,7 +184,7 @@ void why_output_answer(struct control *c, struct turn *t, const struct incoming 
 
 /* ---- responses ---- */
 
-static void take_report(struct why_wait *w, struct source *s, struct bytes payload)
+static void apply_report(struct why_wait *w, struct source *s, struct bytes payload)
 {
     struct forwarded response;
     struct health_report report;
@@ -205,7 +205,7 @@ bool why_output_forwarded(struct why_waits *waits, struct turn *t, const struct 
             if (!s->number || s->number != in->envelope->correlation ||
                 in->who.kind != PRINCIPAL_KIND_NODE || !ulid_equal(&in->who.id, &s->node))
                 continue;
-            take_report(w, s, in->payload);
+            apply_report(w, s, in->payload);
             (void)why_output_settle(waits, t);
             return true;
         }
@@ -224,7 +224,7 @@ kith_time why_output_settle(struct why_waits *waits, struct turn *t)
         } else {
             *link = w->next;
             waits->count--;
-            respond(w, t);
+            respond_and_free(w, t);
         }
     }
     return at_us;

@@ -25,9 +25,9 @@ void why_output_deinit(struct why_waits *waits);
 
 /* Responds with `lines` and the check output, now or later. The request is about `s`, or about `instance` if `s` is
  * NULL. */
-void why_output_answer(struct control *c, struct turn *t, const struct incoming *in,
-                       const struct lines *lines, const struct service *s,
-                       const struct instance *one);
+void why_output_respond(struct control *c, struct turn *t, const struct incoming *in,
+                        const struct lines *lines, const struct service *s,
+                        const struct instance *instance);
 /* Handles a `forwarded` response. Returns false if it belongs to another module. */
 bool why_output_forwarded(struct why_waits *waits, struct turn *t, const struct incoming *in);
 /* Responds to the requests that are complete or have timed out. Returns the next deadline. */

@@ -8,7 +8,8 @@
 #include "core/control/federation/residency.h"
 
 /* Names the residency rule that blocks the export, and the remote cluster's location. */
-static void say_kept(struct lines *l, const struct exports_why *why, const struct bridge *b)
+static void explain_residency(struct lines *l, const struct exports_why *why,
+                              const struct bridge *b)
 {
     if (b->row.place.len)
         lines_add(l,
@@ -23,7 +24,7 @@ static void say_kept(struct lines *l, const struct exports_why *why, const struc
 }
 
 /* A mesh allow list never admits callers from another cluster (src/core/mesh/mesh_relay.c). */
-static bool is_locked(const struct context *c, struct bytes service)
+static bool has_allow_list(const struct context *c, struct bytes service)
 {
     const struct service *s = catalog_find(&c->catalog, service);
     const struct service_spec *spec = s ? service_spec(&c->catalog, s) : NULL;
@@ -31,31 +32,32 @@ static bool is_locked(const struct context *c, struct bytes service)
     return spec && spec->mesh.allow_n;
 }
 
-static void say_told(struct lines *l, const struct context *c, const struct turn *t,
-                     struct bytes service, const struct exports_why *why, const struct bridge *b)
+static void explain_exported(struct lines *l, const struct context *c, const struct turn *t,
+                             struct bytes service, const struct exports_why *why,
+                             const struct bridge *b)
 {
-    if (!why->told)
+    if (!why->endpoints_n)
         lines_add(l, "none of its endpoints is healthy and has an exported port");
     else if (!bridge_state_any(t, c->catalog.members, b->name))
         lines_add(l,
                   "%u of its endpoints are exported, but " BYTES_FMT
                   " is not connected: that cluster uses the last state it received",
-                  why->told, BYTES_ARG(b->name));
-    else if (is_locked(c, service))
+                  why->endpoints_n, BYTES_ARG(b->name));
+    else if (has_allow_list(c, service))
         lines_add(
             l,
             BYTES_FMT
             " receives %u of its endpoints, but its calls through gateways are refused: `allow:` admits only services of this cluster",
-            BYTES_ARG(b->name), why->told);
+            BYTES_ARG(b->name), why->endpoints_n);
     else if (!bridge_may(&c->rolebook, b->name, ACCESS_RIGHT_WRITE, OBJECT_KIND_SERVICE, service))
         lines_add(
             l,
             BYTES_FMT
             " receives %u of its endpoints, but its calls through gateways are refused: its role lacks write on service:" BYTES_FMT,
-            BYTES_ARG(b->name), why->told, BYTES_ARG(service));
+            BYTES_ARG(b->name), why->endpoints_n, BYTES_ARG(service));
     else
         lines_add(l, BYTES_FMT " receives %u of its endpoints: nothing blocks it",
-                  BYTES_ARG(b->name), why->told);
+                  BYTES_ARG(b->name), why->endpoints_n);
 }
 
 bool why_remote(struct lines *l, const struct endpoint_set *ep, const struct context *c,
@@ -73,8 +75,8 @@ bool why_remote(struct lines *l, const struct endpoint_set *ep, const struct con
     if (!lookups_find(ep, c, service, &s, &l->mem))
         lines_add(l, "there is no service " BYTES_FMT " here", BYTES_ARG(service));
     else if (why.rule.len)
-        say_kept(l, &why, &b);
-    else if (!why.may)
+        explain_residency(l, &why, &b);
+    else if (!why.allowed)
         lines_add(l,
                   "it is not exported to " BYTES_FMT ": add `export: " BYTES_FMT
                   "` to its file, or name it with --export when you create the bridge",
@@ -85,6 +87,6 @@ bool why_remote(struct lines *l, const struct endpoint_set *ep, const struct con
                   " lacks see on service:" BYTES_FMT,
                   BYTES_ARG(bridge), BYTES_ARG(service));
     else
-        say_told(l, c, t, service, &why, &b);
+        explain_exported(l, c, t, service, &why, &b);
     return true;
 }

@@ -7,8 +7,8 @@
 #include <assert.h>
 #include <string.h>
 
-#define WHOLE     1000u
-#define BUSY_MOST UINT64_C(1000000000000) /* the limit of tell_demand.busy */
+#define ONE_INSTANCE 1000u
+#define BUSY_MAX     UINT64_C(1000000000000) /* the limit of tell_demand.busy */
 
 void demand_deinit(struct demand *d)
 {
@@ -16,7 +16,7 @@ void demand_deinit(struct demand *d)
     *d = (struct demand){0};
 }
 
-const struct scale_spec *demand_scales(const struct catalog *c, const struct service *s)
+const struct scale_spec *demand_scale_spec(const struct catalog *c, const struct service *s)
 {
     const struct service_spec *spec = s->scaled && service_active(c, s) ? service_spec(c, s) : NULL;
 
@@ -25,24 +25,24 @@ const struct scale_spec *demand_scales(const struct catalog *c, const struct ser
 
 /* ---- stored reports ---- */
 
-static void put(struct demand *d, const struct demand_entry *one)
+static void store_entry(struct demand *d, const struct demand_entry *entry)
 {
     uint32_t i = 0;
 
-    while (i < d->count && (!ulid_equal(&d->items[i].service, &one->service) ||
-                            !ulid_equal(&d->items[i].node, &one->node)))
+    while (i < d->count && (!ulid_equal(&d->items[i].service, &entry->service) ||
+                            !ulid_equal(&d->items[i].node, &entry->node)))
         i++;
     if (i == DEMAND_MAX)
         return;
-    if (i == d->room) {
-        d->room = d->room * 2 + 16;
-        d->items = mem_grow(d->items, d->room, sizeof(*d->items));
+    if (i == d->capacity) {
+        d->capacity = d->capacity * 2 + 16;
+        d->items = mem_grow(d->items, d->capacity, sizeof(*d->items));
     }
-    kith_time worked_us = i < d->count ? d->items[i].work_us : 0;
+    kith_time worked_us = i < d->count ? d->items[i].last_load_us : 0;
 
     d->count += i == d->count;
-    d->items[i] = *one;
-    d->items[i].work_us = one->busy ? one->at_us : worked_us;
+    d->items[i] = *entry;
+    d->items[i].last_load_us = entry->busy ? entry->at_us : worked_us;
 }
 
 static void drop_old(struct demand *d, kith_time now_us)
@@ -50,28 +50,28 @@ static void drop_old(struct demand *d, kith_time now_us)
     uint32_t kept = 0;
 
     for (uint32_t i = 0; i < d->count; i++) {
-        if (now_us - d->items[i].at_us < DEMAND_FRESH)
+        if (now_us - d->items[i].at_us < DEMAND_TTL)
             d->items[kept++] = d->items[i];
     }
     d->count = kept;
 }
 
-bool demand_of(const struct demand *d, const struct ulid *service, kith_time now_us,
-               uint64_t *ret_busy, bool *ret_slow)
+bool demand_total(const struct demand *d, const struct ulid *service, kith_time now_us,
+                  uint64_t *ret_busy, bool *ret_slow)
 {
     struct work_sum sum = {0};
     bool known = false;
 
     *ret_slow = false;
     for (uint32_t i = 0; i < d->count; i++) {
-        const struct demand_entry *one = &d->items[i];
+        const struct demand_entry *entry = &d->items[i];
 
-        if (one->elsewhere || one->blind || !ulid_equal(&one->service, service) ||
-            now_us - one->at_us >= DEMAND_FRESH)
+        if (entry->outbound_only || entry->unmeasured || !ulid_equal(&entry->service, service) ||
+            now_us - entry->at_us >= DEMAND_TTL)
             continue;
         known = true;
-        work_add(&sum, one->busy, one->ceiling);
-        *ret_slow = *ret_slow || one->slow;
+        work_add(&sum, entry->busy, entry->ceiling);
+        *ret_slow = *ret_slow || entry->slow;
     }
     *ret_busy = work_total(&sum);
     return known;
@@ -82,13 +82,13 @@ struct instance_size demand_needs(const struct demand *d, const struct ulid *ser
     struct instance_size ret = {0};
 
     for (uint32_t i = 0; i < d->count; i++) {
-        const struct instance_size *one = &d->items[i].needs;
+        const struct instance_size *entry = &d->items[i].needs;
 
         if (!ulid_equal(&d->items[i].service, service))
             continue;
-        ret.cpu_millis = one->cpu_millis > ret.cpu_millis ? one->cpu_millis : ret.cpu_millis;
+        ret.cpu_millis = entry->cpu_millis > ret.cpu_millis ? entry->cpu_millis : ret.cpu_millis;
         ret.memory_bytes =
-            one->memory_bytes > ret.memory_bytes ? one->memory_bytes : ret.memory_bytes;
+            entry->memory_bytes > ret.memory_bytes ? entry->memory_bytes : ret.memory_bytes;
     }
     return ret;
 }
@@ -103,41 +103,42 @@ static const struct demand_entry *entry_of(const struct demand *d, const struct 
     return NULL;
 }
 
-kith_time demand_quiet(const struct demand *d, const struct ulid *service, const struct ulid *self,
-                       kith_time now_us)
+kith_time demand_idle_since(const struct demand *d, const struct ulid *service,
+                            const struct ulid *self, kith_time now_us)
 {
     const struct demand_entry *own = entry_of(d, service, self);
 
-    return own && own->quiet_us != KITH_NEVER ? own->quiet_us : now_us;
+    return own && own->idle_since_us != KITH_NEVER ? own->idle_since_us : now_us;
 }
 
 /* Coordinator and successor receive all reports, and track the start of the idle period. A host that has only just
  * begun to receive them, as after a restart, adopts the other hosts' idle time until it sees load itself. */
-static void look_back(const struct demand *d, struct demand_entry *own, kith_time now_us)
+static void update_idle_since(const struct demand *d, struct demand_entry *own, kith_time now_us)
 {
     const struct demand_entry *before = entry_of(d, &own->service, &own->node);
-    bool told = before && !before->elsewhere;
+    bool was_receiving = before && !before->outbound_only;
 
-    own->worked = told && before->worked;
-    own->quiet_us = told ? before->quiet_us : now_us;
+    own->seen_load = was_receiving && before->seen_load;
+    own->idle_since_us = was_receiving ? before->idle_since_us : now_us;
     kith_time others_us = now_us; /* the earliest idle start that others report */
 
     assert(d->items || !d->count);
     for (uint32_t i = 0; i < d->count; i++) {
-        const struct demand_entry *one = &d->items[i];
+        const struct demand_entry *entry = &d->items[i];
 
-        if (one == before || !ulid_equal(&one->service, &own->service))
+        if (entry == before || !ulid_equal(&entry->service, &own->service))
             continue;
-        others_us = kith_time_min(others_us, one->quiet_us);
-        own->worked = own->worked || one->work_us;
-        own->quiet_us = one->work_us > own->quiet_us ? one->work_us : own->quiet_us;
+        others_us = kith_time_min(others_us, entry->idle_since_us);
+        own->seen_load = own->seen_load || entry->last_load_us;
+        own->idle_since_us =
+            entry->last_load_us > own->idle_since_us ? entry->last_load_us : own->idle_since_us;
     }
     if (own->busy) {
-        own->worked = true;
-        own->quiet_us = now_us;
+        own->seen_load = true;
+        own->idle_since_us = now_us;
     }
-    if (!own->worked)
-        own->quiet_us = kith_time_min(own->quiet_us, others_us);
+    if (!own->seen_load)
+        own->idle_since_us = kith_time_min(own->idle_since_us, others_us);
 }
 
 static const struct mesh_info *find_in_mesh(const struct mesh_status *mesh, struct bytes name)
@@ -150,13 +151,14 @@ static const struct mesh_info *find_in_mesh(const struct mesh_status *mesh, stru
 }
 
 /* Returns false if this host has no measurements of the service. */
-static bool look(const struct context *c, const struct facts *facts, const struct mesh_status *mesh,
-                 const struct service *s, struct demand_entry *ret)
+static bool measure_service(const struct context *c, const struct facts *facts,
+                            const struct mesh_status *mesh, const struct service *s,
+                            struct demand_entry *ret)
 {
     const struct service_spec *spec = service_spec(&c->catalog, s);
-    bool seen = work_seen(spec, facts->measured, facts->measured_n, &ret->busy, &ret->slow);
+    bool seen = work_measure(spec, facts->measured, facts->measured_n, &ret->busy, &ret->slow);
 
-    if (resizing_bounded(&spec->scale))
+    if (resizing_is_enabled(&spec->scale))
         ret->needs = work_needs(spec, facts->measured, facts->measured_n);
     const struct mesh_info *info =
         spec->scale.by == SCALE_BY_CPU ? NULL : find_in_mesh(mesh, spec->name);
@@ -174,20 +176,20 @@ static bool look(const struct context *c, const struct facts *facts, const struc
 /* ---- reporting to the coordinator ---- */
 
 static void send_to(const struct context *c, struct turn *t, const struct ulid *to,
-                    const struct demand_entry *one)
+                    const struct demand_entry *entry)
 {
-    bool knows = !one->elsewhere && one->quiet_us < t->now_us;
+    bool has_idle_time = !entry->outbound_only && entry->idle_since_us < t->now_us;
     const struct member *m = members_get(c->catalog.members, to);
     struct bytes uri = m ? member_uri(m, ADDR_ROLE_BULK) : (struct bytes){0};
-    struct tell_demand message = {.service = one->service,
-                                  .busy = one->busy < BUSY_MOST ? one->busy : BUSY_MOST,
-                                  .ceiling = one->ceiling,
-                                  .slow = one->slow,
-                                  .blind = one->blind,
-                                  .cpu_millis = one->needs.cpu_millis,
-                                  .memory_bytes = one->needs.memory_bytes,
-                                  .quiet_ms =
-                                      knows ? (uint64_t)(t->now_us - one->quiet_us) / KITH_MS : 0};
+    struct tell_demand message = {
+        .service = entry->service,
+        .busy = entry->busy < BUSY_MAX ? entry->busy : BUSY_MAX,
+        .ceiling = entry->ceiling,
+        .slow = entry->slow,
+        .blind = entry->unmeasured,
+        .cpu_millis = entry->needs.cpu_millis,
+        .memory_bytes = entry->needs.memory_bytes,
+        .quiet_ms = has_idle_time ? (uint64_t)(t->now_us - entry->idle_since_us) / KITH_MS : 0};
     struct buf out = {0};
 
     tell_demand_encode(&out, &message);
@@ -196,30 +198,31 @@ static void send_to(const struct context *c, struct turn *t, const struct ulid *
     buf_deinit(&out);
 }
 
-static void tell(struct demand *d, const struct context *c, struct turn *t,
-                 struct demand_entry *one)
+static void publish_report(struct demand *d, const struct context *c, struct turn *t,
+                           struct demand_entry *entry)
 {
     struct ulid first, next;
 
-    if (!place_coordinator(&c->catalog, &one->service, &first))
+    if (!place_coordinator(&c->catalog, &entry->service, &first))
         return;
-    bool more = place_next_coordinator(&c->catalog, &one->service, &first, 1, &next);
+    bool has_successor = place_next_coordinator(&c->catalog, &entry->service, &first, 1, &next);
 
-    one->elsewhere = !ulid_equal(&first, &c->self) && !(more && ulid_equal(&next, &c->self));
-    put(d, one);
+    entry->outbound_only =
+        !ulid_equal(&first, &c->self) && !(has_successor && ulid_equal(&next, &c->self));
+    store_entry(d, entry);
     if (!ulid_equal(&first, &c->self))
-        send_to(c, t, &first, one);
-    if (more && !ulid_equal(&next, &c->self))
-        send_to(c, t, &next, one);
+        send_to(c, t, &first, entry);
+    if (has_successor && !ulid_equal(&next, &c->self))
+        send_to(c, t, &next, entry);
 }
 
 /* Whether this host holds an unexpired measurement of the service, even one of zero load. */
-static bool is_told(const struct demand *d, const struct ulid *service, kith_time now_us)
+static bool has_reports(const struct demand *d, const struct ulid *service, kith_time now_us)
 {
     uint64_t busy;
     bool slow;
 
-    return demand_of(d, service, now_us, &busy, &slow);
+    return demand_total(d, service, now_us, &busy, &slow);
 }
 
 void demand_measure(struct demand *d, struct context *c, const struct facts *facts,
@@ -234,20 +237,20 @@ void demand_measure(struct demand *d, struct context *c, const struct facts *fac
     {
         struct demand_entry own = {.service = s->id, .node = c->self, .at_us = t->now_us};
 
-        const struct scale_spec *spec = demand_scales(&c->catalog, s);
+        const struct scale_spec *spec = demand_scale_spec(&c->catalog, s);
 
         if (!spec)
             continue;
-        own.blind = !look(c, facts, mesh, s, &own);
-        if (own.blind && (spec->min || !is_told(d, &s->id, t->now_us)))
+        own.unmeasured = !measure_service(c, facts, mesh, s, &own);
+        if (own.unmeasured && (spec->min || !has_reports(d, &s->id, t->now_us)))
             continue;
-        look_back(d, &own, t->now_us);
-        tell(d, c, t, &own);
+        update_idle_since(d, &own, t->now_us);
+        publish_report(d, c, t, &own);
     }
 }
 
-void demand_hurry(struct demand *d, struct context *c, const struct facts *facts,
-                  const struct mesh_status *mesh, struct turn *t)
+void demand_report_spikes(struct demand *d, struct context *c, const struct facts *facts,
+                          const struct mesh_status *mesh, struct turn *t)
 {
     const struct service *s;
 
@@ -256,17 +259,17 @@ void demand_hurry(struct demand *d, struct context *c, const struct facts *facts
     SERVICES_FOREACH(s, &c->catalog)
     {
         struct demand_entry own = {.service = s->id, .node = c->self, .at_us = t->now_us};
-        const struct scale_spec *spec = demand_scales(&c->catalog, s);
+        const struct scale_spec *spec = demand_scale_spec(&c->catalog, s);
 
-        if (!spec || spec->by == SCALE_BY_CPU || !look(c, facts, mesh, s, &own))
+        if (!spec || spec->by == SCALE_BY_CPU || !measure_service(c, facts, mesh, s, &own))
             continue;
-        const struct demand_entry *told = entry_of(d, &s->id, &c->self);
-        uint64_t before = told ? told->busy : 0;
+        const struct demand_entry *last = entry_of(d, &s->id, &c->self);
+        uint64_t before = last ? last->busy : 0;
 
-        if (own.busy <= before + before / 4 + WHOLE / 2 && (!own.busy || before))
+        if (own.busy <= before + before / 4 + ONE_INSTANCE / 2 && (!own.busy || before))
             continue;
-        look_back(d, &own, t->now_us);
-        tell(d, c, t, &own);
+        update_idle_since(d, &own, t->now_us);
+        publish_report(d, c, t, &own);
     }
 }
 
@@ -277,16 +280,17 @@ void demand_receive(struct demand *d, const struct turn *t, const struct incomin
     struct wire_error err;
 
     if (!tell_demand_decode(&message, in->payload, &mem, &err))
-        put(d, &(struct demand_entry){
-                   .service = message.service,
-                   .node = in->who.id,
-                   .busy = message.busy,
-                   .ceiling = message.ceiling,
-                   .slow = message.slow,
-                   .blind = message.blind,
-                   .needs = {message.cpu_millis, message.memory_bytes},
-                   .quiet_us = message.quiet_ms ? t->now_us - (kith_time)message.quiet_ms * KITH_MS
+        store_entry(d, &(struct demand_entry){
+                           .service = message.service,
+                           .node = in->who.id,
+                           .busy = message.busy,
+                           .ceiling = message.ceiling,
+                           .slow = message.slow,
+                           .unmeasured = message.blind,
+                           .needs = {message.cpu_millis, message.memory_bytes},
+                           .idle_since_us = message.quiet_ms
+                                                ? t->now_us - (kith_time)message.quiet_ms * KITH_MS
                                                 : KITH_NEVER,
-                   .at_us = t->now_us});
+                           .at_us = t->now_us});
     arena_deinit(&mem);
 }

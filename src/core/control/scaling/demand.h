@@ -12,8 +12,8 @@
 #include "core/control/scaling/resizing.h"
 #include "core/wire/gen/client.h"
 
-#define DEMAND_FRESH (25 * KITH_SEC)
-#define DEMAND_MAX   4096u /* (service, host) entries; further reports are dropped */
+#define DEMAND_TTL (25 * KITH_SEC)
+#define DEMAND_MAX 4096u /* (service, host) entries; further reports are dropped */
 
 /* One host's latest report about one service. */
 struct demand_entry {
@@ -21,44 +21,45 @@ struct demand_entry {
     uint64_t busy;    /* load, in thousandths of a fully busy instance */
     uint32_t ceiling; /* see work_add() */
     bool slow;
-    bool elsewhere; /* a local entry, on a host that is neither coordinator nor successor */
-    bool blind;     /* the host has no measurements, and only relays the idle time */
-    bool worked;    /* local entry only: load was seen since this host began to receive reports */
-    kith_time work_us;  /* when the host last reported any load; 0 if never */
-    kith_time quiet_us; /* start of the idle period according to that host; KITH_NEVER if unknown */
+    bool outbound_only; /* a local entry, on a host that is neither coordinator nor successor */
+    bool unmeasured;    /* the host has no measurements, and only relays the idle time */
+    bool seen_load; /* local entry only: load was seen since this host began to receive reports */
+    kith_time last_load_us; /* when the host last reported any load; 0 if never */
+    kith_time
+        idle_since_us; /* start of the idle period according to that host; KITH_NEVER if unknown */
     struct instance_size needs; /* the largest needs of any instance on that host */
     kith_time at_us;
 };
 
 struct demand { /* zero-initialize for an empty set */
     struct demand_entry *items;
-    uint32_t count, room;
+    uint32_t count, capacity;
 };
 
 void demand_deinit(struct demand *d);
 
 /* Returns the service's autoscaling settings, or NULL if it is inactive or not autoscaled. */
-const struct scale_spec *demand_scales(const struct catalog *c, const struct service *s);
+const struct scale_spec *demand_scale_spec(const struct catalog *c, const struct service *s);
 
 /* Sends this host's reports. Call after each metrics sample. `mesh` is the latest status of this host's mesh. */
 void demand_measure(struct demand *d, struct context *c, const struct facts *facts,
                     const struct mesh_status *mesh, struct turn *t);
 /* Call between samples. Reports only services whose load has risen sharply, or from zero. */
-void demand_hurry(struct demand *d, struct context *c, const struct facts *facts,
-                  const struct mesh_status *mesh, struct turn *t);
+void demand_report_spikes(struct demand *d, struct context *c, const struct facts *facts,
+                          const struct mesh_status *mesh, struct turn *t);
 /* Handles another host's report (message tell_demand). */
 void demand_receive(struct demand *d, const struct turn *t, const struct incoming *in);
 
 /* Returns when the service became idle, including what earlier coordinators observed; `now_us` if unknown. */
-kith_time demand_quiet(const struct demand *d, const struct ulid *service, const struct ulid *self,
-                       kith_time now_us);
+kith_time demand_idle_since(const struct demand *d, const struct ulid *service,
+                            const struct ulid *self, kith_time now_us);
 
 /* The largest resource needs of any instance of the service. */
 struct instance_size demand_needs(const struct demand *d, const struct ulid *service);
 
 /* Sums the unexpired reports. *ret_slow is set if any reports a missed latency objective. Returns false if there are
  * none. */
-bool demand_of(const struct demand *d, const struct ulid *service, kith_time now_us,
-               uint64_t *ret_busy, bool *ret_slow);
+bool demand_total(const struct demand *d, const struct ulid *service, kith_time now_us,
+                  uint64_t *ret_busy, bool *ret_slow);
 
 #endif

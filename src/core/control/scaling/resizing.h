@@ -15,7 +15,7 @@ struct instance_size { /* 0 means unknown */
     uint64_t cpu_millis, memory_bytes;
 };
 
-bool resizing_bounded(const struct scale_spec *scale);
+bool resizing_is_enabled(const struct scale_spec *scale);
 
 /* Stores the recommended size in *ret, with unchanged values copied from `spec`. Returns false if nothing changes. */
 bool resizing_wanted(const struct service_spec *spec, const struct instance_size *needs,

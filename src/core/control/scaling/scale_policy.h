@@ -29,14 +29,14 @@
  * is SCALE_GAPS_FIRST.
  */
 
-#define SCALE_GAPS_FIRST  (10 * KITH_MIN)
-#define SCALE_GAPS_COLD   (10 * KITH_MIN)
-#define SCALE_GAPS_LEAST  (1 * KITH_MIN) /* shorter gaps cost the same with every timeout */
-#define SCALE_GAPS_KNOWN  10u
-#define SCALE_GAPS_CHOICE 13u
+#define SCALE_GAPS_FIRST      (10 * KITH_MIN)
+#define SCALE_GAPS_COLD       (10 * KITH_MIN)
+#define SCALE_GAPS_SHORTEST   (1 * KITH_MIN) /* shorter gaps cost the same with every timeout */
+#define SCALE_GAPS_KNOWN      10u
+#define SCALE_GAPS_CANDIDATES 13u
 
 struct scale_gaps { /* valid when zeroed */
-    int64_t cost_ms[SCALE_GAPS_CHOICE];
+    int64_t cost_ms[SCALE_GAPS_CANDIDATES];
     uint32_t count;
 };
 
@@ -45,10 +45,10 @@ kith_time scale_gaps_idle(const struct scale_gaps *g);
 
 /* ---- the number of instances ---- */
 
-#define SCALE_CALM  (5 * KITH_MIN)
-#define SCALE_TURNS 8u
-#define SCALE_SAVED 2u /* capacity of the token bucket */
-#define SCALE_SLOW                                                                                 \
+#define SCALE_DOWN_WINDOW       (5 * KITH_MIN)
+#define SCALE_REVERSALS_PER_DAY 8u
+#define SCALE_REVERSALS_BURST   2u /* capacity of the token bucket */
+#define SCALE_LATENCY_COOLDOWN                                                                     \
     (30 *                                                                                          \
      KITH_SEC) /* Minimum time between latency-driven steps, so that the previous step can take effect. */
 #define SCALE_MINUTES 6u
@@ -59,18 +59,18 @@ struct scale_load {    /* in thousandths of an instance */
     bool slow;         /* the latency objective is missed */
 };
 
-struct scale_past {                 /* valid when zeroed */
+struct scale_history {              /* valid when zeroed */
     uint32_t wanted[SCALE_MINUTES]; /* ring of the highest desired count per minute */
     int64_t minute;                 /* the ring's newest minute; 0 if empty */
-    kith_time first_us;
-    kith_time mean_us;  /* last update of `mean` */
-    int64_t mean;       /* exponential moving average of the load */
-    kith_time turns_us; /* last refill of `tokens` */
-    uint64_t turns;     /* remaining reversals, in millionths */
-    kith_time slow_us;  /* the last latency-driven step */
+    kith_time observed_since_us;
+    kith_time mean_us;     /* last update of `mean` */
+    int64_t mean;          /* exponential moving average of the load */
+    kith_time refilled_us; /* last refill of `tokens` */
+    uint64_t tokens;       /* remaining reversals, in millionths */
+    kith_time slow_us;     /* the last latency-driven step */
     /* When load was last seen; before `seen_load`, the earliest known idle time. */
     kith_time busy_us;
-    bool worked;
+    bool seen_load;
     struct scale_gaps gaps;
     bool grew; /* the last change was up, so shrinking is a reversal */
 };
@@ -78,9 +78,9 @@ struct scale_past {                 /* valid when zeroed */
 enum scale_why {
     SCALE_STAYS,
     SCALE_GROWS,
-    SCALE_GROWS_SLOW, /* because of latency */
+    SCALE_GROWS_LATENCY, /* because of latency */
     SCALE_SHRINKS,
-    SCALE_RESTS,
+    SCALE_TO_ZERO,
     SCALE_HELD, /* would shrink, but no reversal token is left */
 };
 
@@ -92,12 +92,13 @@ struct scale_decision {
 };
 
 /* `current` is the service's present count. Updates *past. */
-struct scale_decision scale_decide(struct scale_past *past, const struct scale_spec *spec,
-                                   const struct scale_load *load, uint32_t is, kith_time now_us);
+struct scale_decision scale_decide(struct scale_history *past, const struct scale_spec *spec,
+                                   const struct scale_load *load, uint32_t current,
+                                   kith_time now_us);
 
 /* Backdates the idle period to `since_us`, as observed by earlier coordinators. Has no effect once this host has
  * seen load. */
-void scale_was_quiet(struct scale_past *past, kith_time since_us);
+void scale_backdate_idle(struct scale_history *past, kith_time since_us);
 
 /* The number of instances for `load`, including headroom. `strict` adds more headroom. */
 uint32_t scale_wanted(uint64_t load, bool strict);

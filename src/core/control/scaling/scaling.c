@@ -18,7 +18,7 @@ void scaling_deinit(struct scaling *s)
     *s = (struct scaling){0};
 }
 
-const struct scaled *scaling_of(const struct scaling *s, const struct ulid *service)
+const struct scaled_service *scaling_of(const struct scaling *s, const struct ulid *service)
 {
     for (uint32_t i = 0; i < s->count; i++) {
         if (ulid_equal(&s->items[i].service, service))
@@ -44,8 +44,8 @@ uint32_t scaling_metrics(const struct scaling *s, const struct context *c, kith_
 
         if (n == SCALING_MAX)
             break;
-        if (demand_scales(&c->catalog, each) &&
-            demand_of(&s->demand, &each->id, now_us, &busy, &slow))
+        if (demand_scale_spec(&c->catalog, each) &&
+            demand_total(&s->demand, &each->id, now_us, &busy, &slow))
             ret[n++] = (struct metric_value){
                 .series = bytes_str(
                     arena_printf(mem, "service/" BYTES_FMT "/demand", BYTES_ARG(each->row.name))),
@@ -56,7 +56,7 @@ uint32_t scaling_metrics(const struct scaling *s, const struct context *c, kith_
 }
 
 /* Returns the daemon's load forecast, or 0 if there is none. */
-static uint64_t expected(const struct facts *facts, struct bytes name)
+static uint64_t read_forecast(const struct facts *facts, struct bytes name)
 {
     struct arena mem = {0};
     const char *series = arena_printf(&mem, "service/" BYTES_FMT "/expected", BYTES_ARG(name));
@@ -73,13 +73,13 @@ static uint64_t expected(const struct facts *facts, struct bytes name)
 
 /* ---- messages ---- */
 
-static void put_instances(struct buf *out, uint64_t thousandths)
+static void print_load(struct buf *out, uint64_t thousandths)
 {
     buf_printf(out, "%llu.%llu", (unsigned long long)(thousandths / 1000),
                (unsigned long long)(thousandths % 1000 / 100));
 }
 
-static void put_idle(struct buf *out, const struct scaled *s)
+static void print_idle_timeout(struct buf *out, const struct scaled_service *s)
 {
     kith_time idle_us = scale_gaps_idle(&s->past.gaps);
 
@@ -94,24 +94,24 @@ static void put_idle(struct buf *out, const struct scaled *s)
         buf_printf(out, ", the cheapest timeout for its last %u idle periods", s->past.gaps.count);
 }
 
-void scaling_print(struct buf *out, const struct scaled *s, const struct scale_spec *spec)
+void scaling_print(struct buf *out, const struct scaled_service *s, const struct scale_spec *spec)
 {
     const struct scale_decision *d = &s->decided;
 
     buf_str(out, "load for ");
-    put_instances(out, s->load.now);
+    print_load(out, s->load.now);
     buf_str(out, " instances now");
     if (d->work / 100 != s->load.now / 100) {
         buf_str(out, ", ");
-        put_instances(out, d->work);
+        print_load(out, d->work);
         buf_str(out, " over the last minute");
     }
     if (s->load.expected > s->load.now) {
         buf_str(out, ", at most ");
-        put_instances(out, s->load.expected);
+        print_load(out, s->load.expected);
         buf_str(out, " expected in the next minutes");
     }
-    if (d->why == SCALE_GROWS_SLOW)
+    if (d->why == SCALE_GROWS_LATENCY)
         buf_str(out, ", and it misses its latency objective");
     buf_printf(out, ": %u wanted", d->wanted);
     if (d->wanted > spec->max)
@@ -119,13 +119,13 @@ void scaling_print(struct buf *out, const struct scaled *s, const struct scale_s
     else if (d->wanted < spec->min)
         buf_printf(out, ", but scale.min is %u", spec->min);
     if (!spec->min)
-        put_idle(out, s);
+        print_idle_timeout(out, s);
     if (d->why == SCALE_HELD)
         buf_printf(out, "; it does not scale down, since it scaled up and down %u times a day",
-                   SCALE_TURNS);
+                   SCALE_REVERSALS_PER_DAY);
 }
 
-static void put_size(struct buf *out, const struct instance_size *size)
+static void print_size(struct buf *out, const struct instance_size *size)
 {
     if (size->cpu_millis)
         buf_printf(out, "%llu.%02llu CPUs", (unsigned long long)(size->cpu_millis / 1000),
@@ -137,37 +137,38 @@ static void put_size(struct buf *out, const struct instance_size *size)
         buf_str(out, "nothing");
 }
 
-void scaling_print_size(struct buf *out, const struct scaled *s, const struct service_spec *spec)
+void scaling_print_size(struct buf *out, const struct scaled_service *s,
+                        const struct service_spec *spec)
 {
-    const struct instance_size is = {spec->resources.cpu_millis, spec->resources.memory_bytes};
+    const struct instance_size current = {spec->resources.cpu_millis, spec->resources.memory_bytes};
 
     buf_str(out, "each instance reserves ");
-    put_size(out, &is);
+    print_size(out, &current);
     if (!s || (!s->needs.cpu_millis && !s->needs.memory_bytes)) {
         buf_str(out, "; a recommendation is available after a day");
         return;
     }
     buf_str(out, ", and needs ");
-    put_size(out, &s->needs);
+    print_size(out, &s->needs);
     buf_str(out, " based on the last 7 days");
 }
 
 /* ---- deciding ---- */
 
-static struct scaled *entry(struct scaling *s, const struct ulid *service)
+static struct scaled_service *find_or_add_service(struct scaling *s, const struct ulid *service)
 {
-    struct scaled *found = (struct scaled *)(uintptr_t)scaling_of(s, service);
+    struct scaled_service *found = (struct scaled_service *)(uintptr_t)scaling_of(s, service);
 
     if (found || s->count == SCALING_MAX)
         return found;
     if (!s->items)
         s->items = mem_alloc(SCALING_MAX * sizeof(*s->items));
-    s->items[s->count] = (struct scaled){.service = *service};
+    s->items[s->count] = (struct scaled_service){.service = *service};
     return &s->items[s->count++];
 }
 
 /* Uses the same path as a user's command, so that the change and its reason are recorded. */
-static void command(struct control *c, struct turn *t, const struct change *request)
+static void submit_change(struct control *c, struct turn *t, const struct change *request)
 {
     struct incoming in = {.who = {.kind = PRINCIPAL_KIND_NODE, .name = bytes_str(AUTHOR)}};
     struct buf payload = {0};
@@ -178,36 +179,37 @@ static void command(struct control *c, struct turn *t, const struct change *requ
     buf_deinit(&payload);
 }
 
-static void scale(struct control *c, struct turn *t, const struct service *s,
-                  const struct scaled *one, const struct scale_spec *spec)
+static void submit_scale(struct control *c, struct turn *t, const struct service *s,
+                         const struct scaled_service *tracked, const struct scale_spec *spec)
 {
     struct buf why = {0};
 
-    scaling_print(&why, one, spec);
-    command(c, t,
-            &(struct change){.kind = COMMAND_KIND_SCALE,
-                             .service = s->row.name,
-                             .cause = version_command(t->state, &s->id, &s->row.spec),
-                             .count = one->decided.count,
-                             .why = buf_bytes(&why)});
+    scaling_print(&why, tracked, spec);
+    submit_change(c, t,
+                  &(struct change){.kind = COMMAND_KIND_SCALE,
+                                   .service = s->row.name,
+                                   .cause = version_command(t->state, &s->id, &s->row.spec),
+                                   .count = tracked->decided.count,
+                                   .why = buf_bytes(&why)});
     buf_deinit(&why);
 }
 
 /* Resizes no sooner than a day after the last version was applied. A refused resize is retried after an hour. */
-static void resize(struct control *c, struct turn *t, const struct service *s, struct scaled *one)
+static void maybe_resize(struct control *c, struct turn *t, const struct service *s,
+                         struct scaled_service *tracked)
 {
     const struct service_spec *spec = service_spec(&c->context.catalog, s);
     struct instance_size to;
 
-    if (!resizing_bounded(&spec->scale))
+    if (!resizing_is_enabled(&spec->scale))
         return;
-    one->needs = demand_needs(&c->scaling.demand, &s->id);
+    tracked->needs = demand_needs(&c->scaling.demand, &s->id);
     if (t->wall_us / KITH_MS - ulid_ms(&s->row.spec) < RESIZING_EVERY_MS ||
-        (one->sized_us && t->now_us - one->sized_us < KITH_HOUR) ||
-        !resizing_wanted(spec, &one->needs, &to))
+        (tracked->resized_us && t->now_us - tracked->resized_us < KITH_HOUR) ||
+        !resizing_wanted(spec, &tracked->needs, &to))
         return;
-    one->sized_us = t->now_us;
-    command(
+    tracked->resized_us = t->now_us;
+    submit_change(
         c, t,
         &(struct change){.kind = COMMAND_KIND_RESIZE,
                          .service = s->row.name,
@@ -217,32 +219,34 @@ static void resize(struct control *c, struct turn *t, const struct service *s, s
                          .why = bytes_str("based on what its instances used in the last 7 days")});
 }
 
-static void look_at(struct control *c, struct turn *t, const struct service *s,
-                    const struct scale_spec *spec)
+static void evaluate_service(struct control *c, struct turn *t, const struct service *s,
+                             const struct scale_spec *spec)
 {
     struct scaling *all = &c->scaling;
     uint64_t busy;
     bool slow;
-    uint32_t is = s->counted ? s->count.count : 0;
-    bool known = demand_of(&all->demand, &s->id, t->now_us, &busy, &slow);
-    struct scaled *one =
-        known ? entry(all, &s->id) : (struct scaled *)(uintptr_t)scaling_of(all, &s->id);
+    uint32_t current = s->has_count ? s->count.count : 0;
+    bool known = demand_total(&all->demand, &s->id, t->now_us, &busy, &slow);
+    struct scaled_service *tracked =
+        known ? find_or_add_service(all, &s->id)
+              : (struct scaled_service *)(uintptr_t)scaling_of(all, &s->id);
 
-    if (!one)
+    if (!tracked)
         return;
-    one->seen = true; /* also keep the history of a service that has scaled to zero */
+    tracked->seen = true; /* also keep the history of a service that has scaled to zero */
     if (!known)
         return;
-    one->load = (struct scale_load){
-        .now = busy, .expected = expected(&c->alerts.facts, s->row.name), .slow = slow};
-    scale_was_quiet(&one->past, demand_quiet(&all->demand, &s->id, &c->context.self, t->now_us));
-    one->decided = scale_decide(&one->past, spec, &one->load, is, t->now_us);
-    if (one->decided.count != is)
-        scale(c, t, s, one, spec);
-    resize(c, t, s, one);
+    tracked->load = (struct scale_load){
+        .now = busy, .expected = read_forecast(&c->alerts.facts, s->row.name), .slow = slow};
+    scale_backdate_idle(&tracked->past,
+                        demand_idle_since(&all->demand, &s->id, &c->context.self, t->now_us));
+    tracked->decided = scale_decide(&tracked->past, spec, &tracked->load, current, t->now_us);
+    if (tracked->decided.count != current)
+        submit_scale(c, t, s, tracked, spec);
+    maybe_resize(c, t, s, tracked);
 }
 
-static void forget_others(struct scaling *s)
+static void drop_unseen(struct scaling *s)
 {
     uint32_t kept = 0;
 
@@ -255,7 +259,7 @@ static void forget_others(struct scaling *s)
         s->items[i].seen = false;
 }
 
-void scaling_look(struct control *c, struct turn *t)
+void scaling_evaluate(struct control *c, struct turn *t)
 {
     const struct catalog *all = &c->context.catalog;
     const struct service *s;
@@ -264,10 +268,10 @@ void scaling_look(struct control *c, struct turn *t)
         return;
     SERVICES_FOREACH(s, all)
     {
-        const struct scale_spec *spec = demand_scales(all, s);
+        const struct scale_spec *spec = demand_scale_spec(all, s);
 
         if (spec && place_coordinates(all, &s->id))
-            look_at(c, t, s, spec);
+            evaluate_service(c, t, s, spec);
     }
-    forget_others(&c->scaling);
+    drop_unseen(&c->scaling);
 }

@@ -7,8 +7,8 @@
  *
  * The resources of each instance also follow their usage, where `scale:` sets bounds for them (resizing.h).
  *
- * The record of the last minutes is local: a host that takes over does not scale down for SCALE_CALM. Only the idle
- * time is replicated (demand.h), so that an idle service stops even if hosts restart in the meantime.
+ * The record of the last minutes is local: a host that takes over does not scale down for SCALE_DOWN_WINDOW. Only the
+ * idle time is replicated (demand.h), so that an idle service stops even if hosts restart in the meantime.
  */
 #include "core/control/scaling/demand.h"
 #include "core/control/scaling/scale_policy.h"
@@ -17,26 +17,26 @@
 
 struct control;
 
-struct scaled {
+struct scaled_service {
     struct ulid service;
-    struct scale_past past;
+    struct scale_history past;
     struct scale_load load; /* the input of the last decision */
     struct scale_decision decided;
     struct instance_size needs; /* the largest needs of any instance; 0 if unknown */
-    kith_time sized_us;         /* the last resize attempt */
+    kith_time resized_us;       /* the last resize attempt */
     bool seen;
 };
 
 struct scaling { /* valid when zeroed */
     struct demand demand;
-    struct scaled *items; /* SCALING_MAX entries, allocated on first use */
+    struct scaled_service *items; /* SCALING_MAX entries, allocated on first use */
     uint32_t count;
 };
 
 void scaling_deinit(struct scaling *s);
 
 /* Makes the scaling decisions. Call once a second. */
-void scaling_look(struct control *c, struct turn *t);
+void scaling_evaluate(struct control *c, struct turn *t);
 
 /* Writes service/NAME/demand to `ret` for up to SCALING_MAX services with known load. Allocates names in `mem`.
  * Returns the count. */
@@ -44,13 +44,14 @@ uint32_t scaling_metrics(const struct scaling *s, const struct context *c, kith_
                          struct metric_value *ret, struct arena *mem);
 
 /* Returns the last decision about a service with its inputs, or NULL if this host has made none. */
-const struct scaled *scaling_of(const struct scaling *s, const struct ulid *service);
+const struct scaled_service *scaling_of(const struct scaling *s, const struct ulid *service);
 
 /* Prints, for example, "each instance reserves 0.50 CPUs, and needs 0.20 CPUs based on the last 7 days". `s` may be
  * NULL. */
-void scaling_print_size(struct buf *out, const struct scaled *s, const struct service_spec *spec);
+void scaling_print_size(struct buf *out, const struct scaled_service *s,
+                        const struct service_spec *spec);
 
 /* Prints, for example, "load for 2.3 instances now: 4 wanted", followed by any limit that applies. */
-void scaling_print(struct buf *out, const struct scaled *s, const struct scale_spec *spec);
+void scaling_print(struct buf *out, const struct scaled_service *s, const struct scale_spec *spec);
 
 #endif

@@ -2,10 +2,10 @@
 
 #include "lib/base/arena.h"
 
-#define PROCESSOR  1000u
-#define WEIGHT_MAX 100000u /* prevents overflow with thousands of hosts */
+#define MILLICORES_PER_CPU 1000u
+#define WEIGHT_MAX         100000u /* prevents overflow with thousands of hosts */
 
-struct sight {
+struct load_scan {
     const struct service_spec *spec;
     struct bytes instances, service; /* prefixes of the series names */
     uint64_t busy;
@@ -13,10 +13,11 @@ struct sight {
     bool slow, any;
 };
 
-static struct bytes behind(struct bytes series, struct bytes begin)
+static struct bytes strip_prefix(struct bytes series, struct bytes prefix)
 {
-    return bytes_starts(series, begin) ? bytes_of(series.data + begin.len, series.len - begin.len)
-                                       : (struct bytes){0};
+    return bytes_starts(series, prefix)
+               ? bytes_of(series.data + prefix.len, series.len - prefix.len)
+               : (struct bytes){0};
 }
 
 /* Returns the text after the last slash. */
@@ -29,70 +30,71 @@ static struct bytes last_part(struct bytes series)
     return bytes_of(series.data + at, series.len - at);
 }
 
-static void see_cpu(struct sight *s, uint64_t percent)
+static void add_cpu_load(struct load_scan *s, uint64_t percent)
 {
-    uint64_t given = s->spec->resources.cpu_millis ? s->spec->resources.cpu_millis : PROCESSOR;
+    uint64_t reserved =
+        s->spec->resources.cpu_millis ? s->spec->resources.cpu_millis : MILLICORES_PER_CPU;
 
-    s->busy += percent / 100 * PROCESSOR / given;
+    s->busy += percent / 100 * MILLICORES_PER_CPU / reserved;
     s->any = true;
 }
 
 /* Applies Little's law. Expects requests, latency_p50 and latency_p95 in that order. The mean latency is estimated
  * as p50 + 0.13 * (p95 - p50), which fits both constant and exponentially distributed latencies. */
-static void see_requests(struct sight *s, struct bytes figure, uint64_t value)
+static void add_request_load(struct load_scan *s, struct bytes metric, uint64_t value)
 {
-    uint64_t at_once = s->spec->scale.at_once ? s->spec->scale.at_once : 1;
+    uint64_t concurrency = s->spec->scale.at_once ? s->spec->scale.at_once : 1;
 
-    if (bytes_equal_str(figure, "requests")) {
+    if (bytes_equal_str(metric, "requests")) {
         s->requests = value;
         s->p50_us = 0;
         s->any = true;
         s->busy += value > 0; /* any request makes the load nonzero */
-    } else if (bytes_equal_str(figure, "latency_p50")) {
+    } else if (bytes_equal_str(metric, "latency_p50")) {
         s->p50_us = value;
-    } else if (bytes_equal_str(figure, "latency_p95")) {
+    } else if (bytes_equal_str(metric, "latency_p95")) {
         uint64_t mean_us = s->p50_us + (value > s->p50_us ? (value - s->p50_us) * 13 / 100 : 0);
 
         if (s->requests && s->p50_us)
-            s->busy += s->requests * mean_us / 1000000 / at_once;
+            s->busy += s->requests * mean_us / 1000000 / concurrency;
         s->slow = s->slow || (s->spec->scale.by == SCALE_BY_LATENCY && s->requests &&
                               value > s->spec->sla.latency_p95_ms * UINT64_C(1000));
     }
 }
 
-static void see(struct sight *s, const struct metric_value *f)
+static void scan_metric(struct load_scan *s, const struct metric_value *f)
 {
     bool meshed = s->spec->mesh.kind != MESH_KIND_NONE, by_cpu = s->spec->scale.by == SCALE_BY_CPU;
-    struct bytes rest = behind(f->series, meshed && !by_cpu ? s->service : s->instances);
-    struct bytes figure = last_part(rest);
+    struct bytes rest = strip_prefix(f->series, meshed && !by_cpu ? s->service : s->instances);
+    struct bytes metric = last_part(rest);
 
     /* A local instance without mesh traffic is a measurement too: of zero load. */
-    s->any = s->any || (meshed && behind(f->series, s->instances).len);
+    s->any = s->any || (meshed && strip_prefix(f->series, s->instances).len);
 
     if (!rest.len || f->value == METRIC_UNKNOWN)
         return;
     if (!by_cpu)
-        see_requests(s, figure, f->value);
-    else if (bytes_equal_str(figure, "cpu"))
-        see_cpu(s, f->starting ? 0 : f->value);
+        add_request_load(s, metric, f->value);
+    else if (bytes_equal_str(metric, "cpu"))
+        add_cpu_load(s, f->starting ? 0 : f->value);
 }
 
-bool work_seen(const struct service_spec *spec, const struct metric_value *figures, uint32_t n,
-               uint64_t *ret_busy, bool *ret_slow)
+bool work_measure(const struct service_spec *spec, const struct metric_value *metrics, uint32_t n,
+                  uint64_t *ret_busy, bool *ret_slow)
 {
     struct arena mem = {0};
-    struct sight sight = {
+    struct load_scan scan = {
         .spec = spec,
         .instances =
             bytes_str(arena_printf(&mem, "instance/" BYTES_FMT "/", BYTES_ARG(spec->name))),
         .service = bytes_str(arena_printf(&mem, "service/" BYTES_FMT "/", BYTES_ARG(spec->name)))};
 
     for (uint32_t i = 0; i < n; i++)
-        see(&sight, &figures[i]);
-    *ret_busy = sight.busy;
-    *ret_slow = sight.slow;
+        scan_metric(&scan, &metrics[i]);
+    *ret_busy = scan.busy;
+    *ret_slow = scan.slow;
     arena_deinit(&mem);
-    return sight.any;
+    return scan.any;
 }
 
 void work_add(struct work_sum *sum, uint64_t busy, uint32_t ceiling)
@@ -115,7 +117,7 @@ uint64_t work_total(const struct work_sum *sum)
     return sum->plain + (sum->bounded < ceiling ? sum->bounded : ceiling);
 }
 
-struct instance_size work_needs(const struct service_spec *spec, const struct metric_value *figures,
+struct instance_size work_needs(const struct service_spec *spec, const struct metric_value *metrics,
                                 uint32_t n)
 {
     struct arena mem = {0};
@@ -124,14 +126,14 @@ struct instance_size work_needs(const struct service_spec *spec, const struct me
     struct instance_size ret = {0};
 
     for (uint32_t i = 0; i < n; i++) {
-        struct bytes figure = last_part(behind(figures[i].series, instances));
-        uint64_t value = figures[i].value, cpu = value * PROCESSOR / 100000;
+        struct bytes metric = last_part(strip_prefix(metrics[i].series, instances));
+        uint64_t value = metrics[i].value, cpu = value * MILLICORES_PER_CPU / 100000;
 
         if (value == METRIC_UNKNOWN)
             continue;
-        if (bytes_equal_str(figure, METRIC_NEEDS "cpu") && cpu > ret.cpu_millis)
+        if (bytes_equal_str(metric, METRIC_NEEDS "cpu") && cpu > ret.cpu_millis)
             ret.cpu_millis = cpu;
-        else if (bytes_equal_str(figure, METRIC_NEEDS "memory") && value > ret.memory_bytes)
+        else if (bytes_equal_str(metric, METRIC_NEEDS "memory") && value > ret.memory_bytes)
             ret.memory_bytes = value;
     }
     arena_deinit(&mem);

@@ -16,8 +16,8 @@
 
 /* Computes a service's load from one host's metrics, in which the series of each instance or service must be
  * adjacent. *ret_slow is set if the latency objective is missed. Returns false if no metric concerns the service. */
-bool work_seen(const struct service_spec *spec, const struct metric_value *figures, uint32_t n,
-               uint64_t *ret_busy, bool *ret_slow);
+bool work_measure(const struct service_spec *spec, const struct metric_value *metrics, uint32_t n,
+                  uint64_t *ret_busy, bool *ret_slow);
 
 struct work_sum {            /* accumulates the reports of several hosts; empty when zeroed */
     uint64_t plain, bounded; /* load reported without a ceiling, and with one */
@@ -30,7 +30,7 @@ void work_add(struct work_sum *sum, uint64_t busy, uint32_t ceiling);
 uint64_t work_total(const struct work_sum *sum);
 
 /* The largest resource needs of the service's instances on one host, as estimated from their usage. */
-struct instance_size work_needs(const struct service_spec *spec, const struct metric_value *figures,
+struct instance_size work_needs(const struct service_spec *spec, const struct metric_value *metrics,
                                 uint32_t n);
 
 #endif

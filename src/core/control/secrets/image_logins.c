@@ -19,7 +19,8 @@ struct bytes image_logins_choose(const struct turn *t, const struct incoming *in
         struct access_object secret = {.kind = OBJECT_KIND_SECRET, .name = name};
 
         if (keyring_secret(&row, t->state, name) &&
-            (!in || !in->rights || may(in->rights, ACCESS_RIGHT_READ, secret, /* why= */ NULL)))
+            (!in || !in->permissions ||
+             authority_allows(in->permissions, ACCESS_RIGHT_READ, secret, /* why= */ NULL)))
             return name;
     }
     return (struct bytes){0};
@@ -30,16 +31,16 @@ void image_logins_assign(const struct catalog *c, const struct turn *t, const st
 {
     struct container_spec *next = &spec->container;
     const struct service *s = next->image.len ? catalog_named(c, spec->name) : NULL;
-    const struct service_spec *is = s ? service_spec(c, s) : NULL;
+    const struct service_spec *current = s ? service_spec(c, s) : NULL;
     struct image_row row;
 
     if (next->login.len || members_feature(c->members) < FEATURE_IMAGES)
         return;
-    if (is && bytes_equal(is->container.image, next->image) &&
-        bytes_equal(is->container.digest, next->digest) &&
-        (is->container.login.len ||
-         image_rows_find(c, t, image_reference_of(&is->container, mem), &row, mem)))
-        next->login = arena_bytes(mem, is->container.login);
+    if (current && bytes_equal(current->container.image, next->image) &&
+        bytes_equal(current->container.digest, next->digest) &&
+        (current->container.login.len ||
+         image_rows_find(c, t, image_reference_of(&current->container, mem), &row, mem)))
+        next->login = arena_bytes(mem, current->container.login);
     /* A batch step has no payload or permissions. Its login was already chosen for the submitter. */
     else if (in && in->payload.len)
         next->login = image_logins_choose(t, in, spec->name, next->image, mem);

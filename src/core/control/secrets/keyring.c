@@ -8,7 +8,7 @@
  * seconds, so only those set during a partition or restored from a backup need a chain. */
 #define STEPS_MAX 1024u
 
-static_assert(sizeof(struct keyring_place) == 65, "it is the key of a row as it lies in memory");
+static_assert(sizeof(struct keyring_box_id) == 65, "it is the key of a row as it lies in memory");
 
 bool keyring_is_before(const struct sealing_key *a, const struct sealing_key *b)
 {
@@ -17,13 +17,13 @@ bool keyring_is_before(const struct sealing_key *a, const struct sealing_key *b)
     return key32_compare(&a->public_key, &b->public_key) < 0;
 }
 
-struct bytes keyring_row_key(const struct keyring_place *place)
+struct bytes keyring_row_key(const struct keyring_box_id *id)
 {
-    return bytes_of(place, sizeof(*place));
+    return bytes_of(id, sizeof(*id));
 }
 
 /* Neither row type has lists, so the result does not point into the temporary arena. */
-static bool decode(void *ret, const struct wire_struct *type, struct bytes value)
+static bool decode_flat_row(void *ret, const struct wire_struct *type, struct bytes value)
 {
     struct arena mem = {0};
     struct wire_error err;
@@ -35,20 +35,21 @@ static bool decode(void *ret, const struct wire_struct *type, struct bytes value
 
 static bool read_box(struct keyring_box *ret, const struct row *row)
 {
-    struct sealing_key_row says;
+    struct sealing_key_row decoded;
 
-    if (row->key.len != sizeof(ret->place) || !decode(&says, &sealing_key_row_struct, row->value))
+    if (row->key.len != sizeof(ret->id) ||
+        !decode_flat_row(&decoded, &sealing_key_row_struct, row->value))
         return false;
-    memcpy(&ret->place, row->key.data, sizeof(ret->place));
-    ret->of = (struct sealing_key){says.generation, ret->place.key};
-    ret->box = says.box;
+    memcpy(&ret->id, row->key.data, sizeof(ret->id));
+    ret->key = (struct sealing_key){decoded.generation, ret->id.key};
+    ret->box = decoded.box;
     return true;
 }
 
 bool keyring_walk(const struct state *s, struct row *row, struct keyring_box *ret)
 {
     while (state_walk(s, TABLE_ID_SEALING_KEY, row)) {
-        if (read_box(ret, row) && ret->place.holder == KEYRING_HOST)
+        if (read_box(ret, row) && ret->id.holder == KEYRING_HOST)
             return true;
     }
     return false;
@@ -56,10 +57,10 @@ bool keyring_walk(const struct state *s, struct row *row, struct keyring_box *re
 
 bool keyring_is_held(const struct state *s, const struct key32 *key, const struct key32 *host)
 {
-    struct keyring_place place = {KEYRING_HOST, *key, *host};
+    struct keyring_box_id id = {KEYRING_HOST, *key, *host};
     struct row row;
 
-    return state_look(s, TABLE_ID_SEALING_KEY, keyring_row_key(&place), &row);
+    return state_get_into(s, TABLE_ID_SEALING_KEY, keyring_row_key(&id), &row);
 }
 
 /* `ret` may alias `with`. */
@@ -72,7 +73,7 @@ static bool open_box(struct curve_pair *ret, const struct keyring_box *b,
         return false;
     keys_curve_pair_from_secret(ret, &secret);
     keys_wipe(&secret, sizeof(secret));
-    return keys_equal(&ret->public_key, &b->place.key);
+    return keys_equal(&ret->public_key, &b->id.key);
 }
 
 struct search {
@@ -83,26 +84,25 @@ struct search {
 
 static bool open_own(struct curve_pair *ret, const struct search *s, const struct key32 *key)
 {
-    struct keyring_place place = {KEYRING_HOST, *key, s->own->public_key};
+    struct keyring_box_id id = {KEYRING_HOST, *key, s->own->public_key};
     struct keyring_box b;
     struct row row;
 
-    return state_look(s->state, TABLE_ID_SEALING_KEY, keyring_row_key(&place), &row) &&
+    return state_get_into(s->state, TABLE_ID_SEALING_KEY, keyring_row_key(&id), &row) &&
            read_box(&b, &row) && open_box(ret, &b, s->own);
 }
 
 static bool open_retired(struct curve_pair *ret, struct search *s, const struct key32 *key)
 {
-    struct keyring_place place = {.holder = KEYRING_LATER_KEY, .key = *key};
-    struct bytes prefix = bytes_of(&place, offsetof(struct keyring_place, to));
+    struct keyring_box_id id = {.holder = KEYRING_LATER_KEY, .key = *key};
+    struct bytes prefix = bytes_of(&id, offsetof(struct keyring_box_id, to));
     const struct row *row = state_first(s->state, TABLE_ID_SEALING_KEY, prefix);
 
     for (; row && s->steps < STEPS_MAX; row = state_next(s->state, row, prefix)) {
         struct keyring_box b;
 
         s->steps++;
-        if (read_box(&b, row) &&
-            (open_own(ret, s, &b.place.to) || open_retired(ret, s, &b.place.to)) &&
+        if (read_box(&b, row) && (open_own(ret, s, &b.id.to) || open_retired(ret, s, &b.id.to)) &&
             open_box(ret, &b, ret))
             return true;
     }
@@ -127,7 +127,8 @@ bool keyring_secret(struct secret_row *ret, const struct state *s, struct bytes 
 {
     struct row row;
 
-    return state_look(s, TABLE_ID_SECRET, name, &row) && decode(ret, &secret_row_struct, row.value);
+    return state_get_into(s, TABLE_ID_SECRET, name, &row) &&
+           decode_flat_row(ret, &secret_row_struct, row.value);
 }
 
 bool keyring_value_key(struct key32 *ret, const struct state *s, const struct curve_pair *own,

@@ -14,7 +14,7 @@
 enum keyring_holder { KEYRING_HOST = 'h', KEYRING_LATER_KEY = 'k' };
 
 /* The row key of a box, which contains the sealing key `key` encrypted for the recipient `to`. */
-struct keyring_place {
+struct keyring_box_id {
     uint8_t holder; /* enum keyring_holder */
     struct key32 key, to;
 };
@@ -26,15 +26,15 @@ struct sealing_key {
 };
 
 struct keyring_box {
-    struct keyring_place place;
-    struct sealing_key of;
+    struct keyring_box_id id;
+    struct sealing_key key;
     struct bytes box;
 };
 
 /* Orders by generation. Keys created concurrently may share one, so the public key breaks ties. */
 bool keyring_is_before(const struct sealing_key *a, const struct sealing_key *b);
 
-struct bytes keyring_row_key(const struct keyring_place *place);
+struct bytes keyring_row_key(const struct keyring_box_id *id);
 /* Iterates over the boxes for hosts. As with state_walk(), zero *row first. */
 bool keyring_walk(const struct state *s, struct row *row, struct keyring_box *ret);
 bool keyring_is_held(const struct state *s, const struct key32 *key, const struct key32 *host);

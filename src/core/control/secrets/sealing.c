@@ -10,13 +10,13 @@
 struct pass {
     const struct context *c;
     struct turn *t;
-    bool acts;
+    bool apply;
     struct sealing_key latest; /* the newest key that this host holds; zero if none */
     struct curve_pair pair;    /* key pair of `latest` */
     uint64_t generation;       /* the highest generation that any host holds */
     bool exposed;              /* a revoked or forgotten host holds `latest` */
     uint32_t rank;             /* live holders with a lower id */
-    uint32_t undone, boxes;
+    uint32_t pending, boxes;
 };
 
 void sealing_start(struct sealing *s, struct context *c, const struct turn *t,
@@ -39,7 +39,8 @@ static bool any_secret(const struct state *state)
     return state_walk(state, TABLE_ID_SECRET, &row);
 }
 
-void sealing_row(struct sealing *s, struct context *c, const struct turn *t, const struct row *row)
+void sealing_row_changed(struct sealing *s, struct context *c, const struct turn *t,
+                         const struct row *row)
 {
     if (row->table == TABLE_ID_SECRET || row->table == TABLE_ID_SEALING_KEY)
         c->dirty = true; /* an instance may be waiting for this secret */
@@ -69,7 +70,7 @@ static enum standing standing_of(const struct pass *p, const struct key32 *host,
     struct row row;
     bool known =
         !keys_equal(host, &p->c->own_key.public_key) &&
-        state_look(p->t->state, TABLE_ID_ADMISSION, bytes_of(host->b, sizeof(host->b)), &row) &&
+        state_get_into(p->t->state, TABLE_ID_ADMISSION, bytes_of(host->b, sizeof(host->b)), &row) &&
         admission_row_decode(&admission, row.value, &mem, &err) == 0 &&
         admission.kind == PRINCIPAL_KIND_NODE;
 
@@ -89,11 +90,11 @@ static void find_latest(struct pass *p)
     struct curve_pair pair;
 
     for (struct row row = {0}; keyring_walk(p->t->state, &row, &b);) {
-        if (b.of.generation > p->generation)
-            p->generation = b.of.generation;
-        if (keys_equal(&b.place.to, &own->public_key) && keyring_is_before(&p->latest, &b.of) &&
-            keyring_open(&pair, p->t->state, own, &b.place.key)) {
-            p->latest = b.of;
+        if (b.key.generation > p->generation)
+            p->generation = b.key.generation;
+        if (keys_equal(&b.id.to, &own->public_key) && keyring_is_before(&p->latest, &b.key) &&
+            keyring_open(&pair, p->t->state, own, &b.id.key)) {
+            p->latest = b.key;
             p->pair = pair;
         }
     }
@@ -106,17 +107,17 @@ static void find_holders(struct pass *p)
     const struct member *m;
 
     for (struct row row = {0}; keyring_walk(p->t->state, &row, &b);) {
-        if (!keys_equal(&b.place.key, &p->latest.public_key))
+        if (!keys_equal(&b.id.key, &p->latest.public_key))
             continue;
-        enum standing is = standing_of(p, &b.place.to, &m);
+        enum standing standing = standing_of(p, &b.id.to, &m);
 
-        p->exposed = p->exposed || is == STANDING_GONE;
-        p->rank += is == STANDING_MEMBER && m->state == MEMBER_STATE_ALIVE &&
+        p->exposed = p->exposed || standing == STANDING_GONE;
+        p->rank += standing == STANDING_MEMBER && m->state == MEMBER_STATE_ALIVE &&
                    ulid_compare(&m->id, &p->c->self) < 0;
     }
 }
 
-static struct pass begin(const struct context *c, struct turn *t)
+static struct pass begin_pass(const struct context *c, struct turn *t)
 {
     struct pass p = {.c = c, .t = t};
 
@@ -128,19 +129,20 @@ static struct pass begin(const struct context *c, struct turn *t)
 /* ---- boxes ---- */
 
 /* Returns true if one unit of work may be done now. Otherwise counts it as pending. */
-static bool takes_on(struct pass *p)
+static bool claim_work(struct pass *p)
 {
-    if (p->acts && p->boxes++ < SEALING_BOXES)
+    if (p->apply && p->boxes++ < SEALING_BOXES_PER_STEP)
         return true;
-    p->undone++;
+    p->pending++;
     return false;
 }
 
 static int put_box(const struct pass *p, enum keyring_holder holder, const struct curve_pair *key,
                    uint64_t generation, const struct key32 *to)
 {
-    struct keyring_place place = {(uint8_t)holder, key->public_key, *to};
-    int64_t expires_ms = holder == KEYRING_HOST ? 0 : (p->t->wall_us + SEALING_RETIRED) / KITH_MS;
+    struct keyring_box_id id = {(uint8_t)holder, key->public_key, *to};
+    int64_t expires_ms =
+        holder == KEYRING_HOST ? 0 : (p->t->wall_us + SEALING_RETIRED_TTL) / KITH_MS;
     uint8_t box[SEALED_KEY_BYTES];
     struct buf value = {0};
 
@@ -148,7 +150,7 @@ static int put_box(const struct pass *p, enum keyring_holder holder, const struc
         return STATE_BAD;
     sealing_key_row_encode(&value,
                            &(struct sealing_key_row){bytes_of(box, sizeof(box)), generation});
-    int r = state_put(p->t->state, TABLE_ID_SEALING_KEY, keyring_row_key(&place), buf_bytes(&value),
+    int r = state_put(p->t->state, TABLE_ID_SEALING_KEY, keyring_row_key(&id), buf_bytes(&value),
                       /* major= */ 0, expires_ms);
 
     buf_deinit(&value);
@@ -159,14 +161,14 @@ static int put_box(const struct pass *p, enum keyring_holder holder, const struc
 static int make_key(struct pass *p)
 {
     const struct curve_pair *own = &p->c->own_key;
-    struct ulid once = turn_ulid(p->t);
+    struct ulid nonce = turn_ulid(p->t);
     struct curve_pair pair;
     struct key32 secret;
 
     if (p->generation >= GENERATION_MAX)
         return STATE_BAD;
     keys_mac(&secret, bytes_of(own->secret.b, sizeof(own->secret.b)), "kith sealing key",
-             ulid_bytes(&once));
+             ulid_bytes(&nonce));
     keys_curve_pair_from_secret(&pair, &secret);
     int r = put_box(p, KEYRING_HOST, &pair, p->generation + 1, &own->public_key);
 
@@ -182,7 +184,7 @@ static int make_key(struct pass *p)
 
 /* Replaces this host's boxes of earlier keys with boxes sealed to a later key. Each host does this for its own
  * boxes. */
-static void retire_own(const struct pass *p)
+static void retire_own_boxes(const struct pass *p)
 {
     const struct curve_pair *own = &p->c->own_key;
     struct state *state = p->t->state;
@@ -190,18 +192,18 @@ static void retire_own(const struct pass *p)
     struct curve_pair old;
 
     for (struct row row = {0}; keyring_walk(state, &row, &b);) {
-        if (!keys_equal(&b.place.to, &own->public_key) || !keyring_is_before(&b.of, &p->latest))
+        if (!keys_equal(&b.id.to, &own->public_key) || !keyring_is_before(&b.key, &p->latest))
             continue;
-        if (keyring_open_retired(&old, state, own, &b.place.key) ||
-            (keyring_open(&old, state, own, &b.place.key) &&
-             put_box(p, KEYRING_LATER_KEY, &old, b.of.generation, &p->latest.public_key) == 0))
-            (void)state_delete(state, TABLE_ID_SEALING_KEY, keyring_row_key(&b.place),
+        if (keyring_open_retired(&old, state, own, &b.id.key) ||
+            (keyring_open(&old, state, own, &b.id.key) &&
+             put_box(p, KEYRING_LATER_KEY, &old, b.key.generation, &p->latest.public_key) == 0))
+            (void)state_delete(state, TABLE_ID_SEALING_KEY, keyring_row_key(&b.id),
                                /* major= */ 0);
     }
     keys_wipe(&old, sizeof(old));
 }
 
-static void give_to_members(struct pass *p)
+static void distribute_key(struct pass *p)
 {
     const struct member *m;
     struct key32 host;
@@ -209,25 +211,25 @@ static void give_to_members(struct pass *p)
     for (struct row row = {0}; state_walk(p->t->state, TABLE_ID_ADMISSION, &row);) {
         memcpy(host.b, row.key.data, sizeof(host.b));
         if (!keyring_is_held(p->t->state, &p->latest.public_key, &host) &&
-            standing_of(p, &host, &m) == STANDING_MEMBER && takes_on(p))
-            p->undone += put_box(p, KEYRING_HOST, &p->pair, p->latest.generation, &host) != 0;
+            standing_of(p, &host, &m) == STANDING_MEMBER && claim_work(p))
+            p->pending += put_box(p, KEYRING_HOST, &p->pair, p->latest.generation, &host) != 0;
     }
 }
 
 /* Deletes the boxes of removed hosts, but only for retired keys that this host can open. A box of a later key shows
  * its holders that they must rotate it, and a box of a key created during a partition may be the last copy. */
-static void take_from_gone(struct pass *p)
+static void delete_revoked_boxes(struct pass *p)
 {
     const struct member *m;
     struct keyring_box b;
     struct curve_pair old;
 
     for (struct row row = {0}; keyring_walk(p->t->state, &row, &b);) {
-        if (keyring_is_before(&b.of, &p->latest) &&
-            standing_of(p, &b.place.to, &m) == STANDING_GONE &&
-            keyring_open(&old, p->t->state, &p->c->own_key, &b.place.key) && takes_on(p))
-            p->undone += state_delete(p->t->state, TABLE_ID_SEALING_KEY, keyring_row_key(&b.place),
-                                      /* major= */ 0) != 0;
+        if (keyring_is_before(&b.key, &p->latest) &&
+            standing_of(p, &b.id.to, &m) == STANDING_GONE &&
+            keyring_open(&old, p->t->state, &p->c->own_key, &b.id.key) && claim_work(p))
+            p->pending += state_delete(p->t->state, TABLE_ID_SEALING_KEY, keyring_row_key(&b.id),
+                                       /* major= */ 0) != 0;
     }
     keys_wipe(&old, sizeof(old));
 }
@@ -253,54 +255,54 @@ static int put_secret(const struct pass *p, struct bytes name, struct secret_row
     return r;
 }
 
-static void seal_again(struct pass *p)
+static void reseal_secrets(struct pass *p)
 {
     struct secret_row secret;
     struct key32 key;
 
-    for (struct row row = {0}; !p->undone && state_walk(p->t->state, TABLE_ID_SECRET, &row);) {
+    for (struct row row = {0}; !p->pending && state_walk(p->t->state, TABLE_ID_SECRET, &row);) {
         if (keyring_secret(&secret, p->t->state, row.key) &&
             keyring_is_before(&(struct sealing_key){secret.generation, secret.sealed_to},
                               &p->latest) &&
-            keyring_value_key(&key, p->t->state, &p->c->own_key, &secret) && takes_on(p))
-            p->undone += put_secret(p, row.key, secret, &key, row.version.major) != 0;
+            keyring_value_key(&key, p->t->state, &p->c->own_key, &secret) && claim_work(p))
+            p->pending += put_secret(p, row.key, secret, &key, row.version.major) != 0;
     }
     keys_wipe(&key, sizeof(key));
 }
 
 /* Secrets are resealed last, once every member holds the new key. */
-static void go_through(struct pass *p, bool acts)
+static void run_pass(struct pass *p, bool apply)
 {
-    p->acts = acts;
-    p->undone = 0;
-    if (p->exposed && (!acts || make_key(p) != 0)) {
-        p->undone++;
+    p->apply = apply;
+    p->pending = 0;
+    if (p->exposed && (!apply || make_key(p) != 0)) {
+        p->pending++;
         return;
     }
-    give_to_members(p);
-    take_from_gone(p);
-    seal_again(p);
+    distribute_key(p);
+    delete_revoked_boxes(p);
+    reseal_secrets(p);
 }
 
 /* Returns the time of the next pass, or 0 to wait for a change. */
-static kith_time look(struct sealing *s, struct pass *p)
+static kith_time reconcile_keys(struct sealing *s, struct pass *p)
 {
     kith_time now_us = p->t->now_us;
 
-    retire_own(p);
-    go_through(p, /* acts= */ false);
-    if (p->undone && !s->since_us)
+    retire_own_boxes(p);
+    run_pass(p, /* apply= */ false);
+    if (p->pending && !s->since_us)
         s->since_us = now_us;
-    kith_time turn_us = s->since_us + (kith_time)p->rank * SEALING_TURN;
+    kith_time takeover_us = s->since_us + (kith_time)p->rank * SEALING_TAKEOVER;
 
-    if (p->undone && now_us < turn_us)
-        return turn_us;
-    if (p->undone) {
-        go_through(p, /* acts= */ true);
-        retire_own(p);
+    if (p->pending && now_us < takeover_us)
+        return takeover_us;
+    if (p->pending) {
+        run_pass(p, /* apply= */ true);
+        retire_own_boxes(p);
     }
-    if (p->undone) /* any row written above triggers an earlier pass */
-        return now_us + SEALING_TURN;
+    if (p->pending) /* any row written above triggers an earlier pass */
+        return now_us + SEALING_TAKEOVER;
     s->since_us = 0;
     return 0;
 }
@@ -310,9 +312,9 @@ kith_time sealing_settle(struct sealing *s, const struct context *c, struct turn
     if (s->at_us && !any_secret(t->state))
         s->at_us = s->since_us = 0;
     if (s->at_us && t->now_us >= s->at_us) {
-        struct pass p = begin(c, t);
+        struct pass p = begin_pass(c, t);
 
-        s->at_us = p.latest.generation ? look(s, &p) : 0;
+        s->at_us = p.latest.generation ? reconcile_keys(s, &p) : 0;
         keys_wipe(&p.pair, sizeof(p.pair));
     }
     return s->at_us ? s->at_us : KITH_NEVER;
@@ -322,22 +324,22 @@ kith_time sealing_settle(struct sealing *s, const struct context *c, struct turn
  * partition. */
 static uint64_t next_major(const struct turn *t, struct bytes name)
 {
-    uint64_t held = state_major(t->state, TABLE_ID_SECRET, name);
+    uint64_t stored = state_major(t->state, TABLE_ID_SECRET, name);
     uint64_t now_ms = (uint64_t)(t->wall_us / KITH_MS);
 
-    return now_ms > held ? now_ms : held + 1;
+    return now_ms > stored ? now_ms : stored + 1;
 }
 
 int sealing_put(const struct context *c, struct turn *t, struct bytes name,
                 struct secret_row secret, const struct key32 *value_key)
 {
-    struct pass p = begin(c, t);
+    struct pass p = begin_pass(c, t);
     int r = !p.latest.generation || p.exposed ? make_key(&p) : 0;
 
     if (r == 0) {
-        p.acts = true;
-        give_to_members(&p);
-        retire_own(&p);
+        p.apply = true;
+        distribute_key(&p);
+        retire_own_boxes(&p);
         r = put_secret(&p, name, secret, value_key, next_major(t, name));
     }
     keys_wipe(&p.pair, sizeof(p.pair));

@@ -7,7 +7,7 @@
  * host that joins costs one small row, however many secrets there are, and sealing again never opens a value.
  *
  * A host uses the latest sealing key that it holds. Of the live hosts that hold it, the one with the lowest id does the
- * following. The next one takes over if that has not happened after SEALING_TURN, and so on:
+ * following. The next one takes over if that has not happened after SEALING_TAKEOVER, and so on:
  *
  * - If a forgotten or revoked host holds the key, a new key is created. A host that is dead or has left may return,
  *   and stays a holder.
@@ -22,11 +22,11 @@
 #include "core/control/common/context.h"
 #include "core/control/secrets/keyring.h"
 
-#define SEALING_DELAY (100 * KITH_MS) /* lets related rows arrive first */
-#define SEALING_TURN  (3 * KITH_SEC)
-#define SEALING_BOXES 128u /* blocks the state machine for about 20 ms */
+#define SEALING_DELAY          (100 * KITH_MS) /* lets related rows arrive first */
+#define SEALING_TAKEOVER       (3 * KITH_SEC)
+#define SEALING_BOXES_PER_STEP 128u /* blocks the state machine for about 20 ms */
 /* How long a retired key can be opened with its successor. */
-#define SEALING_RETIRED (90 * 24 * KITH_HOUR)
+#define SEALING_RETIRED_TTL (90 * 24 * KITH_HOUR)
 
 struct sealing {
     kith_time at_us;    /* time of the next pass; 0 if nothing has changed */
@@ -38,7 +38,8 @@ struct sealing {
 void sealing_start(struct sealing *s, struct context *c, const struct turn *t,
                    const struct event_start *start);
 /* Call for every changed row. */
-void sealing_row(struct sealing *s, struct context *c, const struct turn *t, const struct row *row);
+void sealing_row_changed(struct sealing *s, struct context *c, const struct turn *t,
+                         const struct row *row);
 /* Runs a pass if one is due. Returns the next deadline. */
 kith_time sealing_settle(struct sealing *s, const struct context *c, struct turn *t);
 

@@ -60,12 +60,12 @@ static uint32_t count_holders(struct holders *last, const struct context *c, con
         return last->n;
     *last = (struct holders){.key = *key};
     for (struct row row = {0}; keyring_walk(t->state, &row, &b);) {
-        struct bytes host = bytes_of(b.place.to.b, sizeof(b.place.to.b));
+        struct bytes host = bytes_of(b.id.to.b, sizeof(b.id.to.b));
         struct row admission;
 
-        last->n += keys_equal(&b.place.key, key) &&
-                   (keys_equal(&b.place.to, &c->own_key.public_key) ||
-                    state_look(t->state, TABLE_ID_ADMISSION, host, &admission));
+        last->n += keys_equal(&b.id.key, key) &&
+                   (keys_equal(&b.id.to, &c->own_key.public_key) ||
+                    state_get_into(t->state, TABLE_ID_ADMISSION, host, &admission));
     }
     return last->n;
 }
@@ -79,17 +79,17 @@ static uint32_t count_secrets(const struct turn *t)
     return n;
 }
 
-static void list(const struct sealing *s, const struct context *c, struct turn *t,
-                 const struct incoming *in, struct arena *mem)
+static void list_secrets(const struct sealing *s, const struct context *c, struct turn *t,
+                         const struct incoming *in, struct arena *mem)
 {
     struct secret_info *all = arena_array(mem, count_secrets(t), sizeof(*all));
-    struct secret_list says = {.secrets = all, .seal_to = c->own_key.public_key};
+    struct secret_list response = {.secrets = all, .seal_to = c->own_key.public_key};
     struct holders last = {0};
     struct secret_row secret;
     struct buf out = {0};
     struct users users;
 
-    for (struct row row = {0}; says.secrets_n < SECRET_LIST_SECRETS_MAX_ITEMS &&
+    for (struct row row = {0}; response.secrets_n < SECRET_LIST_SECRETS_MAX_ITEMS &&
                                state_walk(t->state, TABLE_ID_SECRET, &row);) {
         if (!label_ok(row.key) || !keyring_secret(&secret, t->state, row.key))
             continue;
@@ -98,7 +98,7 @@ static void list(const struct sealing *s, const struct context *c, struct turn *
 
         for (uint32_t k = 0; k < users.n; k++)
             names[k] = users.names[k];
-        all[says.secrets_n++] = (struct secret_info){
+        all[response.secrets_n++] = (struct secret_info){
             .name = row.key,
             .set_ms = secret.set_ms,
             .set_by = secret.set_by,
@@ -107,19 +107,20 @@ static void list(const struct sealing *s, const struct context *c, struct turn *
             .hosts = s->insecure ? (uint32_t)members_alive(c->catalog.members)
                                  : count_holders(&last, c, t, &secret.sealed_to)};
     }
-    secret_list_encode(&out, &says);
+    secret_list_encode(&out, &response);
     reply_send(t, in, WIRE_SECRET_LIST, &out);
     buf_deinit(&out);
 }
 
 /* ---- set and rm ---- */
 
-static void answer(struct turn *t, const struct incoming *in, int written, const struct buf *text)
+static void reply_after_write(struct turn *t, const struct incoming *in, int write_result,
+                              const struct buf *text)
 {
     struct buf out = {0};
 
     done_encode(&out, &(struct done){.text = buf_bytes(text)});
-    if (written != 0)
+    if (write_result != 0)
         turn_fail(t, in, FAIL_CODE_NOT_READY,
                   "this host cannot write now (is its clock right?): use another host");
     else
@@ -128,7 +129,7 @@ static void answer(struct turn *t, const struct incoming *in, int written, const
 }
 
 /* Returns an error message, or NULL if the secret may be set. */
-static const char *why_not_set(const struct context *c, const struct turn *t, struct bytes name)
+static const char *validate_set(const struct context *c, const struct turn *t, struct bytes name)
 {
     if (!label_ok(name))
         return "a secret's name has 1 to 63 lower case letters, digits and inner hyphens";
@@ -140,19 +141,19 @@ static const char *why_not_set(const struct context *c, const struct turn *t, st
     return NULL;
 }
 
-static void set(const struct sealing *s, const struct context *c, struct turn *t,
-                const struct incoming *in, const struct put_secret *request)
+static void set_secret(const struct sealing *s, const struct context *c, struct turn *t,
+                       const struct incoming *in, const struct put_secret *request)
 {
-    const char *wrong = why_not_set(c, t, request->name);
+    const char *error = validate_set(c, t, request->name);
     struct secret_row secret = {.value = request->value, .set_ms = t->wall_us / KITH_MS};
     struct buf text = {0};
     struct users users;
     struct key32 key;
 
-    if (!wrong && !sealed_key_open(&key, request->key, &c->own_key))
-        wrong = "the secret was sealed for a different host: set it again";
-    if (wrong) {
-        turn_fail(t, in, FAIL_CODE_REJECTED, "%s", wrong);
+    if (!error && !sealed_key_open(&key, request->key, &c->own_key))
+        error = "the secret was sealed for a different host: set it again";
+    if (error) {
+        turn_fail(t, in, FAIL_CODE_REJECTED, "%s", error);
         return;
     }
     if (in->who.name.len <= SECRET_ROW_SET_BY_MAX)
@@ -166,7 +167,7 @@ static void set(const struct sealing *s, const struct context *c, struct turn *t
     if (s->insecure)
         buf_str(&text, ". This cluster runs with --insecure and has no keys, so anybody who can "
                        "read its registry can open its secrets");
-    answer(t, in, sealing_put(c, t, request->name, secret, &key), &text);
+    reply_after_write(t, in, sealing_put(c, t, request->name, secret, &key), &text);
     keys_wipe(&key, sizeof(key));
     buf_deinit(&text);
 }
@@ -180,8 +181,8 @@ static const struct login_row *issuer_using(const struct context *c, struct byte
     return e ? &e->login : NULL;
 }
 
-static void drop(const struct context *c, struct turn *t, const struct incoming *in,
-                 struct bytes name)
+static void remove_secret(const struct context *c, struct turn *t, const struct incoming *in,
+                          struct bytes name)
 {
     const struct login_row *issuer = issuer_using(c, name);
     struct buf text = {0};
@@ -215,7 +216,7 @@ static void drop(const struct context *c, struct turn *t, const struct incoming 
                   BYTES_ARG(name), buf_cstr(&text));
     } else {
         buf_printf(&text, "the secret " BYTES_FMT " is removed", BYTES_ARG(name));
-        answer(t, in, sealing_delete(t, name), &text);
+        reply_after_write(t, in, sealing_delete(t, name), &text);
     }
     buf_deinit(&text);
 }
@@ -230,11 +231,11 @@ void secret_request(const struct sealing *s, const struct context *c, struct tur
     uint32_t kind = in->envelope->kind;
 
     if (kind == WIRE_GET_SECRETS)
-        list(s, c, t, in, &mem);
+        list_secrets(s, c, t, in, &mem);
     else if (kind == WIRE_PUT_SECRET && put_secret_decode(&put, in->payload, &mem, &err) == 0)
-        set(s, c, t, in, &put);
+        set_secret(s, c, t, in, &put);
     else if (kind == WIRE_DROP_SECRET && drop_secret_decode(&rm, in->payload, &mem, &err) == 0)
-        drop(c, t, in, rm.name);
+        remove_secret(c, t, in, rm.name);
     else
         reply_bad(t, in, &err);
     arena_deinit(&mem);

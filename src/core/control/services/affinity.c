@@ -7,10 +7,10 @@
 const struct service_spec *affinity_find(const struct affinity_view *v, struct bytes name)
 {
     const struct service *s = catalog_find(v->catalog, name);
-    struct bytes present = s ? s->row.name : name;
+    struct bytes current_name = s ? s->row.name : name;
 
     for (uint32_t k = 0; k < v->applied_n; k++) {
-        if (bytes_equal(v->applied[k].name, present))
+        if (bytes_equal(v->applied[k].name, current_name))
             return &v->applied[k];
     }
     return s && s->row.desired != DESIRED_REMOVED ? service_spec(v->catalog, s) : NULL;
@@ -24,15 +24,16 @@ bool affinity_is_used(const struct catalog *c)
 bool affinity_concerns(const struct catalog *c, const struct service *s)
 {
     return affinity_is_used(c) &&
-           (s->rules_n || affinity_next_namer(c, &(struct affinity_namers){.name = s->row.name}));
+           (s->rules_n ||
+            affinity_next_referrer(c, &(struct affinity_referrers){.name = s->row.name}));
 }
 
-bool affinity_says(const struct catalog *c, const struct service_spec *spec,
-                   enum affinity_kind kind, struct bytes name)
+bool affinity_has_rule(const struct catalog *c, const struct service_spec *spec,
+                       enum affinity_kind kind, struct bytes name)
 {
     for (uint32_t k = 0; k < spec->affinity_n; k++) {
         if (spec->affinity[k].kind == kind &&
-            references_are_one(c, spec->affinity[k].service, name))
+            references_same_service(c, spec->affinity[k].service, name))
             return true;
     }
     return false;
@@ -41,22 +42,22 @@ bool affinity_says(const struct catalog *c, const struct service_spec *spec,
 bool affinity_clash(const struct catalog *c, const struct service_spec *a,
                     const struct service_spec *b)
 {
-    return affinity_says(c, a, AFFINITY_KIND_NOT_WITH, b->name) ||
-           affinity_says(c, b, AFFINITY_KIND_NOT_WITH, a->name);
+    return affinity_has_rule(c, a, AFFINITY_KIND_NOT_WITH, b->name) ||
+           affinity_has_rule(c, b, AFFINITY_KIND_NOT_WITH, a->name);
 }
 
-const struct service *affinity_next_namer(const struct catalog *c, struct affinity_namers *n)
+const struct service *affinity_next_referrer(const struct catalog *c, struct affinity_referrers *n)
 {
     const struct service *named = catalog_find(c, n->name);
 
-    if (!n->begun)
+    if (!n->started)
         n->at = mentions_first_rule(c, named ? named->row.name : n->name);
     else if (n->at)
         n->at = mentions_next(n->at);
-    n->begun = true;
-    while (!n->at && named && names_next_former(c, &named->id, &n->former)) {
-        if (!bytes_equal(n->former, named->row.name))
-            n->at = mentions_first_rule(c, n->former);
+    n->started = true;
+    while (!n->at && named && names_next_of_renamed(c, &named->id, &n->previous_name)) {
+        if (!bytes_equal(n->previous_name, named->row.name))
+            n->at = mentions_first_rule(c, n->previous_name);
     }
     return n->at ? n->at->service : NULL;
 }
@@ -64,17 +65,17 @@ const struct service *affinity_next_namer(const struct catalog *c, struct affini
 bool affinity_group_has(const struct catalog *c, const struct affinity_group *g, struct bytes name)
 {
     for (uint32_t k = 0; k < g->count; k++) {
-        if (references_are_one(c, g->members[k]->name, name))
+        if (references_same_service(c, g->members[k]->name, name))
             return true;
     }
     return false;
 }
 
 static void add_member(const struct affinity_view *v, struct affinity_group *g,
-                       const struct service_spec *namer, struct bytes name)
+                       const struct service_spec *referrer, struct bytes name)
 {
-    if (references_are_one(v->catalog, g->members[0]->name, name))
-        g->circle = namer->name;
+    if (references_same_service(v->catalog, g->members[0]->name, name))
+        g->cycle = referrer->name;
     const struct service_spec *spec =
         affinity_group_has(v->catalog, g, name) ? NULL : affinity_find(v, name);
 
@@ -85,8 +86,8 @@ static void add_member(const struct affinity_view *v, struct affinity_group *g,
 }
 
 /* `preferred`: also follow the soft rules near and not_near. */
-static void gather(const struct affinity_view *v, const struct service_spec *spec, bool preferred,
-                   struct affinity_group *ret)
+static void collect_closure(const struct affinity_view *v, const struct service_spec *spec,
+                            bool preferred, struct affinity_group *ret)
 {
     *ret = (struct affinity_group){.members = {spec}, .count = 1};
     for (uint32_t k = 0; k < ret->count && !ret->too_many; k++) {
@@ -104,7 +105,7 @@ static void gather(const struct affinity_view *v, const struct service_spec *spe
 void affinity_group(const struct affinity_view *v, const struct service_spec *spec,
                     struct affinity_group *ret)
 {
-    gather(v, spec, /* preferred= */ false, ret);
+    collect_closure(v, spec, /* preferred= */ false, ret);
 }
 
 /* A service reaches the target of its rule and everything that the target reaches. So its closure is larger than the
@@ -114,6 +115,6 @@ uint64_t affinity_rank(const struct affinity_view *v, const struct service_spec 
 {
     struct affinity_group reached;
 
-    gather(v, spec, /* preferred= */ true, &reached);
+    collect_closure(v, spec, /* preferred= */ true, &reached);
     return (uint64_t)reached.count << 32 | slots;
 }

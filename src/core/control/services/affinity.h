@@ -26,28 +26,28 @@ bool affinity_is_used(const struct catalog *c);
 /* Whether the service has a rule, or is the target of one. */
 bool affinity_concerns(const struct catalog *c, const struct service *s);
 /* Whether `spec` has a rule of this kind that targets the service `name`. */
-bool affinity_says(const struct catalog *c, const struct service_spec *spec,
-                   enum affinity_kind kind, struct bytes name);
+bool affinity_has_rule(const struct catalog *c, const struct service_spec *spec,
+                       enum affinity_kind kind, struct bytes name);
 /* Whether either service has a `not_with` rule against the other. */
 bool affinity_clash(const struct catalog *c, const struct service_spec *a,
                     const struct service_spec *b);
 
 /* Iterator over the services whose rules target the service `name`, under any of its names. */
-struct affinity_namers { /* initialize `name` and zero the rest */
+struct affinity_referrers { /* initialize `name` and zero the rest */
     struct bytes name;
-    struct bytes former;
+    struct bytes previous_name;
     const struct mention *at;
-    bool begun;
+    bool started;
 };
 /* NULL at the end. */
-const struct service *affinity_next_namer(const struct catalog *c, struct affinity_namers *n);
+const struct service *affinity_next_referrer(const struct catalog *c, struct affinity_referrers *n);
 
 /* A service and the transitive closure of its `with` rules. */
 struct affinity_group {
     const struct service_spec *members[AFFINITY_GROUP_MAX]; /* the root service comes first */
     uint32_t count;
     bool too_many;
-    struct bytes circle; /* a member whose rule points back to the root; empty if none */
+    struct bytes cycle; /* a member whose rule points back to the root; empty if none */
 };
 void affinity_group(const struct affinity_view *v, const struct service_spec *spec,
                     struct affinity_group *ret);

@@ -12,7 +12,7 @@
 #include <string.h>
 
 /* Size of a token user's two lines without the permissions, plus the end of the accounts block. */
-#define HOLDER_BYTES 512u
+#define TOKEN_USER_BYTES 512u
 
 /* Size budget for the users of all services. The rest of the file is for the server's own settings. */
 #define SERVICES_BYTES (FILE_SPEC_TEXT_MAX - 8192u)
@@ -20,14 +20,14 @@
 
 /* JetStream API subjects for a stream. The stream name replaces the %, or else is appended. No wildcard may precede
  * the name: that would allow creating a consumer with that name on any other stream. */
-static const char *const seeing_subjects[] = {
+static const char *const inspect_subjects[] = {
     "$JS.API.STREAM.INFO.",
     "$JS.API.CONSUMER.INFO.%.*",
     "$JS.API.CONSUMER.NAMES.",
     "$JS.API.CONSUMER.LIST.",
     NULL,
 };
-static const char *const taking_subjects[] = {
+static const char *const consume_subjects[] = {
     "$JS.API.STREAM.MSG.GET.",
     "$JS.API.DIRECT.GET.",
     "$JS.API.DIRECT.GET.%.>",
@@ -41,7 +41,7 @@ static const char *const taking_subjects[] = {
     NULL,
 };
 
-bool bus_stream_may_cross(struct bytes name)
+bool bus_stream_is_exportable(struct bytes name)
 {
     return subject_is_stream(name) && !memchr(name.data, '@', name.len) &&
            !bytes_equal_str(name, "DEAD") && !bytes_starts(name, bytes_str("KITH-")) &&
@@ -63,20 +63,21 @@ bool bus_value_known(const struct service_spec *spec, struct bytes what)
 
 /* ---- accounts ---- */
 
-struct list {
+struct subject_list {
     struct buf *out;
-    bool begun;
+    bool has_items;
 };
 
-static void add(struct list *l, const char *before, struct bytes text, const char *after)
+static void add_subject(struct subject_list *l, const char *prefix, struct bytes text,
+                        const char *suffix)
 {
-    buf_printf(l->out, "%s\"%s" BYTES_FMT "%s\"", l->begun ? ", " : "", before, BYTES_ARG(text),
-               after);
-    l->begun = true;
+    buf_printf(l->out, "%s\"%s" BYTES_FMT "%s\"", l->has_items ? ", " : "", prefix, BYTES_ARG(text),
+               suffix);
+    l->has_items = true;
 }
 
 /* The stream name replaces the '%' in `subject`, or is appended if there is none. */
-static void add_stream(struct list *l, const char *subject, struct bytes stream)
+static void add_stream(struct subject_list *l, const char *subject, struct bytes stream)
 {
     const char *place = subject;
 
@@ -85,12 +86,12 @@ static void add_stream(struct list *l, const char *subject, struct bytes stream)
     struct buf before = {0};
 
     buf_append(&before, subject, (size_t)(place - subject));
-    add(l, buf_cstr(&before), stream, *place ? place + 1 : "");
+    add_subject(l, buf_cstr(&before), stream, *place ? place + 1 : "");
     buf_deinit(&before);
 }
 
-static void add_streams(struct list *l, const char *const *subjects, const struct bytes *streams,
-                        uint32_t n)
+static void add_streams(struct subject_list *l, const char *const *subjects,
+                        const struct bytes *streams, uint32_t n)
 {
     for (uint32_t k = 0; k < n; k++) {
         for (size_t i = 0; subjects[i]; i++)
@@ -100,94 +101,94 @@ static void add_streams(struct list *l, const char *const *subjects, const struc
 
 /* The MQTT topic orders/# maps to both orders.> and orders in NATS. Messages that need an acknowledgement are
  * delivered on $MQTT.sub.>. */
-static void add_mqtt(struct list *l, const struct bus_spec *bus)
+static void add_mqtt(struct subject_list *l, const struct bus_spec *bus)
 {
     for (uint32_t k = 0; k < bus->subscribe_n; k++) {
         struct bytes subject = bus->subscribe[k];
 
         if (subject.len > 2 && subject.data[subject.len - 1] == '>')
-            add(l, "", bytes_of(subject.data, subject.len - 2), "");
+            add_subject(l, "", bytes_of(subject.data, subject.len - 2), "");
     }
-    add(l, "", bytes_str("$MQTT.sub.>"), "");
+    add_subject(l, "", bytes_str("$MQTT.sub.>"), "");
 }
 
-static void print_rights(struct buf *out, const struct service_spec *spec, bool mqtt)
+static void print_permissions(struct buf *out, const struct service_spec *spec, bool mqtt)
 {
     const struct bus_spec *bus = &spec->bus;
-    struct list l = {out, false};
+    struct subject_list l = {out, false};
 
     buf_str(out, ", permissions: {publish: [");
     for (uint32_t k = 0; k < bus->publish_n; k++) {
-        add(&l, "", bus->publish[k], "");
-        add(&l, "later.", bus->publish[k], ""); /* delayed delivery */
+        add_subject(&l, "", bus->publish[k], "");
+        add_subject(&l, "later.", bus->publish[k], ""); /* delayed delivery */
     }
     if (spec->functions_n) /* heartbeats for calls in progress */
-        add(&l, "", bytes_str(BUS_ALIVE ">"), "");
+        add_subject(&l, "", bytes_str(BUS_ALIVE ">"), "");
     for (uint32_t k = 0; k < spec->functions_n; k++)
-        add(&l, BUS_ANSWER, spec->functions[k].name, "");
+        add_subject(&l, BUS_REPLY, spec->functions[k].name, "");
     if (bus->streams_n)
-        add(&l, "", bytes_str("$JS.API.INFO"), "");
+        add_subject(&l, "", bytes_str("$JS.API.INFO"), "");
     if (bytes_equal_str(spec->name, BUS_SERVICE)) /* for queue metrics: bus_series.h */
-        add(&l, "", bytes_str("$JS.API.CONSUMER.INFO.*.*"), "");
-    add_streams(&l, seeing_subjects, bus->streams, bus->streams_n);
-    add_streams(&l, taking_subjects, bus->streams, bus->streams_n);
-    buf_str(out,
-            l.begun ? "], subscribe: [" : "\"_\"], subscribe: ["); /* an empty list allows all */
-    l.begun = false;
+        add_subject(&l, "", bytes_str("$JS.API.CONSUMER.INFO.*.*"), "");
+    add_streams(&l, inspect_subjects, bus->streams, bus->streams_n);
+    add_streams(&l, consume_subjects, bus->streams, bus->streams_n);
+    buf_str(out, l.has_items ? "], subscribe: ["
+                             : "\"_\"], subscribe: ["); /* an empty list allows all */
+    l.has_items = false;
     for (uint32_t k = 0; k < bus->subscribe_n; k++)
-        add(&l, "", bus->subscribe[k], "");
+        add_subject(&l, "", bus->subscribe[k], "");
     if (mqtt)
         add_mqtt(&l, bus);
     for (uint32_t k = 0; k < spec->functions_n; k++)
-        add(&l, "", spec->functions[k].name, "");
+        add_subject(&l, "", spec->functions[k].name, "");
     if (spec->functions_n) /* discovery subjects of NATS micro services */
-        add(&l, "", bytes_str("$SRV.>"), "");
-    add(&l, "_INBOX.", spec->name, ".>");
+        add_subject(&l, "", bytes_str("$SRV.>"), "");
+    add_subject(&l, "_INBOX.", spec->name, ".>");
     buf_str(out, "], allow_responses: true}");
 }
 
-static void add_all(struct list *l, const char *before, const struct bus_subjects *s)
+static void add_subjects(struct subject_list *l, const char *prefix, const struct bus_subjects *s)
 {
     for (uint32_t k = 0; k < s->count; k++)
-        add(l, before, s->items[k], "");
+        add_subject(l, prefix, s->items[k], "");
 }
 
-static void add_denied(struct list *l, const struct bus_subjects *denied, bool later)
+static void add_denied(struct subject_list *l, const struct bus_subjects *denied, bool later)
 {
     buf_str(l->out, denied->count ? "], deny: [" : "");
-    l->begun = false;
-    add_all(l, "", denied);
+    l->has_items = false;
+    add_subjects(l, "", denied);
     if (later)
-        add_all(l, "later.", denied);
+        add_subjects(l, "later.", denied);
     buf_str(l->out, "]}");
-    l->begun = false;
+    l->has_items = false;
 }
 
-static struct bytes holder_rights(const struct bus_permissions *r, struct bytes user,
-                                  const char *edition, bool mqtt, struct arena *mem)
+static struct bytes format_permissions(const struct bus_permissions *r, struct bytes user,
+                                       const char *edition, bool mqtt, struct arena *mem)
 {
     struct buf text = {0}, *out = &text;
-    struct list l = {out, false};
+    struct subject_list l = {out, false};
 
     buf_str(out, ", permissions: {publish: {allow: [");
-    add(&l, "_INBOX.", user, arena_printf(mem, ".*.%s", edition));
-    add_all(&l, "", &r->publish.allow);
-    add_all(&l, "later.", &r->publish.allow);
+    add_subject(&l, "_INBOX.", user, arena_printf(mem, ".*.%s", edition));
+    add_subjects(&l, "", &r->publish.allow);
+    add_subjects(&l, "later.", &r->publish.allow);
     if (r->seen.count)
-        add(&l, "", bytes_str("$JS.API.INFO"), "");
+        add_subject(&l, "", bytes_str("$JS.API.INFO"), "");
     if (r->seen.count && bytes_equal_str(r->seen.items[0], "*")) {
-        add(&l, "", bytes_str("$JS.API.STREAM.NAMES"), "");
-        add(&l, "", bytes_str("$JS.API.STREAM.LIST"), "");
+        add_subject(&l, "", bytes_str("$JS.API.STREAM.NAMES"), "");
+        add_subject(&l, "", bytes_str("$JS.API.STREAM.LIST"), "");
     }
-    add_streams(&l, seeing_subjects, r->seen.items, r->seen.count);
-    add_streams(&l, taking_subjects, r->read.items, r->read.count);
+    add_streams(&l, inspect_subjects, r->seen.items, r->seen.count);
+    add_streams(&l, consume_subjects, r->read.items, r->read.count);
     add_denied(&l, &r->publish.deny, /* later= */ true);
     buf_str(out, ", subscribe: {allow: [");
-    add(&l, "_INBOX.", user, ".>");
-    add(&l, BUS_ALIVE "_INBOX.", user, ".>");
+    add_subject(&l, "_INBOX.", user, ".>");
+    add_subject(&l, BUS_ALIVE "_INBOX.", user, ".>");
     if (mqtt)
-        add(&l, "", bytes_str("$MQTT.sub.>"), "");
-    add_all(&l, "", &r->subscribe.allow);
+        add_subject(&l, "", bytes_str("$MQTT.sub.>"), "");
+    add_subjects(&l, "", &r->subscribe.allow);
     add_denied(&l, &r->subscribe.deny, /* later= */ false);
     /* A read-only user may not reply to requests either. */
     buf_str(out, r->publish.allow.count ? ", allow_responses: true}" : "}");
@@ -202,11 +203,11 @@ struct bytes bus_user_describe(struct bus_user *u, const struct bus_permissions 
 {
     if (r->all)
         return (struct bytes){0};
-    uint64_t hash = hash64(holder_rights(r, u->name, "", /* mqtt= */ false, mem));
+    uint64_t hash = hash64(format_permissions(r, u->name, "", /* mqtt= */ false, mem));
     const char *edition = arena_printf(mem, "%016llx", (unsigned long long)hash);
 
-    u->rights = holder_rights(r, u->name, edition, /* mqtt= */ false, mem);
-    u->mqtt_rights = holder_rights(r, u->name, edition, /* mqtt= */ true, mem);
+    u->permissions = format_permissions(r, u->name, edition, /* mqtt= */ false, mem);
+    u->mqtt_permissions = format_permissions(r, u->name, edition, /* mqtt= */ true, mem);
     return bytes_str(edition);
 }
 
@@ -232,7 +233,7 @@ static void print_mqtt_user(struct buf *out, const struct key32 *bus, struct byt
     buf_byte(out, '"');
 }
 
-static bool speaks_mqtt(const struct catalog *c)
+static bool is_mqtt_enabled(const struct catalog *c)
 {
     const struct service *s = catalog_find(c, bytes_str(BUS_SERVICE));
     const struct service_spec *spec = s ? service_spec(c, s) : NULL;
@@ -252,12 +253,12 @@ static void print_service(struct buf *out, const struct key32 *bus, const struct
 
     print_user(out, bus, spec->name);
     if (!all)
-        print_rights(out, spec, /* mqtt= */ false);
+        print_permissions(out, spec, /* mqtt= */ false);
     buf_str(out, "}\n");
     if (!mqtt || all)
         return;
     print_mqtt_user(out, bus, spec->name);
-    print_rights(out, spec, /* mqtt= */ true);
+    print_permissions(out, spec, /* mqtt= */ true);
     buf_str(out, "}\n");
 }
 
@@ -283,7 +284,7 @@ static int compare_sizes(const void *a, const void *b)
     return bytes_compare(x->name, y->name);
 }
 
-static struct user_size measure(const struct service_spec *spec, bool mqtt)
+static struct user_size measure_user(const struct service_spec *spec, bool mqtt)
 {
     struct buf text = {0};
 
@@ -306,7 +307,7 @@ static struct user_size first_too_large(const struct catalog *c, bool mqtt)
     {
         if (!user_spec(c, s))
             continue;
-        struct user_size size = measure(user_spec(c, s), mqtt);
+        struct user_size size = measure_user(user_spec(c, s), mqtt);
 
         buf_append(&all, &size, sizeof(size));
     }
@@ -331,7 +332,7 @@ static bool is_excluded(const struct service_spec *spec, const struct user_size 
         return true;
     if (!too_large->bytes)
         return false;
-    struct user_size size = measure(spec, mqtt);
+    struct user_size size = measure_user(spec, mqtt);
 
     if (compare_sizes(&size, too_large) < 0)
         return false;
@@ -346,24 +347,24 @@ bool bus_excludes(const struct catalog *c, const struct service *s, struct buf *
 {
     if (!user_spec(c, s))
         return false;
-    bool mqtt = speaks_mqtt(c);
+    bool mqtt = is_mqtt_enabled(c);
     struct user_size too_large = first_too_large(c, mqtt);
 
     return is_excluded(user_spec(c, s), &too_large, mqtt, why);
 }
 
 /* A user that does not fit into the file is omitted, and so has no access. */
-static void print_holder(struct buf *out, const struct key32 *bus, const struct bus_user *u,
-                         bool mqtt)
+static void print_token_user(struct buf *out, const struct key32 *bus, const struct bus_user *u,
+                             bool mqtt)
 {
-    if (bus && out->len + 2 * u->mqtt_rights.len + HOLDER_BYTES > FILE_SPEC_TEXT_MAX)
+    if (bus && out->len + 2 * u->mqtt_permissions.len + TOKEN_USER_BYTES > FILE_SPEC_TEXT_MAX)
         return;
     print_user(out, bus, u->name);
-    buf_printf(out, BYTES_FMT "}\n", BYTES_ARG(u->rights));
+    buf_printf(out, BYTES_FMT "}\n", BYTES_ARG(u->permissions));
     if (!mqtt)
         return;
     print_mqtt_user(out, bus, u->name);
-    buf_printf(out, BYTES_FMT "}\n", BYTES_ARG(u->mqtt_rights));
+    buf_printf(out, BYTES_FMT "}\n", BYTES_ARG(u->mqtt_permissions));
 }
 
 /*
@@ -375,7 +376,7 @@ static void print_holder(struct buf *out, const struct key32 *bus, const struct 
 static void print_accounts(struct buf *out, const struct catalog *c, const struct key32 *bus)
 {
     const struct service *s;
-    bool mqtt = speaks_mqtt(c);
+    bool mqtt = is_mqtt_enabled(c);
     struct user_size too_large = bus ? first_too_large(c, mqtt) : (struct user_size){0};
     struct buf why = {0};
 
@@ -395,7 +396,7 @@ static void print_accounts(struct buf *out, const struct catalog *c, const struc
     }
     buf_deinit(&why);
     for (uint32_t i = 0; i < c->bus_users.count; i++)
-        print_holder(out, bus, &c->bus_users.items[i], mqtt);
+        print_token_user(out, bus, &c->bus_users.items[i], mqtt);
     buf_str(out, "  ]}\n}\n");
 }
 
@@ -419,7 +420,7 @@ void bus_value_print(struct buf *out, const struct values *v, struct bytes what)
     else if (bytes_equal_str(what, "certificate"))
         bus_keys_certificate(out, v->bus, v->addr);
     else if (bytes_equal_str(what, "authority"))
-        bus_keys_authority(out, v->bus);
+        bus_keys_ca(out, v->bus);
     else if (bytes_equal_str(what, "key"))
         bus_keys_seed(out, v->bus, v->service);
     else if (bytes_equal_str(what, "password"))
@@ -430,7 +431,7 @@ void bus_value_print(struct buf *out, const struct values *v, struct bytes what)
         function_text_print_all(out, v->catalog);
 }
 
-void bus_values_changing(struct buf *out, const struct catalog *c, struct bytes what)
+void bus_value_print_mutable(struct buf *out, const struct catalog *c, struct bytes what)
 {
     if (bytes_equal_str(what, "accounts"))
         print_accounts(out, c, /* bus= */ NULL);

@@ -19,7 +19,7 @@
 
 #define BUS_ALIVE "kith.alive." /* subject prefix of the heartbeats for calls in progress */
 /* Prefix of the reply subjects of RPC calls; the function name follows (addons/bus/nats/nats_inbox.h). */
-#define BUS_ANSWER      "_INBOX.*.*.*.*."
+#define BUS_REPLY       "_INBOX.*.*.*.*."
 #define BUS_SERVICE     "kith-nats"
 #define BUS_HELPER      "kith-bus"    /* moves dead letters; has all permissions */
 #define BUS_RULE_HELPER "kith-rules"  /* runs stream rules; has all permissions */
@@ -35,7 +35,7 @@ struct values;
 
 /* Whether a stream or queue with this name can be exported. Internal streams of Kith and of the servers cannot,
  * because they hold messages from all other streams. Imported streams, NAME@CLUSTER, cannot either. */
-bool bus_stream_may_cross(struct bytes name);
+bool bus_stream_is_exportable(struct bytes name);
 
 /* Renders the user's permissions for the accounts configuration into `u`. Returns their hash, called the edition
  * (proto/client.toml). An unrestricted user gets neither. Allocates in `mem`. */
@@ -50,6 +50,6 @@ bool bus_excludes(const struct catalog *c, const struct service *s, struct buf *
 bool bus_value_known(const struct service_spec *spec, struct bytes what);
 void bus_value_print(struct buf *out, const struct values *v, struct bytes what);
 /* Prints the part of the value that can change while an instance runs. The output is only for hashing. */
-void bus_values_changing(struct buf *out, const struct catalog *c, struct bytes what);
+void bus_value_print_mutable(struct buf *out, const struct catalog *c, struct bytes what);
 
 #endif

@@ -23,7 +23,7 @@
 
 struct catalog;
 
-bool bus_series_is(struct bytes series); /* also accepts a pattern */
+bool bus_series_matches(struct bytes series); /* also accepts a pattern */
 
 /* The host that evaluates alerts and serves queries for these series: the host of the first healthy server. NULL if
  * there is none. */

@@ -48,18 +48,18 @@ bool claims_same_series(uint64_t a, uint64_t b)
     return (a & ~CLAIMS_COUNTER) == (b & ~CLAIMS_COUNTER);
 }
 
-static bool replaces(const struct job_run *run, const struct job_run *held)
+static bool replaces_grant(const struct job_run *run, const struct job_run *held)
 {
     return ulid_equal(&held->node, &run->former) &&
            (!run->attempt || run->former_attempt == held->attempt);
 }
 
-bool claims_take(struct job_row *row, const struct job_run *run, int64_t now_ms, struct arena *mem)
+bool claims_grant(struct job_row *row, const struct job_run *run, int64_t now_ms, struct arena *mem)
 {
     const struct job_run *held = claims_find(row, &run->id);
     struct job_run *runs = arena_array(mem, CLAIMS_MAX + 1, sizeof(*runs));
 
-    if (held ? !replaces(run, held) : run->run_ms <= row->floor_ms)
+    if (held ? !replaces_grant(run, held) : run->run_ms <= row->floor_ms)
         return false;
     if (row->runs && row->runs_n)
         memcpy(runs, row->runs, row->runs_n * sizeof(*runs));

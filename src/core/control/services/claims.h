@@ -34,6 +34,7 @@ const struct job_run *claims_find(const struct job_row *row, const struct ulid *
 
 /* Grants the run, unless it is too old or has a grant that `run` does not explicitly replace. Returns true if the
  * row changed. Allocates in `mem`. */
-bool claims_take(struct job_row *row, const struct job_run *run, int64_t now_ms, struct arena *mem);
+bool claims_grant(struct job_row *row, const struct job_run *run, int64_t now_ms,
+                  struct arena *mem);
 
 #endif

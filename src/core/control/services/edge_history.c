@@ -7,11 +7,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-static void add(struct edge_history *h, struct edge_change change)
+static void add_change(struct edge_history *h, struct edge_change change)
 {
-    if (h->count == h->room) {
-        h->room = h->room ? 2 * h->room : 16;
-        h->changes = mem_grow(h->changes, h->room, sizeof(*h->changes));
+    if (h->count == h->capacity) {
+        h->capacity = h->capacity ? 2 * h->capacity : 16;
+        h->changes = mem_grow(h->changes, h->capacity, sizeof(*h->changes));
     }
     change.from = arena_bytes(&h->mem, change.from);
     change.to = arena_bytes(&h->mem, change.to);
@@ -40,8 +40,8 @@ static enum edge_kind kind_of(const struct service_spec *spec, struct bytes name
 }
 
 /* `change` is a template: its fields `to`, `before` and `after` are set here. */
-static void add_between(struct edge_history *h, struct edge_change change,
-                        const struct service_spec *before, const struct service_spec *after)
+static void add_spec_diff(struct edge_history *h, struct edge_change change,
+                          const struct service_spec *before, const struct service_spec *after)
 {
     uint32_t before_n = edges_count(before);
 
@@ -50,7 +50,7 @@ static void add_between(struct edge_history *h, struct edge_change change,
         change.before = kind_of(before, change.to);
         change.after = kind_of(after, change.to);
         if (k < before_n ? change.before != change.after : change.before == EDGE_KIND_NONE)
-            add(h, change);
+            add_change(h, change);
     }
 }
 
@@ -63,7 +63,7 @@ struct applied {
     uint64_t bad_stamp; /* time of the rollback; 0 if there was none */
 };
 
-static int by_stamp(const void *a, const void *b)
+static int compare_stamps(const void *a, const void *b)
 {
     const struct applied *x = a, *y = b;
 
@@ -75,18 +75,18 @@ static int by_stamp(const void *a, const void *b)
 static bool read_applied(const struct state *state, const struct row *row, struct applied *ret,
                          struct arena *mem)
 {
-    struct spec_row *says = arena_alloc(mem, sizeof(*says));
+    struct spec_row *decoded = arena_alloc(mem, sizeof(*decoded));
     struct version_row verdict;
     struct wire_error err;
-    struct row judged;
+    struct row verdict_row;
 
-    if (spec_row_decode(says, row->value, mem, &err))
+    if (spec_row_decode(decoded, row->value, mem, &err))
         return false;
     *ret = (struct applied){
-        .spec = &says->spec, .command = says->command, .stamp = row->version.minor};
-    if (state_look(state, TABLE_ID_VERSION, row->key, &judged) &&
-        !version_row_decode(&verdict, judged.value, mem, &err) && verdict.bad)
-        ret->bad_stamp = judged.version.minor;
+        .spec = &decoded->spec, .command = decoded->command, .stamp = row->version.minor};
+    if (state_get_into(state, TABLE_ID_VERSION, row->key, &verdict_row) &&
+        !version_row_decode(&verdict, verdict_row.value, mem, &err) && verdict.bad)
+        ret->bad_stamp = verdict_row.version.minor;
     return true;
 }
 
@@ -106,12 +106,12 @@ static struct applied *list_applied(const struct state *state, const struct serv
         all[(*ret_n)++] = one;
     }
     if (all)
-        qsort(all, *ret_n, sizeof(*all), by_stamp);
+        qsort(all, *ret_n, sizeof(*all), compare_stamps);
     return all;
 }
 
 /* The specification that ran after version k was rolled back. Mirrors version_in_effect(). */
-static const struct service_spec *gone_back_to(const struct applied *all, uint32_t k)
+static const struct service_spec *rollback_target(const struct applied *all, uint32_t k)
 {
     for (uint32_t j = k; j-- > 0;) {
         if (!all[j].bad_stamp)
@@ -133,29 +133,29 @@ static void add_service(struct edge_history *h, const struct catalog *c, const s
     for (uint32_t k = 0; k < n; k++) {
         change.stamp = all[k].stamp;
         change.command = all[k].command;
-        add_between(h, change, ran, all[k].spec);
+        add_spec_diff(h, change, ran, all[k].spec);
         ran = all[k].spec;
         if (all[k].bad_stamp <= change.stamp || (k + 1 < n && all[k].bad_stamp >= all[k + 1].stamp))
             continue;
         change.stamp = all[k].bad_stamp;
         change.command = (struct ulid){0};
-        add_between(h, change, ran, gone_back_to(all, k));
-        ran = gone_back_to(all, k);
+        add_spec_diff(h, change, ran, rollback_target(all, k));
+        ran = rollback_target(all, k);
     }
     /* The service row determines the final state: the service may be removed, or an older version may have won a
      * conflict. */
-    bool counts =
+    bool is_active =
         s->row.desired != DESIRED_REMOVED && !service_is_alias(c, s) && service_has_spec(s);
 
     content_read(s->contents[0], &row);
     change.stamp = row.version.minor > change.stamp ? row.version.minor : change.stamp + 1;
     change.command = s->row.command;
-    add_between(h, change, ran, counts ? specs_decode(s->contents[1], &mem) : NULL);
+    add_spec_diff(h, change, ran, is_active ? specs_decode(s->contents[1], &mem) : NULL);
     mem_free(all);
     arena_deinit(&mem);
 }
 
-void edge_history_keep(const struct catalog *c, struct turn *t, const struct service *s)
+void edge_history_archive(const struct catalog *c, struct turn *t, const struct service *s)
 {
     struct edge_history h = {0};
     struct buf value = {0};
@@ -177,9 +177,9 @@ void edge_history_keep(const struct catalog *c, struct turn *t, const struct ser
 
 /* ---- history of all services ---- */
 
-static void add_past(struct edge_history *h, const struct catalog *c, const struct row *row)
+static void add_archived(struct edge_history *h, const struct catalog *c, const struct row *row)
 {
-    struct past_edges_row says;
+    struct past_edges_row decoded;
     struct arena mem = {0};
     struct wire_error err;
     struct ulid id;
@@ -187,31 +187,31 @@ static void add_past(struct edge_history *h, const struct catalog *c, const stru
     memcpy(id.b, row->key.data, sizeof(id.b));
     const struct service *s = catalog_get(c, &id);
 
-    if (!(s && s->known) && !past_edges_row_decode(&says, row->value, &mem, &err)) {
-        for (uint32_t k = 0; k < says.changes_n; k++)
-            add(h, says.changes[k]);
+    if (!(s && s->known) && !past_edges_row_decode(&decoded, row->value, &mem, &err)) {
+        for (uint32_t k = 0; k < decoded.changes_n; k++)
+            add_change(h, decoded.changes[k]);
     }
     arena_deinit(&mem);
 }
 
-static int by_ends(const struct edge_change *x, const struct edge_change *y)
+static int compare_edges(const struct edge_change *x, const struct edge_change *y)
 {
     int order = bytes_compare(x->from, y->from);
 
     return order ? order : bytes_compare(x->to, y->to);
 }
 
-static int by_time(const void *a, const void *b)
+static int compare_times(const void *a, const void *b)
 {
     const struct edge_change *x = a, *y = b;
     int order = ulid_compare(&x->command, &y->command);
 
     if (x->stamp != y->stamp)
         return x->stamp < y->stamp ? -1 : 1;
-    return order ? order : by_ends(x, y);
+    return order ? order : compare_edges(x, y);
 }
 
-static bool are_one_version(const struct edge_change *a, const struct edge_change *b)
+static bool is_same_version(const struct edge_change *a, const struct edge_change *b)
 {
     return ulid_equal(&a->command, &b->command) &&
            (!ulid_is_zero(&a->command) || a->stamp == b->stamp);
@@ -229,12 +229,12 @@ void edge_history_read(struct edge_history *ret, const struct catalog *c, const 
             add_service(ret, c, state, s);
     }
     while (state_walk(state, TABLE_ID_PAST_EDGES, &row))
-        add_past(ret, c, &row);
+        add_archived(ret, c, &row);
     if (ret->count)
-        qsort(ret->changes, ret->count, sizeof(*ret->changes), by_time);
+        qsort(ret->changes, ret->count, sizeof(*ret->changes), compare_times);
     ret->versions = arena_array(&ret->mem, ret->count, sizeof(*ret->versions));
     for (uint32_t k = 0, version = 0; k < ret->count; k++) {
-        version += !k || !are_one_version(&ret->changes[k - 1], &ret->changes[k]);
+        version += !k || !is_same_version(&ret->changes[k - 1], &ret->changes[k]);
         ret->versions[k] = version;
     }
 }
@@ -250,11 +250,11 @@ uint32_t edge_history_newest(const struct edge_history *h)
     return h->count ? h->versions[h->count - 1] : 0;
 }
 
-static int by_ends_and_time(const void *a, const void *b)
+static int compare_edge_then_time(const void *a, const void *b)
 {
-    int order = by_ends(a, b);
+    int order = compare_edges(a, b);
 
-    return order ? order : by_time(a, b);
+    return order ? order : compare_times(a, b);
 }
 
 const struct edge_change *edge_history_diff(const struct edge_history *h, uint32_t from,
@@ -268,10 +268,10 @@ const struct edge_change *edge_history_diff(const struct edge_history *h, uint32
             all[n++] = h->changes[k];
     }
     if (n)
-        qsort(all, n, sizeof(*all), by_ends_and_time);
+        qsort(all, n, sizeof(*all), compare_edge_then_time);
     *ret_n = 0;
     for (uint32_t first = 0, last = 0; first < n; first = ++last) {
-        while (last + 1 < n && by_ends(&all[first], &all[last + 1]) == 0)
+        while (last + 1 < n && compare_edges(&all[first], &all[last + 1]) == 0)
             last++;
         struct edge_change net = all[last];
 

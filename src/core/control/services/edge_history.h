@@ -17,7 +17,7 @@
 struct edge_history {
     struct edge_change *changes; /* oldest first */
     uint32_t *versions;          /* the graph version of each change, from 1 */
-    uint32_t count, room;
+    uint32_t count, capacity;
     struct arena mem; /* owns the names and `versions` */
 };
 
@@ -33,6 +33,6 @@ const struct edge_change *edge_history_diff(const struct edge_history *h, uint32
                                             uint32_t to, struct arena *mem, uint32_t *ret_n);
 
 /* Saves the service's history in table past_edges. Call it before deleting the service's rows. */
-void edge_history_keep(const struct catalog *c, struct turn *t, const struct service *s);
+void edge_history_archive(const struct catalog *c, struct turn *t, const struct service *s);
 
 #endif

@@ -32,22 +32,22 @@ struct edge_view edges_at(const struct catalog *c, const struct service *from,
     return e;
 }
 
-void edges_tell_held(struct buf *out, const struct catalog *c, const struct service *from,
-                     const struct service *to)
+void edges_explain_held(struct buf *out, const struct catalog *c, const struct service *from,
+                        const struct service *to)
 {
     struct arena mem = {0};
     struct graph_ids path = graph_cycle_path(c->graph, &from->id, &to->id, &mem);
-    size_t left_out = path.count > 2 * CYCLE_ENDS + 1 ? path.count - 2 * CYCLE_ENDS : 0;
+    size_t omitted = path.count > 2 * CYCLE_ENDS + 1 ? path.count - 2 * CYCLE_ENDS : 0;
 
     buf_str(out, "it would close the cycle ");
     for (size_t k = 0; k < path.count; k++) {
         const struct service *s = catalog_get(c, &path.ids[k]);
         struct bytes name = s && s->known ? s->row.name : bytes_str("?");
 
-        if (k < CYCLE_ENDS || k >= CYCLE_ENDS + left_out)
+        if (k < CYCLE_ENDS || k >= CYCLE_ENDS + omitted)
             buf_printf(out, "%s" BYTES_FMT, k ? " -> " : "", BYTES_ARG(name));
         else if (k == CYCLE_ENDS)
-            buf_printf(out, " -> (%zu more)", left_out);
+            buf_printf(out, " -> (%zu more)", omitted);
     }
     buf_str(out, ", of which it was applied last");
     arena_deinit(&mem);

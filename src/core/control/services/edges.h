@@ -27,7 +27,7 @@ enum on_loss edges_on_loss(const struct service_spec *spec, uint32_t k);        
 enum on_loss edges_on_loss_of(const struct service_spec *spec, struct bytes need); /* by name */
 
 /* Explains to the user why an edge is ignored: prints the cycle that it would close. */
-void edges_tell_held(struct buf *out, const struct catalog *c, const struct service *from,
-                     const struct service *to);
+void edges_explain_held(struct buf *out, const struct catalog *c, const struct service *from,
+                        const struct service *to);
 
 #endif

@@ -11,7 +11,7 @@ static void print_text(struct buf *out, const char *name, struct bytes text)
     json_quote(out, text, JSON_STYLE_MINIMAL);
 }
 
-static void print_effect(struct buf *out, const struct function_spec *f)
+static void print_purity(struct buf *out, const struct function_spec *f)
 {
     buf_printf(out, ", \"pure\": %s, \"idempotent\": %s", f->pure ? "true" : "false",
                f->idempotent ? "true" : "false");
@@ -29,7 +29,7 @@ static void print_function(struct buf *out, const struct function_spec *f)
         buf_printf(out, ", \"input\": " BYTES_FMT, BYTES_ARG(f->input));
     if (f->output.len)
         buf_printf(out, ", \"output\": " BYTES_FMT, BYTES_ARG(f->output));
-    print_effect(out, f);
+    print_purity(out, f);
     buf_byte(out, '}');
 }
 
@@ -67,7 +67,7 @@ void function_text_print_all(struct buf *out, const struct catalog *c)
         for (uint32_t i = 0; spec && i < spec->functions_n && out->len < end; i++) {
             buf_printf(out, "%s\n{", comma);
             print_text(out, "name", spec->functions[i].name);
-            print_effect(out, &spec->functions[i]);
+            print_purity(out, &spec->functions[i]);
             buf_printf(out, ", \"program\": %s}", runs_programs(spec) ? "true" : "false");
             comma = ",";
         }

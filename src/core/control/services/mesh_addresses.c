@@ -7,12 +7,12 @@
 
 #include <string.h>
 
-#define LOCAL "mesh/"
+#define ROW_PREFIX "mesh/"
 
 struct numbered {
     struct bytes name; /* owned */
     uint16_t number;
-    bool saved, answers;
+    bool saved, listening;
     TREE_ENTRY(numbered) by_name;
 };
 
@@ -25,7 +25,7 @@ TREE_DEFINE(numbered_tree, numbered, by_name, compare_numbered)
 
 struct mesh_addresses {
     struct numbered_tree names;
-    uint8_t taken[(MESH_NUMBERS + 1) / 8 + 1]; /* bitmap of assigned numbers */
+    uint8_t used[(MESH_NUMBERS + 1) / 8 + 1]; /* bitmap of assigned numbers */
     uint32_t count, unsaved;
     bool broken; /* the mesh has failed, and will not listen at any address */
 };
@@ -50,12 +50,12 @@ void mesh_addresses_free(struct mesh_addresses *m)
     mem_free(m);
 }
 
-static bool is_taken(const struct mesh_addresses *m, uint32_t number)
+static bool is_used(const struct mesh_addresses *m, uint32_t number)
 {
-    return m->taken[number / 8] >> number % 8 & 1;
+    return m->used[number / 8] >> number % 8 & 1;
 }
 
-static struct numbered *add(struct mesh_addresses *m, struct bytes name, uint16_t number)
+static struct numbered *add_name(struct mesh_addresses *m, struct bytes name, uint16_t number)
 {
     struct numbered *n = mem_alloc(sizeof(*n));
     uint8_t *copy = mem_alloc(name.len + 1);
@@ -63,12 +63,12 @@ static struct numbered *add(struct mesh_addresses *m, struct bytes name, uint16_
     memcpy(copy, name.data, name.len);
     *n = (struct numbered){.name = bytes_of(copy, name.len), .number = number};
     TREE_INSERT(numbered_tree, &m->names, n);
-    m->taken[number / 8] |= (uint8_t)(1u << number % 8);
+    m->used[number / 8] |= (uint8_t)(1u << number % 8);
     m->count++;
     return n;
 }
 
-static struct numbered *find(const struct mesh_addresses *m, struct bytes name)
+static struct numbered *find_name(const struct mesh_addresses *m, struct bytes name)
 {
     struct numbered key = {.name = name};
 
@@ -77,7 +77,7 @@ static struct numbered *find(const struct mesh_addresses *m, struct bytes name)
 
 void mesh_addresses_start(struct mesh_addresses *m, const struct event_start *start)
 {
-    struct bytes prefix = bytes_str(LOCAL);
+    struct bytes prefix = bytes_str(ROW_PREFIX);
 
     for (size_t i = 0; i < start->locals_n; i++) {
         struct bytes name = start->locals[i].name, value = start->locals[i].value;
@@ -87,36 +87,36 @@ void mesh_addresses_start(struct mesh_addresses *m, const struct event_start *st
         uint16_t number = (uint16_t)(value.data[0] << 8 | value.data[1]);
 
         name = bytes_of(name.data + prefix.len, name.len - prefix.len);
-        if (number >= 1 && number <= MESH_NUMBERS && !find(m, name))
-            add(m, name, number)->saved = true;
+        if (number >= 1 && number <= MESH_NUMBERS && !find_name(m, name))
+            add_name(m, name, number)->saved = true;
     }
 }
 
 uint16_t mesh_number(struct mesh_addresses *m, struct bytes name)
 {
-    const struct numbered *known = find(m, name);
+    const struct numbered *known = find_name(m, name);
     uint32_t number = (uint32_t)(hash64(name) % MESH_NUMBERS) + 1;
 
     if (known)
         return known->number;
     if (m->count == MESH_NUMBERS)
         return 0;
-    while (is_taken(m, number))
+    while (is_used(m, number))
         number = number % MESH_NUMBERS + 1;
     m->unsaved++;
-    return add(m, name, (uint16_t)number)->number;
+    return add_name(m, name, (uint16_t)number)->number;
 }
 
-static uint16_t number_of_both(struct mesh_addresses *m, struct bytes caller, struct bytes service)
+static uint16_t caller_number(struct mesh_addresses *m, struct bytes caller, struct bytes service)
 {
     struct buf both = {0};
 
     buf_printf(&both, BYTES_FMT "%c" BYTES_FMT, BYTES_ARG(service), MESH_CALLED_BY,
                BYTES_ARG(caller));
-    struct numbered *general = find(m, buf_bytes(&both)) ? NULL : find(m, service);
+    struct numbered *general = find_name(m, buf_bytes(&both)) ? NULL : find_name(m, service);
 
     if (general) /* the mesh does not listen at the new address yet */
-        general->answers = false;
+        general->listening = false;
     uint16_t number = mesh_number(m, buf_bytes(&both));
 
     buf_deinit(&both);
@@ -128,7 +128,7 @@ uint16_t mesh_number_for(struct mesh_addresses *m, const struct service_spec *se
 {
     for (uint32_t i = 0; i < service->mesh.allow_n; i++) {
         if (bytes_equal(service->mesh.allow[i], caller))
-            return number_of_both(m, caller, service->name);
+            return caller_number(m, caller, service->name);
     }
     return mesh_number(m, service->name);
 }
@@ -144,8 +144,9 @@ static bool may_call(const struct mesh_spec *spec, struct bytes caller)
 
 /* Callers that are no longer on the allow list keep their address, because running instances were started with it.
  * If the list was removed, they also keep their name, because other hosts may still enforce the list. */
-static uint32_t add_former(const struct mesh_addresses *m, const struct service_spec *service,
-                           struct pair *list, struct arena *mem)
+static uint32_t add_previous_callers(const struct mesh_addresses *m,
+                                     const struct service_spec *service, struct pair *list,
+                                     struct arena *mem)
 {
     struct buf prefix = {0}, text = {0};
     uint32_t n = 0;
@@ -155,7 +156,7 @@ static uint32_t add_former(const struct mesh_addresses *m, const struct service_
     const struct numbered *at =
         TREE_FROM(numbered_tree, (struct numbered_tree *)(uintptr_t)&m->names, &first);
 
-    for (; at && n < MESH_FORMER && bytes_starts(at->name, first.name);
+    for (; at && n < MESH_PREVIOUS_MAX && bytes_starts(at->name, first.name);
          at = TREE_NEXT(numbered_tree, /* tree= */ NULL, (struct numbered *)(uintptr_t)at)) {
         struct bytes caller = bytes_of(at->name.data + prefix.len, at->name.len - prefix.len);
         struct pair *one = &list[n];
@@ -178,7 +179,8 @@ const struct pair *mesh_callers(struct mesh_addresses *m, const struct service_s
                                 uint32_t *ret_n, struct arena *mem)
 {
     const struct mesh_spec *spec = &service->mesh;
-    struct pair *list = arena_array(mem, (size_t)spec->allow_n + 1 + MESH_FORMER, sizeof(*list));
+    struct pair *list =
+        arena_array(mem, (size_t)spec->allow_n + 1 + MESH_PREVIOUS_MAX, sizeof(*list));
     struct buf text = {0};
 
     *ret_n = 0;
@@ -188,35 +190,35 @@ const struct pair *mesh_callers(struct mesh_addresses *m, const struct service_s
         if (i == spec->allow_n && !spec->host.len)
             break;
         buf_reset(&text);
-        mesh_address_print(&text, number_of_both(m, caller, service->name));
+        mesh_address_print(&text, caller_number(m, caller, service->name));
         list[(*ret_n)++] = (struct pair){caller, arena_bytes(mem, buf_bytes(&text))};
     }
     buf_deinit(&text);
-    *ret_n += add_former(m, service, list + *ret_n, mem);
+    *ret_n += add_previous_callers(m, service, list + *ret_n, mem);
     return list;
 }
 
-bool mesh_addresses_hear(struct mesh_addresses *m, const struct mesh_status *status)
+bool mesh_addresses_on_status(struct mesh_addresses *m, const struct mesh_status *status)
 {
-    bool broken = status->problem.len && !status->goes_on, news = broken && !m->broken;
+    bool broken = status->problem.len && !status->goes_on, became_ready = broken && !m->broken;
 
     m->broken = broken;
     for (uint32_t i = 0; i < status->services_n; i++) {
-        struct numbered *n = find(m, status->services[i].service);
+        struct numbered *n = find_name(m, status->services[i].service);
 
         if (!n)
             continue;
-        news = news || (status->services[i].answers && !n->answers);
-        n->answers = status->services[i].answers;
+        became_ready = became_ready || (status->services[i].answers && !n->listening);
+        n->listening = status->services[i].answers;
     }
-    return news;
+    return became_ready;
 }
 
-bool mesh_answers(const struct mesh_addresses *m, struct bytes service)
+bool mesh_address_is_ready(const struct mesh_addresses *m, struct bytes service)
 {
-    const struct numbered *n = find(m, service);
+    const struct numbered *n = find_name(m, service);
 
-    return m->broken || (n && n->answers);
+    return m->broken || (n && n->listening);
 }
 
 void mesh_address_print(struct buf *out, uint16_t number)
@@ -238,7 +240,7 @@ struct bytes mesh_address_of(struct mesh_addresses *m, struct bytes name, struct
 
 bool mesh_has_number(const struct mesh_addresses *m, struct bytes name)
 {
-    return find(m, name) != NULL;
+    return find_name(m, name) != NULL;
 }
 
 bool mesh_addresses_unsaved(const struct mesh_addresses *m)
@@ -248,7 +250,7 @@ bool mesh_addresses_unsaved(const struct mesh_addresses *m)
 
 struct bytes mesh_addresses_next(const struct mesh_addresses *m, struct bytes name)
 {
-    const struct numbered *n = name.len ? find(m, name) : NULL;
+    const struct numbered *n = name.len ? find_name(m, name) : NULL;
 
     n = n ? TREE_NEXT(numbered_tree, /* tree= */ NULL, (struct numbered *)(uintptr_t)n)
           : TREE_FIRST(numbered_tree, (struct numbered_tree *)(uintptr_t)&m->names);
@@ -267,7 +269,7 @@ void mesh_addresses_save(struct mesh_addresses *m, struct state *state)
 
         if (n->saved)
             continue;
-        buf_str(&name, LOCAL);
+        buf_str(&name, ROW_PREFIX);
         buf_append(&name, n->name.data, n->name.len);
         state_put_local(state, buf_bytes(&name), bytes_of(value, sizeof(value)));
         n->saved = true;

@@ -31,16 +31,16 @@ uint16_t mesh_number_for(struct mesh_addresses *m, const struct service_spec *se
 /* mesh_callers() returns the name and address of each allowed caller, and of MESH_OUTSIDE if the service has an
  * ingress host name. Up to MESH_PREVIOUS_MAX addresses of previous callers follow, without a name if the caller is
  * no longer allowed. Allocates in `mem`. */
-#define MESH_OUTSIDE   "_in"
-#define MESH_FORMER    64u
-#define MESH_CALLED_BY '<' /* separator in SERVICE<CALLER; never part of a service name */
+#define MESH_OUTSIDE      "_in"
+#define MESH_PREVIOUS_MAX 64u
+#define MESH_CALLED_BY    '<' /* separator in SERVICE<CALLER; never part of a service name */
 const struct pair *mesh_callers(struct mesh_addresses *m, const struct service_spec *service,
                                 uint32_t *ret_n, struct arena *mem);
 /* Applies a status report of this host's mesh. Returns true if mesh_address_is_ready() may have become true for a
  * service. */
-bool mesh_addresses_hear(struct mesh_addresses *m, const struct mesh_status *status);
+bool mesh_addresses_on_status(struct mesh_addresses *m, const struct mesh_status *status);
 /* Whether the mesh listens at the service's address, or has failed so that waiting is pointless. */
-bool mesh_answers(const struct mesh_addresses *m, struct bytes service);
+bool mesh_address_is_ready(const struct mesh_addresses *m, struct bytes service);
 /* Prints 127.77.x.y:5480, or nothing if `number` is 0. */
 void mesh_address_print(struct buf *out, uint16_t number);
 /* The name's address as a string in `mem`. */

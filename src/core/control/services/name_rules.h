@@ -10,8 +10,8 @@
 
 /* Whether the name `to` bypasses a restriction that the role has on the service name `from`: a denial, or an
  * exception to a wider rule. *ret is set to the verdict for `from`, with its rule. */
-bool name_rules_escape(const struct role_row *role, struct bytes from, struct bytes to,
-                       struct authority_verdict *ret);
+bool name_rules_is_bypassed(const struct role_row *role, struct bytes from, struct bytes to,
+                            struct authority_verdict *ret);
 
 /* Returns an error message in `mem` if a service's previous name would bypass the role, otherwise NULL. */
 const char *name_rules_validate(const struct catalog *c, const struct role_row *role,

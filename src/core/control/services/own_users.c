@@ -5,7 +5,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-struct taken_ids {
+struct used_ids {
     struct buf ids; /* array of uint32_t */
     bool is_read;
 };
@@ -21,7 +21,7 @@ static bool may_have_own(const struct service_spec *spec)
 }
 
 /* Only a request that needs a new id pays for decoding every specification. */
-static void read_taken(struct taken_ids *taken, const struct catalog *c)
+static void load_used_ids(struct used_ids *used, const struct catalog *c)
 {
     const struct service *s;
 
@@ -30,27 +30,28 @@ static void read_taken(struct taken_ids *taken, const struct catalog *c)
         const struct service_spec *spec = service_spec(c, s);
 
         if (spec && spec->own_user)
-            buf_append(&taken->ids, &spec->own_user, sizeof(spec->own_user));
+            buf_append(&used->ids, &spec->own_user, sizeof(spec->own_user));
     }
-    taken->is_read = true;
+    used->is_read = true;
 }
 
-static bool is_free(const struct taken_ids *taken, uint32_t id)
+static bool is_free(const struct used_ids *used, uint32_t id)
 {
-    for (size_t at = 0; at < taken->ids.len; at += sizeof(id)) {
-        if (memcmp(taken->ids.data + at, &id, sizeof(id)) == 0)
+    for (size_t at = 0; at < used->ids.len; at += sizeof(id)) {
+        if (memcmp(used->ids.data + at, &id, sizeof(id)) == 0)
             return false;
     }
     return id - OWN_USER_FIRST < OWN_USER_COUNT;
 }
 
-static uint32_t take(struct taken_ids *taken, const struct catalog *c, struct rng *rng, uint32_t id)
+static uint32_t allocate_id(struct used_ids *used, const struct catalog *c, struct rng *rng,
+                            uint32_t id)
 {
-    if (!taken->is_read)
-        read_taken(taken, c);
-    while (!is_free(taken, id))
+    if (!used->is_read)
+        load_used_ids(used, c);
+    while (!is_free(used, id))
         id = OWN_USER_FIRST + (uint32_t)rng_below(rng, OWN_USER_COUNT);
-    buf_append(&taken->ids, &id, sizeof(id));
+    buf_append(&used->ids, &id, sizeof(id));
     return id;
 }
 
@@ -76,29 +77,29 @@ static bool is_one_off_of_its_stack(const struct catalog *c, const struct servic
 void own_users_assign(const struct catalog *c, struct rng *rng, struct service_spec *specs,
                       uint32_t n, bool limited)
 {
-    struct taken_ids taken = {0};
+    struct used_ids used = {0};
 
     for (uint32_t k = 0; k < n; k++) {
         struct service_spec *spec = &specs[k];
         const struct service *s = catalog_named(c, spec->name);
-        const struct service_spec *is = s ? service_spec(c, s) : NULL;
+        const struct service_spec *current = s ? service_spec(c, s) : NULL;
         /* A batch step passes through here a second time, without its caller and with the id from the first pass. */
         uint32_t given = limited ? 0 : spec->own_user;
 
-        if (!is && is_one_off_of_its_stack(c, spec))
+        if (!current && is_one_off_of_its_stack(c, spec))
             continue;
         spec->own_user = 0;
-        if (is)
-            spec->own_user = own_users_kept(is, spec);
+        if (current)
+            spec->own_user = own_users_inherit(current, spec);
         if (!spec->own_user && may_have_own(spec) && (limited || given || own_users_is_auto(spec)))
-            spec->own_user = take(&taken, c, rng, given);
+            spec->own_user = allocate_id(&used, c, rng, given);
     }
-    buf_deinit(&taken.ids);
+    buf_deinit(&used.ids);
 }
 
-uint32_t own_users_kept(const struct service_spec *is, const struct service_spec *next)
+uint32_t own_users_inherit(const struct service_spec *current, const struct service_spec *next)
 {
-    return is->own_user && may_have_own(next) ? is->own_user : next->own_user;
+    return current->own_user && may_have_own(next) ? current->own_user : next->own_user;
 }
 
 bool own_users_is_shared(const struct service_spec *spec)

@@ -22,7 +22,7 @@ void own_users_assign(const struct catalog *c, struct rng *rng, struct service_s
                       uint32_t n, bool limited);
 
 /* The own_user that `next` gets when it replaces `current`. */
-uint32_t own_users_kept(const struct service_spec *is, const struct service_spec *next);
+uint32_t own_users_inherit(const struct service_spec *current, const struct service_spec *next);
 
 /* Whether the service runs as the daemon's default user, and so can read the data of all other such services. */
 bool own_users_is_shared(const struct service_spec *spec);

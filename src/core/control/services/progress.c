@@ -8,13 +8,13 @@ kith_time min_up_us(const struct service_spec *spec)
 }
 
 /* Returns false if the host's address has changed and the instance still has the old address. */
-static bool at_its_host(const struct catalog *c, const struct instance *i,
-                        const struct instance_row *says)
+static bool has_current_address(const struct catalog *c, const struct instance *i,
+                                const struct instance_row *row)
 {
     const struct member *m = members_get(c->members, instance_node(i));
 
-    return !m || !m->row || !m->row->host.len || !says->addr.len || says->network.address ||
-           bytes_equal(m->row->host, says->addr);
+    return !m || !m->row || !m->row->host.len || !row->addr.len || row->network.address ||
+           bytes_equal(m->row->host, row->addr);
 }
 
 /* Whether the instance runs the service's desired state. */
@@ -22,14 +22,14 @@ static bool is_current(const struct catalog *c, const struct service *s, const s
                        const struct service_spec *spec, uint64_t values)
 {
     struct arena mem = {0};
-    const struct instance_row *says = instance_says(i, &mem);
-    bool is = ulid_equal(&says->spec, &s->row.spec) &&
-              says->restart_stamp == s->row.restart_stamp &&
-              (!spec || says->done || spec->on_change != ON_CHANGE_RESTART ||
-               (says->values_hash == values && at_its_host(c, i, says)));
+    const struct instance_row *row = instance_decode(i, &mem);
+    bool current = ulid_equal(&row->spec, &s->row.spec) &&
+                   row->restart_stamp == s->row.restart_stamp &&
+                   (!spec || row->done || spec->on_change != ON_CHANGE_RESTART ||
+                    (row->values_hash == values && has_current_address(c, i, row)));
 
     arena_deinit(&mem);
-    return is;
+    return current;
 }
 
 /* In a stack, a new version that exits with status 0 cannot take over from a server that still runs. */
@@ -40,65 +40,66 @@ static bool has_succeeded(const struct catalog *c, const struct instance *i)
     struct slot slot = instance_slot(i);
 
     if (spec && spec->stack.name.len && !i->service->job)
-        return slot_first(c, i->service, &slot) == NULL;
+        return slot_best_instance(c, i->service, &slot) == NULL;
     return i->succeeded && instance_done(i);
 }
 
-static bool is_well(const struct catalog *c, const struct instance *i)
+static bool is_healthy(const struct catalog *c, const struct instance *i)
 {
-    return (!i->young && instance_serves(c, i)) || has_succeeded(c, i);
+    return (!i->young && instance_is_serving(c, i)) || has_succeeded(c, i);
 }
 
 /* Whether the instance is trying to run the current version. A stack's service is not restarted by default, so a
  * single exit with an error counts as a failure of the new version. */
-static bool tries(const struct catalog *c, const struct service *s, const struct instance *i)
+static bool is_trying_new_version(const struct catalog *c, const struct service *s,
+                                  const struct instance *i)
 {
     const struct service_spec *spec = i->done ? service_spec(c, s) : NULL;
-    bool over = i->done && !(spec && spec->stack.name.len && !has_succeeded(c, i));
+    bool finished = i->done && !(spec && spec->stack.name.len && !has_succeeded(c, i));
     struct arena mem = {0};
-    bool does =
-        ulid_equal(instance_spec(i), &s->row.spec) && !over && !instance_says(i, &mem)->waits_n;
+    bool trying = ulid_equal(instance_spec(i), &s->row.spec) && !finished &&
+                  !instance_decode(i, &mem)->waits_n;
 
     arena_deinit(&mem);
-    return does;
+    return trying;
 }
 
-static bool is_well_placed(const struct catalog *c, const struct service *s,
-                           const struct instance *i)
+static bool is_healthy_and_wanted(const struct catalog *c, const struct service *s,
+                                  const struct instance *i)
 {
     struct slot slot = instance_slot(i);
 
-    return service_wants_slot(c, s, &slot) && is_well(c, i);
+    return service_wants_slot(c, s, &slot) && is_healthy(c, i);
 }
 
 uint32_t progress_healthy(const struct catalog *c, const struct service *s)
 {
-    uint32_t well = 0;
+    uint32_t healthy = 0;
     struct instance *i;
 
     INSTANCES_FOREACH (i, service_instances(s))
-        well += is_well_placed(c, s, i);
-    return well;
+        healthy += is_healthy_and_wanted(c, s, i);
+    return healthy;
 }
 
-static uint64_t values_wanted(const struct catalog *c, const struct service_spec *spec)
+static uint64_t desired_values_hash(const struct catalog *c, const struct service_spec *spec)
 {
     return spec && spec->on_change == ON_CHANGE_RESTART ? values_hash(c, spec) : 0;
 }
 
-static void count_well(const struct catalog *c, const struct service *s, struct progress *ret)
+static void count_healthy(const struct catalog *c, const struct service *s, struct progress *ret)
 {
     const struct service_spec *spec = service_spec(c, s);
-    uint64_t values = values_wanted(c, spec);
+    uint64_t values = desired_values_hash(c, spec);
     struct instance *i;
 
     INSTANCES_FOREACH (i, service_instances(s)) {
-        if (!is_well_placed(c, s, i))
+        if (!is_healthy_and_wanted(c, s, i))
             continue;
-        ret->well++;
+        ret->healthy++;
         if (is_current(c, s, i, spec, values))
-            ret->changed++;
-        else if (!ret->next && node_lives(c, instance_node(i)))
+            ret->updated++;
+        else if (!ret->next && node_is_alive(c, instance_node(i)))
             ret->next = i;
     }
 }
@@ -107,13 +108,13 @@ uint32_t progress_rank(const struct catalog *c, const struct service *s,
                        const struct ulid *instance)
 {
     const struct service_spec *spec = service_spec(c, s);
-    uint64_t values = values_wanted(c, spec);
+    uint64_t values = desired_values_hash(c, spec);
     uint32_t rank = 0;
     struct instance *i;
 
     INSTANCES_FOREACH (i, service_instances(s)) {
-        if (!is_well_placed(c, s, i) || is_current(c, s, i, spec, values) ||
-            !node_lives(c, instance_node(i)))
+        if (!is_healthy_and_wanted(c, s, i) || is_current(c, s, i, spec, values) ||
+            !node_is_alive(c, instance_node(i)))
             continue;
         if (ulid_equal(instance_id(i), instance))
             return rank;
@@ -123,34 +124,35 @@ uint32_t progress_rank(const struct catalog *c, const struct service *s,
 }
 
 /* Whether the placed instance has completed successfully, regardless of the state of its host. */
-static bool is_over(const struct catalog *c, const struct placement *p)
+static bool is_completed(const struct catalog *c, const struct placement *p)
 {
-    const struct instance *i = catalog_placed(c, p);
+    const struct instance *i = catalog_placed_instance(c, p);
 
     return i && i->succeeded && instance_done(i);
 }
 
-void progress_look(const struct catalog *c, const struct service *s, struct progress *ret)
+void progress_compute(const struct catalog *c, const struct service *s, struct progress *ret)
 {
     struct placement *p;
     uint32_t placed = 0;
 
     *ret = (struct progress){.wanted = service_wanted(c, s)};
-    count_well(c, s, ret);
+    count_healthy(c, s, ret);
     TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
     {
         if (!service_wants_slot(c, s, &p->slot) || ulid_is_zero(&p->row.node) ||
-            (!node_lives(c, &p->row.node) && !placement_answers(c, p) && !is_over(c, p)))
+            (!node_is_alive(c, &p->row.node) && !placement_is_responding(c, p) &&
+             !is_completed(c, p)))
             continue;
-        const struct instance *i = catalog_placed(c, p);
+        const struct instance *i = catalog_placed_instance(c, p);
 
         placed++;
-        if (!i || is_well(c, i))
+        if (!i || is_healthy(c, i))
             continue;
-        if (!ret->sick)
-            ret->sick = i;
-        if (!ret->tries && tries(c, s, i))
-            ret->tries = i;
+        if (!ret->unhealthy)
+            ret->unhealthy = i;
+        if (!ret->unhealthy_new && is_trying_new_version(c, s, i))
+            ret->unhealthy_new = i;
     }
     ret->lost = ret->wanted > placed ? ret->wanted - placed : 0;
 }
@@ -159,6 +161,6 @@ bool progress_settled(const struct catalog *c, const struct service *s, const st
 {
     if (s->job)
         return service_spec(c, s)->job.kind != JOB_KIND_ONCE || service_succeeded(s);
-    return p->changed == p->wanted &&
-           service_running(c, s) + service_finished(s, /* well= */ true) == p->wanted;
+    return p->updated == p->wanted &&
+           service_running(c, s) + service_count_done(s, /* succeeded= */ true) == p->wanted;
 }

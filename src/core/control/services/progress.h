@@ -12,17 +12,17 @@
 
 struct progress {
     uint32_t wanted;  /* desired slots */
-    uint32_t well;    /* healthy slots */
-    uint32_t changed; /* healthy slots that run the desired state */
+    uint32_t healthy; /* healthy slots */
+    uint32_t updated; /* healthy slots that run the desired state */
     uint32_t lost;    /* slots without a live host */
     /* Each is the first such instance on a live host, in slot order, or NULL. */
-    const struct instance *next; /* healthy but outdated: the next to update */
-    const struct instance *sick; /* placed but unhealthy */
+    const struct instance *next;      /* healthy but outdated: the next to update */
+    const struct instance *unhealthy; /* placed but unhealthy */
     /* Unhealthy, on the current version, and not waiting for dependencies. */
-    const struct instance *tries;
+    const struct instance *unhealthy_new;
 };
 
-void progress_look(const struct catalog *c, const struct service *s, struct progress *ret);
+void progress_compute(const struct catalog *c, const struct service *s, struct progress *ret);
 /* Counts only the healthy slots. Cheaper than progress_compute(). */
 uint32_t progress_healthy(const struct catalog *c, const struct service *s);
 /* progress_rank() returns an instance's position among the healthy but outdated instances: 0 for `next`. */
@@ -30,9 +30,9 @@ uint32_t progress_healthy(const struct catalog *c, const struct service *s);
 uint32_t progress_rank(const struct catalog *c, const struct service *s,
                        const struct ulid *instance);
 /* Whether the service has several slots, and only `next` is healthy. */
-static inline bool progress_hangs_on_one(const struct progress *p)
+static inline bool progress_is_last_healthy(const struct progress *p)
 {
-    return p->wanted > 1 && p->well == 1 && p->next;
+    return p->wanted > 1 && p->healthy == 1 && p->next;
 }
 
 /* Whether the service has converged on its desired state, with no surplus instances. */

@@ -44,7 +44,7 @@ bool references_next(const struct service_spec *spec, uint32_t *at, struct refer
 }
 
 /* Returns the field of the specification that uses `name`, or NULL. */
-static const char *key_of(const struct service_spec *spec, struct bytes name)
+static const char *find_field_using(const struct service_spec *spec, struct bytes name)
 {
     struct reference ref;
 
@@ -63,7 +63,7 @@ static const char *key_of(const struct service_spec *spec, struct bytes name)
 
 bool references_have(const struct service_spec *spec, struct bytes name)
 {
-    return key_of(spec, name) != NULL;
+    return find_field_using(spec, name) != NULL;
 }
 
 const struct service *references_holder(const struct catalog *c, struct bytes name,
@@ -73,7 +73,7 @@ const struct service *references_holder(const struct catalog *c, struct bytes na
 
     SERVICES_FOREACH(s, c)
     {
-        *ret_key = s->known ? key_of(service_spec(c, s), name) : NULL;
+        *ret_key = s->known ? find_field_using(service_spec(c, s), name) : NULL;
         if (*ret_key)
             return s;
     }
@@ -93,7 +93,7 @@ const struct service_spec *references_spec(const struct catalog *c, const struct
     return named;
 }
 
-bool references_are_one(const struct catalog *c, struct bytes a, struct bytes b)
+bool references_same_service(const struct catalog *c, struct bytes a, struct bytes b)
 {
     const struct service *s = c->renamed.count ? catalog_find(c, a) : NULL;
 

@@ -32,7 +32,7 @@ const struct service_spec *references_spec(const struct catalog *c, const struct
 
 /* Whether the names are equal or belong to the same service. If `b` is a service of a stack, `a` is compared with
  * its data name instead. */
-bool references_are_one(const struct catalog *c, struct bytes a, struct bytes b);
+bool references_same_service(const struct catalog *c, struct bytes a, struct bytes b);
 
 /* Suggests the service name that is closest to a mistyped name. Allocated in `mem`; empty if none is close. */
 struct bytes references_nearest(const struct catalog *c, struct bytes name, struct arena *mem);

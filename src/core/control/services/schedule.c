@@ -5,7 +5,8 @@
 #define EVERY_MIN_MS 1000
 
 /* The latest cron time in (after_s, now_s], or INT64_MAX. Searches backwards in doubling steps, then scans forward. */
-static int64_t last_of(const struct cron *c, const struct tz *tz, int64_t after_s, int64_t now_s)
+static int64_t find_last_due(const struct cron *c, const struct tz *tz, int64_t after_s,
+                             int64_t now_s)
 {
     int64_t last_s = INT64_MAX;
 
@@ -18,7 +19,7 @@ static int64_t last_of(const struct cron *c, const struct tz *tz, int64_t after_
     return last_s;
 }
 
-static void look_at_cron(const struct job_spec *job, const struct tz *tz, int64_t after_ms,
+static void compute_cron(const struct job_spec *job, const struct tz *tz, int64_t after_ms,
                          int64_t now_ms, struct schedule *ret)
 {
     struct cron c;
@@ -26,20 +27,20 @@ static void look_at_cron(const struct job_spec *job, const struct tz *tz, int64_
     if (cron_parse(&c, job->cron))
         return;
     int64_t now_s = now_ms / 1000, next_s = cron_next(&c, tz, now_s);
-    int64_t last_s = after_ms < now_ms ? last_of(&c, tz, after_ms / 1000, now_s) : INT64_MAX;
+    int64_t last_s = after_ms < now_ms ? find_last_due(&c, tz, after_ms / 1000, now_s) : INT64_MAX;
 
     ret->due_ms = last_s == INT64_MAX ? 0 : last_s * 1000;
     ret->next_ms = next_s == INT64_MAX ? INT64_MAX : next_s * 1000;
 }
 
-void schedule_look(const struct job_spec *job, const struct tz *tz, int64_t first_ms,
-                   int64_t after_ms, int64_t now_ms, struct schedule *ret)
+void schedule_compute(const struct job_spec *job, const struct tz *tz, int64_t first_ms,
+                      int64_t after_ms, int64_t now_ms, struct schedule *ret)
 {
     int64_t every_ms = (int64_t)job->every_ms;
 
     *ret = (struct schedule){.next_ms = INT64_MAX};
     if (job->kind == JOB_KIND_CRON) {
-        look_at_cron(job, tz, after_ms, now_ms, ret);
+        compute_cron(job, tz, after_ms, now_ms, ret);
     } else if (job->kind == JOB_KIND_EVERY && now_ms < first_ms) {
         ret->next_ms = first_ms + every_ms; /* `first_ms` came from a clock that was ahead */
     } else if (job->kind == JOB_KIND_EVERY) {
@@ -50,7 +51,7 @@ void schedule_look(const struct job_spec *job, const struct tz *tz, int64_t firs
     }
 }
 
-const char *schedule_problem(const struct job_spec *job)
+const char *schedule_validate(const struct job_spec *job)
 {
     struct cron c;
 

@@ -13,10 +13,10 @@ struct schedule {
 };
 
 /* `first_ms` is the origin of an `every` interval. `job` must have passed schedule_validate(). */
-void schedule_look(const struct job_spec *job, const struct tz *tz, int64_t first_ms,
-                   int64_t after_ms, int64_t now_ms, struct schedule *ret);
+void schedule_compute(const struct job_spec *job, const struct tz *tz, int64_t first_ms,
+                      int64_t after_ms, int64_t now_ms, struct schedule *ret);
 
 /* Returns an error message for the user, or NULL if the schedule is valid. */
-const char *schedule_problem(const struct job_spec *job);
+const char *schedule_validate(const struct job_spec *job);
 
 #endif

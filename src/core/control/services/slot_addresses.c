@@ -6,13 +6,13 @@
 
 /* The port that the host assigned, or else the port in the specification; 0 if unknown. */
 static uint32_t port_of(const struct catalog *c, const struct service *s,
-                        const struct instance_row *says, struct bytes name)
+                        const struct instance_row *row, struct bytes name)
 {
     const struct service_spec *spec = service_spec(c, s);
 
-    for (uint32_t k = 0; says && k < says->ports_n; k++) {
-        if (bytes_equal(says->ports[k].name, name))
-            return says->ports[k].port;
+    for (uint32_t k = 0; row && k < row->ports_n; k++) {
+        if (bytes_equal(row->ports[k].name, name))
+            return row->ports[k].port;
     }
     for (uint32_t k = 0; spec && k < spec->ports_n; k++) {
         if (bytes_equal(spec->ports[k].name, name))
@@ -22,12 +22,12 @@ static uint32_t port_of(const struct catalog *c, const struct service *s,
 }
 
 static struct bytes host_of(const struct catalog *c, const struct placement *p,
-                            const struct instance_row *says)
+                            const struct instance_row *row)
 {
     const struct member *m = members_get(c->members, &p->row.node);
 
-    if (says && says->addr.len)
-        return says->addr;
+    if (row && row->addr.len)
+        return row->addr;
     return m && m->row ? m->row->host : (struct bytes){0};
 }
 
@@ -41,11 +41,11 @@ void slot_address_print(struct buf *out, const struct catalog *c, const struct s
         return;
     struct slot slot = slot_ordinal(number);
     const struct placement *p = s ? catalog_placement(s, &slot) : NULL;
-    const struct instance *i = p ? catalog_placed(c, p) : NULL;
+    const struct instance *i = p ? catalog_placed_instance(c, p) : NULL;
     struct arena mem = {0};
-    const struct instance_row *says = i ? instance_says(i, &mem) : NULL;
-    struct bytes host = p ? host_of(c, p, says) : (struct bytes){0};
-    uint32_t port = host.len ? port_of(c, s, says, name) : 0;
+    const struct instance_row *row = i ? instance_decode(i, &mem) : NULL;
+    struct bytes host = p ? host_of(c, p, row) : (struct bytes){0};
+    uint32_t port = host.len ? port_of(c, s, row, name) : 0;
 
     if (port)
         hostport_print(out, host, port);

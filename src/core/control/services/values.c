@@ -28,18 +28,18 @@ static void add_endpoint(struct buf *out, const struct catalog *c, struct bytes 
     if (!s)
         return;
     INSTANCES_FOREACH (i, service_instances(s)) {
-        if (!instance_serves(c, i))
+        if (!instance_is_serving(c, i))
             continue;
         if (!first)
             buf_byte(out, ',');
         first = false;
-        const struct instance_row *says = instance_says(i, &mem);
-        print(out, says->addr, says->ports_n ? says->ports[0].port : 0);
+        const struct instance_row *row = instance_decode(i, &mem);
+        print(out, row->addr, row->ports_n ? row->ports[0].port : 0);
     }
     arena_deinit(&mem);
 }
 
-static void port(struct buf *out, const struct values *v, struct bytes name)
+static void print_port(struct buf *out, const struct values *v, struct bytes name)
 {
     for (uint32_t i = 0; i < v->ports_n; i++) {
         if (bytes_equal(v->ports[i].name, name))
@@ -73,8 +73,8 @@ static void add_mesh(struct buf *out, const struct values *v, struct bytes servi
     uint16_t number =
         spec ? mesh_number_for(v->mesh, spec, v->service) : mesh_number(v->mesh, service);
 
-    if (v->mesh_at && number)
-        buf_printf(out, "%s:%u", ipv4_text(v->mesh_at).s, number);
+    if (v->mesh_ipv4 && number)
+        buf_printf(out, "%s:%u", ipv4_text(v->mesh_ipv4).s, number);
     else
         mesh_address_print(out, number);
 }
@@ -87,7 +87,8 @@ static void add_token(struct buf *out, const struct values *v)
 }
 
 /* Returns false if this module does not resolve the variable. */
-static bool expand(struct buf *out, const struct values *v, const struct variable *variable)
+static bool expand_variable(struct buf *out, const struct values *v,
+                            const struct variable *variable)
 {
     if (!variable->closed)
         return false;
@@ -108,7 +109,7 @@ static bool expand(struct buf *out, const struct values *v, const struct variabl
     else if (bytes_equal_str(variable->name, "mesh"))
         add_mesh(out, v, variable->arg);
     else if (bytes_equal_str(variable->name, "port"))
-        port(out, v, variable->arg);
+        print_port(out, v, variable->arg);
     else if (bytes_equal_str(variable->name, "messages"))
         bus_value_print(out, v, variable->arg);
     else
@@ -124,7 +125,7 @@ struct bytes values_resolve(const struct values *v, struct bytes text, struct ar
 
     while (variable_next(text, variable.end, &variable)) {
         buf_append(&out, text.data + copied, variable.start - copied);
-        if (!expand(&out, v, &variable))
+        if (!expand_variable(&out, v, &variable))
             buf_append(&out, text.data + variable.start, variable.end - variable.start);
         copied = variable.end;
     }
@@ -136,7 +137,7 @@ struct bytes values_resolve(const struct values *v, struct bytes text, struct ar
     return ret;
 }
 
-static bool names_address(struct bytes text)
+static bool has_addr_variable(struct bytes text)
 {
     struct variable variable = {0};
 
@@ -147,17 +148,17 @@ static bool names_address(struct bytes text)
     return false;
 }
 
-bool values_name_address(const struct service_spec *spec)
+bool values_uses_address(const struct service_spec *spec)
 {
-    bool does = false;
+    bool found = false;
 
-    for (uint32_t i = 0; i < spec->argv_n && !does; i++)
-        does = names_address(spec->argv[i]);
-    for (uint32_t i = 0; i < spec->env_n && !does; i++)
-        does = names_address(spec->env[i].value);
-    for (uint32_t i = 0; i < spec->files_n && !does; i++)
-        does = names_address(spec->files[i].text);
-    return does;
+    for (uint32_t i = 0; i < spec->argv_n && !found; i++)
+        found = has_addr_variable(spec->argv[i]);
+    for (uint32_t i = 0; i < spec->env_n && !found; i++)
+        found = has_addr_variable(spec->env[i].value);
+    for (uint32_t i = 0; i < spec->files_n && !found; i++)
+        found = has_addr_variable(spec->files[i].text);
+    return found;
 }
 
 /* State of a walk over the variables of a specification. */
@@ -182,13 +183,13 @@ static bool is_needed(const struct service_spec *spec, struct bytes service)
 
 /* An optional dependency counts as absent immediately if it should not run, and otherwise after VALUES_ABSENT_AFTER
  * without a serving instance. */
-static bool is_absent_for_good(struct walk *w, const struct service *s)
+static bool counts_as_absent(struct walk *w, const struct service *s)
 {
     if (!s || !service_wanted(w->catalog, s))
         return true;
     if (service_serving(w->catalog, s))
         return false;
-    kith_time at_us = s->healthy_changed_us + VALUES_ABSENT;
+    kith_time at_us = s->healthy_changed_us + VALUES_ABSENT_AFTER;
 
     if (w->now_us < at_us)
         *w->at_us = kith_time_min(*w->at_us, at_us);
@@ -208,7 +209,7 @@ static void walk_endpoint(struct walk *w, struct bytes service)
     }
     if (s && service_ready(w->catalog, s, w->now_us, w->at_us))
         return;
-    if (is_needed(w->spec, service) || !is_absent_for_good(w, s))
+    if (is_needed(w->spec, service) || !counts_as_absent(w, s))
         w->settled = false;
 }
 
@@ -244,7 +245,7 @@ static void walk_text(struct walk *w, struct bytes text)
         else if (variable.closed && bytes_equal_str(variable.name, "slot") && variable.arg.len)
             walk_slot(w, variable.arg);
         else if (variable.closed && bytes_equal_str(variable.name, "messages") && w->out)
-            bus_values_changing(w->out, w->catalog, variable.arg);
+            bus_value_print_mutable(w->out, w->catalog, variable.arg);
     }
 }
 
@@ -282,7 +283,7 @@ uint64_t values_hash(const struct catalog *c, const struct service_spec *spec)
     return hash_values(c, spec, /* files= */ false);
 }
 
-uint64_t values_of_files(const struct catalog *c, const struct service_spec *spec)
+uint64_t values_files_hash(const struct catalog *c, const struct service_spec *spec)
 {
     return hash_values(c, spec, /* files= */ true);
 }

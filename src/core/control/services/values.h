@@ -15,18 +15,18 @@
 #include "core/control/services/mesh_addresses.h"
 
 /* An optional dependency (`wants`) that should run counts as absent after being down for this long. */
-#define VALUES_ABSENT (30 * KITH_SEC)
+#define VALUES_ABSENT_AFTER (30 * KITH_SEC)
 
 struct values {
     /* IPv4 address of the mesh for a container on a private network; 0 for loopback. */
-    uint32_t mesh_at;
+    uint32_t mesh_ipv4;
     const struct catalog *catalog;
     struct mesh_addresses *mesh;
-    const struct key32 *bus;          /* from bus_keys_derive() */
-    const struct bearer_place *place; /* for ${token} */
-    const struct key32 *token_key;    /* for ${token}; may be NULL */
-    int64_t token_ms;                 /* for ${token}: identifies the instance's start */
-    struct bytes service;             /* the service's name */
+    const struct key32 *bus;           /* from bus_keys_derive() */
+    const struct bearer_origin *place; /* for ${token} */
+    const struct key32 *token_key;     /* for ${token}; may be NULL */
+    int64_t token_ms;                  /* for ${token}: identifies the instance's start */
+    struct bytes service;              /* the service's name */
     struct bytes addr;
     const struct bound_port *ports;
     uint32_t ports_n;
@@ -36,7 +36,7 @@ struct values {
 };
 
 /* Whether the arguments, environment or files of the specification use ${addr}. */
-bool values_name_address(const struct service_spec *spec);
+bool values_uses_address(const struct service_spec *spec);
 
 struct bytes values_resolve(const struct values *v, struct bytes text, struct arena *mem);
 
@@ -49,7 +49,7 @@ bool values_settled(const struct catalog *c, const struct service_spec *spec, ki
 
 /* Like the two functions above, for the variables in files and a container's hosts file (rendering.h). Changes to
  * these cause no restart. */
-uint64_t values_of_files(const struct catalog *c, const struct service_spec *spec);
+uint64_t values_files_hash(const struct catalog *c, const struct service_spec *spec);
 bool values_files_settled(const struct catalog *c, const struct service_spec *spec,
                           kith_time now_us, kith_time *at_us);
 

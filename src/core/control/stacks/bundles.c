@@ -81,16 +81,16 @@ bool bundles_seal(struct sealed_bundle *ret, struct turn *t, const struct stack_
                   struct bytes stack, const struct bundle *bundle, struct arena *mem)
 {
     struct buf plain = {0};
-    struct key32 once;
+    struct key32 one_time_key;
 
     bundle_encode(&plain, bundle);
     bool fits = plain.len <= SEALED_BUNDLE_MAX;
 
     *ret = (struct sealed_bundle){.key = key->name, .nonce = turn_ulid(t)};
-    bundle_key(&once, &key->key, &ret->nonce);
+    bundle_key(&one_time_key, &key->key, &ret->nonce);
     if (fits)
-        ret->value = sealed_value(stack, buf_bytes(&plain), &once, mem);
-    keys_wipe(&once, sizeof(once));
+        ret->value = sealed_value(stack, buf_bytes(&plain), &one_time_key, mem);
+    keys_wipe(&one_time_key, sizeof(one_time_key));
     keys_wipe(plain.data, plain.len);
     buf_deinit(&plain);
     return fits;
@@ -99,7 +99,7 @@ bool bundles_seal(struct sealed_bundle *ret, struct turn *t, const struct stack_
 const char *bundles_open(struct bundle *ret, const struct context *c, const struct state *state,
                          const struct service_spec *spec, struct arena *mem)
 {
-    struct key32 stack_key, once;
+    struct key32 stack_key, one_time_key;
     struct wire_error err;
     struct bytes plain;
 
@@ -108,16 +108,17 @@ const char *bundles_open(struct bundle *ret, const struct context *c, const stru
         return NULL;
     if (!read_key(&stack_key, c, state, spec->sealed.key, mem))
         return "this host does not have the stack's key yet: a host that has it must be up";
-    bundle_key(&once, &stack_key, &spec->sealed.nonce);
-    bool opens = sealed_value_open(&plain, spec->stack.name, spec->sealed.value, &once, mem) &&
-                 bundle_decode(ret, plain, mem, &err) == 0;
+    bundle_key(&one_time_key, &stack_key, &spec->sealed.nonce);
+    bool opens =
+        sealed_value_open(&plain, spec->stack.name, spec->sealed.value, &one_time_key, mem) &&
+        bundle_decode(ret, plain, mem, &err) == 0;
 
     keys_wipe(&stack_key, sizeof(stack_key));
-    keys_wipe(&once, sizeof(once));
+    keys_wipe(&one_time_key, sizeof(one_time_key));
     return opens ? NULL : "it is damaged or belongs to another stack: deploy again";
 }
 
-static void wipe(struct bytes value)
+static void wipe_value(struct bytes value)
 {
     if (value.len)
         keys_wipe((void *)(uintptr_t)value.data, value.len);
@@ -126,13 +127,13 @@ static void wipe(struct bytes value)
 void bundles_wipe(const struct bundle *bundle)
 {
     for (uint32_t k = 0; k < bundle->env_n; k++)
-        wipe(bundle->env[k].value);
+        wipe_value(bundle->env[k].value);
     for (uint32_t k = 0; k < bundle->files_n; k++)
-        wipe(bundle->files[k].value);
+        wipe_value(bundle->files[k].value);
     for (uint32_t k = 0; k < bundle->entrypoint_n; k++)
-        wipe(bundle->entrypoint[k]);
+        wipe_value(bundle->entrypoint[k]);
     for (uint32_t k = 0; k < bundle->command_n; k++)
-        wipe(bundle->command[k]);
+        wipe_value(bundle->command[k]);
     for (uint32_t k = 0; k < bundle->healthcheck_n; k++)
-        wipe(bundle->healthcheck[k]);
+        wipe_value(bundle->healthcheck[k]);
 }

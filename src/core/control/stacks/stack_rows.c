@@ -18,7 +18,7 @@ bool stack_row_get(const struct state *state, enum stack_row_kind kind, struct b
     struct row row;
 
     *ret = (struct stack_row){0};
-    return state_look(state, TABLE_ID_STACK, key_of(kind, name, mem), &row) &&
+    return state_get_into(state, TABLE_ID_STACK, key_of(kind, name, mem), &row) &&
            stack_row_decode(ret, arena_bytes(mem, row.value), mem, &err) == 0;
 }
 
@@ -45,11 +45,11 @@ void stack_row_put(struct context *c, struct turn *t, enum stack_row_kind kind, 
     struct arena mem = {0};
     struct bytes key = key_of(kind, name, &mem);
     struct buf value = {0};
-    struct row held;
+    struct row existing;
 
     stack_row_encode(&value, row);
-    if (!state_look(t->state, TABLE_ID_STACK, key, &held) ||
-        !bytes_equal(held.value, buf_bytes(&value)))
+    if (!state_get_into(t->state, TABLE_ID_STACK, key, &existing) ||
+        !bytes_equal(existing.value, buf_bytes(&value)))
         (void)context_put(c, t, TABLE_ID_STACK, key, buf_bytes(&value), /* major= */ 0);
     buf_deinit(&value);
     arena_deinit(&mem);
@@ -60,9 +60,9 @@ void stack_row_delete(struct context *c, struct turn *t, enum stack_row_kind kin
 {
     struct arena mem = {0};
     struct bytes key = key_of(kind, name, &mem);
-    struct row held;
+    struct row existing;
 
-    if (state_look(t->state, TABLE_ID_STACK, key, &held))
+    if (state_get_into(t->state, TABLE_ID_STACK, key, &existing))
         (void)context_delete(c, t, TABLE_ID_STACK, key, /* major= */ 0);
     arena_deinit(&mem);
 }
@@ -97,12 +97,12 @@ struct stack_names stack_owned(const struct state *state, enum stack_row_kind ki
 struct bytes stack_data_name(struct bytes service, const struct ulid *stack_id, struct arena *mem)
 {
     struct ulid_text id = ulid_text(stack_id);
-    size_t room = SERVICE_SPEC_FOLDER_MAX - ID_TAIL_LEN - 2;
+    size_t max_len = SERVICE_SPEC_FOLDER_MAX - ID_TAIL_LEN - 2;
 
-    if (service.len > room) /* add a hash: long names may differ only in their suffix */
-        service =
-            bytes_str(arena_printf(mem, "%.*s-%016llx", (int)room - 17, (const char *)service.data,
-                                   (unsigned long long)hash64(service)));
+    if (service.len > max_len) /* add a hash: long names may differ only in their suffix */
+        service = bytes_str(arena_printf(mem, "%.*s-%016llx", (int)max_len - 17,
+                                         (const char *)service.data,
+                                         (unsigned long long)hash64(service)));
     return bytes_str(
         arena_printf(mem, BYTES_FMT "_%s", BYTES_ARG(service), id.s + ULID_TEXT_LEN - ID_TAIL_LEN));
 }

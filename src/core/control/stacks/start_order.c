@@ -1,33 +1,34 @@
 #include "core/control/stacks/start_order.h"
 
-static bool is_current(const struct instance *i, const struct instance_row *says,
+static bool is_current(const struct instance *i, const struct instance_row *row,
                        const struct ulid *spec_id)
 {
-    return ulid_equal(&says->spec, spec_id) && says->restart_stamp == i->service->row.restart_stamp;
+    return ulid_equal(&row->spec, spec_id) && row->restart_stamp == i->service->row.restart_stamp;
 }
 
-struct standing {
+struct dependency_state {
     bool started, healthy, failed;
 };
 
-static struct standing standing_of(const struct catalog *c, const struct service *s)
+static struct dependency_state get_dependency_state(const struct catalog *c,
+                                                    const struct service *s)
 {
-    struct standing is = {0};
+    struct dependency_state state = {0};
     struct arena mem = {0};
     const struct instance *i;
 
     INSTANCES_FOREACH (i, service_instances(s)) {
-        const struct instance_row *says = instance_says(i, &mem);
+        const struct instance_row *row = instance_decode(i, &mem);
 
-        if (!is_current(i, says, &s->row.spec))
+        if (!is_current(i, row, &s->row.spec))
             continue;
-        is.started |= i->done || (instance_runs(c, i) && says->pid);
-        is.healthy |= instance_healthy(c, i);
-        is.failed |= (i->done && !i->succeeded) || i->state == INSTANCE_STATE_FAILED ||
-                     i->state == INSTANCE_STATE_UNHEALTHY;
+        state.started |= i->done || (instance_is_running(c, i) && row->pid);
+        state.healthy |= instance_healthy(c, i);
+        state.failed |= (i->done && !i->succeeded) || i->state == INSTANCE_STATE_FAILED ||
+                        i->state == INSTANCE_STATE_UNHEALTHY;
     }
     arena_deinit(&mem);
-    return is;
+    return state;
 }
 
 static bool has_completed(const struct catalog *c, const struct service *s)
@@ -37,10 +38,10 @@ static bool has_completed(const struct catalog *c, const struct service *s)
     if (!ulid_equal(&applied, &s->row.spec)) /* rolled back: the applied version did not complete */
         return false;
     return s->job ? service_succeeded(s)
-                  : service_finished(s, /* well= */ true) >= service_wanted(c, s);
+                  : service_count_done(s, /* succeeded= */ true) >= service_wanted(c, s);
 }
 
-static bool holds(const struct catalog *c, const struct start_dependency *d)
+static bool is_satisfied(const struct catalog *c, const struct start_dependency *d)
 {
     const struct service *s = catalog_find(c, d->service);
 
@@ -48,20 +49,20 @@ static bool holds(const struct catalog *c, const struct start_dependency *d)
         return d->optional;
     if (!s->job && !service_wanted(c, s))
         return true;
-    struct standing is = standing_of(c, s);
+    struct dependency_state state = get_dependency_state(c, s);
 
-    if (d->optional && is.failed)
+    if (d->optional && state.failed)
         return true;
     if (d->condition == START_CONDITION_COMPLETED)
         return has_completed(c, s);
-    return s->job || (d->condition == START_CONDITION_HEALTHY ? is.healthy : is.started);
+    return s->job || (d->condition == START_CONDITION_HEALTHY ? state.healthy : state.started);
 }
 
 const struct start_dependency *start_order_unmet(const struct catalog *c,
                                                  const struct service_spec *spec)
 {
     for (uint32_t k = 0; k < spec->depends_on_n; k++) {
-        if (!holds(c, &spec->depends_on[k]))
+        if (!is_satisfied(c, &spec->depends_on[k]))
             return &spec->depends_on[k];
     }
     return NULL;
@@ -77,9 +78,9 @@ bool start_order_has_begun(const struct service *s, const struct ulid *spec_id,
     INSTANCES_FOREACH (i, service_instances(s)) {
         if (begun || (self && ulid_equal(instance_id(i), self)))
             continue;
-        const struct instance_row *says = instance_says(i, &mem);
+        const struct instance_row *row = instance_decode(i, &mem);
 
-        begun = says->started_ms && !says->waits_n && is_current(i, says, spec_id);
+        begun = row->started_ms && !row->waits_n && is_current(i, row, spec_id);
     }
     arena_deinit(&mem);
     return begun;

@@ -21,7 +21,7 @@ static enum backup_state state_of(const struct listing *l, const struct service 
 {
     const struct backup_spec *backup = service_spec(&l->c->catalog, s)->backup;
 
-    if (!node_lives(&l->c->catalog, &scope->node))
+    if (!node_is_alive(&l->c->catalog, &scope->node))
         return BACKUP_STATE_UNAVAILABLE;
     if (status->activity >= BACKUP_ACTIVITY_FETCHING)
         return BACKUP_STATE_RESTORING;
@@ -56,9 +56,9 @@ static struct bytes message_of(struct listing *l, const struct service *s,
     return wire_text_make(&l->mem, bytes_str(text ? text : ""), BACKUP_INFO_MESSAGE_MAX);
 }
 
-static struct backup_info describe(struct listing *l, const struct service *s,
-                                   const struct backup_scope *scope,
-                                   const struct backup_status_row *status)
+static struct backup_info describe_backup(struct listing *l, const struct service *s,
+                                          const struct backup_scope *scope,
+                                          const struct backup_status_row *status)
 {
     const struct service_spec *spec = service_spec(&l->c->catalog, s);
     struct bytes *parts = arena_array(&l->mem, scope->parts_n, sizeof(*parts));
@@ -99,13 +99,13 @@ static void add_service(struct listing *l, const struct service *s, bool is_name
         struct backup_status_row status =
             backup_status_of(l->t->state, &s->id, &scopes[k].slot, &l->mem);
 
-        info = describe(l, s, &scopes[k], &status);
+        info = describe_backup(l, s, &scopes[k], &status);
         if (s->backed_up || is_named)
             buf_append(&l->items, &info, sizeof(info));
     }
 }
 
-static int compare(const void *a, const void *b)
+static int compare_backups(const void *a, const void *b)
 {
     const struct backup_info *x = a, *y = b;
     int order = bytes_compare(x->service, y->service);
@@ -115,7 +115,7 @@ static int compare(const void *a, const void *b)
     return bytes_compare(x->slot, y->slot);
 }
 
-static void answer(struct listing *l, struct turn *t, const struct incoming *in)
+static void send_listing(struct listing *l, struct turn *t, const struct incoming *in)
 {
     struct bytes copy = buf_bytes(&l->items);
     size_t n = copy.len / sizeof(struct backup_info);
@@ -126,13 +126,13 @@ static void answer(struct listing *l, struct turn *t, const struct incoming *in)
         return;
     }
     if (n)
-        qsort(l->items.data, n, sizeof(struct backup_info), compare);
+        qsort(l->items.data, n, sizeof(struct backup_info), compare_backups);
     backup_list_encode(&out, &(struct backup_list){(const void *)copy.data, (uint32_t)n});
     reply_send(t, in, WIRE_BACKUP_LIST, &out);
     buf_deinit(&out);
 }
 
-void backup_list_answer(const struct context *c, struct turn *t, const struct incoming *in)
+void backup_list_respond(const struct context *c, struct turn *t, const struct incoming *in)
 {
     struct listing l = {.c = c, .t = t};
     struct get_backups request;
@@ -144,14 +144,14 @@ void backup_list_answer(const struct context *c, struct turn *t, const struct in
     } else if (!request.service.len) {
         SERVICES_FOREACH(s, &c->catalog)
         {
-            if (s->backed_up && service_kept(&c->catalog, s))
+            if (s->backed_up && service_exists(&c->catalog, s))
                 add_service(&l, s, /* is_named= */ false);
         }
-        answer(&l, t, in);
+        send_listing(&l, t, in);
     } else if ((s = catalog_find(&c->catalog, request.service)) != NULL &&
-               service_kept(&c->catalog, s)) {
+               service_exists(&c->catalog, s)) {
         add_service(&l, s, /* is_named= */ true);
-        answer(&l, t, in);
+        send_listing(&l, t, in);
     } else {
         turn_fail(t, in, FAIL_CODE_NOT_FOUND, "there is no service " BYTES_FMT,
                   BYTES_ARG(request.service));

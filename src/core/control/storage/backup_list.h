@@ -5,7 +5,7 @@
 #include "core/wire/gen/metrics.h"
 
 /* Handles the request get_backups. */
-void backup_list_answer(const struct context *c, struct turn *t, const struct incoming *in);
+void backup_list_respond(const struct context *c, struct turn *t, const struct incoming *in);
 
 /* The time of the service's last backup if it includes this volume, otherwise 0. */
 int64_t backup_list_saved_ms(const struct turn *t, const struct service *s, const struct volume *v);

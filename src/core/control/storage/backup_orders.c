@@ -34,7 +34,7 @@ struct secret_names {
 
 /* Skips names that are not valid labels: these are files of the stack's bundle, which come from the project's
  * directory. */
-static bool collect(void *arg, const struct spec_value *value)
+static bool collect_secret_name(void *arg, const struct spec_value *value)
 {
     struct secret_names *all = arg;
 
@@ -62,7 +62,7 @@ const char *backup_order_add_secrets(struct backup_order *order, const struct co
         .backup = spec->backup};
     const char *why = NULL;
 
-    (void)spec_walk(spec, collect, &all);
+    (void)spec_walk(spec, collect_secret_name, &all);
     order->secrets = all.items;
     for (uint32_t k = 0; k < all.count && !why; k++) {
         struct backup_secret *next = &all.items[order->secrets_n];
@@ -98,7 +98,7 @@ void backup_order_cancel(struct turn *t, struct bytes workspace)
                                          .data_backup.workspace = workspace});
 }
 
-static void wipe(struct bytes value)
+static void wipe_value(struct bytes value)
 {
     if (value.len)
         keys_wipe((void *)(uintptr_t)value.data, value.len);
@@ -106,8 +106,8 @@ static void wipe(struct bytes value)
 
 void backup_order_wipe(const struct backup_order *order)
 {
-    wipe(order->password);
-    wipe(order->credentials);
+    wipe_value(order->password);
+    wipe_value(order->credentials);
     for (uint32_t k = 0; k < order->secrets_n; k++)
-        wipe(order->secrets[k].value);
+        wipe_value(order->secrets[k].value);
 }

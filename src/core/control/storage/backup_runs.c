@@ -16,9 +16,9 @@
 
 #include <string.h>
 
-#define STATUS_KEPT_MS  (INT64_C(400) * 24 * 3600 * 1000) /* the row outlives its service */
+#define STATUS_TTL_MS   (INT64_C(400) * 24 * 3600 * 1000) /* the row outlives its service */
 #define SWEEP_WORKSPACE "sweep"
-#define AFTER_START     (15 * KITH_SEC)
+#define STARTUP_GRACE   (15 * KITH_SEC)
 
 enum step {
     STEP_IDLE,
@@ -41,12 +41,12 @@ struct backup_run {
     uint64_t number;        /* identifies the running task; 0 if none */
     struct buf why, result; /* error and result of the last task */
     kith_time began_us;
-    uint64_t subject;    /* hash_inputs() at the start; 0 if resumed after a daemon restart */
-    int64_t captured_ms; /* the backup contains no later writes */
+    uint64_t inputs_hash; /* hash_inputs() at the start; 0 if resumed after a daemon restart */
+    int64_t captured_ms;  /* the backup contains no later writes */
     uint32_t paused_ms;
     bool prunes;
-    struct ulid client; /* the host that received the restore request */
-    kith_time heard_us; /* when `client` was last seen alive */
+    struct ulid client;       /* the host that received the restore request */
+    kith_time client_seen_us; /* when `client` was last seen alive */
 };
 
 /* Context for processing one slot. */
@@ -85,7 +85,7 @@ void backup_runs_deinit(struct backup_runs *all)
 
 /* ---- the lock ---- */
 
-static struct data_lock lock_of(const struct visit *v, enum data_lock_mode mode)
+static struct data_lock make_lock(const struct visit *v, enum data_lock_mode mode)
 {
     struct data_lock lock = {.mode = mode, .service = v->service->id, .slot = v->scope->slot};
 
@@ -108,8 +108,8 @@ static bool has_lock(const struct context *c, const struct backup_run *run)
 }
 
 /* After a restore, an instance that had exhausted its restarts on the previous data may start again. */
-static void unlock(struct locals *locals, struct context *c, const struct turn *t,
-                   const struct backup_run *run)
+static void release_lock(struct locals *locals, struct context *c, const struct turn *t,
+                         const struct backup_run *run)
 {
     struct local *i;
 
@@ -140,37 +140,37 @@ static bool write_status(struct visit *v, enum backup_activity activity)
     v->status.activity = activity;
     backup_status_row_encode(&value, &v->status);
     int r = state_put(v->t->state, TABLE_ID_BACKUP, bytes_of(key.b, key.len), buf_bytes(&value),
-                      /* major= */ 0, v->now_ms + STATUS_KEPT_MS);
+                      /* major= */ 0, v->now_ms + STATUS_TTL_MS);
 
     buf_deinit(&value);
     return r == 0;
 }
 
-static struct bytes text_of(const struct visit *v, const char *text)
+static struct bytes make_status_text(const struct visit *v, const char *text)
 {
     return wire_text_make(v->mem, bytes_str(text), BACKUP_STATUS_ROW_RESULT_MAX);
 }
 
-static void report(const struct visit *v, const char *what, const char *text)
+static void add_journal_entry(const struct visit *v, const char *what, const char *text)
 {
     journal_add(v->t->journal, v->now_ms, what, v->service->row.name, "slot " BYTES_FMT ": %s",
                 BYTES_ARG(v->scope->slot_name), text);
 }
 
-static void finish(struct visit *v, enum backup_outcome outcome, const char *result)
+static void finish_run(struct visit *v, enum backup_outcome outcome, const char *result)
 {
-    unlock(v->locals, v->c, v->t, v->run);
+    release_lock(v->locals, v->c, v->t, v->run);
     v->run->step = STEP_IDLE;
     if (!ulid_is_zero(&v->status.request) && v->status.outcome == BACKUP_OUTCOME_PENDING) {
         v->status.outcome = outcome;
-        v->status.result = text_of(v, result);
+        v->status.result = make_status_text(v, result);
     }
     (void)write_status(v, BACKUP_ACTIVITY_IDLE);
     buf_reset(&v->run->why);
 }
 
 /* The journal entry omits the reason, which may quote a command's output. */
-static void fail(struct visit *v, const char *why)
+static void fail_run(struct visit *v, const char *why)
 {
     bool restores = v->run->step >= STEP_FETCH;
 
@@ -178,21 +178,21 @@ static void fail(struct visit *v, const char *why)
                restores ? "restore" : "backup", BYTES_ARG(v->service->row.name),
                BYTES_ARG(v->scope->slot_name), why);
     if (restores || !v->status.failures)
-        report(v, restores ? "restore-failed" : "backup-failed",
-               restores ? "`kith backups -o wide` shows the reason"
-                        : "`kith backups` shows the reason");
+        add_journal_entry(v, restores ? "restore-failed" : "backup-failed",
+                          restores ? "`kith backups -o wide` shows the reason"
+                                   : "`kith backups` shows the reason");
     if (!restores) {
         v->status.failures += v->status.failures < UINT32_MAX;
         v->status.failed_ms = v->now_ms;
         v->status.failed_version = v->service->row.spec;
-        v->status.message = text_of(v, why);
+        v->status.message = make_status_text(v, why);
     }
-    finish(v, BACKUP_OUTCOME_FAILED, why);
+    finish_run(v, BACKUP_OUTCOME_FAILED, why);
 }
 
 /* ---- tasks ---- */
 
-static struct backup_order order_of(const struct visit *v, enum backup_task task)
+static struct backup_order make_order(const struct visit *v, enum backup_task task)
 {
     return (struct backup_order){.task = task,
                                  .workspace = bytes_str(v->run->workspace),
@@ -204,12 +204,12 @@ static struct backup_order order_of(const struct visit *v, enum backup_task task
 
 /* If `error` is set, the order is incomplete, and the run fails instead. */
 static void send_order(struct visit *v, enum step step, const struct backup_order *order,
-                       const char *wrong)
+                       const char *error)
 {
     v->run->step = step;
     buf_reset(&v->run->why);
-    if (wrong) {
-        fail(v, wrong);
+    if (error) {
+        fail_run(v, error);
     } else {
         v->run->number = ++v->c->transfers;
         backup_order_send(v->t, order, v->run->number);
@@ -228,7 +228,7 @@ static struct backup_result result_of(const struct visit *v)
 }
 
 /* A nonzero hash of the inputs that must not change during a run: the parts and, for a backup, the repository. */
-static uint64_t subject_of(const struct visit *v)
+static uint64_t hash_inputs(const struct visit *v)
 {
     struct backup_order order = {.parts = v->scope->parts, .parts_n = v->scope->parts_n};
     struct buf encoded = {0};
@@ -243,15 +243,15 @@ static uint64_t subject_of(const struct visit *v)
     return hash;
 }
 
-static void begin(struct visit *v, enum step step, enum backup_activity activity)
+static void begin_run(struct visit *v, enum step step, enum backup_activity activity)
 {
     if (v->run->number) /* a restore does not wait for a backup */
         backup_order_cancel(v->t, bytes_str(v->run->workspace));
-    unlock(v->locals, v->c, v->t, v->run);
+    release_lock(v->locals, v->c, v->t, v->run);
     v->run->number = 0;
     v->run->step = step;
     v->run->began_us = v->t->now_us;
-    v->run->subject = subject_of(v);
+    v->run->inputs_hash = hash_inputs(v);
     (void)write_status(v, activity);
 }
 
@@ -276,12 +276,12 @@ static bool should_run(const struct visit *v)
     return service_wants_slot(&v->c->catalog, v->service, &v->scope->slot);
 }
 
-static void prepare(struct visit *v, bool force)
+static void start_prepare(struct visit *v, bool force)
 {
     const struct backup_spec *backup = v->spec->backup;
     struct backup_source source = backup_source_of(backup, v->service->row.name, v->mem);
-    struct backup_order order = order_of(v, BACKUP_TASK_PREPARE);
-    const char *wrong = backup_order_open(&order, v->c, v->t, &source, v->mem);
+    struct backup_order order = make_order(v, BACKUP_TASK_PREPARE);
+    const char *error = backup_order_open(&order, v->c, v->t, &source, v->mem);
     struct local *i = backup->before.argv_n && should_run(v) ? healthy_instance(v) : NULL;
 
     order.may_create = v->is_first && (force || !v->has_repository);
@@ -294,19 +294,19 @@ static void prepare(struct visit *v, bool force)
         order.instances = &i->id;
         order.instances_n = 1;
     } else if (backup->before.argv_n && should_run(v)) {
-        wrong = "the command under `before` needs a healthy instance";
+        error = "the command under `before` needs a healthy instance";
     }
-    if (!wrong && wire_check(&hook_spec_struct, &order.before, &(struct wire_error){0}))
-        wrong = "an argument of the command under `before` is too long";
-    begin(v, STEP_PREPARE, BACKUP_ACTIVITY_SAVING);
+    if (!error && wire_check(&hook_spec_struct, &order.before, &(struct wire_error){0}))
+        error = "an argument of the command under `before` is too long";
+    begin_run(v, STEP_PREPARE, BACKUP_ACTIVITY_SAVING);
     v->run->paused_ms = 0;
-    send_order(v, STEP_PREPARE, &order, wrong);
+    send_order(v, STEP_PREPARE, &order, error);
 }
 
-static void capture(struct visit *v)
+static void start_capture(struct visit *v)
 {
-    struct backup_order order = order_of(v, BACKUP_TASK_CAPTURE);
-    struct data_lock lock = lock_of(v, DATA_LOCK_CAPTURE);
+    struct backup_order order = make_order(v, BACKUP_TASK_CAPTURE);
+    struct data_lock lock = make_lock(v, DATA_LOCK_CAPTURE);
     struct ulid *ids = arena_array(v->mem, BACKUP_ORDER_INSTANCES_MAX_ITEMS, sizeof(*ids));
     struct local *i;
 
@@ -325,33 +325,33 @@ static void capture(struct visit *v)
     order.instances = ids;
     order.pause_ms = v->spec->backup->pause_ms;
     v->c->data_lock = lock;
-    send_order(v, STEP_CAPTURE, &order, /* wrong= */ NULL);
+    send_order(v, STEP_CAPTURE, &order, /* error= */ NULL);
 }
 
-static void upload(struct visit *v)
+static void start_upload(struct visit *v)
 {
     struct backup_source source = backup_source_of(v->spec->backup, v->service->row.name, v->mem);
-    struct backup_order order = order_of(v, BACKUP_TASK_UPLOAD);
-    const char *wrong = backup_order_open(&order, v->c, v->t, &source, v->mem);
+    struct backup_order order = make_order(v, BACKUP_TASK_UPLOAD);
+    const char *error = backup_order_open(&order, v->c, v->t, &source, v->mem);
 
-    if (!wrong && (v->scope->slot.len == SLOT_NODE_LEN || slot_number(&v->scope->slot) == 0))
-        wrong = backup_order_add_secrets(&order, v->c, v->t, v->spec, v->mem);
+    if (!error && (v->scope->slot.len == SLOT_NODE_LEN || slot_number(&v->scope->slot) == 0))
+        error = backup_order_add_secrets(&order, v->c, v->t, v->spec, v->mem);
     order.at_ms = v->run->captured_ms = v->now_ms;
     order.keep = v->spec->backup->keep;
     order.prune = v->run->prunes =
         v->status.pruned_ms && v->now_ms - BACKUP_PRUNE_MS >= v->status.pruned_ms;
-    send_order(v, STEP_UPLOAD, &order, wrong);
+    send_order(v, STEP_UPLOAD, &order, error);
 }
 
-static void saved(struct visit *v)
+static void on_uploaded(struct visit *v)
 {
     struct backup_result result = result_of(v);
     struct backup_status_row *status = &v->status;
     struct data_lock *covered = arena_alloc(v->mem, sizeof(*covered));
 
-    *covered = lock_of(v, DATA_LOCK_NONE);
+    *covered = make_lock(v, DATA_LOCK_NONE);
     if (status->failures)
-        report(v, "backup-recovered", "a backup has succeeded again");
+        add_journal_entry(v, "backup-recovered", "a backup has succeeded again");
     if (!status->pruned_ms || (v->run->prunes && !result.text.len))
         status->pruned_ms = v->now_ms;
     status->saved_ms = v->run->captured_ms;
@@ -364,10 +364,10 @@ static void saved(struct visit *v)
     status->failures = 0;
     status->message = result.text;
     status->restored = false;
-    finish(v, BACKUP_OUTCOME_SUCCEEDED,
-           arena_printf(v->mem, "saved as snapshot " BYTES_FMT "%s" BYTES_FMT,
-                        BYTES_ARG(result.snapshot), result.text.len ? "; " : "",
-                        BYTES_ARG(result.text)));
+    finish_run(v, BACKUP_OUTCOME_SUCCEEDED,
+               arena_printf(v->mem, "saved as snapshot " BYTES_FMT "%s" BYTES_FMT,
+                            BYTES_ARG(result.snapshot), result.text.len ? "; " : "",
+                            BYTES_ARG(result.text)));
 }
 
 static bool is_due(const struct visit *v)
@@ -380,29 +380,29 @@ static bool is_due(const struct visit *v)
         v->now_ms < backup_next_ms(v->service, backup, &v->status, v->now_ms))
         return false;
     /* A host that has just restarted may not know yet that its data was replaced. */
-    if (v->status.saved_ms && v->t->now_us < v->c->started_us + AFTER_START)
+    if (v->status.saved_ms && v->t->now_us < v->c->started_us + STARTUP_GRACE)
         return false;
     /* A database that is still initialising has nothing to lose. */
     if ((backup->before.argv_n || !v->status.saved_ms) && should_run(v) && !healthy_instance(v))
         return false;
     for (const struct backup_run *run = v->all->first; run; run = run->next)
         running += run->step != STEP_IDLE && v->t->now_us - run->began_us < BACKUP_RUN_SLOW;
-    return running < BACKUP_RUNS_AT_ONCE;
+    return running < BACKUP_RUNS_CONCURRENT;
 }
 
 /* ---- a restore ---- */
 
-static void fetch(struct visit *v, const struct backup_request_row *request)
+static void start_fetch(struct visit *v, const struct backup_request_row *request)
 {
-    struct backup_order order = order_of(v, BACKUP_TASK_FETCH);
-    const char *wrong = backup_order_open(&order, v->c, v->t, &request->source, v->mem);
+    struct backup_order order = make_order(v, BACKUP_TASK_FETCH);
+    const char *error = backup_order_open(&order, v->c, v->t, &request->source, v->mem);
 
     order.snapshot = request->snapshot;
     order.at_ms = request->at_ms;
-    begin(v, STEP_FETCH, BACKUP_ACTIVITY_FETCHING);
+    begin_run(v, STEP_FETCH, BACKUP_ACTIVITY_FETCHING);
     v->run->client = request->node;
-    v->run->heard_us = v->t->now_us;
-    send_order(v, STEP_FETCH, &order, wrong);
+    v->run->client_seen_us = v->t->now_us;
+    send_order(v, STEP_FETCH, &order, error);
 }
 
 /* Cancels the restore if the requesting host is unreachable for too long. The operator has then seen the restore
@@ -411,37 +411,37 @@ static void watch_client(struct visit *v)
 {
     struct backup_run *run = v->run;
 
-    if (v->t->now_us - run->heard_us > BACKUP_SILENCE) {
+    if (v->t->now_us - run->client_seen_us > BACKUP_CLIENT_TIMEOUT) {
         backup_order_cancel(v->t, bytes_str(run->workspace));
         run->number = 0;
-        fail(v, "it was cancelled because a host was unreachable; the data are unchanged");
-    } else if (node_lives(&v->c->catalog, &run->client)) {
-        run->heard_us = v->t->now_us;
+        fail_run(v, "it was cancelled because a host was unreachable; the data are unchanged");
+    } else if (node_is_alive(&v->c->catalog, &run->client)) {
+        run->client_seen_us = v->t->now_us;
     }
 }
 
 /* The result is written now, so that a restarted daemon can report it. */
-static void fetched(struct visit *v)
+static void on_fetched(struct visit *v)
 {
     struct backup_result result = result_of(v);
     struct buf text = {0};
 
     buf_printf(&text, "restored snapshot " BYTES_FMT " of ", BYTES_ARG(result.snapshot));
     civil_print(&text, result.time_ms);
-    v->status.result = text_of(v, buf_cstr(&text));
+    v->status.result = make_status_text(v, buf_cstr(&text));
     buf_deinit(&text);
     v->run->step = STEP_FETCHED;
     if (!write_status(v, BACKUP_ACTIVITY_REPLACING))
-        fail(v, "this host cannot write to the registry; the data are unchanged");
+        fail_run(v, "this host cannot write to the registry; the data are unchanged");
 }
 
-static void replace(struct visit *v)
+static void start_replace(struct visit *v)
 {
-    struct backup_order order = order_of(v, BACKUP_TASK_REPLACE);
+    struct backup_order order = make_order(v, BACKUP_TASK_REPLACE);
     struct local *i;
 
     if (v->c->data_lock.mode == DATA_LOCK_NONE) {
-        v->c->data_lock = lock_of(v, DATA_LOCK_REPLACE);
+        v->c->data_lock = make_lock(v, DATA_LOCK_REPLACE);
         v->c->dirty = true;
     }
     if (!has_lock(v->c, v->run))
@@ -452,80 +452,81 @@ static void replace(struct visit *v)
             return;
     }
     order.discard = restore_drill_origin(v->spec).len > 0;
-    send_order(v, STEP_REPLACE, &order, /* wrong= */ NULL);
+    send_order(v, STEP_REPLACE, &order, /* error= */ NULL);
 }
 
-static void replaced(struct visit *v)
+static void on_replaced(struct visit *v)
 {
     const char *what = arena_str(v->mem, v->status.result);
 
-    report(v, "restored", what);
+    add_journal_entry(v, "restored", what);
     v->status.restored = true;
     v->status.failed_version = (struct ulid){0}; /* a backup that was refused is due again */
     if (v->status.failures)
         v->status.message = bytes_str("the data were restored; a new backup follows");
-    finish(v, BACKUP_OUTCOME_SUCCEEDED,
-           arena_printf(v->mem, "%s; the former data are in " BYTES_FMT " on " BYTES_FMT, what,
-                        BYTES_ARG(result_of(v).text),
-                        BYTES_ARG(node_name(&v->c->catalog, &v->c->self))));
+    finish_run(v, BACKUP_OUTCOME_SUCCEEDED,
+               arena_printf(v->mem, "%s; the former data are in " BYTES_FMT " on " BYTES_FMT, what,
+                            BYTES_ARG(result_of(v).text),
+                            BYTES_ARG(node_name(&v->c->catalog, &v->c->self))));
 }
 
 /* ---- one slot ---- */
 
-static void resume(struct visit *v)
+static void resume_after_restart(struct visit *v)
 {
     if (v->status.activity == BACKUP_ACTIVITY_REPLACING) {
         v->run->step = STEP_FETCHED;
-        v->run->subject = 0;
+        v->run->inputs_hash = 0;
     } else {
-        finish(v, BACKUP_OUTCOME_FAILED, "kithd was restarted meanwhile; the data are unchanged");
+        finish_run(v, BACKUP_OUTCOME_FAILED,
+                   "kithd was restarted meanwhile; the data are unchanged");
     }
 }
 
-static void take_request(struct visit *v, const struct backup_request_row *request)
+static void start_request(struct visit *v, const struct backup_request_row *request)
 {
     v->status.request = request->id;
     v->status.outcome = BACKUP_OUTCOME_PENDING;
     v->status.result = (struct bytes){0};
     if (request->restore)
-        fetch(v, request);
+        start_fetch(v, request);
     else
-        prepare(v, request->force);
+        start_prepare(v, request->force);
 }
 
 /* Moves on to the next step. Called when no task is running. */
-static void advance(struct visit *v)
+static void advance_run(struct visit *v)
 {
     struct backup_run *run = v->run;
     bool captured = run->step == STEP_UPLOAD || run->step == STEP_REPLACE;
 
     if (run->why.len) {
-        fail(v, buf_cstr(&run->why));
-    } else if (run->step != STEP_REPLACE && run->subject &&
-               (run->subject != subject_of(v) || (v->scope->moving && !captured))) {
-        fail(v, "the service's storage has changed or moved meanwhile");
+        fail_run(v, buf_cstr(&run->why));
+    } else if (run->step != STEP_REPLACE && run->inputs_hash &&
+               (run->inputs_hash != hash_inputs(v) || (v->scope->moving && !captured))) {
+        fail_run(v, "the service's storage has changed or moved meanwhile");
     } else if (run->step == STEP_CAPTURE) {
         run->paused_ms = result_of(v).paused_ms;
-        unlock(v->locals, v->c, v->t, run);
-        upload(v);
+        release_lock(v->locals, v->c, v->t, run);
+        start_upload(v);
     } else if (run->step == STEP_UPLOAD) {
-        saved(v);
+        on_uploaded(v);
     } else if (run->step == STEP_REPLACE) {
-        replaced(v);
+        on_replaced(v);
     } else if (run->step == STEP_FETCH) {
-        fetched(v);
+        on_fetched(v);
     } else if (run->step != STEP_FETCHED) {
         run->step = STEP_PREPARED;
         if (v->spec->backup->pause_ms)
-            capture(v);
+            start_capture(v);
         else
-            upload(v);
+            start_upload(v);
     }
     if (run->step == STEP_FETCHED)
-        replace(v);
+        start_replace(v);
 }
 
-static struct backup_run *run_of(struct visit *v)
+static struct backup_run *get_or_add_run(struct visit *v)
 {
     struct backup_run *run = v->all->first;
 
@@ -547,7 +548,7 @@ static struct backup_run *run_of(struct visit *v)
 }
 
 /* Until a volume is open, its link may point to the data from before a failover. */
-static bool is_open(const struct visit *v)
+static bool are_volumes_open(const struct visit *v)
 {
     for (uint32_t k = 0; k < v->scope->parts_n; k++) {
         const struct volume *volume = volumes_get(&v->c->catalog.volumes, &v->scope->parts[k].id);
@@ -564,27 +565,27 @@ static void visit_slot(struct visit *v)
 
     v->status = backup_status_of(v->t->state, &v->service->id, &v->scope->slot, v->mem);
     bool busy = v->status.activity != BACKUP_ACTIVITY_IDLE;
-    bool asked =
+    bool requested =
         backup_request_of(&request, v->t, &v->service->id, &v->scope->slot, &v->status, v->mem) &&
         (request.restore || v->spec->backup);
 
-    if (!v->spec->backup && !busy && !asked)
+    if (!v->spec->backup && !busy && !requested)
         return;
-    v->run = run_of(v);
+    v->run = get_or_add_run(v);
     if (v->run->step == STEP_IDLE && busy && ulid_equal(&v->status.node, &v->c->self))
-        resume(v);
+        resume_after_restart(v);
     else if (v->run->step == STEP_IDLE && busy)
-        finish(v, BACKUP_OUTCOME_FAILED, "the service has moved to another host meanwhile");
+        finish_run(v, BACKUP_OUTCOME_FAILED, "the service has moved to another host meanwhile");
     if (v->run->step == STEP_FETCH)
         watch_client(v);
     if (v->run->step != STEP_IDLE && !v->run->number)
-        advance(v);
-    if (!is_open(v))
+        advance_run(v);
+    if (!are_volumes_open(v))
         return;
-    if (asked && v->run->step < STEP_FETCH)
-        take_request(v, &request);
+    if (requested && v->run->step < STEP_FETCH)
+        start_request(v, &request);
     else if (v->run->step == STEP_IDLE && is_due(v))
-        prepare(v, /* force= */ false);
+        start_prepare(v, /* force= */ false);
 }
 
 /* ---- all slots ---- */
@@ -606,7 +607,7 @@ static void visit_service(struct visit v, const struct service *s)
     const struct backup_scope *scopes;
     struct arena mem = {0};
 
-    if (!s || !service_kept(&v.c->catalog, s))
+    if (!s || !service_exists(&v.c->catalog, s))
         return;
     v.service = s;
     v.mem = &mem;
@@ -623,7 +624,7 @@ static void visit_service(struct visit v, const struct service *s)
 }
 
 /* A service without backups can be the target of a restore. */
-static void visit_others(const struct visit *v)
+static void visit_restore_targets(const struct visit *v)
 {
     struct buf ids = {0};
     struct ulid id;
@@ -655,13 +656,13 @@ static void drop_unwanted(struct backup_runs *all, struct locals *locals, struct
         }
         if (run->number)
             backup_order_cancel(t, bytes_str(run->workspace));
-        unlock(locals, c, t, run);
+        release_lock(locals, c, t, run);
         free_run(at);
-        all->unswept = true;
+        all->needs_sweep = true;
     }
 }
 
-static void sweep(struct backup_runs *all, struct context *c, struct turn *t)
+static void sweep_workspaces(struct backup_runs *all, struct context *c, struct turn *t)
 {
     struct backup_order order = {.task = BACKUP_TASK_SWEEP,
                                  .workspace = bytes_str(SWEEP_WORKSPACE)};
@@ -677,7 +678,7 @@ static void sweep(struct backup_runs *all, struct context *c, struct turn *t)
     order.wanted = names;
     if (n <= BACKUP_ORDER_WANTED_MAX_ITEMS)
         backup_order_send(t, &order, ++c->transfers);
-    all->unswept = false;
+    all->needs_sweep = false;
     arena_deinit(&mem);
 }
 
@@ -686,7 +687,7 @@ static bool has_rows(const struct turn *t)
     return state_walk(t->state, TABLE_ID_BACKUP, &(struct row){0});
 }
 
-void backup_runs_look(struct backup_runs *all, struct locals *locals, struct context *c,
+void backup_runs_tick(struct backup_runs *all, struct locals *locals, struct context *c,
                       struct turn *t)
 {
     struct visit v = {.all = all, .locals = locals, .c = c, .t = t, .now_ms = t->wall_us / KITH_MS};
@@ -700,27 +701,27 @@ void backup_runs_look(struct backup_runs *all, struct locals *locals, struct con
         if (s->backed_up)
             visit_service(v, s);
     }
-    visit_others(&v);
+    visit_restore_targets(&v);
     drop_unwanted(all, locals, c, t);
-    if (all->unswept)
-        sweep(all, c, t);
+    if (all->needs_sweep)
+        sweep_workspaces(all, c, t);
 }
 
 void backup_runs_start(struct backup_runs *all, struct locals *locals, struct context *c,
                        struct turn *t)
 {
-    all->unswept = has_rows(t);
-    backup_runs_look(all, locals, c, t);
+    all->needs_sweep = has_rows(t);
+    backup_runs_tick(all, locals, c, t);
 }
 
 void backup_runs_settle(struct backup_runs *all, struct locals *locals, struct context *c,
                         struct turn *t)
 {
     if (all->due || c->data_lock.mode == DATA_LOCK_REPLACE)
-        backup_runs_look(all, locals, c, t);
+        backup_runs_tick(all, locals, c, t);
 }
 
-bool backup_runs_answered(struct backup_runs *all, const struct event_data_moved *e)
+bool backup_runs_on_result(struct backup_runs *all, const struct event_data_moved *e)
 {
     struct backup_run *run = all->first;
 

@@ -11,7 +11,7 @@
  */
 #include "core/control/common/context.h"
 
-#define BACKUP_RUNS_AT_ONCE 2 /* limits scheduled backups, but not requested ones */
+#define BACKUP_RUNS_CONCURRENT 2 /* limits scheduled backups, but not requested ones */
 /* A run that takes longer no longer counts toward the limit. */
 #define BACKUP_RUN_SLOW (10 * KITH_MIN)
 #define BACKUP_PRUNE_MS (INT64_C(7) * 24 * 3600 * 1000)
@@ -22,8 +22,8 @@ struct locals;
 struct backup_runs { /* valid when zeroed */
     /* List with an entry for each local slot that has backups or a restore. */
     struct backup_run *first;
-    bool due;     /* a row has changed, or a task has finished */
-    bool unswept; /* working directories may be left over */
+    bool due;         /* a row has changed, or a task has finished */
+    bool needs_sweep; /* working directories may be left over */
 };
 
 void backup_runs_deinit(struct backup_runs *all);
@@ -32,12 +32,12 @@ void backup_runs_deinit(struct backup_runs *all);
 void backup_runs_start(struct backup_runs *all, struct locals *locals, struct context *c,
                        struct turn *t);
 /* Call once a second. */
-void backup_runs_look(struct backup_runs *all, struct locals *locals, struct context *c,
+void backup_runs_tick(struct backup_runs *all, struct locals *locals, struct context *c,
                       struct turn *t);
 /* Call whenever instances may have changed. */
 void backup_runs_settle(struct backup_runs *all, struct locals *locals, struct context *c,
                         struct turn *t);
 /* Records a task's result. Returns false if the event is not for this module. */
-bool backup_runs_answered(struct backup_runs *all, const struct event_data_moved *e);
+bool backup_runs_on_result(struct backup_runs *all, const struct event_data_moved *e);
 
 #endif

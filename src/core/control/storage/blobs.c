@@ -27,7 +27,7 @@ static struct bytes digest_of(const struct blob_transfer *x)
     return bytes_of(x->digest, sizeof(x->digest));
 }
 
-static struct blob_transfer *add(struct blobs *b, struct bytes digest)
+static struct blob_transfer *add_transfer(struct blobs *b, struct bytes digest)
 {
     struct blob_transfer *x = mem_alloc(sizeof(*x));
 
@@ -37,7 +37,7 @@ static struct blob_transfer *add(struct blobs *b, struct bytes digest)
     return x;
 }
 
-static void drop(struct blob_transfer **at)
+static void remove_transfer(struct blob_transfer **at)
 {
     struct blob_transfer *x = *at;
 
@@ -48,13 +48,13 @@ static void drop(struct blob_transfer **at)
 void blobs_deinit(struct blobs *b)
 {
     while (b->transfers)
-        drop(&b->transfers);
+        remove_transfer(&b->transfers);
 }
 
 static bool is_live_copy(const struct context *c, const struct turn *t, const struct ulid *node,
                          struct bytes digest, struct stored_row *ret)
 {
-    return node_lives(&c->catalog, node) && stored_rows_read(t, node, digest, ret);
+    return node_is_alive(&c->catalog, node) && stored_rows_read(t, node, digest, ret);
 }
 
 #define MEMBERS_FOREACH(m, c)                                                                      \
@@ -63,8 +63,8 @@ static bool is_live_copy(const struct context *c, const struct turn *t, const st
 
 /* ---- fetching from another host ---- */
 
-static void fetch(struct blobs *b, struct context *c, struct turn *t, struct bytes digest,
-                  bool transient)
+static void fetch_blob(struct blobs *b, struct context *c, struct turn *t, struct bytes digest,
+                       bool transient)
 {
     struct stored_row row;
     struct ulid from = {0};
@@ -74,7 +74,7 @@ static void fetch(struct blobs *b, struct context *c, struct turn *t, struct byt
         if (bytes_equal(digest_of(x), digest))
             return;
     }
-    struct blob_transfer *x = add(b, digest);
+    struct blob_transfer *x = add_transfer(b, digest);
 
     x->row.transient = transient;
     x->retry_us = t->now_us + BLOBS_RETRY;
@@ -100,7 +100,7 @@ bool blobs_want(struct blobs *b, struct context *c, struct turn *t, struct bytes
     if (stored_rows_read(t, &c->self, digest, &row))
         return true;
     if (blob_digest_ok(digest))
-        fetch(b, c, t, digest, transient);
+        fetch_blob(b, c, t, digest, transient);
     return false;
 }
 
@@ -125,7 +125,7 @@ struct blob_copies blobs_copies(const struct context *c, const struct turn *t, s
     uint32_t live = 0;
 
     MEMBERS_FOREACH (m, c) {
-        live += node_lives(&c->catalog, &m->id);
+        live += node_is_alive(&c->catalog, &m->id);
         if (!is_live_copy(c, t, &m->id, digest, &row) || row.unused_ms)
             continue;
         ret.copies++;
@@ -145,16 +145,16 @@ void blobs_get(const struct context *c, struct turn *t, const struct incoming *i
     if (get_blob_decode(&request, in->payload, &mem, &err) != 0) {
         reply_bad(t, in, &err);
     } else {
-        struct blob_copies answer = blobs_copies(c, t, request.digest);
+        struct blob_copies response = blobs_copies(c, t, request.digest);
 
-        blob_copies_encode(&out, &answer);
+        blob_copies_encode(&out, &response);
         reply_send(t, in, WIRE_BLOB_COPIES, &out);
     }
     buf_deinit(&out);
     arena_deinit(&mem);
 }
 
-static uint32_t count_transfers(const struct blobs *b)
+static uint32_t count_uploads(const struct blobs *b)
 {
     uint32_t ret = 0;
 
@@ -166,7 +166,7 @@ static uint32_t count_transfers(const struct blobs *b)
 static void write_part(struct blobs *b, struct context *c, struct turn *t,
                        const struct incoming *in, const struct put_blob *part)
 {
-    struct blob_transfer *x = add(b, part->digest);
+    struct blob_transfer *x = add_transfer(b, part->digest);
 
     x->number = ++c->transfers;
     x->row = (struct stored_row){.bytes = part->size, .transient = part->transient};
@@ -200,24 +200,24 @@ void blobs_put(struct blobs *b, struct context *c, struct turn *t, const struct 
     else if (members_feature(c->catalog.members) < FEATURE_STORAGE)
         turn_fail(t, in, FAIL_CODE_REJECTED,
                   "some hosts run a version without volumes and shipped files: upgrade them first");
-    else if (count_transfers(b) >= UPLOADS_MAX)
+    else if (count_uploads(b) >= UPLOADS_MAX)
         turn_fail(t, in, FAIL_CODE_BUSY, "too many uploads wait for the disk");
     else
         write_part(b, c, t, in, &part);
     arena_deinit(&mem);
 }
 
-static void record(struct context *c, struct turn *t, struct blob_transfer *x)
+static void record_stored(struct context *c, struct turn *t, struct blob_transfer *x)
 {
-    struct stored_row had;
+    struct stored_row existing;
 
-    if (stored_rows_read(t, &c->self, digest_of(x), &had) && !had.transient)
+    if (stored_rows_read(t, &c->self, digest_of(x), &existing) && !existing.transient)
         x->row.transient = false;
     stored_rows_write(c, t, digest_of(x), &x->row);
 }
 
-bool blobs_answered(struct blobs *b, struct context *c, struct turn *t,
-                    const struct event_data_moved *e)
+bool blobs_on_result(struct blobs *b, struct context *c, struct turn *t,
+                     const struct event_data_moved *e)
 {
     struct blob_transfer **at = &b->transfers;
 
@@ -235,12 +235,12 @@ bool blobs_answered(struct blobs *b, struct context *c, struct turn *t,
         return true;
     }
     if (!e->why.len && (x->last || !x->upload))
-        record(c, t, x);
+        record_stored(c, t, x);
     if (e->why.len)
         waiter_fail(&x->client, t, FAIL_CODE_REJECTED, e->why);
     else if (x->upload)
         waiter_done(&x->client, t, (struct bytes){0});
-    drop(at);
+    remove_transfer(at);
     return true;
 }
 
@@ -263,14 +263,14 @@ static bool is_next_holder(const struct context *c, const struct turn *t, struct
     struct stored_row row;
 
     MEMBERS_FOREACH (m, c) {
-        if (node_lives(&c->catalog, &m->id) && !stored_rows_read(t, &m->id, digest, &row) &&
+        if (node_is_alive(&c->catalog, &m->id) && !stored_rows_read(t, &m->id, digest, &row) &&
             rank_score(&seed, &m->id, /* weight= */ 1) > own)
             return false;
     }
     return true;
 }
 
-static void replicate(struct blobs *b, struct context *c, struct turn *t)
+static void replicate_blobs(struct blobs *b, struct context *c, struct turn *t)
 {
     struct row row = {0};
     struct stored_row own;
@@ -280,10 +280,10 @@ static void replicate(struct blobs *b, struct context *c, struct turn *t)
 
         if (!digest.len || !blob_digest_ok(digest) || stored_rows_read(t, &c->self, digest, &own))
             continue;
-        struct blob_copies is = blobs_copies(c, t, digest);
+        struct blob_copies status = blobs_copies(c, t, digest);
 
-        if (is.durable && is.copies < is.wanted && is_next_holder(c, t, digest))
-            fetch(b, c, t, digest, /* transient= */ false);
+        if (status.durable && status.copies < status.wanted && is_next_holder(c, t, digest))
+            fetch_blob(b, c, t, digest, /* transient= */ false);
     }
 }
 
@@ -354,7 +354,7 @@ static void sweep_one(struct context *c, struct turn *t, struct bytes digest,
                                                              .data = blob_lineage(digest)});
 }
 
-static void sweep(struct context *c, struct turn *t)
+static void sweep_blobs(struct context *c, struct turn *t)
 {
     struct bytes self = ulid_bytes(&c->self);
     struct buf own = {0}, references = {0};
@@ -379,15 +379,15 @@ kith_time blobs_settle(struct blobs *b, struct context *c, struct turn *t)
             at = &(*at)->next;
             continue;
         }
-        drop(at);
+        remove_transfer(at);
         b->counted = false;
         c->dirty = true; /* an instance that still needs the blob requests it again */
     }
     if (!b->counted)
-        replicate(b, c, t);
+        replicate_blobs(b, c, t);
     b->counted = true;
     if (b->sweep_us && t->now_us >= b->sweep_us) {
-        sweep(c, t);
+        sweep_blobs(c, t);
         b->sweep_us = 0;
     }
     if (!b->sweep_us && state_first(t->state, TABLE_ID_STORED, ulid_bytes(&c->self)))

@@ -44,8 +44,8 @@ void blobs_put(struct blobs *b, struct context *c, struct turn *t, const struct 
 void blobs_get(const struct context *c, struct turn *t, const struct incoming *in);
 
 /* Handles a transfer's result. Returns false if the event is not for this module. */
-bool blobs_answered(struct blobs *b, struct context *c, struct turn *t,
-                    const struct event_data_moved *e);
+bool blobs_on_result(struct blobs *b, struct context *c, struct turn *t,
+                     const struct event_data_moved *e);
 /* Retries, replicates and collects garbage. Returns the next deadline. */
 kith_time blobs_settle(struct blobs *b, struct context *c, struct turn *t);
 

@@ -6,17 +6,17 @@
 #include "core/control/storage/copy_work.h"
 #include "core/control/storage/stored_rows.h"
 
-#define LIVE_PASSES  2 /* the second pass copies the changes made during the first */
-#define SWITCH_TRIES 2 /* a killed attempt may have succeeded, which the retry detects */
+#define LIVE_PASSES     2 /* the second pass copies the changes made during the first */
+#define SWITCH_ATTEMPTS 2 /* a killed attempt may have succeeded, which the retry detects */
 
-static bool converts_with(const struct volume *v, const struct volume *first)
+static bool is_same_conversion(const struct volume *v, const struct volume *first)
 {
     return volume_is_converting(v) && ulid_equal(&v->move, &first->move);
 }
 
 #define CONVERSION_FOREACH(v, w, first)                                                            \
     VOLUMES_FOREACH (v, w)                                                                         \
-        if (converts_with(v, first))
+        if (is_same_conversion(v, first))
 
 static bool is_abandoned(const struct volume_work *w, const struct volume *v)
 {
@@ -34,7 +34,7 @@ struct plan {
     struct copies_spec policy;
     const struct volume *pooled; /* the volume whose copy set the others join, or NULL */
     uint32_t changes;            /* number of volumes to convert */
-    kith_time pause_us;
+    kith_time delay_us;
 };
 
 /* Returns false if the group cannot be converted now. */
@@ -58,52 +58,54 @@ static bool make_plan(struct plan *p, struct volume_work *w, const struct volume
     return true;
 }
 
-static bool is_misplaced(const struct plan *p, const struct volume *v)
+static bool needs_conversion(const struct plan *p, const struct volume *v)
 {
     if (!copy_policy_needs_pool(&p->policy))
         return volume_is_pooled(v);
     return !p->pooled || !copy_set_has(p->pooled, v);
 }
 
-static const char *find_limit(struct volume_work *w, const struct plan *p)
+static const char *check_limits(struct volume_work *w, const struct plan *p)
 {
     if (copy_policy_needs_pool(&p->policy) && p->volumes_n > COPY_SNAPSHOT_VOLUMES_MAX_ITEMS)
         return arena_printf(&w->draft.mem, "at most %u volumes can be copied together",
                             COPY_SNAPSHOT_VOLUMES_MAX_ITEMS);
     if (copy_policy_needs_pool(&p->policy) &&
         (w->draft.base->pooled + p->changes > COPIES_VOLUMES_MAX ||
-         !volume_draft_has_room(&w->draft)))
+         !volume_draft_has_capacity(&w->draft)))
         return arena_printf(&w->draft.mem,
                             "the cluster has as many volumes with copies as it can hold (%u)",
                             w->draft.base->pooled);
     return NULL;
 }
 
-static void fail(struct volume_work *w, const struct volume *v, bool leaves, const char *why)
+static void fail_conversion(struct volume_work *w, const struct volume *v, bool leaving_pool,
+                            const char *why)
 {
     struct volume *next = volume_draft_edit(&w->draft, v);
 
     next->state = VOLUME_STATE_READY;
     next->next_set = next->next_generation = (struct ulid){0};
     next->conversion_failed = true;
-    volume_work_note(w, v, leaves ? "cannot leave the pool: %s" : "no standby copies: %s", why);
+    volume_work_note(w, v, leaving_pool ? "cannot leave the pool: %s" : "no standby copies: %s",
+                     why);
 }
 
-static void begin(struct volume_work *w, const struct plan *p)
+static void begin_conversion(struct volume_work *w, const struct plan *p)
 {
     struct ulid id = turn_ulid(w->turn);
     struct volume_pool to = p->pooled ? p->pooled->pool : (struct volume_pool){0};
-    const char *limit = find_limit(w, p);
+    const char *limit = check_limits(w, p);
 
     if (copy_policy_needs_pool(&p->policy) && !p->pooled)
         to.set = to.generation = id;
     for (uint32_t k = 0; k < p->volumes_n; k++) {
         const struct volume *v = p->volumes[k];
 
-        if (is_misplaced(p, v) && limit &&
+        if (needs_conversion(p, v) && limit &&
             !(v->conversion_failed && bytes_starts(v->note, bytes_str("no standby copies"))))
-            fail(w, v, /* leaves= */ false, limit);
-        if (!is_misplaced(p, v) || limit)
+            fail_conversion(w, v, /* leaving_pool= */ false, limit);
+        if (!needs_conversion(p, v) || limit)
             continue;
         struct volume *next = volume_draft_edit(&w->draft, v);
 
@@ -115,15 +117,15 @@ static void begin(struct volume_work *w, const struct plan *p)
     volume_draft_close(&w->draft);
 }
 
-static kith_time pause_before(const struct volume_work *w, const struct plan *p,
-                              const struct volume *v)
+static kith_time conversion_delay(const struct volume_work *w, const struct plan *p,
+                                  const struct volume *v)
 {
     if (v->conversion_failed)
         return is_abandoned(w, v) ? CONVERT_RETRY_SWITCH : CONVERT_RETRY;
-    return copy_policy_needs_pool(&p->policy) ? 0 : CONVERT_LEAVE;
+    return copy_policy_needs_pool(&p->policy) ? 0 : CONVERT_LEAVE_DELAY;
 }
 
-static void consider(struct volume_work *w, struct bytes name)
+static void convert_if_needed(struct volume_work *w, struct bytes name)
 {
     struct volume_group group = volumes_group(&w->context->catalog, name, &w->draft.mem);
     const struct volume *first = NULL;
@@ -134,10 +136,10 @@ static void consider(struct volume_work *w, struct bytes name)
     for (uint32_t k = 0; k < p.volumes_n; k++) {
         const struct volume *v = p.volumes[k];
 
-        if (is_misplaced(&p, v)) {
+        if (needs_conversion(&p, v)) {
             first = first && first < v ? first : v;
-            if (pause_before(w, &p, v) > p.pause_us)
-                p.pause_us = pause_before(w, &p, v);
+            if (conversion_delay(w, &p, v) > p.delay_us)
+                p.delay_us = conversion_delay(w, &p, v);
             p.changes++;
         } else if (v->conversion_failed) { /* the conversion is no longer needed */
             volume_draft_edit(&w->draft, v)->conversion_failed = false;
@@ -148,15 +150,15 @@ static void consider(struct volume_work *w, struct bytes name)
         return;
     kith_time since_us = tasks_get(w->tasks, w->turn, TASK_PAUSE, &first->id, &first->move)->at_us;
 
-    if (volume_work_is_due(w, since_us + p.pause_us) && !w->draft.items &&
+    if (volume_work_is_due(w, since_us + p.delay_us) && !w->draft.items &&
         w->context->data_lock.mode == DATA_LOCK_NONE)
-        begin(w, &p);
+        begin_conversion(w, &p);
 }
 
 /* ---- running a conversion ---- */
 
-static void run(struct volume_work *w, struct task *task, enum pool_task what,
-                const struct volume *v)
+static void run_pool_task(struct volume_work *w, struct task *task, enum pool_task what,
+                          const struct volume *v)
 {
     const struct task *live = tasks_get(w->tasks, w->turn, TASK_PREPARE, &v->id, &v->move);
 
@@ -196,11 +198,11 @@ static bool is_open(const struct volume_work *w, const struct volume *v)
     return fencing_is_open(w->context, v) && (!sibling || fencing_is_open(w->context, sibling));
 }
 
-static void copy_live(struct volume_work *w, const struct volume *first)
+static void run_live_passes(struct volume_work *w, const struct volume *first)
 {
     const struct task *failed = NULL;
     const struct volume *v;
-    bool all = w->context->data_lock.mode == DATA_LOCK_NONE;
+    bool all_ready = w->context->data_lock.mode == DATA_LOCK_NONE;
 
     CONVERSION_FOREACH(v, w, first)
     {
@@ -208,22 +210,22 @@ static void copy_live(struct volume_work *w, const struct volume *first)
 
         if (is_open(w, v) &&
             (task->state == TASK_NEW || (task->state == TASK_DONE && task->rounds < LIVE_PASSES)))
-            run(w, task, POOL_TASK_PREPARE, v);
+            run_pool_task(w, task, POOL_TASK_PREPARE, v);
         if (task->state == TASK_FAILED)
             failed = task;
-        all &= task->state == TASK_DONE && task->rounds >= LIVE_PASSES && !is_busy(w, v);
+        all_ready &= task->state == TASK_DONE && task->rounds >= LIVE_PASSES && !is_busy(w, v);
     }
     CONVERSION_FOREACH(v, w, first)
     {
         if (failed)
-            fail(w, v, ulid_is_zero(&v->next_set),
-                 arena_str(&w->draft.mem, buf_bytes(&failed->why)));
-        else if (all)
+            fail_conversion(w, v, ulid_is_zero(&v->next_set),
+                            arena_str(&w->draft.mem, buf_bytes(&failed->why)));
+        else if (all_ready)
             volume_draft_edit(&w->draft, v)->state = VOLUME_STATE_SWITCHING;
     }
 }
 
-static void arrive(struct volume_work *w, const struct volume *v)
+static void complete_conversion(struct volume_work *w, const struct volume *v)
 {
     const struct volume *sibling = copy_set_first(w->draft.base, &v->next_set);
     struct volume *next = volume_draft_edit(&w->draft, v);
@@ -240,7 +242,7 @@ static void arrive(struct volume_work *w, const struct volume *v)
 /* Records on disk that the switch must not be retried, and returns true once that write has finished. Only then may
  * the failure be proposed: consensus may commit it while this host crashes without learning so, and the volume must
  * then stay in its old location. */
-static bool abandon(struct volume_work *w, const struct volume *v)
+static bool abandon_switch(struct volume_work *w, const struct volume *v)
 {
     struct task *flush = tasks_get(w->tasks, w->turn, TASK_FLUSH, &v->id, &v->move);
     struct stored_row row;
@@ -250,7 +252,7 @@ static bool abandon(struct volume_work *w, const struct volume *v)
     row.abandoned = v->move;
     stored_rows_write(w->context, w->turn, ulid_bytes(&v->id), &row);
     if (flush->state == TASK_NEW)
-        task_run(flush, preflight_ask(w->context, w->turn, /* spec= */ NULL));
+        task_run(flush, preflight_start(w->context, w->turn, /* spec= */ NULL));
     return flush->state == TASK_DONE || flush->state == TASK_FAILED;
 }
 
@@ -261,14 +263,14 @@ static bool switch_volume(struct volume_work *w, const struct volume *v, bool un
 
     /* Keeps the task's result alive. */
     (void)tasks_get(w->tasks, w->turn, TASK_PREPARE, &v->id, &v->move);
-    if (task->failures >= SWITCH_TRIES || is_abandoned(w, v))
-        return abandon(w, v);
+    if (task->failures >= SWITCH_ATTEMPTS || is_abandoned(w, v))
+        return abandon_switch(w, v);
     if (unused && is_open(w, v) && (task->state == TASK_NEW || task->state == TASK_FAILED))
-        run(w, task, POOL_TASK_SWITCH, v);
+        run_pool_task(w, task, POOL_TASK_SWITCH, v);
     return task->state == TASK_DONE;
 }
 
-static void copy_last(struct volume_work *w, const struct volume *first)
+static void run_switch(struct volume_work *w, const struct volume *first)
 {
     const struct volume *v;
     bool unused = w->context->data_lock.mode == DATA_LOCK_NONE, ended = true;
@@ -284,30 +286,30 @@ static void copy_last(struct volume_work *w, const struct volume *first)
         struct task *task = tasks_get(w->tasks, w->turn, TASK_SWITCH, &v->id, &v->move);
 
         if (task->state == TASK_DONE)
-            arrive(w, v);
+            complete_conversion(w, v);
         else
-            fail(w, v, ulid_is_zero(&v->next_set),
-                 task->why.len ? buf_cstr(&task->why) : "the last pass has failed");
+            fail_conversion(w, v, ulid_is_zero(&v->next_set),
+                            task->why.len ? buf_cstr(&task->why) : "the last pass has failed");
     }
     volume_draft_close(&w->draft);
 }
 
 /* Fails the conversion if the target set has been promoted to a new generation meanwhile. */
-static bool fail_if_left_behind(struct volume_work *w, const struct volume *v)
+static bool fail_if_set_promoted(struct volume_work *w, const struct volume *v)
 {
     const struct volume *sibling = copy_set_first(w->draft.base, &v->next_set);
 
     if (!sibling || ulid_equal(&sibling->pool.generation, &v->next_generation))
         return false;
-    fail(w, v, /* leaves= */ false, "the other volumes have failed over");
+    fail_conversion(w, v, /* leaving_pool= */ false, "the other volumes have failed over");
     return true;
 }
 
-static bool is_first(const struct volume_work *w, const struct volume *v)
+static bool is_first_of_conversion(const struct volume_work *w, const struct volume *v)
 {
     const struct volume *earlier = w->draft.base->items;
 
-    while (!converts_with(earlier, v))
+    while (!is_same_conversion(earlier, v))
         earlier++;
     return earlier == v;
 }
@@ -320,15 +322,15 @@ void copy_convert_settle(struct volume_work *w)
 
     VOLUMES_FOREACH (v, w) {
         if (!ulid_equal(&v->home, &w->context->self) ||
-            (volume_is_converting(v) && fail_if_left_behind(w, v)))
+            (volume_is_converting(v) && fail_if_set_promoted(w, v)))
             continue;
-        if (v->state == VOLUME_STATE_CONVERTING && is_first(w, v))
-            copy_live(w, v);
-        else if (v->state == VOLUME_STATE_SWITCHING && is_first(w, v))
-            copy_last(w, v);
+        if (v->state == VOLUME_STATE_CONVERTING && is_first_of_conversion(w, v))
+            run_live_passes(w, v);
+        else if (v->state == VOLUME_STATE_SWITCHING && is_first_of_conversion(w, v))
+            run_switch(w, v);
         else if (!w->context->leaving && v->state == VOLUME_STATE_READY &&
                  (v->conversion_failed || (volume_is_pooled(v) && copy_work_first(w, v) == v)))
-            consider(w, v->name);
+            convert_if_needed(w, v->name);
     }
     if (!c->copied || w->context->leaving)
         return;
@@ -336,6 +338,6 @@ void copy_convert_settle(struct volume_work *w)
     {
         v = s->copied ? volumes_anchor(c, service_spec(c, s)) : NULL;
         if (v && !volume_is_pooled(v) && ulid_equal(&v->home, &w->context->self))
-            consider(w, v->name);
+            convert_if_needed(w, v->name);
     }
 }

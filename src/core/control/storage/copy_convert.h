@@ -18,7 +18,7 @@
 /* Long, because each switch attempt stops the services. */
 #define CONVERT_RETRY_SWITCH (1 * KITH_HOUR)
 /* Delay before volumes leave the pool, because `kith down` removes one service at a time. */
-#define CONVERT_LEAVE (10 * KITH_SEC)
+#define CONVERT_LEAVE_DELAY (10 * KITH_SEC)
 
 void copy_convert_settle(struct volume_work *w);
 

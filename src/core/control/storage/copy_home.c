@@ -8,7 +8,7 @@
 #include "core/control/storage/write_lease.h"
 
 /* Time for a lease renewal to reach the files that kith-run reads. */
-#define LEASE_HEARD (1 * KITH_SEC)
+#define LEASE_PROPAGATION (1 * KITH_SEC)
 
 /* Context for processing one copy set. */
 struct visit {
@@ -22,9 +22,9 @@ struct visit {
     int64_t now_ms;
 };
 
-static struct visit visit_of(struct volume_work *w, const struct volume *first)
+static struct visit make_visit(struct volume_work *w, const struct volume *first)
 {
-    struct visit at = {
+    struct visit visit = {
         .w = w,
         .first = first,
         .volumes = arena_array(&w->draft.mem, COPY_SNAPSHOT_VOLUMES_MAX_ITEMS, sizeof(struct ulid)),
@@ -33,52 +33,53 @@ static struct visit visit_of(struct volume_work *w, const struct volume *first)
 
     SET_FOREACH(v, w, first)
     {
-        at.used |= mounting_is_used(w->locals, v->name);
+        visit.used |= mounting_is_used(w->locals, v->name);
         if (volume_is_directory(v->name) && !volume_directory_is_current(v->name))
-            at.renamed = v;
-        at.switching |= v->state == VOLUME_STATE_SWITCHING;
-        if (v->state != VOLUME_STATE_SWITCHING && at.volumes_n < COPY_SNAPSHOT_VOLUMES_MAX_ITEMS)
-            at.volumes[at.volumes_n++] = v->id;
+            visit.renamed = v;
+        visit.switching |= v->state == VOLUME_STATE_SWITCHING;
+        if (v->state != VOLUME_STATE_SWITCHING && visit.volumes_n < COPY_SNAPSHOT_VOLUMES_MAX_ITEMS)
+            visit.volumes[visit.volumes_n++] = v->id;
     }
-    return at;
+    return visit;
 }
 
-static struct copy_row row_of(const struct visit *at, const struct ulid *node)
+static struct copy_row row_of(const struct visit *visit, const struct ulid *node)
 {
-    return copy_work_row(at->w, node, &at->first->pool.set);
+    return copy_work_row(visit->w, node, &visit->first->pool.set);
 }
 
-static struct task *task_of(const struct visit *at, enum task_kind kind, const struct ulid *key)
+static struct task *task_of(const struct visit *visit, enum task_kind kind, const struct ulid *key)
 {
-    return tasks_get(at->w->tasks, at->w->turn, kind, &at->first->pool.set, key);
+    return tasks_get(visit->w->tasks, visit->w->turn, kind, &visit->first->pool.set, key);
 }
 
-static void publish(const struct visit *at, const struct task *task)
+static void publish_outcome(const struct visit *visit, const struct task *task)
 {
-    struct copy_row row = copy_work_outcome(at->w, &at->first->pool.set, task);
+    struct copy_row row = copy_work_outcome(visit->w, &visit->first->pool.set, task);
 
     row.fetching = (struct ulid){0};
     row.unfit = false;
     row.final_failed = task->kind == TASK_SNAPSHOT_FINAL && task->failures;
-    copy_work_write(at->w, &at->first->pool.set, &row);
+    copy_work_write(visit->w, &visit->first->pool.set, &row);
 }
 
-static enum task_state open_set(const struct visit *at)
+static enum task_state open_set(const struct visit *visit)
 {
-    const struct volume_pool *pool = &at->first->pool;
-    struct task *task = task_of(at, at->renamed ? TASK_OPEN_RENAMED : TASK_OPEN, &pool->generation);
+    const struct volume_pool *pool = &visit->first->pool;
+    struct task *task =
+        task_of(visit, visit->renamed ? TASK_OPEN_RENAMED : TASK_OPEN, &pool->generation);
 
     if (task->state == TASK_DONE)
         return TASK_DONE;
-    publish(at, task);
-    if (copy_work_may_try(at->w, task))
-        copy_work_run(at->w, task,
+    publish_outcome(visit, task);
+    if (copy_work_may_try(visit->w, task))
+        copy_work_run(visit->w, task,
                       &(struct pool_order){.task = POOL_TASK_OPEN,
                                            .set = pool->set,
                                            .generation = pool->generation,
                                            .snapshot.id = pool->base,
-                                           .volumes = at->volumes,
-                                           .volumes_n = at->volumes_n},
+                                           .volumes = visit->volumes,
+                                           .volumes_n = visit->volumes_n},
                       /* from= */ NULL);
     return task->state;
 }
@@ -87,78 +88,79 @@ static enum task_state open_set(const struct visit *at)
 
 /* Adds the snapshots that `node` needs to `keep`. A host without a snapshot of this generation may share only the
  * generation's base with this host. */
-static void keep_for(const struct visit *at, const struct ulid *node, struct ulid *keep,
-                     uint32_t *n)
+static void keep_snapshots_for(const struct visit *visit, const struct ulid *node,
+                               struct ulid *keep, uint32_t *n)
 {
-    struct copy_row row = row_of(at, node);
+    struct copy_row row = row_of(visit, node);
 
     keep[(*n)++] = row.snapshot.id;
     keep[(*n)++] = row.fetching;
-    if (!ulid_equal(&row.snapshot.generation, &at->first->pool.generation))
-        keep[(*n)++] = at->first->pool.base;
+    if (!ulid_equal(&row.snapshot.generation, &visit->first->pool.generation))
+        keep[(*n)++] = visit->first->pool.base;
 }
 
 _Static_assert(POOL_ORDER_KEEP_MAX_ITEMS >= 3 * (VOLUME_POOL_STANDBYS_MAX_ITEMS + 2),
                "an order keeps the snapshots of the home, its standbys and the target of a move");
 
-static void take_snapshot(const struct visit *at, struct task *task)
+static void take_snapshot(const struct visit *visit, struct task *task)
 {
-    const struct volume *v = at->first;
-    struct ulid *keep = arena_array(&at->w->draft.mem, POOL_ORDER_KEEP_MAX_ITEMS, sizeof(*keep));
+    const struct volume *v = visit->first;
+    struct ulid *keep = arena_array(&visit->w->draft.mem, POOL_ORDER_KEEP_MAX_ITEMS, sizeof(*keep));
     struct pool_order order = {.task = POOL_TASK_SNAPSHOT,
                                .set = v->pool.set,
                                .generation = v->pool.generation,
-                               .snapshot = {.id = turn_ulid(at->w->turn),
-                                            .time_ms = at->now_ms,
+                               .snapshot = {.id = turn_ulid(visit->w->turn),
+                                            .time_ms = visit->now_ms,
                                             .generation = v->pool.generation,
-                                            .volumes = at->volumes,
-                                            .volumes_n = at->volumes_n,
+                                            .volumes = visit->volumes,
+                                            .volumes_n = visit->volumes_n,
                                             .final = task->kind == TASK_SNAPSHOT_FINAL},
                                .keep = keep};
 
     if (task->kind == TASK_SNAPSHOT_LAST)
         order.snapshot.move = v->move;
-    keep_for(at, &v->home, keep, &order.keep_n);
+    keep_snapshots_for(visit, &v->home, keep, &order.keep_n);
     for (uint32_t k = 0; k < v->pool.standbys_n; k++)
-        keep_for(at, &v->pool.standbys[k], keep, &order.keep_n);
+        keep_snapshots_for(visit, &v->pool.standbys[k], keep, &order.keep_n);
     if (!ulid_is_zero(&v->target))
-        keep_for(at, &v->target, keep, &order.keep_n);
-    copy_work_run(at->w, task, &order, /* from= */ NULL);
+        keep_snapshots_for(visit, &v->target, keep, &order.keep_n);
+    copy_work_run(visit->w, task, &order, /* from= */ NULL);
 }
 
-static bool is_restored(const struct visit *at)
+static bool is_being_restored(const struct visit *visit)
 {
-    const struct data_lock *lock = &at->w->context->data_lock;
-    bool found = ulid_equal(&lock->set, &at->first->pool.set);
+    const struct data_lock *lock = &visit->w->context->data_lock;
+    bool found = ulid_equal(&lock->set, &visit->first->pool.set);
 
     for (uint32_t k = 0; k < lock->volumes_n; k++) {
-        const struct volume *v = volumes_get(at->w->draft.base, &lock->volumes[k]);
+        const struct volume *v = volumes_get(visit->w->draft.base, &lock->volumes[k]);
 
-        found |= v && copy_set_has(at->first, v);
+        found |= v && copy_set_has(visit->first, v);
     }
     return found && lock->mode == DATA_LOCK_REPLACE && !lock->labelled;
 }
 
 /* Marks the existing copies as outdated. Otherwise a failover would silently undo the restore. */
-static void outdate_copies(const struct visit *at)
+static void outdate_copies(const struct visit *visit)
 {
-    struct task *once = task_of(at, TASK_RESTORING, &at->first->pool.generation);
-    struct copy_row row = row_of(at, &at->first->home);
+    struct task *once = task_of(visit, TASK_RESTORING, &visit->first->pool.generation);
+    struct copy_row row = row_of(visit, &visit->first->home);
 
     if (once->state == TASK_DONE)
         return;
     once->state = TASK_DONE;
-    row.restored = turn_ulid(at->w->turn);
-    copy_work_write(at->w, &at->first->pool.set, &row);
+    row.restored = turn_ulid(visit->w->turn);
+    copy_work_write(visit->w, &visit->first->pool.set, &row);
 }
 
 /* The last writes of a service that has stopped need not wait for the interval. */
-static bool has_become_idle(const struct visit *at, const struct task *snapshot)
+static bool has_become_idle(const struct visit *visit, const struct task *snapshot)
 {
-    const struct task *idle = at->used ? NULL : task_of(at, TASK_IDLE, &at->first->pool.generation);
+    const struct task *idle =
+        visit->used ? NULL : task_of(visit, TASK_IDLE, &visit->first->pool.generation);
 
     return idle && snapshot->began_us < idle->at_us &&
-           volume_work_is_due(at->w, idle->at_us + COPY_IDLE);
+           volume_work_is_due(visit->w, idle->at_us + COPY_IDLE);
 }
 
 bool copy_home_may_be_replaced(struct volume_work *w, const struct volume *first)
@@ -177,28 +179,29 @@ bool copy_home_may_be_replaced(struct volume_work *w, const struct volume *first
     return !volume_work_is_due(w, opened->at_us + COPY_RETURN_WAIT);
 }
 
-static void snapshot_regularly(const struct visit *at)
+static void snapshot_regularly(const struct visit *visit)
 {
-    struct task *task = task_of(at, TASK_SNAPSHOT, &at->first->pool.generation);
-    const struct copies_spec *policy = &at->first->pool.policy;
+    struct task *task = task_of(visit, TASK_SNAPSHOT, &visit->first->pool.generation);
+    const struct copies_spec *policy = &visit->first->pool.policy;
     kith_time every_us = policy->count       ? policy->every_ms * KITH_MS
                          : policy->snapshots ? COPY_TIDY_EVERY
                                              : 0;
-    struct copy_row own = copy_work_outcome(at->w, &at->first->pool.set, task);
-    kith_time rest_us = task->paused_us * COPY_PAUSE_INTERVAL;
+    struct copy_row own = copy_work_outcome(visit->w, &visit->first->pool.set, task);
+    kith_time cooldown_us = task->paused_us * COPY_PAUSE_INTERVAL;
 
-    if (at->first->state == VOLUME_STATE_COPYING || copy_is_before_restore(&own, &own.snapshot) ||
-        (policy->count && has_become_idle(at, task)) ||
-        !copy_is_complete(at->w->draft.base, at->first, &own.snapshot))
+    if (visit->first->state == VOLUME_STATE_COPYING ||
+        copy_is_before_restore(&own, &own.snapshot) ||
+        (policy->count && has_become_idle(visit, task)) ||
+        !copy_is_complete(visit->w->draft.base, visit->first, &own.snapshot))
         every_us = kith_time_min(every_us, COPY_MOVE_EVERY);
-    if (at->first->state == VOLUME_STATE_COPYING)
-        rest_us = task->paused_us * COPY_PAUSE_INTERVAL_MOVING;
-    publish(at, task);
-    if (every_us && !copy_home_may_be_replaced(at->w, at->first) &&
-        volume_work_is_due(at->w, task->at_us + rest_us) &&
-        (copy_work_may_try(at->w, task) ||
-         (task->state == TASK_DONE && volume_work_is_due(at->w, task->began_us + every_us))))
-        take_snapshot(at, task);
+    if (visit->first->state == VOLUME_STATE_COPYING)
+        cooldown_us = task->paused_us * COPY_PAUSE_INTERVAL_MOVING;
+    publish_outcome(visit, task);
+    if (every_us && !copy_home_may_be_replaced(visit->w, visit->first) &&
+        volume_work_is_due(visit->w, task->at_us + cooldown_us) &&
+        (copy_work_may_try(visit->w, task) ||
+         (task->state == TASK_DONE && volume_work_is_due(visit->w, task->began_us + every_us))))
+        take_snapshot(visit, task);
 }
 
 struct task *copy_home_last_snapshot(struct volume_work *w, const struct volume *v)
@@ -206,75 +209,82 @@ struct task *copy_home_last_snapshot(struct volume_work *w, const struct volume 
     return tasks_get(w->tasks, w->turn, TASK_SNAPSHOT_LAST, &v->pool.set, &v->move);
 }
 
-static void snapshot_once(const struct visit *at, struct task *task)
+static void snapshot_once(const struct visit *visit, struct task *task)
 {
-    publish(at, task);
+    publish_outcome(visit, task);
     if (task->state == TASK_NEW)
-        take_snapshot(at, task);
+        take_snapshot(visit, task);
 }
 
 /* Returns whether the shutdown must keep waiting. */
-static bool send_final(const struct visit *at)
+static bool send_final_snapshot(const struct visit *visit)
 {
-    const struct volume_pool *pool = &at->first->pool;
-    struct task *task = task_of(at, TASK_SNAPSHOT_FINAL, &pool->generation);
+    const struct volume_pool *pool = &visit->first->pool;
+    struct task *task = task_of(visit, TASK_SNAPSHOT_FINAL, &pool->generation);
     bool waits = task->state != TASK_DONE && task->state != TASK_FAILED;
 
-    snapshot_once(at, task);
+    snapshot_once(visit, task);
     for (uint32_t k = 0; task->state == TASK_DONE && k < pool->standbys_n; k++) {
-        struct copy_snapshot final = copy_work_result(at->w, task).snapshot;
-        struct copy_row row = row_of(at, &pool->standbys[k]);
+        struct copy_snapshot final = copy_work_result(visit->w, task).snapshot;
+        struct copy_row row = row_of(visit, &pool->standbys[k]);
 
-        waits |= node_lives(&at->w->context->catalog, &pool->standbys[k]) &&
+        waits |= node_is_alive(&visit->w->context->catalog, &pool->standbys[k]) &&
                  !ulid_equal(&row.snapshot.id, &final.id);
     }
-    return waits && !volume_work_is_due(at->w, task->at_us + COPY_FINAL_WAIT);
+    return waits && !volume_work_is_due(visit->w, task->at_us + COPY_FINAL_WAIT);
 }
 
 /* Returns whether a shutdown has to wait. No snapshot is taken while directories are being replaced. */
-static bool take_snapshots(const struct visit *at)
+static bool take_snapshots(const struct visit *visit)
 {
-    const struct context *c = at->w->context;
-    bool ends = c->leaving || c->halting;
-    bool stopped = at->first->state == VOLUME_STATE_STOPPED;
+    const struct context *c = visit->w->context;
+    bool stopping = c->leaving || c->halting;
+    bool stopped = visit->first->state == VOLUME_STATE_STOPPED;
 
-    if (is_restored(at))
-        outdate_copies(at);
+    if (is_being_restored(visit))
+        outdate_copies(visit);
     if (stopped)
-        snapshot_once(at, copy_home_last_snapshot(at->w, at->first));
-    if (stopped || at->switching || c->data_lock.mode == DATA_LOCK_REPLACE)
-        return ends && !volume_work_is_due(at->w, task_of(at, TASK_WAIT, &at->first->move)->at_us +
-                                                      COPY_FINAL_WAIT);
-    if (ends && !at->used)
-        return send_final(at);
-    snapshot_regularly(at);
-    return ends;
+        snapshot_once(visit, copy_home_last_snapshot(visit->w, visit->first));
+    if (stopped || visit->switching || c->data_lock.mode == DATA_LOCK_REPLACE)
+        return stopping &&
+               !volume_work_is_due(visit->w, task_of(visit, TASK_WAIT, &visit->first->move)->at_us +
+                                                 COPY_FINAL_WAIT);
+    if (stopping && !visit->used)
+        return send_final_snapshot(visit);
+    snapshot_regularly(visit);
+    return stopping;
 }
 
 /* ---- standbys ---- */
 
-enum standing { STANDING_GONE, STANDING_ABSENT, STANDING_POOR, STANDING_FIT, STANDING_CURRENT };
+enum standby_health {
+    STANDBY_GONE,
+    STANDBY_ABSENT,
+    STANDBY_FAILING,
+    STANDBY_USABLE,
+    STANDBY_CURRENT
+};
 
 /* A standby that reboots, or fails once, is not replaced while its copy could still be promoted. */
-static enum standing standing_of(const struct visit *at, const struct volume_pool *pool,
-                                 const struct ulid *node)
+static enum standby_health classify_standby(const struct visit *visit,
+                                            const struct volume_pool *pool, const struct ulid *node)
 {
-    const struct context *c = at->w->context;
+    const struct context *c = visit->w->context;
     const struct member *m = members_get(c->catalog.members, node);
-    struct copy_row row = row_of(at, node);
-    uint64_t age_ms = copy_age_ms(&row.snapshot, at->now_ms);
+    struct copy_row row = row_of(visit, node);
+    uint64_t age_ms = copy_age_ms(&row.snapshot, visit->now_ms);
     bool recent = ulid_equal(&row.snapshot.generation, &pool->generation) &&
                   age_ms <= pool->policy.max_loss_ms;
 
     if (!m || m->forgotten)
-        return STANDING_GONE;
-    if (!node_lives(&c->catalog, node))
-        return recent                                ? STANDING_FIT
-               : age_ms < COPY_KEEP_ABSENT / KITH_MS ? STANDING_ABSENT
-                                                     : STANDING_GONE;
+        return STANDBY_GONE;
+    if (!node_is_alive(&c->catalog, node))
+        return recent                                ? STANDBY_USABLE
+               : age_ms < COPY_KEEP_ABSENT / KITH_MS ? STANDBY_ABSENT
+                                                     : STANDBY_GONE;
     if (drains_has(&c->drains, node) || row.unfit || (row.error.len && !recent))
-        return STANDING_POOR;
-    return recent ? STANDING_CURRENT : STANDING_FIT;
+        return STANDBY_FAILING;
+    return recent ? STANDBY_CURRENT : STANDBY_USABLE;
 }
 
 static uint32_t count_copies(const struct volume_work *w, const struct ulid *node)
@@ -298,19 +308,20 @@ static bool has_plain_pool(struct volume_work *w, const struct ulid *node)
            found.fallback.len;
 }
 
-static bool find_standby(const struct visit *at, const struct volume_group *group, struct ulid *ret)
+static bool find_standby(const struct visit *visit, const struct volume_group *group,
+                         struct ulid *ret)
 {
-    const struct members *all = at->w->context->catalog.members;
+    const struct members *all = visit->w->context->catalog.members;
     uint32_t fewest = UINT32_MAX;
 
     for (const struct member *m = members_first(all); m; m = members_next(all, m)) {
-        uint32_t count = count_copies(at->w, &m->id);
+        uint32_t count = count_copies(visit->w, &m->id);
 
-        if (has_plain_pool(at->w, &m->id)) /* rank it after all hosts with btrfs */
-            count += at->w->draft.base->count + 1;
+        if (has_plain_pool(visit->w, &m->id)) /* rank it after all hosts with btrfs */
+            count += visit->w->draft.base->count + 1;
 
-        if (count < fewest && !copy_is_standby(at->first, &m->id) &&
-            volume_work_is_candidate(at->w, group, &at->first->home, &m->id)) {
+        if (count < fewest && !copy_is_standby(visit->first, &m->id) &&
+            volume_work_is_candidate(visit->w, group, &visit->first->home, &m->id)) {
             fewest = count;
             *ret = m->id;
         }
@@ -319,32 +330,33 @@ static bool find_standby(const struct visit *at, const struct volume_group *grou
 }
 
 /* A live standby is dropped only when enough others have a recent copy. */
-static void choose_standbys(const struct visit *at, const struct volume_group *group,
+static void choose_standbys(const struct visit *visit, const struct volume_group *group,
                             struct volume_pool *pool)
 {
-    struct ulid *all = arena_array(&at->w->draft.mem, VOLUME_POOL_STANDBYS_MAX_ITEMS, sizeof(*all));
-    enum standing standings[VOLUME_POOL_STANDBYS_MAX_ITEMS];
-    uint32_t n = 0, poor = 0, fit = 0, current = 0, chosen = 0;
+    struct ulid *all =
+        arena_array(&visit->w->draft.mem, VOLUME_POOL_STANDBYS_MAX_ITEMS, sizeof(*all));
+    enum standby_health health[VOLUME_POOL_STANDBYS_MAX_ITEMS];
+    uint32_t n = 0, failing = 0, usable = 0, current = 0, chosen = 0;
 
     for (uint32_t k = 0; k < pool->standbys_n; k++) {
-        standings[k] = standing_of(at, pool, &pool->standbys[k]);
-        current += standings[k] == STANDING_CURRENT;
+        health[k] = classify_standby(visit, pool, &pool->standbys[k]);
+        current += health[k] == STANDBY_CURRENT;
     }
     for (uint32_t k = 0; k < pool->standbys_n; k++) {
-        bool needed = standings[k] >= STANDING_FIT && chosen < pool->policy.count;
+        bool needed = health[k] >= STANDBY_USABLE && chosen < pool->policy.count;
 
-        if (standings[k] == STANDING_GONE ||
-            (!needed && standings[k] != STANDING_ABSENT && chosen >= pool->policy.count) ||
-            (standings[k] == STANDING_POOR && current >= pool->policy.count))
+        if (health[k] == STANDBY_GONE ||
+            (!needed && health[k] != STANDBY_ABSENT && chosen >= pool->policy.count) ||
+            (health[k] == STANDBY_FAILING && current >= pool->policy.count))
             continue;
-        chosen += standings[k] == STANDING_CURRENT;
-        fit += standings[k] >= STANDING_FIT;
-        poor += standings[k] == STANDING_POOR;
+        chosen += health[k] == STANDBY_CURRENT;
+        usable += health[k] >= STANDBY_USABLE;
+        failing += health[k] == STANDBY_FAILING;
         all[n++] = pool->standbys[k];
     }
-    if (fit < pool->policy.count && poor <= pool->policy.count + COPY_POOR_SPARE &&
+    if (usable < pool->policy.count && failing <= pool->policy.count + COPY_FAILING_MARGIN &&
         n < VOLUME_POOL_STANDBYS_MAX_ITEMS)
-        n += find_standby(at, group, &all[n]);
+        n += find_standby(visit, group, &all[n]);
     pool->standbys = all;
     pool->standbys_n = n;
 }
@@ -352,24 +364,24 @@ static void choose_standbys(const struct visit *at, const struct volume_group *g
 /* ---- automatic failover ---- */
 
 /* Whether the lease is enforced on every writer, even if this daemon crashes. */
-static bool is_armed(const struct visit *at)
+static bool is_armed(const struct visit *visit)
 {
-    struct volume_work *w = at->w;
-    struct task *task = task_of(at, TASK_FLUSH, &at->first->pool.generation);
+    struct volume_work *w = visit->w;
+    struct task *task = task_of(visit, TASK_FLUSH, &visit->first->pool.generation);
 
     if (task->state == TASK_NEW)
-        task_run(task, preflight_ask(w->context, w->turn, /* spec= */ NULL));
-    return task->state == TASK_DONE && w->context->pool.fence <= at->first->pool.term &&
+        task_run(task, preflight_start(w->context, w->turn, /* spec= */ NULL));
+    return task->state == TASK_DONE && w->context->pool.fence <= visit->first->pool.term &&
            w->lease->granted_us > task->at_us &&
-           volume_work_is_due(w, w->lease->granted_us + LEASE_HEARD);
+           volume_work_is_due(w, w->lease->granted_us + LEASE_PROPAGATION);
 }
 
-static void settle_fencing(const struct visit *at, struct volume_pool *pool)
+static void settle_fencing(const struct visit *visit, struct volume_pool *pool)
 {
-    const struct context *c = at->w->context;
+    const struct context *c = visit->w->context;
     bool wanted = pool->policy.count && !pool->policy.manual && c->catalog.voters.n >= COPY_VOTERS;
-    bool held = (wanted || pool->fencing != VOLUME_FENCING_OFF) && write_lease_keep(at->w);
-    bool armed = pool->fencing == VOLUME_FENCING_ARMING && is_armed(at);
+    bool held = (wanted || pool->fencing != VOLUME_FENCING_OFF) && write_lease_renew(visit->w);
+    bool armed = pool->fencing == VOLUME_FENCING_ARMING && is_armed(visit);
 
     if (held && c->pool.fence > pool->term)
         pool->term = c->pool.fence;
@@ -381,7 +393,7 @@ static void settle_fencing(const struct visit *at, struct volume_pool *pool)
         pool->fencing = VOLUME_FENCING_ON;
 }
 
-static bool is_same(const struct volume_pool *a, const struct volume_pool *b)
+static bool is_same_pool(const struct volume_pool *a, const struct volume_pool *b)
 {
     struct buf x = {0}, y = {0};
 
@@ -394,23 +406,24 @@ static bool is_same(const struct volume_pool *a, const struct volume_pool *b)
     return same;
 }
 
-static void settle_pool(const struct visit *at)
+static void settle_pool(const struct visit *visit)
 {
-    struct volume_work *w = at->w;
+    struct volume_work *w = visit->w;
     const struct catalog *c = &w->context->catalog;
-    struct volume_group group = volumes_group(c, at->first->name, &w->draft.mem);
+    struct volume_group group = volumes_group(c, visit->first->name, &w->draft.mem);
     struct copies_spec policy = copy_policy_of(c, &group);
-    struct volume_pool pool = at->first->pool;
+    struct volume_pool pool = visit->first->pool;
 
     if (copy_policy_needs_pool(&policy))
         pool.policy = policy;
     pool.promote = (struct ulid){0};
-    settle_fencing(at, &pool);
-    if (!volume_is_moving(at->first) && !w->context->leaving)
-        choose_standbys(at, &group, &pool);
+    settle_fencing(visit, &pool);
+    if (!volume_is_moving(visit->first) && !w->context->leaving)
+        choose_standbys(visit, &group, &pool);
     /* A step of a move in the same draft has changed the pool already. */
-    if (!is_same(&pool, &at->first->pool) && !volume_draft_is_edited(&w->draft, at->first))
-        copy_work_edit(w, at->first, &pool);
+    if (!is_same_pool(&pool, &visit->first->pool) &&
+        !volume_draft_is_edited(&w->draft, visit->first))
+        copy_work_edit(w, visit->first, &pool);
 }
 
 bool copy_home_settle(struct volume_work *w)
@@ -423,16 +436,16 @@ bool copy_home_settle(struct volume_work *w)
     VOLUMES_FOREACH (v, w) {
         if (!volume_is_pooled(v) || !ulid_equal(&v->home, &c->self) || copy_work_first(w, v) != v)
             continue;
-        struct visit at = visit_of(w, v);
+        struct visit visit = make_visit(w, v);
 
-        settle_pool(&at);
-        enum task_state opening = open_set(&at);
+        settle_pool(&visit);
+        enum task_state opening = open_set(&visit);
 
         waits |= c->leaving && opening == TASK_RUNNING;
         if (opening != TASK_DONE)
             continue;
         buf_append(&open, v->pool.generation.b, sizeof(v->pool.generation.b));
-        waits |= take_snapshots(&at);
+        waits |= take_snapshots(&visit);
     }
     c->dirty |= !bytes_equal(buf_bytes(&open), buf_bytes(&c->pool.open));
     buf_deinit(&c->pool.open);

@@ -19,7 +19,7 @@
 #define COPY_KEEP_ABSENT (24 * KITH_HOUR)
 /* No further standby is added once the failing standbys exceed the desired count by more than this: the cause is
  * probably elsewhere. */
-#define COPY_POOR_SPARE 1
+#define COPY_FAILING_MARGIN 1
 
 /* Whether this host has restarted after a clean shutdown, and does not know yet whether the set has failed over. The
  * set must not be touched then: even a snapshot would make it appear newer than the promoted copy, and it would be

@@ -4,7 +4,7 @@
 #include "core/control/host/mounting.h"
 #include "core/wire/gen/backup.h"
 
-static void emit(struct volume_work *w, struct task *task, const struct effect_data_backup *e)
+static void emit_order(struct volume_work *w, struct task *task, const struct effect_data_backup *e)
 {
     effects_add(w->turn->out, &(struct effect){.kind = EFFECT_DATA_BACKUP,
                                                .wait = state_unstored(w->turn->state),
@@ -14,7 +14,7 @@ static void emit(struct volume_work *w, struct task *task, const struct effect_d
 
 void copy_pause_run(struct volume_work *w, struct task *task, const struct effect_data_backup *e)
 {
-    emit(w, task, e);
+    emit_order(w, task, e);
     task->pause = TASK_PAUSE_NONE;
     task->paused_us = 0;
     buf_reset(&task->order);
@@ -23,7 +23,7 @@ void copy_pause_run(struct volume_work *w, struct task *task, const struct effec
     buf_append(&task->workspace, e->workspace.data, e->workspace.len);
 }
 
-static struct backup_order order_of(const struct task *task, struct arena *mem)
+static struct backup_order decode_order(const struct task *task, struct arena *mem)
 {
     struct backup_order order;
     struct wire_error err;
@@ -36,8 +36,8 @@ static struct backup_order order_of(const struct task *task, struct arena *mem)
 /* ---- results ---- */
 
 /* Decodes a pool result, or converts a snapshot result into one. Zeroed after a failure. */
-static struct pool_result result_of(const struct task *task, const struct event_data_moved *e,
-                                    struct arena *mem)
+static struct pool_result decode_result(const struct task *task, const struct event_data_moved *e,
+                                        struct arena *mem)
 {
     struct snapshot_result saved;
     struct pool_result result;
@@ -45,7 +45,7 @@ static struct pool_result result_of(const struct task *task, const struct event_
 
     if (e->why.len)
         return (struct pool_result){0};
-    if (order_of(task, mem).task == BACKUP_TASK_POOL)
+    if (decode_order(task, mem).task == BACKUP_TASK_POOL)
         return pool_result_decode(&result, e->result, mem, &err) == 0 ? result
                                                                       : (struct pool_result){0};
     return (struct pool_result){.needs_pause =
@@ -53,15 +53,15 @@ static struct pool_result result_of(const struct task *task, const struct event_
                                     saved.needs_pause};
 }
 
-bool copy_pause_answered(struct tasks *tasks, const struct turn *t,
-                         const struct event_data_moved *e)
+bool copy_pause_on_result(struct tasks *tasks, const struct turn *t,
+                          const struct event_data_moved *e)
 {
     struct task *task = tasks_running(tasks, e->number);
     struct arena mem = {0};
 
     if (!task || !task->order.len)
         return false;
-    struct pool_result result = result_of(task, e, &mem);
+    struct pool_result result = decode_result(task, e, &mem);
     bool begins = result.needs_pause && task->pause == TASK_PAUSE_NONE;
 
     /* A failed task does not report its pause, which may have been the longest of all. */
@@ -76,7 +76,7 @@ bool copy_pause_answered(struct tasks *tasks, const struct turn *t,
 
 /* ---- the data lock ---- */
 
-static bool is_in(const struct task *task, enum task_pause pause)
+static bool is_in_pause_state(const struct task *task, enum task_pause pause)
 {
     return task->wanted && task->state == TASK_RUNNING && task->pause == pause;
 }
@@ -85,12 +85,12 @@ static bool is_pausing(const struct volume_work *w)
 {
     const struct task *task = w->tasks->first;
 
-    while (task && !is_in(task, TASK_PAUSE_RUNNING))
+    while (task && !is_in_pause_state(task, TASK_PAUSE_RUNNING))
         task = task->next;
     return task != NULL;
 }
 
-static void unlock(struct volume_work *w, struct locals *locals)
+static void resume_writers(struct volume_work *w, struct locals *locals)
 {
     struct local *i;
 
@@ -122,9 +122,9 @@ static bool list_writers(struct volume_work *w, struct locals *locals, const str
     return true;
 }
 
-static void begin(struct volume_work *w, struct locals *locals, struct task *task)
+static void begin_pause(struct volume_work *w, struct locals *locals, struct task *task)
 {
-    struct backup_order order = order_of(task, &w->draft.mem);
+    struct backup_order order = decode_order(task, &w->draft.mem);
     struct data_lock lock = {.mode = DATA_LOCK_CAPTURE,
                              .set = order.task == BACKUP_TASK_POOL ? order.pool.set
                                                                    : order.snapshots.set};
@@ -138,11 +138,11 @@ static void begin(struct volume_work *w, struct locals *locals, struct task *tas
     w->context->data_lock = lock;
     order.pause_ms = COPY_PAUSE_MAX_MS;
     backup_order_encode(&encoded, &order);
-    emit(w, task,
-         &(struct effect_data_backup){.number = ++w->context->transfers,
-                                      .workspace = buf_bytes(&task->workspace),
-                                      .order = buf_bytes(&encoded),
-                                      .pool = true});
+    emit_order(w, task,
+               &(struct effect_data_backup){.number = ++w->context->transfers,
+                                            .workspace = buf_bytes(&task->workspace),
+                                            .order = buf_bytes(&encoded),
+                                            .pool = true});
     task->pause = TASK_PAUSE_RUNNING;
     task->pause_began_us = w->turn->now_us;
     buf_deinit(&encoded);
@@ -154,13 +154,13 @@ void copy_pause_settle(struct volume_work *w, struct locals *locals)
 
     /* Yield for one step, so that other waiters can take the lock before the next pause. */
     if (lock->mode == DATA_LOCK_CAPTURE && !ulid_is_zero(&lock->set) && !is_pausing(w)) {
-        unlock(w, locals);
+        resume_writers(w, locals);
         (void)volume_work_is_due(w, w->turn->now_us + KITH_MS);
         return;
     }
     for (struct task *task = w->tasks->first; task && lock->mode == DATA_LOCK_NONE;
          task = task->next) {
-        if (is_in(task, TASK_PAUSE_WANTED))
-            begin(w, locals, task);
+        if (is_in_pause_state(task, TASK_PAUSE_WANTED))
+            begin_pause(w, locals, task);
     }
 }

@@ -17,8 +17,8 @@
 /* Emits the task's effect, and saves the order for resending. */
 void copy_pause_run(struct volume_work *w, struct task *task, const struct effect_data_backup *e);
 /* Call before tasks_on_result(). Returns true if the result requests a pause, so the task has not finished. */
-bool copy_pause_answered(struct tasks *tasks, const struct turn *t,
-                         const struct event_data_moved *e);
+bool copy_pause_on_result(struct tasks *tasks, const struct turn *t,
+                          const struct event_data_moved *e);
 /* Call after the owners of the tasks have called tasks_get(), and before tasks_sweep(). */
 void copy_pause_settle(struct volume_work *w, struct locals *locals);
 

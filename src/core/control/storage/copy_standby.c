@@ -36,7 +36,7 @@ static struct bytes probe_services(struct volume_work *w, const struct volume *f
 
         if (task->state == TASK_NEW ||
             (task->state == TASK_FAILED && volume_work_is_due(w, task->at_us + COPY_PROBE_RETRY)))
-            task_run(task, preflight_ask(w->context, w->turn, service_spec(c, s)));
+            task_run(task, preflight_start(w->context, w->turn, service_spec(c, s)));
         if (task->failures)
             why = arena_printf(&w->draft.mem, "cannot start " BYTES_FMT ": %s",
                                BYTES_ARG(s->row.name), buf_cstr(&task->why));
@@ -45,7 +45,7 @@ static struct bytes probe_services(struct volume_work *w, const struct volume *f
     return wire_text_make(&w->draft.mem, bytes_str(why), COPY_ROW_ERROR_MAX);
 }
 
-static bool is_used(const struct volume_work *w, const struct volume *first)
+static bool is_set_mounted(const struct volume_work *w, const struct volume *first)
 {
     const struct volume *v;
     bool used = false;
@@ -57,8 +57,8 @@ static bool is_used(const struct volume_work *w, const struct volume *first)
 
 /* Whether this host may have proposed a takeover from its copy. Consensus can commit that proposal as long as the
  * volume table is unchanged, so the copy must not be replaced. */
-static bool may_take_over(const struct volume_work *w, const struct volume *first,
-                          const struct copy_snapshot *copy)
+static bool is_takeover_pending(const struct volume_work *w, const struct volume *first,
+                                const struct copy_snapshot *copy)
 {
     const struct context *c = w->context;
 
@@ -68,30 +68,30 @@ static bool may_take_over(const struct volume_work *w, const struct volume *firs
            (first->state == VOLUME_STATE_STOPPED && ulid_equal(&copy->move, &first->move));
 }
 
-static void fetch(struct volume_work *w, const struct volume *first)
+static void fetch_snapshot(struct volume_work *w, const struct volume *first)
 {
     const struct volume_pool *pool = &first->pool;
     struct task *task = copy_standby_fetch_task(w, first);
     struct copy_row row = copy_work_outcome(w, &pool->set, task);
     struct copy_snapshot next = copy_work_row(w, &first->home, &pool->set).snapshot;
-    struct bytes unfit = probe_services(w, first);
+    struct bytes probe_error = probe_services(w, first);
     int64_t now_ms = w->turn->wall_us / KITH_MS;
-    bool begins = node_lives(&w->context->catalog, &first->home) &&
-                  ulid_equal(&next.generation, &pool->generation) &&
-                  !ulid_equal(&next.id, &row.snapshot.id) &&
-                  !may_take_over(w, first, &row.snapshot) &&
-                  (task->state == TASK_DONE || copy_work_may_try(w, task));
+    bool should_fetch = node_is_alive(&w->context->catalog, &first->home) &&
+                        ulid_equal(&next.generation, &pool->generation) &&
+                        !ulid_equal(&next.id, &row.snapshot.id) &&
+                        !is_takeover_pending(w, first, &row.snapshot) &&
+                        (task->state == TASK_DONE || copy_work_may_try(w, task));
 
     if (!row.error.len || (row.unfit && !task->rounds))
-        row.error = unfit;
-    row.unfit = unfit.len > 0;
+        row.error = probe_error;
+    row.unfit = probe_error.len > 0;
     row.final_failed = false;
-    if (begins || task->state == TASK_DONE)
-        row.fetching = begins ? next.id : (struct ulid){0};
+    if (should_fetch || task->state == TASK_DONE)
+        row.fetching = should_fetch ? next.id : (struct ulid){0};
     copy_work_write(w, &pool->set, &row);
-    if (!begins)
+    if (!should_fetch)
         return;
-    struct ulid base = is_used(w, first) ? (struct ulid){0} : pool->base;
+    struct ulid base = is_set_mounted(w, first) ? (struct ulid){0} : pool->base;
 
     if (next.time_ms > now_ms) /* the home's clock is ahead; do not understate the copy's age */
         next.time_ms = now_ms;
@@ -109,7 +109,7 @@ static void fetch(struct volume_work *w, const struct volume *first)
 
 /* ---- failover ---- */
 
-static void promote(struct volume_work *w, const struct volume *first)
+static void promote_standby(struct volume_work *w, const struct volume *first)
 {
     const struct context *c = w->context;
     struct copy_snapshot copy =
@@ -118,7 +118,7 @@ static void promote(struct volume_work *w, const struct volume *first)
     unsigned long long age_s = copy_age_ms(&copy, w->turn->wall_us / KITH_MS) / 1000;
     bool is_final = copy.final && ulid_equal(&copy.id, &last.id) &&
                     ulid_equal(&copy.generation, &first->pool.generation);
-    struct bytes former = node_called(&c->catalog, &first->home);
+    struct bytes old_home = node_display_name(&c->catalog, &first->home);
     struct volume_pool pool = first->pool;
     const struct volume *v;
 
@@ -139,19 +139,19 @@ static void promote(struct volume_work *w, const struct volume *first)
         next->expected_n = 0;
         next->returned = false;
         volume_work_note(w, v, "failed over from " BYTES_FMT " with a copy that was %llu s old%s",
-                         BYTES_ARG(former), age_s,
+                         BYTES_ARG(old_home), age_s,
                          is_final ? ", taken after its services had stopped"
                                   : ", counting the time since the host failed");
     }
     volume_draft_close(&w->draft);
 }
 
-static void watch_home(struct volume_work *w, const struct volume *first)
+static void fail_over_if_home_down(struct volume_work *w, const struct volume *first)
 {
     const struct context *c = w->context;
     struct ulid chosen = first->pool.promote;
 
-    if (c->leaving || node_lives(&c->catalog, &first->home))
+    if (c->leaving || node_is_alive(&c->catalog, &first->home))
         return;
     if (ulid_is_zero(&chosen) &&
         copy_status_obstacle(&c->catalog, w->turn, first, &chosen, &w->draft.mem))
@@ -160,12 +160,12 @@ static void watch_home(struct volume_work *w, const struct volume *first)
         copy_status_can_serve(&c->catalog, w->turn, first, &chosen) &&
         (first->pool.fencing == VOLUME_FENCING_OFF || write_lease_revoke(w, first)) &&
         !w->draft.items)
-        promote(w, first);
+        promote_standby(w, first);
 }
 
 /* ---- cleanup of sets in which this host has no role ---- */
 
-static bool has_part(const struct volume_work *w, const struct ulid *set)
+static bool has_role_in_set(const struct volume_work *w, const struct ulid *set)
 {
     const struct ulid *self = &w->context->self;
     const struct volume *v;
@@ -194,7 +194,7 @@ static const struct ulid *find_purged(const struct volume_work *w, const struct 
     return NULL;
 }
 
-static void purge_aside(struct volume_work *w, const struct copy_row *row)
+static void purge_retained(struct volume_work *w, const struct copy_row *row)
 {
     const struct ulid *id = find_purged(w, row);
     struct task *task = id ? tasks_get(w->tasks, w->turn, TASK_PURGE, id, id) : NULL;
@@ -214,14 +214,14 @@ static bool has_purged_since(const struct volume_work *w, kith_time since_us)
     return task != NULL;
 }
 
-static void drop(struct volume_work *w, const struct ulid *set)
+static void drop_set(struct volume_work *w, const struct ulid *set)
 {
     struct task *task = tasks_get(w->tasks, w->turn, TASK_DROP, set, set);
     const struct volume *first = copy_set_first(w->draft.base, set);
     struct pool_order order = {.task = POOL_TASK_DROP, .set = *set};
     struct copy_row row = copy_work_outcome(w, set, task);
 
-    purge_aside(w, &row);
+    purge_retained(w, &row);
     if (first)
         order.superseded = first->pool.superseded;
     row.snapshot = (struct copy_snapshot){0};
@@ -229,12 +229,12 @@ static void drop(struct volume_work *w, const struct ulid *set)
     copy_work_write(w, set, task->state == TASK_DONE && !row.aside ? NULL : &row);
     if (copy_work_may_try(w, task) || (task->state == TASK_DONE && row.aside &&
                                        (has_purged_since(w, task->began_us) ||
-                                        volume_work_is_due(w, task->at_us + COPY_ASIDE_LOOK))))
+                                        volume_work_is_due(w, task->at_us + COPY_RETAINED_POLL))))
         copy_work_run(w, task, &order,
                       /* from= */ NULL);
 }
 
-static void drop_others(struct volume_work *w)
+static void drop_unneeded_sets(struct volume_work *w)
 {
     struct bytes self = ulid_bytes(&w->context->self);
     struct buf sets = {0};
@@ -245,8 +245,8 @@ static void drop_others(struct volume_work *w)
         buf_append(&sets, row->key.data + self.len, sizeof(set.b));
     for (size_t at = 0; at < sets.len; at += sizeof(set.b)) {
         memcpy(set.b, sets.data + at, sizeof(set.b));
-        if (!has_part(w, &set))
-            drop(w, &set);
+        if (!has_role_in_set(w, &set))
+            drop_set(w, &set);
     }
     buf_deinit(&sets);
 }
@@ -260,10 +260,10 @@ void copy_standby_settle(struct volume_work *w)
         if (!volume_is_pooled(v) || !(copy_is_standby(v, self) || ulid_equal(&v->target, self)) ||
             copy_work_first(w, v) != v)
             continue;
-        fetch(w, v);
-        watch_home(w, v);
+        fetch_snapshot(w, v);
+        fail_over_if_home_down(w, v);
     }
     /* A host that lost its state may receive its rows before the volume table. */
     if (w->draft.base->number)
-        drop_others(w);
+        drop_unneeded_sets(w);
 }

@@ -12,7 +12,7 @@
 
 #define COPY_PROBE_RETRY (1 * KITH_MIN)
 /* Interval for checking whether an operator has deleted retained data. */
-#define COPY_ASIDE_LOOK (10 * KITH_MIN)
+#define COPY_RETAINED_POLL (10 * KITH_MIN)
 
 void copy_standby_settle(struct volume_work *w);
 

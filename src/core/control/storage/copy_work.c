@@ -124,14 +124,15 @@ struct copy_row copy_work_outcome(struct volume_work *w, const struct ulid *set,
     return row;
 }
 
-static void report_aside(struct volume_work *w, const struct ulid *set)
+static void report_retained(struct volume_work *w, const struct ulid *set)
 {
     const struct volume *first = copy_set_first(w->draft.base, set);
 
     journal_add(w->turn->journal, w->turn->wall_us / KITH_MS, "data-aside",
                 first ? first->name : bytes_str(""),
                 BYTES_FMT " keeps its data from before the failover in data/_pool/%s",
-                BYTES_ARG(node_called(&w->context->catalog, &w->context->self)), ulid_text(set).s);
+                BYTES_ARG(node_display_name(&w->context->catalog, &w->context->self)),
+                ulid_text(set).s);
 }
 
 void copy_work_write(struct volume_work *w, const struct ulid *set, const struct copy_row *row)
@@ -145,7 +146,7 @@ void copy_work_write(struct volume_work *w, const struct ulid *set, const struct
         return;
     }
     if (row->aside > copy_work_row(w, &w->context->self, set).aside)
-        report_aside(w, set);
+        report_retained(w, set);
     copy_row_encode(&value, row);
     (void)context_put(w->context, w->turn, TABLE_ID_COPY, bytes_of(key.b, sizeof(key.b)),
                       buf_bytes(&value), /* major= */ 0);

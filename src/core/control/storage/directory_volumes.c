@@ -28,7 +28,7 @@ static bool stays_here(const struct volume_work *w, const struct service_spec *s
            (ulid_is_zero(&p->row.to) || ulid_equal(&p->row.to, &c->self));
 }
 
-static void enter(struct volume_work *w, const struct service *s)
+static void register_directory(struct volume_work *w, const struct service *s)
 {
     const struct context *c = w->context;
     const struct service_spec *spec = service_spec(&c->catalog, s);
@@ -36,7 +36,7 @@ static void enter(struct volume_work *w, const struct service *s)
 
     if (!p || !spec_pools_directory(spec) || volumes_directory_of(w->draft.base, spec))
         return;
-    struct holding data = hold_of(&c->catalog, p);
+    struct data_location data = hold_locate(&c->catalog, p);
     struct volume v = {.id = data.lineage,
                        .name = volume_directory_name(spec_data_dir(spec), &w->draft.mem),
                        .stack = spec->stack.name,
@@ -57,7 +57,7 @@ static void enter(struct volume_work *w, const struct service *s)
         (void)volume_draft_add(&w->draft, &v);
 }
 
-static void create(struct volume_work *w, const struct volume *v)
+static void create_directory(struct volume_work *w, const struct volume *v)
 {
     struct task *task = tasks_get(w->tasks, w->turn, TASK_CREATE, &v->id, &v->id);
 
@@ -91,11 +91,11 @@ static bool may_release(struct volume_work *w, const struct volume *v)
     const struct catalog *c = &w->context->catalog;
     const struct service *s = volume_work_user(w, v);
     const struct placement *p = first_placement(s);
-    struct holding placed = hold_as_placed(c, p);
+    struct data_location placed = hold_as_placed(c, p);
 
     if (s && spec_pools_directory(service_spec(c, s)))
         return false;
-    return !p || !hold_counts(service_spec(c, s)) ||
+    return !p || !hold_tracks_data(service_spec(c, s)) ||
            (ulid_equal(&placed.node, &v->home) && ulid_equal(&placed.lineage, &v->id));
 }
 
@@ -105,7 +105,7 @@ static bool may_release(struct volume_work *w, const struct volume *v)
 static bool is_placed_here(struct volume_work *w, const struct volume *v)
 {
     const struct placement *p = first_placement(volume_work_user(w, v));
-    struct holding placed = hold_as_placed(&w->context->catalog, p);
+    struct data_location placed = hold_as_placed(&w->context->catalog, p);
 
     return v->state != VOLUME_STATE_REMOVING && ulid_equal(&placed.node, &w->context->self) &&
            ulid_equal(&placed.lineage, &v->id);
@@ -115,15 +115,15 @@ static void settle_row(struct volume_work *w, const struct volume *v, bool is_he
 {
     struct slot first = slot_ordinal(0);
     struct data_row row;
-    bool has = data_dirs_read(w->context, w->turn, &v->id, &row, &w->draft.mem);
+    bool has_row = data_dirs_read(w->context, w->turn, &v->id, &row, &w->draft.mem);
 
-    if (has && !is_here && !is_placed_here(w, v))
+    if (has_row && !is_here && !is_placed_here(w, v))
         data_dirs_forget(w->context, w->turn, &v->id);
-    else if (!has && is_here && volume_directory_is_current(v->name))
+    else if (!has_row && is_here && volume_directory_is_current(v->name))
         data_dirs_arrived(w->context, w->turn, volume_directory_service(v->name), &first, &v->id);
 }
 
-static void visit(struct volume_work *w, const struct volume *v)
+static void settle_volume(struct volume_work *w, const struct volume *v)
 {
     bool is_home = ulid_equal(&v->home, &w->context->self) && v->state != VOLUME_STATE_REMOVING;
 
@@ -132,7 +132,7 @@ static void visit(struct volume_work *w, const struct volume *v)
         !volume_work_user(w, v))
         volume_work_remove(w, v);
     else if (is_home && v->state == VOLUME_STATE_CREATING)
-        create(w, v);
+        create_directory(w, v);
     else if (is_home && may_release(w, v))
         volume_draft_release(&w->draft, v);
 }
@@ -145,13 +145,13 @@ void directory_volumes_settle(struct volume_work *w)
 
     VOLUMES_FOREACH (v, w) {
         if (volume_is_directory(v->name))
-            visit(w, v);
+            settle_volume(w, v);
     }
     if (!c->copied || w->context->leaving)
         return;
     SERVICES_FOREACH(s, c)
     {
-        if (s->copied && service_kept(c, s))
-            enter(w, s);
+        if (s->copied && service_exists(c, s))
+            register_directory(w, s);
     }
 }

@@ -23,7 +23,7 @@ bool image_catalog_concerns(const struct row *spec)
 /* ---- hosts ---- */
 
 /* Iterates once around the ring of other live members, starting after this host. Returns NULL at the end. */
-static const struct member *next_other(const struct context *c, const struct member *m)
+static const struct member *next_other_host(const struct context *c, const struct member *m)
 {
     const struct members *members = c->catalog.members;
 
@@ -32,7 +32,7 @@ static const struct member *next_other(const struct context *c, const struct mem
         m = m ? m : members_first(members);
         if (ulid_equal(&m->id, &c->self))
             break;
-        if (node_lives(&c->catalog, &m->id) && member_uri(m, ADDR_ROLE_BULK).len)
+        if (node_is_alive(&c->catalog, &m->id) && member_uri(m, ADDR_ROLE_BULK).len)
             return m;
     }
     return NULL;
@@ -46,11 +46,11 @@ static struct image_host host_of(const struct context *c, const struct member *m
         .uri = member_uri(m, ADDR_ROLE_BULK)};
 }
 
-uint32_t image_catalog_others(const struct context *c, struct image_host *ret, uint32_t most)
+uint32_t image_catalog_others(const struct context *c, struct image_host *ret, uint32_t max)
 {
     uint32_t n = 0;
 
-    for (const struct member *m = next_other(c, NULL); m && n < most; m = next_other(c, m))
+    for (const struct member *m = next_other_host(c, NULL); m && n < max; m = next_other_host(c, m))
         ret[n++] = host_of(c, m);
     return n;
 }
@@ -121,12 +121,12 @@ static int compare_to_reference(const void *reference, const void *image)
 static struct named_image *image_of(const struct listing *l, const struct row *row)
 {
     struct arena mem = {0};
-    struct image_row says;
+    struct image_row decoded;
     struct wire_error err;
-    struct named_image *ret =
-        image_row_decode(&says, row->value, &mem, &err)
-            ? NULL
-            : bsearch(&says.reference, l->items, l->count, sizeof(*l->items), compare_to_reference);
+    struct named_image *ret = image_row_decode(&decoded, row->value, &mem, &err)
+                                  ? NULL
+                                  : bsearch(&decoded.reference, l->items, l->count,
+                                            sizeof(*l->items), compare_to_reference);
 
     arena_deinit(&mem);
     return ret;
@@ -154,8 +154,8 @@ static uint32_t add_other_hosts(const struct context *c, struct named_image *ima
 {
     uint32_t n = image->holders;
 
-    for (const struct member *m = next_other(c, NULL); m && n < IMAGE_ENTRY_HOSTS_MAX_ITEMS;
-         m = next_other(c, m)) {
+    for (const struct member *m = next_other_host(c, NULL); m && n < IMAGE_ENTRY_HOSTS_MAX_ITEMS;
+         m = next_other_host(c, m)) {
         uint32_t k = 0;
 
         while (k < image->holders && !ulid_equal(&image->hosts[k].node, &m->id))
@@ -173,14 +173,14 @@ static struct image_entry *find_hosts(const struct listing *l, const struct cont
 
     for (uint32_t k = 0; shared && k < l->count; k++) {
         struct named_image *image = &l->items[k];
-        uint32_t most = image_reference_is_layout(image->reference) ? IMAGE_ENTRY_HOSTS_MAX_ITEMS
-                                                                    : IMAGE_CATALOG_HOLDERS;
+        uint32_t max = image_reference_is_layout(image->reference) ? IMAGE_ENTRY_HOSTS_MAX_ITEMS
+                                                                   : IMAGE_CATALOG_HOLDERS;
 
         if (image_reference_digest(image->reference).len)
-            image->hosts = arena_array(l->mem, most, sizeof(*image->hosts));
+            image->hosts = arena_array(l->mem, max, sizeof(*image->hosts));
     }
     read_rows(l, c, NULL);
-    for (const struct member *m = next_other(c, NULL); m; m = next_other(c, m))
+    for (const struct member *m = next_other_host(c, NULL); m; m = next_other_host(c, m))
         read_rows(l, c, m);
     for (uint32_t k = 0; k < l->count; k++) {
         struct named_image *image = &l->items[k];

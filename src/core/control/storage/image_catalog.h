@@ -30,6 +30,6 @@ struct named_images image_catalog_make(const struct context *c, const struct tur
 
 /* Lists up to `max` other live hosts, and returns their number. They are in id order starting after this host, which
  * spreads the requests of different hosts. */
-uint32_t image_catalog_others(const struct context *c, struct image_host *ret, uint32_t most);
+uint32_t image_catalog_others(const struct context *c, struct image_host *ret, uint32_t max);
 
 #endif

@@ -19,7 +19,7 @@ struct standby_copy {
     struct standby_copy *next;
     struct buf reference;
     uint64_t number; /* identifies the running copy; 0 while waiting for due_us */
-    kith_time due_us, pause_us;
+    kith_time due_us, backoff_us;
 };
 
 static void drop_copy(struct standby_copy **at)
@@ -38,13 +38,14 @@ void image_copies_deinit(struct image_copies *all)
     buf_deinit(&all->services);
 }
 
-static uint64_t order(struct context *c, struct turn *t, enum images_task task, struct bytes what)
+static uint64_t send_order(struct context *c, struct turn *t, enum images_task task,
+                           struct bytes payload)
 {
     effects_add(t->out, &(struct effect){.kind = EFFECT_IMAGES,
                                          .images = {.number = ++c->transfers,
                                                     .task = task,
                                                     .cluster = t->post->cluster,
-                                                    .order = what}});
+                                                    .order = payload}});
     return c->transfers;
 }
 
@@ -102,7 +103,7 @@ static bool is_in_use(const struct image_copies *all)
     return all->services.len || all->has_tags;
 }
 
-static void load(struct image_copies *all, const struct context *c, const struct turn *t)
+static void load_services(struct image_copies *all, const struct context *c, const struct turn *t)
 {
     for (struct row row = {0}; state_walk(t->state, TABLE_ID_SPEC, &row);)
         note_spec(&all->services, &row);
@@ -111,8 +112,8 @@ static void load(struct image_copies *all, const struct context *c, const struct
     all->stale = is_in_use(all) || state_first(t->state, TABLE_ID_IMAGE, ulid_bytes(&c->self));
 }
 
-void image_copies_row(struct image_copies *all, struct context *c, const struct turn *t,
-                      const struct row *row)
+void image_copies_on_row(struct image_copies *all, struct context *c, const struct turn *t,
+                         const struct row *row)
 {
     bool of_service = row->table == TABLE_ID_SPEC || row->table == TABLE_ID_SERVICE ||
                       row->table == TABLE_ID_VERSION || row->table == TABLE_ID_COUNT ||
@@ -130,14 +131,14 @@ void image_copies_row(struct image_copies *all, struct context *c, const struct 
         all->stale = c->dirty = true;
     if (pushed_tags_is_row(row)) {
         all->has_tags = pushed_tags_exist(t->state);
-        all->hurry_until_us = t->now_us + IMAGE_COPIES_HURRY;
+        all->fast_until_us = t->now_us + IMAGE_COPIES_FAST_WINDOW;
         all->stale = c->dirty = true;
     }
 }
 
 /* ---- standby copies ---- */
 
-static bool holds(const struct named_image *image, const struct ulid *node)
+static bool is_holder(const struct named_image *image, const struct ulid *node)
 {
     for (uint32_t k = 0; k < image->holders; k++) {
         if (ulid_equal(&image->hosts[k].node, node))
@@ -156,7 +157,7 @@ static bool could_take_over(const struct context *c, const struct named_image *i
 }
 
 /* This host's rank among the live hosts without the image. Hosts that could run the image's service rank first. */
-static uint32_t turn_of(const struct context *c, const struct named_image *image)
+static uint32_t own_rank(const struct context *c, const struct named_image *image)
 {
     const struct members *members = c->catalog.members;
     /* All versions of a pushed image have the same order, so that the second host has their common layers. */
@@ -167,9 +168,9 @@ static uint32_t turn_of(const struct context *c, const struct named_image *image
     bool able = could_take_over(c, image, members_get(members, &c->self));
     uint32_t before = 0;
 
-    for (const struct member *m = members_first(members); m && before < IMAGE_COPIES_TURNS;
+    for (const struct member *m = members_first(members); m && before < IMAGE_COPIES_CANDIDATES;
          m = members_next(members, m)) {
-        if (!node_lives(&c->catalog, &m->id) || holds(image, &m->id))
+        if (!node_is_alive(&c->catalog, &m->id) || is_holder(image, &m->id))
             continue;
         bool other = could_take_over(c, image, m);
 
@@ -226,13 +227,13 @@ static uint64_t budget_left(const struct context *c, const struct turn *t,
 
 /* The delay before this host copies the image, or KITH_NEVER if it should not. Deducts the size of a standby copy
  * from *budget. */
-static kith_time delay_of(const struct context *c, const struct turn *t,
-                          const struct named_image *image, uint64_t *budget)
+static kith_time copy_delay(const struct context *c, const struct turn *t,
+                            const struct named_image *image, uint64_t *budget)
 {
     if (image_reference_is_pushed(image->reference) && !image->here && image->holders == 1) {
-        uint32_t before = turn_of(c, image);
+        uint32_t before = own_rank(c, image);
 
-        return before < IMAGE_COPIES_TURNS ? before * IMAGE_COPIES_PUSHED_TURN : KITH_NEVER;
+        return before < IMAGE_COPIES_CANDIDATES ? before * IMAGE_COPIES_PUSHED_STAGGER : KITH_NEVER;
     }
     if (!image->current || image->here || !image->holders)
         return KITH_NEVER;
@@ -242,18 +243,19 @@ static kith_time delay_of(const struct context *c, const struct turn *t,
 
     if (bytes > *budget)
         missing = 0;
-    uint32_t turn = missing || image->holders == 1 ? turn_of(c, image) : IMAGE_COPIES_TURNS;
+    uint32_t rank = missing || image->holders == 1 ? own_rank(c, image) : IMAGE_COPIES_CANDIDATES;
 
-    if (turn >= IMAGE_COPIES_TURNS)
+    if (rank >= IMAGE_COPIES_CANDIDATES)
         return KITH_NEVER;
     *budget -= missing ? bytes : 0;
-    uint32_t at_once = missing ? missing : 1;
+    uint32_t concurrent = missing ? missing : 1;
 
-    return IMAGE_COPIES_DELAY + (turn < at_once ? 0 : turn - at_once + 1) * IMAGE_COPIES_TURN;
+    return IMAGE_COPIES_DELAY +
+           (rank < concurrent ? 0 : rank - concurrent + 1) * IMAGE_COPIES_STAGGER;
 }
 
 /* Unlinks and returns the entry for `reference`, or NULL if there is none. */
-static struct standby_copy *take_copy(struct standby_copy **at, struct bytes reference)
+static struct standby_copy *unlink_copy(struct standby_copy **at, struct bytes reference)
 {
     while (*at && !bytes_equal(buf_bytes(&(*at)->reference), reference))
         at = &(*at)->next;
@@ -267,27 +269,27 @@ static struct standby_copy *take_copy(struct standby_copy **at, struct bytes ref
 static void plan_copies(struct image_copies *all, const struct context *c, const struct turn *t,
                         const struct named_images *named)
 {
-    struct standby_copy *former = all->copies, **end = &all->copies;
+    struct standby_copy *previous = all->copies, **end = &all->copies;
     uint64_t budget = budget_left(c, t, named);
 
     for (uint32_t k = 0; k < named->catalog.images_n; k++) {
         const struct named_image *image = &named->items[k];
-        kith_time delay_us = delay_of(c, t, image, &budget);
+        kith_time delay_us = copy_delay(c, t, image, &budget);
 
         if (delay_us == KITH_NEVER)
             continue;
-        *end = take_copy(&former, image->reference);
+        *end = unlink_copy(&previous, image->reference);
         if (!*end) {
             *end = mem_alloc(sizeof(**end));
             buf_append(&(*end)->reference, image->reference.data, image->reference.len);
             (*end)->due_us = t->now_us + delay_us;
-            (*end)->pause_us = IMAGE_COPIES_RETRY;
+            (*end)->backoff_us = IMAGE_COPIES_RETRY;
         }
         end = &(*end)->next;
     }
     *end = NULL;
-    while (former)
-        drop_copy(&former);
+    while (previous)
+        drop_copy(&previous);
 }
 
 /* Runs one copy at a time, because copies are background work. Returns the next deadline. */
@@ -303,7 +305,7 @@ static kith_time start_copy(struct image_copies *all, struct context *c, struct 
     }
     if (!first || t->now_us < first->due_us)
         return first ? first->due_us : KITH_NEVER;
-    first->number = order(c, t, IMAGES_TASK_COPY, buf_bytes(&first->reference));
+    first->number = send_order(c, t, IMAGES_TASK_COPY, buf_bytes(&first->reference));
     return KITH_NEVER;
 }
 
@@ -324,7 +326,7 @@ static void send_catalog(struct image_copies *all, struct context *c, struct tur
     struct named_images named = make_catalog(all, c, t, &mem);
 
     image_catalog_encode(&encoded, &named.catalog);
-    all->number = order(c, t, IMAGES_TASK_CATALOG, buf_bytes(&encoded));
+    all->number = send_order(c, t, IMAGES_TASK_CATALOG, buf_bytes(&encoded));
     all->sent_us = t->now_us;
     all->stale = false;
     plan_copies(all, c, t, &named);
@@ -332,7 +334,7 @@ static void send_catalog(struct image_copies *all, struct context *c, struct tur
     arena_deinit(&mem);
 }
 
-static void take_inventory(struct context *c, struct turn *t, const struct event_data_moved *e)
+static void store_inventory(struct context *c, struct turn *t, const struct event_data_moved *e)
 {
     struct arena mem = {0};
     struct image_inventory inventory;
@@ -346,15 +348,15 @@ static void take_inventory(struct context *c, struct turn *t, const struct event
     arena_deinit(&mem);
 }
 
-void image_copies_answered(struct image_copies *all, struct context *c, struct turn *t,
-                           const struct event_data_moved *e)
+void image_copies_on_result(struct image_copies *all, struct context *c, struct turn *t,
+                            const struct event_data_moved *e)
 {
     if (all->number && e->number == all->number) {
         all->number = 0;
-        take_inventory(c, t, e);
+        store_inventory(c, t, e);
         if (all->prune_due && !all->stale) { /* the store has the latest catalog */
             all->prune_due = false;
-            all->prune_number = order(c, t, IMAGES_TASK_PRUNE, (struct bytes){0});
+            all->prune_number = send_order(c, t, IMAGES_TASK_PRUNE, (struct bytes){0});
         }
         return;
     }
@@ -364,8 +366,8 @@ void image_copies_answered(struct image_copies *all, struct context *c, struct t
         if (!copy->number || copy->number != e->number)
             continue;
         copy->number = 0;
-        copy->due_us = t->now_us + copy->pause_us;
-        copy->pause_us = kith_time_min(2 * copy->pause_us, IMAGE_COPIES_RETRY_MAX);
+        copy->due_us = t->now_us + copy->backoff_us;
+        copy->backoff_us = kith_time_min(2 * copy->backoff_us, IMAGE_COPIES_RETRY_MAX);
         if (e->why.len)
             effect_log(t->out, LOG_INFO_, "cannot keep a second copy of an image: " BYTES_FMT,
                        BYTES_ARG(e->why));
@@ -380,7 +382,7 @@ void image_copies_list(struct image_copies *all, const struct context *c, struct
     struct arena mem = {0};
     struct named_images named = make_catalog(all, c, t, &mem);
 
-    image_list_answer(c, t, in, &named);
+    image_list_respond(c, t, in, &named);
     arena_deinit(&mem);
 }
 
@@ -399,7 +401,7 @@ void image_copies_prune(struct context *c, struct turn *t, const struct incoming
     buf_deinit(&out);
 }
 
-static uint64_t sum_of_processes(const struct locals *locals)
+static uint64_t hash_container_pids(const struct locals *locals)
 {
     struct local *i;
     uint64_t sum = 0;
@@ -416,15 +418,15 @@ kith_time image_copies_settle(struct image_copies *all, const struct locals *loc
                               struct context *c, struct turn *t)
 {
     if (!all->loaded)
-        load(all, c, t);
+        load_services(all, c, t);
     if (!is_in_use(all) && !all->stale)
         return KITH_NEVER;
-    uint64_t processes = sum_of_processes(locals);
+    uint64_t processes = hash_container_pids(locals);
 
     all->stale |= processes != all->processes; /* a start may have fetched an image */
     all->processes = processes;
     kith_time pause_us =
-        t->now_us < all->hurry_until_us ? IMAGE_COPIES_HURRIED_PAUSE : IMAGE_COPIES_PAUSE;
+        t->now_us < all->fast_until_us ? IMAGE_COPIES_FAST_INTERVAL : IMAGE_COPIES_INTERVAL;
     kith_time due_us = all->sent_us + (all->stale ? pause_us : IMAGE_COPIES_REFRESH);
 
     if (!all->number && t->now_us >= due_us)

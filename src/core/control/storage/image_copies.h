@@ -19,22 +19,22 @@
  */
 #include "core/control/host/local.h"
 
-#define IMAGE_COPIES_PAUSE   (250 * KITH_MS) /* min interval between catalogs */
-#define IMAGE_COPIES_REFRESH (5 * KITH_MIN)
+#define IMAGE_COPIES_INTERVAL (250 * KITH_MS) /* min interval between catalogs */
+#define IMAGE_COPIES_REFRESH  (5 * KITH_MIN)
 /* Before copying, as a replica may still pull the image. */
-#define IMAGE_COPIES_DELAY       (3 * KITH_SEC)
-#define IMAGE_COPIES_TURN        (30 * KITH_SEC) /* delay between successive candidates */
-#define IMAGE_COPIES_TURNS       4u
-#define IMAGE_COPIES_PUSHED_TURN (10 * KITH_SEC)
-#define IMAGE_COPIES_STANDBYS    2u
-#define IMAGE_COPIES_DISK_SHARE  10u             /* standby copies use at most 1/N of the disk */
-#define IMAGE_COPIES_PRUNE_FRESH (10 * KITH_MIN) /* older prune requests are ignored */
-#define IMAGE_COPIES_RETRY       (10 * KITH_SEC) /* initial backoff; doubles */
-#define IMAGE_COPIES_RETRY_MAX   (30 * KITH_MIN)
+#define IMAGE_COPIES_DELAY          (3 * KITH_SEC)
+#define IMAGE_COPIES_STAGGER        (30 * KITH_SEC) /* delay between successive candidates */
+#define IMAGE_COPIES_CANDIDATES     4u
+#define IMAGE_COPIES_PUSHED_STAGGER (10 * KITH_SEC)
+#define IMAGE_COPIES_STANDBYS       2u
+#define IMAGE_COPIES_DISK_SHARE     10u             /* standby copies use at most 1/N of the disk */
+#define IMAGE_COPIES_PRUNE_FRESH    (10 * KITH_MIN) /* older prune requests are ignored */
+#define IMAGE_COPIES_RETRY          (10 * KITH_SEC) /* initial backoff; doubles */
+#define IMAGE_COPIES_RETRY_MAX      (30 * KITH_MIN)
 
 /* For this long after a push, catalogs are sent more often, because the client waits for the second copy. */
-#define IMAGE_COPIES_HURRY         (10 * KITH_SEC)
-#define IMAGE_COPIES_HURRIED_PAUSE (10 * KITH_MS)
+#define IMAGE_COPIES_FAST_WINDOW   (10 * KITH_SEC)
+#define IMAGE_COPIES_FAST_INTERVAL (10 * KITH_MS)
 
 struct context;
 struct standby_copy;
@@ -44,7 +44,7 @@ struct image_copies {    /* valid when zeroed */
     bool loaded;         /* `services` was read from the state */
     bool stale;          /* the catalog or the inventory may have changed */
     bool has_tags;       /* pushed tags exist */
-    kith_time hurry_until_us;
+    kith_time fast_until_us;
     uint64_t processes; /* a checksum of the containers that run here */
     uint64_t number;    /* identifies the catalog request in flight; 0 if none */
     kith_time sent_us;  /* when the last catalog was sent */
@@ -56,15 +56,15 @@ struct image_copies {    /* valid when zeroed */
 void image_copies_deinit(struct image_copies *all);
 
 /* Call for every changed row. */
-void image_copies_row(struct image_copies *all, struct context *c, const struct turn *t,
-                      const struct row *row);
+void image_copies_on_row(struct image_copies *all, struct context *c, const struct turn *t,
+                         const struct row *row);
 /* Handlers of the requests get_images and prune_images. */
 void image_copies_list(struct image_copies *all, const struct context *c, struct turn *t,
                        const struct incoming *in);
 void image_copies_prune(struct context *c, struct turn *t, const struct incoming *in);
 /* Accepts any EVENT_DATA_MOVED: other tasks may also have fetched an image. */
-void image_copies_answered(struct image_copies *all, struct context *c, struct turn *t,
-                           const struct event_data_moved *e);
+void image_copies_on_result(struct image_copies *all, struct context *c, struct turn *t,
+                            const struct event_data_moved *e);
 /* Returns the next deadline. */
 kith_time image_copies_settle(struct image_copies *all, const struct locals *locals,
                               struct context *c, struct turn *t);

@@ -14,7 +14,7 @@ struct fact {
     bool kept;
 };
 
-static void add(struct buf *all, struct fact m)
+static void add_fact(struct buf *all, struct fact m)
 {
     buf_append(all, &m, sizeof(m));
 }
@@ -24,14 +24,14 @@ static void add_hosts(struct buf *all, const struct context *c, const struct tur
 {
     for (struct row row = {0}; state_walk(t->state, TABLE_ID_IMAGE, &row);) {
         const struct ulid *node = (const struct ulid *)row.key.data;
-        struct image_row says;
+        struct image_row decoded;
         struct wire_error err;
 
-        if (node_lives(&c->catalog, node) &&
-            image_row_decode(&says, arena_bytes(mem, row.value), mem, &err) == 0)
-            add(all, (struct fact){.reference = says.reference,
-                                   .host = node_name(&c->catalog, node),
-                                   .bytes = says.bytes});
+        if (node_is_alive(&c->catalog, node) &&
+            image_row_decode(&decoded, arena_bytes(mem, row.value), mem, &err) == 0)
+            add_fact(all, (struct fact){.reference = decoded.reference,
+                                        .host = node_name(&c->catalog, node),
+                                        .bytes = decoded.bytes});
     }
 }
 
@@ -42,11 +42,11 @@ static void add_services(struct buf *all, const struct context *c, struct arena 
     SERVICES_FOREACH(s, &c->catalog)
     {
         const struct service_spec *spec =
-            service_kept(&c->catalog, s) ? service_spec(&c->catalog, s) : NULL;
+            service_exists(&c->catalog, s) ? service_spec(&c->catalog, s) : NULL;
 
         if (spec && spec->container.image.len)
-            add(all, (struct fact){.reference = image_reference_of(&spec->container, mem),
-                                   .service = s->row.name});
+            add_fact(all, (struct fact){.reference = image_reference_of(&spec->container, mem),
+                                        .service = s->row.name});
     }
 }
 
@@ -62,7 +62,8 @@ static int compare_facts(const void *a, const void *b)
 }
 
 /* Merges the leading facts about the same image into *ret. Returns how many it consumed. */
-static size_t describe(struct image_info *ret, const struct fact *all, size_t n, struct arena *mem)
+static size_t merge_facts(struct image_info *ret, const struct fact *all, size_t n,
+                          struct arena *mem)
 {
     struct bytes reference = image_reference_plain(all[0].reference);
     size_t count = 0;
@@ -90,8 +91,8 @@ static size_t describe(struct image_info *ret, const struct fact *all, size_t n,
     return count;
 }
 
-void image_list_answer(const struct context *c, struct turn *t, const struct incoming *in,
-                       const struct named_images *kept)
+void image_list_respond(const struct context *c, struct turn *t, const struct incoming *in,
+                        const struct named_images *kept)
 {
     struct arena mem = {0};
     struct buf all = {0}, out = {0};
@@ -99,7 +100,7 @@ void image_list_answer(const struct context *c, struct turn *t, const struct inc
     add_hosts(&all, c, t, &mem);
     add_services(&all, c, &mem);
     for (uint32_t k = 0; k < kept->catalog.images_n; k++)
-        add(&all, (struct fact){.reference = kept->items[k].reference, .kept = true});
+        add_fact(&all, (struct fact){.reference = kept->items[k].reference, .kept = true});
     struct fact *facts = (struct fact *)all.data;
     size_t n = all.len / sizeof(*facts);
     struct image_info *images = arena_array(&mem, n, sizeof(*images));
@@ -108,7 +109,7 @@ void image_list_answer(const struct context *c, struct turn *t, const struct inc
     if (n)
         qsort(facts, n, sizeof(*facts), compare_facts);
     for (size_t at = 0; at < n && list.images_n < IMAGE_LIST_IMAGES_MAX_ITEMS;)
-        at += describe(&images[list.images_n++], facts + at, n - at, &mem);
+        at += merge_facts(&images[list.images_n++], facts + at, n - at, &mem);
     image_list_encode(&out, &list);
     reply_send(t, in, WIRE_IMAGE_LIST, &out);
     buf_deinit(&all);

@@ -4,7 +4,7 @@
 #include "core/control/storage/image_catalog.h"
 
 /* `kept` is this host's image catalog, whose images are the same on every host. */
-void image_list_answer(const struct context *c, struct turn *t, const struct incoming *in,
-                       const struct named_images *kept);
+void image_list_respond(const struct context *c, struct turn *t, const struct incoming *in,
+                        const struct named_images *kept);
 
 #endif

@@ -16,7 +16,7 @@ struct push_request {
 };
 
 /* Context for handling one request. The handle_*() functions return false if it cannot be decoded. */
-struct taking {
+struct push_context {
     struct image_pushes *all;
     struct context *c;
     struct turn *t;
@@ -25,7 +25,7 @@ struct taking {
     struct arena mem;
 };
 
-static void drop(struct image_pushes *all, struct push_request **at)
+static void remove_request(struct image_pushes *all, struct push_request **at)
 {
     struct push_request *r = *at;
 
@@ -37,22 +37,23 @@ static void drop(struct image_pushes *all, struct push_request **at)
 void image_pushes_deinit(struct image_pushes *all)
 {
     while (all->requests)
-        drop(all, &all->requests);
+        remove_request(all, &all->requests);
 }
 
 /* ---- get_pushed ---- */
 
-static uint32_t count_copies(struct taking *x, struct bytes pinned)
+static uint32_t count_copies(struct push_context *x, struct bytes pinned)
 {
     const struct members *members = x->c->catalog.members;
     uint32_t copies = 0;
 
     for (const struct member *m = members_first(members); m; m = members_next(members, m))
-        copies += node_lives(&x->c->catalog, &m->id) && image_rows_has(x->t->state, &m->id, pinned);
+        copies +=
+            node_is_alive(&x->c->catalog, &m->id) && image_rows_has(x->t->state, &m->id, pinned);
     return copies;
 }
 
-static void describe_hosts(struct taking *x, struct pushed_images *ret)
+static void describe_hosts(struct push_context *x, struct pushed_images *ret)
 {
     const struct members *members = x->c->catalog.members;
     const struct member *self = members_get(members, &x->c->self);
@@ -65,7 +66,7 @@ static void describe_hosts(struct taking *x, struct pushed_images *ret)
     for (const struct member *m = members_first(members); m; m = members_next(members, m)) {
         uint32_t i = 0;
 
-        if (!m->row || !node_lives(&x->c->catalog, &m->id))
+        if (!m->row || !node_is_alive(&x->c->catalog, &m->id))
             continue;
         if (!m->row->architecture.len || bytes_equal(m->row->architecture, ret->architecture)) {
             ret->wanted += ret->wanted < IMAGE_PUSHES_COPIES;
@@ -78,7 +79,7 @@ static void describe_hosts(struct taking *x, struct pushed_images *ret)
     }
 }
 
-static bool take_lookup(struct taking *x)
+static bool handle_get_pushed(struct push_context *x)
 {
     struct get_pushed request;
     struct buf out = {0};
@@ -87,14 +88,14 @@ static bool take_lookup(struct taking *x)
         return false;
     struct image_owner owner = image_reference_owner_for(request.stack, request.service);
     struct pushed_image *images = arena_array(&x->mem, request.names_n + 1, sizeof(*images));
-    struct pushed_images answer = {.images = images, .images_n = request.names_n};
+    struct pushed_images response = {.images = images, .images_n = request.names_n};
 
     for (uint32_t i = 0; i < request.names_n; i++) {
         if (pushed_tags_find(x->t->state, owner, request.names[i], &images[i].facts, &x->mem))
             images[i].copies = count_copies(x, pushed_tags_pinned(&images[i].facts, &x->mem));
     }
-    describe_hosts(x, &answer);
-    pushed_images_encode(&out, &answer);
+    describe_hosts(x, &response);
+    pushed_images_encode(&out, &response);
     reply_send(x->t, x->in, WIRE_PUSHED_IMAGES, &out);
     buf_deinit(&out);
     return true;
@@ -103,7 +104,7 @@ static bool take_lookup(struct taking *x)
 /* ---- changes ---- */
 
 /* Returns false after sending an error response. */
-static bool admit(struct taking *x, struct bytes reference)
+static bool admit_request(struct push_context *x, struct bytes reference)
 {
     if (!reference.len || !bytes_equal(reference, image_reference_pushed((struct image_owner){0},
                                                                          reference, &x->mem)))
@@ -119,7 +120,7 @@ static bool admit(struct taking *x, struct bytes reference)
     return false;
 }
 
-static void begin(struct taking *x, enum images_task task, struct bytes order)
+static void start_task(struct push_context *x, enum images_task task, struct bytes order)
 {
     struct push_request *r = mem_alloc(sizeof(*r));
 
@@ -133,16 +134,16 @@ static void begin(struct taking *x, enum images_task task, struct bytes order)
                                                        .order = order}});
 }
 
-static bool take_image(struct taking *x)
+static bool handle_push_image(struct push_context *x)
 {
     struct push_order order = {0};
     struct buf encoded = {0};
 
     if (push_image_decode(&order.request, x->in->payload, &x->mem, &x->err) != 0)
         return false;
-    if (!admit(x, order.request.reference))
+    if (!admit_request(x, order.request.reference))
         return true;
-    if (!pushed_tags_have_room(x->t->state, order.request.reference)) {
+    if (!pushed_tags_can_put(x->t->state, order.request.reference)) {
         turn_fail(x->t, x->in, FAIL_CODE_REJECTED,
                   "an owner has at most %u pushed tags: remove some with `kith push --untag`",
                   PUSHED_TAGS_MAX);
@@ -154,12 +155,12 @@ static bool take_image(struct taking *x)
         count_copies(x, previous))
         order.previous = previous;
     push_order_encode(&encoded, &order);
-    begin(x, IMAGES_TASK_PUSH, buf_bytes(&encoded));
+    start_task(x, IMAGES_TASK_PUSH, buf_bytes(&encoded));
     buf_deinit(&encoded);
     return true;
 }
 
-static bool take_layer(struct taking *x)
+static bool handle_put_layer(struct push_context *x)
 {
     struct put_layer part;
 
@@ -169,19 +170,19 @@ static bool take_layer(struct taking *x)
         part.data.len > part.size - part.offset)
         turn_fail(x->t, x->in, FAIL_CODE_BAD_REQUEST,
                   "a part of a layer needs a SHA-256 and data within the stated size");
-    else if (admit(x, part.reference))
-        begin(x, IMAGES_TASK_LAYER, x->in->payload);
+    else if (admit_request(x, part.reference))
+        start_task(x, IMAGES_TASK_LAYER, x->in->payload);
     return true;
 }
 
-static bool take_untag(struct taking *x)
+static bool handle_untag(struct push_context *x)
 {
     struct untag_image request;
     struct waiter client = waiter_of(x->in);
 
     if (untag_image_decode(&request, x->in->payload, &x->mem, &x->err) != 0)
         return false;
-    if (!admit(x, request.reference))
+    if (!admit_request(x, request.reference))
         return true;
     if (pushed_tags_delete(x->c, x->t, request.reference))
         waiter_done(&client, x->t, (struct bytes){0});
@@ -194,12 +195,12 @@ static bool take_untag(struct taking *x)
 void image_pushes_receive(struct image_pushes *all, struct context *c, struct turn *t,
                           const struct incoming *in)
 {
-    struct taking x = {.all = all, .c = c, .t = t, .in = in};
+    struct push_context x = {.all = all, .c = c, .t = t, .in = in};
     uint32_t kind = in->envelope->kind;
-    bool readable = kind == WIRE_GET_PUSHED   ? take_lookup(&x)
-                    : kind == WIRE_PUSH_IMAGE ? take_image(&x)
-                    : kind == WIRE_PUT_LAYER  ? take_layer(&x)
-                                              : take_untag(&x);
+    bool readable = kind == WIRE_GET_PUSHED   ? handle_get_pushed(&x)
+                    : kind == WIRE_PUSH_IMAGE ? handle_push_image(&x)
+                    : kind == WIRE_PUT_LAYER  ? handle_put_layer(&x)
+                                              : handle_untag(&x);
 
     if (!readable)
         reply_bad(t, in, &x.err);
@@ -215,12 +216,12 @@ static void finish_push(const struct push_request *r, struct context *c, struct 
 
     if (push_result_decode(&result, encoded, &mem, &err) == 0 && result.facts)
         pushed_tags_put(c, t, result.facts);
-    waiter_answer_stored(&r->client, t, WIRE_PUSH_RESULT, encoded);
+    waiter_respond_stored(&r->client, t, WIRE_PUSH_RESULT, encoded);
     arena_deinit(&mem);
 }
 
-bool image_pushes_answered(struct image_pushes *all, struct context *c, struct turn *t,
-                           const struct event_data_moved *e)
+bool image_pushes_on_result(struct image_pushes *all, struct context *c, struct turn *t,
+                            const struct event_data_moved *e)
 {
     struct push_request **at = &all->requests;
 
@@ -231,9 +232,9 @@ bool image_pushes_answered(struct image_pushes *all, struct context *c, struct t
     if (e->why.len)
         waiter_fail(&(*at)->client, t, FAIL_CODE_REJECTED, e->why);
     else if ((*at)->task == IMAGES_TASK_LAYER)
-        waiter_answer(&(*at)->client, t, WIRE_LAYER_RECEIVED, e->result);
+        waiter_respond(&(*at)->client, t, WIRE_LAYER_RECEIVED, e->result);
     else
         finish_push(*at, c, t, e->result);
-    drop(all, at);
+    remove_request(all, at);
     return true;
 }

@@ -12,7 +12,7 @@ struct tag_request {
     struct waiter client;
 };
 
-static void drop(struct image_tags *all, struct tag_request **at)
+static void remove_request(struct image_tags *all, struct tag_request **at)
 {
     struct tag_request *r = *at;
 
@@ -24,7 +24,7 @@ static void drop(struct image_tags *all, struct tag_request **at)
 void image_tags_deinit(struct image_tags *all)
 {
     while (all->requests)
-        drop(all, &all->requests);
+        remove_request(all, &all->requests);
 }
 
 /* Adds the registry logins without duplicates. All images of a registry use the same login. */
@@ -50,8 +50,8 @@ static void add_logins(struct resolve_order *order, const struct context *c, str
     }
 }
 
-static void begin(struct image_tags *all, struct context *c, struct turn *t,
-                  const struct incoming *in, const struct resolve_images *request)
+static void start_resolve(struct image_tags *all, struct context *c, struct turn *t,
+                          const struct incoming *in, const struct resolve_images *request)
 {
     struct image_host hosts[RESOLVE_ORDER_HOSTS_MAX_ITEMS];
     struct resolve_order order = {.request = *request, .hosts = hosts};
@@ -72,7 +72,7 @@ static void begin(struct image_tags *all, struct context *c, struct turn *t,
     buf_deinit(&encoded);
 }
 
-static void answer_nothing(struct turn *t, const struct incoming *in)
+static void send_empty_response(struct turn *t, const struct incoming *in)
 {
     struct buf out = {0};
 
@@ -94,15 +94,15 @@ void image_tags_resolve(struct image_tags *all, struct context *c, struct turn *
         turn_fail(t, in, FAIL_CODE_REJECTED,
                   "some hosts run a version that cannot pin images: upgrade them first");
     else if (!request.references_n)
-        answer_nothing(t, in);
+        send_empty_response(t, in);
     else if (all->count >= IMAGE_TAGS_REQUESTS_MAX)
         turn_fail(t, in, FAIL_CODE_BUSY, "this host is resolving too many images: try again");
     else
-        begin(all, c, t, in, &request);
+        start_resolve(all, c, t, in, &request);
     arena_deinit(&mem);
 }
 
-bool image_tags_answered(struct image_tags *all, struct turn *t, const struct event_data_moved *e)
+bool image_tags_on_result(struct image_tags *all, struct turn *t, const struct event_data_moved *e)
 {
     struct tag_request **at = &all->requests;
 
@@ -113,7 +113,7 @@ bool image_tags_answered(struct image_tags *all, struct turn *t, const struct ev
     if (e->why.len)
         waiter_fail(&(*at)->client, t, FAIL_CODE_NOT_FOUND, e->why);
     else
-        waiter_answer(&(*at)->client, t, WIRE_RESOLVED_IMAGES, e->result);
-    drop(all, at);
+        waiter_respond(&(*at)->client, t, WIRE_RESOLVED_IMAGES, e->result);
+    remove_request(all, at);
     return true;
 }

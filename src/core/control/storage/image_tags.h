@@ -20,6 +20,6 @@ void image_tags_deinit(struct image_tags *all);
 void image_tags_resolve(struct image_tags *all, struct context *c, struct turn *t,
                         const struct incoming *in);
 /* Handles a task's result. Returns false if the event is not for this module. */
-bool image_tags_answered(struct image_tags *all, struct turn *t, const struct event_data_moved *e);
+bool image_tags_on_result(struct image_tags *all, struct turn *t, const struct event_data_moved *e);
 
 #endif

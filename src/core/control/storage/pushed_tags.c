@@ -97,7 +97,7 @@ struct bytes pushed_tags_previous(const struct state *state, struct bytes refere
     return ret;
 }
 
-bool pushed_tags_have_room(const struct state *state, struct bytes reference)
+bool pushed_tags_can_put(const struct state *state, struct bytes reference)
 {
     struct arena mem = {0};
     struct image_facts image;

@@ -29,7 +29,7 @@ struct bytes pushed_tags_previous(const struct state *state, struct bytes refere
                                   struct arena *mem);
 
 /* Whether the tag exists, or its owner has fewer than PUSHED_TAGS_MAX. */
-bool pushed_tags_have_room(const struct state *state, struct bytes reference);
+bool pushed_tags_can_put(const struct state *state, struct bytes reference);
 bool pushed_tags_exist(const struct state *state);
 bool pushed_tags_is_row(const struct row *row);
 

@@ -21,7 +21,7 @@ static const struct ulid none;
 struct visit {
     struct volume_work *w;
     struct locals *locals;
-    struct snapshot_ledger l;
+    struct snapshot_ledger ledger;
     struct task *task;
     struct volume_group group; /* empty unless this host is the home */
     uint32_t keep;
@@ -33,12 +33,12 @@ static struct task *task_of(struct tasks *tasks, const struct turn *t, const str
 }
 
 /* Includes a finished task whose result has not been applied to the row yet. */
-static bool is_under_way(const struct task *task)
+static bool is_in_progress(const struct task *task)
 {
     return task->state == TASK_RUNNING || task->state == TASK_DONE;
 }
 
-static bool is_loaded(const struct snapshot_ledger *l)
+static bool is_label_loaded(const struct snapshot_ledger *l)
 {
     return l->first && ulid_equal(&l->row.generation, &l->first->pool.generation);
 }
@@ -50,47 +50,48 @@ static bool is_restore(const struct volume_snapshot *s)
 
 /* ---- admission of service versions ---- */
 
-static bool is_admitted(const struct visit *at, const struct service *s)
+static bool is_admitted(const struct visit *visit, const struct service *s)
 {
-    const struct data_version *own = snapshot_version_of(&at->l.row, &s->id);
+    const struct data_version *own = snapshot_version_of(&visit->ledger.row, &s->id);
 
     return own && ulid_equal(&own->version, &s->row.spec);
 }
 
 /* The snapshot to restore before the service may start; zero if none. */
-static struct ulid owed_restore(const struct visit *at, const struct service *s)
+static struct ulid pending_restore(const struct visit *visit, const struct service *s)
 {
-    const struct data_version *own = snapshot_version_of(&at->l.row, &s->id);
+    const struct data_version *own = snapshot_version_of(&visit->ledger.row, &s->id);
 
-    if (!own || is_admitted(at, s))
+    if (!own || is_admitted(visit, s))
         return none;
-    return snapshot_of_rollback(at->w->turn->state, s, own->newest_us);
+    return snapshot_of_rollback(visit->w->turn->state, s, own->newest_us);
 }
 
-static bool owes_restore(const struct visit *at, const struct service *s)
+static bool has_pending_restore(const struct visit *visit, const struct service *s)
 {
-    struct ulid snapshot = owed_restore(at, s);
+    struct ulid snapshot = pending_restore(visit, s);
 
     return !ulid_is_zero(&snapshot);
 }
 
-struct presence {
-    bool waits;   /* an instance is about to start */
-    bool ends;    /* an instance is stopping */
-    bool started; /* an instance already runs the current version */
+struct instance_summary {
+    bool pending;  /* an instance is about to start */
+    bool stopping; /* an instance is stopping */
+    bool started;  /* an instance already runs the current version */
 };
 
-static struct presence presence_of(const struct visit *at, const struct service *s)
+static struct instance_summary summarize_instances(const struct visit *visit,
+                                                   const struct service *s)
 {
-    struct presence p = {0};
+    struct instance_summary p = {0};
     struct local *i;
 
-    TREE_FOREACH_FROM(i, local_tree, locals_first(at->locals))
+    TREE_FOREACH_FROM(i, local_tree, locals_first(visit->locals))
     {
         if (!ulid_equal(&i->service, &s->id))
             continue;
-        p.waits |= i->phase == PHASE_IDLE && i->state == INSTANCE_STATE_PENDING;
-        p.ends |= i->phase == PHASE_ENDING;
+        p.pending |= i->phase == PHASE_IDLE && i->state == INSTANCE_STATE_PENDING;
+        p.stopping |= i->phase == PHASE_ENDING;
         p.started |= i->phase > PHASE_CLAIMING && ulid_equal(&i->spec_id, &s->row.spec);
     }
     return p;
@@ -98,27 +99,27 @@ static struct presence presence_of(const struct visit *at, const struct service 
 
 /* An automatic rollback does not count as an update: its snapshot could evict the snapshot from before the failed
  * version. */
-static bool is_update(struct visit *at, const struct service *s)
+static bool is_update(struct visit *visit, const struct service *s)
 {
-    const struct state *state = at->w->turn->state;
-    const struct data_version *own = snapshot_version_of(&at->l.row, &s->id);
+    const struct state *state = visit->w->turn->state;
+    const struct data_version *own = snapshot_version_of(&visit->ledger.row, &s->id);
     struct ulid last = own ? own->version : none;
 
     if (own ? version_applied_us(state, &s->id, &s->row.spec) <= own->newest_us
             : !version_before(state, &s->id, &s->row.spec, &last))
         return false;
-    const struct service_spec *former = version_spec(state, &s->id, &last, &at->l.mem);
+    const struct service_spec *previous = version_spec(state, &s->id, &last, &visit->ledger.mem);
 
-    return !former || !spec_same_process(former, service_spec(&at->w->context->catalog, s));
+    return !previous || !spec_same_process(previous, service_spec(&visit->w->context->catalog, s));
 }
 
-static struct volume_snapshot *add_for(struct visit *at, const struct service *s,
-                                       const struct ulid *source)
+static struct volume_snapshot *add_service_snapshot(struct visit *visit, const struct service *s,
+                                                    const struct ulid *source)
 {
-    const struct data_version *own = snapshot_version_of(&at->l.row, &s->id);
+    const struct data_version *own = snapshot_version_of(&visit->ledger.row, &s->id);
 
-    return snapshot_ledger_add(&at->l,
-                               (struct volume_snapshot){.id = turn_ulid(at->w->turn),
+    return snapshot_ledger_add(&visit->ledger,
+                               (struct volume_snapshot){.id = turn_ulid(visit->w->turn),
                                                         .reason = source ? SNAPSHOT_REASON_RESTORE
                                                                          : SNAPSHOT_REASON_UPDATE,
                                                         .service = s->id,
@@ -128,71 +129,74 @@ static struct volume_snapshot *add_for(struct visit *at, const struct service *s
 }
 
 /* The error of the last failed attempt, or NULL if there is none or a retry is due. */
-static const char *recent_failure(struct visit *at, const struct service *s)
+static const char *recent_failure(struct visit *visit, const struct service *s)
 {
-    for (uint32_t k = at->l.row.snapshots_n; k-- > 0;) {
-        const struct volume_snapshot *last = &at->l.snapshots[k];
+    for (uint32_t k = visit->ledger.row.snapshots_n; k-- > 0;) {
+        const struct volume_snapshot *last = &visit->ledger.snapshots[k];
 
         if (last->state != SNAPSHOT_STATE_FAILED || !ulid_equal(&last->next_version, &s->row.spec))
             continue;
         const struct task *pause =
-            tasks_get(at->w->tasks, at->w->turn, TASK_WAIT, &s->id, &last->id);
+            tasks_get(visit->w->tasks, visit->w->turn, TASK_WAIT, &s->id, &last->id);
 
-        return volume_work_is_due(at->w, pause->at_us + SNAPSHOT_RESTORE_RETRY)
+        return volume_work_is_due(visit->w, pause->at_us + SNAPSHOT_RESTORE_RETRY)
                    ? NULL
-                   : arena_str(&at->l.mem, last->error);
+                   : arena_str(&visit->ledger.mem, last->error);
     }
     return NULL;
 }
 
-static void begin_rollback(struct visit *at, const struct service *s, const struct ulid *source)
+static void begin_rollback(struct visit *visit, const struct service *s, const struct ulid *source)
 {
-    const struct catalog *c = &at->w->context->catalog;
+    const struct catalog *c = &visit->w->context->catalog;
     const struct volume *v = snapshot_volume_of(c, service_spec(c, s));
-    const char *why = recent_failure(at, s);
+    const char *why = recent_failure(visit, s);
 
     if (!why)
-        why = snapshot_obstacle(c, at->w->turn->state, v ? v : at->l.first, source, &at->l.mem);
-    snapshot_ledger_block(&at->l, &s->id, why ? why : "");
-    if (!why && !snapshot_creating(&at->l.row))
-        (void)add_for(at, s, source);
+        why = snapshot_obstacle(c, visit->w->turn->state, v ? v : visit->ledger.first, source,
+                                &visit->ledger.mem);
+    snapshot_ledger_block(&visit->ledger, &s->id, why ? why : "");
+    if (!why && !snapshot_creating(&visit->ledger.row))
+        (void)add_service_snapshot(visit, s, source);
 }
 
-static void consider(struct visit *at, const struct service *s)
+static void try_admit(struct visit *visit, const struct service *s)
 {
-    struct ulid source = owed_restore(at, s);
-    struct presence p = presence_of(at, s);
+    struct ulid source = pending_restore(visit, s);
+    struct instance_summary p = summarize_instances(visit, s);
 
     if (!ulid_is_zero(&source))
-        begin_rollback(at, s, &source);
-    else if (p.started || !at->keep || !is_update(at, s))
-        snapshot_ledger_admit(&at->l, &s->id, &s->row.spec);
-    else if (p.waits && !p.ends && !snapshot_creating(&at->l.row) && !add_for(at, s, NULL))
-        snapshot_ledger_admit(&at->l, &s->id, &s->row.spec);
+        begin_rollback(visit, s, &source);
+    else if (p.started || !visit->keep || !is_update(visit, s))
+        snapshot_ledger_admit(&visit->ledger, &s->id, &s->row.spec);
+    else if (p.pending && !p.stopping && !snapshot_creating(&visit->ledger.row) &&
+             !add_service_snapshot(visit, s, NULL))
+        snapshot_ledger_admit(&visit->ledger, &s->id, &s->row.spec);
 }
 
-static void forget_removed_services(struct visit *at)
+static void forget_removed_services(struct visit *visit)
 {
     uint32_t n = 0;
 
-    for (uint32_t k = 0; k < at->l.row.versions_n; k++) {
+    for (uint32_t k = 0; k < visit->ledger.row.versions_n; k++) {
         bool mounts = false;
 
-        for (uint32_t i = 0; i < at->group.services_n; i++)
-            mounts |= ulid_equal(&at->group.services[i]->id, &at->l.versions[k].service);
-        if (mounts || catalog_get(&at->w->context->catalog, &at->l.versions[k].service))
-            at->l.versions[n++] = at->l.versions[k];
+        for (uint32_t i = 0; i < visit->group.services_n; i++)
+            mounts |= ulid_equal(&visit->group.services[i]->id, &visit->ledger.versions[k].service);
+        if (mounts || catalog_get(&visit->w->context->catalog, &visit->ledger.versions[k].service))
+            visit->ledger.versions[n++] = visit->ledger.versions[k];
     }
-    at->l.row.versions_n = n;
+    visit->ledger.row.versions_n = n;
 }
 
 /* ---- timeouts of the pool ---- */
 
 /* Only the label shows whether the restore for a rollback has been done. */
-static bool needs_label(const struct visit *at)
+static bool needs_label(const struct visit *visit)
 {
-    for (uint32_t k = 0; k < at->group.services_n; k++) {
-        struct ulid source = snapshot_of_rollback(at->w->turn->state, at->group.services[k], 0);
+    for (uint32_t k = 0; k < visit->group.services_n; k++) {
+        struct ulid source =
+            snapshot_of_rollback(visit->w->turn->state, visit->group.services[k], 0);
 
         if (!ulid_is_zero(&source))
             return true;
@@ -200,83 +204,84 @@ static bool needs_label(const struct visit *at)
     return false;
 }
 
-static void stop_waiting(struct visit *at, const struct service *s)
+static void admit_without_snapshot(struct visit *visit, const struct service *s)
 {
-    struct volume_snapshot *creating = snapshot_ledger_creating(&at->l);
+    struct volume_snapshot *creating = snapshot_ledger_creating(&visit->ledger);
 
-    at->l.row.generation = at->l.first->pool.generation;
-    at->task->state = TASK_NEW; /* the result is ignored, and the next task kills this one */
-    if (at->keep && is_update(at, s)) {
+    visit->ledger.row.generation = visit->ledger.first->pool.generation;
+    visit->task->state = TASK_NEW; /* the result is ignored, and the next task kills this one */
+    if (visit->keep && is_update(visit, s)) {
         if (!creating || !ulid_equal(&creating->service, &s->id))
-            creating = add_for(at, s, /* source= */ NULL);
+            creating = add_service_snapshot(visit, s, /* source= */ NULL);
         if (creating)
-            snapshot_ledger_fail(&at->l, creating, TOO_SLOW);
+            snapshot_ledger_fail(&visit->ledger, creating, TOO_SLOW);
     }
-    snapshot_ledger_admit(&at->l, &s->id, &s->row.spec);
+    snapshot_ledger_admit(&visit->ledger, &s->id, &s->row.spec);
 }
 
-static void limit_waits(struct visit *at)
+static void enforce_timeouts(struct visit *visit)
 {
-    if (is_restore(snapshot_creating(&at->l.row)) || (!is_loaded(&at->l) && needs_label(at)))
+    if (is_restore(snapshot_creating(&visit->ledger.row)) ||
+        (!is_label_loaded(&visit->ledger) && needs_label(visit)))
         return;
-    for (uint32_t k = 0; k < at->group.services_n; k++) {
-        const struct service *s = at->group.services[k];
+    for (uint32_t k = 0; k < visit->group.services_n; k++) {
+        const struct service *s = visit->group.services[k];
 
-        if (is_admitted(at, s) || owes_restore(at, s))
+        if (is_admitted(visit, s) || has_pending_restore(visit, s))
             continue;
-        struct presence p = presence_of(at, s);
+        struct instance_summary p = summarize_instances(visit, s);
 
-        if (!p.waits || p.ends)
+        if (!p.pending || p.stopping)
             continue;
         const struct task *wait =
-            tasks_get(at->w->tasks, at->w->turn, TASK_SAVE_WAIT, &s->id, &s->row.spec);
+            tasks_get(visit->w->tasks, visit->w->turn, TASK_SAVE_WAIT, &s->id, &s->row.spec);
 
-        if (volume_work_is_due(at->w, wait->at_us + SNAPSHOT_TIMEOUT))
-            stop_waiting(at, s);
+        if (volume_work_is_due(visit->w, wait->at_us + SNAPSHOT_TIMEOUT))
+            admit_without_snapshot(visit, s);
     }
 }
 
 /* ---- the data lock ---- */
 
-static bool has_lock(const struct visit *at)
+static bool has_lock(const struct visit *visit)
 {
-    const struct data_lock *lock = &at->w->context->data_lock;
+    const struct data_lock *lock = &visit->w->context->data_lock;
 
-    return lock->mode == DATA_LOCK_REPLACE && ulid_equal(&lock->set, &at->l.set);
+    return lock->mode == DATA_LOCK_REPLACE && ulid_equal(&lock->set, &visit->ledger.set);
 }
 
 /* Returns true once the lock is held and no instance uses the data. */
-static bool lock(struct visit *at)
+static bool acquire_lock(struct visit *visit)
 {
-    struct context *c = at->w->context;
+    struct context *c = visit->w->context;
     const struct volume *v;
 
     if (c->data_lock.mode == DATA_LOCK_NONE) {
-        c->data_lock =
-            (struct data_lock){.mode = DATA_LOCK_REPLACE,
-                               .labelled = !ulid_is_zero(&snapshot_creating(&at->l.row)->service),
-                               .set = at->l.set};
+        c->data_lock = (struct data_lock){
+            .mode = DATA_LOCK_REPLACE,
+            .labelled = !ulid_is_zero(&snapshot_creating(&visit->ledger.row)->service),
+            .set = visit->ledger.set};
         c->dirty = true;
     }
-    SET_FOREACH(v, at->w, at->l.first)
+    SET_FOREACH(v, visit->w, visit->ledger.first)
     {
-        if (mounting_is_used(at->locals, v->name))
+        if (mounting_is_used(visit->locals, v->name))
             return false;
     }
-    return has_lock(at);
+    return has_lock(visit);
 }
 
 /* An instance that had exhausted its restarts on the previous data may start again. */
-static void unlock(struct visit *at)
+static void release_lock(struct visit *visit)
 {
-    struct context *c = at->w->context;
+    struct context *c = visit->w->context;
     struct local *i;
 
-    TREE_FOREACH_FROM(i, local_tree, locals_first(at->locals))
+    TREE_FOREACH_FROM(i, local_tree, locals_first(visit->locals))
     {
         if (!mounting_is_locked(c, &c->data_lock, i))
             continue;
-        i->retry_us = at->w->turn->now_us;
+        i->retry_us = visit->w->turn->now_us;
         if (i->state == INSTANCE_STATE_FAILED && !i->run_ms)
             i->state = INSTANCE_STATE_STOPPED;
     }
@@ -304,43 +309,45 @@ void snapshot_home_run(struct volume_work *w, struct task *task, const struct ul
 
 /* A manual restore also admits the services that were waiting for a different restore: the operator has chosen the
  * data. */
-static void admit_after(struct visit *at, const struct volume_snapshot *s)
+static void admit_after(struct visit *visit, const struct volume_snapshot *s)
 {
     if (!ulid_is_zero(&s->service)) {
-        snapshot_ledger_admit(&at->l, &s->service, &s->next_version);
+        snapshot_ledger_admit(&visit->ledger, &s->service, &s->next_version);
         return;
     }
-    for (uint32_t k = 0; is_restore(s) && k < at->group.services_n; k++) {
-        if (owes_restore(at, at->group.services[k]))
-            snapshot_ledger_admit(&at->l, &at->group.services[k]->id,
-                                  &at->group.services[k]->row.spec);
+    for (uint32_t k = 0; is_restore(s) && k < visit->group.services_n; k++) {
+        if (has_pending_restore(visit, visit->group.services[k]))
+            snapshot_ledger_admit(&visit->ledger, &visit->group.services[k]->id,
+                                  &visit->group.services[k]->row.spec);
     }
 }
 
 /* The row was already written in this step, so changes made to it here affect only the label. */
-static void run(struct visit *at)
+static void start_task(struct visit *visit)
 {
-    const struct volume_snapshot *creating = snapshot_creating(&at->l.row);
-    struct ulid *gone = arena_array(&at->l.mem, SNAPSHOT_ORDER_REMOVE_MAX_ITEMS, sizeof(*gone));
-    struct snapshot_order order = {.set = at->l.set, .remove = gone};
+    const struct volume_snapshot *creating = snapshot_creating(&visit->ledger.row);
+    struct ulid *gone =
+        arena_array(&visit->ledger.mem, SNAPSHOT_ORDER_REMOVE_MAX_ITEMS, sizeof(*gone));
+    struct snapshot_order order = {.set = visit->ledger.set, .remove = gone};
     struct data_label label = {0};
 
-    for (uint32_t k = 0; k < at->l.row.snapshots_n; k++) {
-        if (at->l.snapshots[k].state >= SNAPSHOT_STATE_FAILED)
-            gone[order.remove_n++] = at->l.snapshots[k].id;
+    for (uint32_t k = 0; k < visit->ledger.row.snapshots_n; k++) {
+        if (visit->ledger.snapshots[k].state >= SNAPSHOT_STATE_FAILED)
+            gone[order.remove_n++] = visit->ledger.snapshots[k].id;
     }
     if (creating) {
         order.create = creating->id;
         order.source = creating->source;
-        admit_after(at, creating);
+        admit_after(visit, creating);
     }
-    if (at->l.first)
-        order.generation = at->l.first->pool.generation;
-    if (is_loaded(&at->l)) {
-        label = (struct data_label){.versions = at->l.versions, .versions_n = at->l.row.versions_n};
+    if (visit->ledger.first)
+        order.generation = visit->ledger.first->pool.generation;
+    if (is_label_loaded(&visit->ledger)) {
+        label = (struct data_label){.versions = visit->ledger.versions,
+                                    .versions_n = visit->ledger.row.versions_n};
         order.label = &label;
     }
-    snapshot_home_run(at->w, at->task, &at->l.set, &order);
+    snapshot_home_run(visit->w, visit->task, &visit->ledger.set, &order);
 }
 
 static bool is_present(const struct snapshot_result *result, const struct ulid *id)
@@ -352,98 +359,102 @@ static bool is_present(const struct snapshot_result *result, const struct ulid *
     return false;
 }
 
-static void compare_with_pool(struct visit *at, const struct snapshot_result *result)
+static void compare_with_pool(struct visit *visit, const struct snapshot_result *result)
 {
     uint32_t n = 0;
 
-    for (uint32_t k = 0; k < at->l.row.snapshots_n; k++) {
-        const struct volume_snapshot *s = &at->l.snapshots[k];
+    for (uint32_t k = 0; k < visit->ledger.row.snapshots_n; k++) {
+        const struct volume_snapshot *s = &visit->ledger.snapshots[k];
 
         if (s->state != SNAPSHOT_STATE_REMOVING || is_present(result, &s->id))
-            at->l.snapshots[n++] = *s;
-        at->l.row.unsynced |= s->state >= SNAPSHOT_STATE_FAILED && is_present(result, &s->id);
+            visit->ledger.snapshots[n++] = *s;
+        visit->ledger.row.unsynced |=
+            s->state >= SNAPSHOT_STATE_FAILED && is_present(result, &s->id);
     }
-    at->l.row.snapshots_n = n;
+    visit->ledger.row.snapshots_n = n;
     for (uint32_t k = 0; k < n; k++) {
-        struct volume_snapshot *s = &at->l.snapshots[k];
+        struct volume_snapshot *s = &visit->ledger.snapshots[k];
 
         if (s->state == SNAPSHOT_STATE_READY && !is_present(result, &s->id))
-            snapshot_ledger_fail(&at->l, s, "it is missing from the pool");
+            snapshot_ledger_fail(&visit->ledger, s, "it is missing from the pool");
     }
 }
 
 /* `why` is NULL after a success. */
-static void finish(struct visit *at, struct volume_snapshot *s, const char *why)
+static void finish_snapshot(struct visit *visit, struct volume_snapshot *s, const char *why)
 {
     if (why)
-        snapshot_ledger_fail(&at->l, s, why);
+        snapshot_ledger_fail(&visit->ledger, s, why);
     else
-        snapshot_ledger_succeed(&at->l, s);
+        snapshot_ledger_succeed(&visit->ledger, s);
     if (!why || !is_restore(s))
-        admit_after(at, s);
-    if (s->reason == SNAPSHOT_REASON_UPDATE && at->keep)
-        snapshot_ledger_prune(&at->l, at->keep);
+        admit_after(visit, s);
+    if (s->reason == SNAPSHOT_REASON_UPDATE && visit->keep)
+        snapshot_ledger_prune(&visit->ledger, visit->keep);
 }
 
-static void take_result(struct visit *at)
+static void apply_result(struct visit *visit)
 {
     struct snapshot_result result;
     struct wire_error err;
 
-    if (snapshot_result_decode(&result, arena_bytes(&at->l.mem, buf_bytes(&at->task->result)),
-                               &at->l.mem, &err) != 0) {
-        task_end(at->task, at->w->turn, /* bytes= */ 0, bytes_str("its result is unreadable"));
+    if (snapshot_result_decode(&result,
+                               arena_bytes(&visit->ledger.mem, buf_bytes(&visit->task->result)),
+                               &visit->ledger.mem, &err) != 0) {
+        task_end(visit->task, visit->w->turn, /* bytes= */ 0,
+                 bytes_str("its result is unreadable"));
         return;
     }
-    at->task->state = TASK_NEW;
-    at->l.row.unsynced = false;
-    compare_with_pool(at, &result);
+    visit->task->state = TASK_NEW;
+    visit->ledger.row.unsynced = false;
+    compare_with_pool(visit, &result);
 
-    struct volume_snapshot *creating = snapshot_ledger_creating(&at->l);
+    struct volume_snapshot *creating = snapshot_ledger_creating(&visit->ledger);
 
     if (creating)
-        finish(at, creating, result.error.len ? arena_str(&at->l.mem, result.error) : NULL);
-    if (at->l.first && !is_loaded(&at->l)) {
-        at->l.row.generation = at->l.first->pool.generation;
-        at->l.row.versions_n = result.label.versions_n;
+        finish_snapshot(visit, creating,
+                        result.error.len ? arena_str(&visit->ledger.mem, result.error) : NULL);
+    if (visit->ledger.first && !is_label_loaded(&visit->ledger)) {
+        visit->ledger.row.generation = visit->ledger.first->pool.generation;
+        visit->ledger.row.versions_n = result.label.versions_n;
         for (uint32_t k = 0; k < result.label.versions_n; k++)
-            at->l.versions[k] = result.label.versions[k];
+            visit->ledger.versions[k] = result.label.versions[k];
     }
 }
 
 /* A restore that ended without a result may have replaced the data, so it is repeated. */
-static void take_failure(struct visit *at)
+static void apply_failure(struct visit *visit)
 {
-    struct volume_snapshot *creating = snapshot_ledger_creating(&at->l);
+    struct volume_snapshot *creating = snapshot_ledger_creating(&visit->ledger);
 
     if (creating && !is_restore(creating))
-        finish(at, creating, buf_cstr(&at->task->why));
+        finish_snapshot(visit, creating, buf_cstr(&visit->task->why));
 }
 
 /* ---- one set ---- */
 
 /* The set has moved or failed over. The next comparison with the pool shows whether an interrupted restore has saved
  * the previous data. */
-static void leave_generation(struct visit *at)
+static void leave_generation(struct visit *visit)
 {
-    struct volume_snapshot *creating = snapshot_ledger_creating(&at->l);
+    struct volume_snapshot *creating = snapshot_ledger_creating(&visit->ledger);
 
     if (is_restore(creating)) {
         creating->state = SNAPSHOT_STATE_READY;
         creating->error = bytes_str("the volume has moved during the restore");
-        at->l.row.unsynced = true;
+        visit->ledger.row.unsynced = true;
     } else if (creating) {
-        snapshot_ledger_fail(&at->l, creating, "the volume has moved meanwhile");
+        snapshot_ledger_fail(&visit->ledger, creating, "the volume has moved meanwhile");
     }
-    at->l.row.generation = none;
-    at->l.row.versions_n = 0;
-    at->task->state = TASK_NEW;
+    visit->ledger.row.generation = none;
+    visit->ledger.row.versions_n = 0;
+    visit->task->state = TASK_NEW;
 }
 
-static bool has_volumes(const struct visit *at, const struct volume_snapshot *s)
+static bool has_volumes(const struct visit *visit, const struct volume_snapshot *s)
 {
     for (uint32_t k = 0; k < s->volumes_n; k++) {
-        const struct volume *v = volumes_get(at->w->draft.base, &s->volumes[k]);
+        const struct volume *v = volumes_get(visit->w->draft.base, &s->volumes[k]);
 
         if (v && v->state != VOLUME_STATE_REMOVING)
             return true;
@@ -451,91 +462,94 @@ static bool has_volumes(const struct visit *at, const struct volume_snapshot *s)
     return false;
 }
 
-static void remove_orphans(struct visit *at)
+static void remove_orphans(struct visit *visit)
 {
-    for (uint32_t k = 0; k < at->l.row.snapshots_n; k++) {
-        if (!has_volumes(at, &at->l.snapshots[k]))
-            snapshot_ledger_remove(&at->l, &at->l.snapshots[k]);
+    for (uint32_t k = 0; k < visit->ledger.row.snapshots_n; k++) {
+        if (!has_volumes(visit, &visit->ledger.snapshots[k]))
+            snapshot_ledger_remove(&visit->ledger, &visit->ledger.snapshots[k]);
     }
-    if (!copy_set_first(at->w->draft.base, &at->l.set))
-        snapshot_ledger_prune(&at->l, /* keep= */ 0);
+    if (!copy_set_first(visit->w->draft.base, &visit->ledger.set))
+        snapshot_ledger_prune(&visit->ledger, /* keep= */ 0);
 }
 
-static void decide(struct visit *at)
+static void plan_changes(struct visit *visit)
 {
-    if (!at->l.first) {
-        remove_orphans(at);
+    if (!visit->ledger.first) {
+        remove_orphans(visit);
         return;
     }
-    if (!is_loaded(&at->l))
+    if (!is_label_loaded(&visit->ledger))
         return;
-    forget_removed_services(at);
-    for (uint32_t k = 0; k < at->group.services_n; k++) {
-        if (!is_admitted(at, at->group.services[k]))
-            consider(at, at->group.services[k]);
+    forget_removed_services(visit);
+    for (uint32_t k = 0; k < visit->group.services_n; k++) {
+        if (!is_admitted(visit, visit->group.services[k]))
+            try_admit(visit, visit->group.services[k]);
     }
 }
 
-static void act(struct visit *at, bool is_open)
+static void start_task_if_needed(struct visit *visit, bool is_open)
 {
-    const struct volume_snapshot *creating = snapshot_creating(&at->l.row);
-    bool wanted = creating || at->l.row.unsynced || (at->l.first && !is_loaded(&at->l));
+    const struct volume_snapshot *creating = snapshot_creating(&visit->ledger.row);
+    bool wanted = creating || visit->ledger.row.unsynced ||
+                  (visit->ledger.first && !is_label_loaded(&visit->ledger));
 
-    if (is_restore(creating) && !lock(at))
+    if (is_restore(creating) && !acquire_lock(visit))
         return;
     /* A failure of some other task does not delay a snapshot. */
-    if (creating && !is_restore(creating) && at->task->state == TASK_FAILED)
-        at->task->state = TASK_NEW;
-    if (wanted && is_open && copy_work_may_try(at->w, at->task))
-        run(at);
+    if (creating && !is_restore(creating) && visit->task->state == TASK_FAILED)
+        visit->task->state = TASK_NEW;
+    if (wanted && is_open && copy_work_may_try(visit->w, visit->task))
+        start_task(visit);
 }
 
 /* Writing a row in table `copy` makes this host delete the set's directory, and the pool if it is empty. */
-static void retire(struct visit *at)
+static void retire_row(struct visit *visit)
 {
-    snapshot_ledger_delete(&at->l);
-    if (at->l.existed && !at->l.first) {
-        struct copy_row row = copy_work_row(at->w, &at->w->context->self, &at->l.set);
+    snapshot_ledger_delete(&visit->ledger);
+    if (visit->ledger.existed && !visit->ledger.first) {
+        struct copy_row row = copy_work_row(visit->w, &visit->w->context->self, &visit->ledger.set);
 
-        copy_work_write(at->w, &at->l.set, &row);
+        copy_work_write(visit->w, &visit->ledger.set, &row);
     }
 }
 
-static void settle_set(struct visit *at)
+static void settle_set(struct visit *visit)
 {
-    bool is_open = !at->l.first || fencing_is_open(at->w->context, at->l.first);
+    bool is_open = !visit->ledger.first || fencing_is_open(visit->w->context, visit->ledger.first);
 
-    if (!ulid_is_zero(&at->l.row.generation) && !is_loaded(&at->l))
-        leave_generation(at);
-    if (at->task->state == TASK_DONE)
-        take_result(at);
-    if (at->task->state == TASK_FAILED)
-        take_failure(at);
-    if (at->l.first && is_open)
-        limit_waits(at);
-    if (!is_under_way(at->task) && is_open &&
-        !(at->l.first && ulid_equal(&at->l.first->home, &at->w->context->self) &&
-          copy_home_may_be_replaced(at->w, at->l.first)))
-        decide(at);
-    if (has_lock(at) && !is_restore(snapshot_creating(&at->l.row)))
-        unlock(at);
-    if (!at->l.row.snapshots_n && !at->keep && (!at->l.first || !at->l.existed))
-        retire(at);
-    else if (snapshot_ledger_write(&at->l))
-        act(at, is_open);
+    if (!ulid_is_zero(&visit->ledger.row.generation) && !is_label_loaded(&visit->ledger))
+        leave_generation(visit);
+    if (visit->task->state == TASK_DONE)
+        apply_result(visit);
+    if (visit->task->state == TASK_FAILED)
+        apply_failure(visit);
+    if (visit->ledger.first && is_open)
+        enforce_timeouts(visit);
+    if (!is_in_progress(visit->task) && is_open &&
+        !(visit->ledger.first && ulid_equal(&visit->ledger.first->home, &visit->w->context->self) &&
+          copy_home_may_be_replaced(visit->w, visit->ledger.first)))
+        plan_changes(visit);
+    if (has_lock(visit) && !is_restore(snapshot_creating(&visit->ledger.row)))
+        release_lock(visit);
+    if (!visit->ledger.row.snapshots_n && !visit->keep &&
+        (!visit->ledger.first || !visit->ledger.existed))
+        retire_row(visit);
+    else if (snapshot_ledger_write(&visit->ledger))
+        start_task_if_needed(visit, is_open);
 }
 
 static void visit_set(struct volume_work *w, struct locals *locals, const struct ulid *set)
 {
-    struct visit at = {.w = w, .locals = locals, .task = task_of(w->tasks, w->turn, set)};
+    struct visit visit = {.w = w, .locals = locals, .task = task_of(w->tasks, w->turn, set)};
 
-    snapshot_ledger_init(&at.l, w->context, w->turn, set);
-    if (at.l.first) {
-        at.group = volumes_group(&w->context->catalog, at.l.first->name, &at.l.mem);
-        at.keep = copy_policy_of(&w->context->catalog, &at.group).snapshots;
+    snapshot_ledger_init(&visit.ledger, w->context, w->turn, set);
+    if (visit.ledger.first) {
+        visit.group =
+            volumes_group(&w->context->catalog, visit.ledger.first->name, &visit.ledger.mem);
+        visit.keep = copy_policy_of(&w->context->catalog, &visit.group).snapshots;
     }
-    settle_set(&at);
-    snapshot_ledger_deinit(&at.l);
+    settle_set(&visit);
+    snapshot_ledger_deinit(&visit.ledger);
 }
 
 void snapshot_home_settle(struct volume_work *w, struct locals *locals)
@@ -565,13 +579,13 @@ void snapshot_home_settle(struct volume_work *w, struct locals *locals)
 
 /* ---- requests ---- */
 
-static void enter(struct snapshot_ledger *l, const struct snapshot_request *request)
+static void record_request(struct snapshot_ledger *l, const struct snapshot_request *request)
 {
     bool restores = request->action == SNAPSHOT_ACTION_RESTORE;
 
     if (!l->first || snapshot_find(&l->row, &request->id))
         return;
-    if (!is_loaded(l)) { /* the row makes the next step read the label */
+    if (!is_label_loaded(l)) { /* the row makes the next step read the label */
         (void)snapshot_ledger_write(l);
         return;
     }
@@ -591,12 +605,13 @@ static void enter(struct snapshot_ledger *l, const struct snapshot_request *requ
     (void)snapshot_ledger_write(l);
 }
 
-void snapshot_home_take(struct tasks *tasks, struct context *c, struct turn *t,
-                        const struct snapshot_request *request)
+void snapshot_home_submit(struct tasks *tasks, struct context *c, struct turn *t,
+                          const struct snapshot_request *request)
 {
     struct snapshot_ledger l;
 
-    if (t->wall_us / KITH_MS > request->until_ms || is_under_way(task_of(tasks, t, &request->set)))
+    if (t->wall_us / KITH_MS > request->until_ms ||
+        is_in_progress(task_of(tasks, t, &request->set)))
         return;
     snapshot_ledger_init(&l, c, t, &request->set);
 
@@ -604,7 +619,7 @@ void snapshot_home_take(struct tasks *tasks, struct context *c, struct turn *t,
     bool busy = snapshot_creating(&l.row) != NULL;
 
     if (!busy && request->action != SNAPSHOT_ACTION_REMOVE) {
-        enter(&l, request);
+        record_request(&l, request);
     } else if (!busy && named) {
         snapshot_ledger_remove(&l, named);
         (void)snapshot_ledger_write(&l);

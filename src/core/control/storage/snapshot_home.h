@@ -21,8 +21,8 @@
 void snapshot_home_settle(struct volume_work *w, struct locals *locals);
 
 /* Records a request in the row. The request is ignored while the set is busy, so the sender must retry. */
-void snapshot_home_take(struct tasks *tasks, struct context *c, struct turn *t,
-                        const struct snapshot_request *request);
+void snapshot_home_submit(struct tasks *tasks, struct context *c, struct turn *t,
+                          const struct snapshot_request *request);
 
 /* Runs an order in kith-backup, and kills any earlier order with the same `subject`. */
 void snapshot_home_run(struct volume_work *w, struct task *task, const struct ulid *subject,

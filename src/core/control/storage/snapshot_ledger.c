@@ -31,12 +31,12 @@ void snapshot_ledger_deinit(struct snapshot_ledger *l)
 bool snapshot_ledger_write(struct snapshot_ledger *l)
 {
     struct copy_key key = copy_key(&l->context->self, &l->set);
-    const struct row *held =
+    const struct row *existing =
         state_get(l->turn->state, TABLE_ID_SNAPSHOT, bytes_of(key.b, sizeof(key.b)));
     struct buf value = {0};
 
     snapshot_row_encode(&value, &l->row);
-    bool changes = !held || !bytes_equal(held->value, buf_bytes(&value));
+    bool changes = !existing || !bytes_equal(existing->value, buf_bytes(&value));
     bool ok = context_put(l->context, l->turn, TABLE_ID_SNAPSHOT, bytes_of(key.b, sizeof(key.b)),
                           buf_bytes(&value), /* major= */ 0) == 0;
 
@@ -73,22 +73,24 @@ struct volume_snapshot *snapshot_ledger_add(struct snapshot_ledger *l, struct vo
     return &l->snapshots[l->row.snapshots_n++];
 }
 
-static struct volume_snapshot *writable(struct snapshot_ledger *l, const struct volume_snapshot *s)
+static struct volume_snapshot *as_mutable(struct snapshot_ledger *l,
+                                          const struct volume_snapshot *s)
 {
     return s ? &l->snapshots[s - l->snapshots] : NULL;
 }
 
 struct volume_snapshot *snapshot_ledger_find(struct snapshot_ledger *l, const struct ulid *id)
 {
-    return writable(l, snapshot_find(&l->row, id));
+    return as_mutable(l, snapshot_find(&l->row, id));
 }
 
 struct volume_snapshot *snapshot_ledger_creating(struct snapshot_ledger *l)
 {
-    return writable(l, snapshot_creating(&l->row));
+    return as_mutable(l, snapshot_creating(&l->row));
 }
 
-static struct bytes subject_of(const struct snapshot_ledger *l, const struct volume_snapshot *s)
+static struct bytes first_volume_name(const struct snapshot_ledger *l,
+                                      const struct volume_snapshot *s)
 {
     const struct volume *v =
         s->volumes_n ? volumes_get(&l->context->catalog.volumes, &s->volumes[0]) : NULL;
@@ -102,11 +104,11 @@ void snapshot_ledger_succeed(struct snapshot_ledger *l, struct volume_snapshot *
 
     s->state = SNAPSHOT_STATE_READY;
     if (s->reason == SNAPSHOT_REASON_RESTORE)
-        journal_add(l->turn->journal, now_ms, "snapshot-restored", subject_of(l, s),
+        journal_add(l->turn->journal, now_ms, "snapshot-restored", first_volume_name(l, s),
                     "%s; the former data are the snapshot %s", ulid_text(&s->source).s,
                     ulid_text(&s->id).s);
     else
-        journal_add(l->turn->journal, now_ms, "snapshot", subject_of(l, s), "%s, %s",
+        journal_add(l->turn->journal, now_ms, "snapshot", first_volume_name(l, s), "%s, %s",
                     ulid_text(&s->id).s,
                     s->reason == SNAPSHOT_REASON_UPDATE ? "before an update" : "on request");
 }
@@ -119,10 +121,10 @@ void snapshot_ledger_fail(struct snapshot_ledger *l, struct volume_snapshot *s, 
     s->state = SNAPSHOT_STATE_FAILED;
     s->error = wire_text_make(&l->mem, bytes_str(why), VOLUME_SNAPSHOT_ERROR_MAX);
     l->row.unsynced = true;
-    journal_add(l->turn->journal, l->turn->wall_us / KITH_MS, "snapshot-failed", subject_of(l, s),
-                "%s has failed: %s", what, why);
+    journal_add(l->turn->journal, l->turn->wall_us / KITH_MS, "snapshot-failed",
+                first_volume_name(l, s), "%s has failed: %s", what, why);
     effect_log(l->turn->out, LOG_WARN_, "%s of the volume " BYTES_FMT " has failed: %s", what,
-               BYTES_ARG(subject_of(l, s)), why);
+               BYTES_ARG(first_volume_name(l, s)), why);
     for (uint32_t k = l->row.snapshots_n; k-- > 0;) {
         if (l->snapshots[k].state == SNAPSHOT_STATE_FAILED && ++failed > SNAPSHOTS_FAILED_MAX)
             snapshot_ledger_remove(l, &l->snapshots[k]);
@@ -150,7 +152,8 @@ void snapshot_ledger_prune(struct snapshot_ledger *l, uint32_t keep)
 
 /* ---- versions ---- */
 
-static struct data_version *version_of(struct snapshot_ledger *l, const struct ulid *service)
+static struct data_version *get_or_add_version(struct snapshot_ledger *l,
+                                               const struct ulid *service)
 {
     const struct data_version *found = snapshot_version_of(&l->row, service);
 
@@ -166,7 +169,7 @@ void snapshot_ledger_admit(struct snapshot_ledger *l, const struct ulid *service
                            const struct ulid *version)
 {
     kith_time applied_us = version_applied_us(l->turn->state, service, version);
-    struct data_version *own = version_of(l, service);
+    struct data_version *own = get_or_add_version(l, service);
 
     if (!own)
         return;
@@ -179,6 +182,6 @@ void snapshot_ledger_admit(struct snapshot_ledger *l, const struct ulid *service
 
 void snapshot_ledger_block(struct snapshot_ledger *l, const struct ulid *service, const char *why)
 {
-    version_of(l, service)->obstacle =
+    get_or_add_version(l, service)->obstacle =
         wire_text_make(&l->mem, bytes_str(why), DATA_VERSION_OBSTACLE_MAX);
 }

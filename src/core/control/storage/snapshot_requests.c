@@ -17,8 +17,10 @@ struct snapshot_wait {
 
 /* ---- listing ---- */
 
-static struct volume_snapshot_info describe(const struct catalog *c, const struct volume *v,
-                                            const struct snapshot_place *place, struct arena *mem)
+static struct volume_snapshot_info describe_snapshot(const struct catalog *c,
+                                                     const struct volume *v,
+                                                     const struct snapshot_location *place,
+                                                     struct arena *mem)
 {
     const struct volume_snapshot *s = place->snapshot;
     const struct service *service = catalog_get(c, &s->service);
@@ -57,34 +59,34 @@ static const struct volume *find_volume(const struct context *c, struct turn *t,
     return v;
 }
 
-static void list(const struct context *c, struct turn *t, const struct incoming *in,
-                 const struct get_volume_snapshots *request, struct arena *mem)
+static void list_snapshots(const struct context *c, struct turn *t, const struct incoming *in,
+                           const struct get_volume_snapshots *request, struct arena *mem)
 {
     const struct volume *v = find_volume(c, t, in, request->volume);
-    const struct snapshot_place *all;
+    const struct snapshot_location *all;
     struct buf out = {0};
 
     if (!v)
         return;
     uint32_t count = snapshots_of_volume(&all, t->state, &v->id, mem);
     struct volume_snapshot_info *infos = arena_array(mem, count + 1, sizeof(*infos));
-    struct volume_snapshot_list answer = {.snapshots = infos};
+    struct volume_snapshot_list response = {.snapshots = infos};
 
     for (uint32_t k = 0; k < count; k++) {
         if (count - k <= VOLUME_SNAPSHOT_LIST_SNAPSHOTS_MAX_ITEMS)
-            infos[answer.snapshots_n++] = describe(&c->catalog, v, &all[k], mem);
+            infos[response.snapshots_n++] = describe_snapshot(&c->catalog, v, &all[k], mem);
     }
-    volume_snapshot_list_encode(&out, &answer);
+    volume_snapshot_list_encode(&out, &response);
     reply_send(t, in, WIRE_VOLUME_SNAPSHOT_LIST, &out);
     buf_deinit(&out);
 }
 
 /* ---- a new request ---- */
 
-static const struct snapshot_place *locate(const struct turn *t, const struct volume *v,
-                                           const struct ulid *id, struct arena *mem)
+static const struct snapshot_location *locate_snapshot(const struct turn *t, const struct volume *v,
+                                                       const struct ulid *id, struct arena *mem)
 {
-    const struct snapshot_place *all;
+    const struct snapshot_location *all;
 
     for (uint32_t k = 0, n = snapshots_of_volume(&all, t->state, &v->id, mem); k < n; k++) {
         if (ulid_equal(&all[k].snapshot->id, id))
@@ -93,9 +95,9 @@ static const struct snapshot_place *locate(const struct turn *t, const struct vo
     return NULL;
 }
 
-static void begin(struct snapshot_requests *all, const struct turn *t, const struct incoming *in,
-                  const struct change_volume_snapshot *change, const struct volume *v,
-                  const struct snapshot_place *place)
+static void add_wait(struct snapshot_requests *all, const struct turn *t, const struct incoming *in,
+                     const struct change_volume_snapshot *change, const struct volume *v,
+                     const struct snapshot_location *place)
 {
     struct snapshot_wait *wait = mem_alloc(sizeof(*wait));
 
@@ -114,9 +116,9 @@ static void begin(struct snapshot_requests *all, const struct turn *t, const str
     all->count++;
 }
 
-static void change(struct snapshot_requests *all, const struct context *c, struct turn *t,
-                   const struct incoming *in, struct change_volume_snapshot *request,
-                   struct arena *mem)
+static void handle_change(struct snapshot_requests *all, const struct context *c, struct turn *t,
+                          const struct incoming *in, struct change_volume_snapshot *request,
+                          struct arena *mem)
 {
     const struct volume *v = find_volume(c, t, in, request->volume);
 
@@ -126,8 +128,10 @@ static void change(struct snapshot_requests *all, const struct context *c, struc
         request->id = turn_ulid(t);
     bool creates = request->action == SNAPSHOT_ACTION_CREATE;
     bool removes = request->action == SNAPSHOT_ACTION_REMOVE;
-    const struct snapshot_place *named = creates ? NULL : locate(t, v, &request->snapshot, mem);
-    const struct snapshot_place *place = removes ? named : locate(t, v, &request->id, mem);
+    const struct snapshot_location *named =
+        creates ? NULL : locate_snapshot(t, v, &request->snapshot, mem);
+    const struct snapshot_location *place =
+        removes ? named : locate_snapshot(t, v, &request->id, mem);
     const char *why = place ? NULL
                             : snapshot_obstacle(&c->catalog, t->state, v,
                                                 creates ? NULL : &request->snapshot, mem);
@@ -141,28 +145,28 @@ static void change(struct snapshot_requests *all, const struct context *c, struc
     else if (all->count >= SNAPSHOT_REQUESTS_MAX)
         turn_fail(t, in, FAIL_CODE_BUSY, "too many requests about snapshots are under way");
     else
-        begin(all, t, in, request, v, place);
+        add_wait(all, t, in, request, v, place);
 }
 
 void snapshot_requests_receive(struct snapshot_requests *all, struct tasks *tasks,
                                struct context *c, struct turn *t, const struct incoming *in)
 {
     struct change_volume_snapshot wanted;
-    struct get_volume_snapshots question;
+    struct get_volume_snapshots query;
     struct snapshot_request request;
     struct arena mem = {0};
     struct wire_error err;
 
     if (in->envelope->kind == WIRE_SNAPSHOT_REQUEST) {
         if (snapshot_request_decode(&request, in->payload, &mem, &err) == 0)
-            snapshot_home_take(tasks, c, t, &request);
+            snapshot_home_submit(tasks, c, t, &request);
     } else if (in->envelope->kind == WIRE_GET_VOLUME_SNAPSHOTS) {
-        if (get_volume_snapshots_decode(&question, in->payload, &mem, &err) == 0)
-            list(c, t, in, &question, &mem);
+        if (get_volume_snapshots_decode(&query, in->payload, &mem, &err) == 0)
+            list_snapshots(c, t, in, &query, &mem);
         else
             reply_bad(t, in, &err);
     } else if (change_volume_snapshot_decode(&wanted, in->payload, &mem, &err) == 0) {
-        change(all, c, t, in, &wanted, &mem);
+        handle_change(all, c, t, in, &wanted, &mem);
         c->dirty = true;
     } else {
         reply_bad(t, in, &err);
@@ -182,7 +186,7 @@ static void send_request(struct volume_work *w, struct snapshot_wait *wait)
     wait->send_us = w->turn->now_us + SNAPSHOT_REQUEST_RETRY;
     (void)volume_work_is_due(w, wait->send_us);
     if (ulid_equal(&wait->node, &c->self)) {
-        snapshot_home_take(w->tasks, c, w->turn, &wait->request);
+        snapshot_home_submit(w->tasks, c, w->turn, &wait->request);
         return;
     }
     snapshot_request_encode(&encoded, &wait->request);
@@ -192,18 +196,18 @@ static void send_request(struct volume_work *w, struct snapshot_wait *wait)
     buf_deinit(&encoded);
 }
 
-static void answer(struct volume_work *w, const struct snapshot_wait *wait,
-                   const struct volume_snapshot *s)
+static void send_result(struct volume_work *w, const struct snapshot_wait *wait,
+                        const struct volume_snapshot *s)
 {
     const struct catalog *c = &w->context->catalog;
-    struct snapshot_place place = {wait->node, wait->request.set, s};
+    struct snapshot_location place = {wait->node, wait->request.set, s};
     struct volume_snapshot_info info =
-        describe(c, volumes_get(&c->volumes, &wait->volume), &place, &w->draft.mem);
+        describe_snapshot(c, volumes_get(&c->volumes, &wait->volume), &place, &w->draft.mem);
     struct buf out = {0};
 
     volume_snapshot_list_encode(
         &out, &(struct volume_snapshot_list){.snapshots = &info, .snapshots_n = 1});
-    waiter_answer_stored(&wait->client, w->turn, WIRE_VOLUME_SNAPSHOT_LIST, buf_bytes(&out));
+    waiter_respond_stored(&wait->client, w->turn, WIRE_VOLUME_SNAPSHOT_LIST, buf_bytes(&out));
     buf_deinit(&out);
 }
 
@@ -213,7 +217,7 @@ static const char *why_give_up(struct volume_work *w, const struct snapshot_wait
     const struct catalog *c = &w->context->catalog;
     const char *what;
 
-    if (!node_lives(c, &wait->node))
+    if (!node_is_alive(c, &wait->node))
         what = "is down";
     else if (!begun && volume_work_is_due(w, wait->since_us + SNAPSHOT_REQUEST_BEGIN))
         what = "has not begun in time";
@@ -224,11 +228,11 @@ static const char *why_give_up(struct volume_work *w, const struct snapshot_wait
     return arena_printf(&w->draft.mem,
                         BYTES_FMT
                         " %s; `kith volume snapshots` shows whether the change takes effect",
-                        BYTES_ARG(node_called(c, &wait->node)), what);
+                        BYTES_ARG(node_display_name(c, &wait->node)), what);
 }
 
 /* Returns false once the client has its response. */
-static bool advance(struct volume_work *w, struct snapshot_wait *wait)
+static bool advance_wait(struct volume_work *w, struct snapshot_wait *wait)
 {
     const struct snapshot_request *request = &wait->request;
     bool removes = request->action == SNAPSHOT_ACTION_REMOVE;
@@ -246,7 +250,7 @@ static bool advance(struct volume_work *w, struct snapshot_wait *wait)
     } else if (!removes && s && s->error.len) {
         waiter_fail(&wait->client, w->turn, FAIL_CODE_REJECTED, s->error);
     } else if (!removes && s && s->state != SNAPSHOT_STATE_CREATING) {
-        answer(w, wait, s);
+        send_result(w, wait, s);
     } else if ((why = why_give_up(w, wait, begun)) != NULL) {
         waiter_fail(&wait->client, w->turn, FAIL_CODE_NOT_READY, bytes_str(why));
     } else {
@@ -257,7 +261,7 @@ static bool advance(struct volume_work *w, struct snapshot_wait *wait)
     return false;
 }
 
-static void drop(struct snapshot_requests *all, struct snapshot_wait **at)
+static void remove_wait(struct snapshot_requests *all, struct snapshot_wait **at)
 {
     struct snapshot_wait *wait = *at;
 
@@ -269,15 +273,15 @@ static void drop(struct snapshot_requests *all, struct snapshot_wait **at)
 void snapshot_requests_deinit(struct snapshot_requests *all)
 {
     while (all->first)
-        drop(all, &all->first);
+        remove_wait(all, &all->first);
 }
 
 void snapshot_requests_settle(struct snapshot_requests *all, struct volume_work *w)
 {
     for (struct snapshot_wait **at = &all->first; *at;) {
-        if (advance(w, *at))
+        if (advance_wait(w, *at))
             at = &(*at)->next;
         else
-            drop(all, at);
+            remove_wait(all, at);
     }
 }

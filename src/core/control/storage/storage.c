@@ -23,15 +23,15 @@ void storage_deinit(struct storage *s)
     volume_requests_deinit(&s->requests);
 }
 
-static void report(const struct context *c, struct turn *t, const struct volume *v,
-                   const struct volume *before)
+static void report_volume_change(const struct context *c, struct turn *t, const struct volume *v,
+                                 const struct volume *before)
 {
     if (before && before->state == v->state && ulid_equal(&before->home, &v->home) &&
         bytes_equal(before->note, v->note))
         return;
     journal_add(t->journal, t->wall_us / KITH_MS, "volume", v->name,
                 "%s on " BYTES_FMT "%s" BYTES_FMT, volume_state_name(v->state),
-                BYTES_ARG(node_called(&c->catalog, &v->home)), v->note.len ? ": " : "",
+                BYTES_ARG(node_display_name(&c->catalog, &v->home)), v->note.len ? ": " : "",
                 BYTES_ARG(v->note));
 }
 
@@ -42,8 +42,8 @@ void storage_load(struct context *c, struct turn *t)
 
     if (!volumes_load(&next, t->state))
         return;
-    for (uint32_t k = 0; c->awake && k < next.count; k++)
-        report(c, t, &next.items[k], volumes_get(all, &next.items[k].id));
+    for (uint32_t k = 0; c->has_settled && k < next.count; k++)
+        report_volume_change(c, t, &next.items[k], volumes_get(all, &next.items[k].id));
     volumes_deinit(all);
     *all = next;
     SERVICES_FOREACH(s, &c->catalog)
@@ -54,9 +54,9 @@ void storage_load(struct context *c, struct turn *t)
     c->dirty = true;
 }
 
-void storage_row(struct storage *s, struct context *c, struct turn *t, const struct row *row)
+void storage_on_row(struct storage *s, struct context *c, struct turn *t, const struct row *row)
 {
-    image_copies_row(&s->images, c, t, row);
+    image_copies_on_row(&s->images, c, t, row);
     if (row->table == TABLE_ID_DECISION && bytes_equal_str(row->key, VOLUMES_KEY))
         storage_load(c, t);
     if (row->table == TABLE_ID_BACKUP && row->key.data[0] == BACKUP_REQUEST)
@@ -71,15 +71,15 @@ void storage_row(struct storage *s, struct context *c, struct turn *t, const str
     }
 }
 
-void storage_answered(struct storage *s, struct context *c, struct turn *t,
-                      const struct event_data_moved *e)
+void storage_on_result(struct storage *s, struct context *c, struct turn *t,
+                       const struct event_data_moved *e)
 {
-    if (image_pushes_answered(&s->pushes, c, t, e) || backup_runs_answered(&s->backups, e) ||
-        copy_pause_answered(&s->tasks, t, e))
+    if (image_pushes_on_result(&s->pushes, c, t, e) || backup_runs_on_result(&s->backups, e) ||
+        copy_pause_on_result(&s->tasks, t, e))
         return;
-    image_copies_answered(&s->images, c, t, e);
-    if (!tasks_answered(&s->tasks, t, e) && !image_tags_answered(&s->tags, t, e))
-        (void)blobs_answered(&s->blobs, c, t, e);
+    image_copies_on_result(&s->images, c, t, e);
+    if (!tasks_on_result(&s->tasks, t, e) && !image_tags_on_result(&s->tags, t, e))
+        (void)blobs_on_result(&s->blobs, c, t, e);
 }
 
 void storage_settle(struct storage *s, struct key_store *store, struct place *place,

@@ -31,10 +31,10 @@ void storage_deinit(struct storage *s);
 /* Reloads the volume table from the cluster state. */
 void storage_load(struct context *c, struct turn *t);
 /* Call for every changed row. */
-void storage_row(struct storage *s, struct context *c, struct turn *t, const struct row *row);
+void storage_on_row(struct storage *s, struct context *c, struct turn *t, const struct row *row);
 
-void storage_answered(struct storage *s, struct context *c, struct turn *t,
-                      const struct event_data_moved *e);
+void storage_on_result(struct storage *s, struct context *c, struct turn *t,
+                       const struct event_data_moved *e);
 
 /* Reconciles all storage, and sets s->at_us to the next deadline. */
 void storage_settle(struct storage *s, struct key_store *store, struct place *place,

@@ -55,7 +55,7 @@ struct task *tasks_running(struct tasks *all, uint64_t number)
     return task;
 }
 
-bool tasks_answered(struct tasks *all, const struct turn *t, const struct event_data_moved *e)
+bool tasks_on_result(struct tasks *all, const struct turn *t, const struct event_data_moved *e)
 {
     struct task *task = tasks_running(all, e->number);
 

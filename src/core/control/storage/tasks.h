@@ -75,7 +75,7 @@ void task_end(struct task *task, const struct turn *t, uint64_t bytes, struct by
 /* The running task with this number, or NULL. */
 struct task *tasks_running(struct tasks *all, uint64_t number);
 /* Records a task's result. Returns false if the event matches no task. */
-bool tasks_answered(struct tasks *all, const struct turn *t, const struct event_data_moved *e);
+bool tasks_on_result(struct tasks *all, const struct turn *t, const struct event_data_moved *e);
 /* Frees the tasks that tasks_get() has not returned since the last sweep. */
 void tasks_sweep(struct tasks *all);
 

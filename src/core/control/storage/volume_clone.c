@@ -40,7 +40,8 @@ const char *volume_clone_plan(struct volume_work *w, const struct change_volume 
     return why;
 }
 
-static void arrive(struct volume_work *w, const struct volume *v, const struct volume *sibling)
+static void complete_clone(struct volume_work *w, const struct volume *v,
+                           const struct volume *sibling)
 {
     struct volume *next = volume_draft_edit(&w->draft, v);
 
@@ -53,7 +54,7 @@ static void arrive(struct volume_work *w, const struct volume *v, const struct v
     volume_draft_close(&w->draft);
 }
 
-static void copy(struct volume_work *w, struct task *task, const struct volume *v)
+static void start_clone(struct volume_work *w, struct task *task, const struct volume *v)
 {
     /* The row makes this host clean up if the set is never created. */
     if (!ulid_is_zero(&v->next_set)) {
@@ -77,9 +78,9 @@ void volume_clone_create(struct volume_work *w, const struct volume *v)
         volume_work_note(w, v, "the volumes that it is tied to have moved meanwhile");
     else if (task->state == TASK_DONE && !w->draft.items)
         /* A non-empty draft may change the sibling's pool. */
-        arrive(w, v, sibling);
+        complete_clone(w, v, sibling);
     else if (copy_work_may_try(w, task) && (!sibling || fencing_is_open(w->context, sibling)))
-        copy(w, task, v);
+        start_clone(w, task, v);
     else if (task->state == TASK_FAILED)
         volume_work_note(w, v, "%s", buf_cstr(&task->why));
 }

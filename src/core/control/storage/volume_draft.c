@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-static void begin(struct volume_draft *d)
+static void ensure_items(struct volume_draft *d)
 {
     if (d->items)
         return;
@@ -26,7 +26,7 @@ struct volume *volume_draft_edit(struct volume_draft *d, const struct volume *v)
         *discarded = *v;
         return discarded;
     }
-    begin(d);
+    ensure_items(d);
     d->edited[v - d->base->items] = true;
     return &d->items[v - d->base->items];
 }
@@ -47,21 +47,22 @@ bool volume_draft_is_edited(const struct volume_draft *d, const struct volume *v
     return d->items && d->edited[v - d->base->items];
 }
 
-bool volume_draft_has_room(const struct volume_draft *d)
+bool volume_draft_has_capacity(const struct volume_draft *d)
 {
     return encoded_size(d->base->items, d->base->count) <= VOLUME_DRAFT_BYTES_MAX;
 }
 
 bool volume_draft_add(struct volume_draft *d, const struct volume *v)
 {
-    const struct volumes is =
+    const struct volumes current =
         d->items ? (struct volumes){.items = d->items, .count = d->count} : *d->base;
 
-    if (d->closed || volumes_find(&is, v->name))
+    if (d->closed || volumes_find(&current, v->name))
         return true;
-    if (is.count >= VOLUMES_MAX || encoded_size(is.items, is.count) > VOLUME_DRAFT_BYTES_MAX)
+    if (current.count >= VOLUMES_MAX ||
+        encoded_size(current.items, current.count) > VOLUME_DRAFT_BYTES_MAX)
         return false;
-    begin(d);
+    ensure_items(d);
     d->items[d->count++] = *v;
     return true;
 }
@@ -122,20 +123,20 @@ void volume_draft_receive(struct key_store *store, struct context *c, struct tur
             .kind = KEY_OP_KIND_DECIDE, .key = bytes_str(VOLUMES_KEY), .value = request.row};
 
         change_keys_encode(&change, &(struct change_keys){.ops = &op, .ops_n = 1});
-        proposer_take(store, c, t, /* in= */ NULL, /* forwarded= */ false, buf_bytes(&change));
+        proposer_submit(store, c, t, /* in= */ NULL, /* forwarded= */ false, buf_bytes(&change));
     }
     buf_deinit(&change);
     arena_deinit(&mem);
 }
 
-static void encode(struct buf *out, struct volume_draft *d)
+static void encode_draft(struct buf *out, struct volume_draft *d)
 {
-    bool crowded =
+    bool near_limit =
         encoded_size(d->items, d->count) > (VOLUME_DRAFT_BYTES_MAX + STATE_VALUE_MAX) / 2;
     uint32_t kept = 0;
 
     for (uint32_t k = 0; k < d->count; k++) {
-        if (crowded)
+        if (near_limit)
             d->items[k].note = (struct bytes){0};
         if (d->items[k].state != VOLUME_STATE_REMOVING || d->items[k].leftovers_n)
             d->items[kept++] = d->items[k];
@@ -146,21 +147,21 @@ static void encode(struct buf *out, struct volume_draft *d)
 }
 
 /* All proposals go through one host. Competing Paxos proposers would be safe, but would delay each other. */
-static void send_to_keeper(struct volume_draft *d, struct key_store *store, struct context *c,
-                           struct turn *t)
+static void send_to_proposer(struct volume_draft *d, struct key_store *store, struct context *c,
+                             struct turn *t)
 {
     struct buf row = {0}, request = {0};
-    struct ulid keeper;
+    struct ulid proposer;
 
-    if (!control_keys_keeper(c, &keeper))
+    if (!control_keys_proposer(c, &proposer))
         return;
-    encode(&row, d);
+    encode_draft(&row, d);
     propose_volumes_encode(&request, &(struct propose_volumes){.row = buf_bytes(&row)});
-    if (ulid_equal(&keeper, &c->self))
+    if (ulid_equal(&proposer, &c->self))
         volume_draft_receive(store, c, t, buf_bytes(&request));
     else
         post_send(t->post, t->out,
-                  member_uri(members_get(c->catalog.members, &keeper), ADDR_ROLE_BULK),
+                  member_uri(members_get(c->catalog.members, &proposer), ADDR_ROLE_BULK),
                   WIRE_PROPOSE_VOLUMES, buf_bytes(&request), /* correlation= */ 0);
     buf_deinit(&row);
     buf_deinit(&request);
@@ -173,7 +174,7 @@ kith_time volume_draft_propose(struct volume_draft *d, struct volume_proposals *
 
     if (changed && (last->number != d->base->number + 1 || t->now_us >= last->retry_us)) {
         *last = (struct volume_proposals){d->base->number + 1, t->now_us + VOLUME_DRAFT_RETRY};
-        send_to_keeper(d, store, c, t);
+        send_to_proposer(d, store, c, t);
     }
     arena_deinit(&d->mem);
     return changed ? last->retry_us : KITH_NEVER;

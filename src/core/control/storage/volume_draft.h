@@ -36,7 +36,7 @@ struct volume_proposals { /* valid when zeroed */
 struct volume *volume_draft_edit(struct volume_draft *d, const struct volume *v);
 bool volume_draft_is_edited(const struct volume_draft *d, const struct volume *v);
 /* Whether the table has space for changes other than moves. */
-bool volume_draft_has_room(const struct volume_draft *d);
+bool volume_draft_has_capacity(const struct volume_draft *d);
 /* Returns false if the table is full. Ignores a volume whose name is already in the draft. The strings of `v` are
  * borrowed. */
 bool volume_draft_add(struct volume_draft *d, const struct volume *v);

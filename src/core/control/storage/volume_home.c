@@ -43,12 +43,12 @@ static bool find_home(struct volume_work *w, const struct volume_group *group, s
             return !volume_is_moving(v);
         }
     }
-    if (!volume_work_misfit(w, group, self) || !volume_work_choose(w, group, self, ret))
+    if (!volume_work_unplaceable(w, group, self) || !volume_work_choose(w, group, self, ret))
         *ret = *self;
     return true;
 }
 
-static void claim(struct volume_work *w, const struct service_spec *spec)
+static void claim_volumes(struct volume_work *w, const struct service_spec *spec)
 {
     const struct catalog *c = &w->context->catalog;
     const struct mount_spec *missing = volumes_next_mount(spec, NULL);
@@ -68,10 +68,10 @@ static void claim(struct volume_work *w, const struct service_spec *spec)
     volume_draft_close(&w->draft);
 }
 
-static void prepare(struct volume_work *w, const struct service_spec *spec)
+static void prepare_storage(struct volume_work *w, const struct service_spec *spec)
 {
     (void)blobs_want_all(w->blobs, w->context, w->turn, spec);
-    claim(w, spec);
+    claim_volumes(w, spec);
 }
 
 /* Also prepares the version that will replace a running instance, because that instance keeps running until the new
@@ -89,15 +89,15 @@ static void prepare_instances(struct volume_work *w)
         if (!s || !service_active(c, s) || (!waits && i->phase != PHASE_UP))
             continue;
         if (!ulid_equal(&i->spec_id, &s->row.spec))
-            prepare(w, service_spec(c, s));
+            prepare_storage(w, service_spec(c, s));
         if (waits)
-            prepare(w, i->spec);
+            prepare_storage(w, i->spec);
     }
 }
 
 /* ---- the volume's directory ---- */
 
-static void create(struct volume_work *w, const struct volume *v)
+static void create_volume(struct volume_work *w, const struct volume *v)
 {
     struct task *task = tasks_get(w->tasks, w->turn, TASK_CREATE, &v->id, &no_move);
 
@@ -153,7 +153,7 @@ static void sync_files(struct volume_work *w, const struct volume *v)
         fail_sync(w, v, "no live host has the files");
 }
 
-static void measure(struct volume_work *w, const struct volume *v)
+static void measure_volume(struct volume_work *w, const struct volume *v)
 {
     struct task *task = tasks_get(w->tasks, w->turn, TASK_MEASURE, &v->id, &no_move);
     kith_time pause_us = task->rounds && task->rounds < 8
@@ -172,8 +172,8 @@ static void measure(struct volume_work *w, const struct volume *v)
     }
 }
 
-void volume_home_sized(struct tasks *tasks, struct context *c, struct turn *t,
-                       const struct event_sized *e)
+void volume_home_on_size(struct tasks *tasks, struct context *c, struct turn *t,
+                         const struct event_sized *e)
 {
     const struct volume *v = volumes_get(&c->catalog.volumes, &e->instance);
     struct stored_row row;
@@ -189,7 +189,7 @@ void volume_home_sized(struct tasks *tasks, struct context *c, struct turn *t,
 }
 
 /* Returns true when nothing of the volume remains to be deleted from the pool. */
-static bool purge(struct volume_work *w, const struct volume *v)
+static bool purge_from_pool(struct volume_work *w, const struct volume *v)
 {
     if (v->state != VOLUME_STATE_REMOVING ||
         !state_first(w->turn->state, TABLE_ID_COPY, ulid_bytes(&w->context->self)))
@@ -210,7 +210,7 @@ static void delete_copy(struct volume_work *w, const struct volume *v)
     if (v->state == VOLUME_STATE_REMOVING && ulid_equal(&v->home, &w->context->self) &&
         mounting_is_used(w->locals, v->name))
         return;
-    if (!purge(w, v))
+    if (!purge_from_pool(w, v))
         return;
     struct task *task = tasks_get(w->tasks, w->turn, TASK_REMOVE, &v->id, &v->move);
 
@@ -225,7 +225,7 @@ static void delete_copy(struct volume_work *w, const struct volume *v)
 }
 
 /* A manually created volume belongs to the first stack that declares it. */
-static void adopt(struct volume_work *w, const struct volume *v)
+static void adopt_into_stack(struct volume_work *w, const struct volume *v)
 {
     if (v->stack.len || v->service.len)
         return;
@@ -242,7 +242,7 @@ void volume_home_settle(struct volume_work *w)
 
     VOLUMES_FOREACH (v, w) {
         if (ulid_equal(&v->home, self) && v->state != VOLUME_STATE_REMOVING)
-            adopt(w, v);
+            adopt_into_stack(w, v);
         if (volume_is_left_on(v, self))
             delete_copy(w, v);
         else if (!fencing_is_open(w->context, v) ||
@@ -252,11 +252,11 @@ void volume_home_settle(struct volume_work *w)
                  !ulid_is_zero(&v->origin.snapshot))
             volume_clone_create(w, v);
         else if (ulid_equal(&v->home, self) && v->state == VOLUME_STATE_CREATING)
-            create(w, v);
+            create_volume(w, v);
         else if (ulid_equal(&v->home, self) && v->state == VOLUME_STATE_READY && v->incoming.len)
             sync_files(w, v);
         else if (ulid_equal(&v->home, self) && v->state == VOLUME_STATE_READY)
-            measure(w, v);
+            measure_volume(w, v);
     }
     prepare_instances(w);
 }

@@ -16,8 +16,8 @@ static int compare_names(const void *a, const void *b)
     return order ? order : ulid_compare(&x->id, &y->id);
 }
 
-static struct volume_info describe(const struct context *c, const struct turn *t,
-                                   const struct volume *v)
+static struct volume_info describe_volume(const struct context *c, const struct turn *t,
+                                          const struct volume *v)
 {
     const struct member *home = members_get(c->catalog.members, &v->home);
     struct stored_row size;
@@ -54,15 +54,15 @@ static void add_users(const struct catalog *c, struct volume_info *info,
 static uint32_t copies_wanted(const struct catalog *c, const struct volume *v,
                               const struct service *const *users, uint32_t users_n)
 {
-    uint32_t most = 0;
+    uint32_t max = 0;
 
     for (uint32_t k = 0; c->copied && v->state != VOLUME_STATE_REMOVING && k < users_n; k++) {
         const struct service_spec *spec = users[k]->copied ? service_spec(c, users[k]) : NULL;
 
-        if (spec && spec->copies->count > most && spec_mounts_volume(spec, v->name))
-            most = spec->copies->count;
+        if (spec && spec->copies->count > max && spec_mounts_volume(spec, v->name))
+            max = spec->copies->count;
     }
-    return most;
+    return max;
 }
 
 static const struct service **list_users(const struct catalog *c, uint32_t *ret_n,
@@ -74,7 +74,7 @@ static const struct service **list_users(const struct catalog *c, uint32_t *ret_
     *ret_n = 0;
     SERVICES_FOREACH(s, c)
     {
-        if (c->volumes.count && service_kept(c, s) &&
+        if (c->volumes.count && service_exists(c, s) &&
             spec_uses_volumes(&c->volumes, service_spec(c, s)))
             users[(*ret_n)++] = s;
     }
@@ -95,26 +95,26 @@ uint32_t volume_list_metrics(struct volume_metrics **ret, const struct context *
 
         if (v->state == VOLUME_STATE_REMOVING || volumes_find(all, v->name) != v)
             continue;
-        struct volume_info info = describe(c, t, v);
+        struct volume_info info = describe_volume(c, t, v);
 
         copy_status_describe(&info, &c->catalog, t, v,
                              copies_wanted(&c->catalog, v, users, users_n), mem);
-        (*ret)[n++] = (struct volume_metrics){.name = v->name,
-                                              .stack = v->stack,
-                                              .owner = v->service,
-                                              .bytes = info.bytes,
-                                              .available = ulid_is_zero(&v->home) ||
-                                                           node_lives(&c->catalog, &v->home) ||
-                                                           node_restarts(&c->catalog, &v->home),
-                                              .copies_wanted = info.copies_wanted,
-                                              .copies = info.copies,
-                                              .copies_n = info.copies_n};
+        (*ret)[n++] = (struct volume_metrics){
+            .name = v->name,
+            .stack = v->stack,
+            .owner = v->service,
+            .bytes = info.bytes,
+            .available = ulid_is_zero(&v->home) || node_is_alive(&c->catalog, &v->home) ||
+                         node_is_restarting(&c->catalog, &v->home),
+            .copies_wanted = info.copies_wanted,
+            .copies = info.copies,
+            .copies_n = info.copies_n};
     }
     return n;
 }
 
-static void answer(const struct context *c, struct turn *t, const struct incoming *in,
-                   const struct get_volumes *request, struct arena *mem)
+static void send_volume_list(const struct context *c, struct turn *t, const struct incoming *in,
+                             const struct get_volumes *request, struct arena *mem)
 {
     const struct volumes *all = &c->catalog.volumes;
     const struct volume *named = volumes_find(all, request->name);
@@ -127,7 +127,7 @@ static void answer(const struct context *c, struct turn *t, const struct incomin
         if ((request->stack.len && !bytes_equal(request->stack, all->items[k].stack)) ||
             (request->name.len && &all->items[k] != named))
             continue;
-        infos[count] = describe(c, t, &all->items[k]);
+        infos[count] = describe_volume(c, t, &all->items[k]);
         for (uint32_t u = 0; u < users_n; u++) {
             int64_t saved_ms = backup_list_saved_ms(t, users[u], &all->items[k]);
 
@@ -153,6 +153,6 @@ void volume_list_answer(const struct context *c, struct turn *t, const struct in
     if (get_volumes_decode(&request, in->payload, &mem, &err) != 0)
         reply_bad(t, in, &err);
     else
-        answer(c, t, in, &request, &mem);
+        send_volume_list(c, t, in, &request, &mem);
     arena_deinit(&mem);
 }

@@ -3,9 +3,9 @@
 #include "core/control/catalog/copy_status.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/host/arrival.h"
-#include "core/control/host/handing.h"
 #include "core/control/host/mounting.h"
 #include "core/control/host/preflight.h"
+#include "core/control/host/slot_handover.h"
 #include "core/control/placement/hold.h"
 #include "core/control/storage/blobs.h"
 #include "core/control/storage/copy_home.h"
@@ -17,9 +17,9 @@
 #define CANCELLED "the move to "
 #define DRAINED   "its host is drained, but "
 
-#define FETCH_TRIES 3 /* the home may delete a snapshot just as it is requested */
+#define FETCH_ATTEMPTS 3 /* the home may delete a snapshot just as it is requested */
 
-static bool moves_with(const struct volume *v, const struct volume *first)
+static bool is_same_move(const struct volume *v, const struct volume *first)
 {
     return volume_is_moving(v) && ulid_equal(&v->move, &first->move);
 }
@@ -27,11 +27,11 @@ static bool moves_with(const struct volume *v, const struct volume *first)
 /* Iterates over the volumes in the same move as `first`. */
 #define MOVE_FOREACH(v, w, first)                                                                  \
     VOLUMES_FOREACH (v, w)                                                                         \
-        if (moves_with(v, first))
+        if (is_same_move(v, first))
 
 static struct bytes host_name(const struct volume_work *w, const struct ulid *node)
 {
-    return node_called(&w->context->catalog, node);
+    return node_display_name(&w->context->catalog, node);
 }
 
 static struct volume_group group_of(struct volume_work *w, const struct volume *v)
@@ -52,7 +52,7 @@ static void set_state(struct volume_work *w, const struct volume *first, enum vo
 static bool can_move(struct volume_work *w, const struct volume_group *group, const struct ulid *to,
                      struct buf *why)
 {
-    const struct service *misfit = volume_work_misfit(w, group, to);
+    const struct service *unplaceable = volume_work_unplaceable(w, group, to);
 
     for (uint32_t k = 0; k < group->names_n && !why->len; k++) {
         const struct volume *v = volumes_find(w->draft.base, group->names[k]);
@@ -68,12 +68,14 @@ static bool can_move(struct volume_work *w, const struct volume_group *group, co
             buf_printf(why, "too many lost hosts have a copy of " BYTES_FMT ": `kith forget` them",
                        BYTES_ARG(v->name));
     }
-    if (!why->len && (!node_lives(&w->context->catalog, to) || drains_has(&w->context->drains, to)))
+    if (!why->len &&
+        (!node_is_alive(&w->context->catalog, to) || drains_has(&w->context->drains, to)))
         buf_printf(why, BYTES_FMT " is down or drained", BYTES_ARG(host_name(w, to)));
-    if (!why->len && misfit)
-        buf_printf(
-            why, BYTES_FMT " cannot run " BYTES_FMT ": `kith why-not " BYTES_FMT "` says why",
-            BYTES_ARG(host_name(w, to)), BYTES_ARG(misfit->row.name), BYTES_ARG(misfit->row.name));
+    if (!why->len && unplaceable)
+        buf_printf(why,
+                   BYTES_FMT " cannot run " BYTES_FMT ": `kith why-not " BYTES_FMT "` says why",
+                   BYTES_ARG(host_name(w, to)), BYTES_ARG(unplaceable->row.name),
+                   BYTES_ARG(unplaceable->row.name));
     return !why->len;
 }
 
@@ -110,11 +112,12 @@ bool volume_move_begin(struct volume_work *w, const struct volume *v, const stru
     return true;
 }
 
-static void end(struct volume_work *w, const struct volume *v, const struct ulid *has_copy)
+static void end_move(struct volume_work *w, const struct volume *v,
+                     const struct ulid *leftover_host)
 {
     struct volume *next = volume_draft_edit(&w->draft, v);
 
-    volume_draft_set_leftover(&w->draft, next, has_copy, /* on= */ true);
+    volume_draft_set_leftover(&w->draft, next, leftover_host, /* on= */ true);
     next->state = VOLUME_STATE_READY;
     next->target = next->previous = (struct ulid){0};
     next->expected_n = 0;
@@ -125,7 +128,7 @@ void volume_move_cancel(struct volume_work *w, const struct volume *first, const
     const struct volume *v;
 
     MOVE_FOREACH (v, w, first) {
-        end(w, v, &v->target);
+        end_move(w, v, &v->target);
         volume_work_note(w, v, CANCELLED BYTES_FMT " was cancelled: %s",
                          BYTES_ARG(host_name(w, &v->target)), why);
     }
@@ -146,7 +149,7 @@ static bool is_pinned(struct volume_work *w, const struct volume *v, struct buf 
     return why->len > 0;
 }
 
-static void drain(struct volume_work *w, const struct volume *v)
+static void drain_volume(struct volume_work *w, const struct volume *v)
 {
     struct task *wait = tasks_get(w->tasks, w->turn, TASK_WAIT, &v->id, &v->move);
     struct ulid id;
@@ -155,13 +158,13 @@ static void drain(struct volume_work *w, const struct volume *v)
         bytes_starts(v->note, bytes_str(CANCELLED)) || bytes_starts(v->note, bytes_str(DRAINED));
 
     if (w->draft.items ||
-        (has_failed && !volume_work_is_due(w, wait->at_us + (wait->rounds ? VOLUME_DRAIN_LOOK
+        (has_failed && !volume_work_is_due(w, wait->at_us + (wait->rounds ? VOLUME_DRAIN_POLL
                                                                           : VOLUME_DRAIN_RETRY))))
         return;
     id = turn_ulid(w->turn);
     if (is_pinned(w, v, &why) || !volume_move_begin(w, v, &(struct ulid){0}, &id, &why)) {
         task_end(wait, w->turn, /* bytes= */ 0, buf_bytes(&why));
-        (void)volume_work_is_due(w, wait->at_us + VOLUME_DRAIN_LOOK);
+        (void)volume_work_is_due(w, wait->at_us + VOLUME_DRAIN_POLL);
         volume_work_note(w, v, DRAINED "%s", buf_cstr(&why));
     }
     buf_deinit(&why);
@@ -173,12 +176,12 @@ static bool is_flushed(struct volume_work *w, const struct volume *first)
     struct task *task = tasks_get(w->tasks, w->turn, TASK_FLUSH, &first->id, &first->move);
 
     if (task->state == TASK_NEW)
-        task_run(task, preflight_ask(w->context, w->turn, /* spec= */ NULL));
+        task_run(task, preflight_start(w->context, w->turn, /* spec= */ NULL));
     return task->state == TASK_DONE || task->state == TASK_FAILED;
 }
 
-static bool has_succeeded(struct volume_work *w, const struct volume *first, struct task *task,
-                          struct bytes subject)
+static bool check_task_or_cancel(struct volume_work *w, const struct volume *first,
+                                 struct task *task, struct bytes subject)
 {
     if (task->state == TASK_FAILED)
         volume_move_cancel(w, first,
@@ -195,17 +198,17 @@ static void watch_last_snapshots(struct volume_work *w, const struct volume *fir
 
     MOVE_FOREACH (v, w, first) {
         if (volume_is_pooled(v))
-            (void)has_succeeded(w, first, copy_home_last_snapshot(w, v), v->name);
+            (void)check_task_or_cancel(w, first, copy_home_last_snapshot(w, v), v->name);
     }
 }
 
-static void release(struct volume_work *w, const struct volume *first)
+static void advance_on_source(struct volume_work *w, const struct volume *first)
 {
     const struct catalog *c = &w->context->catalog;
     const struct volume *v;
 
-    if (!node_lives(c, &first->target) &&
-        (first->state != VOLUME_STATE_COPYING || !node_restarts(c, &first->target))) {
+    if (!node_is_alive(c, &first->target) &&
+        (first->state != VOLUME_STATE_COPYING || !node_is_restarting(c, &first->target))) {
         volume_move_cancel(w, first, "that host is down");
         return;
     }
@@ -237,8 +240,8 @@ static bool could_start(struct volume_work *w, const struct volume *first,
         struct task *task = tasks_get(w->tasks, w->turn, TASK_PROBE, &s->id, &first->move);
 
         if (task->state == TASK_NEW)
-            task_run(task, preflight_ask(w->context, w->turn, spec));
-        all &= has_succeeded(w, first, task, s->row.name);
+            task_run(task, preflight_start(w->context, w->turn, spec));
+        all &= check_task_or_cancel(w, first, task, s->row.name);
         all &= blobs_want_all(w->blobs, w->context, w->turn, spec);
     }
     return all;
@@ -256,7 +259,7 @@ static void expect_healthy(struct volume_work *w, const struct volume *first,
          k++) {
         const struct service *s = group->services[k];
 
-        if (!service_works(&w->context->catalog, s) && !s->job &&
+        if (!service_is_one_shot(&w->context->catalog, s) && !s->job &&
             service_healthy(&w->context->catalog, s))
             ids[next->expected_n++] = s->id;
     }
@@ -269,7 +272,7 @@ static const struct task *watch_fetching(struct volume_work *w, const struct vol
 {
     struct task *task = copy_standby_fetch_task(w, v);
 
-    if (task->failures < FETCH_TRIES)
+    if (task->failures < FETCH_ATTEMPTS)
         return task;
     volume_move_cancel(w, first, buf_cstr(&task->why));
     return NULL;
@@ -281,10 +284,10 @@ static bool is_nearly_fetched(struct volume_work *w, const struct volume *first,
     const struct task *task = watch_fetching(w, first, v);
 
     return task && task->rounds && !task->failures &&
-           (task->bytes <= ARRIVAL_LITTLE || task->rounds >= ARRIVAL_PASSES);
+           (task->bytes <= ARRIVAL_SMALL_PASS || task->rounds >= ARRIVAL_PASSES);
 }
 
-static void copy_live(struct volume_work *w, const struct volume *first)
+static void run_live_passes(struct volume_work *w, const struct volume *first)
 {
     struct volume_group group = group_of(w, first);
     const struct volume *v;
@@ -299,10 +302,11 @@ static void copy_live(struct volume_work *w, const struct volume *first)
         }
         struct task *task = tasks_get(w->tasks, w->turn, TASK_COPY, &v->id, &v->move);
 
-        if (task->state == TASK_NEW || (task->state == TASK_DONE && task->bytes > ARRIVAL_LITTLE &&
-                                        task->rounds < ARRIVAL_PASSES))
+        if (task->state == TASK_NEW ||
+            (task->state == TASK_DONE && task->bytes > ARRIVAL_SMALL_PASS &&
+             task->rounds < ARRIVAL_PASSES))
             volume_work_transfer(w, task, v, DATA_PASS_LIVE);
-        all &= has_succeeded(w, first, task, v->name);
+        all &= check_task_or_cancel(w, first, task, v->name);
     }
     if (!all)
         return;
@@ -328,7 +332,7 @@ static bool has_arrived(struct volume_work *w, const struct volume *first, const
 
     if (task->state == TASK_NEW)
         volume_work_transfer(w, task, v, DATA_PASS_LAST);
-    if (!has_succeeded(w, first, task, v->name))
+    if (!check_task_or_cancel(w, first, task, v->name))
         return false;
     if (!stored_rows_read(w->turn, &v->home, ulid_bytes(&v->id), &row))
         row.bytes = 0;
@@ -337,7 +341,7 @@ static bool has_arrived(struct volume_work *w, const struct volume *first, const
     return true;
 }
 
-static void copy_last(struct volume_work *w, const struct volume *first)
+static void run_final_pass(struct volume_work *w, const struct volume *first)
 {
     const struct volume *v;
     bool all = true;
@@ -363,7 +367,7 @@ static void copy_last(struct volume_work *w, const struct volume *first)
     }
 }
 
-static void receive(struct volume_work *w, const struct volume *first)
+static void advance_on_target(struct volume_work *w, const struct volume *first)
 {
     const struct volume *v;
 
@@ -372,9 +376,9 @@ static void receive(struct volume_work *w, const struct volume *first)
             return; /* a copy from an earlier move is still being deleted */
     }
     if (first->state == VOLUME_STATE_COPYING)
-        copy_live(w, first);
+        run_live_passes(w, first);
     else if (first->state == VOLUME_STATE_STOPPED)
-        copy_last(w, first);
+        run_final_pass(w, first);
 }
 
 /* ---- on the new home ---- */
@@ -393,11 +397,11 @@ static enum outcome outcome_of(const struct volume_work *w, const struct service
     {
         if (!ulid_equal(&i->service, &s->id))
             continue;
-        if (i->lasted && i->phase == PHASE_UP)
+        if (i->started_ok && i->phase == PHASE_UP)
             return OUTCOME_HEALTHY;
         if (ret != OUTCOME_FAILED)
             *ret_why = buf_bytes(&i->reason);
-        if (handing_is_hopeless(i))
+        if (slot_handover_cannot_run(i))
             ret = OUTCOME_FAILED;
     }
     return ret;
@@ -452,19 +456,19 @@ static void await_services(struct volume_work *w, const struct volume *first)
     }
     if (late && !volume_work_is_due(w, until_us))
         return;
-    if (late && node_lives(c, &first->previous)) {
+    if (late && node_is_alive(c, &first->previous)) {
         move_back(w, first, late, late_why);
         return;
     }
     MOVE_FOREACH (v, w, first)
-        end(w, v, &v->previous);
+        end_move(w, v, &v->previous);
 }
 
-static bool is_first(const struct volume_work *w, const struct volume *v)
+static bool is_first_of_move(const struct volume_work *w, const struct volume *v)
 {
     const struct volume *earlier = w->draft.base->items;
 
-    while (!moves_with(earlier, v))
+    while (!is_same_move(earlier, v))
         earlier++;
     return earlier == v;
 }
@@ -479,14 +483,14 @@ void volume_move_settle(struct volume_work *w)
 
         if (is_home && v->state == VOLUME_STATE_READY && !v->returned &&
             drains_has(&w->context->drains, self))
-            drain(w, v);
-        if (!volume_is_moving(v) || !is_first(w, v))
+            drain_volume(w, v);
+        if (!volume_is_moving(v) || !is_first_of_move(w, v))
             continue;
         if (is_home && v->state == VOLUME_STATE_STARTING)
             await_services(w, v);
         else if (is_home)
-            release(w, v);
+            advance_on_source(w, v);
         else if (ulid_equal(&v->target, self))
-            receive(w, v);
+            advance_on_target(w, v);
     }
 }

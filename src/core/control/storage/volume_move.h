@@ -20,7 +20,7 @@
 #include "core/control/storage/volume_work.h"
 
 #define VOLUME_START_TIMEOUT (5 * KITH_MIN) /* plus the start periods of the services' checks */
-#define VOLUME_DRAIN_LOOK    (5 * KITH_SEC)
+#define VOLUME_DRAIN_POLL    (5 * KITH_SEC)
 #define VOLUME_DRAIN_RETRY   (30 * KITH_SEC) /* after a move has failed */
 
 /* Drafts the move `id` of a ready volume, and of the volumes in its group that have the same home. If `to` is zero,

@@ -31,10 +31,11 @@ struct volume_request {
 
 enum result { RESULT_PENDING, RESULT_DONE, RESULT_REJECTED, RESULT_NOT_FOUND, RESULT_NO_MAJORITY };
 
-static enum result say(struct volume_request *r, enum result result, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
+static enum result set_response(struct volume_request *r, enum result result, const char *format,
+                                ...) __attribute__((format(printf, 3, 4)));
 
-static enum result say(struct volume_request *r, enum result result, const char *format, ...)
+static enum result set_response(struct volume_request *r, enum result result, const char *format,
+                                ...)
 {
     va_list args;
 
@@ -46,7 +47,7 @@ static enum result say(struct volume_request *r, enum result result, const char 
 
 static struct bytes host_name(const struct volume_work *w, const struct ulid *node)
 {
-    return node_called(&w->context->catalog, node);
+    return node_display_name(&w->context->catalog, node);
 }
 
 /* Picks the host `named`, or if that is zero, the best host other than `except`. Returns false, with the reason in
@@ -60,19 +61,20 @@ static bool find_host(struct volume_work *w, struct volume_request *r, const str
     if (ulid_is_zero(named) && !volume_work_choose(w, &group, except, ret))
         buf_str(&r->text,
                 "no host can run everything that mounts it: `kith why-not SERVICE` says why");
-    else if (!node_lives(&w->context->catalog, ret))
+    else if (!node_is_alive(&w->context->catalog, ret))
         buf_printf(&r->text, BYTES_FMT " is down", BYTES_ARG(host_name(w, ret)));
     return !r->text.len;
 }
 
-static enum result add(struct volume_work *w, struct volume_request *r, const struct volume *v)
+static enum result add_volume(struct volume_work *w, struct volume_request *r,
+                              const struct volume *v)
 {
     if (volume_draft_add(&w->draft, v))
         return RESULT_PENDING;
     w->draft.items = NULL; /* discard the draft: a request is atomic */
-    return say(r, RESULT_REJECTED,
-               "the cluster has as many volumes as it can hold (%u): remove some",
-               w->draft.base->count);
+    return set_response(r, RESULT_REJECTED,
+                        "the cluster has as many volumes as it can hold (%u): remove some",
+                        w->draft.base->count);
 }
 
 /* Finds a volume to colocate the new volume with. A service's volumes are created one by one, and keeping a stack's
@@ -94,8 +96,8 @@ static const struct volume *find_neighbour(struct volume_work *w,
     return NULL;
 }
 
-static enum result create(struct volume_work *w, struct volume_request *r, const struct volume *v,
-                          const struct ulid *host)
+static enum result handle_create(struct volume_work *w, struct volume_request *r,
+                                 const struct volume *v, const struct ulid *host)
 {
     const struct change_volume *change = &r->change;
     struct volume next = {.id = change->id,
@@ -105,105 +107,110 @@ static enum result create(struct volume_work *w, struct volume_request *r, const
                           .imported = change->seed.len > 0};
 
     if (v && ulid_equal(&v->id, &change->id))
-        return say(r, RESULT_DONE, BYTES_FMT " is created on " BYTES_FMT, BYTES_ARG(v->name),
-                   BYTES_ARG(host_name(w, &v->home)));
+        return set_response(r, RESULT_DONE, BYTES_FMT " is created on " BYTES_FMT,
+                            BYTES_ARG(v->name), BYTES_ARG(host_name(w, &v->home)));
     if (v)
-        return say(r, RESULT_REJECTED, "the volume " BYTES_FMT " exists already, on " BYTES_FMT,
-                   BYTES_ARG(v->name), BYTES_ARG(host_name(w, &v->home)));
+        return set_response(r, RESULT_REJECTED,
+                            "the volume " BYTES_FMT " exists already, on " BYTES_FMT,
+                            BYTES_ARG(v->name), BYTES_ARG(host_name(w, &v->home)));
     if (change->from.len) {
         const char *why = volume_clone_plan(w, change, &next);
 
-        return why ? say(r, RESULT_REJECTED, "%s", why) : add(w, r, &next);
+        return why ? set_response(r, RESULT_REJECTED, "%s", why) : add_volume(w, r, &next);
     }
     const struct volume *neighbour = ulid_is_zero(host) ? find_neighbour(w, change) : NULL;
 
     if (!find_host(w, r, neighbour ? volume_destination(neighbour) : host, &(struct ulid){0},
                    &next.home))
         return RESULT_REJECTED;
-    return add(w, r, &next);
+    return add_volume(w, r, &next);
 }
 
 /* Confirms that the volume is already on the target. This host's table may be outdated, so it first proposes a no-op
  * draft to get a current table. */
-static enum result stay(struct volume_work *w, struct volume_request *r, const struct volume *v)
+static enum result confirm_home(struct volume_work *w, struct volume_request *r,
+                                const struct volume *v)
 {
     if (r->drafted && w->draft.base->number != r->first_table)
-        return say(r, RESULT_DONE, BYTES_FMT " stays on " BYTES_FMT, BYTES_ARG(v->name),
-                   BYTES_ARG(host_name(w, &v->home)));
+        return set_response(r, RESULT_DONE, BYTES_FMT " stays on " BYTES_FMT, BYTES_ARG(v->name),
+                            BYTES_ARG(host_name(w, &v->home)));
     (void)volume_draft_edit(&w->draft, v);
     return RESULT_PENDING;
 }
 
-static enum result move(struct volume_work *w, struct volume_request *r, const struct volume *v,
-                        const struct ulid *host)
+static enum result handle_move(struct volume_work *w, struct volume_request *r,
+                               const struct volume *v, const struct ulid *host)
 {
     if (ulid_equal(&v->move, &r->change.id) ||
         (volume_is_moving(v) && ulid_equal(volume_destination(v), host)))
-        return say(r, RESULT_DONE, BYTES_FMT " moves to " BYTES_FMT, BYTES_ARG(v->name),
-                   BYTES_ARG(host_name(w, volume_destination(v))));
+        return set_response(r, RESULT_DONE, BYTES_FMT " moves to " BYTES_FMT, BYTES_ARG(v->name),
+                            BYTES_ARG(host_name(w, volume_destination(v))));
     if (ulid_equal(&v->home, host) && !volume_is_moving(v))
-        return stay(w, r, v);
+        return confirm_home(w, r, v);
     if (ulid_equal(&v->home, host)) {
         volume_move_cancel(w, v, "an operator asked for that");
         return RESULT_PENDING;
     }
-    if (!node_lives(&w->context->catalog, &v->home))
-        return say(r, RESULT_REJECTED,
-                   BYTES_FMT " is on " BYTES_FMT ", which is down: wait for that host, or go on %s",
-                   BYTES_ARG(v->name), BYTES_ARG(host_name(w, &v->home)),
-                   volume_is_pooled(v) ? "with a copy by `kith volume promote`"
-                                       : "without its data by --empty");
+    if (!node_is_alive(&w->context->catalog, &v->home))
+        return set_response(r, RESULT_REJECTED,
+                            BYTES_FMT " is on " BYTES_FMT
+                                      ", which is down: wait for that host, or go on %s",
+                            BYTES_ARG(v->name), BYTES_ARG(host_name(w, &v->home)),
+                            volume_is_pooled(v) ? "with a copy by `kith volume promote`"
+                                                : "without its data by --empty");
     return volume_move_begin(w, v, host, &r->change.id, &r->text) ? RESULT_PENDING
                                                                   : RESULT_REJECTED;
 }
 
-static enum result promote(struct volume_work *w, struct volume_request *r, const struct volume *v,
-                           const struct ulid *host)
+static enum result handle_promote(struct volume_work *w, struct volume_request *r,
+                                  const struct volume *v, const struct ulid *host)
 {
     const struct catalog *c = &w->context->catalog;
     struct volume_pool pool = v->pool;
 
-    if (r->drafted && node_lives(c, &v->home))
-        return say(r, RESULT_DONE, BYTES_FMT " is on " BYTES_FMT, BYTES_ARG(v->name),
-                   BYTES_ARG(host_name(w, &v->home)));
+    if (r->drafted && node_is_alive(c, &v->home))
+        return set_response(r, RESULT_DONE, BYTES_FMT " is on " BYTES_FMT, BYTES_ARG(v->name),
+                            BYTES_ARG(host_name(w, &v->home)));
     if (!volume_is_pooled(v))
-        return say(r, RESULT_REJECTED, BYTES_FMT " has no standby copies", BYTES_ARG(v->name));
-    if (node_lives(c, &v->home))
-        return say(r, RESULT_REJECTED,
-                   BYTES_FMT " is on " BYTES_FMT ", which is up: `kith volume move` loses nothing",
-                   BYTES_ARG(v->name), BYTES_ARG(host_name(w, &v->home)));
+        return set_response(r, RESULT_REJECTED, BYTES_FMT " has no standby copies",
+                            BYTES_ARG(v->name));
+    if (node_is_alive(c, &v->home))
+        return set_response(r, RESULT_REJECTED,
+                            BYTES_FMT " is on " BYTES_FMT
+                                      ", which is up: `kith volume move` loses nothing",
+                            BYTES_ARG(v->name), BYTES_ARG(host_name(w, &v->home)));
     pool.promote = *host;
     if (ulid_is_zero(host) ? !copy_status_best(c, w->turn, v, &pool.promote)
                            : !copy_status_can_serve(c, w->turn, v, host))
-        return say(r, RESULT_REJECTED, "%s of " BYTES_FMT ": `kith volumes` lists the copies",
-                   ulid_is_zero(host) ? "no live host has a copy"
-                                      : "that host is down or has no copy",
-                   BYTES_ARG(v->name));
-    if (!quorum_lives(quorum_of(c)))
-        return say(r, RESULT_NO_MAJORITY,
-                   "a promotion needs a majority of the voters: %.640s" FORCE_RISK,
-                   quorum_say(&w->draft.mem, c, "", ""));
+        return set_response(
+            r, RESULT_REJECTED, "%s of " BYTES_FMT ": `kith volumes` lists the copies",
+            ulid_is_zero(host) ? "no live host has a copy" : "that host is down or has no copy",
+            BYTES_ARG(v->name));
+    if (!quorum_has_majority(quorum_of(c)))
+        return set_response(r, RESULT_NO_MAJORITY,
+                            "a promotion needs a majority of the voters: %.640s" FORCE_RISK,
+                            quorum_describe(&w->draft.mem, c, "", ""));
     if (ulid_equal(&pool.promote, &v->pool.promote))
-        return say(r, RESULT_DONE, BYTES_FMT " takes " BYTES_FMT " over",
-                   BYTES_ARG(host_name(w, &pool.promote)), BYTES_ARG(v->name));
+        return set_response(r, RESULT_DONE, BYTES_FMT " takes " BYTES_FMT " over",
+                            BYTES_ARG(host_name(w, &pool.promote)), BYTES_ARG(v->name));
     copy_work_edit(w, v, &pool);
     return RESULT_PENDING;
 }
 
-static enum result sync_files(struct volume_work *w, struct volume_request *r,
-                              const struct volume *v)
+static enum result handle_sync(struct volume_work *w, struct volume_request *r,
+                               const struct volume *v)
 {
     if (ulid_equal(&v->sync, &r->change.id))
-        return say(r, RESULT_DONE, "copying the files into the volume " BYTES_FMT,
-                   BYTES_ARG(v->name));
+        return set_response(r, RESULT_DONE, "copying the files into the volume " BYTES_FMT,
+                            BYTES_ARG(v->name));
     if (v->state != VOLUME_STATE_READY || v->incoming.len)
-        return say(r, RESULT_REJECTED, "the volume " BYTES_FMT " is %s: wait until it is ready",
-                   BYTES_ARG(v->name),
-                   v->incoming.len ? "being synced" : volume_state_name(v->state));
-    if (!node_lives(&w->context->catalog, &v->home))
-        return say(r, RESULT_REJECTED,
-                   BYTES_FMT " is on " BYTES_FMT ", which is down: wait for that host",
-                   BYTES_ARG(v->name), BYTES_ARG(host_name(w, &v->home)));
+        return set_response(
+            r, RESULT_REJECTED, "the volume " BYTES_FMT " is %s: wait until it is ready",
+            BYTES_ARG(v->name), v->incoming.len ? "being synced" : volume_state_name(v->state));
+    if (!node_is_alive(&w->context->catalog, &v->home))
+        return set_response(r, RESULT_REJECTED,
+                            BYTES_FMT " is on " BYTES_FMT ", which is down: wait for that host",
+                            BYTES_ARG(v->name), BYTES_ARG(host_name(w, &v->home)));
     struct volume *next = volume_draft_edit(&w->draft, v);
 
     next->sync = r->change.id;
@@ -213,7 +220,7 @@ static enum result sync_files(struct volume_work *w, struct volume_request *r,
 }
 
 /* The name under which a replaced volume can be mounted, moved or removed once its host is back. */
-static struct bytes former_name(const struct volume *v, struct arena *mem)
+static struct bytes retired_name(const struct volume *v, struct arena *mem)
 {
     struct ulid_text id = ulid_text(&v->id);
 
@@ -223,28 +230,28 @@ static struct bytes former_name(const struct volume *v, struct arena *mem)
                                   (const char *)v->name.data, id.s + strlen(id.s) - 8));
 }
 
-static enum result replace(struct volume_work *w, struct volume_request *r, const struct volume *v,
-                           const struct ulid *host)
+static enum result handle_replace(struct volume_work *w, struct volume_request *r,
+                                  const struct volume *v, const struct ulid *host)
 {
     struct volume_group group = volumes_group(&w->context->catalog, v->name, &w->draft.mem);
     enum result result = RESULT_PENDING;
     struct ulid home;
 
     if (ulid_equal(&v->id, &r->change.id))
-        return say(r, RESULT_DONE,
-                   BYTES_FMT " and the volumes tied to it start empty on " BYTES_FMT
-                             "; the old ones are kept as NAME.old-ID",
-                   BYTES_ARG(v->name), BYTES_ARG(host_name(w, &v->home)));
-    if (node_lives(&w->context->catalog, &v->home))
-        return say(r, RESULT_REJECTED,
-                   BYTES_FMT " is on " BYTES_FMT
-                             ", which is up: move it with its data, without --empty",
-                   BYTES_ARG(v->name), BYTES_ARG(host_name(w, &v->home)));
+        return set_response(r, RESULT_DONE,
+                            BYTES_FMT " and the volumes tied to it start empty on " BYTES_FMT
+                                      "; the old ones are kept as NAME.old-ID",
+                            BYTES_ARG(v->name), BYTES_ARG(host_name(w, &v->home)));
+    if (node_is_alive(&w->context->catalog, &v->home))
+        return set_response(r, RESULT_REJECTED,
+                            BYTES_FMT " is on " BYTES_FMT
+                                      ", which is up: move it with its data, without --empty",
+                            BYTES_ARG(v->name), BYTES_ARG(host_name(w, &v->home)));
     if (volume_is_pooled(v) && copy_status_best(&w->context->catalog, w->turn, v, &home))
-        return say(r, RESULT_REJECTED,
-                   BYTES_FMT " has a copy of " BYTES_FMT
-                             ": continue with that by `kith volume promote`",
-                   BYTES_ARG(host_name(w, &home)), BYTES_ARG(v->name));
+        return set_response(r, RESULT_REJECTED,
+                            BYTES_FMT " has a copy of " BYTES_FMT
+                                      ": continue with that by `kith volume promote`",
+                            BYTES_ARG(host_name(w, &home)), BYTES_ARG(v->name));
     if (!find_host(w, r, host, &v->home, &home))
         return RESULT_REJECTED;
     if (!ulid_is_zero(&v->target))
@@ -256,17 +263,17 @@ static enum result replace(struct volume_work *w, struct volume_request *r, cons
             continue;
         struct volume *kept = volume_draft_edit(&w->draft, old);
 
-        kept->name = former_name(old, &w->draft.mem);
+        kept->name = retired_name(old, &w->draft.mem);
         kept->expected_n = 0;
         if (volume_is_directory(old->name) && !volume_is_pooled(old))
             volume_draft_release(&w->draft, old); /* its host retains it as ordinary slot data */
-        result = add(w, r,
-                     &(struct volume){.id = old == v ? r->change.id : turn_ulid(w->turn),
-                                      .name = old->name,
-                                      .stack = old->stack,
-                                      .service = old->service,
-                                      .home = home,
-                                      .empty = volume_is_directory(old->name)});
+        result = add_volume(w, r,
+                            &(struct volume){.id = old == v ? r->change.id : turn_ulid(w->turn),
+                                             .name = old->name,
+                                             .stack = old->stack,
+                                             .service = old->service,
+                                             .home = home,
+                                             .empty = volume_is_directory(old->name)});
     }
     return result;
 }
@@ -287,10 +294,10 @@ static enum result remove_selected(struct volume_work *w, struct volume_request 
         const struct service *user = is_selected(&r->change, v) ? volume_work_user(w, v) : NULL;
 
         if (user)
-            return say(r, RESULT_REJECTED,
-                       "the service " BYTES_FMT " mounts the volume " BYTES_FMT
-                       ": remove it or change it first",
-                       BYTES_ARG(user->row.name), BYTES_ARG(v->name));
+            return set_response(r, RESULT_REJECTED,
+                                "the service " BYTES_FMT " mounts the volume " BYTES_FMT
+                                ": remove it or change it first",
+                                BYTES_ARG(user->row.name), BYTES_ARG(v->name));
     }
     VOLUMES_FOREACH (v, w) {
         if (!is_selected(&r->change, v))
@@ -301,14 +308,14 @@ static enum result remove_selected(struct volume_work *w, struct volume_request 
     if (count)
         return RESULT_PENDING;
     if (r->change.name.len)
-        return say(r, RESULT_DONE, BYTES_FMT " is removed", BYTES_ARG(r->change.name));
-    return say(r, RESULT_DONE,
-               r->drafted ? "the volumes of " BYTES_FMT " are removed"
-                          : BYTES_FMT " has no volumes",
-               BYTES_ARG(r->change.stack));
+        return set_response(r, RESULT_DONE, BYTES_FMT " is removed", BYTES_ARG(r->change.name));
+    return set_response(r, RESULT_DONE,
+                        r->drafted ? "the volumes of " BYTES_FMT " are removed"
+                                   : BYTES_FMT " has no volumes",
+                        BYTES_ARG(r->change.stack));
 }
 
-static enum result consider(struct volume_work *w, struct volume_request *r)
+static enum result evaluate_request(struct volume_work *w, struct volume_request *r)
 {
     const struct change_volume *change = &r->change;
     const struct volume *v = volumes_find(w->draft.base, change->name);
@@ -317,20 +324,23 @@ static enum result consider(struct volume_work *w, struct volume_request *r)
     const struct ulid host = named ? named->id : (struct ulid){0};
 
     if (change->host.len && !named)
-        return say(r, RESULT_NOT_FOUND,
-                   "there is no host \"" BYTES_FMT "\", or several have that name: give its id",
-                   BYTES_ARG(change->host));
+        return set_response(r, RESULT_NOT_FOUND,
+                            "there is no host \"" BYTES_FMT
+                            "\", or several have that name: give its id",
+                            BYTES_ARG(change->host));
     if (change->action == VOLUME_ACTION_CREATE)
-        return create(w, r, v, &host);
+        return handle_create(w, r, v, &host);
     if (change->action == VOLUME_ACTION_REMOVE && (v || r->drafted || !change->name.len))
         return remove_selected(w, r);
     if (!v)
-        return say(r, RESULT_NOT_FOUND, "there is no volume " BYTES_FMT, BYTES_ARG(change->name));
+        return set_response(r, RESULT_NOT_FOUND, "there is no volume " BYTES_FMT,
+                            BYTES_ARG(change->name));
     if (change->action == VOLUME_ACTION_SYNC)
-        return sync_files(w, r, v);
+        return handle_sync(w, r, v);
     if (change->action == VOLUME_ACTION_PROMOTE)
-        return promote(w, r, v, &host);
-    return change->action == VOLUME_ACTION_MOVE ? move(w, r, v, &host) : replace(w, r, v, &host);
+        return handle_promote(w, r, v, &host);
+    return change->action == VOLUME_ACTION_MOVE ? handle_move(w, r, v, &host)
+                                                : handle_replace(w, r, v, &host);
 }
 
 /* Drops forgotten hosts from the leftovers, because they will never delete their files. A host that has left stays
@@ -348,7 +358,7 @@ static void release_forgotten(struct volume_work *w)
     }
 }
 
-static void drop(struct volume_requests *all, struct volume_request **at)
+static void remove_request(struct volume_requests *all, struct volume_request **at)
 {
     struct volume_request *r = *at;
 
@@ -362,11 +372,11 @@ static void drop(struct volume_requests *all, struct volume_request **at)
 void volume_requests_deinit(struct volume_requests *all)
 {
     while (all->first)
-        drop(all, &all->first);
+        remove_request(all, &all->first);
 }
 
 /* Returns false once the client has its response. */
-static bool advance(struct volume_work *w, struct volume_request *r)
+static bool advance_request(struct volume_work *w, struct volume_request *r)
 {
     if (volume_work_is_due(w, r->until_us)) {
         waiter_fail(
@@ -378,9 +388,9 @@ static bool advance(struct volume_work *w, struct volume_request *r)
     /* Without a majority the draft may stay closed. A promotion is still evaluated then, because it is refused
      * before it edits anything. */
     if (w->draft.closed && (r->change.action != VOLUME_ACTION_PROMOTE ||
-                            quorum_lives(quorum_of(&w->context->catalog))))
+                            quorum_has_majority(quorum_of(&w->context->catalog))))
         return true;
-    enum result result = consider(w, r);
+    enum result result = evaluate_request(w, r);
 
     if (result == RESULT_PENDING) {
         if (!r->drafted)
@@ -401,20 +411,20 @@ static bool advance(struct volume_work *w, struct volume_request *r)
 
 void volume_requests_settle(struct volume_requests *all, struct volume_work *w)
 {
-    struct ulid keeper;
+    struct ulid proposer;
 
     for (struct volume_request **at = &all->first; *at;) {
-        if (advance(w, *at))
+        if (advance_request(w, *at))
             at = &(*at)->next;
         else
-            drop(all, at);
+            remove_request(all, at);
     }
-    if (w->draft.base->count && control_keys_keeper(w->context, &keeper) &&
-        ulid_equal(&keeper, &w->context->self))
+    if (w->draft.base->count && control_keys_proposer(w->context, &proposer) &&
+        ulid_equal(&proposer, &w->context->self))
         release_forgotten(w);
 }
 
-static const char *find_fault(const struct context *c, const struct change_volume *change)
+static const char *validate_change(const struct context *c, const struct change_volume *change)
 {
     if (members_feature(c->catalog.members) < FEATURE_STORAGE &&
         (change->action != VOLUME_ACTION_REMOVE || change->name.len))
@@ -435,21 +445,21 @@ static const char *find_fault(const struct context *c, const struct change_volum
                : NULL;
 }
 
-void volume_requests_take(struct volume_requests *all, const struct context *c, struct turn *t,
-                          const struct incoming *in)
+void volume_requests_receive(struct volume_requests *all, const struct context *c, struct turn *t,
+                             const struct incoming *in)
 {
     struct volume_request *r = mem_alloc(sizeof(*r)), **at = &all->first;
     struct wire_error err;
     bool readable =
         change_volume_decode(&r->change, arena_bytes(&r->mem, in->payload), &r->mem, &err) == 0;
-    const char *fault = readable ? find_fault(c, &r->change) : NULL;
+    const char *fault = readable ? validate_change(c, &r->change) : NULL;
 
     while (*at)
         at = &(*at)->next;
     *at = r;
     all->count++;
     r->client = waiter_of(in);
-    r->until_us = t->now_us + VOLUME_REQUEST_TIME;
+    r->until_us = t->now_us + VOLUME_REQUEST_TIMEOUT;
     if (ulid_is_zero(&r->change.id))
         r->change.id = turn_ulid(t);
     if (!readable)
@@ -460,5 +470,5 @@ void volume_requests_take(struct volume_requests *all, const struct context *c, 
         turn_fail(t, in, FAIL_CODE_BUSY, "too many changes of volumes are under way");
     else
         return;
-    drop(all, at);
+    remove_request(all, at);
 }

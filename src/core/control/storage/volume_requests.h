@@ -6,8 +6,8 @@
  */
 #include "core/control/storage/volume_work.h"
 
-#define VOLUME_REQUESTS_MAX 64u
-#define VOLUME_REQUEST_TIME (8 * KITH_SEC)
+#define VOLUME_REQUESTS_MAX    64u
+#define VOLUME_REQUEST_TIMEOUT (8 * KITH_SEC)
 
 struct volume_request;
 
@@ -17,8 +17,8 @@ struct volume_requests { /* valid and empty when zeroed */
 };
 
 void volume_requests_deinit(struct volume_requests *all);
-void volume_requests_take(struct volume_requests *all, const struct context *c, struct turn *t,
-                          const struct incoming *in);
+void volume_requests_receive(struct volume_requests *all, const struct context *c, struct turn *t,
+                             const struct incoming *in);
 /* Must be called first, while the draft is empty. */
 void volume_requests_settle(struct volume_requests *all, struct volume_work *w);
 

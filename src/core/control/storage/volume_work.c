@@ -50,7 +50,7 @@ void volume_work_note(struct volume_work *w, const struct volume *v, const char 
 void volume_work_remove(struct volume_work *w, const struct volume *v)
 {
     const struct ulid *hosts;
-    uint32_t n = copy_aside_hosts(&hosts, w->turn->state, &v->id, &w->draft.mem);
+    uint32_t n = copy_retaining_hosts(&hosts, w->turn->state, &v->id, &w->draft.mem);
 
     volume_draft_remove(&w->draft, v);
     struct volume *next = volume_draft_edit(&w->draft, v);
@@ -80,8 +80,9 @@ static bool find_target(struct volume_work *w, const struct service *s, const st
                         &first, wanted, ret);
 }
 
-const struct service *volume_work_misfit(struct volume_work *w, const struct volume_group *group,
-                                         const struct ulid *node)
+const struct service *volume_work_unplaceable(struct volume_work *w,
+                                              const struct volume_group *group,
+                                              const struct ulid *node)
 {
     struct ulid same;
 
@@ -98,11 +99,11 @@ const struct service *volume_work_misfit(struct volume_work *w, const struct vol
 bool volume_work_is_candidate(struct volume_work *w, const struct volume_group *group,
                               const struct ulid *except, const struct ulid *node)
 {
-    return !ulid_equal(node, except) && node_lives(&w->context->catalog, node) &&
-           !drains_has(&w->context->drains, node) && !volume_work_misfit(w, group, node);
+    return !ulid_equal(node, except) && node_is_alive(&w->context->catalog, node) &&
+           !drains_has(&w->context->drains, node) && !volume_work_unplaceable(w, group, node);
 }
 
-static uint32_t count_on(const struct volume_work *w, const struct ulid *node)
+static uint32_t count_volumes_on(const struct volume_work *w, const struct ulid *node)
 {
     const struct volume *v;
     uint32_t ret = 0;
@@ -122,7 +123,7 @@ bool volume_work_choose(struct volume_work *w, const struct volume_group *group,
         volume_work_is_candidate(w, group, except, ret))
         return true;
     for (const struct member *m = members_first(all); m; m = members_next(all, m)) {
-        uint32_t count = count_on(w, &m->id);
+        uint32_t count = count_volumes_on(w, &m->id);
 
         if (count < fewest && volume_work_is_candidate(w, group, except, &m->id)) {
             fewest = count;

@@ -38,8 +38,9 @@ void volume_work_note(struct volume_work *w, const struct volume *v, const char 
     __attribute__((format(printf, 3, 4)));
 
 /* A service of the group that cannot be placed on `node`, or NULL if all can. */
-const struct service *volume_work_misfit(struct volume_work *w, const struct volume_group *group,
-                                         const struct ulid *node);
+const struct service *volume_work_unplaceable(struct volume_work *w,
+                                              const struct volume_group *group,
+                                              const struct ulid *node);
 /* Whether `node` is alive, is not drained, differs from `except` (which may be zero), and can run the whole group. */
 bool volume_work_is_candidate(struct volume_work *w, const struct volume_group *group,
                               const struct ulid *except, const struct ulid *node);

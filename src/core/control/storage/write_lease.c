@@ -5,9 +5,9 @@
 #include "core/control/host/lease.h"
 #include "core/control/kv/claiming.h"
 
-#define LASTS_MS ((LEASE_TERM + FENCING_GRACE + LEASE_SPARE) / KITH_MS)
+#define DURATION_MS ((LEASE_TERM + FENCING_GRACE + LEASE_KILL_MARGIN) / KITH_MS)
 
-static void propose(struct volume_work *w, const struct lease_row *row)
+static void propose_lease(struct volume_work *w, const struct lease_row *row)
 {
     struct ulid id = copy_lease_id(&row->node);
     struct slot slot = slot_ordinal(0);
@@ -18,12 +18,12 @@ static void propose(struct volume_work *w, const struct lease_row *row)
     buf_deinit(&key);
 }
 
-bool write_lease_keep(struct volume_work *w)
+bool write_lease_renew(struct volume_work *w)
 {
     struct context *c = w->context;
     struct write_lease *l = w->lease;
     const struct turn *t = w->turn;
-    const struct lease_known *known = copy_lease_of(&c->catalog, &c->self);
+    const struct observed_lease *known = copy_lease_of(&c->catalog, &c->self);
     struct lease_row row = known ? known->row : (struct lease_row){0};
 
     if (ulid_is_zero(&l->run))
@@ -37,36 +37,36 @@ bool write_lease_keep(struct volume_work *w)
         l->granted_us = t->now_us;
     }
     if ((!ours || volume_work_is_due(w, t->now_us + row.asked_us + LEASE_RENEW - t->boot_us)) &&
-        (l->number != row.number + 1 || volume_work_is_due(w, l->again_us))) {
+        (l->number != row.number + 1 || volume_work_is_due(w, l->retry_us))) {
         l->number = row.number + 1;
-        l->again_us = t->now_us + LEASE_AGAIN;
-        (void)volume_work_is_due(w, l->again_us);
-        propose(w, &(struct lease_row){.node = c->self,
-                                       .instance = l->run,
-                                       .number = l->number,
-                                       .fence = row.fence,
-                                       .asked_us = t->boot_us,
-                                       .lasts_ms = LASTS_MS});
+        l->retry_us = t->now_us + LEASE_RETRY;
+        (void)volume_work_is_due(w, l->retry_us);
+        propose_lease(w, &(struct lease_row){.node = c->self,
+                                             .instance = l->run,
+                                             .number = l->number,
+                                             .fence = row.fence,
+                                             .asked_us = t->boot_us,
+                                             .lasts_ms = DURATION_MS});
     }
     return ours && c->pool.until_us - t->boot_us >= LEASE_TERM - LEASE_FRESH;
 }
 
 bool write_lease_revoke(struct volume_work *w, const struct volume *v)
 {
-    const struct lease_known *known = copy_lease_of(&w->context->catalog, &v->home);
+    const struct observed_lease *known = copy_lease_of(&w->context->catalog, &v->home);
     struct lease_row row = known ? known->row : (struct lease_row){0};
-    kith_time *again_us = &w->lease->revoke_us;
+    kith_time *retry_us = &w->lease->revoke_us;
 
     if (row.fence > v->pool.term)
         return true;
-    if (!volume_work_is_due(w, lease_over_us(known)) || !volume_work_is_due(w, *again_us))
+    if (!volume_work_is_due(w, lease_expiry_us(known)) || !volume_work_is_due(w, *retry_us))
         return false;
-    *again_us = w->turn->now_us + LEASE_AGAIN;
-    (void)volume_work_is_due(w, *again_us);
+    *retry_us = w->turn->now_us + LEASE_RETRY;
+    (void)volume_work_is_due(w, *retry_us);
     row.node = row.instance = v->home;
     row.number++;
     row.fence = v->pool.term + 1;
     row.ended = true;
-    propose(w, &row);
+    propose_lease(w, &row);
     return false;
 }

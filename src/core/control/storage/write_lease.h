@@ -17,13 +17,13 @@ struct write_lease { /* valid when zeroed */
     /* Identifies this daemon run's requests, because timestamps from an earlier boot are meaningless. */
     struct ulid run;
     uint64_t number;      /* sequence number of the last request */
-    kith_time again_us;   /* when to resend that request */
+    kith_time retry_us;   /* when to resend that request */
     kith_time granted_us; /* when the lease was last renewed */
     kith_time revoke_us;  /* when to retry revocations */
 };
 
 /* Acquires or renews this host's lease, and updates context.pool. Returns whether the host holds a fresh lease. */
-bool write_lease_keep(struct volume_work *w);
+bool write_lease_renew(struct volume_work *w);
 /* Revokes the lease of a volume's home after it has expired. Returns true once the home is fenced off from the
  * volume. */
 bool write_lease_revoke(struct volume_work *w, const struct volume *v);

@@ -13,7 +13,7 @@
 
 /* ---- settings ---- */
 
-static void wipe(struct bytes secret)
+static void wipe_secret(struct bytes secret)
 {
     if (secret.len)
         keys_wipe((void *)(uintptr_t)secret.data, secret.len);
@@ -48,39 +48,39 @@ static uint64_t hash_of(const struct effect_telemetry *e)
     effect_telemetry_encode(&text, e);
     uint64_t hash = hash64(buf_bytes(&text));
 
-    wipe(buf_bytes(&text));
+    wipe_secret(buf_bytes(&text));
     buf_deinit(&text);
     return hash;
 }
 
-static void tell_daemon(struct exporting *e, const struct context *c, struct turn *t)
+static void send_settings(struct exporting *e, const struct context *c, struct turn *t)
 {
     struct arena mem = {0};
     struct bytes opened[TELEMETRY_SETTINGS_SECRET_HEADERS_MAX_ITEMS] = {{0}};
-    struct effect_telemetry told = {
+    struct effect_telemetry config = {
         .settings = telemetry_rows_settings(t->state, &mem),
         .node = c->self,
         .host = node_name(&c->catalog, &c->self),
         .cluster = t->post->cluster,
         .cluster_name = wire_text_clip(c->cluster_name, EFFECT_TELEMETRY_CLUSTER_NAME_MAX),
         .version = wire_text_clip(e->version, EFFECT_TELEMETRY_VERSION_MAX)};
-    bool on = telemetry_rules_sinks(&told.settings) != 0;
-    const char *why = on ? open_secrets(&told, opened, c, t, &mem) : NULL;
+    bool on = telemetry_rules_sinks(&config.settings) != 0;
+    const char *why = on ? open_secrets(&config, opened, c, t, &mem) : NULL;
 
     if (why)
-        told.problem = wire_text_make(&mem, bytes_str(why), EFFECT_TELEMETRY_PROBLEM_MAX);
-    uint64_t hash = on ? hash_of(&told) : 0;
+        config.problem = wire_text_make(&mem, bytes_str(why), EFFECT_TELEMETRY_PROBLEM_MAX);
+    uint64_t hash = on ? hash_of(&config) : 0;
 
-    if (hash != e->told_hash) {
-        effects_add(t->out, &(struct effect){.kind = EFFECT_TELEMETRY, .telemetry = told});
-        e->interval_us = (kith_time)told.settings.metrics_interval_ms * KITH_MS;
+    if (hash != e->sent_hash) {
+        effects_add(t->out, &(struct effect){.kind = EFFECT_TELEMETRY, .telemetry = config});
+        e->interval_us = (kith_time)config.settings.metrics_interval_ms * KITH_MS;
         e->push_us = t->now_us;
     }
-    e->told_hash = hash;
+    e->sent_hash = hash;
     e->on = on;
     e->stale = false;
-    for (uint32_t i = 0; i < told.settings.secret_headers_n; i++)
-        wipe(opened[i]);
+    for (uint32_t i = 0; i < config.settings.secret_headers_n; i++)
+        wipe_secret(opened[i]);
     arena_deinit(&mem);
 }
 
@@ -88,7 +88,7 @@ void exporting_start(struct exporting *e, struct context *c, struct turn *t, str
 {
     e->version = bytes_of(mem_copy(version.data, version.len), version.len);
     e->published = exporting_stored(t->state, &c->self, &e->mem).exports_n > 0;
-    tell_daemon(e, c, t);
+    send_settings(e, c, t);
 }
 
 void exporting_deinit(struct exporting *e)
@@ -97,7 +97,7 @@ void exporting_deinit(struct exporting *e)
     arena_deinit(&e->mem);
 }
 
-void exporting_row(struct exporting *e, const struct row *row)
+void exporting_on_row(struct exporting *e, const struct row *row)
 {
     if (row->table == TABLE_ID_CLUSTER)
         e->stale = e->stale || bytes_equal_str(row->key, TELEMETRY_KEY);
@@ -108,7 +108,7 @@ void exporting_row(struct exporting *e, const struct row *row)
 
 /* ---- the state of the exports ---- */
 
-void exporting_take(struct exporting *e, const struct telemetry_status *status)
+void exporting_on_status(struct exporting *e, const struct telemetry_status *status)
 {
     arena_reset(&e->mem);
     struct export_status *exports = arena_array(&e->mem, status->exports_n, sizeof(*exports));
@@ -132,7 +132,7 @@ struct telemetry_status exporting_stored(const struct state *state, const struct
     struct wire_error err;
     struct row row;
 
-    if (!state_look(state, TABLE_ID_CLUSTER, status_key(node, mem), &row) ||
+    if (!state_get_into(state, TABLE_ID_CLUSTER, status_key(node, mem), &row) ||
         telemetry_status_decode(&status, arena_bytes(mem, row.value), mem, &err))
         return (struct telemetry_status){0};
     return status;
@@ -155,7 +155,7 @@ bool exporting_reports_cluster(const struct context *c, const struct turn *t)
 
     for (const struct member *m = members_first(members); m && first;
          m = members_next(members, m)) {
-        if (ulid_compare(&m->id, &c->self) >= 0 || !node_lives(&c->catalog, &m->id))
+        if (ulid_compare(&m->id, &c->self) >= 0 || !node_is_alive(&c->catalog, &m->id))
             continue;
         struct telemetry_status status = exporting_stored(t->state, &m->id, &mem);
 
@@ -232,10 +232,10 @@ static void publish_status(struct exporting *e, struct context *c, struct turn *
     arena_deinit(&mem);
 }
 
-bool exporting_look(struct exporting *e, struct context *c, struct turn *t)
+bool exporting_tick(struct exporting *e, struct context *c, struct turn *t)
 {
     if (e->stale)
-        tell_daemon(e, c, t);
+        send_settings(e, c, t);
     if (e->status.exports_n || (!e->on && e->published))
         publish_status(e, c, t);
     if (!e->on || !e->interval_us || t->now_us < e->push_us)

@@ -17,7 +17,7 @@
 struct exporting { /* valid when zeroed */
     bool stale;    /* the settings or their secrets may have changed */
     bool on;
-    uint64_t told_hash; /* hash of the last effect */
+    uint64_t sent_hash; /* hash of the last effect */
     struct bytes version;
     kith_time interval_us, push_us; /* metrics push interval (0: disabled), and the next push */
     struct telemetry_status status; /* the daemon's last report, in mem */
@@ -30,11 +30,11 @@ void exporting_start(struct exporting *e, struct context *c, struct turn *t, str
 void exporting_deinit(struct exporting *e);
 
 /* Call for every changed row. */
-void exporting_row(struct exporting *e, const struct row *row);
+void exporting_on_row(struct exporting *e, const struct row *row);
 /* Stores a copy of the status from EVENT_TELEMETRY. */
-void exporting_take(struct exporting *e, const struct telemetry_status *status);
+void exporting_on_status(struct exporting *e, const struct telemetry_status *status);
 /* Call about once a second. Returns true if metrics should be pushed now. */
-bool exporting_look(struct exporting *e, struct context *c, struct turn *t);
+bool exporting_tick(struct exporting *e, struct context *c, struct turn *t);
 
 /* Whether this host pushes the metrics of the whole cluster. It does unless a live host with a lower id reports a
  * working metrics export. This skips hosts that run an older version or cannot reach the receiver. */

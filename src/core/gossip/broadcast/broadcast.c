@@ -13,7 +13,7 @@
 /* Only this many of a gap's newest broadcasts are pulled. The others are left to repair. */
 #define GAP_MAX 8
 /* Max age of the broadcasts that are announced to a new neighbour. */
-#define FRESH (10 * KITH_SEC)
+#define RECENT_AGE (10 * KITH_SEC)
 
 static const struct token_rate pulls_rate = {BROADCAST_PULLS, BROADCAST_PULLS_BURST};
 
@@ -23,8 +23,8 @@ struct message {
     kith_time at_us;
     /* First announcement, kept until the tree delivers the payload; else 0. */
     kith_time announced_us;
-    uint64_t wait;  /* store token that frames about a local broadcast must wait for */
-    uint32_t there; /* bitmask of the neighbour slots that have the broadcast */
+    uint64_t wait;    /* store token that frames about a local broadcast must wait for */
+    uint32_t holders; /* bitmask of the neighbour slots that have the broadcast */
     struct message *next;
     TREE_ENTRY(message) by_id;
 };
@@ -54,7 +54,7 @@ struct broadcast {
     struct missing missing;
     struct cast_id haves[HAVE_IDS_MAX_ITEMS];
     uint32_t haves_n;
-    kith_time have_us, had_us; /* times of the next and the last announcement */
+    kith_time announce_at_us, last_announce_us; /* times of the next and the last announcement */
     struct token_bucket pulls;
     kith_time arrived_us; /* arrival of the latest new broadcast */
     kith_time busy_until_us;
@@ -71,7 +71,7 @@ struct broadcast *broadcast_new(struct core *core, const struct neighbours *link
     s->core = core;
     s->links = links;
     s->tree = tree;
-    s->missing.due_us = s->have_us = s->forward_us = KITH_NEVER;
+    s->missing.due_us = s->announce_at_us = s->forward_us = KITH_NEVER;
     return s;
 }
 
@@ -104,7 +104,7 @@ void broadcast_stop(struct broadcast *s)
     s->missing.count = s->haves_n = 0;
     for (int i = 0; i < NEIGHBOURS_MAX; i++)
         cast_queue_clear(&s->queues[i]);
-    s->missing.due_us = s->have_us = s->forward_us = KITH_NEVER;
+    s->missing.due_us = s->announce_at_us = s->forward_us = KITH_NEVER;
     s->on = false;
 }
 
@@ -136,20 +136,20 @@ static struct message *find_message(struct broadcast *s, const struct cast_id *i
 }
 
 /* The arena space for a copy of the broadcast, which is usually far less than a block. */
-static size_t room_of(const struct cast *cast)
+static size_t cast_size(const struct cast *cast)
 {
-    size_t room = ARENA_ROOM(cast->records_n * sizeof(*cast->records));
+    size_t size = ARENA_ALIGNED_SIZE(cast->records_n * sizeof(*cast->records));
     for (uint32_t i = 0; i < cast->records_n; i++)
-        room += ARENA_ROOM(cast->records[i].len);
-    return room;
+        size += ARENA_ALIGNED_SIZE(cast->records[i].len);
+    return size;
 }
 
-static struct message *keep(struct broadcast *s, struct turn *t, const struct cast *cast)
+static struct message *cache_message(struct broadcast *s, struct turn *t, const struct cast *cast)
 {
     struct message *m = mem_alloc(sizeof(*m));
     m->at_us = t->now_us;
     m->wait = t->out->wait;
-    arena_reserve(&m->mem, room_of(cast));
+    arena_reserve(&m->mem, cast_size(cast));
     cast_copy(&m->mem, &m->cast, cast);
     drop_old(s, t->now_us);
     while (s->oldest &&
@@ -180,36 +180,36 @@ static void count_arrival(struct broadcast *s, kith_time now_us)
 
 /* ---- announcing ---- */
 
-static void announce(struct broadcast *s, struct turn *t)
+static void flush_announcements(struct broadcast *s, struct turn *t)
 {
     struct have have = {.ids = s->haves, .ids_n = s->haves_n};
     struct buf payload = {0};
-    s->have_us = KITH_NEVER;
+    s->announce_at_us = KITH_NEVER;
     if (s->haves_n == 0)
         return;
     have_encode(&payload, &have);
     post_publish(t->post, t->out, WIRE_HAVE, buf_bytes(&payload));
     buf_deinit(&payload);
     s->haves_n = 0;
-    s->had_us = t->now_us;
+    s->last_announce_us = t->now_us;
 }
 
-static void have(struct broadcast *s, struct turn *t, const struct cast_id *id)
+static void queue_announcement(struct broadcast *s, struct turn *t, const struct cast_id *id)
 {
     kith_time gather_us = core_is_surging(s->core, t->now_us) ? BROADCAST_ANNOUNCE_SURGE
                           : is_busy(s, t->now_us)             ? BROADCAST_GATHER_BUSY
                                                               : BROADCAST_GATHER;
 
     s->haves[s->haves_n++] = *id;
-    if (s->haves_n == HAVE_IDS_MAX_ITEMS || t->now_us - s->had_us >= gather_us)
-        announce(s, t);
-    else if (s->have_us == KITH_NEVER)
-        s->have_us = s->had_us + gather_us;
+    if (s->haves_n == HAVE_IDS_MAX_ITEMS || t->now_us - s->last_announce_us >= gather_us)
+        flush_announcements(s, t);
+    else if (s->announce_at_us == KITH_NEVER)
+        s->announce_at_us = s->last_announce_us + gather_us;
 }
 
 /* ---- forwarding ---- */
 
-static void encode(struct buf *out, const struct message *m, bool pulled)
+static void encode_cast(struct buf *out, const struct message *m, bool pulled)
 {
     struct cast cast = m->cast;
     cast.hops++;
@@ -230,7 +230,7 @@ static uint32_t seeding_hops(const struct broadcast *s)
     return hops;
 }
 
-static uint32_t everybody(const struct broadcast *s)
+static uint32_t all_neighbours(const struct broadcast *s)
 {
     uint32_t slots = 0;
     for (int i = 0; i < NEIGHBOURS_MAX; i++)
@@ -238,16 +238,16 @@ static uint32_t everybody(const struct broadcast *s)
     return slots;
 }
 
-static bool reads_casts(const struct broadcast *s, int slot)
+static bool supports_batches(const struct broadcast *s, int slot)
 {
     const struct member *m = members_get(s->core->members, &s->links->slots[slot].id);
     return m && m->row && m->row->feature >= FEATURE_CASTS;
 }
 
-static void forward(struct broadcast *s, struct turn *t, int slot, struct bytes payload)
+static void forward_to_slot(struct broadcast *s, struct turn *t, int slot, struct bytes payload)
 {
     /* A broadcast that waits for the disk is not batched: it would delay the whole frame. */
-    if (is_busy(s, t->now_us) && t->out->wait == 0 && reads_casts(s, slot)) {
+    if (is_busy(s, t->now_us) && t->out->wait == 0 && supports_batches(s, slot)) {
         kith_time gather_us = core_is_surging(s->core, t->now_us) ? BROADCAST_GATHER_SURGE : 0;
 
         cast_queue_add(&s->queues[slot], s->links, t, slot, payload);
@@ -268,37 +268,37 @@ void broadcast_forward_now(struct broadcast *s, kith_time now_us)
         s->forward_us = kith_time_min(s->forward_us, now_us);
 }
 
-static void pass_on(struct broadcast *s, struct turn *t, struct message *m)
+static void forward_message(struct broadcast *s, struct turn *t, struct message *m)
 {
     bool seeds = m->cast.hops < seeding_hops(s);
-    uint32_t to = (seeds ? everybody(s) : broadcast_tree_eager(s->tree)) & ~m->there;
+    uint32_t to = (seeds ? all_neighbours(s) : broadcast_tree_eager(s->tree)) & ~m->holders;
     struct buf payload = {0};
     if (m->cast.hops >= BROADCAST_HOPS_MAX || !s->on)
         return;
-    encode(&payload, m, false);
+    encode_cast(&payload, m, false);
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
         if (to & 1u << i)
-            forward(s, t, i, buf_bytes(&payload));
+            forward_to_slot(s, t, i, buf_bytes(&payload));
     }
-    m->there |= to;
+    m->holders |= to;
     buf_deinit(&payload);
-    have(s, t, &m->cast.id);
+    queue_announcement(s, t, &m->cast.id);
 }
 
-void broadcast_say(struct broadcast *s, struct turn *t, const struct bytes *records,
-                   uint32_t records_n)
+void broadcast_originate(struct broadcast *s, struct turn *t, const struct bytes *records,
+                         uint32_t records_n)
 {
     struct cast cast = {.id = {.origin = s->core->self, .seq = ++s->seq},
                         .records = records,
                         .records_n = records_n};
     /* This broadcast may wait for the disk, so announce it separately. */
-    announce(s, t);
-    s->had_us = 0;
-    pass_on(s, t, keep(s, t, &cast));
+    flush_announcements(s, t);
+    s->last_announce_us = 0;
+    forward_message(s, t, cache_message(s, t, &cast));
 }
 
-static void miss(struct broadcast *s, const struct turn *t, const struct cast_id *id, int slot,
-                 kith_time due_us)
+static void mark_missing(struct broadcast *s, const struct turn *t, const struct cast_id *id,
+                         int slot, kith_time due_us)
 {
     if (!missing_add(&s->missing, id, slot, t->now_us, due_us))
         s->core->counts.payloads_missed++;
@@ -312,13 +312,13 @@ static void find_gap(struct broadcast *s, struct turn *t, const struct cast_id *
         before.seq--;
         if (!origins_is_gap(&s->origins, &before))
             return;
-        miss(s, t, &before, slot, t->now_us + GAP_WAIT);
+        mark_missing(s, t, &before, slot, t->now_us + GAP_WAIT);
     }
 }
 
 /* ---- frames ---- */
 
-static bool is_possible(const struct broadcast *s, const struct cast *cast)
+static bool is_plausible(const struct broadcast *s, const struct cast *cast)
 {
     const struct member *m = members_get(s->core->members, &cast->id.origin);
     return cast->hops <= BROADCAST_HOPS_MAX &&
@@ -338,12 +338,12 @@ static void send_prune(struct broadcast *s, struct turn *t, int slot)
 static void measure_lag(struct broadcast *s, const struct turn *t, struct message *m)
 {
     if (m->announced_us != 0 && is_busy(s, t->now_us))
-        missing_saw_lag(&s->missing, t->now_us - m->announced_us, t->now_us);
+        missing_record_lag(&s->missing, t->now_us - m->announced_us, t->now_us);
     m->announced_us = 0;
 }
 
-static void take_cast(struct broadcast *s, struct turn *t, const struct incoming *in, int slot,
-                      const struct cast *cast, struct cast *ret_new)
+static void handle_cast(struct broadcast *s, struct turn *t, const struct incoming *in, int slot,
+                        const struct cast *cast, struct cast *ret_new)
 {
     uint32_t from = slot >= 0 ? 1u << slot : 0;
     s->core->counts.payloads_received++;
@@ -351,7 +351,7 @@ static void take_cast(struct broadcast *s, struct turn *t, const struct incoming
     if (was_seen(s, &cast->id)) {
         struct message *m = find_message(s, &cast->id);
         if (m)
-            m->there |= from;
+            m->holders |= from;
         if (m && !cast->pulled)
             measure_lag(s, t, m);
         if (slot >= 0 && !cast->pulled && cast->hops > seeding_hops(s) &&
@@ -359,7 +359,7 @@ static void take_cast(struct broadcast *s, struct turn *t, const struct incoming
             send_prune(s, t, slot);
         return;
     }
-    if (!is_possible(s, cast)) {
+    if (!is_plausible(s, cast)) {
         refusal_log_refuse(&s->core->refusal_log, t, REFUSAL_PAYLOAD, in->from,
                            "sends an invalid broadcast");
         return;
@@ -369,9 +369,9 @@ static void take_cast(struct broadcast *s, struct turn *t, const struct incoming
     origins_mark(&s->origins, &cast->id);
     if (slot >= 0)
         find_gap(s, t, &cast->id, slot);
-    struct message *m = keep(s, t, cast);
+    struct message *m = cache_message(s, t, cast);
     struct missing_cast *l = missing_find(&s->missing, &cast->id);
-    m->there = from | (l ? l->announced : 0);
+    m->holders = from | (l ? l->announced : 0);
     m->announced_us = l ? l->since_us : 0;
     if (l)
         missing_drop(&s->missing, l);
@@ -381,39 +381,40 @@ static void take_cast(struct broadcast *s, struct turn *t, const struct incoming
     *ret_new = *cast;
 }
 
-void broadcast_pass_on(struct broadcast *s, struct turn *t, bool with_rows)
+void broadcast_forward(struct broadcast *s, struct turn *t, bool with_rows)
 {
     if (!s->arrived)
         return;
     if (!with_rows)
         s->arrived->cast.records_n = 0;
-    pass_on(s, t, s->arrived);
+    forward_message(s, t, s->arrived);
     s->arrived = NULL;
 }
 
 /* The random deadline is picked once. Of the peers that miss the same broadcast, the first to pull forwards it to
  * the others. */
-static kith_time late_at(struct broadcast *s, struct turn *t, const struct cast_id *id)
+static kith_time lazy_pull_deadline(struct broadcast *s, struct turn *t, const struct cast_id *id)
 {
     const struct missing_cast *l = missing_find(&s->missing, id);
     return l ? l->due_us : t->now_us + rng_between(t->rng, BROADCAST_LATE, BROADCAST_LATE_MAX);
 }
 
-static void take_have(struct broadcast *s, struct turn *t, int slot, const struct have *have)
+static void handle_have(struct broadcast *s, struct turn *t, int slot, const struct have *have)
 {
     bool eager = broadcast_tree_eager(s->tree) & 1u << slot;
     kith_time soon_us = t->now_us + BROADCAST_SOON + neighbours_rtt_us(s->links, slot) * 5 / 4;
     for (uint32_t i = 0; i < have->ids_n; i++) {
         struct message *m = find_message(s, &have->ids[i]);
         if (m)
-            m->there |= 1u << slot;
+            m->holders |= 1u << slot;
         else if (!was_seen(s, &have->ids[i]))
-            miss(s, t, &have->ids[i], slot, eager ? soon_us : late_at(s, t, &have->ids[i]));
+            mark_missing(s, t, &have->ids[i], slot,
+                         eager ? soon_us : lazy_pull_deadline(s, t, &have->ids[i]));
     }
 }
 
-static void take_graft(struct broadcast *s, struct turn *t, const struct incoming *in, int slot,
-                       const struct graft *graft)
+static void handle_graft(struct broadcast *s, struct turn *t, const struct incoming *in, int slot,
+                         const struct graft *graft)
 {
     struct buf payload = {0};
     drop_old(s, t->now_us);
@@ -422,13 +423,13 @@ static void take_graft(struct broadcast *s, struct turn *t, const struct incomin
         if (!m || in->route == 0 ||
             !token_bucket_take(&s->pulls, pulls_rate, t->now_us, 1, /* reserve_permille= */ 0))
             continue;
-        encode(&payload, m, true);
+        encode_cast(&payload, m, true);
         uint64_t before = effects_wait(t->out, m->wait);
         post_reply(t->post, t->out, in->route, WIRE_CAST, buf_bytes(&payload),
                    in->envelope->correlation);
         effects_wait(t->out, before);
         if (slot >= 0)
-            m->there |= 1u << slot;
+            m->holders |= 1u << slot;
         s->core->counts.grafts_answered++;
     }
     buf_deinit(&payload);
@@ -448,17 +449,17 @@ bool broadcast_receive(struct broadcast *s, struct turn *t, const struct incomin
     case WIRE_CAST:
         bad = cast_decode(&cast, in->payload, mem, &err);
         if (bad == 0)
-            take_cast(s, t, in, slot, &cast, ret_new);
+            handle_cast(s, t, in, slot, &cast, ret_new);
         break;
     case WIRE_HAVE:
         bad = have_decode(&have, in->payload, mem, &err);
         if (bad == 0 && slot >= 0 && s->on)
-            take_have(s, t, slot, &have);
+            handle_have(s, t, slot, &have);
         break;
     case WIRE_GRAFT:
         bad = graft_decode(&graft, in->payload, mem, &err);
         if (bad == 0)
-            take_graft(s, t, in, slot, &graft);
+            handle_graft(s, t, in, slot, &graft);
         break;
     default:
         return false;
@@ -471,23 +472,23 @@ bool broadcast_receive(struct broadcast *s, struct turn *t, const struct incomin
 
 /* ---- links and time ---- */
 
-void broadcast_gone(struct broadcast *s, int slot)
+void broadcast_link_down(struct broadcast *s, int slot)
 {
     uint32_t others = ~(1u << slot);
     for (struct message *m = s->oldest; m; m = m->next)
-        m->there &= others;
-    missing_gone(&s->missing, slot);
+        m->holders &= others;
+    missing_link_down(&s->missing, slot);
     cast_queue_clear(&s->queues[slot]);
 }
 
-void broadcast_made(struct broadcast *s, struct turn *t, int slot)
+void broadcast_link_up(struct broadcast *s, struct turn *t, int slot)
 {
     struct cast_id ids[HAVE_IDS_MAX_ITEMS];
     struct have have = {.ids = ids};
     struct buf payload = {0};
     uint64_t wait = 0;
     for (struct message *m = s->oldest; m; m = m->next) {
-        if (t->now_us - m->at_us >= FRESH || have.ids_n == HAVE_IDS_MAX_ITEMS)
+        if (t->now_us - m->at_us >= RECENT_AGE || have.ids_n == HAVE_IDS_MAX_ITEMS)
             continue;
         ids[have.ids_n++] = m->cast.id;
         wait = m->wait > wait ? m->wait : wait;
@@ -508,13 +509,13 @@ void broadcast_time(struct broadcast *s, struct turn *t)
             cast_queue_send(&s->queues[i], s->links, t, i);
         s->forward_us = KITH_NEVER;
     }
-    if (t->now_us >= s->have_us)
-        announce(s, t);
+    if (t->now_us >= s->announce_at_us)
+        flush_announcements(s, t);
     if (t->now_us >= s->missing.due_us)
         missing_pull(&s->missing, s->core, s->links, t);
 }
 
 kith_time broadcast_deadline(const struct broadcast *s)
 {
-    return kith_time_min(s->forward_us, kith_time_min(s->have_us, s->missing.due_us));
+    return kith_time_min(s->forward_us, kith_time_min(s->announce_at_us, s->missing.due_us));
 }

@@ -71,8 +71,8 @@ void broadcast_start(struct broadcast *s, struct turn *t);
 void broadcast_stop(struct broadcast *s);
 
 /* Broadcasts rows with this peer as the origin. The effects carry the current wait token. */
-void broadcast_say(struct broadcast *s, struct turn *t, const struct bytes *records,
-                   uint32_t records_n);
+void broadcast_originate(struct broadcast *s, struct turn *t, const struct bytes *records,
+                         uint32_t records_n);
 
 /* Handles the messages `cast`, `have` and `graft`, and returns false for other kinds. For a new `cast`, *ret_new has
  * the rows to merge, in `mem`; otherwise it is empty. The caller must then call broadcast_forward(). */
@@ -81,7 +81,7 @@ bool broadcast_receive(struct broadcast *s, struct turn *t, const struct incomin
 
 /* Forwards the new broadcast from the last frame, if any. Set `with_rows` to false if a row lacks its owner's
  * signature, because receivers would blame this peer. The valid rows are then left to repair. */
-void broadcast_pass_on(struct broadcast *s, struct turn *t, bool with_rows);
+void broadcast_forward(struct broadcast *s, struct turn *t, bool with_rows);
 
 /* A peer is behind when this many announced broadcasts have not arrived. */
 #define BROADCAST_BEHIND 16
@@ -89,9 +89,9 @@ bool broadcast_is_behind(const struct broadcast *s);
 /* Flushes the forwarding queues at the next time event, which becomes due immediately. */
 void broadcast_forward_now(struct broadcast *s, kith_time now_us);
 
-void broadcast_gone(struct broadcast *s, int slot);
+void broadcast_link_down(struct broadcast *s, int slot);
 /* Announces the recent broadcasts to a new neighbour. */
-void broadcast_made(struct broadcast *s, struct turn *t, int slot);
+void broadcast_link_up(struct broadcast *s, struct turn *t, int slot);
 
 void broadcast_time(struct broadcast *s, struct turn *t);
 kith_time broadcast_deadline(const struct broadcast *s);

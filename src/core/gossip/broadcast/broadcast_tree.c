@@ -4,7 +4,7 @@
 /* How long to wait for the parent's beacon when a new round arrives from another neighbour. */
 #define PARENT_GRACE (2 * KITH_SEC)
 /* Delay before publishing a shorter path within a round, as more improvements may follow. */
-#define TELL_LATER (50 * KITH_MS)
+#define PUBLISH_DELAY (50 * KITH_MS)
 /* Hysteresis: a path must be shorter by an eighth to change the parent. */
 #define SHORTER(a, b) ((a) < (b) - (b) / 8)
 /* On a link younger than this, the neighbour may not be subscribed to this peer's PUB yet, so beacons are also sent
@@ -27,27 +27,28 @@
 /* Minimum sample size for a meaningful mean. */
 #define PEERS_MIN 6
 
-static uint64_t mean_us(const struct coord *place, const struct coordinates_peer *peers, size_t n)
+static uint64_t mean_rtt_us(const struct coord *coord, const struct coordinates_peer *peers,
+                            size_t n)
 {
     uint64_t sum_us = 0;
     for (size_t i = 0; i < n; i++)
-        sum_us += vivaldi_rtt_us(place, &peers[i].place);
+        sum_us += vivaldi_rtt_us(coord, &peers[i].coord);
     return sum_us / n;
 }
 
 /* Returns false if no sampled peer is better, or too few coordinates are known. */
-static bool root_choice_better(const struct core *core, struct turn *t, struct ulid *ret)
+static bool find_better_root(const struct core *core, struct turn *t, struct ulid *ret)
 {
     struct coordinates_peer peers[COORDINATES_PEERS_MAX];
-    size_t n = coordinates_peers(core->atlas, peers);
-    struct coord own = coordinates_place(core->atlas, t->state, &core->self);
+    size_t n = coordinates_peers(core->coordinates, peers);
+    struct coord own = coordinates_get(core->coordinates, t->state, &core->self);
     if (n < PEERS_MIN || !vivaldi_is_known(&own))
         return false;
-    uint64_t own_us = mean_us(&own, peers, n), best_us = own_us - own_us / 4;
+    uint64_t own_us = mean_rtt_us(&own, peers, n), best_us = own_us - own_us / 4;
     bool found = false;
     for (size_t i = 0; i < n; i++) {
         /* Rescale to exclude the candidate's distance to itself from the mean. */
-        uint64_t us = mean_us(&peers[i].place, peers, n) * n / (n - 1);
+        uint64_t us = mean_rtt_us(&peers[i].coord, peers, n) * n / (n - 1);
         if (us >= best_us || !core_alive(core, &peers[i].id))
             continue;
         best_us = us;
@@ -65,7 +66,7 @@ void broadcast_tree_init(struct broadcast_tree *tr, struct core *core,
     *tr = (struct broadcast_tree){.core = core,
                                   .links = links,
                                   .parent = -1,
-                                  .told_us = BROADCAST_TREE_FAR,
+                                  .advertised_us = BROADCAST_TREE_FAR,
                                   .choose_us = KITH_NEVER,
                                   .beacon_us = KITH_NEVER,
                                   .publish_us = KITH_NEVER};
@@ -95,7 +96,7 @@ uint32_t broadcast_tree_eager(const struct broadcast_tree *tr)
 
 /* ---- sending beacons ---- */
 
-static void encode(const struct broadcast_tree *tr, struct buf *out)
+static void encode_beacon(const struct broadcast_tree *tr, struct buf *out)
 {
     struct beacon b = {.root = tr->root,
                        .round = tr->round,
@@ -107,10 +108,10 @@ static void encode(const struct broadcast_tree *tr, struct buf *out)
     beacon_encode(out, &b);
 }
 
-static void tell(const struct broadcast_tree *tr, struct turn *t, int slot)
+static void send_beacon(const struct broadcast_tree *tr, struct turn *t, int slot)
 {
     struct buf payload = {0};
-    encode(tr, &payload);
+    encode_beacon(tr, &payload);
     neighbours_send(tr->links, t, slot, WIRE_BEACON, buf_bytes(&payload));
     buf_deinit(&payload);
 }
@@ -120,13 +121,13 @@ static bool is_young(const struct broadcast_tree *tr, const struct turn *t, int 
     return t->now_us - tr->links->slots[slot].since_us < YOUNG_LINK;
 }
 
-static void publish(struct broadcast_tree *tr, struct turn *t)
+static void publish_beacon(struct broadcast_tree *tr, struct turn *t)
 {
     struct buf payload = {0};
-    encode(tr, &payload);
+    encode_beacon(tr, &payload);
     tr->publish_us = KITH_NEVER;
-    if (tr->distance_us < tr->told_us)
-        tr->told_us = tr->distance_us;
+    if (tr->distance_us < tr->advertised_us)
+        tr->advertised_us = tr->distance_us;
     post_publish(t->post, t->out, WIRE_BEACON, buf_bytes(&payload));
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
         if (neighbours_has(tr->links, i) && is_young(tr, t, i))
@@ -137,7 +138,7 @@ static void publish(struct broadcast_tree *tr, struct turn *t)
 
 /* ---- choosing a parent ---- */
 
-static uint64_t through(const struct broadcast_tree *tr, int slot)
+static uint64_t distance_via(const struct broadcast_tree *tr, int slot)
 {
     uint64_t step_us = (uint64_t)(neighbours_rtt_us(tr->links, slot) / 2 + BROADCAST_TREE_HOP);
     return tr->hops[slot].distance_us + step_us;
@@ -145,8 +146,8 @@ static uint64_t through(const struct broadcast_tree *tr, int slot)
 
 /* The slot of the neighbour with the shortest path to the root in this round, or -1. Considers only neighbours whose
  * own distance is less than `below`, and skips this peer's children. */
-static int nearest(const struct broadcast_tree *tr, const struct ulid *root, uint64_t round,
-                   uint64_t below)
+static int find_best_parent(const struct broadcast_tree *tr, const struct ulid *root,
+                            uint64_t round, uint64_t below)
 {
     int best = -1;
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
@@ -154,7 +155,7 @@ static int nearest(const struct broadcast_tree *tr, const struct ulid *root, uin
         if (!neighbours_has(tr->links, i) || !ulid_equal(&h->root, root) || h->round != round ||
             h->distance_us >= below || h->child)
             continue;
-        if (best < 0 || through(tr, i) < through(tr, best))
+        if (best < 0 || distance_via(tr, i) < distance_via(tr, best))
             best = i;
     }
     return best;
@@ -162,26 +163,26 @@ static int nearest(const struct broadcast_tree *tr, const struct ulid *root, uin
 
 static void begin_round(struct broadcast_tree *tr, struct turn *t)
 {
-    bool looks = !tr->named || tr->begun % BROADCAST_TREE_SEARCH_EVERY == 0;
+    bool should_search = !tr->inherited || tr->root_rounds % BROADCAST_TREE_SEARCH_EVERY == 0;
     tr->root = tr->core->self;
     tr->heir = (struct ulid){{0}};
-    if (tr->begun++ > 0 && looks && root_choice_better(tr->core, t, &tr->heir))
+    if (tr->root_rounds++ > 0 && should_search && find_better_root(tr->core, t, &tr->heir))
         tr->core->counts.tree_heirs++;
     /* The incarnation in the high bits keeps the round above those of earlier runs. */
     uint64_t least = state_incarnation(t->state) << 32;
     tr->round = (tr->round > least ? tr->round : least) + 1;
-    tr->distance_us = tr->told_us = 0;
+    tr->distance_us = tr->advertised_us = 0;
     tr->parent = -1;
     tr->round_us = t->now_us;
     tr->choose_us = KITH_NEVER;
     tr->beacon_us = t->now_us + BROADCAST_TREE_ROUND;
-    publish(tr, t);
+    publish_beacon(tr, t);
 }
 
-static void take_over(struct broadcast_tree *tr, struct turn *t, bool named)
+static void become_root(struct broadcast_tree *tr, struct turn *t, bool inherited)
 {
-    tr->named = named;
-    tr->begun = 0;
+    tr->inherited = inherited;
+    tr->root_rounds = 0;
     tr->term++;
     begin_round(tr, t);
 }
@@ -191,7 +192,7 @@ static void set_parent(struct broadcast_tree *tr, int slot)
     if (tr->parent != slot)
         tr->core->counts.tree_parents++;
     tr->parent = slot;
-    tr->distance_us = through(tr, slot);
+    tr->distance_us = distance_via(tr, slot);
 }
 
 /* The parent is gone or has lost its path. Switches to a neighbour that is nearer to the root than this peer has
@@ -200,21 +201,21 @@ static void set_parent(struct broadcast_tree *tr, int slot)
 static void lose_parent(struct broadcast_tree *tr, struct turn *t)
 {
     tr->parent = -1;
-    int other = nearest(tr, &tr->root, tr->round, tr->told_us);
+    int other = find_best_parent(tr, &tr->root, tr->round, tr->advertised_us);
     if (other >= 0) {
         set_parent(tr, other);
     } else {
-        tr->parent = nearest(tr, &tr->root, tr->round, BROADCAST_TREE_FAR);
+        tr->parent = find_best_parent(tr, &tr->root, tr->round, BROADCAST_TREE_FAR);
         tr->distance_us = BROADCAST_TREE_FAR;
         tr->core->counts.tree_cuts++;
     }
-    publish(tr, t);
+    publish_beacon(tr, t);
 }
 
-static void adopt(struct broadcast_tree *tr, struct turn *t, const struct ulid *root,
-                  uint64_t round)
+static void adopt_round(struct broadcast_tree *tr, struct turn *t, const struct ulid *root,
+                        uint64_t round)
 {
-    int slot = nearest(tr, root, round, BROADCAST_TREE_FAR);
+    int slot = find_best_parent(tr, root, round, BROADCAST_TREE_FAR);
     if (slot < 0)
         return;
     tr->root = *root;
@@ -223,19 +224,19 @@ static void adopt(struct broadcast_tree *tr, struct turn *t, const struct ulid *
     tr->round = round;
     tr->round_us = t->now_us;
     tr->choose_us = KITH_NEVER;
-    tr->begun = 0;
-    tr->told_us = BROADCAST_TREE_FAR;
+    tr->root_rounds = 0;
+    tr->advertised_us = BROADCAST_TREE_FAR;
     if (ulid_equal(&tr->heir, &tr->core->self)) {
-        take_over(tr, t, /* named= */ true);
+        become_root(tr, t, /* inherited= */ true);
         return;
     }
     /* The parent stays unless another is clearly nearer. */
     if (tr->parent >= 0 && tr->hops[tr->parent].round == round &&
         ulid_equal(&tr->hops[tr->parent].root, root) && !tr->hops[tr->parent].child &&
-        !SHORTER(through(tr, slot), through(tr, tr->parent)))
+        !SHORTER(distance_via(tr, slot), distance_via(tr, tr->parent)))
         slot = tr->parent;
     set_parent(tr, slot);
-    publish(tr, t);
+    publish_beacon(tr, t);
 }
 
 /* The newest round of the current root that any neighbour has reported. */
@@ -250,7 +251,7 @@ static uint64_t newest_round(const struct broadcast_tree *tr)
     return round;
 }
 
-static bool is_lost(const struct broadcast_tree *tr, const struct turn *t)
+static bool is_root_lost(const struct broadcast_tree *tr, const struct turn *t)
 {
     return ulid_is_zero(&tr->root) ||
            t->now_us - tr->round_us >= BROADCAST_TREE_LOST + tr->core->allowance_us ||
@@ -258,17 +259,17 @@ static bool is_lost(const struct broadcast_tree *tr, const struct turn *t)
 }
 
 /* Within the current round, adopts the path through this neighbour if it is shorter. */
-static void improve(struct broadcast_tree *tr, struct turn *t, int slot)
+static void try_shorter_path(struct broadcast_tree *tr, struct turn *t, int slot)
 {
     uint64_t before = tr->distance_us;
-    if (tr->hops[slot].distance_us >= tr->told_us)
+    if (tr->hops[slot].distance_us >= tr->advertised_us)
         return;
     if (slot == tr->parent && before < BROADCAST_TREE_FAR)
-        tr->distance_us = through(tr, slot) < before ? through(tr, slot) : before;
-    else if (SHORTER(through(tr, slot), before))
+        tr->distance_us = distance_via(tr, slot) < before ? distance_via(tr, slot) : before;
+    else if (SHORTER(distance_via(tr, slot), before))
         set_parent(tr, slot);
     if (tr->distance_us != before)
-        tr->publish_us = kith_time_min(tr->publish_us, t->now_us + TELL_LATER);
+        tr->publish_us = kith_time_min(tr->publish_us, t->now_us + PUBLISH_DELAY);
 }
 
 /* The incarnation from which a root numbers its rounds. */
@@ -278,7 +279,7 @@ static uint64_t incarnation_of(uint64_t round)
 }
 
 /* Whether a neighbour has reported a later incarnation of the beacon's root. */
-static bool is_outlived(const struct broadcast_tree *tr, const struct beacon *b)
+static bool is_superseded(const struct broadcast_tree *tr, const struct beacon *b)
 {
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
         if (neighbours_has(tr->links, i) && ulid_equal(&tr->hops[i].root, &b->root) &&
@@ -291,36 +292,37 @@ static bool is_outlived(const struct broadcast_tree *tr, const struct beacon *b)
 /* Rejects rounds far above the root's incarnation, and rounds of an earlier incarnation. The latter may have a
  * higher term than the current incarnation: with a third root's term in between, the three would replace each other
  * forever. */
-static bool is_possible(const struct broadcast_tree *tr, const struct beacon *b)
+static bool is_plausible(const struct broadcast_tree *tr, const struct beacon *b)
 {
     const struct member *m = members_get(tr->core->members, &b->root);
     uint64_t incarnation = incarnation_of(b->round);
     return !ulid_equal(&b->root, &tr->core->self) && core_alive(tr->core, &b->root) &&
            incarnation >= m->incarnation && incarnation <= m->incarnation + INCARNATIONS_AHEAD &&
-           !is_outlived(tr, b);
+           !is_superseded(tr, b);
 }
 
 /* Whether the beacon's root wins against the current root, when both are alive. */
-static bool outranks(const struct broadcast_tree *tr, const struct beacon *b)
+static bool outranks_root(const struct broadcast_tree *tr, const struct beacon *b)
 {
     return b->term > tr->term || (b->term == tr->term && ulid_compare(&b->root, &tr->root) < 0);
 }
 
-static void hear(struct broadcast_tree *tr, struct turn *t, int slot, const struct beacon *b)
+static void handle_beacon(struct broadcast_tree *tr, struct turn *t, int slot,
+                          const struct beacon *b)
 {
     bool other = !ulid_equal(&b->root, &tr->root);
-    if (!is_possible(tr, b))
+    if (!is_plausible(tr, b))
         return;
     if (other) {
-        if (is_lost(tr, t) || outranks(tr, b))
-            adopt(tr, t, &b->root, b->round);
+        if (is_root_lost(tr, t) || outranks_root(tr, b))
+            adopt_round(tr, t, &b->root, b->round);
     } else if (b->round > tr->round) {
         if (slot == tr->parent || tr->distance_us == BROADCAST_TREE_FAR)
-            adopt(tr, t, &b->root, b->round);
+            adopt_round(tr, t, &b->root, b->round);
         else if (tr->choose_us == KITH_NEVER)
             tr->choose_us = t->now_us + PARENT_GRACE + tr->core->allowance_us / 4;
     } else if (b->round == tr->round) {
-        improve(tr, t, slot);
+        try_shorter_path(tr, t, slot);
     }
 }
 
@@ -354,29 +356,29 @@ bool broadcast_tree_receive(struct broadcast_tree *tr, struct turn *t, const str
     if (slot == tr->parent && (h->child || h->distance_us == BROADCAST_TREE_FAR))
         lose_parent(tr, t);
     else
-        hear(tr, t, slot, &b);
+        handle_beacon(tr, t, slot, &b);
     return true;
 }
 
 /* ---- links ---- */
 
-void broadcast_tree_gone(struct broadcast_tree *tr, struct turn *t, int slot)
+void broadcast_tree_link_down(struct broadcast_tree *tr, struct turn *t, int slot)
 {
     tr->hops[slot] = (struct broadcast_tree_hop){0};
     if (slot == tr->parent)
         lose_parent(tr, t);
 }
 
-void broadcast_tree_made(struct broadcast_tree *tr, struct turn *t, int slot)
+void broadcast_tree_link_up(struct broadcast_tree *tr, struct turn *t, int slot)
 {
     tr->hops[slot] = (struct broadcast_tree_hop){0};
     if (!ulid_is_zero(&tr->root))
-        tell(tr, t, slot);
+        send_beacon(tr, t, slot);
 }
 
 /* ---- time ---- */
 
-static bool is_lowest(const struct broadcast_tree *tr)
+static bool has_lowest_id(const struct broadcast_tree *tr)
 {
     const struct member *m = members_first(tr->core->members);
     for (; m && ulid_compare(&m->id, &tr->core->self) < 0; m = members_next(tr->core->members, m)) {
@@ -391,17 +393,17 @@ void broadcast_tree_time(struct broadcast_tree *tr, struct turn *t)
     if (t->now_us >= tr->choose_us) {
         /* Also if the neighbour with the new round has lost its path since. */
         tr->choose_us = KITH_NEVER;
-        adopt(tr, t, &tr->root, newest_round(tr));
+        adopt_round(tr, t, &tr->root, newest_round(tr));
     }
     if (t->now_us >= tr->publish_us)
-        publish(tr, t);
+        publish_beacon(tr, t);
     if (t->now_us < tr->beacon_us)
         return;
     tr->beacon_us = t->now_us + BROADCAST_TREE_ROUND;
     if (ulid_equal(&tr->root, &tr->core->self))
         begin_round(tr, t);
-    else if (is_lost(tr, t) && is_lowest(tr))
-        take_over(tr, t, /* named= */ false);
+    else if (is_root_lost(tr, t) && has_lowest_id(tr))
+        become_root(tr, t, /* inherited= */ false);
 }
 
 kith_time broadcast_tree_deadline(const struct broadcast_tree *tr)

@@ -55,15 +55,15 @@ struct broadcast_tree {
     struct ulid heir; /* the root's designated successor, or zero */
     uint32_t term;
     uint64_t round;
-    uint64_t distance_us; /* BROADCAST_TREE_FAR: no path; `parent` only carries payloads */
-    uint64_t told_us;     /* the smallest distance that was published in this round */
-    bool named;           /* became the root as the previous root's heir */
-    uint32_t begun;       /* consecutive rounds as the root */
-    int parent;           /* neighbour slot; -1 for the root, or if there is no parent */
-    kith_time round_us;   /* when the current round was adopted */
-    kith_time choose_us;  /* deadline for the parent's beacon of a new round, or KITH_NEVER */
-    kith_time beacon_us;  /* next round, or next check whether to become the root */
-    kith_time publish_us; /* time of a deferred beacon, or KITH_NEVER */
+    uint64_t distance_us;   /* BROADCAST_TREE_FAR: no path; `parent` only carries payloads */
+    uint64_t advertised_us; /* the smallest distance that was published in this round */
+    bool inherited;         /* became the root as the previous root's heir */
+    uint32_t root_rounds;   /* consecutive rounds as the root */
+    int parent;             /* neighbour slot; -1 for the root, or if there is no parent */
+    kith_time round_us;     /* when the current round was adopted */
+    kith_time choose_us;    /* deadline for the parent's beacon of a new round, or KITH_NEVER */
+    kith_time beacon_us;    /* next round, or next check whether to become the root */
+    kith_time publish_us;   /* time of a deferred beacon, or KITH_NEVER */
 };
 
 void broadcast_tree_init(struct broadcast_tree *tr, struct core *core,
@@ -72,8 +72,8 @@ void broadcast_tree_start(struct broadcast_tree *tr, struct turn *t);
 void broadcast_tree_stop(struct broadcast_tree *tr);
 
 /* Call when a slot loses or gains its neighbour. */
-void broadcast_tree_gone(struct broadcast_tree *tr, struct turn *t, int slot);
-void broadcast_tree_made(struct broadcast_tree *tr, struct turn *t, int slot);
+void broadcast_tree_link_down(struct broadcast_tree *tr, struct turn *t, int slot);
+void broadcast_tree_link_up(struct broadcast_tree *tr, struct turn *t, int slot);
 
 /* Handles `beacon` and `prune` from the neighbour in this slot. Returns false for other kinds. */
 bool broadcast_tree_receive(struct broadcast_tree *tr, struct turn *t, const struct incoming *in,

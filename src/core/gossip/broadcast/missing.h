@@ -20,8 +20,8 @@
 
 struct missing_cast {
     struct cast_id id;
-    uint32_t announced, asked; /* bitmasks of neighbour slots */
-    kith_time since_us;        /* the first announcement */
+    uint32_t announced, requested; /* bitmasks of neighbour slots */
+    kith_time since_us;            /* the first announcement */
     kith_time due_us;
     uint32_t pulls;
 };
@@ -39,13 +39,13 @@ struct missing_cast *missing_find(struct missing *m, const struct cast_id *id);
 /* Records that the neighbour in `slot` announced the broadcast. Returns false if the table is full. */
 bool missing_add(struct missing *m, const struct cast_id *id, int slot, kith_time now_us,
                  kith_time due_us);
-void missing_drop(struct missing *m, struct missing_cast *l);
+void missing_drop(struct missing *m, struct missing_cast *item);
 /* Records that the tree delivered a broadcast `lag_us` after its announcement. */
-void missing_saw_lag(struct missing *m, kith_time lag_us, kith_time now_us);
+void missing_record_lag(struct missing *m, kith_time lag_us, kith_time now_us);
 /* Pulls the broadcasts that are due, with one `graft` frame per neighbour. */
 void missing_pull(struct missing *m, struct core *core, const struct neighbours *links,
                   struct turn *t);
 /* Call when the slot loses its neighbour. */
-void missing_gone(struct missing *m, int slot);
+void missing_link_down(struct missing *m, int slot);
 
 #endif

@@ -7,9 +7,9 @@
 
 struct origin {
     struct ulid id;
-    uint64_t first, top;           /* the first number that arrived, and the highest */
-    uint64_t seen;                 /* bit i is set if top - i was seen */
-    struct origin *before, *after; /* LRU list */
+    uint64_t first, top;        /* the first number that arrived, and the highest */
+    uint64_t seen;              /* bit i is set if top - i was seen */
+    struct origin *prev, *next; /* LRU list */
     TREE_ENTRY(origin) by_id;
 };
 
@@ -27,24 +27,24 @@ static struct origin *find_origin(const struct origins *s, const struct ulid *id
     return TREE_FIND(origin_tree, &tree, &search);
 }
 
-static void take_out(struct origins *s, struct origin *o)
+static void lru_remove(struct origins *s, struct origin *o)
 {
-    *(o->before ? &o->before->after : &s->quietest) = o->after;
-    *(o->after ? &o->after->before : &s->latest) = o->before;
+    *(o->prev ? &o->prev->next : &s->oldest) = o->next;
+    *(o->next ? &o->next->prev : &s->latest) = o->prev;
 }
 
-static void put_last(struct origins *s, struct origin *o)
+static void lru_append(struct origins *s, struct origin *o)
 {
-    o->before = s->latest;
-    o->after = NULL;
-    *(s->latest ? &s->latest->after : &s->quietest) = o;
+    o->prev = s->latest;
+    o->next = NULL;
+    *(s->latest ? &s->latest->next : &s->oldest) = o;
     s->latest = o;
 }
 
-static void give_up_quietest(struct origins *s)
+static void evict_oldest(struct origins *s)
 {
-    struct origin *o = s->quietest;
-    take_out(s, o);
+    struct origin *o = s->oldest;
+    lru_remove(s, o);
     TREE_REMOVE(origin_tree, &s->tree, o);
     mem_free(o);
     s->n--;
@@ -53,11 +53,11 @@ static void give_up_quietest(struct origins *s)
 static struct origin *add_origin(struct origins *s, const struct cast_id *first)
 {
     if (s->n == ORIGINS_MAX)
-        give_up_quietest(s);
+        evict_oldest(s);
     struct origin *o = mem_alloc(sizeof(*o));
     *o = (struct origin){.id = first->origin, .first = first->seq, .top = first->seq, .seen = 1};
     TREE_INSERT(origin_tree, &s->tree, o);
-    put_last(s, o);
+    lru_append(s, o);
     s->n++;
     return o;
 }
@@ -94,8 +94,8 @@ void origins_mark(struct origins *s, const struct cast_id *id)
     } else if (o->top - id->seq < WINDOW) {
         o->seen |= UINT64_C(1) << (o->top - id->seq);
     }
-    take_out(s, o);
-    put_last(s, o);
+    lru_remove(s, o);
+    lru_append(s, o);
 }
 
 void origins_deinit(struct origins *s)

@@ -18,7 +18,7 @@ TREE_HEAD(origin_tree, origin);
 struct origins { /* empty when zeroed */
     struct origin_tree tree;
     uint32_t n;
-    struct origin *quietest, *latest; /* ends of the LRU list */
+    struct origin *oldest, *latest; /* ends of the LRU list */
 };
 
 void origins_deinit(struct origins *s); /* leaves it empty and reusable */

@@ -38,16 +38,16 @@ void overlay_free(struct overlay *o);
 /* A member's row or state changed. */
 void overlay_member(struct overlay *o, struct turn *t, const struct ulid *id);
 /* The member that owns this PUB address, or NULL if this peer is not subscribed to it. */
-const struct ulid *overlay_whose(const struct overlay *o, struct bytes pub_uri);
+const struct ulid *overlay_publisher(const struct overlay *o, struct bytes pub_uri);
 
 /* Call for each authenticated frame from a member. */
-void overlay_heard(struct overlay *o, struct turn *t, const struct ulid *from);
+void overlay_on_frame(struct overlay *o, struct turn *t, const struct ulid *from);
 void overlay_link(struct overlay *o, struct turn *t, const struct event_link *link);
 /* Handles `rows` and the messages of proto/overlay.toml. Returns false for other kinds. */
 bool overlay_receive(struct overlay *o, struct turn *t, const struct incoming *in);
 /* Call for each changed row. Relays the row to peers that may not have it. `member_changed`: the row changed a
  * member. */
-void overlay_changed(struct overlay *o, struct turn *t, const struct row *row, bool moved);
+void overlay_changed(struct overlay *o, struct turn *t, const struct row *row, bool member_changed);
 void overlay_broadcast(struct overlay *o, struct turn *t, struct bytes rows_payload);
 struct broadcast *overlay_broadcasts(struct overlay *o); /* borrowed */
 
@@ -60,18 +60,18 @@ bool overlay_is_full(const struct overlay *o);
  * and receivers must not forward. */
 size_t overlay_eager(const struct overlay *o, struct ulid *ret, size_t max);
 /* Whether the member is a neighbour in partial view, so that a connection to it is already open. */
-bool overlay_stands(const struct overlay *o, const struct ulid *id);
+bool overlay_is_neighbour(const struct overlay *o, const struct ulid *id);
 /* Sends to one member, on the lane of the message kind. Neighbours already have an open connection. Returns false if
  * the member has no known address. */
 bool overlay_send(struct overlay *o, struct turn *t, const struct ulid *id, enum wire_kind kind,
                   struct bytes payload);
 /* Like overlay_send(), for frequent, short-lived messages. To a neighbour, it uses the connection that the neighbour
  * opened, so that packet loss there does not block payloads. */
-bool overlay_send_aside(struct overlay *o, struct turn *t, const struct ulid *id,
-                        enum wire_kind kind, struct bytes payload);
+bool overlay_send_secondary(struct overlay *o, struct turn *t, const struct ulid *id,
+                            enum wire_kind kind, struct bytes payload);
 
 /* Suppresses publishing while this peer receives nothing from others. */
-void overlay_hush(struct overlay *o, bool hush);
+void overlay_set_muted(struct overlay *o, bool muted);
 
 void overlay_time(struct overlay *o, struct turn *t);
 kith_time overlay_deadline(const struct overlay *o);

@@ -14,52 +14,52 @@
 #define RELAY_GATHER (100 * KITH_MS)
 /* Verdicts also go over this many random probe connections. More paths bypass packet loss, but each extra frame may
  * itself be lost, and then blocks probes and failure reports. */
-#define RELAY_BY_PROBES 10
+#define PROBE_FANOUT 10
 /* Delay for redundant verdicts. Each observer may write a verdict for the same failure. All peers must converge on
  * one row, but that is not urgent, and must not delay the verdicts about other failures. */
-#define RELAY_SETTLED KITH_SEC
+#define REDUNDANT_DELAY KITH_SEC
 /* The connections that carry verdicts to the neighbours: this peer's PUB, those that it opened, or those that the
  * neighbours opened. Under packet loss they are used round robin, to limit head-of-line blocking. */
-enum by { BY_PUB, BY_OWN, BY_THEIRS, BY_N };
+enum verdict_path { VIA_PUB, VIA_OUTBOUND, VIA_INBOUND, VIA_COUNT };
 /* Batching delay for rows sent to newcomers. */
-#define TELL_GATHER (30 * KITH_MS)
+#define NEWCOMER_GATHER (30 * KITH_MS)
 /* A batch of concatenated records. */
-struct pile {
+struct record_batch {
     struct buf records;
     uint32_t *len;
-    uint32_t n, room;
+    uint32_t n, capacity;
 };
 
 struct relay {
     struct core *core;
     const struct neighbours *links;
     struct detect *detect;
-    struct broadcast *spread;
-    bool hush;
-    uint32_t turns;             /* round-robin counter for enum verdict_path */
-    kith_time lingers_until_us; /* see relay_linger() */
-    kith_time relayed_us;       /* when `news` was last flushed */
-    kith_time settled_us;       /* when to flush `redundant`, or KITH_NEVER */
-    kith_time tell_us;          /* when to flush `for_newcomers`, or KITH_NEVER */
-    struct pile news;           /* membership rows to publish */
-    struct pile settled;        /* verdicts that changed no member's state */
-    struct pile pushed;         /* other rows, pushed by a peer in full view */
-    struct pile told;           /* membership rows for newcomers and this peer's seed */
+    struct broadcast *broadcast;
+    bool muted;
+    uint32_t rotation;                 /* round-robin counter for enum verdict_path */
+    kith_time lingers_until_us;        /* see relay_linger() */
+    kith_time relayed_us;              /* when `news` was last flushed */
+    kith_time redundant_at_us;         /* when to flush `redundant`, or KITH_NEVER */
+    kith_time newcomers_at_us;         /* when to flush `for_newcomers`, or KITH_NEVER */
+    struct record_batch news;          /* membership rows to publish */
+    struct record_batch redundant;     /* verdicts that changed no member's state */
+    struct record_batch pushed;        /* other rows, pushed by a peer in full view */
+    struct record_batch for_newcomers; /* membership rows for newcomers and this peer's seed */
 };
 
 struct relay *relay_new(struct core *core, const struct neighbours *links, struct detect *detect,
-                        struct broadcast *spread)
+                        struct broadcast *broadcast)
 {
     struct relay *r = mem_alloc(sizeof(*r));
     r->core = core;
     r->links = links;
     r->detect = detect;
-    r->spread = spread;
-    r->settled_us = r->tell_us = KITH_NEVER;
+    r->broadcast = broadcast;
+    r->redundant_at_us = r->newcomers_at_us = KITH_NEVER;
     return r;
 }
 
-static void pile_deinit(struct pile *p)
+static void record_batch_deinit(struct record_batch *p)
 {
     buf_deinit(&p->records);
     mem_free(p->len);
@@ -67,32 +67,32 @@ static void pile_deinit(struct pile *p)
 
 void relay_free(struct relay *r)
 {
-    pile_deinit(&r->news);
-    pile_deinit(&r->settled);
-    pile_deinit(&r->pushed);
-    pile_deinit(&r->told);
+    record_batch_deinit(&r->news);
+    record_batch_deinit(&r->redundant);
+    record_batch_deinit(&r->pushed);
+    record_batch_deinit(&r->for_newcomers);
     mem_free(r);
 }
 
-static bool about_members(enum table_id table)
+static bool is_membership_table(enum table_id table)
 {
     return table_feeds(table, FEEDS_MEMBERSHIP);
 }
 
-static void pile_add(struct pile *p, struct bytes record, uint32_t max)
+static void record_batch_add(struct record_batch *p, struct bytes record, uint32_t max)
 {
     if (p->n >= max || p->records.len + record.len > RELAY_MAX_BYTES)
         return;
-    if (p->n == p->room) {
-        p->room = p->room ? 2 * p->room : 16;
-        p->len = mem_grow(p->len, p->room, sizeof(*p->len));
+    if (p->n == p->capacity) {
+        p->capacity = p->capacity ? 2 * p->capacity : 16;
+        p->len = mem_grow(p->len, p->capacity, sizeof(*p->len));
     }
     buf_append(&p->records, record.data, record.len);
     p->len[p->n++] = (uint32_t)record.len;
 }
 
 /* Moves the records into `mem`, and empties the batch. */
-static struct rows pile_take(struct pile *p, struct arena *mem)
+static struct rows record_batch_drain(struct record_batch *p, struct arena *mem)
 {
     struct bytes all = arena_bytes(mem, buf_bytes(&p->records));
     struct bytes *records = arena_array(mem, p->n, sizeof(*records));
@@ -108,36 +108,38 @@ static struct rows pile_take(struct pile *p, struct arena *mem)
 }
 
 /* Whether some subscribers of this peer may not be subscribed to a row's source. */
-static bool relays(const struct relay *r, const struct turn *t, bool partial)
+static bool must_relay(const struct relay *r, const struct turn *t, bool partial)
 {
     return partial || t->now_us < r->lingers_until_us;
 }
 
 /* A seed and the newcomers that it admitted forward membership changes to each other. */
-static void tell_later(struct relay *r, struct turn *t, const struct row *row)
+static void queue_for_newcomers(struct relay *r, struct turn *t, const struct row *row)
 {
     bool own = ulid_equal(&row->origin, &r->core->self);
-    bool up = t->now_us < r->core->settles_us && !own && !r->core->by_host;
-    if (!up && !newcomers_any(&r->core->guests, t->now_us))
+    bool to_seed = t->now_us < r->core->settles_us && !own && !r->core->from_seed;
+    if (!to_seed && !newcomers_any(&r->core->newcomers, t->now_us))
         return;
-    pile_add(&r->told, row->record, RELAY_MAX);
-    r->tell_us = kith_time_min(r->tell_us, t->now_us + TELL_GATHER);
+    record_batch_add(&r->for_newcomers, row->record, RELAY_MAX);
+    r->newcomers_at_us = kith_time_min(r->newcomers_at_us, t->now_us + NEWCOMER_GATHER);
 }
 
-void relay_changed(struct relay *r, struct turn *t, const struct row *row, bool moved, bool partial)
+void relay_changed(struct relay *r, struct turn *t, const struct row *row, bool member_changed,
+                   bool partial)
 {
-    if (about_members(row->table))
-        tell_later(r, t, row);
+    if (is_membership_table(row->table))
+        queue_for_newcomers(r, t, row);
     if (ulid_equal(&row->origin, &r->core->self))
         return;
-    if (row->table == TABLE_ID_VERDICT && !moved && relays(r, t, partial)) {
-        pile_add(&r->settled, row->record, RELAY_MAX);
-        r->settled_us = kith_time_min(r->settled_us, t->now_us + RELAY_SETTLED);
-    } else if (about_members(row->table)) {
-        if (relays(r, t, partial) || r->core->directed)
-            pile_add(&r->news, row->record, relays(r, t, partial) ? RELAY_NEWS_MAX : RELAY_MAX);
+    if (row->table == TABLE_ID_VERDICT && !member_changed && must_relay(r, t, partial)) {
+        record_batch_add(&r->redundant, row->record, RELAY_MAX);
+        r->redundant_at_us = kith_time_min(r->redundant_at_us, t->now_us + REDUNDANT_DELAY);
+    } else if (is_membership_table(row->table)) {
+        if (must_relay(r, t, partial) || r->core->unicast)
+            record_batch_add(&r->news, row->record,
+                             must_relay(r, t, partial) ? RELAY_NEWS_MAX : RELAY_MAX);
     } else if (partial && r->core->pushed) {
-        pile_add(&r->pushed, row->record, RELAY_MAX);
+        record_batch_add(&r->pushed, row->record, RELAY_MAX);
     }
 }
 
@@ -159,23 +161,24 @@ static enum table_id table_of(struct bytes record)
     return table;
 }
 
-static void tell_neighbours(const struct relay *r, struct turn *t, enum by by, struct bytes news)
+static void send_to_neighbours(const struct relay *r, struct turn *t, enum verdict_path path,
+                               struct bytes news)
 {
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
         if (!neighbours_has(r->links, i))
             continue;
-        if (by == BY_OWN)
+        if (path == VIA_OUTBOUND)
             neighbours_send(r->links, t, i, WIRE_NEWS, news);
         else
-            neighbours_send_aside(r->links, t, i, WIRE_NEWS, news);
+            neighbours_send_reverse(r->links, t, i, WIRE_NEWS, news);
     }
 }
 
 /* Publishes to all neighbours. Verdicts also go over probe connections. */
 static void publish_news(struct relay *r, struct turn *t, const struct rows *rows, bool partial)
 {
-    bool in_turn = partial && core_sees_loss(r->core);
-    enum by by = in_turn ? (enum by)(r->turns++ % BY_N) : BY_PUB;
+    bool rotate = partial && core_sees_loss(r->core);
+    enum verdict_path path = rotate ? (enum verdict_path)(r->rotation++ % VIA_COUNT) : VIA_PUB;
     struct arena mem = {0};
     struct bytes *others = arena_array(&mem, rows->records_n, sizeof(*others));
     struct bytes verdicts[RELAY_NEWS_MAX];
@@ -188,15 +191,15 @@ static void publish_news(struct relay *r, struct turn *t, const struct rows *row
         else
             others[rest.records_n++] = rows->records[i];
     }
-    if (by == BY_PUB)
+    if (path == VIA_PUB)
         publish_rows(t, rows);
     else if (rest.records_n > 0)
         publish_rows(t, &rest);
-    if (news.records_n > 0 && relays(r, t, partial)) {
+    if (news.records_n > 0 && must_relay(r, t, partial)) {
         news_encode(&payload, &news);
-        if (by != BY_PUB)
-            tell_neighbours(r, t, by, buf_bytes(&payload));
-        detect_tell_some(r->detect, t, WIRE_NEWS, buf_bytes(&payload), RELAY_BY_PROBES);
+        if (path != VIA_PUB)
+            send_to_neighbours(r, t, path, buf_bytes(&payload));
+        detect_send_random(r->detect, t, WIRE_NEWS, buf_bytes(&payload), PROBE_FANOUT);
     }
     buf_deinit(&payload);
     arena_deinit(&mem);
@@ -206,20 +209,20 @@ static void publish_news(struct relay *r, struct turn *t, const struct rows *row
 static void broadcast_partial(struct relay *r, struct turn *t, const struct rows *all,
                               struct arena *mem)
 {
-    struct bytes *small = arena_array(mem, all->records_n, sizeof(*small));
+    struct bytes *membership = arena_array(mem, all->records_n, sizeof(*membership));
     struct bytes *rest = arena_array(mem, all->records_n, sizeof(*rest));
-    struct rows news = {.records = small};
+    struct rows news = {.records = membership};
     uint32_t rest_n = 0;
     for (uint32_t i = 0; i < all->records_n; i++) {
-        if (about_members(table_of(all->records[i])))
-            small[news.records_n++] = all->records[i];
+        if (is_membership_table(table_of(all->records[i])))
+            membership[news.records_n++] = all->records[i];
         else
             rest[rest_n++] = all->records[i];
     }
     if (news.records_n > 0)
         publish_news(r, t, &news, /* partial= */ true);
     if (rest_n > 0)
-        broadcast_say(r->spread, t, rest, rest_n);
+        broadcast_originate(r->broadcast, t, rest, rest_n);
 }
 
 void relay_broadcast(struct relay *r, struct turn *t, struct bytes rows_payload, bool partial)
@@ -227,7 +230,7 @@ void relay_broadcast(struct relay *r, struct turn *t, struct bytes rows_payload,
     struct arena mem = {0};
     struct rows rows;
     struct wire_error err;
-    if (r->hush) {
+    if (r->muted) {
         r->core->counts.broadcasts_kept++;
         return;
     }
@@ -239,51 +242,52 @@ void relay_broadcast(struct relay *r, struct turn *t, struct bytes rows_payload,
     arena_deinit(&mem);
 }
 
-static void pass_on(struct relay *r, struct turn *t, bool partial)
+static void flush_rows(struct relay *r, struct turn *t, bool partial)
 {
     struct arena mem = {0};
-    struct rows news = pile_take(&r->news, &mem), pushed = pile_take(&r->pushed, &mem);
+    struct rows news = record_batch_drain(&r->news, &mem),
+                pushed = record_batch_drain(&r->pushed, &mem);
     r->relayed_us = t->now_us;
     r->core->counts.rows_relayed += news.records_n + pushed.records_n;
-    if (r->hush)
+    if (r->muted)
         r->core->counts.broadcasts_kept++;
     else {
         r->core->counts.broadcasts++;
         if (news.records_n > 0)
             publish_news(r, t, &news, partial);
         if (pushed.records_n > 0)
-            broadcast_say(r->spread, t, pushed.records, pushed.records_n);
+            broadcast_originate(r->broadcast, t, pushed.records, pushed.records_n);
     }
     arena_deinit(&mem);
 }
 
-static void pass_on_settled(struct relay *r, struct turn *t)
+static void flush_redundant(struct relay *r, struct turn *t)
 {
     struct arena mem = {0};
-    struct rows rows = pile_take(&r->settled, &mem);
-    r->settled_us = KITH_NEVER;
-    if (!r->hush && rows.records_n > 0)
+    struct rows rows = record_batch_drain(&r->redundant, &mem);
+    r->redundant_at_us = KITH_NEVER;
+    if (!r->muted && rows.records_n > 0)
         publish_rows(t, &rows);
     arena_deinit(&mem);
 }
 
 /* The batch may echo rows back to the seed that sent them. That is harmless, and costs only a few frames. */
-static void tell_now(struct relay *r, struct turn *t)
+static void flush_newcomers(struct relay *r, struct turn *t)
 {
     struct arena mem = {0};
-    struct rows rows = pile_take(&r->told, &mem);
+    struct rows rows = record_batch_drain(&r->for_newcomers, &mem);
     struct buf payload = {0};
-    r->tell_us = KITH_NEVER;
+    r->newcomers_at_us = KITH_NEVER;
     rows_encode(&payload, &rows);
     bool settling = t->now_us < r->core->settles_us;
-    struct bytes host = settling ? buf_bytes(&r->core->host) : (struct bytes){0};
-    if (!r->hush)
-        newcomers_tell(&r->core->guests, t, buf_bytes(&payload), host);
+    struct bytes seed_uri = settling ? buf_bytes(&r->core->seed_uri) : (struct bytes){0};
+    if (!r->muted)
+        newcomers_send(&r->core->newcomers, t, buf_bytes(&payload), seed_uri);
     buf_deinit(&payload);
     arena_deinit(&mem);
 }
 
-static kith_time pass_on_at(const struct relay *r)
+static kith_time flush_deadline(const struct relay *r)
 {
     if (r->pushed.n > 0)
         return 0;
@@ -295,22 +299,22 @@ void relay_linger(struct relay *r, kith_time until_us)
     r->lingers_until_us = until_us;
 }
 
-void relay_hush(struct relay *r, bool hush)
+void relay_set_muted(struct relay *r, bool muted)
 {
-    r->hush = hush;
+    r->muted = muted;
 }
 
 void relay_time(struct relay *r, struct turn *t, bool partial)
 {
-    if (t->now_us >= r->tell_us)
-        tell_now(r, t);
-    if (t->now_us >= pass_on_at(r))
-        pass_on(r, t, partial);
-    if (t->now_us >= r->settled_us)
-        pass_on_settled(r, t);
+    if (t->now_us >= r->newcomers_at_us)
+        flush_newcomers(r, t);
+    if (t->now_us >= flush_deadline(r))
+        flush_rows(r, t, partial);
+    if (t->now_us >= r->redundant_at_us)
+        flush_redundant(r, t);
 }
 
 kith_time relay_deadline(const struct relay *r)
 {
-    return kith_time_min(kith_time_min(pass_on_at(r), r->settled_us), r->tell_us);
+    return kith_time_min(kith_time_min(flush_deadline(r), r->redundant_at_us), r->newcomers_at_us);
 }

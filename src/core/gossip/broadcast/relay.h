@@ -19,11 +19,11 @@ struct relay;
 
 /* All arguments are borrowed for the relay's lifetime. */
 struct relay *relay_new(struct core *core, const struct neighbours *links, struct detect *detect,
-                        struct broadcast *spread);
+                        struct broadcast *broadcast);
 void relay_free(struct relay *r);
 
 /* Call for each changed row. `member_changed`: the row changed a member. */
-void relay_changed(struct relay *r, struct turn *t, const struct row *row, bool moved,
+void relay_changed(struct relay *r, struct turn *t, const struct row *row, bool member_changed,
                    bool partial);
 /* Broadcasts this peer's own changes, given as a `rows` payload. */
 void relay_broadcast(struct relay *r, struct turn *t, struct bytes rows_payload, bool partial);
@@ -31,7 +31,7 @@ void relay_broadcast(struct relay *r, struct turn *t, struct bytes rows_payload,
  * switch later. */
 void relay_linger(struct relay *r, kith_time until_us);
 /* Suppresses all sending while this peer receives nothing from others. */
-void relay_hush(struct relay *r, bool hush);
+void relay_set_muted(struct relay *r, bool muted);
 
 void relay_time(struct relay *r, struct turn *t, bool partial);
 kith_time relay_deadline(const struct relay *r);

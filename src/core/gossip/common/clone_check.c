@@ -6,9 +6,9 @@
 struct known {
     struct ulid id;
     uint64_t incarnation;
-    struct ulid boot;   /* from the row with the highest incarnation */
-    struct ulid former; /* the boot before that, or zero */
-    struct ulid banned; /* the clone's boot, or zero */
+    struct ulid boot;     /* from the row with the highest incarnation */
+    struct ulid previous; /* the boot before that, or zero */
+    struct ulid banned;   /* the clone's boot, or zero */
     TREE_ENTRY(known) by_id;
 };
 
@@ -39,7 +39,7 @@ void clone_check_free(struct clone_check *b)
     mem_free(b);
 }
 
-static struct known *get(const struct clone_check *b, const struct ulid *id)
+static struct known *find_node(const struct clone_check *b, const struct ulid *id)
 {
     struct known key = {.id = *id};
     /* Copy the head, because TREE_FIND takes a non-const tree. */
@@ -50,7 +50,7 @@ static struct known *get(const struct clone_check *b, const struct ulid *id)
 bool clone_check_row(struct clone_check *b, const struct ulid *id, uint64_t incarnation,
                      const struct ulid *boot)
 {
-    struct known *k = get(b, id);
+    struct known *k = find_node(b, id);
     if (!k) {
         k = mem_alloc(sizeof(*k));
         *k = (struct known){.id = *id, .incarnation = incarnation, .boot = *boot};
@@ -62,12 +62,12 @@ bool clone_check_row(struct clone_check *b, const struct ulid *id, uint64_t inca
     k->incarnation = incarnation;
     if (ulid_equal(boot, &k->boot))
         return false;
-    bool proof = ulid_equal(boot, &k->former);
-    k->former = k->boot;
+    bool is_clone = ulid_equal(boot, &k->previous);
+    k->previous = k->boot;
     k->boot = *boot;
-    if (!proof)
+    if (!is_clone)
         return false;
-    struct ulid later = ulid_compare(&k->former, boot) > 0 ? k->former : *boot;
+    struct ulid later = ulid_compare(&k->previous, boot) > 0 ? k->previous : *boot;
     bool fresh = !ulid_equal(&later, &k->banned);
     k->banned = later;
     return fresh;
@@ -75,6 +75,6 @@ bool clone_check_row(struct clone_check *b, const struct ulid *id, uint64_t inca
 
 bool clone_check_banned(const struct clone_check *b, const struct ulid *id, const struct ulid *boot)
 {
-    const struct known *k = get(b, id);
+    const struct known *k = find_node(b, id);
     return k && ulid_equal(&k->banned, boot) && !ulid_is_zero(boot);
 }

@@ -7,7 +7,7 @@
 struct neighbour {
     struct ulid id;
     TREE_ENTRY(neighbour) by_id;
-    struct coord place; /* as last reported */
+    struct coord coord; /* as last reported */
     kith_time samples_us[COORDINATES_SAMPLES];
     uint32_t samples_n; /* total recorded */
     uint32_t probes;    /* total sent */
@@ -23,11 +23,11 @@ TREE_DEFINE(neighbour_tree, neighbour, by_id, compare_id)
 
 struct coordinates {
     const struct ulid *self;
-    struct vivaldi_self place;
+    struct vivaldi_self coord;
     struct neighbour_tree neighbours;
-    uint32_t measured;    /* number of updates of `coord` */
-    kith_time typical_us; /* round trip, smoothed over all neighbours */
-    struct coord told;    /* contents of this peer's row */
+    uint32_t measured;      /* number of updates of `coord` */
+    kith_time typical_us;   /* round trip, smoothed over all neighbours */
+    struct coord published; /* contents of this peer's row */
     /* Earliest next row write; KITH_NEVER until there are enough measurements. */
     kith_time row_at_us;
     kith_time row_gap_us;
@@ -39,11 +39,11 @@ struct coordinates *coordinates_new(const struct ulid *self)
     a->self = self;
     a->row_at_us = KITH_NEVER;
     a->row_gap_us = COORDINATES_ROW_FIRST;
-    vivaldi_init(&a->place);
+    vivaldi_init(&a->coord);
     return a;
 }
 
-static void forget(struct coordinates *a, struct neighbour *n)
+static void remove_neighbour(struct coordinates *a, struct neighbour *n)
 {
     TREE_REMOVE(neighbour_tree, &a->neighbours, n);
     mem_free(n);
@@ -53,20 +53,21 @@ void coordinates_free(struct coordinates *a)
 {
     struct neighbour *n, *next;
     TREE_FOREACH_SAFE(n, neighbour_tree, &a->neighbours, next)
-    forget(a, n);
+    remove_neighbour(a, n);
     mem_free(a);
 }
 
-static struct neighbour *find(const struct coordinates *a, const struct ulid *id)
+static struct neighbour *find_neighbour(const struct coordinates *a, const struct ulid *id)
 {
     struct neighbour key = {.id = *id};
     struct neighbour_tree tree = a->neighbours;
     return TREE_FIND(neighbour_tree, &tree, &key);
 }
 
-static struct neighbour *get(struct coordinates *a, const struct turn *t, const struct ulid *id)
+static struct neighbour *touch_neighbour(struct coordinates *a, const struct turn *t,
+                                         const struct ulid *id)
 {
-    struct neighbour *n = find(a, id);
+    struct neighbour *n = find_neighbour(a, id);
     if (!n) {
         n = mem_alloc(sizeof(*n));
         n->id = *id;
@@ -77,7 +78,7 @@ static struct neighbour *get(struct coordinates *a, const struct turn *t, const 
 }
 
 /* The lower median of the latest samples; 0 if there are none. */
-static kith_time median(const struct neighbour *n)
+static kith_time median_rtt_us(const struct neighbour *n)
 {
     kith_time sorted_us[COORDINATES_SAMPLES];
     uint32_t count = n->samples_n < COORDINATES_SAMPLES ? n->samples_n : COORDINATES_SAMPLES;
@@ -90,55 +91,55 @@ static kith_time median(const struct neighbour *n)
     return count > 0 ? sorted_us[(count - 1) / 2] : 0;
 }
 
-static void learn(struct coordinates *a, struct turn *t, const struct coord *there,
-                  kith_time rtt_us)
+static void update_position(struct coordinates *a, struct turn *t, const struct coord *remote,
+                            kith_time rtt_us)
 {
-    vivaldi_update(&a->place, there, rtt_us, t->rng);
+    vivaldi_update(&a->coord, remote, rtt_us, t->rng);
     a->typical_us += (rtt_us - a->typical_us) / (a->measured < COORDINATES_SETTLED ? 2 : 16);
     a->measured++;
 }
 
-void coordinates_probe(struct coordinates *a, struct turn *t, const struct ulid *to,
-                       struct probe *p)
+void coordinates_fill_probe(struct coordinates *a, struct turn *t, const struct ulid *to,
+                            struct probe *p)
 {
-    struct neighbour *n = get(a, t, to);
+    struct neighbour *n = touch_neighbour(a, t, to);
     if (n->probes++ >= COORDINATES_EAGER && n->probes % COORDINATES_EVERY != 0)
         return;
-    p->coord = vivaldi_told(&a->place);
-    p->rtt_us = (uint64_t)median(n);
+    p->coord = vivaldi_to_coord(&a->coord);
+    p->rtt_us = (uint64_t)median_rtt_us(n);
 }
 
-void coordinates_answered(struct coordinates *a, struct turn *t, const struct ulid *from,
-                          const struct probe_ack *ack, kith_time rtt_us)
+void coordinates_on_ack(struct coordinates *a, struct turn *t, const struct ulid *from,
+                        const struct probe_ack *ack, kith_time rtt_us)
 {
-    struct neighbour *n = get(a, t, from);
+    struct neighbour *n = touch_neighbour(a, t, from);
     n->samples_us[n->samples_n++ % COORDINATES_SAMPLES] = rtt_us;
     if (!vivaldi_is_known(&ack->coord))
         return;
-    n->place = ack->coord;
-    learn(a, t, &n->place, median(n));
+    n->coord = ack->coord;
+    update_position(a, t, &n->coord, median_rtt_us(n));
 }
 
-void coordinates_probed(struct coordinates *a, struct turn *t, const struct ulid *from,
-                        const struct probe *p, struct probe_ack *ack)
+void coordinates_on_probe(struct coordinates *a, struct turn *t, const struct ulid *from,
+                          const struct probe *p, struct probe_ack *ack)
 {
     if (!vivaldi_is_known(&p->coord) || ulid_is_zero(from))
         return;
-    struct neighbour *n = get(a, t, from);
-    n->place = p->coord;
+    struct neighbour *n = touch_neighbour(a, t, from);
+    n->coord = p->coord;
     if (p->rtt_us > 0 && p->rtt_us <= VIVALDI_RTT_MAX)
-        learn(a, t, &n->place, (kith_time)p->rtt_us);
-    ack->coord = vivaldi_told(&a->place);
+        update_position(a, t, &n->coord, (kith_time)p->rtt_us);
+    ack->coord = vivaldi_to_coord(&a->coord);
 }
 
-static bool is_news(const struct coordinates *a, const struct coord *now)
+static bool has_moved_enough(const struct coordinates *a, const struct coord *now)
 {
-    if (!vivaldi_is_known(&a->told))
+    if (!vivaldi_is_known(&a->published))
         return true;
     uint64_t bound_us = (uint64_t)a->typical_us / 8;
     if (bound_us < COORDINATES_MOVE_MIN_US)
         bound_us = COORDINATES_MOVE_MIN_US;
-    return vivaldi_moved_us(&a->told, now) > bound_us;
+    return vivaldi_moved_us(&a->published, now) > bound_us;
 }
 
 static void write_row(struct coordinates *a, struct turn *t, const struct coord *now)
@@ -147,31 +148,31 @@ static void write_row(struct coordinates *a, struct turn *t, const struct coord 
     coord_encode(&value, now);
     if (state_put(t->state, TABLE_ID_COORD, ulid_bytes(a->self), buf_bytes(&value),
                   /* major= */ 0, /* expires_ms= */ 0) == 0)
-        a->told = *now;
+        a->published = *now;
     buf_deinit(&value);
 }
 
 void coordinates_time(struct coordinates *a, struct turn *t, size_t alive, bool loss)
 {
     kith_time all_us = (kith_time)alive * COORDINATES_ROWS_APART;
-    kith_time share_us = all_us > COORDINATES_ROWS_SPREAD ? all_us : COORDINATES_ROWS_SPREAD;
+    kith_time interval_us = all_us > COORDINATES_ROWS_SPREAD ? all_us : COORDINATES_ROWS_SPREAD;
     if (a->row_at_us == KITH_NEVER && a->measured >= COORDINATES_SETTLED)
-        a->row_at_us = t->now_us + (kith_time)rng_below(t->rng, (uint64_t)share_us + 1);
+        a->row_at_us = t->now_us + (kith_time)rng_below(t->rng, (uint64_t)interval_us + 1);
     if (t->now_us < a->row_at_us)
         return;
     struct neighbour *n, *next;
     TREE_FOREACH_SAFE(n, neighbour_tree, &a->neighbours, next)
     {
         if (t->now_us - n->seen_us > COORDINATES_FORGET)
-            forget(a, n);
+            remove_neighbour(a, n);
     }
-    struct coord now = vivaldi_told(&a->place);
+    struct coord now = vivaldi_to_coord(&a->coord);
     kith_time wait_us = COORDINATES_ROW_FIRST;
     if (loss && all_us > COORDINATES_ROW_FIRST && rng_below(t->rng, COORDINATES_ROWS_LOSS) != 0) {
-        wait_us = share_us;
-    } else if (is_news(a, &now)) {
+        wait_us = interval_us;
+    } else if (has_moved_enough(a, &now)) {
         write_row(a, t, &now);
-        wait_us = a->row_gap_us > share_us ? a->row_gap_us : share_us;
+        wait_us = a->row_gap_us > interval_us ? a->row_gap_us : interval_us;
         a->row_gap_us = kith_time_min(2 * a->row_gap_us, COORDINATES_ROW_MAX);
     }
     /* Jitter of 25 %, so that peers that started together do not write together. */
@@ -191,31 +192,31 @@ size_t coordinates_peers(const struct coordinates *a,
     struct neighbour *n;
     size_t count = 0;
     TREE_FOREACH (n, neighbour_tree, &tree) {
-        if (count < COORDINATES_PEERS_MAX && vivaldi_is_known(&n->place))
-            ret[count++] = (struct coordinates_peer){n->id, n->place};
+        if (count < COORDINATES_PEERS_MAX && vivaldi_is_known(&n->coord))
+            ret[count++] = (struct coordinates_peer){n->id, n->coord};
     }
     return count;
 }
 
-struct coord coordinates_place(const struct coordinates *a, const struct state *state,
-                               const struct ulid *id)
+struct coord coordinates_get(const struct coordinates *a, const struct state *state,
+                             const struct ulid *id)
 {
-    struct coord place = {0};
+    struct coord coord = {0};
     struct wire_error err;
     if (ulid_equal(id, a->self))
-        return a->measured > 0 ? vivaldi_told(&a->place) : place;
-    const struct neighbour *n = find(a, id);
-    if (n && vivaldi_is_known(&n->place))
-        return n->place;
+        return a->measured > 0 ? vivaldi_to_coord(&a->coord) : coord;
+    const struct neighbour *n = find_neighbour(a, id);
+    if (n && vivaldi_is_known(&n->coord))
+        return n->coord;
     const struct row *row = state_get(state, TABLE_ID_COORD, ulid_bytes(id));
-    if (row && row->value.len > 0 && coord_decode(&place, row->value, /* mem= */ NULL, &err) != 0)
-        place = (struct coord){0};
-    return place;
+    if (row && row->value.len > 0 && coord_decode(&coord, row->value, /* mem= */ NULL, &err) != 0)
+        coord = (struct coord){0};
+    return coord;
 }
 
 uint64_t coordinates_rtt_us(const struct coordinates *a, const struct state *state,
                             const struct ulid *from, const struct ulid *to)
 {
-    struct coord here = coordinates_place(a, state, from), there = coordinates_place(a, state, to);
+    struct coord here = coordinates_get(a, state, from), there = coordinates_get(a, state, to);
     return ulid_equal(from, to) ? 0 : vivaldi_rtt_us(&here, &there);
 }

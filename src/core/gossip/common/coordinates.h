@@ -43,14 +43,14 @@ struct coordinates *coordinates_new(const struct ulid *self); /* borrowed */
 void coordinates_free(struct coordinates *a);
 
 /* Call before sending a probe. Adds the coordinates and the round trip to some probes. */
-void coordinates_probe(struct coordinates *a, struct turn *t, const struct ulid *to,
-                       struct probe *p);
+void coordinates_fill_probe(struct coordinates *a, struct turn *t, const struct ulid *to,
+                            struct probe *p);
 /* Records a probe's ack. `rtt_us` must be positive. */
-void coordinates_answered(struct coordinates *a, struct turn *t, const struct ulid *from,
-                          const struct probe_ack *ack, kith_time rtt_us);
+void coordinates_on_ack(struct coordinates *a, struct turn *t, const struct ulid *from,
+                        const struct probe_ack *ack, kith_time rtt_us);
 /* Processes a received probe. If it carries coordinates, adds this peer's to the ack. */
-void coordinates_probed(struct coordinates *a, struct turn *t, const struct ulid *from,
-                        const struct probe *p, struct probe_ack *ack);
+void coordinates_on_probe(struct coordinates *a, struct turn *t, const struct ulid *from,
+                          const struct probe *p, struct probe_ack *ack);
 
 /* Writes this peer's row when it is due. `alive` is the number of live members, and `loss` is core_sees_loss(). */
 void coordinates_time(struct coordinates *a, struct turn *t, size_t alive, bool loss);
@@ -64,12 +64,12 @@ uint64_t coordinates_rtt_us(const struct coordinates *a, const struct state *sta
 #define COORDINATES_PEERS_MAX 32
 struct coordinates_peer {
     struct ulid id;
-    struct coord place;
+    struct coord coord;
 };
 size_t coordinates_peers(const struct coordinates *a,
                          struct coordinates_peer ret[COORDINATES_PEERS_MAX]);
 /* The latest known coordinates of a peer; zeroed if unknown. */
-struct coord coordinates_place(const struct coordinates *a, const struct state *state,
-                               const struct ulid *id);
+struct coord coordinates_get(const struct coordinates *a, const struct state *state,
+                             const struct ulid *id);
 
 #endif

@@ -3,7 +3,7 @@
 #include "core/state/merge.h"
 
 /* The fraction of late acks that indicates packet loss, in 1/65536. */
-#define LOSS 20000
+#define LOSS_THRESHOLD 20000
 
 struct bytes core_uri(const struct core *c, const struct ulid *id, enum addr_role role)
 {
@@ -26,30 +26,30 @@ bool core_alive(const struct core *c, const struct ulid *id)
     return m && m->row && m->state == MEMBER_STATE_ALIVE;
 }
 
-void core_saw_delay(struct core *c, bool late)
+void core_record_delay(struct core *c, bool late)
 {
     /* EWMA with a weight of 1/32. The scale of 65536 keeps small steps from rounding to zero. */
-    c->late_share += ((late ? 65536 : 0) - c->late_share) / 32;
+    c->late_ratio += ((late ? 65536 : 0) - c->late_ratio) / 32;
 }
 
 bool core_sees_loss(const struct core *c)
 {
-    return c->late_share >= LOSS;
+    return c->late_ratio >= LOSS_THRESHOLD;
 }
 
-size_t core_others(const struct core *c)
+size_t core_count_others(const struct core *c)
 {
     return members_alive(c->members) - core_alive(c, &c->self);
 }
 
-void core_measured(struct core *c, const struct ulid *id, kith_time rtt_us)
+void core_record_rtt(struct core *c, const struct ulid *id, kith_time rtt_us)
 {
     c->trips[c->trips_n++ % CORE_TRIPS] = (struct core_trip){.id = *id, .rtt_us = rtt_us};
 }
 
-const struct member *core_any(const struct core *c, struct turn *t)
+const struct member *core_random_alive(const struct core *c, struct turn *t)
 {
-    return members_draw(c->members, t->rng, &c->self);
+    return members_pick_random(c->members, t->rng, &c->self);
 }
 
 static bool is_dead(const struct core *c, const struct member *m)
@@ -59,7 +59,7 @@ static bool is_dead(const struct core *c, const struct member *m)
 }
 
 /* Uniform choice in two passes: count the dead members, then walk to a random index. */
-const struct member *core_any_dead(const struct core *c, struct turn *t)
+const struct member *core_random_dead(const struct core *c, struct turn *t)
 {
     const struct member *m;
     uint64_t n = 0;
@@ -69,9 +69,9 @@ const struct member *core_any_dead(const struct core *c, struct turn *t)
         n += is_dead(c, m);
     if (n == 0)
         return NULL;
-    uint64_t drawn = rng_below(t->rng, n);
+    uint64_t pick = rng_below(t->rng, n);
     for (m = members_first(c->members); m; m = members_next(c->members, m)) {
-        if (is_dead(c, m) && drawn-- == 0)
+        if (is_dead(c, m) && pick-- == 0)
             return m;
     }
     return NULL;
@@ -80,7 +80,7 @@ const struct member *core_any_dead(const struct core *c, struct turn *t)
 /* From this feature level on, a forgotten host restarts with an incarnation above the verdict's. */
 #define RESTARTS_ABOVE_FROM 4
 
-int core_forget(const struct core *c, struct turn *t, const struct member *m, bool for_good,
+int core_forget(const struct core *c, struct turn *t, const struct member *m, bool permanent,
                 const char *why)
 {
     struct verdict_row verdict = {
@@ -90,12 +90,12 @@ int core_forget(const struct core *c, struct turn *t, const struct member *m, bo
         .reason = bytes_str(why),
         .forgotten = true,
     };
-    const struct row *held = state_get(t->state, TABLE_ID_VERDICT, ulid_bytes(&m->id));
+    const struct row *existing = state_get(t->state, TABLE_ID_VERDICT, ulid_bytes(&m->id));
     /* A later verdict or withdrawal at the member's current incarnation must not replace this verdict. */
     bool above = m->row && m->row->feature >= RESTARTS_ABOVE_FROM;
-    uint64_t major = for_good ? STATE_MAJOR_MAX : m->incarnation + above;
-    if (held && held->version.major > major)
-        major = held->version.major;
+    uint64_t major = permanent ? STATE_MAJOR_MAX : m->incarnation + above;
+    if (existing && existing->version.major > major)
+        major = existing->version.major;
     struct buf value = {0};
     verdict_row_encode(&value, &verdict);
     int result =

@@ -77,9 +77,9 @@ struct core_trip {
 struct core {
     struct members *members; /* borrowed */
     struct sync *sync;       /* borrowed */
-    struct clone_check *boots;
-    struct coordinates *atlas;
-    struct transports *ways;
+    struct clone_check *clone_check;
+    struct coordinates *coordinates;
+    struct transports *transports;
     struct ulid self, boot;
     bool wan, insecure;
     bool member;  /* has joined a cluster: the keys are known and the member row is written */
@@ -88,26 +88,26 @@ struct core {
     kith_time settles_us;
     kith_time settles_latest_us; /* upper limit when further joins postpone settles_us */
     /* The seed that admitted this peer. It is sent membership changes until settles_us. */
-    struct buf host;
-    bool by_host; /* this step's frame came from that seed */
-    struct newcomers guests;
+    struct buf seed_uri;
+    bool from_seed; /* this step's frame came from that seed */
+    struct newcomers newcomers;
     struct first_start first_start; /* membership/first_start.h */
     uint64_t store;                 /* member_row.store */
-    uint64_t anew;      /* stamp of the last verdict that forgot this peer, see rejoin.h */
-    bool begins_anew;   /* all rows must be dropped, and the daemon restarted */
-    bool directed;      /* this step's frame was sent directly, not through a PUB */
-    kith_time heard_us; /* time of the last frame from any other member */
+    uint64_t forgotten_stamp;  /* stamp of the last verdict that forgot this peer, see rejoin.h */
+    bool must_rejoin;          /* all rows must be dropped, and the daemon restarted */
+    bool unicast;              /* this step's frame was sent directly, not through a PUB */
+    kith_time last_contact_us; /* time of the last frame from any other member */
     /* How long this host's threads wait for a CPU, and the resulting extension of timeouts
      * (detector/local_health.h). Without it, an overloaded host would time out on slow responses and retry, which
      * keeps all hosts overloaded. */
     kith_time lag_us, allowance_us;
-    kith_time surge_until_us; /* see gossip_surge() */
-    kith_time well_since_us;  /* since when most probes are acked on time; 0 if they are not */
-    bool pushed;              /* this step's frame was a push of rows */
-    bool fresh;               /* this step's rows are live changes, not repair */
+    kith_time surge_until_us;   /* see gossip_surge() */
+    kith_time healthy_since_us; /* since when most probes are acked on time; 0 if they are not */
+    bool pushed;                /* this step's frame was a push of rows */
+    bool fresh;                 /* this step's rows are live changes, not repair */
     struct core_trip trips[CORE_TRIPS];
     /* Moving average of the fraction of probe acks that were delayed by apparent packet loss, in 1/65536. */
-    int32_t late_share;
+    int32_t late_ratio;
     uint32_t trips_n; /* total count; the latest is trips[(trips_n - 1) % CORE_TRIPS] */
     struct refusal_log refusal_log;
     struct core_counts counts;
@@ -121,7 +121,7 @@ struct bytes core_uri(const struct core *c, const struct ulid *id, enum addr_rol
 struct bytes core_name(const struct core *c, const struct ulid *id, struct ulid_text *mem);
 bool core_alive(const struct core *c, const struct ulid *id);
 /* Records whether a probe ack was late enough to suggest packet loss. The half-life is 22 samples. */
-void core_saw_delay(struct core *c, bool late);
+void core_record_delay(struct core *c, bool late);
 /* Whether about 30 % or more of the acks are late. For comparison, 10 % packet loss delays a fifth of the acks, and
  * 30 % loss delays half. */
 bool core_sees_loss(const struct core *c);
@@ -130,16 +130,16 @@ static inline bool core_is_surging(const struct core *c, kith_time now_us)
     return now_us < c->surge_until_us;
 }
 /* The number of other live members. Correct even if this peer is considered dead. */
-size_t core_others(const struct core *c);
-void core_measured(struct core *c, const struct ulid *id, kith_time rtt_us);
+size_t core_count_others(const struct core *c);
+void core_record_rtt(struct core *c, const struct ulid *id, kith_time rtt_us);
 /* A random live member other than this peer, or NULL. */
-const struct member *core_any(const struct core *c, struct turn *t);
+const struct member *core_random_alive(const struct core *c, struct turn *t);
 /* A random dead member that is not forgotten, or NULL. */
-const struct member *core_any_dead(const struct core *c, struct turn *t);
+const struct member *core_random_dead(const struct core *c, struct turn *t);
 /* Writes a verdict that forgets a member that is not alive. The verdict covers the member's current incarnation, so
  * it may rejoin. With `permanent`, it covers all incarnations, even if the member's rows still circulate. Returns 0,
  * or the error of state_put(). */
-int core_forget(const struct core *c, struct turn *t, const struct member *m, bool for_good,
+int core_forget(const struct core *c, struct turn *t, const struct member *m, bool permanent,
                 const char *why);
 
 #endif

@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-static void drop(struct newcomers *g, uint32_t i)
+static void remove_entry(struct newcomers *g, uint32_t i)
 {
     g->n--;
     memmove(g->list + i, g->list + i + 1, (g->n - i) * sizeof(g->list[0]));
@@ -14,22 +14,22 @@ void newcomers_add(struct newcomers *g, kith_time now_us, uint64_t route, uint64
 {
     for (uint32_t i = 0; i < g->n; i++) {
         if (g->list[i].route == route) {
-            drop(g, i); /* a repeated hello */
+            remove_entry(g, i); /* a repeated hello */
             break;
         }
     }
     if (g->n == NEWCOMERS_MAX)
-        drop(g, 0);
+        remove_entry(g, 0);
     g->list[g->n].route = route;
     g->list[g->n].token = token;
-    g->list[g->n++].until_us = now_us + NEWCOMERS_STAY;
+    g->list[g->n++].until_us = now_us + NEWCOMERS_TTL;
 }
 
 bool newcomers_has(const struct newcomers *g, uint64_t route, kith_time since_us)
 {
     for (uint32_t i = 0; i < g->n; i++) {
         if (g->list[i].route == route)
-            return g->list[i].until_us - NEWCOMERS_STAY > since_us;
+            return g->list[i].until_us - NEWCOMERS_TTL > since_us;
     }
     return false;
 }
@@ -37,21 +37,21 @@ bool newcomers_has(const struct newcomers *g, uint64_t route, kith_time since_us
 bool newcomers_any(struct newcomers *g, kith_time now_us)
 {
     while (g->n > 0 && g->list[0].until_us <= now_us)
-        drop(g, 0);
+        remove_entry(g, 0);
     return g->n > 0;
 }
 
-void newcomers_tell(const struct newcomers *g, struct turn *t, struct bytes news,
-                    struct bytes host_uri)
+void newcomers_send(const struct newcomers *g, struct turn *t, struct bytes news,
+                    struct bytes seed_uri)
 {
     uint64_t unstored = state_unstored(t->state);
-    uint64_t begin = effects_wait(t->out, unstored);
-    if (host_uri.len > 0)
-        post_send(t->post, t->out, host_uri, WIRE_NEWS, news, /* correlation= */ 0);
+    uint64_t saved_wait = effects_wait(t->out, unstored);
+    if (seed_uri.len > 0)
+        post_send(t->post, t->out, seed_uri, WIRE_NEWS, news, /* correlation= */ 0);
     for (uint32_t i = 0; i < g->n; i++) {
         uint64_t token = g->list[i].token > unstored ? g->list[i].token : unstored;
         effects_wait(t->out, token);
         post_reply(t->post, t->out, g->list[i].route, WIRE_NEWS, news, /* correlation= */ 0);
     }
-    effects_wait(t->out, begin);
+    effects_wait(t->out, saved_wait);
 }

@@ -14,7 +14,7 @@
 
 #define NEWCOMERS_MAX 128
 /* How long a newcomer is sent changes. By then it has settled, and has run anti-entropy. */
-#define NEWCOMERS_STAY (5 * KITH_SEC)
+#define NEWCOMERS_TTL (5 * KITH_SEC)
 /* A newcomer opens no lasting connections until its seed has reported no change of members for this time. */
 #define NEWCOMERS_SETTLE (400 * KITH_MS)
 /* Upper limit of that wait, counted from the admission. */
@@ -32,13 +32,13 @@ struct newcomers {
 
 /* Records a peer that was admitted on this route. `token` is the store token that its welcome waits for. */
 void newcomers_add(struct newcomers *g, kith_time now_us, uint64_t route, uint64_t token);
-/* Whether the peer at this route was admitted after `since_us`, which is at most NEWCOMERS_STAY ago. */
+/* Whether the peer at this route was admitted after `since_us`, which is at most NEWCOMERS_TTL ago. */
 bool newcomers_has(const struct newcomers *g, uint64_t route, kith_time since_us);
 /* Removes expired entries, and returns whether any remain. */
 bool newcomers_any(struct newcomers *g, kith_time now_us);
 /* Sends `news` to all newcomers once this peer's rows are on disk. Also sends it to `seed_uri`, the peer that
  * recently admitted this peer, unless that is empty. */
-void newcomers_tell(const struct newcomers *g, struct turn *t, struct bytes news,
-                    struct bytes host_uri);
+void newcomers_send(const struct newcomers *g, struct turn *t, struct bytes news,
+                    struct bytes seed_uri);
 
 #endif

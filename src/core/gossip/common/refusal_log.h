@@ -9,8 +9,8 @@
  */
 #include "core/state/turn.h"
 
-#define REFUSAL_LOG_MAX   256
-#define REFUSAL_LOG_AGAIN KITH_HOUR
+#define REFUSAL_LOG_MAX      256
+#define REFUSAL_LOG_INTERVAL KITH_HOUR
 
 /* Why a frame, or something in it, was refused. */
 enum refusal {
@@ -32,16 +32,16 @@ enum refusal {
 const char *refusal_name(enum refusal why); /* for example "clone" */
 
 struct refusal_log_entry {
-    uint64_t who; /* hash of the address, reason and format string */
-    kith_time again_us;
-    uint64_t since; /* refusals not logged since the last line */
+    uint64_t key; /* hash of the address, reason and format string */
+    kith_time next_log_us;
+    uint64_t suppressed; /* refusals not logged since the last line */
 };
 
 struct refusal_log { /* valid and empty when zeroed */
     struct refusal_log_entry entries[REFUSAL_LOG_MAX];
     uint32_t entries_n;
     uint64_t refused[REFUSALS];
-    uint64_t unnamed; /* not logged because the table was full */
+    uint64_t unlogged; /* not logged because the table was full */
 };
 
 /* Counts a refusal, and logs it unless the same address, reason and format were logged within the hour. The message
@@ -52,7 +52,7 @@ void refusal_log_refuse(struct refusal_log *n, struct turn *t, enum refusal why,
 
 /* The two halves of refusal_log_refuse(), for counting immediately and logging later. */
 void refusal_log_count(struct refusal_log *n, enum refusal why);
-void refusal_log_name(struct refusal_log *n, struct turn *t, enum refusal why, struct bytes from,
-                      const char *format, ...) __attribute__((format(printf, 5, 6)));
+void refusal_log_write(struct refusal_log *n, struct turn *t, enum refusal why, struct bytes from,
+                       const char *format, ...) __attribute__((format(printf, 5, 6)));
 
 #endif

@@ -6,15 +6,15 @@
 /* Failover state for a member that has several transports. */
 struct path {
     struct ulid id;
-    kith_time owed_us;  /* 0 if no probe is outstanding */
-    kith_time tried_us; /* when the other transports were last probed in this outage, or 0 */
-    kith_time left_us;  /* time of the last failover, or 0 */
+    kith_time unanswered_since_us; /* 0 if no probe is outstanding */
+    kith_time tried_us;    /* when the other transports were last probed in this outage, or 0 */
+    kith_time failover_us; /* time of the last failover, or 0 */
     /* When to retry the preferred transports; KITH_NEVER if the best is in use. */
-    kith_time back_at_us;
-    kith_time pause_us;
+    kith_time failback_at_us;
+    kith_time backoff_us;
     uint64_t nonces[TRANSPORTS_NONCES];
     uint32_t nonces_n; /* total sent */
-    bool moved;
+    bool changed;
     TREE_ENTRY(path) by_id;
 };
 
@@ -28,7 +28,7 @@ TREE_DEFINE(path_tree, path, by_id, compare_id)
 struct transports {
     struct members *members;
     struct path_tree paths;
-    size_t moved_n;
+    size_t changed_n;
 };
 
 struct transports *transports_new(struct members *members)
@@ -38,9 +38,9 @@ struct transports *transports_new(struct members *members)
     return w;
 }
 
-static void drop(struct transports *w, struct path *b)
+static void remove_path(struct transports *w, struct path *b)
 {
-    w->moved_n -= b->moved;
+    w->changed_n -= b->changed;
     TREE_REMOVE(path_tree, &w->paths, b);
     mem_free(b);
 }
@@ -49,22 +49,23 @@ void transports_free(struct transports *w)
 {
     struct path *b, *next;
     TREE_FOREACH_SAFE(b, path_tree, &w->paths, next)
-    drop(w, b);
+    remove_path(w, b);
     mem_free(w);
 }
 
-static struct path *find(struct transports *w, const struct ulid *id)
+static struct path *find_path(struct transports *w, const struct ulid *id)
 {
     struct path key = {.id = *id};
     return TREE_FIND(path_tree, &w->paths, &key);
 }
 
-static struct path *get(struct transports *w, const struct ulid *id)
+static struct path *get_or_add_path(struct transports *w, const struct ulid *id)
 {
-    struct path *b = find(w, id);
+    struct path *b = find_path(w, id);
     if (!b) {
         b = mem_alloc(sizeof(*b));
-        *b = (struct path){.id = *id, .back_at_us = KITH_NEVER, .pause_us = TRANSPORTS_PAUSE};
+        *b = (struct path){
+            .id = *id, .failback_at_us = KITH_NEVER, .backoff_us = TRANSPORTS_BACKOFF};
         TREE_INSERT(path_tree, &w->paths, b);
     }
     return b;
@@ -72,7 +73,8 @@ static struct path *get(struct transports *w, const struct ulid *id)
 
 /* ---- probing ---- */
 
-static void ask(struct turn *t, struct path *b, const struct member *m, uint32_t way)
+static void probe_transport(struct turn *t, struct path *b, const struct member *m,
+                            uint32_t transport)
 {
     struct probe p = {
         .nonce = rng_u64(t->rng),
@@ -83,62 +85,63 @@ static void ask(struct turn *t, struct path *b, const struct member *m, uint32_t
     b->nonces[b->nonces_n++ % TRANSPORTS_NONCES] = p.nonce;
     struct buf payload = {0};
     probe_encode(&payload, &p);
-    post_send(t->post, t->out, member_uri_of_way(m, ADDR_ROLE_PROBE, way), WIRE_PROBE,
+    post_send(t->post, t->out, member_uri_of_path(m, ADDR_ROLE_PROBE, transport), WIRE_PROBE,
               buf_bytes(&payload), /* correlation= */ 0);
     buf_deinit(&payload);
 }
 
 /* Probes the first `count` transports, except the current one. */
-static void ask_others(struct turn *t, struct path *b, const struct member *m, uint32_t count)
+static void probe_alternatives(struct turn *t, struct path *b, const struct member *m,
+                               uint32_t count)
 {
-    for (uint32_t way = 0; way < count; way++) {
-        if (way != m->way)
-            ask(t, b, m, way);
+    for (uint32_t transport = 0; transport < count; transport++) {
+        if (transport != m->path)
+            probe_transport(t, b, m, transport);
     }
 }
 
-void transports_asked(struct transports *w, const struct turn *t, const struct ulid *id)
+void transports_on_probe_sent(struct transports *w, const struct turn *t, const struct ulid *id)
 {
     const struct member *m = members_get(w->members, id);
-    uint32_t count = m ? member_ways(m) : 0;
+    uint32_t count = m ? member_path_count(m) : 0;
     if (count < 2)
         return;
     if (m->state != MEMBER_STATE_ALIVE) { /* rotate the transport for the next attempt */
-        members_use_way(w->members, id, (m->way + 1) % count);
+        members_use_path(w->members, id, (m->path + 1) % count);
         return;
     }
-    struct path *b = get(w, id);
-    if (b->owed_us == 0)
-        b->owed_us = t->now_us;
+    struct path *b = get_or_add_path(w, id);
+    if (b->unanswered_since_us == 0)
+        b->unanswered_since_us = t->now_us;
     /* A dead member came back on a fallback transport. */
-    if (m->way > 0 && b->back_at_us == KITH_NEVER)
-        b->back_at_us = t->now_us + b->pause_us;
+    if (m->path > 0 && b->failback_at_us == KITH_NEVER)
+        b->failback_at_us = t->now_us + b->backoff_us;
 }
 
 void transports_link(struct transports *w, struct turn *t, const struct event_link *link)
 {
     const struct member *m = link->up ? NULL : members_first(w->members);
     for (; m; m = members_next(w->members, m)) {
-        uint32_t count = member_ways(m);
+        uint32_t count = member_path_count(m);
         if (count < 2 || m->state != MEMBER_STATE_ALIVE ||
             (!bytes_equal(member_uri(m, ADDR_ROLE_PROBE), link->uri) &&
              !bytes_equal(member_uri(m, ADDR_ROLE_BULK), link->uri) &&
              !bytes_equal(member_uri(m, ADDR_ROLE_PUB), link->uri)))
             continue;
-        struct path *b = get(w, &m->id);
+        struct path *b = get_or_add_path(w, &m->id);
         if (b->tried_us != 0)
             continue; /* already probing the other transports */
         b->tried_us = t->now_us;
-        if (b->owed_us == 0)
-            b->owed_us = t->now_us;
-        ask(t, b, m, m->way);
-        ask_others(t, b, m, count);
+        if (b->unanswered_since_us == 0)
+            b->unanswered_since_us = t->now_us;
+        probe_transport(t, b, m, m->path);
+        probe_alternatives(t, b, m, count);
     }
 }
 
 /* ---- acks ---- */
 
-static bool is_own(const struct path *b, uint64_t nonce)
+static bool is_own_nonce(const struct path *b, uint64_t nonce)
 {
     for (uint32_t i = 0; i < b->nonces_n && i < TRANSPORTS_NONCES; i++) {
         if (b->nonces[i] == nonce)
@@ -147,52 +150,55 @@ static bool is_own(const struct path *b, uint64_t nonce)
     return false;
 }
 
-static void use(struct transports *w, struct turn *t, struct path *b, const struct member *m,
-                uint32_t way)
+static void switch_transport(struct transports *w, struct turn *t, struct path *b,
+                             const struct member *m, uint32_t transport)
 {
-    if (way > m->way) { /* failover: double or reset the backoff */
-        bool again = b->left_us != 0 && t->now_us - b->left_us < TRANSPORTS_FORGIVEN;
-        b->pause_us =
-            again ? kith_time_min(2 * b->pause_us, TRANSPORTS_PAUSE_MAX) : TRANSPORTS_PAUSE;
-        b->left_us = t->now_us;
+    if (transport > m->path) { /* failover: double or reset the backoff */
+        bool flapping =
+            b->failover_us != 0 && t->now_us - b->failover_us < TRANSPORTS_BACKOFF_RESET;
+        b->backoff_us = flapping ? kith_time_min(2 * b->backoff_us, TRANSPORTS_BACKOFF_MAX)
+                                 : TRANSPORTS_BACKOFF;
+        b->failover_us = t->now_us;
     }
-    b->back_at_us = way == 0 ? KITH_NEVER : t->now_us + b->pause_us;
+    b->failback_at_us = transport == 0 ? KITH_NEVER : t->now_us + b->backoff_us;
     effect_log(t->out, LOG_INFO_, BYTES_FMT " is now reached over " BYTES_FMT,
-               BYTES_ARG(m->row->name), BYTES_ARG(member_uri_of_way(m, ADDR_ROLE_PROBE, way)));
-    members_use_way(w->members, &m->id, way);
-    w->moved_n += !b->moved;
-    b->moved = true;
+               BYTES_ARG(m->row->name),
+               BYTES_ARG(member_uri_of_path(m, ADDR_ROLE_PROBE, transport)));
+    members_use_path(w->members, &m->id, transport);
+    w->changed_n += !b->changed;
+    b->changed = true;
 }
 
-bool transports_answered(struct transports *w, struct turn *t, const struct incoming *in,
-                         const struct probe_ack *ack)
+bool transports_on_ack(struct transports *w, struct turn *t, const struct incoming *in,
+                       const struct probe_ack *ack)
 {
-    struct path *b = find(w, &in->who.id);
+    struct path *b = find_path(w, &in->who.id);
     const struct member *m = b ? members_get(w->members, &in->who.id) : NULL;
-    uint32_t count = m ? member_ways(m) : 0, way = 0;
-    while (way < count && !bytes_equal(member_uri_of_way(m, ADDR_ROLE_PROBE, way), in->from))
-        way++;
-    if (way == count)
+    uint32_t count = m ? member_path_count(m) : 0, transport = 0;
+    while (transport < count &&
+           !bytes_equal(member_uri_of_path(m, ADDR_ROLE_PROBE, transport), in->from))
+        transport++;
+    if (transport == count)
         return false;
     bool failed = b->tried_us != 0;
-    if (way > m->way && !failed)
-        return is_own(b, ack->nonce); /* the current transport was only slow */
-    if (way != m->way)
-        use(w, t, b, m, way);
-    b->owed_us = b->tried_us = 0;
-    return is_own(b, ack->nonce);
+    if (transport > m->path && !failed)
+        return is_own_nonce(b, ack->nonce); /* the current transport was only slow */
+    if (transport != m->path)
+        switch_transport(w, t, b, m, transport);
+    b->unanswered_since_us = b->tried_us = 0;
+    return is_own_nonce(b, ack->nonce);
 }
 
-bool transports_take_moved(struct transports *w, struct ulid *ret)
+bool transports_pop_changed(struct transports *w, struct ulid *ret)
 {
     struct path *b;
-    if (w->moved_n == 0)
+    if (w->changed_n == 0)
         return false;
     TREE_FOREACH (b, path_tree, &w->paths) {
-        if (!b->moved)
+        if (!b->changed)
             continue;
-        b->moved = false;
-        w->moved_n--;
+        b->changed = false;
+        w->changed_n--;
         *ret = b->id;
         return true;
     }
@@ -201,38 +207,38 @@ bool transports_take_moved(struct transports *w, struct ulid *ret)
 
 /* ---- time ---- */
 
-static kith_time patience(bool wan)
+static kith_time probe_timeout(bool wan)
 {
     return wan ? TRANSPORTS_TIMEOUT_WAN : TRANSPORTS_TIMEOUT_LAN;
 }
 
-static kith_time due(const struct path *b, bool wan)
+static kith_time path_deadline(const struct path *b, bool wan)
 {
-    kith_time at_us = b->back_at_us;
-    if (b->owed_us != 0 && b->tried_us == 0)
-        at_us = kith_time_min(at_us, b->owed_us + patience(wan));
-    else if (b->owed_us != 0)
+    kith_time at_us = b->failback_at_us;
+    if (b->unanswered_since_us != 0 && b->tried_us == 0)
+        at_us = kith_time_min(at_us, b->unanswered_since_us + probe_timeout(wan));
+    else if (b->unanswered_since_us != 0)
         at_us = kith_time_min(at_us, b->tried_us + KITH_SEC);
     return at_us;
 }
 
-static void look_at(struct transports *w, struct turn *t, struct path *b)
+static void on_path_deadline(struct transports *w, struct turn *t, struct path *b)
 {
     const struct member *m = members_get(w->members, &b->id);
-    uint32_t count = m ? member_ways(m) : 0;
+    uint32_t count = m ? member_path_count(m) : 0;
     if (count < 2 || m->state != MEMBER_STATE_ALIVE) {
-        drop(w, b);
+        remove_path(w, b);
         return;
     }
-    bool back = b->back_at_us <= t->now_us;
-    if (back)
-        b->back_at_us = t->now_us + b->pause_us;
-    if (back && b->owed_us == 0) {
-        ask_others(t, b, m, m->way);
+    bool failback_due = b->failback_at_us <= t->now_us;
+    if (failback_due)
+        b->failback_at_us = t->now_us + b->backoff_us;
+    if (failback_due && b->unanswered_since_us == 0) {
+        probe_alternatives(t, b, m, m->path);
         return;
     }
     b->tried_us = t->now_us;
-    ask_others(t, b, m, count);
+    probe_alternatives(t, b, m, count);
 }
 
 void transports_time(struct transports *w, struct turn *t, bool wan)
@@ -240,8 +246,8 @@ void transports_time(struct transports *w, struct turn *t, bool wan)
     struct path *b, *next;
     TREE_FOREACH_SAFE(b, path_tree, &w->paths, next)
     {
-        if (due(b, wan) <= t->now_us)
-            look_at(w, t, b);
+        if (path_deadline(b, wan) <= t->now_us)
+            on_path_deadline(w, t, b);
     }
 }
 
@@ -251,6 +257,6 @@ kith_time transports_deadline(const struct transports *w, bool wan)
     struct path_tree tree = w->paths;
     struct path *b;
     TREE_FOREACH (b, path_tree, &tree)
-        at_us = kith_time_min(at_us, due(b, wan));
+        at_us = kith_time_min(at_us, path_deadline(b, wan));
     return at_us;
 }

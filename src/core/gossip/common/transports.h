@@ -10,7 +10,7 @@
  * transports are then retried at a slow rate, and used again when they respond. Each time a transport fails again soon,
  * the delay doubles. A dead member is tried on one transport after another.
  *
- * The current choice is stored with the member (members_use_way()), so that all senders use it.
+ * The current choice is stored with the member (members_use_path()), so that all senders use it.
  */
 #include "core/state/members.h"
 #include "core/state/turn.h"
@@ -18,10 +18,10 @@
 #define TRANSPORTS_TIMEOUT_LAN (500 * KITH_MS)
 #define TRANSPORTS_TIMEOUT_WAN (2000 * KITH_MS)
 /* Initial and max interval between retries of the preferred transports. */
-#define TRANSPORTS_PAUSE     (3 * KITH_SEC)
-#define TRANSPORTS_PAUSE_MAX (96 * KITH_SEC)
+#define TRANSPORTS_BACKOFF     (3 * KITH_SEC)
+#define TRANSPORTS_BACKOFF_MAX (96 * KITH_SEC)
 /* The backoff is reset if the last failover is at least this old. */
-#define TRANSPORTS_FORGIVEN (5 * KITH_MIN)
+#define TRANSPORTS_BACKOFF_RESET (5 * KITH_MIN)
 /* How many of this module's latest probes are remembered per member, to match their acks. */
 #define TRANSPORTS_NONCES 16
 
@@ -31,15 +31,15 @@ struct transports *transports_new(struct members *members); /* borrowed */
 void transports_free(struct transports *w);
 
 /* Call when a probe was sent to a member on its current transport. */
-void transports_asked(struct transports *w, const struct turn *t, const struct ulid *id);
+void transports_on_probe_sent(struct transports *w, const struct turn *t, const struct ulid *id);
 /* Call for each probe ack. Returns true if this module sent the probe. */
-bool transports_answered(struct transports *w, struct turn *t, const struct incoming *in,
-                         const struct probe_ack *ack);
+bool transports_on_ack(struct transports *w, struct turn *t, const struct incoming *in,
+                       const struct probe_ack *ack);
 void transports_link(struct transports *w, struct turn *t, const struct event_link *link);
 
 /* Pops a member whose transport has changed, or returns false if there is none. Call it after each of the functions
  * above. */
-bool transports_take_moved(struct transports *w, struct ulid *ret);
+bool transports_pop_changed(struct transports *w, struct ulid *ret);
 
 void transports_time(struct transports *w, struct turn *t, bool wan);
 kith_time transports_deadline(const struct transports *w, bool wan);

@@ -6,12 +6,12 @@
 /* Components below this limit can be squared and summed in 64 bits. */
 #define SQUARE_MAX (UINT64_C(1) << 30)
 
-static int64_t bounded(int64_t v, int64_t low, int64_t high)
+static int64_t clamp_value(int64_t v, int64_t low, int64_t high)
 {
     return v < low ? low : v > high ? high : v;
 }
 
-static uint64_t magnitude(int64_t v)
+static uint64_t abs_value(int64_t v)
 {
     return v < 0 ? 0 - (uint64_t)v : (uint64_t)v;
 }
@@ -34,16 +34,16 @@ static uint64_t square_root(uint64_t v)
 }
 
 /* Euclidean length. Long vectors lose their lowest bits, with a relative error below a millionth. */
-static int64_t length(const int64_t v[VIVALDI_AXES])
+static int64_t vector_length(const int64_t v[VIVALDI_AXES])
 {
     uint64_t largest = 0, sum = 0;
     unsigned shift = 0;
     for (int i = 0; i < VIVALDI_AXES; i++)
-        largest = magnitude(v[i]) > largest ? magnitude(v[i]) : largest;
+        largest = abs_value(v[i]) > largest ? abs_value(v[i]) : largest;
     while (largest >> shift >= SQUARE_MAX)
         shift++;
     for (int i = 0; i < VIVALDI_AXES; i++)
-        sum += (magnitude(v[i]) >> shift) * (magnitude(v[i]) >> shift);
+        sum += (abs_value(v[i]) >> shift) * (abs_value(v[i]) >> shift);
     return (int64_t)(square_root(sum) << shift);
 }
 
@@ -62,71 +62,72 @@ bool vivaldi_is_known(const struct coord *c)
 
 static bool in_bounds(const struct coord *c)
 {
-    return magnitude(c->x) <= VIVALDI_AXIS_MAX && magnitude(c->y) <= VIVALDI_AXIS_MAX &&
-           magnitude(c->z) <= VIVALDI_AXIS_MAX && c->height <= VIVALDI_AXIS_MAX;
+    return abs_value(c->x) <= VIVALDI_AXIS_MAX && abs_value(c->y) <= VIVALDI_AXIS_MAX &&
+           abs_value(c->z) <= VIVALDI_AXIS_MAX && c->height <= VIVALDI_AXIS_MAX;
 }
 
 /* Picks a random direction for two coinciding positions, and returns its length. */
-static int64_t push_apart(int64_t way[VIVALDI_AXES], struct rng *rng)
+static int64_t push_apart(int64_t delta[VIVALDI_AXES], struct rng *rng)
 {
     for (int i = 0; i < VIVALDI_AXES; i++)
-        way[i] = rng_between(rng, -ONE, ONE);
-    way[0] += way[0] == 0;
-    return length(way);
+        delta[i] = rng_between(rng, -ONE, ONE);
+    delta[0] += delta[0] == 0;
+    return vector_length(delta);
 }
 
-void vivaldi_update(struct vivaldi_self *self, const struct coord *there, kith_time rtt_us,
+void vivaldi_update(struct vivaldi_self *self, const struct coord *remote, kith_time rtt_us,
                     struct rng *rng)
 {
-    if (!vivaldi_is_known(there) || !in_bounds(there))
+    if (!vivaldi_is_known(remote) || !in_bounds(remote))
         return;
-    const int64_t other[VIVALDI_AXES] = {there->x, there->y, there->z};
-    int64_t rtt = bounded(rtt_us, 1, VIVALDI_RTT_MAX) * VIVALDI_FINE;
-    int64_t there_error = (int64_t)there->error * ONE / 1000;
-    int64_t way[VIVALDI_AXES];
+    const int64_t other[VIVALDI_AXES] = {remote->x, remote->y, remote->z};
+    int64_t rtt = clamp_value(rtt_us, 1, VIVALDI_RTT_MAX) * VIVALDI_FINE;
+    int64_t remote_error = (int64_t)remote->error * ONE / 1000;
+    int64_t delta[VIVALDI_AXES];
     for (int i = 0; i < VIVALDI_AXES; i++)
-        way[i] = self->axes[i] - other[i] * VIVALDI_FINE;
+        delta[i] = self->axes[i] - other[i] * VIVALDI_FINE;
 
-    int64_t flat = length(way);
-    int64_t heights = self->height + (int64_t)there->height * VIVALDI_FINE;
+    int64_t flat = vector_length(delta);
+    int64_t heights = self->height + (int64_t)remote->height * VIVALDI_FINE;
     int64_t distance = flat + heights;
-    int64_t weight = self->error * ONE / (self->error + there_error);
-    int64_t off = (int64_t)magnitude(distance - rtt) * ONE / rtt;
-    off = bounded(off, 0, (int64_t)VIVALDI_ERROR_MAX * ONE / 1000);
-    self->error += (off - self->error) * weight / ONE / GAIN;
-    self->error = bounded(self->error, (int64_t)VIVALDI_ERROR_MIN * ONE / 1000,
-                          (int64_t)VIVALDI_ERROR_MAX * ONE / 1000);
+    int64_t weight = self->error * ONE / (self->error + remote_error);
+    int64_t sample_error = (int64_t)abs_value(distance - rtt) * ONE / rtt;
+    sample_error = clamp_value(sample_error, 0, (int64_t)VIVALDI_ERROR_MAX * ONE / 1000);
+    self->error += (sample_error - self->error) * weight / ONE / GAIN;
+    self->error = clamp_value(self->error, (int64_t)VIVALDI_ERROR_MIN * ONE / 1000,
+                              (int64_t)VIVALDI_ERROR_MAX * ONE / 1000);
 
     int64_t force = (rtt - distance) * weight / ONE / GAIN;
-    int64_t whole = flat == 0 ? push_apart(way, rng) : distance;
-    const int64_t edge = VIVALDI_AXIS_MAX * VIVALDI_FINE;
+    int64_t norm = flat == 0 ? push_apart(delta, rng) : distance;
+    const int64_t limit = VIVALDI_AXIS_MAX * VIVALDI_FINE;
     for (int i = 0; i < VIVALDI_AXES; i++)
-        self->axes[i] = bounded(self->axes[i] + force * (way[i] * ONE / whole) / ONE, -edge, edge);
-    self->height = bounded(self->height + force * (heights * ONE / distance) / ONE,
-                           VIVALDI_HEIGHT_MIN * VIVALDI_FINE, edge);
+        self->axes[i] =
+            clamp_value(self->axes[i] + force * (delta[i] * ONE / norm) / ONE, -limit, limit);
+    self->height = clamp_value(self->height + force * (heights * ONE / distance) / ONE,
+                               VIVALDI_HEIGHT_MIN * VIVALDI_FINE, limit);
 }
 
 /* Rounds to the nearest microsecond. */
-static int64_t coarse(int64_t fine)
+static int64_t round_to_us(int64_t fine)
 {
     return (fine + (fine < 0 ? -VIVALDI_FINE / 2 : VIVALDI_FINE / 2)) / VIVALDI_FINE;
 }
 
-struct coord vivaldi_told(const struct vivaldi_self *self)
+struct coord vivaldi_to_coord(const struct vivaldi_self *self)
 {
     return (struct coord){
-        .x = coarse(self->axes[0]),
-        .y = coarse(self->axes[1]),
-        .z = coarse(self->axes[2]),
-        .height = (uint32_t)coarse(self->height),
+        .x = round_to_us(self->axes[0]),
+        .y = round_to_us(self->axes[1]),
+        .z = round_to_us(self->axes[2]),
+        .height = (uint32_t)round_to_us(self->height),
         .error = (uint32_t)(self->error * 1000 / ONE),
     };
 }
 
 static int64_t flat_distance(const struct coord *a, const struct coord *b)
 {
-    const int64_t way[VIVALDI_AXES] = {a->x - b->x, a->y - b->y, a->z - b->z};
-    return length(way);
+    const int64_t delta[VIVALDI_AXES] = {a->x - b->x, a->y - b->y, a->z - b->z};
+    return vector_length(delta);
 }
 
 uint64_t vivaldi_rtt_us(const struct coord *a, const struct coord *b)
@@ -142,5 +143,5 @@ uint64_t vivaldi_moved_us(const struct coord *before, const struct coord *now)
     if (!in_bounds(before) || !in_bounds(now))
         return 0;
     return (uint64_t)flat_distance(before, now) +
-           magnitude((int64_t)before->height - (int64_t)now->height);
+           abs_value((int64_t)before->height - (int64_t)now->height);
 }

@@ -41,11 +41,11 @@ void vivaldi_init(struct vivaldi_self *self);
 
 /* Applies a round trip that was measured to a peer at `remote`. Coinciding positions are pushed apart in a random
  * direction. Ignores a `remote` that is unknown or out of bounds. */
-void vivaldi_update(struct vivaldi_self *self, const struct coord *there, kith_time rtt_us,
+void vivaldi_update(struct vivaldi_self *self, const struct coord *remote, kith_time rtt_us,
                     struct rng *rng);
 
 /* Converts the position to its wire format. */
-struct coord vivaldi_told(const struct vivaldi_self *self);
+struct coord vivaldi_to_coord(const struct vivaldi_self *self);
 
 bool vivaldi_is_known(const struct coord *c);
 /* The estimated round trip between two positions; 0 if either is unknown or out of bounds. */

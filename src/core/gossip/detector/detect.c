@@ -8,32 +8,32 @@
 /* ---- probes and verdicts ---- */
 
 /* Minimum probe timeout on an established connection. probe_state_timeout() adds to it. */
-#define PATIENCE_LAN (1000 * KITH_MS)
-#define PATIENCE_WAN (4000 * KITH_MS)
+#define TIMEOUT_LAN (1000 * KITH_MS)
+#define TIMEOUT_WAN (4000 * KITH_MS)
 /* Once this many members have sent their first ack, the timeout for a first ack is capped at the minimum timeout
  * plus FIRST_ACK_FACTOR times the slowest of them. */
-#define MET_ENOUGH 3
-#define MET_TIMES  4
+#define FIRST_ACK_SAMPLES 3
+#define FIRST_ACK_FACTOR  4
 /* Interval for rechecking the quorum while a member is suspected. */
-#define WEIGH_AGAIN (200 * KITH_MS)
+#define QUORUM_RECHECK (200 * KITH_MS)
 
 /* Records the round trip of a member's first ack. */
-static void detect_met(struct detect *d, kith_time took_us)
+static void record_first_ack(struct detect *d, kith_time took_us)
 {
-    d->met++;
-    d->met_us = took_us > d->met_us ? took_us : d->met_us;
+    d->first_acks++;
+    d->first_ack_max_us = took_us > d->first_ack_max_us ? took_us : d->first_ack_max_us;
 }
 
 /* A member that has never responded gets a long timeout: it may be distant, or its handshake may have lost a packet.
  * The timeout is shortened if all other first acks were much faster. Members known from a previous run are exempt,
  * because some hosts start slowly after a cluster-wide restart. */
-static kith_time first_patience(const struct detect *d, const struct probe_state *w,
-                                kith_time floor_us)
+static kith_time base_timeout(const struct detect *d, const struct probe_state *w,
+                              kith_time floor_us)
 {
-    kith_time patience_us = probe_state_timeout(w, floor_us);
-    return w->base_us == 0 && !w->recalled && d->met >= MET_ENOUGH
-               ? kith_time_min(patience_us, floor_us + MET_TIMES * d->met_us)
-               : patience_us;
+    kith_time timeout_us = probe_state_timeout(w, floor_us);
+    return w->base_us == 0 && !w->from_previous_run && d->first_acks >= FIRST_ACK_SAMPLES
+               ? kith_time_min(timeout_us, floor_us + FIRST_ACK_FACTOR * d->first_ack_max_us)
+               : timeout_us;
 }
 
 /*
@@ -43,13 +43,13 @@ static kith_time first_patience(const struct detect *d, const struct probe_state
 static kith_time detect_timeout(const struct detect *d, const struct probe_state *w,
                                 kith_time now_us)
 {
-    kith_time floor_us = d->core->wan ? PATIENCE_WAN : PATIENCE_LAN;
-    kith_time patience_us = first_patience(d, w, floor_us);
+    kith_time floor_us = d->core->wan ? TIMEOUT_WAN : TIMEOUT_LAN;
+    kith_time timeout_us = base_timeout(d, w, floor_us);
     kith_time lag_us = w->lag_us > d->core->lag_us ? w->lag_us : d->core->lag_us;
 
-    if (failure_quorum_doubts(w, now_us) < DETECT_CONFIRMED)
-        patience_us = local_health_stretch(&d->local_health, patience_us);
-    return patience_us + local_health_allowance(lag_us);
+    if (failure_quorum_votes(w, now_us) < DETECT_CONFIRMED)
+        timeout_us = local_health_stretch(&d->local_health, timeout_us);
+    return timeout_us + local_health_allowance(lag_us);
 }
 
 /* Sends a probe without updating any probe_state. Fills in the nonce, target and send time of `p`. */
@@ -67,10 +67,10 @@ static void detect_send_probe(struct detect *d, struct turn *t, const struct uli
     post_send(t->post, t->out, uri, WIRE_PROBE, buf_bytes(&payload), /* correlation= */ 0);
     buf_deinit(&payload);
     d->core->counts.probes_sent++;
-    transports_asked(d->core->ways, t, id);
+    transports_on_probe_sent(d->core->transports, t, id);
 }
 
-static void set(struct detect *d, const struct probe_state *w, int kind, kith_time at_us)
+static void set_timer(struct detect *d, const struct probe_state *w, int kind, kith_time at_us)
 {
     timers_add(&d->timers, (struct timer){.at_us = at_us,
                                           .kind = (uint32_t)kind,
@@ -81,133 +81,133 @@ static void set(struct detect *d, const struct probe_state *w, int kind, kith_ti
 void detect_arm(struct detect *d, struct probe_state *w, kith_time due_us)
 {
     w->generation = ++d->generation;
-    set(d, w, TIMER_PROBE, due_us);
+    set_timer(d, w, TIMER_PROBE, due_us);
 }
 
-static void probe_by(struct detect *d, struct turn *t, struct probe_state *w, enum addr_role role)
+static void probe_via(struct detect *d, struct turn *t, struct probe_state *w, enum addr_role role)
 {
-    struct probe p = {.incarnation = w->incarnation, .suspected = w->missed};
+    struct probe p = {.incarnation = w->incarnation, .suspected = w->suspected};
     if (role == ADDR_ROLE_PROBE)
-        coordinates_probe(d->core->atlas, t, &w->id, &p);
+        coordinates_fill_probe(d->core->coordinates, t, &w->id, &p);
     detect_send_probe(d, t, &w->id, role, &p);
     w->nonces[w->probes++ % PROBE_STATE_NONCES] = d->nonce;
     w->probed_us = t->now_us;
-    if (w->owed_us != 0)
+    if (w->unanswered_since_us != 0)
         return;
-    w->owed_us = t->now_us;
+    w->unanswered_since_us = t->now_us;
     detect_arm(d, w, t->now_us + detect_timeout(d, w, t->now_us) / 2);
 }
 
 /* Sends a probe. An outstanding probe keeps its deadline. */
 static void detect_probe(struct detect *d, struct turn *t, struct probe_state *w)
 {
-    probe_by(d, t, w, ADDR_ROLE_PROBE);
+    probe_via(d, t, w, ADDR_ROLE_PROBE);
 }
 
 /* Schedules a verdict if a quorum of observers agrees. */
-static void detect_consider(struct detect *d, struct turn *t, struct probe_state *w)
+static void check_quorum(struct detect *d, struct turn *t, struct probe_state *w)
 {
-    if (w->deciding || local_health_in_grace(&d->local_health, t->now_us))
+    if (w->verdict_pending || local_health_in_grace(&d->local_health, t->now_us))
         return;
-    kith_time wait_us = failure_quorum_weigh(&d->failure_quorum, t, w);
+    kith_time wait_us = failure_quorum_evaluate(&d->failure_quorum, t, w);
     if (wait_us < 0)
         return;
-    w->deciding = true;
-    set(d, w, TIMER_VERDICT, t->now_us + wait_us);
+    w->verdict_pending = true;
+    set_timer(d, w, TIMER_VERDICT, t->now_us + wait_us);
 }
 
 /* A new suspect may be an observer of other suspects, which lowers their quorum. */
-static void consider_all(struct detect *d, struct turn *t)
+static void check_all_quorums(struct detect *d, struct turn *t)
 {
     for (struct probe_state *w = probe_state_first(&d->watches); w; w = probe_state_next(w)) {
-        if (w->missed)
-            detect_consider(d, t, w);
+        if (w->suspected)
+            check_quorum(d, t, w);
     }
 }
 
-static void suspect(struct detect *d, struct turn *t, struct probe_state *w)
+static void suspect_member(struct detect *d, struct turn *t, struct probe_state *w)
 {
     struct ulid_text text;
-    w->missed = true;
+    w->suspected = true;
     d->core->counts.suspicions++;
     d->suspects++;
     journal_add(t->journal, t->wall_us / KITH_MS, "member-suspect",
                 core_name(d->core, &w->id, &text), "does not answer this host");
-    failure_quorum_tell(&d->failure_quorum, t, w, true);
-    probe_by(d, t, w, ADDR_ROLE_BULK);
-    consider_all(d, t);
-    set(d, w, TIMER_WEIGH, t->now_us + WEIGH_AGAIN);
+    failure_quorum_report(&d->failure_quorum, t, w, true);
+    probe_via(d, t, w, ADDR_ROLE_BULK);
+    check_all_quorums(d, t);
+    set_timer(d, w, TIMER_QUORUM, t->now_us + QUORUM_RECHECK);
 }
 
 /* Clears the suspicion and the outstanding probe. */
-static void detect_calm(struct detect *d, struct probe_state *w)
+static void clear_suspicion(struct detect *d, struct probe_state *w)
 {
-    if (w->missed && d->suspects > 0)
+    if (w->suspected && d->suspects > 0)
         d->suspects--;
-    probe_state_calm(w);
+    probe_state_clear_suspicion(w);
 }
 
 /*
  * First fires at half the timeout. A lost packet may block the probe connection for seconds, so the bulk socket is
  * tried before the member is suspected.
  */
-static void detect_timed_out(struct detect *d, struct turn *t, struct probe_state *w)
+static void on_probe_timer(struct detect *d, struct turn *t, struct probe_state *w)
 {
     if (local_health_in_grace(&d->local_health, t->now_us)) {
-        w->owed_us = 0;
+        w->unanswered_since_us = 0;
         detect_probe(d, t, w);
         return;
     }
-    kith_time due_us = w->owed_us + detect_timeout(d, w, t->now_us);
-    if (!w->down && !w->missed && t->now_us < due_us) {
-        probe_by(d, t, w, ADDR_ROLE_BULK);
+    kith_time due_us = w->unanswered_since_us + detect_timeout(d, w, t->now_us);
+    if (!w->down && !w->suspected && t->now_us < due_us) {
+        probe_via(d, t, w, ADDR_ROLE_BULK);
         detect_arm(d, w, due_us);
         return;
     }
     d->core->counts.probes_missed++;
-    if (!w->missed)
-        suspect(d, t, w);
+    if (!w->suspected)
+        suspect_member(d, t, w);
 }
 
-void detect_hasten(struct detect *d, struct turn *t, struct probe_state *w)
+void detect_shorten_timeout(struct detect *d, struct turn *t, struct probe_state *w)
 {
-    if (w->owed_us == 0 || w->missed)
+    if (w->unanswered_since_us == 0 || w->suspected)
         return;
-    kith_time due_us = w->owed_us + detect_timeout(d, w, t->now_us) / 2;
+    kith_time due_us = w->unanswered_since_us + detect_timeout(d, w, t->now_us) / 2;
     detect_arm(d, w, due_us > t->now_us ? due_us : t->now_us);
 }
 
-static void detect_weigh(struct detect *d, struct turn *t, struct probe_state *w)
+static void on_quorum_timer(struct detect *d, struct turn *t, struct probe_state *w)
 {
-    detect_consider(d, t, w);
-    set(d, w, TIMER_WEIGH, t->now_us + WEIGH_AGAIN);
+    check_quorum(d, t, w);
+    set_timer(d, w, TIMER_QUORUM, t->now_us + QUORUM_RECHECK);
 }
 
-static void detect_verdict_due(struct detect *d, struct turn *t, struct probe_state *w)
+static void on_verdict_timer(struct detect *d, struct turn *t, struct probe_state *w)
 {
-    w->deciding = false;
+    w->verdict_pending = false;
     if (!local_health_in_grace(&d->local_health, t->now_us) &&
-        failure_quorum_weigh(&d->failure_quorum, t, w) >= 0)
-        failure_quorum_rule(&d->failure_quorum, t, w);
+        failure_quorum_evaluate(&d->failure_quorum, t, w) >= 0)
+        failure_quorum_declare_dead(&d->failure_quorum, t, w);
 }
 
 /* ---- observed members and timers ---- */
 
 /* Probe interval while a probe is outstanding. TCP retransmits in order, so a further probe would only queue behind
  * a lost one. An occasional probe is still needed for connections that broke silently. */
-#define PROBE_AGAIN (3 * KITH_SEC)
+#define REPROBE_INTERVAL (3 * KITH_SEC)
 /* Timeout after a connection closes. A live process reconnects and responds within this time. */
-#define PATIENCE_DOWN_LAN (400 * KITH_MS)
-#define PATIENCE_DOWN_WAN (2000 * KITH_MS)
+#define TIMEOUT_CLOSED_LAN (400 * KITH_MS)
+#define TIMEOUT_CLOSED_WAN (2000 * KITH_MS)
 /* Interval for repeating a failure report. */
-#define TELL_AGAIN (3 * KITH_SEC)
+#define REPORT_INTERVAL (3 * KITH_SEC)
 /* A member that is not a subject is probed for this long after another observer reports it. */
-#define ASKED_HOLDS (5 * KITH_SEC)
+#define EXTRA_WATCH_TTL (5 * KITH_SEC)
 /* A new subject gets its first probe within this time instead of at the next tick, because fast detection needs an
  * open connection. The delay is random, to spread the handshakes when a cluster starts. */
-#define MEET_WITHIN (300 * KITH_MS)
+#define FIRST_PROBE_JITTER (300 * KITH_MS)
 /* A probe that is outstanding for this long at a tick counts against this peer's local health. */
-#define LATE       (500 * KITH_MS)
+#define ACK_LATE   (500 * KITH_MS)
 #define TICK_EARLY (2 * KITH_MS)
 
 struct detect *detect_new(struct core *core)
@@ -239,32 +239,32 @@ void detect_enter(struct detect *d, struct turn *t)
 }
 
 /* Whether the condition that the timer was set for no longer holds. */
-static bool is_settled(struct detect *d, const struct timer *timer)
+static bool is_timer_obsolete(struct detect *d, const struct timer *timer)
 {
     const struct probe_state *w = probe_state_find(&d->watches, &timer->key);
-    if (timer->kind == TIMER_TICK || timer->kind == TIMER_MEET)
+    if (timer->kind == TIMER_TICK || timer->kind == TIMER_FIRST_PROBE)
         return false;
     if (!w)
         return true;
     if (timer->kind == TIMER_PROBE)
-        return w->owed_us == 0 || timer->generation != w->generation;
-    return timer->kind == TIMER_VERDICT ? !w->deciding : !w->missed;
+        return w->unanswered_since_us == 0 || timer->generation != w->generation;
+    return timer->kind == TIMER_VERDICT ? !w->verdict_pending : !w->suspected;
 }
 
 /* Avoids needless wake-ups: about ten timeouts are set per second, and nearly all become obsolete. */
-static void detect_skip_settled(struct detect *d)
+static void drop_obsolete_timers(struct detect *d)
 {
     struct timer gone;
-    while (timers_first(&d->timers) && is_settled(d, timers_first(&d->timers)))
+    while (timers_first(&d->timers) && is_timer_obsolete(d, timers_first(&d->timers)))
         (void)timers_pop(&d->timers, KITH_NEVER, &gone);
 }
 
 /* Updates the list of the member's other observers. */
-static void detect_seat(struct detect *d, struct probe_state *w, kith_time now_us)
+static void update_observers(struct detect *d, struct probe_state *w, kith_time now_us)
 {
     struct ulid observers[RINGS_OBSERVERS];
     size_t n = rings_observers(d->rings, &w->id, observers);
-    probe_state_seat(w, observers, n, &d->core->self, now_us);
+    probe_state_set_observers(w, observers, n, &d->core->self, now_us);
 }
 
 void detect_wake(struct detect *d, struct turn *t)
@@ -273,33 +273,33 @@ void detect_wake(struct detect *d, struct turn *t)
         return;
     d->core->counts.pauses++;
     for (struct probe_state *w = probe_state_first(&d->watches); w; w = probe_state_next(w)) {
-        bool owed = w->owed_us != 0;
-        if (w->told_us > 0)
-            failure_quorum_tell(&d->failure_quorum, t, w, false);
-        detect_calm(d, w);
-        w->heard_us = t->now_us; /* do not count the pause as the member's silence */
-        if (owed)
+        bool outstanding = w->unanswered_since_us != 0;
+        if (w->report_sent_us > 0)
+            failure_quorum_report(&d->failure_quorum, t, w, false);
+        clear_suspicion(d, w);
+        w->last_contact_us = t->now_us; /* do not count the pause as the member's silence */
+        if (outstanding)
             detect_probe(d, t, w);
     }
 }
 
-static void share_lag(struct detect *d)
+static void propagate_lag(struct detect *d)
 {
     d->core->lag_us = local_health_lag(&d->local_health);
     d->core->counts.lag_us = (uint64_t)d->core->lag_us;
     d->core->allowance_us = local_health_allowance(d->core->lag_us);
-    sync_overload(d->core->sync, local_health_overload(&d->local_health));
+    sync_set_overload(d->core->sync, local_health_overload(&d->local_health));
 }
 
 void detect_sample(struct detect *d, const struct event_sample *sample)
 {
     local_health_run_queue(&d->local_health, sample->run_queue);
-    share_lag(d);
+    propagate_lag(d);
 }
 
-static void drop(struct detect *d, struct probe_state *w)
+static void stop_watching(struct detect *d, struct probe_state *w)
 {
-    detect_calm(d, w);
+    clear_suspicion(d, w);
     probe_state_drop(&d->watches, w);
 }
 
@@ -311,26 +311,26 @@ void detect_member(struct detect *d, struct turn *t, const struct ulid *id)
 
     if ((self || member) && rings_set(d->rings, self ? &d->core->self : &member->id, in)) {
         d->stale = true;
-        d->closed = d->closed || !in;
+        d->member_removed = d->member_removed || !in;
     }
     struct probe_state *w = probe_state_find(&d->watches, id);
     if (!w)
         return;
     if (!in || !member) {
-        drop(d, w);
+        stop_watching(d, w);
         return;
     }
     if (member->incarnation == w->incarnation)
         return;
     w->incarnation = member->incarnation;
-    w->recalled = false;
-    detect_calm(d, w);
-    probe_state_hush(w);
+    w->from_previous_run = false;
+    clear_suspicion(d, w);
+    probe_state_clear_reports(w);
     if (w->subject)
         detect_probe(d, t, w);
 }
 
-static bool is_of(const struct member *m, struct bytes uri)
+static bool has_uri(const struct member *m, struct bytes uri)
 {
     return bytes_equal(member_uri(m, ADDR_ROLE_PROBE), uri) ||
            bytes_equal(member_uri(m, ADDR_ROLE_BULK), uri) ||
@@ -339,61 +339,62 @@ static bool is_of(const struct member *m, struct bytes uri)
 
 void detect_link(struct detect *d, struct turn *t, const struct event_link *link)
 {
-    kith_time patience_us = d->core->wan ? PATIENCE_DOWN_WAN : PATIENCE_DOWN_LAN;
+    kith_time timeout_us = d->core->wan ? TIMEOUT_CLOSED_WAN : TIMEOUT_CLOSED_LAN;
     for (struct probe_state *w = probe_state_first(&d->watches); w; w = probe_state_next(w)) {
         const struct member *m = members_get(d->core->members, &w->id);
-        if (!m || !m->row || !is_of(m, link->uri))
+        if (!m || !m->row || !has_uri(m, link->uri))
             continue;
         if (bytes_equal(member_uri(m, ADDR_ROLE_PROBE), link->uri)) {
             w->down = !link->up;
             w->up_us = link->up ? t->now_us : w->up_us;
         }
-        if (link->up || !w->subject || w->missed || w->recalled)
+        if (link->up || !w->subject || w->suspected || w->from_previous_run)
             continue;
         detect_probe(d, t, w); /* a probe in flight may be lost */
         kith_time due_us =
-            t->now_us + local_health_stretch(&d->local_health, patience_us) + d->core->allowance_us;
-        detect_arm(d, w, kith_time_min(due_us, w->owed_us + detect_timeout(d, w, t->now_us)));
+            t->now_us + local_health_stretch(&d->local_health, timeout_us) + d->core->allowance_us;
+        detect_arm(d, w,
+                   kith_time_min(due_us, w->unanswered_since_us + detect_timeout(d, w, t->now_us)));
     }
 }
 
 /* Tracks the subject's other observers, because their silence affects the quorum. */
-static void refresh_neighbours(struct detect *d, const struct probe_state *subject,
+static void track_co_observers(struct detect *d, const struct probe_state *subject,
                                kith_time now_us)
 {
-    for (size_t i = 0; i < subject->seats_n; i++) {
-        struct probe_state *w = probe_state_find(&d->watches, &subject->seats[i].id);
+    for (size_t i = 0; i < subject->observers_n; i++) {
+        struct probe_state *w = probe_state_find(&d->watches, &subject->observers[i].id);
         if (!w) {
-            w = probe_state_get(&d->watches, &subject->seats[i].id);
-            w->heard_us = now_us;
+            w = probe_state_get(&d->watches, &subject->observers[i].id);
+            w->last_contact_us = now_us;
         }
-        w->neighbour = true;
+        w->co_observer = true;
     }
 }
 
 /* Immediately probes a subject inherited from a dead member. If several hosts failed together, it may be dead too,
  * with no other observer left. */
-static void take_over(struct detect *d, struct turn *t, const struct ulid *id)
+static void probe_inherited(struct detect *d, struct turn *t, const struct ulid *id)
 {
     struct probe_state *w = probe_state_find(&d->watches, id);
-    if (w->owed_us == 0 && w->probes == 0 && core_alive(d->core, id))
+    if (w->unanswered_since_us == 0 && w->probes == 0 && core_alive(d->core, id))
         detect_probe(d, t, w);
 }
 
-static void meet_later(struct detect *d, struct turn *t)
+static void schedule_first_probes(struct detect *d, struct turn *t)
 {
     kith_time from_us = d->core->settles_us > t->now_us ? d->core->settles_us : t->now_us;
-    kith_time at_us = from_us + (kith_time)rng_below(t->rng, (uint64_t)MEET_WITHIN);
-    if (!d->meets)
-        timers_add(&d->timers, (struct timer){.at_us = at_us, .kind = TIMER_MEET});
-    d->meets = true;
+    kith_time at_us = from_us + (kith_time)rng_below(t->rng, (uint64_t)FIRST_PROBE_JITTER);
+    if (!d->first_probe_armed)
+        timers_add(&d->timers, (struct timer){.at_us = at_us, .kind = TIMER_FIRST_PROBE});
+    d->first_probe_armed = true;
 }
 
-static void meet(struct detect *d, struct turn *t)
+static void send_first_probes(struct detect *d, struct turn *t)
 {
-    d->meets = false;
+    d->first_probe_armed = false;
     if (t->now_us < d->core->settles_us) {
-        meet_later(d, t);
+        schedule_first_probes(d, t);
         return;
     }
     for (struct probe_state *w = probe_state_first(&d->watches); w; w = probe_state_next(w)) {
@@ -403,7 +404,7 @@ static void meet(struct detect *d, struct turn *t)
 }
 
 /* Recomputes the subjects and their observers after the ring has changed. */
-static void refresh(struct detect *d, struct turn *t)
+static void refresh_subjects(struct detect *d, struct turn *t)
 {
     struct ulid subjects[RINGS_SUBJECTS];
     size_t n =
@@ -411,34 +412,35 @@ static void refresh(struct detect *d, struct turn *t)
     struct probe_state *w;
     d->stale = false;
     for (w = probe_state_first(&d->watches); w; w = probe_state_next(w))
-        w->subject = w->neighbour = false;
+        w->subject = w->co_observer = false;
     for (size_t i = 0; i < n; i++) {
         w = probe_state_get(&d->watches, &subjects[i]);
         w->subject = true;
-        detect_seat(d, w, t->now_us);
-        w->recalled = w->recalled || (!d->begun && d->core->settles_us == 0);
+        update_observers(d, w, t->now_us);
+        w->from_previous_run =
+            w->from_previous_run || (!d->had_subjects && d->core->settles_us == 0);
         if (w->probes == 0)
-            meet_later(d, t);
+            schedule_first_probes(d, t);
     }
-    d->begun = d->begun || n > 0;
+    d->had_subjects = d->had_subjects || n > 0;
     for (size_t i = 0; i < n; i++)
-        refresh_neighbours(d, probe_state_find(&d->watches, &subjects[i]), t->now_us);
+        track_co_observers(d, probe_state_find(&d->watches, &subjects[i]), t->now_us);
     for (w = probe_state_first(&d->watches); w; w = probe_state_next(w)) {
         const struct member *m = members_get(d->core->members, &w->id);
         w->incarnation = m ? m->incarnation : 0;
     }
-    for (size_t i = 0; d->closed && i < n; i++)
-        take_over(d, t, &subjects[i]);
-    d->closed = false;
+    for (size_t i = 0; d->member_removed && i < n; i++)
+        probe_inherited(d, t, &subjects[i]);
+    d->member_removed = false;
 }
 
 /* Occasionally probes a random dead member, with the `dead` flag set. If it is alive, it refutes the verdict with a
  * higher incarnation. */
-static void try_dead(struct detect *d, struct turn *t)
+static void probe_dead_member(struct detect *d, struct turn *t)
 {
     if (rng_below(t->rng, DETECT_DEAD_ONE_IN) != 0)
         return;
-    const struct member *m = core_any_dead(d->core, t);
+    const struct member *m = core_random_dead(d->core, t);
     if (!m)
         return;
     const struct row *verdict = state_get(t->state, TABLE_ID_VERDICT, ulid_bytes(&m->id));
@@ -446,17 +448,18 @@ static void try_dead(struct detect *d, struct turn *t)
     if (verdict && verdict->version.major > p.incarnation)
         p.incarnation = verdict->version.major;
     detect_send_probe(d, t, &m->id, ADDR_ROLE_PROBE, &p);
-    d->tried = m->id;
-    d->tried_nonce = p.nonce;
+    d->dead_probed = m->id;
+    d->dead_nonce = p.nonce;
 }
 
-static void look_at(struct detect *d, struct turn *t, struct probe_state *w)
+static void tick_member(struct detect *d, struct turn *t, struct probe_state *w)
 {
-    if (w->missed && t->now_us - w->told_us >= TELL_AGAIN)
-        failure_quorum_tell(&d->failure_quorum, t, w, true);
-    bool asked = w->asked_us != 0;
+    if (w->suspected && t->now_us - w->report_sent_us >= REPORT_INTERVAL)
+        failure_quorum_report(&d->failure_quorum, t, w, true);
+    bool was_reported = w->report_received_us != 0;
     kith_time since_us = t->now_us - w->probed_us;
-    if ((w->subject || asked) && (w->owed_us == 0 || since_us >= PROBE_AGAIN) &&
+    if ((w->subject || was_reported) &&
+        (w->unanswered_since_us == 0 || since_us >= REPROBE_INTERVAL) &&
         since_us >= local_health_probe_gap(&d->local_health))
         detect_probe(d, t, w);
 }
@@ -474,7 +477,7 @@ static kith_time next_tick_us(const struct detect *d, const struct turn *t)
     return t->now_us + wait_us + (wait_us < TICK_EARLY ? DETECT_PERIOD : 0);
 }
 
-static void tick(struct detect *d, struct turn *t, kith_time at_us)
+static void run_tick(struct detect *d, struct turn *t, kith_time at_us)
 {
     struct probe_state *w, *next;
     size_t probed = 0, missed = 0;
@@ -484,50 +487,51 @@ static void tick(struct detect *d, struct turn *t, kith_time at_us)
 
     for (w = probe_state_first(&d->watches); w; w = next) {
         next = probe_state_next(w);
-        if (w->asked_us != 0 && t->now_us - w->asked_us > ASKED_HOLDS)
-            w->asked_us = 0;
-        if (!w->subject && !w->neighbour && w->asked_us == 0) {
-            drop(d, w);
+        if (w->report_received_us != 0 && t->now_us - w->report_received_us > EXTRA_WATCH_TTL)
+            w->report_received_us = 0;
+        if (!w->subject && !w->co_observer && w->report_received_us == 0) {
+            stop_watching(d, w);
             continue;
         }
         probed += w->subject;
-        missed += w->subject && w->owed_us != 0 && t->now_us - w->owed_us >= LATE;
-        look_at(d, t, w);
+        missed += w->subject && w->unanswered_since_us != 0 &&
+                  t->now_us - w->unanswered_since_us >= ACK_LATE;
+        tick_member(d, t, w);
     }
     if (probed > 0 && t->now_us - at_us > (kith_time)d->core->counts.probe_late_us)
         d->core->counts.probe_late_us = (uint64_t)(t->now_us - at_us);
     local_health_late(&d->local_health, t->now_us - at_us);
-    share_lag(d);
+    propagate_lag(d);
     local_health_round(&d->local_health, probed, missed);
-    d->core->counts.doubt = d->local_health.doubt;
+    d->core->counts.doubt = d->local_health.score;
     if (4 * missed > probed)
-        d->core->well_since_us = 0;
-    else if (d->core->well_since_us == 0)
-        d->core->well_since_us = t->now_us;
-    else if (t->now_us - d->core->well_since_us > KITH_MIN)
-        d->failure_quorum.mistaken = 0;
-    try_dead(d, t);
+        d->core->healthy_since_us = 0;
+    else if (d->core->healthy_since_us == 0)
+        d->core->healthy_since_us = t->now_us;
+    else if (t->now_us - d->core->healthy_since_us > KITH_MIN)
+        d->failure_quorum.withdrawals = 0;
+    probe_dead_member(d, t);
 }
 
 void detect_time(struct detect *d, struct turn *t)
 {
     struct timer timer;
     if (d->stale)
-        refresh(d, t);
+        refresh_subjects(d, t);
     while (timers_pop(&d->timers, t->now_us, &timer)) {
         struct probe_state *w = probe_state_find(&d->watches, &timer.key);
-        if (is_settled(d, &timer))
+        if (is_timer_obsolete(d, &timer))
             continue;
         if (timer.kind == TIMER_TICK)
-            tick(d, t, timer.at_us);
-        else if (timer.kind == TIMER_MEET)
-            meet(d, t);
+            run_tick(d, t, timer.at_us);
+        else if (timer.kind == TIMER_FIRST_PROBE)
+            send_first_probes(d, t);
         else if (timer.kind == TIMER_VERDICT)
-            detect_verdict_due(d, t, w);
-        else if (timer.kind == TIMER_WEIGH)
-            detect_weigh(d, t, w);
+            on_verdict_timer(d, t, w);
+        else if (timer.kind == TIMER_QUORUM)
+            on_quorum_timer(d, t, w);
         else
-            detect_timed_out(d, t, w);
+            on_probe_timer(d, t, w);
     }
 }
 
@@ -540,7 +544,7 @@ bool detect_suspects(const struct detect *d, const struct ulid *id)
 {
     struct probe_state_tree tree = d->watches;
     const struct probe_state *w = probe_state_find(&tree, id);
-    return w && w->missed;
+    return w && w->suspected;
 }
 
 uint64_t detect_rtt_us(const struct detect *d, const struct ulid *id)
@@ -555,9 +559,9 @@ kith_time detect_overload(const struct detect *d)
     return local_health_overload(&d->local_health);
 }
 
-bool detect_is_alone(const struct detect *d)
+bool detect_is_isolated(const struct detect *d)
 {
-    return failure_quorum_is_alone(&d->failure_quorum);
+    return failure_quorum_is_isolated(&d->failure_quorum);
 }
 
 /* ---- received frames ---- */
@@ -570,39 +574,41 @@ bool detect_is_alone(const struct detect *d)
 
 /* Starts anti-entropy if the digests differ and neither has changed since the previous ack. Rows in flight also
  * cause a mismatch, but not the same one twice. */
-static void compare_digests(struct detect *d, struct turn *t, struct probe_state *w, uint64_t there)
+static void compare_digests(struct detect *d, struct turn *t, struct probe_state *w,
+                            uint64_t remote)
 {
-    uint64_t here = state_digest(t->state);
-    if (here != there && here == w->digest_here && there == w->digest_there &&
+    uint64_t local = state_digest(t->state);
+    if (local != remote && local == w->local_digest && remote == w->remote_digest &&
         !core_is_surging(d->core, t->now_us)) {
         d->core->counts.repairs_asked++;
         sync_with(d->core->sync, t, core_uri(d->core, &w->id, ADDR_ROLE_BULK));
     }
-    w->digest_here = here;
-    w->digest_there = there;
+    w->local_digest = local;
+    w->remote_digest = remote;
 }
 
-static void name_reuse(struct detect *d, struct turn *t, const struct incoming *in,
-                       const struct ulid *former)
+static void log_address_reuse(struct detect *d, struct turn *t, const struct incoming *in,
+                              const struct ulid *expected)
 {
-    struct ulid_text is = ulid_text(&in->who.id), was = ulid_text(former);
+    struct ulid_text is = ulid_text(&in->who.id), was = ulid_text(expected);
     refusal_log_refuse(&d->core->refusal_log, t, REFUSAL_SENDER, in->from,
                        "answers as %s at the address of %s: the address was reused", is.s, was.s);
 }
 
 /* Logs if a different node responds at the address of a probed member, live or dead. */
-static void mistaken(struct detect *d, struct turn *t, const struct incoming *in, uint64_t nonce)
+static void check_address_reuse(struct detect *d, struct turn *t, const struct incoming *in,
+                                uint64_t nonce)
 {
     for (struct probe_state *w = probe_state_first(&d->watches); w; w = probe_state_next(w)) {
         if (probe_state_nonce_is_recent(w, nonce))
-            name_reuse(d, t, in, &w->id);
+            log_address_reuse(d, t, in, &w->id);
     }
     /* The probe that notifies a member of its death has no nonce. */
-    if (nonce != 0 && nonce == d->tried_nonce && !ulid_equal(&d->tried, &in->who.id))
-        name_reuse(d, t, in, &d->tried);
+    if (nonce != 0 && nonce == d->dead_nonce && !ulid_equal(&d->dead_probed, &in->who.id))
+        log_address_reuse(d, t, in, &d->dead_probed);
 }
 
-static void answered(struct detect *d, struct turn *t, const struct incoming *in)
+static void handle_ack(struct detect *d, struct turn *t, const struct incoming *in)
 {
     struct probe_ack ack;
     struct wire_error err;
@@ -612,41 +618,41 @@ static void answered(struct detect *d, struct turn *t, const struct incoming *in
         return;
     }
     struct probe_state *w = probe_state_find(&d->watches, &in->who.id);
-    bool by_way = transports_answered(d->core->ways, t, in, &ack);
-    if (!w || (!by_way && !probe_state_nonce_is_recent(w, ack.nonce))) {
-        if (by_way)
+    bool is_transport_probe = transports_on_ack(d->core->transports, t, in, &ack);
+    if (!w || (!is_transport_probe && !probe_state_nonce_is_recent(w, ack.nonce))) {
+        if (is_transport_probe)
             return;
-        mistaken(d, t, in, ack.nonce);
+        check_address_reuse(d, t, in, ack.nonce);
         return;
     }
     d->core->counts.probes_answered++;
-    state_saw_clock(t->state, &in->who.id, ack.wall_ms);
+    state_add_clock_sample(t->state, &in->who.id, ack.wall_ms);
     kith_time rtt_us = t->now_us - ack.sent_us;
     if (rtt_us >= 0 && rtt_us < ROUND_TRIP_MAX) {
         if (w->base_us == 0)
-            detect_met(d, rtt_us);
-        bool standing = ack.sent_us >= w->up_us;
-        probe_state_round_trip(w, rtt_us > 0 ? rtt_us : 1, standing);
-        if (standing)
-            coordinates_answered(d->core->atlas, t, &w->id, &ack, rtt_us > 0 ? rtt_us : 1);
-        core_measured(d->core, &w->id, rtt_us > 0 ? rtt_us : 1);
-        core_saw_delay(d->core, rtt_us > w->base_us + w->base_us / 2 + DELAY_OF_LOSS);
+            record_first_ack(d, rtt_us);
+        bool established = ack.sent_us >= w->up_us;
+        probe_state_record_rtt(w, rtt_us > 0 ? rtt_us : 1, established);
+        if (established)
+            coordinates_on_ack(d->core->coordinates, t, &w->id, &ack, rtt_us > 0 ? rtt_us : 1);
+        core_record_rtt(d->core, &w->id, rtt_us > 0 ? rtt_us : 1);
+        core_record_delay(d->core, rtt_us > w->base_us + w->base_us / 2 + DELAY_OF_LOSS);
     }
     w->down = false;
     w->lag_us = ack.lag_ms * KITH_MS;
-    if (w->told_us > 0) {
+    if (w->report_sent_us > 0) {
         d->core->counts.suspicions_ended++;
-        failure_quorum_tell(&d->failure_quorum, t, w, false);
+        failure_quorum_report(&d->failure_quorum, t, w, false);
     }
-    detect_calm(d, w);
-    detect_skip_settled(d);
+    clear_suspicion(d, w);
+    drop_obsolete_timers(d);
     compare_digests(d, t, w, ack.digest);
 }
 
 /* Applies another observer's failure report. This peer probes the member even if it is not one of its subjects,
  * because views of the ring can briefly differ. */
-static void take_report(struct detect *d, struct turn *t, const struct incoming *in,
-                        const struct miss *m)
+static void apply_report(struct detect *d, struct turn *t, const struct incoming *in,
+                         const struct miss *m)
 {
     const struct member *about = members_get(d->core->members, &m->about);
     if (!d->entered || !about || about->state != MEMBER_STATE_ALIVE || !about->row)
@@ -655,22 +661,22 @@ static void take_report(struct detect *d, struct turn *t, const struct incoming 
     if (!w) {
         w = probe_state_get(&d->watches, &m->about);
         w->incarnation = about->incarnation;
-        detect_seat(d, w, t->now_us);
+        update_observers(d, w, t->now_us);
     }
-    size_t before = failure_quorum_doubts(w, t->now_us);
-    failure_quorum_note(&d->failure_quorum, t, in, m, w);
-    if (before < DETECT_CONFIRMED && failure_quorum_doubts(w, t->now_us) >= DETECT_CONFIRMED)
-        detect_hasten(d, t, w);
+    size_t before = failure_quorum_votes(w, t->now_us);
+    failure_quorum_on_report(&d->failure_quorum, t, in, m, w);
+    if (before < DETECT_CONFIRMED && failure_quorum_votes(w, t->now_us) >= DETECT_CONFIRMED)
+        detect_shorten_timeout(d, t, w);
     if (m->missing && !w->subject) {
-        w->asked_us = t->now_us;
-        if (w->owed_us == 0)
+        w->report_received_us = t->now_us;
+        if (w->unanswered_since_us == 0)
             detect_probe(d, t, w);
     }
-    if (w->missed)
-        detect_consider(d, t, w);
+    if (w->suspected)
+        check_quorum(d, t, w);
 }
 
-static void reported(struct detect *d, struct turn *t, const struct incoming *in)
+static void handle_report(struct detect *d, struct turn *t, const struct incoming *in)
 {
     struct miss m;
     struct arena mem = {0};
@@ -679,7 +685,7 @@ static void reported(struct detect *d, struct turn *t, const struct incoming *in
         refusal_log_refuse(&d->core->refusal_log, t, REFUSAL_PAYLOAD, in->from, "%s: %s", err.field,
                            err.why);
     else
-        take_report(d, t, in, &m);
+        apply_report(d, t, in, &m);
     arena_deinit(&mem);
 }
 
@@ -687,49 +693,49 @@ bool detect_receive(struct detect *d, struct turn *t, const struct incoming *in)
 {
     switch (in->envelope->kind) {
     case WIRE_PROBE_ACK:
-        answered(d, t, in);
+        handle_ack(d, t, in);
         return true;
     case WIRE_MISS:
-        reported(d, t, in);
+        handle_report(d, t, in);
         return true;
     default:
         return false;
     }
 }
 
-void detect_heard(struct detect *d, struct turn *t, const struct ulid *from, uint64_t route)
+void detect_on_frame(struct detect *d, struct turn *t, const struct ulid *from, uint64_t route)
 {
     struct probe_state *w = probe_state_find(&d->watches, from);
-    d->core->heard_us = t->now_us;
+    d->core->last_contact_us = t->now_us;
     if (w) {
-        w->heard_us = t->now_us;
-        w->recalled = false;
+        w->last_contact_us = t->now_us;
+        w->from_previous_run = false;
         if (route != 0)
             w->route = route;
     }
-    if (failure_quorum_is_alone(&d->failure_quorum))
-        failure_quorum_hears(&d->failure_quorum, t);
+    if (failure_quorum_is_isolated(&d->failure_quorum))
+        failure_quorum_withdraw(&d->failure_quorum, t);
 }
 
-static bool stands(const struct probe_state *w)
+static bool has_usable_link(const struct probe_state *w)
 {
-    return !w->missed && (w->subject || w->route != 0);
+    return !w->suspected && (w->subject || w->route != 0);
 }
 
-void detect_tell_some(struct detect *d, struct turn *t, enum wire_kind kind, struct bytes payload,
-                      size_t some)
+void detect_send_random(struct detect *d, struct turn *t, enum wire_kind kind, struct bytes payload,
+                        size_t count)
 {
     size_t left = 0;
     struct probe_state *w;
     for (w = probe_state_first(&d->watches); w; w = probe_state_next(w))
-        left += stands(w);
+        left += has_usable_link(w);
     /* Selects exactly `count` peers, or all if there are fewer (Knuth's selection sampling). */
-    for (w = probe_state_first(&d->watches); w && some > 0; w = probe_state_next(w)) {
-        if (!stands(w))
+    for (w = probe_state_first(&d->watches); w && count > 0; w = probe_state_next(w)) {
+        if (!has_usable_link(w))
             continue;
-        if (rng_below(t->rng, left--) < some) {
+        if (rng_below(t->rng, left--) < count) {
             failure_quorum_send(&d->failure_quorum, t, w, kind, payload);
-            some--;
+            count--;
         }
     }
 }

@@ -38,13 +38,13 @@ void detect_wake(struct detect *d, struct turn *t);
 void detect_sample(struct detect *d, const struct event_sample *sample);
 /* Call for each authenticated frame from another member, before processing its payload. `route` is the reply route
  * of a probe, and 0 for other frames. */
-void detect_heard(struct detect *d, struct turn *t, const struct ulid *from, uint64_t route);
+void detect_on_frame(struct detect *d, struct turn *t, const struct ulid *from, uint64_t route);
 /* Handles `probe_ack` and `miss`. */
 bool detect_receive(struct detect *d, struct turn *t, const struct incoming *in);
 
 /* Sends to up to `count` random peers that have a probe connection and are not suspected. */
-void detect_tell_some(struct detect *d, struct turn *t, enum wire_kind kind, struct bytes payload,
-                      size_t some);
+void detect_send_random(struct detect *d, struct turn *t, enum wire_kind kind, struct bytes payload,
+                        size_t count);
 
 void detect_time(struct detect *d, struct turn *t);
 kith_time detect_deadline(const struct detect *d);
@@ -52,6 +52,6 @@ kith_time detect_deadline(const struct detect *d);
 bool detect_suspects(const struct detect *d, const struct ulid *id);
 uint64_t detect_rtt_us(const struct detect *d, const struct ulid *id); /* 0 if not measured */
 kith_time detect_overload(const struct detect *d);                     /* local_health_overload() */
-bool detect_is_alone(const struct detect *d); /* see failure_quorum_is_isolated() */
+bool detect_is_isolated(const struct detect *d); /* see failure_quorum_is_isolated() */
 
 #endif

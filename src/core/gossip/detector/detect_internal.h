@@ -9,7 +9,7 @@
 /* When this many other observers suspect the member too, local health no longer extends its timeout. */
 #define DETECT_CONFIRMED 3
 
-enum detect_timer { TIMER_TICK, TIMER_MEET, TIMER_PROBE, TIMER_WEIGH, TIMER_VERDICT };
+enum detect_timer { TIMER_TICK, TIMER_FIRST_PROBE, TIMER_PROBE, TIMER_QUORUM, TIMER_VERDICT };
 
 struct detect {
     struct core *core;
@@ -19,16 +19,16 @@ struct detect {
     struct local_health local_health;
     struct timers timers;
     uint64_t nonce;
-    struct ulid tried; /* the dead member that was probed last */
-    uint64_t tried_nonce;
+    struct ulid dead_probed; /* the dead member that was probed last */
+    uint64_t dead_nonce;
     uint32_t generation;
     bool entered;
-    bool stale;       /* the ring has changed, so the subjects must be recomputed */
-    bool closed;      /* that change removed a member */
-    bool meets;       /* TIMER_FIRST_PROBE is set */
-    bool begun;       /* subjects have been assigned at least once */
-    unsigned met;     /* number of members that have sent a first ack */
-    kith_time met_us; /* the slowest first ack, including connection setup */
+    bool stale;                 /* the ring has changed, so the subjects must be recomputed */
+    bool member_removed;        /* that change removed a member */
+    bool first_probe_armed;     /* TIMER_FIRST_PROBE is set */
+    bool had_subjects;          /* subjects have been assigned at least once */
+    unsigned first_acks;        /* number of members that have sent a first ack */
+    kith_time first_ack_max_us; /* the slowest first ack, including connection setup */
     size_t suspects;
 };
 
@@ -36,6 +36,6 @@ struct detect {
 void detect_arm(struct detect *d, struct probe_state *w, kith_time due_us);
 /* Re-arms the probe timer without the local health multiplier, once other observers confirm the failure. The timer
  * stays in place even if they later retract. */
-void detect_hasten(struct detect *d, struct turn *t, struct probe_state *w);
+void detect_shorten_timeout(struct detect *d, struct turn *t, struct probe_state *w);
 
 #endif

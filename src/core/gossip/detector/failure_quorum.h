@@ -35,36 +35,37 @@ struct failure_quorum {
     struct {
         struct ulid id;
         uint64_t incarnation;
-    } alone[FAILURE_QUORUM_PRIVATE_MAX];
-    uint32_t alone_n;
-    unsigned mistaken; /* recent withdrawals; reset after a minute of good local health */
+    } unconfirmed[FAILURE_QUORUM_PRIVATE_MAX];
+    uint32_t unconfirmed_n;
+    unsigned withdrawals; /* recent withdrawals; reset after a minute of good local health */
 };
 
 /* The quorum when `left` of a member's `observers` are not excluded. */
-size_t failure_quorum_quorum(size_t observers, size_t left);
+size_t failure_quorum_size(size_t observers, size_t left);
 
 /* Sends to a watched member on an existing probe connection: outbound for a subject, otherwise inbound. */
-void failure_quorum_send(const struct failure_quorum *j, struct turn *t,
+void failure_quorum_send(const struct failure_quorum *q, struct turn *t,
                          const struct probe_state *w, enum wire_kind kind, struct bytes payload);
 /* Reports to the other observers that the member is suspected, or no longer is. */
-void failure_quorum_tell(struct failure_quorum *j, struct turn *t, struct probe_state *w,
-                         bool missing);
+void failure_quorum_report(struct failure_quorum *q, struct turn *t, struct probe_state *w,
+                           bool missing);
 /* Records another observer's report. */
-void failure_quorum_note(struct failure_quorum *j, struct turn *t, const struct incoming *in,
-                         const struct miss *m, struct probe_state *w);
+void failure_quorum_on_report(struct failure_quorum *q, struct turn *t, const struct incoming *in,
+                              const struct miss *m, struct probe_state *w);
 /* The number of other observers that currently suspect the member. */
-size_t failure_quorum_doubts(const struct probe_state *w, kith_time now_us);
+size_t failure_quorum_votes(const struct probe_state *w, kith_time now_us);
 /* Returns -1 if there is no quorum. Otherwise returns how long this peer should wait for another observer to write
  * the verdict. */
-kith_time failure_quorum_weigh(const struct failure_quorum *j, const struct turn *t,
-                               const struct probe_state *w);
+kith_time failure_quorum_evaluate(const struct failure_quorum *q, const struct turn *t,
+                                  const struct probe_state *w);
 /* Writes the verdict that the member is dead. */
-void failure_quorum_rule(struct failure_quorum *j, struct turn *t, const struct probe_state *w);
+void failure_quorum_declare_dead(struct failure_quorum *q, struct turn *t,
+                                 const struct probe_state *w);
 
 /* Call when a frame arrives after isolation. Withdraws the verdicts that this peer decided alone, except for members
  * whose connection had closed. */
-void failure_quorum_hears(struct failure_quorum *j, struct turn *t);
+void failure_quorum_withdraw(struct failure_quorum *q, struct turn *t);
 /* Whether this peer holds verdicts that it decided alone and has yet to withdraw. */
-bool failure_quorum_is_alone(const struct failure_quorum *j);
+bool failure_quorum_is_isolated(const struct failure_quorum *q);
 
 #endif

@@ -23,19 +23,19 @@ void local_health_round(struct local_health *s, size_t probed, size_t missed)
 {
     /* One or two subjects are too few to infer a local fault. */
     bool most = probed > 2 && 2 * missed > probed;
-    if (most && s->doubt < LOCAL_HEALTH_DOUBT_MAX)
-        s->doubt++;
-    else if (!most && s->doubt > 0)
-        s->doubt--;
+    if (most && s->score < LOCAL_HEALTH_SCORE_MAX)
+        s->score++;
+    else if (!most && s->score > 0)
+        s->score--;
 }
 
 void local_health_late(struct local_health *s, kith_time late_us)
 {
     /* One late round is a pause. It takes two in a row to indicate a CPU shortage. */
     kith_time both_us = kith_time_min(kith_time_min(late_us, s->late_us), LOCAL_HEALTH_PAUSE);
-    kith_time faded_us = s->lag_us - s->lag_us / 8;
+    kith_time decayed_us = s->lag_us - s->lag_us / 8;
 
-    s->lag_us = both_us > faded_us ? both_us : faded_us;
+    s->lag_us = both_us > decayed_us ? both_us : decayed_us;
     s->late_us = late_us;
 }
 
@@ -58,7 +58,7 @@ kith_time local_health_overload(const struct local_health *s)
 
 kith_time local_health_allowance(kith_time lag_us)
 {
-    return LOCAL_HEALTH_LAG_TIMES * kith_time_min(lag_us, LOCAL_HEALTH_LAG_MAX);
+    return LOCAL_HEALTH_LAG_FACTOR * kith_time_min(lag_us, LOCAL_HEALTH_LAG_MAX);
 }
 
 kith_time local_health_probe_gap(const struct local_health *s)
@@ -66,7 +66,7 @@ kith_time local_health_probe_gap(const struct local_health *s)
     return local_health_allowance(local_health_lag(s)) / GAPS_PER_ALLOWANCE;
 }
 
-kith_time local_health_stretch(const struct local_health *s, kith_time patience_us)
+kith_time local_health_stretch(const struct local_health *s, kith_time timeout_us)
 {
-    return patience_us * (1 + (kith_time)s->doubt);
+    return timeout_us * (1 + (kith_time)s->score);
 }

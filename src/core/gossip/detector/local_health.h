@@ -28,13 +28,13 @@
 /* Time to drain a backlog. */
 #define LOCAL_HEALTH_GRACE KITH_SEC
 /* A higher limit would detect a partition into halves too late. */
-#define LOCAL_HEALTH_DOUBT_MAX 2
+#define LOCAL_HEALTH_SCORE_MAX 2
 /* A smaller lag is normal scheduler noise. */
 #define LOCAL_HEALTH_LAG_MIN (20 * KITH_MS)
 #define LOCAL_HEALTH_LAG_MAX (2 * KITH_SEC)
 /* From this lag on, a host is overloaded. */
-#define LOCAL_HEALTH_LAG_HIGH  (100 * KITH_MS)
-#define LOCAL_HEALTH_LAG_TIMES 12
+#define LOCAL_HEALTH_LAG_HIGH   (100 * KITH_MS)
+#define LOCAL_HEALTH_LAG_FACTOR 12
 /* Each task in the run queue adds a scheduler tick of Debian's kernel. A short queue is usual on a busy host. */
 #define LOCAL_HEALTH_TIME_SLICE (4 * KITH_MS)
 #define LOCAL_HEALTH_TASKS_MIN  10
@@ -43,7 +43,7 @@ struct local_health { /* valid when zeroed */
     kith_time grace_until_us;
     kith_time late_us; /* how late the previous round started */
     kith_time lag_us;
-    unsigned doubt; /* 0 is healthy */
+    unsigned score; /* 0 is healthy */
 };
 
 /* Call at the start of each step, with the requested deadline as `due_us`. Returns true after a pause; the caller
@@ -67,6 +67,6 @@ kith_time local_health_allowance(kith_time lag_us);
  * and uses scarce CPU time. */
 kith_time local_health_probe_gap(const struct local_health *s);
 /* Applies the local health multiplier to a timeout. */
-kith_time local_health_stretch(const struct local_health *s, kith_time patience_us);
+kith_time local_health_stretch(const struct local_health *s, kith_time timeout_us);
 
 #endif

@@ -3,7 +3,7 @@
 #include "lib/base/mem.h"
 
 /* A round trip above the base raises the base by 1/N of the difference. */
-#define BASE_FADES 64
+#define BASE_SMOOTHING 64
 
 static int compare_id(const struct probe_state *a, const struct probe_state *b)
 {
@@ -52,63 +52,63 @@ void probe_state_clear(struct probe_state_tree *tree)
         probe_state_drop(tree, w);
 }
 
-void probe_state_calm(struct probe_state *w)
+void probe_state_clear_suspicion(struct probe_state *w)
 {
-    w->owed_us = 0;
-    w->missed = false;
-    w->told_us = 0;
-    w->deciding = false;
+    w->unanswered_since_us = 0;
+    w->suspected = false;
+    w->report_sent_us = 0;
+    w->verdict_pending = false;
 }
 
-void probe_state_hush(struct probe_state *w)
+void probe_state_clear_reports(struct probe_state *w)
 {
-    for (size_t i = 0; i < w->seats_n; i++)
-        w->seats[i].says = SAYS_NOTHING;
+    for (size_t i = 0; i < w->observers_n; i++)
+        w->observers[i].report = OBSERVED_NOTHING;
 }
 
-struct seat *probe_state_seat_of(struct probe_state *w, const struct ulid *observer)
+struct observer_slot *probe_state_find_observer(struct probe_state *w, const struct ulid *observer)
 {
-    for (size_t i = 0; i < w->seats_n; i++) {
-        if (ulid_equal(&w->seats[i].id, observer))
-            return &w->seats[i];
+    for (size_t i = 0; i < w->observers_n; i++) {
+        if (ulid_equal(&w->observers[i].id, observer))
+            return &w->observers[i];
     }
     return NULL;
 }
 
-void probe_state_seat(struct probe_state *w, const struct ulid *observers, size_t n,
-                      const struct ulid *self, kith_time now_us)
+void probe_state_set_observers(struct probe_state *w, const struct ulid *observers, size_t n,
+                               const struct ulid *self, kith_time now_us)
 {
-    kith_time since_us = w->seats_n > 0 ? now_us : 0;
-    struct seat seats[RINGS_OBSERVERS];
-    size_t seats_n = 0;
+    kith_time since_us = w->observers_n > 0 ? now_us : 0;
+    struct observer_slot slots[RINGS_OBSERVERS];
+    size_t slots_n = 0;
     for (size_t i = 0; i < n; i++) {
         if (ulid_equal(&observers[i], self))
             continue;
-        const struct seat *former = probe_state_seat_of(w, &observers[i]);
-        seats[seats_n++] =
-            former ? *former : (struct seat){.id = observers[i], .since_us = since_us};
+        const struct observer_slot *existing = probe_state_find_observer(w, &observers[i]);
+        slots[slots_n++] =
+            existing ? *existing : (struct observer_slot){.id = observers[i], .since_us = since_us};
     }
-    for (size_t i = 0; i < seats_n; i++)
-        w->seats[i] = seats[i];
-    w->seats_n = seats_n;
+    for (size_t i = 0; i < slots_n; i++)
+        w->observers[i] = slots[i];
+    w->observers_n = slots_n;
 }
 
-void probe_state_round_trip(struct probe_state *w, kith_time rtt_us, bool standing)
+void probe_state_record_rtt(struct probe_state *w, kith_time rtt_us, bool established)
 {
     /* A slowly rising minimum. Even under 30 % loss, half of the acks arrive without delay. */
     if (w->base_us == 0 || rtt_us < w->base_us)
         w->base_us = rtt_us;
     else
-        w->base_us += (rtt_us - w->base_us) / BASE_FADES;
-    if (!standing)
+        w->base_us += (rtt_us - w->base_us) / BASE_SMOOTHING;
+    if (!established)
         return;
     if (w->srtt_us == 0) {
         w->srtt_us = rtt_us;
         w->rttvar_us = rtt_us / 2;
         return;
     }
-    kith_time off_us = rtt_us > w->srtt_us ? rtt_us - w->srtt_us : w->srtt_us - rtt_us;
-    w->rttvar_us += (off_us - w->rttvar_us) / 4;
+    kith_time deviation_us = rtt_us > w->srtt_us ? rtt_us - w->srtt_us : w->srtt_us - rtt_us;
+    w->rttvar_us += (deviation_us - w->rttvar_us) / 4;
     w->srtt_us += (rtt_us - w->srtt_us) / 8;
 }
 

@@ -9,13 +9,13 @@
 
 #include <string.h>
 
-#define FRESH_MAX 128
+#define PENDING_MAX 128
 
 struct rings {
     const struct ulid **ring;
     size_t count, cap;
-    const struct ulid **fresh; /* up to PENDING_MAX members not yet on the ring; NULL if none */
-    size_t fresh_n;
+    const struct ulid **pending; /* up to PENDING_MAX members not yet on the ring; NULL if none */
+    size_t pending_n;
 };
 
 struct rings *rings_new(void)
@@ -26,12 +26,12 @@ struct rings *rings_new(void)
 void rings_free(struct rings *r)
 {
     mem_free(r->ring);
-    mem_free(r->fresh);
+    mem_free(r->pending);
     mem_free(r);
 }
 
 /* The finalizer of splitmix64: each bit of the input changes half of the output's. */
-static uint64_t mix(uint64_t z)
+static uint64_t mix_hash(uint64_t z)
 {
     z = (z ^ (z >> 30)) * UINT64_C(0xbf58476d1ce4e5b9);
     z = (z ^ (z >> 27)) * UINT64_C(0x94d049bb133111eb);
@@ -48,10 +48,11 @@ static uint64_t big_endian(const uint8_t b[8])
 
 static uint64_t hash_of(const struct ulid *id)
 {
-    return mix(mix(big_endian(id->b) + UINT64_C(0x9e3779b97f4a7c15)) ^ big_endian(id->b + 8));
+    return mix_hash(mix_hash(big_endian(id->b) + UINT64_C(0x9e3779b97f4a7c15)) ^
+                    big_endian(id->b + 8));
 }
 
-static bool before(const struct ulid *a, const struct ulid *b, uint64_t hash_b)
+static bool sorts_before(const struct ulid *a, const struct ulid *b, uint64_t hash_b)
 {
     uint64_t hash_a = hash_of(a);
 
@@ -59,7 +60,7 @@ static bool before(const struct ulid *a, const struct ulid *b, uint64_t hash_b)
 }
 
 /* Binary search: returns the index of `id`, or its insertion point. */
-static size_t find(const struct ulid *const *ids, size_t n, const struct ulid *id)
+static size_t find_index(const struct ulid *const *ids, size_t n, const struct ulid *id)
 {
     uint64_t hash = hash_of(id);
     size_t low = 0, high = n;
@@ -67,7 +68,7 @@ static size_t find(const struct ulid *const *ids, size_t n, const struct ulid *i
     while (low < high) {
         size_t middle = low + (high - low) / 2;
 
-        if (before(ids[middle], id, hash))
+        if (sorts_before(ids[middle], id, hash))
             low = middle + 1;
         else
             high = middle;
@@ -75,73 +76,74 @@ static size_t find(const struct ulid *const *ids, size_t n, const struct ulid *i
     return low;
 }
 
-static bool has(const struct ulid *const *ids, size_t n, const struct ulid *id)
+static bool sorted_contains(const struct ulid *const *ids, size_t n, const struct ulid *id)
 {
-    size_t i = find(ids, n, id);
+    size_t i = find_index(ids, n, id);
 
     return i < n && ulid_equal(ids[i], id);
 }
 
 /* Merges the pending members into the ring, back to front, so that each existing entry moves once. */
-static void settle(struct rings *r)
+static void merge_pending(struct rings *r)
 {
-    size_t need = r->count + r->fresh_n, old_n = r->count;
+    size_t need = r->count + r->pending_n, old_n = r->count;
 
-    if (r->fresh_n == 0)
+    if (r->pending_n == 0)
         return;
     if (need > r->cap) {
         r->cap = need + need / 8 + 16;
         r->ring = mem_grow(r->ring, r->cap, sizeof(struct ulid *));
     }
-    for (; r->fresh_n > 0; r->fresh_n--) {
-        const struct ulid *id = r->fresh[r->fresh_n - 1];
-        size_t at = find(r->ring, old_n, id);
+    for (; r->pending_n > 0; r->pending_n--) {
+        const struct ulid *id = r->pending[r->pending_n - 1];
+        size_t at = find_index(r->ring, old_n, id);
 
-        memmove(r->ring + at + r->fresh_n, r->ring + at, (old_n - at) * sizeof(struct ulid *));
-        r->ring[at + r->fresh_n - 1] = id;
+        memmove(r->ring + at + r->pending_n, r->ring + at, (old_n - at) * sizeof(struct ulid *));
+        r->ring[at + r->pending_n - 1] = id;
         old_n = at;
     }
-    mem_free(r->fresh);
-    r->fresh = NULL;
+    mem_free(r->pending);
+    r->pending = NULL;
     r->count = need;
 }
 
-static void insert(struct rings *r, const struct ulid *id)
+static void insert_member(struct rings *r, const struct ulid *id)
 {
-    if (r->fresh_n == FRESH_MAX)
-        settle(r);
-    if (!r->fresh)
-        r->fresh = mem_grow(NULL, FRESH_MAX, sizeof(struct ulid *));
-    size_t i = find(r->fresh, r->fresh_n, id);
+    if (r->pending_n == PENDING_MAX)
+        merge_pending(r);
+    if (!r->pending)
+        r->pending = mem_grow(NULL, PENDING_MAX, sizeof(struct ulid *));
+    size_t i = find_index(r->pending, r->pending_n, id);
 
-    memmove(r->fresh + i + 1, r->fresh + i, (r->fresh_n++ - i) * sizeof(struct ulid *));
-    r->fresh[i] = id;
+    memmove(r->pending + i + 1, r->pending + i, (r->pending_n++ - i) * sizeof(struct ulid *));
+    r->pending[i] = id;
 }
 
-static void take_out(struct rings *r, const struct ulid *id)
+static void remove_member(struct rings *r, const struct ulid *id)
 {
-    settle(r);
-    size_t i = find(r->ring, r->count, id);
+    merge_pending(r);
+    size_t i = find_index(r->ring, r->count, id);
 
     memmove(r->ring + i, r->ring + i + 1, (--r->count - i) * sizeof(struct ulid *));
 }
 
 bool rings_set(struct rings *r, const struct ulid *id, bool in)
 {
-    if ((has(r->ring, r->count, id) || has(r->fresh, r->fresh_n, id)) == in)
+    if ((sorted_contains(r->ring, r->count, id) || sorted_contains(r->pending, r->pending_n, id)) ==
+        in)
         return false;
     if (in)
-        insert(r, id);
+        insert_member(r, id);
     else
-        take_out(r, id);
+        remove_member(r, id);
     return true;
 }
 
 size_t rings_wanted(size_t members)
 {
     size_t k = members / RINGS_PER_OBSERVER;
-    if (k < RINGS_OBSERVERS_LEAST)
-        return RINGS_OBSERVERS_LEAST;
+    if (k < RINGS_OBSERVERS_MIN)
+        return RINGS_OBSERVERS_MIN;
     return k < RINGS_OBSERVERS ? k : RINGS_OBSERVERS;
 }
 
@@ -149,12 +151,12 @@ uint32_t rings_arc(const struct rings *r, const struct ulid *id)
 {
     uint32_t within_arc = UINT32_MAX;
 
-    for (size_t members = r->count + r->fresh_n; members >= (size_t)2 * RINGS_ARC; members /= 2)
+    for (size_t members = r->count + r->pending_n; members >= (size_t)2 * RINGS_ARC; members /= 2)
         within_arc >>= 1;
     return (uint32_t)(hash_of(id) >> 32) & ~within_arc;
 }
 
-static bool among(const struct ulid *ids, size_t n, const struct ulid *id)
+static bool contains_id(const struct ulid *ids, size_t n, const struct ulid *id)
 {
     for (size_t i = 0; i < n; i++) {
         if (ulid_equal(&ids[i], id))
@@ -165,8 +167,8 @@ static bool among(const struct ulid *ids, size_t n, const struct ulid *id)
 
 size_t rings_observers(struct rings *r, const struct ulid *id, struct ulid ret[RINGS_OBSERVERS])
 {
-    settle(r);
-    size_t wanted = rings_wanted(r->count), own = find(r->ring, r->count, id), n = 0;
+    merge_pending(r);
+    size_t wanted = rings_wanted(r->count), own = find_index(r->ring, r->count, id), n = 0;
 
     for (size_t i = 0; i < r->count && n < wanted; i++) {
         const struct ulid *observer = r->ring[(own + i) % r->count];
@@ -181,13 +183,13 @@ size_t rings_subjects(struct rings *r, const struct ulid *id, struct ulid ret[RI
 {
     struct ulid observers[RINGS_OBSERVERS];
 
-    settle(r);
-    size_t wanted = rings_wanted(r->count), own = find(r->ring, r->count, id), n = 0;
+    merge_pending(r);
+    size_t wanted = rings_wanted(r->count), own = find_index(r->ring, r->count, id), n = 0;
 
     for (size_t i = 1; i <= wanted && i < r->count; i++) {
         const struct ulid *subject = r->ring[(own + r->count - i) % r->count];
 
-        if (among(observers, rings_observers(r, subject, observers), id))
+        if (contains_id(observers, rings_observers(r, subject, observers), id))
             ret[n++] = *subject;
     }
     return n;

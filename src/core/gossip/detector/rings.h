@@ -16,7 +16,7 @@
  * cost 25 % more traffic. */
 #define RINGS_OBSERVERS 10
 /* Min observers per member. Fewer cause false positives under packet loss. */
-#define RINGS_OBSERVERS_LEAST 5
+#define RINGS_OBSERVERS_MIN 5
 /* Between these limits, there is one observer per this many members. So a change of the cluster size adds or removes
  * one observer at a time. */
 #define RINGS_PER_OBSERVER 8

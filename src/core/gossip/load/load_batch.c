@@ -2,11 +2,11 @@
 
 #define HOST_BYTES     7u
 #define ENDPOINT_BYTES 4u                   /* without the reference to its host */
-#define OWNED_BYTES    (2 + ENDPOINT_BYTES) /* prefixed with its host's number */
+#define STAGED_BYTES   (2 + ENDPOINT_BYTES) /* prefixed with its host's number */
 #define ID_BYTES       4u                   /* the host's hash, within HOST_BYTES */
 #define VALUE_BYTES    3u                   /* the rest: age, CPU, memory */
 #define HOSTS_MAX      (LOAD_BATCH_HOSTS_MAX / HOST_BYTES)
-#define OLDEST         255 /* older entries are not forwarded */
+#define AGE_MAX_TENTHS 255 /* older entries are not forwarded */
 #define GAP_MORE       255 /* in a delta: add 255 and read another byte */
 /* Limits each of the two lists so that both fit into the message. An endpoint takes five bytes, and the deltas take
  * one more byte per 255 hosts. */
@@ -14,17 +14,17 @@
 #define ENDPOINTS_MAX ((LOAD_BATCH_ENDPOINTS_MAX - GAPS_MAX) / (2 * (ENDPOINT_BYTES + 1)))
 
 /* The hosts in one of the two encodings: by hash, or by roster index. */
-struct list {
+struct host_list {
     struct buf hosts; /* in wire format */
     size_t hosts_n;
-    size_t place;         /* roster index after the last added host */
+    size_t next_index;    /* roster index after the last added host */
     struct buf endpoints; /* STAGED_BYTES each */
 };
 
 /* `order` is the roster that both sides share, or NULL if all hosts are identified by hash. */
-struct lists {
+struct host_lists {
     const struct roster_order *order;
-    struct list by_hash, by_place;
+    struct host_list by_hash, by_index;
 };
 
 _Static_assert(HOSTS_MAX <= UINT16_MAX, "a host's number has two bytes while a batch is made");
@@ -34,42 +34,43 @@ static uint32_t host_of(uint64_t key)
     return (uint32_t)(key >> 16);
 }
 
-static bool passes(const struct load_news *n, uint8_t not_from)
+static bool should_send(const struct load_update *n, uint8_t not_from)
 {
     return not_from == LOAD_BATCH_OWN ? n->source == 0 : n->source != not_from;
 }
 
-static void add_hash(struct list *l, uint32_t host)
+static void add_hash(struct host_list *l, uint32_t host)
 {
     for (int k = ID_BYTES - 1; k >= 0; k--)
         buf_byte(&l->hosts, (uint8_t)(host >> (8 * k)));
 }
 
-static void put_gap(struct buf *out, size_t gap)
+static void put_delta(struct buf *out, size_t gap)
 {
     for (; gap >= GAP_MORE; gap -= GAP_MORE)
         buf_byte(out, GAP_MORE);
     buf_byte(out, (uint8_t)gap);
 }
 
-static void add_place(struct list *l, size_t place)
+static void add_index(struct host_list *l, size_t position)
 {
-    put_gap(&l->hosts, place - l->place);
-    l->place = place + 1;
+    put_delta(&l->hosts, position - l->next_index);
+    l->next_index = position + 1;
 }
 
 /* Returns the list that the host was added to, or NULL if that list is full. */
-static struct list *add_host(struct lists *ls, const struct load_news *n, uint8_t tenths)
+static struct host_list *add_host(struct host_lists *ls, const struct load_update *n,
+                                  uint8_t tenths)
 {
     uint32_t host = host_of(n->key);
-    size_t place = ls->order ? roster_place(ls->order, host) : 0;
-    bool placed = ls->order && place < ls->order->n && place >= ls->by_place.place;
-    struct list *l = placed ? &ls->by_place : &ls->by_hash;
+    size_t position = ls->order ? roster_index(ls->order, host) : 0;
+    bool indexed = ls->order && position < ls->order->n && position >= ls->by_index.next_index;
+    struct host_list *l = indexed ? &ls->by_index : &ls->by_hash;
     /* The limit also suits indexes: they take a byte per host, plus a byte per 255 of at most 65,536 positions. */
     if (l->hosts_n == HOSTS_MAX)
         return NULL;
-    if (placed)
-        add_place(l, place);
+    if (indexed)
+        add_index(l, position);
     else
         add_hash(l, host);
     const uint8_t value[VALUE_BYTES] = {tenths, (uint8_t)(n->load.value >> 8),
@@ -80,28 +81,28 @@ static struct list *add_host(struct lists *ls, const struct load_news *n, uint8_
 }
 
 /* Adds an endpoint of the most recently added host. */
-static void add_endpoint(struct list *l, const struct load_news *n)
+static void add_endpoint(struct host_list *l, const struct load_update *n)
 {
     size_t host = l->hosts_n - 1;
-    const uint8_t at[OWNED_BYTES] = {(uint8_t)(host >> 8),          (uint8_t)host,
-                                     (uint8_t)(n->key >> 8),        (uint8_t)n->key,
-                                     (uint8_t)(n->load.value >> 8), (uint8_t)n->load.value};
-    if (l->endpoints.len < ENDPOINTS_MAX * OWNED_BYTES)
+    const uint8_t at[STAGED_BYTES] = {(uint8_t)(host >> 8),          (uint8_t)host,
+                                      (uint8_t)(n->key >> 8),        (uint8_t)n->key,
+                                      (uint8_t)(n->load.value >> 8), (uint8_t)n->load.value};
+    if (l->endpoints.len < ENDPOINTS_MAX * STAGED_BYTES)
         buf_append(&l->endpoints, at, sizeof(at));
 }
 
-static void fill(struct lists *ls, const struct loads *loads, const struct load_target *target,
-                 kith_time now_us)
+static void fill_lists(struct host_lists *ls, const struct loads *loads,
+                       const struct load_target *target, kith_time now_us)
 {
-    struct load_news n;
+    struct load_update n;
     size_t at = 0;
-    struct list *last = NULL; /* list of the previous host, whose endpoints may follow */
+    struct host_list *last = NULL; /* list of the previous host, whose endpoints may follow */
     uint64_t host = 0;
     while (target->all ? loads_next(loads, &at, now_us, &n)
-                       : loads_next_news(loads, &at, now_us, &n)) {
-        kith_time tenths = (now_us - n.load.taken_us) / LOADS_TENTH;
+                       : loads_next_pending(loads, &at, now_us, &n)) {
+        kith_time tenths = (now_us - n.load.measured_us) / LOADS_TENTH;
         bool is_host = (n.key & 0xffff) == 0;
-        if (!passes(&n, target->not_from) || tenths > OLDEST)
+        if (!should_send(&n, target->not_from) || tenths > AGE_MAX_TENTHS)
             continue;
         if (is_host) {
             last = add_host(ls, &n, (uint8_t)tenths);
@@ -112,25 +113,25 @@ static void fill(struct lists *ls, const struct loads *loads, const struct load_
     }
 }
 
-static uint16_t number(const uint8_t *at)
+static uint16_t read_be16(const uint8_t *at)
 {
     return (uint16_t)(at[0] << 8 | at[1]);
 }
 
 /* Writes the endpoints in wire format. `before` is the number of hosts in earlier lists, and *host is the previous
  * endpoint's host number. */
-static void put_endpoints(struct buf *out, const struct list *l, size_t before, size_t *host)
+static void put_endpoints(struct buf *out, const struct host_list *l, size_t before, size_t *host)
 {
-    for (size_t i = 0; i < l->endpoints.len; i += OWNED_BYTES) {
+    for (size_t i = 0; i < l->endpoints.len; i += STAGED_BYTES) {
         const uint8_t *at = l->endpoints.data + i;
-        size_t next = before + number(at);
-        put_gap(out, next - *host);
+        size_t next = before + read_be16(at);
+        put_delta(out, next - *host);
         buf_append(out, at + 2, ENDPOINT_BYTES);
         *host = next;
     }
 }
 
-static void list_deinit(struct list *l)
+static void list_deinit(struct host_list *l)
 {
     buf_deinit(&l->hosts);
     buf_deinit(&l->endpoints);
@@ -140,11 +141,12 @@ bool load_batch_write(struct buf *out, const struct loads *loads, const struct l
                       kith_time now_us)
 {
     const struct roster_order *own = &target->roster->now;
-    struct lists ls = {.order = own->digest != 0 && target->theirs == own->digest ? own : NULL};
-    struct list *a = &ls.by_hash, *b = &ls.by_place;
+    struct host_lists ls = {
+        .order = own->digest != 0 && target->remote_digest == own->digest ? own : NULL};
+    struct host_list *a = &ls.by_hash, *b = &ls.by_index;
     struct buf endpoints = {0};
     size_t host = 0;
-    fill(&ls, loads, target, now_us);
+    fill_lists(&ls, loads, target, now_us);
     put_endpoints(&endpoints, a, /* before= */ 0, &host);
     put_endpoints(&endpoints, b, a->hosts_n, &host);
     bool any = a->hosts_n + b->hosts_n > 0;
@@ -174,22 +176,22 @@ struct reader {
 
 /* Reads the delta at *at, adds it to *position, and advances *at. Returns false if the list is exhausted or
  * truncated. */
-static bool take_gap(struct bytes list, size_t *at, size_t *number_of)
+static bool read_delta(struct bytes list, size_t *at, size_t *position)
 {
     for (; *at < list.len && list.data[*at] == GAP_MORE; (*at)++)
-        *number_of += GAP_MORE;
+        *position += GAP_MORE;
     if (*at == list.len)
         return false;
-    *number_of += list.data[(*at)++];
+    *position += list.data[(*at)++];
     return true;
 }
 
 /* Counts the hosts in `places`, the list by roster index. Returns false if it is truncated. */
-static bool count_places(struct bytes places, size_t *ret)
+static bool count_indexed(struct bytes places, size_t *ret)
 {
-    size_t at = 0, place = 0;
+    size_t at = 0, position = 0;
     for (*ret = 0; at < places.len; (*ret)++) {
-        if (!take_gap(places, &at, &place) || places.len - at < VALUE_BYTES)
+        if (!read_delta(places, &at, &position) || places.len - at < VALUE_BYTES)
             return false;
         at += VALUE_BYTES;
     }
@@ -201,7 +203,7 @@ static bool endpoints_fit(struct bytes endpoints, size_t hosts)
 {
     size_t at = 0, host = 0;
     while (at < endpoints.len) {
-        if (!take_gap(endpoints, &at, &host) || host >= hosts ||
+        if (!read_delta(endpoints, &at, &host) || host >= hosts ||
             endpoints.len - at < ENDPOINT_BYTES)
             return false;
         at += ENDPOINT_BYTES;
@@ -209,25 +211,25 @@ static bool endpoints_fit(struct bytes endpoints, size_t hosts)
     return true;
 }
 
-static bool lists_agree(const struct load_batch *b)
+static bool is_batch_valid(const struct load_batch *b)
 {
     size_t places;
-    return b->hosts.len % HOST_BYTES == 0 && count_places(b->places, &places) &&
+    return b->hosts.len % HOST_BYTES == 0 && count_indexed(b->places, &places) &&
            endpoints_fit(b->endpoints, b->hosts.len / HOST_BYTES + places);
 }
 
-static void put(struct reader *r, uint64_t key, const struct load_value *value)
+static void apply_entry(struct reader *r, uint64_t key, const struct load_value *value)
 {
     if (loads_put(r->loads, key, value, r->source, r->now_us))
-        r->ret->news++;
+        r->ret->updated++;
     else
         r->ret->old++;
 }
 
 /* Reads the host number of the next endpoint. */
-static void look_at_owner(struct reader *r)
+static void read_next_owner(struct reader *r)
 {
-    if (!take_gap(r->endpoints, &r->at, &r->owner))
+    if (!read_delta(r->endpoints, &r->at, &r->owner))
         r->owner = SIZE_MAX;
 }
 
@@ -235,17 +237,18 @@ static void look_at_owner(struct reader *r)
 static void read_host(struct reader *r, bool known, uint32_t host, const uint8_t *at)
 {
     uint64_t key = (uint64_t)host << 16;
-    struct load_value v = {.value = number(at + 1), .taken_us = r->now_us - at[0] * LOADS_TENTH};
+    struct load_value v = {.value = read_be16(at + 1),
+                           .measured_us = r->now_us - at[0] * LOADS_TENTH};
     if (known)
-        put(r, key, &v);
+        apply_entry(r, key, &v);
     else
         r->ret->unknown++;
-    for (; r->owner == r->host; look_at_owner(r)) {
+    for (; r->owner == r->host; read_next_owner(r)) {
         const uint8_t *endpoint = r->endpoints.data + r->at;
         r->at += ENDPOINT_BYTES;
-        v.value = number(endpoint + 2);
+        v.value = read_be16(endpoint + 2);
         if (known)
-            put(r, key | number(endpoint), &v);
+            apply_entry(r, key | read_be16(endpoint), &v);
     }
     r->host++;
 }
@@ -261,12 +264,12 @@ static void read_hashes(struct reader *r, struct bytes hosts)
     }
 }
 
-static void read_places(struct reader *r, struct bytes places, const struct roster_order *order)
+static void read_indexed(struct reader *r, struct bytes places, const struct roster_order *order)
 {
-    size_t place = 0, i = 0;
-    for (; take_gap(places, &i, &place); i += VALUE_BYTES, place++) {
-        bool known = order && place < order->n;
-        read_host(r, known, known ? order->keys[place] : 0, places.data + i);
+    size_t position = 0, i = 0;
+    for (; read_delta(places, &i, &position); i += VALUE_BYTES, position++) {
+        bool known = order && position < order->n;
+        read_host(r, known, known ? order->keys[position] : 0, places.data + i);
     }
 }
 
@@ -277,7 +280,7 @@ int load_batch_read(struct load_read *ret, struct loads *loads, const struct ros
     struct arena mem = {0};
     int bad = load_batch_decode(&b, payload, &mem, err);
     *ret = (struct load_read){0};
-    if (bad == 0 && !lists_agree(&b)) {
+    if (bad == 0 && !is_batch_valid(&b)) {
         *err = (struct wire_error){"load_batch", "has lists of different lengths"};
         bad = WIRE_BAD;
     }
@@ -287,10 +290,10 @@ int load_batch_read(struct load_read *ret, struct loads *loads, const struct ros
                            .source = source,
                            .now_us = now_us,
                            .endpoints = b.endpoints};
-        look_at_owner(&r);
+        read_next_owner(&r);
         ret->roster = b.roster;
         read_hashes(&r, b.hosts);
-        read_places(&r, b.places, roster_find(roster, b.roster));
+        read_indexed(&r, b.places, roster_find(roster, b.roster));
     }
     arena_deinit(&mem);
     return bad;

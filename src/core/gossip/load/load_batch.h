@@ -13,7 +13,7 @@ struct load_target {
     bool all;                    /* include unchanged entries, for a new receiver */
     const struct roster *roster; /* this peer's roster */
     /* The receiver's roster digest, or 0 if unknown. If it matches this peer's, hosts are identified by index. */
-    uint32_t theirs;
+    uint32_t remote_digest;
 };
 
 /* Encodes the entries for this target. Returns false if there are none. An endpoint is sent only together with its
@@ -22,9 +22,9 @@ bool load_batch_write(struct buf *out, const struct loads *loads, const struct l
                       kith_time now_us);
 
 struct load_read {
-    uint32_t news, old; /* entries that were newer, and not newer, than the local ones */
-    uint32_t unknown;   /* hosts skipped because their roster index could not be resolved */
-    uint32_t roster;    /* the sender's roster digest */
+    uint32_t updated, old; /* entries that were newer, and not newer, than the local ones */
+    uint32_t unknown;      /* hosts skipped because their roster index could not be resolved */
+    uint32_t roster;       /* the sender's roster digest */
 };
 
 /* Applies a batch. Returns 0, or WIRE_BAD with *err set and nothing applied. */

@@ -16,14 +16,15 @@
 #define LINK_BYTES   580u
 #define LINKS_MAX    (LOADS_SOURCES - 1)
 #define FORGET_EVERY (30 * KITH_SEC)
-#define OWN_QUIET    KITH_MIN /* a local endpoint expires after this long without a successful check */
-#define SMOOTH       8        /* latency EWMA weight of 1/8 */
+#define ENDPOINT_TTL                                                                               \
+    KITH_MIN     /* a local endpoint expires after this long without a successful check */
+#define SMOOTH 8 /* latency EWMA weight of 1/8 */
 
 static const struct token_rate rate = {LOADCAST_BYTES, LOADCAST_BURST};
 
 struct loadcast_counts {
     uint64_t reports;         /* own reports to all peers */
-    uint64_t news;            /* received entries that were newer */
+    uint64_t updated;         /* received entries that were newer */
     uint64_t old;             /* received entries that were not newer */
     uint64_t bytes_sent;      /* payloads and envelopes, of all copies */
     uint64_t unknown;         /* received entries with an unknown roster index */
@@ -31,7 +32,7 @@ struct loadcast_counts {
     uint64_t direct_messages; /* to subscribers of services */
 };
 
-struct own { /* an instance of this host */
+struct local_endpoint { /* an instance of this host */
     struct ulid instance;
     struct bytes topic; /* load/SERVICE; empty until the instance's rows are known */
     int64_t latency_us;
@@ -44,12 +45,12 @@ struct loadcast {
     struct topics *topics;
     struct event_sample sample;
     kith_time sampled_us; /* KITH_NEVER before the first sample */
-    struct own own[LOADCAST_OWN_MAX];
+    struct local_endpoint own[LOADCAST_OWN_MAX];
     size_t own_n;
     bool rows_changed;
-    struct ulid links[LINKS_MAX]; /* links[i] is the peer with source number i + 1 */
-    uint32_t theirs[LINKS_MAX];   /* each link's last reported roster digest */
-    struct ulid eager[LINKS_MAX]; /* recipients of the last flush */
+    struct ulid links[LINKS_MAX];       /* links[i] is the peer with source number i + 1 */
+    uint32_t remote_digests[LINKS_MAX]; /* each link's last reported roster digest */
+    struct ulid eager[LINKS_MAX];       /* recipients of the last flush */
     size_t eager_n;
     struct roster roster;
     size_t next_link;
@@ -68,7 +69,7 @@ struct load_needs {
     size_t n;
 };
 
-static void want(struct load_needs *w, struct bytes service)
+static void add_load_topic(struct load_needs *w, struct bytes service)
 {
     struct bytes topic = bytes_str(arena_printf(&w->mem, "load/" BYTES_FMT, BYTES_ARG(service)));
     for (size_t i = 0; i < w->n; i++) {
@@ -91,9 +92,9 @@ static void load_needs_add(struct load_needs *w, const struct turn *t, const str
     if (!row || spec_row_decode(&spec, row->value, &w->mem, &err) != 0)
         return;
     for (uint32_t k = 0; k < spec.spec.needs_n; k++)
-        want(w, spec.spec.needs[k]);
+        add_load_topic(w, spec.spec.needs[k]);
     for (uint32_t k = 0; k < spec.spec.wants_n; k++)
-        want(w, spec.spec.wants[k]);
+        add_load_topic(w, spec.spec.wants[k]);
 }
 
 /* ---- lifecycle ---- */
@@ -111,7 +112,7 @@ struct loadcast *loadcast_new(struct core *core, struct overlay *overlay, struct
     return l;
 }
 
-static void drop_topic(struct own *o)
+static void drop_topic(struct local_endpoint *o)
 {
     mem_free((void *)(uintptr_t)o->topic.data);
     o->topic = (struct bytes){0};
@@ -127,7 +128,7 @@ void loadcast_free(struct loadcast *l)
 
 /* ---- local measurements ---- */
 
-static struct own *find_own(struct loadcast *l, const struct ulid *instance)
+static struct local_endpoint *find_endpoint(struct loadcast *l, const struct ulid *instance)
 {
     for (size_t i = 0; i < l->own_n; i++) {
         if (ulid_equal(&l->own[i].instance, instance))
@@ -138,25 +139,25 @@ static struct own *find_own(struct loadcast *l, const struct ulid *instance)
 
 void loadcast_checked(struct loadcast *l, struct turn *t, const struct event_checked *checked)
 {
-    struct own *o = find_own(l, &checked->instance);
+    struct local_endpoint *o = find_endpoint(l, &checked->instance);
     if (!checked->ok || checked->took_us < 0)
         return;
     if (!o && l->own_n == LOADCAST_OWN_MAX)
         return;
     if (!o) {
         o = &l->own[l->own_n++];
-        *o = (struct own){.instance = checked->instance, .latency_us = checked->took_us};
+        *o = (struct local_endpoint){.instance = checked->instance, .latency_us = checked->took_us};
         l->rows_changed = true;
     }
     o->latency_us += (checked->took_us - o->latency_us) / SMOOTH;
     o->checked_us = t->now_us;
 }
 
-static void forget_own(struct loadcast *l, kith_time now_us)
+static void expire_endpoints(struct loadcast *l, kith_time now_us)
 {
     size_t n = 0;
     for (size_t i = 0; i < l->own_n; i++) {
-        if (now_us - l->own[i].checked_us < OWN_QUIET)
+        if (now_us - l->own[i].checked_us < ENDPOINT_TTL)
             l->own[n++] = l->own[i];
         else
             drop_topic(&l->own[i]);
@@ -179,8 +180,8 @@ void loadcast_row(struct loadcast *l, const struct row *row)
         l->rows_changed = true;
 }
 
-static void name_topic(struct own *o, const struct turn *t, const struct instance_row *i,
-                       struct arena *mem)
+static void set_topic(struct local_endpoint *o, const struct turn *t, const struct instance_row *i,
+                      struct arena *mem)
 {
     struct service_row service;
     struct wire_error err;
@@ -193,7 +194,7 @@ static void name_topic(struct own *o, const struct turn *t, const struct instanc
 }
 
 /* Rescans the local instances for the topics to subscribe to and to publish on. */
-static void look_at_rows(struct loadcast *l, struct turn *t)
+static void refresh_topics(struct loadcast *l, struct turn *t)
 {
     struct bytes prefix = ulid_bytes(&l->core->self);
     const struct row *row = state_first(t->state, TABLE_ID_INSTANCE, prefix);
@@ -206,12 +207,12 @@ static void look_at_rows(struct loadcast *l, struct turn *t)
             i.state >= INSTANCE_STATE_STOPPED)
             continue;
         memcpy(id.b, row->key.data + sizeof(id.b), sizeof(id.b));
-        struct own *o = find_own(l, &id);
+        struct local_endpoint *o = find_endpoint(l, &id);
         if (o)
-            name_topic(o, t, &i, &w.mem);
+            set_topic(o, t, &i, &w.mem);
         load_needs_add(&w, t, &i);
     }
-    topics_want(l->topics, t, w.topics, w.n);
+    topics_set_own_patterns(l->topics, t, w.topics, w.n);
     arena_deinit(&w.mem);
     l->rows_changed = false;
 }
@@ -229,13 +230,13 @@ static bool is_small(const struct loadcast *l)
     return members_alive(l->core->members) <= LOADCAST_SMALL;
 }
 
-static kith_time flush_every(const struct loadcast *l)
+static kith_time flush_interval(const struct loadcast *l)
 {
     return is_small(l) ? LOADCAST_FLUSH_SMALL : LOADCAST_FLUSH + l->core->lag_us;
 }
 
 /* The report interval that keeps the combined traffic of all hosts within the budget. */
-static kith_time report_every(const struct loadcast *l, const struct turn *t)
+static kith_time report_interval(const struct loadcast *l, const struct turn *t)
 {
     size_t alive = members_alive(l->core->members);
     bool full = overlay_is_full(l->overlay);
@@ -247,17 +248,17 @@ static kith_time report_every(const struct loadcast *l, const struct turn *t)
     return every_us > least_us ? every_us : least_us;
 }
 
-static void flush_by(struct loadcast *l, kith_time at_us)
+static void schedule_flush(struct loadcast *l, kith_time at_us)
 {
     l->flush_at_us = kith_time_min(l->flush_at_us, at_us);
 }
 
-static void report(struct loadcast *l, struct turn *t)
+static void report_own_load(struct loadcast *l, struct turn *t)
 {
     uint64_t key = loads_host_key(&l->core->self);
     struct load_value own = {
         .value = loads_host_value(l->sample.cpu_permille, l->sample.memory_permille),
-        .taken_us = l->sampled_us};
+        .measured_us = l->sampled_us};
     loads_put(t->loads, key, &own, /* source= */ 0, t->now_us);
     for (size_t i = 0; i < l->own_n; i++) {
         own.value = latency_value(l->own[i].latency_us);
@@ -265,8 +266,8 @@ static void report(struct loadcast *l, struct turn *t)
                   t->now_us);
     }
     l->counts.reports++;
-    l->report_at_us = t->now_us + report_every(l, t);
-    flush_by(l, t->now_us);
+    l->report_at_us = t->now_us + report_interval(l, t);
+    schedule_flush(l, t->now_us);
 }
 
 /* ---- broadcast to all peers ---- */
@@ -279,13 +280,13 @@ static uint8_t source_of(struct loadcast *l, const struct ulid *id)
             return (uint8_t)(i + 1);
     }
     l->links[l->next_link] = *id;
-    l->theirs[l->next_link] = 0;
+    l->remote_digests[l->next_link] = 0;
     uint8_t source = (uint8_t)(l->next_link + 1);
     l->next_link = (l->next_link + 1) % LINKS_MAX;
     return source;
 }
 
-static bool afford(struct loadcast *l, kith_time now_us, size_t bytes)
+static bool spend_budget(struct loadcast *l, kith_time now_us, size_t bytes)
 {
     uint32_t cost = bytes > LOADCAST_BURST ? LOADCAST_BURST : (uint32_t)bytes;
     if (!token_bucket_take(&l->budget, rate, now_us, cost, /* reserve_permille= */ 0)) {
@@ -301,14 +302,15 @@ static bool flush_full(struct loadcast *l, struct turn *t)
 {
     struct buf payload = {0};
     const struct load_target target = {.not_from = LOAD_BATCH_OWN, .roster = &l->roster};
-    bool told = true;
+    bool sent = true;
     if (load_batch_write(&payload, t->loads, &target, t->now_us)) {
-        told = afford(l, t->now_us, (payload.len + ENVELOPE_BYTES) * core_others(l->core));
-        if (told)
+        sent =
+            spend_budget(l, t->now_us, (payload.len + ENVELOPE_BYTES) * core_count_others(l->core));
+        if (sent)
             post_publish(t->post, t->out, WIRE_LOAD_BATCH, buf_bytes(&payload));
     }
     buf_deinit(&payload);
-    return told;
+    return sent;
 }
 
 /* Whether the link became eager since the last flush, so that the peer may have missed earlier entries. */
@@ -331,30 +333,31 @@ static bool flush_tree(struct loadcast *l, struct turn *t)
         const struct load_target target = {.not_from = source,
                                            .all = is_new_link(l, &links[i]),
                                            .roster = &l->roster,
-                                           .theirs = l->theirs[source - 1]};
+                                           .remote_digest = l->remote_digests[source - 1]};
         if (load_batch_write(&payloads[i], t->loads, &target, t->now_us))
             bytes += payloads[i].len + ENVELOPE_BYTES;
     }
-    bool told = bytes == 0 || afford(l, t->now_us, bytes);
+    bool sent = bytes == 0 || spend_budget(l, t->now_us, bytes);
     for (size_t i = 0; i < n; i++) {
-        if (told && payloads[i].len > 0)
-            overlay_send_aside(l->overlay, t, &links[i], WIRE_LOAD_BATCH, buf_bytes(&payloads[i]));
+        if (sent && payloads[i].len > 0)
+            overlay_send_secondary(l->overlay, t, &links[i], WIRE_LOAD_BATCH,
+                                   buf_bytes(&payloads[i]));
         buf_deinit(&payloads[i]);
     }
-    if (told) {
+    if (sent) {
         memcpy(l->eager, links, n * sizeof(*links));
         l->eager_n = n;
     }
-    return told;
+    return sent;
 }
 
-static void flush(struct loadcast *l, struct turn *t)
+static void flush_updates(struct loadcast *l, struct turn *t)
 {
-    roster_look(&l->roster, l->core->members);
-    bool told = overlay_is_full(l->overlay) ? flush_full(l, t) : flush_tree(l, t);
-    l->flush_at_us = told ? KITH_NEVER : t->now_us + flush_every(l);
-    if (told)
-        loads_told(t->loads);
+    roster_refresh(&l->roster, l->core->members);
+    bool sent = overlay_is_full(l->overlay) ? flush_full(l, t) : flush_tree(l, t);
+    l->flush_at_us = sent ? KITH_NEVER : t->now_us + flush_interval(l);
+    if (sent)
+        loads_mark_forwarded(t->loads);
 }
 
 /* The batching delay for received entries. */
@@ -362,7 +365,7 @@ static kith_time gather_us(const struct loadcast *l)
 {
     struct ulid links[LINKS_MAX];
     kith_time us = (kith_time)overlay_eager(l->overlay, links, LINKS_MAX) * LOADCAST_FLUSH_LINK;
-    kith_time least_us = flush_every(l);
+    kith_time least_us = flush_interval(l);
     return us > least_us && !overlay_is_full(l->overlay) ? us : least_us;
 }
 
@@ -373,24 +376,24 @@ bool loadcast_receive(struct loadcast *l, struct turn *t, const struct incoming 
     if (in->envelope->kind != WIRE_LOAD_BATCH)
         return false;
     uint8_t source = source_of(l, &in->who.id);
-    roster_look(&l->roster, l->core->members);
+    roster_refresh(&l->roster, l->core->members);
     if (load_batch_read(&read, t->loads, &l->roster, in->payload, source, t->now_us, &err) != 0) {
         refusal_log_refuse(&l->core->refusal_log, t, REFUSAL_PAYLOAD, in->from, "%s: %s", err.field,
                            err.why);
         return true;
     }
-    l->counts.news += read.news;
+    l->counts.updated += read.updated;
     l->counts.old += read.old;
     l->counts.unknown += read.unknown;
-    l->theirs[source - 1] = read.roster;
-    if (read.news > 0)
-        flush_by(l, t->now_us + gather_us(l));
+    l->remote_digests[source - 1] = read.roster;
+    if (read.updated > 0)
+        schedule_flush(l, t->now_us + gather_us(l));
     return true;
 }
 
 /* ---- per-service topics ---- */
 
-static bool said_before(const struct loadcast *l, size_t i)
+static bool is_duplicate_topic(const struct loadcast *l, size_t i)
 {
     for (size_t k = 0; k < i; k++) {
         if (bytes_equal(l->own[k].topic, l->own[i].topic))
@@ -400,7 +403,7 @@ static bool said_before(const struct loadcast *l, size_t i)
 }
 
 /* Publishes the load of this host and of its endpoints of one service. */
-static void tell_service(struct loadcast *l, struct turn *t, struct bytes topic)
+static void publish_service_load(struct loadcast *l, struct turn *t, struct bytes topic)
 {
     struct load_endpoint endpoints[LOAD_REPORT_ENDPOINTS_MAX_ITEMS];
     struct load_report r = {.node = l->core->self,
@@ -417,7 +420,7 @@ static void tell_service(struct loadcast *l, struct turn *t, struct bytes topic)
     }
     load_report_encode(&payload, &r);
     struct bytes bytes = buf_bytes(&payload);
-    if (afford(l, t->now_us, payload.len + ENVELOPE_BYTES)) {
+    if (spend_budget(l, t->now_us, payload.len + ENVELOPE_BYTES)) {
         struct publish publish = {
             .topic = topic, .payloads = &bytes, .payloads_n = 1, .priority = TOPIC_PRIORITY_HIGH};
         topics_publish(l->topics, t, &publish);
@@ -426,33 +429,33 @@ static void tell_service(struct loadcast *l, struct turn *t, struct bytes topic)
     buf_deinit(&payload);
 }
 
-static void tell_subscribers(struct loadcast *l, struct turn *t)
+static void publish_to_subscribers(struct loadcast *l, struct turn *t)
 {
     for (size_t i = 0; i < l->own_n; i++) {
         struct bytes topic = l->own[i].topic;
-        if (topic.len > 0 && !said_before(l, i) && topics_wanted(l->topics, topic))
-            tell_service(l, t, topic);
+        if (topic.len > 0 && !is_duplicate_topic(l, i) && topics_has_subscribers(l->topics, topic))
+            publish_service_load(l, t, topic);
     }
 }
 
-static void take_report(struct turn *t, const struct load_report *r)
+static void apply_report(struct turn *t, const struct load_report *r)
 {
     uint64_t key = loads_host_key(&r->node);
     struct load_value value = {.value = loads_host_value(r->cpu_permille, r->memory_permille),
-                               .taken_us = t->now_us - r->age_ms * KITH_MS};
-    loads_put_near(t->loads, key, &value, t->now_us);
+                               .measured_us = t->now_us - r->age_ms * KITH_MS};
+    loads_put_direct(t->loads, key, &value, t->now_us);
     for (uint32_t i = 0; i < r->endpoints_n; i++) {
         value.value = latency_value((int64_t)(r->endpoints[i].latency_us & INT64_MAX));
-        loads_put_near(t->loads, key | loads_endpoint_key(&r->endpoints[i].instance), &value,
-                       t->now_us);
+        loads_put_direct(t->loads, key | loads_endpoint_key(&r->endpoints[i].instance), &value,
+                         t->now_us);
     }
 }
 
-void loadcast_take(struct loadcast *l, struct turn *t)
+void loadcast_drain_topics(struct loadcast *l, struct turn *t)
 {
-    struct topics_note note;
+    struct topics_load_report note;
     struct ulid_text text;
-    while (topics_take(l->topics, &note)) {
+    while (topics_next_load_report(l->topics, &note)) {
         struct load_report r;
         struct arena mem = {0};
         struct wire_error err;
@@ -460,7 +463,7 @@ void loadcast_take(struct loadcast *l, struct turn *t)
         bool is_report = !ulid_equal(&note.origin, &l->core->self) &&
                          load_report_decode(&r, note.payload, &mem, &err) == 0;
         if (is_report && ulid_equal(&r.node, &note.origin))
-            take_report(t, &r);
+            apply_report(t, &r);
         else if (is_report)
             refusal_log_refuse(&l->core->refusal_log, t, REFUSAL_OWNER,
                                core_name(l->core, &note.origin, &text),
@@ -485,10 +488,10 @@ void loadcast_sample(struct loadcast *l, struct turn *t, const struct event_samp
     if (!is_ready(l))
         return;
     if (l->rows_changed)
-        look_at_rows(l, t);
-    tell_subscribers(l, t);
+        refresh_topics(l, t);
+    publish_to_subscribers(l, t);
     if (t->now_us + KITH_SEC / 2 >= l->report_at_us) /* the next sample comes in a second */
-        report(l, t);
+        report_own_load(l, t);
 }
 
 void loadcast_time(struct loadcast *l, struct turn *t)
@@ -496,11 +499,11 @@ void loadcast_time(struct loadcast *l, struct turn *t)
     if (!is_ready(l))
         return;
     if (t->now_us >= l->flush_at_us - (is_small(l) ? LOADCAST_EARLY_SMALL : 0))
-        flush(l, t);
+        flush_updates(l, t);
     if (t->now_us >= l->forget_at_us) {
         l->forget_at_us = t->now_us + FORGET_EVERY;
-        forget_own(l, t->now_us);
-        loads_forget(t->loads, t->now_us);
+        expire_endpoints(l, t->now_us);
+        loads_expire(t->loads, t->now_us);
     }
 }
 
@@ -509,7 +512,7 @@ kith_time loadcast_deadline(const struct loadcast *l)
     return is_ready(l) ? l->flush_at_us : KITH_NEVER;
 }
 
-static void add(struct counter *counters, uint32_t *n, const char *name, uint64_t value)
+static void add_counter(struct counter *counters, uint32_t *n, const char *name, uint64_t value)
 {
     counters[(*n)++] = (struct counter){.name = bytes_str(name), .value = (int64_t)value};
 }
@@ -521,13 +524,13 @@ void loadcast_info(const struct loadcast *l, struct info *ret, struct arena *mem
     struct counter *counters = arena_array(mem, n + 7, sizeof(*counters));
     for (uint32_t i = 0; i < n; i++)
         counters[i] = ret->counters[i];
-    add(counters, &n, "load.reports", c->reports);
-    add(counters, &n, "load.news", c->news);
-    add(counters, &n, "load.old", c->old);
-    add(counters, &n, "load.unknown", c->unknown);
-    add(counters, &n, "load.bytes_sent", c->bytes_sent);
-    add(counters, &n, "load.waited", c->waited);
-    add(counters, &n, "load.direct_messages", c->direct_messages);
+    add_counter(counters, &n, "load.reports", c->reports);
+    add_counter(counters, &n, "load.news", c->updated);
+    add_counter(counters, &n, "load.old", c->old);
+    add_counter(counters, &n, "load.unknown", c->unknown);
+    add_counter(counters, &n, "load.bytes_sent", c->bytes_sent);
+    add_counter(counters, &n, "load.waited", c->waited);
+    add_counter(counters, &n, "load.direct_messages", c->direct_messages);
     ret->counters = counters;
     ret->counters_n = n;
 }

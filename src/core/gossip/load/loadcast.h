@@ -52,7 +52,7 @@ void loadcast_row(struct loadcast *l, const struct row *row);
 /* Handles `load_batch`. Returns false for other kinds. */
 bool loadcast_receive(struct loadcast *l, struct turn *t, const struct incoming *in);
 /* Applies the load reports that arrived on subscribed topics. Call after topics_receive(). */
-void loadcast_take(struct loadcast *l, struct turn *t);
+void loadcast_drain_topics(struct loadcast *l, struct turn *t);
 
 void loadcast_time(struct loadcast *l, struct turn *t);
 kith_time loadcast_deadline(const struct loadcast *l);

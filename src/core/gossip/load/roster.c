@@ -22,7 +22,7 @@ void roster_changed(struct roster *r)
     r->stale = true;
 }
 
-static int compare(const void *a, const void *b)
+static int compare_keys(const void *a, const void *b)
 {
     uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
     return (x > y) - (x < y);
@@ -40,17 +40,17 @@ static uint32_t digest_of(const uint32_t *keys, size_t n)
     return n == 0 ? 0 : (uint32_t)(digest | 1);
 }
 
-void roster_look(struct roster *r, const struct members *members)
+void roster_refresh(struct roster *r, const struct members *members)
 {
-    size_t n = 0, room = members_count(members);
+    size_t n = 0, capacity = members_count(members);
     if (!r->stale)
         return;
     r->stale = false;
-    uint32_t *keys = mem_alloc((room + 1) * sizeof(*keys));
-    for (const struct member *m = members_first(members); m && n < room;
+    uint32_t *keys = mem_alloc((capacity + 1) * sizeof(*keys));
+    for (const struct member *m = members_first(members); m && n < capacity;
          m = members_next(members, m))
         keys[n++] = (uint32_t)(loads_host_key(&m->id) >> 16);
-    qsort(keys, n, sizeof(*keys), compare);
+    qsort(keys, n, sizeof(*keys), compare_keys);
     uint32_t digest = digest_of(keys, n);
     if (digest == r->now.digest) {
         mem_free(keys);
@@ -70,7 +70,7 @@ const struct roster_order *roster_find(const struct roster *r, uint32_t digest)
     return digest == r->before.digest ? &r->before : NULL;
 }
 
-size_t roster_place(const struct roster_order *order, uint32_t key)
+size_t roster_index(const struct roster_order *order, uint32_t key)
 {
     size_t low = 0, high = order->n;
     while (low < high) {

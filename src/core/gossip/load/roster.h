@@ -25,11 +25,11 @@ void roster_deinit(struct roster *r);
 /* Marks the roster as stale. Only added and forgotten members affect the order. */
 void roster_changed(struct roster *r);
 /* Rebuilds the order if the roster is stale. */
-void roster_look(struct roster *r, const struct members *members);
+void roster_refresh(struct roster *r, const struct members *members);
 
 /* The current or previous order with this digest, or NULL. */
 const struct roster_order *roster_find(const struct roster *r, uint32_t digest);
 /* The index of a host, or order->n if it is absent. */
-size_t roster_place(const struct roster_order *order, uint32_t key);
+size_t roster_index(const struct roster_order *order, uint32_t key);
 
 #endif

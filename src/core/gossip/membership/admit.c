@@ -9,42 +9,42 @@
 #include "lib/base/mem.h"
 #include "lib/base/tree.h"
 
-struct key {
+struct admitted_key {
     struct key32 key;
     struct ulid id;
     enum principal_kind kind;
     bool revoked;
     char *name;
-    TREE_ENTRY(key) by_key;
-    TREE_ENTRY(key) by_id;
+    TREE_ENTRY(admitted_key) by_key;
+    TREE_ENTRY(admitted_key) by_id;
 };
 
-static int compare_key(const struct key *a, const struct key *b)
+static int compare_key(const struct admitted_key *a, const struct admitted_key *b)
 {
     return key32_compare(&a->key, &b->key);
 }
 
-static int compare_id(const struct key *a, const struct key *b)
+static int compare_id(const struct admitted_key *a, const struct admitted_key *b)
 {
     int r = ulid_compare(&a->id, &b->id);
     return r != 0 ? r : compare_key(a, b);
 }
 
-TREE_DEFINE(key_tree, key, by_key, compare_key)
-TREE_DEFINE(id_tree, key, by_id, compare_id)
+TREE_DEFINE(key_tree, admitted_key, by_key, compare_key)
+TREE_DEFINE(id_tree, admitted_key, by_id, compare_id)
 
 /* A sender with an unknown key whose refusal has not been logged yet. */
-struct unknown {
+struct unknown_sender {
     struct key32 key;
     struct ulid id;
-    const char *sent;
+    const char *message_kind;
     char *from;
-    kith_time at_us;
+    kith_time log_at_us;
 };
 
 struct admit {
     struct core *core;
-    struct unknown unknown[ADMIT_UNKNOWN_MAX];
+    struct unknown_sender unknown[ADMIT_UNKNOWN_MAX];
     uint32_t unknown_n;
     struct key_tree keys;
     struct id_tree ids;
@@ -64,7 +64,7 @@ struct admit *admit_new(struct core *core, const struct rotated *rotated)
 
 void admit_free(struct admit *a)
 {
-    struct key *k, *next;
+    struct admitted_key *k, *next;
     TREE_FOREACH_SAFE(k, key_tree, &a->keys, next)
     {
         TREE_REMOVE(key_tree, &a->keys, k);
@@ -78,7 +78,7 @@ void admit_free(struct admit *a)
     mem_free(a);
 }
 
-void admit_trust(struct admit *a, const struct ulid *cluster, const struct key32 *issuer)
+void admit_set_issuer(struct admit *a, const struct ulid *cluster, const struct key32 *issuer)
 {
     a->hello.trust.cluster = *cluster;
     a->hello.trust.issuers[0] = *issuer;
@@ -86,7 +86,8 @@ void admit_trust(struct admit *a, const struct ulid *cluster, const struct key32
     a->ring.issuer = *issuer;
 }
 
-void admit_ring(struct admit *a, const struct key32 *ring_public, const struct key32 *ring_secret)
+void admit_set_ring(struct admit *a, const struct key32 *ring_public,
+                    const struct key32 *ring_secret)
 {
     a->hello.ring_public = *ring_public;
     a->hello.ring_secret = *ring_secret;
@@ -99,17 +100,17 @@ const struct ring_keys *admit_ring_keys(struct admit *a)
     return &a->ring;
 }
 
-static struct key *find(struct admit *a, const struct key32 *key)
+static struct admitted_key *find_key(struct admit *a, const struct key32 *key)
 {
-    struct key search = {.key = *key};
+    struct admitted_key search = {.key = *key};
     return TREE_FIND(key_tree, &a->keys, &search);
 }
 
 /* Returns a key of this id that is not revoked, or NULL. */
-static struct key *find_id(struct admit *a, const struct ulid *id)
+static struct admitted_key *find_valid_key(struct admit *a, const struct ulid *id)
 {
-    struct key search = {.id = *id};
-    struct key *k = TREE_FROM(id_tree, &a->ids, &search);
+    struct admitted_key search = {.id = *id};
+    struct admitted_key *k = TREE_FROM(id_tree, &a->ids, &search);
     for (; k && ulid_equal(&k->id, id); k = TREE_NEXT(id_tree, &a->ids, k)) {
         if (!k->revoked)
             return k;
@@ -118,14 +119,14 @@ static struct key *find_id(struct admit *a, const struct ulid *id)
 }
 
 /* The id had keys, and all of them were revoked. */
-static bool revoked_id(struct admit *a, const struct ulid *id)
+static bool is_id_revoked(struct admit *a, const struct ulid *id)
 {
-    struct key search = {.id = *id};
-    const struct key *k = TREE_FROM(id_tree, &a->ids, &search);
-    return k && ulid_equal(&k->id, id) && !find_id(a, id);
+    struct admitted_key search = {.id = *id};
+    const struct admitted_key *k = TREE_FROM(id_tree, &a->ids, &search);
+    return k && ulid_equal(&k->id, id) && !find_valid_key(a, id);
 }
 
-static void forget_key(struct admit *a, struct key *k)
+static void remove_key(struct admit *a, struct admitted_key *k)
 {
     TREE_REMOVE(key_tree, &a->keys, k);
     TREE_REMOVE(id_tree, &a->ids, k);
@@ -134,14 +135,14 @@ static void forget_key(struct admit *a, struct key *k)
 }
 
 /* Updates the allowlist of the daemon's PUB socket, which accepts only admitted keys. */
-static void tell_shell(struct turn *t, const struct key32 *key, bool on)
+static void emit_admit_effect(struct turn *t, const struct key32 *key, bool on)
 {
     struct effect effect = {.kind = EFFECT_ADMIT, .wait = t->out->wait};
     effect.admit = (struct effect_admit){.key = *key, .on = on};
     effects_add(t->out, &effect);
 }
 
-void admit_row(struct admit *a, struct turn *t, const struct row *row)
+void admit_apply_row(struct admit *a, struct turn *t, const struct row *row)
 {
     struct admission_row ad;
     struct arena mem = {0};
@@ -152,37 +153,37 @@ void admit_row(struct admit *a, struct turn *t, const struct row *row)
         return;
     for (size_t i = 0; i < sizeof(key.b); i++)
         key.b[i] = row->key.data[i];
-    struct key *k = find(a, &key);
+    struct admitted_key *k = find_key(a, &key);
     if (k)
-        forget_key(a, k);
+        remove_key(a, k);
     bool on = row->value.len > 0 && admission_row_decode(&ad, row->value, &mem, &err) == 0;
     if (on) {
         k = mem_alloc(sizeof(*k));
-        *k = (struct key){.key = key,
-                          .id = ad.id,
-                          .kind = ad.kind,
-                          .revoked = ad.revoked,
-                          .name = bytes_to_str(ad.name)};
+        *k = (struct admitted_key){.key = key,
+                                   .id = ad.id,
+                                   .kind = ad.kind,
+                                   .revoked = ad.revoked,
+                                   .name = bytes_to_str(ad.name)};
         TREE_INSERT(key_tree, &a->keys, k);
         TREE_INSERT(id_tree, &a->ids, k);
         on = !ad.revoked;
     }
-    tell_shell(t, &key, on);
+    emit_admit_effect(t, &key, on);
     arena_deinit(&mem);
 }
 
 void admit_self(struct admit *a, struct turn *t, const struct admission_row *row)
 {
     struct key32 curve;
-    if (keys_curve_public(&curve, &row->key) != 0 || find(a, &curve))
+    if (keys_curve_public(&curve, &row->key) != 0 || find_key(a, &curve))
         return;
-    hello_admit(t, &curve, row);
+    hello_put_admission(t, &curve, row);
 }
 
 void admit_revoke(struct admit *a, struct turn *t, const struct ulid *id)
 {
-    struct key *k;
-    while ((k = find_id(a, id))) {
+    struct admitted_key *k;
+    while ((k = find_valid_key(a, id))) {
         struct bytes key = bytes_of(k->key.b, sizeof(k->key.b));
         const struct row *row = state_get(t->state, TABLE_ID_ADMISSION, key);
         struct admission_row ad;
@@ -190,7 +191,7 @@ void admit_revoke(struct admit *a, struct turn *t, const struct ulid *id)
         struct wire_error err;
         if (row && admission_row_decode(&ad, row->value, &mem, &err) == 0) {
             ad.revoked = true;
-            hello_admit(t, &k->key, &ad);
+            hello_put_admission(t, &k->key, &ad);
         }
         arena_deinit(&mem);
         k->revoked = true; /* admit_apply_row() confirms this when it gets the row */
@@ -198,7 +199,7 @@ void admit_revoke(struct admit *a, struct turn *t, const struct ulid *id)
 }
 
 /* With --insecure, members and senders outside the client lane are nodes. All other senders are operators. */
-static void believe(struct admit *a, const struct envelope *e, struct principal *ret)
+static void identify_insecure(struct admit *a, const struct envelope *e, struct principal *ret)
 {
     bool node = members_get(a->core->members, &e->sender) || e->lane != WIRE_LANE_CLIENT;
     ret->kind = node ? PRINCIPAL_KIND_NODE : PRINCIPAL_KIND_OPERATOR;
@@ -206,14 +207,14 @@ static void believe(struct admit *a, const struct envelope *e, struct principal 
 }
 
 /* A response to this peer's hello may come from a member whose admission row has not arrived yet. */
-static bool answers_hello(const struct envelope *e)
+static bool is_hello_response(const struct envelope *e)
 {
     return e->kind == WIRE_HELLO_OK || e->kind == WIRE_HELLO_REFUSED;
 }
 
-static bool by_connection(struct admit *a, struct turn *t, const struct event_frame *f,
-                          const struct envelope *e, const struct ulid *publisher,
-                          struct principal *ret)
+static bool identify_by_connection(struct admit *a, struct turn *t, const struct event_frame *f,
+                                   const struct envelope *e, const struct ulid *publisher,
+                                   struct principal *ret)
 {
     struct ulid_text text = ulid_text(&e->sender);
     if (f->socket == SOCKET_SUB && (!publisher || !ulid_equal(publisher, &e->sender))) {
@@ -222,14 +223,14 @@ static bool by_connection(struct admit *a, struct turn *t, const struct event_fr
                            text.s);
         return false;
     }
-    struct key *k = find_id(a, &e->sender);
+    struct admitted_key *k = find_valid_key(a, &e->sender);
     /* Accepting its rows, even in a hello_ok, would revive the member. */
-    if (revoked_id(a, &e->sender)) {
+    if (is_id_revoked(a, &e->sender)) {
         refusal_log_refuse(&a->core->refusal_log, t, REFUSAL_REVOKED, f->from,
                            "answers as %s, whose key was revoked", text.s);
         return false;
     }
-    if (!k && !answers_hello(e)) {
+    if (!k && !is_hello_response(e)) {
         refusal_log_refuse(&a->core->refusal_log, t, REFUSAL_KEY, f->from,
                            "answers as %s, which is not admitted", text.s);
         return false;
@@ -239,8 +240,8 @@ static bool by_connection(struct admit *a, struct turn *t, const struct event_fr
     return true;
 }
 
-static void unknown_key(struct admit *a, struct turn *t, const struct event_frame *f,
-                        const struct envelope *e)
+static void record_unknown_key(struct admit *a, struct turn *t, const struct event_frame *f,
+                               const struct envelope *e)
 {
     refusal_log_count(&a->core->refusal_log, REFUSAL_KEY);
     for (uint32_t i = 0; i < a->unknown_n; i++) {
@@ -249,28 +250,28 @@ static void unknown_key(struct admit *a, struct turn *t, const struct event_fram
     }
     if (a->unknown_n == ADMIT_UNKNOWN_MAX)
         return; /* counted, but not logged */
-    a->unknown[a->unknown_n++] = (struct unknown){.key = f->key,
-                                                  .id = e->sender,
-                                                  .sent = frame_kind_name(e->kind),
-                                                  .from = bytes_to_str(f->from),
-                                                  .at_us = t->now_us + ADMIT_NEWS_TAKES};
+    a->unknown[a->unknown_n++] = (struct unknown_sender){.key = f->key,
+                                                         .id = e->sender,
+                                                         .message_kind = frame_kind_name(e->kind),
+                                                         .from = bytes_to_str(f->from),
+                                                         .log_at_us = t->now_us + ADMIT_LOG_DELAY};
 }
 
 void admit_time(struct admit *a, struct turn *t)
 {
     uint32_t kept = 0;
     for (uint32_t i = 0; i < a->unknown_n; i++) {
-        struct unknown *u = &a->unknown[i];
-        if (u->at_us > t->now_us) {
+        struct unknown_sender *u = &a->unknown[i];
+        if (u->log_at_us > t->now_us) {
             a->unknown[kept++] = *u;
             continue;
         }
         struct ulid_text text = ulid_text(&u->id);
-        if (!find(a, &u->key))
-            refusal_log_name(
+        if (!find_key(a, &u->key))
+            refusal_log_write(
                 &a->core->refusal_log, t, REFUSAL_KEY, bytes_str(u->from),
-                "sends %s with a key that is not admitted (as %s); it needs a join token", u->sent,
-                text.s);
+                "sends %s with a key that is not admitted (as %s); it needs a join token",
+                u->message_kind, text.s);
         mem_free(u->from);
     }
     a->unknown_n = kept;
@@ -279,20 +280,20 @@ void admit_time(struct admit *a, struct turn *t)
 /* The entries are in arrival order, so the first is due first. */
 kith_time admit_deadline(const struct admit *a)
 {
-    return a->unknown_n > 0 ? a->unknown[0].at_us : KITH_NEVER;
+    return a->unknown_n > 0 ? a->unknown[0].log_at_us : KITH_NEVER;
 }
 
-static bool by_key(struct admit *a, struct turn *t, const struct event_frame *f,
-                   const struct envelope *e, struct principal *ret)
+static bool identify_by_key(struct admit *a, struct turn *t, const struct event_frame *f,
+                            const struct envelope *e, struct principal *ret)
 {
     struct refusal_log *refusal_log = &a->core->refusal_log;
-    struct key *k = find(a, &f->key);
+    struct admitted_key *k = find_key(a, &f->key);
     struct ulid_text text = ulid_text(&e->sender);
 
     if (e->kind == WIRE_HELLO) {
         a->sender.revoked = (k && k->revoked) || rotated_excludes(a->hello.rotated, &f->key);
         a->sender.admitted = k && !k->revoked && ulid_equal(&k->id, &e->sender);
-        a->sender.person = a->sender.admitted && k->kind != PRINCIPAL_KIND_NODE;
+        a->sender.known_client = a->sender.admitted && k->kind != PRINCIPAL_KIND_NODE;
         ret->kind = PRINCIPAL_KIND_NOBODY;
         return true;
     }
@@ -305,7 +306,7 @@ static bool by_key(struct admit *a, struct turn *t, const struct event_frame *f,
         return true;
     }
     if (!k) {
-        unknown_key(a, t, f, e);
+        record_unknown_key(a, t, f, e);
         return false;
     }
     if (k->revoked) {
@@ -325,10 +326,10 @@ static bool by_key(struct admit *a, struct turn *t, const struct event_frame *f,
 
 /* Checks that the sender may send this message kind. A refused client request gets an error response, so that the
  * client need not time out. */
-static bool allowed(struct admit *a, struct turn *t, const struct event_frame *f,
-                    const struct envelope *e, const struct principal *who)
+static bool authorize_frame(struct admit *a, struct turn *t, const struct event_frame *f,
+                            const struct envelope *e, const struct principal *who)
 {
-    if (authority_sends(who->kind, authority_verb_of(e->kind)))
+    if (authority_may_send(who->kind, authority_verb_of(e->kind)))
         return true;
     if (f->route != 0 && e->lane == WIRE_LANE_CLIENT) {
         struct incoming in = {.who = *who, .envelope = e, .socket = f->socket, .route = f->route};
@@ -341,8 +342,8 @@ static bool allowed(struct admit *a, struct turn *t, const struct event_frame *f
 }
 
 /* True for this peer's own frames, and for those of a clone (another process with the same id), which are logged. */
-static bool own(struct admit *a, struct turn *t, const struct event_frame *f,
-                const struct envelope *e)
+static bool has_own_id(struct admit *a, struct turn *t, const struct event_frame *f,
+                       const struct envelope *e)
 {
     if (!ulid_equal(&e->sender, &a->core->self))
         return false;
@@ -377,22 +378,22 @@ bool admit_identify(struct admit *a, struct turn *t, const struct event_frame *f
     a->sender = (struct hello_sender){.key = f->key};
     if (f->socket == SOCKET_LOCAL) {
         *ret = (struct principal){.kind = PRINCIPAL_KIND_LOCAL, .name = bytes_str("local")};
-        return allowed(a, t, f, e, ret);
+        return authorize_frame(a, t, f, e, ret);
     }
-    if (own(a, t, f, e))
+    if (has_own_id(a, t, f, e))
         return false;
     if (a->core->insecure)
-        believe(a, e, ret);
+        identify_insecure(a, e, ret);
     else if (f->socket == SOCKET_SUB || f->route == 0) {
-        if (!by_connection(a, t, f, e, publisher, ret))
+        if (!identify_by_connection(a, t, f, e, publisher, ret))
             return false;
-    } else if (!by_key(a, t, f, e, ret))
+    } else if (!identify_by_key(a, t, f, e, ret))
         return false;
-    if (clone_check_banned(a->core->boots, &e->sender, &e->boot)) {
+    if (clone_check_banned(a->core->clone_check, &e->sender, &e->boot)) {
         refuse_clone(a, t, f, e);
         return false;
     }
-    return allowed(a, t, f, e, ret);
+    return authorize_frame(a, t, f, e, ret);
 }
 
 bool admit_receive(struct admit *a, struct turn *t, const struct incoming *in)

@@ -10,8 +10,8 @@
  * trusted.
  *
  * The response to a valid hello has an admission row (stored on disk first), the ring's secret key for nodes, and the
- * rows of members, verdicts and admissions. Every frame passes authority_sends() here. core/control/access/authorize.h
- * then checks what a client's roles allow.
+ * rows of members, verdicts and admissions. Every frame passes authority_may_send() here.
+ * core/control/access/authorize.h then checks what a client's roles allow.
  */
 #include "core/gossip/common/core.h"
 #include "core/gossip/membership/rotated.h"
@@ -27,7 +27,7 @@
 
 /* Another peer may have just admitted an unknown key, with the admission row still in flight. Frames with such a key
  * are refused immediately, but logged only if the key is still unknown after this delay. */
-#define ADMIT_NEWS_TAKES  (3 * KITH_SEC)
+#define ADMIT_LOG_DELAY   (3 * KITH_SEC)
 #define ADMIT_UNKNOWN_MAX 64
 
 struct admit;
@@ -37,9 +37,10 @@ struct admit *admit_new(struct core *core, const struct rotated *rotated);
 void admit_free(struct admit *a);
 
 /* Sets the cluster id and issuer that certificates are verified against. */
-void admit_trust(struct admit *a, const struct ulid *cluster, const struct key32 *issuer);
+void admit_set_issuer(struct admit *a, const struct ulid *cluster, const struct key32 *issuer);
 /* Sets the ring's original key pair, whose secret is sent to admitted nodes. */
-void admit_ring(struct admit *a, const struct key32 *ring_public, const struct key32 *ring_secret);
+void admit_set_ring(struct admit *a, const struct key32 *ring_public,
+                    const struct key32 *ring_secret);
 
 /* Returns the issuer and the ring's keys, for connections to other clusters. `a` owns the result. */
 const struct ring_keys *admit_ring_keys(struct admit *a);
@@ -47,7 +48,7 @@ const struct ring_keys *admit_ring_keys(struct admit *a);
 /* Writes this peer's own admission row if there is none. */
 void admit_self(struct admit *a, struct turn *t, const struct admission_row *row);
 /* Updates the key index from an admission row that was loaded at startup or has changed. */
-void admit_row(struct admit *a, struct turn *t, const struct row *row);
+void admit_apply_row(struct admit *a, struct turn *t, const struct row *row);
 /* Revokes the keys of a member. */
 void admit_revoke(struct admit *a, struct turn *t, const struct ulid *id);
 

@@ -9,18 +9,18 @@ static struct bytes name_of(const struct member *m)
     return m->row ? m->row->name : (struct bytes){0};
 }
 
-static void fill(const struct request *r, const struct turn *t, const struct member *from,
-                 const struct member *to, struct rtt_info *ret)
+static void fill_rtt_info(const struct request *r, const struct turn *t, const struct member *from,
+                          const struct member *to, struct rtt_info *ret)
 {
-    const struct coordinates *atlas = r->core->atlas;
-    struct coord a = coordinates_place(atlas, t->state, &from->id);
-    struct coord b = coordinates_place(atlas, t->state, &to->id);
+    const struct coordinates *coordinates = r->core->coordinates;
+    struct coord a = coordinates_get(coordinates, t->state, &from->id);
+    struct coord b = coordinates_get(coordinates, t->state, &to->id);
     *ret = (struct rtt_info){
         .from = from->id,
         .from_name = name_of(from),
         .to = to->id,
         .to_name = name_of(to),
-        .estimate_us = coordinates_rtt_us(atlas, t->state, &from->id, &to->id),
+        .estimate_us = coordinates_rtt_us(coordinates, t->state, &from->id, &to->id),
         .error = a.error > b.error ? a.error : b.error,
     };
     if (ulid_equal(&from->id, &r->core->self))
@@ -30,22 +30,22 @@ static void fill(const struct request *r, const struct turn *t, const struct mem
 }
 
 /* The measured round-trip time, or else the estimate. Unknown ones sort last. */
-static uint64_t nearness(const struct rtt_info *i)
+static uint64_t rtt_sort_key(const struct rtt_info *i)
 {
     uint64_t us = i->measured_us > 0 ? i->measured_us : i->estimate_us;
     return us > 0 ? us : UINT64_MAX;
 }
 
-static int nearer(const void *a, const void *b)
+static int compare_rtt(const void *a, const void *b)
 {
     const struct rtt_info *x = a, *y = b;
-    uint64_t m = nearness(x), n = nearness(y);
+    uint64_t m = rtt_sort_key(x), n = rtt_sort_key(y);
     return m != n ? (m < n ? -1 : 1) : ulid_compare(&x->to, &y->to);
 }
 
 /* Sends an error response and returns NULL if there is no such member. */
-static const struct member *find(const struct request *r, struct turn *t, const struct incoming *in,
-                                 struct bytes name)
+static const struct member *find_member_or_fail(const struct request *r, struct turn *t,
+                                                const struct incoming *in, struct bytes name)
 {
     const struct member *m = members_find(r->core->members, name);
     if (!m)
@@ -55,7 +55,7 @@ static const struct member *find(const struct request *r, struct turn *t, const 
     return m;
 }
 
-static void reply(struct turn *t, const struct incoming *in, const struct rtts *rtts)
+static void reply_rtts(struct turn *t, const struct incoming *in, const struct rtts *rtts)
 {
     struct buf payload = {0};
     rtts_encode(&payload, rtts);
@@ -63,41 +63,41 @@ static void reply(struct turn *t, const struct incoming *in, const struct rtts *
     buf_deinit(&payload);
 }
 
-static void pair_asked(const struct request *r, struct turn *t, const struct incoming *in,
-                       const struct member *from, const struct member *to)
+static void reply_pair_rtt(const struct request *r, struct turn *t, const struct incoming *in,
+                           const struct member *from, const struct member *to)
 {
     struct rtt_info info;
-    fill(r, t, from, to, &info);
+    fill_rtt_info(r, t, from, to, &info);
     if (from == to)
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "these are the same host");
     else if (info.estimate_us == 0 && info.measured_us == 0)
         turn_fail(t, in, FAIL_CODE_NOT_READY,
                   "not known yet: both hosts must be up and probed for a few seconds");
     else
-        reply(t, in, &(struct rtts){.rtts = &info, .rtts_n = 1});
+        reply_rtts(t, in, &(struct rtts){.rtts = &info, .rtts_n = 1});
 }
 
-static void all_asked(const struct request *r, struct turn *t, const struct incoming *in,
-                      const struct member *from)
+static void reply_all_rtts(const struct request *r, struct turn *t, const struct incoming *in,
+                           const struct member *from)
 {
     struct arena mem = {0};
-    size_t room = members_count(r->core->members);
-    if (room > RTTS_RTTS_MAX_ITEMS)
-        room = RTTS_RTTS_MAX_ITEMS;
-    struct rtt_info *infos = arena_array(&mem, room, sizeof(*infos));
+    size_t capacity = members_count(r->core->members);
+    if (capacity > RTTS_RTTS_MAX_ITEMS)
+        capacity = RTTS_RTTS_MAX_ITEMS;
+    struct rtt_info *infos = arena_array(&mem, capacity, sizeof(*infos));
     uint32_t n = 0;
     const struct member *m = members_first(r->core->members);
-    for (; m && n < room; m = members_next(r->core->members, m)) {
+    for (; m && n < capacity; m = members_next(r->core->members, m)) {
         if (m != from && m->row && m->state == MEMBER_STATE_ALIVE)
-            fill(r, t, from, m, &infos[n++]);
+            fill_rtt_info(r, t, from, m, &infos[n++]);
     }
     if (n > 0)
-        qsort(infos, n, sizeof(*infos), nearer);
-    reply(t, in, &(struct rtts){.rtts = infos, .rtts_n = n});
+        qsort(infos, n, sizeof(*infos), compare_rtt);
+    reply_rtts(t, in, &(struct rtts){.rtts = infos, .rtts_n = n});
     arena_deinit(&mem);
 }
 
-void distance_asked(const struct request *r, struct turn *t, const struct incoming *in)
+void distance_handle_get_rtt(const struct request *r, struct turn *t, const struct incoming *in)
 {
     struct get_rtt get;
     struct wire_error err;
@@ -105,12 +105,12 @@ void distance_asked(const struct request *r, struct turn *t, const struct incomi
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
         return;
     }
-    const struct member *from = find(r, t, in, get.from);
-    const struct member *to = from && get.to.len > 0 ? find(r, t, in, get.to) : NULL;
+    const struct member *from = find_member_or_fail(r, t, in, get.from);
+    const struct member *to = from && get.to.len > 0 ? find_member_or_fail(r, t, in, get.to) : NULL;
     if (!from || (get.to.len > 0 && !to))
         return;
     if (to)
-        pair_asked(r, t, in, from, to);
+        reply_pair_rtt(r, t, in, from, to);
     else
-        all_asked(r, t, in, from);
+        reply_all_rtts(r, t, in, from);
 }

@@ -4,6 +4,6 @@
  * and also measured where this peer is one end. */
 #include "core/gossip/membership/gossip_request.h"
 
-void distance_asked(const struct request *r, struct turn *t, const struct incoming *in);
+void distance_handle_get_rtt(const struct request *r, struct turn *t, const struct incoming *in);
 
 #endif

@@ -40,7 +40,7 @@ void first_start_end(struct core *core, struct turn *t)
     state_put_local(t->state, bytes_str(FIRST_START_LOCAL), (struct bytes){0});
 }
 
-static bool has_set(const struct turn *t)
+static bool has_voter_set(const struct turn *t)
 {
     return state_get(t->state, TABLE_ID_VOTERS, bytes_str(VOTERS_KEY)) != NULL;
 }
@@ -48,15 +48,15 @@ static bool has_set(const struct turn *t)
 bool first_start_awaits(const struct core *core, const struct seed *seed)
 {
     return core->first_start.stage != FIRST_START_OVER && core->first_start.founder &&
-           !ulid_equal(&seed->answered, &core->self) && !core_alive(core, &seed->answered);
+           !ulid_equal(&seed->responder, &core->self) && !core_alive(core, &seed->responder);
 }
 
-void first_start_review(struct core *core, struct turn *t, const struct seeds *seeds)
+void first_start_update(struct core *core, struct turn *t, const struct seeds *seeds)
 {
     struct first_start *f = &core->first_start;
-    bool alone = core_others(core) == 0;
+    bool alone = core_count_others(core) == 0;
 
-    if (f->stage != FIRST_START_OVER && has_set(t))
+    if (f->stage != FIRST_START_OVER && has_voter_set(t))
         first_start_end(core, t);
     if (f->stage == FIRST_START_OVER || !f->founder)
         return;
@@ -64,9 +64,9 @@ void first_start_review(struct core *core, struct turn *t, const struct seeds *s
     for (uint32_t i = 0; i < seeds->n; i++) {
         struct seed seed = seeds->list[i];
 
-        if (ulid_is_zero(&seed.answered))
-            seed.answered = seeds_answered_otherwise(seeds, &seed);
-        alone = alone && ulid_equal(&seed.answered, &core->self);
+        if (ulid_is_zero(&seed.responder))
+            seed.responder = seeds_alias_responder(seeds, &seed);
+        alone = alone && ulid_equal(&seed.responder, &core->self);
         if (first_start_awaits(core, &seed))
             buf_printf(&f->silent, "%s%s", f->silent.len ? ", " : "", seed.uri);
     }
@@ -75,18 +75,19 @@ void first_start_review(struct core *core, struct turn *t, const struct seeds *s
         first_start_end(core, t);
 }
 
-static bool can_have_set(const struct core *core)
+static bool can_have_voter_set(const struct core *core)
 {
     return members_alive(core->members) + members_dead(core->members) <= VOTERS_MAX &&
            members_feature(core->members) >= FEATURE_VOTERS;
 }
 
-bool first_start_doubts_set(const struct core *core)
+bool first_start_must_requery(const struct core *core)
 {
-    return core->first_start.stage == FIRST_START_WAITS && !can_have_set(core);
+    return core->first_start.stage == FIRST_START_WAITS && !can_have_voter_set(core);
 }
 
 bool first_start_set_is_pending(const struct core *core, const struct turn *t)
 {
-    return !has_set(t) && (core->first_start.stage != FIRST_START_OVER || can_have_set(core));
+    return !has_voter_set(t) &&
+           (core->first_start.stage != FIRST_START_OVER || can_have_voter_set(core));
 }

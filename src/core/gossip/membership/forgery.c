@@ -4,21 +4,21 @@
 #include "lib/base/mem.h"
 
 /* A refused row that awaits confirmation by its owner. */
-struct asked {
-    enum owners_doubt doubt;
+struct pending_row {
+    enum owners_refusal doubt;
     enum table_id table;
     struct ulid owner;
     uint64_t incarnation;
     struct buf key, sender;
-    kith_time since_us, look_us;
-    bool heard; /* a frame from the owner arrived after `since_us` */
+    kith_time since_us, check_at_us;
+    bool owner_seen; /* a frame from the owner arrived after `since_us` */
 };
 
 struct forgery {
     struct core *core;
     struct self *self;
-    struct asked asked[FORGERY_ASKED];
-    size_t asked_n;
+    struct pending_row pending[FORGERY_PENDING_MAX];
+    size_t pending_n;
 };
 
 /* The verified sender of a frame. */
@@ -36,17 +36,17 @@ struct forgery *forgery_new(struct core *core, struct self *self)
     return f;
 }
 
-static void drop(struct forgery *f, struct asked *a)
+static void remove_pending(struct forgery *f, struct pending_row *a)
 {
     buf_deinit(&a->key);
     buf_deinit(&a->sender);
-    *a = f->asked[--f->asked_n];
+    *a = f->pending[--f->pending_n];
 }
 
 void forgery_free(struct forgery *f)
 {
-    while (f->asked_n > 0)
-        drop(f, &f->asked[0]);
+    while (f->pending_n > 0)
+        remove_pending(f, &f->pending[0]);
     mem_free(f);
 }
 
@@ -54,7 +54,7 @@ void forgery_free(struct forgery *f)
 
 /* Any member can respond in another's name, and can admit its own key under another's id. But it cannot use the
  * other's key, or respond at the address that the other has signed. */
-static bool comes_from(const struct event_frame *frame, const struct member_row *row)
+static bool is_from_member(const struct event_frame *frame, const struct member_row *row)
 {
     struct key32 curve;
 
@@ -73,18 +73,18 @@ static struct source source_of(const struct core *core, const struct event_frame
 {
     const struct member *m = members_get(core->members, sender);
 
-    if (m && m->row && comes_from(frame, m->row))
+    if (m && m->row && is_from_member(frame, m->row))
         return (struct source){m, m->row->name};
     return (struct source){NULL, frame->from};
 }
 
-#define SUSPECT                                                                                    \
+#define COMPROMISE_HINT                                                                            \
     ". Unless the sender runs an earlier version, which forwards rows unchecked, it may be "       \
     "compromised: see `kith forget --revoke`"
 
 /* All cases share one format string, so that the refusal log reports each sender only once. */
-static void name_sender(struct core *core, struct turn *t, struct bytes sender, enum table_id table,
-                        const struct ulid *owner, const char *why)
+static void log_refused_row(struct core *core, struct turn *t, struct bytes sender,
+                            enum table_id table, const struct ulid *owner, const char *why)
 {
     struct ulid_text text;
     struct bytes name = core_name(core, owner, &text);
@@ -94,65 +94,69 @@ static void name_sender(struct core *core, struct turn *t, struct bytes sender, 
                        BYTES_ARG(name), table_id_name(table), why);
 }
 
-static const char *const denials[] = {
-    [OWNERS_FORGED] = "that host did not sign it" SUSPECT,
-    [OWNERS_UNSIGNED] = "that host neither signed it nor confirms it" SUSPECT,
-    [OWNERS_REPLAYED] = "it is old, and that host no longer has it" SUSPECT,
+static const char *const refusal_reasons[] = {
+    [OWNERS_FORGED] = "that host did not sign it" COMPROMISE_HINT,
+    [OWNERS_UNSIGNED] = "that host neither signed it nor confirms it" COMPROMISE_HINT,
+    [OWNERS_REPLAYED] = "it is old, and that host no longer has it" COMPROMISE_HINT,
 };
 
 /* ---- confirmation by the owner ---- */
 
-static void ask(struct forgery *f, struct turn *t, struct asked *a)
+static void sync_with_owner(struct forgery *f, struct turn *t, struct pending_row *a)
 {
     sync_with(f->core->sync, t, core_uri(f->core, &a->owner, ADDR_ROLE_BULK));
-    a->look_us = t->now_us + FORGERY_ASKING;
+    a->check_at_us = t->now_us + FORGERY_SYNC_TIMEOUT;
 }
 
-static void ask_owner(struct forgery *f, struct turn *t, struct bytes sender,
-                      const struct refused_row *r)
+static void request_confirmation(struct forgery *f, struct turn *t, struct bytes sender,
+                                 const struct refused_row *r)
 {
-    for (size_t i = 0; i < f->asked_n; i++) {
-        if (ulid_equal(&f->asked[i].owner, &r->row.origin) &&
-            bytes_equal(buf_bytes(&f->asked[i].sender), sender))
+    for (size_t i = 0; i < f->pending_n; i++) {
+        if (ulid_equal(&f->pending[i].owner, &r->row.origin) &&
+            bytes_equal(buf_bytes(&f->pending[i].sender), sender))
             return;
     }
-    if (f->asked_n == FORGERY_ASKED)
+    if (f->pending_n == FORGERY_PENDING_MAX)
         return;
-    struct asked *a = &f->asked[f->asked_n++];
+    struct pending_row *a = &f->pending[f->pending_n++];
 
-    *a = (struct asked){.doubt = r->doubt,
-                        .table = r->row.table,
-                        .owner = r->row.origin,
-                        .incarnation = r->row.version.major,
-                        .since_us = t->now_us};
+    *a = (struct pending_row){.doubt = r->reason,
+                              .table = r->row.table,
+                              .owner = r->row.origin,
+                              .incarnation = r->row.version.major,
+                              .since_us = t->now_us};
     buf_append(&a->key, r->row.key.data, r->row.key.len);
     buf_append(&a->sender, sender.data, sender.len);
-    ask(f, t, a);
+    sync_with_owner(f, t, a);
 }
 
 /* On the first frame from an owner, syncs again with a full timeout: the earlier sync may have been lost in a
  * partition that has just healed. */
-static void hear_owner(struct forgery *f, struct turn *t, const struct event_frame *frame,
-                       const struct ulid *sender)
+static void mark_owner_seen(struct forgery *f, struct turn *t, const struct event_frame *frame,
+                            const struct ulid *sender)
 {
-    for (struct asked *a = f->asked; a < f->asked + f->asked_n; a++) {
-        if (a->heard || !ulid_equal(&a->owner, sender) || !source_of(f->core, frame, sender).member)
+    for (struct pending_row *a = f->pending; a < f->pending + f->pending_n; a++) {
+        if (a->owner_seen || !ulid_equal(&a->owner, sender) ||
+            !source_of(f->core, frame, sender).member)
             continue;
-        a->heard = true;
-        ask(f, t, a);
+        a->owner_seen = true;
+        sync_with_owner(f, t, a);
     }
 }
 
-static bool is_silent(const struct forgery *f, const struct turn *t, const struct ulid *owner)
+static bool is_owner_unreachable(const struct forgery *f, const struct turn *t,
+                                 const struct ulid *owner)
 {
-    for (const struct asked *a = f->asked; a < f->asked + f->asked_n; a++) {
-        if (ulid_equal(&a->owner, owner) && !a->heard && t->now_us - a->since_us >= FORGERY_SILENT)
+    for (const struct pending_row *a = f->pending; a < f->pending + f->pending_n; a++) {
+        if (ulid_equal(&a->owner, owner) && !a->owner_seen &&
+            t->now_us - a->since_us >= FORGERY_OWNER_TIMEOUT)
             return true;
     }
     return false;
 }
 
-static bool was_confirmed(const struct forgery *f, const struct turn *t, const struct asked *a)
+static bool was_confirmed(const struct forgery *f, const struct turn *t,
+                          const struct pending_row *a)
 {
     const struct member *m = members_get(f->core->members, &a->owner);
 
@@ -162,24 +166,24 @@ static bool was_confirmed(const struct forgery *f, const struct turn *t, const s
 }
 
 /* Handles the timeout of a sync. Returns false if the entry is finished and can be removed. */
-static bool look(struct forgery *f, struct turn *t, struct asked *a)
+static bool check_pending(struct forgery *f, struct turn *t, struct pending_row *a)
 {
     if (was_confirmed(f, t, a))
         return false;
-    name_sender(f->core, t, buf_bytes(&a->sender), a->table, &a->owner,
-                a->heard ? denials[a->doubt]
-                         : "only that host can confirm it, and it does not answer");
-    if (a->heard || t->now_us - a->since_us >= FORGERY_KEPT)
+    log_refused_row(f->core, t, buf_bytes(&a->sender), a->table, &a->owner,
+                    a->owner_seen ? refusal_reasons[a->doubt]
+                                  : "only that host can confirm it, and it does not answer");
+    if (a->owner_seen || t->now_us - a->since_us >= FORGERY_PENDING_TTL)
         return false;
-    ask(f, t, a);
+    sync_with_owner(f, t, a);
     return true;
 }
 
 void forgery_time(struct forgery *f, struct turn *t)
 {
-    for (size_t i = f->asked_n; i-- > 0;) {
-        if (f->asked[i].look_us <= t->now_us && !look(f, t, &f->asked[i]))
-            drop(f, &f->asked[i]);
+    for (size_t i = f->pending_n; i-- > 0;) {
+        if (f->pending[i].check_at_us <= t->now_us && !check_pending(f, t, &f->pending[i]))
+            remove_pending(f, &f->pending[i]);
     }
 }
 
@@ -187,8 +191,8 @@ kith_time forgery_deadline(const struct forgery *f)
 {
     kith_time at_us = KITH_NEVER;
 
-    for (size_t i = 0; i < f->asked_n; i++)
-        at_us = kith_time_min(at_us, f->asked[i].look_us);
+    for (size_t i = 0; i < f->pending_n; i++)
+        at_us = kith_time_min(at_us, f->pending[i].check_at_us);
     return at_us;
 }
 
@@ -196,29 +200,29 @@ kith_time forgery_deadline(const struct forgery *f)
 
 /* Corrects a refused row in this peer's name. Peers that verify signatures refuse an unsigned row anyway, so (except
  * for member rows) it is overwritten only if its sender does not verify. */
-static void put_right(struct forgery *f, struct turn *t, const struct source *source,
-                      const struct refused_row *r)
+static void correct_own_row(struct forgery *f, struct turn *t, const struct source *source,
+                            const struct refused_row *r)
 {
     uint64_t incarnation = r->row.version.major;
 
-    if (r->doubt == OWNERS_REPLAYED) {
-        owners_overrule(t->state, &r->row);
+    if (r->reason == OWNERS_REPLAYED) {
+        owners_supersede(t->state, &r->row);
     } else if (r->row.table == TABLE_ID_MEMBER) {
         self_disown(f->self, t, incarnation);
     } else if (source->member && key32_is_zero(&source->member->row->signer)) {
         self_disown(f->self, t, incarnation);
         if (incarnation < state_incarnation(t->state))
-            owners_overrule(t->state, &r->row);
+            owners_supersede(t->state, &r->row);
     }
 }
 
-static void believe(const struct forgery *f, struct turn *t, const struct source *source,
-                    const struct refused_row *r)
+static void trust_row(const struct forgery *f, struct turn *t, const struct source *source,
+                      const struct refused_row *r)
 {
     struct ulid_text text;
     struct bytes name = core_name(f->core, &r->row.origin, &text);
 
-    if (owners_trust(t->state, r->row.record) == 0 && r->doubt == OWNERS_UNSIGNED &&
+    if (owners_merge_trusted(t->state, r->row.record) == 0 && r->reason == OWNERS_UNSIGNED &&
         r->row.table == TABLE_ID_MEMBER)
         effect_log(
             t->out, LOG_WARN_,
@@ -227,20 +231,21 @@ static void believe(const struct forgery *f, struct turn *t, const struct source
             BYTES_ARG(name), BYTES_ARG(source->name));
 }
 
-static void judge_row(struct forgery *f, struct turn *t, const struct source *source,
-                      const struct refused_row *r)
+static void handle_refused_row(struct forgery *f, struct turn *t, const struct source *source,
+                               const struct refused_row *r)
 {
     const struct ulid *owner = &r->row.origin;
     bool own = ulid_equal(owner, &f->core->self);
 
     if (own)
-        put_right(f, t, source, r);
-    if (own || r->doubt == OWNERS_FORGED)
-        name_sender(f->core, t, source->name, r->row.table, owner, denials[r->doubt]);
-    else if ((source->member && ulid_equal(&source->member->id, owner)) || is_silent(f, t, owner))
-        believe(f, t, source, r);
+        correct_own_row(f, t, source, r);
+    if (own || r->reason == OWNERS_FORGED)
+        log_refused_row(f->core, t, source->name, r->row.table, owner, refusal_reasons[r->reason]);
+    else if ((source->member && ulid_equal(&source->member->id, owner)) ||
+             is_owner_unreachable(f, t, owner))
+        trust_row(f, t, source, r);
     else
-        ask_owner(f, t, source->name, r);
+        request_confirmation(f, t, source->name, r);
 }
 
 void forgery_evaluate(struct forgery *f, struct turn *t, const struct event_frame *frame,
@@ -248,9 +253,9 @@ void forgery_evaluate(struct forgery *f, struct turn *t, const struct event_fram
 {
     const struct refused_row *r = owners_take_refused(t->state);
 
-    hear_owner(f, t, frame, sender);
+    mark_owner_seen(f, t, frame, sender);
     if (!r)
         return;
     for (struct source source = source_of(f->core, frame, sender); r; r = r->next)
-        judge_row(f, t, &source, r);
+        handle_refused_row(f, t, &source, r);
 }

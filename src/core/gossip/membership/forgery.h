@@ -20,10 +20,10 @@
 #include "core/gossip/membership/self.h"
 #include "core/state/owners.h"
 
-#define FORGERY_ASKING (10 * KITH_SEC) /* longer than a sync is retried (core/state/sync.h) */
-#define FORGERY_SILENT KITH_MIN
-#define FORGERY_KEPT   (5 * KITH_MIN)
-#define FORGERY_ASKED  16u
+#define FORGERY_SYNC_TIMEOUT  (10 * KITH_SEC) /* longer than a sync is retried (core/state/sync.h) */
+#define FORGERY_OWNER_TIMEOUT KITH_MIN
+#define FORGERY_PENDING_TTL   (5 * KITH_MIN)
+#define FORGERY_PENDING_MAX   16u
 
 struct forgery;
 

@@ -22,7 +22,7 @@ static struct bytes host_port(struct bytes uri)
 }
 
 /* Counts the instances that have a process, according to the host's own rows. */
-static uint32_t instances_of(const struct turn *t, const struct ulid *node)
+static uint32_t count_instances(const struct turn *t, const struct ulid *node)
 {
     uint32_t n = 0;
     struct bytes prefix = ulid_bytes(node);
@@ -48,41 +48,42 @@ static const struct load_info *load_of(const struct turn *t, const struct ulid *
     *info = (struct load_info){.cpu_permille = (uint16_t)(4 * (v.value >> 8)),
                                .memory_permille =
                                    (uint16_t)((v.value & 0xff) < 250 ? 4 * (v.value & 0xff) : 1000),
-                               .age_ms = (uint64_t)((t->now_us - v.taken_us) / KITH_MS)};
+                               .age_ms = (uint64_t)((t->now_us - v.measured_us) / KITH_MS)};
     return info;
 }
 
 /* NULL if the host's Vivaldi coordinate is not known yet. */
-static const struct coord *place_of(const struct request *r, const struct turn *t,
+static const struct coord *coord_of(const struct request *r, const struct turn *t,
                                     const struct ulid *node, struct arena *mem)
 {
-    struct coord *place = arena_alloc(mem, sizeof(*place));
-    *place = coordinates_place(r->core->atlas, t->state, node);
-    return vivaldi_is_known(place) ? place : NULL;
+    struct coord *coord = arena_alloc(mem, sizeof(*coord));
+    *coord = coordinates_get(r->core->coordinates, t->state, node);
+    return vivaldi_is_known(coord) ? coord : NULL;
 }
 
 /* The instance rows of a host that died or left are stale: other hosts run those instances now. */
-static bool may_run(const struct member *m)
+static bool may_run_instances(const struct member *m)
 {
     return m->state == MEMBER_STATE_ALIVE || m->restarting;
 }
 
-static void fill(const struct request *r, const struct turn *t, const struct member *m,
-                 struct member_info *ret, struct arena *mem)
+static void fill_member_info(const struct request *r, const struct turn *t, const struct member *m,
+                             struct member_info *ret, struct arena *mem)
 {
     *ret = (struct member_info){
         .id = m->id,
         .state = m->state,
         .incarnation = m->incarnation,
         .rtt_us = detect_rtt_us(r->detect, &m->id),
-        .rtt_estimate_us = coordinates_rtt_us(r->core->atlas, t->state, &r->core->self, &m->id),
+        .rtt_estimate_us =
+            coordinates_rtt_us(r->core->coordinates, t->state, &r->core->self, &m->id),
         .since_ms = m->changed_wall_us / KITH_MS,
-        .back_ms = members_back_us(r->core->members, m) / KITH_MS,
-        .instances = may_run(m) ? instances_of(t, &m->id) : 0,
+        .back_ms = members_restart_deadline(r->core->members, m) / KITH_MS,
+        .instances = may_run_instances(m) ? count_instances(t, &m->id) : 0,
         .load = load_of(t, &m->id, mem),
-        .coord = place_of(r, t, &m->id, mem),
-        .drained = drained_is(t->state, &m->id),
-        .rests_ms = resting_is(t->state, &m->id, t->wall_us / KITH_MS),
+        .coord = coord_of(r, t, &m->id, mem),
+        .drained = cordon_is_drained(t->state, &m->id),
+        .rests_ms = cordon_quarantined_until(t->state, &m->id, t->wall_us / KITH_MS),
         .votes = r->core->first_start.stage == FIRST_START_OVER && votes_has(t->state, m),
     };
     if (m->state == MEMBER_STATE_ALIVE && detect_suspects(r->detect, &m->id))
@@ -100,53 +101,54 @@ static void fill(const struct request *r, const struct turn *t, const struct mem
     ret->architecture = m->row->architecture;
 }
 
-static void bad(struct turn *t, const struct incoming *in, const struct wire_error *err)
+static void fail_bad_request(struct turn *t, const struct incoming *in,
+                             const struct wire_error *err)
 {
     turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err->field, err->why);
 }
 
-static void answer(struct turn *t, const struct incoming *in, enum wire_kind kind,
-                   struct buf *payload, uint64_t wait)
+static void reply_and_free(struct turn *t, const struct incoming *in, enum wire_kind kind,
+                           struct buf *payload, uint64_t wait)
 {
     turn_reply(t, in, kind, buf_bytes(payload), wait);
     buf_deinit(payload);
 }
 
-static void get_members_asked(const struct request *r, struct turn *t, const struct incoming *in)
+static void handle_get_members(const struct request *r, struct turn *t, const struct incoming *in)
 {
     struct get_members get;
     struct wire_error err;
     if (get_members_decode(&get, in->payload, /* mem= */ NULL, &err) != 0) {
-        bad(t, in, &err);
+        fail_bad_request(t, in, &err);
         return;
     }
-    size_t room = members_count(r->core->members);
-    if (room > MEMBER_LIST_MEMBERS_MAX_ITEMS)
-        room = MEMBER_LIST_MEMBERS_MAX_ITEMS;
+    size_t capacity = members_count(r->core->members);
+    if (capacity > MEMBER_LIST_MEMBERS_MAX_ITEMS)
+        capacity = MEMBER_LIST_MEMBERS_MAX_ITEMS;
     struct arena mem = {0};
-    struct member_info *infos = arena_array(&mem, room, sizeof(*infos));
+    struct member_info *infos = arena_array(&mem, capacity, sizeof(*infos));
     struct member_list list = {.members = infos};
     const struct member *m = members_first(r->core->members);
-    for (; m && list.members_n < room; m = members_next(r->core->members, m)) {
+    for (; m && list.members_n < capacity; m = members_next(r->core->members, m)) {
         /* A forgotten member whose row was removed has only an id, and is never listed. */
         if (m->row && (get.all || (!m->forgotten && m->state != MEMBER_STATE_LEFT)))
-            fill(r, t, m, &infos[list.members_n++], &mem);
+            fill_member_info(r, t, m, &infos[list.members_n++], &mem);
     }
     struct buf payload = {0};
     member_list_encode(&payload, &list);
-    answer(t, in, WIRE_MEMBER_LIST, &payload, /* wait= */ 0);
+    reply_and_free(t, in, WIRE_MEMBER_LIST, &payload, /* wait= */ 0);
     arena_deinit(&mem);
 }
 
-static void join_asked(const struct request *r, struct turn *t, const struct incoming *in)
+static void handle_join(const struct request *r, struct turn *t, const struct incoming *in)
 {
     struct join join;
     struct wire_error err;
     if (join_decode(&join, in->payload, /* mem= */ NULL, &err) != 0) {
-        bad(t, in, &err);
+        fail_bad_request(t, in, &err);
         return;
     }
-    switch (joiner_try(r->joiner, t, join.addr)) {
+    switch (joiner_add_seed(r->joiner, t, join.addr)) {
     case SEEDS_BAD_ADDRESS:
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "\"" BYTES_FMT "\" is not HOST or HOST:PORT",
                   BYTES_ARG(join.addr));
@@ -162,7 +164,7 @@ static void join_asked(const struct request *r, struct turn *t, const struct inc
                             &mem, "trying " BYTES_FMT " until it answers", BYTES_ARG(join.addr)))};
     struct buf payload = {0};
     done_encode(&payload, &done);
-    answer(t, in, WIRE_DONE, &payload, /* wait= */ 0);
+    reply_and_free(t, in, WIRE_DONE, &payload, /* wait= */ 0);
     arena_deinit(&mem);
 }
 
@@ -203,8 +205,8 @@ static int record_command(const struct request *r, struct turn *t, const struct 
 
 /* A reinstalled host shares its name with its predecessor. Returns the predecessor if there is exactly one, and
  * otherwise `alive`. */
-static const struct member *former_of(const struct request *r, const struct member *alive,
-                                      struct bytes name)
+static const struct member *find_predecessor(const struct request *r, const struct member *alive,
+                                             struct bytes name)
 {
     const struct member *found = NULL;
     uint32_t n = 0;
@@ -220,8 +222,8 @@ static const struct member *former_of(const struct request *r, const struct memb
 }
 
 /* Returns the member to forget, or NULL after sending an error response. */
-static const struct member *forgettable(const struct request *r, struct turn *t,
-                                        const struct incoming *in, struct bytes name)
+static const struct member *find_member_to_forget(const struct request *r, struct turn *t,
+                                                  const struct incoming *in, struct bytes name)
 {
     const struct member *m = members_find(r->core->members, name);
     if (!m) {
@@ -231,7 +233,7 @@ static const struct member *forgettable(const struct request *r, struct turn *t,
         return NULL;
     }
     if (m->state == MEMBER_STATE_ALIVE)
-        m = former_of(r, m, name);
+        m = find_predecessor(r, m, name);
     if (m->state == MEMBER_STATE_ALIVE) {
         turn_fail(t, in, FAIL_CODE_REJECTED,
                   BYTES_FMT " is alive: run `kith leave` on that host first", BYTES_ARG(name));
@@ -262,15 +264,15 @@ static const char *forgotten_text(bool revoked, bool no_majority)
     return no_majority ? "forgotten" NO_MAJORITY : "forgotten";
 }
 
-static void forget_asked(const struct request *r, struct turn *t, const struct incoming *in)
+static void handle_forget(const struct request *r, struct turn *t, const struct incoming *in)
 {
     struct forget forget;
     struct wire_error err;
     if (forget_decode(&forget, in->payload, /* mem= */ NULL, &err) != 0) {
-        bad(t, in, &err);
+        fail_bad_request(t, in, &err);
         return;
     }
-    const struct member *m = forgettable(r, t, in, forget.node);
+    const struct member *m = find_member_to_forget(r, t, in, forget.node);
     if (!m)
         return;
     if (needs_majority(r, t, m, forget.revoke)) {
@@ -301,16 +303,16 @@ bool gossip_request(const struct request *r, struct turn *t, const struct incomi
 {
     switch (in->envelope->kind) {
     case WIRE_GET_MEMBERS:
-        get_members_asked(r, t, in);
+        handle_get_members(r, t, in);
         return true;
     case WIRE_GET_RTT:
-        distance_asked(r, t, in);
+        distance_handle_get_rtt(r, t, in);
         return true;
     case WIRE_JOIN:
-        join_asked(r, t, in);
+        handle_join(r, t, in);
         return true;
     case WIRE_FORGET:
-        forget_asked(r, t, in);
+        handle_forget(r, t, in);
         return true;
     default:
         return false;

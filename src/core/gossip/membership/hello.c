@@ -7,7 +7,7 @@
 static const struct token_rate key_rate = {ADMIT_HELLOS_KEY, ADMIT_HELLOS_KEY_BURST};
 static const struct token_rate all_rate = {ADMIT_HELLOS_ALL, ADMIT_HELLOS_ALL_BURST};
 
-int hello_admit(struct turn *t, const struct key32 *curve, const struct admission_row *row)
+int hello_put_admission(struct turn *t, const struct key32 *curve, const struct admission_row *row)
 {
     struct buf value = {0};
     admission_row_encode(&value, row);
@@ -17,8 +17,8 @@ int hello_admit(struct turn *t, const struct key32 *curve, const struct admissio
     return r;
 }
 
-static void refuse(struct hello_context *h, struct turn *t, const struct incoming *in,
-                   const char *why, bool final)
+static void refuse_hello(struct hello_context *h, struct turn *t, const struct incoming *in,
+                         const char *why, bool final)
 {
     h->core->counts.hellos_refused++;
     refusal_log_refuse(&h->core->refusal_log, t, REFUSAL_HELLO, in->from, "hello refused: %s", why);
@@ -31,14 +31,14 @@ static void refuse(struct hello_context *h, struct turn *t, const struct incomin
 }
 
 /* Appends a table's records while they fit into `bytes_left`. Returns the new count. */
-static size_t gather(struct turn *t, enum table_id table, struct bytes *records, size_t n,
-                     size_t *room)
+static size_t collect_records(struct turn *t, enum table_id table, struct bytes *records, size_t n,
+                              size_t *bytes_left)
 {
     const struct row *row = state_first(t->state, table, (struct bytes){0});
     for (; row && n < HELLO_ROWS_MAX; row = state_next(t->state, row, (struct bytes){0})) {
-        if (row->record.len > *room)
+        if (row->record.len > *bytes_left)
             break;
-        *room -= row->record.len;
+        *bytes_left -= row->record.len;
         records[n++] = row->record;
     }
     return n;
@@ -46,23 +46,23 @@ static size_t gather(struct turn *t, enum table_id table, struct bytes *records,
 
 /* The response is held back until all pending writes are on disk. Only nodes get the ring's secret and the rows:
  * clients query what they need. */
-static void welcome(struct hello_context *h, struct turn *t, const struct incoming *in,
-                    const struct key32 *key, bool node)
+static void send_hello_ok(struct hello_context *h, struct turn *t, const struct incoming *in,
+                          const struct key32 *key, bool node)
 {
     bool is_rotated = h->rotated->chain.n > 0;
     struct buf news = {0};
     struct bytes *records = mem_alloc(HELLO_ROWS_MAX * sizeof(*records));
-    size_t room = HELLO_ROWS_BYTES;
+    size_t bytes_left = HELLO_ROWS_BYTES;
     size_t n = 0;
 
     if (node) { /* voters first, so that newcomers cannot mistake themselves for a majority */
-        n = gather(t, TABLE_ID_VOTERS, records, n, &room);
-        n = gather(t, TABLE_ID_ADMISSION, records, n, &room);
-        n = gather(t, TABLE_ID_MEMBER, records, n, &room);
-        n = gather(t, TABLE_ID_VERDICT, records, n, &room);
+        n = collect_records(t, TABLE_ID_VOTERS, records, n, &bytes_left);
+        n = collect_records(t, TABLE_ID_ADMISSION, records, n, &bytes_left);
+        n = collect_records(t, TABLE_ID_MEMBER, records, n, &bytes_left);
+        n = collect_records(t, TABLE_ID_VERDICT, records, n, &bytes_left);
     }
     if (node && is_rotated)
-        (void)rotated_tell(&news, h->rotated, t->state, key);
+        (void)rotated_encode_news(&news, h->rotated, t->state, key);
 
     struct hello_ok ok = {
         .cluster = t->post->cluster,
@@ -81,15 +81,15 @@ static void welcome(struct hello_context *h, struct turn *t, const struct incomi
                in->envelope->correlation);
     effects_wait(t->out, before);
     if (node)
-        newcomers_add(&h->core->guests, t->now_us, in->route, token);
+        newcomers_add(&h->core->newcomers, t->now_us, in->route, token);
     keys_wipe(payload.data, payload.len);
     buf_deinit(&payload);
     buf_deinit(&news);
     mem_free(records);
 }
 
-static void admit(struct hello_context *h, struct turn *t, const struct incoming *in,
-                  struct bytes certificate, const struct certificate_facts *facts)
+static void admit_sender(struct hello_context *h, struct turn *t, const struct incoming *in,
+                         struct bytes certificate, const struct certificate_facts *facts)
 {
     struct admission_row row = {
         .id = facts->body.id,
@@ -102,18 +102,19 @@ static void admit(struct hello_context *h, struct turn *t, const struct incoming
         .admitted_by = h->core->self,
         .admitted_ms = t->wall_us / KITH_MS,
     };
-    if (hello_admit(t, &facts->curve, &row) != 0) {
-        refuse(h, t, in, "this host cannot write now: check its clock, or use another host", false);
+    if (hello_put_admission(t, &facts->curve, &row) != 0) {
+        refuse_hello(h, t, in, "this host cannot write now: check its clock, or use another host",
+                     false);
         return;
     }
     h->core->counts.hellos_admitted++;
     effect_log(t->out, LOG_INFO_, "admitted %s " BYTES_FMT ", which is at " BYTES_FMT,
                principal_kind_name(row.kind), BYTES_ARG(row.name), BYTES_ARG(in->from));
-    welcome(h, t, in, &facts->curve, row.kind == PRINCIPAL_KIND_NODE);
+    send_hello_ok(h, t, in, &facts->curve, row.kind == PRINCIPAL_KIND_NODE);
 }
 
-static void check(struct hello_context *h, const struct hello_sender *sender, struct turn *t,
-                  const struct incoming *in, const struct hello *hello, struct arena *mem)
+static void verify_hello(struct hello_context *h, const struct hello_sender *sender, struct turn *t,
+                         const struct incoming *in, const struct hello *hello, struct arena *mem)
 {
     struct certificate_facts facts;
     /* An admitted key stays valid after its token has expired or the issuer was rotated. */
@@ -123,14 +124,14 @@ static void check(struct hello_context *h, const struct hello_sender *sender, st
     int64_t at = sender->admitted ? CERTIFICATE_ANY_TIME : t->wall_us / KITH_MS;
     int problem = certificate_verify(&facts, hello->certificate, &trust, at, mem);
     if (problem != 0)
-        refuse(h, t, in, certificate_problem_text(problem), true);
+        refuse_hello(h, t, in, certificate_problem_text(problem), true);
     else if (!keys_equal(&facts.curve, &sender->key) ||
              !ulid_equal(&facts.body.id, &in->envelope->sender))
-        refuse(h, t, in, "the certificate does not belong to the key that sent it", true);
+        refuse_hello(h, t, in, "the certificate does not belong to the key that sent it", true);
     else if (sender->admitted)
-        welcome(h, t, in, &sender->key, facts.body.kind == PRINCIPAL_KIND_NODE);
+        send_hello_ok(h, t, in, &sender->key, facts.body.kind == PRINCIPAL_KIND_NODE);
     else
-        admit(h, t, in, hello->certificate, &facts);
+        admit_sender(h, t, in, hello->certificate, &facts);
 }
 
 void hello_receive(struct hello_context *h, const struct hello_sender *sender, struct turn *t,
@@ -140,12 +141,12 @@ void hello_receive(struct hello_context *h, const struct hello_sender *sender, s
     if (in->route == 0 || !h->core->member)
         return;
     /* No rate limit: without verification or rows, this costs no more than any other request. */
-    if (sender->person) {
-        welcome(h, t, in, &sender->key, /* node= */ false);
+    if (sender->known_client) {
+        send_hello_ok(h, t, in, &sender->key, /* node= */ false);
         return;
     }
     if (members_count(h->core->members) >= HELLO_LARGE_MEMBERS &&
-        newcomers_has(&h->core->guests, in->route, t->now_us - HELLO_LARGE_EVERY))
+        newcomers_has(&h->core->newcomers, in->route, t->now_us - HELLO_LARGE_INTERVAL))
         return;
     /* With --insecure there are no keys, so only the shared bucket applies. Only loopback can exhaust it. */
     if ((!h->core->insecure &&
@@ -162,12 +163,12 @@ void hello_receive(struct hello_context *h, const struct hello_sender *sender, s
         refusal_log_refuse(&h->core->refusal_log, t, REFUSAL_PAYLOAD, in->from, "%s: %s", err.field,
                            err.why);
     else if (h->core->insecure)
-        welcome(h, t, in, &sender->key, /* node= */ true);
+        send_hello_ok(h, t, in, &sender->key, /* node= */ true);
     else if (sender->revoked)
-        refuse(h, t, in,
-               "this key was revoked: the host needs an empty data directory and a new token",
-               true);
+        refuse_hello(h, t, in,
+                     "this key was revoked: the host needs an empty data directory and a new token",
+                     true);
     else
-        check(h, sender, t, in, &hello, &mem);
+        verify_hello(h, sender, t, in, &hello, &mem);
     arena_deinit(&mem);
 }

@@ -16,8 +16,8 @@
 #define HELLO_ROWS_MAX   4096
 /* A host repeats its hello while it waits. With HELLO_LARGE_MEMBERS or more members the response is large, and a
  * copy for each repeat would slow a busy seed further. A connection then gets one response per HELLO_LARGE_INTERVAL. */
-#define HELLO_LARGE_MEMBERS 32
-#define HELLO_LARGE_EVERY   (2 * KITH_SEC)
+#define HELLO_LARGE_MEMBERS  32
+#define HELLO_LARGE_INTERVAL (2 * KITH_SEC)
 
 /* The cluster's keys and the rate limits that hellos are checked against. */
 struct hello_context {
@@ -33,7 +33,7 @@ struct hello_sender {
     struct key32 key;
     bool admitted; /* for the id in the envelope */
     /* Admitted, and not a node. Such a client sends a hello on every connection, and needs only a confirmation. */
-    bool person;
+    bool known_client;
     bool revoked;
 };
 
@@ -41,6 +41,6 @@ void hello_receive(struct hello_context *h, const struct hello_sender *sender, s
                    const struct incoming *in);
 
 /* Writes an admission row. Returns 0 or an error of state_put(). */
-int hello_admit(struct turn *t, const struct key32 *curve, const struct admission_row *row);
+int hello_put_admission(struct turn *t, const struct key32 *curve, const struct admission_row *row);
 
 #endif

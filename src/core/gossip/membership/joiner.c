@@ -8,7 +8,7 @@
 #include <string.h>
 
 /* Delay from when a newcomer starts to open its connections until its first sync. By then it receives broadcasts. */
-#define COMPARE_LATER (200 * KITH_MS)
+#define FIRST_SYNC_DELAY (200 * KITH_MS)
 
 /* All insecure peers default to this cluster id, because they have no keys that distinguish clusters. */
 static const struct ulid insecure_cluster = {"\0insecure  kith"};
@@ -23,10 +23,10 @@ struct joiner {
     struct buf name;
     struct key32 sign_public;
     struct key32 ring_public;
-    bool can_ask;        /* the credentials for a hello are available */
-    struct ulid greeted; /* the member that accepted the hello; zero if no sync is pending */
-    bool arrived;        /* this peer has yet to announce itself to that member */
-    kith_time alone_us;  /* when to warn that no seed has responded */
+    bool can_send_hello;     /* the credentials for a hello are available */
+    struct ulid accepted_by; /* the member that accepted the hello; zero if no sync is pending */
+    bool must_announce;      /* this peer has yet to announce itself to that member */
+    kith_time warn_at_us;    /* when to warn that no seed has responded */
 };
 
 struct joiner *joiner_new(struct core *core, struct admit *admit, struct rekey *rekey,
@@ -48,12 +48,12 @@ void joiner_free(struct joiner *j)
     mem_free(j);
 }
 
-int joiner_try(struct joiner *j, struct turn *t, struct bytes addr)
+int joiner_add_seed(struct joiner *j, struct turn *t, struct bytes addr)
 {
-    return seeds_try(&j->seeds, t->now_us, addr);
+    return seeds_add_address(&j->seeds, t->now_us, addr);
 }
 
-static struct bytes local(const struct event_start *start, const char *name)
+static struct bytes find_local_row(const struct event_start *start, const char *name)
 {
     for (size_t i = 0; i < start->locals_n; i++) {
         if (bytes_equal_str(start->locals[i].name, name))
@@ -62,9 +62,9 @@ static struct bytes local(const struct event_start *start, const char *name)
     return (struct bytes){0};
 }
 
-static bool local_key(const struct event_start *start, const char *name, struct key32 *ret)
+static bool load_key(const struct event_start *start, const char *name, struct key32 *ret)
 {
-    struct bytes value = local(start, name);
+    struct bytes value = find_local_row(start, name);
     if (value.len != sizeof(ret->b))
         return false;
     memcpy(ret->b, value.data, sizeof(ret->b));
@@ -77,16 +77,16 @@ static void store_key(struct turn *t, const char *name, const struct key32 *key)
 }
 
 /* The public key lets the daemon connect, but not bind. */
-static void know_ring(struct turn *t, const struct key32 *public_key)
+static void emit_ring_public(struct turn *t, const struct key32 *public_key)
 {
     struct effect effect = {.kind = EFFECT_RING, .ring.ring_public = *public_key};
     effects_add(t->out, &effect);
 }
 
-static void trust(struct joiner *j, const struct ulid *cluster, const struct key32 *issuer)
+static void set_issuer(struct joiner *j, const struct ulid *cluster, const struct key32 *issuer)
 {
-    admit_trust(j->admit, cluster, issuer);
-    rekey_trust(j->rekey, issuer);
+    admit_set_issuer(j->admit, cluster, issuer);
+    rekey_set_issuer(j->rekey, issuer);
 }
 
 static void set_cluster(struct turn *t, const struct ulid *cluster)
@@ -96,26 +96,26 @@ static void set_cluster(struct turn *t, const struct ulid *cluster)
 }
 
 /* Stores the ring's key pair. The sockets may be bound once it is on disk. */
-static void enter(struct joiner *j, struct turn *t, const struct key32 *ring_secret)
+static void become_member(struct joiner *j, struct turn *t, const struct key32 *ring_secret)
 {
     store_key(t, "ring/public", &j->ring_public);
     store_key(t, "ring/secret", ring_secret);
-    admit_ring(j->admit, &j->ring_public, ring_secret);
-    rekey_enter(j->rekey, t, &(struct curve_pair){j->ring_public, *ring_secret},
-                state_token(t->state));
+    admit_set_ring(j->admit, &j->ring_public, ring_secret);
+    rekey_activate(j->rekey, t, &(struct curve_pair){j->ring_public, *ring_secret},
+                   state_token(t->state));
     j->core->member = true;
 }
 
 /* A founder has no peer to admit it, so it writes its own admission row. */
-static void found(struct joiner *j, struct turn *t, const struct token *token)
+static void join_as_founder(struct joiner *j, struct turn *t, const struct token *token)
 {
-    struct curve_pair with;
+    struct curve_pair token_pair;
     if (token->rotated.len > 0) {
-        keys_curve_pair_from_secret(&with, &token->secret);
-        rekey_hear(j->rekey, t, token->rotated, &with);
-        keys_wipe(&with, sizeof(with));
+        keys_curve_pair_from_secret(&token_pair, &token->secret);
+        rekey_apply_news(j->rekey, t, token->rotated, &token_pair);
+        keys_wipe(&token_pair, sizeof(token_pair));
     }
-    enter(j, t, &token->ring_secret);
+    become_member(j, t, &token->ring_secret);
     struct admission_row row = {
         .id = j->core->self,
         .kind = PRINCIPAL_KIND_NODE,
@@ -128,52 +128,53 @@ static void found(struct joiner *j, struct turn *t, const struct token *token)
     admit_self(j->admit, t, &row);
 }
 
-bool joiner_is_in(const struct event_start *start)
+bool joiner_has_stored_keys(const struct event_start *start)
 {
     struct key32 key;
-    return local_key(start, "ring/public", &key) && local_key(start, "ring/secret", &key) &&
-           local_key(start, "ring/issuer", &key) &&
-           local(start, "cluster/id").len == sizeof(struct ulid);
+    return load_key(start, "ring/public", &key) && load_key(start, "ring/secret", &key) &&
+           load_key(start, "ring/issuer", &key) &&
+           find_local_row(start, "cluster/id").len == sizeof(struct ulid);
 }
 
 /* Whether the host was given a join token from a key rotation newer than its stored keys. */
-static bool has_later_token(const struct event_start *start)
+static bool has_newer_token(const struct event_start *start)
 {
     struct token token;
     struct grant grant;
     struct arena mem = {0};
     bool has = start->token.len > 0 &&
                token_open(&token, &grant, start->token, /* wall_ms= */ 0, &mem) == 0 &&
-               grant.kind == PRINCIPAL_KIND_NODE && token.rotation > rotated_stored(start) &&
-               bytes_equal(ulid_bytes(&grant.cluster), local(start, "cluster/id"));
+               grant.kind == PRINCIPAL_KIND_NODE && token.rotation > rotated_stored_count(start) &&
+               bytes_equal(ulid_bytes(&grant.cluster), find_local_row(start, "cluster/id"));
     arena_deinit(&mem);
     return has;
 }
 
 /* Starts with the keys that a previous run stored. Returns false if they are missing or outdated. */
-static bool start_stored(struct joiner *j, struct turn *t, const struct event_start *start)
+static bool start_with_stored_keys(struct joiner *j, struct turn *t,
+                                   const struct event_start *start)
 {
     struct key32 issuer, secret;
     struct ulid id;
-    if (!joiner_is_in(start) || has_later_token(start))
+    if (!joiner_has_stored_keys(start) || has_newer_token(start))
         return false;
-    (void)local_key(start, "ring/public", &j->ring_public);
-    (void)local_key(start, "ring/secret", &secret);
-    (void)local_key(start, "ring/issuer", &issuer);
-    memcpy(id.b, local(start, "cluster/id").data, sizeof(id.b));
+    (void)load_key(start, "ring/public", &j->ring_public);
+    (void)load_key(start, "ring/secret", &secret);
+    (void)load_key(start, "ring/issuer", &issuer);
+    memcpy(id.b, find_local_row(start, "cluster/id").data, sizeof(id.b));
     set_cluster(t, &id);
-    trust(j, &id, &issuer);
-    admit_ring(j->admit, &j->ring_public, &secret);
-    rekey_enter(j->rekey, t, &(struct curve_pair){j->ring_public, secret}, /* wait= */ 0);
-    struct bytes certificate = local(start, "ring/certificate");
+    set_issuer(j, &id, &issuer);
+    admit_set_ring(j->admit, &j->ring_public, &secret);
+    rekey_activate(j->rekey, t, &(struct curve_pair){j->ring_public, secret}, /* wait= */ 0);
+    struct bytes certificate = find_local_row(start, "ring/certificate");
     buf_append(&j->certificate, certificate.data, certificate.len);
-    j->can_ask = certificate.len > 0;
+    j->can_send_hello = certificate.len > 0;
     j->core->member = true;
     return true;
 }
 
 /* Stores the token's seeds: a member no longer needs its token, but may need the seeds to find the cluster again. */
-static void keep_seeds(struct joiner *j, struct turn *t, const struct token *token)
+static void store_token_seeds(struct joiner *j, struct turn *t, const struct token *token)
 {
     struct buf all = {0};
     for (uint32_t i = 0; i < token->seeds_n; i++) {
@@ -181,13 +182,13 @@ static void keep_seeds(struct joiner *j, struct turn *t, const struct token *tok
         buf_byte(&all, 0);
     }
     state_put_local(t->state, bytes_str(SEEDS_LOCAL), buf_bytes(&all));
-    seeds_kept(&j->seeds, t->now_us, buf_bytes(&all));
+    seeds_add_stored(&j->seeds, t->now_us, buf_bytes(&all));
     buf_deinit(&all);
 }
 
 /* Handles a token given to a host that is already a member. Even an expired token may have newer seeds. A token of
  * another cluster causes a warning. */
-static void look_at_token(struct joiner *j, struct turn *t, const struct event_start *start)
+static void refresh_token_seeds(struct joiner *j, struct turn *t, const struct event_start *start)
 {
     struct token token;
     struct grant grant;
@@ -195,7 +196,7 @@ static void look_at_token(struct joiner *j, struct turn *t, const struct event_s
     if (token_open(&token, &grant, start->token, /* wall_ms= */ 0, &mem) != 0)
         ; /* a member can ignore an invalid token */
     else if (ulid_equal(&grant.cluster, &t->post->cluster))
-        keep_seeds(j, t, &token);
+        store_token_seeds(j, t, &token);
     else
         effect_log(t->out, LOG_WARN_,
                    "the token is ignored, because this data directory belongs to another cluster: "
@@ -230,7 +231,7 @@ static int open_token(struct turn *t, const struct event_start *start, struct to
     return problem;
 }
 
-static void start_token(struct joiner *j, struct turn *t, const struct event_start *start)
+static void start_with_token(struct joiner *j, struct turn *t, const struct event_start *start)
 {
     struct token token;
     struct grant grant;
@@ -245,30 +246,30 @@ static void start_token(struct joiner *j, struct turn *t, const struct event_sta
     } else {
         make_certificate(j, t, start, &token, &grant);
         j->ring_public = token.ring_public;
-        j->can_ask = true;
+        j->can_send_hello = true;
         set_cluster(t, &grant.cluster);
-        trust(j, &grant.cluster, &grant.issuer);
+        set_issuer(j, &grant.cluster, &grant.issuer);
         state_put_local(t->state, bytes_str("cluster/id"), ulid_bytes(&grant.cluster));
         store_key(t, "ring/issuer", &grant.issuer);
         state_put_local(t->state, bytes_str("ring/certificate"), buf_bytes(&j->certificate));
-        if (!joiner_is_in(start))
+        if (!joiner_has_stored_keys(start))
             first_start_begin(j->core, t, /* founder= */ !key32_is_zero(&token.ring_secret));
         if (key32_is_zero(&token.ring_secret))
-            know_ring(t, &j->ring_public);
+            emit_ring_public(t, &j->ring_public);
         else
-            found(j, t, &token);
-        keep_seeds(j, t, &token);
+            join_as_founder(j, t, &token);
+        store_token_seeds(j, t, &token);
     }
     arena_deinit(&mem);
 }
 
 /* A host that restarted empty or has outdated keys must send a hello first, so it uses the members it knows as
  * seeds. */
-static void seek_members(struct joiner *j, struct turn *t)
+static void add_members_as_seeds(struct joiner *j, struct turn *t)
 {
     const struct member *m = members_first(j->core->members);
 
-    for (int n = 0; m && n < JOINER_SEEK; m = members_next(j->core->members, m)) {
+    for (int n = 0; m && n < JOINER_MEMBER_SEEDS; m = members_next(j->core->members, m)) {
         struct bytes uri = member_uri(m, ADDR_ROLE_PROBE);
 
         if (ulid_equal(&m->id, &j->core->self) || m->state != MEMBER_STATE_ALIVE || uri.len == 0)
@@ -286,14 +287,14 @@ void joiner_start(struct joiner *j, struct turn *t, const struct event_start *st
     first_start_load(j->core, start);
     if (start->insecure) {
         set_cluster(t, ulid_is_zero(&start->cluster) ? &insecure_cluster : &start->cluster);
-        j->can_ask = true;
+        j->can_send_hello = true;
         j->core->member = true;
-    } else if (start_stored(j, t, start)) {
-        seeds_kept(&j->seeds, t->now_us, local(start, SEEDS_LOCAL));
+    } else if (start_with_stored_keys(j, t, start)) {
+        seeds_add_stored(&j->seeds, t->now_us, find_local_row(start, SEEDS_LOCAL));
         if (start->token.len > 0)
-            look_at_token(j, t, start);
+            refresh_token_seeds(j, t, start);
     } else if (start->token.len > 0) {
-        start_token(j, t, start);
+        start_with_token(j, t, start);
     } else {
         effect_log(t->out, LOG_ERROR_,
                    "cannot join: no token was given and this data directory belongs to no cluster; "
@@ -301,15 +302,15 @@ void joiner_start(struct joiner *j, struct turn *t, const struct event_start *st
     }
     for (uint32_t i = 0; i < start->seeds_n; i++)
         (void)seeds_add(&j->seeds, t->now_us, start->seeds[i]);
-    if (j->core->anew != 0 || !j->core->member)
-        seek_members(j, t);
+    if (j->core->forgotten_stamp != 0 || !j->core->member)
+        add_members_as_seeds(j, t);
     seeds_stagger(&j->seeds, t->now_us, t->rng);
-    first_start_review(j->core, t, &j->seeds);
-    bool may_wait = j->can_ask && (j->seeds.n > 0 || !j->core->member);
-    j->alone_us = may_wait ? t->now_us + JOINER_ALONE : KITH_NEVER;
+    first_start_update(j->core, t, &j->seeds);
+    bool may_wait = j->can_send_hello && (j->seeds.n > 0 || !j->core->member);
+    j->warn_at_us = may_wait ? t->now_us + JOINER_WARN_AFTER : KITH_NEVER;
 }
 
-static void refused(struct joiner *j, struct turn *t, const struct incoming *in)
+static void handle_hello_refused(struct joiner *j, struct turn *t, const struct incoming *in)
 {
     struct hello_refused r;
     struct arena mem = {0};
@@ -319,7 +320,7 @@ static void refused(struct joiner *j, struct turn *t, const struct incoming *in)
                            "refuses to admit this host: " BYTES_FMT, BYTES_ARG(r.why));
         struct seed *seed = seeds_find(&j->seeds, in->from);
         if (r.final && seed)
-            seed->at_us = t->now_us + SEEDS_REFUSED;
+            seed->at_us = t->now_us + SEEDS_REFUSED_DELAY;
     }
     arena_deinit(&mem);
 }
@@ -327,27 +328,27 @@ static void refused(struct joiner *j, struct turn *t, const struct incoming *in)
 /* Schedules an immediate announcement to the member that accepted the hello, and a sync for the rows that hello_ok
  * does not carry. A peer that knew no members delays opening its connections, and syncs only afterwards so that it
  * misses no update in between. */
-static void follow_up(struct joiner *j, const struct turn *t, const struct incoming *in)
+static void schedule_first_sync(struct joiner *j, const struct turn *t, const struct incoming *in)
 {
     struct core *c = j->core;
     if (members_alive(c->members) <= 1) {
         c->settles_us = t->now_us + NEWCOMERS_SETTLE;
         c->settles_latest_us = t->now_us + NEWCOMERS_SETTLE_MAX;
-        buf_reset(&c->host);
-        buf_append(&c->host, in->from.data, in->from.len);
+        buf_reset(&c->seed_uri);
+        buf_append(&c->seed_uri, in->from.data, in->from.len);
     }
-    j->greeted = in->who.id;
-    j->arrived = true;
+    j->accepted_by = in->who.id;
+    j->must_announce = true;
 }
 
-static kith_time compare_at_us(const struct joiner *j)
+static kith_time first_sync_at_us(const struct joiner *j)
 {
-    if (ulid_is_zero(&j->greeted))
+    if (ulid_is_zero(&j->accepted_by))
         return KITH_NEVER;
-    return j->core->settles_us == 0 ? 0 : j->core->settles_us + COMPARE_LATER;
+    return j->core->settles_us == 0 ? 0 : j->core->settles_us + FIRST_SYNC_DELAY;
 }
 
-static void accepted(struct joiner *j, struct turn *t, const struct incoming *in)
+static void handle_hello_ok(struct joiner *j, struct turn *t, const struct incoming *in)
 {
     struct hello_ok ok;
     struct arena mem = {0};
@@ -358,22 +359,22 @@ static void accepted(struct joiner *j, struct turn *t, const struct incoming *in
         refusal_log_refuse(&j->core->refusal_log, t, REFUSAL_PAYLOAD, in->from, "%s: %s", err.field,
                            err.why);
     } else if (seed && ulid_equal(&ok.cluster, &t->post->cluster)) {
-        seeds_answered(seed, t->now_us, &in->who.id);
-        rekey_hear(j->rekey, t, ok.rotated, /* with= */ NULL);
+        seeds_record_response(seed, t->now_us, &in->who.id);
+        rekey_apply_news(j->rekey, t, ok.rotated, /* recipient= */ NULL);
         if (!j->core->member) {
             const struct key32 *ring =
-                ok.rotated.len > 0 ? &rekey_known(j->rekey)->ring.public_key : &j->ring_public;
+                ok.rotated.len > 0 ? &rekey_rotations(j->rekey)->ring.public_key : &j->ring_public;
             secret_missing = key32_is_zero(&ok.ring_secret) || !keys_equal(&ok.ring_public, ring);
             if (!secret_missing)
-                enter(j, t, &ok.ring_secret);
+                become_member(j, t, &ok.ring_secret);
         }
         if (!secret_missing)
-            follow_up(j, t, in);
+            schedule_first_sync(j, t, in);
         for (uint32_t i = 0; !secret_missing && i < ok.rows_n; i++)
             (void)state_merge(t->state, ok.rows[i]); /* outdated rows are ignored */
         if (!secret_missing && !ok.set_pending)
             first_start_end(j->core, t);
-        first_start_review(j->core, t, &j->seeds);
+        first_start_update(j->core, t, &j->seeds);
     }
     arena_deinit(&mem);
 }
@@ -381,17 +382,17 @@ static void accepted(struct joiner *j, struct turn *t, const struct incoming *in
 bool joiner_receive(struct joiner *j, struct turn *t, const struct incoming *in)
 {
     if (in->envelope->kind == WIRE_HELLO_OK)
-        accepted(j, t, in);
+        handle_hello_ok(j, t, in);
     else if (in->envelope->kind == WIRE_HELLO_REFUSED)
-        refused(j, t, in);
+        handle_hello_refused(j, t, in);
     else
         return false;
     if (j->core->first_start.silent.len == 0)
-        j->alone_us = KITH_NEVER;
+        j->warn_at_us = KITH_NEVER;
     return true;
 }
 
-static void say_hello(struct joiner *j, struct turn *t, struct seed *s)
+static void send_hello(struct joiner *j, struct turn *t, struct seed *s)
 {
     struct hello hello = {.certificate = buf_bytes(&j->certificate), .name = buf_bytes(&j->name)};
     struct buf payload = {0};
@@ -402,16 +403,16 @@ static void say_hello(struct joiner *j, struct turn *t, struct seed *s)
     j->core->counts.hellos_sent++;
 }
 
-void joiner_met(struct joiner *j, struct turn *t, const struct envelope *own)
+void joiner_receive_own(struct joiner *j, struct turn *t, const struct envelope *own)
 {
     if (own->kind != WIRE_HELLO || own->correlation == 0 || own->correlation > j->seeds.n)
         return;
-    seeds_answered(&j->seeds.list[own->correlation - 1], t->now_us, &j->core->self);
-    first_start_review(j->core, t, &j->seeds);
+    seeds_record_response(&j->seeds.list[own->correlation - 1], t->now_us, &j->core->self);
+    first_start_update(j->core, t, &j->seeds);
 }
 
 /* Other hosts are still joining: delay this peer's connections so that their handshakes go first. */
-static void settle_later(struct core *c, kith_time now_us)
+static void postpone_connections(struct core *c, kith_time now_us)
 {
     if (now_us < c->settles_us)
         c->settles_us = kith_time_min(now_us + NEWCOMERS_SETTLE, c->settles_latest_us);
@@ -419,32 +420,32 @@ static void settle_later(struct core *c, kith_time now_us)
 
 void joiner_changed(struct joiner *j, struct turn *t, const struct ulid *member)
 {
-    if (member && j->core->by_host)
-        settle_later(j->core, t->now_us);
+    if (member && j->core->from_seed)
+        postpone_connections(j->core, t->now_us);
     if (j->core->first_start.stage == FIRST_START_OVER)
         return;
-    first_start_review(j->core, t, &j->seeds);
+    first_start_update(j->core, t, &j->seeds);
     if (!member || !core_alive(j->core, member))
         return;
     for (uint32_t i = 0; i < j->seeds.n; i++) { /* the member may be an awaited seed */
         struct seed *seed = &j->seeds.list[i];
 
         if (first_start_awaits(j->core, seed))
-            seed->at_us = kith_time_min(seed->at_us, t->now_us + JOINER_AWAITED);
+            seed->at_us = kith_time_min(seed->at_us, t->now_us + JOINER_RETRY_DELAY);
     }
 }
 
 /* Repeats hourly until a seed responds. */
-static void say_alone(struct joiner *j, struct turn *t)
+static void warn_no_seed(struct joiner *j, struct turn *t)
 {
     struct buf names = {0};
-    if (members_alive(j->core->members) <= 1 && seeds_silent(&j->seeds, &names))
+    if (members_alive(j->core->members) <= 1 && seeds_list_unreachable(&j->seeds, &names))
         effect_log(
             t->out, LOG_WARN_,
             "%s: none of the seeds answers (%s); check that kithd runs there and that no firewall "
             "blocks its ports. After `kith cluster rotate` this host may need a new token",
             j->core->member ? "this host is alone" : "cannot join yet", buf_cstr(&names));
-    else if (!j->core->member && seeds_are_all(&j->seeds, &j->core->self))
+    else if (!j->core->member && seeds_all_lead_to(&j->seeds, &j->core->self))
         effect_log(t->out, LOG_WARN_,
                    "cannot join yet: this host is its only seed; add another with --seed or `kith "
                    "join ADDR`");
@@ -456,44 +457,44 @@ static void say_alone(struct joiner *j, struct turn *t)
             "come, run `kith voters reset`",
             buf_cstr(&j->core->first_start.silent));
     buf_deinit(&names);
-    j->alone_us = t->now_us + KITH_HOUR;
+    j->warn_at_us = t->now_us + KITH_HOUR;
 }
 
 static void try_seed(struct joiner *j, struct turn *t, struct seed *s)
 {
     struct core *c = j->core;
-    bool has_turn = seeds_has_turn(s, c->members, t->rng);
-    bool lost = c->member && seeds_wants(&j->seeds, s, c->members, t->now_us);
-    bool needed = !c->member || first_start_awaits(c, s) || first_start_doubts_set(c);
+    bool has_turn = seeds_may_retry(s, c->members, t->rng);
+    bool lost = c->member && seeds_needs_hello(&j->seeds, s, c->members, t->now_us);
+    bool needed = !c->member || first_start_awaits(c, s) || first_start_must_requery(c);
 
     if (needed || (lost && has_turn))
-        say_hello(j, t, s);
-    seeds_asked(s, t->now_us, needed || lost, c->member, t->rng);
+        send_hello(j, t, s);
+    seeds_reschedule(s, t->now_us, needed || lost, c->member, t->rng);
 }
 
 /* A newcomer uses the connection of its hello. A returning member uses a regular, lasting connection. */
-static void arrive(struct joiner *j, struct turn *t)
+static void announce_self(struct joiner *j, struct turn *t)
 {
-    j->arrived = false;
+    j->must_announce = false;
     if (j->core->settles_us > t->now_us)
-        self_arrive(j->self, t, buf_bytes(&j->core->host));
+        self_send_row_to_seed(j->self, t, buf_bytes(&j->core->seed_uri));
     else
-        self_tell(j->self, t, core_uri(j->core, &j->greeted, ADDR_ROLE_BULK));
+        self_send_row(j->self, t, core_uri(j->core, &j->accepted_by, ADDR_ROLE_BULK));
 }
 
 void joiner_time(struct joiner *j, struct turn *t)
 {
-    if (t->now_us >= j->alone_us)
-        say_alone(j, t);
-    if (j->arrived)
-        arrive(j, t);
-    if (t->now_us >= compare_at_us(j)) {
-        struct bytes uri = core_uri(j->core, &j->greeted, ADDR_ROLE_BULK);
+    if (t->now_us >= j->warn_at_us)
+        warn_no_seed(j, t);
+    if (j->must_announce)
+        announce_self(j, t);
+    if (t->now_us >= first_sync_at_us(j)) {
+        struct bytes uri = core_uri(j->core, &j->accepted_by, ADDR_ROLE_BULK);
         if (uri.len > 0)
             sync_with(j->core->sync, t, uri);
-        j->greeted = (struct ulid){{0}};
+        j->accepted_by = (struct ulid){{0}};
     }
-    for (uint32_t i = 0; j->can_ask && !j->core->leaving && i < j->seeds.n; i++) {
+    for (uint32_t i = 0; j->can_send_hello && !j->core->leaving && i < j->seeds.n; i++) {
         if (j->seeds.list[i].at_us <= t->now_us)
             try_seed(j, t, &j->seeds.list[i]);
     }
@@ -501,10 +502,10 @@ void joiner_time(struct joiner *j, struct turn *t)
 
 kith_time joiner_deadline(const struct joiner *j)
 {
-    kith_time at_us = compare_at_us(j);
-    if (j->arrived)
+    kith_time at_us = first_sync_at_us(j);
+    if (j->must_announce)
         return 0;
-    if (j->can_ask && !j->core->leaving)
+    if (j->can_send_hello && !j->core->leaving)
         at_us = kith_time_min(at_us, seeds_deadline(&j->seeds));
-    return kith_time_min(at_us, j->alone_us);
+    return kith_time_min(at_us, j->warn_at_us);
 }

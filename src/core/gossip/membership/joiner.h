@@ -14,15 +14,15 @@
 #include "core/gossip/membership/rekey.h"
 #include "core/gossip/membership/self.h"
 
-#define JOINER_SEEK  16              /* known members used as extra seeds by a host that rejoins */
-#define JOINER_ALONE (10 * KITH_SEC) /* warn if no seed has responded for this long */
+#define JOINER_MEMBER_SEEDS 16 /* known members used as extra seeds by a host that rejoins */
+#define JOINER_WARN_AFTER   (10 * KITH_SEC) /* warn if no seed has responded for this long */
 /* Delay from a member's arrival until a founder retries its seeds. */
-#define JOINER_AWAITED (20 * KITH_MS)
+#define JOINER_RETRY_DELAY (20 * KITH_MS)
 
 struct joiner;
 
 /* Whether a previous run stored the cluster's id and keys, so that no token is needed. */
-bool joiner_is_in(const struct event_start *start);
+bool joiner_has_stored_keys(const struct event_start *start);
 
 struct joiner *joiner_new(struct core *core, struct admit *admit, struct rekey *rekey,
                           struct self *self);
@@ -34,12 +34,12 @@ void joiner_start(struct joiner *j, struct turn *t, const struct event_start *st
 bool joiner_receive(struct joiner *j, struct turn *t, const struct incoming *in);
 
 /* Handles a frame that this peer sent to itself, which shows that it is one of its own seeds. */
-void joiner_met(struct joiner *j, struct turn *t, const struct envelope *own);
+void joiner_receive_own(struct joiner *j, struct turn *t, const struct envelope *own);
 /* Call it when `member` has changed, or with NULL when the voter set has changed. */
 void joiner_changed(struct joiner *j, struct turn *t, const struct ulid *member);
 
 /* Adds the address as a seed. Returns the result of seeds_add_address(). */
-int joiner_try(struct joiner *j, struct turn *t, struct bytes addr);
+int joiner_add_seed(struct joiner *j, struct turn *t, struct bytes addr);
 
 void joiner_time(struct joiner *j, struct turn *t);
 kith_time joiner_deadline(const struct joiner *j);

@@ -12,21 +12,22 @@ void member_events_deinit(struct member_events *n)
     mem_free(n->back.list);
 }
 
-static void tell_one(struct turn *t, struct bytes name, const struct member *now)
+static void report_member(struct turn *t, struct bytes name, const struct member *now)
 {
-    static const char *const what[] = {
+    static const char *const event_name[] = {
         [MEMBER_STATE_ALIVE] = "member-alive",
         [MEMBER_STATE_DEAD] = "member-dead",
         [MEMBER_STATE_LEFT] = "member-left",
     };
     journal_add(t->journal, t->wall_us / KITH_MS,
-                now->restarting ? "member-restarting" : what[now->state], name, "incarnation %llu",
-                (unsigned long long)now->incarnation);
+                now->restarting ? "member-restarting" : event_name[now->state], name,
+                "incarnation %llu", (unsigned long long)now->incarnation);
     effect_log(t->out, LOG_INFO_, BYTES_FMT " is %s", BYTES_ARG(name),
                now->forgotten ? "forgotten" : member_state_shown(now->state, now->restarting));
 }
 
-static void name_them(const struct member_events_burst *b, const struct core *core, struct buf *ret)
+static void print_member_names(const struct member_events_burst *b, const struct core *core,
+                               struct buf *ret)
 {
     struct ulid_text text;
     for (size_t i = 0; i < b->n && i < MEMBER_EVENTS_NAMED; i++)
@@ -36,97 +37,98 @@ static void name_them(const struct member_events_burst *b, const struct core *co
         buf_printf(ret, " and %zu more", b->n - MEMBER_EVENTS_NAMED);
 }
 
-static void tell_each(const struct member_events_burst *b, const struct core *core, struct turn *t)
+static void report_individually(const struct member_events_burst *b, const struct core *core,
+                                struct turn *t)
 {
     struct ulid_text text;
     for (size_t i = 0; i < b->n; i++) {
         const struct member *m = members_get(core->members, &b->list[i].id);
-        if (m && !b->list[i].told)
-            tell_one(t, core_name(core, &m->id, &text), m);
+        if (m && !b->list[i].reported)
+            report_member(t, core_name(core, &m->id, &text), m);
     }
 }
 
 /* Ends the burst. A large one is reported as one event, a small one as an event for each unreported member. */
-static void tell_burst(struct member_events_burst *b, const struct core *core, struct turn *t,
-                       const char *what, const char *happened, size_t of)
+static void report_burst(struct member_events_burst *b, const struct core *core, struct turn *t,
+                         const char *event_name, const char *happened, size_t total)
 {
     struct buf names = {0}, subject = {0};
-    if (b->n > MEMBER_EVENTS_ALONE) {
-        name_them(b, core, &names);
+    if (b->n > MEMBER_EVENTS_UNGROUPED) {
+        print_member_names(b, core, &names);
         buf_printf(&subject, "%zu members", b->n);
-        journal_add(t->journal, t->wall_us / KITH_MS, what, buf_bytes(&subject),
-                    "of %zu %s together: %s", of, happened, buf_cstr(&names));
-        effect_log(t->out, LOG_INFO_, "%s: %zu members of %zu %s together: %s", what, b->n, of,
-                   happened, buf_cstr(&names));
+        journal_add(t->journal, t->wall_us / KITH_MS, event_name, buf_bytes(&subject),
+                    "of %zu %s together: %s", total, happened, buf_cstr(&names));
+        effect_log(t->out, LOG_INFO_, "%s: %zu members of %zu %s together: %s", event_name, b->n,
+                   total, happened, buf_cstr(&names));
     } else {
-        tell_each(b, core, t);
+        report_individually(b, core, t);
     }
     buf_deinit(&subject);
     buf_deinit(&names);
-    b->n = b->told = 0;
+    b->n = b->reported = 0;
 }
 
-static void tell_lost(struct member_events *n, const struct core *core, struct turn *t)
+static void report_lost(struct member_events *n, const struct core *core, struct turn *t)
 {
-    size_t of = members_alive(core->members) + n->lost.n;
-    bool split = 100 * (size_t)n->lost.n >= MEMBER_EVENTS_SPLIT_PERCENT * of;
-    tell_burst(&n->lost, core, t, split ? "cluster-split" : "members-lost",
-               "died or became unreachable", of);
+    size_t total = members_alive(core->members) + n->lost.n;
+    bool split = 100 * (size_t)n->lost.n >= MEMBER_EVENTS_SPLIT_PERCENT * total;
+    report_burst(&n->lost, core, t, split ? "cluster-split" : "members-lost",
+                 "died or became unreachable", total);
 }
 
-static void tell_back(struct member_events *n, const struct core *core, struct turn *t)
+static void report_returned(struct member_events *n, const struct core *core, struct turn *t)
 {
-    tell_burst(&n->back, core, t, "members-back", "are back", members_alive(core->members));
+    report_burst(&n->back, core, t, "members-back", "are back", members_alive(core->members));
 }
 
-static bool is_over(const struct member_events_burst *b, kith_time now_us)
+static bool is_burst_over(const struct member_events_burst *b, kith_time now_us)
 {
     return b->n > 0 && now_us - b->last_us >= MEMBER_EVENTS_QUIET;
 }
 
 /* Returns true if the member is to be reported individually. */
-static bool join(struct member_events_burst *b, const struct ulid *id, kith_time now_us)
+static bool add_to_burst(struct member_events_burst *b, const struct ulid *id, kith_time now_us)
 {
-    bool alone = b->n < MEMBER_EVENTS_ALONE && b->told < MEMBER_EVENTS_ALONE;
+    bool individually = b->n < MEMBER_EVENTS_UNGROUPED && b->reported < MEMBER_EVENTS_UNGROUPED;
     if (b->n == b->cap) {
         b->cap = b->cap ? 2 * b->cap : 16;
         b->list = mem_grow(b->list, b->cap, sizeof(*b->list));
     }
-    b->list[b->n++] = (struct member_events_one){.id = *id, .told = alone};
-    b->told += alone;
+    b->list[b->n++] = (struct member_events_entry){.id = *id, .reported = individually};
+    b->reported += individually;
     b->last_us = now_us;
-    return alone;
+    return individually;
 }
 
-enum undone { NOT_IN_IT, UNTOLD, TOLD };
+enum removal { NOT_IN_BURST, WAS_UNREPORTED, WAS_REPORTED };
 
-static enum undone undo(struct member_events_burst *b, const struct ulid *id)
+static enum removal remove_from_burst(struct member_events_burst *b, const struct ulid *id)
 {
     for (size_t i = 0; i < b->n; i++) {
         if (!ulid_equal(&b->list[i].id, id))
             continue;
-        enum undone ret = b->list[i].told ? TOLD : UNTOLD;
-        b->told -= b->list[i].told;
+        enum removal ret = b->list[i].reported ? WAS_REPORTED : WAS_UNREPORTED;
+        b->reported -= b->list[i].reported;
         memmove(b->list + i, b->list + i + 1, (--b->n - i) * sizeof(*b->list));
         return ret;
     }
-    return NOT_IN_IT;
+    return NOT_IN_BURST;
 }
 
 /* Records a death or a return. If the opposite change is still in `from`, the two cancel out. Returns true if the
  * member is to be reported individually. */
-static bool move(struct member_events_burst *from, struct member_events_burst *to,
-                 const struct ulid *id, kith_time now_us)
+static bool move_between_bursts(struct member_events_burst *from, struct member_events_burst *to,
+                                const struct ulid *id, kith_time now_us)
 {
-    enum undone undone = undo(from, id);
-    return undone == TOLD || (undone == NOT_IN_IT && join(to, id, now_us));
+    enum removal removal = remove_from_burst(from, id);
+    return removal == WAS_REPORTED || (removal == NOT_IN_BURST && add_to_burst(to, id, now_us));
 }
 
-void member_events_member(struct member_events *n, const struct core *core, struct turn *t,
+void member_events_record(struct member_events *n, const struct core *core, struct turn *t,
                           const struct member *before, const struct member *now)
 {
     struct ulid_text text;
-    bool alone = true;
+    bool individually = true;
     bool overdue = before->restarting && !now->restarting;
     if ((now->state == before->state && !overdue) || now->state == MEMBER_STATE_UNKNOWN ||
         now->state == MEMBER_STATE_SUSPECT)
@@ -134,19 +136,19 @@ void member_events_member(struct member_events *n, const struct core *core, stru
     struct bytes name = core_name(core, &now->id, &text);
     member_events_time(n, core, t);
     if (now->state == MEMBER_STATE_DEAD && !now->forgotten && !now->restarting)
-        alone = move(&n->back, &n->lost, &now->id, t->now_us);
+        individually = move_between_bursts(&n->back, &n->lost, &now->id, t->now_us);
     else if (now->state == MEMBER_STATE_ALIVE && before->state == MEMBER_STATE_DEAD)
-        alone = move(&n->lost, &n->back, &now->id, t->now_us);
-    if (alone)
-        tell_one(t, name, now);
+        individually = move_between_bursts(&n->lost, &n->back, &now->id, t->now_us);
+    if (individually)
+        report_member(t, name, now);
 }
 
 void member_events_time(struct member_events *n, const struct core *core, struct turn *t)
 {
-    if (is_over(&n->lost, t->now_us))
-        tell_lost(n, core, t);
-    if (is_over(&n->back, t->now_us))
-        tell_back(n, core, t);
+    if (is_burst_over(&n->lost, t->now_us))
+        report_lost(n, core, t);
+    if (is_burst_over(&n->back, t->now_us))
+        report_returned(n, core, t);
 }
 
 kith_time member_events_deadline(const struct member_events *n)

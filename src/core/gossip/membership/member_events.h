@@ -15,7 +15,7 @@
  */
 #include "core/gossip/common/core.h"
 
-#define MEMBER_EVENTS_ALONE         2
+#define MEMBER_EVENTS_UNGROUPED     2
 #define MEMBER_EVENTS_QUIET         (4 * KITH_SEC) /* deaths are detected within 2 to 4 s */
 #define MEMBER_EVENTS_SPLIT_PERCENT 40
 /* A grouped event lists this many names, and counts the rest. */
@@ -23,12 +23,12 @@
 
 /* Deaths, or returns, that are close together in time. */
 struct member_events_burst {
-    struct member_events_one {
+    struct member_events_entry {
         struct ulid id;
-        bool told;
+        bool reported;
     } * list; /* in order of occurrence */
     size_t n, cap;
-    size_t told; /* entries that were reported individually */
+    size_t reported; /* entries that were reported individually */
     kith_time last_us;
 };
 
@@ -38,7 +38,7 @@ struct member_events { /* valid when zeroed */
 
 void member_events_deinit(struct member_events *n);
 /* A member's state changed from `before`. */
-void member_events_member(struct member_events *n, const struct core *core, struct turn *t,
+void member_events_record(struct member_events *n, const struct core *core, struct turn *t,
                           const struct member *before, const struct member *now);
 void member_events_time(struct member_events *n, const struct core *core, struct turn *t);
 kith_time member_events_deadline(const struct member_events *n);

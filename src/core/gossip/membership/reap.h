@@ -16,13 +16,13 @@
  */
 #include "core/gossip/common/core.h"
 
-#define REAP_LEFT  (24 * KITH_HOUR)
-#define REAP_DEAD  (30 * 24 * KITH_HOUR) /* the default horizon */
-#define REAP_EVERY (10 * KITH_MIN)
+#define REAP_LEFT     (24 * KITH_HOUR)
+#define REAP_DEAD     (30 * 24 * KITH_HOUR) /* the default horizon */
+#define REAP_INTERVAL (10 * KITH_MIN)
 
 struct reaper {        /* valid when zeroed */
     kith_time dead_us; /* the horizon; 0: REAP_DEAD */
-    kith_time look_us;
+    kith_time next_check_us;
 };
 
 void reap_time(struct reaper *r, struct core *core, struct turn *t);

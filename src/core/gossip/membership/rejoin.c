@@ -8,14 +8,14 @@
 #include <string.h>
 
 /* True if the member row left by the previous run does not acknowledge the reset yet. */
-static bool is_first_since(const struct core *core, const struct turn *t)
+static bool is_first_run_after_reset(const struct core *core, const struct turn *t)
 {
     const struct row *row = state_get(t->state, TABLE_ID_MEMBER, ulid_bytes(&core->self));
     struct arena mem = {0};
     struct member_row own;
     struct wire_error err;
-    bool first =
-        !row || member_row_decode(&own, row->value, &mem, &err) != 0 || own.anew < core->anew;
+    bool first = !row || member_row_decode(&own, row->value, &mem, &err) != 0 ||
+                 own.anew < core->forgotten_stamp;
 
     arena_deinit(&mem);
     return first;
@@ -25,10 +25,11 @@ void rejoin_start(struct core *core, struct turn *t, const struct event_start *s
 {
     for (size_t i = 0; i < start->locals_n; i++) {
         if (bytes_equal_str(start->locals[i].name, REJOIN_LOCAL) &&
-            start->locals[i].value.len == sizeof(core->anew))
-            memcpy(&core->anew, start->locals[i].value.data, sizeof(core->anew));
+            start->locals[i].value.len == sizeof(core->forgotten_stamp))
+            memcpy(&core->forgotten_stamp, start->locals[i].value.data,
+                   sizeof(core->forgotten_stamp));
     }
-    if (core->anew != 0 && is_first_since(core, t))
+    if (core->forgotten_stamp != 0 && is_first_run_after_reset(core, t))
         journal_add(
             t->journal, t->wall_us / KITH_MS, "began-anew", start->name,
             "forgotten while it was away: the rows that it wrote are saved in its data directory");
@@ -53,7 +54,7 @@ static void print_row(struct buf *out, const struct row *row)
 
 /* Prints one line for each row that this peer wrote. RULE_OWN tables are skipped: they only describe its own past
  * state. */
-static size_t print_own(const struct core *core, const struct turn *t, struct buf *out)
+static size_t print_own_rows(const struct core *core, const struct turn *t, struct buf *out)
 {
     size_t n = 0;
 
@@ -73,11 +74,12 @@ static size_t print_own(const struct core *core, const struct turn *t, struct bu
     return n;
 }
 
-static void begin(const struct core *core, struct turn *t, const struct verdict_row *verdict)
+static void export_own_rows(const struct core *core, struct turn *t,
+                            const struct verdict_row *verdict)
 {
     struct effect effect = {.kind = EFFECT_EXPORT};
     struct buf text = {0};
-    size_t n = print_own(core, t, &text);
+    size_t n = print_own_rows(core, t, &text);
 
     effect_log(t->out, LOG_WARN_,
                "this host was forgotten while it was away (" BYTES_FMT
@@ -89,25 +91,26 @@ static void begin(const struct core *core, struct turn *t, const struct verdict_
     buf_deinit(&text);
 }
 
-bool rejoin_verdict(struct core *core, struct turn *t, const struct row *row)
+bool rejoin_check_verdict(struct core *core, struct turn *t, const struct row *row)
 {
     struct verdict_row verdict;
     struct arena mem = {0};
     struct wire_error err;
-    bool anew = row->table == TABLE_ID_VERDICT && row->value.len > 0 &&
-                bytes_equal(row->key, ulid_bytes(&core->self)) && row->version.minor > core->anew &&
-                verdict_row_decode(&verdict, row->value, &mem, &err) == 0 && verdict.forgotten &&
-                !verdict.withdrawn;
+    bool must_reset = row->table == TABLE_ID_VERDICT && row->value.len > 0 &&
+                      bytes_equal(row->key, ulid_bytes(&core->self)) &&
+                      row->version.minor > core->forgotten_stamp &&
+                      verdict_row_decode(&verdict, row->value, &mem, &err) == 0 &&
+                      verdict.forgotten && !verdict.withdrawn;
 
-    if (anew) {
-        core->anew = row->version.minor;
-        begin(core, t, &verdict);
+    if (must_reset) {
+        core->forgotten_stamp = row->version.minor;
+        export_own_rows(core, t, &verdict);
     }
     arena_deinit(&mem);
-    return anew;
+    return must_reset;
 }
 
-void rejoin_tell(struct turn *t, const struct member *m, uint64_t route)
+void rejoin_send_verdict(struct turn *t, const struct member *m, uint64_t route)
 {
     const struct row *verdict = state_get(t->state, TABLE_ID_VERDICT, ulid_bytes(&m->id));
     struct bytes uri = m->row ? member_uri(m, ADDR_ROLE_BULK) : (struct bytes){0};

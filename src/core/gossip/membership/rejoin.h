@@ -20,9 +20,9 @@
 void rejoin_start(struct core *core, struct turn *t, const struct event_start *start);
 /* Returns true if the changed row is a verdict that forces this peer to reset. In that case its rows have been
  * exported, and `core` holds the verdict's timestamp. */
-bool rejoin_verdict(struct core *core, struct turn *t, const struct row *row);
+bool rejoin_check_verdict(struct core *core, struct turn *t, const struct row *row);
 /* Sends a forgotten member its verdict. If its address was dropped with its rows, replies on `route`, the connection
  * of its probe. */
-void rejoin_tell(struct turn *t, const struct member *m, uint64_t route);
+void rejoin_send_verdict(struct turn *t, const struct member *m, uint64_t route);
 
 #endif

@@ -23,8 +23,8 @@
 #define REKEY_DELAY (2 * KITH_SEC)
 /* Each peer pushes to up to REKEY_PUSH_MAX members per interval. Above four live members, the interval grows in
  * proportion to their number. */
-#define REKEY_KNOCK  (2 * KITH_SEC)
-#define REKEY_KNOCKS 8u
+#define REKEY_PUSH_INTERVAL (2 * KITH_SEC)
+#define REKEY_PUSH_MAX      8u
 
 struct rekey;
 
@@ -32,22 +32,23 @@ struct rekey *rekey_new(struct core *core);
 void rekey_free(struct rekey *r);
 void rekey_start(struct rekey *r, const struct event_start *start);
 /* Sets the cluster's original issuer, the root from which the chain of rotations is verified. */
-void rekey_trust(struct rekey *r, const struct key32 *issuer);
+void rekey_set_issuer(struct rekey *r, const struct key32 *issuer);
 
 /* The result is borrowed, and is updated in place as rotations arrive. */
-const struct rotated *rekey_known(const struct rekey *r);
+const struct rotated *rekey_rotations(const struct rekey *r);
 
 /* Applies an encoded ring_news from a hello_ok or a founder's token. `recipient` is the token's key pair, which
  * unseals the secret, or NULL to use this host's. */
-void rekey_hear(struct rekey *r, struct turn *t, struct bytes news, const struct curve_pair *with);
+void rekey_apply_news(struct rekey *r, struct turn *t, struct bytes news,
+                      const struct curve_pair *recipient);
 /* Call it when this peer becomes a member. `first` is the ring's original key pair. The sockets are bound with the
  * latest keys once the batch `wait` is stored. */
-void rekey_enter(struct rekey *r, struct turn *t, const struct curve_pair *first, uint64_t wait);
+void rekey_activate(struct rekey *r, struct turn *t, const struct curve_pair *first, uint64_t wait);
 
 /* Handles ring_news, get_rotation and put_rotation. Returns false for other message kinds. */
 bool rekey_receive(struct rekey *r, struct turn *t, const struct incoming *in);
 /* Call it for every changed row. */
-void rekey_row(struct rekey *r, struct turn *t, const struct row *row);
+void rekey_row_changed(struct rekey *r, struct turn *t, const struct row *row);
 
 void rekey_time(struct rekey *r, struct turn *t);
 kith_time rekey_deadline(const struct rekey *r);

@@ -2,20 +2,20 @@
 
 #include <string.h>
 
-#define LOCAL "ring/rotated" /* a ring_news, sealed to this host */
+#define ROTATED_LOCAL_ROW "ring/rotated" /* a ring_news, sealed to this host */
 
 static bool read_stored(struct ring_news *ret, const struct event_start *start, struct arena *mem)
 {
     struct wire_error err;
 
     for (size_t i = 0; i < start->locals_n; i++) {
-        if (bytes_equal_str(start->locals[i].name, LOCAL))
+        if (bytes_equal_str(start->locals[i].name, ROTATED_LOCAL_ROW))
             return ring_news_decode(ret, start->locals[i].value, mem, &err) == 0;
     }
     return false;
 }
 
-uint32_t rotated_stored(const struct event_start *start)
+uint32_t rotated_stored_count(const struct event_start *start)
 {
     struct arena mem = {0};
     struct ring_news news;
@@ -25,11 +25,12 @@ uint32_t rotated_stored(const struct event_start *start)
     return n;
 }
 
-static bool keep(struct rotated *r, const struct ring_news *news, const struct curve_pair *with)
+static bool adopt_rotations(struct rotated *r, const struct ring_news *news,
+                            const struct curve_pair *recipient)
 {
     struct curve_pair ring;
 
-    if (!rotation_open(&ring, news, with))
+    if (!rotation_open(&ring, news, recipient))
         return false;
     arena_deinit(&r->mem);
     struct signed_part *all = arena_array(&r->mem, news->rotations_n, sizeof(*all));
@@ -57,7 +58,7 @@ void rotated_start(struct rotated *r, const struct event_start *start)
     keys_curve_pair(&r->own, &identity);
     keys_wipe(&identity, sizeof(identity));
     if (read_stored(&news, start, &mem))
-        (void)keep(r, &news, &r->own);
+        (void)adopt_rotations(r, &news, &r->own);
     arena_deinit(&mem);
 }
 
@@ -67,19 +68,19 @@ void rotated_deinit(struct rotated *r)
     keys_wipe(r, sizeof(*r));
 }
 
-int rotated_learn(struct rotated *r, struct turn *t, const struct ring_news *news,
-                  const struct key32 *first_issuer, const struct curve_pair *with)
+int rotated_apply(struct rotated *r, struct turn *t, const struct ring_news *news,
+                  const struct key32 *first_issuer, const struct curve_pair *recipient)
 {
-    struct rotations told = {news->rotations, news->rotations_n};
-    int problem = rotation_check(told, r->chain, &t->post->cluster, first_issuer);
+    struct rotations received = {news->rotations, news->rotations_n};
+    int problem = rotation_check(received, r->chain, &t->post->cluster, first_issuer);
     struct buf value = {0};
 
     if (problem != 0)
         return problem;
-    if (!keep(r, news, with))
+    if (!adopt_rotations(r, news, recipient))
         return ROTATED_SEALED;
-    if (rotated_tell(&value, r, t->state, &r->own.public_key))
-        state_put_local(t->state, bytes_str(LOCAL), buf_bytes(&value));
+    if (rotated_encode_news(&value, r, t->state, &r->own.public_key))
+        state_put_local(t->state, bytes_str(ROTATED_LOCAL_ROW), buf_bytes(&value));
     buf_deinit(&value);
     return 0;
 }
@@ -102,8 +103,9 @@ bool rotated_walk_hosts(const struct state *state, struct row *row, struct key32
 
 bool rotated_excludes(const struct rotated *r, const struct key32 *host)
 {
-    for (size_t at = 0; at + ROTATION_MARK_BYTES <= r->revoked.len; at += ROTATION_MARK_BYTES) {
-        if (memcmp(r->revoked.data + at, host->b, ROTATION_MARK_BYTES) == 0)
+    for (size_t at = 0; at + ROTATION_KEY_PREFIX_BYTES <= r->revoked.len;
+         at += ROTATION_KEY_PREFIX_BYTES) {
+        if (memcmp(r->revoked.data + at, host->b, ROTATION_KEY_PREFIX_BYTES) == 0)
             return true;
     }
     return false;
@@ -117,19 +119,19 @@ static void list_revoked(struct buf *out, const struct rotated *r, const struct 
     buf_append(out, r->revoked.data, r->revoked.len);
     for (struct row row = {0}; rotated_walk_hosts(state, &row, &host, &admission);) {
         if (admission.revoked && !rotated_excludes(r, &host) &&
-            out->len + ROTATION_MARK_BYTES <= RING_NEWS_REVOKED_MAX)
-            buf_append(out, host.b, ROTATION_MARK_BYTES);
+            out->len + ROTATION_KEY_PREFIX_BYTES <= RING_NEWS_REVOKED_MAX)
+            buf_append(out, host.b, ROTATION_KEY_PREFIX_BYTES);
     }
 }
 
-bool rotated_tell(struct buf *out, const struct rotated *r, const struct state *state,
-                  const struct key32 *host)
+bool rotated_encode_news(struct buf *out, const struct rotated *r, const struct state *state,
+                         const struct key32 *host)
 {
     struct buf revoked = {0};
 
     list_revoked(&revoked, r, state);
-    bool told = rotation_tell(out, r->chain, buf_bytes(&revoked), &r->ring.secret, host);
+    bool encoded = rotation_encode_news(out, r->chain, buf_bytes(&revoked), &r->ring.secret, host);
 
     buf_deinit(&revoked);
-    return told;
+    return encoded;
 }

@@ -24,21 +24,21 @@ struct rotated {            /* valid when zeroed: no rotation yet */
 void rotated_start(struct rotated *r, const struct event_start *start);
 void rotated_deinit(struct rotated *r);
 /* Returns the number of rotations that a previous run stored. */
-uint32_t rotated_stored(const struct event_start *start);
+uint32_t rotated_stored_count(const struct event_start *start);
 
 enum { ROTATED_SEALED = ROTATION_FORGED + 1 }; /* the sealed secret cannot be decrypted */
 
 /* Verifies and stores new rotations. `recipient` unseals the ring's secret. Returns 0, an enum rotation_problem, or
  * ROTATED_SEALED. */
-int rotated_learn(struct rotated *r, struct turn *t, const struct ring_news *news,
-                  const struct key32 *first_issuer, const struct curve_pair *with);
+int rotated_apply(struct rotated *r, struct turn *t, const struct ring_news *news,
+                  const struct key32 *first_issuer, const struct curve_pair *recipient);
 
 /* Whether the host's key is in the `revoked` list. */
 bool rotated_excludes(const struct rotated *r, const struct key32 *host);
 /* Appends a ring_news with the secret sealed to `host`, or without the secret if `host` is NULL. Its list of revoked
  * hosts includes those revoked in this peer's admission rows. Returns false if `host` is not a valid key. */
-bool rotated_tell(struct buf *out, const struct rotated *r, const struct state *state,
-                  const struct key32 *host);
+bool rotated_encode_news(struct buf *out, const struct rotated *r, const struct state *state,
+                         const struct key32 *host);
 
 /* Iterates over the admitted hosts, including revoked ones, like state_walk(). Only the fixed-size fields of *ret
  * are valid. */

@@ -26,7 +26,7 @@ void seeds_deinit(struct seeds *s)
 }
 
 /* Removes the first string from a list of NUL-terminated strings. */
-static bool next_text(struct bytes *list, struct bytes *ret)
+static bool pop_string(struct bytes *list, struct bytes *ret)
 {
     const uint8_t *end = list->len > 0 ? memchr(list->data, 0, list->len) : NULL;
     if (!end)
@@ -36,10 +36,10 @@ static bool next_text(struct bytes *list, struct bytes *ret)
     return true;
 }
 
-static bool own_uri(const struct seeds *s, struct bytes uri)
+static bool is_own_uri(const struct seeds *s, struct bytes uri)
 {
     struct bytes all = buf_bytes(&s->own), one;
-    while (next_text(&all, &one)) {
+    while (pop_string(&all, &one)) {
         if (bytes_equal(one, uri))
             return true;
     }
@@ -63,16 +63,16 @@ static bool is_other_transport(struct bytes a, struct bytes b)
     return host_of(a).len && bytes_equal(host_of(a), host_of(b)) && a.data[0] != b.data[0];
 }
 
-struct ulid seeds_answered_otherwise(const struct seeds *s, const struct seed *seed)
+struct ulid seeds_alias_responder(const struct seeds *s, const struct seed *seed)
 {
     struct bytes all = buf_bytes(&s->own), own;
-    while (next_text(&all, &own)) {
+    while (pop_string(&all, &own)) {
         if (is_other_transport(bytes_str(seed->uri), own))
             return s->self;
     }
     for (uint32_t i = 0; i < s->n; i++) {
         if (is_other_transport(bytes_str(seed->uri), bytes_str(s->list[i].uri)))
-            return s->list[i].answered;
+            return s->list[i].responder;
     }
     return (struct ulid){0};
 }
@@ -88,7 +88,7 @@ struct seed *seeds_find(struct seeds *s, struct bytes uri)
 
 int seeds_add(struct seeds *s, kith_time now_us, struct bytes uri)
 {
-    if (own_uri(s, uri))
+    if (is_own_uri(s, uri))
         return 0;
     struct seed *seed = seeds_find(s, uri);
     if (!seed && s->n == SEEDS_MAX)
@@ -97,26 +97,26 @@ int seeds_add(struct seeds *s, kith_time now_us, struct bytes uri)
         seed = &s->list[s->n++];
         seed->uri = bytes_to_str(uri);
     }
-    seed->every_us = SEEDS_FIRST;
+    seed->backoff_us = SEEDS_BACKOFF_MIN;
     seed->at_us = now_us;
-    seed->of_member = false;
+    seed->had_member = false;
     return 0;
 }
 
-static bool begins(struct bytes text, const char *with)
+static bool has_scheme(struct bytes text, const char *prefix)
 {
-    size_t len = strlen(with);
-    return text.len > len && memcmp(text.data, with, len) == 0;
+    size_t len = strlen(prefix);
+    return text.len > len && memcmp(text.data, prefix, len) == 0;
 }
 
-int seeds_try(struct seeds *s, kith_time now_us, struct bytes addr)
+int seeds_add_address(struct seeds *s, kith_time now_us, struct bytes addr)
 {
     static const char scheme[] = "tcp://";
-    if (begins(addr, scheme))
+    if (has_scheme(addr, scheme))
         addr = bytes_of(addr.data + sizeof(scheme) - 1, addr.len - (sizeof(scheme) - 1));
     if (addr.len == 0 || addr.len > URI_MAX)
         return SEEDS_BAD_ADDRESS;
-    if (begins(addr, "ws://") || begins(addr, "ipc:///"))
+    if (has_scheme(addr, "ws://") || has_scheme(addr, "ipc:///"))
         return seeds_add(s, now_us, addr);
     size_t colons = 0;
     for (size_t i = 0; i < addr.len; i++) {
@@ -136,11 +136,11 @@ int seeds_try(struct seeds *s, kith_time now_us, struct bytes addr)
     return r;
 }
 
-void seeds_kept(struct seeds *s, kith_time now_us, struct bytes list)
+void seeds_add_stored(struct seeds *s, kith_time now_us, struct bytes list)
 {
     struct bytes one;
-    while (next_text(&list, &one))
-        (void)seeds_try(s, now_us, one);
+    while (pop_string(&list, &one))
+        (void)seeds_add_address(s, now_us, one);
 }
 
 void seeds_stagger(struct seeds *s, kith_time now_us, struct rng *rng)
@@ -152,7 +152,7 @@ void seeds_stagger(struct seeds *s, kith_time now_us, struct rng *rng)
         s->list[(first + i) % s->n].at_us = now_us + i * SEEDS_STAGGER;
 }
 
-static bool lists(const struct member *m, struct bytes uri)
+static bool has_probe_uri(const struct member *m, struct bytes uri)
 {
     for (uint32_t i = 0; i < m->row->addrs_n; i++) {
         if (m->row->addrs[i].role == ADDR_ROLE_PROBE && bytes_equal(m->row->addrs[i].uri, uri))
@@ -161,83 +161,86 @@ static bool lists(const struct member *m, struct bytes uri)
     return false;
 }
 
-void seeds_answered(struct seed *seed, kith_time now_us, const struct ulid *who)
+void seeds_record_response(struct seed *seed, kith_time now_us, const struct ulid *who)
 {
-    seed->who = seed->answered = *who;
-    seed->named_us = now_us + SEEDS_NAMED;
-    seed->of_member = true;
+    seed->member = seed->responder = *who;
+    seed->name_expires_us = now_us + SEEDS_NAME_TTL;
+    seed->had_member = true;
 }
 
-static bool lives(const struct member *m)
+static bool is_live_member(const struct member *m)
 {
     return m && m->row && m->state == MEMBER_STATE_ALIVE;
 }
 
-static bool answers(const struct seeds *s, const struct member *m, struct bytes uri)
+static bool is_live_peer_at(const struct seeds *s, const struct member *m, struct bytes uri)
 {
-    return lives(m) && !ulid_equal(&m->id, &s->self) && lists(m, uri);
+    return is_live_member(m) && !ulid_equal(&m->id, &s->self) && has_probe_uri(m, uri);
 }
 
 /* While this peer is alone, a name that led back to it is retried: it may resolve to another host next time. */
-static bool answers_to_name(const struct seeds *s, const struct seed *seed,
-                            const struct members *members, kith_time now_us)
+static bool is_name_still_valid(const struct seeds *s, const struct seed *seed,
+                                const struct members *members, kith_time now_us)
 {
-    return now_us < seed->named_us && lives(members_get(members, &seed->who)) &&
-           (!ulid_equal(&seed->who, &s->self) || members_alive(members) > 1);
+    return now_us < seed->name_expires_us && is_live_member(members_get(members, &seed->member)) &&
+           (!ulid_equal(&seed->member, &s->self) || members_alive(members) > 1);
 }
 
-bool seeds_has_turn(const struct seed *seed, const struct members *members, struct rng *rng)
+bool seeds_may_retry(const struct seed *seed, const struct members *members, struct rng *rng)
 {
     size_t alive = members_alive(members);
 
-    return !seed->of_member || alive <= SEEDS_ASKERS || rng_below(rng, alive) < SEEDS_ASKERS;
+    return !seed->had_member || alive <= SEEDS_RETRYING_PEERS ||
+           rng_below(rng, alive) < SEEDS_RETRYING_PEERS;
 }
 
 /* The member found by the previous check is tried first, because it rarely changes. */
-bool seeds_wants(const struct seeds *s, struct seed *seed, const struct members *members,
-                 kith_time now_us)
+bool seeds_needs_hello(const struct seeds *s, struct seed *seed, const struct members *members,
+                       kith_time now_us)
 {
     struct bytes uri = bytes_str(seed->uri);
-    if (answers(s, members_get(members, &seed->who), uri)) {
-        seed->named_us = 0;
-        seed->of_member = true;
+    if (is_live_peer_at(s, members_get(members, &seed->member), uri)) {
+        seed->name_expires_us = 0;
+        seed->had_member = true;
         return false;
     }
-    if (answers_to_name(s, seed, members, now_us))
+    if (is_name_still_valid(s, seed, members, now_us))
         return false;
     const struct member *m = members_first(members);
     for (; m; m = members_next(members, m)) {
-        seed->of_member = seed->of_member || (m->row && lists(m, uri));
-        if (answers(s, m, uri))
+        seed->had_member = seed->had_member || (m->row && has_probe_uri(m, uri));
+        if (is_live_peer_at(s, m, uri))
             break;
     }
-    seed->who = m ? m->id : (struct ulid){{0}};
+    seed->member = m ? m->id : (struct ulid){{0}};
     return m == NULL;
 }
 
-void seeds_asked(struct seed *seed, kith_time now_us, bool wanted, bool member, struct rng *rng)
+void seeds_reschedule(struct seed *seed, kith_time now_us, bool wanted, bool member,
+                      struct rng *rng)
 {
-    kith_time every_us = member && seed->every_us < KITH_SEC ? KITH_SEC : seed->every_us;
-    seed->every_us = wanted ? kith_time_min(2 * seed->every_us, SEEDS_LONGEST) : SEEDS_FIRST;
+    kith_time every_us = member && seed->backoff_us < KITH_SEC ? KITH_SEC : seed->backoff_us;
+    seed->backoff_us =
+        wanted ? kith_time_min(2 * seed->backoff_us, SEEDS_BACKOFF_MAX) : SEEDS_BACKOFF_MIN;
     if (!wanted)
-        every_us = SEEDS_LONGEST;
+        every_us = SEEDS_BACKOFF_MAX;
     /* Jitter of 25 % either way, so that hosts that started together do not retry together. */
     seed->at_us = now_us + every_us * 3 / 4 + (kith_time)rng_below(rng, (uint64_t)every_us / 2);
 }
 
-bool seeds_silent(const struct seeds *s, struct buf *ret_names)
+bool seeds_list_unreachable(const struct seeds *s, struct buf *ret_names)
 {
     for (uint32_t i = 0; i < s->n; i++) {
-        if (ulid_is_zero(&s->list[i].who))
+        if (ulid_is_zero(&s->list[i].member))
             buf_printf(ret_names, "%s%s", ret_names->len > 0 ? ", " : "", s->list[i].uri);
     }
     return ret_names->len > 0;
 }
 
-bool seeds_are_all(const struct seeds *s, const struct ulid *who)
+bool seeds_all_lead_to(const struct seeds *s, const struct ulid *who)
 {
     uint32_t i = 0;
-    while (i < s->n && ulid_equal(&s->list[i].who, who))
+    while (i < s->n && ulid_equal(&s->list[i].member, who))
         i++;
     return i == s->n;
 }
@@ -247,7 +250,7 @@ kith_time seeds_deadline(const struct seeds *s)
     kith_time at_us = KITH_NEVER;
     for (uint32_t i = 0; i < s->n; i++) {
         const struct seed *seed = &s->list[i];
-        at_us = kith_time_min(at_us, seed->at_us + (ulid_is_zero(&seed->who) ? 0 : SEEDS_SLACK));
+        at_us = kith_time_min(at_us, seed->at_us + (ulid_is_zero(&seed->member) ? 0 : SEEDS_SLACK));
     }
     return at_us;
 }

@@ -18,29 +18,29 @@
 #include "lib/base/buf.h"
 #include "lib/base/rng.h"
 
-#define SEEDS_MAX    128
-#define SEEDS_ASKERS 8
+#define SEEDS_MAX            128
+#define SEEDS_RETRYING_PEERS 8
 /* Bounds of the exponential backoff between hellos to a seed. */
-#define SEEDS_FIRST   (200 * KITH_MS)
-#define SEEDS_LONGEST (4 * KITH_SEC)
+#define SEEDS_BACKOFF_MIN (200 * KITH_MS)
+#define SEEDS_BACKOFF_MAX (4 * KITH_SEC)
 /* Timer slack for rechecking a seed that has responded, so that the check can share another wakeup. */
 #define SEEDS_SLACK   KITH_SEC
 #define SEEDS_STAGGER (100 * KITH_MS) /* at startup, the delay from one seed's hello to the next */
 /* A seed is retried even after a final refusal, because the operator may fix the cause. */
-#define SEEDS_REFUSED KITH_MIN
+#define SEEDS_REFUSED_DELAY KITH_MIN
 /* A DNS name is contacted again even while its member is alive, because it may resolve to another host by now. The
  * interval is long, since the response lists all members. */
-#define SEEDS_NAMED (10 * KITH_MIN)
+#define SEEDS_NAME_TTL (10 * KITH_MIN)
 
 #define SEEDS_LOCAL "ring/seeds" /* local row: the token's seeds, each NUL-terminated */
 
 struct seed {
     char *uri;
-    kith_time at_us, every_us;
-    struct ulid who;      /* the member at this address at the last check, or zero */
-    struct ulid answered; /* the last host that responded to a hello here, or zero */
-    kith_time named_us;   /* until then `member` need not list this address */
-    bool of_member;       /* a member was found here since the seed was last added */
+    kith_time at_us, backoff_us;
+    struct ulid member;        /* the member at this address at the last check, or zero */
+    struct ulid responder;     /* the last host that responded to a hello here, or zero */
+    kith_time name_expires_us; /* until then `member` need not list this address */
+    bool had_member;           /* a member was found here since the seed was last added */
 };
 
 struct seeds { /* valid and empty when zeroed */
@@ -58,9 +58,9 @@ enum { SEEDS_BAD_ADDRESS = 1, SEEDS_FULL };
 int seeds_add(struct seeds *s, kith_time now_us, struct bytes uri);
 /* Like seeds_add(), for an address from a user: HOST, HOST:PORT or [V6]:PORT, with an optional tcp:// prefix.
  * ws://... and ipc:///... are used unchanged. Can also return SEEDS_BAD_ADDRESS. */
-int seeds_try(struct seeds *s, kith_time now_us, struct bytes addr);
+int seeds_add_address(struct seeds *s, kith_time now_us, struct bytes addr);
 /* Adds all seeds of a list in the format of SEEDS_LOCAL. */
-void seeds_kept(struct seeds *s, kith_time now_us, struct bytes list);
+void seeds_add_stored(struct seeds *s, kith_time now_us, struct bytes list);
 /* Schedules a random seed immediately and the others at intervals, in case it does not respond. Each seed that
  * admits a newcomer broadcasts a row, and costs the newcomer a few connections. */
 void seeds_stagger(struct seeds *s, kith_time now_us, struct rng *rng);
@@ -68,24 +68,25 @@ void seeds_stagger(struct seeds *s, kith_time now_us, struct rng *rng);
 /* NULL if no seed has this URI. */
 struct seed *seeds_find(struct seeds *s, struct bytes uri);
 /* Records that `who`, which may be this peer, responded at the seed. */
-void seeds_answered(struct seed *seed, kith_time now_us, const struct ulid *who);
+void seeds_record_response(struct seed *seed, kith_time now_us, const struct ulid *who);
 /* Decides at random whether this peer is among those that retry a lost seed. Call it before seeds_needs_hello(), so
  * that a new seed is always contacted once. */
-bool seeds_has_turn(const struct seed *seed, const struct members *members, struct rng *rng);
+bool seeds_may_retry(const struct seed *seed, const struct members *members, struct rng *rng);
 /* True if no live member is known at the seed's address. Updates seed->member. */
-bool seeds_wants(const struct seeds *s, struct seed *seed, const struct members *members,
-                 kith_time now_us);
+bool seeds_needs_hello(const struct seeds *s, struct seed *seed, const struct members *members,
+                       kith_time now_us);
 /* Schedules the seed's next check. `wanted`: the seed needs a hello, so back off. `member`: this peer has already
  * joined. */
-void seeds_asked(struct seed *seed, kith_time now_us, bool wanted, bool member, struct rng *rng);
+void seeds_reschedule(struct seed *seed, kith_time now_us, bool wanted, bool member,
+                      struct rng *rng);
 /* Appends the URIs of the seeds without a known member. Returns false if there are none. */
-bool seeds_silent(const struct seeds *s, struct buf *ret_names);
+bool seeds_list_unreachable(const struct seeds *s, struct buf *ret_names);
 /* Whether all seeds lead to `who`. Also true for an empty list, since this peer's own addresses are never added. */
-bool seeds_are_all(const struct seeds *s, const struct ulid *who);
+bool seeds_all_lead_to(const struct seeds *s, const struct ulid *who);
 kith_time seeds_deadline(const struct seeds *s);
 
 /* Returns the peer that responded at this seed's host over the other transport (TCP or WebSocket), or zero. A token
  * and --seed may name one host with different transports. */
-struct ulid seeds_answered_otherwise(const struct seeds *s, const struct seed *seed);
+struct ulid seeds_alias_responder(const struct seeds *s, const struct seed *seed);
 
 #endif

@@ -7,34 +7,34 @@
 #include "lib/base/mem.h"
 #include "lib/base/token_bucket.h"
 
-#define ANNOUNCE_TO    3
-#define ANNOUNCE_FIRST (300 * KITH_MS)
-#define ANNOUNCE_MAX   (10 * KITH_SEC)
+#define ANNOUNCE_FANOUT      3
+#define ANNOUNCE_BACKOFF_MIN (300 * KITH_MS)
+#define ANNOUNCE_BACKOFF_MAX (10 * KITH_SEC)
 /* Backoff between refutations of mere suspicion. It doubles, and is reset after a quiet period. */
-#define RAISE_FIRST  KITH_SEC
-#define RAISE_MAX    (8 * KITH_SEC)
-#define RAISE_FORGET KITH_MIN
+#define RAISE_BACKOFF_MIN   KITH_SEC
+#define RAISE_BACKOFF_MAX   (8 * KITH_SEC)
+#define RAISE_BACKOFF_RESET KITH_MIN
 /* Suspicions of different observers within this window are counted together. */
-#define DOUBTS_WITHIN (3 * KITH_SEC)
+#define SUSPICION_WINDOW (3 * KITH_SEC)
 /* The peer refutes once half of its observers, and at least two, suspect it. That is fewer than are needed to
  * declare it dead. With ten observers it is more than the two or three that wait for a lost packet at any time under
  * heavy loss. The threshold matters because each refutation is broadcast. */
-#define DOUBTS_LEAST 2
-#define DOUBTS       (RINGS_OBSERVERS / 2)
+#define SUSPICIONS_MIN 2
+#define SUSPICIONS_MAX (RINGS_OBSERVERS / 2)
 
 /* After refuting its death, a peer refutes again only after REFUTE_HOLDOFF, after being healthy for
  * REFUTE_HEALTHY_FOR, or if no member is alive. This keeps a peer that loses most of its packets from flapping. */
-#define REVIVE_AGAIN (5 * KITH_MIN)
-#define REVIVE_WELL  (3 * KITH_SEC)
+#define REFUTE_HOLDOFF     (5 * KITH_MIN)
+#define REFUTE_HEALTHY_FOR (3 * KITH_SEC)
 /* Rate limit for notifying members that they are considered dead. */
-static const struct token_rate accuse_rate = {.per_second = 20, .burst = 20};
+static const struct token_rate dead_notice_rate = {.per_second = 20, .burst = 20};
 
 /* The clock offset is republished when it changes by CLOCK_REPORT_STEP or returns to 0, at most once per
  * CLOCK_REPORT_INTERVAL. */
-#define CLOCK_STEP  (30 * KITH_SEC)
-#define CLOCK_AGAIN (10 * KITH_SEC)
+#define CLOCK_REPORT_STEP     (30 * KITH_SEC)
+#define CLOCK_REPORT_INTERVAL (10 * KITH_SEC)
 
-struct doubt {
+struct suspicion {
     struct ulid by;
     kith_time at_us;
 };
@@ -43,15 +43,15 @@ struct self {
     struct core *core;
     struct arena mem; /* backs `row` */
     struct member_row row;
-    uint64_t token; /* store token of the batch that makes the incarnation durable */
-    bool known;     /* this peer was probed at its current incarnation */
+    uint64_t token;  /* store token of the batch that makes the incarnation durable */
+    bool was_probed; /* this peer was probed at its current incarnation */
     kith_time announce_at_us, announce_every_us;
     kith_time raise_after_us, raise_every_us;
-    struct doubt doubts[DOUBTS]; /* the latest one from each recent observer */
-    kith_time revived_us;        /* start of the current REFUTE_HOLDOFF; 0: none yet */
-    struct token_bucket accusing;
-    uint64_t held_at;   /* incarnation of a death whose refutation is deferred, or 0 */
-    kith_time clock_us; /* when the clock offset was last reported; 0: never */
+    struct suspicion suspicions[SUSPICIONS_MAX]; /* the latest one from each recent observer */
+    kith_time refuted_us; /* start of the current REFUTE_HOLDOFF; 0: none yet */
+    struct token_bucket dead_notices;
+    uint64_t deferred_death;     /* incarnation of a death whose refutation is deferred, or 0 */
+    kith_time clock_reported_us; /* when the clock offset was last reported; 0: never */
 };
 
 struct self *self_new(struct core *core)
@@ -84,7 +84,7 @@ void self_start(struct self *s, struct turn *t, const struct event_start *start)
         .capacity = start->capacity,
         .claims = start->claims,
         .host = start->host,
-        .anew = s->core->anew,
+        .anew = s->core->forgotten_stamp,
         .version = start->version,
     };
     if (start->architectures_n) {
@@ -108,37 +108,37 @@ static void write_row(struct self *s, struct turn *t)
     s->token = state_token(t->state);
 }
 
-static void announce_anew(struct self *s, struct turn *t)
+static void restart_announcing(struct self *s, struct turn *t)
 {
-    s->known = false;
-    s->announce_every_us = ANNOUNCE_FIRST;
+    s->was_probed = false;
+    s->announce_every_us = ANNOUNCE_BACKOFF_MIN;
     s->announce_at_us = t->now_us;
 }
 
-void self_enter(struct self *s, struct turn *t)
+void self_join(struct self *s, struct turn *t)
 {
     const struct row *verdict = state_get(t->state, TABLE_ID_VERDICT, ulid_bytes(&s->core->self));
 
     /* A daemon that was shutting down may have stored the verdict without acting on it. */
-    if (verdict && rejoin_verdict(s->core, t, verdict))
-        s->core->begins_anew = true;
+    if (verdict && rejoin_check_verdict(s->core, t, verdict))
+        s->core->must_rejoin = true;
     s->row.left = false;
     s->row.store = s->core->store;
     write_row(s, t);
-    announce_anew(s, t);
+    restart_announcing(s, t);
     /* The admitting member gets the row first, and forwards it. */
     if (s->core->settles_us > t->now_us)
-        s->announce_at_us = s->core->settles_us + ANNOUNCE_FIRST;
+        s->announce_at_us = s->core->settles_us + ANNOUNCE_BACKOFF_MIN;
 }
 
 /* A member that receives the row directly forwards it. So the row spreads even if this peer's PUB has no
  * subscribers, as just after a start or while they resubscribe. */
-static void tell_a_few(struct self *s, struct turn *t)
+static void send_row_to_random(struct self *s, struct turn *t)
 {
-    for (int i = 0; i < ANNOUNCE_TO; i++) {
-        const struct member *m = core_any(s->core, t);
+    for (int i = 0; i < ANNOUNCE_FANOUT; i++) {
+        const struct member *m = core_random_alive(s->core, t);
         if (m)
-            self_tell(s, t, member_uri(m, ADDR_ROLE_BULK));
+            self_send_row(s, t, member_uri(m, ADDR_ROLE_BULK));
     }
 }
 
@@ -160,32 +160,32 @@ void self_leave(struct self *s, struct turn *t, kith_time back_us)
     s->row.ended_ms = back_us > 0 ? t->wall_us / KITH_MS : 0;
     s->row.back_ms = (uint32_t)(back_us / KITH_MS);
     write_row(s, t);
-    tell_a_few(s, t); /* after the exit, anti-entropy cannot repair a lost broadcast */
+    send_row_to_random(s, t); /* after the exit, anti-entropy cannot repair a lost broadcast */
 }
 
 /* Raises the incarnation past `above`. Messages that carry the new value wait until it is on disk. */
-static void raise(struct self *s, struct turn *t, uint64_t above, const char *why)
+static void raise_incarnation(struct self *s, struct turn *t, uint64_t above, const char *why)
 {
     uint64_t next = state_incarnation(t->state);
     next = (above > next ? above : next) + 1;
     state_set_incarnation(t->state, next);
     state_put_local(t->state, bytes_str("node/incarnation"), bytes_of(&next, sizeof(next)));
     write_row(s, t);
-    announce_anew(s, t);
+    restart_announcing(s, t);
     s->core->counts.refutations++;
     effect_log(t->out, LOG_INFO_, "%s: incarnation is now %llu", why, (unsigned long long)next);
 }
 
-static bool may_revive(const struct self *s, kith_time now_us)
+static bool may_refute(const struct self *s, kith_time now_us)
 {
-    kith_time well_us = s->core->well_since_us;
-    return s->revived_us == 0 || members_alive(s->core->members) == 0 ||
-           now_us - s->revived_us >= REVIVE_AGAIN ||
-           (well_us != 0 && now_us - well_us >= REVIVE_WELL);
+    kith_time healthy_us = s->core->healthy_since_us;
+    return s->refuted_us == 0 || members_alive(s->core->members) == 0 ||
+           now_us - s->refuted_us >= REFUTE_HOLDOFF ||
+           (healthy_us != 0 && now_us - healthy_us >= REFUTE_HEALTHY_FOR);
 }
 
 /* Refutes the claim of member `by` that this peer is dead at incarnation `at`. */
-static void revive(struct self *s, struct turn *t, const struct ulid *by, uint64_t at)
+static void refute_death(struct self *s, struct turn *t, const struct ulid *by, uint64_t at)
 {
     struct ulid_text text;
     if (at > state_incarnation(t->state) + STATE_INCARNATION_LEAP) {
@@ -193,16 +193,16 @@ static void revive(struct self *s, struct turn *t, const struct ulid *by, uint64
                            "considers this host dead at an incarnation that it cannot have seen");
         return;
     }
-    if (!may_revive(s, t->now_us)) {
-        s->held_at = at > s->held_at ? at : s->held_at;
+    if (!may_refute(s, t->now_us)) {
+        s->deferred_death = at > s->deferred_death ? at : s->deferred_death;
         return;
     }
-    s->revived_us = t->now_us;
-    s->held_at = 0;
-    raise(s, t, at, "another member considers this host dead");
+    s->refuted_us = t->now_us;
+    s->deferred_death = 0;
+    raise_incarnation(s, t, at, "another member considers this host dead");
 }
 
-static void tell(struct self *s, struct turn *t, struct bytes uri, enum wire_kind kind)
+static void send_own_row(struct self *s, struct turn *t, struct bytes uri, enum wire_kind kind)
 {
     const struct row *row = state_get(t->state, TABLE_ID_MEMBER, ulid_bytes(&s->core->self));
     if (!row || uri.len == 0)
@@ -216,23 +216,23 @@ static void tell(struct self *s, struct turn *t, struct bytes uri, enum wire_kin
     buf_deinit(&payload);
 }
 
-void self_tell(struct self *s, struct turn *t, struct bytes bulk_uri)
+void self_send_row(struct self *s, struct turn *t, struct bytes bulk_uri)
 {
-    tell(s, t, bulk_uri, WIRE_ROWS);
+    send_own_row(s, t, bulk_uri, WIRE_ROWS);
 }
 
-void self_arrive(struct self *s, struct turn *t, struct bytes hello_uri)
+void self_send_row_to_seed(struct self *s, struct turn *t, struct bytes hello_uri)
 {
-    tell(s, t, hello_uri, WIRE_NEWS);
+    send_own_row(s, t, hello_uri, WIRE_NEWS);
 }
 
 /* Records a suspicion from `by`. Returns the number of observers with a recent suspicion. */
-static size_t doubters(struct self *s, const struct ulid *by, kith_time now_us)
+static size_t record_suspicion(struct self *s, const struct ulid *by, kith_time now_us)
 {
-    struct doubt *oldest = &s->doubts[0];
+    struct suspicion *oldest = &s->suspicions[0];
     size_t n = 0;
-    for (size_t i = 0; i < DOUBTS; i++) {
-        struct doubt *d = &s->doubts[i];
+    for (size_t i = 0; i < SUSPICIONS_MAX; i++) {
+        struct suspicion *d = &s->suspicions[i];
         if (ulid_equal(&d->by, by)) {
             oldest = d;
             break;
@@ -240,37 +240,40 @@ static size_t doubters(struct self *s, const struct ulid *by, kith_time now_us)
         if (d->at_us < oldest->at_us)
             oldest = d;
     }
-    *oldest = (struct doubt){.by = *by, .at_us = now_us};
-    for (size_t i = 0; i < DOUBTS; i++)
-        n += !ulid_is_zero(&s->doubts[i].by) && now_us - s->doubts[i].at_us < DOUBTS_WITHIN;
+    *oldest = (struct suspicion){.by = *by, .at_us = now_us};
+    for (size_t i = 0; i < SUSPICIONS_MAX; i++)
+        n += !ulid_is_zero(&s->suspicions[i].by) &&
+             now_us - s->suspicions[i].at_us < SUSPICION_WINDOW;
     return n;
 }
 
-static size_t doubters_needed(const struct self *s)
+static size_t suspicion_threshold(const struct self *s)
 {
-    size_t others = core_others(s->core), half = rings_wanted(members_alive(s->core->members)) / 2;
-    if (half < DOUBTS_LEAST)
-        half = DOUBTS_LEAST;
+    size_t others = core_count_others(s->core),
+           half = rings_wanted(members_alive(s->core->members)) / 2;
+    if (half < SUSPICIONS_MIN)
+        half = SUSPICIONS_MIN;
     return others < half ? others : half;
 }
 
 /* Handles one observer's suspicion of the current incarnation. */
-static void suspected(struct self *s, struct turn *t, const struct ulid *by)
+static void handle_suspicion(struct self *s, struct turn *t, const struct ulid *by)
 {
-    if (doubters(s, by, t->now_us) < doubters_needed(s) || !may_revive(s, t->now_us))
+    if (record_suspicion(s, by, t->now_us) < suspicion_threshold(s) || !may_refute(s, t->now_us))
         return;
-    if (s->core->well_since_us == 0)
-        s->revived_us = t->now_us; /* the suspicion may be justified, so start the holdoff */
+    if (s->core->healthy_since_us == 0)
+        s->refuted_us = t->now_us; /* the suspicion may be justified, so start the holdoff */
     if (t->now_us < s->raise_after_us)
         return;
-    if (s->raise_every_us == 0 || t->now_us - s->raise_after_us > RAISE_FORGET)
-        s->raise_every_us = RAISE_FIRST;
+    if (s->raise_every_us == 0 || t->now_us - s->raise_after_us > RAISE_BACKOFF_RESET)
+        s->raise_every_us = RAISE_BACKOFF_MIN;
     s->raise_after_us = t->now_us + s->raise_every_us;
-    s->raise_every_us = kith_time_min(2 * s->raise_every_us, RAISE_MAX);
-    raise(s, t, /* above= */ 0, "other hosts do not receive this host's replies");
+    s->raise_every_us = kith_time_min(2 * s->raise_every_us, RAISE_BACKOFF_MAX);
+    raise_incarnation(s, t, /* above= */ 0, "other hosts do not receive this host's replies");
 }
 
-static void answer(struct self *s, struct turn *t, const struct incoming *in, const struct probe *p)
+static void send_probe_ack(struct self *s, struct turn *t, const struct incoming *in,
+                           const struct probe *p)
 {
     struct probe_ack ack = {
         .nonce = p->nonce,
@@ -282,7 +285,7 @@ static void answer(struct self *s, struct turn *t, const struct incoming *in, co
         .lag_ms = (uint16_t)(s->core->lag_us / KITH_MS),
     };
     struct buf payload = {0};
-    coordinates_probed(s->core->atlas, t, &in->who.id, p, &ack);
+    coordinates_on_probe(s->core->coordinates, t, &in->who.id, p, &ack);
     probe_ack_encode(&payload, &ack);
     uint64_t before = effects_wait(t->out, s->token);
     post_reply(t->post, t->out, in->route, WIRE_PROBE_ACK, buf_bytes(&payload),
@@ -292,15 +295,16 @@ static void answer(struct self *s, struct turn *t, const struct incoming *in, co
 }
 
 /* If the sender of a probe is considered dead, notifies it. Otherwise it might never learn that it has to refute. */
-static void accuse(struct self *s, struct turn *t, const struct incoming *in)
+static void notify_if_dead(struct self *s, struct turn *t, const struct incoming *in)
 {
     const struct ulid *id = &in->who.id;
     const struct member *m = members_get(s->core->members, id);
     if (!m || (!m->row && !m->forgotten) || m->state != MEMBER_STATE_DEAD ||
-        !token_bucket_take(&s->accusing, accuse_rate, t->now_us, 1, /* reserve_permille= */ 0))
+        !token_bucket_take(&s->dead_notices, dead_notice_rate, t->now_us, 1,
+                           /* reserve_permille= */ 0))
         return;
     if (m->forgotten) {
-        rejoin_tell(t, m, in->route);
+        rejoin_send_verdict(t, m, in->route);
         return;
     }
     const struct row *verdict = state_get(t->state, TABLE_ID_VERDICT, ulid_bytes(id));
@@ -316,7 +320,7 @@ static void accuse(struct self *s, struct turn *t, const struct incoming *in)
     s->core->counts.accusations++;
 }
 
-static void probed(struct self *s, struct turn *t, const struct incoming *in)
+static void handle_probe(struct self *s, struct turn *t, const struct incoming *in)
 {
     struct probe p;
     struct wire_error err;
@@ -327,25 +331,25 @@ static void probed(struct self *s, struct turn *t, const struct incoming *in)
     }
     s->core->counts.probes_received++;
     if (!p.dead)
-        accuse(s, t, in);
-    bool here = ulid_equal(&p.about, &s->core->self);
+        notify_if_dead(s, t, in);
+    bool about_self = ulid_equal(&p.about, &s->core->self);
     uint64_t own = state_incarnation(t->state);
-    if (here && !s->core->leaving) {
+    if (about_self && !s->core->leaving) {
         if (p.dead && p.incarnation >= own)
-            revive(s, t, &in->who.id, p.incarnation);
+            refute_death(s, t, &in->who.id, p.incarnation);
         else if (p.suspected && p.incarnation >= own)
-            suspected(s, t, &in->who.id);
+            handle_suspicion(s, t, &in->who.id);
         if (p.dead)
-            self_tell(s, t, core_uri(s->core, &in->who.id, ADDR_ROLE_BULK));
+            self_send_row(s, t, core_uri(s->core, &in->who.id, ADDR_ROLE_BULK));
         else if (p.incarnation == own)
-            s->known = true;
+            s->was_probed = true;
     }
-    answer(s, t, in, &p);
+    send_probe_ack(s, t, in, &p);
 }
 
 /* Handles an observer's failure report, if it is about this peer. No response is needed: the observer probes again
  * immediately. */
-static bool missed(struct self *s, struct turn *t, const struct incoming *in)
+static bool handle_failure_report(struct self *s, struct turn *t, const struct incoming *in)
 {
     struct miss m;
     struct arena mem = {0};
@@ -357,20 +361,20 @@ static bool missed(struct self *s, struct turn *t, const struct incoming *in)
         return false;
     s->core->counts.reports_received++;
     if (m.missing && !s->core->leaving && m.incarnation >= state_incarnation(t->state))
-        suspected(s, t, &in->who.id);
+        handle_suspicion(s, t, &in->who.id);
     return true;
 }
 
 bool self_receive(struct self *s, struct turn *t, const struct incoming *in)
 {
     if (in->envelope->kind == WIRE_PROBE) {
-        probed(s, t, in);
+        handle_probe(s, t, in);
         return true;
     }
-    return in->envelope->kind == WIRE_MISS && missed(s, t, in);
+    return in->envelope->kind == WIRE_MISS && handle_failure_report(s, t, in);
 }
 
-static void end_as_intruder(struct self *s, struct turn *t)
+static void exit_as_clone(struct self *s, struct turn *t)
 {
     effect_log(t->out, LOG_ERROR_,
                "another live host had this host's id first, so this daemon exits. Was its data "
@@ -382,16 +386,16 @@ static void end_as_intruder(struct self *s, struct turn *t)
 /* Handles a change of this peer's member row. If another process with this id wrote it, that is either an earlier
  * run unknown to a restored data directory, or a clone. In both cases the incarnation is raised, unless this process
  * is the clone. The raise itself may prove that, so rows written by this process are checked too. */
-static void own_row(struct self *s, struct turn *t, const struct row *row)
+static void check_own_row(struct self *s, struct turn *t, const struct row *row)
 {
     struct member_row other;
     struct arena mem = {0};
     struct wire_error err;
-    if (clone_check_banned(s->core->boots, &s->core->self, &s->core->boot))
-        end_as_intruder(s, t);
+    if (clone_check_banned(s->core->clone_check, &s->core->self, &s->core->boot))
+        exit_as_clone(s, t);
     else if (member_row_decode(&other, row->value, &mem, &err) == 0 &&
              !ulid_equal(&other.boot, &s->core->boot))
-        raise(s, t, row->version.major, "another process wrote this host's member row");
+        raise_incarnation(s, t, row->version.major, "another process wrote this host's member row");
     arena_deinit(&mem);
 }
 
@@ -399,19 +403,20 @@ void self_disown(struct self *s, struct turn *t, uint64_t incarnation)
 {
     if (s->core->member && !s->core->leaving && incarnation >= state_incarnation(t->state) &&
         incarnation <= state_incarnation(t->state) + STATE_INCARNATION_LEAP)
-        raise(s, t, incarnation, "there is a row in this host's name that it has not signed");
+        raise_incarnation(s, t, incarnation,
+                          "there is a row in this host's name that it has not signed");
 }
 
 void self_changed(struct self *s, struct turn *t, const struct row *row)
 {
-    if (!s->core->member || s->core->leaving || s->core->begins_anew)
+    if (!s->core->member || s->core->leaving || s->core->must_rejoin)
         return;
-    if (rejoin_verdict(s->core, t, row)) {
-        s->core->begins_anew = true;
+    if (rejoin_check_verdict(s->core, t, row)) {
+        s->core->must_rejoin = true;
         return;
     }
     if (row->table == TABLE_ID_MEMBER) {
-        own_row(s, t, row);
+        check_own_row(s, t, row);
         return;
     }
     struct verdict_row verdict;
@@ -419,7 +424,7 @@ void self_changed(struct self *s, struct turn *t, const struct row *row)
     struct wire_error err;
     if (row->value.len > 0 && row->version.major >= state_incarnation(t->state) &&
         verdict_row_decode(&verdict, row->value, &mem, &err) == 0 && !verdict.withdrawn)
-        revive(s, t, &row->origin, row->version.major);
+        refute_death(s, t, &row->origin, row->version.major);
     arena_deinit(&mem);
 }
 
@@ -440,14 +445,15 @@ static void log_clock(struct turn *t, kith_time off_us, bool only_two)
     buf_deinit(&by);
 }
 
-static void tell_clock(struct self *s, struct turn *t)
+static void report_clock_offset(struct self *s, struct turn *t)
 {
-    kith_time off_us = state_clock_off(t->state), told_us = s->row.clock_off_ms * KITH_MS;
-    kith_time step_us = off_us > told_us ? off_us - told_us : told_us - off_us;
-    if (off_us == told_us || (step_us < CLOCK_STEP && off_us != 0) || !s->core->member ||
-        s->core->leaving || (s->clock_us != 0 && t->now_us - s->clock_us < CLOCK_AGAIN))
+    kith_time off_us = state_clock_skew(t->state), reported_us = s->row.clock_off_ms * KITH_MS;
+    kith_time step_us = off_us > reported_us ? off_us - reported_us : reported_us - off_us;
+    if (off_us == reported_us || (step_us < CLOCK_REPORT_STEP && off_us != 0) || !s->core->member ||
+        s->core->leaving ||
+        (s->clock_reported_us != 0 && t->now_us - s->clock_reported_us < CLOCK_REPORT_INTERVAL))
         return;
-    s->clock_us = t->now_us;
+    s->clock_reported_us = t->now_us;
     s->row.clock_off_ms = off_us / KITH_MS;
     log_clock(t, off_us, members_alive(s->core->members) == 2);
     write_row(s, t);
@@ -455,28 +461,28 @@ static void tell_clock(struct self *s, struct turn *t)
 
 void self_time(struct self *s, struct turn *t)
 {
-    tell_clock(s, t);
-    if (s->held_at != 0 && may_revive(s, t->now_us) && !s->core->leaving)
-        revive(s, t, &s->core->self, s->held_at);
+    report_clock_offset(s, t);
+    if (s->deferred_death != 0 && may_refute(s, t->now_us) && !s->core->leaving)
+        refute_death(s, t, &s->core->self, s->deferred_death);
     if (t->now_us < s->announce_at_us)
         return;
-    if (s->known || !s->core->member || s->core->leaving) {
+    if (s->was_probed || !s->core->member || s->core->leaving) {
         s->announce_at_us = KITH_NEVER;
         return;
     }
-    tell_a_few(s, t);
+    send_row_to_random(s, t);
     s->announce_at_us = t->now_us + s->announce_every_us +
                         (kith_time)rng_below(t->rng, (uint64_t)s->announce_every_us / 4);
-    s->announce_every_us = kith_time_min(2 * s->announce_every_us, ANNOUNCE_MAX);
+    s->announce_every_us = kith_time_min(2 * s->announce_every_us, ANNOUNCE_BACKOFF_MAX);
 }
 
 kith_time self_deadline(const struct self *s)
 {
-    if (s->held_at == 0)
+    if (s->deferred_death == 0)
         return s->announce_at_us;
-    kith_time well_us = s->core->well_since_us;
-    kith_time at_us = s->revived_us + REVIVE_AGAIN;
-    if (well_us != 0)
-        at_us = kith_time_min(at_us, well_us + REVIVE_WELL);
+    kith_time healthy_us = s->core->healthy_since_us;
+    kith_time at_us = s->refuted_us + REFUTE_HOLDOFF;
+    if (healthy_us != 0)
+        at_us = kith_time_min(at_us, healthy_us + REFUTE_HEALTHY_FOR);
     return kith_time_min(at_us, s->announce_at_us);
 }

@@ -28,7 +28,7 @@ void self_free(struct self *s);
 /* Prepares the member row. Nothing is written before self_join(). */
 void self_start(struct self *s, struct turn *t, const struct event_start *start);
 /* Writes the member row and starts to announce it. Call it once this peer is a member. */
-void self_enter(struct self *s, struct turn *t);
+void self_join(struct self *s, struct turn *t);
 /* Sets `resigns` in the member row, until the daemon exits. */
 void self_resign(struct self *s, struct turn *t);
 /* Writes the final member row: with `left` if back_us is 0, and otherwise with the time within which the host
@@ -42,9 +42,9 @@ void self_changed(struct self *s, struct turn *t, const struct row *row);
 /* Raises the incarnation above that of a row that carries this peer's name but not its signature. */
 void self_disown(struct self *s, struct turn *t, uint64_t incarnation);
 /* Sends this peer's member row directly to a bulk URI. */
-void self_tell(struct self *s, struct turn *t, struct bytes bulk_uri);
+void self_send_row(struct self *s, struct turn *t, struct bytes bulk_uri);
 /* Sends the member row to the admitting member, on the connection of the hello. */
-void self_arrive(struct self *s, struct turn *t, struct bytes hello_uri);
+void self_send_row_to_seed(struct self *s, struct turn *t, struct bytes hello_uri);
 
 void self_time(struct self *s, struct turn *t);
 kith_time self_deadline(const struct self *s);

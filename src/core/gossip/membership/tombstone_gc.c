@@ -23,14 +23,14 @@ void tombstone_gc_start(struct tombstone_gc *c, struct core *core, struct turn *
 }
 
 /* The start of the last full period. Earlier deletions have had at least one period to spread. */
-static int64_t until_ms(const struct tombstone_gc *c, const struct turn *t)
+static int64_t current_cutoff_ms(const struct tombstone_gc *c, const struct turn *t)
 {
     int64_t period_ms = c->period_us / KITH_MS;
 
     return (t->wall_us / KITH_MS / period_ms - 1) * period_ms;
 }
 
-static bool same(const struct confirm_row *a, const struct confirm_row *b)
+static bool is_same_confirmation(const struct confirm_row *a, const struct confirm_row *b)
 {
     return a->until_ms == b->until_ms && a->digest == b->digest && a->count == b->count;
 }
@@ -40,7 +40,7 @@ static void write_row(const struct tombstone_gc *c, struct turn *t, const struct
     struct confirm_row held;
     struct buf value = {0};
 
-    if (read_row(t, &c->core->self, &held) && same(&held, row) &&
+    if (read_row(t, &c->core->self, &held) && is_same_confirmation(&held, row) &&
         held.collected_ms == row->collected_ms)
         return;
     state_confirm(t->state, row->until_ms);
@@ -51,7 +51,7 @@ static void write_row(const struct tombstone_gc *c, struct turn *t, const struct
 }
 
 /* The latest cutoff up to which any member has collected tombstones. */
-static int64_t collected_anywhere(const struct tombstone_gc *c, const struct turn *t)
+static int64_t latest_collected_ms(const struct tombstone_gc *c, const struct turn *t)
 {
     int64_t latest_ms = 0;
     struct confirm_row row;
@@ -64,8 +64,8 @@ static int64_t collected_anywhere(const struct tombstone_gc *c, const struct tur
     return latest_ms;
 }
 
-static bool all_say(const struct tombstone_gc *c, const struct turn *t,
-                    const struct confirm_row *own)
+static bool have_all_confirmed(const struct tombstone_gc *c, const struct turn *t,
+                               const struct confirm_row *own)
 {
     struct confirm_row row;
 
@@ -73,30 +73,31 @@ static bool all_say(const struct tombstone_gc *c, const struct turn *t,
         return true;
     for (const struct member *m = members_first(c->core->members); m;
          m = members_next(c->core->members, m)) {
-        if (!m->forgotten && (!read_row(t, &m->id, &row) || !same(&row, own)))
+        if (!m->forgotten && (!read_row(t, &m->id, &row) || !is_same_confirmation(&row, own)))
             return false;
     }
     return true;
 }
 
-static void look(struct tombstone_gc *c, struct turn *t)
+static void confirm_and_collect(struct tombstone_gc *c, struct turn *t)
 {
-    struct confirm_row own = {.until_ms = until_ms(c, t)};
+    struct confirm_row own = {.until_ms = current_cutoff_ms(c, t)};
 
-    c->core->counts.tombstones_collected += state_collect(t->state, collected_anywhere(c, t));
-    if (own.until_ms - state_collected(t->state) >= TOMBSTONE_GC_LATE * (c->period_us / KITH_MS))
+    c->core->counts.tombstones_collected += state_collect(t->state, latest_collected_ms(c, t));
+    if (own.until_ms - state_collected(t->state) >=
+        TOMBSTONE_GC_LATE_PERIODS * (c->period_us / KITH_MS))
         c->core->counts.tombstones_collected += state_collect_late(t->state);
     own.collected_ms = state_collected(t->state);
     own.digest = state_tombstones_until(t->state, own.until_ms, &own.count);
     if (c->late != state_late_tombstones(t->state)) {
         c->late = state_late_tombstones(t->state);
-        c->quiet_us = t->now_us + c->period_us / TOMBSTONE_GC_QUIET;
+        c->quiet_until_us = t->now_us + c->period_us / TOMBSTONE_GC_QUIET_DIVISOR;
     }
-    if (own.count > 0 && t->now_us < c->quiet_us)
+    if (own.count > 0 && t->now_us < c->quiet_until_us)
         return;
     if (own.count > 0) {
         write_row(c, t, &own);
-        if (all_say(c, t, &own)) {
+        if (have_all_confirmed(c, t, &own)) {
             c->core->counts.tombstones_collected += state_collect(t->state, own.until_ms);
             own.collected_ms = state_collected(t->state);
             write_row(c, t, &own);
@@ -109,15 +110,15 @@ static void look(struct tombstone_gc *c, struct turn *t)
 
 void tombstone_gc_time(struct tombstone_gc *c, struct turn *t)
 {
-    if (t->now_us < c->look_us)
+    if (t->now_us < c->next_check_us)
         return;
-    c->look_us = t->now_us + c->period_us / TOMBSTONE_GC_LOOKS;
+    c->next_check_us = t->now_us + c->period_us / TOMBSTONE_GC_CHECKS;
     c->core->counts.tombstones = state_tombstones(t->state);
     if (c->core->member && !c->core->leaving && !state_clock_ahead(t->state))
-        look(c, t);
+        confirm_and_collect(c, t);
 }
 
 kith_time tombstone_gc_deadline(const struct tombstone_gc *c)
 {
-    return c->look_us;
+    return c->next_check_us;
 }

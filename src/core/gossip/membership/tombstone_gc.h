@@ -18,21 +18,21 @@
 
 /* With all members present, a tombstone stays for one to two periods: far longer than any frame is in flight. */
 #define TOMBSTONE_GC_PERIOD KITH_HOUR
-#define TOMBSTONE_GC_LOOKS  60 /* per period */
+#define TOMBSTONE_GC_CHECKS 60 /* per period */
 /* A tombstone may arrive after its period was collected, to replace a stale row that was delayed even longer. Only
  * that one peer accepts it, so its digest never matches the others'. Such tombstones are dropped once nothing has
  * been collected for this many periods. */
-#define TOMBSTONE_GC_LATE 2
+#define TOMBSTONE_GC_LATE_PERIODS 2
 /* After late tombstones arrive (from a host that was away, or whose clock was behind), nothing is confirmed for the
  * period divided by this value: their rows may still be in flight. */
-#define TOMBSTONE_GC_QUIET 6
+#define TOMBSTONE_GC_QUIET_DIVISOR 6
 
 struct tombstone_gc {
     struct core *core;
     kith_time period_us;
-    kith_time look_us;
-    kith_time quiet_us; /* nothing is confirmed before this time */
-    uint64_t late;      /* the last value of state_late_tombstones() */
+    kith_time next_check_us;
+    kith_time quiet_until_us; /* nothing is confirmed before this time */
+    uint64_t late;            /* the last value of state_late_tombstones() */
 };
 
 /* period_us: 0 for the default. */

@@ -1,6 +1,6 @@
 #include "core/gossip/overlay/nearby.h"
 
-static struct nearby_entry *find(struct nearby *n, const struct ulid *id)
+static struct nearby_entry *find_entry(struct nearby *n, const struct ulid *id)
 {
     for (size_t i = 0; i < NEARBY_MAX; i++) {
         if (ulid_equal(&n->entries[i].id, id))
@@ -10,7 +10,7 @@ static struct nearby_entry *find(struct nearby *n, const struct ulid *id)
 }
 
 /* Returns a free entry, or else the farthest if the new candidate is nearer or unmeasured. NULL otherwise. */
-static struct nearby_entry *place_for(struct nearby *n, kith_time rtt_us)
+static struct nearby_entry *pick_entry_to_fill(struct nearby *n, kith_time rtt_us)
 {
     struct nearby_entry *farthest = NULL;
     for (size_t i = 0; i < NEARBY_MAX; i++) {
@@ -23,11 +23,11 @@ static struct nearby_entry *place_for(struct nearby *n, kith_time rtt_us)
     return farthest->rtt_us > rtt_us ? farthest : NULL;
 }
 
-void nearby_learn(struct nearby *n, const struct ulid *id, kith_time rtt_us)
+void nearby_update(struct nearby *n, const struct ulid *id, kith_time rtt_us)
 {
-    struct nearby_entry *e = find(n, id);
+    struct nearby_entry *e = find_entry(n, id);
     if (!e) {
-        e = place_for(n, rtt_us);
+        e = pick_entry_to_fill(n, rtt_us);
         if (!e)
             return;
         *e = (struct nearby_entry){.id = *id};
@@ -36,7 +36,7 @@ void nearby_learn(struct nearby *n, const struct ulid *id, kith_time rtt_us)
         e->rtt_us = rtt_us;
 }
 
-bool nearby_knows(const struct nearby *n, const struct ulid *id)
+bool nearby_is_measured(const struct nearby *n, const struct ulid *id)
 {
     for (size_t i = 0; i < NEARBY_MAX; i++) {
         if (ulid_equal(&n->entries[i].id, id))
@@ -47,19 +47,19 @@ bool nearby_knows(const struct nearby *n, const struct ulid *id)
 
 void nearby_forget(struct nearby *n, const struct ulid *id)
 {
-    struct nearby_entry *e = find(n, id);
+    struct nearby_entry *e = find_entry(n, id);
     if (e)
         *e = (struct nearby_entry){0};
 }
 
-void nearby_not_until(struct nearby *n, const struct ulid *id, kith_time until_us)
+void nearby_defer(struct nearby *n, const struct ulid *id, kith_time until_us)
 {
-    struct nearby_entry *e = find(n, id);
+    struct nearby_entry *e = find_entry(n, id);
     if (e)
-        e->not_until = until_us;
+        e->retry_at_us = until_us;
 }
 
-static bool usable(const struct nearby_entry *e, const struct ulid *except, size_t except_n)
+static bool is_eligible(const struct nearby_entry *e, const struct ulid *except, size_t except_n)
 {
     if (ulid_is_zero(&e->id))
         return false;
@@ -76,7 +76,7 @@ const struct nearby_entry *nearby_best(const struct nearby *n, const struct ulid
     const struct nearby_entry *best = NULL;
     for (size_t i = 0; i < NEARBY_MAX; i++) {
         const struct nearby_entry *e = &n->entries[i];
-        if (e->rtt_us > 0 && e->not_until <= now_us && usable(e, except, except_n) &&
+        if (e->rtt_us > 0 && e->retry_at_us <= now_us && is_eligible(e, except, except_n) &&
             (!best || e->rtt_us < best->rtt_us))
             best = e;
     }
@@ -88,7 +88,7 @@ const struct nearby_entry *nearby_to_measure(struct nearby *n, const struct ulid
 {
     for (size_t i = 0; i < NEARBY_MAX; i++) {
         struct nearby_entry *e = &n->entries[i];
-        if (e->rtt_us > 0 || !usable(e, except, except_n))
+        if (e->rtt_us > 0 || !is_eligible(e, except, except_n))
             continue;
         if (e->pings++ < NEARBY_PINGS_MAX)
             return e;

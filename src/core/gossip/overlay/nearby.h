@@ -14,9 +14,9 @@
 #define NEARBY_PINGS_MAX 4
 
 struct nearby_entry {
-    struct ulid id;      /* zero: free */
-    kith_time rtt_us;    /* the smallest; 0: not measured */
-    kith_time not_until; /* no link request before this time, after a recent one */
+    struct ulid id;        /* zero: free */
+    kith_time rtt_us;      /* the smallest; 0: not measured */
+    kith_time retry_at_us; /* no link request before this time, after a recent one */
     uint32_t pings;
 };
 
@@ -25,12 +25,12 @@ struct nearby { /* valid and empty when zeroed */
 };
 
 /* Adds or updates a candidate. rtt_us is 0 if it was not measured. */
-void nearby_learn(struct nearby *n, const struct ulid *id, kith_time rtt_us);
+void nearby_update(struct nearby *n, const struct ulid *id, kith_time rtt_us);
 /* Whether `id` is a candidate with a measured round trip. */
-bool nearby_knows(const struct nearby *n, const struct ulid *id);
+bool nearby_is_measured(const struct nearby *n, const struct ulid *id);
 void nearby_forget(struct nearby *n, const struct ulid *id);
 /* Excludes the candidate from nearby_best() until the given time. */
-void nearby_not_until(struct nearby *n, const struct ulid *id, kith_time until_us);
+void nearby_defer(struct nearby *n, const struct ulid *id, kith_time until_us);
 
 /* Returns the nearest measured candidate that is not in `except`, or NULL. */
 const struct nearby_entry *nearby_best(const struct nearby *n, const struct ulid *except,

@@ -10,25 +10,25 @@
 /* A link is closed after this many ping rounds without a frame from the neighbour. */
 #define PINGS_MAX 3
 /* With fewer RTT samples, all of them may have been delayed. */
-#define TRIPS_BEFORE_SKIP 3
+#define SAMPLES_BEFORE_SKIP 3
 /* Delay before a near link is requested from the same candidate again. */
-#define REFUSED_FOR KITH_MIN
+#define NEAR_RETRY_DELAY KITH_MIN
 
 void neighbours_init(struct neighbours *n, struct core *core)
 {
-    *n = (struct neighbours){.core = core, .tick_us = KITH_NEVER, .latest_us = KITH_NEVER};
+    *n = (struct neighbours){.core = core, .tick_us = KITH_NEVER, .deadline_us = KITH_NEVER};
 }
 
 /* Schedules a tick no later than at_us, without slack. */
-static void neighbours_look_by(struct neighbours *n, kith_time at_us)
+static void schedule_tick(struct neighbours *n, kith_time at_us)
 {
     n->tick_us = kith_time_min(n->tick_us, at_us);
-    n->latest_us = kith_time_min(n->latest_us, at_us);
+    n->deadline_us = kith_time_min(n->deadline_us, at_us);
 }
 
-static kith_time ask_timeout(const struct neighbours *n)
+static kith_time link_request_timeout(const struct neighbours *n)
 {
-    return NEIGHBOURS_ASK_TAKES + n->core->allowance_us;
+    return NEIGHBOURS_REQUEST_TIMEOUT + n->core->allowance_us;
 }
 
 /* ---- slots ---- */
@@ -56,7 +56,7 @@ size_t neighbours_count(const struct neighbours *n)
     return count;
 }
 
-size_t neighbours_near(const struct neighbours *n)
+size_t neighbours_count_near(const struct neighbours *n)
 {
     size_t count = 0;
     for (int i = 0; i < NEIGHBOURS_MAX; i++)
@@ -64,26 +64,26 @@ size_t neighbours_near(const struct neighbours *n)
     return count;
 }
 
-static kith_time smallest(const struct neighbour *s)
+static kith_time min_rtt_sample(const struct neighbour *s)
 {
     kith_time best = 0;
-    uint32_t have = s->trips < NEIGHBOURS_TRIPS ? s->trips : NEIGHBOURS_TRIPS;
+    uint32_t have = s->samples < NEIGHBOURS_RTT_SAMPLES ? s->samples : NEIGHBOURS_RTT_SAMPLES;
     for (uint32_t i = 0; i < have; i++) {
-        if (best == 0 || s->trips_us[i] < best)
-            best = s->trips_us[i];
+        if (best == 0 || s->rtts_us[i] < best)
+            best = s->rtts_us[i];
     }
     return best;
 }
 
 kith_time neighbours_rtt_us(const struct neighbours *n, int slot)
 {
-    kith_time rtt_us = smallest(&n->slots[slot]);
+    kith_time rtt_us = min_rtt_sample(&n->slots[slot]);
     return rtt_us > 0 ? rtt_us : NEIGHBOURS_RTT_UNKNOWN;
 }
 
-void neighbours_measured(struct neighbour *s, kith_time rtt_us)
+void neighbours_add_rtt_sample(struct neighbour *s, kith_time rtt_us)
 {
-    s->trips_us[s->trips++ % NEIGHBOURS_TRIPS] = rtt_us > 0 ? rtt_us : 1;
+    s->rtts_us[s->samples++ % NEIGHBOURS_RTT_SAMPLES] = rtt_us > 0 ? rtt_us : 1;
 }
 
 void neighbours_add(struct neighbours *n, struct turn *t, const struct ulid *id, bool near,
@@ -97,38 +97,38 @@ void neighbours_add(struct neighbours *n, struct turn *t, const struct ulid *id,
     *s = (struct neighbour){.id = *id,
                             .near = near,
                             .since_us = t->now_us,
-                            .heard_us = t->now_us,
-                            .again_us = t->now_us + KITH_SEC};
+                            .last_seen_us = t->now_us,
+                            .extra_ping_us = t->now_us + KITH_SEC};
     n->tags[slot] = id->b[sizeof(id->b) - 1];
     if (rtt_us > 0)
-        neighbours_measured(s, rtt_us);
-    n->made |= 1u << slot;
-    neighbours_look_by(n, s->again_us);
+        neighbours_add_rtt_sample(s, rtt_us);
+    n->added |= 1u << slot;
+    schedule_tick(n, s->extra_ping_us);
     n->core->counts.neighbours++;
     n->core->counts.links_made++;
 }
 
 /* Frees the slot. Unlike close_link(), it does not notify the neighbour. */
-static void neighbours_empty(struct neighbours *n, int slot)
+static void free_slot(struct neighbours *n, int slot)
 {
     assert(slot >= 0);
-    if (n->made & 1u << slot)
-        n->made &= ~(1u << slot); /* the addition was never reported */
+    if (n->added & 1u << slot)
+        n->added &= ~(1u << slot); /* the addition was never reported */
     else {
-        n->former[slot] = n->slots[slot].id;
-        n->ended |= 1u << slot;
+        n->previous[slot] = n->slots[slot].id;
+        n->removed |= 1u << slot;
     }
     n->slots[slot] = (struct neighbour){0};
     n->core->counts.neighbours--;
     n->core->counts.links_ended++;
-    neighbours_look_by(n, 0); /* find a replacement */
+    schedule_tick(n, 0); /* find a replacement */
 }
 
-void neighbours_take_changes(struct neighbours *n, uint32_t *ret_ended, uint32_t *ret_made)
+void neighbours_take_changes(struct neighbours *n, uint32_t *ret_removed, uint32_t *ret_added)
 {
-    *ret_ended = n->ended;
-    *ret_made = n->made;
-    n->ended = n->made = 0;
+    *ret_removed = n->removed;
+    *ret_added = n->added;
+    n->removed = n->added = 0;
 }
 
 /* ---- sending ---- */
@@ -147,8 +147,8 @@ void neighbours_send(const struct neighbours *n, struct turn *t, int slot, enum 
     send_to(n, t, &n->slots[slot].id, kind, payload);
 }
 
-void neighbours_send_aside(const struct neighbours *n, struct turn *t, int slot,
-                           enum wire_kind kind, struct bytes payload)
+void neighbours_send_reverse(const struct neighbours *n, struct turn *t, int slot,
+                             enum wire_kind kind, struct bytes payload)
 {
     if (n->slots[slot].route != 0)
         post_reply(t->post, t->out, n->slots[slot].route, kind, payload, /* correlation= */ 0);
@@ -156,7 +156,7 @@ void neighbours_send_aside(const struct neighbours *n, struct turn *t, int slot,
         neighbours_send(n, t, slot, kind, payload);
 }
 
-static void neighbours_send_end(const struct neighbours *n, struct turn *t, const struct ulid *id)
+static void send_link_end(const struct neighbours *n, struct turn *t, const struct ulid *id)
 {
     struct buf payload = {0};
     link_end_encode(&payload, &(struct link_end){0});
@@ -164,13 +164,14 @@ static void neighbours_send_end(const struct neighbours *n, struct turn *t, cons
     buf_deinit(&payload);
 }
 
-static void neighbours_end(struct neighbours *n, struct turn *t, int slot)
+static void close_link(struct neighbours *n, struct turn *t, int slot)
 {
-    neighbours_send_end(n, t, &n->slots[slot].id);
-    neighbours_empty(n, slot);
+    send_link_end(n, t, &n->slots[slot].id);
+    free_slot(n, slot);
 }
 
-static void ping(const struct neighbours *n, struct turn *t, const struct ulid *id, bool linked)
+static void send_ping(const struct neighbours *n, struct turn *t, const struct ulid *id,
+                      bool linked)
 {
     struct link_ping p = {.sent_us = t->now_us, .linked = linked};
     struct buf payload = {0};
@@ -180,24 +181,25 @@ static void ping(const struct neighbours *n, struct turn *t, const struct ulid *
 }
 
 /* Returns the pending request to `id`, or NULL. A zero id finds a free entry. */
-static struct link_request *neighbours_asked(struct neighbours *n, const struct ulid *id)
+static struct link_request *find_request(struct neighbours *n, const struct ulid *id)
 {
     assert(n); /* clang-tidy would take a NULL result for the address of a member of NULL */
-    for (size_t i = 0; i < NEIGHBOURS_ASKS; i++) {
-        if (ulid_equal(&n->asks[i].id, id))
-            return &n->asks[i];
+    for (size_t i = 0; i < NEIGHBOURS_REQUESTS; i++) {
+        if (ulid_equal(&n->requests[i].id, id))
+            return &n->requests[i];
     }
     return NULL;
 }
 
-static void ask(struct neighbours *n, struct turn *t, const struct ulid *id, bool near,
-                kith_time rtt_us)
+static void request_link(struct neighbours *n, struct turn *t, const struct ulid *id, bool near,
+                         kith_time rtt_us)
 {
-    static const struct ulid nobody;
-    struct link_request *r = neighbours_asked(n, &nobody);
+    static const struct ulid zero_id;
+    struct link_request *r = find_request(n, &zero_id);
     if (!r)
         return;
-    *r = (struct link_request){.id = *id, .near = near, .until_us = t->now_us + ask_timeout(n)};
+    *r = (struct link_request){
+        .id = *id, .near = near, .until_us = t->now_us + link_request_timeout(n)};
     struct link_ask a = {.near = near, .need = neighbours_count(n) < 2, .rtt_us = (uint64_t)rtt_us};
     struct buf payload = {0};
     link_ask_encode(&payload, &a);
@@ -208,8 +210,8 @@ static void ask(struct neighbours *n, struct turn *t, const struct ulid *id, boo
 /* ---- choosing neighbours ---- */
 
 /* Lists the ids that must not get a link request: this peer, its neighbours, and those with a pending request. */
-static size_t taken(const struct neighbours *n,
-                    struct ulid ret[NEIGHBOURS_MAX + NEIGHBOURS_ASKS + 1])
+static size_t list_excluded(const struct neighbours *n,
+                            struct ulid ret[NEIGHBOURS_MAX + NEIGHBOURS_REQUESTS + 1])
 {
     size_t count = 0;
     ret[count++] = n->core->self;
@@ -217,14 +219,14 @@ static size_t taken(const struct neighbours *n,
         if (neighbours_has(n, i))
             ret[count++] = n->slots[i].id;
     }
-    for (size_t i = 0; i < NEIGHBOURS_ASKS; i++) {
-        if (!ulid_is_zero(&n->asks[i].id))
-            ret[count++] = n->asks[i].id;
+    for (size_t i = 0; i < NEIGHBOURS_REQUESTS; i++) {
+        if (!ulid_is_zero(&n->requests[i].id))
+            ret[count++] = n->requests[i].id;
     }
     return count;
 }
 
-static bool among(const struct ulid *ids, size_t count, const struct ulid *id)
+static bool contains_id(const struct ulid *ids, size_t count, const struct ulid *id)
 {
     for (size_t i = 0; i < count; i++) {
         if (ulid_equal(&ids[i], id))
@@ -234,13 +236,13 @@ static bool among(const struct ulid *ids, size_t count, const struct ulid *id)
 }
 
 /* Picks a random live member without a link or a pending request. NULL if a few attempts find none. */
-static const struct member *draw(const struct neighbours *n, struct turn *t)
+static const struct member *pick_random_member(const struct neighbours *n, struct turn *t)
 {
-    struct ulid not [NEIGHBOURS_MAX + NEIGHBOURS_ASKS + 1];
-    size_t count = taken(n, not );
+    struct ulid excluded[NEIGHBOURS_MAX + NEIGHBOURS_REQUESTS + 1];
+    size_t count = list_excluded(n, excluded);
     for (int i = 0; i < 8; i++) {
-        const struct member *m = core_any(n->core, t);
-        if (m && m->row && !among(not, count, &m->id))
+        const struct member *m = core_random_alive(n->core, t);
+        if (m && m->row && !contains_id(excluded, count, &m->id))
             return m;
     }
     return NULL;
@@ -248,26 +250,26 @@ static const struct member *draw(const struct neighbours *n, struct turn *t)
 
 static const struct nearby_entry *best_candidate(const struct neighbours *n, kith_time now_us)
 {
-    struct ulid not [NEIGHBOURS_MAX + NEIGHBOURS_ASKS + 1];
-    size_t count = taken(n, not );
-    return nearby_best(&n->nearby, not, count, now_us);
+    struct ulid excluded[NEIGHBOURS_MAX + NEIGHBOURS_REQUESTS + 1];
+    size_t count = list_excluded(n, excluded);
+    return nearby_best(&n->nearby, excluded, count, now_us);
 }
 
-static size_t count_asks(const struct neighbours *n, bool near)
+static size_t count_requests(const struct neighbours *n, bool near)
 {
     size_t count = 0;
-    for (size_t i = 0; i < NEIGHBOURS_ASKS; i++)
-        count += !ulid_is_zero(&n->asks[i].id) && n->asks[i].near == near;
+    for (size_t i = 0; i < NEIGHBOURS_REQUESTS; i++)
+        count += !ulid_is_zero(&n->requests[i].id) && n->requests[i].near == near;
     return count;
 }
 
-static bool is_young(const struct neighbours *n, const struct turn *t)
+static bool is_warming_up(const struct neighbours *n, const struct turn *t)
 {
-    return t->now_us - n->started_us < NEIGHBOURS_YOUNG;
+    return t->now_us - n->started_us < NEIGHBOURS_WARMUP;
 }
 
 /* The slot of the nearest random neighbour, or -1. */
-static int nearest_random(const struct neighbours *n)
+static int nearest_random_slot(const struct neighbours *n)
 {
     int best = -1;
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
@@ -280,39 +282,39 @@ static int nearest_random(const struct neighbours *n)
 
 static void fill_near(struct neighbours *n, struct turn *t)
 {
-    size_t near = neighbours_near(n) + count_asks(n, true);
-    for (; near < NEIGHBOURS_NEAR && t->now_us >= n->near_ask_us; near++) {
+    size_t near = neighbours_count_near(n) + count_requests(n, true);
+    for (; near < NEIGHBOURS_NEAR && t->now_us >= n->near_request_us; near++) {
         const struct nearby_entry *c = best_candidate(n, t->now_us);
         if (!c)
             break;
-        int linked = nearest_random(n);
-        if (linked >= 0 && !scout_nearer(c->rtt_us, neighbours_rtt_us(n, linked))) {
+        int linked = nearest_random_slot(n);
+        if (linked >= 0 && !scout_is_nearer(c->rtt_us, neighbours_rtt_us(n, linked))) {
             n->slots[linked].near = true; /* a new link would cost four connections for no gain */
             continue;
         }
         struct ulid id = c->id;
-        nearby_not_until(&n->nearby, &id, t->now_us + REFUSED_FOR);
-        ask(n, t, &id, true, c->rtt_us);
-        n->near_ask_us = t->now_us + (is_young(n, t) ? 0 : NEIGHBOURS_NEAR_ASK);
+        nearby_defer(&n->nearby, &id, t->now_us + NEAR_RETRY_DELAY);
+        request_link(n, t, &id, true, c->rtt_us);
+        n->near_request_us = t->now_us + (is_warming_up(n, t) ? 0 : NEIGHBOURS_NEAR_INTERVAL);
     }
 }
 
-static void fill(struct neighbours *n, struct turn *t)
+static void fill_slots(struct neighbours *n, struct turn *t)
 {
     fill_near(n, t);
     /* Random neighbours fill the slots until near ones are known. Request only half of the missing links: when all
      * peers search at the same time, incoming requests supply the rest. */
-    size_t have = neighbours_count(n) + count_asks(n, true) + count_asks(n, false),
-           asks = have < NEIGHBOURS_WANTED ? (NEIGHBOURS_WANTED - have + 1) / 2 : 0;
-    for (; asks > 0; asks--) {
-        const struct member *m = draw(n, t);
+    size_t have = neighbours_count(n) + count_requests(n, true) + count_requests(n, false),
+           to_request = have < NEIGHBOURS_WANTED ? (NEIGHBOURS_WANTED - have + 1) / 2 : 0;
+    for (; to_request > 0; to_request--) {
+        const struct member *m = pick_random_member(n, t);
         if (m)
-            ask(n, t, &m->id, false, /* rtt_us= */ 0);
+            request_link(n, t, &m->id, false, /* rtt_us= */ 0);
     }
 }
 
 /* The slot of the farthest near neighbour, or -1. */
-static int neighbours_farthest(const struct neighbours *n)
+static int farthest_near_slot(const struct neighbours *n)
 {
     int worst = -1;
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
@@ -329,7 +331,7 @@ static bool is_in_use(const struct neighbours *n, int slot)
 }
 
 /* Picks the slot of a random (not near) neighbour, preferably an idle one. -1 if there is none. */
-static int neighbours_random(const struct neighbours *n, struct turn *t)
+static int pick_random_slot(const struct neighbours *n, struct turn *t)
 {
     int random[NEIGHBOURS_MAX], count = 0, idle = 0; /* idle ones first */
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
@@ -346,119 +348,119 @@ static int neighbours_random(const struct neighbours *n, struct turn *t)
     return random[rng_below(t->rng, (uint64_t)(idle > 0 ? idle : count))];
 }
 
-void neighbours_settle(struct neighbours *n, struct turn *t)
+void neighbours_trim(struct neighbours *n, struct turn *t)
 {
-    while (neighbours_near(n) > NEIGHBOURS_NEAR) {
-        int worst = neighbours_farthest(n);
+    while (neighbours_count_near(n) > NEIGHBOURS_NEAR) {
+        int worst = farthest_near_slot(n);
         if (neighbours_count(n) > NEIGHBOURS_WANTED && !is_in_use(n, worst))
-            neighbours_end(n, t, worst);
+            close_link(n, t, worst);
         else
             n->slots[worst].near = false;
     }
     while (neighbours_count(n) > NEIGHBOURS_WANTED + 1 &&
-           neighbours_count(n) - neighbours_near(n) > NEIGHBOURS_WANTED - NEIGHBOURS_NEAR)
-        neighbours_end(n, t, neighbours_random(n, t));
+           neighbours_count(n) - neighbours_count_near(n) > NEIGHBOURS_WANTED - NEIGHBOURS_NEAR)
+        close_link(n, t, pick_random_slot(n, t));
 }
 
 /* Requests a link to the best candidate if it is clearly nearer than the farthest near neighbour. */
-static void exchange(struct neighbours *n, struct turn *t)
+static void request_nearer_link(struct neighbours *n, struct turn *t)
 {
-    int worst = neighbours_farthest(n);
-    if (worst < 0 || neighbours_near(n) + count_asks(n, true) > NEIGHBOURS_NEAR)
+    int worst = farthest_near_slot(n);
+    if (worst < 0 || neighbours_count_near(n) + count_requests(n, true) > NEIGHBOURS_NEAR)
         return;
     const struct nearby_entry *c = best_candidate(n, t->now_us);
-    if (!c || !scout_nearer(c->rtt_us, neighbours_rtt_us(n, worst)))
+    if (!c || !scout_is_nearer(c->rtt_us, neighbours_rtt_us(n, worst)))
         return;
     struct ulid id = c->id;
-    nearby_not_until(&n->nearby, &id, t->now_us + REFUSED_FOR);
-    ask(n, t, &id, true, c->rtt_us);
+    nearby_defer(&n->nearby, &id, t->now_us + NEAR_RETRY_DELAY);
+    request_link(n, t, &id, true, c->rtt_us);
 }
 
-static void explore(struct neighbours *n, struct turn *t)
+static void explore_candidates(struct neighbours *n, struct turn *t)
 {
-    struct ulid not [NEIGHBOURS_MAX + NEIGHBOURS_ASKS + 1];
-    size_t count = taken(n, not );
-    int worst = neighbours_farthest(n);
-    bool full = worst >= 0 && neighbours_near(n) >= NEIGHBOURS_NEAR;
-    const struct ulid *id = scout_look(&n->nearby, n->core, t, not, count,
-                                       full ? neighbours_rtt_us(n, worst) : KITH_MIN);
+    struct ulid excluded[NEIGHBOURS_MAX + NEIGHBOURS_REQUESTS + 1];
+    size_t count = list_excluded(n, excluded);
+    int worst = farthest_near_slot(n);
+    bool full = worst >= 0 && neighbours_count_near(n) >= NEIGHBOURS_NEAR;
+    const struct ulid *id = scout_next_candidate(&n->nearby, n->core, t, excluded, count,
+                                                 full ? neighbours_rtt_us(n, worst) : KITH_MIN);
     if (id)
-        ping(n, t, id, false);
-    exchange(n, t);
+        send_ping(n, t, id, false);
+    request_nearer_link(n, t);
 }
 
 /* ---- events and timers ---- */
 
 void neighbours_start(struct neighbours *n, struct turn *t)
 {
-    n->on = true;
+    n->enabled = true;
     n->started_us = n->ping_us = t->now_us;
-    n->near_ask_us = n->explore_us = t->now_us + NEIGHBOURS_NEAR_FIRST;
-    neighbours_look_by(n, t->now_us);
+    n->near_request_us = n->explore_us = t->now_us + NEIGHBOURS_NEAR_FIRST;
+    schedule_tick(n, t->now_us);
 }
 
 void neighbours_stop(struct neighbours *n, struct turn *t)
 {
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
         if (neighbours_has(n, i))
-            neighbours_end(n, t, i);
+            close_link(n, t, i);
     }
-    for (size_t i = 0; i < NEIGHBOURS_ASKS; i++)
-        n->asks[i] = (struct link_request){0};
-    n->on = false;
-    n->tick_us = n->latest_us = KITH_NEVER;
+    for (size_t i = 0; i < NEIGHBOURS_REQUESTS; i++)
+        n->requests[i] = (struct link_request){0};
+    n->enabled = false;
+    n->tick_us = n->deadline_us = KITH_NEVER;
 }
 
-void neighbours_heard(struct neighbours *n, const struct ulid *id, kith_time now_us)
+void neighbours_mark_seen(struct neighbours *n, const struct ulid *id, kith_time now_us)
 {
-    int slot = n->on ? neighbours_slot(n, id) : -1;
+    int slot = n->enabled ? neighbours_slot(n, id) : -1;
     if (slot < 0)
         return;
-    n->slots[slot].heard_us = now_us;
+    n->slots[slot].last_seen_us = now_us;
     n->slots[slot].pings = 0;
 }
 
-void neighbours_member(struct neighbours *n, struct turn *t, const struct ulid *id)
+void neighbours_member_changed(struct neighbours *n, struct turn *t, const struct ulid *id)
 {
     (void)t;
     if (core_alive(n->core, id))
         return;
     nearby_forget(&n->nearby, id);
-    struct link_request *r = neighbours_asked(n, id);
+    struct link_request *r = find_request(n, id);
     int slot = neighbours_slot(n, id);
     if (r)
         *r = (struct link_request){0};
     if (slot >= 0)
-        neighbours_empty(n, slot);
+        free_slot(n, slot);
 }
 
-void neighbours_link(struct neighbours *n, struct turn *t, const struct event_link *link)
+void neighbours_link_changed(struct neighbours *n, struct turn *t, const struct event_link *link)
 {
-    if (link->up || !n->on)
+    if (link->up || !n->enabled)
         return;
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
         struct neighbour *s = &n->slots[i];
         if (neighbours_has(n, i) &&
             (bytes_equal(core_uri(n->core, &s->id, ADDR_ROLE_BULK), link->uri) ||
              bytes_equal(core_uri(n->core, &s->id, ADDR_ROLE_PUB), link->uri))) {
-            s->again_us = t->now_us;
-            neighbours_look_by(n, 0);
+            s->extra_ping_us = t->now_us;
+            schedule_tick(n, 0);
         }
     }
 }
 
-void neighbours_awake(struct neighbours *n, kith_time now_us)
+void neighbours_ping_early(struct neighbours *n, kith_time now_us)
 {
-    if (!n->on || now_us < n->ping_us - (NEIGHBOURS_PING - NEIGHBOURS_PING_MIN))
+    if (!n->enabled || now_us < n->ping_us - (NEIGHBOURS_PING - NEIGHBOURS_PING_MIN))
         return;
     n->ping_us = now_us;
-    neighbours_look_by(n, now_us);
+    schedule_tick(n, now_us);
 }
 
 /* A skipped round still counts as a ping, so a silent link ends no later. */
 static bool can_skip_ping(const struct neighbour *s)
 {
-    return s->agrees && s->again_us == KITH_NEVER && s->trips >= TRIPS_BEFORE_SKIP;
+    return s->in_sync && s->extra_ping_us == KITH_NEVER && s->samples >= SAMPLES_BEFORE_SKIP;
 }
 
 static void ping_all(struct neighbours *n, struct turn *t)
@@ -468,48 +470,48 @@ static void ping_all(struct neighbours *n, struct turn *t)
         n->ping_us = t->now_us + NEIGHBOURS_PING;
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
         struct neighbour *s = &n->slots[i];
-        if (!neighbours_has(n, i) || (!due && s->again_us > t->now_us))
+        if (!neighbours_has(n, i) || (!due && s->extra_ping_us > t->now_us))
             continue;
         bool skip = due && can_skip_ping(s);
-        s->again_us = KITH_NEVER;
-        s->agrees = false;
+        s->extra_ping_us = KITH_NEVER;
+        s->in_sync = false;
         if (due && s->pings++ >= PINGS_MAX + n->core->allowance_us / NEIGHBOURS_PING)
-            neighbours_end(n, t, i);
+            close_link(n, t, i);
         else if (!skip)
-            ping(n, t, &s->id, true);
+            send_ping(n, t, &s->id, true);
     }
 }
 
 /* Ticks about once a second during the warmup or while links are missing, and otherwise only to ping and explore. */
 static void set_tick(struct neighbours *n, struct turn *t)
 {
-    bool busy = neighbours_count(n) < NEIGHBOURS_WANTED || is_young(n, t);
+    bool busy = neighbours_count(n) < NEIGHBOURS_WANTED || is_warming_up(n, t);
     kith_time regular_us = kith_time_min(n->ping_us, n->explore_us);
     if (busy)
         regular_us = kith_time_min(
             regular_us, t->now_us + TICK / 2 + (kith_time)rng_below(t->rng, (uint64_t)TICK / 2));
     n->tick_us = regular_us;
-    n->latest_us = regular_us + NEIGHBOURS_SLACK;
+    n->deadline_us = regular_us + NEIGHBOURS_SLACK;
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
         if (neighbours_has(n, i))
-            neighbours_look_by(n, n->slots[i].again_us);
+            schedule_tick(n, n->slots[i].extra_ping_us);
     }
 }
 
 void neighbours_time(struct neighbours *n, struct turn *t)
 {
-    if (!n->on || n->core->leaving || t->now_us < n->tick_us)
+    if (!n->enabled || n->core->leaving || t->now_us < n->tick_us)
         return;
-    for (size_t i = 0; i < NEIGHBOURS_ASKS; i++) {
-        if (n->asks[i].until_us <= t->now_us)
-            n->asks[i] = (struct link_request){0};
+    for (size_t i = 0; i < NEIGHBOURS_REQUESTS; i++) {
+        if (n->requests[i].until_us <= t->now_us)
+            n->requests[i] = (struct link_request){0};
     }
     ping_all(n, t);
-    fill(n, t);
+    fill_slots(n, t);
     if (t->now_us >= n->explore_us) {
-        kith_time every_us = is_young(n, t) ? NEIGHBOURS_EXPLORE_YOUNG : NEIGHBOURS_EXPLORE;
-        explore(n, t);
-        neighbours_settle(n, t); /* peers that needed the surplus links have found others by now */
+        kith_time every_us = is_warming_up(n, t) ? NEIGHBOURS_EXPLORE_WARMUP : NEIGHBOURS_EXPLORE;
+        explore_candidates(n, t);
+        neighbours_trim(n, t); /* peers that needed the surplus links have found others by now */
         n->explore_us =
             t->now_us + every_us * 3 / 4 + (kith_time)rng_below(t->rng, (uint64_t)every_us / 2);
     }
@@ -518,13 +520,13 @@ void neighbours_time(struct neighbours *n, struct turn *t)
 
 kith_time neighbours_deadline(const struct neighbours *n)
 {
-    return n->on && !n->core->leaving ? n->latest_us : KITH_NEVER;
+    return n->enabled && !n->core->leaving ? n->deadline_us : KITH_NEVER;
 }
 
 /* Delay before differing digests are compared again. Rows in flight have arrived by then. */
-#define LOOK_AGAIN (1500 * KITH_MS)
+#define DIGEST_RECHECK_DELAY (1500 * KITH_MS)
 /* After this many consecutive mismatches, anti-entropy runs even if the digests are still changing. */
-#define DIFFERED_MAX 8
+#define MISMATCHES_MAX 8
 
 /* ---- requests ---- */
 
@@ -532,18 +534,18 @@ static bool accept_near(struct neighbours *n, struct turn *t, const struct ulid 
                         kith_time rtt_us)
 {
     size_t count = neighbours_count(n);
-    int worst = neighbours_farthest(n);
-    bool room = count < NEIGHBOURS_MAX;
-    if (neighbours_near(n) < NEIGHBOURS_NEAR && room) {
+    int worst = farthest_near_slot(n);
+    bool has_free_slot = count < NEIGHBOURS_MAX;
+    if (neighbours_count_near(n) < NEIGHBOURS_NEAR && has_free_slot) {
         neighbours_add(n, t, id, true, rtt_us);
-        neighbours_settle(n, t);
+        neighbours_trim(n, t);
         return true;
     }
-    if (worst >= 0 && scout_nearer(rtt_us, neighbours_rtt_us(n, worst))) {
-        if (!room)
-            neighbours_end(n, t, worst);
+    if (worst >= 0 && scout_is_nearer(rtt_us, neighbours_rtt_us(n, worst))) {
+        if (!has_free_slot)
+            close_link(n, t, worst);
         neighbours_add(n, t, id, true, rtt_us);
-        neighbours_settle(n, t);
+        neighbours_trim(n, t);
         return true;
     }
     if (count >= NEIGHBOURS_WANTED)
@@ -552,21 +554,21 @@ static bool accept_near(struct neighbours *n, struct turn *t, const struct ulid 
     return true;
 }
 
-static bool accept_random(struct neighbours *n, struct turn *t, const struct ulid *id, bool need)
+static bool accept_random(struct neighbours *n, struct turn *t, const struct ulid *id, bool urgent)
 {
     size_t count = neighbours_count(n);
-    if (count == NEIGHBOURS_MAX && need && count > neighbours_near(n))
-        neighbours_end(n, t, neighbours_random(n, t));
-    else if (count >= (need ? NEIGHBOURS_MAX : NEIGHBOURS_WANTED + 1))
+    if (count == NEIGHBOURS_MAX && urgent && count > neighbours_count_near(n))
+        close_link(n, t, pick_random_slot(n, t));
+    else if (count >= (urgent ? NEIGHBOURS_MAX : NEIGHBOURS_WANTED + 1))
         return false;
     neighbours_add(n, t, id, false, /* rtt_us= */ 0);
     return true;
 }
 
-static bool accept(struct neighbours *n, struct turn *t, const struct ulid *id,
-                   const struct link_ask *a)
+static bool accept_link(struct neighbours *n, struct turn *t, const struct ulid *id,
+                        const struct link_ask *a)
 {
-    if (!n->on || !core_alive(n->core, id))
+    if (!n->enabled || !core_alive(n->core, id))
         return false;
     if (neighbours_slot(n, id) >= 0)
         return true;
@@ -576,7 +578,7 @@ static bool accept(struct neighbours *n, struct turn *t, const struct ulid *id,
     return accept_random(n, t, id, a->need);
 }
 
-static void take_ask(struct neighbours *n, struct turn *t, const struct incoming *in)
+static void handle_link_request(struct neighbours *n, struct turn *t, const struct incoming *in)
 {
     struct link_ask a;
     struct wire_error err;
@@ -585,7 +587,7 @@ static void take_ask(struct neighbours *n, struct turn *t, const struct incoming
                            err.why);
         return;
     }
-    struct link_answer answer = {.yes = accept(n, t, &in->who.id, &a)};
+    struct link_answer answer = {.yes = accept_link(n, t, &in->who.id, &a)};
     struct buf payload = {0};
     link_answer_encode(&payload, &answer);
     post_reply(t->post, t->out, in->route, WIRE_LINK_ANSWER, buf_bytes(&payload),
@@ -593,11 +595,11 @@ static void take_ask(struct neighbours *n, struct turn *t, const struct incoming
     buf_deinit(&payload);
 }
 
-static void take_answer(struct neighbours *n, struct turn *t, const struct incoming *in)
+static void handle_link_response(struct neighbours *n, struct turn *t, const struct incoming *in)
 {
     struct link_answer a;
     struct wire_error err;
-    struct link_request *r = neighbours_asked(n, &in->who.id);
+    struct link_request *r = find_request(n, &in->who.id);
     if (link_answer_decode(&a, in->payload, /* mem= */ NULL, &err) != 0) {
         refusal_log_refuse(&n->core->refusal_log, t, REFUSAL_PAYLOAD, in->from, "%s: %s", err.field,
                            err.why);
@@ -608,24 +610,24 @@ static void take_answer(struct neighbours *n, struct turn *t, const struct incom
         *r = (struct link_request){0};
     if (!a.yes || neighbours_slot(n, &in->who.id) >= 0)
         return;
-    if (!r || !n->on || neighbours_count(n) == NEIGHBOURS_MAX) {
-        neighbours_send_end(n, t, &in->who.id); /* too late */
+    if (!r || !n->enabled || neighbours_count(n) == NEIGHBOURS_MAX) {
+        send_link_end(n, t, &in->who.id); /* too late */
         return;
     }
     neighbours_add(n, t, &in->who.id, near, /* rtt_us= */ 0);
     if (near) {
         for (size_t i = 0; i < NEARBY_MAX; i++) {
             if (ulid_equal(&n->nearby.entries[i].id, &in->who.id))
-                neighbours_measured(&n->slots[neighbours_slot(n, &in->who.id)],
-                                    n->nearby.entries[i].rtt_us);
+                neighbours_add_rtt_sample(&n->slots[neighbours_slot(n, &in->who.id)],
+                                          n->nearby.entries[i].rtt_us);
         }
-        neighbours_settle(n, t);
+        neighbours_trim(n, t);
     }
 }
 
 /* ---- pings ---- */
 
-static void take_ping(struct neighbours *n, struct turn *t, const struct incoming *in)
+static void handle_ping(struct neighbours *n, struct turn *t, const struct incoming *in)
 {
     struct link_ping p;
     struct wire_error err;
@@ -637,8 +639,8 @@ static void take_ping(struct neighbours *n, struct turn *t, const struct incomin
         return;
     }
     int slot = neighbours_slot(n, &in->who.id);
-    if (slot >= 0 && !p.linked && t->now_us - n->slots[slot].since_us > ask_timeout(n))
-        neighbours_empty(n, slot); /* the other side does not have the link */
+    if (slot >= 0 && !p.linked && t->now_us - n->slots[slot].since_us > link_request_timeout(n))
+        free_slot(n, slot); /* the other side does not have the link */
     else if (slot >= 0)
         n->slots[slot].route = in->route;
     for (int i = 0; i < NEIGHBOURS_MAX && pong.near_n < LINK_PONG_NEAR_MAX_ITEMS; i++) {
@@ -656,23 +658,23 @@ static void take_ping(struct neighbours *n, struct turn *t, const struct incomin
 
 /* If the digests differ and neither has changed since the last pong, rows are missing: run anti-entropy. */
 static void compare_digests(struct neighbours *n, struct turn *t, struct neighbour *s,
-                            uint64_t there)
+                            uint64_t remote)
 {
-    uint64_t here = state_digest(t->state);
+    uint64_t local = state_digest(t->state);
     /* During a surge of writes, rows in flight explain the difference. Only the regular pings count then. */
     bool surging = core_is_surging(n->core, t->now_us);
-    bool quiet = !surging && here == s->digest_here && there == s->digest_there;
-    s->digest_here = here;
-    s->digest_there = there;
-    s->agrees = here == there;
-    if (s->agrees) {
-        s->differed = 0;
+    bool quiet = !surging && local == s->local_digest && remote == s->remote_digest;
+    s->local_digest = local;
+    s->remote_digest = remote;
+    s->in_sync = local == remote;
+    if (s->in_sync) {
+        s->mismatches = 0;
         sync_saw_equal_digest(n->core->sync);
         return;
     }
-    s->differed++;
-    if (quiet || s->differed >= (n->repaired ? DIFFERED_MAX : 2)) {
-        s->differed = 0;
+    s->mismatches++;
+    if (quiet || s->mismatches >= (n->repaired ? MISMATCHES_MAX : 2)) {
+        s->mismatches = 0;
         n->repaired = true;
         n->core->counts.repairs_asked++;
         sync_with(n->core->sync, t, core_uri(n->core, &s->id, ADDR_ROLE_BULK));
@@ -680,11 +682,11 @@ static void compare_digests(struct neighbours *n, struct turn *t, struct neighbo
     }
     if (surging)
         return;
-    s->again_us = t->now_us + LOOK_AGAIN;
-    neighbours_look_by(n, s->again_us);
+    s->extra_ping_us = t->now_us + DIGEST_RECHECK_DELAY;
+    schedule_tick(n, s->extra_ping_us);
 }
 
-static void take_pong(struct neighbours *n, struct turn *t, const struct incoming *in)
+static void handle_pong(struct neighbours *n, struct turn *t, const struct incoming *in)
 {
     struct link_pong p;
     struct arena mem = {0};
@@ -698,44 +700,44 @@ static void take_pong(struct neighbours *n, struct turn *t, const struct incomin
     kith_time rtt_us = t->now_us - p.sent_us;
     int slot = neighbours_slot(n, &in->who.id);
     if (rtt_us >= 0 && rtt_us < KITH_MIN && slot >= 0)
-        neighbours_measured(&n->slots[slot], rtt_us);
+        neighbours_add_rtt_sample(&n->slots[slot], rtt_us);
     else if (rtt_us >= 0 && rtt_us < KITH_MIN)
-        nearby_learn(&n->nearby, &in->who.id, rtt_us > 0 ? rtt_us : 1);
+        nearby_update(&n->nearby, &in->who.id, rtt_us > 0 ? rtt_us : 1);
     for (uint32_t i = 0; i < p.near_n && slot >= 0 && n->slots[slot].near; i++) {
         if (!ulid_equal(&p.near[i], &n->core->self) && core_alive(n->core, &p.near[i]))
-            nearby_learn(&n->nearby, &p.near[i], /* rtt_us= */ 0);
+            nearby_update(&n->nearby, &p.near[i], /* rtt_us= */ 0);
     }
-    if (slot >= 0 && !p.linked && t->now_us - n->slots[slot].since_us > ask_timeout(n))
-        neighbours_empty(n, slot);
+    if (slot >= 0 && !p.linked && t->now_us - n->slots[slot].since_us > link_request_timeout(n))
+        free_slot(n, slot);
     else if (slot >= 0)
         compare_digests(n, t, &n->slots[slot], p.digest);
     arena_deinit(&mem);
 }
 
-static void take_end(struct neighbours *n, const struct incoming *in)
+static void handle_link_end(struct neighbours *n, const struct incoming *in)
 {
     int slot = neighbours_slot(n, &in->who.id);
     if (slot >= 0)
-        neighbours_empty(n, slot);
+        free_slot(n, slot);
 }
 
 bool neighbours_receive(struct neighbours *n, struct turn *t, const struct incoming *in)
 {
     switch (in->envelope->kind) {
     case WIRE_LINK_ASK:
-        take_ask(n, t, in);
+        handle_link_request(n, t, in);
         return true;
     case WIRE_LINK_ANSWER:
-        take_answer(n, t, in);
+        handle_link_response(n, t, in);
         return true;
     case WIRE_LINK_PING:
-        take_ping(n, t, in);
+        handle_ping(n, t, in);
         return true;
     case WIRE_LINK_PONG:
-        take_pong(n, t, in);
+        handle_pong(n, t, in);
         return true;
     case WIRE_LINK_END:
-        take_end(n, in);
+        handle_link_end(n, in);
         return true;
     default:
         return false;

@@ -31,35 +31,35 @@
 /* The limit for urgent requests. Optional ones are accepted up to NEIGHBOURS_WANTED + 1, because otherwise the last
  * peers to join would find no free slot. */
 #define NEIGHBOURS_MAX      8
-#define NEIGHBOURS_ASKS     8
+#define NEIGHBOURS_REQUESTS 8
 #define NEIGHBOURS_PING     (5 * KITH_SEC)
 #define NEIGHBOURS_PING_MIN (3 * KITH_SEC) /* for a ping sent early, with a beacon */
 #define NEIGHBOURS_EXPLORE  (60 * KITH_SEC)
 /* Timer slack for periodic work, so that it can share the wakeup of the probes, which run every second. */
-#define NEIGHBOURS_SLACK    KITH_SEC
-#define NEIGHBOURS_NEAR_ASK (15 * KITH_SEC)
+#define NEIGHBOURS_SLACK         KITH_SEC
+#define NEIGHBOURS_NEAR_INTERVAL (15 * KITH_SEC)
 /* The search for near members begins when the first links have been pinged twice. The first round trip includes a
  * handshake, and the load of all hosts that start together. */
 #define NEIGHBOURS_NEAR_FIRST (NEIGHBOURS_PING + NEIGHBOURS_SLACK + KITH_SEC)
 /* During the warmup after its start, a peer explores more often. */
-#define NEIGHBOURS_YOUNG         (30 * KITH_SEC)
-#define NEIGHBOURS_EXPLORE_YOUNG (4 * KITH_SEC)
+#define NEIGHBOURS_WARMUP         (30 * KITH_SEC)
+#define NEIGHBOURS_EXPLORE_WARMUP (4 * KITH_SEC)
 /* The round-trip time is the minimum of this many samples, which filters out transient delays. */
-#define NEIGHBOURS_TRIPS 8
+#define NEIGHBOURS_RTT_SAMPLES 8
 
 struct neighbour {
     struct ulid id; /* zero: this slot is free */
     bool near;
     kith_time since_us;
-    kith_time heard_us; /* when the neighbour's last frame arrived */
-    kith_time trips_us[NEIGHBOURS_TRIPS];
-    uint32_t trips;                     /* total number of samples taken */
-    uint32_t pings;                     /* ping rounds since `last_seen_us` */
-    uint64_t route;                     /* connection of the neighbour's last ping; 0: none yet */
-    kith_time again_us;                 /* time of an extra ping, or KITH_NEVER */
-    uint64_t digest_there, digest_here; /* state digests at the last pong */
-    bool agrees;                        /* the pong for the latest ping had this peer's digest */
-    uint32_t differed;                  /* consecutive pongs with a different digest */
+    kith_time last_seen_us; /* when the neighbour's last frame arrived */
+    kith_time rtts_us[NEIGHBOURS_RTT_SAMPLES];
+    uint32_t samples;                     /* total number of samples taken */
+    uint32_t pings;                       /* ping rounds since `last_seen_us` */
+    uint64_t route;                       /* connection of the neighbour's last ping; 0: none yet */
+    kith_time extra_ping_us;              /* time of an extra ping, or KITH_NEVER */
+    uint64_t remote_digest, local_digest; /* state digests at the last pong */
+    bool in_sync;                         /* the pong for the latest ping had this peer's digest */
+    uint32_t mismatches;                  /* consecutive pongs with a different digest */
 };
 
 struct link_request {
@@ -70,21 +70,21 @@ struct link_request {
 
 struct neighbours {
     struct core *core;
-    bool on;
+    bool enabled;
     /* The last byte of each slot's id, to rule out most other ids quickly. */
     uint8_t tags[NEIGHBOURS_MAX];
     struct neighbour slots[NEIGHBOURS_MAX];
-    struct ulid former[NEIGHBOURS_MAX]; /* each slot's previous occupant */
-    uint32_t made, ended;               /* bitmasks of slots, since neighbours_take_changes() */
+    struct ulid previous[NEIGHBOURS_MAX]; /* each slot's previous occupant */
+    uint32_t added, removed;              /* bitmasks of slots, since neighbours_take_changes() */
     /* Bitmask of the slots that carry broadcast payloads, set by overlay.c. These links are closed last. */
     uint32_t in_use;
-    struct link_request asks[NEIGHBOURS_ASKS];
+    struct link_request requests[NEIGHBOURS_REQUESTS];
     struct nearby nearby;
     kith_time started_us, ping_us, explore_us;
-    kith_time tick_us;     /* when work is next due */
-    kith_time latest_us;   /* the wakeup deadline: `tick_us` plus any slack */
-    kith_time near_ask_us; /* earliest time to request a missing near link */
-    bool repaired;         /* anti-entropy with a neighbour has run since the start */
+    kith_time tick_us;         /* when work is next due */
+    kith_time deadline_us;     /* the wakeup deadline: `tick_us` plus any slack */
+    kith_time near_request_us; /* earliest time to request a missing near link */
+    bool repaired;             /* anti-entropy with a neighbour has run since the start */
 };
 
 void neighbours_init(struct neighbours *n, struct core *core);
@@ -97,18 +97,18 @@ void neighbours_stop(struct neighbours *n, struct turn *t);
 /* Handles the link_* messages. Returns false for other message kinds. */
 bool neighbours_receive(struct neighbours *n, struct turn *t, const struct incoming *in);
 /* Call it for each authenticated frame from a member. */
-void neighbours_heard(struct neighbours *n, const struct ulid *id, kith_time now_us);
+void neighbours_mark_seen(struct neighbours *n, const struct ulid *id, kith_time now_us);
 /* Call it when a member's row or state has changed. */
-void neighbours_member(struct neighbours *n, struct turn *t, const struct ulid *id);
+void neighbours_member_changed(struct neighbours *n, struct turn *t, const struct ulid *id);
 /* Call it when a beacon of the broadcast tree passes. Pings that are due soon are sent now, because the beacon wakes
  * the neighbours anyway. */
-void neighbours_awake(struct neighbours *n, kith_time now_us);
+void neighbours_ping_early(struct neighbours *n, kith_time now_us);
 /* If an outgoing connection to a neighbour has closed, pings that neighbour immediately. */
-void neighbours_link(struct neighbours *n, struct turn *t, const struct event_link *link);
+void neighbours_link_changed(struct neighbours *n, struct turn *t, const struct event_link *link);
 
 /* Returns bitmasks of the slots that were emptied and filled since the last call. `previous` has the ids of the
  * emptied ones. */
-void neighbours_take_changes(struct neighbours *n, uint32_t *ret_ended, uint32_t *ret_made);
+void neighbours_take_changes(struct neighbours *n, uint32_t *ret_removed, uint32_t *ret_added);
 
 size_t neighbours_count(const struct neighbours *n);
 int neighbours_slot(const struct neighbours *n, const struct ulid *id); /* -1: none */
@@ -122,8 +122,8 @@ void neighbours_send(const struct neighbours *n, struct turn *t, int slot, enum 
 
 /* Sends on the mostly idle connection that the neighbour opened, or like neighbours_send() until a ping has arrived
  * on it. Packet loss there does not block the traffic of neighbours_send(). */
-void neighbours_send_aside(const struct neighbours *n, struct turn *t, int slot,
-                           enum wire_kind kind, struct bytes payload);
+void neighbours_send_reverse(const struct neighbours *n, struct turn *t, int slot,
+                             enum wire_kind kind, struct bytes payload);
 
 void neighbours_time(struct neighbours *n, struct turn *t);
 kith_time neighbours_deadline(const struct neighbours *n);

@@ -1,13 +1,13 @@
 #include "core/gossip/overlay/scout.h"
 
-#define NEARER_US (2 * KITH_MS)
+#define MIN_GAIN_US (2 * KITH_MS)
 
-bool scout_nearer(kith_time rtt_us, kith_time than_us)
+bool scout_is_nearer(kith_time rtt_us, kith_time than_us)
 {
-    return rtt_us > 0 && rtt_us + NEARER_US < than_us && 5 * rtt_us < 4 * than_us;
+    return rtt_us > 0 && rtt_us + MIN_GAIN_US < than_us && 5 * rtt_us < 4 * than_us;
 }
 
-static bool among(const struct ulid *ids, size_t count, const struct ulid *id)
+static bool contains_id(const struct ulid *ids, size_t count, const struct ulid *id)
 {
     for (size_t i = 0; i < count; i++) {
         if (ulid_equal(&ids[i], id))
@@ -17,40 +17,41 @@ static bool among(const struct ulid *ids, size_t count, const struct ulid *id)
 }
 
 /* Adds the nearest member of a random sample, by coordinates, as a candidate. */
-static void draw(struct nearby *n, const struct core *core, struct turn *t,
-                 const struct ulid *except, size_t except_n, kith_time far_us)
+static void sample_members(struct nearby *n, const struct core *core, struct turn *t,
+                           const struct ulid *except, size_t except_n, kith_time far_us)
 {
     struct ulid best = {{0}};
     kith_time best_us = far_us;
-    for (int i = 0; i < SCOUT_DRAWN; i++) {
-        const struct member *m = core_any(core, t);
-        if (!m || !m->row || among(except, except_n, &m->id) || nearby_knows(n, &m->id))
+    for (int i = 0; i < SCOUT_SAMPLE_SIZE; i++) {
+        const struct member *m = core_random_alive(core, t);
+        if (!m || !m->row || contains_id(except, except_n, &m->id) || nearby_is_measured(n, &m->id))
             continue;
         kith_time rtt_us =
-            (kith_time)coordinates_rtt_us(core->atlas, t->state, &core->self, &m->id);
-        if (rtt_us >= best_us || !scout_nearer(rtt_us, far_us))
+            (kith_time)coordinates_rtt_us(core->coordinates, t->state, &core->self, &m->id);
+        if (rtt_us >= best_us || !scout_is_nearer(rtt_us, far_us))
             continue;
         best_us = rtt_us;
         best = m->id;
     }
     if (!ulid_is_zero(&best))
-        nearby_learn(n, &best, /* rtt_us= */ 0);
+        nearby_update(n, &best, /* rtt_us= */ 0);
 }
 
-const struct ulid *scout_look(struct nearby *n, const struct core *core, struct turn *t,
-                              const struct ulid *except, size_t except_n, kith_time far_us)
+const struct ulid *scout_next_candidate(struct nearby *n, const struct core *core, struct turn *t,
+                                        const struct ulid *except, size_t except_n,
+                                        kith_time far_us)
 {
     const struct nearby_entry *c;
     uint32_t known = core->trips_n < CORE_TRIPS ? core->trips_n : CORE_TRIPS;
     for (uint32_t i = 0; i < known; i++)
-        nearby_learn(n, &core->trips[i].id, core->trips[i].rtt_us);
-    if (far_us <= NEARER_US)
+        nearby_update(n, &core->trips[i].id, core->trips[i].rtt_us);
+    if (far_us <= MIN_GAIN_US)
         return NULL;
-    draw(n, core, t, except, except_n, far_us);
+    sample_members(n, core, t, except, except_n, far_us);
     while ((c = nearby_to_measure(n, except, except_n)) != NULL) {
         kith_time rtt_us =
-            (kith_time)coordinates_rtt_us(core->atlas, t->state, &core->self, &c->id);
-        if (core_alive(core, &c->id) && (rtt_us == 0 || scout_nearer(rtt_us, far_us)))
+            (kith_time)coordinates_rtt_us(core->coordinates, t->state, &core->self, &c->id);
+        if (core_alive(core, &c->id) && (rtt_us == 0 || scout_is_nearer(rtt_us, far_us)))
             return &c->id;
         nearby_forget(n, &c->id);
     }

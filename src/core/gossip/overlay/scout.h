@@ -11,15 +11,16 @@
 #include "core/gossip/common/core.h"
 #include "core/gossip/overlay/nearby.h"
 
-#define SCOUT_DRAWN 32
+#define SCOUT_SAMPLE_SIZE 32
 
 /* True if rtt_us is lower by more than 20 % and 2 ms: round trips in one data center vary that much with load. False
  * if either value is 0 (not measured). */
-bool scout_nearer(kith_time rtt_us, kith_time than_us);
+bool scout_is_nearer(kith_time rtt_us, kith_time than_us);
 
 /* Returns the next candidate to ping, or NULL. It is not in `except`, and its estimated round trip, if known, is
  * clearly below far_us. The result is valid until `n` changes. */
-const struct ulid *scout_look(struct nearby *n, const struct core *core, struct turn *t,
-                              const struct ulid *except, size_t except_n, kith_time far_us);
+const struct ulid *scout_next_candidate(struct nearby *n, const struct core *core, struct turn *t,
+                                        const struct ulid *except, size_t except_n,
+                                        kith_time far_us);
 
 #endif

@@ -5,8 +5,8 @@
 
 struct sub {
     struct ulid id;
-    struct bytes uri;    /* owned */
-    kith_time off_at_us; /* KITH_NEVER unless it is lingering */
+    struct bytes uri;     /* owned */
+    kith_time expires_us; /* KITH_NEVER unless it is lingering */
     TREE_ENTRY(sub) by_id;
     TREE_ENTRY(sub) by_uri;
 };
@@ -28,18 +28,18 @@ struct subs {
     struct core *core;
     struct sub_tree ids;
     struct uri_tree uris;
-    kith_time next_off_us; /* lower bound of all `expires_us` */
+    kith_time next_expiry_us; /* lower bound of all `expires_us` */
 };
 
 struct subs *subs_new(struct core *core)
 {
     struct subs *s = mem_alloc(sizeof(*s));
     s->core = core;
-    s->next_off_us = KITH_NEVER;
+    s->next_expiry_us = KITH_NEVER;
     return s;
 }
 
-static void drop(struct subs *s, struct sub *sub)
+static void free_sub(struct subs *s, struct sub *sub)
 {
     TREE_REMOVE(sub_tree, &s->ids, sub);
     TREE_REMOVE(uri_tree, &s->uris, sub);
@@ -52,7 +52,7 @@ void subs_free(struct subs *s)
 {
     struct sub *sub, *next;
     TREE_FOREACH_SAFE(sub, sub_tree, &s->ids, next)
-    drop(s, sub);
+    free_sub(s, sub);
     mem_free(s);
 }
 
@@ -69,34 +69,35 @@ static struct sub *find_uri(const struct subs *s, struct bytes uri)
     return TREE_FIND(uri_tree, &tree, &search);
 }
 
-const struct ulid *subs_whose(const struct subs *s, struct bytes pub_uri)
+const struct ulid *subs_publisher(const struct subs *s, struct bytes pub_uri)
 {
     const struct sub *sub = find_uri(s, pub_uri);
     return sub ? &sub->id : NULL;
 }
 
-static void subscribe(struct subs *s, struct turn *t, const struct ulid *id, struct bytes uri)
+static void add_subscription(struct subs *s, struct turn *t, const struct ulid *id,
+                             struct bytes uri)
 {
-    struct sub *former = find_uri(s, uri);
-    if (former)
-        drop(s, former); /* another member took over the address: keep the connection */
+    struct sub *previous = find_uri(s, uri);
+    if (previous)
+        free_sub(s, previous); /* another member took over the address: keep the connection */
     else
         effect_subscribe(t->out, uri, true);
     struct sub *sub = mem_alloc(sizeof(*sub));
     *sub = (struct sub){
-        .id = *id, .uri = bytes_of(mem_copy(uri.data, uri.len), uri.len), .off_at_us = KITH_NEVER};
+        .id = *id, .uri = bytes_of(mem_copy(uri.data, uri.len), uri.len), .expires_us = KITH_NEVER};
     TREE_INSERT(sub_tree, &s->ids, sub);
     TREE_INSERT(uri_tree, &s->uris, sub);
     s->core->counts.subscriptions++;
 }
 
-static void unsubscribe(struct subs *s, struct turn *t, struct sub *sub)
+static void end_subscription(struct subs *s, struct turn *t, struct sub *sub)
 {
     effect_subscribe(t->out, sub->uri, false);
-    drop(s, sub);
+    free_sub(s, sub);
 }
 
-void subs_want(struct subs *s, struct turn *t, const struct ulid *id)
+void subs_subscribe(struct subs *s, struct turn *t, const struct ulid *id)
 {
     struct sub *sub = find_id(s, id);
     struct bytes uri = core_uri(s->core, id, ADDR_ROLE_PUB);
@@ -104,29 +105,29 @@ void subs_want(struct subs *s, struct turn *t, const struct ulid *id)
     if (uri.len == 0)
         return;
     if (sub && !bytes_equal(sub->uri, uri)) {
-        unsubscribe(s, t, sub);
+        end_subscription(s, t, sub);
         sub = NULL;
     }
     if (sub)
-        sub->off_at_us = KITH_NEVER;
+        sub->expires_us = KITH_NEVER;
     else
-        subscribe(s, t, id, uri);
+        add_subscription(s, t, id, uri);
 }
 
-static void linger(struct subs *s, struct sub *sub, kith_time until_us)
+static void set_expiry(struct subs *s, struct sub *sub, kith_time until_us)
 {
-    sub->off_at_us = kith_time_min(sub->off_at_us, until_us);
-    s->next_off_us = kith_time_min(s->next_off_us, sub->off_at_us);
+    sub->expires_us = kith_time_min(sub->expires_us, until_us);
+    s->next_expiry_us = kith_time_min(s->next_expiry_us, sub->expires_us);
 }
 
 void subs_linger(struct subs *s, const struct ulid *id, kith_time until_us)
 {
     struct sub *sub = find_id(s, id);
     if (sub)
-        linger(s, sub, until_us);
+        set_expiry(s, sub, until_us);
 }
 
-void subs_only(struct subs *s, const struct ulid *ids, size_t n, kith_time until_us)
+void subs_keep_only(struct subs *s, const struct ulid *ids, size_t n, kith_time until_us)
 {
     struct sub *sub;
     TREE_FOREACH (sub, sub_tree, &s->ids) {
@@ -134,26 +135,26 @@ void subs_only(struct subs *s, const struct ulid *ids, size_t n, kith_time until
         for (size_t i = 0; i < n && !stays; i++)
             stays = ulid_equal(&sub->id, &ids[i]);
         if (!stays)
-            linger(s, sub, until_us);
+            set_expiry(s, sub, until_us);
     }
 }
 
 void subs_time(struct subs *s, struct turn *t)
 {
     struct sub *sub, *next;
-    if (t->now_us < s->next_off_us)
+    if (t->now_us < s->next_expiry_us)
         return;
-    s->next_off_us = KITH_NEVER;
+    s->next_expiry_us = KITH_NEVER;
     TREE_FOREACH_SAFE(sub, sub_tree, &s->ids, next)
     {
-        if (sub->off_at_us <= t->now_us)
-            unsubscribe(s, t, sub);
+        if (sub->expires_us <= t->now_us)
+            end_subscription(s, t, sub);
         else
-            s->next_off_us = kith_time_min(s->next_off_us, sub->off_at_us);
+            s->next_expiry_us = kith_time_min(s->next_expiry_us, sub->expires_us);
     }
 }
 
 kith_time subs_deadline(const struct subs *s)
 {
-    return s->next_off_us;
+    return s->next_expiry_us;
 }

@@ -1,16 +1,16 @@
 #include "core/gossip/topics/fanout.h"
 
-struct ring { /* a range of the sorted list, which may wrap around */
+struct ring_range { /* a range of the sorted list, which may wrap around */
     const struct ulid *peers;
     size_t n, from, count;
 };
 
-static const struct ulid *at(const struct ring *r, size_t i)
+static const struct ulid *peer_at(const struct ring_range *r, size_t i)
 {
     return &r->peers[(r->from + i) % r->n];
 }
 
-static size_t below(const struct ulid *peers, size_t n, const struct ulid *id, bool or_equal)
+static size_t count_below(const struct ulid *peers, size_t n, const struct ulid *id, bool or_equal)
 {
     size_t low = 0;
     while (low < n) {
@@ -23,49 +23,51 @@ static size_t below(const struct ulid *peers, size_t n, const struct ulid *id, b
     return low;
 }
 
-static struct ring between(const struct ulid *peers, size_t n, const struct ulid *self,
-                           const struct ulid *before)
+static struct ring_range range_between(const struct ulid *peers, size_t n, const struct ulid *self,
+                                       const struct ulid *before)
 {
-    size_t from = below(peers, n, self, /* or_equal= */ true);
-    size_t end = below(peers, n, before, /* or_equal= */ false);
+    size_t from = count_below(peers, n, self, /* or_equal= */ true);
+    size_t end = count_below(peers, n, before, /* or_equal= */ false);
     size_t count = ulid_compare(self, before) < 0 ? end - from : n - from + end;
-    return (struct ring){peers, n, from, count};
+    return (struct ring_range){peers, n, from, count};
 }
 
 /* Writes the recipients for positions [from, to) of the range. `before` is the id at which the next part begins. */
-static size_t part(const struct ring *r, size_t from, size_t to, const struct ulid *before,
-                   const struct fanout_plan *plan, struct fanout *ret)
+static size_t assign_part(const struct ring_range *r, size_t from, size_t to,
+                          const struct ulid *before, const struct fanout_plan *plan,
+                          struct fanout *ret)
 {
     size_t n = 0;
-    while (n < FANOUT_AVOID && from + 1 < to && plan->avoid && plan->avoid(plan->arg, at(r, from)))
-        ret[n++] = (struct fanout){.to = *at(r, from++)};
-    ret[n] = (struct fanout){.to = *at(r, from)};
+    while (n < FANOUT_AVOID && from + 1 < to && plan->avoid &&
+           plan->avoid(plan->arg, peer_at(r, from)))
+        ret[n++] = (struct fanout){.to = *peer_at(r, from++)};
+    ret[n] = (struct fanout){.to = *peer_at(r, from)};
     if (from + 1 < to)
         ret[n].before = *before;
     return n + 1;
 }
 
-size_t fanout_direct(bool sparing)
+size_t fanout_direct(bool narrow)
 {
-    return sparing ? FANOUT_SPARING : FANOUT_DIRECT;
+    return narrow ? FANOUT_NARROW : FANOUT_DIRECT;
 }
 
 size_t fanout(const struct ulid *peers, size_t n, const struct ulid *self,
               const struct ulid *before, const struct fanout_plan *plan,
               struct fanout ret[FANOUT_MAX], size_t *ret_served)
 {
-    struct ring r = between(peers, n, self, before);
-    size_t parts = plan->sparing ? FANOUT_SPARING : FANOUT_PARTS, out = 0;
+    struct ring_range r = range_between(peers, n, self, before);
+    size_t parts = plan->narrow ? FANOUT_NARROW : FANOUT_PARTS, out = 0;
     *ret_served = r.count;
-    if (r.count <= fanout_direct(plan->sparing)) {
+    if (r.count <= fanout_direct(plan->narrow)) {
         for (; out < r.count; out++)
-            ret[out] = (struct fanout){.to = *at(&r, out)};
+            ret[out] = (struct fanout){.to = *peer_at(&r, out)};
         return out;
     }
     for (size_t i = 0; i < parts; i++) {
         size_t from = r.count * i / parts, to = r.count * (i + 1) / parts;
-        const struct ulid *next = i + 1 < parts ? at(&r, to) : before;
-        out += part(&r, from, to, next, plan, ret + out);
+        const struct ulid *next = i + 1 < parts ? peer_at(&r, to) : before;
+        out += assign_part(&r, from, to, next, plan, ret + out);
     }
     return out;
 }

@@ -16,9 +16,9 @@
  */
 #include "lib/base/ulid.h"
 
-#define FANOUT_DIRECT  12
-#define FANOUT_PARTS   8
-#define FANOUT_SPARING 2 /* replaces both limits above */
+#define FANOUT_DIRECT 12
+#define FANOUT_PARTS  8
+#define FANOUT_NARROW 2 /* replaces both limits above */
 #define FANOUT_AVOID                                                                               \
     2 /* Up to this many unreliable peers at the start of a range get the message directly, and forward nothing. */
 #define FANOUT_MAX (FANOUT_PARTS * (1 + FANOUT_AVOID))
@@ -32,13 +32,13 @@ struct fanout {
 typedef bool fanout_avoid(void *arg, const struct ulid *id);
 
 struct fanout_plan {
-    bool sparing;
+    bool narrow;
     fanout_avoid *avoid; /* may be NULL */
     void *arg;           /* passed to `avoid` */
 };
 
 /* The largest number of recipients that are all sent to directly. */
-size_t fanout_direct(bool sparing);
+size_t fanout_direct(bool narrow);
 
 /*
  * Covers the peers strictly between `self` and `before` on the ring, or all except `self` if the two are equal. `peers`

@@ -6,36 +6,36 @@
 #include <assert.h>
 #include <string.h>
 
-struct shared { /* a pattern, and the nodes that have it */
+struct shared_pattern { /* a pattern, and the nodes that have it */
     struct bytes text;
     struct pattern pattern;
     struct ulid *nodes; /* sorted */
     size_t nodes_n;
-    TREE_ENTRY(shared) by_text;
+    TREE_ENTRY(shared_pattern) by_text;
 };
 
 struct node {
     struct ulid id;
-    struct shared *patterns[INTEREST_PATTERNS_MAX];
+    struct shared_pattern *patterns[INTEREST_PATTERNS_MAX];
     uint32_t patterns_n;
     TREE_ENTRY(node) by_id;
 };
 
-struct known { /* a cached result of interest_peers() */
+struct cached_topic { /* a cached result of interest_peers() */
     struct bytes text;
-    bool abroad; /* the topic is from another cluster */
+    bool remote; /* the topic is from another cluster */
     struct ulid *peers;
     size_t peers_n;
-    uint64_t used;
-    TREE_ENTRY(known) by_text;
+    uint64_t last_used;
+    TREE_ENTRY(cached_topic) by_text;
 };
 
-struct want { /* a pattern in this peer's row */
+struct own_pattern { /* a pattern in this peer's row */
     struct bytes text;
     kith_time until_us; /* KITH_NEVER while it has a subscriber */
 };
 
-static int compare_shared(const struct shared *a, const struct shared *b)
+static int compare_shared(const struct shared_pattern *a, const struct shared_pattern *b)
 {
     return bytes_compare(a->text, b->text);
 }
@@ -45,34 +45,34 @@ static int compare_node(const struct node *a, const struct node *b)
     return ulid_compare(&a->id, &b->id);
 }
 
-static int compare_known(const struct known *a, const struct known *b)
+static int compare_cached(const struct cached_topic *a, const struct cached_topic *b)
 {
-    return a->abroad == b->abroad ? bytes_compare(a->text, b->text) : a->abroad - b->abroad;
+    return a->remote == b->remote ? bytes_compare(a->text, b->text) : a->remote - b->remote;
 }
 
-TREE_DEFINE(shared_tree, shared, by_text, compare_shared)
+TREE_DEFINE(shared_tree, shared_pattern, by_text, compare_shared)
 TREE_DEFINE(node_tree, node, by_id, compare_node)
-TREE_DEFINE(known_tree, known, by_text, compare_known)
+TREE_DEFINE(known_tree, cached_topic, by_text, compare_cached)
 
 struct interest {
     struct core *core;
     struct shared_tree shared;
     struct node_tree nodes;
-    struct known_tree known;
-    size_t known_n;
-    uint64_t uses;
-    struct want *wants; /* sorted by text */
-    size_t wants_n;
+    struct known_tree cache;
+    size_t cache_n;
+    uint64_t lru_clock;
+    struct own_pattern *own; /* sorted by text */
+    size_t own_n;
     kith_time write_at_us, written_us;
     bool written;
 };
 
-static struct bytes keep(struct bytes text)
+static struct bytes copy_text(struct bytes text)
 {
     return bytes_of(mem_copy(text.data, text.len), text.len);
 }
 
-static void drop_text(struct bytes text)
+static void free_text(struct bytes text)
 {
     mem_free((void *)(uintptr_t)text.data);
 }
@@ -87,38 +87,38 @@ struct interest *interest_new(struct core *core)
 
 /* ---- the result cache ---- */
 
-static void forget_topic(struct interest *in, struct known *k)
+static void evict_topic(struct interest *in, struct cached_topic *k)
 {
-    TREE_REMOVE(known_tree, &in->known, k);
-    in->known_n--;
-    drop_text(k->text);
+    TREE_REMOVE(known_tree, &in->cache, k);
+    in->cache_n--;
+    free_text(k->text);
     mem_free(k->peers);
     mem_free(k);
 }
 
-static void forget_topics(struct interest *in)
+static void clear_cache(struct interest *in)
 {
-    struct known *k, *next;
-    TREE_FOREACH_SAFE(k, known_tree, &in->known, next)
-    forget_topic(in, k);
+    struct cached_topic *k, *next;
+    TREE_FOREACH_SAFE(k, known_tree, &in->cache, next)
+    evict_topic(in, k);
 }
 
-static void make_room(struct interest *in)
+static void evict_if_full(struct interest *in)
 {
-    struct known *k, *oldest = NULL;
-    if (in->known_n < INTEREST_TOPICS_MAX)
+    struct cached_topic *k, *oldest = NULL;
+    if (in->cache_n < INTEREST_TOPICS_MAX)
         return;
-    TREE_FOREACH (k, known_tree, &in->known) {
-        if (!oldest || k->used < oldest->used)
+    TREE_FOREACH (k, known_tree, &in->cache) {
+        if (!oldest || k->last_used < oldest->last_used)
             oldest = k;
     }
     assert(oldest);
-    forget_topic(in, oldest);
+    evict_topic(in, oldest);
 }
 
 /* ---- the index ---- */
 
-static size_t place(const struct ulid *ids, size_t n, const struct ulid *id)
+static size_t lower_bound_id(const struct ulid *ids, size_t n, const struct ulid *id)
 {
     size_t low = 0;
     while (low < n) {
@@ -131,38 +131,38 @@ static size_t place(const struct ulid *ids, size_t n, const struct ulid *id)
     return low;
 }
 
-static void shared_add(struct shared *s, const struct ulid *id)
+static void shared_add(struct shared_pattern *s, const struct ulid *id)
 {
-    size_t at = place(s->nodes, s->nodes_n, id);
+    size_t at = lower_bound_id(s->nodes, s->nodes_n, id);
     s->nodes = mem_grow(s->nodes, s->nodes_n + 1, sizeof(*s->nodes));
     memmove(s->nodes + at + 1, s->nodes + at, (s->nodes_n - at) * sizeof(*s->nodes));
     s->nodes[at] = *id;
     s->nodes_n++;
 }
 
-static void shared_remove(struct interest *in, struct shared *s, const struct ulid *id)
+static void shared_remove(struct interest *in, struct shared_pattern *s, const struct ulid *id)
 {
-    size_t at = place(s->nodes, s->nodes_n, id);
+    size_t at = lower_bound_id(s->nodes, s->nodes_n, id);
     s->nodes_n--;
     memmove(s->nodes + at, s->nodes + at + 1, (s->nodes_n - at) * sizeof(*s->nodes));
     if (s->nodes_n > 0)
         return;
     TREE_REMOVE(shared_tree, &in->shared, s);
-    drop_text(s->text);
+    free_text(s->text);
     mem_free(s->nodes);
     mem_free(s);
 }
 
 /* Finds or creates the entry. NULL if the pattern does not parse, as when another version wrote it. */
-static struct shared *shared_get(struct interest *in, struct bytes text)
+static struct shared_pattern *shared_get(struct interest *in, struct bytes text)
 {
-    struct shared search = {.text = text};
-    struct shared *s = TREE_FIND(shared_tree, &in->shared, &search);
+    struct shared_pattern search = {.text = text};
+    struct shared_pattern *s = TREE_FIND(shared_tree, &in->shared, &search);
     struct pattern pattern;
     if (s || pattern_parse(&pattern, text) != 0)
         return s;
     s = mem_alloc(sizeof(*s));
-    s->text = keep(text);
+    s->text = copy_text(text);
     s->pattern = pattern;
     TREE_INSERT(shared_tree, &in->shared, s);
     return s;
@@ -187,7 +187,7 @@ static void node_clear(struct interest *in, struct node *n)
     n->patterns_n = 0;
 }
 
-static bool node_has(const struct node *n, const struct shared *s)
+static bool node_has(const struct node *n, const struct shared_pattern *s)
 {
     for (uint32_t i = 0; i < n->patterns_n; i++) {
         if (n->patterns[i] == s)
@@ -203,7 +203,7 @@ static void node_drop(struct interest *in, struct node *n)
     mem_free(n);
 }
 
-void interest_row(struct interest *in, const struct row *row)
+void interest_apply_row(struct interest *in, const struct row *row)
 {
     struct interest_row value = {0};
     struct arena mem = {0};
@@ -215,7 +215,7 @@ void interest_row(struct interest *in, const struct row *row)
     struct node *n = node_get(in, &id);
     node_clear(in, n);
     for (uint32_t i = 0; i < value.patterns_n; i++) {
-        struct shared *s = shared_get(in, value.patterns[i]);
+        struct shared_pattern *s = shared_get(in, value.patterns[i]);
         if (!s || node_has(n, s))
             continue;
         shared_add(s, &id);
@@ -223,13 +223,13 @@ void interest_row(struct interest *in, const struct row *row)
     }
     if (n->patterns_n == 0)
         node_drop(in, n);
-    forget_topics(in);
+    clear_cache(in);
     arena_deinit(&mem);
 }
 
 void interest_members_changed(struct interest *in)
 {
-    forget_topics(in);
+    clear_cache(in);
 }
 
 void interest_free(struct interest *in)
@@ -237,17 +237,17 @@ void interest_free(struct interest *in)
     struct node *n, *next;
     TREE_FOREACH_SAFE(n, node_tree, &in->nodes, next)
     node_drop(in, n);
-    forget_topics(in);
-    for (size_t i = 0; i < in->wants_n; i++)
-        drop_text(in->wants[i].text);
-    mem_free(in->wants);
+    clear_cache(in);
+    for (size_t i = 0; i < in->own_n; i++)
+        free_text(in->own[i].text);
+    mem_free(in->own);
     mem_free(in);
 }
 
 /* ---- matching ---- */
 
 /* Merges the sorted list `more` into the sorted list *ret of length *n, without duplicates. */
-static void unite(struct ulid **ret, size_t *n, const struct ulid *more, size_t more_n)
+static void merge_sorted_ids(struct ulid **ret, size_t *n, const struct ulid *more, size_t more_n)
 {
     size_t a = 0, b = 0, count = 0;
     if (more_n == 0)
@@ -264,7 +264,7 @@ static void unite(struct ulid **ret, size_t *n, const struct ulid *more, size_t 
     *n = count;
 }
 
-static void keep_live(struct interest *in, struct known *k)
+static void filter_live_peers(struct interest *in, struct cached_topic *k)
 {
     size_t n = 0;
     for (size_t i = 0; i < k->peers_n; i++) {
@@ -274,31 +274,32 @@ static void keep_live(struct interest *in, struct known *k)
     k->peers_n = n;
 }
 
-static struct known *find_out(struct interest *in, struct bytes text, const struct topic *topic)
+static struct cached_topic *match_and_cache(struct interest *in, struct bytes text,
+                                            const struct topic *topic)
 {
-    struct shared *s;
-    make_room(in);
-    struct known *k = mem_alloc(sizeof(*k));
-    k->text = keep(text);
-    k->abroad = topic->cluster.len > 0;
+    struct shared_pattern *s;
+    evict_if_full(in);
+    struct cached_topic *k = mem_alloc(sizeof(*k));
+    k->text = copy_text(text);
+    k->remote = topic->cluster.len > 0;
     TREE_FOREACH (s, shared_tree, &in->shared) {
         if (pattern_match(&s->pattern, topic))
-            unite(&k->peers, &k->peers_n, s->nodes, s->nodes_n);
+            merge_sorted_ids(&k->peers, &k->peers_n, s->nodes, s->nodes_n);
     }
-    keep_live(in, k);
-    TREE_INSERT(known_tree, &in->known, k);
-    in->known_n++;
+    filter_live_peers(in, k);
+    TREE_INSERT(known_tree, &in->cache, k);
+    in->cache_n++;
     return k;
 }
 
 size_t interest_peers(struct interest *in, struct bytes text, const struct topic *topic,
                       const struct ulid **ret)
 {
-    struct known search = {.text = text, .abroad = topic->cluster.len > 0};
-    struct known *k = TREE_FIND(known_tree, &in->known, &search);
+    struct cached_topic search = {.text = text, .remote = topic->cluster.len > 0};
+    struct cached_topic *k = TREE_FIND(known_tree, &in->cache, &search);
     if (!k)
-        k = find_out(in, text, topic);
-    k->used = ++in->uses;
+        k = match_and_cache(in, text, topic);
+    k->last_used = ++in->lru_clock;
     *ret = k->peers;
     return k->peers_n;
 }
@@ -306,92 +307,93 @@ size_t interest_peers(struct interest *in, struct bytes text, const struct topic
 /* ---- this peer's row ---- */
 
 /* The index of the pattern in `own`, or its insertion point. */
-static size_t want_place(const struct interest *in, struct bytes text)
+static size_t own_pattern_index(const struct interest *in, struct bytes text)
 {
     size_t i = 0;
-    while (i < in->wants_n && bytes_compare(in->wants[i].text, text) < 0)
+    while (i < in->own_n && bytes_compare(in->own[i].text, text) < 0)
         i++;
     return i;
 }
 
 /* Returns true if the pattern is new. */
-static bool want_one(struct interest *in, struct bytes text)
+static bool add_own_pattern(struct interest *in, struct bytes text)
 {
-    size_t at = want_place(in, text);
-    if (at < in->wants_n && bytes_equal(in->wants[at].text, text)) {
-        in->wants[at].until_us = KITH_NEVER;
+    size_t at = own_pattern_index(in, text);
+    if (at < in->own_n && bytes_equal(in->own[at].text, text)) {
+        in->own[at].until_us = KITH_NEVER;
         return false;
     }
-    in->wants = mem_grow(in->wants, in->wants_n + 1, sizeof(*in->wants));
-    memmove(in->wants + at + 1, in->wants + at, (in->wants_n - at) * sizeof(*in->wants));
-    in->wants[at] = (struct want){.text = keep(text), .until_us = KITH_NEVER};
-    in->wants_n++;
+    in->own = mem_grow(in->own, in->own_n + 1, sizeof(*in->own));
+    memmove(in->own + at + 1, in->own + at, (in->own_n - at) * sizeof(*in->own));
+    in->own[at] = (struct own_pattern){.text = copy_text(text), .until_us = KITH_NEVER};
+    in->own_n++;
     return true;
 }
 
-static void write_by(struct interest *in, kith_time at_us)
+static void schedule_write(struct interest *in, kith_time at_us)
 {
-    if (in->written && at_us < in->written_us + INTEREST_EVERY)
-        at_us = in->written_us + INTEREST_EVERY;
+    if (in->written && at_us < in->written_us + INTEREST_WRITE_INTERVAL)
+        at_us = in->written_us + INTEREST_WRITE_INTERVAL;
     in->write_at_us = kith_time_min(in->write_at_us, at_us);
 }
 
-void interest_want(struct interest *in, struct turn *t, const struct bytes *patterns, size_t n)
+void interest_set_patterns(struct interest *in, struct turn *t, const struct bytes *patterns,
+                           size_t n)
 {
     bool grows = false;
-    for (size_t i = 0; i < in->wants_n; i++)
-        in->wants[i].until_us = kith_time_min(in->wants[i].until_us, t->now_us + INTEREST_LINGER);
+    for (size_t i = 0; i < in->own_n; i++)
+        in->own[i].until_us = kith_time_min(in->own[i].until_us, t->now_us + INTEREST_LINGER);
     for (size_t i = 0; i < n; i++)
-        grows = want_one(in, patterns[i]) || grows;
+        grows = add_own_pattern(in, patterns[i]) || grows;
     if (grows)
-        write_by(in, t->now_us);
+        schedule_write(in, t->now_us);
     else
-        write_by(in, t->now_us + INTEREST_LINGER);
+        schedule_write(in, t->now_us + INTEREST_LINGER);
 }
 
-static void drop_unwanted(struct interest *in, kith_time now_us)
+static void expire_patterns(struct interest *in, kith_time now_us)
 {
     size_t n = 0;
-    for (size_t i = 0; i < in->wants_n; i++) {
-        if (in->wants[i].until_us > now_us)
-            in->wants[n++] = in->wants[i];
+    for (size_t i = 0; i < in->own_n; i++) {
+        if (in->own[i].until_us > now_us)
+            in->own[n++] = in->own[i];
         else
-            drop_text(in->wants[i].text);
+            free_text(in->own[i].text);
     }
-    in->wants_n = n;
+    in->own_n = n;
 }
 
 /* When the next unused pattern expires. */
-static kith_time next_drop(const struct interest *in)
+static kith_time next_expiry(const struct interest *in)
 {
     kith_time at_us = KITH_NEVER;
-    for (size_t i = 0; i < in->wants_n; i++)
-        at_us = kith_time_min(at_us, in->wants[i].until_us);
+    for (size_t i = 0; i < in->own_n; i++)
+        at_us = kith_time_min(at_us, in->own[i].until_us);
     return at_us;
 }
 
 /* Whether any local pattern may match messages from other clusters (TOPIC@CLUSTER). */
-static bool wants_abroad(const struct interest *in)
+static bool has_remote_pattern(const struct interest *in)
 {
     size_t i = 0;
 
-    while (i < in->wants_n && !memchr(in->wants[i].text.data, '@', in->wants[i].text.len))
+    while (i < in->own_n && !memchr(in->own[i].text.data, '@', in->own[i].text.len))
         i++;
-    return i < in->wants_n;
+    return i < in->own_n;
 }
 
 static void write_row(struct interest *in, struct turn *t)
 {
     struct bytes patterns[INTEREST_PATTERNS_MAX];
-    struct interest_row value = {.patterns = patterns, .patterns_n = (uint32_t)in->wants_n};
+    struct interest_row value = {.patterns = patterns, .patterns_n = (uint32_t)in->own_n};
     struct buf out = {0};
-    if (in->wants_n > INTEREST_PATTERNS_MAX) {
+    if (in->own_n > INTEREST_PATTERNS_MAX) {
         patterns[0] = bytes_str("#");
         patterns[1] = bytes_str("#@*");
-        value.patterns_n = wants_abroad(in) ? 2 : 1;
+        value.patterns_n = has_remote_pattern(in) ? 2 : 1;
     } else {
-        for (size_t i = 0; i < in->wants_n; i++)
-            patterns[i] = in->wants[i].text;
+        for (size_t i = 0; i < in->own_n; i++)
+            patterns[i] = in->own[i].text;
     }
     interest_row_encode(&out, &value);
     struct bytes key = ulid_bytes(&in->core->self);
@@ -409,12 +411,12 @@ void interest_time(struct interest *in, struct turn *t)
 {
     if (t->now_us < in->write_at_us || !in->core->member)
         return;
-    drop_unwanted(in, t->now_us);
+    expire_patterns(in, t->now_us);
     write_row(in, t);
     in->write_at_us = KITH_NEVER;
-    kith_time drop_us = next_drop(in);
+    kith_time drop_us = next_expiry(in);
     if (drop_us != KITH_NEVER)
-        write_by(in, drop_us);
+        schedule_write(in, drop_us);
 }
 
 kith_time interest_deadline(const struct interest *in)

@@ -12,10 +12,10 @@
 #include "core/gossip/common/core.h"
 #include "lib/base/pattern.h"
 
-#define INTEREST_PATTERNS_MAX INTEREST_ROW_PATTERNS_MAX_ITEMS
-#define INTEREST_EVERY        KITH_SEC       /* between writes of this peer's row */
-#define INTEREST_LINGER       (5 * KITH_SEC) /* for a pattern without subscribers */
-#define INTEREST_TOPICS_MAX   128            /* size of the LRU cache of results */
+#define INTEREST_PATTERNS_MAX   INTEREST_ROW_PATTERNS_MAX_ITEMS
+#define INTEREST_WRITE_INTERVAL KITH_SEC       /* between writes of this peer's row */
+#define INTEREST_LINGER         (5 * KITH_SEC) /* for a pattern without subscribers */
+#define INTEREST_TOPICS_MAX     128            /* size of the LRU cache of results */
 
 struct interest;
 
@@ -23,7 +23,7 @@ struct interest *interest_new(struct core *core);
 void interest_free(struct interest *in);
 
 /* Updates the index from a row of the table, which may be a tombstone. */
-void interest_row(struct interest *in, const struct row *row);
+void interest_apply_row(struct interest *in, const struct row *row);
 /* Call it when a member has died, left or returned. */
 void interest_members_changed(struct interest *in);
 
@@ -34,7 +34,8 @@ size_t interest_peers(struct interest *in, struct bytes text, const struct topic
 
 /* Replaces the set of local patterns. Order and duplicates do not matter. More than INTEREST_PATTERNS_MAX are
  * advertised as `#`: this peer then receives all messages, and filters them for its subscribers. */
-void interest_want(struct interest *in, struct turn *t, const struct bytes *patterns, size_t n);
+void interest_set_patterns(struct interest *in, struct turn *t, const struct bytes *patterns,
+                           size_t n);
 
 void interest_time(struct interest *in, struct turn *t);
 kith_time interest_deadline(const struct interest *in);

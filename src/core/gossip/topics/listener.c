@@ -3,8 +3,8 @@
 #include "lib/base/mem.h"
 #include "lib/base/tree.h"
 
-struct letter { /* `message` points into `mem` */
-    struct letter *next;
+struct queued_message { /* `message` points into `mem` */
+    struct queued_message *next;
     struct topic_delivery message;
     size_t bytes;
     struct arena mem;
@@ -19,29 +19,29 @@ struct listener {
     uint32_t patterns_n;
     bool for_bus; /* messages from the message bus are not echoed to this subscriber */
     kith_time until_us, lease_us;
-    struct letter *head, **end;
+    struct queued_message *head, **end;
     uint32_t waiting;
     size_t waiting_bytes;
-    uint64_t sent, taken; /* messages */
-    uint64_t sent_bytes, taken_bytes;
+    uint64_t sent, acked; /* messages */
+    uint64_t sent_bytes, acked_bytes;
     uint32_t sizes[LISTENER_WINDOW]; /* of unacknowledged messages, a ring buffer */
     uint64_t dropped;
     TREE_ENTRY(listener) by_id;
 };
 
-static int compare(const struct listener *a, const struct listener *b)
+static int compare_listeners(const struct listener *a, const struct listener *b)
 {
     int order = ulid_compare(&a->client, &b->client);
     return order != 0 ? order : (a->number > b->number) - (a->number < b->number);
 }
 
-TREE_DEFINE(listener_tree, listener, by_id, compare)
+TREE_DEFINE(listener_tree, listener, by_id, compare_listeners)
 
 struct listeners {
     struct listener_tree tree;
     size_t count;
     uint64_t dropped;
-    kith_time next_end_us;
+    kith_time next_expiry_us;
     bool changed;
     bool pending; /* a queue may have messages that can be sent */
 };
@@ -49,13 +49,13 @@ struct listeners {
 struct listeners *listeners_new(void)
 {
     struct listeners *l = mem_alloc(sizeof(*l));
-    l->next_end_us = KITH_NEVER;
+    l->next_expiry_us = KITH_NEVER;
     return l;
 }
 
-static void drop_letter(struct listener *r)
+static void drop_oldest(struct listener *r)
 {
-    struct letter *first = r->head;
+    struct queued_message *first = r->head;
     r->head = first->next;
     if (!r->head)
         r->end = &r->head;
@@ -72,13 +72,13 @@ static void clear_patterns(struct listener *r)
     r->patterns_n = 0;
 }
 
-static void drop(struct listeners *l, struct listener *r)
+static void remove_listener(struct listeners *l, struct listener *r)
 {
     TREE_REMOVE(listener_tree, &l->tree, r);
     l->count--;
     l->changed = true;
     while (r->head)
-        drop_letter(r);
+        drop_oldest(r);
     clear_patterns(r);
     mem_free(r);
 }
@@ -87,11 +87,12 @@ void listeners_free(struct listeners *l)
 {
     struct listener *r, *next;
     TREE_FOREACH_SAFE(r, listener_tree, &l->tree, next)
-    drop(l, r);
+    remove_listener(l, r);
     mem_free(l);
 }
 
-static struct listener *find(struct listeners *l, const struct ulid *client, uint64_t number)
+static struct listener *find_listener(struct listeners *l, const struct ulid *client,
+                                      uint64_t number)
 {
     struct listener search = {.client = *client, .number = number};
     return TREE_FIND(listener_tree, &l->tree, &search);
@@ -99,11 +100,11 @@ static struct listener *find(struct listeners *l, const struct ulid *client, uin
 
 /* ---- subscribing ---- */
 
-static const char *problem(const struct subscribe *s)
+static const char *validate_patterns(const struct subscribe *s)
 {
     struct pattern p;
     for (uint32_t i = 0; i < s->patterns_n; i++) {
-        const char *why = pattern_problem(pattern_parse(&p, s->patterns[i]));
+        const char *why = pattern_strerror(pattern_parse(&p, s->patterns[i]));
         if (why)
             return why;
     }
@@ -132,9 +133,10 @@ static void set_patterns(struct listeners *l, struct listener *r, const struct s
     l->changed = true;
 }
 
-static struct listener *get(struct listeners *l, const struct ulid *client, uint64_t number)
+static struct listener *find_or_add_listener(struct listeners *l, const struct ulid *client,
+                                             uint64_t number)
 {
-    struct listener *r = find(l, client, number);
+    struct listener *r = find_listener(l, client, number);
     if (r || l->count == LISTENERS_MAX)
         return r;
     r = mem_alloc(sizeof(*r));
@@ -146,7 +148,7 @@ static struct listener *get(struct listeners *l, const struct ulid *client, uint
     return r;
 }
 
-static kith_time granted(uint32_t lease_ms)
+static kith_time clamp_lease(uint32_t lease_ms)
 {
     kith_time us = lease_ms ? lease_ms * KITH_MS : LISTENER_LEASE;
     if (us < LISTENER_LEASE_MIN)
@@ -158,10 +160,10 @@ enum listeners_result listeners_subscribe(struct listeners *l, struct turn *t,
                                           const struct incoming *in, const struct subscribe *s,
                                           uint32_t *ret_lease_ms, const char **ret_why)
 {
-    *ret_why = problem(s);
+    *ret_why = validate_patterns(s);
     if (*ret_why)
         return LISTENERS_BAD_PATTERN;
-    struct listener *r = get(l, &in->envelope->sender, s->subscription);
+    struct listener *r = find_or_add_listener(l, &in->envelope->sender, s->subscription);
     if (!r)
         return LISTENERS_FULL;
     set_patterns(l, r, s);
@@ -169,35 +171,35 @@ enum listeners_result listeners_subscribe(struct listeners *l, struct turn *t,
     r->route = in->route;
     if (r->correlation == 0)
         r->correlation = in->envelope->correlation;
-    r->lease_us = granted(s->lease_ms);
+    r->lease_us = clamp_lease(s->lease_ms);
     r->until_us = t->now_us + r->lease_us;
-    l->next_end_us = kith_time_min(l->next_end_us, r->until_us);
+    l->next_expiry_us = kith_time_min(l->next_expiry_us, r->until_us);
     *ret_lease_ms = (uint32_t)(r->lease_us / KITH_MS);
     return LISTENERS_DONE;
 }
 
 void listeners_unsubscribe(struct listeners *l, const struct ulid *client, uint64_t number)
 {
-    struct listener *r = find(l, client, number);
+    struct listener *r = find_listener(l, client, number);
     if (r)
-        drop(l, r);
+        remove_listener(l, r);
 }
 
-void listeners_taken(struct listeners *l, struct turn *t, const struct ulid *client,
-                     const struct taken *taken)
+void listeners_ack(struct listeners *l, struct turn *t, const struct ulid *client,
+                   const struct taken *taken)
 {
-    struct listener *r = find(l, client, taken->subscription);
+    struct listener *r = find_listener(l, client, taken->subscription);
     if (!r)
         return;
-    while (r->taken < taken->count && r->taken < r->sent)
-        r->taken_bytes += r->sizes[r->taken++ % LISTENER_WINDOW];
+    while (r->acked < taken->count && r->acked < r->sent)
+        r->acked_bytes += r->sizes[r->acked++ % LISTENER_WINDOW];
     r->until_us = t->now_us + r->lease_us; /* an acknowledgement renews the lease */
     l->pending = true;
 }
 
 /* ---- messages ---- */
 
-static bool wants(const struct listener *r, const struct topic *topic)
+static bool matches_topic(const struct listener *r, const struct topic *topic)
 {
     for (uint32_t i = 0; i < r->patterns_n; i++) {
         if (pattern_match(&r->patterns[i], topic))
@@ -206,17 +208,18 @@ static bool wants(const struct listener *r, const struct topic *topic)
     return false;
 }
 
-static void queue(struct listeners *l, struct listener *r, const struct topic_delivery *message)
+static void enqueue_message(struct listeners *l, struct listener *r,
+                            const struct topic_delivery *message)
 {
-    struct letter *letter = mem_alloc(sizeof(*letter));
-    topic_delivery_copy(&letter->mem, &letter->message, message);
-    letter->bytes = message->payload.len + message->topic.len + sizeof(*letter);
-    *r->end = letter;
-    r->end = &letter->next;
+    struct queued_message *entry = mem_alloc(sizeof(*entry));
+    topic_delivery_copy(&entry->mem, &entry->message, message);
+    entry->bytes = message->payload.len + message->topic.len + sizeof(*entry);
+    *r->end = entry;
+    r->end = &entry->next;
     r->waiting++;
-    r->waiting_bytes += letter->bytes;
+    r->waiting_bytes += entry->bytes;
     while (r->waiting > LISTENER_WAITING || r->waiting_bytes > LISTENER_WAITING_BYTES) {
-        drop_letter(r);
+        drop_oldest(r);
         r->dropped++;
         l->dropped++;
     }
@@ -228,8 +231,8 @@ uint32_t listeners_offer(struct listeners *l, const struct topic *topic,
     struct listener *r;
     uint32_t n = 0;
     TREE_FOREACH (r, listener_tree, &l->tree) {
-        if (wants(r, topic) && !(r->for_bus && message->bus)) {
-            queue(l, r, message);
+        if (matches_topic(r, topic) && !(r->for_bus && message->bus)) {
+            enqueue_message(l, r, message);
             n++;
         }
     }
@@ -237,44 +240,44 @@ uint32_t listeners_offer(struct listeners *l, const struct topic *topic,
     return n;
 }
 
-uint32_t listeners_count(const struct listeners *l, const struct topic *topic)
+uint32_t listeners_matching(const struct listeners *l, const struct topic *topic)
 {
     struct listener_tree tree = l->tree;
     struct listener *r;
     uint32_t n = 0;
     TREE_FOREACH (r, listener_tree, &tree)
-        n += wants(r, topic);
+        n += matches_topic(r, topic);
     return n;
 }
 
-static bool window_open(const struct listener *r)
+static bool is_window_open(const struct listener *r)
 {
-    return r->sent - r->taken < LISTENER_WINDOW &&
-           r->sent_bytes - r->taken_bytes < LISTENER_WINDOW_BYTES;
+    return r->sent - r->acked < LISTENER_WINDOW &&
+           r->sent_bytes - r->acked_bytes < LISTENER_WINDOW_BYTES;
 }
 
 /* Sends one delivery frame with as many messages as fit. */
-static void send(struct listener *r, struct turn *t)
+static void send_delivery(struct listener *r, struct turn *t)
 {
     struct topic_delivery messages[LISTENER_FRAME];
     struct delivery delivery = {
         .subscription = r->number, .messages = messages, .dropped = r->dropped};
     struct buf payload = {0};
     size_t bytes = 0;
-    const struct letter *letter = r->head;
-    while (letter && delivery.messages_n < LISTENER_FRAME && bytes < LISTENER_FRAME_BYTES &&
-           window_open(r)) {
-        messages[delivery.messages_n++] = letter->message;
-        bytes += letter->bytes;
-        r->sizes[r->sent++ % LISTENER_WINDOW] = (uint32_t)letter->bytes;
-        r->sent_bytes += letter->bytes;
-        letter = letter->next;
+    const struct queued_message *entry = r->head;
+    while (entry && delivery.messages_n < LISTENER_FRAME && bytes < LISTENER_FRAME_BYTES &&
+           is_window_open(r)) {
+        messages[delivery.messages_n++] = entry->message;
+        bytes += entry->bytes;
+        r->sizes[r->sent++ % LISTENER_WINDOW] = (uint32_t)entry->bytes;
+        r->sent_bytes += entry->bytes;
+        entry = entry->next;
     }
     delivery_encode(&payload, &delivery);
     post_reply(t->post, t->out, r->route, WIRE_DELIVERY, buf_bytes(&payload), r->correlation);
     buf_deinit(&payload);
     for (uint32_t i = 0; i < delivery.messages_n; i++)
-        drop_letter(r);
+        drop_oldest(r);
 }
 
 void listeners_flush(struct listeners *l, struct turn *t)
@@ -284,8 +287,8 @@ void listeners_flush(struct listeners *l, struct turn *t)
         return;
     l->pending = false;
     TREE_FOREACH (r, listener_tree, &l->tree) {
-        while (r->head && window_open(r))
-            send(r, t);
+        while (r->head && is_window_open(r))
+            send_delivery(r, t);
     }
 }
 
@@ -312,7 +315,7 @@ bool listeners_changed(struct listeners *l)
     return changed;
 }
 
-size_t listeners_number(const struct listeners *l)
+size_t listeners_total(const struct listeners *l)
 {
     return l->count;
 }
@@ -325,19 +328,19 @@ uint64_t listeners_dropped(const struct listeners *l)
 void listeners_time(struct listeners *l, struct turn *t)
 {
     struct listener *r, *next;
-    if (t->now_us < l->next_end_us)
+    if (t->now_us < l->next_expiry_us)
         return;
-    l->next_end_us = KITH_NEVER;
+    l->next_expiry_us = KITH_NEVER;
     TREE_FOREACH_SAFE(r, listener_tree, &l->tree, next)
     {
         if (r->until_us <= t->now_us)
-            drop(l, r);
+            remove_listener(l, r);
         else
-            l->next_end_us = kith_time_min(l->next_end_us, r->until_us);
+            l->next_expiry_us = kith_time_min(l->next_expiry_us, r->until_us);
     }
 }
 
 kith_time listeners_deadline(const struct listeners *l)
 {
-    return l->next_end_us;
+    return l->next_expiry_us;
 }

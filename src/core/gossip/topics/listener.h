@@ -37,8 +37,8 @@ enum listeners_result listeners_subscribe(struct listeners *l, struct turn *t,
                                           uint32_t *ret_lease_ms, const char **ret_why);
 void listeners_unsubscribe(struct listeners *l, const struct ulid *client, uint64_t number);
 /* Applies a client's cumulative acknowledgement (message `taken`), which advances the window. */
-void listeners_taken(struct listeners *l, struct turn *t, const struct ulid *client,
-                     const struct taken *taken);
+void listeners_ack(struct listeners *l, struct turn *t, const struct ulid *client,
+                   const struct taken *taken);
 
 /* Handles subscribe, taken and unsubscribe (listener_requests.c). Returns false for other message kinds. */
 bool listeners_request(struct listeners *l, struct turn *t, const struct incoming *in);
@@ -47,7 +47,7 @@ bool listeners_request(struct listeners *l, struct turn *t, const struct incomin
 uint32_t listeners_offer(struct listeners *l, const struct topic *topic,
                          const struct topic_delivery *message);
 /* The number of subscriptions that match the topic. */
-uint32_t listeners_count(const struct listeners *l, const struct topic *topic);
+uint32_t listeners_matching(const struct listeners *l, const struct topic *topic);
 /* Sends queued messages as far as the windows allow. Call it at the end of each step. */
 void listeners_flush(struct listeners *l, struct turn *t);
 
@@ -55,7 +55,7 @@ void listeners_flush(struct listeners *l, struct turn *t);
 size_t listeners_patterns(const struct listeners *l, struct arena *mem, const struct bytes **ret);
 /* Whether the patterns have changed since the last call. */
 bool listeners_changed(struct listeners *l);
-size_t listeners_number(const struct listeners *l);
+size_t listeners_total(const struct listeners *l);
 uint64_t listeners_dropped(const struct listeners *l); /* messages, since start */
 
 void listeners_time(struct listeners *l, struct turn *t); /* expires leases */

@@ -6,10 +6,10 @@ static void bad_request(struct turn *t, const struct incoming *in, const struct 
     turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err->field, err->why);
 }
 
-static void subscribe_asked(struct listeners *l, struct turn *t, const struct incoming *in)
+static void handle_subscribe(struct listeners *l, struct turn *t, const struct incoming *in)
 {
     struct subscribe subscribe;
-    struct subscribed answer;
+    struct subscribed response;
     struct arena mem = {0};
     struct buf payload = {0};
     struct wire_error err;
@@ -19,7 +19,7 @@ static void subscribe_asked(struct listeners *l, struct turn *t, const struct in
         arena_deinit(&mem);
         return;
     }
-    switch (listeners_subscribe(l, t, in, &subscribe, &answer.lease_ms, &why)) {
+    switch (listeners_subscribe(l, t, in, &subscribe, &response.lease_ms, &why)) {
     case LISTENERS_BAD_PATTERN:
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "invalid pattern: %s", why);
         break;
@@ -27,9 +27,9 @@ static void subscribe_asked(struct listeners *l, struct turn *t, const struct in
         turn_fail(t, in, FAIL_CODE_BUSY, "this host already has %d subscriptions", LISTENERS_MAX);
         break;
     case LISTENERS_DONE:
-        answer.subscription = subscribe.subscription;
-        answer.for_bus = subscribe.for_bus;
-        subscribed_encode(&payload, &answer);
+        response.subscription = subscribe.subscription;
+        response.for_bus = subscribe.for_bus;
+        subscribed_encode(&payload, &response);
         turn_reply(t, in, WIRE_SUBSCRIBED, buf_bytes(&payload), /* wait= */ 0);
         break;
     }
@@ -37,17 +37,17 @@ static void subscribe_asked(struct listeners *l, struct turn *t, const struct in
     arena_deinit(&mem);
 }
 
-static void taken_told(struct listeners *l, struct turn *t, const struct incoming *in)
+static void handle_ack(struct listeners *l, struct turn *t, const struct incoming *in)
 {
     struct taken taken;
     struct wire_error err;
     if (taken_decode(&taken, in->payload, /* mem= */ NULL, &err) != 0)
         bad_request(t, in, &err);
     else
-        listeners_taken(l, t, &in->envelope->sender, &taken);
+        listeners_ack(l, t, &in->envelope->sender, &taken);
 }
 
-static void unsubscribe_told(struct listeners *l, struct turn *t, const struct incoming *in)
+static void handle_unsubscribe(struct listeners *l, struct turn *t, const struct incoming *in)
 {
     struct unsubscribe unsubscribe;
     struct wire_error err;
@@ -61,13 +61,13 @@ bool listeners_request(struct listeners *l, struct turn *t, const struct incomin
 {
     switch (in->envelope->kind) {
     case WIRE_SUBSCRIBE:
-        subscribe_asked(l, t, in);
+        handle_subscribe(l, t, in);
         return true;
     case WIRE_TAKEN:
-        taken_told(l, t, in);
+        handle_ack(l, t, in);
         return true;
     case WIRE_UNSUBSCRIBE:
-        unsubscribe_told(l, t, in);
+        handle_unsubscribe(l, t, in);
         return true;
     default:
         return false;

@@ -8,17 +8,17 @@ struct slot {
     TREE_ENTRY(slot) by_name;
 };
 
-static int compare(const struct slot *a, const struct slot *b)
+static int compare_slots(const struct slot *a, const struct slot *b)
 {
     return bytes_compare(a->topic.name, b->topic.name);
 }
 
-TREE_DEFINE(slot_tree, slot, by_name, compare)
+TREE_DEFINE(slot_tree, slot, by_name, compare_slots)
 
 struct meter {
     struct slot_tree slots;
     uint32_t slots_n;
-    struct meter_topic rest;
+    struct meter_topic overflow;
 };
 
 struct meter *meter_new(void)
@@ -45,7 +45,7 @@ struct meter_topic *meter_get(struct meter *m, struct bytes topic)
     if (s)
         return &s->topic;
     if (m->slots_n == METER_TOPICS || topic.len == 0)
-        return &m->rest;
+        return &m->overflow;
     s = mem_alloc(sizeof(*s));
     s->topic.name = bytes_of(mem_copy(topic.data, topic.len), topic.len);
     TREE_INSERT(slot_tree, &m->slots, s);
@@ -53,7 +53,7 @@ struct meter_topic *meter_get(struct meter *m, struct bytes topic)
     return &s->topic;
 }
 
-void meter_latency(struct meter_topic *t, int64_t latency_us)
+void meter_add_latency(struct meter_topic *t, int64_t latency_us)
 {
     uint64_t us = latency_us > 0 ? (uint64_t)latency_us : 0;
     histogram_add(&t->latency, latency_us);
@@ -68,7 +68,7 @@ static uint64_t quantile_us(const struct meter_topic *t, uint32_t permille)
     return us < t->max_us ? us : t->max_us;
 }
 
-static struct topic_info read_one(const struct meter_topic *t)
+static struct topic_info to_topic_info(const struct meter_topic *t)
 {
     return (struct topic_info){
         .topic = t->name,
@@ -89,9 +89,10 @@ uint32_t meter_read(const struct meter *m, struct arena *mem, const struct topic
     struct slot *s;
     uint32_t n = 0;
     TREE_FOREACH (s, slot_tree, &tree)
-        infos[n++] = read_one(&s->topic);
-    if (m->rest.published + m->rest.dropped + m->rest.received + m->rest.delivered > 0)
-        infos[n++] = read_one(&m->rest);
+        infos[n++] = to_topic_info(&s->topic);
+    if (m->overflow.published + m->overflow.dropped + m->overflow.received + m->overflow.delivered >
+        0)
+        infos[n++] = to_topic_info(&m->overflow);
     *ret = infos;
     return n;
 }

@@ -25,7 +25,7 @@ void meter_free(struct meter *m);
 
 /* Returns a topic's counters, never NULL. The meter owns them. */
 struct meter_topic *meter_get(struct meter *m, struct bytes topic);
-void meter_latency(struct meter_topic *t, int64_t latency_us); /* negative values count as 0 */
+void meter_add_latency(struct meter_topic *t, int64_t latency_us); /* negative values count as 0 */
 
 /* Lists all topics, with the overflow entry last. The array is allocated in `mem`. */
 uint32_t meter_read(const struct meter *m, struct arena *mem, const struct topic_info **ret);

@@ -10,7 +10,7 @@ struct origin {
     uint64_t newest;                 /* sequence number; the window ends here */
     uint64_t bits[SEEN_WINDOW / 64]; /* bitmap, indexed by seq % SEEN_WINDOW */
     struct token_bucket budget;
-    uint64_t used;
+    uint64_t last_used;
     TREE_ENTRY(origin) by_id;
     TREE_ENTRY(origin) by_use;
 };
@@ -22,7 +22,7 @@ static int compare_id(const struct origin *a, const struct origin *b)
 
 static int compare_use(const struct origin *a, const struct origin *b)
 {
-    return (a->used > b->used) - (a->used < b->used);
+    return (a->last_used > b->last_used) - (a->last_used < b->last_used);
 }
 
 TREE_DEFINE(origin_tree, origin, by_id, compare_id)
@@ -40,7 +40,7 @@ struct seen *seen_new(void)
     return mem_alloc(sizeof(struct seen));
 }
 
-static void drop(struct seen *s, struct origin *o)
+static void remove_origin(struct seen *s, struct origin *o)
 {
     TREE_REMOVE(origin_tree, &s->origins, o);
     TREE_REMOVE(use_tree, &s->uses, o);
@@ -52,11 +52,11 @@ void seen_free(struct seen *s)
 {
     struct origin *o, *next;
     TREE_FOREACH_SAFE(o, origin_tree, &s->origins, next)
-    drop(s, o);
+    remove_origin(s, o);
     mem_free(s);
 }
 
-static struct origin *get(struct seen *s, const struct ulid *id)
+static struct origin *touch_origin(struct seen *s, const struct ulid *id)
 {
     struct origin search = {.id = *id};
     struct origin *o = TREE_FIND(origin_tree, &s->origins, &search);
@@ -64,13 +64,13 @@ static struct origin *get(struct seen *s, const struct ulid *id)
         TREE_REMOVE(use_tree, &s->uses, o);
     } else {
         if (s->count == SEEN_ORIGINS)
-            drop(s, TREE_FIRST(use_tree, &s->uses));
+            remove_origin(s, TREE_FIRST(use_tree, &s->uses));
         o = mem_alloc(sizeof(*o));
         o->id = *id;
         TREE_INSERT(origin_tree, &s->origins, o);
         s->count++;
     }
-    o->used = ++s->clock;
+    o->last_used = ++s->clock;
     TREE_INSERT(use_tree, &s->uses, o);
     return o;
 }
@@ -86,7 +86,7 @@ static uint64_t bit_of(uint64_t seq)
 }
 
 /* Moves the window's end to seq, and marks the skipped numbers as unseen. */
-static void advance(struct origin *o, uint64_t seq)
+static void advance_window(struct origin *o, uint64_t seq)
 {
     if (seq - o->newest >= SEEN_WINDOW) {
         memset(o->bits, 0, sizeof(o->bits));
@@ -98,10 +98,10 @@ static void advance(struct origin *o, uint64_t seq)
     *word_of(o, seq) |= bit_of(seq);
 }
 
-static bool is_new(struct origin *o, uint64_t seq)
+static bool mark_if_new(struct origin *o, uint64_t seq)
 {
     if (seq > o->newest) {
-        advance(o, seq);
+        advance_window(o, seq);
         return true;
     }
     if (o->newest - seq >= SEEN_WINDOW || *word_of(o, seq) & bit_of(seq))
@@ -110,10 +110,10 @@ static bool is_new(struct origin *o, uint64_t seq)
     return true;
 }
 
-enum seen_result seen_take(struct seen *s, const struct ulid *origin, const struct ulid *boot,
-                           uint64_t seq, struct token_rate per_origin, kith_time now_us)
+enum seen_result seen_record(struct seen *s, const struct ulid *origin, const struct ulid *boot,
+                             uint64_t seq, struct token_rate per_origin, kith_time now_us)
 {
-    struct origin *o = get(s, origin);
+    struct origin *o = touch_origin(s, origin);
     int order = ulid_compare(boot, &o->boot);
     if (order < 0)
         return SEEN_STALE;
@@ -122,8 +122,8 @@ enum seen_result seen_take(struct seen *s, const struct ulid *origin, const stru
         o->newest = 0;
         memset(o->bits, 0, sizeof(o->bits));
     }
-    if (!is_new(o, seq))
-        return SEEN_AGAIN;
+    if (!mark_if_new(o, seq))
+        return SEEN_DUPLICATE;
     return token_bucket_take(&o->budget, per_origin, now_us, 1, /* reserve_permille= */ 0)
                ? SEEN_NEW
                : SEEN_TOO_MANY;

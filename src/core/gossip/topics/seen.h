@@ -19,10 +19,10 @@ struct seen;
 struct seen *seen_new(void);
 void seen_free(struct seen *s);
 
-enum seen_result { SEEN_NEW, SEEN_AGAIN, SEEN_STALE, SEEN_TOO_MANY };
+enum seen_result { SEEN_NEW, SEEN_DUPLICATE, SEEN_STALE, SEEN_TOO_MANY };
 
 /* Marks the message as seen. SEEN_TOO_MANY: the origin has exceeded the rate `per_origin`. */
-enum seen_result seen_take(struct seen *s, const struct ulid *origin, const struct ulid *boot,
-                           uint64_t seq, struct token_rate per_origin, kith_time now_us);
+enum seen_result seen_record(struct seen *s, const struct ulid *origin, const struct ulid *boot,
+                             uint64_t seq, struct token_rate per_origin, kith_time now_us);
 
 #endif

@@ -5,7 +5,7 @@ static const struct token_rate origin_messages = {STORM_ORIGIN_MESSAGES,
 static const struct token_rate origin_bytes = {STORM_ORIGIN_BYTES, STORM_ORIGIN_BYTES / 2};
 static const struct token_rate lane_half = {STORM_LANE_BYTES / 2, STORM_LANE_BYTES / 4};
 
-const struct token_rate storm_others = {STORM_ORIGIN_MESSAGES * 3 / 2, STORM_ORIGIN_MESSAGES};
+const struct token_rate storm_receive_rate = {STORM_ORIGIN_MESSAGES * 3 / 2, STORM_ORIGIN_MESSAGES};
 
 uint32_t storm_cost(struct bytes topic, struct bytes payload)
 {
@@ -13,9 +13,9 @@ uint32_t storm_cost(struct bytes topic, struct bytes payload)
 }
 
 /* Charges the share's own bucket, or else the other share's bucket while that stays half full. */
-static bool take_lane(struct storm *s, kith_time now_us, enum storm_share share, uint32_t cost)
+static bool charge_lane(struct storm *s, kith_time now_us, enum storm_share share, uint32_t cost)
 {
-    enum storm_share other = share == STORM_OWN ? STORM_OTHERS : STORM_OWN;
+    enum storm_share other = share == STORM_OWN ? STORM_FORWARDED : STORM_OWN;
     return token_bucket_take(&s->lane[share], lane_half, now_us, cost, /* reserve_permille= */ 0) ||
            token_bucket_take(&s->lane[other], lane_half, now_us, cost, /* reserve_permille= */ 500);
 }
@@ -40,14 +40,14 @@ bool storm_publish(struct storm *s, kith_time now_us, enum topic_priority priori
     if (!token_bucket_has(&s->messages, origin_messages, now_us, 1, reserve) ||
         !token_bucket_has(&s->bytes, origin_bytes, now_us, cost, reserve))
         return false;
-    if (copies > 0 && !take_lane(s, now_us, STORM_OWN, cost * (uint32_t)copies))
+    if (copies > 0 && !charge_lane(s, now_us, STORM_OWN, cost * (uint32_t)copies))
         return false;
     token_bucket_take(&s->messages, origin_messages, now_us, 1, reserve);
     token_bucket_take(&s->bytes, origin_bytes, now_us, cost, reserve);
     return true;
 }
 
-bool storm_pass_on(struct storm *s, kith_time now_us, uint32_t cost, size_t copies)
+bool storm_forward(struct storm *s, kith_time now_us, uint32_t cost, size_t copies)
 {
-    return copies == 0 || take_lane(s, now_us, STORM_OTHERS, cost * (uint32_t)copies);
+    return copies == 0 || charge_lane(s, now_us, STORM_FORWARDED, cost * (uint32_t)copies);
 }

@@ -20,7 +20,7 @@
 /* The cost of a message beyond its topic and payload: ids, and its part of an envelope. */
 #define STORM_OVERHEAD_BYTES 128u
 
-enum storm_share { STORM_OWN, STORM_OTHERS, STORM_SHARES };
+enum storm_share { STORM_OWN, STORM_FORWARDED, STORM_SHARES };
 
 struct storm { /* all buckets are full when zeroed */
     struct token_bucket messages, bytes, lane[STORM_SHARES];
@@ -28,7 +28,7 @@ struct storm { /* all buckets are full when zeroed */
 
 /* The rate that a receiver accepts from each origin. It is higher than the origin's own limit, because the two
  * buckets are not synchronized. */
-extern const struct token_rate storm_others;
+extern const struct token_rate storm_receive_rate;
 
 /* The bytes charged for one copy of a message. */
 uint32_t storm_cost(struct bytes topic, struct bytes payload);
@@ -38,6 +38,6 @@ uint32_t storm_cost(struct bytes topic, struct bytes payload);
 bool storm_publish(struct storm *s, kith_time now_us, enum topic_priority priority, uint32_t cost,
                    size_t copies);
 /* Likewise for a forwarded message, which counts only against the lane's limit. */
-bool storm_pass_on(struct storm *s, kith_time now_us, uint32_t cost, size_t copies);
+bool storm_forward(struct storm *s, kith_time now_us, uint32_t cost, size_t copies);
 
 #endif

@@ -6,68 +6,68 @@
 #include <string.h>
 #include <zstd.h>
 
-struct part {
+struct queued_item {
     size_t from, len; /* the message's position in `bytes` */
     uint8_t hops;
     bool tree;
     struct ulid before;
 };
 
-struct topic_batching {
+struct peer_queue {
     struct ulid to;
-    struct part parts[TOPIC_BATCHING_ITEMS];
+    struct queued_item parts[TOPIC_BATCHING_ITEMS];
     uint32_t parts_n;
     struct buf bytes;
     kith_time due_us;  /* KITH_NEVER: empty */
     kith_time sent_us; /* time of the last frame */
     kith_time lane_us; /* time of the last frame on the dedicated connection */
-    TREE_ENTRY(topic_batching) by_to;
+    TREE_ENTRY(peer_queue) by_to;
 };
 
-static int compare(const struct topic_batching *a, const struct topic_batching *b)
+static int compare_queues(const struct peer_queue *a, const struct peer_queue *b)
 {
     return ulid_compare(&a->to, &b->to);
 }
 
-TREE_DEFINE(topic_batching_tree, topic_batching, by_to, compare)
+TREE_DEFINE(topic_batching_tree, peer_queue, by_to, compare_queues)
 
-struct replication {
+struct topic_batcher {
     topic_batching_send *send;
     void *send_arg;
     struct topic_batching_tree tree;
     kith_time due_us; /* the earliest of all queues */
-    kith_time tidy_us;
+    kith_time prune_us;
     struct topic_batching_counts counts;
 };
 
-struct replication *replication_new(topic_batching_send *send, void *arg)
+struct topic_batcher *topic_batching_new(topic_batching_send *send, void *arg)
 {
-    struct replication *p = mem_alloc(sizeof(*p));
+    struct topic_batcher *p = mem_alloc(sizeof(*p));
     p->send = send;
     p->send_arg = arg;
     p->due_us = KITH_NEVER;
     return p;
 }
 
-static void drop(struct replication *p, struct topic_batching *q)
+static void free_queue(struct topic_batcher *p, struct peer_queue *q)
 {
     TREE_REMOVE(topic_batching_tree, &p->tree, q);
     buf_deinit(&q->bytes);
     mem_free(q);
 }
 
-void replication_free(struct replication *p)
+void topic_batching_free(struct topic_batcher *p)
 {
-    struct topic_batching *q, *next;
+    struct peer_queue *q, *next;
     TREE_FOREACH_SAFE(q, topic_batching_tree, &p->tree, next)
-    drop(p, q);
+    free_queue(p, q);
     mem_free(p);
 }
 
-static struct topic_batching *get(struct replication *p, const struct ulid *to)
+static struct peer_queue *find_or_add_queue(struct topic_batcher *p, const struct ulid *to)
 {
-    struct topic_batching search = {.to = *to};
-    struct topic_batching *q = TREE_FIND(topic_batching_tree, &p->tree, &search);
+    struct peer_queue search = {.to = *to};
+    struct peer_queue *q = TREE_FIND(topic_batching_tree, &p->tree, &search);
     if (q)
         return q;
     q = mem_alloc(sizeof(*q));
@@ -81,11 +81,11 @@ static struct topic_batching *get(struct replication *p, const struct ulid *to)
 
 /* ---- sending ---- */
 
-static void encode(const struct topic_batching *q, struct buf *ret)
+static void encode_batch(const struct peer_queue *q, struct buf *ret)
 {
     struct topic_item items[TOPIC_BATCHING_ITEMS];
     for (uint32_t i = 0; i < q->parts_n; i++) {
-        const struct part *part = &q->parts[i];
+        const struct queued_item *part = &q->parts[i];
         items[i] = (struct topic_item){.message = bytes_of(q->bytes.data + part->from, part->len),
                                        .hops = part->hops,
                                        .before = part->before,
@@ -95,14 +95,14 @@ static void encode(const struct topic_batching *q, struct buf *ret)
 }
 
 /* Compresses the payload in place, if that saves enough. */
-static void pack(struct replication *p, struct buf *payload)
+static void compress_batch(struct topic_batcher *p, struct buf *payload)
 {
     size_t len = payload->len;
-    if (len < TOPIC_BATCHING_PACK_FROM)
+    if (len < TOPIC_BATCHING_ZSTD_MIN)
         return;
-    size_t room = ZSTD_compressBound(len);
-    uint8_t *packed = mem_alloc(room);
-    size_t n = ZSTD_compress(packed, room, payload->data, len, TOPIC_BATCHING_LEVEL);
+    size_t capacity = ZSTD_compressBound(len);
+    uint8_t *packed = mem_alloc(capacity);
+    size_t n = ZSTD_compress(packed, capacity, payload->data, len, TOPIC_BATCHING_LEVEL);
     if (!ZSTD_isError(n) && n + n / 8 < len) {
         struct topic_batch batch = {.packed = bytes_of(packed, n), .unpacked_bytes = (uint32_t)len};
         buf_reset(payload);
@@ -113,12 +113,12 @@ static void pack(struct replication *p, struct buf *payload)
     mem_free(packed);
 }
 
-static void send(struct replication *p, struct turn *t, struct topic_batching *q)
+static void send_batch(struct topic_batcher *p, struct turn *t, struct peer_queue *q)
 {
     struct buf payload = {0};
     bool warm = t->now_us - q->lane_us < TOPIC_BATCHING_WARM;
-    encode(q, &payload);
-    pack(p, &payload);
+    encode_batch(q, &payload);
+    compress_batch(p, &payload);
     if (p->send(p->send_arg, t, &q->to, buf_bytes(&payload), warm))
         q->lane_us = t->now_us;
     p->counts.frames++;
@@ -131,24 +131,24 @@ static void send(struct replication *p, struct turn *t, struct topic_batching *q
     q->sent_us = t->now_us;
 }
 
-static bool full(const struct topic_batching *q)
+static bool is_batch_full(const struct peer_queue *q)
 {
     return q->parts_n == TOPIC_BATCHING_ITEMS || q->bytes.len >= TOPIC_BATCHING_BYTES;
 }
 
-void replication_add(struct replication *p, struct turn *t, const struct ulid *to,
-                     const struct topic_item *item, bool urgent)
+void topic_batching_add(struct topic_batcher *p, struct turn *t, const struct ulid *to,
+                        const struct topic_item *item, bool urgent)
 {
-    struct topic_batching *q = get(p, to);
-    struct part *part = &q->parts[q->parts_n++];
-    *part = (struct part){.from = q->bytes.len,
-                          .len = item->message.len,
-                          .hops = item->hops,
-                          .before = item->before,
-                          .tree = item->tree};
+    struct peer_queue *q = find_or_add_queue(p, to);
+    struct queued_item *part = &q->parts[q->parts_n++];
+    *part = (struct queued_item){.from = q->bytes.len,
+                                 .len = item->message.len,
+                                 .hops = item->hops,
+                                 .before = item->before,
+                                 .tree = item->tree};
     buf_append(&q->bytes, item->message.data, item->message.len);
-    if (full(q)) {
-        send(p, t, q);
+    if (is_batch_full(q)) {
+        send_batch(p, t, q);
         return;
     }
     kith_time due_us = urgent ? t->now_us : q->sent_us + TOPIC_BATCHING_GAP;
@@ -156,54 +156,54 @@ void replication_add(struct replication *p, struct turn *t, const struct ulid *t
     p->due_us = kith_time_min(p->due_us, q->due_us);
 }
 
-static void tidy(struct replication *p, kith_time now_us)
+static void prune_idle_queues(struct topic_batcher *p, kith_time now_us)
 {
-    struct topic_batching *q, *next;
-    if (now_us < p->tidy_us)
+    struct peer_queue *q, *next;
+    if (now_us < p->prune_us)
         return;
-    p->tidy_us = now_us + TOPIC_BATCHING_WARM;
+    p->prune_us = now_us + TOPIC_BATCHING_WARM;
     TREE_FOREACH_SAFE(q, topic_batching_tree, &p->tree, next)
     {
         if (q->parts_n == 0 && now_us - q->sent_us > TOPIC_BATCHING_WARM)
-            drop(p, q);
+            free_queue(p, q);
     }
 }
 
-void replication_flush(struct replication *p, struct turn *t)
+void topic_batching_flush(struct topic_batcher *p, struct turn *t)
 {
-    struct topic_batching *q;
+    struct peer_queue *q;
     if (t->now_us < p->due_us)
         return;
     p->due_us = KITH_NEVER;
     TREE_FOREACH (q, topic_batching_tree, &p->tree) {
         if (q->due_us <= t->now_us)
-            send(p, t, q);
+            send_batch(p, t, q);
         p->due_us = kith_time_min(p->due_us, q->due_us);
     }
-    tidy(p, t->now_us);
+    prune_idle_queues(p, t->now_us);
 }
 
-kith_time replication_deadline(const struct replication *p)
+kith_time topic_batching_deadline(const struct topic_batcher *p)
 {
     return p->due_us;
 }
 
-const struct topic_batching_counts *replication_counts(const struct replication *p)
+const struct topic_batching_counts *topic_batching_get_counts(const struct topic_batcher *p)
 {
     return &p->counts;
 }
 
 /* ---- receiving ---- */
 
-static int bad(struct topic_batch *ret, struct wire_error *err, const char *why)
+static int reject_batch(struct topic_batch *ret, struct wire_error *err, const char *why)
 {
     *ret = (struct topic_batch){0};
     *err = (struct wire_error){"topic_batch.packed", why};
     return WIRE_BAD;
 }
 
-int topic_batching_open(struct topic_batch *ret, struct bytes payload, struct arena *mem,
-                        struct wire_error *err)
+int topic_batching_decode(struct topic_batch *ret, struct bytes payload, struct arena *mem,
+                          struct wire_error *err)
 {
     if (topic_batch_decode(ret, payload, mem, err) != 0)
         return WIRE_BAD;
@@ -211,11 +211,11 @@ int topic_batching_open(struct topic_batch *ret, struct bytes payload, struct ar
         return 0;
     size_t len = ret->unpacked_bytes;
     if (ret->items_n > 0 || len == 0)
-        return bad(ret, err, "either items or packed");
+        return reject_batch(ret, err, "either items or packed");
     uint8_t *plain = arena_alloc(mem, len);
     if (ZSTD_decompress(plain, len, ret->packed.data, ret->packed.len) != len)
-        return bad(ret, err, "does not match its declared size");
+        return reject_batch(ret, err, "does not match its declared size");
     if (topic_batch_decode(ret, bytes_of(plain, len), mem, err) != 0)
         return WIRE_BAD;
-    return ret->packed.len > 0 ? bad(ret, err, "packed twice") : 0;
+    return ret->packed.len > 0 ? reject_batch(ret, err, "packed twice") : 0;
 }

@@ -14,13 +14,13 @@
 #define TOPIC_BATCHING_ITEMS 256
 #define TOPIC_BATCHING_BYTES                                                                       \
     65536 /* A batch is sent once its items reach this size. Twice this size still fits into a topic_batch. */
-#define TOPIC_BATCHING_PACK_FROM 1024
-#define TOPIC_BATCHING_LEVEL     1 /* zstd level, chosen for speed */
+#define TOPIC_BATCHING_ZSTD_MIN 1024
+#define TOPIC_BATCHING_LEVEL    1 /* zstd level, chosen for speed */
 /* A connection used within this time is still open, because the transport's idle timeout is longer. The queue of a
  * destination that is idle for longer is freed. */
 #define TOPIC_BATCHING_WARM (15 * KITH_SEC)
 
-struct replication;
+struct topic_batcher;
 
 struct topic_batching_counts {
     uint64_t frames, messages, bytes; /* sent; payload bytes after compression */
@@ -32,21 +32,21 @@ struct topic_batching_counts {
 typedef bool topic_batching_send(void *arg, struct turn *t, const struct ulid *to,
                                  struct bytes batch, bool warm);
 
-struct replication *replication_new(topic_batching_send *send, void *arg);
-void replication_free(struct replication *p);
+struct topic_batcher *topic_batching_new(topic_batching_send *send, void *arg);
+void topic_batching_free(struct topic_batcher *p);
 
 /* Queues a copy of the item. An `urgent` item is sent by the next flush, regardless of the gap. A full batch is sent
  * immediately. */
-void replication_add(struct replication *p, struct turn *t, const struct ulid *to,
-                     const struct topic_item *item, bool urgent);
+void topic_batching_add(struct topic_batcher *p, struct turn *t, const struct ulid *to,
+                        const struct topic_item *item, bool urgent);
 
 /* Sends the batches that are due. Call it at the end of each step, and at the deadline. */
-void replication_flush(struct replication *p, struct turn *t);
-kith_time replication_deadline(const struct replication *p);
-const struct topic_batching_counts *replication_counts(const struct replication *p);
+void topic_batching_flush(struct topic_batcher *p, struct turn *t);
+kith_time topic_batching_deadline(const struct topic_batcher *p);
+const struct topic_batching_counts *topic_batching_get_counts(const struct topic_batcher *p);
 
 /* Decodes a topic_batch into `mem`, and decompresses it if necessary. Returns 0, or WIRE_BAD with *err set. */
-int topic_batching_open(struct topic_batch *ret, struct bytes payload, struct arena *mem,
-                        struct wire_error *err);
+int topic_batching_decode(struct topic_batch *ret, struct bytes payload, struct arena *mem,
+                          struct wire_error *err);
 
 #endif

@@ -9,7 +9,7 @@
 static const struct token_rate express_rate = {TOPIC_ROUTING_EXPRESS_BYTES,
                                                TOPIC_ROUTING_EXPRESS_BYTES};
 /* The zero id is the destination for all subscribers of this peer's PUB. */
-static const struct ulid everybody;
+static const struct ulid all_peers;
 
 struct topic_routing {
     struct core *core;
@@ -17,7 +17,7 @@ struct topic_routing {
     struct interest *interest;
     topic_routing_suspect *suspect;
     void *suspect_arg;
-    struct replication *parcels;
+    struct topic_batcher *batcher;
     struct token_bucket express;
     kith_time settled_us; /* all peers are subscribed to all PUBs by this time */
     struct topic_routing_counts counts;
@@ -25,8 +25,8 @@ struct topic_routing {
 
 /* ---- connections ---- */
 
-static bool by_express(struct topic_routing *c, const struct turn *t, struct bytes batch,
-                       size_t copies)
+static bool take_express_budget(struct topic_routing *c, const struct turn *t, struct bytes batch,
+                                size_t copies)
 {
     size_t bytes = (batch.len + ENVELOPE_BYTES) * copies;
     if (batch.len > TOPIC_ROUTING_EXPRESS_LARGEST || bytes > TOPIC_ROUTING_EXPRESS_BYTES ||
@@ -50,7 +50,7 @@ static void send_express(struct topic_routing *c, struct turn *t, const struct u
 {
     struct buf payload = {0};
     topic_express_encode(&payload, &(struct topic_express){.batch = batch});
-    if (ulid_equal(to, &everybody))
+    if (ulid_equal(to, &all_peers))
         post_publish(t->post, t->out, WIRE_TOPIC_EXPRESS, buf_bytes(&payload));
     else
         overlay_send(c->overlay, t, to, WIRE_TOPIC_EXPRESS, buf_bytes(&payload));
@@ -59,11 +59,11 @@ static void send_express(struct topic_routing *c, struct turn *t, const struct u
 
 /* Broadcasts in a full mesh. If the PUB cannot be used, or the overlay has changed since the batch was queued, sends
  * it to each live member. */
-static bool send_everybody(struct topic_routing *c, struct turn *t, struct bytes batch, bool warm)
+static bool send_to_all(struct topic_routing *c, struct turn *t, struct bytes batch, bool warm)
 {
-    size_t others = core_others(c->core);
-    if (!warm && overlay_is_full(c->overlay) && by_express(c, t, batch, others)) {
-        send_express(c, t, &everybody, batch);
+    size_t others = core_count_others(c->core);
+    if (!warm && overlay_is_full(c->overlay) && take_express_budget(c, t, batch, others)) {
+        send_express(c, t, &all_peers, batch);
         return false;
     }
     const struct member *m = members_first(c->core->members);
@@ -74,12 +74,13 @@ static bool send_everybody(struct topic_routing *c, struct turn *t, struct bytes
     return true;
 }
 
-static bool send(void *arg, struct turn *t, const struct ulid *to, struct bytes batch, bool warm)
+static bool send_batch(void *arg, struct turn *t, const struct ulid *to, struct bytes batch,
+                       bool warm)
 {
     struct topic_routing *c = arg;
-    if (ulid_equal(to, &everybody))
-        return send_everybody(c, t, batch, warm);
-    if (!warm && overlay_stands(c->overlay, to) && by_express(c, t, batch, 1)) {
+    if (ulid_equal(to, &all_peers))
+        return send_to_all(c, t, batch, warm);
+    if (!warm && overlay_is_neighbour(c->overlay, to) && take_express_budget(c, t, batch, 1)) {
         send_express(c, t, to, batch);
         return false;
     }
@@ -99,13 +100,13 @@ struct topic_routing *topic_routing_new(struct core *core, struct overlay *overl
     c->interest = interest;
     c->suspect = suspect;
     c->suspect_arg = arg;
-    c->parcels = replication_new(send, c);
+    c->batcher = topic_batching_new(send_batch, c);
     return c;
 }
 
 void topic_routing_free(struct topic_routing *c)
 {
-    replication_free(c->parcels);
+    topic_batching_free(c->batcher);
     mem_free(c);
 }
 
@@ -122,7 +123,7 @@ struct peers { /* the peers with subscribers of a topic */
     bool steady; /* many origins publish to the topic continuously */
 };
 
-static bool avoid(void *arg, const struct ulid *id)
+static bool is_suspected(void *arg, const struct ulid *id)
 {
     const struct topic_routing *c = arg;
     return c->suspect(c->suspect_arg, id);
@@ -130,8 +131,8 @@ static bool avoid(void *arg, const struct ulid *id)
 
 /* Routes to all tree neighbours except `from`, or to the PUB in a full mesh. Returns false if a broadcast is not
  * possible yet. */
-static bool to_all(struct topic_routing *c, kith_time now_us, const struct ulid *from, uint8_t hops,
-                   struct route *ret)
+static bool route_broadcast(struct topic_routing *c, kith_time now_us, const struct ulid *from,
+                            uint8_t hops, struct route *ret)
 {
     struct ulid next[FANOUT_MAX];
     ret->tree = true;
@@ -139,8 +140,8 @@ static bool to_all(struct topic_routing *c, kith_time now_us, const struct ulid 
     if (overlay_is_full(c->overlay)) {
         bool own = ulid_equal(from, &c->core->self);
         ret->n = own ? 1 : 0;
-        ret->to[0] = (struct fanout){.to = everybody};
-        ret->copies = own ? core_others(c->core) : 0;
+        ret->to[0] = (struct fanout){.to = all_peers};
+        ret->copies = own ? core_count_others(c->core) : 0;
         return now_us >= c->settled_us;
     }
     size_t n = overlay_eager(c->overlay, next, FANOUT_MAX);
@@ -158,23 +159,23 @@ static bool is_steady(const struct topic *words)
     return words->words_n == 2 && bytes_equal_str(words->words[0], "load");
 }
 
-static void to_some(struct topic_routing *c, const struct peers *peers, const struct ulid *before,
-                    uint8_t hops, struct route *ret)
+static void route_fanout(struct topic_routing *c, const struct peers *peers,
+                         const struct ulid *before, uint8_t hops, struct route *ret)
 {
-    const struct fanout_plan plan = {.sparing = peers->steady, .avoid = avoid, .arg = c};
+    const struct fanout_plan plan = {.narrow = peers->steady, .avoid = is_suspected, .arg = c};
     size_t served;
     ret->tree = false;
     ret->n = fanout(peers->ids, peers->n, &c->core->self, before, &plan, ret->to, &served);
-    ret->ended = hops == 0 && served > fanout_direct(plan.sparing);
-    if (ret->ended)
+    ret->out_of_hops = hops == 0 && served > fanout_direct(plan.narrow);
+    if (ret->out_of_hops)
         ret->n = 0;
     ret->copies = ret->n;
     ret->hops = hops > 0 ? (uint8_t)(hops - 1) : 0;
 }
 
-static bool dense(const struct topic_routing *c, size_t peers)
+static bool is_dense(const struct topic_routing *c, size_t peers)
 {
-    size_t others = core_others(c->core);
+    size_t others = core_count_others(c->core);
     return peers > 0 && peers * 1000 >= others * TOPIC_ROUTING_DENSE_PERMILLE;
 }
 
@@ -184,27 +185,28 @@ void topic_routing_route(struct topic_routing *c, kith_time now_us, struct bytes
     struct peers peers = {.steady = is_steady(words)};
     peers.n = interest_peers(c->interest, topic, words, &peers.ids);
     const struct ulid *self = &c->core->self;
-    uint8_t few_hops = peers.steady ? TOPIC_ROUTING_SPARING_HOPS : TOPIC_ROUTING_HOPS;
+    uint8_t fanout_hops = peers.steady ? TOPIC_ROUTING_NARROW_HOPS : TOPIC_ROUTING_HOPS;
     *ret = (struct route){0};
-    if (dense(c, peers.n) && to_all(c, now_us, self, hops ? hops : TOPIC_ROUTING_TREE_HOPS, ret))
+    if (is_dense(c, peers.n) &&
+        route_broadcast(c, now_us, self, hops ? hops : TOPIC_ROUTING_TREE_HOPS, ret))
         c->counts.along_tree++;
     else
-        to_some(c, &peers, self, hops ? hops : few_hops, ret);
+        route_fanout(c, &peers, self, hops ? hops : fanout_hops, ret);
 }
 
-void topic_routing_route_on(struct topic_routing *c, struct bytes topic, const struct topic *words,
-                            const struct topic_item *item, const struct ulid *from,
-                            struct route *ret)
+void topic_routing_route_next(struct topic_routing *c, struct bytes topic,
+                              const struct topic *words, const struct topic_item *item,
+                              const struct ulid *from, struct route *ret)
 {
     struct peers peers = {.steady = is_steady(words)};
     *ret = (struct route){0};
     if (item->tree && item->hops > 0) {
-        to_all(c, /* now_us= */ 0, from, (uint8_t)(item->hops - 1), ret);
+        route_broadcast(c, /* now_us= */ 0, from, (uint8_t)(item->hops - 1), ret);
     } else if (item->tree) {
-        ret->ended = true;
+        ret->out_of_hops = true;
     } else if (!ulid_is_zero(&item->before)) {
         peers.n = interest_peers(c->interest, topic, words, &peers.ids);
-        to_some(c, &peers, &item->before, item->hops, ret);
+        route_fanout(c, &peers, &item->before, item->hops, ret);
     }
 }
 
@@ -218,24 +220,24 @@ void topic_routing_send(struct topic_routing *c, struct turn *t, const struct ro
                                   .hops = serves ? route->hops : 0,
                                   .before = f->before,
                                   .tree = route->tree};
-        replication_add(c->parcels, t, &f->to, &item, urgent);
+        topic_batching_add(c->batcher, t, &f->to, &item, urgent);
     }
 }
 
 /* ---- receiving and timers ---- */
 
-int topic_routing_open(struct topic_batch *ret, const struct incoming *in, struct arena *mem,
-                       struct wire_error *err)
+int topic_routing_decode(struct topic_batch *ret, const struct incoming *in, struct arena *mem,
+                         struct wire_error *err)
 {
     struct topic_express express;
     switch (in->envelope->kind) {
     case WIRE_TOPIC_BATCH:
-        return topic_batching_open(ret, in->payload, mem, err);
+        return topic_batching_decode(ret, in->payload, mem, err);
     case WIRE_TOPIC_EXPRESS:
         *ret = (struct topic_batch){0};
         if (topic_express_decode(&express, in->payload, mem, err) != 0)
             return WIRE_BAD;
-        return topic_batching_open(ret, express.batch, mem, err);
+        return topic_batching_decode(ret, express.batch, mem, err);
     default:
         return TOPIC_ROUTING_OTHER;
     }
@@ -243,12 +245,12 @@ int topic_routing_open(struct topic_batch *ret, const struct incoming *in, struc
 
 void topic_routing_flush(struct topic_routing *c, struct turn *t)
 {
-    replication_flush(c->parcels, t);
+    topic_batching_flush(c->batcher, t);
 }
 
 kith_time topic_routing_deadline(const struct topic_routing *c)
 {
-    return replication_deadline(c->parcels);
+    return topic_batching_deadline(c->batcher);
 }
 
 const struct topic_routing_counts *topic_routing_counts(const struct topic_routing *c)
@@ -256,7 +258,7 @@ const struct topic_routing_counts *topic_routing_counts(const struct topic_routi
     return &c->counts;
 }
 
-const struct topic_batching_counts *topic_routing_replication(const struct topic_routing *c)
+const struct topic_batching_counts *topic_routing_batch_counts(const struct topic_routing *c)
 {
-    return replication_counts(c->parcels);
+    return topic_batching_get_counts(c->batcher);
 }

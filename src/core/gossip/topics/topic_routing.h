@@ -27,7 +27,7 @@
 
 #define TOPIC_ROUTING_DENSE_PERMILLE  750
 #define TOPIC_ROUTING_HOPS            8  /* default hop limit of a fan-out */
-#define TOPIC_ROUTING_SPARING_HOPS    16 /* for load reports, whose fan-out is 2 */
+#define TOPIC_ROUTING_NARROW_HOPS     16 /* for load reports, whose fan-out is 2 */
 #define TOPIC_ROUTING_TREE_HOPS       64 /* for broadcasts: the tree is deeper than a fan-out */
 #define TOPIC_ROUTING_EXPRESS_BYTES   (64u << 10)
 #define TOPIC_ROUTING_EXPRESS_LARGEST 4096
@@ -46,20 +46,20 @@ void topic_routing_free(struct topic_routing *c);
 
 struct route { /* the next hops of a message */
     struct fanout to[FANOUT_MAX];
-    size_t n;      /* entries in `to`; the PUB is one entry */
-    size_t copies; /* sent by this peer; the PUB counts once per receiver */
-    uint8_t hops;  /* hop limit of those copies */
-    bool tree;     /* a broadcast; `before` is unused */
-    bool ended;    /* the hop limit prevents further forwarding */
+    size_t n;         /* entries in `to`; the PUB is one entry */
+    size_t copies;    /* sent by this peer; the PUB counts once per receiver */
+    uint8_t hops;     /* hop limit of those copies */
+    bool tree;        /* a broadcast; `before` is unused */
+    bool out_of_hops; /* the hop limit prevents further forwarding */
 };
 
 /* Routes a locally published message. `hops` is the hop limit, or 0 for the default. `words` is the parsed `topic`. */
 void topic_routing_route(struct topic_routing *c, kith_time now_us, struct bytes topic,
                          const struct topic *words, uint8_t hops, struct route *ret);
 /* Routes a message received from the peer `from`. */
-void topic_routing_route_on(struct topic_routing *c, struct bytes topic, const struct topic *words,
-                            const struct topic_item *item, const struct ulid *from,
-                            struct route *ret);
+void topic_routing_route_next(struct topic_routing *c, struct bytes topic,
+                              const struct topic *words, const struct topic_item *item,
+                              const struct ulid *from, struct route *ret);
 
 /* Queues a message. An `urgent` one is not delayed for batching. */
 void topic_routing_send(struct topic_routing *c, struct turn *t, const struct route *route,
@@ -68,8 +68,8 @@ void topic_routing_send(struct topic_routing *c, struct turn *t, const struct ro
 /* topic_routing_decode() decodes a topic_batch or topic_express into `mem`. It returns 0, TOPIC_ROUTING_OTHER for
  * other message kinds, or WIRE_BAD with *err set. */
 enum { TOPIC_ROUTING_OTHER = WIRE_BAD + 1 };
-int topic_routing_open(struct topic_batch *ret, const struct incoming *in, struct arena *mem,
-                       struct wire_error *err);
+int topic_routing_decode(struct topic_batch *ret, const struct incoming *in, struct arena *mem,
+                         struct wire_error *err);
 
 /* Call it when a member has died, left or returned. */
 void topic_routing_members_changed(struct topic_routing *c, kith_time now_us);
@@ -82,6 +82,6 @@ struct topic_routing_counts {
     uint64_t express, along_tree; /* express frames; publish requests that were broadcast */
 };
 const struct topic_routing_counts *topic_routing_counts(const struct topic_routing *c);
-const struct topic_batching_counts *topic_routing_replication(const struct topic_routing *c);
+const struct topic_batching_counts *topic_routing_batch_counts(const struct topic_routing *c);
 
 #endif

@@ -6,24 +6,24 @@
 #include "core/wire/gen/topic.h"
 #include "lib/base/pattern.h"
 
-#define TOPIC_TAP_MOST 1024u
+#define TOPIC_TAP_MAX 1024u
 
 struct topic_tap {                             /* valid and empty when zeroed */
-    struct bytes wants[INTEREST_PATTERNS_MAX]; /* owned */
-    uint32_t wants_n;
+    struct bytes texts[INTEREST_PATTERNS_MAX]; /* owned */
+    uint32_t texts_n;
     struct pattern *patterns; /* parsed from `texts`; NULL if there are none */
     struct arena mem;
-    struct topic_message *heard; /* allocated in `mem` */
-    uint32_t heard_n;
+    struct topic_message *messages; /* allocated in `mem` */
+    uint32_t messages_n;
 };
 
 void topic_tap_deinit(struct topic_tap *e);
 /* Replaces the patterns. Returns false if they are unchanged. */
-bool topic_tap_want(struct topic_tap *e, const struct bytes *patterns, size_t n);
+bool topic_tap_set_patterns(struct topic_tap *e, const struct bytes *patterns, size_t n);
 /* Copies the message if it matches and comes from this cluster. Returns false if it was dropped because the tap is
  * full. */
 bool topic_tap_offer(struct topic_tap *e, const struct topic_message *message,
                      const struct topic *topic);
-void topic_tap_forget(struct topic_tap *e);
+void topic_tap_clear(struct topic_tap *e);
 
 #endif

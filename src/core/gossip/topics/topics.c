@@ -36,16 +36,16 @@ struct topics {
     uint64_t seq;
     struct storm storm;
     struct topics_counts counts;
-    struct bytes wants[INTEREST_PATTERNS_MAX]; /* this peer's own subscriptions */
-    size_t wants_n;
+    struct bytes patterns[INTEREST_PATTERNS_MAX]; /* this peer's own subscriptions */
+    size_t patterns_n;
     struct arena inbox_mem;
-    struct topics_note inbox[TOPICS_INBOX];
+    struct topics_load_report inbox[TOPICS_INBOX];
     size_t inbox_n, inbox_at;
-    struct topic_tap ear; /* for other clusters */
+    struct topic_tap tap; /* for other clusters */
 };
 
 /* A message that this peer is delivering or forwarding. */
-struct passing {
+struct transit {
     struct topic_message message;
     struct bytes encoded;
     struct topic topic;
@@ -65,17 +65,17 @@ struct topics *topics_new(struct core *core, struct overlay *overlay,
     return tp;
 }
 
-static void clear_wants(struct topics *tp)
+static void clear_patterns(struct topics *tp)
 {
-    for (size_t i = 0; i < tp->wants_n; i++)
-        mem_free((void *)(uintptr_t)tp->wants[i].data);
-    tp->wants_n = 0;
+    for (size_t i = 0; i < tp->patterns_n; i++)
+        mem_free((void *)(uintptr_t)tp->patterns[i].data);
+    tp->patterns_n = 0;
 }
 
 void topics_free(struct topics *tp)
 {
-    clear_wants(tp);
-    topic_tap_deinit(&tp->ear);
+    clear_patterns(tp);
+    topic_tap_deinit(&tp->tap);
     arena_deinit(&tp->inbox_mem);
     meter_free(tp->meter);
     seen_free(tp->seen);
@@ -87,30 +87,30 @@ void topics_free(struct topics *tp)
 
 /* ---- interests ---- */
 
-static void tell_interests(struct topics *tp, struct turn *t)
+static void advertise_patterns(struct topics *tp, struct turn *t)
 {
     struct arena mem = {0};
-    const struct bytes *theirs;
-    size_t n = listeners_patterns(tp->listeners, &mem, &theirs);
-    struct bytes *all = arena_array(&mem, n + tp->wants_n + tp->ear.wants_n, sizeof(*all));
+    const struct bytes *client_patterns;
+    size_t n = listeners_patterns(tp->listeners, &mem, &client_patterns);
+    struct bytes *all = arena_array(&mem, n + tp->patterns_n + tp->tap.texts_n, sizeof(*all));
     for (size_t i = 0; i < n; i++)
-        all[i] = theirs[i];
-    for (size_t i = 0; i < tp->wants_n; i++)
-        all[n++] = tp->wants[i];
-    for (uint32_t i = 0; i < tp->ear.wants_n; i++)
-        all[n++] = tp->ear.wants[i];
-    interest_want(tp->interest, t, all, n);
+        all[i] = client_patterns[i];
+    for (size_t i = 0; i < tp->patterns_n; i++)
+        all[n++] = tp->patterns[i];
+    for (uint32_t i = 0; i < tp->tap.texts_n; i++)
+        all[n++] = tp->tap.texts[i];
+    interest_set_patterns(tp->interest, t, all, n);
     arena_deinit(&mem);
 }
 
-void topics_enter(struct topics *tp, struct turn *t)
+void topics_start(struct topics *tp, struct turn *t)
 {
-    tell_interests(tp, t);
+    advertise_patterns(tp, t);
 }
 
-void topics_row(struct topics *tp, const struct row *row)
+void topics_apply_row(struct topics *tp, const struct row *row)
 {
-    interest_row(tp->interest, row);
+    interest_apply_row(tp->interest, row);
 }
 
 void topics_members_changed(struct topics *tp, kith_time now_us)
@@ -119,38 +119,39 @@ void topics_members_changed(struct topics *tp, kith_time now_us)
     topic_routing_members_changed(tp->topic_routing, now_us);
 }
 
-void topics_want(struct topics *tp, struct turn *t, const struct bytes *patterns, size_t n)
+void topics_set_own_patterns(struct topics *tp, struct turn *t, const struct bytes *patterns,
+                             size_t n)
 {
-    bool same = n == tp->wants_n;
+    bool same = n == tp->patterns_n;
     for (size_t i = 0; same && i < n; i++)
-        same = bytes_equal(patterns[i], tp->wants[i]);
+        same = bytes_equal(patterns[i], tp->patterns[i]);
     if (same)
         return;
-    clear_wants(tp);
+    clear_patterns(tp);
     for (size_t i = 0; i < n && i < INTEREST_PATTERNS_MAX; i++)
-        tp->wants[tp->wants_n++] =
+        tp->patterns[tp->patterns_n++] =
             bytes_of(mem_copy(patterns[i].data, patterns[i].len), patterns[i].len);
-    tell_interests(tp, t);
+    advertise_patterns(tp, t);
 }
 
-void topics_listen(struct topics *tp, struct turn *t, const struct bytes *patterns, size_t n)
+void topics_set_tap(struct topics *tp, struct turn *t, const struct bytes *patterns, size_t n)
 {
-    if (topic_tap_want(&tp->ear, patterns, n))
-        tell_interests(tp, t);
+    if (topic_tap_set_patterns(&tp->tap, patterns, n))
+        advertise_patterns(tp, t);
 }
 
-uint32_t topics_heard(const struct topics *tp, const struct topic_message **ret)
+uint32_t topics_tapped(const struct topics *tp, const struct topic_message **ret)
 {
-    *ret = tp->ear.heard;
-    return tp->ear.heard_n;
+    *ret = tp->tap.messages;
+    return tp->tap.messages_n;
 }
 
-void topics_forget(struct topics *tp)
+void topics_clear_tap(struct topics *tp)
 {
-    topic_tap_forget(&tp->ear);
+    topic_tap_clear(&tp->tap);
 }
 
-static void keep_for_itself(struct topics *tp, const struct passing *p)
+static void buffer_load_report(struct topics *tp, const struct transit *p)
 {
     if (p->topic.words_n != 2 || !bytes_equal_str(p->topic.words[0], "load"))
         return;
@@ -159,12 +160,12 @@ static void keep_for_itself(struct topics *tp, const struct passing *p)
         return;
     }
     tp->inbox[tp->inbox_n++] =
-        (struct topics_note){.origin = p->message.origin,
-                             .topic = arena_bytes(&tp->inbox_mem, p->message.topic),
-                             .payload = arena_bytes(&tp->inbox_mem, p->message.payload)};
+        (struct topics_load_report){.origin = p->message.origin,
+                                    .topic = arena_bytes(&tp->inbox_mem, p->message.topic),
+                                    .payload = arena_bytes(&tp->inbox_mem, p->message.payload)};
 }
 
-bool topics_take(struct topics *tp, struct topics_note *ret)
+bool topics_next_load_report(struct topics *tp, struct topics_load_report *ret)
 {
     if (tp->inbox_at == tp->inbox_n) {
         tp->inbox_at = tp->inbox_n = 0;
@@ -175,18 +176,18 @@ bool topics_take(struct topics *tp, struct topics_note *ret)
     return true;
 }
 
-bool topics_wanted(struct topics *tp, struct bytes topic)
+bool topics_has_subscribers(struct topics *tp, struct bytes topic)
 {
     struct topic words;
     const struct ulid *peers;
     return topic_split(&words, topic) == 0 &&
-           (listeners_count(tp->listeners, &words) > 0 ||
+           (listeners_matching(tp->listeners, &words) > 0 ||
             interest_peers(tp->interest, topic, &words, &peers) > 0);
 }
 
 /* ---- local delivery ---- */
 
-static void deliver(struct topics *tp, struct turn *t, const struct passing *p)
+static void deliver_locally(struct topics *tp, struct turn *t, const struct transit *p)
 {
     const struct topic_message *m = &p->message;
     int64_t latency_us = t->wall_us - m->stamp_us;
@@ -204,49 +205,49 @@ static void deliver(struct topics *tp, struct turn *t, const struct passing *p)
         .trace = m->trace,
     };
     uint32_t n = listeners_offer(tp->listeners, &p->topic, &delivery);
-    keep_for_itself(tp, p);
-    tp->counts.inbox_dropped += !topic_tap_offer(&tp->ear, m, &p->topic);
+    buffer_load_report(tp, p);
+    tp->counts.inbox_dropped += !topic_tap_offer(&tp->tap, m, &p->topic);
     p->meter->delivered += n;
     tp->counts.delivered += n;
 }
 
 /* ---- forwarding ---- */
 
-static void send_on(struct topics *tp, struct turn *t, const struct passing *p,
-                    const struct route *route)
+static void send_along_route(struct topics *tp, struct turn *t, const struct transit *p,
+                             const struct route *route)
 {
     topic_routing_send(tp->topic_routing, t, route, p->encoded,
                        p->message.priority == TOPIC_PRIORITY_HIGH);
 }
 
-static void pass_on(struct topics *tp, struct turn *t, const struct passing *p,
-                    const struct topic_item *item, const struct ulid *from)
+static void forward_message(struct topics *tp, struct turn *t, const struct transit *p,
+                            const struct topic_item *item, const struct ulid *from)
 {
     uint32_t cost = storm_cost(p->message.topic, p->message.payload);
     struct route route;
-    topic_routing_route_on(tp->topic_routing, p->message.topic, &p->topic, item, from, &route);
-    tp->counts.hops_ended += route.ended;
-    if (!storm_pass_on(&tp->storm, t->now_us, cost, route.copies)) {
+    topic_routing_route_next(tp->topic_routing, p->message.topic, &p->topic, item, from, &route);
+    tp->counts.hops_ended += route.out_of_hops;
+    if (!storm_forward(&tp->storm, t->now_us, cost, route.copies)) {
         tp->counts.not_passed_on++;
         return;
     }
-    send_on(tp, t, p, &route);
+    send_along_route(tp, t, p, &route);
     tp->counts.passed_on += route.copies;
 }
 
 /* Call it after every operation that may have queued messages. */
-static void leave(struct topics *tp, struct turn *t)
+static void flush_queues(struct topics *tp, struct turn *t)
 {
     topic_routing_flush(tp->topic_routing, t);
     listeners_flush(tp->listeners, t);
     if (listeners_changed(tp->listeners))
-        tell_interests(tp, t);
+        advertise_patterns(tp, t);
 }
 
 /* ---- publishing ---- */
 
 /* Assigns the sequence number, and delivers and sends the message. Returns false if it exceeds a rate limit. */
-static bool publish_one(struct topics *tp, struct turn *t, struct passing *p,
+static bool publish_one(struct topics *tp, struct turn *t, struct transit *p,
                         const struct route *route)
 {
     struct buf encoded = {0};
@@ -254,11 +255,11 @@ static bool publish_one(struct topics *tp, struct turn *t, struct passing *p,
     if (!storm_publish(&tp->storm, t->now_us, p->message.priority, cost, route->copies))
         return false;
     p->message.seq = ++tp->seq;
-    deliver(tp, t, p);
+    deliver_locally(tp, t, p);
     if (route->n > 0) {
         topic_message_encode(&encoded, &p->message);
         p->encoded = buf_bytes(&encoded);
-        send_on(tp, t, p, route);
+        send_along_route(tp, t, p, route);
         buf_deinit(&encoded);
     }
     return true;
@@ -269,7 +270,7 @@ struct topics_sent topics_publish(struct topics *tp, struct turn *t, const struc
     struct topics_sent sent = {0};
     const struct ulid *peers;
     struct route route;
-    struct passing p = {.message = {.origin = tp->core->self,
+    struct transit p = {.message = {.origin = tp->core->self,
                                     .boot = tp->core->boot,
                                     .topic = publish->topic,
                                     .priority = publish->priority,
@@ -289,49 +290,49 @@ struct topics_sent topics_publish(struct topics *tp, struct turn *t, const struc
             sent.dropped++;
     }
     sent.peers = (uint32_t)interest_peers(tp->interest, publish->topic, &p.topic, &peers);
-    sent.local = listeners_count(tp->listeners, &p.topic);
+    sent.local = listeners_matching(tp->listeners, &p.topic);
     p.meter->published += sent.accepted;
     p.meter->dropped += sent.dropped;
     tp->counts.published += sent.accepted;
     tp->counts.dropped_at_origin += sent.dropped;
-    leave(tp, t);
+    flush_queues(tp, t);
     return sent;
 }
 
 /* ---- receiving ---- */
 
-static void refuse(struct topics *tp, struct turn *t, const struct incoming *in,
-                   const struct wire_error *err)
+static void refuse_payload(struct topics *tp, struct turn *t, const struct incoming *in,
+                           const struct wire_error *err)
 {
     refusal_log_refuse(&tp->core->refusal_log, t, REFUSAL_PAYLOAD, in->from, "%s: %s", err->field,
                        err->why);
 }
 
-static int split(struct passing *p)
+static int parse_topic(struct transit *p)
 {
     return p->message.abroad ? topic_split_remote(&p->topic, p->message.topic)
                              : topic_split(&p->topic, p->message.topic);
 }
 
-static void take(struct topics *tp, struct turn *t, const struct incoming *in,
-                 const struct topic_item *item, struct passing *p)
+static void handle_message(struct topics *tp, struct turn *t, const struct incoming *in,
+                           const struct topic_item *item, struct transit *p)
 {
     const struct topic_message *m = &p->message;
     if (ulid_equal(&m->origin, &tp->core->self))
         return;
-    switch (seen_take(tp->seen, &m->origin, &m->boot, m->seq, storm_others, t->now_us)) {
+    switch (seen_record(tp->seen, &m->origin, &m->boot, m->seq, storm_receive_rate, t->now_us)) {
     case SEEN_NEW:
         p->meter = meter_get(tp->meter, m->topic);
         p->meter->received++;
-        meter_latency(p->meter, t->wall_us - m->stamp_us);
+        meter_add_latency(p->meter, t->wall_us - m->stamp_us);
         tp->counts.received++;
-        deliver(tp, t, p);
-        pass_on(tp, t, p, item, &in->who.id);
+        deliver_locally(tp, t, p);
+        forward_message(tp, t, p, item, &in->who.id);
         break;
-    case SEEN_AGAIN: /* this copy took another path, and may carry another range to serve */
+    case SEEN_DUPLICATE: /* this copy took another path, and may carry another range to serve */
         tp->counts.received_again++;
         if (!item->tree)
-            pass_on(tp, t, p, item, &in->who.id);
+            forward_message(tp, t, p, item, &in->who.id);
         break;
     case SEEN_STALE:
         tp->counts.received_stale++;
@@ -342,11 +343,11 @@ static void take(struct topics *tp, struct turn *t, const struct incoming *in,
     }
 }
 
-void topics_arrive(struct topics *tp, struct turn *t, const struct topic_message *message,
+void topics_import(struct topics *tp, struct turn *t, const struct topic_message *message,
                    struct bytes cluster)
 {
     struct arena mem = {0};
-    struct passing p = {.message = *message};
+    struct transit p = {.message = *message};
     struct topic_message *m = &p.message;
     struct buf encoded = {0};
     struct route route;
@@ -354,24 +355,25 @@ void topics_arrive(struct topics *tp, struct turn *t, const struct topic_message
     m->topic = bytes_str(
         arena_printf(&mem, BYTES_FMT "@" BYTES_FMT, BYTES_ARG(m->topic), BYTES_ARG(cluster)));
     m->abroad = true;
-    if (m->topic.len <= TOPIC_MAX_BYTES && !split(&p) &&
-        seen_take(tp->seen, &m->origin, &m->boot, m->seq, storm_others, t->now_us) == SEEN_NEW) {
+    if (m->topic.len <= TOPIC_MAX_BYTES && !parse_topic(&p) &&
+        seen_record(tp->seen, &m->origin, &m->boot, m->seq, storm_receive_rate, t->now_us) ==
+            SEEN_NEW) {
         uint32_t cost = storm_cost(m->topic, m->payload);
 
         p.meter = meter_get(tp->meter, m->topic);
         p.meter->received++;
         tp->counts.received++;
-        deliver(tp, t, &p);
+        deliver_locally(tp, t, &p);
         topic_routing_route(tp->topic_routing, t->now_us, m->topic, &p.topic, /* hops= */ 0,
                             &route);
         topic_message_encode(&encoded, m);
         p.encoded = buf_bytes(&encoded);
-        if (route.n && storm_pass_on(&tp->storm, t->now_us, cost, route.copies))
-            send_on(tp, t, &p, &route);
+        if (route.n && storm_forward(&tp->storm, t->now_us, cost, route.copies))
+            send_along_route(tp, t, &p, &route);
         buf_deinit(&encoded);
     }
     arena_deinit(&mem);
-    leave(tp, t);
+    flush_queues(tp, t);
 }
 
 bool topics_receive(struct topics *tp, struct turn *t, const struct incoming *in)
@@ -379,31 +381,31 @@ bool topics_receive(struct topics *tp, struct turn *t, const struct incoming *in
     struct topic_batch batch;
     struct arena mem = {0};
     struct wire_error err;
-    int opened = topic_routing_open(&batch, in, &mem, &err);
+    int opened = topic_routing_decode(&batch, in, &mem, &err);
     if (opened == TOPIC_ROUTING_OTHER)
         return false;
     if (opened != 0)
-        refuse(tp, t, in, &err);
+        refuse_payload(tp, t, in, &err);
     for (uint32_t i = 0; i < batch.items_n; i++) {
-        struct passing p = {.encoded = batch.items[i].message};
+        struct transit p = {.encoded = batch.items[i].message};
         int bad = topic_message_decode(&p.message, p.encoded, &mem, &err);
-        if (bad == 0 && split(&p) != 0) {
+        if (bad == 0 && parse_topic(&p) != 0) {
             err = (struct wire_error){"topic_message.topic", "is invalid"};
             bad = WIRE_BAD;
         }
         if (bad == 0)
-            take(tp, t, in, &batch.items[i], &p);
+            handle_message(tp, t, in, &batch.items[i], &p);
         else
-            refuse(tp, t, in, &err);
+            refuse_payload(tp, t, in, &err);
     }
     arena_deinit(&mem);
-    leave(tp, t);
+    flush_queues(tp, t);
     return true;
 }
 
 /* ---- clients ---- */
 
-static void publish_asked(struct topics *tp, struct turn *t, const struct incoming *in)
+static void handle_publish(struct topics *tp, struct turn *t, const struct incoming *in)
 {
     struct publish publish;
     struct topic topic;
@@ -414,7 +416,7 @@ static void publish_asked(struct topics *tp, struct turn *t, const struct incomi
     if (publish_decode(&publish, in->payload, &mem, &err) != 0) {
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
     } else if ((bad = topic_split(&topic, publish.topic)) != 0) {
-        turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "invalid topic: %s", pattern_problem(bad));
+        turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "invalid topic: %s", pattern_strerror(bad));
     } else if (!tp->core->member) {
         turn_fail(t, in, FAIL_CODE_NOT_READY, "this host has not joined its cluster yet");
     } else {
@@ -434,10 +436,10 @@ static void publish_asked(struct topics *tp, struct turn *t, const struct incomi
 bool topics_request(struct topics *tp, struct turn *t, const struct incoming *in)
 {
     if (in->envelope->kind == WIRE_PUBLISH)
-        publish_asked(tp, t, in);
+        handle_publish(tp, t, in);
     else if (!listeners_request(tp->listeners, t, in))
         return false;
-    leave(tp, t);
+    flush_queues(tp, t);
     return true;
 }
 
@@ -446,7 +448,7 @@ bool topics_request(struct topics *tp, struct turn *t, const struct incoming *in
 void topics_time(struct topics *tp, struct turn *t)
 {
     listeners_time(tp->listeners, t);
-    leave(tp, t);
+    flush_queues(tp, t);
     interest_time(tp->interest, t);
 }
 
@@ -457,8 +459,8 @@ kith_time topics_deadline(const struct topics *tp)
     return kith_time_min(at_us, interest_deadline(tp->interest));
 }
 
-static void add(struct info *ret, struct counter *counters, struct arena *mem, const char *name,
-                uint64_t value)
+static void add_counter(struct info *ret, struct counter *counters, struct arena *mem,
+                        const char *name, uint64_t value)
 {
     counters[ret->counters_n++] = (struct counter){
         .name = bytes_str(arena_printf(mem, "topic.%s", name)), .value = (int64_t)value};
@@ -466,24 +468,24 @@ static void add(struct info *ret, struct counter *counters, struct arena *mem, c
 
 void topics_info(const struct topics *tp, struct info *ret, struct arena *mem)
 {
-    const struct topic_batching_counts *p = topic_routing_replication(tp->topic_routing);
+    const struct topic_batching_counts *p = topic_routing_batch_counts(tp->topic_routing);
     const struct topic_routing_counts *c = topic_routing_counts(tp->topic_routing);
     size_t fields = sizeof(tp->counts) / sizeof(uint64_t) + 9;
     struct counter *counters = arena_array(mem, ret->counters_n + fields, sizeof(*counters));
     for (uint32_t i = 0; i < ret->counters_n; i++)
         counters[i] = ret->counters[i];
-#define TOPICS_COUNT_ADD(field) add(ret, counters, mem, #field, tp->counts.field);
+#define TOPICS_COUNT_ADD(field) add_counter(ret, counters, mem, #field, tp->counts.field);
     TOPICS_COUNTS(TOPICS_COUNT_ADD)
 #undef TOPICS_COUNT_ADD
-    add(ret, counters, mem, "subscriptions", listeners_number(tp->listeners));
-    add(ret, counters, mem, "dropped_for_slow_clients", listeners_dropped(tp->listeners));
-    add(ret, counters, mem, "frames_sent", p->frames);
-    add(ret, counters, mem, "frames_by_express", c->express);
-    add(ret, counters, mem, "requests_along_tree", c->along_tree);
-    add(ret, counters, mem, "messages_sent", p->messages);
-    add(ret, counters, mem, "bytes_sent", p->bytes);
-    add(ret, counters, mem, "frames_packed", p->packed);
-    add(ret, counters, mem, "bytes_saved", p->saved_bytes);
+    add_counter(ret, counters, mem, "subscriptions", listeners_total(tp->listeners));
+    add_counter(ret, counters, mem, "dropped_for_slow_clients", listeners_dropped(tp->listeners));
+    add_counter(ret, counters, mem, "frames_sent", p->frames);
+    add_counter(ret, counters, mem, "frames_by_express", c->express);
+    add_counter(ret, counters, mem, "requests_along_tree", c->along_tree);
+    add_counter(ret, counters, mem, "messages_sent", p->messages);
+    add_counter(ret, counters, mem, "bytes_sent", p->bytes);
+    add_counter(ret, counters, mem, "frames_packed", p->packed);
+    add_counter(ret, counters, mem, "bytes_saved", p->saved_bytes);
     ret->counters = counters;
     ret->topics_n = meter_read(tp->meter, mem, &ret->topics);
 }

@@ -21,8 +21,8 @@ struct topics *topics_new(struct core *core, struct overlay *overlay,
 void topics_free(struct topics *tp);
 
 /* Starts to advertise this peer's patterns. Call it once this peer is a member. */
-void topics_enter(struct topics *tp, struct turn *t);
-void topics_row(struct topics *tp, const struct row *row); /* for rows of table `interest` */
+void topics_start(struct topics *tp, struct turn *t);
+void topics_apply_row(struct topics *tp, const struct row *row); /* for rows of table `interest` */
 /* Call it when a member's row or liveness has changed. */
 void topics_members_changed(struct topics *tp, kith_time now_us);
 
@@ -39,27 +39,28 @@ struct topics_sent {
 /* Publishes on behalf of a component of this peer. The topic must be well-formed. */
 struct topics_sent topics_publish(struct topics *tp, struct turn *t, const struct publish *publish);
 /* Replaces the patterns to which this peer itself subscribes, in addition to those of its clients. */
-void topics_want(struct topics *tp, struct turn *t, const struct bytes *patterns, size_t n);
+void topics_set_own_patterns(struct topics *tp, struct turn *t, const struct bytes *patterns,
+                             size_t n);
 /* A message on load/NAME, whichever local subscription it was delivered for. */
-struct topics_note {
+struct topics_load_report {
     struct ulid origin;
     struct bytes topic, payload;
 };
 
 /* Pops the next report, which is valid until the next call. Returns false if there is none. At most TOPICS_INBOX are
  * buffered per step. */
-bool topics_take(struct topics *tp, struct topics_note *ret);
+bool topics_next_load_report(struct topics *tp, struct topics_load_report *ret);
 /* The tap (topic_tap.h) captures this cluster's messages for other clusters. These functions set its patterns,
  * borrow its messages, and clear them. */
-void topics_listen(struct topics *tp, struct turn *t, const struct bytes *patterns, size_t n);
-uint32_t topics_heard(const struct topics *tp, const struct topic_message **ret);
-void topics_forget(struct topics *tp);
+void topics_set_tap(struct topics *tp, struct turn *t, const struct bytes *patterns, size_t n);
+uint32_t topics_tapped(const struct topics *tp, const struct topic_message **ret);
+void topics_clear_tap(struct topics *tp);
 /* Delivers a message from another cluster to this cluster's subscribers of TOPIC@CLUSTER. It keeps its original id,
  * so duplicates are harmless. */
-void topics_arrive(struct topics *tp, struct turn *t, const struct topic_message *message,
+void topics_import(struct topics *tp, struct turn *t, const struct topic_message *message,
                    struct bytes cluster);
 /* Whether the topic has a subscriber here or at any live peer. */
-bool topics_wanted(struct topics *tp, struct bytes topic);
+bool topics_has_subscribers(struct topics *tp, struct bytes topic);
 
 void topics_time(struct topics *tp, struct turn *t);
 kith_time topics_deadline(const struct topics *tp);

@@ -2,7 +2,7 @@
 
 #include "lib/base/ascii.h"
 
-#define SUM_DIGITS 64
+#define SHA256_HEX_DIGITS 64
 
 static bool has_host_or_path(struct bytes url, const char *scheme)
 {
@@ -15,13 +15,13 @@ static void read_url(struct schema_context *c, const struct schema_key *key,
                      const struct yaml_node *node, void *field)
 {
     struct bytes url = node->text;
-    bool plain = true;
+    bool printable = true;
 
     if (!schema_expect(c, key, node, YAML_TEXT))
         return;
     for (size_t i = 0; i < url.len; i++)
-        plain = plain && url.data[i] > ' ' && url.data[i] < 0x7f;
-    if (!plain || url.len > key->max ||
+        printable = printable && url.data[i] > ' ' && url.data[i] < 0x7f;
+    if (!printable || url.len > key->max ||
         (!has_host_or_path(url, "https://") && !has_host_or_path(url, "http://") &&
          !has_host_or_path(url, "file:///")))
         schema_refuse(c, key, node->at,
@@ -31,8 +31,8 @@ static void read_url(struct schema_context *c, const struct schema_key *key,
 }
 
 /* Accepts the forms of sha256sum and of release pages: hex in either case, with an optional "sha256:" prefix. */
-static void read_sum(struct schema_context *c, const struct schema_key *key,
-                     const struct yaml_node *node, void *field)
+static void read_checksum(struct schema_context *c, const struct schema_key *key,
+                          const struct yaml_node *node, void *field)
 {
     struct bytes text = node->text, prefix = bytes_str("sha256:");
 
@@ -41,7 +41,7 @@ static void read_sum(struct schema_context *c, const struct schema_key *key,
     if (bytes_starts(text, prefix))
         text = bytes_of(text.data + prefix.len, text.len - prefix.len);
     char *sum = arena_str(c->mem, text);
-    bool good = text.len == SUM_DIGITS;
+    bool good = text.len == SHA256_HEX_DIGITS;
 
     for (size_t i = 0; i < text.len && good; i++) {
         if (sum[i] >= 'A' && sum[i] <= 'F')
@@ -58,7 +58,7 @@ static const struct schema_key artifact_keys[] = {
     {"url", "url: https://example.org/app.tar.gz", SCHEMA_CUSTOM, .required = true,
      .offset = offsetof(struct artifact_spec, url), .read = read_url, .max = ARTIFACT_SPEC_URL_MAX},
     {"sha256", "sha256: SUM, as `sha256sum FILE` prints it", SCHEMA_CUSTOM, .required = true,
-     .offset = offsetof(struct artifact_spec, sha256), .read = read_sum},
+     .offset = offsetof(struct artifact_spec, sha256), .read = read_checksum},
 };
 const struct schema artifact_schema = {"an artifact", "artifact.", artifact_keys,
                                        SCHEMA_COUNT(artifact_keys)};

@@ -25,12 +25,12 @@ static void read_target(struct schema_context *c, const struct schema_key *key,
 
     if (!schema_expect(c, key, node, YAML_TEXT))
         return;
-    const char *wrong = node->text.len > BACKUP_SPEC_TO_MAX
+    const char *error = node->text.len > BACKUP_SPEC_TO_MAX
                             ? "is too long"
                             : backup_target_parse(&target, node->text);
 
-    if (wrong)
-        schema_refuse(c, key, node->at, "%s", wrong);
+    if (error)
+        schema_refuse(c, key, node->at, "%s", error);
     else
         *(struct bytes *)field = node->text;
 }
@@ -66,7 +66,7 @@ static void read_pause(struct schema_context *c, const struct schema_key *key,
 
     duration.type = SCHEMA_DURATION_MS;
     duration.offset = 0;
-    if (node->kind == YAML_TEXT && schema_is_no(node->text))
+    if (node->kind == YAML_TEXT && schema_is_false(node->text))
         *(uint32_t *)field = 0;
     else
         schema_read_value(c, &duration, node, field);

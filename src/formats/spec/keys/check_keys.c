@@ -67,7 +67,7 @@ static const struct schema_key check_keys[] = {
     {"tcp", "tcp: NAME, a port's name", SCHEMA_CUSTOM, .read = read_tcp},
     {"exec", "exec: [prog, arg]", SCHEMA_CUSTOM, .read = read_exec, .max = CHECK_SPEC_ARGV_MAX,
      .max_items = CHECK_SPEC_ARGV_MAX_ITEMS},
-    {"ttl", "use http, tcp or exec", .type = SCHEMA_LATER},
+    {"ttl", "use http, tcp or exec", .type = SCHEMA_UNSUPPORTED},
     {"port", "port: NAME, as in ports", SCHEMA_NAME, FIELD(port)},
     {"every", "every: 1s", SCHEMA_DURATION_MS, FIELD(every_ms), .min = 50, .max = DAY_MS},
     {"timeout", "timeout: 500ms", SCHEMA_DURATION_MS, FIELD(timeout_ms), .min = 1, .max = DAY_MS},
@@ -80,8 +80,10 @@ static const struct schema_key check_keys[] = {
 };
 const struct schema check_schema = {"check", "check.", check_keys, SCHEMA_COUNT(check_keys)};
 
-static const struct check_spec *read_other(struct schema_context *c, const struct schema_key *key,
-                                           const struct yaml_node *node, struct check_spec defaults)
+static const struct check_spec *read_optional_check(struct schema_context *c,
+                                                    const struct schema_key *key,
+                                                    const struct yaml_node *node,
+                                                    struct check_spec defaults)
 {
     struct schema schema = check_schema;
 
@@ -109,7 +111,7 @@ void check_keys_read_startup(struct schema_context *c, const struct schema_key *
 {
     struct service_spec *spec = field;
 
-    spec->startup = read_other(c, key, node, check_keys_startup_defaults());
+    spec->startup = read_optional_check(c, key, node, check_keys_startup_defaults());
 }
 
 void check_keys_read_liveness(struct schema_context *c, const struct schema_key *key,
@@ -117,7 +119,7 @@ void check_keys_read_liveness(struct schema_context *c, const struct schema_key 
 {
     struct service_spec *spec = field;
 
-    spec->liveness = read_other(c, key, node, service_defaults.check);
+    spec->liveness = read_optional_check(c, key, node, service_defaults.check);
     if (spec->liveness && spec->liveness->pass != 1)
         spec_error(c->errors, yaml_get(node, "pass")->at,
                    "liveness.pass: one success always resets the failure count: remove it");

@@ -7,7 +7,7 @@
 
 #define OCI "oci:"
 
-static bool is_path(struct bytes text)
+static bool is_absolute(struct bytes text)
 {
     return text.len > 0 && text.data[0] == '/';
 }
@@ -32,12 +32,13 @@ static bool is_reference(struct bytes text)
 }
 
 /* Accepts an absolute path, then a tag after the last colon. */
-static bool is_layout(struct bytes text)
+static bool is_oci_layout(struct bytes text)
 {
     const uint8_t *colon = memrchr(text.data, ':', text.len);
     size_t path = colon ? (size_t)(colon - text.data) : 0;
 
-    return path > 1 && is_path(text) && is_reference(bytes_of(colon + 1, text.len - path - 1)) &&
+    return path > 1 && is_absolute(text) &&
+           is_reference(bytes_of(colon + 1, text.len - path - 1)) &&
            !memchr(text.data, '\n', text.len);
 }
 
@@ -54,7 +55,7 @@ void container_read_image(struct schema_context *c, const struct schema_key *key
     if (!image->len)
         return;
     if (image->len > strlen(OCI) && memcmp(image->data, OCI, strlen(OCI)) == 0) {
-        if (!is_layout(bytes_of(image->data + strlen(OCI), image->len - strlen(OCI))))
+        if (!is_oci_layout(bytes_of(image->data + strlen(OCI), image->len - strlen(OCI))))
             schema_refuse(c, key, node->at,
                           "an OCI layout must be oci:PATH:TAG, with an absolute path");
     } else if (!is_reference(*image)) {
@@ -96,7 +97,7 @@ const struct schema container_volume_schema = {"a volume", "volumes.", volume_ke
                                                SCHEMA_COUNT(volume_keys)};
 
 /* A ".." component could escape from the intended directory. */
-static bool leads_up(struct bytes path)
+static bool has_dot_dot(struct bytes path)
 {
     for (size_t i = 0; i + 2 < path.len; i++) {
         if (memcmp(path.data + i, "/..", 3) == 0 && (i + 3 == path.len || path.data[i + 3] == '/'))
@@ -119,8 +120,8 @@ static void read_volume(struct schema_context *c, const struct schema_key *key,
         schema_refuse(c, key, node->at,
                       "a volume must be {data: PATH}, which is stored in the slot's data "
                       "directory, or {host: DIRECTORY, at: PATH}");
-    else if (!is_path(ret->at) || ret->at.len == 1 || leads_up(ret->at) ||
-             (v.host.len && !is_path(v.host)))
+    else if (!is_absolute(ret->at) || ret->at.len == 1 || has_dot_dot(ret->at) ||
+             (v.host.len && !is_absolute(v.host)))
         schema_refuse(c, key, node->at, "paths must be absolute, and cannot be / itself");
 }
 
@@ -146,8 +147,8 @@ void container_read_volumes(struct schema_context *c, const struct schema_key *k
 
 /* ---- ports ---- */
 
-static void read_auto(struct schema_context *c, const struct schema_key *key,
-                      const struct yaml_node *node, void *field)
+static void read_port_or_auto(struct schema_context *c, const struct schema_key *key,
+                              const struct yaml_node *node, void *field)
 {
     struct schema_key number = *key;
 
@@ -164,7 +165,7 @@ struct port { /* an item of `ports` in the file */
 
 static const struct schema_key port_keys[] = {
     {"port", "port: 8080, or auto", SCHEMA_CUSTOM, .offset = offsetof(struct port, port),
-     .read = read_auto, .min = 1, .max = UINT16_MAX},
+     .read = read_port_or_auto, .min = 1, .max = UINT16_MAX},
     {"inside", "inside: 80", SCHEMA_U32, .required = true, .offset = offsetof(struct port, inside),
      .min = 1, .max = UINT16_MAX},
 };
@@ -214,7 +215,8 @@ static void refuse_data_variable(struct schema_context *c, const struct yaml_nod
     }
 }
 
-static void want_image(struct schema_context *c, const struct yaml_node *node, const char *key)
+static void refuse_without_image(struct schema_context *c, const struct yaml_node *node,
+                                 const char *key)
 {
     if (node)
         spec_error(c->errors, node->key_at,
@@ -222,8 +224,8 @@ static void want_image(struct schema_context *c, const struct yaml_node *node, c
 }
 
 /* Refuses ${data} in the `exec` of a check or hook. */
-static void refuse_data_in(struct schema_context *c, const struct yaml_node *document,
-                           const char *key)
+static void refuse_data_in_exec(struct schema_context *c, const struct yaml_node *document,
+                                const char *key)
 {
     const struct yaml_node *node = yaml_get(document, key);
 
@@ -240,15 +242,15 @@ void container_check(struct schema_context *c, const struct service_spec *spec,
     const struct yaml_node *exec = yaml_get(run, "exec"), *args = yaml_get(run, "args");
 
     if (!yaml_get(run, "image")) {
-        want_image(c, args, "run.args");
-        want_image(c, yaml_get(run, "workdir"), "run.workdir");
-        want_image(c, yaml_get(run, "hosts"), "run.hosts");
-        want_image(c, yaml_get(document, "volumes"), "volumes");
-        want_image(c, yaml_get(document, "mounts"), "mounts");
-        want_image(c, yaml_get(document, "container"), "container");
+        refuse_without_image(c, args, "run.args");
+        refuse_without_image(c, yaml_get(run, "workdir"), "run.workdir");
+        refuse_without_image(c, yaml_get(run, "hosts"), "run.hosts");
+        refuse_without_image(c, yaml_get(document, "volumes"), "volumes");
+        refuse_without_image(c, yaml_get(document, "mounts"), "mounts");
+        refuse_without_image(c, yaml_get(document, "container"), "container");
         for (uint32_t i = 0; i < spec->ports_n; i++) {
             if (spec->ports[i].inside)
-                want_image(c, yaml_get(document, "ports"), "ports.inside");
+                refuse_without_image(c, yaml_get(document, "ports"), "ports.inside");
         }
         if (!exec && !args && !yaml_get(run, "function"))
             spec_error(c->errors, run->at,
@@ -270,11 +272,11 @@ void container_check(struct schema_context *c, const struct service_spec *spec,
     refuse_data_variable(c, exec);
     refuse_data_variable(c, args);
     refuse_data_variable(c, yaml_get(document, "env"));
-    refuse_data_in(c, document, "check");
-    refuse_data_in(c, document, "startup");
-    refuse_data_in(c, document, "liveness");
-    refuse_data_in(c, document, "before_start");
-    refuse_data_in(c, document, "before_stop");
+    refuse_data_in_exec(c, document, "check");
+    refuse_data_in_exec(c, document, "startup");
+    refuse_data_in_exec(c, document, "liveness");
+    refuse_data_in_exec(c, document, "before_start");
+    refuse_data_in_exec(c, document, "before_stop");
     if (yaml_get(document, "backup"))
-        refuse_data_in(c, yaml_get(document, "backup"), "before");
+        refuse_data_in_exec(c, yaml_get(document, "backup"), "before");
 }

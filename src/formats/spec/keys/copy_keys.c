@@ -2,9 +2,9 @@
 
 #include "lib/base/copy_limits.h"
 
-#define EVERY_MS      10000u
-#define SNAPSHOTS     5u
-#define SNAPSHOTS_MAX 16u
+#define DEFAULT_EVERY_MS  10000u
+#define DEFAULT_SNAPSHOTS 5u
+#define SNAPSHOTS_MAX     16u
 /* `max_loss` defaults to LOSS_PASSES times `every`, but at least to `every` plus a margin for slow passes. */
 #define LOSS_PASSES    6u
 #define LOSS_MARGIN_MS 50000u
@@ -47,12 +47,12 @@ const struct schema data_schema = {"data", "data.", keys, SCHEMA_COUNT(keys)};
 static void read_without_copies(struct schema_context *c, const struct yaml_node *map,
                                 struct copies_spec *copies)
 {
-    static const char *const of_copies[] = {"every", "max_loss", "failover"};
+    static const char *const copy_only_keys[] = {"every", "max_loss", "failover"};
 
-    for (size_t i = 0; i < sizeof(of_copies) / sizeof(*of_copies); i++) {
-        if (yaml_get(map, of_copies[i])) {
-            spec_error(c->errors, yaml_get(map, of_copies[i])->at,
-                       "data.%s: needs `copies`, such as copies: 1", of_copies[i]);
+    for (size_t i = 0; i < sizeof(copy_only_keys) / sizeof(*copy_only_keys); i++) {
+        if (yaml_get(map, copy_only_keys[i])) {
+            spec_error(c->errors, yaml_get(map, copy_only_keys[i])->at,
+                       "data.%s: needs `copies`, such as copies: 1", copy_only_keys[i]);
             return;
         }
     }
@@ -66,7 +66,7 @@ void copy_keys_read(struct schema_context *c, const struct yaml_node *map,
 {
     struct copies_spec *copies = arena_alloc(c->mem, sizeof(*copies));
 
-    *copies = (struct copies_spec){.every_ms = EVERY_MS, .snapshots = SNAPSHOTS};
+    *copies = (struct copies_spec){.every_ms = DEFAULT_EVERY_MS, .snapshots = DEFAULT_SNAPSHOTS};
     spec->copies = copies;
     schema_read(c, &data_schema, map, copies);
 

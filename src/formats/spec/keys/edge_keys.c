@@ -9,8 +9,8 @@ static const struct schema_choice policies[] = {{"ignore", ON_LOSS_IGNORE, false
                                                 {NULL, 0, false}};
 
 /* Returns the policy node, whose key is the service name, or NULL if the item is a plain name. */
-static const struct yaml_node *policy_of(const struct yaml_node *needs,
-                                         const struct yaml_node *item)
+static const struct yaml_node *find_policy(const struct yaml_node *needs,
+                                           const struct yaml_node *item)
 {
     if (needs->kind == YAML_MAP)
         return item;
@@ -19,7 +19,7 @@ static const struct yaml_node *policy_of(const struct yaml_node *needs,
 
 struct yaml_node edge_keys_name(const struct yaml_node *needs, const struct yaml_node *item)
 {
-    const struct yaml_node *policy = policy_of(needs, item);
+    const struct yaml_node *policy = find_policy(needs, item);
 
     if (policy)
         return (struct yaml_node){.kind = YAML_TEXT, .at = policy->key_at, .text = policy->key};
@@ -60,7 +60,7 @@ void edge_keys_read_needs(struct schema_context *c, const struct schema_key *key
     enum on_loss *on_loss = arena_array(c->mem, spec->needs_n, sizeof(*on_loss));
 
     for (uint32_t k = 0; item && k < spec->needs_n; k++, item = item->next) {
-        const struct yaml_node *policy = policy_of(node, item);
+        const struct yaml_node *policy = find_policy(node, item);
 
         if (policy && policy->kind != YAML_NULL)
             schema_read_value(c, &choice, policy, &on_loss[k]);
@@ -78,7 +78,7 @@ void edge_keys_read_wants(struct schema_context *c, const struct schema_key *key
     struct schema_key plain = *key;
 
     for (const struct yaml_node *item = node->items; item; item = item->next) {
-        if (policy_of(node, item)) {
+        if (find_policy(node, item)) {
             schema_refuse(c, key, item->at,
                           "the loss of a wanted service is always ignored, so a policy is allowed "
                           "only under needs");

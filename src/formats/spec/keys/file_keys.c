@@ -129,22 +129,23 @@ static bool is_in_volume(const struct container_spec *container, struct bytes pa
 static void check_path(struct schema_context *c, const struct service_spec *spec,
                        const struct yaml_node *item)
 {
-    bool boxed = spec->container.image.len > 0, rooted = item->key.len && item->key.data[0] == '/';
-    struct bytes below = bytes_of(item->key.data + rooted, item->key.len - rooted);
+    bool in_container = spec->container.image.len > 0,
+         absolute = item->key.len && item->key.data[0] == '/';
+    struct bytes relative = bytes_of(item->key.data + absolute, item->key.len - absolute);
 
-    if (!relpath_ok(below) || item->key.len > FILE_SPEC_PATH_MAX)
+    if (!relpath_ok(relative) || item->key.len > FILE_SPEC_PATH_MAX)
         spec_error(c->errors, item->key_at,
                    "files: a path cannot contain //, . or ..; write %sconf/app.conf",
-                   boxed ? "/" : "");
-    else if (boxed && !rooted)
+                   in_container ? "/" : "");
+    else if (in_container && !absolute)
         spec_error(c->errors, item->key_at,
                    "files: in a container the path must be absolute; write /" BYTES_FMT,
                    BYTES_ARG(item->key));
-    else if (!boxed && rooted)
+    else if (!in_container && absolute)
         spec_error(c->errors, item->key_at,
                    "files: the path must be relative to the instance's working directory; write "
                    "conf/app.conf");
-    else if (boxed && is_in_volume(&spec->container, item->key))
+    else if (in_container && is_in_volume(&spec->container, item->key))
         spec_error(c->errors, item->key_at,
                    "files: " BYTES_FMT
                    " is inside a volume, which would hide it: choose another path",

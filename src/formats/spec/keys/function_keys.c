@@ -72,7 +72,7 @@ static const struct schema_key keys[] = {
 };
 const struct schema function_schema = {"a function", "functions.", keys, SCHEMA_COUNT(keys)};
 
-static bool is_function(struct bytes name)
+static bool is_function_name(struct bytes name)
 {
     return subject_ok(name) && memchr(name.data, '.', name.len) &&
            !memchr(name.data, '*', name.len) && !memchr(name.data, '>', name.len) &&
@@ -98,7 +98,7 @@ void functions_read(struct schema_context *c, const struct schema_key *key,
         struct function_spec *f = &all[spec->functions_n++];
 
         *f = (struct function_spec){.name = item->key, .version = TEXT("1.0.0")};
-        if (!is_function(item->key))
+        if (!is_function_name(item->key))
             schema_refuse(
                 c, key, item->key_at,
                 BYTES_FMT
@@ -113,9 +113,9 @@ void functions_read(struct schema_context *c, const struct schema_key *key,
 /* ---- run.function: one process per call ---- */
 
 /* The wrapper that runs the program: Kith's own bus client, which kith-run finds in its own directory. */
-static const struct bytes server[] = {TEXT("kith-bus"), TEXT("functions"), TEXT("serve"),
-                                      TEXT("--")};
-#define SERVER_N 4u
+static const struct bytes wrapper_argv[] = {TEXT("kith-bus"), TEXT("functions"), TEXT("serve"),
+                                            TEXT("--")};
+#define WRAPPER_ARGC 4u
 
 static const struct file_spec files[] = {
     {.path = TEXT("functions.json"), .text = TEXT("${messages.functions}")},
@@ -124,23 +124,23 @@ static const struct file_spec files[] = {
     {.path = TEXT("messages-servers"), .text = TEXT("${endpoint.kith-nats}")}};
 #define FILES_N 4u
 
-uint32_t functions_program(const struct service_spec *s)
+uint32_t functions_program_index(const struct service_spec *s)
 {
-    for (uint32_t i = 0; i < SERVER_N; i++) {
-        if (s->argv_n <= SERVER_N || !bytes_equal(s->argv[i], server[i]))
+    for (uint32_t i = 0; i < WRAPPER_ARGC; i++) {
+        if (s->argv_n <= WRAPPER_ARGC || !bytes_equal(s->argv[i], wrapper_argv[i]))
             return 0;
     }
-    return SERVER_N;
+    return WRAPPER_ARGC;
 }
 
 static void add_arguments(struct service_spec *spec, struct arena *mem)
 {
-    struct bytes *argv = arena_array(mem, spec->argv_n + SERVER_N, sizeof(*argv));
+    struct bytes *argv = arena_array(mem, spec->argv_n + WRAPPER_ARGC, sizeof(*argv));
 
-    memcpy(argv, server, sizeof(server));
-    memcpy(argv + SERVER_N, spec->argv, spec->argv_n * sizeof(*argv));
+    memcpy(argv, wrapper_argv, sizeof(wrapper_argv));
+    memcpy(argv + WRAPPER_ARGC, spec->argv, spec->argv_n * sizeof(*argv));
     spec->argv = argv;
-    spec->argv_n += SERVER_N;
+    spec->argv_n += WRAPPER_ARGC;
 }
 
 static void add_files(struct service_spec *spec, struct arena *mem)
@@ -150,11 +150,11 @@ static void add_files(struct service_spec *spec, struct arena *mem)
     for (uint32_t i = 0; i < spec->files_n; i++)
         all[i] = spec->files[i];
     for (uint32_t i = 0; i < FILES_N; i++) {
-        bool there = false;
+        bool exists = false;
 
         for (uint32_t k = 0; k < spec->files_n; k++)
-            there = there || bytes_equal(all[k].path, files[i].path);
-        if (!there)
+            exists = exists || bytes_equal(all[k].path, files[i].path);
+        if (!exists)
             all[spec->files_n++] = files[i];
     }
     spec->files = all;
@@ -167,7 +167,7 @@ static bool has_name(const struct bytes *names, uint32_t n, struct bytes name)
     return n > 0;
 }
 
-static void add_need(struct service_spec *spec, struct arena *mem)
+static void add_bus_dependency(struct service_spec *spec, struct arena *mem)
 {
     struct bytes *needs = arena_array(mem, spec->needs_n + 1, sizeof(*needs));
     struct bytes bus = TEXT("kith-nats");
@@ -200,14 +200,14 @@ void functions_check(struct schema_context *c, struct service_spec *spec,
                    "run.function needs functions to serve: write functions: {shop.price: {}}");
     else if (spec->files_n + FILES_N > SERVICE_SPEC_FILES_MAX_ITEMS ||
              spec->needs_n == SERVICE_SPEC_NEEDS_MAX_ITEMS ||
-             spec->argv_n + SERVER_N > SERVICE_SPEC_ARGV_MAX_ITEMS)
+             spec->argv_n + WRAPPER_ARGC > SERVICE_SPEC_ARGV_MAX_ITEMS)
         spec_error(c->errors, program->at,
                    "too many files, needs or arguments: run.function adds some of its own");
     if (c->errors->count)
         return;
     add_arguments(spec, c->mem);
     add_files(spec, c->mem);
-    add_need(spec, c->mem);
+    add_bus_dependency(spec, c->mem);
 }
 
 /* ---- writing ---- */

@@ -25,7 +25,7 @@ void functions_check(struct schema_context *c, struct service_spec *spec,
 
 void functions_write(struct buf *out, const struct service_spec *s);
 /* Returns the index in argv of the program of `run: {function: ...}`, or 0 for other services. */
-uint32_t functions_program(const struct service_spec *s);
+uint32_t functions_program_index(const struct service_spec *s);
 
 extern const struct schema function_schema;
 

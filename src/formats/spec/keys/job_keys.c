@@ -22,12 +22,12 @@ static void read_cron(struct schema_context *c, const struct schema_key *key,
 
     if (!schema_expect(c, key, node, YAML_TEXT))
         return;
-    const char *wrong = cron_parse(&cron, node->text);
+    const char *error = cron_parse(&cron, node->text);
 
-    if (!wrong && node->text.len > JOB_SPEC_CRON_MAX)
-        wrong = "is too long";
-    if (wrong)
-        schema_refuse(c, key, node->at, "%s", wrong);
+    if (!error && node->text.len > JOB_SPEC_CRON_MAX)
+        error = "is too long";
+    if (error)
+        schema_refuse(c, key, node->at, "%s", error);
     set_kind(c, key, node, job, JOB_KIND_CRON);
     job->cron = node->text;
 }
@@ -59,7 +59,7 @@ static void read_zone(struct schema_context *c, const struct schema_key *key,
 }
 
 /* Parses `once` or `manual`. Returns JOB_KIND_NONE for anything else. */
-static enum job_kind kind_without_times(const struct yaml_node *node)
+static enum job_kind parse_unscheduled_kind(const struct yaml_node *node)
 {
     if (node->kind == YAML_TEXT && bytes_equal_str(node->text, "once"))
         return JOB_KIND_ONCE;
@@ -70,7 +70,7 @@ static enum job_kind kind_without_times(const struct yaml_node *node)
 static void read_when(struct schema_context *c, const struct schema_key *key,
                       const struct yaml_node *node, void *field)
 {
-    enum job_kind kind = kind_without_times(node);
+    enum job_kind kind = parse_unscheduled_kind(node);
 
     if (kind == JOB_KIND_NONE)
         schema_refuse(c, key, node->at, "must be once or manual");
@@ -125,8 +125,8 @@ void job_read(struct schema_context *c, const struct schema_key *key, const stru
                        "job: has no schedule; write every: 5m, cron: \"0 3 * * *\" or when: once");
         if (job.zone.len && job.kind != JOB_KIND_CRON && job.kind != JOB_KIND_NONE)
             spec_error(c->errors, node->at, "job.zone: applies only to cron: remove it");
-    } else if (kind_without_times(node) != JOB_KIND_NONE) {
-        spec->job.kind = kind_without_times(node);
+    } else if (parse_unscheduled_kind(node) != JOB_KIND_NONE) {
+        spec->job.kind = parse_unscheduled_kind(node);
     } else {
         schema_refuse(c, key, node->at, "needs a schedule");
     }

@@ -45,7 +45,7 @@ void mesh_read(struct schema_context *c, const struct schema_key *key, const str
                       "the service's ports");
 }
 
-static bool read_by(struct mesh_spec *m, const struct yaml_node *by)
+static bool read_hash_key(struct mesh_spec *m, const struct yaml_node *by)
 {
     if (!by || by->next || by->kind != YAML_TEXT || !config_rules_is_token(by->text))
         return false;
@@ -70,7 +70,7 @@ void mesh_read_balance(struct schema_context *c, const struct schema_key *key,
             return;
         }
     }
-    if (node->kind != YAML_MAP || !read_by(m, node->items))
+    if (node->kind != YAML_MAP || !read_hash_key(m, node->items))
         schema_refuse(c, key, node->at,
                       "must be adaptive, round-robin, weighted, least-connections, response-time, "
                       "hash, {header: NAME} or {cookie: NAME}");
@@ -85,14 +85,14 @@ static void read_status(struct schema_context *c, const struct schema_key *key,
 
     if (!schema_expect(c, key, node, YAML_TEXT))
         return;
-    if (units_whole(node->text, &status) || status < CONFIG_RULES_STATUS_MIN ||
+    if (units_integer(node->text, &status) || status < CONFIG_RULES_STATUS_MIN ||
         status > CONFIG_RULES_STATUS_MAX)
         schema_refuse(c, key, node->at, "must be an HTTP status from 200 to 599");
     else
         ((struct mesh_answer *)field)->status = (uint16_t)status;
 }
 
-static const struct schema_key answer_keys[] = {
+static const struct schema_key response_keys[] = {
     {"status", "status: 503", SCHEMA_CUSTOM, .read = read_status},
     {"text", "text: \"back soon\"", SCHEMA_TEXT, .offset = offsetof(struct mesh_answer, text),
      .max = MESH_ANSWER_TEXT_MAX},
@@ -101,8 +101,8 @@ static const struct schema_key answer_keys[] = {
     {"stale", "stale: 1h", SCHEMA_DURATION_MS, .offset = offsetof(struct mesh_answer, stale_ms),
      .min = 1000, .max = CONFIG_RULES_DAY_MS},
 };
-const struct schema mesh_fallback_schema = {"a response", "fallback.", answer_keys,
-                                            SCHEMA_COUNT(answer_keys)};
+const struct schema mesh_fallback_schema = {"a response", "fallback.", response_keys,
+                                            SCHEMA_COUNT(response_keys)};
 
 void mesh_read_fallback(struct schema_context *c, const struct schema_key *key,
                         const struct yaml_node *node, void *field)
@@ -125,7 +125,7 @@ void mesh_read_traffic(struct schema_context *c, const struct schema_key *key,
                        const struct yaml_node *node, void *field)
 {
     struct mesh_spec *m = &((struct service_spec *)field)->mesh;
-    uint32_t all = 0;
+    uint32_t total_ppm = 0;
 
     if (!schema_expect(c, key, node, YAML_MAP))
         return;
@@ -139,12 +139,12 @@ void mesh_read_traffic(struct schema_context *c, const struct schema_key *key,
         struct mesh_share *share = &shares[m->traffic_n++];
 
         share->tag = item->key;
-        if (item->kind != YAML_TEXT || units_share_ppm(item->text, &share->ppm) ||
+        if (item->kind != YAML_TEXT || units_percent_ppm(item->text, &share->ppm) ||
             item->key.len > MESH_SHARE_TAG_MAX || !item->key.len)
             schema_refuse(c, key, item->at, "must be a percentage of the requests, up to 100 %%");
-        all += share->ppm;
+        total_ppm += share->ppm;
     }
-    if (all > ALL_PPM)
+    if (total_ppm > ALL_PPM)
         schema_refuse(c, key, node->at, "adds up to more than 100 %%");
     m->traffic = shares;
 }
@@ -275,20 +275,21 @@ static void check_port(struct schema_context *c, struct service_spec *spec,
 void mesh_check(struct schema_context *c, struct service_spec *spec,
                 const struct yaml_node *document)
 {
-    static const char *const others[] = {"balance",   "fallback",       "traffic", "allow",
-                                         "shed_load", "answer_timeout", "promote"};
+    static const char *const mesh_only_keys[] = {"balance",   "fallback",       "traffic", "allow",
+                                                 "shed_load", "answer_timeout", "promote"};
     const struct yaml_node *mesh = yaml_get(document, "mesh"),
                            *balance = yaml_get(document, "balance");
     struct mesh_spec *m = &spec->mesh;
 
     if (!mesh && (mesh = yaml_get(document, "ingress")) != NULL)
         m->kind = MESH_KIND_HTTP;
-    for (size_t i = 0; !mesh && i < SCHEMA_COUNT(others); i++) {
-        const struct yaml_node *other = yaml_get(document, others[i]);
+    for (size_t i = 0; !mesh && i < SCHEMA_COUNT(mesh_only_keys); i++) {
+        const struct yaml_node *other = yaml_get(document, mesh_only_keys[i]);
 
         if (other)
             spec_error(c->errors, other->at,
-                       "%s: applies only to services in the mesh; write mesh: http", others[i]);
+                       "%s: applies only to services in the mesh; write mesh: http",
+                       mesh_only_keys[i]);
     }
     if (!mesh || m->kind == MESH_KIND_NONE)
         return;
@@ -336,7 +337,7 @@ static void write_traffic(struct buf *out, const struct mesh_spec *m)
         buf_str(out, i ? ", " : "traffic: {");
         yaml_write(out, m->traffic[i].tag);
         buf_str(out, ": ");
-        units_print_share(out, m->traffic[i].ppm);
+        units_print_percent(out, m->traffic[i].ppm);
     }
     if (m->traffic_n)
         buf_str(out, "}\n");

@@ -16,7 +16,7 @@ static const struct schema_key keys[] = {
 };
 const struct schema messages_schema = {"messages", "messages.", keys, SCHEMA_COUNT(keys)};
 
-static void check(struct schema_context *c, const struct yaml_node *map, const char *name)
+static void check_subjects(struct schema_context *c, const struct yaml_node *map, const char *name)
 {
     const struct yaml_node *list = yaml_get(map, name);
 
@@ -49,8 +49,8 @@ void messages_read(struct schema_context *c, const struct schema_key *key,
     if (!schema_expect(c, key, node, YAML_MAP))
         return;
     schema_read(c, &messages_schema, node, &s);
-    check(c, node, "publish");
-    check(c, node, "subscribe");
+    check_subjects(c, node, "publish");
+    check_subjects(c, node, "subscribe");
     check_streams(c, &s, node);
     *(struct bus_spec *)field = s;
 }
@@ -58,10 +58,10 @@ void messages_read(struct schema_context *c, const struct schema_key *key,
 void messages_check_variable(struct schema_context *c, const struct service_spec *spec,
                              struct bytes what, struct spec_at at)
 {
-    bool servers = bytes_equal_str(what, "accounts") || bytes_equal_str(what, "certificate");
+    bool server_only = bytes_equal_str(what, "accounts") || bytes_equal_str(what, "certificate");
 
-    if (servers || bytes_equal_str(what, "authority")) {
-        if (servers && !bytes_equal_str(spec->name, "kith-nats"))
+    if (server_only || bytes_equal_str(what, "authority")) {
+        if (server_only && !bytes_equal_str(spec->name, "kith-nats"))
             spec_error(c->errors, at,
                        "${messages." BYTES_FMT "} is available only to the service kith-nats",
                        BYTES_ARG(what));

@@ -17,8 +17,8 @@ static const struct schema_key use_keys[] = {
 static const struct schema use_schema = {"a network", "network.networks.", use_keys,
                                          SCHEMA_COUNT(use_keys)};
 
-static bool fits(struct schema_context *c, const struct schema_key *key,
-                 const struct yaml_node *node)
+static bool check_item_count(struct schema_context *c, const struct schema_key *key,
+                             const struct yaml_node *node)
 {
     if (node->count > key->max_items)
         schema_refuse(c, key, node->at, "has more than %u items", key->max_items);
@@ -31,7 +31,7 @@ static void read_networks(struct schema_context *c, const struct schema_key *key
     struct network_spec *spec = field;
     bool named = node->kind == YAML_MAP;
 
-    if ((!named && !schema_expect(c, key, node, YAML_LIST)) || !fits(c, key, node))
+    if ((!named && !schema_expect(c, key, node, YAML_LIST)) || !check_item_count(c, key, node))
         return;
     struct network_use *uses = arena_array(c->mem, node->count, sizeof(*uses));
 
@@ -73,7 +73,7 @@ static void read_publish(struct schema_context *c, const struct schema_key *key,
 {
     struct network_spec *spec = field;
 
-    if (!schema_expect(c, key, node, YAML_LIST) || !fits(c, key, node))
+    if (!schema_expect(c, key, node, YAML_LIST) || !check_item_count(c, key, node))
         return;
     struct published_port *ports = arena_array(c->mem, node->count, sizeof(*ports));
 
@@ -152,7 +152,7 @@ static void write_line(struct buf *out, const char *key, const struct bytes *tex
     buf_byte(out, '\n');
 }
 
-static void write_use(struct buf *out, const struct network_use *use)
+static void write_network_use(struct buf *out, const struct network_use *use)
 {
     buf_str(out, "    ");
     yaml_write(out, use->name);
@@ -181,7 +181,7 @@ static void write_settings(struct buf *out, const struct network_spec *spec)
 {
     buf_str(out, spec->networks_n ? "  networks:\n" : "");
     for (uint32_t i = 0; i < spec->networks_n; i++)
-        write_use(out, &spec->networks[i]);
+        write_network_use(out, &spec->networks[i]);
     buf_str(out, spec->publish_n ? "  publish:\n" : "");
     for (uint32_t i = 0; i < spec->publish_n; i++)
         write_port(out, &spec->publish[i]);

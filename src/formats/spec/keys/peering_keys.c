@@ -11,8 +11,8 @@ static bool is_cluster(struct bytes text)
     return bytes_equal_str(text, "*") || (schema_is_name(text) && text.len <= ABROAD_SPEC_TO_MAX);
 }
 
-static void add(struct schema_context *c, const struct schema_key *key,
-                const struct yaml_node *node, struct bytes *list, uint32_t *n)
+static void add_cluster(struct schema_context *c, const struct schema_key *key,
+                        const struct yaml_node *node, struct bytes *list, uint32_t *n)
 {
     if (node->kind != YAML_TEXT || !is_cluster(node->text))
         schema_refuse(c, key, node->at, "must name clusters as `kith bridges` lists them");
@@ -22,35 +22,35 @@ static void add(struct schema_context *c, const struct schema_key *key,
 
 /* One name, or a list of them. */
 static void read_list(struct schema_context *c, const struct schema_key *key,
-                      const struct yaml_node *node, uint32_t most, const struct bytes **ret,
+                      const struct yaml_node *node, uint32_t max, const struct bytes **ret,
                       uint32_t *ret_n)
 {
     uint32_t count = node->kind == YAML_LIST ? node->count : 1;
     struct bytes *list = arena_array(c->mem, count, sizeof(*list));
 
-    if (count > most) {
-        schema_refuse(c, key, node->at, "has %u clusters; the limit is %u", count, most);
+    if (count > max) {
+        schema_refuse(c, key, node->at, "has %u clusters; the limit is %u", count, max);
         return;
     }
     *ret = list;
     if (node->kind != YAML_LIST) {
-        add(c, key, node, list, ret_n);
+        add_cluster(c, key, node, list, ret_n);
         return;
     }
     for (const struct yaml_node *i = node->items; i; i = i->next)
-        add(c, key, i, list, ret_n);
+        add_cluster(c, key, i, list, ret_n);
 }
 
-static void read_to(struct schema_context *c, const struct schema_key *key,
-                    const struct yaml_node *node, void *field)
+static void read_export_targets(struct schema_context *c, const struct schema_key *key,
+                                const struct yaml_node *node, void *field)
 {
     struct abroad_spec *a = field;
 
     read_list(c, key, node, ABROAD_SPEC_TO_MAX_ITEMS, &a->to, &a->to_n);
 }
 
-static void read_others(struct schema_context *c, const struct schema_key *key,
-                        const struct yaml_node *node, void *field)
+static void read_failover_targets(struct schema_context *c, const struct schema_key *key,
+                                  const struct yaml_node *node, void *field)
 {
     struct abroad_spec *a = field;
 
@@ -68,14 +68,14 @@ static void read_when(struct schema_context *c, const struct schema_key *key,
 }
 
 static const struct schema_key export_keys[] = {
-    {"to", "to: [us]", SCHEMA_CUSTOM, .read = read_to, .required = true},
+    {"to", "to: [us]", SCHEMA_CUSTOM, .read = read_export_targets, .required = true},
     {"ports", "ports: [http]", SCHEMA_NAMES, LIST(ports), .max_items = ABROAD_SPEC_PORTS_MAX_ITEMS},
 };
 const struct schema export_schema = {"an export", "export.", export_keys,
                                      SCHEMA_COUNT(export_keys)};
 
 static const struct schema_key failover_keys[] = {
-    {"to", "to: [us]", SCHEMA_CUSTOM, .read = read_others, .required = true},
+    {"to", "to: [us]", SCHEMA_CUSTOM, .read = read_failover_targets, .required = true},
     {"when", "when: busy", SCHEMA_CUSTOM, .read = read_when},
 };
 const struct schema failover_schema = {"a failover", "failover.", failover_keys,
@@ -87,7 +87,7 @@ void peering_keys_read_failover(struct schema_context *c, const struct schema_ke
     if (node->kind == YAML_MAP)
         schema_read(c, &failover_schema, node, field);
     else
-        read_others(c, key, node, field);
+        read_failover_targets(c, key, node, field);
 }
 
 void peering_keys_read_export(struct schema_context *c, const struct schema_key *key,
@@ -96,7 +96,7 @@ void peering_keys_read_export(struct schema_context *c, const struct schema_key 
     if (node->kind == YAML_MAP)
         schema_read(c, &export_schema, node, field);
     else
-        read_to(c, key, node, field);
+        read_export_targets(c, key, node, field);
 }
 
 void peering_keys_check(struct schema_context *c, const struct service_spec *spec,

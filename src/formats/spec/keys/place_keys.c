@@ -24,12 +24,12 @@ static struct names read_names(struct schema_context *c, const struct schema_key
                               .max_items = NAMES_MAX,
                               .offset = offsetof(struct names, items),
                               .offset_n = offsetof(struct names, count)};
-    struct yaml_node alone = *node;
-    struct yaml_node one = {.kind = YAML_LIST, .at = node->at, .items = &alone, .count = 1};
+    struct yaml_node single = *node;
+    struct yaml_node wrapper = {.kind = YAML_LIST, .at = node->at, .items = &single, .count = 1};
     struct names ret = {0};
 
-    alone.next = NULL;
-    schema_read_value(c, &list, node->kind == YAML_TEXT ? &one : node, &ret);
+    single.next = NULL;
+    schema_read_value(c, &list, node->kind == YAML_TEXT ? &wrapper : node, &ret);
     return ret;
 }
 
@@ -113,7 +113,7 @@ void place_keys_check(struct schema_context *c, const struct service_spec *spec,
 
 /* ---- write ---- */
 
-static struct buf *item(struct buf *items, const char *name)
+static struct buf *add_key(struct buf *items, const char *name)
 {
     buf_printf(items, "%s%s: ", items->len ? ", " : "", name);
     return items;
@@ -137,7 +137,7 @@ static void write_rules(struct buf *items, const struct service_spec *s, enum af
     for (uint32_t k = 0; k < s->affinity_n; k++) {
         if (s->affinity[k].kind != kind)
             continue;
-        buf_str(begun ? items : item(items, affinity_kind_name(kind)), begun ? ", " : "[");
+        buf_str(begun ? items : add_key(items, affinity_kind_name(kind)), begun ? ", " : "[");
         yaml_write(items, s->affinity[k].service);
         begun = true;
     }
@@ -150,15 +150,15 @@ void place_keys_write(struct buf *out, const struct service_spec *s)
     struct buf items = {0};
 
     if (s->strategy != STRATEGY_SPREAD)
-        buf_str(item(&items, "strategy"), strategy_name(s->strategy));
+        buf_str(add_key(&items, "strategy"), strategy_name(s->strategy));
     if (s->require_n)
-        write_tags(item(&items, "require"), s->require, s->require_n);
+        write_tags(add_key(&items, "require"), s->require, s->require_n);
     if (s->prefer_n)
-        write_tags(item(&items, "prefer"), s->prefer, s->prefer_n);
+        write_tags(add_key(&items, "prefer"), s->prefer, s->prefer_n);
     if (s->over.len)
-        yaml_write(item(&items, "over"), s->over);
+        yaml_write(add_key(&items, "over"), s->over);
     if (s->apart)
-        buf_str(item(&items, "apart"), "true");
+        buf_str(add_key(&items, "apart"), "true");
     for (enum affinity_kind kind = AFFINITY_KIND_WITH; kind < KINDS; kind++)
         write_rules(&items, s, kind);
     if (items.len)

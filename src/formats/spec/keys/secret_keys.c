@@ -4,7 +4,8 @@
 #include "lib/base/name_syntax.h"
 
 /* An invalid name may be the secret's value, written here by mistake, so errors never quote it. */
-static void read_use(struct schema_context *c, const struct yaml_node *item, struct secret_use *ret)
+static void read_secret_use(struct schema_context *c, const struct yaml_node *item,
+                            struct secret_use *ret)
 {
     const struct yaml_node *name = item;
 
@@ -42,7 +43,7 @@ void secret_keys_read(struct schema_context *c, const struct schema_key *key,
     spec->secrets = all;
     spec->secrets_n = 0;
     for (const struct yaml_node *item = node->items; item; item = item->next)
-        read_use(c, item, &all[spec->secrets_n++]);
+        read_secret_use(c, item, &all[spec->secrets_n++]);
 }
 
 void secret_keys_check(struct schema_context *c, const struct yaml_node *document)

@@ -31,9 +31,9 @@
 #define FIELD(type, name) .offset = offsetof(struct type, name)
 #define LIST(type, name)  FIELD(type, name), .offset_n = offsetof(struct type, name##_n)
 #define TABLE(table)      .keys = (table), .count = SCHEMA_COUNT(table)
-#define LATER(key, hint)                                                                           \
+#define UNSUPPORTED(key, hint)                                                                     \
     {                                                                                              \
-        .name = (key), .type = SCHEMA_LATER, .example = (hint)                                     \
+        .name = (key), .type = SCHEMA_UNSUPPORTED, .example = (hint)                               \
     }
 
 /* ---- custom readers ---- */
@@ -69,7 +69,7 @@ static void read_port(struct schema_context *c, const struct schema_key *key,
     }
     if (!schema_expect(c, key, node, YAML_TEXT) || bytes_equal_str(node->text, "auto"))
         return;
-    if (units_whole(node->text, &port) || port < 1 || port > 65535)
+    if (units_integer(node->text, &port) || port < 1 || port > 65535)
         schema_refuse(c, key, node->at, "a port must be auto or a number from 1 to 65535");
     else
         ret->port = (uint16_t)port;
@@ -155,8 +155,9 @@ static void read_duration_or_off(struct schema_context *c, const struct schema_k
     struct schema_key duration = *key;
     int64_t us;
 
-    if (node->kind == YAML_TEXT && (schema_is_no(node->text) || bytes_equal_str(node->text, "0") ||
-                                    (units_duration_us(node->text, &us) == 0 && us == 0))) {
+    if (node->kind == YAML_TEXT &&
+        (schema_is_false(node->text) || bytes_equal_str(node->text, "0") ||
+         (units_duration_us(node->text, &us) == 0 && us == 0))) {
         *(uint32_t *)field = UINT32_MAX;
         return;
     }
@@ -180,7 +181,7 @@ static const struct schema_key run_keys[] = {
      .max = CONTAINER_SPEC_WORKDIR_MAX},
     {"hosts", "hosts: {db: \"${endpoint.db}\"}", SCHEMA_PAIRS, LIST(service_spec, container.hosts),
      .max_items = CONTAINER_SPEC_HOSTS_MAX_ITEMS},
-    LATER("oci", "use image: \"oci:PATH:TAG\""),
+    UNSUPPORTED("oci", "use image: \"oci:PATH:TAG\""),
 };
 static const struct schema run_schema = {"run", "run.", TABLE(run_keys)};
 
@@ -200,30 +201,30 @@ static void read_devices(struct schema_context *c, const struct schema_key *key,
                                             .min = 10, .max = 16000};
     struct service_spec *spec = field;
     struct resources *r = &spec->resources;
-    struct yaml_node alone; /* for a single model: A100 */
+    struct yaml_node single; /* for a single model: A100 */
     uint64_t millis = 0;
 
-    for (const struct yaml_node *one = node->kind == YAML_MAP ? node->items : NULL; one;
-         one = one->next) {
-        if (bytes_equal_str(one->key, "model")) {
+    for (const struct yaml_node *item = node->kind == YAML_MAP ? node->items : NULL; item;
+         item = item->next) {
+        if (bytes_equal_str(item->key, "model")) {
             struct yaml_node list = {.kind = YAML_LIST,
-                                     .at = one->at,
-                                     .key = one->key,
-                                     .key_at = one->key_at,
-                                     .items = &alone,
+                                     .at = item->at,
+                                     .key = item->key,
+                                     .key_at = item->key_at,
+                                     .items = &single,
                                      .count = 1};
 
-            alone = *one;
-            alone.next = NULL;
-            schema_read_value(c, &models, one->kind == YAML_TEXT ? &list : one, spec);
+            single = *item;
+            single.next = NULL;
+            schema_read_value(c, &models, item->kind == YAML_TEXT ? &list : item, spec);
             continue;
         }
-        if (r->device.len || !schema_is_name(one->key) || one->key.len > RESOURCES_DEVICE_MAX) {
-            schema_refuse(c, key, one->key_at, "takes one device name, and model");
+        if (r->device.len || !schema_is_name(item->key) || item->key.len > RESOURCES_DEVICE_MAX) {
+            schema_refuse(c, key, item->key_at, "takes one device name, and model");
             return;
         }
-        r->device = one->key;
-        schema_read_value(c, &count, one, &millis);
+        r->device = item->key;
+        schema_read_value(c, &count, item, &millis);
     }
     r->devices = (uint32_t)millis;
     if (!r->device.len)
@@ -301,18 +302,18 @@ static const struct schema_choice orders[] = {{"stop-first", UPDATE_ORDER_STOP_F
                                               {"start-first", UPDATE_ORDER_START_FIRST, false},
                                               {NULL, 0, false}};
 
-static void read_share(struct schema_context *c, const struct schema_key *key,
-                       const struct yaml_node *node, void *field)
+static void read_percentage(struct schema_context *c, const struct schema_key *key,
+                            const struct yaml_node *node, void *field)
 {
     uint32_t *ppm = field;
 
-    if (schema_expect(c, key, node, YAML_TEXT) && (units_share_ppm(node->text, ppm) || !*ppm))
+    if (schema_expect(c, key, node, YAML_TEXT) && (units_percent_ppm(node->text, ppm) || !*ppm))
         schema_refuse(c, key, node->at, "must be a percentage above 0 %% and at most 100 %%");
 }
 
 static const struct schema_key sla_keys[] = {
     {"available", "available: 99.9 %", SCHEMA_CUSTOM, FIELD(sla_spec, available_ppm),
-     .read = read_share},
+     .read = read_percentage},
     {"latency_p95", "latency_p95: 200ms", SCHEMA_DURATION_MS, FIELD(sla_spec, latency_p95_ms),
      .min = 1, .max = DAY_MS},
 };
@@ -445,7 +446,7 @@ static const struct schema_key service_keys[] = {
     {"parallelism", "parallelism: 2", SCHEMA_U32, FIELD(service_spec, parallelism), .min = 1,
      .max = SERVICE_FILE_MAX_COUNT},
     {"user", "user: www-data", SCHEMA_CUSTOM, FIELD(service_spec, user), .read = read_user},
-    LATER("owner", "remove it"),
+    UNSUPPORTED("owner", "remove it"),
 };
 const struct schema service_schema = {"a service", "", TABLE(service_keys)};
 

@@ -9,18 +9,19 @@
 /* True for a key that is in its table only to give a better error message, whose example shows another key. */
 static bool is_refused(const struct schema_key *key)
 {
-    return key->type == SCHEMA_LATER || strncmp(key->example, key->name, strlen(key->name)) != 0;
+    return key->type == SCHEMA_UNSUPPORTED ||
+           strncmp(key->example, key->name, strlen(key->name)) != 0;
 }
 
 /* ---- JSON Schema ---- */
 
 /* Kith reads every YAML scalar as text, so `port: "80"` and `user: 1000` are both valid. */
-static json_t *scalar(void)
+static json_t *describe_scalar(void)
 {
     return json_pack("{s:[s,s,s]}", "type", "string", "number", "boolean");
 }
 
-static json_t *number(const struct schema_key *key)
+static json_t *describe_number(const struct schema_key *key)
 {
     json_t *ret = json_pack("{s:[s,s], s:s, s:I}", "type", "integer", "string", "pattern", "^[0-9]",
                             "minimum", (json_int_t)key->min);
@@ -30,12 +31,12 @@ static json_t *number(const struct schema_key *key)
     return ret;
 }
 
-static json_t *choice(const struct schema_key *key)
+static json_t *describe_choice(const struct schema_key *key)
 {
     json_t *names = json_array();
 
     for (const struct schema_choice *c = key->choices; c->name; c++) {
-        if (!c->later)
+        if (!c->unsupported)
             json_array_append_new(names, json_string(c->name));
     }
     return json_pack("{s:o}", "enum", names);
@@ -44,7 +45,7 @@ static json_t *choice(const struct schema_key *key)
 static json_t *describe_map(const struct schema *schema, bool required);
 
 /* The keywords for objects and arrays ignore other values, so the short forms of a key pass. */
-static json_t *custom(const struct schema_key *key)
+static json_t *describe_custom(const struct schema_key *key)
 {
     if (!key->sub)
         return json_object();
@@ -64,14 +65,14 @@ static json_t *describe_value(const struct schema_key *key)
                          "on", "off");
     case SCHEMA_U32:
     case SCHEMA_U64:
-        return number(key);
+        return describe_number(key);
     case SCHEMA_CHOICE:
-        return choice(key);
+        return describe_choice(key);
     case SCHEMA_TEXTS:
     case SCHEMA_NAMES:
     case SCHEMA_DURATIONS_MS:
         return json_pack("{s:[s,s,s], s:o}", "type", "array", "string", "number", "items",
-                         scalar());
+                         describe_scalar());
     case SCHEMA_PAIRS:
         return json_pack("{s:s}", "type", "object");
     case SCHEMA_MAP: {
@@ -81,9 +82,9 @@ static json_t *describe_value(const struct schema_key *key)
         return map;
     }
     case SCHEMA_CUSTOM:
-        return custom(key);
+        return describe_custom(key);
     default:
-        return scalar();
+        return describe_scalar();
     }
 }
 
@@ -105,7 +106,7 @@ static json_t *describe_map(const struct schema *schema, bool required)
                      "required", names);
 }
 
-static int append(const char *text, size_t len, void *out)
+static int append_json_chunk(const char *text, size_t len, void *out)
 {
     buf_append(out, text, len);
     return 0;
@@ -122,7 +123,7 @@ void service_schema_json(struct buf *out, bool compose)
         service = json_pack("{s:{s:{s:{s:{s:o}}}}}", "properties", "services",
                             "additionalProperties", "properties", "x-kith", service);
     json_object_update(root, service);
-    json_dump_callback(root, append, out, JSON_INDENT(2));
+    json_dump_callback(root, append_json_chunk, out, JSON_INDENT(2));
     buf_byte(out, '\n');
     json_decref(service);
     json_decref(root);
@@ -130,30 +131,30 @@ void service_schema_json(struct buf *out, bool compose)
 
 /* ---- the reference ---- */
 
-static const char *const type_names[SCHEMA_LATER + 1] = {[SCHEMA_TEXT] = "string",
-                                                         [SCHEMA_NAME] = "name",
-                                                         [SCHEMA_BOOL] = "boolean",
-                                                         [SCHEMA_U32] = "integer",
-                                                         [SCHEMA_U64] = "integer",
-                                                         [SCHEMA_DURATION_MS] = "duration",
-                                                         [SCHEMA_DURATION_US] = "duration",
-                                                         [SCHEMA_SIZE] = "size",
-                                                         [SCHEMA_MILLIS] = "number",
-                                                         [SCHEMA_CHOICE] = "one of",
-                                                         [SCHEMA_TEXTS] = "list of strings",
-                                                         [SCHEMA_NAMES] = "list of names",
-                                                         [SCHEMA_DURATIONS_MS] =
-                                                             "list of durations",
-                                                         [SCHEMA_PAIRS] = "map of strings",
-                                                         [SCHEMA_MAP] = "map",
-                                                         [SCHEMA_CUSTOM] = "see the example"};
+static const char *const type_names[SCHEMA_UNSUPPORTED + 1] = {[SCHEMA_TEXT] = "string",
+                                                               [SCHEMA_NAME] = "name",
+                                                               [SCHEMA_BOOL] = "boolean",
+                                                               [SCHEMA_U32] = "integer",
+                                                               [SCHEMA_U64] = "integer",
+                                                               [SCHEMA_DURATION_MS] = "duration",
+                                                               [SCHEMA_DURATION_US] = "duration",
+                                                               [SCHEMA_SIZE] = "size",
+                                                               [SCHEMA_MILLIS] = "number",
+                                                               [SCHEMA_CHOICE] = "one of",
+                                                               [SCHEMA_TEXTS] = "list of strings",
+                                                               [SCHEMA_NAMES] = "list of names",
+                                                               [SCHEMA_DURATIONS_MS] =
+                                                                   "list of durations",
+                                                               [SCHEMA_PAIRS] = "map of strings",
+                                                               [SCHEMA_MAP] = "map",
+                                                               [SCHEMA_CUSTOM] = "see the example"};
 
 static void print_row(struct buf *out, const char *path, const struct schema_key *key)
 {
     buf_printf(out, "| `%s` | %s", path, type_names[key->type]);
     for (const struct schema_choice *c = key->type == SCHEMA_CHOICE ? key->choices : NULL;
          c && c->name; c++) {
-        if (!c->later)
+        if (!c->unsupported)
             buf_printf(out, " `%s`", c->name);
     }
     if ((key->type == SCHEMA_U32 || key->type == SCHEMA_U64) && key->max)

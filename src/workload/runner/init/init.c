@@ -22,9 +22,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#define CALLS_MAX 64
-#define LEFT_MS   1000 /* time for leftover processes after an unrequested exit */
-#define NO_TIME   INT64_MAX
+#define CALLS_MAX       64
+#define ORPHAN_GRACE_MS 1000 /* time for leftover processes after an unrequested exit */
+#define NO_TIME         INT64_MAX
 
 struct call { /* a command that runs next to the service */
     int fd;   /* the connection; -1: free slot */
@@ -33,13 +33,13 @@ struct call { /* a command that runs next to the service */
 
 struct init {
     int signals, listener, owner; /* owner: kith-run's connection */
-    char told;                    /* INIT_CALL_GO, INIT_CALL_ENDED if kith-run is gone, or 0 */
+    char command;                 /* INIT_CALL_GO, INIT_CALL_ENDED if kith-run is gone, or 0 */
     long grace_ms;
     pid_t first;
     int status; /* wait status of `first`, once it has exited */
-    bool ended;
-    int asked;                 /* 0: no stop was requested */
-    int64_t rest_ms, until_ms; /* when to signal the other processes, and when to exit */
+    bool first_exited;
+    int stop_signal;             /* 0: no stop was requested */
+    int64_t others_ms, until_ms; /* when to signal the other processes, and when to exit */
     struct call calls[CALLS_MAX];
 };
 
@@ -53,31 +53,31 @@ static int64_t now_ms(void)
 /* ---- programs ---- */
 
 /* Starts the service's program, and reports the result to kith-run. Returns -1 on failure. */
-static pid_t start(char **argv, int owner)
+static pid_t start_service(char **argv, int owner)
 {
     char text[512];
     int failure[2];
     pid_t pid = pipe2(failure, O_CLOEXEC) == 0 ? fork() : -1;
     if (pid == 0) {
         setpgid(0, 0);
-        call_free_signals();
-        call_tell_failure(failure[1], sealed_words_exec(argv));
+        call_reset_signals();
+        call_report_failure(failure[1], sealed_words_exec(argv));
         _exit(127);
     }
     if (pid < 0) {
-        call_tell_failure(owner, argv[0]);
+        call_report_failure(owner, argv[0]);
         return -1;
     }
     close(failure[1]);
     ssize_t got = read(failure[0], text, sizeof text);
     close(failure[0]);
-    call_tell(owner, got > 0 ? text : (char[]){INIT_CALL_UP}, got > 0 ? (size_t)got : 1);
+    call_send_packet(owner, got > 0 ? text : (char[]){INIT_CALL_UP}, got > 0 ? (size_t)got : 1);
     return got > 0 ? -1 : pid;
 }
 
 /* ---- signals ---- */
 
-static bool is_called(const struct init *n, pid_t pid)
+static bool belongs_to_call(const struct init *n, pid_t pid)
 {
     for (; pid > 1; pid = call_parent(pid))
         for (int i = 0; i < CALLS_MAX; i++)
@@ -88,15 +88,15 @@ static bool is_called(const struct init *n, pid_t pid)
 
 /* Signals all processes except this one, those of calls, and the first process's group, which already got the
  * signal. */
-static void tell_rest(struct init *n, int number)
+static void signal_others(struct init *n, int number)
 {
     DIR *d = opendir("/proc");
-    n->rest_ms = NO_TIME;
+    n->others_ms = NO_TIME;
     if (d == NULL)
         return;
     for (struct dirent *e; (e = readdir(d)) != NULL;) {
         int pid = atoi(e->d_name);
-        if (pid > 1 && getpgid(pid) != n->first && !is_called(n, pid))
+        if (pid > 1 && getpgid(pid) != n->first && !belongs_to_call(n, pid))
             kill(pid, number);
     }
     closedir(d);
@@ -109,26 +109,26 @@ static bool is_for_group(int number)
 
 static void on_signal(struct init *n, int number)
 {
-    if (number == SIGCHLD || n->first <= 0 || n->ended)
+    if (number == SIGCHLD || n->first <= 0 || n->first_exited)
         return;
     kill(is_for_group(number) ? -n->first : n->first, number);
     if (!is_for_group(number))
         return;
-    n->asked = number;
-    n->rest_ms = now_ms() + n->grace_ms / 2;
+    n->stop_signal = number;
+    n->others_ms = now_ms() + n->grace_ms / 2;
 }
 
 /* After a stop request, the remaining processes get the rest of the grace period, which kith-run enforces. Otherwise
  * they get ORPHAN_GRACE_MS. */
-static void on_first_end(struct init *n, int status)
+static void on_first_exit(struct init *n, int status)
 {
-    n->ended = true;
+    n->first_exited = true;
     n->status = status;
-    if (n->asked != 0 && n->rest_ms != NO_TIME)
-        tell_rest(n, n->asked);
-    else if (n->asked == 0)
+    if (n->stop_signal != 0 && n->others_ms != NO_TIME)
+        signal_others(n, n->stop_signal);
+    else if (n->stop_signal == 0)
         kill(-1, SIGTERM);
-    n->until_ms = now_ms() + (n->asked != 0 ? n->grace_ms : LEFT_MS);
+    n->until_ms = now_ms() + (n->stop_signal != 0 ? n->grace_ms : ORPHAN_GRACE_MS);
 }
 
 /* ---- calls ---- */
@@ -157,10 +157,12 @@ static void accept_call(struct init *n)
 static void read_call(struct call *c)
 {
     static char packet[INIT_CALL_MAX + 1];
-    char room[CMSG_SPACE(3 * sizeof(int))];
+    char control[CMSG_SPACE(3 * sizeof(int))];
     struct iovec part = {.iov_base = packet, .iov_len = INIT_CALL_MAX};
-    struct msghdr message = {
-        .msg_iov = &part, .msg_iovlen = 1, .msg_control = room, .msg_controllen = sizeof room};
+    struct msghdr message = {.msg_iov = &part,
+                             .msg_iovlen = 1,
+                             .msg_control = control,
+                             .msg_controllen = sizeof control};
     ssize_t got = recvmsg(c->fd, &message, MSG_CMSG_CLOEXEC);
     if (got < 0 && (errno == EAGAIN || errno == EINTR))
         return;
@@ -183,7 +185,7 @@ static void read_call(struct call *c)
 /* ---- main loop ---- */
 
 /* Returns false if no child is left. */
-static bool reap(struct init *n)
+static bool reap_children(struct init *n)
 {
     for (;;) {
         int status;
@@ -191,7 +193,7 @@ static bool reap(struct init *n)
         if (pid <= 0)
             return pid == 0;
         if (pid == n->first)
-            on_first_end(n, status);
+            on_first_exit(n, status);
         for (int i = 0; i < CALLS_MAX; i++) {
             struct call *c = &n->calls[i];
             if (c->fd >= 0 && c->pid == pid) {
@@ -204,7 +206,7 @@ static bool reap(struct init *n)
 
 static int wait_ms(struct init *n)
 {
-    int64_t now = now_ms(), at = n->rest_ms < n->until_ms ? n->rest_ms : n->until_ms;
+    int64_t now = now_ms(), at = n->others_ms < n->until_ms ? n->others_ms : n->until_ms;
     if (at == NO_TIME)
         return -1;
     return at > now ? (int)(at - now) + 1 : 0;
@@ -227,23 +229,23 @@ static void read_owner(struct init *n)
             _exit(1);
     }
     if (got > 0)
-        n->told = packet[0];
+        n->command = packet[0];
     else if (got == 0 || errno != EAGAIN)
-        n->told = INIT_CALL_ENDED;
+        n->command = INIT_CALL_ENDED;
 }
 
-static void turn(struct init *n)
+static void poll_once(struct init *n)
 {
     struct pollfd fds[CALLS_MAX + 3] = {
         {.fd = n->signals, .events = POLLIN},
         {.fd = n->listener, .events = POLLIN},
-        {.fd = n->told == 0 ? n->owner : -1, .events = POLLIN},
+        {.fd = n->command == 0 ? n->owner : -1, .events = POLLIN},
     };
     struct signalfd_siginfo s;
     for (int i = 0; i < CALLS_MAX; i++)
         fds[3 + i] = (struct pollfd){.fd = n->calls[i].fd, .events = POLLIN};
-    if (now_ms() >= n->rest_ms)
-        tell_rest(n, n->asked);
+    if (now_ms() >= n->others_ms)
+        signal_others(n, n->stop_signal);
     if (poll(fds, CALLS_MAX + 3, wait_ms(n)) < 0)
         return;
     while (read(n->signals, &s, sizeof s) == (ssize_t)sizeof s)
@@ -260,15 +262,15 @@ static void turn(struct init *n)
 /* Serves calls, such as the before_start hook, until kith-run starts the service or disconnects. */
 static void await_owner(struct init *n)
 {
-    while (n->told == 0) {
-        turn(n);
-        reap(n);
+    while (n->command == 0) {
+        poll_once(n);
+        reap_children(n);
     }
 }
 
 /* Forks a child that serves calls while the program runs. The child has no exit signal, so the program's wait() does
  * not see it. */
-static int leave_agent(struct init *n)
+static int fork_call_server(struct init *n)
 {
     long pid = syscall(SYS_clone, 0, NULL, NULL, NULL, NULL);
     if (pid != 0)
@@ -277,28 +279,28 @@ static int leave_agent(struct init *n)
     setsid();
     close(n->owner);
     for (;;) {
-        turn(n);
-        reap(n);
+        poll_once(n);
+        reap_children(n);
     }
 }
 
-static int become_program(struct init *n, char **argv)
+static int exec_program(struct init *n, char **argv)
 {
-    if (leave_agent(n) == 0) {
-        call_tell(n->owner, (char[]){INIT_CALL_UP}, 1);
+    if (fork_call_server(n) == 0) {
+        call_send_packet(n->owner, (char[]){INIT_CALL_UP}, 1);
         if (isatty(0))
             ioctl(0, TIOCSCTTY, 0);
-        call_free_signals();
-        call_tell_failure(n->owner, sealed_words_exec(argv));
+        call_reset_signals();
+        call_report_failure(n->owner, sealed_words_exec(argv));
         return 127;
     }
-    call_tell_failure(n->owner, argv[0]);
+    call_report_failure(n->owner, argv[0]);
     return 127;
 }
 
 int init_run(char **argv, bool direct, long grace_ms)
 {
-    struct init n = {.listener = INIT_CALL_FD, .rest_ms = NO_TIME, .until_ms = NO_TIME};
+    struct init n = {.listener = INIT_CALL_FD, .others_ms = NO_TIME, .until_ms = NO_TIME};
     sigset_t all;
     sigfillset(&all);
     sigprocmask(SIG_BLOCK, &all, NULL);
@@ -312,16 +314,16 @@ int init_run(char **argv, bool direct, long grace_ms)
         return 1;
     await_owner(&n);
     /* By now runc has exited, so the parent-death signal refers to kith-run. */
-    if (n.told != INIT_CALL_GO)
+    if (n.command != INIT_CALL_GO)
         return 1;
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (direct)
-        return become_program(&n, argv);
-    n.first = start(argv, n.owner);
+        return exec_program(&n, argv);
+    n.first = start_service(argv, n.owner);
     if (n.first < 0)
         return 127;
-    while (reap(&n) && now_ms() < n.until_ms)
-        turn(&n);
-    call_tell_end(n.owner, n.status);
+    while (reap_children(&n) && now_ms() < n.until_ms)
+        poll_once(&n);
+    call_report_exit(n.owner, n.status);
     return WIFEXITED(n.status) ? WEXITSTATUS(n.status) : 128 + WTERMSIG(n.status);
 }

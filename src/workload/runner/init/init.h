@@ -5,7 +5,7 @@
  *
  * The kernel delivers no signal to process 1 unless that has a handler, and kills all other processes when it exits. So
  * this process runs in front of the service's program. It forwards signals, reaps orphans, and exits with the last
- * process, by the rules of workload/runner/end.h. It also runs commands in the container for kith-run
+ * process, by the rules of workload/runner/stopper.h. It also runs commands in the container for kith-run
  * (workload/runtime/init_call.h).
  *
  * It uses only libc, and is linked statically, because the image may have no libraries.

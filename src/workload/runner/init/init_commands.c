@@ -20,23 +20,23 @@
 
 #define ARGS_MAX 256
 
-void call_tell(int fd, const void *packet, size_t len)
+void call_send_packet(int fd, const void *packet, size_t len)
 {
     ssize_t ignored = send(fd, packet, len, MSG_NOSIGNAL | MSG_DONTWAIT);
     (void)ignored;
 }
 
-void call_tell_end(int fd, int status)
+void call_report_exit(int fd, int status)
 {
     struct init_call_end end = {.kind = INIT_CALL_ENDED};
     if (WIFSIGNALED(status))
         end.signal = (uint8_t)WTERMSIG(status);
     else
         end.status = (uint8_t)WEXITSTATUS(status);
-    call_tell(fd, &end, sizeof end);
+    call_send_packet(fd, &end, sizeof end);
 }
 
-void call_tell_failure(int failure, const char *program)
+void call_report_failure(int failure, const char *program)
 {
     char text[512] = {INIT_CALL_FAILED};
     int len = snprintf(text + 1, sizeof text - 1, "%s: %s", program, strerror(errno));
@@ -45,7 +45,7 @@ void call_tell_failure(int failure, const char *program)
     (void)ignored;
 }
 
-void call_free_signals(void)
+void call_reset_signals(void)
 {
     sigset_t none;
     for (int s = 1; s < NSIG; s++)
@@ -81,7 +81,7 @@ static void kill_children(void)
         closedir(d);
 }
 
-static _Noreturn void become(char **argv, const int fds[3], int failure)
+static _Noreturn void exec_command(char **argv, const int fds[3], int failure)
 {
     for (int i = 0; i < 3; i++)
         dup2(fds[i], i);
@@ -90,17 +90,17 @@ static _Noreturn void become(char **argv, const int fds[3], int failure)
         ioctl(0, TIOCSCTTY, 0);
         setenv("TERM", "xterm", /* overwrite= */ 0);
     }
-    call_free_signals();
-    call_tell_failure(failure, sealed_words_exec(argv));
+    call_reset_signals();
+    call_report_failure(failure, sealed_words_exec(argv));
     _exit(127);
 }
 
 /* Waits for the program's exit or SIGTERM, then kills descendants until none is left. */
-static void supervise(pid_t program, int fd)
+static void supervise_command(pid_t program, int fd)
 {
-    static const struct timespec look = {.tv_nsec = 10 * 1000 * 1000};
+    static const struct timespec interval = {.tv_nsec = 10 * 1000 * 1000};
     sigset_t all;
-    bool over = false;
+    bool stopping = false;
     sigfillset(&all);
     for (;;) {
         int status;
@@ -108,28 +108,28 @@ static void supervise(pid_t program, int fd)
         if (pid < 0)
             return;
         if (pid == program) {
-            call_tell_end(fd, status);
-            over = true;
+            call_report_exit(fd, status);
+            stopping = true;
         }
         if (pid > 0)
             continue;
-        if (over)
+        if (stopping)
             kill_children();
-        int got = sigtimedwait(&all, /* info= */ NULL, over ? &look : NULL);
-        over = over || got == SIGTERM;
+        int got = sigtimedwait(&all, /* info= */ NULL, stopping ? &interval : NULL);
+        stopping = stopping || got == SIGTERM;
     }
 }
 
-static _Noreturn void run(char **argv, const int fds[3], int fd)
+static _Noreturn void run_command(char **argv, const int fds[3], int fd)
 {
     char text[512];
     int failure[2];
     prctl(PR_SET_CHILD_SUBREAPER, 1);
     pid_t program = pipe2(failure, O_CLOEXEC) == 0 ? fork() : -1;
     if (program == 0)
-        become(argv, fds, failure[1]);
+        exec_command(argv, fds, failure[1]);
     if (program < 0) {
-        call_tell_failure(fd, argv[0]);
+        call_report_failure(fd, argv[0]);
         _exit(1);
     }
     close(failure[1]);
@@ -138,9 +138,9 @@ static _Noreturn void run(char **argv, const int fds[3], int fd)
     for (int i = 0; i < 3; i++) /* so that pipes reach EOF when the program exits */
         close(i);
     ssize_t got = read(failure[0], text, sizeof text);
-    call_tell(fd, got > 0 ? text : (char[]){INIT_CALL_UP}, got > 0 ? (size_t)got : 1);
+    call_send_packet(fd, got > 0 ? text : (char[]){INIT_CALL_UP}, got > 0 ? (size_t)got : 1);
     if (got <= 0)
-        supervise(program, fd);
+        supervise_command(program, fd);
     _exit(0);
 }
 
@@ -153,6 +153,6 @@ pid_t call_start(char *words, size_t len, const int fds[3], int fd)
     argv[n] = NULL;
     pid_t pid = n > 0 ? fork() : -1;
     if (pid == 0)
-        run(argv, fds, fd);
+        run_command(argv, fds, fd);
     return pid;
 }

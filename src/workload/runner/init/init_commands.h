@@ -15,13 +15,13 @@
 pid_t call_start(char *words, size_t len, const int fds[3], int fd);
 
 /* Restores all signal dispositions and unblocks them, before an exec. */
-void call_free_signals(void);
+void call_reset_signals(void);
 
 /* These send packets of workload/runtime/init_call.h. */
-void call_tell(int fd, const void *packet, size_t len);
-void call_tell_end(int fd, int status);
+void call_send_packet(int fd, const void *packet, size_t len);
+void call_report_exit(int fd, int status);
 /* Reports errno as the reason why the program did not start. `failure` is a pipe or a connection. */
-void call_tell_failure(int failure, const char *program);
+void call_report_failure(int failure, const char *program);
 
 /* The parent of a process, or 0. */
 pid_t call_parent(pid_t pid);

@@ -21,7 +21,7 @@ bool sealed_words_add(const char *placeholder, const char *word)
 }
 
 /* Returns the number of arguments. With `ret` NULL it only counts. */
-static size_t expand(char **argv, char **ret)
+static size_t expand_args(char **argv, char **ret)
 {
     size_t n = 0;
     for (; *argv != NULL; argv++) {
@@ -42,9 +42,9 @@ static size_t expand(char **argv, char **ret)
 
 const char *sealed_words_exec(char **argv)
 {
-    char **expanded = calloc(expand(argv, NULL) + 1, sizeof(*expanded));
+    char **expanded = calloc(expand_args(argv, NULL) + 1, sizeof(*expanded));
     const char *program = argv[0];
-    if (expanded != NULL && expand(argv, expanded) > 0) {
+    if (expanded != NULL && expand_args(argv, expanded) > 0) {
         program = expanded[0];
         execvp(program, expanded);
     }

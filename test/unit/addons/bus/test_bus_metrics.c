@@ -1,4 +1,4 @@
-/* Figures out of a server's monitoring pages, which have here what nats-server 2.9 and 2.10 have in common. */
+/* Metrics from a server's monitoring endpoints. The fixtures have the fields common to nats-server 2.9 and 2.10. */
 #include "addons/bus/server/bus_metrics.h"
 
 #include "core/control/services/bus_series.h"
@@ -57,7 +57,7 @@ static int64_t value(const char *series)
     return ABSENT;
 }
 
-static void what_a_queue_has_waits_or_is_taken(void **state)
+static void queue_messages_count_as_waiting_or_in_flight(void **state)
 {
     (void)state;
     const char *workers =
@@ -79,7 +79,7 @@ static void what_a_queue_has_waits_or_is_taken(void **state)
     assert_int_equal(value("store_used"), 25000);
 }
 
-static void workers_that_another_server_leads_are_asked_there(void **state)
+static void consumers_led_by_another_server_are_queried(void **state)
 {
     (void)state;
     const char *two =
@@ -92,13 +92,13 @@ static void workers_that_another_server_leads_are_asked_there(void **state)
     json_t *info = json_pack("{s:i}", "num_ack_pending", 4);
     struct bus_workers workers[BUS_METRICS_WORKERS];
 
-    assert_int_equal(bus_metrics_lack_taken(workers, jsz, varz, &mem), 1);
+    assert_int_equal(bus_metrics_need_inflight(workers, jsz, varz, &mem), 1);
     assert_string_equal(workers[0].subject, "$JS.API.CONSUMER.INFO.mail.b");
-    bus_metrics_taken(workers, NULL);
+    bus_metrics_set_inflight(workers, NULL);
     sample = bus_metrics_sample(&figures, jsz, varz, KITH_SEC, &mem);
     assert_int_equal(value("queue/mail/waiting"), GAP);
     assert_int_equal(value("queue/empty/waiting"), 0);
-    bus_metrics_taken(workers, info);
+    bus_metrics_set_inflight(workers, info);
     sample = bus_metrics_sample(&figures, jsz, varz, KITH_SEC, &mem);
     assert_int_equal(value("queue/mail/taken"), 5000);
     assert_int_equal(value("queue/mail/waiting"), 5000);
@@ -113,7 +113,7 @@ static int64_t rate_at(int at_s, int last, const char *cluster)
     return value("stream/S/in");
 }
 
-static void the_rate_goes_on_under_another_leader_and_has_no_leaps(void **state)
+static void rate_stays_continuous_across_a_leader_change(void **state)
 {
     (void)state;
     const char *one = "{\"leader\": \"kith-nats-0\"}", *other = "{\"leader\": \"kith-nats-2\"}";
@@ -124,7 +124,7 @@ static void the_rate_goes_on_under_another_leader_and_has_no_leaps(void **state)
     assert_int_equal(rate_at(50, 1045, "{\"name\": \"kith\"}"), GAP); /* it is cut off */
     assert_int_equal(value("stream/S/messages"), GAP);
     assert_int_equal(rate_at(60, 9000, one), GAP); /* and has caught up */
-    assert_int_equal(rate_at(70, 3, one), GAP);    /* the stream was made anew */
+    assert_int_equal(rate_at(70, 3, one), GAP);    /* the stream was recreated */
     assert_int_equal(rate_at(80, 3, one), 0);
 }
 
@@ -132,7 +132,7 @@ static bool lacks_dead(int messages, int last)
 {
     json_t *jsz = jsz_of(json_pack("[o, o]", stream("mail", "workqueue", 0, 0),
                                    stream("DEAD", "limits", messages, last)));
-    bool ret = bus_metrics_lack_dead(&figures, jsz);
+    bool ret = bus_metrics_need_dead_count(&figures, jsz);
 
     json_decref(jsz);
     return ret;
@@ -167,7 +167,7 @@ static void dead_letters_are_counted_when_they_have_changed(void **state)
     assert_true(lacks_dead(11, 12)); /* one was brought back */
 }
 
-static void of_too_many_the_queues_come_first(void **state)
+static void queues_have_priority_at_the_series_limit(void **state)
 {
     (void)state;
     static const char *const none[] = {"KITH-LATER", "KV_KITH-RULES", "$MQTT_msgs", "a/b", ""};
@@ -211,11 +211,11 @@ static void pages_of_another_shape_give_no_streams(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(what_a_queue_has_waits_or_is_taken, end),
-        cmocka_unit_test_teardown(workers_that_another_server_leads_are_asked_there, end),
-        cmocka_unit_test_teardown(the_rate_goes_on_under_another_leader_and_has_no_leaps, end),
+        cmocka_unit_test_teardown(queue_messages_count_as_waiting_or_in_flight, end),
+        cmocka_unit_test_teardown(consumers_led_by_another_server_are_queried, end),
+        cmocka_unit_test_teardown(rate_stays_continuous_across_a_leader_change, end),
         cmocka_unit_test_teardown(dead_letters_are_counted_when_they_have_changed, end),
-        cmocka_unit_test_teardown(of_too_many_the_queues_come_first, end),
+        cmocka_unit_test_teardown(queues_have_priority_at_the_series_limit, end),
         cmocka_unit_test_teardown(an_account_without_a_limit_is_read, end),
         cmocka_unit_test_teardown(pages_of_another_shape_give_no_streams, end),
     };

@@ -4,7 +4,7 @@
 
 #include "test.h"
 
-static void test_an_answer_is_known_by_its_token(void **state)
+static void test_response_is_matched_by_its_token(void **state)
 {
     (void)state;
     struct nats_inbox in, other;
@@ -20,7 +20,7 @@ static void test_an_answer_is_known_by_its_token(void **state)
     assert_false(nats_inbox_token(&in, bytes_str(in.chunks), &token));
 }
 
-/* All that a worker can change in what it was given and still be let through by the server. */
+/* Tries every change to a reply subject that the server would still allow a worker to publish to. */
 static void test_a_worker_answers_no_other_request(void **state)
 {
     (void)state;
@@ -46,7 +46,7 @@ static void test_a_worker_answers_no_other_request(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_an_answer_is_known_by_its_token),
+        cmocka_unit_test(test_response_is_matched_by_its_token),
         cmocka_unit_test(test_a_worker_answers_no_other_request),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -58,7 +58,7 @@ static void assert_given_up(int fd)
     assert_int_equal(errno, ETIMEDOUT);
 }
 
-static void a_silent_host_is_given_up_and_a_quiet_one_is_not(void **state)
+static void dead_connection_times_out_but_an_idle_one_does_not(void **state)
 {
     struct ends quiet = connect_both(), idle = connect_both(), asked = connect_both();
     char byte;
@@ -76,7 +76,7 @@ static void a_silent_host_is_given_up_and_a_quiet_one_is_not(void **state)
     close_both(asked);
 }
 
-static void addresses_are_taken_apart(void **state)
+static void server_addresses_are_parsed(void **state)
 {
     char host[32];
     const char *port;
@@ -96,8 +96,8 @@ static void addresses_are_taken_apart(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(addresses_are_taken_apart),
-        cmocka_unit_test(a_silent_host_is_given_up_and_a_quiet_one_is_not),
+        cmocka_unit_test(server_addresses_are_parsed),
+        cmocka_unit_test(dead_connection_times_out_but_an_idle_one_does_not),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -26,7 +26,7 @@ static enum poll_result answer(const char *path, long status, const char *text)
     assert_true(!body.len || strstr(buf_cstr(&body), account.contract));
     for (; *text; text++)
         buf_byte(&json, *text == '\'' ? '"' : (uint8_t)*text);
-    enum poll_result result = poll_take(&p, status, buf_bytes(&json));
+    enum poll_result result = poll_on_response(&p, status, buf_bytes(&json));
 
     buf_deinit(&asked);
     buf_deinit(&body);
@@ -74,7 +74,7 @@ static void test_storj_has_cents_and_millionths(void **state)
     assert_true(p.reading.held == 4500000 && p.reading.owed == 4502500 && p.reading.paid == 0);
 }
 
-static void test_storj_tells_of_disqualification(void **state)
+static void test_storj_reports_disqualification(void **state)
 {
     (void)state;
     storj("'disqualified':null", "0.9712", "[]");
@@ -173,7 +173,7 @@ static void test_grass_has_points(void **state)
                 p.reading.peers == 2);
 }
 
-static void test_failures_name_their_cause_and_nothing_of_the_answer(void **state)
+static void test_errors_name_the_cause_without_quoting_the_response(void **state)
 {
     static const struct {
         long status;
@@ -189,8 +189,8 @@ static void test_failures_name_their_cause_and_nothing_of_the_answer(void **stat
     for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
         begin(PROTOCOL_STORJ);
         assert_int_equal(answer("/api/sno/", cases[i].status, cases[i].body), POLL_FAILED);
-        assert_non_null(strstr(p.trouble, cases[i].says));
-        assert_null(strstr(p.trouble, "hunter2"));
+        assert_non_null(strstr(p.error, cases[i].says));
+        assert_null(strstr(p.error, "hunter2"));
     }
 }
 
@@ -198,12 +198,12 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_storj_has_cents_and_millionths),
-        cmocka_unit_test(test_storj_tells_of_disqualification),
+        cmocka_unit_test(test_storj_reports_disqualification),
         cmocka_unit_test(test_storj_without_scores_is_not_at_risk),
         cmocka_unit_test(test_golem_counts_its_accepted_invoices_in_real_glm),
         cmocka_unit_test(test_streamr_reads_the_contract),
         cmocka_unit_test(test_grass_has_points),
-        cmocka_unit_test(test_failures_name_their_cause_and_nothing_of_the_answer)};
+        cmocka_unit_test(test_errors_name_the_cause_without_quoting_the_response)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -36,7 +36,7 @@ static void test_three_protocols(void **state)
     assert_true(allocation_between(pools, 0, 2).gain < 0);
 }
 
-static void test_nothing_moves_for_nothing(void **state)
+static void test_nothing_moves_without_a_gain(void **state)
 {
     struct pool pools[PROTOCOLS] = {
         linear(3, 300, 0, 9), linear(4, 400, 0, 9), linear(2, 200, 0, 9), {.size = 1}};
@@ -137,7 +137,7 @@ static void test_a_thousand_cases_against_the_exact_optimum(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_three_protocols), cmocka_unit_test(test_nothing_moves_for_nothing),
+        cmocka_unit_test(test_three_protocols), cmocka_unit_test(test_nothing_moves_without_a_gain),
         cmocka_unit_test(test_a_curve_is_concave),
         cmocka_unit_test(test_a_thousand_cases_against_the_exact_optimum)};
 

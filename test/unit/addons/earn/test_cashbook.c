@@ -23,19 +23,19 @@ static int empty(void **state)
     return 0;
 }
 
-static void test_what_was_counted_before_belongs_to_no_hour(void **state)
+static void test_earlier_earnings_are_assigned_to_no_hour(void **state)
 {
     (void)state;
     enter(PROTOCOL_GRASS, AUGUST_1, 5000, 0);
     assert_true(b.earned == 0 && cashbook_day(&b, DAY_OF(1)) == 0 &&
                 cashbook_month(&b, AUGUST) == 0);
     enter(PROTOCOL_GRASS, AUGUST_1 + HOUR_S, 5007, 0);
-    enter(PROTOCOL_GRASS, AUGUST_1 + 2 * HOUR_S, 2, 0); /* it begins to count anew */
+    enter(PROTOCOL_GRASS, AUGUST_1 + 2 * HOUR_S, 2, 0); /* the counter restarts */
     enter(PROTOCOL_GRASS, AUGUST_1 + 3 * HOUR_S, 5, 0);
     assert_true(b.earned == 10 && cashbook_day(&b, DAY_OF(1)) == 10);
 }
 
-static void test_a_month_turns_while_nobody_looks(void **state)
+static void test_month_rolls_over_between_polls(void **state)
 {
     (void)state;
     enter(PROTOCOL_STORJ, AUGUST_1 - 2 * DAY_S, 900, 800);
@@ -115,7 +115,7 @@ static void test_polls_are_a_minute_apart_at_least(void **state)
     assert_int_equal(wait_s(0, 0, 0), 400);
 }
 
-static void test_nine_months_in_ten_end_within_the_band(void **state)
+static void test_forecast_interval_covers_nine_months_in_ten(void **state)
 {
     struct rng r;
     int within = 0;
@@ -139,7 +139,7 @@ static void test_nine_months_in_ten_end_within_the_band(void **state)
     assert_in_range(within, 860, 940);
 }
 
-static void test_a_young_account_has_no_band(void **state)
+static void test_new_account_has_no_forecast_interval(void **state)
 {
     (void)state;
     enter(PROTOCOL_STORJ, AUGUST_1 + 30 * DAY_S, 500, 0);
@@ -153,13 +153,13 @@ static void test_a_young_account_has_no_band(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(test_what_was_counted_before_belongs_to_no_hour, empty),
-        cmocka_unit_test_setup(test_a_month_turns_while_nobody_looks, empty),
+        cmocka_unit_test_setup(test_earlier_earnings_are_assigned_to_no_hour, empty),
+        cmocka_unit_test_setup(test_month_rolls_over_between_polls, empty),
         cmocka_unit_test_setup(test_a_withdrawal_is_no_loss, empty),
         cmocka_unit_test_setup(test_sums_add_up_and_are_stored, empty),
         cmocka_unit_test_setup(test_polls_are_a_minute_apart_at_least, empty),
-        cmocka_unit_test_setup(test_nine_months_in_ten_end_within_the_band, empty),
-        cmocka_unit_test_setup(test_a_young_account_has_no_band, empty)};
+        cmocka_unit_test_setup(test_forecast_interval_covers_nine_months_in_ten, empty),
+        cmocka_unit_test_setup(test_new_account_has_no_forecast_interval, empty)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

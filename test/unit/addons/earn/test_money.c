@@ -27,7 +27,7 @@ static void test_no_digit_is_lost(void **state)
     is("0e999999999999", 18, "0.00");
 }
 
-static void test_what_is_no_amount(void **state)
+static void test_invalid_amounts_are_rejected(void **state)
 {
     static const char *const wrong[] = {"",    "-",    ".5",  "5.", "1,5",  "1e",
                                         "1e+", "0x10", "NaN", "1 ", "1e13", "1e99999"};
@@ -38,14 +38,14 @@ static void test_what_is_no_amount(void **state)
         assert_false(money_read(&m, bytes_str(wrong[i]), 18));
 }
 
-static void test_what_is_written_is_read(void **state)
+static void test_amounts_round_trip(void **state)
 {
     struct rng r;
 
     (void)state;
     rng_seed(&r, 1);
     for (int i = 0; i < 2000; i++) {
-        money m = (money)rng_between(&r, -WORTH_MOST, WORTH_MOST) * rng_between(&r, 0, WORTH_MOST),
+        money m = (money)rng_between(&r, -WORTH_MAX, WORTH_MAX) * rng_between(&r, 0, WORTH_MAX),
               back;
         unsigned scale = (unsigned)rng_below(&r, 19);
         struct buf out = {0};
@@ -56,7 +56,7 @@ static void test_what_is_written_is_read(void **state)
     }
 }
 
-static void test_worth(void **state)
+static void test_conversion_by_exchange_rate(void **state)
 {
     money quarter = money_whole(RATE_SCALE) / 4;
     worth w;
@@ -67,15 +67,16 @@ static void test_worth(void **state)
     assert_true(money_worth(&w, -2 * MILLION, 6, quarter));
     assert_true(w == -500000);
     assert_false(money_worth(&w, 1, 6, 0)); /* a missing rate is not guessed */
-    assert_false(money_worth(&w, MONEY_MOST, 18, quarter));
-    assert_false(money_worth(&w, MONEY_MOST, 6, MONEY_MOST));
+    assert_false(money_worth(&w, MONEY_MAX, 18, quarter));
+    assert_false(money_worth(&w, MONEY_MAX, 6, MONEY_MAX));
 }
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_no_digit_is_lost), cmocka_unit_test(test_what_is_no_amount),
-        cmocka_unit_test(test_what_is_written_is_read), cmocka_unit_test(test_worth)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_no_digit_is_lost),
+                                       cmocka_unit_test(test_invalid_amounts_are_rejected),
+                                       cmocka_unit_test(test_amounts_round_trip),
+                                       cmocka_unit_test(test_conversion_by_exchange_rate)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

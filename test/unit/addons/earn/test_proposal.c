@@ -1,4 +1,4 @@
-/* Hours and weeks of four pools: readings, measures, proposals, moves, their judgement, and alerts. */
+/* Simulates four pools for hours or weeks: readings, measurements, proposals, moves, their evaluation, and alerts. */
 #include "addons/earn/proposal.h"
 
 #include "addons/earn/notices.h"
@@ -13,7 +13,7 @@
 struct world {
     struct terms terms;
     struct cashbook books[PROTOCOLS];
-    struct scene scene;
+    struct earn_snapshot scene;
     struct desk desk;
     struct proposal proposal;
     struct notices notices;
@@ -39,13 +39,14 @@ static int begin(void **state)
                               .measure_s = HOUR_S,
                               .horizon_s = 90 * DAY_S,
                               .accounts_n = PROTOCOLS};
-    w->scene = (struct scene){.terms = &w->terms, .books = w->books, .now_s = 1785542400};
+    w->scene = (struct earn_snapshot){.terms = &w->terms, .books = w->books, .now_s = 1785542400};
     for (int i = 0; i < PROTOCOLS; i++) {
         w->terms.pools[i] =
             (struct pool_terms){.service = {(char)('a' + i)}, .least = 1, .most = 40, .size = 1};
         w->terms.accounts[i] = (struct account){
             .name = {(char)('a' + i)}, .id = i + 1, .protocol = (enum protocol)i, .slot = -1};
-        w->scene.sights[i] = (struct pool_sight){.there = true, .whole = true, .units = 8};
+        w->scene.statuses[i] =
+            (struct earn_pool_status){.exists = true, .healthy = true, .units = 8};
         w->rates[i] = money_whole(RATE_SCALE);
         w->books[i].earned = 1000 * money_whole(adapters[i]->currency.scale); /* long before */
         w->pays[i] = MILLION;
@@ -62,7 +63,7 @@ static int end(void **state)
 
 static void look(void)
 {
-    desk_look(&w->desk, &w->scene, w->rates);
+    desk_update(&w->desk, &w->scene, w->rates);
     proposal_make(&w->proposal, &w->desk, &w->scene, w->rates);
 }
 
@@ -73,7 +74,7 @@ static void pass_hours(int n)
         for (size_t i = 0; i < PROTOCOLS; i++) {
             worth sum = 0, one = w->pays[i];
 
-            for (int64_t k = 0; k < w->scene.sights[i].units;
+            for (int64_t k = 0; k < w->scene.statuses[i].units;
                  k++, one -= one * w->fades_ppm[i] / MILLION)
                 sum += one;
             sum += sum * rng_between(&w->rng, -w->noise_ppm, w->noise_ppm) / MILLION;
@@ -88,10 +89,10 @@ static struct reallocation *apply(const int64_t *units)
 {
     struct reallocation *r = proposal_begin(&w->proposal, &w->desk, &w->scene, units);
 
-    for (struct chore c; (c = reallocation_next(r)).kind != CHORE_NONE;
-         reallocation_took(r, NULL)) {
-        if (c.kind == CHORE_DO)
-            w->scene.sights[c.step->protocol].units = c.step->to;
+    for (struct move_task c; (c = reallocation_next(r)).kind != MOVE_TASK_NONE;
+         reallocation_report(r, NULL)) {
+        if (c.kind == MOVE_TASK_DO)
+            w->scene.statuses[c.step->protocol].units = c.step->to;
     }
     look();
     return r;
@@ -114,7 +115,7 @@ static void unequal(void)
     pass_hours(2);
 }
 
-static void test_with_no_history_nothing_moves_by_itself(void **state)
+static void test_no_automatic_move_without_history(void **state)
 {
     (void)state;
     refused_since("no other allocation");
@@ -160,13 +161,13 @@ static void test_each_check(void **state)
     pass_hours(1);
     assert_null(w->proposal.fixed[PROTOCOL_GOLEM]);
     w->rates[PROTOCOL_GOLEM] = 0;
-    w->scene.sights[PROTOCOL_GRASS].whole = false;
+    w->scene.statuses[PROTOCOL_GRASS].healthy = false;
     look();
     assert_string_equal(w->proposal.fixed[PROTOCOL_GOLEM], "its rate is missing");
     assert_int_equal(w->proposal.best.units[PROTOCOL_GRASS], 8);
 }
 
-static void test_what_a_person_may_ask_for(void **state)
+static void test_manual_allocations_are_validated(void **state)
 {
     char why[REMARK_SIZE];
 
@@ -177,7 +178,7 @@ static void test_what_a_person_may_ask_for(void **state)
     assert_false(proposal_allows(&w->proposal, &w->scene, (int64_t[]){8, 8, 8, 8}, why));
     assert_false(proposal_allows(&w->proposal, &w->scene, (int64_t[]){13, 13, 12, 12}, why));
     assert_string_equal(why, "that would be 50 points, and the capacity is 32");
-    assert_int_equal(apply((int64_t[]){15, 1, 8, 8})->trial, TRIAL_NONE);
+    assert_int_equal(apply((int64_t[]){15, 1, 8, 8})->trial, PREDICTION_NONE);
 }
 
 static void test_the_return_depends_on_what_switching_costs(void **state)
@@ -197,20 +198,20 @@ static void test_the_return_depends_on_what_switching_costs(void **state)
     assert_int_equal(w->proposal.best.units[PROTOCOL_GOLEM], 10);
 }
 
-static void test_a_proposal_is_judged_by_what_is_measured_after_it(void **state)
+static void test_proposal_is_evaluated_by_later_measurements(void **state)
 {
     (void)state;
     unequal();
     const struct reallocation *r = apply(NULL);
 
     assert_int_equal(r->steps[0].protocol, PROTOCOL_STORJ); /* who gives goes first */
-    assert_int_equal(r->trial, TRIAL_OPEN);
+    assert_int_equal(r->trial, PREDICTION_OPEN);
     pass_hours(1);
-    assert_int_equal(r->trial, TRIAL_TRUE);
+    assert_int_equal(r->trial, PREDICTION_MET);
     r = apply(NULL);
     w->pays[PROTOCOL_GOLEM] = w->pays[PROTOCOL_GOLEM] * 10 / 12; /* there is no more demand */
     pass_hours(1);
-    assert_int_equal(r->trial, TRIAL_FALSE);
+    assert_int_equal(r->trial, PREDICTION_MISSED);
     assert_string_equal(w->desk.tracks[0].outcomes, "10");
     assert_true(w->proposal.best.units[PROTOCOL_GOLEM] < 12);
 }
@@ -235,15 +236,15 @@ static void pass_weeks(int weeks, struct tenth tenths[11])
         pass_hours(1);
         if (!r || !ppm)
             continue;
-        assert_true(r->trial == TRIAL_TRUE || r->trial == TRIAL_FALSE);
+        assert_true(r->trial == PREDICTION_MET || r->trial == PREDICTION_MISSED);
         tenths[ppm / 100000].made++;
         tenths[ppm / 100000].said_ppm += ppm;
-        tenths[ppm / 100000].came_true += r->trial == TRIAL_TRUE;
+        tenths[ppm / 100000].came_true += r->trial == PREDICTION_MET;
     }
 }
 
-/* Four clusters, each from no history on, whose hours differ by chance by up to 1 %, 4 %, 16 % and 64 %. */
-static void test_confidence_is_how_often_it_comes_true(void **state)
+/* Four clusters that start without history, with random hourly noise of up to 1 %, 4 %, 16 % and 64 %. */
+static void test_confidence_matches_the_success_rate(void **state)
 {
     long weeks = getenv("KITH_WEEKS") ? strtol(getenv("KITH_WEEKS"), NULL, 10) : 400;
     uint64_t seed = getenv("KITH_SEED") ? strtoull(getenv("KITH_SEED"), NULL, 10) : 1;
@@ -277,7 +278,7 @@ static void test_confidence_is_how_often_it_comes_true(void **state)
 static bool news(void)
 {
     look();
-    return notices_look(&w->notices, &w->desk, &w->scene, &w->proposal, w->rates);
+    return notices_update(&w->notices, &w->desk, &w->scene, &w->proposal, w->rates);
 }
 
 static void test_an_alert_is_raised_once_until_it_clears(void **state)
@@ -296,7 +297,7 @@ static void test_an_alert_is_raised_once_until_it_clears(void **state)
     assert_string_equal(all[1].kind, "disqualification");
     assert_string_equal(all[2].kind, "low");
     strcpy(w->books[0].last.remark, "another cause");
-    assert_true(news() && !all[1].news);
+    assert_true(news() && !all[1].toggled);
     assert_string_equal(all[1].text, "another cause");
     for (int i = 0; i < 2 * NOTICES_MAX; i++) {
         w->books[1].failures = 2;
@@ -307,7 +308,7 @@ static void test_an_alert_is_raised_once_until_it_clears(void **state)
     }
     assert_true(w->notices.all_n == NOTICES_MAX && !all[2].cleared_s);
     w->scene.now_s += HOUR_S;
-    assert_non_null(strstr(account_silence(&w->scene, 0), "no host polls it"));
+    assert_non_null(strstr(account_problem(&w->scene, 0), "no host polls it"));
 }
 
 static void test_rates(void **state)
@@ -328,15 +329,14 @@ static void test_rates(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        STORY(test_with_no_history_nothing_moves_by_itself),
-        STORY(test_each_check),
-        STORY(test_what_a_person_may_ask_for),
-        STORY(test_the_return_depends_on_what_switching_costs),
-        STORY(test_a_proposal_is_judged_by_what_is_measured_after_it),
-        cmocka_unit_test(test_confidence_is_how_often_it_comes_true),
-        STORY(test_an_alert_is_raised_once_until_it_clears),
-        STORY(test_rates)};
+    const struct CMUnitTest tests[] = {STORY(test_no_automatic_move_without_history),
+                                       STORY(test_each_check),
+                                       STORY(test_manual_allocations_are_validated),
+                                       STORY(test_the_return_depends_on_what_switching_costs),
+                                       STORY(test_proposal_is_evaluated_by_later_measurements),
+                                       cmocka_unit_test(test_confidence_matches_the_success_rate),
+                                       STORY(test_an_alert_is_raised_once_until_it_clears),
+                                       STORY(test_rates)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

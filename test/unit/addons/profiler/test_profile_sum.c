@@ -1,4 +1,4 @@
-/* What is made of profiles: tables, bottlenecks, text and page. */
+/* Reports from profiles: tables, bottlenecks, text and HTML. */
 #include "addons/profiler/profile_sum.h"
 
 #include "addons/profiler/profile_page.h"
@@ -73,7 +73,7 @@ static void test_each_bottleneck_is_named(void **state)
     says("No bottleneck");
 }
 
-static void test_names_stay_text(void **state)
+static void test_names_are_escaped(void **state)
 {
     (void)state;
     sum("[{'name': '<b>', 'notes': ['\\u001b[2J', 7], 'figures': [], 'memory': 3,"
@@ -91,7 +91,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_instances_add_up_and_recursion_counts_once),
         cmocka_unit_test(test_each_bottleneck_is_named),
-        cmocka_unit_test(test_names_stay_text),
+        cmocka_unit_test(test_names_are_escaped),
     };
 
     return cmocka_run_group_tests(tests, NULL, end);

@@ -88,13 +88,13 @@ static json_t *profile_with(const struct sampler_config *config, const char *kin
     return NULL;
 }
 
-static void test_without_perf_events_a_function_is_named_and_runs_on(void **state)
+static void test_sampling_works_without_perf_events(void **state)
 {
     (void)state;
     start(spin);
     json_t *profile = profile_with(
-        &(struct sampler_config){.pid = child, .for_us = 200 * KITH_MS, .no_perf = true}, "cpu",
-        ";spin (");
+        &(struct sampler_config){.pid = child, .duration_us = 200 * KITH_MS, .no_perf = true},
+        "cpu", ";spin (");
     const char *note = json_string_value(json_array_get(json_object_get(profile, "notes"), 0));
     bool refused = note && !strstr(note, "samples were taken");
 
@@ -110,7 +110,7 @@ static void test_a_child_that_cannot_write_is_the_bottleneck(void **state)
 {
     (void)state;
     start(have_a_child_that_writes);
-    struct sampler_config config = {.pid = child, .family = child, .for_us = 200 * KITH_MS};
+    struct sampler_config config = {.pid = child, .ancestor = child, .duration_us = 200 * KITH_MS};
     json_t *profile = profile_with(&config, "waits", WAITS_OUTPUT);
     bool refused = has(profile, "may not be read") || has(profile, "are allowed");
 
@@ -138,11 +138,11 @@ __attribute__((noinline)) static void use_new_pages(void)
     }
 }
 
-static void test_who_uses_new_memory_is_named(void **state)
+static void test_function_that_touches_new_memory_is_reported(void **state)
 {
     (void)state;
     start(use_new_pages);
-    struct sampler_config config = {.pid = child, .for_us = 200 * KITH_MS};
+    struct sampler_config config = {.pid = child, .duration_us = 200 * KITH_MS};
     json_t *profile = sampler_run(&config);
     bool perf = strcmp(profile_string(profile, "method"), "perf") == 0;
 
@@ -157,7 +157,7 @@ static void end_when_told(void)
     pause();
 }
 
-static void test_it_ends_with_its_process(void **state)
+static void test_sampling_stops_when_the_process_exits(void **state)
 {
     (void)state;
     start(end_when_told);
@@ -167,7 +167,7 @@ static void test_it_ends_with_its_process(void **state)
         usleep(200000);
         _exit(kill(child, SIGKILL));
     }
-    struct sampler_config config = {.pid = child, .for_us = KITH_HOUR};
+    struct sampler_config config = {.pid = child, .duration_us = KITH_HOUR};
     json_t *profile = sampler_run(&config);
 
     assert_true(!profile || has(profile, "The process exited before"));
@@ -179,10 +179,10 @@ static void test_it_ends_with_its_process(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(test_without_perf_events_a_function_is_named_and_runs_on, end),
+        cmocka_unit_test_teardown(test_sampling_works_without_perf_events, end),
         cmocka_unit_test_teardown(test_a_child_that_cannot_write_is_the_bottleneck, end),
-        cmocka_unit_test_teardown(test_who_uses_new_memory_is_named, end),
-        cmocka_unit_test_teardown(test_it_ends_with_its_process, end),
+        cmocka_unit_test_teardown(test_function_that_touches_new_memory_is_reported, end),
+        cmocka_unit_test_teardown(test_sampling_stops_when_the_process_exits, end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

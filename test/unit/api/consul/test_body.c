@@ -16,7 +16,7 @@ static int read_body(const char *body)
     return consul_read_service(&r, bytes_str(body), &mem, &why);
 }
 
-static void what_a_service_says_is_taken(void **state)
+static void service_fields_are_parsed(void **state)
 {
     (void)state;
     assert_int_equal(read_body("{\"ID\":\"web-1\",\"Name\":\"web\",\"Tags\":[\"v1\",\"blue\"],"
@@ -42,7 +42,7 @@ static void what_a_service_says_is_taken(void **state)
     assert_int_equal(r.health, ENDPOINT_HEALTH_PASSING);
 }
 
-static void what_is_not_said_is_as_in_consul(void **state)
+static void omitted_fields_get_consul_defaults(void **state)
 {
     (void)state;
     assert_int_equal(read_body("{\"name\":\"web\"}"), 0);
@@ -56,7 +56,8 @@ static void what_is_not_said_is_as_in_consul(void **state)
     assert_int_equal(read_body("{\"name\":\"web\",\"check\":{\"ttl\":\"5s\",\"http\":\"\","
                                "\"deregister_critical_service_after\":60000000000}}"),
                      0);
-    assert_int_equal(r.health, ENDPOINT_HEALTH_CRITICAL); /* until somebody says that it is well */
+    /* Until the check is reported as passing. */
+    assert_int_equal(r.health, ENDPOINT_HEALTH_CRITICAL);
     assert_int_equal(r.reap_ms, 60000);
     assert_int_equal(read_body("{\"Name\":\"web\",\"Checks\":[{\"TTL\":\"5s\"}]}"), 0);
     assert_int_equal(r.ttl_ms, 5000);
@@ -91,7 +92,7 @@ static void several_checks_are_named_as_consul_names_them(void **state)
     assert_int_equal(r.ttl_ms, 0);
 }
 
-static void what_kith_does_not_do_is_refused_with_words(void **state)
+static void unsupported_features_are_rejected_with_a_reason(void **state)
 {
     (void)state;
     static const char *const bad[] = {
@@ -137,7 +138,7 @@ static void what_kith_does_not_do_is_refused_with_words(void **state)
     }
 }
 
-static void a_check_says_what_is_run_for_it(void **state)
+static void check_definitions_are_parsed(void **state)
 {
     static const char body[] =
         "{\"Name\":\"a\",\"Checks\":[{\"http\":\"http://x/\",\"interval\":\"5s\",\"tls_skip_verify\":true,"
@@ -162,7 +163,7 @@ static void a_check_says_what_is_run_for_it(void **state)
     assert_true(bytes_equal_str(r.checks[2].id, "service:a:3"));
 }
 
-static void too_long_is_refused(void **state)
+static void oversized_values_are_rejected(void **state)
 {
     (void)state;
     struct buf body = {0};
@@ -210,7 +211,7 @@ static int end(void **state)
     return 0;
 }
 
-static void what_cannot_be_in_the_catalog_is_refused(void **state)
+static void invalid_catalog_registrations_are_rejected(void **state)
 {
     static const char *const bad[] = {
         "[]",
@@ -244,8 +245,8 @@ static void what_cannot_be_in_the_catalog_is_refused(void **state)
         consul_read_entry(&e, bytes_str("{\"Node\":\"n\",\"Address\":\"x\"}"), &mem, &why), 0);
     assert_int_equal(e.service.service.len, 0); /* a node alone */
     assert_int_equal(
-        consul_read_ending(&e, bytes_str("{\"Node\":\"n\",\"CheckID\":\"c\"}"), &mem, &why), 1);
-    assert_int_equal(consul_read_ending(&e, bytes_str("{\"Node\":\"n\"}"), &mem, &why), 0);
+        consul_read_deregister(&e, bytes_str("{\"Node\":\"n\",\"CheckID\":\"c\"}"), &mem, &why), 1);
+    assert_int_equal(consul_read_deregister(&e, bytes_str("{\"Node\":\"n\"}"), &mem, &why), 0);
     assert_int_equal(e.service.name.len, 0);
     arena_deinit(&mem);
 }
@@ -282,14 +283,14 @@ static void a_check_alone_belongs_to_a_service_or_the_host(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_a_service_says_is_taken),
-        cmocka_unit_test(what_is_not_said_is_as_in_consul),
+        cmocka_unit_test(service_fields_are_parsed),
+        cmocka_unit_test(omitted_fields_get_consul_defaults),
         cmocka_unit_test(several_checks_are_named_as_consul_names_them),
-        cmocka_unit_test(what_kith_does_not_do_is_refused_with_words),
-        cmocka_unit_test(a_check_says_what_is_run_for_it),
-        cmocka_unit_test(too_long_is_refused),
+        cmocka_unit_test(unsupported_features_are_rejected_with_a_reason),
+        cmocka_unit_test(check_definitions_are_parsed),
+        cmocka_unit_test(oversized_values_are_rejected),
         cmocka_unit_test(a_report_has_a_status_and_its_output_is_cut),
-        cmocka_unit_test(what_cannot_be_in_the_catalog_is_refused),
+        cmocka_unit_test(invalid_catalog_registrations_are_rejected),
         cmocka_unit_test(a_check_alone_belongs_to_a_service_or_the_host),
     };
 

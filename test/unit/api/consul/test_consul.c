@@ -1,7 +1,7 @@
 #include "api/consul/consul.h"
 
 #include "../http/stand.h"
-#include "api/consul/shape.h"
+#include "api/consul/consul_render.h"
 #include "test.h"
 
 #include <stdio.h>
@@ -68,7 +68,7 @@ static void health_shows_nodes_services_and_checks(void **state)
     assert_string_equal(stand_text(&s, "2/Service/Meta/kith-port-admin"), "9001");
 }
 
-static void what_is_asked_for_is_what_comes(void **state)
+static void query_parameters_select_the_results(void **state)
 {
     (void)state;
     assert_int_equal(stand_get(&s, "/v1/health/service/api?passing"), 200);
@@ -90,7 +90,7 @@ static void what_is_asked_for_is_what_comes(void **state)
     assert_int_equal(stand_count(&s), 0);
 }
 
-static void what_is_not_understood_is_refused(void **state)
+static void invalid_queries_are_rejected(void **state)
 {
     (void)state;
     assert_int_equal(stand_get(&s, "/v1/health/service/api?dc=kith"), 200);
@@ -128,7 +128,7 @@ static void the_catalog_lists_services_and_nodes(void **state)
     assert_string_equal(stand_text(&s, "0"), "kith");
 }
 
-static void a_node_is_shown_with_what_runs_there(void **state)
+static void node_is_shown_with_its_services(void **state)
 {
     (void)state;
     assert_int_equal(stand_get(&s, "/v1/catalog/node/a"), 200);
@@ -144,7 +144,7 @@ static void a_node_is_shown_with_what_runs_there(void **state)
     assert_string_equal(stand_body(&s), "null");
 }
 
-static void the_agent_shows_itself_and_what_is_its_own(void **state)
+static void agent_endpoints_show_local_state(void **state)
 {
     (void)state;
     assert_int_equal(stand_get(&s, "/v1/agent/self"), 200);
@@ -172,7 +172,7 @@ static void the_agent_shows_itself_and_what_is_its_own(void **state)
 
 static struct arena mem;
 
-static void a_registration_is_asked_of_the_peer(void **state)
+static void registration_is_forwarded_to_the_peer(void **state)
 {
     (void)state;
     struct register_endpoint r;
@@ -182,8 +182,8 @@ static void a_registration_is_asked_of_the_peer(void **state)
     assert_int_equal(stand_ask(&s, "PUT", "/v1/agent/service/register", NULL,
                                "{\"Name\":\"db\",\"Port\":5432,\"Check\":{\"TTL\":\"5s\"}}"),
                      0);
-    assert_int_equal(s.x.ask, WIRE_REGISTER_ENDPOINT);
-    assert_int_equal(register_endpoint_decode(&r, buf_bytes(&s.x.question), &mem, &err), 0);
+    assert_int_equal(s.x.call_kind, WIRE_REGISTER_ENDPOINT);
+    assert_int_equal(register_endpoint_decode(&r, buf_bytes(&s.x.call), &mem, &err), 0);
     assert_true(bytes_equal_str(r.name, "db"));
     assert_int_equal(r.ttl_ms, 5000);
     struct registered done = {.name = bytes_str("db")};
@@ -206,8 +206,8 @@ static void a_check_is_reported_with_its_note(void **state)
     s.hub.token = (struct bytes){0};
     assert_int_equal(
         stand_ask(&s, "PUT", "/v1/agent/check/warn/service:api-3?note=slow%20disk", NULL, NULL), 0);
-    assert_int_equal(s.x.ask, WIRE_REPORT_ENDPOINT);
-    assert_int_equal(report_endpoint_decode(&r, buf_bytes(&s.x.question), &mem, &err), 0);
+    assert_int_equal(s.x.call_kind, WIRE_REPORT_ENDPOINT);
+    assert_int_equal(report_endpoint_decode(&r, buf_bytes(&s.x.call), &mem, &err), 0);
     assert_true(r.name.len == 0 && bytes_equal_str(r.check, "service:api-3"));
     assert_int_equal(r.health, ENDPOINT_HEALTH_WARNING);
     assert_true(bytes_equal_str(r.output, "slow disk"));
@@ -220,7 +220,7 @@ static void a_check_is_reported_with_its_note(void **state)
     assert_int_equal(stand_ask(&s, "PUT", "/v1/agent/check/update/service:api-3", NULL,
                                "{\"Status\":\"critical\",\"Output\":\"gone\"}"),
                      0);
-    assert_int_equal(report_endpoint_decode(&r, buf_bytes(&s.x.question), &mem, &err), 0);
+    assert_int_equal(report_endpoint_decode(&r, buf_bytes(&s.x.call), &mem, &err), 0);
     assert_true(bytes_equal_str(r.check, "service:api-3"));
     assert_int_equal(r.health, ENDPOINT_HEALTH_CRITICAL);
     assert_true(bytes_equal_str(r.output, "gone"));
@@ -272,17 +272,17 @@ static void a_check_has_the_id_that_it_was_registered_with(void **state)
     assert_string_equal(stand_text(&s, "1/Name"), "alive");
     assert_string_equal(stand_text(&s, "1/Notes"), "of its own");
     assert_int_equal(stand_ask(&s, "PUT", "/v1/agent/check/pass/memory", NULL, NULL), 0);
-    assert_int_equal(report_endpoint_decode(&r, buf_bytes(&s.x.question), &mem, &err), 0);
+    assert_int_equal(report_endpoint_decode(&r, buf_bytes(&s.x.call), &mem, &err), 0);
     assert_true(bytes_equal_str(r.check, "memory"));
     assert_int_equal(stand_ask(&s, "PUT", "/v1/agent/check/deregister/memory", NULL, NULL), 0);
-    assert_int_equal(s.x.ask, WIRE_CHECK_ENDPOINT);
-    assert_int_equal(check_endpoint_decode(&c, buf_bytes(&s.x.question), &mem, &err), 0);
+    assert_int_equal(s.x.call_kind, WIRE_CHECK_ENDPOINT);
+    assert_int_equal(check_endpoint_decode(&c, buf_bytes(&s.x.call), &mem, &err), 0);
     assert_int_equal(c.ttl_ms, 0);
     assert_true(c.name.len == 0 && bytes_equal_str(c.check, "memory"));
     arena_deinit(&mem);
 }
 
-static void of_several_checks_each_is_in_every_list(void **state)
+static void every_check_of_a_service_is_listed(void **state)
 {
     (void)state;
     tell_more();
@@ -305,8 +305,8 @@ static void of_several_checks_each_is_in_every_list(void **state)
     assert_string_equal(stand_text(&s, "service:api-4/Status"), "passing");
 }
 
-/* The answer comes when others' questions find what it says. */
-static void what_is_registered_is_there_when_it_is_answered(void **state)
+/* The response is delayed until queries can see the registration. */
+static void registration_is_visible_before_its_response(void **state)
 {
     struct buf reply = {0};
 
@@ -319,11 +319,12 @@ static void what_is_registered_is_there_when_it_is_answered(void **state)
     assert_int_equal(stand_reply(&s, WIRE_REGISTERED, buf_bytes(&reply)), 0);
     tell_more(); /* something else */
     assert_int_equal(s.woken, 0);
-    directory_tell(&s.hub.directory, &(struct effect_lookup){.number = 3});
+    directory_apply(&s.hub.directory, &(struct effect_lookup){.number = 3});
     assert_int_equal(s.woken, 1);
     assert_int_equal(stand_resume(&s), 200);
     stand_ask(&s, "PUT", "/v1/agent/check/pass/memory", NULL, NULL);
-    assert_int_equal(stand_reply(&s, WIRE_REGISTERED, buf_bytes(&reply)), 200); /* it is told */
+    /* The change has become visible. */
+    assert_int_equal(stand_reply(&s, WIRE_REGISTERED, buf_bytes(&reply)), 200);
     buf_deinit(&reply);
 }
 
@@ -350,14 +351,14 @@ static struct register_endpoint asked_for(uint32_t i, uint32_t n)
     struct register_endpoint one;
     struct wire_error err;
 
-    assert_int_equal(s.x.ask, WIRE_REGISTER_ENDPOINTS);
-    assert_int_equal(register_endpoints_decode(&all, buf_bytes(&s.x.question), &mem, &err), 0);
+    assert_int_equal(s.x.call_kind, WIRE_REGISTER_ENDPOINTS);
+    assert_int_equal(register_endpoints_decode(&all, buf_bytes(&s.x.call), &mem, &err), 0);
     assert_int_equal(all.endpoints_n, n);
     assert_int_equal(register_endpoint_decode(&one, all.endpoints[i], &mem, &err), 0);
     return one;
 }
 
-static void the_catalog_registers_and_ends_for_others(void **state)
+static void catalog_registers_and_deregisters_for_other_nodes(void **state)
 {
     struct register_endpoint r;
     struct deregister_endpoint d;
@@ -386,7 +387,7 @@ static void the_catalog_registers_and_ends_for_others(void **state)
     tell_more();
     assert_int_equal(stand_ask(&s, "PUT", "/v1/catalog/deregister", NULL, "{\"Node\": \"attic\"}"),
                      0);
-    assert_int_equal(deregister_endpoint_decode(&d, buf_bytes(&s.x.question), &mem, &err), 0);
+    assert_int_equal(deregister_endpoint_decode(&d, buf_bytes(&s.x.call), &mem, &err), 0);
     assert_true(bytes_equal_str(d.name, "attic/api-5"));
     assert_int_equal(stand_reply(&s, WIRE_REGISTERED, (struct bytes){0}), 200);
     assert_string_equal(stand_body(&s), "true");
@@ -405,7 +406,7 @@ static void tell_attic(const char *address)
         m.name = bytes_str("attic");
         m.host = bytes_str(address);
     }
-    directory_tell(&s.hub.directory, &e);
+    directory_apply(&s.hub.directory, &e);
 }
 
 static void a_host_without_a_service_is_a_node(void **state)
@@ -444,7 +445,7 @@ static void a_host_without_a_service_is_a_node(void **state)
     struct deregister_endpoint d;
     struct wire_error err;
 
-    assert_int_equal(deregister_endpoint_decode(&d, buf_bytes(&s.x.question), &mem, &err), 0);
+    assert_int_equal(deregister_endpoint_decode(&d, buf_bytes(&s.x.call), &mem, &err), 0);
     assert_true(bytes_equal_str(d.name, "attic/"));
     assert_int_equal(stand_reply(&s, WIRE_REGISTERED, (struct bytes){0}), 0); /* its service */
     tell_attic(NULL);
@@ -453,9 +454,9 @@ static void a_host_without_a_service_is_a_node(void **state)
     arena_deinit(&mem);
 }
 
-/* Whoever waits for that host is notified of what is there, and whoever waits for the list of nodes of hosts that come
- * and go. */
-static void who_waits_for_a_host_without_services_is_woken(void **state)
+/* A query that blocks on the host sees changes on that host. One that blocks on the node list sees hosts being added
+ * and removed. */
+static void blocking_query_wakes_for_a_host_without_services(void **state)
 {
     char target[96];
 
@@ -463,7 +464,7 @@ static void who_waits_for_a_host_without_services_is_woken(void **state)
     tell_attic("192.0.2.7");
     stand_get(&s, "/v1/catalog/node/attic");
     snprintf(target, sizeof(target), "/v1/catalog/node/attic?index=%llu",
-             (unsigned long long)s.x.answer.index);
+             (unsigned long long)s.x.response.index);
     assert_int_equal(stand_get(&s, target), 0);
     tell_attic("192.0.2.7");              /* the same */
     stand_tell(&s, "elsewhere", NULL, 0); /* nothing there */
@@ -473,19 +474,19 @@ static void who_waits_for_a_host_without_services_is_woken(void **state)
     assert_int_equal(stand_resume(&s), 200);
     stand_get(&s, "/v1/catalog/nodes");
     snprintf(target, sizeof(target), "/v1/catalog/nodes?index=%llu",
-             (unsigned long long)s.x.answer.index);
+             (unsigned long long)s.x.response.index);
     assert_int_equal(stand_get(&s, target), 0);
     tell_attic("192.0.2.8");
     assert_int_equal(s.woken, 2);
     assert_int_equal(stand_resume(&s), 200);
     snprintf(target, sizeof(target), "/v1/catalog/nodes?index=%llu",
-             (unsigned long long)s.x.answer.index);
+             (unsigned long long)s.x.response.index);
     assert_int_equal(stand_get(&s, target), 0);
     tell_attic(NULL);
     assert_int_equal(s.woken, 3);
 }
 
-static void maintenance_is_asked_of_the_peer(void **state)
+static void maintenance_is_forwarded_to_the_peer(void **state)
 {
     struct maintain m;
     struct wire_error err;
@@ -494,17 +495,17 @@ static void maintenance_is_asked_of_the_peer(void **state)
     s.hub.token = (struct bytes){0};
     assert_int_equal(
         stand_ask(&s, "PUT", "/v1/agent/maintenance?enable=true&reason=power", NULL, NULL), 0);
-    assert_int_equal(maintain_decode(&m, buf_bytes(&s.x.question), &mem, &err), 0);
+    assert_int_equal(maintain_decode(&m, buf_bytes(&s.x.call), &mem, &err), 0);
     assert_true(m.on && m.name.len == 0 && bytes_equal_str(m.reason, "power"));
     assert_int_equal(
         stand_ask(&s, "PUT", "/v1/agent/service/maintenance/api-3?enable=false", NULL, NULL), 0);
-    assert_int_equal(maintain_decode(&m, buf_bytes(&s.x.question), &mem, &err), 0);
+    assert_int_equal(maintain_decode(&m, buf_bytes(&s.x.call), &mem, &err), 0);
     assert_true(!m.on && bytes_equal_str(m.name, "api-3"));
     assert_int_equal(stand_ask(&s, "PUT", "/v1/agent/maintenance", NULL, NULL), 400);
     arena_deinit(&mem);
 }
 
-static void a_prepared_query_is_taken_as_its_clients_write_it(void **state)
+static void prepared_query_is_accepted_in_client_format(void **state)
 {
     (void)state;
     static const char *const bad[] = {
@@ -530,14 +531,14 @@ static void a_prepared_query_is_taken_as_its_clients_write_it(void **state)
                   " \"tags\": [\"x\"], \"onlypassing\": true, \"connect\": false},"
                   " \"session\": \"\", \"token\": \"t\", \"dns\": {\"ttl\": \"10s\"}}"),
         0);
-    assert_int_equal(s.x.ask, WIRE_PUT_QUERY);
-    assert_int_equal(put_query_decode(&request, buf_bytes(&s.x.question), &mem, &err), 0);
+    assert_int_equal(s.x.call_kind, WIRE_PUT_QUERY);
+    assert_int_equal(put_query_decode(&request, buf_bytes(&s.x.call), &mem, &err), 0);
     assert_true(request.query.near && request.query.only_passing && request.query.tags_n == 1);
     assert_int_equal(request.query.ttl_ms, 10000);
     assert_int_equal(stand_ask(&s, "PUT", "/v1/query/a", NULL, "{}"), 400);
 }
 
-static void what_there_is_none_of_is_said(void **state)
+static void unavailable_features_return_errors(void **state)
 {
     (void)state;
     assert_int_equal(stand_get(&s, "/v1/acl/list"), 401);
@@ -551,10 +552,10 @@ static void all_checks_are_listed_by_their_state(void **state)
     (void)state;
     assert_int_equal(stand_get(&s, "/v1/health/state/any"), 200);
     assert_int_equal(stand_count(&s), 5); /* two hosts, three instances */
-    uint64_t any = s.x.answer.index;
+    uint64_t any = s.x.response.index;
 
     stand_get(&s, "/v1/health/state/any");
-    assert_int_equal(s.x.answer.index, any);
+    assert_int_equal(s.x.response.index, any);
     stand_get(&s, "/v1/health/state/critical");
     assert_int_equal(stand_count(&s), 1);
     assert_string_equal(stand_text(&s, "0/Output"), "GET / -> 503");
@@ -564,7 +565,7 @@ static void all_checks_are_listed_by_their_state(void **state)
     stand_get(&s, "/v1/health/state/critical");
     assert_int_equal(stand_count(&s), 2);
     stand_get(&s, "/v1/health/state/any");
-    assert_true(s.x.answer.index > any);
+    assert_true(s.x.response.index > any);
     assert_int_equal(stand_get(&s, "/v1/health/state/bad"), 400);
 }
 
@@ -576,11 +577,11 @@ static unsigned wait_for(const char *state_name)
     snprintf(target, sizeof(target), "/v1/health/state/%s", state_name);
     stand_get(&s, target);
     snprintf(target, sizeof(target), "/v1/health/state/%s?index=%llu", state_name,
-             (unsigned long long)s.x.answer.index);
+             (unsigned long long)s.x.response.index);
     return stand_get(&s, target);
 }
 
-static void who_waits_for_a_state_is_woken_by_that(void **state)
+static void blocking_query_on_a_state_wakes_when_it_changes(void **state)
 {
     struct lookup_endpoint e = stand_endpoint(9, &stand_a, ENDPOINT_HEALTH_PASSING);
 
@@ -602,8 +603,8 @@ static void who_waits_for_a_state_is_woken_by_that(void **state)
     assert_int_equal(s.woken, 2);
 }
 
-/* One of several changes its state: whoever waits for the others' states is not told. */
-static void a_check_of_several_wakes_who_waits_for_its_state(void **state)
+/* One of several checks changes state. Queries that block on the other checks' states are not woken. */
+static void one_of_several_checks_wakes_only_its_state_watchers(void **state)
 {
     struct endpoint_check checks[] = {{.id = bytes_str("a"), .ttl_ms = 1000},
                                       {.id = bytes_str("b"), .ttl_ms = 1000}};
@@ -639,15 +640,15 @@ static void tell_host(enum endpoint_health health)
                                          .notes = bytes_str("both lines"),
                                          .ttl_ms = 1000,
                                          .health = health};
-    struct lookup_member m = directory_member(&s.hub.directory, &stand_a)->says;
+    struct lookup_member m = directory_member(&s.hub.directory, &stand_a)->info;
     struct effect_lookup e = {.members = &m, .members_n = 1};
 
     m.checks = &power;
     m.checks_n = 1;
-    directory_tell(&s.hub.directory, &e);
+    directory_apply(&s.hub.directory, &e);
 }
 
-static void a_check_of_the_host_is_shown_with_all_that_runs_there(void **state)
+static void host_check_is_shown_with_every_service_of_the_host(void **state)
 {
     struct lookup_endpoint e = stand_endpoint(9, &stand_a, ENDPOINT_HEALTH_CRITICAL);
 
@@ -682,9 +683,8 @@ static void a_check_of_the_host_is_shown_with_all_that_runs_there(void **state)
     assert_string_equal(stand_text(&s, "power/Node"), "a");
 }
 
-/* Those who see the check are told: of its state, of its node and of what runs there; the list of nodes is as it
- * was. */
-static void a_check_of_the_host_wakes_who_sees_it(void **state)
+/* Wakes the queries for the check's state, its node and the node's services. The node list does not change. */
+static void host_check_wakes_affected_watchers(void **state)
 {
     static const char *const seen[] = {"/v1/health/state/critical", "/v1/health/node/a",
                                        "/v1/health/service/api"};
@@ -695,7 +695,7 @@ static void a_check_of_the_host_wakes_who_sees_it(void **state)
         tell_host(ENDPOINT_HEALTH_PASSING);
         stand_get(&s, seen[i]);
         snprintf(target, sizeof(target), "%s?index=%llu", seen[i],
-                 (unsigned long long)s.x.answer.index);
+                 (unsigned long long)s.x.response.index);
         s.woken = 0;
         assert_int_equal(stand_get(&s, target), 0);
         tell_host(ENDPOINT_HEALTH_PASSING); /* the same */
@@ -705,15 +705,15 @@ static void a_check_of_the_host_wakes_who_sees_it(void **state)
         assert_int_equal(stand_resume(&s), 200);
     }
     stand_get(&s, "/v1/catalog/nodes");
-    uint64_t index = s.x.answer.index;
+    uint64_t index = s.x.response.index;
 
     tell_host(ENDPOINT_HEALTH_PASSING);
     stand_get(&s, "/v1/catalog/nodes");
-    assert_int_equal(s.x.answer.index, index);
+    assert_int_equal(s.x.response.index, index);
 }
 
-/* Registered without a TTL and well: nobody sees a check of it, so no list of checks changes. */
-static void what_has_no_check_changes_no_state(void **state)
+/* A healthy registration without a TTL has no visible check, so no list of checks changes. */
+static void service_without_checks_changes_no_check_list(void **state)
 {
     struct lookup_endpoint e = stand_endpoint(9, &stand_a, ENDPOINT_HEALTH_PASSING);
 
@@ -755,7 +755,7 @@ static void filters_choose_from_each_list(void **state)
     }
 }
 
-static void members_come_and_go_as_the_command_line_says(void **state)
+static void join_and_leave_map_to_peer_requests(void **state)
 {
     (void)state;
     static const struct {
@@ -767,7 +767,7 @@ static void members_come_and_go_as_the_command_line_says(void **state)
 
     for (unsigned i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         assert_int_equal(stand_ask(&s, "PUT", cases[i].target, "a-long-enough-secret", NULL), 0);
-        assert_int_equal(s.x.ask, cases[i].kind);
+        assert_int_equal(s.x.call_kind, cases[i].kind);
         assert_int_equal(stand_ask(&s, "PUT", cases[i].target, NULL, NULL), 403);
     }
 }
@@ -776,31 +776,31 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         CASE(health_shows_nodes_services_and_checks),
-        CASE(what_is_asked_for_is_what_comes),
-        CASE(what_is_not_understood_is_refused),
+        CASE(query_parameters_select_the_results),
+        CASE(invalid_queries_are_rejected),
         CASE(the_catalog_lists_services_and_nodes),
-        CASE(a_node_is_shown_with_what_runs_there),
-        CASE(the_agent_shows_itself_and_what_is_its_own),
-        CASE(a_registration_is_asked_of_the_peer),
+        CASE(node_is_shown_with_its_services),
+        CASE(agent_endpoints_show_local_state),
+        CASE(registration_is_forwarded_to_the_peer),
         CASE(a_check_is_reported_with_its_note),
         CASE(a_check_has_the_id_that_it_was_registered_with),
-        CASE(of_several_checks_each_is_in_every_list),
-        CASE(what_is_registered_is_there_when_it_is_answered),
+        CASE(every_check_of_a_service_is_listed),
+        CASE(registration_is_visible_before_its_response),
         CASE(a_host_that_is_no_member_is_shown_by_its_name),
-        CASE(the_catalog_registers_and_ends_for_others),
+        CASE(catalog_registers_and_deregisters_for_other_nodes),
         CASE(a_host_without_a_service_is_a_node),
-        CASE(who_waits_for_a_host_without_services_is_woken),
-        CASE(maintenance_is_asked_of_the_peer),
-        CASE(a_prepared_query_is_taken_as_its_clients_write_it),
-        CASE(what_there_is_none_of_is_said),
+        CASE(blocking_query_wakes_for_a_host_without_services),
+        CASE(maintenance_is_forwarded_to_the_peer),
+        CASE(prepared_query_is_accepted_in_client_format),
+        CASE(unavailable_features_return_errors),
         CASE(all_checks_are_listed_by_their_state),
-        CASE(who_waits_for_a_state_is_woken_by_that),
-        CASE(a_check_of_several_wakes_who_waits_for_its_state),
-        CASE(a_check_of_the_host_is_shown_with_all_that_runs_there),
-        CASE(a_check_of_the_host_wakes_who_sees_it),
-        CASE(what_has_no_check_changes_no_state),
+        CASE(blocking_query_on_a_state_wakes_when_it_changes),
+        CASE(one_of_several_checks_wakes_only_its_state_watchers),
+        CASE(host_check_is_shown_with_every_service_of_the_host),
+        CASE(host_check_wakes_affected_watchers),
+        CASE(service_without_checks_changes_no_check_list),
         CASE(filters_choose_from_each_list),
-        CASE(members_come_and_go_as_the_command_line_says),
+        CASE(join_and_leave_map_to_peer_requests),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

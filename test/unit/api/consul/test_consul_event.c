@@ -34,7 +34,7 @@ static void see(const char *name)
 {
     struct user_event e = event(name);
 
-    consul_event_seen(&s.hub, &e);
+    consul_event_record(&s.hub, &e);
 }
 
 static bool matches(const char *filter, const char *text)
@@ -42,7 +42,7 @@ static bool matches(const char *filter, const char *text)
     return event_match(bytes_str(filter), bytes_str(text));
 }
 
-static void what_came_is_listed_in_order(void **state)
+static void events_are_listed_in_order(void **state)
 {
     (void)state;
     assert_int_equal(stand_get(&s, "/v1/event/list"), 200);
@@ -60,7 +60,7 @@ static void what_came_is_listed_in_order(void **state)
     assert_int_equal(stand_get(&s, "/v1/event/list?service=web"), 400);
 }
 
-/* Asks for the list with the index that it has. */
+/* Starts a blocking query on the event list at its current index. */
 static unsigned wait_for(const char *name)
 {
     char target[128];
@@ -68,11 +68,11 @@ static unsigned wait_for(const char *name)
     snprintf(target, sizeof(target), "/v1/event/list?name=%s", name);
     stand_get(&s, target);
     snprintf(target, sizeof(target), "/v1/event/list?name=%s&index=%llu", name,
-             (unsigned long long)s.x.answer.index);
+             (unsigned long long)s.x.response.index);
     return stand_get(&s, target);
 }
 
-static void who_waits_for_a_name_is_woken_by_that(void **state)
+static void blocking_query_wakes_for_its_event_name(void **state)
 {
     (void)state;
     assert_int_equal(wait_for("deploy"), 0);
@@ -87,7 +87,7 @@ static void who_waits_for_a_name_is_woken_by_that(void **state)
     assert_int_equal(s.woken, 2);
 }
 
-static void the_oldest_give_way_and_are_missed(void **state)
+static void oldest_events_are_dropped_and_missed(void **state)
 {
     (void)state;
     see("first");
@@ -102,7 +102,7 @@ static void the_oldest_give_way_and_are_missed(void **state)
     assert_int_equal(stand_count(&s), EVENTS_MAX);
 }
 
-static void names_that_nobody_waits_for_are_forgotten(void **state)
+static void unwatched_names_are_forgotten(void **state)
 {
     char name[32];
 
@@ -114,29 +114,29 @@ static void names_that_nobody_waits_for_are_forgotten(void **state)
     assert_int_equal(s.hub.events.names_n, EVENTS_NAMES_MAX);
 }
 
-static void filters_say_who_sees_it(void **state)
+static void filters_select_the_recipients(void **state)
 {
     struct user_event e = event("deploy");
     struct lookup_endpoint here = stand_endpoint(1, &stand_a, ENDPOINT_HEALTH_PASSING);
 
     (void)state;
     e.node_filter = bytes_str("^b$");
-    consul_event_seen(&s.hub, &e);
+    consul_event_record(&s.hub, &e);
     e.node_filter = bytes_str("a");
     e.service_filter = bytes_str("web");
-    consul_event_seen(&s.hub, &e);
+    consul_event_record(&s.hub, &e);
     assert_int_equal(s.hub.events.seen_n, 0);
     stand_tell(&s, "web", &here, 1);
-    consul_event_seen(&s.hub, &e);
+    consul_event_record(&s.hub, &e);
     assert_int_equal(s.hub.events.seen_n, 1);
     e.tag_filter = bytes_str("v2");
-    consul_event_seen(&s.hub, &e);
+    consul_event_record(&s.hub, &e);
     e.tag_filter = bytes_str("v1");
-    consul_event_seen(&s.hub, &e);
+    consul_event_record(&s.hub, &e);
     assert_int_equal(s.hub.events.seen_n, 2);
 }
 
-static void a_filter_is_a_text_with_ends(void **state)
+static void filter_is_a_substring_with_optional_anchors(void **state)
 {
     (void)state;
     assert_true(matches("", "web"));
@@ -169,8 +169,8 @@ static void firing_publishes_on_the_topic(void **state)
     assert_int_equal(stand_ask(&s, "PUT", "/v1/event/fire/deploy?tag=v1", token, ""), 400);
     assert_int_equal(stand_ask(&s, "PUT", "/v1/event/fire/deploy?node=a.*", token, ""), 400);
     assert_int_equal(stand_ask(&s, "PUT", "/v1/event/fire/deploy?node=a", token, "now"), 0);
-    assert_int_equal(s.x.ask, WIRE_PUBLISH);
-    assert_int_equal(publish_decode(&publish, buf_bytes(&s.x.question), &s.x.mem, &err), 0);
+    assert_int_equal(s.x.call_kind, WIRE_PUBLISH);
+    assert_int_equal(publish_decode(&publish, buf_bytes(&s.x.call), &s.x.mem, &err), 0);
     assert_true(bytes_equal_str(publish.topic, CONSUL_EVENTS));
     assert_int_equal(user_event_decode(&e, publish.payloads[0], &s.x.mem, &err), 0);
     assert_true(bytes_equal_str(e.node_filter, "a"));
@@ -182,7 +182,7 @@ static void firing_publishes_on_the_topic(void **state)
     buf_deinit(&reply);
 }
 
-static void too_much_is_refused(void **state)
+static void event_limits_are_enforced(void **state)
 {
     static char large[USER_EVENT_PAYLOAD_MAX + 2];
     const char *token = "a-long-enough-secret";
@@ -200,14 +200,14 @@ static void too_much_is_refused(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(what_came_is_listed_in_order, begin, end),
-        cmocka_unit_test_setup_teardown(who_waits_for_a_name_is_woken_by_that, begin, end),
-        cmocka_unit_test_setup_teardown(the_oldest_give_way_and_are_missed, begin, end),
-        cmocka_unit_test_setup_teardown(names_that_nobody_waits_for_are_forgotten, begin, end),
-        cmocka_unit_test_setup_teardown(filters_say_who_sees_it, begin, end),
-        cmocka_unit_test(a_filter_is_a_text_with_ends),
+        cmocka_unit_test_setup_teardown(events_are_listed_in_order, begin, end),
+        cmocka_unit_test_setup_teardown(blocking_query_wakes_for_its_event_name, begin, end),
+        cmocka_unit_test_setup_teardown(oldest_events_are_dropped_and_missed, begin, end),
+        cmocka_unit_test_setup_teardown(unwatched_names_are_forgotten, begin, end),
+        cmocka_unit_test_setup_teardown(filters_select_the_recipients, begin, end),
+        cmocka_unit_test(filter_is_a_substring_with_optional_anchors),
         cmocka_unit_test_setup_teardown(firing_publishes_on_the_topic, begin, end),
-        cmocka_unit_test_setup_teardown(too_much_is_refused, begin, end),
+        cmocka_unit_test_setup_teardown(event_limits_are_enforced, begin, end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -18,7 +18,7 @@ static const char *object =
     " \"Meta\": {\"team\": \"a b\", \"x.y\": \"\"}}, \"On\": true,"
     " \"Checks\": [{\"Status\": \"passing\"}, {\"Status\": \"critical\"}]}";
 
-/* 1: it is wanted; 0: it is not; -1: the filter is refused, with words. */
+/* Returns 1 for a match, 0 for no match, and -1 if the filter is rejected with a reason. */
 static int ask(const char *text)
 {
     struct arena mem = {0};
@@ -38,7 +38,7 @@ static int ask(const char *text)
     return result;
 }
 
-static void what_is_compared(void **state)
+static void comparison_operators(void **state)
 {
     (void)state;
     assert_int_equal(ask("Service.Service == web"), 1);
@@ -53,7 +53,7 @@ static void what_is_compared(void **state)
     assert_int_equal(ask("Service.Meta[\"x.y\"] != \"a\\\"b\""), 1);
 }
 
-static void what_is_in_what(void **state)
+static void containment_operators(void **state)
 {
     (void)state;
     assert_int_equal(ask("v1 in Service.Tags"), 1);
@@ -69,7 +69,7 @@ static void what_is_in_what(void **state)
     assert_int_equal(ask("Service.Meta is not empty"), 1);
 }
 
-static void what_is_not_there_is_equal_to_nothing(void **state)
+static void missing_field_equals_no_value(void **state)
 {
     (void)state;
     assert_int_equal(ask("Service.Meta.none == a"), 0);
@@ -80,7 +80,7 @@ static void what_is_not_there_is_equal_to_nothing(void **state)
     assert_int_equal(ask("Service.Meta.none is not empty"), 0);
 }
 
-static void one_of_a_list_of_objects_is_enough(void **state)
+static void list_matches_if_any_element_matches(void **state)
 {
     (void)state;
     assert_int_equal(ask("Checks.Status == critical"), 1);
@@ -89,7 +89,7 @@ static void one_of_a_list_of_objects_is_enough(void **state)
     assert_int_equal(ask("Checks.Status == warning"), 0);
 }
 
-static void how_they_are_joined(void **state)
+static void logical_operators(void **state)
 {
     (void)state;
     assert_int_equal(ask("On == true and v1 in Service.Tags"), 1);
@@ -100,7 +100,7 @@ static void how_they_are_joined(void **state)
     assert_int_equal(ask("not On == false and not v2 in Service.Tags"), 1);
 }
 
-static void what_is_no_filter_is_refused(void **state)
+static void invalid_filters_are_rejected(void **state)
 {
     static const char *const bad[] = {
         "",
@@ -154,7 +154,7 @@ static int ask_often(const char *piece, unsigned times, const char *end)
     return ask(text);
 }
 
-static void it_is_bounded(void **state)
+static void filter_limits_are_enforced(void **state)
 {
     (void)state;
     assert_int_equal(ask_often("On == true and ", FILTER_TESTS_MAX - 1, "On == true"), 1);
@@ -165,7 +165,7 @@ static void it_is_bounded(void **state)
     assert_int_equal(ask_often("not ", 2000, "On == true"), -1);
 }
 
-/* Regular expressions are found anywhere in the text; one that takes for ever is given up. */
+/* Regular expressions are not anchored. A match that takes too long is aborted. */
 static void patterns_are_matched_within_bounds(void **state)
 {
     (void)state;
@@ -199,13 +199,13 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(patterns_are_matched_within_bounds),
-        cmocka_unit_test(what_is_compared),
-        cmocka_unit_test(what_is_in_what),
-        cmocka_unit_test(what_is_not_there_is_equal_to_nothing),
-        cmocka_unit_test(one_of_a_list_of_objects_is_enough),
-        cmocka_unit_test(how_they_are_joined),
-        cmocka_unit_test(what_is_no_filter_is_refused),
-        cmocka_unit_test(it_is_bounded),
+        cmocka_unit_test(comparison_operators),
+        cmocka_unit_test(containment_operators),
+        cmocka_unit_test(missing_field_equals_no_value),
+        cmocka_unit_test(list_matches_if_any_element_matches),
+        cmocka_unit_test(logical_operators),
+        cmocka_unit_test(invalid_filters_are_rejected),
+        cmocka_unit_test(filter_limits_are_enforced),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -14,8 +14,8 @@ static uint64_t number;
 
 static void tell(const struct told_key *keys, uint32_t n)
 {
-    key_cache_tell(&s.hub.key_cache,
-                   &(struct effect_keys){.number = ++number, .keys = keys, .keys_n = n});
+    key_cache_apply(&s.hub.key_cache,
+                    &(struct effect_keys){.number = ++number, .keys = keys, .keys_n = n});
 }
 
 static int begin(void **state)
@@ -36,7 +36,7 @@ static int begin(void **state)
     (void)state;
     number = 0;
     stand_init(&s);
-    key_cache_tell(&s.hub.key_cache, &(struct effect_keys){.anew = true, .whole = true});
+    key_cache_apply(&s.hub.key_cache, &(struct effect_keys){.anew = true, .whole = true});
     tell(keys, 3);
     return 0;
 }
@@ -71,7 +71,7 @@ static void a_key_is_shown_as_consul_shows_it(void **state)
     assert_int_equal(stand_get(&s, "/v1/kv/app/a?ns=x"), 400);
 }
 
-static void trees_and_names_are_listed(void **state)
+static void prefixes_and_key_names_are_listed(void **state)
 {
     (void)state;
     assert_int_equal(stand_get(&s, "/v1/kv/app/?recurse"), 200);
@@ -95,7 +95,7 @@ static void a_read_waits_for_its_own_key(void **state)
 
     stand_get(&s, "/v1/kv/app/a");
     snprintf(target, sizeof(target), "/v1/kv/app/a?index=%llu",
-             (unsigned long long)s.x.answer.index);
+             (unsigned long long)s.x.response.index);
     assert_int_equal(stand_get(&s, target), 0);
     tell(&c, 1);
     assert_int_equal(s.woken, 0);
@@ -104,11 +104,11 @@ static void a_read_waits_for_its_own_key(void **state)
     assert_int_equal(stand_resume(&s), 200);
     assert_int_equal(stand_number(&s, "0/ModifyIndex"), 10);
     stand_get(&s, "/v1/kv/gone"); /* what is not there can be waited for */
-    assert_non_null(s.x.answer.about);
+    assert_non_null(s.x.response.resource);
 }
 
 /* Clients wait with the ModifyIndex that a list, a change or another peer gave them. */
-static void a_keys_own_index_is_waited_for(void **state)
+static void read_blocks_on_the_modify_index_of_its_key(void **state)
 {
     (void)state;
     uint64_t stamp = hlc_from_wall(INT64_C(1795326674768) * KITH_MS) + 3;
@@ -118,17 +118,17 @@ static void a_keys_own_index_is_waited_for(void **state)
     tell(&a, 1);
     assert_int_equal(stand_get(&s, "/v1/kv/app/new"), 200);
     assert_int_equal(stand_number(&s, "0/ModifyIndex"), hlc_index(stamp));
-    assert_true(s.x.answer.index == hlc_index(stamp));
+    assert_true(s.x.response.index == hlc_index(stamp));
     snprintf(target, sizeof(target), "/v1/kv/app/new?index=%llu",
              (unsigned long long)hlc_index(stamp));
     assert_int_equal(stand_get(&s, target), 0);
     a.info.flags = 1; /* of two writes in one moment the other one won */
     tell(&a, 1);
     assert_int_equal(stand_resume(&s), 200);
-    assert_true(s.x.answer.index > hlc_index(stamp));
+    assert_true(s.x.response.index > hlc_index(stamp));
     assert_int_equal(stand_get(&s, target), 0); /* what it has it may wait with */
     assert_int_equal(stand_get(&s, "/v1/kv/app/?recurse"), 200);
-    assert_true(s.x.answer.index > hlc_index(stamp));
+    assert_true(s.x.response.index > hlc_index(stamp));
 }
 
 /* ---- changes ---- */
@@ -141,9 +141,9 @@ static struct key_op asked(void)
     struct wire_error err;
 
     arena_reset(&mem);
-    assert_int_equal(s.x.state, EXCHANGE_ASKING);
-    assert_int_equal(s.x.ask, WIRE_CHANGE_KEYS);
-    assert_int_equal(change_keys_decode(&request, buf_bytes(&s.x.question), &mem, &err), 0);
+    assert_int_equal(s.x.state, EXCHANGE_CALLING);
+    assert_int_equal(s.x.call_kind, WIRE_CHANGE_KEYS);
+    assert_int_equal(change_keys_decode(&request, buf_bytes(&s.x.call), &mem, &err), 0);
     assert_int_equal(request.ops_n, 1);
     return request.ops[0];
 }
@@ -159,7 +159,7 @@ static unsigned answered(const struct keys_changed *answer)
     return status;
 }
 
-static void parameters_say_what_is_done(void **state)
+static void parameters_select_the_operation(void **state)
 {
     (void)state;
     static const struct {
@@ -190,7 +190,7 @@ static void parameters_say_what_is_done(void **state)
     assert_int_equal(stand_ask(&s, "PUT", "/v1/kv/a", NULL, "value"), 403);
 }
 
-/* Whoever waits for a lock asks so, again and again. */
+/* Clients that wait for a lock repeat this request. */
 static void a_consistent_read_has_an_index_and_waits(void **state)
 {
     (void)state;
@@ -203,14 +203,14 @@ static void a_consistent_read_has_an_index_and_waits(void **state)
 
     assert_int_equal(stand_get(&s, "/v1/kv/app/a?consistent"), 0);
     assert_int_equal(answered(&one), 200);
-    assert_true(s.x.answer.about && s.x.answer.index == 7);
+    assert_true(s.x.response.resource && s.x.response.index == 7);
     assert_int_equal(stand_get(&s, "/v1/kv/app/a?consistent&index=7"), 0);
     assert_int_equal(s.x.state, EXCHANGE_PARKED);
     tell(&a, 1);
     assert_int_equal(stand_resume(&s), 0);
-    assert_int_equal(s.x.state, EXCHANGE_ASKING);
+    assert_int_equal(s.x.state, EXCHANGE_CALLING);
     assert_int_equal(answered(&one), 200);
-    assert_true(s.x.answer.index == 12);
+    assert_true(s.x.response.index == 12);
 
     assert_int_equal(stand_get(&s, "/v1/kv/app/?keys&separator=/&consistent"), 0);
     assert_int_equal(asked().kind, KEY_OP_KIND_GET_TREE);
@@ -218,16 +218,16 @@ static void a_consistent_read_has_an_index_and_waits(void **state)
         answered(&(struct keys_changed){.done = true, .results = both, .results_n = 2}), 200);
     assert_string_equal(stand_body(&s), "[\"app/a\",\"app/b/\"]");
     snprintf(target, sizeof(target), "/v1/kv/app/?keys&separator=/&consistent&index=%llu",
-             (unsigned long long)s.x.answer.index);
+             (unsigned long long)s.x.response.index);
     assert_int_equal(stand_get(&s, target), 0);
     assert_int_equal(s.x.state, EXCHANGE_PARKED);
 
     assert_int_equal(stand_get(&s, "/v1/kv/none?consistent"), 0);
     assert_int_equal(answered(&(struct keys_changed){.done = true}), 404);
-    assert_non_null(s.x.answer.about);
+    assert_non_null(s.x.response.resource);
 }
 
-static void what_cannot_be_meant_is_refused(void **state)
+static void invalid_requests_are_rejected(void **state)
 {
     (void)state;
     static const char *const targets[] = {
@@ -253,8 +253,8 @@ static void what_cannot_be_meant_is_refused(void **state)
     buf_deinit(&big);
 }
 
-/* A client that is told that its change is done finds it at this peer. */
-static void an_answer_waits_until_it_can_be_read_here(void **state)
+/* Read-your-writes: an acknowledged change is readable at this peer. */
+static void response_waits_until_the_write_is_locally_readable(void **state)
 {
     (void)state;
     struct told_key a = {.info = {.key = bytes_str("app/a"), .value = bytes_str("new")}};
@@ -272,7 +272,7 @@ static void an_answer_waits_until_it_can_be_read_here(void **state)
     assert_string_equal(stand_body(&s), "false");
 }
 
-static void a_side_without_a_majority_says_why(void **state)
+static void missing_quorum_is_reported(void **state)
 {
     (void)state;
     struct failed failed = {.code = FAIL_CODE_NO_MAJORITY, .text = bytes_str("no majority")};
@@ -300,7 +300,7 @@ static void a_transaction_is_read_and_answered(void **state)
     struct key_error error = {.op = 1, .text = bytes_str("no")};
 
     assert_int_equal(stand_ask(&s, "PUT", "/v1/txn", TOKEN, body), 0);
-    assert_int_equal(change_keys_decode(&request, buf_bytes(&s.x.question), &mem, &err), 0);
+    assert_int_equal(change_keys_decode(&request, buf_bytes(&s.x.call), &mem, &err), 0);
     assert_int_equal(request.ops_n, 2);
     assert_int_equal(request.ops[0].kind, KEY_OP_KIND_CAS);
     assert_true(bytes_equal_str(request.ops[0].value, "one"));
@@ -314,7 +314,7 @@ static void a_transaction_is_read_and_answered(void **state)
     arena_deinit(&mem);
 }
 
-static void what_is_no_transaction_is_refused(void **state)
+static void invalid_transactions_are_rejected(void **state)
 {
     (void)state;
     static const char *const bodies[] = {
@@ -340,8 +340,8 @@ static struct session_row opened_with(const char *body)
 
     arena_reset(&mem);
     assert_int_equal(stand_ask(&s, "PUT", "/v1/session/create", TOKEN, body), 0);
-    assert_int_equal(s.x.ask, WIRE_OPEN_SESSION);
-    assert_int_equal(open_session_decode(&request, buf_bytes(&s.x.question), &mem, &err), 0);
+    assert_int_equal(s.x.call_kind, WIRE_OPEN_SESSION);
+    assert_int_equal(open_session_decode(&request, buf_bytes(&s.x.call), &mem, &err), 0);
     return request.session;
 }
 
@@ -372,8 +372,8 @@ static void sessions_are_listed(void **state)
     struct told_session t = {
         .id = {{1}}, .node = stand_b, .session = {.name = bytes_str("job"), .ttl_ms = 15000}};
 
-    key_cache_tell(&s.hub.key_cache,
-                   &(struct effect_keys){.number = ++number, .sessions = &t, .sessions_n = 1});
+    key_cache_apply(&s.hub.key_cache,
+                    &(struct effect_keys){.number = ++number, .sessions = &t, .sessions_n = 1});
     assert_int_equal(stand_get(&s, "/v1/session/list"), 200);
     assert_string_equal(stand_text(&s, "0/ID"), "01000000-0000-0000-0000-000000000000");
     assert_string_equal(stand_text(&s, "0/Node"), "b");
@@ -394,7 +394,7 @@ static void sessions_are_listed(void **state)
     assert_int_equal(
         stand_ask(&s, "PUT", "/v1/session/renew/01000000-0000-0000-0000-000000000000", TOKEN, NULL),
         0);
-    assert_int_equal(s.x.ask, WIRE_RENEW_SESSION);
+    assert_int_equal(s.x.call_kind, WIRE_RENEW_SESSION);
 }
 
 #define STORY(f) cmocka_unit_test_setup_teardown(f, begin, end)
@@ -403,16 +403,16 @@ int main(void)
 {
     static const struct CMUnitTest tests[] = {
         STORY(a_key_is_shown_as_consul_shows_it),
-        STORY(trees_and_names_are_listed),
+        STORY(prefixes_and_key_names_are_listed),
         STORY(a_read_waits_for_its_own_key),
-        STORY(a_keys_own_index_is_waited_for),
+        STORY(read_blocks_on_the_modify_index_of_its_key),
         STORY(a_consistent_read_has_an_index_and_waits),
-        STORY(parameters_say_what_is_done),
-        STORY(what_cannot_be_meant_is_refused),
-        STORY(an_answer_waits_until_it_can_be_read_here),
-        STORY(a_side_without_a_majority_says_why),
+        STORY(parameters_select_the_operation),
+        STORY(invalid_requests_are_rejected),
+        STORY(response_waits_until_the_write_is_locally_readable),
+        STORY(missing_quorum_is_reported),
         STORY(a_transaction_is_read_and_answered),
-        STORY(what_is_no_transaction_is_refused),
+        STORY(invalid_transactions_are_rejected),
         STORY(sessions_are_opened_as_consul_does),
         STORY(sessions_are_listed),
     };

@@ -8,7 +8,7 @@
 
 static struct arena mem;
 
-/* Its rules as text, or what is wrong. */
+/* Returns the policy's rules as text, or the error. */
 static const char *read_text(const char *text)
 {
     struct role_row role = {0};
@@ -32,7 +32,7 @@ static int end(void **state)
     return 0;
 }
 
-static void all_forms_say_the_same(void **state)
+static void all_policy_syntaxes_are_equivalent(void **state)
 {
     static const char *const forms[] = {
         "key_prefix \"a/\" {\n policy = \"write\"\n}\nkey \"a/b\" { policy = \"deny\" }\nacl = \"read\"",
@@ -47,7 +47,7 @@ static void all_forms_say_the_same(void **state)
                             "write on key:a/*, deny on key:a/b, read on access");
 }
 
-static void each_resource_has_its_rights(void **state)
+static void each_resource_maps_to_its_permissions(void **state)
 {
     (void)state;
     assert_string_equal(read_text(""), "");
@@ -61,7 +61,7 @@ static void each_resource_has_its_rights(void **state)
         "write on node:h1, grant on access");
 }
 
-static void what_is_wrong_is_named(void **state)
+static void policy_errors_are_reported(void **state)
 {
     static const char *const cases[][2] = {
         {"key \"a\" {\n policy = \"read\"", "line 2: a } is missing"},
@@ -89,9 +89,9 @@ static void what_is_wrong_is_named(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(all_forms_say_the_same),
-        cmocka_unit_test(each_resource_has_its_rights),
-        cmocka_unit_test(what_is_wrong_is_named),
+        cmocka_unit_test(all_policy_syntaxes_are_equivalent),
+        cmocka_unit_test(each_resource_maps_to_its_permissions),
+        cmocka_unit_test(policy_errors_are_reported),
     };
     return cmocka_run_group_tests(tests, NULL, end);
 }

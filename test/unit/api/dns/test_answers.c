@@ -13,7 +13,8 @@ static struct message m;
 static struct question q;
 static uint8_t out[DNS_MESSAGE];
 
-static const struct answer_how plain = {.room = DNS_UDP_PLAIN, .ede = -1, .ttl_max_s = UINT32_MAX};
+static const struct answer_options plain = {
+    .max_len = DNS_UDP_PLAIN, .ede = -1, .ttl_max_s = UINT32_MAX};
 
 static void ask(uint16_t type, uint16_t edns)
 {
@@ -21,13 +22,13 @@ static void ask(uint16_t type, uint16_t edns)
     assert_int_equal(question_read(&q, m.data, m.len), 0);
 }
 
-static ldns_pkt *write_read(struct answers *a, const struct answer_how *how)
+static ldns_pkt *write_read(struct answers *a, const struct answer_options *how)
 {
     memset(out, 0xee, sizeof(out));
     size_t len = answers_write(out, &q, a, how);
 
-    assert_true(len <= how->room);
-    for (size_t i = how->room; i < sizeof(out); i++)
+    assert_true(len <= how->max_len);
+    for (size_t i = how->max_len; i < sizeof(out); i++)
         assert_int_equal(out[i], 0xee);
     return ask_read(out, len);
 }
@@ -53,7 +54,7 @@ static struct answers *srvs(unsigned n, unsigned hosts, bool ordered)
     return answers_end(d, ordered);
 }
 
-static void an_answer_repeats_the_question_to_the_letter(void **state)
+static void response_echoes_the_question_exactly(void **state)
 {
     (void)state;
     ask(DNS_SRV, 0);
@@ -77,7 +78,7 @@ static void an_answer_repeats_the_question_to_the_letter(void **state)
     mem_free(a);
 }
 
-static void each_answer_begins_with_another_record(void **state)
+static void records_rotate_between_responses(void **state)
 {
     (void)state;
     char first[4][64];
@@ -86,8 +87,8 @@ static void each_answer_begins_with_another_record(void **state)
     struct answers *a = srvs(3, 3, false);
 
     for (int i = 0; i < 4; i++) {
-        ldns_pkt *pkt =
-            write_read(a, &(struct answer_how){.room = 1232, .ede = -1, .ttl_max_s = UINT32_MAX});
+        ldns_pkt *pkt = write_read(
+            a, &(struct answer_options){.max_len = 1232, .ede = -1, .ttl_max_s = UINT32_MAX});
 
         assert_int_equal(ldns_pkt_ancount(pkt), 3);
         assert_int_equal(ask_count(ldns_pkt_additional(pkt), "A 10.0.0.2"), 1);
@@ -100,15 +101,15 @@ static void each_answer_begins_with_another_record(void **state)
     mem_free(a);
 }
 
-static void a_host_with_several_ports_has_its_address_told_once(void **state)
+static void host_with_several_ports_has_one_address_record(void **state)
 {
     (void)state;
     ask(DNS_SRV, 1232);
     struct answers *a = srvs(9, 2, false);
 
     for (int i = 0; i < 3; i++) {
-        ldns_pkt *pkt =
-            write_read(a, &(struct answer_how){.room = 1232, .ede = -1, .ttl_max_s = UINT32_MAX});
+        ldns_pkt *pkt = write_read(
+            a, &(struct answer_options){.max_len = 1232, .ede = -1, .ttl_max_s = UINT32_MAX});
 
         assert_int_equal(ldns_pkt_ancount(pkt), 9);
         assert_int_equal(ldns_pkt_arcount(pkt), 2); /* ldns does not count OPT */
@@ -117,16 +118,16 @@ static void a_host_with_several_ports_has_its_address_told_once(void **state)
     mem_free(a);
 }
 
-/* At each size that a client may take: additional records go first and silently, then records of the answer, with
- * TC. */
-static void what_does_not_fit_is_left_out(void **state)
+/* At every size limit, additional records are dropped first and silently. Then answer records are dropped, and TC is
+ * set. */
+static void oversized_response_is_truncated(void **state)
 {
     (void)state;
     struct answers *a = srvs(20, 20, false);
 
     for (uint16_t room = 512; room <= 1232; room++) {
         ask(DNS_SRV, room);
-        struct answer_how how = {.room = room, .ede = 3, .ttl_max_s = UINT32_MAX};
+        struct answer_options how = {.max_len = room, .ede = 3, .ttl_max_s = UINT32_MAX};
         ldns_pkt *pkt = write_read(a, &how);
 
         assert_int_equal(ldns_pkt_tc(pkt), ldns_pkt_ancount(pkt) < 20);
@@ -136,8 +137,8 @@ static void what_does_not_fit_is_left_out(void **state)
         ldns_pkt_free(pkt);
     }
     ask(DNS_SRV, 0);
-    ldns_pkt *pkt =
-        write_read(a, &(struct answer_how){.room = DNS_MESSAGE, .ede = 3, .ttl_max_s = UINT32_MAX});
+    ldns_pkt *pkt = write_read(
+        a, &(struct answer_options){.max_len = DNS_MESSAGE, .ede = 3, .ttl_max_s = UINT32_MAX});
 
     assert_false(ldns_pkt_tc(pkt) || ldns_pkt_edns(pkt));
     assert_int_equal(ldns_pkt_ancount(pkt), 20);
@@ -146,7 +147,8 @@ static void what_does_not_fit_is_left_out(void **state)
     mem_free(a);
 }
 
-/* Ten thousand endpoints: what one message can hold is kept, and pointers never lead beyond where they can. */
+/* With 10,000 endpoints, only the records that fit one message are kept, and compression pointers stay within their
+ * range. */
 static void very_many_records_fill_a_message(void **state)
 {
     (void)state;
@@ -156,7 +158,8 @@ static void very_many_records_fill_a_message(void **state)
     ask(DNS_SRV, 0);
     for (int i = 0; i < 3; i++) {
         ldns_pkt *pkt = write_read(
-            a, &(struct answer_how){.room = DNS_MESSAGE, .ede = -1, .ttl_max_s = UINT32_MAX});
+            a,
+            &(struct answer_options){.max_len = DNS_MESSAGE, .ede = -1, .ttl_max_s = UINT32_MAX});
 
         assert_int_equal(ldns_pkt_ancount(pkt), a->records_n);
         ldns_pkt_free(pkt);
@@ -164,7 +167,7 @@ static void very_many_records_fill_a_message(void **state)
     mem_free(a);
 }
 
-static void an_address_is_told_once(void **state)
+static void addresses_are_deduplicated(void **state)
 {
     (void)state;
     struct answers_draft *d = answers_begin(1);
@@ -183,14 +186,14 @@ static void an_address_is_told_once(void **state)
     mem_free(a);
 }
 
-static void an_old_answer_has_a_short_life_and_says_so(void **state)
+static void stale_response_is_marked_and_has_a_short_ttl(void **state)
 {
     (void)state;
     ask(DNS_SRV, 1232);
     struct answers *a = srvs(1, 1, false);
-    ldns_pkt *pkt =
-        write_read(a, &(struct answer_how){
-                          .room = 1232, .ede = ANSWER_EDE_STALE, .ttl_max_s = 5, .flags = DNS_AA});
+    ldns_pkt *pkt = write_read(
+        a, &(struct answer_options){
+               .max_len = 1232, .ede = ANSWER_EDE_STALE, .ttl_max_s = 5, .flags = DNS_AA});
 
     assert_true(ldns_pkt_aa(pkt));
     assert_int_equal(ldns_rr_ttl(ldns_rr_list_rr(ldns_pkt_answer(pkt), 0)), 5);
@@ -212,12 +215,12 @@ static void a_negative_answer_has_the_zone(void **state)
     ask(DNS_A, 0);
     assert_true(answers_add_soa(d, bytes_of("\2ns\4kith", 9), bytes_of("\4mail\4kith", 11), 42, 7));
     struct answers *soa = answers_end(d, true);
-    ldns_pkt *pkt = write_read(NULL, &(struct answer_how){.rcode = DNS_NXDOMAIN,
-                                                          .room = 512,
-                                                          .ede = -1,
-                                                          .ttl_max_s = UINT32_MAX,
-                                                          .authority = soa,
-                                                          .authority_at = 12});
+    ldns_pkt *pkt = write_read(NULL, &(struct answer_options){.rcode = DNS_NXDOMAIN,
+                                                              .max_len = 512,
+                                                              .ede = -1,
+                                                              .ttl_max_s = UINT32_MAX,
+                                                              .authority = soa,
+                                                              .authority_at = 12});
 
     assert_int_equal(ldns_pkt_get_rcode(pkt), LDNS_RCODE_NXDOMAIN);
     assert_int_equal(ldns_pkt_nscount(pkt), 1);
@@ -231,7 +234,7 @@ static void a_negative_answer_has_the_zone(void **state)
     mem_free(soa);
 }
 
-static void texts_are_cut_and_a_version_of_edns_is_refused(void **state)
+static void long_txt_is_cut_and_unknown_edns_version_is_rejected(void **state)
 {
     (void)state;
     static char text[300];
@@ -247,9 +250,9 @@ static void texts_are_cut_and_a_version_of_edns_is_refused(void **state)
 
     assert_int_equal(a->records[0].len, 12 + 4 + 256);
     ask(DNS_TXT, 1232);
-    ldns_pkt *pkt =
-        write_read(a, &(struct answer_how){
-                          .rcode = DNS_BADVERS, .room = 512, .ede = -1, .ttl_max_s = UINT32_MAX});
+    ldns_pkt *pkt = write_read(
+        a, &(struct answer_options){
+               .rcode = DNS_BADVERS, .max_len = 512, .ede = -1, .ttl_max_s = UINT32_MAX});
 
     assert_int_equal(ldns_pkt_edns_extended_rcode(pkt), 1);
     assert_int_equal(ldns_pkt_get_rcode(pkt), 0);
@@ -263,15 +266,15 @@ static void texts_are_cut_and_a_version_of_edns_is_refused(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_answer_repeats_the_question_to_the_letter),
-        cmocka_unit_test(each_answer_begins_with_another_record),
-        cmocka_unit_test(a_host_with_several_ports_has_its_address_told_once),
-        cmocka_unit_test(what_does_not_fit_is_left_out),
+        cmocka_unit_test(response_echoes_the_question_exactly),
+        cmocka_unit_test(records_rotate_between_responses),
+        cmocka_unit_test(host_with_several_ports_has_one_address_record),
+        cmocka_unit_test(oversized_response_is_truncated),
         cmocka_unit_test(very_many_records_fill_a_message),
-        cmocka_unit_test(an_address_is_told_once),
-        cmocka_unit_test(an_old_answer_has_a_short_life_and_says_so),
+        cmocka_unit_test(addresses_are_deduplicated),
+        cmocka_unit_test(stale_response_is_marked_and_has_a_short_ttl),
         cmocka_unit_test(a_negative_answer_has_the_zone),
-        cmocka_unit_test(texts_are_cut_and_a_version_of_edns_is_refused),
+        cmocka_unit_test(long_txt_is_cut_and_unknown_edns_version_is_rejected),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

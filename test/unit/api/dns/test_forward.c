@@ -1,4 +1,4 @@
-/* Queries sent on to servers that this test plays, on loopback. */
+/* Forwards queries to mock DNS servers on loopback. */
 #include "api/dns/forward.h"
 
 #include "ask.h"
@@ -77,7 +77,7 @@ static void run(void)
     forward_run(forward, now_us);
 }
 
-static void an_answer_goes_back_as_it_came(void **state)
+static void response_is_relayed_unchanged(void **state)
 {
     (void)state;
     struct forward_done done;
@@ -87,17 +87,17 @@ static void an_answer_goes_back_as_it_came(void **state)
     assert_memory_equal(servers[0].data + 4, m.data + 4, m.len - 4);
     give_answer(&servers[0]);
     run();
-    assert_true(forward_take(forward, &done));
+    assert_true(forward_next_done(forward, &done));
     assert_int_equal(done.client->fd, 7);
     assert_int_equal(done.answer.len, m.len);
     assert_memory_equal(done.answer.data, m.data, 2); /* the client's own id */
     assert_int_equal(done.answer.data[2] & 4, 0);
     assert_int_equal(done.answer.data[3] & 0x80, 0x80);
-    assert_false(forward_take(forward, &done));
+    assert_false(forward_next_done(forward, &done));
     assert_true(forward_deadline(forward) == KITH_NEVER);
 }
 
-/* A server that cannot read the query says so by a header alone. */
+/* A server that cannot parse the query responds with only a header. */
 static void an_error_without_the_question_is_an_answer(void **state)
 {
     (void)state;
@@ -110,15 +110,15 @@ static void an_error_without_the_question_is_an_answer(void **state)
     memset(servers[0].data + 4, 0, DNS_HEADER - 4);
     give_answer(&servers[0]);
     run();
-    assert_true(forward_take(forward, &done));
+    assert_true(forward_next_done(forward, &done));
     assert_int_equal(done.answer.len, DNS_HEADER);
     assert_int_equal(done.answer.data[3] & 15, DNS_FORMERR);
     assert_memory_equal(done.answer.data, m.data, 2);
-    assert_false(forward_take(forward, &done));
+    assert_false(forward_next_done(forward, &done));
 }
 
-/* Another id, another question, no answer at all: whoever sends that has not seen the query. */
-static void what_does_not_repeat_the_question_is_no_answer(void **state)
+/* A wrong id, a wrong question or a message that is no response shows that the sender has not seen the query. */
+static void mismatched_response_is_ignored(void **state)
 {
     (void)state;
     struct forward_done done;
@@ -131,20 +131,20 @@ static void what_does_not_repeat_the_question_is_no_answer(void **state)
         servers[0].data[wrong[i]] ^= 0x80;
         give_answer(&servers[0]);
         run();
-        assert_false(forward_take(forward, &done));
+        assert_false(forward_next_done(forward, &done));
         servers[0].data[wrong[i]] ^= 0x80;
     }
     servers[0].len = DNS_HEADER;
     give_answer(&servers[0]);
     run();
-    assert_false(forward_take(forward, &done));
+    assert_false(forward_next_done(forward, &done));
     servers[0].len = m.len;
     give_answer(&servers[0]);
     run();
-    assert_true(forward_take(forward, &done));
+    assert_true(forward_next_done(forward, &done));
 }
 
-static void who_is_silent_gives_way_and_the_client_is_told_in_the_end(void **state)
+static void timeout_tries_the_next_server_and_finally_fails(void **state)
 {
     (void)state;
     struct forward_done done;
@@ -157,10 +157,10 @@ static void who_is_silent_gives_way_and_the_client_is_told_in_the_end(void **sta
     now_us += FORWARD_TRY_US;
     forward_run(forward, now_us);
     take_query(&servers[0]);
-    assert_false(forward_take(forward, &done));
+    assert_false(forward_next_done(forward, &done));
     now_us += FORWARD_TRY_US;
     forward_run(forward, now_us);
-    assert_true(forward_take(forward, &done));
+    assert_true(forward_next_done(forward, &done));
     assert_int_equal(done.answer.len, 0);
     assert_memory_equal(done.query.data, m.data, m.len);
     send_on(); /* the second one answers: from now on it is asked first */
@@ -169,12 +169,12 @@ static void who_is_silent_gives_way_and_the_client_is_told_in_the_end(void **sta
     take_query(&servers[1]);
     give_answer(&servers[1]);
     run();
-    assert_true(forward_take(forward, &done));
+    assert_true(forward_next_done(forward, &done));
     send_on();
     take_query(&servers[1]);
 }
 
-static void so_many_are_on_their_way_and_no_more(void **state)
+static void queries_in_flight_are_limited(void **state)
 {
     (void)state;
     struct forward_done done;
@@ -187,7 +187,7 @@ static void so_many_are_on_their_way_and_no_more(void **state)
         now_us += FORWARD_TRY_US;
         forward_run(forward, now_us);
     }
-    while (forward_take(forward, &done))
+    while (forward_next_done(forward, &done))
         n++;
     assert_int_equal(n, FORWARD_MAX);
     send_on();
@@ -221,7 +221,7 @@ static int end(void **state)
     return 0;
 }
 
-static void a_server_that_is_none_is_refused(void **state)
+static void invalid_server_address_is_rejected(void **state)
 {
     (void)state;
     const char *bad[] = {"nowhere"};
@@ -237,12 +237,12 @@ static void a_server_that_is_none_is_refused(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(an_answer_goes_back_as_it_came),
+        STORY(response_is_relayed_unchanged),
         STORY(an_error_without_the_question_is_an_answer),
-        STORY(what_does_not_repeat_the_question_is_no_answer),
-        STORY(who_is_silent_gives_way_and_the_client_is_told_in_the_end),
-        STORY(so_many_are_on_their_way_and_no_more),
-        cmocka_unit_test(a_server_that_is_none_is_refused),
+        STORY(mismatched_response_is_ignored),
+        STORY(timeout_tries_the_next_server_and_finally_fails),
+        STORY(queries_in_flight_are_limited),
+        cmocka_unit_test(invalid_server_address_is_rejected),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -15,7 +15,7 @@ static struct query_name asked(const char *name)
 {
     ask_make(&m, name, DNS_A, 0);
     assert_int_equal(question_read(&q, m.data, m.len), 0);
-    return query_name_of(&q, domains, 2);
+    return query_name_parse(&q, domains, 2);
 }
 
 static void is(struct query_name_text t, const char *text)
@@ -46,7 +46,7 @@ static void services_are_asked_for_in_three_forms(void **state)
     a = asked("_web._tcp.service.kith.");
     is(a.name, "web");
     assert_int_equal(a.tag.len, 0);
-    a = asked("_.web.service.kith."); /* an underscore alone is no RFC 2782 */
+    a = asked("_.web.service.kith."); /* an underscore alone is not RFC 2782 syntax */
     is(a.tag, "_");
 }
 
@@ -68,32 +68,32 @@ static void other_names_have_their_kinds(void **state)
         {"geo-db.eu.query.kith.", QUERY_NAME_QUERY},
         {"mesh.kith.", QUERY_NAME_DIRECTORY},
         {"web.mesh.kith.", QUERY_NAME_MESH},
-        {"a.web.mesh.kith.", QUERY_NAME_NOTHING},
-        {"1.7f000001.addr.kith.", QUERY_NAME_NOTHING},
+        {"a.web.mesh.kith.", QUERY_NAME_INVALID},
+        {"1.7f000001.addr.kith.", QUERY_NAME_INVALID},
         {"7f000001.addr.kith.", QUERY_NAME_ADDRESS},
-        {"7f00000.addr.kith.", QUERY_NAME_NOTHING},
-        {"7f00000g.addr.kith.", QUERY_NAME_NOTHING},
-        {"a.b.c.service.kith.", QUERY_NAME_NOTHING},
+        {"7f00000.addr.kith.", QUERY_NAME_INVALID},
+        {"7f00000g.addr.kith.", QUERY_NAME_INVALID},
+        {"a.b.c.service.kith.", QUERY_NAME_INVALID},
         {"web.kith.", QUERY_NAME_CLUSTER},
         {"service.eu.kith.", QUERY_NAME_CLUSTER},
         {"eu.dc.kith.", QUERY_NAME_CLUSTER},
         {"dc.kith.", QUERY_NAME_DIRECTORY},
-        {"api.eu.kith.", QUERY_NAME_NOTHING},
-        {"akith.", QUERY_NAME_ELSEWHERE},
-        {"kith.example.", QUERY_NAME_ELSEWHERE},
-        {".", QUERY_NAME_ELSEWHERE},
-        {"example.com.", QUERY_NAME_ELSEWHERE},
+        {"api.eu.kith.", QUERY_NAME_INVALID},
+        {"akith.", QUERY_NAME_EXTERNAL},
+        {"kith.example.", QUERY_NAME_EXTERNAL},
+        {".", QUERY_NAME_EXTERNAL},
+        {"example.com.", QUERY_NAME_EXTERNAL},
         {"1.0.0.127.in-addr.arpa.", QUERY_NAME_REVERSE},
         {"0.0.127.in-addr.arpa.", QUERY_NAME_NETWORK},
-        {"in-addr.arpa.", QUERY_NAME_ELSEWHERE},
+        {"in-addr.arpa.", QUERY_NAME_EXTERNAL},
         {"8.b.d.0.1.0.0.2.ip6.arpa.", QUERY_NAME_NETWORK},
-        {"256.0.0.127.in-addr.arpa.", QUERY_NAME_ELSEWHERE},
-        {"01.0.0.127.in-addr.arpa.", QUERY_NAME_ELSEWHERE},
-        {"x.0.0.127.in-addr.arpa.", QUERY_NAME_ELSEWHERE},
+        {"256.0.0.127.in-addr.arpa.", QUERY_NAME_EXTERNAL},
+        {"01.0.0.127.in-addr.arpa.", QUERY_NAME_EXTERNAL},
+        {"x.0.0.127.in-addr.arpa.", QUERY_NAME_EXTERNAL},
         {"1.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.8.b.d.0.1.0.0.2.ip6.arpa.",
          QUERY_NAME_REVERSE},
         {"10.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.8.b.d.0.1.0.0.2.ip6.arpa.",
-         QUERY_NAME_ELSEWHERE},
+         QUERY_NAME_EXTERNAL},
     };
 
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
@@ -131,7 +131,7 @@ static void addresses_are_read_from_names(void **state)
     assert_string_equal(inet_ntop(a.family, &a.addr, text, sizeof(text)), "2001:db8::1");
 }
 
-static void a_domain_has_to_leave_room(void **state)
+static void domain_length_is_limited(void **state)
 {
     (void)state;
     struct domain d;
@@ -207,7 +207,7 @@ int main(void)
         cmocka_unit_test(other_names_have_their_kinds),
         cmocka_unit_test(a_members_name_may_have_dots),
         cmocka_unit_test(addresses_are_read_from_names),
-        cmocka_unit_test(a_domain_has_to_leave_room),
+        cmocka_unit_test(domain_length_is_limited),
         cmocka_unit_test(names_are_written_as_ldns_writes_them),
     };
 

@@ -9,7 +9,7 @@
 static struct message m;
 static struct question q;
 
-/* From memory of exactly that size, so that AddressSanitizer sees who reads on. */
+/* Parses from an allocation of the exact size, so that AddressSanitizer detects overreads. */
 static int read_exactly(void)
 {
     uint8_t *copy = malloc(m.len ? m.len : 1);
@@ -35,7 +35,7 @@ static void a_question_is_read_in_lower_case(void **state)
     assert_int_equal(q.labels, 3);
     assert_int_equal(q.end, m.len);
     assert_false(q.edns);
-    assert_int_equal(q.room, DNS_UDP_PLAIN);
+    assert_int_equal(q.udp_size, DNS_UDP_PLAIN);
     assert_memory_equal(q.lower, "\3web\7service\4kith", q.name_len);
     assert_memory_equal(question_label(&q, 1, &len), "service", 7);
     assert_int_equal(len, 7);
@@ -45,7 +45,7 @@ static void a_question_is_read_in_lower_case(void **state)
     assert_int_equal(q.name_len, 1);
 }
 
-static void what_a_client_takes_is_bounded(void **state)
+static void client_payload_size_is_clamped(void **state)
 {
     (void)state;
     static const uint16_t told[] = {1, 512, 900, 1232, 4096, 65535};
@@ -55,11 +55,11 @@ static void what_a_client_takes_is_bounded(void **state)
         ask_make(&m, "web.service.kith.", DNS_A, told[i]);
         assert_int_equal(read_exactly(), 0);
         assert_true(q.edns);
-        assert_int_equal(q.room, room[i]);
+        assert_int_equal(q.udp_size, room[i]);
     }
 }
 
-static void what_is_no_query_is_not_answered(void **state)
+static void non_queries_are_ignored(void **state)
 {
     (void)state;
     ask_make(&m, "web.service.kith.", DNS_A, 0);
@@ -69,12 +69,12 @@ static void what_is_no_query_is_not_answered(void **state)
         assert_int_equal(read_exactly(), QUESTION_IGNORED);
     ask_make(&m, "web.service.kith.", DNS_A, 0);
     m.data[2] |= 5 << 3; /* an update */
-    assert_int_equal(read_exactly(), QUESTION_OTHER);
+    assert_int_equal(read_exactly(), QUESTION_UNSUPPORTED);
     assert_int_equal(q.id, 0x1234);
 }
 
-/* Cut off anywhere, or with something behind: a reason to say so, and none to read on. */
-static void what_is_cut_off_is_broken(void **state)
+/* Truncation at any point, or trailing bytes, must give an error and no overread. */
+static void truncated_query_is_malformed(void **state)
 {
     (void)state;
     ask_make(&m, "web.service.kith.", DNS_A, 1232);
@@ -88,7 +88,7 @@ static void what_is_cut_off_is_broken(void **state)
     assert_int_equal(read_exactly(), QUESTION_BROKEN);
 }
 
-static void names_that_lead_in_circles_are_broken(void **state)
+static void compression_pointer_loops_are_malformed(void **state)
 {
     (void)state;
     static const uint8_t loops[][4] = {{0xc0, 12},   {0xc0, 0}, {1, 'a', 0xc0, 12},
@@ -128,7 +128,7 @@ static void names_that_are_too_long_are_broken(void **state)
     assert_int_equal(read_exactly(), QUESTION_BROKEN);
 }
 
-static void there_is_one_question(void **state)
+static void exactly_one_question_is_required(void **state)
 {
     (void)state;
     static const uint8_t counts[] = {0, 2, 255};
@@ -163,7 +163,7 @@ static void edns_is_found_among_other_records(void **state)
     assert_int_equal(read_exactly(), 0);
     assert_true(q.edns);
     assert_int_equal(q.version, 1);
-    assert_int_equal(q.room, 1024);
+    assert_int_equal(q.udp_size, 1024);
     m.data[11] = 3;
     add(opt, sizeof(opt)); /* one more: which counts? */
     assert_int_equal(read_exactly(), QUESTION_BROKEN);
@@ -176,12 +176,12 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_question_is_read_in_lower_case),
-        cmocka_unit_test(what_a_client_takes_is_bounded),
-        cmocka_unit_test(what_is_no_query_is_not_answered),
-        cmocka_unit_test(what_is_cut_off_is_broken),
-        cmocka_unit_test(names_that_lead_in_circles_are_broken),
+        cmocka_unit_test(client_payload_size_is_clamped),
+        cmocka_unit_test(non_queries_are_ignored),
+        cmocka_unit_test(truncated_query_is_malformed),
+        cmocka_unit_test(compression_pointer_loops_are_malformed),
         cmocka_unit_test(names_that_are_too_long_are_broken),
-        cmocka_unit_test(there_is_one_question),
+        cmocka_unit_test(exactly_one_question_is_required),
         cmocka_unit_test(edns_is_found_among_other_records),
     };
 

@@ -27,7 +27,7 @@ static enum rate_verdict take(struct rate *r, const char *from, kith_time now_us
     return rate_take(r, (const struct sockaddr *)&s, now_us);
 }
 
-static void a_network_gets_its_share_and_then_every_second_is_sent_to_tcp(void **state)
+static void every_second_query_over_the_limit_is_sent_to_tcp(void **state)
 {
     (void)state;
     struct rate *r = rate_new(10, 1);
@@ -41,7 +41,7 @@ static void a_network_gets_its_share_and_then_every_second_is_sent_to_tcp(void *
     rate_free(r);
 }
 
-static void what_is_left_comes_back_with_time(void **state)
+static void budget_refills_over_time(void **state)
 {
     (void)state;
     struct rate *r = rate_new(10, 1);
@@ -76,8 +76,8 @@ static void ipv6_networks_are_of_56_bits(void **state)
     rate_free(r);
 }
 
-/* A hundred thousand networks: the table stays as it is, and nobody is limited for another's sake. */
-static void many_networks_limit_nobody_else(void **state)
+/* With 100,000 networks the table does not grow, and no network is limited because of another. */
+static void networks_do_not_limit_each_other(void **state)
 {
     (void)state;
     struct rate *r = rate_new(1, 1);
@@ -96,10 +96,10 @@ static void many_networks_limit_nobody_else(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_network_gets_its_share_and_then_every_second_is_sent_to_tcp),
-        cmocka_unit_test(what_is_left_comes_back_with_time),
+        cmocka_unit_test(every_second_query_over_the_limit_is_sent_to_tcp),
+        cmocka_unit_test(budget_refills_over_time),
         cmocka_unit_test(ipv6_networks_are_of_56_bits),
-        cmocka_unit_test(many_networks_limit_nobody_else),
+        cmocka_unit_test(networks_do_not_limit_each_other),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-static char folder[64];
+static char dir[64];
 static struct lookup_file *file;
 static struct respond_config config;
 static struct responder *responder;
@@ -152,7 +152,7 @@ static void endpoints_are_found_by_each_type(void **state)
     expect("0a000002.addr.kith.", DNS_AAAA, 0, 0, NULL);
 }
 
-static void tags_and_ports_choose(void **state)
+static void tags_and_ports_filter_endpoints(void **state)
 {
     (void)state;
     tell_service("web", 3, 8000);
@@ -166,7 +166,7 @@ static void tags_and_ports_choose(void **state)
     expect("v2.web.service.kith.", DNS_AAAA, 0, 0, NULL);
 }
 
-static void what_is_there_and_has_nothing_is_not_what_is_not_there(void **state)
+static void nodata_is_distinguished_from_nxdomain(void **state)
 {
     (void)state;
     tell_service("empty", 0, 1);
@@ -177,24 +177,24 @@ static void what_is_there_and_has_nothing_is_not_what_is_not_there(void **state)
     expect("example.com.", DNS_A, DNS_REFUSED, 0, NULL);
 }
 
-/* What was answered is kept, and not for longer than it is so. */
+/* Responses are cached only while they are current. */
 static void a_change_is_answered_at_once(void **state)
 {
     (void)state;
     tell_service("web", 2, 8000);
     expect("web.service.kith.", DNS_SRV, 0, 2, "SRV 1 100 8000 0a000001.addr.kith.");
-    uint64_t made = responder_counts(responder)->made;
+    uint64_t made = responder_counts(responder)->built;
 
     for (int i = 0; i < 10; i++)
         expect("web.service.kith.", DNS_SRV, 0, 2, "SRV 1 100 8000 0a000001.addr.kith.");
-    assert_int_equal(responder_counts(responder)->made, made);
+    assert_int_equal(responder_counts(responder)->built, made);
     for (uint16_t type = 40; type < 50; type++) /* types that there are none of are not kept */
         ldns_pkt_free(ask("web.service.kith.", type));
     assert_int_equal(responder_counts(responder)->cached, 10);
-    made = responder_counts(responder)->made;
+    made = responder_counts(responder)->built;
     tell_service("other", 1, 1);
     expect("web.service.kith.", DNS_SRV, 0, 2, "SRV 1 100 8000 0a000001.addr.kith.");
-    assert_int_equal(responder_counts(responder)->made,
+    assert_int_equal(responder_counts(responder)->built,
                      made); /* another service's change is none */
     tell_service("web", 1, 9000);
     expect("web.service.kith.", DNS_SRV, 0, 1, "SRV 1 100 9000 0a000001.addr.kith.");
@@ -204,8 +204,8 @@ static void a_change_is_answered_at_once(void **state)
     expect("web.service.kith.", DNS_SRV, 0, 1, "SRV 1 100 9001 0a000001.addr.kith.");
 }
 
-/* The file is replaced as it grows: answers that were kept point into the former one. */
-static void a_new_file_is_taken(void **state)
+/* The file is replaced when it grows, and cached responses point into the previous file. */
+static void replaced_lookup_file_is_reopened(void **state)
 {
     (void)state;
     char name[32];
@@ -221,7 +221,7 @@ static void a_new_file_is_taken(void **state)
     }
 }
 
-static void capitals_are_found_as_they_are_asked_for(void **state)
+static void name_with_capitals_needs_its_exact_case(void **state)
 {
     (void)state;
     tell_one("Data_Base", "10.1.1.1", 5432);
@@ -275,9 +275,9 @@ static void members_are_found_by_name_and_address(void **state)
     expect("9.0.9.10.in-addr.arpa.", DNS_PTR, DNS_REFUSED, 0, NULL);
 }
 
-/* A resolver that asks for one label more each time (RFC 9156) must not be told on its way that there is nothing below
- * (RFC 8020). */
-static void names_between_exist(void **state)
+/* With QNAME minimisation (RFC 9156), intermediate names must not return NXDOMAIN, which would deny everything below
+ * them (RFC 8020). */
+static void empty_non_terminals_exist(void **state)
 {
     (void)state;
     tell_service("web", 1, 8000);
@@ -296,8 +296,8 @@ static void names_between_exist(void **state)
     expect("1.0.9.10.in-addr.arpa.", DNS_PTR, 0, 1, "PTR db1.example.com.node.kith.");
 }
 
-/* Names and addresses are given again. */
-static void the_dead_give_way_to_the_living(void **state)
+/* Names and addresses can be reused. */
+static void live_members_take_precedence_over_dead_ones(void **state)
 {
     (void)state;
     tell_member(1, "old", "10.9.0.1", MEMBER_STATE_DEAD);
@@ -311,7 +311,7 @@ static void the_dead_give_way_to_the_living(void **state)
     expect("old.node.kith.", DNS_A, 0, 1, "A 10.9.0.1");
 }
 
-static void the_zone_tells_of_itself(void **state)
+static void zone_apex_records_are_served(void **state)
 {
     (void)state;
     expect("kith.", DNS_NS, 0, 1, "NS ns.kith.");
@@ -324,8 +324,8 @@ static void the_zone_tells_of_itself(void **state)
     expect("web.service.consul.", DNS_A, DNS_NXDOMAIN, 0, NULL); /* of the second domain */
 }
 
-/* Half of the members are gone for this one: it is the one that is cut off, for all that it knows. */
-static void while_cut_off_answers_say_that_they_may_be_old(void **state)
+/* This host sees half of the members as dead, so it must assume that it is the isolated one. */
+static void responses_are_marked_stale_during_a_partition(void **state)
 {
     (void)state;
     tell_service("web", 2, 8000);
@@ -335,7 +335,7 @@ static void while_cut_off_answers_say_that_they_may_be_old(void **state)
     ldns_pkt *pkt = ask("web.service.kith.", DNS_SRV);
 
     assert_int_equal(ldns_pkt_ancount(pkt), 2);
-    assert_int_equal(ldns_rr_ttl(ldns_rr_list_rr(ldns_pkt_answer(pkt), 0)), RESPOND_OLD_TTL_S);
+    assert_int_equal(ldns_rr_ttl(ldns_rr_list_rr(ldns_pkt_answer(pkt), 0)), RESPOND_STALE_TTL_S);
     assert_non_null(ldns_pkt_edns_data(pkt));
     assert_memory_equal(ldns_rdf_data(ldns_pkt_edns_data(pkt)), "\0\17\0\2\0\3", 6);
     ldns_pkt_free(pkt);
@@ -347,7 +347,7 @@ static void while_cut_off_answers_say_that_they_may_be_old(void **state)
     ldns_pkt_free(pkt);
 }
 
-/* More than a message holds: as many as fit by UDP and TCP, and all of them in time. */
+/* The records exceed one message. UDP and TCP return as many as fit, and repeated queries cover them all. */
 static void a_service_of_thousands_is_answered_in_parts(void **state)
 {
     (void)state;
@@ -357,7 +357,7 @@ static void a_service_of_thousands_is_answered_in_parts(void **state)
 
     tell_service("huge", 5000, 1);
     for (int round = 0; round < 200 && n < 5000; round++) {
-        now_us += 2 * ANSWER_CACHE_PART_US;
+        now_us += 2 * ANSWER_CACHE_PARTIAL_US;
         assert_int_equal(ask_by(true, "huge.service.kith.", DNS_A, 0, &pkt), RESPOND_ANSWER);
         assert_true(ldns_pkt_ancount(pkt) > 4000);
         for (size_t i = 0; i < ldns_pkt_ancount(pkt); i++) {
@@ -376,7 +376,7 @@ static void a_service_of_thousands_is_answered_in_parts(void **state)
     ldns_pkt_free(pkt);
 }
 
-static void what_cannot_be_answered_is_refused_by_its_code(void **state)
+static void unanswerable_queries_get_the_right_rcode(void **state)
 {
     (void)state;
     size_t len;
@@ -402,7 +402,7 @@ static void what_cannot_be_answered_is_refused_by_its_code(void **state)
     assert_true(len > 0 && out[2] & 2);
 }
 
-static void what_is_elsewhere_is_sent_on_when_it_may_be(void **state)
+static void external_names_are_forwarded_if_allowed(void **state)
 {
     (void)state;
     ldns_pkt *pkt;
@@ -442,7 +442,7 @@ static void nearest_first_keeps_its_order(void **state)
     }
 }
 
-/* A file that was not there when the thread began. */
+/* The lookup file does not exist when the thread starts. */
 static void before_there_is_a_file_the_answer_is_a_failure(void **state)
 {
     (void)state;
@@ -465,11 +465,11 @@ static void before_there_is_a_file_the_answer_is_a_failure(void **state)
 static int start(void **state)
 {
     (void)state;
-    struct lookup_file_config files = {.folder = folder};
+    struct lookup_file_config files = {.dir = dir};
     struct buf why = {0};
 
-    strcpy(folder, "/tmp/kith-dns-XXXXXX");
-    assert_non_null(mkdtemp(folder));
+    strcpy(dir, "/tmp/kith-dns-XXXXXX");
+    assert_non_null(mkdtemp(dir));
     assert_int_equal(lookup_file_open(&file, &files, &why), 0);
     assert_int_equal(lookup_file_begin(file), 0);
     assert_int_equal(lookup_file_publish(file), 0);
@@ -478,7 +478,7 @@ static int start(void **state)
                                               .negative_ttl_s = 5,
                                               .family = AF_INET,
                                               .addr = {10, 0, 0, 9}},
-                                     .lookups = folder};
+                                     .lookups = dir};
     assert_int_equal(domain_read(&config.zone.domains[0], "kith"), 0);
     assert_int_equal(domain_read(&config.zone.domains[1], "consul"), 0);
     responder = responder_new(&config);
@@ -499,7 +499,7 @@ static int end(void **state)
     (void)state;
     responder_free(responder);
     lookup_file_close(file);
-    return nftw(folder, remove_one, 16, FTW_DEPTH | FTW_PHYS);
+    return nftw(dir, remove_one, 16, FTW_DEPTH | FTW_PHYS);
 }
 
 /* What another server says: these records, in presentation format; `rcode` 0 to 15. */
@@ -507,7 +507,7 @@ static struct bytes said(ldns_pkt_rcode rcode, const char *const *records)
 {
     static uint8_t *wire;
     size_t len;
-    struct bytes other = responder_other(responder);
+    struct bytes other = responder_upstream_query(responder);
     ldns_pkt *pkt;
 
     free(wire);
@@ -534,7 +534,7 @@ static ldns_pkt *resolved(struct bytes answer)
     return ask_read(out, len);
 }
 
-static void a_service_at_a_name_has_its_addresses(void **state)
+static void service_at_a_hostname_returns_its_addresses(void **state)
 {
     static const char *const records[] = {"db.example.com. 300 IN CNAME a.example.com.",
                                           "a.example.com. 300 IN A 192.0.2.9", NULL};
@@ -573,21 +573,21 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         STORY(endpoints_are_found_by_each_type),
-        STORY(tags_and_ports_choose),
-        STORY(what_is_there_and_has_nothing_is_not_what_is_not_there),
+        STORY(tags_and_ports_filter_endpoints),
+        STORY(nodata_is_distinguished_from_nxdomain),
         STORY(a_change_is_answered_at_once),
-        STORY(a_new_file_is_taken),
-        STORY(capitals_are_found_as_they_are_asked_for),
+        STORY(replaced_lookup_file_is_reopened),
+        STORY(name_with_capitals_needs_its_exact_case),
         STORY(addresses_of_other_kinds_have_their_records),
         STORY(members_are_found_by_name_and_address),
-        STORY(names_between_exist),
-        STORY(a_service_at_a_name_has_its_addresses),
-        STORY(the_dead_give_way_to_the_living),
-        STORY(the_zone_tells_of_itself),
-        STORY(while_cut_off_answers_say_that_they_may_be_old),
+        STORY(empty_non_terminals_exist),
+        STORY(service_at_a_hostname_returns_its_addresses),
+        STORY(live_members_take_precedence_over_dead_ones),
+        STORY(zone_apex_records_are_served),
+        STORY(responses_are_marked_stale_during_a_partition),
         STORY(a_service_of_thousands_is_answered_in_parts),
-        STORY(what_cannot_be_answered_is_refused_by_its_code),
-        STORY(what_is_elsewhere_is_sent_on_when_it_may_be),
+        STORY(unanswerable_queries_get_the_right_rcode),
+        STORY(external_names_are_forwarded_if_allowed),
         STORY(nearest_first_keeps_its_order),
         STORY(before_there_is_a_file_the_answer_is_a_failure),
     };

@@ -73,7 +73,7 @@ static void tell_service(struct stand *s, const struct lookup_service *service)
     struct effect_lookup e = {.services = service, .services_n = 1};
 
     put(s, service);
-    directory_tell(&s->hub.directory, &e);
+    directory_apply(&s->hub.directory, &e);
 }
 
 static kith_time age(void *arg)
@@ -96,7 +96,7 @@ void stand_tell_member(struct stand *s, const struct ulid *id, enum member_state
                               .tags_n = here};
     struct effect_lookup e = {.members = &m, .members_n = 1};
 
-    directory_tell(&s->hub.directory, &e);
+    directory_apply(&s->hub.directory, &e);
 }
 
 void stand_init(struct stand *s)
@@ -113,14 +113,14 @@ void stand_init(struct stand *s)
     s->hub.messages = &s->messages;
     directory_init(&s->hub.directory, 1000,
                    &(struct directory_host){.woken = woken, .read = read_service, .arg = s});
-    happenings_init(&s->happenings, &s->hub);
-    s->hub.happenings = &s->happenings;
+    event_feed_init(&s->happenings, &s->hub);
+    s->hub.event_feed = &s->happenings;
     key_cache_init(&s->hub.key_cache, &s->hub.directory);
     event_list_init(&s->hub.events, &s->hub.directory);
-    directory_tell(&s->hub.directory, &(struct effect_lookup){.anew = true});
+    directory_apply(&s->hub.directory, &(struct effect_lookup){.anew = true});
     stand_tell_member(s, &stand_a, MEMBER_STATE_ALIVE, "a");
     stand_tell_member(s, &stand_b, MEMBER_STATE_ALIVE, "b");
-    directory_tell(&s->hub.directory, &(struct effect_lookup){.whole = true});
+    directory_apply(&s->hub.directory, &(struct effect_lookup){.whole = true});
 }
 
 static void end_exchange(struct stand *s)
@@ -139,7 +139,7 @@ void stand_deinit(struct stand *s)
     buf_deinit(&s->target);
     event_list_deinit(&s->hub.events);
     key_cache_deinit(&s->hub.key_cache);
-    happenings_deinit(&s->happenings);
+    event_feed_deinit(&s->happenings);
     directory_deinit(&s->hub.directory);
     while (s->services)
         put(s, &(struct lookup_service){.name = s->services->says.name, .gone = true});
@@ -191,7 +191,7 @@ void stand_tell_gone(struct stand *s, const char *name)
     tell_service(s, &(struct lookup_service){.name = bytes_str(name), .gone = true});
 }
 
-/* ---- asking ---- */
+/* ---- requests ---- */
 
 static unsigned status(struct stand *s)
 {
@@ -199,18 +199,18 @@ static unsigned status(struct stand *s)
     s->json = NULL;
     if (s->x.state != EXCHANGE_READY)
         return 0;
-    s->json = json_loadb((const char *)s->x.answer.body.data, s->x.answer.body.len,
+    s->json = json_loadb((const char *)s->x.response.body.data, s->x.response.body.len,
                          JSON_DECODE_ANY | JSON_REJECT_DUPLICATES, NULL);
-    if (strcmp(s->x.answer.type, "application/json") == 0 && s->x.answer.status != 304)
+    if (strcmp(s->x.response.type, "application/json") == 0 && s->x.response.status != 304)
         assert_non_null(s->json); /* what says that it is JSON is */
-    return s->x.answer.status;
+    return s->x.response.status;
 }
 
 unsigned stand_ask(struct stand *s, const char *method, const char *target, const char *token,
                    const char *body)
 {
     end_exchange(s);
-    s->x = (struct exchange){.hub = &s->hub, .method = route_method(method), .from_here = true};
+    s->x = (struct exchange){.hub = &s->hub, .method = route_method(method), .is_local = true};
     s->asked = true;
     if (token)
         s->x.token = bytes_str(token);
@@ -235,7 +235,7 @@ unsigned stand_resume(struct stand *s)
 
 unsigned stand_reply(struct stand *s, enum wire_kind kind, struct bytes payload)
 {
-    exchange_take(&s->x, kind, payload);
+    exchange_handle_reply(&s->x, kind, payload);
     return status(s);
 }
 
@@ -243,7 +243,7 @@ unsigned stand_reply(struct stand *s, enum wire_kind kind, struct bytes payload)
 
 const char *stand_body(struct stand *s)
 {
-    return buf_cstr(&s->x.answer.body);
+    return buf_cstr(&s->x.response.body);
 }
 
 static json_t *at(struct stand *s, const char *path)

@@ -1,9 +1,9 @@
 #ifndef KITH_TEST_HTTP_STAND_H
 #define KITH_TEST_HTTP_STAND_H
 /*
- * A peer's HTTP without sockets: a hub whose directory is notified of services and members, a list in place of the
- * lookup file, and exchanges with the real routes on it. Two hosts, "a" (this one) at 10.0.0.1 in zone eu, and "b" at
- * 10.0.0.2.
+ * A fixture for a peer's HTTP API without sockets: a hub whose directory is notified of services and members, a list
+ * that replaces the lookup file, and exchanges that use the real routes. There are two hosts: "a" (the local one) at
+ * 10.0.0.1 in zone eu, and "b" at 10.0.0.2.
  */
 #include "api/http/messages.h"
 #include "api/model/event_feed.h"
@@ -15,7 +15,7 @@ struct stand_service;
 struct stand {
     struct hub hub;
     struct messages messages;
-    struct happenings happenings;
+    struct event_feed happenings;
     struct stand_service *services; /* as told last; those that are not gone */
     int problem;                    /* of reading them: an enum lookup_problem */
     unsigned woken;                 /* watchers that were told */

@@ -63,17 +63,17 @@ static off_t size_of(const char *path)
     return stat(path, &is) == 0 ? is.st_size : -1;
 }
 
-static void the_file_is_bounded_and_opened_anew_when_told(void **state)
+static void file_is_bounded_and_reopened_on_request(void **state)
 {
     (void)state;
-    char folder[] = "/tmp/kith-access-XXXXXX", path[64], before[64], moved[64];
+    char dir[] = "/tmp/kith-access-XXXXXX", path[64], before[64], moved[64];
     const struct access a = {.client = "::1", .method = "GET", .target = "/", .status = 200};
     struct buf why = {0};
 
-    assert_non_null(mkdtemp(folder));
-    snprintf(path, sizeof(path), "%s/log", folder);
-    snprintf(before, sizeof(before), "%s/log.1", folder);
-    snprintf(moved, sizeof(moved), "%s/moved", folder);
+    assert_non_null(mkdtemp(dir));
+    snprintf(path, sizeof(path), "%s/log", dir);
+    snprintf(before, sizeof(before), "%s/log.1", dir);
+    snprintf(moved, sizeof(moved), "%s/moved", dir);
     int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 
     assert_true(fd >= 0 && ftruncate(fd, ACCESS_LOG_MAX - 1) == 0);
@@ -95,7 +95,7 @@ static void the_file_is_bounded_and_opened_anew_when_told(void **state)
     unlink(path);
     unlink(before);
     unlink(moved);
-    rmdir(folder);
+    rmdir(dir);
 }
 
 int main(void)
@@ -103,7 +103,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_line_has_no_token_and_is_one_line),
         cmocka_unit_test(lines_are_appended_and_flushed),
-        cmocka_unit_test(the_file_is_bounded_and_opened_anew_when_told),
+        cmocka_unit_test(file_is_bounded_and_reopened_on_request),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -22,7 +22,7 @@ static void expect(bool taken, const char *const *hosts)
     allowed_hosts_free(a);
 }
 
-static void addresses_and_own_names_are_taken(void **state)
+static void addresses_and_own_names_are_allowed(void **state)
 {
     (void)state;
     expect(true, (const char *const[]){"127.0.0.1", "10.0.0.1:5486", "[::1]", "[fd00::7]:80",
@@ -32,7 +32,7 @@ static void addresses_and_own_names_are_taken(void **state)
                                        "kith:5486", "a.node.svc.example.org:5486", NULL});
 }
 
-static void the_names_that_the_system_has_for_this_host_are_taken(void **state)
+static void system_hostnames_are_allowed(void **state)
 {
     char name[65] = "", with_port[80];
 
@@ -42,8 +42,8 @@ static void the_names_that_the_system_has_for_this_host_are_taken(void **state)
     expect(true, (const char *const[]){name, with_port, NULL});
 }
 
-/* Whoever has a domain can have any name below it lead to this host. */
-static void names_that_a_site_can_have_are_not(void **state)
+/* DNS rebinding: the owner of a domain can point any name below it at this host. */
+static void foreign_domain_names_are_rejected(void **state)
 {
     (void)state;
     expect(false, (const char *const[]){
@@ -53,7 +53,7 @@ static void names_that_a_site_can_have_are_not(void **state)
                       "example.com", "a.kith.example.com", "", ":5486", "[", "[]", ".", NULL});
 }
 
-static void what_is_too_long_for_a_name_is_none(void **state)
+static void overlong_name_is_rejected(void **state)
 {
     char host[400];
 
@@ -66,10 +66,10 @@ static void what_is_too_long_for_a_name_is_none(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(addresses_and_own_names_are_taken),
-        cmocka_unit_test(the_names_that_the_system_has_for_this_host_are_taken),
-        cmocka_unit_test(names_that_a_site_can_have_are_not),
-        cmocka_unit_test(what_is_too_long_for_a_name_is_none),
+        cmocka_unit_test(addresses_and_own_names_are_allowed),
+        cmocka_unit_test(system_hostnames_are_allowed),
+        cmocka_unit_test(foreign_domain_names_are_rejected),
+        cmocka_unit_test(overlong_name_is_rejected),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-static void what_was_asked_at_an_index_is_found_again(void **state)
+static void entry_is_found_by_request_and_index(void **state)
 {
     (void)state;
     struct cache *c = mem_alloc(sizeof(*c));
@@ -25,7 +25,7 @@ static void what_was_asked_at_an_index_is_found_again(void **state)
     mem_free(c);
 }
 
-static void it_is_bounded(void **state)
+static void cache_size_is_bounded(void **state)
 {
     (void)state;
     struct cache *c = mem_alloc(sizeof(*c));
@@ -39,7 +39,7 @@ static void it_is_bounded(void **state)
     assert_null(cache_find(c, bytes_str("/big"), 1));
     big.len = CACHE_BYTES_MAX / 2;
     cache_put(c, bytes_str("/big"), 1, "text", buf_bytes(&big));
-    cache_put(c, bytes_str("/big"), 2, "text", buf_bytes(&big)); /* in place of it */
+    cache_put(c, bytes_str("/big"), 2, "text", buf_bytes(&big)); /* replaces the previous entry */
     cache_put(c, bytes_str("/half"), 3, "text", buf_bytes(&big));
     assert_non_null(cache_find(c, bytes_str("/big"), 2));
     cache_put(c, bytes_str("/small"), 4, "text", bytes_str("x"));
@@ -56,8 +56,7 @@ static void it_is_bounded(void **state)
     buf_deinit(&big);
 }
 
-/* An answer is from there when nothing changed, and never when something did. */
-static void answers_are_taken_from_it_until_something_changes(void **state)
+static void responses_are_cached_until_something_changes(void **state)
 {
     (void)state;
     static const char path[] = "/v1/health/service/api?passing";
@@ -68,7 +67,7 @@ static void answers_are_taken_from_it_until_something_changes(void **state)
     stand_tell(&s, "api", &e, 1);
     stand_get(&s, path);
     struct cache_entry *held = (struct cache_entry *)(uintptr_t)cache_find(
-        &s.hub.cache, bytes_str(path), s.x.answer.index);
+        &s.hub.cache, bytes_str(path), s.x.response.index);
 
     assert_non_null(held);
     buf_reset(&held->body);
@@ -82,19 +81,19 @@ static void answers_are_taken_from_it_until_something_changes(void **state)
     /* The order by distance has no index, so it is never held. */
     stand_get(&s, "/v1/health/service/api?near=_agent");
     assert_null(cache_find(&s.hub.cache, bytes_str("/v1/health/service/api?near=_agent"),
-                           s.x.answer.index));
+                           s.x.response.index));
     stand_get(&s, "/api/v1/services/none/endpoints"); /* nor are refusals */
     assert_null(
-        cache_find(&s.hub.cache, bytes_str("/api/v1/services/none/endpoints"), s.x.answer.index));
+        cache_find(&s.hub.cache, bytes_str("/api/v1/services/none/endpoints"), s.x.response.index));
     stand_deinit(&s);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_was_asked_at_an_index_is_found_again),
-        cmocka_unit_test(it_is_bounded),
-        cmocka_unit_test(answers_are_taken_from_it_until_something_changes),
+        cmocka_unit_test(entry_is_found_by_request_and_index),
+        cmocka_unit_test(cache_size_is_bounded),
+        cmocka_unit_test(responses_are_cached_until_something_changes),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

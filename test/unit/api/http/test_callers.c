@@ -48,7 +48,7 @@ static int end(void **state)
     return 0;
 }
 
-static void another_host_has_so_many_connections_and_this_one_more(void **state)
+static void local_host_has_a_higher_connection_limit(void **state)
 {
     (void)state;
     struct sockaddr_in third = address("10.0.0.3"), loopback = address("127.0.0.1");
@@ -58,7 +58,7 @@ static void another_host_has_so_many_connections_and_this_one_more(void **state)
         in[i] = come(&other, -1, 0);
     }
     assert_false(may_come(&other));
-    assert_int_equal(callers.turned_away, 1);
+    assert_int_equal(callers.rejected, 1);
     assert_true(may_come(&third) && may_come(&own) && may_come(&loopback));
     callers_remove(&callers, in[0]);
     assert_true(may_come(&other));
@@ -72,7 +72,7 @@ static void another_host_has_so_many_connections_and_this_one_more(void **state)
         callers_remove(&callers, in[i]);
 }
 
-/* Whether the other end of this connection was told that it is over. */
+/* Whether the other end has shut down this connection. */
 static bool is_over(int fd)
 {
     char byte;
@@ -80,7 +80,7 @@ static bool is_over(int fd)
     return recv(fd, &byte, 1, MSG_DONTWAIT) == 0;
 }
 
-static void when_it_is_full_the_longest_idle_goes(void **state)
+static void longest_idle_connection_is_evicted_when_full(void **state)
 {
     (void)state;
     int asks[2], silent[2];
@@ -92,10 +92,10 @@ static void when_it_is_full_the_longest_idle_goes(void **state)
     in[1] = come(&own, silent[0], 1);
     for (unsigned i = 2; i < MAX - CALLERS_SPARE; i++)
         in[i] = come(&own, -1, 2);
-    assert_int_equal(callers.sent_away, 0);
+    assert_int_equal(callers.evicted, 0);
     for (unsigned i = MAX - CALLERS_SPARE; i < MAX; i++)
         in[i] = come(&own, -1, 3);
-    assert_int_equal(callers.sent_away, CALLERS_SPARE);
+    assert_int_equal(callers.evicted, CALLERS_SPARE);
     assert_true(is_over(silent[1]));
     assert_false(is_over(asks[1]));
     assert_false(may_come(&own)); /* those who were sent away have not gone yet */
@@ -107,25 +107,25 @@ static void when_it_is_full_the_longest_idle_goes(void **state)
     }
 }
 
-static void who_says_nothing_for_too_long_goes(void **state)
+static void silent_connection_times_out(void **state)
 {
     (void)state;
     assert_int_equal(callers_deadline(&callers), KITH_NEVER);
     in[0] = come(&own, -1, 5);
     in[1] = come(&own, -1, 6);
-    assert_int_equal(callers_deadline(&callers), 5 + CALLERS_LOOK_US);
-    callers_drop(&callers, 5 + CALLERS_LOOK_US);
-    assert_int_equal(callers_deadline(&callers), 6 + CALLERS_LOOK_US);
-    callers_drop(&callers, 6 + CALLERS_LOOK_US);
+    assert_int_equal(callers_deadline(&callers), 5 + CALLERS_EOF_CHECK_US);
+    callers_expire(&callers, 5 + CALLERS_EOF_CHECK_US);
+    assert_int_equal(callers_deadline(&callers), 6 + CALLERS_EOF_CHECK_US);
+    callers_expire(&callers, 6 + CALLERS_EOF_CHECK_US);
     assert_int_equal(callers_deadline(&callers), 5 + CALLERS_IDLE_US);
-    callers_drop(&callers, 4 + CALLERS_IDLE_US);
-    assert_int_equal(callers.sent_away, 0);
-    callers_drop(&callers, 5 + CALLERS_IDLE_US);
-    assert_int_equal(callers.sent_away, 1);
+    callers_expire(&callers, 4 + CALLERS_IDLE_US);
+    assert_int_equal(callers.evicted, 0);
+    callers_expire(&callers, 5 + CALLERS_IDLE_US);
+    assert_int_equal(callers.evicted, 1);
     callers_busy(&callers, in[1]);
     assert_int_equal(callers_deadline(&callers), KITH_NEVER);
     callers_idle(&callers, in[1], 100); /* an answer went out */
-    assert_int_equal(callers_deadline(&callers), 100 + CALLERS_LOOK_US);
+    assert_int_equal(callers_deadline(&callers), 100 + CALLERS_EOF_CHECK_US);
     callers_remove(&callers, in[0]);
     callers_remove(&callers, in[1]);
 }
@@ -146,8 +146,8 @@ static void connect_two(int ret[2])
     close(listener);
 }
 
-/* As libmicrohttpd watches it: an edge is told once. */
-static void who_has_closed_his_side_is_told_of_again(void **state)
+/* Uses edge-triggered epoll, as libmicrohttpd does, so each event is reported only once. */
+static void half_closed_connection_triggers_epoll_again(void **state)
 {
     (void)state;
     int asks[2], stays[2], seen = epoll_create1(0);
@@ -162,11 +162,11 @@ static void who_has_closed_his_side_is_told_of_again(void **state)
     assert_int_equal(shutdown(asks[1], SHUT_WR), 0);
     assert_int_equal(epoll_wait(seen, &event, 1, 1000), 1);
     assert_int_equal(epoll_wait(seen, &event, 1, 0), 0);
-    callers_drop(&callers, CALLERS_LOOK_US - 1);
+    callers_expire(&callers, CALLERS_EOF_CHECK_US - 1);
     assert_int_equal(epoll_wait(seen, &event, 1, 0), 0);
-    callers_drop(&callers, CALLERS_LOOK_US);
+    callers_expire(&callers, CALLERS_EOF_CHECK_US);
     assert_int_equal(epoll_wait(seen, &event, 1, 0), 1);
-    assert_int_equal(callers.sent_away, 0);        /* he has gone by himself */
+    assert_int_equal(callers.evicted, 0);          /* he has gone by himself */
     assert_int_equal(send(asks[0], "x", 1, 0), 1); /* and may be told something still */
     assert_false(is_over(stays[1]));
     for (int i = 0; i < 2; i++) {
@@ -182,10 +182,10 @@ static void who_has_closed_his_side_is_told_of_again(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        CASE(another_host_has_so_many_connections_and_this_one_more),
-        CASE(when_it_is_full_the_longest_idle_goes),
-        CASE(who_says_nothing_for_too_long_goes),
-        CASE(who_has_closed_his_side_is_told_of_again),
+        CASE(local_host_has_a_higher_connection_limit),
+        CASE(longest_idle_connection_is_evicted_when_full),
+        CASE(silent_connection_times_out),
+        CASE(half_closed_connection_triggers_epoll_again),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

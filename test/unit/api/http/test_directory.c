@@ -37,13 +37,13 @@ static void an_index_changes_when_the_answer_does_and_only_then(void **state)
     stand_tell(&s, "api", e, 2);
     uint64_t first = index_of("api");
 
-    stand_tell(&s, "api", turned, 2); /* nearer ones first: the same ones */
+    stand_tell(&s, "api", turned, 2); /* the same endpoints in a different order */
     e[1].distance_us = 200;
     stand_tell(&s, "api", e, 2);
     stand_tell(&s, "web", e, 1);
     assert_int_equal(index_of("api"), first);
     assert_int_equal(
-        directory_service(&s.hub.directory, bytes_str("api"))->says.endpoints[1].distance_us, 200);
+        directory_service(&s.hub.directory, bytes_str("api"))->info.endpoints[1].distance_us, 200);
     e[1].health = ENDPOINT_HEALTH_CRITICAL;
     stand_tell(&s, "api", e, 2);
     uint64_t second = index_of("api");
@@ -54,7 +54,7 @@ static void an_index_changes_when_the_answer_does_and_only_then(void **state)
     assert_true(index_of("api") > second);
 }
 
-static void only_those_who_wait_for_it_are_woken(void **state)
+static void only_affected_watchers_are_woken(void **state)
 {
     (void)state;
     struct watcher api = {0}, web = {0}, ghost = {0}, again = {0};
@@ -82,7 +82,7 @@ static void only_those_who_wait_for_it_are_woken(void **state)
     assert_null(web.on);
 }
 
-static void a_service_that_went_is_not_there_and_its_index_is(void **state)
+static void removed_service_keeps_an_index(void **state)
 {
     (void)state;
     struct lookup_endpoint e = stand_endpoint(1, &stand_a, ENDPOINT_HEALTH_PASSING);
@@ -126,7 +126,7 @@ static void the_list_changes_with_names_and_tags_only(void **state)
     assert_true(d->list.index > list);
 }
 
-static void a_member_with_another_name_changes_what_runs_there(void **state)
+static void renaming_a_member_changes_its_services(void **state)
 {
     (void)state;
     struct lookup_endpoint e = stand_endpoint(1, &stand_b, ENDPOINT_HEALTH_PASSING);
@@ -150,7 +150,7 @@ static void a_member_with_another_name_changes_what_runs_there(void **state)
     assert_null(directory_member(d, &stand_b));
 }
 
-static void a_node_changes_with_what_runs_there_and_no_other(void **state)
+static void node_index_changes_only_with_its_own_services(void **state)
 {
     (void)state;
     struct lookup_endpoint e[] = {stand_endpoint(1, &stand_a, ENDPOINT_HEALTH_PASSING),
@@ -176,12 +176,12 @@ static void a_node_changes_with_what_runs_there_and_no_other(void **state)
     assert_true(a->resource.index > a_index);
     assert_int_equal(b->resource.index, b_index);
     directory_watch(&b->resource, &w);
-    stand_tell_member(&s, &stand_b, MEMBER_STATE_UNKNOWN, ""); /* whoever waits for it is told */
+    stand_tell_member(&s, &stand_b, MEMBER_STATE_UNKNOWN, ""); /* wakes the member's watchers */
     assert_int_equal(s.woken, 1);
     assert_null(directory_named(d, bytes_str("b")));
 }
 
-static void told_anew_what_is_not_said_again_is_gone(void **state)
+static void resync_removes_omitted_entries(void **state)
 {
     (void)state;
     struct lookup_endpoint e = stand_endpoint(1, &stand_a, ENDPOINT_HEALTH_PASSING);
@@ -191,19 +191,19 @@ static void told_anew_what_is_not_said_again_is_gone(void **state)
     stand_tell(&s, "web", &e, 1);
     uint64_t web = index_of("web");
 
-    directory_tell(d, &(struct effect_lookup){.anew = true});
+    directory_apply(d, &(struct effect_lookup){.anew = true});
     stand_tell(&s, "web", &e, 1);
     stand_tell_member(&s, &stand_a, MEMBER_STATE_ALIVE, "a");
     assert_non_null(directory_service(d, bytes_str("api")));
-    directory_tell(d, &(struct effect_lookup){.whole = true});
+    directory_apply(d, &(struct effect_lookup){.whole = true});
     assert_null(directory_service(d, bytes_str("api")));
     assert_null(directory_member(d, &stand_b));
     assert_non_null(directory_member(d, &stand_a));
     assert_int_equal(index_of("web"), web);
 }
 
-/* Until then readers have the former file. */
-static void what_changed_while_all_was_told_anew_changes_at_its_end(void **state)
+/* Until the resync ends, readers still use the previous file. */
+static void changes_during_a_resync_apply_at_its_end(void **state)
 {
     (void)state;
     struct watcher w = {0};
@@ -214,14 +214,14 @@ static void what_changed_while_all_was_told_anew_changes_at_its_end(void **state
     uint64_t api = index_of("api"), list = d->list.index;
 
     directory_watch(directory_resource(d, bytes_str("api")), &w);
-    directory_tell(d, &(struct effect_lookup){.anew = true});
+    directory_apply(d, &(struct effect_lookup){.anew = true});
     e.port = 1;
     stand_tell(&s, "api", &e, 1);
     stand_tell(&s, "new", &e, 1);
     assert_int_equal(index_of("api"), api);
     assert_int_equal(d->list.index, list);
     assert_int_equal(s.woken, 0);
-    directory_tell(d, &(struct effect_lookup){.whole = true});
+    directory_apply(d, &(struct effect_lookup){.whole = true});
     assert_true(index_of("api") > api);
     assert_true(d->list.index > list);
     assert_int_equal(s.woken, 1);
@@ -249,8 +249,8 @@ static void services_on_a_node_are_found_without_reading_others(void **state)
     assert_int_equal(d->healths[ENDPOINT_HEALTH_CRITICAL], 1);
 }
 
-/* An empty list would say that there is nothing. */
-static void a_file_that_cannot_be_read_is_no_answer(void **state)
+/* An empty list would wrongly mean that nothing exists. */
+static void unreadable_lookup_file_is_an_error(void **state)
 {
     (void)state;
     struct lookup_endpoint e = stand_endpoint(1, &stand_a, ENDPOINT_HEALTH_PASSING);
@@ -264,7 +264,7 @@ static void a_file_that_cannot_be_read_is_no_answer(void **state)
     assert_int_equal(stand_count(&s), 1);
 }
 
-/* Names that somebody asks for and nobody has cost a bounded amount; one that is waited for stays. */
+/* Queries for unknown names use bounded memory. A name that has a watcher is kept. */
 static void unknown_names_are_forgotten(void **state)
 {
     (void)state;
@@ -288,15 +288,15 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         CASE(an_index_changes_when_the_answer_does_and_only_then),
-        CASE(only_those_who_wait_for_it_are_woken),
-        CASE(a_service_that_went_is_not_there_and_its_index_is),
+        CASE(only_affected_watchers_are_woken),
+        CASE(removed_service_keeps_an_index),
         CASE(the_list_changes_with_names_and_tags_only),
-        CASE(a_member_with_another_name_changes_what_runs_there),
-        CASE(a_node_changes_with_what_runs_there_and_no_other),
-        CASE(told_anew_what_is_not_said_again_is_gone),
-        CASE(what_changed_while_all_was_told_anew_changes_at_its_end),
+        CASE(renaming_a_member_changes_its_services),
+        CASE(node_index_changes_only_with_its_own_services),
+        CASE(resync_removes_omitted_entries),
+        CASE(changes_during_a_resync_apply_at_its_end),
         CASE(services_on_a_node_are_found_without_reading_others),
-        CASE(a_file_that_cannot_be_read_is_no_answer),
+        CASE(unreadable_lookup_file_is_an_error),
         CASE(unknown_names_are_forgotten),
     };
 

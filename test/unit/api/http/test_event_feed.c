@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define QUESTION 7u /* its number */
+#define QUESTION 7u /* the request's number */
 
 static struct stand s;
 static struct http_stream *stream;
@@ -34,7 +34,7 @@ static int end(void **state)
 /* The peer answers with events of these positions. */
 static void tell(uint64_t first, uint64_t last)
 {
-    static struct event_info list[2 * HAPPENINGS_KEPT];
+    static struct event_info list[2 * EVENT_FEED_MAX];
     struct events answer = {.events = list};
     struct buf payload = {0};
 
@@ -42,8 +42,8 @@ static void tell(uint64_t first, uint64_t last)
         list[answer.events_n++] = (struct event_info){
             .position = at, .what = bytes_str("placed"), .subject = bytes_str("web")};
     events_encode(&payload, &answer);
-    s.happenings.asked = QUESTION;
-    assert_true(happenings_take(&s.happenings, QUESTION, WIRE_EVENTS, buf_bytes(&payload)));
+    s.happenings.pending = QUESTION;
+    assert_true(event_feed_receive(&s.happenings, QUESTION, WIRE_EVENTS, buf_bytes(&payload)));
     buf_deinit(&payload);
 }
 
@@ -75,7 +75,7 @@ static bool has_more(void)
     return http_stream_next(stream, &m);
 }
 
-static void who_comes_hears_what_happens_from_then_on(void **state)
+static void new_subscriber_receives_only_later_events(void **state)
 {
     (void)state;
     follow("");
@@ -91,7 +91,7 @@ static void who_comes_hears_what_happens_from_then_on(void **state)
     assert_false(has_more());
 }
 
-static void who_comes_again_misses_nothing(void **state)
+static void resumed_subscriber_misses_nothing(void **state)
 {
     (void)state;
     char after[24];
@@ -107,16 +107,16 @@ static void who_comes_again_misses_nothing(void **state)
     assert_false(has_more());
 }
 
-static void who_missed_something_is_told_so(void **state)
+static void subscriber_is_notified_of_missed_events(void **state)
 {
     (void)state;
     follow("");
     tell(1, 1);
     next("begin");
-    tell(2, HAPPENINGS_KEPT + 9);
+    tell(2, EVENT_FEED_MAX + 9);
     next("begin");
     assert_false(has_more());
-    tell(HAPPENINGS_KEPT + 50, HAPPENINGS_KEPT + 50); /* the peer has dropped some */
+    tell(EVENT_FEED_MAX + 50, EVENT_FEED_MAX + 50); /* the peer has dropped some */
     next("begin");
     follow("12"); /* of an earlier start */
     next("begin");
@@ -137,26 +137,26 @@ static void services_that_change_in_lookups_are_named(void **state)
     assert_false(has_more());
 }
 
-static void nothing_is_asked_while_nobody_follows(void **state)
+static void peer_is_not_polled_without_subscribers(void **state)
 {
     (void)state;
-    assert_int_equal(happenings_deadline(&s.happenings), KITH_NEVER);
+    assert_int_equal(event_feed_deadline(&s.happenings), KITH_NEVER);
     follow("");
-    assert_int_equal(happenings_deadline(&s.happenings), s.hub.now_us);
+    assert_int_equal(event_feed_deadline(&s.happenings), s.hub.now_us);
     http_stream_free(stream);
     stream = NULL;
-    assert_int_equal(happenings_deadline(&s.happenings), KITH_NEVER);
+    assert_int_equal(event_feed_deadline(&s.happenings), KITH_NEVER);
 }
 
-static void other_answers_are_left_alone(void **state)
+static void unrelated_responses_are_ignored(void **state)
 {
     (void)state;
-    assert_false(happenings_take(&s.happenings, 0, WIRE_EVENTS, (struct bytes){0}));
-    s.happenings.asked = QUESTION;
-    assert_false(happenings_take(&s.happenings, QUESTION + 1, WIRE_EVENTS, (struct bytes){0}));
+    assert_false(event_feed_receive(&s.happenings, 0, WIRE_EVENTS, (struct bytes){0}));
+    s.happenings.pending = QUESTION;
+    assert_false(event_feed_receive(&s.happenings, QUESTION + 1, WIRE_EVENTS, (struct bytes){0}));
 }
 
-static void it_follows_nothing_else(void **state)
+static void events_cannot_be_combined_with_other_subscriptions(void **state)
 {
     (void)state;
     assert_int_equal(stand_get(&s, "/api/v1/changes?events&service=web"), 400);
@@ -166,13 +166,14 @@ static void it_follows_nothing_else(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(who_comes_hears_what_happens_from_then_on, begin, end),
-        cmocka_unit_test_setup_teardown(who_comes_again_misses_nothing, begin, end),
-        cmocka_unit_test_setup_teardown(who_missed_something_is_told_so, begin, end),
+        cmocka_unit_test_setup_teardown(new_subscriber_receives_only_later_events, begin, end),
+        cmocka_unit_test_setup_teardown(resumed_subscriber_misses_nothing, begin, end),
+        cmocka_unit_test_setup_teardown(subscriber_is_notified_of_missed_events, begin, end),
         cmocka_unit_test_setup_teardown(services_that_change_in_lookups_are_named, begin, end),
-        cmocka_unit_test_setup_teardown(nothing_is_asked_while_nobody_follows, begin, end),
-        cmocka_unit_test_setup_teardown(other_answers_are_left_alone, begin, end),
-        cmocka_unit_test_setup_teardown(it_follows_nothing_else, begin, end),
+        cmocka_unit_test_setup_teardown(peer_is_not_polled_without_subscribers, begin, end),
+        cmocka_unit_test_setup_teardown(unrelated_responses_are_ignored, begin, end),
+        cmocka_unit_test_setup_teardown(events_cannot_be_combined_with_other_subscriptions, begin,
+                                        end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -24,7 +24,7 @@ static int end(void **state)
 
 #define TOKEN "a-long-enough-secret"
 
-static void errors_have_one_shape_and_consuls_theirs(void **state)
+static void native_and_consul_errors_have_their_own_formats(void **state)
 {
     (void)state;
     assert_int_equal(stand_get(&s, "/api/v1/nothing"), 404);
@@ -36,43 +36,43 @@ static void errors_have_one_shape_and_consuls_theirs(void **state)
     assert_int_equal(stand_get(&s, "/api/%zz"), 400);
     assert_string_equal(stand_text(&s, "error/code"), "bad_request");
     assert_int_equal(stand_ask(&s, "POST", "/api/v1/members", TOKEN, NULL), 405);
-    assert_string_equal(s.x.answer.allow, "GET, HEAD");
+    assert_string_equal(s.x.response.allow, "GET, HEAD");
 }
 
-static void a_client_that_knows_the_answer_waits_for_the_next(void **state)
+static void up_to_date_client_blocks_until_the_next_change(void **state)
 {
     (void)state;
     struct lookup_endpoint e = stand_endpoint(1, &stand_a, ENDPOINT_HEALTH_PASSING);
 
     stand_tell(&s, "api", &e, 1);
     assert_int_equal(stand_get(&s, "/v1/health/service/api?index=0"), 200);
-    assert_int_equal(stand_get(&s, "/v1/health/service/api?index=5"),
-                     200); /* it knows another one */
+    /* The client has a different version. */
+    assert_int_equal(stand_get(&s, "/v1/health/service/api?index=5"), 200);
     char target[100];
 
     snprintf(target, sizeof(target), "/v1/health/service/api?index=%llu&wait=30s",
-             (unsigned long long)s.x.answer.index);
+             (unsigned long long)s.x.response.index);
     assert_int_equal(stand_get(&s, target), 0);
     assert_int_equal(s.x.state, EXCHANGE_PARKED);
     assert_int_equal(s.x.until_us, s.hub.now_us + 30 * KITH_SEC);
-    uint64_t before = s.x.answer.about->index;
+    uint64_t before = s.x.response.resource->index;
 
     e.port = 9;
     stand_tell(&s, "api", &e, 1);
     assert_int_equal(s.woken, 1);
     assert_int_equal(stand_resume(&s), 200);
-    assert_true(s.x.answer.index > before);
+    assert_true(s.x.response.index > before);
     assert_int_equal(stand_number(&s, "0/Service/Port"), 9);
 }
 
-static void waiting_has_an_end(void **state)
+static void blocking_query_times_out(void **state)
 {
     (void)state;
     assert_int_equal(stand_get(&s, "/v1/health/service/none?index=1000"), 0);
     assert_int_equal(s.x.until_us, s.hub.now_us + EXCHANGE_WAIT_US);
     assert_int_equal(stand_resume(&s), 200); /* nothing has come */
     assert_int_equal(stand_count(&s), 0);
-    assert_int_equal(s.x.answer.index, 1000);
+    assert_int_equal(s.x.response.index, 1000);
     assert_int_equal(stand_get(&s, "/v1/health/service/none?index=1000&wait=9h"), 0);
     assert_int_equal(s.x.until_us, s.hub.now_us + EXCHANGE_WAIT_MAX_US);
     assert_int_equal(stand_get(&s, "/v1/health/service/none?index=x"), 400);
@@ -88,27 +88,27 @@ static void changes_need_the_token_and_this_host(void **state)
     assert_int_equal(stand_ask(&s, "PUT", path, "a-long-enough-secre", NULL), 403);
     assert_int_equal(stand_ask(&s, "PUT", path, "a-long-enough-secreT", NULL), 403);
     assert_int_equal(stand_ask(&s, "PUT", path, TOKEN, NULL), 0);
-    assert_int_equal(s.x.state, EXCHANGE_ASKING);
-    assert_int_equal(s.x.ask, WIRE_DEREGISTER_ENDPOINT);
+    assert_int_equal(s.x.state, EXCHANGE_CALLING);
+    assert_int_equal(s.x.call_kind, WIRE_DEREGISTER_ENDPOINT);
     assert_int_equal(
         stand_ask(&s, "PUT", "/v1/agent/service/deregister/api?token=" TOKEN, NULL, NULL), 0);
     s.hub.token = (struct bytes){0};
     assert_int_equal(stand_ask(&s, "PUT", path, NULL, NULL), 0);
 }
 
-static void what_programs_print_needs_it_to_be_read(void **state)
+static void reading_program_output_needs_the_token(void **state)
 {
     (void)state;
     const char *path = "/api/v1/instances/web/logs";
 
     assert_int_equal(stand_ask(&s, "GET", path, NULL, NULL), 403);
     assert_int_equal(stand_ask(&s, "GET", path, TOKEN, NULL), 0);
-    assert_int_equal(s.x.ask, WIRE_GET_LOGS);
+    assert_int_equal(s.x.call_kind, WIRE_GET_LOGS);
     assert_int_equal(stand_ask(&s, "GET", "/api/v1/members", NULL, NULL), 200);
 }
 
 /* By GET as well, as python3-consul deregisters. */
-static void what_changes_something_needs_it_by_any_method(void **state)
+static void changes_need_the_token_with_any_method(void **state)
 {
     (void)state;
     const char *path = "/v1/agent/check/pass/service:api";
@@ -116,10 +116,10 @@ static void what_changes_something_needs_it_by_any_method(void **state)
     assert_int_equal(stand_ask(&s, "GET", path, NULL, NULL), 403);
     assert_int_equal(stand_ask(&s, "GET", path, TOKEN, NULL), 0);
     s.hub.token = (struct bytes){0};
-    struct exchange x = {.hub = &s.hub, .method = METHOD_GET, .from_here = true, .from_page = true};
+    struct exchange x = {.hub = &s.hub, .method = METHOD_GET, .is_local = true, .cross_site = true};
 
     exchange_begin(&x, stand_routes, bytes_str(path));
-    assert_int_equal(x.answer.status, 403);
+    assert_int_equal(x.response.status, 403);
     exchange_deinit(&x);
 }
 
@@ -130,13 +130,13 @@ static unsigned from_afar(const char *method, const char *target, const char *to
     if (token)
         x.token = bytes_str(token);
     exchange_begin(&x, stand_routes, bytes_str(target));
-    unsigned status = x.answer.status;
+    unsigned status = x.response.status;
 
     exchange_deinit(&x);
     return status;
 }
 
-static void from_other_hosts_the_token_reads_and_by_tls_it_changes(void **state)
+static void remote_reads_need_the_token_and_changes_also_tls(void **state)
 {
     (void)state;
     assert_int_equal(from_afar("GET", "/v1/catalog/nodes", NULL, false), 403);
@@ -205,7 +205,7 @@ static void tell_many(void)
 
 static void ask_beside(struct exchange *x, const char *target)
 {
-    *x = (struct exchange){.hub = &s.hub, .method = METHOD_GET, .from_here = true};
+    *x = (struct exchange){.hub = &s.hub, .method = METHOD_GET, .is_local = true};
     exchange_begin(x, stand_routes, bytes_str(target));
 }
 
@@ -222,18 +222,18 @@ static void a_long_answer_lets_others_be_served_in_between(void **state)
         assert_int_equal(s.x.state, EXCHANGE_WRITING);
         assert_true(s.x.until_us <= s.hub.now_us);
         ask_beside(&other, "/api/v1/members");
-        assert_int_equal(other.answer.status, 200);
+        assert_int_equal(other.response.status, 200);
         exchange_deinit(&other);
         turns++;
     } while (stand_resume(&s) == 0);
     assert_int_equal(turns, SLICES);
-    assert_int_equal(s.x.answer.status, 200);
+    assert_int_equal(s.x.response.status, 200);
     assert_int_equal(json_object_size(s.json), MANY);
     assert_int_equal(s.hub.writing, 0);
 }
 
-/* What comes and goes meanwhile may be in it or not; all others are, once. It has the index of its begin, so that
- * whoever waits from there on misses nothing, and is not kept. */
+/* Entries added or removed meanwhile may or may not appear. All others appear once. The response is not cached, and
+ * has the index from its start, so a client that blocks on that index misses nothing. */
 static void a_long_answer_is_no_older_than_its_index(void **state)
 {
     (void)state;
@@ -249,8 +249,8 @@ static void a_long_answer_is_no_older_than_its_index(void **state)
     tell_one(MANY);
     while (stand_resume(&s) == 0)
         ;
-    assert_int_equal(s.x.answer.index, index);
-    assert_false(s.x.answer.lasting);
+    assert_int_equal(s.x.response.index, index);
+    assert_false(s.x.response.cacheable);
     uint64_t later = s.hub.directory.all_checks.index;
 
     assert_true(later > index);
@@ -258,8 +258,8 @@ static void a_long_answer_is_no_older_than_its_index(void **state)
     assert_int_equal(stand_get(&s, target), 0);
     while (stand_resume(&s) == 0)
         ;
-    assert_int_equal(s.x.answer.index, later);
-    assert_true(s.x.answer.lasting);
+    assert_int_equal(s.x.response.index, later);
+    assert_true(s.x.response.cacheable);
     assert_int_equal(stand_get(&s, target), 200); /* kept, and so at once */
 }
 
@@ -274,17 +274,17 @@ static void one_long_answer_is_written_at_a_time(void **state)
     ask_beside(&third, OWN);
     exchange_resume(&second);
     assert_int_equal(second.state, EXCHANGE_WRITING);
-    assert_int_equal(second.answer.body.len, 1); /* its begin */
+    assert_int_equal(second.response.body.len, 1); /* its begin */
     assert_true(second.until_us > s.hub.now_us);
     while (stand_resume(&s) == 0)
         ;
     exchange_resume(&second);
-    assert_true(second.answer.body.len > 1);
+    assert_true(second.response.body.len > 1);
     exchange_deinit(&second); /* its client has gone */
     while (third.state != EXCHANGE_READY)
         exchange_resume(&third);
-    assert_int_equal(third.answer.status, 200);
-    assert_int_equal(third.answer.body.len, s.x.answer.body.len);
+    assert_int_equal(third.response.status, 200);
+    assert_int_equal(third.response.body.len, s.x.response.body.len);
     exchange_deinit(&third);
     assert_int_equal(s.hub.writing, 0);
 }
@@ -304,13 +304,13 @@ static void a_file_that_cannot_be_read_ends_a_long_answer(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        CASE(errors_have_one_shape_and_consuls_theirs),
-        CASE(a_client_that_knows_the_answer_waits_for_the_next),
-        CASE(waiting_has_an_end),
+        CASE(native_and_consul_errors_have_their_own_formats),
+        CASE(up_to_date_client_blocks_until_the_next_change),
+        CASE(blocking_query_times_out),
         CASE(changes_need_the_token_and_this_host),
-        CASE(what_programs_print_needs_it_to_be_read),
-        CASE(what_changes_something_needs_it_by_any_method),
-        CASE(from_other_hosts_the_token_reads_and_by_tls_it_changes),
+        CASE(reading_program_output_needs_the_token),
+        CASE(changes_need_the_token_with_any_method),
+        CASE(remote_reads_need_the_token_and_changes_also_tls),
         CASE(the_peers_refusal_becomes_a_status),
         CASE(a_peer_that_is_starting_says_so),
         CASE(a_long_answer_lets_others_be_served_in_between),

@@ -63,13 +63,13 @@ static const char *next(void)
     return text;
 }
 
-static void all_there_is_and_then_what_changes(void **state)
+static void stream_sends_a_snapshot_and_then_changes(void **state)
 {
     (void)state;
     follow("/api/v1/changes");
     assert_string_equal(next(), "begin");
     assert_string_equal(next(), "members");
-    assert_int_equal(m.position, 0); /* whoever is cut off here has to begin again */
+    assert_int_equal(m.position, 0); /* a client that disconnects here must start over */
     assert_string_equal(next(), "service api");
     assert_string_equal(next(), "service web");
     assert_string_equal(next(), "whole");
@@ -86,7 +86,7 @@ static void all_there_is_and_then_what_changes(void **state)
     assert_string_equal(next(), "nothing");
 }
 
-static void what_changed_while_all_was_told_is_told_behind_it(void **state)
+static void changes_during_the_snapshot_follow_it(void **state)
 {
     (void)state;
     follow("/api/v1/changes");
@@ -102,7 +102,7 @@ static void what_changed_while_all_was_told_is_told_behind_it(void **state)
     assert_string_equal(next(), "nothing");
 }
 
-static void only_what_is_followed_is_told_and_wakes(void **state)
+static void only_subscribed_changes_wake_the_stream(void **state)
 {
     (void)state;
     int owner;
@@ -130,7 +130,7 @@ static void only_what_is_followed_is_told_and_wakes(void **state)
     assert_string_equal(next(), "members");
 }
 
-static void who_comes_again_hears_what_he_missed(void **state)
+static void resumed_stream_sends_missed_changes(void **state)
 {
     (void)state;
     char target[64];
@@ -145,8 +145,8 @@ static void who_comes_again_hears_what_he_missed(void **state)
     assert_string_equal(next(), "nothing");
 }
 
-/* Of a former start, of another peer: nobody knows here what went since. */
-static void a_position_that_says_nothing_here_begins_anew(void **state)
+/* The position is from a previous run or another peer, so the removals since then are unknown. */
+static void unknown_position_restarts_with_a_snapshot(void **state)
 {
     (void)state;
     follow("/api/v1/changes?after=999");
@@ -156,7 +156,7 @@ static void a_position_that_says_nothing_here_begins_anew(void **state)
     assert_int_equal(stand_get(&s, "/api/v1/changes?after=x"), 400);
 }
 
-static void one_stream_follows_so_many(void **state)
+static void subscriptions_per_stream_are_limited(void **state)
 {
     (void)state;
     struct buf target = {0};
@@ -170,7 +170,7 @@ static void one_stream_follows_so_many(void **state)
     buf_deinit(&target);
 }
 
-static void an_end_has_its_reason(void **state)
+static void stream_end_includes_a_reason(void **state)
 {
     (void)state;
     follow("/api/v1/changes?after=now");
@@ -182,8 +182,8 @@ static void an_end_has_its_reason(void **state)
     assert_string_equal(next(), "nothing");
 }
 
-/* An empty list would say that there is nothing. */
-static void what_cannot_be_read_ends_it(void **state)
+/* An empty list would wrongly mean that nothing exists. */
+static void read_error_ends_the_stream(void **state)
 {
     (void)state;
     follow("/api/v1/changes?service=web");
@@ -197,14 +197,14 @@ static void what_cannot_be_read_ends_it(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        CASE(all_there_is_and_then_what_changes),
-        CASE(what_changed_while_all_was_told_is_told_behind_it),
-        CASE(only_what_is_followed_is_told_and_wakes),
-        CASE(who_comes_again_hears_what_he_missed),
-        CASE(a_position_that_says_nothing_here_begins_anew),
-        CASE(one_stream_follows_so_many),
-        CASE(an_end_has_its_reason),
-        CASE(what_cannot_be_read_ends_it),
+        CASE(stream_sends_a_snapshot_and_then_changes),
+        CASE(changes_during_the_snapshot_follow_it),
+        CASE(only_subscribed_changes_wake_the_stream),
+        CASE(resumed_stream_sends_missed_changes),
+        CASE(unknown_position_restarts_with_a_snapshot),
+        CASE(subscriptions_per_stream_are_limited),
+        CASE(stream_end_includes_a_reason),
+        CASE(read_error_ends_the_stream),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

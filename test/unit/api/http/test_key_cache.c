@@ -32,11 +32,11 @@ static int end(void **state)
     return 0;
 }
 
-/* ---- what it is told ---- */
+/* ---- updates from the peer ---- */
 
 static void tell(const struct told_key *keys, uint32_t n)
 {
-    key_cache_tell(&s, &(struct effect_keys){.number = ++number, .keys = keys, .keys_n = n});
+    key_cache_apply(&s, &(struct effect_keys){.number = ++number, .keys = keys, .keys_n = n});
 }
 
 static void put(const char *name, const char *value, uint64_t index)
@@ -58,7 +58,7 @@ static void tell_session(uint8_t id, uint8_t node, bool gone)
 {
     struct told_session t = {.gone = gone, .id = {{id}}, .node = {{node}}};
 
-    key_cache_tell(&s, &(struct effect_keys){.number = ++number, .sessions = &t, .sessions_n = 1});
+    key_cache_apply(&s, &(struct effect_keys){.number = ++number, .sessions = &t, .sessions_n = 1});
 }
 
 static uint64_t index_of(enum key_cache_kind kind, const char *prefix, const char *separator)
@@ -112,7 +112,7 @@ static void a_keys_index_changes_when_it_does(void **state)
     assert_int_equal(key_cache_key_resource(&s, bytes_str("a"))->index, gone);
 }
 
-static void a_trees_index_changes_with_what_is_in_it(void **state)
+static void prefix_index_changes_with_its_keys(void **state)
 {
     (void)state;
     uint64_t empty = index_of(KEY_CACHE_TREE, "a/", "");
@@ -187,17 +187,17 @@ static void sessions_come_and_go(void **state)
     assert_true(s.all_sessions.index > all);
 }
 
-static void what_is_told_anew_replaces_all(void **state)
+static void resync_replaces_all_entries(void **state)
 {
     (void)state;
     struct told_key k = {.info = {.key = bytes_str("b"), .index = 2}};
 
     put("a", "", 1);
     tell_session(1, 9, false);
-    key_cache_tell(&s, &(struct effect_keys){.number = 7, .anew = true, .keys = &k, .keys_n = 1});
+    key_cache_apply(&s, &(struct effect_keys){.number = 7, .anew = true, .keys = &k, .keys_n = 1});
     assert_non_null(key_cache_find(&s, bytes_str("a")));
     assert_false(s.ready);
-    key_cache_tell(&s, &(struct effect_keys){.number = 8, .whole = true});
+    key_cache_apply(&s, &(struct effect_keys){.number = 8, .whole = true});
     assert_null(key_cache_find(&s, bytes_str("a")));
     assert_non_null(key_cache_find(&s, bytes_str("b")));
     assert_null(key_cache_first_session(&s));
@@ -205,7 +205,7 @@ static void what_is_told_anew_replaces_all(void **state)
     assert_int_equal(s.number, 8);
 }
 
-static void what_is_forgotten_is_bounded(void **state)
+static void memory_for_absent_keys_is_bounded(void **state)
 {
     (void)state;
     struct arena mem = {0};
@@ -231,14 +231,10 @@ static void what_is_forgotten_is_bounded(void **state)
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
-        STORY(keys_are_found_by_name_and_by_prefix),
-        STORY(a_keys_index_changes_when_it_does),
-        STORY(a_trees_index_changes_with_what_is_in_it),
-        STORY(names_change_only_when_the_list_does),
-        STORY(names_are_cut_at_the_separator),
-        STORY(sessions_come_and_go),
-        STORY(what_is_told_anew_replaces_all),
-        STORY(what_is_forgotten_is_bounded),
+        STORY(keys_are_found_by_name_and_by_prefix), STORY(a_keys_index_changes_when_it_does),
+        STORY(prefix_index_changes_with_its_keys),   STORY(names_change_only_when_the_list_does),
+        STORY(names_are_cut_at_the_separator),       STORY(sessions_come_and_go),
+        STORY(resync_replaces_all_entries),          STORY(memory_for_absent_keys_is_bounded),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -26,7 +26,7 @@ static int end(void **state)
     return 0;
 }
 
-/* The peer takes the subscription, whose number is returned. */
+/* Subscribes, simulates the peer's acceptance, and returns the subscription's number. */
 static uint64_t subscribe(const char *target)
 {
     struct subscribe asked;
@@ -35,8 +35,8 @@ static uint64_t subscribe(const char *target)
     struct buf payload = {0};
 
     assert_int_equal(stand_get(&s, target), 0);
-    assert_int_equal(s.x.ask, WIRE_SUBSCRIBE);
-    assert_int_equal(subscribe_decode(&asked, buf_bytes(&s.x.question), &mem, &err), 0);
+    assert_int_equal(s.x.call_kind, WIRE_SUBSCRIBE);
+    assert_int_equal(subscribe_decode(&asked, buf_bytes(&s.x.call), &mem, &err), 0);
     uint64_t number = asked.subscription;
 
     subscribed_encode(&payload, &(struct subscribed){.subscription = number});
@@ -58,7 +58,7 @@ static void deliver(uint64_t number, const char *text, uint64_t dropped)
     struct buf payload = {0};
 
     delivery_encode(&payload, &d);
-    assert_true(messages_take(&s.messages, WIRE_DELIVERY, buf_bytes(&payload)));
+    assert_true(messages_handle_delivery(&s.messages, WIRE_DELIVERY, buf_bytes(&payload)));
     buf_deinit(&payload);
 }
 
@@ -106,7 +106,7 @@ static void a_message_is_for_its_subscription_only(void **state)
     assert_true(next_is("message", "three"));
 }
 
-static void who_was_too_slow_hears_how_much_he_missed(void **state)
+static void slow_subscriber_receives_a_count_of_missed_messages(void **state)
 {
     (void)state;
     uint64_t number = subscribe("/api/v1/messages?pattern=news");
@@ -118,7 +118,7 @@ static void who_was_too_slow_hears_how_much_he_missed(void **state)
     assert_true(next_is("message", "more"));
 }
 
-static void what_is_wrong_is_refused(void **state)
+static void invalid_requests_are_rejected(void **state)
 {
     (void)state;
     struct buf target = {0};
@@ -154,8 +154,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         CASE(messages_come_in_their_order),
         CASE(a_message_is_for_its_subscription_only),
-        CASE(who_was_too_slow_hears_how_much_he_missed),
-        CASE(what_is_wrong_is_refused),
+        CASE(slow_subscriber_receives_a_count_of_missed_messages),
+        CASE(invalid_requests_are_rejected),
         CASE(a_lease_is_renewed_in_time),
     };
 

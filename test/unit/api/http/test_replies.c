@@ -31,7 +31,7 @@ static int end(void **state)
     return 0;
 }
 
-/* Asks, and has the answer made a response; it is found when the same is asked again. */
+/* Makes a request and builds its response. Returns whether repeating the request hits the cache. */
 static bool is_kept(const char *target)
 {
     struct reply made, found;
@@ -70,7 +70,7 @@ static void the_same_question_gets_the_same_bytes_until_anything_changes(void **
     assert_false(is_found(PATH));
 }
 
-static void an_answer_says_how_old_it_is_at_most(void **state)
+static void response_reports_its_maximum_age(void **state)
 {
     (void)state;
     assert_int_equal(stand_get(&s, PATH), 200);
@@ -81,22 +81,22 @@ static void an_answer_says_how_old_it_is_at_most(void **state)
     assert_string_equal(MHD_get_response_header(made.response, "X-Consul-LastContact"), age);
 }
 
-static void who_may_not_read_without_a_token_is_looked_at(void **state)
+static void requests_that_need_a_token_bypass_the_cache(void **state)
 {
     (void)state;
     assert_true(is_kept(PATH));
-    s.x.from_here = false;
+    s.x.is_local = false;
     assert_false(is_found(PATH));
     s.hub.token = (struct bytes){0};
     assert_true(is_found(PATH));
-    s.x.known = bytes_str("\"7\"");
+    s.x.if_none_match = bytes_str("\"7\"");
     assert_false(is_found(PATH));
-    s.x.known = (struct bytes){0};
+    s.x.if_none_match = (struct bytes){0};
     s.x.method = METHOD_PUT;
     assert_false(is_found(PATH));
 }
 
-static void what_waits_or_changes_by_itself_is_not_kept(void **state)
+static void blocking_and_volatile_responses_are_not_cached(void **state)
 {
     (void)state;
     char target[100];
@@ -104,9 +104,10 @@ static void what_waits_or_changes_by_itself_is_not_kept(void **state)
     assert_false(is_kept("/api/v1/services/api/endpoints?near"));
     assert_false(is_kept("/api/v1/prometheus"));
     assert_int_equal(stand_get(&s, PATH), 200);
-    snprintf(target, sizeof(target), PATH "&index=%llu", (unsigned long long)s.x.answer.index);
+    snprintf(target, sizeof(target), PATH "&index=%llu", (unsigned long long)s.x.response.index);
     assert_int_equal(stand_get(&s, target), 0);
-    assert_int_equal(stand_resume(&s), 200); /* its time was over: whoever asks again waits again */
+    /* The query timed out, and a repeat must block again. */
+    assert_int_equal(stand_resume(&s), 200);
     replies_make(replies, &s.x);
     assert_false(is_found(target));
     assert_int_equal(stand_get(&s, "/v1/health/service/%zz"), 400);
@@ -120,9 +121,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         CASE(the_same_question_gets_the_same_bytes_until_anything_changes),
-        CASE(an_answer_says_how_old_it_is_at_most),
-        CASE(who_may_not_read_without_a_token_is_looked_at),
-        CASE(what_waits_or_changes_by_itself_is_not_kept),
+        CASE(response_reports_its_maximum_age),
+        CASE(requests_that_need_a_token_bypass_the_cache),
+        CASE(blocking_and_volatile_responses_are_not_cached),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -30,11 +30,11 @@ static int find(struct route_match *m, const char *method, const char *path)
     int r = route_find(m, tables, route_method(method), &t);
 
     assert_int_equal(m->route != NULL, r == 0);
-    arena_deinit(&mem); /* nothing is looked at after this but counts and pointers */
+    arena_deinit(&mem); /* only counts and pointers are checked after this */
     return r;
 }
 
-static void the_first_that_fits_in_path_and_method_is_taken(void **state)
+static void first_route_matching_path_and_method_wins(void **state)
 {
     (void)state;
     struct route_match m;
@@ -49,7 +49,7 @@ static void the_first_that_fits_in_path_and_method_is_taken(void **state)
     assert_int_equal(m.args_n, 1);
 }
 
-static void others_are_unknown(void **state)
+static void unmatched_paths_are_unknown(void **state)
 {
     (void)state;
     struct route_match m;
@@ -60,7 +60,7 @@ static void others_are_unknown(void **state)
     assert_int_equal(find(&m, "GET", "/v1/kv/a/x/b/c"), ROUTE_UNKNOWN);
 }
 
-static void a_wrong_method_is_told_the_right_ones(void **state)
+static void wrong_method_returns_the_allowed_methods(void **state)
 {
     (void)state;
     struct route_match m;
@@ -76,9 +76,9 @@ static void a_wrong_method_is_told_the_right_ones(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_first_that_fits_in_path_and_method_is_taken),
-        cmocka_unit_test(others_are_unknown),
-        cmocka_unit_test(a_wrong_method_is_told_the_right_ones),
+        cmocka_unit_test(first_route_matching_path_and_method_wins),
+        cmocka_unit_test(unmatched_paths_are_unknown),
+        cmocka_unit_test(wrong_method_returns_the_allowed_methods),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

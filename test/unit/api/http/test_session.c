@@ -10,10 +10,10 @@
 
 static bool holds(const char *value, struct bytes token, kith_time now_us)
 {
-    return session_holds(bytes_str(value), token, now_us);
+    return session_is_valid(bytes_str(value), token, now_us);
 }
 
-static void a_session_is_good_until_its_time_is_over(void **state)
+static void session_is_valid_until_it_expires(void **state)
 {
     (void)state;
     struct buf value = {0};
@@ -25,7 +25,7 @@ static void a_session_is_good_until_its_time_is_over(void **state)
     buf_deinit(&value);
 }
 
-static void another_token_ends_it(void **state)
+static void changing_the_token_invalidates_the_session(void **state)
 {
     (void)state;
     struct buf value = {0};
@@ -36,8 +36,8 @@ static void another_token_ends_it(void **state)
     buf_deinit(&value);
 }
 
-/* Whoever changes a letter of it has none: the time that it says is part of what is signed. */
-static void no_letter_can_be_changed(void **state)
+/* The signature also covers the session's expiry time. */
+static void any_modified_character_invalidates_the_session(void **state)
 {
     (void)state;
     struct buf value = {0};
@@ -47,14 +47,14 @@ static void no_letter_can_be_changed(void **state)
         uint8_t was = value.data[i];
 
         value.data[i] = was == '9' ? '8' : '9';
-        assert_false(session_holds(buf_bytes(&value), TOKEN, NOW));
+        assert_false(session_is_valid(buf_bytes(&value), TOKEN, NOW));
         value.data[i] = was;
     }
-    assert_false(session_holds(bytes_of(value.data, value.len - 1), TOKEN, NOW));
+    assert_false(session_is_valid(bytes_of(value.data, value.len - 1), TOKEN, NOW));
     buf_deinit(&value);
 }
 
-static void what_is_none_is_refused(void **state)
+static void malformed_sessions_are_rejected(void **state)
 {
     (void)state;
     static const char *const others[] = {
@@ -64,7 +64,7 @@ static void what_is_none_is_refused(void **state)
         assert_false(holds(others[i], TOKEN, NOW));
 }
 
-static void each_peer_has_a_name_for_its_own(void **state)
+static void cookie_name_differs_per_peer(void **state)
 {
     (void)state;
     char a[SESSION_NAME_SIZE], b[SESSION_NAME_SIZE];
@@ -78,11 +78,11 @@ static void each_peer_has_a_name_for_its_own(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_session_is_good_until_its_time_is_over),
-        cmocka_unit_test(another_token_ends_it),
-        cmocka_unit_test(no_letter_can_be_changed),
-        cmocka_unit_test(what_is_none_is_refused),
-        cmocka_unit_test(each_peer_has_a_name_for_its_own),
+        cmocka_unit_test(session_is_valid_until_it_expires),
+        cmocka_unit_test(changing_the_token_invalidates_the_session),
+        cmocka_unit_test(any_modified_character_invalidates_the_session),
+        cmocka_unit_test(malformed_sessions_are_rejected),
+        cmocka_unit_test(cookie_name_differs_per_peer),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -12,11 +12,11 @@ static int parse(const char *raw)
     size_t before = mem.used_bytes;
     int r = target_parse(&t, bytes_str(raw), &mem);
 
-    assert_true(mem.used_bytes - before <= target_room(bytes_str(raw)));
+    assert_true(mem.used_bytes - before <= target_arena_size(bytes_str(raw)));
     return r;
 }
 
-static void a_path_is_taken_apart_and_its_escapes_undone(void **state)
+static void path_is_split_and_unescaped(void **state)
 {
     (void)state;
     assert_int_equal(parse("/v1/health/service/a%20b%2Fc?passing&tag=x%26y&tag=z+1&index=7"), 0);
@@ -36,7 +36,7 @@ static void a_path_is_taken_apart_and_its_escapes_undone(void **state)
     assert_int_equal(target_number(&t, "wait", &index), TARGET_ABSENT);
 }
 
-static void what_stands_around_a_path_does_not_count(void **state)
+static void text_around_the_path_is_ignored(void **state)
 {
     (void)state;
     assert_int_equal(parse("/metrics/"), 0);
@@ -54,7 +54,7 @@ static void what_stands_around_a_path_does_not_count(void **state)
     assert_int_equal(t.segments_n, 3);
 }
 
-static void what_is_no_text_is_refused(void **state)
+static void invalid_text_is_rejected(void **state)
 {
     (void)state;
     static const char *const bad[] = {"",     "a",    "*",    "/%",      "/%4",
@@ -64,7 +64,7 @@ static void what_is_no_text_is_refused(void **state)
         assert_int_equal(parse(bad[i]), TARGET_BAD);
 }
 
-static void too_much_is_refused(void **state)
+static void target_limits_are_enforced(void **state)
 {
     (void)state;
     char raw[TARGET_BYTES_MAX + 2];
@@ -76,15 +76,15 @@ static void too_much_is_refused(void **state)
     for (size_t i = 0; i < 200; i++)
         raw[i] = i % 2 ? 'a' : '/';
     raw[200] = '\0';
-    assert_int_equal(parse(raw), 0); /* but no table of paths has one so long */
-    assert_true(t.longer);
+    assert_int_equal(parse(raw), 0); /* but no route has such a long path */
+    assert_true(t.more_segments);
     memcpy(raw, "/?", 2);
     for (size_t i = 2; i < 200; i++)
         raw[i] = i % 2 ? '&' : 'a';
     assert_int_equal(parse(raw), TARGET_LONG);
 }
 
-static void the_rest_of_a_path_is_one_text(void **state)
+static void path_remainder_is_one_string(void **state)
 {
     (void)state;
     assert_int_equal(parse("/v1/kv/a%2Fb//c%20d/"), 0);
@@ -100,7 +100,7 @@ static void the_rest_of_a_path_is_one_text(void **state)
     assert_true(bytes_equal_str(target_rest(&t, 16), "15/16"));
 }
 
-static void numbers_and_spans_are_read_or_refused(void **state)
+static void numbers_and_durations_are_parsed_or_rejected(void **state)
 {
     (void)state;
     static const struct {
@@ -145,12 +145,12 @@ static int end(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_path_is_taken_apart_and_its_escapes_undone),
-        cmocka_unit_test(what_stands_around_a_path_does_not_count),
-        cmocka_unit_test(what_is_no_text_is_refused),
-        cmocka_unit_test(too_much_is_refused),
-        cmocka_unit_test(the_rest_of_a_path_is_one_text),
-        cmocka_unit_test(numbers_and_spans_are_read_or_refused),
+        cmocka_unit_test(path_is_split_and_unescaped),
+        cmocka_unit_test(text_around_the_path_is_ignored),
+        cmocka_unit_test(invalid_text_is_rejected),
+        cmocka_unit_test(target_limits_are_enforced),
+        cmocka_unit_test(path_remainder_is_one_string),
+        cmocka_unit_test(numbers_and_durations_are_parsed_or_rejected),
     };
 
     return cmocka_run_group_tests(tests, NULL, end);

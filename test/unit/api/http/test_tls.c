@@ -10,15 +10,15 @@
 
 #include "test.h"
 
-static char folder[64];
+static char dir[64];
 
-static const char *in_folder(const char *name)
+static const char *path_in_dir(const char *name)
 {
     static char paths[4][128];
     static unsigned next;
     char *path = paths[next++ % 4];
 
-    snprintf(path, sizeof(paths[0]), "%s/%s", folder, name);
+    snprintf(path, sizeof(paths[0]), "%s/%s", dir, name);
     return path;
 }
 
@@ -32,7 +32,7 @@ static void put(const char *path, const gnutls_datum_t *parts, unsigned n)
     fclose(file);
 }
 
-/* A certificate that signs itself, and its key. */
+/* Creates a self-signed certificate and its key. */
 static void make(gnutls_datum_t ret[2])
 {
     gnutls_x509_privkey_t key;
@@ -66,7 +66,7 @@ static void expect_wrong(const char *path, const char *why)
     buf_deinit(&said);
 }
 
-static void test_what_haproxy_would_refuse_is_told_before(void **state)
+static void test_files_that_haproxy_would_reject_are_reported_early(void **state)
 {
     (void)state;
     gnutls_datum_t one[2], other[2];
@@ -76,24 +76,24 @@ static void test_what_haproxy_would_refuse_is_told_before(void **state)
     make(other);
     gnutls_datum_t mixed[] = {one[0], other[1]};
 
-    snprintf(folder, sizeof(folder), "/tmp/kith-tls-XXXXXX");
-    assert_non_null(mkdtemp(folder));
-    expect_wrong(in_folder("none.pem"), "there is no such file");
-    expect_wrong(folder, "has no file");
-    put(in_folder("shop.pem"), one, 2);
-    put(in_folder("shop.key"), other, 1); /* is not looked at */
-    assert_int_equal(tls_check(in_folder("shop.pem"), &why), 0);
-    assert_int_equal(tls_check(folder, &why), 0);
-    put(in_folder("half.pem"), one, 1);
-    expect_wrong(in_folder("half.pem"), "no certificate with its key");
-    expect_wrong(folder, "half.pem");
-    put(in_folder("half.pem"), mixed, 2);
-    expect_wrong(in_folder("half.pem"), "no certificate with its key");
+    snprintf(dir, sizeof(dir), "/tmp/kith-tls-XXXXXX");
+    assert_non_null(mkdtemp(dir));
+    expect_wrong(path_in_dir("none.pem"), "there is no such file");
+    expect_wrong(dir, "has no file");
+    put(path_in_dir("shop.pem"), one, 2);
+    put(path_in_dir("shop.key"), other, 1); /* is not looked at */
+    assert_int_equal(tls_check(path_in_dir("shop.pem"), &why), 0);
+    assert_int_equal(tls_check(dir, &why), 0);
+    put(path_in_dir("half.pem"), one, 1);
+    expect_wrong(path_in_dir("half.pem"), "no certificate with its key");
+    expect_wrong(dir, "half.pem");
+    put(path_in_dir("half.pem"), mixed, 2);
+    expect_wrong(path_in_dir("half.pem"), "no certificate with its key");
     assert_int_equal(why.len, 0);
-    unlink(in_folder("half.pem"));
-    unlink(in_folder("shop.pem"));
-    unlink(in_folder("shop.key"));
-    rmdir(folder);
+    unlink(path_in_dir("half.pem"));
+    unlink(path_in_dir("shop.pem"));
+    unlink(path_in_dir("shop.key"));
+    rmdir(dir);
     for (unsigned k = 0; k < 2; k++) {
         gnutls_free(one[k].data);
         gnutls_free(other[k].data);
@@ -103,7 +103,7 @@ static void test_what_haproxy_would_refuse_is_told_before(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_what_haproxy_would_refuse_is_told_before),
+        cmocka_unit_test(test_files_that_haproxy_would_reject_are_reported_early),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

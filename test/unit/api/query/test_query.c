@@ -1,4 +1,4 @@
-/* What a prepared query asks for, and what a template makes of a name. */
+/* Endpoint selection and template expansion of prepared queries. */
 #include "api/query/query.h"
 
 #include "test.h"
@@ -17,13 +17,13 @@ static struct prepared_query template_of(const char *name, const char *service, 
 
 static void expect_service(const struct prepared_query *q, const char *name, const char *service)
 {
-    struct prepared_query made = query_for(q, bytes_str(name), &mem);
+    struct prepared_query made = query_expand(q, bytes_str(name), &mem);
 
     assert_int_equal(made.service.len, strlen(service));
     assert_memory_equal(made.service.data, service, made.service.len);
 }
 
-static void parts_of_the_name_stand_in_a_template(void **state)
+static void template_interpolates_parts_of_the_name(void **state)
 {
     (void)state;
     struct prepared_query q =
@@ -39,7 +39,7 @@ static void parts_of_the_name_stand_in_a_template(void **state)
     expect_service(&q, "x", "${name.full}");
 }
 
-static void tags_that_come_out_empty_can_be_none(void **state)
+static void empty_tags_can_be_removed(void **state)
 {
     (void)state;
     const struct bytes tags[] = {bytes_str("${match(1)}"), bytes_str("a")};
@@ -47,28 +47,28 @@ static void tags_that_come_out_empty_can_be_none(void **state)
 
     q.tags = tags;
     q.tags_n = 2;
-    assert_int_equal(query_for(&q, bytes_str("x"), &mem).tags_n, 2);
+    assert_int_equal(query_expand(&q, bytes_str("x"), &mem).tags_n, 2);
     q.remove_empty = true;
-    assert_int_equal(query_for(&q, bytes_str("x"), &mem).tags_n, 1);
-    assert_int_equal(query_for(&q, bytes_str("bx"), &mem).tags_n, 2);
+    assert_int_equal(query_expand(&q, bytes_str("x"), &mem).tags_n, 1);
+    assert_int_equal(query_expand(&q, bytes_str("bx"), &mem).tags_n, 2);
 }
 
-/* It would take some minutes. */
-static void an_expression_that_takes_too_long_does_not_fit(void **state)
+/* An unbounded match would take minutes. */
+static void expensive_regex_does_not_match(void **state)
 {
     (void)state;
     struct prepared_query q = template_of("", "s${match(1)}", "^(a+)+$");
 
     expect_service(&q, "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaab", "s");
     expect_service(&q, "aa", "saa");
-    assert_null(query_fault(&q, &mem));
+    assert_null(query_validate(&q, &mem));
     q.regexp = bytes_str("(");
-    assert_non_null(query_fault(&q, &mem));
+    assert_non_null(query_validate(&q, &mem));
     q = (struct prepared_query){.regexp = bytes_str("a")};
-    assert_non_null(query_fault(&q, &mem));
+    assert_non_null(query_validate(&q, &mem));
 }
 
-static void an_endpoint_is_wanted_by_health_tags_and_meta(void **state)
+static void endpoints_are_filtered_by_health_tags_and_meta(void **state)
 {
     (void)state;
     const struct bytes has[] = {bytes_str("V1"), bytes_str("blue")};
@@ -81,30 +81,30 @@ static void an_endpoint_is_wanted_by_health_tags_and_meta(void **state)
     struct lookup_endpoint e = {.health = ENDPOINT_HEALTH_WARNING};
     struct prepared_query q = {.tags = with, .tags_n = 2};
 
-    assert_true(query_wants(&q, &s, &e, NULL));
+    assert_true(query_selects(&q, &s, &e, NULL));
     q.only_passing = true;
-    assert_false(query_wants(&q, &s, &e, NULL));
+    assert_false(query_selects(&q, &s, &e, NULL));
     e.health = ENDPOINT_HEALTH_PASSING;
-    assert_true(query_wants(&q, &s, &e, NULL));
+    assert_true(query_selects(&q, &s, &e, NULL));
     q.tags = without;
     q.tags_n = 1;
-    assert_false(query_wants(&q, &s, &e, NULL));
+    assert_false(query_selects(&q, &s, &e, NULL));
     e.own_tags = true; /* none */
-    assert_true(query_wants(&q, &s, &e, NULL));
+    assert_true(query_selects(&q, &s, &e, NULL));
     q.service_meta = &rack;
     q.service_meta_n = 1;
-    assert_false(query_wants(&q, &s, &e, NULL));
+    assert_false(query_selects(&q, &s, &e, NULL));
     e.meta = &rack;
     e.meta_n = 1;
-    assert_true(query_wants(&q, &s, &e, NULL));
+    assert_true(query_selects(&q, &s, &e, NULL));
     q.node_meta = &other;
     q.node_meta_n = 1;
-    assert_false(query_wants(&q, &s, &e, &node));
+    assert_false(query_selects(&q, &s, &e, &node));
     q.node_meta = &rack;
-    assert_true(query_wants(&q, &s, &e, &node));
-    assert_false(query_wants(&q, &s, &e, NULL));
+    assert_true(query_selects(&q, &s, &e, &node));
+    assert_false(query_selects(&q, &s, &e, NULL));
     e.health = ENDPOINT_HEALTH_CRITICAL;
-    assert_false(query_wants(&q, &s, &e, &node));
+    assert_false(query_selects(&q, &s, &e, &node));
 }
 
 static int forget(void **state)
@@ -117,10 +117,10 @@ static int forget(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(parts_of_the_name_stand_in_a_template, forget),
-        cmocka_unit_test_teardown(tags_that_come_out_empty_can_be_none, forget),
-        cmocka_unit_test_teardown(an_expression_that_takes_too_long_does_not_fit, forget),
-        cmocka_unit_test_teardown(an_endpoint_is_wanted_by_health_tags_and_meta, forget),
+        cmocka_unit_test_teardown(template_interpolates_parts_of_the_name, forget),
+        cmocka_unit_test_teardown(empty_tags_can_be_removed, forget),
+        cmocka_unit_test_teardown(expensive_regex_does_not_match, forget),
+        cmocka_unit_test_teardown(endpoints_are_filtered_by_health_tags_and_meta, forget),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

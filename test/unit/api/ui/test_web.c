@@ -25,16 +25,16 @@ static int end(void **state)
     return 0;
 }
 
-static const char *header(const struct answer *a, const char *name)
+static const char *header(const struct exchange_response *a, const char *name)
 {
-    for (const struct answer_header *h = a->headers; h && h->name; h++) {
+    for (const struct response_header *h = a->headers; h && h->name; h++) {
         if (strcmp(h->name, name) == 0)
             return h->value;
     }
     return "";
 }
 
-static void each_file_is_served_as_it_lies_in_the_program(void **state)
+static void embedded_files_are_served_unchanged(void **state)
 {
     (void)state;
     for (size_t i = 0; i < web_files_n; i++) {
@@ -43,17 +43,17 @@ static void each_file_is_served_as_it_lies_in_the_program(void **state)
 
         snprintf(target, sizeof(target), "/ui/%s", f->path);
         assert_int_equal(stand_get(&s, target), 200);
-        assert_ptr_equal(s.x.answer.standing.data, f->data);
-        assert_string_equal(header(&s.x.answer, "Content-Encoding"), "gzip");
+        assert_ptr_equal(s.x.response.static_body.data, f->data);
+        assert_string_equal(header(&s.x.response, "Content-Encoding"), "gzip");
         assert_non_null(
-            strstr(header(&s.x.answer, "Content-Security-Policy"), "default-src 'none'"));
-        assert_null(strstr(header(&s.x.answer, "Content-Security-Policy"), "unsafe"));
-        assert_int_equal(strstr(header(&s.x.answer, "Cache-Control"), "immutable") != NULL,
-                         f->lasting);
+            strstr(header(&s.x.response, "Content-Security-Policy"), "default-src 'none'"));
+        assert_null(strstr(header(&s.x.response, "Content-Security-Policy"), "unsafe"));
+        assert_int_equal(strstr(header(&s.x.response, "Cache-Control"), "immutable") != NULL,
+                         f->immutable);
     }
 }
 
-static void a_pages_own_address_is_the_page(void **state)
+static void deep_link_serves_the_page(void **state)
 {
     (void)state;
     static const char *const pages[] = {"/ui", "/ui/", "/ui/services/web", "/ui/hosts/a%2Fb?q=1"};
@@ -61,19 +61,19 @@ static void a_pages_own_address_is_the_page(void **state)
 
     for (size_t i = 0; i < sizeof(pages) / sizeof(pages[0]); i++) {
         assert_int_equal(stand_get(&s, pages[i]), 200);
-        assert_string_equal(s.x.answer.type, "text/html; charset=utf-8");
-        assert_true(!first || first == s.x.answer.standing.data);
-        first = s.x.answer.standing.data;
+        assert_string_equal(s.x.response.type, "text/html; charset=utf-8");
+        assert_true(!first || first == s.x.response.static_body.data);
+        first = s.x.response.static_body.data;
     }
     assert_int_equal(stand_get(&s, "/ui/files/0123456789abcdef/app.js"),
                      404); /* of another version */
 }
 
-static void the_bare_address_leads_to_the_pages(void **state)
+static void root_url_redirects_to_the_dashboard(void **state)
 {
     (void)state;
     assert_int_equal(stand_get(&s, "/"), 302);
-    assert_string_equal(header(&s.x.answer, "Location"), "/ui/");
+    assert_string_equal(header(&s.x.response, "Location"), "/ui/");
 }
 
 static unsigned ask(struct exchange *x, const char *method, const char *target, const char *body)
@@ -83,10 +83,10 @@ static unsigned ask(struct exchange *x, const char *method, const char *target, 
     if (body)
         buf_str(&x->body, body);
     exchange_begin(x, stand_routes, bytes_str(target));
-    return x->answer.status;
+    return x->response.status;
 }
 
-static void pages_are_open_to_everybody_and_the_cluster_is_not(void **state)
+static void pages_are_public_but_cluster_data_is_not(void **state)
 {
     (void)state;
     struct exchange page = {0}, members = {0}, session = {0};
@@ -94,7 +94,7 @@ static void pages_are_open_to_everybody_and_the_cluster_is_not(void **state)
     assert_int_equal(ask(&page, "GET", "/ui/", NULL), 200);
     assert_int_equal(ask(&members, "GET", "/api/v1/members", NULL), 403);
     assert_int_equal(ask(&session, "GET", "/ui/session", NULL), 200);
-    assert_non_null(strstr(buf_cstr(&session.answer.body), "\"reads\":false"));
+    assert_non_null(strstr(buf_cstr(&session.response.body), "\"reads\":false"));
     exchange_deinit(&page);
     exchange_deinit(&members);
     exchange_deinit(&session);
@@ -105,34 +105,34 @@ static char key[65]; /* of the last session */
 /* The cookie's value, into `ret`. */
 static void sign_in(char ret[200])
 {
-    struct exchange x = {.from_here = true};
+    struct exchange x = {.is_local = true};
 
     assert_int_equal(ask(&x, "POST", "/ui/session", " " TOKEN "\n"), 200);
-    assert_non_null(strstr(buf_cstr(&x.answer.body), "\"signed_in\":true"));
-    assert_non_null(strstr(x.answer.cookie, "; HttpOnly; SameSite=Strict"));
-    snprintf(ret, 200, "%.*s", (int)strcspn(strchr(x.answer.cookie, '=') + 1, ";"),
-             strchr(x.answer.cookie, '=') + 1);
+    assert_non_null(strstr(buf_cstr(&x.response.body), "\"signed_in\":true"));
+    assert_non_null(strstr(x.response.cookie, "; HttpOnly; SameSite=Strict"));
+    snprintf(ret, 200, "%.*s", (int)strcspn(strchr(x.response.cookie, '=') + 1, ";"),
+             strchr(x.response.cookie, '=') + 1);
     assert_null(strstr(ret, TOKEN));
-    snprintf(key, sizeof(key), "%.64s", strstr(buf_cstr(&x.answer.body), "\"key\":\"") + 7);
-    assert_null(strstr(x.answer.cookie, key));
+    snprintf(key, sizeof(key), "%.64s", strstr(buf_cstr(&x.response.body), "\"key\":\"") + 7);
+    assert_null(strstr(x.response.cookie, key));
     exchange_deinit(&x);
 }
 
 static unsigned with_session(const char *value, const char *method, const char *target,
                              bool from_page, const char *stranger)
 {
-    struct exchange x = {.from_here = true, .session = bytes_str(value), .from_page = from_page};
+    struct exchange x = {.is_local = true, .session = bytes_str(value), .cross_site = from_page};
 
     x.session_key = bytes_str(key);
     if (stranger)
-        x.stranger = bytes_str(stranger);
+        x.unknown_host = bytes_str(stranger);
     unsigned status = ask(&x, method, target, NULL);
 
     exchange_deinit(&x);
     return status;
 }
 
-static void who_has_signed_in_reads_and_changes_from_these_pages_only(void **state)
+static void session_works_only_from_the_dashboard_origin(void **state)
 {
     (void)state;
     const char *change = "/api/v1/services/web/stop", *secret = "/api/v1/instances/web/logs";
@@ -151,47 +151,45 @@ static void who_has_signed_in_reads_and_changes_from_these_pages_only(void **sta
     assert_int_equal(with_session(value, "GET", secret, false, NULL), 403);
 }
 
-static void a_wrong_token_another_site_and_a_clear_network_sign_nobody_in(void **state)
+static void login_rejects_wrong_token_cross_site_and_plaintext(void **state)
 {
     (void)state;
-    struct exchange wrong = {.from_here = true}, page = {.from_here = true, .from_page = true},
+    struct exchange wrong = {.is_local = true}, page = {.is_local = true, .cross_site = true},
                     afar = {0}, secure = {.secure = true};
 
     assert_int_equal(ask(&wrong, "POST", "/ui/session", "a-long-enough-secreT"), 403);
-    assert_null(wrong.answer.cookie);
+    assert_null(wrong.response.cookie);
     assert_int_equal(ask(&page, "POST", "/ui/session", TOKEN), 403);
     assert_int_equal(ask(&afar, "POST", "/ui/session", TOKEN), 403);
     assert_int_equal(ask(&secure, "POST", "/ui/session", TOKEN), 200);
-    assert_non_null(strstr(secure.answer.cookie, "; Secure"));
+    assert_non_null(strstr(secure.response.cookie, "; Secure"));
     exchange_deinit(&wrong);
     exchange_deinit(&page);
     exchange_deinit(&afar);
     exchange_deinit(&secure);
 }
 
-static void who_signs_out_has_no_cookie_any_more(void **state)
+static void logout_clears_the_cookie(void **state)
 {
     (void)state;
-    struct exchange x = {.from_here = true};
+    struct exchange x = {.is_local = true};
 
     assert_int_equal(ask(&x, "DELETE", "/ui/session", NULL), 200);
-    assert_non_null(strstr(x.answer.cookie, "=; Path=/; Max-Age=0"));
+    assert_non_null(strstr(x.response.cookie, "=; Path=/; Max-Age=0"));
     exchange_deinit(&x);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(each_file_is_served_as_it_lies_in_the_program, begin, end),
-        cmocka_unit_test_setup_teardown(the_bare_address_leads_to_the_pages, begin, end),
-        cmocka_unit_test_setup_teardown(a_pages_own_address_is_the_page, begin, end),
-        cmocka_unit_test_setup_teardown(pages_are_open_to_everybody_and_the_cluster_is_not, begin,
+        cmocka_unit_test_setup_teardown(embedded_files_are_served_unchanged, begin, end),
+        cmocka_unit_test_setup_teardown(root_url_redirects_to_the_dashboard, begin, end),
+        cmocka_unit_test_setup_teardown(deep_link_serves_the_page, begin, end),
+        cmocka_unit_test_setup_teardown(pages_are_public_but_cluster_data_is_not, begin, end),
+        cmocka_unit_test_setup_teardown(session_works_only_from_the_dashboard_origin, begin, end),
+        cmocka_unit_test_setup_teardown(login_rejects_wrong_token_cross_site_and_plaintext, begin,
                                         end),
-        cmocka_unit_test_setup_teardown(who_has_signed_in_reads_and_changes_from_these_pages_only,
-                                        begin, end),
-        cmocka_unit_test_setup_teardown(
-            a_wrong_token_another_site_and_a_clear_network_sign_nobody_in, begin, end),
-        cmocka_unit_test_setup_teardown(who_signs_out_has_no_cookie_any_more, begin, end),
+        cmocka_unit_test_setup_teardown(logout_clears_the_cookie, begin, end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -29,7 +29,7 @@ static int read_text(void *ret, const struct wire_struct *type, const char *text
     return r;
 }
 
-static void fields_are_taken_by_their_names(void **state)
+static void fields_are_parsed_by_name(void **state)
 {
     (void)state;
     struct register_endpoint r = {.name = bytes_str("kept")};
@@ -53,8 +53,8 @@ static void fields_are_taken_by_their_names(void **state)
     assert_true(r.keep);
 }
 
-/* As parameters of a query come. */
-static void texts_do_for_numbers_and_bools(void **state)
+/* Query parameters arrive as strings. */
+static void strings_are_accepted_for_numbers_and_bools(void **state)
 {
     (void)state;
     struct change c = {0};
@@ -70,7 +70,7 @@ static void texts_do_for_numbers_and_bools(void **state)
     assert_false(c.daemons);
 }
 
-static void an_ack_is_as_kith_takes_it(void **state)
+static void ack_has_the_same_syntax_as_in_the_cli(void **state)
 {
     (void)state;
     struct change c = {0};
@@ -86,7 +86,7 @@ static void an_ack_is_as_kith_takes_it(void **state)
     assert_non_null(strstr(buf_cstr(&why), "majority"));
 }
 
-static void what_is_wrong_is_named(void **state)
+static void invalid_fields_are_reported(void **state)
 {
     (void)state;
     static const struct {
@@ -130,10 +130,10 @@ static void a_list_is_bounded(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        CASE(fields_are_taken_by_their_names),
-        CASE(texts_do_for_numbers_and_bools),
-        CASE(an_ack_is_as_kith_takes_it),
-        CASE(what_is_wrong_is_named),
+        CASE(fields_are_parsed_by_name),
+        CASE(strings_are_accepted_for_numbers_and_bools),
+        CASE(ack_has_the_same_syntax_as_in_the_cli),
+        CASE(invalid_fields_are_reported),
         CASE(a_list_is_bounded),
     };
 

@@ -11,7 +11,7 @@
 
 static struct stand s;
 
-static void names_are_made_by_rule(void **state)
+static void metric_names_follow_the_naming_rule(void **state)
 {
     (void)state;
     const struct counter list[] = {
@@ -52,7 +52,7 @@ static void names_are_made_by_rule(void **state)
     arena_deinit(&mem);
 }
 
-static void consul_has_them_in_json(void **state)
+static void consul_endpoint_returns_metrics_as_json(void **state)
 {
     (void)state;
     static const char text[] = "# HELP a A.\n# TYPE a gauge\na{b=\"c\\\"}=\",d=\"\"} -1\n"
@@ -77,7 +77,7 @@ static int reply(enum wire_kind asked, enum wire_kind kind, const void *answer)
 {
     struct buf payload = {0};
 
-    assert_int_equal(s.x.ask, asked);
+    assert_int_equal(s.x.call_kind, asked);
     wire_encode(&payload, frame_kind(kind)->type, answer);
     int status = (int)stand_reply(&s, kind, buf_bytes(&payload));
 
@@ -85,7 +85,7 @@ static int reply(enum wire_kind asked, enum wire_kind kind, const void *answer)
     return status;
 }
 
-static void all_is_shown_when_the_peer_has_answered(void **state)
+static void metrics_are_rendered_after_the_peer_responds(void **state)
 {
     (void)state;
     struct lookup_endpoint e = stand_endpoint(1, &stand_a, ENDPOINT_HEALTH_CRITICAL);
@@ -100,7 +100,7 @@ static void all_is_shown_when_the_peer_has_answered(void **state)
     times_add(&s.hub.times, 2 * KITH_SEC);
     info_encode(&payload, &info);
     assert_int_equal(stand_get(&s, "/metrics"), 0);
-    assert_int_equal(s.x.ask, WIRE_GET_INFO);
+    assert_int_equal(s.x.call_kind, WIRE_GET_INFO);
     assert_int_equal(stand_reply(&s, WIRE_INFO, buf_bytes(&payload)), 0);
     assert_int_equal(
         reply(WIRE_GET_METRICS_REPORT, WIRE_METRICS_REPORT, &(struct metrics_report){0}), 200);
@@ -205,9 +205,9 @@ static void workloads_have_labels_units_and_cumulative_buckets(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(names_are_made_by_rule),
-        cmocka_unit_test(consul_has_them_in_json),
-        cmocka_unit_test(all_is_shown_when_the_peer_has_answered),
+        cmocka_unit_test(metric_names_follow_the_naming_rule),
+        cmocka_unit_test(consul_endpoint_returns_metrics_as_json),
+        cmocka_unit_test(metrics_are_rendered_after_the_peer_responds),
         cmocka_unit_test(only_copies_and_backups_that_exist_have_an_age),
         cmocka_unit_test(workloads_have_labels_units_and_cumulative_buckets),
     };

@@ -43,8 +43,8 @@ static void members_are_as_kith_lists_them(void **state)
     assert_string_equal(stand_text(&s, "1/id"), ulid_text(&stand_b).s);
 }
 
-/* What Kith runs, as the peer says, and what is only registered: each as lookups know it. */
-static void services_are_those_of_kith_and_others(void **state)
+/* Managed services come from the peer's response. Both kinds are combined with their lookup data. */
+static void managed_and_registered_services_are_listed(void **state)
 {
     (void)state;
     struct service_info ours[] = {{.id = stand_a, .name = bytes_str("db"), .count = 2},
@@ -55,7 +55,7 @@ static void services_are_those_of_kith_and_others(void **state)
     stand_tell(&s, "web", (struct lookup_endpoint[]){stand_endpoint(9, &stand_a, 0)}, 1);
     services_encode(&payload, &answer);
     assert_int_equal(stand_get(&s, "/api/v1/services"), 0);
-    assert_int_equal(s.x.ask, WIRE_GET_SERVICES);
+    assert_int_equal(s.x.call_kind, WIRE_GET_SERVICES);
     assert_int_equal(stand_reply(&s, WIRE_SERVICES, buf_bytes(&payload)), 200);
     buf_deinit(&payload);
     assert_int_equal(stand_count(&s), 3);
@@ -98,7 +98,7 @@ static void a_service_may_be_registered_only(void **state)
     assert_int_equal(stand_number(&s, "registered"), 2);
     assert_int_equal(stand_number(&s, "endpoints"), 1);
     assert_int_equal(stand_number(&s, "failing"), 1);
-    assert_null(strstr(buf_cstr(&s.x.answer.body), "\"count\"")); /* Kith wants none of it */
+    assert_null(strstr(buf_cstr(&s.x.response.body), "\"count\"")); /* Kith wants none of it */
     assert_int_equal(stand_ask(&s, "GET", "/api/v1/services/api", TOKEN, NULL), 0);
     assert_int_equal(reply_service(&ours), 200);
     assert_int_equal(stand_number(&s, "count"), 3);
@@ -121,20 +121,20 @@ static void endpoints_are_chosen_and_ordered(void **state)
     assert_int_equal(stand_count(&s), 0);
 }
 
-/* It can be waited for: its absence has an index. */
+/* A missing service has an index too, so clients can block on it. */
 static void a_service_that_is_not_there_is_not_found(void **state)
 {
     (void)state;
     assert_int_equal(stand_get(&s, "/api/v1/services/none/endpoints"), 404);
     assert_string_equal(stand_text(&s, "error/code"), "not_found");
-    assert_int_equal(s.x.answer.index, 1000);
+    assert_int_equal(s.x.response.index, 1000);
     assert_int_equal(stand_get(&s, "/api/v1/services/none/endpoints?index=1000"), 0);
     stand_tell(&s, "none", NULL, 0);
     assert_int_equal(s.woken, 1);
     assert_int_equal(stand_resume(&s), 200);
 }
 
-static void prometheus_is_told_its_targets(void **state)
+static void prometheus_discovery_lists_targets(void **state)
 {
     (void)state;
     static const struct pair meta = {{(const uint8_t *)"my-team", 7}, {(const uint8_t *)"x", 1}};
@@ -164,9 +164,12 @@ static void prometheus_is_told_its_targets(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        CASE(members_are_as_kith_lists_them),           CASE(services_are_those_of_kith_and_others),
-        CASE(a_service_may_be_registered_only),         CASE(endpoints_are_chosen_and_ordered),
-        CASE(a_service_that_is_not_there_is_not_found), CASE(prometheus_is_told_its_targets),
+        CASE(members_are_as_kith_lists_them),
+        CASE(managed_and_registered_services_are_listed),
+        CASE(a_service_may_be_registered_only),
+        CASE(endpoints_are_chosen_and_ordered),
+        CASE(a_service_that_is_not_there_is_not_found),
+        CASE(prometheus_discovery_lists_targets),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

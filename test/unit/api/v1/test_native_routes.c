@@ -5,7 +5,7 @@
 #include <string.h>
 
 /* A page that is merely opened, or a program that follows links, changes nothing. */
-static void what_is_got_changes_nothing(void **state)
+static void get_routes_change_nothing(void **state)
 {
     (void)state;
     for (size_t i = 0; i < native_routes.n; i++) {
@@ -17,8 +17,8 @@ static void what_is_got_changes_nothing(void **state)
     }
 }
 
-/* The daemon's socket is its owner's alone, a port of loopback is everybody's on the host. */
-static void what_programs_print_and_are_given_needs_the_token(void **state)
+/* Only its owner can use the daemon's socket, but every local user can reach a loopback port. */
+static void program_output_and_configuration_need_the_token(void **state)
 {
     (void)state;
     static const char *const paths[] = {"/api/v1/instances/:/logs", "/api/v1/services/:"};
@@ -38,8 +38,8 @@ static void what_programs_print_and_are_given_needs_the_token(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_got_changes_nothing),
-        cmocka_unit_test(what_programs_print_and_are_given_needs_the_token),
+        cmocka_unit_test(get_routes_change_nothing),
+        cmocka_unit_test(program_output_and_configuration_need_the_token),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,6 +1,6 @@
 #include "fake_daemon.h"
 
-#include "client/libkith/client_seen.h"
+#include "client/libkith/client_status.h"
 
 #include <stdio.h>
 #include <time.h>

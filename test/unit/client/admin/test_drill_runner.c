@@ -95,7 +95,7 @@ static void the_scratch_service_is_stopped_for_the_restore_and_then_removed(void
               "the drill passed: snapshot 1, and db became healthy");
 }
 
-static void it_is_also_removed_after_a_failure_or_an_interruption(void **state)
+static void scratch_service_is_removed_after_failure_or_interruption(void **state)
 {
     (void)state;
     outcome = BACKUP_OUTCOME_FAILED;
@@ -107,7 +107,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_scratch_service_is_stopped_for_the_restore_and_then_removed),
-        cmocka_unit_test(it_is_also_removed_after_a_failure_or_an_interruption),
+        cmocka_unit_test(scratch_service_is_removed_after_failure_or_interruption),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

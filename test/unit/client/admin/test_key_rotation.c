@@ -1,4 +1,4 @@
-#include "../../daemon/store/folder.h"
+#include "../../daemon/store/temp_dir.h"
 #include "client/admin/credentials.h"
 #include "client/admin/key_rotation.h"
 #include "fake_daemon.h"
@@ -52,9 +52,9 @@ static struct identity read_own_key(struct connection *conn)
 static void an_interrupted_rotation_is_repeated_with_the_same_keys(void **state)
 {
     (void)state;
-    struct operator_dir dir;
+    struct temp_dir dir;
 
-    staging_dir_make(&dir);
+    temp_dir_create(&dir);
     struct connection *conn = create_cluster(dir.path);
     struct cluster_keys first, second;
     const char *notice;
@@ -72,17 +72,17 @@ static void an_interrupted_rotation_is_repeated_with_the_same_keys(void **state)
     assert_true(keys_equal(&first.latest_ring_secret, &second.latest_ring_secret));
     assert_int_equal(read_own_key(conn).rotation, 1);
     fake_daemon_stop();
-    folder_remove(&dir);
+    temp_dir_remove(&dir);
 }
 
 static void a_key_follows_only_the_rotations_of_its_cluster(void **state)
 {
     (void)state;
-    struct operator_dir dir;
+    struct temp_dir dir;
 
-    staging_dir_make(&dir);
+    temp_dir_create(&dir);
     struct connection *conn = create_cluster(dir.path);
-    const char *notice, *copy = folder_file(&dir, "bob.key");
+    const char *notice, *copy = temp_dir_path(&dir, "bob.key");
     struct cluster_keys other;
     struct buf key = {0};
 
@@ -100,7 +100,7 @@ static void a_key_follows_only_the_rotations_of_its_cluster(void **state)
     assert_int_equal(key_rotation_renew(conn, notice), KITH_FAILED);
     assert_non_null(strstr(fake_daemon_stop(), "is not signed by the cluster"));
     buf_deinit(&key);
-    folder_remove(&dir);
+    temp_dir_remove(&dir);
 }
 
 int main(void)

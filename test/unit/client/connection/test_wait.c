@@ -12,7 +12,7 @@ static int wait_for_web(struct staged *s, struct wait w, kith_time timeout_us)
     return wait_for_services(&s->conn, &w, clock_now_us() + timeout_us);
 }
 
-static void it_polls_until_the_rollout_has_settled(void **state)
+static void wait_polls_until_the_rollout_has_settled(void **state)
 {
     struct staged *s = *state;
 
@@ -51,7 +51,7 @@ static void the_deadline_ends_the_wait(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STAGED_TEST(it_polls_until_the_rollout_has_settled),
+        STAGED_TEST(wait_polls_until_the_rollout_has_settled),
         STAGED_TEST(a_rollback_fails_a_new_version),
         STAGED_TEST(a_removed_service_may_become_invisible),
         STAGED_TEST(the_deadline_ends_the_wait),

@@ -8,7 +8,7 @@
 
 #include "test.h"
 
-static enum probe_result diagnose(enum kith_client_result result, struct client_seen seen)
+static enum probe_result diagnose(enum kith_client_result result, struct client_status seen)
 {
     struct probe_peer p = {.addr = "/no/such/socket", .seen = seen};
 
@@ -19,18 +19,21 @@ static enum probe_result diagnose(enum kith_client_result result, struct client_
 static void a_failure_is_classified_by_how_far_the_client_got(void **state)
 {
     (void)state;
-    assert_int_equal(diagnose(KITH_CLIENT_BAD_KEY, (struct client_seen){0}), PROBE_NO_KEY);
-    assert_int_equal(diagnose(KITH_CLIENT_UNREACHABLE, (struct client_seen){0}), PROBE_UNREACHABLE);
-    assert_int_equal(diagnose(KITH_CLIENT_TIMEOUT, (struct client_seen){.stage = CLIENT_CONNECTED,
-                                                                        .state = LINK_TRYING}),
-                     PROBE_SILENT);
-    assert_int_equal(diagnose(KITH_CLIENT_TIMEOUT, (struct client_seen){.stage = CLIENT_SHAKEN}),
-                     PROBE_MUTE);
-    assert_int_equal(diagnose(KITH_CLIENT_REFUSED, (struct client_seen){.stage = CLIENT_ANSWERED}),
-                     PROBE_NOT_ADMITTED);
+    assert_int_equal(diagnose(KITH_CLIENT_BAD_KEY, (struct client_status){0}), PROBE_NO_KEY);
+    assert_int_equal(diagnose(KITH_CLIENT_UNREACHABLE, (struct client_status){0}),
+                     PROBE_UNREACHABLE);
+    assert_int_equal(diagnose(KITH_CLIENT_TIMEOUT, (struct client_status){.stage = CLIENT_CONNECTED,
+                                                                          .state = LINK_TRYING}),
+                     PROBE_HANDSHAKE_TIMEOUT);
+    assert_int_equal(
+        diagnose(KITH_CLIENT_TIMEOUT, (struct client_status){.stage = CLIENT_HANDSHAKE_DONE}),
+        PROBE_NO_RESPONSE);
+    assert_int_equal(
+        diagnose(KITH_CLIENT_REFUSED, (struct client_status){.stage = CLIENT_RESPONDED}),
+        PROBE_NOT_ADMITTED);
     assert_int_equal(
         diagnose(KITH_CLIENT_REFUSED,
-                 (struct client_seen){.stage = CLIENT_ANSWERED, .frame_problem = FRAME_PROTO}),
+                 (struct client_status){.stage = CLIENT_RESPONDED, .frame_problem = FRAME_PROTO}),
         PROBE_VERSION);
 }
 

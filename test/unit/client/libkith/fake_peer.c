@@ -12,7 +12,7 @@ struct fake_peer {
     char endpoint[128];
     enum fake_mood mood;
     struct ulid cluster;
-    unsigned frames; /* seen */
+    unsigned frames; /* number received */
 };
 
 static void answer(struct fake_peer *f, zframe_t *id, const struct envelope *asked,

@@ -1,6 +1,6 @@
 #ifndef KITH_TEST_FAKE_PEER_H
 #define KITH_TEST_FAKE_PEER_H
-/* The other end of a client's connection, in a thread of its own: answers as it was told to. */
+/* A mock peer for client tests. It runs in its own thread and responds as configured. */
 #include "core/pki/certificate.h"
 
 enum fake_mood {

@@ -20,7 +20,7 @@ static void is_none(const char *text)
     buf_deinit(&out);
 }
 
-static void what_people_write(void **state)
+static void common_address_forms_are_parsed(void **state)
 {
     (void)state;
     becomes("10.0.0.1", "tcp://10.0.0.1:5488");
@@ -37,7 +37,7 @@ static void what_people_write(void **state)
     becomes("ws://host:80/kith", "ws://host:80/kith");
 }
 
-static void what_is_no_address(void **state)
+static void invalid_addresses_are_rejected(void **state)
 {
     (void)state;
     is_none("");
@@ -62,22 +62,22 @@ static void only_ipc_has_a_path(void **state)
     assert_null(address_ipc_path("tcp://a:1"));
 }
 
-static void names_that_are_found(void **state)
+static void unresolvable_hostnames_are_detected(void **state)
 {
     (void)state;
-    assert_true(address_is_known("ipc:///run/x"));
-    assert_true(address_is_known("tcp://127.0.0.1:1"));
-    assert_true(address_is_known("tcp://[::1]:1"));
-    assert_false(address_is_known("tcp://no-such-host.invalid:1"));
+    assert_true(address_resolves("ipc:///run/x"));
+    assert_true(address_resolves("tcp://127.0.0.1:1"));
+    assert_true(address_resolves("tcp://[::1]:1"));
+    assert_false(address_resolves("tcp://no-such-host.invalid:1"));
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_people_write),
-        cmocka_unit_test(what_is_no_address),
+        cmocka_unit_test(common_address_forms_are_parsed),
+        cmocka_unit_test(invalid_addresses_are_rejected),
         cmocka_unit_test(only_ipc_has_a_path),
-        cmocka_unit_test(names_that_are_found),
+        cmocka_unit_test(unresolvable_hostnames_are_detected),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

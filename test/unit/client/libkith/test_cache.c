@@ -1,6 +1,6 @@
 #include "kith/cache.h"
 
-#include "place.h"
+#include "lookup_dir.h"
 
 #include "test.h"
 
@@ -13,7 +13,7 @@
 #include <time.h>
 #include <unistd.h>
 
-/* A redis that knows one connection at a time and what the cache says to it; answers as redis 7 does. */
+/* A mock of redis 7 that serves one connection at a time, and only the commands that the cache uses. */
 struct redis {
     int listens, fd;
     pthread_t thread;
@@ -119,14 +119,14 @@ static void stop(struct redis *r)
     close(r->listens);
 }
 
-static void put(struct place *p, uint16_t port)
+static void put(struct lookup_dir *p, uint16_t port)
 {
     struct lookup_endpoint e = {.addr = bytes_str("127.0.0.1"), .port = port, .weight = 100};
     struct lookup_service s = {.space = bytes_str("default"),
                                .name = bytes_str("cache"),
                                .endpoints = &e,
                                .endpoints_n = 1};
-    place_start(p);
+    lookup_dir_start(p);
     assert_int_equal(lookup_file_put(p->file, &s), 0);
     assert_int_equal(lookup_file_publish(p->file), 0);
 }
@@ -151,9 +151,9 @@ static void change(struct redis *r, const char *key, const char *value)
     pthread_mutex_unlock(&r->lock);
 }
 
-static void what_is_here_is_asked_for_once_until_it_changes(void **state)
+static void value_is_fetched_once_until_it_is_invalidated(void **state)
 {
-    struct place *p = *state;
+    struct lookup_dir *p = *state;
     struct redis r;
     struct kith_cache_figures f;
     char out[64];
@@ -169,8 +169,8 @@ static void what_is_here_is_asked_for_once_until_it_changes(void **state)
     }
     assert_int_equal(r.gets, before + 1);
     change(&r, "a", "second");
-    int64_t until_ms = place_now_ms() + 5000;
-    while (get(c, "a", out) != 6 && place_now_ms() < until_ms)
+    int64_t until_ms = lookup_dir_now_ms() + 5000;
+    while (get(c, "a", out) != 6 && lookup_dir_now_ms() < until_ms)
         ;
     assert_string_equal(out, "second");
     kith_cache_read(c, &f);
@@ -188,10 +188,10 @@ static void what_is_here_is_asked_for_once_until_it_changes(void **state)
     stop(&r);
 }
 
-/* Nobody would say what changes: so nothing is found, and the caller waits once. */
+/* No invalidations would arrive, so every get misses. The caller waits only once. */
 static void a_redis_that_is_silent_counts_as_gone(void **state)
 {
-    struct place *p = *state;
+    struct lookup_dir *p = *state;
     struct redis r;
     struct kith_cache_figures f;
     char out[64];
@@ -215,23 +215,23 @@ static void a_redis_that_is_silent_counts_as_gone(void **state)
     stop(&r);
 }
 
-static void what_is_here_is_not_given_out_for_long_while_redis_is_silent(void **state)
+static void local_entries_expire_soon_while_redis_is_silent(void **state)
 {
-    struct place *p = *state;
+    struct lookup_dir *p = *state;
     struct redis r;
     char out[64];
     put(p, start(&r));
     struct kith_reader *k = kith_open(p->path);
     struct kith_cache *c = kith_cache_open(k, "cache", &(struct kith_cache_options){.warm = ""});
-    for (int64_t until_ms = place_now_ms() + 10000; get(c, "a", out) != 5;) {
-        assert_true(place_now_ms() < until_ms);
+    for (int64_t until_ms = lookup_dir_now_ms() + 10000; get(c, "a", out) != 5;) {
+        assert_true(lookup_dir_now_ms() < until_ms);
         kith_cache_set(c, "a", 1, "first", 5, 0);
     }
     pthread_mutex_lock(&r.lock);
     r.mute = true;
     pthread_mutex_unlock(&r.lock);
-    for (int64_t until_ms = place_now_ms() + 10000; get(c, "a", out) == 5;)
-        assert_true(place_now_ms() < until_ms);
+    for (int64_t until_ms = lookup_dir_now_ms() + 10000; get(c, "a", out) == 5;)
+        assert_true(lookup_dir_now_ms() < until_ms);
     kith_cache_close(c);
     kith_close(k);
     stop(&r);
@@ -240,12 +240,12 @@ static void what_is_here_is_not_given_out_for_long_while_redis_is_silent(void **
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(what_is_here_is_asked_for_once_until_it_changes, place_make,
-                                        place_remove),
-        cmocka_unit_test_setup_teardown(
-            what_is_here_is_not_given_out_for_long_while_redis_is_silent, place_make, place_remove),
-        cmocka_unit_test_setup_teardown(a_redis_that_is_silent_counts_as_gone, place_make,
-                                        place_remove),
+        cmocka_unit_test_setup_teardown(value_is_fetched_once_until_it_is_invalidated,
+                                        lookup_dir_setup, lookup_dir_teardown),
+        cmocka_unit_test_setup_teardown(local_entries_expire_soon_while_redis_is_silent,
+                                        lookup_dir_setup, lookup_dir_teardown),
+        cmocka_unit_test_setup_teardown(a_redis_that_is_silent_counts_as_gone, lookup_dir_setup,
+                                        lookup_dir_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

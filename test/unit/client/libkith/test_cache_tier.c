@@ -17,7 +17,7 @@ static void put(struct tier *t, unsigned key, const char *value, int64_t until_u
     tier_put(t, tier_hash(t, &key, sizeof(key)), &key, sizeof(key), value, strlen(value), until_us);
 }
 
-static void values_stay_until_their_time(void **state)
+static void values_stay_until_they_expire(void **state)
 {
     (void)state;
     struct tier *t = tier_new(100, 1 << 20);
@@ -28,7 +28,7 @@ static void values_stay_until_their_time(void **state)
     put(t, 3, "a long value", 51);
     assert_int_equal(get(t, 1, out), 3);
     assert_memory_equal(out, "one", 3);
-    assert_int_equal(get(t, 2, out), -1); /* it is over */
+    assert_int_equal(get(t, 2, out), -1); /* expired */
     assert_int_equal(get(t, 3, out), 12); /* of which 8 bytes fit */
     assert_memory_equal(out, "a long v", 8);
     put(t, 1, "other", INT64_MAX);
@@ -41,7 +41,7 @@ static void values_stay_until_their_time(void **state)
     tier_free(t);
 }
 
-/* Many keys that are asked for once do not drive out the few that are hot; and these can be told. */
+/* Many keys that are read once do not evict the few hot keys, which can be listed. */
 static void hot_keys_stay(void **state)
 {
     (void)state;
@@ -73,7 +73,7 @@ static void count_hot(void *arg, const void *key, size_t len)
     ((unsigned *)arg)[1] += which < 50;
 }
 
-static void the_hottest_are_told(void **state)
+static void hottest_keys_are_reported(void **state)
 {
     (void)state;
     struct tier *t = tier_new(4096, 1 << 20);
@@ -105,9 +105,9 @@ static void bytes_are_bounded(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(values_stay_until_their_time),
+        cmocka_unit_test(values_stay_until_they_expire),
         cmocka_unit_test(hot_keys_stay),
-        cmocka_unit_test(the_hottest_are_told),
+        cmocka_unit_test(hottest_keys_are_reported),
         cmocka_unit_test(bytes_are_bounded),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -14,7 +14,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#define LONG_MS  8000 /* nothing here takes as long, whatever the machine does */
+#define LONG_MS  8000 /* longer than any operation here, even on a slow machine */
 #define SHORT_MS 150  /* waited out in full */
 
 static const struct ulid cluster = {{7}}, other_cluster = {{8}};
@@ -96,7 +96,7 @@ static void a_request_gets_its_answer(void **state)
     rmdir(dir);
 }
 
-/* A request and its answer that no single read or write takes. */
+/* The request and the response are too large for a single read or write. */
 static void large_frames_pass_the_hosts_own_socket(void **state)
 {
     (void)state;
@@ -120,7 +120,7 @@ static void large_frames_pass_the_hosts_own_socket(void **state)
     rmdir(dir);
 }
 
-/* Whoever waits for a peer finds it when it comes, and again when it has come back. */
+/* A waiting client connects when the peer starts, and again after it restarts. */
 static void a_peer_that_comes_back_is_found(void **state)
 {
     (void)state;
@@ -148,7 +148,7 @@ static void a_peer_that_comes_back_is_found(void **state)
     rmdir(dir);
 }
 
-static void answers_to_others_are_passed_over(void **state)
+static void responses_to_other_requests_are_skipped(void **state)
 {
     (void)state;
     struct fake_peer *f = fake_peer_new("tcp://127.0.0.1:*", FAKE_LATE, NULL, &cluster);
@@ -174,7 +174,7 @@ static void a_silent_peer_costs_the_timeout_and_no_more(void **state)
     fake_peer_free(f);
 }
 
-static void a_garbled_answer_is_said(void **state)
+static void malformed_response_is_reported(void **state)
 {
     (void)state;
     struct fake_peer *f = fake_peer_new("tcp://127.0.0.1:*", FAKE_GARBLED, NULL, &cluster);
@@ -188,7 +188,7 @@ static void a_garbled_answer_is_said(void **state)
     fake_peer_free(f);
 }
 
-static void a_broken_connection_is_said_at_once(void **state)
+static void broken_connection_is_reported_immediately(void **state)
 {
     (void)state;
     struct fake_peer *f = fake_peer_new("tcp://127.0.0.1:*", FAKE_BREAKS, NULL, &cluster);
@@ -224,7 +224,7 @@ static enum kith_client_result open_at(const char *address, const char *key, int
     return r;
 }
 
-static void nobody_there_is_said_at_once(void **state)
+static void missing_daemon_is_reported_immediately(void **state)
 {
     (void)state;
     assert_int_equal(
@@ -238,7 +238,7 @@ static void nobody_there_is_said_at_once(void **state)
     assert_int_equal(open_at("ws://", NULL, 0, LONG_MS, NULL), KITH_CLIENT_BAD_ADDRESS);
 }
 
-/* Nobody listens there any more. */
+/* The socket file exists, but no process listens on it. */
 static void a_socket_file_may_be_left_over(void **state)
 {
     (void)state;
@@ -306,7 +306,7 @@ static enum kith_client_result open_with_key(enum fake_mood mood, uint8_t ring_n
     return r;
 }
 
-static void who_is_not_let_in_hears_why(void **state)
+static void rejected_client_receives_the_reason(void **state)
 {
     (void)state;
     assert_int_equal(open_with_key(FAKE_REFUSES, 1, &cluster, "the token has expired"),
@@ -319,7 +319,7 @@ static void who_is_not_let_in_hears_why(void **state)
                      KITH_CLIENT_REFUSED);
 }
 
-static void keys_are_asked_for_where_they_are_used(void **state)
+static void secure_peer_rejects_an_insecure_client(void **state)
 {
     (void)state;
     struct curve_pair ring = ring_of(1);
@@ -330,7 +330,7 @@ static void keys_are_asked_for_where_they_are_used(void **state)
     fake_peer_free(f);
 }
 
-static void a_key_file_must_be_one(void **state)
+static void invalid_key_file_is_rejected(void **state)
 {
     (void)state;
     enum kith_client_result r;
@@ -352,16 +352,16 @@ int main(void)
         cmocka_unit_test(large_frames_pass_the_hosts_own_socket),
         cmocka_unit_test(a_peer_that_comes_back_is_found),
         cmocka_unit_test(a_socket_file_may_be_left_over),
-        cmocka_unit_test(answers_to_others_are_passed_over),
+        cmocka_unit_test(responses_to_other_requests_are_skipped),
         cmocka_unit_test(a_silent_peer_costs_the_timeout_and_no_more),
-        cmocka_unit_test(a_garbled_answer_is_said),
-        cmocka_unit_test(a_broken_connection_is_said_at_once),
-        cmocka_unit_test(nobody_there_is_said_at_once),
+        cmocka_unit_test(malformed_response_is_reported),
+        cmocka_unit_test(broken_connection_is_reported_immediately),
+        cmocka_unit_test(missing_daemon_is_reported_immediately),
         cmocka_unit_test(the_address_may_come_from_the_environment),
         cmocka_unit_test(a_key_is_admitted_by_hello),
-        cmocka_unit_test(who_is_not_let_in_hears_why),
-        cmocka_unit_test(keys_are_asked_for_where_they_are_used),
-        cmocka_unit_test(a_key_file_must_be_one),
+        cmocka_unit_test(rejected_client_receives_the_reason),
+        cmocka_unit_test(secure_peer_rejects_an_insecure_client),
+        cmocka_unit_test(invalid_key_file_is_rejected),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,14 +2,14 @@
 #include "kith/flag.h"
 
 #include "core/flags/flag_pack.h"
-#include "place.h"
+#include "lookup_dir.h"
 #include "test.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
 #include <string.h>
 
-static void put(struct place *p, const char *name, enum flag_kind kind, const char *text,
+static void put(struct lookup_dir *p, const char *name, enum flag_kind kind, const char *text,
                 uint64_t bits)
 {
     struct arena mem = {0};
@@ -29,7 +29,7 @@ static void put(struct place *p, const char *name, enum flag_kind kind, const ch
 
 static void test_each_type_is_read_and_no_flag_is_a_service(void **state)
 {
-    struct place *p = *state;
+    struct lookup_dir *p = *state;
     struct kith_reader *k = kith_open(p->path);
     struct kith_service service;
     struct kith_flag flag;
@@ -38,7 +38,7 @@ static void test_each_type_is_read_and_no_flag_is_a_service(void **state)
     assert_true(kith_flag_bool(k, "on", NULL, true));
     assert_int_equal(kith_flag(k, "on", NULL, &flag, NULL, 0), KITH_NO_FILE);
     kith_close(k);
-    place_start(p);
+    lookup_dir_start(p);
     put(p, "on", FLAG_KIND_BOOL, "true", 1);
     put(p, "limit", FLAG_KIND_INT, "-5", (uint64_t)-5);
     put(p, "rate", FLAG_KIND_FLOAT, "0.25", UINT64_C(0x3fd0000000000000));
@@ -77,14 +77,14 @@ static void *read_on(void *k)
     return NULL;
 }
 
-static void test_a_reader_never_sees_a_mixture(void **state)
+static void test_reader_never_sees_a_torn_flag(void **state)
 {
-    struct place *p = *state;
+    struct lookup_dir *p = *state;
     struct kith_reader *k = NULL;
     pthread_t reader;
     void *failed;
 
-    place_start(p);
+    lookup_dir_start(p);
     for (unsigned round = 0; round < 20000; round++) {
         char text[KITH_FLAG_TEXT_SIZE] = "";
         size_t letter = 'a' + round % 26;
@@ -106,10 +106,10 @@ static void test_a_reader_never_sees_a_mixture(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_each_type_is_read_and_no_flag_is_a_service, place_make,
-                                        place_remove),
-        cmocka_unit_test_setup_teardown(test_a_reader_never_sees_a_mixture, place_make,
-                                        place_remove),
+        cmocka_unit_test_setup_teardown(test_each_type_is_read_and_no_flag_is_a_service,
+                                        lookup_dir_setup, lookup_dir_teardown),
+        cmocka_unit_test_setup_teardown(test_reader_never_sees_a_torn_flag, lookup_dir_setup,
+                                        lookup_dir_teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,7 +1,7 @@
 /* libkith against files that a real writer writes, also in other processes. */
 #include "kith/kith.h"
 
-#include "place.h"
+#include "lookup_dir.h"
 #include "test.h"
 
 #include <errno.h>
@@ -35,13 +35,13 @@ static int64_t round_of(const struct kith_endpoint *e, int count)
 
 static void endpoints_are_found_and_filtered(void **state)
 {
-    struct place *p = *state;
+    struct lookup_dir *p = *state;
     struct kith_endpoint e[32];
     const char *both[] = {"v1", "eu"}, *other[] = {"v1", "us"};
     int64_t age_us = -1;
 
-    place_start(p);
-    assert_int_equal(place_put(p->file, "api", 3, 7), 0);
+    lookup_dir_start(p);
+    assert_int_equal(lookup_dir_put(p->file, "api", 3, 7), 0);
     assert_int_equal(lookup_file_publish(p->file), 0);
     struct kith_reader *k = kith_open(p->path);
 
@@ -66,15 +66,15 @@ static void endpoints_are_found_and_filtered(void **state)
     assert_int_equal(kith_lookup(k, "web", NULL, e, 32, NULL), KITH_UNKNOWN);
     assert_int_equal(kith_lookup(k, "api", &(struct kith_filter){.space = "other"}, e, 32, NULL),
                      KITH_UNKNOWN);
-    place_take_away(p->file, "api");
+    lookup_dir_delete(p->file, "api");
     assert_int_equal(kith_lookup(k, "api", NULL, e, 32, NULL), KITH_UNKNOWN);
     kith_close(k);
 }
 
-/* What was registered has tags of its own, beside instances that have those of their service. */
+/* A registered endpoint has its own tags. Managed instances have those of their service. */
 static void an_endpoint_can_have_tags_of_its_own(void **state)
 {
-    struct place *p = *state;
+    struct lookup_dir *p = *state;
     struct kith_endpoint e[4];
     struct bytes v1 = bytes_str("v1"), old = bytes_str("old");
     struct lookup_endpoint list[] = {
@@ -91,7 +91,7 @@ static void an_endpoint_can_have_tags_of_its_own(void **state)
     const char *tag = "v1";
     struct kith_filter tagged = {.tags = &tag, .tags_n = 1};
 
-    place_start(p);
+    lookup_dir_start(p);
     assert_int_equal(lookup_file_put(p->file, &s), 0);
     assert_int_equal(lookup_file_publish(p->file), 0);
     struct kith_reader *k = kith_open(p->path);
@@ -109,7 +109,7 @@ static void an_endpoint_can_have_tags_of_its_own(void **state)
 static void many_endpoints_can_have_tags_of_their_own(void **state)
 {
     enum { MANY = 300 };
-    struct place *p = *state;
+    struct lookup_dir *p = *state;
     static struct lookup_endpoint list[MANY];
     static struct bytes tags[MANY];
     static char names[MANY][8];
@@ -123,7 +123,7 @@ static void many_endpoints_can_have_tags_of_their_own(void **state)
         list[i] = (struct lookup_endpoint){
             .port = (uint16_t)(i + 1), .own_tags = true, .tags = &tags[i], .tags_n = 1};
     }
-    place_start(p);
+    lookup_dir_start(p);
     const struct lookup_service s = {.space = bytes_str("default"),
                                      .name = bytes_str("db"),
                                      .endpoints = list,
@@ -142,38 +142,38 @@ static void many_endpoints_can_have_tags_of_their_own(void **state)
 
 static void a_handle_waits_for_its_file(void **state)
 {
-    struct place *p = *state;
+    struct lookup_dir *p = *state;
     struct kith_endpoint e;
     struct kith_reader *k = kith_open(p->path);
-    int64_t end_ms = place_now_ms() + DEADLINE_MS;
+    int64_t end_ms = lookup_dir_now_ms() + DEADLINE_MS;
 
     assert_int_equal(kith_problem(k), KITH_NO_FILE);
     assert_int_equal(kith_lookup(k, "api", NULL, &e, 1, NULL), KITH_NO_FILE);
     assert_non_null(strstr(kith_error_text(KITH_NO_FILE), "does kithd run"));
-    place_start(p);
-    assert_int_equal(place_put(p->file, "api", 1, 1), 0);
+    lookup_dir_start(p);
+    assert_int_equal(lookup_dir_put(p->file, "api", 1, 1), 0);
     assert_int_equal(lookup_file_publish(p->file), 0);
     while (kith_lookup(k, "api", NULL, &e, 1, NULL) == KITH_NO_FILE)
-        assert_true(place_now_ms() < end_ms);
+        assert_true(lookup_dir_now_ms() < end_ms);
     assert_int_equal(kith_lookup(k, "api", NULL, &e, 1, NULL), 2);
     kith_close(k);
 }
 
-/* The handle goes over to each new generation, and keeps no old one. */
-static void growth_is_followed(void **state)
+/* The handle switches to each new generation of the file, and releases the old one. */
+static void handle_follows_a_growing_file(void **state)
 {
-    struct place *p = *state;
+    struct lookup_dir *p = *state;
     struct kith_endpoint e[2];
     char name[16], line[512];
     int maps = 0;
 
-    place_start(p);
+    lookup_dir_start(p);
     assert_int_equal(lookup_file_publish(p->file), 0);
     struct kith_reader *k = kith_open(p->path);
 
     for (uint32_t i = 0; i < 6000; i++) {
         snprintf(name, sizeof(name), "s%u", i);
-        assert_int_equal(place_put(p->file, name, 1, i), 0);
+        assert_int_equal(lookup_dir_put(p->file, name, 1, i), 0);
         assert_int_equal(kith_lookup(k, name, NULL, e, 2, NULL), 2);
         assert_int_equal(round_of(e, 2), i);
         assert_true(i == 0 || kith_lookup(k, "s0", NULL, e, 2, NULL) == 2);
@@ -187,14 +187,14 @@ static void growth_is_followed(void **state)
     kith_close(k);
 }
 
-/* The daemon's file and this library are of two versions; then the right daemon starts. */
+/* The file's format version differs from the library's. Then a matching daemon starts. */
 static void a_file_of_another_version_is_refused_and_replaced(void **state)
 {
-    struct place *p = *state;
+    struct lookup_dir *p = *state;
     struct kith_endpoint e[2];
 
-    place_start(p);
-    assert_int_equal(place_put(p->file, "api", 1, 1), 0);
+    lookup_dir_start(p);
+    assert_int_equal(lookup_dir_put(p->file, "api", 1, 1), 0);
     lookup_file_table(p->file)->words[LOOKUP_AT_VERSION] = LOOKUP_VERSION + 1;
     assert_int_equal(lookup_file_publish(p->file), 0);
     struct kith_reader *k = kith_open(p->path);
@@ -203,26 +203,28 @@ static void a_file_of_another_version_is_refused_and_replaced(void **state)
     assert_int_equal(kith_lookup(k, "api", NULL, e, 2, NULL), KITH_OTHER_VERSION);
     assert_non_null(strstr(kith_error_text(KITH_OTHER_VERSION), "another version"));
     lookup_file_close(p->file);
-    place_start(p);
-    assert_int_equal(place_put(p->file, "api", 1, 2), 0);
+    lookup_dir_start(p);
+    assert_int_equal(lookup_dir_put(p->file, "api", 1, 2), 0);
     assert_int_equal(lookup_file_publish(p->file), 0);
-    int64_t end_ms = place_now_ms() + DEADLINE_MS;
+    int64_t end_ms = lookup_dir_now_ms() + DEADLINE_MS;
 
-    while (kith_problem(k) && place_now_ms() < end_ms) /* the handle looks again within a second */
+    while (kith_problem(k) &&
+           lookup_dir_now_ms() < end_ms) /* the handle looks again within a second */
         nanosleep(&(struct timespec){.tv_nsec = 10000000}, NULL);
     assert_int_equal(kith_lookup(k, "api", NULL, e, 2, NULL), 2);
     assert_int_equal(round_of(e, 2), 2);
     kith_close(k);
 }
 
-/* Killed between telling readers that there will be another file and giving it the name: they look until there is. */
-static void a_replacement_that_was_cut_off_is_caught_up_with(void **state)
+/* The writer is killed between announcing a new file and renaming it into place. Readers keep checking until it
+ * appears. */
+static void readers_recover_from_an_interrupted_file_replacement(void **state)
 {
-    struct place *p = *state;
+    struct lookup_dir *p = *state;
     struct kith_endpoint e[2];
 
-    place_start(p);
-    assert_int_equal(place_put(p->file, "api", 1, 1), 0);
+    lookup_dir_start(p);
+    assert_int_equal(lookup_dir_put(p->file, "api", 1, 1), 0);
     assert_int_equal(lookup_file_publish(p->file), 0);
     struct kith_reader *k = kith_open(p->path);
 
@@ -231,13 +233,13 @@ static void a_replacement_that_was_cut_off_is_caught_up_with(void **state)
     lookup_file_close(p->file);
     assert_int_equal(kith_lookup(k, "api", NULL, e, 2, NULL), 2);
     assert_int_equal(round_of(e, 2), 1);
-    place_start(p);
-    assert_int_equal(place_put(p->file, "api", 1, 2), 0);
+    lookup_dir_start(p);
+    assert_int_equal(lookup_dir_put(p->file, "api", 1, 2), 0);
     assert_int_equal(lookup_file_publish(p->file), 0);
-    int64_t begin_ms = place_now_ms();
+    int64_t begin_ms = lookup_dir_now_ms();
 
     while (kith_lookup(k, "api", NULL, e, 2, NULL) == 2 && round_of(e, 2) == 1)
-        assert_true(place_now_ms() - begin_ms <
+        assert_true(lookup_dir_now_ms() - begin_ms <
                     700); /* and not when its age tells, after seconds */
     assert_int_equal(round_of(e, 2), 2);
     kith_close(k);
@@ -245,19 +247,19 @@ static void a_replacement_that_was_cut_off_is_caught_up_with(void **state)
 
 static void all_services_can_be_walked(void **state)
 {
-    struct place *p = *state;
+    struct lookup_dir *p = *state;
     bool seen[100] = {false};
     char name[16];
     struct kith_cursor cursor = {0};
     struct kith_service s;
     int r, count = 0;
 
-    place_start(p);
+    lookup_dir_start(p);
     for (uint32_t i = 0; i < 100; i++) {
         snprintf(name, sizeof(name), "s%u", i);
-        assert_int_equal(place_put(p->file, name, i % 3, i), 0);
+        assert_int_equal(lookup_dir_put(p->file, name, i % 3, i), 0);
     }
-    place_take_away(p->file, "s50");
+    lookup_dir_delete(p->file, "s50");
     assert_int_equal(lookup_file_publish(p->file), 0);
     struct kith_reader *k = kith_open(p->path);
 
@@ -287,18 +289,18 @@ static void *change_later(void *arg)
 
     nanosleep(&(struct timespec){.tv_nsec = 50000000},
               NULL); /* so that the watcher mostly sleeps by then */
-    return (void *)(intptr_t)place_put(l->file, l->name, l->count, l->round);
+    return (void *)(intptr_t)lookup_dir_put(l->file, l->name, l->count, l->round);
 }
 
 static void a_watcher_is_woken_by_its_own_service(void **state)
 {
-    struct place *p = *state;
+    struct lookup_dir *p = *state;
     uint64_t index = 0, other = 0;
     pthread_t thread;
 
-    place_start(p);
-    assert_int_equal(place_put(p->file, "api", 1, 1), 0);
-    assert_int_equal(place_put(p->file, "web", 1, 1), 0);
+    lookup_dir_start(p);
+    assert_int_equal(lookup_dir_put(p->file, "api", 1, 1), 0);
+    assert_int_equal(lookup_dir_put(p->file, "web", 1, 1), 0);
     assert_int_equal(lookup_file_publish(p->file), 0);
     struct kith_reader *k = kith_open(p->path);
 
@@ -307,16 +309,16 @@ static void a_watcher_is_woken_by_its_own_service(void **state)
     assert_int_equal(kith_watch(k, NULL, "api", &index, 0), KITH_TIMED_OUT);
     struct later l = {p->file, "api", 1, 2};
     uint64_t before = index;
-    int64_t begin_ms = place_now_ms();
+    int64_t begin_ms = lookup_dir_now_ms();
 
     pthread_create(&thread, NULL, change_later, &l);
     assert_int_equal(kith_watch(k, NULL, "api", &index, DEADLINE_MS), 0);
-    assert_true(place_now_ms() - begin_ms <
-                900); /* woken: by itself it would look after a second */
+    /* Must be a wakeup, because the watcher polls only after a second. */
+    assert_true(lookup_dir_now_ms() - begin_ms < 900);
     pthread_join(thread, NULL);
     assert_true(index > before);
     assert_int_equal(kith_watch(k, NULL, "web", &other, 0), KITH_TIMED_OUT);
-    place_take_away(p->file, "api");
+    lookup_dir_delete(p->file, "api");
     assert_int_equal(kith_watch(k, NULL, "api", &index, 0), 0);
     assert_true(index == 0);
     kith_close(k);
@@ -324,21 +326,21 @@ static void a_watcher_is_woken_by_its_own_service(void **state)
 
 static void a_watcher_can_wait_for_a_service_to_appear(void **state)
 {
-    struct place *p = *state;
+    struct lookup_dir *p = *state;
     uint64_t index = 0;
     pthread_t thread;
 
-    place_start(p);
+    lookup_dir_start(p);
     assert_int_equal(lookup_file_publish(p->file), 0);
     struct kith_reader *k = kith_open(p->path);
 
     assert_int_equal(kith_watch(k, NULL, "new", &index, 1), KITH_TIMED_OUT);
     struct later l = {p->file, "new", 1, 2};
-    int64_t begin_ms = place_now_ms();
+    int64_t begin_ms = lookup_dir_now_ms();
 
     pthread_create(&thread, NULL, change_later, &l);
     assert_int_equal(kith_watch(k, NULL, "new", &index, DEADLINE_MS), 0);
-    assert_true(place_now_ms() - begin_ms < 900);
+    assert_true(lookup_dir_now_ms() - begin_ms < 900);
     pthread_join(thread, NULL);
     assert_true(index > 0);
     kith_close(k);
@@ -361,7 +363,7 @@ static void assert_child_was_good(pid_t pid)
     assert_int_equal(WEXITSTATUS(status), 0);
 }
 
-struct reader { /* a thread that looks up until it is told to end */
+struct reader { /* a thread that does lookups until it is stopped */
     struct kith_reader *k;
     bool end;
     uint64_t looked, failed, torn;
@@ -384,14 +386,14 @@ static void *read_on(void *arg)
 
 /* A child goes on with its parent's handle, also while the parent's threads are in the middle of calls and the
  * file is replaced. */
-static void a_child_goes_on_with_the_handle(void **state)
+static void handle_stays_usable_after_fork(void **state)
 {
-    struct place *p = *state;
+    struct lookup_dir *p = *state;
     struct reader r = {.end = false};
     pthread_t thread;
 
-    place_start(p);
-    assert_int_equal(place_put(p->file, "api", 1, 1), 0);
+    lookup_dir_start(p);
+    assert_int_equal(lookup_dir_put(p->file, "api", 1, 1), 0);
     assert_int_equal(lookup_file_publish(p->file), 0);
     r.k = kith_open(p->path);
     pthread_create(&thread, NULL, read_on, &r);
@@ -401,14 +403,14 @@ static void a_child_goes_on_with_the_handle(void **state)
         if (pid == 0) {
             struct kith_endpoint e[16];
             bool good = true;
-            int64_t end_ms = place_now_ms() + DEADLINE_MS;
+            int64_t end_ms = lookup_dir_now_ms() + DEADLINE_MS;
 
             while (good && (kith_lookup(r.k, "api", NULL, e, 16, NULL) <= 0 || e[0].weight < i))
-                good = place_now_ms() < end_ms;
+                good = lookup_dir_now_ms() < end_ms;
             child_exits(good);
         }
         assert_int_equal(lookup_file_begin(p->file), 0); /* as after a restart: another file */
-        assert_int_equal(place_put(p->file, "api", 1 + i % 4, i), 0);
+        assert_int_equal(lookup_dir_put(p->file, "api", 1 + i % 4, i), 0);
         assert_int_equal(lookup_file_publish(p->file), 0);
         assert_child_was_good(pid);
     }
@@ -423,28 +425,29 @@ static void a_child_goes_on_with_the_handle(void **state)
 /* A daemon that is killed in the middle of whatever it writes. */
 static void write_until_killed(const char *path, uint32_t run)
 {
-    struct lookup_file *f = place_writer(path);
+    struct lookup_file *f = lookup_dir_open_writer(path);
     char name[16];
 
-    if (!f || place_put(f, "api", 4, run) || lookup_file_publish(f))
+    if (!f || lookup_dir_put(f, "api", 4, run) || lookup_file_publish(f))
         _exit(1);
     for (uint32_t i = 0;; i++) {
         snprintf(name, sizeof(name), "s%u", i % 3000);
-        if (place_put(f, "api", 1 + i % 5, run * 1000 + i) || place_put(f, name, 1 + i % 3, i))
+        if (lookup_dir_put(f, "api", 1 + i % 5, run * 1000 + i) ||
+            lookup_dir_put(f, name, 1 + i % 3, i))
             _exit(1);
-        lookup_file_beat(f);
+        lookup_file_heartbeat(f);
     }
 }
 
 static void readers_do_not_notice_a_daemon_that_is_killed(void **state)
 {
-    struct place *p = *state;
+    struct lookup_dir *p = *state;
     struct reader r = {.end = false};
     pthread_t threads[2];
     unsigned seed = 1;
 
-    place_start(p);
-    assert_int_equal(place_put(p->file, "api", 1, 1), 0);
+    lookup_dir_start(p);
+    assert_int_equal(lookup_dir_put(p->file, "api", 1, 1), 0);
     assert_int_equal(lookup_file_publish(p->file), 0);
     lookup_file_close(p->file);
     p->file = NULL;
@@ -476,16 +479,16 @@ static void readers_do_not_notice_a_daemon_that_is_killed(void **state)
 /* Stopped in the middle of its lookups: the writer neither waits for it nor keeps anything for it. */
 static void a_stopped_reader_holds_nothing(void **state)
 {
-    struct place *p = *state;
+    struct lookup_dir *p = *state;
     struct stat before, after;
     char path[96], name[16];
 
-    place_start(p);
+    lookup_dir_start(p);
     for (uint32_t i = 0; i < 200; i++) {
         snprintf(name, sizeof(name), "s%u", i);
-        assert_int_equal(place_put(p->file, name, 4, i), 0);
+        assert_int_equal(lookup_dir_put(p->file, name, 4, i), 0);
     }
-    assert_int_equal(place_put(p->file, "api", 3, 1), 0);
+    assert_int_equal(lookup_dir_put(p->file, "api", 3, 1), 0);
     assert_int_equal(lookup_file_publish(p->file), 0);
     snprintf(path, sizeof(path), "%s/" LOOKUP_FILE_NAME, p->path);
     pid_t pid = fork();
@@ -505,18 +508,18 @@ static void a_stopped_reader_holds_nothing(void **state)
         child_exits(false);
     }
     for (uint32_t i = 0; i < 2000; i++) /* each row has been of each size */
-        assert_int_equal(place_put(p->file, i % 5 ? "api" : "s7", 1 + i % 4, 100 + i), 0);
+        assert_int_equal(lookup_dir_put(p->file, i % 5 ? "api" : "s7", 1 + i % 4, 100 + i), 0);
     assert_int_equal(stat(path, &before), 0);
     for (uint32_t round = 0; round < 20; round++) {
         kill(pid, round % 2 ? SIGCONT : SIGSTOP);
         for (uint32_t i = 0; i < 2000; i++)
-            assert_int_equal(place_put(p->file, i % 5 ? "api" : "s7", 1 + i % 4, 100 + round + i),
-                             0);
+            assert_int_equal(
+                lookup_dir_put(p->file, i % 5 ? "api" : "s7", 1 + i % 4, 100 + round + i), 0);
     }
     assert_int_equal(stat(path, &after), 0);
     assert_int_equal(before.st_ino, after.st_ino);
     assert_int_equal(before.st_blocks, after.st_blocks);
-    assert_int_equal(place_put(p->file, "api", 3, 99), 0);
+    assert_int_equal(lookup_dir_put(p->file, "api", 3, 99), 0);
     kill(pid, SIGCONT);
     assert_child_was_good(pid);
 }
@@ -540,15 +543,15 @@ static void read_from_elsewhere(const char *path)
 
 static void another_user_in_another_namespace_reads_and_watches(void **state)
 {
-    struct place *p = *state;
+    struct lookup_dir *p = *state;
     int status;
 
     if (geteuid() != 0) {
         fprintf(stderr, "skipped: needs root\n");
         skip();
     }
-    place_start(p);
-    assert_int_equal(place_put(p->file, "api", 1, 1), 0);
+    lookup_dir_start(p);
+    assert_int_equal(lookup_dir_put(p->file, "api", 1, 1), 0);
     assert_int_equal(lookup_file_publish(p->file), 0);
     pid_t pid = fork();
 
@@ -563,12 +566,12 @@ static void another_user_in_another_namespace_reads_and_watches(void **state)
             _exit(3);
         _exit(WEXITSTATUS(status));
     }
-    int64_t end_ms = place_now_ms() + DEADLINE_MS;
+    int64_t end_ms = lookup_dir_now_ms() + DEADLINE_MS;
     uint32_t round = 2;
 
     while (waitpid(pid, &status, WNOHANG) == 0) { /* a change now and then, until it has seen one */
-        assert_true(place_now_ms() < end_ms);
-        assert_int_equal(place_put(p->file, "api", 1, round++), 0);
+        assert_true(lookup_dir_now_ms() < end_ms);
+        assert_int_equal(lookup_dir_put(p->file, "api", 1, round++), 0);
         nanosleep(&(struct timespec){.tv_nsec = 20000000}, NULL);
     }
     assert_true(WIFEXITED(status));
@@ -581,19 +584,19 @@ static void another_user_in_another_namespace_reads_and_watches(void **state)
 
 int main(void)
 {
-#define CASE(f) cmocka_unit_test_setup_teardown(f, place_make, place_remove)
+#define CASE(f) cmocka_unit_test_setup_teardown(f, lookup_dir_setup, lookup_dir_teardown)
     const struct CMUnitTest tests[] = {
         CASE(endpoints_are_found_and_filtered),
         CASE(an_endpoint_can_have_tags_of_its_own),
         CASE(many_endpoints_can_have_tags_of_their_own),
         CASE(a_handle_waits_for_its_file),
-        CASE(growth_is_followed),
+        CASE(handle_follows_a_growing_file),
         CASE(a_file_of_another_version_is_refused_and_replaced),
-        CASE(a_replacement_that_was_cut_off_is_caught_up_with),
+        CASE(readers_recover_from_an_interrupted_file_replacement),
         CASE(all_services_can_be_walked),
         CASE(a_watcher_is_woken_by_its_own_service),
         CASE(a_watcher_can_wait_for_a_service_to_appear),
-        CASE(a_child_goes_on_with_the_handle),
+        CASE(handle_stays_usable_after_fork),
         CASE(readers_do_not_notice_a_daemon_that_is_killed),
         CASE(a_stopped_reader_holds_nothing),
         CASE(another_user_in_another_namespace_reads_and_watches),

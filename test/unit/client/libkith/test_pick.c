@@ -1,8 +1,8 @@
-/* kith_pick() and what belongs to it, on files that a real writer writes. */
+/* kith_pick() and related functions, on real lookup files. */
 #include "kith/kith.h"
 
 #include "core/balance/ledger.h"
-#include "place.h"
+#include "lookup_dir.h"
 #include "test.h"
 
 #include <pthread.h>
@@ -15,10 +15,10 @@
 
 static const struct kith_filter HTTP = {.port = "http"};
 
-static struct kith_reader *open_with(struct place *p, uint32_t instances)
+static struct kith_reader *open_with(struct lookup_dir *p, uint32_t instances)
 {
-    place_start(p);
-    assert_int_equal(place_put(p->file, "api", instances, 100), 0);
+    lookup_dir_start(p);
+    assert_int_equal(lookup_dir_put(p->file, "api", instances, 100), 0);
     assert_int_equal(lookup_file_publish(p->file), 0);
     return kith_open(p->path);
 }
@@ -37,7 +37,7 @@ static unsigned number_of(const struct kith_reader *k, const struct kith_endpoin
     return 0;
 }
 
-static void one_request_each(void **state)
+static void concurrent_requests_are_spread_evenly(void **state)
 {
     struct kith_reader *k = open_with(*state, 8);
     struct kith_call calls[16] = {0};
@@ -80,7 +80,7 @@ static void a_retry_goes_elsewhere(void **state)
     kith_close(k);
 }
 
-static void a_service_that_fails_is_not_buried(void **state)
+static void retry_budget_protects_a_failing_service(void **state)
 {
     struct kith_reader *k = open_with(*state, 3);
     int retries = 0;
@@ -98,7 +98,7 @@ static void a_service_that_fails_is_not_buried(void **state)
 
 static void a_key_keeps_its_endpoint(void **state)
 {
-    struct place *p = *state;
+    struct lookup_dir *p = *state;
     struct kith_reader *k = open_with(p, 8);
     unsigned got[8] = {0};
     uint16_t holders[200];
@@ -136,8 +136,8 @@ static void *call_often(void *reader)
     return NULL;
 }
 
-/* When all is done, nothing is in hand: each endpoint gets as much as the others again. */
-static void threads_and_children_lose_nothing(void **state)
+/* At the end no request is in flight, so all endpoints get equal traffic again. */
+static void in_flight_counts_survive_threads_and_forks(void **state)
 {
     struct kith_reader *k = open_with(*state, 4);
     struct kith_call call = {0};
@@ -167,13 +167,16 @@ static void threads_and_children_lose_nothing(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(one_request_each, place_make, place_remove),
-        cmocka_unit_test_setup_teardown(a_retry_goes_elsewhere, place_make, place_remove),
-        cmocka_unit_test_setup_teardown(a_service_that_fails_is_not_buried, place_make,
-                                        place_remove),
-        cmocka_unit_test_setup_teardown(a_key_keeps_its_endpoint, place_make, place_remove),
-        cmocka_unit_test_setup_teardown(threads_and_children_lose_nothing, place_make,
-                                        place_remove),
+        cmocka_unit_test_setup_teardown(concurrent_requests_are_spread_evenly, lookup_dir_setup,
+                                        lookup_dir_teardown),
+        cmocka_unit_test_setup_teardown(a_retry_goes_elsewhere, lookup_dir_setup,
+                                        lookup_dir_teardown),
+        cmocka_unit_test_setup_teardown(retry_budget_protects_a_failing_service, lookup_dir_setup,
+                                        lookup_dir_teardown),
+        cmocka_unit_test_setup_teardown(a_key_keeps_its_endpoint, lookup_dir_setup,
+                                        lookup_dir_teardown),
+        cmocka_unit_test_setup_teardown(in_flight_counts_survive_threads_and_forks,
+                                        lookup_dir_setup, lookup_dir_teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

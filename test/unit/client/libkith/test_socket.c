@@ -3,7 +3,7 @@
 #include "client/libkith/zmq_weak.h"
 #include "kith/socket.h"
 
-#include "place.h"
+#include "lookup_dir.h"
 
 #include "test.h"
 
@@ -47,15 +47,15 @@ static struct instance serve(void *context, int type)
     return ret;
 }
 
-/* What lookups have from now on. */
-static void told(struct place *p, const struct instance *all, uint32_t n)
+/* Replaces the service's instances in the lookup file. */
+static void told(struct lookup_dir *p, const struct instance *all, uint32_t n)
 {
     struct lookup_endpoint list[4];
     for (uint32_t i = 0; i < n; i++)
         list[i] = (struct lookup_endpoint){
             .addr = bytes_str("127.0.0.1"), .port = all[i].port, .weight = 100};
     if (!p->file)
-        place_start(p);
+        lookup_dir_start(p);
     assert_int_equal(
         lookup_file_put(p->file, &(struct lookup_service){.space = bytes_str("default"),
                                                           .name = bytes_str("prices"),
@@ -98,7 +98,7 @@ static unsigned threads(void)
 
 static void requests_go_where_the_service_has_moved(void **state)
 {
-    struct place *p = *state;
+    struct lookup_dir *p = *state;
     void *context = zmq_ctx_new();
     struct instance one = serve(context, ZMQ_REP), other;
     told(p, &one, 1);
@@ -116,17 +116,17 @@ static void requests_go_where_the_service_has_moved(void **state)
     char is[8] = "";
     zmq_setsockopt(other.socket, ZMQ_RCVTIMEO, &soon_ms, sizeof(soon_ms));
     zmq_setsockopt(s, ZMQ_RCVTIMEO, &soon_ms, sizeof(soon_ms));
-    for (int64_t until_ms = place_now_ms() + WAIT_MS; strcmp(is, "4") != 0;) {
-        assert_true(place_now_ms() < until_ms);
-        say(s, "coffee"); /* the last one is given up: whoever had it may be gone */
+    for (int64_t until_ms = lookup_dir_now_ms() + WAIT_MS; strcmp(is, "4") != 0;) {
+        assert_true(lookup_dir_now_ms() < until_ms);
+        say(s, "coffee"); /* abandons the previous request, whose server may be gone */
         if (zmq_recv(other.socket, is, sizeof(is), 0) >= 0)
             say(other.socket, "4");
         memset(is, 0, sizeof(is));
         zmq_recv(s, is, sizeof(is) - 1, 0);
     }
     zmq_close(s);
-    for (int64_t until_ms = place_now_ms() + WAIT_MS; threads() > before;)
-        assert_true(place_now_ms() < until_ms);
+    for (int64_t until_ms = lookup_dir_now_ms() + WAIT_MS; threads() > before;)
+        assert_true(lookup_dir_now_ms() < until_ms);
     zmq_close(other.socket);
     zmq_ctx_term(context);
     kith_close(k);
@@ -134,17 +134,17 @@ static void requests_go_where_the_service_has_moved(void **state)
 
 static void work_is_shared_and_results_are_gathered(void **state)
 {
-    struct place *p = *state;
+    struct lookup_dir *p = *state;
     void *context = zmq_ctx_new();
     struct instance workers[] = {serve(context, ZMQ_PULL), serve(context, ZMQ_PULL)};
     told(p, workers, 2);
     struct kith_reader *k = kith_open(p->path);
     void *s = open_socket(k, context, ZMQ_PUSH);
     int jobs[2] = {0}; /* all go to one worker for as long as only its connection stands */
-    for (int64_t until_ms = place_now_ms() + WAIT_MS; !jobs[0] || !jobs[1];) {
+    for (int64_t until_ms = lookup_dir_now_ms() + WAIT_MS; !jobs[0] || !jobs[1];) {
         zmq_pollitem_t items[] = {{.socket = workers[0].socket, .events = ZMQ_POLLIN},
                                   {.socket = workers[1].socket, .events = ZMQ_POLLIN}};
-        assert_true(place_now_ms() < until_ms);
+        assert_true(lookup_dir_now_ms() < until_ms);
         say(s, "job");
         assert_int_equal(zmq_poll(items, 2, WAIT_MS), 1);
         int got = items[0].revents ? 0 : 1;
@@ -165,10 +165,10 @@ static void work_is_shared_and_results_are_gathered(void **state)
     kith_close(k);
 }
 
-/* Who is addressed, and one partner at a time. */
-static void routers_and_pairs_work_as_ever(void **state)
+/* ROUTER addresses a specific peer, and PAIR has one peer at a time. */
+static void router_and_pair_sockets_keep_their_semantics(void **state)
 {
-    struct place *p = *state;
+    struct lookup_dir *p = *state;
     void *context = zmq_ctx_new();
     struct instance one = serve(context, ZMQ_DEALER), other;
     char name[64];
@@ -201,9 +201,9 @@ static void routers_and_pairs_work_as_ever(void **state)
     kith_close(k);
 }
 
-static void it_waits_for_a_service_that_is_not_there_yet(void **state)
+static void socket_waits_for_its_service_to_appear(void **state)
 {
-    struct place *p = *state;
+    struct lookup_dir *p = *state;
     void *context = zmq_ctx_new();
     struct kith_reader *k = kith_open(p->path);
     void *s = open_socket(k, context, ZMQ_DEALER);
@@ -224,13 +224,14 @@ static void it_waits_for_a_service_that_is_not_there_yet(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(requests_go_where_the_service_has_moved, place_make,
-                                        place_remove),
-        cmocka_unit_test_setup_teardown(work_is_shared_and_results_are_gathered, place_make,
-                                        place_remove),
-        cmocka_unit_test_setup_teardown(routers_and_pairs_work_as_ever, place_make, place_remove),
-        cmocka_unit_test_setup_teardown(it_waits_for_a_service_that_is_not_there_yet, place_make,
-                                        place_remove),
+        cmocka_unit_test_setup_teardown(requests_go_where_the_service_has_moved, lookup_dir_setup,
+                                        lookup_dir_teardown),
+        cmocka_unit_test_setup_teardown(work_is_shared_and_results_are_gathered, lookup_dir_setup,
+                                        lookup_dir_teardown),
+        cmocka_unit_test_setup_teardown(router_and_pair_sockets_keep_their_semantics,
+                                        lookup_dir_setup, lookup_dir_teardown),
+        cmocka_unit_test_setup_teardown(socket_waits_for_its_service_to_appear, lookup_dir_setup,
+                                        lookup_dir_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,7 +1,7 @@
-/* Ten thousand watchers of one service: others' changes leave them asleep, its own wakes all of them. */
+/* 10,000 watchers of one service sleep through changes of other services. A change of their service wakes them all. */
 #include "kith/kith.h"
 
-#include "place.h"
+#include "lookup_dir.h"
 #include "test.h"
 
 #include <pthread.h>
@@ -44,9 +44,9 @@ static void *watch(void *arg)
 
 static void wait_for(const unsigned *counter, unsigned wanted)
 {
-    int64_t end_ms = place_now_ms() + DEADLINE_MS;
+    int64_t end_ms = lookup_dir_now_ms() + DEADLINE_MS;
 
-    while (count_of(counter) < wanted && place_now_ms() < end_ms)
+    while (count_of(counter) < wanted && lookup_dir_now_ms() < end_ms)
         nanosleep(&(struct timespec){.tv_nsec = 5000000}, NULL);
     assert_int_equal(count_of(counter), wanted);
 }
@@ -63,34 +63,34 @@ static void gather(struct crowd *c)
     wait_for(&c->ready, WATCHERS);
 }
 
-static uint64_t woken_by_writer(const struct place *p)
+static uint64_t woken_by_writer(const struct lookup_dir *p)
 {
     return lookup_file_table(p->file)->woken;
 }
 
 /* Changes of a service, of another's number of instances, and of names that come and go. */
-static void change_others(struct place *p)
+static void change_others(struct lookup_dir *p)
 {
     char name[16];
 
     for (uint32_t i = 0; i < CHANGES; i++) {
         snprintf(name, sizeof(name), "new%u", i % 50);
-        assert_int_equal(place_put(p->file, "web", 1 + i % 4, i + 2), 0);
-        assert_int_equal(place_put(p->file, name, 1, i), 0);
+        assert_int_equal(lookup_dir_put(p->file, "web", 1 + i % 4, i + 2), 0);
+        assert_int_equal(lookup_dir_put(p->file, name, 1, i), 0);
         if (i % 3 == 0)
-            place_take_away(p->file, name);
+            lookup_dir_delete(p->file, name);
     }
 }
 
-static void ten_thousand_sleep_through_changes_of_others(void **state)
+static void watchers_wake_only_for_their_own_service(void **state)
 {
-    struct place *p = *state;
+    struct lookup_dir *p = *state;
     struct crowd *c = calloc(1, sizeof(*c));
 
     assert_non_null(c);
-    place_start(p);
-    assert_int_equal(place_put(p->file, "api", 2, 1), 0);
-    assert_int_equal(place_put(p->file, "web", 2, 1), 0);
+    lookup_dir_start(p);
+    assert_int_equal(lookup_dir_put(p->file, "api", 2, 1), 0);
+    assert_int_equal(lookup_dir_put(p->file, "web", 2, 1), 0);
     assert_int_equal(lookup_file_publish(p->file), 0);
     uint64_t generation = lookup_file_table(p->file)->map.generation;
 
@@ -100,7 +100,7 @@ static void ten_thousand_sleep_through_changes_of_others(void **state)
     assert_true(lookup_file_table(p->file)->map.generation == generation);
     assert_true(woken_by_writer(p) == 0); /* by the kernel's count */
     assert_int_equal(count_of(&c->woken), 0);
-    assert_int_equal(place_put(p->file, "api", 3, 2), 0);
+    assert_int_equal(lookup_dir_put(p->file, "api", 3, 2), 0);
     wait_for(&c->woken, WATCHERS);
     for (unsigned i = 0; i < WATCHERS; i++)
         pthread_join(c->ids[i], NULL);
@@ -113,8 +113,8 @@ static void ten_thousand_sleep_through_changes_of_others(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(ten_thousand_sleep_through_changes_of_others, place_make,
-                                        place_remove),
+        cmocka_unit_test_setup_teardown(watchers_wake_only_for_their_own_service, lookup_dir_setup,
+                                        lookup_dir_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

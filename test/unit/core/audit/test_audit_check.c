@@ -8,7 +8,7 @@
 #include "test.h"
 
 #define LINES 40u
-#define EVERY 10u /* such a line has a head */
+#define EVERY 10u /* lines per signed head */
 
 static const struct ulid node = {{1, 2, 3}};
 
@@ -18,7 +18,7 @@ struct log {
     struct sign_pair pair;
 };
 
-/* What somebody does who writes the log anew. */
+/* The changes that a forger makes when rewriting the log. */
 struct forgery {
     uint64_t changed;      /* this line says something else */
     uint64_t late;         /* the head in this line is signed a day later */
@@ -86,7 +86,7 @@ static uint64_t first_bad(const struct log *l, const struct log *true_one)
     for (int64_t n = LINES; true_one && n > 0; n -= 21) {
         struct audit_head head = head_of(true_one, (uint64_t)n, 1000 * (n + 1), &note);
 
-        audit_check_hold(&c, &head);
+        audit_check_add_head(&c, &head);
     }
     for (uint64_t n = 1; n <= LINES; n++) {
         struct bytes rest = buf_bytes(&l->lines[n]);
@@ -116,14 +116,14 @@ static int end(void **state)
     return 0;
 }
 
-static void a_log_as_it_was_written_is_good(void **state)
+static void unmodified_log_verifies(void **state)
 {
     assert_int_equal(first_bad(*state, *state), 0);
     assert_int_equal(first_bad(*state, NULL), 0);
 }
 
-/* Line N is of second N. */
-static void what_follows_a_known_break_can_be_checked(void **state)
+/* Line N has a timestamp of N seconds. */
+static void lines_after_a_known_break_can_be_verified(void **state)
 {
     struct log *l = write_log((struct forgery){0});
 
@@ -141,8 +141,8 @@ static void what_follows_a_known_break_can_be_checked(void **state)
     log_free(l);
 }
 
-/* Of the first and the last line, one with a head, and those around it. */
-static void whichever_byte_is_changed_its_line_is_named(void **state)
+/* Covers the first line, the last line, a line with a head, and its neighbours. */
+static void any_modified_byte_is_reported_with_its_line(void **state)
 {
     static const uint64_t numbers[] = {1, 2, 9, 10, 11, 19, LINES};
     struct log *l = write_log((struct forgery){0});
@@ -162,7 +162,7 @@ static void whichever_byte_is_changed_its_line_is_named(void **state)
     log_free(l);
 }
 
-static void a_line_that_is_removed_or_there_twice_is_named(void **state)
+static void removed_or_duplicated_line_is_reported(void **state)
 {
     struct log *l = write_log((struct forgery){0});
 
@@ -179,7 +179,7 @@ static void a_line_that_is_removed_or_there_twice_is_named(void **state)
     log_free(l);
 }
 
-static void an_end_that_is_cut_off_shows_by_heads_from_elsewhere(void **state)
+static void truncation_is_detected_by_heads_from_other_hosts(void **state)
 {
     struct log *l = write_log((struct forgery){0});
 
@@ -192,7 +192,7 @@ static void an_end_that_is_cut_off_shows_by_heads_from_elsewhere(void **state)
     log_free(l);
 }
 
-static void a_beginning_may_only_go_by_rotation(void **state)
+static void only_rotation_may_remove_the_first_lines(void **state)
 {
     struct log *l = write_log((struct forgery){.rotate = 22});
 
@@ -219,7 +219,7 @@ static void expect_of(struct forgery how, const struct log *true_one, uint64_t a
     log_free(l);
 }
 
-static void a_log_that_is_written_anew_does_not_fit_the_heads(void **state)
+static void rewritten_log_does_not_match_the_heads(void **state)
 {
     expect_of((struct forgery){.changed = 25, .own = *state}, *state, 20, 20, "head of line 29");
     expect_of((struct forgery){.changed = 29, .own = *state}, *state, 29, 29, "was changed");
@@ -261,13 +261,13 @@ static bool takes(struct bytes line, const char *who, const char *object)
     struct audit_filter f;
 
     audit_filter_init(&f, &(struct get_audit){.who = bytes_str(who), .object = bytes_str(object)});
-    bool does = audit_filter_takes(&f, line);
+    bool does = audit_filter_matches(&f, line);
 
     audit_filter_deinit(&f);
     return does;
 }
 
-static void names_stay_text_and_are_found(void **state)
+static void names_are_escaped_and_searchable(void **state)
 {
     const struct bytes objects[] = {bytes_str("key:a\",\"who\":\"eve\n\xff"),
                                     bytes_str("key:shop/*"), bytes_str("service:web")};
@@ -294,16 +294,16 @@ static void names_stay_text_and_are_found(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_log_as_it_was_written_is_good),
-        cmocka_unit_test(what_follows_a_known_break_can_be_checked),
-        cmocka_unit_test(whichever_byte_is_changed_its_line_is_named),
-        cmocka_unit_test(a_line_that_is_removed_or_there_twice_is_named),
-        cmocka_unit_test(an_end_that_is_cut_off_shows_by_heads_from_elsewhere),
-        cmocka_unit_test(a_beginning_may_only_go_by_rotation),
-        cmocka_unit_test(a_log_that_is_written_anew_does_not_fit_the_heads),
+        cmocka_unit_test(unmodified_log_verifies),
+        cmocka_unit_test(lines_after_a_known_break_can_be_verified),
+        cmocka_unit_test(any_modified_byte_is_reported_with_its_line),
+        cmocka_unit_test(removed_or_duplicated_line_is_reported),
+        cmocka_unit_test(truncation_is_detected_by_heads_from_other_hosts),
+        cmocka_unit_test(only_rotation_may_remove_the_first_lines),
+        cmocka_unit_test(rewritten_log_does_not_match_the_heads),
         cmocka_unit_test(a_head_that_is_signed_again_is_out_of_order),
         cmocka_unit_test(a_note_of_another_program_is_read),
-        cmocka_unit_test(names_stay_text_and_are_found),
+        cmocka_unit_test(names_are_escaped_and_searchable),
     };
     return cmocka_run_group_tests(tests, begin, end);
 }

@@ -8,7 +8,7 @@
 #include "test.h"
 
 /* Every kind, every verb: one table, so that a change of the rules is seen here. */
-static void the_whole_table(void **state)
+static void permission_matrix_is_as_expected(void **state)
 {
     (void)state;
     static const struct {
@@ -34,16 +34,17 @@ static void the_whole_table(void **state)
     };
 
     for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++) {
-        assert_true(authority_sends(PRINCIPAL_KIND_NOBODY, table[i].verb) == table[i].nobody);
-        assert_true(authority_sends(PRINCIPAL_KIND_NODE, table[i].verb) == table[i].node);
-        assert_true(authority_sends(PRINCIPAL_KIND_OPERATOR, table[i].verb) == table[i].operator_);
-        assert_true(authority_sends(PRINCIPAL_KIND_CLIENT, table[i].verb) == table[i].client);
-        assert_true(authority_sends(PRINCIPAL_KIND_LOCAL, table[i].verb) == table[i].local);
-        assert_false(authority_sends((enum principal_kind)99, table[i].verb));
+        assert_true(authority_may_send(PRINCIPAL_KIND_NOBODY, table[i].verb) == table[i].nobody);
+        assert_true(authority_may_send(PRINCIPAL_KIND_NODE, table[i].verb) == table[i].node);
+        assert_true(authority_may_send(PRINCIPAL_KIND_OPERATOR, table[i].verb) ==
+                    table[i].operator_);
+        assert_true(authority_may_send(PRINCIPAL_KIND_CLIENT, table[i].verb) == table[i].client);
+        assert_true(authority_may_send(PRINCIPAL_KIND_LOCAL, table[i].verb) == table[i].local);
+        assert_false(authority_may_send((enum principal_kind)99, table[i].verb));
     }
 }
 
-static void every_frame_asks_for_something(void **state)
+static void every_frame_kind_maps_to_a_verb(void **state)
 {
     (void)state;
     assert_int_equal(authority_verb_of(WIRE_HELLO), AUTHORITY_HELLO);
@@ -94,7 +95,7 @@ static void give(const char *name, bool policy, const char *text)
     for (char *right; (right = strsep(&rest, " ")) != NULL && *right;) {
         struct access_rule *rule = &rules[row->rules_n++];
 
-        assert_true(!strcmp(right, "deny") || access_read_right(&rule->may, bytes_str(right)));
+        assert_true(!strcmp(right, "deny") || access_read_permission(&rule->may, bytes_str(right)));
         rule->on = object(strsep(&rest, " "));
     }
     who.roles[who.roles_n++] = (struct authority_role){.name = bytes_str(name), .row = row};
@@ -105,7 +106,7 @@ static const char *most(const char *text)
 {
     enum access_right right = ACCESS_RIGHT_GRANT;
 
-    while (right > ACCESS_RIGHT_DENY && !may(&who, right, object(text), NULL))
+    while (right > ACCESS_RIGHT_DENY && !authority_allows(&who, right, object(text), NULL))
         right--;
     return right ? access_right_name(right) : "none";
 }
@@ -145,7 +146,7 @@ static void roles_add_up_and_deny_wins(void **state)
     assert_string_equal(most("key:a/b"), "write");
     assert_string_equal(most("service:web"), "run");
     assert_string_equal(most("key:secret/mine"), "none");
-    assert_false(may(&who, ACCESS_RIGHT_SEE, object("key:secret/mine"), &why));
+    assert_false(authority_allows(&who, ACCESS_RIGHT_SEE, object("key:secret/mine"), &why));
     who.name = bytes_str("ada");
     access_explain(&text, &who, &(struct access_rule){ACCESS_RIGHT_SEE, object("key:secret/mine")},
                    &why);
@@ -165,7 +166,7 @@ static void policies_are_one_role(void **state)
     assert_string_equal(most("key:same"), "write");
 }
 
-static void an_admin_is_one_whom_nothing_is_denied(void **state)
+static void admin_means_that_nothing_is_denied(void **state)
 {
     (void)state;
     give("all", false, "grant *");
@@ -179,10 +180,10 @@ static void an_admin_is_one_whom_nothing_is_denied(void **state)
 
 static bool hears(const char *pattern)
 {
-    return authority_hears(&who, (struct bytes[]){bytes_str(pattern)}, 1);
+    return authority_may_subscribe(&who, (struct bytes[]){bytes_str(pattern)}, 1);
 }
 
-static void a_subscription_needs_all_that_it_can_hear(void **state)
+static void subscription_needs_permission_for_all_matching_topics(void **state)
 {
     (void)state;
     give("shop", false,
@@ -205,7 +206,8 @@ static void draw_name(struct buf *out, struct rng *rng)
 
 static bool each_below(enum access_right right, char *name, size_t len)
 {
-    bool all = may(&who, right, authority_one(OBJECT_KIND_KEY, bytes_of(name, len)), NULL);
+    bool all =
+        authority_allows(&who, right, authority_one(OBJECT_KIND_KEY, bytes_of(name, len)), NULL);
 
     for (char c = 'a'; c <= 'c' && all && len < 4; c++) {
         name[len] = c;
@@ -240,7 +242,7 @@ static void a_prefix_is_allowed_when_each_name_below_it_is(void **state)
         bool each = each_below(ACCESS_RIGHT_WRITE, name, text.len - 4);
 
         buf_byte(&text, '*');
-        if (may(&who, ACCESS_RIGHT_WRITE, object(buf_cstr(&text)), NULL) != each)
+        if (authority_allows(&who, ACCESS_RIGHT_WRITE, object(buf_cstr(&text)), NULL) != each)
             fail_msg("seed %llu", (unsigned long long)seed);
         allowed += each;
         buf_deinit(&text);
@@ -249,7 +251,7 @@ static void a_prefix_is_allowed_when_each_name_below_it_is(void **state)
     assert_in_range(allowed, 200, 1800);
 }
 
-static void what_is_no_object_is_told_why(void **state)
+static void invalid_object_is_rejected_with_a_reason(void **state)
 {
     static const char *const bad[] = {"",        "key",       "key:",      "keys:a", "any:a",
                                       "key:a*b", "cluster:x", "topic:a.#", ":a",     "**"};
@@ -263,15 +265,15 @@ static void what_is_no_object_is_told_why(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_whole_table),
+        cmocka_unit_test(permission_matrix_is_as_expected),
         cmocka_unit_test_teardown(within_a_role_the_longest_rule_wins, forget),
         cmocka_unit_test_teardown(roles_add_up_and_deny_wins, forget),
         cmocka_unit_test_teardown(policies_are_one_role, forget),
-        cmocka_unit_test_teardown(an_admin_is_one_whom_nothing_is_denied, forget),
-        cmocka_unit_test_teardown(a_subscription_needs_all_that_it_can_hear, forget),
+        cmocka_unit_test_teardown(admin_means_that_nothing_is_denied, forget),
+        cmocka_unit_test_teardown(subscription_needs_permission_for_all_matching_topics, forget),
         cmocka_unit_test_teardown(a_prefix_is_allowed_when_each_name_below_it_is, forget),
-        cmocka_unit_test_teardown(what_is_no_object_is_told_why, forget),
-        cmocka_unit_test(every_frame_asks_for_something),
+        cmocka_unit_test_teardown(invalid_object_is_rejected_with_a_reason, forget),
+        cmocka_unit_test(every_frame_kind_maps_to_a_verb),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* Keys of the message bus: nkeys as nats-server has them, and certificates as GnuTLS judges them. */
+/* Keys of the message bus: nkeys in nats-server's format, and certificates verified by GnuTLS. */
 #include "core/auth/bus_keys.h"
 
 #include "../pki/trust_world.h"
@@ -65,7 +65,7 @@ static void test_a_seed_is_read_as_it_was_written(void **state)
     buf_deinit(&out);
 }
 
-static void test_a_seed_makes_its_user(void **state)
+static void test_user_key_is_derived_from_its_seed(void **state)
 {
     struct key32 ring = seed_of(1), bus, seed, user;
     struct buf out = {0};
@@ -116,7 +116,7 @@ static unsigned judge(const struct buf *authority, const struct buf *certificate
     return status;
 }
 
-static void test_a_server_is_known_by_its_address(void **state)
+static void test_server_certificate_is_valid_for_its_address(void **state)
 {
     struct key32 ring = seed_of(1), other = seed_of(2), bus, foreign;
     struct buf authority = {0}, certificate = {0};
@@ -124,7 +124,7 @@ static void test_a_server_is_known_by_its_address(void **state)
     (void)state;
     bus_keys_derive(&bus, &ring);
     bus_keys_derive(&foreign, &other);
-    bus_keys_authority(&authority, &bus);
+    bus_keys_ca(&authority, &bus);
     bus_keys_certificate(&certificate, &bus, bytes_str("10.1.2.3"));
     assert_int_equal(judge(&authority, &certificate, "10.1.2.3"), 0);
     assert_int_not_equal(judge(&authority, &certificate, "10.1.2.4"), 0);
@@ -145,8 +145,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_user_is_written_as_nats_does),
         cmocka_unit_test(test_a_seed_is_read_as_it_was_written),
-        cmocka_unit_test(test_a_seed_makes_its_user),
-        cmocka_unit_test(test_a_server_is_known_by_its_address),
+        cmocka_unit_test(test_user_key_is_derived_from_its_seed),
+        cmocka_unit_test(test_server_certificate_is_valid_for_its_address),
     };
 
     keys_init();

@@ -1,4 +1,4 @@
-/* What servers of NATS would allow by these lists, beside what may() says. */
+/* Compares what a NATS server would allow under the generated lists with Kith's own permission check. */
 #include "core/auth/bus_permissions.h"
 
 #include "core/auth/access_text.h"
@@ -31,7 +31,7 @@ static void add_role(const char *text)
     row->rules = rules;
     for (char *right; (right = strsep(&rest, " ")) != NULL && *right; row->rules_n++) {
         assert_true(!strcmp(right, "deny") ||
-                    access_read_right(&rules[row->rules_n].may, bytes_str(right)));
+                    access_read_permission(&rules[row->rules_n].may, bytes_str(right)));
         assert_null(access_read_object(&rules[row->rules_n].on, bytes_str(strsep(&rest, " "))));
     }
     who.roles[who.roles_n++] = (struct authority_role){.row = row};
@@ -74,7 +74,7 @@ static bool nats_allows(struct bus_permission p, const char *subject)
     return any_fits(p.allow, bytes_str(subject)) && !any_fits(p.deny, bytes_str(subject));
 }
 
-static void rules_about_whole_words_need_no_names(void **state)
+static void whole_token_rules_need_no_explicit_subjects(void **state)
 {
     (void)state;
     add_role("write topic:orders/* deny topic:orders.cards.* read topic:prices read stream:ORDERS "
@@ -88,7 +88,7 @@ static void rules_about_whole_words_need_no_names(void **state)
     assert_string_equal(text_of(r.seen), "ORDERS mail");
 }
 
-static void what_no_wildcard_says_is_given_by_name(void **state)
+static void rules_without_a_nats_wildcard_are_granted_by_name(void **state)
 {
     (void)state;
     add_role("write topic:* read stream:shop-* deny stream:shop-pay");
@@ -102,7 +102,7 @@ static void what_no_wildcard_says_is_given_by_name(void **state)
     assert_string_equal(text_of(rights_with("topic:a\"]").publish.allow), "");
 }
 
-static void all_subjects_are_for_who_may_read_all_messages(void **state)
+static void all_subjects_need_permission_to_read_all_messages(void **state)
 {
     (void)state;
     add_role("read *");
@@ -136,8 +136,8 @@ static const char *const subjects[] = {"a",     "ab",     "b",     "a.a",    "a.
 static void check(const struct bus_permissions *r, const char *subject, bool named, uint64_t seed)
 {
     struct access_object on = authority_one(OBJECT_KIND_TOPIC, bytes_str(subject));
-    bool writes = may(&who, ACCESS_RIGHT_WRITE, on, NULL),
-         reads = may(&who, ACCESS_RIGHT_READ, on, NULL);
+    bool writes = authority_allows(&who, ACCESS_RIGHT_WRITE, on, NULL),
+         reads = authority_allows(&who, ACCESS_RIGHT_READ, on, NULL);
     bool publishes = r->all || nats_allows(r->publish, subject);
     bool hears = r->all || nats_allows(r->subscribe, subject);
 
@@ -145,7 +145,7 @@ static void check(const struct bus_permissions *r, const char *subject, bool nam
         fail_msg("seed %llu: %s", (unsigned long long)seed, subject);
 }
 
-static void never_more_than_may_says_and_all_of_it_by_name(void **state)
+static void lists_never_exceed_permissions_and_cover_named_subjects(void **state)
 {
     static const char *const rights[] = {"deny", "see", "read", "write", "write", "run"};
     static const char *const objects[] = {
@@ -182,11 +182,11 @@ static void never_more_than_may_says_and_all_of_it_by_name(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(rules_about_whole_words_need_no_names),
-        STORY(what_no_wildcard_says_is_given_by_name),
-        STORY(all_subjects_are_for_who_may_read_all_messages),
+        STORY(whole_token_rules_need_no_explicit_subjects),
+        STORY(rules_without_a_nats_wildcard_are_granted_by_name),
+        STORY(all_subjects_need_permission_to_read_all_messages),
         STORY(very_many_rules_give_only_what_is_named),
-        STORY(never_more_than_may_says_and_all_of_it_by_name),
+        STORY(lists_never_exceed_permissions_and_cover_named_subjects),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -23,10 +23,10 @@ static bool may_run(const char *granted, const char *denied, const char *what)
 
     role_row_encode(&role_value, &role);
     stack_row_encode(&owner, &(struct stack_row){.name = bytes_str("shop")});
-    rolebook_take(&book, TABLE_ID_ROLE, role.name, buf_bytes(&role_value));
-    rolebook_take(&book, TABLE_ID_STACK, bytes_str("sshop-db"), buf_bytes(&owner));
+    rolebook_apply_row(&book, TABLE_ID_ROLE, role.name, buf_bytes(&role_value));
+    rolebook_apply_row(&book, TABLE_ID_STACK, bytes_str("sshop-db"), buf_bytes(&owner));
     assert_true(rolebook_subject(&book, role.name, &role.name, 1, &who));
-    bool allowed = may(&who, ACCESS_RIGHT_RUN, object(what), /* why= */ NULL);
+    bool allowed = authority_allows(&who, ACCESS_RIGHT_RUN, object(what), /* why= */ NULL);
 
     rolebook_deinit(&book);
     buf_deinit(&role_value);

@@ -1,1 +1,1 @@
-unit_modules = ['budget', 'draw', 'ledger', 'endpoint_stats']
+unit_modules = ['budget', 'balancer', 'ledger', 'endpoint_stats']

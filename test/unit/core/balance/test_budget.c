@@ -11,7 +11,7 @@ static unsigned taken(uint64_t *budget, uint32_t now_ms)
     return count;
 }
 
-static void ten_a_second_are_saved_up(void **state)
+static void ten_retries_per_second_accumulate(void **state)
 {
     (void)state;
     uint64_t budget = 0;
@@ -31,7 +31,7 @@ static void a_fifth_of_the_requests_may_be_sent_again(void **state)
     taken(&budget, 0);
     for (int i = 0; i < 100; i++)
         budget = budget_after_request(budget, 0);
-    assert_int_equal(taken(&budget, 0), 100 / BUDGET_SHARE);
+    assert_int_equal(taken(&budget, 0), 100 / BUDGET_RETRY_RATIO);
 }
 
 static void the_first_retry_goes_at_once(void **state)
@@ -44,14 +44,14 @@ static void the_first_retry_goes_at_once(void **state)
         assert_int_equal(backoff_us(1, &rng), 0);
         assert_in_range(backoff_us(2, &rng), 0, BACKOFF_FIRST_US);
         assert_in_range(backoff_us(3, &rng), 0, 2 * BACKOFF_FIRST_US);
-        assert_in_range(backoff_us(60, &rng), 0, BACKOFF_MOST_US);
+        assert_in_range(backoff_us(60, &rng), 0, BACKOFF_CEILING_US);
     }
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(ten_a_second_are_saved_up),
+        cmocka_unit_test(ten_retries_per_second_accumulate),
         cmocka_unit_test(a_fifth_of_the_requests_may_be_sent_again),
         cmocka_unit_test(the_first_retry_goes_at_once),
     };

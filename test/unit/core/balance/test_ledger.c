@@ -1,7 +1,8 @@
-/* The ledger alone, and what it is for: ten unequal servers in virtual time, of which one becomes ten times slower. */
+/* The ledger in isolation, and in a simulation of ten servers of different speeds, one of which becomes ten times
+ * slower. */
 #include "core/balance/ledger.h"
 
-#include "core/balance/draw.h"
+#include "core/balance/balancer.h"
 #include "test.h"
 
 #include <stdlib.h>
@@ -17,52 +18,52 @@ static struct ledger *new_ledger(void **state)
     return *state;
 }
 
-static void requests_in_hand_are_counted(void **state)
+static void requests_in_flight_are_counted(void **state)
 {
     struct ledger *l = new_ledger(state);
 
     ledger_begin(l, 5, 0);
     ledger_end(l, 5, 1, 1000, true);
-    uint64_t one = ledger_look(l, 5, 1, 100).cost;
+    uint64_t one = ledger_get(l, 5, 1, 100).cost;
 
     ledger_begin(l, 5, 1);
-    assert_int_equal(ledger_look(l, 5, 1, 100).cost, 2 * one);
-    ledger_drop(l, 5);
-    ledger_drop(l, 5); /* as in a child of fork() */
-    assert_int_equal(ledger_look(l, 5, 1, 100).cost, one);
+    assert_int_equal(ledger_get(l, 5, 1, 100).cost, 2 * one);
+    ledger_cancel(l, 5);
+    ledger_cancel(l, 5); /* as in a child of fork() */
+    assert_int_equal(ledger_get(l, 5, 1, 100).cost, one);
     test_free(l);
 }
 
-static void who_fails_fast_is_not_the_best(void **state)
+static void fast_failing_endpoint_is_not_preferred(void **state)
 {
     struct ledger *l = new_ledger(state);
 
     ledger_begin(l, 5, 0);
     ledger_end(l, 5, 1, 300, false);
-    assert_true(ledger_look(l, 5, 1, 100).cost >= PACE_ERROR_US);
-    assert_false(ledger_look(l, 5, 1, 100).out);
+    assert_true(ledger_get(l, 5, 1, 100).cost >= EWMA_ERROR_US);
+    assert_false(ledger_get(l, 5, 1, 100).ejected);
     for (int i = 0; i < 4; i++)
         ledger_end(l, 5, 1, 300, false);
-    assert_true(ledger_look(l, 5, 1, 100).out);
+    assert_true(ledger_get(l, 5, 1, 100).ejected);
     test_free(l);
 }
 
-static void what_is_out_of_use_makes_room(void **state)
+static void unused_entries_are_evicted(void **state)
 {
     struct ledger *l = new_ledger(state);
     unsigned known = 0;
 
-    for (uint64_t e = 1; e <= 10 * LEDGER_PLACES; e++) {
+    for (uint64_t e = 1; e <= 10 * LEDGER_ENTRIES; e++) {
         ledger_begin(l, e, 0);
         ledger_end(l, e, 0, 70000, true);
     }
-    for (uint64_t e = 1; e <= 10 * LEDGER_PLACES; e++)
-        known += ledger_look(l, e, 0, 100).cost > 1000;
-    assert_in_range(known, LEDGER_PLACES * 9 / 10, LEDGER_PLACES);
+    for (uint64_t e = 1; e <= 10 * LEDGER_ENTRIES; e++)
+        known += ledger_get(l, e, 0, 100).cost > 1000;
+    assert_in_range(known, LEDGER_ENTRIES * 9 / 10, LEDGER_ENTRIES);
     for (uint64_t e = UINT64_C(1) << 40; known && e < (UINT64_C(1) << 40) + 100; e++) {
         ledger_begin(l, e, LEDGER_IDLE_MS);
         ledger_end(l, e, LEDGER_IDLE_MS, 70000, true);
-        assert_true(ledger_look(l, e, LEDGER_IDLE_MS, 100).cost > 1000);
+        assert_true(ledger_get(l, e, LEDGER_IDLE_MS, 100).cost > 1000);
     }
     test_free(l);
 }
@@ -86,12 +87,12 @@ struct play {
     uint64_t took_us[ARRIVALS];
 };
 
-static struct draw_offer ask(void *ctx, uint32_t i)
+static struct balancer_cost ask(void *ctx, uint32_t i)
 {
     struct play *p = ctx;
-    struct ledger_view v = ledger_look(p->ledgers[p->client], 1 + i, p->now_ms, 100);
+    struct ledger_view v = ledger_get(p->ledgers[p->client], 1 + i, p->now_ms, 100);
 
-    return (struct draw_offer){.cost = v.cost, .out = v.out};
+    return (struct balancer_cost){.cost = v.cost, .ejected = v.ejected};
 }
 
 /* Answers that have come by now. */
@@ -135,7 +136,7 @@ static uint64_t p99_us(struct play *p, bool slow)
         receive(p, now_us);
         p->client = n % CLIENTS;
         p->now_ms = (uint32_t)(now_us / 1000);
-        uint32_t i = draw_cheapest(SERVERS, ask, p, &rng);
+        uint32_t i = balancer_pick(SERVERS, ask, p, &rng);
         struct server *s = &p->servers[i];
 
         ledger_begin(p->ledgers[p->client], 1 + i, p->now_ms);
@@ -175,9 +176,9 @@ static void a_server_that_becomes_slow_is_hardly_noticed(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(requests_in_hand_are_counted),
-        cmocka_unit_test(who_fails_fast_is_not_the_best),
-        cmocka_unit_test(what_is_out_of_use_makes_room),
+        cmocka_unit_test(requests_in_flight_are_counted),
+        cmocka_unit_test(fast_failing_endpoint_is_not_preferred),
+        cmocka_unit_test(unused_entries_are_evicted),
         cmocka_unit_test(a_server_that_becomes_slow_is_hardly_noticed),
     };
 

@@ -13,7 +13,7 @@ static bool is_alive_at(const struct node *at, const struct node *n)
     return m && m->state == MEMBER_STATE_ALIVE;
 }
 
-/* Each byte of `silences` counts the looks in a row at which one host was not reached. */
+/* Each byte of `silences` counts the consecutive checks in which one host was unreachable. */
 static void detect(struct node *n, uint64_t silences)
 {
     struct world *w = n->world;

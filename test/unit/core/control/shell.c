@@ -126,7 +126,7 @@ static void start(struct node *n, const struct effect_start *e)
     if (n->world->pools)
         answer.event.started.data = pool_disks_directory(n, e);
     else
-        wrong = sim_data_dirs_start(n->world->folders, n->index, e, &answer.event.started);
+        wrong = sim_data_dirs_start(n->world->data_dirs, n->index, e, &answer.event.started);
     if (wrong)
         world_say(n->world, "WRONG %s", wrong);
     p->instance = e->instance;
@@ -414,7 +414,7 @@ static void look_up(struct node *n, const struct effect_lookup *e)
         world_say(n->world, "member " BYTES_FMT " %s@%s", BYTES_ARG(e->members[k].name),
                   member_state_name(e->members[k].state), n->name);
     if (e->anew)
-        world_say(n->world, "telling anew@%s", n->name);
+        world_say(n->world, "telling again@%s", n->name);
     if (e->whole)
         world_say(n->world, "all told@%s", n->name);
 }
@@ -453,7 +453,7 @@ static void bring(struct node *n, const struct effect_move_data *e)
         return;
     }
     if (e->pass == DATA_PASS_REMOVE)
-        sim_data_dirs_remove(w->folders, n->index, e);
+        sim_data_dirs_remove(w->data_dirs, n->index, e);
     if (e->pass != DATA_PASS_LIVE && !last)
         return;
     world_say(w, "bring " BYTES_FMT " " BYTES_FMT "%s@%s", BYTES_ARG(e->service),
@@ -463,16 +463,16 @@ static void bring(struct node *n, const struct effect_move_data *e)
     if (w->no_room || !w->nodes[from].up || n->cut_from[from])
         answer.event.data_moved.why = bytes_str("no space left for it");
     else if (last)
-        (void)sim_data_dirs_move(w->folders, from, n->index, e, &answer.event.data_moved.aside);
+        (void)sim_data_dirs_move(w->data_dirs, from, n->index, e, &answer.event.data_moved.aside);
     world_later(w, n->index, 300 * KITH_MS, answer);
 }
 
-/* "mend hook clock-off a@a"; a host without a hook refuses. */
-static void mend(struct node *n, const struct effect_mend *e)
+/* Logs a line such as `mend hook clock-off a@a`. Fails if a hook is requested and the host has none. */
+static void run_remediation(struct node *n, const struct effect_mend *e)
 {
     struct pending answer = {.kind = PENDING_EVENT, .event.kind = EVENT_REMEDIATED};
 
-    world_say(n->world, "mend %s " BYTES_FMT " " BYTES_FMT "@%s", e->hook ? "hook" : "clean",
+    world_say(n->world, "remediate %s " BYTES_FMT " " BYTES_FMT "@%s", e->hook ? "hook" : "clean",
               BYTES_ARG(e->flow), BYTES_ARG(e->subject), n->name);
     answer.event.remediated = (struct event_remediated){
         .number = e->number, .refused = e->hook, .text = bytes_str(e->hook ? "no --hook" : "done")};
@@ -546,7 +546,7 @@ void shell_do(struct node *n, const struct effect *e)
         notify(n, &e->notify);
         break;
     case EFFECT_REMEDIATE:
-        mend(n, &e->mend);
+        run_remediation(n, &e->mend);
         break;
     case EFFECT_LOOKUP:
         look_up(n, &e->lookup);

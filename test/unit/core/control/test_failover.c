@@ -24,7 +24,7 @@ static bool shop_is_up(struct world *w, unsigned seen_by)
            world_healthy(w, seen_by, "web") == 1;
 }
 
-static void test_a_shop_starts_in_the_order_of_its_needs(void **state)
+static void test_services_start_in_dependency_order(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -121,7 +121,7 @@ static bool has_rows(struct world *w, enum table_id table)
     return has;
 }
 
-static void test_a_partition_runs_both_sides_and_heals_to_one(void **state)
+static void test_both_sides_of_a_partition_run_and_merge_after_healing(void **state)
 {
     (void)state;
     struct world *w = three_with_redis(2);
@@ -129,7 +129,7 @@ static void test_a_partition_runs_both_sides_and_heals_to_one(void **state)
     world_run(w, 5 * KITH_SEC);
     world_isolate(w, 0);
     world_until(w, world_healthy(w, 0, "redis") == 2 && world_healthy(w, 1, "redis") == 2,
-                VACANCY_ALONE + 10 * KITH_SEC);
+                VACANCY_MINORITY_WAIT + 10 * KITH_SEC);
     assert_true(world_running(w, "redis") > 2);
 
     for (unsigned k = 0; k < 3; k++)
@@ -148,7 +148,7 @@ static void cut_last(struct world *w)
 {
     world_cut(w, 2, 0);
     world_cut(w, 2, 1);
-    world_run(w, VACANCY_ALONE + 15 * KITH_SEC);
+    world_run(w, VACANCY_MINORITY_WAIT + 15 * KITH_SEC);
 }
 
 static void heal_last(struct world *w)
@@ -161,7 +161,7 @@ static void heal_last(struct world *w)
     assert_true(world_agree(w));
 }
 
-static void test_what_was_removed_meanwhile_stops_where_it_was_placed_anew(void **state)
+static void test_concurrently_removed_service_stops_on_its_new_host(void **state)
 {
     (void)state;
     struct world *w = three_with_redis(3);
@@ -178,7 +178,7 @@ static void test_what_was_removed_meanwhile_stops_where_it_was_placed_anew(void 
     world_free(w);
 }
 
-static void test_a_new_specification_outlives_a_removal_that_did_not_know_it(void **state)
+static void test_new_spec_survives_a_concurrent_removal(void **state)
 {
     (void)state;
     struct world *w = three_with_redis(1);
@@ -223,7 +223,7 @@ static void test_a_restart_does_not_bring_back_what_was_removed(void **state)
 
 /* A removal on one side deleted the specification; a later restart on the other side, and placements of a
  * higher epoch, survived it. */
-static void test_what_has_lost_its_specification_stops_and_goes(void **state)
+static void test_service_without_a_spec_is_stopped_and_removed(void **state)
 {
     (void)state;
     struct world *w = three_with_redis(3);
@@ -260,8 +260,8 @@ static void test_leaving_hands_over_and_stops_in_order(void **state)
     world_free(w);
 }
 
-/* Nobody who looks it up finds none. */
-static void test_who_leaves_hands_over_first(void **state)
+/* No lookup returns an empty result meanwhile. */
+static void test_leaving_host_hands_over_its_instances_first(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -289,15 +289,15 @@ static void test_who_leaves_hands_over_first(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_who_leaves_hands_over_first),
-        cmocka_unit_test(test_a_shop_starts_in_the_order_of_its_needs),
+        cmocka_unit_test(test_leaving_host_hands_over_its_instances_first),
+        cmocka_unit_test(test_services_start_in_dependency_order),
         cmocka_unit_test(test_a_dead_host_is_replaced_within_two_seconds),
         cmocka_unit_test(test_nothing_moves_when_a_dead_host_comes_back),
-        cmocka_unit_test(test_a_partition_runs_both_sides_and_heals_to_one),
-        cmocka_unit_test(test_what_was_removed_meanwhile_stops_where_it_was_placed_anew),
-        cmocka_unit_test(test_a_new_specification_outlives_a_removal_that_did_not_know_it),
+        cmocka_unit_test(test_both_sides_of_a_partition_run_and_merge_after_healing),
+        cmocka_unit_test(test_concurrently_removed_service_stops_on_its_new_host),
+        cmocka_unit_test(test_new_spec_survives_a_concurrent_removal),
         cmocka_unit_test(test_a_restart_does_not_bring_back_what_was_removed),
-        cmocka_unit_test(test_what_has_lost_its_specification_stops_and_goes),
+        cmocka_unit_test(test_service_without_a_spec_is_stopped_and_removed),
         cmocka_unit_test(test_leaving_hands_over_and_stops_in_order),
     };
 

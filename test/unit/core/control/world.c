@@ -174,12 +174,12 @@ static void settle(struct node *n, struct turn *t)
         }
         struct member before;
 
-        while (members_overdue(n->members, t->wall_us, &before))
+        while (members_expire(n->members, t->wall_us, &before))
             control_changed(n->control, t,
                             state_get(n->state, TABLE_ID_MEMBER, ulid_bytes(&before.id)), &before);
         more = control_settle(n->control, t);
     } while (more);
-    control_tell(n->control, t);
+    control_publish_changes(n->control, t);
 }
 
 static void write_disk(struct node *n, const struct store_write *write)
@@ -334,7 +334,7 @@ static void take_event(struct node *n, struct turn *t, struct pending *p)
     case EVENT_TELEMETRY:
     case EVENT_REMEDIATED:
     case EVENT_NOTIFIED:
-        control_acted(n->control, t, &p->event);
+        control_action_done(n->control, t, &p->event);
         break;
     case EVENT_HISTORY_READ:
         control_history_read(n->control, t, &p->event.history_read);

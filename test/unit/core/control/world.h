@@ -1,9 +1,9 @@
 #ifndef KITH_TEST_CONTROL_WORLD_H
 #define KITH_TEST_CONTROL_WORLD_H
 /*
- * A few hosts in virtual time: control with the real state and members on each, rows passed between
- * them at once, and a shell (shell.c) that runs processes which do what a story says. Everything that
- * shows from outside is written into a log, so that a test can ask in which order things happened.
+ * A simulated cluster of a few hosts in virtual time. Each runs the real control, state and membership code, and rows
+ * replicate instantly. A mock daemon (shell.c) runs processes whose behaviour the test scripts. Every externally
+ * visible action is logged, so that tests can check the order of events.
  */
 #include "core/control/control.h"
 #include "core/control/control_internal.h"
@@ -64,7 +64,7 @@ struct node {
     const char *cost;    /* its tag; NULL: none */
     bool fails_probes;   /* it says that it could start nothing (core/control/host/preflight.h) */
     bool full;           /* its disk has no room for what a process needs */
-    bool unheard;        /* whoever is to be told of alerts cannot be reached from there */
+    bool unheard;        /* this host cannot reach the alert receivers */
     bool still;          /* its registry's disk takes no writes: nobody hears of what it decides */
     kith_time slept_us;  /* it was suspended for so long: no timer counted that */
     bool carries;        /* the message bus: kithd --messages */
@@ -99,15 +99,15 @@ struct world {
     struct bytes *pushed; /* all rows payloads ever sent, for those who come back */
     size_t pushed_n;
     uint32_t last_pid;
-    struct sim_folders *folders;
+    struct sim_data_dirs *data_dirs;
     struct volume_disks *volumes;
     struct pool_disks *pools; /* takes the place of `volumes`; may be NULL */
     bool repairs;             /* a host that returns gets rows by world_repair() only */
     bool no_room;             /* for data that are brought */
     uint64_t written,
-        grows;            /* bytes of each instance's folder, and how many come from look to look */
-    const char *bad_path; /* checks of it fail everywhere; NULL: none */
-    uint16_t taken_port;  /* on every host by somebody else; 0: none */
+        grows; /* size of each instance's directory, and its growth per measurement, in bytes */
+    const char *bad_path;       /* checks of it fail everywhere; NULL: none */
+    uint16_t taken_port;        /* on every host by somebody else; 0: none */
     struct network_range range; /* of hosts that start from now on; zero: the default */
     void (*on_acme)(struct node *n, const struct effect_acme *task);  /* may be NULL */
     void (*on_plan)(struct node *n, const struct network_plan *plan); /* may be NULL */

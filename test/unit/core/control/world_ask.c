@@ -7,7 +7,7 @@
 
 #include "test.h"
 
-/* What is asked of a world, and what there is in it. */
+/* Requests to the simulated cluster, and queries of its state. */
 
 /* -- requests -- */
 
@@ -258,7 +258,7 @@ const struct service *world_service(struct world *w, unsigned node, const char *
 const struct instance_row *world_says(struct world *w, const struct instance *i)
 {
     arena_reset(&w->says);
-    return instance_says(i, &w->says);
+    return instance_decode(i, &w->says);
 }
 
 uint32_t world_healthy(struct world *w, unsigned node, const char *service)

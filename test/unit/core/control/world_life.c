@@ -9,7 +9,7 @@
 
 #include "test.h"
 
-/* Starts, ends and cuts. */
+/* Starts, stops and network partitions. */
 
 const struct ulid world_cluster = {.b = {1, 2, 3}};
 
@@ -76,7 +76,7 @@ static void load_disk(struct node *n, struct event_start *start, struct arena *m
             (void)members_changed(n->members, row, n->world->now_us, &before);
         }
     }
-    members_remembered(n->members, n->world->now_us);
+    members_finish_load(n->members, n->world->now_us);
 }
 
 static void load_processes(struct node *n, struct event_start *start, struct arena *mem)
@@ -180,7 +180,7 @@ struct world *world_new(unsigned nodes)
     struct world *w = mem_alloc(sizeof(*w));
 
     w->now_us = 1700000000 * KITH_SEC;
-    w->folders = sim_data_dirs_new();
+    w->data_dirs = sim_data_dirs_new();
     w->volumes = volume_disks_new();
     while (w->nodes_n < nodes)
         world_join(w);
@@ -213,7 +213,7 @@ void world_free(struct world *w)
     mem_free(w->pushed);
     buf_deinit(&w->log);
     buf_deinit(&w->reply);
-    sim_data_dirs_free(w->folders);
+    sim_data_dirs_free(w->data_dirs);
     volume_disks_free(w->volumes);
     pool_disks_free(w->pools);
     mem_free(w);

@@ -1,4 +1,4 @@
-/* A worse value is found soon, and one that is as good is left alone however often it is looked at. */
+/* A worse flag value is detected quickly. An equally good one is not rolled back, however often it is evaluated. */
 #include "core/flags/flag_guard.h"
 
 #include "lib/base/rng.h"
@@ -46,7 +46,7 @@ static unsigned play(uint64_t seed, struct service old, struct service new, unsi
     return 0;
 }
 
-static void test_twice_the_errors_are_found(void **state)
+static void test_doubled_error_rate_is_detected(void **state)
 {
     (void)state;
     unsigned looks = 0;
@@ -63,7 +63,7 @@ static void test_twice_the_errors_are_found(void **state)
     assert_non_null(strstr(buf_cstr(&why), "requests failed, against 0 of"));
 }
 
-static void test_chance_withdraws_next_to_nothing(void **state)
+static void test_random_noise_rarely_causes_a_rollback(void **state)
 {
     (void)state;
     struct service same = {50000, 4000};
@@ -74,7 +74,7 @@ static void test_chance_withdraws_next_to_nothing(void **state)
     assert_in_range(withdrawn, 0, 1);
 }
 
-static void test_only_what_is_much_slower_is_withdrawn(void **state)
+static void test_only_a_large_slowdown_causes_a_rollback(void **state)
 {
     (void)state;
     assert_in_range(play(1, (struct service){0, 10000}, (struct service){0, 20000}, 5), 1, 5);
@@ -84,7 +84,7 @@ static void test_only_what_is_much_slower_is_withdrawn(void **state)
     assert_int_equal(play(1, (struct service){50000, 20000}, (struct service){0, 10000}, 100), 0);
 }
 
-static void test_counts_of_any_size_are_judged(void **state)
+static void test_counts_of_any_size_are_evaluated(void **state)
 {
     (void)state;
     struct flag_tally many = {.requests = UINT64_MAX, .errors = UINT64_MAX / 100};
@@ -96,17 +96,17 @@ static void test_counts_of_any_size_are_judged(void **state)
     assert_int_equal(flag_guard(&few, &(struct flag_tally){.requests = 100}, &why),
                      FLAG_VERDICT_DOUBTFUL);
     assert_int_equal(flag_guard(&few, &empty, &why), FLAG_VERDICT_FINE);
-    flag_tally_fade(&worse);
+    flag_tally_decay(&worse);
     assert_int_equal(worse.errors, UINT64_MAX / 2000);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_twice_the_errors_are_found),
-        cmocka_unit_test(test_chance_withdraws_next_to_nothing),
-        cmocka_unit_test(test_only_what_is_much_slower_is_withdrawn),
-        cmocka_unit_test(test_counts_of_any_size_are_judged),
+        cmocka_unit_test(test_doubled_error_rate_is_detected),
+        cmocka_unit_test(test_random_noise_rarely_causes_a_rollback),
+        cmocka_unit_test(test_only_a_large_slowdown_causes_a_rollback),
+        cmocka_unit_test(test_counts_of_any_size_are_evaluated),
     };
 
     return cmocka_run_group_tests(tests, NULL, end);

@@ -40,7 +40,7 @@ static struct flag_words on(const char *host, const struct flag_spec *spec,
 static const char *gets(struct flag_words w, const char *user, const char *service, int64_t now_ms)
 {
     static char text[32];
-    struct flag_asker who = {user, service, strlen(user), strlen(service), now_ms};
+    struct flag_context who = {user, service, strlen(user), strlen(service), now_ms};
     struct flag_choice choice;
 
     assert_true(flag_choose(w, &who, &choice));
@@ -84,7 +84,7 @@ static void test_the_first_rule_whose_conditions_all_hold_decides(void **state)
     assert_string_equal(gets(here, "", "", 2000), "usual");
 }
 
-static void test_a_growing_share_keeps_its_users_and_other_flags_have_others(void **state)
+static void test_growing_rollout_keeps_its_users_and_flags_are_independent(void **state)
 {
     (void)state;
     const uint32_t steps[] = {50000, 250000, FLAG_PPM};
@@ -140,7 +140,7 @@ static void test_an_experiment_splits_evenly_and_moves_nobody_when_it_grows(void
 }
 
 /* The sanitizers see any read beyond the copy. */
-static void test_words_that_are_written_over_lead_nowhere_else(void **state)
+static void test_corrupt_flag_data_causes_no_out_of_bounds_read(void **state)
 {
     (void)state;
     const struct bytes users[] = {TEXT("u1"), TEXT("u2")};
@@ -163,7 +163,7 @@ static void test_words_that_are_written_over_lead_nowhere_else(void **state)
 
         for (unsigned k = 0; k < 3; k++)
             copy[rng_u64(&rng) % n] = rng_u64(&rng) >> rng_u64(&rng) % 64;
-        if (flag_choose(w, &(struct flag_asker){"u2", "", 2, 0, 0}, &choice)) {
+        if (flag_choose(w, &(struct flag_context){"u2", "", 2, 0, 0}, &choice)) {
             assert_true(choice.text_at + (choice.text_len + 7) / 8 <= n);
             flag_copy_text(w, &choice, text, sizeof(text));
         } else {
@@ -178,9 +178,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_first_rule_whose_conditions_all_hold_decides),
-        cmocka_unit_test(test_a_growing_share_keeps_its_users_and_other_flags_have_others),
+        cmocka_unit_test(test_growing_rollout_keeps_its_users_and_flags_are_independent),
         cmocka_unit_test(test_an_experiment_splits_evenly_and_moves_nobody_when_it_grows),
-        cmocka_unit_test(test_words_that_are_written_over_lead_nowhere_else),
+        cmocka_unit_test(test_corrupt_flag_data_causes_no_out_of_bounds_read),
     };
 
     return cmocka_run_group_tests(tests, NULL, end);

@@ -225,7 +225,7 @@ static void frame_event(struct node *n, struct turn *t, const struct event_frame
     struct frame frame;
     struct wire_error err;
     if (frame_unpack(&frame, e->frame, &n->post.cluster, &err) != 0) {
-        gossip_garbage(n->gossip, t, e, err.why);
+        gossip_refuse_garbage(n->gossip, t, e, err.why);
         return;
     }
     struct incoming in = {.envelope = &frame.envelope,
@@ -239,7 +239,7 @@ static void frame_event(struct node *n, struct turn *t, const struct event_frame
         return;
     if (!gossip_receive(n->gossip, t, &in))
         sync_receive(n->sync, t, &in);
-    else if (gossip_done(n->gossip, &ack, &changed)) /* in a peer, control answers */
+    else if (gossip_pending_response(n->gossip, &ack, &changed)) /* in a peer, control answers */
         turn_reply(t, &in, WIRE_CHANGED, changed, state_unstored(t->state));
     gossip_check_signatures(n->gossip, t, e, &in.who);
 }

@@ -1,13 +1,13 @@
 #ifndef KITH_TEST_GOSSIP_CLUSTER_H
 #define KITH_TEST_GOSSIP_CLUSTER_H
 /*
- * A small cluster in memory and in virtual time: real gossip, state, sync and frames; a network of
- * delays, loss (as retransmission), cuts and closed connections; disks that take a millisecond; kills,
- * pauses, restarts. Everything is drawn from one seed. Nodes are numbered; node N is at 127.0.0.(N+1).
+ * A small in-memory cluster in virtual time, with the real gossip, state, sync and frame code. It simulates delays,
+ * packet loss (as retransmission), partitions, closed connections, disks with 1 ms latency, kills, pauses and restarts.
+ * All randomness comes from one seed. Node N has the address 127.0.0.(N+1).
  *
- *     struct cluster *c = cluster_new(5);          founders' tokens for all, seeds 0, 1 and 2
- *     cluster_start_all(c);
- *     assert_true(cluster_agrees(c, 5 * KITH_SEC));
+ *   struct cluster *c = cluster_new(5);    founder tokens for all; seed nodes 0, 1 and 2
+ *   cluster_start_all(c);
+ *   assert_true(cluster_agrees(c, 5 * KITH_SEC));
  */
 #include "core/gossip/gossip.h"
 #include "core/pki/certificate.h"
@@ -60,17 +60,18 @@ void node_start(struct cluster *c, size_t i);
 void cluster_start_all(struct cluster *c);
 void node_kill(struct cluster *c,
                size_t i); /* as SIGKILL: connections close, what is on disk stays */
-void node_vanish(struct cluster *c, size_t i); /* as power off: nobody is told */
+void node_vanish(struct cluster *c, size_t i); /* like a power loss: no peer is notified */
 void node_pause(struct cluster *c, size_t i);
 void node_resume(struct cluster *c, size_t i);
 void node_leave(struct cluster *c, size_t i);
-/* Starts node `copy` from a copy of the data folder of `i`: the same id, another address. */
+/* Starts node `copy` from a copy of the data directory of `i`, with the same id and a different address. */
 void node_clone(struct cluster *c, size_t i, size_t copy);
 void node_write(struct cluster *c, size_t i,
                 const char *service); /* the count of a service by this name, a row for everybody */
 /* It tells everybody of this record, by the ways of its own rows, whatever the record is. */
 void node_push(struct cluster *c, size_t i, struct bytes record);
-void node_wipe(struct cluster *c, size_t i); /* its data folder is emptied; its id is a new one */
+/* Empties the data directory, so the node gets a new id. */
+void node_wipe(struct cluster *c, size_t i);
 void cluster_cut(struct cluster *c, size_t from, size_t to, bool cut); /* both ways */
 void cluster_split(struct cluster *c, size_t first, bool cut); /* 0..first-1 from the rest */
 

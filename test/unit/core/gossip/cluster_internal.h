@@ -1,8 +1,8 @@
 #ifndef KITH_TEST_GOSSIP_CLUSTER_INTERNAL_H
 #define KITH_TEST_GOSSIP_CLUSTER_INTERNAL_H
 /*
- * What the files of the unit tests' cluster share: cluster_net.c (frames on their way), cluster.c (effects, one step,
- * time), cluster_life.c (starts, stops, faults) and cluster_see.c (what is asked of it).
+ * Shared by the files of the test cluster: cluster_net.c (frames in flight), cluster.c (effects, steps, time),
+ * cluster_life.c (starts, stops, faults) and cluster_see.c (queries).
  */
 #include "cluster.h"
 #include "core/state/journal.h"

@@ -16,7 +16,7 @@ kith_time cluster_wall(const struct cluster *c)
     return WALL_AT_START + c->now_us;
 }
 
-/* ---- life ---- */
+/* ---- lifecycle ---- */
 
 static struct key32 draw_key(struct rng *rng)
 {

@@ -8,7 +8,7 @@
 
 #define RETRANSMIT (200 * KITH_MS)
 
-/* ---- flights ---- */
+/* ---- frames in flight ---- */
 
 static bool earlier(const struct flight *a, const struct flight *b)
 {

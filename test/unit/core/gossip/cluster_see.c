@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* ---- what they see ---- */
+/* ---- the nodes' views ---- */
 
 uint64_t node_wakes(const struct cluster *c, size_t i)
 {
@@ -161,7 +161,7 @@ void node_way(struct cluster *c, size_t i, size_t way, bool open)
 
 size_t node_uses(struct cluster *c, size_t by, size_t i)
 {
-    return node_member(c, by, i)->way;
+    return node_member(c, by, i)->path;
 }
 
 size_t node_subscriptions(const struct cluster *c, size_t i)

@@ -62,7 +62,7 @@ void view_init(struct view *v, unsigned self)
     v->members = members_new();
     rng_seed(&v->rng, 1);
     v->core = (struct core){.self = view_id(self), .members = v->members, .member = true};
-    v->core.atlas = coordinates_new(&v->core.self);
+    v->core.coordinates = coordinates_new(&v->core.self);
     v->post = (struct post){.self = view_id(self)};
     v->turn = (struct turn){.now_us = 1000 * KITH_SEC,
                             .rng = &v->rng,
@@ -72,7 +72,7 @@ void view_init(struct view *v, unsigned self)
     for (unsigned i = 1; i <= VIEW_MEMBERS; i++)
         meet(v, i, false);
     neighbours_init(&v->links, &v->core);
-    v->links.on = true;
+    v->links.enabled = true;
     broadcast_tree_init(&v->tree, &v->core, &v->links);
     broadcast_tree_start(&v->tree, &v->turn);
     v->spread = broadcast_new(&v->core, &v->links, &v->tree);
@@ -88,7 +88,7 @@ void view_crowd(struct view *v, unsigned members)
 void view_deinit(struct view *v)
 {
     broadcast_free(v->spread);
-    coordinates_free(v->core.atlas);
+    coordinates_free(v->core.coordinates);
     members_free(v->members);
     state_free(v->state);
     effects_deinit(&v->out);
@@ -100,16 +100,16 @@ int view_link(struct view *v, unsigned member, kith_time rtt_us)
     struct ulid id = view_id(member);
     neighbours_add(&v->links, &v->turn, &id, /* near= */ false, rtt_us);
     int slot = neighbours_slot(&v->links, &id);
-    broadcast_tree_made(&v->tree, &v->turn, slot);
-    broadcast_made(v->spread, &v->turn, slot);
+    broadcast_tree_link_up(&v->tree, &v->turn, slot);
+    broadcast_link_up(v->spread, &v->turn, slot);
     return slot;
 }
 
 void view_unlink(struct view *v, int slot)
 {
     v->links.slots[slot] = (struct neighbour){0};
-    broadcast_tree_gone(&v->tree, &v->turn, slot);
-    broadcast_gone(v->spread, slot);
+    broadcast_tree_link_down(&v->tree, &v->turn, slot);
+    broadcast_link_down(v->spread, slot);
 }
 
 void view_dies(struct view *v, unsigned member)
@@ -129,7 +129,7 @@ static bool receive(struct view *v, unsigned from, enum wire_kind kind)
     if (!neighbours_receive(&v->links, &v->turn, &in) &&
         !broadcast_tree_receive(&v->tree, &v->turn, &in, neighbours_slot(&v->links, &in.who.id)))
         assert_true(broadcast_receive(v->spread, &v->turn, &in, &mem, &cast));
-    broadcast_pass_on(v->spread, &v->turn, /* with_rows= */ true);
+    broadcast_forward(v->spread, &v->turn, /* with_rows= */ true);
     bool news = cast.records_n > 0;
     arena_deinit(&mem);
     buf_reset(&v->payload);
@@ -161,7 +161,7 @@ void view_place(struct view *v, unsigned member, int64_t x_us)
         struct probe_ack ack = {.coord = {.height = 100, .error = 100}};
         struct ulid landmark = view_id(200);
         for (int i = 0; i < 200; i++)
-            coordinates_answered(v->core.atlas, &v->turn, &landmark, &ack, x_us + 200);
+            coordinates_on_ack(v->core.coordinates, &v->turn, &landmark, &ack, x_us + 200);
         return;
     }
     coord_encode(&value, &place);
@@ -223,7 +223,7 @@ void view_wait(struct view *v, kith_time for_us)
         if (at > until)
             break;
         again = at > v->turn.now_us ? 0 : again + 1;
-        assert_in_range(again, 0, 100); /* it asks for the time and does nothing with it */
+        assert_in_range(again, 0, 100); /* detects a deadline that fires without making progress */
         v->turn.now_us = at > v->turn.now_us ? at : v->turn.now_us;
         broadcast_tree_time(&v->tree, &v->turn);
         broadcast_time(v->spread, &v->turn);

@@ -1,8 +1,8 @@
 #ifndef KITH_TEST_GOSSIP_VIEW_H
 #define KITH_TEST_GOSSIP_VIEW_H
 /*
- * One peer and its neighbours, without a cluster: members 1 to VIEW_MEMBERS, of which this peer is `self`; those that
- * view_link() names are its neighbours. What it sends is looked at, not delivered.
+ * A fixture with one peer, `self`, among the members 1 to VIEW_MEMBERS. view_link() makes a member its neighbour. Sent
+ * frames are recorded for inspection, not delivered.
  */
 #include "core/gossip/broadcast/broadcast.h"
 

@@ -1,6 +1,6 @@
 #ifndef KITH_TEST_MESH_REGISTRY_H
 #define KITH_TEST_MESH_REGISTRY_H
-/* What the registry says about services, made short for tests. */
+/* A compact notation for the registry's services in tests. */
 #include "core/mesh/mesh.h"
 
 #include <stdio.h>
@@ -47,7 +47,7 @@ static inline void registry_say(struct mesh *m, struct registry_service *list, u
                                                     .spec = list[i].spec,
                                                     .held = list[i].held};
     }
-    mesh_take(m, &e);
+    mesh_apply_lookup(m, &e);
 }
 
 #endif

@@ -5,15 +5,15 @@
 #include "test.h"
 
 static const struct ulid one = {{1}}, two = {{2}}, three = {{3}};
-static const struct request good = {.end = REQUEST_GOOD},
-                            bad = {.end = REQUEST_FAILED, .said = true},
-                            lost = {.end = REQUEST_FAILED};
+static const struct request good = {.outcome = REQUEST_GOOD},
+                            bad = {.outcome = REQUEST_FAILED, .endpoint_5xx = true},
+                            lost = {.outcome = REQUEST_FAILED};
 
 static void ask(struct mesh_rollout *r, const struct ulid *version, const struct request *what,
                 uint32_t times)
 {
     for (; times; times--) {
-        rollouts_note(r, version, what);
+        rollouts_record(r, version, what);
         rollouts_evaluate(r);
     }
 }
@@ -23,13 +23,13 @@ static struct mesh_rollout changing(void)
 {
     struct mesh_rollout r = {0};
 
-    rollouts_take(&r, &one);
-    ask(&r, &one, &good, ARM_REQUESTS);
-    rollouts_take(&r, &two);
+    rollouts_set_version(&r, &one);
+    ask(&r, &one, &good, ARM_MIN_REQUESTS);
+    rollouts_set_version(&r, &two);
     return r;
 }
 
-static void one_that_answers_errors_is_found(void **state)
+static void version_that_returns_errors_is_detected(void **state)
 {
     (void)state;
     struct mesh_rollout r = changing();
@@ -40,24 +40,24 @@ static void one_that_answers_errors_is_found(void **state)
     ask(&r, &two, &bad, 1);
     assert_true(r.fails);
     /* the former one is back, and the next one is compared with that */
-    rollouts_take(&r, &one);
+    rollouts_set_version(&r, &one);
     assert_false(r.fails);
     ask(&r, &one, &good, 100);
-    rollouts_take(&r, &three);
+    rollouts_set_version(&r, &three);
     ask(&r, &three, &bad, ROLLOUT_REQUESTS);
     assert_true(r.fails);
 }
 
-static void errors_of_before_are_no_news(void **state)
+static void preexisting_error_rate_does_not_fail_the_canary(void **state)
 {
     (void)state;
     struct mesh_rollout r = {0};
 
-    rollouts_take(&r, &one);
+    rollouts_set_version(&r, &one);
     for (int i = 0; i < 100; i++)
         ask(&r, &one, i % 4 ? &good : &bad, 1);
     assert_false(r.fails); /* there is none before it */
-    rollouts_take(&r, &two);
+    rollouts_set_version(&r, &two);
     for (int i = 0; i < 100; i++)
         ask(&r, &two, i % 4 ? &good : &bad, 1);
     assert_false(r.fails);
@@ -69,19 +69,19 @@ static bool ever_fails(struct rng *rng, uint32_t errors_percent)
     struct mesh_rollout r = {0};
     const struct ulid *version = &one;
 
-    rollouts_take(&r, version);
+    rollouts_set_version(&r, version);
     for (uint32_t k = 0; k < 1000; k++) {
         if (k == 200)
-            rollouts_take(&r, version = &two);
+            rollouts_set_version(&r, version = &two);
         ask(&r, version, rng_below(rng, 100) < errors_percent ? &bad : &good, 1);
         if (k % 20 == 0)
-            rollouts_fade(&r);
+            rollouts_decay(&r);
     }
     return r.fails;
 }
 
-/* It is judged after each request, so what chance does once in a thousand would be found in each. */
-static void chance_fails_nobody(void **state)
+/* The canary is evaluated after each request, so a 1-in-1,000 fluke would occur in every rollout. */
+static void random_noise_does_not_fail_the_canary(void **state)
 {
     (void)state;
     struct rng rng;
@@ -93,7 +93,7 @@ static void chance_fails_nobody(void **state)
     }
 }
 
-static void one_that_cannot_be_reached_from_here_is_none(void **state)
+static void unreachable_instance_does_not_fail_the_canary(void **state)
 {
     (void)state;
     struct mesh_rollout r = changing();
@@ -107,10 +107,10 @@ static void one_that_cannot_be_reached_from_here_is_none(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(one_that_answers_errors_is_found),
-        cmocka_unit_test(errors_of_before_are_no_news),
-        cmocka_unit_test(chance_fails_nobody),
-        cmocka_unit_test(one_that_cannot_be_reached_from_here_is_none),
+        cmocka_unit_test(version_that_returns_errors_is_detected),
+        cmocka_unit_test(preexisting_error_rate_does_not_fail_the_canary),
+        cmocka_unit_test(random_noise_does_not_fail_the_canary),
+        cmocka_unit_test(unreachable_instance_does_not_fail_the_canary),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

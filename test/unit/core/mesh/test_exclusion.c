@@ -85,7 +85,7 @@ static void of_two_that_conflict_the_changed_one_is_excluded(void **state)
     begin(&h, 0);
     h.all[1].spec.answer.status = h.all[6].spec.answer.status = 598;
     registry_say(&h.mesh, h.all, REGISTRY_MAX);
-    mesh_find(&h.mesh, bytes_str("g"))->answers = true;
+    mesh_find(&h.mesh, bytes_str("g"))->loaded = true;
     assert_int_equal(exclusion_search(&h.mesh, check, &h), 1);
     assert_int_equal(missing(&h), 1u << 1);
     mesh_deinit(&h.mesh);
@@ -98,16 +98,16 @@ static void a_service_returns_when_it_or_haproxy_changes(void **state)
 
     begin(&h, 7);
     assert_int_equal(exclusion_search(&h.mesh, check, &h), 3);
-    h.mesh.renewed = false;
+    h.mesh.needs_reload = false;
     h.all[0].endpoints[h.all[0].endpoints_n++] = registry_endpoint(1, 8000);
     registry_say(&h.mesh, h.all, 1);
     assert_int_equal(missing(&h), 7);
-    assert_false(h.mesh.renewed);
+    assert_false(h.mesh.needs_reload);
     h.all[0].spec.answer.status = 503;
     h.all[1].gone = true;
     registry_say(&h.mesh, h.all, 2);
     assert_int_equal(missing(&h), 6);
-    assert_true(h.mesh.renewed);
+    assert_true(h.mesh.needs_reload);
     exclusion_clear(&h.mesh);
     assert_int_equal(missing(&h), 2);
     mesh_deinit(&h.mesh);

@@ -1,4 +1,4 @@
-/* Who may call a service, and which requests from outside get to it, as HAProxy's file says it. */
+/* Caller allow lists and ingress routing in the generated HAProxy configuration. */
 #include "core/mesh/haproxy_access.h"
 
 #include "core/mesh/haproxy_ingress.h"
@@ -36,8 +36,8 @@ static void say(const char *name, struct mesh_spec spec, const char *const *call
                               .callers_n = n,
                               .spec = spec};
 
-    mesh_take(&mesh, &(struct effect_lookup){
-                         .services = &service, .services_n = 1, .mesh = &how, .mesh_n = 1});
+    mesh_apply_lookup(&mesh, &(struct effect_lookup){
+                                 .services = &service, .services_n = 1, .mesh = &how, .mesh_n = 1});
 }
 
 static void only_callers_that_are_known_get_through(void **state)
@@ -47,46 +47,46 @@ static void only_callers_that_are_known_get_through(void **state)
 
     say("api", (struct mesh_spec){.allow = allow, .allow_n = 2}, (const char *[]){"web", "admin"},
         2);
-    haproxy_callers(&out, mesh_find(&mesh, bytes_str("api")));
+    haproxy_access_local(&out, mesh_find(&mesh, bytes_str("api")));
     assert_non_null(strstr(buf_cstr(&out), "str(web) if { dst 127.77.1.1 }\n"));
     assert_non_null(strstr(buf_cstr(&out), "deny_status 403 if { var(sess.as) -m str _ }\n"));
     buf_reset(&out);
-    haproxy_allowed(&out, &mesh);
+    haproxy_access_inbound(&out, &mesh);
     assert_non_null(strstr(buf_cstr(&out), "acl may.api var(sess.as) -m str admin\n"));
     assert_non_null(strstr(buf_cstr(&out), "reject if { var(sess.to) -m str api } !may.api\n"));
 }
 
-/* Whoever was started with an address of its own keeps it, and may call as all others may. */
-static void former_addresses_stay(void **state)
+/* A caller that was started with its own address keeps it, and has the same access as all others. */
+static void previous_caller_addresses_are_kept(void **state)
 {
     (void)state;
     struct bytes web = bytes_str("web");
 
     say("api", (struct mesh_spec){.allow = &web, .allow_n = 1}, (const char *[]){"web", ""}, 2);
-    haproxy_callers(&out, mesh_find(&mesh, bytes_str("api")));
+    haproxy_access_local(&out, mesh_find(&mesh, bytes_str("api")));
     assert_non_null(strstr(buf_cstr(&out), "bind 127.77.1.1:5480\n"));
     assert_non_null(strstr(buf_cstr(&out), "bind 127.77.1.2:5480\n"));
     assert_null(strstr(buf_cstr(&out), "dst 127.77.1.2"));
     buf_reset(&out);
-    haproxy_allowed(&out, &mesh);
+    haproxy_access_inbound(&out, &mesh);
     assert_null(strstr(buf_cstr(&out), "str \n"));
 }
 
-static void without_a_list_everybody_may(void **state)
+static void all_callers_are_allowed_without_a_list(void **state)
 {
     (void)state;
     say("api", (struct mesh_spec){0}, NULL, 0);
-    haproxy_callers(&out, mesh_find(&mesh, bytes_str("api")));
-    haproxy_allowed(&out, &mesh);
+    haproxy_access_local(&out, mesh_find(&mesh, bytes_str("api")));
+    haproxy_access_inbound(&out, &mesh);
     assert_null(strstr(buf_cstr(&out), "deny"));
     assert_null(strstr(buf_cstr(&out), "reject"));
 }
 
-static void the_longest_path_is_looked_for_first(void **state)
+static void longest_path_is_matched_first(void **state)
 {
     (void)state;
     const char *address = "0.0.0.0:80";
-    struct haproxy_entry entry = {.addresses = &address, .addresses_n = 1};
+    struct haproxy_listeners entry = {.addresses = &address, .addresses_n = 1};
     struct mesh_spec all = {.host = bytes_str("shop.example"), .path = bytes_str("/")},
                      api = {.host = bytes_str("shop.example"), .path = bytes_str("/api/")},
                      evil = {.host = bytes_str("a }\n  lua-load x"), .path = bytes_str("/")};
@@ -94,7 +94,7 @@ static void the_longest_path_is_looked_for_first(void **state)
     say("all", all, (const char *[]){"_in"}, 1);
     say("api", api, (const char *[]){"_in"}, 1);
     say("evil", evil, (const char *[]){"_in"}, 1);
-    haproxy_entry(&out, &mesh, &entry);
+    haproxy_ingress_config(&out, &mesh, &entry);
     const char *text = buf_cstr(&out), *first = strstr(text, "use_backend .to.api if "),
                *second = strstr(text, "use_backend .to.all if ");
 
@@ -104,26 +104,26 @@ static void the_longest_path_is_looked_for_first(void **state)
     assert_null(strstr(text, "lua-load"));
 }
 
-/* The rest of the file is to be one that HAProxy takes. */
+/* HAProxy must still accept the rest of the configuration. */
 static void without_certificates_https_is_left_out(void **state)
 {
     (void)state;
     const char *const addresses[] = {"https://0.0.0.0:443", "0.0.0.0:80"};
-    struct haproxy_entry entry = {
+    struct haproxy_listeners entry = {
         .addresses = addresses, .addresses_n = 2, .certificates = "/certs"};
 
-    haproxy_entry(&out, &mesh, &entry);
+    haproxy_ingress_config(&out, &mesh, &entry);
     assert_non_null(strstr(buf_cstr(&out), "bind 0.0.0.0:443 ssl crt \"/certs\""));
     assert_true(haproxy_ingress_has(haproxy_ingress_binds(buf_bytes(&out)), "0.0.0.0:443"));
     assert_false(haproxy_ingress_has(haproxy_ingress_binds(buf_bytes(&out)), "0.0.0.0:8"));
     entry.certificates = NULL;
     buf_reset(&out);
-    haproxy_entry(&out, &mesh, &entry);
+    haproxy_ingress_config(&out, &mesh, &entry);
     assert_non_null(strstr(buf_cstr(&out), "bind 0.0.0.0:80\n"));
     assert_null(strstr(buf_cstr(&out), ":443"));
     entry.addresses_n = 1; /* it warns of frontends that are nowhere */
     buf_reset(&out);
-    haproxy_entry(&out, &mesh, &entry);
+    haproxy_ingress_config(&out, &mesh, &entry);
     assert_int_equal(out.len, 0);
 }
 
@@ -131,9 +131,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(only_callers_that_are_known_get_through, end),
-        cmocka_unit_test_teardown(former_addresses_stay, end),
-        cmocka_unit_test_teardown(without_a_list_everybody_may, end),
-        cmocka_unit_test_teardown(the_longest_path_is_looked_for_first, end),
+        cmocka_unit_test_teardown(previous_caller_addresses_are_kept, end),
+        cmocka_unit_test_teardown(all_callers_are_allowed_without_a_list, end),
+        cmocka_unit_test_teardown(longest_path_is_matched_first, end),
         cmocka_unit_test_teardown(without_certificates_https_is_left_out, end),
     };
 

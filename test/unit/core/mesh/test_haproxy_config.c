@@ -1,6 +1,6 @@
 #include "core/mesh/haproxy_config.h"
 
-#include "core/balance/draw.h"
+#include "core/balance/balancer.h"
 #include "core/mesh/haproxy_tls.h"
 #include "lib/base/mem.h"
 #include "registry.h"
@@ -37,7 +37,7 @@ static void a_service_has_a_frontend_and_a_backend(void **state)
     buf_deinit(&out);
 }
 
-static void what_a_row_says_is_never_a_line_of_its_own(void **state)
+static void row_values_cannot_inject_config_lines(void **state)
 {
     (void)state;
     struct registry_service web = {.name = "web", .address = "127.77.0.1:5480"};
@@ -74,7 +74,7 @@ static void a_fallback_is_a_service_of_the_same_kind(void **state)
     buf_deinit(&out);
 }
 
-static void who_asks_for_what_is_scaled_to_zero_waits(void **state)
+static void requests_wait_for_a_service_scaled_to_zero(void **state)
 {
     (void)state;
     struct registry_service all[] = {
@@ -99,7 +99,7 @@ static void who_asks_for_what_is_scaled_to_zero_waits(void **state)
     buf_deinit(&out);
 }
 
-static void a_trial_gets_its_share(void **state)
+static void canary_gets_its_traffic_percentage(void **state)
 {
     (void)state;
     struct mesh_share share = {.tag = bytes_str("v2"), .ppm = 100000};
@@ -124,7 +124,7 @@ static void a_trial_gets_its_share(void **state)
     buf_deinit(&out);
 }
 
-static void what_a_former_daemon_left_is_looked_for(void **state)
+static void config_of_a_previous_daemon_is_checked_for_coverage(void **state)
 {
     (void)state;
     struct registry_service all[] = {
@@ -142,7 +142,7 @@ static void what_a_former_daemon_left_is_looked_for(void **state)
     buf_reset(&file);
     haproxy_config(&file, &less, &(struct haproxy_setup){0});
     assert_true(haproxy_config_covers(&whole, buf_bytes(&file)));
-    buf_str(&file, "frontend " HAPROXY_ENTRY "\n"); /* other hosts come in, and nobody is known */
+    buf_str(&file, "frontend " HAPROXY_INBOUND "\n"); /* other hosts come in, and nobody is known */
     assert_false(haproxy_config_covers(&whole, buf_bytes(&file)));
     whole.tls.on = true;
     assert_true(haproxy_config_covers(&whole, buf_bytes(&file)));
@@ -175,7 +175,7 @@ static void find_collision(struct ulid ret[2])
     for (i = 0; i < TRIES; i++) {
         struct ulid id = id_of(i * 0x9e3779b97f4a7c15u);
 
-        all[i] = draw_hash(id.b, sizeof(id.b)) % INT32_MAX << 32 | i;
+        all[i] = balancer_hash(id.b, sizeof(id.b)) % INT32_MAX << 32 | i;
     }
     qsort(all, TRIES, sizeof(*all), compare_u64);
     for (i = 1; i < TRIES && all[i] >> 32 != all[i - 1] >> 32; i++)
@@ -234,11 +234,11 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_service_has_a_frontend_and_a_backend),
-        cmocka_unit_test(what_a_row_says_is_never_a_line_of_its_own),
+        cmocka_unit_test(row_values_cannot_inject_config_lines),
         cmocka_unit_test(a_fallback_is_a_service_of_the_same_kind),
-        cmocka_unit_test(who_asks_for_what_is_scaled_to_zero_waits),
-        cmocka_unit_test(a_trial_gets_its_share),
-        cmocka_unit_test(what_a_former_daemon_left_is_looked_for),
+        cmocka_unit_test(requests_wait_for_a_service_scaled_to_zero),
+        cmocka_unit_test(canary_gets_its_traffic_percentage),
+        cmocka_unit_test(config_of_a_previous_daemon_is_checked_for_coverage),
         cmocka_unit_test(server_ids_are_unique_and_stable),
         cmocka_unit_test(an_endpoint_needs_a_valid_address),
     };

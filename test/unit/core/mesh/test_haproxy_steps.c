@@ -9,9 +9,9 @@
 #include <string.h>
 
 /*
- * Services and endpoints come, go and change at random. A HAProxy that knows no more than it is told, by the file and
- * by commands, has to have what is wanted after each change; it refuses to delete a server now and then, as one does to
- * which somebody is connected.
+ * Services and endpoints are added, removed and changed at random. A model of HAProxy, which sees only the
+ * configuration file and runtime commands, must reach the desired state after each change. It sometimes refuses to
+ * delete a server, as HAProxy does while a client is connected.
  */
 #define SERVERS 256
 
@@ -98,7 +98,7 @@ static void bring_up_to_date(struct haproxy *h, struct mesh *m)
 {
     struct buf out = {0};
 
-    if (m->renewed)
+    if (m->needs_reload)
         haproxy_config(&out, m, &(struct haproxy_setup){0});
     else
         haproxy_steps(&out, m);
@@ -115,10 +115,10 @@ static void bring_up_to_date(struct haproxy *h, struct mesh *m)
 
 static void delete_some(struct haproxy *h, struct mesh *m, struct rng *rng)
 {
-    struct haproxy_leaving at = {0};
+    struct haproxy_drain_cursor at = {0};
     struct buf out = {0};
 
-    while (haproxy_next_leaving(&out, m, &at)) {
+    while (haproxy_next_draining(&out, m, &at)) {
         char name[64];
 
         assert_int_equal(sscanf(buf_cstr(&out), "del server %63s", name), 1);
@@ -128,7 +128,7 @@ static void delete_some(struct haproxy *h, struct mesh *m, struct rng *rng)
         assert_false(s->serves); /* else HAProxy would refuse for ever */
         if (rng_below(rng, 2)) {
             *s = (struct has){0};
-            mesh_left(at.service, &at.server);
+            mesh_server_deleted(at.service, &at.server);
         }
         buf_reset(&out);
     }
@@ -191,7 +191,7 @@ static void change(struct registry_service *s, struct rng *rng)
     }
 }
 
-static void haproxy_has_what_is_wanted_after_any_change(void **state)
+static void haproxy_reaches_the_desired_state_after_any_change(void **state)
 {
     (void)state;
     for (uint64_t seed = 1; seed <= 200; seed++) {
@@ -234,12 +234,12 @@ static void endpoints_come_and_go_without_a_reload(void **state)
     struct buf out = {0};
 
     registry_say(&m, &web, 1);
-    assert_true(m.renewed);
+    assert_true(m.needs_reload);
     haproxy_config(&out, &m, &(struct haproxy_setup){0});
     buf_reset(&out);
     web.endpoints[0] = registry_endpoint(2, 8002);
     registry_say(&m, &web, 1);
-    assert_false(m.renewed);
+    assert_false(m.needs_reload);
     haproxy_steps(&out, &m);
     assert_non_null(strstr(buf_cstr(&out), "state ready\nset server web/"));
     assert_non_null(strstr(buf_cstr(&out), " 10.0.0.7:8002 id "));
@@ -361,7 +361,7 @@ static void a_server_leaves_while_its_service_waits_for_a_reload(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(haproxy_has_what_is_wanted_after_any_change),
+        cmocka_unit_test(haproxy_reaches_the_desired_state_after_any_change),
         cmocka_unit_test(endpoints_come_and_go_without_a_reload),
         cmocka_unit_test(the_last_server_leaves_only_after_another_serves),
         cmocka_unit_test(a_server_loses_its_weight_only_after_another_has_one),

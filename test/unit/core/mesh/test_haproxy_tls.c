@@ -1,4 +1,4 @@
-/* Which connections are encrypted, and what HAProxy is told of certificates as hosts and instances come and go. */
+/* Which connections are encrypted, and how HAProxy's certificates are updated as hosts and instances change. */
 #include "core/mesh/haproxy_tls.h"
 
 #include "core/mesh/haproxy_config.h"
@@ -31,7 +31,7 @@ static struct mesh_peer member(uint32_t number)
 
     keys_sign_pair(&identity, &seed);
     mesh_authority_derive(&a, &p.node, &seed);
-    mesh_authority_tell(&p.authority, &a, &cluster, &identity, &mem);
+    mesh_authority_make_row(&p.authority, &a, &cluster, &identity, &mem);
     p.identity = identity.public_key;
     return p;
 }
@@ -42,12 +42,12 @@ static void trust(struct mesh_peer *peers, uint32_t n)
     struct mesh_authority own;
 
     mesh_authority_derive(&own, &(struct ulid){{[15] = HERE}}, &seed);
-    mesh_trust(&mesh, &(struct effect_mesh_trust){.self = own.node,
-                                                  .secret = own.seed,
-                                                  .bind = bytes_str("0.0.0.0"),
-                                                  .here = bytes_str("127.0.0.1"),
-                                                  .peers = peers,
-                                                  .peers_n = n});
+    mesh_apply_trust(&mesh, &(struct effect_mesh_trust){.self = own.node,
+                                                        .secret = own.seed,
+                                                        .bind = bytes_str("0.0.0.0"),
+                                                        .here = bytes_str("127.0.0.1"),
+                                                        .peers = peers,
+                                                        .peers_n = n});
 }
 
 /* An instance of api on each of these hosts, with the host's number. */
@@ -95,7 +95,7 @@ static int end(void **state)
     return 0;
 }
 
-static void only_hosts_that_are_believed_are_spoken_to_by_tls(void **state)
+static void tls_is_used_only_with_trusted_hosts(void **state)
 {
     (void)state;
     struct mesh_peer peers[] = {member(1), member(2), member(3)};
@@ -111,8 +111,8 @@ static void only_hosts_that_are_believed_are_spoken_to_by_tls(void **state)
     assert_non_null(strstr(text, "ca-file 00000000000000000000000002.crt verify required"));
 }
 
-/* Another program has the port there: it still calls others. */
-static void a_host_that_is_shut_is_reached_as_it_is(void **state)
+/* Another program holds the mesh port on that host. The host can still call others. */
+static void host_with_a_closed_mesh_port_is_reached_directly(void **state)
 {
     (void)state;
     struct mesh_peer peers[] = {member(1), member(2)};
@@ -122,12 +122,12 @@ static void a_host_that_is_shut_is_reached_as_it_is(void **state)
     load();
     peers[1].authority.shut = true;
     trust(peers, 2);
-    assert_true(mesh.renewed);
+    assert_true(mesh.needs_reload);
     assert_non_null(strstr(config(), "server 00000000000000000000000002 10.0.0.7:8001 id"));
     assert_non_null(mesh_tls_node(&mesh.tls, &peers[1].node));
 }
 
-/* Every host that joins is shut at first. */
+/* The mesh port of a joining host is closed at first. */
 static void a_host_without_servers_opens_without_a_reload(void **state)
 {
     (void)state;
@@ -139,7 +139,7 @@ static void a_host_without_servers_opens_without_a_reload(void **state)
     load();
     peers[1].authority.shut = false;
     trust(peers, 2);
-    assert_false(mesh.renewed);
+    assert_false(mesh.needs_reload);
 }
 
 static void without_keys_nothing_is_encrypted(void **state)
@@ -150,7 +150,7 @@ static void without_keys_nothing_is_encrypted(void **state)
     assert_string_equal(steps(NOW_S), "");
 }
 
-static void the_file_is_written_anew_when_others_count(void **state)
+static void file_is_rewritten_when_trusted_hosts_change(void **state)
 {
     (void)state;
     struct mesh_peer peers[] = {member(1), member(2)};
@@ -158,19 +158,19 @@ static void the_file_is_written_anew_when_others_count(void **state)
     trust(peers, 1);
     api_on((const uint8_t[]){1, 2}, 2);
     load();
-    assert_false(mesh.renewed);
+    assert_false(mesh.needs_reload);
     trust(peers, 1);
-    assert_false(mesh.renewed);
+    assert_false(mesh.needs_reload);
     trust(peers, 2);
-    assert_true(mesh.renewed);
+    assert_true(mesh.needs_reload);
     load();
     trust(peers, 1); /* it left */
-    assert_true(mesh.renewed);
+    assert_true(mesh.needs_reload);
     assert_null(strstr(config(), "ssl crt host.pem"));
 }
 
-/* As long as HAProxy can hear of all at once; then it reads its file. */
-static void who_joins_is_believed_without_a_new_worker(void **state)
+/* Works while all certificates fit into one runtime command. Beyond that, HAProxy reloads. */
+static void new_host_is_trusted_without_a_reload(void **state)
 {
     (void)state;
     struct mesh_peer peers[40];
@@ -182,21 +182,22 @@ static void who_joins_is_believed_without_a_new_worker(void **state)
     api_on((const uint8_t[]){1, 2}, 2);
     load();
     assert_null(strstr(steps(NOW_S), "peers.crt"));
-    for (; n < 40 && !mesh.tls.behind; n++) {
+    for (; n < 40 && !mesh.tls.cas_need_reload; n++) {
         trust(peers, n + 1);
         const char *text = steps(NOW_S);
 
-        assert_true(mesh.tls.behind == !strstr(text, "\n\ncommit ssl ca-file peers.crt\n"));
-        assert_false(mesh.renewed);
+        assert_true(mesh.tls.cas_need_reload ==
+                    !strstr(text, "\n\ncommit ssl ca-file peers.crt\n"));
+        assert_false(mesh.needs_reload);
         assert_true(strlen(text) < 16384);
     }
     assert_in_range(n, 18, 30);
     load();
-    assert_false(mesh.tls.behind);
+    assert_false(mesh.tls.cas_need_reload);
     assert_null(strstr(steps(NOW_S), "peers.crt"));
 }
 
-/* As the shell does it: HAProxy reads its file now and then, and by then all that have come are in it. */
+/* As in the daemon, HAProxy reloads periodically, and each reload includes all hosts that have joined. */
 static void five_hundred_join_within_a_minute(void **state)
 {
     (void)state;
@@ -212,22 +213,22 @@ static void five_hundred_join_within_a_minute(void **state)
     trust(peers, 2);
     api_on((const uint8_t[]){1, 2}, 2);
     load();
-    for (uint32_t n = 3; n <= HOSTS || mesh.tls.behind; now_us += KITH_MIN / HOSTS) {
+    for (uint32_t n = 3; n <= HOSTS || mesh.tls.cas_need_reload; now_us += KITH_MIN / HOSTS) {
         if (n <= HOSTS)
             trust(peers, n++);
-        assert_false(mesh.renewed);
+        assert_false(mesh.needs_reload);
         (void)steps(NOW_S);
-        since_us = mesh.tls.behind ? since_us : now_us;
-        if (!mesh.tls.behind || !reloads_may(&reloads, now_us))
+        since_us = mesh.tls.cas_need_reload ? since_us : now_us;
+        if (!mesh.tls.cas_need_reload || !reloads_is_allowed(&reloads, now_us))
             continue;
         waits_us = now_us - since_us > waits_us ? now_us - since_us : waits_us;
-        reloads_note(&reloads, now_us);
+        reloads_record(&reloads, now_us);
         since_us = now_us;
         load();
         loads++;
     }
     assert_in_range(loads, 10, 20);
-    assert_in_range(waits_us, 0, RELOADS_EVERY + KITH_SEC);
+    assert_in_range(waits_us, 0, RELOADS_INTERVAL + KITH_SEC);
     uint32_t n = haproxy_tls_files(&files, &mesh, NOW_S, &mem), found = 0;
 
     for (uint32_t i = 0; i < n; i++) {
@@ -239,7 +240,7 @@ static void five_hundred_join_within_a_minute(void **state)
     assert_int_equal(found, HOSTS);
 }
 
-static void certificates_of_instances_here_follow_them(void **state)
+static void certificates_follow_local_instances(void **state)
 {
     (void)state;
     struct mesh_peer peers[] = {member(1), member(2)};
@@ -304,7 +305,7 @@ static void an_instance_in_transition_has_a_certificate_and_no_server(void **sta
     assert_string_equal(server_steps(), "set server api/00000000000000000000000001 state maint\n");
     api_fails_here(/* in_transition= */ false, 8001);
     assert_non_null(strstr(steps(NOW_S), "del ssl cert 00000000000000000000000001.pem\n"));
-    assert_false(mesh.renewed);
+    assert_false(mesh.needs_reload);
 }
 
 static void an_instance_that_never_served_loses_its_certificate(void **state)
@@ -330,7 +331,7 @@ static void an_instance_that_restarts_on_another_port_causes_a_reload(void **sta
     api_on((const uint8_t[]){1, 2}, 2);
     load();
     api_fails_here(/* in_transition= */ true, 8002);
-    assert_true(mesh.renewed);
+    assert_true(mesh.needs_reload);
 }
 
 static void no_handshake_succeeds_without_a_port(void **state)
@@ -359,8 +360,8 @@ static void no_handshake_succeeds_without_a_port(void **state)
     assert_string_equal(steps(NOW_S + HAPROXY_TLS_LINGER_S), "");
 }
 
-/* The rules come with the file, and certificates by commands, which would be sooner. */
-static void nobody_comes_in_before_it_is_known_who_may(void **state)
+/* Access rules need a reload, whereas certificates are set by runtime commands, which would take effect sooner. */
+static void no_caller_is_admitted_before_access_rules_are_loaded(void **state)
 {
     (void)state;
     struct mesh_peer peers[] = {member(1), member(2)};
@@ -377,11 +378,11 @@ static void nobody_comes_in_before_it_is_known_who_may(void **state)
     load();
     registry_say(&mesh, &db, 1);
     assert_string_equal(steps(NOW_S), "");
-    mesh_find(&mesh, bytes_str("db"))->answers = true;
+    mesh_find(&mesh, bytes_str("db"))->loaded = true;
     assert_non_null(strstr(steps(NOW_S), "add map ports.map "));
 }
 
-/* For a month, as often as it says that there is something to do. */
+/* Simulates a month, waking at each requested deadline. */
 static void certificates_are_renewed_in_time(void **state)
 {
     (void)state;
@@ -404,7 +405,7 @@ static void certificates_are_renewed_in_time(void **state)
     assert_in_range(times, 60, 122);
 }
 
-/* The way to an instance on a host that nothing was on before needs no other file. */
+/* The first instance on a host needs no reload. */
 static void a_host_is_made_known_before_its_first_server(void **state)
 {
     (void)state;
@@ -414,7 +415,7 @@ static void a_host_is_made_known_before_its_first_server(void **state)
     api_on((const uint8_t[]){1}, 1);
     load();
     api_on((const uint8_t[]){1, 2}, 2);
-    assert_false(mesh.renewed);
+    assert_false(mesh.needs_reload);
     buf_reset(&out);
     haproxy_steps(&out, &mesh);
     const char *known = strstr(buf_cstr(&out), "commit ssl ca-file 00000000000000000000000002.crt"),
@@ -427,19 +428,19 @@ int main(void)
 {
     keys_init();
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(only_hosts_that_are_believed_are_spoken_to_by_tls, end),
-        cmocka_unit_test_teardown(a_host_that_is_shut_is_reached_as_it_is, end),
+        cmocka_unit_test_teardown(tls_is_used_only_with_trusted_hosts, end),
+        cmocka_unit_test_teardown(host_with_a_closed_mesh_port_is_reached_directly, end),
         cmocka_unit_test_teardown(a_host_without_servers_opens_without_a_reload, end),
         cmocka_unit_test_teardown(without_keys_nothing_is_encrypted, end),
-        cmocka_unit_test_teardown(the_file_is_written_anew_when_others_count, end),
-        cmocka_unit_test_teardown(who_joins_is_believed_without_a_new_worker, end),
+        cmocka_unit_test_teardown(file_is_rewritten_when_trusted_hosts_change, end),
+        cmocka_unit_test_teardown(new_host_is_trusted_without_a_reload, end),
         cmocka_unit_test_teardown(five_hundred_join_within_a_minute, end),
-        cmocka_unit_test_teardown(certificates_of_instances_here_follow_them, end),
+        cmocka_unit_test_teardown(certificates_follow_local_instances, end),
         cmocka_unit_test_teardown(an_instance_in_transition_has_a_certificate_and_no_server, end),
         cmocka_unit_test_teardown(an_instance_that_never_served_loses_its_certificate, end),
         cmocka_unit_test_teardown(an_instance_that_restarts_on_another_port_causes_a_reload, end),
         cmocka_unit_test_teardown(no_handshake_succeeds_without_a_port, end),
-        cmocka_unit_test_teardown(nobody_comes_in_before_it_is_known_who_may, end),
+        cmocka_unit_test_teardown(no_caller_is_admitted_before_access_rules_are_loaded, end),
         cmocka_unit_test_teardown(certificates_are_renewed_in_time, end),
         cmocka_unit_test_teardown(a_host_is_made_known_before_its_first_server, end),
     };

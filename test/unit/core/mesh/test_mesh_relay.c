@@ -1,4 +1,4 @@
-/* What HAProxy is to do for calls between clusters. */
+/* HAProxy's configuration for calls between clusters. */
 #include "core/mesh/haproxy_config.h"
 #include "core/mesh/haproxy_tls.h"
 #include "core/mesh/mesh_relay.h"
@@ -26,7 +26,7 @@ static void open_side(struct side *s, bool gateway)
 
     mesh_authority_derive(&far, &other, &seed);
     s->way = (struct relay_way){.cluster = other};
-    mesh_authority_tell(&s->way.authority, &far, &other, &far.pair, &s->mem);
+    mesh_authority_make_row(&s->way.authority, &far, &other, &far.pair, &s->mem);
     snprintf(s->authority, sizeof(s->authority), "relay-%s.crt", mesh_label(&other).s);
     s->service = bytes_str("api");
     s->gateway = bytes_str("10.0.0.1:5490");
@@ -41,8 +41,8 @@ static void open_side(struct side *s, bool gateway)
                                          .port = 5490,
                                          .ways = &s->way,
                                          .ways_n = 1};
-    assert_true(mesh_relay_take(&s->mesh.relay, &s->says));
-    assert_false(mesh_relay_take(&s->mesh.relay, &s->says));
+    assert_true(mesh_relay_update(&s->mesh.relay, &s->says));
+    assert_false(mesh_relay_update(&s->mesh.relay, &s->says));
 }
 
 static void close_side(struct side *s)
@@ -91,12 +91,12 @@ static void take_called(struct side *s)
         .gates = &gate,
         .gates_n = 1};
 
-    mesh_take(&s->mesh, &(struct effect_lookup){.anew = true,
-                                                .services = &about,
-                                                .services_n = 1,
-                                                .whole = true,
-                                                .mesh = &how,
-                                                .mesh_n = 1});
+    mesh_apply_lookup(&s->mesh, &(struct effect_lookup){.anew = true,
+                                                        .services = &about,
+                                                        .services_n = 1,
+                                                        .whole = true,
+                                                        .mesh = &how,
+                                                        .mesh_n = 1});
 }
 
 /* Two services of this cluster, of which the other one may find the first. */
@@ -109,12 +109,12 @@ static void take_own(struct side *s, enum mesh_kind kind)
          .address = bytes_str("127.77.0.2:5480"),
          .spec = {.kind = kind}}};
 
-    mesh_take(&s->mesh, &(struct effect_lookup){.anew = true,
-                                                .services = about,
-                                                .services_n = 2,
-                                                .whole = true,
-                                                .mesh = how,
-                                                .mesh_n = 2});
+    mesh_apply_lookup(&s->mesh, &(struct effect_lookup){.anew = true,
+                                                        .services = about,
+                                                        .services_n = 2,
+                                                        .whole = true,
+                                                        .mesh = how,
+                                                        .mesh_n = 2});
 }
 
 /* The word behind `before`. */
@@ -127,7 +127,7 @@ static struct bytes word_behind(const struct buf *text, const char *before)
     return bytes_of(at, strcspn(at, " \n"));
 }
 
-static void a_service_of_another_cluster_is_called_by_gateways(void **state)
+static void remote_service_is_called_through_gateways(void **state)
 {
     struct side s = {0};
     struct buf config = {0}, server = {0};
@@ -147,8 +147,8 @@ static void a_service_of_another_cluster_is_called_by_gateways(void **state)
     close_side(&s);
 }
 
-/* Only what the other cluster may find. */
-static void a_gateway_takes_calls(void **state)
+/* Only for services that are exported to the other cluster. */
+static void gateway_accepts_inbound_calls(void **state)
 {
     static const char *const called[] = {
         [MESH_KIND_TCP] = "frontend .relay.tcp:\n", [MESH_KIND_HTTP] = "frontend .relay.http:\n"};
@@ -173,8 +173,9 @@ static void a_gateway_takes_calls(void **state)
     }
 }
 
-/* What its own cluster's hosts send to the other one it hands on as it is; they have a word for that, nobody else. */
-static void a_gateway_hands_on_what_its_own_cluster_calls(void **state)
+/* The gateway forwards calls from its own cluster unchanged. They carry a credential that only this cluster's hosts
+ * have. */
+static void gateway_forwards_outbound_calls(void **state)
 {
     struct side caller = {0}, gate = {0};
     struct buf calls = {0}, config = {0};
@@ -199,9 +200,9 @@ static void a_gateway_hands_on_what_its_own_cluster_calls(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_service_of_another_cluster_is_called_by_gateways),
-        cmocka_unit_test(a_gateway_takes_calls),
-        cmocka_unit_test(a_gateway_hands_on_what_its_own_cluster_calls),
+        cmocka_unit_test(remote_service_is_called_through_gateways),
+        cmocka_unit_test(gateway_accepts_inbound_calls),
+        cmocka_unit_test(gateway_forwards_outbound_calls),
     };
 
     keys_init();

@@ -7,7 +7,7 @@ static void note(struct mesh_service *s, const char *line, uint32_t lines)
     struct request r;
 
     assert_int_equal(request_read(&r, bytes_str(line)), 0);
-    mesh_traffic_note(&s->numbers, &r, lines);
+    mesh_traffic_record(&s->stats, &r, lines);
 }
 
 static void origins_are_counted_apart(void **state)
@@ -40,7 +40,7 @@ static void lost_lines_are_counted_and_late_ones_are_not(void **state)
 
     note(&s, "web web - 200 -- 0 9 us 0 5 _", 5);
     note(&s, "web web - 200 -- 0 9 us 0 4 _", 0);
-    mesh_traffic_window(&s.numbers);
+    mesh_traffic_end_window(&s.stats);
     assert_int_equal(mesh_traffic_list(list, &s), 1);
     assert_int_equal(list[0].responses[2], 2);
     assert_int_equal(list[0].unlogged, 3);

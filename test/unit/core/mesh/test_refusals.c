@@ -1,4 +1,4 @@
-/* Who was refused, by HAProxy's lines. */
+/* Parsing of refused connections from HAProxy's log lines. */
 #include "core/mesh/refusals.h"
 
 #include "lib/base/rng.h"
@@ -15,7 +15,7 @@ static void expect(const char *line, const char *wanted)
     buf_deinit(&out);
 }
 
-static void callers_and_strangers_are_named(void **state)
+static void known_and_unknown_callers_are_identified(void **state)
 {
     (void)state;
     expect("! 10.0.0.7 PR 01h spy.01i.api.01j.mesh.kith -",
@@ -26,14 +26,14 @@ static void callers_and_strangers_are_named(void **state)
            "10.0.0.7 is refused: peer did not return a certificate");
     expect("! 10.0.0.7 -- - a.b error:0A0000EA:SSL routines::callback failed",
            "10.0.0.7 is refused: no instance on this host has the requested name");
-    expect("! 10.0.0.7 CD 01h web.01i.api.01j.mesh.kith", NULL); /* it went by itself */
+    expect("! 10.0.0.7 CD 01h web.01i.api.01j.mesh.kith", NULL); /* the client disconnected */
     expect("! 10.0.0.7 -- - - -", NULL);
     expect("api api 01h 200 -- 0 5 us 0", NULL);
     expect("", NULL);
 }
 
-/* What strangers send stays text on one line. */
-static void any_line_is_fine(void **state)
+/* Untrusted input must come out as one line of valid text. */
+static void arbitrary_lines_are_handled_safely(void **state)
 {
     (void)state;
     struct rng rng;
@@ -61,8 +61,8 @@ static void any_line_is_fine(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(callers_and_strangers_are_named),
-        cmocka_unit_test(any_line_is_fine),
+        cmocka_unit_test(known_and_unknown_callers_are_identified),
+        cmocka_unit_test(arbitrary_lines_are_handled_safely),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -4,32 +4,32 @@
 
 #define SERVER "01ARZ3NDEKTSV4RRFFQ69G5FAV"
 
-static enum request_end end_of(const char *line)
+static enum request_outcome end_of(const char *line)
 {
     struct request r;
 
     assert_int_equal(request_read(&r, bytes_str(line)), 0);
-    return r.end;
+    return r.outcome;
 }
 
-static void a_line_says_who_answered_and_how(void **state)
+static void log_line_yields_the_server_and_outcome(void **state)
 {
     (void)state;
     struct request r;
 
     assert_int_equal(request_read(&r, bytes_str("web web.2 " SERVER " 200 -- +1 5234 us 4 77")), 0);
     assert_true(bytes_equal_str(r.service, "web"));
-    assert_true(bytes_equal_str(r.by, "web"));
-    assert_int_equal(r.trial, 2);
+    assert_true(bytes_equal_str(r.served_by, "web"));
+    assert_int_equal(r.canary, 2);
     assert_string_equal(ulid_text(&r.server).s, SERVER);
-    assert_int_equal(r.end, REQUEST_GOOD);
+    assert_int_equal(r.outcome, REQUEST_GOOD);
     assert_int_equal(r.retries, 1);
     assert_true(r.timed);
-    assert_int_equal(r.took_us, 1234);
-    assert_int_equal(r.number, 77);
+    assert_int_equal(r.latency_us, 1234);
+    assert_int_equal(r.log_seq, 77);
 }
 
-static void who_is_to_blame(void **state)
+static void failures_are_attributed_to_the_right_side(void **state)
 {
     (void)state;
     assert_int_equal(end_of("web web " SERVER " 404 -- 0 99 us 0"), REQUEST_GOOD);
@@ -39,7 +39,7 @@ static void who_is_to_blame(void **state)
     assert_int_equal(end_of("web web " SERVER " 504 sH 0 - us 0"), REQUEST_FAILED);
     assert_int_equal(end_of("web web <NOSRV> 503 SC 0 - us 0"), REQUEST_REFUSED);
     assert_int_equal(end_of("web web " SERVER " 503 sQ 0 - us 0"), REQUEST_REFUSED);
-    assert_int_equal(end_of("web web " SERVER " -1 CH 0 - us 0"), REQUEST_GIVEN_UP);
+    assert_int_equal(end_of("web web " SERVER " -1 CH 0 - us 0"), REQUEST_ABORTED);
     /* mesh: tcp */
     assert_int_equal(end_of("db db " SERVER " 0 SD 0 99 ms 0"), REQUEST_GOOD);
     assert_int_equal(end_of("db db " SERVER " 0 SC 3 99 ms 0"), REQUEST_FAILED);
@@ -53,7 +53,7 @@ static void the_ingress_reports_a_request_without_a_response(void **state)
     assert_int_equal(request_read(&r, bytes_str("- .to.web <NOSRV> 502 SH 0 - us 0 0 _in")), 0);
     assert_true(bytes_equal_str(r.service, "web"));
     assert_int_equal(r.status, 502);
-    assert_int_equal(r.end, REQUEST_FAILED);
+    assert_int_equal(r.outcome, REQUEST_FAILED);
     assert_int_equal(r.origin, REQUEST_OUTSIDE);
     assert_true(ulid_is_zero(&r.server) && !r.timed && !r.span.len);
     assert_int_equal(request_read(&r, bytes_str("- .to.web <NOSRV> -1 CH 0 - us 0 0 _in")),
@@ -61,7 +61,7 @@ static void the_ingress_reports_a_request_without_a_response(void **state)
     assert_int_equal(request_read(&r, bytes_str("-")), REQUEST_BAD);
 }
 
-static void what_is_no_such_line_is_passed_over(void **state)
+static void unrelated_lines_are_skipped(void **state)
 {
     (void)state;
     static const char *const others[] = {
@@ -88,7 +88,7 @@ static void a_sampled_request_has_a_span(void **state)
             bytes_str(
                 "web .again.http here 200 -- 0 9 us 0 1 _ "
                 "4bf92f3577b34da6a3ce929d0e0e4736:00f067aa0ba902b7:b7ad6b7169203331:3000:474554:-:612062:2F613B62 2000")),
-        REQUEST_HANDED_ON);
+        REQUEST_FORWARDED);
     assert_int_equal(request_read_span(&s, &r, &mem), 0);
     assert_true(s.trace[15] == 0x36 && s.id[1] == 0xf0 && s.has_parent && s.parent[0] == 0xb7);
     assert_true(bytes_equal_str(s.method, "GET") && !s.scheme.len &&
@@ -102,11 +102,11 @@ static void a_sampled_request_has_a_span(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_line_says_who_answered_and_how),
-        cmocka_unit_test(who_is_to_blame),
+        cmocka_unit_test(log_line_yields_the_server_and_outcome),
+        cmocka_unit_test(failures_are_attributed_to_the_right_side),
         cmocka_unit_test(a_sampled_request_has_a_span),
         cmocka_unit_test(the_ingress_reports_a_request_without_a_response),
-        cmocka_unit_test(what_is_no_such_line_is_passed_over),
+        cmocka_unit_test(unrelated_lines_are_skipped),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

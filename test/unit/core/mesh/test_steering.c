@@ -26,34 +26,34 @@ static struct mesh_service *begin(struct mesh *m, uint32_t endpoints, enum balan
     return mesh_find(m, bytes_str("web"));
 }
 
-static void ended(struct mesh *m, const struct mesh_server *server, enum request_end end,
+static void ended(struct mesh *m, const struct mesh_server *server, enum request_outcome end,
                   uint32_t took_us, uint32_t now_ms)
 {
-    steering_note(m,
-                  &(struct request){.service = bytes_str("web"),
-                                    .by = bytes_str("web"),
-                                    .trial = server->trial,
-                                    .server = server->id,
-                                    .end = end,
-                                    .took_us = took_us,
-                                    .timed = true},
-                  now_ms);
+    steering_record(m,
+                    &(struct request){.service = bytes_str("web"),
+                                      .served_by = bytes_str("web"),
+                                      .canary = server->canary,
+                                      .server = server->id,
+                                      .outcome = end,
+                                      .latency_us = took_us,
+                                      .timed = true},
+                    now_ms);
 }
 
-static void who_fails_is_left_out_and_comes_back(void **state)
+static void failing_endpoint_is_ejected_and_restored(void **state)
 {
     (void)state;
     struct mesh m = {0};
     struct mesh_service *s = begin(&m, 3, BALANCING_ROUND_ROBIN);
 
-    for (int i = 0; i < STANDING_ERRORS; i++)
+    for (int i = 0; i < BREAKER_ERRORS; i++)
         ended(&m, &s->servers[1], REQUEST_FAILED, 100, 1000);
-    assert_true(steering_settle(&m, 1050, 50));
+    assert_true(steering_update(&m, 1050, 50));
     assert_int_equal(s->servers[0].weight, MESH_WEIGHT);
     assert_int_equal(s->servers[1].weight, 0);
-    steering_settle(&m, 1000 + STANDING_OUT_MS, 50);
+    steering_update(&m, 1000 + BREAKER_EJECT_MS, 50);
     assert_int_equal(s->servers[1].weight, MESH_WEIGHT);
-    assert_int_equal(s->numbers.errors, STANDING_ERRORS);
+    assert_int_equal(s->stats.errors, BREAKER_ERRORS);
     mesh_deinit(&m);
 }
 
@@ -62,7 +62,7 @@ static void note_line(struct mesh *m, const char *line, uint32_t now_ms)
     struct request r;
 
     assert_int_equal(request_read(&r, bytes_str(line)), 0);
-    steering_note(m, &r, now_ms);
+    steering_record(m, &r, now_ms);
 }
 
 static void a_request_that_the_ingress_logs_again_counts_once(void **state)
@@ -75,19 +75,19 @@ static void a_request_that_the_ingress_logs_again_counts_once(void **state)
 
     note_line(&m, unconnected, 1000);
     note_line(&m, unanswered, 1001);
-    assert_int_equal(s->numbers.outside.errors, 1);
+    assert_int_equal(s->stats.outside.errors, 1);
     note_line(&m, unanswered, 1002);
-    assert_int_equal(s->numbers.outside.errors, 2);
+    assert_int_equal(s->stats.outside.errors, 2);
     note_line(&m, unconnected, 2000);
     note_line(&m, unanswered, 3000);
-    assert_int_equal(s->numbers.outside.errors, 4);
+    assert_int_equal(s->stats.outside.errors, 4);
     note_line(&m, unconnected, 3001);
-    assert_int_equal(s->numbers.outside.errors, 4);
+    assert_int_equal(s->stats.outside.errors, 4);
     mesh_deinit(&m);
 }
 
-/* As after a start, when nobody could be reached for a while. */
-static void nothing_but_errors_are_forgiven(void **state)
+/* As after a start, when all endpoints were unreachable for a while. */
+static void weights_recover_after_all_endpoints_failed(void **state)
 {
     (void)state;
     struct mesh m = {0};
@@ -97,7 +97,7 @@ static void nothing_but_errors_are_forgiven(void **state)
     for (; now_ms < 60000; now_ms += 100) {
         for (uint32_t i = 0; i < 2; i++)
             ended(&m, &s->servers[i], REQUEST_FAILED, 3000000, now_ms);
-        steering_settle(&m, now_ms, 100);
+        steering_update(&m, now_ms, 100);
         assert_true(s->servers[0].weight || s->servers[1].weight);
     }
     for (; now_ms < 180000; now_ms += 100) {
@@ -105,27 +105,27 @@ static void nothing_but_errors_are_forgiven(void **state)
             if (s->servers[i].weight)
                 ended(&m, &s->servers[i], REQUEST_GOOD, 1000, now_ms);
         }
-        steering_settle(&m, now_ms, 100);
+        steering_update(&m, now_ms, 100);
     }
     assert_true(s->servers[0].weight > MESH_WEIGHT_MAX / 8);
     assert_true(s->servers[1].weight > MESH_WEIGHT_MAX / 8);
     mesh_deinit(&m);
 }
 
-static void errors_that_another_endpoint_made_good_count(void **state)
+static void errors_masked_by_a_retry_still_count(void **state)
 {
     (void)state;
     struct mesh m = {0};
     struct mesh_service *s = begin(&m, 3, BALANCING_ROUND_ROBIN);
 
-    steering_failed(s, &s->servers[2].id, STANDING_ERRORS, 1000);
-    steering_settle(&m, 1050, 50);
+    steering_record_failures(s, &s->servers[2].id, BREAKER_ERRORS, 1000);
+    steering_update(&m, 1050, 50);
     assert_int_equal(s->servers[2].weight, 0);
-    assert_int_equal(s->numbers.errors, 0); /* clients did not notice */
+    assert_int_equal(s->stats.errors, 0); /* clients did not notice */
     mesh_deinit(&m);
 }
 
-static void a_trial_that_fails_is_withdrawn(void **state)
+static void failing_canary_is_withdrawn(void **state)
 {
     (void)state;
     struct mesh_share share = {.tag = bytes_str("v2"), .ppm = 100000};
@@ -149,43 +149,44 @@ static void a_trial_that_fails_is_withdrawn(void **state)
     haproxy_config(&out, &m, &(struct haproxy_setup){0});
     for (uint32_t i = 0; i < 10 * CANARY_REQUESTS; i++) {
         ended(&m, &s->servers[0], REQUEST_GOOD, 100, 1000);
-        steering_settle(&m, 1000, 50);
-        assert_true(i > CANARY_REQUESTS || !s->numbers.withdrawn);
+        steering_update(&m, 1000, 50);
+        assert_true(i > CANARY_REQUESTS || !s->stats.withdrawn);
         ended(&m, &s->servers[1], i % 4 ? REQUEST_GOOD : REQUEST_FAILED, 100, 1000);
     }
-    steering_settle(&m, 1050, 50);
-    assert_int_equal(s->numbers.withdrawn, 1);
-    assert_false(m.renewed);
+    steering_update(&m, 1050, 50);
+    assert_int_equal(s->stats.withdrawn, 1);
+    assert_false(m.needs_reload);
     buf_reset(&out);
     haproxy_steps(&out, &m);
     assert_non_null(strstr(buf_cstr(&out), "add map marks.map web.1 1\n"));
     buf_deinit(&out);
-    assert_non_null(strstr(s->numbers.why, " % errors and 0 ms; others: 0 % and 0 ms"));
+    assert_non_null(strstr(s->stats.why, " % errors and 0 ms; others: 0 % and 0 ms"));
     registry_say(&m, &web, 1); /* an endpoint came or went */
-    assert_int_equal(mesh_find(&m, bytes_str("web"))->numbers.withdrawn, 1);
+    assert_int_equal(mesh_find(&m, bytes_str("web"))->stats.withdrawn, 1);
     share.ppm = 50000; /* somebody tries it again */
     registry_say(&m, &web, 1);
-    assert_int_equal(mesh_find(&m, bytes_str("web"))->numbers.withdrawn, 0);
+    assert_int_equal(mesh_find(&m, bytes_str("web"))->stats.withdrawn, 0);
     mesh_deinit(&m);
 }
 
-/* One that is asked seldom, on a host with little to do. */
-static void few_errors_are_enough_where_there_is_nothing_else(void **state)
+/* A rarely called canary on a mostly idle host. */
+static void few_errors_suffice_at_low_traffic(void **state)
 {
     (void)state;
     struct mesh_share share = {.tag = bytes_str("v2"), .ppm = 100000};
     struct mesh_service s = {.name = bytes_str("web"), .spec = {.traffic = &share, .traffic_n = 1}};
 
     for (uint32_t i = 0; i < 3 * CANARY_REQUESTS; i++)
-        canaries_note(&s, &(struct request){.by = s.name, .end = REQUEST_GOOD});
-    for (uint32_t i = 0; i < ARM_ERRORS; i++) {
+        canaries_record(&s, &(struct request){.served_by = s.name, .outcome = REQUEST_GOOD});
+    for (uint32_t i = 0; i < ARM_MIN_ERRORS; i++) {
         canaries_evaluate(&s);
-        assert_int_equal(s.numbers.withdrawn, 0);
-        canaries_note(&s, &(struct request){.by = s.name, .trial = 1, .end = REQUEST_FAILED});
-        canaries_fade(&s);
+        assert_int_equal(s.stats.withdrawn, 0);
+        canaries_record(
+            &s, &(struct request){.served_by = s.name, .canary = 1, .outcome = REQUEST_FAILED});
+        canaries_decay(&s);
     }
     canaries_evaluate(&s);
-    assert_int_equal(s.numbers.withdrawn, 1);
+    assert_int_equal(s.stats.withdrawn, 1);
 }
 
 static void lines_that_were_lost_count(void **state)
@@ -196,12 +197,12 @@ static void lines_that_were_lost_count(void **state)
     struct mesh_service *s = begin(&m, 1, BALANCING_ADAPTIVE);
 
     for (size_t i = 0; i < sizeof(numbers) / sizeof(*numbers); i++)
-        steering_note(&m,
-                      &(struct request){.service = bytes_str("web"),
-                                        .by = bytes_str("web"),
-                                        .number = numbers[i]},
-                      1000);
-    assert_int_equal(s->numbers.requests, 9);
+        steering_record(&m,
+                        &(struct request){.service = bytes_str("web"),
+                                          .served_by = bytes_str("web"),
+                                          .log_seq = numbers[i]},
+                        1000);
+    assert_int_equal(s->stats.requests, 9);
     mesh_deinit(&m);
 }
 
@@ -210,27 +211,27 @@ static void retries_have_a_budget(void **state)
     (void)state;
     struct mesh m = {0};
     struct mesh_service *s = begin(&m, 2, BALANCING_ADAPTIVE);
-    struct request r = {.service = bytes_str("web"), .by = bytes_str("web"), .retries = 1};
+    struct request r = {.service = bytes_str("web"), .served_by = bytes_str("web"), .retries = 1};
     struct buf out = {0};
     uint32_t now_ms = 1000;
 
     haproxy_config(&out, &m, &(struct haproxy_setup){0});
     for (int i = 0; i < 100; i++) /* what was saved up */
-        steering_note(&m, &r, now_ms);
-    steering_settle(&m, now_ms, 50);
-    assert_false(m.renewed);
+        steering_record(&m, &r, now_ms);
+    steering_update(&m, now_ms, 50);
+    assert_false(m.needs_reload);
     for (int i = 0; i < 100; i++)
-        steering_note(&m, &r, now_ms);
-    steering_settle(&m, now_ms, 50);
-    assert_true(s->numbers.bare);
-    assert_false(m.renewed); /* HAProxy has trouble enough */
+        steering_record(&m, &r, now_ms);
+    steering_update(&m, now_ms, 50);
+    assert_true(s->stats.no_retries);
+    assert_false(m.needs_reload); /* HAProxy has trouble enough */
     buf_reset(&out);
     haproxy_steps(&out, &m);
     assert_non_null(strstr(buf_cstr(&out), "add map marks.map web 1\n"));
     buf_reset(&out);
     haproxy_marks_file(&out, &m);
     assert_string_equal(buf_cstr(&out), "web 1\n");
-    steering_settle(&m, now_ms + STEERING_BARE_MS, 50);
+    steering_update(&m, now_ms + STEERING_NO_RETRIES_MS, 50);
     buf_reset(&out);
     haproxy_steps(&out, &m);
     assert_non_null(strstr(buf_cstr(&out), "del map marks.map web\n"));
@@ -244,27 +245,27 @@ static void when_most_fail_all_get_requests(void **state)
     struct mesh m = {0};
     struct mesh_service *s = begin(&m, 4, BALANCING_ADAPTIVE);
 
-    for (int i = 0; i < 2 * STANDING_ERRORS; i++)
+    for (int i = 0; i < 2 * BREAKER_ERRORS; i++)
         ended(&m, &s->servers[i % 2], REQUEST_FAILED, 100, 1000);
     ended(&m, &s->servers[2], REQUEST_GOOD, 100, 1000);
-    steering_settle(&m, 1050, 50);
-    assert_true(s->numbers.panic);
-    for (int i = 0; i < STANDING_ERRORS; i++)
-        ended(&m, &s->servers[0], REQUEST_GOOD, 100, 1000 + STANDING_OUT_MS);
-    steering_settle(&m, 1050 + STANDING_OUT_MS, 50);
-    assert_false(s->numbers.panic);
+    steering_update(&m, 1050, 50);
+    assert_true(s->stats.panic);
+    for (int i = 0; i < BREAKER_ERRORS; i++)
+        ended(&m, &s->servers[0], REQUEST_GOOD, 100, 1000 + BREAKER_EJECT_MS);
+    steering_update(&m, 1050 + BREAKER_EJECT_MS, 50);
+    assert_false(s->stats.panic);
     mesh_deinit(&m);
 }
 
-static void the_last_one_is_never_left_out(void **state)
+static void last_endpoint_is_never_ejected(void **state)
 {
     (void)state;
     struct mesh m = {0};
     struct mesh_service *s = begin(&m, 1, BALANCING_WEIGHTED);
 
-    for (int i = 0; i < 2 * STANDING_ERRORS; i++)
+    for (int i = 0; i < 2 * BREAKER_ERRORS; i++)
         ended(&m, &s->servers[0], REQUEST_FAILED, 100, 1000);
-    steering_settle(&m, 1050, 50);
+    steering_update(&m, 1050, 50);
     assert_int_equal(s->servers[0].weight, LOOKUP_WEIGHT);
     mesh_deinit(&m);
 }
@@ -283,7 +284,7 @@ struct model {
         uint64_t end_us, begin_us;
         int server;
     } pending[4096];
-    uint32_t pending_n, in_hand[SERVERS], next;
+    uint32_t pending_n, in_flight[SERVERS], next;
     uint32_t took_us[REQUESTS], refused;
 };
 
@@ -297,9 +298,10 @@ static int choose(struct model *h, const struct mesh_service *s)
         uint32_t i = (h->next + k) % SERVERS;
         uint32_t weight = s->servers[i].weight;
         uint32_t limit = s->servers[i].limit;
-        uint64_t key = !weight || (limit && h->in_hand[i] >= limit) ? UINT64_MAX
-                       : !h->in_hand[i]                             ? 0
-                                        : (h->in_hand[i] + 1) * (uint64_t)MESH_WEIGHT_MAX / weight;
+        uint64_t key = !weight || (limit && h->in_flight[i] >= limit) ? UINT64_MAX
+                       : !h->in_flight[i]
+                           ? 0
+                           : (h->in_flight[i] + 1) * (uint64_t)MESH_WEIGHT_MAX / weight;
 
         if (key < best) {
             best = key;
@@ -320,7 +322,7 @@ static void end_until(struct model *h, struct mesh *m, const struct mesh_service
             i++;
             continue;
         }
-        h->in_hand[p->server]--;
+        h->in_flight[p->server]--;
         ended(m, &s->servers[p->server], REQUEST_GOOD, (uint32_t)(p->end_us - p->begin_us),
               (uint32_t)(p->end_us / 1000));
         *p = h->pending[--h->pending_n];
@@ -345,7 +347,7 @@ static uint32_t run(struct model *h, struct mesh *m, struct mesh_service *s, str
         *now_us += rng_below(rng, 2 * apart_us);
         end_until(h, m, s, *now_us);
         if (*now_us - settled_us > STEERING_EVERY_MS * 1000) {
-            steering_settle(m, (uint32_t)(*now_us / 1000),
+            steering_update(m, (uint32_t)(*now_us / 1000),
                             (uint32_t)((*now_us - settled_us) / 1000));
             settled_us = *now_us;
         }
@@ -362,7 +364,7 @@ static uint32_t run(struct model *h, struct mesh *m, struct mesh_service *s, str
 
         *free_us = (*free_us > *now_us ? *free_us : *now_us) + work_us;
         h->took_us[served++] = (uint32_t)(*free_us - *now_us);
-        h->in_hand[server]++;
+        h->in_flight[server]++;
         assert_true(h->pending_n < 4096);
         h->pending[h->pending_n++] = (struct pending){*free_us, *now_us, server};
     }
@@ -383,7 +385,7 @@ static uint32_t prepare(struct model *h, uint32_t first_us, uint32_t percent)
     return (uint32_t)(1000000 * 100 / (per_s * percent));
 }
 
-static void one_that_becomes_slow_is_hardly_felt(void **state)
+static void slow_endpoint_barely_affects_latency(void **state)
 {
     (void)state;
     struct model *h = calloc(1, sizeof(*h));
@@ -414,7 +416,7 @@ static void one_that_becomes_slow_is_hardly_felt(void **state)
     free(h);
 }
 
-static void what_is_too_much_is_refused(void **state)
+static void excess_load_is_shed(void **state)
 {
     (void)state;
     struct model *h = calloc(1, sizeof(*h));
@@ -448,7 +450,7 @@ static uint32_t rush(struct mesh *m, const struct mesh_server *server)
     for (int i = 0; i < 60 && !server->limit; i++, now_ms += 50) {
         for (int k = 0; k < 3; k++)
             ended(m, server, REQUEST_GOOD, i < 10 ? 1000 : 300000, now_ms);
-        steering_settle(m, now_ms, 50);
+        steering_update(m, now_ms, 50);
     }
     return now_ms;
 }
@@ -465,9 +467,9 @@ static void a_limit_is_opt_in_and_expires(void **state)
 
         assert_int_equal(s->servers->limit != 0, sheds);
         for (int i = 0; i < 100; i++, now_ms += 50) { /* WebSockets hold all places */
-            steering_note(&m, &(struct request){.service = s->name, .end = REQUEST_REFUSED},
-                          now_ms);
-            steering_settle(&m, now_ms, 50);
+            steering_record(&m, &(struct request){.service = s->name, .outcome = REQUEST_REFUSED},
+                            now_ms);
+            steering_update(&m, now_ms, 50);
         }
         assert_int_equal(s->servers->limit, 0);
         mesh_deinit(&m);
@@ -477,18 +479,18 @@ static void a_limit_is_opt_in_and_expires(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(who_fails_is_left_out_and_comes_back),
+        cmocka_unit_test(failing_endpoint_is_ejected_and_restored),
         cmocka_unit_test(a_request_that_the_ingress_logs_again_counts_once),
-        cmocka_unit_test(nothing_but_errors_are_forgiven),
-        cmocka_unit_test(errors_that_another_endpoint_made_good_count),
-        cmocka_unit_test(a_trial_that_fails_is_withdrawn),
-        cmocka_unit_test(few_errors_are_enough_where_there_is_nothing_else),
+        cmocka_unit_test(weights_recover_after_all_endpoints_failed),
+        cmocka_unit_test(errors_masked_by_a_retry_still_count),
+        cmocka_unit_test(failing_canary_is_withdrawn),
+        cmocka_unit_test(few_errors_suffice_at_low_traffic),
         cmocka_unit_test(lines_that_were_lost_count),
         cmocka_unit_test(retries_have_a_budget),
         cmocka_unit_test(when_most_fail_all_get_requests),
-        cmocka_unit_test(the_last_one_is_never_left_out),
-        cmocka_unit_test(one_that_becomes_slow_is_hardly_felt),
-        cmocka_unit_test(what_is_too_much_is_refused),
+        cmocka_unit_test(last_endpoint_is_never_ejected),
+        cmocka_unit_test(slow_endpoint_barely_affects_latency),
+        cmocka_unit_test(excess_load_is_shed),
         cmocka_unit_test(a_limit_is_opt_in_and_expires),
     };
 

@@ -18,7 +18,7 @@
 #include <string.h>
 
 #define WALL        (1767225600 * KITH_SEC)
-#define ROUTE_HUMAN 1000u /* routes below are clusters, plus one */
+#define ROUTE_HUMAN 1000u /* lower routes are a cluster's index plus one */
 
 struct flight {
     struct flight *next;
@@ -123,7 +123,7 @@ static void land(struct clusters *w)
     mem_free(f);
 }
 
-static void send_abroad(struct clusters *w, unsigned from, const struct effect_send *send)
+static void send_to_cluster(struct clusters *w, unsigned from, const struct effect_send *send)
 {
     for (unsigned to = 0; to < w->n; to++) {
         if (bytes_equal_str(send->uri, w->all[to].gate))
@@ -242,7 +242,7 @@ static void execute(struct clusters *w, unsigned i, const struct effect *e, uint
     switch (e->kind) {
     case EFFECT_SEND:
         if (!key32_is_zero(&e->send.gateway))
-            send_abroad(w, i, &e->send);
+            send_to_cluster(w, i, &e->send);
         break;
     case EFFECT_REPLY:
         if (e->reply.route < ROUTE_HUMAN)
@@ -334,7 +334,7 @@ static void start(struct clusters *w, unsigned i)
     snprintf(c->name, sizeof(c->name), "%c", 'a' + (int)i);
     snprintf(c->host, sizeof(c->host), "10.0.%u.1", i);
     snprintf(c->gate, sizeof(c->gate), "tcp://10.0.%u.1:%d", i, PORT_BRIDGE);
-    snprintf(uri, sizeof(uri), "tcp://10.0.%u.1:%u", i, PORT_BRIDGE - GATEWAYS_ABOVE);
+    snprintf(uri, sizeof(uri), "tcp://10.0.%u.1:%u", i, PORT_BRIDGE - GATEWAYS_PORT_OFFSET);
     make_keys(w, c);
     struct member_addr addr = {.role = ADDR_ROLE_PROBE, .uri = bytes_str(uri)};
     struct event event = {.kind = EVENT_START,
@@ -743,7 +743,8 @@ static uint32_t read_rules(struct access_rule ret[8], const char *text, struct a
 
     for (char *right; n < 8 && (right = strsep(&rest, " ")) != NULL; n++) {
         ret[n].may = ACCESS_RIGHT_DENY;
-        assert_true(!strcmp(right, "deny") || access_read_right(&ret[n].may, bytes_str(right)));
+        assert_true(!strcmp(right, "deny") ||
+                    access_read_permission(&ret[n].may, bytes_str(right)));
         assert_null(access_read_object(&ret[n].on, bytes_str(strsep(&rest, " "))));
     }
     return n;

@@ -53,13 +53,12 @@ struct clusters {
     bool cut[CLUSTERS_MAX][CLUSTERS_MAX];
     bool dark[CLUSTERS_MAX]; /* nobody accepts connections to its services */
     struct flight *flights;  /* in order of arrival */
-    bool runs;               /* services are started; else they never get well */
+    bool runs;               /* start services; otherwise they never become healthy */
     const char *printed;     /* by each of them */
     struct program programs[PROGRAMS_MAX];
     unsigned programs_n;
-    uint16_t
-        busy[CLUSTERS_MAX]; /* permille of the processors, said each second; 0: nothing is said */
-    struct arena mem;       /* of what is read from answers */
+    uint16_t busy[CLUSTERS_MAX]; /* CPU usage in permille, reported every second; 0: no reports */
+    struct arena mem;            /* of what is read from answers */
     void (*seen)(void *arg, unsigned from, unsigned to,
                  struct bytes frame);                       /* NULL; each between clusters */
     void (*forge)(struct cluster *from, struct buf *frame); /* NULL; before it leaves */
@@ -78,7 +77,7 @@ void clusters_ask(struct clusters *w, unsigned at, enum wire_kind kind, const st
 /* The same without waiting for an answer. */
 void clusters_tell(struct clusters *w, unsigned at, enum wire_kind kind, const struct buf *payload);
 
-/* A token that lets one cluster in, to be called `name` here; and whoever uses it. */
+/* Creates a token that admits one cluster under the local name `name`. clusters_use() redeems it. */
 void clusters_invite(struct clusters *w, unsigned at, const char *name, const char *exports,
                      struct buf *ret_token);
 void clusters_use(struct clusters *w, unsigned at, const struct buf *token, const char *exports);
@@ -89,8 +88,7 @@ void clusters_join(struct clusters *w, unsigned from, unsigned to, const char *f
 void clusters_place(struct clusters *w, unsigned at, const char *place, bool forged);
 /* One rule in place of all: this service stays there; NULL: none. */
 void clusters_stay(struct clusters *w, unsigned at, const char *service, const char *place);
-/* Of a service file: others answer for it, all that `failover` names. It is in the mesh, and its instance never gets
- * well. */
+/* Applies a mesh service that fails over to the clusters in `failover`. Its instance never becomes healthy. */
 void clusters_apply(struct clusters *w, unsigned at, const char *service, const char *failover);
 /* One that needs another one, with this in its variable VALUE; and what that is of the one that runs. */
 void clusters_apply_user(struct clusters *w, unsigned at, const char *service, const char *needs,

@@ -1,6 +1,6 @@
-/* Three clusters vote on which of two runs a realm, whatever is cut off, by clocks that differ by a tenth: it
- * never runs in both, and in the end it runs. KITH_SEEDS says how many stories are played, KITH_SEED which one is
- * the first. */
+/* Three clusters vote on which of two runs a realm, under random partitions and with clock rates that differ by 10
+ * %. The realm must never run in both, and must run eventually. KITH_SEEDS sets the number of scenarios, and
+ * KITH_SEED the first. */
 #include "clusters.h"
 
 #include "core/wire/gen/bridge.h"
@@ -120,7 +120,7 @@ static void a_cluster_that_is_cut_off_is_replaced(void **state)
     clusters_free(w);
 }
 
-static void a_person_moves_it_all_the_same(void **state)
+static void manual_takeover_still_works(void **state)
 {
     struct clusters *w = begin(2);
     struct buf out = {0};
@@ -162,7 +162,7 @@ static void play(uint64_t seed)
     clusters_free(w);
 }
 
-static void never_two_are_active(void **state)
+static void two_clusters_are_never_both_active(void **state)
 {
     uint64_t first = number_of("KITH_SEED", 1), count = number_of("KITH_SEEDS", 10);
 
@@ -175,8 +175,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_cluster_that_is_cut_off_is_replaced),
-        cmocka_unit_test(a_person_moves_it_all_the_same),
-        cmocka_unit_test(never_two_are_active),
+        cmocka_unit_test(manual_takeover_still_works),
+        cmocka_unit_test(two_clusters_are_never_both_active),
     };
 
     keys_init();

@@ -1,4 +1,4 @@
-/* Many clusters, each joined with each; and one that helps out another. */
+/* A full mesh of clusters, and overflow from a busy cluster to another. */
 #include "clusters.h"
 
 #include "core/wire/frame.h"
@@ -71,9 +71,9 @@ static void expect_all(struct clusters *w, const uint16_t *ports)
     }
 }
 
-/* Each change is told once to each of the others, by its own cluster alone, and then all is quiet: nobody asks, since
- * the digests are equal. */
-static void five_tell_each_other_once(void **state)
+/* Only the originating cluster sends a change, once to each other cluster. No repair follows, because the digests
+ * are equal. */
+static void each_change_is_sent_once_to_each_cluster(void **state)
 {
     (void)state;
     for (unsigned seed = 0; seed < 6; seed++) {
@@ -104,9 +104,9 @@ static void five_tell_each_other_once(void **state)
     }
 }
 
-/* `when: busy`: with 10 % free for 10 s the other cluster is found beside the own endpoints, and with 25 % for 30 s no
- * longer. One that is busy itself is not, and neither tells anybody what it borrows. */
-static void a_busy_cluster_gets_help(void **state)
+/* `when: busy` adds the remote endpoints to lookups after 10 s with 10 % free, and removes them after 30 s with 25 %
+ * free. A remote cluster that is busy itself is not used. Imported endpoints are not exported again. */
+static void busy_cluster_overflows_to_another(void **state)
 {
     struct clusters *w = clusters_new(3, 7);
 
@@ -143,8 +143,8 @@ static void a_busy_cluster_gets_help(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(five_tell_each_other_once),
-        cmocka_unit_test(a_busy_cluster_gets_help),
+        cmocka_unit_test(each_change_is_sent_once_to_each_cluster),
+        cmocka_unit_test(busy_cluster_overflows_to_another),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,6 +1,6 @@
-/* Any story of two to four clusters, 100 ms from each other: whatever comes, goes, is cut off or placed elsewhere, what
- * is to stay in a cluster is in no frame that leaves it, and in the end everybody finds what there is. KITH_SEEDS says
- * how many are played, KITH_SEED which one is the first. */
+/* Random scenarios with two to four clusters, 100 ms apart, with additions, removals, partitions and location
+ * changes. Data restricted to a cluster must never appear in an outgoing frame, and everything else must be found
+ * eventually. KITH_SEEDS sets the number of scenarios, and KITH_SEED the first. */
 #include "clusters.h"
 
 #include "core/wire/gen/bridge.h"
@@ -218,7 +218,7 @@ static void play(uint64_t seed)
     clusters_free(s.w);
 }
 
-static void what_stays_stays_and_the_rest_is_found(void **state)
+static void restricted_data_never_leaves_and_exports_converge(void **state)
 {
     uint64_t first = number_of("KITH_SEED", 1), count = number_of("KITH_SEEDS", 30);
 
@@ -230,7 +230,7 @@ static void what_stays_stays_and_the_rest_is_found(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_stays_stays_and_the_rest_is_found),
+        cmocka_unit_test(restricted_data_never_leaves_and_exports_converge),
     };
 
     keys_init();

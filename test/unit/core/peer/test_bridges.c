@@ -1,4 +1,4 @@
-/* Clusters that are joined, in virtual time: what they find of each other, when, and what never leaves one. */
+/* Bridged clusters in virtual time: which services they discover and when, and which data never leaves a cluster. */
 #include "clusters.h"
 
 #include "core/wire/gen/bridge.h"
@@ -55,8 +55,8 @@ static struct bridge_list bridges_of(struct clusters *w, unsigned at)
     return list;
 }
 
-/* Two clusters with one token: one is let in, and the other told why it is not. */
-static void a_token_lets_one_in(void **state)
+/* Two clusters use one token. One is admitted, and the other receives the reason for its rejection. */
+static void token_admits_one_cluster(void **state)
 {
     struct clusters *w = clusters_new(3, 8);
     struct buf token = {0};
@@ -118,8 +118,8 @@ static void refuse_old_token(unsigned ended_by)
     clusters_free(w);
 }
 
-/* Two clusters that call themselves alike are told apart by --as. */
-static void a_cluster_of_this_one_s_name_needs_another(void **state)
+/* --as distinguishes two clusters that have the same name. */
+static void cluster_with_the_same_name_needs_an_alias(void **state)
 {
     struct clusters *w = clusters_new(2, 3);
     struct buf token = {0}, out = {0};
@@ -140,14 +140,14 @@ static void a_cluster_of_this_one_s_name_needs_another(void **state)
     clusters_free(w);
 }
 
-static void a_token_of_old_is_refused(void **state)
+static void token_of_a_removed_bridge_is_rejected(void **state)
 {
     (void)state;
     refuse_old_token(A);
     refuse_old_token(B);
 }
 
-/* Whoever notices that it is the wrong one does not have to wait for the other side to say so. */
+/* An operator who notices a wrong token need not wait for the other side to reject it. */
 static void a_new_token_replaces_one_that_did_not_join(void **state)
 {
     struct clusters *w = clusters_new(2, 10);
@@ -167,8 +167,8 @@ static void a_new_token_replaces_one_that_did_not_join(void **state)
     clusters_free(w);
 }
 
-/* The gateway that is asked hears of the invitation only later: until then it knows another one. */
-static void a_late_invitation_is_taken(void **state)
+/* The new invitation reaches the contacted gateway late. Until then the gateway knows a different one. */
+static void late_invitation_is_accepted(void **state)
 {
     struct clusters *w = clusters_new(2, 11);
     struct buf token = {0}, other = {0}, out = {0};
@@ -196,7 +196,7 @@ static void a_late_invitation_is_taken(void **state)
     clusters_free(w);
 }
 
-static void changes_are_seen(void **state)
+static void changes_reach_the_remote_cluster(void **state)
 {
     struct clusters *w = clusters_new(2, 2);
 
@@ -212,8 +212,8 @@ static void changes_are_seen(void **state)
     clusters_free(w);
 }
 
-/* What was there stays; what changed meanwhile comes when the cut heals. */
-static void a_cut_heals(void **state)
+/* Imported services are kept during the partition, and changes arrive when it heals. */
+static void bridge_recovers_from_a_partition(void **state)
 {
     static const kith_time cuts[] = {1 * KITH_SEC, 4 * KITH_SEC, 40 * KITH_SEC, 300 * KITH_SEC};
 
@@ -236,8 +236,8 @@ static void a_cut_heals(void **state)
     }
 }
 
-/* Where only the bridge is cut its services are used as before; those of a dead cluster are gone within 35 s. */
-static void the_dead_are_told_from_the_silent(void **state)
+/* If only the bridge is down, remote services stay in use. Those of a dead cluster are removed within 35 s. */
+static void dead_cluster_is_distinguished_from_a_broken_bridge(void **state)
 {
     struct clusters *w = clusters_new(2, 6);
 
@@ -262,9 +262,9 @@ static void the_dead_are_told_from_the_silent(void **state)
     clusters_free(w);
 }
 
-/* The other cluster answers while nothing here does, and is left once something here has been well for a while. Neither
- * tells the other what it borrows. */
-static void others_answer_for_what_is_down(void **state)
+/* The remote cluster serves while no local endpoint does, until one has been healthy for a while. Imported endpoints
+ * are not exported again. */
+static void unhealthy_service_fails_over_to_a_remote_cluster(void **state)
 {
     static const char *const ways[] = {"b", "near"};
 
@@ -293,8 +293,8 @@ static void others_answer_for_what_is_down(void **state)
     }
 }
 
-/* For maintenance, say: for who looks it up, and for calls through gateways. */
-static void others_answer_for_what_is_stopped(void **state)
+/* For example during maintenance. This applies to lookups and to calls through gateways. */
+static void stopped_service_fails_over_to_a_remote_cluster(void **state)
 {
     struct clusters *w = clusters_new(2, 60);
 
@@ -316,8 +316,8 @@ static void others_answer_for_what_is_stopped(void **state)
     clusters_free(w);
 }
 
-/* `allow:` names services of its own cluster: whoever calls from another one gets 502. */
-static void who_may_not_call_is_said(void **state)
+/* `allow:` names local services, so a caller from another cluster gets 502. */
+static void allow_list_that_blocks_remote_callers_is_explained(void **state)
 {
     struct clusters *w = clusters_new(2, 61);
     struct bytes caller = bytes_str("web"), program = bytes_str("/bin/false");
@@ -369,7 +369,7 @@ static void look_for_marker(void *arg, unsigned from, unsigned to, struct bytes 
         *(unsigned *)arg += memcmp(frame.data + i, marker, sizeof(marker) - 1) == 0;
 }
 
-static void nothing_else_leaves(void **state)
+static void only_exported_data_leaves_the_cluster(void **state)
 {
     struct clusters *w = clusters_new(2, 3);
     unsigned found = 0;
@@ -397,8 +397,8 @@ static void nothing_else_leaves(void **state)
     clusters_free(w);
 }
 
-/* A rule beats an export, for whoever is elsewhere or does not say where; and works backwards when it is made later. */
-static void what_is_to_stay_stays(void **state)
+/* A residency rule overrides an export to clusters at another or an unknown location. It also applies retroactively. */
+static void residency_rule_overrides_exports(void **state)
 {
     struct clusters *w = clusters_new(3, 7);
     unsigned found = 0;
@@ -457,7 +457,7 @@ static void forge_place(struct cluster *from, struct buf *frame)
     buf_deinit(&eu);
 }
 
-static void no_single_member_says_where_its_cluster_is(void **state)
+static void member_cannot_forge_its_cluster_location(void **state)
 {
     struct clusters *w = clusters_new(2, 9);
 
@@ -479,7 +479,7 @@ static void no_single_member_says_where_its_cluster_is(void **state)
     clusters_free(w);
 }
 
-/* Before encryption, and TCP's own headers. */
+/* Excludes the overhead of encryption and TCP headers. */
 static void an_idle_bridge_costs_little(void **state)
 {
     struct clusters *w = clusters_new(2, 4);
@@ -496,7 +496,7 @@ static void an_idle_bridge_costs_little(void **state)
     clusters_free(w);
 }
 
-static void a_cluster_without_a_bridge_has_no_door(void **state)
+static void cluster_without_a_bridge_opens_no_listener(void **state)
 {
     struct clusters *w = clusters_new(2, 5);
 
@@ -511,7 +511,8 @@ static void a_cluster_without_a_bridge_has_no_door(void **state)
 
 /* ---- more than two ---- */
 
-/* Joined in each order, and by either side: everybody finds everybody's own, and nobody what others only borrowed. */
+/* For every join order and direction, each cluster finds the others' own services, and never those that they
+ * imported. */
 static void rows_do_not_circulate(void **state)
 {
     static const unsigned orders[][3] = {{0, 1, 2}, {0, 2, 1}, {1, 0, 2},
@@ -546,9 +547,9 @@ static void rows_do_not_circulate(void **state)
 /* ---- the end ---- */
 
 /* By either side, connected or not; and they can be joined again. */
-/* 2 s there and back, and 7 of 100 frames come late: they are joined, stay so for most of the time, and changes
- * arrive. */
-static void a_bad_way_is_enough(void **state)
+/* With a 2 s round trip and 7 % of frames delayed, the clusters join, stay connected most of the time, and exchange
+ * changes. */
+static void bridge_works_over_a_slow_lossy_link(void **state)
 {
     (void)state;
     for (uint64_t seed = 1; seed <= 10; seed++) {
@@ -600,24 +601,24 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(two_commands_join_two_clusters),
-        cmocka_unit_test(a_token_lets_one_in),
-        cmocka_unit_test(a_cluster_of_this_one_s_name_needs_another),
-        cmocka_unit_test(a_token_of_old_is_refused),
+        cmocka_unit_test(token_admits_one_cluster),
+        cmocka_unit_test(cluster_with_the_same_name_needs_an_alias),
+        cmocka_unit_test(token_of_a_removed_bridge_is_rejected),
         cmocka_unit_test(a_new_token_replaces_one_that_did_not_join),
-        cmocka_unit_test(a_late_invitation_is_taken),
-        cmocka_unit_test(changes_are_seen),
-        cmocka_unit_test(a_cut_heals),
-        cmocka_unit_test(the_dead_are_told_from_the_silent),
-        cmocka_unit_test(others_answer_for_what_is_down),
-        cmocka_unit_test(others_answer_for_what_is_stopped),
-        cmocka_unit_test(who_may_not_call_is_said),
-        cmocka_unit_test(nothing_else_leaves),
-        cmocka_unit_test(what_is_to_stay_stays),
-        cmocka_unit_test(no_single_member_says_where_its_cluster_is),
+        cmocka_unit_test(late_invitation_is_accepted),
+        cmocka_unit_test(changes_reach_the_remote_cluster),
+        cmocka_unit_test(bridge_recovers_from_a_partition),
+        cmocka_unit_test(dead_cluster_is_distinguished_from_a_broken_bridge),
+        cmocka_unit_test(unhealthy_service_fails_over_to_a_remote_cluster),
+        cmocka_unit_test(stopped_service_fails_over_to_a_remote_cluster),
+        cmocka_unit_test(allow_list_that_blocks_remote_callers_is_explained),
+        cmocka_unit_test(only_exported_data_leaves_the_cluster),
+        cmocka_unit_test(residency_rule_overrides_exports),
+        cmocka_unit_test(member_cannot_forge_its_cluster_location),
         cmocka_unit_test(an_idle_bridge_costs_little),
-        cmocka_unit_test(a_cluster_without_a_bridge_has_no_door),
+        cmocka_unit_test(cluster_without_a_bridge_opens_no_listener),
         cmocka_unit_test(rows_do_not_circulate),
-        cmocka_unit_test(a_bad_way_is_enough),
+        cmocka_unit_test(bridge_works_over_a_slow_lossy_link),
         cmocka_unit_test(a_bridge_ends_on_both_sides),
     };
 

@@ -40,7 +40,7 @@ static unsigned count(struct clusters *w, unsigned at, const char *topic)
     return n;
 }
 
-static void topics_cross_when_they_are_exported_and_wanted(void **state)
+static void topics_cross_when_exported_and_subscribed(void **state)
 {
     struct clusters *w = begin(2, 1);
 
@@ -61,7 +61,7 @@ static void topics_cross_when_they_are_exported_and_wanted(void **state)
 }
 
 /* In a ring of three each message comes once, and by no third cluster. */
-static void no_message_goes_on_from_another_cluster(void **state)
+static void remote_messages_are_not_forwarded_again(void **state)
 {
     struct clusters *w = begin(3, 2);
 
@@ -81,7 +81,7 @@ static void no_message_goes_on_from_another_cluster(void **state)
 }
 
 /* One topic has 5,000 messages a second; another one has 10, which all arrive. */
-static void a_flood_leaves_room_for_others(void **state)
+static void flooded_topic_does_not_starve_others(void **state)
 {
     struct clusters *w = begin(2, 3);
 
@@ -104,7 +104,7 @@ static void a_flood_leaves_room_for_others(void **state)
     clusters_free(w);
 }
 
-static void what_is_to_stay_is_not_heard(void **state)
+static void residency_rule_blocks_topics(void **state)
 {
     struct clusters *w = begin(2, 4);
     struct bytes topic = bytes_str("customer.#"), key = bytes_str("customer/"),
@@ -172,7 +172,7 @@ static const char *read_keys(struct clusters *w, unsigned at, const char *of, co
     return all;
 }
 
-static void keys_are_read_that_are_exported(void **state)
+static void exported_keys_are_readable(void **state)
 {
     struct clusters *w = begin(2, 5);
 
@@ -195,7 +195,7 @@ static void keys_are_read_that_are_exported(void **state)
 
 /* ---- roles ---- */
 
-static void a_role_takes_keys_away(void **state)
+static void role_restricts_remote_key_reads(void **state)
 {
     struct clusters *w = begin(3, 6);
 
@@ -236,7 +236,7 @@ static void a_role_decides_about_topics_both_ways(void **state)
     clusters_free(w);
 }
 
-static void a_role_decides_what_is_found_and_what_is_called(void **state)
+static void role_controls_discovery_and_calls(void **state)
 {
     struct clusters *w = begin(2, 8);
 
@@ -255,7 +255,7 @@ static void a_role_decides_what_is_found_and_what_is_called(void **state)
     clusters_free(w);
 }
 
-static void can_says_what_decides_for_another_cluster(void **state)
+static void can_explains_the_decision_for_a_remote_cluster(void **state)
 {
     static const char *const cases[][2] = {
         {"read key:app/x",
@@ -299,15 +299,15 @@ static void can_says_what_decides_for_another_cluster(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(topics_cross_when_they_are_exported_and_wanted),
-        cmocka_unit_test(no_message_goes_on_from_another_cluster),
-        cmocka_unit_test(a_flood_leaves_room_for_others),
-        cmocka_unit_test(what_is_to_stay_is_not_heard),
-        cmocka_unit_test(keys_are_read_that_are_exported),
-        cmocka_unit_test(a_role_takes_keys_away),
+        cmocka_unit_test(topics_cross_when_exported_and_subscribed),
+        cmocka_unit_test(remote_messages_are_not_forwarded_again),
+        cmocka_unit_test(flooded_topic_does_not_starve_others),
+        cmocka_unit_test(residency_rule_blocks_topics),
+        cmocka_unit_test(exported_keys_are_readable),
+        cmocka_unit_test(role_restricts_remote_key_reads),
         cmocka_unit_test(a_role_decides_about_topics_both_ways),
-        cmocka_unit_test(a_role_decides_what_is_found_and_what_is_called),
-        cmocka_unit_test(can_says_what_decides_for_another_cluster),
+        cmocka_unit_test(role_controls_discovery_and_calls),
+        cmocka_unit_test(can_explains_the_decision_for_a_remote_cluster),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,4 +1,4 @@
-/* Effects wait for their batch, in order, and survive a disk that says no. */
+/* Effects wait for their batch, stay in order, and survive write errors. */
 #include "core/peer/outbox.h"
 
 #include "test.h"
@@ -16,7 +16,7 @@ static void assert_texts(const struct effects *e, const char *const *texts, size
         assert_true(bytes_equal_str(e->items[i].log.text, texts[i]));
 }
 
-static void what_waits_for_nothing_leaves_at_once(void **state)
+static void independent_effect_is_released_immediately(void **state)
 {
     struct outbox *o = outbox_new();
     struct effects in = {0}, out = {0};
@@ -24,7 +24,7 @@ static void what_waits_for_nothing_leaves_at_once(void **state)
     add(&in, 0, "now");
     add(&in, 1, "after one");
     add(&in, 0, "now too");
-    outbox_pass(o, &in, &out);
+    outbox_submit(o, &in, &out);
     assert_texts(&out, (const char *const[]){"now", "now too"}, 2);
     assert_int_equal(outbox_count(o), 1);
     effects_reset(&out);
@@ -44,20 +44,20 @@ static void batches_are_released_in_order(void **state)
     add(&in, 2, "b");
     add(&in, 1, "a");
     add(&in, 3, "c");
-    outbox_pass(o, &in, &out);
+    outbox_submit(o, &in, &out);
     outbox_stored(o, 2, &out);
     assert_texts(&out, (const char *const[]){"a", "b"}, 2);
     effects_reset(&in);
     effects_reset(&out);
     add(&in, 2, "stored long ago");
-    outbox_pass(o, &in, &out);
+    outbox_submit(o, &in, &out);
     assert_texts(&out, (const char *const[]){"stored long ago"}, 1);
     effects_deinit(&in);
     effects_deinit(&out);
     outbox_free(o);
 }
 
-static void a_failed_batch_puts_its_effects_off(void **state)
+static void failed_batch_defers_its_effects(void **state)
 {
     struct outbox *o = outbox_new();
     struct effects in = {0}, out = {0};
@@ -65,7 +65,7 @@ static void a_failed_batch_puts_its_effects_off(void **state)
     add(&in, 1, "first");
     add(&in, 2, "second");
     add(&in, 3, "third");
-    outbox_pass(o, &in, &out);
+    outbox_submit(o, &in, &out);
     outbox_stored(o, 1, &out);
     outbox_failed(o, 2, 4);
     effects_reset(&out);
@@ -79,7 +79,7 @@ static void a_failed_batch_puts_its_effects_off(void **state)
     outbox_free(o);
 }
 
-static void a_full_outbox_drops_what_can_be_said_again(void **state)
+static void full_outbox_drops_repeatable_effects(void **state)
 {
     struct outbox *o = outbox_new();
     struct effects in = {0}, out = {0};
@@ -89,7 +89,7 @@ static void a_full_outbox_drops_what_can_be_said_again(void **state)
         add(&in, 1, "again");
     effects_wait(&in, 1);
     effects_add(&in, &clean)->wait = 1;
-    outbox_pass(o, &in, &out);
+    outbox_submit(o, &in, &out);
     assert_int_equal(outbox_dropped(o), 10);
     assert_int_equal(outbox_count(o), OUTBOX_MAX + 1);
     effects_deinit(&in);
@@ -100,10 +100,10 @@ static void a_full_outbox_drops_what_can_be_said_again(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_waits_for_nothing_leaves_at_once),
+        cmocka_unit_test(independent_effect_is_released_immediately),
         cmocka_unit_test(batches_are_released_in_order),
-        cmocka_unit_test(a_failed_batch_puts_its_effects_off),
-        cmocka_unit_test(a_full_outbox_drops_what_can_be_said_again),
+        cmocka_unit_test(failed_batch_defers_its_effects),
+        cmocka_unit_test(full_outbox_drops_repeatable_effects),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -12,12 +12,13 @@
 #define INTERVAL (MEMBERS * PACING_PER_MEMBER)
 #define T0       (60 * KITH_SEC)
 
-static_assert(PACING_MAX < VACANCY_UNHEARD, "a slot would be placed again");
-static_assert(2 * PACING_STORE_MAX < STORE_WATCH_STILL * KITH_SEC, "the disk would seem to hang");
+static_assert(PACING_MAX < VACANCY_REPORT_WAIT, "a slot would be placed again");
+static_assert(2 * PACING_STORE_MAX < STORE_WATCH_STALL_SAMPLES * KITH_SEC,
+              "the disk would seem to hang");
 
-static const struct paced_row own = {.routine = true, .of_start = true, .own = true},
-                              others = {.routine = true, .of_start = true},
-                              placement = {.of_start = true};
+static const struct paced_row own = {.routine = true, .start_related = true, .own = true},
+                              others = {.routine = true, .start_related = true},
+                              placement = {.start_related = true};
 
 static enum pacing_action decide(struct pacing *p, kith_time now_us)
 {
@@ -64,7 +65,7 @@ static void own_rows_wait_while_more_are_likely_up_to_the_interval(void **state)
     assert_int_equal(wait_us(MEMBERS, own), INTERVAL);
     assert_int_equal(wait_us(MEMBERS, placement), INTERVAL);
     assert_int_equal(wait_us(1000, own), PACING_MAX);
-    assert_int_equal(wait_us(1000, others), PACING_SURGE_LASTS);
+    assert_int_equal(wait_us(1000, others), PACING_SURGE_LINGER);
 }
 
 static void on_an_overloaded_host_one_start_begins_a_longer_surge(void **state)
@@ -75,7 +76,7 @@ static void on_an_overloaded_host_one_start_begins_a_longer_surge(void **state)
     pacing_add(&large, own, 1000, T0);
     assert_int_not_equal(decide(&large, T0), PACING_PUSH_AND_STORE);
     assert_int_equal(pacing_deadline(&large),
-                     T0 + PACING_SURGE_LASTS + PACING_SURGE_LAGS * KITH_SEC);
+                     T0 + PACING_SURGE_LINGER + PACING_LAG_FACTOR * KITH_SEC);
     pacing_add(&large, (struct paced_row){.own = true}, 1000, T0); /* a failure */
     assert_int_equal(decide(&large, T0), PACING_PUSH_AND_STORE);
 
@@ -101,27 +102,27 @@ static void the_wait_ends_with_the_surge(void **state)
 
     (void)state;
     assert_int_equal(decide(&p, T0), PACING_WAIT);
-    assert_true(pacing_deadline(&p) == T0 + PACING_SURGE_LASTS);
+    assert_true(pacing_deadline(&p) == T0 + PACING_SURGE_LINGER);
     pacing_suspend(&p);
     assert_true(pacing_deadline(&p) == KITH_NEVER);
-    assert_int_equal(decide(&p, T0 + PACING_SURGE_LASTS - 1), PACING_WAIT);
-    assert_int_equal(decide(&p, T0 + PACING_SURGE_LASTS), PACING_PUSH_AND_STORE);
+    assert_int_equal(decide(&p, T0 + PACING_SURGE_LINGER - 1), PACING_WAIT);
+    assert_int_equal(decide(&p, T0 + PACING_SURGE_LINGER), PACING_PUSH_AND_STORE);
     assert_true(pacing_deadline(&p) == KITH_NEVER);
 }
 
 static void a_backlog_continues_a_recent_surge_but_starts_none(void **state)
 {
     struct pacing p = after(others, PACING_SURGE_ROWS, 1000);
-    kith_time late_us = T0 + PACING_SURGE_RESUMES;
+    kith_time late_us = T0 + PACING_RESUME_WINDOW;
 
     (void)state;
-    pacing_see_backlog(&p, T0 + KITH_SEC);
-    assert_int_equal(decide(&p, T0 + PACING_SURGE_LASTS), PACING_WAIT);
-    assert_int_equal(decide(&p, T0 + KITH_SEC + PACING_SURGE_LASTS), PACING_PUSH_AND_STORE);
-    pacing_see_backlog(&p, late_us - 1);
+    pacing_record_backlog(&p, T0 + KITH_SEC);
+    assert_int_equal(decide(&p, T0 + PACING_SURGE_LINGER), PACING_WAIT);
+    assert_int_equal(decide(&p, T0 + KITH_SEC + PACING_SURGE_LINGER), PACING_PUSH_AND_STORE);
+    pacing_record_backlog(&p, late_us - 1);
     assert_true(p.surge_until_us > late_us);
-    late_us += PACING_SURGE_LASTS;
-    pacing_see_backlog(&p, late_us);
+    late_us += PACING_SURGE_LINGER;
+    pacing_record_backlog(&p, late_us);
     pacing_add(&p, own, 1000, late_us);
     assert_int_equal(decide(&p, late_us), PACING_PUSH_AND_STORE);
 }
@@ -137,12 +138,12 @@ static void rows_of_others_are_stored_together(void **state)
     assert_int_equal(pacing_decide(&p, /* unstored= */ false, T0 + 1), PACING_WAIT);
     assert_true(pacing_deadline(&p) == KITH_NEVER);
     assert_int_equal(decide(&p, T0 + 2), PACING_WAIT);
-    assert_true(pacing_deadline(&p) == T0 + PACING_SURGE_LASTS);
+    assert_true(pacing_deadline(&p) == T0 + PACING_SURGE_LINGER);
 }
 
 static void an_urgent_row_ends_one_wait(void **state)
 {
-    static const struct paced_row urgent[] = {{.own = true}, {.moved_member = true}};
+    static const struct paced_row urgent[] = {{.own = true}, {.member_changed = true}};
 
     (void)state;
     for (size_t i = 0; i < sizeof urgent / sizeof *urgent; i++) {
@@ -160,7 +161,7 @@ static enum pacing_action decide_with(struct pacing *p, enum effect_kind kind, u
 {
     struct effect effect = {.kind = kind, .wait = wait};
 
-    pacing_see_effects(p, &(struct effects){.items = &effect, .count = 1}, /* token= */ 7);
+    pacing_check_effects(p, &(struct effects){.items = &effect, .count = 1}, /* token= */ 7);
     return decide(p, T0 + 1);
 }
 
@@ -173,7 +174,7 @@ static void no_effect_waits_for_the_interval(void **state)
     assert_int_equal(decide_with(&p, EFFECT_START, 7), PACING_STORE);
     assert_int_equal(pacing_decide(&p, /* unstored= */ false, T0 + 1), PACING_WAIT);
     assert_true(pacing_deadline(&p) ==
-                T0 + PACING_SURGE_LASTS); /* the stored row is still to be sent */
+                T0 + PACING_SURGE_LINGER); /* the stored row is still to be sent */
     assert_int_equal(decide_with(&p, EFFECT_REPLY, 7), PACING_PUSH_AND_STORE);
 }
 
@@ -214,8 +215,8 @@ static void services_count_towards_a_surge_and_coordinates_only_wait(void **stat
                      coordinates = pacing_classify(&(struct row){.table = TABLE_ID_COORD});
 
     (void)state;
-    assert_true(service.of_start && !service.routine);
-    assert_true(coordinates.routine && !coordinates.of_start);
+    assert_true(service.start_related && !service.routine);
+    assert_true(coordinates.routine && !coordinates.start_related);
 }
 
 static void placements_begin_a_surge_but_never_wait(void **state)
@@ -226,7 +227,7 @@ static void placements_begin_a_surge_but_never_wait(void **state)
     assert_int_equal(decide(&p, T0), PACING_WAIT);
     pacing_add(&p, placement, MEMBERS, T0);
     assert_int_equal(decide(&p, T0), PACING_STORE);
-    pacing_add(&p, (struct paced_row){.of_start = true, .own = true}, MEMBERS, T0);
+    pacing_add(&p, (struct paced_row){.start_related = true, .own = true}, MEMBERS, T0);
     assert_int_equal(decide(&p, T0), PACING_PUSH_AND_STORE);
 }
 
@@ -236,15 +237,15 @@ static void slow_rows_and_a_backlog_keep_a_surge_going(void **state)
     kith_time now_us = T0, pushed_us = 0;
 
     (void)state;
-    for (; now_us < T0 + 3 * PACING_SURGE_RESUMES; now_us += KITH_SEC) {
-        pacing_see_backlog(&p, now_us);
+    for (; now_us < T0 + 3 * PACING_RESUME_WINDOW; now_us += KITH_SEC) {
+        pacing_record_backlog(&p, now_us);
         pacing_add(&p, others, 1000, now_us);
         if (decide(&p, now_us) == PACING_PUSH_AND_STORE && pushed_us == 0)
             pushed_us = now_us;
         assert_true(p.surge_until_us > now_us);
     }
     assert_int_equal(pushed_us - T0, PACING_BACKLOG_MAX);
-    for (kith_time end_us = now_us + 2 * PACING_SURGE_RESUMES; now_us < end_us; now_us += KITH_SEC)
+    for (kith_time end_us = now_us + 2 * PACING_RESUME_WINDOW; now_us < end_us; now_us += KITH_SEC)
         pacing_add(&p, others, 1000, now_us);
     assert_true(p.surge_until_us < now_us);
 }

@@ -1,4 +1,4 @@
-/* The machine as a whole, where no part of it owns what is shown: its deadline, and its first event. */
+/* Behaviour of the whole state machine that belongs to no single part, such as its deadline and its first event. */
 #include "core/peer/peer.h"
 
 #include "core/state/hash.h"
@@ -86,7 +86,7 @@ static void run(struct peer *p, kith_time until_us, struct effects *out)
     }
 }
 
-static void a_row_that_ends_wakes_the_peer(void **state)
+static void row_expiry_wakes_the_peer(void **state)
 {
     struct buf record = {0};
     struct effects out = {0};
@@ -105,8 +105,8 @@ static void a_row_that_ends_wakes_the_peer(void **state)
     buf_deinit(&record);
 }
 
-/* What was due while the clock was wrong is done when it is right again: at once, not in the past. */
-static void a_clock_that_steps_moves_the_end(void **state)
+/* Work that became due while the clock was wrong runs as soon as it is corrected, not at a past deadline. */
+static void clock_step_moves_the_expiry_deadline(void **state)
 {
     struct buf record = {0};
     struct effects out = {0};
@@ -125,7 +125,7 @@ static void a_clock_that_steps_moves_the_end(void **state)
     buf_deinit(&record);
 }
 
-static void nothing_is_wanted_before_the_start(void **state)
+static void no_deadline_before_the_start_event(void **state)
 {
     struct peer *p = peer_new(/* shared= */ NULL);
     (void)state;
@@ -171,8 +171,8 @@ static int64_t counter_of(const struct info *info, const char *name)
     return 0;
 }
 
-/* Two ask at once: the world is asked once what it counts, and both hear all of it. */
-static void info_waits_for_what_the_world_counts(void **state)
+/* Two concurrent requests cause one query for the daemon's counters, and both get the full result. */
+static void info_waits_for_daemon_counters(void **state)
 {
     struct effects out = {0};
     (void)state;
@@ -258,7 +258,7 @@ static void write_member(struct buf *ret)
 }
 
 /* Loading a large registry takes seconds, all in the first step: no probe is due within them. */
-static void however_long_a_start_takes_no_probe_is_late(void **state)
+static void slow_start_makes_no_probe_late(void **state)
 {
     struct buf record = {0};
     struct effects out = {0};
@@ -373,9 +373,8 @@ static uint32_t writes_of(const struct effects *out, uint64_t *ret_token)
     return n;
 }
 
-/* Its disk refused, and its wall clock was put forward: it waits for the disk, and does not ask for the time again and
- * again. */
-static void a_refusing_disk_costs_no_turns(void **state)
+/* After a write error and a forward clock step, the peer waits for the disk and does not spin on time events. */
+static void failing_disk_causes_no_busy_loop(void **state)
 {
     struct effects out = {0};
     uint64_t token = 0;
@@ -402,8 +401,8 @@ static void a_refusing_disk_costs_no_turns(void **state)
     effects_deinit(&out);
 }
 
-/* However long the disk stands still, it is given no more than it can take at once when it goes on. */
-static void a_disk_that_stands_still_is_given_no_more(void **state)
+/* However long the disk stalls, it gets no more than it can write in one go when it resumes. */
+static void writes_to_a_stalled_disk_are_bounded(void **state)
 {
     enum { CHANGES = 2000 };
     struct effects out = {0};
@@ -428,7 +427,7 @@ static void a_disk_that_stands_still_is_given_no_more(void **state)
     effects_deinit(&out);
 }
 
-static void a_disk_that_stands_still_is_told_of(void **state)
+static void stalled_disk_is_reported(void **state)
 {
     struct effects out = {0};
     uint64_t token = 0;
@@ -491,7 +490,7 @@ static const struct effect_stream *stream_of(const struct effects *out)
     return NULL;
 }
 
-/* The other one never answers a probe: it is called dead in time, and has no stream any more. */
+/* The other member never answers a probe, so it is declared dead and loses its streams. */
 static void members_have_streams_as_long_as_they_live(void **state)
 {
     struct effects out = {0};
@@ -545,8 +544,8 @@ static void write_registration(struct buf *ret)
     state_free(other);
 }
 
-/* What a peer that stays alone restores: what people had asked for, not what hosts had said. */
-static void a_backup_comes_back_when_nobody_else_lives(void **state)
+/* A peer that stays alone restores the users' desired state, not the state that hosts reported. */
+static void backup_is_restored_if_no_other_member_is_alive(void **state)
 {
     struct buf count = {0}, registration = {0};
     struct effects out = {0};
@@ -568,7 +567,7 @@ static void a_backup_comes_back_when_nobody_else_lives(void **state)
 }
 
 /* The flag was left in the command line: what was deleted since does not come back. */
-static void a_backup_comes_back_once(void **state)
+static void backup_is_restored_only_once(void **state)
 {
     struct buf count = {0};
     struct effects out = {0};
@@ -617,7 +616,7 @@ static void a_backup_is_answered_when_it_is_written(void **state)
     run(p, 0, &out); /* two batches: the incarnation, its own row */
     effects_reset(&out);
     assert_int_equal(peer_step(p, &stored, &out), 0);
-    ask_backup(p, SOCKET_LOCAL, "here", &out); /* whose folder? */
+    ask_backup(p, SOCKET_LOCAL, "here", &out); /* a relative path is ambiguous */
     assert_int_equal(count_of(&out, EFFECT_BACKUP), 0);
     assert_int_equal(count_of(&out, EFFECT_REPLY), 1);
     ask_backup(p, SOCKET_LOCAL, "/var/backup", &out);
@@ -637,19 +636,19 @@ static void a_backup_is_answered_when_it_is_written(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_row_that_ends_wakes_the_peer),
-        cmocka_unit_test(a_clock_that_steps_moves_the_end),
-        cmocka_unit_test(info_waits_for_what_the_world_counts),
-        cmocka_unit_test(however_long_a_start_takes_no_probe_is_late),
+        cmocka_unit_test(row_expiry_wakes_the_peer),
+        cmocka_unit_test(clock_step_moves_the_expiry_deadline),
+        cmocka_unit_test(info_waits_for_daemon_counters),
+        cmocka_unit_test(slow_start_makes_no_probe_late),
         cmocka_unit_test(a_burst_costs_one_batch),
-        cmocka_unit_test(a_disk_that_stands_still_is_given_no_more),
-        cmocka_unit_test(a_disk_that_stands_still_is_told_of),
-        cmocka_unit_test(a_refusing_disk_costs_no_turns),
+        cmocka_unit_test(writes_to_a_stalled_disk_are_bounded),
+        cmocka_unit_test(stalled_disk_is_reported),
+        cmocka_unit_test(failing_disk_causes_no_busy_loop),
         cmocka_unit_test(members_have_streams_as_long_as_they_live),
-        cmocka_unit_test(a_backup_comes_back_when_nobody_else_lives),
-        cmocka_unit_test(a_backup_comes_back_once),
+        cmocka_unit_test(backup_is_restored_if_no_other_member_is_alive),
+        cmocka_unit_test(backup_is_restored_only_once),
         cmocka_unit_test(a_backup_is_answered_when_it_is_written),
-        cmocka_unit_test(nothing_is_wanted_before_the_start),
+        cmocka_unit_test(no_deadline_before_the_start_event),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

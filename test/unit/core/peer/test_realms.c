@@ -1,4 +1,4 @@
-/* Realms: what one cluster runs and another stands by for, in virtual time, 100 ms from each other. */
+/* Realms with an active and a standby cluster, 100 ms apart in virtual time. */
 #include "clusters.h"
 
 #include "core/wire/frame.h"
@@ -203,7 +203,7 @@ static void until_runs_beside(struct clusters *w, unsigned at, kith_time within_
     assert_int_equal(clusters_running(w, at, "shop-api"), 1);
 }
 
-static void who_stands_by_has_a_copy(void **state)
+static void standby_has_a_copy(void **state)
 {
     struct clusters *w = begin(1);
 
@@ -221,7 +221,8 @@ static void who_stands_by_has_a_copy(void **state)
     clusters_free(w);
 }
 
-/* A key is written each 50 ms, to whoever takes it; what was answered is there afterwards, and both never run. */
+/* A key is written every 50 ms to whichever cluster accepts it. All acknowledged writes survive, and the clusters
+ * are never both active. */
 static void a_planned_takeover_loses_nothing(void **state)
 {
     (void)state;
@@ -264,8 +265,8 @@ static void a_planned_takeover_loses_nothing(void **state)
     }
 }
 
-/* The other side lives after all: it stops when it hears of it, and what it wrote is kept beside. */
-static void the_lost_one_lives(void **state)
+/* The old primary is still alive. It stops when it learns of the takeover, and its writes are retained separately. */
+static void old_primary_stops_after_forced_takeover(void **state)
 {
     struct clusters *w = begin(20);
 
@@ -311,7 +312,7 @@ static uint64_t until_fenced(struct clusters *w, unsigned at)
     return clusters_fence(w, at, "shop-one");
 }
 
-/* Whoever keeps to the highest one heeds who is active, though B's clock is an hour late. */
+/* The active cluster has the highest fencing number, although B's clock is an hour behind. */
 static void fencing_numbers_rise(void **state)
 {
     struct clusters *w = begin(25);
@@ -342,8 +343,8 @@ static void fencing_numbers_rise(void **state)
     clusters_free(w);
 }
 
-/* Writes that never cease do not make two clusters differ: what one had a moment ago is what the other one has. */
-static void load_does_not_make_them_differ(void **state)
+/* Continuous writes do not count as divergence, because the standby matches a recent state of the primary. */
+static void write_load_is_not_reported_as_divergence(void **state)
 {
     struct clusters *w = begin(26);
 
@@ -359,7 +360,7 @@ static void load_does_not_make_them_differ(void **state)
     clusters_free(w);
 }
 
-static bool is_told(struct clusters *w, unsigned at)
+static bool is_divergence_reported(struct clusters *w, unsigned at)
 {
     struct alert_list list = {0};
     struct wire_error err;
@@ -376,7 +377,7 @@ static bool is_told(struct clusters *w, unsigned at)
     return i < list.alerts_n && bytes_equal_str(list.alerts[i].subject, "shop");
 }
 
-static void people_are_told_when_they_differ_for_long(void **state)
+static void lasting_divergence_is_reported(void **state)
 {
     struct clusters *w = begin(27);
 
@@ -384,12 +385,12 @@ static void people_are_told_when_they_differ_for_long(void **state)
     w->busy[A] = w->busy[B] = 1; /* samples come */
     clusters_cut(w, A, B, true);
     clusters_run(w, 4 * KITH_MIN);
-    assert_false(is_told(w, A) || is_told(w, B));
+    assert_false(is_divergence_reported(w, A) || is_divergence_reported(w, B));
     clusters_run(w, 2 * KITH_MIN);
-    assert_true(is_told(w, A) && is_told(w, B));
+    assert_true(is_divergence_reported(w, A) && is_divergence_reported(w, B));
     clusters_cut(w, A, B, false);
     clusters_run(w, 30 * KITH_SEC);
-    assert_false(is_told(w, A) || is_told(w, B));
+    assert_false(is_divergence_reported(w, A) || is_divergence_reported(w, B));
     clusters_free(w);
 }
 
@@ -441,15 +442,15 @@ static void run_drill(const char *services)
     clusters_free(w);
 }
 
-static void a_drill_starts_all_of_it_beside(void **state)
+static void drill_starts_a_separate_copy_of_the_realm(void **state)
 {
     (void)state;
     run_drill("shop-*");
     run_drill("*"); /* which the drill's own names fit, too */
 }
 
-/* The bridge is cut in the middle: whoever ran it does so again, unless it had been handed over. */
-static void a_cut_takeover_has_one_active(void **state)
+/* The bridge fails during the takeover. The old primary resumes, unless it had already handed over. */
+static void interrupted_takeover_leaves_one_active_cluster(void **state)
 {
     (void)state;
     for (unsigned k = 0; k < 40; k++) {
@@ -476,8 +477,9 @@ static void a_cut_takeover_has_one_active(void **state)
     }
 }
 
-/* A's rule keeps some of it there: B has no whole copy, cannot take over, and what A has stays when the rule ends. */
-static void who_has_no_whole_copy_cannot_take_over(void **state)
+/* A's residency rule withholds some data, so B's copy is incomplete and B cannot take over. A's data survives the
+ * removal of the rule. */
+static void incomplete_standby_cannot_take_over(void **state)
 {
     struct clusters *w = begin(81);
 
@@ -510,8 +512,8 @@ static void who_has_no_whole_copy_cannot_take_over(void **state)
     clusters_free(w);
 }
 
-/* Some 1,000 keys a second are written when the bridge is cut: what is missing after a takeover is of the last 2 s. */
-static void little_is_lost(void **state)
+/* The bridge fails at about 1,000 writes per second. A takeover loses only writes of the last 2 s. */
+static void forced_takeover_loses_only_recent_writes(void **state)
 {
     struct clusters *w = begin(80);
     char key[32];
@@ -539,8 +541,8 @@ static void little_is_lost(void **state)
 #define KEYS    12000u
 #define CHANGES 10000u
 
-/* A is away for 10,000 changes: then these travel, and not the rest. */
-static void only_the_difference_travels(void **state)
+/* A misses 10,000 changes. Only those are transferred afterwards. */
+static void catch_up_transfers_only_the_difference(void **state)
 {
     struct clusters *w = begin(90);
     char key[64];
@@ -659,17 +661,17 @@ static void a_takeover_stops_nothing_that_cannot_start_here(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(who_stands_by_has_a_copy),
+        cmocka_unit_test(standby_has_a_copy),
         cmocka_unit_test(a_planned_takeover_loses_nothing),
-        cmocka_unit_test(the_lost_one_lives),
+        cmocka_unit_test(old_primary_stops_after_forced_takeover),
         cmocka_unit_test(fencing_numbers_rise),
-        cmocka_unit_test(load_does_not_make_them_differ),
-        cmocka_unit_test(people_are_told_when_they_differ_for_long),
-        cmocka_unit_test(a_drill_starts_all_of_it_beside),
-        cmocka_unit_test(a_cut_takeover_has_one_active),
-        cmocka_unit_test(who_has_no_whole_copy_cannot_take_over),
-        cmocka_unit_test(little_is_lost),
-        cmocka_unit_test(only_the_difference_travels),
+        cmocka_unit_test(write_load_is_not_reported_as_divergence),
+        cmocka_unit_test(lasting_divergence_is_reported),
+        cmocka_unit_test(drill_starts_a_separate_copy_of_the_realm),
+        cmocka_unit_test(interrupted_takeover_leaves_one_active_cluster),
+        cmocka_unit_test(incomplete_standby_cannot_take_over),
+        cmocka_unit_test(forced_takeover_loses_only_recent_writes),
+        cmocka_unit_test(catch_up_transfers_only_the_difference),
         cmocka_unit_test(only_the_roles_of_the_realm_are_copied),
         cmocka_unit_test(a_takeover_stops_nothing_that_cannot_start_here),
     };

@@ -1,4 +1,4 @@
-/* What daemons carry for the service kith-bridge, and what they do not. The tests take its part in both clusters. */
+/* Which data the daemons forward for the service kith-bridge. The tests act as that service in both clusters. */
 #include "clusters.h"
 
 #include "core/wire/frame.h"

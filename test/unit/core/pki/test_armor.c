@@ -11,7 +11,7 @@ static struct bytes filler(uint8_t *data, size_t len)
     return bytes_of(data, len);
 }
 
-static void every_length_comes_back(void **state)
+static void every_length_round_trips(void **state)
 {
     (void)state;
     uint8_t data[200];
@@ -28,7 +28,7 @@ static void every_length_comes_back(void **state)
     }
 }
 
-static void lines_are_short_and_words_around_do_not_matter(void **state)
+static void lines_are_short_and_surrounding_text_is_ignored(void **state)
 {
     (void)state;
     uint8_t data[100];
@@ -60,14 +60,14 @@ static int read_of(const char *text)
     return r;
 }
 
-static void says_what_is_wrong(void **state)
+static void errors_are_reported(void **state)
 {
     (void)state;
     assert_int_equal(read_of(""), ARMOR_MISSING);
     assert_int_equal(read_of("-----BEGIN KITH KEY-----\nAAAA\n-----END KITH KEY-----\n"),
                      ARMOR_MISSING);
-    assert_int_equal(read_of("-----BEGIN KITH TOKEN-----"), ARMOR_CUT);
-    assert_int_equal(read_of("-----BEGIN KITH TOKEN-----\nAAAA\n"), ARMOR_CUT);
+    assert_int_equal(read_of("-----BEGIN KITH TOKEN-----"), ARMOR_TRUNCATED);
+    assert_int_equal(read_of("-----BEGIN KITH TOKEN-----\nAAAA\n"), ARMOR_TRUNCATED);
     assert_int_equal(read_of("-----BEGIN KITH TOKEN-----\nAA!A\n-----END KITH TOKEN-----"),
                      ARMOR_BAD);
     assert_int_equal(read_of("-----BEGIN KITH TOKEN-----\nAAA\n-----END KITH TOKEN-----"),
@@ -75,7 +75,7 @@ static void says_what_is_wrong(void **state)
     assert_int_equal(read_of("-----BEGIN KITH TOKEN-----\nAAAA\n-----END KITH TOKEN-----"), 0);
 }
 
-static void is_bounded(void **state)
+static void size_is_bounded(void **state)
 {
     (void)state;
     struct buf text = {0}, out = {0};
@@ -99,10 +99,10 @@ static void is_bounded(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_length_comes_back),
-        cmocka_unit_test(lines_are_short_and_words_around_do_not_matter),
-        cmocka_unit_test(says_what_is_wrong),
-        cmocka_unit_test(is_bounded),
+        cmocka_unit_test(every_length_round_trips),
+        cmocka_unit_test(lines_are_short_and_surrounding_text_is_ignored),
+        cmocka_unit_test(errors_are_reported),
+        cmocka_unit_test(size_is_bounded),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -14,7 +14,7 @@ static struct sign_pair pair_of(uint8_t number)
     return pair;
 }
 
-/* What a peer of this world says to a certificate. */
+/* Verifies a certificate as a peer of this cluster would. */
 static int verify(struct world *w, struct bytes encoded, int64_t wall_ms)
 {
     struct certificate_trust trust = world_trust(w);
@@ -72,7 +72,7 @@ static void any_peer_can_check_a_chain(void **state)
     world_deinit(&w);
 }
 
-static void expiry_counts_by_the_clock_given(void **state)
+static void expiry_uses_the_given_clock(void **state)
 {
     (void)state;
     struct world w;
@@ -125,7 +125,7 @@ static void two_issuers_may_be_valid_at_once(void **state)
     world_deinit(&rotated);
 }
 
-static void each_forgery_has_its_name(void **state)
+static void each_forgery_has_its_own_error(void **state)
 {
     (void)state;
     struct world w;
@@ -212,10 +212,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(any_peer_can_check_a_chain),
-        cmocka_unit_test(expiry_counts_by_the_clock_given),
+        cmocka_unit_test(expiry_uses_the_given_clock),
         cmocka_unit_test(another_clusters_certificate_is_refused),
         cmocka_unit_test(two_issuers_may_be_valid_at_once),
-        cmocka_unit_test(each_forgery_has_its_name),
+        cmocka_unit_test(each_forgery_has_its_own_error),
         cmocka_unit_test(a_holder_cannot_take_more_than_was_granted),
         cmocka_unit_test(no_changed_byte_goes_unnoticed),
         cmocka_unit_test(every_problem_has_a_text),

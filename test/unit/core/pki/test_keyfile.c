@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-static void a_key_file_keeps_everything(void **state)
+static void key_file_round_trips(void **state)
 {
     (void)state;
     struct arena mem = {0};
@@ -40,8 +40,8 @@ static bool holds(const uint8_t *from, const uint8_t *to, const struct key32 *se
     return false;
 }
 
-/* What is freed later has no secret in it. */
-static void a_secret_that_was_read_stands_in_its_struct_alone(void **state)
+/* Memory that is freed later must not contain the secret. */
+static void parsed_secret_exists_only_in_its_struct(void **state)
 {
     (void)state;
     struct arena mem = {0};
@@ -62,7 +62,7 @@ static void a_secret_that_was_read_stands_in_its_struct_alone(void **state)
     arena_deinit(&mem);
 }
 
-static void a_clusters_keys_are_another_sort(void **state)
+static void cluster_key_file_is_not_an_identity_file(void **state)
 {
     (void)state;
     struct arena mem = {0};
@@ -83,7 +83,7 @@ static void a_clusters_keys_are_another_sort(void **state)
     arena_deinit(&mem);
 }
 
-static void what_is_none_is_refused(void **state)
+static void invalid_key_files_are_rejected(void **state)
 {
     (void)state;
     struct arena mem = {0};
@@ -101,10 +101,10 @@ static void what_is_none_is_refused(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_key_file_keeps_everything),
-        cmocka_unit_test(a_secret_that_was_read_stands_in_its_struct_alone),
-        cmocka_unit_test(a_clusters_keys_are_another_sort),
-        cmocka_unit_test(what_is_none_is_refused),
+        cmocka_unit_test(key_file_round_trips),
+        cmocka_unit_test(parsed_secret_exists_only_in_its_struct),
+        cmocka_unit_test(cluster_key_file_is_not_an_identity_file),
+        cmocka_unit_test(invalid_key_files_are_rejected),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

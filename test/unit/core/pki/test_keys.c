@@ -24,7 +24,7 @@ static void an_identity_comes_from_its_seed(void **state)
     assert_memory_equal(pair.public_key.b, rfc_public, 32);
 }
 
-static void both_ways_to_a_curve_key_agree(void **state)
+static void both_curve_key_derivations_agree(void **state)
 {
     (void)state;
     struct key32 seed = seed_of(3), public_key;
@@ -40,7 +40,7 @@ static void both_ways_to_a_curve_key_agree(void **state)
     assert_false(keys_equal(&curve.public_key, &pair.public_key));
 }
 
-static void what_is_no_point_has_no_curve_key(void **state)
+static void invalid_point_has_no_curve_key(void **state)
 {
     (void)state;
     struct key32 out = seed_of(1), zero = {0}, junk = seed_of(0xff);
@@ -99,8 +99,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_identity_comes_from_its_seed),
-        cmocka_unit_test(both_ways_to_a_curve_key_agree),
-        cmocka_unit_test(what_is_no_point_has_no_curve_key),
+        cmocka_unit_test(both_curve_key_derivations_agree),
+        cmocka_unit_test(invalid_point_has_no_curve_key),
         cmocka_unit_test(a_signature_holds_for_one_context_body_and_key),
         cmocka_unit_test(a_keyed_hash_needs_the_secret),
         cmocka_unit_test(a_wiped_key_is_gone),

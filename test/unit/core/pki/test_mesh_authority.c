@@ -1,4 +1,4 @@
-/* Who may issue certificates for which names, as told from node to node. */
+/* The per-node CAs that nodes announce to each other, and the names that each may certify. */
 #include "core/pki/mesh_authority.h"
 
 #include "core/pki/armor.h"
@@ -21,7 +21,7 @@ static struct node node_of(uint8_t number, struct world *w)
 
     keys_sign_pair(&n.identity, &seed);
     mesh_authority_derive(&n.authority, &n.id, &seed);
-    mesh_authority_tell(&n.row, &n.authority, &w->cluster, &n.identity, &w->mem);
+    mesh_authority_make_row(&n.row, &n.authority, &w->cluster, &n.identity, &w->mem);
     return n;
 }
 
@@ -31,7 +31,7 @@ static bool believed(const struct node *n, const struct mesh_authority_row *row,
     return mesh_authority_check(row, &n->id, &w->cluster, &n->identity.public_key);
 }
 
-static void it_is_the_same_after_a_restart_and_not_the_nodes_own_key(void **state)
+static void ca_key_is_stable_and_differs_from_the_node_key(void **state)
 {
     (void)state;
     struct world w;
@@ -47,7 +47,7 @@ static void it_is_the_same_after_a_restart_and_not_the_nodes_own_key(void **stat
     world_deinit(&w);
 }
 
-static void a_node_cannot_tell_anothers(void **state)
+static void node_cannot_announce_the_ca_of_another(void **state)
 {
     (void)state;
     struct world w, elsewhere;
@@ -63,14 +63,14 @@ static void a_node_cannot_tell_anothers(void **state)
 
     struct mesh_authority as_victim = {.node = victim.id, .pair = liar.authority.pair};
 
-    mesh_authority_tell(&forged, &as_victim, &w.cluster, &liar.identity, &w.mem);
+    mesh_authority_make_row(&forged, &as_victim, &w.cluster, &liar.identity, &w.mem);
     assert_false(believed(&victim, &forged, &w));
     assert_false(believed(&victim, &victim.row, &elsewhere)); /* said in another cluster */
     world_deinit(&w);
     world_deinit(&elsewhere);
 }
 
-static void a_key_that_it_does_not_have_is_not_its(void **state)
+static void node_cannot_claim_a_key_that_it_does_not_hold(void **state)
 {
     (void)state;
     struct world w;
@@ -81,7 +81,7 @@ static void a_key_that_it_does_not_have_is_not_its(void **state)
     struct mesh_authority_row row;
 
     stolen.pair.public_key = owner.row.key;
-    mesh_authority_tell(&row, &stolen, &w.cluster, &thief.identity, &w.mem);
+    mesh_authority_make_row(&row, &stolen, &w.cluster, &thief.identity, &w.mem);
     assert_false(believed(&thief, &row, &w));
     world_deinit(&w);
 }
@@ -111,8 +111,8 @@ static void any_changed_bit_is_noticed(void **state)
     world_deinit(&w);
 }
 
-/* Twenty of them go into what HAProxy takes at once, 16 KiB. */
-static void its_certificate_is_small(void **state)
+/* Twenty certificates fit into HAProxy's 16 KiB command limit. */
+static void ca_certificate_is_small(void **state)
 {
     (void)state;
     struct world w;
@@ -131,11 +131,11 @@ int main(void)
 {
     keys_init();
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(it_is_the_same_after_a_restart_and_not_the_nodes_own_key),
-        cmocka_unit_test(a_node_cannot_tell_anothers),
-        cmocka_unit_test(a_key_that_it_does_not_have_is_not_its),
+        cmocka_unit_test(ca_key_is_stable_and_differs_from_the_node_key),
+        cmocka_unit_test(node_cannot_announce_the_ca_of_another),
+        cmocka_unit_test(node_cannot_claim_a_key_that_it_does_not_hold),
         cmocka_unit_test(any_changed_bit_is_noticed),
-        cmocka_unit_test(its_certificate_is_small),
+        cmocka_unit_test(ca_certificate_is_small),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

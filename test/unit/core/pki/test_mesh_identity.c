@@ -1,4 +1,4 @@
-/* Certificates of instances, as a program that knows nothing of Kith reads and judges them: GnuTLS. */
+/* Instance certificates, parsed and verified by an independent implementation, GnuTLS. */
 #include "core/pki/mesh_identity.h"
 
 #include "core/pki/armor.h"
@@ -35,7 +35,7 @@ static void host_init(struct host *h, uint8_t number, struct world *w)
     *h = (struct host){.id = id_of(number)};
     keys_sign_pair(&identity, &seed);
     mesh_authority_derive(&h->authority, &h->id, &seed);
-    mesh_authority_tell(&row, &h->authority, &w->cluster, &identity, &w->mem);
+    mesh_authority_make_row(&row, &h->authority, &w->cluster, &identity, &w->mem);
     mesh_authority_certificate(&h->pem, &row, &h->id);
 }
 
@@ -79,7 +79,7 @@ static const char *name_of(struct buf *mem, const struct mesh_identity *who, con
     return buf_cstr(mem);
 }
 
-static void it_is_good_for_its_name_alone(void **state)
+static void certificate_is_valid_only_for_its_name(void **state)
 {
     (void)state;
     struct world w;
@@ -136,9 +136,9 @@ static void a_host_cannot_issue_for_another_ones_names(void **state)
     world_deinit(&w);
 }
 
-/* Whatever the time, the instance and the life: good from a little before it is made until after the next one is, the
- * same when it is made again, and another one afterwards. */
-static void there_is_always_one_that_is_good(void **state)
+/* For any time, instance and lifetime, a certificate is valid from shortly before its creation until after its
+ * renewal. Generating it again gives the same certificate until the renewal, and a new one afterwards. */
+static void validity_periods_overlap(void **state)
 {
     (void)state;
     struct world w;
@@ -153,7 +153,8 @@ static void there_is_always_one_that_is_good(void **state)
         struct mesh_identity who = {.service = bytes_str("web"),
                                     .life_s = (uint32_t)(2 + rng_below(&rng, 200000))};
         struct buf pem = {0}, again = {0}, next = {0};
-        int64_t now_s = (int64_t)rng_below(&rng, UINT64_C(4000000000)) + 2 * MESH_IDENTITY_EARLY_S;
+        int64_t now_s =
+            (int64_t)rng_below(&rng, UINT64_C(4000000000)) + 2 * MESH_IDENTITY_BACKDATE_S;
 
         rng_bytes(&rng, who.instance.b, sizeof(who.instance.b));
         int64_t until_s = mesh_identity_issue(&pem, &who, &h.authority, now_s);
@@ -161,7 +162,7 @@ static void there_is_always_one_that_is_good(void **state)
         assert_true(until_s > now_s && until_s <= now_s + who.life_s / 2);
         name_of(&name, &who, &h);
         assert_int_equal(judge(&pem, &h, buf_cstr(&name), now_s), 0);
-        assert_int_equal(judge(&pem, &h, buf_cstr(&name), now_s - MESH_IDENTITY_EARLY_S), 0);
+        assert_int_equal(judge(&pem, &h, buf_cstr(&name), now_s - MESH_IDENTITY_BACKDATE_S), 0);
         assert_int_equal(judge(&pem, &h, buf_cstr(&name), until_s + who.life_s / 2 - 1), 0);
         assert_true(judge(&pem, &h, buf_cstr(&name), now_s + who.life_s + 1) & GNUTLS_CERT_EXPIRED);
         assert_true(mesh_identity_issue(&again, &who, &h.authority, until_s - 1) == until_s);
@@ -177,7 +178,7 @@ static void there_is_always_one_that_is_good(void **state)
     world_deinit(&w);
 }
 
-static void its_key_belongs_to_it(void **state)
+static void private_key_matches_the_certificate(void **state)
 {
     (void)state;
     struct world w;
@@ -203,10 +204,10 @@ int main(void)
     keys_init();
     gnutls_global_set_time_function(clock_now);
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(it_is_good_for_its_name_alone),
+        cmocka_unit_test(certificate_is_valid_only_for_its_name),
         cmocka_unit_test(a_host_cannot_issue_for_another_ones_names),
-        cmocka_unit_test(there_is_always_one_that_is_good),
-        cmocka_unit_test(its_key_belongs_to_it),
+        cmocka_unit_test(validity_periods_overlap),
+        cmocka_unit_test(private_key_matches_the_certificate),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -50,7 +50,7 @@ static void test_no_two_boxes_share_their_one_time_key(void **state)
     }
 }
 
-static void test_values_of_any_length_come_back(void **state)
+static void test_values_of_any_length_round_trip(void **state)
 {
     static uint8_t data[SEALED_VALUE_MAX];
     struct bytes name = bytes_str("pw"), found;
@@ -84,7 +84,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_key_opens_for_its_recipient_alone),
         cmocka_unit_test(test_no_two_boxes_share_their_one_time_key),
-        cmocka_unit_test(test_values_of_any_length_come_back),
+        cmocka_unit_test(test_values_of_any_length_round_trip),
     };
 
     keys_init();

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-static void a_token_goes_through_its_text_form(void **state)
+static void token_round_trips_through_text(void **state)
 {
     (void)state;
     struct world w;
@@ -73,7 +73,7 @@ static int open_again(struct world *w, const struct token *token, int64_t wall_m
     return r;
 }
 
-static void every_flaw_has_its_name(void **state)
+static void each_defect_has_its_own_error(void **state)
 {
     (void)state;
     struct world w;
@@ -131,9 +131,9 @@ static void every_problem_says_what_to_do(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_token_goes_through_its_text_form),
+        cmocka_unit_test(token_round_trips_through_text),
         cmocka_unit_test(a_founder_gets_the_rings_secret),
-        cmocka_unit_test(every_flaw_has_its_name),
+        cmocka_unit_test(each_defect_has_its_own_error),
         cmocka_unit_test(text_that_is_no_token_is_refused),
         cmocka_unit_test(every_problem_says_what_to_do),
     };

@@ -1,7 +1,6 @@
 #ifndef KITH_TEST_TRUST_WORLD_H
 #define KITH_TEST_TRUST_WORLD_H
-/* A cluster's keys out of nothing, for tests: one issuer, one ring, tokens and certificates on
- * demand. */
+/* Generates a cluster's keys for tests: one issuer, one ring key, and tokens and certificates on demand. */
 #include "core/pki/certificate.h"
 
 #define NOW_MS     INT64_C(1790000000000)

@@ -388,7 +388,7 @@ void copy_all(struct state *from, struct state *to)
         struct table_walk walk;
 
         for (struct content *c = table_walk(&walk, state_table(from), (enum table_id)i); c;
-             c = table_walk_on(&walk))
+             c = table_walk_next(&walk))
             (void)state_merge(to, content_record(c));
     }
 }

@@ -1,6 +1,6 @@
 #ifndef KITH_TEST_STATE_ROWS_H
 #define KITH_TEST_STATE_ROWS_H
-/* Small words for tests about rows: nodes and services by number, and values for every table. */
+/* Helpers for tests of rows: nodes and services by number, and values for every table. */
 #include "core/state/state.h"
 #include "lib/base/rng.h"
 

@@ -17,7 +17,7 @@ static struct state *sharing(unsigned id, struct contents *shared)
     return s;
 }
 
-/* The one writes its member row, the other takes it in. Returns what the first holds. */
+/* `a` writes its member row, and `b` merges it. Returns the row held by `a`. */
 static const struct row *tell(struct state *a, struct state *b, const struct ulid *id)
 {
     assert_int_equal(state_put(a, TABLE_ID_MEMBER, id_key(id), member_value("a"), 0, 0), 0);
@@ -26,7 +26,7 @@ static const struct row *tell(struct state *a, struct state *b, const struct uli
     return row;
 }
 
-static void states_that_share_hold_one_content_of_a_row(void **unused)
+static void sharing_states_hold_one_copy_of_a_row(void **unused)
 {
     (void)unused;
     struct contents *shared = contents_new();
@@ -71,7 +71,7 @@ static void take_changes(struct state *s, struct members *members)
         members_changed(members, rows[i], WALL, &before);
 }
 
-static void a_row_is_decoded_once_for_all_who_share_it(void **unused)
+static void shared_row_is_decoded_once(void **unused)
 {
     (void)unused;
     struct contents *shared = contents_new();
@@ -86,7 +86,7 @@ static void a_row_is_decoded_once_for_all_who_share_it(void **unused)
     const struct member_row *row = members_get(of_b, &id)->row;
     assert_ptr_equal(members_get(of_a, &id)->row, row);
 
-    /* It stays for whoever still holds it, whatever becomes of the states. */
+    /* The content stays valid while it is referenced, even after its state is freed. */
     state_free(a);
     state_free(b);
     members_free(of_a);
@@ -96,7 +96,7 @@ static void a_row_is_decoded_once_for_all_who_share_it(void **unused)
     contents_free(shared);
 }
 
-static void a_dropped_row_is_told_as_deleted_to_its_own_state_alone(void **unused)
+static void dropped_row_appears_deleted_only_in_its_own_state(void **unused)
 {
     (void)unused;
     struct contents *shared = contents_new();
@@ -140,7 +140,7 @@ static void check(struct bytes record)
 
     assert_int_equal(row_read(&row, record, &cluster, &mem), 0);
     struct blocks *blocks = blocks_new();
-    struct content *c = content_take(/* shared= */ NULL, blocks, &row);
+    struct content *c = content_acquire(/* shared= */ NULL, blocks, &row);
     content_read(c, &back);
     assert_same(&row, &back);
     assert_ptr_equal(back.content, c);
@@ -149,7 +149,7 @@ static void check(struct bytes record)
     arena_deinit(&mem);
 }
 
-static void a_content_says_what_its_record_says(void **unused)
+static void content_matches_its_record(void **unused)
 {
     (void)unused;
     struct buf record = {0};
@@ -164,7 +164,7 @@ static void a_content_says_what_its_record_says(void **unused)
     buf_deinit(&record);
 }
 
-static void large_rows_and_others_fields_are_read_as_well(void **unused)
+static void large_rows_and_unknown_fields_are_decoded(void **unused)
 {
     (void)unused;
     static const struct seen_version seen[] = {{.origin = {{1}}, .version = {0, 7}}};
@@ -204,12 +204,12 @@ static void large_rows_and_others_fields_are_read_as_well(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(states_that_share_hold_one_content_of_a_row),
+        cmocka_unit_test(sharing_states_hold_one_copy_of_a_row),
         cmocka_unit_test(a_state_that_shares_nothing_has_contents_of_its_own),
-        cmocka_unit_test(a_row_is_decoded_once_for_all_who_share_it),
-        cmocka_unit_test(a_dropped_row_is_told_as_deleted_to_its_own_state_alone),
-        cmocka_unit_test(a_content_says_what_its_record_says),
-        cmocka_unit_test(large_rows_and_others_fields_are_read_as_well),
+        cmocka_unit_test(shared_row_is_decoded_once),
+        cmocka_unit_test(dropped_row_appears_deleted_only_in_its_own_state),
+        cmocka_unit_test(content_matches_its_record),
+        cmocka_unit_test(large_rows_and_unknown_fields_are_decoded),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

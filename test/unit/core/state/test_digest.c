@@ -90,7 +90,7 @@ static void items_are_found_and_walked_by_key_hash(void **unused)
     free(items);
 }
 
-static void rows_of_one_key_hash_stand_side_by_side(void **unused)
+static void rows_with_colliding_key_hashes_coexist(void **unused)
 {
     (void)unused;
     struct digest_item items[100];
@@ -132,7 +132,7 @@ int main(void)
         cmocka_unit_test(equal_sets_have_equal_digests_in_any_order),
         cmocka_unit_test(a_node_is_the_sum_of_its_children_however_deep_the_tree_is),
         cmocka_unit_test(items_are_found_and_walked_by_key_hash),
-        cmocka_unit_test(rows_of_one_key_hash_stand_side_by_side),
+        cmocka_unit_test(rows_with_colliding_key_hashes_coexist),
         cmocka_unit_test(names_of_nodes_are_checked),
     };
 

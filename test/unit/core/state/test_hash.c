@@ -2,7 +2,7 @@
 
 #include "test.h"
 
-static void it_is_the_same_on_every_machine(void **unused)
+static void hash_is_the_same_on_every_machine(void **unused)
 {
     (void)unused;
     uint64_t h = hash64(bytes_str("kith"));
@@ -11,7 +11,7 @@ static void it_is_the_same_on_every_machine(void **unused)
     assert_true(hash64((struct bytes){0}) == hash64(bytes_str("")));
 }
 
-static void a_pair_knows_where_it_is_cut_and_its_order(void **unused)
+static void pair_hash_depends_on_boundary_and_order(void **unused)
 {
     (void)unused;
     struct bytes ab = bytes_str("ab"), c = bytes_str("c"), a = bytes_str("a"), bc = bytes_str("bc");
@@ -24,8 +24,8 @@ static void a_pair_knows_where_it_is_cut_and_its_order(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(it_is_the_same_on_every_machine),
-        cmocka_unit_test(a_pair_knows_where_it_is_cut_and_its_order),
+        cmocka_unit_test(hash_is_the_same_on_every_machine),
+        cmocka_unit_test(pair_hash_depends_on_boundary_and_order),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -21,7 +21,7 @@ static void entries_are_read_in_order_from_any_position(void **unused)
     assert_true(bytes_equal_str(events.events[0].what, "member-dead"));
     assert_true(bytes_equal_str(events.events[0].subject, "ann"));
     assert_true(bytes_equal_str(events.events[0].text, "missed by 3"));
-    assert_true(bytes_equal_str(events.events[2].subject, "\xef\xbf\xbd")); /* always text */
+    assert_true(bytes_equal_str(events.events[2].subject, "\xef\xbf\xbd")); /* always valid UTF-8 */
 
     journal_read(j, 1, 1, &events, &mem);
     assert_int_equal(events.events_n, 1);
@@ -41,7 +41,7 @@ static void entries_are_read_in_order_from_any_position(void **unused)
     journal_free(NULL);
 }
 
-static void what_several_find_out_is_said_once(void **unused)
+static void duplicate_events_are_recorded_once(void **unused)
 {
     (void)unused;
     struct journal *j = journal_new();
@@ -52,15 +52,15 @@ static void what_several_find_out_is_said_once(void **unused)
         journal_add_once(j, 1000 * i, "trial-promoted", bytes_str("web"), "%d %%", 20);
     journal_add_once(j, 4000, "trial-promoted", bytes_str("web"), "%d %%", 40);
     journal_add_once(j, 4000, "trial-promoted", bytes_str("api"), "%d %%", 20);
-    journal_add_once(j, 1 + JOURNAL_SAME_MS, "trial-promoted", bytes_str("web"), "%d %%", 20);
+    journal_add_once(j, 1 + JOURNAL_DEDUP_MS, "trial-promoted", bytes_str("web"), "%d %%", 20);
     journal_read(j, 0, 10, &events, &mem);
     assert_int_equal(events.events_n, 4);
-    assert_int_equal(events.events[3].at_ms, 1 + JOURNAL_SAME_MS);
+    assert_int_equal(events.events[3].at_ms, 1 + JOURNAL_DEDUP_MS);
     arena_deinit(&mem);
     journal_free(j);
 }
 
-static void the_oldest_give_way_and_are_counted(void **unused)
+static void oldest_entries_are_dropped_and_counted(void **unused)
 {
     (void)unused;
     struct journal *j = journal_new();
@@ -82,8 +82,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(entries_are_read_in_order_from_any_position),
-        cmocka_unit_test(what_several_find_out_is_said_once),
-        cmocka_unit_test(the_oldest_give_way_and_are_counted),
+        cmocka_unit_test(duplicate_events_are_recorded_once),
+        cmocka_unit_test(oldest_entries_are_dropped_and_counted),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -160,7 +160,7 @@ static struct bytes member_of_level(uint32_t feature, bool left)
     return value;
 }
 
-static void what_all_know_is_what_the_oldest_knows_that_may_be_back(void **unused)
+static void cluster_level_is_that_of_the_oldest_member_that_may_return(void **unused)
 {
     (void)unused;
     struct view v = view_new();
@@ -180,7 +180,7 @@ static void what_all_know_is_what_the_oldest_knows_that_may_be_back(void **unuse
     view_free(&v);
 }
 
-/* A later version gives its members addresses for what is not known here. */
+/* A newer release may advertise addresses with roles that this one does not know. */
 static void addresses_of_an_unknown_role_are_left_out(void **unused)
 {
     (void)unused;
@@ -199,7 +199,7 @@ static void addresses_of_an_unknown_role_are_left_out(void **unused)
     view_free(&v);
 }
 
-static void who_ends_for_a_while_is_dead_at_once_and_expected_back(void **unused)
+static void restarting_member_is_dead_immediately_but_expected_back(void **unused)
 {
     (void)unused;
     struct view v = view_new();
@@ -211,18 +211,18 @@ static void who_ends_for_a_while_is_dead_at_once_and_expected_back(void **unused
     assert_int_equal(v.before.state, MEMBER_STATE_ALIVE);
     assert_int_equal(node(&v, 1)->state, MEMBER_STATE_DEAD);
     assert_true(node(&v, 1)->restarting);
-    assert_int_equal(members_back_us(v.members, node(&v, 1)), WALL + 10 * KITH_SEC);
+    assert_int_equal(members_restart_deadline(v.members, node(&v, 1)), WALL + 10 * KITH_SEC);
     assert_int_equal(members_alive(v.members), 1);
     accused(&v, 1, 1, false); /* by one who has not heard of it */
     assert_true(node(&v, 1)->restarting);
     says(&v, 1, 2, full_member("ann", false));
     assert_int_equal(node(&v, 1)->state, MEMBER_STATE_ALIVE);
     assert_false(node(&v, 1)->restarting);
-    assert_int_equal(members_back_us(v.members, node(&v, 1)), 0);
+    assert_int_equal(members_restart_deadline(v.members, node(&v, 1)), 0);
     view_free(&v);
 }
 
-static void who_does_not_come_back_in_time_is_dead(void **unused)
+static void overdue_member_is_no_longer_expected_back(void **unused)
 {
     (void)unused;
     struct view v = view_new();
@@ -230,18 +230,18 @@ static void who_does_not_come_back_in_time_is_dead(void **unused)
     says(&v, 1, 1, ending_member(0));
     says(&v, 2, 1, full_member("bob", false));
     assert_int_equal(members_deadline_wall(v.members), WALL + 10 * KITH_SEC);
-    assert_false(members_overdue(v.members, WALL + 9 * KITH_SEC, &v.before));
-    assert_true(members_overdue(v.members, WALL + 10 * KITH_SEC, &v.before));
+    assert_false(members_expire(v.members, WALL + 9 * KITH_SEC, &v.before));
+    assert_true(members_expire(v.members, WALL + 10 * KITH_SEC, &v.before));
     assert_true(v.before.restarting);
     assert_false(node(&v, 1)->restarting);
     assert_int_equal(node(&v, 1)->state, MEMBER_STATE_DEAD);
-    assert_false(members_overdue(v.members, WALL + 10 * KITH_SEC, &v.before));
+    assert_false(members_expire(v.members, WALL + 10 * KITH_SEC, &v.before));
     assert_int_equal(members_deadline_wall(v.members), KITH_NEVER);
     view_free(&v);
 }
 
-/* Whoever was away itself hears late of it; and a clock that is an hour ahead makes nobody wait for an hour. */
-static void what_was_said_long_ago_or_by_a_wrong_clock_does_not_last(void **unused)
+/* A peer that was down receives the announcement late. A clock that is an hour ahead must not cause an hour's wait. */
+static void old_or_skewed_restart_announcement_expires(void **unused)
 {
     (void)unused;
     struct view v = view_new();
@@ -251,12 +251,12 @@ static void what_was_said_long_ago_or_by_a_wrong_clock_does_not_last(void **unus
     assert_false(node(&v, 1)->restarting);
     says(&v, 2, 1, ending_member(-KITH_HOUR));
     assert_true(node(&v, 2)->restarting);
-    assert_in_range(members_back_us(v.members, node(&v, 2)), WALL, WALL + 11 * KITH_SEC);
+    assert_in_range(members_restart_deadline(v.members, node(&v, 2)), WALL, WALL + 11 * KITH_SEC);
     view_free(&v);
 }
 
-/* All stopped together: nobody heard of the last ones that they would come back. */
-static void who_was_alive_when_this_peer_ended_is_expected_back(void **unused)
+/* All hosts stopped together, so the restart announcements of the last ones reached no peer. */
+static void members_alive_at_shutdown_are_expected_back(void **unused)
 {
     (void)unused;
     struct view v = view_new();
@@ -264,15 +264,15 @@ static void who_was_alive_when_this_peer_ended_is_expected_back(void **unused)
     says(&v, 1, 1, full_member("ann", false));
     says(&v, 2, 1, full_member("bob", false));
     accused(&v, 2, 1, false);
-    members_remembered(v.members, WALL);
+    members_finish_load(v.members, WALL);
     says(&v, 3, 1, full_member("cat", false));
     accused(&v, 1, 1, false);
     accused(&v, 3, 1, false);
     assert_true(node(&v, 1)->restarting);
     assert_false(node(&v, 2)->restarting); /* was dead before */
     assert_false(node(&v, 3)->restarting); /* came later, and ended without a word */
-    assert_int_equal(members_back_us(v.members, node(&v, 1)), WALL + MEMBERS_AWAIT);
-    assert_true(members_overdue(v.members, WALL + MEMBERS_AWAIT, &v.before));
+    assert_int_equal(members_restart_deadline(v.members, node(&v, 1)), WALL + MEMBERS_START_GRACE);
+    assert_true(members_expire(v.members, WALL + MEMBERS_START_GRACE, &v.before));
     assert_false(node(&v, 1)->restarting);
     says(&v, 1, 2, full_member("ann", false));
     accused(&v, 1, 2, false);
@@ -288,18 +288,18 @@ static void a_member_that_kept_running_ends_the_wait_for_the_others(void **unuse
 
     says(&v, 1, 1, full_member("ann", false));
     says(&v, 2, 1, full_member("bob", false));
-    members_remembered(v.members, WALL);
+    members_finish_load(v.members, WALL);
     accused(&v, 1, 1, false);
-    members_heard(v.members, &bob, &another_boot, WALL + KITH_SEC);
-    assert_false(members_overdue(v.members, WALL + KITH_SEC, &v.before));
+    members_on_frame(v.members, &bob, &another_boot, WALL + KITH_SEC);
+    assert_false(members_expire(v.members, WALL + KITH_SEC, &v.before));
     assert_true(node(&v, 1)->restarting);
-    members_heard(v.members, &bob, &node(&v, 2)->row->boot, WALL + KITH_SEC);
-    assert_true(members_overdue(v.members, WALL + KITH_SEC, &v.before));
+    members_on_frame(v.members, &bob, &node(&v, 2)->row->boot, WALL + KITH_SEC);
+    assert_true(members_expire(v.members, WALL + KITH_SEC, &v.before));
     assert_false(node(&v, 1)->restarting);
     view_free(&v);
 }
 
-static void a_withdrawn_verdict_gives_the_member_back(void **unused)
+static void withdrawn_verdict_revives_the_member(void **unused)
 {
     (void)unused;
     struct view v = view_new();
@@ -315,7 +315,7 @@ static void a_withdrawn_verdict_gives_the_member_back(void **unused)
 }
 
 /* Each list of the row is still there when rows of others have been read since. */
-static void what_a_row_says_stays_while_others_are_read(void **unused)
+static void decoded_member_stays_valid_while_others_are_decoded(void **unused)
 {
     (void)unused;
     struct view v = view_new();
@@ -378,7 +378,7 @@ static void a_verdict_may_come_before_the_member(void **unused)
     view_free(&v);
 }
 
-static void whoever_said_goodbye_has_left_and_is_not_dead(void **unused)
+static void member_that_said_goodbye_has_left_and_is_not_dead(void **unused)
 {
     (void)unused;
     struct view v = view_new();
@@ -394,7 +394,7 @@ static void whoever_said_goodbye_has_left_and_is_not_dead(void **unused)
 }
 
 /* What it holds may be older than tombstones that are gone, so a higher incarnation is not enough. */
-static void a_forgotten_member_has_no_row_until_it_begins_anew(void **unused)
+static void forgotten_member_has_no_row_until_it_starts_fresh(void **unused)
 {
     (void)unused;
     struct view v = view_new();
@@ -409,10 +409,10 @@ static void a_forgotten_member_has_no_row_until_it_begins_anew(void **unused)
     assert_true(node(&v, 1)->forgotten);
     assert_int_equal(node(&v, 1)->state, MEMBER_STATE_DEAD);
 
-    struct member_row anew = {.name = bytes_str("ann")};
+    struct member_row rejoined = {.name = bytes_str("ann")};
     struct buf value = {0};
-    anew.anew = state_get(v.state, TABLE_ID_VERDICT, id_key(&id))->version.minor;
-    member_row_encode(&value, &anew);
+    rejoined.anew = state_get(v.state, TABLE_ID_VERDICT, id_key(&id))->version.minor;
+    member_row_encode(&value, &rejoined);
     says(&v, 1, 3, buf_bytes(&value));
     buf_deinit(&value);
     assert_false(node(&v, 1)->forgotten);
@@ -462,7 +462,7 @@ static void members_are_found_by_name_and_id(void **unused)
     view_free(&v);
 }
 
-static void the_living_are_drawn_evenly_and_never_the_one_left_out(void **unused)
+static void random_live_member_is_uniform_and_honours_the_exclusion(void **unused)
 {
     (void)unused;
     struct view v = view_new();
@@ -471,14 +471,14 @@ static void the_living_are_drawn_evenly_and_never_the_one_left_out(void **unused
     struct rng rng;
 
     rng_seed(&rng, 5);
-    assert_null(members_draw(v.members, &rng, &self));
+    assert_null(members_pick_random(v.members, &rng, &self));
     for (uint8_t i = 1; i <= 40; i++)
         says(&v, i, 1, full_member("x", false));
     assert_int_equal(members_count(v.members), 40);
     for (uint8_t i = 21; i <= 40; i++)
         accused(&v, i, 1, false);
     for (int i = 0; i < 1900; i++)
-        drawn[members_draw(v.members, &rng, &self)->id.b[15]]++;
+        drawn[members_pick_random(v.members, &rng, &self)->id.b[15]]++;
     for (int i = 1; i <= 20; i++)
         assert_true(i == 4 ? drawn[i] == 0 : drawn[i] > 50);
     for (int i = 21; i <= 40; i++)
@@ -505,8 +505,8 @@ static void other_rows_change_no_member(void **unused)
     view_free(&v);
 }
 
-/* A host that was cut off considered all others dead, and they hear of it when it is back. */
-static void a_verdict_that_comes_late_counts_only_if_it_is_not_answered(void **unused)
+/* An isolated host declared all others dead, and they receive those verdicts when it returns. */
+static void late_verdict_counts_only_if_not_refuted(void **unused)
 {
     (void)unused;
     struct view v = view_new();
@@ -524,18 +524,18 @@ static void a_verdict_that_comes_late_counts_only_if_it_is_not_answered(void **u
     says(&v, 1, 2, full_member("ann", false));
     kith_time due_us = members_deadline_wall(v.members);
     assert_in_range(due_us, WALL, WALL + 2 * KITH_SEC);
-    assert_true(members_overdue(v.members, due_us, &v.before));
+    assert_true(members_expire(v.members, due_us, &v.before));
     assert_int_equal(v.before.state, MEMBER_STATE_ALIVE);
     assert_int_equal(node(&v, 2)->state, MEMBER_STATE_DEAD);
-    assert_false(members_overdue(v.members, due_us, &v.before));
+    assert_false(members_expire(v.members, due_us, &v.before));
     assert_int_equal(node(&v, 1)->state, MEMBER_STATE_ALIVE);
     assert_int_equal(members_dead(v.members), 1);
     assert_int_equal(members_deadline_wall(v.members), KITH_NEVER);
     view_free(&v);
 }
 
-/* It is news of somebody who died long ago, or whoever has just died; or it was long on its way from one that was here
- * all the while. */
+/* The verdict is about a member that died long ago or just now, or it is a delayed verdict from a peer that was
+ * never away. */
 static void other_verdicts_count_at_once(void **unused)
 {
     (void)unused;
@@ -561,24 +561,24 @@ static void other_verdicts_count_at_once(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_verdict_that_comes_late_counts_only_if_it_is_not_answered),
+        cmocka_unit_test(late_verdict_counts_only_if_not_refuted),
         cmocka_unit_test(other_verdicts_count_at_once),
-        cmocka_unit_test(who_ends_for_a_while_is_dead_at_once_and_expected_back),
-        cmocka_unit_test(who_does_not_come_back_in_time_is_dead),
-        cmocka_unit_test(what_was_said_long_ago_or_by_a_wrong_clock_does_not_last),
-        cmocka_unit_test(who_was_alive_when_this_peer_ended_is_expected_back),
+        cmocka_unit_test(restarting_member_is_dead_immediately_but_expected_back),
+        cmocka_unit_test(overdue_member_is_no_longer_expected_back),
+        cmocka_unit_test(old_or_skewed_restart_announcement_expires),
+        cmocka_unit_test(members_alive_at_shutdown_are_expected_back),
         cmocka_unit_test(a_member_that_kept_running_ends_the_wait_for_the_others),
-        cmocka_unit_test(what_all_know_is_what_the_oldest_knows_that_may_be_back),
+        cmocka_unit_test(cluster_level_is_that_of_the_oldest_member_that_may_return),
         cmocka_unit_test(addresses_of_an_unknown_role_are_left_out),
-        cmocka_unit_test(a_withdrawn_verdict_gives_the_member_back),
+        cmocka_unit_test(withdrawn_verdict_revives_the_member),
         cmocka_unit_test(a_member_is_alive_until_a_verdict_and_again_after_a_refutation),
         cmocka_unit_test(a_verdict_may_come_before_the_member),
-        cmocka_unit_test(whoever_said_goodbye_has_left_and_is_not_dead),
-        cmocka_unit_test(a_forgotten_member_has_no_row_until_it_begins_anew),
+        cmocka_unit_test(member_that_said_goodbye_has_left_and_is_not_dead),
+        cmocka_unit_test(forgotten_member_has_no_row_until_it_starts_fresh),
         cmocka_unit_test(a_withdrawn_verdict_accuses_nobody),
         cmocka_unit_test(members_are_found_by_name_and_id),
-        cmocka_unit_test(what_a_row_says_stays_while_others_are_read),
-        cmocka_unit_test(the_living_are_drawn_evenly_and_never_the_one_left_out),
+        cmocka_unit_test(decoded_member_stays_valid_while_others_are_decoded),
+        cmocka_unit_test(random_live_member_is_uniform_and_honours_the_exclusion),
         cmocka_unit_test(other_rows_change_no_member),
     };
 

@@ -82,7 +82,7 @@ static void merging_is_commutative_associative_and_idempotent(void **unused)
     pool_free(p);
 }
 
-static void peers_that_heard_the_same_in_any_order_hold_the_same(void **unused)
+static void peers_converge_in_any_delivery_order(void **unused)
 {
     (void)unused;
     struct rng rng;
@@ -108,7 +108,7 @@ static void peers_that_heard_the_same_in_any_order_hold_the_same(void **unused)
     }
 }
 
-/* Any record in anybody's name: of own tables, only what their owner wrote is one. */
+/* Random records with any writer. In owned tables, only the owner's records are valid. */
 static void only_the_owner_writes_whatever_the_record(void **unused)
 {
     (void)unused;
@@ -176,7 +176,7 @@ static struct record good_count(const struct ulid *service)
         assert_int_equal(read_result(&r), STATE_BAD);                                              \
     } while (0)
 
-static void what_breaks_the_form_is_refused(void **unused)
+static void malformed_records_are_rejected(void **unused)
 {
     (void)unused;
     struct ulid service = id_of(50), other = id_of(201), cluster = id_of(200);
@@ -218,8 +218,8 @@ static void rows_of_table_cluster_are_checked_by_their_key(void **unused)
     assert_int_equal(read_result(&r), STATE_BAD);
 }
 
-/* A later version has tables from 21 on: the number says whose they are. */
-static void rows_of_later_tables_are_taken_by_their_number(void **unused)
+/* A newer release adds tables from number 21 on. The number determines their ownership. */
+static void unknown_tables_are_merged_by_their_number(void **unused)
 {
     (void)unused;
     struct ulid service = id_of(50), node = id_of(1);
@@ -240,8 +240,8 @@ static void rows_of_later_tables_are_taken_by_their_number(void **unused)
     assert_int_equal(read_result(&r), STATE_BAD);
 }
 
-/* Whoever knows a table and whoever does not are to keep the same of its rows. */
-static void known_tables_keep_to_what_their_number_says(void **unused)
+/* Peers must keep the same rows whether or not they know the table. */
+static void known_tables_follow_the_numbering_rule(void **unused)
 {
     (void)unused;
     for (unsigned i = TABLE_ID_MAINTENANCE + 1; i < TABLE_COUNT; i++) {
@@ -254,7 +254,7 @@ static void known_tables_keep_to_what_their_number_says(void **unused)
     }
 }
 
-static void a_number_that_an_enum_does_not_have_yet_is_no_fault(void **unused)
+static void unknown_enum_value_is_accepted(void **unused)
 {
     (void)unused;
     uint8_t key[32] = {[15] = 1};
@@ -278,7 +278,7 @@ static void a_number_that_an_enum_does_not_have_yet_is_no_fault(void **unused)
     assert_int_equal(read_result(&r), STATE_BAD);
 }
 
-static void nobody_writes_rows_of_another_node(void **unused)
+static void node_cannot_write_rows_of_another(void **unused)
 {
     (void)unused;
     struct ulid node = id_of(1);
@@ -311,7 +311,7 @@ static void nobody_writes_rows_of_another_node(void **unused)
 
 /* ---- what is decided by vote ---- */
 
-/* As a keeper decides it: whoever is given as `to` hears of it at once. */
+/* Decides a write as a proposer does. `to`, if given, receives it immediately. */
 static void decide(struct state *by, enum table_id table, struct bytes key, struct bytes value,
                    struct state *to)
 {
@@ -320,7 +320,7 @@ static void decide(struct state *by, enum table_id table, struct bytes key, stru
     assert_int_equal(state_draft(by, table, key, value, &draft), 0);
     assert_false(state_is_ahead(to, buf_bytes(&draft)));
     assert_false(state_includes(to, buf_bytes(&draft)));
-    assert_int_equal(state_enter(by, buf_bytes(&draft)), 0);
+    assert_int_equal(state_commit_draft(by, buf_bytes(&draft)), 0);
     assert_int_equal(state_merge(to, buf_bytes(&draft)), 0);
     assert_true(state_includes(to, buf_bytes(&draft)));
     buf_deinit(&draft);
@@ -330,8 +330,8 @@ static void hear_clocks(struct state *s, kith_time their_wall_us)
 {
     struct ulid a = id_of(101), b = id_of(102);
 
-    state_saw_clock(s, &a, their_wall_us / KITH_MS);
-    state_saw_clock(s, &b, their_wall_us / KITH_MS);
+    state_add_clock_sample(s, &a, their_wall_us / KITH_MS);
+    state_add_clock_sample(s, &b, their_wall_us / KITH_MS);
 }
 
 /* The clock that nobody sets began at WALL. */
@@ -377,7 +377,7 @@ static void check_rows(enum table_id table, struct bytes key, const void *former
     buf_deinit(&b);
 }
 
-static void no_clock_brings_back_what_was_decided_before(void **unused)
+static void clock_skew_cannot_revive_an_earlier_decision(void **unused)
 {
     (void)unused;
     uint8_t key[20] = {[15] = 50};
@@ -400,9 +400,9 @@ static void no_clock_brings_back_what_was_decided_before(void **unused)
                &(struct key_row){.value = bytes_str("later")});
 }
 
-/* What people write without a vote: a host with a clock that was wrong comes back with what was written over, a moment
+/* For writes without consensus: a host whose clock was wrong returns with a value that was overwritten a moment
  * later. */
-static void what_a_wrong_clock_stamped_is_as_old_as_it_is(void **unused)
+static void write_from_a_wrong_clock_keeps_its_true_age(void **unused)
 {
     (void)unused;
     struct state *fast = node_new(1), *right = node_new(2);
@@ -427,8 +427,8 @@ static void what_a_wrong_clock_stamped_is_as_old_as_it_is(void **unused)
     state_free(right);
 }
 
-/* A slot that was given up and is there again: its lease begins anew, and is the later one all the same. */
-static void a_lease_follows_on_a_deleted_one(void **unused)
+/* A slot is removed and recreated. Its lease starts over, but must still win over the deleted one. */
+static void new_lease_wins_over_a_deleted_one(void **unused)
 {
     (void)unused;
     struct state *s = node_new(1), *other = node_new(2);
@@ -494,17 +494,17 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(merging_is_commutative_associative_and_idempotent),
-        cmocka_unit_test(peers_that_heard_the_same_in_any_order_hold_the_same),
+        cmocka_unit_test(peers_converge_in_any_delivery_order),
         cmocka_unit_test(only_the_owner_writes_whatever_the_record),
-        cmocka_unit_test(what_breaks_the_form_is_refused),
+        cmocka_unit_test(malformed_records_are_rejected),
         cmocka_unit_test(rows_of_table_cluster_are_checked_by_their_key),
-        cmocka_unit_test(rows_of_later_tables_are_taken_by_their_number),
-        cmocka_unit_test(known_tables_keep_to_what_their_number_says),
-        cmocka_unit_test(a_number_that_an_enum_does_not_have_yet_is_no_fault),
-        cmocka_unit_test(nobody_writes_rows_of_another_node),
-        cmocka_unit_test(no_clock_brings_back_what_was_decided_before),
-        cmocka_unit_test(what_a_wrong_clock_stamped_is_as_old_as_it_is),
-        cmocka_unit_test(a_lease_follows_on_a_deleted_one),
+        cmocka_unit_test(unknown_tables_are_merged_by_their_number),
+        cmocka_unit_test(known_tables_follow_the_numbering_rule),
+        cmocka_unit_test(unknown_enum_value_is_accepted),
+        cmocka_unit_test(node_cannot_write_rows_of_another),
+        cmocka_unit_test(clock_skew_cannot_revive_an_earlier_decision),
+        cmocka_unit_test(write_from_a_wrong_clock_keeps_its_true_age),
+        cmocka_unit_test(new_lease_wins_over_a_deleted_one),
         cmocka_unit_test(two_hosts_that_admit_the_same_member_do_not_conflict),
     };
 

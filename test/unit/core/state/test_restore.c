@@ -7,7 +7,7 @@
 
 #define SELF  1
 #define OTHER 2
-#define LOST  3 /* wrote what is in the backup */
+#define LOST  3 /* the writer of the rows in the backup */
 #define GONE  5 /* a service that was deleted after that */
 #define KEPT  6
 
@@ -119,7 +119,7 @@ static void tell_collected(struct house *h, int64_t collected_ms)
     state_free(other);
 }
 
-static void what_was_deleted_and_forgotten_stays_out(void **unused)
+static void deleted_and_collected_rows_are_not_restored(void **unused)
 {
     (void)unused;
     struct house h;
@@ -132,8 +132,8 @@ static void what_was_deleted_and_forgotten_stays_out(void **unused)
     tear_down(&h);
 }
 
-/* No service is left and no command is remembered, but tombstones were collected: it goes on, for long. */
-static void a_cluster_that_deleted_all_it_had_is_no_new_one(void **unused)
+/* No service or command is left, but collected tombstones show that the cluster has a long history. */
+static void emptied_cluster_is_not_treated_as_new(void **unused)
 {
     (void)unused;
     struct house h;
@@ -144,7 +144,7 @@ static void a_cluster_that_deleted_all_it_had_is_no_new_one(void **unused)
     tear_down(&h);
 }
 
-static void into_a_new_cluster_everything_comes(void **unused)
+static void new_cluster_restores_everything(void **unused)
 {
     (void)unused;
     struct house h;
@@ -158,9 +158,9 @@ static void into_a_new_cluster_everything_comes(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_was_deleted_and_forgotten_stays_out),
-        cmocka_unit_test(a_cluster_that_deleted_all_it_had_is_no_new_one),
-        cmocka_unit_test(into_a_new_cluster_everything_comes),
+        cmocka_unit_test(deleted_and_collected_rows_are_not_restored),
+        cmocka_unit_test(emptied_cluster_is_not_treated_as_new),
+        cmocka_unit_test(new_cluster_restores_everything),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

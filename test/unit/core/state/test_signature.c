@@ -15,7 +15,7 @@
 struct batch {
     struct sign_pair pair;
     struct bytes plain[SIGNATURE_RECORDS_MAX], records[SIGNATURE_RECORDS_MAX];
-    struct signature_memo memo;
+    struct signature_cache memo;
     struct arena mem;
 };
 
@@ -78,7 +78,7 @@ static void a_batch_of_any_size_costs_one_check(void **unused)
     }
 }
 
-/* With the good signature in the memo, which must not vouch for anything else. */
+/* The valid signature is cached, and the cache must not validate any other content. */
 static void no_byte_can_be_changed_added_or_left_out(void **unused)
 {
     struct batch *b = batch_of(5);
@@ -100,7 +100,7 @@ static void no_byte_can_be_changed_added_or_left_out(void **unused)
     batch_free(b);
 }
 
-/* Else whoever passes a row on could make a twin of it, which wins by its hash. */
+/* Otherwise a forwarding peer could create a variant of the row that wins by its hash. */
 static void a_field_behind_the_signature_is_not_covered_by_it(void **unused)
 {
     struct batch *b = batch_of(2);
@@ -115,15 +115,15 @@ static void a_field_behind_the_signature_is_not_covered_by_it(void **unused)
     batch_free(b);
 }
 
-static void another_key_and_no_signature_are_told_apart(void **unused)
+static void wrong_key_is_distinguished_from_no_signature(void **unused)
 {
     struct batch *b = batch_of(1);
 
     (void)unused;
     assert_int_equal(check(b, b->records[0]), 0);
     assert_int_equal(check(b, b->plain[0]), SIGNATURE_NONE);
-    assert_true(signature_is_there(b->records[0], &b->mem));
-    assert_false(signature_is_there(b->plain[0], &b->mem));
+    assert_true(signature_is_present(b->records[0], &b->mem));
+    assert_false(signature_is_present(b->plain[0], &b->mem));
     keys_sign_pair(&b->pair, &(struct key32){{2}});
     assert_int_equal(check(b, b->records[0]), SIGNATURE_WRONG);
     batch_free(b);
@@ -135,7 +135,7 @@ int main(void)
         cmocka_unit_test(a_batch_of_any_size_costs_one_check),
         cmocka_unit_test(no_byte_can_be_changed_added_or_left_out),
         cmocka_unit_test(a_field_behind_the_signature_is_not_covered_by_it),
-        cmocka_unit_test(another_key_and_no_signature_are_told_apart),
+        cmocka_unit_test(wrong_key_is_distinguished_from_no_signature),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -114,7 +114,7 @@ static void a_sequence_that_was_stored_is_not_used_again(void **unused)
     state_free(again);
 }
 
-static void what_is_not_writable_is_refused(void **unused)
+static void invalid_writes_are_rejected(void **unused)
 {
     (void)unused;
     struct state *s = node_new(1);
@@ -136,7 +136,7 @@ static void what_is_not_writable_is_refused(void **unused)
     state_free(s);
 }
 
-static void deleted_rows_stay_as_tombstones_that_nobody_reads(void **unused)
+static void deleted_rows_remain_as_hidden_tombstones(void **unused)
 {
     (void)unused;
     struct state *a = node_new(1), *b = node_new(2);
@@ -248,7 +248,7 @@ static struct bytes conflict_local(struct effects *out, struct bytes *ret_name)
     return (struct bytes){0};
 }
 
-static void what_lost_outlives_a_restart_and_goes_when_its_time_is_up(void **unused)
+static void conflict_survives_a_restart_and_then_expires(void **unused)
 {
     (void)unused;
     struct state *a = node_new(1), *b = node_new(2), *again = node_new(2);
@@ -317,7 +317,7 @@ static void concurrent_writes_settle_and_the_loser_is_kept(void **unused)
     state_free(b);
 }
 
-static void a_writer_three_hands_away_is_still_known(void **unused)
+static void missing_two_intermediate_writes_is_not_a_conflict(void **unused)
 {
     (void)unused;
     struct state *nodes[4];
@@ -364,7 +364,7 @@ static void conflicts_are_bounded_and_the_newest_stay(void **unused)
     state_free(b);
 }
 
-static void a_placement_goes_by_its_epoch(void **unused)
+static void placements_are_ordered_by_epoch(void **unused)
 {
     (void)unused;
     struct state *a = node_new(1), *b = node_new(2);
@@ -387,7 +387,7 @@ static void a_placement_goes_by_its_epoch(void **unused)
     state_free(b);
 }
 
-static void what_is_frozen_never_changes_and_the_first_write_wins(void **unused)
+static void immutable_row_keeps_the_first_write(void **unused)
 {
     (void)unused;
     struct state *a = node_new(1), *b = node_new(2);
@@ -397,18 +397,18 @@ static void what_is_frozen_never_changes_and_the_first_write_wins(void **unused)
 
     assert_int_equal(state_put(a, TABLE_ID_SPEC, spec, spec_value("one"), 0, 0), 0);
     assert_int_equal(state_put(a, TABLE_ID_SPEC, spec, spec_value("one"), 0, 0), STATE_OLD);
-    assert_int_equal(state_put(a, TABLE_ID_SPEC, spec, spec_value("two"), 0, 0), STATE_FROZEN);
+    assert_int_equal(state_put(a, TABLE_ID_SPEC, spec, spec_value("two"), 0, 0), STATE_IMMUTABLE);
     state_clock(b, WALL + KITH_SEC, 0);
     assert_int_equal(state_put(b, TABLE_ID_SPEC, spec, spec_value("two"), 0, 0), 0);
     struct bytes later = state_get(b, TABLE_ID_SPEC, spec)->record;
-    assert_int_equal(state_merge(a, later), STATE_FROZEN);
+    assert_int_equal(state_merge(a, later), STATE_IMMUTABLE);
     copy_all(a, b);
     assert_true(state_digest(a) == state_digest(b));
     assert_true(bytes_equal(state_get(b, TABLE_ID_SPEC, spec)->value, spec_value("one")));
     assert_int_equal(state_conflicts(a, &kept), 1);
     assert_int_equal(state_conflicts(b, &kept), 1);
     assert_int_equal(state_delete(a, TABLE_ID_SPEC, spec, 0), 0);
-    assert_int_equal(state_put(a, TABLE_ID_SPEC, spec, spec_value("one"), 0, 0), STATE_FROZEN);
+    assert_int_equal(state_put(a, TABLE_ID_SPEC, spec, spec_value("one"), 0, 0), STATE_IMMUTABLE);
     copy_all(a, b);
     /* Another cluster still has it. */
     assert_int_equal(state_put(a, TABLE_ID_SPEC, spec, spec_value("one"), 1, 0), 0);
@@ -423,7 +423,7 @@ static void what_is_frozen_never_changes_and_the_first_write_wins(void **unused)
     state_free(b);
 }
 
-static void the_lowest_service_has_the_name_until_it_is_given_up(void **unused)
+static void lowest_service_id_owns_a_name_until_released(void **unused)
 {
     (void)unused;
     struct state *a = node_new(1), *b = node_new(2);
@@ -451,7 +451,7 @@ static void the_lowest_service_has_the_name_until_it_is_given_up(void **unused)
     state_free(b);
 }
 
-static void a_forgotten_node_is_dropped_until_it_starts_anew(void **unused)
+static void forgotten_node_is_dropped_until_it_starts_fresh(void **unused)
 {
     (void)unused;
     struct state *a = node_new(1), *b = node_new(2);
@@ -482,7 +482,7 @@ static void a_forgotten_node_is_dropped_until_it_starts_anew(void **unused)
     state_free(b);
 }
 
-/* What nobody could rise above would end a member for good. */
+/* A verdict that no incarnation can exceed could never be refuted. */
 static void a_verdict_at_an_absurd_incarnation_is_refused(void **unused)
 {
     (void)unused;
@@ -542,7 +542,7 @@ static void a_stamp_from_the_future_is_refused(void **unused)
     state_free(b);
 }
 
-static void what_a_wrong_clock_stamped_is_stamped_anew_once_it_is_right(void **unused)
+static void rows_are_restamped_after_the_clock_is_corrected(void **unused)
 {
     (void)unused;
     struct state *a = node_new(1), *b = node_new(2);
@@ -557,7 +557,7 @@ static void what_a_wrong_clock_stamped_is_stamped_anew_once_it_is_right(void **u
     state_time(a); /* nobody says yet which of the two times is right */
     assert_int_equal(state_merge(b, state_get(a, TABLE_ID_COUNT, id_key(&service))->record),
                      STATE_AHEAD);
-    state_saw_clock(a, &peer, WALL / KITH_MS);
+    state_add_clock_sample(a, &peer, WALL / KITH_MS);
     state_time(a);
     assert_int_equal(count_held(a, &service), 3);
     assert_int_equal(state_merge(b, state_get(a, TABLE_ID_COUNT, id_key(&service))->record), 0);
@@ -578,24 +578,24 @@ static void a_clock_that_is_behind_moves_no_stamps(void **unused)
     put_count(s, &service, 3);
     uint64_t stamp = state_get(s, TABLE_ID_COUNT, id_key(&service))->version.minor;
     state_clock(s, WALL, 0);
-    state_saw_clock(s, &peer, (WALL + KITH_HOUR) / KITH_MS);
+    state_add_clock_sample(s, &peer, (WALL + KITH_HOUR) / KITH_MS);
     state_time(s);
     assert_int_equal(state_get(s, TABLE_ID_COUNT, id_key(&service))->version.minor, stamp);
     state_free(s);
 }
 
-static void who_is_ahead_of_most_others_does_not_stamp(void **unused)
+static void clock_ahead_of_the_majority_does_not_stamp(void **unused)
 {
     (void)unused;
     struct state *s = node_new(1);
     struct ulid service = id_of(50), self = id_of(1), b = id_of(2), c = id_of(3), d = id_of(4);
     int64_t wall_ms = WALL / KITH_MS;
 
-    state_saw_clock(s, &b, wall_ms - 3600000);
+    state_add_clock_sample(s, &b, wall_ms - 3600000);
     assert_true(state_clock_ahead(s));
-    state_saw_clock(s, &c, wall_ms);
+    state_add_clock_sample(s, &c, wall_ms);
     assert_false(state_clock_ahead(s)); /* one against one */
-    state_saw_clock(s, &d, wall_ms - 60000);
+    state_add_clock_sample(s, &d, wall_ms - 60000);
     assert_true(state_clock_ahead(s));
     assert_int_equal(put_count(s, &service, 1), STATE_AHEAD);
     assert_int_equal(state_put(s, TABLE_ID_MEMBER, id_key(&self), member_value("a"), 0, 0), 0);
@@ -606,7 +606,7 @@ static void who_is_ahead_of_most_others_does_not_stamp(void **unused)
     state_free(s);
 }
 
-static void who_is_behind_most_others_takes_their_time(void **unused)
+static void clock_behind_the_majority_adopts_its_time(void **unused)
 {
     (void)unused;
     struct state *late = node_new(1), *right = node_new(2);
@@ -618,8 +618,8 @@ static void who_is_behind_most_others_takes_their_time(void **unused)
     struct bytes count = state_get(right, TABLE_ID_COUNT, id_key(&service))->record;
     assert_int_equal(state_merge(late, count), STATE_AHEAD);
 
-    state_saw_clock(late, &b, (WALL + behind_us) / KITH_MS);
-    assert_int_equal(state_clock_off(late), -behind_us);
+    state_add_clock_sample(late, &b, (WALL + behind_us) / KITH_MS);
+    assert_int_equal(state_clock_skew(late), -behind_us);
     assert_int_equal(state_merge(late, count), 0);
     put_count(late, &service, 4); /* later than what was seen, whatever the clock shows */
     assert_int_equal(state_merge(right, state_get(late, TABLE_ID_COUNT, id_key(&service))->record),
@@ -630,7 +630,7 @@ static void who_is_behind_most_others_takes_their_time(void **unused)
     assert_true(hlc_wall_us(state_get(late, TABLE_ID_COUNT, id_key(&other))->version.minor) <
                 WALL + KITH_SEC);
 
-    state_saw_clock(late, &c, (WALL + behind_us) / KITH_MS);
+    state_add_clock_sample(late, &c, (WALL + behind_us) / KITH_MS);
     put_count(right, &service, 5);
     assert_int_equal(state_merge(late, state_get(right, TABLE_ID_COUNT, id_key(&service))->record),
                      0);
@@ -640,32 +640,32 @@ static void who_is_behind_most_others_takes_their_time(void **unused)
                 WALL + behind_us);
 
     state_clock(late, WALL + behind_us, 0);
-    state_saw_clock(late, &b, (WALL + behind_us) / KITH_MS);
-    assert_int_equal(state_clock_off(late), 0);
+    state_add_clock_sample(late, &b, (WALL + behind_us) / KITH_MS);
+    assert_int_equal(state_clock_skew(late), 0);
     state_free(late);
     state_free(right);
 }
 
-static void how_far_off_a_clock_is_is_what_most_say(void **unused)
+static void clock_offset_follows_the_majority(void **unused)
 {
     (void)unused;
     struct state *s = node_new(1);
     struct ulid b = id_of(2), c = id_of(3), d = id_of(4);
 
-    assert_int_equal(state_clock_off(s), 0);
-    state_saw_clock(s, &b, (WALL - KITH_HOUR) / KITH_MS);
-    assert_int_equal(state_clock_off(s), KITH_HOUR);
-    state_saw_clock(s, &c, WALL / KITH_MS);
-    assert_int_equal(state_clock_off(s), 0);
-    state_saw_clock(s, &d, (WALL - 2 * KITH_HOUR) / KITH_MS);
-    assert_int_equal(state_clock_off(s), KITH_HOUR); /* two of three say so much at least */
-    state_saw_clock(s, &d, (WALL + KITH_HOUR) / KITH_MS);
-    assert_int_equal(state_clock_off(s), 0); /* they do not agree on a side */
+    assert_int_equal(state_clock_skew(s), 0);
+    state_add_clock_sample(s, &b, (WALL - KITH_HOUR) / KITH_MS);
+    assert_int_equal(state_clock_skew(s), KITH_HOUR);
+    state_add_clock_sample(s, &c, WALL / KITH_MS);
+    assert_int_equal(state_clock_skew(s), 0);
+    state_add_clock_sample(s, &d, (WALL - 2 * KITH_HOUR) / KITH_MS);
+    assert_int_equal(state_clock_skew(s), KITH_HOUR); /* two of three say so much at least */
+    state_add_clock_sample(s, &d, (WALL + KITH_HOUR) / KITH_MS);
+    assert_int_equal(state_clock_skew(s), 0); /* they do not agree on a side */
     state_free(s);
 }
 
-/* Without it a host could not understand whoever answers. */
-static void an_admission_is_taken_whatever_its_stamp(void **unused)
+/* Without the admission, a host could not authenticate the peer that responds. */
+static void admission_is_accepted_with_any_timestamp(void **unused)
 {
     (void)unused;
     struct state *ahead = node_new(1), *right = node_new(2);
@@ -683,7 +683,7 @@ static void an_admission_is_taken_whatever_its_stamp(void **unused)
     assert_int_equal(state_merge(right, held->record), 0);
 
     /* One that knows that it is ahead goes on letting in, by the others' time. */
-    state_saw_clock(ahead, &b, WALL / KITH_MS);
+    state_add_clock_sample(ahead, &b, WALL / KITH_MS);
     key.b[0] = 8;
     assert_int_equal(state_put(ahead, TABLE_ID_ADMISSION, bytes_of(key.b, sizeof(key.b)),
                                buf_bytes(&value), 0, 0),
@@ -712,7 +712,7 @@ static void a_clock_that_was_set_back_does_not_lose_writes(void **unused)
     state_free(s);
 }
 
-static void rows_end_everywhere_at_their_time(void **unused)
+static void rows_expire_on_all_peers_at_the_same_time(void **unused)
 {
     (void)unused;
     struct state *a = node_new(1), *b = node_new(2);
@@ -754,7 +754,7 @@ static void rows_end_everywhere_at_their_time(void **unused)
 
 /* ---- storing and telling ---- */
 
-static void what_could_not_be_stored_is_stored_again(void **unused)
+static void failed_store_is_retried(void **unused)
 {
     (void)unused;
     struct state *s = node_new(1);
@@ -790,7 +790,7 @@ static void what_could_not_be_stored_is_stored_again(void **unused)
     state_free(s);
 }
 
-static void a_new_write_takes_along_what_failed(void **unused)
+static void new_batch_includes_failed_writes(void **unused)
 {
     (void)unused;
     struct state *s = node_new(1);
@@ -882,8 +882,8 @@ static void a_restart_loads_what_was_stored(void **unused)
     state_free(again);
 }
 
-/* By one who does not know their tables: a shared one, and one of node 7. */
-static void what_cannot_be_read_is_stored_and_passed_on(void **unused)
+/* The peer knows neither table. One is shared, and the other is owned by node 7. */
+static void rows_of_unknown_tables_are_stored_and_forwarded(void **unused)
 {
     (void)unused;
     struct state *s = node_new(1), *again = node_new(1), *other = node_new(2);
@@ -952,7 +952,7 @@ static void records_of_another_cluster_are_refused(void **unused)
 
 /* ---- drafts ---- */
 
-static void a_draft_is_a_row_when_it_enters(void **unused)
+static void draft_becomes_a_row_when_committed(void **unused)
 {
     (void)unused;
     struct state *s = node_new(1), *other = node_new(2);
@@ -965,13 +965,13 @@ static void a_draft_is_a_row_when_it_enters(void **unused)
     assert_int_equal(state_draft(s, TABLE_ID_COUNT, id_key(&service), count_value(5), &second), 0);
     assert_int_equal(count_held(s, &service), 3);
     assert_int_equal(push_to(s, NULL), 0);
-    assert_int_equal(state_enter(other, buf_bytes(&second)), 0);
-    assert_int_equal(push_to(other, s), 1); /* whoever drafted it */
+    assert_int_equal(state_commit_draft(other, buf_bytes(&second)), 0);
+    assert_int_equal(push_to(other, s), 1); /* regardless of which node drafted it */
     assert_int_equal(count_held(s, &service), 5);
-    assert_int_equal(state_enter(s, buf_bytes(&first)),
+    assert_int_equal(state_commit_draft(s, buf_bytes(&first)),
                      STATE_OLD); /* its stamp is the earlier one */
     assert_int_equal(state_draft(s, TABLE_ID_COUNT, id_key(&service), none, &gone), 0);
-    assert_int_equal(state_enter(s, buf_bytes(&gone)), 0);
+    assert_int_equal(state_commit_draft(s, buf_bytes(&gone)), 0);
     assert_true(state_is_deleted(s, TABLE_ID_COUNT, id_key(&service)));
     buf_reset(&gone);
     assert_int_equal(state_draft(s, TABLE_ID_COUNT, id_key(&service), none, &gone), STATE_OLD);
@@ -982,7 +982,7 @@ static void a_draft_is_a_row_when_it_enters(void **unused)
     state_free(other);
 }
 
-/* What it drafted could not enter: nobody is to decide it. */
+/* Such a draft could not be merged, so it must not be proposed. */
 static void a_clock_that_was_set_back_drafts_nothing(void **unused)
 {
     (void)unused;
@@ -995,7 +995,7 @@ static void a_clock_that_was_set_back_drafts_nothing(void **unused)
     assert_false(state_is_ahead(s, buf_bytes(&draft)));
     state_clock(s, WALL - KITH_MIN, 0);
     assert_true(state_is_ahead(s, buf_bytes(&draft)));
-    assert_int_equal(state_enter(s, buf_bytes(&draft)), STATE_AHEAD);
+    assert_int_equal(state_commit_draft(s, buf_bytes(&draft)), STATE_AHEAD);
     buf_reset(&draft);
     assert_int_equal(state_draft(s, TABLE_ID_COUNT, id_key(&service), count_value(4), &draft),
                      STATE_AHEAD);
@@ -1009,37 +1009,37 @@ int main(void)
         cmocka_unit_test(a_write_is_read_changed_stored_and_pushed_once),
         cmocka_unit_test(own_rows_count_from_one_in_each_incarnation),
         cmocka_unit_test(a_sequence_that_was_stored_is_not_used_again),
-        cmocka_unit_test(what_is_not_writable_is_refused),
-        cmocka_unit_test(deleted_rows_stay_as_tombstones_that_nobody_reads),
+        cmocka_unit_test(invalid_writes_are_rejected),
+        cmocka_unit_test(deleted_rows_remain_as_hidden_tombstones),
         cmocka_unit_test(rows_come_in_key_order_and_by_prefix),
         cmocka_unit_test(a_row_stays_readable_until_the_next_step),
         cmocka_unit_test(later_writes_win_everywhere_and_are_no_conflict),
-        cmocka_unit_test(what_lost_outlives_a_restart_and_goes_when_its_time_is_up),
+        cmocka_unit_test(conflict_survives_a_restart_and_then_expires),
         cmocka_unit_test(concurrent_writes_settle_and_the_loser_is_kept),
-        cmocka_unit_test(a_writer_three_hands_away_is_still_known),
+        cmocka_unit_test(missing_two_intermediate_writes_is_not_a_conflict),
         cmocka_unit_test(conflicts_are_bounded_and_the_newest_stay),
-        cmocka_unit_test(a_placement_goes_by_its_epoch),
-        cmocka_unit_test(what_is_frozen_never_changes_and_the_first_write_wins),
-        cmocka_unit_test(the_lowest_service_has_the_name_until_it_is_given_up),
-        cmocka_unit_test(a_forgotten_node_is_dropped_until_it_starts_anew),
+        cmocka_unit_test(placements_are_ordered_by_epoch),
+        cmocka_unit_test(immutable_row_keeps_the_first_write),
+        cmocka_unit_test(lowest_service_id_owns_a_name_until_released),
+        cmocka_unit_test(forgotten_node_is_dropped_until_it_starts_fresh),
         cmocka_unit_test(a_verdict_at_an_absurd_incarnation_is_refused),
         cmocka_unit_test(a_stamp_from_the_future_is_refused),
-        cmocka_unit_test(what_a_wrong_clock_stamped_is_stamped_anew_once_it_is_right),
+        cmocka_unit_test(rows_are_restamped_after_the_clock_is_corrected),
         cmocka_unit_test(a_clock_that_is_behind_moves_no_stamps),
-        cmocka_unit_test(who_is_ahead_of_most_others_does_not_stamp),
-        cmocka_unit_test(who_is_behind_most_others_takes_their_time),
-        cmocka_unit_test(how_far_off_a_clock_is_is_what_most_say),
-        cmocka_unit_test(an_admission_is_taken_whatever_its_stamp),
+        cmocka_unit_test(clock_ahead_of_the_majority_does_not_stamp),
+        cmocka_unit_test(clock_behind_the_majority_adopts_its_time),
+        cmocka_unit_test(clock_offset_follows_the_majority),
+        cmocka_unit_test(admission_is_accepted_with_any_timestamp),
         cmocka_unit_test(a_clock_that_was_set_back_does_not_lose_writes),
-        cmocka_unit_test(rows_end_everywhere_at_their_time),
-        cmocka_unit_test(what_could_not_be_stored_is_stored_again),
-        cmocka_unit_test(a_new_write_takes_along_what_failed),
+        cmocka_unit_test(rows_expire_on_all_peers_at_the_same_time),
+        cmocka_unit_test(failed_store_is_retried),
+        cmocka_unit_test(new_batch_includes_failed_writes),
         cmocka_unit_test(the_last_local_value_is_stored),
         cmocka_unit_test(pushes_are_bounded_and_complete),
         cmocka_unit_test(a_restart_loads_what_was_stored),
-        cmocka_unit_test(what_cannot_be_read_is_stored_and_passed_on),
+        cmocka_unit_test(rows_of_unknown_tables_are_stored_and_forwarded),
         cmocka_unit_test(records_of_another_cluster_are_refused),
-        cmocka_unit_test(a_draft_is_a_row_when_it_enters),
+        cmocka_unit_test(draft_becomes_a_row_when_committed),
         cmocka_unit_test(a_clock_that_was_set_back_drafts_nothing),
     };
 

@@ -30,7 +30,7 @@ static void fill(struct state *s, uint32_t from, uint32_t n)
         put(s, i, i);
 }
 
-static void equal_peers_say_so_in_two_small_frames(void **unused)
+static void equal_peers_sync_in_two_small_frames(void **unused)
 {
     (void)unused;
     struct pipes p;
@@ -73,7 +73,7 @@ static uint64_t largest_merge(uint32_t shared, size_t overloaded, uint8_t asker)
     if (shared > 0)
         copy_all(peer(&p, 1), peer(&p, 2));
     fill(peer(&p, 1), shared, 5000);
-    sync_overload(p.peers[overloaded - 1].sync, KITH_SEC);
+    sync_set_overload(p.peers[overloaded - 1].sync, KITH_SEC);
     ask_peer(&p, asker, asker == 1 ? 2 : 1);
     for (int ms = 0; ms < 20000 && !all_equal(&p); ms++) {
         uint64_t before = sync_counts(p.peers[1].sync)->rows_in;
@@ -113,7 +113,7 @@ static void an_empty_peer_that_is_asked_is_filled_too(void **unused)
     pipes_deinit(&p);
 }
 
-static void two_that_ask_each_other_carry_each_row_once(void **unused)
+static void mutual_sync_transfers_each_row_once(void **unused)
 {
     (void)unused;
     struct pipes p;
@@ -130,7 +130,7 @@ static void two_that_ask_each_other_carry_each_row_once(void **unused)
     pipes_deinit(&p);
 }
 
-static void one_that_is_nearly_empty_asks_when_it_is_asked(void **unused)
+static void nearly_empty_responder_starts_its_own_sync(void **unused)
 {
     (void)unused;
     struct pipes p;
@@ -206,7 +206,7 @@ static void tombstones_travel_and_stale_rows_do_not_come_back(void **unused)
     pipes_deinit(&p);
 }
 
-static void regular_comparisons_repair_by_themselves(void **unused)
+static void periodic_anti_entropy_repairs_differences(void **unused)
 {
     (void)unused;
     struct pipes p;
@@ -220,7 +220,7 @@ static void regular_comparisons_repair_by_themselves(void **unused)
     pipes_deinit(&p);
 }
 
-static void peers_settle_under_loss_reordering_and_doubles(void **unused)
+static void peers_converge_under_loss_reordering_and_duplicates(void **unused)
 {
     (void)unused;
     for (uint64_t seed = 1; seed <= 12; seed++) {
@@ -241,7 +241,7 @@ static void peers_settle_under_loss_reordering_and_doubles(void **unused)
     }
 }
 
-static void random_tables_settle(void **unused)
+static void random_tables_converge(void **unused)
 {
     (void)unused;
     struct pipes p;
@@ -261,7 +261,7 @@ static void random_tables_settle(void **unused)
     pipes_deinit(&p);
 }
 
-static void a_snapshot_that_was_cut_off_goes_on_later(void **unused)
+static void interrupted_snapshot_resumes(void **unused)
 {
     (void)unused;
     struct pipes p;
@@ -314,7 +314,7 @@ static void a_silent_peer_is_asked_three_times(void **unused)
     run_for(&p, SYNC_TIMEOUT - KITH_MS);
     assert_int_equal(asked, 1);
     run_for(&p, 3 * SYNC_TIMEOUT);
-    assert_true(sync_counts(p.peers[0].sync)->repeated >= 2);
+    assert_true(sync_counts(p.peers[0].sync)->retried >= 2);
     assert_true(sync_counts(p.peers[0].sync)->given_up >= 1);
     pipes_deinit(&p);
 }
@@ -328,14 +328,14 @@ static void an_overloaded_peer_completes_a_repair_with_slow_responses(void **unu
     p.delay_us = 4 * KITH_SEC;
     fill(peer(&p, 1), 0, 50);
     for (size_t k = 0; k < 2; k++)
-        sync_overload(p.peers[k].sync, 2 * KITH_SEC);
+        sync_set_overload(p.peers[k].sync, 2 * KITH_SEC);
     ask_peer(&p, 2, 1);
     assert_true(run_until_equal(&p, 2 * KITH_MIN));
-    assert_int_equal(sync_counts(p.peers[1].sync)->repeated, 0);
+    assert_int_equal(sync_counts(p.peers[1].sync)->retried, 0);
     pipes_deinit(&p);
 }
 
-static void rows_that_are_not_on_disk_are_not_told(void **unused)
+static void rows_are_not_sent_until_durable(void **unused)
 {
     (void)unused;
     struct pipes p;
@@ -411,7 +411,7 @@ static void answer_forged(struct pipes *p, struct bytes forged)
     }
 }
 
-static void owners_hold_whichever_way_a_row_comes(void **unused)
+static void ownership_is_enforced_on_every_path(void **unused)
 {
     (void)unused;
     struct pipes p;
@@ -449,7 +449,7 @@ static void owners_hold_whichever_way_a_row_comes(void **unused)
     pipes_deinit(&p);
 }
 
-static void large_records_go_alone(void **unused)
+static void large_records_get_their_own_frame(void **unused)
 {
     (void)unused;
     struct pipes p;
@@ -479,7 +479,7 @@ static void large_records_go_alone(void **unused)
 
 /* ---- frames that make no sense ---- */
 
-static void junk_from_nodes_and_anything_from_others_is_refused(void **unused)
+static void malformed_frames_and_non_node_senders_are_rejected(void **unused)
 {
     (void)unused;
     struct pipes p;
@@ -625,7 +625,7 @@ static void answers_that_make_no_progress_end_the_session(void **unused)
     pipes_deinit(&p);
 }
 
-static void nobody_to_talk_to_is_no_trouble(void **unused)
+static void sync_without_peers_is_harmless(void **unused)
 {
     (void)unused;
     struct pipes p;
@@ -643,7 +643,7 @@ static uint64_t rare_comparisons(bool sees_equal_digests)
     struct pipes p;
 
     pipes_init(&p, 2, 1);
-    sync_rarely(p.peers[0].sync, true);
+    sync_set_infrequent(p.peers[0].sync, true);
     for (unsigned second = 0; second < 1800; second++) {
         if (sees_equal_digests)
             sync_saw_equal_digest(p.peers[0].sync);
@@ -667,29 +667,29 @@ static void equal_digests_save_most_rare_comparisons_but_not_the_first(void **un
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(equal_peers_say_so_in_two_small_frames),
+        cmocka_unit_test(equal_peers_sync_in_two_small_frames),
         cmocka_unit_test(an_empty_peer_gets_a_snapshot_in_bounded_frames),
         cmocka_unit_test(an_overloaded_peer_repairs_in_small_frames),
         cmocka_unit_test(an_empty_peer_that_is_asked_is_filled_too),
-        cmocka_unit_test(two_that_ask_each_other_carry_each_row_once),
-        cmocka_unit_test(one_that_is_nearly_empty_asks_when_it_is_asked),
+        cmocka_unit_test(mutual_sync_transfers_each_row_once),
+        cmocka_unit_test(nearly_empty_responder_starts_its_own_sync),
         cmocka_unit_test(a_peer_has_caught_up_only_when_it_has_the_rows),
         cmocka_unit_test(few_differences_among_many_rows_cost_little),
         cmocka_unit_test(tombstones_travel_and_stale_rows_do_not_come_back),
-        cmocka_unit_test(regular_comparisons_repair_by_themselves),
-        cmocka_unit_test(peers_settle_under_loss_reordering_and_doubles),
-        cmocka_unit_test(random_tables_settle),
-        cmocka_unit_test(a_snapshot_that_was_cut_off_goes_on_later),
+        cmocka_unit_test(periodic_anti_entropy_repairs_differences),
+        cmocka_unit_test(peers_converge_under_loss_reordering_and_duplicates),
+        cmocka_unit_test(random_tables_converge),
+        cmocka_unit_test(interrupted_snapshot_resumes),
         cmocka_unit_test(one_session_for_each_neighbour_and_not_too_many),
         cmocka_unit_test(a_silent_peer_is_asked_three_times),
         cmocka_unit_test(an_overloaded_peer_completes_a_repair_with_slow_responses),
-        cmocka_unit_test(rows_that_are_not_on_disk_are_not_told),
-        cmocka_unit_test(owners_hold_whichever_way_a_row_comes),
-        cmocka_unit_test(large_records_go_alone),
-        cmocka_unit_test(junk_from_nodes_and_anything_from_others_is_refused),
+        cmocka_unit_test(rows_are_not_sent_until_durable),
+        cmocka_unit_test(ownership_is_enforced_on_every_path),
+        cmocka_unit_test(large_records_get_their_own_frame),
+        cmocka_unit_test(malformed_frames_and_non_node_senders_are_rejected),
         cmocka_unit_test(answers_that_make_no_sense_end_the_session),
         cmocka_unit_test(answers_that_make_no_progress_end_the_session),
-        cmocka_unit_test(nobody_to_talk_to_is_no_trouble),
+        cmocka_unit_test(sync_without_peers_is_harmless),
         cmocka_unit_test(equal_digests_save_most_rare_comparisons_but_not_the_first),
     };
 

@@ -6,8 +6,8 @@
 
 #include <stdlib.h>
 
-/* More than may wait unordered, so that both ways into the order are taken. */
-#define ROWS (TABLE_FRESH_MAX + 4000u)
+/* More rows than may stay unsorted, so that both sorting paths run. */
+#define ROWS (TABLE_UNSORTED_MAX + 4000u)
 
 static struct ulid service_of(uint32_t number)
 {
@@ -34,7 +34,7 @@ static struct content *content_new(struct blocks *blocks, uint32_t key, uint32_t
 
     record_encode(&encoded, &record);
     assert_int_equal(row_read(&row, buf_bytes(&encoded), &cluster, &mem), 0);
-    struct content *c = content_take(/* shared= */ NULL, blocks, &row);
+    struct content *c = content_acquire(/* shared= */ NULL, blocks, &row);
     arena_deinit(&mem);
     buf_deinit(&encoded);
     return c;
@@ -57,7 +57,7 @@ static void check_walk(const struct table *t, struct content *const *held, uint3
         if (!held[key])
             continue;
         assert_ptr_equal(c, held[key]);
-        c = table_walk_on(&walk);
+        c = table_walk_next(&walk);
     }
     assert_null(c);
 }
@@ -82,7 +82,7 @@ static void new_rows_are_found_at_once_and_walked_in_order(void **unused)
     blocks_free(blocks);
 }
 
-static void rows_that_come_change_and_go_between_walks_keep_the_order(void **unused)
+static void order_survives_changes_between_iterations(void **unused)
 {
     (void)unused;
     enum { KEYS = 300 };
@@ -107,7 +107,7 @@ static void rows_that_come_change_and_go_between_walks_keep_the_order(void **unu
         assert_ptr_equal(find(&t, key), held[key]);
         if (rng_below(&rng, 50) == 0) {
             check_walk(&t, held, KEYS);
-            table_bury(&t);
+            table_release_deferred(&t);
         }
     }
     check_walk(&t, held, KEYS);
@@ -115,7 +115,7 @@ static void rows_that_come_change_and_go_between_walks_keep_the_order(void **unu
     blocks_free(blocks);
 }
 
-static void rows_that_nobody_walked_are_let_go_of_too(void **unused)
+static void rows_that_were_never_iterated_are_freed(void **unused)
 {
     (void)unused;
     struct blocks *blocks = blocks_new();
@@ -135,8 +135,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(new_rows_are_found_at_once_and_walked_in_order),
-        cmocka_unit_test(rows_that_come_change_and_go_between_walks_keep_the_order),
-        cmocka_unit_test(rows_that_nobody_walked_are_let_go_of_too),
+        cmocka_unit_test(order_survives_changes_between_iterations),
+        cmocka_unit_test(rows_that_were_never_iterated_are_freed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -36,7 +36,7 @@ static void the_properties_are_the_recorded_ones(void **unused)
     struct buf text = {0};
 
     (void)unused;
-    for (unsigned table = 1; !table_is_none((enum table_id)table); table++)
+    for (unsigned table = 1; !table_is_invalid((enum table_id)table); table++)
         print_schema(&text, (enum table_id)table);
     assert_golden("test/unit/core/state/table_schema.txt", &text);
     buf_deinit(&text);
@@ -60,7 +60,7 @@ static void every_declared_table_has_a_schema_of_its_own(void **unused)
 static void the_number_of_a_table_predicts_its_ownership(void **unused)
 {
     (void)unused;
-    for (unsigned table = TABLE_ID_VERSION; !table_is_none((enum table_id)table); table++) {
+    for (unsigned table = TABLE_ID_VERSION; !table_is_invalid((enum table_id)table); table++) {
         const struct table_schema *s = table_schema((enum table_id)table);
 
         assert_int_equal(s->rule == RULE_OWN, table >= TABLE_OWN_FROM);

@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-struct dns_context {
+struct turn_fixture {
     struct effects out;
     struct post post;
     struct rng rng;
@@ -14,16 +14,16 @@ struct dns_context {
     struct incoming in;
 };
 
-static void desk_init(struct dns_context *d)
+static void desk_init(struct turn_fixture *d)
 {
-    *d = (struct dns_context){.envelope = {.correlation = 42}};
+    *d = (struct turn_fixture){.envelope = {.correlation = 42}};
     rng_seed(&d->rng, 1);
     d->turn = (struct turn){
         .wall_us = KITH_HOUR, .rng = &d->rng, .ulids = &d->ulids, .out = &d->out, .post = &d->post};
     d->in = (struct incoming){.envelope = &d->envelope, .route = 9};
 }
 
-static struct frame sent(const struct dns_context *d)
+static struct frame sent(const struct turn_fixture *d)
 {
     struct frame frame;
     struct wire_error err;
@@ -40,7 +40,7 @@ static struct frame sent(const struct dns_context *d)
 static void ulids_rise_also_when_a_millisecond_is_full(void **unused)
 {
     (void)unused;
-    struct dns_context d;
+    struct turn_fixture d;
 
     desk_init(&d);
     struct ulid a = turn_ulid(&d.turn), b = turn_ulid(&d.turn);
@@ -54,10 +54,10 @@ static void ulids_rise_also_when_a_millisecond_is_full(void **unused)
     assert_true(ulid_compare(&c, &e) < 0);
 }
 
-static void an_answer_repeats_the_number_and_waits_for_its_token(void **unused)
+static void response_echoes_the_request_number_and_waits_for_its_token(void **unused)
 {
     (void)unused;
-    struct dns_context d;
+    struct turn_fixture d;
 
     desk_init(&d);
     effects_wait(&d.out, 3);
@@ -71,7 +71,7 @@ static void an_answer_repeats_the_number_and_waits_for_its_token(void **unused)
 static void a_failure_says_why(void **unused)
 {
     (void)unused;
-    struct dns_context d;
+    struct turn_fixture d;
     struct arena mem = {0};
     struct failed failed;
     struct wire_error err;
@@ -89,10 +89,10 @@ static void a_failure_says_why(void **unused)
     effects_deinit(&d.out);
 }
 
-static void what_cannot_be_answered_is_not(void **unused)
+static void request_without_a_route_gets_no_response(void **unused)
 {
     (void)unused;
-    struct dns_context d;
+    struct turn_fixture d;
 
     desk_init(&d);
     d.in.route = 0;
@@ -105,9 +105,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(ulids_rise_also_when_a_millisecond_is_full),
-        cmocka_unit_test(an_answer_repeats_the_number_and_waits_for_its_token),
+        cmocka_unit_test(response_echoes_the_request_number_and_waits_for_its_token),
         cmocka_unit_test(a_failure_says_why),
-        cmocka_unit_test(what_cannot_be_answered_is_not),
+        cmocka_unit_test(request_without_a_route_gets_no_response),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -219,7 +219,7 @@ static void a_required_field_must_be_there(void **state)
     assert_refused(&probe_struct, BYTES("\x81\x04\xc3"), "probe.nonce", "missing");
 }
 
-static void nothing_may_follow(void **state)
+static void trailing_bytes_are_rejected(void **state)
 {
     (void)state;
     struct wire_error err;
@@ -234,7 +234,7 @@ static void nothing_may_follow(void **state)
     arena_deinit(&mem);
 }
 
-static void claims_and_depth_are_refused_before_anything_is_allocated(void **state)
+static void excess_length_and_depth_are_rejected_before_allocation(void **state)
 {
     (void)state;
     char nest[64];
@@ -293,7 +293,7 @@ static void check_round_trip(const struct sample *s, struct arena *mem)
     wire_encode(&again, s->type, got);
     assert_true(bytes_equal(s->bytes, buf_bytes(&again)));
     buf_deinit(&again);
-    wire_decode_again(got, s->type, s->bytes, mem);
+    wire_decode_trusted(got, s->type, s->bytes, mem);
     if (!wire_same(s->type, s->value, got))
         fail_msg("%s comes back changed when it is read again", s->type->name);
 }
@@ -318,7 +318,7 @@ static void check_cut_off(const struct sample *s, struct arena *mem)
     }
 }
 
-static void cut_off_anywhere_none_is_accepted(void **state)
+static void every_truncation_is_rejected(void **state)
 {
     (void)state;
     for_every_struct(check_cut_off);
@@ -344,7 +344,7 @@ static void check_damaged(const struct sample *s, struct arena *mem)
     buf_deinit(&again);
 }
 
-static void damage_never_gives_a_value_that_cannot_be_written(void **state)
+static void corrupt_input_never_decodes_to_an_unencodable_value(void **state)
 {
     (void)state;
     for_every_struct(check_damaged);
@@ -365,11 +365,11 @@ int main(void)
         cmocka_unit_test(text_that_is_no_utf8_is_refused),
         cmocka_unit_test(sizes_over_the_bounds_are_refused),
         cmocka_unit_test(a_required_field_must_be_there),
-        cmocka_unit_test(nothing_may_follow),
-        cmocka_unit_test(claims_and_depth_are_refused_before_anything_is_allocated),
+        cmocka_unit_test(trailing_bytes_are_rejected),
+        cmocka_unit_test(excess_length_and_depth_are_rejected_before_allocation),
         cmocka_unit_test(every_struct_survives_the_round_trip),
-        cmocka_unit_test(cut_off_anywhere_none_is_accepted),
-        cmocka_unit_test(damage_never_gives_a_value_that_cannot_be_written),
+        cmocka_unit_test(every_truncation_is_rejected),
+        cmocka_unit_test(corrupt_input_never_decodes_to_an_unencodable_value),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -60,7 +60,7 @@ static void hundreds_of_effects_fit(void **state)
     effects_deinit(&e);
 }
 
-/* A start effect whose every part lies on the heap, so that what still points there is seen. */
+/* Adds a start effect whose parts are all on the heap, so that the sanitizer detects dangling pointers. */
 static void add_start(struct effects *e)
 {
     char *word = strdup("redis-server");
@@ -90,7 +90,7 @@ static void add_start(struct effects *e)
     free(port);
 }
 
-static void an_added_effect_shares_nothing(void **state)
+static void added_effect_is_a_deep_copy(void **state)
 {
     (void)state;
     struct effects a = {0}, b = {0};
@@ -195,7 +195,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(effects_are_kept_in_order_with_their_wait),
         cmocka_unit_test(hundreds_of_effects_fit),
-        cmocka_unit_test(an_added_effect_shares_nothing),
+        cmocka_unit_test(added_effect_is_a_deep_copy),
         cmocka_unit_test(secrets_are_not_printed),
         cmocka_unit_test(frames_are_printed_as_messages),
         cmocka_unit_test(every_kind_can_be_printed_and_hashed),

@@ -28,7 +28,7 @@ static void events_print_as_one_line(void **state)
     assert_non_null(strstr(printed(&e), "garbage"));
 }
 
-static void a_start_tells_how_much_was_found_but_no_secret(void **state)
+static void start_event_prints_counts_but_no_secret(void **state)
 {
     (void)state;
     struct bytes record = bytes_str("r");
@@ -99,7 +99,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(events_print_as_one_line),
-        cmocka_unit_test(a_start_tells_how_much_was_found_but_no_secret),
+        cmocka_unit_test(start_event_prints_counts_but_no_secret),
         cmocka_unit_test(different_events_hash_differently),
         cmocka_unit_test(every_kind_can_be_printed_and_hashed),
     };

@@ -22,7 +22,7 @@ static struct envelope sample(enum wire_kind kind)
     };
 }
 
-/* What a peer of own_cluster says to a frame with this envelope. */
+/* Returns the result of decoding a frame with this envelope at a peer of own_cluster. */
 static int verdict(const struct envelope *e, struct frame *ret)
 {
     static struct buf bytes;
@@ -53,7 +53,7 @@ static void a_frame_is_an_envelope_and_a_payload(void **state)
     arena_deinit(&mem);
 }
 
-static void another_cluster_is_named_with_its_sender(void **state)
+static void foreign_cluster_is_reported_with_the_sender(void **state)
 {
     (void)state;
     struct envelope e = sample(WIRE_PROBE);
@@ -78,7 +78,7 @@ static void a_hello_may_come_from_a_host_without_a_cluster(void **state)
     assert_int_equal(verdict(&e, &f), FRAME_CLUSTER);
 }
 
-static void so_may_a_clients_request(void **state)
+static void client_request_may_omit_the_cluster(void **state)
 {
     (void)state;
     struct envelope e = sample(WIRE_GET_INFO);
@@ -90,7 +90,7 @@ static void so_may_a_clients_request(void **state)
     assert_int_equal(verdict(&e, &f), FRAME_CLUSTER);
 }
 
-static void a_host_without_a_cluster_hears_everybody(void **state)
+static void host_without_a_cluster_accepts_any_cluster(void **state)
 {
     (void)state;
     struct envelope e = sample(WIRE_HELLO_OK);
@@ -123,7 +123,7 @@ static void protocol_ranges_must_overlap(void **state)
     assert_int_equal(verdict(&e, &f), FRAME_PROTO);
 }
 
-static void an_unknown_kind_is_told_from_garbage(void **state)
+static void unknown_kind_is_distinguished_from_garbage(void **state)
 {
     (void)state;
     struct envelope e = sample((enum wire_kind)60000);
@@ -232,12 +232,12 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_frame_is_an_envelope_and_a_payload),
-        cmocka_unit_test(another_cluster_is_named_with_its_sender),
+        cmocka_unit_test(foreign_cluster_is_reported_with_the_sender),
         cmocka_unit_test(a_hello_may_come_from_a_host_without_a_cluster),
-        cmocka_unit_test(so_may_a_clients_request),
-        cmocka_unit_test(a_host_without_a_cluster_hears_everybody),
+        cmocka_unit_test(client_request_may_omit_the_cluster),
+        cmocka_unit_test(host_without_a_cluster_accepts_any_cluster),
         cmocka_unit_test(protocol_ranges_must_overlap),
-        cmocka_unit_test(an_unknown_kind_is_told_from_garbage),
+        cmocka_unit_test(unknown_kind_is_distinguished_from_garbage),
         cmocka_unit_test(noise_is_garbage),
         cmocka_unit_test(sizes_are_limited_by_kind),
         cmocka_unit_test(every_kind_is_found_by_its_number),

@@ -195,7 +195,7 @@ static void check_cut_off(struct arena *mem, json_t *entry)
     }
 }
 
-static void cut_off_anywhere_none_is_accepted(void **state)
+static void every_truncation_is_rejected(void **state)
 {
     (void)state;
     for_each_entry(check_cut_off);
@@ -369,7 +369,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(all_encodings_decode),
-        cmocka_unit_test(cut_off_anywhere_none_is_accepted),
+        cmocka_unit_test(every_truncation_is_rejected),
         cmocka_unit_test(the_shortest_form_is_written),
         cmocka_unit_test(every_form_is_read_alike_and_floats_are_refused),
     };

@@ -39,7 +39,7 @@ static void long_bytes_are_shortened(void **state)
                   "0000000000000000000000... 40 bytes\"}");
 }
 
-static void a_line_stays_a_line(void **state)
+static void output_stays_on_one_line(void **state)
 {
     (void)state;
     struct failed f = {.text = bytes_str("a\"b\\c\nd\x1b[31m\x7f")};
@@ -85,7 +85,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_what_is_set_is_printed), cmocka_unit_test(long_bytes_are_shortened),
-        cmocka_unit_test(a_line_stays_a_line),         cmocka_unit_test(secrets_are_left_out),
+        cmocka_unit_test(output_stays_on_one_line),    cmocka_unit_test(secrets_are_left_out),
         cmocka_unit_test(every_struct_prints_as_json),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-/* What skim() says about bytes: the first value's length, or -1. */
+/* Returns the length of the first value according to skim(), or -1. */
 static long length_of(const void *data, size_t len)
 {
     const char *why = NULL;
@@ -18,7 +18,7 @@ static long length_of(const void *data, size_t len)
 
 #define LENGTH_OF(text) length_of(text, sizeof(text) - 1)
 
-static void one_value_is_found_before_others(void **state)
+static void first_of_several_values_is_delimited(void **state)
 {
     (void)state;
     assert_int_equal(LENGTH_OF("\x01\x02"), 1);
@@ -27,7 +27,7 @@ static void one_value_is_found_before_others(void **state)
     assert_int_equal(LENGTH_OF("\x90\x90"), 1);
 }
 
-static void a_claim_larger_than_the_bytes_is_refused(void **state)
+static void declared_length_beyond_the_input_is_rejected(void **state)
 {
     (void)state;
     assert_int_equal(LENGTH_OF("\xdd\xff\xff\xff\xff\x01\x01"), -1); /* array32 of 4 G */
@@ -41,7 +41,7 @@ static void a_claim_larger_than_the_bytes_is_refused(void **state)
     assert_int_equal(LENGTH_OF("\xa2x"), -1);
 }
 
-static void bytes_that_are_no_format_are_refused(void **state)
+static void invalid_format_bytes_are_rejected(void **state)
 {
     (void)state;
     assert_int_equal(LENGTH_OF(""), -1);
@@ -67,9 +67,9 @@ static void depth_is_bounded(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(one_value_is_found_before_others),
-        cmocka_unit_test(a_claim_larger_than_the_bytes_is_refused),
-        cmocka_unit_test(bytes_that_are_no_format_are_refused),
+        cmocka_unit_test(first_of_several_values_is_delimited),
+        cmocka_unit_test(declared_length_beyond_the_input_is_rejected),
+        cmocka_unit_test(invalid_format_bytes_are_rejected),
         cmocka_unit_test(depth_is_bounded),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -9,7 +9,7 @@ static bool ok(const char *text)
     return wire_text_ok(bytes_str(text));
 }
 
-static void utf8_is_text(void **state)
+static void valid_utf8_is_accepted(void **state)
 {
     (void)state;
     assert_true(ok(""));
@@ -20,7 +20,7 @@ static void utf8_is_text(void **state)
     assert_true(ok("\xf4\x8f\xbf\xbf")); /* U+10FFFF */
 }
 
-static void everything_else_is_not(void **state)
+static void invalid_text_is_rejected(void **state)
 {
     (void)state;
     assert_false(ok("\x80"));             /* a continuation without a start */
@@ -89,8 +89,8 @@ static void any_bytes_become_text(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(utf8_is_text),
-        cmocka_unit_test(everything_else_is_not),
+        cmocka_unit_test(valid_utf8_is_accepted),
+        cmocka_unit_test(invalid_text_is_rejected),
         cmocka_unit_test(one_wrong_byte_anywhere_is_seen),
         cmocka_unit_test(clipping_keeps_characters_whole),
         cmocka_unit_test(any_bytes_become_text),

@@ -55,7 +55,7 @@ static void a_frequent_job_displaces_no_other_service(void **state)
 {
     store(*state, 1, "db", "0", (struct logs_spec){0}, 1);
     store(*state, 2, "db", "0", (struct logs_spec){0}, 1);
-    for (unsigned n = 3; n <= 4 + LOG_FORMER_OF_SERVICE; n++)
+    for (unsigned n = 3; n <= 4 + LOG_EXITED_PER_SERVICE; n++)
         store(*state, n, "tick", "0", (struct logs_spec){0}, 1);
     log_retention_sweep(*state, STORED_T0 + 1000);
     assert_int_equal(kept_kib(*state, 1), 1);
@@ -76,7 +76,7 @@ static void output_expires_when_the_sweep_has_announced(void **state)
     due_ms = log_retention_sweep(*state, due_ms);
     assert_int_equal(kept_kib(*state, 1), -1);
     assert_int_equal(kept_kib(*state, 2), 1);
-    assert_int_equal(due_ms, STORED_T0 + 3 + LOG_FORMER_AGE_MS);
+    assert_int_equal(due_ms, STORED_T0 + 3 + LOG_EXITED_AGE_MS);
     assert_int_equal(log_retention_sweep(*state, due_ms), INT64_MAX);
     assert_int_equal(kept_kib(*state, 2), -1);
     assert_int_equal(kept_kib(*state, 3), 1);
@@ -84,9 +84,9 @@ static void output_expires_when_the_sweep_has_announced(void **state)
 
 static void directories_of_earlier_releases_keep_their_limit(void **state)
 {
-    for (unsigned n = 1; n <= LOG_FORMER_UNNAMED + 1; n++)
+    for (unsigned n = 1; n <= LOG_EXITED_UNNAMED + 1; n++)
         store(*state, n, "", "", (struct logs_spec){0}, 1);
-    log_retention_sweep(*state, STORED_T0 + 2 * LOG_FORMER_AGE_MS);
+    log_retention_sweep(*state, STORED_T0 + 2 * LOG_EXITED_AGE_MS);
     assert_int_equal(kept_kib(*state, 1), -1);
     assert_int_equal(kept_kib(*state, 2), 1);
 }

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-static char *folder, path[100];
+static char *dir, path[100];
 static const char *const addresses[] = {"0.0.0.0:80", "https://0.0.0.0:443"};
 
 /* "good" is a good certificate. */
@@ -38,84 +38,87 @@ static void put(const char *text)
 static int begin(void **state)
 {
     (void)state;
-    folder = rig_folder();
-    snprintf(path, sizeof path, "%s/both.pem", folder);
+    dir = rig_temp_dir();
+    snprintf(path, sizeof path, "%s/both.pem", dir);
     return 0;
 }
 
 static int end(void **state)
 {
     (void)state;
-    rig_remove(folder);
-    free(folder);
+    rig_remove(dir);
+    free(dir);
     return 0;
 }
 
-static void they_are_good_again_once_the_file_is_whole(void **state)
+static void certificates_recover_once_the_file_is_complete(void **state)
 {
     (void)state;
-    struct haproxy_entry entry = {.addresses = addresses, .addresses_n = 2, .certificates = path};
-    struct entry_certs p;
-    entry_certs_init(&p, &entry, check);
-    assert_true(entry_certs_look(&p)); /* there is no file yet */
-    assert_false(entry_certs_good(&p));
-    assert_non_null(strstr(buf_cstr(&p.wrong), "both.pem is broken"));
-    assert_false(entry_certs_look(&p));
+    struct haproxy_listeners entry = {
+        .addresses = addresses, .addresses_n = 2, .certificates = path};
+    struct ingress_certs p;
+    ingress_certs_init(&p, &entry, check);
+    assert_true(ingress_certs_poll(&p)); /* there is no file yet */
+    assert_false(ingress_certs_usable(&p));
+    assert_non_null(strstr(buf_cstr(&p.error), "both.pem is broken"));
+    assert_false(ingress_certs_poll(&p));
     put("good");
-    assert_true(entry_certs_look(&p));
-    assert_true(entry_certs_good(&p));
-    assert_false(entry_certs_look(&p));
+    assert_true(ingress_certs_poll(&p));
+    assert_true(ingress_certs_usable(&p));
+    assert_false(ingress_certs_poll(&p));
     put("good, too");
-    assert_true(entry_certs_look(&p));
-    assert_true(entry_certs_good(&p));
+    assert_true(ingress_certs_poll(&p));
+    assert_true(ingress_certs_usable(&p));
     put("bad");
-    assert_true(entry_certs_look(&p));
-    assert_false(entry_certs_good(&p));
-    entry_certs_deinit(&p);
+    assert_true(ingress_certs_poll(&p));
+    assert_false(ingress_certs_usable(&p));
+    ingress_certs_deinit(&p);
 }
 
-/* Its rules are stricter than ours, such as for the length of keys. */
-static void what_haproxy_refuses_is_not_good_until_it_changes(void **state)
+/* HAProxy's rules are stricter than Kith's, for example on key length. */
+static void certificate_rejected_by_haproxy_is_invalid_until_changed(void **state)
 {
     (void)state;
-    struct haproxy_entry entry = {.addresses = addresses, .addresses_n = 2, .certificates = path};
-    struct entry_certs p;
+    struct haproxy_listeners entry = {
+        .addresses = addresses, .addresses_n = 2, .certificates = path};
+    struct ingress_certs p;
     char says[200];
     put("good");
-    entry_certs_init(&p, &entry, check);
-    entry_certs_look(&p);
-    assert_false(entry_certs_blame(&p, "HAProxy says: cannot bind 127.77.0.1:5480"));
-    assert_true(entry_certs_good(&p));
+    ingress_certs_init(&p, &entry, check);
+    ingress_certs_poll(&p);
+    assert_false(ingress_certs_blame(&p, "HAProxy says: cannot bind 127.77.0.1:5480"));
+    assert_true(ingress_certs_usable(&p));
     snprintf(says, sizeof says, "HAProxy says: ee key too small '%s'", path);
-    assert_true(entry_certs_blame(&p, says));
-    assert_false(entry_certs_good(&p));
-    assert_false(entry_certs_look(&p));
-    assert_false(entry_certs_good(&p));
+    assert_true(ingress_certs_blame(&p, says));
+    assert_false(ingress_certs_usable(&p));
+    assert_false(ingress_certs_poll(&p));
+    assert_false(ingress_certs_usable(&p));
     put("good, and longer");
-    assert_true(entry_certs_look(&p));
-    assert_true(entry_certs_good(&p));
-    entry_certs_deinit(&p);
+    assert_true(ingress_certs_poll(&p));
+    assert_true(ingress_certs_usable(&p));
+    ingress_certs_deinit(&p);
 }
 
-static void nobody_looks_where_there_is_no_https(void **state)
+static void certificates_are_not_checked_without_https(void **state)
 {
     (void)state;
-    struct haproxy_entry entry = {.addresses = addresses, .addresses_n = 1, .certificates = path};
-    struct entry_certs p;
-    entry_certs_init(&p, &entry, check);
-    assert_false(entry_certs_look(&p));
-    assert_true(entry_certs_good(&p));
-    assert_false(entry_certs_blame(&p, path));
-    entry_certs_deinit(&p);
+    struct haproxy_listeners entry = {
+        .addresses = addresses, .addresses_n = 1, .certificates = path};
+    struct ingress_certs p;
+    ingress_certs_init(&p, &entry, check);
+    assert_false(ingress_certs_poll(&p));
+    assert_true(ingress_certs_usable(&p));
+    assert_false(ingress_certs_blame(&p, path));
+    ingress_certs_deinit(&p);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(they_are_good_again_once_the_file_is_whole, begin, end),
-        cmocka_unit_test_setup_teardown(what_haproxy_refuses_is_not_good_until_it_changes, begin,
-                                        end),
-        cmocka_unit_test_setup_teardown(nobody_looks_where_there_is_no_https, begin, end),
+        cmocka_unit_test_setup_teardown(certificates_recover_once_the_file_is_complete, begin, end),
+        cmocka_unit_test_setup_teardown(certificate_rejected_by_haproxy_is_invalid_until_changed,
+                                        begin, end),
+        cmocka_unit_test_setup_teardown(certificates_are_not_checked_without_https, begin, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

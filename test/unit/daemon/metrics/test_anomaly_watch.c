@@ -50,11 +50,11 @@ static void live(struct rig *r, uint64_t from_s, uint64_t to_s, uint64_t more)
 static uint32_t look(struct rig *r, const char *pattern, uint64_t now_s)
 {
     struct bytes one = bytes_str(pattern);
-    return anomaly_watch_look(&r->watch, r->history, &one, pattern[0] != '\0', now_s, r->figures,
-                              &r->mem);
+    return anomaly_watch_update(&r->watch, r->history, &one, pattern[0] != '\0', now_s, r->figures,
+                                &r->mem);
 }
 
-static void what_is_odd_says_why_for_a_while(void **unused)
+static void anomaly_is_explained_for_a_while(void **unused)
 {
     struct rig *r = begin();
     (void)unused;
@@ -77,7 +77,7 @@ static void what_is_odd_says_why_for_a_while(void **unused)
     end(r);
 }
 
-static void a_restart_knows_what_there_was(void **unused)
+static void restart_relearns_from_history(void **unused)
 {
     struct rig *r = begin();
     (void)unused;
@@ -88,7 +88,7 @@ static void a_restart_knows_what_there_was(void **unused)
     end(r);
 }
 
-static void only_what_is_asked_for_is_watched(void **unused)
+static void only_requested_series_are_watched(void **unused)
 {
     struct rig *r = begin();
     (void)unused;
@@ -104,9 +104,9 @@ static void only_what_is_asked_for_is_watched(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_odd_says_why_for_a_while),
-        cmocka_unit_test(a_restart_knows_what_there_was),
-        cmocka_unit_test(only_what_is_asked_for_is_watched),
+        cmocka_unit_test(anomaly_is_explained_for_a_while),
+        cmocka_unit_test(restart_relearns_from_history),
+        cmocka_unit_test(only_requested_series_are_watched),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

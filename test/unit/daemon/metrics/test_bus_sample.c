@@ -13,26 +13,26 @@
 #define NOW_MS 1000000
 
 static char data[] = "/tmp/kith-bus-sample-XXXXXX";
-static const char *const folders[] = {"/data/kith-nats/2", "/data/kith-nats", "/data", ""};
+static const char *const dirs[] = {"/data/kith-nats/2", "/data/kith-nats", "/data", ""};
 static char *path;
 static struct arena mem;
 static struct history_point points[BUS_SERIES_MAX];
 
-static int make_folder(void **unused)
+static int setup_dirs(void **unused)
 {
     (void)unused;
     if (mkdtemp(data) == NULL)
         return 1;
-    path = arena_printf(&mem, "%s%s/" BUS_SERIES_FILE, data, folders[0]);
-    return file_make_directory(arena_printf(&mem, "%s%s", data, folders[0]), 0700);
+    path = arena_printf(&mem, "%s%s/" BUS_SERIES_FILE, data, dirs[0]);
+    return file_make_directory(arena_printf(&mem, "%s%s", data, dirs[0]), 0700);
 }
 
-static int remove_folder(void **unused)
+static int teardown_dirs(void **unused)
 {
     (void)unused;
     int failed = unlink(path);
-    for (size_t i = 0; i < sizeof folders / sizeof *folders; i++)
-        failed |= rmdir(arena_printf(&mem, "%s%s", data, folders[i]));
+    for (size_t i = 0; i < sizeof dirs / sizeof *dirs; i++)
+        failed |= rmdir(arena_printf(&mem, "%s%s", data, dirs[i]));
     arena_deinit(&mem);
     return failed;
 }
@@ -59,7 +59,7 @@ static size_t read_at(int64_t wall_ms)
     return bus_sample_read(points, data, bytes_str("instance/kith-nats/2"), wall_ms, &mem);
 }
 
-static void a_fresh_one_gives_the_series_of_the_bus_alone(void **unused)
+static void fresh_sample_yields_only_bus_series(void **unused)
 {
     (void)unused;
     const struct history_values_series series[] = {one("queue/mail/waiting", 3001),
@@ -96,8 +96,8 @@ static void a_wrong_file_does_no_harm(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_fresh_one_gives_the_series_of_the_bus_alone),
+        cmocka_unit_test(fresh_sample_yields_only_bus_series),
         cmocka_unit_test(a_wrong_file_does_no_harm),
     };
-    return cmocka_run_group_tests(tests, make_folder, remove_folder);
+    return cmocka_run_group_tests(tests, setup_dirs, teardown_dirs);
 }

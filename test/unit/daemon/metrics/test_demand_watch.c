@@ -33,7 +33,7 @@ static void end(struct rig *r)
     mem_free(r);
 }
 
-/* About so many instances' work. */
+/* Simulates a load that needs about `instances` instances. */
 static void live(struct rig *r, uint64_t from_s, uint64_t minutes, uint64_t instances)
 {
     for (uint64_t i = 0; i < minutes; i++) {
@@ -47,10 +47,10 @@ static void live(struct rig *r, uint64_t from_s, uint64_t minutes, uint64_t inst
 
 static uint32_t look(struct rig *r, uint64_t now_s)
 {
-    return demand_watch_look(&r->watch, r->history, now_s, r->figures, &r->mem);
+    return demand_watch_update(&r->watch, r->history, now_s, r->figures, &r->mem);
 }
 
-static void a_little_more_than_usual_is_expected(void **unused)
+static void forecast_is_slightly_above_the_usual_load(void **unused)
 {
     struct rig *r = begin();
     (void)unused;
@@ -64,7 +64,7 @@ static void a_little_more_than_usual_is_expected(void **unused)
     end(r);
 }
 
-static void the_first_hour_says_nothing(void **unused)
+static void no_forecast_in_the_first_hour(void **unused)
 {
     struct rig *r = begin();
     (void)unused;
@@ -76,7 +76,7 @@ static void the_first_hour_says_nothing(void **unused)
     end(r);
 }
 
-static void what_has_ended_is_forgotten(void **unused)
+static void ended_series_are_forgotten(void **unused)
 {
     struct rig *r = begin();
     (void)unused;
@@ -87,8 +87,8 @@ static void what_has_ended_is_forgotten(void **unused)
     end(r);
 }
 
-/* An hour of nothing after an hour of much: it is not expected for the rest of the day. */
-static void a_step_is_not_expected_for_ever(void **unused)
+/* After a busy hour and an idle hour, the high load is not forecast for the rest of the day. */
+static void temporary_load_fades_from_the_forecast(void **unused)
 {
     struct rig *r = begin();
     (void)unused;
@@ -102,10 +102,10 @@ static void a_step_is_not_expected_for_ever(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_little_more_than_usual_is_expected),
-        cmocka_unit_test(the_first_hour_says_nothing),
-        cmocka_unit_test(what_has_ended_is_forgotten),
-        cmocka_unit_test(a_step_is_not_expected_for_ever),
+        cmocka_unit_test(forecast_is_slightly_above_the_usual_load),
+        cmocka_unit_test(no_forecast_in_the_first_hour),
+        cmocka_unit_test(ended_series_are_forgotten),
+        cmocka_unit_test(temporary_load_fades_from_the_forecast),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,7 +7,7 @@
 #define NOW_S 1800000000u
 #define GIB   (UINT64_C(1) << 30)
 
-/* So much is free at the end, and so much less than an hour before. */
+/* Free space shrinks by `lost_an_hour` each hour, and ends at `free`. */
 static uint64_t full_in_hours(uint64_t free, int64_t lost_an_hour, uint64_t hours)
 {
     void *memory = mem_alloc(layout_bytes(&history_shape));
@@ -27,7 +27,7 @@ static uint64_t full_in_hours(uint64_t free, int64_t lost_an_hour, uint64_t hour
     return in == METRIC_NONE ? METRIC_NONE : in / 1000000 / 3600;
 }
 
-static void it_goes_on_as_in_the_last_day(void **unused)
+static void trend_extrapolates_the_last_day(void **unused)
 {
     (void)unused;
     assert_in_range(full_in_hours(100 * GIB, GIB, 24), 98, 102);
@@ -46,7 +46,7 @@ static void an_hour_shows_no_trend(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(it_goes_on_as_in_the_last_day),
+        cmocka_unit_test(trend_extrapolates_the_last_day),
         cmocka_unit_test(an_hour_shows_no_trend),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -50,7 +50,7 @@ static void end(struct answered *a)
     arena_deinit(&a->mem);
 }
 
-static void a_star_stands_for_one_part(void **unused)
+static void star_matches_one_name_segment(void **unused)
 {
     (void)unused;
     const struct bytes series = bytes_str("instance/web/0/cpu");
@@ -62,7 +62,7 @@ static void a_star_stands_for_one_part(void **unused)
     assert_false(metric_matches(bytes_str(""), series));
 }
 
-static void without_names_it_is_the_list(void **unused)
+static void query_without_names_lists_the_series(void **unused)
 {
     (void)unused;
     struct answered a = begin();
@@ -75,7 +75,7 @@ static void without_names_it_is_the_list(void **unused)
     end(&a);
 }
 
-static void an_hour_in_the_shortest_steps(void **unused)
+static void last_hour_uses_the_finest_resolution(void **unused)
 {
     (void)unused;
     struct answered a = begin();
@@ -91,7 +91,7 @@ static void an_hour_in_the_shortest_steps(void **unused)
     end(&a);
 }
 
-static void longer_ago_in_longer_steps(void **unused)
+static void older_ranges_use_a_coarser_resolution(void **unused)
 {
     (void)unused;
     struct answered a = begin();
@@ -104,7 +104,7 @@ static void longer_ago_in_longer_steps(void **unused)
     end(&a);
 }
 
-static void what_makes_no_sense_is_said(void **unused)
+static void invalid_queries_are_reported(void **unused)
 {
     (void)unused;
     struct answered a = begin();
@@ -119,7 +119,7 @@ static void what_makes_no_sense_is_said(void **unused)
     end(&a);
 }
 
-static void what_is_expected_is_answered_when_asked_for(void **unused)
+static void forecast_is_returned_on_request(void **unused)
 {
     (void)unused;
     struct answered a = begin();
@@ -138,12 +138,12 @@ static void what_is_expected_is_answered_when_asked_for(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_star_stands_for_one_part),
-        cmocka_unit_test(without_names_it_is_the_list),
-        cmocka_unit_test(an_hour_in_the_shortest_steps),
-        cmocka_unit_test(longer_ago_in_longer_steps),
-        cmocka_unit_test(what_makes_no_sense_is_said),
-        cmocka_unit_test(what_is_expected_is_answered_when_asked_for),
+        cmocka_unit_test(star_matches_one_name_segment),
+        cmocka_unit_test(query_without_names_lists_the_series),
+        cmocka_unit_test(last_hour_uses_the_finest_resolution),
+        cmocka_unit_test(older_ranges_use_a_coarser_resolution),
+        cmocka_unit_test(invalid_queries_are_reported),
+        cmocka_unit_test(forecast_is_returned_on_request),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

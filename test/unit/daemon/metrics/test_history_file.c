@@ -9,28 +9,28 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-static char folder[64];
+static char dir[64];
 
-static int make_folder(void **unused)
+static int setup_dir(void **unused)
 {
     (void)unused;
-    strcpy(folder, "/tmp/kith-history-XXXXXX");
-    return mkdtemp(folder) == NULL;
+    strcpy(dir, "/tmp/kith-history-XXXXXX");
+    return mkdtemp(dir) == NULL;
 }
 
 static const char *path_of(const char *name)
 {
     static char path[128];
-    snprintf(path, sizeof path, "%s/%s", folder, name);
+    snprintf(path, sizeof path, "%s/%s", dir, name);
     return path;
 }
 
-static int remove_folder(void **unused)
+static int teardown_dir(void **unused)
 {
     (void)unused;
     unlink(path_of("history"));
     unlink(path_of("history.damaged"));
-    return rmdir(folder);
+    return rmdir(dir);
 }
 
 static uint32_t count(const struct history_file *f)
@@ -45,13 +45,13 @@ static uint32_t count(const struct history_file *f)
 static struct history_file *with_a_series(void)
 {
     struct history_point p = {.series = bytes_str("host/cpu"), .value = 1};
-    struct history_file *f = history_file_open(folder);
+    struct history_file *f = history_file_open(dir);
     assert_non_null(f);
     assert_int_equal(history_add(history_file_content(f), 1000, &p, 1), 0);
     return f;
 }
 
-static void it_is_there_again_and_takes_its_place_at_once(void **unused)
+static void history_file_persists_and_is_preallocated(void **unused)
 {
     (void)unused;
     struct stat st;
@@ -59,25 +59,25 @@ static void it_is_there_again_and_takes_its_place_at_once(void **unused)
     assert_int_equal(stat(path_of("history"), &st), 0);
     assert_int_equal(st.st_size, layout_bytes(&history_shape));
     assert_true(st.st_blocks * 512 >= st.st_size);
-    struct history_file *f = history_file_open(folder);
+    struct history_file *f = history_file_open(dir);
     assert_int_equal(count(f), 1);
-    history_file_rest(f);
+    history_file_release_pages(f);
     assert_int_equal(count(f), 1);
     history_file_close(f);
 }
 
-static void a_damaged_one_is_set_aside(void **unused)
+static void corrupt_file_is_set_aside(void **unused)
 {
     (void)unused;
     history_file_close(with_a_series());
     assert_int_equal(truncate(path_of("history"), 5000), 0);
-    struct history_file *f = history_file_open(folder);
+    struct history_file *f = history_file_open(dir);
     assert_int_equal(count(f), 0);
     history_file_close(f);
     assert_int_equal(access(path_of("history.damaged"), F_OK), 0);
 }
 
-static void no_folder_no_history(void **unused)
+static void missing_directory_gives_no_history(void **unused)
 {
     (void)unused;
     assert_null(history_file_open("/proc/none"));
@@ -86,10 +86,10 @@ static void no_folder_no_history(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(it_is_there_again_and_takes_its_place_at_once, make_folder,
-                                        remove_folder),
-        cmocka_unit_test_setup_teardown(a_damaged_one_is_set_aside, make_folder, remove_folder),
-        cmocka_unit_test(no_folder_no_history),
+        cmocka_unit_test_setup_teardown(history_file_persists_and_is_preallocated, setup_dir,
+                                        teardown_dir),
+        cmocka_unit_test_setup_teardown(corrupt_file_is_set_aside, setup_dir, teardown_dir),
+        cmocka_unit_test(missing_directory_gives_no_history),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

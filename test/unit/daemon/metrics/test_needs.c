@@ -16,7 +16,7 @@ struct rig {
     struct arena mem;
 };
 
-/* Two days in which an instance used a tenth to a half of a processor, and up to 100 MiB. */
+/* Two days in which an instance used 0.1 to 0.5 CPUs and up to 100 MiB. */
 static struct rig *begin(void)
 {
     struct rig *r = mem_alloc(sizeof *r);
@@ -46,14 +46,14 @@ static void end(struct rig *r)
     mem_free(r);
 }
 
-static void what_it_used_with_some_room(void **unused)
+static void estimate_is_usage_plus_headroom(void **unused)
 {
     struct rig *r = begin();
     const struct bytes patterns[] = {bytes_str("instance/web/*/cpu"),
                                      bytes_str("instance/web/*/memory"), bytes_str("host/cpu")};
     (void)unused;
     assert_int_equal(
-        needs_watch_look(&r->watch, r->history, patterns, 3, NOW_S, r->figures, &r->mem), 2);
+        needs_watch_update(&r->watch, r->history, patterns, 3, NOW_S, r->figures, &r->mem), 2);
     assert_true(bytes_equal_str(r->figures[0].series, "instance/web/0/needs_cpu"));
     assert_in_range(r->figures[0].value, 54000, 56500); /* 95 of 100 are below 48 % */
     assert_true(bytes_equal_str(r->figures[1].series, "instance/web/0/needs_memory"));
@@ -61,7 +61,7 @@ static void what_it_used_with_some_room(void **unused)
     end(r);
 }
 
-static void it_is_looked_at_by_the_hour(void **unused)
+static void estimate_is_updated_hourly(void **unused)
 {
     struct rig *r = begin();
     const struct bytes pattern = bytes_str("instance/*/*/memory");
@@ -69,28 +69,30 @@ static void it_is_looked_at_by_the_hour(void **unused)
                                        .unit = FIGURE_UNIT_BYTES,
                                        .value = 400 * MIB};
     (void)unused;
-    assert_int_equal(needs_watch_look(&r->watch, r->history, NULL, 0, NOW_S, r->figures, &r->mem),
+    assert_int_equal(needs_watch_update(&r->watch, r->history, NULL, 0, NOW_S, r->figures, &r->mem),
                      0);
     assert_int_equal(
-        needs_watch_look(&r->watch, r->history, &pattern, 1, NOW_S, r->figures, &r->mem), 1);
+        needs_watch_update(&r->watch, r->history, &pattern, 1, NOW_S, r->figures, &r->mem), 1);
     for (unsigned i = 0; i < 30; i++)
         history_add(r->history, NOW_S + i * 10, &more, 1);
     assert_int_equal(
-        needs_watch_look(&r->watch, r->history, &pattern, 1, NOW_S + 900, r->figures, &r->mem), 1);
+        needs_watch_update(&r->watch, r->history, &pattern, 1, NOW_S + 900, r->figures, &r->mem),
+        1);
     assert_true(r->figures[0].value < 200 * MIB);
     assert_int_equal(
-        needs_watch_look(&r->watch, r->history, &pattern, 1, NOW_S + 3600, r->figures, &r->mem), 1);
+        needs_watch_update(&r->watch, r->history, &pattern, 1, NOW_S + 3600, r->figures, &r->mem),
+        1);
     assert_true(r->figures[0].value > 400 * MIB);
     assert_int_equal(
-        needs_watch_look(&r->watch, r->history, NULL, 0, NOW_S + 3600, r->figures, &r->mem), 0);
+        needs_watch_update(&r->watch, r->history, NULL, 0, NOW_S + 3600, r->figures, &r->mem), 0);
     end(r);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_it_used_with_some_room),
-        cmocka_unit_test(it_is_looked_at_by_the_hour),
+        cmocka_unit_test(estimate_is_usage_plus_headroom),
+        cmocka_unit_test(estimate_is_updated_hourly),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

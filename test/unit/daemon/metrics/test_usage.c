@@ -1,4 +1,4 @@
-/* The test itself stands for kith-run: what it starts is an instance's. */
+/* The test process acts as kith-run, so its children count as the instance. */
 #include "daemon/metrics/usage.h"
 
 #include "test.h"
@@ -38,25 +38,25 @@ static pid_t start(int *ret_ready)
     _exit(0);
 }
 
-static void what_children_used_counts_also_when_they_have_ended(void **unused)
+static void usage_includes_exited_children(void **unused)
 {
     (void)unused;
     struct usage *u = usage_new();
     struct usage_sum sum;
     int ready;
     char byte;
-    usage_look(u, NULL, 0, NULL);
+    usage_sample(u, NULL, 0, NULL);
     struct metric_process p = {.of = bytes_str("x"), .pid = (uint32_t)start(&ready)};
     assert_int_equal(read(ready, &byte, 1), 1);
-    usage_look(u, &p, 1, &sum);
+    usage_sample(u, &p, 1, &sum);
     assert_true(sum.cpu_known);
     assert_in_range(sum.cpu_us, 150000, 400000); /* of its own time, which others do not stretch */
     assert_true(sum.memory_bytes > 4096);
-    usage_look(u, &p, 1, &sum);
+    usage_sample(u, &p, 1, &sum);
     assert_in_range(sum.cpu_us, 0, 20000);
     kill((pid_t)p.pid, SIGKILL);
     waitpid((pid_t)p.pid, NULL, 0);
-    usage_look(u, &p, 1, &sum);
+    usage_sample(u, &p, 1, &sum);
     assert_int_equal(sum.memory_bytes, 0);
     close(ready);
     usage_free(u);
@@ -65,7 +65,7 @@ static void what_children_used_counts_also_when_they_have_ended(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_children_used_counts_also_when_they_have_ended),
+        cmocka_unit_test(usage_includes_exited_children),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

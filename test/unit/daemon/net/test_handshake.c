@@ -6,7 +6,7 @@
 
 #define PIECES 100 /* more than there are slots */
 
-static void what_comes_back_is_wiped(void **state)
+static void freed_memory_is_wiped(void **state)
 {
     (void)state;
     static const uint8_t zero[400];
@@ -21,7 +21,7 @@ static void what_comes_back_is_wiped(void **state)
     sodium_free(NULL);
 }
 
-static void there_are_more_pieces_than_slots(void **state)
+static void allocations_can_exceed_the_slot_pool(void **state)
 {
     (void)state;
     uint8_t *piece[PIECES];
@@ -38,7 +38,7 @@ static void there_are_more_pieces_than_slots(void **state)
     }
 }
 
-static void more_than_there_can_be_is_refused(void **state)
+static void impossible_size_is_rejected(void **state)
 {
     (void)state;
     volatile size_t most = SIZE_MAX; /* or the compiler sees it, and warns */
@@ -49,9 +49,9 @@ static void more_than_there_can_be_is_refused(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_comes_back_is_wiped),
-        cmocka_unit_test(there_are_more_pieces_than_slots),
-        cmocka_unit_test(more_than_there_can_be_is_refused),
+        cmocka_unit_test(freed_memory_is_wiped),
+        cmocka_unit_test(allocations_can_exceed_the_slot_pool),
+        cmocka_unit_test(impossible_size_is_rejected),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

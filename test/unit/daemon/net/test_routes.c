@@ -25,7 +25,7 @@ static void a_connection_keeps_its_number(void **state)
     routes_free(r);
 }
 
-static void idle_ways_back_are_forgotten(void **state)
+static void idle_return_routes_are_forgotten(void **state)
 {
     (void)state;
     struct routes *r = routes_new();
@@ -65,7 +65,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_connection_keeps_its_number),
-        cmocka_unit_test(idle_ways_back_are_forgotten),
+        cmocka_unit_test(idle_return_routes_are_forgotten),
         cmocka_unit_test(the_table_is_bounded_and_forgets_the_least_used),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

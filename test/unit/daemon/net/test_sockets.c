@@ -1,4 +1,4 @@
-/* What every socket of a peer does by its options: who gets in while nobody answers for the keys, and how it closes. */
+/* The options of a peer's sockets: admission while no ZAP handler runs, and closing. */
 #include "test.h"
 
 #include "daemon/net/sockets.h"
@@ -87,7 +87,7 @@ static void *knock(const struct stall *s, int type)
     return socket;
 }
 
-static void nobody_subscribes_while_nobody_answers_for_the_keys(void **state)
+static void no_subscriber_connects_without_a_zap_handler(void **state)
 {
     (void)state;
     struct stall s;
@@ -109,7 +109,7 @@ static void start_handler(struct stall *s)
     s->zap = zap_new(s->ctx, &s->set, no_refusal, /* arg= */ NULL);
 }
 
-static void whoever_came_too_early_gets_in_once_somebody_answers(void **state)
+static void early_subscriber_connects_once_the_zap_handler_runs(void **state)
 {
     (void)state;
     struct stall s;
@@ -222,22 +222,22 @@ static void visit_with_garbage(void)
 {
     static const char garbage[64] = "GET / HTTP/1.1\r\n";
     struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons(PORT)};
-    struct timeval patience = {.tv_sec = RIG_DEADLINE_US / KITH_SEC};
+    struct timeval timeout = {.tv_sec = RIG_DEADLINE_US / KITH_SEC};
     char byte;
     inet_pton(AF_INET, rig_address(1), &to.sin_addr);
     int fd = socket(AF_INET, SOCK_STREAM, 0);
-    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
+    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
     assert_int_equal(connect(fd, (struct sockaddr *)&to, sizeof to), 0);
     assert_int_equal(send(fd, garbage, sizeof garbage, MSG_NOSIGNAL), sizeof garbage);
     ssize_t got;
     while ((got = recv(fd, &byte, sizeof byte, 0)) > 0)
         ;
     if (got < 0 && errno == EAGAIN)
-        fail_msg("libzmq's thread stands still: nobody reads the events of its sockets");
+        fail_msg("libzmq's thread hangs: nobody reads the events of its sockets");
     close(fd);
 }
 
-static void a_socket_closes_however_many_of_its_events_nobody_has_read(void **state)
+static void socket_closes_despite_unread_monitor_events(void **state)
 {
     (void)state;
     struct stall s;
@@ -252,11 +252,11 @@ static void a_socket_closes_however_many_of_its_events_nobody_has_read(void **st
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(nobody_subscribes_while_nobody_answers_for_the_keys),
-        cmocka_unit_test(whoever_came_too_early_gets_in_once_somebody_answers),
+        cmocka_unit_test(no_subscriber_connects_without_a_zap_handler),
+        cmocka_unit_test(early_subscriber_connects_once_the_zap_handler_runs),
         cmocka_unit_test(a_handshake_succeeds_while_the_handler_replaces_its_socket),
         cmocka_unit_test(the_previous_socket_answers_a_late_request_and_then_closes),
-        cmocka_unit_test(a_socket_closes_however_many_of_its_events_nobody_has_read),
+        cmocka_unit_test(socket_closes_despite_unread_monitor_events),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

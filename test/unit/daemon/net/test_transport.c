@@ -1,4 +1,4 @@
-/* Real sockets on loopback: who gets through which socket, with which key, and what garbage costs. */
+/* Real sockets on loopback: which keys each socket admits, and the cost of malformed input. */
 #include "documented.h"
 #include "lib/base/default_ports.h"
 #include "test.h"
@@ -22,12 +22,12 @@
 struct pair_of {
     struct rig_keys ring, keys[2];
     struct transport *t[2];
-    char *folder; /* of their ipc sockets; NULL: they have none */
+    char *dir; /* of their ipc sockets; NULL: they have none */
 };
 
 static void open_pair(struct pair_of *p)
 {
-    p->folder = NULL;
+    p->dir = NULL;
     p->ring = rig_key_pair();
     for (unsigned i = 0; i < 2; i++) {
         p->keys[i] = rig_key_pair();
@@ -35,7 +35,7 @@ static void open_pair(struct pair_of *p)
         p->t[i] = rig_transport(i + 1, &keys);
         assert_int_equal(transport_start(p->t[i]), 0);
         struct effect_ring ring = {p->ring.public, p->ring.secret};
-        assert_int_equal(transport_ring(p->t[i], &ring), 0);
+        assert_int_equal(transport_set_ring(p->t[i], &ring), 0);
     }
 }
 
@@ -43,9 +43,9 @@ static void close_pair(struct pair_of *p)
 {
     for (unsigned i = 0; i < 2; i++)
         transport_free(p->t[i]);
-    if (p->folder != NULL)
-        rig_remove(p->folder);
-    free(p->folder);
+    if (p->dir != NULL)
+        rig_remove(p->dir);
+    free(p->dir);
 }
 
 static struct bytes uri_of(unsigned peer, unsigned port_above_base)
@@ -78,8 +78,8 @@ static bool await_frame(struct pair_of *p, unsigned who, enum transport_class cl
     return false;
 }
 
-/* Else it would join, and be a member that nobody reaches. */
-static void a_port_that_is_taken_is_found_before_it_joins(void **state)
+/* Otherwise the host would join as an unreachable member. */
+static void port_conflict_is_detected_before_joining(void **state)
 {
     (void)state;
     struct buf why = {0};
@@ -117,14 +117,14 @@ static void a_frame_arrives_with_its_senders_key_and_is_answered(void **state)
     assert_int_equal(f.route, 0);
 
     struct event_link link;
-    assert_true(transport_link(p.t[0], &link));
+    assert_true(transport_next_link_event(p.t[0], &link));
     assert_true(link.up);
     assert_true(bytes_equal(link.uri, uri_of(1, 0)));
-    assert_false(transport_link(p.t[0], &link));
+    assert_false(transport_next_link_event(p.t[0], &link));
     close_pair(&p);
 }
 
-static void bulk_and_member_frames_come_by_their_own_doors(void **state)
+static void bulk_and_member_frames_use_separate_sockets(void **state)
 {
     (void)state;
     struct pair_of p;
@@ -194,14 +194,14 @@ static void only_admitted_keys_may_subscribe_and_not_after_revocation(void **sta
     close_pair(&p);
 }
 
-/* As a newcomer that is faster than the news of its admission. */
-static void who_is_admitted_while_it_waits_needs_no_second_handshake(void **state)
+/* Like a new member that connects before its admission has propagated. */
+static void key_admitted_during_a_handshake_needs_no_second_one(void **state)
 {
     (void)state;
     struct pair_of p;
     open_pair(&p);
     struct effect_subscribe on = {.uri = uri_of(1, PORT_OFFSET(PORT_BROADCAST)), .on = true};
-    rig_hold_time(); /* patience does not end */
+    rig_hold_time(); /* so that the wait cannot time out */
     transport_subscribe(p.t[0], &on, rig_now_us());
     assert_false(hears(&p, ZAP_TIMEOUT_US / 3));
     struct effect_admit admit = {.key = p.keys[0].public, .on = true};
@@ -212,7 +212,7 @@ static void who_is_admitted_while_it_waits_needs_no_second_handshake(void **stat
     close_pair(&p);
 }
 
-static void a_wrong_ring_key_reaches_nobody_and_is_named(void **state)
+static void wrong_ring_key_is_rejected_and_reported(void **state)
 {
     (void)state;
     struct pair_of p;
@@ -242,8 +242,8 @@ static void throw_garbage(unsigned peer, unsigned port_above_base, const uint8_t
                              .sin_port = htons((uint16_t)(PORT_BASE + port_above_base))};
     inet_pton(AF_INET, rig_address(peer + 1), &to.sin_addr);
     assert_int_equal(connect(fd, (struct sockaddr *)&to, sizeof to), 0);
-    struct timeval patience = {.tv_usec = 200000};
-    setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience);
+    struct timeval timeout = {.tv_usec = 200000};
+    setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout);
     while (len > 0) {
         ssize_t sent = send(fd, data, len, MSG_NOSIGNAL);
         if (sent <= 0)
@@ -254,7 +254,7 @@ static void throw_garbage(unsigned peer, unsigned port_above_base, const uint8_t
     close(fd);
 }
 
-static void garbage_costs_nothing_that_grows(void **state)
+static void garbage_uses_bounded_resources(void **state)
 {
     (void)state;
     enum { SIZE = 1 << 20, ROUNDS = 50 };
@@ -308,7 +308,7 @@ static uint64_t count_of(const struct event_counted *counted, const char *name)
     return 0;
 }
 
-/* To nobody: what waits, what was too much and what waited too long, each on its lane alone. */
+/* Sends to an unreachable peer. Queued, overflowed and expired frames are counted per lane. */
 static void queues_and_what_they_drop_are_counted_by_lane(void **state)
 {
     (void)state;
@@ -323,7 +323,7 @@ static void queues_and_what_they_drop_are_counted_by_lane(void **state)
         .uri = uri_of(99, 0), .lane = WIRE_LANE_MEMBER, .frame = bytes_of(frame, sizeof frame)};
     for (int i = 0; i < TOO_MANY; i++)
         transport_send(p.t[0], &send, now_us);
-    counts_take(&counted, p.t[0], /* store= */ NULL, &mem);
+    counts_collect(&counted, p.t[0], /* store= */ NULL, &mem);
     uint64_t queued = count_of(&counted, "lane.member.queued");
     assert_in_range(queued, 1, TOO_MANY - 1);
     assert_int_equal(count_of(&counted, "lane.member.queued_bytes"),
@@ -336,7 +336,7 @@ static void queues_and_what_they_drop_are_counted_by_lane(void **state)
     assert_documented(counted.counters, counted.counters_n);
 
     transport_send(p.t[0], &send, now_us + KITH_HOUR);
-    counts_take(&counted, p.t[0], /* store= */ NULL, &mem);
+    counts_collect(&counted, p.t[0], /* store= */ NULL, &mem);
     assert_int_equal(count_of(&counted, "lane.member.queued"), 1);
     uint64_t stale = count_of(&counted, "lane.member.dropped_stale");
     assert_in_range(stale, 1, queued);
@@ -345,7 +345,7 @@ static void queues_and_what_they_drop_are_counted_by_lane(void **state)
     close_pair(&p);
 }
 
-static void a_send_to_nobody_waits_goes_stale_and_never_blocks(void **state)
+static void send_to_an_unreachable_peer_expires_without_blocking(void **state)
 {
     (void)state;
     struct pair_of p;
@@ -370,7 +370,7 @@ static bool next_link_is_up(struct pair_of *p)
     bool told = false;
     while (!told && clock_now_us() < until_us) {
         rig_turn(p->t[0]);
-        told = transport_link(p->t[0], &link);
+        told = transport_next_link_event(p->t[0], &link);
     }
     assert_true(told);
     return link.up;
@@ -390,7 +390,7 @@ static void a_peer_that_comes_back_is_reached_again(void **state)
     struct curve keys = rig_member(&p.keys[1], &p.ring);
     p.t[1] = rig_transport(2, &keys);
     struct effect_ring ring = {p.ring.public, p.ring.secret};
-    assert_int_equal(transport_ring(p.t[1], &ring), 0);
+    assert_int_equal(transport_set_ring(p.t[1], &ring), 0);
     send_text(p.t[0], uri_of(1, 0), WIRE_LANE_MEMBER, "two");
     assert_true(await_frame(&p, 1, TRANSPORT_MEMBER, &f));
     assert_true(bytes_equal_str(f.frame, "two"));
@@ -398,7 +398,7 @@ static void a_peer_that_comes_back_is_reached_again(void **state)
     close_pair(&p);
 }
 
-static void a_port_in_use_is_told_and_nothing_is_bound(void **state)
+static void port_in_use_is_reported_and_nothing_is_bound(void **state)
 {
     (void)state;
     struct pair_of p;
@@ -406,23 +406,23 @@ static void a_port_in_use_is_told_and_nothing_is_bound(void **state)
     struct curve keys = rig_member(&p.keys[1], &p.ring);
     struct transport *second = rig_transport(2, &keys);
     struct effect_ring ring = {p.ring.public, p.ring.secret};
-    assert_int_equal(transport_ring(second, &ring), 1);
+    assert_int_equal(transport_set_ring(second, &ring), 1);
     transport_free(second);
     close_pair(&p);
 }
 
-/* What the daemon's own threads ask comes in as from its ipc socket, and is answered. */
-static void own_threads_come_in_by_the_local_door(void **state)
+/* Requests from the daemon's own threads are treated like those from its ipc socket. */
+static void daemon_threads_are_treated_as_local_clients(void **state)
 {
     (void)state;
     struct rig_keys keys = rig_key_pair(), ring = rig_key_pair();
-    char *folder = rig_folder(), ipc[200], answer[16] = "";
-    snprintf(ipc, sizeof ipc, "%s/kithd.sock", folder);
+    char *dir = rig_temp_dir(), ipc[200], answer[16] = "";
+    snprintf(ipc, sizeof ipc, "%s/kithd.sock", dir);
     struct transport_config config = {.ipc = ipc, .keys = rig_member(&keys, &ring)};
     struct transport *t = transport_new(&config);
     assert_int_equal(transport_start(t), 0);
     void *inside = zmq_socket(transport_context(t), ZMQ_DEALER);
-    assert_int_equal(zmq_connect(inside, TRANSPORT_INSIDE), 0);
+    assert_int_equal(zmq_connect(inside, TRANSPORT_INPROC), 0);
     assert_int_equal(zmq_send(inside, "question", 8, 0), 8);
 
     struct event_frame f = {0};
@@ -439,38 +439,38 @@ static void own_threads_come_in_by_the_local_door(void **state)
     assert_string_equal(answer, "answer");
     zmq_close(inside);
     transport_free(t);
-    rig_remove(folder);
-    free(folder);
+    rig_remove(dir);
+    free(dir);
 }
 
 /* Two members that listen by tcp, WebSocket and ipc at once. */
 static void open_pair_of_ways(struct pair_of *p, char ways[2][3][64])
 {
-    p->folder = rig_folder();
+    p->dir = rig_temp_dir();
     p->ring = rig_key_pair();
     for (unsigned i = 0; i < 2; i++) {
         p->keys[i] = rig_key_pair();
         const char *list[3];
         snprintf(ways[i][0], 64, "tcp://%s:5484", rig_address(i + 1));
         snprintf(ways[i][1], 64, "ws://%s:5494", rig_address(i + 1));
-        snprintf(ways[i][2], 64, "ipc://%s/%u", p->folder, i);
+        snprintf(ways[i][2], 64, "ipc://%s/%u", p->dir, i);
         for (unsigned k = 0; k < 3; k++)
             list[k] = ways[i][k];
         struct transport_config config = {
-            .ways = list,
-            .ways_n = 3,
+            .bases = list,
+            .bases_n = 3,
             .node = {{(uint8_t)(i + 1)}},
             .keys = rig_member(&p->keys[i], &p->ring),
         };
         p->t[i] = transport_new(&config);
         struct effect_ring ring = {p->ring.public, p->ring.secret};
-        assert_int_equal(transport_ring(p->t[i], &ring), 0);
+        assert_int_equal(transport_set_ring(p->t[i], &ring), 0);
     }
 }
 
-/* With keys, by each way: a frame with its sender's key, its answer, and what is published; and all at once,
- * without one taking another's answers. */
-static void each_way_carries_frames_answers_and_broadcasts(void **state)
+/* Over each transport, with keys: a frame with its sender's key, a response and a broadcast. Then over all
+ * transports concurrently, without mixing up responses. */
+static void each_transport_carries_requests_responses_and_broadcasts(void **state)
 {
     (void)state;
     struct pair_of p;
@@ -515,8 +515,8 @@ static void each_way_carries_frames_answers_and_broadcasts(void **state)
     close_pair(&p);
 }
 
-/* A WebSocket's own handshake is none of ours: with another ring's key the connection never is up. */
-static void a_wrong_ring_key_does_not_look_up_by_websocket(void **state)
+/* Completing the WebSocket handshake is not enough. With a wrong ring key, the connection is never reported as up. */
+static void websocket_with_a_wrong_ring_key_is_never_up(void **state)
 {
     (void)state;
     struct pair_of p;
@@ -532,15 +532,15 @@ static void a_wrong_ring_key_does_not_look_up_by_websocket(void **state)
         rig_turn(p.t[1]);
         rig_turn(stranger);
         struct event_link link;
-        assert_false(transport_link(stranger, &link));
+        assert_false(transport_next_link_event(stranger, &link));
     }
     assert_true(transport_counters(stranger).refused >= 2);
     transport_free(stranger);
     close_pair(&p);
 }
 
-/* A daemon that is gone is told from one that is slow: its host refuses the connection, which is reported once. */
-static void a_refused_connection_is_told_of_as_closed(void **state)
+/* A refused connection distinguishes a dead daemon from a slow one. It is reported once. */
+static void refused_connection_is_reported_as_closed(void **state)
 {
     (void)state;
     struct rig_keys own = rig_key_pair(), ring = rig_key_pair();
@@ -554,14 +554,14 @@ static void a_refused_connection_is_told_of_as_closed(void **state)
     kith_time until_us = clock_now_us() + RIG_DEADLINE_US;
     while (told == 0 && clock_now_us() < until_us) {
         rig_turn(t);
-        told += transport_link(t, &link);
+        told += transport_next_link_event(t, &link);
     }
     assert_int_equal(told, 1);
     assert_false(link.up);
     assert_true(bytes_equal_str(link.uri, uri));
     for (int i = 0; i < 50; i++) { /* it is tried again meanwhile, every 100 ms or so */
         rig_turn(t);
-        assert_false(transport_link(t, &link));
+        assert_false(transport_next_link_event(t, &link));
     }
     transport_free(t);
 }
@@ -569,21 +569,21 @@ static void a_refused_connection_is_told_of_as_closed(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_port_that_is_taken_is_found_before_it_joins),
+        cmocka_unit_test(port_conflict_is_detected_before_joining),
         cmocka_unit_test(a_frame_arrives_with_its_senders_key_and_is_answered),
-        cmocka_unit_test(own_threads_come_in_by_the_local_door),
-        cmocka_unit_test(each_way_carries_frames_answers_and_broadcasts),
-        cmocka_unit_test(a_wrong_ring_key_does_not_look_up_by_websocket),
-        cmocka_unit_test(a_refused_connection_is_told_of_as_closed),
-        cmocka_unit_test(bulk_and_member_frames_come_by_their_own_doors),
-        cmocka_unit_test(who_is_admitted_while_it_waits_needs_no_second_handshake),
+        cmocka_unit_test(daemon_threads_are_treated_as_local_clients),
+        cmocka_unit_test(each_transport_carries_requests_responses_and_broadcasts),
+        cmocka_unit_test(websocket_with_a_wrong_ring_key_is_never_up),
+        cmocka_unit_test(refused_connection_is_reported_as_closed),
+        cmocka_unit_test(bulk_and_member_frames_use_separate_sockets),
+        cmocka_unit_test(key_admitted_during_a_handshake_needs_no_second_one),
         cmocka_unit_test(only_admitted_keys_may_subscribe_and_not_after_revocation),
-        cmocka_unit_test(a_wrong_ring_key_reaches_nobody_and_is_named),
-        cmocka_unit_test(garbage_costs_nothing_that_grows),
+        cmocka_unit_test(wrong_ring_key_is_rejected_and_reported),
+        cmocka_unit_test(garbage_uses_bounded_resources),
         cmocka_unit_test(queues_and_what_they_drop_are_counted_by_lane),
-        cmocka_unit_test(a_send_to_nobody_waits_goes_stale_and_never_blocks),
+        cmocka_unit_test(send_to_an_unreachable_peer_expires_without_blocking),
         cmocka_unit_test(a_peer_that_comes_back_is_reached_again),
-        cmocka_unit_test(a_port_in_use_is_told_and_nothing_is_bound),
+        cmocka_unit_test(port_in_use_is_reported_and_nothing_is_bound),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -30,14 +30,14 @@ static const struct ulid instance = {{1, 2, 3}};
 
 static void lab_init(struct lab *lab)
 {
-    lab->data = rig_folder();
+    lab->data = rig_temp_dir();
     struct checks_config config = {.data = lab->data, .kith_run = KITH_RUN};
     lab->checks = checks_new(&config);
 }
 
 static void lab_deinit(struct lab *lab)
 {
-    mail_stop(&lab->checks);
+    actor_msg_stop(&lab->checks);
     rig_remove(lab->data);
     free(lab->data);
 }
@@ -45,7 +45,7 @@ static void lab_deinit(struct lab *lab)
 static void ask(struct lab *lab, const struct effect_check *check)
 {
     struct effect e = {.kind = EFFECT_CHECK, .check = *check};
-    mail_send(zactor_sock(lab->checks), job_new(&e));
+    actor_msg_send(zactor_sock(lab->checks), job_new(&e));
 }
 
 static struct report *await(struct lab *lab)
@@ -53,7 +53,7 @@ static struct report *await(struct lab *lab)
     zmq_pollitem_t item = {.socket = zsock_resolve(lab->checks), .events = ZMQ_POLLIN};
     assert_int_equal(zmq_poll(&item, 1, RIG_DEADLINE_US / KITH_MS), 1);
     bool end = false;
-    struct report *r = mail_receive(zactor_sock(lab->checks), &end);
+    struct report *r = actor_msg_receive(zactor_sock(lab->checks), &end);
     assert_non_null(r);
     assert_int_equal(r->event.kind, EVENT_CHECKED);
     return r;
@@ -76,7 +76,7 @@ static bool verdict(struct lab *lab, const struct effect_check *check, const cha
     return ok;
 }
 
-/* A listener on rig_address(1); with an answer, a thread sends it to whoever connects. */
+/* A listener on rig_address(1). If a response is set, a thread sends it to every client. */
 struct server {
     int fd;
     const char *answer; /* NULL: accepts by the backlog only and says nothing */
@@ -128,7 +128,7 @@ static struct effect_check http_check(uint16_t port)
                                  .timeout_ms = 5000};
 }
 
-static void an_http_check_looks_at_the_status(void **state)
+static void http_check_evaluates_the_status(void **state)
 {
     (void)state;
     struct lab lab;
@@ -229,7 +229,7 @@ static void an_exec_check_runs_as_the_instance_would(void **state)
     lab_deinit(&lab);
 }
 
-static void what_a_failing_program_prints_is_told(void **state)
+static void output_of_a_failing_program_is_reported(void **state)
 {
     (void)state;
     struct lab lab;
@@ -267,7 +267,7 @@ static void assert_left_is_gone(const struct lab *lab)
     unlink(path);
 }
 
-static void what_a_program_leaves_ends_with_it(void **state)
+static void leftover_children_are_killed_with_the_check(void **state)
 {
     (void)state;
     struct lab lab;
@@ -298,7 +298,7 @@ static void a_program_that_hangs_is_killed_with_all_it_started(void **state)
 static void a_program_ends_with_the_daemon(void **state)
 {
     (void)state;
-    struct lab lab = {.data = rig_folder()};
+    struct lab lab = {.data = rig_temp_dir()};
     char pid[RUNDIR_PATH_MAX];
     char *argv[] = {KITH_RUN, "check", "", lab.data, "sh", "-c", LEAVE "sleep 1000", NULL};
     char *env[] = {"PATH=/usr/bin:/bin", NULL};
@@ -306,7 +306,7 @@ static void a_program_ends_with_the_daemon(void **state)
     pid_t daemon = fork();
     if (daemon == 0) {
         struct launched s;
-        if (launcher_check(&s, argv, env) == 0)
+        if (launcher_start_check(&s, argv, env) == 0)
             pause();
         _exit(1);
     }
@@ -320,10 +320,10 @@ static void a_program_ends_with_the_daemon(void **state)
     free(lab.data);
 }
 
-static void a_program_has_nothing_that_the_daemon_has_for_itself(void **state)
+static void check_inherits_nothing_private_to_the_daemon(void **state)
 {
     (void)state;
-    struct lab lab = {.data = rig_folder()};
+    struct lab lab = {.data = rig_temp_dir()};
     struct checks_config config = {.data = lab.data, .kith_run = KITH_RUN, .open_files = 300};
     signal(SIGUSR2, SIG_IGN);
     lab.checks = checks_new(&config);
@@ -336,7 +336,7 @@ static void a_program_has_nothing_that_the_daemon_has_for_itself(void **state)
     lab_deinit(&lab);
 }
 
-static void many_at_once_take_turns(void **state)
+static void concurrent_checks_take_turns(void **state)
 {
     (void)state;
     enum { MANY = CHECKS_MAX * 3 };
@@ -387,16 +387,16 @@ int main(void)
     signal(SIGPIPE, SIG_IGN);
     zsys_handler_set(NULL);
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_http_check_looks_at_the_status),
+        cmocka_unit_test(http_check_evaluates_the_status),
         cmocka_unit_test(a_server_that_says_nothing_times_out),
         cmocka_unit_test(a_tcp_check_wants_a_connection),
         cmocka_unit_test(an_exec_check_runs_as_the_instance_would),
-        cmocka_unit_test(what_a_failing_program_prints_is_told),
-        cmocka_unit_test(what_a_program_leaves_ends_with_it),
+        cmocka_unit_test(output_of_a_failing_program_is_reported),
+        cmocka_unit_test(leftover_children_are_killed_with_the_check),
         cmocka_unit_test(a_program_that_hangs_is_killed_with_all_it_started),
         cmocka_unit_test(a_program_ends_with_the_daemon),
-        cmocka_unit_test(a_program_has_nothing_that_the_daemon_has_for_itself),
-        cmocka_unit_test(many_at_once_take_turns),
+        cmocka_unit_test(check_inherits_nothing_private_to_the_daemon),
+        cmocka_unit_test(concurrent_checks_take_turns),
         cmocka_unit_test(no_check_is_overlooked_while_sockets_are_counted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

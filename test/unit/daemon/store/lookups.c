@@ -67,7 +67,7 @@ static bool see_endpoint(const struct lookup_row_ref *row, uint32_t i, uint32_t 
            lookup_text(row, e.addr, addr) && lookup_text(row, e.node_name, node) &&
            strcmp(addr, want_addr) == 0 && strcmp(node, want_node) == 0 &&
            lookup_has_tag(row, &e, "v1", 2) &&
-           lookup_text_is(row, e.port_name, i % 2 ? "http" : "admin", i % 2 ? 4 : 5);
+           lookup_text_equals(row, e.port_name, i % 2 ? "http" : "admin", i % 2 ? 4 : 5);
 }
 
 struct lookups_seen lookups_see(const struct lookup_map *map, const char *name)
@@ -94,22 +94,22 @@ struct lookups_seen lookups_see(const struct lookup_map *map, const char *name)
     return seen;
 }
 
-struct lookup_map lookups_map(const char *folder)
+struct lookup_map lookups_map(const char *dir)
 {
     struct lookup_map map;
     char path[256];
 
-    snprintf(path, sizeof(path), "%s/" LOOKUP_FILE_NAME, folder);
+    snprintf(path, sizeof(path), "%s/" LOOKUP_FILE_NAME, dir);
     int r = lookup_map_open(&map, path);
 
     assert(r == 0);
     return map;
 }
 
-struct lookup_file *lookups_file(const char *folder)
+struct lookup_file *lookups_file(const char *dir)
 {
     struct lookup_file *f;
-    struct lookup_file_config config = {.folder = folder};
+    struct lookup_file_config config = {.dir = dir};
     struct buf why = {0};
     int r = lookup_file_open(&f, &config, &why);
 

@@ -1,6 +1,6 @@
 #ifndef KITH_TEST_LOOKUPS_H
 #define KITH_TEST_LOOKUPS_H
-/* Services to put into a lookup file, and what a reader makes of them. */
+/* Helpers that write services to a lookup file and read them back. */
 #include "daemon/store/lookup_file.h"
 
 #include <stdbool.h>
@@ -19,8 +19,8 @@ struct lookups_seen {
 
 struct lookups_seen lookups_see(const struct lookup_map *map, const char *name);
 
-/* Opens FOLDER's file; fails the test when it cannot be opened. */
-struct lookup_map lookups_map(const char *folder);
-struct lookup_file *lookups_file(const char *folder);
+/* Opens the lookup file in `dir`. Fails the test on error. */
+struct lookup_map lookups_map(const char *dir);
+struct lookup_file *lookups_file(const char *dir);
 
 #endif

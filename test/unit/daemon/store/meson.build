@@ -8,5 +8,5 @@ unit_modules = [
     'redo',
     'store',
 ]
-unit_sources = files('folder.c', 'lookups.c')
+unit_sources = files('temp_dir.c', 'lookups.c')
 unit_deps = [lmdb, threads]

@@ -1,7 +1,7 @@
 #include "core/audit/audit_check.h"
 #include "daemon/store/audit_files.h"
-#include "folder.h"
 #include "lib/os/file.h"
+#include "temp_dir.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -14,10 +14,10 @@
 
 static struct story {
     struct arena mem;
-    struct operator_dir data;
-    const char *folder;
+    struct temp_dir data;
+    const char *dir;
     struct audit_chain chain;
-    struct effect_audit effect; /* how much is kept */
+    struct effect_audit effect; /* retention settings */
     struct buf lines;           /* that are not filed */
     int64_t now_ms;
     uint64_t astray; /* the next filing is to say so */
@@ -27,8 +27,8 @@ static int begin(void **state)
 {
     (void)state;
     s = (struct story){.now_ms = 1000 * DAY_MS, .effect.head = bytes_str("a head\n")};
-    staging_dir_make(&s.data);
-    s.folder = arena_printf(&s.mem, "%s/audit", s.data.path);
+    temp_dir_create(&s.data);
+    s.dir = arena_printf(&s.mem, "%s/audit", s.data.path);
     return 0;
 }
 
@@ -36,7 +36,7 @@ static int end(void **state)
 {
     buf_deinit(&s.lines);
     arena_deinit(&s.mem);
-    folder_remove(&s.data);
+    temp_dir_remove(&s.data);
     (void)state;
     return 0;
 }
@@ -56,8 +56,8 @@ static uint64_t give(void)
     struct audit_files_added added;
 
     s.effect.lines = buf_bytes(&s.lines);
-    assert_int_equal(audit_files_add(s.folder, &s.effect, s.now_ms, &added), 0);
-    assert_int_equal(added.astray, s.astray);
+    assert_int_equal(audit_files_add(s.dir, &s.effect, s.now_ms, &added), 0);
+    assert_int_equal(added.out_of_sequence, s.astray);
     s.astray = 0;
     return added.kept_from;
 }
@@ -90,7 +90,7 @@ static struct found find(struct get_audit question)
     uint32_t wanted = question.newest;
 
     do {
-        assert_int_equal(audit_files_read(&page, &lines, s.folder, &question), 0);
+        assert_int_equal(audit_files_read(&page, &lines, s.dir, &question), 0);
         for (struct bytes text; audit_line_next(&page.lines, &text); ret.count++) {
             assert_true(audit_line_read(&line, text));
             assert_true(!ret.count || (wanted ? line.number < ret.last : line.number > ret.last));
@@ -119,9 +119,9 @@ static struct found all(void)
     return ret;
 }
 
-static void lines_that_come_again_after_a_crash_are_there_once(void **state)
+static void lines_replayed_after_a_crash_are_stored_once(void **state)
 {
-    const char *path = arena_printf(&s.mem, "%s/0000000000000001.jsonl", s.folder);
+    const char *path = arena_printf(&s.mem, "%s/0000000000000001.jsonl", s.dir);
     struct buf last = {0};
 
     (void)state;
@@ -139,13 +139,13 @@ static void lines_that_come_again_after_a_crash_are_there_once(void **state)
     write_lines(1, "ada");
     (void)give();
     assert_int_equal(all().count, 4);
-    assert_int_equal(audit_files_last(&last, s.folder), 0);
+    assert_int_equal(audit_files_last(&last, s.dir), 0);
     assert_true(
         bytes_equal(buf_bytes(&last), bytes_of(s.lines.data + before, s.lines.len - before)));
     buf_deinit(&last);
 }
 
-static void no_more_is_kept_than_its_size(void **state)
+static void size_limit_is_enforced(void **state)
 {
     (void)state;
     s.effect.size_bytes = 64 << 10;
@@ -157,7 +157,7 @@ static void no_more_is_kept_than_its_size(void **state)
     assert_int_equal(all().first, s.effect.kept_from);
 }
 
-static void nothing_is_kept_much_longer_than_its_age(void **state)
+static void age_limit_is_enforced(void **state)
 {
     (void)state;
     s.effect.age_ms = 8 * DAY_MS;
@@ -171,7 +171,7 @@ static void nothing_is_kept_much_longer_than_its_age(void **state)
     assert_int_equal(all().count, 1); /* which says so */
 }
 
-static void pages_have_each_line_once_either_way(void **state)
+static void paging_returns_each_line_once_in_both_directions(void **state)
 {
     (void)state;
     s.effect.size_bytes = 10 * AUDIT_FILES_PAGE;
@@ -188,7 +188,7 @@ static void pages_have_each_line_once_either_way(void **state)
     assert_int_equal(find((struct get_audit){.since_ms = s.now_ms, .newest = 9000}).count, 2000);
 }
 
-static void what_goes_wrong_is_told(void **state)
+static void errors_are_reported(void **state)
 {
     struct audit_page page;
     struct buf lines = {0};
@@ -197,16 +197,16 @@ static void what_goes_wrong_is_told(void **state)
     (void)state;
     write_lines(1, "ada");
     s.effect.lines = buf_bytes(&s.lines);
-    assert_int_equal(file_write(s.folder, bytes_str("no folder"), 0600), 0);
-    assert_int_equal(audit_files_add(s.folder, &s.effect, s.now_ms, &added), -ENOTDIR);
-    assert_int_equal(unlink(s.folder), 0);
+    assert_int_equal(file_write(s.dir, bytes_str("a file"), 0600), 0);
+    assert_int_equal(audit_files_add(s.dir, &s.effect, s.now_ms, &added), -ENOTDIR);
+    assert_int_equal(unlink(s.dir), 0);
     file();
-    assert_int_equal(audit_files_read(&page, &lines, s.folder, &(struct get_audit){.file = 7}),
+    assert_int_equal(audit_files_read(&page, &lines, s.dir, &(struct get_audit){.file = 7}),
                      AUDIT_FILES_ROTATED);
     buf_deinit(&lines);
 }
 
-static void lines_that_do_not_follow_the_files_are_told_once(void **state)
+static void sequence_mismatch_is_reported_once(void **state)
 {
     (void)state;
     write_lines(3, "ada");
@@ -217,7 +217,7 @@ static void lines_that_do_not_follow_the_files_are_told_once(void **state)
     s.astray = 6;
     (void)give();
     file();
-    assert_int_equal(rename(s.folder, arena_printf(&s.mem, "%s.away", s.folder)), 0);
+    assert_int_equal(rename(s.dir, arena_printf(&s.mem, "%s.away", s.dir)), 0);
     write_lines(1, "ada");
     s.astray = 8;
     file();
@@ -228,12 +228,12 @@ static void lines_that_do_not_follow_the_files_are_told_once(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(lines_that_come_again_after_a_crash_are_there_once),
-        STORY(no_more_is_kept_than_its_size),
-        STORY(nothing_is_kept_much_longer_than_its_age),
-        STORY(pages_have_each_line_once_either_way),
-        STORY(what_goes_wrong_is_told),
-        STORY(lines_that_do_not_follow_the_files_are_told_once),
+        STORY(lines_replayed_after_a_crash_are_stored_once),
+        STORY(size_limit_is_enforced),
+        STORY(age_limit_is_enforced),
+        STORY(paging_returns_each_line_once_in_both_directions),
+        STORY(errors_are_reported),
+        STORY(sequence_mismatch_is_reported_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,6 @@
 #include "daemon/store/lock.h"
 
-#include "folder.h"
+#include "temp_dir.h"
 #include "test.h"
 
 #include <errno.h>
@@ -11,12 +11,12 @@
 static void one_holder_at_a_time(void **state)
 {
     (void)state;
-    struct operator_dir f;
+    struct temp_dir f;
     int fd = -1, other = -1;
     long pid = 0;
 
-    staging_dir_make(&f);
-    const char *path = folder_file(&f, "pid");
+    temp_dir_create(&f);
+    const char *path = temp_dir_path(&f, "pid");
 
     assert_int_equal(lock_take(&fd, path, &pid), 0);
     assert_int_equal(lock_take(&other, path, &pid), LOCK_HELD);
@@ -24,18 +24,18 @@ static void one_holder_at_a_time(void **state)
     close(fd);
     assert_int_equal(lock_take(&other, path, &pid), 0);
     close(other);
-    folder_remove(&f);
+    temp_dir_remove(&f);
 }
 
 static void the_child_of_an_exited_holder_is_waited_for(void **state)
 {
     (void)state;
-    struct operator_dir f;
+    struct temp_dir f;
     int fd = -1, status = -1;
     long pid = 0;
 
-    staging_dir_make(&f);
-    const char *path = folder_file(&f, "pid");
+    temp_dir_create(&f);
+    const char *path = temp_dir_path(&f, "pid");
     pid_t holder = fork();
 
     if (holder == 0) {
@@ -49,10 +49,10 @@ static void the_child_of_an_exited_holder_is_waited_for(void **state)
     assert_int_equal(status, 0);
     assert_int_equal(lock_take(&fd, path, &pid), 0);
     close(fd);
-    folder_remove(&f);
+    temp_dir_remove(&f);
 }
 
-static void a_missing_folder_is_an_error(void **state)
+static void missing_directory_is_an_error(void **state)
 {
     (void)state;
     int fd;
@@ -66,7 +66,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(one_holder_at_a_time),
         cmocka_unit_test(the_child_of_an_exited_holder_is_waited_for),
-        cmocka_unit_test(a_missing_folder_is_an_error),
+        cmocka_unit_test(missing_directory_is_an_error),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,7 +1,7 @@
 #include "daemon/store/lookup_file.h"
 
-#include "folder.h"
 #include "lookups.h"
+#include "temp_dir.h"
 #include "test.h"
 
 #include <stdio.h>
@@ -10,12 +10,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-static void what_is_put_is_found(void **state)
+static void written_rows_are_found(void **state)
 {
     (void)state;
-    struct operator_dir dir;
+    struct temp_dir dir;
 
-    staging_dir_make(&dir);
+    temp_dir_create(&dir);
     struct lookup_file *f = lookups_file(dir.path);
 
     lookups_put(f, "api", 3, 7);
@@ -37,15 +37,15 @@ static void what_is_put_is_found(void **state)
     assert_int_equal(lookup_map_verify(&map), 0);
     lookup_map_close(&map);
     lookup_file_close(f);
-    folder_remove(&dir);
+    temp_dir_remove(&dir);
 }
 
-static void the_same_again_changes_nothing(void **state)
+static void identical_write_changes_nothing(void **state)
 {
     (void)state;
-    struct operator_dir dir;
+    struct temp_dir dir;
 
-    staging_dir_make(&dir);
+    temp_dir_create(&dir);
     struct lookup_file *f = lookups_file(dir.path);
 
     lookups_put(f, "api", 3, 7);
@@ -61,15 +61,15 @@ static void the_same_again_changes_nothing(void **state)
     assert_true(lookups_see(&map, "web").index == web);
     lookup_map_close(&map);
     lookup_file_close(f);
-    folder_remove(&dir);
+    temp_dir_remove(&dir);
 }
 
 static void rows_that_change_size_do_not_grow_the_file(void **state)
 {
     (void)state;
-    struct operator_dir dir;
+    struct temp_dir dir;
 
-    staging_dir_make(&dir);
+    temp_dir_create(&dir);
     struct lookup_file *f = lookups_file(dir.path);
     uint64_t generation = 0;
 
@@ -84,17 +84,17 @@ static void rows_that_change_size_do_not_grow_the_file(void **state)
     }
     assert_true(lookup_file_table(f)->map.generation == generation);
     lookup_file_close(f);
-    folder_remove(&dir);
+    temp_dir_remove(&dir);
 }
 
-/* A reader of the former file goes on reading, is told, and finds all in the new one. */
+/* A reader of the previous file can keep reading, is notified, and finds everything in the new file. */
 static void growth_is_a_new_generation(void **state)
 {
     (void)state;
-    struct operator_dir dir;
+    struct temp_dir dir;
     char name[16];
 
-    staging_dir_make(&dir);
+    temp_dir_create(&dir);
     struct lookup_file *f = lookups_file(dir.path);
 
     lookups_put(f, "first", 2, 1);
@@ -107,7 +107,7 @@ static void growth_is_a_new_generation(void **state)
         lookups_put(f, name, 4, i);
     }
     assert_true(lookup_map_retired(&before));
-    assert_true(lookup_map_replaced(&before, folder_file(&dir, LOOKUP_FILE_NAME)));
+    assert_true(lookup_map_replaced(&before, temp_dir_path(&dir, LOOKUP_FILE_NAME)));
     assert_true(lookups_see(&before, "first").whole);
     struct lookup_map after = lookups_map(dir.path);
 
@@ -123,17 +123,17 @@ static void growth_is_a_new_generation(void **state)
     lookup_map_close(&before);
     lookup_map_close(&after);
     lookup_file_close(f);
-    folder_remove(&dir);
+    temp_dir_remove(&dir);
 }
 
-/* Names that come and go leave nothing behind: the file is as large as what there is. */
-static void names_that_went_are_dropped(void **state)
+/* Removed names leave nothing behind, so the file's size follows its current content. */
+static void removed_names_are_dropped(void **state)
 {
     (void)state;
-    struct operator_dir dir;
+    struct temp_dir dir;
     char name[16];
 
-    staging_dir_make(&dir);
+    temp_dir_create(&dir);
     struct lookup_file *f = lookups_file(dir.path);
 
     assert_int_equal(lookup_file_publish(f), 0);
@@ -148,16 +148,16 @@ static void names_that_went_are_dropped(void **state)
     assert_int_equal(lookup_get(&map.words[LOOKUP_AT_SERVICES]), 0);
     lookup_map_close(&map);
     lookup_file_close(f);
-    folder_remove(&dir);
+    temp_dir_remove(&dir);
 }
 
-/* The former run's file stays until all is told; what says the same keeps its index. */
-static void a_restart_shows_the_former_file_until_it_is_whole(void **state)
+/* The previous run's file stays until the resync is complete. Unchanged rows keep their index. */
+static void previous_file_is_served_until_the_new_one_is_complete(void **state)
 {
     (void)state;
-    struct operator_dir dir;
+    struct temp_dir dir;
 
-    staging_dir_make(&dir);
+    temp_dir_create(&dir);
     struct lookup_file *f = lookups_file(dir.path);
 
     lookups_put(f, "same", 2, 1);
@@ -169,7 +169,7 @@ static void a_restart_shows_the_former_file_until_it_is_whole(void **state)
 
     f = lookups_file(dir.path);
     lookups_put(f, "same", 2, 1);
-    assert_false(lookup_map_replaced(&before, folder_file(&dir, LOOKUP_FILE_NAME)));
+    assert_false(lookup_map_replaced(&before, temp_dir_path(&dir, LOOKUP_FILE_NAME)));
     lookups_put(f, "other", 2, 5);
     assert_int_equal(lookup_file_publish(f), 0);
     assert_true(lookup_map_retired(&before));
@@ -181,43 +181,43 @@ static void a_restart_shows_the_former_file_until_it_is_whole(void **state)
     lookup_map_close(&before);
     lookup_map_close(&after);
     lookup_file_close(f);
-    folder_remove(&dir);
+    temp_dir_remove(&dir);
 }
 
-static void a_folder_has_one_writer(void **state)
+static void directory_has_one_writer(void **state)
 {
     (void)state;
-    struct operator_dir dir;
+    struct temp_dir dir;
     struct lookup_file *second;
     struct buf why = {0};
 
-    staging_dir_make(&dir);
+    temp_dir_create(&dir);
     struct lookup_file *f = lookups_file(dir.path);
-    struct lookup_file_config config = {.folder = dir.path};
+    struct lookup_file_config config = {.dir = dir.path};
 
     assert_int_not_equal(lookup_file_open(&second, &config, &why), 0);
     assert_null(second);
     assert_non_null(strstr(buf_cstr(&why), "another kithd"));
     buf_deinit(&why);
     lookup_file_close(f);
-    folder_remove(&dir);
+    temp_dir_remove(&dir);
 }
 
-static void anybody_or_a_group_may_read(void **state)
+static void file_is_world_or_group_readable(void **state)
 {
     (void)state;
-    struct operator_dir dir;
+    struct temp_dir dir;
     struct buf why = {0};
     struct stat st;
 
-    staging_dir_make(&dir);
+    temp_dir_create(&dir);
     struct lookup_file *f = lookups_file(dir.path);
 
     assert_int_equal(lookup_file_publish(f), 0);
-    assert_int_equal(stat(folder_file(&dir, LOOKUP_FILE_NAME), &st), 0);
+    assert_int_equal(stat(temp_dir_path(&dir, LOOKUP_FILE_NAME), &st), 0);
     assert_int_equal(st.st_mode & 07777, LOOKUP_FILE_MODE);
     lookup_file_close(f);
-    struct lookup_file_config config = {.folder = dir.path, .group = "no-such-group-here"};
+    struct lookup_file_config config = {.dir = dir.path, .group = "no-such-group-here"};
 
     assert_int_not_equal(lookup_file_open(&f, &config, &why), 0);
     assert_non_null(strstr(buf_cstr(&why), "no group"));
@@ -226,20 +226,20 @@ static void anybody_or_a_group_may_read(void **state)
         assert_int_equal(lookup_file_open(&f, &config, &why), 0);
         assert_int_equal(lookup_file_begin(f), 0);
         assert_int_equal(lookup_file_publish(f), 0);
-        assert_int_equal(stat(folder_file(&dir, LOOKUP_FILE_NAME), &st), 0);
+        assert_int_equal(stat(temp_dir_path(&dir, LOOKUP_FILE_NAME), &st), 0);
         assert_int_equal(st.st_mode & 07777, LOOKUP_GROUP_MODE);
         lookup_file_close(f);
     }
     buf_deinit(&why);
-    folder_remove(&dir);
+    temp_dir_remove(&dir);
 }
 
-static void its_age_begins_with_the_last_beat(void **state)
+static void age_counts_from_the_last_heartbeat(void **state)
 {
     (void)state;
-    struct operator_dir dir;
+    struct temp_dir dir;
 
-    staging_dir_make(&dir);
+    temp_dir_create(&dir);
     struct lookup_file *f = lookups_file(dir.path);
 
     assert_int_equal(lookup_file_publish(f), 0);
@@ -253,26 +253,26 @@ static void its_age_begins_with_the_last_beat(void **state)
     words[LOOKUP_AT_BEAT_BOOT_US] -= 90000000;
     assert_in_range(lookup_map_age_us(&map), 90000000, 91000000);
     words[LOOKUP_AT_BEAT_WALL_US] -= 7000000;
-    map.by_wall = true;
+    map.uses_wall_clock = true;
     assert_in_range(lookup_map_age_us(&map), 7000000, 8000000);
-    lookup_file_beat(f);
+    lookup_file_heartbeat(f);
     assert_in_range(lookup_map_age_us(&map), 0, 1000000);
     lookup_map_close(&map);
     lookup_file_close(f);
-    folder_remove(&dir);
+    temp_dir_remove(&dir);
 }
 
-/* Where it cannot be read it says nothing of what is, and indices begin above any of its. */
+/* The unreadable file's content is ignored, and new indexes start above all of its indexes. */
 static void a_file_of_another_version_is_replaced(void **state)
 {
     (void)state;
-    struct operator_dir dir;
+    struct temp_dir dir;
     struct lookup_map map;
 
-    staging_dir_make(&dir);
+    temp_dir_create(&dir);
     struct lookup_file *f = lookups_file(dir.path);
 
-    assert_int_equal(lookup_file_former_problem(f), LOOKUP_ABSENT);
+    assert_int_equal(lookup_file_previous_problem(f), LOOKUP_ABSENT);
     lookups_put(f, "api", 2, 1);
     assert_int_equal(lookup_file_publish(f), 0);
     struct lookup_map before = lookups_map(dir.path);
@@ -280,11 +280,13 @@ static void a_file_of_another_version_is_replaced(void **state)
 
     lookup_file_table(f)->words[LOOKUP_AT_VERSION] = LOOKUP_VERSION + 1;
     lookup_file_close(f);
-    assert_int_equal(lookup_map_open(&map, folder_file(&dir, LOOKUP_FILE_NAME)), LOOKUP_VERSION_);
+    assert_int_equal(lookup_map_open(&map, temp_dir_path(&dir, LOOKUP_FILE_NAME)),
+                     LOOKUP_WRONG_VERSION);
     f = lookups_file(dir.path);
-    assert_int_equal(lookup_file_former_problem(f), LOOKUP_VERSION_);
+    assert_int_equal(lookup_file_previous_problem(f), LOOKUP_WRONG_VERSION);
     lookups_put(f, "api", 2, 1);
-    assert_int_equal(lookup_map_open(&map, folder_file(&dir, LOOKUP_FILE_NAME)), LOOKUP_VERSION_);
+    assert_int_equal(lookup_map_open(&map, temp_dir_path(&dir, LOOKUP_FILE_NAME)),
+                     LOOKUP_WRONG_VERSION);
     assert_int_equal(lookup_file_publish(f), 0);
     map = lookups_map(dir.path);
     assert_true(lookups_see(&map, "api").whole);
@@ -293,12 +295,12 @@ static void a_file_of_another_version_is_replaced(void **state)
     lookup_map_close(&before);
     lookup_file_close(f);
     f = lookups_file(dir.path);
-    assert_int_equal(lookup_file_former_problem(f), 0);
+    assert_int_equal(lookup_file_previous_problem(f), 0);
     lookup_file_close(f);
-    folder_remove(&dir);
+    temp_dir_remove(&dir);
 }
 
-/* docs/reference/lookup-file.md tells it to readers in other languages. */
+/* docs/reference/lookup-file.md specifies the hash for readers in other languages. */
 static void the_hash_is_the_documented_one(void **state)
 {
     (void)state;
@@ -309,17 +311,17 @@ static void the_hash_is_the_documented_one(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_put_is_found),
-        cmocka_unit_test(the_same_again_changes_nothing),
+        cmocka_unit_test(written_rows_are_found),
+        cmocka_unit_test(identical_write_changes_nothing),
         cmocka_unit_test(rows_that_change_size_do_not_grow_the_file),
         cmocka_unit_test(growth_is_a_new_generation),
-        cmocka_unit_test(names_that_went_are_dropped),
-        cmocka_unit_test(a_restart_shows_the_former_file_until_it_is_whole),
-        cmocka_unit_test(a_folder_has_one_writer),
-        cmocka_unit_test(anybody_or_a_group_may_read),
+        cmocka_unit_test(removed_names_are_dropped),
+        cmocka_unit_test(previous_file_is_served_until_the_new_one_is_complete),
+        cmocka_unit_test(directory_has_one_writer),
+        cmocka_unit_test(file_is_world_or_group_readable),
         cmocka_unit_test(a_file_of_another_version_is_replaced),
         cmocka_unit_test(the_hash_is_the_documented_one),
-        cmocka_unit_test(its_age_begins_with_the_last_beat),
+        cmocka_unit_test(age_counts_from_the_last_heartbeat),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,7 +1,7 @@
 #include "daemon/store/lookup_map.h"
 
-#include "folder.h"
 #include "lookups.h"
+#include "temp_dir.h"
 #include "test.h"
 
 #include <fcntl.h>
@@ -12,7 +12,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-/* ---- files that are not what they should be ---- */
+/* ---- invalid files ---- */
 
 /* Writes `len` bytes over the file's content at `at`. */
 static void overwrite(const char *path, long at, const void *bytes, size_t len)
@@ -25,7 +25,7 @@ static void overwrite(const char *path, long at, const void *bytes, size_t len)
     fclose(file);
 }
 
-static void a_file_is_made(const struct operator_dir *dir)
+static void a_file_is_made(const struct temp_dir *dir)
 {
     struct lookup_file *f = lookups_file(dir->path);
 
@@ -34,17 +34,17 @@ static void a_file_is_made(const struct operator_dir *dir)
     lookup_file_close(f);
 }
 
-static void what_is_no_look_up_file_is_refused(void **state)
+static void foreign_file_is_rejected(void **state)
 {
     (void)state;
-    struct operator_dir dir;
+    struct temp_dir dir;
     struct lookup_map map;
 
-    staging_dir_make(&dir);
-    const char *path = folder_file(&dir, LOOKUP_FILE_NAME);
+    temp_dir_create(&dir);
+    const char *path = temp_dir_path(&dir, LOOKUP_FILE_NAME);
 
     assert_int_equal(lookup_map_open(&map, path), LOOKUP_ABSENT);
-    folder_put(&dir, LOOKUP_FILE_NAME, "some other text");
+    temp_dir_write(&dir, LOOKUP_FILE_NAME, "some other text");
     assert_int_equal(lookup_map_open(&map, path), LOOKUP_FOREIGN);
     assert_int_equal(lookup_map_open(&map, dir.path), LOOKUP_FOREIGN);
     FILE *file = fopen(path, "w");
@@ -52,52 +52,52 @@ static void what_is_no_look_up_file_is_refused(void **state)
     assert_int_equal(ftruncate(fileno(file), 65536), 0);
     fclose(file);
     assert_int_equal(lookup_map_open(&map, path), LOOKUP_FOREIGN);
-    folder_remove(&dir);
+    temp_dir_remove(&dir);
 }
 
 static void another_version_is_refused(void **state)
 {
     (void)state;
-    struct operator_dir dir;
+    struct temp_dir dir;
     struct lookup_map map;
     uint64_t version = LOOKUP_VERSION - 1, magic = __builtin_bswap64(LOOKUP_MAGIC);
 
-    staging_dir_make(&dir);
-    const char *path = folder_file(&dir, LOOKUP_FILE_NAME);
+    temp_dir_create(&dir);
+    const char *path = temp_dir_path(&dir, LOOKUP_FILE_NAME);
 
     a_file_is_made(&dir);
     overwrite(path, LOOKUP_AT_VERSION * 8, &version, 8);
-    assert_int_equal(lookup_map_open(&map, path), LOOKUP_VERSION_);
+    assert_int_equal(lookup_map_open(&map, path), LOOKUP_WRONG_VERSION);
     overwrite(path, LOOKUP_AT_MAGIC * 8, &magic, 8);
-    assert_int_equal(lookup_map_open(&map, path), LOOKUP_VERSION_);
-    folder_remove(&dir);
+    assert_int_equal(lookup_map_open(&map, path), LOOKUP_WRONG_VERSION);
+    temp_dir_remove(&dir);
 }
 
-static void a_file_that_was_cut_off_is_refused(void **state)
+static void truncated_file_is_rejected(void **state)
 {
     (void)state;
-    struct operator_dir dir;
+    struct temp_dir dir;
     struct lookup_map map;
 
-    staging_dir_make(&dir);
-    const char *path = folder_file(&dir, LOOKUP_FILE_NAME);
+    temp_dir_create(&dir);
+    const char *path = temp_dir_path(&dir, LOOKUP_FILE_NAME);
 
     a_file_is_made(&dir);
     assert_int_equal(truncate(path, 8192), 0);
     assert_int_equal(lookup_map_open(&map, path), LOOKUP_TORN);
-    folder_remove(&dir);
+    temp_dir_remove(&dir);
 }
 
-/* A power cut may leave any of the pages: such a file, of another boot, is read whole before it is believed. */
+/* After a power loss any page may be missing, so a file from another boot is fully validated before use. */
 static void a_damaged_row_from_before_this_boot_is_refused(void **state)
 {
     (void)state;
-    struct operator_dir dir;
+    struct temp_dir dir;
     struct lookup_map map;
     uint64_t head[LOOKUP_FIXED_WORDS], check = 0, wrong = 12345;
 
-    staging_dir_make(&dir);
-    const char *path = folder_file(&dir, LOOKUP_FILE_NAME);
+    temp_dir_create(&dir);
+    const char *path = temp_dir_path(&dir, LOOKUP_FILE_NAME);
 
     a_file_is_made(&dir);
     map = lookups_map(dir.path);
@@ -106,16 +106,16 @@ static void a_damaged_row_from_before_this_boot_is_refused(void **state)
 
     lookup_map_close(&map);
     head[LOOKUP_AT_BOOT] ^= 1;
-    for (unsigned i = 0; i < LOOKUP_AT_CHECK; i++)
-        check = lookup_check(check, head[i]);
-    head[LOOKUP_AT_CHECK] = check;
+    for (unsigned i = 0; i < LOOKUP_AT_CHECKSUM; i++)
+        check = lookup_checksum(check, head[i]);
+    head[LOOKUP_AT_CHECKSUM] = check;
     overwrite(path, 0, head, sizeof(head));
     assert_int_equal(lookup_map_open(&map, path), 0);
-    assert_true(map.by_wall);
+    assert_true(map.uses_wall_clock);
     lookup_map_close(&map);
     overwrite(path, (heap + 9) * 8, &wrong, 8);
     assert_int_equal(lookup_map_open(&map, path), LOOKUP_TORN);
-    folder_remove(&dir);
+    temp_dir_remove(&dir);
 }
 
 /* ---- a writer that is stopped at any word ---- */
@@ -172,12 +172,12 @@ static void check_every_word(struct lookup_file *f, uint32_t before, uint32_t af
     free(image);
 }
 
-static void a_writer_may_end_at_any_word_of_an_update(void **state)
+static void writer_may_crash_at_any_word_of_an_update(void **state)
 {
     (void)state;
-    struct operator_dir dir;
+    struct temp_dir dir;
 
-    staging_dir_make(&dir);
+    temp_dir_create(&dir);
     struct lookup_file *f = lookups_file(dir.path);
 
     lookups_put(f, "other", 5, 9);
@@ -185,18 +185,18 @@ static void a_writer_may_end_at_any_word_of_an_update(void **state)
     check_every_word(f, 3, 4);
     check_every_word(f, 40, 1);
     lookup_file_close(f);
-    folder_remove(&dir);
+    temp_dir_remove(&dir);
 }
 
-/* A name that is new is there at once or not at all. */
-static void a_writer_may_end_at_any_word_of_a_new_name(void **state)
+/* A new name appears atomically. */
+static void writer_may_crash_at_any_word_of_an_insert(void **state)
 {
     (void)state;
     static struct words words;
-    struct operator_dir dir;
+    struct temp_dir dir;
     bool turned = false;
 
-    staging_dir_make(&dir);
+    temp_dir_create(&dir);
     struct lookup_file *f = lookups_file(dir.path);
     const struct lookup_table *t = lookup_file_table(f);
     size_t bytes = t->map.file_words * 8;
@@ -221,13 +221,13 @@ static void a_writer_may_end_at_any_word_of_a_new_name(void **state)
     assert_true(turned);
     free(image);
     lookup_file_close(f);
-    folder_remove(&dir);
+    temp_dir_remove(&dir);
 }
 
 /* ---- readers beside a writer ---- */
 
 struct race {
-    char folder[64];
+    char dir[64];
     bool end;
     uint64_t looked, torn, missing, backwards;
 };
@@ -235,7 +235,7 @@ struct race {
 static void *read_on(void *arg)
 {
     struct race *r = arg;
-    struct lookup_map map = lookups_map(r->folder);
+    struct lookup_map map = lookups_map(r->dir);
     uint32_t last = 0;
 
     while (!__atomic_load_n(&r->end, __ATOMIC_RELAXED)) {
@@ -251,21 +251,21 @@ static void *read_on(void *arg)
     return NULL;
 }
 
-/* Two rows that keep taking each other's places: what a reader sees is always one of them. */
-static void readers_never_see_a_mixture(void **state)
+/* Two rows keep replacing each other. A reader must always see exactly one of them. */
+static void readers_never_see_a_torn_row(void **state)
 {
     (void)state;
-    struct operator_dir dir;
+    struct temp_dir dir;
     static struct race race;
     pthread_t threads[2];
 
-    staging_dir_make(&dir);
+    temp_dir_create(&dir);
     struct lookup_file *f = lookups_file(dir.path);
 
     lookups_put(f, "api", 4, 1);
     lookups_put(f, "web", 4, 1);
     assert_int_equal(lookup_file_publish(f), 0);
-    snprintf(race.folder, sizeof(race.folder), "%s", dir.path);
+    snprintf(race.dir, sizeof(race.dir), "%s", dir.path);
     for (int i = 0; i < 2; i++)
         pthread_create(&threads[i], NULL, read_on, &race);
     for (uint32_t round = 2;
@@ -280,19 +280,19 @@ static void readers_never_see_a_mixture(void **state)
     assert_int_equal(race.torn, 0);
     assert_int_equal(race.backwards, 0);
     lookup_file_close(f);
-    folder_remove(&dir);
+    temp_dir_remove(&dir);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_no_look_up_file_is_refused),
+        cmocka_unit_test(foreign_file_is_rejected),
         cmocka_unit_test(another_version_is_refused),
-        cmocka_unit_test(a_file_that_was_cut_off_is_refused),
+        cmocka_unit_test(truncated_file_is_rejected),
         cmocka_unit_test(a_damaged_row_from_before_this_boot_is_refused),
-        cmocka_unit_test(a_writer_may_end_at_any_word_of_an_update),
-        cmocka_unit_test(a_writer_may_end_at_any_word_of_a_new_name),
-        cmocka_unit_test(readers_never_see_a_mixture),
+        cmocka_unit_test(writer_may_crash_at_any_word_of_an_update),
+        cmocka_unit_test(writer_may_crash_at_any_word_of_an_insert),
+        cmocka_unit_test(readers_never_see_a_torn_row),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,22 +1,22 @@
 #include "daemon/store/lookup_read.h"
 
-#include "folder.h"
 #include "lib/base/rng.h"
 #include "lookups.h"
+#include "temp_dir.h"
 #include "test.h"
 
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
 
-static struct operator_dir dir;
+static struct temp_dir dir;
 static struct lookup_file *file;
 static struct arena mem;
 
 static int begin(void **state)
 {
     (void)state;
-    staging_dir_make(&dir);
+    temp_dir_create(&dir);
     file = lookups_file(dir.path);
     return 0;
 }
@@ -26,7 +26,7 @@ static int end(void **state)
     (void)state;
     arena_deinit(&mem);
     lookup_file_close(file);
-    folder_remove(&dir);
+    temp_dir_remove(&dir);
     return 0;
 }
 
@@ -84,7 +84,7 @@ static struct lookup_service see(const char *name)
     return s;
 }
 
-static void what_fails_is_told_beside_what_answers(void **state)
+static void failing_endpoints_are_returned_with_healthy_ones(void **state)
 {
     (void)state;
     put("api", 3, "connection refused");
@@ -107,7 +107,7 @@ static void what_fails_is_told_beside_what_answers(void **state)
     assert_int_equal(lookups_see(map(), "api").endpoints, 3); /* applications see what answers */
 }
 
-static void a_registration_is_told_with_all_that_it_said(void **state)
+static void registration_is_returned_with_all_its_fields(void **state)
 {
     (void)state;
     static const struct bytes own[] = {{(const uint8_t *)"canary", 6}, {(const uint8_t *)"v2", 2}};
@@ -144,8 +144,8 @@ static void a_registration_is_told_with_all_that_it_said(void **state)
     assert_int_equal(s.tags_n, 0);
 }
 
-/* Behind others that have none, with texts of any length. */
-static void checks_are_told_one_by_one(void **state)
+/* The checks follow endpoints without checks, and have strings of any length. */
+static void checks_are_returned_individually(void **state)
 {
     (void)state;
     const struct endpoint_check checks[] = {{.id = bytes_str("service:db-1:1"),
@@ -189,8 +189,8 @@ static void checks_are_told_one_by_one(void **state)
     }
 }
 
-/* Whoever sleeps on the service wakes for what answers, and for nothing else. */
-static void what_applications_do_not_read_wakes_none_of_them(void **state)
+/* Watchers of a service wake only when its usable endpoints change. */
+static void detail_changes_do_not_wake_applications(void **state)
 {
     (void)state;
     put("api", 3, "connection refused");
@@ -206,13 +206,13 @@ static void what_applications_do_not_read_wakes_none_of_them(void **state)
 
 static bool has_whole(const char *name)
 {
-    struct lookup_name key = lookup_name(LOOKUP_WHOLE "default", 8, name, strlen(name));
+    struct lookup_name key = lookup_name(LOOKUP_DETAIL "default", 8, name, strlen(name));
     struct lookup_row_ref row;
 
     return lookup_find(map(), &key, &row) == 0 && !(row.at[LOOKUP_ROW_NAMES] & LOOKUP_ROW_GONE);
 }
 
-static void a_service_with_nothing_more_to_tell_has_one_row(void **state)
+static void service_without_details_has_one_row(void **state)
 {
     (void)state;
     put("api", 4, "");
@@ -329,8 +329,8 @@ static void *change_without_end(void *arg)
 #define READS     20000
 #define READS_MAX 50000000 /* beside other programs the writer may have to wait for its turn */
 
-/* One row is there for all, or two: whichever it is, what is read is of one moment. */
-static void no_mixture_is_read(void **state)
+/* A service has either one row or two. In both cases a read is a consistent snapshot. */
+static void reads_are_never_torn(void **state)
 {
     (void)state;
     bool stop = false;
@@ -357,8 +357,8 @@ static void no_mixture_is_read(void **state)
     assert_true(seen[4] && seen[3] && seen[2]);
 }
 
-/* Whatever stands there: an answer or a refusal, and nothing outside of the file is read. */
-static void a_damaged_file_harms_nobody(void **state)
+/* Any content gives a result or an error, and no read outside the file. */
+static void corrupt_file_is_read_safely(void **state)
 {
     (void)state;
     struct rng rng;
@@ -391,15 +391,15 @@ static void a_damaged_file_harms_nobody(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(what_fails_is_told_beside_what_answers),
-        TEST(a_registration_is_told_with_all_that_it_said),
-        TEST(checks_are_told_one_by_one),
-        TEST(what_applications_do_not_read_wakes_none_of_them),
-        TEST(a_service_with_nothing_more_to_tell_has_one_row),
+        TEST(failing_endpoints_are_returned_with_healthy_ones),
+        TEST(registration_is_returned_with_all_its_fields),
+        TEST(checks_are_returned_individually),
+        TEST(detail_changes_do_not_wake_applications),
+        TEST(service_without_details_has_one_row),
         TEST(members_are_found_by_id_and_by_name),
         TEST(all_are_found_also_after_the_file_grew),
-        TEST(no_mixture_is_read),
-        TEST(a_damaged_file_harms_nobody),
+        TEST(reads_are_never_torn),
+        TEST(corrupt_file_is_read_safely),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,7 +1,7 @@
 #include "daemon/store/redo.h"
 
-#include "folder.h"
 #include "lib/base/mem.h"
+#include "temp_dir.h"
 #include "test.h"
 
 #include <fcntl.h>
@@ -13,20 +13,20 @@
 #define STORE_ID 77u
 
 struct log {
-    struct operator_dir folder;
+    struct temp_dir dir;
     struct redo redo;
 };
 
 static void log_make(struct log *l)
 {
-    staging_dir_make(&l->folder);
-    assert_int_equal(redo_open(&l->redo, folder_file(&l->folder, "redo")), 0);
+    temp_dir_create(&l->dir);
+    assert_int_equal(redo_open(&l->redo, temp_dir_path(&l->dir, "redo")), 0);
 }
 
 static void log_remove(struct log *l)
 {
     redo_close(&l->redo);
-    folder_remove(&l->folder);
+    temp_dir_remove(&l->dir);
 }
 
 static int append(struct log *l, uint64_t number, const char *key, const char *value)
@@ -38,7 +38,7 @@ static int append(struct log *l, uint64_t number, const char *key, const char *v
     return redo_append(&l->redo, STORE_ID, number, batches, 1);
 }
 
-/* "a=1 b=2": what is read beyond `after`. */
+/* Returns the entries after number `after`, as "a=1 b=2". */
 static const char *content(struct log *l, uint64_t after)
 {
     static char text[4096];
@@ -71,8 +71,8 @@ static void entries_are_read_in_order_beyond_a_number(void **state)
     log_remove(&l);
 }
 
-/* Shorter entries over longer ones: what stands behind them is of the former use. */
-static void what_the_file_held_before_is_not_read_again(void **state)
+/* Shorter entries overwrite longer ones, so stale bytes follow them. */
+static void stale_content_of_a_reused_file_is_ignored(void **state)
 {
     (void)state;
     struct log l;
@@ -91,7 +91,7 @@ static void what_the_file_held_before_is_not_read_again(void **state)
 }
 
 /* Every byte of the last entry wrong in turn, and every length that it could have been cut to. */
-static void a_torn_entry_is_none(void **state)
+static void torn_entry_is_ignored(void **state)
 {
     (void)state;
     struct log l;
@@ -99,7 +99,7 @@ static void a_torn_entry_is_none(void **state)
     log_make(&l);
     assert_int_equal(append(&l, 1, "a", "first"), 0);
     uint64_t from = l.redo.end;
-    const char *path = folder_file(&l.folder, "redo");
+    const char *path = temp_dir_path(&l.dir, "redo");
 
     assert_int_equal(append(&l, 2, "b", "second"), 0);
     uint64_t len =
@@ -153,7 +153,7 @@ static void a_gap_in_the_numbers_ends_the_reading(void **state)
     log_remove(&l);
 }
 
-static void sorted_each_key_stands_once_with_its_last_value(void **state)
+static void sorting_keeps_the_last_value_of_each_key(void **state)
 {
     (void)state;
     struct store_write one[] = {{.key = bytes_str("b"), .value = bytes_str("1")},
@@ -174,7 +174,7 @@ static void sorted_each_key_stands_once_with_its_last_value(void **state)
     mem_free(sorted);
 }
 
-/* A file that was used before costs a sync no change of its length. */
+/* In a reused file, a sync does not have to update the length. */
 static void the_file_grows_in_steps(void **state)
 {
     (void)state;
@@ -193,11 +193,11 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(entries_are_read_in_order_beyond_a_number),
-        cmocka_unit_test(what_the_file_held_before_is_not_read_again),
-        cmocka_unit_test(a_torn_entry_is_none),
+        cmocka_unit_test(stale_content_of_a_reused_file_is_ignored),
+        cmocka_unit_test(torn_entry_is_ignored),
         cmocka_unit_test(entries_of_another_store_are_not_read),
         cmocka_unit_test(a_gap_in_the_numbers_ends_the_reading),
-        cmocka_unit_test(sorted_each_key_stands_once_with_its_last_value),
+        cmocka_unit_test(sorting_keeps_the_last_value_of_each_key),
         cmocka_unit_test(the_file_grows_in_steps),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

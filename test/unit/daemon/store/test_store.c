@@ -1,7 +1,7 @@
 #include "daemon/store/store.h"
 
-#include "folder.h"
 #include "lib/base/mem.h"
+#include "temp_dir.h"
 #include "test.h"
 
 #include <lmdb.h>
@@ -57,21 +57,21 @@ static void fold(struct store *s)
 {
     struct buf why = {0};
 
-    store_fold_begin(s);
-    if (store_fold(s, &why))
+    store_checkpoint_begin(s);
+    if (store_checkpoint(s, &why))
         fail_msg("%s", buf_cstr(&why));
-    store_fold_end(s, 0);
+    store_checkpoint_end(s, 0);
     buf_deinit(&why);
 }
 
-static void what_is_written_is_there_after_a_restart(void **state)
+static void writes_survive_a_restart(void **state)
 {
     (void)state;
-    struct operator_dir f;
+    struct temp_dir f;
     struct store_content content;
 
-    staging_dir_make(&f);
-    struct store *s = open_ok(folder_file(&f, "data"));
+    temp_dir_create(&f);
+    struct store *s = open_ok(temp_dir_path(&f, "data"));
 
     assert_int_equal(put_str(s, false, "b", "second"), 0);
     assert_int_equal(put_str(s, false, "a", "first"), 0);
@@ -81,7 +81,7 @@ static void what_is_written_is_there_after_a_restart(void **state)
     assert_int_equal(put_str(s, true, "node/incarnation", "7"), 0);
     store_close(s);
 
-    s = open_ok(folder_file(&f, "data"));
+    s = open_ok(temp_dir_path(&f, "data"));
     assert_int_equal(store_load(s, &content), 0);
     assert_int_equal(content.records_n, 2);
     assert_true(bytes_equal_str(content.records[0], "first"));
@@ -91,21 +91,21 @@ static void what_is_written_is_there_after_a_restart(void **state)
     assert_true(bytes_equal_str(content.locals[0].value, "7"));
     store_load_end(s);
     store_close(s);
-    folder_remove(&f);
+    temp_dir_remove(&f);
 }
 
 static void many_batches_cost_one_sync(void **state)
 {
     (void)state;
     enum { BATCHES = 50 };
-    struct operator_dir f;
+    struct temp_dir f;
     char keys[BATCHES][16];
     struct store_write writes[BATCHES];
     struct effect_store batches[BATCHES];
     const struct effect_store *list[BATCHES];
     struct store_content content;
 
-    staging_dir_make(&f);
+    temp_dir_create(&f);
     struct store *s = open_ok(f.path);
 
     for (int i = 0; i < BATCHES; i++) {
@@ -123,7 +123,7 @@ static void many_batches_cost_one_sync(void **state)
     assert_int_equal(store_load(s, &content), 0);
     assert_int_equal(content.records_n, BATCHES);
     store_close(s); /* also ends the reading */
-    folder_remove(&f);
+    temp_dir_remove(&f);
 }
 
 /* "a=1 b=2; l=3": all that the store holds. */
@@ -145,13 +145,13 @@ static const char *holds(struct store *s)
     return text;
 }
 
-/* What the log says stands over what the file says: changed, new between, before and behind it, and deleted. */
+/* The log overrides the database file: updates, deletes, and inserts before, between and after its keys. */
 static void log_and_file_are_read_as_one(void **state)
 {
     (void)state;
-    struct operator_dir f;
+    struct temp_dir f;
 
-    staging_dir_make(&f);
+    temp_dir_create(&f);
     struct store *s = open_ok(f.path);
 
     put_str(s, false, "b", "b1");
@@ -176,29 +176,29 @@ static void log_and_file_are_read_as_one(void **state)
     s = open_ok(f.path);
     assert_string_equal(holds(s), "a1 b2 c1 f1 g1 y=2 ");
     store_close(s);
-    folder_remove(&f);
+    temp_dir_remove(&f);
 }
 
-/* The daemon ends at each point of a fold while more is written. */
-static void a_fold_that_is_cut_off_loses_nothing(void **state)
+/* The daemon crashes at each point of a checkpoint while writes continue. */
+static void interrupted_checkpoint_loses_nothing(void **state)
 {
     (void)state;
     for (int cut = 0; cut < 3; cut++) {
-        struct operator_dir f;
+        struct temp_dir f;
         struct buf why = {0};
 
-        staging_dir_make(&f);
+        temp_dir_create(&f);
         struct store *s = open_ok(f.path);
 
         put_str(s, false, "a", "a1");
         put_str(s, false, "b", "b1");
-        store_fold_begin(s);
+        store_checkpoint_begin(s);
         put_str(s, false, "b", "b2");
         if (cut > 0)
-            assert_int_equal(store_fold(s, &why), 0);
+            assert_int_equal(store_checkpoint(s, &why), 0);
         put_str(s, false, "c", "c1");
         if (cut > 1)
-            store_fold_end(s, 0);
+            store_checkpoint_end(s, 0);
         store_close(s);
         s = open_ok(f.path);
         assert_string_equal(holds(s), "a1 b2 c1 ");
@@ -210,19 +210,19 @@ static void a_fold_that_is_cut_off_loses_nothing(void **state)
         s = open_ok(f.path);
         assert_string_equal(holds(s), "a1 b2 c1 d1 e1 ");
         store_close(s);
-        folder_remove(&f);
+        temp_dir_remove(&f);
     }
 }
 
-/* Log files that are used again and again, with what they held before behind the end. */
-static void many_folds_keep_the_last_of_everything(void **state)
+/* Log files are reused many times, so stale content follows their end. */
+static void repeated_checkpoints_keep_the_latest_values(void **state)
 {
     (void)state;
-    struct operator_dir f;
+    struct temp_dir f;
     struct store_stats stats;
     char key[16], value[16];
 
-    staging_dir_make(&f);
+    temp_dir_create(&f);
     struct store *s = open_ok(f.path);
 
     for (int round = 0; round < 40; round++) {
@@ -247,16 +247,16 @@ static void many_folds_keep_the_last_of_everything(void **state)
     s = open_ok(f.path);
     assert_string_equal(holds(s), "last 1 2 3 ");
     store_close(s);
-    folder_remove(&f);
+    temp_dir_remove(&f);
 }
 
 static void a_file_that_is_older_than_its_log_is_refused(void **state)
 {
     (void)state;
-    struct operator_dir f;
+    struct temp_dir f;
     char command[512];
 
-    staging_dir_make(&f);
+    temp_dir_create(&f);
     struct store *s = open_ok(f.path);
 
     put_str(s, false, "a", "a1");
@@ -274,27 +274,27 @@ static void a_file_that_is_older_than_its_log_is_refused(void **state)
     snprintf(command, sizeof(command), "mv %s/former %s/registry.mdb", f.path, f.path);
     assert_int_equal(system(command), 0);
     assert_int_equal(open_problem(f.path, "older than its log"), STORE_TORN);
-    folder_remove(&f);
+    temp_dir_remove(&f);
 }
 
-/* A copy made while more is written opens by itself and holds what was folded. */
-static void a_copy_opens_by_itself(void **state)
+/* A copy made during writes opens without the log, and holds all checkpointed data. */
+static void copy_opens_standalone(void **state)
 {
     (void)state;
-    struct operator_dir f, other;
+    struct temp_dir f, other;
     struct buf why = {0};
 
-    staging_dir_make(&f);
-    staging_dir_make(&other);
+    temp_dir_create(&f);
+    temp_dir_create(&other);
     struct store *s = open_ok(f.path);
 
     put_str(s, false, "a", "a1");
     put_str(s, true, "x", "1");
-    store_fold_begin(s);
+    store_checkpoint_begin(s);
     put_str(s, false, "b", "later");
-    assert_int_equal(store_fold(s, &why), 0);
-    assert_int_equal(store_copy(s, folder_file(&other, "registry.mdb"), &why), 0);
-    store_fold_end(s, 0);
+    assert_int_equal(store_checkpoint(s, &why), 0);
+    assert_int_equal(store_copy(s, temp_dir_path(&other, "registry.mdb"), &why), 0);
+    store_checkpoint_end(s, 0);
     assert_int_equal(store_copy(s, "/proc/none/registry.mdb", &why), STORE_BROKEN);
     assert_non_null(strstr(buf_cstr(&why), "/proc/none"));
     assert_string_equal(holds(s), "a1 later x=1 ");
@@ -303,20 +303,20 @@ static void a_copy_opens_by_itself(void **state)
     assert_string_equal(holds(s), "a1 x=1 ");
     store_close(s);
     buf_deinit(&why);
-    folder_remove(&f);
-    folder_remove(&other);
+    temp_dir_remove(&f);
+    temp_dir_remove(&other);
 }
 
-static void it_grows_beyond_its_first_map(void **state)
+static void store_grows_beyond_its_initial_map(void **state)
 {
     (void)state;
-    struct operator_dir f;
+    struct temp_dir f;
     size_t size = 200000;
     uint8_t *big = mem_alloc(size);
     struct store_content content;
     size_t rows = STORE_MAP_BYTES / size + 50;
 
-    staging_dir_make(&f);
+    temp_dir_create(&f);
     struct store *s = open_ok(f.path);
     struct store_write *writes = mem_alloc(rows * sizeof(*writes));
     char(*keys)[16] = mem_alloc(rows * sizeof(*keys));
@@ -333,9 +333,9 @@ static void it_grows_beyond_its_first_map(void **state)
     struct store_stats stats;
 
     assert_int_equal(store_write(s, first, 1), 0);
-    assert_true(store_wants_fold(s));
+    assert_true(store_needs_checkpoint(s));
     fold(s);
-    assert_false(store_wants_fold(s));
+    assert_false(store_needs_checkpoint(s));
     assert_int_equal(store_write(s, second, 1), 0);
     fold(s);
     store_stats(s, &stats);
@@ -349,41 +349,41 @@ static void it_grows_beyond_its_first_map(void **state)
     mem_free(writes);
     mem_free(keys);
     mem_free(big);
-    folder_remove(&f);
+    temp_dir_remove(&f);
 }
 
 static void one_daemon_at_a_time(void **state)
 {
     (void)state;
-    struct operator_dir f;
+    struct temp_dir f;
 
-    staging_dir_make(&f);
+    temp_dir_create(&f);
     struct store *s = open_ok(f.path);
 
     assert_int_equal(open_problem(f.path, "another kithd"), STORE_LOCKED);
     store_close(s);
     store_close(open_ok(f.path));
-    folder_remove(&f);
+    temp_dir_remove(&f);
 }
 
 static void a_foreign_file_is_refused_and_kept(void **state)
 {
     (void)state;
-    struct operator_dir f;
+    struct temp_dir f;
     struct stat before, after;
     char *long_text = mem_alloc(20001);
 
-    staging_dir_make(&f);
-    folder_put(&f, "registry.mdb", "this is not a database\n");
+    temp_dir_create(&f);
+    temp_dir_write(&f, "registry.mdb", "this is not a database\n");
     assert_int_equal(open_problem(f.path, "not Kith's"), STORE_FOREIGN);
     memset(long_text, 'x', 20000);
-    folder_put(&f, "registry.mdb", long_text);
-    stat(folder_file(&f, "registry.mdb"), &before);
+    temp_dir_write(&f, "registry.mdb", long_text);
+    stat(temp_dir_path(&f, "registry.mdb"), &before);
     assert_int_equal(open_problem(f.path, "not Kith's"), STORE_FOREIGN);
-    stat(folder_file(&f, "registry.mdb"), &after);
+    stat(temp_dir_path(&f, "registry.mdb"), &after);
     assert_int_equal(before.st_size, after.st_size);
     mem_free(long_text);
-    folder_remove(&f);
+    temp_dir_remove(&f);
 }
 
 /* An LMDB file with one plain entry in it. */
@@ -409,34 +409,34 @@ static void make_lmdb(const char *path, const char *table, const char *key_text,
 static void another_programs_lmdb_file_is_refused(void **state)
 {
     (void)state;
-    struct operator_dir f;
+    struct temp_dir f;
 
-    staging_dir_make(&f);
-    make_lmdb(folder_file(&f, "registry.mdb"), NULL, "zone", "example.org", 11);
+    temp_dir_create(&f);
+    make_lmdb(temp_dir_path(&f, "registry.mdb"), NULL, "zone", "example.org", 11);
     assert_int_equal(open_problem(f.path, "another program"), STORE_FOREIGN);
-    folder_remove(&f);
+    temp_dir_remove(&f);
 }
 
 static void a_newer_format_is_refused(void **state)
 {
     (void)state;
-    struct operator_dir f;
+    struct temp_dir f;
     uint32_t format = STORE_FORMAT + 1;
 
-    staging_dir_make(&f);
+    temp_dir_create(&f);
     store_close(open_ok(f.path));
-    make_lmdb(folder_file(&f, "registry.mdb"), "about", "kith-format", &format, sizeof(format));
+    make_lmdb(temp_dir_path(&f, "registry.mdb"), "about", "kith-format", &format, sizeof(format));
     assert_int_equal(open_problem(f.path, "newer version"), STORE_VERSION);
-    folder_remove(&f);
+    temp_dir_remove(&f);
 }
 
 static void a_torn_file_is_refused(void **state)
 {
     (void)state;
-    struct operator_dir f;
+    struct temp_dir f;
     uint8_t big[20000] = {1};
 
-    staging_dir_make(&f);
+    temp_dir_create(&f);
     struct store *s = open_ok(f.path);
 
     for (int i = 0; i < 20; i++) {
@@ -447,26 +447,26 @@ static void a_torn_file_is_refused(void **state)
     }
     fold(s);
     store_close(s);
-    assert_int_equal(truncate(folder_file(&f, "registry.mdb"), 50000), 0);
+    assert_int_equal(truncate(temp_dir_path(&f, "registry.mdb"), 50000), 0);
     assert_int_equal(open_problem(f.path, "shorter than its own index"), STORE_TORN);
-    assert_int_equal(truncate(folder_file(&f, "registry.mdb"), 100), 0);
+    assert_int_equal(truncate(temp_dir_path(&f, "registry.mdb"), 100), 0);
     assert_int_equal(open_problem(f.path, "not Kith's"), STORE_FOREIGN);
-    folder_remove(&f);
+    temp_dir_remove(&f);
 }
 
-static void a_folder_that_cannot_be_used_is_said(void **state)
+static void unusable_directory_is_reported(void **state)
 {
     (void)state;
-    struct operator_dir f;
+    struct temp_dir f;
 
     assert_int_equal(open_problem("/proc/kith", "registry.mdb"), STORE_BROKEN);
     if (getuid() == 0)
         return; /* root may write everywhere */
-    staging_dir_make(&f);
+    temp_dir_create(&f);
     chmod(f.path, 0500);
     assert_int_equal(open_problem(f.path, "writable"), STORE_PERMISSION);
     chmod(f.path, 0700);
-    folder_remove(&f);
+    temp_dir_remove(&f);
 }
 
 /* In a child: writes rows 0, 1, 2, ... and tells each number once it is on disk. */
@@ -505,16 +505,16 @@ static void check_after_kill(const char *dir, uint32_t told)
     store_close(s);
 }
 
-static void kill_9_loses_nothing_that_was_told(void **state)
+static void kill_9_loses_no_acknowledged_write(void **state)
 {
     (void)state;
-    struct operator_dir f;
+    struct temp_dir f;
 
     for (int round = 0; round < 5; round++) {
         int told[2];
         uint32_t n = 0, stop_at = 3 + (uint32_t)round * 17;
 
-        staging_dir_make(&f);
+        temp_dir_create(&f);
         assert_int_equal(pipe(told), 0);
         pid_t pid = fork();
 
@@ -532,7 +532,7 @@ static void kill_9_loses_nothing_that_was_told(void **state)
             ;
         close(told[0]);
         check_after_kill(f.path, n);
-        folder_remove(&f);
+        temp_dir_remove(&f);
     }
 }
 
@@ -553,12 +553,12 @@ static const char *fill_up(const char *dir, void (*make_room)(void))
         r = put(s, false, key, bytes_of(big, sizeof(big)));
     }
     if (r != STORE_FULL)
-        return r ? store_why(s) : "never full";
+        return r ? store_last_error(s) : "never full";
     if (put(s, false, key, bytes_of(big, sizeof(big))) != STORE_FULL)
         return "not full the second time";
     make_room();
     if (put(s, false, key, bytes_of(big, sizeof(big))))
-        return store_why(s);
+        return store_last_error(s);
     if (store_load(s, &content) || content.records_n != (size_t)stored + 1)
         return "a row is missing";
     store_close(s);
@@ -582,10 +582,10 @@ static void lift_limit(void)
 static void a_file_size_limit_is_reported_and_survived(void **state)
 {
     (void)state;
-    struct operator_dir f;
+    struct temp_dir f;
     int status;
 
-    staging_dir_make(&f);
+    temp_dir_create(&f);
     pid_t pid = fork();
 
     if (pid == 0) {
@@ -599,7 +599,7 @@ static void a_file_size_limit_is_reported_and_survived(void **state)
     }
     waitpid(pid, &status, 0);
     assert_true(WIFEXITED(status) && WEXITSTATUS(status) == 0);
-    folder_remove(&f);
+    temp_dir_remove(&f);
 }
 
 static char mounted[128];
@@ -613,19 +613,19 @@ static void grow_disk(void)
 static void a_full_disk_is_reported_and_survived(void **state)
 {
     (void)state;
-    struct operator_dir f;
+    struct temp_dir f;
 
-    staging_dir_make(&f);
+    temp_dir_create(&f);
     snprintf(mounted, sizeof(mounted), "%s", f.path);
     if (mount("kith-test", mounted, "tmpfs", 0, "size=2m")) {
         fprintf(stderr, "skipped: a small disk cannot be mounted here (needs root)\n");
-        folder_remove(&f);
+        temp_dir_remove(&f);
         skip();
     }
     const char *wrong = fill_up(f.path, grow_disk);
 
     umount2(mounted, MNT_DETACH);
-    folder_remove(&f);
+    temp_dir_remove(&f);
     if (wrong)
         fail_msg("%s", wrong);
 }
@@ -633,21 +633,21 @@ static void a_full_disk_is_reported_and_survived(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_written_is_there_after_a_restart),
+        cmocka_unit_test(writes_survive_a_restart),
         cmocka_unit_test(many_batches_cost_one_sync),
         cmocka_unit_test(log_and_file_are_read_as_one),
-        cmocka_unit_test(a_fold_that_is_cut_off_loses_nothing),
-        cmocka_unit_test(many_folds_keep_the_last_of_everything),
+        cmocka_unit_test(interrupted_checkpoint_loses_nothing),
+        cmocka_unit_test(repeated_checkpoints_keep_the_latest_values),
         cmocka_unit_test(a_file_that_is_older_than_its_log_is_refused),
-        cmocka_unit_test(a_copy_opens_by_itself),
-        cmocka_unit_test(it_grows_beyond_its_first_map),
+        cmocka_unit_test(copy_opens_standalone),
+        cmocka_unit_test(store_grows_beyond_its_initial_map),
         cmocka_unit_test(one_daemon_at_a_time),
         cmocka_unit_test(a_foreign_file_is_refused_and_kept),
         cmocka_unit_test(another_programs_lmdb_file_is_refused),
         cmocka_unit_test(a_newer_format_is_refused),
         cmocka_unit_test(a_torn_file_is_refused),
-        cmocka_unit_test(a_folder_that_cannot_be_used_is_said),
-        cmocka_unit_test(kill_9_loses_nothing_that_was_told),
+        cmocka_unit_test(unusable_directory_is_reported),
+        cmocka_unit_test(kill_9_loses_no_acknowledged_write),
         cmocka_unit_test(a_file_size_limit_is_reported_and_survived),
         cmocka_unit_test(a_full_disk_is_reported_and_survived),
     };

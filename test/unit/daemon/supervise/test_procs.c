@@ -1,4 +1,4 @@
-/* Real processes under kith-run: started, told to end, killed, found again. */
+/* Real processes under kith-run: start, stop, kill and adoption. */
 #include "test.h"
 
 #include "daemon/actor_message.h"
@@ -18,7 +18,7 @@
 
 /* ---- stories ---- */
 
-static void a_process_tells_its_exit_status_and_its_output_stays(void **state)
+static void exit_status_is_reported_and_output_is_kept(void **state)
 {
     (void)state;
     struct host h;
@@ -35,7 +35,7 @@ static void a_process_tells_its_exit_status_and_its_output_stays(void **state)
     host_deinit(&h);
 }
 
-static void a_process_killed_by_a_signal_tells_that(void **state)
+static void death_by_signal_is_reported(void **state)
 {
     (void)state;
     struct host h;
@@ -45,7 +45,7 @@ static void a_process_killed_by_a_signal_tells_that(void **state)
     host_deinit(&h);
 }
 
-static void a_program_that_is_not_there_is_told_and_leaves_nothing(void **state)
+static void missing_program_is_reported_and_leaves_nothing(void **state)
 {
     (void)state;
     struct host h;
@@ -64,7 +64,7 @@ static void a_program_that_is_not_there_is_told_and_leaves_nothing(void **state)
     host_deinit(&h);
 }
 
-/* A file stands where a folder is to be made: nothing is written there, as on a full disk. */
+/* Creates a file where a directory is needed, so that writes fail as on a full disk. */
 static void block(const char *dir, const char *name)
 {
     char path[RUNDIR_PATH_MAX];
@@ -84,7 +84,7 @@ static void cannot_be_started_here(struct host *h, unsigned n)
     report_free(r);
 }
 
-static void what_a_host_cannot_write_is_told_as_its_own_trouble(void **state)
+static void write_failure_is_reported_as_a_host_fault(void **state)
 {
     (void)state;
     struct host h;
@@ -113,7 +113,7 @@ static void a_stop_signal_is_passed_on_and_the_process_may_take_its_time(void **
     host_deinit(&h);
 }
 
-static void a_kill_takes_everything_the_process_started(void **state)
+static void kill_includes_all_descendants(void **state)
 {
     (void)state;
     struct host h;
@@ -132,7 +132,7 @@ static void a_kill_takes_everything_the_process_started(void **state)
     host_deinit(&h);
 }
 
-static void what_a_process_leaves_behind_ends_with_it(void **state)
+static void leftover_children_end_with_the_process(void **state)
 {
     (void)state;
     struct host h;
@@ -145,7 +145,7 @@ static void what_a_process_leaves_behind_ends_with_it(void **state)
     host_deinit(&h);
 }
 
-static void a_killed_kith_run_takes_all_with_it(void **state)
+static void killing_kith_run_kills_all_its_processes(void **state)
 {
     (void)state;
     struct host h;
@@ -181,7 +181,7 @@ static void a_restarted_kithd_adopts_what_runs(void **state)
     host_deinit(&h);
 }
 
-static void a_restarted_kithd_learns_who_was_told_to_end(void **state)
+static void restarted_kithd_learns_which_processes_are_stopping(void **state)
 {
     (void)state;
     struct host h;
@@ -253,7 +253,7 @@ static void a_recycled_pid_is_not_adopted_and_not_harmed(void **state)
     host_deinit(&h);
 }
 
-static void there_is_output_as_soon_as_it_is_said_to_run(void **state)
+static void output_is_readable_once_the_start_is_reported(void **state)
 {
     (void)state;
     struct host h;
@@ -315,7 +315,7 @@ static void a_service_runs_as_the_unprivileged_user(void **state)
         print_message("skipped: not root\n");
         skip();
     }
-    struct host h = {.data = rig_folder(), .config = {.default_user = "nobody"}};
+    struct host h = {.data = rig_temp_dir(), .config = {.default_user = "nobody"}};
     host_open(&h);
     start_script(&h, 1,
                  "id -un; test \"$(id -G)\" = \"$(id -G nobody)\" && touch mine && echo wrote; "
@@ -330,19 +330,19 @@ int main(void)
     signal(SIGPIPE, SIG_IGN);
     zsys_handler_set(NULL);
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_process_tells_its_exit_status_and_its_output_stays),
-        cmocka_unit_test(a_process_killed_by_a_signal_tells_that),
-        cmocka_unit_test(a_program_that_is_not_there_is_told_and_leaves_nothing),
-        cmocka_unit_test(what_a_host_cannot_write_is_told_as_its_own_trouble),
+        cmocka_unit_test(exit_status_is_reported_and_output_is_kept),
+        cmocka_unit_test(death_by_signal_is_reported),
+        cmocka_unit_test(missing_program_is_reported_and_leaves_nothing),
+        cmocka_unit_test(write_failure_is_reported_as_a_host_fault),
         cmocka_unit_test(a_stop_signal_is_passed_on_and_the_process_may_take_its_time),
-        cmocka_unit_test(a_kill_takes_everything_the_process_started),
-        cmocka_unit_test(what_a_process_leaves_behind_ends_with_it),
-        cmocka_unit_test(a_killed_kith_run_takes_all_with_it),
+        cmocka_unit_test(kill_includes_all_descendants),
+        cmocka_unit_test(leftover_children_end_with_the_process),
+        cmocka_unit_test(killing_kith_run_kills_all_its_processes),
         cmocka_unit_test(a_restarted_kithd_adopts_what_runs),
-        cmocka_unit_test(a_restarted_kithd_learns_who_was_told_to_end),
+        cmocka_unit_test(restarted_kithd_learns_which_processes_are_stopping),
         cmocka_unit_test(a_restarted_kithd_learns_how_processes_ended_meanwhile),
         cmocka_unit_test(a_recycled_pid_is_not_adopted_and_not_harmed),
-        cmocka_unit_test(there_is_output_as_soon_as_it_is_said_to_run),
+        cmocka_unit_test(output_is_readable_once_the_start_is_reported),
         cmocka_unit_test(the_same_instance_is_not_started_twice),
         cmocka_unit_test(nothing_leaks_over_many_starts),
         cmocka_unit_test(a_service_runs_as_the_unprivileged_user),

@@ -1,4 +1,4 @@
-/* How real processes end: who hears, how long they have, and what may not be left. */
+/* Stopping real processes: which ones are signalled, their grace period, and cleanup. */
 #include "test.h"
 
 #include "hosting.h"
@@ -33,7 +33,7 @@ static int count_in_output(struct host *h, unsigned n, const char *word)
     return count;
 }
 
-static void what_a_shell_started_has_the_rest_of_the_grace(void **state)
+static void children_of_a_shell_get_the_remaining_grace_period(void **state)
 {
     (void)state;
     struct host h;
@@ -48,7 +48,7 @@ static void what_a_shell_started_has_the_rest_of_the_grace(void **state)
     host_deinit(&h);
 }
 
-static void who_left_the_group_hears_when_the_first_process_has_ended(void **state)
+static void process_outside_the_group_is_signalled_after_main_exits(void **state)
 {
     (void)state;
     struct host h;
@@ -61,7 +61,7 @@ static void who_left_the_group_hears_when_the_first_process_has_ended(void **sta
     host_deinit(&h);
 }
 
-static void a_wrapper_that_hands_nothing_on_costs_half_of_the_grace(void **state)
+static void wrapper_that_forwards_no_signal_costs_half_the_grace_period(void **state)
 {
     (void)state;
     struct host h;
@@ -78,7 +78,7 @@ static void a_wrapper_that_hands_nothing_on_costs_half_of_the_grace(void **state
     host_deinit(&h);
 }
 
-static void a_signal_that_not_all_know_goes_to_the_first_process(void **state)
+static void custom_stop_signal_goes_to_the_main_process(void **state)
 {
     (void)state;
     struct host h;
@@ -96,7 +96,7 @@ static void a_signal_that_not_all_know_goes_to_the_first_process(void **state)
     host_deinit(&h);
 }
 
-static void a_daemon_that_asks_again_is_heard_once(void **state)
+static void repeated_stop_request_signals_once(void **state)
 {
     (void)state;
     struct host h;
@@ -134,8 +134,8 @@ static void the_grace_ends_also_without_a_daemon(void **state)
     host_deinit(&h);
 }
 
-/* What is left has a second: on a machine that stands still for so long it is tried again. */
-static void what_a_crash_leaves_is_asked_first(void **state)
+/* Leftover processes get one second. The test retries if the machine stalls for that long. */
+static void crash_leftovers_get_a_stop_signal_first(void **state)
 {
     (void)state;
     struct host h;
@@ -152,7 +152,7 @@ static void what_a_crash_leaves_is_asked_first(void **state)
     host_deinit(&h);
 }
 
-static void what_a_crash_leaves_and_does_not_listen_is_killed(void **state)
+static void crash_leftovers_that_ignore_the_signal_are_killed(void **state)
 {
     (void)state;
     struct host h;
@@ -182,10 +182,10 @@ static int live_well(void)
     return open("/dev/null", O_RDONLY); /* left open for every child */
 }
 
-static void a_service_has_nothing_that_the_daemon_has_for_itself(void **state)
+static void service_inherits_nothing_private_to_the_daemon(void **state)
 {
     (void)state;
-    struct host h = {.data = rig_folder(), .config = {.open_files = 300}};
+    struct host h = {.data = rig_temp_dir(), .config = {.open_files = 300}};
     int stray = live_well();
     host_open(&h);
     start_script(&h, 1,
@@ -204,15 +204,15 @@ int main(void)
     signal(SIGPIPE, SIG_IGN);
     zsys_handler_set(NULL);
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_a_shell_started_has_the_rest_of_the_grace),
-        cmocka_unit_test(who_left_the_group_hears_when_the_first_process_has_ended),
-        cmocka_unit_test(a_wrapper_that_hands_nothing_on_costs_half_of_the_grace),
-        cmocka_unit_test(a_signal_that_not_all_know_goes_to_the_first_process),
-        cmocka_unit_test(a_daemon_that_asks_again_is_heard_once),
+        cmocka_unit_test(children_of_a_shell_get_the_remaining_grace_period),
+        cmocka_unit_test(process_outside_the_group_is_signalled_after_main_exits),
+        cmocka_unit_test(wrapper_that_forwards_no_signal_costs_half_the_grace_period),
+        cmocka_unit_test(custom_stop_signal_goes_to_the_main_process),
+        cmocka_unit_test(repeated_stop_request_signals_once),
         cmocka_unit_test(the_grace_ends_also_without_a_daemon),
-        cmocka_unit_test(what_a_crash_leaves_is_asked_first),
-        cmocka_unit_test(what_a_crash_leaves_and_does_not_listen_is_killed),
-        cmocka_unit_test(a_service_has_nothing_that_the_daemon_has_for_itself),
+        cmocka_unit_test(crash_leftovers_get_a_stop_signal_first),
+        cmocka_unit_test(crash_leftovers_that_ignore_the_signal_are_killed),
+        cmocka_unit_test(service_inherits_nothing_private_to_the_daemon),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

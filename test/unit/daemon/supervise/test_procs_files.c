@@ -1,4 +1,4 @@
-/* What real processes find in the files that their service has for them, and how they hear of others. */
+/* The files that a service defines for its processes, and how real processes are notified of changes. */
 #include "test.h"
 
 #include "hosting.h"
@@ -19,7 +19,7 @@ static void renew(struct host *h, unsigned n, const struct file_spec *files, uin
     host_ask(h, &e);
 }
 
-static void it_finds_them_before_anything_runs(void **state)
+static void files_exist_before_anything_runs(void **state)
 {
     (void)state;
     struct bytes check[] = {bytes_str("/bin/grep"), bytes_str("one"), bytes_str("a/b/c.conf")};
@@ -39,7 +39,7 @@ static void it_finds_them_before_anything_runs(void **state)
     host_deinit(&h);
 }
 
-static void it_hears_of_others(void **state)
+static void file_change_triggers_its_signal_or_command(void **state)
 {
     (void)state;
     struct bytes command[] = {bytes_str("/bin/sh"), bytes_str("-c"),
@@ -76,7 +76,7 @@ static void it_hears_of_others(void **state)
     host_deinit(&h);
 }
 
-static void a_command_has_its_time(void **state)
+static void reload_command_has_a_timeout(void **state)
 {
     (void)state;
     struct bytes command[] = {bytes_str("/bin/sleep"), bytes_str("1000")};
@@ -95,8 +95,8 @@ static void a_command_has_its_time(void **state)
     host_deinit(&h);
 }
 
-/* Where the program has put a link in their way, nothing outside of its folder is written. */
-static void no_link_leads_out(void **state)
+/* A symlink planted by the program must not cause a write outside its directory. */
+static void symlinks_cannot_escape_the_directory(void **state)
 {
     (void)state;
     struct file_spec files[] = {file("out/passwd", "x"), file("inner", "new")};
@@ -132,10 +132,10 @@ static void no_link_leads_out(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(it_finds_them_before_anything_runs),
-        cmocka_unit_test(it_hears_of_others),
-        cmocka_unit_test(a_command_has_its_time),
-        cmocka_unit_test(no_link_leads_out),
+        cmocka_unit_test(files_exist_before_anything_runs),
+        cmocka_unit_test(file_change_triggers_its_signal_or_command),
+        cmocka_unit_test(reload_command_has_a_timeout),
+        cmocka_unit_test(symlinks_cannot_escape_the_directory),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* What runs before a real process starts, and before it is told to end. */
+/* The pre-start and pre-stop hooks of real processes. */
 #include "test.h"
 
 #include "hosting.h"
@@ -17,7 +17,7 @@ static struct hook_spec script(struct bytes argv[3], const char *text, uint32_t 
     return (struct hook_spec){.argv = argv, .argv_n = 3, .timeout_ms = timeout_ms};
 }
 
-static void the_service_finds_what_was_prepared(void **state)
+static void service_sees_the_result_of_its_start_hook(void **state)
 {
     (void)state;
     struct host h;
@@ -46,7 +46,7 @@ static void start_and_fail(struct host *h, int64_t status, const char *why)
     assert_false(has_output(h, 1, "runs"));
 }
 
-static void where_it_fails_nothing_starts(void **state)
+static void failed_start_hook_prevents_the_start(void **state)
 {
     (void)state;
     struct host h;
@@ -58,7 +58,7 @@ static void where_it_fails_nothing_starts(void **state)
     host_deinit(&h);
 }
 
-static void it_can_be_tried_again_at_once(void **state)
+static void failed_start_hook_can_be_retried_immediately(void **state)
 {
     (void)state;
     struct host h;
@@ -70,7 +70,7 @@ static void it_can_be_tried_again_at_once(void **state)
     host_deinit(&h);
 }
 
-static void it_has_its_time(void **state)
+static void start_hook_has_a_timeout(void **state)
 {
     (void)state;
     struct host h;
@@ -81,7 +81,7 @@ static void it_has_its_time(void **state)
     host_deinit(&h);
 }
 
-static void the_signal_waits_for_what_runs_before_it(void **state)
+static void stop_signal_waits_for_the_stop_hook(void **state)
 {
     (void)state;
     struct host h;
@@ -97,7 +97,7 @@ static void the_signal_waits_for_what_runs_before_it(void **state)
     host_deinit(&h);
 }
 
-static void what_never_ends_does_not_keep_the_service_up(void **state)
+static void hung_stop_hook_does_not_block_the_stop(void **state)
 {
     (void)state;
     struct host h;
@@ -117,7 +117,7 @@ static void what_never_ends_does_not_keep_the_service_up(void **state)
     host_deinit(&h);
 }
 
-static void a_daemon_that_restarts_meanwhile_finds_it(void **state)
+static void daemon_restarted_during_a_hook_adopts_the_instance(void **state)
 {
     (void)state;
     static const char *const program[] = {"/bin/sh", "-c", "echo runs; exit 6"};
@@ -141,13 +141,13 @@ static void a_daemon_that_restarts_meanwhile_finds_it(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_service_finds_what_was_prepared),
-        cmocka_unit_test(where_it_fails_nothing_starts),
-        cmocka_unit_test(it_can_be_tried_again_at_once),
-        cmocka_unit_test(it_has_its_time),
-        cmocka_unit_test(the_signal_waits_for_what_runs_before_it),
-        cmocka_unit_test(what_never_ends_does_not_keep_the_service_up),
-        cmocka_unit_test(a_daemon_that_restarts_meanwhile_finds_it),
+        cmocka_unit_test(service_sees_the_result_of_its_start_hook),
+        cmocka_unit_test(failed_start_hook_prevents_the_start),
+        cmocka_unit_test(failed_start_hook_can_be_retried_immediately),
+        cmocka_unit_test(start_hook_has_a_timeout),
+        cmocka_unit_test(stop_signal_waits_for_the_stop_hook),
+        cmocka_unit_test(hung_stop_hook_does_not_block_the_stop),
+        cmocka_unit_test(daemon_restarted_during_a_hook_adopts_the_instance),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -27,7 +27,7 @@ static void on_ended(void *arg, int status, const char *why)
     snprintf(r->why, sizeof r->why, "%s", why);
 }
 
-/* `sh -c SCRIPT` as whoever runs this. */
+/* Runs `sh -c SCRIPT` as the current user. */
 static void start(struct run *r, const char *script)
 {
     struct buf why = {0};
@@ -52,10 +52,10 @@ static void await_end(struct run *r)
     pollset_deinit(&r->set);
 }
 
-static void its_input_and_output_are_joined(void **state)
+static void stdin_and_stdout_are_connected(void **state)
 {
     (void)state;
-    struct run r = {.plan.joined = true};
+    struct run r = {.plan.piped = true};
     char got[32] = "";
     start(&r, "read word; echo \"$word, too\"");
     assert_int_equal(write(r.plan.to_fd, "hello\n", 6), 6);
@@ -67,7 +67,7 @@ static void its_input_and_output_are_joined(void **state)
     close(r.plan.to_fd);
 }
 
-static void how_it_ended_is_told_in_its_words(void **state)
+static void exit_is_reported_with_the_error_output(void **state)
 {
     (void)state;
     struct run r = {0};
@@ -84,13 +84,13 @@ static void how_it_ended_is_told_in_its_words(void **state)
     assert_string_equal(r.why, "sh: killed by signal 9");
 }
 
-static void it_gets_the_open_file_that_it_is_given_and_no_other(void **state)
+static void program_inherits_only_the_given_descriptor(void **state)
 {
     (void)state;
     int pair[2];
     char got[8] = "";
     assert_int_equal(pipe(pair), 0);
-    struct run r = {.plan.hand_fd = pair[1]};
+    struct run r = {.plan.extra_fd = pair[1]};
     start(&r, "echo given >&3 && exec ls /proc/self/fd/4");
     await_end(&r);
     assert_int_equal(read(pair[0], got, sizeof got - 1), 6);
@@ -100,13 +100,13 @@ static void it_gets_the_open_file_that_it_is_given_and_no_other(void **state)
     close(pair[1]);
 }
 
-static void it_is_killed_with_all_that_it_started(void **state)
+static void program_is_killed_with_its_descendants(void **state)
 {
     (void)state;
     int pair[2];
     char c;
     assert_int_equal(pipe2(pair, O_CLOEXEC), 0);
-    struct run r = {.plan.hand_fd = pair[1]};
+    struct run r = {.plan.extra_fd = pair[1]};
     start(&r, "sleep 1000 & wait");
     close(pair[1]);
     program_stop(&r.program);
@@ -116,7 +116,7 @@ static void it_is_killed_with_all_that_it_started(void **state)
     close(pair[0]);
 }
 
-static void as_root_it_is_who_it_shall_be(void **state)
+static void root_runs_the_program_as_the_requested_user(void **state)
 {
     (void)state;
     if (geteuid() != 0)
@@ -127,7 +127,7 @@ static void as_root_it_is_who_it_shall_be(void **state)
     assert_int_equal(r.status, 0);
 }
 
-static void what_is_not_installed_is_named(void **state)
+static void missing_program_is_reported(void **state)
 {
     (void)state;
     struct pollset set;
@@ -145,12 +145,12 @@ static void what_is_not_installed_is_named(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(its_input_and_output_are_joined),
-        cmocka_unit_test(how_it_ended_is_told_in_its_words),
-        cmocka_unit_test(it_gets_the_open_file_that_it_is_given_and_no_other),
-        cmocka_unit_test(it_is_killed_with_all_that_it_started),
-        cmocka_unit_test(as_root_it_is_who_it_shall_be),
-        cmocka_unit_test(what_is_not_installed_is_named),
+        cmocka_unit_test(stdin_and_stdout_are_connected),
+        cmocka_unit_test(exit_is_reported_with_the_error_output),
+        cmocka_unit_test(program_inherits_only_the_given_descriptor),
+        cmocka_unit_test(program_is_killed_with_its_descendants),
+        cmocka_unit_test(root_runs_the_program_as_the_requested_user),
+        cmocka_unit_test(missing_program_is_reported),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

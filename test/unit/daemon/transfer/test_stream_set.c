@@ -1,4 +1,4 @@
-/* Byte streams between two peers' real sockets on loopback; the machine of the one that is called is played here. */
+/* Byte streams between two peers over real loopback sockets. The test acts as the accepting peer's state machine. */
 #include "test.h"
 
 #include "core/wire/frame.h"
@@ -59,9 +59,9 @@ static void on_ended(void *arg, const struct stream_result *r)
     struct end *e = arg;
     assert_false(e->over);
     e->over = true;
-    e->again = r->again;
+    e->again = r->retryable;
     e->sent = r->sent;
-    e->got = r->got;
+    e->got = r->received;
     snprintf(e->why, sizeof e->why, "%s", r->why != NULL ? r->why : "");
 }
 
@@ -130,9 +130,9 @@ static void open_stage(struct stage *st)
     st->peer = rig_transport(2, &st->keys[1]);
     assert_int_equal(transport_start(st->peer), 0);
     struct effect_ring ring = {st->ring.public, st->ring.secret};
-    assert_int_equal(transport_ring(st->peer, &ring), 0);
+    assert_int_equal(transport_set_ring(st->peer, &ring), 0);
     st->elsewhere = zmq_ctx_new();
-    st->purpose = (struct stream_purpose){.name = "test", .take = take, .arg = st};
+    st->purpose = (struct stream_purpose){.name = "test", .accept = take, .arg = st};
     open_side(&st->caller, CALLER, &st->keys[0], st->elsewhere, NULL);
     open_side(&st->called, CALLED, &st->keys[1], transport_context(st->peer), &st->purpose);
 }
@@ -159,7 +159,7 @@ static void play_machine(struct stage *st)
         assert_int_equal(key32_compare(&f.key, &st->own[0].public), 0);
         struct effect_stream e = {
             .node = CALLER, .on = true, .route = f.route, .key = f.key, .frame = f.frame};
-        assert_true(transport_let_past(st->peer, &e));
+        assert_true(transport_add_bypass(st->peer, &e));
         stream_set_effect(st->called.streams, &e);
     }
 }
@@ -167,12 +167,12 @@ static void play_machine(struct stage *st)
 static void turn(struct stage *st)
 {
     struct side *sides[] = {&st->caller, &st->called};
-    pollset_wait(transport_set(st->peer), clock_now_us() + KITH_MS);
+    pollset_wait(transport_pollset(st->peer), clock_now_us() + KITH_MS);
     transport_turn(st->peer, clock_now_us());
     play_machine(st);
     for (size_t i = 0; i < 2; i++) {
         pollset_wait(&sides[i]->set, clock_now_us() + KITH_MS);
-        stream_set_time(sides[i]->streams, clock_now_us());
+        stream_set_tick(sides[i]->streams, clock_now_us());
     }
 }
 
@@ -222,7 +222,7 @@ static void put(struct end *e, const char *text)
     assert_int_equal(write(e->out, text, strlen(text)), strlen(text));
 }
 
-static void both_directions_flow_and_end_each_for_itself(void **state)
+static void both_directions_flow_and_close_independently(void **state)
 {
     (void)state;
     struct stage st;
@@ -294,8 +294,8 @@ static void a_reader_that_stops_stops_the_writer(void **state)
             turn(&st);
         }
     } while (put_in > before);
-    assert_true(put_in * 4ull < FLOW_ROOM + (1u << 20)); /* and what sockets hold */
-    assert_true(put_in * 4ull >= FLOW_ROOM);
+    assert_true(put_in * 4ull < FLOW_WINDOW + (1u << 20)); /* and what sockets hold */
+    assert_true(put_in * 4ull >= FLOW_WINDOW);
 
     while (came_out < 4ull * WORDS) {
         push(&here, &put_in, WORDS);
@@ -311,7 +311,7 @@ static void a_reader_that_stops_stops_the_writer(void **state)
     close_stage(&st);
 }
 
-static void what_is_refused_is_told_why(void **state)
+static void refused_stream_receives_the_reason(void **state)
 {
     (void)state;
     struct stage st;
@@ -330,8 +330,8 @@ static void what_is_refused_is_told_why(void **state)
     close_stage(&st);
 }
 
-/* What was written before a user finishes still comes, then the reason. */
-static void last_bytes_come_before_last_words(void **state)
+/* Data written before the close is delivered first, followed by the reason. */
+static void pending_data_arrives_before_the_close_reason(void **state)
 {
     (void)state;
     struct stage st;
@@ -377,15 +377,15 @@ static void a_stream_ends_with_its_connection(void **state)
     open_stage(&st);
     call_for(&st, &here, "test");
     AWAIT(&st, st.taken.in > 0);
-    struct effect_ring anew = {st.ring.public, rig_key_pair().secret};
-    assert_int_equal(transport_ring(st.peer, &anew), 0); /* its sockets are bound again */
+    struct effect_ring new_ring = {st.ring.public, rig_key_pair().secret};
+    assert_int_equal(transport_set_ring(st.peer, &new_ring), 0); /* its sockets are bound again */
     AWAIT(&st, here.over);
     assert_true(here.again);
     close_end(&here);
     close_stage(&st);
 }
 
-static void there_are_only_so_many(void **state)
+static void number_of_streams_is_limited(void **state)
 {
     (void)state;
     struct stage st;
@@ -406,13 +406,13 @@ static void there_are_only_so_many(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(both_directions_flow_and_end_each_for_itself),
+        cmocka_unit_test(both_directions_flow_and_close_independently),
         cmocka_unit_test(a_reader_that_stops_stops_the_writer),
-        cmocka_unit_test(what_is_refused_is_told_why),
-        cmocka_unit_test(last_bytes_come_before_last_words),
+        cmocka_unit_test(refused_stream_receives_the_reason),
+        cmocka_unit_test(pending_data_arrives_before_the_close_reason),
         cmocka_unit_test(a_member_that_dies_loses_its_streams),
         cmocka_unit_test(a_stream_ends_with_its_connection),
-        cmocka_unit_test(there_are_only_so_many),
+        cmocka_unit_test(number_of_streams_is_limited),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

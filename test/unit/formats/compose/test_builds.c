@@ -43,7 +43,7 @@ static void keys_become_arguments(void **state)
     buf_deinit(&all);
 }
 
-static void what_cannot_be_built_is_refused(void **state)
+static void unsupported_builds_are_rejected(void **state)
 {
     (void)state;
     static const char *const cases[][2] = {
@@ -202,7 +202,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(keys_become_arguments),
-        cmocka_unit_test(what_cannot_be_built_is_refused),
+        cmocka_unit_test(unsupported_builds_are_rejected),
         cmocka_unit_test(flags_and_the_policy_decide_what_is_built),
         cmocka_unit_test(the_hosts_platform_is_preferred),
         cmocka_unit_test(the_policy_decides_where_an_image_comes_from),

@@ -4,7 +4,7 @@
 #include "formats/spec/service_write.h"
 #include "loading.h"
 
-/* The notes and service files that come of it, which Kith has to accept. */
+/* Converts a Compose file into notes and service files, which Kith must accept. */
 static void import(const char *compose, const struct image_facts *image, struct buf *text)
 {
     struct loading l;
@@ -82,8 +82,9 @@ static void services_know_each_other_by_their_names(void **state)
                "redis: /app/checks must exist on every host that runs it", NULL});
 }
 
-/* Compose gives each service an address of its own, Kith the host's: the cluster has to know who takes which port. */
-static void ports_that_only_other_services_know_are_ports(void **state)
+/* Compose gives each service its own address. Here they share the host's, so the cluster must know every port in
+ * use. */
+static void ports_referenced_only_by_other_services_are_declared(void **state)
 {
     (void)state;
     expect("services:\n"
@@ -104,7 +105,7 @@ static void ports_that_only_other_services_know_are_ports(void **state)
                                  NULL});
 }
 
-static void values_come_from_where_compose_has_them(void **state)
+static void values_come_from_the_same_sources_as_in_compose(void **state)
 {
     (void)state;
     expect("x-env: &env {SHAPE: square, LIKE: this}\n"
@@ -129,7 +130,7 @@ static void values_come_from_where_compose_has_them(void **state)
                                  NULL});
 }
 
-static void nothing_of_deploy_is_dropped_without_a_word(void **state)
+static void no_deploy_key_is_dropped_silently(void **state)
 {
     (void)state;
     expect(
@@ -153,7 +154,7 @@ static void nothing_of_deploy_is_dropped_without_a_word(void **state)
            "1:39: depends_on: there is no service b");
 }
 
-static void a_shared_volume_is_told_of(void **state)
+static void shared_volume_is_reported(void **state)
 {
     (void)state;
     expect("services:\n"
@@ -163,7 +164,7 @@ static void a_shared_volume_is_told_of(void **state)
            (const char *const[]){"the volume pg is not shared with db", NULL});
 }
 
-static void what_cannot_be_is_refused(void **state)
+static void invalid_projects_are_rejected(void **state)
 {
     (void)state;
     refuse("services: {a: {build: .}}\n", "1:12: services.a: it has no image");
@@ -194,7 +195,7 @@ static void a_database_does_not_want_the_service_that_shares_its_name(void **sta
            (const char *const[]){"wants: [shop]", NULL});
 }
 
-static void what_changes_behaviour_is_kept_or_named(void **state)
+static void keys_that_affect_behaviour_are_kept_or_reported(void **state)
 {
     (void)state;
     expect(
@@ -243,13 +244,13 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(services_know_each_other_by_their_names),
-        cmocka_unit_test(ports_that_only_other_services_know_are_ports),
-        cmocka_unit_test(values_come_from_where_compose_has_them),
-        cmocka_unit_test(nothing_of_deploy_is_dropped_without_a_word),
-        cmocka_unit_test(a_shared_volume_is_told_of),
-        cmocka_unit_test(what_cannot_be_is_refused),
+        cmocka_unit_test(ports_referenced_only_by_other_services_are_declared),
+        cmocka_unit_test(values_come_from_the_same_sources_as_in_compose),
+        cmocka_unit_test(no_deploy_key_is_dropped_silently),
+        cmocka_unit_test(shared_volume_is_reported),
+        cmocka_unit_test(invalid_projects_are_rejected),
         cmocka_unit_test(a_database_does_not_want_the_service_that_shares_its_name),
-        cmocka_unit_test(what_changes_behaviour_is_kept_or_named),
+        cmocka_unit_test(keys_that_affect_behaviour_are_kept_or_reported),
         cmocka_unit_test(the_image_gives_a_port_and_warnings),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,6 +1,6 @@
 #ifndef KITH_TEST_READING_H
 #define KITH_TEST_READING_H
-/* A text that is read in a test: its arena and errors, and one-line checks of them. */
+/* A fixture for parser tests: the input text, its arena and errors, and short assertions on them. */
 #include "formats/spec/errors.h"
 
 #include "test.h"

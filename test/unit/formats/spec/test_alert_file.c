@@ -46,7 +46,7 @@ static void test_every_key(void **state)
     reading_end(&r);
 }
 
-static void test_what_is_wrong_is_named(void **state)
+static void test_errors_are_reported(void **state)
 {
     (void)state;
     refuse("rules: [{name: x, when: cpux > 5 %}]",
@@ -74,7 +74,7 @@ static void test_what_is_wrong_is_named(void **state)
     refuse("{}\n---\n{}\n", "3:1: only one YAML document");
 }
 
-static void test_what_is_written_is_read_as_the_same(void **state)
+static void test_rules_round_trip(void **state)
 {
     (void)state;
     static const char text[] = "rules:\n"
@@ -106,7 +106,7 @@ static void test_what_is_written_is_read_as_the_same(void **state)
     reading_end(&r);
 }
 
-static void test_odd_is_a_figure_of_its_own(void **state)
+static void test_anomaly_condition_uses_its_own_metric(void **state)
 {
     (void)state;
     struct arena mem = {0};
@@ -131,8 +131,8 @@ static const char *const words[] = {"odd ",  "cpu",  "host/disk", "instance/web/
                                     "\t",    "errs", "1e9",       "-1",
                                     "host/", "=",    "\xc3\xa4"};
 
-/* Whatever is written, it is refused with a reason, or fits into a message. */
-static void test_any_words_are_read_or_refused(void **state)
+/* Any input is either rejected with a reason or fits into a message. */
+static void test_arbitrary_input_is_parsed_or_rejected(void **state)
 {
     (void)state;
     struct rng rng;
@@ -164,10 +164,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_every_key),
-        cmocka_unit_test(test_what_is_wrong_is_named),
-        cmocka_unit_test(test_odd_is_a_figure_of_its_own),
-        cmocka_unit_test(test_what_is_written_is_read_as_the_same),
-        cmocka_unit_test(test_any_words_are_read_or_refused),
+        cmocka_unit_test(test_errors_are_reported),
+        cmocka_unit_test(test_anomaly_condition_uses_its_own_metric),
+        cmocka_unit_test(test_rules_round_trip),
+        cmocka_unit_test(test_arbitrary_input_is_parsed_or_rejected),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -15,7 +15,7 @@ static int read_text(struct batch_file *ret, const char *text, struct spec_error
     return batch_file_read(ret, bytes_str(text), &mem, errors);
 }
 
-static void commands_come_behind_those_that_they_depend_on(void **state)
+static void commands_are_ordered_after_their_dependencies(void **state)
 {
     (void)state;
     struct spec_errors errors;
@@ -48,7 +48,7 @@ static void commands_come_behind_those_that_they_depend_on(void **state)
     arena_deinit(&mem);
 }
 
-static void what_is_wrong_is_named(void **state)
+static void errors_are_reported(void **state)
 {
     (void)state;
     static const struct {
@@ -90,8 +90,8 @@ static void what_is_wrong_is_named(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(commands_come_behind_those_that_they_depend_on),
-        cmocka_unit_test(what_is_wrong_is_named),
+        cmocka_unit_test(commands_are_ordered_after_their_dependencies),
+        cmocka_unit_test(errors_are_reported),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -46,7 +46,7 @@ static void test_every_key(void **state)
     reading_end(&r);
 }
 
-static void test_little_or_nothing(void **state)
+static void test_minimal_or_empty_config(void **state)
 {
     (void)state;
     struct reading r;
@@ -64,14 +64,15 @@ static void test_little_or_nothing(void **state)
     reading_end(&r);
     assert_int_equal(read_config(&r, "insecure: TRUE\nname: \"a\u00a0b\"\n", &c), 0);
     assert_true(c.insecure);
-    assert_true(bytes_equal_str(c.name, "a\u00a0b")); /* in a text it is what it is */
+    /* A no-break space inside a string is preserved. */
+    assert_true(bytes_equal_str(c.name, "a\u00a0b"));
     reading_end(&r);
     assert_int_equal(read_config(&r, "insecure: Off\n", &c), 0);
     assert_false(c.insecure);
     reading_end(&r);
 }
 
-/* On, off, or the ways into it that are open besides. */
+/* The value is on, off, or a list of additional listeners. */
 static void test_the_message_bus(void **state)
 {
     (void)state;
@@ -79,13 +80,14 @@ static void test_the_message_bus(void **state)
     struct config c;
 
     assert_int_equal(read_config(&r, "messages: on\n", &c), 0);
-    assert_true(c.messages && !c.doors_n);
+    assert_true(c.messages && !c.bus_listeners_n);
     reading_end(&r);
     assert_int_equal(read_config(&r, "messages: off\n", &c), 0);
     assert_false(c.messages);
     reading_end(&r);
     assert_int_equal(read_config(&r, "messages: [mqtt, websocket]\n", &c), 0);
-    assert_true(c.messages && c.doors_n == 2 && bytes_equal_str(c.doors[1], "websocket"));
+    assert_true(c.messages && c.bus_listeners_n == 2 &&
+                bytes_equal_str(c.bus_listeners[1], "websocket"));
     reading_end(&r);
     refuse("messages: maybe\n", "1:11: messages: \"maybe\" is neither true");
     refuse("messages: {mqtt: on}\n", "1:11: messages: must be text, not a map");
@@ -115,7 +117,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_every_key),
-        cmocka_unit_test(test_little_or_nothing),
+        cmocka_unit_test(test_minimal_or_empty_config),
         cmocka_unit_test(test_the_message_bus),
         cmocka_unit_test(test_mistakes),
     };

@@ -65,7 +65,7 @@ static void every_setting_is_read_and_written_back(void **state)
     arena_deinit(&mem);
 }
 
-static void what_is_invalid_is_refused_with_its_line(void **state)
+static void invalid_settings_are_rejected_with_their_line(void **state)
 {
     (void)state;
     static const char *const cases[][2] = {
@@ -112,7 +112,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_setting_is_read_and_written_back),
-        cmocka_unit_test(what_is_invalid_is_refused_with_its_line),
+        cmocka_unit_test(invalid_settings_are_rejected_with_their_line),
         cmocka_unit_test(signals_are_named_as_in_docker),
     };
 

@@ -9,13 +9,13 @@ static void becomes(struct bytes saved, struct bytes plain)
     struct buf text = {0};
 
     buf_append(&text, saved.data, saved.len);
-    encoding_make_plain(&text);
+    encoding_to_utf8(&text);
     assert_true(bytes_equal(buf_bytes(&text), plain));
     buf_deinit(&text);
 }
 
-/* a, a with two dots, the euro sign, and a smiling face: one to four bytes of UTF-8. */
-static void what_has_a_mark_becomes_utf8(void **state)
+/* a, a-umlaut, the euro sign and an emoji: one to four bytes of UTF-8. */
+static void text_with_a_bom_is_converted_to_utf8(void **state)
 {
     struct bytes plain = RAW("a\xc3\xa4\xe2\x82\xac\xf0\x9f\x98\x80");
 
@@ -26,7 +26,7 @@ static void what_has_a_mark_becomes_utf8(void **state)
     becomes(RAW("\xff\xfe"), RAW(""));
 }
 
-static void all_else_stays(void **state)
+static void text_without_a_bom_is_unchanged(void **state)
 {
     const struct bytes texts[] = {RAW(""),
                                   RAW("a: 1"),
@@ -44,8 +44,8 @@ static void all_else_stays(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_has_a_mark_becomes_utf8),
-        cmocka_unit_test(all_else_stays),
+        cmocka_unit_test(text_with_a_bom_is_converted_to_utf8),
+        cmocka_unit_test(text_without_a_bom_is_unchanged),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

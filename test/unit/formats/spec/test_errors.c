@@ -11,7 +11,7 @@ static void assert_printed(const struct reading *r, const char *expected)
     buf_deinit(&out);
 }
 
-static void test_shows_the_place(void **state)
+static void test_error_shows_its_position(void **state)
 {
     (void)state;
     struct reading r;
@@ -22,7 +22,7 @@ static void test_shows_the_place(void **state)
     reading_end(&r);
 }
 
-static void test_are_kept_by_position(void **state)
+static void test_errors_are_sorted_by_position(void **state)
 {
     (void)state;
     struct reading r;
@@ -36,7 +36,7 @@ static void test_are_kept_by_position(void **state)
     reading_end(&r);
 }
 
-static void test_are_bounded(void **state)
+static void test_error_count_is_bounded(void **state)
 {
     (void)state;
     struct reading r;
@@ -75,9 +75,9 @@ static void test_long_or_odd_lines(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_shows_the_place),
-        cmocka_unit_test(test_are_kept_by_position),
-        cmocka_unit_test(test_are_bounded),
+        cmocka_unit_test(test_error_shows_its_position),
+        cmocka_unit_test(test_errors_are_sorted_by_position),
+        cmocka_unit_test(test_error_count_is_bounded),
         cmocka_unit_test(test_long_or_odd_lines),
     };
 

@@ -29,7 +29,7 @@ static const char *read_flag(const char *keys)
     return read_text(arena_printf(&mem, "flags: [{name: x, %s}]", keys));
 }
 
-static void test_a_value_has_the_type_that_it_looks_like(void **state)
+static void test_value_type_is_inferred(void **state)
 {
     (void)state;
     static const struct {
@@ -79,7 +79,7 @@ static void test_mistakes_are_named(void **state)
     }
 }
 
-static void test_what_is_written_is_read_as_the_same(void **state)
+static void test_flags_round_trip(void **state)
 {
     (void)state;
     struct buf text = {0}, before = {0}, after = {0};
@@ -108,9 +108,9 @@ static void test_what_is_written_is_read_as_the_same(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_value_has_the_type_that_it_looks_like),
+        cmocka_unit_test(test_value_type_is_inferred),
         cmocka_unit_test(test_mistakes_are_named),
-        cmocka_unit_test(test_what_is_written_is_read_as_the_same),
+        cmocka_unit_test(test_flags_round_trip),
     };
 
     return cmocka_run_group_tests(tests, NULL, end);

@@ -30,7 +30,7 @@ static void expect_text(struct bytes is, const char *wanted)
         fail_msg("\"" BYTES_FMT "\" is not \"%s\"", BYTES_ARG(is), wanted);
 }
 
-static void a_program_for_each_call_gets_what_runs_it(void **state)
+static void per_call_program_gets_a_runner(void **state)
 {
     (void)state;
     struct reading r;
@@ -48,7 +48,7 @@ static void a_program_for_each_call_gets_what_runs_it(void **state)
     assert_true(s->functions[0].pure);
     expect_text(s->functions[1].version, "1.0.0");
     assert_true(s->bus.uses);
-    assert_int_equal(functions_program(s), 4);
+    assert_int_equal(functions_program_index(s), 4);
     expect_text(s->argv[0], "kith-bus");
     expect_text(s->argv[4], "price");
     expect_text(s->needs[0], "kith-nats");
@@ -56,8 +56,8 @@ static void a_program_for_each_call_gets_what_runs_it(void **state)
     reading_end(&r);
 }
 
-/* What is written is read as the same: `kith service --file`. */
-static void it_is_written_as_it_was(void **state)
+/* `kith service --file` relies on this round trip. */
+static void functions_round_trip(void **state)
 {
     (void)state;
     struct reading r, again;
@@ -79,7 +79,7 @@ static void it_is_written_as_it_was(void **state)
     buf_deinit(&b);
 }
 
-static void what_is_wrong_is_said_where_it_stands(void **state)
+static void errors_are_reported_with_their_position(void **state)
 {
     (void)state;
     refuse("service: a\nrun: {exec: [p]}\nfunctions: {price: {}}\n",
@@ -97,9 +97,9 @@ static void what_is_wrong_is_said_where_it_stands(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_program_for_each_call_gets_what_runs_it),
-        cmocka_unit_test(it_is_written_as_it_was),
-        cmocka_unit_test(what_is_wrong_is_said_where_it_stands),
+        cmocka_unit_test(per_call_program_gets_a_runner),
+        cmocka_unit_test(functions_round_trip),
+        cmocka_unit_test(errors_are_reported_with_their_position),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

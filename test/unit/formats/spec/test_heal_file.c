@@ -38,7 +38,7 @@ static void every_key(void **state)
     reading_end(&r);
 }
 
-static void what_is_wrong_is_named(void **state)
+static void errors_are_reported(void **state)
 {
     (void)state;
     refuse("flows: [{name: x, steps: [{do: move}]}]", "1:9: flows.when: write crash-loop");
@@ -53,7 +53,7 @@ static void what_is_wrong_is_named(void **state)
     refuse("{}\n---\n{}\n", "3:1: only one YAML document");
 }
 
-static void what_is_written_is_read_as_the_same(void **state)
+static void workflows_round_trip(void **state)
 {
     (void)state;
     static const char text[] = "flows:\n"
@@ -85,8 +85,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_key),
-        cmocka_unit_test(what_is_wrong_is_named),
-        cmocka_unit_test(what_is_written_is_read_as_the_same),
+        cmocka_unit_test(errors_are_reported),
+        cmocka_unit_test(workflows_round_trip),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

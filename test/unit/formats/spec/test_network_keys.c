@@ -54,7 +54,7 @@ static void every_form_is_read_and_written_back(void **state)
     arena_deinit(&mem);
 }
 
-static void what_is_invalid_is_refused(void **state)
+static void invalid_settings_are_rejected(void **state)
 {
     static const char *const wrong[] = {"bridge", "[a]", "{publish: ['80/sctp']}",
                                         "{networks: {a: {driver: x}}}", "{confined: false}"};
@@ -70,7 +70,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_form_is_read_and_written_back),
-        cmocka_unit_test(what_is_invalid_is_refused),
+        cmocka_unit_test(invalid_settings_are_rejected),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

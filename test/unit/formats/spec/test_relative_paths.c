@@ -1,4 +1,4 @@
-/* ./program in a service file is the one beside it. */
+/* ./program in a service file is relative to that file. */
 #include "formats/spec/relative_paths.h"
 
 #include "test.h"
@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-static void programs_lie_beside_their_file(void **state)
+static void program_paths_are_relative_to_the_service_file(void **state)
 {
     struct arena mem = {0};
     char root[PATH_MAX];
@@ -20,7 +20,7 @@ static void programs_lie_beside_their_file(void **state)
     (void)state;
 
     assert_non_null(realpath(KITH_SOURCE_ROOT "/deploy/examples", root));
-    beside_resolve(&file, KITH_SOURCE_ROOT "/deploy/examples/shop.yaml", &mem);
+    relative_paths_resolve(&file, KITH_SOURCE_ROOT "/deploy/examples/shop.yaml", &mem);
     assert_true(bytes_equal_str(file.specs[0].argv[0], arena_printf(&mem, "%s/bin/x", root)));
     assert_true(bytes_equal_str(file.specs[0].argv[1], "./not-a-program"));
     assert_true(bytes_equal_str(file.specs[0].check.argv[0], arena_printf(&mem, "%s/../y", root)));
@@ -29,14 +29,14 @@ static void programs_lie_beside_their_file(void **state)
     arena_deinit(&mem);
 }
 
-static void a_folder_that_is_not_there_changes_nothing(void **state)
+static void missing_directory_changes_nothing(void **state)
 {
     struct arena mem = {0};
     const struct bytes argv[] = {bytes_str("./x")};
     struct service_spec specs[] = {{.argv = argv, .argv_n = 1}};
     struct service_file file = {.specs = specs, .count = 1};
     (void)state;
-    beside_resolve(&file, "/no/such/folder/x.yaml", &mem);
+    relative_paths_resolve(&file, "/no/such/folder/x.yaml", &mem);
     assert_true(bytes_equal_str(file.specs[0].argv[0], "./x"));
     arena_deinit(&mem);
 }
@@ -44,8 +44,8 @@ static void a_folder_that_is_not_there_changes_nothing(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(programs_lie_beside_their_file),
-        cmocka_unit_test(a_folder_that_is_not_there_changes_nothing),
+        cmocka_unit_test(program_paths_are_relative_to_the_service_file),
+        cmocka_unit_test(missing_directory_changes_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -36,7 +36,7 @@ static void a_document_is_a_rule(void **state)
     assert_int_equal(r.rules_n, 0);
 }
 
-static void what_is_wrong_is_named(void **state)
+static void errors_are_reported(void **state)
 {
     static const struct {
         const char *text, *says;
@@ -69,7 +69,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_document_is_a_rule),
-        cmocka_unit_test(what_is_wrong_is_named),
+        cmocka_unit_test(errors_are_reported),
     };
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
 

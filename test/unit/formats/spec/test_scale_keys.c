@@ -16,7 +16,7 @@ static void refuse(const char *text, const char *error)
     reading_end(&r);
 }
 
-static void it_begins_with_as_few_as_there_may_be(void **state)
+static void initial_count_is_the_minimum(void **state)
 {
     struct service_file file = {0};
     struct reading r;
@@ -30,7 +30,7 @@ static void it_begins_with_as_few_as_there_may_be(void **state)
     reading_end(&r);
 }
 
-static void what_cannot_be_is_named(void **state)
+static void invalid_settings_are_reported(void **state)
 {
     (void)state;
     refuse(LEAST "scale: {min: 3, max: 2}\n", "3:8: scale: min 3 is greater than max 2");
@@ -68,8 +68,8 @@ static void instances_are_sized_within_bounds(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(it_begins_with_as_few_as_there_may_be),
-        cmocka_unit_test(what_cannot_be_is_named),
+        cmocka_unit_test(initial_count_is_the_minimum),
+        cmocka_unit_test(invalid_settings_are_reported),
         cmocka_unit_test(instances_are_sized_within_bounds),
     };
 

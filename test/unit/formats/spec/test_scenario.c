@@ -42,7 +42,7 @@ static void test_every_key(void **state)
     assert_int_equal(s.applies_n, 2);
     assert_true(bytes_equal_str(s.applies[0].file, "first.yaml"));
     assert_int_equal(s.faults_n, 5);
-    assert_int_equal(s.faults[0].kind, SCENARIO_CUT);
+    assert_int_equal(s.faults[0].kind, SCENARIO_PARTITION);
     assert_int_equal(s.faults[0].who.list_n, 2);
     assert_int_equal(s.faults[0].to.list[2].first, 4);
     assert_int_equal(s.faults[0].to.list[2].last, 4);
@@ -56,7 +56,7 @@ static void test_every_key(void **state)
     reading_end(&r);
 }
 
-static void test_what_is_measured(void **state)
+static void test_measurement_keys(void **state)
 {
     (void)state;
     struct reading r;
@@ -73,8 +73,8 @@ static void test_what_is_measured(void **state)
                       "  - {at: 4s, kind: close_way, who: 1, way: ipc}\n",
                       &s),
         0);
-    assert_int_equal(s.ways, 3);
-    assert_int_equal(s.faults[3].way, SCENARIO_IPC);
+    assert_int_equal(s.transports, 3);
+    assert_int_equal(s.faults[3].transport, SCENARIO_IPC);
     assert_true(s.warm);
     assert_int_equal(s.latency, SCENARIO_LATENCY_PLANETLAB);
     assert_int_equal(s.check, SCENARIO_OFF);
@@ -136,7 +136,7 @@ static void test_mistakes(void **state)
     refuse("a: [\n", "2:1: YAML");
 }
 
-static void test_is_bounded(void **state)
+static void test_limits_are_enforced(void **state)
 {
     (void)state;
     struct buf text = {0};
@@ -152,10 +152,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_every_key),
-        cmocka_unit_test(test_what_is_measured),
+        cmocka_unit_test(test_measurement_keys),
         cmocka_unit_test(test_every_kind_has_a_name),
         cmocka_unit_test(test_mistakes),
-        cmocka_unit_test(test_is_bounded),
+        cmocka_unit_test(test_limits_are_enforced),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

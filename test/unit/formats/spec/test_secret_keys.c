@@ -32,7 +32,7 @@ static void variables_and_files_are_read_and_written_again(void **state)
     reading_end(&r);
 }
 
-static void what_cannot_be_is_named(void **state)
+static void invalid_settings_are_reported(void **state)
 {
     (void)state;
     refuse(LEAST "secrets: [pw]\n", "3:10: secrets: ");
@@ -51,7 +51,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(variables_and_files_are_read_and_written_again),
-        cmocka_unit_test(what_cannot_be_is_named),
+        cmocka_unit_test(invalid_settings_are_reported),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,7 +4,7 @@
 
 #include <signal.h>
 
-/* The least that a service has; tests add one line that is wrong. */
+/* A minimal service. Tests append one invalid line. */
 #define LEAST "service: a\nrun: {exec: [prog]}\n"
 #define BOX   "service: a\nrun: {image: prog}\n"
 
@@ -139,7 +139,7 @@ static void expect_data(const char *lines, enum data_kind data)
     reading_end(&r);
 }
 
-static void test_what_data_are_worth(void **state)
+static void test_data_kinds(void **state)
 {
     (void)state;
     expect_data(LEAST "data: state\n", DATA_KIND_STATE);
@@ -154,7 +154,7 @@ static void test_what_data_are_worth(void **state)
     refuse(LEAST "data: {cache: 1h}\n", "3:8: unknown key data.cache");
 }
 
-static void test_what_containers_can_have(void **state)
+static void test_container_keys(void **state)
 {
     (void)state;
     refuse("service: a\nrun: {image: \"a b\"}\n", "2:15: run.image: is not a valid image name");
@@ -182,7 +182,7 @@ static void test_what_containers_can_have(void **state)
     refuse(BOX "volumes: [{host: srv, at: /srv}]\n", "3:11: volumes: paths must be absolute");
 }
 
-static void test_files_stay_below_their_folder(void **state)
+static void test_files_stay_inside_their_directory(void **state)
 {
     (void)state;
     refuse(LEAST "files: {../a: x}\n", "3:9: files: a path cannot contain //");
@@ -208,7 +208,7 @@ static void test_files_stay_below_their_folder(void **state)
 
 #define SUM "0123456789abcdef0123456789abcdef0123456789abcdef0123456789ABCDEF"
 
-static void test_artifacts_have_a_sum(void **state)
+static void test_artifacts_have_a_checksum(void **state)
 {
     (void)state;
     refuse(LEAST "artifact: {url: http://a/b}\n", "3:11: artifact.sha256 is missing");
@@ -344,7 +344,7 @@ static void test_ports_and_checks(void **state)
            "2:13: run.exec: the first item must be the program");
 }
 
-static void test_what_comes_later_is_refused(void **state)
+static void test_unimplemented_features_are_rejected(void **state)
 {
     (void)state;
     refuse("service: a\nrun: {exec: [x], oci: y}\n", "2:18: run.oci: not available yet");
@@ -460,7 +460,7 @@ static void test_all_errors_are_reported(void **state)
     reading_end(&r);
 }
 
-static void test_is_bounded(void **state)
+static void test_limits_are_enforced(void **state)
 {
     (void)state;
     struct buf text = {0};
@@ -505,20 +505,20 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_every_key),
         cmocka_unit_test(test_defaults),
-        cmocka_unit_test(test_what_data_are_worth),
-        cmocka_unit_test(test_what_containers_can_have),
-        cmocka_unit_test(test_files_stay_below_their_folder),
-        cmocka_unit_test(test_artifacts_have_a_sum),
+        cmocka_unit_test(test_data_kinds),
+        cmocka_unit_test(test_container_keys),
+        cmocka_unit_test(test_files_stay_inside_their_directory),
+        cmocka_unit_test(test_artifacts_have_a_checksum),
         cmocka_unit_test(test_forms),
         cmocka_unit_test(test_keys_and_types),
         cmocka_unit_test(test_units),
         cmocka_unit_test(test_ports_and_checks),
-        cmocka_unit_test(test_what_comes_later_is_refused),
+        cmocka_unit_test(test_unimplemented_features_are_rejected),
         cmocka_unit_test(test_variables),
         cmocka_unit_test(test_needs),
         cmocka_unit_test(test_the_file_as_a_whole),
         cmocka_unit_test(test_all_errors_are_reported),
-        cmocka_unit_test(test_is_bounded),
+        cmocka_unit_test(test_limits_are_enforced),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -7,7 +7,7 @@
 
 #include <signal.h>
 
-/* What people write into variables, and what YAML takes for something else. */
+/* Typical values of variables, including strings that YAML would read as another type. */
 static const char *const texts[] = {"a",     "on",     "null",      "~",          "1e3",
                                     "0x10",  "- a",    "a: b",      "# c",        " a ",
                                     "",      "it's",   "say \"x\"", "back\\",     "two\nlines",
@@ -184,7 +184,7 @@ static void fill_mesh(struct rng *rng, struct service_spec *s, struct lists *l)
     }
 }
 
-static void fill_abroad(struct rng *rng, struct service_spec *s, struct lists *l)
+static void fill_peering(struct rng *rng, struct service_spec *s, struct lists *l)
 {
     if (rng_below(rng, 2))
         return;
@@ -200,7 +200,7 @@ static void fill_abroad(struct rng *rng, struct service_spec *s, struct lists *l
 static void fill_reach(struct rng *rng, struct service_spec *s, struct lists *l)
 {
     fill_mesh(rng, s, l);
-    fill_abroad(rng, s, l);
+    fill_peering(rng, s, l);
 }
 
 /* In place of the count; requests at a time are for who goes by them. */
@@ -307,7 +307,7 @@ static struct service_spec make(struct rng *rng, struct lists *l)
     return s;
 }
 
-static void test_what_is_written_is_read_as_the_same(void **state)
+static void test_services_round_trip(void **state)
 {
     (void)state;
     struct rng rng;
@@ -336,7 +336,7 @@ static void test_what_is_written_is_read_as_the_same(void **state)
     }
 }
 
-static void test_only_what_was_said_is_said_again(void **state)
+static void test_only_specified_keys_are_written(void **state)
 {
     (void)state;
     struct service_file file;
@@ -357,8 +357,8 @@ static void test_only_what_was_said_is_said_again(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_what_is_written_is_read_as_the_same),
-        cmocka_unit_test(test_only_what_was_said_is_said_again),
+        cmocka_unit_test(test_services_round_trip),
+        cmocka_unit_test(test_only_specified_keys_are_written),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* A new file with `size` blanks in it; its name in `path`. */
+/* Creates a file of `size` spaces, and stores its name in `path`. */
 static void make_file(char path[32], long size)
 {
     strcpy(path, "/tmp/kith-load-XXXXXX");
@@ -38,7 +38,7 @@ static void test_reads_a_whole_file(void **state)
     reading_end(&r);
 }
 
-static void test_says_what_is_wrong_with_the_file(void **state)
+static void test_file_errors_are_reported(void **state)
 {
     (void)state;
     struct reading r;
@@ -62,7 +62,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_reads_a_whole_file),
-        cmocka_unit_test(test_says_what_is_wrong_with_the_file),
+        cmocka_unit_test(test_file_errors_are_reported),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

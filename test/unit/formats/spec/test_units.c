@@ -77,8 +77,7 @@ static void test_sizes(void **state)
     assert_true(bytes == 64 << 20);
     assert_int_equal(size("2KB", &bytes), 0);
     assert_true(bytes == 2000);
-    assert_int_equal(size("64M", &bytes),
-                     UNITS_UNKNOWN); /* to some 1000, to some 1024 of the next */
+    assert_int_equal(size("64M", &bytes), UNITS_UNKNOWN); /* ambiguous between 1000 and 1024 */
     assert_int_equal(size("64Mb", &bytes), UNITS_UNKNOWN);
     assert_int_equal(size("1G 5M", &bytes), UNITS_UNKNOWN);
     assert_int_equal(size("64", &bytes), UNITS_NO_UNIT);
@@ -86,7 +85,7 @@ static void test_sizes(void **state)
     assert_int_equal(size("99999999999TiB", &bytes), UNITS_RANGE);
 }
 
-static void test_a_share_is_printed_as_it_is_read(void **state)
+static void test_percentage_round_trips(void **state)
 {
     static const char *const as_typed[] = {"0 %",   "10 %",    "100 %",   "99.95 %",
                                            "0.5 %", "0.001 %", "33.333 %"};
@@ -96,24 +95,24 @@ static void test_a_share_is_printed_as_it_is_read(void **state)
     for (size_t i = 0; i < sizeof(as_typed) / sizeof(*as_typed); i++) {
         uint32_t ppm = 0;
 
-        assert_int_equal(units_share_ppm(bytes_str(as_typed[i]), &ppm), 0);
+        assert_int_equal(units_percent_ppm(bytes_str(as_typed[i]), &ppm), 0);
         out.len = 0;
-        units_print_share(&out, ppm);
+        units_print_percent(&out, ppm);
         assert_string_equal(buf_cstr(&out), as_typed[i]);
     }
     buf_deinit(&out);
 }
 
-static void test_plain_numbers_and_shares(void **state)
+static void test_plain_numbers_and_percentages(void **state)
 {
     (void)state;
     uint64_t value;
     uint32_t ppm;
 
-    assert_int_equal(units_whole(bytes_str("42"), &value), 0);
+    assert_int_equal(units_integer(bytes_str("42"), &value), 0);
     assert_true(value == 42);
-    assert_int_equal(units_whole(bytes_str("4.2"), &value), UNITS_BAD);
-    assert_int_equal(units_whole(bytes_str("four"), &value), UNITS_BAD);
+    assert_int_equal(units_integer(bytes_str("4.2"), &value), UNITS_BAD);
+    assert_int_equal(units_integer(bytes_str("four"), &value), UNITS_BAD);
     assert_int_equal(units_millis(bytes_str("0.25"), &value), 0);
     assert_true(value == 250);
     assert_int_equal(units_millis(bytes_str("500m"), &value), 0);
@@ -121,10 +120,10 @@ static void test_plain_numbers_and_shares(void **state)
     assert_int_equal(units_millis(bytes_str("0.5m"), &value), UNITS_RANGE);
     assert_int_equal(units_millis(bytes_str("50%"), &value), UNITS_UNKNOWN);
     assert_int_equal(units_millis(bytes_str("x"), &value), UNITS_BAD);
-    assert_int_equal(units_share_ppm(bytes_str("0.5%"), &ppm), 0);
+    assert_int_equal(units_percent_ppm(bytes_str("0.5%"), &ppm), 0);
     assert_int_equal(ppm, 5000);
-    assert_int_equal(units_share_ppm(bytes_str("101%"), &ppm), UNITS_RANGE);
-    assert_int_equal(units_share_ppm(bytes_str("x"), &ppm), UNITS_BAD);
+    assert_int_equal(units_percent_ppm(bytes_str("101%"), &ppm), UNITS_RANGE);
+    assert_int_equal(units_percent_ppm(bytes_str("x"), &ppm), UNITS_BAD);
 }
 
 int main(void)
@@ -133,8 +132,8 @@ int main(void)
         cmocka_unit_test(test_durations),
         cmocka_unit_test(test_durations_refused),
         cmocka_unit_test(test_sizes),
-        cmocka_unit_test(test_plain_numbers_and_shares),
-        cmocka_unit_test(test_a_share_is_printed_as_it_is_read),
+        cmocka_unit_test(test_plain_numbers_and_percentages),
+        cmocka_unit_test(test_percentage_round_trips),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

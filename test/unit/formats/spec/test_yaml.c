@@ -1,4 +1,4 @@
-/* Among others the traps of libfyaml 0.7, each with what it would do if left alone. */
+/* Includes the pitfalls of libfyaml 0.7, each with the library's behaviour without the workaround. */
 #include "formats/spec/yaml.h"
 
 #include "lib/base/mem.h"
@@ -33,7 +33,7 @@ static void refuse_bytes(const char *data, size_t len, const char *error)
     reading_end(&r);
 }
 
-static void test_nodes_know_where_they_stand(void **state)
+static void test_nodes_have_source_positions(void **state)
 {
     (void)state;
     struct reading r;
@@ -92,7 +92,7 @@ static void test_quotes_in_single_quotes(void **state)
     refuse("a: 'it''s\n  long'\n", "1:5: a multi-line string that contains '");
 }
 
-static void test_a_mark_that_says_utf8(void **state)
+static void test_utf8_bom_is_accepted(void **state)
 {
     (void)state;
     struct reading r;
@@ -189,7 +189,7 @@ static void test_repeated_keys(void **state)
     refuse("x: {a: 1, a: 2}\n", "1:11: a: given twice");
 }
 
-static void test_what_makes_values_grow_is_refused(void **state)
+static void test_constructs_that_expand_values_are_rejected(void **state)
 {
     (void)state;
     refuse("a: &x [1]\nb: *x\n", "1:7: anchors (&) and aliases (*) are not supported");
@@ -199,7 +199,7 @@ static void test_what_makes_values_grow_is_refused(void **state)
     refuse("b: *x\n", "1:5: anchors (&)");
 }
 
-static void test_syntax_errors_have_a_place(void **state)
+static void test_syntax_errors_have_a_position(void **state)
 {
     (void)state;
     refuse("a:\n\tb: 1\n", "2:1: YAML: tab character");
@@ -209,7 +209,7 @@ static void test_syntax_errors_have_a_place(void **state)
     refuse("{a: 1}\n{b: 2}\n", "2:1: YAML: missing document start");
 }
 
-static void test_is_bounded(void **state)
+static void test_limits_are_enforced(void **state)
 {
     (void)state;
     char *text = mem_alloc(YAML_MAX_BYTES + 2);
@@ -239,19 +239,19 @@ static void test_is_bounded(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_nodes_know_where_they_stand),
+        cmocka_unit_test(test_nodes_have_source_positions),
         cmocka_unit_test(test_scalars_stay_text),
         cmocka_unit_test(test_quotes_in_single_quotes),
-        cmocka_unit_test(test_a_mark_that_says_utf8),
+        cmocka_unit_test(test_utf8_bom_is_accepted),
         cmocka_unit_test(test_several_documents),
         cmocka_unit_test(test_an_empty_file_has_no_document),
         cmocka_unit_test(test_separators_alone_are_empty_documents),
         cmocka_unit_test(test_only_utf8_is_read),
         cmocka_unit_test(test_an_unquoted_variable_in_brackets),
         cmocka_unit_test(test_repeated_keys),
-        cmocka_unit_test(test_what_makes_values_grow_is_refused),
-        cmocka_unit_test(test_syntax_errors_have_a_place),
-        cmocka_unit_test(test_is_bounded),
+        cmocka_unit_test(test_constructs_that_expand_values_are_rejected),
+        cmocka_unit_test(test_syntax_errors_have_a_position),
+        cmocka_unit_test(test_limits_are_enforced),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -11,7 +11,7 @@ static const char *figure(enum figure_unit unit, uint64_t value)
     return buf_cstr(&out);
 }
 
-static void figures_are_short_and_have_their_unit(void **unused)
+static void values_are_short_and_have_a_unit(void **unused)
 {
     (void)unused;
     assert_string_equal(figure(FIGURE_UNIT_PERCENT, 12499), "12.5 %");
@@ -35,7 +35,7 @@ static const struct history_values_series series[] = {
 static const struct history_values values = {
     .from_ms = 1800000000000, .step_ms = 60000, .steps = 4, .series = series, .series_n = 2};
 
-static void a_gap_is_no_zero_and_names_cannot_harm(void **unused)
+static void gaps_differ_from_zero_and_names_are_escaped(void **unused)
 {
     (void)unused;
     struct buf out = {0};
@@ -69,8 +69,8 @@ static void a_table_has_the_steps_that_were_measured(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(figures_are_short_and_have_their_unit),
-        cmocka_unit_test(a_gap_is_no_zero_and_names_cannot_harm),
+        cmocka_unit_test(values_are_short_and_have_a_unit),
+        cmocka_unit_test(gaps_differ_from_zero_and_names_are_escaped),
         cmocka_unit_test(a_table_has_the_steps_that_were_measured),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,4 +1,4 @@
-/* The interval of an experiment holds the true difference in 95 of 100. */
+/* An experiment's confidence interval contains the true difference in 95 % of cases. */
 #include "formats/view/flag_outcome.h"
 
 #include "core/flags/flag_tally.h"
@@ -36,14 +36,14 @@ static unsigned covered(int64_t base, int64_t score)
     return count;
 }
 
-static void test_of_conversions_and_of_the_largest_scores(void **state)
+static void test_interval_coverage_for_conversions_and_maximum_scores(void **state)
 {
     (void)state;
     assert_in_range(covered(0, 1000), 930, 970);
     assert_in_range(covered(-FLAG_SCORE_MAX, 5000), 930, 970);
 }
 
-static void test_few_or_equal_scores_say_nothing(void **state)
+static void test_few_or_equal_scores_are_inconclusive(void **state)
 {
     (void)state;
     struct flag_tally tallies[2];
@@ -61,8 +61,8 @@ static void test_few_or_equal_scores_say_nothing(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_of_conversions_and_of_the_largest_scores),
-        cmocka_unit_test(test_few_or_equal_scores_say_nothing),
+        cmocka_unit_test(test_interval_coverage_for_conversions_and_maximum_scores),
+        cmocka_unit_test(test_few_or_equal_scores_are_inconclusive),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -24,7 +24,7 @@ static const struct edge_info edges[] = {
 };
 static const struct service_graph shop = {nodes, 5, edges, 6};
 
-static void test_what_several_use_is_unfolded_once(void **state)
+static void test_shared_dependency_is_expanded_once(void **state)
 {
     struct buf out = {0};
 
@@ -42,16 +42,16 @@ static void test_what_several_use_is_unfolded_once(void **state)
     buf_deinit(&out);
 }
 
-static void test_around_one_there_is_what_it_uses_and_what_uses_it(void **state)
+static void test_service_view_shows_dependencies_and_dependents(void **state)
 {
     struct service_graph part;
     struct arena mem = {0};
 
     (void)state;
-    assert_false(graph_tree_around(&part, &shop, bytes_str("cache"), &mem));
-    assert_true(graph_tree_around(&part, &shop, bytes_str("lone"), &mem));
+    assert_false(graph_tree_subgraph(&part, &shop, bytes_str("cache"), &mem));
+    assert_true(graph_tree_subgraph(&part, &shop, bytes_str("lone"), &mem));
     assert_true(part.nodes_n == 1 && part.edges_n == 0);
-    assert_true(graph_tree_around(&part, &shop, bytes_str("api"), &mem));
+    assert_true(graph_tree_subgraph(&part, &shop, bytes_str("api"), &mem));
     assert_true(part.nodes_n == 4 && part.edges_n == 6);
     arena_deinit(&mem);
 }
@@ -93,8 +93,8 @@ static void test_a_deep_graph_has_a_line_for_each_edge_and_stays_narrow(void **s
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_what_several_use_is_unfolded_once),
-        cmocka_unit_test(test_around_one_there_is_what_it_uses_and_what_uses_it),
+        cmocka_unit_test(test_shared_dependency_is_expanded_once),
+        cmocka_unit_test(test_service_view_shows_dependencies_and_dependents),
         cmocka_unit_test(test_a_deep_graph_has_a_line_for_each_edge_and_stays_narrow),
     };
 

@@ -16,8 +16,8 @@ static bool has(const struct columns *c, const char *name)
     return false;
 }
 
-/* What scripts count on, see the design. */
-static void promised_fields_are_there(void **state)
+/* Scripts rely on these fields. */
+static void stable_fields_are_present(void **state)
 {
     (void)state;
     static const struct {
@@ -56,7 +56,7 @@ static void every_thing_can_be_shown_in_every_format(void **state)
             struct view_style style = {round % 4, (round / 4) % 3, false};
             void *answer = arena_alloc(&mem, type->size);
             wire_random(answer, type, &rng, &mem);
-            assert_int_equal(view_answer(&out, reply_fields_all[i].kind, answer, style), 0);
+            assert_int_equal(view_response(&out, reply_fields_all[i].kind, answer, style), 0);
         }
         arena_reset(&mem);
     }
@@ -66,22 +66,22 @@ static void every_thing_can_be_shown_in_every_format(void **state)
     arena_deinit(&mem);
 }
 
-static void requests_are_nothing_to_show(void **state)
+static void requests_have_no_view(void **state)
 {
     (void)state;
     struct buf out = {0};
 
     assert_null(reply_fields_of(WIRE_GET_MEMBERS));
-    assert_int_equal(view_answer(&out, WIRE_PROBE, NULL, (struct view_style){0}), VIEW_UNKNOWN);
+    assert_int_equal(view_response(&out, WIRE_PROBE, NULL, (struct view_style){0}), VIEW_UNKNOWN);
     buf_deinit(&out);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(promised_fields_are_there),
+        cmocka_unit_test(stable_fields_are_present),
         cmocka_unit_test(every_thing_can_be_shown_in_every_format),
-        cmocka_unit_test(requests_are_nothing_to_show),
+        cmocka_unit_test(requests_have_no_view),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -13,7 +13,7 @@ static void times_are_utc_with_milliseconds(void **state)
     assert_string_equal(rfc3339_text(-1000).s, "1969-12-31T23:59:59.000Z");
 }
 
-static void a_time_from_a_broken_peer_is_no_trouble(void **state)
+static void out_of_range_time_is_handled(void **state)
 {
     (void)state;
     assert_string_equal(rfc3339_text(INT64_MAX).s, "292278994-08-17T07:12:55.807Z");
@@ -46,7 +46,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(times_are_utc_with_milliseconds),
-        cmocka_unit_test(a_time_from_a_broken_peer_is_no_trouble),
+        cmocka_unit_test(out_of_range_time_is_handled),
         cmocka_unit_test(times_are_read_in_their_zone),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

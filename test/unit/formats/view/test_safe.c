@@ -24,7 +24,7 @@ static void text_stays_as_it_is(void **state)
     assert_string_equal(LINE(""), "");
 }
 
-static void what_moves_the_cursor_is_shown(void **state)
+static void control_characters_are_escaped(void **state)
 {
     (void)state;
     assert_string_equal(LINE("\x1b[2J\x1b]0;title\x07"), "\\x1b[2J\\x1b]0;title\\x07");
@@ -35,7 +35,7 @@ static void what_moves_the_cursor_is_shown(void **state)
                         "\\u009b31m"); /* CSI in one character */
 }
 
-static void what_turns_the_reading_direction_is_shown(void **state)
+static void bidi_controls_are_escaped(void **state)
 {
     (void)state;
     assert_string_equal(LINE("a\xe2\x80\xae"
@@ -46,7 +46,7 @@ static void what_turns_the_reading_direction_is_shown(void **state)
     assert_string_equal(LINE("\xe2\x80\xa8"), "\\u2028");
 }
 
-static void bytes_that_are_no_text_are_shown(void **state)
+static void invalid_utf8_is_escaped(void **state)
 {
     (void)state;
     assert_string_equal(LINE("\xff ok \xc3"), "\\xff ok \\xc3");
@@ -54,13 +54,13 @@ static void bytes_that_are_no_text_are_shown(void **state)
     assert_string_equal(LINE("\x80\x80\x80\x80\x80\x80"), "\\x80\\x80\\x80\\x80\\x80\\x80");
 }
 
-static void lines_keep_their_ends(void **state)
+static void line_endings_are_preserved(void **state)
 {
     (void)state;
     assert_string_equal(made(safe_lines, bytes_str("a\n\tb\x1b")), "a\n\tb\\x1b");
 }
 
-static void json_means_the_same_afterwards(void **state)
+static void escaped_json_keeps_its_meaning(void **state)
 {
     (void)state;
     const char *raw = "{\"a\": \"x\xc2\x9b\x7f\xe2\x80\xaey\"}\n";
@@ -85,11 +85,11 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(text_stays_as_it_is),
-        cmocka_unit_test(what_moves_the_cursor_is_shown),
-        cmocka_unit_test(what_turns_the_reading_direction_is_shown),
-        cmocka_unit_test(bytes_that_are_no_text_are_shown),
-        cmocka_unit_test(lines_keep_their_ends),
-        cmocka_unit_test(json_means_the_same_afterwards),
+        cmocka_unit_test(control_characters_are_escaped),
+        cmocka_unit_test(bidi_controls_are_escaped),
+        cmocka_unit_test(invalid_utf8_is_escaped),
+        cmocka_unit_test(line_endings_are_preserved),
+        cmocka_unit_test(escaped_json_keeps_its_meaning),
         cmocka_unit_test(width_counts_characters),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -3,27 +3,27 @@
 #include "test.h"
 #include <string.h>
 
-/* As the wire has it: one more than it is, and 0 for a gap; in thousandths of a percent. */
+/* Wire encoding: thousandths of a percent plus one, or 0 for a gap. */
 static const uint64_t half[] = {100001, 0, 1, 0}, all[] = {100001, 100001, 100001, 100001};
 
-static struct sla_kept kept_of(const uint64_t *values, uint32_t promised_ppm)
+static struct sla_attainment kept_of(const uint64_t *values, uint32_t promised_ppm)
 {
     const struct history_values_series one = {.values = values, .values_n = 4}, *list = &one;
 
-    return sla_kept(&list, 1, promised_ppm, 1000000);
+    return sla_compute_attainment(&list, 1, promised_ppm, 1000000);
 }
 
-static void test_gaps_are_neither_kept_nor_missed(void **state)
+static void test_gaps_count_as_neither_met_nor_missed(void **state)
 {
     (void)state;
-    assert_int_equal(kept_of(all, 999000).share_ppm, 1000000);
+    assert_int_equal(kept_of(all, 999000).attained_ppm, 1000000);
     assert_int_equal(kept_of(all, 999000).left_ms, 1000);
-    assert_int_equal(kept_of(half, 999000).share_ppm, 500000);
+    assert_int_equal(kept_of(half, 999000).attained_ppm, 500000);
     assert_int_equal(kept_of(half, 999000).left_ms, 1000 - 250000);
-    assert_true(sla_kept(NULL, 0, 999000, 1000000).share_ppm == SLA_UNKNOWN);
+    assert_true(sla_compute_attainment(NULL, 0, 999000, 1000000).attained_ppm == SLA_UNKNOWN);
 }
 
-static void test_names_stay_text(void **state)
+static void test_names_are_escaped(void **state)
 {
     (void)state;
     const struct sla_service odd = {
@@ -46,8 +46,8 @@ static void test_names_stay_text(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_gaps_are_neither_kept_nor_missed),
-        cmocka_unit_test(test_names_stay_text),
+        cmocka_unit_test(test_gaps_count_as_neither_met_nor_missed),
+        cmocka_unit_test(test_names_are_escaped),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -11,8 +11,8 @@ static void print(struct buf *out, struct volume_info v, enum view_format format
     v.host = bytes_str("h1");
     v.host_state = MEMBER_STATE_ALIVE;
     v.state = VOLUME_STATE_READY;
-    assert_int_equal(view_answer(out, WIRE_VOLUME_LIST, &(struct volume_list){&v, 1},
-                                 (struct view_style){.format = format}),
+    assert_int_equal(view_response(out, WIRE_VOLUME_LIST, &(struct volume_list){&v, 1},
+                                   (struct view_style){.format = format}),
                      0);
 }
 

@@ -12,7 +12,7 @@ static const char *shown(enum wire_kind kind, const void *answer, struct view_st
     static struct buf out;
 
     buf_reset(&out);
-    assert_int_equal(view_answer(&out, kind, answer, style), 0);
+    assert_int_equal(view_response(&out, kind, answer, style), 0);
     return buf_cstr(&out);
 }
 
@@ -30,7 +30,7 @@ static struct services two_services(void)
     return (struct services){services, 2};
 }
 
-static void people_get_a_table(void **state)
+static void default_format_is_a_table(void **state)
 {
     (void)state;
     struct services s = two_services();
@@ -41,7 +41,7 @@ static void people_get_a_table(void **state)
                         "agent  every  0        0        stopped  -            no host fits\n");
 }
 
-static void programs_get_one_array(void **state)
+static void json_list_is_one_array(void **state)
 {
     (void)state;
     struct endpoint_info e = {.instance = {{1}},
@@ -67,7 +67,7 @@ static void programs_get_one_array(void **state)
     assert_string_equal(shown(WIRE_ENDPOINTS, &none, json), "[]\n");
 }
 
-static void one_thing_is_one_object(void **state)
+static void single_item_is_one_json_object(void **state)
 {
     (void)state;
     struct services s = two_services(), none = {0};
@@ -84,7 +84,7 @@ static void one_thing_is_one_object(void **state)
         "");
 }
 
-static void what_is_followed_has_one_object_per_line(void **state)
+static void followed_output_has_one_object_per_line(void **state)
 {
     (void)state;
     struct event_info e[] = {
@@ -142,7 +142,7 @@ static void a_service_in_full_has_its_specification(void **state)
     services[0].spec = NULL;
 }
 
-static void the_state_of_an_instance_tells_of_its_host(void **state)
+static void instance_state_reflects_its_host(void **state)
 {
     (void)state;
     struct instance_info i[] = {
@@ -174,7 +174,7 @@ static void answers_that_are_sentences(void **state)
     assert_string_equal(shown(WIRE_DONE, &(struct done){0}, table), "");
 }
 
-static void yaml_says_the_same(void **state)
+static void yaml_has_the_same_content(void **state)
 {
     (void)state;
     struct failed f = {.code = FAIL_CODE_NOT_FOUND, .text = bytes_str("no service \"x\"")};
@@ -252,15 +252,15 @@ static void formats_have_names(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(people_get_a_table),
-        cmocka_unit_test(programs_get_one_array),
-        cmocka_unit_test(one_thing_is_one_object),
-        cmocka_unit_test(what_is_followed_has_one_object_per_line),
+        cmocka_unit_test(default_format_is_a_table),
+        cmocka_unit_test(json_list_is_one_array),
+        cmocka_unit_test(single_item_is_one_json_object),
+        cmocka_unit_test(followed_output_has_one_object_per_line),
         cmocka_unit_test(a_command_is_shown_with_its_history),
         cmocka_unit_test(a_service_in_full_has_its_specification),
-        cmocka_unit_test(the_state_of_an_instance_tells_of_its_host),
+        cmocka_unit_test(instance_state_reflects_its_host),
         cmocka_unit_test(answers_that_are_sentences),
-        cmocka_unit_test(yaml_says_the_same),
+        cmocka_unit_test(yaml_has_the_same_content),
         cmocka_unit_test(the_graph_as_tables),
         cmocka_unit_test(the_graph_as_dot),
         cmocka_unit_test(formats_have_names),

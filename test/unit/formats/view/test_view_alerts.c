@@ -38,8 +38,8 @@ static void test_a_webhook_has_text_and_all_alerts(void **state)
     buf_deinit(&out);
 }
 
-/* Nothing that an alert says ends up in the header as more than a part of one line. */
-static void test_a_mail_has_a_header_of_its_own_lines_only(void **state)
+/* An alert's text must not add lines to the mail header. */
+static void test_alert_text_cannot_inject_mail_headers(void **state)
 {
     (void)state;
     struct buf out = {0};
@@ -78,7 +78,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_webhook_has_text_and_all_alerts),
-        cmocka_unit_test(test_a_mail_has_a_header_of_its_own_lines_only),
+        cmocka_unit_test(test_alert_text_cannot_inject_mail_headers),
         cmocka_unit_test(test_only_changed_alerts_are_printed_again),
     };
 

@@ -23,7 +23,7 @@ static const struct history_values_series web = {
     .unit = FIGURE_UNIT_PER_SECOND,
     .forecast = &known};
 
-static void a_chart_has_a_line_of_it(void **unused)
+static void chart_has_a_forecast_line(void **unused)
 {
     struct buf out = {0};
 
@@ -35,7 +35,7 @@ static void a_chart_has_a_line_of_it(void **unused)
     buf_deinit(&out);
 }
 
-static void minutes_hours_and_how_good_they_were(void **unused)
+static void forecasts_are_shown_with_their_accuracy(void **unused)
 {
     struct buf out = {0};
 
@@ -56,7 +56,7 @@ static void minutes_hours_and_how_good_they_were(void **unused)
     buf_deinit(&out);
 }
 
-static void programs_get_numbers_and_null(void **unused)
+static void json_has_numbers_and_null(void **unused)
 {
     struct buf out = {0};
 
@@ -70,7 +70,7 @@ static void programs_get_numbers_and_null(void **unused)
     buf_deinit(&out);
 }
 
-static void nothing_is_said_where_nothing_is_known(void **unused)
+static void unknown_values_are_omitted(void **unused)
 {
     const struct forecast empty = {.from_ms = NOW_MS};
     struct history_values_series s = web;
@@ -87,10 +87,10 @@ static void nothing_is_said_where_nothing_is_known(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_chart_has_a_line_of_it),
-        cmocka_unit_test(minutes_hours_and_how_good_they_were),
-        cmocka_unit_test(programs_get_numbers_and_null),
-        cmocka_unit_test(nothing_is_said_where_nothing_is_known),
+        cmocka_unit_test(chart_has_a_forecast_line),
+        cmocka_unit_test(forecasts_are_shown_with_their_accuracy),
+        cmocka_unit_test(json_has_numbers_and_null),
+        cmocka_unit_test(unknown_values_are_omitted),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -11,7 +11,7 @@ static const char *figure(enum figure_unit unit, uint64_t value)
     return buf_cstr(&out);
 }
 
-static void thousandths_are_shown_as_far_as_they_say_something(void **unused)
+static void trailing_zeros_are_omitted(void **unused)
 {
     (void)unused;
     assert_string_equal(figure(FIGURE_UNIT_PERCENT, 12500), "12.5");
@@ -44,7 +44,7 @@ static void gaps_are_null_or_nothing(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(thousandths_are_shown_as_far_as_they_say_something),
+        cmocka_unit_test(trailing_zeros_are_omitted),
         cmocka_unit_test(gaps_are_null_or_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -39,7 +39,7 @@ static void columns_are_as_wide_as_their_widest_cell(void **state)
                  "Zürich  2  2          13\n");
 }
 
-static void an_empty_table_still_says_what_it_is_of(void **state)
+static void empty_table_has_a_header(void **state)
 {
     (void)state;
     assert_table(NULL, 0, (struct view_table_style){.titles = true}, "NAME  HEALTHY    COUNT\n");
@@ -77,7 +77,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(columns_are_as_wide_as_their_widest_cell),
-        cmocka_unit_test(an_empty_table_still_says_what_it_is_of),
+        cmocka_unit_test(empty_table_has_a_header),
         cmocka_unit_test(a_value_cannot_leave_its_cell),
         cmocka_unit_test(states_are_coloured_and_nothing_else),
     };

@@ -23,7 +23,7 @@ static void objects_and_arrays_are_blocks(void **state)
                 "- a: 1\n  b:\n    - c: null\n- a: 2\n");
 }
 
-static void nothing_is_said_in_line(void **state)
+static void empty_collections_use_flow_style(void **state)
 {
     (void)state;
     assert_yaml("[]", "[]\n");
@@ -33,7 +33,7 @@ static void nothing_is_said_in_line(void **state)
     assert_yaml("7", "7\n");
 }
 
-static void no_text_turns_into_something_else(void **state)
+static void ambiguous_strings_are_quoted(void **state)
 {
     (void)state;
     assert_yaml("{\"no\": \"no\"}", "\"no\": \"no\"\n");
@@ -46,8 +46,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(objects_and_arrays_are_blocks),
-        cmocka_unit_test(nothing_is_said_in_line),
-        cmocka_unit_test(no_text_turns_into_something_else),
+        cmocka_unit_test(empty_collections_use_flow_style),
+        cmocka_unit_test(ambiguous_strings_are_quoted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

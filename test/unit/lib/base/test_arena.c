@@ -33,12 +33,12 @@ static void test_larger_than_a_block(void **state)
     arena_deinit(&a);
 }
 
-static void test_reserved_room_is_one_block_of_its_size(void **state)
+static void test_reservation_is_one_block_of_its_size(void **state)
 {
     (void)state;
     struct arena a = {0};
 
-    arena_reserve(&a, ARENA_ROOM(24) + ARENA_ROOM(100));
+    arena_reserve(&a, ARENA_ALIGNED_SIZE(24) + ARENA_ALIGNED_SIZE(100));
     struct arena_block *block = a.head;
     assert_non_null(block);
     arena_alloc(&a, 24);
@@ -88,7 +88,7 @@ static void test_copies(void **state)
     arena_deinit(&a);
 }
 
-static void test_what_is_adopted_outlives_its_arena(void **state)
+static void test_adopted_memory_outlives_its_original_arena(void **state)
 {
     struct arena a = {0}, other = {0};
     const char *own = arena_str(&a, bytes_str("own")),
@@ -99,7 +99,7 @@ static void test_what_is_adopted_outlives_its_arena(void **state)
     size_t both = a.used_bytes + other.used_bytes;
 
     arena_adopt(&a, &other);
-    arena_adopt(&a, &other); /* which has nothing now */
+    arena_adopt(&a, &other); /* `other` is empty now */
     arena_deinit(&other);
     assert_int_equal(a.used_bytes, both);
     assert_string_equal(arena_str(&a, bytes_str("next")), "next");
@@ -113,10 +113,10 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_memory_is_zeroed_and_aligned),
         cmocka_unit_test(test_larger_than_a_block),
-        cmocka_unit_test(test_reserved_room_is_one_block_of_its_size),
+        cmocka_unit_test(test_reservation_is_one_block_of_its_size),
         cmocka_unit_test(test_reset_gives_zeroed_memory_again),
         cmocka_unit_test(test_copies),
-        cmocka_unit_test(test_what_is_adopted_outlives_its_arena),
+        cmocka_unit_test(test_adopted_memory_outlives_its_original_arena),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-static void targets_are_taken_apart(void **state)
+static void targets_are_parsed(void **state)
 {
     (void)state;
     static const char *const cases[][2] = {
@@ -95,7 +95,7 @@ static void keys_for_s3_are_read_as_people_save_them(void **state)
     }
 }
 
-static void a_key_is_told_from_known_hosts(void **state)
+static void key_is_distinguished_from_known_hosts(void **state)
 {
     (void)state;
     struct backup_credentials c;
@@ -121,10 +121,10 @@ static void a_key_is_told_from_known_hosts(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(targets_are_taken_apart),
+        cmocka_unit_test(targets_are_parsed),
         cmocka_unit_test(wrong_targets_are_named),
         cmocka_unit_test(keys_for_s3_are_read_as_people_save_them),
-        cmocka_unit_test(a_key_is_told_from_known_hosts),
+        cmocka_unit_test(key_is_distinguished_from_known_hosts),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -16,7 +16,7 @@ struct taken {
 
 static void take(struct blocks *b, struct taken *t, size_t size, uint8_t fill)
 {
-    t->at = blocks_take(b, size);
+    t->at = blocks_alloc(b, size);
     t->size = size;
     t->filled = fill;
     assert_true((uintptr_t)t->at % 8 == 0);
@@ -28,12 +28,12 @@ static void take(struct blocks *b, struct taken *t, size_t size, uint8_t fill)
 static void give(struct taken *t)
 {
     for (size_t i = 0; i < t->size; i++)
-        assert_int_equal(t->at[i], t->filled); /* nobody else has written there */
-    blocks_give(t->at, t->size);
+        assert_int_equal(t->at[i], t->filled); /* the block was not overwritten */
+    blocks_release(t->at, t->size);
     t->at = NULL;
 }
 
-/* Blocks of all sizes come and go; each is zeroed, and none lies over another. */
+/* Allocates and frees blocks of all sizes. Each must be zeroed, and none may overlap. */
 static void blocks_do_not_overlap(void **state)
 {
     (void)state;
@@ -58,8 +58,8 @@ static void blocks_do_not_overlap(void **state)
     blocks_free(b);
 }
 
-/* A page of 16 KiB holds as many of 200 bytes as go into it, beside 48 of its own. */
-static void they_lie_close_together(void **state)
+/* A 16 KiB page holds as many 200-byte blocks as fit after its 48-byte header. */
+static void blocks_are_packed_densely(void **state)
 {
     (void)state;
     static struct taken all[MANY];
@@ -83,10 +83,10 @@ static void a_block_may_outlive_its_pool(void **state)
 
     take(b, &one, 40, 1);
     take(b, &two, 40, 2);
-    void *beside = blocks_take_beside(one.at, 40, 24), *large = blocks_take_beside(one.at, 40, 600);
+    void *beside = blocks_alloc_child(one.at, 40, 24), *large = blocks_alloc_child(one.at, 40, 600);
 
-    blocks_give_beside(one.at, 40, beside, 24);
-    blocks_give_beside(one.at, 40, large, 600);
+    blocks_release_child(one.at, 40, beside, 24);
+    blocks_release_child(one.at, 40, large, 600);
     give(&one);
     blocks_free(b);
     give(&two); /* the last one: the sanitizer's leak check sees whether all has gone */
@@ -96,7 +96,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(blocks_do_not_overlap),
-        cmocka_unit_test(they_lie_close_together),
+        cmocka_unit_test(blocks_are_packed_densely),
         cmocka_unit_test(a_block_may_outlive_its_pool),
     };
 

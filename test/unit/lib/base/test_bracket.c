@@ -2,7 +2,7 @@
 
 #include "test.h"
 
-static void only_a_whole_one_is_passed(void **unused)
+static void only_a_complete_quoted_subscript_is_skipped(void **unused)
 {
     (void)unused;
     assert_int_equal(bracket_end(bytes_str("a[\"b-c\"].d"), 1), 8);
@@ -17,7 +17,7 @@ static void only_a_whole_one_is_passed(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_a_whole_one_is_passed),
+        cmocka_unit_test(only_a_complete_quoted_subscript_is_skipped),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

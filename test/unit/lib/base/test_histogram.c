@@ -2,7 +2,7 @@
 
 #include "test.h"
 
-static void nothing_was_added(void **state)
+static void empty_histogram(void **state)
 {
     struct histogram h = {0};
     (void)state;
@@ -10,8 +10,8 @@ static void nothing_was_added(void **state)
     assert_int_equal(histogram_quantile(&h, 1000), 0);
 }
 
-/* Whatever goes in comes out at its own size or a fifth above, never below. */
-static void one_value_comes_out_nearly_as_it_is(void **state)
+/* A reported value is up to 20 % above the recorded one, and never below it. */
+static void single_value_is_reported_within_20_percent(void **state)
 {
     (void)state;
     for (kith_time v = 0; v < 2 * KITH_MIN; v += 1 + v / 37) {
@@ -24,7 +24,7 @@ static void one_value_comes_out_nearly_as_it_is(void **state)
     }
 }
 
-static void quantiles_divide_what_was_added(void **state)
+static void quantiles_split_the_samples(void **state)
 {
     struct histogram h = {0};
     (void)state;
@@ -38,7 +38,7 @@ static void quantiles_divide_what_was_added(void **state)
 }
 
 /* A clock that is behind, and one that is years off, break nothing. */
-static void what_cannot_be_is_the_nearest(void **state)
+static void out_of_range_values_are_clamped(void **state)
 {
     struct histogram h = {0};
     (void)state;
@@ -51,10 +51,10 @@ static void what_cannot_be_is_the_nearest(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(nothing_was_added),
-        cmocka_unit_test(one_value_comes_out_nearly_as_it_is),
-        cmocka_unit_test(quantiles_divide_what_was_added),
-        cmocka_unit_test(what_cannot_be_is_the_nearest),
+        cmocka_unit_test(empty_histogram),
+        cmocka_unit_test(single_value_is_reported_within_20_percent),
+        cmocka_unit_test(quantiles_split_the_samples),
+        cmocka_unit_test(out_of_range_values_are_clamped),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -17,7 +17,7 @@ static void test_follows_the_wall_clock(void **state)
     assert_true(hlc_now(&h, NOON + KITH_SEC) == hlc_from_wall(NOON + KITH_SEC));
 }
 
-static void test_strictly_grows_even_when_the_clock_goes_back(void **state)
+static void test_strictly_increases_when_the_clock_steps_back(void **state)
 {
     (void)state;
     struct hlc h = {0};
@@ -53,7 +53,7 @@ static void test_each_stamp_has_an_index_that_a_double_holds(void **state)
     assert_true(hlc_index(7) == 7);
 }
 
-static void test_is_later_than_what_it_saw(void **state)
+static void test_stamp_is_later_than_observed_stamps(void **state)
 {
     (void)state;
     struct hlc mine = {0}, other = {0};
@@ -68,7 +68,7 @@ static void test_is_later_than_what_it_saw(void **state)
     assert_true(mine.last == before);
 }
 
-static void test_is_earlier_by_what_a_clock_was_ahead(void **state)
+static void test_stamp_is_corrected_by_the_clock_offset(void **state)
 {
     (void)state;
     uint64_t stamp = hlc_from_wall(KITH_HOUR) + 3;
@@ -102,10 +102,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_follows_the_wall_clock),
-        cmocka_unit_test(test_strictly_grows_even_when_the_clock_goes_back),
+        cmocka_unit_test(test_strictly_increases_when_the_clock_steps_back),
         cmocka_unit_test(test_each_stamp_has_an_index_that_a_double_holds),
-        cmocka_unit_test(test_is_later_than_what_it_saw),
-        cmocka_unit_test(test_is_earlier_by_what_a_clock_was_ahead),
+        cmocka_unit_test(test_stamp_is_later_than_observed_stamps),
+        cmocka_unit_test(test_stamp_is_corrected_by_the_clock_offset),
         cmocka_unit_test(test_refuses_the_far_future),
         cmocka_unit_test(test_clocks_outside_of_48_bits_are_clamped),
     };

@@ -5,7 +5,7 @@
 
 #include <jansson.h>
 
-static void commas_come_by_themselves(void **state)
+static void commas_are_inserted_automatically(void **state)
 {
     (void)state;
     struct buf out = {0};
@@ -112,7 +112,7 @@ static void each_style_keeps_its_bytes(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(commas_come_by_themselves),
+        cmocka_unit_test(commas_are_inserted_automatically),
         cmocka_unit_test(every_character_survives),
         cmocka_unit_test(jansson_reads_every_style_back),
         cmocka_unit_test(each_style_keeps_its_bytes),

@@ -2,7 +2,7 @@
 
 #include "test.h"
 
-static void test_a_path_stays_below_its_folder(void **state)
+static void test_path_stays_inside_its_directory(void **state)
 {
     (void)state;
     static const char *const good[] = {"a", "conf/site.d/a b.conf", "...", ".env", "a..b/c"};
@@ -24,7 +24,7 @@ static void test_a_path_stays_below_its_folder(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_path_stays_below_its_folder),
+        cmocka_unit_test(test_path_stays_inside_its_directory),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -16,7 +16,7 @@ static bool matches(const char *pattern, const char *topic)
     return pattern_match(&p, &t);
 }
 
-static void words_stand_for_themselves(void **unused)
+static void literal_words_match_exactly(void **unused)
 {
     (void)unused;
     assert_true(matches("load.eu.db", "load.eu.db"));
@@ -42,7 +42,7 @@ static void a_star_is_one_word_and_a_hash_any_number(void **unused)
     assert_false(matches("*", ""));
     assert_true(matches("*.#", "a"));
     assert_false(matches("*.#", ""));
-    /* Only a whole word is wild. */
+    /* A wildcard must be a whole word. */
     assert_true(matches("a*.b#", "a*.b#"));
     assert_false(matches("a*.b#", "ab.bc"));
 }
@@ -66,7 +66,7 @@ static void empty_words_are_words(void **unused)
     assert_true(matches("*.*", "."));
 }
 
-static void what_is_out_of_bounds_is_refused(void **unused)
+static void limits_are_enforced(void **unused)
 {
     (void)unused;
     char text[300];
@@ -82,16 +82,16 @@ static void what_is_out_of_bounds_is_refused(void **unused)
     assert_int_equal(topic_split(&t, bytes_of(text, 62)), 0);
     assert_int_equal(topic_split(&t, bytes_of(text, 63)), PATTERN_TOO_MANY_WORDS);
     assert_int_equal(pattern_parse(&p, bytes_of(text, 63)), PATTERN_TOO_MANY_WORDS);
-    assert_int_equal(topic_split(&t, bytes_str("a.*")), PATTERN_WILD);
-    assert_int_equal(topic_split(&t, bytes_str("#")), PATTERN_WILD);
-    assert_int_equal(topic_split(&t, bytes_str("a\nb")), PATTERN_BYTES);
-    assert_int_equal(pattern_parse(&p, bytes_str("\x1b[2J")), PATTERN_BYTES);
+    assert_int_equal(topic_split(&t, bytes_str("a.*")), PATTERN_WILDCARD);
+    assert_int_equal(topic_split(&t, bytes_str("#")), PATTERN_WILDCARD);
+    assert_int_equal(topic_split(&t, bytes_str("a\nb")), PATTERN_CONTROL_CHAR);
+    assert_int_equal(pattern_parse(&p, bytes_str("\x1b[2J")), PATTERN_CONTROL_CHAR);
     for (int i = 1; i <= 4; i++)
-        assert_non_null(pattern_problem(i));
-    assert_null(pattern_problem(0));
+        assert_non_null(pattern_strerror(i));
+    assert_null(pattern_strerror(0));
 }
 
-static bool matches_abroad(const char *pattern, const char *topic)
+static bool matches_remote(const char *pattern, const char *topic)
 {
     struct pattern p;
     struct topic t;
@@ -101,25 +101,25 @@ static bool matches_abroad(const char *pattern, const char *topic)
     return pattern_match(&p, &t);
 }
 
-static void another_cluster_is_named(void **unused)
+static void pattern_can_name_a_remote_cluster(void **unused)
 {
     struct topic t;
     struct bytes rest;
 
     (void)unused;
-    assert_true(matches_abroad("orders.*@eu", "orders.new@eu"));
-    assert_true(matches_abroad("orders.new@*", "orders.new@eu"));
-    assert_true(matches_abroad("#@eu", "orders.new@eu"));
-    assert_true(matches_abroad("orders.#.#@eu", "orders.new.x@eu"));
-    assert_true(matches_abroad("a@b.c@eu", "a@b.c@eu"));
-    assert_false(matches_abroad("orders.*@us", "orders.new@eu"));
-    assert_false(matches_abroad("orders.*@eu", "orders.new.x@eu"));
-    assert_false(matches_abroad("#", "orders.new@eu"));
-    assert_false(matches_abroad("a@eu.*", "a@eu.x@eu"));
+    assert_true(matches_remote("orders.*@eu", "orders.new@eu"));
+    assert_true(matches_remote("orders.new@*", "orders.new@eu"));
+    assert_true(matches_remote("#@eu", "orders.new@eu"));
+    assert_true(matches_remote("orders.#.#@eu", "orders.new.x@eu"));
+    assert_true(matches_remote("a@b.c@eu", "a@b.c@eu"));
+    assert_false(matches_remote("orders.*@us", "orders.new@eu"));
+    assert_false(matches_remote("orders.*@eu", "orders.new.x@eu"));
+    assert_false(matches_remote("#", "orders.new@eu"));
+    assert_false(matches_remote("a@eu.*", "a@eu.x@eu"));
     assert_true(matches("user@host.*", "user@host.in")); /* of this one an @ is a letter */
     assert_true(matches("*.in", "user@host.in"));
     assert_false(matches("*@eu", "new@eu"));
-    assert_int_equal(topic_split_remote(&t, bytes_str("orders")), PATTERN_WILD);
+    assert_int_equal(topic_split_remote(&t, bytes_str("orders")), PATTERN_WILDCARD);
     assert_true(pattern_of_cluster(bytes_str("a.*@eu"), bytes_str("eu"), &rest));
     assert_true(bytes_equal_str(rest, "a.*"));
     assert_false(pattern_of_cluster(bytes_str("a.*"), bytes_str("eu"), &rest));
@@ -143,7 +143,7 @@ static void the_last_bit_counts(void **unused)
     assert_false(matches("#.a", topic));
 }
 
-/* What a backtracking matcher needs 63 over 15 steps for. */
+/* A backtracking matcher would need 63 choose 15 steps. */
 static void fifteen_hashes_take_no_longer(void **unused)
 {
     (void)unused;
@@ -178,7 +178,7 @@ static struct bytes field(const char *line, const char *key)
     return bytes_of(from, strcspn(from, "\""));
 }
 
-static void as_rabbitmq_does(void **unused)
+static void matching_agrees_with_rabbitmq(void **unused)
 {
     (void)unused;
     char *text = test_data("topic-match/amqp_topic_pairs.jsonl", NULL);
@@ -204,15 +204,15 @@ static void as_rabbitmq_does(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(words_stand_for_themselves),
+        cmocka_unit_test(literal_words_match_exactly),
         cmocka_unit_test(a_star_is_one_word_and_a_hash_any_number),
         cmocka_unit_test(dots_and_slashes_separate_alike),
         cmocka_unit_test(empty_words_are_words),
-        cmocka_unit_test(what_is_out_of_bounds_is_refused),
+        cmocka_unit_test(limits_are_enforced),
         cmocka_unit_test(the_last_bit_counts),
         cmocka_unit_test(fifteen_hashes_take_no_longer),
-        cmocka_unit_test(another_cluster_is_named),
-        cmocka_unit_test(as_rabbitmq_does),
+        cmocka_unit_test(pattern_can_name_a_remote_cluster),
+        cmocka_unit_test(matching_agrees_with_rabbitmq),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -29,19 +29,19 @@ static uint64_t order(const void *element)
     return *(const uint64_t *)element;
 }
 
-static const struct sorted_list_rule by_comparison = {.compare = compare, .number = number};
-static const struct sorted_list_rule by_order = {.number = number, .order = order};
-static struct sorted_list_rule rule; /* each test runs with both */
+static const struct sorted_list_ops by_comparison = {.compare = compare, .checksum = number};
+static const struct sorted_list_ops by_order = {.checksum = number, .order = order};
+static struct sorted_list_ops rule; /* each test runs with both */
 
 static void put(struct sorted_list *s, uint64_t *item)
 {
-    sorted_list_put(s, &rule, sorted_list_from(s, &rule, item), item);
+    sorted_list_insert(s, &rule, sorted_list_from(s, &rule, item), item);
 }
 
 static uint64_t sum_of(const struct sorted_list *s, uint64_t from, uint64_t to, size_t *ret_count)
 {
-    return sorted_list_sum(s, &rule, sorted_list_from(s, &rule, &from),
-                           sorted_list_from(s, &rule, &to), ret_count);
+    return sorted_list_checksum(s, &rule, sorted_list_from(s, &rule, &from),
+                                sorted_list_from(s, &rule, &to), ret_count);
 }
 
 /* A plain array that does the same, to compare with. */
@@ -51,7 +51,7 @@ struct plain {
 
 static void check(const struct sorted_list *s, const struct plain *p)
 {
-    struct sorted_list_place at = {0};
+    struct sorted_list_pos at = {0};
     uint64_t sum = 0;
     size_t n = 0, count;
 
@@ -69,7 +69,7 @@ static void check(const struct sorted_list *s, const struct plain *p)
     assert_int_equal(count, n);
 }
 
-static void holds_what_a_plain_array_holds(void **unused)
+static void list_matches_a_plain_array(void **unused)
 {
     (void)unused;
     struct sorted_list s = {0};
@@ -87,7 +87,7 @@ static void holds_what_a_plain_array_holds(void **unused)
         if (put_it && !p.in[i])
             put(&s, &items[i]);
         else if (!put_it && p.in[i])
-            sorted_list_take(&s, &rule, sorted_list_from(&s, &rule, &items[i]));
+            sorted_list_remove(&s, &rule, sorted_list_from(&s, &rule, &items[i]));
         else
             continue;
         p.in[i] = put_it;
@@ -126,7 +126,7 @@ static void sums_any_range(void **unused)
     sorted_list_deinit(&s);
 }
 
-static void what_comes_in_order_fills_its_sheets(void **unused)
+static void ordered_inserts_fill_their_chunks(void **unused)
 {
     (void)unused;
     struct sorted_list s = {0};
@@ -139,7 +139,7 @@ static void what_comes_in_order_fills_its_sheets(void **unused)
     sorted_list_deinit(&s);
 }
 
-static void what_is_left_of_many_takes_few_sheets(void **unused)
+static void removals_leave_few_chunks(void **unused)
 {
     (void)unused;
     struct sorted_list s = {0};
@@ -150,14 +150,14 @@ static void what_is_left_of_many_takes_few_sheets(void **unused)
     }
     for (uint32_t i = 0; i < COUNT; i++) {
         if (i % 50 != 0)
-            sorted_list_take(&s, &rule, sorted_list_from(&s, &rule, &items[i]));
+            sorted_list_remove(&s, &rule, sorted_list_from(&s, &rule, &items[i]));
     }
     assert_int_equal(s.count, COUNT / 50);
     assert_true(s.n <= 8); /* a hundred, of which sixteen or more are in each but the first */
     sorted_list_deinit(&s);
 }
 
-static void one_is_replaced_where_it_stands(void **unused)
+static void item_is_replaced_in_place(void **unused)
 {
     (void)unused;
     struct sorted_list s = {0};
@@ -187,10 +187,10 @@ static int compare_tied(const void *element, const void *key)
     return (a->value > b->value) - (a->value < b->value);
 }
 
-static void those_of_one_number_are_ordered_by_comparing(void **unused)
+static void ties_are_ordered_by_the_comparator(void **unused)
 {
     (void)unused;
-    static const struct sorted_list_rule by_both = {.compare = compare_tied, .order = order};
+    static const struct sorted_list_ops by_both = {.compare = compare_tied, .order = order};
     static struct tied all[COUNT];
     struct sorted_list s = {0};
     struct rng rng;
@@ -198,9 +198,9 @@ static void those_of_one_number_are_ordered_by_comparing(void **unused)
     rng_seed(&rng, 3);
     for (uint32_t i = 0; i < COUNT; i++) {
         all[i] = (struct tied){.order = rng_below(&rng, 100), .value = i * UINT64_C(2654435761)};
-        sorted_list_put(&s, &by_both, sorted_list_from(&s, &by_both, &all[i]), &all[i]);
+        sorted_list_insert(&s, &by_both, sorted_list_from(&s, &by_both, &all[i]), &all[i]);
     }
-    struct sorted_list_place at = {0};
+    struct sorted_list_pos at = {0};
 
     for (const struct tied *x, *last = NULL; (x = sorted_list_at(&s, at)) != NULL; last = x) {
         assert_true(!last || last->order < x->order ||
@@ -210,7 +210,7 @@ static void those_of_one_number_are_ordered_by_comparing(void **unused)
     for (uint32_t i = 0; i < COUNT; i++) {
         at = sorted_list_from(&s, &by_both, &all[i]);
         assert_ptr_equal(sorted_list_at(&s, at), &all[i]);
-        sorted_list_take(&s, &by_both, at);
+        sorted_list_remove(&s, &by_both, at);
     }
     assert_int_equal(s.count, 0);
     sorted_list_deinit(&s);
@@ -233,17 +233,17 @@ static int set_order(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(holds_what_a_plain_array_holds, set_comparison),
-        cmocka_unit_test_setup(holds_what_a_plain_array_holds, set_order),
+        cmocka_unit_test_setup(list_matches_a_plain_array, set_comparison),
+        cmocka_unit_test_setup(list_matches_a_plain_array, set_order),
         cmocka_unit_test_setup(sums_any_range, set_comparison),
         cmocka_unit_test_setup(sums_any_range, set_order),
-        cmocka_unit_test_setup(what_comes_in_order_fills_its_sheets, set_comparison),
-        cmocka_unit_test_setup(what_comes_in_order_fills_its_sheets, set_order),
-        cmocka_unit_test_setup(what_is_left_of_many_takes_few_sheets, set_comparison),
-        cmocka_unit_test_setup(what_is_left_of_many_takes_few_sheets, set_order),
-        cmocka_unit_test_setup(one_is_replaced_where_it_stands, set_comparison),
-        cmocka_unit_test_setup(one_is_replaced_where_it_stands, set_order),
-        cmocka_unit_test(those_of_one_number_are_ordered_by_comparing),
+        cmocka_unit_test_setup(ordered_inserts_fill_their_chunks, set_comparison),
+        cmocka_unit_test_setup(ordered_inserts_fill_their_chunks, set_order),
+        cmocka_unit_test_setup(removals_leave_few_chunks, set_comparison),
+        cmocka_unit_test_setup(removals_leave_few_chunks, set_order),
+        cmocka_unit_test_setup(item_is_replaced_in_place, set_comparison),
+        cmocka_unit_test_setup(item_is_replaced_in_place, set_order),
+        cmocka_unit_test(ties_are_ordered_by_the_comparator),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

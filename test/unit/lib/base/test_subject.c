@@ -2,7 +2,7 @@
 
 #include "test.h"
 
-static void test_what_a_subject_is(void **state)
+static void test_subject_syntax(void **state)
 {
     static const char *const good[] = {"a", "orders.new", "orders.*.paid", "orders.>",
                                        ">", "*",          "a-b.c_d",       "\xc3\xa9t\xc3\xa9.1"};
@@ -40,7 +40,7 @@ static void test_topics_have_subjects(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_what_a_subject_is),
+        cmocka_unit_test(test_subject_syntax),
         cmocka_unit_test(test_topics_have_subjects),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

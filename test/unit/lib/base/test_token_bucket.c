@@ -12,7 +12,7 @@ static uint32_t take_all(struct token_bucket *b, kith_time now_us, uint32_t rese
     return n;
 }
 
-static void it_gives_a_burst_and_then_its_rate(void **unused)
+static void bucket_allows_a_burst_and_then_its_rate(void **unused)
 {
     (void)unused;
     struct token_bucket b = {0};
@@ -26,7 +26,7 @@ static void it_gives_a_burst_and_then_its_rate(void **unused)
     assert_int_equal(take_all(&b, 3600 * KITH_SEC, 0), 200);
 }
 
-static void a_reserve_stays_for_those_who_may_use_it(void **unused)
+static void reserve_is_kept_for_privileged_callers(void **unused)
 {
     (void)unused;
     struct token_bucket b = {0};
@@ -36,7 +36,7 @@ static void a_reserve_stays_for_those_who_may_use_it(void **unused)
     assert_false(token_bucket_has(&b, rate, 0, 1, 0));
 }
 
-static void what_costs_more_than_all_is_never_given(void **unused)
+static void cost_above_the_capacity_is_never_granted(void **unused)
 {
     (void)unused;
     struct token_bucket b = {0};
@@ -46,8 +46,7 @@ static void what_costs_more_than_all_is_never_given(void **unused)
     assert_true(token_bucket_take(&b, rate, 100 * KITH_MS, 100, 0));
 }
 
-/* A clock that stands still or goes back takes nothing away. */
-static void time_only_gives(void **unused)
+static void stalled_or_reversed_clock_removes_no_tokens(void **unused)
 {
     (void)unused;
     struct token_bucket b = {0};
@@ -58,10 +57,10 @@ static void time_only_gives(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(it_gives_a_burst_and_then_its_rate),
-        cmocka_unit_test(a_reserve_stays_for_those_who_may_use_it),
-        cmocka_unit_test(what_costs_more_than_all_is_never_given),
-        cmocka_unit_test(time_only_gives),
+        cmocka_unit_test(bucket_allows_a_burst_and_then_its_rate),
+        cmocka_unit_test(reserve_is_kept_for_privileged_callers),
+        cmocka_unit_test(cost_above_the_capacity_is_never_granted),
+        cmocka_unit_test(stalled_or_reversed_clock_removes_no_tokens),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -27,7 +27,7 @@ static void only_a_valid_header_has_an_id(void **state)
     assert_false(has_id(""));
 }
 
-static void what_is_passed_on_is_valid(void **state)
+static void propagated_header_is_valid(void **state)
 {
     struct ulid id = traceparent_id(bytes_str("00-" ID "-00f067aa0ba902b7-01"));
 
@@ -45,7 +45,7 @@ static void what_is_passed_on_is_valid(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(only_a_valid_header_has_an_id),
-                                       cmocka_unit_test(what_is_passed_on_is_valid)};
+                                       cmocka_unit_test(propagated_header_is_valid)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -51,7 +51,7 @@ static void test_keeps_order_whatever_the_order_of_arrival(void **state)
     assert_int_equal(TREE_LAST(items, &tree)->key, 2 * COUNT - 2);
 }
 
-static void test_finds_exactly_and_from(void **state)
+static void test_finds_exact_match_and_lower_bound(void **state)
 {
     (void)state;
     struct item a = {.key = 10}, b = {.key = 20}, twin = {.key = 20};
@@ -99,7 +99,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_keeps_order_whatever_the_order_of_arrival),
-        cmocka_unit_test(test_finds_exactly_and_from),
+        cmocka_unit_test(test_finds_exact_match_and_lower_bound),
         cmocka_unit_test(test_removes_while_walking),
     };
 

@@ -113,14 +113,14 @@ static void check_sequence(json_t *vector)
     rng_seed(&rng, 1);
     for (size_t i = 1; i < json_array_size(sequence); i++) {
         const char *expected = json_string_value(json_array_get(sequence, i));
-        bool drawn_anew = false;
+        bool is_fresh_random = false;
 
         if (clock) {
             ms = json_integer_value(json_array_get(clock, i));
-            drawn_anew = ms > ulid_ms(&source.last);
+            is_fresh_random = ms > ulid_ms(&source.last);
         }
         assert_int_equal(ulid_next(&source, &u, ms * KITH_MS, &rng), 0);
-        assert_memory_equal(ulid_text(&u).s, expected, drawn_anew ? 10 : ULID_TEXT_LEN);
+        assert_memory_equal(ulid_text(&u).s, expected, is_fresh_random ? 10 : ULID_TEXT_LEN);
     }
     if (member(vector, "then")) {
         struct ulid untouched = u;
@@ -143,7 +143,7 @@ static void test_monotonic_vectors(void **state)
     json_decref(file);
 }
 
-static void test_refuses_what_is_no_ulid(void **state)
+static void test_invalid_ulids_are_rejected(void **state)
 {
     (void)state;
     const char *bad[] = {
@@ -191,7 +191,7 @@ static void test_values(void **state)
 }
 
 /* Consul's clients see ids as UUIDs. */
-static void the_text_of_a_uuid_is_taken(void **state)
+static void uuid_text_is_accepted(void **state)
 {
     (void)state;
     struct ulid u = parsed("01234567-89ab-cdef-0123-456789ABCDEF");
@@ -206,12 +206,12 @@ static void the_text_of_a_uuid_is_taken(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_text_of_a_uuid_is_taken),
+        cmocka_unit_test(uuid_text_is_accepted),
         cmocka_unit_test(test_valid_vectors),
         cmocka_unit_test(test_invalid_vectors_are_refused),
         cmocka_unit_test(test_time_vectors),
         cmocka_unit_test(test_monotonic_vectors),
-        cmocka_unit_test(test_refuses_what_is_no_ulid),
+        cmocka_unit_test(test_invalid_ulids_are_rejected),
         cmocka_unit_test(test_clock_outside_of_48_bits),
         cmocka_unit_test(test_values),
     };

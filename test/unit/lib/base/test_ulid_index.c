@@ -3,13 +3,13 @@
 #include "test.h"
 
 struct item {
-    struct ulid id; /* first */
+    struct ulid id; /* must be the first field */
     unsigned number;
 };
 
 #define ITEMS 1000
 
-static void what_was_added_is_found_and_nothing_else(void **state)
+static void only_added_ids_are_found(void **state)
 {
     (void)state;
     static struct item items[ITEMS];
@@ -34,7 +34,7 @@ static void what_was_added_is_found_and_nothing_else(void **state)
     ulid_index_deinit(&x);
 }
 
-static void what_was_removed_is_gone_and_hides_nothing(void **state)
+static void removal_keeps_other_ids_reachable(void **state)
 {
     (void)state;
     static struct item items[ITEMS];
@@ -61,8 +61,8 @@ static void what_was_removed_is_gone_and_hides_nothing(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_was_added_is_found_and_nothing_else),
-        cmocka_unit_test(what_was_removed_is_gone_and_hides_nothing),
+        cmocka_unit_test(only_added_ids_are_found),
+        cmocka_unit_test(removal_keeps_other_ids_reachable),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

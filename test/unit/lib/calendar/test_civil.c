@@ -33,7 +33,7 @@ static void reads_the_times_that_libc_writes(void **state)
     }
 }
 
-static void refuses_what_is_no_time(void **state)
+static void invalid_times_are_rejected(void **state)
 {
     (void)state;
     static const char *const bad[] = {"2026-13-01T00:00:00Z",     "2026-01-32T00:00:00Z",
@@ -49,7 +49,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(reads_the_times_that_libc_writes),
-        cmocka_unit_test(refuses_what_is_no_time),
+        cmocka_unit_test(invalid_times_are_rejected),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

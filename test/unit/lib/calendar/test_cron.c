@@ -47,13 +47,14 @@ static void test_lines(void **state)
     next_is("0 9 * * mon-fri", NULL, utc(2026, 12, 25, 9, 0), utc(2026, 12, 28, 9, 0));
     next_is("0 9 * * FRI-sun", NULL, utc(2026, 12, 25, 9, 0), utc(2026, 12, 26, 9, 0));
     next_is("0 0 * * 7", NULL, wednesday, utc(2026, 12, 27, 0, 0));
-    next_is("0 0 13 * fri", NULL, wednesday, utc(2026, 12, 25, 0, 0)); /* either */
+    /* Either the day of the month or the weekday matches. */
+    next_is("0 0 13 * fri", NULL, wednesday, utc(2026, 12, 25, 0, 0));
     next_is("0 0 29 2 *", NULL, wednesday, utc(2028, 2, 29, 0, 0));
     next_is("  5,10-20/5\t8/6 1 jan,Jul * ", NULL, utc(2027, 1, 1, 8, 20), utc(2027, 1, 1, 14, 5));
     next_is("@monthly", NULL, wednesday, utc(2027, 1, 1, 0, 0));
 }
 
-static void test_what_is_no_line(void **state)
+static void test_invalid_lines_are_rejected(void **state)
 {
     (void)state;
     static const char *const bad[][2] = {
@@ -177,7 +178,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_lines),
-        cmocka_unit_test(test_what_is_no_line),
+        cmocka_unit_test(test_invalid_lines_are_rejected),
         cmocka_unit_test(test_clocks_that_are_put_forward),
         cmocka_unit_test(test_clocks_that_are_put_back),
         cmocka_unit_test(test_each_time_comes_once),

@@ -34,7 +34,7 @@ static unsigned compare(const char *name, struct rng *rng)
     return 1;
 }
 
-static void test_every_zone_is_as_libc_has_it(void **state)
+static void test_every_zone_agrees_with_libc(void **state)
 {
     (void)state;
     FILE *f = fopen("/usr/share/zoneinfo/tzdata.zi", "r");
@@ -53,7 +53,7 @@ static void test_every_zone_is_as_libc_has_it(void **state)
     assert_in_range(n, 400, 1000);
 }
 
-static void test_a_local_time_that_there_is_not_or_twice(void **state)
+static void test_skipped_and_ambiguous_local_times(void **state)
 {
     (void)state;
     struct tz *z = zones_load("Europe/Berlin");
@@ -106,7 +106,7 @@ static void test_dates(void **state)
     }
 }
 
-static void test_what_is_no_file_of_a_zone(void **state)
+static void test_invalid_zone_files_are_rejected(void **state)
 {
     (void)state;
     uint8_t bytes[4096];
@@ -130,9 +130,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_dates),
         cmocka_unit_test(test_rules),
-        cmocka_unit_test(test_every_zone_is_as_libc_has_it),
-        cmocka_unit_test(test_a_local_time_that_there_is_not_or_twice),
-        cmocka_unit_test(test_what_is_no_file_of_a_zone),
+        cmocka_unit_test(test_every_zone_agrees_with_libc),
+        cmocka_unit_test(test_skipped_and_ambiguous_local_times),
+        cmocka_unit_test(test_invalid_zone_files_are_rejected),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -58,7 +58,7 @@ static void test_path_of_a_cycle(void **state)
     arena_deinit(&mem);
 }
 
-static void test_of_equal_paths_the_lowest(void **state)
+static void test_lowest_of_equal_paths_is_chosen(void **state)
 {
     (void)state;
     struct graph *g = graph_of("ac cd ab bd");
@@ -96,7 +96,7 @@ int main(void)
         cmocka_unit_test(test_components_of_an_acyclic_graph_are_its_nodes),
         cmocka_unit_test(test_entangled_cycles_are_one_component),
         cmocka_unit_test(test_path_of_a_cycle),
-        cmocka_unit_test(test_of_equal_paths_the_lowest),
+        cmocka_unit_test(test_lowest_of_equal_paths_is_chosen),
         cmocka_unit_test(test_deep_graphs_need_no_deep_stack),
     };
 

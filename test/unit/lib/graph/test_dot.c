@@ -4,7 +4,7 @@
 
 #define ID(letter) "\"000000000000000000000000" letter "\""
 
-static void test_shows_labels_and_what_is_held_out(void **state)
+static void test_shows_labels_and_inactive_edges(void **state)
 {
     (void)state;
     struct graph *g = graph_of("ab ba");
@@ -49,7 +49,7 @@ static void test_empty(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_shows_labels_and_what_is_held_out),
+        cmocka_unit_test(test_shows_labels_and_inactive_edges),
         cmocka_unit_test(test_empty),
     };
 

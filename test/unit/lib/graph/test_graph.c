@@ -118,7 +118,7 @@ static void test_edges_are_listed_by_rank(void **state)
     arena_deinit(&mem);
 }
 
-static void test_is_bounded(void **state)
+static void test_graph_size_is_bounded(void **state)
 {
     (void)state;
     struct graph *g = graph_new();
@@ -149,7 +149,7 @@ int main(void)
         cmocka_unit_test(test_setting_again_changes_nothing),
         cmocka_unit_test(test_edges_of_a_node_are_replaced_together),
         cmocka_unit_test(test_edges_are_listed_by_rank),
-        cmocka_unit_test(test_is_bounded),
+        cmocka_unit_test(test_graph_size_is_bounded),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -63,7 +63,7 @@ static void test_roots_and_leaves(void **state)
     arena_deinit(&mem);
 }
 
-static void test_held_edges_are_not_followed(void **state)
+static void test_inactive_edges_are_not_followed(void **state)
 {
     (void)state;
     struct graph *g = graph_of(SHOP " kw");
@@ -101,7 +101,7 @@ int main(void)
         cmocka_unit_test(test_start_and_stop),
         cmocka_unit_test(test_impact_and_requirements),
         cmocka_unit_test(test_roots_and_leaves),
-        cmocka_unit_test(test_held_edges_are_not_followed),
+        cmocka_unit_test(test_inactive_edges_are_not_followed),
         cmocka_unit_test(test_empty),
     };
 

@@ -6,7 +6,7 @@
 
 #include "lib/base/rng.h"
 
-static void test_the_later_edge_of_a_cycle_is_held_out(void **state)
+static void test_later_edge_of_a_cycle_is_inactive(void **state)
 {
     (void)state;
     struct graph *g = graph_new();
@@ -53,7 +53,7 @@ static void test_rank_is_major_then_minor_then_id(void **state)
     }
 }
 
-static void test_a_held_edge_enters_when_the_graph_allows_it(void **state)
+static void test_inactive_edge_activates_when_the_graph_allows_it(void **state)
 {
     (void)state;
     struct graph *g = graph_of("ab bc ca");
@@ -68,7 +68,7 @@ static void test_a_held_edge_enters_when_the_graph_allows_it(void **state)
     graph_free(g);
 }
 
-static void test_an_entering_edge_may_displace_the_next(void **state)
+static void test_activated_edge_may_displace_the_next(void **state)
 {
     (void)state;
     struct graph *g = graph_of("ab ba ac cb");
@@ -272,11 +272,11 @@ static void test_replicas_agree_whatever_the_order_of_arrival(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_later_edge_of_a_cycle_is_held_out),
+        cmocka_unit_test(test_later_edge_of_a_cycle_is_inactive),
         cmocka_unit_test(test_an_earlier_edge_displaces_a_later_one),
         cmocka_unit_test(test_rank_is_major_then_minor_then_id),
-        cmocka_unit_test(test_a_held_edge_enters_when_the_graph_allows_it),
-        cmocka_unit_test(test_an_entering_edge_may_displace_the_next),
+        cmocka_unit_test(test_inactive_edge_activates_when_the_graph_allows_it),
+        cmocka_unit_test(test_activated_edge_may_displace_the_next),
         cmocka_unit_test(test_a_node_cannot_depend_on_itself),
         cmocka_unit_test(test_replicas_agree_whatever_the_order_of_arrival),
     };

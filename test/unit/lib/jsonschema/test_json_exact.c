@@ -57,7 +57,7 @@ static void the_layout_is_that_of_jansson(void **state)
     json_decref(theirs);
 }
 
-static void what_is_not_json_is_refused(void **state)
+static void invalid_json_is_rejected(void **state)
 {
     (void)state;
     static const char *const texts[] = {"",
@@ -129,7 +129,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(values_that_jansson_changes_or_refuses_are_kept),
         cmocka_unit_test(the_layout_is_that_of_jansson),
-        cmocka_unit_test(what_is_not_json_is_refused),
+        cmocka_unit_test(invalid_json_is_rejected),
         cmocka_unit_test(nesting_is_limited),
         cmocka_unit_test(a_validator_sees_numbers_and_strings),
     };

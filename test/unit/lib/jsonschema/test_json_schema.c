@@ -38,7 +38,7 @@ static void expect(const char *schema, const char *value, const char *says)
 
     if (!s)
         fail_msg("%s: %s", schema, buf_cstr(&why));
-    assert_int_equal(json_schema_takes(s, v, &why), !says);
+    assert_int_equal(json_schema_accepts(s, v, &why), !says);
     assert_string_equal(buf_cstr(&why), says ? says : "");
     json_decref(v);
     json_schema_free(s);
@@ -79,7 +79,7 @@ static void run_group(const json_t *group, enum json_schema_draft draft, const c
     }
     for (size_t i = 0; s && i < json_array_size(tests); i++) {
         const json_t *test = json_array_get(tests, i);
-        bool valid = json_schema_takes(s, json_object_get(test, "data"), NULL);
+        bool valid = json_schema_accepts(s, json_object_get(test, "data"), NULL);
 
         if (valid == json_is_true(json_object_get(test, "valid"))) {
             t->right++;
@@ -93,18 +93,18 @@ static void run_group(const json_t *group, enum json_schema_draft draft, const c
     buf_deinit(&why);
 }
 
-static void run_folder(const char *name, enum json_schema_draft draft, struct tally *t)
+static void run_suite_dir(const char *name, enum json_schema_draft draft, struct tally *t)
 {
     const struct dirent *e;
     char root[4096], path[8192], part[64];
 
     snprintf(part, sizeof(part), "jsonschema/%s", name);
     test_data_path(root, sizeof(root), part);
-    DIR *folder = opendir(root);
+    DIR *dir = opendir(root);
 
-    if (!folder)
+    if (!dir)
         skip();
-    while ((e = readdir(folder))) {
+    while ((e = readdir(dir))) {
         snprintf(path, sizeof(path), "%s/%s", root, e->d_name);
         json_t *groups =
             strstr(e->d_name, ".json") ? json_load_file(path, JSON_ALLOW_NUL, NULL) : json_array();
@@ -114,16 +114,16 @@ static void run_folder(const char *name, enum json_schema_draft draft, struct ta
             run_group(json_array_get(groups, i), draft, e->d_name, t);
         json_decref(groups);
     }
-    closedir(folder);
+    closedir(dir);
 }
 
-static void it_passes_the_suite(void **state)
+static void validator_passes_the_test_suite(void **state)
 {
     (void)state;
     struct tally t = {0};
 
-    run_folder("draft7", JSON_SCHEMA_DRAFT_7, &t);
-    run_folder("draft2020-12", JSON_SCHEMA_2020_12, &t);
+    run_suite_dir("draft7", JSON_SCHEMA_DRAFT_7, &t);
+    run_suite_dir("draft2020-12", JSON_SCHEMA_2020_12, &t);
     print_message("%zu right, %zu wrong; %zu groups want a server\n", t.right, t.wrong, t.remote);
     assert_int_equal(t.wrong, 0);
     assert_true(t.right > 2000 && t.remote < 40);
@@ -131,7 +131,7 @@ static void it_passes_the_suite(void **state)
 
 /* ---- what people read ---- */
 
-static void a_message_names_the_place_and_the_rule(void **state)
+static void error_names_the_location_and_the_rule(void **state)
 {
     (void)state;
     static const char orders[] =
@@ -154,8 +154,8 @@ static void a_message_names_the_place_and_the_rule(void **state)
            "none of the schemas of anyOf allows it");
 }
 
-/* A word that only the other draft knows is none. */
-static void each_draft_has_its_own_words(void **state)
+/* A keyword that exists only in the other draft is ignored. */
+static void each_draft_has_its_own_keywords(void **state)
 {
     (void)state;
     expect("{\"$schema\": \"http://json-schema.org/draft-07/schema#\", \"prefixItems\": [{}], "
@@ -165,7 +165,7 @@ static void each_draft_has_its_own_words(void **state)
     expect("{\"dependencies\": {\"a\": [\"b\"]}}", "{\"a\": 1}", NULL);
 }
 
-static void a_wrong_schema_is_refused_with_the_place(void **state)
+static void invalid_schema_is_rejected_with_the_location(void **state)
 {
     (void)state;
     expect_refused("{\"properties\": {\"a\": {\"type\": \"int\"}}}",
@@ -183,7 +183,7 @@ static void a_wrong_schema_is_refused_with_the_place(void **state)
 
 /* ---- what it may cost ---- */
 
-static void circles_of_references_are_refused(void **state)
+static void reference_cycles_are_rejected(void **state)
 {
     (void)state;
     expect_refused("{\"$ref\": \"#\"}", "#: it refers to itself endlessly for the same value");
@@ -195,8 +195,8 @@ static void circles_of_references_are_refused(void **state)
            "/next/next: \"id\" is missing (required)");
 }
 
-/* 2^40 ways to say the same. */
-static void an_explosion_ends_soon(void **state)
+/* The schema has 2^40 equivalent evaluation paths. */
+static void exponential_evaluation_is_aborted(void **state)
 {
     (void)state;
     struct buf text = {0};
@@ -228,7 +228,7 @@ static void a_value_that_is_too_deep_is_refused(void **state)
     struct json_schema *s = schema_of("{\"items\": {\"$ref\": \"#\"}}", NULL);
     json_t *value = parse(buf_cstr(&text));
 
-    assert_false(json_schema_takes(s, value, NULL));
+    assert_false(json_schema_accepts(s, value, NULL));
     json_decref(value);
     json_schema_free(s);
     buf_deinit(&text);
@@ -242,9 +242,9 @@ static void many_different_items_are_quick(void **state)
 
     for (int i = 0; i < 200000; i++)
         json_array_append_new(value, json_pack("{s:i}", "n", i));
-    assert_true(json_schema_takes(s, value, NULL));
+    assert_true(json_schema_accepts(s, value, NULL));
     json_array_append_new(value, json_pack("{s:f}", "n", 7.0));
-    assert_false(json_schema_takes(s, value, NULL));
+    assert_false(json_schema_accepts(s, value, NULL));
     json_decref(value);
     json_schema_free(s);
 }
@@ -350,7 +350,7 @@ static void change(json_t *order, size_t which, struct rng *rng)
         json_object_del(at, changes[which].key);
 }
 
-static void what_is_forbidden_is_refused_and_nothing_else(void **state)
+static void exactly_the_invalid_values_are_rejected(void **state)
 {
     (void)state;
     struct json_schema *s = schema_of(order_schema, NULL);
@@ -365,10 +365,11 @@ static void what_is_forbidden_is_refused_and_nothing_else(void **state)
         bool right = changes[last].allowed;
         struct buf why = {0};
 
-        if (changes[first].allowed) /* one that is wrong comes alone: another could mend it */
+        /* An invalid change is applied alone, because a second change could undo it. */
+        if (changes[first].allowed)
             change(order, first, &rng);
         change(order, last, &rng);
-        if (json_schema_takes(s, order, &why) != right)
+        if (json_schema_accepts(s, order, &why) != right)
             fail_msg("%zu: %s, though %s %s is %s: %s", i, right ? "refused" : "taken",
                      changes[last].key, changes[last].value ? changes[last].value : "missing",
                      right ? "allowed" : "forbidden", buf_cstr(&why));
@@ -384,15 +385,15 @@ static void what_is_forbidden_is_refused_and_nothing_else(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(it_passes_the_suite),
-        cmocka_unit_test(a_message_names_the_place_and_the_rule),
-        cmocka_unit_test(each_draft_has_its_own_words),
-        cmocka_unit_test(a_wrong_schema_is_refused_with_the_place),
-        cmocka_unit_test(circles_of_references_are_refused),
-        cmocka_unit_test(an_explosion_ends_soon),
+        cmocka_unit_test(validator_passes_the_test_suite),
+        cmocka_unit_test(error_names_the_location_and_the_rule),
+        cmocka_unit_test(each_draft_has_its_own_keywords),
+        cmocka_unit_test(invalid_schema_is_rejected_with_the_location),
+        cmocka_unit_test(reference_cycles_are_rejected),
+        cmocka_unit_test(exponential_evaluation_is_aborted),
         cmocka_unit_test(a_value_that_is_too_deep_is_refused),
         cmocka_unit_test(many_different_items_are_quick),
-        cmocka_unit_test(what_is_forbidden_is_refused_and_nothing_else),
+        cmocka_unit_test(exactly_the_invalid_values_are_rejected),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

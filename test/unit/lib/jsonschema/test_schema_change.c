@@ -1,4 +1,5 @@
-/* Whether a new version takes what the old one took, and that nothing is called proved that an example refutes. */
+/* Backward compatibility: whether a new schema accepts every value that the old one did. No example may refute a
+ * proof. */
 #include "lib/jsonschema/schema_change.h"
 
 #include "lib/jsonschema/schema_example.h"
@@ -28,49 +29,51 @@ static const struct {
     const char *old, *next;
     enum schema_change is;
 } cases[] = {
-    {"{'type': 'integer'}", "{'type': 'number'}", SCHEMA_TAKES},
-    {"{'type': 'number'}", "{'type': 'integer'}", SCHEMA_REFUSES},
-    {"{'type': 'string'}", "{'minimum': 3}", SCHEMA_TAKES},
-    {"{'minimum': 3}", "{'exclusiveMinimum': 2}", SCHEMA_TAKES},
-    {"{'minimum': 3}", "{'exclusiveMinimum': 3}", SCHEMA_REFUSES},
-    {"{'type': 'string', 'maxLength': 5}", "{'type': 'string', 'maxLength': 6}", SCHEMA_TAKES},
-    {"{'type': 'string', 'maxLength': 5}", "{'type': 'string', 'maxLength': 4}", SCHEMA_REFUSES},
-    {"{'enum': [1, 'a']}", "{'type': ['number', 'string']}", SCHEMA_TAKES},
-    {"{'enum': [1, 'a']}", "{'enum': ['a', 1.0, 2]}", SCHEMA_TAKES},
-    {"{'enum': [1, 'a']}", "{'enum': ['a']}", SCHEMA_REFUSES},
-    {"{'type': 'integer'}", "{'multipleOf': 0.5}", SCHEMA_TAKES},
+    {"{'type': 'integer'}", "{'type': 'number'}", SCHEMA_COMPATIBLE},
+    {"{'type': 'number'}", "{'type': 'integer'}", SCHEMA_INCOMPATIBLE},
+    {"{'type': 'string'}", "{'minimum': 3}", SCHEMA_COMPATIBLE},
+    {"{'minimum': 3}", "{'exclusiveMinimum': 2}", SCHEMA_COMPATIBLE},
+    {"{'minimum': 3}", "{'exclusiveMinimum': 3}", SCHEMA_INCOMPATIBLE},
+    {"{'type': 'string', 'maxLength': 5}", "{'type': 'string', 'maxLength': 6}", SCHEMA_COMPATIBLE},
+    {"{'type': 'string', 'maxLength': 5}", "{'type': 'string', 'maxLength': 4}",
+     SCHEMA_INCOMPATIBLE},
+    {"{'enum': [1, 'a']}", "{'type': ['number', 'string']}", SCHEMA_COMPATIBLE},
+    {"{'enum': [1, 'a']}", "{'enum': ['a', 1.0, 2]}", SCHEMA_COMPATIBLE},
+    {"{'enum': [1, 'a']}", "{'enum': ['a']}", SCHEMA_INCOMPATIBLE},
+    {"{'type': 'integer'}", "{'multipleOf': 0.5}", SCHEMA_COMPATIBLE},
     /* A member that may be missing is added; one that has to be there is. */
     {"{'type': 'object', 'properties': {'a': {'type': 'string'}}, 'additionalProperties': false}",
      "{'type': 'object', 'properties': {'a': {'type': 'string'}, 'b': {'type': 'string'}}, 'additionalProperties': false}",
-     SCHEMA_TAKES},
+     SCHEMA_COMPATIBLE},
     {"{'type': 'object', 'properties': {'a': {'type': 'string'}}, 'additionalProperties': false}",
      "{'type': 'object', 'properties': {'a': {'type': 'string'}, 'b': {}}, 'required': ['b']}",
-     SCHEMA_REFUSES},
+     SCHEMA_INCOMPATIBLE},
     /* Where others were let in they may have been anything. */
     {"{'properties': {'a': {'type': 'string'}}}",
-     "{'properties': {'a': {'type': 'string'}, 'b': {'type': 'string'}}}", SCHEMA_REFUSES},
+     "{'properties': {'a': {'type': 'string'}, 'b': {'type': 'string'}}}", SCHEMA_INCOMPATIBLE},
     {"{'properties': {'a': {}, 'b': {}}, 'additionalProperties': false}",
-     "{'properties': {'a': {}}, 'additionalProperties': false}", SCHEMA_REFUSES},
-    {"{'type': 'object', 'required': ['a', 'b']}", "{'required': ['a']}", SCHEMA_TAKES},
-    {"{'items': {'type': 'integer'}}", "{'items': {'type': 'number'}}", SCHEMA_TAKES},
+     "{'properties': {'a': {}}, 'additionalProperties': false}", SCHEMA_INCOMPATIBLE},
+    {"{'type': 'object', 'required': ['a', 'b']}", "{'required': ['a']}", SCHEMA_COMPATIBLE},
+    {"{'items': {'type': 'integer'}}", "{'items': {'type': 'number'}}", SCHEMA_COMPATIBLE},
     {"{'prefixItems': [{'const': 1}], 'items': {'type': 'integer'}}",
-     "{'items': {'type': 'integer'}}", SCHEMA_TAKES},
+     "{'items': {'type': 'integer'}}", SCHEMA_COMPATIBLE},
     {"{'items': {'type': 'integer'}}",
-     "{'prefixItems': [{'const': 1}], 'items': {'type': 'integer'}}", SCHEMA_REFUSES},
+     "{'prefixItems': [{'const': 1}], 'items': {'type': 'integer'}}", SCHEMA_INCOMPATIBLE},
     {"{'anyOf': [{'type': 'string'}, {'type': 'null'}]}", "{'type': ['string', 'null']}",
-     SCHEMA_TAKES},
-    {"{'type': 'string'}", "{'anyOf': [{'type': 'null'}, {'type': 'string'}]}", SCHEMA_TAKES},
+     SCHEMA_COMPATIBLE},
+    {"{'type': 'string'}", "{'anyOf': [{'type': 'null'}, {'type': 'string'}]}", SCHEMA_COMPATIBLE},
     {"{'properties': {'next': {'$ref': '#'}, 'n': {'minimum': 2}}}",
-     "{'properties': {'next': {'$ref': '#'}, 'n': {'minimum': 1}}}", SCHEMA_TAKES},
+     "{'properties': {'next': {'$ref': '#'}, 'n': {'minimum': 1}}}", SCHEMA_COMPATIBLE},
     {"{'$ref': '#/$defs/a', '$defs': {'a': {'type': 'string'}}}", "{'type': 'string'}",
-     SCHEMA_TAKES},
+     SCHEMA_COMPATIBLE},
     {"{'type': 'string', 'pattern': '^a'}", "{'type': 'string', 'pattern': '^a', 'title': 'new'}",
-     SCHEMA_TAKES},
-    {"{'type': 'string', 'pattern': '^ab'}", "{'type': 'string', 'pattern': '^a'}", SCHEMA_UNSURE},
+     SCHEMA_COMPATIBLE},
+    {"{'type': 'string', 'pattern': '^ab'}", "{'type': 'string', 'pattern': '^a'}",
+     SCHEMA_UNDECIDED},
     {"{'not': {'type': 'string'}}", "{'not': {'type': 'string'}, 'description': 'x'}",
-     SCHEMA_TAKES},
-    {"{}", "false", SCHEMA_REFUSES},
-    {"false", "{'type': 'string'}", SCHEMA_TAKES},
+     SCHEMA_COMPATIBLE},
+    {"{}", "false", SCHEMA_INCOMPATIBLE},
+    {"false", "{'type': 'string'}", SCHEMA_COMPATIBLE},
 };
 #define CASES (sizeof(cases) / sizeof(*cases))
 
@@ -84,7 +87,7 @@ static void versions_are_compared(void **state)
 
         if (is != cases[i].is)
             fail_msg("%s to %s is %d: %s", cases[i].old, cases[i].next, is, buf_cstr(&why));
-        assert_int_equal(why.len == 0, is == SCHEMA_TAKES);
+        assert_int_equal(why.len == 0, is == SCHEMA_COMPATIBLE);
         json_schema_free(old);
         json_schema_free(next);
         buf_deinit(&why);
@@ -98,15 +101,15 @@ static void an_example_shows_what_breaks(void **state)
                        *next = schema_of("{'const': true}");
     struct buf why = {0};
 
-    assert_int_equal(schema_change(old, next, &why), SCHEMA_REFUSES);
+    assert_int_equal(schema_change(old, next, &why), SCHEMA_INCOMPATIBLE);
     assert_string_equal(buf_cstr(&why), "for example false: false does not fit \"const\": true");
     json_schema_free(old);
     json_schema_free(next);
     buf_deinit(&why);
 }
 
-/* Every schema of the cases against every other: what is called compatible stands up to many examples. */
-static void nothing_is_proved_that_is_not_so(void **state)
+/* Compares every pair of schemas from the cases, and checks each "compatible" verdict against many examples. */
+static void compatibility_proofs_are_sound(void **state)
 {
     (void)state;
     struct json_schema *all[2 * CASES];
@@ -122,12 +125,13 @@ static void nothing_is_proved_that_is_not_so(void **state)
         const struct json_schema *old = all[i / (2 * CASES)], *next = all[i % (2 * CASES)];
         struct buf why = {0};
 
-        if (schema_change(old, next, &why) == SCHEMA_TAKES) {
+        if (schema_change(old, next, &why) == SCHEMA_COMPATIBLE) {
             proved++;
             for (int n = 0; n < 200; n++) {
                 json_t *value = schema_example(old, next, &rng);
 
-                if (json_schema_takes(old, value, NULL) && !json_schema_takes(next, value, &why))
+                if (json_schema_accepts(old, value, NULL) &&
+                    !json_schema_accepts(next, value, &why))
                     fail_msg("%zu to %zu: %s", i / (2 * CASES), i % (2 * CASES), buf_cstr(&why));
                 json_decref(value);
             }
@@ -144,7 +148,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(versions_are_compared),
         cmocka_unit_test(an_example_shows_what_breaks),
-        cmocka_unit_test(nothing_is_proved_that_is_not_so),
+        cmocka_unit_test(compatibility_proofs_are_sound),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

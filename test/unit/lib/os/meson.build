@@ -6,5 +6,5 @@ unit_modules = [
     'spawn',
     'tcp',
 ]
-unit_sources = files('../../daemon/store/folder.c', '../../daemon/hosting.c', '../../daemon/rig.c')
+unit_sources = files('../../daemon/store/temp_dir.c', '../../daemon/hosting.c', '../../daemon/rig.c')
 unit_deps = [kith_daemon_dep, declare_dependency(compile_args: '-DKITH_RUN="@0@"'.format(exe_kith_run.full_path()))]

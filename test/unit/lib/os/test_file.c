@@ -1,6 +1,6 @@
 #include "lib/os/file.h"
 
-#include "../../daemon/store/folder.h"
+#include "../../daemon/store/temp_dir.h"
 #include "test.h"
 
 #include <dirent.h>
@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-static int count_files(const struct operator_dir *f)
+static int count_files(const struct temp_dir *f)
 {
     DIR *dir = opendir(f->path);
     int n = 0;
@@ -19,15 +19,15 @@ static int count_files(const struct operator_dir *f)
     return n - 2;
 }
 
-static void what_is_written_is_read(void **state)
+static void content_round_trips(void **state)
 {
     (void)state;
-    struct operator_dir f;
+    struct temp_dir f;
     struct buf out = {0};
     struct stat st;
 
-    staging_dir_make(&f);
-    const char *path = folder_file(&f, "key");
+    temp_dir_create(&f);
+    const char *path = temp_dir_path(&f, "key");
 
     assert_int_equal(file_read(&out, path, 100), FILE_ABSENT);
     assert_int_equal(file_write(path, bytes_str("one"), 0600), 0);
@@ -40,17 +40,17 @@ static void what_is_written_is_read(void **state)
     assert_int_equal(out.len, 3);
     assert_int_equal(count_files(&f), 1); /* nothing temporary stays */
     buf_deinit(&out);
-    folder_remove(&f);
+    temp_dir_remove(&f);
 }
 
 static void create_never_replaces(void **state)
 {
     (void)state;
-    struct operator_dir f;
+    struct temp_dir f;
     struct buf out = {0};
 
-    staging_dir_make(&f);
-    const char *path = folder_file(&f, "key");
+    temp_dir_create(&f);
+    const char *path = temp_dir_path(&f, "key");
 
     assert_int_equal(file_create(path, bytes_str("mine"), 0600), 0);
     assert_int_equal(file_create(path, bytes_str("yours"), 0600), FILE_EXISTS);
@@ -58,44 +58,44 @@ static void create_never_replaces(void **state)
     assert_string_equal(buf_cstr(&out), "mine");
     assert_int_equal(count_files(&f), 1);
     buf_deinit(&out);
-    folder_remove(&f);
+    temp_dir_remove(&f);
 }
 
-static void errors_are_the_systems(void **state)
+static void system_errors_are_returned(void **state)
 {
     (void)state;
-    struct operator_dir f;
+    struct temp_dir f;
     struct buf out = {0};
 
-    staging_dir_make(&f);
-    assert_int_equal(file_write(folder_file(&f, "no/such/key"), bytes_str("x"), 0600), -ENOENT);
+    temp_dir_create(&f);
+    assert_int_equal(file_write(temp_dir_path(&f, "no/such/key"), bytes_str("x"), 0600), -ENOENT);
     assert_int_equal(file_read(&out, f.path, 100), -EISDIR);
     assert_int_equal(out.len, 0);
-    folder_put(&f, "plain", "");
-    assert_int_equal(file_make_directory(folder_file(&f, "plain/below"), 0700), -ENOTDIR);
+    temp_dir_write(&f, "plain", "");
+    assert_int_equal(file_make_directory(temp_dir_path(&f, "plain/below"), 0700), -ENOTDIR);
     buf_deinit(&out);
-    folder_remove(&f);
+    temp_dir_remove(&f);
 }
 
-static void folders_are_made_to_the_root(void **state)
+static void parent_directories_are_created(void **state)
 {
     (void)state;
-    struct operator_dir f;
+    struct temp_dir f;
 
-    staging_dir_make(&f);
-    assert_int_equal(file_make_directory(folder_file(&f, "a/b/c"), 0700), 0);
-    assert_int_equal(file_make_directory(folder_file(&f, "a/b/c"), 0700), 0);
-    assert_int_equal(file_write(folder_file(&f, "a/b/c/d"), bytes_str(""), 0600), 0);
-    folder_remove(&f);
+    temp_dir_create(&f);
+    assert_int_equal(file_make_directory(temp_dir_path(&f, "a/b/c"), 0700), 0);
+    assert_int_equal(file_make_directory(temp_dir_path(&f, "a/b/c"), 0700), 0);
+    assert_int_equal(file_write(temp_dir_path(&f, "a/b/c/d"), bytes_str(""), 0600), 0);
+    temp_dir_remove(&f);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_written_is_read),
+        cmocka_unit_test(content_round_trips),
         cmocka_unit_test(create_never_replaces),
-        cmocka_unit_test(errors_are_the_systems),
-        cmocka_unit_test(folders_are_made_to_the_root),
+        cmocka_unit_test(system_errors_are_returned),
+        cmocka_unit_test(parent_directories_are_created),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

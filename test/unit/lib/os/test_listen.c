@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-static void an_address_that_is_none_is_refused_with_an_example(void **state)
+static void invalid_address_is_rejected_with_an_example(void **state)
 {
     (void)state;
     static const char *const bad[] = {"",    "127.0.0.1", "localhost:80", "::1:80",
@@ -22,7 +22,7 @@ static void an_address_that_is_none_is_refused_with_an_example(void **state)
     }
 }
 
-static void the_other_end_is_of_this_host_when_its_address_is(void **state)
+static void peer_with_a_local_address_is_local(void **state)
 {
     (void)state;
     struct buf why = {0};
@@ -32,17 +32,17 @@ static void the_other_end_is_of_this_host_when_its_address_is(void **state)
 
     assert_true(fd >= 0);
     assert_int_equal(inet_pton(AF_INET, "127.8.9.1", &other.sin_addr), 1);
-    assert_true(listen_is_own((struct sockaddr *)&other, fd));
+    assert_true(listen_is_local_client((struct sockaddr *)&other, fd));
     listen_address(text, sizeof(text), (struct sockaddr *)&other);
     assert_string_equal(text, "127.8.9.1");
     assert_int_equal(inet_pton(AF_INET, "10.1.2.3", &other.sin_addr), 1);
-    assert_false(listen_is_own((struct sockaddr *)&other, fd));
+    assert_false(listen_is_local_client((struct sockaddr *)&other, fd));
     struct sockaddr_in6 six = {.sin6_family = AF_INET6, .sin6_addr = IN6ADDR_LOOPBACK_INIT};
 
-    assert_true(listen_is_own((struct sockaddr *)&six, fd));
+    assert_true(listen_is_local_client((struct sockaddr *)&six, fd));
     six.sin6_addr.s6_addr[0] = 0xfe;
-    assert_false(listen_is_own((struct sockaddr *)&six, fd));
-    assert_false(listen_is_own(NULL, fd));
+    assert_false(listen_is_local_client((struct sockaddr *)&six, fd));
+    assert_false(listen_is_local_client(NULL, fd));
     listen_address(text, sizeof(text), NULL);
     assert_string_equal(text, "-");
     close(fd);
@@ -52,8 +52,8 @@ static void the_other_end_is_of_this_host_when_its_address_is(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_address_that_is_none_is_refused_with_an_example),
-        cmocka_unit_test(the_other_end_is_of_this_host_when_its_address_is),
+        cmocka_unit_test(invalid_address_is_rejected_with_an_example),
+        cmocka_unit_test(peer_with_a_local_address_is_local),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -68,7 +68,7 @@ static void signals_are_as_planned(void **state)
     buf_deinit(&out);
 }
 
-static void surroundings_are_as_planned(void **state)
+static void process_environment_is_as_planned(void **state)
 {
     (void)state;
     const char *const *argv =
@@ -201,7 +201,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(signals_are_as_planned),
-        cmocka_unit_test(surroundings_are_as_planned),
+        cmocka_unit_test(process_environment_is_as_planned),
         cmocka_unit_test(descriptors_may_overlap),
         cmocka_unit_test(failures_are_reported),
         cmocka_unit_test(a_program_is_killed_at_a_limit),

@@ -18,7 +18,7 @@ static int listen_on(const char *addr, uint16_t port)
     return fd;
 }
 
-static void a_port_somebody_listens_on_is_taken(void **state)
+static void port_with_a_listener_is_in_use(void **state)
 {
     (void)state;
     struct bytes addr = bytes_str(rig_address(1));
@@ -30,7 +30,7 @@ static void a_port_somebody_listens_on_is_taken(void **state)
     assert_int_equal(tcp_try_port(addr, 20100), 0);
 }
 
-static void a_port_that_only_waits_for_old_packets_is_free(void **state)
+static void port_in_time_wait_is_free(void **state)
 {
     (void)state;
     struct sockaddr_in at = {.sin_family = AF_INET, .sin_port = htons(20101)};
@@ -55,8 +55,8 @@ static void an_address_of_another_host_is_refused(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_port_somebody_listens_on_is_taken),
-        cmocka_unit_test(a_port_that_only_waits_for_old_packets_is_free),
+        cmocka_unit_test(port_with_a_listener_is_in_use),
+        cmocka_unit_test(port_in_time_wait_is_free),
         cmocka_unit_test(an_address_of_another_host_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -39,9 +39,9 @@ static void scaling_follows_a_step_of_load_that_a_fixed_count_misses(void **stat
     add_host(&b, 50, 10000, &mem); /* omitted, because its step differs */
     assert_int_equal(b.busy[STEPS - 1], 4000 + 1);
     assert_true(backtest_run(&result, &b));
-    assert_int_equal(result.fixed.short_steps, STEPS / 2);
+    assert_int_equal(result.fixed.overloaded_steps, STEPS / 2);
     assert_int_equal(result.fixed.instance_ms, 2 * STEPS * 60000);
-    assert_in_range(result.scaled.short_steps, 1, 5);
+    assert_in_range(result.scaled.overloaded_steps, 1, 5);
     assert_int_equal(result.scaled.least, 1);
     assert_true(result.scaled.most >= 4);
     arena_deinit(&mem);

@@ -28,10 +28,10 @@ static void a_service_gets_its_own_series_and_its_share_of_the_hosts(void **stat
         &input, bytes_str("web"), &(struct service_spec){.sla.available_ppm = 999000}, &mem);
 
     assert_int_equal(row.cost_cents, 1000);
-    assert_int_equal(row.available[SLA_DAY].share_ppm, 750000);
+    assert_int_equal(row.available[SLA_DAY].attained_ppm, 750000);
     assert_true(row.available[SLA_DAY].left_ms < 0);
-    assert_int_equal(row.available[SLA_WEEK].share_ppm, SLA_UNKNOWN);
-    assert_int_equal(row.in_time[SLA_DAY].share_ppm, SLA_UNKNOWN);
+    assert_int_equal(row.available[SLA_WEEK].attained_ppm, SLA_UNKNOWN);
+    assert_int_equal(row.latency[SLA_DAY].attained_ppm, SLA_UNKNOWN);
     arena_deinit(&mem);
 }
 

@@ -5,6 +5,6 @@ unit_modules = [
     'novelty',
     'anomaly',
     'profile',
-    'prospect',
+    'series_forecast',
     'ridge',
 ]

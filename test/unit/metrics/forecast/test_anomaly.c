@@ -1,4 +1,4 @@
-/* What it finds in labelled series is in `scripts/bench foresight`. */
+/* `scripts/bench foresight` measures detection on labelled series. */
 #include "metrics/forecast/anomaly.h"
 
 #include "lib/base/mem.h"
@@ -38,7 +38,7 @@ static void live(struct life *l, uint32_t steps, double part)
     }
 }
 
-static void quiet_weeks_are_quiet(void **unused)
+static void normal_weeks_stay_quiet(void **unused)
 {
     unsigned alarms = 0;
 
@@ -54,7 +54,7 @@ static void quiet_weeks_are_quiet(void **unused)
     assert_in_range(alarms, 0, 10); /* in 20 weeks: 0.5 a week */
 }
 
-static void a_value_like_none_before_is_an_alarm(void **unused)
+static void unprecedented_value_raises_an_alarm(void **unused)
 {
     struct life l = begin(1);
 
@@ -62,11 +62,11 @@ static void a_value_like_none_before_is_an_alarm(void **unused)
     live(&l, 10 * DAY_S / ANOMALY_STEP_S, 1);
     live(&l, 1, 10);
     assert_int_equal(l.alarms, 1);
-    assert_true(l.o->near < 900 && !l.o->as_a_whole);
+    assert_true(l.o->near < 900 && !l.o->sustained);
     mem_free(l.o);
 }
 
-static void an_hour_of_usual_values_at_the_wrong_time_is_one(void **unused)
+static void usual_values_at_the_wrong_hour_raise_an_alarm(void **unused)
 {
     struct life l = begin(1);
 
@@ -77,7 +77,7 @@ static void an_hour_of_usual_values_at_the_wrong_time_is_one(void **unused)
     mem_free(l.o);
 }
 
-static void in_the_first_two_days_nothing_is_said(void **unused)
+static void no_alarm_in_the_first_two_days(void **unused)
 {
     struct life l = begin(1);
 
@@ -91,10 +91,10 @@ static void in_the_first_two_days_nothing_is_said(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(quiet_weeks_are_quiet),
-        cmocka_unit_test(a_value_like_none_before_is_an_alarm),
-        cmocka_unit_test(an_hour_of_usual_values_at_the_wrong_time_is_one),
-        cmocka_unit_test(in_the_first_two_days_nothing_is_said),
+        cmocka_unit_test(normal_weeks_stay_quiet),
+        cmocka_unit_test(unprecedented_value_raises_an_alarm),
+        cmocka_unit_test(usual_values_at_the_wrong_hour_raise_an_alarm),
+        cmocka_unit_test(no_alarm_in_the_first_two_days),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

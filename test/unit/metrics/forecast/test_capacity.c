@@ -20,11 +20,10 @@ static void rare_peaks_count_for_memory_alone(void **unused)
         used[i] = i % 3 == 0 ? METRIC_NONE : i % 50 == 1 ? 1000 : 100;
     assert_int_equal(capacity_cpu(used, 2000), 115);
     assert_int_equal(capacity_memory(used, 2000), 1150);
-    assert_true(capacity_cpu(used, 300) ==
-                METRIC_NONE); /* 200 that were measured: less than a day */
+    assert_true(capacity_cpu(used, 300) == METRIC_NONE); /* 200 samples are less than a day */
 }
 
-static void a_disk_is_full_in_so_many_days(void **unused)
+static void days_until_a_disk_is_full_are_estimated(void **unused)
 {
     uint64_t is_free[28];
     struct capacity_full full;
@@ -40,10 +39,10 @@ static void a_disk_is_full_in_so_many_days(void **unused)
         is_free[i] -= rng_below(&rng, 4) * GIB;
     assert_true(capacity_full_in(is_free, 28, &full));
     assert_true(full.soonest < full.likely && full.likely < full.latest && full.latest < 60);
-    assert_false(capacity_full_in(is_free, CAPACITY_DAYS, &full));
+    assert_false(capacity_full_in(is_free, CAPACITY_DAYS_MIN, &full));
 }
 
-static void one_that_gets_emptier_is_never_full(void **unused)
+static void disk_with_falling_usage_never_fills(void **unused)
 {
     uint64_t is_free[10];
     struct capacity_full full;
@@ -52,7 +51,7 @@ static void one_that_gets_emptier_is_never_full(void **unused)
     for (unsigned i = 0; i < 10; i++)
         is_free[i] = (10 + i) * GIB;
     assert_true(capacity_full_in(is_free, 10, &full));
-    assert_int_equal(full.soonest, CAPACITY_DAYS_MOST);
+    assert_int_equal(full.soonest, CAPACITY_DAYS_MAX);
 }
 
 typedef double course(unsigned hour, struct rng *rng);
@@ -98,7 +97,7 @@ static double bursty(unsigned hour, struct rng *rng)
     return rng_below(rng, 20) == 0 ? 1000 : 20;
 }
 
-static void courses_have_names(void **unused)
+static void usage_patterns_are_classified(void **unused)
 {
     const uint64_t few[24] = {0};
 
@@ -116,9 +115,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(rare_peaks_count_for_memory_alone),
-        cmocka_unit_test(a_disk_is_full_in_so_many_days),
-        cmocka_unit_test(one_that_gets_emptier_is_never_full),
-        cmocka_unit_test(courses_have_names),
+        cmocka_unit_test(days_until_a_disk_is_full_are_estimated),
+        cmocka_unit_test(disk_with_falling_usage_never_fills),
+        cmocka_unit_test(usage_patterns_are_classified),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,4 +1,4 @@
-/* Learning from made-up days; what it reaches on real ones is in `scripts/bench foresight`. */
+/* Trains on synthetic days. `scripts/bench foresight` measures the accuracy on real ones. */
 #include "metrics/forecast/minutes.h"
 
 #include "lib/base/rng.h"
@@ -43,7 +43,7 @@ static struct seen live(struct minutes *m, uint64_t from_s, uint32_t days, struc
     return seen;
 }
 
-static void it_learns_and_knows_how_far_it_is_off(void **unused)
+static void model_learns_and_estimates_its_error(void **unused)
 {
     struct rng random;
     struct minutes m;
@@ -58,7 +58,7 @@ static void it_learns_and_knows_how_far_it_is_off(void **unused)
     assert_in_range(seen.covered * 100 / seen.n, 88, 92);
 }
 
-static void the_first_value_stands_for_what_comes(void **unused)
+static void first_value_is_the_initial_forecast(void **unused)
 {
     struct minutes m;
 
@@ -70,7 +70,7 @@ static void the_first_value_stands_for_what_comes(void **unused)
 }
 
 /* A forecast is compared with nothing but the value of its own time. */
-static void a_gap_teaches_nothing(void **unused)
+static void gap_does_not_train_the_model(void **unused)
 {
     struct minutes m;
 
@@ -81,7 +81,7 @@ static void a_gap_teaches_nothing(void **unused)
     double reach = m.error;
 
     minutes_add(&m, START_S + DAY_S, 10000);
-    assert_true(m.miss == 0 && m.error == (float)reach);
+    assert_true(m.residual == 0 && m.error == (float)reach);
     assert_true(fabs(m.next - 10000) < 500);
 }
 
@@ -100,8 +100,8 @@ static void a_clock_that_is_set_back_is_followed(void **unused)
     assert_in_range(seen.covered * 100 / seen.n, 85, 95);
 }
 
-/* Zeros, one spike, numbers beyond 2^53, and none that is a number. */
-static void it_stays_finite(void **unused)
+/* Zeros, one spike, numbers beyond 2^53, and NaN. */
+static void forecast_stays_finite(void **unused)
 {
     const double values[] = {0, 1e19, 0, 1, 9.1e15, -5, 0, 3e17};
     struct minutes m;
@@ -120,11 +120,11 @@ static void it_stays_finite(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(it_learns_and_knows_how_far_it_is_off),
-        cmocka_unit_test(the_first_value_stands_for_what_comes),
-        cmocka_unit_test(a_gap_teaches_nothing),
+        cmocka_unit_test(model_learns_and_estimates_its_error),
+        cmocka_unit_test(first_value_is_the_initial_forecast),
+        cmocka_unit_test(gap_does_not_train_the_model),
         cmocka_unit_test(a_clock_that_is_set_back_is_followed),
-        cmocka_unit_test(it_stays_finite),
+        cmocka_unit_test(forecast_stays_finite),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -9,7 +9,7 @@ static bool is_near(float a, float b)
     return fabsf(a - b) < .02f;
 }
 
-static void what_was_there_before_is_not_new(void **unused)
+static void previously_seen_value_is_not_novel(void **unused)
 {
     struct novelty n = {0};
     float near;
@@ -27,7 +27,7 @@ static void what_was_there_before_is_not_new(void **unused)
         is_near(novelty_add(&n, 1005, 150, 1000, &near), .05f)); /* of a range that is given */
 }
 
-static void after_four_weeks_it_is_new_again(void **unused)
+static void value_is_novel_again_after_four_weeks(void **unused)
 {
     struct novelty n = {0};
     float near;
@@ -39,7 +39,7 @@ static void after_four_weeks_it_is_new_again(void **unused)
     assert_true(is_near(novelty_add(&n, 1000 + NOVELTY_HOURS + 5, 50, 0, &near), 1));
 }
 
-static void any_number_finds_its_place(void **unused)
+static void any_number_is_handled(void **unused)
 {
     const float values[] = {0, -5, 1e12f, 3e-9f, -1e12f, 0, 1e18f};
     struct novelty n = {0};
@@ -57,9 +57,9 @@ static void any_number_finds_its_place(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_was_there_before_is_not_new),
-        cmocka_unit_test(after_four_weeks_it_is_new_again),
-        cmocka_unit_test(any_number_finds_its_place),
+        cmocka_unit_test(previously_seen_value_is_not_novel),
+        cmocka_unit_test(value_is_novel_again_after_four_weeks),
+        cmocka_unit_test(any_number_is_handled),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

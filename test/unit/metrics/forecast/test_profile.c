@@ -21,7 +21,7 @@ static float at(const struct profile *p, uint64_t at_s)
     return value;
 }
 
-static void it_shows_what_a_day_is_like(void **unused)
+static void profile_learns_the_daily_pattern(void **unused)
 {
     struct profile p;
 
@@ -33,7 +33,7 @@ static void it_shows_what_a_day_is_like(void **unused)
     assert_true(fabsf(at(&p, 5 * DAY_S) - 111.5f) < .01f); /* the last hour, then the first */
 }
 
-static void what_was_never_seen_is_not_known(void **unused)
+static void unobserved_times_are_unknown(void **unused)
 {
     struct profile p;
     float value;
@@ -47,7 +47,7 @@ static void what_was_never_seen_is_not_known(void **unused)
     assert_false(profile_read(&p, 12 * HOUR_S, &value));
 }
 
-static void it_follows_what_changes(void **unused)
+static void profile_adapts_to_changes(void **unused)
 {
     struct profile p;
 
@@ -61,9 +61,9 @@ static void it_follows_what_changes(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(it_shows_what_a_day_is_like),
-        cmocka_unit_test(what_was_never_seen_is_not_known),
-        cmocka_unit_test(it_follows_what_changes),
+        cmocka_unit_test(profile_learns_the_daily_pattern),
+        cmocka_unit_test(unobserved_times_are_unknown),
+        cmocka_unit_test(profile_adapts_to_changes),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

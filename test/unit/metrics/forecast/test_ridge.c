@@ -12,7 +12,7 @@ static bool is_near(double a, double b)
     return fabs(a - b) < 1e-6;
 }
 
-/* y = 2 x1 - x2 + 5 x3, of rows that tell them apart. */
+/* Adds rows of y = 2 x1 - x2 + 5 x3 with independent columns. */
 static void add_rows(double *a, double *c, int rows, double keep)
 {
     for (int i = 0; i < rows; i++) {
@@ -22,7 +22,7 @@ static void add_rows(double *a, double *c, int rows, double keep)
     }
 }
 
-static void what_made_the_values_is_found(void **unused)
+static void true_coefficients_are_recovered(void **unused)
 {
     double a[RIDGE_CELLS(N)] = {0}, c[N] = {0}, b[N];
 
@@ -32,7 +32,7 @@ static void what_made_the_values_is_found(void **unused)
     assert_true(is_near(b[0], 2) && is_near(b[1], -1) && is_near(b[2], 5));
 }
 
-static void without_rows_it_is_0(void **unused)
+static void coefficients_are_zero_without_rows(void **unused)
 {
     double a[RIDGE_CELLS(N)] = {0}, c[N] = {0}, b[N];
 
@@ -41,8 +41,8 @@ static void without_rows_it_is_0(void **unused)
     assert_true(is_near(b[0], 0) && is_near(b[1], 0) && is_near(b[2], 0));
 }
 
-/* Two columns that are always the same have no single answer: they share it. */
-static void columns_that_say_the_same_share_the_weight(void **unused)
+/* Two identical columns have no unique solution, so they share the weight. */
+static void identical_columns_share_the_weight(void **unused)
 {
     double a[RIDGE_CELLS(2)] = {0}, c[2] = {0}, b[2];
 
@@ -67,9 +67,9 @@ static void old_rows_are_forgotten(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_made_the_values_is_found),
-        cmocka_unit_test(without_rows_it_is_0),
-        cmocka_unit_test(columns_that_say_the_same_share_the_weight),
+        cmocka_unit_test(true_coefficients_are_recovered),
+        cmocka_unit_test(coefficients_are_zero_without_rows),
+        cmocka_unit_test(identical_columns_share_the_weight),
         cmocka_unit_test(old_rows_are_forgotten),
     };
 

@@ -23,7 +23,7 @@ static size_t add_three(struct rings *r, uint64_t wall_s, const char *third)
     return history_add(r->history, wall_s, points, 3);
 }
 
-static void who_is_still_measured_keeps_its_column(void **unused)
+static void active_series_keeps_its_column(void **unused)
 {
     (void)unused;
     struct rings r;
@@ -35,7 +35,7 @@ static void who_is_still_measured_keeps_its_column(void **unused)
     rings_free(&r);
 }
 
-static void a_newcomer_takes_the_column_of_who_ended_first_and_none_of_its_values(void **unused)
+static void new_series_reuses_the_stalest_column_without_its_values(void **unused)
 {
     (void)unused;
     struct rings r;
@@ -53,7 +53,7 @@ static void a_newcomer_takes_the_column_of_who_ended_first_and_none_of_its_value
     rings_free(&r);
 }
 
-static void after_a_restart_a_newcomer_takes_no_column_of_who_goes_on(void **unused)
+static void new_series_evicts_no_active_one_after_a_restart(void **unused)
 {
     (void)unused;
     struct rings r;
@@ -91,9 +91,9 @@ static void names_that_cannot_be_kept_are_refused(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(who_is_still_measured_keeps_its_column),
-        cmocka_unit_test(a_newcomer_takes_the_column_of_who_ended_first_and_none_of_its_values),
-        cmocka_unit_test(after_a_restart_a_newcomer_takes_no_column_of_who_goes_on),
+        cmocka_unit_test(active_series_keeps_its_column),
+        cmocka_unit_test(new_series_reuses_the_stalest_column_without_its_values),
+        cmocka_unit_test(new_series_evicts_no_active_one_after_a_restart),
         cmocka_unit_test(names_that_cannot_be_kept_are_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

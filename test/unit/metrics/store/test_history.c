@@ -1,6 +1,6 @@
 /*
- * The history against a plain list of all that was ever added: whatever a clock does, and whenever the process is
- * killed, each ring has its last rows, and nothing else is read out of it.
+ * Compares the history with a plain list of all samples. Under any clock changes and crashes, each ring must return its
+ * latest rows and nothing else.
  */
 #include "metrics/store/history.h"
 
@@ -126,7 +126,7 @@ static void add(struct rings *r, struct model *m, struct rng *rng, uint64_t at_s
     model_add(m, &a);
 }
 
-static void it_is_as_a_list_of_all_that_was_added(void **unused)
+static void history_matches_a_reference_model(void **unused)
 {
     (void)unused;
     for (uint64_t seed = 1; seed <= 200; seed++) {
@@ -147,8 +147,8 @@ static void it_is_as_a_list_of_all_that_was_added(void **unused)
     }
 }
 
-/* As if the process had been killed when a part of the bytes that a sample changes had been written. */
-static void a_process_that_is_killed_while_it_writes_loses_that_sample_alone(void **unused)
+/* Simulates a crash after only some of a sample's bytes were written. */
+static void crash_during_a_write_loses_only_that_sample(void **unused)
 {
     (void)unused;
     struct rng rng;
@@ -171,7 +171,7 @@ static void a_process_that_is_killed_while_it_writes_loses_that_sample_alone(voi
             }
         }
         assert_non_null(mark);
-        layout_row_opens(&l, ring, ring ? newest : newest + 1);
+        layout_row_begin(&l, ring, ring ? newest : newest + 1);
         layout_row(&l, ring, ring ? newest : newest + 1)[0] = (uint32_t)rng_u64(&rng);
         rings_restart(&r);
         rings_add(&r, 1200 + n, "a", n);
@@ -186,7 +186,7 @@ static void a_process_that_is_killed_while_it_writes_loses_that_sample_alone(voi
     }
 }
 
-/* The disk had only some of the pages when the power went: what is read is right, or a gap. */
+/* A power loss left only some pages on disk. Each value read must be correct or a gap. */
 static void damaged_rows_are_gaps(void **unused)
 {
     (void)unused;
@@ -215,8 +215,8 @@ static void damaged_rows_are_gaps(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(it_is_as_a_list_of_all_that_was_added),
-        cmocka_unit_test(a_process_that_is_killed_while_it_writes_loses_that_sample_alone),
+        cmocka_unit_test(history_matches_a_reference_model),
+        cmocka_unit_test(crash_during_a_write_loses_only_that_sample),
         cmocka_unit_test(damaged_rows_are_gaps),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -15,11 +15,11 @@ static void five_hundred_series_take_twenty_mebibytes(void **unused)
                 60 * 86400);
 }
 
-static void no_file_of_an_impossible_shape(void **unused)
+static void invalid_layout_is_rejected(void **unused)
 {
     (void)unused;
     struct layout_shape s = rings_shape;
-    s.rings[1].step_s = 3; /* within the next one's 4 there is no whole number of it */
+    s.rings[1].step_s = 3; /* does not divide the next ring's step of 4 */
     assert_int_equal(layout_bytes(&s), 0);
     s = rings_shape;
     s.rings[0].rows = 5; /* a step of the last ring has 12 */
@@ -42,7 +42,7 @@ static int with_byte(size_t at, uint8_t flip, size_t cut)
     return problem;
 }
 
-static void damage_at_the_head_is_told_from_another_version(void **unused)
+static void corrupt_header_is_distinguished_from_another_version(void **unused)
 {
     (void)unused;
     assert_int_equal(with_byte(0, 0, 0), 0);
@@ -58,8 +58,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(five_hundred_series_take_twenty_mebibytes),
-        cmocka_unit_test(no_file_of_an_impossible_shape),
-        cmocka_unit_test(damage_at_the_head_is_told_from_another_version),
+        cmocka_unit_test(invalid_layout_is_rejected),
+        cmocka_unit_test(corrupt_header_is_distinguished_from_another_version),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -12,7 +12,7 @@ static void small_numbers_are_kept_exactly(void **unused)
     assert_int_equal(packed_value_unpack(packed_value_pack(1u << 27)), 1u << 27);
 }
 
-static void nothing_is_not_zero(void **unused)
+static void missing_value_differs_from_zero(void **unused)
 {
     (void)unused;
     assert_int_equal(packed_value_pack(METRIC_NONE), PACKED_VALUE_GAP);
@@ -33,7 +33,7 @@ static void large_numbers_are_almost_exact(void **unused)
     }
 }
 
-static void what_is_too_large_is_the_largest(void **unused)
+static void oversized_values_saturate(void **unused)
 {
     (void)unused;
     uint64_t largest = packed_value_unpack(packed_value_pack(METRIC_NONE - 1));
@@ -47,9 +47,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(small_numbers_are_kept_exactly),
-        cmocka_unit_test(nothing_is_not_zero),
+        cmocka_unit_test(missing_value_differs_from_zero),
         cmocka_unit_test(large_numbers_are_almost_exact),
-        cmocka_unit_test(what_is_too_large_is_the_largest),
+        cmocka_unit_test(oversized_values_saturate),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,7 +3,7 @@
 #include "rings.h"
 #include "test.h"
 
-static void the_shortest_steps_that_reach_back(void **unused)
+static void finest_ring_that_covers_the_range_is_chosen(void **unused)
 {
     (void)unused;
     struct rings r;
@@ -38,7 +38,7 @@ static void never_more_steps_than_wanted(void **unused)
     rings_free(&r);
 }
 
-static void odd_times_are_one_step(void **unused)
+static void degenerate_ranges_have_one_step(void **unused)
 {
     (void)unused;
     struct rings r;
@@ -73,9 +73,9 @@ static void longer_steps_have_the_mean_or_the_sum(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_shortest_steps_that_reach_back),
+        cmocka_unit_test(finest_ring_that_covers_the_range_is_chosen),
         cmocka_unit_test(never_more_steps_than_wanted),
-        cmocka_unit_test(odd_times_are_one_step),
+        cmocka_unit_test(degenerate_ranges_have_one_step),
         cmocka_unit_test(longer_steps_have_the_mean_or_the_sum),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -8,7 +8,7 @@
 
 #define MEMBERS 10
 
-/* One member; the test is all the others. */
+/* One real member. The test acts as all the others. */
 struct lone {
     struct rng rng;
     struct swim *swim;
@@ -40,7 +40,7 @@ static void hear(struct lone *l, uint32_t kind, uint32_t from, uint32_t number,
     swim_receive(l->swim, &f, l->now_us, &l->out);
 }
 
-/* Runs for a while; whoever is pinged answers, but `silent`. Returns the frames of this kind. */
+/* Runs for `for_us`. Every member except `silent` answers pings. Returns the number of frames of `kind`. */
 static size_t run(struct lone *l, kith_time for_us, uint32_t silent, uint32_t kind)
 {
     kith_time end_us = l->now_us + for_us;
@@ -48,13 +48,13 @@ static size_t run(struct lone *l, kith_time for_us, uint32_t silent, uint32_t ki
     while (swim_deadline(l->swim) <= end_us) {
         l->now_us = swim_deadline(l->swim);
         swim_time(l->swim, l->now_us, &l->out);
-        for (size_t i = 0; i < l->out.letters_n; i++) {
-            struct swim_letter letter = l->out.letters[i];
+        for (size_t i = 0; i < l->out.messages_n; i++) {
+            struct swim_message letter = l->out.messages[i];
             n += letter.frame.kind == kind;
             if (letter.frame.kind == SWIM_PING && letter.to != silent)
                 hear(l, SWIM_ACK, letter.to, letter.frame.number, NULL);
         }
-        l->out.letters_n = 0;
+        l->out.messages_n = 0;
     }
     l->now_us = end_us;
     return n;
@@ -70,13 +70,13 @@ static bool holds_for_dead(const struct lone *l, uint32_t member)
     return dead;
 }
 
-static void who_answers_nobody_is_asked_for_then_suspected_then_dead(void **unused)
+static void silent_member_is_probed_indirectly_suspected_then_dead(void **unused)
 {
     (void)unused;
     struct lone *l = lone_new(false);
     size_t asked = 0;
     for (int i = 0; i < MEMBERS && asked == 0; i++)
-        asked = run(l, KITH_SEC, 3, SWIM_PING_FOR);
+        asked = run(l, KITH_SEC, 3, SWIM_PING_REQ);
     assert_int_equal(asked, SWIM_INDIRECT);
     run(l, 3 * KITH_SEC, 3, SWIM_PING);
     assert_false(holds_for_dead(l, 3));
@@ -84,7 +84,7 @@ static void who_answers_nobody_is_asked_for_then_suspected_then_dead(void **unus
     assert_true(holds_for_dead(l, 3));
     assert_int_equal(l->out.views_n, 1);
     struct swim_update alive = {.member = 3, .incarnation = 1, .state = SWIM_ALIVE, .by = 3};
-    hear(l, SWIM_NEWS, 5, 0, &alive);
+    hear(l, SWIM_UPDATES_ONLY, 5, 0, &alive);
     assert_false(holds_for_dead(l, 3));
     lone_free(l);
 }
@@ -94,24 +94,24 @@ static void lifeguard_waits_longer_until_others_confirm(void **unused)
     (void)unused;
     struct lone *l = lone_new(true);
     struct swim_update suspect = {.member = 4, .state = SWIM_SUSPECT, .by = 5};
-    hear(l, SWIM_NEWS, 5, 0, &suspect);
+    hear(l, SWIM_UPDATES_ONLY, 5, 0, &suspect);
     run(l, 20 * KITH_SEC, MEMBERS, SWIM_PING);
     assert_false(holds_for_dead(l, 4)); /* 24 s while only one says so */
     for (suspect.by = 6; suspect.by < 8; suspect.by++)
-        hear(l, SWIM_NEWS, 6, 0, &suspect);
+        hear(l, SWIM_UPDATES_ONLY, 6, 0, &suspect);
     run(l, KITH_SEC, MEMBERS, SWIM_PING);
     assert_true(holds_for_dead(l, 4));
     lone_free(l);
 }
 
-static void who_is_suspected_says_that_it_lives(void **unused)
+static void suspected_member_refutes(void **unused)
 {
     (void)unused;
     struct lone *l = lone_new(false);
     struct swim_update suspect = {.member = 0, .incarnation = 6, .state = SWIM_SUSPECT, .by = 5};
     hear(l, SWIM_PING, 5, 1, &suspect);
-    assert_int_equal(l->out.letters_n, 1);
-    const struct swim_frame *answer = &l->out.letters[0].frame;
+    assert_int_equal(l->out.messages_n, 1);
+    const struct swim_frame *answer = &l->out.messages[0].frame;
     assert_int_equal(answer->kind, SWIM_ACK);
     assert_int_equal(answer->updates_n, 1);
     assert_int_equal(answer->updates[0].state, SWIM_ALIVE);
@@ -119,8 +119,8 @@ static void who_is_suspected_says_that_it_lives(void **unused)
     lone_free(l);
 }
 
-/* Sixty of them in the virtual network, one without power: all know, by the rules ours are measured by. */
-static void a_cluster_of_them_finds_a_death(void **unused)
+/* One of sixty simulated members loses power. All must detect that, by the same criteria as for Kith's detector. */
+static void swim_cluster_detects_a_failure(void **unused)
 {
     (void)unused;
     const struct scenario_range victim = {17, 17};
@@ -152,10 +152,10 @@ static void a_cluster_of_them_finds_a_death(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(who_answers_nobody_is_asked_for_then_suspected_then_dead),
+        cmocka_unit_test(silent_member_is_probed_indirectly_suspected_then_dead),
         cmocka_unit_test(lifeguard_waits_longer_until_others_confirm),
-        cmocka_unit_test(who_is_suspected_says_that_it_lives),
-        cmocka_unit_test(a_cluster_of_them_finds_a_death),
+        cmocka_unit_test(suspected_member_refutes),
+        cmocka_unit_test(swim_cluster_detects_a_failure),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

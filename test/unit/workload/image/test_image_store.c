@@ -11,7 +11,7 @@ static void messages_shorten_a_digest(void **state)
 
     (void)state;
     image_store_prepare(&f, "store", "app@sha256:" SUM, 0);
-    assert_string_equal(f.what, "image app@sha256:0123456789ab");
+    assert_string_equal(f.label, "image app@sha256:0123456789ab");
     arena_deinit(&f.mem);
 }
 
@@ -21,8 +21,8 @@ static void messages_hide_the_password_of_an_artifact(void **state)
 
     (void)state;
     image_store_prepare(&f, "store", "artifact:" SUM ":https://ada:secret@example.org/app.tar", 0);
-    assert_non_null(strstr(f.what, "example.org/app.tar"));
-    assert_null(strstr(f.what, "secret"));
+    assert_non_null(strstr(f.label, "example.org/app.tar"));
+    assert_null(strstr(f.label, "secret"));
     arena_deinit(&f.mem);
 }
 

@@ -1,1 +1,1 @@
-unit_modules = ['end', 'lease', 'user']
+unit_modules = ['stopper', 'lease', 'user']

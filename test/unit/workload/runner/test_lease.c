@@ -25,7 +25,7 @@ static enum run_lease_due look(struct run_lease_watch *l, kith_time until_us, ki
                      0);
     buf_deinit(&out);
     l->until_us = clock_boot_us();
-    return run_lease_look(l, dir, grace_us);
+    return run_lease_check(l, dir, grace_us);
 }
 
 static void test_an_unlimited_lease_goes_on_until_it_gets_an_end(void **state)
@@ -36,12 +36,12 @@ static void test_an_unlimited_lease_goes_on_until_it_gets_an_end(void **state)
 
     assert_true(run_lease_begin(&l, LEASE_UNLIMITED));
     assert_true(l.fd >= 0 && l.until_us <= clock_boot_us() + RUN_LEASE_POLL);
-    assert_int_equal(look(&l, 0, GRACE), RUN_LEASE_GOES_ON);
-    assert_int_equal(look(&l, LEASE_UNLIMITED, GRACE), RUN_LEASE_GOES_ON);
+    assert_int_equal(look(&l, 0, GRACE), RUN_LEASE_NO_ACTION);
+    assert_int_equal(look(&l, LEASE_UNLIMITED, GRACE), RUN_LEASE_NO_ACTION);
     assert_true(l.until_us <= clock_boot_us() + RUN_LEASE_POLL);
-    assert_int_equal(look(&l, end_us, GRACE), RUN_LEASE_GOES_ON);
+    assert_int_equal(look(&l, end_us, GRACE), RUN_LEASE_NO_ACTION);
     assert_int_equal(l.until_us, end_us);
-    assert_int_equal(look(&l, 0, GRACE), RUN_LEASE_OVER);
+    assert_int_equal(look(&l, 0, GRACE), RUN_LEASE_EXPIRED);
     assert_int_equal(look(&l, LEASE_UNLIMITED, 0), RUN_LEASE_KILL);
     close(l.fd);
 }
@@ -52,7 +52,7 @@ static void test_a_lease_can_become_unlimited(void **state)
     struct run_lease_watch l;
 
     assert_true(run_lease_begin(&l, clock_boot_us() + KITH_HOUR));
-    assert_int_equal(look(&l, LEASE_UNLIMITED, GRACE), RUN_LEASE_GOES_ON);
+    assert_int_equal(look(&l, LEASE_UNLIMITED, GRACE), RUN_LEASE_NO_ACTION);
     assert_true(l.unlimited);
     close(l.fd);
 }
@@ -64,7 +64,7 @@ static void test_the_grace_counts_from_an_end_that_is_read_late(void **state)
     struct run_lease_watch l;
 
     assert_true(run_lease_begin(&l, LEASE_UNLIMITED));
-    assert_int_equal(look(&l, end_us, GRACE), RUN_LEASE_OVER);
+    assert_int_equal(look(&l, end_us, GRACE), RUN_LEASE_EXPIRED);
     assert_int_equal(l.until_us, end_us + GRACE);
     close(l.fd);
     assert_true(run_lease_begin(&l, LEASE_UNLIMITED));

@@ -1,4 +1,4 @@
-/* kith-run, which has no NSS, is told who a user is. */
+/* User lookup for kith-run, which cannot use NSS itself. */
 #include "test.h"
 
 #include "workload/runner/tool.h"
@@ -14,7 +14,7 @@ static void assert_same(const char *name)
     assert_non_null(p);
     uid_t uid = p->pw_uid;
     gid_t gid = p->pw_gid;
-    assert_int_equal(user_ask(name, &who), 0);
+    assert_int_equal(tool_lookup_user(name, &who), 0);
     assert_int_equal(who.uid, uid);
     assert_int_equal(who.gid, gid);
     assert_true(getgrouplist(name, gid, groups, &n) >= 0);
@@ -27,26 +27,26 @@ static void assert_same(const char *name)
     }
 }
 
-static void it_is_as_the_system_has_it(void **state)
+static void lookup_matches_the_system_user_database(void **state)
 {
     (void)state;
     assert_same("root");
     assert_same("nobody");
 }
 
-static void who_is_not_there_is_nobody(void **state)
+static void unknown_user_is_not_found(void **state)
 {
     (void)state;
     struct child_user who = {0};
-    assert_int_equal(user_ask("no-such-user", &who), 1);
-    assert_int_equal(user_ask("--help", &who), 1); /* no option either */
+    assert_int_equal(tool_lookup_user("no-such-user", &who), 1);
+    assert_int_equal(tool_lookup_user("--help", &who), 1); /* no option either */
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(it_is_as_the_system_has_it),
-        cmocka_unit_test(who_is_not_there_is_nobody),
+        cmocka_unit_test(lookup_matches_the_system_user_database),
+        cmocka_unit_test(unknown_user_is_not_found),
     };
     return cmocka_run_group_tests(tests, /* setup= */ NULL, /* teardown= */ NULL);
 }

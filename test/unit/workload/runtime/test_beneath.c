@@ -19,7 +19,7 @@ static int make_tree(void **state)
 {
     static struct tree t;
 
-    t.path = rig_folder();
+    t.path = rig_temp_dir();
     t.top = open(t.path, O_RDONLY | O_DIRECTORY);
     assert_int_equal(mkdirat(t.top, "dir", 0700), 0);
     t.dir = openat(t.top, "dir", O_RDONLY | O_DIRECTORY);

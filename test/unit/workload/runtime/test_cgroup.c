@@ -1,4 +1,4 @@
-/* What control groups allow, read from trees of files as kernels and container runtimes show them. */
+/* Reads cgroup limits from file trees like those of kernels and container runtimes. */
 #include "test.h"
 
 #include "../../daemon/rig.h"
@@ -10,7 +10,7 @@
 
 #define MIB 1048576ull
 
-/* A file below the root, with its folders. */
+/* Writes a file below `root`, and creates its parent directories. */
 static void put(const char *root, const char *path, const char *text)
 {
     char full[512];
@@ -40,8 +40,8 @@ static void assert_allowed(char *root, uint64_t memory_bytes, uint64_t cpu_milli
 static void a_host_without_limits_has_none(void **state)
 {
     (void)state;
-    assert_allowed(rig_folder(), UINT64_MAX, UINT64_MAX); /* nor one that shows no groups */
-    char *root = rig_folder();
+    assert_allowed(rig_temp_dir(), UINT64_MAX, UINT64_MAX); /* nor one that shows no groups */
+    char *root = rig_temp_dir();
     put(root, "/proc/self/mountinfo", "22 1 254:0 / / rw,relatime - ext4 /dev/vda rw\n" V2_MOUNT);
     put(root, "/proc/self/cgroup", "0::/system.slice/kithd.service\n");
     put(root, "/sys/fs/cgroup/system.slice/kithd.service/memory.max", "max\n");
@@ -52,7 +52,7 @@ static void a_host_without_limits_has_none(void **state)
 static void a_container_of_version_2_shows_its_own_group_as_the_root(void **state)
 {
     (void)state;
-    char *root = rig_folder();
+    char *root = rig_temp_dir();
     put(root, "/proc/self/mountinfo", V2_MOUNT);
     put(root, "/proc/self/cgroup", "0::/\n");
     put(root, "/sys/fs/cgroup/memory.max", "536870912\n");
@@ -63,7 +63,7 @@ static void a_container_of_version_2_shows_its_own_group_as_the_root(void **stat
 static void the_lowest_limit_on_the_way_up_counts(void **state)
 {
     (void)state;
-    char *root = rig_folder();
+    char *root = rig_temp_dir();
     put(root, "/proc/self/mountinfo", V2_MOUNT);
     put(root, "/proc/self/cgroup", "0::/small.slice/kithd.service\n");
     put(root, "/sys/fs/cgroup/small.slice/kithd.service/memory.max", "1073741824\n");
@@ -76,7 +76,7 @@ static void the_lowest_limit_on_the_way_up_counts(void **state)
 static void a_container_of_version_1_has_its_group_under_the_hosts_name(void **state)
 {
     (void)state;
-    char *root = rig_folder();
+    char *root = rig_temp_dir();
     put(root, "/proc/self/mountinfo",
         "40 39 0:31 /docker/f00 /sys/fs/cgroup/cpu,cpuacct ro - cgroup cgroup rw,cpu,cpuacct\n"
         "41 39 0:32 /docker/f00 /sys/fs/cgroup/my\\040memory ro master:9 - cgroup cgroup rw,memory\n"

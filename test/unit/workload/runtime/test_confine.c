@@ -51,7 +51,7 @@ static void assert_file(const char *root, const char *path, const char *text)
 static void v1_has_a_group_for_each_limit_below_the_daemons(void **state)
 {
     (void)state;
-    char *root = rig_folder(), why[256];
+    char *root = rig_temp_dir(), why[256];
     struct confined c;
     put(root, "/proc/self/mountinfo", V1("cpu") V1("memory") V1("pids"));
     put(root, "/proc/self/cgroup", "3:pids:/\n2:memory:/box\n1:cpu:/\n");
@@ -65,10 +65,10 @@ static void v1_has_a_group_for_each_limit_below_the_daemons(void **state)
     assert_file(root, "/sys/fs/cgroup/memory/box/kith-instances/a/memory.memsw.limit_in_bytes",
                 "67108864");
     assert_file(root, "/sys/fs/cgroup/pids/kith-instances/a/pids.max", "20");
-    assert_false(confine_ran_out(&c));
+    assert_false(confine_was_oom_killed(&c));
     put(root, "/sys/fs/cgroup/memory/box/kith-instances/a/memory.oom_control",
         "oom_kill_disable 0\nunder_oom 0\noom_kill 3\n");
-    assert_true(confine_ran_out(&c));
+    assert_true(confine_was_oom_killed(&c));
     rig_remove(root);
     free(root);
 }
@@ -76,7 +76,7 @@ static void v1_has_a_group_for_each_limit_below_the_daemons(void **state)
 static void v2_has_one_group_for_all(void **state)
 {
     (void)state;
-    char *root = rig_folder(), why[256];
+    char *root = rig_temp_dir(), why[256];
     struct confined c;
     put(root, "/proc/self/mountinfo", V2);
     put(root, "/proc/self/cgroup", "0::/\n");
@@ -89,7 +89,7 @@ static void v2_has_one_group_for_all(void **state)
     assert_file(root, "/sys/fs/cgroup/kith-instances/a/memory.swap.max", "0");
     assert_file(root, "/sys/fs/cgroup/kith-instances/a/pids.max", "20");
     put(root, "/sys/fs/cgroup/kith-instances/a/memory.events", "max 7\noom 1\noom_kill 1\n");
-    assert_true(confine_ran_out(&c));
+    assert_true(confine_was_oom_killed(&c));
     rig_remove(root);
     free(root);
 }
@@ -124,7 +124,7 @@ ssize_t write(int fd, const void *data, size_t len)
 /* Limits memory in the scope of a host with systemd. Returns the controllers that were enabled for that. */
 static const char *limit_memory_in_scope(int busy_writes, const char *absent)
 {
-    char *root = rig_folder(), why[256] = "";
+    char *root = rig_temp_dir(), why[256] = "";
     struct confined c;
     put(root, "/proc/self/mountinfo", V2);
     put(root, "/proc/self/cgroup", "0::/\n");
@@ -159,10 +159,10 @@ static void a_missing_controller_does_not_fail_the_other_limits(void **state)
     assert_string_equal(limit_memory_in_scope(0, "+cpu"), "+memory;+pids;");
 }
 
-static void the_group_above_is_idle_while_all_that_run_in_it_are(void **state)
+static void parent_group_is_idle_while_all_its_instances_are(void **state)
 {
     (void)state;
-    char *root = rig_folder(), why[256];
+    char *root = rig_temp_dir(), why[256];
     struct confined pool, gone, shop;
     put(root, "/proc/self/mountinfo", V2);
     put(root, "/proc/self/cgroup", "0::/\n");
@@ -190,10 +190,10 @@ static void the_group_above_is_idle_while_all_that_run_in_it_are(void **state)
 }
 
 /* On a hybrid host v2 is mounted, too, and has no controllers. */
-static void what_a_host_cannot_limit_it_says(void **state)
+static void unsupported_limits_are_reported(void **state)
 {
     (void)state;
-    char *root = rig_folder(), why[256];
+    char *root = rig_temp_dir(), why[256];
     struct confined c;
     put(root, "/proc/self/mountinfo", V2 V1("pids"));
     put(root, "/proc/self/cgroup", "1:pids:/\n0::/\n");
@@ -220,7 +220,7 @@ static void want_memory(const struct confined *c)
     _exit(0);
 }
 
-static void who_needs_more_memory_is_killed_and_that_is_known(void **state)
+static void oom_kill_is_detected(void **state)
 {
     (void)state;
     char why[256];
@@ -236,12 +236,12 @@ static void who_needs_more_memory_is_killed_and_that_is_known(void **state)
         want_memory(&c);
     assert_int_equal(waitpid(pid, &status, 0), pid);
     assert_true(WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL);
-    assert_true(confine_ran_out(&c));
+    assert_true(confine_was_oom_killed(&c));
     confine_remove(&c);
     assert_int_not_equal(access(c.dirs[CONFINE_MEMORY], F_OK), 0);
 }
 
-/* Its kith-run is gone; what it had started is not. */
+/* The instance's kith-run is gone, but its children still run. */
 static void a_sweep_ends_what_is_left_in_a_group(void **state)
 {
     (void)state;
@@ -279,9 +279,9 @@ int main(void)
         cmocka_unit_test(v2_has_one_group_for_all),
         cmocka_unit_test(a_runner_that_is_still_in_the_scopes_top_group_is_waited_for),
         cmocka_unit_test(a_missing_controller_does_not_fail_the_other_limits),
-        cmocka_unit_test(the_group_above_is_idle_while_all_that_run_in_it_are),
-        cmocka_unit_test(what_a_host_cannot_limit_it_says),
-        cmocka_unit_test(who_needs_more_memory_is_killed_and_that_is_known),
+        cmocka_unit_test(parent_group_is_idle_while_all_its_instances_are),
+        cmocka_unit_test(unsupported_limits_are_reported),
+        cmocka_unit_test(oom_kill_is_detected),
         cmocka_unit_test(a_sweep_ends_what_is_left_in_a_group),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

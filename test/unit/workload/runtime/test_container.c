@@ -28,7 +28,7 @@ static void expect_argv(const struct run_intent *intent, const char *wanted)
     arena_deinit(&mem);
 }
 
-static void the_image_says_what_runs_unless_the_service_does(void **state)
+static void service_command_overrides_the_image_command(void **state)
 {
     (void)state;
     struct run_intent intent = {0};
@@ -48,7 +48,7 @@ static void expect_in(struct buf *text, const char *part, bool there)
         fail_msg("%s is %s in %s", part, there ? "not" : "still", buf_cstr(text));
 }
 
-static void the_service_s_variables_take_the_place_of_the_image_s(void **state)
+static void service_variables_override_image_variables(void **state)
 {
     (void)state;
     struct pair of_image[] = {{bytes_str("A"), bytes_str("1")}, {bytes_str("B"), bytes_str("2")}};
@@ -167,8 +167,8 @@ static void users_are_those_of_the_image(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_image_says_what_runs_unless_the_service_does),
-        cmocka_unit_test(the_service_s_variables_take_the_place_of_the_image_s),
+        cmocka_unit_test(service_command_overrides_the_image_command),
+        cmocka_unit_test(service_variables_override_image_variables),
         cmocka_unit_test(capabilities_combine_as_in_docker),
         cmocka_unit_test(users_are_those_of_the_image),
     };

@@ -31,11 +31,11 @@ static void an_image_is_found_by_its_reference(void **state)
     assert_non_null(mkdtemp(store));
     assert_false(images_find(&found, store, name, &mem));
     keep(store, "sha256-1", "web");
-    assert_int_equal(images_name(store, name, "sha256-1"), 0);
+    assert_int_equal(images_set_reference(store, name, "sha256-1"), 0);
     assert_true(images_find(&found, store, name, &mem));
     assert_true(bytes_equal_str(found.config.user, "web"));
     assert_false(images_find(&found, store, other, &mem));
-    /* As long as it is used nobody can lock it, in order to remove it. */
+    /* An image in use cannot be locked for removal. */
     assert_true(rundir_path(path, store, "sha256-1", "config"));
     FILE *file = fopen(path, "r");
     assert_int_equal(flock(fileno(file), LOCK_EX | LOCK_NB), -1);
@@ -49,7 +49,7 @@ static void an_image_is_found_by_its_reference(void **state)
     arena_deinit(&mem);
 }
 
-static void a_layout_that_was_built_anew_is_another_image(void **state)
+static void rebuilt_layout_is_a_different_image(void **state)
 {
     (void)state;
     char store[] = "/tmp/kith-test-XXXXXX", text[128], path[PATH_MAX];
@@ -60,7 +60,7 @@ static void a_layout_that_was_built_anew_is_another_image(void **state)
     snprintf(text, sizeof text, "oci:%s:web", store);
     assert_int_equal(rundir_write(store, "index.json", index, /* sync= */ false), 0);
     keep(store, "sha256-2", "");
-    assert_int_equal(images_name(store, bytes_str(text), "sha256-2"), 0);
+    assert_int_equal(images_set_reference(store, bytes_str(text), "sha256-2"), 0);
     assert_true(images_find(&found, store, bytes_str(text), &mem));
     close(found.lock_fd);
     assert_int_equal(rundir_write(store, "index.json", bytes_str("{ }"), /* sync= */ false), 0);
@@ -75,7 +75,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_image_is_found_by_its_reference),
-        cmocka_unit_test(a_layout_that_was_built_anew_is_another_image),
+        cmocka_unit_test(rebuilt_layout_is_a_different_image),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* Which NUMA nodes a process is kept to, by files as the kernel shows them. */
+/* Selection of NUMA nodes for a process, from a mock of the kernel's files. */
 #include "test.h"
 
 #include "../../daemon/rig.h"
@@ -26,7 +26,7 @@ static void put(const char *root, unsigned node, const char *name, const char *t
     fclose(file);
 }
 
-/* Four nodes with processors in turns, as servers with two threads a core have them, and one of memory alone. */
+/* Four nodes with interleaved CPU numbers, as on servers with two threads per core, and one memory-only node. */
 static char *make_host(void)
 {
     static const struct {
@@ -38,7 +38,7 @@ static char *make_host(void)
         {"12-15,28-31\n", "Node 3 MemTotal:  65536 kB\nNode 3 MemFree:   2000 kB\n"},
         {"\n", "Node 4 MemTotal:  65536 kB\nNode 4 MemFree:  60000 kB\n"},
     };
-    char *root = rig_folder();
+    char *root = rig_temp_dir();
     for (unsigned i = 0; i < 5; i++) {
         put(root, i, "cpulist", nodes[i].cpus);
         put(root, i, "meminfo", nodes[i].memory);
@@ -46,7 +46,7 @@ static char *make_host(void)
     return root;
 }
 
-static void those_with_most_free_memory_are_chosen(void **state)
+static void nodes_with_most_free_memory_are_chosen(void **state)
 {
     (void)state;
     char *root = make_host();
@@ -58,12 +58,12 @@ static void those_with_most_free_memory_are_chosen(void **state)
     assert_true(numa_choose(root, 2, all, &c));
     assert_int_equal(c.nodes, 1 << 1 | 1 << 2);
     assert_int_equal(c.cpus[0], CPUS(4, 11) | CPUS(20, 27));
-    assert_false(numa_choose(root, 4, all, &c)); /* it has no more with processors */
+    assert_false(numa_choose(root, 4, all, &c)); /* the host has no further nodes with CPUs */
     rig_remove(root);
     free(root);
 }
 
-static void only_what_the_daemon_may_use_counts(void **state)
+static void only_cpus_allowed_to_the_daemon_count(void **state)
 {
     (void)state;
     char *root = make_host();
@@ -77,18 +77,18 @@ static void only_what_the_daemon_may_use_counts(void **state)
     free(root);
 }
 
-static void a_host_of_one_node_holds_nobody(void **state)
+static void single_node_host_pins_nothing(void **state)
 {
     (void)state;
     cpu_set_t before, after;
     struct numa_choice c;
     uint64_t all[NUMA_CPUS_MAX / 64] = {UINT64_MAX};
-    char *root = rig_folder(); /* a kernel without NUMA shows no nodes */
+    char *root = rig_temp_dir(); /* a kernel without NUMA shows no nodes */
     assert_false(numa_choose(root, 1, all, &c));
     rig_remove(root);
     free(root);
     assert_int_equal(sched_getaffinity(0, sizeof before, &before), 0);
-    assert_int_equal(numa_hold(NUMA_NODES_MAX), 0);
+    assert_int_equal(numa_pin_process(NUMA_NODES_MAX), 0);
     assert_int_equal(sched_getaffinity(0, sizeof after, &after), 0);
     assert_true(CPU_EQUAL(&before, &after));
 }
@@ -96,9 +96,9 @@ static void a_host_of_one_node_holds_nobody(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(those_with_most_free_memory_are_chosen),
-        cmocka_unit_test(only_what_the_daemon_may_use_counts),
-        cmocka_unit_test(a_host_of_one_node_holds_nobody),
+        cmocka_unit_test(nodes_with_most_free_memory_are_chosen),
+        cmocka_unit_test(only_cpus_allowed_to_the_daemon_count),
+        cmocka_unit_test(single_node_host_pins_nothing),
     };
     return cmocka_run_group_tests(tests, /* setup= */ NULL, /* teardown= */ NULL);
 }

@@ -20,7 +20,7 @@
 
 static int make_directory(void **state)
 {
-    *state = rig_folder();
+    *state = rig_temp_dir();
     return 0;
 }
 
@@ -271,7 +271,7 @@ static void any_output_is_read_as_printed_within_the_retention(void **state)
 {
     (void)state;
     for (uint64_t seed = 1; seed <= 30; seed++) {
-        char *dir = rig_folder();
+        char *dir = rig_temp_dir();
         struct buf model = {0};
         struct rng rng;
         int64_t wall_ms = T0;
@@ -306,7 +306,7 @@ static void a_smaller_retention_keeps_the_newest_output(void **state)
     rng_seed(&rng, 1);
     while (++step < 1000)
         print_random(o, &rng, T0 + step, &model);
-    outlog_retain(o, &(struct logs_spec){.size_bytes = SMALL}, T0 + step);
+    outlog_set_retention(o, &(struct logs_spec){.size_bytes = SMALL}, T0 + step);
     for (; step < 1200; step++) {
         assert_as_printed(*state, &model, step - 20, SMALL * 5 / 8);
         print_random(o, &rng, T0 + step, &model);

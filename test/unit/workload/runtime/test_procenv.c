@@ -4,15 +4,15 @@
 
 #include "test.h"
 
-static void the_data_folder_is_put_in_wherever_it_is_named(void **state)
+static void data_directory_is_substituted_everywhere(void **state)
 {
     (void)state;
     struct arena mem = {0};
     struct procenv_directories directories = {.data = "/d"};
     struct bytes b = procenv_resolve(&mem, bytes_str("--dir=${data}/x:${data}${dat"), &directories);
     assert_true(bytes_equal_str(b, "--dir=/d/x:/d${dat"));
-    b = procenv_resolve(&mem, bytes_str("a${$}{b}c ${$}{data}"),
-                        &directories); /* what is meant as it stands */
+    /* Escaped text stays literal. */
+    b = procenv_resolve(&mem, bytes_str("a${$}{b}c ${$}{data}"), &directories);
     assert_true(bytes_equal_str(b, "a${b}c ${data}"));
     b = procenv_resolve(&mem, bytes_str("${artifact}"), &directories);
     assert_true(bytes_equal_str(b, "${artifact}"));
@@ -22,7 +22,7 @@ static void the_data_folder_is_put_in_wherever_it_is_named(void **state)
     arena_deinit(&mem);
 }
 
-static void names_that_climb_are_no_folders(void **state)
+static void path_traversal_in_names_is_rejected(void **state)
 {
     (void)state;
     struct arena mem = {0};
@@ -93,8 +93,8 @@ static void an_earlier_daemon_passes_plain_variables(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_data_folder_is_put_in_wherever_it_is_named),
-        cmocka_unit_test(names_that_climb_are_no_folders),
+        cmocka_unit_test(data_directory_is_substituted_everywhere),
+        cmocka_unit_test(path_traversal_in_names_is_rejected),
         cmocka_unit_test(a_process_gets_its_own_values_and_the_marker),
         cmocka_unit_test(a_service_sets_nothing_for_root),
         cmocka_unit_test(an_earlier_daemon_passes_plain_variables),

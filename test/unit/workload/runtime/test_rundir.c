@@ -10,7 +10,7 @@
 static void files_are_replaced_as_a_whole_and_cleaned(void **state)
 {
     (void)state;
-    char *dir = rig_folder();
+    char *dir = rig_temp_dir();
     struct arena mem = {0};
     struct run_exit e = {.status = -9, .ended_ms = 5}, got;
     struct buf out = {0};
@@ -31,10 +31,10 @@ static void files_are_replaced_as_a_whole_and_cleaned(void **state)
     free(dir);
 }
 
-static void one_holds_the_lock(void **state)
+static void lock_is_exclusive(void **state)
 {
     (void)state;
-    char *dir = rig_folder();
+    char *dir = rig_temp_dir();
     int fd = rundir_lock(dir);
     assert_true(fd >= 0);
     assert_int_equal(rundir_lock(dir), -1);
@@ -62,7 +62,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(files_are_replaced_as_a_whole_and_cleaned),
-        cmocka_unit_test(one_holds_the_lock),
+        cmocka_unit_test(lock_is_exclusive),
         cmocka_unit_test(a_path_too_long_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

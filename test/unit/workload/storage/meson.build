@@ -1,2 +1,2 @@
 unit_modules = ['write_limit']
-unit_sources = files('../../daemon/store/folder.c')
+unit_sources = files('../../daemon/store/temp_dir.c')

@@ -1,7 +1,7 @@
 /* A confined process writes in its directory, and nowhere else. */
 #include "workload/storage/write_limit.h"
 
-#include "../../daemon/store/folder.h"
+#include "../../daemon/store/temp_dir.h"
 #include "test.h"
 
 #include <fcntl.h>
@@ -15,44 +15,44 @@
 
 enum { WRITES_INSIDE = 1, LINKS_INSIDE = 2, WRITES_OUTSIDE = 4, FOLLOWS_LINK = 8, DELETES = 16 };
 
-static bool creates(const struct operator_dir *f, const char *name)
+static bool creates(const struct temp_dir *f, const char *name)
 {
-    return open(folder_file(f, name), O_WRONLY | O_CREAT | O_CLOEXEC, 0600) >= 0;
+    return open(temp_dir_path(f, name), O_WRONLY | O_CREAT | O_CLOEXEC, 0600) >= 0;
 }
 
-static int try_all(const struct operator_dir *f, uid_t user)
+static int try_all(const struct temp_dir *f, uid_t user)
 {
-    if (setuid(user) != 0 || !write_limit_apply(folder_file(f, "in")))
+    if (setuid(user) != 0 || !write_limit_apply(temp_dir_path(f, "in")))
         return 0;
     int done = creates(f, "in/new") ? WRITES_INSIDE : 0;
 
-    if (mkdir(folder_file(f, "in/below"), 0700) == 0 &&
-        link(folder_file(f, "in/new"), folder_file(f, "in/below/new")) == 0)
+    if (mkdir(temp_dir_path(f, "in/below"), 0700) == 0 &&
+        link(temp_dir_path(f, "in/new"), temp_dir_path(f, "in/below/new")) == 0)
         done |= LINKS_INSIDE;
     done |= creates(f, "new") ? WRITES_OUTSIDE : 0;
     done |= creates(f, "in/up/new") ? FOLLOWS_LINK : 0;
-    return done | (unlink(folder_file(f, "kept")) == 0 ? DELETES : 0);
+    return done | (unlink(temp_dir_path(f, "kept")) == 0 ? DELETES : 0);
 }
 
 static void check_as(uid_t user)
 {
-    struct operator_dir f;
+    struct temp_dir f;
     int status = 0;
 
     if (syscall(SYS_landlock_create_ruleset, NULL, 0, LANDLOCK_CREATE_RULESET_VERSION) < 2)
         skip();
-    staging_dir_make(&f);
-    folder_put(&f, "kept", "text");
-    assert_int_equal(mkdir(folder_file(&f, "in"), 0700), 0);
-    assert_int_equal(symlink("..", folder_file(&f, "in/up")), 0);
+    temp_dir_create(&f);
+    temp_dir_write(&f, "kept", "text");
+    assert_int_equal(mkdir(temp_dir_path(&f, "in"), 0700), 0);
+    assert_int_equal(symlink("..", temp_dir_path(&f, "in/up")), 0);
     assert_int_equal(chown(f.path, user, (gid_t)-1), 0);
-    assert_int_equal(chown(folder_file(&f, "in"), user, (gid_t)-1), 0);
+    assert_int_equal(chown(temp_dir_path(&f, "in"), user, (gid_t)-1), 0);
     pid_t child = fork();
 
     if (child == 0)
         _exit(try_all(&f, user));
     assert_int_equal(waitpid(child, &status, 0), child);
-    folder_remove(&f);
+    temp_dir_remove(&f);
     assert_int_equal(WEXITSTATUS(status), WRITES_INSIDE | LINKS_INSIDE);
 }
 

@@ -17,9 +17,9 @@
 static bool is_connected(struct replicator_driver *d)
 {
     if (!d->link.nats && clock_now_us() >= d->open_us &&
-        bus_open_roaming(&d->link, d->conn, d->turn))
+        bus_open_roaming(&d->link, d->conn, d->attempt))
         d->open_us = clock_now_us() + RECONNECT_US;
-    bus_renew(&d->link);
+    bus_reset_deadline(&d->link);
     return d->link.nats != NULL;
 }
 
@@ -27,11 +27,12 @@ static bool is_connected(struct replicator_driver *d)
 static void try_next_server(struct replicator_driver *d, struct bytes subject, int r)
 {
     d->timeouts++;
-    if (r == NATS_LATE && clock_now_us() >= d->quiet_us) {
-        kith_tell("the message bus does not answer " BYTES_FMT ": retrying", BYTES_ARG(subject));
+    if (r == NATS_TIMEOUT && clock_now_us() >= d->quiet_us) {
+        kith_progress("the message bus does not answer " BYTES_FMT ": retrying",
+                      BYTES_ARG(subject));
         d->quiet_us = clock_now_us() + QUIET_US;
     }
-    d->turn++;
+    d->attempt++;
     bus_close(&d->link);
 }
 
@@ -48,11 +49,12 @@ static bool request_one(struct replicator_driver *d, struct nats_message m, stru
 
 /* Returns false if any request had no response. */
 static bool request_all(struct replicator_driver *d, const struct nats_message *m, size_t n,
-                        void (*take)(void *arg, size_t i, const struct nats_frame *f), void *arg)
+                        void (*on_reply)(void *arg, size_t i, const struct nats_frame *f),
+                        void *arg)
 {
     if (!is_connected(d))
         return false;
-    int r = nats_request_all(d->link.nats, m, n, take, arg, clock_now_us() + BATCH_US);
+    int r = nats_request_all(d->link.nats, m, n, on_reply, arg, clock_now_us() + BATCH_US);
 
     if (r)
         try_next_server(d, m[0].subject, r);
@@ -77,7 +79,7 @@ static json_t *call_api(struct replicator_driver *d, const char *what, const cha
     buf_deinit(&subject);
     free(text);
     json_decref(body);
-    return answered ? bus_accept(f.payload, ret) : NULL;
+    return answered ? bus_parse_response(f.payload, ret) : NULL;
 }
 
 static uint64_t count_timeouts(void *context)
@@ -134,17 +136,17 @@ static void read_subjects(struct stream_info *ret, const json_t *subjects, struc
 static void read_owner(struct stream_info *ret, const json_t *config, struct arena *mem)
 {
     const char *text = json_string_value(json_object_get(config, "description"));
-    json_t *says = text ? json_loads(text, 0, NULL) : NULL;
-    json_int_t kind = integer_at(says, "kith-lane");
+    json_t *owner = text ? json_loads(text, 0, NULL) : NULL;
+    json_int_t kind = integer_at(owner, "kith-lane");
 
-    ret->ours = json_object_get(says, "kith-lane") && kind >= 0 && kind <= PARCEL_LANE_STANDBY &&
-                !ulid_parse(&ret->cluster, text_at(says, "cluster", ID_TEXT_MAX, mem));
+    ret->ours = json_object_get(owner, "kith-lane") && kind >= 0 && kind <= PARCEL_LANE_STANDBY &&
+                !ulid_parse(&ret->cluster, text_at(owner, "cluster", ID_TEXT_MAX, mem));
     if (ret->ours) {
         ret->kind = (enum parcel_lane)kind;
-        ret->origin = arena_str(mem, text_at(says, "origin", BRIDGE_PARCEL_ORIGIN_MAX, mem));
-        ret->realm = arena_str(mem, text_at(says, "realm", PLANNED_LANE_REALM_MAX, mem));
+        ret->origin = arena_str(mem, text_at(owner, "origin", BRIDGE_PARCEL_ORIGIN_MAX, mem));
+        ret->realm = arena_str(mem, text_at(owner, "realm", PLANNED_LANE_REALM_MAX, mem));
     }
-    json_decref(says);
+    json_decref(owner);
 }
 
 static int get_stream(void *context, const char *stream, struct stream_info *ret, struct arena *mem)
@@ -230,7 +232,7 @@ static size_t list_deleted(void *context, const char *stream, const uint64_t **r
 
 static struct parcel_workers workers_of(const json_t *config, struct arena *mem)
 {
-    uint64_t *waits = arena_array(mem, PARCEL_WORKERS_BACKOFF_NS_MAX_ITEMS, sizeof(*waits));
+    uint64_t *delays = arena_array(mem, PARCEL_WORKERS_BACKOFF_NS_MAX_ITEMS, sizeof(*delays));
     const json_t *backoff = json_object_get(config, "backoff");
     struct parcel_workers ret = {
         .name = text_at(config, "durable_name", PARCEL_WORKERS_NAME_MAX, mem),
@@ -238,10 +240,10 @@ static struct parcel_workers workers_of(const json_t *config, struct arena *mem)
         .deadline_ns = integer_at(config, "ack_wait"),
         .tries = integer_at(config, "max_deliver"),
         .taken_max = integer_at(config, "max_ack_pending"),
-        .backoff_ns = waits};
+        .backoff_ns = delays};
 
     for (size_t i = 0; i < json_array_size(backoff) && i < PARCEL_WORKERS_BACKOFF_NS_MAX_ITEMS; i++)
-        waits[ret.backoff_ns_n++] = (uint64_t)json_integer_value(json_array_get(backoff, i));
+        delays[ret.backoff_ns_n++] = (uint64_t)json_integer_value(json_array_get(backoff, i));
     return ret;
 }
 
@@ -251,21 +253,21 @@ static bool list_workers(void *context, const char *queue, struct parcel_shape *
     struct parcel_workers *list = arena_array(mem, PARCEL_SHAPE_WORKERS_MAX_ITEMS, sizeof(*list));
     struct bus_refusal refusal;
     json_t *all = call_api(context, "CONSUMER.LIST", queue, NULL, &refusal);
-    bool whole = all && !json_array_size(json_object_get(all, "missing"));
-    const json_t *one;
+    bool complete = all && !json_array_size(json_object_get(all, "missing"));
+    const json_t *consumer;
     size_t i;
 
     shape->workers = list;
     shape->workers_n = 0;
-    json_array_foreach(json_object_get(all, "consumers"), i, one)
+    json_array_foreach(json_object_get(all, "consumers"), i, consumer)
     {
-        struct parcel_workers workers = workers_of(json_object_get(one, "config"), mem);
+        struct parcel_workers workers = workers_of(json_object_get(consumer, "config"), mem);
 
         if (workers.name.len && shape->workers_n < PARCEL_SHAPE_WORKERS_MAX_ITEMS)
             list[shape->workers_n++] = workers;
     }
     json_decref(all);
-    return whole;
+    return complete;
 }
 
 /* ---- changing streams ---- */
@@ -327,15 +329,15 @@ static json_t *notes_config(const struct replicator_driver *d, const struct stre
 
 static json_t *workers_config(const char *queue, const struct parcel_workers *w)
 {
-    json_t *waits = json_array();
+    json_t *delays = json_array();
 
     for (uint32_t i = 0; i < w->backoff_ns_n; i++)
-        json_array_append_new(waits, json_integer((json_int_t)w->backoff_ns[i]));
+        json_array_append_new(delays, json_integer((json_int_t)w->backoff_ns[i]));
     json_t *config =
         json_pack("{s:o, s:o, s:s, s:I, s:I, s:I, s:o}", "durable_name", string_of(w->name),
                   "filter_subject", string_of(w->filter), "ack_policy", "explicit", "ack_wait",
                   (json_int_t)w->deadline_ns, "max_deliver", (json_int_t)w->tries,
-                  "max_ack_pending", (json_int_t)w->taken_max, "backoff", waits);
+                  "max_ack_pending", (json_int_t)w->taken_max, "backoff", delays);
 
     return json_pack("{s:s, s:o}", "stream_name", queue, "config", config);
 }
@@ -424,23 +426,23 @@ static struct nats_message message_request(const char *what, const char *stream,
 }
 
 struct reading {
-    struct parcel_letter *letters;
+    struct parcel_letter *messages;
     struct arena *mem;
 };
 
-static void take_found(void *arg, size_t i, const struct nats_frame *f)
+static void on_get_reply(void *arg, size_t i, const struct nats_frame *f)
 {
     const struct reading *reading = arg;
     struct bus_stored m;
 
     if (bus_stored_read(&m, f, reading->mem) == 0)
-        reading->letters[i] = (struct parcel_letter){.seq = m.seq,
-                                                     .subject = m.subject,
-                                                     .headers = m.headers,
-                                                     .payload = m.payload,
-                                                     .time = m.time};
+        reading->messages[i] = (struct parcel_letter){.seq = m.seq,
+                                                      .subject = m.subject,
+                                                      .headers = m.headers,
+                                                      .payload = m.payload,
+                                                      .time = m.time};
     else
-        reading->letters[i].seq = 0;
+        reading->messages[i].seq = 0;
 }
 
 static void get_messages(void *context, const char *stream, uint64_t first_seq, size_t n,
@@ -450,8 +452,8 @@ static void get_messages(void *context, const char *stream, uint64_t first_seq, 
 
     for (size_t i = 0; i < n; i++)
         requests[i] = message_request("GET", stream, first_seq + i, "\"next_by_subj\":\">\"", mem);
-    (void)request_all(context, requests, n, take_found,
-                      &(struct reading){.letters = ret, .mem = mem});
+    (void)request_all(context, requests, n, on_get_reply,
+                      &(struct reading){.messages = ret, .mem = mem});
 }
 
 static int get_last(void *context, const char *stream, const char *subject, struct bytes *ret,
@@ -462,7 +464,7 @@ static int get_last(void *context, const char *stream, const char *subject, stru
         .payload = bytes_str(arena_printf(mem, "{\"last_by_subj\":\"%s\"}", subject))};
     struct bus_stored m;
     struct nats_frame f;
-    int r = request_one(context, request, &f) ? bus_stored_read(&m, &f, mem) : BUS_WRONG;
+    int r = request_one(context, request, &f) ? bus_stored_read(&m, &f, mem) : BUS_READ_ERROR;
 
     if (r)
         return r == BUS_NONE ? LOOKUP_ABSENT : LOOKUP_UNKNOWN;
@@ -471,10 +473,10 @@ static int get_last(void *context, const char *stream, const char *subject, stru
 }
 
 /* The deletion of an absent message is refused, which counts as success. */
-static void take_deleted(void *all, size_t i, const struct nats_frame *f)
+static void on_delete_reply(void *all, size_t i, const struct nats_frame *f)
 {
     struct bus_refusal refusal;
-    json_t *done = bus_accept(f->payload, &refusal);
+    json_t *done = bus_parse_response(f->payload, &refusal);
 
     (void)i;
     if (!done && refusal.code == BUS_UNAVAILABLE)
@@ -490,7 +492,7 @@ static bool delete_messages(void *context, const char *stream, const uint64_t *s
 
     for (size_t i = 0; i < n; i++)
         requests[i] = message_request("DELETE", stream, seqs[i], "\"no_erase\":true", &mem);
-    bool answered = request_all(context, requests, n, take_deleted, &all);
+    bool answered = request_all(context, requests, n, on_delete_reply, &all);
 
     arena_deinit(&mem);
     return answered && all;
@@ -502,11 +504,11 @@ struct publishing {
     struct bus_refusal refusal;
 };
 
-static void take_published(void *arg, size_t i, const struct nats_frame *f)
+static void on_publish_reply(void *arg, size_t i, const struct nats_frame *f)
 {
     struct publishing *p = arg;
     struct bus_refusal refusal;
-    json_t *stored = bus_accept(f->payload, &refusal);
+    json_t *stored = bus_parse_response(f->payload, &refusal);
 
     if (stored) {
         p->outcomes[i] = PUBLISH_STORED;
@@ -520,12 +522,12 @@ static void take_published(void *arg, size_t i, const struct nats_frame *f)
     json_decref(stored);
 }
 
-static const char *publish(void *context, const struct nats_message *messages, size_t n,
-                           enum publish_outcome *ret, struct arena *mem)
+static const char *publish_messages(void *context, const struct nats_message *messages, size_t n,
+                                    enum publish_outcome *ret, struct arena *mem)
 {
     struct publishing p = {.outcomes = ret, .first = n};
 
-    (void)request_all(context, messages, n, take_published, &p);
+    (void)request_all(context, messages, n, on_publish_reply, &p);
     return p.first < n ? arena_str(mem, bytes_str(p.refusal.text)) : NULL;
 }
 
@@ -543,7 +545,7 @@ void replicator_driver_attach(struct replicator_driver *d, struct replicator_io 
     io->get_messages = get_messages;
     io->get_last = get_last;
     io->delete_messages = delete_messages;
-    io->publish = publish;
+    io->publish = publish_messages;
 }
 
 void replicator_driver_deinit(struct replicator_driver *d)

@@ -12,7 +12,7 @@ struct replicator_driver { /* Zero all fields except `conn`. */
     struct bus_link link;
     kith_time open_us;  /* Earliest time of the next connection attempt. */
     kith_time quiet_us; /* Timeouts are not logged before this time. */
-    unsigned turn;      /* Selects the server that is tried first. */
+    unsigned attempt;   /* Selects the server that is tried first. */
     uint64_t timeouts;
 };
 

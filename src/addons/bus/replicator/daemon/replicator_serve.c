@@ -3,7 +3,7 @@
 #include "addons/bus/replicator/replicator.h"
 #include "core/control/services/bus.h"
 
-#define TAKE_MAX 64 /* Messages handled before the lanes run again. */
+#define RECEIVE_MAX 64 /* Messages handled before the lanes run again. */
 
 static kith_time read_clock(void *context)
 {
@@ -14,19 +14,19 @@ static kith_time read_clock(void *context)
 static void pause_briefly(void *context)
 {
     (void)context;
-    ask_pause();
+    connection_pause();
 }
 
 static struct ulid fresh_id(void *context)
 {
     (void)context;
-    return ask_fresh_id();
+    return connection_new_id();
 }
 
 static void log_line(void *context, const char *line)
 {
     (void)context;
-    kith_tell("%s", line);
+    kith_progress("%s", line);
 }
 
 static void request_plan(void *context, const struct plan_parcels *request)
@@ -36,18 +36,18 @@ static void request_plan(void *context, const struct plan_parcels *request)
     connection_send(d->conn, WIRE_PLAN_PARCELS, request);
 }
 
-static void send_parcel(void *context, const struct carry_parcel *parcel)
+static void send_batch(void *context, const struct carry_parcel *batch)
 {
     const struct replicator_driver *d = context;
 
-    connection_send(d->conn, WIRE_CARRY_PARCEL, parcel);
+    connection_send(d->conn, WIRE_CARRY_PARCEL, batch);
 }
 
 /* Waits for one message from the daemon, and also handles those already queued. */
-static int take_messages(struct connection *conn, struct replicator *r, kith_time until_us)
+static int receive_messages(struct connection *conn, struct replicator *r, kith_time until_us)
 {
-    for (int i = 0; i < TAKE_MAX; i++) {
-        struct ask a = connection_receive(conn, i ? 0 : until_us);
+    for (int i = 0; i < RECEIVE_MAX; i++) {
+        struct conn_result a = connection_receive(conn, i ? 0 : until_us);
 
         if (a.result == KITH_CLIENT_TIMEOUT)
             break;
@@ -55,11 +55,11 @@ static int take_messages(struct connection *conn, struct replicator *r, kith_tim
             return kith_failed("%s", kith_client_why(conn->client));
         if (a.kind == WIRE_FAILED)
             return kith_failed("the daemon of this host reports: " BYTES_FMT,
-                               BYTES_ARG(((const struct failed *)a.answer)->text));
+                               BYTES_ARG(((const struct failed *)a.response)->text));
         if (a.kind == WIRE_PARCEL_PLAN)
-            replicator_take_plan(r, a.answer);
+            replicator_on_plan(r, a.response);
         else if (a.kind == WIRE_CARRY_PARCEL)
-            replicator_take_parcel(r, a.answer);
+            replicator_on_batch(r, a.response);
         arena_reset(conn->mem);
     }
     return KITH_DONE;
@@ -67,13 +67,13 @@ static int take_messages(struct connection *conn, struct replicator *r, kith_tim
 
 static void remove_service(struct connection *conn)
 {
-    kith_tell(
+    kith_progress(
         "no stream or queue is replicated over a bridge any more: this service removes itself");
     (void)connection_try(conn, WIRE_CHANGE,
-                         &(struct change){.id = ask_fresh_id(),
+                         &(struct change){.id = connection_new_id(),
                                           .kind = COMMAND_KIND_RM,
                                           .service = bytes_str(BUS_BRIDGE)},
-                         ASK_TIMEOUT_MS);
+                         CONN_TIMEOUT_MS);
 }
 
 int bus_replicator_serve(struct connection *conn)
@@ -84,18 +84,18 @@ int bus_replicator_serve(struct connection *conn)
                                .fresh_id = fresh_id,
                                .log = log_line,
                                .request_plan = request_plan,
-                               .send_parcel = send_parcel};
+                               .send_batch = send_batch};
 
     replicator_driver_attach(&driver, &io);
     /* No run sends a batch every microsecond, so these numbers exceed those of earlier runs. */
     struct replicator *r = replicator_new(&io, (uint64_t)(clock_wall_us() / KITH_MS) * 1000);
-    int status = bus_own_peer(conn);
+    int status = bus_connect_local_daemon(conn);
 
     if (status == KITH_DONE)
         status = bus_drop_root(BUS_BRIDGE);
     while (status == KITH_DONE) {
-        status = take_messages(conn, r, replicator_run(r));
-        if (replicator_take_idle(r))
+        status = receive_messages(conn, r, replicator_run(r));
+        if (replicator_poll_idle(r))
             remove_service(conn);
         if (status == KITH_DONE && replicator_is_orphaned(r))
             status = kith_failed("the daemon of this host does not answer");

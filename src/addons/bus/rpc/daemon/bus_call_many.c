@@ -10,16 +10,16 @@
 
 #define CACHE_BYTES (16u << 20) /* Cache for repeated calls of pure functions. */
 
-struct many {
+struct graph_run {
     struct caller *c;
     struct call_graph *graph;
     struct call_step steps[CALL_GRAPH_MAX]; /* Calls in flight, by number. */
     struct call_watch watches[CALL_GRAPH_MAX];
-    kith_time looked_us;
+    kith_time checked_us;
     size_t waiting;
 };
 
-static void post_step(struct many *m, const struct call_step *s)
+static void post_step(struct graph_run *m, const struct call_step *s)
 {
     struct buf text = {0};
 
@@ -29,7 +29,7 @@ static void post_step(struct many *m, const struct call_step *s)
     buf_deinit(&text);
 }
 
-static void take_result(struct many *m, const struct call_step *s, struct bytes text)
+static void complete_call(struct graph_run *m, const struct call_step *s, struct bytes text)
 {
     json_t *result = json_exact_read(text, 0, /* error= */ NULL);
 
@@ -40,7 +40,7 @@ static void take_result(struct many *m, const struct call_step *s, struct bytes 
 }
 
 /* Sends a call, unless its arguments are invalid or its result is cached. */
-static void make(struct many *m, const struct call_step *s)
+static void start_call(struct graph_run *m, const struct call_step *s)
 {
     struct known_function *known = function_book_find(&m->c->book, bytes_str(s->function));
     struct bytes result = {0};
@@ -48,13 +48,13 @@ static void make(struct many *m, const struct call_step *s)
 
     if (!m->c->bus.nats) {
         call_graph_failed(m->graph, s->number, "no server of the message bus can be reached");
-    } else if (known && !function_takes(known, s->arguments, &why)) {
+    } else if (known && !function_check_input(known, s->arguments, &why)) {
         call_graph_failed(m->graph, s->number, buf_cstr(&why));
     } else if (known && known->spec.pure &&
                (result = call_cache_get(m->c->cache, s->function,
                                         (const char *)known->spec.version.data, s->arguments))
                    .len) {
-        take_result(m, s, result);
+        complete_call(m, s, result);
     } else {
         m->steps[s->number] = *s;
         m->watches[s->number] = (struct call_watch){0};
@@ -64,7 +64,7 @@ static void make(struct many *m, const struct call_step *s)
     buf_deinit(&why);
 }
 
-static void take(struct many *m, const struct call_step *s, const struct nats_frame *f)
+static void on_response(struct graph_run *m, const struct call_step *s, const struct nats_frame *f)
 {
     const struct known_function *known = function_book_find(&m->c->book, bytes_str(s->function));
     struct buf why = {0};
@@ -76,14 +76,14 @@ static void take(struct many *m, const struct call_step *s, const struct nats_fr
         if (known && known->spec.pure)
             call_cache_put(m->c->cache, s->function, (const char *)known->spec.version.data,
                            s->arguments, f->payload);
-        take_result(m, s, f->payload);
+        complete_call(m, s, f->payload);
     }
     m->steps[s->number].function = NULL;
     buf_deinit(&why);
 }
 
 /* Fails all calls in flight. */
-static void give_up(struct many *m, const char *why)
+static void fail_all(struct graph_run *m, const char *why)
 {
     for (size_t i = 0; i < CALL_GRAPH_MAX; i++) {
         if (m->steps[i].function)
@@ -94,9 +94,9 @@ static void give_up(struct many *m, const char *why)
 }
 
 /* Retries lost calls that are repeatable, and fails the others. */
-static void repeat_lost(struct many *m, kith_time now_us, const char *why)
+static void repeat_lost(struct graph_run *m, kith_time now_us, const char *why)
 {
-    m->looked_us = now_us;
+    m->checked_us = now_us;
     for (size_t i = 0; i < CALL_GRAPH_MAX; i++) {
         struct call_step *s = &m->steps[i];
 
@@ -112,29 +112,30 @@ static void repeat_lost(struct many *m, kith_time now_us, const char *why)
     }
 }
 
-static void take_frame(struct many *m, const struct nats_frame *f, kith_time now_us)
+static void on_frame(struct graph_run *m, const struct nats_frame *f, kith_time now_us)
 {
     uint64_t token;
-    bool answers = nats_token(m->c->bus.nats, f, &token);
+    bool is_response = nats_token(m->c->bus.nats, f, &token);
 
-    if ((!answers && !caller_is_sign(m->c->bus.nats, f, &token)) || token <= m->c->tokens ||
-        token > m->c->tokens + CALL_GRAPH_MAX || !m->steps[token - m->c->tokens - 1].function)
+    if ((!is_response && !caller_is_heartbeat(m->c->bus.nats, f, &token)) ||
+        token <= m->c->tokens || token > m->c->tokens + CALL_GRAPH_MAX ||
+        !m->steps[token - m->c->tokens - 1].function)
         return;
     size_t i = token - m->c->tokens - 1;
 
-    if (!answers)
-        call_watch_heard(&m->watches[i], now_us);
-    else if (caller_is_early(m->c, m->steps[i].function, f))
-        call_watch_early(&m->watches[i], now_us);
+    if (!is_response)
+        call_watch_heartbeat(&m->watches[i], now_us);
+    else if (caller_should_retry(m->c, m->steps[i].function, f))
+        call_watch_retry_soon(&m->watches[i], now_us);
     else
-        take(m, &m->steps[i], f);
+        on_response(m, &m->steps[i], f);
 }
 
 /* The caller's server is lost, and with it the responses to all calls in flight. */
-static void move(struct many *m)
+static void reconnect_and_retry(struct graph_run *m)
 {
-    if (clock_now_us() >= m->c->until_us || caller_move(m->c)) {
-        give_up(m, "the connection to the message bus was lost; the call may have completed");
+    if (clock_now_us() >= m->c->until_us || caller_reconnect(m->c)) {
+        fail_all(m, "the connection to the message bus was lost; the call may have completed");
         return;
     }
     for (size_t i = 0; i < CALL_GRAPH_MAX; i++)
@@ -143,28 +144,28 @@ static void move(struct many *m)
                 "its server of the message bus was lost; the call may have completed");
 }
 
-static void run(struct many *m)
+static void run_graph(struct graph_run *m)
 {
     struct call_step s;
     struct nats_frame f;
 
-    m->looked_us = clock_now_us();
+    m->checked_us = clock_now_us();
     for (;;) {
         while (call_graph_next(m->graph, &s))
-            make(m, &s);
+            start_call(m, &s);
         if (!m->waiting)
             return;
         int r =
-            nats_next(m->c->bus.nats, &f, kith_time_min(m->c->until_us, m->looked_us + KITH_SEC));
+            nats_next(m->c->bus.nats, &f, kith_time_min(m->c->until_us, m->checked_us + KITH_SEC));
         kith_time now_us = clock_now_us();
 
         if (r == NATS_LOST)
-            move(m);
-        else if (r == NATS_LATE && now_us >= m->c->until_us)
-            give_up(m, "no answer in time");
+            reconnect_and_retry(m);
+        else if (r == NATS_TIMEOUT && now_us >= m->c->until_us)
+            fail_all(m, "no answer in time");
         else if (r == 0)
-            take_frame(m, &f, now_us);
-        if (now_us - m->looked_us >= KITH_SEC)
+            on_frame(m, &f, now_us);
+        if (now_us - m->checked_us >= KITH_SEC)
             repeat_lost(m, now_us, CALLER_GONE);
     }
 }
@@ -178,20 +179,20 @@ int caller_call_many(struct caller *c, const json_t *request, json_t **ret)
     struct call_graph *graph = call_graph_new(request, &why);
 
     if (!graph) {
-        int status = kith_misused("%s", buf_cstr(&why));
+        int status = kith_usage_error("%s", buf_cstr(&why));
 
         buf_deinit(&why);
         return status;
     }
-    struct many *m = mem_alloc(sizeof(*m)); /* too large for the stack */
+    struct graph_run *m = mem_alloc(sizeof(*m)); /* too large for the stack */
 
     m->c = c;
     m->graph = graph;
     if (!c->cache)
         c->cache = call_cache_new(CACHE_BYTES);
-    run(m);
+    run_graph(m);
     c->tokens += CALL_GRAPH_MAX; /* a late response must not match a call of the next request */
-    *ret = call_graph_answer(graph);
+    *ret = call_graph_response(graph);
     call_graph_free(graph);
     mem_free(m);
     return KITH_DONE;

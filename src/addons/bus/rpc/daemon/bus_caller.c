@@ -8,21 +8,21 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define NOBODY    503
-#define SETTLE_US (10 * KITH_SEC) /* a worker notices within 8 s that its server is silent */
+#define NO_RESPONDERS 503
+#define SETTLE_US     (10 * KITH_SEC) /* a worker notices within 8 s that its server is silent */
 
 /* Deadline propagation: a program that serves a call passes on only its remaining time. */
-void caller_renew(struct caller *c)
+void caller_reset_deadline(struct caller *c)
 {
     const char *deadline = getenv("KITH_DEADLINE");
     int64_t left_ms =
-        deadline ? strtoll(deadline, NULL, 10) - clock_wall_us() / KITH_MS : BUS_USUAL_MS;
-    int64_t most_ms = connection_timeout_ms(c->bus.conn, BUS_USUAL_MS);
+        deadline ? strtoll(deadline, NULL, 10) - clock_wall_us() / KITH_MS : BUS_DEFAULT_TIMEOUT_MS;
+    int64_t max_ms = connection_timeout_ms(c->bus.conn, BUS_DEFAULT_TIMEOUT_MS);
 
-    c->until_us = clock_now_us() + (left_ms < most_ms ? left_ms : most_ms) * KITH_MS;
+    c->until_us = clock_now_us() + (left_ms < max_ms ? left_ms : max_ms) * KITH_MS;
 }
 
-void caller_hear_signs(struct nats *n)
+void caller_watch_heartbeats(struct nats *n)
 {
     const char *name = nats_chunks(n);
     struct buf all = {0};
@@ -38,27 +38,27 @@ void caller_hear_signs(struct nats *n)
 int caller_open(struct caller *c, struct connection *conn)
 {
     c->bus.conn = conn;
-    caller_renew(c);
+    caller_reset_deadline(c);
     int status = bus_open_limited(&c->bus, conn);
 
     if (status)
         return status;
     if (!getenv("KITH_MESSAGES")) /* Services cannot list the functions. */
         bus_learn_functions(conn, NULL, &c->book);
-    caller_hear_signs(c->bus.nats);
+    caller_watch_heartbeats(c->bus.nats);
     /* A server reloads its accounts for a new token, and then closes connections that were in their handshake. */
-    if (c->bus.holder.is && nats_ping(c->bus.nats, c->until_us) == NATS_LOST)
-        return caller_move(c);
+    if (c->bus.holder.has_token && nats_ping(c->bus.nats, c->until_us) == NATS_LOST)
+        return caller_reconnect(c);
     return KITH_DONE;
 }
 
-int caller_move(struct caller *c)
+int caller_reconnect(struct caller *c)
 {
     c->bus.until_us = c->until_us;
-    int status = bus_open_again(&c->bus);
+    int status = bus_reconnect(&c->bus);
 
     if (status == KITH_DONE)
-        caller_hear_signs(c->bus.nats);
+        caller_watch_heartbeats(c->bus.nats);
     c->settled_us = clock_now_us() + SETTLE_US;
     return status;
 }
@@ -78,10 +78,11 @@ void caller_post(struct caller *c, const char *function, const char *text, uint6
 
     buf_reset(&c->headers);
     /* Headers cost servers more than a small payload, so the default timeout is omitted. */
-    if (left_us > BUS_USUAL_MS * KITH_MS || left_us < (BUS_USUAL_MS - 1000) * KITH_MS)
+    if (left_us > BUS_DEFAULT_TIMEOUT_MS * KITH_MS ||
+        left_us < (BUS_DEFAULT_TIMEOUT_MS - 1000) * KITH_MS)
         buf_printf(&c->headers, BUS_TIMEOUT ": %lld\r\n",
                    (long long)(left_us > 0 ? left_us / KITH_MS : 0));
-    bus_trace_write(&c->headers, ask_trace());
+    bus_trace_write(&c->headers, connection_trace());
     nats_post(c->bus.nats,
               (struct nats_message){.subject = bytes_str(function),
                                     .headers = buf_bytes(&c->headers),
@@ -90,7 +91,7 @@ void caller_post(struct caller *c, const char *function, const char *text, uint6
               token);
 }
 
-bool caller_is_sign(const struct nats *n, const struct nats_frame *f, uint64_t *token)
+bool caller_is_heartbeat(const struct nats *n, const struct nats_frame *f, uint64_t *token)
 {
     size_t before = strlen(BUS_ALIVE);
 
@@ -106,9 +107,9 @@ bool caller_may_repeat(const struct caller *c, const char *function)
     return function_may_repeat(function_book_find(&c->book, bytes_str(function)));
 }
 
-bool caller_is_early(const struct caller *c, const char *function, const struct nats_frame *f)
+bool caller_should_retry(const struct caller *c, const char *function, const struct nats_frame *f)
 {
-    return nats_frame_status(f) == NOBODY && clock_now_us() < c->settled_us &&
+    return nats_frame_status(f) == NO_RESPONDERS && clock_now_us() < c->settled_us &&
            caller_may_repeat(c, function);
 }
 
@@ -125,18 +126,18 @@ bool caller_is_receipt(const struct nats_frame *f)
 bool caller_is_refused(const struct caller *c, const char *function, const struct nats_frame *f,
                        struct buf *why)
 {
-    struct bytes says = nats_frame_header(nats_frame_lines(f->headers), "Nats-Service-Error");
+    struct bytes error = nats_frame_header(nats_frame_lines(f->headers), "Nats-Service-Error");
     const struct known_function *known = function_book_find(&c->book, bytes_str(function));
 
-    if (nats_frame_status(f) == NOBODY && known)
+    if (nats_frame_status(f) == NO_RESPONDERS && known)
         buf_printf(why, "no instance serves it now: see `kith service %s`",
                    (const char *)known->service.data);
     else if (nats_frame_status(f))
         buf_str(why, "no instance serves it: `kith functions` lists the available functions");
-    else if (says.len)
-        buf_append(why, says.data, says.len);
+    else if (error.len)
+        buf_append(why, error.data, error.len);
     else if (caller_is_receipt(f))
-        buf_str(why, CALLER_KEPT);
+        buf_str(why, CALLER_STORED);
     return why->len > 0;
 }
 
@@ -146,12 +147,12 @@ json_t *caller_parse(const char *text, size_t len)
     json_t *ret = json_exact_read(bytes_of(text, len), JSON_REJECT_DUPLICATES, &error);
 
     if (!ret)
-        kith_misused("invalid JSON: %s, at byte %d; in a shell write '{\"a\": 1}'", error.text,
-                     error.position);
+        kith_usage_error("invalid JSON: %s, at byte %d; in a shell write '{\"a\": 1}'", error.text,
+                         error.position);
     return ret;
 }
 
-enum { GONE = NATS_LOST + 1, NO_SERVER };
+enum { WORKER_LOST = NATS_LOST + 1, NO_SERVER };
 
 /* Returns 0 with the response in *f, NATS_TIMEOUT, NATS_LOST, WORKER_LOST, or NO_SERVER, which is already reported. */
 static int await_response(struct caller *c, const char *function, const char *text,
@@ -166,21 +167,21 @@ static int await_response(struct caller *c, const char *function, const char *te
     for (;;) {
         int r = nats_next(c->bus.nats, f, kith_time_min(c->until_us, w.lost_us));
 
-        if (r == NATS_LATE && w.lost_us < c->until_us)
-            r = GONE;
-        if ((r == GONE || r == NATS_LOST) && may_repeat) {
-            if (r == NATS_LOST && caller_move(c))
+        if (r == NATS_TIMEOUT && w.lost_us < c->until_us)
+            r = WORKER_LOST;
+        if ((r == WORKER_LOST || r == NATS_LOST) && may_repeat) {
+            if (r == NATS_LOST && caller_reconnect(c))
                 return NO_SERVER;
             caller_post(c, function, text, token);
             call_watch_sent(&w, may_repeat, clock_now_us());
         } else if (r) {
             return r;
         } else if (nats_token(c->bus.nats, f, &found) && found == token) {
-            if (!caller_is_early(c, function, f))
+            if (!caller_should_retry(c, function, f))
                 return 0;
-            call_watch_early(&w, clock_now_us());
-        } else if (caller_is_sign(c->bus.nats, f, &found) && found == token) {
-            call_watch_heard(&w, clock_now_us());
+            call_watch_retry_soon(&w, clock_now_us());
+        } else if (caller_is_heartbeat(c->bus.nats, f, &found) && found == token) {
+            call_watch_heartbeat(&w, clock_now_us());
         }
     }
 }
@@ -195,9 +196,9 @@ static int call_checked(struct caller *c, const char *function, const char *text
 
     if (r == NO_SERVER)
         status = KITH_FAILED;
-    else if (r == GONE)
+    else if (r == WORKER_LOST)
         status = kith_failed("%s: " CALLER_GONE, function);
-    else if (r == NATS_LATE)
+    else if (r == NATS_TIMEOUT)
         status = kith_failed("%s: no answer in time", function);
     else if (r)
         status = kith_failed("%s: the message bus: %s; the call may have completed", function,
@@ -217,7 +218,7 @@ int caller_call(struct caller *c, const char *function, const char *text, struct
     struct buf why = {0};
     int status = KITH_USAGE;
 
-    if (arguments && known && !function_takes(known, arguments, &why))
+    if (arguments && known && !function_check_input(known, arguments, &why))
         status = kith_failed("%s: %s", function, buf_cstr(&why));
     else if (arguments)
         status = call_checked(c, function, text, ret);

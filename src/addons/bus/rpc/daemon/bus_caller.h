@@ -9,7 +9,7 @@
 #include "addons/bus/rpc/function_book.h"
 
 #define CALLER_GONE "the instance that handled it is gone; the call may have completed"
-#define CALLER_KEPT                                                                                \
+#define CALLER_STORED                                                                              \
     "a queue or stream accepts that subject, and stored the call as a message: rename the function"
 
 struct caller {
@@ -24,18 +24,18 @@ struct caller {
 
 int caller_open(struct caller *c, struct connection *conn);
 void caller_close(struct caller *c);
-void caller_renew(struct caller *c); /* Restarts the timeout for the next call. */
+void caller_reset_deadline(struct caller *c); /* Restarts the timeout for the next call. */
 /* Connects to another server after a loss. Responses to earlier calls do not arrive there. */
-int caller_move(struct caller *c);
+int caller_reconnect(struct caller *c);
 
 void caller_post(struct caller *c, const char *function, const char *text, uint64_t token);
 /* Subscribe to the heartbeats for this connection's calls; recognize such a heartbeat, and get its call's token. */
-void caller_hear_signs(struct nats *n);
-bool caller_is_sign(const struct nats *n, const struct nats_frame *f, uint64_t *token);
+void caller_watch_heartbeats(struct nats *n);
+bool caller_is_heartbeat(const struct nats *n, const struct nats_frame *f, uint64_t *token);
 /* Whether a call with an unknown outcome may be retried. */
 bool caller_may_repeat(const struct caller *c, const char *function);
 /* Whether to retry a call that had no responders, because its workers may still be reconnecting too. */
-bool caller_is_early(const struct caller *c, const char *function, const struct nats_frame *f);
+bool caller_should_retry(const struct caller *c, const char *function, const struct nats_frame *f);
 /* Whether a stream acknowledged the call as a message: CALLER_STORED. */
 bool caller_is_receipt(const struct nats_frame *f);
 /* Returns true, with the reason in *why, if the frame is an error instead of a result. */

@@ -20,19 +20,19 @@
 #include <string.h>
 #include <unistd.h>
 
-#define AT_ONCE     32   /* Concurrent programs. */
-#define JOBS        1024 /* Running and queued calls. */
-#define CACHE_BYTES (32u << 20)
-#define LONGEST_MS  110000 /* Servers permit a reply only within two minutes of the request. */
-#define DRAIN_US    (200 * KITH_MS)
+#define RUNNING_MAX    32   /* Concurrent programs. */
+#define JOBS_MAX       1024 /* Running and queued calls. */
+#define CACHE_BYTES    (32u << 20)
+#define TIMEOUT_MAX_MS 110000 /* Servers permit a reply only within two minutes of the request. */
+#define DRAIN_US       (200 * KITH_MS)
 
 struct job {
     struct known_function *function;
     json_t *arguments;
     char *reply;
     struct traceparent trace;
-    kith_time tell_us, until_us, span_us;
-    bool patient, runs, late;
+    kith_time heartbeat_us, until_us, timeout_us;
+    bool queueable, runs, timed_out;
     struct program program;
 };
 
@@ -43,33 +43,33 @@ struct worker {
     char id[ULID_TEXT_LEN + 1];
     char *const *argv;
     struct call_cache *cache;
-    struct job jobs[JOBS]; /* In order of arrival. */
+    struct job jobs[JOBS_MAX]; /* In order of arrival. */
     size_t jobs_n, running;
-    uint64_t answered, failed;
+    uint64_t succeeded, failed;
 };
 
-static volatile sig_atomic_t told_to_end;
+static volatile sig_atomic_t stopping;
 
-static void end(int signal)
+static void on_sigterm(int signal)
 {
     (void)signal;
-    told_to_end = 1;
+    stopping = 1;
 }
 
 /* ---- responses ---- */
 
-static void answer(struct worker *w, const char *reply, struct bytes text)
+static void send_result(struct worker *w, const char *reply, struct bytes text)
 {
     /* Any header distinguishes a result from a stream's acknowledgement: see caller_is_receipt(). */
     const char *mark = bytes_starts(text, bytes_str("{\"stream\"")) ? "Kith-Result: true\r\n" : "";
 
-    w->answered++;
-    nats_say(w->nats, (struct nats_message){.subject = bytes_str(reply),
-                                            .headers = bytes_str(mark),
-                                            .payload = text});
+    w->succeeded++;
+    nats_publish(w->nats, (struct nats_message){.subject = bytes_str(reply),
+                                                .headers = bytes_str(mark),
+                                                .payload = text});
 }
 
-static void refuse(struct worker *w, const char *reply, unsigned code, const char *why)
+static void send_error(struct worker *w, const char *reply, unsigned code, const char *why)
 {
     struct buf headers = {0};
 
@@ -78,18 +78,18 @@ static void refuse(struct worker *w, const char *reply, unsigned code, const cha
         buf_byte(&headers, *why == '\r' || *why == '\n' ? ' ' : (uint8_t)*why);
     buf_str(&headers, "\r\n");
     w->failed++;
-    nats_say(w->nats,
-             (struct nats_message){.subject = bytes_str(reply), .headers = buf_bytes(&headers)});
+    nats_publish(w->nats, (struct nats_message){.subject = bytes_str(reply),
+                                                .headers = buf_bytes(&headers)});
     buf_deinit(&headers);
 }
 
-static void hand_back(struct worker *w, const char *reply)
+static void send_not_run(struct worker *w, const char *reply)
 {
-    nats_say(w->nats, (struct nats_message){.subject = bytes_str(reply),
-                                            .headers = bytes_str(BUS_NOT_RUN ": true\r\n")});
+    nats_publish(w->nats, (struct nats_message){.subject = bytes_str(reply),
+                                                .headers = bytes_str(BUS_NOT_RUN ": true\r\n")});
 }
 
-static void forget(struct worker *w, size_t i)
+static void remove_job(struct worker *w, size_t i)
 {
     struct job *j = &w->jobs[i];
 
@@ -106,13 +106,13 @@ static void forget(struct worker *w, size_t i)
 
 extern char **environ;
 
-static int start(struct worker *w, struct job *j)
+static int start_job(struct worker *w, struct job *j)
 {
     struct buf text = {0};
     char name[FUNCTION_SPEC_NAME_MAX + 1], ms[24];
 
-    if (j->patient)
-        j->until_us = clock_now_us() + j->span_us;
+    if (j->queueable)
+        j->until_us = clock_now_us() + j->timeout_us;
     snprintf(name, sizeof(name), BYTES_FMT, BYTES_ARG(j->function->spec.name));
     snprintf(ms, sizeof(ms), "%" PRId64,
              clock_wall_us() / KITH_MS + (j->until_us - clock_now_us()) / KITH_MS);
@@ -133,32 +133,32 @@ static int start(struct worker *w, struct job *j)
 
 static void start_waiting(struct worker *w)
 {
-    for (size_t i = 0; i < w->jobs_n && w->running < AT_ONCE; i++) {
-        int r = w->jobs[i].runs ? 0 : start(w, &w->jobs[i]);
+    for (size_t i = 0; i < w->jobs_n && w->running < RUNNING_MAX; i++) {
+        int r = w->jobs[i].runs ? 0 : start_job(w, &w->jobs[i]);
 
         if (r) {
             struct buf why = {0};
 
             buf_printf(&why, "cannot run %s: %s", w->argv[0], strerror(r));
-            refuse(w, w->jobs[i].reply, 500, buf_cstr(&why));
-            kith_tell("%s", buf_cstr(&why));
+            send_error(w, w->jobs[i].reply, 500, buf_cstr(&why));
+            kith_progress("%s", buf_cstr(&why));
             buf_deinit(&why);
-            forget(w, i--);
+            remove_job(w, i--);
         }
     }
 }
 
-static struct bytes trimmed(struct bytes text)
+static struct bytes trim_end(struct bytes text)
 {
     while (text.len && text.data[text.len - 1] <= ' ')
         text.len--;
     return text;
 }
 
-static void give_result(struct worker *w, const struct job *j)
+static void respond_with_output(struct worker *w, const struct job *j)
 {
-    struct bytes said = trimmed(buf_bytes(&j->program.output));
-    struct bytes text = said.len ? said : bytes_str("null"); /* No output means null. */
+    struct bytes output = trim_end(buf_bytes(&j->program.output));
+    struct bytes text = output.len ? output : bytes_str("null"); /* No output means null. */
     json_error_t error;
     json_t *result = json_exact_read(text, 0, &error);
     const struct function_spec *s = &j->function->spec;
@@ -166,17 +166,17 @@ static void give_result(struct worker *w, const struct job *j)
 
     if (!result) {
         buf_printf(&why, "its result is not JSON: %s", error.text);
-    } else if (!function_gives(j->function, result, &why)) {
-        char *of = mem_str(buf_cstr(&why));
+    } else if (!function_check_output(j->function, result, &why)) {
+        char *detail = mem_str(buf_cstr(&why));
 
         buf_reset(&why);
-        buf_printf(&why, "its result does not match its schema: %s", of);
-        mem_free(of);
+        buf_printf(&why, "its result does not match its schema: %s", detail);
+        mem_free(detail);
     }
     if (why.len) {
-        refuse(w, j->reply, 500, buf_cstr(&why));
+        send_error(w, j->reply, 500, buf_cstr(&why));
     } else {
-        answer(w, j->reply, text);
+        send_result(w, j->reply, text);
         if (s->pure)
             call_cache_put(w->cache, (const char *)s->name.data, (const char *)s->version.data,
                            j->arguments, text);
@@ -186,75 +186,75 @@ static void give_result(struct worker *w, const struct job *j)
 }
 
 /* Sent immediately and then every second, so that the caller notices if this worker dies. */
-static void tell(struct worker *w, struct job *j, kith_time now_us)
+static void send_heartbeat(struct worker *w, struct job *j, kith_time now_us)
 {
     struct buf to = {0};
 
-    if (now_us < j->tell_us)
+    if (now_us < j->heartbeat_us)
         return;
     buf_printf(&to, BUS_ALIVE "%s", j->reply);
-    nats_say(w->nats, (struct nats_message){.subject = buf_bytes(&to),
-                                            .payload = bytes_str(j->runs ? "" : BUS_WAITS)});
+    nats_publish(w->nats, (struct nats_message){.subject = buf_bytes(&to),
+                                                .payload = bytes_str(j->runs ? "" : BUS_WAITS)});
     buf_deinit(&to);
-    j->tell_us = now_us + KITH_SEC;
+    j->heartbeat_us = now_us + KITH_SEC;
 }
 
 /* Responds to finished jobs, kills those that timed out, and starts queued ones. */
-static void go_on(struct worker *w)
+static void advance_jobs(struct worker *w)
 {
     kith_time now_us = clock_now_us();
 
     for (size_t i = 0; i < w->jobs_n; i++) {
         struct job *j = &w->jobs[i];
         int status = 0;
-        bool over = j->runs && program_go_on(&j->program, &status);
+        bool finished = j->runs && program_advance(&j->program, &status);
 
-        if (!over && !j->late)
-            tell(w, j, now_us);
+        if (!finished && !j->timed_out)
+            send_heartbeat(w, j, now_us);
 
-        if (told_to_end && j->patient && !j->runs) { /* It might not start before the shutdown. */
-            hand_back(w, j->reply);
-            over = true;
-        } else if (!over && !j->late && now_us >= j->until_us) {
-            j->late = true;
-            refuse(w, j->reply, 504, "no answer in time");
+        if (stopping && j->queueable && !j->runs) { /* It might not start before the shutdown. */
+            send_not_run(w, j->reply);
+            finished = true;
+        } else if (!finished && !j->timed_out && now_us >= j->until_us) {
+            j->timed_out = true;
+            send_error(w, j->reply, 504, "no answer in time");
             if (j->runs)
                 program_kill(&j->program);
             else
-                over = true;
-        } else if (over && !j->late && status == 0) {
-            give_result(w, j);
-        } else if (over && !j->late) {
+                finished = true;
+        } else if (finished && !j->timed_out && status == 0) {
+            respond_with_output(w, j);
+        } else if (finished && !j->timed_out) {
             struct buf why = {0};
 
             program_why(&j->program, status, &why);
-            refuse(w, j->reply, 500, buf_cstr(&why));
+            send_error(w, j->reply, 500, buf_cstr(&why));
             buf_deinit(&why);
         }
-        if (over)
-            forget(w, i--);
+        if (finished)
+            remove_job(w, i--);
     }
     start_waiting(w);
 }
 
 /* ---- requests ---- */
 
-static kith_time span_us_of(const struct nats_frame *f)
+static kith_time timeout_of(const struct nats_frame *f)
 {
     uint64_t ms;
-    struct bytes says = nats_frame_header(nats_frame_lines(f->headers), BUS_TIMEOUT);
+    struct bytes header = nats_frame_header(nats_frame_lines(f->headers), BUS_TIMEOUT);
 
-    if (!says.len || !nats_number_read(&ms, says))
-        ms = BUS_USUAL_MS;
-    return (kith_time)(ms < LONGEST_MS ? ms : LONGEST_MS) * KITH_MS;
+    if (!header.len || !nats_number_read(&ms, header))
+        ms = BUS_DEFAULT_TIMEOUT_MS;
+    return (kith_time)(ms < TIMEOUT_MAX_MS ? ms : TIMEOUT_MAX_MS) * KITH_MS;
 }
 
-static void take_call(struct worker *w, const struct nats_frame *f)
+static void on_call(struct worker *w, const struct nats_frame *f)
 {
     struct known_function *function = function_book_find(&w->book, f->subject);
-    struct bytes text = trimmed(f->payload), known = {0};
+    struct bytes text = trim_end(f->payload), cached = {0};
     char *reply = bytes_to_str(f->reply);
-    bool patient = nats_frame_header(nats_frame_lines(f->headers), BUS_PATIENT).len > 0;
+    bool queueable = nats_frame_header(nats_frame_lines(f->headers), BUS_QUEUEABLE).len > 0;
     struct buf why = {0};
     json_error_t error;
     json_t *arguments = text.len ? json_exact_read(text, 0, &error) : json_object();
@@ -262,17 +262,18 @@ static void take_call(struct worker *w, const struct nats_frame *f)
     if (!arguments)
         buf_printf(&why, "the arguments are not JSON: %s", error.text);
     else
-        function_takes(function, arguments, &why);
+        function_check_input(function, arguments, &why);
     if (!why.len && function->spec.pure)
-        known = call_cache_get(w->cache, (const char *)function->spec.name.data,
-                               (const char *)function->spec.version.data, arguments);
-    if (why.len || known.len || w->jobs_n == JOBS) {
-        if (known.len)
-            answer(w, reply, known);
-        else if (patient && !why.len)
-            hand_back(w, reply);
+        cached = call_cache_get(w->cache, (const char *)function->spec.name.data,
+                                (const char *)function->spec.version.data, arguments);
+    if (why.len || cached.len || w->jobs_n == JOBS_MAX) {
+        if (cached.len)
+            send_result(w, reply, cached);
+        else if (queueable && !why.len)
+            send_not_run(w, reply);
         else
-            refuse(w, reply, why.len ? 400 : 503, why.len ? buf_cstr(&why) : "it is overloaded");
+            send_error(w, reply, why.len ? 400 : 503,
+                       why.len ? buf_cstr(&why) : "it is overloaded");
         json_decref(arguments);
         mem_free(reply);
     } else {
@@ -281,15 +282,15 @@ static void take_call(struct worker *w, const struct nats_frame *f)
                          .arguments = arguments,
                          .reply = reply,
                          .trace = bus_trace_read(f),
-                         .until_us = patient ? KITH_NEVER : clock_now_us() + span_us_of(f),
-                         .span_us = span_us_of(f),
-                         .patient = patient};
-        tell(w, &w->jobs[w->jobs_n - 1], clock_now_us()); /* Before anything can fail. */
+                         .until_us = queueable ? KITH_NEVER : clock_now_us() + timeout_of(f),
+                         .timeout_us = timeout_of(f),
+                         .queueable = queueable};
+        send_heartbeat(w, &w->jobs[w->jobs_n - 1], clock_now_us()); /* Before anything can fail. */
     }
     buf_deinit(&why);
 }
 
-static json_t *endpoints(const struct worker *w)
+static json_t *list_endpoints(const struct worker *w)
 {
     json_t *ret = json_array();
 
@@ -309,44 +310,44 @@ static json_t *endpoints(const struct worker *w)
 }
 
 /* $SRV.PING, $SRV.PING.SERVICE or $SRV.PING.SERVICE.ID; INFO and STATS likewise. */
-static void tell_of_itself(struct worker *w, const struct nats_frame *f)
+static void on_discovery(struct worker *w, const struct nats_frame *f)
 {
     static const char *const verbs[] = {"PING", "INFO", "STATS"};
     static const char *const types[] = {"ping", "info", "stats"};
     struct buf whole = {0}, type = {0};
-    bool meant = false;
+    bool matches = false;
     size_t verb = 0;
 
-    for (size_t i = 0; i < 3 && !meant; i++) {
+    for (size_t i = 0; i < 3 && !matches; i++) {
         buf_reset(&whole);
         buf_printf(&whole, "$SRV.%s.%s.%s", verbs[i], w->service, w->id);
         struct bytes full = buf_bytes(&whole);
 
-        meant = bytes_starts(full, f->subject) &&
-                (f->subject.len == full.len || full.data[f->subject.len] == '.') &&
-                f->subject.len >= 5 + strlen(verbs[i]);
+        matches = bytes_starts(full, f->subject) &&
+                  (f->subject.len == full.len || full.data[f->subject.len] == '.') &&
+                  f->subject.len >= 5 + strlen(verbs[i]);
         verb = i;
     }
-    if (meant && f->reply.len) {
+    if (matches && f->reply.len) {
         char *reply = bytes_to_str(f->reply);
 
         buf_printf(&type, "io.nats.micro.v1.%s_response", types[verb]);
-        json_t *says = json_pack("{s:s, s:s, s:s, s:s, s:{}}", "type", buf_cstr(&type), "name",
-                                 w->service, "id", w->id, "version", "1.0.0", "metadata");
+        json_t *response = json_pack("{s:s, s:s, s:s, s:s, s:{}}", "type", buf_cstr(&type), "name",
+                                     w->service, "id", w->id, "version", "1.0.0", "metadata");
 
         if (verb > 0)
-            json_object_set_new(says, "endpoints", endpoints(w));
+            json_object_set_new(response, "endpoints", list_endpoints(w));
         if (verb == 2) {
-            json_object_set_new(says, "num_requests",
-                                json_integer((json_int_t)w->answered + (json_int_t)w->failed));
-            json_object_set_new(says, "num_errors", json_integer((json_int_t)w->failed));
+            json_object_set_new(response, "num_requests",
+                                json_integer((json_int_t)w->succeeded + (json_int_t)w->failed));
+            json_object_set_new(response, "num_errors", json_integer((json_int_t)w->failed));
         }
-        char *text = json_dumps(says, JSON_COMPACT);
+        char *text = json_dumps(response, JSON_COMPACT);
 
-        nats_say(w->nats,
-                 (struct nats_message){.subject = bytes_str(reply), .payload = bytes_str(text)});
+        nats_publish(w->nats, (struct nats_message){.subject = bytes_str(reply),
+                                                    .payload = bytes_str(text)});
         free(text);
-        json_decref(says);
+        json_decref(response);
         mem_free(reply);
     }
     buf_deinit(&whole);
@@ -354,25 +355,25 @@ static void tell_of_itself(struct worker *w, const struct nats_frame *f)
 }
 
 /* Handles all received messages. */
-static int take_all(struct worker *w)
+static int receive_all(struct worker *w)
 {
     struct nats_frame f;
     int r;
 
     while ((r = nats_next(w->nats, &f, 0)) == 0) {
         if (bytes_starts(f.subject, bytes_str("$SRV.")))
-            tell_of_itself(w, &f);
+            on_discovery(w, &f);
         else if (f.reply.len && function_book_find(&w->book, f.subject))
-            take_call(w, &f);
+            on_call(w, &f);
     }
     return r;
 }
 
 /* ---- the loop ---- */
 
-static void wait_for_something(const struct worker *w)
+static void wait_for_events(const struct worker *w)
 {
-    struct pollfd polls[AT_ONCE * PROGRAM_POLLS + 1];
+    struct pollfd polls[RUNNING_MAX * PROGRAM_POLLS + 1];
     kith_time next_us = clock_now_us() + KITH_SEC;
     size_t n = 0;
 
@@ -380,17 +381,17 @@ static void wait_for_something(const struct worker *w)
     for (size_t i = 0; i < w->jobs_n; i++) {
         if (w->jobs[i].runs)
             n += program_polls(&w->jobs[i].program, &polls[n]);
-        if (!w->jobs[i].late)
+        if (!w->jobs[i].timed_out)
             next_us = kith_time_min(next_us, w->jobs[i].until_us);
-        if (!w->jobs[i].late)
-            next_us = kith_time_min(next_us, w->jobs[i].tell_us);
+        if (!w->jobs[i].timed_out)
+            next_us = kith_time_min(next_us, w->jobs[i].heartbeat_us);
     }
     kith_time left_us = next_us - clock_now_us();
 
     poll(polls, n, left_us > 0 ? (int)(left_us / KITH_MS) + 1 : 0);
 }
 
-static void subscribe(struct worker *w)
+static void subscribe_all(struct worker *w)
 {
     for (size_t i = 0; i < w->book.count; i++)
         nats_subscribe(w->nats, (const char *)w->book.all[i]->spec.name.data, BUS_GROUP);
@@ -398,24 +399,24 @@ static void subscribe(struct worker *w)
 }
 
 /* Returns KITH_DONE after SIGTERM, once all accepted calls are finished, or KITH_FAILED if the connection is lost. */
-static int serve(struct worker *w)
+static int serve_connection(struct worker *w)
 {
     kith_time end_us = KITH_NEVER;
 
-    nats_bear_refusals(w->nats); /* One denied reply must not drop the other calls. */
-    subscribe(w);
+    nats_ignore_publish_denials(w->nats); /* One denied reply must not drop the other calls. */
+    subscribe_all(w);
     for (;;) {
-        if (told_to_end && end_us == KITH_NEVER) {
+        if (stopping && end_us == KITH_NEVER) {
             nats_unsubscribe(w->nats);
             end_us = clock_now_us() + DRAIN_US; /* Requests in transit still arrive. */
         }
-        go_on(w);
-        if (take_all(w) == NATS_LOST || nats_watch(w->nats) == NATS_LOST)
+        advance_jobs(w);
+        if (receive_all(w) == NATS_LOST || nats_keepalive(w->nats) == NATS_LOST)
             return KITH_FAILED;
         start_waiting(w);
         if (!w->jobs_n && clock_now_us() >= end_us && nats_poll(w->nats).events == POLLIN)
             return KITH_DONE;
-        wait_for_something(w);
+        wait_for_events(w);
     }
 }
 
@@ -429,21 +430,21 @@ static void drop_all(struct worker *w)
 
         if (j->runs)
             program_kill(&j->program);
-        while (j->runs && !program_go_on(&j->program, &status))
-            ask_pause();
-        forget(w, 0);
+        while (j->runs && !program_advance(&j->program, &status))
+            connection_pause();
+        remove_job(w, 0);
     }
 }
 
-static int learn(struct worker *w)
+static int load_functions(struct worker *w)
 {
-    const char *folder = getenv("KITH_MESSAGES");
+    const char *dir = getenv("KITH_MESSAGES");
     struct buf path = {0}, text = {0};
-    char here[PATH_MAX];
+    char cwd[PATH_MAX];
 
-    if (!folder && getcwd(here, sizeof(here)))
-        setenv("KITH_MESSAGES", here, 1); /* So that programs can call other functions. */
-    buf_printf(&path, "%s/functions.json", folder ? folder : ".");
+    if (!dir && getcwd(cwd, sizeof(cwd)))
+        setenv("KITH_MESSAGES", cwd, 1); /* So that programs can call other functions. */
+    buf_printf(&path, "%s/functions.json", dir ? dir : ".");
     int r = file_read(&text, buf_cstr(&path), 1 << 20);
     bool good = r == 0 && function_book_read(&w->book, buf_bytes(&text), &w->service);
 
@@ -464,21 +465,22 @@ int bus_function_serve(struct connection *conn, char *const *argv)
 {
     struct worker *w = mem_alloc(sizeof(*w)); /* too large for the stack */
     struct bus_link b = {0};
-    struct ulid id = ask_fresh_id();
-    int status = learn(w);
+    struct ulid id = connection_new_id();
+    int status = load_functions(w);
 
     snprintf(w->id, sizeof(w->id), "%s", ulid_text(&id).s);
     w->argv = argv;
     w->cache = call_cache_new(CACHE_BYTES);
-    signal(SIGTERM, end);
+    signal(SIGTERM, on_sigterm);
     signal(SIGPIPE, SIG_IGN);
-    for (unsigned turn = 0;
-         status == KITH_DONE && (status = bus_open_roaming(&b, conn, turn)) == KITH_DONE; turn++) {
+    for (unsigned attempt = 0;
+         status == KITH_DONE && (status = bus_open_roaming(&b, conn, attempt)) == KITH_DONE;
+         attempt++) {
         w->nats = b.nats;
-        int ended = serve(w);
+        int ended = serve_connection(w);
 
         if (ended)
-            kith_tell("kith: the message bus: %s", nats_why(w->nats));
+            kith_progress("kith: the message bus: %s", nats_why(w->nats));
         drop_all(w);
         bus_close(&b);
         if (ended == KITH_DONE)

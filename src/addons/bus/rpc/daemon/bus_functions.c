@@ -6,22 +6,23 @@
 
 #define INFO_US (200 * KITH_MS) /* Time to collect responses to $SRV.INFO. */
 
-static bool bus_runs(struct connection *conn)
+static bool is_bus_usable(struct connection *conn)
 {
-    struct ask a = connection_try(conn, WIRE_GET_BUS, &(struct get_bus){0}, ASK_TIMEOUT_MS);
-    const struct bus *says = a.answer;
+    struct conn_result a =
+        connection_try(conn, WIRE_GET_BUS, &(struct get_bus){0}, CONN_TIMEOUT_MS);
+    const struct bus *info = a.response;
 
-    return a.result == KITH_CLIENT_OK && a.kind == WIRE_BUS && says->servers_n &&
-           (!says->holder || bus_may(&(struct bus_link){.conn = conn, .holder.is = true},
+    return a.result == KITH_CLIENT_OK && a.kind == WIRE_BUS && info->servers_n &&
+           (!info->holder || bus_may(&(struct bus_link){.conn = conn, .holder.has_token = true},
                                      ACCESS_RIGHT_RUN, authority_all(OBJECT_KIND_ANY)));
 }
 
 static void add_declared(struct connection *conn, struct function_book *ret)
 {
-    struct ask a = connection_try(conn, WIRE_GET_SERVICES,
-                                  &(struct get_services){.functions = true}, ASK_TIMEOUT_MS);
+    struct conn_result a = connection_try(
+        conn, WIRE_GET_SERVICES, &(struct get_services){.functions = true}, CONN_TIMEOUT_MS);
     const struct services *all =
-        a.result == KITH_CLIENT_OK && a.kind == WIRE_SERVICES ? a.answer : NULL;
+        a.result == KITH_CLIENT_OK && a.kind == WIRE_SERVICES ? a.response : NULL;
 
     for (uint32_t i = 0; all && i < all->services_n; i++) {
         for (uint32_t j = 0; j < all->services[i].functions_n; j++)
@@ -79,7 +80,7 @@ void bus_learn_functions(struct connection *conn, struct bus_link *b, struct fun
 int bus_find_functions(struct connection *conn, struct function_book *ret)
 {
     struct bus_link b = {0};
-    int status = bus_runs(conn) ? bus_open(&b, conn) : KITH_DONE;
+    int status = is_bus_usable(conn) ? bus_open(&b, conn) : KITH_DONE;
 
     if (status == KITH_DONE)
         bus_learn_functions(conn, b.nats ? &b : NULL, ret);

@@ -15,8 +15,8 @@
 
 struct program {
     pid_t pid;
-    int ended, in, out, err; /* -1 if closed. */
-    struct buf input, output, said;
+    int pidfd, in, out, err; /* -1 if closed. */
+    struct buf input, output, errors;
     size_t written;
 };
 
@@ -25,7 +25,7 @@ int program_start(struct program *p, char *const *argv, char *const *env, struct
 size_t program_polls(const struct program *p, struct pollfd *ret);
 /* Transfers input and output without blocking. Returns true once the program has exited; *status is then as from
  * waitpid(), and all output has been read. */
-bool program_go_on(struct program *p, int *status);
+bool program_advance(struct program *p, int *status);
 void program_kill(struct program *p); /* Sends SIGKILL; program_advance() reports the exit. */
 void program_deinit(struct program *p);
 

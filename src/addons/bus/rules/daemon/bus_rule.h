@@ -40,9 +40,10 @@ int bus_tap_open(struct bus_link *b, struct bus_tap *ret, const char *stream, co
                  struct bus_from from);
 /* Sends a pull request. With a waits_ms of 0, it returns only existing messages. A reply with `token` ends the
  * request early. */
-void bus_tap_ask(const struct bus_tap *t, struct nats *n, size_t batch, int64_t waits_ms,
-                 uint64_t token);
-bool bus_tap_gave(const struct bus_tap *t, const struct nats_frame *f, struct nats_delivery *ret);
+void bus_tap_pull(const struct bus_tap *t, struct nats *n, size_t batch, int64_t waits_ms,
+                  uint64_t token);
+bool bus_tap_is_delivery(const struct bus_tap *t, const struct nats_frame *f,
+                         struct nats_delivery *ret);
 
 struct bus_rules_read { /* The rules of one file. */
     const struct rule_spec *specs;
@@ -54,7 +55,7 @@ struct bus_rule_replay {
     const struct rule_spec *spec;
     int64_t from_ms; /* 0: from the oldest message */
     /* Returns an exit status, and anything but KITH_DONE ends the replay. */
-    int (*take_result)(void *user, const struct rule_result *r);
+    int (*on_result)(void *user, const struct rule_result *r);
     void *user;
 };
 /* Runs a rule on the stored messages of its streams, and publishes nothing. On KITH_DONE *ret has its counters. */
@@ -90,7 +91,7 @@ struct rule_book { /* The functions that services declare. A zeroed struct is va
 void rule_book_deinit(struct rule_book *b);
 
 /* The connection that receives messages and RPC responses. It is never used for blocking requests. */
-struct rule_line {
+struct rule_input {
     struct bus_link link;
     struct rule_book book;
     uint64_t tokens;
@@ -99,24 +100,24 @@ struct rule_line {
 };
 
 /* An output message that has not been published yet. */
-struct rule_waits {
+struct rule_output {
     /* The rule that counts it as a result; NULL for a command or a late message. */
     struct rule_job *job;
-    int64_t kept_ms;
-    bool circles; /* It has passed through too many rules. */
+    int64_t checkpoint_ms;
+    bool loops; /* It has passed through too many rules. */
     struct bytes call;
     struct bytes failure; /* Why the call failed. */
-    struct bus_letter letter;
+    struct bus_outgoing message;
 };
-struct rule_waits rule_waits_copy(const struct rule_waits *w, struct arena *mem);
+struct rule_output rule_output_copy(const struct rule_output *w, struct arena *mem);
 
 /* One rule's outputs that wait for their call, or for an earlier output's call. A zeroed struct is valid and empty. */
 struct rule_calls {
     struct arena mem;
     struct rule_call *items;
-    size_t first, n, room;
+    size_t first, n, capacity;
     uint64_t results;      /* Waiting outputs that count as results. */
-    kith_time answered_us; /* Time of the last response to any call. */
+    kith_time response_us; /* Time of the last response to any call. */
 };
 
 /* The batch of outputs to publish, shared by all rules. */
@@ -124,60 +125,62 @@ struct rule_out {
     struct bus_link *b;
     json_t *seen;     /* Ids of results published after a rule's last checkpoint. */
     struct arena mem; /* Holds the data of `pending`. */
-    struct rule_waits waits[BUS_TOGETHER];
+    struct rule_output pending[BUS_BATCH_MAX];
     size_t n;
     struct rule_known { /* Caches whether a stream stores a subject. */
         char subject[128];
-        bool kept;
+        bool stored;
         kith_time until_us;
     } known[64];
     size_t known_at;
     bool failed; /* An output could not be delivered, so no checkpoint may be written. */
 };
 /* Whether an earlier process already published it. */
-bool rule_seen(struct rule_out *out, const struct rule_waits *w);
-void rule_out_take(void *job, const struct rule_result *r); /* The callback for rule_run_new(). */
-void rule_out_add(struct rule_out *out, const struct rule_waits *w);
+bool rule_is_duplicate(struct rule_out *out, const struct rule_output *w);
+void rule_out_on_result(void *job,
+                        const struct rule_result *r); /* The callback for rule_run_new(). */
+void rule_out_add(struct rule_out *out, const struct rule_output *w);
 /* Publishes the batch, and waits until it is stored. Sets `failed` on error. */
 void rule_out_flush(struct rule_out *out);
 
 void rule_calls_deinit(struct rule_calls *c);
-void rule_calls_add(struct rule_calls *c, const struct rule_waits *w);
-bool rule_calls_wait(const struct rule_calls *c);
+void rule_calls_add(struct rule_calls *c, const struct rule_output *w);
+bool rule_calls_pending(const struct rule_calls *c);
 /* These two return false if the token belongs to none of these calls. */
-bool rule_calls_answer(struct rule_calls *c, uint64_t token, const struct nats_frame *f);
-bool rule_calls_sign(struct rule_calls *c, uint64_t token, const struct nats_frame *f);
+bool rule_calls_on_response(struct rule_calls *c, uint64_t token, const struct nats_frame *f);
+bool rule_calls_on_heartbeat(struct rule_calls *c, uint64_t token, const struct nats_frame *f);
 /* Passes finished outputs to `out` in order, and sends the calls that are due. Returns the next deadline. */
-kith_time rule_calls_go_on(struct rule_calls *c, struct rule_out *out, struct rule_line *line);
+kith_time rule_calls_advance(struct rule_calls *c, struct rule_out *out, struct rule_input *input);
 
 /* A position in a stream; zero is before all messages. It needs both fields: a recreated stream reuses sequence
  * numbers, and the servers' clocks differ. */
-struct rule_place {
+struct rule_position {
     uint64_t seq;
     int64_t at_ms;
 };
 /* Whether `d` is at or before the position. */
-bool rule_place_covers(struct rule_place place, const struct nats_delivery *d);
+bool rule_position_covers(struct rule_position position, const struct nats_delivery *d);
 
 struct rule_source {
     const char *subject;
     int64_t from_ms; /* The start time if there is no position yet; 0 for the oldest message. */
-    struct rule_place place; /* The last message processed. */
-    struct rule_place acted; /* Results up to this message were already published. */
+    struct rule_position position; /* The last message processed. */
+    struct rule_position acted;    /* Results up to this message were already published. */
     /* When the server last responded. Only until then is the source known to be idle rather than unreachable. */
     int64_t known_ms;
     struct bus_tap tap;
     bool is_open;
     uint64_t token; /* Of the pending pull request, or 0. */
-    size_t asked;
+    size_t remaining;
     kith_time due_us; /* When the pull times out, or when to open the tap. */
 };
 /* Keeps a pull request pending, and opens the tap through `b` if needed. Returns the next deadline. */
-kith_time rule_source_ask(struct rule_source *s, struct rule_line *line, struct bus_link *b,
-                          size_t batch, int64_t waits_ms);
-bool rule_source_gave(struct rule_source *s, const struct nats_frame *f, struct nats_delivery *ret);
+kith_time rule_source_pull(struct rule_source *s, struct rule_input *input, struct bus_link *b,
+                           size_t batch, int64_t waits_ms);
+bool rule_source_on_message(struct rule_source *s, const struct nats_frame *f,
+                            struct nats_delivery *ret);
 /* Handles the status that ends a pull. Returns false if the token is not this source's. */
-bool rule_source_ends(struct rule_source *s, uint64_t token, const struct nats_frame *f);
+bool rule_source_on_status(struct rule_source *s, uint64_t token, const struct nats_frame *f);
 
 /* A running rule. */
 struct rule_job {
@@ -191,22 +194,22 @@ struct rule_job {
     struct rule_run *run;
     struct rule_out *out;
     struct rule_calls calls;
-    bool repeats; /* The current message's results were already published. */
+    bool replaying; /* The current message's results were already published. */
     /* Time of the loaded checkpoint, if streams may have forgotten the result ids since; otherwise 0. */
-    int64_t kept_ms;
+    int64_t checkpoint_ms;
     uint64_t hops;      /* Highest hop count of its input. */
     uint32_t sources_n; /* 0 if the rule is not running yet. */
-    kith_time again_us; /* When to retry starting it. */
+    kith_time retry_us; /* When to retry starting it. */
     struct rule_source sources[RULE_SOURCES_MAX];
-    uint64_t state_seq; /* Sequence number of the checkpoint, for compare-and-swap. */
-    uint64_t turn;      /* Which of the two sets of checkpoint parts is current. */
-    uint64_t saves;     /* Number of checkpoints, over all revisions. */
-    bool changed;       /* Since the last checkpoint. */
-    bool acted;         /* It has produced output since the last checkpoint. */
-    uint64_t failed;    /* Results that became dead letters. */
-    kith_time told_us;  /* When a dead letter was last logged. */
+    uint64_t state_seq;  /* Sequence number of the checkpoint, for compare-and-swap. */
+    uint64_t parts_set;  /* Which of the two sets of checkpoint parts is current. */
+    uint64_t saves;      /* Number of checkpoints, over all revisions. */
+    bool changed;        /* Since the last checkpoint. */
+    bool acted;          /* It has produced output since the last checkpoint. */
+    uint64_t failed;     /* Results that became dead letters. */
+    kith_time logged_us; /* When a dead letter was last logged. */
     uint64_t shown_results, shown_waiting; /* At the last rule_job_save_metrics(). */
-    kith_time show_us;                     /* When that is next due; 0 if no call is in flight. */
+    kith_time metrics_us;                  /* When that is next due; 0 if no call is in flight. */
     kith_time saved_us;
     kith_time saving_us; /* Duration of the last checkpoint. */
 };
@@ -218,6 +221,6 @@ int rule_job_save(struct bus_link *b, struct rule_job *job);
  * changed, in BUS_RULE_MARKS under the rule's name plus BUS_RULE_METRICS. A failure is ignored, so that no calls are
  * repeated. */
 #define BUS_RULE_METRICS ".figures"
-void rule_job_show(struct bus_link *b, struct rule_job *job);
+void rule_job_save_metrics(struct bus_link *b, struct rule_job *job);
 
 #endif

@@ -14,11 +14,11 @@
 #define BOOK_US KITH_SEC /* Reload interval; the daemon rewrites the file when functions change. */
 
 struct rule_call {
-    struct rule_waits result;
-    struct call_errand errand;
+    struct rule_output result;
+    struct async_call state;
     struct call_traits traits; /* Refreshed at each deadline. */
     uint64_t token; /* Reused for retries, so that any response counts; 0 if not sent yet. */
-    bool over;
+    bool finished;
 };
 
 /* ---- known functions ---- */
@@ -32,11 +32,11 @@ void rule_book_deinit(struct rule_book *b)
 /* Without the file no function is known, so no call is retried. */
 static void read_book(struct rule_book *b)
 {
-    const char *folder = getenv("KITH_MESSAGES"), *service;
+    const char *dir = getenv("KITH_MESSAGES"), *service;
     struct buf path = {0}, text = {0};
 
     b->due_us = clock_now_us() + BOOK_US;
-    buf_printf(&path, "%s/" BUS_RULE_CALLABLE, folder ? folder : ".");
+    buf_printf(&path, "%s/" BUS_RULE_CALLABLE, dir ? dir : ".");
     if (file_read(&text, buf_cstr(&path), FILE_SPEC_TEXT_MAX) == 0 &&
         !bytes_equal(buf_bytes(&text), buf_bytes(&b->text))) {
         rule_book_deinit(b);
@@ -53,7 +53,7 @@ static struct call_traits traits_of(const struct rule_book *b, struct bytes func
     const struct known_function *known = function_book_find(&b->functions, function);
 
     return (struct call_traits){.may_repeat = function_may_repeat(known),
-                                .gives_signs = known && known->by_program};
+                                .has_heartbeats = known && known->by_program};
 }
 
 /* ---- the calls ---- */
@@ -65,123 +65,123 @@ void rule_calls_deinit(struct rule_calls *c)
     *c = (struct rule_calls){0};
 }
 
-bool rule_calls_wait(const struct rule_calls *c)
+bool rule_calls_pending(const struct rule_calls *c)
 {
     return c->first < c->n;
 }
 
-void rule_calls_add(struct rule_calls *c, const struct rule_waits *w)
+void rule_calls_add(struct rule_calls *c, const struct rule_output *w)
 {
-    if (c->n == c->room) {
-        c->room = c->room ? 2 * c->room : BUS_TOGETHER;
-        c->items = mem_grow(c->items, c->room, sizeof(*c->items));
+    if (c->n == c->capacity) {
+        c->capacity = c->capacity ? 2 * c->capacity : BUS_BATCH_MAX;
+        c->items = mem_grow(c->items, c->capacity, sizeof(*c->items));
     }
-    c->items[c->n++] = (struct rule_call){.result = rule_waits_copy(w, &c->mem),
-                                          .over = !w->call.len || w->circles};
+    c->items[c->n++] = (struct rule_call){.result = rule_output_copy(w, &c->mem),
+                                          .finished = !w->call.len || w->loops};
     c->results += w->job != NULL;
 }
 
 /* Returns the end of the window of calls that may be in flight. */
-static size_t last_out(const struct rule_calls *c)
+static size_t window_end(const struct rule_calls *c)
 {
-    return c->n - c->first < BUS_TOGETHER ? c->n : c->first + BUS_TOGETHER;
+    return c->n - c->first < BUS_BATCH_MAX ? c->n : c->first + BUS_BATCH_MAX;
 }
 
-static void take_answer(struct rule_calls *c, struct rule_call *call, const struct nats_frame *f)
+static void apply_response(struct rule_calls *c, struct rule_call *call, const struct nats_frame *f)
 {
     struct bytes lines = nats_frame_lines(f->headers);
     struct bytes refusal = nats_frame_header(lines, "Nats-Service-Error");
 
     if (nats_frame_status(f)) {
-        call_errand_unheard(&call->errand, clock_now_us());
+        async_call_no_responders(&call->state, clock_now_us());
         return;
     }
     if (nats_frame_header(lines, BUS_NOT_RUN).len) {
-        call_errand_returned(&call->errand, clock_now_us());
+        async_call_returned(&call->state, clock_now_us());
         return;
     }
     if (refusal.len)
         call->result.failure =
             bytes_str(arena_printf(&c->mem, "it is refused: " BYTES_FMT, BYTES_ARG(refusal)));
     else if (caller_is_receipt(f))
-        call->result.failure = bytes_str(CALLER_KEPT);
+        call->result.failure = bytes_str(CALLER_STORED);
     else
-        call->result.letter.payload = arena_bytes(&c->mem, f->payload);
-    call->over = true;
-    c->answered_us = clock_now_us();
+        call->result.message.payload = arena_bytes(&c->mem, f->payload);
+    call->finished = true;
+    c->response_us = clock_now_us();
 }
 
-static struct rule_call *find(const struct rule_calls *c, uint64_t token)
+static struct rule_call *find_call(const struct rule_calls *c, uint64_t token)
 {
-    for (size_t i = c->first; i < last_out(c); i++) {
-        if (!c->items[i].over && c->items[i].token == token)
+    for (size_t i = c->first; i < window_end(c); i++) {
+        if (!c->items[i].finished && c->items[i].token == token)
             return &c->items[i];
     }
     return NULL;
 }
 
-bool rule_calls_answer(struct rule_calls *c, uint64_t token, const struct nats_frame *f)
+bool rule_calls_on_response(struct rule_calls *c, uint64_t token, const struct nats_frame *f)
 {
-    struct rule_call *call = find(c, token);
+    struct rule_call *call = find_call(c, token);
 
     if (call)
-        take_answer(c, call, f);
+        apply_response(c, call, f);
     return call != NULL;
 }
 
-bool rule_calls_sign(struct rule_calls *c, uint64_t token, const struct nats_frame *f)
+bool rule_calls_on_heartbeat(struct rule_calls *c, uint64_t token, const struct nats_frame *f)
 {
-    struct rule_call *call = find(c, token);
+    struct rule_call *call = find_call(c, token);
 
     if (call)
-        call_errand_heard(&call->errand, bytes_equal_str(f->payload, BUS_WAITS), clock_now_us());
+        async_call_heartbeat(&call->state, bytes_equal_str(f->payload, BUS_WAITS), clock_now_us());
     return call != NULL;
 }
 
-static void post(struct rule_call *call, struct rule_line *line)
+static void send_call(struct rule_call *call, struct rule_input *input)
 {
     struct buf headers = {0};
 
-    call->token = call->token ? call->token : ++line->tokens;
-    buf_printf(&headers, "Nats-Msg-Id: %s\r\n" BUS_PATIENT ": true\r\n", call->result.letter.id);
-    nats_post(line->link.nats,
+    call->token = call->token ? call->token : ++input->tokens;
+    buf_printf(&headers, "Nats-Msg-Id: %s\r\n" BUS_QUEUEABLE ": true\r\n", call->result.message.id);
+    nats_post(input->link.nats,
               (struct nats_message){.subject = call->result.call,
                                     .headers = buf_bytes(&headers),
-                                    .payload = call->result.letter.payload,
+                                    .payload = call->result.message.payload,
                                     .call = true},
               call->token);
     buf_deinit(&headers);
-    call_errand_sent(&call->errand, clock_now_us());
+    async_call_sent(&call->state, clock_now_us());
 }
 
 /* Sends or fails the call if that is due. Returns its next deadline. */
-static kith_time look_after(const struct rule_calls *c, struct rule_call *call,
-                            struct rule_line *line)
+static kith_time advance_call(const struct rule_calls *c, struct rule_call *call,
+                              struct rule_input *input)
 {
-    kith_time now_us = call->errand.out ? line->read_us : clock_now_us();
-    struct call_plan plan = call_errand_plan(&call->errand, call->traits, c->answered_us);
+    kith_time now_us = call->state.in_flight ? input->read_us : clock_now_us();
+    struct call_plan plan = async_call_plan(&call->state, call->traits, c->response_us);
 
     if (plan.at_us <= now_us) {
-        call->traits = traits_of(&line->book, call->result.call);
-        plan = call_errand_plan(&call->errand, call->traits, c->answered_us);
+        call->traits = traits_of(&input->book, call->result.call);
+        plan = async_call_plan(&call->state, call->traits, c->response_us);
     }
     if (plan.at_us > now_us)
         return plan.at_us;
     if (plan.failure) {
         call->result.failure = bytes_str(plan.failure);
-        call->over = true;
+        call->finished = true;
         return 0; /* Due immediately, to publish the outcome. */
     }
-    post(call, line);
-    return call_errand_plan(&call->errand, call->traits, c->answered_us).at_us;
+    send_call(call, input);
+    return async_call_plan(&call->state, call->traits, c->response_us).at_us;
 }
 
-static void hand_on(struct rule_calls *c, struct rule_out *out)
+static void release_finished(struct rule_calls *c, struct rule_out *out)
 {
-    for (; rule_calls_wait(c); c->first++) {
+    for (; rule_calls_pending(c); c->first++) {
         struct rule_call *call = &c->items[c->first];
 
-        if (!call->over)
+        if (!call->finished)
             return;
         c->results -= call->result.job != NULL;
         rule_out_add(out, &call->result);
@@ -190,17 +190,17 @@ static void hand_on(struct rule_calls *c, struct rule_out *out)
         rule_calls_deinit(c);
 }
 
-kith_time rule_calls_go_on(struct rule_calls *c, struct rule_out *out, struct rule_line *line)
+kith_time rule_calls_advance(struct rule_calls *c, struct rule_out *out, struct rule_input *input)
 {
     kith_time next_us = KITH_NEVER;
 
-    hand_on(c, out);
-    if (rule_calls_wait(c) && clock_now_us() >= line->book.due_us)
-        read_book(&line->book);
-    for (size_t i = c->first; i < last_out(c); i++) {
-        if (!c->items[i].over)
-            next_us = kith_time_min(next_us, look_after(c, &c->items[i], line));
+    release_finished(c, out);
+    if (rule_calls_pending(c) && clock_now_us() >= input->book.due_us)
+        read_book(&input->book);
+    for (size_t i = c->first; i < window_end(c); i++) {
+        if (!c->items[i].finished)
+            next_us = kith_time_min(next_us, advance_call(c, &c->items[i], input));
     }
-    nats_flush(line->link.nats, /* until_us= */ 0);
+    nats_flush(input->link.nats, /* until_us= */ 0);
     return next_us;
 }

@@ -14,12 +14,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#define STREAM     BUS_RULE_DO_QUEUE
-#define TRIES      5
-#define WAITS_S    5 /* Short enough for metrics to be reported in time. */
-#define FIGURES    32
-#define FIGURE_US  (10 * KITH_SEC)
-#define FIGURE_AGE 30 /* Reports without a new alert, after which a metric is dropped. */
+#define STREAM           BUS_RULE_DO_QUEUE
+#define MAX_DELIVER      5
+#define PULL_WAIT_S      5 /* Short enough for metrics to be reported in time. */
+#define ALERT_RULES_MAX  32
+#define REPORT_US        (10 * KITH_SEC)
+#define IDLE_REPORTS_MAX 30 /* Reports without a new alert, after which a metric is dropped. */
 
 #define TEXT(s)                                                                                    \
     {                                                                                              \
@@ -30,17 +30,17 @@
 
 static int create_queue(struct bus_link *b)
 {
-    int status = bus_do(b, "STREAM.CREATE", STREAM,
-                        json_pack("{s:s, s:[s], s:s, s:s, s:i}", "name", STREAM, "subjects",
-                                  BUS_RULE_DO ".>", "retention", "workqueue", "storage", "file",
-                                  "num_replicas", bus_replicas(b)));
+    int status = bus_api_do(b, "STREAM.CREATE", STREAM,
+                            json_pack("{s:s, s:[s], s:s, s:s, s:i}", "name", STREAM, "subjects",
+                                      BUS_RULE_DO ".>", "retention", "workqueue", "storage", "file",
+                                      "num_replicas", bus_replicas(b)));
 
-    return status
-               ? status
-               : bus_do(b, "CONSUMER.DURABLE.CREATE", STREAM "." BUS_WORKERS,
-                        json_pack("{s:s, s:{s:s, s:s, s:I, s:i}}", "stream_name", STREAM, "config",
-                                  "durable_name", BUS_WORKERS, "ack_policy", "explicit", "ack_wait",
-                                  (json_int_t)30000000000, "max_deliver", TRIES));
+    return status ? status
+                  : bus_api_do(b, "CONSUMER.DURABLE.CREATE", STREAM "." BUS_WORKERS,
+                               json_pack("{s:s, s:{s:s, s:s, s:I, s:i}}", "stream_name", STREAM,
+                                         "config", "durable_name", BUS_WORKERS, "ack_policy",
+                                         "explicit", "ack_wait", (json_int_t)30000000000,
+                                         "max_deliver", MAX_DELIVER));
 }
 
 int bus_rule_do_prepare(struct bus_link *b)
@@ -50,15 +50,15 @@ int bus_rule_do_prepare(struct bus_link *b)
     static const struct bytes streams[] = {TEXT(STREAM)};
     struct bytes argv[] = {{0}, TEXT("rule"), TEXT("do")};
     struct bus_refusal refusal;
-    json_t *there = bus_try(b, "STREAM.INFO." STREAM, NULL, &refusal);
-    int status = there ? KITH_DONE : create_queue(b);
+    json_t *info = bus_api_try(b, "STREAM.INFO." STREAM, NULL, &refusal);
+    int status = info ? KITH_DONE : create_queue(b);
 
-    json_decref(there);
+    json_decref(info);
     if (status == KITH_DONE)
         status = bus_dead_prepare(b); /* A command that keeps failing becomes a dead letter. */
     if (status || bus_has_service(b->conn, BUS_RULE_DO_HELPER))
         return status;
-    return bus_run_own(
+    return bus_apply_own_service(
         b->conn,
         &(struct service_spec){.name = bytes_str(BUS_RULE_DO_HELPER),
                                .user = bytes_str("root"),
@@ -75,47 +75,47 @@ struct control_metrics {
         char rule[64];
         uint64_t n; /* Alerts since the last report. */
         unsigned quiet;
-    } of[FIGURES];
-    kith_time told_us;
+    } rules[ALERT_RULES_MAX];
+    kith_time reported_us;
 };
 
 static int count_alert(struct control_metrics *f, struct bytes rule)
 {
-    size_t free = FIGURES;
+    size_t free = ALERT_RULES_MAX;
 
-    for (size_t i = 0; i < FIGURES; i++) {
-        if (bytes_equal_str(rule, f->of[i].rule)) {
-            f->of[i].n++;
+    for (size_t i = 0; i < ALERT_RULES_MAX; i++) {
+        if (bytes_equal_str(rule, f->rules[i].rule)) {
+            f->rules[i].n++;
             return KITH_DONE;
         }
-        free = f->of[i].rule[0] ? free : i;
+        free = f->rules[i].rule[0] ? free : i;
     }
-    if (free == FIGURES)
-        return kith_failed("more than %d rules raise alerts: " BYTES_FMT " is skipped", FIGURES,
-                           BYTES_ARG(rule));
-    snprintf(f->of[free].rule, sizeof(f->of[free].rule), BYTES_FMT, BYTES_ARG(rule));
-    f->of[free].n = 1;
-    f->told_us = 0; /* Report immediately. */
+    if (free == ALERT_RULES_MAX)
+        return kith_failed("more than %d rules raise alerts: " BYTES_FMT " is skipped",
+                           ALERT_RULES_MAX, BYTES_ARG(rule));
+    snprintf(f->rules[free].rule, sizeof(f->rules[free].rule), BYTES_FMT, BYTES_ARG(rule));
+    f->rules[free].n = 1;
+    f->reported_us = 0; /* Report immediately. */
     return KITH_DONE;
 }
 
-static void tell_figures(struct connection *conn, struct control_metrics *f)
+static void report_metrics(struct connection *conn, struct control_metrics *f)
 {
-    if (clock_now_us() - f->told_us < FIGURE_US)
+    if (clock_now_us() - f->reported_us < REPORT_US)
         return;
-    f->told_us = clock_now_us();
-    for (size_t i = 0; i < FIGURES; i++) {
-        struct give_figures request = {.service = bytes_str(f->of[i].rule),
+    f->reported_us = clock_now_us();
+    for (size_t i = 0; i < ALERT_RULES_MAX; i++) {
+        struct give_figures request = {.service = bytes_str(f->rules[i].rule),
                                        .instance = bytes_str("rule"),
-                                       .requests = f->of[i].n};
+                                       .requests = f->rules[i].n};
 
-        if (!f->of[i].rule[0])
+        if (!f->rules[i].rule[0])
             continue;
-        connection_try(conn, WIRE_GIVE_FIGURES, &request, ASK_TIMEOUT_MS);
-        f->of[i].quiet = f->of[i].n ? 0 : f->of[i].quiet + 1;
-        f->of[i].n = 0;
-        if (f->of[i].quiet == FIGURE_AGE)
-            f->of[i].rule[0] = 0;
+        connection_try(conn, WIRE_GIVE_FIGURES, &request, CONN_TIMEOUT_MS);
+        f->rules[i].quiet = f->rules[i].n ? 0 : f->rules[i].quiet + 1;
+        f->rules[i].n = 0;
+        if (f->rules[i].quiet == IDLE_REPORTS_MAX)
+            f->rules[i].rule[0] = 0;
     }
 }
 
@@ -132,8 +132,8 @@ static struct ulid id_of(const struct nats_delivery *d)
     return ret;
 }
 
-static int change(struct connection *conn, enum command_kind kind, const json_t *words,
-                  const struct nats_delivery *d, const char *rule)
+static int send_change(struct connection *conn, enum command_kind kind, const json_t *words,
+                       const struct nats_delivery *d, const char *rule)
 {
     struct change request = {.id = id_of(d),
                              .kind = kind,
@@ -153,7 +153,7 @@ static int change(struct connection *conn, enum command_kind kind, const json_t 
     return status;
 }
 
-static int publish(struct connection *conn, const json_t *words)
+static int publish_topic(struct connection *conn, const json_t *words)
 {
     const char *topic = json_string_value(json_array_get(words, 1)),
                *text = json_string_value(json_array_get(words, 2));
@@ -181,8 +181,8 @@ static int run_job(struct connection *conn, const json_t *words)
     return status;
 }
 
-static int obey(struct connection *conn, struct control_metrics *figures,
-                const struct nats_frame *f, const struct nats_delivery *d)
+static int execute_command(struct connection *conn, struct control_metrics *metrics,
+                           const struct nats_frame *f, const struct nats_delivery *d)
 {
     static const struct {
         const char *verb;
@@ -199,21 +199,21 @@ static int obey(struct connection *conn, struct control_metrics *figures,
 
     for (size_t i = 0; verb && i < sizeof(changes) / sizeof(*changes); i++) {
         if (strcmp(verb, changes[i].verb) == 0)
-            status = change(conn, changes[i].kind, words, d, arena_str(conn->mem, rule));
+            status = send_change(conn, changes[i].kind, words, d, arena_str(conn->mem, rule));
     }
     if (verb && strcmp(verb, "run") == 0)
         status = run_job(conn, words);
     else if (verb && strcmp(verb, "publish") == 0)
-        status = publish(conn, words);
+        status = publish_topic(conn, words);
     else if (verb && strcmp(verb, "alert") == 0)
-        status = count_alert(figures, rule);
+        status = count_alert(metrics, rule);
     json_decref(words);
     return status;
 }
 
 /* ---- the service ---- */
 
-static int answer(struct bus_link *b, const char *reply, const char *word)
+static int send_ack(struct bus_link *b, const char *reply, const char *word)
 {
     struct nats_message m = {.subject = bytes_str(reply), .payload = bytes_str(word)};
     struct nats_frame f;
@@ -222,7 +222,7 @@ static int answer(struct bus_link *b, const char *reply, const char *word)
 }
 
 /* Executes the next command, if one arrives in time. A failed command is redelivered. */
-static int take(struct bus_link *b, struct control_metrics *figures)
+static int process_next(struct bus_link *b, struct control_metrics *metrics)
 {
     struct nats_message m = {.subject =
                                  bytes_str("$JS.API.CONSUMER.MSG.NEXT." STREAM "." BUS_WORKERS)};
@@ -230,38 +230,38 @@ static int take(struct bus_link *b, struct control_metrics *figures)
     struct nats_delivery d;
     struct nats_frame f;
 
-    snprintf(want, sizeof(want), "{\"batch\":1,\"expires\":%d000000000}", WAITS_S);
+    snprintf(want, sizeof(want), "{\"batch\":1,\"expires\":%d000000000}", PULL_WAIT_S);
     m.payload = bytes_str(want);
-    bus_renew(b);
+    bus_reset_deadline(b);
     int status = bus_request(b, m, &f, nats_pull);
 
     if (status || !nats_delivery_read(&d, f.reply))
         return status;
     snprintf(reply, sizeof(reply), BYTES_FMT, BYTES_ARG(f.reply));
-    if (obey(b->conn, figures, &f, &d) == KITH_DONE)
-        return answer(b, reply, "+ACK");
-    if (connection_try(b->conn, WIRE_PING, &(struct ping){0}, ASK_TIMEOUT_MS).result ==
+    if (execute_command(b->conn, metrics, &f, &d) == KITH_DONE)
+        return send_ack(b, reply, "+ACK");
+    if (connection_try(b->conn, WIRE_PING, &(struct ping){0}, CONN_TIMEOUT_MS).result ==
         KITH_CLIENT_OK)
         return KITH_DONE;
     /* Redeliver it first, so that later commands do not overtake it. */
-    (void)answer(b, reply, "-NAK");
+    (void)send_ack(b, reply, "-NAK");
     /* Without root, the socket cannot be reopened. */
     return kith_failed("the daemon of this host is gone");
 }
 
 int bus_rule_do(struct connection *conn)
 {
-    static struct control_metrics figures;
+    static struct control_metrics metrics;
     struct bus_link b = {0};
-    int status = bus_own_peer(conn);
+    int status = bus_connect_local_daemon(conn);
 
     if (status == KITH_DONE)
-        status = bus_open_roaming(&b, conn, /* turn= */ 0);
+        status = bus_open_roaming(&b, conn, /* attempt= */ 0);
     if (status == KITH_DONE)
         status = bus_drop_root(BUS_RULE_DO_HELPER);
     while (status == KITH_DONE) {
-        status = take(&b, &figures);
-        tell_figures(conn, &figures);
+        status = process_next(&b, &metrics);
+        report_metrics(conn, &metrics);
         arena_reset(conn->mem);
     }
     bus_close(&b);

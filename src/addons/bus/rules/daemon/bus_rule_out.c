@@ -12,45 +12,45 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define KNOWN_US (10 * KITH_SEC)
-#define OUT_S    10
-#define HOPS_MAX 16
+#define SUBJECT_CACHE_US (10 * KITH_SEC)
+#define STORE_TIMEOUT_S  10
+#define HOPS_MAX         16
 /* Minimum interval between log lines about one rule's dead letters. */
 #define QUIET_US (10 * KITH_SEC)
 
 /* ---- destinations ---- */
 
-static bool is_kept(struct rule_out *out, struct bytes subject)
+static bool is_stored_subject(struct rule_out *out, struct bytes subject)
 {
     size_t n = sizeof(out->known) / sizeof(*out->known);
 
     for (size_t i = 0; i < n; i++) {
         if (out->known[i].until_us > clock_now_us() &&
             bytes_equal_str(subject, out->known[i].subject))
-            return out->known[i].kept;
+            return out->known[i].stored;
     }
     struct rule_known *k = &out->known[out->known_at++ % n];
 
-    k->kept = !bus_is_for_nobody(out->b, (struct nats_message){.subject = subject});
+    k->stored = !bus_is_unroutable(out->b, (struct nats_message){.subject = subject});
     snprintf(k->subject, sizeof(k->subject), BYTES_FMT, BYTES_ARG(subject));
-    k->until_us = subject.len < sizeof(k->subject) ? clock_now_us() + KNOWN_US : 0;
-    return k->kept;
+    k->until_us = subject.len < sizeof(k->subject) ? clock_now_us() + SUBJECT_CACHE_US : 0;
+    return k->stored;
 }
 
 static void count_dead(struct rule_job *job, struct bytes subject, const char *why)
 {
     job->failed++;
-    if (job->told_us && clock_now_us() < job->told_us + QUIET_US)
+    if (job->logged_us && clock_now_us() < job->logged_us + QUIET_US)
         return;
-    job->told_us = clock_now_us();
-    kith_tell("%s: a message for " BYTES_FMT " is a dead letter: %s", job->name, BYTES_ARG(subject),
-              why);
+    job->logged_us = clock_now_us();
+    kith_progress("%s: a message for " BYTES_FMT " is a dead letter: %s", job->name,
+                  BYTES_ARG(subject), why);
 }
 
-static int bury(struct rule_out *out, const struct rule_waits *w, struct bytes subject,
-                const char *why)
+static int store_dead_letter(struct rule_out *out, const struct rule_output *w,
+                             struct bytes subject, const char *why)
 {
-    struct bus_letter l = w->letter;
+    struct bus_outgoing l = w->message;
 
     if (w->job)
         count_dead(w->job, subject, why);
@@ -59,99 +59,100 @@ static int bury(struct rule_out *out, const struct rule_waits *w, struct bytes s
                      BYTES_ARG(l.headers), BYTES_ARG(subject), why));
     l.subject = bytes_str(arena_printf(&out->mem, "dead." BUS_RULES ".%.*s." BYTES_FMT,
                                        (int)strcspn(l.id, "/"), l.id, BYTES_ARG(subject)));
-    bus_renew(out->b);
+    bus_reset_deadline(out->b);
     return bus_store(out->b, &l, 1);
 }
 
 /* ---- publishing ---- */
 
 /* Retries a failed batch one message at a time. */
-static int store_each(struct rule_out *out, const struct rule_waits *const *all, size_t n)
+static int store_each(struct rule_out *out, const struct rule_output *const *all, size_t n)
 {
     int status = KITH_DONE;
 
     for (size_t i = 0; status == KITH_DONE && i < n; i++) {
-        bus_renew(out->b);
-        out->b->until_us = clock_now_us() + OUT_S * KITH_SEC;
-        if (bus_store(out->b, &all[i]->letter, 1))
-            status = bury(out, all[i], all[i]->letter.subject, "its stream refuses it");
+        bus_reset_deadline(out->b);
+        out->b->until_us = clock_now_us() + STORE_TIMEOUT_S * KITH_SEC;
+        if (bus_store(out->b, &all[i]->message, 1))
+            status =
+                store_dead_letter(out, all[i], all[i]->message.subject, "its stream refuses it");
     }
     return status;
 }
 
 /* Publishes without acknowledgement, to current subscribers. */
-static int say(struct rule_out *out, const struct bus_letter *l)
+static int publish_plain(struct rule_out *out, const struct bus_outgoing *l)
 {
     if (!out->b->nats)
         return KITH_FAILED;
-    nats_say(
+    nats_publish(
         out->b->nats,
         (struct nats_message){.subject = l->subject, .headers = l->headers, .payload = l->payload});
     return KITH_DONE;
 }
 
-static int flush(struct rule_out *out)
+static int publish_pending(struct rule_out *out)
 {
-    const struct rule_waits *kept[BUS_TOGETHER];
-    struct bus_letter letters[BUS_TOGETHER];
+    const struct rule_output *durable[BUS_BATCH_MAX];
+    struct bus_outgoing messages[BUS_BATCH_MAX];
     size_t n = 0;
     int status = KITH_DONE;
 
     for (size_t i = 0; status == KITH_DONE && i < out->n; i++) {
-        struct rule_waits *w = &out->waits[i];
+        struct rule_output *w = &out->pending[i];
 
-        if (w->circles)
-            status = bury(out, w, w->letter.subject,
-                          "it passed through 16 rules: do they form a cycle?");
+        if (w->loops)
+            status = store_dead_letter(out, w, w->message.subject,
+                                       "it passed through 16 rules: do they form a cycle?");
         else if (w->failure.len)
-            status = bury(out, w, w->call, arena_str(&out->mem, w->failure));
-        else if (w->letter.subject.len && !is_kept(out, w->letter.subject))
-            status = say(out, &w->letter);
-        else if (w->letter.subject.len && !rule_seen(out, w))
-            kept[n++] = w;
+            status = store_dead_letter(out, w, w->call, arena_str(&out->mem, w->failure));
+        else if (w->message.subject.len && !is_stored_subject(out, w->message.subject))
+            status = publish_plain(out, &w->message);
+        else if (w->message.subject.len && !rule_is_duplicate(out, w))
+            durable[n++] = w;
     }
     for (size_t i = 0; i < n; i++)
-        letters[i] = kept[i]->letter;
-    bus_renew(out->b);
-    if (status == KITH_DONE && n && bus_store(out->b, letters, n))
-        status = store_each(out, kept, n);
+        messages[i] = durable[i]->message;
+    bus_reset_deadline(out->b);
+    if (status == KITH_DONE && n && bus_store(out->b, messages, n))
+        status = store_each(out, durable, n);
     return status;
 }
 
 void rule_out_flush(struct rule_out *out)
 {
-    if (out->n && flush(out))
+    if (out->n && publish_pending(out))
         out->failed = true;
     out->n = 0;
     arena_reset(&out->mem);
 }
 
-struct rule_waits rule_waits_copy(const struct rule_waits *w, struct arena *mem)
+struct rule_output rule_output_copy(const struct rule_output *w, struct arena *mem)
 {
-    struct rule_waits ret = *w;
+    struct rule_output ret = *w;
 
     ret.call = arena_bytes(mem, w->call);
     ret.failure = arena_bytes(mem, w->failure);
-    ret.letter = (struct bus_letter){.subject = arena_bytes(mem, w->letter.subject),
-                                     .headers = arena_bytes(mem, w->letter.headers),
-                                     .payload = arena_bytes(mem, w->letter.payload),
-                                     .id = arena_str(mem, bytes_str(w->letter.id))};
+    ret.message = (struct bus_outgoing){.subject = arena_bytes(mem, w->message.subject),
+                                        .headers = arena_bytes(mem, w->message.headers),
+                                        .payload = arena_bytes(mem, w->message.payload),
+                                        .id = arena_str(mem, bytes_str(w->message.id))};
     return ret;
 }
 
-void rule_out_add(struct rule_out *out, const struct rule_waits *w)
+void rule_out_add(struct rule_out *out, const struct rule_output *w)
 {
-    if (out->n == BUS_TOGETHER)
+    if (out->n == BUS_BATCH_MAX)
         rule_out_flush(out);
-    out->waits[out->n++] = rule_waits_copy(w, &out->mem);
+    out->pending[out->n++] = rule_output_copy(w, &out->mem);
 }
 
 /* ---- results of rules ---- */
 
-static void add(struct rule_job *job, const struct rule_waits *w)
+static void add_output(struct rule_job *job, const struct rule_output *w)
 {
     job->acted = true;
-    if (w->call.len || rule_calls_wait(&job->calls))
+    if (w->call.len || rule_calls_pending(&job->calls))
         rule_calls_add(&job->calls, w);
     else
         rule_out_add(job->out, w);
@@ -168,32 +169,32 @@ static void add_command(struct rule_job *job, const struct rule_result *r, const
     char *text = json_dumps(words, JSON_COMPACT);
 
     snprintf(subject, sizeof(subject), BUS_RULE_DO ".%s", job->name);
-    add(job, &(struct rule_waits){.letter = {.subject = bytes_str(subject),
-                                             .payload = bytes_str(text ? text : "[]"),
-                                             .id = id}});
+    add_output(job, &(struct rule_output){.message = {.subject = bytes_str(subject),
+                                                      .payload = bytes_str(text ? text : "[]"),
+                                                      .id = id}});
     free(text);
     json_decref(words);
 }
 
-void rule_out_take(void *arg, const struct rule_result *r)
+void rule_out_on_result(void *arg, const struct rule_result *r)
 {
     struct rule_job *job = arg;
     char hops[sizeof(BUS_RULE_HOPS) + 32];
     struct buf id = {0};
 
-    if (job->repeats)
+    if (job->replaying)
         return;
     snprintf(hops, sizeof(hops), BUS_RULE_HOPS ": %" PRIu64 "\r\n", job->hops + 1);
     buf_printf(&id, "%s/%" PRIu64 "/%s", job->name, job->revision, r->id);
     if (r->subject.len || r->call.len)
-        add(job, &(struct rule_waits){.job = r->late ? NULL : job,
-                                      .kept_ms = job->kept_ms,
-                                      .circles = job->hops >= HOPS_MAX,
-                                      .call = r->call,
-                                      .letter = {.subject = r->subject,
-                                                 .headers = bytes_str(hops),
-                                                 .payload = r->payload,
-                                                 .id = buf_cstr(&id)}});
+        add_output(job, &(struct rule_output){.job = r->late ? NULL : job,
+                                              .checkpoint_ms = job->checkpoint_ms,
+                                              .loops = job->hops >= HOPS_MAX,
+                                              .call = r->call,
+                                              .message = {.subject = r->subject,
+                                                          .headers = bytes_str(hops),
+                                                          .payload = r->payload,
+                                                          .id = buf_cstr(&id)}});
     buf_str(&id, "/do");
     if (r->words_n)
         add_command(job, r, buf_cstr(&id));

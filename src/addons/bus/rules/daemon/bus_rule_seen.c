@@ -8,7 +8,7 @@
 #include <string.h>
 
 #define BATCH   256
-#define LONG_MS 60000 /* Length of that period. */
+#define SCAN_MS 60000 /* Length of that period. */
 
 struct reading {
     json_t *ids;
@@ -16,7 +16,7 @@ struct reading {
 };
 
 /* Records the message's id. Returns false once past the period. */
-static bool note(struct reading *r, const struct nats_frame *f, const struct nats_delivery *d)
+static bool record_id(struct reading *r, const struct nats_frame *f, const struct nats_delivery *d)
 {
     struct bytes id = nats_frame_header(nats_frame_lines(f->headers), "Nats-Msg-Id");
 
@@ -32,22 +32,22 @@ static int read_batch(struct bus_link *b, struct bus_tap *tap, struct reading *r
     size_t wanted = tap->left < BATCH ? tap->left : BATCH;
     struct nats_delivery d;
     struct nats_frame f;
-    uint64_t ends;
+    uint64_t reply_token;
 
-    bus_renew(b);
-    bus_tap_ask(tap, b->nats, wanted, /* waits_ms= */ 0, token);
+    bus_reset_deadline(b);
+    bus_tap_pull(tap, b->nats, wanted, /* waits_ms= */ 0, token);
     for (size_t n = 0; n < wanted;) {
         int failed = nats_next(b->nats, &f, b->until_us);
 
         if (failed)
             return bus_failed(b, failed);
-        if (nats_token(b->nats, &f, &ends) && ends == token) {
+        if (nats_token(b->nats, &f, &reply_token) && reply_token == token) {
             *more = false; /* Some messages were deleted meanwhile. */
             return KITH_DONE;
         }
-        if (!bus_tap_gave(tap, &f, &d))
+        if (!bus_tap_is_delivery(tap, &f, &d))
             continue;
-        *more &= note(r, &f, &d);
+        *more &= record_id(r, &f, &d);
         n++;
     }
     tap->left -= wanted;
@@ -56,7 +56,7 @@ static int read_batch(struct bus_link *b, struct bus_tap *tap, struct reading *r
 
 static int read_stream(struct bus_link *b, const char *stream, json_t *ids, int64_t from_ms)
 {
-    struct reading r = {ids, from_ms + LONG_MS};
+    struct reading r = {ids, from_ms + SCAN_MS};
     struct bus_tap tap;
     uint64_t token = UINT64_C(1) << 41; /* Above the tokens of ordinary requests. */
     bool more = true;
@@ -67,25 +67,25 @@ static int read_stream(struct bus_link *b, const char *stream, json_t *ids, int6
     return status;
 }
 
-bool rule_seen(struct rule_out *out, const struct rule_waits *w)
+bool rule_is_duplicate(struct rule_out *out, const struct rule_output *w)
 {
-    const struct bus_letter *l = &w->letter;
+    const struct bus_outgoing *l = &w->message;
     struct bus_refusal refusal;
 
-    if (!w->kept_ms)
+    if (!w->checkpoint_ms)
         return false;
     if (!out->seen)
         out->seen = json_object();
     json_t *found =
-        bus_try(out->b, "STREAM.NAMES",
-                json_pack("{s:s%}", "subject", l->subject.data, l->subject.len), &refusal);
+        bus_api_try(out->b, "STREAM.NAMES",
+                    json_pack("{s:s%}", "subject", l->subject.data, l->subject.len), &refusal);
     const char *stream = json_string_value(json_array_get(json_object_get(found, "streams"), 0));
     const char *mark =
-        arena_printf(&out->mem, "%s %lld", stream ? stream : "", (long long)w->kept_ms);
+        arena_printf(&out->mem, "%s %lld", stream ? stream : "", (long long)w->checkpoint_ms);
 
     if (stream && !json_object_get(out->seen, mark)) {
         json_object_set_new(out->seen, mark, json_true());
-        out->failed |= read_stream(out->b, stream, out->seen, w->kept_ms) != KITH_DONE;
+        out->failed |= read_stream(out->b, stream, out->seen, w->checkpoint_ms) != KITH_DONE;
     }
     json_decref(found);
     return json_object_get(out->seen, l->id) != NULL;

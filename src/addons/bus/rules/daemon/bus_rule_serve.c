@@ -15,24 +15,24 @@
 #include <stdio.h>
 #include <string.h>
 
-#define BATCH          256
-#define WAITS_MS       3000 /* A lost consumer is detected when its pull expires. */
-#define WAITS_LEAST_MS 500
+#define BATCH            256
+#define PULL_WAIT_MS     3000 /* A lost consumer is detected when its pull expires. */
+#define PULL_WAIT_MIN_MS 500
 /* Under continuous load, input is assumed to stay unread for at most this long. */
-#define BUSY_US    (20 * KITH_SEC)
-#define AGAIN_US   (10 * KITH_SEC) /* For a rule whose state cannot be loaded. */
-#define SAVE_US    KITH_SEC
-#define SAVE_SHARE 20 /* A rule spends at most 1/20 of the time on checkpoints. */
+#define BUSY_US       (20 * KITH_SEC)
+#define LOAD_RETRY_US (10 * KITH_SEC) /* For a rule whose state cannot be loaded. */
+#define SAVE_US       KITH_SEC
+#define SAVE_SHARE    20 /* A rule spends at most 1/20 of the time on checkpoints. */
 
 struct serving {
-    struct rule_line in;
+    struct rule_input in;
     struct bus_link out_link;
     struct rule_source files;
     struct rule_job *jobs;
     struct rule_out out;
 };
 
-static volatile sig_atomic_t ends;
+static volatile sig_atomic_t stopping;
 
 /* ---- starting and stopping rules ---- */
 
@@ -59,16 +59,16 @@ static void open_job(struct serving *s, struct rule_job *job)
     int64_t from_ms = job->since_ms || job->rule.mode == RULE_STATE ? job->since_ms : job->file_ms;
 
     rule_run_free(job->run);
-    job->run =
-        rule_run_new(&job->rule, job->spec->from_n, clock_wall_us() / KITH_MS, rule_out_take, job);
+    job->run = rule_run_new(&job->rule, job->spec->from_n, clock_wall_us() / KITH_MS,
+                            rule_out_on_result, job);
     for (uint32_t i = 0; i < job->spec->from_n; i++)
         job->sources[i] = (struct rule_source){.subject = arena_str(&job->mem, job->spec->from[i]),
                                                .from_ms = from_ms,
                                                .known_ms = clock_wall_us() / KITH_MS};
-    bus_renew(&s->out_link);
+    bus_reset_deadline(&s->out_link);
     job->sources_n = rule_job_load(&s->out_link, job) ? 0 : job->spec->from_n;
-    job->again_us = clock_now_us() + AGAIN_US;
-    kith_tell(job->sources_n ? "%s: runs" : "%s: does not run yet", job->name);
+    job->retry_us = clock_now_us() + LOAD_RETRY_US;
+    kith_progress(job->sources_n ? "%s: runs" : "%s: does not run yet", job->name);
 }
 
 static void begin_job(struct serving *s, const char *name, const struct nats_frame *f,
@@ -90,7 +90,7 @@ static void begin_job(struct serving *s, const char *name, const struct nats_fra
     spec_errors_init(&errors, job->name, text, &job->mem);
     if (rule_file_read(&specs, &n, text, &job->mem, &errors) || n != 1 ||
         rule_prepare(&job->rule, &specs->text, &job->mem, &error)) {
-        kith_tell("%s: its file has errors, or is for a newer version: it does not run", name);
+        kith_progress("%s: its file has errors, or is for a newer version: it does not run", name);
         arena_deinit(&job->mem);
         mem_free(job);
         return;
@@ -102,7 +102,8 @@ static void begin_job(struct serving *s, const char *name, const struct nats_fra
     open_job(s, job);
 }
 
-static void take_file(struct serving *s, const struct nats_frame *f, const struct nats_delivery *d)
+static void on_rule_file(struct serving *s, const struct nats_frame *f,
+                         const struct nats_delivery *d)
 {
     size_t before = strlen("$KV." BUS_RULES ".");
     struct bytes headers = nats_frame_lines(f->headers);
@@ -110,10 +111,10 @@ static void take_file(struct serving *s, const struct nats_frame *f, const struc
 
     snprintf(name, sizeof(name), "%.*s", (int)(f->subject.len - before),
              (const char *)f->subject.data + before);
-    s->files.place = (struct rule_place){d->seq, d->at_ms};
+    s->files.position = (struct rule_position){d->seq, d->at_ms};
     end_job(s, name);
     if (nats_frame_header(headers, "KV-Operation").len)
-        kith_tell("%s: was removed", name);
+        kith_progress("%s: was removed", name);
     else
         begin_job(s, name, f, d);
 }
@@ -126,9 +127,9 @@ static int64_t waits_ms_of(const struct rule_job *job)
 {
     int64_t half = job->rule.text.idle_ms / 2;
 
-    if (job->rule.mode == RULE_EACH || job->rule.mode == RULE_STATE || half > WAITS_MS)
-        return WAITS_MS;
-    return half < WAITS_LEAST_MS ? WAITS_LEAST_MS : half;
+    if (job->rule.mode == RULE_EACH || job->rule.mode == RULE_STATE || half > PULL_WAIT_MS)
+        return PULL_WAIT_MS;
+    return half < PULL_WAIT_MIN_MS ? PULL_WAIT_MIN_MS : half;
 }
 
 /* Returns the time up to which all sources are known to be read. */
@@ -153,9 +154,9 @@ static void count_hops(struct rule_job *job, struct bytes headers)
 }
 
 /* During a shutdown, a rule with calls only finishes those that are pending. */
-static bool winds_up(const struct rule_job *job)
+static bool is_draining(const struct rule_job *job)
 {
-    return ends && job->rule.text.call.len;
+    return stopping && job->rule.text.call.len;
 }
 
 static void run_message(struct rule_job *job, uint32_t i, const struct nats_frame *f,
@@ -164,51 +165,52 @@ static void run_message(struct rule_job *job, uint32_t i, const struct nats_fram
     struct rule_source *source = &job->sources[i];
     struct rule_message m = {i, d->seq, d->at_ms, f->subject, f->payload};
 
-    if (winds_up(job) || rule_place_covers(source->place, d))
+    if (is_draining(job) || rule_position_covers(source->position, d))
         return;
     count_hops(job, nats_frame_lines(f->headers));
-    job->repeats = rule_place_covers(source->acted, d);
-    rule_run_take(job->run, &m, known_ms_of(job));
-    job->repeats = false;
-    source->place = (struct rule_place){d->seq, d->at_ms};
+    job->replaying = rule_position_covers(source->acted, d);
+    rule_run_feed(job->run, &m, known_ms_of(job));
+    job->replaying = false;
+    source->position = (struct rule_position){d->seq, d->at_ms};
     job->changed = true;
 }
 
-static bool take_for(struct rule_job *job, const struct nats_frame *f, uint64_t token)
+static bool dispatch_to_job(struct rule_job *job, const struct nats_frame *f, uint64_t token)
 {
     struct nats_delivery d;
 
     for (uint32_t i = 0; i < job->sources_n; i++) {
-        if (token && rule_source_ends(&job->sources[i], token, f))
+        if (token && rule_source_on_status(&job->sources[i], token, f))
             return true;
-        if (!token && rule_source_gave(&job->sources[i], f, &d)) {
+        if (!token && rule_source_on_message(&job->sources[i], f, &d)) {
             run_message(job, i, f, &d);
             return true;
         }
     }
-    return token && rule_calls_answer(&job->calls, token, f);
+    return token && rule_calls_on_response(&job->calls, token, f);
 }
 
-static void take(struct serving *s, const struct nats_frame *f)
+static void dispatch_frame(struct serving *s, const struct nats_frame *f)
 {
     struct nats_delivery d;
     uint64_t token;
 
-    if (caller_is_sign(s->in.link.nats, f, &token)) {
-        for (struct rule_job *job = s->jobs; job && !rule_calls_sign(&job->calls, token, f);)
+    if (caller_is_heartbeat(s->in.link.nats, f, &token)) {
+        for (struct rule_job *job = s->jobs;
+             job && !rule_calls_on_heartbeat(&job->calls, token, f);)
             job = job->next;
         return;
     }
     if (!nats_token(s->in.link.nats, f, &token))
         token = 0;
-    if (token && rule_source_ends(&s->files, token, f))
+    if (token && rule_source_on_status(&s->files, token, f))
         return;
-    if (!token && rule_source_gave(&s->files, f, &d)) {
-        if (!rule_place_covers(s->files.place, &d))
-            take_file(s, f, &d);
+    if (!token && rule_source_on_message(&s->files, f, &d)) {
+        if (!rule_position_covers(s->files.position, &d))
+            on_rule_file(s, f, &d);
         return;
     }
-    for (struct rule_job *job = s->jobs; job && !take_for(job, f, token);)
+    for (struct rule_job *job = s->jobs; job && !dispatch_to_job(job, f, token);)
         job = job->next;
 }
 
@@ -218,12 +220,12 @@ static kith_time save_due_us(const struct rule_job *job)
 {
     kith_time pause_us = job->saving_us * SAVE_SHARE;
 
-    if (!job->changed || rule_calls_wait(&job->calls))
+    if (!job->changed || rule_calls_pending(&job->calls))
         return KITH_NEVER;
     return job->saved_us + (pause_us > SAVE_US ? pause_us : SAVE_US);
 }
 
-static void tick(struct rule_job *job)
+static void tick_job(struct rule_job *job)
 {
     int64_t known_ms = known_ms_of(job);
 
@@ -234,73 +236,73 @@ static void tick(struct rule_job *job)
 }
 
 /* A rule with calls pulls only as many messages as it can have in flight, so that little is unsaved while it waits. */
-static kith_time ask_sources(struct serving *s, struct rule_job *job)
+static kith_time pull_sources(struct serving *s, struct rule_job *job)
 {
-    size_t batch = job->rule.text.call.len ? BUS_TOGETHER : BATCH;
+    size_t batch = job->rule.text.call.len ? BUS_BATCH_MAX : BATCH;
     kith_time next_us = KITH_NEVER;
 
     for (uint32_t i = 0; i < job->sources_n; i++)
-        next_us = kith_time_min(next_us, rule_source_ask(&job->sources[i], &s->in, &s->out_link,
-                                                         batch, waits_ms_of(job)));
+        next_us = kith_time_min(next_us, rule_source_pull(&job->sources[i], &s->in, &s->out_link,
+                                                          batch, waits_ms_of(job)));
     return next_us;
 }
 
 /* Saves the metrics once a second while calls are pending. Faster calls cause no write. */
-static void show(struct serving *s, struct rule_job *job)
+static void save_metrics_if_due(struct serving *s, struct rule_job *job)
 {
-    bool due = job->show_us && clock_now_us() >= job->show_us;
+    bool due = job->metrics_us && clock_now_us() >= job->metrics_us;
 
-    if (due || !job->show_us)
-        job->show_us = clock_now_us() + SAVE_US;
+    if (due || !job->metrics_us)
+        job->metrics_us = clock_now_us() + SAVE_US;
     if (due)
-        rule_job_show(&s->out_link, job);
+        rule_job_save_metrics(&s->out_link, job);
 }
 
 /* Lowers *next_us to the job's next deadline. */
-static int look_after(struct serving *s, struct rule_job *job, kith_time *next_us)
+static int advance_job(struct serving *s, struct rule_job *job, kith_time *next_us)
 {
-    if (!job->sources_n && clock_now_us() >= job->again_us)
+    if (!job->sources_n && clock_now_us() >= job->retry_us)
         open_job(s, job);
     if (!job->sources_n)
         return KITH_DONE;
-    *next_us = kith_time_min(*next_us, rule_calls_go_on(&job->calls, &s->out, &s->in));
-    if (!rule_calls_wait(&job->calls) && !winds_up(job)) {
-        job->show_us = 0;
-        *next_us = kith_time_min(*next_us, ask_sources(s, job));
-        tick(job);
-        *next_us = kith_time_min(*next_us, rule_calls_go_on(&job->calls, &s->out, &s->in));
+    *next_us = kith_time_min(*next_us, rule_calls_advance(&job->calls, &s->out, &s->in));
+    if (!rule_calls_pending(&job->calls) && !is_draining(job)) {
+        job->metrics_us = 0;
+        *next_us = kith_time_min(*next_us, pull_sources(s, job));
+        tick_job(job);
+        *next_us = kith_time_min(*next_us, rule_calls_advance(&job->calls, &s->out, &s->in));
     }
     rule_out_flush(&s->out);
     if (s->out.failed || (clock_now_us() >= save_due_us(job) && rule_job_save(&s->out_link, job)))
         return KITH_FAILED;
     *next_us = kith_time_min(*next_us, save_due_us(job));
-    if (rule_calls_wait(&job->calls))
-        show(s, job);
+    if (rule_calls_pending(&job->calls))
+        save_metrics_if_due(s, job);
     return KITH_DONE;
 }
 
 /* Sets *ret_us to the next deadline. */
-static int look_after_all(struct serving *s, kith_time *ret_us)
+static int advance_all(struct serving *s, kith_time *ret_us)
 {
     int status = KITH_DONE;
 
     *ret_us = kith_time_min(clock_now_us() + KITH_SEC,
-                            rule_source_ask(&s->files, &s->in, &s->out_link, BATCH, WAITS_MS));
+                            rule_source_pull(&s->files, &s->in, &s->out_link, BATCH, PULL_WAIT_MS));
     for (struct rule_job *job = s->jobs; job && status == KITH_DONE; job = job->next)
-        status = look_after(s, job, ret_us);
+        status = advance_job(s, job, ret_us);
     return status;
 }
 
-static void end(int signal)
+static void on_sigterm(int signal)
 {
     (void)signal;
-    ends = 1;
+    stopping = 1;
 }
 
-static bool any_waits(const struct serving *s)
+static bool has_pending_calls(const struct serving *s)
 {
     for (const struct rule_job *job = s->jobs; job; job = job->next) {
-        if (rule_calls_wait(&job->calls))
+        if (rule_calls_pending(&job->calls))
             return true;
     }
     return false;
@@ -319,55 +321,55 @@ static int save_all(struct serving *s)
     return status;
 }
 
-static int serve(struct serving *s)
+static int run_loop(struct serving *s)
 {
     struct nats *in = s->in.link.nats;
     kith_time next_us = 0;
     struct nats_frame f;
 
-    caller_hear_signs(in);
-    sigaction(SIGTERM, &(struct sigaction){.sa_handler = end}, NULL);
-    for (size_t n = 0; !ends || any_waits(s); n++) {
+    caller_watch_heartbeats(in);
+    sigaction(SIGTERM, &(struct sigaction){.sa_handler = on_sigterm}, NULL);
+    for (size_t n = 0; !stopping || has_pending_calls(s); n++) {
         int r = nats_next(in, &f, /* until_us= */ 0);
 
-        if (r == NATS_LATE)
-            r = nats_watch(in);
+        if (r == NATS_TIMEOUT)
+            r = nats_keepalive(in);
         if (r == NATS_LOST) {
             bus_failed(&s->in.link, r);
             save_all(s); /* Through another server, so that no work is repeated. */
             return KITH_FAILED;
         }
         if (r == 0)
-            take(s, &f);
+            dispatch_frame(s, &f);
         if (r == 0 && n % BATCH)
             continue;
-        if (r == NATS_LATE || s->in.read_us < clock_now_us() - BUSY_US)
-            s->in.read_us = r == NATS_LATE ? clock_now_us() : clock_now_us() - BUSY_US;
-        if (look_after_all(s, &next_us))
+        if (r == NATS_TIMEOUT || s->in.read_us < clock_now_us() - BUSY_US)
+            s->in.read_us = r == NATS_TIMEOUT ? clock_now_us() : clock_now_us() - BUSY_US;
+        if (advance_all(s, &next_us))
             return KITH_FAILED;
-        if (r == NATS_LATE)
+        if (r == NATS_TIMEOUT)
             nats_wait(&in, 1, next_us);
     }
     return save_all(s);
 }
 
-static int open_and_serve(struct connection *conn, unsigned turn)
+static int open_and_serve(struct connection *conn, unsigned attempt)
 {
     static struct serving s; /* too large for the stack */
 
-    if (ends)
+    if (stopping)
         return KITH_DONE;
     memset(&s, 0, sizeof(s));
-    int status = bus_open_roaming(&s.out_link, conn, turn);
+    int status = bus_open_roaming(&s.out_link, conn, attempt);
 
     s.out.b = &s.out_link;
     s.files.subject = "$KV." BUS_RULES ".*";
     if (status == KITH_DONE)
         status = bus_rule_buckets(&s.out_link);
     if (status == KITH_DONE)
-        status = bus_open_roaming(&s.in.link, conn, s.out_link.turn);
+        status = bus_open_roaming(&s.in.link, conn, s.out_link.attempt);
     if (status == KITH_DONE)
-        status = serve(&s);
+        status = run_loop(&s);
     s.out.n = 0; /* Unpublished results are computed again. */
     while (s.jobs)
         end_job(&s, s.jobs->name);

@@ -4,22 +4,22 @@
  */
 #include "addons/bus/rules/daemon/bus_rule.h"
 
-#define LATE_US  (2 * KITH_SEC)  /* Grace period after a pull should have expired. */
-#define AGAIN_US (10 * KITH_SEC) /* For a missing stream. */
+#define LATE_US       (2 * KITH_SEC)  /* Grace period after a pull should have expired. */
+#define OPEN_RETRY_US (10 * KITH_SEC) /* For a missing stream. */
 
-bool rule_place_covers(struct rule_place place, const struct nats_delivery *d)
+bool rule_position_covers(struct rule_position position, const struct nats_delivery *d)
 {
-    return d->seq <= place.seq && d->at_ms <= place.at_ms;
+    return d->seq <= position.seq && d->at_ms <= position.at_ms;
 }
 
 /* A stream that ends before the position was recreated, or this replica lags. Reading then resumes by time. */
-static struct bus_from start_of(struct rule_place place, uint64_t last, int64_t from_ms)
+static struct bus_from start_of(struct rule_position position, uint64_t last, int64_t from_ms)
 {
-    if (!place.seq)
+    if (!position.seq)
         return (struct bus_from){.at_ms = from_ms, .all = true};
-    if (place.seq > last)
-        return (struct bus_from){.at_ms = place.at_ms + 1};
-    return (struct bus_from){.seq = place.seq + 1};
+    if (position.seq > last)
+        return (struct bus_from){.at_ms = position.at_ms + 1};
+    return (struct bus_from){.seq = position.seq + 1};
 }
 
 static void open_tap(struct rule_source *s, struct bus_link *b)
@@ -27,12 +27,12 @@ static void open_tap(struct rule_source *s, struct bus_link *b)
     char stream[sizeof(s->tap.stream)];
     uint64_t last = 0;
 
-    bus_renew(b);
+    bus_reset_deadline(b);
     s->token = 0;
-    s->due_us = clock_now_us() + AGAIN_US;
+    s->due_us = clock_now_us() + OPEN_RETRY_US;
     s->is_open =
         bus_rule_stream(b, stream, sizeof(stream), bytes_str(s->subject), &last) == KITH_DONE &&
-        bus_tap_open(b, &s->tap, stream, s->subject, start_of(s->place, last, s->from_ms)) ==
+        bus_tap_open(b, &s->tap, stream, s->subject, start_of(s->position, last, s->from_ms)) ==
             KITH_DONE;
 }
 
@@ -43,36 +43,37 @@ static void close_tap(struct rule_source *s)
     s->due_us = 0;
 }
 
-kith_time rule_source_ask(struct rule_source *s, struct rule_line *line, struct bus_link *b,
-                          size_t batch, int64_t waits_ms)
+kith_time rule_source_pull(struct rule_source *s, struct rule_input *input, struct bus_link *b,
+                           size_t batch, int64_t waits_ms)
 {
-    if (s->token && s->due_us <= line->read_us)
+    if (s->token && s->due_us <= input->read_us)
         close_tap(s);
     if (!s->is_open && s->due_us <= clock_now_us())
         open_tap(s, b);
     if (s->is_open && !s->token) {
-        s->token = ++line->tokens;
-        s->asked = batch;
+        s->token = ++input->tokens;
+        s->remaining = batch;
         s->due_us = clock_now_us() + waits_ms * KITH_MS + LATE_US;
-        bus_tap_ask(&s->tap, line->link.nats, batch, waits_ms, s->token);
+        bus_tap_pull(&s->tap, input->link.nats, batch, waits_ms, s->token);
         /* Send now, because the timeout has started. */
-        nats_flush(line->link.nats, /* until_us= */ 0);
+        nats_flush(input->link.nats, /* until_us= */ 0);
     }
     return s->due_us;
 }
 
 /* A pull ends without a status once all requested messages have arrived. */
-bool rule_source_gave(struct rule_source *s, const struct nats_frame *f, struct nats_delivery *ret)
+bool rule_source_on_message(struct rule_source *s, const struct nats_frame *f,
+                            struct nats_delivery *ret)
 {
-    if (!s->is_open || !bus_tap_gave(&s->tap, f, ret))
+    if (!s->is_open || !bus_tap_is_delivery(&s->tap, f, ret))
         return false;
-    if (s->asked && --s->asked == 0)
+    if (s->remaining && --s->remaining == 0)
         s->token = 0;
     s->known_ms = clock_wall_us() / KITH_MS;
     return true;
 }
 
-bool rule_source_ends(struct rule_source *s, uint64_t token, const struct nats_frame *f)
+bool rule_source_on_status(struct rule_source *s, uint64_t token, const struct nats_frame *f)
 {
     unsigned status = nats_frame_status(f);
 

@@ -14,14 +14,14 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#define TWINS_MS 60000 /* Half of the streams' deduplication window. */
-#define HEADERS  4096  /* Bytes of a message reserved for headers. */
+#define DEDUP_SAFE_MS  60000 /* Half of the streams' deduplication window. */
+#define HEADER_RESERVE 4096  /* Bytes of a message reserved for headers. */
 
 static size_t part_size(const struct bus_link *b)
 {
-    uint64_t most = b->nats ? nats_server(b->nats)->payload_max : 0;
+    uint64_t limit = b->nats ? nats_server(b->nats)->payload_max : 0;
 
-    return most > 2 * HEADERS ? (size_t)most - HEADERS : HEADERS;
+    return limit > 2 * HEADER_RESERVE ? (size_t)limit - HEADER_RESERVE : HEADER_RESERVE;
 }
 
 static uint64_t number_in(const struct bus_stored *m, const char *name)
@@ -37,15 +37,16 @@ static uint64_t number_in(const struct bus_stored *m, const char *name)
 static int read_parts(struct bus_link *b, const struct rule_job *job, const struct bus_stored *head,
                       struct buf *ret, struct arena *mem)
 {
-    uint64_t parts = number_in(head, "Rule-Parts"), turn = number_in(head, "Rule-Turn");
+    uint64_t parts = number_in(head, "Rule-Parts"), parts_set = number_in(head, "Rule-Turn");
 
     buf_append(ret, head->payload.data, head->payload.len);
     for (uint64_t i = 1; i < parts; i++) {
         struct bus_stored m = {0};
 
-        bus_renew(b);
+        bus_reset_deadline(b);
         if (bus_bucket_get(b, &m, BUS_RULE_STATE,
-                           arena_printf(mem, "%s.%" PRIu64 ".%" PRIu64, job->name, turn, i), mem))
+                           arena_printf(mem, "%s.%" PRIu64 ".%" PRIu64, job->name, parts_set, i),
+                           mem))
             return KITH_FAILED;
         buf_append(ret, m.payload.data, m.payload.len);
     }
@@ -53,45 +54,45 @@ static int read_parts(struct bus_link *b, const struct rule_job *job, const stru
 }
 
 /* Positions are keyed by subject, so that changing one source does not affect the others. */
-static struct rule_place place_in(const struct bus_stored *m, const char *subject)
+static struct rule_position read_position(const struct bus_stored *m, const char *subject)
 {
     struct bytes text = nats_frame_header(m->headers, "Rule-Places");
-    json_t *places = text.len ? json_loadb((const char *)text.data, text.len, 0, NULL) : NULL;
-    const json_t *place = json_object_get(places, subject);
-    struct rule_place ret = {(uint64_t)json_integer_value(json_array_get(place, 0)),
-                             json_integer_value(json_array_get(place, 1))};
+    json_t *positions = text.len ? json_loadb((const char *)text.data, text.len, 0, NULL) : NULL;
+    const json_t *position = json_object_get(positions, subject);
+    struct rule_position ret = {(uint64_t)json_integer_value(json_array_get(position, 0)),
+                                json_integer_value(json_array_get(position, 1))};
 
-    json_decref(places);
+    json_decref(positions);
     return ret;
 }
 
 /* Positions of an older revision are ignored if the new file has a start time, or if the rule must rebuild a keyed
  * state. */
-static bool has_places_for(const struct bus_stored *m, const struct rule_job *job)
+static bool has_valid_positions(const struct bus_stored *m, const struct rule_job *job)
 {
     return number_in(m, "Rule-Revision") >= job->revision ||
            (!job->since_ms && job->rule.mode != RULE_STATE);
 }
 
 /* Returns the checkpoint's time if streams may have forgotten the ids of results since then; otherwise 0. */
-static int64_t kept_long_ago(const struct bus_stored *head)
+static int64_t old_checkpoint_ms(const struct bus_stored *head)
 {
     struct value text = value_text(head->time), time = expr_time(&text);
     int64_t ms = 0;
 
     return time.kind == VALUE_NUMBER && decimal_whole(&ms, time.number) &&
-                   clock_wall_us() / KITH_MS - ms > TWINS_MS
+                   clock_wall_us() / KITH_MS - ms > DEDUP_SAFE_MS
                ? ms
                : 0;
 }
 
-static int read_memory(struct bus_link *b, struct rule_job *job, const struct bus_stored *head,
-                       struct arena *mem)
+static int load_state(struct bus_link *b, struct rule_job *job, const struct bus_stored *head,
+                      struct arena *mem)
 {
     struct buf state = {0};
     int status = read_parts(b, job, head, &state, mem);
 
-    job->kept_ms = kept_long_ago(head);
+    job->checkpoint_ms = old_checkpoint_ms(head);
     job->failed = number_in(head, "Rule-Failed");
     if (status == KITH_DONE &&
         rule_run_load(job->run, buf_bytes(&state), clock_wall_us() / KITH_MS))
@@ -103,8 +104,8 @@ static int read_memory(struct bus_link *b, struct rule_job *job, const struct bu
 }
 
 /* `head` and `mark` are zeroed if absent. */
-static int go_on_from(struct bus_link *b, struct rule_job *job, const struct bus_stored *head,
-                      const struct bus_stored *mark, struct arena *mem)
+static int resume_from(struct bus_link *b, struct rule_job *job, const struct bus_stored *head,
+                       const struct bus_stored *mark, struct arena *mem)
 {
     bool lost = number_in(mark, "Rule-Saves") > number_in(head, "Rule-Saves");
     /* A keyed state can be rebuilt by replaying messages with results suppressed. Old windows are dropped, because
@@ -112,22 +113,22 @@ static int go_on_from(struct bus_link *b, struct rule_job *job, const struct bus
     const struct bus_stored *from = lost && job->rule.mode != RULE_STATE ? mark : head;
 
     job->state_seq = head->seq;
-    job->turn = number_in(head, "Rule-Turn");
+    job->parts_set = number_in(head, "Rule-Turn");
     job->saves = number_in(lost ? mark : head, "Rule-Saves");
     for (uint32_t i = 0; i < job->spec->from_n; i++) {
         struct rule_source *source = &job->sources[i];
 
-        if (has_places_for(from, job))
-            source->place = place_in(from, source->subject);
-        if (has_places_for(mark, job))
-            source->acted = place_in(mark, source->subject);
+        if (has_valid_positions(from, job))
+            source->position = read_position(from, source->subject);
+        if (has_valid_positions(mark, job))
+            source->acted = read_position(mark, source->subject);
     }
     if (lost)
-        kith_tell("%s: the message bus has lost its latest state: it resumes after the last "
-                  "message that it acted on, and its windows start again",
-                  job->name);
+        kith_progress("%s: the message bus has lost its latest state: it resumes after the last "
+                      "message that it acted on, and its windows start again",
+                      job->name);
     return from == head && number_in(head, "Rule-Revision") == job->revision
-               ? read_memory(b, job, head, mem)
+               ? load_state(b, job, head, mem)
                : KITH_DONE;
 }
 
@@ -135,9 +136,9 @@ int rule_job_load(struct bus_link *b, struct rule_job *job)
 {
     struct arena mem = {0};
     struct bus_stored head = {0}, mark = {0};
-    bool wrong = bus_bucket_get(b, &mark, BUS_RULE_MARKS, job->name, &mem) == BUS_WRONG ||
-                 bus_bucket_get(b, &head, BUS_RULE_STATE, job->name, &mem) == BUS_WRONG;
-    int status = wrong ? KITH_FAILED : go_on_from(b, job, &head, &mark, &mem);
+    bool failed = bus_bucket_get(b, &mark, BUS_RULE_MARKS, job->name, &mem) == BUS_READ_ERROR ||
+                  bus_bucket_get(b, &head, BUS_RULE_STATE, job->name, &mem) == BUS_READ_ERROR;
+    int status = failed ? KITH_FAILED : resume_from(b, job, &head, &mark, &mem);
 
     arena_deinit(&mem);
     return status;
@@ -146,29 +147,29 @@ int rule_job_load(struct bus_link *b, struct rule_job *job)
 /* ---- saving ---- */
 
 /* Formats the headers that checkpoints and marks share. */
-static const char *print_places(const struct rule_job *job, struct arena *mem)
+static const char *print_positions(const struct rule_job *job, struct arena *mem)
 {
-    json_t *places = json_object();
+    json_t *positions = json_object();
 
     for (uint32_t i = 0; i < job->sources_n; i++) {
         const struct rule_source *s = &job->sources[i];
 
         json_object_set_new(
-            places, s->subject,
-            json_pack("[I, I]", (json_int_t)s->place.seq, (json_int_t)s->place.at_ms));
+            positions, s->subject,
+            json_pack("[I, I]", (json_int_t)s->position.seq, (json_int_t)s->position.at_ms));
     }
-    char *text = json_dumps(places, JSON_COMPACT);
+    char *text = json_dumps(positions, JSON_COMPACT);
     const char *ret = arena_printf(
         mem, "Rule-Revision: %" PRIu64 "\r\nRule-Saves: %" PRIu64 "\r\nRule-Places: %s\r\n",
         job->revision, job->saves, text ? text : "{}");
 
     free(text);
-    json_decref(places);
+    json_decref(positions);
     return ret;
 }
 
 /* Adds the counters that `kith rule list` shows. */
-static const char *print_figures(const struct rule_job *job, struct arena *mem)
+static const char *print_metrics(const struct rule_job *job, struct arena *mem)
 {
     struct rule_counts c = rule_run_counts(job->run);
 
@@ -176,7 +177,7 @@ static const char *print_figures(const struct rule_job *job, struct arena *mem)
         mem,
         "%sRule-Taken: %" PRIu64 "\r\nRule-Results: %" PRIu64 "\r\nRule-Waiting: %" PRIu64
         "\r\nRule-Failed: %" PRIu64 "\r\nRule-Late: %" PRIu64 "\r\nRule-Keeps: %zu\r\n",
-        print_places(job, mem), c.taken, c.results - job->calls.results - job->failed,
+        print_positions(job, mem), c.received, c.results - job->calls.results - job->failed,
         job->calls.results, job->failed, c.late + c.wrong_time, c.panes);
 }
 
@@ -185,7 +186,7 @@ static const char *print_headers(const struct rule_job *job, size_t parts, struc
     return arena_printf(mem,
                         "%sRule-Parts: %zu\r\nRule-Turn: %" PRIu64
                         "\r\nNats-Expected-Last-Subject-Sequence: %" PRIu64 "\r\n",
-                        print_figures(job, mem), parts, job->turn, job->state_seq);
+                        print_metrics(job, mem), parts, job->parts_set, job->state_seq);
 }
 
 static int save_parts(struct bus_link *b, const struct rule_job *job, struct bytes state,
@@ -195,15 +196,15 @@ static int save_parts(struct bus_link *b, const struct rule_job *job, struct byt
 
     for (size_t i = 1; status == KITH_DONE && i * size < state.len; i++) {
         size_t len = state.len - i * size < size ? state.len - i * size : size;
-        struct ulid drawn = ask_fresh_id();
-        struct ulid_text id = ulid_text(&drawn);
-        struct bus_letter l = {
+        struct ulid fresh = connection_new_id();
+        struct ulid_text id = ulid_text(&fresh);
+        struct bus_outgoing l = {
             .subject = bytes_str(arena_printf(mem, "$KV." BUS_RULE_STATE ".%s.%" PRIu64 ".%zu",
-                                              job->name, job->turn, i)),
+                                              job->name, job->parts_set, i)),
             .payload = bytes_of(state.data + i * size, len),
             .id = id.s};
 
-        bus_renew(b);
+        bus_reset_deadline(b);
         status = bus_store(b, &l, 1);
     }
     return status;
@@ -216,7 +217,7 @@ static uint64_t seq_of_own(struct bus_link *b, const struct rule_job *job, const
 {
     struct bus_stored head = {0};
 
-    bus_renew(b);
+    bus_reset_deadline(b);
     return bus_bucket_get(b, &head, BUS_RULE_STATE, job->name, mem) == 0 &&
                    bytes_equal_str(nats_frame_header(head.headers, "Nats-Msg-Id"), id)
                ? head.seq
@@ -227,19 +228,19 @@ static int save_head(struct bus_link *b, struct rule_job *job, const char *heade
                      struct bytes payload, struct arena *mem)
 {
     struct bus_refusal refusal = {0};
-    struct ulid drawn = ask_fresh_id();
-    struct ulid_text id = ulid_text(&drawn);
+    struct ulid fresh = connection_new_id();
+    struct ulid_text id = ulid_text(&fresh);
     struct nats_message m = {
         .subject = bytes_str(arena_printf(mem, "$KV." BUS_RULE_STATE ".%s", job->name)),
         .headers = bytes_str(arena_printf(mem, "%sNats-Msg-Id: %s\r\n", headers, id.s)),
         .payload = payload};
 
-    bus_renew(b);
-    json_t *kept = bus_publish(b, m, &refusal);
+    bus_reset_deadline(b);
+    json_t *ack = bus_publish(b, m, &refusal);
 
-    job->state_seq = kept ? (uint64_t)json_integer_value(json_object_get(kept, "seq"))
-                          : seq_of_own(b, job, id.s, mem);
-    json_decref(kept);
+    job->state_seq = ack ? (uint64_t)json_integer_value(json_object_get(ack, "seq"))
+                         : seq_of_own(b, job, id.s, mem);
+    json_decref(ack);
     if (job->state_seq)
         return KITH_DONE;
     return kith_failed(refusal.code == BUS_UNAVAILABLE || !refusal.code
@@ -250,25 +251,25 @@ static int save_head(struct bus_link *b, struct rule_job *job, const char *heade
 
 static int save_mark(struct bus_link *b, const char *key, const char *headers, struct arena *mem)
 {
-    struct ulid drawn = ask_fresh_id();
-    struct ulid_text id = ulid_text(&drawn);
-    struct bus_letter l = {.subject =
-                               bytes_str(arena_printf(mem, "$KV." BUS_RULE_MARKS ".%s", key)),
-                           .headers = bytes_str(headers),
-                           .id = id.s};
+    struct ulid fresh = connection_new_id();
+    struct ulid_text id = ulid_text(&fresh);
+    struct bus_outgoing l = {.subject =
+                                 bytes_str(arena_printf(mem, "$KV." BUS_RULE_MARKS ".%s", key)),
+                             .headers = bytes_str(headers),
+                             .id = id.s};
 
-    bus_renew(b);
+    bus_reset_deadline(b);
     return bus_store(b, &l, 1);
 }
 
-void rule_job_show(struct bus_link *b, struct rule_job *job)
+void rule_job_save_metrics(struct bus_link *b, struct rule_job *job)
 {
     uint64_t results = rule_run_counts(job->run).results;
     struct arena mem = {0};
 
     if (job->shown_results == results && job->shown_waiting == job->calls.results)
         return;
-    if (save_mark(b, arena_printf(&mem, "%s" BUS_RULE_METRICS, job->name), print_figures(job, &mem),
+    if (save_mark(b, arena_printf(&mem, "%s" BUS_RULE_METRICS, job->name), print_metrics(job, &mem),
                   &mem) == KITH_DONE) {
         job->shown_results = results;
         job->shown_waiting = job->calls.results;
@@ -284,7 +285,7 @@ int rule_job_save(struct bus_link *b, struct rule_job *job)
     size_t size = part_size(b);
 
     rule_run_save(job->run, &state);
-    job->turn = !job->turn;
+    job->parts_set = !job->parts_set;
     job->saves++;
     struct bytes all = buf_bytes(&state);
     const char *headers = print_headers(job, (all.len + size - 1) / size, &mem);
@@ -294,7 +295,7 @@ int rule_job_save(struct bus_link *b, struct rule_job *job)
         status =
             save_head(b, job, headers, bytes_of(all.data, all.len < size ? all.len : size), &mem);
     if (status == KITH_DONE && job->acted)
-        status = save_mark(b, job->name, print_places(job, &mem), &mem);
+        status = save_mark(b, job->name, print_positions(job, &mem), &mem);
     job->changed = job->acted = false;
     job->saved_us = clock_now_us();
     job->saving_us = job->saved_us - began_us;

@@ -6,11 +6,11 @@
 #include <string.h>
 
 /* The server deletes a consumer that is idle for this long. */
-#define QUIET_NS INT64_C(300000000000)
+#define INACTIVE_NS INT64_C(300000000000)
 
 /* ---- consumers ---- */
 
-static json_t *policy(struct bus_from from)
+static json_t *deliver_policy(struct bus_from from)
 {
     if (from.seq)
         return json_pack("{s:s, s:I}", "deliver_policy", "by_start_sequence", "opt_start_seq",
@@ -26,16 +26,16 @@ static json_t *policy(struct bus_from from)
 int bus_tap_open(struct bus_link *b, struct bus_tap *ret, const char *stream, const char *subject,
                  struct bus_from from)
 {
-    json_t *config = policy(from);
+    json_t *config = deliver_policy(from);
     char what[120];
 
     snprintf(ret->stream, sizeof(ret->stream), "%s", stream);
     snprintf(what, sizeof(what), "CONSUMER.CREATE.%s", stream);
     json_object_update_new(config,
                            json_pack("{s:s, s:s, s:I}", "ack_policy", "none", "filter_subject",
-                                     subject, "inactive_threshold", (json_int_t)QUIET_NS));
+                                     subject, "inactive_threshold", (json_int_t)INACTIVE_NS));
     json_t *made =
-        bus_ask(b, what, json_pack("{s:s, s:o}", "stream_name", stream, "config", config));
+        bus_api_call(b, what, json_pack("{s:s, s:o}", "stream_name", stream, "config", config));
     const char *name = json_string_value(json_object_get(made, "name"));
 
     snprintf(ret->consumer, sizeof(ret->consumer), "%s", name ? name : "");
@@ -44,8 +44,8 @@ int bus_tap_open(struct bus_link *b, struct bus_tap *ret, const char *stream, co
     return name ? KITH_DONE : KITH_FAILED;
 }
 
-void bus_tap_ask(const struct bus_tap *t, struct nats *n, size_t batch, int64_t waits_ms,
-                 uint64_t token)
+void bus_tap_pull(const struct bus_tap *t, struct nats *n, size_t batch, int64_t waits_ms,
+                  uint64_t token)
 {
     char subject[240], want[80];
 
@@ -59,7 +59,8 @@ void bus_tap_ask(const struct bus_tap *t, struct nats *n, size_t batch, int64_t 
               token);
 }
 
-bool bus_tap_gave(const struct bus_tap *t, const struct nats_frame *f, struct nats_delivery *ret)
+bool bus_tap_is_delivery(const struct bus_tap *t, const struct nats_frame *f,
+                         struct nats_delivery *ret)
 {
     char part[180];
     int len = snprintf(part, sizeof(part), ".%s.%s.", t->stream, t->consumer);
@@ -74,7 +75,7 @@ int bus_rule_stream(struct bus_link *b, char *ret, size_t size, struct bytes sub
                     uint64_t *ret_last)
 {
     json_t *found =
-        bus_ask(b, "STREAM.NAMES", json_pack("{s:s%}", "subject", subject.data, subject.len));
+        bus_api_call(b, "STREAM.NAMES", json_pack("{s:s%}", "subject", subject.data, subject.len));
     const json_t *names = json_object_get(found, "streams");
     size_t n = json_array_size(names);
     char what[120];
@@ -90,7 +91,7 @@ int bus_rule_stream(struct bus_link *b, char *ret, size_t size, struct bytes sub
                                "'` creates one",
                                BYTES_ARG(subject), BYTES_ARG(subject));
     snprintf(what, sizeof(what), "STREAM.INFO.%s", ret);
-    json_t *info = bus_ask(b, what, NULL);
+    json_t *info = bus_api_call(b, what, NULL);
     bool queue = bus_is_queue(info);
 
     if (ret_last)
@@ -113,10 +114,10 @@ int bus_bucket_prepare(struct bus_link *b, const char *bucket)
     char what[120];
 
     snprintf(what, sizeof(what), "STREAM.INFO.KV_%s", bucket);
-    json_t *there = bus_try(b, what, NULL, &refusal);
+    json_t *info = bus_api_try(b, what, NULL, &refusal);
 
-    json_decref(there);
-    if (there)
+    json_decref(info);
+    if (info)
         return KITH_DONE;
     json_t *config =
         json_pack("{s:o, s:[o], s:s, s:i, s:i, s:s, s:b, s:b, s:b}", "name",
@@ -125,7 +126,7 @@ int bus_bucket_prepare(struct bus_link *b, const char *bucket)
                   "discard", "new", "deny_delete", !own, "allow_rollup_hdrs", 1, "allow_direct", 1);
 
     snprintf(what, sizeof(what), "KV_%s", bucket);
-    return bus_do(b, "STREAM.CREATE", what, config);
+    return bus_api_do(b, "STREAM.CREATE", what, config);
 }
 
 int bus_bucket_get(struct bus_link *b, struct bus_stored *ret, const char *bucket, const char *key,
@@ -147,15 +148,15 @@ int bus_bucket_erase(struct bus_link *b, const char *bucket, const char *key, st
                *subject = arena_printf(mem, "$KV.%s.%s", bucket, key);
 
     for (struct bus_stored m = {0};;) {
-        bus_renew(b);
+        bus_reset_deadline(b);
         int r = bus_stored_next(b, &m, stream, m.seq + 1, subject, mem);
 
         if (r)
             return r == BUS_NONE ? KITH_DONE : KITH_FAILED;
         struct bus_refusal refusal;
         json_t *done =
-            bus_try(b, arena_printf(mem, "STREAM.MSG.DELETE.%s", stream),
-                    json_pack("{s:I, s:b}", "seq", (json_int_t)m.seq, "no_erase", 1), &refusal);
+            bus_api_try(b, arena_printf(mem, "STREAM.MSG.DELETE.%s", stream),
+                        json_pack("{s:I, s:b}", "seq", (json_int_t)m.seq, "no_erase", 1), &refusal);
 
         json_decref(done);
         /* Other refusals are harmless: the key was overwritten meanwhile, or a response was lost. */
@@ -177,7 +178,7 @@ int bus_rule_buckets(struct bus_link *b)
     int status = KITH_DONE;
 
     for (size_t i = 0; status == KITH_DONE && i < sizeof(names) / sizeof(*names); i++) {
-        bus_renew(b);
+        bus_reset_deadline(b);
         status = bus_bucket_prepare(b, names[i]);
     }
     return status;

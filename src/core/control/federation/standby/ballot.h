@@ -21,10 +21,10 @@
 
 #define BALLOT_RENEW (5 * KITH_SEC)
 /* Requests are repeated, because a response may still show the previous grant. */
-#define BALLOT_AGAIN (500 * KITH_MS)
-#define BALLOT_TERM  (25 * KITH_SEC)
-#define BALLOT_LASTS (33 * KITH_SEC)
-#define BALLOT_TAKES (4 * KITH_SEC)
+#define BALLOT_RETRY    (500 * KITH_MS)
+#define BALLOT_TERM     (25 * KITH_SEC)
+#define BALLOT_VOTE_TTL (33 * KITH_SEC)
+#define BALLOT_GRACE    (4 * KITH_SEC)
 /* After a pause this long, another gateway was in charge and the local state is reset. */
 #define BALLOT_GAP (3 * KITH_SEC)
 
@@ -33,33 +33,33 @@ struct bridges;
 struct context;
 struct key_store;
 
-enum ballot_of { BALLOT_SELF, BALLOT_OTHER, BALLOT_THIRD, BALLOTS };
+enum ballot_voter { BALLOT_SELF, BALLOT_OTHER, BALLOT_THIRD, BALLOTS };
 
-struct ballots {        /* valid when zeroed */
-    kith_time seen_us;  /* the last ballot_settle() */
-    kith_time until_us; /* this cluster may be active until then; 0: not known yet */
-    kith_time round_us; /* start of the current round of requests */
-    kith_time asked_us; /* when the last request was sent */
-    uint64_t highest;   /* of the votes that other clusters hold */
+struct ballots {            /* valid when zeroed */
+    kith_time settled_us;   /* the last ballot_settle() */
+    kith_time until_us;     /* this cluster may be active until then; 0: not known yet */
+    kith_time round_us;     /* start of the current round of requests */
+    kith_time asked_us;     /* when the last request was sent */
+    uint64_t highest_epoch; /* of the votes that other clusters hold */
     struct {
-        kith_time heard_us; /* the voter's last response */
-        kith_time given_us; /* round in which this gateway got the vote; 0: never */
+        kith_time responded_us; /* the voter's last response */
+        kith_time granted_us;   /* round in which this gateway got the vote; 0: never */
         uint64_t epoch;
-    } of[BALLOTS];
+    } voters[BALLOTS];
 };
 
 /* Runs on the first gateway. Updates `lapsed` and `armed` in the realm's row, and takes over if this cluster wins
  * the vote. `handed_over`: the other cluster has reported that it is the standby in this epoch. Returns when to call
  * again. */
 kith_time ballot_settle(struct ballots *v, struct bridges *b, struct context *c, struct turn *t,
-                        struct realm *of, const struct bridge *with, bool handed);
+                        struct realm *realm, const struct bridge *bridge, bool handed_over);
 
 /* Handle bridge_vote (request) and bridge_vote_told (response) from another cluster. */
-void ballot_asked(struct bridges *b, struct context *c, struct turn *t,
-                  const struct bridge_link *from, struct bytes payload);
-void ballot_told(struct bridges *b, struct context *c, struct turn *t, const struct ulid *voter,
-                 struct bytes payload);
+void ballot_on_request(struct bridges *b, struct context *c, struct turn *t,
+                       const struct bridge_link *from, struct bytes payload);
+void ballot_on_response(struct bridges *b, struct context *c, struct turn *t,
+                        const struct ulid *voter, struct bytes payload);
 /* Handles pass_vote: a request or response that a member of this cluster relays. */
-void ballot_passed(struct bridges *b, struct context *c, struct turn *t, struct bytes payload);
+void ballot_on_relayed(struct bridges *b, struct context *c, struct turn *t, struct bytes payload);
 
 #endif

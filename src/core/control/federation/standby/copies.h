@@ -14,44 +14,45 @@
 #define COPIES_PARTS 256u
 #define COPIES_FRAME (512u << 10) /* bytes of rows per message; a gateway accepts 1 MiB */
 
-struct copied {
+struct copied_row {
     enum table_id table;
     struct bytes key, value; /* borrowed from the state; valid only in the turn of copies_make() */
-    uint64_t name, hash;     /* hash of (table, key); hash of (table, key, value) */
+    uint64_t id, hash;       /* hash of (table, key); hash of (table, key, value) */
 };
 
-struct copies {           /* valid and empty when zeroed */
-    struct copied *items; /* owned; sorted by id */
-    uint32_t count, room;
-    uint64_t sums[COPIES_PARTS];
+struct copies {               /* valid and empty when zeroed */
+    struct copied_row *items; /* owned; sorted by id */
+    uint32_t count, capacity;
+    uint64_t part_digests[COPIES_PARTS];
     uint64_t digest;
-    bool kept;            /* a residency rule excludes part of the realm */
-    uint64_t kept_digest; /* of the excluded names and their rules */
+    bool withheld;            /* a residency rule excludes part of the realm */
+    uint64_t withheld_digest; /* of the excluded names and their rules */
 };
 
-uint64_t copied_name(enum table_id table, struct bytes key);
+uint64_t copied_row_id(enum table_id table, struct bytes key);
 
 void copies_deinit(struct copies *s);
 
 /* Replaces *ret with the realm's current rows. */
 void copies_make(struct copies *ret, const struct context *c, const struct turn *t,
-                 const struct realm *of, const struct bridge *with);
+                 const struct realm *realm, const struct bridge *bridge);
 
 /* Records in the audit log which items residency rules withhold (egress_audit.h). */
-void copies_tell_kept(const struct context *c, const struct turn *t, const struct realm *of,
-                      const struct bridge *with);
+void copies_audit_withheld(const struct context *c, const struct turn *t, const struct realm *realm,
+                           const struct bridge *bridge);
 
 /* Fills *ret with the requested rows, and with the row hashes of the parts whose digests differ. Allocates in mem.
  * The caller sets the realm's name. */
-void copies_answer(const struct copies *s, const struct bridge_copy_ask *ask,
-                   struct bridge_copy_told *ret, struct arena *mem);
+void copies_respond(const struct copies *s, const struct bridge_copy_ask *request,
+                    struct bridge_copy_told *ret, struct arena *mem);
 /* Fills *ret with as many of the changes from `before` to `now` as fit. Returns false if nothing has changed. */
-bool copies_news(const struct copies *before, const struct copies *now,
+bool copies_diff(const struct copies *before, const struct copies *now,
                  struct bridge_copy_told *ret, struct arena *mem);
 
 /* Applies the received rows that belong to the realm. A local write newer than the realm's as_of_ms is preserved as
  * a conflict. Returns the number of rows still to fetch, and their ids in *ret_want. */
-uint32_t copies_take(struct copies *s, struct context *c, struct turn *t, const struct realm *of,
-                     const struct bridge_copy_told *told, uint64_t **ret_want, struct arena *mem);
+uint32_t copies_apply(struct copies *s, struct context *c, struct turn *t,
+                      const struct realm *realm, const struct bridge_copy_told *msg,
+                      uint64_t **ret_want, struct arena *mem);
 
 #endif

@@ -19,13 +19,13 @@ static void remove_service(struct context *c, struct turn *t, const struct servi
     buf_deinit(&value);
 }
 
-void drills_drop_keys(struct context *c, struct turn *t, const struct realm *of)
+void drills_drop_keys(struct context *c, struct turn *t, const struct realm *realm)
 {
     struct arena mem = {0};
 
-    for (uint32_t i = 0; i < of->row.keys_n; i++) {
-        struct bytes prefix =
-            bytes_str(arena_printf(&mem, REALM_DRILL_KEYS BYTES_FMT, BYTES_ARG(of->row.keys[i])));
+    for (uint32_t i = 0; i < realm->row.keys_n; i++) {
+        struct bytes prefix = bytes_str(
+            arena_printf(&mem, REALM_DRILL_KEYS BYTES_FMT, BYTES_ARG(realm->row.keys[i])));
         const struct row *row = state_first(t->state, TABLE_ID_KEY, prefix);
 
         while (row) {
@@ -40,20 +40,21 @@ void drills_drop_keys(struct context *c, struct turn *t, const struct realm *of)
 
 /* Returns the number of the drill's services, and removes them if `ends`. *ret_healthy: each has its desired number
  * of healthy instances. */
-static uint32_t look(struct context *c, struct turn *t, const struct realm *of, bool ends,
-                     bool *ret_well)
+static uint32_t check_services(struct context *c, struct turn *t, const struct realm *realm,
+                               bool ends, bool *ret_healthy)
 {
     struct arena mem = {0};
     struct service *s;
     uint32_t n = 0;
     struct ulid *list = arena_array(&mem, c->catalog.known, sizeof(*list));
 
-    *ret_well = true;
+    *ret_healthy = true;
     SERVICES_FOREACH(s, &c->catalog)
     {
-        if (!s->known || !realm_drills(&of->row, s->row.name))
+        if (!s->known || !realm_is_drill_service(&realm->row, s->row.name))
             continue;
-        *ret_well = *ret_well && service_healthy(&c->catalog, s) >= service_wanted(&c->catalog, s);
+        *ret_healthy =
+            *ret_healthy && service_healthy(&c->catalog, s) >= service_wanted(&c->catalog, s);
         list[n++] = s->id;
     }
     for (uint32_t i = 0; i < n && ends; i++) {
@@ -66,31 +67,31 @@ static uint32_t look(struct context *c, struct turn *t, const struct realm *of, 
     return n;
 }
 
-kith_time drills_settle(struct context *c, struct turn *t, struct realm *of)
+kith_time drills_settle(struct context *c, struct turn *t, struct realm *realm)
 {
-    struct realm_row *r = &of->row;
+    struct realm_row *r = &realm->row;
     int64_t now_ms = t->wall_us / KITH_MS;
-    bool well;
+    bool healthy;
 
     if (!r->drill_until_ms)
         return KITH_NEVER;
     bool ends = r->active || r->kept || now_ms >= r->drill_until_ms;
-    uint32_t n = look(c, t, of, ends, &well);
+    uint32_t n = check_services(c, t, realm, ends, &healthy);
 
-    if (!ends && n && well && !r->drill_took_ms) {
+    if (!ends && n && healthy && !r->drill_took_ms) {
         r->drill_took_ms = (uint64_t)(now_ms - r->drill_ms) + 1;
         effect_log(t->out, LOG_INFO_,
                    "realm " BYTES_FMT ": in the drill all services were healthy after %lld s",
-                   BYTES_ARG(of->name), SECONDS(now_ms - r->drill_ms));
+                   BYTES_ARG(realm->name), SECONDS(now_ms - r->drill_ms));
     }
     if (ends && !n) {
-        drills_drop_keys(c, t, of);
+        drills_drop_keys(c, t, realm);
         r->drill_until_ms = 0;
     }
     return ends ? KITH_NEVER : t->now_us + (r->drill_until_ms - now_ms) * KITH_MS;
 }
 
-struct bytes drills_told(const struct realm_row *r, struct arena *mem)
+struct bytes drills_describe(const struct realm_row *r, struct arena *mem)
 {
     if (!r->drill_ms)
         return (struct bytes){0};

@@ -11,10 +11,10 @@
 struct context;
 
 /* Advances the realm's drill. Updates realm->row, which the caller stores. Returns when to call again. */
-kith_time drills_settle(struct context *c, struct turn *t, struct realm *of);
+kith_time drills_settle(struct context *c, struct turn *t, struct realm *realm);
 /* Deletes the copies of the realm's keys that were made for the drill. */
-void drills_drop_keys(struct context *c, struct turn *t, const struct realm *of);
+void drills_drop_keys(struct context *c, struct turn *t, const struct realm *realm);
 /* Describes the result of the last drill for users; empty if there was none. */
-struct bytes drills_told(const struct realm_row *r, struct arena *mem);
+struct bytes drills_describe(const struct realm_row *r, struct arena *mem);
 
 #endif

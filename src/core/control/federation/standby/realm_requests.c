@@ -11,22 +11,22 @@
 #include "core/control/federation/standby/takeover_check.h"
 #include "core/control/services/bus.h"
 
-static void finish(struct context *c, struct turn *t, const struct incoming *in,
-                   const struct realm *of, const char *text)
+static void store_and_reply(struct context *c, struct turn *t, const struct incoming *in,
+                            const struct realm *realm, const char *text)
 {
-    struct done says = {.text = bytes_str(text)};
+    struct done msg = {.text = bytes_str(text)};
     struct buf out = {0};
 
-    done_encode(&out, &says);
-    if (realms_put(c, t, of))
+    done_encode(&out, &msg);
+    if (realms_put(c, t, realm))
         turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot store the change now");
     else
         turn_reply(t, in, WIRE_DONE, buf_bytes(&out), state_unstored(t->state));
     buf_deinit(&out);
 }
 
-static bool find(struct turn *t, const struct incoming *in, struct bytes name, struct realm *ret,
-                 struct arena *mem)
+static bool find_or_fail(struct turn *t, const struct incoming *in, struct bytes name,
+                         struct realm *ret, struct arena *mem)
 {
     if (realm_rows_find(t->state, name, ret, mem))
         return true;
@@ -40,8 +40,8 @@ static bool find(struct turn *t, const struct incoming *in, struct bytes name, s
 typedef bool matcher(const struct bytes *patterns, uint32_t n, struct bytes text);
 
 /* Returns the first entry of one list that the other list matches; empty if there is none. */
-static struct bytes common(matcher *match, const struct bytes *a, uint32_t a_n,
-                           const struct bytes *b, uint32_t b_n)
+static struct bytes first_common(matcher *match, const struct bytes *a, uint32_t a_n,
+                                 const struct bytes *b, uint32_t b_n)
 {
     for (uint32_t i = 0; i < a_n; i++) {
         if (match(b, b_n, a[i]))
@@ -55,7 +55,8 @@ static struct bytes common(matcher *match, const struct bytes *a, uint32_t a_n,
 }
 
 /* Realms must not overlap: an item in two realms could be active in two clusters. Returns an error message, or NULL. */
-static const char *overlap(const struct turn *t, const struct put_realm *request, struct arena *mem)
+static const char *find_overlap(const struct turn *t, const struct put_realm *request,
+                                struct arena *mem)
 {
     struct row row = {0};
     struct realm other;
@@ -63,18 +64,18 @@ static const char *overlap(const struct turn *t, const struct put_realm *request
     while (realm_rows_next(t->state, &row, &other, mem)) {
         if (bytes_equal(other.name, request->name))
             continue;
-        struct bytes both = common(patterns_match, request->services, request->services_n,
-                                   other.row.services, other.row.services_n);
+        struct bytes both = first_common(patterns_match, request->services, request->services_n,
+                                         other.row.services, other.row.services_n);
 
         if (!both.len)
-            both = common(prefixes_match, request->keys, request->keys_n, other.row.keys,
-                          other.row.keys_n);
+            both = first_common(prefixes_match, request->keys, request->keys_n, other.row.keys,
+                                other.row.keys_n);
         if (!both.len)
-            both = common(patterns_match, request->queues, request->queues_n, other.row.queues,
-                          other.row.queues_n);
+            both = first_common(patterns_match, request->queues, request->queues_n,
+                                other.row.queues, other.row.queues_n);
         if (!both.len)
-            both = common(patterns_match, request->roles, request->roles_n, other.row.roles,
-                          other.row.roles_n);
+            both = first_common(patterns_match, request->roles, request->roles_n, other.row.roles,
+                                other.row.roles_n);
         if (both.len)
             return arena_printf(mem, BYTES_FMT " belongs to the realm " BYTES_FMT " already",
                                 BYTES_ARG(both), BYTES_ARG(other.name));
@@ -82,7 +83,7 @@ static const char *overlap(const struct turn *t, const struct put_realm *request
     return NULL;
 }
 
-static bool is_for_copies(struct bytes roles)
+static bool is_replicable_role(struct bytes roles)
 {
     bool all = roles.len && roles.data[roles.len - 1] == '*';
     struct bytes name = bytes_of(roles.data, roles.len - all);
@@ -90,21 +91,21 @@ static bool is_for_copies(struct bytes roles)
     if (bytes_starts(name, bytes_str(ROLEBOOK_BRIDGE)))
         return false;
     if (all)
-        return !name.len || rolebook_ready_made_named(name) || !access_check_role_name(name);
+        return !name.len || rolebook_find_builtin(name) || !access_check_role_name(name);
     return !access_check_role_name(name) && !bytes_equal_str(name, ROLEBOOK_ANONYMOUS);
 }
 
 /* Returns an error message, or NULL if the request is valid. */
-static const char *refusal(const struct context *c, const struct turn *t,
-                           const struct put_realm *request, struct arena *mem)
+static const char *validate_put(const struct context *c, const struct turn *t,
+                                const struct put_realm *request, struct arena *mem)
 {
-    struct bridge with;
+    struct bridge bridge;
 
     if (members_feature(c->catalog.members) < FEATURE_REALMS)
         return "some hosts run a version without realms: upgrade them first";
     if (!bridge_name_ok(request->name))
         return "a realm's name is 1 to 16 lower case letters, digits and inner hyphens";
-    if (!bridge_rows_find(t, request->bridge, &with, mem) || ulid_is_zero(&with.row.cluster))
+    if (!bridge_rows_find(t, request->bridge, &bridge, mem) || ulid_is_zero(&bridge.row.cluster))
         return arena_printf(mem, "there is no bridge " BYTES_FMT ": see `kith bridges`",
                             BYTES_ARG(request->bridge));
     if (!request->stands_by && !request->services_n && !request->keys_n && !request->queues_n &&
@@ -115,7 +116,7 @@ static const char *refusal(const struct context *c, const struct turn *t,
             return "--keys takes a key prefix, such as shop/";
     }
     for (uint32_t i = 0; i < request->queues_n; i++) {
-        if (!bus_stream_may_cross(request->queues[i]))
+        if (!bus_stream_is_exportable(request->queues[i]))
             return arena_printf(
                 mem,
                 "--queues " BYTES_FMT
@@ -123,7 +124,7 @@ static const char *refusal(const struct context *c, const struct turn *t,
                 BYTES_ARG(request->queues[i]));
     }
     for (uint32_t i = 0; i < request->roles_n; i++) {
-        if (!is_for_copies(request->roles[i]))
+        if (!is_replicable_role(request->roles[i]))
             return arena_printf(
                 mem,
                 "--roles " BYTES_FMT
@@ -134,18 +135,18 @@ static const char *refusal(const struct context *c, const struct turn *t,
         return "the other cluster chooses the voting cluster: use --auto with `kith standby new` there";
     if (request->third.len &&
         (bytes_equal(request->third, request->bridge) ||
-         !bridge_rows_find(t, request->third, &with, mem) || ulid_is_zero(&with.row.cluster)))
+         !bridge_rows_find(t, request->third, &bridge, mem) || ulid_is_zero(&bridge.row.cluster)))
         return "--auto: two clusters cannot distinguish a network partition from an outage, so a third must vote: name one that has a bridge to both";
-    return overlap(t, request, mem);
+    return find_overlap(t, request, mem);
 }
 
 /* How far the fencing numbers of the realm's services are ahead of the clock, as a result of takeovers in an earlier
  * realm. */
-static uint64_t fence_of(const struct context *c, const struct turn *t,
-                         const struct put_realm *request)
+static uint64_t initial_fence_offset(const struct context *c, const struct turn *t,
+                                     const struct put_realm *request)
 {
     uint64_t now_ms = (uint64_t)(t->wall_us / KITH_MS), most = now_ms;
-    struct lease_known *lease;
+    struct observed_lease *lease;
 
     TREE_FOREACH (lease, lease_tree, (struct lease_tree *)(uintptr_t)&c->catalog.leases.tree) {
         const struct service *s = catalog_get(&c->catalog, &lease->service);
@@ -162,67 +163,68 @@ void realm_put(struct context *c, struct turn *t, const struct incoming *in)
     struct arena mem = {0};
     struct put_realm request;
     struct wire_error err;
-    struct realm of;
+    struct realm realm;
 
     if (put_realm_decode(&request, in->payload, &mem, &err)) {
         reply_bad(t, in, &err);
         arena_deinit(&mem);
         return;
     }
-    bool there = realm_rows_find(t->state, request.name, &of, &mem);
-    const char *why = refusal(c, t, &request, &mem);
+    bool exists = realm_rows_find(t->state, request.name, &realm, &mem);
+    const char *why = validate_put(c, t, &request, &mem);
 
-    if (!why && there && of.row.epoch &&
-        (request.stands_by || !realm_is_here(&of.row) ||
-         !bytes_equal(of.row.bridge, request.bridge)))
+    if (!why && exists && realm.row.epoch &&
+        (request.stands_by || !realm_is_active_here(&realm.row) ||
+         !bytes_equal(realm.row.bridge, request.bridge)))
         why = "the realm already exists: remove it first with `kith standby rm`";
     if (why) {
         turn_fail(t, in, FAIL_CODE_REJECTED, "%s", why);
     } else if (request.stands_by) {
-        of = (struct realm){.name = request.name, .row = {.bridge = request.bridge}};
-        finish(c, t, in, &of,
-               "this cluster becomes the standby as soon as the other cluster defines the realm");
+        realm = (struct realm){.name = request.name, .row = {.bridge = request.bridge}};
+        store_and_reply(
+            c, t, in, &realm,
+            "this cluster becomes the standby as soon as the other cluster defines the realm");
     } else {
-        if (!there) /* the clock gives a higher epoch than any earlier realm had */
-            of = (struct realm){.name = request.name,
-                                .row = {.bridge = request.bridge,
-                                        .active = true,
-                                        .since_ms = t->wall_us / KITH_MS,
-                                        .epoch = (uint64_t)(t->wall_us / KITH_MS),
-                                        .fence = fence_of(c, t, &request)}};
-        of.row.services = request.services;
-        of.row.services_n = request.services_n;
-        of.row.keys = request.keys;
-        of.row.keys_n = request.keys_n;
-        of.row.queues = request.queues;
-        of.row.queues_n = request.queues_n;
-        of.row.roles = request.roles;
-        of.row.roles_n = request.roles_n;
-        of.row.armed = of.row.armed && bytes_equal(of.row.third, request.third);
-        of.row.lapsed = of.row.lapsed && of.row.armed;
-        of.row.third = request.third;
-        finish(c, t, in, &of,
-               "replication starts as soon as the other cluster becomes the standby");
+        if (!exists) /* the clock gives a higher epoch than any earlier realm had */
+            realm = (struct realm){.name = request.name,
+                                   .row = {.bridge = request.bridge,
+                                           .active = true,
+                                           .since_ms = t->wall_us / KITH_MS,
+                                           .epoch = (uint64_t)(t->wall_us / KITH_MS),
+                                           .fence = initial_fence_offset(c, t, &request)}};
+        realm.row.services = request.services;
+        realm.row.services_n = request.services_n;
+        realm.row.keys = request.keys;
+        realm.row.keys_n = request.keys_n;
+        realm.row.queues = request.queues;
+        realm.row.queues_n = request.queues_n;
+        realm.row.roles = request.roles;
+        realm.row.roles_n = request.roles_n;
+        realm.row.armed = realm.row.armed && bytes_equal(realm.row.third, request.third);
+        realm.row.lapsed = realm.row.lapsed && realm.row.armed;
+        realm.row.third = request.third;
+        store_and_reply(c, t, in, &realm,
+                        "replication starts as soon as the other cluster becomes the standby");
     }
     arena_deinit(&mem);
 }
 
 /* Marks the replicated services as stopped. Otherwise they would start when the realm's row is deleted. */
-static void stop_copies(struct context *c, struct turn *t, const struct realm *of,
+static void stop_copies(struct context *c, struct turn *t, const struct realm *realm,
                         struct arena *mem)
 {
     struct row row = {0};
-    struct service_row says;
+    struct service_row service;
     struct wire_error err;
     struct buf value = {0};
 
     while (state_walk(t->state, TABLE_ID_SERVICE, &row)) {
-        if (service_row_decode(&says, row.value, mem, &err) || says.desired != DESIRED_RUNNING ||
-            !realm_has(&of->row, says.name))
+        if (service_row_decode(&service, row.value, mem, &err) ||
+            service.desired != DESIRED_RUNNING || !realm_has_service(&realm->row, service.name))
             continue;
-        says.desired = DESIRED_STOPPED;
+        service.desired = DESIRED_STOPPED;
         buf_reset(&value);
-        service_row_encode(&value, &says);
+        service_row_encode(&value, &service);
         (void)context_put(c, t, TABLE_ID_SERVICE, arena_bytes(mem, row.key), buf_bytes(&value),
                           /* major= */ 0);
     }
@@ -235,24 +237,24 @@ void realm_drop(struct context *c, struct turn *t, const struct incoming *in)
     struct drop_realm request;
     struct wire_error err;
     struct buf out = {0};
-    struct realm of;
+    struct realm realm;
 
     if (drop_realm_decode(&request, in->payload, &mem, &err)) {
         reply_bad(t, in, &err);
-    } else if (find(t, in, request.name, &of, &mem)) {
-        bool here = realm_is_here(&of.row);
-        struct done says = {
+    } else if (find_or_fail(t, in, request.name, &realm, &mem)) {
+        bool here = realm_is_active_here(&realm.row);
+        struct done msg = {
             .text = bytes_str(
                 here
                     ? "replication has stopped; everything here keeps running"
                     : "replication has stopped; the copy is still here, and its services are stopped")};
 
         if (!here)
-            stop_copies(c, t, &of, &mem);
-        done_encode(&out, &says);
+            stop_copies(c, t, &realm, &mem);
+        done_encode(&out, &msg);
         /* The higher major version wins over a concurrent write by a gateway. */
-        if (context_delete(c, t, TABLE_ID_REALM, of.name,
-                           state_major(t->state, TABLE_ID_REALM, of.name) + 1))
+        if (context_delete(c, t, TABLE_ID_REALM, realm.name,
+                           state_major(t->state, TABLE_ID_REALM, realm.name) + 1))
             turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot store the change now");
         else
             turn_reply(t, in, WIRE_DONE, buf_bytes(&out), state_unstored(t->state));
@@ -263,82 +265,83 @@ void realm_drop(struct context *c, struct turn *t, const struct incoming *in)
 
 /* ---- takeover ---- */
 
-static void take_lost(struct context *c, struct turn *t, const struct incoming *in,
-                      struct realm *of, struct arena *mem)
+static void force_takeover(struct context *c, struct turn *t, const struct incoming *in,
+                           struct realm *realm, struct arena *mem)
 {
-    const char *obstacle = takeover_obstacle(c, t, of, mem);
+    const char *obstacle = takeover_obstacle(c, t, realm, mem);
 
-    realm_seize(&of->row, t);
-    of->row.third = (struct bytes){0}; /* a forced takeover turns automatic takeover off */
-    of->row.armed = false;
-    int64_t age_ms = of->row.since_ms - of->row.as_of_ms;
+    realm_seize(&realm->row, t);
+    realm->row.third = (struct bytes){0}; /* a forced takeover turns automatic takeover off */
+    realm->row.armed = false;
+    int64_t age_ms = realm->row.since_ms - realm->row.as_of_ms;
 
-    finish(c, t, in, of,
-           arena_printf(mem,
-                        "the realm starts here; what " BYTES_FMT
-                        " wrote in its last %lld s may be missing%s%s",
-                        BYTES_ARG(of->row.bridge), (long long)((age_ms + 999) / 1000),
-                        obstacle ? "; warning: " : "", obstacle ? obstacle : ""));
+    store_and_reply(c, t, in, realm,
+                    arena_printf(mem,
+                                 "the realm starts here; what " BYTES_FMT
+                                 " wrote in its last %lld s may be missing%s%s",
+                                 BYTES_ARG(realm->row.bridge), (long long)((age_ms + 999) / 1000),
+                                 obstacle ? "; warning: " : "", obstacle ? obstacle : ""));
 }
 
-#define KEPT                                                                                       \
+#define WITHHELD_TEXT                                                                              \
     "a residency rule keeps part of it in one cluster, so the other cluster has no complete copy"
 
-static void take(struct context *c, struct turn *t, const struct incoming *in, struct realm *of,
-                 bool lost, struct arena *mem)
+static void begin_takeover(struct context *c, struct turn *t, const struct incoming *in,
+                           struct realm *realm, bool lost, struct arena *mem)
 {
-    bool heard = bridge_state_any(t, c->catalog.members, of->row.bridge);
+    bool reachable = bridge_state_any(t, c->catalog.members, realm->row.bridge);
     const char *obstacle = NULL;
 
-    if (realm_is_here(&of->row) || (of->row.active && of->row.yields))
+    if (realm_is_active_here(&realm->row) || (realm->row.active && realm->row.yields))
         turn_fail(t, in, FAIL_CODE_REJECTED,
                   "this cluster is the active one: run the command in " BYTES_FMT,
-                  BYTES_ARG(of->row.bridge));
-    else if (of->row.epoch == 0)
+                  BYTES_ARG(realm->row.bridge));
+    else if (realm->row.epoch == 0)
         turn_fail(t, in, FAIL_CODE_REJECTED, "this cluster has no copy of the realm yet");
-    else if (of->row.kept && !of->row.active)
+    else if (realm->row.kept && !realm->row.active)
         turn_fail(t, in, FAIL_CODE_REJECTED,
-                  KEPT ": see `kith residency` in both clusters. `kith standby rm " BYTES_FMT
-                       "` keeps the copy here, which you can start manually",
-                  BYTES_ARG(of->name));
-    else if (lost && heard && !of->row.active)
+                  WITHHELD_TEXT
+                  ": see `kith residency` in both clusters. `kith standby rm " BYTES_FMT
+                  "` keeps the copy here, which you can start manually",
+                  BYTES_ARG(realm->name));
+    else if (lost && reachable && !realm->row.active)
         turn_fail(t, in, FAIL_CODE_REJECTED,
                   BYTES_FMT
                   " is reachable: without --lost the realm stops there first, and nothing is lost",
-                  BYTES_ARG(of->row.bridge));
+                  BYTES_ARG(realm->row.bridge));
     else if (lost)
-        take_lost(c, t, in, of, mem);
-    else if (!heard)
+        force_takeover(c, t, in, realm, mem);
+    else if (!reachable)
         turn_fail(t, in, FAIL_CODE_NOT_READY,
                   BYTES_FMT
                   " does not respond: if it is gone, or you want to abandon it, add --lost",
-                  BYTES_ARG(of->row.bridge));
-    else if (!of->row.active && (obstacle = takeover_obstacle(c, t, of, mem)) != NULL)
+                  BYTES_ARG(realm->row.bridge));
+    else if (!realm->row.active && (obstacle = takeover_obstacle(c, t, realm, mem)) != NULL)
         turn_fail(t, in, FAIL_CODE_REJECTED, "nothing was stopped in " BYTES_FMT ": %s",
-                  BYTES_ARG(of->row.bridge), obstacle);
+                  BYTES_ARG(realm->row.bridge), obstacle);
     else {
-        of->row.wants = !of->row.active;
-        of->row.why = (struct bytes){0};
-        of->row.asked_ms = t->wall_us / KITH_MS;
-        finish(c, t, in, of,
-               arena_printf(mem,
-                            "the realm stops in " BYTES_FMT
-                            ", then starts here: `kith standby` shows the progress",
-                            BYTES_ARG(of->row.bridge)));
+        realm->row.wants = !realm->row.active;
+        realm->row.why = (struct bytes){0};
+        realm->row.asked_ms = t->wall_us / KITH_MS;
+        store_and_reply(c, t, in, realm,
+                        arena_printf(mem,
+                                     "the realm stops in " BYTES_FMT
+                                     ", then starts here: `kith standby` shows the progress",
+                                     BYTES_ARG(realm->row.bridge)));
     }
 }
 
-void realm_take(struct context *c, struct turn *t, const struct incoming *in)
+void realm_take_over(struct context *c, struct turn *t, const struct incoming *in)
 {
     struct arena mem = {0};
     struct take_realm request;
     struct wire_error err;
-    struct realm of;
+    struct realm realm;
 
     if (take_realm_decode(&request, in->payload, &mem, &err))
         reply_bad(t, in, &err);
-    else if (find(t, in, request.name, &of, &mem))
-        take(c, t, in, &of, request.lost, &mem);
+    else if (find_or_fail(t, in, request.name, &realm, &mem))
+        begin_takeover(c, t, in, &realm, request.lost, &mem);
     arena_deinit(&mem);
 }
 
@@ -357,7 +360,7 @@ static enum realm_phase phase_of(const struct realm_row *r)
     return r->wants ? REALM_PHASE_ASKED : REALM_PHASE_STANDBY;
 }
 
-void realm_answer(struct turn *t, const struct incoming *in)
+void realm_reply_list(struct turn *t, const struct incoming *in)
 {
     struct arena mem = {0};
     struct get_realms request;
@@ -365,7 +368,7 @@ void realm_answer(struct turn *t, const struct incoming *in)
     struct wire_error err;
     struct row row = {0};
     struct buf out = {0};
-    struct realm of;
+    struct realm realm;
 
     if (get_realms_decode(&request, in->payload, &mem, &err)) {
         reply_bad(t, in, &err);
@@ -375,27 +378,28 @@ void realm_answer(struct turn *t, const struct incoming *in)
     struct realm_info *items = arena_array(&mem, REALMS_MAX, sizeof(*items));
 
     list.realms = items;
-    while (list.realms_n < REALMS_MAX && realm_rows_next(t->state, &row, &of, &mem)) {
-        if (!request.name.len || bytes_equal(of.name, request.name))
-            items[list.realms_n++] = (struct realm_info){
-                .name = of.name,
-                .phase = phase_of(&of.row),
-                .cluster = of.row.bridge,
-                .epoch = of.row.epoch,
-                .equal = of.row.equal,
-                .since_ms = of.row.since_ms,
-                .services = of.row.services,
-                .services_n = of.row.services_n,
-                .keys = of.row.keys,
-                .keys_n = of.row.keys_n,
-                .queues = of.row.queues,
-                .queues_n = of.row.queues_n,
-                .roles = of.row.roles,
-                .roles_n = of.row.roles_n,
-                .why = !of.row.why.len && of.row.kept ? bytes_str(KEPT) : of.row.why,
-                .third = of.row.third,
-                .drill = drills_told(&of.row, &mem),
-                .drill_ms = of.row.drill_ms};
+    while (list.realms_n < REALMS_MAX && realm_rows_next(t->state, &row, &realm, &mem)) {
+        if (!request.name.len || bytes_equal(realm.name, request.name))
+            items[list.realms_n++] = (struct realm_info){.name = realm.name,
+                                                         .phase = phase_of(&realm.row),
+                                                         .cluster = realm.row.bridge,
+                                                         .epoch = realm.row.epoch,
+                                                         .equal = realm.row.equal,
+                                                         .since_ms = realm.row.since_ms,
+                                                         .services = realm.row.services,
+                                                         .services_n = realm.row.services_n,
+                                                         .keys = realm.row.keys,
+                                                         .keys_n = realm.row.keys_n,
+                                                         .queues = realm.row.queues,
+                                                         .queues_n = realm.row.queues_n,
+                                                         .roles = realm.row.roles,
+                                                         .roles_n = realm.row.roles_n,
+                                                         .why = !realm.row.why.len && realm.row.kept
+                                                                    ? bytes_str(WITHHELD_TEXT)
+                                                                    : realm.row.why,
+                                                         .third = realm.row.third,
+                                                         .drill = drills_describe(&realm.row, &mem),
+                                                         .drill_ms = realm.row.drill_ms};
     }
     realm_list_encode(&out, &list);
     if (request.name.len && !list.realms_n)

@@ -27,27 +27,27 @@ struct agreement {   /* valid when zeroed */
     uint64_t digest; /* of the current local copy */
     struct {
         uint64_t digest;
-        kith_time gone_us; /* when this digest was superseded */
+        kith_time replaced_us; /* when this digest was superseded */
     } recent[AGREEMENT_RECENT];
     unsigned next;
-    kith_time broken_us; /* since when the copies differ; 0: they agree */
+    kith_time diverged_us; /* since when the copies differ; 0: they agree */
 };
 
 /* Whether `digest` is the local digest, or was less than AGREEMENT_LAG ago. */
 bool agreement_has(const struct agreement *a, uint64_t digest, kith_time now_us);
 /* Records whether the copies agree; a new divergence is dated `since_us`. Returns whether the status shown to users,
  * `reported`, must change. If not, *ret_at_us is when to check again. */
-bool agreement_changes(struct agreement *a, bool agree, bool told, kith_time since_us,
-                       kith_time now_us, kith_time *ret_at_us);
+bool agreement_update(struct agreement *a, bool agree, bool reported, kith_time since_us,
+                      kith_time now_us, kith_time *ret_at_us);
 
 /* ---- replication ---- */
 
 /* Delay before a difference is requested: the missing rows are usually in flight. */
 #define REALM_WORK_DELAY (400 * KITH_MS)
-#define REALM_WORK_AGAIN (1 * KITH_SEC)
+#define REALM_WORK_RETRY (1 * KITH_SEC)
 /* Minimum time between two scans of a realm's rows. It grows with the number of rows. */
-#define REALM_WORK_GATHER (100 * KITH_MS)
-#define REALM_WORK_EACH   10 /* microseconds */
+#define REALM_WORK_SCAN_GAP    (100 * KITH_MS)
+#define REALM_WORK_GAP_PER_ROW 10 /* microseconds */
 
 struct bridge_link;
 struct context;
@@ -55,43 +55,43 @@ struct context;
 struct realm_work {
     struct bytes name; /* owned */
     struct copies copies;
-    struct egress_audit_standing held;
+    struct egress_audit_mark withheld_audit;
     struct agreement agreement;
     bool stale;
-    kith_time made_us; /* the last scan; 0: never */
-    uint64_t said;     /* hash of the last bridge_realm message sent */
-    kith_time said_us;
+    kith_time scanned_us; /* the last scan; 0: never */
+    uint64_t sent_hash;   /* hash of the last bridge_realm message sent */
+    kith_time sent_us;
     /* The other cluster's state, from its last bridge_realm message. */
-    bool heard, active, waits, kept;
+    bool received, active, waits, withheld;
     uint64_t epoch, digest;
-    kith_time heard_us;
+    kith_time received_us;
     kith_time differs_us; /* since when the digests differ; 0: they are equal */
     kith_time asked_us;
     uint64_t *want; /* owned: ids of the rows to fetch */
     uint32_t want_n;
-    kith_time still_us; /* in a handover, since when no instance runs; otherwise 0 */
+    kith_time stopped_us; /* in a handover, since when no instance runs; otherwise 0 */
     struct ballots ballot;
     kith_time wanted_us; /* when the other cluster last requested a takeover; 0: no request */
 };
 
 void realm_work_deinit(struct realm_work *w);
 /* The earliest time for the next realm_work_scan(). */
-kith_time realm_work_look_at(const struct realm_work *w);
+kith_time realm_work_scan_at(const struct realm_work *w);
 /* Rebuilds w->copies. Sends the changes over `push` unless it is NULL. */
-void realm_work_look(struct realm_work *w, const struct context *c, struct turn *t,
-                     const struct realm *of, const struct bridge *with,
+void realm_work_scan(struct realm_work *w, const struct context *c, struct turn *t,
+                     const struct realm *realm, const struct bridge *bridge,
                      const struct bridge_link *push);
 /* Whether this cluster currently replicates from the other one. */
-bool realm_work_takes(const struct realm_work *w, const struct realm_row *r);
+bool realm_work_is_follower(const struct realm_work *w, const struct realm_row *r);
 /* Requests the rows that differ, and completes a pending takeover once none do. Returns when to call again. */
-kith_time realm_work_follow(struct realm_work *w, struct turn *t, struct realm *of,
+kith_time realm_work_follow(struct realm_work *w, struct turn *t, struct realm *realm,
                             const struct bridge_link *up);
 
 /* Handle bridge_copy_ask and bridge_copy_told from the other cluster. */
-void realm_work_asked(struct context *c, struct turn *t, const struct bridge_link *from,
-                      struct bytes payload);
-void realm_work_told(struct realm_work *w, struct context *c, struct turn *t,
-                     const struct realm *of, const struct bridge *with,
-                     const struct bridge_copy_told *says);
+void realm_work_on_request(struct context *c, struct turn *t, const struct bridge_link *from,
+                           struct bytes payload);
+void realm_work_on_rows(struct realm_work *w, struct context *c, struct turn *t,
+                        const struct realm *realm, const struct bridge *bridge,
+                        const struct bridge_copy_told *msg);
 
 #endif

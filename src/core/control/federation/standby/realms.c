@@ -27,12 +27,12 @@ kith_time realms_touch(struct realms *r)
 
     for (uint32_t i = 0; i < r->count; i++) {
         r->works[i].stale = true;
-        at_us = kith_time_min(at_us, realm_work_look_at(&r->works[i]));
+        at_us = kith_time_min(at_us, realm_work_scan_at(&r->works[i]));
     }
     return at_us;
 }
 
-static struct realm_work *work_of(struct realms *r, struct bytes name)
+static struct realm_work *ensure_work(struct realms *r, struct bytes name)
 {
     uint32_t i = 0;
 
@@ -48,7 +48,7 @@ static struct realm_work *work_of(struct realms *r, struct bytes name)
 
 struct ballots *realms_ballot(struct realms *r, struct bytes name)
 {
-    return &work_of(r, name)->ballot;
+    return &ensure_work(r, name)->ballot;
 }
 
 int realms_put(struct context *c, struct turn *t, const struct realm *realm)
@@ -67,25 +67,25 @@ int realms_put(struct context *c, struct turn *t, const struct realm *realm)
 /* ---- active and standby roles ---- */
 
 /* Whether local services, keys or roles already match the realm. They must not be mistaken for replicas. */
-static bool is_taken(struct realm_work *w, const struct context *c, const struct turn *t,
-                     const struct realm *of, const struct bridge *with)
+static bool has_local_rows(struct realm_work *w, const struct context *c, const struct turn *t,
+                           const struct realm *realm, const struct bridge *bridge)
 {
-    copies_make(&w->copies, c, t, of, with);
+    copies_make(&w->copies, c, t, realm, bridge);
     w->stale = true;
     return w->copies.count > 0;
 }
 
 /* The active cluster chooses the third voting cluster, whose bridge may have another name here. */
-static void learn_third(struct turn *t, struct realm_row *r, const struct bridge_realm *says,
+static void learn_third(struct turn *t, struct realm_row *r, const struct bridge_realm *msg,
                         struct arena *mem)
 {
     struct bridge third;
 
-    r->armed = says->armed;
+    r->armed = msg->armed;
     r->third = (struct bytes){0};
-    if (ulid_is_zero(&says->third))
+    if (ulid_is_zero(&msg->third))
         return;
-    if (bridge_rows_of_cluster(t, &says->third, &third, mem))
+    if (bridge_rows_of_cluster(t, &msg->third, &third, mem))
         r->third = third.name;
     else
         r->why = bytes_str("the voting cluster has no bridge to this one: create one");
@@ -107,263 +107,274 @@ void realm_seize(struct realm_row *r, const struct turn *t)
 }
 
 /* The active cluster defines the realm's contents. */
-static void take_contents(struct realm_row *r, const struct bridge_realm *says)
+static void copy_contents(struct realm_row *r, const struct bridge_realm *msg)
 {
-    r->services = says->services;
-    r->services_n = says->services_n;
-    r->keys = says->keys;
-    r->keys_n = says->keys_n;
-    r->queues = says->queues;
-    r->queues_n = says->queues_n;
-    r->roles = says->roles;
-    r->roles_n = says->roles_n;
+    r->services = msg->services;
+    r->services_n = msg->services_n;
+    r->keys = msg->keys;
+    r->keys_n = msg->keys_n;
+    r->queues = msg->queues;
+    r->queues_n = msg->queues_n;
+    r->roles = msg->roles;
+    r->roles_n = msg->roles_n;
 }
 
 /* The other cluster has a higher epoch: it became active, or handed over to this cluster. */
-static void follow(struct realm_work *w, struct context *c, struct turn *t, struct realm *of,
-                   const struct bridge *with, const struct bridge_realm *says)
+static void adopt_epoch(struct realm_work *w, struct context *c, struct turn *t,
+                        struct realm *realm, const struct bridge *bridge,
+                        const struct bridge_realm *msg)
 {
-    struct realm_row *r = &of->row;
+    struct realm_row *r = &realm->row;
     bool first = r->epoch == 0;
 
-    take_contents(r, says);
-    if (first && is_taken(w, c, t, of, with)) {
+    copy_contents(r, msg);
+    if (first && has_local_rows(w, c, t, realm, bridge)) {
         r->services_n = r->keys_n = r->queues_n = r->roles_n = 0;
         r->why = bytes_str(
             "this cluster already has services, keys or roles with these names: rename or remove them first");
         return;
     }
-    r->epoch = says->epoch;
-    r->active = r->waits = !says->active;
-    r->fence = (says->fence > r->fence ? says->fence : r->fence) + (r->active ? REALMS_FENCE : 0);
+    r->epoch = msg->epoch;
+    r->active = r->waits = !msg->active;
+    r->fence = (msg->fence > r->fence ? msg->fence : r->fence) + (r->active ? REALMS_FENCE : 0);
     r->wants = r->yields = r->equal = false;
-    r->as_of_ms = first || r->active ? 0 : says->as_of_ms;
+    r->as_of_ms = first || r->active ? 0 : msg->as_of_ms;
     r->since_ms = t->wall_us / KITH_MS;
     r->why = (struct bytes){0};
-    effect_log(t->out, LOG_INFO_, "realm " BYTES_FMT ": %s", BYTES_ARG(of->name),
+    effect_log(t->out, LOG_INFO_, "realm " BYTES_FMT ": %s", BYTES_ARG(realm->name),
                r->active ? "this cluster takes over as soon as it has everything"
                          : "the other cluster is the active one");
 }
 
-static void hear(struct realm_work *w, struct context *c, struct turn *t, struct realm *of,
-                 const struct bridge *with, const struct bridge_realm *says, struct arena *mem)
+static void apply_remote_state(struct realm_work *w, struct context *c, struct turn *t,
+                               struct realm *realm, const struct bridge *bridge,
+                               const struct bridge_realm *msg, struct arena *mem)
 {
-    struct realm_row *r = &of->row;
+    struct realm_row *r = &realm->row;
 
-    if (says->epoch > r->epoch) {
-        follow(w, c, t, of, with, says);
-        if (r->epoch == says->epoch)
-            learn_third(t, r, says, mem);
-    } else if (says->epoch == r->epoch && r->active && says->active) {
+    if (msg->epoch > r->epoch) {
+        adopt_epoch(w, c, t, realm, bridge, msg);
+        if (r->epoch == msg->epoch)
+            learn_third(t, r, msg, mem);
+    } else if (msg->epoch == r->epoch && r->active && msg->active) {
         r->why = bytes_str(
             "both clusters are configured as active: remove the realm in the cluster that should be the standby, and recreate it there as standby");
-    } else if (says->epoch == r->epoch && r->active && !r->waits) {
-        r->yields = r->yields || (says->wants && !r->kept);
-        w->wanted_us = says->wants ? t->now_us : w->wanted_us;
-    } else if (says->epoch == r->epoch && says->active) {
-        take_contents(r, says);
-        r->fence = says->fence > r->fence ? says->fence : r->fence;
-        learn_third(t, r, says, mem);
+    } else if (msg->epoch == r->epoch && r->active && !r->waits) {
+        r->yields = r->yields || (msg->wants && !r->kept);
+        w->wanted_us = msg->wants ? t->now_us : w->wanted_us;
+    } else if (msg->epoch == r->epoch && msg->active) {
+        copy_contents(r, msg);
+        r->fence = msg->fence > r->fence ? msg->fence : r->fence;
+        learn_third(t, r, msg, mem);
     }
 }
 
-void realms_hear(struct realms *r, struct context *c, struct turn *t,
-                 const struct bridge_link *from, struct bytes payload)
+void realms_on_state(struct realms *r, struct context *c, struct turn *t,
+                     const struct bridge_link *from, struct bytes payload)
 {
     struct arena mem = {0};
-    struct bridge_realm says;
+    struct bridge_realm msg;
     struct wire_error err;
-    struct bridge with;
-    struct realm of;
+    struct bridge bridge;
+    struct realm realm;
 
-    if (!bridge_realm_decode(&says, payload, &mem, &err) &&
-        bridge_rows_find(t, bytes_str(from->name), &with, &mem) &&
-        realm_rows_find(t->state, says.name, &of, &mem) && bytes_equal(of.row.bridge, with.name)) {
-        struct realm_work *w = work_of(r, of.name);
+    if (!bridge_realm_decode(&msg, payload, &mem, &err) &&
+        bridge_rows_find(t, bytes_str(from->name), &bridge, &mem) &&
+        realm_rows_find(t->state, msg.name, &realm, &mem) &&
+        bytes_equal(realm.row.bridge, bridge.name)) {
+        struct realm_work *w = ensure_work(r, realm.name);
 
-        hear(w, c, t, &of, &with, &says, &mem);
-        (void)realms_put(c, t, &of); /* usually unchanged */
-        w->heard = true;
-        w->heard_us = t->now_us;
-        w->active = says.active;
-        w->waits = says.waits;
-        w->kept = says.kept;
-        w->epoch = says.epoch;
-        w->digest = says.digest;
+        apply_remote_state(w, c, t, &realm, &bridge, &msg, &mem);
+        (void)realms_put(c, t, &realm); /* usually unchanged */
+        w->received = true;
+        w->received_us = t->now_us;
+        w->active = msg.active;
+        w->waits = msg.waits;
+        w->withheld = msg.kept;
+        w->epoch = msg.epoch;
+        w->digest = msg.digest;
     }
     arena_deinit(&mem);
 }
 
-static bool anything_runs(const struct context *c, const struct realm_row *r)
+static bool has_running_instance(const struct context *c, const struct realm_row *r)
 {
     struct service *s;
 
     SERVICES_FOREACH(s, &c->catalog)
     {
-        if (s->known && realm_has(r, s->row.name) && service_running(&c->catalog, s))
+        if (s->known && realm_has_service(r, s->row.name) && service_running(&c->catalog, s))
             return true;
     }
     return false;
 }
 
 /* Completes a planned handover REALMS_QUIESCE after the realm's last instance has stopped. */
-static kith_time yield(struct realm_work *w, struct context *c, struct turn *t, struct realm *of)
+static kith_time finish_handover(struct realm_work *w, struct context *c, struct turn *t,
+                                 struct realm *realm)
 {
-    if (anything_runs(c, &of->row)) {
-        w->still_us = 0;
+    if (has_running_instance(c, &realm->row)) {
+        w->stopped_us = 0;
         return KITH_NEVER;
     }
-    if (!w->still_us)
-        w->still_us = t->now_us;
-    if (t->now_us < w->still_us + REALMS_STILL)
-        return w->still_us + REALMS_STILL;
-    of->row.epoch++;
-    of->row.active = of->row.yields = false;
-    of->row.as_of_ms = t->wall_us / KITH_MS;
-    w->still_us = 0;
+    if (!w->stopped_us)
+        w->stopped_us = t->now_us;
+    if (t->now_us < w->stopped_us + REALMS_QUIESCE)
+        return w->stopped_us + REALMS_QUIESCE;
+    realm->row.epoch++;
+    realm->row.active = realm->row.yields = false;
+    realm->row.as_of_ms = t->wall_us / KITH_MS;
+    w->stopped_us = 0;
     effect_log(t->out, LOG_INFO_, "realm " BYTES_FMT ": handed over to the other cluster",
-               BYTES_ARG(of->name));
+               BYTES_ARG(realm->name));
     return KITH_NEVER;
 }
 
-void realms_told(struct realms *r, struct context *c, struct turn *t,
-                 const struct bridge_link *from, struct bytes payload)
+void realms_on_rows(struct realms *r, struct context *c, struct turn *t,
+                    const struct bridge_link *from, struct bytes payload)
 {
     struct arena mem = {0};
-    struct bridge_copy_told says;
+    struct bridge_copy_told msg;
     struct wire_error err;
-    struct bridge with;
-    struct realm of;
+    struct bridge bridge;
+    struct realm realm;
 
-    if (!bridge_copy_told_decode(&says, payload, &mem, &err) &&
-        bridge_rows_find(t, bytes_str(from->name), &with, &mem) &&
-        realm_rows_find(t->state, says.realm, &of, &mem) && bytes_equal(of.row.bridge, with.name) &&
-        realm_work_takes(work_of(r, of.name), &of.row))
-        realm_work_told(work_of(r, of.name), c, t, &of, &with, &says);
+    if (!bridge_copy_told_decode(&msg, payload, &mem, &err) &&
+        bridge_rows_find(t, bytes_str(from->name), &bridge, &mem) &&
+        realm_rows_find(t->state, msg.realm, &realm, &mem) &&
+        bytes_equal(realm.row.bridge, bridge.name) &&
+        realm_work_is_follower(ensure_work(r, realm.name), &realm.row))
+        realm_work_on_rows(ensure_work(r, realm.name), c, t, &realm, &bridge, &msg);
     arena_deinit(&mem);
 }
 
 /* ---- periodic work ---- */
 
 /* Updates the row's `equal` flag. A difference is reported only if it lasts for AGREEMENT_LAG. */
-static kith_time note_equal(struct realm_work *w, const struct turn *t, struct realm *of, bool up)
+static kith_time update_equal(struct realm_work *w, const struct turn *t, struct realm *realm,
+                              bool up)
 {
-    bool equal = up && w->heard && w->epoch == of->row.epoch && !of->row.kept &&
+    bool equal = up && w->received && w->epoch == realm->row.epoch && !realm->row.kept &&
                  agreement_has(&w->agreement, w->digest, t->now_us);
-    kith_time since_us = up || !w->heard ? t->now_us : w->heard_us, at_us;
+    kith_time since_us = up || !w->received ? t->now_us : w->received_us, at_us;
 
-    if (agreement_changes(&w->agreement, equal, of->row.equal, since_us, t->now_us, &at_us)) {
-        of->row.equal = equal;
-        of->row.whole = of->row.whole || equal;
-        of->row.since_ms =
-            (t->wall_us - (equal ? 0 : t->now_us - w->agreement.broken_us)) / KITH_MS;
+    if (agreement_update(&w->agreement, equal, realm->row.equal, since_us, t->now_us, &at_us)) {
+        realm->row.equal = equal;
+        realm->row.whole = realm->row.whole || equal;
+        realm->row.since_ms =
+            (t->wall_us - (equal ? 0 : t->now_us - w->agreement.diverged_us)) / KITH_MS;
     }
     return at_us;
 }
 
-static void say(struct realm_work *w, struct turn *t, const struct realm *of,
-                const struct bridge_link *up)
+static void send_state(struct realm_work *w, struct turn *t, const struct realm *realm,
+                       const struct bridge_link *up)
 {
-    struct bridge_realm says = {.name = of->name,
-                                .epoch = of->row.epoch,
-                                .active = of->row.active,
-                                .wants = of->row.wants,
-                                .waits = of->row.waits,
-                                .as_of_ms = of->row.as_of_ms,
-                                .fence = of->row.fence,
-                                .services = of->row.services,
-                                .services_n = of->row.services_n,
-                                .keys = of->row.keys,
-                                .keys_n = of->row.keys_n,
-                                .queues = of->row.queues,
-                                .queues_n = of->row.queues_n,
-                                .roles = of->row.roles,
-                                .roles_n = of->row.roles_n,
-                                .digest = w->copies.digest,
-                                .count = w->copies.count,
-                                .kept = w->copies.kept,
-                                .armed = of->row.armed};
+    struct bridge_realm msg = {.name = realm->name,
+                               .epoch = realm->row.epoch,
+                               .active = realm->row.active,
+                               .wants = realm->row.wants,
+                               .waits = realm->row.waits,
+                               .as_of_ms = realm->row.as_of_ms,
+                               .fence = realm->row.fence,
+                               .services = realm->row.services,
+                               .services_n = realm->row.services_n,
+                               .keys = realm->row.keys,
+                               .keys_n = realm->row.keys_n,
+                               .queues = realm->row.queues,
+                               .queues_n = realm->row.queues_n,
+                               .roles = realm->row.roles,
+                               .roles_n = realm->row.roles_n,
+                               .digest = w->copies.digest,
+                               .count = w->copies.count,
+                               .kept = w->copies.withheld,
+                               .armed = realm->row.armed};
     struct arena mem = {0};
     struct buf out = {0};
     struct bridge third;
 
-    if (of->row.third.len && bridge_rows_find(t, of->row.third, &third, &mem))
-        says.third = third.row.cluster;
+    if (realm->row.third.len && bridge_rows_find(t, realm->row.third, &third, &mem))
+        msg.third = third.row.cluster;
 
-    bridge_realm_encode(&out, &says);
+    bridge_realm_encode(&out, &msg);
     uint64_t hash = hash64(buf_bytes(&out));
 
-    if (hash != w->said || t->now_us >= w->said_us + REALMS_BEAT) {
+    if (hash != w->sent_hash || t->now_us >= w->sent_us + REALMS_HEARTBEAT) {
         bridge_link_send(t, up, WIRE_BRIDGE_REALM, &out);
-        w->said = hash;
-        w->said_us = t->now_us;
+        w->sent_hash = hash;
+        w->sent_us = t->now_us;
     }
     buf_deinit(&out);
     arena_deinit(&mem);
 }
 
 /* Cancels the handover if the other cluster stops repeating its request. */
-static kith_time go_on(struct realm_work *w, const struct turn *t, struct realm *of)
+static kith_time expire_handover(struct realm_work *w, const struct turn *t, struct realm *realm)
 {
-    if (!of->row.yields) {
+    if (!realm->row.yields) {
         w->wanted_us = 0;
         return KITH_NEVER;
     }
     if (!w->wanted_us) /* another gateway received the request */
         w->wanted_us = t->now_us;
-    of->row.yields = t->now_us < w->wanted_us + REALMS_SILENT;
-    return of->row.yields ? w->wanted_us + REALMS_SILENT : KITH_NEVER;
+    realm->row.yields = t->now_us < w->wanted_us + REALMS_SILENCE_TIMEOUT;
+    return realm->row.yields ? w->wanted_us + REALMS_SILENCE_TIMEOUT : KITH_NEVER;
 }
 
 /* Aborts a requested takeover that makes no progress. Otherwise it would start unexpectedly whenever the clusters
  * reconnect. */
-static void give_up(const struct turn *t, struct realm *of, bool silent)
+static void expire_takeover(const struct turn *t, struct realm *realm, bool silent)
 {
-    if (!of->row.wants || (!silent && t->wall_us <= of->row.asked_ms * KITH_MS + REALMS_ASKED))
+    if (!realm->row.wants ||
+        (!silent && t->wall_us <= realm->row.asked_ms * KITH_MS + REALMS_TAKEOVER_TIMEOUT))
         return;
-    of->row.wants = false;
-    of->row.why =
+    realm->row.wants = false;
+    realm->row.why =
         bytes_str(silent ? "the takeover was aborted: the other cluster stopped responding"
                          : "the takeover was aborted: the other cluster did not stop");
 }
 
-static kith_time settle(struct realm_work *w, struct bridges *b, struct context *c, struct turn *t,
-                        struct realm *of, const struct bridge *with, const struct bridge_link *up)
+static kith_time settle_realm(struct realm_work *w, struct bridges *b, struct context *c,
+                              struct turn *t, struct realm *realm, const struct bridge *bridge,
+                              const struct bridge_link *up)
 {
-    bool first = gateways_rank(c->catalog.members, with->name, &c->self) == 0;
+    bool first = gateways_rank(c->catalog.members, bridge->name, &c->self) == 0;
 
-    bool handed = of->row.active && w->heard && !w->active && w->epoch == of->row.epoch;
-    kith_time at_us = first ? drills_settle(c, t, of) : KITH_NEVER;
+    bool handed_over =
+        realm->row.active && w->received && !w->active && w->epoch == realm->row.epoch;
+    kith_time at_us = first ? drills_settle(c, t, realm) : KITH_NEVER;
 
     if (first)
-        at_us = kith_time_min(at_us, ballot_settle(&w->ballot, b, c, t, of, with, handed));
+        at_us =
+            kith_time_min(at_us, ballot_settle(&w->ballot, b, c, t, realm, bridge, handed_over));
 
-    if (!up && (!first || bridge_state_any(t, c->catalog.members, with->name)))
+    if (!up && (!first || bridge_state_any(t, c->catalog.members, bridge->name)))
         return at_us;
-    at_us = kith_time_min(at_us, go_on(w, t, of));
+    at_us = kith_time_min(at_us, expire_handover(w, t, realm));
 
-    give_up(t, of, /* silent= */ !up);
+    expire_takeover(t, realm, /* silent= */ !up);
     if (!up)
-        return kith_time_min(at_us, note_equal(w, t, of, /* up= */ false));
-    w->stale = w->stale || t->now_us >= w->made_us + REALMS_VERIFY;
-    if (w->stale && t->now_us >= realm_work_look_at(w))
-        realm_work_look(w, c, t, of, with, first && of->row.active && !of->row.waits ? up : NULL);
+        return kith_time_min(at_us, update_equal(w, t, realm, /* up= */ false));
+    w->stale = w->stale || t->now_us >= w->scanned_us + REALMS_VERIFY;
+    if (w->stale && t->now_us >= realm_work_scan_at(w))
+        realm_work_scan(w, c, t, realm, bridge,
+                        first && realm->row.active && !realm->row.waits ? up : NULL);
     else if (w->stale)
-        at_us = kith_time_min(at_us, realm_work_look_at(w));
-    if (!w->stale && w->heard)
-        of->row.kept = w->copies.kept || w->kept;
-    if (of->row.yields)
-        at_us = kith_time_min(at_us, yield(w, c, t, of));
-    if (!w->stale && realm_work_takes(w, &of->row))
-        at_us = kith_time_min(at_us, realm_work_follow(w, t, of, up));
+        at_us = kith_time_min(at_us, realm_work_scan_at(w));
+    if (!w->stale && w->received)
+        realm->row.kept = w->copies.withheld || w->withheld;
+    if (realm->row.yields)
+        at_us = kith_time_min(at_us, finish_handover(w, c, t, realm));
+    if (!w->stale && realm_work_is_follower(w, &realm->row))
+        at_us = kith_time_min(at_us, realm_work_follow(w, t, realm, up));
     if (!w->stale)
-        at_us = kith_time_min(at_us, note_equal(w, t, of, /* up= */ true));
-    say(w, t, of, up);
-    return kith_time_min(at_us, w->said_us + REALMS_BEAT);
+        at_us = kith_time_min(at_us, update_equal(w, t, realm, /* up= */ true));
+    send_state(w, t, realm, up);
+    return kith_time_min(at_us, w->sent_us + REALMS_HEARTBEAT);
 }
 
 kith_time realms_settle(struct bridges *b, struct context *c, struct turn *t,
-                        const struct bridge *with, const struct bridge_link *up)
+                        const struct bridge *bridge, const struct bridge_link *up)
 {
     struct realms *r = &b->realms;
     kith_time at_us = KITH_NEVER;
@@ -373,9 +384,10 @@ kith_time realms_settle(struct bridges *b, struct context *c, struct turn *t,
     uint32_t n = 0;
 
     while (n < REALMS_MAX && realm_rows_next(t->state, &row, &list[n], &mem))
-        n += bytes_equal(list[n].row.bridge, with->name);
+        n += bytes_equal(list[n].row.bridge, bridge->name);
     for (uint32_t i = 0; i < n; i++) {
-        at_us = kith_time_min(at_us, settle(work_of(r, list[i].name), b, c, t, &list[i], with, up));
+        at_us = kith_time_min(
+            at_us, settle_realm(ensure_work(r, list[i].name), b, c, t, &list[i], bridge, up));
         (void)realms_put(c, t, &list[i]); /* usually unchanged */
     }
     arena_deinit(&mem);

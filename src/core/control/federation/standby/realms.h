@@ -6,7 +6,7 @@
  * and a side that sees a higher epoch follows it:
  *
  *   planned  A user requests the takeover at the standby, which notifies the active cluster. That one stops the
- *            services and refuses writes; REALMS_STILL after the last instance exits, it raises the epoch and becomes
+ *            services and refuses writes; REALMS_QUIESCE after the last instance exits, it raises the epoch and becomes
  *            the standby. The other one starts when its copy is equal. So nothing is lost, and both are never active.
  *            If the bridge fails before the epoch is raised, the active cluster continues
  *   lost     The other side is gone: a user makes the standby raise the epoch. If the other side is alive after all, it
@@ -20,11 +20,11 @@
  */
 #include "core/control/federation/standby/copies.h"
 
-#define REALMS_BEAT   (1 * KITH_SEC)
-#define REALMS_STILL  (1 * KITH_SEC) /* for writes by hosts that have not yet seen the handover */
-#define REALMS_SILENT (5 * KITH_SEC)
+#define REALMS_HEARTBEAT       (1 * KITH_SEC)
+#define REALMS_QUIESCE         (1 * KITH_SEC) /* for writes by hosts that have not yet seen the handover */
+#define REALMS_SILENCE_TIMEOUT (5 * KITH_SEC)
 /* A requested takeover that has not begun by then is aborted. */
-#define REALMS_ASKED (120 * KITH_SEC)
+#define REALMS_TAKEOVER_TIMEOUT (120 * KITH_SEC)
 #define REALMS_FENCE                                                                               \
     (1ull                                                                                          \
      << 38) /* In milliseconds, about nine years. 32,000 takeovers stay below 2^53, so the numbers are exact in a double. */
@@ -49,13 +49,13 @@ kith_time realms_touch(struct realms *r);
 /* Advances the realms of one bridge. `up` is this host's link to the other cluster, or NULL. Returns when to call
  * again. */
 kith_time realms_settle(struct bridges *b, struct context *c, struct turn *t,
-                        const struct bridge *with, const struct bridge_link *up);
+                        const struct bridge *bridge, const struct bridge_link *up);
 
 /* Handle bridge_realm and bridge_copy_told from the other cluster. */
-void realms_hear(struct realms *r, struct context *c, struct turn *t,
-                 const struct bridge_link *from, struct bytes payload);
-void realms_told(struct realms *r, struct context *c, struct turn *t,
-                 const struct bridge_link *from, struct bytes payload);
+void realms_on_state(struct realms *r, struct context *c, struct turn *t,
+                     const struct bridge_link *from, struct bytes payload);
+void realms_on_rows(struct realms *r, struct context *c, struct turn *t,
+                    const struct bridge_link *from, struct bytes payload);
 
 /* Returns this host's voting state for the realm, created on first use. */
 struct ballots *realms_ballot(struct realms *r, struct bytes name);

@@ -5,16 +5,16 @@
 #include "core/control/secrets/keyring.h"
 
 /* The catalog shows a standby copy as stopped; its row has the state in the active cluster. */
-static bool is_to_run(const struct turn *t, const struct realm *of, const struct service *s,
-                      struct arena *mem)
+static bool should_run(const struct turn *t, const struct realm *realm, const struct service *s,
+                       struct arena *mem)
 {
     const struct row *row = state_get(t->state, TABLE_ID_SERVICE, ulid_bytes(&s->id));
     struct service_row stored;
     struct wire_error err;
 
     return row && service_row_decode(&stored, row->value, mem, &err) == 0 &&
-           stored.desired == DESIRED_RUNNING && realm_has(&of->row, stored.name) &&
-           (!s->counted || s->count.count > 0 || s->job || service_every_host(s));
+           stored.desired == DESIRED_RUNNING && realm_has_service(&realm->row, stored.name) &&
+           (!s->has_count || s->count.count > 0 || s->job || service_every_host(s));
 }
 
 static bool has_host(const struct context *c, const struct service *s, struct tally *tally)
@@ -30,8 +30,8 @@ static bool has_host(const struct context *c, const struct service *s, struct ta
     return false;
 }
 
-static const char *obstacle_of(struct context *c, struct turn *t, const struct service *s,
-                               struct tally *tally, struct arena *mem)
+static const char *find_obstacle(struct context *c, struct turn *t, const struct service *s,
+                                 struct tally *tally, struct arena *mem)
 {
     const struct service_spec *spec = service_spec(&c->catalog, s);
     struct secret_row secret;
@@ -59,7 +59,7 @@ static const char *obstacle_of(struct context *c, struct turn *t, const struct s
                         BYTES_ARG(s->row.name));
 }
 
-const char *takeover_obstacle(struct context *c, struct turn *t, const struct realm *of,
+const char *takeover_obstacle(struct context *c, struct turn *t, const struct realm *realm,
                               struct arena *mem)
 {
     struct tally tally = {.mem = mem};
@@ -68,8 +68,8 @@ const char *takeover_obstacle(struct context *c, struct turn *t, const struct re
 
     SERVICES_FOREACH(s, &c->catalog)
     {
-        if (!obstacle && service_has_spec(s) && is_to_run(t, of, s, mem))
-            obstacle = obstacle_of(c, t, s, &tally, mem);
+        if (!obstacle && service_has_spec(s) && should_run(t, realm, s, mem))
+            obstacle = find_obstacle(c, t, s, &tally, mem);
     }
     return obstacle;
 }

@@ -21,13 +21,13 @@ void acceptor_deinit(struct acceptor *h)
 
 /* ---- persistence ---- */
 
-static void save(const struct acceptor *h, struct turn *t)
+static void save_acceptor(const struct acceptor *h, struct turn *t)
 {
     struct buf value = {0};
     struct held_row row = {.promised = h->promised,
-                           .held = h->held,
+                           .held = h->accepted,
                            .number = h->number,
-                           .shown = h->shown,
+                           .shown = h->committed,
                            .records = h->records,
                            .records_n = h->records_n};
 
@@ -36,7 +36,7 @@ static void save(const struct acceptor *h, struct turn *t)
     buf_deinit(&value);
 }
 
-static void keep(struct acceptor *h, const struct bytes *records, uint32_t n)
+static void copy_records(struct acceptor *h, const struct bytes *records, uint32_t n)
 {
     arena_reset(&h->mem);
     h->records = arena_array(&h->mem, n, sizeof(*h->records));
@@ -45,7 +45,7 @@ static void keep(struct acceptor *h, const struct bytes *records, uint32_t n)
         h->records[i] = arena_bytes(&h->mem, records[i]);
 }
 
-static void load(struct acceptor *h, struct turn *t, struct bytes value)
+static void load_acceptor(struct acceptor *h, struct turn *t, struct bytes value)
 {
     struct arena mem = {0};
     struct held_row row;
@@ -53,13 +53,13 @@ static void load(struct acceptor *h, struct turn *t, struct bytes value)
 
     if (held_row_decode(&row, value, &mem, &err) == 0) {
         h->promised = row.promised;
-        h->held = row.held;
+        h->accepted = row.held;
         h->number = row.number;
-        h->shown = row.shown;
+        h->committed = row.shown;
         h->since_us = t->now_us;
-        keep(h, row.records, row.records_n);
+        copy_records(h, row.records, row.records_n);
         for (uint32_t i = 0; i < row.records_n; i++)
-            state_foresee(t->state, row.records[i]);
+            state_observe_draft(t->state, row.records[i]);
     }
     arena_deinit(&mem);
 }
@@ -68,13 +68,13 @@ void acceptor_start(struct key_store *store, struct turn *t, const struct event_
 {
     for (size_t i = 0; i < start->locals_n; i++) {
         if (bytes_equal_str(start->locals[i].name, ACCEPTOR_LOCAL))
-            load(&store->holder, t, start->locals[i].value);
+            load_acceptor(&store->acceptor, t, start->locals[i].value);
     }
 }
 
 /* ---- reading rows ---- */
 
-struct reading {
+struct row_reader {
     const struct state *state;
     struct arena *mem;
     struct bytes *records; /* in mem */
@@ -83,7 +83,7 @@ struct reading {
     bool too_many;
 };
 
-static void grow(struct reading *r)
+static void grow_records(struct row_reader *r)
 {
     uint32_t cap = r->cap ? 2 * r->cap : 64;
     struct bytes *more = arena_array(r->mem, cap, sizeof(*more));
@@ -94,7 +94,7 @@ static void grow(struct reading *r)
     r->cap = cap;
 }
 
-static void add(struct reading *r, const struct row *row)
+static void add_row(struct row_reader *r, const struct row *row)
 {
     if (!row)
         return;
@@ -104,39 +104,39 @@ static void add(struct reading *r, const struct row *row)
         return;
     }
     if (r->n == r->cap)
-        grow(r);
+        grow_records(r);
     r->records[r->n++] = row->record;
 }
 
-static void add_tree(struct reading *r, enum table_id table, struct bytes prefix)
+static void add_tree(struct row_reader *r, enum table_id table, struct bytes prefix)
 {
     const struct row *row = state_first_held(r->state, table, prefix);
     uint32_t from = r->n;
     size_t from_bytes = r->bytes;
 
     for (; row && !r->too_many; row = state_next_held(r->state, row, prefix)) {
-        add(r, row);
+        add_row(r, row);
         r->too_many = r->too_many || r->n - from > ACCEPTOR_TREE_ROWS ||
                       r->bytes - from_bytes > ACCEPTOR_TREE_BYTES;
     }
 }
 
-static void read_rows(const struct state *state, const struct keys_ask *ask, struct keys_told *ret,
-                      struct arena *mem)
+static void read_rows(const struct state *state, const struct keys_ask *request,
+                      struct keys_told *ret, struct arena *mem)
 {
-    struct reading r = {.state = state, .mem = mem};
+    struct row_reader r = {.state = state, .mem = mem};
 
-    for (uint32_t i = 0; i < ask->keys_n; i++) {
-        add(&r, state_held(state, TABLE_ID_KEY, ask->keys[i]));
-        add(&r, state_held(state, TABLE_ID_LOCK, ask->keys[i]));
-        add(&r, state_held(state, TABLE_ID_JOB, ask->keys[i]));
-        add(&r, state_held(state, TABLE_ID_LEASE, ask->keys[i]));
-        add(&r, state_held(state, TABLE_ID_DECISION, ask->keys[i]));
-        add(&r, state_held(state, TABLE_ID_BRIDGE, ask->keys[i]));
+    for (uint32_t i = 0; i < request->keys_n; i++) {
+        add_row(&r, state_held(state, TABLE_ID_KEY, request->keys[i]));
+        add_row(&r, state_held(state, TABLE_ID_LOCK, request->keys[i]));
+        add_row(&r, state_held(state, TABLE_ID_JOB, request->keys[i]));
+        add_row(&r, state_held(state, TABLE_ID_LEASE, request->keys[i]));
+        add_row(&r, state_held(state, TABLE_ID_DECISION, request->keys[i]));
+        add_row(&r, state_held(state, TABLE_ID_BRIDGE, request->keys[i]));
     }
-    for (uint32_t i = 0; i < ask->trees_n && !r.too_many; i++) {
-        add_tree(&r, TABLE_ID_KEY, ask->trees[i]);
-        add_tree(&r, TABLE_ID_LOCK, ask->trees[i]);
+    for (uint32_t i = 0; i < request->trees_n && !r.too_many; i++) {
+        add_tree(&r, TABLE_ID_KEY, request->trees[i]);
+        add_tree(&r, TABLE_ID_LOCK, request->trees[i]);
     }
     ret->records = r.records;
     ret->records_n = r.n;
@@ -146,7 +146,7 @@ static void read_rows(const struct state *state, const struct keys_ask *ask, str
 /* ---- prepare, accept and commit ---- */
 
 /* Returns false if a higher ballot was already promised. */
-static bool follow(struct acceptor *h, const struct ballot *b)
+static bool promise_ballot(struct acceptor *h, const struct ballot *b)
 {
     int order = ballot_compare(b, &h->promised);
 
@@ -155,65 +155,65 @@ static bool follow(struct acceptor *h, const struct ballot *b)
     return order >= 0;
 }
 
-static void read(struct acceptor *h, struct turn *t, const struct keys_ask *ask,
-                 struct keys_told *ret, struct arena *mem)
+static void handle_prepare(struct acceptor *h, struct turn *t, const struct keys_ask *request,
+                           struct keys_told *ret, struct arena *mem)
 {
-    bool known = ballot_compare(&ask->ballot, &h->promised) == 0;
+    bool known = ballot_compare(&request->ballot, &h->promised) == 0;
 
-    ret->refused = !follow(h, &ask->ballot);
+    ret->refused = !promise_ballot(h, &request->ballot);
     if (ret->refused)
         return;
     if (!known)
-        save(h, t);
-    ret->held = h->held;
+        save_acceptor(h, t);
+    ret->held = h->accepted;
     ret->number = h->number;
-    ret->shown = h->shown;
-    if (ballot_compare(&ask->ballot, &h->held) != 0 || ask->number != h->number) {
+    ret->shown = h->committed;
+    if (ballot_compare(&request->ballot, &h->accepted) != 0 || request->number != h->number) {
         ret->held_records = h->records;
         ret->held_records_n = h->records_n;
     }
-    read_rows(t->state, ask, ret, mem);
+    read_rows(t->state, request, ret, mem);
 }
 
 /* A request that a later one overtook is refused, but a duplicate is not. */
-static bool is_late(const struct acceptor *h, const struct keys_ask *ask)
+static bool is_late(const struct acceptor *h, const struct keys_ask *request)
 {
-    return ballot_compare(&ask->ballot, &h->held) == 0 && ask->number < h->number;
+    return ballot_compare(&request->ballot, &h->accepted) == 0 && request->number < h->number;
 }
 
 /* Do not accept rows stamped too far in the future to merge: a majority that accepts a value must be able to commit
  * it. */
-static bool can_show(struct turn *t, const struct keys_ask *ask)
+static bool can_commit(struct turn *t, const struct keys_ask *request)
 {
-    for (uint32_t i = 0; i < ask->records_n; i++) {
-        if (state_is_ahead(t->state, ask->records[i]))
+    for (uint32_t i = 0; i < request->records_n; i++) {
+        if (state_is_ahead(t->state, request->records[i]))
             return false;
     }
     return true;
 }
 
-static void hold(struct acceptor *h, struct context *c, struct turn *t, const struct keys_ask *ask,
-                 struct keys_told *ret)
+static void handle_accept(struct acceptor *h, struct context *c, struct turn *t,
+                          const struct keys_ask *request, struct keys_told *ret)
 {
-    bool same = ballot_compare(&ask->ballot, &h->held) == 0 && ask->number == h->number;
+    bool same = ballot_compare(&request->ballot, &h->accepted) == 0 && request->number == h->number;
 
-    ret->refused = !follow(h, &ask->ballot) || is_late(h, ask);
+    ret->refused = !promise_ballot(h, &request->ballot) || is_late(h, request);
     if (ret->refused || same)
         return;
     h->since_us = t->now_us;
-    h->held = ask->ballot;
-    h->number = ask->number;
-    h->shown = false;
-    keep(h, ask->records, ask->records_n);
-    save(h, t);
+    h->accepted = request->ballot;
+    h->number = request->number;
+    h->committed = false;
+    copy_records(h, request->records, request->records_n);
+    save_acceptor(h, t);
     /* This host completes the value if its proposer does not (proposer.c). */
-    if (control_keys_is_keeper(c))
-        c->keys_us = kith_time_min(c->keys_us, t->now_us + PROPOSER_LEFT);
+    if (control_keys_is_proposer(c))
+        c->keys_us = kith_time_min(c->keys_us, t->now_us + PROPOSER_RECOVER_AFTER);
 }
 
 /* Marks the accepted value as committed once the state includes all its rows. The records stay until they are
  * replaced, since hosts that missed them may still need them. */
-static void settle(struct acceptor *h, struct turn *t)
+static void detect_commit(struct acceptor *h, struct turn *t)
 {
     bool all = true;
 
@@ -221,49 +221,49 @@ static void settle(struct acceptor *h, struct turn *t)
         all = state_includes(t->state, h->records[i]);
     if (!all)
         return;
-    h->shown = true;
-    save(h, t);
+    h->committed = true;
+    save_acceptor(h, t);
 }
 
 /* Records a committed value, even if this acceptor missed the accept round. */
-static void learn(struct acceptor *h, struct turn *t, const struct keys_ask *ask)
+static void record_commit(struct acceptor *h, struct turn *t, const struct keys_ask *request)
 {
-    int order = ballot_compare(&ask->ballot, &h->held);
+    int order = ballot_compare(&request->ballot, &h->accepted);
 
-    if (order < 0 || (order == 0 && ask->number < h->number) ||
-        (order == 0 && ask->number == h->number && h->shown))
+    if (order < 0 || (order == 0 && request->number < h->number) ||
+        (order == 0 && request->number == h->number && h->committed))
         return;
-    (void)follow(h, &ask->ballot);
-    h->held = ask->ballot;
-    h->number = ask->number;
-    h->shown = true;
-    keep(h, ask->records, ask->records_n);
-    save(h, t);
+    (void)promise_ballot(h, &request->ballot);
+    h->accepted = request->ballot;
+    h->number = request->number;
+    h->committed = true;
+    copy_records(h, request->records, request->records_n);
+    save_acceptor(h, t);
 }
 
 /* Returns false if a row cannot be merged now, for example because its timestamp is far ahead. */
-static bool show(struct acceptor *h, struct turn *t, const struct keys_ask *ask)
+static bool handle_commit(struct acceptor *h, struct turn *t, const struct keys_ask *request)
 {
-    for (uint32_t i = 0; i < ask->records_n; i++) {
-        int r = state_merge(t->state, ask->records[i]);
+    for (uint32_t i = 0; i < request->records_n; i++) {
+        int r = state_merge(t->state, request->records[i]);
 
         if (r != STATE_DONE && r != STATE_OLD)
             return false;
     }
-    learn(h, t, ask);
+    record_commit(h, t, request);
     return true;
 }
 
 /* ---- the voter set ---- */
 
-static const struct row *set_row(struct turn *t)
+static const struct row *voter_set_row(struct turn *t)
 {
     return state_get(t->state, TABLE_ID_VOTERS, bytes_str(VOTERS_KEY));
 }
 
 void acceptor_read_set(struct context *c, struct turn *t)
 {
-    const struct row *row = set_row(t);
+    const struct row *row = voter_set_row(t);
 
     if (row && row->version.minor != c->catalog.voters.stamp)
         voters_row(&c->catalog.voters, row);
@@ -277,25 +277,25 @@ void acceptor_learn_set(struct context *c, struct turn *t, struct bytes record)
 
 /* Returns false if this member cannot respond under the request's voter set. The order of two sets is that of their
  * rows' versions, not of a clock. */
-static bool agree_on_set(struct context *c, struct turn *t, const struct keys_ask *ask,
+static bool agree_on_set(struct context *c, struct turn *t, const struct keys_ask *request,
                          struct keys_told *ret)
 {
     const struct voters *own = &c->catalog.voters;
 
-    if (ask->set != own->stamp)
-        acceptor_learn_set(c, t, ask->voters);
+    if (request->set != own->stamp)
+        acceptor_learn_set(c, t, request->voters);
     ret->set = own->stamp;
-    if (ask->phase == KEYS_PHASE_SHOW)
+    if (request->phase == KEYS_PHASE_SHOW)
         return true;
-    ret->refused = own->stamp && ask->set != own->stamp &&
-                   (!ask->voters.len || state_includes(t->state, ask->voters));
+    ret->refused = own->stamp && request->set != own->stamp &&
+                   (!request->voters.len || state_includes(t->state, request->voters));
     if (ret->refused)
-        ret->voters = set_row(t)->record;
-    return ret->refused || (ask->set == own->stamp && voters_have(&c->catalog, &c->self));
+        ret->voters = voter_set_row(t)->record;
+    return ret->refused || (request->set == own->stamp && voters_can_vote(&c->catalog, &c->self));
 }
 
-static void tell_digests(const struct context *c, struct turn *t, struct keys_told *ret,
-                         struct arena *mem)
+static void add_digests(const struct context *c, struct turn *t, struct keys_told *ret,
+                        struct arena *mem)
 {
     static const enum table_id tables[] = {TABLE_ID_KEY, TABLE_ID_LOCK, TABLE_ID_JOB,
                                            TABLE_ID_LEASE, TABLE_ID_DECISION};
@@ -309,34 +309,34 @@ static void tell_digests(const struct context *c, struct turn *t, struct keys_to
     ret->digests_n = STATE_DIGESTS;
 }
 
-bool acceptor_ask(struct key_store *store, struct context *c, struct turn *t,
-                  const struct keys_ask *ask, struct keys_told *ret, struct arena *mem)
+bool acceptor_handle(struct key_store *store, struct context *c, struct turn *t,
+                     const struct keys_ask *request, struct keys_told *ret, struct arena *mem)
 {
-    struct acceptor *h = &store->holder;
+    struct acceptor *h = &store->acceptor;
     bool good = true;
 
     *ret = (struct keys_told){0};
-    if (!agree_on_set(c, t, ask, ret))
+    if (!agree_on_set(c, t, request, ret))
         return false;
     if (ret->refused) {
         ret->promised = h->promised;
         return true;
     }
-    switch (ask->phase) {
+    switch (request->phase) {
     case KEYS_PHASE_READ:
-        read(h, t, ask, ret, mem);
+        handle_prepare(h, t, request, ret, mem);
         if (!ret->refused)
-            renewals_check_ending(store, c, t, ask, ret, mem);
-        if (ask->level && !ret->refused)
-            tell_digests(c, t, ret, mem);
+            renewals_check_ending(store, c, t, request, ret, mem);
+        if (request->level && !ret->refused)
+            add_digests(c, t, ret, mem);
         break;
     case KEYS_PHASE_HOLD:
-        good = can_show(t, ask);
+        good = can_commit(t, request);
         if (good)
-            hold(h, c, t, ask, ret);
+            handle_accept(h, c, t, request, ret);
         break;
     case KEYS_PHASE_SHOW:
-        good = show(h, t, ask);
+        good = handle_commit(h, t, request);
         break;
     default:
         return false;
@@ -349,27 +349,27 @@ bool acceptor_ask(struct key_store *store, struct context *c, struct turn *t,
 void acceptor_receive(struct key_store *store, struct context *c, struct turn *t,
                       const struct incoming *in)
 {
-    struct keys_ask ask;
-    struct keys_told told;
+    struct keys_ask request;
+    struct keys_told response;
     struct arena mem = {0};
     struct wire_error err;
     struct buf out = {0};
 
-    if (keys_ask_decode(&ask, in->payload, &mem, &err) == 0 &&
-        acceptor_ask(store, c, t, &ask, &told, &mem)) {
-        keys_told_encode(&out, &told);
+    if (keys_ask_decode(&request, in->payload, &mem, &err) == 0 &&
+        acceptor_handle(store, c, t, &request, &response, &mem)) {
+        keys_told_encode(&out, &response);
         turn_reply(t, in, WIRE_KEYS_TOLD, buf_bytes(&out), state_unstored(t->state));
     }
     buf_deinit(&out);
     arena_deinit(&mem);
 }
 
-bool acceptor_holds_set(const struct acceptor *h)
+bool acceptor_has_pending_set(const struct acceptor *h)
 {
     struct arena mem = {0};
     struct record record;
     struct wire_error err;
-    bool holds = !h->shown && h->records_n == 1 &&
+    bool holds = !h->committed && h->records_n == 1 &&
                  record_decode(&record, h->records[0], &mem, &err) == 0 &&
                  record.table == TABLE_ID_VOTERS;
 
@@ -379,6 +379,6 @@ bool acceptor_holds_set(const struct acceptor *h)
 
 void acceptor_row(struct key_store *store, struct turn *t)
 {
-    if (!store->holder.shown && store->holder.records_n)
-        settle(&store->holder, t);
+    if (!store->acceptor.committed && store->acceptor.records_n)
+        detect_commit(&store->acceptor, t);
 }

@@ -28,10 +28,10 @@ struct key_store;
 struct row;
 
 struct acceptor { /* valid when zeroed: nothing promised or accepted */
-    struct ballot promised, held;
+    struct ballot promised, accepted;
     /* Sequence number of the accepted value within its ballot. */
     uint64_t number;
-    bool shown;
+    bool committed;
     kith_time since_us;    /* when the last value was accepted */
     struct bytes *records; /* the accepted value; in mem */
     uint32_t records_n;
@@ -52,13 +52,13 @@ int ballot_compare(const struct ballot *a, const struct ballot *b);
 
 /* Executes a proposer's request. The response points into `mem` or into memory that is valid for this turn. Returns
  * false, for no response, if the request cannot be executed or this member has no vote. */
-bool acceptor_ask(struct key_store *store, struct context *c, struct turn *t,
-                  const struct keys_ask *ask, struct keys_told *ret, struct arena *mem);
+bool acceptor_handle(struct key_store *store, struct context *c, struct turn *t,
+                     const struct keys_ask *request, struct keys_told *ret, struct arena *mem);
 /* Handles keys_ask from another host's proposer. */
 void acceptor_receive(struct key_store *store, struct context *c, struct turn *t,
                       const struct incoming *in);
 /* Whether a proposed voter set is accepted here and not yet known to be decided. */
-bool acceptor_holds_set(const struct acceptor *h);
+bool acceptor_has_pending_set(const struct acceptor *h);
 /* A row of tables key or lock has changed. */
 void acceptor_row(struct key_store *store, struct turn *t);
 

@@ -33,13 +33,13 @@
 #define PROPOSER_BATCH_OPS    64u
 #define PROPOSER_BATCH_BYTES  655360u /* of a batch's requests; fits one with the largest value */
 #define PROPOSER_READ_BYTES   (2u << 20)     /* of the local rows that a batch touches */
-#define PROPOSER_TIME         (3 * KITH_SEC) /* for a queued request, and for each round */
+#define PROPOSER_TIMEOUT      (3 * KITH_SEC) /* for a queued request, and for each round */
 #define PROPOSER_RETRY        (250 * KITH_MS) /* resend interval for voters that have not responded */
-#define PROPOSER_LEFT                                                                              \
+#define PROPOSER_RECOVER_AFTER                                                                     \
     (2 *                                                                                           \
      KITH_SEC) /* A value that is accepted but not committed for this long is completed by the current proposer. */
 /* After a higher ballot was seen; randomized up to twice this. */
-#define PROPOSER_AGAIN (100 * KITH_MS)
+#define PROPOSER_BACKOFF (100 * KITH_MS)
 
 struct context;
 struct key_store;
@@ -48,13 +48,13 @@ struct voting_count;
 
 struct proposer_request {
     uint64_t route, correlation;
-    bool inside;          /* no client waits for a response */
+    bool internal;        /* no client waits for a response */
     bool forwarded;       /* by another host */
     struct bytes payload; /* a change_keys, owned */
     kith_time until_us;
 };
 
-enum proposer_phase { PROPOSER_IDLE, PROPOSER_READ, PROPOSER_HOLD, PROPOSER_SHOW };
+enum proposer_phase { PROPOSER_IDLE, PROPOSER_PREPARE, PROPOSER_ACCEPT, PROPOSER_COMMIT };
 
 struct proposer_member { /* a voter that was asked in this phase */
     struct ulid node;
@@ -65,43 +65,43 @@ struct proposer {                           /* valid and idle when zeroed */
     struct proposer_request *queue, *batch; /* owned */
     uint32_t queue_n, batch_n;
     enum proposer_phase phase;
-    bool reigns; /* no voter has refused `ballot`, so it can be reused */
-    struct ballot ballot, settled;
-    uint64_t settled_set; /* the voter set under which a majority last committed a value */
+    bool ballot_valid; /* no voter has refused `ballot`, so it can be reused */
+    struct ballot ballot, committed;
+    uint64_t committed_set; /* the voter set under which a majority last committed a value */
     /* Of the last value proposed; of the last one a majority committed. */
-    uint64_t number, settled_number;
-    uint64_t round; /* the highest round seen */
-    uint64_t ask;   /* of this phase's requests */
-    struct buf question;
+    uint64_t number, committed_number;
+    uint64_t round;       /* the highest round seen */
+    uint64_t correlation; /* of this phase's requests */
+    struct buf request;
     struct proposer_member *members; /* owned */
-    uint32_t members_n, answered_n, refused_n, known;
+    uint32_t members_n, answered_n, refused_n, voters_n;
     uint64_t set;               /* stamp of the voter set that this phase uses; 0: there is none */
-    bool changes;               /* the value being decided is the next voter set */
-    uint32_t all;               /* for the first voter set: all live members; otherwise 0 */
-    bool differ;                /* for the first voter set: a responder has another member count */
+    bool changes_voters;        /* the value being decided is the next voter set */
+    uint32_t min_responses;     /* for the first voter set: all live members; otherwise 0 */
+    bool members_differ;        /* for the first voter set: a responder has another member count */
     struct voting_count *count; /* in mem */
-    struct ballot held;         /* the highest accepted ballot in the prepare responses */
-    uint64_t held_number;
-    uint32_t held_shown; /* responders that have committed that value */
+    struct ballot accepted;     /* the highest accepted ballot in the prepare responses */
+    uint64_t accepted_number;
+    uint32_t accepted_commits; /* responders that have committed that value */
     bool too_many;
-    bool blind;            /* a responder's row could not be merged, because a clock is wrong */
+    bool merge_failed;     /* a responder's row could not be merged, because a clock is wrong */
     struct bytes *records; /* in mem: the accepted value found, then the value to propose */
     uint32_t records_n;
     struct proposer_work *work; /* in mem */
     struct arena mem;
     uint64_t token; /* requests are sent only after this local write is on disk */
-    kith_time asked_us, until_us, again_us;
+    kith_time asked_us, until_us, backoff_until_us;
     uint64_t decisions, refusals, adoptions; /* counters for `kith info` */
 };
 
 void proposer_deinit(struct proposer *k);
 
 /* Queues a copy of a change_keys request, which is answered later. `in` is NULL if no response is needed. */
-void proposer_take(struct key_store *store, struct context *c, struct turn *t,
-                   const struct incoming *in, bool forwarded, struct bytes payload);
+void proposer_submit(struct key_store *store, struct context *c, struct turn *t,
+                     const struct incoming *in, bool forwarded, struct bytes payload);
 /* Handles keys_told, a voter's response. */
-void proposer_told(struct key_store *store, struct context *c, struct turn *t,
-                   const struct incoming *in);
+void proposer_on_response(struct key_store *store, struct context *c, struct turn *t,
+                          const struct incoming *in);
 /* Advances the current decision and starts the next. Returns when to call again. */
 kith_time proposer_settle(struct key_store *store, struct context *c, struct turn *t);
 

@@ -15,7 +15,7 @@ struct proposer_work {
     /* Of the proposed records, for forwarded requests; NULL: not decoded yet. */
     struct bytes *keys;
     struct ulid ending[PROPOSER_BATCH_OPS]; /* sessions whose locks are to be released */
-    bool kept[PROPOSER_BATCH_OPS];          /* a voter objects to that release (renewals.h) */
+    bool vetoed[PROPOSER_BATCH_OPS];        /* a voter objects to that release (renewals.h) */
     uint32_t ending_n;
 };
 
@@ -44,14 +44,14 @@ static void add_once(struct bytes *list, uint32_t *n, struct bytes key)
     list[(*n)++] = key;
 }
 
-static void ask_for(struct keys_ask *ask, struct bytes *keys, struct bytes *trees,
-                    const struct change_keys *request)
+static void add_keys_to_read(struct keys_ask *prepare, struct bytes *keys, struct bytes *trees,
+                             const struct change_keys *request)
 {
     for (uint32_t i = 0; i < request->ops_n; i++) {
         if (is_tree(&request->ops[i]))
-            add_once(trees, &ask->trees_n, request->ops[i].key);
+            add_once(trees, &prepare->trees_n, request->ops[i].key);
         else
-            add_once(keys, &ask->keys_n, request->ops[i].key);
+            add_once(keys, &prepare->keys_n, request->ops[i].key);
     }
 }
 
@@ -63,7 +63,7 @@ static bool is_release(const struct change_keys *request)
     return request->ops_n == 1 && request->ops[0].kind == KEY_OP_KIND_END_LOCK;
 }
 
-static void ask_ending(struct proposer *k, struct keys_ask *ask)
+static void add_ending_sessions(struct proposer *k, struct keys_ask *prepare)
 {
     struct proposer_work *work = k->work;
     struct bytes *records = NULL;
@@ -77,41 +77,42 @@ static void ask_ending(struct proposer *k, struct keys_ask *ask)
             records = arena_array(&k->mem, (size_t)ENDING_RECORDS * k->batch_n, sizeof(*records));
         work->ending[work->ending_n++] = request->ops[0].session;
         for (uint32_t j = 0; j < request->records_n && j < ENDING_RECORDS; j++)
-            records[ask->records_n++] = request->records[j];
+            records[prepare->records_n++] = request->records[j];
     }
-    ask->records = records;
-    ask->ending = work->ending;
-    ask->ending_n = work->ending_n;
+    prepare->records = records;
+    prepare->ending = work->ending;
+    prepare->ending_n = work->ending_n;
 }
 
-void proposer_hear_kept(struct proposer *k, const struct keys_told *told)
+void proposer_note_vetoes(struct proposer *k, const struct keys_told *response)
 {
     for (uint32_t i = 0; k->work && i < k->work->ending_n; i++) {
-        for (uint32_t j = 0; j < told->kept_n; j++)
-            k->work->kept[i] = k->work->kept[i] || ulid_equal(&k->work->ending[i], &told->kept[j]);
+        for (uint32_t j = 0; j < response->kept_n; j++)
+            k->work->vetoed[i] =
+                k->work->vetoed[i] || ulid_equal(&k->work->ending[i], &response->kept[j]);
     }
 }
 
-static bool is_kept(const struct proposer_work *work, const struct change_keys *request)
+static bool is_vetoed(const struct proposer_work *work, const struct change_keys *request)
 {
     for (uint32_t i = 0; is_release(request) && i < work->ending_n; i++) {
-        if (work->kept[i] && ulid_equal(&work->ending[i], &request->ops[0].session))
+        if (work->vetoed[i] && ulid_equal(&work->ending[i], &request->ops[0].session))
             return true;
     }
     return false;
 }
 
-struct load {
+struct batch_size {
     uint32_t ops;
     size_t bytes; /* of requests */
     size_t rows;  /* bytes of the rows that they touch */
     bool tree;
 };
 
-static struct load load_of(const struct state *state, const struct change_keys *request,
-                           size_t bytes)
+static struct batch_size measure_request(const struct state *state,
+                                         const struct change_keys *request, size_t bytes)
 {
-    struct load l = {.ops = request->ops_n, .bytes = bytes, .tree = has_tree(request)};
+    struct batch_size l = {.ops = request->ops_n, .bytes = bytes, .tree = has_tree(request)};
 
     for (uint32_t i = 0; i < request->ops_n; i++) {
         const struct row *row = state_held(state, TABLE_ID_KEY, request->ops[i].key);
@@ -122,7 +123,7 @@ static struct load load_of(const struct state *state, const struct change_keys *
 }
 
 /* Whether the next request can join the batch. */
-static bool fits(const struct load *all, const struct load *next)
+static bool fits_batch(const struct batch_size *all, const struct batch_size *next)
 {
     if (all->ops == 0)
         return true;
@@ -131,12 +132,12 @@ static bool fits(const struct load *all, const struct load *next)
            all->rows + next->rows <= PROPOSER_READ_BYTES;
 }
 
-void proposer_batch(struct proposer *k, const struct state *state, struct keys_ask *ask)
+void proposer_batch(struct proposer *k, const struct state *state, struct keys_ask *prepare)
 {
     struct proposer_work *work = arena_alloc(&k->mem, sizeof(*work));
     struct bytes *keys = arena_array(&k->mem, PROPOSER_BATCH_OPS, sizeof(*keys));
     struct bytes *trees = arena_array(&k->mem, PROPOSER_BATCH_OPS, sizeof(*trees));
-    struct load all = {0};
+    struct batch_size all = {0};
 
     k->work = work;
     work->requests = arena_array(&k->mem, k->queue_n, sizeof(*work->requests));
@@ -147,11 +148,11 @@ void proposer_batch(struct proposer *k, const struct state *state, struct keys_a
 
         if (change_keys_decode(request, payload, &k->mem, &err))
             *request = (struct change_keys){0};
-        struct load next = load_of(state, request, payload.len);
+        struct batch_size next = measure_request(state, request, payload.len);
 
-        if (!fits(&all, &next))
+        if (!fits_batch(&all, &next))
             break;
-        ask_for(ask, keys, trees, request);
+        add_keys_to_read(prepare, keys, trees, request);
         all.ops += next.ops;
         all.bytes += next.bytes;
         all.rows += next.rows;
@@ -161,27 +162,27 @@ void proposer_batch(struct proposer *k, const struct state *state, struct keys_a
     }
     k->queue_n -= k->batch_n;
     memmove(k->queue, k->queue + k->batch_n, k->queue_n * sizeof(*k->queue));
-    ask->keys = keys;
-    ask->trees = trees;
-    ask_ending(k, ask);
+    prepare->keys = keys;
+    prepare->trees = trees;
+    add_ending_sessions(k, prepare);
 }
 
 /* ---- responses ---- */
 
-static struct incoming asker(const struct proposer_request *r, struct envelope *envelope)
+static struct incoming reply_target(const struct proposer_request *r, struct envelope *envelope)
 {
     *envelope = (struct envelope){.correlation = r->correlation};
     return (struct incoming){.envelope = envelope, .route = r->route};
 }
 
-static void reply(struct turn *t, const struct proposer_request *r, enum wire_kind kind,
-                  struct bytes payload, uint64_t wait)
+static void send_response(struct turn *t, const struct proposer_request *r, enum wire_kind kind,
+                          struct bytes payload, uint64_t wait)
 {
     struct envelope envelope;
-    struct incoming in = asker(r, &envelope);
+    struct incoming in = reply_target(r, &envelope);
     struct buf out = {0};
 
-    if (r->inside)
+    if (r->internal)
         return;
     if (!r->forwarded) {
         turn_reply(t, &in, kind, payload, wait);
@@ -201,7 +202,7 @@ void proposer_fail_one(struct turn *t, uint64_t route, uint64_t correlation, boo
     struct buf out = {0};
 
     failed_encode(&out, &failed);
-    reply(t, &r, WIRE_FAILED, buf_bytes(&out), 0);
+    send_response(t, &r, WIRE_FAILED, buf_bytes(&out), 0);
     buf_deinit(&out);
 }
 
@@ -210,14 +211,14 @@ static void fail_batch(struct proposer *k, struct turn *t, enum fail_code code, 
     for (uint32_t i = 0; i < k->batch_n; i++) {
         const struct proposer_request *r = &k->batch[i];
 
-        if (!r->inside)
+        if (!r->internal)
             proposer_fail_one(t, r->route, r->correlation, r->forwarded, code, text);
         mem_free((void *)(uintptr_t)r->payload.data);
     }
     k->batch_n = 0;
 }
 
-static bool is_about(const struct change_keys *request, struct bytes key)
+static bool touches_key(const struct change_keys *request, struct bytes key)
 {
     for (uint32_t i = 0; i < request->ops_n; i++) {
         const struct key_op *op = &request->ops[i];
@@ -242,22 +243,22 @@ static void read_keys(struct proposer *k)
 
 /* Adds the rows of the request's keys, so that the forwarding host has them before it answers the client. */
 static void add_records(struct proposer *k, const struct change_keys *request,
-                        struct keys_changed *answer)
+                        struct keys_changed *response)
 {
     struct bytes *list = arena_array(&k->mem, k->records_n, sizeof(*list));
 
     if (!k->work->keys && k->records_n)
         read_keys(k);
     for (uint32_t i = 0; i < k->records_n; i++) {
-        if (is_about(request, k->work->keys[i]))
-            list[answer->records_n++] = k->records[i];
+        if (touches_key(request, k->work->keys[i]))
+            list[response->records_n++] = k->records[i];
     }
-    answer->records = list;
+    response->records = list;
 }
 
-static void answer(struct key_store *store, struct turn *t, uint32_t index)
+static void reply_outcome(struct key_store *store, struct turn *t, uint32_t index)
 {
-    struct proposer *k = &store->keeper;
+    struct proposer *k = &store->proposer;
     const struct keyops_outcome *outcome = &k->work->outcomes[index];
     struct key_info *infos = arena_array(&k->mem, outcome->results_n, sizeof(*infos));
     struct keys_changed changed = {.done = outcome->errors_n == 0,
@@ -273,21 +274,22 @@ static void answer(struct key_store *store, struct turn *t, uint32_t index)
     if (k->batch[index].forwarded)
         add_records(k, &k->work->requests[index], &changed);
     else
-        changed.told = keys_fed(store);
+        changed.told = keyfeed_promise_next(store);
     keys_changed_encode(&out, &changed);
-    reply(t, &k->batch[index], WIRE_KEYS_CHANGED, buf_bytes(&out), state_unstored(t->state));
+    send_response(t, &k->batch[index], WIRE_KEYS_CHANGED, buf_bytes(&out),
+                  state_unstored(t->state));
     buf_deinit(&out);
 }
 
-void proposer_answer(struct key_store *store, struct turn *t)
+void proposer_reply_batch(struct key_store *store, struct turn *t)
 {
-    for (uint32_t i = 0; i < store->keeper.batch_n; i++)
-        answer(store, t, i);
+    for (uint32_t i = 0; i < store->proposer.batch_n; i++)
+        reply_outcome(store, t, i);
 }
 
 /* ---- evaluating requests ---- */
 
-static uint32_t changes(const struct keyops *o)
+static uint32_t count_changes(const struct keyops *o)
 {
     uint32_t n = 0;
 
@@ -297,47 +299,47 @@ static uint32_t changes(const struct keyops *o)
     return n;
 }
 
-enum fate { FATE_LATER, FATE_ANSWERED, FATE_WRITES };
+enum disposition { REQUEST_REQUEUED, REQUEST_ANSWERED, REQUEST_WRITES };
 
-static enum fate decide_one(struct key_store *store, struct turn *t, uint32_t index)
+static enum disposition evaluate_request(struct key_store *store, struct turn *t, uint32_t index)
 {
-    struct proposer *k = &store->keeper;
+    struct proposer *k = &store->proposer;
     struct proposer_work *work = k->work;
     const struct change_keys *request = &work->requests[index];
-    uint32_t before = changes(&work->ops);
+    uint32_t before = count_changes(&work->ops);
 
     if (keyops_touches(&work->ops, request->ops, request->ops_n))
-        return FATE_LATER;
-    if (is_kept(work, request))
-        return FATE_ANSWERED; /* no client waits, and the release is proposed again later */
+        return REQUEST_REQUEUED;
+    if (is_vetoed(work, request))
+        return REQUEST_ANSWERED; /* no client waits, and the release is proposed again later */
     if (k->too_many) {
         proposer_fail_one(t, k->batch[index].route, k->batch[index].correlation,
                           k->batch[index].forwarded, FAIL_CODE_BAD_REQUEST,
                           "these keys are too many, or too long, for one transaction");
-        return FATE_ANSWERED;
+        return REQUEST_ANSWERED;
     }
     for (uint32_t i = 0; i < request->records_n; i++)
         (void)state_merge(t->state, request->records[i]);
     keyops_apply(&work->ops, request->ops, request->ops_n, &work->outcomes[index]);
-    if (changes(&work->ops) > before)
-        return FATE_WRITES;
-    answer(store, t, index);
-    return FATE_ANSWERED;
+    if (count_changes(&work->ops) > before)
+        return REQUEST_WRITES;
+    reply_outcome(store, t, index);
+    return REQUEST_ANSWERED;
 }
 
-static void sort_out(struct key_store *store, struct turn *t)
+static void evaluate_batch(struct key_store *store, struct turn *t)
 {
-    struct proposer *k = &store->keeper;
+    struct proposer *k = &store->proposer;
     struct proposer_work *work = k->work;
     uint32_t kept = 0, later_n = 0;
     struct proposer_request *later = arena_array(&k->mem, k->batch_n, sizeof(*later));
 
     for (uint32_t i = 0; i < k->batch_n; i++) {
-        enum fate fate = decide_one(store, t, i);
+        enum disposition result = evaluate_request(store, t, i);
 
-        if (fate == FATE_LATER) {
+        if (result == REQUEST_REQUEUED) {
             later[later_n++] = k->batch[i];
-        } else if (fate == FATE_ANSWERED) {
+        } else if (result == REQUEST_ANSWERED) {
             mem_free((void *)(uintptr_t)k->batch[i].payload.data);
         } else {
             k->batch[kept] = k->batch[i];
@@ -364,12 +366,12 @@ static size_t bytes_of_all(const struct bytes *list, uint32_t n)
 
 bool proposer_decide(struct key_store *store, struct context *c, struct turn *t)
 {
-    struct proposer *k = &store->keeper;
+    struct proposer *k = &store->proposer;
     struct proposer_work *work = k->work;
 
     work->ops = (struct keyops){.store = store, .context = c, .turn = t, .mem = &k->mem};
     work->outcomes = arena_array(&k->mem, k->batch_n, sizeof(*work->outcomes));
-    sort_out(store, t);
+    evaluate_batch(store, t);
     if (!k->batch_n)
         return false;
     int r = keyops_draft(&work->ops, &k->records, &k->records_n);
@@ -385,7 +387,7 @@ bool proposer_decide(struct key_store *store, struct context *c, struct turn *t)
 }
 
 /* Whether the record predates the last tombstone collection, and its key is absent here. */
-static bool is_old(struct turn *t, struct bytes bytes, struct arena *mem)
+static bool was_collected(struct turn *t, struct bytes bytes, struct arena *mem)
 {
     struct record record;
     struct wire_error err;
@@ -398,7 +400,7 @@ static bool is_old(struct turn *t, struct bytes bytes, struct arena *mem)
 
 /* Redrafts the record with this host's clock. A deletion of a missing row becomes empty. Returns false if this host
  * cannot write now. */
-static bool stamp_anew(struct turn *t, struct bytes *bytes, struct arena *mem)
+static bool restamp_record(struct turn *t, struct bytes *bytes, struct arena *mem)
 {
     struct record record;
     struct wire_error err;
@@ -421,9 +423,9 @@ bool proposer_adopt(struct proposer *k, struct turn *t)
     for (uint32_t i = 0; i < k->records_n; i++) {
         struct bytes record = k->records[i];
 
-        if (is_old(t, record, &k->mem))
+        if (was_collected(t, record, &k->mem))
             continue;
-        if (state_is_ahead(t->state, record) && !stamp_anew(t, &record, &k->mem))
+        if (state_is_ahead(t->state, record) && !restamp_record(t, &record, &k->mem))
             return false;
         if (record.len)
             k->records[kept++] = record;

@@ -11,14 +11,14 @@ struct key_store;
 
 /* Moves the next batch out of the queue, including requests that cannot be decoded, and lists its keys in `prepare`.
  * The keys borrow from the requests, and the lists are in the proposer's mem. */
-void proposer_batch(struct proposer *k, const struct state *state, struct keys_ask *ask);
+void proposer_batch(struct proposer *k, const struct state *state, struct keys_ask *prepare);
 
 /* Evaluates the batch. Requests that write nothing are answered. Requests that touch keys changed earlier in the
  * batch are requeued. Returns true if any remain, with the rows to propose in k->records. */
 bool proposer_decide(struct key_store *store, struct context *c, struct turn *t);
 
 /* Answers the remaining requests of the batch once their rows are decided. */
-void proposer_answer(struct key_store *store, struct turn *t);
+void proposer_reply_batch(struct key_store *store, struct turn *t);
 
 /* Prepares an unfinished value in k->records for being proposed again. Drops records that predate the last tombstone
  * collection and whose key is absent: that key was deleted. Restamps records from a clock far ahead, which would
@@ -29,6 +29,6 @@ bool proposer_adopt(struct proposer *k, struct turn *t);
 void proposer_fail_one(struct turn *t, uint64_t route, uint64_t correlation, bool forwarded,
                        enum fail_code code, const char *text);
 /* Records which lock releases a voter objects to. */
-void proposer_hear_kept(struct proposer *k, const struct keys_told *told);
+void proposer_note_vetoes(struct proposer *k, const struct keys_told *response);
 
 #endif

@@ -10,11 +10,12 @@ struct context;
 struct key_store;
 
 /* Resets the vote count for a new round, and puts the current voter set into `request`. */
-void proposer_poll(struct proposer *k, struct context *c, struct turn *t, struct keys_ask *ask);
+void proposer_poll_begin(struct proposer *k, struct context *c, struct turn *t,
+                         struct keys_ask *request);
 /* Sends the request to the live voters that have not responded, including any that came up during the round. */
 void proposer_poll_send(struct key_store *store, struct context *c, struct turn *t);
 /* Records a response. Returns false if its sender was not asked in this phase, or has responded before. */
-bool proposer_poll_hear(struct proposer *k, const struct incoming *in);
+bool proposer_poll_record(struct proposer *k, const struct incoming *in);
 
 /* More than half of the votes. */
 uint32_t proposer_needed(const struct proposer *k);

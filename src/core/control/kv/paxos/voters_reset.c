@@ -59,8 +59,8 @@ static bool write_set(struct context *c, struct turn *t, const struct voters_row
     return r == 0;
 }
 
-static void reset(struct context *c, struct turn *t, const struct incoming *in,
-                  const struct member *self, bool force, struct arena *mem)
+static void reset_voter_set(struct context *c, struct turn *t, const struct incoming *in,
+                            const struct member *self, bool force, struct arena *mem)
 {
     struct voter list[VOTERS_MAX];
     struct voters_row set = {.number = c->catalog.voters.number + 1, .voters = list};
@@ -103,10 +103,11 @@ void voters_reset_receive(struct context *c, struct turn *t, const struct incomi
         reply_bad(t, in, &err);
     else if (!self || !self->row)
         turn_fail(t, in, FAIL_CODE_NOT_READY, "this host has not joined its cluster yet");
-    else if (quorum_lives(quorum_of(&c->catalog)))
-        turn_fail(t, in, FAIL_CODE_REJECTED, "%s",
-                  quorum_say(&mem, &c->catalog, "no reset is needed, a majority is alive: ", ""));
+    else if (quorum_has_majority(quorum_of(&c->catalog)))
+        turn_fail(
+            t, in, FAIL_CODE_REJECTED, "%s",
+            quorum_describe(&mem, &c->catalog, "no reset is needed, a majority is alive: ", ""));
     else
-        reset(c, t, in, self, request.force, &mem);
+        reset_voter_set(c, t, in, self, request.force, &mem);
     arena_deinit(&mem);
 }

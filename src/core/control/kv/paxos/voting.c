@@ -15,7 +15,7 @@ struct voter voting_voter(const struct member *m)
 
 /* The first set has all members that could vote so far; n 0: it cannot be formed yet. A founder that still waits
  * knows that only single hosts have decided anything, so it may omit members. */
-static void begin_set(const struct context *c, struct voters *ret)
+static void plan_first_set(const struct context *c, struct voters *ret)
 {
     bool founds = voters_stage(&c->catalog) == FIRST_START_MAY_FOUND;
     uint32_t alive = 0;
@@ -25,7 +25,7 @@ static void begin_set(const struct context *c, struct voters *ret)
          m && !(founds && ret->n == VOTERS_MAX); m = members_next(c->catalog.members, m)) {
         bool lives = m->state == MEMBER_STATE_ALIVE;
 
-        if (!m->row || !voters_have(&c->catalog, &m->id))
+        if (!m->row || !voters_can_vote(&c->catalog, &m->id))
             continue;
         if (ret->n == VOTERS_MAX || (lives && m->row->feature < FEATURE_VOTERS)) {
             ret->n = 0;
@@ -78,11 +78,12 @@ static struct away count_away(const struct context *c, const struct turn *t,
 }
 
 /* Returns a live non-voter that can be added now, or NULL. Lowers *at_us to when one may qualify. */
-static const struct member *find_new(const struct context *c, const struct turn *t,
-                                     const struct voters *set, kith_time away_us, kith_time *at_us)
+static const struct member *find_candidate(const struct context *c, const struct turn *t,
+                                           const struct voters *set, kith_time away_us,
+                                           kith_time *at_us)
 {
     /* In a set of one, the existing voter is never a majority of the enlarged set, so it needs an exception. */
-    bool at_once = set->n == 1 || quorum_of(&c->catalog).alive >= (set->n + 1) / 2 + 1;
+    bool immediately = set->n == 1 || quorum_of(&c->catalog).alive >= (set->n + 1) / 2 + 1;
 
     for (const struct member *m = members_first(c->catalog.members); m;
          m = members_next(c->catalog.members, m)) {
@@ -91,14 +92,14 @@ static const struct member *find_new(const struct context *c, const struct turn 
         if (m->state != MEMBER_STATE_ALIVE || m->forgotten || !m->row || m->row->resigns ||
             m->row->feature < FEATURE_VOTERS || voters_find(set, &m->id) < set->n)
             continue;
-        if (at_once || left_us <= 0)
+        if (immediately || left_us <= 0)
             return m;
         *at_us = kith_time_min(*at_us, t->now_us + left_us);
     }
     return NULL;
 }
 
-static bool resigns(const struct context *c, const struct ulid *node)
+static bool is_resigning(const struct context *c, const struct ulid *node)
 {
     const struct member *m = members_get(c->catalog.members, node);
 
@@ -111,17 +112,17 @@ static uint32_t find_gone(const struct context *c, const struct voters *set)
     uint32_t resigning = set->n;
 
     for (uint32_t i = 0; i < set->n; i++) {
-        if (!voters_have(&c->catalog, &set->list[i].node))
+        if (!voters_can_vote(&c->catalog, &set->list[i].node))
             return i;
-        if (resigns(c, &set->list[i].node))
+        if (is_resigning(c, &set->list[i].node))
             resigning = i;
     }
     return resigning;
 }
 
 /* Computes the current set with one voter added or removed; n 0: no change. */
-static void change_set(const struct context *c, const struct turn *t, kith_time away_us,
-                       struct voters *ret, kith_time *at_us)
+static void plan_next_set(const struct context *c, const struct turn *t, kith_time away_us,
+                          struct voters *ret, kith_time *at_us)
 {
     ret->n = c->catalog.voters.n;
     memcpy(ret->list, c->catalog.voters.list, ret->n * sizeof(*ret->list));
@@ -132,7 +133,7 @@ static void change_set(const struct context *c, const struct turn *t, kith_time 
         return;
     }
     struct away away = count_away(c, t, ret, away_us);
-    const struct member *m = find_new(c, t, ret, away_us, &away.at_us);
+    const struct member *m = find_candidate(c, t, ret, away_us, &away.at_us);
     bool full = ret->n == VOTERS_MAX;
 
     if (m && !full) {
@@ -147,11 +148,11 @@ static void change_set(const struct context *c, const struct turn *t, kith_time 
 
 /* The usual proposer may itself be waiting for the first set, so any host that has the cluster's keys and may decide
  * proposes that set. */
-static bool proposes(const struct context *c, const struct turn *t)
+static bool should_propose(const struct context *c, const struct turn *t)
 {
     if (ulid_is_zero(&t->post->cluster) || voters_stage(&c->catalog) == FIRST_START_WAITS)
         return false;
-    return control_keys_is_keeper(c) ||
+    return control_keys_is_proposer(c) ||
            (!c->catalog.voters.stamp && t->ring && !key32_is_zero(&t->ring->secret));
 }
 
@@ -159,18 +160,18 @@ bool voting_is_due(struct key_store *store, struct context *c, struct turn *t, k
 {
     struct voting *v = &store->voting;
 
-    if (!v->looked || t->now_us >= v->at_us || v->next.stamp != c->catalog.voters.stamp) {
-        if (!v->looked) /* a member with equal digests may have lost its vote */
-            memset(v->level, 0, sizeof(v->level));
-        v->looked = true;
+    if (!v->up_to_date || t->now_us >= v->at_us || v->next.stamp != c->catalog.voters.stamp) {
+        if (!v->up_to_date) /* a member with equal digests may have lost its vote */
+            memset(v->in_sync, 0, sizeof(v->in_sync));
+        v->up_to_date = true;
         v->at_us = KITH_NEVER;
         v->next = (struct voters){.stamp = c->catalog.voters.stamp};
-        if (!proposes(c, t))
+        if (!should_propose(c, t))
             return false;
         if (c->catalog.voters.stamp)
-            change_set(c, t, v->away_us ? v->away_us : VOTING_AWAY, &v->next, &v->at_us);
+            plan_next_set(c, t, v->away_us ? v->away_us : VOTING_AWAY, &v->next, &v->at_us);
         else
-            begin_set(c, &v->next);
+            plan_first_set(c, &v->next);
     }
     *at_us = kith_time_min(*at_us, v->at_us);
     if (v->next.n == 0 || v->at_us != KITH_NEVER)
@@ -187,7 +188,7 @@ void voting_follow_stage(struct key_store *store, struct context *c)
     if (stage == store->voting.stage)
         return;
     store->voting.stage = stage;
-    store->voting.looked = false;
+    store->voting.up_to_date = false;
     c->dirty = true;
 }
 
@@ -198,36 +199,36 @@ kith_time voting_resign(struct key_store *store, const struct context *c, const 
     bool listed = set->n > 1 && voters_find(set, &c->self) < set->n;
 
     /* If this host proposed its own removal, the others learn of the decision only from its last round. */
-    store->voting.resigning = c->leaving && t->now_us < until_us && resigns(c, &c->self) &&
-                              (listed || store->keeper.phase != PROPOSER_IDLE) &&
-                              quorum_lives(quorum_of(&c->catalog));
+    store->voting.resigning = c->leaving && t->now_us < until_us && is_resigning(c, &c->self) &&
+                              (listed || store->proposer.phase != PROPOSER_IDLE) &&
+                              quorum_has_majority(quorum_of(&c->catalog));
     return store->voting.resigning ? until_us : KITH_NEVER;
 }
 
 /* ---- whether a majority has all decided rows ---- */
 
-void voting_hear(struct voting_count *count, const struct keys_told *told)
+void voting_count_digests(struct voting_count *count, const struct keys_told *response)
 {
     bool first = count->same[0] == 0 && count->same[STATE_DIGESTS - 1] == 0;
 
-    if (told->digests_n != STATE_DIGESTS)
+    if (response->digests_n != STATE_DIGESTS)
         return;
     if (first)
-        memcpy(count->own, told->digests, sizeof(count->own));
+        memcpy(count->own, response->digests, sizeof(count->own));
     for (uint32_t i = 0; i < STATE_DIGESTS; i++)
-        count->same[i] += told->digests[i] == count->own[i];
+        count->same[i] += response->digests[i] == count->own[i];
 }
 
-static bool is_level(struct voting *v, const struct voting_count *count, uint32_t needed)
+static bool is_majority_in_sync(struct voting *v, const struct voting_count *count, uint32_t needed)
 {
     bool all = true;
 
-    if (v->level_of != v->next.stamp)
-        memset(v->level, 0, sizeof(v->level));
-    v->level_of = v->next.stamp;
+    if (v->in_sync_set != v->next.stamp)
+        memset(v->in_sync, 0, sizeof(v->in_sync));
+    v->in_sync_set = v->next.stamp;
     for (uint32_t i = 0; i < STATE_DIGESTS; i++) {
-        v->level[i] = v->level[i] || count->same[i] >= needed;
-        all = all && v->level[i];
+        v->in_sync[i] = v->in_sync[i] || count->same[i] >= needed;
+        all = all && v->in_sync[i];
     }
     return all;
 }
@@ -241,7 +242,8 @@ bool voting_draft(struct key_store *store, struct context *c, struct turn *t,
     struct voters_row row = {
         .number = now->number + 1, .voters = v->next.list, .voters_n = v->next.n};
     struct buf value = {0}, record = {0};
-    bool good = v->next.n > 0 && v->next.stamp == now->stamp && is_level(v, count, needed);
+    bool good =
+        v->next.n > 0 && v->next.stamp == now->stamp && is_majority_in_sync(v, count, needed);
 
     if (good) {
         voters_row_encode(&value, &row);

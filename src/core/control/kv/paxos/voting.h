@@ -49,22 +49,22 @@
 /* How long a voter must be down, as seen by the proposer, before it is removed. Longer than a reboot of a large
  * server or an upgrade, and shorter than the usual interval when hosts are replaced one by one. */
 #define VOTING_AWAY  (15 * KITH_MIN)
-#define VOTING_AGAIN (500 * KITH_MS) /* after a change could not be decided */
+#define VOTING_RETRY (500 * KITH_MS) /* after a change could not be decided */
 /* For each round of a change; short, since requests wait meanwhile. */
-#define VOTING_TIME   (1 * KITH_SEC)
-#define VOTING_RESIGN (10 * KITH_SEC) /* `kith leave` waits at most this long to be removed */
+#define VOTING_TIMEOUT (1 * KITH_SEC)
+#define VOTING_RESIGN  (10 * KITH_SEC) /* `kith leave` waits at most this long to be removed */
 
 struct context;
 struct key_store;
 struct keys_told;
 
-struct voting {         /* valid when zeroed */
-    kith_time away_us;  /* 0: VOTING_AWAY */
-    bool looked;        /* no member has changed since `next` was computed */
-    kith_time at_us;    /* when to recompute `next`; KITH_NEVER: it can be proposed now */
-    struct voters next; /* the desired successor of the set with this stamp; n 0: no change */
-    uint64_t level_of;  /* stamp of the set that `in_sync` refers to */
-    bool level[STATE_DIGESTS];
+struct voting {           /* valid when zeroed */
+    kith_time away_us;    /* 0: VOTING_AWAY */
+    bool up_to_date;      /* no member has changed since `next` was computed */
+    kith_time at_us;      /* when to recompute `next`; KITH_NEVER: it can be proposed now */
+    struct voters next;   /* the desired successor of the set with this stamp; n 0: no change */
+    uint64_t in_sync_set; /* stamp of the set that `in_sync` refers to */
+    bool in_sync[STATE_DIGESTS];
     enum first_start_stage stage; /* as of the last check */
     bool resigning;               /* the daemon must not exit yet */
 };
@@ -84,7 +84,7 @@ struct voting_count {
     uint64_t own[STATE_DIGESTS];
     uint32_t same[STATE_DIGESTS]; /* members whose digest equals this host's, including this host */
 };
-void voting_hear(struct voting_count *count, const struct keys_told *told);
+void voting_count_digests(struct voting_count *count, const struct keys_told *response);
 
 /* Drafts the record of the next set, in mem. Returns false if no change is due, or some digest has not yet been
  * equal on `needed` members. */

@@ -7,7 +7,7 @@
 #define TIMEOUT_US  (2 * KITH_SEC)
 #define PAYLOAD_MAX (2u << 20)
 
-/* A parcel on its way to a replicator, or a message on its way to a bus. */
+/* A batch in flight to a replicator, or a message in flight to a bus. */
 struct in_flight {
     struct in_flight *next;
     struct site *to;
@@ -106,7 +106,7 @@ static void deliver_plan(struct site *s)
         lanes[plan.lanes_n++] = lane;
     }
     s->plan_requested = false;
-    replicator_take_plan(s->replicator, &plan);
+    replicator_on_plan(s->replicator, &plan);
 }
 
 /* Whether a cluster's daemon lets a parcel pass. `home`: this cluster is the home of its lane. */
@@ -161,7 +161,7 @@ static void deliver_parcel(struct in_flight *f)
 
     assert_int_equal(bridge_parcel_decode(&p, f->parcel, &f->mem, &err), 0);
     if (daemon_allows(s, &p, !p.home)) {
-        replicator_take_parcel(s->replicator, &carried);
+        replicator_on_batch(s->replicator, &carried);
         s->deadline_us = 0;
     } else if (p.lane <= PARCEL_LANE_QUEUE) {
         bridge_parcel_encode(
@@ -402,7 +402,7 @@ static void start_replicator(struct site *s)
         .fresh_id = fresh_id,
         .log = log_line,
         .request_plan = request_plan,
-        .send_parcel = send_parcel,
+        .send_batch = send_parcel,
         .timeouts = count_timeouts,
         .payload_max = payload_max,
         .list_streams = list_streams,
@@ -469,7 +469,7 @@ static void run_site(struct site *s)
     }
     if (w->now_us >= s->deadline_us)
         s->deadline_us = replicator_run(s->replicator);
-    s->idle_reports += replicator_take_idle(s->replicator);
+    s->idle_reports += replicator_poll_idle(s->replicator);
 }
 
 void world_tick(struct world *w)

@@ -1,8 +1,8 @@
 #ifndef KITH_TEST_MODEL_WORLD_H
 #define KITH_TEST_MODEL_WORLD_H
 /*
- * Two clusters, eu and us, in virtual time. Each has a bus (model_bus.h), a daemon that plans lanes and carries parcels
- * as src/core/control/federation does, and the real replicator. All faults come from one seeded generator.
+ * Two clusters, eu and us, in virtual time. Each has a bus (model_bus.h), a daemon that plans lanes and forwards
+ * batches as src/core/control/federation does, and the real replicator. All faults come from one seeded generator.
  */
 #include "addons/bus/replicator/replicator.h"
 #include "lib/base/buf.h"

@@ -421,7 +421,7 @@ static void replicate_queue_without_ids(struct run *r)
 }
 
 /* A partition can last longer than the servers remember ids. */
-static void the_note_alone_prevents_duplicates(void **state)
+static void duplicates_are_prevented_without_server_deduplication(void **state)
 {
     (void)state;
     for_each_seed(replicate_queue_without_ids);
@@ -651,7 +651,7 @@ int main(void)
         cmocka_unit_test(a_withdrawn_export_removes_the_copy_and_then_the_service),
         cmocka_unit_test(a_silent_daemon_is_noticed),
         cmocka_unit_test(a_queue_gets_every_message_once),
-        cmocka_unit_test(the_note_alone_prevents_duplicates),
+        cmocka_unit_test(duplicates_are_prevented_without_server_deduplication),
         cmocka_unit_test(reused_sequence_numbers_are_not_taken_for_duplicates),
         cmocka_unit_test(a_message_that_the_queue_no_longer_accepts_is_a_dead_letter),
         cmocka_unit_test(an_oversized_message_stays_in_its_queue_and_is_reported),

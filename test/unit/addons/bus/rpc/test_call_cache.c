@@ -1,4 +1,4 @@
-/* Results that are known already. */
+/* The cache of RPC results. */
 #include "addons/bus/rpc/call_cache.h"
 
 #include "test.h"
@@ -15,7 +15,7 @@ static void expect(struct call_cache *c, const char *version, json_t *arguments,
     json_decref(arguments);
 }
 
-static void a_result_is_for_a_version_and_its_arguments(void **state)
+static void results_are_keyed_by_version_and_arguments(void **state)
 {
     (void)state;
     struct call_cache *c = call_cache_new(10000);
@@ -29,7 +29,7 @@ static void a_result_is_for_a_version_and_its_arguments(void **state)
     call_cache_free(c);
 }
 
-static void what_was_used_longest_ago_makes_room(void **state)
+static void least_recently_used_result_is_evicted(void **state)
 {
     (void)state;
     struct call_cache *c = call_cache_new(2000);
@@ -57,8 +57,8 @@ static void what_was_used_longest_ago_makes_room(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_result_is_for_a_version_and_its_arguments),
-        cmocka_unit_test(what_was_used_longest_ago_makes_room),
+        cmocka_unit_test(results_are_keyed_by_version_and_arguments),
+        cmocka_unit_test(least_recently_used_result_is_evicted),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,4 +1,4 @@
-/* Which call is next, and what comes of the whole. */
+/* The execution order and the combined result of a graph of calls. */
 #include "addons/bus/rpc/call_graph.h"
 
 #include "test.h"
@@ -63,7 +63,7 @@ static void expect_none(struct call_graph *g)
 
 static void expect_answer(struct call_graph *g, const char *text)
 {
-    json_t *answer = call_graph_answer(g), *wanted = parse(text);
+    json_t *answer = call_graph_response(g), *wanted = parse(text);
     char *is = json_dumps(answer, 0);
 
     assert_true(call_graph_ended(g));
@@ -75,7 +75,7 @@ static void expect_answer(struct call_graph *g, const char *text)
     call_graph_free(g);
 }
 
-/* Arguments in any place count as what it waits for. */
+/* A reference anywhere in the arguments is a dependency. */
 static void a_call_is_made_once_its_inputs_are_there(void **state)
 {
     (void)state;
@@ -95,7 +95,7 @@ static void a_call_is_made_once_its_inputs_are_there(void **state)
     expect_answer(g, "{'results': {'all': 9}}");
 }
 
-static void what_nobody_took_is_returned(void **state)
+static void unconsumed_results_are_returned(void **state)
 {
     (void)state;
     struct call_graph *g =
@@ -106,7 +106,7 @@ static void what_nobody_took_is_returned(void **state)
     expect_answer(g, "{'results': {'a': null, 'b': []}}");
 }
 
-static void only_a_reference_is_one(void **state)
+static void literals_are_not_treated_as_references(void **state)
 {
     (void)state;
     struct call_graph *g =
@@ -118,8 +118,8 @@ static void only_a_reference_is_one(void **state)
     expect_answer(g, "{'results': {'tea': 1, 'cup': 2}}");
 }
 
-/* Those behind it are skipped at once, all others go on; what was for them is returned. */
-static void a_failure_skips_what_waits_for_it(void **state)
+/* Dependent calls are skipped immediately, and all others continue. The inputs of the skipped calls are returned. */
+static void failure_skips_dependent_calls(void **state)
 {
     (void)state;
     struct call_graph *g = graph_of(
@@ -139,7 +139,7 @@ static void a_failure_skips_what_waits_for_it(void **state)
                      "'skipped': {'c': 'a failed', 'd': 'c was skipped'}}");
 }
 
-static void a_result_without_what_is_asked_of_it_fails_the_call(void **state)
+static void reference_to_a_missing_field_fails_the_call(void **state)
 {
     (void)state;
     struct call_graph *g =
@@ -151,7 +151,7 @@ static void a_result_without_what_is_asked_of_it_fails_the_call(void **state)
     expect_answer(g, "{'results': {'a': {'y': 1}}, 'failed': {'b': 'the result of a has no /x'}}");
 }
 
-static void what_can_never_end_is_refused(void **state)
+static void graph_that_cannot_complete_is_rejected(void **state)
 {
     (void)state;
     expect_refused(
@@ -171,7 +171,7 @@ static void what_can_never_end_is_refused(void **state)
         "it must have 1 to 10000 calls: {\"calls\": [{\"id\": \"tea\", \"call\": \"shop.price\"}]}");
 }
 
-/* A chain as long as may be, that fails at its head. */
+/* A chain of maximum length whose first call fails. */
 static void a_long_chain_ends(void **state)
 {
     (void)state;
@@ -193,11 +193,11 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_call_is_made_once_its_inputs_are_there),
-        cmocka_unit_test(what_nobody_took_is_returned),
-        cmocka_unit_test(only_a_reference_is_one),
-        cmocka_unit_test(a_failure_skips_what_waits_for_it),
-        cmocka_unit_test(a_result_without_what_is_asked_of_it_fails_the_call),
-        cmocka_unit_test(what_can_never_end_is_refused),
+        cmocka_unit_test(unconsumed_results_are_returned),
+        cmocka_unit_test(literals_are_not_treated_as_references),
+        cmocka_unit_test(failure_skips_dependent_calls),
+        cmocka_unit_test(reference_to_a_missing_field_fails_the_call),
+        cmocka_unit_test(graph_that_cannot_complete_is_rejected),
         cmocka_unit_test(a_long_chain_ends),
     };
 

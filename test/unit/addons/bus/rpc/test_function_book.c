@@ -1,4 +1,4 @@
-/* Functions by name: what they take, which version goes on, and their OpenAPI document. */
+/* The registry of functions: schemas, version compatibility and the OpenAPI document. */
 #include "addons/bus/rpc/function_book.h"
 
 #include "test.h"
@@ -20,7 +20,7 @@ static struct function_spec spec(const char *input, const char *output)
                                   .output = bytes_str(output)};
 }
 
-static void they_are_known_by_what_is_told(void **state)
+static void declared_functions_are_found_with_their_schemas(void **state)
 {
     (void)state;
     struct function_book book = {0};
@@ -33,11 +33,12 @@ static void they_are_known_by_what_is_told(void **state)
     struct known_function *price = function_book_find(&book, bytes_str("shop.price"));
 
     assert_true(price->spec.pure);
-    assert_true(function_takes(price, one, &why));
-    assert_false(function_gives(price, one, &why));
+    assert_true(function_check_input(price, one, &why));
+    assert_false(function_check_output(price, one, &why));
     assert_string_equal(buf_cstr(&why), "-1 does not fit \"minimum\": 0");
-    assert_false(function_takes(price, text, &why));
-    assert_true(function_takes(function_book_find(&book, bytes_str("shop.sell")), text, &why));
+    assert_false(function_check_input(price, text, &why));
+    assert_true(
+        function_check_input(function_book_find(&book, bytes_str("shop.sell")), text, &why));
     assert_null(function_book_find(&book, bytes_str("shop")));
     assert_false(function_book_read(&book, bytes_str("{}"), &service));
     json_decref(one);
@@ -52,13 +53,13 @@ static void expect_change(const char *input, const char *output, const char *nex
     struct function_spec old = spec(input, output), next = spec(next_input, next_output);
     struct buf why = {0};
 
-    assert_int_equal(function_goes_on(&old, &next, &why), !says);
+    assert_int_equal(function_is_compatible(&old, &next, &why), !says);
     assert_string_equal(buf_cstr(&why), says ? says : "");
     buf_deinit(&why);
 }
 
 /* Input may grow, output may shrink. */
-static void a_version_goes_on_for_callers_of_the_old_one(void **state)
+static void new_version_must_be_compatible_with_old_callers(void **state)
 {
     (void)state;
     expect_change("{\"const\": true}", "", "{\"type\": \"boolean\"}", "{\"type\": \"null\"}", NULL);
@@ -70,7 +71,7 @@ static void a_version_goes_on_for_callers_of_the_old_one(void **state)
         "a result that existing callers do not expect: for example false: false does not fit \"const\": true");
 }
 
-static void the_document_has_a_path_for_each(void **state)
+static void openapi_document_has_a_path_per_function(void **state)
 {
     (void)state;
     struct function_book book = {0};
@@ -97,9 +98,9 @@ static void the_document_has_a_path_for_each(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(they_are_known_by_what_is_told),
-        cmocka_unit_test(a_version_goes_on_for_callers_of_the_old_one),
-        cmocka_unit_test(the_document_has_a_path_for_each),
+        cmocka_unit_test(declared_functions_are_found_with_their_schemas),
+        cmocka_unit_test(new_version_must_be_compatible_with_old_callers),
+        cmocka_unit_test(openapi_document_has_a_path_per_function),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -65,7 +65,7 @@ static void a_document_is_a_rule(void **state)
     arena_deinit(&mem);
 }
 
-static void what_is_wrong_is_named_with_its_place(void **state)
+static void errors_are_reported_with_their_position(void **state)
 {
     static const struct {
         const char *text, *says;
@@ -114,7 +114,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_document_is_a_rule),
-        cmocka_unit_test(what_is_wrong_is_named_with_its_place),
+        cmocka_unit_test(errors_are_reported_with_their_position),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -6,4 +6,4 @@ unit_modules = [
     'rule_json',
     'rule_run',
 ]
-unit_sources = files('trial.c')
+unit_sources = files('rule_fixture.c')

@@ -47,7 +47,7 @@ static void test_text(void **state)
         is(read(texts[i][0]), texts[i][1]);
 }
 
-static void test_what_is_no_number(void **state)
+static void test_invalid_numbers_are_rejected(void **state)
 {
     (void)state;
     static const char *const texts[] = {"",   "-",   ".5",    "5.",    "1e",   "1e+",
@@ -87,7 +87,7 @@ static void test_arithmetic(void **state)
     is(decimal_floor(read("-1e-300")), "-1");
 }
 
-/* Numbers with a few digits more or less, which long integers can hold as multiples of 10^-4. */
+/* Uses numbers with few enough digits that long integers can hold them as multiples of 10^-4. */
 static void test_numbers_agree_with_integers(void **state)
 {
     (void)state;
@@ -133,7 +133,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_text),
-        cmocka_unit_test(test_what_is_no_number),
+        cmocka_unit_test(test_invalid_numbers_are_rejected),
         cmocka_unit_test(test_arithmetic),
         cmocka_unit_test(test_numbers_agree_with_integers),
         cmocka_unit_test(test_order_is_total_over_all_sizes),

@@ -11,12 +11,12 @@ static const char message[] =
     "{\"kind\": \"placed\", \"total\": 250.5, \"country\": \"de\", \"order\": {\"id\": 17, \"lines\": [{\"price\": 3}]},"
     "\"tags\": [\"new\", \"b2b\"], \"paid\": false, \"unit-price\": 2, \"at\": \"2026-12-24T19:28:00.250+01:00\", \"none\": null}";
 
-/* What it is of the message, as JSON; or "COLUMN: WHY". */
+/* Evaluates the expression on the message. Writes the value as JSON, or "COLUMN: WHY". */
 static void eval(struct buf *out, const char *text)
 {
     static const char *const about[] = {"@subject", NULL};
     struct arena mem = {0};
-    struct expr_scope scope = {.mem = &mem, .about = about};
+    struct expr_scope scope = {.mem = &mem, .meta = about};
     struct value fields[JSON_FIELDS_MAX];
     struct expr_error error;
     const struct expr *e;
@@ -90,7 +90,7 @@ static void test_values(void **state)
     all_are(texts, sizeof(texts) / sizeof(*texts));
 }
 
-static void test_errors_name_the_place(void **state)
+static void test_errors_report_their_position(void **state)
 {
     (void)state;
     static const char *const texts[][2] = {
@@ -124,7 +124,7 @@ static void repeat(struct buf *out, const char *text, int times)
         buf_str(out, text);
 }
 
-/* 10,000 levels of whatever nests are refused, and in no time. */
+/* Every nesting construct is rejected quickly at a depth of 10,000. */
 static void test_depth_and_length(void **state)
 {
     (void)state;
@@ -152,7 +152,7 @@ static void test_depth_and_length(void **state)
     buf_deinit(&out);
 }
 
-/* Searching that repeats itself would take years here. */
+/* A backtracking search would take years here. */
 static void test_time_is_bounded(void **state)
 {
     (void)state;
@@ -202,7 +202,7 @@ static bool make(struct rng *rng, struct buf *out, int depth)
     return kind == 1 ? ret && other : ret || other;
 }
 
-static void test_joins_are_those_of_logic(void **state)
+static void test_logical_operators_follow_boolean_logic(void **state)
 {
     (void)state;
     struct buf text = {0}, out = {0};
@@ -243,10 +243,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_values),
-        cmocka_unit_test(test_errors_name_the_place),
+        cmocka_unit_test(test_errors_report_their_position),
         cmocka_unit_test(test_depth_and_length),
         cmocka_unit_test(test_time_is_bounded),
-        cmocka_unit_test(test_joins_are_those_of_logic),
+        cmocka_unit_test(test_logical_operators_follow_boolean_logic),
         cmocka_unit_test(test_long_numbers),
     };
 

@@ -1,9 +1,9 @@
-/* Five queries of NEXMark as rules, beside the results that others got: rows equal, in any order. */
+/* Five NEXMark queries as stream rules, compared with reference results. The order of rows is ignored. */
 #include "addons/bus/rules/rule_run.h"
 
 #include "data.h"
+#include "rule_fixture.h"
 #include "test.h"
-#include "trial.h"
 
 #include <string.h>
 
@@ -65,7 +65,7 @@ static char *wanted_rows(const char *name)
 }
 
 /* The same of what a rule gave: the values of its objects. */
-static char *given_rows(struct trial *t)
+static char *given_rows(struct rule_fixture *t)
 {
     struct buf out = {0};
 
@@ -88,25 +88,25 @@ static char *given_rows(struct trial *t)
     return ret;
 }
 
-static void feed(struct trial *t, char *events)
+static void feed(struct rule_fixture *t, char *events)
 {
     for (char *line = strtok(events, "\n"); line; line = strtok(NULL, "\n"))
-        trial_take(t, 0, 0, line);
-    trial_skip(t, 100000);
+        rule_fixture_feed(t, 0, 0, line);
+    rule_fixture_advance(t, 100000);
 }
 
 /* `text` runs over the events, `then` over its results, if it is given. */
 static void query(const char *name, struct rule_text *text, struct rule_text *then)
 {
     char *events = test_data("nexmark/events.jsonl", NULL);
-    struct trial t;
+    struct rule_fixture t;
 
     if (!events)
         skip();
     char *wanted = wanted_rows(name), *a[200], *b[200];
 
     text->ahead_ms = RULE_LONGEST_MS * 100; /* the clock begins at 0 here */
-    trial_begin(&t, text, 1);
+    rule_fixture_init(&t, text, 1);
     feed(&t, events);
     free(events);
     if (then) {
@@ -115,9 +115,9 @@ static void query(const char *name, struct rule_text *text, struct rule_text *th
         for (char *line = strtok((char *)(uintptr_t)buf_cstr(&t.out), "\n"); line;
              line = strtok(NULL, "\n"))
             buf_printf(&between, "%s\n", strchr(line, ' ') + 1);
-        trial_end(&t);
+        rule_fixture_deinit(&t);
         then->ahead_ms = text->ahead_ms;
-        trial_begin(&t, then, 1);
+        rule_fixture_init(&t, then, 1);
         feed(&t, (char *)(uintptr_t)buf_cstr(&between));
         buf_deinit(&between);
     }
@@ -127,7 +127,7 @@ static void query(const char *name, struct rule_text *text, struct rule_text *th
     assert_int_equal(sort_lines(given, b, 200), n);
     for (size_t i = 0; i < n; i++)
         assert_string_equal(b[i], a[i]);
-    trial_end(&t);
+    rule_fixture_deinit(&t);
     free(wanted);
     free(given);
 }

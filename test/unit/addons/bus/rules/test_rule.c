@@ -19,7 +19,7 @@ static void refused(struct rule_text text, const char *wanted)
     arena_deinit(&mem);
 }
 
-static void test_what_is_wrong_with_rules(void **state)
+static void test_invalid_rules_are_rejected(void **state)
 {
     (void)state;
     struct rule_pair n = {T("n"), T("count()")};
@@ -52,7 +52,7 @@ static void test_what_is_wrong_with_rules(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_what_is_wrong_with_rules),
+        cmocka_unit_test(test_invalid_rules_are_rejected),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -45,7 +45,7 @@ static void test_fields(void **state)
     arena_deinit(&mem);
 }
 
-static void test_what_is_no_json(void **state)
+static void test_invalid_json_is_rejected(void **state)
 {
     (void)state;
     static const char *const bad[] = {
@@ -103,7 +103,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_fields),
-        cmocka_unit_test(test_what_is_no_json),
+        cmocka_unit_test(test_invalid_json_is_rejected),
         cmocka_unit_test(test_depth_is_bounded),
     };
 

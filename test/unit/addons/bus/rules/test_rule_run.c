@@ -1,8 +1,8 @@
 #include "addons/bus/rules/rule_run.h"
 
 #include "lib/base/rng.h"
+#include "rule_fixture.h"
 #include "test.h"
-#include "trial.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -12,7 +12,7 @@
 static void test_each_message(void **state)
 {
     (void)state;
-    struct trial t;
+    struct rule_fixture t;
     struct rule_text text = {.where = T("total > 10"),
                              .sets = {{T("total"), T("total * 0.5")}, {T("at"), T("@time")}},
                              .sets_n = 2,
@@ -20,18 +20,19 @@ static void test_each_message(void **state)
                                         {T("shop.{country}.orders"), T("country is not null")}},
                              .routes_n = 2};
 
-    trial_begin(&t, &text, 1);
-    trial_take(&t, 0, 5, "{\"total\": 300, \"id\": 1.50}");
-    trial_take(&t, 0, 6, "{\"total\": 3, \"id\": 2}");
-    trial_take(&t, 0, 7, " {\"id\": 3, \"total\": 30, \"country\": \"d e\"} ");
-    trial_take(&t, 0, 8, "{\"total\": 30}");
-    trial_take(&t, 0, 9, "no JSON");
-    trial_gave(&t, "shop.big {\"id\": 1.50, \"total\": 150, \"at\": 5}\n"
-                   "shop.d_e.orders {\"id\": 3, \"country\": \"d e\", \"total\": 15, \"at\": 7}\n");
+    rule_fixture_init(&t, &text, 1);
+    rule_fixture_feed(&t, 0, 5, "{\"total\": 300, \"id\": 1.50}");
+    rule_fixture_feed(&t, 0, 6, "{\"total\": 3, \"id\": 2}");
+    rule_fixture_feed(&t, 0, 7, " {\"id\": 3, \"total\": 30, \"country\": \"d e\"} ");
+    rule_fixture_feed(&t, 0, 8, "{\"total\": 30}");
+    rule_fixture_feed(&t, 0, 9, "no JSON");
+    rule_fixture_expect(
+        &t, "shop.big {\"id\": 1.50, \"total\": 150, \"at\": 5}\n"
+            "shop.d_e.orders {\"id\": 3, \"country\": \"d e\", \"total\": 15, \"at\": 7}\n");
     assert_string_equal(buf_cstr(&t.ids), "0.1 0.3 ");
     assert_int_equal(rule_run_counts(t.run).no_json, 1);
     assert_true(rule_run_due(t.run, 9) == INT64_MAX);
-    trial_end(&t);
+    rule_fixture_deinit(&t);
 }
 
 static struct rule_text counting(int64_t size_ms, int64_t every_ms, int64_t gap_ms)
@@ -45,80 +46,83 @@ static struct rule_text counting(int64_t size_ms, int64_t every_ms, int64_t gap_
                               .to = T("out")};
 }
 
-static void test_windows_end_with_the_time_of_messages(void **state)
+static void test_windows_close_by_event_time(void **state)
 {
     (void)state;
-    struct trial t;
+    struct rule_fixture t;
     struct rule_text text = counting(10, 0, 0);
 
     text.late_ms = 5;
     text.late_to = T("late");
-    trial_begin(&t, &text, 1);
-    trial_take(&t, 0, 1, "{\"k\": \"a\", \"v\": 1}");
-    trial_take(&t, 0, 12, "{\"k\": \"a\", \"v\": 2}");
-    trial_take(&t, 0, 9, "{\"k\": \"b\", \"v\": 4}"); /* in time */
-    trial_gave(&t, "");
-    trial_take(&t, 0, 15, "{\"k\": \"a\", \"v\": 8}");
-    trial_gave(&t, "out {\"key\": \"a\", \"start\": 0, \"end\": 10, \"n\": 1, \"sum\": 1}\n"
-                   "out {\"key\": \"b\", \"start\": 0, \"end\": 10, \"n\": 1, \"sum\": 4}\n");
-    trial_take(&t, 0, 9, "{\"k\": \"a\", \"v\": 16}");
-    trial_gave(&t, "late {\"k\": \"a\", \"v\": 16}\n");
-    trial_take(&t, 0, 16, "{\"v\": 16}"); /* without a key */
-    trial_skip(&t, 20000);
-    trial_gave(&t, "out {\"key\": \"a\", \"start\": 10, \"end\": 20, \"n\": 2, \"sum\": 10}\n");
+    rule_fixture_init(&t, &text, 1);
+    rule_fixture_feed(&t, 0, 1, "{\"k\": \"a\", \"v\": 1}");
+    rule_fixture_feed(&t, 0, 12, "{\"k\": \"a\", \"v\": 2}");
+    rule_fixture_feed(&t, 0, 9, "{\"k\": \"b\", \"v\": 4}"); /* in time */
+    rule_fixture_expect(&t, "");
+    rule_fixture_feed(&t, 0, 15, "{\"k\": \"a\", \"v\": 8}");
+    rule_fixture_expect(&t,
+                        "out {\"key\": \"a\", \"start\": 0, \"end\": 10, \"n\": 1, \"sum\": 1}\n"
+                        "out {\"key\": \"b\", \"start\": 0, \"end\": 10, \"n\": 1, \"sum\": 4}\n");
+    rule_fixture_feed(&t, 0, 9, "{\"k\": \"a\", \"v\": 16}");
+    rule_fixture_expect(&t, "late {\"k\": \"a\", \"v\": 16}\n");
+    rule_fixture_feed(&t, 0, 16, "{\"v\": 16}"); /* without a key */
+    rule_fixture_advance(&t, 20000);
+    rule_fixture_expect(
+        &t, "out {\"key\": \"a\", \"start\": 10, \"end\": 20, \"n\": 2, \"sum\": 10}\n");
     assert_int_equal(rule_run_counts(t.run).bytes, 0);
-    trial_end(&t);
+    rule_fixture_deinit(&t);
 }
 
 static void test_a_silent_source_does_not_stall(void **state)
 {
     (void)state;
-    struct trial t;
+    struct rule_fixture t;
     struct rule_text text = counting(1000, 0, 0);
 
     text.idle_ms = 5000;
-    trial_begin(&t, &text, 2);
-    trial_take(&t, 0, 100, "{\"k\": 1, \"v\": 1}");
-    trial_take(&t, 1, 200, "{\"k\": 1, \"v\": 1}");
-    trial_take(&t, 0, 1500, "{\"k\": 1, \"v\": 1}");
-    trial_gave(&t, ""); /* source 1 may still have some */
-    trial_take(&t, 0, 5199, "{\"k\": 1, \"v\": 1}");
-    trial_gave(&t, "");
-    trial_take(&t, 0, 5201, "{\"k\": 1, \"v\": 1}");
-    trial_gave(&t, "out {\"key\": 1, \"start\": 0, \"end\": 1000, \"n\": 2, \"sum\": 2}\n"
-                   "out {\"key\": 1, \"start\": 1000, \"end\": 2000, \"n\": 1, \"sum\": 1}\n");
-    trial_end(&t);
+    rule_fixture_init(&t, &text, 2);
+    rule_fixture_feed(&t, 0, 100, "{\"k\": 1, \"v\": 1}");
+    rule_fixture_feed(&t, 1, 200, "{\"k\": 1, \"v\": 1}");
+    rule_fixture_feed(&t, 0, 1500, "{\"k\": 1, \"v\": 1}");
+    rule_fixture_expect(&t, ""); /* source 1 may still have some */
+    rule_fixture_feed(&t, 0, 5199, "{\"k\": 1, \"v\": 1}");
+    rule_fixture_expect(&t, "");
+    rule_fixture_feed(&t, 0, 5201, "{\"k\": 1, \"v\": 1}");
+    rule_fixture_expect(&t,
+                        "out {\"key\": 1, \"start\": 0, \"end\": 1000, \"n\": 2, \"sum\": 2}\n"
+                        "out {\"key\": 1, \"start\": 1000, \"end\": 2000, \"n\": 1, \"sum\": 1}\n");
+    rule_fixture_deinit(&t);
 }
 
-static void test_the_future_is_refused(void **state)
+static void test_future_timestamps_are_rejected(void **state)
 {
     (void)state;
-    struct trial t;
+    struct rule_fixture t;
     struct rule_text text = counting(1000, 0, 0);
     struct rule_message wrong = {0, 7, 1000, T("x"),
                                  T("{\"k\": 1, \"v\": 1, \"at\": \"2999-01-01T00:00:00Z\"}")};
 
     text.time = T("at");
     text.late_to = T("late");
-    trial_begin(&t, &text, 1);
-    trial_take(&t, 0, 1000, "{\"k\": 1, \"v\": 1, \"at\": 900}");
-    rule_run_take(t.run, &wrong, 1000);
+    rule_fixture_init(&t, &text, 1);
+    rule_fixture_feed(&t, 0, 1000, "{\"k\": 1, \"v\": 1, \"at\": 900}");
+    rule_run_feed(t.run, &wrong, 1000);
     wrong.payload = T("{\"k\": 1, \"at\": \"soon\"}");
-    rule_run_take(t.run, &wrong, 1000);
-    trial_take(&t, 0, 1001, "{\"k\": 1, \"v\": 1, \"at\": 950}");
-    trial_take(&t, 0, 1002, "{\"k\": 2, \"v\": 1, \"at\": 1002}");
-    trial_gave(
+    rule_run_feed(t.run, &wrong, 1000);
+    rule_fixture_feed(&t, 0, 1001, "{\"k\": 1, \"v\": 1, \"at\": 950}");
+    rule_fixture_feed(&t, 0, 1002, "{\"k\": 2, \"v\": 1, \"at\": 1002}");
+    rule_fixture_expect(
         &t,
         "late {\"k\": 1, \"v\": 1, \"at\": \"2999-01-01T00:00:00Z\"}\nlate {\"k\": 1, \"at\": \"soon\"}\n"
         "out {\"key\": 1, \"start\": 0, \"end\": 1000, \"n\": 2, \"sum\": 2}\n");
     assert_int_equal(rule_run_counts(t.run).wrong_time, 2);
-    trial_end(&t);
+    rule_fixture_deinit(&t);
 }
 
 static void test_patterns(void **state)
 {
     (void)state;
-    struct trial t;
+    struct rule_fixture t;
     struct rule_text text = {.key = T("id"),
                              .first = T("kind == 'placed'"),
                              .without = T("kind == 'paid'"),
@@ -126,36 +130,36 @@ static void test_patterns(void **state)
                              .late_ms = 100,
                              .to = T("unpaid")};
 
-    trial_begin(&t, &text, 1);
-    trial_take(&t, 0, 1000, "{\"id\": 1, \"kind\": \"placed\"}");
-    trial_take(&t, 0, 1010, "{\"id\": 2, \"kind\": \"paid\"}"); /* overtook its order */
-    trial_take(&t, 0, 1005, "{\"id\": 2, \"kind\": \"placed\"}");
-    trial_take(&t, 0, 1020, "{\"id\": 3, \"kind\": \"placed\"}");
-    trial_take(&t, 0, 901020, "{\"id\": 3, \"kind\": \"paid\"}"); /* at the last moment */
-    trial_hand_over(&t);
-    trial_skip(&t, 800000);
-    trial_gave(&t, "unpaid {\"id\": 1, \"kind\": \"placed\"}\n");
-    trial_end(&t);
+    rule_fixture_init(&t, &text, 1);
+    rule_fixture_feed(&t, 0, 1000, "{\"id\": 1, \"kind\": \"placed\"}");
+    rule_fixture_feed(&t, 0, 1010, "{\"id\": 2, \"kind\": \"paid\"}"); /* overtook its order */
+    rule_fixture_feed(&t, 0, 1005, "{\"id\": 2, \"kind\": \"placed\"}");
+    rule_fixture_feed(&t, 0, 1020, "{\"id\": 3, \"kind\": \"placed\"}");
+    rule_fixture_feed(&t, 0, 901020, "{\"id\": 3, \"kind\": \"paid\"}"); /* at the last moment */
+    rule_fixture_fail_over(&t);
+    rule_fixture_advance(&t, 800000);
+    rule_fixture_expect(&t, "unpaid {\"id\": 1, \"kind\": \"placed\"}\n");
+    rule_fixture_deinit(&t);
 
     text.then = T("kind == 'sent'");
     text.sets[0] = (struct rule_pair){T("took"), T("then.at - first.at")};
     text.sets_n = 1;
     text.make = true;
-    trial_begin(&t, &text, 1);
-    trial_take(&t, 0, 1000, "{\"id\": 1, \"kind\": \"placed\", \"at\": 3}");
-    trial_take(&t, 0, 1000, "{\"id\": 2, \"kind\": \"placed\", \"at\": 3}");
-    trial_take(&t, 0, 1010, "{\"id\": 2, \"kind\": \"paid\"}");
-    trial_take(&t, 0, 1020, "{\"id\": 2, \"kind\": \"sent\", \"at\": 9}");
-    trial_take(&t, 0, 1020, "{\"id\": 1, \"kind\": \"sent\", \"at\": 8}");
-    trial_skip(&t, 2000000);
-    trial_gave(&t, "unpaid {\"took\": 5}\n");
-    trial_end(&t);
+    rule_fixture_init(&t, &text, 1);
+    rule_fixture_feed(&t, 0, 1000, "{\"id\": 1, \"kind\": \"placed\", \"at\": 3}");
+    rule_fixture_feed(&t, 0, 1000, "{\"id\": 2, \"kind\": \"placed\", \"at\": 3}");
+    rule_fixture_feed(&t, 0, 1010, "{\"id\": 2, \"kind\": \"paid\"}");
+    rule_fixture_feed(&t, 0, 1020, "{\"id\": 2, \"kind\": \"sent\", \"at\": 9}");
+    rule_fixture_feed(&t, 0, 1020, "{\"id\": 1, \"kind\": \"sent\", \"at\": 8}");
+    rule_fixture_advance(&t, 2000000);
+    rule_fixture_expect(&t, "unpaid {\"took\": 5}\n");
+    rule_fixture_deinit(&t);
 }
 
 static void test_joins(void **state)
 {
     (void)state;
-    struct trial t;
+    struct rule_fixture t;
     struct rule_text text = {
         .key = T("id"),
         .sides = {{T("order"), T("total is not null")}, {T("payment"), T("sum is not null")}},
@@ -166,21 +170,21 @@ static void test_joins(void **state)
         .size_ms = 1000,
         .to = T("part")};
 
-    trial_begin(&t, &text, 1);
-    trial_take(&t, 0, 10, "{\"id\": 1, \"sum\": 2}");
-    trial_take(&t, 0, 11, "{\"id\": 1, \"total\": 5}");
-    trial_take(&t, 0, 12, "{\"id\": 1, \"sum\": 4}");
-    trial_take(&t, 0, 13, "{\"id\": 2, \"sum\": 4}");
-    trial_take(&t, 0, 14, "{\"id\": 1, \"sum\": 5}");
-    trial_take(&t, 0, 1000, "{}");
-    trial_gave(&t, "part {\"open\": 3, \"of\": 1}\npart {\"open\": 1, \"of\": 1}\n");
-    trial_end(&t);
+    rule_fixture_init(&t, &text, 1);
+    rule_fixture_feed(&t, 0, 10, "{\"id\": 1, \"sum\": 2}");
+    rule_fixture_feed(&t, 0, 11, "{\"id\": 1, \"total\": 5}");
+    rule_fixture_feed(&t, 0, 12, "{\"id\": 1, \"sum\": 4}");
+    rule_fixture_feed(&t, 0, 13, "{\"id\": 2, \"sum\": 4}");
+    rule_fixture_feed(&t, 0, 14, "{\"id\": 1, \"sum\": 5}");
+    rule_fixture_feed(&t, 0, 1000, "{}");
+    rule_fixture_expect(&t, "part {\"open\": 3, \"of\": 1}\npart {\"open\": 1, \"of\": 1}\n");
+    rule_fixture_deinit(&t);
 }
 
 static void test_states(void **state)
 {
     (void)state;
-    struct trial t;
+    struct rule_fixture t;
     struct rule_text text = {
         .where = T("amount is not null"),
         .key = T("account"),
@@ -189,38 +193,38 @@ static void test_states(void **state)
         .folds_n = 2,
         .to = T("balance.{@key}")};
 
-    trial_begin(&t, &text, 1);
-    trial_take(&t, 0, 1, "{\"account\": \"a\", \"amount\": 5}");
-    trial_take(&t, 0, 2, "{\"account\": \"b\", \"amount\": 7, \"state\": 1}");
-    trial_hand_over(&t);
-    trial_take(&t, 0, 3, "{\"account\": \"a\", \"amount\": -1.5}");
-    trial_skip(&t, 100000);
-    trial_gave(&t,
-               "balance.a {\"balance\": 5, \"most\": 5}\nbalance.b {\"balance\": 7, \"most\": 7}\n"
-               "balance.a {\"balance\": 3.5, \"most\": 5}\n");
+    rule_fixture_init(&t, &text, 1);
+    rule_fixture_feed(&t, 0, 1, "{\"account\": \"a\", \"amount\": 5}");
+    rule_fixture_feed(&t, 0, 2, "{\"account\": \"b\", \"amount\": 7, \"state\": 1}");
+    rule_fixture_fail_over(&t);
+    rule_fixture_feed(&t, 0, 3, "{\"account\": \"a\", \"amount\": -1.5}");
+    rule_fixture_advance(&t, 100000);
+    rule_fixture_expect(
+        &t, "balance.a {\"balance\": 5, \"most\": 5}\nbalance.b {\"balance\": 7, \"most\": 7}\n"
+            "balance.a {\"balance\": 3.5, \"most\": 5}\n");
     assert_string_equal(buf_cstr(&t.ids), "0.1@0+0.1 0.2@0+0.2 0.1@0+0.3 ");
-    trial_end(&t);
+    rule_fixture_deinit(&t);
 }
 
-static void test_what_cannot_be_computed_leaves_a_state_as_it_was(void **state)
+static void test_evaluation_error_leaves_the_state_unchanged(void **state)
 {
     (void)state;
-    struct trial t;
+    struct rule_fixture t;
     struct rule_text text = {
         .key = T("account"),
         .folds = {{T("balance"), T("default(state.balance, 0) + amount")}, {T("note"), T("note")}},
         .folds_n = 2,
         .to = T("balance")};
 
-    trial_begin(&t, &text, 1);
-    trial_take(&t, 0, 1, "{\"account\": \"a\", \"amount\": 5}");
-    trial_take(&t, 0, 2, "{\"account\": \"a\", \"note\": \"moved\"}");
-    trial_take(&t, 0, 3, "{\"account\": \"a\", \"amount\": 1}");
-    trial_gave(
+    rule_fixture_init(&t, &text, 1);
+    rule_fixture_feed(&t, 0, 1, "{\"account\": \"a\", \"amount\": 5}");
+    rule_fixture_feed(&t, 0, 2, "{\"account\": \"a\", \"note\": \"moved\"}");
+    rule_fixture_feed(&t, 0, 3, "{\"account\": \"a\", \"amount\": 1}");
+    rule_fixture_expect(
         &t,
         "balance {\"balance\": 5, \"note\": null}\nbalance {\"balance\": 5, \"note\": \"moved\"}\n"
         "balance {\"balance\": 6, \"note\": \"moved\"}\n");
-    trial_end(&t);
+    rule_fixture_deinit(&t);
 }
 
 /* ---- against what a list of all messages says ---- */
@@ -262,27 +266,27 @@ static void put_window(struct buf *out, const struct event *events, int key, int
                    key, (long long)start, (long long)end, n, sum);
 }
 
-static void run_events(struct trial *t, struct rng *rng, const struct event *events)
+static void run_events(struct rule_fixture *t, struct rng *rng, const struct event *events)
 {
     char payload[64];
 
     for (int i = 0; i < EVENTS; i++) {
         snprintf(payload, sizeof(payload), "{\"k\": %d, \"v\": %d}", events[i].key,
                  events[i].value);
-        trial_take(t, 0, events[i].at_ms, payload);
+        rule_fixture_feed(t, 0, events[i].at_ms, payload);
         if (rng_below(rng, 20) == 0)
-            trial_hand_over(t);
+            rule_fixture_fail_over(t);
     }
-    trial_skip(t, 100000);
+    rule_fixture_advance(t, 100000);
 }
 
-static void test_windows_are_what_a_list_says(void **state)
+static void test_windows_match_a_reference_model(void **state)
 {
     (void)state;
     for (uint64_t seed = 1; seed <= 100; seed++) {
         struct event events[EVENTS];
         struct buf wanted = {0};
-        struct trial t;
+        struct rule_fixture t;
         struct rng rng;
 
         rng_seed(&rng, seed);
@@ -295,12 +299,12 @@ static void test_windows_are_what_a_list_says(void **state)
             for (int key = 0; key < KEYS; key++)
                 put_window(&wanted, events, key, start, start + size);
         }
-        trial_begin(&t, &text, 1);
+        rule_fixture_init(&t, &text, 1);
         run_events(&t, &rng, events);
         if (strcmp(buf_cstr(&wanted), buf_cstr(&t.out)) != 0)
             fail_msg("seed %llu: wanted\n%sgot\n%s", (unsigned long long)seed, buf_cstr(&wanted),
                      buf_cstr(&t.out));
-        trial_end(&t);
+        rule_fixture_deinit(&t);
         buf_deinit(&wanted);
     }
 }
@@ -329,13 +333,13 @@ static bool next_session(const struct event *events, int key, int64_t gap, int64
     return *start != INT64_MAX;
 }
 
-static void test_sessions_are_what_a_list_says(void **state)
+static void test_sessions_match_a_reference_model(void **state)
 {
     (void)state;
     for (uint64_t seed = 1; seed <= 100; seed++) {
         struct event events[EVENTS];
         struct buf wanted = {0};
-        struct trial t;
+        struct rule_fixture t;
         struct rng rng;
         size_t found = 0;
 
@@ -345,7 +349,7 @@ static void test_sessions_are_what_a_list_says(void **state)
 
         text.late_ms = 30;
         make_events(&rng, events);
-        trial_begin(&t, &text, 1);
+        rule_fixture_init(&t, &text, 1);
         run_events(&t, &rng, events);
         for (int key = 0; key < KEYS; key++) {
             for (int64_t from = 0; next_session(events, key, gap, from, &start, &end); from = end) {
@@ -358,7 +362,7 @@ static void test_sessions_are_what_a_list_says(void **state)
             }
         }
         assert_int_equal(found, t.out.len);
-        trial_end(&t);
+        rule_fixture_deinit(&t);
         buf_deinit(&wanted);
     }
 }
@@ -368,14 +372,14 @@ static void test_a_takeover_repeats_ids(void **state)
     (void)state;
     struct rule_text text = counting(20, 5, 0);
     struct event events[EVENTS];
-    struct trial a, b;
+    struct rule_fixture a, b;
     struct rng rng;
 
     rng_seed(&rng, 3);
     text.late_ms = 30;
     make_events(&rng, events);
-    trial_begin(&a, &text, 1);
-    trial_begin(&b, &text, 1);
+    rule_fixture_init(&a, &text, 1);
+    rule_fixture_init(&b, &text, 1);
     run_events(&a, &rng, events);
     run_events(&b, &rng, events); /* hands over elsewhere */
     assert_string_equal(buf_cstr(&a.ids), buf_cstr(&b.ids));
@@ -388,8 +392,8 @@ static void test_a_takeover_repeats_ids(void **state)
         for (const char *next = strstr(first + 1, id); next; next = strstr(next + 1, id))
             assert_false(next[-1] == ' ' && next[strlen(id)] == ' ');
     }
-    trial_end(&a);
-    trial_end(&b);
+    rule_fixture_deinit(&a);
+    rule_fixture_deinit(&b);
 }
 
 static void test_a_broken_state_is_refused(void **state)
@@ -397,13 +401,13 @@ static void test_a_broken_state_is_refused(void **state)
     (void)state;
     struct rule_text text = counting(20, 5, 0);
     struct buf kept = {0};
-    struct trial t;
+    struct rule_fixture t;
     struct rng rng;
 
     rng_seed(&rng, 5);
-    trial_begin(&t, &text, 1);
+    rule_fixture_init(&t, &text, 1);
     for (int i = 0; i < 20; i++)
-        trial_take(&t, 0, i, "{\"k\": \"key\", \"v\": 1}");
+        rule_fixture_feed(&t, 0, i, "{\"k\": \"key\", \"v\": 1}");
     rule_run_save(t.run, &kept);
     for (size_t i = 0; i < 20000; i++) {
         struct rule_run *run = rule_run_new(&t.rule, 1, 0, NULL, NULL);
@@ -419,13 +423,13 @@ static void test_a_broken_state_is_refused(void **state)
         rule_run_free(run);
     }
     buf_deinit(&kept);
-    trial_end(&t);
+    rule_fixture_deinit(&t);
 }
 
 static void test_long_keys_stay_apart(void **state)
 {
     (void)state;
-    struct trial t;
+    struct rule_fixture t;
     struct rule_text text = {.key = T("id"),
                              .first = T("kind == 'placed'"),
                              .then = T("kind == 'paid'"),
@@ -435,29 +439,30 @@ static void test_long_keys_stay_apart(void **state)
                              .make = true,
                              .to = T("paid")};
 
-    trial_begin(&t, &text, 1);
-    trial_take(&t, 0, 1000, "{\"id\": 1541815603606036481, \"kind\": \"placed\"}");
-    trial_hand_over(&t);
-    trial_take(&t, 0, 1010, "{\"id\": 1541815603606036482, \"kind\": \"paid\", \"sum\": 1}");
-    trial_take(&t, 0, 1020, "{\"id\": 1541815603606036481.0, \"kind\": \"paid\", \"sum\": 1e999}");
-    trial_skip(&t, 100000);
-    trial_gave(&t, "paid {\"id\": 1541815603606036481, \"sum\": 1e999}\n");
-    trial_end(&t);
+    rule_fixture_init(&t, &text, 1);
+    rule_fixture_feed(&t, 0, 1000, "{\"id\": 1541815603606036481, \"kind\": \"placed\"}");
+    rule_fixture_fail_over(&t);
+    rule_fixture_feed(&t, 0, 1010, "{\"id\": 1541815603606036482, \"kind\": \"paid\", \"sum\": 1}");
+    rule_fixture_feed(&t, 0, 1020,
+                      "{\"id\": 1541815603606036481.0, \"kind\": \"paid\", \"sum\": 1e999}");
+    rule_fixture_advance(&t, 100000);
+    rule_fixture_expect(&t, "paid {\"id\": 1541815603606036481, \"sum\": 1e999}\n");
+    rule_fixture_deinit(&t);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_each_message),
-        cmocka_unit_test(test_windows_end_with_the_time_of_messages),
+        cmocka_unit_test(test_windows_close_by_event_time),
         cmocka_unit_test(test_a_silent_source_does_not_stall),
-        cmocka_unit_test(test_the_future_is_refused),
+        cmocka_unit_test(test_future_timestamps_are_rejected),
         cmocka_unit_test(test_patterns),
         cmocka_unit_test(test_joins),
         cmocka_unit_test(test_states),
-        cmocka_unit_test(test_what_cannot_be_computed_leaves_a_state_as_it_was),
-        cmocka_unit_test(test_windows_are_what_a_list_says),
-        cmocka_unit_test(test_sessions_are_what_a_list_says),
+        cmocka_unit_test(test_evaluation_error_leaves_the_state_unchanged),
+        cmocka_unit_test(test_windows_match_a_reference_model),
+        cmocka_unit_test(test_sessions_match_a_reference_model),
         cmocka_unit_test(test_a_takeover_repeats_ids),
         cmocka_unit_test(test_a_broken_state_is_refused),
         cmocka_unit_test(test_long_keys_stay_apart),

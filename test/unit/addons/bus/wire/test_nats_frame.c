@@ -1,4 +1,4 @@
-/* What a NATS server says, as its protocol's documentation has it, and what none would say. */
+/* Valid frames from the documentation of the NATS protocol, and invalid ones. */
 #include "addons/bus/wire/nats_frame.h"
 
 #include "test.h"
@@ -10,7 +10,7 @@ static int read_text(struct nats_frame *f, size_t *size, const char *text)
     return nats_frame_read(f, size, bytes_str(text));
 }
 
-static void words_and_what_belongs_to_them(void **state)
+static void control_frames_are_parsed_with_their_arguments(void **state)
 {
     struct nats_frame f;
     size_t size;
@@ -51,7 +51,7 @@ static void messages_with_and_without_headers(void **state)
     assert_int_equal(nats_frame_header(lines, "Ba").len, 0);
 }
 
-static void the_servers_own_word(void **state)
+static void status_header_is_parsed(void **state)
 {
     struct nats_frame f;
     size_t size;
@@ -62,7 +62,7 @@ static void the_servers_own_word(void **state)
     assert_int_equal(nats_frame_status(&f), 404);
 }
 
-static void what_is_not_all_there(void **state)
+static void incomplete_frames_are_detected(void **state)
 {
     static const char text[] = "HMSG a 1 12 14\r\nNATS/1.0\r\n\r\nhi\r\n";
     struct nats_frame f;
@@ -74,7 +74,7 @@ static void what_is_not_all_there(void **state)
     assert_int_equal(read_text(&f, &size, text), 0);
 }
 
-static void what_no_server_says(void **state)
+static void malformed_frames_are_rejected(void **state)
 {
     static const char *const wrong[] = {"HTTP/1.1 200 OK\r\n",
                                         "MSG a 1\r\n",
@@ -93,7 +93,7 @@ static void what_no_server_says(void **state)
         assert_int_equal(read_text(&f, &size, wrong[i]), NATS_BAD);
 }
 
-static void where_a_message_was(void **state)
+static void delivery_metadata_is_parsed_from_the_ack_subject(void **state)
 {
     struct nats_delivery d;
 
@@ -128,12 +128,12 @@ static void only_digits_are_a_number(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(words_and_what_belongs_to_them),
+        cmocka_unit_test(control_frames_are_parsed_with_their_arguments),
         cmocka_unit_test(messages_with_and_without_headers),
-        cmocka_unit_test(the_servers_own_word),
-        cmocka_unit_test(what_is_not_all_there),
-        cmocka_unit_test(what_no_server_says),
-        cmocka_unit_test(where_a_message_was),
+        cmocka_unit_test(status_header_is_parsed),
+        cmocka_unit_test(incomplete_frames_are_detected),
+        cmocka_unit_test(malformed_frames_are_rejected),
+        cmocka_unit_test(delivery_metadata_is_parsed_from_the_ack_subject),
         cmocka_unit_test(only_digits_are_a_number),
     };
 

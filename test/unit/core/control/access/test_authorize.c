@@ -40,7 +40,7 @@ static struct bytes encoded(enum wire_kind kind, const void *request)
     return kept;
 }
 
-/* Through the door, as src/core/peer does it. */
+/* Sends a request through the authorizer, as src/core/peer does. */
 static void knock(struct world *w, unsigned node, enum principal_kind who, enum wire_kind kind,
                   struct bytes payload)
 {
@@ -91,7 +91,7 @@ static struct role_row role(const char *name, const char *text)
 
     for (char *right; (right = strsep(&rest, " ")) != NULL; row.rules_n++) {
         assert_true(!strcmp(right, "deny") ||
-                    access_read_right(&rules[row.rules_n].may, bytes_str(right)));
+                    access_read_permission(&rules[row.rules_n].may, bytes_str(right)));
         assert_null(access_read_object(&rules[row.rules_n].on, bytes_str(strsep(&rest, " "))));
     }
     return row;
@@ -166,7 +166,7 @@ static void sample_all(struct world *w)
 
 /* ---- tokens ---- */
 
-/* One peer is cut off. Somebody revokes the token and removes a role; before and after that others change both. */
+/* One peer is isolated. A token is revoked and a role is removed. Other peers change both, before and afterwards. */
 static void revocation_beats_any_concurrent_change(void **state)
 {
     const char *said = getenv("KITH_SEEDS");
@@ -208,7 +208,7 @@ static void revocation_beats_any_concurrent_change(void **state)
     }
 }
 
-static void a_revocation_for_all_names_who_is_cut_off(void **state)
+static void revocation_with_ack_all_names_unreachable_hosts(void **state)
 {
     struct world *w = *state;
     struct revoke_token request = {.token = bytes_str("ci"), .ack.kind = ACK_KIND_ALL};
@@ -226,7 +226,7 @@ static void a_revocation_for_all_names_who_is_cut_off(void **state)
     }
 }
 
-static void tokens_of_every_wrong_kind_are_told_apart(void **state)
+static void each_kind_of_invalid_token_has_its_own_error(void **state)
 {
     struct world *w = *state;
     struct buf foreign = {0};
@@ -238,14 +238,14 @@ static void tokens_of_every_wrong_kind_are_told_apart(void **state)
     assert_true(!is_good(w, 0, "never made") && world_refused(w, "does not know"));
     assert_true(!is_good(w, 0, "") && world_refused(w, "does not know"));
     assert_true(!is_good(w, 0, "kith_abc") && world_refused(w, "damaged"));
-    bearer_print(&foreign, &(struct bearer_place){.cluster = {{7}}}, &(struct bearer_secret){{1}});
+    bearer_print(&foreign, &(struct bearer_origin){.cluster = {{7}}}, &(struct bearer_secret){{1}});
     assert_true(!is_good(w, 0, buf_cstr(&foreign)) && world_refused(w, "another cluster"));
     assert_true(!put_token(w, 0, "typo", "veiwer", (struct put_token){0}) &&
                 world_refused(w, "no role veiwer"));
     buf_deinit(&foreign);
 }
 
-static void many_wrong_tokens_are_one_line_a_minute(void **state)
+static void invalid_tokens_are_logged_once_per_minute(void **state)
 {
     struct world *w = *state;
 
@@ -254,12 +254,12 @@ static void many_wrong_tokens_are_one_line_a_minute(void **state)
         assert_false(is_good(w, 0, arena_printf(&mem, "wrong-%d", i)));
     assert_int_equal(log_lines, 1);
     assert_int_equal(w->nodes[0].control->context.counts.access_refused, 1000);
-    world_pass(w, AUTHORIZER_QUIET);
+    world_pass(w, AUTHORIZER_LOG_INTERVAL);
     assert_false(is_good(w, 0, "wrong"));
     assert_int_equal(log_lines, 2);
 }
 
-static void a_login_behind_a_cut_does_not_outlive_its_issuer(void **state)
+static void login_during_a_partition_does_not_outlive_its_issuer(void **state)
 {
     struct world *w = *state;
     struct bytes viewer = bytes_str("viewer");
@@ -297,7 +297,7 @@ static void a_renamed_service_has_a_token_for_both_names(void **state)
                     &(struct register_endpoint){.service = rename.service}));
 }
 
-static void a_rename_is_no_way_out_of_a_rule_on_its_name(void **state)
+static void rename_cannot_evade_a_rule_on_the_old_name(void **state)
 {
     static const char *const holding[] = {"deny service:api", "run service:* deny service:ap*",
                                           "run service:* see service:api"};
@@ -333,7 +333,7 @@ static bool is_warned(const struct world *w)
     return memmem(w->reply.data, w->reply.len, "no token has the grant", 22) != NULL;
 }
 
-static void who_revokes_the_last_token_that_grants_is_warned(void **state)
+static void revoking_the_last_granting_token_warns(void **state)
 {
     struct world *w = *state;
 
@@ -345,7 +345,7 @@ static void who_revokes_the_last_token_that_grants_is_warned(void **state)
     assert_true(revoke_token(w, 0, "eve") && !is_warned(w));
 }
 
-static void a_hash_is_no_token(void **state)
+static void token_hash_is_not_accepted_as_a_token(void **state)
 {
     struct world *w = *state;
     struct bearing b = {.kind = WIRE_GET_IDENTITY,
@@ -427,7 +427,7 @@ static void a_restart_ends_the_token_of_an_instance(void **state)
     }
 }
 
-static void the_token_on_a_lost_host_ends_when_another_has_its_slot(void **state)
+static void token_on_a_lost_host_expires_when_its_slot_moves(void **state)
 {
     struct world *w = *state;
 
@@ -462,7 +462,7 @@ static bool accounts_have(struct world *w, const char *part)
 {
     struct buf text = {0};
 
-    bus_values_changing(&text, &w->nodes[2].control->context.catalog, bytes_str("accounts"));
+    bus_value_print_mutable(&text, &w->nodes[2].control->context.catalog, bytes_str("accounts"));
     bool has = strstr(buf_cstr(&text), part) != NULL;
 
     buf_deinit(&text);
@@ -516,7 +516,7 @@ static void no_token_gets_the_key_of_operators(void **state)
     assert_true(!ask_bus(w, NULL, NULL) && world_refused(w, "has no token"));
 }
 
-static void the_bus_takes_so_many_tokens_and_names(void **state)
+static void bus_tokens_and_subjects_are_limited(void **state)
 {
     struct world *w = *state;
 
@@ -540,7 +540,7 @@ static void the_bus_takes_so_many_tokens_and_names(void **state)
 
 /* ---- roles ---- */
 
-static void the_last_right_to_grant_stays(void **state)
+static void last_grant_permission_cannot_be_removed(void **state)
 {
     struct world *w = *state;
 
@@ -556,7 +556,7 @@ static void the_last_right_to_grant_stays(void **state)
     assert_true(put_role(w, 0, NULL, role("deputy", "see *"), true));
 }
 
-static void a_later_role_of_the_same_name_is_not_theirs(void **state)
+static void recreated_role_does_not_apply_to_old_tokens(void **state)
 {
     struct world *w = *state;
 
@@ -578,8 +578,8 @@ static void nothing_is_written_for_older_members(void **state)
                 world_refused(w, "a version without roles"));
 }
 
-/* Also by kinds of requests that are added later. */
-static void without_a_right_nothing_is_changed(void **state)
+/* This also covers request kinds that are added in the future. */
+static void no_request_changes_state_without_permission(void **state)
 {
     struct world *w = *state;
     uint64_t digest;
@@ -593,7 +593,7 @@ static void without_a_right_nothing_is_changed(void **state)
 
         if (info->kind == WIRE_REVOKE_TOKEN) /* anybody may give up his own */
             continue;
-        wire_write(&empty, info->type, arena_alloc(&mem, info->type->size));
+        wire_encode_unchecked(&empty, info->type, arena_alloc(&mem, info->type->size));
         b.payload = buf_bytes(&empty);
         knock(w, 0, PRINCIPAL_KIND_NOBODY, WIRE_BEARING, encoded(WIRE_BEARING, &b));
         if (info->lane != WIRE_LANE_CLIENT || authority_verb_of(info->kind) == AUTHORITY_BACKUP ||
@@ -639,7 +639,7 @@ static void a_name_cannot_be_taken_from_another_service(void **state)
     assert_false(ask(w, 0, "shop", WIRE_MAINTAIN, &(struct maintain){.on = true}));
 }
 
-static void a_service_gets_no_more_than_who_applies_it(void **state)
+static void service_gets_no_more_permissions_than_its_deployer(void **state)
 {
     struct world *w = *state;
     struct service_spec spec = world_mode("shop", 1, "x"), as_root = spec, talking = spec;
@@ -657,7 +657,7 @@ static void a_service_gets_no_more_than_who_applies_it(void **state)
     assert_true(apply(w, "shop", talking));
 }
 
-static void whatever_names_a_thing_of_the_host_needs_the_host(void **state)
+static void host_resources_need_the_host_permission(void **state)
 {
     struct world *w = *state;
     struct service_spec program = world_mode("shop", 1, "x"), container = program;
@@ -928,7 +928,7 @@ static void a_refusal_for_a_stack_cites_no_rule_on_services(void **state)
                 world_refused(w, "lacks run on stack:shop: its roles need a rule for that stack"));
 }
 
-static void lists_have_what_one_may_see(void **state)
+static void lists_are_filtered_by_permission(void **state)
 {
     struct world *w = *state;
     struct services says;
@@ -946,7 +946,7 @@ static void lists_have_what_one_may_see(void **state)
     assert_true(says.services_n == 1 && !says.services[0].spec);
 }
 
-static void limits_are_kept(void **state)
+static void limits_are_enforced(void **state)
 {
     struct world *w = *state;
     struct role_row row = role("shop", "write key:shop/* write key:shop/a run service:shop-*");
@@ -1006,7 +1006,7 @@ static bool is_unsubscribed(struct world *w)
     return is;
 }
 
-static void a_subscription_ends_with_its_right(void **state)
+static void subscription_ends_when_its_permission_is_lost(void **state)
 {
     struct world *w = *state;
     struct bytes pattern = bytes_str("orders.#");
@@ -1037,7 +1037,7 @@ static void a_request_names_each_role_once(void **state)
 
 #define STORY(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
-/* That there is no such host is told only to who may ask. */
+/* Only an authorized caller learns that the host does not exist. */
 static bool sees_series(struct world *w, const char *token, const char *name)
 {
     struct bytes series = bytes_str(name);
@@ -1047,7 +1047,7 @@ static bool sees_series(struct world *w, const char *token, const char *name)
     return world_refused(w, "there is no host");
 }
 
-static void figures_of_a_queue_are_for_who_sees_it(void **state)
+static void queue_metrics_need_permission_to_see_the_queue(void **state)
 {
     struct world *w = *state;
 
@@ -1069,29 +1069,29 @@ int main(void)
     const struct CMUnitTest tests[] = {
         STORY(a_request_names_each_role_once),
         STORY(revocation_beats_any_concurrent_change),
-        STORY(figures_of_a_queue_are_for_who_sees_it),
-        STORY(a_revocation_for_all_names_who_is_cut_off),
-        STORY(tokens_of_every_wrong_kind_are_told_apart),
-        STORY(many_wrong_tokens_are_one_line_a_minute),
-        STORY(a_login_behind_a_cut_does_not_outlive_its_issuer),
+        STORY(queue_metrics_need_permission_to_see_the_queue),
+        STORY(revocation_with_ack_all_names_unreachable_hosts),
+        STORY(each_kind_of_invalid_token_has_its_own_error),
+        STORY(invalid_tokens_are_logged_once_per_minute),
+        STORY(login_during_a_partition_does_not_outlive_its_issuer),
         STORY(a_renamed_service_has_a_token_for_both_names),
-        STORY(a_rename_is_no_way_out_of_a_rule_on_its_name),
-        STORY(who_revokes_the_last_token_that_grants_is_warned),
-        STORY(a_hash_is_no_token),
+        STORY(rename_cannot_evade_a_rule_on_the_old_name),
+        STORY(revoking_the_last_granting_token_warns),
+        STORY(token_hash_is_not_accepted_as_a_token),
         STORY(an_instance_has_a_token_while_it_runs),
         STORY(a_restart_ends_the_token_of_an_instance),
-        STORY(the_token_on_a_lost_host_ends_when_another_has_its_slot),
+        STORY(token_on_a_lost_host_expires_when_its_slot_moves),
         STORY(the_bus_knows_a_token_from_its_first_use_to_its_end),
         STORY(no_token_gets_the_key_of_operators),
-        STORY(the_bus_takes_so_many_tokens_and_names),
-        STORY(the_last_right_to_grant_stays),
-        STORY(a_later_role_of_the_same_name_is_not_theirs),
+        STORY(bus_tokens_and_subjects_are_limited),
+        STORY(last_grant_permission_cannot_be_removed),
+        STORY(recreated_role_does_not_apply_to_old_tokens),
         STORY(nothing_is_written_for_older_members),
-        STORY(without_a_right_nothing_is_changed),
+        STORY(no_request_changes_state_without_permission),
         STORY(only_the_daemon_reads_a_client_secret),
         STORY(a_name_cannot_be_taken_from_another_service),
-        STORY(a_service_gets_no_more_than_who_applies_it),
-        STORY(whatever_names_a_thing_of_the_host_needs_the_host),
+        STORY(service_gets_no_more_permissions_than_its_deployer),
+        STORY(host_resources_need_the_host_permission),
         STORY(the_older_claim_on_a_name_wins_after_a_partition),
         STORY(the_older_claim_on_a_port_wins_after_a_partition),
         STORY(the_ports_of_an_idle_ingress_are_reserved),
@@ -1102,10 +1102,10 @@ int main(void)
         STORY(a_team_follows_only_its_own_move),
         STORY(a_port_forward_is_checked_against_the_instance_that_it_reaches),
         STORY(a_refusal_for_a_stack_cites_no_rule_on_services),
-        STORY(lists_have_what_one_may_see),
-        STORY(limits_are_kept),
+        STORY(lists_are_filtered_by_permission),
+        STORY(limits_are_enforced),
         STORY(a_batch_needs_what_its_commands_need),
-        STORY(a_subscription_ends_with_its_right),
+        STORY(subscription_ends_when_its_permission_is_lost),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -76,8 +76,8 @@ static void print_needs(struct buf *out, struct node *node, const struct wire_ki
     }
     if (!n.count)
         buf_str(out, "none");
-    if (result == NEEDS_UNTAUGHT &&
-        authority_sends(PRINCIPAL_KIND_CLIENT, authority_verb_of(info->kind)))
+    if (result == NEEDS_UNDECLARED &&
+        authority_may_send(PRINCIPAL_KIND_CLIENT, authority_verb_of(info->kind)))
         buf_str(out, " (or a client's key)");
     buf_deinit(&payload);
     arena_deinit(&n.mem);
@@ -113,7 +113,7 @@ static void senders_and_permissions_match_the_golden_file(void **state)
 
         buf_printf(&out, "%s: %s%s", info->type->name, senders[verb],
                    is_dispatched(&w->nodes[0], info) ? ", dispatched" : "");
-        if (authority_sends(PRINCIPAL_KIND_LOCAL, verb)) {
+        if (authority_may_send(PRINCIPAL_KIND_LOCAL, verb)) {
             buf_str(&out, "; ");
             print_needs(&out, &w->nodes[0], info, 0);
             buf_str(&out, "; ");

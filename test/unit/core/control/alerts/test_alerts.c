@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* As every daemon measures its host. */
+/* Samples host metrics, as every daemon does. */
 static void sample(struct world *w)
 {
     for (unsigned k = 0; k < w->nodes_n; k++) {
@@ -108,7 +108,7 @@ static uint32_t count(struct world *w, unsigned node)
     return n;
 }
 
-/* Lines of the log that begin so, whoever said it. */
+/* Counts the log lines from any host that start with `begin`. */
 static unsigned said(struct world *w, const char *begin)
 {
     unsigned n = 0;
@@ -123,7 +123,7 @@ static unsigned said(struct world *w, const char *begin)
 
 /* ---- stories ---- */
 
-static void test_a_lost_host_is_told_of_once_and_so_is_its_return(void **state)
+static void test_host_loss_and_recovery_each_notify_once(void **state)
 {
     (void)state;
     struct world *w = world_new(4);
@@ -193,7 +193,7 @@ static void test_a_lost_majority_is_an_alert(void **state)
     world_free(w);
 }
 
-static void test_who_cannot_reach_them_passes_the_turn(void **state)
+static void test_next_host_sends_when_receivers_are_unreachable(void **state)
 {
     (void)state;
     struct world *w = world_new(4);
@@ -280,7 +280,7 @@ static void test_alertmanager_gets_an_alert_until_it_resolves_even_if_silenced(v
     world_free(w);
 }
 
-static void test_nobody_is_told_of_what_is_silent_or_looked_after(void **state)
+static void test_silenced_or_acknowledged_alerts_do_not_notify(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -328,7 +328,7 @@ static void expect_warning(struct world *w, const char *silence, const char *war
     arena_deinit(&mem);
 }
 
-static void test_a_name_that_there_is_not_is_told(void **state)
+static void test_unknown_names_cause_a_warning(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -401,7 +401,7 @@ static int64_t begun(struct world *w, const char *rule)
     return since_ms;
 }
 
-static void test_an_alert_keeps_its_beginning_whoever_judges_it(void **state)
+static void test_start_time_survives_a_change_of_evaluator(void **state)
 {
     (void)state;
     struct world *w = world_new(5);
@@ -441,7 +441,7 @@ static void end_isolation(struct world *w, unsigned node)
 }
 
 /* For each host, and each moment in the hosts' passes. */
-static void test_what_an_isolated_host_could_not_send_is_dropped_when_it_returns(void **state)
+static void test_unsent_notifications_are_dropped_after_isolation(void **state)
 {
     (void)state;
     for (unsigned round = 0; round < 15; round++) {
@@ -509,7 +509,7 @@ static void tell_filling(struct world *w, uint64_t value, kith_time for_us)
     }
 }
 
-static void test_an_own_alert_outlasts_a_restart_of_its_host(void **state)
+static void test_host_local_alert_survives_a_restart(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -536,7 +536,7 @@ static void test_an_own_alert_outlasts_a_restart_of_its_host(void **state)
     world_free(w);
 }
 
-/* ---- a flood, and a cut ---- */
+/* ---- an alert storm during a partition ---- */
 
 #define FLOOD 1250u /* of each of eight hosts: 10,000 */
 
@@ -582,12 +582,12 @@ static uint32_t kept(struct world *w, unsigned node, uint32_t *ret_more)
 
     for (uint32_t i = 0; i < n; i++)
         lasting += !rows[i].row.over_ms;
-    *ret_more = alert_rows_more(w->nodes[node].state, &mem);
+    *ret_more = alert_rows_overflow(w->nodes[node].state, &mem);
     arena_deinit(&mem);
     return lasting;
 }
 
-static void test_of_ten_thousand_in_a_cut_cluster_a_thousand_are_kept_and_told_once(void **state)
+static void test_alert_storm_in_a_partition_is_capped_and_sent_once(void **state)
 {
     (void)state;
     struct world *w = world_new(8);
@@ -634,7 +634,7 @@ static void say_of_mesh(struct world *w, unsigned node, struct mesh_status statu
     buf_deinit(&said);
 }
 
-static void test_a_mesh_that_does_not_work_is_told(void **state)
+static void test_broken_mesh_raises_an_alert(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -669,7 +669,7 @@ static void change_key(struct world *w, enum key_op_kind kind, const char *key)
     buf_deinit(&payload);
 }
 
-static void test_a_growth_of_the_bus_that_does_not_end_is_told(void **state)
+static void test_stuck_bus_expansion_raises_an_alert(void **state)
 {
     (void)state;
     struct service_spec bus = world_spec(BUS_SERVICE, 1, NULL);
@@ -726,7 +726,7 @@ static void tell_waiting(struct world *w, unsigned host, uint64_t value, kith_ti
     }
 }
 
-static void test_a_queue_is_judged_by_one_server_and_then_by_the_next(void **state)
+static void test_queue_evaluation_fails_over_to_the_next_server(void **state)
 {
     (void)state;
     const struct alert_rule rule = {
@@ -754,7 +754,7 @@ static void test_a_queue_is_judged_by_one_server_and_then_by_the_next(void **sta
     world_free(w);
 }
 
-static void test_a_trial_that_was_withdrawn_is_told(void **state)
+static void test_withdrawn_canary_raises_an_alert(void **state)
 {
     (void)state;
     struct mesh_share share = {.tag = bytes_str("v2"), .ppm = 100000};
@@ -792,8 +792,8 @@ static void put_role(struct world *w, const char *name, struct access_object on)
 
     role_row_encode(&value, &role);
     for (unsigned k = 0; k < w->nodes_n; k++)
-        rolebook_take(&w->nodes[k].control->context.rolebook, TABLE_ID_ROLE, role.name,
-                      buf_bytes(&value));
+        rolebook_apply_row(&w->nodes[k].control->context.rolebook, TABLE_ID_ROLE, role.name,
+                           buf_bytes(&value));
     buf_deinit(&value);
 }
 
@@ -850,26 +850,26 @@ static void test_an_id_consists_of_hexadecimal_digits(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_lost_host_is_told_of_once_and_so_is_its_return),
+        cmocka_unit_test(test_host_loss_and_recovery_each_notify_once),
         cmocka_unit_test(test_each_of_several_receivers_is_notified_once),
         cmocka_unit_test(test_a_lost_majority_is_an_alert),
         cmocka_unit_test(test_two_rules_with_one_name_are_refused),
-        cmocka_unit_test(test_who_cannot_reach_them_passes_the_turn),
+        cmocka_unit_test(test_next_host_sends_when_receivers_are_unreachable),
         cmocka_unit_test(test_a_failed_delivery_is_retried_within_seconds),
         cmocka_unit_test(test_a_failing_receiver_is_an_alert_until_it_is_reached),
         cmocka_unit_test(test_alertmanager_gets_an_alert_until_it_resolves_even_if_silenced),
-        cmocka_unit_test(test_nobody_is_told_of_what_is_silent_or_looked_after),
-        cmocka_unit_test(test_a_name_that_there_is_not_is_told),
-        cmocka_unit_test(test_a_mesh_that_does_not_work_is_told),
-        cmocka_unit_test(test_a_growth_of_the_bus_that_does_not_end_is_told),
-        cmocka_unit_test(test_a_queue_is_judged_by_one_server_and_then_by_the_next),
+        cmocka_unit_test(test_silenced_or_acknowledged_alerts_do_not_notify),
+        cmocka_unit_test(test_unknown_names_cause_a_warning),
+        cmocka_unit_test(test_broken_mesh_raises_an_alert),
+        cmocka_unit_test(test_stuck_bus_expansion_raises_an_alert),
+        cmocka_unit_test(test_queue_evaluation_fails_over_to_the_next_server),
         cmocka_unit_test(test_a_team_on_the_shared_user_is_an_alert),
-        cmocka_unit_test(test_a_trial_that_was_withdrawn_is_told),
-        cmocka_unit_test(test_an_alert_keeps_its_beginning_whoever_judges_it),
-        cmocka_unit_test(test_what_an_isolated_host_could_not_send_is_dropped_when_it_returns),
+        cmocka_unit_test(test_withdrawn_canary_raises_an_alert),
+        cmocka_unit_test(test_start_time_survives_a_change_of_evaluator),
+        cmocka_unit_test(test_unsent_notifications_are_dropped_after_isolation),
         cmocka_unit_test(test_a_minority_does_not_resolve_an_earlier_alert_about_a_service),
-        cmocka_unit_test(test_an_own_alert_outlasts_a_restart_of_its_host),
-        cmocka_unit_test(test_of_ten_thousand_in_a_cut_cluster_a_thousand_are_kept_and_told_once),
+        cmocka_unit_test(test_host_local_alert_survives_a_restart),
+        cmocka_unit_test(test_alert_storm_in_a_partition_is_capped_and_sent_once),
         cmocka_unit_test(test_an_id_consists_of_hexadecimal_digits),
     };
 

@@ -33,7 +33,7 @@ static void end(struct judging *j)
     arena_deinit(&j->mem);
 }
 
-static void test_it_has_to_last(void **state)
+static void test_condition_must_hold_for_its_duration(void **state)
 {
     (void)state;
     const struct alert_rule rule = {
@@ -44,11 +44,11 @@ static void test_it_has_to_last(void **state)
     for (kith_time s = 0; s <= 70; s += 10) {
         step(&j, &rule, 1, &f, 1, (100 + s) * KITH_SEC);
         assert_int_equal(j.n, 1);
-        assert_int_equal(j.found[0].holds, s >= 60);
+        assert_int_equal(j.found[0].firing, s >= 60);
     }
-    f.value = METRIC_UNKNOWN; /* as it was */
+    f.value = METRIC_UNKNOWN; /* leaves the alert's state unchanged */
     step(&j, &rule, 1, &f, 1, 180 * KITH_SEC);
-    assert_true(j.n == 1 && j.found[0].holds);
+    assert_true(j.n == 1 && j.found[0].firing);
     f.value = 90000; /* over, not at */
     step(&j, &rule, 1, &f, 1, 190 * KITH_SEC);
     assert_int_equal(j.n, 0);
@@ -57,13 +57,13 @@ static void test_it_has_to_last(void **state)
     assert_int_equal(j.n, 0);
     f.value = 95000;
     step(&j, &rule, 1, &f, 1, 210 * KITH_SEC);
-    assert_false(j.found[0].holds); /* from the beginning */
+    assert_false(j.found[0].firing); /* from the beginning */
     step(&j, &rule, 1, &f, 0, 300 * KITH_SEC);
     assert_int_equal(j.n, 0); /* what it was about has gone */
     end(&j);
 }
 
-static void test_own_figures_make_own_alerts(void **state)
+static void test_local_metrics_raise_local_alerts(void **state)
 {
     (void)state;
     assert_true(evaluator_id(b("r"), b("host/cpu"), &self) !=
@@ -157,7 +157,7 @@ static void play(uint64_t seed)
 
         step(&j, rules, RULES, given, given_n, now_us);
         for (uint32_t i = 0; i < j.n; i++) {
-            holds += j.found[i].holds;
+            holds += j.found[i].firing;
             assert_true(!i || j.found[i - 1].id < j.found[i].id);
         }
         if (j.n != expected || holds != hold)
@@ -168,7 +168,7 @@ static void play(uint64_t seed)
     end(&j);
 }
 
-static void test_it_is_as_a_plain_model_says(void **state)
+static void test_evaluator_matches_a_reference_model(void **state)
 {
     (void)state;
     for (uint64_t seed = 1; seed <= 500; seed++)
@@ -178,9 +178,9 @@ static void test_it_is_as_a_plain_model_says(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_it_has_to_last),
-        cmocka_unit_test(test_own_figures_make_own_alerts),
-        cmocka_unit_test(test_it_is_as_a_plain_model_says),
+        cmocka_unit_test(test_condition_must_hold_for_its_duration),
+        cmocka_unit_test(test_local_metrics_raise_local_alerts),
+        cmocka_unit_test(test_evaluator_matches_a_reference_model),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -33,7 +33,7 @@ static void assert_subject(const char *series, const char *expected)
     arena_deinit(&mem);
 }
 
-static void test_subjects_are_what_people_call_them(void **state)
+static void test_subjects_have_readable_names(void **state)
 {
     (void)state;
     assert_subject("host/disk", "h1");
@@ -43,7 +43,7 @@ static void test_subjects_are_what_people_call_them(void **state)
     assert_subject("instance/web/0/cpu", "web/0");
 }
 
-static void test_it_says_what_and_what_to_do(void **state)
+static void test_text_states_the_problem_and_the_remedy(void **state)
 {
     (void)state;
     const struct alert_rule rule = {.name = bytes_str("short"),
@@ -54,14 +54,14 @@ static void test_it_says_what_and_what_to_do(void **state)
     struct alert_row row = {0};
     struct arena mem = {0};
 
-    wording_fill(&row, &(struct finding){.rule = &rule, .figure = &figure}, bytes_str("h1"), &mem);
+    wording_fill(&row, &(struct finding){.rule = &rule, .metric = &figure}, bytes_str("h1"), &mem);
     assert_true(bytes_equal_str(row.text, "web is short: missing is 2, the rule is missing > 0"));
     assert_true(bytes_equal_str(row.advice, "kith why web, {sub}"));
     const struct metric_value odd = {.series = bytes_str("host/odd_cpu"),
                                      .value = 2000,
                                      .why = bytes_str("cpu is 80 %, and was never above 40 %")};
 
-    wording_fill(&row, &(struct finding){.rule = &rule, .figure = &odd}, bytes_str("h1"), &mem);
+    wording_fill(&row, &(struct finding){.rule = &rule, .metric = &odd}, bytes_str("h1"), &mem);
     assert_true(bytes_equal_str(row.text, "h1 is short: cpu is 80 %, and was never above 40 %, "
                                           "the rule is missing > 0"));
     arena_deinit(&mem);
@@ -71,8 +71,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_values_have_units),
-        cmocka_unit_test(test_subjects_are_what_people_call_them),
-        cmocka_unit_test(test_it_says_what_and_what_to_do),
+        cmocka_unit_test(test_subjects_have_readable_names),
+        cmocka_unit_test(test_text_states_the_problem_and_the_remedy),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,4 +1,5 @@
-/* The world's shell keeps no files: lines stay on the registry's disk until a story says that they are filed. */
+/* The mock daemon writes no files. Lines stay in the registry's store until a test reports them as written to the
+ * log files. */
 #include "core/audit/audit_check.h"
 #include "core/control/audit/audit.h"
 #include "core/control/commands/command_history.h"
@@ -124,7 +125,7 @@ static void tell_filed(struct world *w, struct event_audited e)
 {
     struct turn t = world_begin(&w->nodes[0]);
 
-    assert_int_equal(audit_of(w, 0)->filings, 1);
+    assert_int_equal(audit_of(w, 0)->flushes, 1);
     e.filing = true;
     control_audited(w->nodes[0].control, &t, &e);
     world_finish(&w->nodes[0], &t);
@@ -144,7 +145,7 @@ static int end(void **state)
     return 0;
 }
 
-static void while_it_is_off_nothing_is_written(void **state)
+static void nothing_is_written_while_auditing_is_off(void **state)
 {
     struct world *w = *state;
 
@@ -201,7 +202,7 @@ static void a_line_says_who_did_what_by_which_rule(void **state)
     assert_int_equal(lines(w, 0, "[\"token:bob\",\"token:"), 1);
 }
 
-static void a_login_is_by_who_signs_in_and_names_the_token(void **state)
+static void login_line_names_the_user_and_the_token(void **state)
 {
     struct world *w = *state;
     struct bytes role = bytes_str("viewer");
@@ -240,7 +241,7 @@ static void lines_say_which_settings_were_made(void **state)
     assert_int_equal(lines(w, 0, "\"detail\":\"off\""), 1);
 }
 
-static void the_bus_gets_a_line_when_it_is_to_be_managed(void **state)
+static void only_administrative_bus_access_is_audited(void **state)
 {
     struct world *w = *state;
     struct access_rule need = {ACCESS_RIGHT_WRITE,
@@ -279,7 +280,8 @@ static bool is_traced(struct world *w, const struct ulid *command)
 {
     struct command_info info;
 
-    return command_look(&w->nodes[2].control->context, w->nodes[2].state, command, &info, &mem) &&
+    return command_read_info(&w->nodes[2].control->context, w->nodes[2].state, command, &info,
+                             &mem) &&
            info.trace.b[0] == 0xab && info.trace.b[15] == 0xcd;
 }
 
@@ -304,7 +306,7 @@ static void a_command_and_the_steps_of_a_batch_keep_their_trace(void **state)
     assert_int_equal(lines(w, 0, "\"detail\":\"on\""), 1);
 }
 
-static void what_a_limit_refuses_is_named(void **state)
+static void refusal_by_a_limit_is_recorded(void **state)
 {
     struct world *w = *state;
     struct access_rule rule = {ACCESS_RIGHT_WRITE, authority_all(OBJECT_KIND_KEY)};
@@ -323,17 +325,18 @@ static bool is_first_once_connected(struct world *w, unsigned node)
     struct context *c = &w->nodes[node].control->context;
     struct turn t = world_begin(&w->nodes[node]);
 
-    bridge_state_say(c, &t, bytes_str("us"), &(struct bridge_link){.from = (char[]){"192.0.2.9"}},
-                     /* relays= */ false);
-    bool first = bridge_state_first(&t, c->catalog.members, bytes_str("us"), &c->self);
+    bridge_state_publish(c, &t, bytes_str("us"),
+                         &(struct bridge_link){.from = (char[]){"192.0.2.9"}},
+                         /* relays= */ false);
+    bool first = bridge_state_is_first(&t, c->catalog.members, bytes_str("us"), &c->self);
 
     world_finish(&w->nodes[node], &t);
     world_pass(w, KITH_SEC);
     return first;
 }
 
-/* The first gateway sends topics and tells what is held back. The other side may connect with any member. */
-static void a_gateway_that_is_no_carrier_is_first_until_one_is_connected(void **state)
+/* The first gateway sends topics and reports withheld data. The remote cluster may connect to any member. */
+static void fallback_gateway_leads_until_a_preferred_one_connects(void **state)
 {
     struct world *w = *state;
     unsigned by_rank[GATEWAYS_CARRIERS + 1] = {0};
@@ -396,7 +399,7 @@ static void every_object_of_a_large_change_is_named(void **state)
         assert_int_equal(lines(w, 0, arena_printf(&mem, "\"key:k%u\"", i)), i > 0);
 }
 
-static void wrong_tokens_are_one_line_a_minute(void **state)
+static void invalid_tokens_are_logged_once_per_minute(void **state)
 {
     struct world *w = *state;
 
@@ -410,7 +413,7 @@ static void wrong_tokens_are_one_line_a_minute(void **state)
     assert_int_equal(lines(w, 0, "\"count\":239}") + lines(w, 0, "\"count\":240}"), 2);
 }
 
-static void strangers_leave_room_for_refusals_of_those_who_are_known(void **state)
+static void anonymous_refusals_do_not_crowd_out_authenticated_ones(void **state)
 {
     struct audit_refusals r = {0};
     unsigned strangers = 0, known = 0;
@@ -438,7 +441,7 @@ static void the_chain_goes_on_after_a_crash(void **state)
         for (unsigned i = 0; i < 6; i++)
             assert_true(set_key(w, NULL, "a"));
         if (round % 2) {
-            buf_append(&files, audit_of(w, 0)->unfiled.data, audit_of(w, 0)->unfiled.len);
+            buf_append(&files, audit_of(w, 0)->unflushed.data, audit_of(w, 0)->unflushed.len);
             tell_filed(w, (struct event_audited){.filed = audit_of(w, 0)->chain.number});
             assert_int_equal(lines(w, 0, ""), 0);
         }
@@ -455,10 +458,10 @@ static void the_chain_goes_on_after_a_crash(void **state)
     buf_deinit(&files);
 }
 
-static void when_the_files_take_nothing_changes_are_refused_in_the_end(void **state)
+static void changes_are_eventually_refused_if_files_are_unwritable(void **state)
 {
     struct world *w = *state;
-    struct buf *unfiled = &audit_of(w, 0)->unfiled;
+    struct buf *unfiled = &audit_of(w, 0)->unflushed;
 
     assert_true(turn(w, true));
     tell_filed(w, (struct event_audited){.why = bytes_str("No space left on device")});
@@ -477,7 +480,7 @@ static const struct audit_heads *heads(struct world *w, const char *holder)
                           &(struct get_audit_heads){bytes_str(holder), bytes_str("a")});
 }
 
-static void others_keep_heads_that_their_owner_cannot_take_back(void **state)
+static void owner_cannot_retract_heads_held_by_other_hosts(void **state)
 {
     struct world *w = *state;
     struct audit_head head;
@@ -485,12 +488,12 @@ static void others_keep_heads_that_their_owner_cannot_take_back(void **state)
     assert_true(turn(w, true));
     for (unsigned i = 0; i < 6; i++) {
         assert_true(set_key(w, NULL, "a"));
-        world_pass(w, AUDIT_SIGNING / 2);
+        world_pass(w, AUDIT_SIGN_INTERVAL / 2);
     }
-    world_pass(w, 3 * AUDIT_SIGNING);
+    world_pass(w, 3 * AUDIT_SIGN_INTERVAL);
     assert_int_equal(heads(w, "b")->notes_n, 4); /* none while nothing is added */
     assert_true(audit_head_read(&head, heads(w, "a")->notes[0]));
-    assert_int_equal(head.of.number, audit_of(w, 0)->chain.number);
+    assert_int_equal(head.chain.number, audit_of(w, 0)->chain.number);
     struct bytes last = heads(w, "b")->notes[3];
 
     for (unsigned i = 0; i < 2 * WITNESS_HEADS; i++) {
@@ -542,7 +545,7 @@ static void files_that_have_lost_lines_are_an_alert(void **state)
     assert_true(turn(w, true));
     tell_filed(w, (struct event_audited){.filed = 2, .astray = 2});
     assert_int_equal(lines(w, 0, "\"audit_broken\""), 1);
-    world_pass(w, AUDIT_SIGNING);
+    world_pass(w, AUDIT_SIGN_INTERVAL);
     assert_true(alerts(w, "audit-broken"));
 }
 
@@ -574,7 +577,7 @@ static bool holds(struct world *w, const char *holder, struct bytes note)
     return i < all->notes_n;
 }
 
-/* The log goes back by some lines, and has `more` new ones when it is next signed. */
+/* Reverts the log by some lines, and adds `more` new lines before it is next signed. */
 static void put_back(struct world *w, unsigned more)
 {
     assert_true(turn(w, true));
@@ -602,7 +605,7 @@ static void put_back(struct world *w, unsigned more)
     assert_int_equal(lines(w, 1, "\"audit_broken\""), 1);
     const struct audit_break *known = audit_of(w, 1)->breaks.items;
 
-    assert_false(breaks_is_recent(known, known->at_ms * KITH_MS + BREAKS_KEPT));
+    assert_false(breaks_is_recent(known, known->at_ms * KITH_MS + BREAKS_TTL));
 }
 
 static void the_head_that_a_shorter_log_contradicts_is_kept(void **state)
@@ -610,12 +613,12 @@ static void the_head_that_a_shorter_log_contradicts_is_kept(void **state)
     put_back(*state, 1);
 }
 
-static void so_it_is_when_the_log_has_grown_beyond_it_meanwhile(void **state)
+static void contradicted_head_is_kept_after_the_log_grows_past_it(void **state)
 {
     put_back(*state, 20);
 }
 
-static void it_is_for_those_who_may_read_access(void **state)
+static void audit_log_needs_permission_to_read_access(void **state)
 {
     struct world *w = *state;
 
@@ -632,29 +635,29 @@ static void it_is_for_those_who_may_read_access(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(while_it_is_off_nothing_is_written),
+        STORY(nothing_is_written_while_auditing_is_off),
         STORY(older_members_have_to_be_upgraded_first),
         STORY(a_line_says_who_did_what_by_which_rule),
-        STORY(a_login_is_by_who_signs_in_and_names_the_token),
+        STORY(login_line_names_the_user_and_the_token),
         STORY(lines_say_which_settings_were_made),
-        STORY(the_bus_gets_a_line_when_it_is_to_be_managed),
+        STORY(only_administrative_bus_access_is_audited),
         STORY(a_stream_that_is_removed_is_named),
         STORY(a_command_and_the_steps_of_a_batch_keep_their_trace),
-        STORY(what_a_limit_refuses_is_named),
-        STORY(a_gateway_that_is_no_carrier_is_first_until_one_is_connected),
+        STORY(refusal_by_a_limit_is_recorded),
+        STORY(fallback_gateway_leads_until_a_preferred_one_connects),
         STORY(no_line_has_a_value_or_a_token),
         STORY(a_change_and_its_line_are_one_write),
         STORY(every_object_of_a_large_change_is_named),
-        STORY(wrong_tokens_are_one_line_a_minute),
-        cmocka_unit_test(strangers_leave_room_for_refusals_of_those_who_are_known),
+        STORY(invalid_tokens_are_logged_once_per_minute),
+        cmocka_unit_test(anonymous_refusals_do_not_crowd_out_authenticated_ones),
         STORY(the_chain_goes_on_after_a_crash),
-        STORY(when_the_files_take_nothing_changes_are_refused_in_the_end),
-        STORY(others_keep_heads_that_their_owner_cannot_take_back),
+        STORY(changes_are_eventually_refused_if_files_are_unwritable),
+        STORY(owner_cannot_retract_heads_held_by_other_hosts),
         STORY(files_that_cannot_be_written_are_an_alert),
         STORY(files_that_have_lost_lines_are_an_alert),
         STORY(the_head_that_a_shorter_log_contradicts_is_kept),
-        STORY(so_it_is_when_the_log_has_grown_beyond_it_meanwhile),
-        STORY(it_is_for_those_who_may_read_access),
+        STORY(contradicted_head_is_kept_after_the_log_grows_past_it),
+        STORY(audit_log_needs_permission_to_read_access),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

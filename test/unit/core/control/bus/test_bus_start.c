@@ -40,7 +40,7 @@ static uint32_t servers(struct world *w)
     return s ? s->count.count : 0;
 }
 
-static void test_it_has_three_servers_or_one(void **state)
+static void test_bus_has_one_or_three_servers(void **state)
 {
     static const unsigned hosts[] = {0, 1, 2, 3, 4}, expected[] = {0, 1, 1, 3, 3};
 
@@ -50,7 +50,7 @@ static void test_it_has_three_servers_or_one(void **state)
 
         start(w, hosts[k]);
         pass(w, 3);
-        assert_int_equal(servers(w), 0); /* others may be about to come */
+        assert_int_equal(servers(w), 0); /* more hosts may be about to join */
         pass(w, 12);
         assert_int_equal(servers(w), expected[k]);
         assert_int_equal(world_healthy(w, 0, BUS_SERVICE), expected[k]);
@@ -58,8 +58,8 @@ static void test_it_has_three_servers_or_one(void **state)
     }
 }
 
-/* It may have been changed by a person, who knows better. */
-static void test_what_is_there_is_let_be(void **state)
+/* An operator may have changed the service on purpose. */
+static void test_existing_bus_service_is_left_unchanged(void **state)
 {
     struct service_spec own = world_spec(BUS_SERVICE, 1, NULL);
 
@@ -81,7 +81,7 @@ static uint32_t ports(struct world *w)
 }
 
 /* MQTT and WebSocket are closed until a host asks for them, and again when none does any more. */
-static void test_doors_open_when_a_host_asks(void **state)
+static void test_listeners_open_when_a_host_requests_them(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -105,8 +105,8 @@ static void test_doors_open_when_a_host_asks(void **state)
     world_free(w);
 }
 
-/* Another host's wish holds while that is down. */
-static void test_a_lost_host_closes_no_door(void **state)
+/* A host's request for a listener still applies while that host is down. */
+static void test_lost_host_closes_no_listener(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -121,7 +121,7 @@ static void test_a_lost_host_closes_no_door(void **state)
     world_free(w);
 }
 
-static void test_it_waits_for_all_hosts_to_know_it(void **state)
+static void test_bus_waits_until_all_hosts_support_it(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -141,8 +141,8 @@ static void test_it_waits_for_all_hosts_to_know_it(void **state)
     world_free(w);
 }
 
-/* One that began as a single server would acknowledge messages that the group never has. */
-static void test_new_servers_begin_as_three(void **state)
+/* A server that started standalone would acknowledge messages that the group never receives. */
+static void test_new_servers_start_as_a_group_of_three(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -153,9 +153,9 @@ static void test_new_servers_begin_as_three(void **state)
     start(w, 3);
     pass(w, 30);
     assert_int_equal(servers(w), 1);
-    world_trait(w, BUS_SERVICE,
-                TRAIT_MUTE); /* none gets well, so the first slot would try it alone */
-    bus_service_fill(&three, BUS_SERVERS, /* doors= */ 0);
+    /* No server becomes healthy, so only the first slot would be updated. */
+    world_trait(w, BUS_SERVICE, TRAIT_MUTE);
+    bus_service_fill(&three, BUS_SERVERS, /* variant= */ 0);
     world_apply(w, 0, &three, 1);
     pass(w, 5);
     const struct service *s = world_service(w, 0, BUS_SERVICE);
@@ -173,12 +173,12 @@ static void test_new_servers_begin_as_three(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_it_has_three_servers_or_one),
-        cmocka_unit_test(test_what_is_there_is_let_be),
-        cmocka_unit_test(test_doors_open_when_a_host_asks),
-        cmocka_unit_test(test_a_lost_host_closes_no_door),
-        cmocka_unit_test(test_it_waits_for_all_hosts_to_know_it),
-        cmocka_unit_test(test_new_servers_begin_as_three),
+        cmocka_unit_test(test_bus_has_one_or_three_servers),
+        cmocka_unit_test(test_existing_bus_service_is_left_unchanged),
+        cmocka_unit_test(test_listeners_open_when_a_host_requests_them),
+        cmocka_unit_test(test_lost_host_closes_no_listener),
+        cmocka_unit_test(test_bus_waits_until_all_hosts_support_it),
+        cmocka_unit_test(test_new_servers_start_as_a_group_of_three),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

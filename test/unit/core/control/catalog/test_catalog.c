@@ -4,7 +4,7 @@
 
 #include "test.h"
 
-static void test_circles_made_apart_are_held_out_alike(void **state)
+static void test_all_hosts_break_concurrent_cycles_the_same_way(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -66,7 +66,7 @@ static void test_the_order_of_arrival_does_not_matter(void **state)
     for (size_t k = 0; k < sizeof(backwards) / sizeof(backwards[0]); k++) {
         for (const struct row *row = state_first(w->nodes[0].state, backwards[k], all); row;
              row = state_next(w->nodes[0].state, row, all))
-            catalog_row(&c, w->nodes[0].state, row, 0);
+            catalog_apply_row(&c, w->nodes[0].state, row, 0);
     }
     const struct service *api = catalog_find(&c, bytes_str("api"));
 
@@ -78,7 +78,7 @@ static void test_the_order_of_arrival_does_not_matter(void **state)
     world_free(w);
 }
 
-static void test_rows_of_no_sense_are_passed_over(void **state)
+static void test_invalid_rows_are_skipped(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -93,9 +93,9 @@ static void test_rows_of_no_sense_are_passed_over(void **state)
             struct row row = {
                 .table = tables[k], .key = bytes_of(key, len), .value = bytes_str("\xc1")};
 
-            catalog_row(c, w->nodes[0].state, &row, 0);
+            catalog_apply_row(c, w->nodes[0].state, &row, 0);
             row.flags = ROW_TOMBSTONE;
-            catalog_row(c, w->nodes[0].state, &row, 0);
+            catalog_apply_row(c, w->nodes[0].state, &row, 0);
         }
     }
     assert_int_equal(c->services.count, 0);
@@ -150,9 +150,9 @@ static void test_a_step_decodes_each_specification_once(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_circles_made_apart_are_held_out_alike),
+        cmocka_unit_test(test_all_hosts_break_concurrent_cycles_the_same_way),
         cmocka_unit_test(test_the_order_of_arrival_does_not_matter),
-        cmocka_unit_test(test_rows_of_no_sense_are_passed_over),
+        cmocka_unit_test(test_invalid_rows_are_skipped),
         cmocka_unit_test(test_a_step_decodes_each_specification_once),
         cmocka_unit_test(test_slots_are_numbers_or_hosts),
     };

@@ -1,6 +1,6 @@
 /*
- * Two or three parts of a cluster state edges that close cycles together. Rows travel one by one, in any order, and
- * until the end many never arrive. KITH_SEEDS says how many stories, KITH_SEED which one.
+ * Two or three sides of a partition declare edges that together form cycles. Rows are delivered one at a time in random
+ * order, and many only at the end. KITH_SEEDS sets the number of scenarios, and KITH_SEED selects one.
  */
 #include "core/control/services/edges.h"
 #include "world.h"

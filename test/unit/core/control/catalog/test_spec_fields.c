@@ -7,7 +7,7 @@
 #include "core/control/services/references.h"
 #include "test.h"
 
-static void what_the_runner_is_started_with_restarts_it(void **state)
+static void runner_settings_cause_a_restart(void **state)
 {
     (void)state;
     struct bytes hook = bytes_str("/bin/drain");
@@ -24,7 +24,7 @@ static void what_the_runner_is_started_with_restarts_it(void **state)
     assert_false(spec_same_process(&before, &timeout));
 }
 
-static void what_the_daemon_enforces_restarts_nothing(void **state)
+static void daemon_enforced_settings_cause_no_restart(void **state)
 {
     (void)state;
     const struct service_spec before = {.name = bytes_str("web")};
@@ -60,15 +60,16 @@ static void a_rename_reaches_names_and_variables_at_any_depth(void **state)
                                       .files_n = 1,
                                       .depends_on = &dependency,
                                       .depends_on_n = 1};
-    struct service_spec renamed = reword_spec(&(struct rewording){db_is_store, NULL, &mem}, &spec);
+    struct service_spec renamed =
+        rewrite_references(&(struct name_mapping){db_is_store, NULL, &mem}, &spec);
     struct reference reference;
     uint32_t at = 0;
 
     assert_true(bytes_equal_str(renamed.files[0].command.argv[0], "at ${endpoint.store}"));
     assert_true(bytes_equal(renamed.files[0].path, variable));
     assert_true(bytes_equal(renamed.tags[0], db));
-    assert_true(spec_uses_of(&spec, "endpoint", db));
-    assert_false(spec_uses_of(&renamed, "endpoint", db));
+    assert_true(spec_uses_with_arg(&spec, "endpoint", db));
+    assert_false(spec_uses_with_arg(&renamed, "endpoint", db));
     assert_true(references_next(&renamed, &at, &reference));
     assert_string_equal(reference.key, "depends_on");
     assert_true(bytes_equal_str(reference.name, "store"));
@@ -82,8 +83,8 @@ static void a_field_is_refused_below_its_level(void **state)
     const struct service_spec spec = {.container = {.image = bytes_str("redis"), .shm_bytes = 1}};
     struct buf what = {0};
 
-    assert_false(validate_unknown_at(&spec, 4, &what));
-    assert_true(validate_unknown_at(&spec, 3, &what));
+    assert_false(validate_is_unsupported(&spec, 4, &what));
+    assert_true(validate_is_unsupported(&spec, 3, &what));
     assert_string_equal(buf_cstr(&what), "do not support container.shm_bytes");
     buf_deinit(&what);
 }
@@ -91,8 +92,8 @@ static void a_field_is_refused_below_its_level(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_the_runner_is_started_with_restarts_it),
-        cmocka_unit_test(what_the_daemon_enforces_restarts_nothing),
+        cmocka_unit_test(runner_settings_cause_a_restart),
+        cmocka_unit_test(daemon_enforced_settings_cause_no_restart),
         cmocka_unit_test(a_rename_reaches_names_and_variables_at_any_depth),
         cmocka_unit_test(a_field_is_refused_below_its_level),
     };

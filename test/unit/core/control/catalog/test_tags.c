@@ -13,15 +13,15 @@ static void tags_of_a_host(void **state)
     struct member host = {.row = &row}, bare = {0};
     struct service_spec spec = {.require = tags, .require_n = 2, .prefer = other, .prefer_n = 2};
 
-    assert_true(tags_are_said(&spec));
+    assert_true(tags_are_specified(&spec));
     assert_true(tags_allow(&host, &spec));
     assert_false(tags_allow(&bare, &spec));
-    assert_int_equal(tags_liked(&host, &spec), 1);
-    assert_int_equal(tags_liked(&bare, &spec), 0);
+    assert_int_equal(tags_count_preferred(&host, &spec), 1);
+    assert_int_equal(tags_count_preferred(&bare, &spec), 0);
     assert_true(bytes_equal_str(tags_value(&host, bytes_str("zone")), "eu"));
     spec.require = other;
     assert_false(tags_allow(&host, &spec));
-    assert_false(tags_are_said(&(struct service_spec){0}));
+    assert_false(tags_are_specified(&(struct service_spec){0}));
 }
 
 static int64_t cost(const char *text)
@@ -32,7 +32,7 @@ static int64_t cost(const char *text)
     return tags_cost(&(struct member){.row = &row});
 }
 
-static void what_a_host_costs(void **state)
+static void host_cost_is_read_from_its_tags(void **state)
 {
     (void)state;
     assert_int_equal(cost("0"), 0);
@@ -49,7 +49,7 @@ static void what_a_host_costs(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_a_host_costs),
+        cmocka_unit_test(host_cost_is_read_from_its_tags),
         cmocka_unit_test(tags_of_a_host),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,7 +1,7 @@
 /* Commands that wait for each other, for a version or for a deadline. */
 #include "core/control/commands/batches.h"
 
-#include "asking.h"
+#include "command_helpers.h"
 
 #define AFTER(name) .after = (struct bytes[]){bytes_str(name)}, .after_n = 1
 
@@ -35,7 +35,7 @@ static const struct command_info *ends(struct world *w, struct ulid id, enum com
     world_pass(w, KITH_SEC);
     const struct command_info *info = command(w, 1, id);
 
-    assert_has(command_last_word(info), saying);
+    assert_has(command_state_reason(info), saying);
     assert_int_equal(info->state, state);
     assert_null(state_get(w->nodes[1].state, TABLE_ID_BATCH, ulid_bytes(&id)));
     return info;
@@ -86,7 +86,7 @@ static struct world *tenth_fails(enum on_failure on_failure)
     return w;
 }
 
-static void a_batch_whose_tenth_command_fails_does_as_it_says(void **state)
+static void failed_command_triggers_the_batch_failure_policy(void **state)
 {
     (void)state;
     struct world *w = tenth_fails(ON_FAILURE_UNDO);
@@ -109,7 +109,7 @@ static void a_batch_whose_tenth_command_fails_does_as_it_says(void **state)
     world_free(w);
 }
 
-static void what_fails_later_has_the_others_undone(void **state)
+static void late_failure_undoes_the_other_steps(void **state)
 {
     (void)state;
     struct world *w = with_web();
@@ -132,7 +132,7 @@ static void what_fails_later_has_the_others_undone(void **state)
     world_free(w);
 }
 
-static void of_several_that_expect_one_version_one_takes_effect(void **state)
+static void only_one_command_with_the_same_expected_version_wins(void **state)
 {
     (void)state;
     struct world *w = with_web();
@@ -166,7 +166,7 @@ static void of_several_that_expect_one_version_one_takes_effect(void **state)
     world_free(w);
 }
 
-static void what_waits_beyond_its_deadline_expires(void **state)
+static void waiting_command_expires_at_its_deadline(void **state)
 {
     (void)state;
     struct world *w = with_web();
@@ -182,7 +182,7 @@ static void what_waits_beyond_its_deadline_expires(void **state)
     world_free(w);
 }
 
-static void a_step_means_the_service_that_had_the_name(void **state)
+static void step_targets_the_original_owner_of_a_name(void **state)
 {
     (void)state;
     struct world *w = with_web();
@@ -197,7 +197,7 @@ static void a_step_means_the_service_that_had_the_name(void **state)
     world_free(w);
 }
 
-static void the_most_steps_there_can_be_take_several_decisions(void **state)
+static void largest_batch_takes_several_decisions(void **state)
 {
     (void)state;
     struct world *w = with_web();
@@ -217,7 +217,7 @@ static void the_most_steps_there_can_be_take_several_decisions(void **state)
     world_free(w);
 }
 
-static void what_makes_no_sense_is_refused(void **state)
+static void invalid_batches_are_rejected(void **state)
 {
     (void)state;
     struct world *w = with_web();
@@ -268,7 +268,7 @@ static void members_of_an_earlier_version_are_waited_for(void **state)
     world_free(w);
 }
 
-static void what_others_changed_meanwhile_stays_and_the_rest_is_undone(void **state)
+static void undo_keeps_concurrent_changes_and_reverts_the_rest(void **state)
 {
     (void)state;
     struct world *w = with_web();
@@ -286,7 +286,7 @@ static void what_others_changed_meanwhile_stays_and_the_rest_is_undone(void **st
     world_free(w);
 }
 
-static void what_the_batch_itself_changed_twice_is_undone(void **state)
+static void undo_reverts_two_changes_to_the_same_service(void **state)
 {
     (void)state;
     struct service_spec next = world_mode("web", 1, "next"), bad = world_mode("web", 1, "sick");
@@ -309,7 +309,7 @@ static void what_the_batch_itself_changed_twice_is_undone(void **state)
     }
 }
 
-static void what_runs_once_is_done_when_it_has_ended(void **state)
+static void one_shot_step_completes_when_it_exits(void **state)
 {
     (void)state;
     struct world *w = with_web();
@@ -332,7 +332,7 @@ static void what_runs_once_is_done_when_it_has_ended(void **state)
     world_free(w);
 }
 
-static void a_step_that_somebody_takes_back_has_failed(void **state)
+static void externally_reverted_step_fails(void **state)
 {
     static const enum command_kind ways[] = {COMMAND_KIND_ROLLBACK, COMMAND_KIND_STOP,
                                              COMMAND_KIND_RM};
@@ -357,17 +357,17 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_step_begins_when_those_before_it_are_in_effect),
-        cmocka_unit_test(a_batch_whose_tenth_command_fails_does_as_it_says),
-        cmocka_unit_test(what_fails_later_has_the_others_undone),
-        cmocka_unit_test(what_others_changed_meanwhile_stays_and_the_rest_is_undone),
-        cmocka_unit_test(what_the_batch_itself_changed_twice_is_undone),
-        cmocka_unit_test(what_runs_once_is_done_when_it_has_ended),
-        cmocka_unit_test(a_step_that_somebody_takes_back_has_failed),
-        cmocka_unit_test(of_several_that_expect_one_version_one_takes_effect),
-        cmocka_unit_test(what_waits_beyond_its_deadline_expires),
-        cmocka_unit_test(a_step_means_the_service_that_had_the_name),
-        cmocka_unit_test(the_most_steps_there_can_be_take_several_decisions),
-        cmocka_unit_test(what_makes_no_sense_is_refused),
+        cmocka_unit_test(failed_command_triggers_the_batch_failure_policy),
+        cmocka_unit_test(late_failure_undoes_the_other_steps),
+        cmocka_unit_test(undo_keeps_concurrent_changes_and_reverts_the_rest),
+        cmocka_unit_test(undo_reverts_two_changes_to_the_same_service),
+        cmocka_unit_test(one_shot_step_completes_when_it_exits),
+        cmocka_unit_test(externally_reverted_step_fails),
+        cmocka_unit_test(only_one_command_with_the_same_expected_version_wins),
+        cmocka_unit_test(waiting_command_expires_at_its_deadline),
+        cmocka_unit_test(step_targets_the_original_owner_of_a_name),
+        cmocka_unit_test(largest_batch_takes_several_decisions),
+        cmocka_unit_test(invalid_batches_are_rejected),
         cmocka_unit_test(members_of_an_earlier_version_are_waited_for),
     };
 

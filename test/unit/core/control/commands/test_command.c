@@ -17,8 +17,8 @@ static void test_a_command_is_answered_when_it_is_stored(void **state)
     world_free(w);
 }
 
-/* Of a service that went without its name the next one of that name gets it. */
-static void test_a_name_that_was_left_is_taken(void **state)
+/* If a removed service leaves its name row behind, the next service with that name takes it over. */
+static void test_orphaned_name_is_reused(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -64,7 +64,7 @@ static void test_the_same_command_twice_takes_effect_once(void **state)
     world_free(w);
 }
 
-static void test_one_id_is_for_one_command(void **state)
+static void test_command_id_cannot_be_reused(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -163,7 +163,7 @@ static void test_scaling_up_and_down_keeps_the_lower_slots(void **state)
     world_free(w);
 }
 
-static void test_what_others_need_is_stopped_only_with_them(void **state)
+static void test_dependency_stops_only_with_its_dependents(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -281,7 +281,7 @@ static void test_stopping_all_services_leaves_the_daemons(void **state)
     world_free(w);
 }
 
-static void test_who_may_not_is_told_so(void **state)
+static void test_unauthorized_caller_gets_an_error(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -349,17 +349,17 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_command_is_answered_when_it_is_stored),
-        cmocka_unit_test(test_a_name_that_was_left_is_taken),
+        cmocka_unit_test(test_orphaned_name_is_reused),
         cmocka_unit_test(test_the_same_command_twice_takes_effect_once),
-        cmocka_unit_test(test_one_id_is_for_one_command),
+        cmocka_unit_test(test_command_id_cannot_be_reused),
         cmocka_unit_test(test_two_peers_that_get_one_command_make_one_service),
         cmocka_unit_test(test_two_creations_of_one_name_settle_to_one),
         cmocka_unit_test(test_scaling_up_and_down_keeps_the_lower_slots),
-        cmocka_unit_test(test_what_others_need_is_stopped_only_with_them),
+        cmocka_unit_test(test_dependency_stops_only_with_its_dependents),
         cmocka_unit_test(test_a_removed_service_leaves_no_rows),
         cmocka_unit_test(test_the_whole_cluster_stops_with_its_daemons),
         cmocka_unit_test(test_stopping_all_services_leaves_the_daemons),
-        cmocka_unit_test(test_who_may_not_is_told_so),
+        cmocka_unit_test(test_unauthorized_caller_gets_an_error),
         cmocka_unit_test(test_the_history_is_readable_everywhere),
     };
 

@@ -1,13 +1,12 @@
 /*
- * One command, delivered one to five times, whose executor is lost at each step of the world and in each way: it takes
- * effect once, or ends with the reason why not, and no peer ever has half of it.
- *
- * A test run takes every KITH_STRIDE-th combination; `scripts/soak graph` takes all. KITH_CASE plays one.
+ * A command is delivered one to five times, and its executor fails in each way at each simulation step. The command
+ * must take effect once or fail with a reason, and no peer may see it half applied. A test run covers every
+ * KITH_STRIDE-th combination, and `scripts/soak graph` covers all. KITH_CASE selects one.
  */
 #include "core/control/commands/draft.h"
 #include "core/control/commands/executor.h"
 
-#include "asking.h"
+#include "command_helpers.h"
 #include "core/state/merge.h"
 
 #include <stdlib.h>
@@ -18,7 +17,7 @@
 #define STRIDE      53 /* a prime, so that it meets all kinds */
 
 enum loss {
-    LOSS_FOR_GOOD,
+    LOSS_PERMANENT,
     LOSS_RESTARTS,     /* before anybody finds it dead */
     LOSS_RETURNS_LATE, /* after the deadline, with what it had stored and told nobody */
     LOSS_CUT_OFF,      /* it lives on, alone, until after the deadline */
@@ -96,7 +95,7 @@ static void repair(struct world *w)
             continue;
         struct turn t = world_begin(to);
 
-        for (unsigned table = 1; !table_is_none((enum table_id)table); table++) {
+        for (unsigned table = 1; !table_is_invalid((enum table_id)table); table++) {
             const struct row *row =
                 state_first_held(from->state, (enum table_id)table, (struct bytes){0});
 
@@ -135,7 +134,7 @@ static void lose(struct story *s, enum loss loss)
 static void bring_back(struct story *s, enum loss loss)
 {
     silence(s, false);
-    for (unsigned k = 0; k < NODES && loss != LOSS_FOR_GOOD; k++) {
+    for (unsigned k = 0; k < NODES && loss != LOSS_PERMANENT; k++) {
         if (s->w->nodes[k].up)
             world_revive(s->w, k);
         else
@@ -176,7 +175,7 @@ static enum command_state judge(struct story *s, unsigned node)
     if (state < COMMAND_STATE_DONE)
         world_complain(s->w, "it has ended");
     CHECK(s, state >= COMMAND_STATE_DONE);
-    CHECK(s, command_last_word(command(s->w, node, s->id)).len > 0);
+    CHECK(s, command_state_reason(command(s->w, node, s->id)).len > 0);
     if (s->batch)
         CHECK(s, times_accepted(s, node) == (state != COMMAND_STATE_EXPIRED));
     if (state == COMMAND_STATE_DONE)
@@ -197,13 +196,13 @@ static void begin(struct story *s)
     s->id = (struct ulid){{1, 2, 3, 4, 5, 6, 7}};
     s->specs[0] = world_mode("web", 2, "new");
     s->specs[1] = world_spec("db", 1, NULL);
-    assert_true(control_keys_keeper(&w->nodes[0].control->context, &keeper));
+    assert_true(control_keys_proposer(&w->nodes[0].control->context, &keeper));
     while (!ulid_equal(&w->nodes[s->victim].id, &keeper))
         s->victim++;
     deliver(s);
 }
 
-/* So many steps pass until all are told that it is done, where nothing goes wrong. */
+/* Returns the number of steps, without faults, until all hosts see the command as done. */
 static unsigned steps_of(bool batch)
 {
     struct story s = {.batch = batch};
@@ -246,7 +245,7 @@ static enum command_state play(unsigned number)
     return state;
 }
 
-static void it_takes_effect_once_or_ends_with_its_reason(void **state)
+static void command_takes_effect_once_or_fails_with_a_reason(void **state)
 {
     (void)state;
     unsigned steps[2] = {steps_of(false), steps_of(true)}, ended[COMMAND_STATE_EXPIRED + 1] = {0};
@@ -271,7 +270,7 @@ static void it_takes_effect_once_or_ends_with_its_reason(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(it_takes_effect_once_or_ends_with_its_reason)};
+        cmocka_unit_test(command_takes_effect_once_or_fails_with_a_reason)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,7 +2,7 @@
 
 #include "test.h"
 
-/* `kith move` of what has no data: another one starts where it is to be, and the former one ends. */
+/* `kith move` of a stateless slot: a new instance starts on the target, and the old one stops. */
 
 #define HOSTS 4
 
@@ -57,7 +57,7 @@ static void goes_where_it_is_sent(struct service_spec spec, kith_time every_us)
     world_free(w);
 }
 
-static void test_a_slot_goes_where_it_is_sent(void **state)
+static void test_slot_moves_to_the_target_host(void **state)
 {
     (void)state;
     struct service_spec checked = world_spec("app", 1, NULL), bare = checked;
@@ -71,8 +71,8 @@ static void test_a_slot_goes_where_it_is_sent(void **state)
     }
 }
 
-/* Whatever somebody does with it: in the end one runs, where it was sent last. */
-static void test_any_moves_leave_one(void **state)
+/* After any sequence of moves, one instance runs, on the last target. */
+static void test_random_moves_leave_one_instance(void **state)
 {
     (void)state;
     struct service_spec spec = world_spec("app", 1, NULL);
@@ -97,8 +97,8 @@ static void test_any_moves_leave_one(void **state)
     }
 }
 
-/* A second one has just begun when all hosts are to be left: it stays, and is alone. */
-static void test_where_nobody_takes_it_one_is_left(void **state)
+/* All hosts are drained just after a second instance has started. It stays, as the only instance. */
+static void test_one_instance_remains_when_no_host_is_eligible(void **state)
 {
     (void)state;
     unsigned host;
@@ -142,9 +142,9 @@ static void test_a_drain_lasts_until_the_run_of_a_job_is_over(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_slot_goes_where_it_is_sent),
-        cmocka_unit_test(test_any_moves_leave_one),
-        cmocka_unit_test(test_where_nobody_takes_it_one_is_left),
+        cmocka_unit_test(test_slot_moves_to_the_target_host),
+        cmocka_unit_test(test_random_moves_leave_one_instance),
+        cmocka_unit_test(test_one_instance_remains_when_no_host_is_eligible),
         cmocka_unit_test(test_a_drain_lasts_until_the_run_of_a_job_is_over),
     };
 

@@ -1,7 +1,7 @@
-/* Names stand for ULIDs: a renamed service is still found, and a name that stands for nothing is resolved later. */
+/* Names resolve to ULIDs: a renamed service is still found, and a dangling name is resolved later. */
 #include "core/control/commands/rename.h"
 
-#include "asking.h"
+#include "command_helpers.h"
 
 #define TO(new) .name = bytes_str(new)
 
@@ -92,7 +92,7 @@ static void data_stay_with_the_service(void **state)
     world_until(w, world_with(w, "db", "next") == 0 && world_healthy(w, 0, "store") == 1,
                 20 * KITH_SEC);
     assert_true(bytes_equal_str(world_service(w, 1, "db")->row.name, "store"));
-    assert_int_equal(sim_data_dirs_count(w->folders, host), 1);
+    assert_int_equal(sim_data_dirs_count(w->data_dirs, host), 1);
     ask(w, 1, WIRE_GET_DATA, &(struct get_data){bytes_str("store")});
     const struct data_list *data = answer_of(w, WIRE_DATA_LIST);
 
@@ -103,7 +103,7 @@ static void data_stay_with_the_service(void **state)
     world_free(w);
 }
 
-static void what_the_other_half_added_by_the_former_name_finds_it(void **state)
+static void old_name_used_across_a_partition_still_resolves(void **state)
 {
     (void)state;
     struct world *w = db_and_api(DATA_KIND_CACHE);
@@ -120,18 +120,18 @@ static void what_the_other_half_added_by_the_former_name_finds_it(void **state)
     world_free(w);
 }
 
-static void a_reference_to_nothing_is_resolved_when_it_is_there(void **state)
+static void dangling_reference_resolves_when_its_target_appears(void **state)
 {
     (void)state;
     struct world *w = db_and_api(DATA_KIND_CACHE);
-    struct service_spec web = world_spec("web", 1, "apis"), circle = world_spec("apis", 1, "web");
+    struct service_spec web = world_spec("web", 1, "apis"), cyclic = world_spec("apis", 1, "web");
 
     world_apply(w, 0, &web, 1);
     (void)accepted(w, "web has apis under `needs:`, which does not exist yet (did you mean api?)");
     world_pass(w, 10 * KITH_SEC);
     assert_int_equal(world_running(w, "web"), 0);
     assert_true(bytes_equal_str(refs(w, "apis")->refs[0].nearest, "api"));
-    world_apply(w, 0, &circle, 1);
+    world_apply(w, 0, &cyclic, 1);
     assert_true(world_refused(w, "apis needs web needs apis"));
     (void)apply(w, world_spec("apis", 1, NULL));
     world_until(w, world_healthy(w, 1, "web") == 1, 10 * KITH_SEC);
@@ -155,7 +155,7 @@ static void a_name_whose_service_is_gone_is_resolved_again(void **state)
     world_free(w);
 }
 
-static void what_cannot_be_renamed_says_why(void **state)
+static void rejected_rename_reports_the_reason(void **state)
 {
     (void)state;
     struct world *w = db_and_api(DATA_KIND_CACHE);
@@ -187,10 +187,10 @@ int main(void)
         cmocka_unit_test(a_rename_keeps_references_and_restarts_nothing),
         cmocka_unit_test(a_former_name_is_free_once_nothing_refers_to_it),
         cmocka_unit_test(data_stay_with_the_service),
-        cmocka_unit_test(what_the_other_half_added_by_the_former_name_finds_it),
-        cmocka_unit_test(a_reference_to_nothing_is_resolved_when_it_is_there),
+        cmocka_unit_test(old_name_used_across_a_partition_still_resolves),
+        cmocka_unit_test(dangling_reference_resolves_when_its_target_appears),
         cmocka_unit_test(a_name_whose_service_is_gone_is_resolved_again),
-        cmocka_unit_test(what_cannot_be_renamed_says_why),
+        cmocka_unit_test(rejected_rename_reports_the_reason),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,7 +1,7 @@
 /* `kith undo COMMAND`. */
 #include "core/control/commands/revert.h"
 
-#include "asking.h"
+#include "command_helpers.h"
 #include "lib/base/rng.h"
 
 #define UNDO(id) CHANGE(UNDO, "", .command = (id))
@@ -18,7 +18,7 @@ static void describe(struct world *w, struct buf *out)
 
         if (s && s->row.desired != DESIRED_REMOVED)
             buf_printf(out, BYTES_FMT " %u %u %s " BYTES_FMT "\n", BYTES_ARG(s->row.name),
-                       s->count.count, s->stated.count, desired_name(s->row.desired),
+                       s->count.count, s->spec_count.count, desired_name(s->row.desired),
                        BYTES_ARG(service_spec(&c->catalog, s)->env[0].value));
     }
     buf_printf(out, "drained %d\n", drains_has(&c->drains, &w->nodes[1].id));
@@ -51,7 +51,7 @@ static void change_something(struct world *w, struct rng *rng)
         world_apply(w, 0, &spec, 1);
 }
 
-static void undone_in_reverse_order_each_state_comes_back(void **state)
+static void undo_in_reverse_order_restores_each_state(void **state)
 {
     (void)state;
     for (uint64_t seed = 1; seed <= 12; seed++) {
@@ -84,7 +84,7 @@ static void undone_in_reverse_order_each_state_comes_back(void **state)
     }
 }
 
-static void what_was_changed_since_is_kept_unless_forced(void **state)
+static void later_changes_are_kept_unless_forced(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -107,7 +107,7 @@ static void what_was_changed_since_is_kept_unless_forced(void **state)
     world_free(w);
 }
 
-static void a_removed_service_comes_back_at_any_moment(void **state)
+static void removal_can_be_undone_at_any_moment(void **state)
 {
     (void)state;
     for (kith_time after_us = 0; after_us < 5 * KITH_SEC; after_us = 4 * after_us + LATENCY) {
@@ -129,7 +129,7 @@ static void a_removed_service_comes_back_at_any_moment(void **state)
     }
 }
 
-static void what_cannot_be_undone_says_why(void **state)
+static void rejected_undo_reports_the_reason(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -190,7 +190,7 @@ static void the_undo_of_a_rename_takes_the_name_back(void **state)
     }
 }
 
-static void what_comes_back_finds_a_renamed_service_that_went_with_it(void **state)
+static void restored_service_finds_a_renamed_one_removed_with_it(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -228,14 +228,14 @@ static void a_service_that_was_created_twice_is_removed_whole(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(undone_in_reverse_order_each_state_comes_back),
-        cmocka_unit_test(what_was_changed_since_is_kept_unless_forced),
-        cmocka_unit_test(a_removed_service_comes_back_at_any_moment),
+        cmocka_unit_test(undo_in_reverse_order_restores_each_state),
+        cmocka_unit_test(later_changes_are_kept_unless_forced),
+        cmocka_unit_test(removal_can_be_undone_at_any_moment),
         cmocka_unit_test(neither_undo_nor_rollback_closes_a_cycle),
         cmocka_unit_test(the_undo_of_a_rename_takes_the_name_back),
-        cmocka_unit_test(what_comes_back_finds_a_renamed_service_that_went_with_it),
+        cmocka_unit_test(restored_service_finds_a_renamed_one_removed_with_it),
         cmocka_unit_test(a_service_that_was_created_twice_is_removed_whole),
-        cmocka_unit_test(what_cannot_be_undone_says_why),
+        cmocka_unit_test(rejected_undo_reports_the_reason),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,7 +1,7 @@
-/* What is stale in the registry, what is collected of it, and what `rm --force` and `--purge` remove. */
+/* Garbage collection of stale rows, and the effects of `rm --force` and `--purge`. */
 #include "core/control/commands/stale.h"
 
-#include "asking.h"
+#include "command_helpers.h"
 
 static struct table_info table(struct world *w, const char *name)
 {
@@ -51,7 +51,7 @@ static struct world *with_data(unsigned *ret_host)
     return w;
 }
 
-static void only_what_nothing_refers_to_is_collected(void **state)
+static void only_unreferenced_rows_are_collected(void **state)
 {
     (void)state;
     static const char *const modes[] = {"1", "2", "3", "4", "5", "6", "7", "8"};
@@ -91,7 +91,7 @@ static void only_what_nothing_refers_to_is_collected(void **state)
     world_free(w);
 }
 
-static void force_needs_nobody_else(void **state)
+static void forced_removal_needs_no_other_host(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -134,7 +134,7 @@ static void force_takes_the_id_of_a_service_that_was_created_twice(void **state)
     world_free(w);
 }
 
-static void the_next_of_that_name_waits_for_the_one_that_was_forced_out(void **state)
+static void recreated_service_waits_for_its_force_removed_predecessor(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -165,13 +165,13 @@ static void purge_removes_data_when_their_instance_has_ended(void **state)
         if (way == 2)
             world_restart(w, host);
         for (; world_running(w, "db"); world_step(w))
-            assert_int_equal(sim_data_dirs_count(w->folders, host), 1);
+            assert_int_equal(sim_data_dirs_count(w->data_dirs, host), 1);
         world_pass(w, 5 * KITH_SEC);
         if (way == 3) { /* later */
             assert_int_equal(stale(w, "kith rm --purge db"), 1);
             (void)change(w, CHANGE(RM, "db", .purge = true));
         }
-        assert_int_equal(sim_data_dirs_count(w->folders, host), 0);
+        assert_int_equal(sim_data_dirs_count(w->data_dirs, host), 0);
         assert_int_equal(table(w, "data").rows, 0);
         assert_refused(w, CHANGE(RM, "db", .purge = true, .force = true), "there is no service db");
         world_free(w);
@@ -181,10 +181,10 @@ static void purge_removes_data_when_their_instance_has_ended(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_what_nothing_refers_to_is_collected),
-        cmocka_unit_test(force_needs_nobody_else),
+        cmocka_unit_test(only_unreferenced_rows_are_collected),
+        cmocka_unit_test(forced_removal_needs_no_other_host),
         cmocka_unit_test(force_takes_the_id_of_a_service_that_was_created_twice),
-        cmocka_unit_test(the_next_of_that_name_waits_for_the_one_that_was_forced_out),
+        cmocka_unit_test(recreated_service_waits_for_its_force_removed_predecessor),
         cmocka_unit_test(purge_removes_data_when_their_instance_has_ended),
     };
 

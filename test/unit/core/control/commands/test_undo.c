@@ -1,4 +1,4 @@
-/* What people on both sides of a cut write is not lost: it is shown, and can be brought back. */
+/* A write that loses a conflict after a partition is listed, and can be restored. */
 #include "core/control/commands/undo.h"
 
 #include "test.h"
@@ -32,7 +32,7 @@ static uint32_t count_of(struct world *w, unsigned node, const char *service)
 {
     const struct service *s = world_service(w, node, service);
 
-    return s && s->counted ? s->count.count : 0;
+    return s && s->has_count ? s->count.count : 0;
 }
 
 /* Two counts for one service, written apart. Returns the node that keeps the one that lost. */
@@ -57,7 +57,7 @@ static unsigned write_apart(struct world *w)
     return node;
 }
 
-static void what_lost_is_shown_and_can_be_brought_back(void **state)
+static void losing_write_is_listed_and_can_be_restored(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -83,7 +83,7 @@ static void what_lost_is_shown_and_can_be_brought_back(void **state)
     world_free(w);
 }
 
-static void the_answer_waits_for_others_if_that_is_asked(void **state)
+static void response_waits_for_the_requested_acks(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -103,7 +103,7 @@ static void the_answer_waits_for_others_if_that_is_asked(void **state)
     world_free(w);
 }
 
-static void what_cannot_be_brought_back_says_so(void **state)
+static void failed_restore_reports_the_reason(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -133,9 +133,9 @@ static void what_cannot_be_brought_back_says_so(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_lost_is_shown_and_can_be_brought_back),
-        cmocka_unit_test(the_answer_waits_for_others_if_that_is_asked),
-        cmocka_unit_test(what_cannot_be_brought_back_says_so),
+        cmocka_unit_test(losing_write_is_listed_and_can_be_restored),
+        cmocka_unit_test(response_waits_for_the_requested_acks),
+        cmocka_unit_test(failed_restore_reports_the_reason),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -29,8 +29,8 @@ static struct world *a_and_b(void)
     return w;
 }
 
-/* An earlier version would start its program with the text as it stands. */
-static void test_what_is_new_waits_for_all_hosts_to_know_it(void **state)
+/* An older release would start the program with the text unexpanded. */
+static void test_new_features_need_support_from_all_hosts(void **state)
 {
     (void)state;
     struct world *w = a_and_b();
@@ -55,7 +55,7 @@ static void test_what_is_new_waits_for_all_hosts_to_know_it(void **state)
     world_free(w);
 }
 
-static void test_circles_are_refused_with_their_path(void **state)
+static void test_cycles_are_rejected_with_their_path(void **state)
 {
     (void)state;
     struct world *w = a_and_b();
@@ -69,7 +69,7 @@ static void test_circles_are_refused_with_their_path(void **state)
     world_free(w);
 }
 
-static void test_turning_an_edge_round_is_no_circle(void **state)
+static void test_reversing_an_edge_is_not_a_cycle(void **state)
 {
     (void)state;
     struct world *w = a_and_b();
@@ -80,7 +80,7 @@ static void test_turning_an_edge_round_is_no_circle(void **state)
     world_free(w);
 }
 
-static void test_a_specification_is_looked_at_from_all_sides(void **state)
+static void test_invalid_specs_are_rejected(void **state)
 {
     (void)state;
     struct world *w = a_and_b();
@@ -123,8 +123,8 @@ static void test_a_specification_is_looked_at_from_all_sides(void **state)
     world_free(w);
 }
 
-/* Nobody would answer there, and nothing would say so. */
-static void test_what_is_reached_by_the_mesh_is_in_it(void **state)
+/* Otherwise calls to that address would fail without any warning. */
+static void test_mesh_references_need_a_service_in_the_mesh(void **state)
 {
     (void)state;
     struct world *w = a_and_b();
@@ -209,11 +209,11 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_values_that_would_break_a_configuration),
-        cmocka_unit_test(test_what_is_new_waits_for_all_hosts_to_know_it),
-        cmocka_unit_test(test_circles_are_refused_with_their_path),
-        cmocka_unit_test(test_turning_an_edge_round_is_no_circle),
-        cmocka_unit_test(test_a_specification_is_looked_at_from_all_sides),
-        cmocka_unit_test(test_what_is_reached_by_the_mesh_is_in_it),
+        cmocka_unit_test(test_new_features_need_support_from_all_hosts),
+        cmocka_unit_test(test_cycles_are_rejected_with_their_path),
+        cmocka_unit_test(test_reversing_an_edge_is_not_a_cycle),
+        cmocka_unit_test(test_invalid_specs_are_rejected),
+        cmocka_unit_test(test_mesh_references_need_a_service_in_the_mesh),
         cmocka_unit_test(test_an_unchanged_service_stays_as_it_is),
     };
 

@@ -4,7 +4,7 @@
 
 #include "test.h"
 
-/* Asks node a to scale api, answered when `kind` is so. */
+/* Requests that node a scale api, with the ack level `kind`. */
 static void scale(struct world *w, uint32_t count, enum ack_kind kind, uint32_t peers)
 {
     struct change request = {.kind = COMMAND_KIND_SCALE,
@@ -40,7 +40,7 @@ static uint32_t count_at(struct world *w, unsigned node)
     return world_service(w, node, "api")->count.count;
 }
 
-static void the_answer_waits_for_the_others(void **state)
+static void response_waits_for_peer_confirmations(void **state)
 {
     (void)state;
     static const struct {
@@ -64,14 +64,14 @@ static void the_answer_waits_for_the_others(void **state)
     world_free(w);
 }
 
-static void who_is_missing_is_named(void **state)
+static void hosts_that_did_not_confirm_are_named(void **state)
 {
     (void)state;
     struct world *w = three_with_api();
 
     cut_quietly(w, 2, true);
     scale(w, 2, ACK_KIND_ALL, 0);
-    world_pass(w, CONFIRM_TIME - 10 * KITH_MS);
+    world_pass(w, CONFIRM_TIMEOUT - 10 * KITH_MS);
     assert_int_equal(w->reply_kind, 0);
     world_pass(w, 20 * KITH_MS);
     assert_true(world_refused(w, "only 2 of 3"));
@@ -83,8 +83,8 @@ static void who_is_missing_is_named(void **state)
     world_free(w);
 }
 
-/* It is asked again until the time is over, so a short cut delays the answer only. */
-static void a_cut_that_heals_in_time_costs_time_only(void **state)
+/* Confirmation is retried until the timeout, so a short partition only delays the response. */
+static void short_partition_only_delays_the_response(void **state)
 {
     (void)state;
     struct world *w = three_with_api();
@@ -100,8 +100,8 @@ static void a_cut_that_heals_in_time_costs_time_only(void **state)
     world_free(w);
 }
 
-/* All means those that live; a majority is one of all that are known, so that a lonely peer has none. */
-static void the_dead_count_for_a_majority_only(void **state)
+/* "All" means all live members. "Majority" counts all known members, so an isolated peer has none. */
+static void dead_members_count_only_for_a_majority(void **state)
 {
     (void)state;
     struct world *w = three_with_api();
@@ -113,7 +113,7 @@ static void the_dead_count_for_a_majority_only(void **state)
     world_until(w, w->reply_kind != 0, 1 * KITH_SEC);
     assert_true(world_done(w));
     scale(w, 3, ACK_KIND_MAJORITY, 0);
-    world_until(w, w->reply_kind != 0, 2 * CONFIRM_TIME);
+    world_until(w, w->reply_kind != 0, 2 * CONFIRM_TIMEOUT);
     assert_true(world_refused(w, "only 1 of 2"));
     assert_true(world_refused(w, "b (dead), c (dead)"));
     world_free(w);
@@ -135,7 +135,7 @@ static void a_member_that_dies_is_not_waited_for(void **state)
     world_free(w);
 }
 
-/* The client asks again by the same id: it waits for the same. */
+/* A retry with the same id waits for the same confirmation. */
 static void a_command_that_is_known_is_confirmed_again(void **state)
 {
     (void)state;
@@ -148,19 +148,19 @@ static void a_command_that_is_known_is_confirmed_again(void **state)
     apply_encode(&payload, &request);
     cut_quietly(w, 2, true);
     world_request(w, 0, WIRE_APPLY, buf_bytes(&payload));
-    world_until(w, w->reply_kind != 0, 2 * CONFIRM_TIME);
+    world_until(w, w->reply_kind != 0, 2 * CONFIRM_TIMEOUT);
     assert_true(world_refused(w, "missing: c"));
     cut_quietly(w, 2, false);
     assert_null(world_service(w, 2, "db"));
     world_request(w, 0, WIRE_APPLY, buf_bytes(&payload));
-    world_until(w, w->reply_kind != 0, 2 * CONFIRM_TIME);
+    world_until(w, w->reply_kind != 0, 2 * CONFIRM_TIMEOUT);
     assert_true(world_done(w));
     assert_non_null(world_service(w, 2, "db"));
     buf_deinit(&payload);
     world_free(w);
 }
 
-static void only_peers_may_ask_peers(void **state)
+static void only_peers_may_request_confirmation(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -203,7 +203,7 @@ static void hosts_that_shut_down_count_for_a_majority(void **state)
     world_shut_down(w, 1);
     world_shut_down(w, 2);
     scale(w, 2, ACK_KIND_MAJORITY, 0);
-    world_until(w, w->reply_kind != 0, 2 * CONFIRM_TIME);
+    world_until(w, w->reply_kind != 0, 2 * CONFIRM_TIMEOUT);
     assert_true(world_refused(w, "1 of 3 voters"));
     world_free(w);
 }
@@ -211,13 +211,13 @@ static void hosts_that_shut_down_count_for_a_majority(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_answer_waits_for_the_others),
-        cmocka_unit_test(who_is_missing_is_named),
-        cmocka_unit_test(a_cut_that_heals_in_time_costs_time_only),
-        cmocka_unit_test(the_dead_count_for_a_majority_only),
+        cmocka_unit_test(response_waits_for_peer_confirmations),
+        cmocka_unit_test(hosts_that_did_not_confirm_are_named),
+        cmocka_unit_test(short_partition_only_delays_the_response),
+        cmocka_unit_test(dead_members_count_only_for_a_majority),
         cmocka_unit_test(a_member_that_dies_is_not_waited_for),
         cmocka_unit_test(a_command_that_is_known_is_confirmed_again),
-        cmocka_unit_test(only_peers_may_ask_peers),
+        cmocka_unit_test(only_peers_may_request_confirmation),
         cmocka_unit_test(every_effect_of_a_command_is_confirmed),
         cmocka_unit_test(hosts_that_shut_down_count_for_a_majority),
     };

@@ -18,14 +18,14 @@ static struct hostaddr started(const char *host, const char *bind)
     return h;
 }
 
-static void test_services_bind_what_others_reach_where_the_host_has_it(void **state)
+static void test_services_bind_the_advertised_address_if_it_is_local(void **state)
 {
     (void)state;
     struct hostaddr h = started("10.0.0.5", "0.0.0.0");
 
-    assert_string_equal(h.reach, "10.0.0.5");
+    assert_string_equal(h.advertised, "10.0.0.5");
     assert_string_equal(h.bind, "10.0.0.5");
-    assert_true(bytes_equal_str(hostaddr_here(&h), "10.0.0.5"));
+    assert_true(bytes_equal_str(hostaddr_local(&h), "10.0.0.5"));
     assert_true(hostaddr_has(&h, bytes_str("fd00::5")));
     assert_true(hostaddr_has(&h, bytes_str("127.0.40.1")));
     assert_false(hostaddr_has(&h, bytes_str("10.0.0.50")));
@@ -33,30 +33,30 @@ static void test_services_bind_what_others_reach_where_the_host_has_it(void **st
     hostaddr_deinit(&h);
 }
 
-static void test_behind_a_router_they_bind_what_the_daemon_binds(void **state)
+static void test_behind_nat_services_bind_the_daemon_address(void **state)
 {
     (void)state;
     struct hostaddr h = started("203.0.113.7", "10.0.0.5");
 
-    assert_string_equal(h.reach, "203.0.113.7");
+    assert_string_equal(h.advertised, "203.0.113.7");
     assert_string_equal(h.bind, "10.0.0.5");
     hostaddr_deinit(&h);
 
     h = started("203.0.113.7", "0.0.0.0");
     assert_string_equal(h.bind, "0.0.0.0");
-    assert_true(bytes_equal_str(hostaddr_here(&h), "127.0.0.1"));
+    assert_true(bytes_equal_str(hostaddr_local(&h), "127.0.0.1"));
     hostaddr_deinit(&h);
 
     h = started("2001:db8::7", "::");
-    assert_true(bytes_equal_str(hostaddr_here(&h), "::1"));
+    assert_true(bytes_equal_str(hostaddr_local(&h), "::1"));
     hostaddr_deinit(&h);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_services_bind_what_others_reach_where_the_host_has_it),
-        cmocka_unit_test(test_behind_a_router_they_bind_what_the_daemon_binds),
+        cmocka_unit_test(test_services_bind_the_advertised_address_if_it_is_local),
+        cmocka_unit_test(test_behind_nat_services_bind_the_daemon_address),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

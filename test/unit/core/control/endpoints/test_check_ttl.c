@@ -8,7 +8,7 @@
 
 #include <stdio.h>
 
-/* -- asking the first node -- */
+/* -- requests to the first node -- */
 
 static void ask(struct world *w, enum wire_kind kind, struct buf *payload)
 {
@@ -126,7 +126,7 @@ static uint32_t found(struct world *w, unsigned node)
 
 /* -- stories -- */
 
-static void one_bad_check_takes_it_out_everywhere(void **state)
+static void one_failing_check_removes_the_endpoint_everywhere(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -149,7 +149,7 @@ static void one_bad_check_takes_it_out_everywhere(void **state)
     world_free(w);
 }
 
-static void each_has_its_own_time(void **state)
+static void each_check_has_its_own_ttl(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -168,7 +168,7 @@ static void each_has_its_own_time(void **state)
     world_free(w);
 }
 
-static void critical_for_too_long_it_ends(void **state)
+static void endpoint_is_deregistered_when_critical_for_too_long(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -187,7 +187,7 @@ static void critical_for_too_long_it_ends(void **state)
     world_free(w);
 }
 
-static void registered_again_it_keeps_what_was_reported(void **state)
+static void reregistration_keeps_the_reported_status(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -215,7 +215,7 @@ static void registered_again_it_keeps_what_was_reported(void **state)
     world_free(w);
 }
 
-static void checks_come_and_go_one_by_one(void **state)
+static void checks_are_added_and_removed_individually(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -239,7 +239,7 @@ static void checks_come_and_go_one_by_one(void **state)
     world_free(w);
 }
 
-static void an_id_is_one_of_a_kind_at_its_peer(void **state)
+static void check_ids_are_unique_per_peer(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -266,8 +266,8 @@ static void an_id_is_one_of_a_kind_at_its_peer(void **state)
     world_free(w);
 }
 
-/* Every TTL begins again with its peer, and what was critical is so still. */
-static void they_are_there_after_a_start(void **state)
+/* A restart of the peer restarts every TTL. Critical checks stay critical. */
+static void checks_survive_a_restart(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -286,8 +286,8 @@ static void they_are_there_after_a_start(void **state)
     world_free(w);
 }
 
-/* What answers on the host is as bad as the host; what answers elsewhere is not. */
-static void a_check_of_the_host_is_one_of_all_that_runs_there(void **state)
+/* Endpoints on the host inherit its health. Endpoints at other addresses do not. */
+static void host_check_applies_to_all_endpoints_on_the_host(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -324,7 +324,7 @@ static void a_check_of_the_host_is_one_of_all_that_runs_there(void **state)
     world_free(w);
 }
 
-static void instances_that_kith_runs_are_as_bad_as_their_host(void **state)
+static void managed_instances_inherit_host_health(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -345,15 +345,15 @@ static void instances_that_kith_runs_are_as_bad_as_their_host(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(one_bad_check_takes_it_out_everywhere),
-        cmocka_unit_test(each_has_its_own_time),
-        cmocka_unit_test(critical_for_too_long_it_ends),
-        cmocka_unit_test(registered_again_it_keeps_what_was_reported),
-        cmocka_unit_test(checks_come_and_go_one_by_one),
-        cmocka_unit_test(an_id_is_one_of_a_kind_at_its_peer),
-        cmocka_unit_test(they_are_there_after_a_start),
-        cmocka_unit_test(a_check_of_the_host_is_one_of_all_that_runs_there),
-        cmocka_unit_test(instances_that_kith_runs_are_as_bad_as_their_host),
+        cmocka_unit_test(one_failing_check_removes_the_endpoint_everywhere),
+        cmocka_unit_test(each_check_has_its_own_ttl),
+        cmocka_unit_test(endpoint_is_deregistered_when_critical_for_too_long),
+        cmocka_unit_test(reregistration_keeps_the_reported_status),
+        cmocka_unit_test(checks_are_added_and_removed_individually),
+        cmocka_unit_test(check_ids_are_unique_per_peer),
+        cmocka_unit_test(checks_survive_a_restart),
+        cmocka_unit_test(host_check_applies_to_all_endpoints_on_the_host),
+        cmocka_unit_test(managed_instances_inherit_host_health),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

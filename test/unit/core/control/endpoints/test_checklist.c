@@ -45,7 +45,7 @@ static size_t encoded(const struct registration_row *row)
     return len;
 }
 
-static void one_check_is_told_by_the_row_itself(void **state)
+static void single_check_is_stored_in_the_row_itself(void **state)
 {
     (void)state;
     struct registration_row row = plain(), was = row;
@@ -82,7 +82,7 @@ static void a_registration_without_a_check_has_none(void **state)
     assert_int_equal(list.items[0].ttl_ms, 0);
 }
 
-static void of_several_the_row_is_as_the_worst(void **state)
+static void row_has_the_status_of_its_worst_check(void **state)
 {
     (void)state;
     struct registration_row row = plain();
@@ -109,7 +109,7 @@ static void of_several_the_row_is_as_the_worst(void **state)
     assert_true(row.keep && row.ttl_ms == 5000 && row.reap_ms == 60000);
 }
 
-static void the_last_one_that_goes_leaves_it_passing(void **state)
+static void removing_the_last_check_leaves_the_row_passing(void **state)
 {
     (void)state;
     struct registration_row row = plain();
@@ -121,28 +121,29 @@ static void the_last_one_that_goes_leaves_it_passing(void **state)
     assert_int_equal(row.health, ENDPOINT_HEALTH_PASSING);
 }
 
-static void what_was_reported_lasts(void **state)
+static void reported_status_is_preserved(void **state)
 {
     (void)state;
     struct registration_row row = plain();
     struct checklist was = checklist_of(&row, &mem), is = checklist_of(&row, &mem);
     struct endpoint_check said = disk(ENDPOINT_HEALTH_PASSING), told = said;
 
-    told.ttl_ms = said.ttl_ms = 0; /* nobody reports that: it is told again each time */
+    /* Without a TTL there are no reports, so each registration sets the status. */
+    told.ttl_ms = said.ttl_ms = 0;
     told.health = ENDPOINT_HEALTH_CRITICAL;
     checklist_add(&was, &said);
     checklist_add(&is, &told);
     is.items[0].health = ENDPOINT_HEALTH_CRITICAL;
     is.items[0].output = (struct bytes){0};
-    checklist_keep(&is, &was, /* all= */ false);
+    checklist_keep_results(&is, &was, /* all= */ false);
     assert_int_equal(is.items[0].health, ENDPOINT_HEALTH_WARNING);
     assert_true(bytes_equal_str(is.items[0].output, "slow"));
     assert_int_equal(is.items[1].health, ENDPOINT_HEALTH_CRITICAL);
-    checklist_keep(&is, &was, /* all= */ true);
+    checklist_keep_results(&is, &was, /* all= */ true);
     assert_int_equal(is.items[1].health, ENDPOINT_HEALTH_PASSING);
 }
 
-static void a_list_has_an_end(void **state)
+static void number_of_checks_is_limited(void **state)
 {
     (void)state;
     struct registration_row row = plain();
@@ -159,7 +160,7 @@ static void a_list_has_an_end(void **state)
     assert_non_null(checklist_add(&list, &more));
 }
 
-/* Before there were lists, the name of a check of its own was in the meta. */
+/* Rows of older releases have no list, and store a check's custom name in the metadata. */
 static void rows_of_former_versions_are_read(void **state)
 {
     static const struct pair meta[] = {
@@ -185,12 +186,12 @@ static void rows_of_former_versions_are_read(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(one_check_is_told_by_the_row_itself),
+        cmocka_unit_test(single_check_is_stored_in_the_row_itself),
         cmocka_unit_test(a_registration_without_a_check_has_none),
-        cmocka_unit_test(of_several_the_row_is_as_the_worst),
-        cmocka_unit_test(the_last_one_that_goes_leaves_it_passing),
-        cmocka_unit_test(what_was_reported_lasts),
-        cmocka_unit_test(a_list_has_an_end),
+        cmocka_unit_test(row_has_the_status_of_its_worst_check),
+        cmocka_unit_test(removing_the_last_check_leaves_the_row_passing),
+        cmocka_unit_test(reported_status_is_preserved),
+        cmocka_unit_test(number_of_checks_is_limited),
         cmocka_unit_test(rows_of_former_versions_are_read),
     };
 

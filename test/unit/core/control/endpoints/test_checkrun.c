@@ -64,7 +64,7 @@ static unsigned times_asked(struct world *w, size_t from)
     return n;
 }
 
-static void it_is_asked_in_its_time_and_written_when_it_changes(void **state)
+static void check_runs_at_its_interval_and_writes_only_changes(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -86,7 +86,7 @@ static void it_is_asked_in_its_time_and_written_when_it_changes(void **state)
     world_free(w);
 }
 
-static void so_many_in_a_row_decide(void **state)
+static void consecutive_results_change_the_status(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -110,7 +110,7 @@ static void so_many_in_a_row_decide(void **state)
     world_free(w);
 }
 
-static void an_alias_is_as_what_it_names(void **state)
+static void alias_check_mirrors_its_target(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -126,7 +126,7 @@ static void an_alias_is_as_what_it_names(void **state)
     world_free(w);
 }
 
-static void nobody_reaches_further_by_a_check(void **state)
+static void script_checks_and_foreign_targets_are_rejected(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -144,10 +144,10 @@ static void nobody_reaches_further_by_a_check(void **state)
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
-        cmocka_unit_test(it_is_asked_in_its_time_and_written_when_it_changes),
-        cmocka_unit_test(so_many_in_a_row_decide),
-        cmocka_unit_test(an_alias_is_as_what_it_names),
-        cmocka_unit_test(nobody_reaches_further_by_a_check),
+        cmocka_unit_test(check_runs_at_its_interval_and_writes_only_changes),
+        cmocka_unit_test(consecutive_results_change_the_status),
+        cmocka_unit_test(alias_check_mirrors_its_target),
+        cmocka_unit_test(script_checks_and_foreign_targets_are_rejected),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -17,7 +17,7 @@ static bool is_http(const char *url, const char *host, uint16_t port)
     return reads(RUN_KIND_HTTP, url) && bytes_equal_str(target.host, host) && target.port == port;
 }
 
-static void the_host_that_is_asked_is_read(void **state)
+static void target_host_is_parsed(void **state)
 {
     (void)state;
     assert_true(is_http("http://127.0.0.1:8080/health?x=http://other/", "127.0.0.1", 8080));
@@ -28,8 +28,8 @@ static void the_host_that_is_asked_is_read(void **state)
     assert_true(reads(RUN_KIND_GRPC, "[::1]:50051/db") && bytes_equal_str(target.host, "::1"));
 }
 
-/* What two readers of URLs could take for two hosts. */
-static void what_is_read_in_two_ways_is_refused(void **state)
+/* URLs from which two parsers could extract different hosts. */
+static void ambiguous_urls_are_rejected(void **state)
 {
     static const char *const bad[] = {
         "",
@@ -81,8 +81,8 @@ static void loopback_and_link_local_are_known(void **state)
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_host_that_is_asked_is_read),
-        cmocka_unit_test(what_is_read_in_two_ways_is_refused),
+        cmocka_unit_test(target_host_is_parsed),
+        cmocka_unit_test(ambiguous_urls_are_rejected),
         cmocka_unit_test(loopback_and_link_local_are_known),
     };
 

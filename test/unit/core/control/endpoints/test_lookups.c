@@ -6,8 +6,8 @@
 
 #include <stdio.h>
 
-/* Every peer tells its own host, of each change, and the endpoint on its own host first. */
-static void changes_are_told_on_every_host(void **state)
+/* Every peer publishes each change to its own lookup file, with the local endpoint first. */
+static void changes_are_published_on_every_host(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -51,8 +51,8 @@ static void a_stopping_instance_is_in_transition_until_stop_after_has_passed(voi
     world_free(w);
 }
 
-/* One change in a quiet time is told at once, many are told together. */
-static void changes_that_follow_on_one_another_are_told_together(void **state)
+/* An isolated change is published immediately. A burst is batched. */
+static void rapid_changes_are_batched(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -88,7 +88,7 @@ static void endpoints_of_a_dead_host_go_at_once(void **state)
     world_free(w);
 }
 
-/* Of a daemon that was killed alone: nobody finds nothing while others ask whether it answers. */
+/* Only the daemon was killed. Lookups must not be empty while other hosts probe the endpoint. */
 static void the_only_endpoint_stays_while_it_answers(void **state)
 {
     (void)state;
@@ -109,7 +109,7 @@ static void the_only_endpoint_stays_while_it_answers(void **state)
     world_free(w);
 }
 
-/* It was killed with its host: for a moment it is better than none, then it goes. */
+/* The endpoint died with its host. It stays briefly, since it is better than an empty result. */
 static void the_only_endpoint_goes_when_nothing_answers(void **state)
 {
     (void)state;
@@ -128,7 +128,7 @@ static void the_only_endpoint_goes_when_nothing_answers(void **state)
     world_free(w);
 }
 
-static void a_removed_service_is_told_gone(void **state)
+static void service_removal_is_published(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -141,7 +141,7 @@ static void a_removed_service_is_told_gone(void **state)
     world_free(w);
 }
 
-static void a_restart_tells_all_from_what_was_stored(void **state)
+static void restart_publishes_all_stored_services(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -155,15 +155,15 @@ static void a_restart_tells_all_from_what_was_stored(void **state)
 
     world_restart(w, 0);
     world_run(w, 10 * KITH_MS);
-    assert_true(world_logged(w, "telling anew@a", before) > 0);
+    assert_true(world_logged(w, "telling again@a", before) > 0);
     assert_true(world_logged(w, "told api 1@a", before) > 0);
     assert_true(world_logged(w, "told web 1@a", before) > 0);
     assert_true(world_logged(w, "all told@a", before) > 0);
     world_free(w);
 }
 
-/* The host could not write: after a while everything is told again, from the start. */
-static void what_failed_is_told_anew(void **state)
+/* The host could not write the file, so everything is published again after a delay. */
+static void failed_write_causes_a_full_resync(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -176,15 +176,15 @@ static void what_failed_is_told_anew(void **state)
     struct turn t = {.now_us = w->now_us, .state = w->nodes[0].state};
 
     control_lookup_failed(w->nodes[0].control, &t);
-    world_until(w, world_logged(w, "telling anew@a", before) > 0, 2 * LOOKUPS_RETRY);
+    world_until(w, world_logged(w, "telling again@a", before) > 0, 2 * LOOKUPS_RETRY);
     assert_true(w->now_us >= t.now_us + LOOKUPS_RETRY);
     assert_true(world_logged(w, "told api 1@a", before) > 0);
     assert_true(world_logged(w, "all told@a", before) > 0);
     world_free(w);
 }
 
-/* A large registry is told in several steps, and shown when the last is done. */
-static void many_names_are_told_in_batches(void **state)
+/* A large registry is published in several steps, and becomes visible after the last. */
+static void many_services_are_published_in_batches(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -199,24 +199,24 @@ static void many_names_are_told_in_batches(void **state)
         snprintf(name, sizeof(name), "s%u", k);
         lookup_changes_service(&c->endpoints.lookups.changes, bytes_str(name));
     }
-    control_tell(c, &t);
+    control_publish_changes(c, &t);
     assert_int_equal(out.count, 1);
     assert_int_equal(out.items[0].lookup.services_n, LOOKUPS_BATCH);
     assert_true(out.items[0].lookup.anew);
     assert_false(out.items[0].lookup.whole);
     assert_true(lookups_deadline(&c->endpoints.lookups) <= t.now_us);
-    control_tell(c, &t);
+    control_publish_changes(c, &t);
     assert_int_equal(out.items[1].lookup.services_n, 5);
     assert_false(out.items[1].lookup.anew);
     assert_true(out.items[1].lookup.whole);
     assert_true(lookups_deadline(&c->endpoints.lookups) == KITH_NEVER);
-    control_tell(c, &t);
+    control_publish_changes(c, &t);
     assert_int_equal(out.count, 2);
     effects_deinit(&out);
     world_free(w);
 }
 
-static void members_are_told_of_as_they_come_and_go(void **state)
+static void membership_changes_are_published(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -234,17 +234,17 @@ static void members_are_told_of_as_they_come_and_go(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(changes_are_told_on_every_host),
+        cmocka_unit_test(changes_are_published_on_every_host),
         cmocka_unit_test(a_stopping_instance_is_in_transition_until_stop_after_has_passed),
-        cmocka_unit_test(changes_that_follow_on_one_another_are_told_together),
+        cmocka_unit_test(rapid_changes_are_batched),
         cmocka_unit_test(endpoints_of_a_dead_host_go_at_once),
         cmocka_unit_test(the_only_endpoint_stays_while_it_answers),
         cmocka_unit_test(the_only_endpoint_goes_when_nothing_answers),
-        cmocka_unit_test(a_removed_service_is_told_gone),
-        cmocka_unit_test(a_restart_tells_all_from_what_was_stored),
-        cmocka_unit_test(what_failed_is_told_anew),
-        cmocka_unit_test(many_names_are_told_in_batches),
-        cmocka_unit_test(members_are_told_of_as_they_come_and_go),
+        cmocka_unit_test(service_removal_is_published),
+        cmocka_unit_test(restart_publishes_all_stored_services),
+        cmocka_unit_test(failed_write_causes_a_full_resync),
+        cmocka_unit_test(many_services_are_published_in_batches),
+        cmocka_unit_test(membership_changes_are_published),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

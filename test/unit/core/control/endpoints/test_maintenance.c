@@ -50,7 +50,7 @@ static void ask_deregister(struct world *w, const char *name)
     buf_deinit(&payload);
 }
 
-/* How many endpoints of a service this node lists; those that are not to be used are none. */
+/* Counts the usable endpoints of a service that this node lists. */
 static uint32_t found(struct world *w, unsigned node, const char *service)
 {
     struct get_endpoints request = {.service = bytes_str(service)};
@@ -70,7 +70,7 @@ static uint32_t found(struct world *w, unsigned node, const char *service)
     return n;
 }
 
-static void what_is_marked_is_not_found_anywhere(void **state)
+static void maintenance_hides_an_endpoint_on_every_host(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -93,7 +93,7 @@ static void what_is_marked_is_not_found_anywhere(void **state)
     world_free(w);
 }
 
-static void all_of_a_host_can_be_marked(void **state)
+static void whole_host_can_enter_maintenance(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -113,8 +113,8 @@ static void all_of_a_host_can_be_marked(void **state)
     world_free(w);
 }
 
-/* What is registered later under that name is another. */
-static void a_mark_goes_with_what_it_is_on(void **state)
+/* A later registration under the same name is not in maintenance. */
+static void maintenance_mark_is_removed_with_its_target(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -132,7 +132,7 @@ static void a_mark_goes_with_what_it_is_on(void **state)
     world_free(w);
 }
 
-static void a_check_can_be_given_and_taken(void **state)
+static void check_can_be_added_and_removed(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -156,10 +156,10 @@ static void a_check_can_be_given_and_taken(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_marked_is_not_found_anywhere),
-        cmocka_unit_test(all_of_a_host_can_be_marked),
-        cmocka_unit_test(a_mark_goes_with_what_it_is_on),
-        cmocka_unit_test(a_check_can_be_given_and_taken),
+        cmocka_unit_test(maintenance_hides_an_endpoint_on_every_host),
+        cmocka_unit_test(whole_host_can_enter_maintenance),
+        cmocka_unit_test(maintenance_mark_is_removed_with_its_target),
+        cmocka_unit_test(check_can_be_added_and_removed),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,4 +1,4 @@
-/* What one host finds out about a trial holds for all. */
+/* One host's verdict on a canary applies to all hosts. */
 #include "core/control/endpoints/mesh_canaries.h"
 
 #include "world.h"
@@ -43,13 +43,13 @@ static void say(unsigned host, struct mesh_info info, unsigned times)
         struct node *n = &world->nodes[host];
         struct turn t = world_begin(n);
 
-        mesh_canaries_look(&n->control->context, &t, &status);
+        mesh_canaries_tick(&n->control->context, &t, &status);
         world_finish(n, &t);
         world_run(world, KITH_SEC);
     }
 }
 
-/* What the mesh of the other host is told. */
+/* Returns the mesh settings that the other host receives. */
 static struct lookup_mesh told(void)
 {
     struct catalog *c = &world->nodes[1].control->context.catalog;
@@ -61,7 +61,7 @@ static struct lookup_mesh told(void)
     return ret;
 }
 
-static void test_a_bad_one_gets_nothing_anywhere(void **state)
+static void test_failed_canary_gets_no_traffic_on_any_host(void **state)
 {
     (void)state;
     assert_int_equal(told().withdrawn, 0);
@@ -72,7 +72,7 @@ static void test_a_bad_one_gets_nothing_anywhere(void **state)
     say(1, (struct mesh_info){.does_well = true}, 200); /* where nobody asks for it any more */
     assert_int_equal(told().withdrawn, 1);
     assert_int_equal(told().spec.traffic[0].ppm, 100000);
-    /* who tries it with another share begins anew */
+    /* a different percentage restarts the canary */
     struct mesh_share share = {.tag = bytes_str("v2"), .ppm = 50000};
     struct service_spec api = world_spec("api", 0, NULL);
 
@@ -83,7 +83,7 @@ static void test_a_bad_one_gets_nothing_anywhere(void **state)
     assert_int_equal(told().withdrawn, 0);
 }
 
-static void test_a_good_one_gets_more_and_more(void **state)
+static void test_healthy_canary_gets_increasing_traffic(void **state)
 {
     (void)state;
     static const uint32_t shares[] = {100000, 200000, 400000, 800000, 1000000};
@@ -104,8 +104,8 @@ static void test_a_good_one_gets_more_and_more(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_a_bad_one_gets_nothing_anywhere, begin, end),
-        cmocka_unit_test_setup_teardown(test_a_good_one_gets_more_and_more, begin, end),
+        cmocka_unit_test_setup_teardown(test_failed_canary_gets_no_traffic_on_any_host, begin, end),
+        cmocka_unit_test_setup_teardown(test_healthy_canary_gets_increasing_traffic, begin, end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,4 +1,4 @@
-/* Prepared queries as rows: made at one peer, found at another, by name, by id and by the beginning of a name. */
+/* Prepared queries as rows: created at one peer, and found at another by name, id or name prefix. */
 #include "core/control/endpoints/queries.h"
 
 #include "world.h"
@@ -66,7 +66,7 @@ static void drop(struct world *w, const struct ulid *id)
     buf_deinit(&payload);
 }
 
-static void a_name_is_one_of_a_kind_and_can_change(void **state)
+static void query_name_is_unique_and_can_change(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -90,7 +90,7 @@ static void a_name_is_one_of_a_kind_and_can_change(void **state)
     world_free(w);
 }
 
-static void the_longest_beginning_answers(void **state)
+static void longest_prefix_wins(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -118,8 +118,8 @@ static int forget(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(a_name_is_one_of_a_kind_and_can_change, forget),
-        cmocka_unit_test_teardown(the_longest_beginning_answers, forget),
+        cmocka_unit_test_teardown(query_name_is_unique_and_can_change, forget),
+        cmocka_unit_test_teardown(longest_prefix_wins, forget),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

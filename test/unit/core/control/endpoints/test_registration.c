@@ -77,7 +77,7 @@ static uint32_t endpoints_n(struct world *w, unsigned node, const char *service)
     return n;
 }
 
-static void every_host_finds_what_was_registered_with_one(void **state)
+static void registration_is_visible_on_every_host(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -123,7 +123,7 @@ static void ask_register_all(struct world *w, const uint32_t *ttls_ms, uint32_t 
     arena_deinit(&mem);
 }
 
-static void many_are_registered_at_once_or_none(void **state)
+static void bulk_registration_is_atomic(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -145,7 +145,7 @@ static void many_are_registered_at_once_or_none(void **state)
     world_free(w);
 }
 
-static void it_stands_beside_the_instances_of_a_service_of_that_name(void **state)
+static void registration_coexists_with_managed_instances(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -161,7 +161,7 @@ static void it_stands_beside_the_instances_of_a_service_of_that_name(void **stat
     world_free(w);
 }
 
-static void deregistered_it_is_gone_everywhere(void **state)
+static void deregistration_reaches_every_host(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -182,7 +182,7 @@ static void deregistered_it_is_gone_everywhere(void **state)
     world_free(w);
 }
 
-static void by_the_same_name_it_is_changed(void **state)
+static void registering_the_same_name_updates_the_endpoint(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -200,7 +200,7 @@ static void by_the_same_name_it_is_changed(void **state)
     world_free(w);
 }
 
-static void a_ttl_that_is_not_renewed_ends_it(void **state)
+static void registration_expires_without_renewal(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -237,8 +237,8 @@ static void renewing_writes_nothing(void **state)
     world_free(w);
 }
 
-/* The peer that answers for it is gone: not shown at once. With the peer it is back, and its TTL anew. */
-static void it_goes_and_comes_with_its_peer(void **state)
+/* The endpoint is hidden as soon as its owning peer is gone. It returns with the peer, and its TTL restarts. */
+static void registration_disappears_and_returns_with_its_peer(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -260,8 +260,8 @@ static void it_goes_and_comes_with_its_peer(void **state)
     world_free(w);
 }
 
-/* The peer that answers for it restarts: it stays, as long as that one's host answers. */
-static void it_outlasts_a_restart_of_its_peer(void **state)
+/* The endpoint stays while its owning peer restarts, as long as that host responds. */
+static void registration_survives_a_peer_restart(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -304,8 +304,8 @@ static void register_here(struct world *w, unsigned node)
     assert_true(registered(w));
 }
 
-/* Its peer was killed alone: what answers is found all the while, and what ends then is not. */
-static void what_answers_is_found_without_its_peer(void **state)
+/* Only the daemon was killed. Endpoints stay listed for as long as they respond. */
+static void responding_endpoint_stays_listed_without_its_peer(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -326,7 +326,7 @@ static void what_answers_is_found_without_its_peer(void **state)
     world_free(w);
 }
 
-static void what_cannot_be_kept_is_refused(void **state)
+static void invalid_registrations_are_rejected(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -362,8 +362,8 @@ static void report(struct world *w, unsigned node, const char *name, enum endpoi
     buf_deinit(&payload);
 }
 
-/* A registrant that says how it does: critical it is not found, and is there all the same. */
-static void what_is_reported_critical_is_not_found(void **state)
+/* An endpoint that reports itself as critical is hidden from lookups, but stays registered. */
+static void critical_endpoint_is_hidden(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -384,7 +384,7 @@ static void what_is_reported_critical_is_not_found(void **state)
     world_free(w);
 }
 
-static void kept_it_is_critical_when_it_is_not_renewed_and_ends_later(void **state)
+static void expired_ttl_can_turn_critical_before_deregistration(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -415,7 +415,7 @@ static void kept_it_is_critical_when_it_is_not_renewed_and_ends_later(void **sta
     world_free(w);
 }
 
-/* A host that is no member: known by every peer as long as one that took it lives; nothing answers there. */
+/* A host that is not a member and has no endpoint. Every peer knows it while a peer that registered it is alive. */
 static void a_host_can_be_registered_without_a_service(void **state)
 {
     static const struct pair meta[] = {
@@ -449,7 +449,7 @@ static void a_host_can_be_registered_without_a_service(void **state)
     world_free(w);
 }
 
-/* Where a service is told to be by its peer's host; mem holds it. */
+/* Returns the service's address as published on its peer's host, allocated from `mem`. */
 static const char *address_of(struct world *w, const char *service, struct arena *mem)
 {
     struct endpoints e;
@@ -477,7 +477,7 @@ static void restart_at(struct world *w, const char *host)
     world_run(w, KITH_SEC);
 }
 
-static void it_goes_with_its_host_to_another_address(void **state)
+static void registration_follows_a_host_address_change(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -510,20 +510,20 @@ static void it_goes_with_its_host_to_another_address(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_host_finds_what_was_registered_with_one),
-        cmocka_unit_test(many_are_registered_at_once_or_none),
-        cmocka_unit_test(it_stands_beside_the_instances_of_a_service_of_that_name),
-        cmocka_unit_test(deregistered_it_is_gone_everywhere),
-        cmocka_unit_test(by_the_same_name_it_is_changed),
-        cmocka_unit_test(a_ttl_that_is_not_renewed_ends_it),
+        cmocka_unit_test(registration_is_visible_on_every_host),
+        cmocka_unit_test(bulk_registration_is_atomic),
+        cmocka_unit_test(registration_coexists_with_managed_instances),
+        cmocka_unit_test(deregistration_reaches_every_host),
+        cmocka_unit_test(registering_the_same_name_updates_the_endpoint),
+        cmocka_unit_test(registration_expires_without_renewal),
         cmocka_unit_test(renewing_writes_nothing),
-        cmocka_unit_test(it_goes_and_comes_with_its_peer),
-        cmocka_unit_test(it_outlasts_a_restart_of_its_peer),
-        cmocka_unit_test(what_answers_is_found_without_its_peer),
-        cmocka_unit_test(what_cannot_be_kept_is_refused),
-        cmocka_unit_test(what_is_reported_critical_is_not_found),
-        cmocka_unit_test(kept_it_is_critical_when_it_is_not_renewed_and_ends_later),
-        cmocka_unit_test(it_goes_with_its_host_to_another_address),
+        cmocka_unit_test(registration_disappears_and_returns_with_its_peer),
+        cmocka_unit_test(registration_survives_a_peer_restart),
+        cmocka_unit_test(responding_endpoint_stays_listed_without_its_peer),
+        cmocka_unit_test(invalid_registrations_are_rejected),
+        cmocka_unit_test(critical_endpoint_is_hidden),
+        cmocka_unit_test(expired_ttl_can_turn_critical_before_deregistration),
+        cmocka_unit_test(registration_follows_a_host_address_change),
         cmocka_unit_test(a_host_can_be_registered_without_a_service),
     };
 

@@ -1,4 +1,4 @@
-/* Who carries a bridge: the same members by everybody's count, and those that know how while a cluster is upgraded. */
+/* Gateway selection: all members choose the same gateways, and during an upgrade only hosts that support bridges. */
 #include "core/control/federation/gateways.h"
 
 #include "world.h"
@@ -38,8 +38,8 @@ static bool is_agreed(struct world *w, unsigned first, unsigned second)
     return i == NODES;
 }
 
-/* One host after another is upgraded: whoever is carries, and in the end the same two do as in the beginning. */
-static void the_upgraded_carry(void **state)
+/* Hosts are upgraded one at a time. In the end the same two hosts are gateways as at the start. */
+static void only_upgraded_hosts_are_gateways(void **state)
 {
     struct world *w = world_new(NODES);
 
@@ -69,7 +69,7 @@ static void the_upgraded_carry(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_upgraded_carry),
+        cmocka_unit_test(only_upgraded_hosts_are_gateways),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -28,9 +28,10 @@ static void request(unsigned host, enum wire_kind kind, const void *message)
     buf_deinit(&payload);
 }
 
-static void put(unsigned host, bool anew)
+static void put(unsigned host, bool restart)
 {
-    request(host, WIRE_PUT_FLAGS, &(struct put_flags){.flags = &spec, .flags_n = 1, .anew = anew});
+    request(host, WIRE_PUT_FLAGS,
+            &(struct put_flags){.flags = &spec, .flags_n = 1, .anew = restart});
     world_pass(world, 10 * KITH_MS);
 }
 
@@ -47,7 +48,7 @@ static int begin(void **state)
                                         .steps_n = 3,
                                         .every_ms = 600000,
                                         .reports = 100}};
-    put(0, /* anew= */ false);
+    put(0, /* restart= */ false);
     assert_int_equal(world->reply_kind, WIRE_DONE);
     return 0;
 }
@@ -81,7 +82,7 @@ static void serve(unsigned host, unsigned old_percent, unsigned new_percent)
         struct flag_choice choice;
 
         assert_true(flag_choose(
-            words, &(struct flag_asker){.user = (const char *)user.data, .user_len = user.len},
+            words, &(struct flag_context){.user = (const char *)user.data, .user_len = user.len},
             &choice));
         touched[number] = touched[number] || choice.bits;
         reports[i] = (struct flag_report){.user = user,
@@ -126,7 +127,7 @@ static void expect_everywhere(enum flag_phase phase, uint32_t step)
     }
 }
 
-static void test_twice_the_errors_are_withdrawn_within_a_minute(void **state)
+static void test_doubled_error_rate_rolls_back_within_a_minute(void **state)
 {
     (void)state;
     unsigned count = 0;
@@ -137,9 +138,9 @@ static void test_twice_the_errors_are_withdrawn_within_a_minute(void **state)
         count += touched[i];
     assert_in_range(count, 1, USERS / 20);
     spec.about = bytes_str("the file is applied once more");
-    put(1, /* anew= */ false);
+    put(1, /* restart= */ false);
     expect_everywhere(FLAG_PHASE_WITHDRAWN, 0);
-    put(1, /* anew= */ true);
+    put(1, /* restart= */ true);
     tick(3);
     expect_everywhere(FLAG_PHASE_RUNNING, 0);
 }
@@ -149,7 +150,7 @@ static void test_a_step_needs_its_time_and_its_reports(void **state)
     (void)state;
     live(1, 4, 4);
     spec.trial.every_ms = 10000;
-    put(2, /* anew= */ false);
+    put(2, /* restart= */ false);
     tick(15);
     expect_everywhere(FLAG_PHASE_RUNNING, 0);
     live(7, 4, 4);
@@ -164,11 +165,11 @@ static void test_a_step_needs_its_time_and_its_reports(void **state)
     assert_true(world_refused(world, "there is no flag new"));
 }
 
-static void test_a_withdrawal_on_one_side_of_a_cut_counts_over_later_steps(void **state)
+static void test_rollback_during_a_partition_overrides_later_steps(void **state)
 {
     (void)state;
     spec.trial.every_ms = 10000;
-    put(0, /* anew= */ false);
+    put(0, /* restart= */ false);
     world_split(world, 1);
     for (unsigned second = 0; second < 30; second++) {
         serve(0, 0, 100);
@@ -194,7 +195,7 @@ static uint64_t reported(void)
     return list.flags[0].arms[0].requests + list.flags[0].arms[1].requests;
 }
 
-static void test_a_host_that_starts_again_counts_on(void **state)
+static void test_restarted_host_continues_counting(void **state)
 {
     (void)state;
     live(2, 0, 0);
@@ -205,36 +206,36 @@ static void test_a_host_that_starts_again_counts_on(void **state)
     assert_int_equal(reported(), 9 * REQUESTS);
 }
 
-static void test_what_readers_could_not_follow_is_refused(void **state)
+static void test_incompatible_flag_changes_are_rejected(void **state)
 {
     (void)state;
     spec.kind = FLAG_KIND_STRING;
-    put(0, /* anew= */ false);
+    put(0, /* restart= */ false);
     assert_true(world_refused(world, "is of type bool"));
     spec.name = bytes_str("a/b");
-    put(0, /* anew= */ false);
+    put(0, /* restart= */ false);
     assert_true(world_refused(world, "a flag name must have"));
     world_crash(world, 2);
     world->nodes[2].older = FEATURE_LEVEL - FEATURE_FLAGS + 1;
     world_restart(world, 2);
     tick(1);
-    put(0, /* anew= */ false);
+    put(0, /* restart= */ false);
     assert_true(world_refused(world, "a version without flags"));
 }
 
 #define STORY(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
-/* One side ends the roll-out and the other one begins it anew: the rows of roll-outs are no conflict. */
-static void a_flag_that_lost_behind_a_cut_is_a_conflict(void **state)
+/* One side ends the rollout and the other restarts it. The rollout rows do not count as a conflict. */
+static void losing_flag_write_after_a_partition_is_a_conflict(void **state)
 {
     struct flag_spec rolled = spec;
 
     (void)state;
     world_isolate(world, 2);
     spec = (struct flag_spec){.name = spec.name, .value = yes};
-    put(2, /* anew= */ false);
+    put(2, /* restart= */ false);
     spec = rolled;
-    put(0, /* anew= */ true);
+    put(0, /* restart= */ true);
     world_heal(world, 0, 2);
     world_heal(world, 1, 2);
     world_pass(world, KITH_SEC);
@@ -250,12 +251,13 @@ static void a_flag_that_lost_behind_a_cut_is_a_conflict(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_flag_that_lost_behind_a_cut_is_a_conflict, begin, end),
-        STORY(test_twice_the_errors_are_withdrawn_within_a_minute),
+        cmocka_unit_test_setup_teardown(losing_flag_write_after_a_partition_is_a_conflict, begin,
+                                        end),
+        STORY(test_doubled_error_rate_rolls_back_within_a_minute),
         STORY(test_a_step_needs_its_time_and_its_reports),
-        STORY(test_a_withdrawal_on_one_side_of_a_cut_counts_over_later_steps),
-        STORY(test_a_host_that_starts_again_counts_on),
-        STORY(test_what_readers_could_not_follow_is_refused),
+        STORY(test_rollback_during_a_partition_overrides_later_steps),
+        STORY(test_restarted_host_continues_counting),
+        STORY(test_incompatible_flag_changes_are_rejected),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

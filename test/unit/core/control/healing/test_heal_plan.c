@@ -13,7 +13,7 @@ static const struct heal_flow flow = {.name = {(const uint8_t *)"hung", 4},
 struct story {
     struct heal_row row;
     struct heal_try tries[HEAL_ROW_TRIES_MAX_ITEMS];
-    int64_t now_ms, well_ms; /* since then; 0: it is ill */
+    int64_t now_ms, well_ms; /* well_ms: healthy since this time; 0 if unhealthy */
     bool waits, refuses;
     uint32_t acted[16], acted_n;
 };
@@ -28,9 +28,9 @@ static struct story begin(void)
 
 static enum heal_next look(struct story *s)
 {
-    const struct heal_sight sight = {.how = s->well_ms ? HEAL_HEALTHY : HEAL_UNHEALTHY,
-                                     .since_ms = s->well_ms,
-                                     .waits = s->waits};
+    const struct heal_observation sight = {.health = s->well_ms ? HEAL_HEALTHY : HEAL_UNHEALTHY,
+                                           .since_ms = s->well_ms,
+                                           .blocked = s->waits};
 
     return heal_decide(&flow, &s->row, &sight, heal_spent(&flow, &s->row, s->now_ms), s->now_ms);
 }
@@ -39,15 +39,15 @@ static enum heal_next look(struct story *s)
 static void live(struct story *s, unsigned seconds)
 {
     for (; seconds; seconds--, s->now_ms += 1000) {
-        while (look(s) == HEAL_ACTS) {
+        while (look(s) == HEAL_RUN_STEP) {
             s->acted[s->acted_n++] = flow.steps[s->row.step].action;
-            heal_took(&s->row, &(struct heal_try){.at_ms = s->now_ms, .refused = s->refuses},
-                      s->tries);
+            heal_record_step(&s->row, &(struct heal_try){.at_ms = s->now_ms, .refused = s->refuses},
+                             s->tries);
         }
     }
 }
 
-static void a_step_has_its_time_before_the_next(void **unused)
+static void next_step_waits_for_the_previous_timeout(void **unused)
 {
     struct story s = begin();
 
@@ -62,7 +62,7 @@ static void a_step_has_its_time_before_the_next(void **unused)
     assert_true(s.row.state == HEAL_STATE_FAILED && s.acted_n == 2 && !s.row.over_ms);
 }
 
-static void it_is_mended_once_it_stays_well(void **unused)
+static void remediation_succeeds_once_the_target_stays_healthy(void **unused)
 {
     struct story s = begin();
 
@@ -77,7 +77,7 @@ static void it_is_mended_once_it_stays_well(void **unused)
     assert_int_equal(s.acted_n, 1);
 }
 
-static void what_did_not_last_is_not_done_again_first(void **unused)
+static void step_without_lasting_effect_is_not_retried_first(void **unused)
 {
     struct story s = begin();
 
@@ -93,14 +93,14 @@ static void what_did_not_last_is_not_done_again_first(void **unused)
     s = begin(); /* and after a long time it is another matter */
     live(&s, 5);
     s.well_ms = s.now_ms;
-    live(&s, HEAL_LASTS_MS / 1000 + 100);
+    live(&s, HEAL_RELAPSE_MS / 1000 + 100);
     s.well_ms = 0;
     heal_begin(&s.row, &flow, s.now_ms);
     live(&s, 1);
     assert_true(s.acted_n == 2 && s.acted[1] == HEAL_ACTION_RESTART);
 }
 
-static void what_is_refused_takes_no_time_and_no_budget(void **unused)
+static void refused_step_costs_no_time_or_budget(void **unused)
 {
     struct story s = begin();
 
@@ -112,7 +112,7 @@ static void what_is_refused_takes_no_time_and_no_budget(void **unused)
     assert_int_equal(s.row.state, HEAL_STATE_FAILED);
 }
 
-/* All is tried again after half an hour, as far as the budget goes. */
+/* All steps are retried after half an hour, within the budget. */
 static void the_budget_holds(void **unused)
 {
     struct story s = begin();
@@ -124,7 +124,7 @@ static void the_budget_holds(void **unused)
     assert_int_equal(s.acted_n, 4);
 }
 
-static void what_it_relies_on_comes_first(void **unused)
+static void remediation_waits_for_dependencies(void **unused)
 {
     struct story s = begin();
 
@@ -137,15 +137,15 @@ static void what_it_relies_on_comes_first(void **unused)
     assert_true(!s.acted_n && s.row.state == HEAL_STATE_PASSED);
 }
 
-/* The row has room for so many, and the last ones are what counts. */
-static void old_steps_make_room(void **unused)
+/* The row holds a limited number of steps, and the latest ones matter. */
+static void oldest_steps_are_evicted(void **unused)
 {
     struct story s = begin();
     int64_t first_ms = s.now_ms;
 
     (void)unused;
     for (unsigned i = 0; i < HEAL_ROW_TRIES_MAX_ITEMS + 3; i++) {
-        heal_took(&s.row, &(struct heal_try){.at_ms = s.now_ms}, s.tries);
+        heal_record_step(&s.row, &(struct heal_try){.at_ms = s.now_ms}, s.tries);
         s.now_ms += 1000;
     }
     assert_int_equal(s.row.tries_n, HEAL_ROW_TRIES_MAX_ITEMS);
@@ -156,13 +156,13 @@ static void old_steps_make_room(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_step_has_its_time_before_the_next),
-        cmocka_unit_test(it_is_mended_once_it_stays_well),
-        cmocka_unit_test(what_did_not_last_is_not_done_again_first),
-        cmocka_unit_test(what_is_refused_takes_no_time_and_no_budget),
+        cmocka_unit_test(next_step_waits_for_the_previous_timeout),
+        cmocka_unit_test(remediation_succeeds_once_the_target_stays_healthy),
+        cmocka_unit_test(step_without_lasting_effect_is_not_retried_first),
+        cmocka_unit_test(refused_step_costs_no_time_or_budget),
         cmocka_unit_test(the_budget_holds),
-        cmocka_unit_test(what_it_relies_on_comes_first),
-        cmocka_unit_test(old_steps_make_room),
+        cmocka_unit_test(remediation_waits_for_dependencies),
+        cmocka_unit_test(oldest_steps_are_evicted),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,7 +1,7 @@
 /*
- * Stories drawn from a seed: three services on some hosts, things go wrong on some of these, daemons are restarted.
- * What is ill gets well by itself, what is well is not ended by that, and no slot gets a step while the one before
- * still has its time. KITH_SEEDS says how many, KITH_SEED the first.
+ * Seeded scenarios with three services, faults on some hosts, and daemon restarts. Unhealthy instances must recover
+ * automatically, healthy ones must not be stopped, and no slot may get a step before the previous one has timed out.
+ * KITH_SEEDS sets the number of scenarios, and KITH_SEED the first.
  */
 #include "core/control/commands/draft.h"
 #include "core/control/healing/heal_plan.h"
@@ -104,7 +104,7 @@ static int by_slot(const void *a, const void *b)
     return c ? c : (x->at_ms > y->at_ms) - (x->at_ms < y->at_ms);
 }
 
-/* As the cluster's commands say, whoever gave them. */
+/* Checks the cluster's command history, regardless of which host issued each command. */
 static void steps_are_apart(const struct story *s)
 {
     const struct state *state = s->w->nodes[0].state;
@@ -204,7 +204,7 @@ static void switch_on(struct world *w)
     buf_deinit(&payload);
 }
 
-static bool all_are_well(struct story *s)
+static bool all_are_healthy(struct story *s)
 {
     uint32_t n = 0;
 
@@ -225,7 +225,7 @@ static void play(uint64_t seed)
         specs[i] = world_spec(names[i], s.counts[i], NULL);
     }
     world_apply(s.w, 0, specs, SERVICES);
-    world_until(s.w, all_are_well(&s), 20 * KITH_SEC);
+    world_until(s.w, all_are_healthy(&s), 20 * KITH_SEC);
     switch_on(s.w);
     s.read = s.w->log.len;
     live(&s, 20);
@@ -233,15 +233,15 @@ static void play(uint64_t seed)
         plant(&s, i);
         live(&s, 1 + (unsigned)rng_below(&s.rng, 90));
     }
-    for (unsigned i = 0; i < SETTLES / 30 && !all_are_well(&s); i++)
+    for (unsigned i = 0; i < SETTLES / 30 && !all_are_healthy(&s); i++)
         live(&s, 30);
-    if (!all_are_well(&s))
-        blame(&s, "not mended", "at the end");
+    if (!all_are_healthy(&s))
+        blame(&s, "not repaired", "at the end");
     steps_are_apart(&s);
     world_free(s.w);
 }
 
-static void what_is_ill_gets_well_and_nothing_worse(void **state)
+static void remediation_fixes_faults_without_harming_healthy_instances(void **state)
 {
     uint64_t first = number_of("KITH_SEED", 1), count = number_of("KITH_SEEDS", 20);
 
@@ -253,7 +253,7 @@ static void what_is_ill_gets_well_and_nothing_worse(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_ill_gets_well_and_nothing_worse),
+        cmocka_unit_test(remediation_fixes_faults_without_harming_healthy_instances),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -24,7 +24,7 @@ static void live(struct world *w, unsigned seconds)
     }
 }
 
-/* As `kith heal on` says it. */
+/* Sends the request of `kith heal on` or `off`. */
 static void switch_it(struct world *w, bool on)
 {
     struct put_heal_flows request = {.only_on = true, .flows = {.on = on}};
@@ -78,7 +78,7 @@ static struct process *one_of(struct world *w, unsigned node, const char *servic
     return p;
 }
 
-static void one_that_hangs_is_restarted_and_no_other(void **state)
+static void only_the_hung_instance_is_restarted(void **state)
 {
     (void)state;
     struct world *w = begin(3, "web", 3);
@@ -103,7 +103,7 @@ static void one_that_hangs_is_restarted_and_no_other(void **state)
     world_free(w);
 }
 
-static void what_hangs_there_whenever_it_starts_moves(void **state)
+static void instance_that_keeps_hanging_on_a_host_is_moved(void **state)
 {
     (void)state;
     struct world *w = begin(3, "web", 1);
@@ -116,7 +116,7 @@ static void what_hangs_there_whenever_it_starts_moves(void **state)
     world_free(w);
 }
 
-static void what_ends_again_and_again_on_one_host_moves(void **state)
+static void instance_that_keeps_crashing_on_a_host_is_moved(void **state)
 {
     (void)state;
     struct world *w = begin(3, "web", 2);
@@ -130,7 +130,7 @@ static void what_ends_again_and_again_on_one_host_moves(void **state)
     world_free(w);
 }
 
-/* Its folder is broken, and it is a cache: it starts without that, and nothing is lost. */
+/* The instance's directory is corrupt. It is only a cache, so the instance starts without it and nothing is lost. */
 static void a_broken_cache_is_put_aside(void **state)
 {
     (void)state;
@@ -175,8 +175,8 @@ static void a_broken_cache_is_put_aside(void **state)
     world_free(w);
 }
 
-/* Its host does not reach what it needs, and another one does. */
-static void who_does_not_reach_what_it_needs_moves(void **state)
+/* Its host cannot reach the dependency, but another host can. */
+static void instance_that_cannot_reach_its_dependency_is_moved(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -206,8 +206,8 @@ static void who_does_not_reach_what_it_needs_moves(void **state)
     world_free(w);
 }
 
-/* Its disk is full: first by itself, then by the host's program, which there is not. */
-static void a_host_mends_itself_by_its_alerts(void **state)
+/* The disk is full. The built-in cleanup runs first, and then the host's hook, which is not configured. */
+static void host_alerts_trigger_host_remediation(void **state)
 {
     (void)state;
     struct world *w = begin(3, "web", 1);
@@ -224,17 +224,17 @@ static void a_host_mends_itself_by_its_alerts(void **state)
         world_finish(&w->nodes[1], &t);
         live(w, 10);
     }
-    size_t cleaned = world_logged(w, "mend clean disk-full b@b", end);
+    size_t cleaned = world_logged(w, "remediate clean disk-full b@b", end);
 
-    assert_true(cleaned && world_logged(w, "mend hook disk-full b@b", cleaned));
-    assert_true(
-        rests_has(&w->nodes[0].control->context.resting, &w->nodes[1].id, w->now_us / KITH_MS));
+    assert_true(cleaned && world_logged(w, "remediate hook disk-full b@b", cleaned));
+    assert_true(quarantines_has(&w->nodes[0].control->context.quarantines, &w->nodes[1].id,
+                                w->now_us / KITH_MS));
     arena_deinit(&mem);
     world_free(w);
 }
 
-/* Nobody would ever end what was begun by a flow that is off now. */
-static void what_a_flow_began_is_over_without_it(void **state)
+/* Otherwise a remediation whose workflow was disabled would never end. */
+static void disabling_a_workflow_ends_its_remediations(void **state)
 {
     (void)state;
     struct world *w = begin(3, "web", 1);
@@ -257,8 +257,8 @@ static void what_a_flow_began_is_over_without_it(void **state)
     world_free(w);
 }
 
-/* It is to have more instances than there is room for: the host's program is asked for another host. */
-static void where_there_is_no_room_a_host_is_asked_for(void **state)
+/* The service needs more instances than fit, so the hook is run to request another host. */
+static void lack_of_capacity_requests_a_new_host(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -278,14 +278,14 @@ static void where_there_is_no_room_a_host_is_asked_for(void **state)
     world_change(w, 0, COMMAND_KIND_SCALE, "web", 3, false);
     live(w, 100);
     assert_int_equal(world_healthy(w, 0, "web"), 2);
-    assert_false(world_logged(w, "mend hook", end));
+    assert_false(world_logged(w, "remediate hook", end));
     live(w, 60);
-    assert_true(world_logged(w, "mend hook no-room web", end));
+    assert_true(world_logged(w, "remediate hook no-room web", end));
     world_free(w);
 }
 
-/* Its program is broken: what was tried is told, and nobody else is disturbed. */
-static void what_cannot_be_mended_is_reported(void **state)
+/* The program itself is broken. The attempts are reported, and other services are not disturbed. */
+static void failed_remediation_is_reported(void **state)
 {
     (void)state;
     struct world *w = begin(3, "web", 1);
@@ -318,7 +318,7 @@ static void what_cannot_be_mended_is_reported(void **state)
     world_free(w);
 }
 
-static void while_it_is_off_nothing_happens(void **state)
+static void nothing_happens_while_remediation_is_off(void **state)
 {
     (void)state;
     struct world *w = begin(3, "web", 1);
@@ -334,7 +334,7 @@ static void while_it_is_off_nothing_happens(void **state)
     world_free(w);
 }
 
-static void the_next_host_goes_on_when_who_decides_is_lost(void **state)
+static void remediation_continues_after_coordinator_loss(void **state)
 {
     (void)state;
     struct world *w = begin(4, "web", 1);
@@ -357,7 +357,7 @@ static void the_next_host_goes_on_when_who_decides_is_lost(void **state)
     world_free(w);
 }
 
-/* Three got well by leaving it: what comes later goes elsewhere. */
+/* Three instances recovered by leaving the host, so later ones are placed elsewhere. */
 static void a_bad_host_gets_no_new_work(void **state)
 {
     (void)state;
@@ -375,19 +375,21 @@ static void a_bad_host_gets_no_new_work(void **state)
     world_apply(w, 0, &later, 1);
     world_until(w, world_healthy(w, 0, "later") == 4, 10 * KITH_SEC);
     assert_int_equal(world_running_on(w, bad, "later"), 0);
-    struct rests *resting = &w->nodes[1].control->context.resting;
+    struct quarantines *resting = &w->nodes[1].control->context.quarantines;
     struct change request = {.kind = COMMAND_KIND_UNDRAIN, .node = bytes_str(w->nodes[bad].name)};
     struct buf payload = {0};
 
-    assert_true(rests_has(resting, &w->nodes[bad].id, w->now_us / KITH_MS));
-    assert_true(resting_is(w->nodes[0].state, &w->nodes[bad].id, w->now_us / KITH_MS) >
-                w->now_us / KITH_MS);  /* as `kith members` says it */
-    change_encode(&payload, &request); /* a person has mended it */
+    assert_true(quarantines_has(resting, &w->nodes[bad].id, w->now_us / KITH_MS));
+    assert_true(
+        cordon_quarantined_until(w->nodes[0].state, &w->nodes[bad].id, w->now_us / KITH_MS) >
+        w->now_us / KITH_MS);          /* as `kith members` says it */
+    change_encode(&payload, &request); /* an operator has repaired the host */
     world_request(w, 0, WIRE_CHANGE, buf_bytes(&payload));
     world_until(w, world_done(w), KITH_SEC);
     live(w, 2);
-    assert_false(rests_has(resting, &w->nodes[bad].id, w->now_us / KITH_MS));
-    assert_int_equal(resting_is(w->nodes[0].state, &w->nodes[bad].id, w->now_us / KITH_MS), 0);
+    assert_false(quarantines_has(resting, &w->nodes[bad].id, w->now_us / KITH_MS));
+    assert_int_equal(
+        cordon_quarantined_until(w->nodes[0].state, &w->nodes[bad].id, w->now_us / KITH_MS), 0);
     buf_deinit(&payload);
     arena_deinit(&mem);
     world_free(w);
@@ -422,17 +424,17 @@ static void one_slot_can_be_restarted_by_hand(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(one_that_hangs_is_restarted_and_no_other),
-        cmocka_unit_test(what_hangs_there_whenever_it_starts_moves),
-        cmocka_unit_test(what_ends_again_and_again_on_one_host_moves),
+        cmocka_unit_test(only_the_hung_instance_is_restarted),
+        cmocka_unit_test(instance_that_keeps_hanging_on_a_host_is_moved),
+        cmocka_unit_test(instance_that_keeps_crashing_on_a_host_is_moved),
         cmocka_unit_test(a_broken_cache_is_put_aside),
-        cmocka_unit_test(who_does_not_reach_what_it_needs_moves),
-        cmocka_unit_test(a_host_mends_itself_by_its_alerts),
-        cmocka_unit_test(where_there_is_no_room_a_host_is_asked_for),
-        cmocka_unit_test(what_a_flow_began_is_over_without_it),
-        cmocka_unit_test(what_cannot_be_mended_is_reported),
-        cmocka_unit_test(while_it_is_off_nothing_happens),
-        cmocka_unit_test(the_next_host_goes_on_when_who_decides_is_lost),
+        cmocka_unit_test(instance_that_cannot_reach_its_dependency_is_moved),
+        cmocka_unit_test(host_alerts_trigger_host_remediation),
+        cmocka_unit_test(lack_of_capacity_requests_a_new_host),
+        cmocka_unit_test(disabling_a_workflow_ends_its_remediations),
+        cmocka_unit_test(failed_remediation_is_reported),
+        cmocka_unit_test(nothing_happens_while_remediation_is_off),
+        cmocka_unit_test(remediation_continues_after_coordinator_loss),
         cmocka_unit_test(a_bad_host_gets_no_new_work),
         cmocka_unit_test(one_slot_can_be_restarted_by_hand),
     };

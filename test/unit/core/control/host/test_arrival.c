@@ -1,6 +1,6 @@
 #include "core/control/host/arrival.h"
 
-#include "core/control/host/handing.h"
+#include "core/control/host/slot_handover.h"
 #include "lib/base/rng.h"
 #include "world.h"
 
@@ -46,7 +46,7 @@ static bool is_at(struct world *w, unsigned host)
            world_healthy(w, 0, "db") == 1;
 }
 
-/* Wherever it moves it has all it had, and one copy is left. */
+/* After each move the slot has all its data, and only one copy remains. */
 static void test_a_slot_moves_with_its_data(void **state)
 {
     (void)state;
@@ -60,16 +60,16 @@ static void test_a_slot_moves_with_its_data(void **state)
         assert_true(world_done(w));
         world_until(w, is_at(w, to), 5 * KITH_SEC);
         world_run(w, 5 * KITH_SEC);
-        assert_int_equal(sim_data_dirs_count(w->folders, host), 0);
-        assert_int_equal(sim_data_dirs_count(w->folders, to), 1);
+        assert_int_equal(sim_data_dirs_count(w->data_dirs, host), 0);
+        assert_int_equal(sim_data_dirs_count(w->data_dirs, to), 1);
         host = to;
     }
     assert_null(strstr(buf_cstr(&w->log), "WRONG"));
     world_free(w);
 }
 
-/* It serves until all but the last changes are there, and for ever when they do not get there. */
-static void test_a_slot_that_cannot_move_goes_on(void **state)
+/* The instance serves until all but the last changes are transferred, and indefinitely if the transfer fails. */
+static void test_slot_keeps_running_if_its_move_fails(void **state)
 {
     (void)state;
     unsigned host;
@@ -86,8 +86,8 @@ static void test_a_slot_that_cannot_move_goes_on(void **state)
     world_free(w);
 }
 
-/* The host that it moves to is lost when the instance has ended: it runs again where it was. */
-static void test_it_runs_again_when_nobody_fetches_it(void **state)
+/* The target is lost after the instance has stopped, so the instance restarts on the source. */
+static void test_source_resumes_when_the_target_is_lost(void **state)
 {
     (void)state;
     unsigned host;
@@ -97,7 +97,7 @@ static void test_it_runs_again_when_nobody_fetches_it(void **state)
     move(w, 0, to);
     world_until(w, world_running(w, "db") == 0, 5 * KITH_SEC);
     world_power_off(w, to);
-    world_until(w, world_running(w, "db") == 1, HANDING_HOLD / 2);
+    world_until(w, world_running(w, "db") == 1, SLOT_HANDOVER_HOLD / 2);
     assert_int_equal(world_host_of(w, "db"), host);
     world_restart(w, to);
     world_until(w, is_at(w, to), 60 * KITH_SEC);
@@ -105,7 +105,7 @@ static void test_it_runs_again_when_nobody_fetches_it(void **state)
     world_free(w);
 }
 
-/* The host that has it is lost before anything was brought: the wish waits for it, as the slot does. */
+/* The source is lost before any data is transferred. Both the move and the slot wait for it. */
 static void test_a_move_waits_for_the_data(void **state)
 {
     (void)state;
@@ -125,8 +125,8 @@ static void test_a_move_waits_for_the_data(void **state)
     world_free(w);
 }
 
-/* What has nothing to lose starts there before it ends here. */
-static void test_without_data_it_is_never_down(void **state)
+/* A stateless instance starts on the target before it stops on the source. */
+static void test_stateless_move_has_no_downtime(void **state)
 {
     (void)state;
     unsigned host;
@@ -143,7 +143,7 @@ static void test_without_data_it_is_never_down(void **state)
     world_free(w);
 }
 
-static void test_what_is_left_behind_is_said(void **state)
+static void test_abandoning_data_needs_an_explicit_empty_move(void **state)
 {
     (void)state;
     unsigned host;
@@ -167,7 +167,7 @@ static void test_what_is_left_behind_is_said(void **state)
     world_restart(w, host);
     world_run(w, 20 * KITH_SEC);
     assert_int_equal(world_running_on(w, host, "db"), 0);
-    assert_int_equal(sim_data_dirs_count(w->folders, host), 1); /* kept aside */
+    assert_int_equal(sim_data_dirs_count(w->data_dirs, host), 1); /* kept aside */
     world_free(w);
 }
 
@@ -244,8 +244,7 @@ static void do_something(struct world *w, struct rng *rng)
     }
 }
 
-/* However hosts are drained and used again, and their daemons restarted meanwhile: when all is over there are the data,
- * once. */
+/* After any sequence of drains, undrains and daemon restarts, exactly one copy of the data exists. */
 static void test_drains_in_a_chain_leave_one_copy(void **state)
 {
     (void)state;
@@ -253,7 +252,7 @@ static void test_drains_in_a_chain_leave_one_copy(void **state)
         unsigned host;
         struct world *w = with_db(DATA_KIND_STATE, &host);
         struct rng rng;
-        unsigned folders = 0, rest = 0;
+        unsigned dirs = 0, rest = 0;
 
         rng_seed(&rng, seed);
         for (unsigned k = 0; k < 8; k++) {
@@ -265,14 +264,14 @@ static void test_drains_in_a_chain_leave_one_copy(void **state)
                 (struct change){.kind = COMMAND_KIND_UNDRAIN, .node = bytes_str(w->nodes[k].name)});
         world_pass(w, 2 * KITH_MIN);
         for (unsigned k = 0; k < w->nodes_n; k++) {
-            folders += sim_data_dirs_count(w->folders, k);
+            dirs += sim_data_dirs_count(w->data_dirs, k);
             rest += left_over(w, k);
         }
-        if (world_running(w, "db") != 1 || folders != 1 || rest ||
+        if (world_running(w, "db") != 1 || dirs != 1 || rest ||
             strstr(buf_cstr(&w->log), "WRONG")) {
             fputs(buf_cstr(&w->log), stderr);
-            fail_msg("seed %u: %u run, %u folders, %u rows of what is no instance's",
-                     (unsigned)seed, world_running(w, "db"), folders, rest);
+            fail_msg("seed %u: %u run, %u directories, %u rows of what is no instance's",
+                     (unsigned)seed, world_running(w, "db"), dirs, rest);
         }
         world_free(w);
     }
@@ -304,8 +303,8 @@ static void test_a_host_that_leaves_places_nothing_on_itself(void **state)
     world_free(w);
 }
 
-/* The target's word that the move is off may be lost. */
-static void test_it_runs_again_as_soon_as_the_move_is_off(void **state)
+/* The target's message that cancels the move may be lost. */
+static void test_source_resumes_as_soon_as_the_move_is_cancelled(void **state)
 {
     (void)state;
     unsigned host;
@@ -345,7 +344,7 @@ static void test_data_that_a_move_sets_aside_are_listed(void **state)
     struct effect_start earlier = {
         .instance = {{1}}, .service = bytes_str("db"), .slot = bytes_str("0"), .data_counts = true};
 
-    assert_null(sim_data_dirs_start(w->folders, to, &earlier, &(struct event_started){0}));
+    assert_null(sim_data_dirs_start(w->data_dirs, to, &earlier, &(struct event_started){0}));
     move(w, 0, to);
     world_until(w, is_at(w, to), 5 * KITH_SEC);
     world_run(w, 5 * KITH_SEC);
@@ -391,15 +390,15 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_slot_moves_with_its_data),
-        cmocka_unit_test(test_a_slot_that_cannot_move_goes_on),
-        cmocka_unit_test(test_it_runs_again_when_nobody_fetches_it),
+        cmocka_unit_test(test_slot_keeps_running_if_its_move_fails),
+        cmocka_unit_test(test_source_resumes_when_the_target_is_lost),
         cmocka_unit_test(test_a_move_waits_for_the_data),
-        cmocka_unit_test(test_without_data_it_is_never_down),
-        cmocka_unit_test(test_what_is_left_behind_is_said),
+        cmocka_unit_test(test_stateless_move_has_no_downtime),
+        cmocka_unit_test(test_abandoning_data_needs_an_explicit_empty_move),
         cmocka_unit_test(test_a_drained_host_is_empty_and_used_again),
         cmocka_unit_test(test_drains_in_a_chain_leave_one_copy),
         cmocka_unit_test(test_a_host_that_leaves_places_nothing_on_itself),
-        cmocka_unit_test(test_it_runs_again_as_soon_as_the_move_is_off),
+        cmocka_unit_test(test_source_resumes_as_soon_as_the_move_is_cancelled),
         cmocka_unit_test(test_no_move_to_a_drained_host),
         cmocka_unit_test(test_data_that_a_move_sets_aside_are_listed),
         cmocka_unit_test(test_a_host_that_missed_a_move_does_not_undo_it),

@@ -45,7 +45,7 @@ static const struct instance_row *first(struct world *w)
     return world_says(w, service_first_instance(world_service(w, 0, "web")));
 }
 
-/* Asked of the host that does not run it. */
+/* Requests the report from the host that does not run the instance. */
 static const struct health_report *report(struct world *w)
 {
     return world_question(w, 1 - world_host_of(w, "web"), WIRE_GET_HEALTH,
@@ -77,7 +77,7 @@ static void test_nothing_else_is_checked_until_startup_has_passed(void **state)
     world_free(w);
 }
 
-static void test_one_that_never_starts_up_is_restarted(void **state)
+static void test_instance_that_never_passes_startup_is_restarted(void **state)
 {
     struct world *w = world_new(2);
     struct service_spec spec = with_all_three(1);
@@ -94,7 +94,7 @@ static void test_one_that_never_starts_up_is_restarted(void **state)
     world_free(w);
 }
 
-static void test_readiness_takes_it_out_and_liveness_restarts_it(void **state)
+static void test_readiness_failure_unlists_and_liveness_failure_restarts(void **state)
 {
     struct world *w = serving(with_all_three(1));
 
@@ -146,7 +146,7 @@ static void test_liveness_alone_counts_after_min_up(void **state)
     world_free(w);
 }
 
-static void test_a_wrong_liveness_check_takes_one_instance_and_goes_back(void **state)
+static void test_bad_liveness_check_hits_one_instance_and_rolls_back(void **state)
 {
     struct service_spec spec = with_all_three(3);
     struct world *w = serving(spec);
@@ -174,7 +174,7 @@ static void flap_on(struct world *w, unsigned node, unsigned times)
     }
 }
 
-static void test_one_that_flaps_stays_out_until_it_is_steady(void **state)
+static void test_flapping_instance_is_unlisted_until_stable(void **state)
 {
     struct world *w = serving(world_spec("web", 2, NULL));
 
@@ -191,7 +191,7 @@ static void test_one_that_flaps_stays_out_until_it_is_steady(void **state)
     world_free(w);
 }
 
-static void test_the_last_one_is_used_though_it_flaps(void **state)
+static void test_last_instance_stays_listed_while_flapping(void **state)
 {
     struct world *w = serving(world_spec("web", 2, NULL));
 
@@ -205,7 +205,7 @@ static void test_the_last_one_is_used_though_it_flaps(void **state)
     world_free(w);
 }
 
-static void test_its_host_keeps_the_last_results_and_its_uptime(void **state)
+static void test_host_keeps_recent_results_and_uptime(void **state)
 {
     struct world *w = serving(world_spec("web", 1, NULL));
 
@@ -262,7 +262,7 @@ static void test_outputs_are_kept_as_text_and_cut_short(void **state)
     arena_deinit(&mem);
 }
 
-/* Beside counting each second, also once outages are forgotten. */
+/* Compares with a count of every second, also after old outages are dropped. */
 static void test_uptime_is_exact_for_what_it_has_observed(void **state)
 {
     static bool ready[4000];
@@ -290,14 +290,14 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_nothing_else_is_checked_until_startup_has_passed),
-        cmocka_unit_test(test_one_that_never_starts_up_is_restarted),
-        cmocka_unit_test(test_readiness_takes_it_out_and_liveness_restarts_it),
+        cmocka_unit_test(test_instance_that_never_passes_startup_is_restarted),
+        cmocka_unit_test(test_readiness_failure_unlists_and_liveness_failure_restarts),
         cmocka_unit_test(test_liveness_does_not_end_a_slow_start),
         cmocka_unit_test(test_liveness_alone_counts_after_min_up),
-        cmocka_unit_test(test_a_wrong_liveness_check_takes_one_instance_and_goes_back),
-        cmocka_unit_test(test_one_that_flaps_stays_out_until_it_is_steady),
-        cmocka_unit_test(test_the_last_one_is_used_though_it_flaps),
-        cmocka_unit_test(test_its_host_keeps_the_last_results_and_its_uptime),
+        cmocka_unit_test(test_bad_liveness_check_hits_one_instance_and_rolls_back),
+        cmocka_unit_test(test_flapping_instance_is_unlisted_until_stable),
+        cmocka_unit_test(test_last_instance_stays_listed_while_flapping),
+        cmocka_unit_test(test_host_keeps_recent_results_and_uptime),
         cmocka_unit_test(test_outputs_are_kept_as_text_and_cut_short),
         cmocka_unit_test(test_uptime_is_exact_for_what_it_has_observed),
     };

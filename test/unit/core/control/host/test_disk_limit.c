@@ -34,7 +34,7 @@ static const struct instance *only(struct world *w)
     return service_first_instance(world_service(w, 0, "redis"));
 }
 
-static void test_a_small_folder_is_seldom_looked_at(void **state)
+static void test_small_directory_is_measured_rarely(void **state)
 {
     (void)state;
     struct world *w = begin(10 * MIB, 0);
@@ -45,7 +45,7 @@ static void test_a_small_folder_is_seldom_looked_at(void **state)
     world_free(w);
 }
 
-static void test_one_that_grows_is_warned_at_and_ends(void **state)
+static void test_growing_directory_warns_and_then_stops_the_instance(void **state)
 {
     (void)state;
     struct world *w = begin(60 * MIB, 8 * MIB);
@@ -66,7 +66,7 @@ static void test_one_that_grows_is_warned_at_and_ends(void **state)
     world_free(w);
 }
 
-static void test_without_a_limit_nobody_looks(void **state)
+static void test_nothing_is_measured_without_a_limit(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -81,9 +81,9 @@ static void test_without_a_limit_nobody_looks(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_small_folder_is_seldom_looked_at),
-        cmocka_unit_test(test_one_that_grows_is_warned_at_and_ends),
-        cmocka_unit_test(test_without_a_limit_nobody_looks),
+        cmocka_unit_test(test_small_directory_is_measured_rarely),
+        cmocka_unit_test(test_growing_directory_warns_and_then_stops_the_instance),
+        cmocka_unit_test(test_nothing_is_measured_without_a_limit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

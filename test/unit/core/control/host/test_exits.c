@@ -25,7 +25,7 @@ static unsigned starts(struct world *w, const char *line)
     return count;
 }
 
-static void test_what_has_done_its_work_is_not_started_again(void **state)
+static void test_completed_instance_is_not_restarted(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -47,7 +47,7 @@ static void test_what_has_done_its_work_is_not_started_again(void **state)
     world_free(w);
 }
 
-static void test_it_runs_again_when_it_is_asked_to(void **state)
+static void test_completed_instance_runs_again_on_request(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -82,7 +82,7 @@ static void test_it_runs_again_when_it_is_asked_to(void **state)
     world_free(w);
 }
 
-static void test_a_failure_is_tried_again_where_the_file_says_so(void **state)
+static void test_failure_is_retried_if_configured(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -98,7 +98,7 @@ static void test_a_failure_is_tried_again_where_the_file_says_so(void **state)
     world_free(w);
 }
 
-static void test_others_wait_for_work_to_be_done(void **state)
+static void test_dependents_wait_for_completion(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -114,7 +114,7 @@ static void test_others_wait_for_work_to_be_done(void **state)
     world_free(w);
 }
 
-static void test_what_stays_ill_is_restarted(void **state)
+static void test_persistently_unhealthy_instance_is_restarted(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -127,7 +127,8 @@ static void test_what_stays_ill_is_restarted(void **state)
     world_until(w, world_healthy(w, 0, "redis") == 0, 10 * KITH_SEC);
     world_pass(w, 19 * KITH_SEC);
     assert_int_equal(starts(w, "start redis 0"), 1);
-    world_until(w, starts(w, "start redis 0") == 2, 5 * KITH_SEC); /* and the new one is well */
+    /* And the new process is healthy. */
+    world_until(w, starts(w, "start redis 0") == 2, 5 * KITH_SEC);
     world_pass(w, KITH_MIN);
     assert_int_equal(starts(w, "start redis 0"), 2);
     assert_int_equal(world_healthy(w, 0, "redis"), 1);
@@ -137,11 +138,11 @@ static void test_what_stays_ill_is_restarted(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_what_has_done_its_work_is_not_started_again),
-        cmocka_unit_test(test_it_runs_again_when_it_is_asked_to),
-        cmocka_unit_test(test_a_failure_is_tried_again_where_the_file_says_so),
-        cmocka_unit_test(test_others_wait_for_work_to_be_done),
-        cmocka_unit_test(test_what_stays_ill_is_restarted),
+        cmocka_unit_test(test_completed_instance_is_not_restarted),
+        cmocka_unit_test(test_completed_instance_runs_again_on_request),
+        cmocka_unit_test(test_failure_is_retried_if_configured),
+        cmocka_unit_test(test_dependents_wait_for_completion),
+        cmocka_unit_test(test_persistently_unhealthy_instance_is_restarted),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

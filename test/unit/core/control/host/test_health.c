@@ -10,7 +10,7 @@ static bool answer(struct health *h, bool ok, bool starting, kith_time *now_us)
     uint64_t number;
 
     *now_us = health_deadline(h);
-    number = health_ask(h, &check, *now_us);
+    number = health_start_check(h, &check, *now_us);
     assert_int_not_equal(number, 0);
     return health_result(h, &check, number, ok, starting, *now_us);
 }
@@ -42,7 +42,7 @@ static void test_three_failures_make_it_unhealthy_and_two_passes_healthy(void **
     h.healthy = true;
     assert_false(answer(&h, false, false, &now_us));
     assert_false(answer(&h, false, false, &now_us));
-    assert_false(answer(&h, true, false, &now_us)); /* in a row only */
+    assert_false(answer(&h, true, false, &now_us)); /* only consecutive results count */
     assert_false(answer(&h, false, false, &now_us));
     assert_false(answer(&h, false, false, &now_us));
     assert_true(answer(&h, false, false, &now_us));
@@ -57,41 +57,41 @@ static void test_the_next_check_can_be_brought_forward(void **state)
     (void)state;
     struct health h = {0};
 
-    health_soon(&h, 50);
+    health_expedite(&h, 50);
     assert_true(health_deadline(&h) == KITH_NEVER); /* no process */
     health_begin(&h, 100);
-    assert_int_equal(health_ask(&h, &check, 100), 1);
-    health_soon(&h, 200); /* one is under way */
-    assert_int_equal(health_ask(&h, &check, 200), 0);
+    assert_int_equal(health_start_check(&h, &check, 100), 1);
+    health_expedite(&h, 200); /* one is under way */
+    assert_int_equal(health_start_check(&h, &check, 200), 0);
     health_result(&h, &check, 1, true, false, 300);
-    assert_int_equal(health_ask(&h, &check, 400), 0);
-    health_soon(&h, 400);
-    assert_int_equal(health_ask(&h, &check, 400), 2);
+    assert_int_equal(health_start_check(&h, &check, 400), 0);
+    health_expedite(&h, 400);
+    assert_int_equal(health_start_check(&h, &check, 400), 2);
     health_result(&h, &check, 2, true, false, 500);
     assert_true(health_deadline(&h) == 500 + KITH_SEC);
-    health_soon(&h, 500 + KITH_MIN); /* it is due already */
+    health_expedite(&h, 500 + KITH_MIN); /* it is due already */
     assert_true(health_deadline(&h) == 500 + KITH_SEC);
 }
 
-static void test_a_stale_answer_is_ignored_and_a_lost_one_asked_again(void **state)
+static void test_stale_result_is_ignored_and_a_lost_check_is_retried(void **state)
 {
     (void)state;
     struct health h = {0};
     uint64_t number;
 
     health_begin(&h, 0);
-    number = health_ask(&h, &check, 0);
-    assert_int_equal(health_ask(&h, &check, 1), 0); /* one at a time */
+    number = health_start_check(&h, &check, 0);
+    assert_int_equal(health_start_check(&h, &check, 1), 0); /* one at a time */
     assert_false(health_result(&h, &check, number + 1, true, true, 2));
-    assert_true(h.asked);
+    assert_true(h.pending);
     kith_time lost_us = health_deadline(&h);
 
-    assert_int_equal(health_ask(&h, &check, lost_us), number + 1);
+    assert_int_equal(health_start_check(&h, &check, lost_us), number + 1);
     health_end(&h);
     assert_false(health_result(&h, &check, number + 1, true, true, lost_us));
 }
 
-static void test_what_a_specification_leaves_out_has_a_default(void **state)
+static void test_omitted_settings_get_defaults(void **state)
 {
     (void)state;
     static const struct check_spec bare = {.kind = CHECK_KIND_TCP};
@@ -100,7 +100,7 @@ static void test_what_a_specification_leaves_out_has_a_default(void **state)
 
     assert_int_equal(health_timeout_ms(&bare), HEALTH_TIMEOUT / KITH_MS);
     health_begin(&h, 0);
-    number = health_ask(&h, &bare, 0);
+    number = health_start_check(&h, &bare, 0);
     assert_true(health_result(&h, &bare, number, true, false, 0));
     assert_true(health_deadline(&h) == HEALTH_EVERY);
 }
@@ -111,8 +111,8 @@ int main(void)
         cmocka_unit_test(test_while_starting_checks_run_quickly),
         cmocka_unit_test(test_three_failures_make_it_unhealthy_and_two_passes_healthy),
         cmocka_unit_test(test_the_next_check_can_be_brought_forward),
-        cmocka_unit_test(test_a_stale_answer_is_ignored_and_a_lost_one_asked_again),
-        cmocka_unit_test(test_what_a_specification_leaves_out_has_a_default),
+        cmocka_unit_test(test_stale_result_is_ignored_and_a_lost_check_is_retried),
+        cmocka_unit_test(test_omitted_settings_get_defaults),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

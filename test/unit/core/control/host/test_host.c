@@ -13,7 +13,7 @@ static uint32_t pid_of(struct world *w, unsigned node, const char *service)
     return 0;
 }
 
-static void test_a_restarted_daemon_takes_up_what_it_left_running(void **state)
+static void test_restarted_daemon_adopts_running_instances(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -27,7 +27,8 @@ static void test_a_restarted_daemon_takes_up_what_it_left_running(void **state)
     world_crash(w, 0);
     world_run(w, 20 * KITH_SEC);
     world_restart(w, 0);
-    assert_int_equal(world_healthy(w, 0, "api"), 2); /* as it was, until checks say otherwise */
+    /* Health is unchanged until checks show otherwise. */
+    assert_int_equal(world_healthy(w, 0, "api"), 2);
     world_run(w, 20 * KITH_SEC);
     assert_int_equal(world_healthy(w, 0, "api"), 2);
     assert_int_equal(pid_of(w, 0, "redis"), pid);
@@ -36,7 +37,7 @@ static void test_a_restarted_daemon_takes_up_what_it_left_running(void **state)
     world_free(w);
 }
 
-static void test_what_ended_meanwhile_is_started_again(void **state)
+static void test_instance_that_exited_without_a_daemon_is_restarted(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -77,7 +78,7 @@ static void test_a_host_that_boots_alone_runs_what_it_last_ran(void **state)
     world_free(w);
 }
 
-static void test_what_needs_a_host_that_is_away_waits_and_says_so(void **state)
+static void test_dependency_on_an_absent_host_waits_with_a_reason(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -100,7 +101,7 @@ static void test_what_needs_a_host_that_is_away_waits_and_says_so(void **state)
     world_free(w);
 }
 
-static void test_a_stranger_is_killed_and_cleaned_away(void **state)
+static void test_unknown_process_is_killed_and_cleaned_up(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -124,8 +125,8 @@ static void test_a_stranger_is_killed_and_cleaned_away(void **state)
     world_free(w);
 }
 
-/* Members of a later version say of a service what this one has no word for. */
-static void test_what_cannot_be_read_is_left_alone(void **state)
+/* A newer member has written a service with a value that this release does not know. */
+static void test_undecodable_service_is_left_alone(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -155,7 +156,7 @@ static void test_what_cannot_be_read_is_left_alone(void **state)
     world_free(w);
 }
 
-static void test_the_host_has_the_last_word(void **state)
+static void test_host_capacity_is_never_exceeded(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -176,23 +177,23 @@ static void test_the_host_has_the_last_word(void **state)
     world_free(w);
 }
 
-static void test_a_host_with_less_than_it_said_refuses_and_is_avoided(void **state)
+static void test_host_with_overstated_capacity_refuses_and_is_avoided(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
     struct service_spec spec = world_spec("big", 1, NULL);
 
     spec.resources.memory_bytes = 800;
-    w->nodes[0].control->context.claims.memory_bytes = 100;
+    w->nodes[0].control->context.allocatable.memory_bytes = 100;
     world_apply(w, 0, &spec, 1);
     world_until(w, world_healthy(w, 0, "big") == 1, 10 * KITH_SEC);
     assert_int_equal(world_host_of(w, "big"), 1);
     world_change(w, 0, COMMAND_KIND_STOP, "big", 0, false);
     world_until(w, world_running(w, "big") == 0, 10 * KITH_SEC);
     world_run(w, 100 * KITH_MS);
-    w->nodes[1].control->context.claims.memory_bytes =
+    w->nodes[1].control->context.allocatable.memory_bytes =
         100; /* it has not when it is started again */
-    w->nodes[0].control->context.claims.memory_bytes = 1000;
+    w->nodes[0].control->context.allocatable.memory_bytes = 1000;
     world_change(w, 0, COMMAND_KIND_START, "big", 0, false);
     world_until(w, world_healthy(w, 0, "big") == 1, 10 * KITH_SEC);
     assert_int_equal(world_host_of(w, "big"), 0);
@@ -200,7 +201,7 @@ static void test_a_host_with_less_than_it_said_refuses_and_is_avoided(void **sta
     spec.resources.cpu_millis = 1500;
     spec.name = bytes_str("busy");
     spec.count = 2;
-    w->nodes[0].control->context.claims.cpu_millis = 1000;
+    w->nodes[0].control->context.allocatable.cpu_millis = 1000;
     world_apply(w, 0, &spec, 1);
     world_run(w, 5 * KITH_SEC);
     assert_int_equal(world_running(w, "busy"), 1);
@@ -236,14 +237,14 @@ static void test_ended_instances_are_shown_for_a_while(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_restarted_daemon_takes_up_what_it_left_running),
-        cmocka_unit_test(test_what_ended_meanwhile_is_started_again),
+        cmocka_unit_test(test_restarted_daemon_adopts_running_instances),
+        cmocka_unit_test(test_instance_that_exited_without_a_daemon_is_restarted),
         cmocka_unit_test(test_a_host_that_boots_alone_runs_what_it_last_ran),
-        cmocka_unit_test(test_what_needs_a_host_that_is_away_waits_and_says_so),
-        cmocka_unit_test(test_a_stranger_is_killed_and_cleaned_away),
-        cmocka_unit_test(test_what_cannot_be_read_is_left_alone),
-        cmocka_unit_test(test_the_host_has_the_last_word),
-        cmocka_unit_test(test_a_host_with_less_than_it_said_refuses_and_is_avoided),
+        cmocka_unit_test(test_dependency_on_an_absent_host_waits_with_a_reason),
+        cmocka_unit_test(test_unknown_process_is_killed_and_cleaned_up),
+        cmocka_unit_test(test_undecodable_service_is_left_alone),
+        cmocka_unit_test(test_host_capacity_is_never_exceeded),
+        cmocka_unit_test(test_host_with_overstated_capacity_refuses_and_is_avoided),
         cmocka_unit_test(test_ended_instances_are_shown_for_a_while),
     };
 

@@ -69,7 +69,7 @@ static void test_each_policy_does_what_it_says(void **state)
     }
 }
 
-static void test_a_restarted_daemon_remembers_what_was_lost(void **state)
+static void test_restarted_daemon_remembers_lost_dependencies(void **state)
 {
     (void)state;
     for (int waits = 0; waits < 2; waits++) {
@@ -86,7 +86,7 @@ static void test_a_restarted_daemon_remembers_what_was_lost(void **state)
     }
 }
 
-static void test_a_daemon_that_is_away_for_a_moment_loses_nothing(void **state)
+static void test_brief_daemon_outage_is_not_a_dependency_loss(void **state)
 {
     struct world *w = with_edge("db:stop");
     unsigned host = world_host_of(w, "db");
@@ -101,7 +101,7 @@ static void test_a_daemon_that_is_away_for_a_moment_loses_nothing(void **state)
     world_free(w);
 }
 
-static void test_a_need_that_is_replaced_at_once_was_lost_all_the_same(void **state)
+static void test_quickly_replaced_dependency_still_counts_as_lost(void **state)
 {
     struct world *w = world_new(3);
     struct service_spec specs[] = {world_edges(w, "db", 1, ""),
@@ -147,7 +147,7 @@ static void test_another_policy_takes_effect_without_a_restart(void **state)
     world_free(w);
 }
 
-static void test_work_that_is_done_is_never_lost(void **state)
+static void test_completed_dependency_is_never_lost(void **state)
 {
     struct world *w = world_new(1);
     struct service_spec specs[] = {world_edges(w, "db", 1, ""),
@@ -180,7 +180,7 @@ static void test_hosts_of_the_release_before_refuse_a_policy(void **state)
     world_free(w);
 }
 
-enum { APPLY_DB, APPLY_CACHE, APPLY_API, DB_GETS_WELL, STEPS };
+enum { APPLY_DB, APPLY_CACHE, APPLY_API, DB_RECOVERS, STEPS };
 
 /* Time passes, and at no moment of it api runs while db is not healthy. */
 static void watch(struct world *w, kith_time for_us)
@@ -198,7 +198,7 @@ static void apply_in_order(unsigned number, kith_time between_us)
     struct world *w = world_new(3);
     struct service_spec specs[] = {world_edges(w, "db", 1, ""), world_edges(w, "cache", 1, ""),
                                    world_edges(w, "api", 1, "db cache?")};
-    unsigned left[STEPS] = {APPLY_DB, APPLY_CACHE, APPLY_API, DB_GETS_WELL};
+    unsigned left[STEPS] = {APPLY_DB, APPLY_CACHE, APPLY_API, DB_RECOVERS};
 
     world_trait(w, "db", TRAIT_SICK);
     world_trait(w, "cache", TRAIT_SICK);
@@ -206,7 +206,7 @@ static void apply_in_order(unsigned number, kith_time between_us)
         unsigned step = left[number % n];
 
         left[number % n] = left[n - 1];
-        if (step == DB_GETS_WELL)
+        if (step == DB_RECOVERS)
             world_trait(w, "db", 0);
         else
             world_apply(w, n % 3, &specs[step], 1);
@@ -222,8 +222,7 @@ static void apply_in_order(unsigned number, kith_time between_us)
     world_free(w);
 }
 
-static void
-test_in_every_order_the_required_one_is_waited_for_and_the_optional_one_is_not(void **state)
+static void test_only_required_dependencies_block_in_any_start_order(void **state)
 {
     (void)state;
     for (unsigned number = 0; number < 24; number++) {
@@ -236,15 +235,14 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_each_policy_does_what_it_says),
-        cmocka_unit_test(test_a_restarted_daemon_remembers_what_was_lost),
-        cmocka_unit_test(test_a_daemon_that_is_away_for_a_moment_loses_nothing),
-        cmocka_unit_test(test_a_need_that_is_replaced_at_once_was_lost_all_the_same),
+        cmocka_unit_test(test_restarted_daemon_remembers_lost_dependencies),
+        cmocka_unit_test(test_brief_daemon_outage_is_not_a_dependency_loss),
+        cmocka_unit_test(test_quickly_replaced_dependency_still_counts_as_lost),
         cmocka_unit_test(test_one_instance_that_is_left_is_enough),
         cmocka_unit_test(test_another_policy_takes_effect_without_a_restart),
-        cmocka_unit_test(test_work_that_is_done_is_never_lost),
+        cmocka_unit_test(test_completed_dependency_is_never_lost),
         cmocka_unit_test(test_hosts_of_the_release_before_refuse_a_policy),
-        cmocka_unit_test(
-            test_in_every_order_the_required_one_is_waited_for_and_the_optional_one_is_not),
+        cmocka_unit_test(test_only_required_dependencies_block_in_any_start_order),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

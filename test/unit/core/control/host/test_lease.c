@@ -1,4 +1,4 @@
-/* Services of which a cut may not make two: partition: quorum and partition: owner. */
+/* Services that a partition must not duplicate: `partition: quorum` and `partition: owner`. */
 #include "core/control/host/lease.h"
 
 #include "core/control/host/host.h"
@@ -75,7 +75,7 @@ static void drain(struct world *w, unsigned node)
     buf_deinit(&out);
 }
 
-static void test_only_the_larger_part_runs_it(void **state)
+static void test_only_the_majority_side_runs_the_service(void **state)
 {
     (void)state;
     unsigned host;
@@ -100,7 +100,7 @@ static void test_only_the_larger_part_runs_it(void **state)
     world_free(w);
 }
 
-static void test_without_a_majority_it_says_so(void **state)
+static void test_missing_majority_is_reported(void **state)
 {
     (void)state;
     unsigned host;
@@ -121,7 +121,7 @@ static void test_without_a_majority_it_says_so(void **state)
     world_free(w);
 }
 
-/* Its process goes on, with its lease. */
+/* The process keeps running, and keeps its lease. */
 static void test_a_daemon_may_restart(void **state)
 {
     (void)state;
@@ -173,7 +173,7 @@ static void hands_over_as_it_leaves(enum partition partition)
     world_free(w);
 }
 
-static void test_it_moves_at_once(void **state)
+static void test_leased_slot_moves_without_delay(void **state)
 {
     (void)state;
     moves_at_once(PARTITION_QUORUM);
@@ -199,7 +199,7 @@ static void test_another_version_keeps_its_slot(void **state)
     world_free(w);
 }
 
-/* One that is started without a lease could not be ended by it. */
+/* A process that was started without a lease could not be stopped by lease expiry. */
 static void test_the_policy_changes_with_a_restart(void **state)
 {
     (void)state;
@@ -253,8 +253,8 @@ static void test_a_slot_waits_for_its_owner(void **state)
     world_free(w);
 }
 
-/* Its lease ran out meanwhile, as kith-run knows. Whatever part's time comes first, the daemon sees it then. */
-static void test_a_suspended_host_knows_at_once(void **state)
+/* kith-run knows that the lease expired during the suspend. The daemon notices at whichever timer fires first. */
+static void test_resumed_host_notices_lease_expiry_immediately(void **state)
 {
     (void)state;
     unsigned host;
@@ -302,7 +302,7 @@ static void test_a_recreated_service_waits_for_its_predecessor(void **state)
     world_free(w);
 }
 
-static void test_but_not_for_one_that_has_stopped(void **state)
+static void test_recreated_service_does_not_wait_for_a_stopped_predecessor(void **state)
 {
     (void)state;
     unsigned host;
@@ -377,16 +377,16 @@ static void test_a_new_host_waits_no_longer_for_a_lease_than_the_others(void **s
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_only_the_larger_part_runs_it),
-        cmocka_unit_test(test_without_a_majority_it_says_so),
+        cmocka_unit_test(test_only_the_majority_side_runs_the_service),
+        cmocka_unit_test(test_missing_majority_is_reported),
         cmocka_unit_test(test_a_daemon_may_restart),
-        cmocka_unit_test(test_it_moves_at_once),
+        cmocka_unit_test(test_leased_slot_moves_without_delay),
         cmocka_unit_test(test_another_version_keeps_its_slot),
         cmocka_unit_test(test_the_policy_changes_with_a_restart),
         cmocka_unit_test(test_a_slot_waits_for_its_owner),
-        cmocka_unit_test(test_a_suspended_host_knows_at_once),
+        cmocka_unit_test(test_resumed_host_notices_lease_expiry_immediately),
         cmocka_unit_test(test_a_recreated_service_waits_for_its_predecessor),
-        cmocka_unit_test(test_but_not_for_one_that_has_stopped),
+        cmocka_unit_test(test_recreated_service_does_not_wait_for_a_stopped_predecessor),
         cmocka_unit_test(test_a_forgotten_host_does_not_delay_its_successor),
         cmocka_unit_test(test_a_restarted_daemon_does_not_wait_for_an_expired_lease),
         cmocka_unit_test(test_a_new_host_waits_no_longer_for_a_lease_than_the_others),

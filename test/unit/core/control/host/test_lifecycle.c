@@ -35,7 +35,7 @@ static void test_a_crashing_process_backs_off_and_fails(void **state)
     world_free(w);
 }
 
-static void test_a_failed_one_is_tried_on_another_host(void **state)
+static void test_failed_instance_is_retried_on_another_host(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -55,7 +55,7 @@ static void test_a_failed_one_is_tried_on_another_host(void **state)
     world_free(w);
 }
 
-static void test_what_cannot_be_started_says_why(void **state)
+static void test_start_failure_reports_its_reason(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -85,7 +85,7 @@ static bool placed_because(struct world *w, const char *service, const char *par
     return false;
 }
 
-static void test_what_a_host_cannot_start_starts_elsewhere(void **state)
+static void test_instance_moves_if_its_host_cannot_start_it(void **state)
 {
     (void)state;
     static const enum data_kind kinds[] = {DATA_KIND_CACHE, DATA_KIND_STATE};
@@ -103,7 +103,7 @@ static void test_what_a_host_cannot_start_starts_elsewhere(void **state)
     }
 }
 
-static void test_why_a_host_cannot_start_it_is_told(void **state)
+static void test_host_specific_start_failure_is_reported(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -120,7 +120,7 @@ static void test_why_a_host_cannot_start_it_is_told(void **state)
     world_free(w);
 }
 
-static void test_with_nowhere_to_go_it_starts_once_there_is_room(void **state)
+static void test_pending_instance_starts_once_capacity_is_available(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -139,7 +139,7 @@ static void test_with_nowhere_to_go_it_starts_once_there_is_room(void **state)
     world_free(w);
 }
 
-static void test_a_program_that_only_others_have_runs_there(void **state)
+static void test_instance_runs_on_a_host_that_has_its_program(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -151,7 +151,7 @@ static void test_a_program_that_only_others_have_runs_there(void **state)
     world_free(w);
 }
 
-static void test_a_deaf_process_is_killed_after_its_grace(void **state)
+static void test_process_ignoring_the_stop_signal_is_killed_after_grace(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -181,8 +181,8 @@ static uint32_t serving(struct world *w)
     return service_serving(&w->nodes[0].control->context.catalog, s);
 }
 
-/* Whoever has just looked it up still reaches it, and whoever looks it up now is given another one. */
-static void test_while_others_serve_lookups_lose_it_before_it_is_told(void **state)
+/* A client that has just looked the instance up still reaches it. New lookups return another instance. */
+static void test_replica_leaves_lookups_before_its_stop_signal(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -208,7 +208,7 @@ static void test_while_others_serve_lookups_lose_it_before_it_is_told(void **sta
     world_free(w);
 }
 
-static void test_failing_checks_take_it_out_and_passing_ones_bring_it_back(void **state)
+static void test_check_results_remove_and_restore_the_endpoint(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -224,7 +224,7 @@ static void test_failing_checks_take_it_out_and_passing_ones_bring_it_back(void 
     world_free(w);
 }
 
-static void test_a_port_that_others_have_is_not_given(void **state)
+static void test_port_in_use_is_not_assigned(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -237,7 +237,7 @@ static void test_a_port_that_others_have_is_not_given(void **state)
     world_free(w);
 }
 
-static void test_a_fixed_port_that_others_have_is_a_refusal(void **state)
+static void test_fixed_port_in_use_causes_a_refusal(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -260,7 +260,7 @@ static void test_a_fixed_port_that_others_have_is_a_refusal(void **state)
     world_free(w);
 }
 
-static void test_without_a_check_it_is_healthy_while_it_runs(void **state)
+static void test_running_instance_without_a_check_is_healthy(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -279,18 +279,18 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_crashing_process_backs_off_and_fails),
-        cmocka_unit_test(test_a_failed_one_is_tried_on_another_host),
-        cmocka_unit_test(test_what_cannot_be_started_says_why),
-        cmocka_unit_test(test_what_a_host_cannot_start_starts_elsewhere),
-        cmocka_unit_test(test_why_a_host_cannot_start_it_is_told),
-        cmocka_unit_test(test_with_nowhere_to_go_it_starts_once_there_is_room),
-        cmocka_unit_test(test_a_program_that_only_others_have_runs_there),
-        cmocka_unit_test(test_a_deaf_process_is_killed_after_its_grace),
-        cmocka_unit_test(test_while_others_serve_lookups_lose_it_before_it_is_told),
-        cmocka_unit_test(test_failing_checks_take_it_out_and_passing_ones_bring_it_back),
-        cmocka_unit_test(test_a_port_that_others_have_is_not_given),
-        cmocka_unit_test(test_a_fixed_port_that_others_have_is_a_refusal),
-        cmocka_unit_test(test_without_a_check_it_is_healthy_while_it_runs),
+        cmocka_unit_test(test_failed_instance_is_retried_on_another_host),
+        cmocka_unit_test(test_start_failure_reports_its_reason),
+        cmocka_unit_test(test_instance_moves_if_its_host_cannot_start_it),
+        cmocka_unit_test(test_host_specific_start_failure_is_reported),
+        cmocka_unit_test(test_pending_instance_starts_once_capacity_is_available),
+        cmocka_unit_test(test_instance_runs_on_a_host_that_has_its_program),
+        cmocka_unit_test(test_process_ignoring_the_stop_signal_is_killed_after_grace),
+        cmocka_unit_test(test_replica_leaves_lookups_before_its_stop_signal),
+        cmocka_unit_test(test_check_results_remove_and_restore_the_endpoint),
+        cmocka_unit_test(test_port_in_use_is_not_assigned),
+        cmocka_unit_test(test_fixed_port_in_use_causes_a_refusal),
+        cmocka_unit_test(test_running_instance_without_a_check_is_healthy),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

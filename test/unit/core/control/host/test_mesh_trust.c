@@ -1,4 +1,4 @@
-/* Whose certificates count in the mesh, as members come, go and lie. */
+/* Which certificates the mesh trusts as members join, leave and forge rows. */
 #include "core/control/host/mesh_trust.h"
 
 #include "world.h"
@@ -16,7 +16,7 @@ static struct world *world;
 static struct host hosts[3];
 static struct ulid believed[8];
 static uint32_t believed_n, shut_n, notice_ms;
-static enum mesh_trust_works works; /* the mesh of all hosts */
+static enum mesh_trust_status works; /* the mesh of all hosts */
 
 static void admit(const struct ulid *id, const struct sign_pair *pair, bool revoked)
 {
@@ -72,14 +72,14 @@ static int end(void **state)
     return 0;
 }
 
-/* True: the shell was told anew, and the certificates of `believed` are good. */
+/* Returns true if the daemon received a new trust list. Its certificates, in `believed`, are then valid. */
 static bool look(unsigned k, bool used)
 {
     struct node *n = &world->nodes[k];
     struct turn t = world_begin(n);
     bool told = false;
 
-    mesh_trust_look(&hosts[k].trust, &n->control->context, &t, used,
+    mesh_trust_tick(&hosts[k].trust, &n->control->context, &t, used,
                     used ? works : MESH_TRUST_UNKNOWN);
     for (size_t i = 0; i < n->out.count; i++) {
         const struct effect_mesh_trust *e = &n->out.items[i].mesh_trust;
@@ -116,16 +116,16 @@ static void all_say(void)
     assert_int_equal(count_believed(), 3);
 }
 
-static void test_nothing_is_said_where_the_mesh_is_not_used(void **state)
+static void test_nothing_is_published_while_the_mesh_is_unused(void **state)
 {
     (void)state;
     assert_false(look(0, /* used= */ false));
-    assert_false(hosts[0].trust.known);
+    assert_false(hosts[0].trust.derived);
     assert_null(
         state_get(world->nodes[0].state, TABLE_ID_MESH_AUTHORITY, ulid_bytes(&world->nodes[0].id)));
 }
 
-static void test_members_are_believed_until_they_leave(void **state)
+static void test_members_are_trusted_until_they_leave(void **state)
 {
     (void)state;
     all_say();
@@ -159,13 +159,14 @@ static void test_a_host_is_trusted_before_its_proxy_starts(void **state)
     assert_int_equal(notice_ms, 0); /* the other hosts still have its row */
 }
 
-/* Others would speak TLS to nobody. It stays trusted, because a former HAProxy may still call them. */
-static void test_a_host_whose_mesh_fails_is_shut(void **state)
+/* Other hosts would open TLS connections that nothing accepts. The host stays trusted, because its previous HAProxy
+ * may still call them. */
+static void test_host_with_a_failed_mesh_is_marked_closed(void **state)
 {
     (void)state;
     all_say();
     works = MESH_TRUST_FAILS;
-    for (unsigned k = 1; k < MESH_TRUST_TIMEOUT; k++)
+    for (unsigned k = 1; k < MESH_TRUST_FAILURES_MAX; k++)
         look(2, /* used= */ true);
     assert_int_equal(count_believed(), 3);
     assert_int_equal(shut_n, 0);
@@ -178,7 +179,7 @@ static void test_a_host_whose_mesh_fails_is_shut(void **state)
     assert_int_equal(shut_n, 0);
 }
 
-static void test_a_revoked_key_counts_no_more(void **state)
+static void test_revoked_key_is_no_longer_trusted(void **state)
 {
     (void)state;
     all_say();
@@ -186,8 +187,8 @@ static void test_a_revoked_key_counts_no_more(void **state)
     assert_int_equal(count_believed(), 2);
 }
 
-/* Somebody admits a key of his own for another node's id, and says as that one what its authority is. */
-static void test_nobody_takes_anothers_place(void **state)
+/* A member admits its own key under another node's id, and publishes a CA in that node's name. */
+static void test_member_cannot_impersonate_another(void **state)
 {
     (void)state;
     all_say();
@@ -213,13 +214,13 @@ int main(void)
 {
     keys_init();
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_nothing_is_said_where_the_mesh_is_not_used, begin,
+        cmocka_unit_test_setup_teardown(test_nothing_is_published_while_the_mesh_is_unused, begin,
                                         end),
-        cmocka_unit_test_setup_teardown(test_members_are_believed_until_they_leave, begin, end),
+        cmocka_unit_test_setup_teardown(test_members_are_trusted_until_they_leave, begin, end),
         cmocka_unit_test_setup_teardown(test_a_host_is_trusted_before_its_proxy_starts, begin, end),
-        cmocka_unit_test_setup_teardown(test_a_host_whose_mesh_fails_is_shut, begin, end),
-        cmocka_unit_test_setup_teardown(test_a_revoked_key_counts_no_more, begin, end),
-        cmocka_unit_test_setup_teardown(test_nobody_takes_anothers_place, begin, end),
+        cmocka_unit_test_setup_teardown(test_host_with_a_failed_mesh_is_marked_closed, begin, end),
+        cmocka_unit_test_setup_teardown(test_revoked_key_is_no_longer_trusted, begin, end),
+        cmocka_unit_test_setup_teardown(test_member_cannot_impersonate_another, begin, end),
         cmocka_unit_test_setup_teardown(test_a_row_of_a_member_that_was_not_admitted_is_left_out,
                                         begin, end),
     };

@@ -5,7 +5,7 @@
 
 #include "test.h"
 
-/* One service on one host; its processes are told ${addr}, and listen there alone if `at` says so. */
+/* One service on one host. Its processes receive ${addr}, and `at` decides whether they listen only there. */
 static struct service_spec told(const char *at)
 {
     static struct pair env;
@@ -44,7 +44,7 @@ static bool is_at(struct world *w, const char *addr)
     return bytes_equal_str(redis(w)->addr, addr);
 }
 
-static void test_one_that_listens_everywhere_goes_on_at_the_new_address(void **state)
+static void test_wildcard_listener_keeps_running_at_the_new_address(void **state)
 {
     (void)state;
     struct service_spec specs[] = {world_spec("redis", 1, NULL), told("ELSE")};
@@ -65,7 +65,7 @@ static void test_one_that_listens_everywhere_goes_on_at_the_new_address(void **s
     }
 }
 
-static void test_one_whose_address_is_gone_is_unhealthy_and_restarts_at_once(void **state)
+static void test_instance_whose_address_is_gone_restarts_immediately(void **state)
 {
     (void)state;
     struct service_spec spec = told("AT");
@@ -82,7 +82,7 @@ static void test_one_whose_address_is_gone_is_unhealthy_and_restarts_at_once(voi
     world_free(w);
 }
 
-static void test_one_at_an_address_that_is_still_there_is_told_of_by_that(void **state)
+static void test_instance_is_advertised_at_its_old_address_while_valid(void **state)
 {
     (void)state;
     struct service_spec spec = told("AT");
@@ -112,8 +112,8 @@ static void test_one_at_an_address_that_is_still_there_is_told_of_by_that(void *
     world_free(w);
 }
 
-/* Two hosts move to another network that they are in beside the old one. */
-static void test_what_still_serves_at_the_former_addresses_restarts_one_at_a_time(void **state)
+/* Two hosts switch to a second network while they stay attached to the old one. */
+static void test_instances_on_old_addresses_restart_one_at_a_time(void **state)
 {
     (void)state;
     struct service_spec spec = told("AT");
@@ -144,7 +144,7 @@ static void test_what_still_serves_at_the_former_addresses_restarts_one_at_a_tim
     world_free(w);
 }
 
-static void test_behind_a_router_it_binds_one_address_and_is_told_of_by_another(void **state)
+static void test_bound_and_advertised_addresses_differ_behind_nat(void **state)
 {
     (void)state;
     struct service_spec spec = told("AT");
@@ -170,11 +170,11 @@ static void test_behind_a_router_it_binds_one_address_and_is_told_of_by_another(
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_one_that_listens_everywhere_goes_on_at_the_new_address),
-        cmocka_unit_test(test_one_whose_address_is_gone_is_unhealthy_and_restarts_at_once),
-        cmocka_unit_test(test_one_at_an_address_that_is_still_there_is_told_of_by_that),
-        cmocka_unit_test(test_what_still_serves_at_the_former_addresses_restarts_one_at_a_time),
-        cmocka_unit_test(test_behind_a_router_it_binds_one_address_and_is_told_of_by_another),
+        cmocka_unit_test(test_wildcard_listener_keeps_running_at_the_new_address),
+        cmocka_unit_test(test_instance_whose_address_is_gone_restarts_immediately),
+        cmocka_unit_test(test_instance_is_advertised_at_its_old_address_while_valid),
+        cmocka_unit_test(test_instances_on_old_addresses_restart_one_at_a_time),
+        cmocka_unit_test(test_bound_and_advertised_addresses_differ_behind_nat),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

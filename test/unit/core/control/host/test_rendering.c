@@ -95,7 +95,7 @@ static void test_names_follow_in_a_running_container(void **state)
     world_free(w);
 }
 
-static void test_a_new_daemon_tells_once(void **state)
+static void test_restarted_daemon_renders_files_once(void **state)
 {
     (void)state;
     struct world *w = begin();
@@ -113,7 +113,7 @@ static void test_a_new_daemon_tells_once(void **state)
     world_free(w);
 }
 
-static void test_another_text_is_another_process(void **state)
+static void test_changed_template_restarts_the_process(void **state)
 {
     (void)state;
     struct world *w = begin();
@@ -158,7 +158,7 @@ static const char *group_in_a_file(struct world *w)
     return line;
 }
 
-static void test_a_group_knows_itself(void **state)
+static void test_group_members_get_each_others_addresses(void **state)
 {
     (void)state;
     struct world *w = world_new(4);
@@ -188,9 +188,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_file_follows_the_endpoint_that_it_names),
         cmocka_unit_test(test_names_follow_in_a_running_container),
-        cmocka_unit_test(test_a_new_daemon_tells_once),
-        cmocka_unit_test(test_another_text_is_another_process),
-        cmocka_unit_test(test_a_group_knows_itself),
+        cmocka_unit_test(test_restarted_daemon_renders_files_once),
+        cmocka_unit_test(test_changed_template_restarts_the_process),
+        cmocka_unit_test(test_group_members_get_each_others_addresses),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -15,7 +15,7 @@ static struct world *shop(unsigned nodes)
     return w;
 }
 
-/* Never fewer than this many run healthy while the condition comes true. */
+/* Asserts a minimum number of healthy instances until the condition holds. */
 #define until_with_at_least(w, least, service, condition)                                          \
     do {                                                                                           \
         kith_time until_us = (w)->now_us + 60 * KITH_SEC;                                          \
@@ -62,7 +62,7 @@ static void test_a_new_specification_is_rolled_out_one_at_a_time(void **state)
     world_free(w);
 }
 
-static void test_what_does_not_change_the_process_does_not_restart_it(void **state)
+static void test_change_that_does_not_affect_the_process_causes_no_restart(void **state)
 {
     (void)state;
     struct world *w = shop(2);
@@ -82,7 +82,7 @@ static void test_what_does_not_change_the_process_does_not_restart_it(void **sta
 }
 
 /* A wrong check would fail everywhere at once. */
-static void test_another_check_is_tried_on_one(void **state)
+static void test_changed_check_is_tried_on_one_instance(void **state)
 {
     (void)state;
     struct world *w = shop(3);
@@ -94,7 +94,7 @@ static void test_another_check_is_tried_on_one(void **state)
     for (kith_time until_us = w->now_us + 60 * KITH_SEC; w->now_us < until_us; world_step(w))
         assert_true(world_healthy(w, 0, "api") >= 2);
     assert_int_equal(world_healthy(w, 0, "api"), 2);
-    world_until(w, world_healthy(w, 0, "api") == 3, 10 * KITH_MIN); /* it goes back */
+    world_until(w, world_healthy(w, 0, "api") == 3, 10 * KITH_MIN); /* the version is rolled back */
     spec.check.path = bytes_str("/other");
     world_apply(w, 0, &spec, 1);
     world_run(w, 10 * KITH_SEC);
@@ -136,8 +136,8 @@ static unsigned host_with(struct world *w, enum instance_state state)
     return k;
 }
 
-/* One is out of lookups for its restart, and in that second another one fails. */
-static void test_a_restart_is_put_off_when_another_one_gets_ill(void **state)
+/* One instance has just left lookups for its restart when another fails. */
+static void test_restart_is_deferred_when_another_instance_fails(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -162,8 +162,8 @@ static void test_a_restart_is_put_off_when_another_one_gets_ill(void **state)
     world_free(w);
 }
 
-/* A restart is no new version: nothing can go back, and nobody follows. */
-static void test_nobody_follows_one_that_does_not_come_back(void **state)
+/* A restart is not a new version, so there is no rollback. The remaining instances are not restarted. */
+static void test_rolling_restart_halts_if_an_instance_does_not_recover(void **state)
 {
     (void)state;
     struct world *w = shop(3);
@@ -215,7 +215,7 @@ static void bad_version(uint32_t count, const char *mode, bool checked)
     world_free(w);
 }
 
-static void test_a_bad_version_takes_one_instance(void **state)
+static void test_bad_version_affects_only_one_instance(void **state)
 {
     (void)state;
     static const uint32_t counts[] = {1, 3, 10};
@@ -252,7 +252,7 @@ static void the_only_one(unsigned hosts, bool checked)
     world_free(w);
 }
 
-static void test_the_only_one_ends_when_the_next_one_is_well(void **state)
+static void test_single_instance_stops_once_its_successor_is_healthy(void **state)
 {
     (void)state;
     the_only_one(1, true);
@@ -260,7 +260,7 @@ static void test_the_only_one_ends_when_the_next_one_is_well(void **state)
     the_only_one(3, false);
 }
 
-static void test_the_only_one_restarts_where_two_cannot_run(void **state)
+static void test_single_instance_restarts_if_two_cannot_coexist(void **state)
 {
     (void)state;
     static const struct port_spec fixed = {.name = {(const uint8_t *)"p", 1}, .port = 8080};
@@ -291,8 +291,7 @@ static void test_the_only_one_restarts_where_two_cannot_run(void **state)
     world_free(w);
 }
 
-/* A slot that is not well does not keep the others from a new version. */
-static void test_one_that_was_not_well_does_not_hold_up_the_others(void **state)
+static void test_unhealthy_slot_does_not_block_the_rollout(void **state)
 {
     (void)state;
     struct world *w = shop(3);
@@ -346,14 +345,14 @@ static void with_on_change(enum on_change on_change, bool signalled)
     world_free(w);
 }
 
-static void test_a_service_may_want_a_signal_instead_or_nothing(void **state)
+static void test_endpoint_change_can_send_a_signal_or_be_ignored(void **state)
 {
     (void)state;
     with_on_change(ON_CHANGE_SIGNAL, true);
     with_on_change(ON_CHANGE_IGNORE, false);
 }
 
-static void test_users_of_many_start_once(void **state)
+static void test_dependent_of_several_replicas_starts_once(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -536,18 +535,18 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_new_specification_is_rolled_out_one_at_a_time),
-        cmocka_unit_test(test_what_does_not_change_the_process_does_not_restart_it),
-        cmocka_unit_test(test_another_check_is_tried_on_one),
+        cmocka_unit_test(test_change_that_does_not_affect_the_process_causes_no_restart),
+        cmocka_unit_test(test_changed_check_is_tried_on_one_instance),
         cmocka_unit_test(test_a_restart_goes_one_at_a_time),
-        cmocka_unit_test(test_a_restart_is_put_off_when_another_one_gets_ill),
-        cmocka_unit_test(test_nobody_follows_one_that_does_not_come_back),
-        cmocka_unit_test(test_a_bad_version_takes_one_instance),
-        cmocka_unit_test(test_the_only_one_ends_when_the_next_one_is_well),
-        cmocka_unit_test(test_the_only_one_restarts_where_two_cannot_run),
-        cmocka_unit_test(test_one_that_was_not_well_does_not_hold_up_the_others),
+        cmocka_unit_test(test_restart_is_deferred_when_another_instance_fails),
+        cmocka_unit_test(test_rolling_restart_halts_if_an_instance_does_not_recover),
+        cmocka_unit_test(test_bad_version_affects_only_one_instance),
+        cmocka_unit_test(test_single_instance_stops_once_its_successor_is_healthy),
+        cmocka_unit_test(test_single_instance_restarts_if_two_cannot_coexist),
+        cmocka_unit_test(test_unhealthy_slot_does_not_block_the_rollout),
         cmocka_unit_test(test_endpoints_that_are_absent_for_a_moment_change_nothing),
-        cmocka_unit_test(test_a_service_may_want_a_signal_instead_or_nothing),
-        cmocka_unit_test(test_users_of_many_start_once),
+        cmocka_unit_test(test_endpoint_change_can_send_a_signal_or_be_ignored),
+        cmocka_unit_test(test_dependent_of_several_replicas_starts_once),
         cmocka_unit_test(test_replicas_start_before_they_stop),
         cmocka_unit_test(test_parallelism_is_honoured),
         cmocka_unit_test(test_a_successor_without_a_check_has_to_listen),

@@ -1,4 +1,4 @@
-/* One invitation, and several clusters that want it in the same moment, each at another host. */
+/* Several clusters redeem one invitation concurrently, each at a different host. */
 #include "core/control/kv/joining.h"
 
 #include "world.h"
@@ -37,13 +37,13 @@ static bool ask(struct world *w, unsigned node, uint8_t cluster)
     struct control *c = w->nodes[node].control;
     struct turn t = world_begin(&w->nodes[node]);
     struct bridge_row want = {.cluster = {.b = {cluster}}, .invite = invite};
-    bool asked = joining_ask(&c->store, &c->context, &t, bytes_str("us"), &want);
+    bool asked = joining_propose(&c->store, &c->context, &t, bytes_str("us"), &want);
 
     world_finish(&w->nodes[node], &t);
     return asked;
 }
 
-static void one_invitation_lets_one_in(void **state)
+static void invitation_admits_only_one_cluster(void **state)
 {
     (void)state;
     for (unsigned first = 0; first < 3; first++) {
@@ -67,7 +67,7 @@ static void one_invitation_lets_one_in(void **state)
     }
 }
 
-static void nobody_comes_in_without_a_majority(void **state)
+static void no_cluster_joins_without_a_majority(void **state)
 {
     struct world *w = world_new(3);
 
@@ -84,8 +84,8 @@ static void nobody_comes_in_without_a_majority(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(one_invitation_lets_one_in),
-        cmocka_unit_test(nobody_comes_in_without_a_majority),
+        cmocka_unit_test(invitation_admits_only_one_cluster),
+        cmocka_unit_test(no_cluster_joins_without_a_majority),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -6,7 +6,7 @@
 
 #include "test.h"
 
-/* ---- asking ---- */
+/* ---- requests ---- */
 
 static struct ulid open_session(struct world *w, unsigned node, const struct session_row *row)
 {
@@ -117,14 +117,14 @@ static void one_of_two_sessions_gets_a_lock(void **state)
     assert_true(
         lock(w, 0, KEY_OP_KIND_LOCK, &a)); /* at once, though others may not know the session yet */
     assert_false(lock(w, 1, KEY_OP_KIND_LOCK, &b));
-    assert_true(lock(w, 2, KEY_OP_KIND_LOCK, &a)); /* whoever has it has it */
+    assert_true(lock(w, 2, KEY_OP_KIND_LOCK, &a)); /* the holder can acquire the lock again */
     assert_false(lock(w, 1, KEY_OP_KIND_UNLOCK, &b));
     assert_true(lock(w, 0, KEY_OP_KIND_UNLOCK, &a));
     assert_true(lock(w, 1, KEY_OP_KIND_LOCK, &b)); /* given back, it is free at once */
     world_free(w);
 }
 
-static void a_session_that_never_was_gets_nothing(void **state)
+static void unknown_session_gets_no_lock(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -138,7 +138,7 @@ static void a_session_that_never_was_gets_nothing(void **state)
     world_free(w);
 }
 
-/* A plain write of one that does not know of the lock leaves it where it is. */
+/* The writer does not know about the lock. */
 static void plain_writes_leave_locks_alone(void **state)
 {
     (void)state;
@@ -184,7 +184,7 @@ static void a_session_that_is_not_renewed_ends(void **state)
     world_free(w);
 }
 
-static void keys_are_deleted_with_a_session_that_says_so(void **state)
+static void delete_behavior_removes_keys_with_their_session(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -219,8 +219,8 @@ static void a_session_ends_with_its_node(void **state)
     world_free(w);
 }
 
-/* Others may have given its locks away meanwhile: it is not to come back as if nothing had been. */
-static void who_was_held_for_dead_ends_its_sessions(void **state)
+/* Other hosts may have reassigned its locks meanwhile, so the session must not resume. */
+static void host_declared_dead_ends_its_sessions(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -237,7 +237,7 @@ static void who_was_held_for_dead_ends_its_sessions(void **state)
     world_free(w);
 }
 
-static void a_restart_that_nobody_notices_ends_nothing(void **state)
+static void unnoticed_restart_ends_no_session(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -291,8 +291,8 @@ static void a_session_outlasts_a_restart_of_its_peer(void **state)
     world_free(w);
 }
 
-/* It does not hang on its node, but on being renewed. */
-static void its_ttl_counts_though_its_peer_was_killed(void **state)
+/* The session depends on renewals, not on the health of its node. */
+static void ttl_session_survives_the_death_of_its_peer(void **state)
 {
     (void)state;
     struct world *w = world_new(4);
@@ -320,7 +320,7 @@ static void its_ttl_counts_though_its_peer_was_killed(void **state)
     world_free(w);
 }
 
-static void one_that_nobody_renews_ends_though_its_peer_was_killed(void **state)
+static void unrenewed_session_expires_after_its_peer_dies(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -337,7 +337,7 @@ static void one_that_nobody_renews_ends_though_its_peer_was_killed(void **state)
     world_free(w);
 }
 
-static void anybody_can_end_one_whose_peer_is_away(void **state)
+static void any_peer_can_end_a_session_whose_owner_is_down(void **state)
 {
     (void)state;
     struct world *w = world_new(4);
@@ -358,8 +358,8 @@ static void anybody_can_end_one_whose_peer_is_away(void **state)
     world_free(w);
 }
 
-/* A client that hears nothing for longer than its TTL thinks that it has lost its lock. */
-static void who_asked_a_peer_that_goes_hears_of_it_soon(void **state)
+/* A client that gets no response within its TTL assumes that it has lost its lock. */
+static void request_to_a_dying_peer_gets_a_prompt_response(void **state)
 {
     (void)state;
     struct world *w = world_new(4);
@@ -381,8 +381,8 @@ static void who_asked_a_peer_that_goes_hears_of_it_soon(void **state)
     world_free(w);
 }
 
-/* Whoever took it over goes on when its first peer is back, which hands what it is asked on. */
-static void one_that_was_taken_over_stays_there(void **state)
+/* The new owner keeps the session when the original peer returns, and that peer forwards requests. */
+static void adopted_session_stays_with_its_new_peer(void **state)
 {
     (void)state;
     struct world *w = world_new(4);
@@ -406,8 +406,8 @@ static void one_that_was_taken_over_stays_there(void **state)
     world_free(w);
 }
 
-/* The others may have ended it: whoever renews it there is not to believe that he has the lock. */
-static void the_smaller_part_renews_nothing(void **state)
+/* The majority may have ended the session, so the client must not conclude that it still holds the lock. */
+static void minority_side_renews_no_session(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -432,7 +432,7 @@ static void the_smaller_part_renews_nothing(void **state)
 
 /* ---- transactions ---- */
 
-static void a_transaction_is_done_or_not(void **state)
+static void transaction_is_atomic(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -640,21 +640,21 @@ int main(void)
 {
     static const struct CMUnitTest tests[] = {
         cmocka_unit_test(one_of_two_sessions_gets_a_lock),
-        cmocka_unit_test(a_session_that_never_was_gets_nothing),
+        cmocka_unit_test(unknown_session_gets_no_lock),
         cmocka_unit_test(plain_writes_leave_locks_alone),
         cmocka_unit_test(a_session_that_is_not_renewed_ends),
-        cmocka_unit_test(keys_are_deleted_with_a_session_that_says_so),
+        cmocka_unit_test(delete_behavior_removes_keys_with_their_session),
         cmocka_unit_test(a_session_ends_with_its_node),
-        cmocka_unit_test(who_was_held_for_dead_ends_its_sessions),
-        cmocka_unit_test(a_restart_that_nobody_notices_ends_nothing),
+        cmocka_unit_test(host_declared_dead_ends_its_sessions),
+        cmocka_unit_test(unnoticed_restart_ends_no_session),
         cmocka_unit_test(a_session_outlasts_a_restart_of_its_peer),
-        cmocka_unit_test(its_ttl_counts_though_its_peer_was_killed),
-        cmocka_unit_test(one_that_nobody_renews_ends_though_its_peer_was_killed),
-        cmocka_unit_test(anybody_can_end_one_whose_peer_is_away),
-        cmocka_unit_test(who_asked_a_peer_that_goes_hears_of_it_soon),
-        cmocka_unit_test(one_that_was_taken_over_stays_there),
-        cmocka_unit_test(the_smaller_part_renews_nothing),
-        cmocka_unit_test(a_transaction_is_done_or_not),
+        cmocka_unit_test(ttl_session_survives_the_death_of_its_peer),
+        cmocka_unit_test(unrenewed_session_expires_after_its_peer_dies),
+        cmocka_unit_test(any_peer_can_end_a_session_whose_owner_is_down),
+        cmocka_unit_test(request_to_a_dying_peer_gets_a_prompt_response),
+        cmocka_unit_test(adopted_session_stays_with_its_new_peer),
+        cmocka_unit_test(minority_side_renews_no_session),
+        cmocka_unit_test(transaction_is_atomic),
         cmocka_unit_test(a_renewal_needs_the_voters),
         cmocka_unit_test(a_lock_outlasts_a_mistaken_expiry),
         cmocka_unit_test(a_delete_wins_over_an_earlier_write_that_it_did_not_see),

@@ -1,10 +1,11 @@
 /*
- * Stories drawn from a seed: three stacks with equal names on up to seven hosts, with partitions, crashes and changes.
- * The range is small and most stories begin in a partition, so claims collide.
+ * Seeded scenarios: three stacks with equal names on up to seven hosts, with partitions, crashes and changes. The
+ * address range is small and most scenarios start in a partition, so claims collide. Each host has a model of its
+ * kernel, which executes the nft commands that the daemon would send.
  *
- * Each host has a model of its kernel, which executes the nft commands that the daemon would send. After every step no
- * container may reach one that it shares no network with, even if packets cross a partition that rows do not. After
- * healing, no address has two owners and all that may connect can. KITH_SEEDS says how many, KITH_SEED the first.
+ * After every step, no container may reach one that it shares no network with, even if packets cross a partition that
+ * rows do not. After healing, no address has two owners and every permitted connection works. KITH_SEEDS sets the
+ * number of scenarios, and KITH_SEED the first.
  */
 #include "core/network/network_names.h"
 #include "core/network/network_range.h"

@@ -1,4 +1,4 @@
-/* Hosts with much hand over to others, slowly, and never at anybody's cost. */
+/* Rebalancing moves instances off busy hosts gradually and without disruption. */
 #include "test.h"
 
 #include "world.h"
@@ -30,7 +30,7 @@ static void ask(struct world *w)
     assert_true(world_done(w));
 }
 
-static void test_it_moves_one_now_and_then(void **state)
+static void test_instances_are_moved_one_at_a_time(void **state)
 {
     (void)state;
     struct service_spec web = world_spec("web", 6, NULL);
@@ -94,7 +94,7 @@ static void test_a_start_time_far_in_the_future_does_not_delay_it(void **state)
     world_free(w);
 }
 
-static void test_asked_for_it_is_done_at_once_and_nobody_notices(void **state)
+static void test_manual_rebalance_is_immediate_and_has_no_downtime(void **state)
 {
     (void)state;
     struct service_spec web = world_spec("web", 6, NULL);
@@ -117,7 +117,7 @@ static void test_asked_for_it_is_done_at_once_and_nobody_notices(void **state)
     world_free(w);
 }
 
-static void test_data_stay(void **state)
+static void test_stateful_instances_are_not_moved(void **state)
 {
     (void)state;
     struct service_spec web = world_spec("web", 6, NULL);
@@ -130,7 +130,7 @@ static void test_data_stay(void **state)
     world_free(w);
 }
 
-static void test_it_waits_while_something_is_wrong(void **state)
+static void test_rebalancing_waits_while_the_cluster_is_unhealthy(void **state)
 {
     (void)state;
     struct service_spec specs[] = {world_spec("web", 6, NULL), world_spec("bad", 1, NULL)};
@@ -147,13 +147,13 @@ static void test_it_waits_while_something_is_wrong(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_it_moves_one_now_and_then),
+        cmocka_unit_test(test_instances_are_moved_one_at_a_time),
         cmocka_unit_test(test_a_short_deploy_restarts_the_quiet_period),
         cmocka_unit_test(test_the_runs_of_a_job_do_not_restart_the_quiet_period),
         cmocka_unit_test(test_a_start_time_far_in_the_future_does_not_delay_it),
-        cmocka_unit_test(test_asked_for_it_is_done_at_once_and_nobody_notices),
-        cmocka_unit_test(test_data_stay),
-        cmocka_unit_test(test_it_waits_while_something_is_wrong),
+        cmocka_unit_test(test_manual_rebalance_is_immediate_and_has_no_downtime),
+        cmocka_unit_test(test_stateful_instances_are_not_moved),
+        cmocka_unit_test(test_rebalancing_waits_while_the_cluster_is_unhealthy),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

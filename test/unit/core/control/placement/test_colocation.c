@@ -42,7 +42,7 @@ static uint32_t hosts_with_both(struct world *w, const char *a, const char *b)
     return n;
 }
 
-/* All `count` of it run, and each beside the other one. */
+/* Whether `count` instances of `name` run, each on a host that also runs `other`. */
 static bool is_with(struct world *w, const char *name, uint32_t count, const char *other)
 {
     uint32_t beside = 0;
@@ -94,7 +94,7 @@ static void why_not(struct world *w, const char *name, unsigned host, const char
     answers(w, part);
 }
 
-static void test_it_waits_for_the_other_and_follows_it(void **state)
+static void test_service_waits_for_and_follows_its_affinity_target(void **state)
 {
     (void)state;
     struct world *w = world_new(4);
@@ -117,7 +117,7 @@ static void test_it_waits_for_the_other_and_follows_it(void **state)
     world_free(w);
 }
 
-static void test_the_other_comes_back_to_it(void **state)
+static void test_affinity_target_returns_to_the_host_of_its_follower(void **state)
 {
     (void)state;
     struct world *w = world_new(5);
@@ -138,8 +138,8 @@ static void test_the_other_comes_back_to_it(void **state)
     world_free(w);
 }
 
-/* Each has its own coordinator, and both decide before they hear of each other. */
-static void test_two_that_shun_each_other_never_meet(void **state)
+/* Each service has its own coordinator, and both decide concurrently. */
+static void test_anti_affinity_holds_under_concurrent_placement(void **state)
 {
     (void)state;
     for (unsigned round = 0; round < 12; round++) {
@@ -159,7 +159,7 @@ static void test_two_that_shun_each_other_never_meet(void **state)
     }
 }
 
-static void test_the_host_has_the_last_word(void **state)
+static void test_host_refuses_a_placement_that_violates_anti_affinity(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -183,7 +183,7 @@ static void test_the_host_has_the_last_word(void **state)
     world_free(w);
 }
 
-static void test_the_one_with_fewer_is_left_a_host(void **state)
+static void test_anti_affinity_leaves_a_host_for_the_smaller_service(void **state)
 {
     (void)state;
     for (unsigned round = 0; round < 6; round++) {
@@ -203,7 +203,7 @@ static void test_the_one_with_fewer_is_left_a_host(void **state)
     }
 }
 
-static void test_preferences_hold_in_one_file_and_give_way(void **state)
+static void test_soft_affinity_applies_within_a_file_and_can_yield(void **state)
 {
     (void)state;
     for (unsigned round = 0; round < 6; round++) {
@@ -228,7 +228,7 @@ static void test_preferences_hold_in_one_file_and_give_way(void **state)
     }
 }
 
-static void test_a_new_rule_moves_what_has_no_data(void **state)
+static void test_new_rule_moves_stateless_instances(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -256,7 +256,7 @@ static void test_a_new_rule_moves_what_has_no_data(void **state)
     world_free(w);
 }
 
-static void test_a_rule_outlasts_a_new_name(void **state)
+static void test_rule_survives_a_rename(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -275,7 +275,7 @@ static void test_a_rule_outlasts_a_new_name(void **state)
     world_free(w);
 }
 
-static void test_the_loss_of_their_host_is_foretold(void **state)
+static void test_impact_of_losing_a_shared_host_is_predicted(void **state)
 {
     (void)state;
     struct world *w = world_new(4);
@@ -290,7 +290,7 @@ static void test_the_loss_of_their_host_is_foretold(void **state)
 
     what_if_lost(&n->control->place, &n->control->context, &t, &w->nodes[lost].id, 1, &said, &mem);
     world_finish(n, &t);
-    assert_int_equal(said.ends[WHAT_IF_MOVES], 3);
+    assert_int_equal(said.outcomes[WHAT_IF_MOVES], 3);
     world_kill(w, lost);
     world_until(w, is_with(w, "web", 2, "cache"), 10 * KITH_SEC);
     for (uint32_t k = 0; k < said.count; k++)
@@ -299,7 +299,7 @@ static void test_the_loss_of_their_host_is_foretold(void **state)
     world_free(w);
 }
 
-static void test_those_that_it_names_go_where_it_can_follow(void **state)
+static void test_affinity_targets_are_placed_where_the_follower_can_run(void **state)
 {
     (void)state;
     for (unsigned round = 0; round < 6; round++) {
@@ -323,7 +323,7 @@ static void test_those_that_it_names_go_where_it_can_follow(void **state)
     }
 }
 
-static void test_way_is_made_for_what_runs_nowhere(void **state)
+static void test_instances_move_to_free_a_host_for_an_unplaced_service(void **state)
 {
     (void)state;
     struct world *w = world_new(4);
@@ -365,7 +365,7 @@ static void test_data_keep_their_host_while_stopped(void **state)
     world_free(w);
 }
 
-static void test_it_does_not_displace_whom_it_is_to_be_with(void **state)
+static void test_service_does_not_preempt_its_affinity_target(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -385,7 +385,7 @@ static void test_it_does_not_displace_whom_it_is_to_be_with(void **state)
     world_free(w);
 }
 
-static void test_a_job_goes_by_them_and_says_when_it_cannot(void **state)
+static void test_job_obeys_affinity_and_reports_when_it_cannot(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -407,7 +407,7 @@ static void refused(struct world *w, struct service_spec spec, const char *part)
     assert_true(world_refused(w, part));
 }
 
-static void test_what_no_cluster_could_keep_is_refused(void **state)
+static void test_unsatisfiable_rules_are_rejected(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -431,7 +431,7 @@ static void test_what_no_cluster_could_keep_is_refused(void **state)
     world_free(w);
 }
 
-static void test_no_other_command_closes_a_circle(void **state)
+static void test_no_other_command_creates_an_affinity_cycle(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -456,8 +456,7 @@ static void test_no_other_command_closes_a_circle(void **state)
 #define STORY_SERVICES 5
 static const char *const names[STORY_SERVICES] = {"s0", "s1", "s2", "s3", "s4"};
 
-/* Whatever is scaled, moved or lost: those that shun each other never meet, and those that are to be together are so in
- * the end. */
+/* Under random scaling, moves and host losses, anti-affinity must always hold, and affinity must hold eventually. */
 static void story(uint64_t seed)
 {
     struct world *w = world_new(5);
@@ -499,7 +498,7 @@ static void story(uint64_t seed)
     world_free(w);
 }
 
-static void test_stories(void **state)
+static void test_rules_hold_in_random_scenarios(void **state)
 {
     (void)state;
     const char *seeds = getenv("KITH_SEEDS");
@@ -511,23 +510,23 @@ static void test_stories(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_it_waits_for_the_other_and_follows_it),
-        cmocka_unit_test(test_the_other_comes_back_to_it),
-        cmocka_unit_test(test_two_that_shun_each_other_never_meet),
-        cmocka_unit_test(test_the_host_has_the_last_word),
-        cmocka_unit_test(test_the_one_with_fewer_is_left_a_host),
-        cmocka_unit_test(test_preferences_hold_in_one_file_and_give_way),
-        cmocka_unit_test(test_a_new_rule_moves_what_has_no_data),
-        cmocka_unit_test(test_a_rule_outlasts_a_new_name),
-        cmocka_unit_test(test_the_loss_of_their_host_is_foretold),
-        cmocka_unit_test(test_those_that_it_names_go_where_it_can_follow),
-        cmocka_unit_test(test_way_is_made_for_what_runs_nowhere),
+        cmocka_unit_test(test_service_waits_for_and_follows_its_affinity_target),
+        cmocka_unit_test(test_affinity_target_returns_to_the_host_of_its_follower),
+        cmocka_unit_test(test_anti_affinity_holds_under_concurrent_placement),
+        cmocka_unit_test(test_host_refuses_a_placement_that_violates_anti_affinity),
+        cmocka_unit_test(test_anti_affinity_leaves_a_host_for_the_smaller_service),
+        cmocka_unit_test(test_soft_affinity_applies_within_a_file_and_can_yield),
+        cmocka_unit_test(test_new_rule_moves_stateless_instances),
+        cmocka_unit_test(test_rule_survives_a_rename),
+        cmocka_unit_test(test_impact_of_losing_a_shared_host_is_predicted),
+        cmocka_unit_test(test_affinity_targets_are_placed_where_the_follower_can_run),
+        cmocka_unit_test(test_instances_move_to_free_a_host_for_an_unplaced_service),
         cmocka_unit_test(test_data_keep_their_host_while_stopped),
-        cmocka_unit_test(test_it_does_not_displace_whom_it_is_to_be_with),
-        cmocka_unit_test(test_a_job_goes_by_them_and_says_when_it_cannot),
-        cmocka_unit_test(test_what_no_cluster_could_keep_is_refused),
-        cmocka_unit_test(test_no_other_command_closes_a_circle),
-        cmocka_unit_test(test_stories),
+        cmocka_unit_test(test_service_does_not_preempt_its_affinity_target),
+        cmocka_unit_test(test_job_obeys_affinity_and_reports_when_it_cannot),
+        cmocka_unit_test(test_unsatisfiable_rules_are_rejected),
+        cmocka_unit_test(test_no_other_command_creates_an_affinity_cycle),
+        cmocka_unit_test(test_rules_hold_in_random_scenarios),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -12,7 +12,7 @@ static struct resources gpus(uint32_t devices, struct bytes *model)
         .device = bytes_str("gpu"), .devices = devices, .models = model, .models_n = model ? 1 : 0};
 }
 
-/* Two hosts, the second with so many GPUs of a model. */
+/* Creates two hosts. The second has `count` GPUs of `model`. */
 static struct world *begin(uint32_t count, struct bytes *model)
 {
     struct world *w = world_new(2);
@@ -35,7 +35,7 @@ static void apply(struct world *w, const char *name, uint32_t count, struct reso
     assert_true(world_done(w));
 }
 
-static void each_has_its_own(void **state)
+static void each_instance_gets_its_own_device(void **state)
 {
     (void)state;
     struct world *w = begin(3, NULL);
@@ -55,7 +55,7 @@ static void each_has_its_own(void **state)
     world_free(w);
 }
 
-static void only_models_that_will_do(void **state)
+static void only_matching_device_models_are_used(void **state)
 {
     (void)state;
     struct bytes a100 = bytes_str("A100"), t4 = bytes_str("T4");
@@ -68,7 +68,7 @@ static void only_models_that_will_do(void **state)
     world_free(w);
 }
 
-static void hosts_with_devices_are_kept_for_them(void **state)
+static void device_hosts_are_kept_for_device_workloads(void **state)
 {
     (void)state;
     struct world *w = begin(1, NULL);
@@ -92,9 +92,9 @@ static void hosts_with_devices_are_kept_for_them(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_has_its_own),
-        cmocka_unit_test(only_models_that_will_do),
-        cmocka_unit_test(hosts_with_devices_are_kept_for_them),
+        cmocka_unit_test(each_instance_gets_its_own_device),
+        cmocka_unit_test(only_matching_device_models_are_used),
+        cmocka_unit_test(device_hosts_are_kept_for_device_workloads),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

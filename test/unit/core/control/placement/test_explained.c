@@ -1,7 +1,7 @@
 /*
- * What is said about placements beside what is done, for as many random ones as KITH_PLACEMENTS says (else a few
- * hundred), by peers that do not decide. Why a slot is where it is they say of each. Beforehand they know all but what
- * only the one that decides remembers, such as hosts that refused the slot a moment ago.
+ * Compares the explanations of peers other than the coordinator with the actual placements, for KITH_PLACEMENTS random
+ * placements (default: a few hundred). Every placement must be explained afterwards. Predictions lack only the
+ * coordinator's local state, such as hosts that have just refused the slot.
  */
 #include "core/control/placement/what_if_apply.h"
 #include "lib/base/rng.h"
@@ -136,7 +136,7 @@ static void compare(struct story *s, const struct service_spec *spec)
     }
 }
 
-static void test_what_is_said_is_done(void **state)
+static void test_explanations_match_actual_placements(void **state)
 {
     (void)state;
     const char *wanted = getenv("KITH_PLACEMENTS");
@@ -169,7 +169,7 @@ static void test_what_is_said_is_done(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_what_is_said_is_done),
+        cmocka_unit_test(test_explanations_match_actual_placements),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

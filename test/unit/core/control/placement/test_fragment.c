@@ -18,7 +18,7 @@ static struct device_demand gpu(uint32_t devices)
     return (struct device_demand){.cpu_millis = 1000, .memory_bytes = 1, .devices = devices};
 }
 
-static void what_fits(void **state)
+static void demand_fits_only_within_free_devices(void **state)
 {
     (void)state;
     struct leftover h = host(4000, 2);
@@ -31,11 +31,11 @@ static void what_fits(void **state)
     assert_false(leftover_fits(&h, &(struct device_demand){.devices = 100, .models = 2}));
     h.units[0] = h.units[1] = 400;
     assert_true(leftover_fits(&h, &(struct device_demand){.devices = 400}));
-    assert_false(
-        leftover_fits(&h, &(struct device_demand){.devices = 500})); /* no share is of two */
+    /* A fractional request cannot span two devices. */
+    assert_false(leftover_fits(&h, &(struct device_demand){.devices = 500}));
 }
 
-static void shares_go_where_one_is_begun(void **state)
+static void fractions_are_packed_onto_a_partly_used_device(void **state)
 {
     (void)state;
     struct leftover h = host(8000, 3);
@@ -45,13 +45,13 @@ static void shares_go_where_one_is_begun(void **state)
 
     demand_mix_add(&mix, &half, 1);
     demand_mix_add(&mix, &whole, 1);
-    fragment_take(&h, &half, &mix, &first);
-    fragment_take(&h, &half, &mix, &second);
+    fragment_reserve(&h, &half, &mix, &first);
+    fragment_reserve(&h, &half, &mix, &second);
     assert_int_equal(first, second);
     assert_true(leftover_fits(&h, &(struct device_demand){.devices = 2000}));
 }
 
-static void devices_without_processors_are_lost(void **state)
+static void devices_without_free_cpu_are_stranded(void **state)
 {
     (void)state;
     struct leftover h = host(1000, 2);
@@ -61,11 +61,11 @@ static void devices_without_processors_are_lost(void **state)
 
     demand_mix_add(&mix, &whole, 3);
     assert_int_equal(fragment_of(&h, &mix), 0);
-    assert_int_equal(fragment_take(&h, &whole, &mix, &units), 3 * 1000); /* the other one */
+    assert_int_equal(fragment_reserve(&h, &whole, &mix, &units), 3 * 1000); /* the other one */
 }
 
-/* Whatever is taken and given back, in any order: nothing is given twice, and nothing is lost. */
-static void all_comes_back(void **state)
+/* In any order of allocations and releases, nothing is allocated twice or leaked. */
+static void releasing_everything_restores_the_capacity(void **state)
 {
     (void)state;
     struct rng rng;
@@ -84,13 +84,13 @@ static void all_comes_back(void **state)
 
             demand_mix_add(&mix, &want, 1);
             if (n < 40 && leftover_fits(&h, &want)) {
-                (void)fragment_take(&h, &want, &mix, &units[n]);
+                (void)fragment_reserve(&h, &want, &mix, &units[n]);
                 assert_int_equal(__builtin_popcount(units[n]), whole ? whole : 1);
                 wants[n++] = want;
             } else if (n > 0) {
                 uint32_t k = (uint32_t)rng_below(&rng, n--);
 
-                fragment_give_back(&h, &wants[k], units[k]);
+                fragment_release(&h, &wants[k], units[k]);
                 wants[k] = wants[n];
                 units[k] = units[n];
             }
@@ -98,12 +98,12 @@ static void all_comes_back(void **state)
                 assert_true(h.units[k] <= DEVICE_WHOLE);
         }
         while (n-- > 0)
-            fragment_give_back(&h, &wants[n], units[n]);
+            fragment_release(&h, &wants[n], units[n]);
         assert_memory_equal(&h, &all, sizeof(h));
     }
 }
 
-static void frequent_kinds_stay(void **state)
+static void frequent_demand_kinds_are_not_evicted(void **state)
 {
     (void)state;
     struct demand_mix mix = {0};
@@ -123,11 +123,11 @@ static void frequent_kinds_stay(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_fits),
-        cmocka_unit_test(shares_go_where_one_is_begun),
-        cmocka_unit_test(devices_without_processors_are_lost),
-        cmocka_unit_test(all_comes_back),
-        cmocka_unit_test(frequent_kinds_stay),
+        cmocka_unit_test(demand_fits_only_within_free_devices),
+        cmocka_unit_test(fractions_are_packed_onto_a_partly_used_device),
+        cmocka_unit_test(devices_without_free_cpu_are_stranded),
+        cmocka_unit_test(releasing_everything_restores_the_capacity),
+        cmocka_unit_test(frequent_demand_kinds_are_not_evicted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

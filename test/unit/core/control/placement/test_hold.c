@@ -7,7 +7,7 @@
 
 #include "test.h"
 
-/* A database of one on three hosts, healthy since a while. */
+/* Creates three hosts and a single-instance database that has been healthy for a while. */
 static struct world *with_db(enum data_kind data, kith_time wait_us, unsigned *ret_host)
 {
     struct world *w = world_new(3);
@@ -39,7 +39,7 @@ static void assert_problem(struct world *w, unsigned seen_by, const char *part)
     arena_deinit(&mem);
 }
 
-static void test_state_waits_for_its_host(void **state)
+static void test_stateful_slot_waits_for_its_host(void **state)
 {
     (void)state;
     unsigned host;
@@ -55,8 +55,8 @@ static void test_state_waits_for_its_host(void **state)
     world_free(w);
 }
 
-/* First its daemon ends, and it goes on; then its host is gone. */
-static void test_state_that_answers_no_more_is_not_healthy(void **state)
+/* First the daemon exits while the instance keeps running. Then the host is lost. */
+static void test_unresponsive_stateful_instance_is_not_healthy(void **state)
 {
     (void)state;
     unsigned host;
@@ -112,8 +112,8 @@ static struct data_list data_of(struct world *w, unsigned node, struct arena *me
     return answer;
 }
 
-/* Its host comes back with what it had: that is kept aside, and told. */
-static void test_what_a_host_comes_back_with_is_kept_aside(void **state)
+/* The host returns with its old data, which is set aside and reported. */
+static void test_old_data_of_a_returning_host_is_set_aside(void **state)
 {
     (void)state;
     unsigned host;
@@ -153,8 +153,8 @@ static void test_what_a_host_comes_back_with_is_kept_aside(void **state)
     world_free(w);
 }
 
-/* It moves to and fro: each time with nothing, and one former folder stays at each host. */
-static void test_a_cache_never_finds_what_is_older(void **state)
+/* The slot moves back and forth, and starts empty each time. Each host keeps one previous directory. */
+static void test_cache_never_starts_on_outdated_data(void **state)
 {
     (void)state;
     unsigned host;
@@ -180,9 +180,9 @@ static const struct instance *one_that_starts(struct world *w)
     return i && i->state == INSTANCE_STATE_STARTING ? i : NULL;
 }
 
-/* Whoever was cut off knows a former placement, and an instance of a later one whose host has not told yet what it
- * has. */
-static void test_what_is_starting_goes_on_with_what_it_has(void **state)
+/* A host that was isolated knows an old placement, and an instance of a newer one whose host has not reported its
+ * data yet. */
+static void test_starting_instance_keeps_its_own_data(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -200,13 +200,14 @@ static void test_what_is_starting_goes_on_with_what_it_has(void **state)
     struct placement_row next = {.node = w->nodes[0].id,
                                  .instance = *instance_id(one_that_starts(w))};
 
-    hold_next(&w->nodes[0].control->context.catalog, world_service(w, 0, "db"), &former, &next);
+    hold_fill_placement(&w->nodes[0].control->context.catalog, world_service(w, 0, "db"), &former,
+                        &next);
     assert_false(ulid_equal(&next.data, &former.row.data));
     assert_true(ulid_equal(&next.data_node, &w->nodes[0].id));
     world_free(w);
 }
 
-static void test_a_cache_does_not(void **state)
+static void test_cache_slot_fails_over_without_waiting(void **state)
 {
     (void)state;
     unsigned host;
@@ -216,7 +217,7 @@ static void test_a_cache_does_not(void **state)
     world_free(w);
 }
 
-static void test_state_waits_as_long_as_its_service_says(void **state)
+static void test_stateful_slot_waits_for_the_configured_time(void **state)
 {
     (void)state;
     unsigned host;
@@ -229,7 +230,7 @@ static void test_state_waits_as_long_as_its_service_says(void **state)
     world_free(w);
 }
 
-static void test_state_waits_for_a_host_that_left(void **state)
+static void test_stateful_slot_waits_for_a_host_that_left(void **state)
 {
     (void)state;
     unsigned host;
@@ -259,7 +260,7 @@ static void test_a_slot_that_is_wanted_again_finds_its_data(void **state)
     world_free(w);
 }
 
-/* Nothing has begun where it was refused. */
+/* No data was created on the host that refused. */
 static void test_a_host_that_refused_has_no_data(void **state)
 {
     (void)state;
@@ -273,7 +274,7 @@ static void test_a_host_that_refused_has_no_data(void **state)
     world_run(w, 10 * KITH_SEC);
     assert_int_equal(world_running(w, "db"), 0);
     const struct placement *p = service_placements(world_service(w, 0, "db"));
-    struct holding is = hold_of(&w->nodes[0].control->context.catalog, p);
+    struct data_location is = hold_locate(&w->nodes[0].control->context.catalog, p);
 
     assert_true(ulid_is_zero(&is.node));
     w->taken_port = 0;
@@ -284,14 +285,14 @@ static void test_a_host_that_refused_has_no_data(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_state_waits_for_its_host),
-        cmocka_unit_test(test_state_that_answers_no_more_is_not_healthy),
-        cmocka_unit_test(test_what_a_host_comes_back_with_is_kept_aside),
-        cmocka_unit_test(test_a_cache_never_finds_what_is_older),
-        cmocka_unit_test(test_what_is_starting_goes_on_with_what_it_has),
-        cmocka_unit_test(test_a_cache_does_not),
-        cmocka_unit_test(test_state_waits_as_long_as_its_service_says),
-        cmocka_unit_test(test_state_waits_for_a_host_that_left),
+        cmocka_unit_test(test_stateful_slot_waits_for_its_host),
+        cmocka_unit_test(test_unresponsive_stateful_instance_is_not_healthy),
+        cmocka_unit_test(test_old_data_of_a_returning_host_is_set_aside),
+        cmocka_unit_test(test_cache_never_starts_on_outdated_data),
+        cmocka_unit_test(test_starting_instance_keeps_its_own_data),
+        cmocka_unit_test(test_cache_slot_fails_over_without_waiting),
+        cmocka_unit_test(test_stateful_slot_waits_for_the_configured_time),
+        cmocka_unit_test(test_stateful_slot_waits_for_a_host_that_left),
         cmocka_unit_test(test_a_slot_that_is_wanted_again_finds_its_data),
         cmocka_unit_test(test_a_host_that_refused_has_no_data),
     };

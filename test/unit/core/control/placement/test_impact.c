@@ -26,7 +26,7 @@ static enum impact_effect effect_on(const struct impact_list *all, const char *n
     return IMPACT_EFFECT_NONE;
 }
 
-/* Each may need those before it, and want any other. */
+/* Each service may require earlier ones, and optionally depend on any other. */
 static struct world *random_graph(struct rng *rng)
 {
     static const char *const kinds[] = {"?", "", ":wait", ":restart", ":stop"};
@@ -53,8 +53,8 @@ static uint32_t restarts_of(struct world *w, const char *name)
     return world_says(w, service_first_instance(world_service(w, 0, name)))->restarts;
 }
 
-/* In as many random graphs as KITH_SEEDS says. */
-static void test_what_was_foretold_comes_and_all_is_back_afterwards(void **state)
+/* Runs on KITH_SEEDS random graphs. */
+static void test_predicted_impact_occurs_and_services_recover(void **state)
 {
     const char *wanted = getenv("KITH_SEEDS");
     unsigned seen[IMPACT_EFFECT_DOWN + 1] = {0};
@@ -133,7 +133,7 @@ static void test_impact_what_if_and_exposure_agree_about_a_host(void **state)
     }
 }
 
-static void test_what_has_to_move_cannot_start_without_what_it_needs(void **state)
+static void test_moved_instance_cannot_start_without_its_dependency(void **state)
 {
     struct world *w = world_new(1);
     struct service_spec specs[] = {world_edges(w, "db", 1, ""), world_edges(w, "api", 1, "db")};
@@ -149,7 +149,7 @@ static void test_what_has_to_move_cannot_start_without_what_it_needs(void **stat
     world_free(w);
 }
 
-static void test_what_is_down_already_keeps_others_from_starting_anew(void **state)
+static void test_dependency_that_is_already_down_blocks_restarts(void **state)
 {
     struct world *w = world_new(1);
     struct service_spec db = world_edges(w, "db", 1, ""), api = world_edges(w, "api", 1, "db");
@@ -173,10 +173,10 @@ static void test_what_is_down_already_keeps_others_from_starting_anew(void **sta
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_what_was_foretold_comes_and_all_is_back_afterwards),
+        cmocka_unit_test(test_predicted_impact_occurs_and_services_recover),
         cmocka_unit_test(test_impact_what_if_and_exposure_agree_about_a_host),
-        cmocka_unit_test(test_what_is_down_already_keeps_others_from_starting_anew),
-        cmocka_unit_test(test_what_has_to_move_cannot_start_without_what_it_needs),
+        cmocka_unit_test(test_dependency_that_is_already_down_blocks_restarts),
+        cmocka_unit_test(test_moved_instance_cannot_start_without_its_dependency),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -8,7 +8,7 @@
 
 #include <string.h>
 
-static void test_everybody_names_the_same_coordinator(void **state)
+static void test_all_hosts_choose_the_same_coordinator(void **state)
 {
     (void)state;
     struct world *w = world_new(5);
@@ -32,7 +32,7 @@ static void test_everybody_names_the_same_coordinator(void **state)
     world_free(w);
 }
 
-static void test_who_knows_that_it_is_held_for_dead_decides_nothing(void **state)
+static void test_host_declared_dead_places_nothing(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -61,7 +61,7 @@ static void test_who_knows_that_it_is_held_for_dead_decides_nothing(void **state
     world_free(w);
 }
 
-static void test_who_is_held_for_dead_and_alone_decides_all_the_same(void **state)
+static void test_lone_host_declared_dead_still_places(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -80,7 +80,7 @@ static void test_who_is_held_for_dead_and_alone_decides_all_the_same(void **stat
     world_free(w);
 }
 
-static void test_more_weight_decides_more(void **state)
+static void test_host_with_more_weight_coordinates_more_services(void **state)
 {
     (void)state;
     struct ulid light = {.b = {1}}, heavy = {.b = {2}};
@@ -112,7 +112,7 @@ static void test_pack_fills_one_host_first(void **state)
     world_free(w);
 }
 
-static void test_spread_takes_the_host_with_most_room(void **state)
+static void test_spread_picks_the_host_with_most_free_capacity(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -140,7 +140,7 @@ static void says_of_big(struct world *w, const char *part)
     arena_deinit(&mem);
 }
 
-static void test_what_no_host_has_is_named(void **state)
+static void test_unsatisfiable_requirement_is_reported(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -170,10 +170,10 @@ static void offer(struct world *w, unsigned node, uint64_t cpu_millis)
     world_run(w, 5 * KITH_SEC);
 }
 
-static void test_more_than_there_is_is_given_once_no_host_has_room(void **state)
+static void test_overcommit_starts_only_when_all_hosts_are_full(void **state)
 {
     (void)state;
-    struct world *w = world_new(2); /* of two processors each */
+    struct world *w = world_new(2); /* two CPUs each */
     struct service_spec spec = world_spec("busy", 4, NULL);
 
     offer(w, 0, 3000);
@@ -191,7 +191,7 @@ static void test_more_than_there_is_is_given_once_no_host_has_room(void **state)
     world_free(w);
 }
 
-static void test_one_on_every_host_follows_the_hosts(void **state)
+static void test_every_host_service_follows_membership(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -232,7 +232,7 @@ static void test_a_decision_keeps_its_reasons(void **state)
     world_free(w);
 }
 
-/* Both write the next epoch of one slot before they hear of each other. */
+/* Both write the next epoch of one slot concurrently. */
 static void test_two_coordinators_collapse_to_one_instance(void **state)
 {
     (void)state;
@@ -261,9 +261,9 @@ static void test_two_coordinators_collapse_to_one_instance(void **state)
     world_free(w);
 }
 
-/* The last one of three sees a slot's host and the one that decided so die right after it was filled. For all it
- * knows they live and it is itself cut off: were both sides to answer at once, there would be no end of it. */
-static void test_what_another_has_just_decided_is_let_be(void **state)
+/* The last of three hosts sees a slot's host and its coordinator die right after the placement. They may be alive
+ * behind a partition. If both sides reacted immediately, they would override each other forever. */
+static void test_recent_placement_by_another_coordinator_is_kept(void **state)
 {
     (void)state;
     struct world *w = NULL;
@@ -295,7 +295,7 @@ static void test_what_another_has_just_decided_is_let_be(void **state)
     world_free(w);
 }
 
-/* One that comes to others may be the coordinator at once; it must not place what they have placed. */
+/* A joining host may become the coordinator immediately. It must not place slots that are already placed. */
 static void test_a_newcomer_moves_nothing(void **state)
 {
     (void)state;
@@ -325,7 +325,7 @@ static void test_a_newcomer_moves_nothing(void **state)
 }
 
 /* A preferred host gets one more than the others, and not all. */
-static void test_what_is_preferred_is_no_lonely_host(void **state)
+static void test_preferred_host_does_not_get_every_instance(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -336,13 +336,13 @@ static void test_what_is_preferred_is_no_lonely_host(void **state)
     world_run(w, KITH_SEC);
     const struct catalog *c = &w->nodes[0].control->context.catalog;
     const struct service *s = world_service(w, 0, "web");
-    struct tally_host liked = {.node = w->nodes[0].id, .liked = 1};
+    struct tally_host liked = {.node = w->nodes[0].id, .preferences = 1};
     struct tally_host other = {.node = w->nodes[1].id};
 
     assert_true(tally_better(c, s, &slot, &liked, &other));
-    liked.of_service = 2;
+    liked.service_count = 2;
     assert_false(tally_better(c, s, &slot, &liked, &other));
-    other.of_service = 2;
+    other.service_count = 2;
     assert_true(tally_better(c, s, &slot, &liked, &other));
     world_free(w);
 }
@@ -356,8 +356,8 @@ static uint64_t placements_written(const struct world *w)
     return ret;
 }
 
-/* Somebody types a few zeros too many. The others wait for a host with their port free, and cost next to nothing. */
-static void test_a_port_of_a_host_is_had_by_one(void **state)
+/* The count has a few zeros too many. The surplus slots wait for a host with a free port, at almost no cost. */
+static void test_fixed_port_allows_one_instance_per_host(void **state)
 {
     (void)state;
     struct world *w = world_new(4);
@@ -428,21 +428,21 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_every_host_means_those_with_the_tags),
-        cmocka_unit_test(test_everybody_names_the_same_coordinator),
-        cmocka_unit_test(test_who_knows_that_it_is_held_for_dead_decides_nothing),
-        cmocka_unit_test(test_who_is_held_for_dead_and_alone_decides_all_the_same),
-        cmocka_unit_test(test_more_weight_decides_more),
+        cmocka_unit_test(test_all_hosts_choose_the_same_coordinator),
+        cmocka_unit_test(test_host_declared_dead_places_nothing),
+        cmocka_unit_test(test_lone_host_declared_dead_still_places),
+        cmocka_unit_test(test_host_with_more_weight_coordinates_more_services),
         cmocka_unit_test(test_pack_fills_one_host_first),
-        cmocka_unit_test(test_spread_takes_the_host_with_most_room),
-        cmocka_unit_test(test_what_no_host_has_is_named),
-        cmocka_unit_test(test_more_than_there_is_is_given_once_no_host_has_room),
-        cmocka_unit_test(test_one_on_every_host_follows_the_hosts),
+        cmocka_unit_test(test_spread_picks_the_host_with_most_free_capacity),
+        cmocka_unit_test(test_unsatisfiable_requirement_is_reported),
+        cmocka_unit_test(test_overcommit_starts_only_when_all_hosts_are_full),
+        cmocka_unit_test(test_every_host_service_follows_membership),
         cmocka_unit_test(test_a_decision_keeps_its_reasons),
         cmocka_unit_test(test_two_coordinators_collapse_to_one_instance),
-        cmocka_unit_test(test_what_another_has_just_decided_is_let_be),
+        cmocka_unit_test(test_recent_placement_by_another_coordinator_is_kept),
         cmocka_unit_test(test_a_newcomer_moves_nothing),
-        cmocka_unit_test(test_what_is_preferred_is_no_lonely_host),
-        cmocka_unit_test(test_a_port_of_a_host_is_had_by_one),
+        cmocka_unit_test(test_preferred_host_does_not_get_every_instance),
+        cmocka_unit_test(test_fixed_port_allows_one_instance_per_host),
         cmocka_unit_test(test_many_slots_are_placed_in_several_turns),
     };
 

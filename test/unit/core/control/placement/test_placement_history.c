@@ -45,8 +45,8 @@ static void test_the_cheapest_is_filled_first(void **state)
     world_free(w);
 }
 
-/* One host cannot start it. At first each slot finds that out by itself; later ones know. */
-static void test_who_refused_often_is_asked_last(void **state)
+/* One host cannot start the service. The first slots each try that host, and later ones avoid it. */
+static void test_host_that_often_refused_is_tried_last(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -60,7 +60,7 @@ static void test_who_refused_often_is_asked_last(void **state)
     assert_true(some_says(w, "web", "too little history"));
     world_change(w, 0, COMMAND_KIND_SCALE, "web", 15, false);
     world_until(w, world_healthy(w, 0, "web") == 15, 30 * KITH_SEC);
-    for (unsigned k = 0; k < 3; k++) /* whoever decides */
+    for (unsigned k = 0; k < 3; k++) /* on every possible coordinator */
         tried += world_running_on(w, k, "web");
     assert_int_equal(tried, 15);
     assert_int_equal(world_running_on(w, 2, "web"), 0);
@@ -80,7 +80,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_cheapest_is_filled_first),
-        cmocka_unit_test(test_who_refused_often_is_asked_last),
+        cmocka_unit_test(test_host_that_often_refused_is_tried_last),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

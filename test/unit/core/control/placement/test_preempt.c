@@ -8,26 +8,27 @@
 
 #include "test.h"
 
-static struct displaceable one(uint32_t priority, uint64_t cpu, uint64_t memory)
+static struct preempt_candidate one(uint32_t priority, uint64_t cpu, uint64_t memory)
 {
-    return (struct displaceable){.id = {{(uint8_t)cpu}},
-                                 .priority = priority,
-                                 .uses = {.cpu_millis = cpu, .memory_bytes = memory}};
+    return (struct preempt_candidate){.id = {{(uint8_t)cpu}},
+                                      .priority = priority,
+                                      .uses = {.cpu_millis = cpu, .memory_bytes = memory}};
 }
 
-static void test_as_few_and_as_unimportant_as_will_do(void **state)
+static void test_fewest_and_lowest_priority_victims_are_chosen(void **state)
 {
     (void)state;
-    struct displaceable all[] = {one(3, 50, 0), one(1, 10, 0), one(1, 30, 0), one(2, 30, 0),
-                                 one(0, 0, 99)};
+    struct preempt_candidate all[] = {one(3, 50, 0), one(1, 10, 0), one(1, 30, 0), one(2, 30, 0),
+                                      one(0, 0, 99)};
     struct resources lack = {.cpu_millis = 60};
 
-    assert_int_equal(preempt_choose(all, 5, &lack), 2); /* not the one with 10 beside both */
+    /* The two that use 30 suffice, so the one that uses 10 is spared. */
+    assert_int_equal(preempt_choose(all, 5, &lack), 2);
     for (unsigned k = 0; k < 5; k++)
         assert_int_equal(all[k].chosen, all[k].uses.cpu_millis == 30);
     lack.cpu_millis = 121;
     assert_int_equal(preempt_choose(all, 5, &lack), 0);
-    struct displaceable many[8];
+    struct preempt_candidate many[8];
 
     for (unsigned k = 0; k < 8; k++)
         many[k] = one(0, 10, 0);
@@ -44,7 +45,7 @@ static struct service_spec claims(const char *name, uint32_t count, uint64_t cpu
     return spec;
 }
 
-/* Three hosts of two processors, all given away. */
+/* Creates three hosts with two CPUs each, all allocated. */
 static struct world *full(uint32_t priority)
 {
     struct world *w = world_new(3);
@@ -56,7 +57,7 @@ static struct world *full(uint32_t priority)
     return w;
 }
 
-static void test_what_matters_more_finds_room(void **state)
+static void test_higher_priority_preempts_lower(void **state)
 {
     (void)state;
     struct world *w = full(0);
@@ -78,8 +79,8 @@ static void test_what_matters_more_finds_room(void **state)
     world_free(w);
 }
 
-/* If the host were lost that it is on, it would take others' room again; and what has ended stays so. */
-static void test_it_is_foretold(void **state)
+/* Losing the instance's host would cause another preemption. Instances that were already preempted stay stopped. */
+static void test_preemption_is_predicted(void **state)
 {
     (void)state;
     struct world *w = full(0);
@@ -101,7 +102,7 @@ static void test_it_is_foretold(void **state)
     for (uint32_t k = 0; k < said.count; k++) {
         bool web = said.slots[k].service == world_service(w, asked, "web");
 
-        assert_int_equal(said.slots[k].end, web ? WHAT_IF_MOVES : WHAT_IF_NONE);
+        assert_int_equal(said.slots[k].outcome, web ? WHAT_IF_MOVES : WHAT_IF_NO_HOST);
         moves += web;
     }
     assert_int_equal(moves, 1);
@@ -109,7 +110,7 @@ static void test_it_is_foretold(void **state)
     world_free(w);
 }
 
-static void test_who_waits_for_room_takes_none(void **state)
+static void test_pending_instance_reserves_no_capacity(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -127,7 +128,7 @@ static void test_who_waits_for_room_takes_none(void **state)
     world_free(w);
 }
 
-static void test_equals_stay(void **state)
+static void test_equal_priority_is_not_preempted(void **state)
 {
     (void)state;
     struct world *w = full(10);
@@ -141,7 +142,7 @@ static void test_equals_stay(void **state)
     world_free(w);
 }
 
-static void test_nobody_goes_where_there_is_room(void **state)
+static void test_no_preemption_while_capacity_is_free(void **state)
 {
     (void)state;
     struct world *w = full(0);
@@ -160,12 +161,12 @@ static void test_nobody_goes_where_there_is_room(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_as_few_and_as_unimportant_as_will_do),
-        cmocka_unit_test(test_what_matters_more_finds_room),
-        cmocka_unit_test(test_it_is_foretold),
-        cmocka_unit_test(test_who_waits_for_room_takes_none),
-        cmocka_unit_test(test_equals_stay),
-        cmocka_unit_test(test_nobody_goes_where_there_is_room),
+        cmocka_unit_test(test_fewest_and_lowest_priority_victims_are_chosen),
+        cmocka_unit_test(test_higher_priority_preempts_lower),
+        cmocka_unit_test(test_preemption_is_predicted),
+        cmocka_unit_test(test_pending_instance_reserves_no_capacity),
+        cmocka_unit_test(test_equal_priority_is_not_preempted),
+        cmocka_unit_test(test_no_preemption_while_capacity_is_free),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

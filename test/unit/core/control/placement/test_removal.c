@@ -8,7 +8,7 @@
 #include <string.h>
 
 static const struct ulid service = {.b = {5, 7}};
-static size_t passed; /* rows that walks went on from, tombstones too */
+static size_t passed; /* rows iterated over, including tombstones */
 
 struct content *__real_table_next(const struct table *t, const struct content *c);
 struct content *__wrap_table_next(const struct table *t, const struct content *c);
@@ -68,7 +68,7 @@ static size_t walk_of(unsigned specs)
     return walked;
 }
 
-static void test_all_that_is_left_goes_in_one_walk(void **state)
+static void test_leftover_rows_are_removed_in_one_pass(void **state)
 {
     (void)state;
     size_t few = walk_of(100), many = walk_of(1000);
@@ -80,7 +80,7 @@ static void test_all_that_is_left_goes_in_one_walk(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_all_that_is_left_goes_in_one_walk),
+        cmocka_unit_test(test_leftover_rows_are_removed_in_one_pass),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* Jobs: each run once, whoever decides, dies or is cut off. */
+/* Each run of a job executes once, despite coordinator changes, crashes and partitions. */
 #include "world.h"
 
 #include "core/control/host/host.h"
@@ -45,7 +45,7 @@ static void heal(struct world *w)
         world_heal(w, 0, k);
 }
 
-static void test_it_runs_at_its_times(void **state)
+static void test_job_runs_on_schedule(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -83,7 +83,7 @@ static void test_it_runs_at_its_times(void **state)
     world_free(w);
 }
 
-static void test_no_second_one_begins_while_one_runs(void **state)
+static void test_runs_do_not_overlap(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -103,7 +103,7 @@ static void test_no_second_one_begins_while_one_runs(void **state)
     world_free(w);
 }
 
-static void test_or_it_begins_when_that_has_ended(void **state)
+static void test_overlapping_run_can_wait_for_the_previous_one(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -123,8 +123,8 @@ static void test_or_it_begins_when_that_has_ended(void **state)
     world_free(w);
 }
 
-/* Three hosts, which are full until one instance less is wanted. */
-static void test_who_waits_for_room_gets_it_in_turn(void **state)
+/* Three hosts are full until a service is scaled down by one. */
+static void test_pending_jobs_get_capacity_in_turn(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -164,7 +164,7 @@ static void test_who_waits_for_room_gets_it_in_turn(void **state)
     world_free(w);
 }
 
-static void test_a_run_that_does_not_end_is_ended(void **state)
+static void test_run_is_stopped_at_its_timeout(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -188,7 +188,7 @@ static void test_a_run_that_does_not_end_is_ended(void **state)
     world_free(w);
 }
 
-static void test_the_coordinator_dies_in_that_minute(void **state)
+static void test_run_survives_coordinator_loss_at_its_start_time(void **state)
 {
     (void)state;
 
@@ -213,7 +213,7 @@ static void test_the_coordinator_dies_in_that_minute(void **state)
     }
 }
 
-static void test_a_cut_runs_nothing_twice(void **state)
+static void test_partition_duplicates_no_run(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -232,8 +232,8 @@ static void test_a_cut_runs_nothing_twice(void **state)
     world_free(w);
 }
 
-/* Two placed one run, and the placement that stays names the one that was not granted it. */
-static void test_a_host_that_was_not_granted_a_run_rests(void **state)
+/* Two coordinators placed one run, and the winning placement names the host that was not granted it. */
+static void test_host_without_the_grant_does_not_start_the_run(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -281,14 +281,14 @@ static unsigned runs_after_a_pause(enum missed missed)
     return n;
 }
 
-static void test_what_was_missed_runs_once_or_not(void **state)
+static void test_missed_runs_are_caught_up_once_or_skipped(void **state)
 {
     (void)state;
     assert_int_equal(runs_after_a_pause(MISSED_ONCE), 1);
     assert_int_equal(runs_after_a_pause(MISSED_SKIP), 0);
 }
 
-static void test_by_the_clocks_of_a_country(void **state)
+static void test_schedule_follows_its_time_zone(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -311,7 +311,7 @@ static void test_by_the_clocks_of_a_country(void **state)
     world_free(w);
 }
 
-static void test_once_for_each_version(void **state)
+static void test_job_runs_once_per_version(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -333,7 +333,7 @@ static void test_once_for_each_version(void **state)
     world_free(w);
 }
 
-static void test_what_a_job_cannot_have(void **state)
+static void test_invalid_job_settings_are_rejected(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -363,21 +363,21 @@ static void test_claims(void **state)
     struct job_run run = {.id = claims_run_id(&service, 1000), .node = a, .run_ms = 1000};
 
     assert_int_equal(ulid_ms(&run.id), 1000);
-    assert_true(claims_take(&row, &run, 5000, &mem));
-    assert_false(claims_take(&row, &run, 5000, &mem)); /* it has it */
+    assert_true(claims_grant(&row, &run, 5000, &mem));
+    assert_false(claims_grant(&row, &run, 5000, &mem)); /* it has it */
     run.node = b;
-    assert_false(claims_take(&row, &run, 5000, &mem));
+    assert_false(claims_grant(&row, &run, 5000, &mem));
     run.former = a; /* who will not start it */
-    assert_true(claims_take(&row, &run, 5000, &mem));
+    assert_true(claims_grant(&row, &run, 5000, &mem));
     assert_true(ulid_equal(&claims_find(&row, &run.id)->node, &b));
     for (int64_t ms = 2000; ms <= 2000 + 1000 * CLAIMS_MAX; ms += 1000) {
         run = (struct job_run){.id = claims_run_id(&service, ms), .node = a, .run_ms = ms};
-        assert_true(claims_take(&row, &run, INT64_MAX, &mem));
+        assert_true(claims_grant(&row, &run, INT64_MAX, &mem));
     }
     assert_int_equal(row.runs_n, CLAIMS_MAX);
     run = (struct job_run){.id = claims_run_id(&service, 1000), .node = a, .run_ms = 1000};
     assert_null(claims_find(&row, &run.id));
-    assert_false(claims_take(&row, &run, INT64_MAX, &mem)); /* nobody knows whether it ran */
+    assert_false(claims_grant(&row, &run, INT64_MAX, &mem)); /* nobody knows whether it ran */
     arena_deinit(&mem);
 }
 
@@ -423,7 +423,7 @@ static void test_a_run_is_handed_on_until_a_host_can_start_it(void **state)
     }
 }
 
-static void test_a_job_waits_for_its_data_until_it_is_told_not_to(void **state)
+static void test_job_waits_for_its_data_until_overridden(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -581,11 +581,11 @@ static void test_a_grant_passes_on_only_for_the_attempt_that_was_refused(void **
 
     again.former = first.node;
     again.former_attempt = again.attempt++;
-    assert_true(claims_take(&row, &first, 1, &mem));
-    assert_true(claims_take(&row, &again, 1, &mem));
-    assert_false(claims_take(&row, &other, 1, &mem));
+    assert_true(claims_grant(&row, &first, 1, &mem));
+    assert_true(claims_grant(&row, &again, 1, &mem));
+    assert_false(claims_grant(&row, &other, 1, &mem));
     other.former_attempt = again.attempt;
-    assert_true(claims_take(&row, &other, 1, &mem));
+    assert_true(claims_grant(&row, &other, 1, &mem));
     arena_deinit(&mem);
 }
 
@@ -611,23 +611,23 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_claims),
-        cmocka_unit_test(test_it_runs_at_its_times),
+        cmocka_unit_test(test_job_runs_on_schedule),
         cmocka_unit_test(test_a_run_that_no_host_can_start_has_failed),
         cmocka_unit_test(test_a_run_is_handed_on_until_a_host_can_start_it),
-        cmocka_unit_test(test_a_job_waits_for_its_data_until_it_is_told_not_to),
+        cmocka_unit_test(test_job_waits_for_its_data_until_overridden),
         cmocka_unit_test(test_a_service_that_runs_does_not_become_a_job),
         cmocka_unit_test(test_a_run_without_tries_left_stays_on_record),
-        cmocka_unit_test(test_no_second_one_begins_while_one_runs),
-        cmocka_unit_test(test_or_it_begins_when_that_has_ended),
-        cmocka_unit_test(test_who_waits_for_room_gets_it_in_turn),
-        cmocka_unit_test(test_a_run_that_does_not_end_is_ended),
-        cmocka_unit_test(test_the_coordinator_dies_in_that_minute),
-        cmocka_unit_test(test_a_cut_runs_nothing_twice),
-        cmocka_unit_test(test_a_host_that_was_not_granted_a_run_rests),
-        cmocka_unit_test(test_what_was_missed_runs_once_or_not),
-        cmocka_unit_test(test_by_the_clocks_of_a_country),
-        cmocka_unit_test(test_once_for_each_version),
-        cmocka_unit_test(test_what_a_job_cannot_have),
+        cmocka_unit_test(test_runs_do_not_overlap),
+        cmocka_unit_test(test_overlapping_run_can_wait_for_the_previous_one),
+        cmocka_unit_test(test_pending_jobs_get_capacity_in_turn),
+        cmocka_unit_test(test_run_is_stopped_at_its_timeout),
+        cmocka_unit_test(test_run_survives_coordinator_loss_at_its_start_time),
+        cmocka_unit_test(test_partition_duplicates_no_run),
+        cmocka_unit_test(test_host_without_the_grant_does_not_start_the_run),
+        cmocka_unit_test(test_missed_runs_are_caught_up_once_or_skipped),
+        cmocka_unit_test(test_schedule_follows_its_time_zone),
+        cmocka_unit_test(test_job_runs_once_per_version),
+        cmocka_unit_test(test_invalid_job_settings_are_rejected),
         cmocka_unit_test(test_with_quorum_runs_never_overlap),
         cmocka_unit_test(test_a_run_is_started_when_claim_and_placement_cross),
         cmocka_unit_test(test_a_run_is_not_repeated_by_a_host_that_lost_its_record),

@@ -8,7 +8,7 @@
 
 #include "test.h"
 
-/* Hosts that are cut, killed, switched off: what runs elsewhere is left alone. */
+/* Hosts are partitioned, killed and powered off. Instances on other hosts must not be disturbed. */
 
 #define SERVICES 3
 
@@ -96,7 +96,7 @@ static struct world *with_a_still_host(kith_time surge_us, unsigned *ret_sees)
     return w;
 }
 
-static void test_a_host_that_takes_nothing_up_is_passed_over(void **state)
+static void test_host_that_ignores_placements_is_skipped(void **state)
 {
     (void)state;
     unsigned sees;
@@ -115,16 +115,16 @@ static void test_a_late_report_is_awaited_until_the_surge_ends_or_the_limit(void
         unsigned sees;
         struct world *w = with_a_still_host(surges_us[k], &sees);
 
-        world_pass(w,
-                   kith_time_min(surges_us[k] + VACANCY_UNHEARD, VACANCY_UNHEARD_SURGE) - KITH_SEC);
+        world_pass(w, kith_time_min(surges_us[k] + VACANCY_REPORT_WAIT, VACANCY_SURGE_WAIT) -
+                          KITH_SEC);
         assert_true(world_healthy(w, sees, "s0") < 6);
         world_until(w, world_healthy(w, sees, "s0") == 6, 15 * KITH_SEC);
         world_free(w);
     }
 }
 
-/* What ran there is gone, which its new daemon has not said yet when others hear that it lives. */
-static void test_what_a_host_lost_is_not_healthy_when_it_is_back(void **state)
+/* The host's instances are gone, but other hosts see it alive before its new daemon reports that. */
+static void test_lost_instances_are_not_healthy_when_their_host_returns(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -147,7 +147,7 @@ static void test_what_a_host_lost_is_not_healthy_when_it_is_back(void **state)
     world_free(w);
 }
 
-static void test_that_it_once_answered_without_its_daemon_says_nothing_later(void **state)
+static void test_probe_result_from_an_earlier_outage_is_not_reused(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -172,8 +172,8 @@ static void test_that_it_once_answered_without_its_daemon_says_nothing_later(voi
     world_free(w);
 }
 
-/* Its daemon alone was away: nobody misses what ran on. */
-static void test_what_a_host_kept_is_healthy_all_the_time(void **state)
+/* Only the daemon was down, and the instances kept running. */
+static void test_surviving_instances_stay_healthy_throughout(void **state)
 {
     (void)state;
     struct world *w = busy(3, NULL);
@@ -199,7 +199,7 @@ static void place_as_of_old(struct world *w, unsigned by, unsigned on)
     struct node *n = &w->nodes[by];
     const struct slot slot = slot_ordinal(0);
 
-    n->older = FEATURE_LEVEL - FEATURE_ASKS + 1;
+    n->older = FEATURE_LEVEL - FEATURE_HOST_QUERY + 1;
     world_revive(w, by);
     struct turn t = world_begin(n);
     struct placement_row row = {.node = w->nodes[on].id, .instance = turn_ulid(&t)};
@@ -208,7 +208,7 @@ static void place_as_of_old(struct world *w, unsigned by, unsigned on)
     world_finish(n, &t);
 }
 
-static void test_what_an_earlier_release_places_waits_for_what_answers(void **state)
+static void test_placement_by_old_release_waits_for_responding_instance(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -237,7 +237,7 @@ static void test_what_an_earlier_release_places_waits_for_what_answers(void **st
     world_free(w);
 }
 
-static void test_a_host_that_was_alone_disturbs_nobody(void **state)
+static void test_return_of_an_isolated_host_disturbs_nothing(void **state)
 {
     (void)state;
     static const kith_time lasts[] = {5 * KITH_SEC, 12 * KITH_SEC, 30 * KITH_SEC, 120 * KITH_SEC};
@@ -259,7 +259,7 @@ static void test_a_host_that_was_alone_disturbs_nobody(void **state)
     }
 }
 
-static void test_halves_keep_what_ran_before(void **state)
+static void test_original_instances_survive_an_even_partition(void **state)
 {
     (void)state;
     struct world *w = busy(6, NULL);
@@ -296,7 +296,7 @@ static void test_of_two_hosts_the_older_copy_stays(void **state)
     world_free(w);
 }
 
-static void test_a_daemon_that_is_away_moves_nothing(void **state)
+static void test_daemon_outage_moves_nothing(void **state)
 {
     (void)state;
     struct world *w = busy(3, NULL);
@@ -326,8 +326,8 @@ static uint64_t placements_written(struct world *w)
     return n;
 }
 
-/* Told before, it is out of lookups for no moment, and no row is needed for that. */
-static void test_a_daemon_that_says_it_is_back_soon_is_waited_for(void **state)
+/* With an announced restart, the instance never leaves lookups, and no row is needed for that. */
+static void test_announced_daemon_restart_is_waited_for(void **state)
 {
     (void)state;
     struct world *w = busy(3, NULL);
@@ -357,8 +357,8 @@ static void test_a_daemon_that_says_it_is_back_soon_is_waited_for(void **state)
     world_free(w);
 }
 
-/* It answers though its daemon did not come back in time: then its placement says so. */
-static void test_who_is_late_moves_nothing_either(void **state)
+/* The daemon does not return in time, but the instance responds. Its placement records that. */
+static void test_overdue_daemon_restart_moves_nothing(void **state)
 {
     (void)state;
     struct world *w = busy(3, NULL);
@@ -371,7 +371,7 @@ static void test_who_is_late_moves_nothing_either(void **state)
     world_free(w);
 }
 
-static void test_what_ends_is_replaced_though_its_daemon_said_it_is_back_soon(void **state)
+static void test_exit_during_an_announced_restart_is_replaced(void **state)
 {
     (void)state;
     struct world *w = busy(3, NULL);
@@ -383,8 +383,7 @@ static void test_what_ends_is_replaced_though_its_daemon_said_it_is_back_soon(vo
     world_free(w);
 }
 
-/* What stops answering on a host whose daemon is away is replaced at once. */
-static void test_what_ends_while_its_daemon_is_away_is_replaced(void **state)
+static void test_exit_during_a_daemon_outage_is_replaced(void **state)
 {
     (void)state;
     struct world *w = busy(3, NULL);
@@ -397,8 +396,8 @@ static void test_what_ends_while_its_daemon_is_away_is_replaced(void **state)
     world_free(w);
 }
 
-/* Without a port only the daemon can be asked, and that it is gone says nothing about the rest. */
-static void test_what_has_no_port_is_waited_for(void **state)
+/* Without a port only the daemon can be probed, and its absence does not show that the instance is gone. */
+static void test_instance_without_a_port_is_waited_for(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -412,7 +411,7 @@ static void test_what_has_no_port_is_waited_for(void **state)
     unsigned host = world_host_of(w, "job");
 
     world_kill(w, host);
-    world_run(w, VACANCY_BACK - 5 * KITH_SEC);
+    world_run(w, VACANCY_RETURN_WAIT - 5 * KITH_SEC);
     assert_int_equal(world_running(w, "job"), 0);
     world_until(w, world_running(w, "job") == 1, 10 * KITH_SEC);
     world_free(w);
@@ -429,8 +428,8 @@ static void test_a_host_without_power_is_replaced_at_once(void **state)
 }
 
 /* It has all of its cluster against it, and waits: it may be the one that is cut off. */
-/* With the first one that it sees again it would be the larger part. */
-static void test_who_was_alone_waits_until_it_sees_all_again(void **state)
+/* The first host that it sees again would already give it a majority. */
+static void test_isolated_host_waits_until_it_sees_all_members_again(void **state)
 {
     struct world *w = busy(3, NULL);
     size_t at = world_log_end(w);
@@ -450,14 +449,14 @@ static void test_who_was_alone_waits_until_it_sees_all_again(void **state)
     world_free(w);
 }
 
-static void test_a_small_part_waits(void **state)
+static void test_minority_waits_before_replacing_instances(void **state)
 {
     (void)state;
     struct world *w = busy(3, NULL);
 
     world_power_off(w, 1);
     world_power_off(w, 2);
-    world_run(w, VACANCY_ALONE - 5 * KITH_SEC);
+    world_run(w, VACANCY_MINORITY_WAIT - 5 * KITH_SEC);
     uint32_t meanwhile = world_running(w, NULL);
 
     assert_true(meanwhile < 9);
@@ -465,7 +464,7 @@ static void test_a_small_part_waits(void **state)
     world_free(w);
 }
 
-static void test_the_healthy_one_stays_though_it_is_younger(void **state)
+static void test_healthy_duplicate_wins_even_if_younger(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -487,9 +486,9 @@ static void test_the_healthy_one_stays_though_it_is_younger(void **state)
     world_free(w);
 }
 
-/* While both run, applications are notified of one that stays or of both, never of none; and of one that is about to
- * end no more. */
-static void test_who_yields_is_out_of_look_ups_first(void **state)
+/* While both instances run, lookups return the surviving one or both, never none. The other leaves lookups before it
+ * stops. */
+static void test_losing_duplicate_leaves_lookups_before_it_stops(void **state)
 {
     (void)state;
     struct world *w = busy(2, NULL);
@@ -506,8 +505,8 @@ static void test_who_yields_is_out_of_look_ups_first(void **state)
     world_free(w);
 }
 
-/* Its file names a port, and its program listens for its own host only. Nothing checks it. */
-static void test_who_never_listened_is_not_gone_for_that(void **state)
+/* The service declares a port, but its program listens only locally, and has no health check. */
+static void test_instance_that_never_listened_is_not_presumed_dead(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -533,8 +532,8 @@ static void test_who_never_listened_is_not_gone_for_that(void **state)
     world_free(w);
 }
 
-/* Its count goes down and up again, before or after the process that was too much has heard of it. */
-static void test_a_slot_that_is_wanted_again_keeps_what_runs(void **state)
+/* The count goes down and up again, before or after the surplus process is signalled. */
+static void test_scaling_down_and_up_keeps_the_running_instance(void **state)
 {
     (void)state;
     struct world *w = busy(3, NULL);
@@ -581,28 +580,28 @@ static void test_a_second_instance_of_a_slot_stops_although_responses_are_slow(v
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_host_that_takes_nothing_up_is_passed_over),
+        cmocka_unit_test(test_host_that_ignores_placements_is_skipped),
         cmocka_unit_test(test_a_late_report_is_awaited_until_the_surge_ends_or_the_limit),
-        cmocka_unit_test(test_what_a_host_lost_is_not_healthy_when_it_is_back),
-        cmocka_unit_test(test_that_it_once_answered_without_its_daemon_says_nothing_later),
-        cmocka_unit_test(test_what_a_host_kept_is_healthy_all_the_time),
-        cmocka_unit_test(test_what_an_earlier_release_places_waits_for_what_answers),
-        cmocka_unit_test(test_a_host_that_was_alone_disturbs_nobody),
-        cmocka_unit_test(test_halves_keep_what_ran_before),
+        cmocka_unit_test(test_lost_instances_are_not_healthy_when_their_host_returns),
+        cmocka_unit_test(test_probe_result_from_an_earlier_outage_is_not_reused),
+        cmocka_unit_test(test_surviving_instances_stay_healthy_throughout),
+        cmocka_unit_test(test_placement_by_old_release_waits_for_responding_instance),
+        cmocka_unit_test(test_return_of_an_isolated_host_disturbs_nothing),
+        cmocka_unit_test(test_original_instances_survive_an_even_partition),
         cmocka_unit_test(test_of_two_hosts_the_older_copy_stays),
-        cmocka_unit_test(test_a_daemon_that_is_away_moves_nothing),
-        cmocka_unit_test(test_a_daemon_that_says_it_is_back_soon_is_waited_for),
-        cmocka_unit_test(test_who_is_late_moves_nothing_either),
-        cmocka_unit_test(test_what_ends_is_replaced_though_its_daemon_said_it_is_back_soon),
-        cmocka_unit_test(test_what_ends_while_its_daemon_is_away_is_replaced),
-        cmocka_unit_test(test_what_has_no_port_is_waited_for),
+        cmocka_unit_test(test_daemon_outage_moves_nothing),
+        cmocka_unit_test(test_announced_daemon_restart_is_waited_for),
+        cmocka_unit_test(test_overdue_daemon_restart_moves_nothing),
+        cmocka_unit_test(test_exit_during_an_announced_restart_is_replaced),
+        cmocka_unit_test(test_exit_during_a_daemon_outage_is_replaced),
+        cmocka_unit_test(test_instance_without_a_port_is_waited_for),
         cmocka_unit_test(test_a_host_without_power_is_replaced_at_once),
-        cmocka_unit_test(test_who_was_alone_waits_until_it_sees_all_again),
-        cmocka_unit_test(test_a_small_part_waits),
-        cmocka_unit_test(test_the_healthy_one_stays_though_it_is_younger),
-        cmocka_unit_test(test_who_yields_is_out_of_look_ups_first),
-        cmocka_unit_test(test_who_never_listened_is_not_gone_for_that),
-        cmocka_unit_test(test_a_slot_that_is_wanted_again_keeps_what_runs),
+        cmocka_unit_test(test_isolated_host_waits_until_it_sees_all_members_again),
+        cmocka_unit_test(test_minority_waits_before_replacing_instances),
+        cmocka_unit_test(test_healthy_duplicate_wins_even_if_younger),
+        cmocka_unit_test(test_losing_duplicate_leaves_lookups_before_it_stops),
+        cmocka_unit_test(test_instance_that_never_listened_is_not_presumed_dead),
+        cmocka_unit_test(test_scaling_down_and_up_keeps_the_running_instance),
         cmocka_unit_test(test_a_second_instance_of_a_slot_stops_although_responses_are_slow),
     };
 

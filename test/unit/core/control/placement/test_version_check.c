@@ -1,4 +1,4 @@
-/* What becomes of a new version; how it takes one instance at most: test_rolling.c. */
+/* Evaluation and rollback of new versions. test_rolling.c checks that a bad version affects at most one instance. */
 #include "core/control/placement/version_check.h"
 
 #include "core/control/catalog/versions.h"
@@ -33,7 +33,7 @@ static bool all_run(struct world *w, const char *env)
 }
 
 /* Every peer tells it, as `kith events` does. */
-static bool is_told(struct world *w, const char *what)
+static bool has_event(struct world *w, const char *what)
 {
     struct arena mem = {0};
     struct events events;
@@ -48,8 +48,8 @@ static bool is_told(struct world *w, const char *what)
     return told == w->nodes_n;
 }
 
-/* What was wrong with the first version says nothing of the second. */
-static void test_what_mends_a_broken_one_stays(void **state)
+/* Failures of the first version do not count against the second. */
+static void test_fix_for_a_broken_version_is_kept(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -62,19 +62,19 @@ static void test_what_mends_a_broken_one_stays(void **state)
     world_until(w, all_run(w, "MODE=two"), 40 * KITH_SEC);
     world_run(w, 10 * KITH_SEC);
     assert_true(all_run(w, "MODE=two"));
-    assert_false(is_told(w, "service-back"));
+    assert_false(has_event(w, "service-back"));
     world_free(w);
 }
 
-/* A mistyped program costs a moment, not the time of `rollback`. */
-static void test_what_cannot_be_started_goes_back_at_once(void **state)
+/* A mistyped program is rolled back without waiting for the `rollback` timeout. */
+static void test_unstartable_version_rolls_back_immediately(void **state)
 {
     (void)state;
     struct world *w = api_runs();
 
     world_trait(w, "api", TRAIT_BROKEN);
     apply(w, world_mode("api", 3, "two"));
-    world_until(w, is_told(w, "service-back"), 2 * KITH_SEC);
+    world_until(w, has_event(w, "service-back"), 2 * KITH_SEC);
     world_trait(w, "api", 0);
     world_until(w, all_run(w, "MODE=one"), 10 * KITH_SEC);
     world_free(w);
@@ -91,13 +91,13 @@ static void callers_fail(struct world *w, unsigned host)
                              .bad_requests = 30,
                              .bad_errors = 20};
 
-    version_check_called(&n->control->place, &n->control->context, &t,
-                         &(struct mesh_status){.services = &info, .services_n = 1});
+    version_check_mesh_report(&n->control->place, &n->control->context, &t,
+                              &(struct mesh_status){.services = &info, .services_n = 1});
     world_finish(n, &t);
 }
 
-/* All are healthy with it by then. */
-static void test_what_fails_its_callers_goes_back(void **state)
+/* All instances are already healthy on the new version. */
+static void test_version_that_fails_requests_rolls_back(void **state)
 {
     (void)state;
     struct world *w = api_runs();
@@ -108,7 +108,7 @@ static void test_what_fails_its_callers_goes_back(void **state)
     apply(w, world_mode("api", 3, "two"));
     world_until(w, all_run(w, "MODE=two"), 60 * KITH_SEC);
     callers_fail(w, 1);
-    world_until(w, is_told(w, "service-back"), 2 * KITH_SEC);
+    world_until(w, has_event(w, "service-back"), 2 * KITH_SEC);
     world_until(w, all_run(w, "MODE=one"), 60 * KITH_SEC);
     /* what is applied then is another one; and what has run for long is not bad for being new */
     apply(w, world_mode("api", 3, "two"));
@@ -207,8 +207,8 @@ static bool falls_back(struct world *w, const char *text)
     return bytes_equal_str(spec->mesh.answer.text, text);
 }
 
-/* Going back from it would mend nothing, and take the fallback away while it is needed. */
-static void test_another_fallback_for_what_is_ill_stays(void **state)
+/* A rollback would fix nothing, and would remove the fallback while it is needed. */
+static void test_new_fallback_of_an_unhealthy_service_is_kept(void **state)
 {
     (void)state;
     struct world *w = api_runs();
@@ -229,8 +229,7 @@ static void test_another_fallback_for_what_is_ill_stays(void **state)
     world_free(w);
 }
 
-/* Nor does another fallback keep a bad process. */
-static void test_another_fallback_hides_no_bad_process(void **state)
+static void test_new_fallback_does_not_mask_a_bad_version(void **state)
 {
     (void)state;
     struct world *w = api_runs();
@@ -255,9 +254,8 @@ static bool has_first(struct world *w, unsigned node)
     return false;
 }
 
-/* Hosts that are lost while a bad version is tried cost what they had for a moment, and no slot for the time of
- * `rollback`. */
-static void test_what_is_lost_meanwhile_starts_with_what_was_well(void **state)
+/* If hosts are lost during a bad rollout, their slots are down only briefly, not for the whole `rollback` timeout. */
+static void test_slots_lost_during_a_rollout_use_the_last_good_version(void **state)
 {
     (void)state;
     static const char *const modes[] = {"sick", "crash"};
@@ -287,7 +285,7 @@ static void test_what_is_lost_meanwhile_starts_with_what_was_well(void **state)
     }
 }
 
-static void test_going_back_is_told_everywhere_and_lasts(void **state)
+static void test_rollback_is_reported_everywhere_and_persists(void **state)
 {
     (void)state;
     struct world *w = api_runs();
@@ -295,9 +293,9 @@ static void test_going_back_is_told_everywhere_and_lasts(void **state)
     apply(w, world_mode("api", 3, "sick"));
     world_run(w, VERSION_CHECK_ROLLBACK - 5 * KITH_SEC);
     assert_int_equal(world_with(w, "api", "MODE=sick"), 1);
-    assert_false(is_told(w, "service-back"));
+    assert_false(has_event(w, "service-back"));
     world_until(w, all_run(w, "MODE=one"), 20 * KITH_SEC);
-    world_until(w, is_told(w, "service-back"), KITH_SEC);
+    world_until(w, has_event(w, "service-back"), KITH_SEC);
     world_change(w, 1, COMMAND_KIND_RESTART, "api", 0, false);
     world_run(w, 20 * KITH_SEC);
     assert_true(all_run(w, "MODE=one"));
@@ -319,7 +317,7 @@ static const char *text_of_change(struct world *w, struct arena *mem)
     return arena_str(mem, changed.text);
 }
 
-/* Tries a version that does not get well, and once it went back by itself goes back by hand. */
+/* Applies a version that never becomes healthy, waits for the automatic rollback, and then requests a manual one. */
 static const char *try_and_go_back(struct world *w, const char *to, struct arena *mem)
 {
     apply(w, world_mode("api", 3, "sick"));
@@ -329,8 +327,8 @@ static const char *try_and_go_back(struct world *w, const char *to, struct arena
     return text_of_change(w, mem);
 }
 
-/* Whoever goes back by hand right afterwards is told that it is so already, and what there is to go back to. */
-static void test_going_back_once_more_says_what_there_is(void **state)
+/* A manual rollback right after an automatic one reports that, and lists the available versions. */
+static void test_second_rollback_lists_the_available_versions(void **state)
 {
     (void)state;
     struct world *w = api_runs();
@@ -351,7 +349,7 @@ static void test_going_back_once_more_says_what_there_is(void **state)
     world_free(w);
 }
 
-static void test_a_fix_that_came_meanwhile_is_what_runs(void **state)
+static void test_fix_applied_during_a_bad_rollout_wins(void **state)
 {
     (void)state;
     struct world *w = api_runs();
@@ -365,8 +363,8 @@ static void test_a_fix_that_came_meanwhile_is_what_runs(void **state)
     world_free(w);
 }
 
-/* Not after the wait that the bad one has earned. */
-static void test_what_comes_next_starts_at_once(void **state)
+/* It does not inherit the bad version's backoff. */
+static void test_next_version_starts_without_backoff(void **state)
 {
     (void)state;
     static const uint32_t backoff_ms[] = {200000};
@@ -382,7 +380,7 @@ static void test_what_comes_next_starts_at_once(void **state)
     world_free(w);
 }
 
-static void test_what_was_good_once_never_goes_back(void **state)
+static void test_proven_version_never_rolls_back(void **state)
 {
     (void)state;
     struct world *w = api_runs();
@@ -396,7 +394,7 @@ static void test_what_was_good_once_never_goes_back(void **state)
     world_free(w);
 }
 
-static void test_the_file_says_how_long_or_never(void **state)
+static void test_rollback_timeout_can_be_set_or_disabled(void **state)
 {
     (void)state;
     struct world *w = api_runs();
@@ -442,7 +440,7 @@ static void test_an_exit_does_not_count_against_the_next_version(void **state)
     deploy(w, "fixed");
     world_run(w, KITH_MIN);
     assert_true(only_runs(w, "MODE=fixed"));
-    assert_false(is_told(w, "service-back"));
+    assert_false(has_event(w, "service-back"));
     world_free(w);
 }
 
@@ -486,7 +484,7 @@ static void test_a_good_version_stays_after_overlapping_deploys(void **state)
         overlap_deploys(seed);
 }
 
-static void test_a_person_goes_back_and_forth(void **state)
+static void test_manual_rollback_and_roll_forward(void **state)
 {
     (void)state;
     struct world *w = api_runs();
@@ -504,8 +502,8 @@ static void test_a_person_goes_back_and_forth(void **state)
     world_free(w);
 }
 
-/* What runs since it went back is wanted by a person as well: nothing restarts, and it is no longer "back". */
-static void test_the_version_it_went_back_to_can_be_applied(void **state)
+/* Applying the version that runs since the rollback restarts nothing, and clears the rolled-back status. */
+static void test_rollback_target_can_be_applied(void **state)
 {
     (void)state;
     struct world *w = api_runs();
@@ -526,8 +524,8 @@ static void test_the_version_it_went_back_to_can_be_applied(void **state)
     world_free(w);
 }
 
-/* Two bad ones, one after the other: the newest that is not bad runs. */
-static void test_it_goes_back_as_far_as_it_must(void **state)
+/* After two bad versions in a row, the newest version that is not bad runs. */
+static void test_rollback_skips_all_bad_versions(void **state)
 {
     (void)state;
     struct world *w = api_runs();
@@ -561,7 +559,7 @@ static void test_nothing_is_decided_until_all_members_know_the_table(void **stat
     world_free(w);
 }
 
-static void test_versions_go_with_their_service(void **state)
+static void test_versions_are_removed_with_their_service(void **state)
 {
     (void)state;
     struct world *w = api_runs();
@@ -579,28 +577,28 @@ static void test_versions_go_with_their_service(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_what_mends_a_broken_one_stays),
-        cmocka_unit_test(test_what_cannot_be_started_goes_back_at_once),
-        cmocka_unit_test(test_what_fails_its_callers_goes_back),
+        cmocka_unit_test(test_fix_for_a_broken_version_is_kept),
+        cmocka_unit_test(test_unstartable_version_rolls_back_immediately),
+        cmocka_unit_test(test_version_that_fails_requests_rolls_back),
         cmocka_unit_test(test_errors_while_a_dependency_is_down_roll_nothing_back),
         cmocka_unit_test(test_errors_during_a_partition_roll_nothing_back),
         cmocka_unit_test(test_the_smaller_side_of_a_partition_rolls_nothing_back),
-        cmocka_unit_test(test_another_fallback_for_what_is_ill_stays),
-        cmocka_unit_test(test_another_fallback_hides_no_bad_process),
-        cmocka_unit_test(test_what_is_lost_meanwhile_starts_with_what_was_well),
-        cmocka_unit_test(test_going_back_is_told_everywhere_and_lasts),
-        cmocka_unit_test(test_going_back_once_more_says_what_there_is),
-        cmocka_unit_test(test_a_fix_that_came_meanwhile_is_what_runs),
-        cmocka_unit_test(test_what_comes_next_starts_at_once),
-        cmocka_unit_test(test_what_was_good_once_never_goes_back),
-        cmocka_unit_test(test_the_file_says_how_long_or_never),
+        cmocka_unit_test(test_new_fallback_of_an_unhealthy_service_is_kept),
+        cmocka_unit_test(test_new_fallback_does_not_mask_a_bad_version),
+        cmocka_unit_test(test_slots_lost_during_a_rollout_use_the_last_good_version),
+        cmocka_unit_test(test_rollback_is_reported_everywhere_and_persists),
+        cmocka_unit_test(test_second_rollback_lists_the_available_versions),
+        cmocka_unit_test(test_fix_applied_during_a_bad_rollout_wins),
+        cmocka_unit_test(test_next_version_starts_without_backoff),
+        cmocka_unit_test(test_proven_version_never_rolls_back),
+        cmocka_unit_test(test_rollback_timeout_can_be_set_or_disabled),
         cmocka_unit_test(test_an_exit_does_not_count_against_the_next_version),
         cmocka_unit_test(test_a_good_version_stays_after_overlapping_deploys),
-        cmocka_unit_test(test_a_person_goes_back_and_forth),
-        cmocka_unit_test(test_the_version_it_went_back_to_can_be_applied),
-        cmocka_unit_test(test_it_goes_back_as_far_as_it_must),
+        cmocka_unit_test(test_manual_rollback_and_roll_forward),
+        cmocka_unit_test(test_rollback_target_can_be_applied),
+        cmocka_unit_test(test_rollback_skips_all_bad_versions),
         cmocka_unit_test(test_nothing_is_decided_until_all_members_know_the_table),
-        cmocka_unit_test(test_versions_go_with_their_service),
+        cmocka_unit_test(test_versions_are_removed_with_their_service),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -13,7 +13,7 @@
 #define HOSTS    8
 #define SERVICES 5
 
-/* Some with data, some that half of the hosts have no room for. */
+/* Some services are stateful, and some are too large for half of the hosts. */
 static struct world *busy(struct rng *rng)
 {
     struct world *w = world_new(HOSTS);
@@ -37,7 +37,7 @@ static const struct instance *serves(const struct world *w, const struct what_if
     const struct catalog *c = &w->nodes[0].control->context.catalog;
     const struct service *s = catalog_get(c, &slot->service->id);
     const struct placement *p = catalog_placement(s, &slot->slot);
-    const struct instance *i = p ? catalog_placed(c, p) : NULL;
+    const struct instance *i = p ? catalog_placed_instance(c, p) : NULL;
 
     return i && instance_healthy(c, i) ? i : NULL;
 }
@@ -54,7 +54,7 @@ static bool is_foretold(const struct what_if *said, const struct instance *i)
     return false;
 }
 
-/* Whoever asks it next misses it, and decides before others have heard of that. */
+/* Host `missed_by` detects the failure first, and decides before the others know. */
 static void power_off(struct world *w, unsigned host, unsigned missed_by)
 {
     world_crash(w, host);
@@ -62,9 +62,9 @@ static void power_off(struct world *w, unsigned host, unsigned missed_by)
     world_dead(w, host, missed_by);
 }
 
-/* Two or three hosts are lost after it was said what that would cost: the same slots are down, and nearly all others
- * are where it said. In as many clusters as KITH_WORLDS says. */
-static void test_what_was_foretold_comes(void **state)
+/* Predicts the loss of two or three hosts, and then causes it. The same slots must be down, and nearly all others on
+ * their predicted hosts. Runs on KITH_WORLDS clusters. */
+static void test_host_loss_matches_the_prediction(void **state)
 {
     (void)state;
     const char *wanted = getenv("KITH_WORLDS");
@@ -94,10 +94,10 @@ static void test_what_was_foretold_comes(void **state)
             const struct what_if_slot *slot = &said.slots[k];
             const struct instance *i = serves(w, slot);
 
-            assert_int_equal(i != NULL, slot->end == WHAT_IF_MOVES);
+            assert_int_equal(i != NULL, slot->outcome == WHAT_IF_MOVES);
             moved += i != NULL;
             elsewhere += i && !is_foretold(&said, i);
-            waited += slot->end == WHAT_IF_WAITS;
+            waited += slot->outcome == WHAT_IF_WAITS;
         }
         arena_deinit(&mem);
         world_free(w);
@@ -119,7 +119,7 @@ static void ask(struct world *w, enum wire_kind kind, const struct wire_struct *
         fail_msg("\"%s\" is not in %.*s", part, (int)w->reply.len, (const char *)w->reply.data);
 }
 
-static void test_why_a_host_has_none(void **state)
+static void test_host_without_an_instance_is_explained(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -180,7 +180,7 @@ static void note(void *arg, struct bytes service, const struct slot *slot, enum 
     (void)service, (void)slot, (void)host;
     s->starts += place == WHAT_IF_STARTS;
     s->stays += place == WHAT_IF_STAYS;
-    s->displaces += place == WHAT_IF_DISPLACES;
+    s->displaces += place == WHAT_IF_PREEMPTS;
     s->nowhere += place == WHAT_IF_NOWHERE;
     buf_reset(&s->why);
     buf_append(&s->why, why.data, why.len);
@@ -197,11 +197,11 @@ static struct said foresee(struct world *w, const struct service_spec *spec)
     return said;
 }
 
-/* A file is asked about, and then applied. */
-static void test_what_is_applied_goes_where_it_was_said(void **state)
+/* Requests a dry run of a file, and then applies it. */
+static void test_apply_matches_the_predicted_placement(void **state)
 {
     (void)state;
-    struct world *w = world_new(3); /* of two processors each */
+    struct world *w = world_new(3); /* two CPUs each */
     struct service_spec spec = world_spec("web", 4, NULL);
 
     spec.resources.cpu_millis = 900;
@@ -234,10 +234,10 @@ static void test_what_is_applied_goes_where_it_was_said(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_what_was_foretold_comes),
-        cmocka_unit_test(test_why_a_host_has_none),
+        cmocka_unit_test(test_host_loss_matches_the_prediction),
+        cmocka_unit_test(test_host_without_an_instance_is_explained),
         cmocka_unit_test(test_a_job_waits_for_its_data),
-        cmocka_unit_test(test_what_is_applied_goes_where_it_was_said),
+        cmocka_unit_test(test_apply_matches_the_predicted_placement),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

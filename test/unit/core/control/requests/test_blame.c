@@ -1,7 +1,7 @@
 /* A chain of changes by people, scaling, rollback and placement: `kith blame` names the cause of each. */
 #include "core/control/requests/blame.h"
 
-#include "commands/asking.h"
+#include "commands/command_helpers.h"
 
 #define CHAIN_MAX 40
 
@@ -60,7 +60,7 @@ static struct ulid person_applies(struct story *s, const char *mode, uint32_t mo
     return by_person(s, what, none);
 }
 
-/* Its first instance uses a whole processor, until there is a second one. */
+/* The first instance uses a whole CPU until a second instance exists. */
 static void overload(struct world *w)
 {
     struct metric_value cpu = {
@@ -148,7 +148,7 @@ static void each_of_twenty_changes_has_its_cause(void **state)
         assert_has(e->by, s.expected[k].by);
         if (!ulid_equal(&e->cause, &s.expected[k].cause))
             fail_msg("entry %u has another cause: " BYTES_FMT, k, BYTES_ARG(e->what));
-        if (!ulid_is_zero(&e->cause)) /* it goes back to a person */
+        if (!ulid_is_zero(&e->cause)) /* the chain of causes leads to a user */
             assert_has(e->chain[e->chain_n - 1], "by tester");
     }
     assert_int_equal(all->entries_n, s.count);

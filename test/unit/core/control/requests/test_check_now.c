@@ -52,11 +52,11 @@ static size_t waiting(const struct world *w)
     size_t count = 0;
 
     for (unsigned k = 0; k < w->nodes_n; k++)
-        count += w->nodes[k].up ? w->nodes[k].control->check_asks.count : 0;
+        count += w->nodes[k].up ? w->nodes[k].control->check_waiters.count : 0;
     return count;
 }
 
-static void test_what_is_found_is_told_at_once_and_everywhere(void **state)
+static void test_result_is_published_immediately_to_all_hosts(void **state)
 {
     (void)state;
     struct world *w = with_redis(2, 1);
@@ -115,7 +115,7 @@ static void test_a_service_is_checked_wherever_it_runs(void **state)
 
     w->nodes[0].cut_from[2] = w->nodes[2].cut_from[0] = true;
     ask(w, 0, "redis");
-    world_until(w, w->reply_kind, 500 * KITH_MS + HEALTH_LOST + CHECK_NOW_WAY + KITH_SEC);
+    world_until(w, w->reply_kind, 500 * KITH_MS + HEALTH_LOST + CHECK_NOW_ROUND_TRIP + KITH_SEC);
     all = results(w, 3, &mem);
     for (uint32_t k = 0; k < 3; k++) {
         bool cut = ulid_equal(&all.results[k].node, &w->nodes[2].id);
@@ -133,7 +133,7 @@ static void test_a_service_is_checked_wherever_it_runs(void **state)
     world_free(w);
 }
 
-static void test_who_asks_meanwhile_shares_the_check(void **state)
+static void test_concurrent_requests_share_one_check(void **state)
 {
     (void)state;
     struct world *w = with_redis(1, 1);
@@ -146,7 +146,7 @@ static void test_who_asks_meanwhile_shares_the_check(void **state)
     world_until(w, waiting(w) == 0, KITH_SEC);
     assert_true(results(w, 1, &mem).results[0].shared);
     assert_int_equal(w->nodes[0].control->context.counts.checks_passed, before + 1);
-    for (unsigned k = 0; k < CHECK_ASKS_MAX; k++)
+    for (unsigned k = 0; k < CHECK_REQUESTS_MAX; k++)
         ask(w, 0, "redis");
     assert_int_equal(w->reply_kind, 0);
     ask(w, 0, "redis");
@@ -156,7 +156,7 @@ static void test_who_asks_meanwhile_shares_the_check(void **state)
     world_free(w);
 }
 
-static void test_the_interval_begins_anew(void **state)
+static void test_manual_check_restarts_the_interval(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -178,7 +178,7 @@ static void test_the_interval_begins_anew(void **state)
     world_free(w);
 }
 
-static void test_what_cannot_be_checked_says_why(void **state)
+static void test_impossible_check_reports_the_reason(void **state)
 {
     (void)state;
     struct world *w = with_redis(2, 1);
@@ -212,7 +212,7 @@ static void test_what_cannot_be_checked_says_why(void **state)
     world_free(w);
 }
 
-static void test_a_host_that_does_not_answer_is_given_up(void **state)
+static void test_unresponsive_host_times_out(void **state)
 {
     (void)state;
     struct world *w = with_redis(2, 1);
@@ -222,7 +222,7 @@ static void test_a_host_that_does_not_answer_is_given_up(void **state)
     ask(w, other, "redis");
     world_pass(w, HEALTH_LOST);
     assert_int_equal(w->reply_kind, 0);
-    world_until(w, w->reply_kind, CHECK_NOW_WAY + KITH_SEC);
+    world_until(w, w->reply_kind, CHECK_NOW_ROUND_TRIP + KITH_SEC);
     assert_true(world_refused(w, "did not respond in time"));
     w->nodes[other].cut_from[host] = false;
 
@@ -235,7 +235,7 @@ static void test_a_host_that_does_not_answer_is_given_up(void **state)
     world_free(w);
 }
 
-static void test_an_end_of_the_process_ends_the_wait(void **state)
+static void test_process_exit_ends_the_wait(void **state)
 {
     (void)state;
     struct world *w = with_redis(1, 1);
@@ -252,7 +252,8 @@ static void test_a_check_that_is_lost_ends_the_wait(void **state)
     struct world *w = with_redis(2, 1);
 
     world_trait(w, "redis", TRAIT_MUTE);
-    for (unsigned k = 0; k < 2; k++) { /* its host, and the other one, whose patience is longer */
+    /* The instance's host, and the other host, which has a longer timeout. */
+    for (unsigned k = 0; k < 2; k++) {
         ask(w, k, "redis");
         world_until(w, w->reply_kind, 500 * KITH_MS + HEALTH_LOST + KITH_SEC);
         assert_true(world_refused(w, "the result of its check was lost"));
@@ -261,7 +262,7 @@ static void test_a_check_that_is_lost_ends_the_wait(void **state)
     world_free(w);
 }
 
-static void test_only_who_may_change_things(void **state)
+static void test_read_only_callers_are_refused(void **state)
 {
     (void)state;
     struct world *w = with_redis(1, 1);
@@ -289,15 +290,15 @@ static void test_only_who_may_change_things(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_what_is_found_is_told_at_once_and_everywhere),
+        cmocka_unit_test(test_result_is_published_immediately_to_all_hosts),
         cmocka_unit_test(test_a_service_is_checked_wherever_it_runs),
-        cmocka_unit_test(test_who_asks_meanwhile_shares_the_check),
-        cmocka_unit_test(test_the_interval_begins_anew),
-        cmocka_unit_test(test_what_cannot_be_checked_says_why),
-        cmocka_unit_test(test_a_host_that_does_not_answer_is_given_up),
-        cmocka_unit_test(test_an_end_of_the_process_ends_the_wait),
+        cmocka_unit_test(test_concurrent_requests_share_one_check),
+        cmocka_unit_test(test_manual_check_restarts_the_interval),
+        cmocka_unit_test(test_impossible_check_reports_the_reason),
+        cmocka_unit_test(test_unresponsive_host_times_out),
+        cmocka_unit_test(test_process_exit_ends_the_wait),
         cmocka_unit_test(test_a_check_that_is_lost_ends_the_wait),
-        cmocka_unit_test(test_only_who_may_change_things),
+        cmocka_unit_test(test_read_only_callers_are_refused),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -27,7 +27,7 @@ static void ask(struct world *w, unsigned node, const char *series, const char *
     buf_deinit(&payload);
 }
 
-/* Whose history it was. */
+/* Asserts that the response has the history of host `name`. */
 static void answers(struct world *w, const char *name)
 {
     struct history_values values;
@@ -60,7 +60,7 @@ static void test_any_peer_answers_for_any_host(void **state)
     world_free(w);
 }
 
-static void test_who_keeps_none_is_told_apart(void **state)
+static void test_disabled_history_is_distinguished_from_an_unknown_host(void **state)
 {
     (void)state;
     struct world *w = with_redis(3);
@@ -83,7 +83,7 @@ static void measure(struct world *w, unsigned node)
     world_finish(&w->nodes[node], &t);
 }
 
-static void test_instances_are_told_by_their_host_and_services_by_all(void **state)
+static void test_instance_metrics_are_local_and_service_metrics_global(void **state)
 {
     (void)state;
     struct world *w = with_redis(2);
@@ -121,8 +121,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_any_peer_answers_for_any_host),
-        cmocka_unit_test(test_who_keeps_none_is_told_apart),
-        cmocka_unit_test(test_instances_are_told_by_their_host_and_services_by_all),
+        cmocka_unit_test(test_disabled_history_is_distinguished_from_an_unknown_host),
+        cmocka_unit_test(test_instance_metrics_are_local_and_service_metrics_global),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -39,7 +39,7 @@ static void says_hello(struct world *w)
     arena_deinit(&mem);
 }
 
-static void test_any_peer_gets_them_from_the_host(void **state)
+static void test_any_peer_fetches_logs_from_the_owning_host(void **state)
 {
     (void)state;
     struct world *w = with_redis();
@@ -72,7 +72,7 @@ static void test_a_host_that_is_gone_is_named(void **state)
     world_free(w);
 }
 
-static void test_what_cannot_be_read_says_why(void **state)
+static void test_read_failure_reports_its_reason(void **state)
 {
     (void)state;
     struct world *w = with_redis();
@@ -81,7 +81,7 @@ static void test_what_cannot_be_read_says_why(void **state)
 
     ask(w, 0, "nothing");
     assert_true(world_refused(w, "there is no service nothing"));
-    w->nodes[host].processes->instance.b[3] ^= 1; /* its folder is gone */
+    w->nodes[host].processes->instance.b[3] ^= 1; /* the instance's directory is gone */
     for (unsigned k = 0; k < 2; k++) {
         ask(w, k, ulid_text(&id).s);
         world_until(w, w->reply_kind, KITH_SEC);
@@ -91,7 +91,7 @@ static void test_what_cannot_be_read_says_why(void **state)
 }
 
 /* A follower reads on from there. */
-static void test_what_is_being_started_has_printed_nothing(void **state)
+static void test_starting_instance_has_an_empty_log(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -111,7 +111,7 @@ static void test_what_is_being_started_has_printed_nothing(void **state)
     world_free(w);
 }
 
-static void test_a_host_that_does_not_answer_is_given_up(void **state)
+static void test_unresponsive_host_times_out(void **state)
 {
     (void)state;
     struct world *w = with_redis();
@@ -131,7 +131,7 @@ static void test_a_host_that_does_not_answer_is_given_up(void **state)
     world_free(w);
 }
 
-static void test_few_can_be_handed_on_and_only_by_nodes(void **state)
+static void test_forwarding_is_limited_to_nodes_and_certain_requests(void **state)
 {
     (void)state;
     struct world *w = with_redis();
@@ -170,12 +170,12 @@ static void test_few_can_be_handed_on_and_only_by_nodes(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_any_peer_gets_them_from_the_host),
+        cmocka_unit_test(test_any_peer_fetches_logs_from_the_owning_host),
         cmocka_unit_test(test_a_host_that_is_gone_is_named),
-        cmocka_unit_test(test_what_cannot_be_read_says_why),
-        cmocka_unit_test(test_what_is_being_started_has_printed_nothing),
-        cmocka_unit_test(test_a_host_that_does_not_answer_is_given_up),
-        cmocka_unit_test(test_few_can_be_handed_on_and_only_by_nodes),
+        cmocka_unit_test(test_read_failure_reports_its_reason),
+        cmocka_unit_test(test_starting_instance_has_an_empty_log),
+        cmocka_unit_test(test_unresponsive_host_times_out),
+        cmocka_unit_test(test_forwarding_is_limited_to_nodes_and_certain_requests),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

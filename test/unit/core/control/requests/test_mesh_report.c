@@ -3,13 +3,13 @@
 
 #include "test.h"
 
-static void tell(struct mesh_told *m, struct turn *t, const struct mesh_info *all, uint32_t n)
+static void tell(struct mesh_report *m, struct turn *t, const struct mesh_info *all, uint32_t n)
 {
     struct buf out = {0};
 
     mesh_status_encode(&out, &(struct mesh_status){.services = all, .services_n = n});
     t->now_us += KITH_SEC;
-    mesh_told_take(m, buf_bytes(&out), t);
+    mesh_report_update(m, buf_bytes(&out), t);
     buf_deinit(&out);
 }
 
@@ -17,7 +17,7 @@ static void the_begin_and_the_end_of_a_fallback_are_events(void **unused)
 {
     (void)unused;
     struct turn t = {.journal = journal_new(), .now_us = KITH_SEC};
-    struct mesh_told m = {0};
+    struct mesh_report m = {0};
     struct mesh_info well = {.service = bytes_str("shop")}, ill = well,
                      other = {.service = bytes_str("web")};
     struct events events;
@@ -33,14 +33,14 @@ static void the_begin_and_the_end_of_a_fallback_are_events(void **unused)
     assert_true(bytes_equal_str(events.events[0].subject, "shop"));
     tell(&m, &t, (struct mesh_info[]){well, other}, 2);
     tell(&m, &t, &ill, 1);
-    tell(&m, &t, NULL, 0); /* nobody uses it here any more */
+    tell(&m, &t, NULL, 0); /* the service is no longer used on this host */
     journal_read(t.journal, 0, 10, &events, &mem);
     assert_int_equal(events.events_n, 4);
     assert_true(bytes_equal_str(events.events[1].what, "answers-again"));
     assert_true(bytes_equal_str(events.events[2].what, "falls-back"));
     assert_true(bytes_equal_str(events.events[3].what, "answers-again"));
     arena_deinit(&mem);
-    mesh_told_deinit(&m);
+    mesh_report_deinit(&m);
     journal_free(t.journal);
 }
 

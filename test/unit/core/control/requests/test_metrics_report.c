@@ -48,7 +48,7 @@ static void cpu_time_adds_up_and_memory_does_not(void **state)
                                        .memory_bytes = 4096};
 
     for (int step = 0; step < 2; step++)
-        metrics_report_take_usage(c, &(struct event_measure){.usages = &usage, .usages_n = 1});
+        metrics_report_add_usage(c, &(struct event_measure){.usages = &usage, .usages_n = 1});
     const struct instance_metrics *i = ask_report(w, 0, true)->instances;
 
     assert_true(i->measured && i->cpu_us == 60 && i->memory_bytes == 4096);

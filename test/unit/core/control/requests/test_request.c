@@ -40,7 +40,7 @@ static struct world *shop(void)
         assert_int_equal(type##_decode(ret, buf_bytes(&(w)->reply), mem, &err_), 0);               \
     } while (0)
 
-static void test_an_instance_by_its_slot(void **state)
+static void test_instance_is_found_by_its_slot(void **state)
 {
     (void)state;
     struct world *w = shop();
@@ -208,7 +208,7 @@ static void test_an_unreachable_host_is_named_as_the_reason(void **state)
     world_free(w);
 }
 
-static void test_who_is_not_found_is_told_what_there_is(void **state)
+static void test_unknown_name_error_lists_the_alternatives(void **state)
 {
     (void)state;
     struct world *w = shop();
@@ -342,7 +342,7 @@ static bool tells(struct world *w, unsigned node, const char *what, const char *
     return found;
 }
 
-static void test_why_tells_reasons(void **state)
+static void test_why_lists_reasons(void **state)
 {
     (void)state;
     struct world *w = shop();
@@ -410,7 +410,7 @@ static void test_why_a_job_has_no_next_time(void **state)
     world_free(w);
 }
 
-static void test_events_tell_the_same_story_everywhere(void **state)
+static void test_events_agree_on_all_hosts(void **state)
 {
     (void)state;
     struct world *w = shop();
@@ -466,7 +466,7 @@ static void test_one_command_can_be_asked_for(void **state)
     world_free(w);
 }
 
-static void test_garbage_is_answered(void **state)
+static void test_malformed_request_gets_a_response(void **state)
 {
     (void)state;
     static const enum wire_kind kinds[] = {
@@ -493,7 +493,7 @@ static int64_t counted(const struct info *info, const char *name)
     return -1;
 }
 
-static void test_counters_say_how_much_there_is(void **state)
+static void test_counters_report_object_counts(void **state)
 {
     (void)state;
     struct world *w = shop();
@@ -514,24 +514,24 @@ static void test_counters_say_how_much_there_is(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_an_instance_by_its_slot),
+        cmocka_unit_test(test_instance_is_found_by_its_slot),
         cmocka_unit_test(test_a_single_replica_is_found_during_its_update),
         cmocka_unit_test(test_exec_reaches_the_previous_instance_until_the_new_one_has_a_process),
         cmocka_unit_test(test_every_host_finds_a_process_throughout_a_move),
         cmocka_unit_test(test_a_session_stays_on_its_host_when_its_name_becomes_ambiguous),
         cmocka_unit_test(test_a_request_that_names_a_host_starts_nothing),
         cmocka_unit_test(test_an_unreachable_host_is_named_as_the_reason),
-        cmocka_unit_test(test_who_is_not_found_is_told_what_there_is),
+        cmocka_unit_test(test_unknown_name_error_lists_the_alternatives),
         cmocka_unit_test(test_services_and_instances),
         cmocka_unit_test(test_endpoints_are_the_healthy_ones),
         cmocka_unit_test(test_the_graph_has_layers_and_marks),
-        cmocka_unit_test(test_why_tells_reasons),
+        cmocka_unit_test(test_why_lists_reasons),
         cmocka_unit_test(test_why_is_short_after_many_slots),
         cmocka_unit_test(test_why_a_job_has_no_next_time),
-        cmocka_unit_test(test_events_tell_the_same_story_everywhere),
+        cmocka_unit_test(test_events_agree_on_all_hosts),
         cmocka_unit_test(test_one_command_can_be_asked_for),
-        cmocka_unit_test(test_garbage_is_answered),
-        cmocka_unit_test(test_counters_say_how_much_there_is),
+        cmocka_unit_test(test_malformed_request_gets_a_response),
+        cmocka_unit_test(test_counters_report_object_counts),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

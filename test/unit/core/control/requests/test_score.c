@@ -55,7 +55,7 @@ static void test_a_score_is_the_sum_of_its_parts(void **state)
     world_free(w);
 }
 
-static void test_an_end_costs_points_for_ten_minutes(void **state)
+static void test_exit_lowers_the_score_for_ten_minutes(void **state)
 {
     struct world *w = shop();
     struct node *n = &w->nodes[world_host_of(w, "db")];
@@ -69,7 +69,7 @@ static void test_an_end_costs_points_for_ten_minutes(void **state)
     world_free(w);
 }
 
-static void test_what_is_stopped_has_no_score_and_a_dead_host_no_points(void **state)
+static void test_stopped_service_has_no_score_and_a_dead_host_scores_zero(void **state)
 {
     struct world *w = shop();
 
@@ -92,8 +92,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_score_is_the_sum_of_its_parts),
-        cmocka_unit_test(test_an_end_costs_points_for_ten_minutes),
-        cmocka_unit_test(test_what_is_stopped_has_no_score_and_a_dead_host_no_points),
+        cmocka_unit_test(test_exit_lowers_the_score_for_ten_minutes),
+        cmocka_unit_test(test_stopped_service_has_no_score_and_a_dead_host_scores_zero),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

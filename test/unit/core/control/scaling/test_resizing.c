@@ -13,7 +13,7 @@ static const struct service_spec web = {
               .memory_min = 64 * MIB,
               .memory_max = 1024 * MIB}};
 
-static void what_it_needs_is_given_within_bounds(void **unused)
+static void size_follows_usage_within_bounds(void **unused)
 {
     struct instance_size to;
 
@@ -26,7 +26,7 @@ static void what_it_needs_is_given_within_bounds(void **unused)
     assert_true(to.cpu_millis == 2000 && to.memory_bytes == 64 * MIB);
 }
 
-static void little_and_what_is_not_known_change_nothing(void **unused)
+static void small_or_unknown_differences_change_nothing(void **unused)
 {
     struct instance_size to;
 
@@ -38,7 +38,7 @@ static void little_and_what_is_not_known_change_nothing(void **unused)
     assert_true(to.cpu_millis == 500 && to.memory_bytes == 512 * MIB);
 }
 
-static void only_what_has_bounds_changes(void **unused)
+static void only_resources_with_bounds_are_resized(void **unused)
 {
     struct service_spec spec = web;
     struct instance_size to;
@@ -47,10 +47,10 @@ static void only_what_has_bounds_changes(void **unused)
     spec.scale.cpu_min = spec.scale.cpu_max = 0;
     assert_false(resizing_wanted(&spec, &(struct instance_size){.cpu_millis = 100}, &to));
     spec.scale.memory_max = 0;
-    assert_false(resizing_bounded(&spec.scale));
+    assert_false(resizing_is_enabled(&spec.scale));
 }
 
-/* It used all that it gets: that it would use more cannot be seen, and more than the limit is never used. */
+/* Usage cannot exceed the limit, so demand above the limit is not observable. */
 static void a_limit_holds(void **unused)
 {
     struct service_spec spec = web;
@@ -65,9 +65,9 @@ static void a_limit_holds(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_it_needs_is_given_within_bounds),
-        cmocka_unit_test(little_and_what_is_not_known_change_nothing),
-        cmocka_unit_test(only_what_has_bounds_changes),
+        cmocka_unit_test(size_follows_usage_within_bounds),
+        cmocka_unit_test(small_or_unknown_differences_change_nothing),
+        cmocka_unit_test(only_resources_with_bounds_are_resized),
         cmocka_unit_test(a_limit_holds),
     };
 

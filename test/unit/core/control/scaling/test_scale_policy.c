@@ -5,9 +5,9 @@
 static const struct scale_spec spec = {.min = 1, .max = 20};
 
 struct life {
-    struct scale_past past;
+    struct scale_history past;
     kith_time now_us;
-    uint32_t is, turns; /* from growing to shrinking */
+    uint32_t is, turns; /* turns: reversals from scaling up to scaling down */
     bool grew;
 };
 
@@ -32,7 +32,7 @@ static struct life begin(uint32_t is)
     return (struct life){.now_us = 1000 * KITH_MIN, .is = is};
 }
 
-static void head_room_grows_with_the_root(void **unused)
+static void headroom_grows_with_the_square_root_of_load(void **unused)
 {
     (void)unused;
     assert_int_equal(scale_wanted(0, false), 0);
@@ -44,7 +44,7 @@ static void head_room_grows_with_the_root(void **unused)
     assert_true(scale_wanted(UINT64_MAX, true) > 1000000);
 }
 
-static void it_grows_at_once_and_shrinks_after_a_calm_while(void **unused)
+static void scales_up_immediately_and_down_after_a_delay(void **unused)
 {
     struct life l = begin(1);
 
@@ -57,7 +57,7 @@ static void it_grows_at_once_and_shrinks_after_a_calm_while(void **unused)
     assert_int_equal(l.is, 1);
 }
 
-static void what_is_expected_counts_like_what_is(void **unused)
+static void forecast_load_counts_like_current_load(void **unused)
 {
     struct life l = begin(3);
     const struct scale_load load = {.now = 1000, .expected = 9000};
@@ -67,7 +67,7 @@ static void what_is_expected_counts_like_what_is(void **unused)
     assert_true(d.count == 11 && d.why == SCALE_GROWS);
 }
 
-static void bounds_hold_and_it_says_what_it_wanted(void **unused)
+static void count_is_clamped_and_the_desired_count_is_reported(void **unused)
 {
     struct life l = begin(1);
     struct scale_decision d = live(&l, &spec, 50000, KITH_MIN);
@@ -82,8 +82,8 @@ static void bounds_hold_and_it_says_what_it_wanted(void **unused)
     assert_int_equal(l.is, 2);
 }
 
-/* Each hour 10 minutes of much: only so many turns, and never too few. */
-static void turns_have_a_budget(void **unused)
+/* With a 10-minute peak every hour, reversals are limited and there are never too few instances. */
+static void direction_changes_have_a_budget(void **unused)
 {
     struct life l = begin(1);
 
@@ -93,10 +93,11 @@ static void turns_have_a_budget(void **unused)
         assert_true(l.is >= 10);
         live(&l, &spec, 1000, 50 * KITH_MIN);
     }
-    assert_in_range(l.turns, 5 * SCALE_TURNS - SCALE_SAVED, 5 * SCALE_TURNS + SCALE_SAVED);
+    assert_in_range(l.turns, 5 * SCALE_REVERSALS_PER_DAY - SCALE_REVERSALS_BURST,
+                    5 * SCALE_REVERSALS_PER_DAY + SCALE_REVERSALS_BURST);
 }
 
-static void to_nothing_and_back(void **unused)
+static void scales_to_zero_and_back(void **unused)
 {
     const struct scale_spec zero = {.min = 0, .max = 5};
     struct life l = begin(2);
@@ -114,8 +115,8 @@ static void to_nothing_and_back(void **unused)
     assert_int_equal(l.is, 0);
 }
 
-/* Called once an hour it is started anew each time, called every 9 minutes it runs on. */
-static void it_ends_when_that_costs_least(void **unused)
+/* A service that is called hourly cold-starts each time. One that is called every 9 minutes keeps running. */
+static void idle_timeout_minimizes_cost(void **unused)
 {
     const struct scale_spec zero = {.min = 0, .max = 5};
 
@@ -135,7 +136,7 @@ static void it_ends_when_that_costs_least(void **unused)
     }
 }
 
-static void slowness_adds_step_by_step(void **unused)
+static void high_latency_adds_instances_gradually(void **unused)
 {
     struct life l = begin(4);
     const struct scale_load slow = {.now = 1000, .slow = true};
@@ -144,21 +145,21 @@ static void slowness_adds_step_by_step(void **unused)
     l.is = scale_decide(&l.past, &spec, &slow, l.is, l.now_us).count;
     assert_int_equal(l.is, 6);
     assert_int_equal(scale_decide(&l.past, &spec, &slow, l.is, l.now_us + KITH_SEC).count, 6);
-    l.is = scale_decide(&l.past, &spec, &slow, l.is, l.now_us + SCALE_SLOW).count;
+    l.is = scale_decide(&l.past, &spec, &slow, l.is, l.now_us + SCALE_LATENCY_COOLDOWN).count;
     assert_int_equal(l.is, 9);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(head_room_grows_with_the_root),
-        cmocka_unit_test(it_grows_at_once_and_shrinks_after_a_calm_while),
-        cmocka_unit_test(what_is_expected_counts_like_what_is),
-        cmocka_unit_test(bounds_hold_and_it_says_what_it_wanted),
-        cmocka_unit_test(turns_have_a_budget),
-        cmocka_unit_test(to_nothing_and_back),
-        cmocka_unit_test(it_ends_when_that_costs_least),
-        cmocka_unit_test(slowness_adds_step_by_step),
+        cmocka_unit_test(headroom_grows_with_the_square_root_of_load),
+        cmocka_unit_test(scales_up_immediately_and_down_after_a_delay),
+        cmocka_unit_test(forecast_load_counts_like_current_load),
+        cmocka_unit_test(count_is_clamped_and_the_desired_count_is_reported),
+        cmocka_unit_test(direction_changes_have_a_budget),
+        cmocka_unit_test(scales_to_zero_and_back),
+        cmocka_unit_test(idle_timeout_minimizes_cost),
+        cmocka_unit_test(high_latency_adds_instances_gradually),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -15,7 +15,7 @@ static struct service_spec web(uint32_t min, uint32_t max)
     return spec;
 }
 
-/* Each instance uses so much of a processor, in percent; then everybody looks. */
+/* Sets each instance's usage to `percent` of a CPU, and lets all hosts evaluate it. */
 static void measure(struct world *w, unsigned percent)
 {
     for (unsigned k = 0; k < w->nodes_n; k++) {
@@ -71,7 +71,7 @@ static struct world *begin(uint32_t min, uint32_t max)
     return w;
 }
 
-static void what_is_busy_gets_more_by_one_command(void **state)
+static void busy_service_scales_up_with_one_command(void **state)
 {
     (void)state;
     struct world *w = begin(2, 6);
@@ -88,7 +88,7 @@ static void what_is_busy_gets_more_by_one_command(void **state)
     world_free(w);
 }
 
-static void with_less_to_do_it_shrinks_after_a_while(void **state)
+static void service_scales_down_after_load_drops(void **state)
 {
     (void)state;
     struct world *w = begin(1, 6);
@@ -105,7 +105,7 @@ static void with_less_to_do_it_shrinks_after_a_while(void **state)
     world_free(w);
 }
 
-static void the_next_one_goes_on_when_who_decides_is_lost(void **state)
+static void scaling_continues_after_coordinator_loss(void **state)
 {
     (void)state;
     struct world *w = begin(2, 9);
@@ -127,8 +127,8 @@ static void the_next_one_goes_on_when_who_decides_is_lost(void **state)
     world_free(w);
 }
 
-/* Every four minutes: nobody looks on for as long as it takes. */
-static void it_ends_though_who_decides_is_restarted(void **state)
+/* With a restart every four minutes, no daemon observes the whole idle timeout. */
+static void idle_service_stops_despite_coordinator_restarts(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -157,8 +157,8 @@ static void it_ends_though_who_decides_is_restarted(void **state)
     world_free(w);
 }
 
-/* Nobody had called it for hours. */
-static void the_first_call_starts_it_at_once(void **state)
+/* The service has had no request for hours. */
+static void first_request_scales_up_from_zero_immediately(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -213,7 +213,7 @@ static void a_file_that_is_applied_again_leaves_the_count(void **state)
     world_free(w);
 }
 
-static void why_says_what_it_was_decided_by(void **state)
+static void why_reports_the_inputs_of_the_decision(void **state)
 {
     (void)state;
     struct world *w = begin(1, 6);
@@ -266,8 +266,8 @@ static void measure_needs(struct world *w, uint64_t cpu_millis, uint64_t memory_
     world_run(w, 9 * KITH_SEC);
 }
 
-/* A day after it was applied; nothing restarts for that, and the file that is applied again does not undo it. */
-static void instances_get_what_they_need(void **state)
+/* Resizing happens a day after the apply, and restarts nothing. Applying the file again does not undo it. */
+static void instances_are_resized_to_their_usage(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -298,7 +298,7 @@ static void instances_get_what_they_need(void **state)
     world_free(w);
 }
 
-static void what_cannot_be_is_refused(void **state)
+static void invalid_scaling_settings_are_rejected(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -339,15 +339,15 @@ static void hosts_that_share_instances_do_not_count_them_twice(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_busy_gets_more_by_one_command),
-        cmocka_unit_test(with_less_to_do_it_shrinks_after_a_while),
-        cmocka_unit_test(the_next_one_goes_on_when_who_decides_is_lost),
-        cmocka_unit_test(it_ends_though_who_decides_is_restarted),
-        cmocka_unit_test(the_first_call_starts_it_at_once),
+        cmocka_unit_test(busy_service_scales_up_with_one_command),
+        cmocka_unit_test(service_scales_down_after_load_drops),
+        cmocka_unit_test(scaling_continues_after_coordinator_loss),
+        cmocka_unit_test(idle_service_stops_despite_coordinator_restarts),
+        cmocka_unit_test(first_request_scales_up_from_zero_immediately),
         cmocka_unit_test(a_file_that_is_applied_again_leaves_the_count),
-        cmocka_unit_test(why_says_what_it_was_decided_by),
-        cmocka_unit_test(instances_get_what_they_need),
-        cmocka_unit_test(what_cannot_be_is_refused),
+        cmocka_unit_test(why_reports_the_inputs_of_the_decision),
+        cmocka_unit_test(instances_are_resized_to_their_usage),
+        cmocka_unit_test(invalid_scaling_settings_are_rejected),
         cmocka_unit_test(hosts_that_share_instances_do_not_count_them_twice),
     };
 

@@ -1,4 +1,4 @@
-/* Secrets stay sealed to the hosts that there are, as these come, go and are cut off. */
+/* Secrets stay sealed to the current members as hosts join, leave and are partitioned. */
 #include "core/control/secrets/sealing.h"
 
 #include "world.h"
@@ -9,7 +9,7 @@
 
 #include "test.h"
 
-#define SETTLED (8 * SEALING_TURN)
+#define SETTLED (8 * SEALING_TAKEOVER)
 
 static struct curve_pair keys[WORLD_NODES_MAX];
 
@@ -134,7 +134,7 @@ static bool has(struct bytes all, const char *text)
     return all.len && memmem(all.data, all.len, text, strlen(text));
 }
 
-static void test_instances_get_it_and_no_row_or_answer_does(void **state)
+static void test_plaintext_reaches_instances_but_no_row_or_response(void **state)
 {
     struct world *w = begin(3);
     struct service_spec spec = user_of("pw", 3);
@@ -163,7 +163,7 @@ static void test_instances_get_it_and_no_row_or_answer_does(void **state)
     world_free(w);
 }
 
-static void test_what_is_refused(void **state)
+static void test_invalid_requests_are_rejected(void **state)
 {
     struct world *w = begin(2);
     struct service_spec spec = user_of("pw", 1);
@@ -202,7 +202,7 @@ static bool waits(struct world *w, unsigned node)
     return i && has(buf_bytes(&i->reason), "waits for the secret pw, which is not sealed");
 }
 
-static void test_a_newcomer_waits_until_it_is_sealed_to_it(void **state)
+static void test_new_host_waits_until_the_secret_is_sealed_to_it(void **state)
 {
     struct world *w = begin(2);
     struct service_spec spec = user_of("pw", 0);
@@ -216,11 +216,11 @@ static void test_a_newcomer_waits_until_it_is_sealed_to_it(void **state)
     assert_int_equal(world_running_on(w, 2, "redis"), 0);
     w->nodes[0].still = true; /* whose turn it is first */
     admit(w, 2, 1, /* revoked= */ false);
-    world_until(w, world_with(w, "redis", "PW=x;") == 3, 2 * SEALING_TURN);
+    world_until(w, world_with(w, "redis", "PW=x;") == 3, 2 * SEALING_TAKEOVER);
     world_free(w);
 }
 
-static void test_a_former_host_cannot_open_what_is_there_then(void **state)
+static void test_removed_host_cannot_open_current_secrets(void **state)
 {
     (void)state;
     for (int revoked = 0; revoked < 2; revoked++) {
@@ -271,7 +271,7 @@ static const struct conflict_list *conflicts_at(struct world *w, unsigned node)
     return world_question(w, node, WIRE_GET_CONFLICTS, &(struct get_conflicts){0});
 }
 
-static void test_sealing_again_does_not_undo_what_was_done_behind_a_cut(void **state)
+static void test_resealing_keeps_changes_made_during_a_partition(void **state)
 {
     struct world *w = begin(4);
 
@@ -296,7 +296,7 @@ static void test_sealing_again_does_not_undo_what_was_done_behind_a_cut(void **s
     world_free(w);
 }
 
-static void test_a_value_that_lost_behind_a_cut_is_a_conflict(void **state)
+static void test_losing_value_after_a_partition_is_a_conflict(void **state)
 {
     struct world *w = begin(3);
 
@@ -364,7 +364,7 @@ static void story(uint64_t seed)
     world_free(w);
 }
 
-static void test_seeds(void **state)
+static void test_random_scenarios(void **state)
 {
     const char *seeds = getenv("KITH_SEEDS");
 
@@ -376,13 +376,13 @@ static void test_seeds(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_instances_get_it_and_no_row_or_answer_does),
-        cmocka_unit_test(test_what_is_refused),
-        cmocka_unit_test(test_a_newcomer_waits_until_it_is_sealed_to_it),
-        cmocka_unit_test(test_a_former_host_cannot_open_what_is_there_then),
-        cmocka_unit_test(test_a_value_that_lost_behind_a_cut_is_a_conflict),
-        cmocka_unit_test(test_sealing_again_does_not_undo_what_was_done_behind_a_cut),
-        cmocka_unit_test(test_seeds),
+        cmocka_unit_test(test_plaintext_reaches_instances_but_no_row_or_response),
+        cmocka_unit_test(test_invalid_requests_are_rejected),
+        cmocka_unit_test(test_new_host_waits_until_the_secret_is_sealed_to_it),
+        cmocka_unit_test(test_removed_host_cannot_open_current_secrets),
+        cmocka_unit_test(test_losing_value_after_a_partition_is_a_conflict),
+        cmocka_unit_test(test_resealing_keeps_changes_made_during_a_partition),
+        cmocka_unit_test(test_random_scenarios),
     };
 
     keys_init();

@@ -31,7 +31,7 @@ static const char *resolve(const struct values *v, const char *text, struct aren
     return arena_str(mem, values_resolve(v, bytes_str(text), mem));
 }
 
-static void test_accounts_say_what_services_may_do(void **state)
+static void test_accounts_reflect_service_permissions(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -46,12 +46,12 @@ static void test_accounts_say_what_services_may_do(void **state)
     struct values v = {
         .catalog = c, .bus = &key, .service = bytes_str("web"), .addr = bytes_str("10.0.0.1")};
 
-    uint64_t before = values_of_files(c, &bus);
+    uint64_t before = values_files_hash(c, &bus);
 
     world_apply(w, 0, &other, 1);
-    assert_true(values_of_files(c, &bus) == before); /* it has no part in it */
+    assert_true(values_files_hash(c, &bus) == before); /* that service does not use the bus */
     world_apply(w, 0, &web, 1);
-    assert_false(values_of_files(c, &bus) == before);
+    assert_false(values_files_hash(c, &bus) == before);
     const char *accounts = resolve(&v, "${messages.accounts}", &mem);
 
     assert_non_null(strstr(
@@ -70,7 +70,7 @@ static void test_accounts_say_what_services_may_do(void **state)
     world_free(w);
 }
 
-/* Its clients have a user and a password, which are there only where it is open. */
+/* MQTT clients have a user and a password, which exist only where MQTT is enabled. */
 static void test_mqtt_has_users_of_its_own(void **state)
 {
     (void)state;
@@ -100,7 +100,7 @@ static void test_mqtt_has_users_of_its_own(void **state)
     world_free(w);
 }
 
-static void test_rules_are_told_what_may_be_repeated(void **state)
+static void test_rule_service_learns_which_functions_are_idempotent(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -115,11 +115,11 @@ static void test_rules_are_told_what_may_be_repeated(void **state)
     web.functions = &price;
     web.functions_n = 1;
     world_apply(w, 0, &web, 1);
-    uint64_t before = values_of_files(c, &rules);
+    uint64_t before = values_files_hash(c, &rules);
 
     price.idempotent = true;
     world_apply(w, 0, &web, 1);
-    assert_false(values_of_files(c, &rules) == before);
+    assert_false(values_files_hash(c, &rules) == before);
     assert_string_equal(resolve(&v, "${messages.callable}", &mem),
                         "{\"functions\": [\n{\"name\": \"shop.price\", \"pure\": false, "
                         "\"idempotent\": true, \"program\": false}]}\n");
@@ -129,8 +129,8 @@ static void test_rules_are_told_what_may_be_repeated(void **state)
     world_free(w);
 }
 
-/* Or any service could pass for a server. */
-static void test_keys_are_for_whom_they_are(void **state)
+/* Otherwise any service could impersonate a server. */
+static void test_credentials_are_available_only_to_their_owners(void **state)
 {
     (void)state;
     struct service_spec web = with_bus("web"), other = world_spec("other", 1, NULL),
@@ -148,10 +148,10 @@ static void test_keys_are_for_whom_they_are(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_accounts_say_what_services_may_do),
+        cmocka_unit_test(test_accounts_reflect_service_permissions),
         cmocka_unit_test(test_mqtt_has_users_of_its_own),
-        cmocka_unit_test(test_rules_are_told_what_may_be_repeated),
-        cmocka_unit_test(test_keys_are_for_whom_they_are),
+        cmocka_unit_test(test_rule_service_learns_which_functions_are_idempotent),
+        cmocka_unit_test(test_credentials_are_available_only_to_their_owners),
     };
 
     keys_init();

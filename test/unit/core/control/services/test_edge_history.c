@@ -34,7 +34,7 @@ static const char *diff(struct world *w, const char *from, const char *to)
     return text;
 }
 
-static void test_each_change_of_edges_is_a_version_and_any_two_have_a_difference(void **state)
+static void test_edge_changes_create_versions_that_can_be_diffed(void **state)
 {
     struct world *w = world_new(2);
 
@@ -84,7 +84,7 @@ static void test_a_removed_service_keeps_its_past_for_a_while(void **state)
     world_free(w);
 }
 
-static void test_going_back_by_itself_is_a_version(void **state)
+static void test_automatic_rollback_creates_a_version(void **state)
 {
     struct world *w = world_new(2);
     struct service_spec bad = world_mode("api", 1, "sick");
@@ -103,9 +103,9 @@ static void test_going_back_by_itself_is_a_version(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_each_change_of_edges_is_a_version_and_any_two_have_a_difference),
+        cmocka_unit_test(test_edge_changes_create_versions_that_can_be_diffed),
         cmocka_unit_test(test_a_removed_service_keeps_its_past_for_a_while),
-        cmocka_unit_test(test_going_back_by_itself_is_a_version),
+        cmocka_unit_test(test_automatic_rollback_creates_a_version),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

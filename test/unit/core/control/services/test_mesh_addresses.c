@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-static void names_have_numbers_of_their_own(void **state)
+static void each_name_gets_a_unique_number(void **state)
 {
     (void)state;
     static uint8_t taken[MESH_NUMBERS + 1];
@@ -76,7 +76,7 @@ static void callers_keep_their_addresses(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(names_have_numbers_of_their_own),
+        cmocka_unit_test(each_name_gets_a_unique_number),
         cmocka_unit_test(a_number_outlives_the_daemon),
         cmocka_unit_test(callers_keep_their_addresses),
     };

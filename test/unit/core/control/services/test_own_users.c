@@ -31,7 +31,7 @@ static void an_id_stays_until_another_user_is_named(void **state)
     world_apply(w, 0, &spec, 1);
     uint32_t id = id_of(w, "db");
 
-    assert_true(own_user_is(id));
+    assert_true(own_user_is_dedicated(id));
     spec.user = (struct bytes){0};
     world_apply(w, 0, &spec, 1);
     assert_int_equal(id_of(w, "db"), id);
@@ -43,7 +43,7 @@ static void an_id_stays_until_another_user_is_named(void **state)
     world_free(w);
 }
 
-static void nobody_gets_the_id_of_another_service(void **state)
+static void user_ids_are_not_shared_between_services(void **state)
 {
     struct world *w = world_new(1);
     struct service_spec victim = world_spec("victim", 1, NULL), spec = world_spec("a", 1, NULL);
@@ -58,7 +58,7 @@ static void nobody_gets_the_id_of_another_service(void **state)
         spec.own_user = wishes[i];
         uint32_t id = assigned(w, spec, /* limited= */ true);
 
-        assert_true(id >= OWN_USER_FIRST && own_user_is(id) && id != victim.own_user);
+        assert_true(id >= OWN_USER_FIRST && own_user_is_dedicated(id) && id != victim.own_user);
     }
     spec.container.image = bytes_str("nginx");
     assert_int_equal(assigned(w, spec, /* limited= */ true), 0);
@@ -87,7 +87,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_id_stays_until_another_user_is_named),
-        cmocka_unit_test(nobody_gets_the_id_of_another_service),
+        cmocka_unit_test(user_ids_are_not_shared_between_services),
         cmocka_unit_test(the_text_names_the_id),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -39,8 +39,8 @@ static void test_variables_are_resolved_and_text_is_left(void **state)
     world_free(w);
 }
 
-/* "HOST:PORT" is for programs to take apart again. */
-static void test_an_endpoint_of_ipv6_stands_in_brackets(void **state)
+/* Programs must be able to parse "HOST:PORT". */
+static void test_ipv6_endpoint_is_bracketed(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -55,7 +55,7 @@ static void test_an_endpoint_of_ipv6_stands_in_brackets(void **state)
     world_free(w);
 }
 
-static void test_the_hash_stands_for_the_endpoints_alone(void **state)
+static void test_hash_covers_only_the_endpoints(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -87,7 +87,7 @@ static void test_the_hash_stands_for_the_endpoints_alone(void **state)
     world_free(w);
 }
 
-static void test_what_is_only_wanted_does_not_hold_up_the_rest(void **state)
+static void test_optional_dependency_does_not_block_resolution(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -112,9 +112,10 @@ static void test_what_is_only_wanted_does_not_hold_up_the_rest(void **state)
     const struct service *cache = catalog_find(c, bytes_str("cache"));
 
     at_us = KITH_NEVER;
-    assert_true(values_settled(c, &api, cache->healthy_changed_us + VALUES_ABSENT, &at_us));
-    assert_false(values_settled(c, &api, cache->healthy_changed_us + VALUES_ABSENT - 1, &at_us));
-    assert_true(at_us == cache->healthy_changed_us + VALUES_ABSENT);
+    assert_true(values_settled(c, &api, cache->healthy_changed_us + VALUES_ABSENT_AFTER, &at_us));
+    assert_false(
+        values_settled(c, &api, cache->healthy_changed_us + VALUES_ABSENT_AFTER - 1, &at_us));
+    assert_true(at_us == cache->healthy_changed_us + VALUES_ABSENT_AFTER);
     world_free(w);
 }
 
@@ -122,9 +123,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_variables_are_resolved_and_text_is_left),
-        cmocka_unit_test(test_an_endpoint_of_ipv6_stands_in_brackets),
-        cmocka_unit_test(test_the_hash_stands_for_the_endpoints_alone),
-        cmocka_unit_test(test_what_is_only_wanted_does_not_hold_up_the_rest),
+        cmocka_unit_test(test_ipv6_endpoint_is_bracketed),
+        cmocka_unit_test(test_hash_covers_only_the_endpoints),
+        cmocka_unit_test(test_optional_dependency_does_not_block_resolution),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

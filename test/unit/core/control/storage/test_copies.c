@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-#define FAILOVER (30 * KITH_SEC) /* the promise */
+#define FAILOVER (30 * KITH_SEC) /* the guaranteed failover time */
 
 struct story {
     struct world *w;
@@ -781,7 +781,7 @@ static void test_no_automatic_failover_while_a_volume_leaves_the_pool(void **sta
     cluster_free(s.w);
 }
 
-static void test_data_aside_stay_listed_and_go_with_their_volume(void **state)
+static void test_retained_data_is_listed_and_removed_with_its_volume(void **state)
 {
     (void)state;
     struct story s = begin();
@@ -1047,7 +1047,7 @@ int main(void)
         cmocka_unit_test(test_a_failed_switch_is_not_repeated_after_a_restart),
         cmocka_unit_test(test_a_volume_does_not_join_a_set_that_has_failed_over),
         cmocka_unit_test(test_a_stop_of_the_cluster_sends_a_final_pass),
-        cmocka_unit_test(test_data_aside_stay_listed_and_go_with_their_volume),
+        cmocka_unit_test(test_retained_data_is_listed_and_removed_with_its_volume),
         cmocka_unit_test(test_a_stopped_service_is_copied_at_once_and_does_not_fail_over),
         cmocka_unit_test(test_nothing_starts_empty_while_there_is_a_copy),
         cmocka_unit_test(test_a_drain_does_not_wait_after_a_failover),

@@ -27,8 +27,8 @@ static void report(struct world *w, unsigned node, uint64_t sent, bool failing)
                                          .sent = sent,
                                          .failing_ms = failing};
 
-    exporting_take(&w->nodes[node].control->exporting,
-                   &(struct telemetry_status){.exports = &status, .exports_n = 1});
+    exporting_on_status(&w->nodes[node].control->exporting,
+                        &(struct telemetry_status){.exports = &status, .exports_n = 1});
     pass(w, EXPORTING_STATE_US + 2 * KITH_SEC);
 }
 
@@ -120,7 +120,7 @@ static void no_row_outlives_its_host_or_the_settings(void **state)
     report(w, 0, 2, false);
     assert_true(has_row(w, 1) && !has_row(w, 2));
     assert_non_null(world_question(w, 0, WIRE_PUT_TELEMETRY, &(struct put_telemetry){0}));
-    exporting_take(&w->nodes[1].control->exporting, &(struct telemetry_status){0});
+    exporting_on_status(&w->nodes[1].control->exporting, &(struct telemetry_status){0});
     pass(w, 2 * EXPORTING_STATE_US);
     assert_false(has_row(w, 1));
     world_free(w);

@@ -4,7 +4,7 @@
 #include "view.h"
 
 #define FIVE 5
-/* A broadcast's number: the incarnation above, a count below. */
+/* A broadcast's number has the incarnation in the high bits and a counter in the low bits. */
 #define SEQ(incarnation, count) (((uint64_t)(incarnation) << 32) + (count))
 
 /* Parent 6, child 7, and 8, to which the link is lazy. */
@@ -20,7 +20,7 @@ static void in_the_tree(struct view *v)
     view_forget(v);
 }
 
-static void what_is_new_goes_on_once_and_is_announced(void **unused)
+static void new_broadcast_is_forwarded_once_and_announced(void **unused)
 {
     (void)unused;
     struct view v;
@@ -42,13 +42,13 @@ static void what_is_new_goes_on_once_and_is_announced(void **unused)
     view_deinit(&v);
 }
 
-static void own_ones_go_to_parent_and_children(void **unused)
+static void own_broadcasts_go_to_parent_and_children(void **unused)
 {
     (void)unused;
     struct view v;
     struct bytes record = bytes_str("mine");
     in_the_tree(&v);
-    broadcast_say(v.spread, &v.turn, &record, 1);
+    broadcast_originate(v.spread, &v.turn, &record, 1);
     assert_int_equal(view_sent(&v, 6, WIRE_CAST) + view_sent(&v, 7, WIRE_CAST), 2);
     assert_int_equal(view_sent(&v, 8, WIRE_CAST), 0);
     assert_false(view_cast(&v, 6, FIVE, SEQ(1, 1), 2)); /* and do not come back */
@@ -63,14 +63,14 @@ static void the_first_hops_go_to_all_neighbours(void **unused)
     struct bytes record = bytes_str("mine");
     in_the_tree(&v);
     view_crowd(&v, 250);
-    broadcast_say(v.spread, &v.turn, &record, 1);
+    broadcast_originate(v.spread, &v.turn, &record, 1);
     assert_int_equal(view_sent(&v, 8, WIRE_CAST), 1);
     view_forget(&v);
     assert_true(view_cast(&v, 6, 2, SEQ(1, 1), 1));
     assert_int_equal(view_sent(&v, 7, WIRE_CAST), 1);
     assert_int_equal(view_sent(&v, 8, WIRE_CAST), 0);
     for (int i = 0; i < 100; i++)
-        core_saw_delay(&v.core, i % 2 == 0); /* as under 30 % loss */
+        core_record_delay(&v.core, i % 2 == 0); /* as under 30 % loss */
     assert_true(view_cast(&v, 6, 2, SEQ(1, 2), 1));
     assert_int_equal(view_sent(&v, 8, WIRE_CAST), 1);
     assert_true(view_cast(&v, 6, 2, SEQ(1, 3), 2));
@@ -81,26 +81,27 @@ static void the_first_hops_go_to_all_neighbours(void **unused)
     view_deinit(&v);
 }
 
-/* What is sent aside goes where the neighbour's pings come from, and never waits for one. */
-static void what_is_sent_aside_does_not_hold_up_payloads(void **unused)
+/* Out-of-band frames use the connection that the neighbour's pings arrive on, and never wait for one. */
+static void out_of_band_frames_do_not_delay_payloads(void **unused)
 {
     (void)unused;
     struct view v;
     struct bytes load = bytes_str("load");
     in_the_tree(&v);
     int slot = neighbours_slot(&v.links, &(struct ulid){.b[15] = 6});
-    neighbours_send_aside(&v.links, &v.turn, slot, WIRE_LOAD_BATCH, load);
+    neighbours_send_reverse(&v.links, &v.turn, slot, WIRE_LOAD_BATCH, load);
     assert_int_equal(view_sent(&v, 6, WIRE_LOAD_BATCH), 1); /* it has not pinged yet */
     view_forget(&v);
     view_ping(&v, 6);
-    neighbours_send_aside(&v.links, &v.turn, slot, WIRE_LOAD_BATCH, load);
+    neighbours_send_reverse(&v.links, &v.turn, slot, WIRE_LOAD_BATCH, load);
     assert_int_equal(view_sent(&v, 6, WIRE_LOAD_BATCH), 0);
     assert_int_equal(view_replied(&v, WIRE_LOAD_BATCH), 1);
     view_deinit(&v);
 }
 
-/* An eager neighbour sends what it announces: if that is not there when TCP has sent it again, it is lost twice. */
-static void what_an_eager_neighbour_announced_is_pulled_soon(void **unused)
+/* An eager neighbour pushes every broadcast that it announces. If the payload is still missing after one TCP
+ * retransmission, it was lost twice. */
+static void announcement_from_an_eager_neighbour_is_pulled_soon(void **unused)
 {
     (void)unused;
     struct view v;
@@ -122,7 +123,7 @@ static void what_an_eager_neighbour_announced_is_pulled_soon(void **unused)
     view_deinit(&v);
 }
 
-static void what_only_others_announced_is_pulled_late(void **unused)
+static void announcement_from_a_lazy_neighbour_is_pulled_late(void **unused)
 {
     (void)unused;
     struct view v;
@@ -155,7 +156,7 @@ static void an_overloaded_host_pulls_later_and_less_often(void **unused)
     view_deinit(&v);
 }
 
-static void nobody_gets_what_it_announced(void **unused)
+static void broadcast_is_not_sent_to_its_announcer(void **unused)
 {
     (void)unused;
     struct view v;
@@ -178,8 +179,8 @@ static void a_pull_is_answered_on_its_connection(void **unused)
     view_deinit(&v);
 }
 
-/* Nothing else came meanwhile that would have pushed it out. */
-static void what_is_old_cannot_be_pulled(void **unused)
+/* The broadcast expires by age: no later one has evicted it. */
+static void expired_broadcast_cannot_be_pulled(void **unused)
 {
     (void)unused;
     struct view v;
@@ -191,7 +192,7 @@ static void what_is_old_cannot_be_pulled(void **unused)
     view_deinit(&v);
 }
 
-static void gaps_are_pulled_and_numbers_start_anew_with_an_incarnation(void **unused)
+static void gaps_are_pulled_and_numbering_restarts_per_incarnation(void **unused)
 {
     (void)unused;
     struct view v;
@@ -210,7 +211,7 @@ static void gaps_are_pulled_and_numbers_start_anew_with_an_incarnation(void **un
     view_deinit(&v);
 }
 
-static void loops_replays_and_absurd_numbers_end_here(void **unused)
+static void loops_replays_and_absurd_numbers_are_dropped(void **unused)
 {
     (void)unused;
     struct view v;
@@ -271,7 +272,7 @@ static void a_frame_has_a_bounded_number_and_size_of_broadcasts(void **unused)
         assert_true(view_cast(&v, 6, 2, SEQ(1, i), 3));
     assert_int_equal(view_sent(&v, NEWER, WIRE_CASTS), 1);
     view_forget(&v);
-    broadcast_say(v.spread, &v.turn, &record, 1);
+    broadcast_originate(v.spread, &v.turn, &record, 1);
     assert_true(view_cast(&v, 6, 3, SEQ(1, 1), 3));
     view_wait(&v, 0);
     assert_int_equal(view_sent(&v, NEWER, WIRE_CASTS), 1); /* the two that were queued */
@@ -279,7 +280,7 @@ static void a_frame_has_a_bounded_number_and_size_of_broadcasts(void **unused)
     view_deinit(&v);
 }
 
-static void what_waits_for_the_disk_is_not_queued(void **unused)
+static void broadcast_waiting_for_the_disk_is_not_queued(void **unused)
 {
     (void)unused;
     struct bytes record = bytes_str("mine");
@@ -289,7 +290,7 @@ static void what_waits_for_the_disk_is_not_queued(void **unused)
     assert_true(view_cast(&v, 6, 2, SEQ(1, 2), 3));
     view_forget(&v);
     effects_wait(&v.out, 7);
-    broadcast_say(v.spread, &v.turn, &record, 1);
+    broadcast_originate(v.spread, &v.turn, &record, 1);
     assert_int_equal(view_sent(&v, NEWER, WIRE_CAST), 1);
     view_deinit(&v);
 }
@@ -309,7 +310,7 @@ static void the_queue_of_a_lost_neighbour_is_dropped(void **unused)
 }
 
 /* Every 20 ms a broadcast is announced, and the tree delivers each a second later. */
-static void what_the_tree_delivers_late_is_not_pulled(void **unused)
+static void late_tree_deliveries_are_not_pulled(void **unused)
 {
     (void)unused;
     enum { LAG = 50, COUNT = 250 };
@@ -385,7 +386,7 @@ static void in_a_surge_a_loss_is_pulled_but_a_backlog_is_not(void **unused)
     view_deinit(&v);
 }
 
-static void a_broadcast_that_the_first_of_its_origin_overtook_is_still_taken(void **unused)
+static void broadcast_older_than_the_first_one_seen_is_accepted(void **unused)
 {
     (void)unused;
     struct view v;
@@ -404,26 +405,26 @@ static void a_broadcast_that_the_first_of_its_origin_overtook_is_still_taken(voi
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_new_goes_on_once_and_is_announced),
-        cmocka_unit_test(own_ones_go_to_parent_and_children),
+        cmocka_unit_test(new_broadcast_is_forwarded_once_and_announced),
+        cmocka_unit_test(own_broadcasts_go_to_parent_and_children),
         cmocka_unit_test(the_first_hops_go_to_all_neighbours),
-        cmocka_unit_test(what_is_sent_aside_does_not_hold_up_payloads),
-        cmocka_unit_test(what_an_eager_neighbour_announced_is_pulled_soon),
-        cmocka_unit_test(what_only_others_announced_is_pulled_late),
+        cmocka_unit_test(out_of_band_frames_do_not_delay_payloads),
+        cmocka_unit_test(announcement_from_an_eager_neighbour_is_pulled_soon),
+        cmocka_unit_test(announcement_from_a_lazy_neighbour_is_pulled_late),
         cmocka_unit_test(an_overloaded_host_pulls_later_and_less_often),
-        cmocka_unit_test(nobody_gets_what_it_announced),
+        cmocka_unit_test(broadcast_is_not_sent_to_its_announcer),
         cmocka_unit_test(a_pull_is_answered_on_its_connection),
-        cmocka_unit_test(what_is_old_cannot_be_pulled),
-        cmocka_unit_test(gaps_are_pulled_and_numbers_start_anew_with_an_incarnation),
-        cmocka_unit_test(loops_replays_and_absurd_numbers_end_here),
+        cmocka_unit_test(expired_broadcast_cannot_be_pulled),
+        cmocka_unit_test(gaps_are_pulled_and_numbering_restarts_per_incarnation),
+        cmocka_unit_test(loops_replays_and_absurd_numbers_are_dropped),
         cmocka_unit_test(a_burst_is_forwarded_in_one_frame_without_delay),
         cmocka_unit_test(a_frame_has_a_bounded_number_and_size_of_broadcasts),
-        cmocka_unit_test(what_waits_for_the_disk_is_not_queued),
+        cmocka_unit_test(broadcast_waiting_for_the_disk_is_not_queued),
         cmocka_unit_test(the_queue_of_a_lost_neighbour_is_dropped),
-        cmocka_unit_test(what_the_tree_delivers_late_is_not_pulled),
+        cmocka_unit_test(late_tree_deliveries_are_not_pulled),
         cmocka_unit_test(in_a_surge_broadcasts_wait_for_others_unless_one_is_urgent),
         cmocka_unit_test(in_a_surge_a_loss_is_pulled_but_a_backlog_is_not),
-        cmocka_unit_test(a_broadcast_that_the_first_of_its_origin_overtook_is_still_taken),
+        cmocka_unit_test(broadcast_older_than_the_first_one_seen_is_accepted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

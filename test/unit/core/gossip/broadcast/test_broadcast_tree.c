@@ -14,7 +14,7 @@ static void while_no_root_is_known_all_links_are_eager(void **unused)
     view_deinit(&v);
 }
 
-static void the_parent_is_where_the_root_is_nearest(void **unused)
+static void parent_is_on_the_shortest_path_to_the_root(void **unused)
 {
     (void)unused;
     struct view v;
@@ -23,14 +23,15 @@ static void the_parent_is_where_the_root_is_nearest(void **unused)
     view_beacon(&v, 7, 1, 1, 1000, 1);
     assert_int_equal(broadcast_tree_eager(&v.tree), 1u << far);
     assert_int_equal(view_sent(&v, 0, WIRE_BEACON), 1);
-    view_beacon(&v, 6, 1, 1, 2000, 1); /* a shorter way within the round, told after a moment */
+    /* A shorter path in the same round, advertised after a delay. */
+    view_beacon(&v, 6, 1, 1, 2000, 1);
     assert_int_equal(broadcast_tree_eager(&v.tree), 1u << near);
     view_wait(&v, 60 * KITH_MS);
     assert_int_equal(view_sent(&v, 0, WIRE_BEACON), 2);
     view_deinit(&v);
 }
 
-static void a_hop_counts_beside_its_way(void **unused)
+static void path_cost_includes_a_penalty_per_hop(void **unused)
 {
     (void)unused;
     struct view v;
@@ -43,7 +44,7 @@ static void a_hop_counts_beside_its_way(void **unused)
     view_deinit(&v);
 }
 
-static void whoever_chose_this_peer_is_a_child(void **unused)
+static void neighbour_that_chose_this_peer_is_a_child(void **unused)
 {
     (void)unused;
     struct view v;
@@ -60,8 +61,9 @@ static void whoever_chose_this_peer_is_a_child(void **unused)
     view_deinit(&v);
 }
 
-/* Within a round nobody moves to one that is farther from the root than this peer: it may be below. */
-static void parents_form_no_ring(void **unused)
+/* Within a round, a peer never picks a parent that is farther from the root than itself, because that could be a
+ * descendant. */
+static void parents_form_no_cycle(void **unused)
 {
     (void)unused;
     struct view v;
@@ -78,8 +80,8 @@ static void parents_form_no_ring(void **unused)
     view_deinit(&v);
 }
 
-/* What it said before the way became longer still counts: somebody may have believed it. */
-static void nobody_forgets_within_a_round_how_near_it_was(void **unused)
+/* The distance advertised before the path got longer still applies, because a neighbour may rely on it. */
+static void shortest_distance_is_remembered_within_a_round(void **unused)
 {
     (void)unused;
     struct view v;
@@ -97,7 +99,7 @@ static void nobody_forgets_within_a_round_how_near_it_was(void **unused)
     view_deinit(&v);
 }
 
-static void whoever_has_no_way_says_so_and_hangs_on_to_another(void **unused)
+static void peer_without_a_path_advertises_that_and_reattaches(void **unused)
 {
     (void)unused;
     struct view v;
@@ -121,7 +123,7 @@ static void whoever_has_no_way_says_so_and_hangs_on_to_another(void **unused)
     view_deinit(&v);
 }
 
-static void a_parent_without_a_way_is_left(void **unused)
+static void parent_without_a_path_is_dropped(void **unused)
 {
     (void)unused;
     struct view v;
@@ -150,15 +152,15 @@ static void a_delayed_beacon_moves_nothing(void **unused)
     assert_int_equal(v.tree.parent, near);
     view_beacon(&v, 6, 1, 2, 1000, 1);
     assert_int_equal(v.tree.parent, near);
-    view_beacon(&v, 7, 1, 3, 1000, 1); /* but whoever stays silent is left */
+    view_beacon(&v, 7, 1, 3, 1000, 1); /* but a parent that stays silent is dropped */
     view_wait(&v, 2500 * KITH_MS);
     assert_int_equal(v.tree.parent, far);
     assert_int_equal(v.core.counts.tree_parents, 2);
     view_deinit(&v);
 }
 
-/* The round that waits for the parent's word came from one that went below this peer meanwhile. */
-static void a_round_that_nobody_has_any_more_is_waited_for_no_longer(void **unused)
+/* The round that awaits the parent's beacon came from a neighbour that has since become a descendant. */
+static void round_that_no_neighbour_offers_is_abandoned(void **unused)
 {
     (void)unused;
     struct view v;
@@ -174,7 +176,7 @@ static void a_round_that_nobody_has_any_more_is_waited_for_no_longer(void **unus
     view_deinit(&v);
 }
 
-static void the_lowest_that_lives_is_the_root(void **unused)
+static void lowest_live_id_is_the_root(void **unused)
 {
     (void)unused;
     struct view v;
@@ -198,7 +200,7 @@ static void the_lowest_that_lives_is_the_root(void **unused)
 
 #define ROUND(n) ((UINT64_C(1) << 32) + (n))
 
-static void the_heir_takes_over_with_the_next_term(void **unused)
+static void successor_takes_over_with_the_next_term(void **unused)
 {
     (void)unused;
     struct view v;
@@ -242,9 +244,9 @@ static void a_higher_term_counts_more_than_a_lower_id(void **unused)
     view_deinit(&v);
 }
 
-/* It was an heir once, with a term above another root's, and has started again since: three that each outrank the next
- * would take turns as fast as beacons travel. */
-static void a_former_life_of_a_root_is_over(void **unused)
+/* The peer was once a successor, with a term above another root's, and has restarted since. Three roots that each
+ * outrank the next would alternate as fast as beacons travel. */
+static void previous_incarnation_of_a_root_is_obsolete(void **unused)
 {
     (void)unused;
     struct view v;
@@ -278,11 +280,11 @@ static void on_a_line(struct view *v, int64_t first_us)
         struct probe p = {
             .coord = {.x = first_us + 100000 * (int64_t)i, .height = 100, .error = 100}};
         struct probe_ack ack;
-        coordinates_probed(v->core.atlas, &v->turn, &id, &p, &ack);
+        coordinates_on_probe(v->core.coordinates, &v->turn, &id, &p, &ack);
     }
 }
 
-static void a_root_at_the_edge_names_one_in_the_middle(void **unused)
+static void peripheral_root_appoints_a_central_successor(void **unused)
 {
     (void)unused;
     struct view v;
@@ -316,7 +318,7 @@ static void a_root_in_the_middle_stays(void **unused)
     view_deinit(&v);
 }
 
-static void beacons_that_cannot_be_are_ignored(void **unused)
+static void invalid_beacons_are_ignored(void **unused)
 {
     (void)unused;
     struct view v;
@@ -334,22 +336,22 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(while_no_root_is_known_all_links_are_eager),
-        cmocka_unit_test(the_parent_is_where_the_root_is_nearest),
-        cmocka_unit_test(a_hop_counts_beside_its_way),
-        cmocka_unit_test(whoever_chose_this_peer_is_a_child),
-        cmocka_unit_test(parents_form_no_ring),
-        cmocka_unit_test(nobody_forgets_within_a_round_how_near_it_was),
-        cmocka_unit_test(whoever_has_no_way_says_so_and_hangs_on_to_another),
-        cmocka_unit_test(a_parent_without_a_way_is_left),
+        cmocka_unit_test(parent_is_on_the_shortest_path_to_the_root),
+        cmocka_unit_test(path_cost_includes_a_penalty_per_hop),
+        cmocka_unit_test(neighbour_that_chose_this_peer_is_a_child),
+        cmocka_unit_test(parents_form_no_cycle),
+        cmocka_unit_test(shortest_distance_is_remembered_within_a_round),
+        cmocka_unit_test(peer_without_a_path_advertises_that_and_reattaches),
+        cmocka_unit_test(parent_without_a_path_is_dropped),
         cmocka_unit_test(a_delayed_beacon_moves_nothing),
-        cmocka_unit_test(a_round_that_nobody_has_any_more_is_waited_for_no_longer),
-        cmocka_unit_test(the_lowest_that_lives_is_the_root),
-        cmocka_unit_test(the_heir_takes_over_with_the_next_term),
+        cmocka_unit_test(round_that_no_neighbour_offers_is_abandoned),
+        cmocka_unit_test(lowest_live_id_is_the_root),
+        cmocka_unit_test(successor_takes_over_with_the_next_term),
         cmocka_unit_test(a_higher_term_counts_more_than_a_lower_id),
-        cmocka_unit_test(a_former_life_of_a_root_is_over),
-        cmocka_unit_test(a_root_at_the_edge_names_one_in_the_middle),
+        cmocka_unit_test(previous_incarnation_of_a_root_is_obsolete),
+        cmocka_unit_test(peripheral_root_appoints_a_central_successor),
         cmocka_unit_test(a_root_in_the_middle_stays),
-        cmocka_unit_test(beacons_that_cannot_be_are_ignored),
+        cmocka_unit_test(invalid_beacons_are_ignored),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -35,7 +35,7 @@ static void rows_of(struct buf *payload, const struct record *record)
     buf_deinit(&encoded);
 }
 
-static void everybody_listens_to_the_living_and_for_a_while_to_the_dead(void **unused)
+static void peers_subscribe_to_live_and_recently_dead_members(void **unused)
 {
     (void)unused;
     struct cluster *c = running(5);
@@ -52,7 +52,7 @@ static void everybody_listens_to_the_living_and_for_a_while_to_the_dead(void **u
     cluster_free(c);
 }
 
-static void a_stumble_does_not_end_a_subscription(void **unused)
+static void brief_outage_does_not_end_a_subscription(void **unused)
 {
     (void)unused;
     struct cluster *c = running(3);
@@ -67,7 +67,7 @@ static void a_stumble_does_not_end_a_subscription(void **unused)
     cluster_free(c);
 }
 
-static void bad_rows_are_refused_counted_and_named_once(void **unused)
+static void bad_rows_are_rejected_counted_and_logged_once(void **unused)
 {
     (void)unused;
     struct cluster *c = running(3);
@@ -186,8 +186,8 @@ static void a_wrong_verdict_is_refuted(void **unused)
     is_refuted_when_it_comes_as(WIRE_NEWS);
 }
 
-/* A member's address went to another host: the one is found dead, and the other is not mistaken for it. */
-static void a_re_used_address_is_named(void **unused)
+/* Another host has taken a member's address. The member is declared dead, and the new host is not mistaken for it. */
+static void reused_address_is_logged(void **unused)
 {
     (void)unused;
     struct cluster *c = running(4);
@@ -211,8 +211,8 @@ static void a_re_used_address_is_named(void **unused)
     cluster_free(c);
 }
 
-/* The host is set up again only when all have given its former member up. */
-static void an_address_that_is_re_used_later_is_named_too(void **unused)
+/* The host is reinstalled only after all peers have given up on the old member. */
+static void address_reused_later_is_also_logged(void **unused)
 {
     (void)unused;
     struct cluster *c = running(4);
@@ -267,8 +267,8 @@ static void a_burst_of_all_hosts_reaches_all(void **unused)
     cluster_free(c);
 }
 
-/* Above the limit everybody has a few neighbours, and what one writes reaches all, once. */
-static void a_large_cluster_hears_through_neighbours(void **unused)
+/* Above the full-mesh limit each peer has a few neighbours, and a write reaches every peer once. */
+static void large_cluster_broadcasts_through_neighbours(void **unused)
 {
     (void)unused;
     struct cluster *c = cluster_new(66);
@@ -318,7 +318,7 @@ static void a_large_cluster_hears_through_neighbours(void **unused)
     cluster_free(c);
 }
 
-static void when_few_are_left_everybody_hears_everybody_again(void **unused)
+static void shrunken_cluster_returns_to_a_full_mesh(void **unused)
 {
     (void)unused;
     const size_t n = OVERLAY_FULL_MAX + 1;
@@ -339,16 +339,16 @@ static void when_few_are_left_everybody_hears_everybody_again(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(everybody_listens_to_the_living_and_for_a_while_to_the_dead),
-        cmocka_unit_test(a_stumble_does_not_end_a_subscription),
-        cmocka_unit_test(bad_rows_are_refused_counted_and_named_once),
+        cmocka_unit_test(peers_subscribe_to_live_and_recently_dead_members),
+        cmocka_unit_test(brief_outage_does_not_end_a_subscription),
+        cmocka_unit_test(bad_rows_are_rejected_counted_and_logged_once),
         cmocka_unit_test(changes_that_come_late_are_counted),
         cmocka_unit_test(a_wrong_verdict_is_refuted),
-        cmocka_unit_test(a_re_used_address_is_named),
-        cmocka_unit_test(an_address_that_is_re_used_later_is_named_too),
+        cmocka_unit_test(reused_address_is_logged),
+        cmocka_unit_test(address_reused_later_is_also_logged),
         cmocka_unit_test(a_burst_of_all_hosts_reaches_all),
-        cmocka_unit_test(a_large_cluster_hears_through_neighbours),
-        cmocka_unit_test(when_few_are_left_everybody_hears_everybody_again),
+        cmocka_unit_test(large_cluster_broadcasts_through_neighbours),
+        cmocka_unit_test(shrunken_cluster_returns_to_a_full_mesh),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

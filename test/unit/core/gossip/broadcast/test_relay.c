@@ -43,7 +43,7 @@ static void changed(struct bench *b, enum table_id table, unsigned about)
     struct buf record = {0};
     record_encode(&record, &r);
     struct row row = {.table = table, .origin = r.origin, .record = buf_bytes(&record)};
-    relay_changed(b->relay, &v->turn, &row, /* moved= */ true, /* partial= */ true);
+    relay_changed(b->relay, &v->turn, &row, /* member_changed= */ true, /* partial= */ true);
     buf_deinit(&record);
 }
 
@@ -59,7 +59,7 @@ static void pass_on(struct bench *b)
 static void loses(struct bench *b)
 {
     for (int i = 0; i < 100; i++)
-        core_saw_delay(&b->view.core, i % 2 == 0); /* as under 30 % loss */
+        core_record_delay(&b->view.core, i % 2 == 0); /* as under 30 % loss */
 }
 
 static void verdicts_are_published(void **unused)
@@ -77,8 +77,8 @@ static void verdicts_are_published(void **unused)
     bench_close(&b);
 }
 
-/* A lost one holds up only what goes the same way. */
-static void where_packets_are_lost_each_verdict_goes_another_way(void **unused)
+/* A lost packet then delays only the verdicts on the same path. */
+static void verdicts_use_different_paths_under_packet_loss(void **unused)
 {
     (void)unused;
     struct bench b;
@@ -95,7 +95,7 @@ static void where_packets_are_lost_each_verdict_goes_another_way(void **unused)
     bench_close(&b);
 }
 
-static void other_rows_about_members_are_published_all_the_same(void **unused)
+static void member_rows_are_still_published_under_packet_loss(void **unused)
 {
     (void)unused;
     struct bench b;
@@ -115,8 +115,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(verdicts_are_published),
-        cmocka_unit_test(where_packets_are_lost_each_verdict_goes_another_way),
-        cmocka_unit_test(other_rows_about_members_are_published_all_the_same),
+        cmocka_unit_test(verdicts_use_different_paths_under_packet_loss),
+        cmocka_unit_test(member_rows_are_still_published_under_packet_loss),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -12,14 +12,14 @@ static void a_restart_is_no_clone(void **unused)
     assert_false(clone_check_row(b, &node, 1, &first));
     assert_false(clone_check_row(b, &node, 2, &first));
     assert_false(clone_check_row(b, &node, 3, &second));
-    assert_false(clone_check_row(b, &node, 2, &first)); /* old news */
+    assert_false(clone_check_row(b, &node, 2, &first)); /* a stale row */
     assert_false(clone_check_row(b, &node, 4, &third));
     assert_false(clone_check_banned(b, &node, &first));
     assert_false(clone_check_banned(b, &node, &third));
     clone_check_free(b);
 }
 
-static void a_boot_that_comes_back_proves_two_and_the_later_is_refused(void **unused)
+static void recurring_boot_id_reveals_a_clone_and_the_later_is_refused(void **unused)
 {
     (void)unused;
     struct clone_check *b = clone_check_new();
@@ -33,7 +33,7 @@ static void a_boot_that_comes_back_proves_two_and_the_later_is_refused(void **un
     clone_check_free(b);
 }
 
-static void all_decide_alike_whatever_they_saw_first(void **unused)
+static void decision_is_independent_of_arrival_order(void **unused)
 {
     (void)unused;
     struct clone_check *b = clone_check_new();
@@ -45,7 +45,7 @@ static void all_decide_alike_whatever_they_saw_first(void **unused)
     clone_check_free(b);
 }
 
-static void a_clone_of_one_says_nothing_about_another(void **unused)
+static void clones_are_tracked_per_node(void **unused)
 {
     (void)unused;
     struct clone_check *b = clone_check_new();
@@ -63,9 +63,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_restart_is_no_clone),
-        cmocka_unit_test(a_boot_that_comes_back_proves_two_and_the_later_is_refused),
-        cmocka_unit_test(all_decide_alike_whatever_they_saw_first),
-        cmocka_unit_test(a_clone_of_one_says_nothing_about_another),
+        cmocka_unit_test(recurring_boot_id_reveals_a_clone_and_the_later_is_refused),
+        cmocka_unit_test(decision_is_independent_of_arrival_order),
+        cmocka_unit_test(clones_are_tracked_per_node),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-/* What a node's registry says of another's place. */
+/* Returns the coordinate of node `i` in the registry of node `by`. */
 static struct coord told(struct cluster *c, size_t by, size_t i)
 {
     struct coord place = {0};
@@ -26,7 +26,7 @@ static size_t rows_of_coord(struct cluster *c, size_t by)
     return n;
 }
 
-static void everybody_learns_everybodys_place_by_probes(void **unused)
+static void probes_spread_all_coordinates(void **unused)
 {
     (void)unused;
     struct cluster *c = cluster_new(8);
@@ -79,11 +79,11 @@ static void bench_open(struct bench *b)
 static struct probe next_probe(struct bench *b)
 {
     struct probe p = {0};
-    coordinates_probe(b->atlas, &b->turn, &b->other, &p);
+    coordinates_fill_probe(b->atlas, &b->turn, &b->other, &p);
     return p;
 }
 
-static void later_probes_seldom_carry_a_place(void **unused)
+static void later_probes_rarely_carry_a_coordinate(void **unused)
 {
     (void)unused;
     struct bench b;
@@ -109,30 +109,30 @@ static void a_retransmission_does_not_count(void **unused)
     struct probe_ack ack = {.coord = {.height = 500, .error = 100}};
     static const kith_time rtts_us[] = {1000, 900, 201000, 1100, 950};
     for (size_t i = 0; i < 5; i++)
-        coordinates_answered(b.atlas, &b.turn, &b.other, &ack, rtts_us[i]);
+        coordinates_on_ack(b.atlas, &b.turn, &b.other, &ack, rtts_us[i]);
     assert_int_equal(next_probe(&b).rtt_us, 1000);
     coordinates_free(b.atlas);
 }
 
-static void the_probed_learns_from_the_probe_and_answers_with_its_place(void **unused)
+static void probe_and_response_exchange_coordinates(void **unused)
 {
     (void)unused;
     struct bench b;
     bench_open(&b);
     assert_false(vivaldi_is_known(&(struct coord){0}));
     struct probe_ack ack = {0};
-    coordinates_probed(b.atlas, &b.turn, &b.other, &(struct probe){.nonce = 1}, &ack);
+    coordinates_on_probe(b.atlas, &b.turn, &b.other, &(struct probe){.nonce = 1}, &ack);
     assert_false(vivaldi_is_known(&ack.coord)); /* not asked for */
 
     struct probe p = {.coord = {.x = 1000, .height = 500, .error = 100}, .rtt_us = 4000};
     for (int i = 0; i < 50; i++)
-        coordinates_probed(b.atlas, &b.turn, &b.other, &p, &ack);
+        coordinates_on_probe(b.atlas, &b.turn, &b.other, &p, &ack);
     assert_true(vivaldi_is_known(&ack.coord));
     assert_in_range(vivaldi_rtt_us(&p.coord, &ack.coord), 3600, 4400);
 
     struct coord before = ack.coord;
     p.rtt_us = UINT64_MAX; /* no round trip takes that long */
-    coordinates_probed(b.atlas, &b.turn, &b.other, &p, &ack);
+    coordinates_on_probe(b.atlas, &b.turn, &b.other, &p, &ack);
     assert_int_equal(vivaldi_moved_us(&before, &ack.coord), 0);
     coordinates_free(b.atlas);
 }
@@ -150,7 +150,7 @@ static int writers(size_t alive, bool loss)
         state_clock(b.turn.state, KITH_SEC, 0);
         struct probe_ack ack = {.coord = {.height = 500, .error = 100}};
         for (int i = 0; i < COORDINATES_SETTLED; i++)
-            coordinates_answered(b.atlas, &b.turn, &b.other, &ack, 20 * KITH_MS);
+            coordinates_on_ack(b.atlas, &b.turn, &b.other, &ack, 20 * KITH_MS);
         coordinates_time(b.atlas, &b.turn, alive, loss); /* draws when */
         b.turn.now_us = coordinates_deadline(b.atlas);
         coordinates_time(b.atlas, &b.turn, alive, loss);
@@ -172,12 +172,12 @@ static void a_large_cluster_that_loses_packets_writes_few_rows(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(everybody_learns_everybodys_place_by_probes),
+        cmocka_unit_test(probes_spread_all_coordinates),
         cmocka_unit_test(a_quiet_cluster_writes_no_more_rows),
-        cmocka_unit_test(later_probes_seldom_carry_a_place),
+        cmocka_unit_test(later_probes_rarely_carry_a_coordinate),
         cmocka_unit_test(a_retransmission_does_not_count),
         cmocka_unit_test(a_large_cluster_that_loses_packets_writes_few_rows),
-        cmocka_unit_test(the_probed_learns_from_the_probe_and_answers_with_its_place),
+        cmocka_unit_test(probe_and_response_exchange_coordinates),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,7 +3,7 @@
 #include "core/state/state.h"
 #include "test.h"
 
-/* A peer that has let some in. */
+/* A peer that has admitted some hosts. */
 struct house {
     struct newcomers guests;
     struct effects out;
@@ -30,7 +30,7 @@ static void house_deinit(struct house *h)
     effects_deinit(&h->out);
 }
 
-static void who_was_let_in_hears_until_its_time_is_over(void **unused)
+static void newcomer_receives_updates_until_it_expires(void **unused)
 {
     (void)unused;
     struct house h;
@@ -39,7 +39,7 @@ static void who_was_let_in_hears_until_its_time_is_over(void **unused)
     newcomers_add(&h.guests, KITH_HOUR, /* route= */ 5, /* token= */ 0);
     newcomers_add(&h.guests, KITH_HOUR + KITH_SEC, /* route= */ 6, /* token= */ 3);
     assert_true(newcomers_any(&h.guests, KITH_HOUR + KITH_SEC));
-    newcomers_tell(&h.guests, &h.turn, bytes_str("news"), (struct bytes){0});
+    newcomers_send(&h.guests, &h.turn, bytes_str("news"), (struct bytes){0});
 
     assert_int_equal(h.out.count, 2);
     assert_int_equal(h.out.items[0].kind, EFFECT_REPLY);
@@ -49,13 +49,13 @@ static void who_was_let_in_hears_until_its_time_is_over(void **unused)
     assert_int_equal(h.out.items[1].wait, 3); /* not before its welcome */
     assert_int_equal(h.out.wait, 0);
 
-    assert_true(newcomers_any(&h.guests, KITH_HOUR + NEWCOMERS_STAY));
+    assert_true(newcomers_any(&h.guests, KITH_HOUR + NEWCOMERS_TTL));
     assert_int_equal(h.guests.n, 1);
-    assert_false(newcomers_any(&h.guests, KITH_HOUR + KITH_SEC + NEWCOMERS_STAY));
+    assert_false(newcomers_any(&h.guests, KITH_HOUR + KITH_SEC + NEWCOMERS_TTL));
     house_deinit(&h);
 }
 
-static void own_rows_are_told_when_they_are_on_disk_to_the_host_as_well(void **unused)
+static void rows_reach_newcomers_and_the_seed_only_when_durable(void **unused)
 {
     (void)unused;
     struct house h;
@@ -64,7 +64,7 @@ static void own_rows_are_told_when_they_are_on_disk_to_the_host_as_well(void **u
     uint64_t token = state_unstored(h.turn.state);
     assert_true(token > 0);
     newcomers_add(&h.guests, KITH_HOUR, /* route= */ 5, /* token= */ 0);
-    newcomers_tell(&h.guests, &h.turn, bytes_str("news"), bytes_str("tcp://10.0.0.1:5484"));
+    newcomers_send(&h.guests, &h.turn, bytes_str("news"), bytes_str("tcp://10.0.0.1:5484"));
     assert_int_equal(h.out.count, 2);
     assert_int_equal(h.out.items[0].kind, EFFECT_SEND);
     assert_int_equal(h.out.items[0].send.lane, WIRE_LANE_MEMBER);
@@ -74,7 +74,7 @@ static void own_rows_are_told_when_they_are_on_disk_to_the_host_as_well(void **u
     house_deinit(&h);
 }
 
-static void the_oldest_makes_room_and_who_asks_twice_is_told_once(void **unused)
+static void oldest_newcomer_is_evicted_and_duplicates_are_merged(void **unused)
 {
     (void)unused;
     struct newcomers g = {0};
@@ -91,9 +91,9 @@ static void the_oldest_makes_room_and_who_asks_twice_is_told_once(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(who_was_let_in_hears_until_its_time_is_over),
-        cmocka_unit_test(own_rows_are_told_when_they_are_on_disk_to_the_host_as_well),
-        cmocka_unit_test(the_oldest_makes_room_and_who_asks_twice_is_told_once),
+        cmocka_unit_test(newcomer_receives_updates_until_it_expires),
+        cmocka_unit_test(rows_reach_newcomers_and_the_seed_only_when_durable),
+        cmocka_unit_test(oldest_newcomer_is_evicted_and_duplicates_are_merged),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

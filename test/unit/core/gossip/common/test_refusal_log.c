@@ -28,7 +28,7 @@ static const char *last(struct log *l)
     return text;
 }
 
-static void a_source_is_named_once_an_hour_with_how_often_it_came(void **unused)
+static void source_is_logged_hourly_with_a_count(void **unused)
 {
     (void)unused;
     struct log *l = log_new();
@@ -42,7 +42,7 @@ static void a_source_is_named_once_an_hour_with_how_often_it_came(void **unused)
     refusal_log_refuse(&l->refusal_log, &l->turn, REFUSAL_KEY, bytes_str("10.0.0.8"), "no key");
     assert_int_equal(l->effects.count, 3);
 
-    l->turn.now_us += REFUSAL_LOG_AGAIN;
+    l->turn.now_us += REFUSAL_LOG_INTERVAL;
     refusal_log_refuse(&l->refusal_log, &l->turn, REFUSAL_KEY, bytes_str("10.0.0.9"), "no key");
     assert_int_equal(l->effects.count, 4);
     assert_non_null(strstr(last(l), "999 more"));
@@ -60,15 +60,15 @@ static void a_flood_of_sources_is_counted_and_not_kept(void **unused)
         refusal_log_refuse(&l->refusal_log, &l->turn, REFUSAL_GARBAGE, bytes_str(from), "garbage");
     }
     assert_int_equal(l->effects.count, REFUSAL_LOG_MAX);
-    assert_int_equal(l->refusal_log.unnamed, 9 * REFUSAL_LOG_MAX);
+    assert_int_equal(l->refusal_log.unlogged, 9 * REFUSAL_LOG_MAX);
 
-    l->turn.now_us += REFUSAL_LOG_AGAIN;
+    l->turn.now_us += REFUSAL_LOG_INTERVAL;
     refusal_log_refuse(&l->refusal_log, &l->turn, REFUSAL_GARBAGE, bytes_str("fresh"), "garbage");
     assert_string_equal(last(l), "fresh: garbage");
     effects_deinit(&l->effects);
 }
 
-static void a_long_text_is_cut_and_nobody_is_somebody(void **unused)
+static void long_text_is_truncated_and_empty_source_gets_a_placeholder(void **unused)
 {
     (void)unused;
     struct log *l = log_new();
@@ -86,9 +86,9 @@ static void a_long_text_is_cut_and_nobody_is_somebody(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_source_is_named_once_an_hour_with_how_often_it_came),
+        cmocka_unit_test(source_is_logged_hourly_with_a_count),
         cmocka_unit_test(a_flood_of_sources_is_counted_and_not_kept),
-        cmocka_unit_test(a_long_text_is_cut_and_nobody_is_somebody),
+        cmocka_unit_test(long_text_is_truncated_and_empty_source_gets_a_placeholder),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

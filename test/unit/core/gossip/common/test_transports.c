@@ -15,7 +15,7 @@ static struct cluster *running(size_t n, size_t ways)
     return c;
 }
 
-/* All others talk to node i by this way. */
+/* Whether all other nodes reach node `i` over this transport. */
 static bool all_use(struct cluster *c, size_t i, size_t way)
 {
     for (size_t by = 0; by < c->n; by++) {
@@ -37,7 +37,7 @@ static kith_time until_all_use(struct cluster *c, size_t i, size_t way, kith_tim
     return c->now_us - start_us;
 }
 
-static void the_most_wanted_way_is_used_while_it_answers(void **unused)
+static void preferred_transport_is_used_while_it_responds(void **unused)
 {
     (void)unused;
     struct cluster *c = running(4, 3);
@@ -49,7 +49,7 @@ static void the_most_wanted_way_is_used_while_it_answers(void **unused)
     cluster_free(c);
 }
 
-static void a_way_that_is_cut_is_left_within_two_probe_periods_and_taken_again(void **unused)
+static void transport_fails_over_within_two_probe_periods_and_back(void **unused)
 {
     (void)unused;
     struct cluster *c = running(5, 2);
@@ -65,12 +65,12 @@ static void a_way_that_is_cut_is_left_within_two_probe_periods_and_taken_again(v
 
     node_way(c, 2, 0, /* open= */ true);
     took_us = until_all_use(c, 2, 0, 20 * KITH_SEC);
-    assert_in_range(took_us, 1, TRANSPORTS_PAUSE + KITH_SEC);
+    assert_in_range(took_us, 1, TRANSPORTS_BACKOFF + KITH_SEC);
     cluster_free(c);
 }
 
-/* What is published is heard by the new way: a row of node 2 reaches all. */
-static void subscriptions_follow(void **unused)
+/* Subscriptions switch to the new transport, so a row of node 2 reaches all nodes. */
+static void subscriptions_follow_the_active_transport(void **unused)
 {
     (void)unused;
     struct cluster *c = running(4, 2);
@@ -85,7 +85,7 @@ static void subscriptions_follow(void **unused)
     cluster_free(c);
 }
 
-static void two_of_three_ways_may_be_gone(void **unused)
+static void two_of_three_transports_may_fail(void **unused)
 {
     (void)unused;
     struct cluster *c = running(4, 3);
@@ -99,7 +99,7 @@ static void two_of_three_ways_may_be_gone(void **unused)
     cluster_free(c);
 }
 
-static void one_that_answers_by_no_way_is_dead_as_soon_as_ever(void **unused)
+static void multiple_transports_do_not_delay_failure_detection(void **unused)
 {
     (void)unused;
     struct cluster *c = running(5, 2);
@@ -108,8 +108,8 @@ static void one_that_answers_by_no_way_is_dead_as_soon_as_ever(void **unused)
     cluster_free(c);
 }
 
-/* When the halves can hear each other again, it is by the less wanted way only. */
-static void the_dead_are_tried_by_all_their_ways(void **unused)
+/* When the partition heals, only the less preferred transport works. */
+static void dead_members_are_probed_on_all_transports(void **unused)
 {
     (void)unused;
     struct cluster *c = running(4, 2);
@@ -123,8 +123,7 @@ static void the_dead_are_tried_by_all_their_ways(void **unused)
     cluster_free(c);
 }
 
-/* A way that fails again and again is tried again at growing distances. */
-static void a_way_that_keeps_failing_is_tried_less_and_less(void **unused)
+static void failing_transport_is_retried_with_backoff(void **unused)
 {
     (void)unused;
     struct cluster *c = running(3, 2);
@@ -133,9 +132,9 @@ static void a_way_that_keeps_failing_is_tried_less_and_less(void **unused)
         assert_true(until_all_use(c, 0, 1, 3 * KITH_SEC) >= 0);
         node_way(c, 0, 0, true);
         kith_time took_us = until_all_use(c, 0, 0, 120 * KITH_SEC);
-        assert_in_range(took_us, 0, (TRANSPORTS_PAUSE << i) + KITH_SEC);
+        assert_in_range(took_us, 0, (TRANSPORTS_BACKOFF << i) + KITH_SEC);
         if (i == 3)
-            assert_true(took_us > (TRANSPORTS_PAUSE << i) / 2);
+            assert_true(took_us > (TRANSPORTS_BACKOFF << i) / 2);
     }
     cluster_free(c);
 }
@@ -143,13 +142,13 @@ static void a_way_that_keeps_failing_is_tried_less_and_less(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_most_wanted_way_is_used_while_it_answers),
-        cmocka_unit_test(a_way_that_is_cut_is_left_within_two_probe_periods_and_taken_again),
-        cmocka_unit_test(subscriptions_follow),
-        cmocka_unit_test(two_of_three_ways_may_be_gone),
-        cmocka_unit_test(one_that_answers_by_no_way_is_dead_as_soon_as_ever),
-        cmocka_unit_test(the_dead_are_tried_by_all_their_ways),
-        cmocka_unit_test(a_way_that_keeps_failing_is_tried_less_and_less),
+        cmocka_unit_test(preferred_transport_is_used_while_it_responds),
+        cmocka_unit_test(transport_fails_over_within_two_probe_periods_and_back),
+        cmocka_unit_test(subscriptions_follow_the_active_transport),
+        cmocka_unit_test(two_of_three_transports_may_fail),
+        cmocka_unit_test(multiple_transports_do_not_delay_failure_detection),
+        cmocka_unit_test(dead_members_are_probed_on_all_transports),
+        cmocka_unit_test(failing_transport_is_retried_with_backoff),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -32,9 +32,9 @@ static void measure(struct world *w, size_t i, size_t j)
     if (us <= 0)
         return;
     kith_time measured_us = (kith_time)(us * (1 + (double)rng_below(&w->rng, 100) / 1000));
-    struct coord there = vivaldi_told(&w->at[j]);
+    struct coord there = vivaldi_to_coord(&w->at[j]);
     vivaldi_update(&w->at[i], &there, measured_us, &w->rng);
-    there = vivaldi_told(&w->at[i]);
+    there = vivaldi_to_coord(&w->at[i]);
     vivaldi_update(&w->at[j], &there, measured_us, &w->rng);
 }
 
@@ -68,7 +68,7 @@ static double *errors(const struct world *w, size_t *ret_n)
     for (size_t i = 0; i < w->n; i++) {
         for (size_t j = 0; j < i; j++) {
             double us = *rtt(w, i, j);
-            struct coord a = vivaldi_told(&w->at[i]), b = vivaldi_told(&w->at[j]);
+            struct coord a = vivaldi_to_coord(&w->at[i]), b = vivaldi_to_coord(&w->at[j]);
             double off = (double)vivaldi_rtt_us(&a, &b) - us;
             if (us > 0)
                 list[(*ret_n)++] = (off < 0 ? -off : off) / us;
@@ -121,7 +121,7 @@ static void planetlab_is_estimated_within_a_tenth_or_so(void **unused)
     free(text);
 }
 
-static void seattle_is_no_space_and_still_half_of_it_is_estimated(void **unused)
+static void half_of_the_non_metric_seattle_data_is_estimated(void **unused)
 {
     (void)unused;
     char *text = test_data("latency/SeattleData_1", NULL);
@@ -144,7 +144,7 @@ static struct coord place(int64_t x, uint32_t height)
     return (struct coord){.x = x, .height = height, .error = 500};
 }
 
-static void a_place_that_is_not_known_teaches_nothing_and_is_nowhere(void **unused)
+static void unknown_coordinate_gives_no_update_or_distance(void **unused)
 {
     (void)unused;
     struct rng rng;
@@ -160,7 +160,7 @@ static void a_place_that_is_not_known_teaches_nothing_and_is_nowhere(void **unus
     assert_int_equal(vivaldi_rtt_us(&here, &beyond), 0);
 }
 
-static void distance_is_flat_way_and_both_heights(void **unused)
+static void distance_is_euclidean_plus_both_heights(void **unused)
 {
     (void)unused;
     struct coord a = place(-1500, 100), b = place(2500, 50);
@@ -172,7 +172,7 @@ static void distance_is_flat_way_and_both_heights(void **unused)
     assert_int_equal(vivaldi_rtt_us(&zero, &zero), 1); /* never "not known" */
 }
 
-static void two_on_loopback_settle_at_what_is_measured(void **unused)
+static void loopback_pair_converges_to_the_measured_rtt(void **unused)
 {
     (void)unused;
     struct rng rng;
@@ -181,23 +181,23 @@ static void two_on_loopback_settle_at_what_is_measured(void **unused)
     vivaldi_init(&a);
     vivaldi_init(&b);
     for (int i = 0; i < 200; i++) {
-        struct coord there = vivaldi_told(&b);
+        struct coord there = vivaldi_to_coord(&b);
         vivaldi_update(&a, &there, 80, &rng);
-        there = vivaldi_told(&a);
+        there = vivaldi_to_coord(&a);
         vivaldi_update(&b, &there, 80, &rng);
     }
-    struct coord at_a = vivaldi_told(&a), at_b = vivaldi_told(&b);
+    struct coord at_a = vivaldi_to_coord(&a), at_b = vivaldi_to_coord(&b);
     assert_in_range(vivaldi_rtt_us(&at_a, &at_b), 72, 88);
     for (int i = 0; i < 200; i++) { /* a clock too coarse to see them apart */
-        struct coord there = vivaldi_told(&b);
+        struct coord there = vivaldi_to_coord(&b);
         vivaldi_update(&a, &there, 0, &rng);
     }
-    at_a = vivaldi_told(&a);
+    at_a = vivaldi_to_coord(&a);
     assert_in_range(vivaldi_rtt_us(&at_a, &at_b), 1, 88);
 }
 
-/* Whatever is measured to wherever, a place stays in bounds; the sanitizer finds what overflows. */
-static void nothing_throws_a_place_out_of_bounds(void **unused)
+/* The sanitizer detects any overflow. */
+static void coordinates_stay_in_bounds_for_any_sample(void **unused)
 {
     (void)unused;
     struct rng rng;
@@ -217,7 +217,7 @@ static void nothing_throws_a_place_out_of_bounds(void **unused)
             .error = 1 + (uint32_t)rng_below(&rng, 2000),
         };
         vivaldi_update(&self, &there, rtts_us[rng_below(&rng, 8)], &rng);
-        struct coord told = vivaldi_told(&self);
+        struct coord told = vivaldi_to_coord(&self);
         assert_true(vivaldi_is_known(&told));
         assert_in_range(told.error, VIVALDI_ERROR_MIN - 1, VIVALDI_ERROR_MAX);
         assert_in_range(told.height, VIVALDI_HEIGHT_MIN, VIVALDI_AXIS_MAX);
@@ -228,9 +228,9 @@ static void nothing_throws_a_place_out_of_bounds(void **unused)
     assert_int_equal(vivaldi_rtt_us(&worst, &worst), 0);
 }
 
-/* Three hosts of which two are near each other and yet far apart by the third: no places hold all three.
- * None runs away, and each shows by its error that it is not to be trusted. */
-static void a_broken_triangle_shows_as_error(void **unused)
+/* The latencies of three hosts violate the triangle inequality, so no coordinates fit them. No coordinate diverges,
+ * and each has a high error estimate. */
+static void triangle_inequality_violation_raises_the_error(void **unused)
 {
     (void)unused;
     double rtts[9] = {0, 1000, 100000, 1000, 0, 10000, 100000, 10000, 0};
@@ -239,7 +239,7 @@ static void a_broken_triangle_shows_as_error(void **unused)
     for (int i = 0; i < 2000; i++)
         measure(&w, (size_t)i % 3, (size_t)(i + 1 + i / 3 % 2) % 3);
     for (size_t i = 0; i < 3; i++) {
-        struct coord at = vivaldi_told(&w.at[i]);
+        struct coord at = vivaldi_to_coord(&w.at[i]);
         assert_true(at.error > 100);
         assert_in_range(vivaldi_moved_us(&at, &(struct coord){0}), 0, 300000);
     }
@@ -249,12 +249,12 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(planetlab_is_estimated_within_a_tenth_or_so),
-        cmocka_unit_test(seattle_is_no_space_and_still_half_of_it_is_estimated),
-        cmocka_unit_test(a_place_that_is_not_known_teaches_nothing_and_is_nowhere),
-        cmocka_unit_test(distance_is_flat_way_and_both_heights),
-        cmocka_unit_test(two_on_loopback_settle_at_what_is_measured),
-        cmocka_unit_test(nothing_throws_a_place_out_of_bounds),
-        cmocka_unit_test(a_broken_triangle_shows_as_error),
+        cmocka_unit_test(half_of_the_non_metric_seattle_data_is_estimated),
+        cmocka_unit_test(unknown_coordinate_gives_no_update_or_distance),
+        cmocka_unit_test(distance_is_euclidean_plus_both_heights),
+        cmocka_unit_test(loopback_pair_converges_to_the_measured_rtt),
+        cmocka_unit_test(coordinates_stay_in_bounds_for_any_sample),
+        cmocka_unit_test(triangle_inequality_violation_raises_the_error),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -33,7 +33,7 @@ static void a_killed_peer_is_found_within_a_second(void **unused)
         report("kill", sizes[s], took_us);
         assert_in_range(took_us, 1, KITH_SEC);
         cluster_run(c, 10 * KITH_SEC);
-        assert_true(cluster_agrees(c, 0)); /* and nobody else */
+        assert_true(cluster_agrees(c, 0)); /* and no other peer is declared dead */
         cluster_free(c);
     }
 }
@@ -210,7 +210,7 @@ static void a_restarted_peer_is_back_everywhere_within_two_seconds(void **unused
     cluster_free(c);
 }
 
-static void a_restart_at_once_is_seen_as_one(void **unused)
+static void immediate_restart_is_detected_as_a_restart(void **unused)
 {
     (void)unused;
     struct cluster *c = running(5);
@@ -223,7 +223,7 @@ static void a_restart_at_once_is_seen_as_one(void **unused)
     cluster_free(c);
 }
 
-static void loss_as_delay_kills_nobody(void **unused)
+static void delay_from_packet_loss_causes_no_false_positive(void **unused)
 {
     (void)unused;
     struct cluster *c = running(20);
@@ -324,7 +324,7 @@ static void two_that_do_not_see_each_other_are_both_alive(void **unused)
     }
 }
 
-static void a_deaf_peer_keeps_its_view_to_itself(void **unused)
+static void peer_that_receives_nothing_spreads_no_verdicts(void **unused)
 {
     (void)unused;
     struct cluster *c = running(10);
@@ -350,7 +350,7 @@ static void a_deaf_peer_keeps_its_view_to_itself(void **unused)
     cluster_free(c);
 }
 
-static void one_who_loses_most_of_its_packets_does_not_flap(void **unused)
+static void peer_with_heavy_packet_loss_does_not_flap(void **unused)
 {
     (void)unused;
     struct cluster *c = running(12);
@@ -367,7 +367,8 @@ static void one_who_loses_most_of_its_packets_does_not_flap(void **unused)
     }
     assert_in_range(falls, 1, 2);
     c->loss_of[odd] = 0;
-    assert_true(cluster_agrees(c, 30 * KITH_SEC)); /* it is well, and need not wait for minutes */
+    /* The peer is healthy now, and need not wait for minutes. */
+    assert_true(cluster_agrees(c, 30 * KITH_SEC));
     cluster_free(c);
 }
 
@@ -404,7 +405,7 @@ static void a_wrong_accusation_is_refuted_and_an_absurd_one_refused(void **unuse
     cluster_free(c);
 }
 
-static void a_wide_network_is_given_more_time(void **unused)
+static void high_latency_extends_the_timeout(void **unused)
 {
     (void)unused;
     struct cluster *c = cluster_new(5);
@@ -425,8 +426,8 @@ static void a_wide_network_is_given_more_time(void **unused)
     cluster_free(c);
 }
 
-/* What one member keeps saying of another is one voice: the others look for themselves. */
-static void one_who_reports_all_others_silent_kills_nobody(void **unused)
+/* Repeated reports from one member count as one vote. The other observers do their own probing. */
+static void single_false_reporter_causes_no_verdict(void **unused)
 {
     (void)unused;
     struct cluster *c = cluster_new(8);
@@ -453,7 +454,7 @@ static void one_who_reports_all_others_silent_kills_nobody(void **unused)
     cluster_free(c);
 }
 
-/* Answers are stamped: an old one says nothing about now. */
+/* Responses are stamped, so an old one does not prove that the peer is alive now. */
 static void replayed_answers_keep_nobody_alive(void **unused)
 {
     (void)unused;
@@ -498,8 +499,8 @@ static void condemn(struct cluster *c, size_t at, size_t by, size_t who, uint64_
     buf_deinit(&record);
 }
 
-/* There is nobody left to whom it could go on and off, so it waits for no answers. */
-static void who_is_alone_rises_again_at_once(void **unused)
+/* No peer is left that could see it flap, so it waits for no responses. */
+static void lone_peer_refutes_its_verdict_immediately(void **unused)
 {
     (void)unused;
     struct cluster *c = cluster_new(2);
@@ -517,12 +518,12 @@ static void who_is_alone_rises_again_at_once(void **unused)
     cluster_free(c);
 }
 
-/* The one considers it dead, and it does not know: it goes on asking, and is told. */
-static void who_speaks_though_held_for_dead_is_told_and_rises(void **unused)
+/* The peer does not know that another has declared it dead. It keeps probing, and learns of the verdict that way. */
+static void peer_declared_dead_is_notified_and_refutes(void **unused)
 {
     (void)unused;
     struct cluster *c = running(4);
-    cluster_run(c, NEWCOMERS_STAY); /* nobody is a guest who would hear of it */
+    cluster_run(c, NEWCOMERS_TTL); /* nobody is a guest who would hear of it */
     uint64_t before = node_incarnation(c, 2);
     int64_t probes = node_count(c, 2, "probes_sent");
     for (int i = 0; i < 1000 && node_count(c, 2, "probes_sent") == probes; i++)
@@ -537,8 +538,8 @@ static void who_speaks_though_held_for_dead_is_told_and_rises(void **unused)
     cluster_free(c);
 }
 
-/* What was not on the disk when it died is as if it had never been, for others too. */
-static void nobody_hears_of_an_incarnation_that_is_not_on_disk(void **unused)
+/* An incarnation that was not durable at the crash must be unknown to other peers too. */
+static void incarnation_is_not_announced_until_durable(void **unused)
 {
     (void)unused;
     struct cluster *c = running(3);
@@ -563,8 +564,8 @@ static void nobody_hears_of_an_incarnation_that_is_not_on_disk(void **unused)
     cluster_free(c);
 }
 
-/* For ever, but not by more than a few probes a minute, however many they are. */
-static void the_dead_are_tried_within_a_budget(void **unused)
+/* Dead members are probed forever, but with only a few probes per minute in total. */
+static void dead_members_are_probed_within_a_budget(void **unused)
 {
     (void)unused;
     struct cluster *c = running(12);
@@ -604,7 +605,7 @@ static void several_may_vanish_together(void **unused)
 }
 
 /* Half a dozen are probed each second, and each probe has a time-out. */
-static void nobody_is_woken_for_what_was_answered(void **unused)
+static void answered_probe_causes_no_timer_wakeup(void **unused)
 {
     (void)unused;
     struct cluster *c = running(8);
@@ -616,8 +617,9 @@ static void nobody_is_woken_for_what_was_answered(void **unused)
     cluster_free(c);
 }
 
-/* Its time-out was stretched while its own local health were in doubt; they are well again when others miss it too. */
-static void a_doubt_that_is_over_does_not_make_one_wait(void **unused)
+/* The timeout was extended while the observer doubted its own health (Lifeguard). The doubt ends when other
+ * observers miss the peer too. */
+static void restored_local_health_shortens_pending_timeouts(void **unused)
 {
     (void)unused;
     struct core core = {0};
@@ -626,10 +628,10 @@ static void a_doubt_that_is_over_does_not_make_one_wait(void **unused)
     const struct ulid id = {"suspect"};
     struct probe_state *w = probe_state_get(&d->watches, &id);
     w->base_us = 100 * KITH_MS;
-    w->owed_us = t.now_us - 2 * KITH_SEC;
-    detect_arm(d, w, w->owed_us + 4 * KITH_SEC);
+    w->unanswered_since_us = t.now_us - 2 * KITH_SEC;
+    detect_arm(d, w, w->unanswered_since_us + 4 * KITH_SEC);
     assert_int_equal(timers_next(&d->timers), t.now_us + 2 * KITH_SEC);
-    detect_hasten(d, &t, w);
+    detect_shorten_timeout(d, &t, w);
     assert_int_equal(timers_next(&d->timers), t.now_us);
     detect_free(d);
 }
@@ -667,7 +669,7 @@ static void a_response_without_a_nonce_is_no_reused_address(void **unused)
     (void)unused;
     struct view v;
     view_init(&v, 1);
-    v.core.ways = transports_new(v.members);
+    v.core.transports = transports_new(v.members);
     struct detect *d = detect_new(&v.core);
     probe_ack_encode(&v.payload, &(struct probe_ack){.incarnation = 2});
     struct incoming in = {.who = {.kind = PRINCIPAL_KIND_NODE, .id = view_id(2)},
@@ -678,7 +680,7 @@ static void a_response_without_a_nonce_is_no_reused_address(void **unused)
     assert_int_equal(v.core.refusal_log.refused[REFUSAL_PAYLOAD], 0);
     assert_int_equal(v.core.refusal_log.refused[REFUSAL_SENDER], 0);
     detect_free(d);
-    transports_free(v.core.ways);
+    transports_free(v.core.transports);
     view_deinit(&v);
 }
 
@@ -694,27 +696,27 @@ int main(void)
         cmocka_unit_test(observers_that_are_always_late_still_find_a_silent_peer),
         cmocka_unit_test(a_verdict_lists_as_many_observers_as_it_takes),
         cmocka_unit_test(a_restarted_peer_is_back_everywhere_within_two_seconds),
-        cmocka_unit_test(a_restart_at_once_is_seen_as_one),
-        cmocka_unit_test(loss_as_delay_kills_nobody),
+        cmocka_unit_test(immediate_restart_is_detected_as_a_restart),
+        cmocka_unit_test(delay_from_packet_loss_causes_no_false_positive),
         cmocka_unit_test(a_paused_peer_accuses_nobody_and_comes_back),
         cmocka_unit_test(short_pauses_are_survived),
         cmocka_unit_test(halves_see_each_other_dead_and_merge_again),
         cmocka_unit_test(a_minority_of_two_sees_the_others_dead),
         cmocka_unit_test(two_that_do_not_see_each_other_are_both_alive),
-        cmocka_unit_test(a_deaf_peer_keeps_its_view_to_itself),
-        cmocka_unit_test(one_who_loses_most_of_its_packets_does_not_flap),
+        cmocka_unit_test(peer_that_receives_nothing_spreads_no_verdicts),
+        cmocka_unit_test(peer_with_heavy_packet_loss_does_not_flap),
         cmocka_unit_test(a_wrong_accusation_is_refuted_and_an_absurd_one_refused),
-        cmocka_unit_test(a_wide_network_is_given_more_time),
-        cmocka_unit_test(one_who_reports_all_others_silent_kills_nobody),
+        cmocka_unit_test(high_latency_extends_the_timeout),
+        cmocka_unit_test(single_false_reporter_causes_no_verdict),
         cmocka_unit_test(replayed_answers_keep_nobody_alive),
-        cmocka_unit_test(who_speaks_though_held_for_dead_is_told_and_rises),
-        cmocka_unit_test(nobody_hears_of_an_incarnation_that_is_not_on_disk),
-        cmocka_unit_test(the_dead_are_tried_within_a_budget),
-        cmocka_unit_test(who_is_alone_rises_again_at_once),
+        cmocka_unit_test(peer_declared_dead_is_notified_and_refutes),
+        cmocka_unit_test(incarnation_is_not_announced_until_durable),
+        cmocka_unit_test(dead_members_are_probed_within_a_budget),
+        cmocka_unit_test(lone_peer_refutes_its_verdict_immediately),
         cmocka_unit_test(all_but_one_may_die_together),
         cmocka_unit_test(several_may_vanish_together),
-        cmocka_unit_test(nobody_is_woken_for_what_was_answered),
-        cmocka_unit_test(a_doubt_that_is_over_does_not_make_one_wait),
+        cmocka_unit_test(answered_probe_causes_no_timer_wakeup),
+        cmocka_unit_test(restored_local_health_shortens_pending_timeouts),
         cmocka_unit_test(peers_probe_together_and_no_clock_step_delays_a_probe),
         cmocka_unit_test(a_response_without_a_nonce_is_no_reused_address),
     };

@@ -2,7 +2,7 @@
 
 #include "test.h"
 
-static void one_that_is_run_late_has_been_paused_once(void **unused)
+static void late_wakeup_counts_as_one_pause(void **unused)
 {
     (void)unused;
     struct local_health s = {0};
@@ -18,20 +18,20 @@ static void one_that_is_run_late_has_been_paused_once(void **unused)
     assert_false(local_health_in_grace(&s, 40 * KITH_SEC + LOCAL_HEALTH_GRACE));
 }
 
-static void one_that_misses_most_doubts_itself_up_to_a_bound(void **unused)
+static void missing_most_probes_lowers_local_health_up_to_a_limit(void **unused)
 {
     (void)unused;
     struct local_health s = {0};
     for (int i = 0; i < 10; i++)
         local_health_round(&s, 10, 9);
-    assert_int_equal(local_health_stretch(&s, KITH_SEC), (1 + LOCAL_HEALTH_DOUBT_MAX) * KITH_SEC);
+    assert_int_equal(local_health_stretch(&s, KITH_SEC), (1 + LOCAL_HEALTH_SCORE_MAX) * KITH_SEC);
     local_health_round(&s, 10, 5);
-    assert_int_equal(s.doubt, LOCAL_HEALTH_DOUBT_MAX - 1);
+    assert_int_equal(s.score, LOCAL_HEALTH_SCORE_MAX - 1);
     for (int i = 0; i < 10; i++)
         local_health_round(&s, 10, 0);
     assert_int_equal(local_health_stretch(&s, KITH_SEC), KITH_SEC);
     local_health_round(&s, 2, 2); /* of two, both may well be dead */
-    assert_int_equal(s.doubt, 0);
+    assert_int_equal(s.score, 0);
 }
 
 static void only_a_lasting_lag_extends_timeouts_and_it_fades(void **unused)
@@ -46,7 +46,7 @@ static void only_a_lasting_lag_extends_timeouts_and_it_fades(void **unused)
 
     local_health_late(&s, KITH_MIN);
     assert_int_equal(local_health_allowance(local_health_lag(&s)),
-                     LOCAL_HEALTH_LAG_TIMES * LOCAL_HEALTH_PAUSE);
+                     LOCAL_HEALTH_LAG_FACTOR * LOCAL_HEALTH_PAUSE);
     for (int i = 0; i < 30; i++)
         local_health_late(&s, 0);
     assert_int_equal(local_health_lag(&s), 0);
@@ -75,8 +75,8 @@ static void a_long_run_queue_is_a_lag_up_to_a_limit(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(one_that_is_run_late_has_been_paused_once),
-        cmocka_unit_test(one_that_misses_most_doubts_itself_up_to_a_bound),
+        cmocka_unit_test(late_wakeup_counts_as_one_pause),
+        cmocka_unit_test(missing_most_probes_lowers_local_health_up_to_a_limit),
         cmocka_unit_test(only_a_lasting_lag_extends_timeouts_and_it_fades),
         cmocka_unit_test(a_long_run_queue_is_a_lag_up_to_a_limit),
     };

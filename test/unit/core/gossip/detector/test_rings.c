@@ -39,7 +39,7 @@ static bool among(const struct ulid *ids, size_t n, const struct ulid *id)
     return false;
 }
 
-static void everybody_has_as_many_observers_as_there_can_be_all_distinct(void **unused)
+static void every_member_has_the_maximum_of_distinct_observers(void **unused)
 {
     (void)unused;
     static const unsigned sizes[] = {1, 2, 3, 4, 5, 10, 39, 40, 50, 79, 80, 300};
@@ -59,12 +59,11 @@ static void everybody_has_as_many_observers_as_there_can_be_all_distinct(void **
     }
 }
 
-static void
-few_observe_each_in_a_small_cluster_and_no_member_more_changes_that_by_more_than_one(void **unused)
+static void observer_count_is_small_and_grows_by_at_most_one_per_member(void **unused)
 {
     (void)unused;
-    assert_int_equal(rings_wanted(1), RINGS_OBSERVERS_LEAST);
-    assert_int_equal(rings_wanted(30), RINGS_OBSERVERS_LEAST);
+    assert_int_equal(rings_wanted(1), RINGS_OBSERVERS_MIN);
+    assert_int_equal(rings_wanted(30), RINGS_OBSERVERS_MIN);
     assert_int_equal(rings_wanted(60), 7);
     assert_int_equal(rings_wanted(5000), RINGS_OBSERVERS);
     for (size_t n = 1; n < 200; n++) {
@@ -91,7 +90,7 @@ static void subjects_of(unsigned n)
     rings_free(r);
 }
 
-static void subjects_are_those_that_one_observes(void **unused)
+static void subjects_are_the_inverse_of_observers(void **unused)
 {
     (void)unused;
     subjects_of(20);
@@ -161,10 +160,9 @@ static void most_observers_share_the_arc_of_their_subject(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(everybody_has_as_many_observers_as_there_can_be_all_distinct),
-        cmocka_unit_test(
-            few_observe_each_in_a_small_cluster_and_no_member_more_changes_that_by_more_than_one),
-        cmocka_unit_test(subjects_are_those_that_one_observes),
+        cmocka_unit_test(every_member_has_the_maximum_of_distinct_observers),
+        cmocka_unit_test(observer_count_is_small_and_grows_by_at_most_one_per_member),
+        cmocka_unit_test(subjects_are_the_inverse_of_observers),
         cmocka_unit_test(the_order_of_arrival_does_not_matter),
         cmocka_unit_test(a_member_that_goes_is_replaced_and_the_other_observers_stay),
         cmocka_unit_test(most_observers_share_the_arc_of_their_subject),

@@ -13,7 +13,7 @@ static struct cluster *running(size_t n)
     return c;
 }
 
-/* As the shells do it: each host is measured every second. */
+/* Samples each host's load every second, as the daemons do. */
 static void run_measured(struct cluster *c, int seconds)
 {
     for (int s = 0; s < seconds; s++) {
@@ -30,7 +30,7 @@ static kith_time age_of(struct cluster *c, size_t by, size_t host)
     if (!loads_host(node_loads(c, by), &id, c->now_us, &v))
         return KITH_NEVER;
     assert_int_equal(v.value, loads_host_value((uint32_t)(100 + 4 * host), 500));
-    return c->now_us - v.taken_us;
+    return c->now_us - v.measured_us;
 }
 
 static kith_time oldest(struct cluster *c)
@@ -45,15 +45,15 @@ static kith_time oldest(struct cluster *c)
     return age_us;
 }
 
-static void everybody_knows_everybodys_load(void **unused)
+static void load_reports_reach_all_peers(void **unused)
 {
     (void)unused;
     struct cluster *c = running(5);
     run_measured(c, 8);
     for (int s = 0; s < 20; s++) {
         run_measured(c, 1);
-        assert_true(oldest(c) <
-                    6 * KITH_SEC); /* all are told each 5 s, and hosts measured each second */
+        /* Reports go out every 5 s, and hosts are sampled every second. */
+        assert_true(oldest(c) < 6 * KITH_SEC);
     }
     cluster_free(c);
 }
@@ -135,10 +135,10 @@ static kith_time endpoint_age(struct cluster *c, size_t by, size_t node, uint8_t
     if (!loads_endpoint(node_loads(c, by), &host, &instance, c->now_us, &v))
         return KITH_NEVER;
     *ret_value = v.value;
-    return c->now_us - v.taken_us;
+    return c->now_us - v.measured_us;
 }
 
-static void who_needs_a_service_hears_of_its_endpoints_every_second(void **unused)
+static void dependents_receive_endpoint_load_every_second(void **unused)
 {
     (void)unused;
     struct cluster *c = running(20);
@@ -188,7 +188,7 @@ static void report_from(struct cluster *c, size_t to, size_t from, size_t about,
     buf_deinit(&batch);
 }
 
-static void nobody_reports_for_another(void **unused)
+static void peer_cannot_report_for_another(void **unused)
 {
     (void)unused;
     struct cluster *c = cluster_new(3);
@@ -211,11 +211,11 @@ static void nobody_reports_for_another(void **unused)
 
 static const struct roster nobody;
 
-static void a_batch_says_what_is_news_and_not_to_whom_it_came_from(void **unused)
+static void batch_has_only_new_reports_and_skips_their_source(void **unused)
 {
     (void)unused;
     struct loads *from = loads_new(), *to = loads_new();
-    struct load_value v = {.value = 7, .taken_us = 9 * KITH_SEC}, got;
+    struct load_value v = {.value = 7, .measured_us = 9 * KITH_SEC}, got;
     struct ulid host = small_id(1), instance = small_id(2), other = small_id(3);
     struct buf batch = {0};
     struct load_read read;
@@ -229,21 +229,21 @@ static void a_batch_says_what_is_news_and_not_to_whom_it_came_from(void **unused
         &batch, from, &(struct load_target){.not_from = 2, .roster = &nobody}, 11 * KITH_SEC));
     assert_int_equal(load_batch_read(&read, to, &nobody, buf_bytes(&batch), 5, 50 * KITH_SEC, &err),
                      0);
-    assert_int_equal(read.news, 2);
+    assert_int_equal(read.updated, 2);
     assert_true(loads_host(to, &host, 50 * KITH_SEC, &got));
-    assert_int_equal(got.taken_us, 48 * KITH_SEC);
+    assert_int_equal(got.measured_us, 48 * KITH_SEC);
     assert_true(loads_endpoint(to, &host, &instance, 50 * KITH_SEC, &got));
     assert_false(loads_host(to, &other, 50 * KITH_SEC, &got));
     assert_int_equal(load_batch_read(&read, to, &nobody, buf_bytes(&batch), 6, 50 * KITH_SEC, &err),
                      0);
-    assert_int_equal(read.news, 0);
+    assert_int_equal(read.updated, 0);
     assert_int_equal(read.old, 2);
     assert_true(batch.len < 30);
     assert_false(load_batch_write(
         &batch, from, &(struct load_target){.not_from = LOAD_BATCH_OWN, .roster = &nobody},
         11 * KITH_SEC));
-    /* Whoever heard nothing from here yet gets what was told to others, too. */
-    loads_told(from);
+    /* A neighbour that has received nothing yet also gets the reports that were already sent to others. */
+    loads_mark_forwarded(from);
     buf_reset(&batch);
     assert_false(load_batch_write(
         &batch, from, &(struct load_target){.not_from = 2, .roster = &nobody}, 11 * KITH_SEC));
@@ -258,14 +258,14 @@ static void a_batch_says_what_is_news_and_not_to_whom_it_came_from(void **unused
     loads_free(to);
 }
 
-/* Four bytes a host between two that know the same members; any number of places may lie between. */
-static void hosts_are_named_by_their_places(void **unused)
+/* Peers with the same roster need four bytes per host. The gaps between indexes can have any size. */
+static void hosts_are_encoded_by_roster_index(void **unused)
 {
     (void)unused;
     struct loads *from = loads_new(), *to = loads_new();
     static uint32_t keys[1000];
     struct roster roster = {.now = {keys, 1000, 77}}, other = {.now = {keys, 1000, 78}};
-    struct load_value v = {.value = 7, .taken_us = 9 * KITH_SEC};
+    struct load_value v = {.value = 7, .measured_us = 9 * KITH_SEC};
     struct buf batch = {0};
     struct load_read read;
     struct wire_error err;
@@ -277,26 +277,26 @@ static void hosts_are_named_by_their_places(void **unused)
     loads_put(from, (uint64_t)keys[255] << 16 | 5, &v, 1, 10 * KITH_SEC); /* an endpoint there */
     loads_put(from, UINT64_C(3) << 16, &v, 1, 10 * KITH_SEC);             /* no member */
     assert_true(load_batch_write(
-        &batch, from, &(struct load_target){.not_from = 2, .roster = &roster, .theirs = 77},
+        &batch, from, &(struct load_target){.not_from = 2, .roster = &roster, .remote_digest = 77},
         10 * KITH_SEC));
     assert_true(batch.len < 6 * 4 + 3 + 7 + 7 + 4 + 30);
     assert_int_equal(load_batch_read(&read, to, &other, buf_bytes(&batch), 1, 10 * KITH_SEC, &err),
                      0);
     assert_int_equal(read.unknown, 6);
-    assert_int_equal(read.news, 1);
+    assert_int_equal(read.updated, 1);
     assert_int_equal(read.roster, 77);
     other.before = roster.now; /* it was so a moment ago */
     assert_int_equal(load_batch_read(&read, to, &other, buf_bytes(&batch), 1, 10 * KITH_SEC, &err),
                      0);
     assert_int_equal(read.unknown, 0);
-    assert_int_equal(read.news, 7);
+    assert_int_equal(read.updated, 7);
     assert_int_equal(loads_count(to), loads_count(from));
     size_t a = 0, b = 0;
-    struct load_news here, there;
-    while (loads_next_news(from, &a, 10 * KITH_SEC, &here)) {
-        assert_true(loads_next_news(to, &b, 10 * KITH_SEC, &there));
+    struct load_update here, there;
+    while (loads_next_pending(from, &a, 10 * KITH_SEC, &here)) {
+        assert_true(loads_next_pending(to, &b, 10 * KITH_SEC, &there));
         assert_true(here.key == there.key);
-        assert_int_equal(here.load.taken_us, there.load.taken_us);
+        assert_int_equal(here.load.measured_us, there.load.measured_us);
     }
     /* Cut short within a host, it is none. */
     buf_reset(&batch);
@@ -314,7 +314,7 @@ static void batch_of_a_thousand(struct buf *ret, struct loads *from, uint32_t ev
 {
     static uint32_t keys[1000];
     struct roster roster = {.now = {keys, 1000, 77}};
-    struct load_value v = {.value = 7, .taken_us = 9 * KITH_SEC};
+    struct load_value v = {.value = 7, .measured_us = 9 * KITH_SEC};
     for (uint32_t i = 0; i < 1000; i++) {
         keys[i] = 1 + i;
         uint64_t key = (uint64_t)keys[i] << 16;
@@ -322,7 +322,7 @@ static void batch_of_a_thousand(struct buf *ret, struct loads *from, uint32_t ev
         for (uint16_t k = 1; k <= 2 && every > 0 && i % every == every - 1; k++)
             loads_put(from, key | k, &v, 1, 10 * KITH_SEC);
     }
-    const struct load_target target = {.not_from = 2, .roster = &roster, .theirs = 77};
+    const struct load_target target = {.not_from = 2, .roster = &roster, .remote_digest = 77};
     assert_true(load_batch_write(ret, from, &target, 10 * KITH_SEC));
 }
 
@@ -337,7 +337,7 @@ static void endpoints_cost_nothing_for_hosts_that_have_none(void **unused)
     batch_of_a_thousand(&all, from, 300); /* on the hosts 299, 599, 899: more than a byte apart */
     assert_true(hosts.len < 4 * 1000 + 20);
     assert_in_range(all.len - hosts.len, 6 * 5 + 3, 6 * 5 + 3 + 4);
-    /* Whoever does not know the order takes nothing, but reads over all of it. */
+    /* A peer without the roster applies nothing, but still parses the whole batch. */
     assert_int_equal(load_batch_read(&read, to, &nobody, buf_bytes(&all), 1, 10 * KITH_SEC, &err),
                      0);
     assert_int_equal(read.unknown, 1000);
@@ -349,7 +349,7 @@ static void endpoints_cost_nothing_for_hosts_that_have_none(void **unused)
     loads_free(to);
 }
 
-/* In any order they come in; whoever left is still one until it is forgotten. */
+/* The order of arrival is irrelevant. A member that left stays in the roster until it is forgotten. */
 static void peers_with_the_same_members_have_one_roster(void **unused)
 {
     (void)unused;
@@ -361,7 +361,7 @@ static void peers_with_the_same_members_have_one_roster(void **unused)
     cluster_free(c);
 }
 
-static void lists_that_do_not_agree_are_refused_as_a_whole(void **unused)
+static void inconsistent_lists_reject_the_whole_batch(void **unused)
 {
     (void)unused;
     struct loads *l = loads_new();
@@ -404,16 +404,16 @@ static void lists_that_do_not_agree_are_refused_as_a_whole(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(everybody_knows_everybodys_load),
+        cmocka_unit_test(load_reports_reach_all_peers),
         cmocka_unit_test(sixty_four_peers_stay_within_their_budget),
         cmocka_unit_test(a_dead_hosts_load_is_forgotten),
-        cmocka_unit_test(who_needs_a_service_hears_of_its_endpoints_every_second),
-        cmocka_unit_test(nobody_reports_for_another),
-        cmocka_unit_test(a_batch_says_what_is_news_and_not_to_whom_it_came_from),
-        cmocka_unit_test(hosts_are_named_by_their_places),
+        cmocka_unit_test(dependents_receive_endpoint_load_every_second),
+        cmocka_unit_test(peer_cannot_report_for_another),
+        cmocka_unit_test(batch_has_only_new_reports_and_skips_their_source),
+        cmocka_unit_test(hosts_are_encoded_by_roster_index),
         cmocka_unit_test(endpoints_cost_nothing_for_hosts_that_have_none),
         cmocka_unit_test(peers_with_the_same_members_have_one_roster),
-        cmocka_unit_test(lists_that_do_not_agree_are_refused_as_a_whole),
+        cmocka_unit_test(inconsistent_lists_reject_the_whole_batch),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -11,7 +11,7 @@ static struct cluster *running(size_t n)
     struct cluster *c = cluster_new(n);
     cluster_start_all(c);
     assert_true(cluster_agrees(c, 10 * KITH_SEC));
-    cluster_run(c, 2 * KITH_SEC); /* all listen to each other */
+    cluster_run(c, 2 * KITH_SEC); /* until all peers subscribe to each other */
     return c;
 }
 
@@ -133,7 +133,7 @@ static void a_client_reads_and_changes_nothing(void **unused)
     cluster_free(c);
 }
 
-static void an_unknown_key_says_hello_or_nothing(void **unused)
+static void unknown_key_may_only_send_a_hello(void **unused)
 {
     (void)unused;
     struct cluster *c = running(1);
@@ -151,7 +151,7 @@ static void an_unknown_key_says_hello_or_nothing(void **unused)
     cluster_free(c);
 }
 
-static void one_let_in_elsewhere_just_now_is_not_named(void **unused)
+static void key_just_admitted_elsewhere_is_not_logged_as_refused(void **unused)
 {
     (void)unused;
     struct cluster *c = running(2);
@@ -210,7 +210,7 @@ static void a_bad_certificate_is_refused_with_the_reason(void **unused)
     cluster_free(c);
 }
 
-static void one_who_is_in_stays_in_when_the_token_is_over(void **unused)
+static void member_stays_admitted_after_its_token_expires(void **unused)
 {
     (void)unused;
     struct cluster *c = cluster_new(2);
@@ -224,7 +224,7 @@ static void one_who_is_in_stays_in_when_the_token_is_over(void **unused)
     cluster_free(c);
 }
 
-static void a_host_with_a_late_or_wrong_token_stays_outside_and_says_why(void **unused)
+static void expired_or_wrong_token_fails_the_join_with_a_reason(void **unused)
 {
     (void)unused;
     struct cluster *c = cluster_new(5);
@@ -248,7 +248,7 @@ static void a_host_with_a_late_or_wrong_token_stays_outside_and_says_why(void **
     cluster_free(c);
 }
 
-static void a_token_that_ends_while_its_holder_asks_is_refused_by_the_seed(void **unused)
+static void seed_rejects_a_token_that_expires_during_the_join(void **unused)
 {
     (void)unused;
     struct cluster *c = cluster_new(2);
@@ -289,7 +289,7 @@ static void hellos_are_read_at_a_bounded_rate(void **unused)
     cluster_free(c);
 }
 
-static void the_sender_must_be_the_one_the_key_stands_for(void **unused)
+static void sender_must_match_the_key(void **unused)
 {
     (void)unused;
     struct cluster *c = running(2);
@@ -333,8 +333,8 @@ static void a_clone_is_refused_by_all_and_ends(void **unused)
     cluster_free(c);
 }
 
-/* Both go on from the same count of starts: it is this peer's own rise that proves that it is the second. */
-static void of_two_started_from_one_folder_one_goes_on(void **unused)
+/* Both start from the same boot count. Only the peer's own incarnation increase reveals that it is the clone. */
+static void one_of_two_clones_of_a_data_directory_survives(void **unused)
 {
     (void)unused;
     struct cluster *c = cluster_new(6);
@@ -353,7 +353,7 @@ static void of_two_started_from_one_folder_one_goes_on(void **unused)
     cluster_free(c);
 }
 
-static void a_clone_that_goes_on_sending_is_named_once(void **unused)
+static void persistent_clone_is_logged_once(void **unused)
 {
     (void)unused;
     struct cluster *c = running(3);
@@ -393,7 +393,7 @@ static void a_clone_that_goes_on_sending_is_named_once(void **unused)
     cluster_free(c);
 }
 
-static void without_keys_the_envelope_is_believed(void **unused)
+static void envelope_is_trusted_without_keys(void **unused)
 {
     (void)unused;
     struct cluster *c = cluster_new(5);
@@ -421,18 +421,18 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_operator_is_let_in_without_the_rings_secret),
         cmocka_unit_test(a_client_reads_and_changes_nothing),
-        cmocka_unit_test(an_unknown_key_says_hello_or_nothing),
-        cmocka_unit_test(one_let_in_elsewhere_just_now_is_not_named),
+        cmocka_unit_test(unknown_key_may_only_send_a_hello),
+        cmocka_unit_test(key_just_admitted_elsewhere_is_not_logged_as_refused),
         cmocka_unit_test(a_bad_certificate_is_refused_with_the_reason),
-        cmocka_unit_test(one_who_is_in_stays_in_when_the_token_is_over),
-        cmocka_unit_test(a_host_with_a_late_or_wrong_token_stays_outside_and_says_why),
-        cmocka_unit_test(a_token_that_ends_while_its_holder_asks_is_refused_by_the_seed),
+        cmocka_unit_test(member_stays_admitted_after_its_token_expires),
+        cmocka_unit_test(expired_or_wrong_token_fails_the_join_with_a_reason),
+        cmocka_unit_test(seed_rejects_a_token_that_expires_during_the_join),
         cmocka_unit_test(hellos_are_read_at_a_bounded_rate),
-        cmocka_unit_test(the_sender_must_be_the_one_the_key_stands_for),
+        cmocka_unit_test(sender_must_match_the_key),
         cmocka_unit_test(a_clone_is_refused_by_all_and_ends),
-        cmocka_unit_test(of_two_started_from_one_folder_one_goes_on),
-        cmocka_unit_test(a_clone_that_goes_on_sending_is_named_once),
-        cmocka_unit_test(without_keys_the_envelope_is_believed),
+        cmocka_unit_test(one_of_two_clones_of_a_data_directory_survives),
+        cmocka_unit_test(persistent_clone_is_logged_once),
+        cmocka_unit_test(envelope_is_trusted_without_keys),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,5 @@
-/* A member that writes others' rows, or replays old ones, is refused and named; no honest row is refused for good. */
+/* A member that forges other members' rows or replays old ones is rejected and reported. No honest row is rejected
+ * permanently. */
 #include "core/gossip/membership/forgery.h"
 
 #include "cluster_internal.h"
@@ -209,7 +210,7 @@ static void end_alike(struct cluster *c)
 
 /* ---- stories ---- */
 
-static void every_lie_is_refused_by_all_and_named_once(void **unused)
+static void every_forgery_is_rejected_by_all_and_reported_once(void **unused)
 {
     (void)unused;
     for (unsigned k = 0; k < 2 * LIES; k++) {
@@ -222,7 +223,7 @@ static void every_lie_is_refused_by_all_and_named_once(void **unused)
             assert_true(others_hold(c, VICTIM, 0, "web"));
             assert_int_equal(node_sees(c, 0, VICTIM), MEMBER_STATE_ALIVE);
         }
-        cluster_run(c, 2 * FORGERY_ASKING);
+        cluster_run(c, 2 * FORGERY_SYNC_TIMEOUT);
         assert_true(others_hold(c, VICTIM, 0, "web"));
         assert_int_equal(node_logged(c, 0, "was downgraded"), 0);
         /* A member row that the liar only holds is outdated as soon as the victim has heard of it. */
@@ -235,7 +236,7 @@ static void every_lie_is_refused_by_all_and_named_once(void **unused)
     }
 }
 
-static void without_signatures_the_same_lie_is_believed(void **unused)
+static void forgery_is_accepted_without_signatures(void **unused)
 {
     struct cluster *c = begin(4, 4, /* signs= */ false, 1);
 
@@ -247,7 +248,7 @@ static void without_signatures_the_same_lie_is_believed(void **unused)
     cluster_free(c);
 }
 
-static void along_the_tree_a_lie_gets_no_further_than_the_neighbours(void **unused)
+static void forgery_stops_at_the_neighbours_in_the_tree(void **unused)
 {
     struct cluster *c = begin(12, 12, /* signs= */ true, 1);
     size_t named = 0;
@@ -269,7 +270,7 @@ static void along_the_tree_a_lie_gets_no_further_than_the_neighbours(void **unus
     end_alike(c);
 }
 
-static void the_rows_of_a_dead_host_are_as_safe(void **unused)
+static void rows_of_a_dead_host_are_also_protected(void **unused)
 {
     struct cluster *c = begin(5, 4, /* signs= */ true, 1);
 
@@ -284,7 +285,7 @@ static void the_rows_of_a_dead_host_are_as_safe(void **unused)
     cluster_run(c, KITH_SEC);
     for (unsigned lie = 0; lie < LIES; lie++)
         tell_lie(c, (enum lie)lie, VICTIM, 0, /* by_push= */ true);
-    cluster_run(c, 2 * FORGERY_ASKING);
+    cluster_run(c, 2 * FORGERY_SYNC_TIMEOUT);
     assert_true(others_hold(c, VICTIM, 0, "web"));
     assert_int_equal(node_sees(c, 4, VICTIM), MEMBER_STATE_DEAD);
     all_name_the_liar_once_and_nobody_else(c);
@@ -315,7 +316,7 @@ static void a_deleted_row_stays_deleted_when_its_tombstone_has_gone(void **unuse
         write_now(c, VICTIM, 0, NULL);
         cluster_run(c, 3 * PERIOD);
         assert_null(held(c, 0, VICTIM, 0));
-        nobody_is_named(c); /* whoever is behind sends old rows, too */
+        nobody_is_named(c); /* an honest peer that lags also sends old rows */
 
         spread(c, buf_bytes(&old), by_push);
         for (int i = 0; i < 150; i++) {
@@ -345,7 +346,7 @@ static void lose_row(struct cluster *c, size_t i, size_t owner, unsigned slot)
     assert_null(held(c, i, owner, slot));
 }
 
-static void an_old_row_that_was_missed_comes_whether_its_owner_lives_or_not(void **unused)
+static void missed_row_arrives_whether_or_not_its_owner_is_alive(void **unused)
 {
     struct cluster *c = begin(5, 4, /* signs= */ true, 1);
 
@@ -361,13 +362,13 @@ static void an_old_row_that_was_missed_comes_whether_its_owner_lives_or_not(void
     assert_true(cluster_agrees(c, 10 * KITH_SEC));
     node_kill(c, VICTIM);
     lose_row(c, 3, VICTIM, 0);
-    cluster_run(c, FORGERY_SILENT + FORGERY_ASKING);
+    cluster_run(c, FORGERY_OWNER_TIMEOUT + FORGERY_SYNC_TIMEOUT);
     assert_true(others_hold(c, VICTIM, 0, "web"));
     assert_int_equal(node_logged(c, 3, "may be compromised"), 0);
     end_alike(c);
 }
 
-static void hosts_are_upgraded_in_turn_and_go_back(void **unused)
+static void rolling_upgrade_and_downgrade(void **unused)
 {
     struct cluster *c = begin(4, 4, /* signs= */ false, 1);
     struct arena mem = {0};
@@ -383,13 +384,13 @@ static void hosts_are_upgraded_in_turn_and_go_back(void **unused)
         assert_true(cluster_same_tables(c, 10 * KITH_SEC));
         assert_true(others_hold(c, i, 1, c->signs[i] ? "new" : "old"));
     }
-    cluster_run(c, 2 * FORGERY_ASKING);
+    cluster_run(c, 2 * FORGERY_SYNC_TIMEOUT);
     nobody_is_named(c);
     assert_int_equal(node_logged(c, 3, "n0 was downgraded to a version that does not sign"), 1);
 
     /* What the release before wrote was written again, so a row that is dated back to it loses. */
     assert_true(others_hold(c, VICTIM, 0, "web"));
-    assert_true(signature_is_there(held(c, 0, VICTIM, 0)->record, &mem));
+    assert_true(signature_is_present(held(c, 0, VICTIM, 0)->record, &mem));
     assert_int_equal(held(c, 0, VICTIM, 0)->version.major,
                      node_member(c, 0, VICTIM)->row->signs_since);
     arena_deinit(&mem);
@@ -406,15 +407,15 @@ static void a_host_that_lost_its_registry_keeps_the_rows_that_it_had_not_signed(
     assert_true(cluster_same_tables(c, 10 * KITH_SEC));
     disk_free(&c->nodes[VICTIM]->disk);
     restart(c, VICTIM, /* signs= */ true);
-    cluster_run(c, 2 * FORGERY_ASKING);
+    cluster_run(c, 2 * FORGERY_SYNC_TIMEOUT);
     assert_true(others_hold(c, VICTIM, 0, "web"));
     assert_false(key32_is_zero(&node_member(c, 0, VICTIM)->row->signer));
     nobody_is_named(c);
     end_alike(c);
 }
 
-/* Only host 0 hears of it; the others have nobody to ask. */
-static void one_that_went_back_and_died_is_believed_in_the_end(void **unused)
+/* Only host 0 learns of the downgrade, and the others cannot confirm it with the owner. */
+static void rows_of_a_downgraded_dead_host_are_eventually_accepted(void **unused)
 {
     struct cluster *c = begin(3, 3, /* signs= */ true, 1);
 
@@ -425,9 +426,9 @@ static void one_that_went_back_and_died_is_believed_in_the_end(void **unused)
     assert_true(cluster_same_tables(c, 10 * KITH_SEC));
     node_kill(c, VICTIM);
     node_start(c, 2);
-    cluster_run(c, FORGERY_SILENT / 2);
+    cluster_run(c, FORGERY_OWNER_TIMEOUT / 2);
     assert_true(holds(c, 2, VICTIM, 0, NULL));
-    assert_true(cluster_agrees(c, FORGERY_SILENT));
+    assert_true(cluster_agrees(c, FORGERY_OWNER_TIMEOUT));
     assert_true(cluster_same_tables(c, 20 * KITH_SEC));
     assert_true(holds(c, 2, VICTIM, 0, "web"));
     assert_int_equal(
@@ -437,8 +438,8 @@ static void one_that_went_back_and_died_is_believed_in_the_end(void **unused)
     cluster_free(c);
 }
 
-/* The limit: a host that is away for long cannot contradict. */
-static void what_was_forged_while_a_host_was_away_goes_when_it_is_back(void **unused)
+/* A known limit: a host that is down for long cannot dispute a forgery. */
+static void forged_rows_are_removed_when_their_owner_returns(void **unused)
 {
     struct cluster *c = begin(4, 4, /* signs= */ true, 1);
 
@@ -447,7 +448,7 @@ static void what_was_forged_while_a_host_was_away_goes_when_it_is_back(void **un
     node_kill(c, VICTIM);
     assert_true(cluster_sees(c, VICTIM, MEMBER_STATE_DEAD, 10 * KITH_SEC) >= 0);
     tell_lie(c, LIE_MEMBER, VICTIM, 0, /* by_push= */ true);
-    cluster_run(c, FORGERY_SILENT + KITH_SEC);
+    cluster_run(c, FORGERY_OWNER_TIMEOUT + KITH_SEC);
     tell_lie(c, LIE_MEMBER, VICTIM, 0, /* by_push= */ true);
     tell_lie(c, LIE_LATER_LIFE, VICTIM, 0, /* by_push= */ true);
     cluster_run(c, KITH_SEC);
@@ -461,7 +462,7 @@ static void what_was_forged_while_a_host_was_away_goes_when_it_is_back(void **un
     cluster_free(c);
 }
 
-static void the_owner_writes_over_what_an_earlier_version_has_taken(void **unused)
+static void owner_overwrites_forgeries_accepted_by_an_older_release(void **unused)
 {
     struct cluster *c = begin(4, 4, /* signs= */ true, 1);
 
@@ -479,7 +480,7 @@ static void the_owner_writes_over_what_an_earlier_version_has_taken(void **unuse
     cluster_free(c);
 }
 
-static void what_a_host_took_before_it_checked_goes_with_its_upgrade(void **unused)
+static void upgrade_drops_previously_accepted_forgeries(void **unused)
 {
     struct cluster *c = begin(4, 4, /* signs= */ true, 1);
 
@@ -496,7 +497,7 @@ static void what_a_host_took_before_it_checked_goes_with_its_upgrade(void **unus
 }
 
 /* A member can admit any key under any id, and answer in any name. */
-static void nobody_speaks_for_the_owner_but_its_key_and_its_address(void **unused)
+static void owner_is_identified_only_by_its_key_and_address(void **unused)
 {
     struct cluster *c = begin(5, 4, /* signs= */ true, 1);
     const struct node *spare = c->nodes[4];
@@ -525,7 +526,7 @@ static void nobody_speaks_for_the_owner_but_its_key_and_its_address(void **unuse
     as_victim.route = 0;
     (void)node_frame(c, 0, &as_victim, WIRE_ROWS, buf_bytes(&payload));
     assert_int_equal(state_merged(node_state(c, 0), STATE_UNPROVEN), 2);
-    cluster_run(c, 2 * FORGERY_ASKING);
+    cluster_run(c, 2 * FORGERY_SYNC_TIMEOUT);
     assert_int_equal(node_sees(c, 0, VICTIM), MEMBER_STATE_ALIVE);
     assert_int_equal(node_logged(c, 0, "127.0.0.3: " NAMED), 1);
     buf_deinit(&value);
@@ -562,7 +563,7 @@ struct story {
     bool has_liar;
     kith_time heal_us;
     struct buf kept;  /* a record that the liar will replay */
-    struct disk copy; /* of the victim's data folder */
+    struct disk copy; /* of the victim's data directory */
     bool
         went_back; /* to that copy: what it wrote unsigned since then cannot be told from forgeries */
 };
@@ -629,8 +630,8 @@ static void something_happens(struct story *s)
         copy_or_put_back(s);
 }
 
-/* The liar's word counts about a host that is silent for long. And a frame that waits in a cut for longer than a
- * tombstone is kept, which are hours outside of this test, is a replay. */
+/* A forgery about a host that is silent for long is accepted. Also, a frame that a partition delays beyond the
+ * tombstone retention (hours in production) counts as a replay. */
 static void keep_cuts_short(struct story *s)
 {
     struct cluster *c = s->c;
@@ -643,7 +644,7 @@ static void keep_cuts_short(struct story *s)
         return;
     memset(c->cut, 0, sizeof(c->cut));
     cluster_run(c, KITH_SEC);
-    s->heal_us = c->now_us + FORGERY_SILENT / 2;
+    s->heal_us = c->now_us + FORGERY_OWNER_TIMEOUT / 2;
 }
 
 static void pass(const struct story *s, kith_time for_us)
@@ -715,15 +716,15 @@ static const char *tell_story(uint64_t seed)
     return wrong;
 }
 
-static void seeds(void **unused)
+static void random_scenarios(void **unused)
 {
     const char *many = getenv("KITH_SEEDS"), *one = getenv("KITH_SEED");
     uint64_t first = one ? strtoull(one, NULL, 10) : 1;
     uint64_t n = many ? strtoull(many, NULL, 10) : one ? 1 : 4, failed = 0;
 
     (void)unused;
-    assert_null(tell_story(
-        1064)); /* an old folder and the release before, at the incarnation that was signed */
+    /* An old data directory and the previous release, at the incarnation that was signed. */
+    assert_null(tell_story(1064));
     for (uint64_t seed = first; seed < first + n; seed++) {
         const char *wrong = tell_story(seed);
 
@@ -737,21 +738,21 @@ static void seeds(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_lie_is_refused_by_all_and_named_once),
-        cmocka_unit_test(without_signatures_the_same_lie_is_believed),
-        cmocka_unit_test(along_the_tree_a_lie_gets_no_further_than_the_neighbours),
-        cmocka_unit_test(the_rows_of_a_dead_host_are_as_safe),
+        cmocka_unit_test(every_forgery_is_rejected_by_all_and_reported_once),
+        cmocka_unit_test(forgery_is_accepted_without_signatures),
+        cmocka_unit_test(forgery_stops_at_the_neighbours_in_the_tree),
+        cmocka_unit_test(rows_of_a_dead_host_are_also_protected),
         cmocka_unit_test(a_deleted_row_stays_deleted_when_its_tombstone_has_gone),
-        cmocka_unit_test(an_old_row_that_was_missed_comes_whether_its_owner_lives_or_not),
-        cmocka_unit_test(hosts_are_upgraded_in_turn_and_go_back),
+        cmocka_unit_test(missed_row_arrives_whether_or_not_its_owner_is_alive),
+        cmocka_unit_test(rolling_upgrade_and_downgrade),
         cmocka_unit_test(a_host_that_lost_its_registry_keeps_the_rows_that_it_had_not_signed),
-        cmocka_unit_test(one_that_went_back_and_died_is_believed_in_the_end),
-        cmocka_unit_test(what_was_forged_while_a_host_was_away_goes_when_it_is_back),
-        cmocka_unit_test(the_owner_writes_over_what_an_earlier_version_has_taken),
-        cmocka_unit_test(what_a_host_took_before_it_checked_goes_with_its_upgrade),
-        cmocka_unit_test(nobody_speaks_for_the_owner_but_its_key_and_its_address),
+        cmocka_unit_test(rows_of_a_downgraded_dead_host_are_eventually_accepted),
+        cmocka_unit_test(forged_rows_are_removed_when_their_owner_returns),
+        cmocka_unit_test(owner_overwrites_forgeries_accepted_by_an_older_release),
+        cmocka_unit_test(upgrade_drops_previously_accepted_forgeries),
+        cmocka_unit_test(owner_is_identified_only_by_its_key_and_address),
         cmocka_unit_test(a_batch_has_one_signature),
-        cmocka_unit_test(seeds),
+        cmocka_unit_test(random_scenarios),
     };
 
     keys_init();

@@ -15,7 +15,7 @@ static struct cluster *running(size_t n)
     return c;
 }
 
-/* What `kith members` of node i says about one of them. */
+/* Gets the entry for member `name` from `kith members` at node `i`. */
 static bool asked(struct cluster *c, size_t i, bool all, const char *name, struct member_info *ret,
                   struct arena *mem, size_t *ret_n)
 {
@@ -64,7 +64,7 @@ static void members_are_listed_as_this_peer_sees_them(void **unused)
     cluster_free(c);
 }
 
-static void one_that_left_is_listed_only_when_all_are_asked_for(void **unused)
+static void departed_member_is_listed_only_on_request(void **unused)
 {
     (void)unused;
     struct cluster *c = running(3);
@@ -168,8 +168,8 @@ static void the_dead_may_be_forgotten_and_their_keys_revoked(void **unused)
     cluster_free(c);
 }
 
-/* A host was installed again under its name: whoever is forgotten by that name is the one before. */
-static void of_two_with_a_name_the_dead_one_is_forgotten(void **unused)
+/* A host was reinstalled under the same name. Forgetting that name removes the old member. */
+static void forget_by_a_shared_name_picks_the_dead_member(void **unused)
 {
     (void)unused;
     struct cluster *c = cluster_new(4);
@@ -211,8 +211,8 @@ static void a_later_verdict_does_not_undo_a_forget(void **unused)
     cluster_free(c);
 }
 
-/* A peer that had not heard of it yet took the row in, and passes it on. */
-static void a_row_of_a_revoked_node_is_dropped_whoever_passes_it_on(void **unused)
+/* A peer that did not know of the revocation yet accepted the row, and forwards it. */
+static void row_of_a_revoked_node_is_dropped_from_any_sender(void **unused)
 {
     (void)unused;
     struct cluster *c = running(4);
@@ -238,7 +238,7 @@ static void a_row_of_a_revoked_node_is_dropped_whoever_passes_it_on(void **unuse
     cluster_free(c);
 }
 
-static void nonsense_is_answered_with_what_is_wrong(void **unused)
+static void invalid_request_gets_an_explanatory_error(void **unused)
 {
     (void)unused;
     struct cluster *c = running(1);
@@ -272,7 +272,7 @@ static enum fail_code rtts_asked(struct cluster *c, size_t i, const char *from, 
     return 0;
 }
 
-static void any_peer_tells_how_far_two_others_are_apart(void **unused)
+static void any_peer_estimates_the_rtt_between_two_others(void **unused)
 {
     (void)unused;
     struct cluster *c = cluster_new(4);
@@ -314,14 +314,14 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(members_are_listed_as_this_peer_sees_them),
-        cmocka_unit_test(any_peer_tells_how_far_two_others_are_apart),
-        cmocka_unit_test(one_that_left_is_listed_only_when_all_are_asked_for),
+        cmocka_unit_test(any_peer_estimates_the_rtt_between_two_others),
+        cmocka_unit_test(departed_member_is_listed_only_on_request),
         cmocka_unit_test(join_tries_an_address_until_it_answers),
         cmocka_unit_test(the_dead_may_be_forgotten_and_their_keys_revoked),
         cmocka_unit_test(a_later_verdict_does_not_undo_a_forget),
-        cmocka_unit_test(of_two_with_a_name_the_dead_one_is_forgotten),
-        cmocka_unit_test(a_row_of_a_revoked_node_is_dropped_whoever_passes_it_on),
-        cmocka_unit_test(nonsense_is_answered_with_what_is_wrong),
+        cmocka_unit_test(forget_by_a_shared_name_picks_the_dead_member),
+        cmocka_unit_test(row_of_a_revoked_node_is_dropped_from_any_sender),
+        cmocka_unit_test(invalid_request_gets_an_explanatory_error),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -9,7 +9,7 @@
 
 static const struct rotated never;
 
-/* A peer that lets others in, an issuer, and one who knocks. */
+/* An admitting peer, an issuer and a joining party. */
 struct porch {
     struct core core;
     struct hello_context context;
@@ -114,7 +114,7 @@ static uint32_t knock(struct porch *p, struct hello_ok *ret, struct arena *mem)
     return f.envelope.kind;
 }
 
-static void a_node_gets_the_ring_and_the_rows(void **state)
+static void node_receives_the_ring_key_and_rows(void **state)
 {
     (void)state;
     struct porch p;
@@ -129,7 +129,7 @@ static void a_node_gets_the_ring_and_the_rows(void **state)
     porch_deinit(&p);
 }
 
-static void an_operator_gets_neither(void **state)
+static void operator_receives_no_ring_key_or_rows(void **state)
 {
     (void)state;
     struct porch p;
@@ -145,7 +145,7 @@ static void an_operator_gets_neither(void **state)
     porch_deinit(&p);
 }
 
-static void a_stranger_is_read_at_a_bounded_rate(void **state)
+static void unknown_senders_are_rate_limited(void **state)
 {
     (void)state;
     struct porch p;
@@ -178,7 +178,7 @@ static void a_large_response_is_not_repeated_at_once(void **state)
         (void)members_changed(p.core.members, &row, p.turn.wall_us, &before);
     }
     assert_int_equal(knock(&p, &ok, &mem), WIRE_HELLO_OK);
-    p.turn.now_us += HELLO_LARGE_EVERY - 1;
+    p.turn.now_us += HELLO_LARGE_INTERVAL - 1;
     assert_int_equal(knock(&p, &ok, &mem), 0);
     p.turn.now_us += 1;
     assert_int_equal(knock(&p, &ok, &mem), WIRE_HELLO_OK);
@@ -195,7 +195,7 @@ static void an_admitted_operator_is_never_slowed_down(void **state)
     struct arena mem = {0};
 
     porch_init(&p, PRINCIPAL_KIND_OPERATOR);
-    p.sender.admitted = p.sender.person = true;
+    p.sender.admitted = p.sender.known_client = true;
     for (int i = 0; i < 50; i++)
         assert_int_equal(knock(&p, &ok, &mem), WIRE_HELLO_OK);
     assert_int_equal(state_count(p.turn.state), 0);
@@ -213,14 +213,14 @@ static void admission(struct porch *p, struct admit *a, bool revoked)
     struct buf value = {0};
 
     admission_row_encode(&value, &ad);
-    admit_row(a, &p->turn,
-              &(struct row){.table = TABLE_ID_ADMISSION,
-                            .key = bytes_of(p->sender.key.b, sizeof(p->sender.key.b)),
-                            .value = buf_bytes(&value)});
+    admit_apply_row(a, &p->turn,
+                    &(struct row){.table = TABLE_ID_ADMISSION,
+                                  .key = bytes_of(p->sender.key.b, sizeof(p->sender.key.b)),
+                                  .value = buf_bytes(&value)});
     buf_deinit(&value);
 }
 
-/* A seed is tried for ever, also one that was revoked meanwhile: its answer holds its own rows. */
+/* Seeds are retried forever, even after they are revoked. A seed's response contains its own rows. */
 static void an_answer_of_a_revoked_member_is_not_read(void **state)
 {
     (void)state;
@@ -233,7 +233,7 @@ static void an_answer_of_a_revoked_member_is_not_read(void **state)
     struct envelope e = {
         .sender = p.envelope.sender, .kind = WIRE_HELLO_OK, .lane = WIRE_LANE_MEMBER};
 
-    p.core.boots = clone_check_new();
+    p.core.clone_check = clone_check_new();
     assert_true(
         admit_identify(a, &p.turn, &frame, &e, /* publisher= */ NULL, &who)); /* not known yet */
     admission(&p, a, /* revoked= */ false);
@@ -241,7 +241,7 @@ static void an_answer_of_a_revoked_member_is_not_read(void **state)
     admission(&p, a, /* revoked= */ true);
     assert_false(admit_identify(a, &p.turn, &frame, &e, /* publisher= */ NULL, &who));
     assert_int_equal(p.core.refusal_log.refused[REFUSAL_REVOKED], 1);
-    clone_check_free(p.core.boots);
+    clone_check_free(p.core.clone_check);
     admit_free(a);
     porch_deinit(&p);
 }
@@ -249,9 +249,9 @@ static void an_answer_of_a_revoked_member_is_not_read(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_node_gets_the_ring_and_the_rows),
-        cmocka_unit_test(an_operator_gets_neither),
-        cmocka_unit_test(a_stranger_is_read_at_a_bounded_rate),
+        cmocka_unit_test(node_receives_the_ring_key_and_rows),
+        cmocka_unit_test(operator_receives_no_ring_key_or_rows),
+        cmocka_unit_test(unknown_senders_are_rate_limited),
         cmocka_unit_test(a_large_response_is_not_repeated_at_once),
         cmocka_unit_test(an_admitted_operator_is_never_slowed_down),
         cmocka_unit_test(an_answer_of_a_revoked_member_is_not_read),

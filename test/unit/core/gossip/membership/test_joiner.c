@@ -62,7 +62,7 @@ static void two_founders_that_start_at_the_same_moment_are_one_cluster(void **un
     cluster_free(c);
 }
 
-static void those_who_start_first_wait_for_the_founder(void **unused)
+static void hosts_started_early_wait_for_the_founder(void **unused)
 {
     (void)unused;
     struct cluster *c = cluster_new(5);
@@ -119,7 +119,7 @@ static void seeds_may_all_be_down_and_come_back(void **unused)
         node_kill(c, i);
     cluster_run(c, KITH_MIN);
     assert_true(cluster_agrees(c, 0));
-    node_start(c, 6); /* knows nobody else */
+    node_start(c, 6); /* knows no other member */
     cluster_run(c, KITH_MIN);
     assert_int_equal(node_sees(c, 4, 6), MEMBER_STATE_UNKNOWN);
     for (size_t i = 0; i < 3; i++)
@@ -140,7 +140,7 @@ static void joining_gets_through_loss(void **unused)
     cluster_free(c);
 }
 
-/* A lab moved: every host has another address, and what they remember of each other is of no use. */
+/* Every host has a new address, so all stored addresses are useless. */
 static void hosts_that_all_moved_find_each_other_by_name(void **unused)
 {
     (void)unused;
@@ -168,7 +168,7 @@ static void hosts_that_all_moved_find_each_other_by_name(void **unused)
     }
 }
 
-static void who_answered_to_a_name_is_left_in_peace(void **unused)
+static void seed_that_responded_gets_no_more_hellos(void **unused)
 {
     (void)unused;
     struct cluster *c = cluster_new(3);
@@ -179,8 +179,8 @@ static void who_answered_to_a_name_is_left_in_peace(void **unused)
     cluster_run(c, 20 * KITH_SEC);
     uint64_t before = cluster_count(c, "hellos_sent");
     cluster_run(c, 5 * KITH_MIN);
-    assert_int_equal(cluster_count(c, "hellos_sent"),
-                     before); /* not even whoever is a seed itself */
+    /* Not even from hosts that are seeds themselves. */
+    assert_int_equal(cluster_count(c, "hellos_sent"), before);
     node_kill(c, 0);
     cluster_run(c, KITH_MIN);
     assert_true(cluster_count(c, "hellos_sent") > before);
@@ -220,8 +220,8 @@ static void a_host_whose_seeds_are_silent_says_so(void **unused)
     cluster_free(c);
 }
 
-/* Its clock says that the token is over, or that all it is told is from the future. The others' decide. */
-static void a_host_with_a_wrong_clock_joins_and_is_told(void **unused)
+/* By the host's own clock the token has expired, or all rows are from the future. The other hosts' clocks decide. */
+static void host_with_a_wrong_clock_joins_and_is_warned(void **unused)
 {
     (void)unused;
     static const struct {
@@ -296,7 +296,8 @@ static void a_large_cluster_does_not_flood_a_seed_that_returns(void **unused)
     uint64_t before = cluster_count(c, "hellos_sent");
     cluster_run(c, 40 * KITH_SEC);
     /* Every member that asks does so 12 times. */
-    assert_in_range(cluster_count(c, "hellos_sent") - before, 6 * SEEDS_ASKERS, 18 * SEEDS_ASKERS);
+    assert_in_range(cluster_count(c, "hellos_sent") - before, 6 * SEEDS_RETRYING_PEERS,
+                    18 * SEEDS_RETRYING_PEERS);
 
     node_seeds(c, 0, "");
     node_start(c, 0);
@@ -341,12 +342,12 @@ int main(void)
         cmocka_unit_test(others_join_by_any_seed_that_answers),
         cmocka_unit_test(twenty_started_at_once_see_each_other_within_two_seconds),
         cmocka_unit_test(two_founders_that_start_at_the_same_moment_are_one_cluster),
-        cmocka_unit_test(those_who_start_first_wait_for_the_founder),
+        cmocka_unit_test(hosts_started_early_wait_for_the_founder),
         cmocka_unit_test(a_restart_needs_no_token_and_no_seed),
         cmocka_unit_test(hosts_that_all_moved_find_each_other_by_name),
-        cmocka_unit_test(who_answered_to_a_name_is_left_in_peace),
+        cmocka_unit_test(seed_that_responded_gets_no_more_hellos),
         cmocka_unit_test(a_host_whose_seeds_are_silent_says_so),
-        cmocka_unit_test(a_host_with_a_wrong_clock_joins_and_is_told),
+        cmocka_unit_test(host_with_a_wrong_clock_joins_and_is_warned),
         cmocka_unit_test(a_founder_with_a_wrong_clock_keeps_nobody_out),
         cmocka_unit_test(all_restarted_at_once_are_one_cluster_again),
         cmocka_unit_test(seeds_may_all_be_down_and_come_back),

@@ -17,7 +17,7 @@ static struct cluster *running(size_t n)
     return c;
 }
 
-static void one_death_is_told_at_once(void **unused)
+static void single_death_is_reported_immediately(void **unused)
 {
     (void)unused;
     struct cluster *c = running(6);
@@ -29,7 +29,7 @@ static void one_death_is_told_at_once(void **unused)
     cluster_free(c);
 }
 
-static void several_that_vanish_together_are_one_change(void **unused)
+static void simultaneous_deaths_are_one_event(void **unused)
 {
     (void)unused;
     struct cluster *c = running(16);
@@ -39,13 +39,13 @@ static void several_that_vanish_together_are_one_change(void **unused)
     cluster_run(c, 2 * MEMBER_EVENTS_QUIET);
     for (size_t i = 0; i < 11; i++) {
         assert_int_equal(lines(c, i, "members-lost: 5 members of 16"), 1);
-        assert_int_equal(lines(c, i, " is dead"), MEMBER_EVENTS_ALONE);
+        assert_int_equal(lines(c, i, " is dead"), MEMBER_EVENTS_UNGROUPED);
         assert_int_equal(lines(c, i, "cluster-split"), 0);
     }
     cluster_free(c);
 }
 
-static void a_split_is_one_change_on_both_sides_and_so_is_its_end(void **unused)
+static void partition_and_healing_are_one_event_each_on_both_sides(void **unused)
 {
     (void)unused;
     struct cluster *c = running(24);
@@ -63,8 +63,8 @@ static void a_split_is_one_change_on_both_sides_and_so_is_its_end(void **unused)
     cluster_free(c);
 }
 
-/* One that dies and is back, a while apart, is reported each time, also the third. */
-static void deaths_far_apart_are_told_at_once(void **unused)
+/* A member that dies and returns at long intervals is reported each time, including the third. */
+static void widely_spaced_deaths_are_reported_immediately(void **unused)
 {
     (void)unused;
     struct cluster *c = running(6);
@@ -83,10 +83,10 @@ static void deaths_far_apart_are_told_at_once(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(one_death_is_told_at_once),
-        cmocka_unit_test(deaths_far_apart_are_told_at_once),
-        cmocka_unit_test(several_that_vanish_together_are_one_change),
-        cmocka_unit_test(a_split_is_one_change_on_both_sides_and_so_is_its_end),
+        cmocka_unit_test(single_death_is_reported_immediately),
+        cmocka_unit_test(widely_spaced_deaths_are_reported_immediately),
+        cmocka_unit_test(simultaneous_deaths_are_one_event),
+        cmocka_unit_test(partition_and_healing_are_one_event_each_on_both_sides),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

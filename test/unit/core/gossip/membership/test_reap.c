@@ -93,7 +93,7 @@ static bool is_forgotten(const struct bench *b, const struct ulid *id)
     return members_get(b->members, id)->forgotten;
 }
 
-static void who_left_is_forgotten_after_a_day(void **unused)
+static void departed_member_is_forgotten_after_a_day(void **unused)
 {
     (void)unused;
     struct bench b;
@@ -108,7 +108,7 @@ static void who_left_is_forgotten_after_a_day(void **unused)
     tear_down(&b);
 }
 
-static void the_dead_are_kept_for_a_month(void **unused)
+static void dead_members_are_kept_for_a_month(void **unused)
 {
     (void)unused;
     struct bench b;
@@ -122,7 +122,7 @@ static void the_dead_are_kept_for_a_month(void **unused)
     tear_down(&b);
 }
 
-static void the_horizon_can_be_another(void **unused)
+static void horizon_is_configurable(void **unused)
 {
     (void)unused;
     struct bench b;
@@ -141,7 +141,7 @@ static void the_horizon_can_be_another(void **unused)
     tear_down(&b);
 }
 
-static void one_of_them_does_it_for_all(void **unused)
+static void one_peer_reaps_for_the_cluster(void **unused)
 {
     (void)unused;
     struct bench b;
@@ -159,10 +159,10 @@ static void one_of_them_does_it_for_all(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(who_left_is_forgotten_after_a_day),
-        cmocka_unit_test(the_dead_are_kept_for_a_month),
-        cmocka_unit_test(the_horizon_can_be_another),
-        cmocka_unit_test(one_of_them_does_it_for_all),
+        cmocka_unit_test(departed_member_is_forgotten_after_a_day),
+        cmocka_unit_test(dead_members_are_kept_for_a_month),
+        cmocka_unit_test(horizon_is_configurable),
+        cmocka_unit_test(one_peer_reaps_for_the_cluster),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* New keys for a cluster that runs: nobody is locked out, and no former key counts. */
+/* Key rotation in a running cluster: no member is locked out, and previous keys become invalid. */
 #include "core/gossip/membership/rekey.h"
 
 #include "cluster_internal.h"
@@ -12,7 +12,7 @@
 #define STOLEN 5u /* is revoked, and goes on listening */
 #define LATE   6u /* joins when the keys have been rotated */
 
-/* The operator's folder. */
+/* The operator's key directory. */
 struct operator_dir {
     struct signed_part all[4];
     uint32_t n;
@@ -29,7 +29,7 @@ static struct key32 draw(struct cluster *c)
     return key;
 }
 
-static struct operator_dir folder_of(const struct cluster *c)
+static struct operator_dir operator_dir_of(const struct cluster *c)
 {
     return (struct operator_dir){.issuer = c->issuer, .ring = c->ring};
 }
@@ -51,8 +51,8 @@ static void make_next(struct cluster *c, struct operator_dir *f)
 
 static void tell(struct buf *out, const struct cluster *c, const struct operator_dir *f, size_t to)
 {
-    assert_true(rotation_tell(out, (struct rotations){f->all, f->n}, (struct bytes){0},
-                              &f->ring.secret, &c->nodes[to]->curve.public_key));
+    assert_true(rotation_encode_news(out, (struct rotations){f->all, f->n}, (struct bytes){0},
+                                     &f->ring.secret, &c->nodes[to]->curve.public_key));
 }
 
 static enum wire_kind put(struct cluster *c, const struct operator_dir *f, size_t at)
@@ -96,7 +96,7 @@ static void give_token(struct cluster *c, const struct operator_dir *f, size_t i
     make_token(&c->nodes[i]->token, c, f, founder);
 }
 
-/* How many of the first n hosts let in a stranger who says hello with a token of that folder. */
+/* Counts how many of the first `n` hosts admit a new party whose token was issued from `f`. */
 static size_t let_in(struct cluster *c, const struct operator_dir *f, size_t n)
 {
     struct buf encoded = {0}, certificate = {0}, payload = {0};
@@ -193,10 +193,10 @@ static uint32_t behind(struct cluster *c, size_t at)
     return info.behind_n;
 }
 
-static void nobody_notices_whatever_the_clocks_say(void **unused)
+static void rotation_is_seamless_despite_clock_skew(void **unused)
 {
     struct cluster *c = begin(HOSTS, 1);
-    struct operator_dir f = folder_of(c), first = f;
+    struct operator_dir f = operator_dir_of(c), first = f;
 
     (void)unused;
     c->clock_us[3] = -20 * KITH_SEC;
@@ -215,10 +215,10 @@ static void nobody_notices_whatever_the_clocks_say(void **unused)
     end(c, &f);
 }
 
-static void what_a_former_issuer_signs_does_not_count(void **unused)
+static void signatures_of_a_previous_issuer_are_rejected(void **unused)
 {
     struct cluster *c = begin(3, 2);
-    struct operator_dir f = folder_of(c), stolen = f, foreign = {.issuer = c->operator_pair};
+    struct operator_dir f = operator_dir_of(c), stolen = f, foreign = {.issuer = c->operator_pair};
     struct key32 key = draw(c);
     struct stranger thief = {.id = {"thief"}, .key = &key, .route = 1, .from = "thief"};
     struct buf news = {0};
@@ -256,10 +256,10 @@ static void forget(struct cluster *c, size_t at, const char *name, bool revoke)
     buf_deinit(&payload);
 }
 
-static void one_that_was_forgotten_comes_back_by_a_new_token(void **unused)
+static void forgotten_host_rejoins_with_a_new_token(void **unused)
 {
     struct cluster *c = begin(4, 3);
-    struct operator_dir f = folder_of(c);
+    struct operator_dir f = operator_dir_of(c);
 
     (void)unused;
     node_kill(c, 3);
@@ -278,10 +278,10 @@ static void one_that_was_forgotten_comes_back_by_a_new_token(void **unused)
     end(c, &f);
 }
 
-static void what_is_derived_from_the_first_keys_stays(void **unused)
+static void values_derived_from_the_first_keys_are_stable(void **unused)
 {
     struct cluster *c = begin(3, 4);
-    struct operator_dir f = folder_of(c);
+    struct operator_dir f = operator_dir_of(c);
 
     (void)unused;
     rotate(c, &f, 0);
@@ -370,7 +370,7 @@ static const char *story(struct cluster *c, struct operator_dir *f)
                : "the revoked host has got a new key";
 }
 
-static void seeds(void **unused)
+static void random_scenarios(void **unused)
 {
     const char *text = getenv("KITH_SEEDS"), *one = getenv("KITH_SEED");
     uint64_t first = one ? strtoull(one, NULL, 10) : 1;
@@ -381,7 +381,7 @@ static void seeds(void **unused)
                                                       : 20);
          seed++) {
         struct cluster *c = begin(STOLEN + 1, seed);
-        struct operator_dir f = folder_of(c);
+        struct operator_dir f = operator_dir_of(c);
         const char *wrong = story(c, &f);
 
         if (wrong)
@@ -393,11 +393,11 @@ static void seeds(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(nobody_notices_whatever_the_clocks_say),
-        cmocka_unit_test(what_a_former_issuer_signs_does_not_count),
-        cmocka_unit_test(one_that_was_forgotten_comes_back_by_a_new_token),
-        cmocka_unit_test(what_is_derived_from_the_first_keys_stays),
-        cmocka_unit_test(seeds),
+        cmocka_unit_test(rotation_is_seamless_despite_clock_skew),
+        cmocka_unit_test(signatures_of_a_previous_issuer_are_rejected),
+        cmocka_unit_test(forgotten_host_rejoins_with_a_new_token),
+        cmocka_unit_test(values_derived_from_the_first_keys_are_stable),
+        cmocka_unit_test(random_scenarios),
     };
 
     keys_init();

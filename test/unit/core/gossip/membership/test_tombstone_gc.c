@@ -1,4 +1,4 @@
-/* When deleted rows may be forgotten: three peers, and pushes that reach whom they should or not. */
+/* Garbage collection of tombstones, with three peers and pushes that may be lost. */
 #include "core/gossip/membership/tombstone_gc.h"
 
 #include "core/wire/frame.h"
@@ -64,7 +64,7 @@ static void settle(struct street *s)
 static void pass(struct street *s, kith_time time_us)
 {
     for (kith_time end_us = s->now_us + time_us; s->now_us < end_us;) {
-        s->now_us += TOMBSTONE_GC_PERIOD / TOMBSTONE_GC_LOOKS;
+        s->now_us += TOMBSTONE_GC_PERIOD / TOMBSTONE_GC_CHECKS;
         for (int i = 0; i < PEERS; i++) {
             struct house *h = &s->houses[i];
 
@@ -142,7 +142,7 @@ static void repair(struct street *s, int from, int to)
     settle(s);
 }
 
-static void what_all_have_deleted_goes_and_does_not_come_back(void **unused)
+static void confirmed_tombstone_is_collected_and_stays_deleted(void **unused)
 {
     (void)unused;
     struct street s;
@@ -170,7 +170,7 @@ static void what_all_have_deleted_goes_and_does_not_come_back(void **unused)
     tear_down(&s);
 }
 
-static void one_that_is_away_holds_them_back_until_it_has_confirmed(void **unused)
+static void absent_peer_blocks_collection_until_it_confirms(void **unused)
 {
     (void)unused;
     struct street s;
@@ -189,7 +189,7 @@ static void one_that_is_away_holds_them_back_until_it_has_confirmed(void **unuse
     const struct row *const *rows;
     (void)state_take_changes(s.houses[0].state, &rows);
     s.houses[2].away = false;
-    put_count(&s.houses[0]); /* a push of another version, so that the key is told once more */
+    put_count(&s.houses[0]); /* pushes another version, so that the key is sent again */
     delete_count(&s.houses[0]);
     repair(&s, 0, 2);
     pass(&s, 3 * TOMBSTONE_GC_PERIOD);
@@ -198,7 +198,7 @@ static void one_that_is_away_holds_them_back_until_it_has_confirmed(void **unuse
     tear_down(&s);
 }
 
-static void who_is_forgotten_is_not_waited_for(void **unused)
+static void forgotten_member_does_not_block_collection(void **unused)
 {
     (void)unused;
     struct street s;
@@ -222,7 +222,7 @@ static void who_is_forgotten_is_not_waited_for(void **unused)
     tear_down(&s);
 }
 
-static void nobody_deletes_in_a_time_that_it_has_confirmed(void **unused)
+static void new_tombstones_are_later_than_the_confirmed_time(void **unused)
 {
     (void)unused;
     struct street s;
@@ -282,7 +282,7 @@ static void a_newcomer_drops_what_the_others_have_dropped(void **unused)
     record_encode(&tombstone, &r);
     state_clock(late, START + s.now_us, 0);
     assert_int_equal(state_merge(late, buf_bytes(&tombstone)), 0);
-    assert_int_equal(state_merge(h->state, buf_bytes(&tombstone)), STATE_OLD); /* for good */
+    assert_int_equal(state_merge(h->state, buf_bytes(&tombstone)), STATE_OLD); /* permanently */
     assert_int_equal(state_collect(late, collected_ms), 1);
     assert_int_equal(state_count(late), 0);
     buf_deinit(&tombstone);
@@ -290,8 +290,8 @@ static void a_newcomer_drops_what_the_others_have_dropped(void **unused)
     tear_down(&s);
 }
 
-/* Whoever does not hold what a frame from long ago deletes does not take it. */
-static void one_that_comes_after_all_were_dropped_holds_nothing_back(void **unused)
+/* A peer ignores a very old tombstone for a row that it does not hold. */
+static void tombstone_arriving_after_collection_blocks_nothing(void **unused)
 {
     (void)unused;
     struct street s;
@@ -328,12 +328,12 @@ static void one_that_comes_after_all_were_dropped_holds_nothing_back(void **unus
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_all_have_deleted_goes_and_does_not_come_back),
-        cmocka_unit_test(one_that_is_away_holds_them_back_until_it_has_confirmed),
-        cmocka_unit_test(who_is_forgotten_is_not_waited_for),
-        cmocka_unit_test(nobody_deletes_in_a_time_that_it_has_confirmed),
+        cmocka_unit_test(confirmed_tombstone_is_collected_and_stays_deleted),
+        cmocka_unit_test(absent_peer_blocks_collection_until_it_confirms),
+        cmocka_unit_test(forgotten_member_does_not_block_collection),
+        cmocka_unit_test(new_tombstones_are_later_than_the_confirmed_time),
         cmocka_unit_test(a_newcomer_drops_what_the_others_have_dropped),
-        cmocka_unit_test(one_that_comes_after_all_were_dropped_holds_nothing_back),
+        cmocka_unit_test(tombstone_arriving_after_collection_blocks_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -9,34 +9,34 @@ static int link_all(struct view *v)
     return NEIGHBOURS_MAX;
 }
 
-/* It took on more than it wants because they were in need. */
-static void of_a_surplus_those_end_that_the_tree_does_not_take(void **unused)
+/* The peer accepted more neighbours than its target because their requests were urgent. */
+static void surplus_links_outside_the_tree_are_closed(void **unused)
 {
     (void)unused;
     struct view v;
     view_init(&v, 1);
     link_all(&v);
     v.links.in_use = 0xffu & ~(1u << 2 | 1u << 5);
-    neighbours_settle(&v.links, &v.turn);
+    neighbours_trim(&v.links, &v.turn);
     assert_int_equal(neighbours_count(&v.links), NEIGHBOURS_WANTED + 1);
     assert_false(neighbours_has(&v.links, 2));
     assert_false(neighbours_has(&v.links, 5));
     view_deinit(&v);
 }
 
-static void when_all_are_in_use_the_surplus_ends_all_the_same(void **unused)
+static void surplus_links_are_closed_even_if_all_are_in_use(void **unused)
 {
     (void)unused;
     struct view v;
     view_init(&v, 1);
     link_all(&v);
     v.links.in_use = 0xff;
-    neighbours_settle(&v.links, &v.turn);
+    neighbours_trim(&v.links, &v.turn);
     assert_int_equal(neighbours_count(&v.links), NEIGHBOURS_WANTED + 1);
     view_deinit(&v);
 }
 
-static void a_near_one_in_use_becomes_a_random_one(void **unused)
+static void near_link_in_use_becomes_a_random_link(void **unused)
 {
     (void)unused;
     struct view v;
@@ -44,13 +44,13 @@ static void a_near_one_in_use_becomes_a_random_one(void **unused)
     link_all(&v);
     for (int i = 0; i < NEIGHBOURS_NEAR + 2; i++)
         v.links.slots[i].near = true;
-    neighbours_measured(&v.links.slots[3], 90 * KITH_MS);
-    v.links.slots[3].trips_us[0] = 90 * KITH_MS; /* the farthest */
+    neighbours_add_rtt_sample(&v.links.slots[3], 90 * KITH_MS);
+    v.links.slots[3].rtts_us[0] = 90 * KITH_MS; /* the farthest */
     v.links.in_use = 1u << 3;
-    neighbours_settle(&v.links, &v.turn);
+    neighbours_trim(&v.links, &v.turn);
     assert_true(neighbours_has(&v.links, 3));
     assert_false(v.links.slots[3].near);
-    assert_int_equal(neighbours_near(&v.links), NEIGHBOURS_NEAR);
+    assert_int_equal(neighbours_count_near(&v.links), NEIGHBOURS_NEAR);
     assert_int_equal(neighbours_count(&v.links), NEIGHBOURS_WANTED + 1);
     view_deinit(&v);
 }
@@ -66,11 +66,11 @@ static size_t asks_of_a_candidate(kith_time rtt_us, kith_time after_us, size_t *
     neighbours_start(&v.links, &v.turn);
     for (unsigned i = 0; i < NEIGHBOURS_WANTED; i++)
         view_link(&v, 2 + i, rtt_us);
-    nearby_learn(&v.links.nearby, &candidate, KITH_MS);
+    nearby_update(&v.links.nearby, &candidate, KITH_MS);
     v.turn.now_us += after_us;
     neighbours_time(&v.links, &v.turn);
     size_t asks = view_sent(&v, CANDIDATE, WIRE_LINK_ASK);
-    *ret_near = neighbours_near(&v.links);
+    *ret_near = neighbours_count_near(&v.links);
     view_deinit(&v);
     return asks;
 }
@@ -142,7 +142,7 @@ static void an_equal_digest_saves_one_ping_but_does_not_delay_the_end_of_a_link(
     view_pong(&v, 2, state_digest(v.state) + 1);
     assert_int_equal(pings_of_a_round(&v), 1);
     view_pong(&v, 2, state_digest(v.state));
-    neighbours_heard(&v.links, &id, v.turn.now_us);
+    neighbours_mark_seen(&v.links, &id, v.turn.now_us);
     assert_int_equal(pings_of_a_round(&v), 0);
     assert_int_equal(pings_of_a_round(&v), 1);
     assert_int_equal(pings_of_a_round(&v), 1);
@@ -156,9 +156,9 @@ static void an_equal_digest_saves_one_ping_but_does_not_delay_the_end_of_a_link(
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(of_a_surplus_those_end_that_the_tree_does_not_take),
-        cmocka_unit_test(when_all_are_in_use_the_surplus_ends_all_the_same),
-        cmocka_unit_test(a_near_one_in_use_becomes_a_random_one),
+        cmocka_unit_test(surplus_links_outside_the_tree_are_closed),
+        cmocka_unit_test(surplus_links_are_closed_even_if_all_are_in_use),
+        cmocka_unit_test(near_link_in_use_becomes_a_random_link),
         cmocka_unit_test(a_candidate_is_asked_only_if_it_is_nearer_than_the_measured_links),
         cmocka_unit_test(an_overloaded_host_waits_for_slow_links_instead_of_opening_more),
         cmocka_unit_test(an_equal_digest_saves_one_ping_but_does_not_delay_the_end_of_a_link),

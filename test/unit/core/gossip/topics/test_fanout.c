@@ -12,7 +12,8 @@ static struct ulid id_of(size_t n)
     return (struct ulid){{1, (uint8_t)(n >> 8), (uint8_t)n}};
 }
 
-/* All peers of a message, by what each of them sees: got[i] copies, depth of the last one. */
+/* Simulates the fanout of one message, using each peer's own view. Records the copies per peer in `got`, and the
+ * maximum depth. */
 struct play {
     struct ulid peers[N_MAX];
     size_t n;
@@ -40,7 +41,7 @@ static void play_from(struct play *p, const struct ulid *self, const struct ulid
 {
     struct fanout to[FANOUT_MAX];
     size_t served;
-    const struct fanout_plan plan = {.sparing = p->sparing, .avoid = every_third, .arg = p};
+    const struct fanout_plan plan = {.narrow = p->sparing, .avoid = every_third, .arg = p};
     size_t n = fanout(p->peers, p->n, self, before, &plan, to, &served);
     assert_true(n <= FANOUT_MAX);
     p->sent_most = n > p->sent_most ? (unsigned)n : p->sent_most;
@@ -63,7 +64,7 @@ static void peers_of(struct play *p, size_t n, size_t every)
         p->peers[p->n++] = id_of(i);
 }
 
-static void everybody_gets_one_copy_and_nobody_else(void **unused)
+static void only_recipients_get_a_copy_and_exactly_one(void **unused)
 {
     (void)unused;
     static const size_t sizes[] = {0, 1, 2, 12, 13, 14, 30, 64, 100, 1000, 2000};
@@ -83,7 +84,7 @@ static void everybody_gets_one_copy_and_nobody_else(void **unused)
     }
 }
 
-static void the_way_is_short_and_nobody_sends_much(void **unused)
+static void depth_and_fanout_are_small(void **unused)
 {
     (void)unused;
     static struct play p;
@@ -120,7 +121,7 @@ static size_t most_met(bool sparing, unsigned *ret_depth)
     return most;
 }
 
-static void what_many_send_all_the_time_takes_fewer_connections_and_more_hops(void **unused)
+static void busy_topics_use_fewer_connections_and_more_hops(void **unused)
 {
     (void)unused;
     unsigned depth, depth_sparing;
@@ -131,8 +132,8 @@ static void what_many_send_all_the_time_takes_fewer_connections_and_more_hops(vo
     assert_in_range(depth_sparing, 3, 5);
 }
 
-/* One of them does not know of some: they lie in another's stretch, who does. */
-static void a_newcomer_is_found_by_whoever_serves_its_stretch(void **unused)
+/* One peer does not know some recipients. They fall into the range of another peer, which knows them. */
+static void newcomer_is_reached_by_the_peer_serving_its_range(void **unused)
 {
     (void)unused;
     static struct play old, now;
@@ -159,10 +160,10 @@ static void a_newcomer_is_found_by_whoever_serves_its_stretch(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(everybody_gets_one_copy_and_nobody_else),
-        cmocka_unit_test(the_way_is_short_and_nobody_sends_much),
-        cmocka_unit_test(what_many_send_all_the_time_takes_fewer_connections_and_more_hops),
-        cmocka_unit_test(a_newcomer_is_found_by_whoever_serves_its_stretch),
+        cmocka_unit_test(only_recipients_get_a_copy_and_exactly_one),
+        cmocka_unit_test(depth_and_fanout_are_small),
+        cmocka_unit_test(busy_topics_use_fewer_connections_and_more_hops),
+        cmocka_unit_test(newcomer_is_reached_by_the_peer_serving_its_range),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -13,7 +13,7 @@ static void quantiles_are_at_most_a_fifth_too_high(void **unused)
     const struct topic_info *infos;
 
     for (int i = 1; i <= 1000; i++)
-        meter_latency(t, i * 10);
+        meter_add_latency(t, i * 10);
     t->received = 1000;
     assert_int_equal(meter_read(m, &mem, &infos), 1);
     assert_true(bytes_equal_str(infos[0].topic, "load/eu"));
@@ -24,7 +24,7 @@ static void quantiles_are_at_most_a_fifth_too_high(void **unused)
     meter_free(m);
 }
 
-static void odd_latencies_count_too(void **unused)
+static void out_of_range_latencies_are_counted(void **unused)
 {
     (void)unused;
     struct meter *m = meter_new();
@@ -32,8 +32,8 @@ static void odd_latencies_count_too(void **unused)
     const struct topic_info *infos;
     struct meter_topic *t = meter_get(m, bytes_str("a"));
 
-    meter_latency(t, -5 * 1000000); /* the other's clock is ahead */
-    meter_latency(t, INT64_MAX);
+    meter_add_latency(t, -5 * 1000000); /* the other's clock is ahead */
+    meter_add_latency(t, INT64_MAX);
     assert_int_equal(meter_read(m, &mem, &infos), 1);
     assert_true(infos[0].p50_us <= 1);
     assert_int_equal(infos[0].max_us, INT64_MAX);
@@ -41,7 +41,7 @@ static void odd_latencies_count_too(void **unused)
     meter_free(m);
 }
 
-static void topics_beyond_the_bound_share_one_place(void **unused)
+static void topics_beyond_the_limit_share_one_entry(void **unused)
 {
     (void)unused;
     struct meter *m = meter_new();
@@ -64,8 +64,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(quantiles_are_at_most_a_fifth_too_high),
-        cmocka_unit_test(odd_latencies_count_too),
-        cmocka_unit_test(topics_beyond_the_bound_share_one_place),
+        cmocka_unit_test(out_of_range_latencies_are_counted),
+        cmocka_unit_test(topics_beyond_the_limit_share_one_entry),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

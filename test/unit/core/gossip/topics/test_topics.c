@@ -30,7 +30,7 @@ static void subscribe_as(struct cluster *c, size_t i, uint64_t number, const cha
     buf_deinit(&payload);
 }
 
-/* As who passes on to the message bus. */
+/* Subscribes as the forwarder to the message bus does. */
 static void subscribe_for_bus(struct cluster *c, size_t i, const char *pattern)
 {
     struct bytes text = bytes_str(pattern);
@@ -105,8 +105,8 @@ static void subscribers_get_what_they_asked_for_and_nothing_else(void **unused)
     cluster_free(c);
 }
 
-/* Else it would go in circles: also when it came in at another peer. */
-static void what_came_from_the_bus_does_not_go_back(void **unused)
+/* Otherwise the message would loop. This also holds if it entered at another peer. */
+static void message_from_the_bus_is_not_sent_back_to_it(void **unused)
 {
     (void)unused;
     struct cluster *c = running(3);
@@ -129,7 +129,7 @@ static void what_came_from_the_bus_does_not_go_back(void **unused)
     cluster_free(c);
 }
 
-static void the_publishers_own_subscribers_hear_it_too(void **unused)
+static void local_subscribers_also_receive_the_message(void **unused)
 {
     (void)unused;
     struct cluster *c = running(1);
@@ -142,8 +142,8 @@ static void the_publishers_own_subscribers_hear_it_too(void **unused)
     cluster_free(c);
 }
 
-/* Most are subscribed: it goes along links that stand, to each once, and no connection is made for it. */
-static void what_is_for_all_goes_along_the_overlay(void **unused)
+/* Most peers subscribe, so the message reaches each once over existing links, and opens no connection. */
+static void message_for_most_peers_uses_the_overlay(void **unused)
 {
     (void)unused;
     struct cluster *c = running(30);
@@ -164,7 +164,7 @@ static void what_is_for_all_goes_along_the_overlay(void **unused)
 }
 
 /* Of 30 peers 20 have subscribers: it takes two hops, each gets one copy, and the others get none. */
-static void what_is_for_some_goes_to_them_only(void **unused)
+static void message_for_some_peers_reaches_only_those(void **unused)
 {
     (void)unused;
     struct cluster *c = running(30);
@@ -183,7 +183,7 @@ static void what_is_for_some_goes_to_them_only(void **unused)
     cluster_free(c);
 }
 
-/* What is more than a little is kept off the links that membership and rows need. */
+/* Heavy traffic is kept off the links that membership and rows need. */
 static void a_flood_to_all_takes_connections_of_its_own(void **unused)
 {
     (void)unused;
@@ -214,8 +214,8 @@ static void a_flood_to_all_takes_connections_of_its_own(void **unused)
     cluster_free(c);
 }
 
-/* Whoever has just come back does not hear every PUB yet, and gets its copy all the same. */
-static void who_has_just_come_back_misses_nothing(void **unused)
+/* A peer that has just returned is not subscribed to every PUB socket yet, and still gets its copy. */
+static void restarted_peer_misses_no_message(void **unused)
 {
     (void)unused;
     struct cluster *c = running(4);
@@ -235,8 +235,9 @@ static void who_has_just_come_back_misses_nothing(void **unused)
     cluster_free(c);
 }
 
-/* A third of the members is killed and comes back again and again: nobody else's messages wait or get lost. */
-static void members_that_come_and_go_starve_no_messages(void **unused)
+/* A third of the members is killed and restarted repeatedly. The other members' messages are neither delayed nor
+ * lost. */
+static void member_churn_delays_no_messages(void **unused)
 {
     (void)unused;
     struct cluster *c = running(30);
@@ -249,7 +250,7 @@ static void members_that_come_and_go_starve_no_messages(void **unused)
         for (int k = 0; k < each; k++) {
             assert_int_equal(publish(c, 0, "calm", "x").accepted, 1);
             cluster_run(c, 20 * KITH_MS);
-            /* Each within its gap and one way, whatever else is told meanwhile. */
+            /* Each message arrives within the batching interval plus the one-way delay, regardless of other traffic. */
             assert_true(node_delivered_n(c, 1, NULL) >= (size_t)(round * each + k));
         }
     }
@@ -279,8 +280,8 @@ static void a_lease_that_is_not_renewed_ends(void **unused)
     cluster_free(c);
 }
 
-/* Subscriptions that come and go in quick succession are few rows. */
-static void changes_of_interest_are_gathered(void **unused)
+/* Rapid subscription changes write few rows. */
+static void subscription_changes_are_batched(void **unused)
 {
     (void)unused;
     struct cluster *c = running(2);
@@ -349,7 +350,7 @@ static void a_flood_is_dropped_at_its_origin_and_counted(void **unused)
     cluster_free(c);
 }
 
-/* A client that takes nothing holds back a bounded queue, and hears how much it missed. */
+/* A client that does not read has a bounded queue, and learns how many messages it missed. */
 static void a_slow_client_costs_a_bounded_queue(void **unused)
 {
     (void)unused;
@@ -377,7 +378,7 @@ static void a_slow_client_costs_a_bounded_queue(void **unused)
     cluster_free(c);
 }
 
-static void large_batches_are_packed(void **unused)
+static void large_batches_are_compressed(void **unused)
 {
     (void)unused;
     static uint8_t big[PUBLISH_PAYLOADS_MAX];
@@ -478,7 +479,7 @@ static void bad_and_repeated_messages_are_harmless(void **unused)
     cluster_free(c);
 }
 
-static void a_restarted_peer_wants_what_its_clients_want_now(void **unused)
+static void restarted_peer_advertises_only_current_subscriptions(void **unused)
 {
     (void)unused;
     struct cluster *c = running(3);
@@ -503,21 +504,21 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(subscribers_get_what_they_asked_for_and_nothing_else),
-        cmocka_unit_test(what_came_from_the_bus_does_not_go_back),
-        cmocka_unit_test(the_publishers_own_subscribers_hear_it_too),
-        cmocka_unit_test(what_is_for_all_goes_along_the_overlay),
-        cmocka_unit_test(what_is_for_some_goes_to_them_only),
+        cmocka_unit_test(message_from_the_bus_is_not_sent_back_to_it),
+        cmocka_unit_test(local_subscribers_also_receive_the_message),
+        cmocka_unit_test(message_for_most_peers_uses_the_overlay),
+        cmocka_unit_test(message_for_some_peers_reaches_only_those),
         cmocka_unit_test(a_flood_to_all_takes_connections_of_its_own),
-        cmocka_unit_test(who_has_just_come_back_misses_nothing),
-        cmocka_unit_test(members_that_come_and_go_starve_no_messages),
+        cmocka_unit_test(restarted_peer_misses_no_message),
+        cmocka_unit_test(member_churn_delays_no_messages),
         cmocka_unit_test(a_lease_that_is_not_renewed_ends),
-        cmocka_unit_test(changes_of_interest_are_gathered),
+        cmocka_unit_test(subscription_changes_are_batched),
         cmocka_unit_test(many_patterns_become_one),
         cmocka_unit_test(a_flood_is_dropped_at_its_origin_and_counted),
         cmocka_unit_test(a_slow_client_costs_a_bounded_queue),
-        cmocka_unit_test(large_batches_are_packed),
+        cmocka_unit_test(large_batches_are_compressed),
         cmocka_unit_test(bad_and_repeated_messages_are_harmless),
-        cmocka_unit_test(a_restarted_peer_wants_what_its_clients_want_now),
+        cmocka_unit_test(restarted_peer_advertises_only_current_subscriptions),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -8,7 +8,7 @@
 
 #include "test.h"
 
-/* ---- asking ---- */
+/* ---- requests ---- */
 
 static void ask(struct world *w, unsigned node, const struct key_op *ops, uint32_t n)
 {
@@ -98,7 +98,7 @@ static void notice(struct world *w, unsigned n)
 
 /* ---- plain ---- */
 
-static void a_plain_write_is_a_row_that_everybody_gets(void **state)
+static void unconditional_write_replicates_to_all_hosts(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -115,14 +115,14 @@ static void a_plain_write_is_a_row_that_everybody_gets(void **state)
     assert_true(change_one(w, 2, KEY_OP_KIND_DELETE_TREE, "a/", "", 0));
     assert_true(change_one(w, 2, KEY_OP_KIND_DELETE, "a/b", "", 0)); /* it is not there any more */
     world_until(w, !row_at(w, 0, "a/b") && !row_at(w, 1, "a/b"), 1 * KITH_SEC);
-    assert_int_equal(w->nodes[0].control->store.keeper.decisions +
-                         w->nodes[1].control->store.keeper.decisions +
-                         w->nodes[2].control->store.keeper.decisions,
+    assert_int_equal(w->nodes[0].control->store.proposer.decisions +
+                         w->nodes[1].control->store.proposer.decisions +
+                         w->nodes[2].control->store.proposer.decisions,
                      0);
     world_free(w);
 }
 
-static void what_is_no_key_is_refused(void **state)
+static void invalid_keys_are_rejected(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -146,13 +146,14 @@ static void what_is_no_key_is_refused(void **state)
 
 /* ---- compare and set ---- */
 
-static void a_write_on_condition_is_done_once(void **state)
+static void conditional_write_succeeds_once(void **state)
 {
     (void)state;
     struct world *w = world_new(5);
 
     assert_true(change_one(w, 3, KEY_OP_KIND_CAS, "n", "1", 0));
-    assert_value(w, 3, "n", "1"); /* whoever asked has it before the client is told */
+    /* The requesting peer has the value before the client gets its response. */
+    assert_value(w, 3, "n", "1");
     assert_false(change_one(w, 1, KEY_OP_KIND_CAS, "n", "1", 0));
     assert_true(strstr((const char *)answer(w).errors[0].text.data, "index"));
     world_until(w, row_at(w, 2, "n"), 1 * KITH_SEC);
@@ -170,8 +171,8 @@ static void a_write_on_condition_is_done_once(void **state)
     world_free(w);
 }
 
-/* Whoever knows less than the others decides by what they know: its rows have not come, its answers have. */
-static void what_only_others_know_counts(void **state)
+/* A proposer that has missed rows learns them from the voters' responses. */
+static void stale_proposer_uses_the_state_of_the_voters(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -195,7 +196,7 @@ static void a_side_without_a_majority_refuses(void **state)
 
     cut(w, 2, true);
     ask(w, 0, &one, 1); /* nobody has noticed that the others are gone */
-    world_until(w, w->reply_kind != 0, FORWARDING_TIME + KITH_SEC);
+    world_until(w, w->reply_kind != 0, FORWARDING_TIMEOUT + KITH_SEC);
     assert_int_equal(w->reply_kind, WIRE_FAILED);
     notice(w, 2);
     for (unsigned node = 0; node < 2; node++) {
@@ -229,7 +230,7 @@ static void half_is_no_majority(void **state)
 
 static struct proposer *keeper_at(struct world *w, unsigned node)
 {
-    return &w->nodes[node].control->store.keeper;
+    return &w->nodes[node].control->store.proposer;
 }
 
 /* The node that decides, found by letting it decide. */
@@ -243,9 +244,8 @@ static unsigned find_keeper(struct world *w)
     return node;
 }
 
-/* Members hold it, nobody was told that it is decided: the next proposer finishes it before anything else, and
- * whole. */
-static void what_a_lost_keeper_left_is_finished(void **state)
+/* Voters have accepted the value, but none knows that it is chosen. The next proposer completes all of it first. */
+static void next_proposer_completes_an_interrupted_decision(void **state)
 {
     (void)state;
     struct world *w = world_new(5);
@@ -254,7 +254,7 @@ static void what_a_lost_keeper_left_is_finished(void **state)
 
     world_until(w, world_agree(w) && keeper_at(w, keeper)->phase == PROPOSER_IDLE, 1 * KITH_SEC);
     ask(w, keeper, both, 2);
-    world_until(w, w->nodes[other].control->store.holder.records_n == 2, 1 * KITH_SEC);
+    world_until(w, w->nodes[other].control->store.acceptor.records_n == 2, 1 * KITH_SEC);
     assert_null(row_at(w, other, "a")); /* held, and shown to nobody */
     world_kill(w, keeper);
     world_pass(w, 100 * KITH_MS);
@@ -264,8 +264,8 @@ static void what_a_lost_keeper_left_is_finished(void **state)
     world_free(w);
 }
 
-/* Nobody asks for anything: it is finished all the same, since its client may have been told that it is done. */
-static void what_a_lost_keeper_left_is_finished_unasked(void **state)
+/* It is completed even without a new request, because its client may have received a success response. */
+static void interrupted_decision_completes_without_a_request(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -274,14 +274,14 @@ static void what_a_lost_keeper_left_is_finished_unasked(void **state)
 
     world_until(w, world_agree(w) && keeper_at(w, keeper)->phase == PROPOSER_IDLE, 1 * KITH_SEC);
     ask(w, keeper, &one, 1);
-    world_until(w, !w->nodes[other].control->store.holder.shown, 1 * KITH_SEC);
+    world_until(w, !w->nodes[other].control->store.acceptor.committed, 1 * KITH_SEC);
     world_kill(w, keeper);
     world_until(w, row_at(w, other, "a") && row_at(w, 3 - keeper - other, "a"), 10 * KITH_SEC);
     world_free(w);
 }
 
-/* It reached one member only, which is then away while others decide: it never was. */
-static void what_reached_too_few_never_was(void **state)
+/* Only one member accepted the value, and that member is down while the others decide. */
+static void value_accepted_by_a_minority_can_be_discarded(void **state)
 {
     (void)state;
     struct world *w = world_new(5);
@@ -290,7 +290,7 @@ static void what_reached_too_few_never_was(void **state)
 
     world_until(w, world_agree(w) && keeper_at(w, keeper)->phase == PROPOSER_IDLE, 1 * KITH_SEC);
     ask(w, keeper, &op_a, 1);
-    world_until(w, keeper_at(w, keeper)->phase == PROPOSER_HOLD, 1 * KITH_SEC);
+    world_until(w, keeper_at(w, keeper)->phase == PROPOSER_ACCEPT, 1 * KITH_SEC);
     for (unsigned k = 0; k < 5; k++) {
         if (k != one && k != keeper)
             w->nodes[k].cut_from[keeper] = w->nodes[keeper].cut_from[k] = true;
@@ -299,7 +299,7 @@ static void what_reached_too_few_never_was(void **state)
         if (w->pending[i].kind == PENDING_FRAME && w->pending[i].node != one)
             w->pending[i].boots = UINT64_MAX;
     }
-    world_until(w, w->nodes[one].control->store.holder.records_n == 1, 1 * KITH_SEC);
+    world_until(w, w->nodes[one].control->store.acceptor.records_n == 1, 1 * KITH_SEC);
     world_kill(w, keeper);
     for (unsigned k = 0; k < 5; k++)
         w->nodes[k].cut_from[one] = w->nodes[one].cut_from[k] = k != one;
@@ -321,19 +321,20 @@ static void promises_outlast_a_restart(void **state)
     struct world *w = world_new(3);
     unsigned keeper = find_keeper(w), other = (keeper + 1) % 3;
 
-    world_until(w, world_agree(w) && w->nodes[other].control->store.holder.shown, 1 * KITH_SEC);
-    struct ballot promised = w->nodes[other].control->store.holder.promised;
+    world_until(w, world_agree(w) && w->nodes[other].control->store.acceptor.committed,
+                1 * KITH_SEC);
+    struct ballot promised = w->nodes[other].control->store.acceptor.promised;
 
     assert_true(ballot_compare(&promised, &keeper_at(w, keeper)->ballot) == 0);
     world_crash(w, other);
     world_restart(w, other);
-    assert_true(ballot_compare(&promised, &w->nodes[other].control->store.holder.promised) == 0);
-    assert_true(w->nodes[other].control->store.holder.shown);
+    assert_true(ballot_compare(&promised, &w->nodes[other].control->store.acceptor.promised) == 0);
+    assert_true(w->nodes[other].control->store.acceptor.committed);
     world_free(w);
 }
 
-/* A proposer with this ballot asks the node, and has shown so many decisions by it. Returns how many records it is told
- * of the last one. */
+/* Queries the node as a proposer that has published `number` decisions under `ballot`. Returns how many records of
+ * the last decision the response contains. */
 static uint32_t read_at(struct world *w, unsigned node, struct ballot ballot, uint64_t number)
 {
     struct node *n = &w->nodes[node];
@@ -345,7 +346,7 @@ static uint32_t read_at(struct world *w, unsigned node, struct ballot ballot, ui
     struct keys_told told;
     struct arena mem = {0};
 
-    assert_true(acceptor_ask(&n->control->store, &n->control->context, &t, &ask, &told, &mem));
+    assert_true(acceptor_handle(&n->control->store, &n->control->context, &t, &ask, &told, &mem));
     assert_false(told.refused);
     arena_deinit(&mem);
     world_finish(n, &t);
@@ -360,7 +361,7 @@ static void promise_another(struct world *w, unsigned node, unsigned other)
     (void)read_at(w, node, later, /* number= */ 0);
 }
 
-static void nobody_tells_again_what_its_asker_has_shown(void **state)
+static void voters_omit_decisions_that_the_proposer_has_published(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -370,9 +371,9 @@ static void nobody_tells_again_what_its_asker_has_shown(void **state)
     world_until(w, world_agree(w) && keeper_at(w, keeper)->phase == PROPOSER_IDLE, 1 * KITH_SEC);
     const struct proposer *k = keeper_at(w, keeper);
 
-    assert_int_equal(k->settled_number, k->number);
-    assert_int_equal(read_at(w, other, k->ballot, k->settled_number), 0);
-    assert_int_equal(read_at(w, other, k->ballot, k->settled_number - 1), 1);
+    assert_int_equal(k->committed_number, k->number);
+    assert_int_equal(read_at(w, other, k->ballot, k->committed_number), 0);
+    assert_int_equal(read_at(w, other, k->ballot, k->committed_number - 1), 1);
     assert_int_equal(read_at(w, other, k->ballot, 0), 1);
     world_free(w);
 }
@@ -383,13 +384,13 @@ static unsigned holders_of(struct world *w, const struct ballot *b)
     unsigned n = 0;
 
     for (unsigned k = 0; k < w->nodes_n; k++)
-        n += ballot_compare(&w->nodes[k].control->store.holder.held, b) == 0;
+        n += ballot_compare(&w->nodes[k].control->store.acceptor.accepted, b) == 0;
     return n;
 }
 
-/* Between its question and its decision it promised to follow somebody else: what it cannot keep on its own disk it
- * hands to nobody, and decides it anew with a later ballot. */
-static void a_keeper_hands_out_only_what_it_holds(void **state)
+/* Between its two phases, the proposer promises a higher ballot to another proposer. It must not send a value that
+ * it cannot accept itself, and retries with a higher ballot. */
+static void proposer_sends_only_values_that_it_has_accepted(void **state)
 {
     (void)state;
     struct world *w = world_new(5);
@@ -397,9 +398,9 @@ static void a_keeper_hands_out_only_what_it_holds(void **state)
     struct key_op one = op(KEY_OP_KIND_CAS, "a", "1", 0);
 
     world_until(w, world_agree(w) && keeper_at(w, keeper)->phase == PROPOSER_IDLE, 1 * KITH_SEC);
-    keeper_at(w, keeper)->reigns = false; /* a ballot by which nobody holds anything yet */
+    keeper_at(w, keeper)->ballot_valid = false; /* a ballot by which nobody holds anything yet */
     ask(w, keeper, &one, 1);
-    world_until(w, keeper_at(w, keeper)->phase == PROPOSER_READ, 1 * KITH_SEC);
+    world_until(w, keeper_at(w, keeper)->phase == PROPOSER_PREPARE, 1 * KITH_SEC);
     struct ballot first = keeper_at(w, keeper)->ballot;
 
     promise_another(w, keeper, (keeper + 1) % 5);
@@ -412,7 +413,7 @@ static void a_keeper_hands_out_only_what_it_holds(void **state)
 
 /* ---- many at once ---- */
 
-static void many_at_once_are_decided_together(void **state)
+static void concurrent_writes_are_batched(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -439,19 +440,19 @@ static void many_at_once_are_decided_together(void **state)
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_plain_write_is_a_row_that_everybody_gets),
-        cmocka_unit_test(what_is_no_key_is_refused),
-        cmocka_unit_test(a_write_on_condition_is_done_once),
-        cmocka_unit_test(what_only_others_know_counts),
+        cmocka_unit_test(unconditional_write_replicates_to_all_hosts),
+        cmocka_unit_test(invalid_keys_are_rejected),
+        cmocka_unit_test(conditional_write_succeeds_once),
+        cmocka_unit_test(stale_proposer_uses_the_state_of_the_voters),
         cmocka_unit_test(a_side_without_a_majority_refuses),
         cmocka_unit_test(half_is_no_majority),
-        cmocka_unit_test(what_a_lost_keeper_left_is_finished),
-        cmocka_unit_test(what_a_lost_keeper_left_is_finished_unasked),
-        cmocka_unit_test(what_reached_too_few_never_was),
+        cmocka_unit_test(next_proposer_completes_an_interrupted_decision),
+        cmocka_unit_test(interrupted_decision_completes_without_a_request),
+        cmocka_unit_test(value_accepted_by_a_minority_can_be_discarded),
         cmocka_unit_test(promises_outlast_a_restart),
-        cmocka_unit_test(nobody_tells_again_what_its_asker_has_shown),
-        cmocka_unit_test(a_keeper_hands_out_only_what_it_holds),
-        cmocka_unit_test(many_at_once_are_decided_together),
+        cmocka_unit_test(voters_omit_decisions_that_the_proposer_has_published),
+        cmocka_unit_test(proposer_sends_only_values_that_it_has_accepted),
+        cmocka_unit_test(concurrent_writes_are_batched),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -11,7 +11,7 @@ static const struct voters *set_at(struct world *w, unsigned node)
     return &w->nodes[node].control->context.catalog.voters;
 }
 
-/* The live nodes know one set, of so many. */
+/* Whether all live nodes have the same voter set, of size `n`. */
 static bool all_have(struct world *w, uint32_t n)
 {
     const struct voters *first = NULL;
@@ -28,7 +28,7 @@ static bool all_have(struct world *w, uint32_t n)
 
 static bool has_vote(struct world *w, unsigned at, unsigned node)
 {
-    return voters_have(&w->nodes[at].control->context.catalog, &w->nodes[node].id);
+    return voters_can_vote(&w->nodes[at].control->context.catalog, &w->nodes[node].id);
 }
 
 /* Whether a key that is not there can be set, by compare and set. */
@@ -58,7 +58,7 @@ static void cut(struct world *w, unsigned a, unsigned b, bool on)
 
 /* ---- who has a vote ---- */
 
-static void a_host_alone_needs_no_set_and_two_have_one(void **state)
+static void voter_set_is_created_with_the_second_host(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -68,7 +68,7 @@ static void a_host_alone_needs_no_set_and_two_have_one(void **state)
     world_join(w);
     world_until(w, all_have(w, 2), 1 * KITH_SEC);
     world_join(w);
-    assert_true(decides(w, 2, "b")); /* at once, whoever has a vote by now */
+    assert_true(decides(w, 2, "b")); /* succeeds immediately, whichever hosts are voters by now */
     world_until(w, all_have(w, 3), 1 * KITH_SEC);
     for (unsigned n = 4; n <= 8; n++) {
         world_join(w);
@@ -77,15 +77,15 @@ static void a_host_alone_needs_no_set_and_two_have_one(void **state)
     world_free(w);
 }
 
-/* It knows its cluster by its token, and itself by nothing: it must not take itself for the majority of one. */
-static void who_is_not_let_in_yet_has_no_vote(void **state)
+/* The host has a join token but knows no members yet. It must not consider itself a majority of one. */
+static void unadmitted_host_has_no_vote(void **state)
 {
     (void)state;
     struct members *members = members_new();
     struct catalog c = {.members = members, .self = {.b = {1}}};
 
-    assert_false(voters_have(&c, &c.self));
-    assert_false(quorum_lives(quorum_of(&c)));
+    assert_false(voters_can_vote(&c, &c.self));
+    assert_false(quorum_has_majority(quorum_of(&c)));
     members_free(members);
 }
 
@@ -106,13 +106,13 @@ static void replaced_hosts_lose_their_votes(void **state)
     world_kill(w, 4);
     world_pass(w, 100 * KITH_MS);
     assert_true(decides(w, 7, "a")); /* and three of five votes there */
-    world_restart(w, 0);             /* whoever is back has one again */
+    world_restart(w, 0);             /* a host that returns becomes a voter again */
     world_until(w, all_have(w, 5) && has_vote(w, 7, 0), VOTING_AWAY + 1 * KITH_SEC);
     world_free(w);
 }
 
-/* Hosts that come, live for some minutes and die: as many as there are votes, and the three that stay decide. */
-static void who_comes_and_goes_costs_no_majority(void **state)
+/* As many hosts as there are votes join, run for some minutes and die. The three permanent hosts can still decide. */
+static void short_lived_hosts_do_not_break_the_quorum(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -147,7 +147,7 @@ static void one_of_three_keeps_its_vote(void **state)
     world_free(w);
 }
 
-static void one_that_is_left_of_two_decides_nothing(void **state)
+static void sole_survivor_of_two_voters_decides_nothing(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
@@ -172,7 +172,7 @@ static void one_that_is_left_of_two_decides_nothing(void **state)
     world_free(w);
 }
 
-static void who_leaves_is_not_waited_for(void **state)
+static void departed_voter_is_not_waited_for(void **state)
 {
     (void)state;
     struct world *w = world_new(4);
@@ -194,15 +194,15 @@ static unsigned keeper_at(struct world *w, unsigned node)
     struct ulid id;
     unsigned k = 0;
 
-    assert_true(control_keys_keeper(&w->nodes[node].control->context, &id));
+    assert_true(control_keys_proposer(&w->nodes[node].control->context, &id));
     while (!ulid_equal(&w->nodes[k].id, &id))
         k++;
     return k;
 }
 
-/* Two were cut off from three for so long that they lost their votes, and know nothing of that. By the set that they
- * know they are a majority with one of the others, which they reach now. */
-static void an_earlier_majority_decides_nothing(void **state)
+/* Two of five hosts were isolated for so long that they lost their votes without knowing. They now reach a third
+ * host, which makes a majority of their outdated voter set. */
+static void majority_of_an_outdated_voter_set_decides_nothing(void **state)
 {
     (void)state;
     struct world *w = world_new(5);
@@ -230,8 +230,8 @@ static void an_earlier_majority_decides_nothing(void **state)
     world_free(w);
 }
 
-/* An earlier version counts all members, asks without a set, and is refused. */
-static void who_knows_of_no_set_is_refused(void **state)
+/* An older release counts all members, sends no voter set, and is refused. */
+static void proposer_without_a_voter_set_is_refused(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -245,7 +245,8 @@ static void who_knows_of_no_set_is_refused(void **state)
         struct turn t = world_begin(n);
 
         ask.phase = (enum keys_phase)phase;
-        assert_true(acceptor_ask(&n->control->store, &n->control->context, &t, &ask, &told, &mem));
+        assert_true(
+            acceptor_handle(&n->control->store, &n->control->context, &t, &ask, &told, &mem));
         assert_true(told.refused && told.voters.len > 0);
         assert_true(told.promised.round < 1000);
         world_finish(n, &t);
@@ -254,7 +255,7 @@ static void who_knows_of_no_set_is_refused(void **state)
     world_free(w);
 }
 
-static void there_is_no_set_while_an_earlier_version_lives(void **state)
+static void no_voter_set_while_an_older_release_is_running(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -283,7 +284,7 @@ static void a_voter_of_an_earlier_version_is_not_asked_to_decide(void **state)
         w->nodes[old].older = FEATURE_LEVEL - FEATURE_VOTERS + 1;
         world_revive(w, old);
         world_pass(w, KITH_SEC);
-        assert_true(control_keys_keeper(&w->nodes[(old + 1) % 3].control->context, &keeper));
+        assert_true(control_keys_proposer(&w->nodes[(old + 1) % 3].control->context, &keeper));
         assert_false(ulid_equal(&keeper, &w->nodes[old].id));
         world_free(w);
     }
@@ -291,8 +292,8 @@ static void a_voter_of_an_earlier_version_is_not_asked_to_decide(void **state)
 
 /* ---- rows first ---- */
 
-/* A lock that two of four have on record: of the three that are left two could miss it. */
-static void a_set_waits_until_a_majority_has_what_was_decided(void **state)
+/* Two of four voters have stored a lock. A majority of the three remaining voters could miss it. */
+static void voter_change_waits_until_a_majority_has_all_decisions(void **state)
 {
     (void)state;
     struct world *w = world_new(4);
@@ -427,18 +428,18 @@ static void the_override_works_without_any_voter(void **state)
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_host_alone_needs_no_set_and_two_have_one),
-        cmocka_unit_test(who_is_not_let_in_yet_has_no_vote),
+        cmocka_unit_test(voter_set_is_created_with_the_second_host),
+        cmocka_unit_test(unadmitted_host_has_no_vote),
         cmocka_unit_test(replaced_hosts_lose_their_votes),
-        cmocka_unit_test(who_comes_and_goes_costs_no_majority),
+        cmocka_unit_test(short_lived_hosts_do_not_break_the_quorum),
         cmocka_unit_test(one_of_three_keeps_its_vote),
-        cmocka_unit_test(one_that_is_left_of_two_decides_nothing),
-        cmocka_unit_test(who_leaves_is_not_waited_for),
-        cmocka_unit_test(an_earlier_majority_decides_nothing),
-        cmocka_unit_test(who_knows_of_no_set_is_refused),
+        cmocka_unit_test(sole_survivor_of_two_voters_decides_nothing),
+        cmocka_unit_test(departed_voter_is_not_waited_for),
+        cmocka_unit_test(majority_of_an_outdated_voter_set_decides_nothing),
+        cmocka_unit_test(proposer_without_a_voter_set_is_refused),
         cmocka_unit_test(a_voter_of_an_earlier_version_is_not_asked_to_decide),
-        cmocka_unit_test(there_is_no_set_while_an_earlier_version_lives),
-        cmocka_unit_test(a_set_waits_until_a_majority_has_what_was_decided),
+        cmocka_unit_test(no_voter_set_while_an_older_release_is_running),
+        cmocka_unit_test(voter_change_waits_until_a_majority_has_all_decisions),
         cmocka_unit_test(hosts_that_shut_down_keep_their_votes),
         cmocka_unit_test(a_minority_gains_nothing_by_forgetting),
         cmocka_unit_test(forgotten_voters_are_removed_one_at_a_time),

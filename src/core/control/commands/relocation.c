@@ -1,0 +1,215 @@
+#include "core/control/commands/relocation.h"
+
+#include "core/control/commands/moving.h"
+#include "core/control/control_internal.h"
+#include "core/control/host/data_dirs.h"
+#include "core/control/placement/hold.h"
+#include "core/control/services/references.h"
+#include "core/state/cordon_rows.h"
+#include "core/state/journal.h"
+#include "lib/base/mem.h"
+
+#include <string.h>
+
+#define DROP      DATA_DIRS_DROP
+#define DRAIN     DRAINED_PREFIX
+#define REBALANCE "rebalance/" /* Followed by the zero id. */
+
+/* Parses the id that follows `prefix` in a key. */
+static bool parse_key_id(struct bytes key, const char *prefix, struct ulid *ret)
+{
+    size_t len = bytes_str(prefix).len;
+
+    return key.len > len && memcmp(key.data, prefix, len) == 0 &&
+           ulid_parse(ret, bytes_of(key.data + len, key.len - len)) == 0;
+}
+
+static struct bytes key_of(struct arena *mem, const char *prefix, const struct ulid *id)
+{
+    return bytes_str(arena_printf(mem, "%s%s", prefix, ulid_text(id).s));
+}
+
+static void put_request_row(struct draft *r, const char *prefix, const struct ulid *id,
+                            kith_time keep_us)
+{
+    struct stay_row row = {.command = r->id, .at_ms = r->turn->wall_us / KITH_MS};
+    struct bytes key = key_of(&r->mem, prefix, id);
+    struct buf value = {0};
+
+    stay_row_encode(&value, &row);
+    if (state_put(r->turn->state, TABLE_ID_CLUSTER, key, buf_bytes(&value), /* major= */ 0,
+                  keep_us ? row.at_ms + keep_us / KITH_MS : 0) == 0)
+        relocation_on_row(r->control, r->turn, state_get(r->turn->state, TABLE_ID_CLUSTER, key));
+    buf_deinit(&value);
+}
+
+/* ---- data ---- */
+
+static const struct row *find_data(const struct catalog *c, const struct turn *t,
+                                   struct bytes service, const struct ulid *lineage,
+                                   struct data_row *decoded, struct ulid *ret_node,
+                                   struct arena *mem)
+{
+    static const struct bytes all;
+    struct wire_error err;
+
+    for (const struct row *row = state_first(t->state, TABLE_ID_DATA, all); row;
+         row = state_next(t->state, row, all)) {
+        if (row->key.len != 32 || memcmp(row->key.data + 16, lineage->b, 16) != 0 ||
+            data_row_decode(decoded, arena_bytes(mem, row->value), mem, &err) != 0 ||
+            !references_same_service(c, decoded->service, service))
+            continue;
+        memcpy(ret_node->b, row->key.data, 16);
+        return row;
+    }
+    return NULL;
+}
+
+static void drop_data(struct draft *r, const struct change *request)
+{
+    const struct catalog *c = &r->control->context.catalog;
+    struct data_row decoded;
+    struct ulid node;
+
+    if (!find_data(c, r->turn, request->service, &request->data, &decoded, &node, &r->mem)) {
+        turn_fail(r->turn, r->in, FAIL_CODE_NOT_FOUND,
+                  "no host has data %s of " BYTES_FMT ": `kith data " BYTES_FMT "` lists its data",
+                  ulid_text(&request->data).s, BYTES_ARG(request->service),
+                  BYTES_ARG(request->service));
+        return;
+    }
+    struct bytes host = node_name(c, &node);
+
+    const struct volume *volume = volumes_get(&c->volumes, &request->data);
+
+    if (hold_is_current(c, &decoded, volume ? &volume->home : &node, &request->data)) {
+        buf_printf(&r->text, "slot " BYTES_FMT " is using this data: `kith rm` the service first",
+                   BYTES_ARG(decoded.slot));
+        draft_reject(r, request->service);
+        return;
+    }
+    buf_printf(&r->text, BYTES_FMT " removes data %s of slot " BYTES_FMT, BYTES_ARG(host),
+               ulid_text(&request->data).s, BYTES_ARG(decoded.slot));
+    if (!node_is_alive(c, &node))
+        buf_str(&r->text, " when it comes back");
+    put_request_row(r, DROP, &request->data, DROP_DATA_KEEP);
+    r->altered.irreversible = "it removed data";
+    draft_accept(r);
+}
+
+uint32_t relocation_drop_all(struct draft *r, struct bytes service)
+{
+    struct ulid *all = NULL;
+    struct row row = {0};
+    uint32_t n = 0;
+
+    /* Collect the lineages first: dropping one deletes this host's row from the table being walked. */
+    while (state_walk(r->turn->state, TABLE_ID_DATA, &row)) {
+        struct data_row decoded;
+        struct wire_error err;
+
+        if (data_row_decode(&decoded, row.value, &r->mem, &err) ||
+            !references_same_service(&r->control->context.catalog, decoded.service, service))
+            continue;
+        all = mem_grow(all, n + 1, sizeof(*all));
+        memcpy(all[n++].b, row.key.data + sizeof(all->b), sizeof(all->b));
+    }
+    for (uint32_t k = 0; k < n; k++)
+        put_request_row(r, DROP, &all[k], DROP_DATA_KEEP);
+    mem_free(all);
+    return n;
+}
+
+void relocation_set_drain(struct draft *r, const struct ulid *node, bool on)
+{
+    struct bytes key = key_of(&r->mem, DRAIN, node);
+    struct row gone = {.table = TABLE_ID_CLUSTER, .key = key, .flags = ROW_TOMBSTONE};
+
+    if (drains_has(&r->control->context.drains, node) != on)
+        altered_add(&r->altered, &(struct alteration){.of = *node,
+                                                      .aspect = ASPECT_DRAINED,
+                                                      .from = {.number = !on},
+                                                      .to = {.number = on}});
+    if (on)
+        put_request_row(r, DRAIN, node, /* keep_us= */ 0);
+    else if (!context_delete(&r->control->context, r->turn, TABLE_ID_CLUSTER, key, /* major= */ 0))
+        relocation_on_row(r->control, r->turn, &gone);
+}
+
+static void request_rebalance(struct draft *r)
+{
+    if (members_feature(r->control->context.catalog.members) < MOVING_LEVEL) {
+        buf_str(&r->text, "some hosts run an earlier version: upgrade them first");
+        draft_reject(r, (struct bytes){0});
+        return;
+    }
+    buf_str(&r->text,
+            "instances move off busy hosts, one at a time, while their services are healthy");
+    put_request_row(r, REBALANCE, &(struct ulid){0}, REBALANCE_KEEP);
+    draft_accept(r);
+}
+
+bool relocation_execute(struct draft *r, const struct change *request)
+{
+    switch (request->kind) {
+    case COMMAND_KIND_MOVE:
+        moving_move(r, request);
+        return true;
+    case COMMAND_KIND_DRAIN:
+    case COMMAND_KIND_UNDRAIN:
+        moving_drain(r, request, request->kind == COMMAND_KIND_DRAIN);
+        return true;
+    case COMMAND_KIND_DROP_DATA:
+        drop_data(r, request);
+        return true;
+    case COMMAND_KIND_REBALANCE:
+        request_rebalance(r);
+        return true;
+    default:
+        return false;
+    }
+}
+
+/* ---- on every host ---- */
+
+/* Ignores requests older than REBALANCE_KEEP. */
+static void on_rebalance_row(struct balance *balance, struct context *c, const struct turn *t,
+                             const struct row *row)
+{
+    struct stay_row decoded;
+    struct arena mem = {0};
+    struct wire_error err;
+
+    if (stay_row_decode(&decoded, row->value, &mem, &err) == 0 &&
+        decoded.at_ms + REBALANCE_KEEP / KITH_MS > t->wall_us / KITH_MS) {
+        balance_request_now(balance, decoded.at_ms);
+        c->dirty = true;
+    }
+    arena_deinit(&mem);
+}
+
+static void on_drain_row(struct context *c, struct turn *t, const struct ulid *node, bool on)
+{
+    struct bytes name = node_name(&c->catalog, node);
+
+    if (!drains_set(&c->drains, node, on))
+        return;
+    journal_add(t->journal, t->wall_us / KITH_MS, on ? "member-drained" : "member-undrained", name,
+                "%s",
+                on ? "instances that can run elsewhere are moved" : "it is schedulable again");
+    effect_log(t->out, LOG_INFO_, BYTES_FMT " %s", BYTES_ARG(name),
+               on ? "is drained" : "is schedulable again");
+}
+
+void relocation_on_row(struct control *c, struct turn *t, const struct row *row)
+{
+    struct ulid id;
+
+    if (!(row->flags & ROW_TOMBSTONE) && parse_key_id(row->key, REBALANCE, &id))
+        on_rebalance_row(&c->balance, &c->context, t, row);
+
+    if (!(row->flags & ROW_TOMBSTONE) && parse_key_id(row->key, DROP, &id))
+        data_dirs_drop(&c->locals, &c->context, t, &id);
+    if (parse_key_id(row->key, DRAIN, &id))
+        on_drain_row(&c->context, t, &id, !(row->flags & ROW_TOMBSTONE));
+}

@@ -1,0 +1,37 @@
+#ifndef KITH_CONTROL_HEAL_PASS_H
+#define KITH_CONTROL_HEAL_PASS_H
+/* One pass over everything that this host remediates. Internal to the files of healing.h. */
+#include "core/control/alerts/heal_rows.h"
+#include "core/control/control_internal.h"
+#include "core/control/healing/heal_plan.h"
+
+struct heal_pass {
+    struct control *c;
+    struct turn *t;
+    struct arena mem;
+    int64_t now_ms;
+    struct heal *rows; /* sorted by id */
+    uint32_t rows_n;
+};
+
+/* A slot, host or alert that has a remediation row, or may need one. */
+struct heal_target {
+    uint64_t id; /* of its row */
+    /* Identifies the problem: subject, service, slot, host and description. */
+    struct heal_row problem;
+    struct heal_observation observed;
+    /* The workflow for the problem. NULL if there is no problem, or no workflow for it. */
+    const struct heal_flow *flow;
+};
+
+/* Starts, continues or closes the target's remediation. */
+void heal_advance(struct heal_pass *pass, const struct heal_target *p);
+
+/* Checks the slots of the services that this host coordinates. */
+void heal_slots(struct heal_pass *pass);
+/* Checks all hosts, if this host coordinates their remediation. */
+void heal_hosts(struct heal_pass *pass);
+/* Checks the alerts that this host evaluates. */
+void heal_alerts(struct heal_pass *pass);
+
+#endif

@@ -1,0 +1,321 @@
+#include "core/control/host/slot_handover.h"
+
+#include "core/control/host/data_dirs.h"
+#include "core/control/host/lifecycle.h"
+#include "core/control/placement/hold.h"
+#include "core/control/placement/place.h"
+
+/* Whether the placement names another host as the target of a move. */
+static bool is_moving_away(const struct context *c, const struct placement *p)
+{
+    return !ulid_is_zero(&p->row.to) && !ulid_equal(&p->row.to, &c->self);
+}
+
+bool slot_handover_is_leaving(const struct context *c, const struct local *i)
+{
+    const struct placement *p = local_own_placement(c, i);
+
+    if (!p)
+        return i->given_up;
+    return (is_moving_away(c, p) || drains_has(&c->drains, &c->self)) && i->spec &&
+           !hold_is_stateful(i->spec) && i->slot.len != SLOT_NODE_LEN;
+}
+
+static void set_move_target(struct context *c, struct turn *t, const struct local *i,
+                            const struct ulid *to, bool returns, const char *why)
+{
+    struct bytes reason = bytes_str(why);
+    struct placement_row row = {.node = c->self,
+                                .instance = i->id,
+                                .to = *to,
+                                .returned = returns,
+                                .reasons = &reason,
+                                .reasons_n = 1};
+
+    (void)place_write(c, t, catalog_get(&c->catalog, &i->service), &i->slot, &row);
+}
+
+bool slot_handover_cannot_run(const struct local *i)
+{
+    return i->unstartable || i->state == INSTANCE_STATE_FAILED ||
+           (!i->started_ok && i->exits >= SLOT_HANDOVER_EXITS) ||
+           (i->state == INSTANCE_STATE_REFUSED && i->run_retried);
+}
+
+/* After a move to this host: confirms it once the instance has started successfully, or moves the slot back. */
+static void confirm_or_move_back(struct context *c, struct turn *t, const struct local *i,
+                                 const struct placement *p)
+{
+    if (i->started_ok)
+        set_move_target(c, t, i, &c->self, /* returns= */ false, "it moved here with its data");
+    else if (slot_handover_cannot_run(i) && node_is_alive(&c->catalog, &p->row.came_from))
+        set_move_target(c, t, i, &p->row.came_from, /* returns= */ true,
+                        "it cannot run on this host: it moves back with its data");
+}
+
+static void follow_volume(struct context *c, struct turn *t, const struct local *i,
+                          const struct placement *p, const struct volume *v)
+{
+    struct data_location data = hold_locate(&c->catalog, p);
+
+    if (ulid_equal(&data.node, &c->self) &&
+        !ulid_equal(volume_destination(v), is_moving_away(c, p) ? &p->row.to : &c->self))
+        set_move_target(c, t, i, volume_destination(v), /* returns= */ false,
+                        "it follows its volumes");
+}
+
+void slot_handover_offer(struct place *place, struct context *c, struct turn *t, struct local *i,
+                         kith_time *at_us)
+{
+    const struct placement *p = hold_tracks_data(i->spec) && i->slot.len != SLOT_NODE_LEN
+                                    ? local_own_placement(c, i)
+                                    : NULL;
+    const struct volume *anchor = p ? volumes_anchor(&c->catalog, i->spec) : NULL;
+    struct ulid to;
+
+    if (hold_volume(&c->catalog, p)) {
+        if (is_moving_away(c, p))
+            set_move_target(c, t, i, &c->self, /* returns= */ false,
+                            "its data directory is a volume");
+        return;
+    }
+    if (anchor) {
+        follow_volume(c, t, i, p, anchor);
+        return;
+    }
+    if (p && !ulid_is_zero(&p->row.came_from)) {
+        confirm_or_move_back(c, t, i, p);
+        return;
+    }
+    if (!p || !drains_has(&c->drains, &c->self) || p->row.returned || hold_host_path(i->spec) ||
+        !instance_state_has_process(i->state) ||
+        (is_moving_away(c, p) && node_is_alive(&c->catalog, &p->row.to)))
+        return;
+    if (t->now_us < i->offered_us + SLOT_HANDOVER_RETRY) {
+        *at_us = kith_time_min(*at_us, i->offered_us + SLOT_HANDOVER_RETRY);
+        return;
+    }
+    i->offered_us = t->now_us;
+    *at_us = kith_time_min(*at_us, i->offered_us + SLOT_HANDOVER_RETRY);
+    if (place_target(place, c, t, catalog_get(&c->catalog, &i->service), &i->slot,
+                     /* wanted= */ NULL, &to))
+        set_move_target(c, t, i, &to, /* returns= */ false,
+                        "its host is drained: it moves with its data");
+}
+
+/* ---- jobs ---- */
+
+bool slot_handover_send_job(struct context *c, struct turn *t, const struct service *s,
+                            const struct ulid *to, const struct ulid *cause)
+{
+    const struct placement *p = service_placements(s);
+    struct slot slot = p->slot;
+    struct bytes reason = bytes_str("its data moves between two runs");
+    struct placement_row row = {.node = p->row.node,
+                                .instance = p->row.instance,
+                                .run_ms = p->row.run_ms,
+                                .to = *to,
+                                .cause = *cause,
+                                .reasons = &reason,
+                                .reasons_n = 1};
+
+    return place_write(c, t, s, &slot, &row);
+}
+
+static void offer_job(struct place *place, struct context *c, struct turn *t, struct service *s)
+{
+    const struct service_spec *spec = service_spec(&c->catalog, s);
+    const struct placement *p = service_placements(s);
+    struct data_location data = hold_locate(&c->catalog, p);
+    struct ulid to = {0};
+
+    if (!hold_tracks_data(spec) || !ulid_equal(&data.node, &c->self) || hold_volume(&c->catalog, p))
+        return;
+    const struct volume *anchor = volumes_anchor(&c->catalog, spec);
+
+    if (anchor)
+        to = anchor->home;
+    else if (!drains_has(&c->drains, &c->self) || spec->data != DATA_KIND_STATE ||
+             hold_host_path(spec) || node_is_alive(&c->catalog, &p->row.to) ||
+             !place_target(place, c, t, s, &p->slot, /* wanted= */ NULL, &to))
+        return;
+    if (!ulid_equal(&to, ulid_is_zero(&p->row.to) ? &c->self : &p->row.to))
+        (void)slot_handover_send_job(c, t, s, &to, &(struct ulid){0});
+}
+
+void slot_handover_offer_jobs(struct place *place, struct context *c, struct turn *t)
+{
+    struct service *s;
+
+    if ((!drains_has(&c->drains, &c->self) && !c->catalog.volumes.count) ||
+        members_feature(c->catalog.members) < FEATURE_STORAGE)
+        return;
+    SERVICES_FOREACH(s, &c->catalog)
+    {
+        if (s->job && service_placements(s))
+            offer_job(place, c, t, s);
+    }
+}
+
+static bool has_process(const struct locals *locals, const struct ulid *service)
+{
+    struct local *i;
+
+    TREE_FOREACH_FROM(i, local_tree, locals_first(locals))
+    {
+        if (ulid_equal(&i->service, service) &&
+            (i->phase != PHASE_IDLE || i->state == INSTANCE_STATE_PENDING))
+            return true;
+    }
+    return false;
+}
+
+/* A move does not delay runs. A run between the last pass and the handover changes run_ms, and the move starts over. */
+static struct slot_handed handle_job_step(const struct locals *locals, struct context *c,
+                                          struct turn *t, const struct ulid *to,
+                                          const struct slot_hand *request)
+{
+    const struct service *s = catalog_get(&c->catalog, &request->job);
+    const struct placement *p = s && s->job ? service_placements(s) : NULL;
+    struct data_location data = hold_locate(&c->catalog, p);
+    struct slot_handed response = {
+        .instance = request->instance, .step = request->step, .given = ulid_equal(&data.node, to)};
+
+    if (!p || !ulid_equal(&data.node, &c->self) || !ulid_equal(&p->row.to, to) ||
+        !ulid_is_zero(&p->row.node) || has_process(locals, &s->id) || hold_volume(&c->catalog, p))
+        return response;
+    struct bytes reason = bytes_str("its data has moved");
+    struct placement_row row = {.data = request->data,
+                                .data_node = *to,
+                                .run_ms = p->row.run_ms,
+                                .reasons = &reason,
+                                .reasons_n = 1};
+    struct slot slot = p->slot;
+
+    response.ended = true;
+    response.started_ms = p->row.run_ms;
+    response.given = request->step == HAND_STEP_GIVE && request->started_ms == row.run_ms &&
+                     place_hand_over(c, t, s, &slot, &row);
+    return response;
+}
+
+bool slot_handover_holds(const struct context *c, const struct local *i, kith_time now_us,
+                         kith_time *ret_until_us)
+{
+    if (now_us >= i->handover_until_us)
+        return false;
+    const struct placement *p = local_own_placement(c, i);
+
+    if (p && (!is_moving_away(c, p) || !node_is_alive(&c->catalog, &p->row.to)))
+        return false; /* transfer_slot() refuses a slot that has run since the last pass */
+    *ret_until_us = i->handover_until_us;
+    return true;
+}
+
+/* ---- requests from the target host ---- */
+
+static void stop_for_move(struct context *c, struct turn *t, struct local *i, const struct ulid *to)
+{
+    struct arena mem = {0};
+
+    i->handover_until_us = t->now_us + SLOT_HANDOVER_HOLD;
+    if (i->phase == PHASE_UP)
+        lifecycle_stop(c, t, i, /* again= */ false,
+                       arena_printf(&mem, "moves to " BYTES_FMT " with its data",
+                                    BYTES_ARG(node_name(&c->catalog, to))));
+    arena_deinit(&mem);
+}
+
+/* Whether no process uses the data and none may start. */
+static bool is_quiesced(const struct locals *locals, const struct turn *t, const struct local *i)
+{
+    return t->now_us < i->handover_until_us && !data_dirs_are_used(locals, &i->service, &i->slot);
+}
+
+/* Another instance of the slot may have run on the same data since this one did. */
+static int64_t last_start_ms(const struct locals *locals, const struct local *i)
+{
+    int64_t last_ms = 0;
+    struct local *other;
+
+    TREE_FOREACH_FROM(other, local_tree, locals_first(locals))
+    {
+        if (ulid_equal(&other->service, &i->service) && slot_compare(&other->slot, &i->slot) == 0 &&
+            other->started_ms > last_ms)
+            last_ms = other->started_ms;
+    }
+    return last_ms;
+}
+
+/* Hands the slot over, provided that no process has run since the last pass. */
+static bool transfer_slot(const struct locals *locals, struct context *c, struct turn *t,
+                          const struct local *i, const struct ulid *to,
+                          const struct slot_hand *request)
+{
+    bool returns = local_own_placement(c, i)->row.returned;
+    struct bytes reason = bytes_str(returns ? "it moved back: it could not run on the other host"
+                                            : "it moved here with its data");
+    struct placement_row row = {
+        .came_from =
+            i->started_ok && !returns && !spec_has_volumes(i->spec) ? c->self : (struct ulid){{0}},
+        .returned = returns,
+        .node = *to,
+        .instance = request->successor,
+        .data = request->data,
+        .data_node = *to,
+        .reasons = &reason,
+        .reasons_n = 1,
+    };
+
+    return is_quiesced(locals, t, i) && last_start_ms(locals, i) == request->started_ms &&
+           place_hand_over(c, t, catalog_get(&c->catalog, &i->service), &i->slot, &row);
+}
+
+static struct slot_handed handle_instance_step(const struct locals *locals, struct context *c,
+                                               struct turn *t, struct local *i,
+                                               const struct ulid *to,
+                                               const struct slot_hand *request)
+{
+    const struct placement *p = local_own_placement(c, i);
+
+    if (p && ulid_equal(&p->row.to, to) && !c->leaving && !hold_volume(&c->catalog, p)) {
+        if (request->step == HAND_STEP_END)
+            stop_for_move(c, t, i, to);
+        else if (request->step == HAND_STEP_GO_ON)
+            i->handover_until_us = 0;
+        else
+            (void)transfer_slot(locals, c, t, i, to, request);
+    }
+    p = local_placement(c, i);
+    return (struct slot_handed){.instance = i->id,
+                                .step = request->step,
+                                .given = p && (ulid_equal(&p->row.instance, &request->successor) ||
+                                               ulid_equal(&p->row.data_node, to)),
+                                .ended = is_quiesced(locals, t, i),
+                                .started_ms = last_start_ms(locals, i)};
+}
+
+void slot_handover_on_request(struct locals *locals, struct context *c, struct turn *t,
+                              const struct incoming *in)
+{
+    struct slot_hand request;
+    struct arena mem = {0};
+    struct buf out = {0};
+    struct wire_error err;
+    bool readable = slot_hand_decode(&request, in->payload, &mem, &err) == 0;
+    struct local *i =
+        readable && ulid_is_zero(&request.job) ? local_find(locals, &request.instance) : NULL;
+
+    if (i || (readable && !ulid_is_zero(&request.job))) {
+        struct slot_handed response =
+            i ? handle_instance_step(locals, c, t, i, &in->who.id, &request)
+              : handle_job_step(locals, c, t, &in->who.id, &request);
+
+        slot_handed_encode(&out, &response);
+        post_reply(t->post, t->out, in->route, WIRE_SLOT_HANDED, buf_bytes(&out),
+                   in->envelope->correlation);
+        c->dirty = true;
+    }
+    buf_deinit(&out);
+    arena_deinit(&mem);
+}

@@ -1,0 +1,48 @@
+#ifndef KITH_CONTROL_SLOT_HANDOVER_H
+#define KITH_CONTROL_SLOT_HANDOVER_H
+/*
+ * Slots that move from this host to another, because of their placement or a drain.
+ *
+ * Without persistent data, the instance is given up: the coordinator places another one, and this one stops once that
+ * is healthy. With persistent data, the other host copies it first (arrival.h), then asks this host to stop the
+ * instance for the last pass and to hand over the slot. Only this host can hand it over. Until then it may restart its
+ * instance, if it receives nothing for SLOT_HANDOVER_HOLD.
+ *
+ * A slot that was healthy before its move and cannot run on the new host moves back, once. A slot that mounts named
+ * volumes follows them. The data of a job moves between two runs.
+ */
+#include "core/control/host/local.h"
+
+struct context;
+struct place;
+
+#define SLOT_HANDOVER_EXITS                                                                        \
+    3u /* exits without ever being healthy, after which a host counts as unable to run it */
+#define SLOT_HANDOVER_HOLD (8 * KITH_SEC) /* four times ARRIVAL_KEEPALIVE */
+#define SLOT_HANDOVER_RETRY                                                                        \
+    (5 * KITH_SEC) /* interval between searches for a target host during a drain */
+
+/* Whether the instance must leave this host and has no data to take along. */
+bool slot_handover_is_leaving(const struct context *c, const struct local *i);
+/* For an instance with data: writes the target host into its placement if it must move, because of a drain, its
+ * volumes or a failed move. */
+void slot_handover_offer(struct place *place, struct context *c, struct turn *t, struct local *i,
+                         kith_time *at_us);
+/* The same for the data of jobs. */
+void slot_handover_offer_jobs(struct place *place, struct context *c, struct turn *t);
+/* Starts moving a job's data to a host. The job must have a placement. Returns false if the row could not be
+ * written. */
+bool slot_handover_send_job(struct context *c, struct turn *t, const struct service *s,
+                            const struct ulid *to, const struct ulid *cause);
+/* Whether the instance has failed to start on this host, and further attempts are pointless. */
+bool slot_handover_cannot_run(const struct local *i);
+/* Whether a handover forbids a start now. The hold lasts until *ret_until_us at least, unless the move is cancelled
+ * or its target dies. */
+bool slot_handover_holds(const struct context *c, const struct local *i, kith_time now_us,
+                         kith_time *ret_until_us);
+
+/* Handles slot_hand from the target host. */
+void slot_handover_on_request(struct locals *locals, struct context *c, struct turn *t,
+                              const struct incoming *in);
+
+#endif

@@ -1,0 +1,57 @@
+#ifndef KITH_CONTROL_SESSION_INDEX_H
+#define KITH_CONTROL_SESSION_INDEX_H
+/*
+ * An index of the rows of table session, by session. A "place" is one host's row for a session; the tree owns the
+ * places. Most sessions have one row, on the host where they were opened. While that host is down, another may take the
+ * session over (orphans.h) with its own row. Of several rows, the one with the most moves wins, then the one with the
+ * larger node id.
+ */
+#include "core/state/turn.h"
+#include "lib/base/tree.h"
+
+struct row;
+
+struct session_place {
+    TREE_ENTRY(session_place) by_id;
+    struct ulid id, node;
+    struct ulid taken_from; /* not zero: a takeover that no majority has confirmed yet */
+    uint32_t ttl_ms, moves;
+    bool ended, expired, unwatched;
+    uint64_t proven_set;    /* renewals.h: no voter set before this one has released its locks */
+    kith_time confirmed_us; /* renewals.h: when this voter last confirmed a renewal; 0: never */
+    kith_time end_us; /* when this host ends the orphaned session (orphans.h), or KITH_NEVER */
+};
+
+static inline int session_place_compare(const struct session_place *a,
+                                        const struct session_place *b)
+{
+    int order = ulid_compare(&a->id, &b->id);
+
+    return order ? order : ulid_compare(&a->node, &b->node);
+}
+
+TREE_HEAD(session_places, session_place);
+TREE_FUNCTIONS(session_places, session_place, by_id, session_place_compare)
+
+void session_index_deinit(struct session_places *all);
+/* A row of table session has changed. */
+void session_index_row(struct session_places *all, const struct row *row);
+
+/* The entries of one session. */
+struct session_group {
+    struct session_place *first;
+    struct session_place *winner; /* the row in effect; NULL: the session is unknown */
+    struct session_place *own;    /* the row of `self`, or NULL */
+    uint32_t n;
+    struct session_place *next; /* first entry of the next session; NULL at the end */
+};
+
+struct session_group session_index_find(const struct session_places *all, const struct ulid *id,
+                                        const struct ulid *self);
+/* `first` must be the first entry of its session. */
+struct session_group session_index_group(struct session_place *first, const struct ulid *self);
+/* Whether the winning row is an unconfirmed takeover with no evidence that the session was alive at the time: the
+ * replaced row is gone, or has ended. This happens when a host takes over from an outdated row. */
+bool session_takeover_is_void(const struct session_group *g);
+
+#endif
